@@ -116,6 +116,8 @@ static void on_commit(struct replica *r, const struct log_entry *entry)
 		return;
 	if (r->hello_cookie == entry->cookie && r->st.nodes[r->self].seen && !r->hello_stale)
 		r->hello_done = true;
+	if (r->tick_cookie == entry->cookie)
+		replica_tick_applied(r);
 	proposal_over(r, entry->cookie, false);
 	replica_arbiter_said(r, entry->cookie, !answer.err);
 	client = client_find(r, entry->cookie);

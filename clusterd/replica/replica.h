@@ -184,6 +184,7 @@ struct replica {
 	/* own proposals of each kind that are out; 0: none */
 	uint64_t answered_cookie, tick_cookie, members_cookie, vote_cookie, hello_cookie;
 	uint64_t tick_base_ms, tick_base_seq;
+	uint64_t tick_end_ms; /* the own TICK that is out has measured up to this moment */
 	bool tick_armed;
 
 	bool hello_done; /* our HELLO is committed: the cluster knows what runs here */

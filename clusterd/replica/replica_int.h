@@ -29,6 +29,8 @@ void replica_arbiter_take(struct replica *r, enum core_session session);
 /* upkeep.c: members, votes and time, where this node is the lowest that speaks */
 void replica_members_propose(struct replica *r);
 void replica_ticks_propose(struct replica *r);
+/* This node's own TICK was applied just now. */
+void replica_tick_applied(struct replica *r);
 
 /* hello.c: what runs here */
 /* It changes now: it must be told anew before anything goes on. */

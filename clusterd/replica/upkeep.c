@@ -174,7 +174,17 @@ void replica_ticks_propose(struct replica *r)
 	cmd->kind = CORE_CMD_TICK;
 	cmd->delta_ms = (uint32_t)(now_ms - r->tick_base_ms);
 	cmd->seen_seq = r->tick_base_seq;
+	r->tick_end_ms = now_ms;
 	r->tick_cookie = replica_propose(r, cmd, 0);
+}
+
+/* The time that its commit took belongs to the next one, unless a hold has begun with this very entry. */
+void replica_tick_applied(struct replica *r)
+{
+	if (r->st.tick_seq != r->st.applied_seq || r->st.fast_seq == r->st.applied_seq || r->tick_base_ms > r->tick_end_ms)
+		return;
+	r->tick_base_ms = r->tick_end_ms;
+	r->tick_base_seq = r->st.tick_seq;
 }
 
 void replica_serving(struct replica *r, core_nodes serving)

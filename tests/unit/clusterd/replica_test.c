@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* clusterd/replica: what one node alone tells its log. */
+#include "clusterd/core/timing.h"
 #include "clusterd/replica/replica_int.h"
 #include "tests/unit/unit.h"
 
@@ -48,13 +49,11 @@ static void answer(uint64_t round, uint16_t cpus)
 	replica_hello(r, now, &(struct replica_inventory){ .memory_mib = 4096, .cpus = cpus, .csvd = 1, .round = round });
 }
 
-/* A list that was begun before something ended may still have it (seed 6539681). */
-static void a_list_of_before_does_not_count(void)
+static void cluster_of_one(void)
 {
 	static struct core_command cmd = { .kind = CORE_CMD_INIT, .node = 1, .level = CORE_LEVEL, .name = "c",
 					   .target = "n1", .address = "10.0.0.1" };
 	const uint8_t boot_id[16] = { 1 };
-	uint64_t before;
 
 	r = calloc(1, sizeof(*r));
 	CU_ASSERT_PTR_NOT_NULL_FATAL(r);
@@ -63,6 +62,14 @@ static void a_list_of_before_does_not_count(void)
 	CU_ASSERT_EQUAL(replica_start(r, now, 0), 0);
 	replica_config(r, now, 1, 1, true);
 	settle();
+}
+
+/* A list that was begun before something ended may still have it (seed 6539681). */
+static void a_list_of_before_does_not_count(void)
+{
+	uint64_t before;
+
+	cluster_of_one();
 	CU_ASSERT_EQUAL_FATAL(lists > 0, true);
 	before = round_asked;
 	lists = 0;
@@ -80,4 +87,24 @@ static void a_list_of_before_does_not_count(void)
 	free(r);
 }
 
-UNIT_MAIN("replica", { "a list of before does not count", a_list_of_before_does_not_count })
+/* Here a commit takes several rounds of settle(), nearly as long as a tick. */
+static void cluster_time_keeps_up_with_slow_commits(void)
+{
+	uint64_t began_ms, cluster_ms;
+
+	cluster_of_one();
+	answer(round_asked, 1);
+	settle();
+	r->st.keys.retry_ms = r->st.now_ms + CORE_NEAR_MS - 1;
+	r->st.tick_ms = CORE_TICK_MS;
+	began_ms = now;
+	cluster_ms = r->st.now_ms;
+	for (int i = 0; i < 5; i++)
+		settle();
+	CU_ASSERT_TRUE(r->st.now_ms - cluster_ms <= now - began_ms);
+	CU_ASSERT_TRUE(r->st.now_ms - cluster_ms >= now - began_ms - 3 * CORE_TICK_MS);
+	free(r);
+}
+
+UNIT_MAIN("replica", { "a list of before does not count", a_list_of_before_does_not_count },
+	  { "cluster time keeps up with slow commits", cluster_time_keeps_up_with_slow_commits })
