@@ -167,6 +167,14 @@ static void code_report(struct coder *c, struct core_command *cmd)
 	}
 }
 
+/* A node, or the witness. */
+static void code_voter(struct coder *c, uint8_t *voter)
+{
+	code_u8(c, voter);
+	if (c->r && (!*voter || *voter > CORE_WITNESS))
+		c->r->bad = true;
+}
+
 static void code_result(struct coder *c, struct core_result *r)
 {
 	code_u64(c, &r->id);
@@ -470,15 +478,12 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		break;
 	case CORE_CMD_UNVOTE:
 	case CORE_CMD_VOTE:
-		/* The witness's from CORE_LEVEL_WITNESS on. */
-		code_u8(c, &cmd->node);
-		if (c->r && (!cmd->node || cmd->node > CORE_WITNESS))
-			c->r->bad = true;
+		code_voter(c, &cmd->node); /* the witness from CORE_LEVEL_WITNESS on */
 		if (cmd->kind == CORE_CMD_VOTE && cmd->node == CORE_WITNESS)
 			code_u64(c, &cmd->generation);
 		break;
 	case CORE_CMD_ANSWERED:
-		code_node(c, &cmd->node, false);
+		code_voter(c, &cmd->node); /* ... from CORE_LEVEL_WITNESS_HOLD on */
 		code_node(c, &cmd->peer, false);
 		code_u32(c, &cmd->incarnation);
 		code_u32(c, &cmd->delta_ms);

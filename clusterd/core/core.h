@@ -167,6 +167,8 @@ const char *core_witness_place(const struct core_witness *w);
 uint8_t core_tie_breaker(const struct core_state *st);
 /* The log's votes are not corosync's. */
 bool core_votes_own(const struct core_state *st);
+/* The nodes that have a vote; from CORE_LEVEL_VOTERS on without the one that the tie-break takes it from. */
+core_nodes core_voters(const struct core_state *st);
 /* How many votes there are, and how many a side of these nodes would have. */
 void core_votes_count(const struct core_state *st, core_nodes side, unsigned *ret_all, unsigned *ret_here);
 
@@ -182,6 +184,7 @@ struct core_hold {
 	bool ended;	   /* the node itself has said, on a LUN, that its VMs have ended */
 	bool beats;	   /* answered beats alone renewed it */
 	core_nodes said;   /* nodes that have said when they answered the last one */
+	bool witness;	   /* ... and it was said of the witness; from CORE_LEVEL_WITNESS_HOLD on */
 	uint32_t votes;	   /* all votes of the log that they know of: bit (voter - 1) */
 	uint64_t until_ms; /* by their answers it has ended then, and the VMs have stopped */
 };
@@ -325,7 +328,7 @@ enum core_command_kind {
 	CORE_CMD_STORAGE,	 /* node, incarnation, volume name; force: its LUN does not answer; from CORE_LEVEL_STORAGE on */
 	CORE_CMD_SPACE,		 /* node, space, used_percent, free_mib; from CORE_LEVEL_SPACE on */
 	CORE_CMD_UNVOTE,	 /* ... is a voter no more; from CORE_LEVEL_REMOVE on */
-	CORE_CMD_ANSWERED,	 /* node had the last beat of peer (a lost incarnation) delta_ms ago; votes; from CORE_LEVEL_HOLD on */
+	CORE_CMD_ANSWERED,	 /* node (or CORE_WITNESS) had the last beat of peer (a lost incarnation) delta_ms ago; votes; from CORE_LEVEL_HOLD on */
 	CORE_CMD_CERTS,		 /* node, certs; from CORE_LEVEL_CERTS on */
 	CORE_CMD_SERVICE_FAILED, /* node, incarnation, name, generation, text; from CORE_LEVEL_SERVICES on */
 	CORE_CMD_NOTIFIED,	 /* node, generation: the receiver's id, epoch: up to which record; text: why not, delta_ms: how many events */

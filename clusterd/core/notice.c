@@ -106,6 +106,7 @@ void core_notified(struct core_state *st, const struct core_command *cmd)
 void core_margin_reconcile(struct core_state *st)
 {
 	unsigned votes = st->witness.voter, here = votes;
+	core_nodes voters = core_voters(st);
 	bool thin, unasked = false;
 
 	if (st->level < CORE_LEVEL_NOTICES)
@@ -113,7 +114,7 @@ void core_margin_reconcile(struct core_state *st)
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
 		const struct core_node *n = &st->nodes[id];
 
-		if (n->state == CORE_NODE_UNUSED || !n->voter)
+		if (!(voters & CORE_NODE_BIT(id)))
 			continue;
 		votes++;
 		here += (st->members & CORE_NODE_BIT(id)) != 0;

@@ -18,7 +18,7 @@
 #include "common/cl_cpu.h"
 #include "common/cl_types.h"
 
-#define CORE_LEVEL	  7u /* functional level of this build: the newest that it knows */
+#define CORE_LEVEL	  8u /* functional level of this build: the newest that it knows */
 #define CORE_LEVEL_QUARANTINE 2u /* from this level on nodes are put into quarantine */
 #define CORE_LEVEL_DOUBTS     3u /* ... a question about a VM that got no answer is asked again */
 #define CORE_LEVEL_IDENTITY   3u /* ... an address, a MAC, a disk is of one node or VM */
@@ -67,6 +67,9 @@
 #define CORE_LEVEL_QNETD      7u /* ... corosync-qnetd can be the witness */
 #define CORE_LEVEL_TIE	      7u /* ... one node's vote can rest, so that an even split has a winner */
 #define CORE_LEVEL_WATCHDOG   7u /* ... sanlock's DEAD is a proof for a node whose watchdog was armed */
+#define CORE_LEVEL_WITNESS_HOLD 8u /* ... who has the witness says when that last answered a lost node */
+#define CORE_LEVEL_GUARD      8u /* ... a witness's LUN is reserved, so that only nodes write there */
+#define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u
 #define CORE_EFFECTS_MAX  1024u

@@ -523,6 +523,8 @@ static void code_holds(struct coder *c, struct core_state *st)
 		code_u16(c, &h->said);
 		code_u32(c, &h->votes);
 		code_u64(c, &h->until_ms);
+		if (st->level >= CORE_LEVEL_WITNESS_HOLD)
+			code_bool(c, &h->witness);
 	}
 }
 

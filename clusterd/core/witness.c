@@ -56,13 +56,24 @@ bool core_votes_own(const struct core_state *st)
 	return st->witness.id || st->forced || st->settings.tie_break;
 }
 
+core_nodes core_voters(const struct core_state *st)
+{
+	uint8_t rests = st->level >= CORE_LEVEL_VOTERS ? core_tie_breaker(st) : 0;
+	core_nodes voters = 0;
+
+	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
+		if (st->nodes[id].state != CORE_NODE_UNUSED && st->nodes[id].voter && id != rests)
+			voters |= CORE_NODE_BIT(id);
+	return voters;
+}
+
 void core_votes_count(const struct core_state *st, core_nodes side, unsigned *ret_all, unsigned *ret_here)
 {
-	uint8_t rests = core_tie_breaker(st);
+	core_nodes voters = core_voters(st) & (core_nodes)~CORE_NODE_BIT(core_tie_breaker(st));
 
 	*ret_all = *ret_here = st->witness.voter;
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
-		if (st->nodes[id].state == CORE_NODE_UNUSED || !st->nodes[id].voter || id == rests || core_witness_relieves(st, id))
+		if (!(voters & CORE_NODE_BIT(id)) || core_witness_relieves(st, id))
 			continue;
 		++*ret_all;
 		*ret_here += (side & CORE_NODE_BIT(id)) != 0;

@@ -382,6 +382,7 @@ bool log_witness_in_step(const struct log *log);
 bool log_witness_told(const struct log *log);
 /* It has promised the epoch that is open to this node. */
 bool log_witness_ours(const struct log *log);
+bool log_slot_equal(const struct log_slot *a, const struct log_slot *b);
 /*
  * The node whose log the witness waits for: it knows of a newer entry than the last one of any member. 0: it waits for nobody.
  */

@@ -338,7 +338,7 @@ void log_witness_step(struct log *log)
 		ask(log, NULL);
 }
 
-static bool slot_equal(const struct log_slot *a, const struct log_slot *b)
+bool log_slot_equal(const struct log_slot *a, const struct log_slot *b)
 {
 	return a->counter == b->counter && a->promised == b->promised && log_mark_equal(&a->mark, &b->mark);
 }
@@ -371,7 +371,7 @@ void log_witness_answer(struct log *log, uint64_t now_ms, uint64_t op, const str
 	}
 	if (promised_by_others(log) >= w->mine.promised && !LOG_MUTANT(112))
 		w->joined = 0;
-	else if (w->written && slot_equal(&w->slots[log->self], &w->mine))
+	else if (w->written && log_slot_equal(&w->slots[log->self], &w->mine))
 		given(log);
 	log_witness_step(log);
 }

@@ -7,7 +7,12 @@
  * Answers of an earlier process of this clusterd are not known, nor is who made a majority before the votes changed last:
  * until then this node may have answered at any moment.  How long ago that was is measured when it is proposed, so an entry
  * that is late makes the hold longer, never shorter.
+ *
+ * The witness answers a beat only by a write to the slot of the node that asks it.  So it has answered through another node no
+ * later than this one first saw the others' slots as they are now, and through this one no later than this one had the beat.
  */
+#include <string.h>
+
 #include "clusterd/core/internal.h"
 #include "clusterd/core/node/hold.h"
 #include "clusterd/replica/replica_int.h"
@@ -17,10 +22,33 @@ void replica_answered_anew(struct replica *r)
 	r->answers_since_ms = r->now_ms;
 }
 
-static uint32_t age_ms(const struct replica *r, uint8_t lost)
+void replica_witness_seen(struct replica *r, uint64_t now_ms, uint64_t id, const struct log_slot *slots)
+{
+	/* Nodes of a release before that level take a read for an answer, too. */
+	bool same = id == r->slots_id && r->st.level >= CORE_LEVEL_WITNESS_HOLD;
+
+	for (uint8_t node = 1; same && node <= CL_NODES_MAX; node++)
+		same = node == r->self || log_slot_equal(&slots[node], &r->slots[node]);
+	if (same)
+		return;
+	r->slots_id = r->st.level >= CORE_LEVEL_WITNESS_HOLD ? id : 0;
+	r->slots_ms = now_ms;
+	memcpy(r->slots, slots, sizeof(r->slots));
+}
+
+/* It has promised this epoch to this node, and the nodes that are here are no majority without it. */
+static bool speaks_for_witness(const struct replica *r)
+{
+	return log_witness_ours(&r->log) && r->slots_id == r->log.witness.id && !r->arbiter.id &&
+	       !log_has_majority(&r->log, r->present);
+}
+
+static uint32_t age_ms(const struct replica *r, uint8_t lost, uint8_t voter)
 {
 	uint64_t had_ms = r->had_ms[lost], age;
 
+	if (voter == CORE_WITNESS && had_ms < r->slots_ms && !CORE_MUTANT(286))
+		had_ms = r->slots_ms;
 	if (had_ms < r->answers_since_ms && !(CORE_MUTANT(95) && !had_ms))
 		had_ms = r->answers_since_ms;
 	age = r->now_ms - had_ms;
@@ -29,21 +57,28 @@ static uint32_t age_ms(const struct replica *r, uint8_t lost)
 	return age > UINT32_MAX ? UINT32_MAX : (uint32_t)age;
 }
 
-void replica_answered_say(struct replica *r)
+static void say(struct replica *r, uint8_t voter)
 {
 	struct core_command *cmd;
 	uint8_t id;
 
-	for (id = 1; id <= CL_NODES_MAX && !core_hold_asks(&r->st, id, r->self); id++)
+	for (id = 1; id <= CL_NODES_MAX && !core_hold_asks(&r->st, id, voter); id++)
 		;
 	if (id > CL_NODES_MAX || r->answered_cookie)
 		return;
 	cmd = replica_fresh(r);
 	cmd->kind = CORE_CMD_ANSWERED;
-	cmd->node = r->self;
+	cmd->node = voter;
 	cmd->peer = id;
 	cmd->incarnation = r->st.nodes[id].incarnation;
-	cmd->delta_ms = age_ms(r, id);
+	cmd->delta_ms = age_ms(r, id, voter);
 	cmd->votes = r->log.voters;
 	r->answered_cookie = replica_propose(r, cmd, 0);
+}
+
+void replica_answered_say(struct replica *r)
+{
+	say(r, r->self);
+	if (speaks_for_witness(r))
+		say(r, CORE_WITNESS);
 }

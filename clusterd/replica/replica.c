@@ -522,12 +522,16 @@ int replica_force(struct replica *r, uint64_t now_ms)
 
 void replica_witness_take(struct replica *r, uint64_t op, const struct log_slot *slots)
 {
-	bool asked = r->log.witness.busy && r->log.witness.op == op;
+	bool answered = r->log.witness.busy && r->log.witness.op == op && slots;
+	bool written = r->log.witness.written;
 	uint64_t heard[CL_NODES_MAX + 1];
 
 	memcpy(heard, r->witness_heard, sizeof(heard)); /* it may be asked again at once */
+	if (answered)
+		replica_witness_seen(r, r->now_ms, r->log.witness.id, slots);
 	log_witness_answer(&r->log, r->now_ms, op, slots);
-	if (asked && slots && (log_witness_ours(&r->log) || CORE_MUTANT(114)))
+	/* A read leaves no trace by which another node could tell when it has answered last (answered.c). */
+	if (answered && written && (log_witness_ours(&r->log) || CORE_MUTANT(114)))
 		replica_beat_witness(r, heard);
 }
 

@@ -180,6 +180,8 @@ struct replica {
 	/* answered.c */
 	uint64_t had_ms[CL_NODES_MAX + 1]; /* when each one's last beat came */
 	uint64_t answers_since_ms;	   /* what was answered before is not known */
+	struct log_slot slots[CL_NODES_MAX + 1]; /* the witness's, as read last */
+	uint64_t slots_id, slots_ms;		 /* which witness (0: none); since when the others' are known to be so */
 
 	/* own proposals of each kind that are out; 0: none */
 	uint64_t answered_cookie, tick_cookie, members_cookie, vote_cookie, hello_cookie;
@@ -237,6 +239,8 @@ void replica_durable(struct replica *r, uint64_t now_ms, uint64_t op);
 int replica_force(struct replica *r, uint64_t now_ms);
 /* The witness has answered (log_witness_answer()). */
 void replica_witness(struct replica *r, uint64_t now_ms, uint64_t op, const struct log_slot *slots);
+/* The slots of that witness were read without the log asking.  Do so every few seconds: it shortens a lost node's hold. */
+void replica_witness_seen(struct replica *r, uint64_t now_ms, uint64_t id, const struct log_slot *slots);
 /* What another node has left there of the log; NULL: nothing (log_witness_copy()). */
 void replica_witness_copy(struct replica *r, uint64_t now_ms, uint64_t op, const void *bytes, size_t len_bytes);
 /* The session with qnetd is open, its claim was granted, or it has ended for any reason. */

@@ -167,6 +167,7 @@ static const struct {
 	{ 282, "a claim that qnetd has refused, or not answered, counts" },
 	{ 283, "sanlock's DEAD counts for a node that had no watchdog" },
 	{ 284, "a missing key counts where the node had a watchdog, before sanlock says DEAD" },
+	{ 286, "the witness has answered a lost node only when the node that has it now had its beat" },
 };
 
 /* What seeds meet less than once in a few hundred runs has a scenario that names it. */

@@ -509,6 +509,7 @@ void sim_qnetd_serve(uint8_t node);
 bool sim_witness_away(uint8_t node);
 void sim_witness_ask(uint8_t node, const struct log_out *out);
 void sim_witness_step(uint8_t node, uint32_t stage, uint32_t number);
+void sim_witness_look(uint8_t node);
 void sim_witness_crash(uint8_t node);
 void sim_witness_fault(const struct plan_step *step);
 void sim_witness_set(uint8_t node);

@@ -144,6 +144,15 @@ void sim_witness_step(uint8_t node, uint32_t stage, uint32_t number)
 	}
 }
 
+/* Every two seconds or so, as clusterd does without the log asking. */
+void sim_witness_look(uint8_t node)
+{
+	struct replica *r = sim.nodes[node].r;
+
+	if (sim.now % 2000 < 200 && r->st.witness.id && sim.plan.witness != PLAN_QNETD && !sim_witness_away(node))
+		replica_witness_seen(r, sim_now(node), r->st.witness.id, slots_of(r->st.witness.id));
+}
+
 /* What a process that is killed has sent lands, or never does. */
 void sim_witness_crash(uint8_t node)
 {

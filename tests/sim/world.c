@@ -228,6 +228,7 @@ static void handle(const struct sim_event *ev)
 		moment = sim_moment(ev->node, 0);
 		cl_moments_add(&n->moments, &moment);
 		replica_serving(n->r, sim_lun_serving(ev->node));
+		sim_witness_look(ev->node);
 		replica_timer(n->r, sim_now(ev->node), sim_wall(ev->node));
 		sim_qnetd_serve(ev->node);
 		sim_services_watch(ev->node);

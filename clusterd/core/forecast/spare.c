@@ -61,16 +61,10 @@ bool core_room_waits(const struct core_state *st, const struct core_room *room)
 
 void core_room_spare(const struct core_state *st, const struct core_room *room, uint8_t max, struct core_spare *out)
 {
-	unsigned voters = 0, here = 0, k;
-	uint8_t id;
+	core_nodes nodes = core_voters(st);
+	unsigned voters = (unsigned)__builtin_popcount(nodes), here = (unsigned)__builtin_popcount(nodes & st->members), k;
 
 	*out = (struct core_spare){ .vm = CORE_NONE };
-	for (id = 1; id <= CL_NODES_MAX; id++) {
-		if (st->nodes[id].state == CORE_NODE_UNUSED || !st->nodes[id].voter)
-			continue;
-		voters++;
-		here += (st->members & CORE_NODE_BIT(id)) != 0;
-	}
 	if (core_witness_wanted(st, voters)) {
 		voters++;
 		here++;

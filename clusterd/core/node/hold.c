@@ -54,10 +54,10 @@ void core_hold_ended(struct core_state *st, struct core_node *n, uint8_t asked_b
 	core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, core_cause(CORE_WHY_ENDED_VMS, asked_by, 0, 0));
 }
 
-/* A witness that qnetd has given to a node has answered only whom that node had heard: its owner speaks for it. */
+/* A witness that qnetd has given to a node has answered only whom that node had heard: its owner's word is for both. */
 static bool majority(const struct core_hold *h, bool by_owner)
 {
-	uint32_t said = h->said | (by_owner ? 1u << (CORE_WITNESS - 1) : 0);
+	uint32_t said = h->said | (h->witness || by_owner ? 1u << (CORE_WITNESS - 1) : 0);
 	unsigned need = (unsigned)__builtin_popcount(h->votes) / 2 + 1;
 
 	if (CORE_MUTANT(90))
@@ -93,7 +93,10 @@ void core_hold_said(struct core_state *st, const struct core_command *cmd)
 		lease_ms -= CORE_LEASE_STOP_MS; /* planted: a vmm stops at once */
 	lease_ms += CORE_RATES_MS(lease_ms);
 	until_ms = st->now_ms + (cmd->delta_ms < lease_ms ? lease_ms - cmd->delta_ms : 0);
-	h->said |= CORE_NODE_BIT(cmd->node);
+	if (cmd->node == CORE_WITNESS)
+		h->witness = true;
+	else
+		h->said |= CORE_NODE_BIT(cmd->node);
 	h->votes |= cmd->votes;
 	if (until_ms > h->until_ms)
 		h->until_ms = until_ms;
@@ -107,13 +110,19 @@ void core_hold_said(struct core_state *st, const struct core_command *cmd)
 		       core_cause(CORE_WHY_HOLD_KNOWN, 0, h->until_ms - st->now_ms, before_ms - h->until_ms));
 }
 
-bool core_hold_asks(const struct core_state *st, uint8_t lost, uint8_t node)
+static bool yet_to_speak(const struct core_state *st, const struct core_hold *h, uint8_t voter)
+{
+	if (voter == CORE_WITNESS)
+		return st->level >= CORE_LEVEL_WITNESS_HOLD && st->witness.voter && !h->witness;
+	return st->nodes[voter].state != CORE_NODE_UNUSED && st->nodes[voter].state != CORE_NODE_REMOVING &&
+	       !(h->said & CORE_NODE_BIT(voter));
+}
+
+bool core_hold_asks(const struct core_state *st, uint8_t lost, uint8_t voter)
 {
 	const struct core_node *n = &st->nodes[lost];
-	uint8_t state = st->nodes[node].state;
 
-	if (lost == node || state == CORE_NODE_UNUSED || state == CORE_NODE_REMOVING ||
-	    (st->holds[lost].said & CORE_NODE_BIT(node)))
+	if (lost == voter || !yet_to_speak(st, &st->holds[lost], voter))
 		return false;
 	return st->holds[lost].beats && (!n->loose || CORE_MUTANT(98)) && n->hold_until_ms > st->now_ms &&
 	       (n->state == CORE_NODE_LOST || n->state == CORE_NODE_FENCING || n->state == CORE_NODE_FENCED);

@@ -13,8 +13,8 @@ uint64_t core_hold_until(struct core_state *st, const struct core_node *n, enum 
 uint32_t core_hold_ask_ms(const struct core_state *st, const struct core_node *n);
 /* It was asked, and has: they are held no more. */
 void core_hold_ended(struct core_state *st, struct core_node *n, uint8_t asked_by);
-/* Another node is to say when it last answered this one. */
-bool core_hold_asks(const struct core_state *st, uint8_t lost, uint8_t node);
+/* Another node, or CORE_WITNESS, is to say when it last answered this one. */
+bool core_hold_asks(const struct core_state *st, uint8_t lost, uint8_t voter);
 /* It says when that was. */
 void core_hold_said(struct core_state *st, const struct core_command *cmd);
 

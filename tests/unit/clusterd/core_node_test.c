@@ -127,7 +127,7 @@ static void time_of_before_does_not_count(void)
 	}
 }
 
-static void says(uint8_t node, uint32_t incarnation, uint32_t ago_ms)
+static void says_of(uint32_t votes, uint8_t node, uint32_t incarnation, uint32_t ago_ms)
 {
 	struct core_command *cmd = flow_cmd(CORE_CMD_ANSWERED, "");
 
@@ -135,8 +135,35 @@ static void says(uint8_t node, uint32_t incarnation, uint32_t ago_ms)
 	cmd->peer = host;
 	cmd->incarnation = incarnation;
 	cmd->delta_ms = ago_ms;
-	cmd->votes = 7;
+	cmd->votes = votes;
 	flow_apply(cmd);
+}
+
+static void says(uint8_t node, uint32_t incarnation, uint32_t ago_ms)
+{
+	says_of(7, node, incarnation, ago_ms);
+}
+
+/* One of two nodes is no majority: the witness's word makes it one, and the newer answer counts. */
+static void hold_with_a_witness(void)
+{
+	const uint32_t whole_ms = CORE_TAKEOVER_MS + CORE_RATES_MS(CORE_TAKEOVER_MS);
+
+	for (uint32_t level = CORE_LEVEL_WITNESS_HOLD - 1; level <= CORE_LEVEL_WITNESS_HOLD; level++) {
+		uint32_t votes;
+		uint8_t other;
+
+		lose_host();
+		other = host == 1 ? 2 : 1;
+		votes = CORE_NODE_BIT(host) | CORE_NODE_BIT(other) | 1u << (CORE_WITNESS - 1);
+		st.level = level;
+		st.witness = (struct core_witness){ .id = 1, .place = "/share", .voter = true };
+		says_of(votes, other, st.nodes[host].incarnation, 7000);
+		CU_ASSERT_EQUAL(st.nodes[host].hold_until_ms, st.now_ms + CORE_TAKEOVER_MS);
+		says_of(votes, CORE_WITNESS, st.nodes[host].incarnation, 5000);
+		CU_ASSERT_EQUAL(st.nodes[host].hold_until_ms,
+				st.now_ms + (level < CORE_LEVEL_WITNESS_HOLD ? CORE_TAKEOVER_MS : whole_ms - 5000));
+	}
 }
 
 /* The hold counts from the newest answer, once a majority has spoken; before or after the proof. */
@@ -823,6 +850,7 @@ UNIT_MAIN("core node", { "a key that comes late", a_key_that_comes_late }, { "a 
 	  { "a stop that gets no answer", a_stop_that_gets_no_answer }, { "without a volume", without_a_volume }, { "a word takes the keys", a_word_takes_the_keys }, { "csvd of before", csvd_of_before_is_noticed }, { "reset ends with the boot", reset_ends_with_the_boot },
 	  { "every record is rendered", every_record_is_rendered }, { "csvd dies on a silent node", csvd_dies_on_a_silent_node }, { "proof, hold, start", proof_then_hold_then_start },
 	  { "the hold counts from the last answer", hold_counts_from_the_last_answer },
+	  { "the hold with a witness", hold_with_a_witness },
 	  { "a forced quorum holds from the fence", a_forced_quorum_holds_from_the_fence },
 	  { "no proof, no takeover", no_proof }, { "own reboot is proof", own_reboot_is_proof },
 	  { "a node is taken out", removed },

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "clusterd/core/vm/place.h"
 #include "tests/unit/unit.h"
 
 static void refused_whole(void)
@@ -34,6 +35,23 @@ static void refused_whole(void)
 	CU_ASSERT_EQUAL(st.settings.migrations_out, 3);
 	CU_ASSERT_EQUAL(st.settings.migrations_in, 1);
 	CU_ASSERT_EQUAL(flow_setting("spare", 4), -EINVAL);
+}
+
+/* Of four nodes one is away, and its vote rests: the other three survive a loss. */
+static void spare_knows_the_tie_break(void)
+{
+	struct core_spare spare;
+
+	flow_cluster();
+	st.nodes[4] = (struct core_node){ .id = 4, .state = CORE_NODE_DOWN, .voter = true };
+	core_spare(&st, CORE_NONE, 1, &spare);
+	CU_ASSERT_EQUAL(spare.limit, CORE_SPARE_QUORUM);
+	st.settings.tie_break = 1;
+	core_spare(&st, CORE_NONE, 1, &spare);
+	CU_ASSERT_EQUAL(spare.losses, 1);
+	st.level = CORE_LEVEL_VOTERS - 1;
+	core_spare(&st, CORE_NONE, 1, &spare);
+	CU_ASSERT_EQUAL(spare.losses, 0);
 }
 
 /* web (low) and db (high) on the same node, which is lost: db first. */
@@ -170,4 +188,5 @@ UNIT_MAIN("core policy", { "refused whole", refused_whole }, { "high first", hig
 	  { "but not for ever", high_first_but_not_for_ever },
 	  { "an operator does not queue", operator_does_not_queue },
 	  { "priority none", none_is_left_alone }, { "failover limit", failures_within_the_period },
-	  { "default limit", limit_by_nodes })
+	  { "default limit", limit_by_nodes },
+	  { "the spare knows the tie-break", spare_knows_the_tie_break })
