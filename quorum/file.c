@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A witness on a share or on a LUN.  It needs no lock and no reservation, so none is left behind by a node that dies or stands
+ * A witness on a share or on a LUN.  No node holds it exclusively, so nothing is left behind by a node that dies or stands
  * still: each node writes its own slot, and reads after that.  What it needs is that a write that was answered is seen by
  * whoever reads afterwards: hence O_DIRECT and O_DSYNC, and a file that never changes its size.
  */
@@ -142,15 +142,18 @@ int qrm_disk_make(const struct qrm_name *name, const char *device, char *error, 
 	return rc < 0 ? fail(error, cap_bytes, device, rc) : 0;
 }
 
-void qrm_disk_remove(const struct qrm_name *name, const char *device)
+int qrm_disk_remove(const struct qrm_name *name, const char *device)
 {
 	CL_CLEANUP_FREE uint8_t *block = aligned_alloc(QRM_BLOCK, QRM_BLOCK);
 	CL_CLEANUP_CLOSE int fd = open(device, O_RDWR | O_DIRECT | O_DSYNC | O_CLOEXEC);
+	int rc = !block ? -ENOMEM : fd < 0 ? -errno : read_all(fd, block, QRM_BLOCK);
 
-	if (!block || fd < 0 || read_all(fd, block, QRM_BLOCK) < 0 || qrm_header_check(name, block) != 0)
-		return;
+	if (rc == 0)
+		rc = qrm_header_check(name, block);
+	if (rc < 0)
+		return rc;
 	memset(block, 0, QRM_BLOCK);
-	(void)write_all(fd, block, QRM_BLOCK, 0);
+	return write_all(fd, block, QRM_BLOCK, 0);
 }
 
 static size_t place_at(unsigned place)

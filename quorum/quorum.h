@@ -53,6 +53,8 @@ void qrm_header_write(const struct qrm_name *name, uint8_t block[QRM_BLOCK]);
 /* 0; -ESTALE: another cluster's, or another witness of this one; -EBADMSG: it is none. */
 int qrm_header_check(const struct qrm_name *name, const uint8_t block[QRM_BLOCK]);
 void qrm_slot_write(const struct qrm_name *name, uint8_t node, const struct qrm_slot *slot, uint8_t block[QRM_BLOCK]);
+/* The node's reservation key on the witness's LUN. */
+uint64_t qrm_disk_key(const struct qrm_name *name, uint8_t node);
 /* Where the slot's next copy belongs. */
 size_t qrm_slot_offset(uint8_t node, uint64_t counter);
 /* The newest whole copy of each slot.  As qrm_header_check(), and -EBADMSG: both copies of a slot are damaged. */
@@ -67,8 +69,8 @@ int qrm_share_make(const struct qrm_name *name, const char *folder, bool local_t
 void qrm_share_remove(const struct qrm_name *name, const char *folder);
 /* Overwrites the beginning of the LUN behind the device, unless that is a witness already. */
 int qrm_disk_make(const struct qrm_name *name, const char *device, char *error, size_t cap_bytes);
-/* The LUN is nobody's again. */
-void qrm_disk_remove(const struct qrm_name *name, const char *device);
+/* The LUN is nobody's again.  -ESTALE, -EBADMSG: it is not this witness, or no longer. */
+int qrm_disk_remove(const struct qrm_name *name, const char *device);
 /* -EFBIG: there is no room for it. */
 int qrm_disk_copy_put(const struct qrm_name *name, const char *device, const void *bytes, size_t len_bytes);
 /* The newest one that is whole, or with older the one before it.  -ENODATA: there is none. *ret_bytes is malloc'ed. */

@@ -75,6 +75,11 @@ void qrm_slot_write(const struct qrm_name *name, uint8_t node, const struct qrm_
 	seal(block);
 }
 
+uint64_t qrm_disk_key(const struct qrm_name *name, uint8_t node)
+{
+	return 0xc6ull << 56 | (name->id & 0xffffffffffffull) << 8 | node;
+}
+
 size_t qrm_slot_offset(uint8_t node, uint64_t counter)
 {
 	return QRM_BLOCK * (1u + (size_t)(node - 1u) * QRM_COPIES + counter % QRM_COPIES);

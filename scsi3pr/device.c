@@ -350,6 +350,25 @@ int scsi3pr_reserve(struct scsi3pr_dev *dev, uint64_t key, unsigned type, unsign
 	return 0;
 }
 
+int scsi3pr_guard(struct scsi3pr_dev *dev, uint64_t key, bool lost)
+{
+	struct scsi3pr_reservation now;
+	int ret = scsi3pr_reservation_read(dev, &now);
+
+	if (ret == 0)
+		ret = scsi3pr_keys_read(dev, &dev->keys);
+	if (ret < 0)
+		return ret;
+	if (now.held && now.type != SCSI3PR_WRITE_EXCLUSIVE_AR)
+		return fail(dev, -EBADE, "guard: somebody else has reserved it");
+	if (now.held && !lost && scsi3pr_keys_have(&dev->keys, key))
+		return 0;
+	ret = scsi3pr_register(dev, key, true);
+	if (ret == -EOPNOTSUPP)
+		ret = scsi3pr_register(dev, key, false);
+	return ret < 0 ? ret : scsi3pr_reserve(dev, key, SCSI3PR_WRITE_EXCLUSIVE_AR, NULL);
+}
+
 int scsi3pr_release(struct scsi3pr_dev *dev, uint64_t key, unsigned type)
 {
 	const struct scsi3pr_out_list list = { .key = key };

@@ -146,6 +146,13 @@ int scsi3pr_preempt(struct scsi3pr_dev *dev, uint64_t key, uint64_t victim_key, 
 int scsi3pr_clear(struct scsi3pr_dev *dev, uint64_t key);
 
 /*
+ * Keeps strangers from writing to a LUN that is never fenced (a witness): registers key for this nexus and reserves with type 7,
+ * unless both is so already.  lost: a write of this nexus had a conflict, so register although key is there.  -EBADE, and nothing
+ * is registered, if the LUN is reserved with another type.
+ */
+int scsi3pr_guard(struct scsi3pr_dev *dev, uint64_t key, bool lost);
+
+/*
  * The second key of an incarnation, used while one of its paths is given up: see scsi3pr_path_fence().
  */
 uint64_t scsi3pr_second_key(uint64_t key);

@@ -335,14 +335,15 @@ static void witness_print(const json_t *witness)
 
 	if (!json_is_object(witness))
 		return;
-	printf("witness: %s %s: %s; %s%s%s\n", ctl_text(witness, "kind"), ctl_text(witness, "place"),
+	printf("witness: %s %s: %s; %s%s%s%s\n", ctl_text(witness, "kind"), ctl_text(witness, "place"),
 	       strcmp(vote, "yes") == 0	    ? "it has a vote" :
 	       strcmp(vote, "leaving") == 0 ? "its vote is being withdrawn" :
 	       strcmp(ctl_text(witness, "kind"), "qnetd") == 0 ?
 					      "it has no vote: that needs an even number of nodes, each with a session" :
 					      "it has no vote, for the nodes' votes are odd in number",
 	       trouble[0] ? "NO ANSWER: " : "it answers this node", trouble,
-	       json_is_true(json_object_get(witness, "copied")) ? ", and has a copy of the configuration" : "");
+	       json_is_true(json_object_get(witness, "copied")) ? ", and has a copy of the configuration" : "",
+	       json_is_true(json_object_get(witness, "reserved")) ? "; it is reserved for the nodes" : "");
 }
 
 static bool has_power_device(const json_t *devices, const char *node)

@@ -46,6 +46,7 @@ static void own_votes(const struct cd_host *host, struct cd_host_status *status)
 	status->witness_error = r->arbiter.id && !host->witness_seen ? "this node has had no session with qnetd since clusterd started" :
 								       host->witness_error;
 	status->witness_copied = host->witness_copied && host->witness_copied >= r->log.commit.seq;
+	status->witness_guarded = host->witness_guarded;
 	status->witness_misses = log_witness_misses(&r->log);
 }
 

@@ -81,6 +81,8 @@ struct cd_host {
 	uint64_t witness_op;	      /* what the log waits for; 0: nothing */
 	uint64_t witness_until_ms, witness_look_ms;
 	bool witness_seen; /* it was looked at */
+	bool witness_guarded;	   /* its LUN was reserved at the last look ... */
+	uint64_t witness_guard_ms; /* ... and when the next one is due */
 	uint64_t witness_copied; /* the log was left there up to this entry */
 	bool witness_older; /* which of its copies of the log is read next */
 	struct cd_witness_place witness_place; /* as asked last */

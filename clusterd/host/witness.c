@@ -19,7 +19,8 @@
 #include "scsi3pr/scsi3pr.h"
 
 #define ANSWER_MS 3000u /* who holds the witness must be heard by it each 5 s (replica/beat.c) */
-#define LOOK_MS	  10000u
+#define LOOK_MS	  2000u /* a hold counts from when a slot was first seen, so this may add to it (replica/answered.c) */
+#define GUARD_MS  10000u
 
 struct question {
 	struct cd_job job;
@@ -27,7 +28,7 @@ struct question {
 	struct cd_witness_place at;
 	char device[QRM_PATH_MAX]; /* of a LUN: where it was last, and where it is now */
 	uint8_t node;
-	uint64_t op; /* 0: for people only */
+	uint64_t op; /* 0: the log has not asked */
 	bool writes;
 	bool leaves; /* ... and, on a LUN, leaves a copy of the log before */
 	bool takes;  /* only what another node has left there */
@@ -35,6 +36,9 @@ struct question {
 	uint64_t commit, seq; /* leaves: the log's, and its end; seq 0: it is not there */
 	void *copy;
 	size_t copy_bytes;
+	uint64_t key; /* of this node on the witness's LUN; 0: that is not reserved */
+	bool guards;  /* see to the reservation, too */
+	bool guarded; /* ... and it is there */
 	struct qrm_slot mine;
 	struct qrm_slot slots[CL_NODES_MAX + 1];
 	int rc;
@@ -69,13 +73,37 @@ static int exchange(struct question *q, const char *path)
 	return qrm_exchange(&q->at.name, path, q->node, q->writes ? &q->mine : NULL, q->slots, q->error, sizeof(q->error));
 }
 
+static bool guard(const struct question *q, const char *device, bool lost)
+{
+	struct scsi3pr_dev *dev;
+	int rc = scsi3pr_open(device, 0, &dev, NULL);
+
+	if (rc < 0)
+		return false;
+	rc = scsi3pr_guard(dev, q->key, lost);
+	scsi3pr_close(dev);
+	return rc == 0;
+}
+
+/* A key is registered only where the witness's header was read: a write is tried only after that. */
+static int disk_exchange(struct question *q)
+{
+	int rc = exchange(q, q->device);
+
+	if (rc == -EBADE && q->writes && q->key && guard(q, q->device, true))
+		rc = exchange(q, q->device);
+	if (rc == 0 && q->guards)
+		q->guarded = guard(q, q->device, false);
+	return rc;
+}
+
 /* By the path that worked last, or by any. */
 static void disk_run(struct question *q)
 {
 	struct scsi3pr_lun lun;
 	int rc;
 
-	q->rc = q->device[0] ? exchange(q, q->device) : -ENODEV;
+	q->rc = q->device[0] ? disk_exchange(q) : -ENODEV;
 	if (q->rc == 0 || q->rc == -ENODATA)
 		return;
 	rc = scsi3pr_lun_find(q->at.place, &lun);
@@ -87,7 +115,7 @@ static void disk_run(struct question *q)
 	}
 	for (unsigned i = 0; q->rc < 0 && i < lun.n_paths; i++) {
 		snprintf(q->device, sizeof(q->device), "%s", lun.path[i]);
-		q->rc = exchange(q, q->device);
+		q->rc = disk_exchange(q);
 	}
 }
 
@@ -121,18 +149,20 @@ static void look_note(struct cd *cd, const char *error)
 	snprintf(host->witness_error, sizeof(host->witness_error), "%s", error);
 }
 
-static void answer(struct cd *cd, uint64_t op, const struct qrm_slot *slots)
+static void slots_convert(const struct qrm_slot *slots, struct log_slot out[CL_NODES_MAX + 1])
 {
-	struct log_slot out[CL_NODES_MAX + 1];
-
-	for (unsigned id = 0; slots && id <= CL_NODES_MAX; id++)
+	for (unsigned id = 0; id <= CL_NODES_MAX; id++)
 		out[id] = (struct log_slot){
 			.counter = slots[id].counter,
 			.promised = slots[id].promised,
 			.held = slots[id].held,
 			.mark = { .epoch = slots[id].epoch, .seq = slots[id].seq, .hash = slots[id].hash },
 		};
-	replica_witness(cd->host->replica, cd_now_ms(), op, slots ? out : NULL);
+}
+
+static void answer(struct cd *cd, uint64_t op, const struct log_slot *slots)
+{
+	replica_witness(cd->host->replica, cd_now_ms(), op, slots);
 	cd_host_notify(cd);
 }
 
@@ -156,6 +186,7 @@ static void copy_done(struct cd *cd, struct question *q)
 static void done(struct cd_job *job)
 {
 	struct question *q = (struct question *)job;
+	struct log_slot slots[CL_NODES_MAX + 1];
 	struct cd *cd = q->cd;
 
 	cd->host->witness_busy--;
@@ -169,14 +200,25 @@ static void done(struct cd_job *job)
 		cd->host->witness_copied = q->seq;
 	if (q->rc == 0)
 		memcpy(cd->host->witness_device, q->device, sizeof(q->device));
+	if (q->guards)
+		cd->host->witness_guarded = q->guarded;
+	slots_convert(q->slots, slots);
 	if (q->op && q->op == cd->host->witness_op) {
 		cd->host->witness_op = 0;
-		answer(cd, q->op, q->rc < 0 ? NULL : q->slots);
+		answer(cd, q->op, q->rc < 0 ? NULL : slots);
+	} else if (q->rc == 0) {
+		replica_witness_seen(cd->host->replica, cd_now_ms(), q->at.name.id, slots);
 	}
 	free(q);
 }
 
-/* out NULL: for people only. */
+/* Nodes of a release before that level could not write to a reserved LUN. */
+static uint64_t key_of(const struct cd *cd, const struct cd_witness_place *at)
+{
+	return at->place[0] != '/' && cd_state(cd)->level >= CORE_LEVEL_GUARD ? qrm_disk_key(&at->name, (uint8_t)cd->self->id) : 0;
+}
+
+/* out NULL: the log has not asked. */
 static void ask(struct cd *cd, const struct log_out *out)
 {
 	const struct log_slot *slot = out ? out->slot : NULL;
@@ -202,6 +244,10 @@ static void ask(struct cd *cd, const struct log_out *out)
 	memcpy(q->at.place, w->place, sizeof(q->at.place));
 	cd->host->witness_place = q->at;
 	memcpy(q->device, cd->host->witness_device, sizeof(q->device));
+	q->key = key_of(cd, &q->at);
+	q->guards = q->key && !q->takes && cd_now_ms() >= cd->host->witness_guard_ms;
+	if (q->guards)
+		cd->host->witness_guard_ms = cd_now_ms() + GUARD_MS;
 	if (slot) {
 		q->writes = true;
 		q->mine = (struct qrm_slot){
@@ -277,9 +323,21 @@ void cd_witness_ask(struct cd *cd, const struct replica_out *out)
 	}
 	host->witness_op = out->log->op;
 	host->witness_until_ms = cd_now_ms() + ANSWER_MS;
-	/* One may be asked for people; more than that, and the thread hangs: no answer, then. */
+	/* One may be our own look; more than that, and the thread hangs: no answer, then. */
 	if (host->witness_busy < 2)
 		ask(cd, out->log);
+}
+
+/* Who wipes the header takes all keys along, also those of nodes that are away.  The others may have registered since. */
+static void disk_remove(const struct question *q)
+{
+	bool wiped = qrm_disk_remove(&q->at.name, q->device) == 0;
+	struct scsi3pr_dev *dev;
+
+	if (!q->key || scsi3pr_open(q->device, 0, &dev, NULL) < 0)
+		return;
+	(void)(wiped ? scsi3pr_clear(dev, q->key) : scsi3pr_unregister(dev, q->key));
+	scsi3pr_close(dev);
 }
 
 static void remove_run(struct cd_job *job)
@@ -289,7 +347,7 @@ static void remove_run(struct cd_job *job)
 	if (q->at.place[0] == '/')
 		qrm_share_remove(&q->at.name, q->at.place);
 	else if (q->device[0])
-		qrm_disk_remove(&q->at.name, q->device);
+		disk_remove(q);
 }
 
 static void remove_done(struct cd_job *job)
@@ -307,6 +365,7 @@ static void removed(struct cd *cd)
 		abort();
 	q->job = (struct cd_job){ .run = remove_run, .done = remove_done };
 	q->at = host->witness_place;
+	q->key = key_of(cd, &q->at);
 	memcpy(q->device, host->witness_device, sizeof(q->device));
 	memset(&host->witness_place, 0, sizeof(host->witness_place));
 	host->witness_device[0] = '\0';
@@ -321,7 +380,8 @@ void cd_witness_keep(struct cd *cd)
 	if (!cd_state(cd)->witness.id) {
 		if (host->witness_place.name.id)
 			removed(cd);
-		host->witness_seen = false;
+		host->witness_seen = host->witness_guarded = false;
+		host->witness_guard_ms = 0;
 		host->witness_error[0] = '\0';
 		return;
 	}
@@ -334,7 +394,7 @@ void cd_witness_keep(struct cd *cd)
 		look_note(cd, "the witness does not answer");
 		answer(cd, op, NULL);
 	}
-	/* Only one node asks it for the log: the others want to know, too, whether they could. */
+	/* Only one node asks it for the log: the others want to know whether they could, and when it was written. */
 	if (!host->witness_busy && !host->witness_op && now >= host->witness_look_ms)
 		ask(cd, NULL);
 }

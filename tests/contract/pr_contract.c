@@ -113,6 +113,24 @@ static void who_may_write(const struct pr_target *t)
 	       scsi3pr_dev_read_block0(t->c) == 0 && write_block(t->c) == -EBADE);
 }
 
+static void guard(const struct pr_target *t)
+{
+	uint32_t before;
+
+	start(t, "a witness's guard");
+	EXPECT("the first node reserves", scsi3pr_guard(t->a, KEY_A, false) == 0 && reserved(t->c, 7));
+	EXPECT("the second one joins", write_block(t->b) == -EBADE && scsi3pr_guard(t->b, KEY_B, false) == 0);
+	EXPECT("only they write", write_block(t->a) == 0 && write_block(t->b) == 0 && write_block(t->c) == -EBADE);
+	scsi3pr_keys_read(t->a, &keys);
+	before = keys.generation;
+	EXPECT("a second look changes nothing",
+	       scsi3pr_guard(t->a, KEY_A, false) == 0 && have(t->a, KEY_A) && keys.generation == before);
+	EXPECT("another path of a node joins after its conflict", scsi3pr_guard(t->c, KEY_A, true) == 0 && write_block(t->c) == 0);
+	start(t, "... leaves a volume alone");
+	EXPECT("members", members(t));
+	EXPECT("no key is registered there", scsi3pr_guard(t->c, KEY_C, true) == -EBADE && !have(t->a, KEY_C));
+}
+
 static void holder_leaves(const struct pr_target *t)
 {
 	start(t, "the holder unregisters (why type 5 is not used)");
@@ -325,6 +343,7 @@ unsigned pr_contract_run(const struct pr_target *t)
 	failed = checked = 0;
 	registration(t);
 	who_may_write(t);
+	guard(t);
 	holder_leaves(t);
 	fence(t);
 	self_registration(t);

@@ -269,8 +269,9 @@ int qrm_disk_make(const struct qrm_name *name, const char *device, char *error, 
 	return 0;
 }
 
-void qrm_disk_remove(const struct qrm_name *name, const char *device)
+int qrm_disk_remove(const struct qrm_name *name, const char *device)
 {
+	return 0;
 }
 
 int qrm_qnetd_connect(const char *address)

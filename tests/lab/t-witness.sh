@@ -36,6 +36,7 @@ lab power-off n1
 cut=$SECONDS
 wait_for 300 "the VM runs on n2" vm_is w "running n2" n2
 say "after $((SECONDS - cut)) s"
+ctl n2 events --since 0 | grep "its VMs have stopped for certain" || fail "the hold did not count from the last answer"
 wait_for 120 "n1's vote rests, and then the witness's" votes_are n2 "1 of 1"
 ctl n2 cluster set --retry-ms 2100 || fail "a change by n2 alone"
 
@@ -81,6 +82,13 @@ lun=$(ctl n1 lun list --json | jq -r '[.luns[] | select(.volume != "vol1") | .id
 ctl n1 witness set disk "$lun" || fail "witness set"
 wait_for 60 "the LUN has a vote" votes_are n1 "3 of 3"
 refused "is the cluster's witness" volume add vol2 --lun "$lun"
+device=/dev/disk/by-id/wwn-0x${lun#naa.}
+keys() { on n1 sg_persist -n -i -k "$device" | grep -o '0xc6[0-9a-f]\{14\}' | sort -u; }
+guarded() { [ "$(keys | wc -l)" = 2 ] && on n1 sg_persist -n -i -r "$device" | grep -q "Write Exclusive, all registrants"; }
+wait_for 60 "the LUN is reserved for both nodes" guarded
+wait_for 60 "n2 says so" says n2 "reserved for the nodes"
+on n1 sg_persist -n -o -C -K "$(keys | head -n 1)" "$device" || fail "no CLEAR"
+wait_for 60 "it is reserved again after a stranger has cleared it" guarded
 place=$(vm_at w n1 | sed -n 's/^running //p')
 [ "$place" = n1 ] && other=n2 || other=n1
 lab power-off "$place"
@@ -103,3 +111,8 @@ wait_for 300 "the VM runs on $place" vm_is w "running $place" "$place"
 lab power-on $other || fail "power-on"
 for node in n1 n2; do wait_for 300 "$node sees both up" all_up 2 $node; done
 is 2500 "$(ctl $other status --json | jq -r '.settings["retry-ms"]')" "nothing that was acknowledged is lost"
+
+wait_for 300 "all three vote" votes_are n1 "3 of 3"
+ctl n1 witness remove || fail "witness remove"
+unguarded() { on n1 sg_persist -n -i -k "$device" | grep -q "NO registered"; }
+wait_for 60 "no key is left on the LUN" unguarded
