@@ -98,10 +98,16 @@ static int state_verify(struct scsi3pr_dev *dev, uint64_t own_key, struct scsi3p
 
 /* Incarnations are counted from 1 and never get here. */
 #define SECOND_KEY_BIT (1ull << 31)
+#define TRIAL_KEY_BIT  (1ull << 30)
 
 uint64_t scsi3pr_second_key(uint64_t key)
 {
 	return key ^ SECOND_KEY_BIT;
+}
+
+uint64_t scsi3pr_trial_key(uint64_t key)
+{
+	return (key & ~SECOND_KEY_BIT) | TRIAL_KEY_BIT;
 }
 
 /*
@@ -117,6 +123,17 @@ static uint64_t victim_listed(const struct scsi3pr_dev *dev, uint64_t own_key, u
 	if (SCSI3PR_MUTANT(2))
 		return 0; /* planted: a fence takes one of the keys */
 	return second != own_key && scsi3pr_keys_have(&dev->keys, second) ? second : 0;
+}
+
+/*
+ * The same, or else its trial key.  That one is no sign of life and no proof, but it could become the victim's key until it was
+ * seen absent together with the other two (scsi3pr_path_admit()).
+ */
+static uint64_t any_listed(const struct scsi3pr_dev *dev, uint64_t own_key, uint64_t victim_key)
+{
+	uint64_t key = victim_listed(dev, own_key, victim_key), trial = scsi3pr_trial_key(victim_key);
+
+	return key || SCSI3PR_MUTANT(4) || !scsi3pr_keys_have(&dev->keys, trial) ? key : trial;
 }
 
 static void absent(struct scsi3pr_dev *dev, uint64_t victim_key, struct scsi3pr_fence *fence)
@@ -183,14 +200,14 @@ static void verify_after(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t vic
 #define PREEMPT_TRIES 8u
 
 /*
- * Preempts until neither key of the victim is listed, whoever removed them; the reset that follows ends commands still
+ * Preempts until no key of the victim is listed, whoever removed them; the reset that follows ends commands still
  * under way.  True if we removed one; else there is a verdict.
  */
 static bool preempt_all(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t victim_key,
 			unsigned type, struct scsi3pr_fence *fence)
 {
 	struct scsi3pr_reservation now;
-	uint64_t key = victim_listed(dev, own_key, victim_key);
+	uint64_t key = any_listed(dev, own_key, victim_key);
 	bool taken = false;
 
 	for (unsigned i = 0; key && i < PREEMPT_TRIES; i++) {
@@ -211,17 +228,20 @@ static bool preempt_all(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t vict
 			verdict_error(fence, dev, ret);
 			return false;
 		} else {
-			taken = true;
+			taken = taken || key == victim_listed(dev, own_key, victim_key);
 			if (scsi3pr_keys_read(dev, &dev->keys) < 0) {
 				verdict(fence, SCSI3PR_UNKNOWN, -ETIMEDOUT, "%s", dev->error);
 				return false;
 			}
 		}
-		key = victim_listed(dev, own_key, victim_key);
+		key = any_listed(dev, own_key, victim_key);
 	}
-	if (!taken)
+	if (key)
+		verdict(fence, SCSI3PR_FAILED, -EIO, "%s: PREEMPT AND ABORT answered GOOD but key 0x%016" PRIx64 " is still there",
+			dev->name, key);
+	else if (!taken)
 		absent(dev, victim_key, fence);
-	return taken;
+	return taken && !key;
 }
 
 void scsi3pr_fence(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t victim_key,
@@ -260,7 +280,7 @@ static int absent_verify(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t abs
 
 	if (ret < 0)
 		return ret;
-	absent_key = victim_listed(dev, own_key, absent_key);
+	absent_key = any_listed(dev, own_key, absent_key);
 	if (!absent_key)
 		return 0;
 	verdict(fence, SCSI3PR_FAILED, -EEXIST, "%s: key 0x%016" PRIx64 " is registered", dev->name,

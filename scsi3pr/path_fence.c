@@ -18,17 +18,35 @@
 #include <stdio.h>
 #include <string.h>
 
+/* With APTPL where the target has it.  from 0: the path must not be registered. */
+static int key_replace(struct scsi3pr_dev *path, uint64_t from, uint64_t key)
+{
+	int ret = scsi3pr_register_exact(path, from, key, true);
+
+	return ret == -EOPNOTSUPP ? scsi3pr_register_exact(path, from, key, false) : ret;
+}
+
 /* Changes this path to key; it must have one of the other two. */
 static int key_change(struct scsi3pr_dev *path, uint64_t from, uint64_t or_from, uint64_t key)
 {
-	bool aptpl = true;
-	int ret = scsi3pr_register_exact(path, from, key, aptpl);
+	int ret = key_replace(path, from, key);
 
-	if (ret == -EOPNOTSUPP) {
-		aptpl = false;
-		ret = scsi3pr_register_exact(path, from, key, aptpl);
-	}
-	return ret == -EBADE ? scsi3pr_register_exact(path, or_from, key, aptpl) : ret;
+	return ret == -EBADE ? key_replace(path, or_from, key) : ret;
+}
+
+int scsi3pr_path_admit(struct scsi3pr_dev *path, uint64_t key)
+{
+	uint64_t trial = scsi3pr_trial_key(key);
+	int ret = key_replace(path, 0, trial);
+
+	if (ret == 0)
+		ret = scsi3pr_keys_read(path, &path->keys);
+	if (ret < 0)
+		return ret;
+	if (scsi3pr_keys_have(&path->keys, key) || SCSI3PR_MUTANT(5))
+		return key_replace(path, trial, key);
+	(void)scsi3pr_unregister(path, trial);
+	return -ENOKEY;
 }
 
 int scsi3pr_register_held(struct scsi3pr_dev *path, uint64_t key)

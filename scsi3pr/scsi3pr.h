@@ -156,6 +156,8 @@ int scsi3pr_guard(struct scsi3pr_dev *dev, uint64_t key, bool lost);
  * The second key of an incarnation, used while one of its paths is given up: see scsi3pr_path_fence().
  */
 uint64_t scsi3pr_second_key(uint64_t key);
+/* The key that a path has while it is being admitted: see scsi3pr_path_admit(). */
+uint64_t scsi3pr_trial_key(uint64_t key);
 
 enum scsi3pr_proof {
 	SCSI3PR_FENCED = 0, /* sufficient: our own P&A and LUN reset, for a key that was present */
@@ -176,7 +178,7 @@ struct scsi3pr_fence {
 };
 
 /*
- * Fences victim_key, and with it the second key of that incarnation: own key and an all-registrants
+ * Fences victim_key, and with it the second and trial keys of that incarnation: own key and an all-registrants
  * reservation verified, victim's key seen, PREEMPT AND ABORT answered GOOD until neither key is
  * listed, LOGICAL UNIT RESET done (it ends commands under way where the target's abort does not;
  * other nodes' kernels send theirs again), victim's keys verified gone, own key and the reservation
@@ -215,6 +217,15 @@ int scsi3pr_qualify(struct scsi3pr_dev *dev, uint64_t own_key);
  */
 int scsi3pr_path_fence(struct scsi3pr_dev *const *paths, unsigned n, uint64_t key,
 		       struct scsi3pr_fence *ret_fence);
+
+/*
+ * Registers key on a path that has none, only if this incarnation is not fenced.  The path takes the trial key; if key is still
+ * listed after that, it changes to key.  A fence removes the trial key too, so the change fails if one came in between.
+ *
+ * The caller has seen a conflict on this path, and after that made sure that no data goes by it: the trial key permits writes.
+ * 0; -ENOKEY or -EBADE: it was not registered; other errors may leave the trial key there, for scsi3pr_unregister().
+ */
+int scsi3pr_path_admit(struct scsi3pr_dev *path, uint64_t key);
 
 /*
  * True if key is registered by n nexuses, and no two of them differ only in the session.  LIO keeps one "registered"

@@ -98,7 +98,7 @@ bool core_node_up(const struct core_state *st, uint8_t id)
 	return core_node_ok(st, id) && st->nodes[id].state == CORE_NODE_UP;
 }
 
-/* Bit 31 of the incarnation is left to the second key of a node that gives up a path (scsi3pr_second_key()). */
+/* Bits 31 and 30 of the incarnation are left to a node's paths: scsi3pr_second_key(), scsi3pr_trial_key(). */
 uint64_t core_pr_key(const struct core_state *st, uint8_t node, uint32_t incarnation)
 {
 	uint64_t cluster = cl_crc32c(0, st->uuid, sizeof(st->uuid)) & 0xffffu;

@@ -25,7 +25,7 @@ typedef void (*fence_step)(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t v
 /*
  * Tries one path after the other until one answers.  An unknown outcome never becomes proof because
  * a later path says "the key is absent": our own command may have removed the key while its abort
- * is still running.  A path that came back after the admission is not registered and can do
+ * is still running.  A path that has just come back is not registered and can do
  * nothing; another one is.  Returns the path that answered, or NULL.
  */
 static const char *fence_by_any(struct cd_effect *fx, struct cd_paths *paths, fence_step step, struct scsi3pr_fence *ret_fence)

@@ -2,7 +2,7 @@
 /*
  * Effects on LUNs: admission to a volume, formatting, and the way out.  A key is only ever
  * registered here, as part of an admission that the log ordered for this
- * incarnation, and never because it was found missing.
+ * incarnation, and never because it was found missing.  (The watch extends it to further paths while it stands.)
  */
 #include <errno.h>
 #include <stdio.h>

@@ -408,6 +408,8 @@ static void watches_keep(struct cd *cd)
 			watch_end(cd->effects, i);
 		if (want && !cd->effects->watches[i])
 			watch_begin(cd, i, self->pr_key);
+		if (cd->effects->watches[i] && st->level >= CORE_LEVEL_TRIAL)
+			cd_watch_admit_paths(cd->effects->watches[i]);
 	}
 }
 

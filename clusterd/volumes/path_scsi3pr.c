@@ -72,7 +72,7 @@ static enum scsi3pr_health health_of(const char *path, uint64_t key, struct scsi
 	return check.health;
 }
 
-/* Those that answer and are registered.  A path that came back after the admission is not. */
+/* Those that answer and are registered.  A path that has just come back is not. */
 static int others_open(const char *id, uint64_t key, const char *dead, struct others *others,
 		       char *text)
 {

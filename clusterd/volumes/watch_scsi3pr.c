@@ -11,6 +11,8 @@
  * nothing about the reservation: how long it has been silent is reported each second, and the core decides how
  * long is too long. Where the LUN has several paths, I/O first moves to one that answers (path_scsi3pr.c); silence
  * is reported only if none does.
+ *
+ * A second thread registers paths that have returned or are new.  It waits for dead paths, which the first one must not.
  */
 #include "clusterd/volumes/watch_scsi3pr.h"
 
@@ -34,15 +36,17 @@
 
 #define DOWN_MS	    5000
 #define APTPL_LOOKS 60u
+#define PATHS_MS    30000
+#define FABRIC_MS   10000 /* so long a command may be on its way (FC's R_A_TOV) */
 
-/* The thread's own but for stop; two references: the loop's and the thread's. */
+/* Constant but for the atomics; the loop, each thread and each notice have a reference. */
 struct cd_watch {
 	struct cd *cd;
 	char volume[CL_NAME_MAX];
 	char lun[CORE_LUN_MAX];
 	uint64_t key;
 	int wake_fd;
-	atomic_bool stop;
+	atomic_bool stop, admits;
 	atomic_int refs;
 };
 
@@ -60,7 +64,7 @@ struct watch_state {
 struct watch_notice {
 	struct cd_watch *watch;
 	char text[SCSI3PR_TEXT_MAX + 64];
-	enum { NOTICE_TEXT, NOTICE_SEEN, NOTICE_LOST, NOTICE_MUTE, NOTICE_APTPL, NOTICE_PATH } what;
+	enum { NOTICE_TEXT, NOTICE_SEEN, NOTICE_LOST, NOTICE_MUTE, NOTICE_APTPL, NOTICE_PATH, NOTICE_ADMITTED } what;
 	uint64_t ms; /* SEEN: all was well when the look began, then; MUTE: for so long there was no
 			answer */
 };
@@ -99,6 +103,9 @@ static void notice_run(void *arg)
 		case NOTICE_PATH:
 			cd_host_event(cd, "local", watch->volume, "path dead", "path changed",
 				      notice->text);
+			break;
+		case NOTICE_ADMITTED:
+			cd_host_event(cd, "local", watch->volume, "path unused", "path registered", notice->text);
 			break;
 		default:
 			cl_warning("volume %s: %s", watch->volume, notice->text);
@@ -314,6 +321,68 @@ static bool looked(struct cd_watch *watch, struct watch_state *s, uint64_t looke
 	return false;
 }
 
+/* False: the watch has ended. */
+static bool rest(struct cd_watch *watch, int ms)
+{
+	struct pollfd pfd = { .fd = watch->wake_fd, .events = POLLIN };
+
+	poll(&pfd, 1, ms);
+	return !atomic_load(&watch->stop);
+}
+
+/* Asked after a conflict on that path: a path without a key cannot become the data's. */
+static bool carries_no_data(const struct cd_watch *watch, const char *path)
+{
+	struct watch_state s = { 0 };
+
+	data_path_ask(watch, &s);
+	return s.data[0] && !s.changing && strcmp(s.data, path) != 0;
+}
+
+static void path_admit(struct cd_watch *watch, struct scsi3pr_dev *dev)
+{
+	uint64_t trial = scsi3pr_trial_key(watch->key);
+	char text[SCSI3PR_TEXT_MAX + 64];
+	struct scsi3pr_check check;
+	struct scsi3pr_keys keys;
+	int rc;
+
+	if (scsi3pr_keys_read(dev, &keys) < 0)
+		return;
+	if (scsi3pr_keys_have(&keys, trial))
+		(void)scsi3pr_unregister(dev, trial); /* of an admission that was cut off */
+	scsi3pr_check(dev, watch->key, &check);
+	if (check.health != SCSI3PR_LOST_NEXUS || !rest(watch, FABRIC_MS) || !carries_no_data(watch, scsi3pr_name(dev)) ||
+	    atomic_load(&watch->stop))
+		return;
+	rc = scsi3pr_path_admit(dev, watch->key);
+	snprintf(text, sizeof(text), rc == 0 ? "path %.64s answers, and has this node's key now" :
+					       "path %.64s answers, but could not be registered: %.150s",
+		 scsi3pr_name(dev), rc == -ENOKEY ? "this node's key is gone" : scsi3pr_error(dev));
+	notice_post(watch, rc == 0 ? NOTICE_ADMITTED : NOTICE_TEXT, 0, text);
+}
+
+static void *paths_thread(void *arg)
+{
+	struct cd_watch *watch = arg;
+
+	while (rest(watch, PATHS_MS)) {
+		struct scsi3pr_lun lun;
+		struct scsi3pr_dev *dev;
+
+		if (!atomic_load(&watch->admits) || scsi3pr_lun_find(watch->lun, &lun) < 0 || lun.n_paths < 2)
+			continue;
+		for (unsigned i = 0; i < lun.n_paths; i++) {
+			if (scsi3pr_open(lun.path[i], 10000, &dev, NULL) < 0)
+				continue;
+			path_admit(watch, dev);
+			scsi3pr_close(dev);
+		}
+	}
+	watch_put(watch);
+	return NULL;
+}
+
 static void *watch_thread(void *arg)
 {
 	struct cd_watch *watch = arg;
@@ -321,7 +390,6 @@ static void *watch_thread(void *arg)
 	unsigned next = 0, looks = 0;
 
 	while (!atomic_load(&watch->stop)) {
-		struct pollfd pfd = { .fd = watch->wake_fd, .events = POLLIN };
 		struct scsi3pr_check check = { .health = SCSI3PR_NO_ANSWER };
 		uint64_t now_ms = cd_now_ms();
 
@@ -339,7 +407,7 @@ static void *watch_thread(void *arg)
 		} else if (check.health == SCSI3PR_HEALTHY && looks++ % APTPL_LOOKS == 0) {
 			aptpl_look(watch, s.dev);
 		}
-		poll(&pfd, 1, CD_WATCH_MS);
+		rest(watch, CD_WATCH_MS);
 	}
 	scsi3pr_close(s.dev);
 	watch_put(watch);
@@ -365,7 +433,17 @@ struct cd_watch *cd_watch_start(struct cd *cd, const char *volume, const char *l
 		free(watch);
 		return NULL;
 	}
+	atomic_fetch_add(&watch->refs, 1);
+	if (cd_thread_start(paths_thread, watch, 0) != 0) {
+		cl_warning("volume %s: paths that return are not registered: no thread", volume);
+		watch_put(watch);
+	}
 	return watch;
+}
+
+void cd_watch_admit_paths(struct cd_watch *watch)
+{
+	atomic_store(&watch->admits, true);
 }
 
 void cd_watch_stop(struct cd_watch *watch)

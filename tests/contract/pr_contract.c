@@ -273,6 +273,26 @@ static void path_given_up(const struct pr_target *t)
 		       scsi3pr_register_held(t->c, KEY_A) == -EBADE && write_block(t->c) == -EBADE);
 }
 
+static void path_admitted(const struct pr_target *t)
+{
+	uint64_t trial = scsi3pr_trial_key(KEY_A);
+	struct scsi3pr_fence f;
+
+	if (!t->has_abort)
+		return;
+	start(t, "a path that appears is admitted, unless its node is fenced");
+	EXPECT("members", members(t));
+	EXPECT("it gets the node's key", scsi3pr_path_admit(t->c, KEY_A) == 0 && write_block(t->c) == 0 && !have(t->b, trial));
+	EXPECT("a path that has a key keeps it", scsi3pr_path_admit(t->b, KEY_A) == -EBADE && have(t->a, KEY_B));
+	EXPECT("half admitted", scsi3pr_register(t->c, trial, t->has_aptpl) == 0);
+	scsi3pr_fence(t->b, KEY_B, KEY_A, &f);
+	EXPECT("a fence takes the trial key, too", f.proof == SCSI3PR_FENCED && !have(t->b, trial));
+	EXPECT("no path of a fenced node is admitted", scsi3pr_path_admit(t->c, KEY_A) == -ENOKEY && write_block(t->c) == -EBADE);
+	EXPECT("a trial key is left", scsi3pr_register(t->c, trial, t->has_aptpl) == 0);
+	scsi3pr_fence(t->b, KEY_B, KEY_A, &f);
+	EXPECT("it goes, and is no proof", f.proof == SCSI3PR_KEY_ABSENT && !have(t->b, trial));
+}
+
 static void release(const struct pr_target *t)
 {
 	struct scsi3pr_check check;
@@ -350,6 +370,7 @@ unsigned pr_contract_run(const struct pr_target *t)
 	attention_on_out(t);
 	many_paths(t);
 	path_given_up(t);
+	path_admitted(t);
 	release(t);
 	persistence(t);
 	full_status(t);

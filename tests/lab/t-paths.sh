@@ -3,7 +3,7 @@
 # lab: nodes=2 luns=1 record seconds=2400
 # lab-long: 10 minutes
 # A LUN with two paths, one of which dies under load: first on the node that runs a VM, then on the owner of the volume. Neither
-# the guest nor a program that writes a file hears of it but by a pause; no node is lost and nothing is started anew.
+# the guest nor a program that writes a file hears of it but by a pause; no node is lost and nothing is started anew. A path that returns is used again.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -93,8 +93,10 @@ on "$own" grep good /root/load.rc || fail "it met an error: $(on "$own" cat /roo
 is "$before" "$(incarnations)" "no node was lost"
 is "$own" "$(owner_of vol1)" "the owner is the same"
 
-say "the dead path is back; it is not registered, and a clusterd that begins anew goes on by the one in use"
+say "the dead path is back, and a clusterd that begins anew goes on by the one in use"
 now=$(path_of "$own")
+degraded() { ctl n1 lun list | grep degraded; }
+wait_for 120 "lun list shows the dead path" degraded
 mend "$own" "$portal"
 on "$own" pkill -x clusterd
 sleep 3
@@ -102,6 +104,15 @@ wait_for 240 "$own is up" is_state "$run" "$own" up
 goes_on
 is "$before" "$(incarnations)" "no node was lost"
 is "$now" "$(path_of "$own")" "the path is the same"
+
+say "it is registered again, and carries the data when the other one dies"
+admitted() { on "$own" clusterctl events | grep "$old answers, and has this node's key"; }
+wait_for 240 "$old has the key" admitted
+ctl "$own" lun list --paths | grep "$old" || fail "lun list --paths does not name $old"
+cut "$own" "$(portal_of "$own" "$now")"
+wait_for 240 "$own goes on by the path that came back" uses_other "$own" "$now"
+goes_on
+is "$old $before" "$(path_of "$own") $(incarnations)" "no node was lost"
 
 kill "$follower"
 follower=''

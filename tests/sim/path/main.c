@@ -11,6 +11,8 @@
  * something between two of its commands, and any command may stay without an answer, carried out or
  * not.
  *
+ * A dead path may come back when nothing of it is in the network any more; A admits it beside all else that it does.
+ *
  * The target tells the paths apart; clusterd looks at that when a volume is attached.
  *
  * Wrong is a write that lands over a newer one, one that lands after A was fenced, and a conflict
@@ -26,7 +28,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PATHS = 3, B = PATHS, C, NEXUSES, LATE = 16, STEPS = 60 };
+enum { PATHS = 3, B = PATHS, C, NEXUSES, LATE = 16, ADMITTER = 1, STEPS = 60 };
 
 #define KEY_A 0xc500000100000001ull
 #define KEY_B 0xc500000200000001ull
@@ -38,6 +40,8 @@ static const char *const mutants[] = {
 	"what got no answer is sent again without the proof",
 	"a fence of another node takes only one of the keys",
 	"a key that is absent is proof that its commands have ended",
+	"a fence leaves the trial key",
+	"a path is admitted without a look for the node's key",
 };
 #endif
 
@@ -54,15 +58,16 @@ static struct {
 	unsigned used;	 /* the path of A's data */
 	unsigned number; /* of the write that is not acknowledged yet */
 	unsigned block;	 /* what the LUN holds */
+	bool held;	 /* ... is being changed */
 	bool out;	 /* A has seen a conflict, and stops */
 	bool attacked;	 /* B or C has begun to fence A */
 	bool fenced;	 /* one of them has proof */
 	const char *wrong;
 } w;
 
-static unsigned long long done[4];
+static unsigned long long done[5];
 static const char *const kinds[] = { "writes", "paths given up", "fences",
-				     "late writes that landed" };
+				     "late writes that landed", "paths admitted" };
 
 static unsigned dice(unsigned n)
 {
@@ -132,17 +137,41 @@ static void path_give_up(void)
 	int path;
 
 	for (unsigned i = 0; i < PATHS; i++)
-		if (i != w.used && !w.dead[i]) {
+		if (i != w.used && !w.dead[i] && model_lun_may_write(&w.lun, i)) {
 			number[n] = i;
 			others[n++] = &w.dev[i];
 		}
 	if (w.out || !w.dead[w.used] || !n)
 		return;
+	w.held = true;
 	path = scsi3pr_path_fence(others, n, KEY_A, &fence);
 	if (path < 0)
 		return;
 	w.used = number[path];
+	w.held = false;
 	done[1]++;
+}
+
+static bool has_late(unsigned path)
+{
+	for (unsigned i = 0; i < LATE; i++)
+		if (w.late[i].there && w.late[i].nexus == path)
+			return true;
+	return false;
+}
+
+/* As clusterd does it: a conflict first, a wait for what is late, then the question whether the data goes that way or is held. */
+static void path_return(void)
+{
+	unsigned path = dice(PATHS);
+
+	if (path == w.used || has_late(path))
+		return;
+	w.dead[path] = false;
+	if (scsi3pr_dev_read_block0(&w.dev[path]) != -EBADE)
+		(void)scsi3pr_unregister(&w.dev[path], scsi3pr_trial_key(KEY_A));
+	else if (!has_late(path) && path != w.used && !w.held && scsi3pr_path_admit(&w.dev[path], KEY_A) == 0)
+		done[4]++;
 }
 
 static void fence(unsigned nexus, uint64_t key)
@@ -161,16 +190,18 @@ static void fence(unsigned nexus, uint64_t key)
 static void step(void)
 {
 	unsigned what = dice(16);
-	unsigned who = what == 0 ? B : what == 1 ? C : 0;
+	unsigned who = what == 0 ? B : what == 1 ? C : what == 9 || what == 10 ? ADMITTER : 0;
 
-	if (what > 8) {
+	if (what > 10) {
 		late_step();
 		return;
 	}
 	if (w.busy[who])
 		return;
 	w.busy[who] = true;
-	if (who && dice(6) == 0)
+	if (who == ADMITTER)
+		path_return();
+	else if (who && dice(6) == 0)
 		fence(who, who == B ? KEY_B : KEY_C);
 	else if (!who && what < 5)
 		path_give_up();
