@@ -72,6 +72,12 @@ clusterd_vmm_lease_SOURCES = %D%/vms/vmm_lease_sanlock.c
 clusterd_vmm_lease_CFLAGS = $(AM_CFLAGS) $(SANLOCK_CFLAGS)
 clusterd_vmm_lease_LDADD = libcommon_io.a libcommon.a $(SANLOCK_LIBS)
 
+# For wdmd: does a VM outlive the node's lease?
+pkglibexec_PROGRAMS += clusterd/watchdog-check
+clusterd_watchdog_check_SOURCES = %D%/vms/watchdog_check.c
+clusterd_watchdog_check_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
+clusterd_watchdog_check_LDADD = libclusterd_io.a $(COMMON_LIBS)
+
 # Reads other hypervisors' descriptions of VMs, for `clusterctl vm import`.
 noinst_LIBRARIES += libforeign.a
 libforeign_a_SOURCES = %D%/import/foreign.h %D%/import/foreign.c %D%/import/read.c %D%/import/ova.c \

@@ -8,9 +8,12 @@ units_made = %D%/clusterd.service %D%/clusterd-drain.service %D%/clusterd-resume
 units_plain = %D%/holdfast.slice %D%/holdfast-metrics.socket %D%/holdfast-console-keys.path \
 	%D%/holdfast-console-keys.service
 EXTRA_DIST += $(units_plain) $(units_made:=.in) %D%/holdfast.tmpfiles %D%/clusterd.init
-CLEANFILES += $(units_made)
-$(units_made): %: %.in Makefile
-	$(AM_V_GEN)$(MKDIR_P) conf && sed 's|@sbindir[@]|$(sbindir)|g; s|@pkglibexecdir[@]|$(pkglibexecdir)|g' $(srcdir)/$@.in >$@
+wdmddir = $(sysconfdir)/wdmd.d
+wdmd_SCRIPTS = %D%/wdmd/holdfast
+EXTRA_DIST += $(wdmd_SCRIPTS:=.in)
+CLEANFILES += $(units_made) $(wdmd_SCRIPTS)
+$(units_made) $(wdmd_SCRIPTS): %: %.in Makefile
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && sed 's|@sbindir[@]|$(sbindir)|g; s|@pkglibexecdir[@]|$(pkglibexecdir)|g' $(srcdir)/$@.in >$@
 
 # Settings that keep the host's services away from VMs' disks (holdfast-host(8)).
 dist_sbin_SCRIPTS = %D%/holdfast-host
@@ -25,6 +28,8 @@ storageunitdir = $(systemdsystemunitdir)/clusterstorage-.mount.d
 dist_storageunit_DATA = %D%/systemd/clusterstorage.conf
 sanlockunitdir = $(systemdsystemunitdir)/sanlock.service.d
 dist_sanlockunit_DATA = %D%/systemd/sanlock.conf
+pacemakerunitdir = $(systemdsystemunitdir)/pacemaker.service.d
+dist_pacemakerunit_DATA = %D%/systemd/pacemaker.conf
 
 # systemd-tmpfiles reads this directory; the init script is an example for machines without systemd.
 tmpfilesdir = $(prefix)/lib/tmpfiles.d

@@ -302,6 +302,8 @@ static void leases_print(const json_t *leases)
 		if (strcmp(state, "joined") != 0)
 			printf("VMs on volume %s hold no leases on this node: %s\n", ctl_text(l, "volume"),
 			       ctl_text(l, "text"));
+		else if (ctl_text(l, "text")[0])
+			printf("VMs on volume %s hold sanlock's leases, but %s\n", ctl_text(l, "volume"), ctl_text(l, "text"));
 		else
 			printf("VMs on volume %s hold sanlock's leases, %s\n", ctl_text(l, "volume"),
 			       json_is_true(json_object_get(l, "watchdog")) ?

@@ -31,6 +31,7 @@
 
 #include "clusterd/system/clock.h"
 #include "clusterd/system/exec.h"
+#include "clusterd/system/paths.h"
 #include "clusterd/system/thread.h"
 #include "clusterd/vms/presence.h"
 #include "clusterd/volumes/csvd.h"
@@ -47,6 +48,7 @@
 #define TEXT_MAX  160u
 #define PATH_BYTES 128u
 #define HOLDER	  "vmm-lease"
+#define WDMD_PID_FILE "/run/wdmd/wdmd.pid"
 
 enum state { LEFT, NONE, JOINING, REFUSED, JOINED };
 static const char *const state_names[] = { "left", "none", "joining", "refused", "joined" };
@@ -60,7 +62,7 @@ struct cd_leases {
 	struct cd_leases_want want;
 	uint64_t wants; /* how often that has changed */
 	enum state state, said; /* said: what the log has */
-	char text[TEXT_MAX];	/* why it is not joined */
+	char text[TEXT_MAX];	/* why it is not joined, or what is wrong though it is */
 	bool watchdog;
 	uint64_t generation; /* of this node in the lockspace; 0: not known */
 };
@@ -180,24 +182,32 @@ uint64_t cd_leases_armed(const struct cd_leases *leases)
 	return generation;
 }
 
+/* False also where that cannot be seen. */
+static bool wdmd_has_ended(void)
+{
+	CL_CLEANUP_FREE char *pid = NULL;
+
+	return cd_file_read(WDMD_PID_FILE, 32, &pid, NULL) == 0 && cd_exec_look(atoi(pid), "wdmd") == 0;
+}
+
+/* Only this thread writes what it reads here.  Without wdmd the watchdog is still armed: it is about to fire. */
 static void joined(struct cd_leases *l)
 {
-	uint64_t generation = generation_in(l->uuid, l->node, SANLK_HOST_LIVE);
-	bool before, watchdog;
+	bool before = l->state == JOINED;
+	uint64_t generation = before && l->generation ? l->generation : generation_in(l->uuid, l->node, SANLK_HOST_LIVE);
+	bool watchdog = before ? l->watchdog : watchdog_look();
+	const char *text = watchdog && wdmd_has_ended() ? "wdmd has ended: the watchdog resets this node within a minute" : "";
 
 	pthread_mutex_lock(&lock);
-	before = l->state == JOINED;
-	if (generation || !before)
-		l->generation = generation;
-	pthread_mutex_unlock(&lock);
-	if (before)
-		return;
-	watchdog = watchdog_look();
-	pthread_mutex_lock(&lock);
+	l->generation = generation;
 	l->watchdog = watchdog;
 	pthread_mutex_unlock(&lock);
-	state_set(l, JOINED, "");
-	if (!watchdog)
+	if (before && strcmp(text, l->text) == 0)
+		return;
+	state_set(l, JOINED, text);
+	if (text[0])
+		cl_error("volume %s: %s", l->volume, text);
+	else if (!watchdog)
 		cl_warning("volume %s: no watchdog stands behind sanlock: a node that hangs is not reset", l->volume);
 }
 
@@ -249,7 +259,7 @@ static int device_make(const char *volume)
 }
 
 /* Only the owner lays it out: one node at a time is that, by the log. */
-static int space_ready(struct sanlk_lockspace *space, const struct cd_leases_want *want)
+static int space_ready(const struct cd_leases *l, struct sanlk_lockspace *space, const struct cd_leases_want *want)
 {
 	struct sanlk_lockspace seen = *space;
 	uint32_t io_timeout_s = 0;
@@ -257,6 +267,8 @@ static int space_ready(struct sanlk_lockspace *space, const struct cd_leases_wan
 
 	if (rv != SANLK_LEADER_MAGIC)
 		return rv;
+	if (want->owner && l->generation)
+		cl_error("volume %s: its lockspace was overwritten, so its VMs have lost their leases: it is laid out anew", l->volume);
 	return want->owner ? sanlock_write_lockspace(space, 0, 0, want->io_timeout_s) : -EAGAIN;
 }
 
@@ -284,7 +296,7 @@ static void join(struct cd_leases *l, const struct cd_leases_want *want)
 		return;
 	}
 	space_fill(l, &space);
-	rv = space_ready(&space, want);
+	rv = space_ready(l, &space, want);
 	if (rv == -EAGAIN) /* the owner does it in a moment */
 		return;
 	if (rv >= 0)

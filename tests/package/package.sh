@@ -129,5 +129,8 @@ fi
 [ -x "$root/usr/bin/dpkg" ] || skip "no lab root tree (tests/lab/lab build-root makes it)"
 command -v lintian > /dev/null || skip "lintian is missing"
 build "$work"
+for name in holdfast holdfast-console; do
+	[ -e "$(echo "$work/$name"-dbgsym_*.deb)" ] || fail "no package with $name's debug symbols"
+done
 lintian --fail-on error "$work"/holdfast_*.changes || fail "lintian"
 unshare --mount --pid --fork --kill-child=KILL --mount-proc --propagation private "$0" --inside "$root" "$(echo "$work"/holdfast_*.deb)" "$(echo "$work"/holdfast-pacemaker_*.deb)" "$(echo "$work"/holdfast-console_*.deb)"

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * watchdog-check: wdmd runs it every ten seconds, and lets the watchdog reset the node when it has failed for a minute.
+ *
+ * It fails while the node's lease is over and a VM does not say that it is frozen: then neither clusterd, which would have ended
+ * that VM, nor the vmm's guard runs (docs/decisions/vm-lease.md).  Only VMs that hold a lease of sanlock's count, so
+ * `cluster set --sanlock 0` turns it off.
+ *
+ * Never fails because it could not look: a reset ends every VM of the node, and no proof depends on this one.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "clusterd/system/exec.h"
+#include "clusterd/system/paths.h"
+#include "clusterd/vms/presence.h"
+#include "clusterd/vms/vmproc.h"
+#include "common/cl_lease.h"
+
+#define ASK_MS 3000
+
+static bool lease_is_over(void)
+{
+	const struct cl_lease *page;
+	char path[CD_PATH_MAX];
+	struct cl_clocks clocks;
+	struct cl_moment now;
+	bool over;
+
+	cd_path(path, sizeof(path), CD_DIR_RUN, "lease");
+	if (cl_lease_open(path, &page) < 0)
+		return false;
+	cl_clocks_open(&clocks);
+	over = cl_clocks_read(&clocks, cl_lease_wants_rtc(page), cl_lease_wants_tsc(page), &now) &&
+	       cl_lease_left_ms(page, &now) == 0;
+	cl_clocks_close(&clocks);
+	cl_lease_close(page);
+	return over;
+}
+
+/* 1: the VM may be executing. */
+static int vm_look(void *arg, const char *name)
+{
+	pid_t pid = cd_presence_process(name);
+	json_t *status = NULL;
+	char *error = NULL;
+	bool frozen;
+	int rc;
+
+	if (pid <= 0 || cd_exec_look(pid, "vmm-lease") != 1)
+		return 0;
+	rc = cd_vmproc_call(name, "status", NULL, ASK_MS, &status, &error);
+	frozen = json_is_true(json_object_get(status, "frozen"));
+	json_decref(status);
+	free(error);
+	if (frozen || (rc < 0 && cd_vmproc_own_trouble(rc)))
+		return 0;
+	fprintf(stderr, "the node's lease is over, and VM %s is not frozen: the watchdog resets this node within a minute\n", name);
+	return 1;
+}
+
+int main(void)
+{
+	return lease_is_over() && cd_presence_each(vm_look, NULL) == 1 ? EXIT_FAILURE : EXIT_SUCCESS;
+}
