@@ -80,6 +80,16 @@
 /* takeover_ms as CORE_TIMING_SAFE() wants it leaves more than a few beats. */
 #define CORE_LEASE_MS(t) ((uint64_t)(t)->takeover_ms - CORE_LEASE_STOP_MS)
 
+/*
+ * sanlock's io_timeout.  It ends VMs when it could not renew a lockspace for eight times this: only after the cluster itself
+ * has given the node's storage up.  It calls a host dead when that one's watchdog must have fired, a minute later.
+ */
+#define CORE_SANLOCK_IO_S(storage_ms)	 (((storage_ms) + CORE_STORAGE_SETTLE_MS + 7999u) / 8000u)
+#define CORE_SANLOCK_FAIL_MS(storage_ms) (8000u * CORE_SANLOCK_IO_S(storage_ms))
+#define CORE_WATCHDOG_MS		 60000u
+
+#define CORE_HEARTBEAT_ALIVE_MS 2500u /* a node that has written nothing to a LUN for so long is dead, or has no storage */
+
 /* Clocks' rates differ by at most one part in 512: so much more by one of them is surely as much by another. */
 #define CORE_RATES_MS(ms) ((ms) / 512 + 1)
 

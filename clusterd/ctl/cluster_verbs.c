@@ -218,13 +218,8 @@ int ctl_timing(struct ctl *ctl)
 		return rc == CTL_OK && !safe ? CTL_FAILED : rc;
 	}
 	json_array_foreach(json_object_get(reply, "rows"), i, item)
-		if (json_is_null(json_object_get(item, "ms")))
-			printf("%-14s %-18s %11s  %s\n", ctl_text(item, "phase"),
-			       ctl_text(item, "what"), "-", ctl_text(item, "text"));
-		else
-			printf("%-14s %-18s %8lld ms  %s\n", ctl_text(item, "phase"),
-			       ctl_text(item, "what"), (long long)ctl_number(item, "ms"),
-			       ctl_text(item, "text"));
+		printf("%-14s %-18s %8lld ms  %s\n", ctl_text(item, "phase"), ctl_text(item, "what"),
+		       (long long)ctl_number(item, "ms"), ctl_text(item, "text"));
 	if (!json_is_true(json_object_get(reply, "corosync")))
 		printf("\ncorosync's timeouts are not known: the times below leave them out\n");
 	terms_show(reply);

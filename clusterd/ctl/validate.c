@@ -75,6 +75,30 @@ static void lines_show(const json_t *all)
 	json_decref(lines);
 }
 
+/* Each fence device is asked for its status now, all at once.  What comes of it is in the cluster's state, which is judged. */
+static void devices_test(struct ctl *ctl)
+{
+	json_t *status = NULL, *jobs = json_array(), *item;
+	char error[512];
+	size_t i;
+
+	(void)ctl_ask(ctl, json_pack("{s:s}", "do", "status"), VALIDATE_MS, &status);
+	json_array_foreach(json_is_true(json_object_get(status, "quorate")) ? json_object_get(status, "fence_devices") : NULL, i, item) {
+		json_t *reply = NULL;
+
+		(void)ctl_ask(ctl, json_pack("{s:s s:s}", "do", "fence-device-test", "name", ctl_text(item, "name")), VALIDATE_MS, &reply);
+		json_array_append_new(jobs, json_integer(ctl_number(reply, "job")));
+		json_decref(reply);
+	}
+	json_array_foreach(jobs, i, item) {
+		ctl_progress(ctl, "fence device %zu of %zu is tested ...", i + 1, json_array_size(jobs));
+		ctl_job_quiet(ctl, json_integer_value(item), error, sizeof(error));
+	}
+	ctl_progress_end(ctl);
+	json_decref(jobs);
+	json_decref(status);
+}
+
 int ctl_validate(struct ctl *ctl)
 {
 	json_t *request = json_pack("{s:s}", "do", "validate"), *reply = NULL, *counts;
@@ -86,6 +110,7 @@ int ctl_validate(struct ctl *ctl)
 		json_decref(request);
 		return ctl_usage_error(ctl, "--scratch expects an id as `clusterctl lun list` shows it");
 	}
+	devices_test(ctl);
 	rc = ctl_call(ctl, request, ctl->scratch ? SCRATCH_MS : VALIDATE_MS, &reply);
 	if (rc != CTL_OK)
 		return rc;

@@ -415,15 +415,6 @@ static void watches_keep(struct cd *cd)
 
 /* ---- leases --------------------------------------------------------------------------------- */
 
-/*
- * sanlock ends VMs when it could not renew a lockspace for eight times this: only after the cluster itself has
- * given the node's storage up.
- */
-static unsigned io_timeout_s(const struct core_state *st)
-{
-	return (st->settings.storage_ms + CORE_STORAGE_SETTLE_MS + 7999u) / 8000u;
-}
-
 /* Not while this node has to stop everything: sanlock would hold the volumes' devices. */
 static void leases_keep(struct cd *cd)
 {
@@ -439,7 +430,7 @@ static void leases_keep(struct cd *cd)
 		struct cd_leases_want want = {
 			.joined = there && may && volume->attached & CORE_NODE_BIT(cd->self->id),
 			.owner = there && volume->state == CORE_VOLUME_ACTIVE && volume->owner == cd->self->id,
-			.io_timeout_s = io_timeout_s(st),
+			.io_timeout_s = CORE_SANLOCK_IO_S(st->settings.storage_ms),
 		};
 
 		if (*leases && !(there && cd_leases_is(*leases, volume->uuid))) {

@@ -29,7 +29,7 @@ static void look_done(struct cd_job *job)
 
 	if (st && st->name[0]) {
 		core_pace_read(st, &pace);
-		core_timing_model(&st->timing, st->level, &look->totem, &pace, &model);
+		core_timing_model(st, &look->totem, &pace, &model);
 		for (unsigned i = 0; i < model.rule_count; i++) {
 			const struct core_timing_rule *rule = &model.rules[i];
 

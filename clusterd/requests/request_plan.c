@@ -143,12 +143,12 @@ static json_t *item_json(const struct ask *ask, const struct core_plan_item *ite
 	const struct core_state *st = &ask->before;
 	bool vm = item->object == CORE_OBJECT_VM;
 	/* A batch may create objects that did not exist before. */
-	const struct core_state *named = vm && !item->before ? &ask->copy : st;
+	const struct core_state *named = !item->before ? &ask->copy : st;
 	json_t *json = json_pack(
 		"{s:s s:s s:s s:o s:o s:s s:s s:I s:I s:b s:o}", "object", core_object_name(item->object),
 		"name",
 		vm				       ? named->vms[item->index].config.name :
-		item->object == CORE_OBJECT_SERVICE ? ask->copy.services[item->index].config.name :
+		item->object == CORE_OBJECT_SERVICE ? named->services[item->index].config.name :
 							st->volumes[item->index].name,
 		"method", core_plan_method_name(item->method), "from",
 		name_or_null(node_name(st, item->from)), "to", name_or_null(node_name(st, item->to)),
@@ -359,12 +359,8 @@ static json_t *model_json(const struct core_timing_model *m)
 	json_t *rows = json_array(), *rules = json_array();
 
 	for (unsigned i = 0; i < m->row_count; i++)
-		json_array_append_new(rows, json_pack("{s:s s:s s:o s:s}", "phase", m->rows[i].phase,
-						      "what", m->rows[i].what, "ms",
-						      m->rows[i].used ?
-							      json_integer((json_int_t)m->rows[i].ms) :
-							      json_null(),
-						      "text", m->rows[i].text));
+		json_array_append_new(rows, json_pack("{s:s s:s s:I s:s}", "phase", m->rows[i].phase, "what", m->rows[i].what,
+						      "ms", (json_int_t)m->rows[i].ms, "text", m->rows[i].text));
 	for (unsigned i = 0; i < m->rule_count; i++)
 		json_array_append_new(rules,
 				      json_pack("{s:s s:I s:I s:b s:b s:s}", "formula",
@@ -403,7 +399,7 @@ static void timing_done(struct cd_job *job)
 	if (core_settings_check(&ask->before, ask->cmd.sets, ask->cmd.set_count, text, sizeof(text)) == 0)
 		text[0] = '\0';
 	core_timing_suppose(&ask->before, ask->cmd.sets, ask->cmd.set_count);
-	core_timing_model(&ask->before.timing, ask->before.level, &ask->totem, &pace, &model);
+	core_timing_model(&ask->before, &ask->totem, &pace, &model);
 	reply = model_json(&model);
 	json_object_set_new(reply, "terms", terms_json(&model, &pace));
 	json_object_set_new(reply, "refused", name_or_null(text));

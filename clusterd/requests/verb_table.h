@@ -141,7 +141,7 @@ CD_REQUEST("vm-clone", false, "name:s to:s volume:s plan:b", cd_request_vm_clone
 CTL_COMMAND(ctl_vm_clone, "vm clone NAME NEW [--volume VOLUME] [--plan]")
 CD_CHANGE("vm-start", CORE_CMD_VM_START, "name:s to:s force:b", ctl_change_named,
 	  "vm start NAME [--to NODE] [--force]")
-CD_CHANGE("vm-stop", CORE_CMD_VM_STOP, "name:s force:b", ctl_change_named, "vm stop NAME [--force]")
+CD_CHANGE("vm-stop", CORE_CMD_VM_STOP, "name:s force:b plan:b", ctl_change_named, "vm stop NAME [--force] [--plan]")
 CD_CHANGE("vm-migrate", CORE_CMD_VM_MIGRATE, "name:s to:s method:live|quick|auto plan:b",
 	  ctl_change_named, "vm migrate NAME [--to NODE] [--live|--quick] [--plan]")
 CD_REQUEST("vm-disk-add", false, "name:s volume:s path:s size:i readonly:b iops:i mbps:i nvram:b cdrom:b first:b plan:b", cd_request_vm_disk_add)
@@ -190,10 +190,10 @@ CTL_COMMAND(ctl_resource_set,
 	    " [--if-unchanged DIGEST] [--plan]")
 CTL_COMMAND(ctl_resource_list, "resource list")
 CTL_COMMAND(ctl_resource_show, "resource show NAME")
-CD_CHANGE("resource-start", CORE_CMD_SERVICE_START, "name:s", ctl_change_named, "resource start NAME")
-CD_CHANGE("resource-stop", CORE_CMD_SERVICE_STOP, "name:s", ctl_change_named, "resource stop NAME")
-CD_CHANGE("resource-move", CORE_CMD_SERVICE_MOVE, "name:s to:s", ctl_change_named, "resource move NAME NODE")
-CD_CHANGE("resource-remove", CORE_CMD_SERVICE_REMOVE, "name:s", ctl_change_named, "resource remove NAME")
+CD_CHANGE("resource-start", CORE_CMD_SERVICE_START, "name:s plan:b", ctl_change_named, "resource start NAME [--plan]")
+CD_CHANGE("resource-stop", CORE_CMD_SERVICE_STOP, "name:s plan:b", ctl_change_named, "resource stop NAME [--plan]")
+CD_CHANGE("resource-move", CORE_CMD_SERVICE_MOVE, "name:s to:s plan:b", ctl_change_named, "resource move NAME NODE [--plan]")
+CD_CHANGE("resource-remove", CORE_CMD_SERVICE_REMOVE, "name:s plan:b", ctl_change_named, "resource remove NAME [--plan]")
 
 CD_REQUEST("job", false, "id:i wait_ms:i", cd_request_job)
 CD_REQUEST("events", false, "since:i max:i wait_ms:i", cd_request_events)

@@ -316,11 +316,12 @@ static json_t *view_device(const struct core_state *st, const struct core_device
 			json_array_append_new(nodes, json_pack("{s:s s:s s:b}", "node", st->nodes[id].name, "plug",
 							       d->config.plugs[id - 1], "seen_on",
 							       (d->seen_on & CORE_NODE_BIT(id)) != 0));
-	return json_pack("{s:s s:s s:s s:b s:i s:I s:I s:o s:o s:o}", "name", d->config.name, "agent",
+	return json_pack("{s:s s:s s:s s:b s:i s:I s:I s:o s:o s:o s:b}", "name", d->config.name, "agent",
 			 d->config.agent, "parameters", d->config.parameters, "secrets", d->config.secrets != 0,
 			 "level", (int)d->config.level, "off_ms", (json_int_t)d->config.timeout_ms, "delay_ms",
 			 (json_int_t)d->config.delay_ms, "nodes", nodes, "able", node_set(st, d->able), "reason",
-			 cause_text(st, &d->cause));
+			 cause_text(st, &d->cause), "failing",
+			 d->cause.reason == CORE_WHY_DEVICE_FAILED || d->cause.reason == CORE_WHY_DEVICE_OFF);
 }
 
 json_t *cd_view_fence_devices(const struct core_state *st)

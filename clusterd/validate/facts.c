@@ -9,6 +9,7 @@
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/clock.h"
+#include "clusterd/core/timing.h"
 #include "clusterd/system/multipath.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/validate/validate_int.h"
@@ -28,6 +29,7 @@ void cd_facts_ask(const struct cd *cd, bool luns_only, struct cd_facts *ret_ask)
 	snprintf(ask->node, sizeof(ask->node), "%s", cd->self->name);
 	snprintf(ask->address, sizeof(ask->address), "%s", cd->self->address);
 	ask->key = st->nodes[cd->self->id].pr_key;
+	ask->sanlock_io_s = CORE_SANLOCK_IO_S(st->settings.storage_ms);
 	ask->multipath = st->level >= CORE_LEVEL_MULTIPATH && st->settings.multipath;
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
 		if (id == cd->self->id || !(core_nodes_in(st) & CORE_NODE_BIT(id)))
@@ -87,6 +89,7 @@ json_t *cd_facts_read(const struct cd_facts *ask)
 
 	if (!ask->luns_only) {
 		json_object_set_new(facts, "multipath", json_string(multipath(ask)));
+		json_object_set_new(facts, "sanlock_io_s", json_integer(ask->sanlock_io_s));
 		cd_machine_read(ask, facts);
 		parts_read(ask, facts);
 	}

@@ -22,6 +22,7 @@ struct cd_facts {
 	char node[CL_NAME_MAX]; /* "": in no cluster */
 	char address[CORE_ADDRESS_MAX];
 	bool luns_only;
+	unsigned sanlock_io_s; /* the least io_timeout that the cluster's settings ask for */
 	bool multipath; /* the cluster says what multipathd is told */
 	uint64_t key; /* of this node's incarnation */
 	unsigned n_peers, n_luns;

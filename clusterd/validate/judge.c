@@ -356,6 +356,24 @@ static void sanlock(json_t *lines, const char *node, const json_t *facts)
 			cd_said(said, "error")[0] ? cd_said(said, "error") : "not known");
 }
 
+/* Only where a lockspace is joined. */
+static void sanlock_timing(json_t *lines, const char *node, const json_t *facts)
+{
+	const struct cd_about about = {
+		"watchdog", node, "sanlock's timing", "sanlock ends VMs only after the cluster has given up the node's storage",
+		"it has the time of a smaller storage-ms: drain the node and reboot it"
+	};
+	const json_t *said = json_object_get(json_object_get(facts, "programs"), "sanlock");
+	long long has = json_integer_value(json_object_get(said, "io_timeout_s"));
+	long long needs = json_integer_value(json_object_get(facts, "sanlock_io_s"));
+	char seen[SEEN_MAX] = "";
+
+	if (has <= 0)
+		return;
+	cd_seen_add(seen, "io_timeout %lld s; storage-ms asks for %lld s", has, needs);
+	cd_line(lines, &about, has >= needs ? CD_VERDICT_OK : CD_VERDICT_WARNING, seen);
+}
+
 static void multipath(json_t *lines, const char *node, const json_t *facts)
 {
 	const struct cd_about about = {
@@ -432,6 +450,7 @@ json_t *cd_judge(const json_t *nodes, const json_t *volumes)
 		links(lines, nodes, node, facts);
 		watchdogs(lines, cd_said(node, "name"), facts);
 		sanlock(lines, cd_said(node, "name"), facts);
+		sanlock_timing(lines, cd_said(node, "name"), facts);
 		multipath(lines, cd_said(node, "name"), facts);
 	}
 	if (json_array_size(nodes) > 1) {

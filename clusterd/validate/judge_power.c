@@ -12,7 +12,11 @@ static void device_look(const json_t *device, const char *node, char *seen, enum
 	json_array_foreach(json_object_get(device, "nodes"), i, plug) {
 		if (strcmp(cd_said(plug, "node"), node) != 0)
 			continue;
-		if (json_is_true(json_object_get(plug, "seen_on"))) {
+		if (json_is_true(json_object_get(device, "failing"))) {
+			cd_seen_add(seen, "%s%.63s has failed its last test: %.200s", seen[0] ? "; " : "", cd_said(device, "name"),
+				    cd_said(device, "reason"));
+			*verdict = CD_VERDICT_FAILED;
+		} else if (json_is_true(json_object_get(plug, "seen_on"))) {
 			cd_seen_add(seen, "%s%.63s says that it has power", seen[0] ? "; " : "", cd_said(device, "name"));
 			if (*verdict == CD_VERDICT_WARNING)
 				*verdict = CD_VERDICT_OK;

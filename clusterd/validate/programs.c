@@ -9,8 +9,11 @@
 #include "clusterd/system/paths.h"
 #include "clusterd/validate/validate_int.h"
 #include "clusterd/vms/processor.h"
+#include "common/cl_cleanup.h"
 
 #define PROGRAM_MS 12000
+
+#define SANLOCK_STATUS_BYTES (1u << 20) /* it lists each VM's process before the lockspaces */
 
 /* own: installed with clusterd. */
 static const struct {
@@ -21,16 +24,31 @@ static const struct {
 	{ "corosync", "-v", false },	    { "mkfs.xfs", "-V", false },
 };
 
-/* {watchdog}: whether it was started with one; or {error}. */
+/* The shortest of our lockspaces' in `sanlock client status -D`; 0: none is joined. */
+static int io_timeout_s(const char *status)
+{
+	int least = 0;
+
+	while ((status = strstr(status, "\ns hf-")) && (status = strstr(status, " io_timeout="))) {
+		int seconds = atoi(strchr(status, '=') + 1);
+
+		if (!least || seconds < least)
+			least = seconds;
+	}
+	return least;
+}
+
+/* {watchdog, io_timeout_s}: whether it was started with one, and the above; or {error}. */
 static void sanlock_run(struct cd_errand *errand)
 {
 	static const char *const argv[] = { "sanlock", "client", "status", "-D", NULL };
 	struct cd_fact *fact = (struct cd_fact *)errand;
-	char out[1024];
-	int rc = cd_exec_run(argv, PROGRAM_MS, out, sizeof(out));
+	CL_CLEANUP_FREE char *out = malloc(SANLOCK_STATUS_BYTES);
+	int rc = out ? cd_exec_run(argv, PROGRAM_MS, out, SANLOCK_STATUS_BYTES) : -ENOMEM;
 
 	fact->result = rc == 0 && strstr(out, "use_watchdog=") ?
-			       json_pack("{s:b}", "watchdog", strstr(out, "use_watchdog=1") != NULL) :
+			       json_pack("{s:b s:i}", "watchdog", strstr(out, "use_watchdog=1") != NULL, "io_timeout_s",
+					 io_timeout_s(out)) :
 			       json_pack("{s:s}", "error", rc == 127 ? "it is not installed" : "it does not run");
 }
 

@@ -19,6 +19,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "clusterd/core/timing.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/thread.h"
@@ -268,7 +269,7 @@ void cd_heartbeat_ended(uint64_t key)
 
 static bool moves(const struct seen *s)
 {
-	return s->moved_ms && cd_now_ms() - s->moved_ms < CD_HEARTBEAT_ALIVE_MS;
+	return s->moved_ms && cd_now_ms() - s->moved_ms < CORE_HEARTBEAT_ALIVE_MS;
 }
 
 uint16_t cd_heartbeats_serving(bool own)

@@ -15,7 +15,6 @@
 #include "common/cl_types.h"
 
 #define CD_HEARTBEAT_MS	      1000u
-#define CD_HEARTBEAT_ALIVE_MS 2500u /* a node that has written nothing for so long is dead, or has no storage */
 
 struct cd;
 struct cd_heartbeat;

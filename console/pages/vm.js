@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // One virtual machine: start, stop, move, its serial console, and why it is as it is.
-import { mayChange } from "/api.js";
+import { ask, mayChange } from "/api.js";
 import { checkpoints } from "/checkpoints.js";
 import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
@@ -47,19 +47,21 @@ function actions(s, vm) {
       e.target.value = "";
       confirm({ title: `Move VM ${name}?`, verb: "vm-migrate", members: to === "*" ? { name } : { name, to }, planned: true, gentle: true, does: "Move it", words: "It goes on running meanwhile." });
     } }, h("option", { value: "" }, "a node…"), others.length ? h("option", { value: "*" }, "the best node") : null, others.map((n) => h("option", { value: n.name }, n.name)))) : null,
-    vm.run ? button("Shut down…", () => confirm({ title: `Shut down VM ${name}?`, verb: "vm-stop", members: { name }, does: "Shut it down",
+    vm.run ? button("Shut down…", () => confirm({ title: `Shut down VM ${name}?`, verb: "vm-stop", members: { name }, planned: true, does: "Shut it down",
       words: "Its power button is pressed: the guest ends its programs and stops. The cluster does not start it again by itself." })) : null,
-    on ? button("Switch off…", () => confirm({ title: `Switch off VM ${name}?`, verb: "vm-stop", members: { name, force: true }, does: "Switch it off",
+    on ? button("Switch off…", () => confirm({ title: `Switch off VM ${name}?`, verb: "vm-stop", members: { name, force: true }, planned: true, does: "Switch it off",
       words: "It ends at once, as if its power was cut: what the guest has not written to its disks is lost." }), { class: "danger quiet" }) : null,
     button("Delete…", () => confirm({ title: `Delete VM ${name}?`, verb: "vm-delete", members: { name }, planned: true, does: "Delete it for good" }), { class: "danger quiet" }));
 }
 
 // Only while it is stopped: the machine of a guest that runs does not change.
 function resize(vm) {
+  // Of the configuration as the dialog shows it: a change that somebody else makes meanwhile is not overwritten.
+  const digest = ask("config-export", {}).then((reply) => reply.config.digest, () => undefined);
   const number = (label, key) => h("p", { class: "field" }, h("label", { for: `size-${key}` }, label), h("input", { id: `size-${key}`, name: key, value: String(vm[key]), inputmode: "numeric", autocomplete: "off" }));
   const dialog = h("dialog", { "aria-labelledby": "size-title" }, h("h2", { id: "size-title" }, `Size of VM ${vm.name}`),
-    h("form", { method: "dialog", onsubmit: (e) => {
-      const members = { name: vm.name, memory_mib: Number(e.target.elements.memory_mib.value), cpus: Number(e.target.elements.cpus.value) };
+    h("form", { method: "dialog", onsubmit: async (e) => {
+      const members = { name: vm.name, memory_mib: Number(e.target.elements.memory_mib.value), cpus: Number(e.target.elements.cpus.value), digest: await digest };
       confirm({ title: `Change VM ${vm.name}?`, verb: "vm-set", members, planned: true, gentle: true, does: "Change it" });
     } }, number("Memory in MiB", "memory_mib"), number("Processors", "cpus"),
     h("div", { class: "actions" }, button("Cancel", () => dialog.close()), h("button", { type: "submit", class: "primary" }, "Next"))));

@@ -155,6 +155,24 @@ def devices(world, bmcs):
     print("ok: each node has the secrets, and the log has none")
 
 
+def validated(world, bmcs):
+    """validate asks each device now; a dead one can be removed."""
+    n1, _, n3 = world.nodes
+
+    def verdicts():
+        return {line["node"]: line["state"] for line in n1.ctl("validate", timeout=200)[1]["lines"] if line["check"] == "fence device"}
+    schedule.wait_for("validate finds every BMC well", 120, lambda: set((seen := verdicts()).values()) == {"ok"} or str(seen))
+    bmcs[n3].stop()
+    if (seen := verdicts()) != {"n1": "ok", "n2": "ok", "n3": "failed"}:
+        raise oracle.Violation(f"n3's BMC is dead, and validate says {seen}")
+    schedule.must(n1, "fence", "device", "remove", "bmc3")
+    if (seen := verdicts()) != {"n1": "ok", "n2": "ok", "n3": "warning"}:
+        raise oracle.Violation(f"n3 has no fence device, and validate says {seen}")
+    if "fence_ipmilan" not in str(n1.ctl("fence", "agents", timeout=60)[1]):
+        raise oracle.Violation("fence agents does not name fence_ipmilan")
+    print("ok: validate finds a BMC that has died")
+
+
 def agent_link(build):
     """The program that runs fence agents is where this test's clusterd looks for it."""
     agent = f"{build}/tests/cluster/libexec/fence-agent"
@@ -189,6 +207,7 @@ def story(world):
             raise oracle.Violation(f"node fence: {status} {answer}; its process 1 is {'' if os.path.exists(f'/proc/{n1.pid}') else 'not '}there")
     fault(world, bmcs, "an operator has it fenced", n1, operator, ("power-off", "preempt-and-abort", "own-word"))
     oracle.writes_check(world.writes())
+    validated(world, bmcs)
 
 
 def bmc_logs(base, logs):

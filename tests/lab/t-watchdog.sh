@@ -3,7 +3,7 @@
 # lab: nodes=3 luns=1 record seconds=2400
 # lab-long: 12 minutes
 # sanlock's DEAD proves a node dead whose key is gone already. A host id that is taken, and a lockspace without room, refuse starts and
-# say why. When sanlock or wdmd dies, the watchdog resets the node.
+# say why. When sanlock or wdmd dies or stands still, or a VM outlives the node's lease, the watchdog resets the node.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -16,6 +16,13 @@ sanlock_start n1 n2 n3
 cluster_with_volume n1 n2 n3
 ctl n1 cluster set --sanlock 2 || fail "cluster set"
 wait_for 240 "the log has it that n3's watchdog is armed" why_says node n3 "its watchdog is armed"
+ctl n3 status | grep "a watchdog stands behind them" || fail "status does not say what protects"
+sanlock_timing() { ctl n1 validate --json | jq -r '[.lines[] | select(.subject == "sanlock'\''s timing") | .state] | join(" ")'; }
+timing_is_well() { [ "$(sanlock_timing)" = "ok ok ok" ]; }
+wait_for 240 "validate finds sanlock's timing well" timing_is_well
+ctl n1 cluster set --storage-ms 90000 || fail "cluster set"
+is "warning warning warning" "$(sanlock_timing)" "validate sees that storage-ms has outgrown it"
+ctl n1 cluster set --storage-ms 30000 || fail "cluster set"
 stamper_create w $GUEST
 ctl n1 vm start w --to n3 || fail "vm start"
 wait_for 300 "the VM writes" guest_writes $GUEST
@@ -51,9 +58,26 @@ boot2=$(boot_id n2) boot3=$(boot_id n3)
 on n3 sh -c 'kill -KILL $(cat /run/sanlock/sanlock.pid)' && on n2 sh -c 'kill -KILL $(cat /run/wdmd/wdmd.pid)' || fail "kill"
 shown() { ctl n3 status 2>&1 | grep "sanlock does not run"; }
 wait_for 50 "n3 says so" shown
+shown() { ctl n2 status 2>&1 | grep "wdmd has ended"; }
+wait_for 30 "n2 says so" shown
 wait_for 400 "n2 is reset" was_reset n2 "$boot2"
 wait_for 400 "n3 is reset" was_reset n3 "$boot3"
 sanlock_start n2 n3
+wait_for 400 "all are up" all_up 3 n1
+wait_for 400 "the VM writes" guest_writes $GUEST
+
+# Nobody fences here, so sanlock renews n3's lockspace all the while and has no reason to end anything.
+say "clusterd and a vmm stand still on n3; then wdmd on n2"
+vm_is w "running n3" || ctl n1 vm migrate w --to n3 --timeout 600 || fail "vm migrate"
+ctl n1 cluster set --silent-ms 600000 || fail "cluster set"
+boot2=$(boot_id n2) boot3=$(boot_id n3)
+on n3 sh -c 'kill -STOP $(cat /run/holdfast/clusterd.pid) $(pgrep -x vmm)' || fail "kill"
+wait_for 400 "n3 is reset" was_reset n3 "$boot3"
+sanlock_start n3
+wait_for 400 "all are up" all_up 3 n1
+on n2 sh -c 'kill -STOP $(cat /run/wdmd/wdmd.pid)' || fail "kill"
+wait_for 400 "n2 is reset" was_reset n2 "$boot2"
+sanlock_start n2
 wait_for 400 "all are up" all_up 3 n1
 wait_for 400 "the VM writes" guest_writes $GUEST
 ctl n1 vm stop w --force || fail "vm stop"

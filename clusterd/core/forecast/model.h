@@ -20,7 +20,6 @@ struct core_totem {
 struct core_timing_row {
 	const char *phase, *what, *text;
 	uint64_t ms;
-	bool used;
 };
 
 struct core_timing_rule {
@@ -49,8 +48,8 @@ struct core_timing_term {
 	uint64_t ms;
 };
 
-void core_timing_model(const struct core_timing *timing, uint32_t level, const struct core_totem *totem,
-		       const struct core_pace *pace, struct core_timing_model *ret_model);
+void core_timing_model(const struct core_state *st, const struct core_totem *totem, const struct core_pace *pace,
+		       struct core_timing_model *ret_model);
 void core_timing_terms(const struct core_timing_model *m, const struct core_pace *pace,
 		       struct core_timing_term ret_terms[CORE_TIMING_TERMS]);
 /* The state as it would be with these settings, safe or not: core_settings_check() says that. */

@@ -146,7 +146,7 @@ static bool look(struct run *run)
 		item->to = v->owner;
 		item->method = state && !v->remove ? CORE_PLAN_OWNER : CORE_PLAN_REMOVE;
 	}
-	for (i = 0; i < st->service_count; i++) {
+	for (i = 0; i < CORE_SERVICES_MAX; i++) {
 		struct core_plan_item *item = item_of(run->plan, CORE_OBJECT_SERVICE, i);
 		const struct core_service *s = &st->services[i];
 
@@ -156,7 +156,7 @@ static bool look(struct run *run)
 		touch(item, run->t_ms);
 		item->after = s->state;
 		item->to = s->at;
-		item->method = s->run ? CORE_PLAN_RESTART : CORE_PLAN_STOP;
+		item->method = !s->state ? CORE_PLAN_REMOVE : s->run ? CORE_PLAN_RESTART : CORE_PLAN_STOP;
 	}
 	return changed;
 }

@@ -38,14 +38,8 @@ static void row(struct core_timing_model *m, const char *phase, const char *what
 {
 	if (m->row_count < CORE_TIMING_ROWS_MAX)
 		m->rows[m->row_count++] = (struct core_timing_row){
-			.phase = phase, .what = what, .text = text, .ms = ms, .used = true
+			.phase = phase, .what = what, .text = text, .ms = ms
 		};
-}
-
-static void unused(struct core_timing_model *m, const char *what, const char *text)
-{
-	row(m, "not used", what, 0, text);
-	m->rows[m->row_count - 1].used = false;
 }
 
 /* sum of the parts must not be more than limit */
@@ -62,9 +56,29 @@ static void rule(struct core_timing_model *m, bool safety, uint64_t sum, uint64_
 	r->otherwise = else_text;
 }
 
-void core_timing_model(const struct core_timing *t, uint32_t level, const struct core_totem *totem,
-		       const struct core_pace *pace, struct core_timing_model *ret_model)
+/* The waits of losses that are no plain power cut. */
+static void other_rows(struct core_timing_model *m, const struct core_state *st)
 {
+	uint32_t storage_ms = st->settings.storage_ms;
+
+	if (st->level >= CORE_LEVEL_ASK) {
+		row(m, "isolated", "disk heartbeat", CORE_HEARTBEAT_ALIVE_MS,
+		    "a lost node that has written since then lives: it is left alone for its VMs' --isolation");
+		row(m, "isolated", "mail", st->timing.takeover_ms / 4, "its fence waits so long for its word that its VMs have ended");
+	}
+	row(m, "storage", "storage-ms", storage_ms, "a node says that a LUN does not answer it");
+	row(m, "storage", "settle", CORE_STORAGE_SETTLE_MS, "then it is given up, if the LUN answers others");
+	if (st->level < CORE_LEVEL_LEASES || !st->settings.sanlock)
+		return;
+	row(m, "sanlock", "renewal", CORE_SANLOCK_FAIL_MS(storage_ms), "it ends the VMs of a node that could not write for so long");
+	row(m, "sanlock", "watchdog", CORE_WATCHDOG_MS, "then that node is reset, and DEAD: a proof where its key is gone already");
+}
+
+void core_timing_model(const struct core_state *st, const struct core_totem *totem, const struct core_pace *pace,
+		       struct core_timing_model *ret_model)
+{
+	const struct core_timing *t = &st->timing;
+	uint32_t level = st->level;
 	struct core_timing_model *m = ret_model;
 	uint64_t detect = totem->known ? (uint64_t)totem->token_ms + totem->consensus_ms : 0;
 	/* From the last beat that was answered, so from the node's death at worst; before, from its loss. */
@@ -96,10 +110,9 @@ void core_timing_model(const struct core_timing *t, uint32_t level, const struct
 	row(m, "restart", "tick", CORE_TICK_MS, "grain of the cluster's time");
 	row(m, "restart", "volume", own, "a node takes over a volume that the lost one owned");
 	row(m, "restart", "start", pace->ms[CORE_PACE_START], "a VM's process starts");
-	unused(m, "disk heartbeat", "a lost node is not told from an isolated one; proof decides");
-	unused(m, "sanlock", "no term of this waits for it");
-	unused(m, "watchdog", "a node that stands still is stopped by its VMs' lease and its fence");
-	unused(m, "path timeout", "a path's failure redirects I/O; no decision waits for it");
+	if (st->device_count)
+		row(m, "restart", "power off", 0, "no hold follows a fence device's confirmed power off");
+	other_rows(m, st);
 	m->known = totem->known;
 	m->detect_ms = detect;
 	m->fence_ms = detect + fence;

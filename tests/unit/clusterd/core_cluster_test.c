@@ -448,21 +448,25 @@ static void model(void)
 
 	flow_cluster();
 	core_pace_read(&st, &pace);
-	core_timing_model(&st.timing, st.level, &totem, &pace, &m);
+	core_timing_model(&st, &totem, &pace, &m);
 	CU_ASSERT_EQUAL(m.detect_ms, 6600);
 	CU_ASSERT_EQUAL(m.restart_ms, CORE_TAKEOVER_MS + CORE_RATES_MS(CORE_TAKEOVER_MS) + CORE_TICK_MS);
 	CU_ASSERT_EQUAL(m.restart_worst_ms, 6600 + CORE_FENCE_TRY_MS + 3000);
+	CU_ASSERT_STRING_EQUAL(m.rows[m.row_count - 1].what, "watchdog");
+	CU_ASSERT_EQUAL(m.rows[m.row_count - 2].ms, 48000);
 	CU_ASSERT_EQUAL(m.rule_count, 3);
 	for (unsigned i = 0; i < m.rule_count; i++)
 		CU_ASSERT_TRUE(m.rules[i].holds);
 	totem.token_ms = 8000;
 	totem.consensus_ms = 9600;
-	core_timing_model(&st.timing, st.level, &totem, &pace, &m);
+	core_timing_model(&st, &totem, &pace, &m);
 	CU_ASSERT_FALSE(m.rules[2].holds);
 	CU_ASSERT_FALSE(m.rules[2].safety);
 	CU_ASSERT_EQUAL(m.rules[2].sum_ms, 20600);
 	/* Below the level the hold begins with the loss. */
-	core_timing_model(&st.timing, CORE_LEVEL_HOLD - 1, &totem, &pace, &m);
+	st.level = CORE_LEVEL_HOLD - 1;
+	core_timing_model(&st, &totem, &pace, &m);
+	st.level = CORE_LEVEL;
 	CU_ASSERT_EQUAL(m.restart_ms, 17600 + CORE_TAKEOVER_MS + CORE_TICK_MS);
 	/* What `cluster create` makes of a token keeps all rules, and a shorter one makes all shorter. */
 	for (uint32_t token = 1000, before = 0; token <= 30000; token += 500) {
@@ -470,7 +474,7 @@ static void model(void)
 		totem.consensus_ms = token * 6 / 5;
 		st.timing.takeover_ms = CORE_TAKEOVER_FOR(token + token * 6 / 5);
 		st.timing.freeze_kill_ms = CORE_LEASE_FOR(token + token * 6 / 5) / 2;
-		core_timing_model(&st.timing, st.level, &totem, &pace, &m);
+		core_timing_model(&st, &totem, &pace, &m);
 		for (unsigned i = 0; i < m.rule_count; i++)
 			CU_ASSERT_TRUE(m.rules[i].holds);
 		CU_ASSERT_TRUE(st.timing.takeover_ms > before);
@@ -497,7 +501,7 @@ static void terms(void)
 		set.value = takeovers[i];
 		core_timing_suppose(&st, &set, 1);
 		CU_ASSERT_EQUAL(st.timing.takeover_ms, takeovers[i]);
-		core_timing_model(&st.timing, st.level, &totem, &pace, &m);
+		core_timing_model(&st, &totem, &pace, &m);
 		core_timing_terms(&m, &pace, list);
 		for (unsigned t = 0; t < CORE_TIMING_TERMS; t++)
 			sum += list[t].ms;

@@ -18,7 +18,7 @@ static const char facts_text[] =
 	"lahf_lm popcnt pni sse4_1 sse4_2 ssse3'},'kvm':'','clock_synced':true,'clock_ms':1000000,'host':'%s.lan',"
 	"'kernel':'6.1','initiator':'iqn.%s','machine_id':'%s','address':'10.0.0.1','addresses':[{'address':'10.0.0.1','interface':'eth1'}],'watchdog':[{'name':'watchdog0','identity':'iTCO_wdt',"
 	"'timeout_s':30,'active':false}],'multipath':'right','programs':{'vmm':{'version':'1','processor':'" PROCESSOR("00982201") "'},'csvd':{'version':'1'},'corosync':"
-	"{'version':'3.1.7'},'mkfs.xfs':{'version':'6.1'},'sanlock':{'watchdog':true}},'links':[{'peer':'%s','address':'10.0.0.2','link':0,"
+	"{'version':'3.1.7'},'mkfs.xfs':{'version':'6.1'},'sanlock':{'watchdog':true,'io_timeout_s':6}},'sanlock_io_s':6,'links':[{'peer':'%s','address':'10.0.0.2','link':0,"
 	"'connected':true,'small':{'bytes':100,'sent':20,'answered':20,'us':300},'large':{'bytes':1500,'sent':20,"
 	"'answered':20,'us':350}}],'luns':[{'id':'" ID "','size':1073741824,'block':512,'vendor':'LIO','product':'a',"
 	"'san':true,'more':0,'found':'','paths':[{'device':'/dev/sda','state':'ok','text':'','us':400,"
@@ -134,6 +134,7 @@ static const struct {
 	{ "facts/links/0/large/answered", "0", "link", "link 0 to n1", "failed", "20 of 20 packets of 1500 bytes" },
 	{ "facts/links/0/small/us", "50000", "link", "link 0 to n1", "warning", "within 51 ms" },
 	{ "facts/watchdog", "[]", "watchdog", "device", "warning", "none" },
+	{ "facts/sanlock_io_s", "10", "watchdog", "sanlock's timing", "warning", "asks for 10 s" },
 	{ "facts/programs/sanlock/watchdog", "false", "watchdog", "sanlock", "warning", "without" },
 	{ "facts/programs/sanlock", "{'error':'it does not run'}", "watchdog", "sanlock", "warning", "does not run" },
 	{ "facts/programs/sanlock", "{'error':7}", "watchdog", "sanlock", "unknown", "not known" },
@@ -340,6 +341,8 @@ static void test_power(void)
 	power_is("[{\"name\": \"b\", \"nodes\": [{\"node\": \"n2\", \"seen_on\": false}]},"
 		 " {\"name\": \"c\", \"nodes\": [{\"node\": \"n2\", \"seen_on\": true}]}]",
 		 "failed", "b has never said");
+	power_is("[{\"name\": \"b\", \"failing\": true, \"reason\": \"no route\", \"nodes\": [{\"node\": \"n2\", \"seen_on\": true}]}]",
+		 "failed", "b has failed its last test: no route");
 }
 
 UNIT_MAIN("judge", { "all is well", test_well }, { "one thing is not", test_table }, { "matrix", test_matrix }, { "power", test_power },
