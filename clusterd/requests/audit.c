@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/notices/notices.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/verb_class.h"
 #include "common/cl_log.h"
@@ -25,6 +26,15 @@ static const char *object_of(const json_t *request)
 		if (cd_field_text(request, keys[i])[0])
 			return cd_field_text(request, keys[i]);
 	return "";
+}
+
+/* A name as it is; of a web hook only the host, since the rest of its address is a secret. */
+static const char *target_of(const json_t *request, char place[CORE_CAUSE_MAX])
+{
+	const char *to = cd_field_text(request, "to"), *url;
+	char error[CD_NOTICE_ERROR_MAX];
+
+	return cl_name_valid(to) ? to : cd_notice_place(to, place, &url, error) == 0 ? place : "";
 }
 
 static void replied(void *arg, const json_t *reply)
@@ -47,7 +57,8 @@ static void replied(void *arg, const json_t *reply)
 void cd_audit(struct cd_ipc_call *call, const json_t *request)
 {
 	const struct cd_verb *verb = cd_verb_find(cd_field_text(request, "do"));
-	const char *object = object_of(request), *to = cd_field_text(request, "to");
+	char place[CORE_CAUSE_MAX];
+	const char *object = object_of(request), *to = target_of(request, place);
 	struct record *r;
 
 	if (!verb || !cd_verb_changes(verb, request))

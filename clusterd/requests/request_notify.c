@@ -56,10 +56,10 @@ static const struct core_receiver *receiver_named(const struct core_state *st, c
 	return found;
 }
 
-static void refuse_unknown(struct cd_ipc_call *call, const char *to)
+/* Without what was asked for: the audit record has this text, and that may be a web hook's secret address. */
+static void refuse_unknown(struct cd_ipc_call *call)
 {
-	cd_ipc_reply_error(call, ENOENT, "'%.60s': nobody who is told has that number or address, or more than one; `clusterctl notify list` shows them",
-			   to);
+	cd_ipc_reply_error(call, ENOENT, "nobody who is told has that number or address, or more than one; `clusterctl notify list` shows them");
 }
 
 /* ---- add ------------------------------------------------------------------------------------ */
@@ -137,7 +137,7 @@ void cd_request_notify_remove(struct cd *cd, struct cd_ipc_call *call, const jso
 	struct core_command *cmd;
 
 	if (!r) {
-		refuse_unknown(call, to);
+		refuse_unknown(call);
 		return;
 	}
 	cmd = cd_request_command(CORE_CMD_NOTIFY_REMOVE);
@@ -195,7 +195,7 @@ void cd_request_notify_test(struct cd *cd, struct cd_ipc_call *call, const json_
 	struct test *test;
 
 	if (to[0] && !only) {
-		refuse_unknown(call, to);
+		refuse_unknown(call);
 		return;
 	}
 	test = calloc(1, sizeof(*test));

@@ -113,6 +113,12 @@ static void test_ask(void)
 	CU_ASSERT_STRING_EQUAL(cd_field_text(result, "code"), "ENOENT");
 	json_decref(result);
 	CU_ASSERT_TRUE(logged("vm-stop none: not done (ENOENT): there is no VM none"));
+	/* A web hook's address is a secret. */
+	CU_ASSERT_EQUAL(call("ask", json_pack("{s:{s:s s:s}}", "request", "do", "notify-add", "to", "https://u:s3cret@chat.example/s3cret"),
+			     &result, &error), 0);
+	json_decref(result);
+	CU_ASSERT_TRUE(logged("notify-add to https://chat.example/...: accepted"));
+	CU_ASSERT_FALSE(logged("s3cret"));
 	/* Who only looks leaves no line. */
 	CU_ASSERT_EQUAL(call("ask", json_pack("{s:{s:s s:s}}", "request", "do", "why", "name", "web9"), &result, &error), 0);
 	json_decref(result);
