@@ -80,6 +80,9 @@ static void refusal(const json_t *status, const char *name, bool boots, char *ou
 {
 	const json_t *spare = json_object_get(status, "spare"), *item;
 	bool by_votes = strcmp(ctl_text(spare, "limit"), "quorum") == 0;
+	/* A node that is paused is no room any more, but it still votes. */
+	bool counted = by_votes || strcmp(ctl_text(node_of(status, name), "state"), "up") == 0;
+	json_int_t left = ctl_number(spare, "losses") - counted;
 	size_t i;
 
 	out[0] = '\0';
@@ -92,9 +95,20 @@ static void refusal(const json_t *status, const char *name, bool boots, char *ou
 		if (strcmp(ctl_text(item, "state"), "active") != 0)
 			snprintf(out, cap_bytes, "volume %s is %s", ctl_text(item, "name"), ctl_text(item, "state"));
 	/* One node less, and the spare that was asked for must be left; votes are lost only while it boots. */
-	if (!out[0] && ctl_number(spare, "losses") <= ctl_number(spare, "wanted") && (boots || !by_votes))
+	if (!out[0] && left < ctl_number(spare, "wanted") && (boots || !by_votes))
 		snprintf(out, cap_bytes, "without it the cluster could lose %lld nodes (%s), `spare` asks for %lld",
-			 (long long)ctl_number(spare, "losses") - 1, by_votes ? "votes" : "room", (long long)ctl_number(spare, "wanted"));
+			 (long long)left, by_votes ? "votes" : "room", (long long)ctl_number(spare, "wanted"));
+}
+
+/* False with error. */
+static bool may_go(struct update *u, const json_t *status, const char *name, bool boots)
+{
+	char why[400];
+
+	refusal(status, name, boots, why, sizeof(why));
+	if (why[0])
+		snprintf(u->error, sizeof(u->error), "node %s is left as it is: %s", name, why);
+	return !why[0];
 }
 
 /* ---- one node ------------------------------------------------------------------------------- */
@@ -113,6 +127,8 @@ static int command_run(struct update *u, const char *node, const char *id, const
 		ctl_progress(u->ctl, "node %s: %.60s (%ld s)", node, command, (ctl_now_ms() - start) / 1000);
 		/* Its clusterd may be what the command replaces. */
 		snprintf(u->error, sizeof(u->error), "node %s: %.300s", node, rc < 0 ? "no answer" : ctl_text(reply, "error"));
+		if (strcmp(ctl_text(reply, "state"), "running") == 0)
+			snprintf(u->error, sizeof(u->error), "node %s: the command still runs after %ld s (--timeout)", node, u->ctl->timeout_s);
 		if (strcmp(ctl_text(reply, "state"), "ended") == 0) {
 			status = (int)ctl_number(reply, "exit");
 			*ret_reboot = json_is_true(json_object_get(reply, "reboot"));
@@ -181,14 +197,20 @@ static int node_update(struct update *u, const char *name, bool self)
 			return -1;
 		}
 		rc = command_run(u, name, run, ctl_text(u->state, "command"), &needed);
-		if (rc > 0)
+		/* Only then is it run again: one whose end is not known is waited for, under its id. */
+		if (rc > 0) {
 			snprintf(u->error, sizeof(u->error), "node %s: the command ended with %d", name, rc);
+			state_set(u, "failed");
+		}
 		if (rc != 0)
 			return -1;
 		if (wants_boot(u, needed)) {
 			status = status_get(u);
 			json_object_set(u->state, "incarnation", json_object_get(node_of(status, name), "incarnation"));
+			rc = status && may_go(u, status, name, true) ? 0 : -1; /* the command took its time */
 			json_decref(status);
+			if (rc < 0)
+				return -1;
 			state_set(u, "boot");
 			(void)ctl_ask(u->ctl, json_pack("{s:s s:s s:s s:s}", "do", "node-run", "name", name, "id", boot, "command", "reboot"),
 				      QUESTION_MS, &status);
@@ -253,22 +275,20 @@ static int nodes_update(struct update *u)
 {
 	for (;;) {
 		json_t *status = status_get(u);
-		char name[CL_NAME_MAX], why[400] = "";
-		bool self, begun = ctl_text(u->state, "node")[0] != '\0';
+		char name[CL_NAME_MAX];
+		bool self, may, begun = ctl_text(u->state, "node")[0] != '\0';
 		int rc;
 
 		if (!status)
 			return -1;
 		self = next_node(u, status, name);
-		if (name[0] && !begun)
-			refusal(status, name, strcmp(ctl_text(u->state, "reboot"), "never") != 0, why, sizeof(why));
+		may = !name[0] || strcmp(ctl_text(u->state, "step"), "boot") == 0 ||
+		      may_go(u, status, name, strcmp(ctl_text(u->state, "reboot"), "never") != 0);
 		json_decref(status);
 		if (!name[0])
 			return 0;
-		if (why[0]) {
-			snprintf(u->error, sizeof(u->error), "node %s is left as it is: %s", name, why);
+		if (!may)
 			return -1;
-		}
 		if (!begun || strcmp(ctl_text(u->state, "step"), "failed") == 0)
 			node_begin(u, name);
 		rc = node_update(u, name, self);
@@ -347,11 +367,10 @@ static int result_show(struct update *u, int rc)
 
 	state_path(path);
 	ctl_progress_end(u->ctl);
-	if (rc < 0) {
-		if (strcmp(ctl_text(u->state, "step"), "run") == 0)
-			state_set(u, "failed");
+	if (rc < 0 && access(path, F_OK) < 0)
+		return ctl_error(u->ctl, CTL_FAILED, "EIO", "%s; nothing was changed", u->error);
+	if (rc < 0)
 		return ctl_error(u->ctl, CTL_FAILED, "EIO", "%s; `clusterctl cluster update --resume` goes on from here", u->error);
-	}
 	if (rc == 0)
 		unlink(path);
 	if (u->ctl->json)
