@@ -70,6 +70,7 @@
 #define CORE_LEVEL_WITNESS_HOLD 8u /* ... who has the witness says when that last answered a lost node */
 #define CORE_LEVEL_GUARD      8u /* ... a witness's LUN is reserved, so that only nodes write there */
 #define CORE_LEVEL_TRIAL      8u /* ... a fence removes trial keys, so a path that returns can be registered */
+#define CORE_LEVEL_TOGETHER   8u /* ... VMs that are to be together must have a possible owner in common */
 #define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u

@@ -175,6 +175,24 @@ static const struct core_vm *policy_conflict(const struct core_state *st, const 
 	return NULL;
 }
 
+/* A VM of its affinity group with which, and those before it, it has no possible owner in common. */
+static const struct core_vm *owners_conflict(const struct core_state *st, const struct core_vm_policy *p, const char *name)
+{
+	core_nodes common = p->possible ? p->possible : UINT16_MAX;
+
+	for (uint16_t i = 0; i < st->vm_count && p->together[0]; i++) {
+		const struct core_vm *vm = &st->vms[i];
+
+		if (vm->state == CORE_VM_UNUSED || !vm->policy.possible || core_str_equal(vm->config.name, name) ||
+		    !core_str_equal(vm->policy.together, p->together))
+			continue;
+		common &= vm->policy.possible;
+		if (!common)
+			return vm;
+	}
+	return NULL;
+}
+
 int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 		     const struct core_command *cmd, const char *name, struct core_answer *ans)
 {
@@ -194,6 +212,16 @@ int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 		ans->err = -EINVAL;
 		core_text_join(ans->text, sizeof(ans->text), "vm ", name, ": it is to be apart from VM ", other->config.name,
 			       " (group ", merged.apart, ") and together with it (group ", merged.together, ")", NULL);
+		return -EINVAL;
+	}
+	/* Only where these change: what a release before has let in must not block other changes. */
+	if (!wrong && st->level >= CORE_LEVEL_TOGETHER &&
+	    (merged.possible != policy->possible || !core_str_equal(merged.together, policy->together)))
+		other = owners_conflict(st, &merged, name);
+	if (other) {
+		ans->err = -EINVAL;
+		core_text_join(ans->text, sizeof(ans->text), "vm ", name, ": it is to be together with VM ", other->config.name,
+			       " (group ", merged.together, "), but no node is a possible owner of the whole group", NULL);
 		return -EINVAL;
 	}
 	if (wrong) {

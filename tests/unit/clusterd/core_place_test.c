@@ -138,6 +138,11 @@ static void together(void)
 	CU_ASSERT_EQUAL(flow_vm_set("a", CORE_SET_APART, &(struct core_vm_policy){ .apart = "db" }), 0);
 	CU_ASSERT_EQUAL(flow_vm_set("b", CORE_SET_APART, &(struct core_vm_policy){ .apart = "db" }), -EINVAL);
 	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "apart from VM a (group db) and together with it (group shop)"));
+	/* Together, and no node that may have both. */
+	CU_ASSERT_EQUAL(flow_vm_set("a", CORE_SET_POSSIBLE, &(struct core_vm_policy){ .possible = 3 }), 0);
+	CU_ASSERT_EQUAL(flow_vm_set("b", CORE_SET_POSSIBLE, &(struct core_vm_policy){ .possible = 4 }), -EINVAL);
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "together with VM a (group shop), but no node"));
+	CU_ASSERT_EQUAL(flow_vm_set("b", CORE_SET_POSSIBLE, &(struct core_vm_policy){ .possible = 6 }), 0);
 	CU_ASSERT_FALSE(flow_vm("b")->policy.apart[0]);
 }
 
