@@ -122,6 +122,23 @@ static int backup_write(const struct ctl *ctl, const char *passphrase, const jso
 	return CTL_OK;
 }
 
+/* What no configuration has, because it depends on secrets or on what lies outside: `restore` names it. */
+static int rest_add(struct ctl *ctl, json_t *backup)
+{
+	json_t *status = NULL, *notify = NULL;
+	int rc = ctl_call(ctl, json_pack("{s:s}", "do", "status"), QUESTION_MS, &status);
+
+	if (rc == CTL_OK)
+		rc = ctl_call(ctl, json_pack("{s:s}", "do", "notify-list"), QUESTION_MS, &notify);
+	if (rc == CTL_OK) {
+		json_object_set(backup, "witness", json_object_get(status, "witness"));
+		json_object_set(backup, "receivers", json_object_get(notify, "receivers"));
+	}
+	json_decref(status);
+	json_decref(notify);
+	return rc;
+}
+
 int ctl_backup(struct ctl *ctl)
 {
 	char passphrase[PASSPHRASE_MAX];
@@ -134,6 +151,8 @@ int ctl_backup(struct ctl *ctl)
 		backup = json_pack("{s:O}", "config", json_object_get(reply, "config"));
 		rc = keys_add(ctl, backup);
 	}
+	if (rc == CTL_OK)
+		rc = rest_add(ctl, backup);
 	if (rc == CTL_OK)
 		rc = backup_write(ctl, passphrase, backup);
 	explicit_bzero(passphrase, sizeof(passphrase));
@@ -300,6 +319,22 @@ static void by_hand(const json_t *config, const json_t *nodes, json_t *missing)
 		json_array_append_new(missing, json_sprintf("fence device %s: `fence device add` takes its secrets", ctl_text(item, "name")));
 }
 
+/* What rest_add() has noted, unless the cluster has such a thing by now. */
+static void rest_by_hand(struct ctl *ctl, const json_t *backup, const json_t *status, json_t *missing)
+{
+	const json_t *witness = json_object_get(backup, "witness"), *item;
+	json_t *notify = NULL;
+	size_t i;
+
+	if (json_is_object(witness) && !json_is_object(json_object_get(status, "witness")))
+		json_array_append_new(missing, json_sprintf("the witness: `witness set %s %s`", ctl_text(witness, "kind"), ctl_text(witness, "place")));
+	(void)ctl_ask(ctl, json_pack("{s:s}", "do", "notify-list"), QUESTION_MS, &notify);
+	if (!json_array_size(json_object_get(notify, "receivers")))
+		json_array_foreach(json_object_get(backup, "receivers"), i, item)
+			json_array_append_new(missing, json_sprintf("who is told: `notify add %s --level %s`", ctl_text(item, "to"), ctl_text(item, "level")));
+	json_decref(notify);
+}
+
 static int result_show(const struct ctl *ctl, const char *rest, size_t resources, json_t *missing)
 {
 	char text[300];
@@ -340,6 +375,7 @@ int ctl_restore(struct ctl *ctl)
 	rc = ctl_call(ctl, json_pack("{s:s s:o}", "do", "config-import", "config", rest_make(config, volumes, nodes, missing)),
 		      (int)(ctl->timeout_s * 1000), &reply);
 	by_hand(config, nodes, missing);
+	rest_by_hand(ctl, backup, status, missing);
 	if (rc == CTL_OK && json_array_size(json_object_get(reply, "problems"))) {
 		const json_t *problem = json_array_get(json_object_get(reply, "problems"), 0);
 

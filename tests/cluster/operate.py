@@ -10,6 +10,7 @@ import argparse
 import concurrent.futures
 import json
 import os
+import re
 import shutil
 import signal
 import sys
@@ -79,6 +80,10 @@ def notices(world):
         expect("the hook has its address", f"https://chat.example/{SECRET}", json.loads(file.readline())["url"])
     for node in world.nodes:
         expect(f"{node.name}: the secret is in no log", 1, node.run("grep", "-rqa", SECRET, "/var/lib/holdfast/state.db", "/var/lib/holdfast/state.db-wal")[0])
+    quorum.refused(n1, "notify", "remove", f"https://other.example/{SECRET}")
+    log = n1.run("cat", "/shared/logs/n1.clusterd.log")[1]
+    expect("the audit record says who added it, without the secret", (True, False),
+           (bool(re.search(r"audit: root\b.*: notify-add to https://chat.example/", log)), SECRET in log))
     expect("nor in what is shown", False, SECRET in json.dumps([n1.ctl(*words)[1] for words in (("notify", "list"), ("config", "export"), ("events",))]))
     n1.run("touch", "/tmp/broken")
     n1.power_off()
@@ -134,6 +139,7 @@ def restore(world):
     with open(f"{world.shared}/passphrase", "w", encoding="utf-8") as file:
         file.write("correct horse battery\n")
     must(n1, "resource", "add", "dummy", "--agent", "ocf:heartbeat:Dummy", "--with", "volume:data")
+    n1.ctl("notify", "add", "mail:ops@example.org")  # unless it is there
     must(n1, "backup", *BACKUP)
     expect("it is for root alone", 0o600, os.stat(f"{world.shared}/backup").st_mode & 0o777)
     before = n1.ctl("config", "export")[1]
@@ -155,6 +161,7 @@ def restore(world):
     n2.power_off()
     status, answer = n3.ctl("restore", *BACKUP, "--force", timeout=120)
     expect("when it is gone, all is taken over", (0, False), (status, any("volume" in line for line in answer.get("missing", [f"volume? {answer}"]))))
+    expect("who was told is named", True, refused_for("notify add mail:ops@example.org", answer))
     after = n3.ctl("config", "export")[1]
     expect("the same cluster", before["cluster"], after["cluster"])
     expect("the same volume", before["volumes"], after["volumes"])
@@ -195,6 +202,10 @@ def update(world):
         node.run("sh", "-c", f"cat > /usr/local/bin/reboot <<'END'\n{REBOOT}END\nchmod 755 /usr/local/bin/reboot")
     quorum.refused(n1, "cluster", "update", "--resume")
     expect("a plan", ["n2", "n3", "n1"], [item["node"] for item in n1.ctl("cluster", "update", "--command", COMMAND, "--plan")[1]["plan"]])
+    must(n1, "cluster", "set", "--spare", "1")
+    answer = n1.ctl("cluster", "update", "--command", COMMAND, "--reboot", "always")[1]
+    expect("not below the spare", True, "`spare` asks for 1; nothing was changed" in answer.get("error", "") or answer)
+    must(n1, "cluster", "set", "--spare", "0")
     with open(f"{world.shared}/fail.n3", "w", encoding="utf-8"):
         pass
     status, answer = n1.ctl("cluster", "update", "--command", COMMAND, "--reboot", "never", timeout=200)
@@ -202,9 +213,19 @@ def update(world):
     expect("which stays paused", "paused", {node["name"]: node["state"] for node in n1.ctl("status")[1]["nodes"]}["n3"])
     quorum.refused(n1, "cluster", "update", "--command", COMMAND)
     os.unlink(f"{world.shared}/fail.n3")
+    must(n1, "cluster", "disarm")
+    answer = n1.ctl("cluster", "update", "--resume")[1]
+    expect("it looks again before it goes on", (True, ["n2", "n3"]), ("disarmed" in answer.get("error", ""), ran(world)))
+    must(n1, "cluster", "arm")
     status, answer = n1.ctl("cluster", "update", "--resume", timeout=200)
     expect("it goes on there", (0, True, ["n2", "n3", "n3", "n1"]), (status, answer.get("finished"), ran(world)))
     expect("what each node said", ["hello from n3\n", "hello from n1\n"], [node["output"] for node in answer["nodes"]])
+    os.unlink(f"{world.shared}/ran")
+    slow = f"{COMMAND}; until test -e /shared/go; do sleep 0.2; done"
+    answer = n1.ctl("cluster", "update", "--command", slow, "--reboot", "never", "--timeout", "20", timeout=200)[1]
+    expect("a command that outlasts --timeout", True, "still runs" in answer.get("error", "") or answer)
+    n1.run("touch", "/shared/go")
+    expect("is waited for, and not run again", (0, ["n2", "n3", "n1"]), (n1.ctl("cluster", "update", "--resume", timeout=200)[0], ran(world)))
     os.unlink(f"{world.shared}/ran")
     before = {node["name"]: node["incarnation"] for node in n1.ctl("status")[1]["nodes"]}
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -253,6 +274,22 @@ def moves(world):
         node.run("rm", "/run/holdfast/slow-copies")
 
 
+WATCH = """
+import os, pty, signal, subprocess
+ctl = "/hf/clusterd/ctl/clusterctl"
+signal.alarm(60)
+pid, fd = pty.fork()
+if not pid:
+    os.execv(ctl, [ctl, "status", "--watch"])
+seen = os.read(fd, 65536)
+subprocess.run([ctl, "node", "pause", "n3"], stdout=subprocess.DEVNULL, check=True)
+while b"paused" not in seen:
+    seen += os.read(fd, 65536)
+os.kill(pid, signal.SIGKILL)
+print(seen.decode(errors="replace"))
+"""
+
+
 def resource(world):
     """One that runs gets another address; the guard that knows the old one is dead by then."""
     n1 = world.nodes[0]
@@ -274,8 +311,30 @@ def resource(world):
     generation = n1.ctl("why", "resource", "ip")[1]["text"].count("it is started")
     must(n1, "resource", "set", "ip", "--possible", at())
     expect("where it may run changes without a stop", generation, n1.ctl("why", "resource", "ip")[1]["text"].count("it is started"))
+    must(n1, "resource", "set", "ip", "--possible", "any", "--with", "vm:v0")
+    wait_for("it runs beside its VM", 60, lambda: addresses() == {(homes(world)["v0"], "10.99.0.81")} or str(addresses()))
+    other = next(node.name for node in world.nodes if node.name != at())
+    must(n1, "vm", "migrate", "v0", "--to", other, "--live")
+    wait_for("and follows it", 60, lambda: addresses() == {(other, "10.99.0.81")} or str(addresses()))
+
+    def planned(*words):
+        return {item["name"]: item["method"] for item in n1.ctl(*words, "--plan")[1]["items"]}
+    expect("the plan of the VM's stop names it", {"v0", "ip"}, set(planned("vm", "stop", "v0")))
+    expect("the plan of its own stop", {"ip": "stop"}, planned("resource", "stop", "ip"))
+    expect("and of its removal", {"ip": "remove"}, planned("resource", "remove", "ip"))
+    expect("plans change nothing", {(other, "10.99.0.81")}, addresses())
     must(n1, "resource", "remove", "ip")
     expect("removed", set(), addresses())
+
+
+def watched(world):
+    """status --watch on a terminal: it shows a change, in colour unless NO_COLOR is set."""
+    n1 = world.nodes[0]
+    for name, coloured in (("COLOR", True), ("NO_COLOR", False)):
+        text = n1.run("env", f"{name}=1", "TERM=xterm", "python3", "-c", WATCH)[1]
+        expect(f"with {name}=1 it shows the pause, {'' if coloured else 'not '}in colour", (True, coloured),
+               ("paused" in text, bool(re.search(r"\x1b\[3\dm", text))))
+        must(n1, "node", "resume", "n3")
 
 
 def big_vms(world, names):
@@ -323,8 +382,8 @@ def balance(world):
 
 def story(world):
     schedule.set_up(world)
-    for play in (notices, unchanged, moves, resource, update, balance, restore):
-        if play.__name__ in os.environ.get("STEPS", "notices unchanged moves resource update balance restore").split():
+    for play in (notices, unchanged, moves, resource, watched, update, balance, restore):
+        if play.__name__ in os.environ.get("STEPS", play.__name__).split():
             play(world)
 
 
