@@ -10,6 +10,7 @@
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_adopt.h"
+#include "clusterd/effects/effect_paths.h"
 #include "clusterd/vms/lease.h"
 #include "clusterd/volumes/heartbeat.h"
 #include "common/cl_log.h"
@@ -97,7 +98,9 @@ static int registered_end(struct cd_effect *fx, struct scsi3pr_dev *dev, const s
 	}
 	if (!cd_lease_keys_hold(fx->own_lease))
 		return say(error, cap_bytes, -ESTALE, fx->volume, "no majority hears this node: it registers no key");
-	rc = is_dead(fx, dev, device, error, cap_bytes);
+	rc = cd_path_identity(dev, fx->lun, error, cap_bytes);
+	if (rc == 0)
+		rc = is_dead(fx, dev, device, error, cap_bytes);
 	if (rc < 0)
 		return rc;
 	rc = scsi3pr_register(dev, fx->effect.pr_key, true);

@@ -42,31 +42,41 @@ static int heard(struct cd_effect *fx, char *error, size_t cap_bytes)
 }
 
 /*
+ * HELD: this incarnation was registered before.  This node may have been paused since the effect
+ * was issued, and fenced meanwhile.  So the key must still be there (else -ENOKEY);
+ * otherwise writes that the kernel has held since before the fence would reach the LUN.
+ */
+static int path_register(struct cd_effect *fx, struct scsi3pr_dev *dev, char *error, size_t cap_bytes)
+{
+	int rc;
+
+	if (fx->effect.flags & CORE_FLAG_HELD) {
+		rc = scsi3pr_register_held(dev, fx->effect.pr_key);
+		if (rc == -EBADE)
+			return cd_path_say(error, cap_bytes, -ENOKEY, dev, "this node's key is not registered");
+	} else {
+		rc = cd_path_identity(dev, fx->lun, error, cap_bytes);
+		if (rc == 0)
+			rc = heard(fx, error, cap_bytes);
+		if (rc < 0)
+			return rc;
+		rc = scsi3pr_register(dev, fx->effect.pr_key, true);
+	}
+	return rc < 0 ? cd_path_say(error, cap_bytes, rc, dev, "register") : 0;
+}
+
+/*
  * Registers key on every path, then checks the reservation: any member may make it; an existing one
- * must be of an all-registrants type.  A path by which no command reaches the LUN is left out if
- * there is another: no data goes that way (csvd uses the first path that is left).
- *
- * held: this incarnation was registered before.  This node may have been paused since the effect
- * was issued, and fenced meanwhile.  So the key must still be there, and a path without it is left
- * out; otherwise writes that the kernel has held since before the fence would reach the LUN.
+ * must be of an all-registrants type.  A path by which no command reaches the LUN, or that has lost
+ * the key, is left out if there is another: no data goes that way (csvd uses the first path that is left).
  */
 static int admit(struct cd_effect *fx, struct cd_paths *paths, char *error, size_t cap_bytes)
 {
-	bool held = (fx->effect.flags & CORE_FLAG_HELD) != 0;
 	uint64_t key = fx->effect.pr_key, bytes;
 	int rc;
 
 	for (unsigned i = 0; i < paths->n;) {
-		rc = held ? 0 : heard(fx, error, cap_bytes);
-		if (rc < 0)
-			return rc;
-		rc = held ? scsi3pr_register_held(paths->dev[i], key) :
-			    scsi3pr_register(paths->dev[i], key, true);
-		if (held && rc == -EBADE)
-			rc = -ENOKEY;
-		if (rc < 0)
-			cd_path_say(error, cap_bytes, rc, paths->dev[i],
-			    rc == -ENOKEY ? "this node's key is not registered" : "register");
+		rc = path_register(fx, paths->dev[i], error, cap_bytes);
 		if (rc < 0 && rc != -ETIMEDOUT && (cd_path_is_mute(rc) || rc == -ENOKEY) &&
 		    paths->n > 1) {
 			cl_warning("%s: this path is not used", error);

@@ -100,6 +100,19 @@ int cd_path_size(struct scsi3pr_dev *dev, const char *path, uint64_t *ret_bytes,
 	return rc;
 }
 
+int cd_path_identity(struct scsi3pr_dev *dev, const char *id, char *error, size_t cap_bytes)
+{
+	struct scsi3pr_lun lun;
+	int rc = scsi3pr_identify(dev, &lun);
+
+	if (rc < 0)
+		return cd_path_say(error, cap_bytes, rc, dev, "ask which LUN it is");
+	if (strcasecmp(lun.id, id) == 0)
+		return 0;
+	snprintf(error, cap_bytes, "%.32s is another LUN now, %.64s: the array's mapping has changed", scsi3pr_name(dev), lun.id);
+	return -ENXIO;
+}
+
 bool cd_path_is_mute(int err)
 {
 	err = err < 0 ? -err : err;

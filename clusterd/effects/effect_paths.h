@@ -27,6 +27,8 @@ int cd_path_say(char *error, size_t cap_bytes, int rc, struct scsi3pr_dev *dev, 
  * when the disk was found.  Only then, for the kernel's own look at a path that does not answer takes minutes.
  */
 int cd_path_size(struct scsi3pr_dev *dev, const char *path, uint64_t *ret_bytes, char *error, size_t cap_bytes);
+/* Asks the target: the kernel keeps the id that a path had when it was found.  -ENXIO: it is another LUN. */
+int cd_path_identity(struct scsi3pr_dev *dev, const char *id, char *error, size_t cap_bytes);
 /* True if another path is worth trying: this one gave no answer, or no command reached the LUN by it. */
 bool cd_path_is_mute(int err);
 
