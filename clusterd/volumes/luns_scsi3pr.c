@@ -118,8 +118,9 @@ int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_che
 		rc = comes_back(id, probe, ret_check, error, cap_bytes);
 	else if (probe->has_data && !force)
 		rc = cd_check_fail(error, cap_bytes, -EEXIST,
-			 "LUN %s carries data: %s; --force overwrites it%s", id, probe->found,
-			 probe->is_ours ? ", --import brings a volume of this cluster back as it was" : "");
+			 "LUN %s carries data: %s; %s%s", id, probe->found,
+			 ret_check->witness ? "a witness needs an empty one" : "--force overwrites it",
+			 probe->is_ours && !ret_check->witness ? ", --import brings a volume of this cluster back as it was" : "");
 	free(probe);
 	return rc;
 }

@@ -28,15 +28,17 @@ fake_sources = %D%/fake.h %D%/fake.c $(target_client)
 %C%_libexec_csvd_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 %C%_libexec_csvd_LDADD = libclusterd_io.a libscsi3pr.a $(COMMON_LIBS)
 
-dist_check_SCRIPTS += %D%/cluster.py %D%/console.py %D%/members.py %D%/schedule.py %D%/world.py %D%/node.py %D%/oracle.py %D%/operate.py \
+dist_check_SCRIPTS += %D%/cluster.py %D%/console.py %D%/members.py %D%/schedule.py %D%/world.py %D%/network.py %D%/node.py %D%/oracle.py %D%/operate.py \
 	%D%/power.py %D%/quorum.py %D%/resources.py %D%/units.py
 EXTRA_DIST += %D%/README.md
 CLUSTER_SEEDS = 20
-.PHONY: cluster cluster-console cluster-members cluster-operate cluster-power cluster-quorum cluster-resources cluster-programs cluster-services cluster-units
+.PHONY: cluster cluster-console cluster-members cluster-network cluster-operate cluster-power cluster-quorum cluster-resources cluster-programs cluster-services cluster-units
 cluster-programs: tests/cluster/target tests/cluster/clusterd tests/cluster/libexec/vmm \
 		tests/cluster/libexec/csvd tests/cluster/libexec/vmm-tunnel clusterd/ctl/clusterctl fencing/agent/fence-agent
 cluster-power: cluster-programs
 	$(srcdir)/tests/cluster/power.py
+cluster-network: cluster-programs
+	$(srcdir)/tests/cluster/network.py
 cluster-quorum: cluster-programs
 	$(srcdir)/tests/cluster/quorum.py
 cluster-services: services/agent/resource-agent services/guard/resource-guard

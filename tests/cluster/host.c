@@ -17,15 +17,41 @@
 
 #define SUPER_PATH "/shared/super"
 #define LUN_BYTES  (64ull << 30)
+#define PERSISTENT_RESERVE_OUT 0x5f
 
 struct csv_lun {
 	struct scsi3pr_dev *dev; /* opened with the first note */
 };
 
+static const struct scsi3pr_transport *target;
+
+/* The second disk, a witness, shares the target's model: it must not reserve that.  So it is a LUN that refuses to. */
+static void second_execute(void *ctx, struct scsi3pr_command *command)
+{
+	static const uint8_t illegal_request[18] = { 0x70, [2] = 0x05, [7] = 10, [12] = 0x20 };
+
+	if (command->cdb[0] != PERSISTENT_RESERVE_OUT) {
+		target->execute(ctx, command);
+		return;
+	}
+	command->delivery = SCSI3PR_CMD_ANSWERED;
+	command->status = SCSI3PR_STATUS_CHECK;
+	command->sense_bytes = sizeof(illegal_request);
+	memcpy(command->sense, illegal_request, sizeof(illegal_request));
+}
+
 int scsi3pr_sgio_open(const char *path, const struct scsi3pr_transport **ret_transport,
 		      void **ret_ctx, char *error)
 {
-	return target_open(target_node(), ret_transport, ret_ctx, error);
+	static struct scsi3pr_transport second;
+	int rc = target_open(target_node(), ret_transport, ret_ctx, error);
+
+	if (rc < 0 || strcmp(path, "/dev/sdb") != 0)
+		return rc;
+	target = *ret_transport;
+	second = (struct scsi3pr_transport){ second_execute, target->pause, target->reset, target->close };
+	*ret_transport = &second;
+	return 0;
 }
 
 int csv_lun_open(const char *device, struct csv_lun **ret_lun, char *error)

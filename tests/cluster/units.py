@@ -229,6 +229,39 @@ def resource(world):
     schedule.must(first, "resource", "remove", "ip")
 
 
+def unit_resource(world):
+    """A unit of the host's as a resource: it runs on one node, and moves."""
+    first = world.nodes[0]
+
+    def active():
+        return [node.name for node in world.nodes if node.run("systemctl", "is-active", "--quiet", "nap.service")[0] == 0]
+    for node in world.nodes:
+        node.must("sh", "-c", "printf '[Service]\\nExecStart=/bin/sleep infinity\\n' > /etc/systemd/system/nap.service && systemctl daemon-reload")
+    schedule.must(first, "resource", "add", "nap", "--agent", "systemd:nap")
+    check("a systemd unit as a resource runs on one node", len(active()) == 1, active())
+    other = "n2" if active() == ["n1"] else "n1"
+    schedule.must(first, "resource", "move", "nap", other)
+    check("and moves", active() == [other], active())
+    schedule.must(first, "resource", "remove", "nap")
+    check("and is stopped when it is removed", not active(), active())
+
+
+def metrics(world):
+    first = world.nodes[0]
+    first.must("systemctl", "start", "holdfast-metrics.socket")
+    page = first.must("curl", "--silent", "--fail", "http://127.0.0.1:9889/metrics")
+    check("the socket for Prometheus serves the metrics", "holdfast_vm_" in page, page[:300])
+    first.must("systemctl", "stop", "holdfast-metrics.socket")
+
+
+def beside_pacemaker(world):
+    first = world.nodes[0]
+    install(first, "pacemaker.deb")
+    after = first.must("sh", "-c", "systemctl daemon-reload && systemctl show --property=After --value pacemaker.service").split()
+    check("with holdfast-pacemaker, Pacemaker stops before the node is drained", "clusterd-drain.service" in after, after)
+    first.must("dpkg", "--purge", "holdfast-pacemaker")
+
+
 def fields(world):
     first = world.nodes[0]
     name = schedule.VMS[0]
@@ -328,6 +361,9 @@ def play(world, lonely):
     places(world)
     restarts(world)
     resource(world)
+    unit_resource(world)
+    metrics(world)
+    beside_pacemaker(world)
     fields(world)
     console(world)
     upgrade(world)
@@ -342,7 +378,8 @@ def inside(root, build, base, cgroup, package, before, logs):
     *world.nodes, lonely = nodes = [Node(world, number, cgroup) for number in (1, 2, 3)]
     if before:
         package_make(build, before, f"{world.shared}/before.deb", "0.9")
-    package_make(build, glob.glob(f"{os.path.dirname(package)}/holdfast-console_*.deb")[0], f"{world.shared}/console.deb", "1.0")
+    for name in ("console", "pacemaker"):
+        package_make(build, glob.glob(f"{os.path.dirname(package)}/holdfast-{name}_*.deb")[0], f"{world.shared}/{name}.deb", "1.0")
     package_make(build, package, f"{world.shared}/old.deb", "1.0")
     package_make(build, package, f"{world.shared}/new.deb", "1.1")
     try:

@@ -48,6 +48,9 @@ is 1 $? "a token for n2 does not admit n3 ($text)"
 for node in n2 n3; do
 	address=$(cluster_address $node)
 	if [ $node = n3 ]; then
+		text=$(ctl n3 cluster join "$a1" --token "$token" --address "$address" 2>&1)
+		is 1 $? "n2's token is not good a second time ($text)"
+		case $text in *"was used by node n2"*) ;; *) fail "it does not say who used it: $text" ;; esac
 		token=$(ctl n1 cluster token)
 		text=$(ctl n3 cluster join "$a2" --token "$token" --address "$address" 2>&1)
 		is 1 $? "a token of n1 is not good at n2 ($text)"

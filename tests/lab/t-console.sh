@@ -25,6 +25,10 @@ on n1 cat /run/console-keys/ca.pem > "$W/ca.pem"
 answers() { ip netns exec "$ns" curl -s --noproxy '*' --cacert "$W/ca.pem" --resolve n1:7403:10.77.0.11 https://n1:7403/ | grep -q Holdfast; }
 wait_for 60 "whoever trusts the cluster's CA trusts the console" answers
 
+console_start n3 || fail "the console does not start on n3"
+on_n3() { ip netns exec "$ns" curl -s --noproxy '*' --cacert "$W/ca.pem" --resolve n3:7403:10.77.0.13 https://n3:7403/ | grep -q Holdfast; }
+wait_for 60 "another node serves it, too" on_n3
+
 spki=$(on n1 cat /run/console-keys/console.pem | openssl x509 -pubkey -noout | openssl pkey -pubin -outform der | openssl dgst -sha256 -binary | base64)
 ip netns exec "$ns" ip link set lo up
 read -ra parts <<< "${PARTS:-wrong_password log_in create look keyboard serial migrate drain cut viewer stale}"

@@ -18,6 +18,26 @@ ctl n1 vm show web | grep -q 'managed by *pacemaker' || fail "vm show does not s
 on n1 ocf-tester -n web -o name=web $AGENT > "$W/ocf-tester" 2>&1 || fail "ocf-tester: $(tail -n 20 "$W/ocf-tester")"
 say "ok: ocf-tester: $(tail -n 1 "$W/ocf-tester")"
 
+# The agent as Pacemaker calls it, on the node $1
+agent() { on "$1" env OCF_ROOT=/usr/lib/ocf OCF_RESOURCE_INSTANCE=web OCF_RESKEY_name=web OCF_RESKEY_CRM_meta_timeout=300000 "${@:3}" $AGENT "$2"; }
+copies() { for node in n1 n2 n3; do on $node pgrep -x vmm; done | wc -l; }
+say "a start that is killed when the cluster has taken it; then two at once, on two nodes"
+agent n2 start sh -c '"$0" "$1" & until clusterctl vm list | grep -q "^web *\(starting\|running\)"; do sleep 0.2; done; pkill -KILL -P $!; kill -KILL $!; true'
+agent n3 start 2> /dev/null &
+agent n2 start || fail "a start after one that was killed"
+wait $! && fail "it was started on n3, too"
+is "running n2 1" "$(vm_at web) $(copies)" "it runs once"
+say "clusterd does not answer: nothing is left unknown"
+on n2 sh -c 'touch /run/lab/no-clusterd; kill -KILL $(cat /run/holdfast/clusterd.pid)'
+agent n2 monitor 2> /dev/null || fail "monitor does not find the VM's process"
+agent n2 stop 2> /dev/null || fail "stop fails, so Pacemaker would fence the node"
+agent n2 monitor 2> /dev/null
+is "7 0" "$? $(copies)" "it is stopped"
+on n2 rm /run/lab/no-clusterd
+wait_for 300 "n2 is up" all_up 3 n2
+stopped() { [[ $(vm_at web) != running* && $(vm_at web) != unknown* ]]; }
+wait_for 120 "the cluster knows that it has ended" stopped
+
 for node in n1 n2 n3; do
 	on $node sh -c 'mkdir -p /var/log/pacemaker; chown hacluster:haclient /var/log/pacemaker; setsid pacemakerd -f > /dev/null 2>&1 < /dev/null &'
 done
@@ -48,7 +68,9 @@ agree() {  # agree FROM NODE|any: both say that it runs there
 }
 idle() { on n1 timeout 300 crm_resource --wait > /dev/null 2>&1 || fail "Pacemaker does not come to rest: $(on n1 crm_mon -1)"; }
 starts() { ctl n1 events --json | jq '[.events[] | select(.object == "vm" and .name == "web" and .old == "starting" and .new == "running")] | length'; }
-wait_for 600 "it runs, and both say where" agree n1 any
+# On a busy machine the first unfencing may come before each fencer knows the device; Pacemaker then waits for 15 minutes.
+first_start() { soon 60 agree n1 any || { on n1 crm_attribute --type crm_config --name hf-nudge --update $SECONDS; return 1; }; }
+wait_for 600 "it runs, and both say where" first_start
 wait_for 300 "and answers" guest_answers $GUEST
 
 at=$(vm_place web n1)

@@ -47,6 +47,7 @@ ctl n1 vm create keeper --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M
 ctl n1 vm start keeper --to n2 --timeout 600 || fail "vm start"
 serial_has() { on n2 grep -aq "$1" /run/holdfast/vm/keeper/serial.log; }
 wait_for 300 "its guest sees 16 MiB" serial_has 'vda. 32768 512-byte logical blocks'
+ctl n1 vm disk grow keeper keeper.img 32M --plan | grep "grows to 32 MiB" || fail "vm disk grow --plan"
 ctl n1 vm disk grow keeper keeper.img 32M --timeout 600 || fail "vm disk grow"
 wait_for 60 "its guest sees 32 MiB" serial_has 'vda. new size: 65536 512-byte logical blocks'
 is 33554432 "$(ctl n3 vm show keeper --json | jq '.vm.disks[0].size')" "the configuration has its size"

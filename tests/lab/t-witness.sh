@@ -79,10 +79,14 @@ wait_for 60 "nothing of it is left on the share" on n1 sh -c "[ -z \"\$(ls $SHAR
 
 say "a LUN as witness"
 lun=$(ctl n1 lun list --json | jq -r '[.luns[] | select(.volume != "vol1") | .id][0]')
+device=/dev/disk/by-id/wwn-0x${lun#naa.}
+stranger() { on n2 sg_persist -n -o "$@" "$device" || fail "sg_persist $*"; }
+stranger -G -S c5bad00100000001 && stranger -R -K c5bad00100000001 -T 8
+refused "reserved by somebody else" witness set disk "$lun"
+stranger -C -K c5bad00100000001
 ctl n1 witness set disk "$lun" || fail "witness set"
 wait_for 60 "the LUN has a vote" votes_are n1 "3 of 3"
 refused "is the cluster's witness" volume add vol2 --lun "$lun"
-device=/dev/disk/by-id/wwn-0x${lun#naa.}
 keys() { on n1 sg_persist -n -i -k "$device" | grep -o '0xc6[0-9a-f]\{14\}' | sort -u; }
 guarded() { [ "$(keys | wc -l)" = 2 ] && on n1 sg_persist -n -i -r "$device" | grep -q "Write Exclusive, all registrants"; }
 wait_for 60 "the LUN is reserved for both nodes" guarded

@@ -109,6 +109,14 @@ class Page:
         if not all(good):
             raise Failed(f"{name} is wider than the screen")
 
+    def labelled(self, name):
+        """What a screen reader gets: each control has a name."""
+        controls = [node for node in self.d.execute_cdp_cmd("Accessibility.getFullAXTree", {})["nodes"] if not node["ignored"] and
+                    node["role"]["value"] in ("button", "link", "textbox", "combobox", "checkbox", "meter", "progressbar", "img", "image")]
+        nameless = [node["role"]["value"] for node in controls if not node.get("name", {}).get("value", "").strip()]
+        if nameless or not controls:
+            raise Failed(f"{name}: {len(controls)} controls, without a name for a screen reader: {nameless}")
+
     def clean(self):
         """Nothing was refused by the content security policy, and no script has failed."""
         bad = [e["message"] for e in self.d.get_log("browser") if e["level"] == "SEVERE" and "Failed to load resource" not in e["message"]
@@ -144,6 +152,7 @@ def look(p):
         if name == "volume":
             p.until("each node says how it reaches it", lambda: p.text().count("reads and writes the LUN itself") == 3, 60)
         p.shots(name)
+        p.labelled(name)
 
 
 def keyboard(p):

@@ -32,7 +32,8 @@ printf '[Service]\nExecStart=/usr/sbin/holdfast-host\n' > "$units/corosync.servi
 verify() {  # anything that is said of a unit of ours
 	systemd-analyze verify --man=no --root="$root" "$units/clusterd.service" "$units/clusterd-drain.service" \
 		"$units/clusterd-resume.service" "$units/holdfast-csvd.service" "$units/holdfast-vms.service" "$units/holdfast-resource@ip.service" \
-		"$units/corosync.service" "$units/holdfast-console.service" "$units/holdfast-console-keys.path" 2>&1 | grep -E 'clusterd|corosync|holdfast'
+		"$units/corosync.service" "$units/holdfast-console.service" "$units/holdfast-console-keys.path" \
+		"$units/holdfast-metrics.socket" "$units/holdfast-metrics@1.service" 2>&1 | grep -E 'clusterd|corosync|holdfast'
 }
 said=$(verify) && say "$said"
 # it can fail
