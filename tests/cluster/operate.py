@@ -10,9 +10,12 @@ import argparse
 import concurrent.futures
 import json
 import os
+import pty
 import re
+import select
 import shutil
 import signal
+import subprocess
 import sys
 import time
 
@@ -274,22 +277,6 @@ def moves(world):
         node.run("rm", "/run/holdfast/slow-copies")
 
 
-WATCH = """
-import os, pty, signal, subprocess
-ctl = "/hf/clusterd/ctl/clusterctl"
-signal.alarm(60)
-pid, fd = pty.fork()
-if not pid:
-    os.execv(ctl, [ctl, "status", "--watch"])
-seen = os.read(fd, 65536)
-subprocess.run([ctl, "node", "pause", "n3"], stdout=subprocess.DEVNULL, check=True)
-while b"paused" not in seen:
-    seen += os.read(fd, 65536)
-os.kill(pid, signal.SIGKILL)
-print(seen.decode(errors="replace"))
-"""
-
-
 def resource(world):
     """One that runs gets another address; the guard that knows the old one is dead by then."""
     n1 = world.nodes[0]
@@ -327,14 +314,30 @@ def resource(world):
     expect("removed", set(), addresses())
 
 
+def on_terminal(node, variable, words, until, act=lambda: None):
+    """What `clusterctl WORDS` shows on a terminal until that text; act() comes after its first output."""
+    master, slave = pty.openpty()
+    process = subprocess.Popen(node.inside(variable, "/hf/clusterd/ctl/clusterctl", *words), stdin=slave, stdout=slave, stderr=slave)
+    seen, end = b"", time.monotonic() + 60
+    while until not in seen and select.select([master], [], [], max(0, end - time.monotonic()))[0]:
+        if not seen:
+            act()
+        seen += os.read(master, 65536)
+    node.signal(signal.SIGTERM, "clusterctl")
+    process.wait()
+    os.close(master)
+    os.close(slave)
+    return seen
+
+
 def watched(world):
-    """status --watch on a terminal: it shows a change, in colour unless NO_COLOR is set."""
-    n1 = world.nodes[0]
-    for name, coloured in (("COLOR", True), ("NO_COLOR", False)):
-        text = n1.run("env", f"{name}=1", "TERM=xterm", "python3", "-c", WATCH)[1]
-        expect(f"with {name}=1 it shows the pause, {'' if coloured else 'not '}in colour", (True, coloured),
-               ("paused" in text, bool(re.search(r"\x1b\[3\dm", text))))
-        must(n1, "node", "resume", "n3")
+    n1, n2, _ = world.nodes
+    seen = on_terminal(n1, "TERM=xterm", ("status", "--watch"), b"paused", lambda: must(n2, "node", "pause", "n3"))
+    expect("status --watch shows a change", True, b"paused" in seen)
+    must(n1, "node", "resume", "n3")
+    for variable, marked in (("NO_COLOR=", True), ("NO_COLOR=1", False)):
+        seen = on_terminal(n1, variable, ("top",), b"v0")
+        expect(f"top with {variable}", (True, marked), (b"v0" in seen, bool(re.search(rb"\x1b\[\d+m", seen))))
 
 
 def big_vms(world, names):

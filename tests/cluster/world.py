@@ -156,12 +156,15 @@ class Node:
                 found.setdefault(match.group(1).decode(), []).append(pid)
         return found
 
+    def inside(self, *args):
+        """The command line that runs a program inside."""
+        return ["nsenter", "-t", str(self.pid), "-m", "-u", "-i", "-n", "-p", "-r", "-w", "env", f"HF_TEST_NODE={self.number}", *args]
+
     def run(self, *args, timeout=30):
         """A program inside; (status, stdout), status None when it did not end in time."""
         if not self.up:
             return 3, ""
-        enter = ["nsenter", "-t", str(self.pid), "-m", "-u", "-i", "-n", "-p", "-r", "-w", "env", f"HF_TEST_NODE={self.number}", *args]
-        process = subprocess.Popen(enter, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        process = subprocess.Popen(self.inside(*args), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         try:
             out, _ = process.communicate(timeout=timeout)
         except subprocess.TimeoutExpired:
