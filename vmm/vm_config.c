@@ -437,6 +437,15 @@ static int processor_get(const struct reader *r, struct vmm_config *c)
 	return e;
 }
 
+static int machine_get(const struct reader *r, struct vmm_config *c)
+{
+	int e = str_get(r, "machine", false, c->machine, sizeof(c->machine));
+
+	if (e == 0 && c->machine[0] && strcmp(c->machine, c->firmware[0] ? "pc-1" : "direct-1") != 0)
+		return refuse(r, "machine", c->machine, "direct-1 with a kernel, pc-1 with firmware");
+	return e;
+}
+
 /* As text it is a UUID; in memory its first three parts are little-endian. */
 static int genid_get(const struct reader *r, struct vmm_config *c)
 {
@@ -488,6 +497,7 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 					     "generation",
 					     "memory_mib",
 					     "cpus",
+					     "machine",
 					     "firmware",
 					     "display",
 					     "video_rom",
@@ -557,6 +567,8 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 		e = bool_get(r, "watchdog", &c->watchdog);
 	if (e == 0)
 		e = genid_get(r, c);
+	if (e == 0)
+		e = machine_get(r, c);
 	return e < 0 ? e : unique_check(r, c);
 }
 

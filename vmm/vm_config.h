@@ -51,6 +51,7 @@ struct vmm_config {
 	unsigned cpus;
 	unsigned numa; /* nodes that processors and memory are divided into; divides cpus */
 	struct cl_cpu processor; /* the guest gets no more than these features; vendor UNKNOWN: all that migrate */
+	char machine[CL_NAME_MAX]; /* its type (docs/formats/machines.md); empty: not named, so version 1 */
 	char firmware[PATH_MAX]; /* a BIOS; empty: boots the kernel itself */
 	char vars[PATH_MAX];	 /* the variables that come with a UEFI; empty: a BIOS, or none are kept */
 	bool display;		 /* with firmware only */

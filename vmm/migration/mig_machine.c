@@ -62,6 +62,8 @@ void vmm_mig_config_differs(const struct vmm_stream_config *theirs,
 			 ours->name);
 	else if (memcmp(theirs->uuid, ours->uuid, sizeof(ours->uuid)) != 0)
 		snprintf(ret_text, cap_bytes, "VM %s has another uuid here", ours->name);
+	else if (theirs->machine[0] && ours->machine[0] && strcmp(theirs->machine, ours->machine) != 0)
+		snprintf(ret_text, cap_bytes, "its machine type is %s, configured here is %s", theirs->machine, ours->machine);
 	else if (theirs->memory_bytes != ours->memory_bytes)
 		snprintf(ret_text, cap_bytes, "it has %llu MiB of memory, configured here are %llu",
 			 (unsigned long long)(theirs->memory_bytes >> 20),

@@ -390,6 +390,7 @@ int vmm_migrant_new(struct vmm *vm, const char *source, struct vmm_migrant **ret
 	}
 	snprintf(port->config.name, sizeof(port->config.name), "%s", vm->config->name);
 	snprintf(port->config.source, sizeof(port->config.source), "%s", source);
+	snprintf(port->config.machine, sizeof(port->config.machine), "%s", vm->config->machine);
 	uuid_parse(vm->config->uuid, port->config.uuid);
 	port->config.generation = vm->generation;
 	port->config.memory_bytes = vm->mem.total_bytes;

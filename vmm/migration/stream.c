@@ -247,6 +247,8 @@ long vmm_stream_config_encode(const struct vmm_stream_config *c, void *out, size
 	cl_write_u32(&w, c->cpus);
 	cl_write_u32(&w, c->devices);
 	cl_write_u64(&w, c->machine_digest);
+	if (c->machine[0])
+		cl_write_str(&w, c->machine);
 	return cl_writer_done(&w);
 }
 
@@ -264,6 +266,10 @@ int vmm_stream_config_decode(struct vmm_stream_config *c, const void *in, size_t
 	c->cpus = cl_read_u32(&r);
 	c->devices = cl_read_u32(&r);
 	c->machine_digest = cl_read_u64(&r);
+	if (cl_reader_left(&r)) {
+		cl_read_str(&r, c->machine, sizeof(c->machine));
+		r.bad |= !cl_name_valid(c->machine);
+	}
 	if (cl_reader_done(&r) < 0 || !cl_name_valid(c->name) ||
 	    (c->source[0] && !cl_name_valid(c->source)) || c->cpus == 0 ||
 	    c->cpus > VMM_STREAM_CPUS_MAX || c->devices > VMM_STREAM_DEVICES_MAX ||

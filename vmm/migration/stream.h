@@ -79,6 +79,7 @@ struct vmm_stream_config {
 	uint64_t memory_bytes;
 	uint32_t cpus;
 	uint32_t devices;
+	char machine[CL_NAME_MAX]; /* its type; empty: not named, as in streams of older releases */
 	uint64_t machine_digest; /* of everything else that the guest can see */
 };
 

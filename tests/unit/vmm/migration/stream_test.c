@@ -2,6 +2,7 @@
 /* The stream's coding: what goes in comes out; every cut and every flipped byte is refused. */
 #include "vmm/migration/stream.h"
 #include "tests/unit/unit.h"
+#include "vmm/migration/mig_machine.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -232,7 +233,29 @@ static void replies(void)
 	CU_ASSERT_EQUAL(vmm_stream_reply_decode(&n, buf, (size_t)len), -EBADMSG);
 }
 
+/* An older release's stream has no type, and one for such a release must not. */
+static void machine_types(void)
+{
+	struct vmm_stream_config ours = { .name = "a", .memory_bytes = PAGE, .cpus = 1 }, theirs;
+	char text[VMM_STREAM_TEXT_MAX];
+	uint8_t bytes[256];
+	long unnamed = vmm_stream_config_encode(&ours, bytes, sizeof(bytes)), named;
+
+	strcpy(ours.machine, "pc-2");
+	named = vmm_stream_config_encode(&ours, bytes, sizeof(bytes));
+	CU_ASSERT_EQUAL(named, unnamed + 6);
+	strcpy(ours.machine, "pc-1");
+	CU_ASSERT_EQUAL(vmm_stream_config_decode(&theirs, bytes, (size_t)unnamed), 0);
+	vmm_mig_config_differs(&theirs, &ours, text, sizeof(text));
+	CU_ASSERT_STRING_EQUAL(text, "");
+	CU_ASSERT_EQUAL(vmm_stream_config_decode(&theirs, bytes, (size_t)named - 1), -EBADMSG);
+	CU_ASSERT_EQUAL(vmm_stream_config_decode(&theirs, bytes, (size_t)named), 0);
+	vmm_mig_config_differs(&theirs, &ours, text, sizeof(text));
+	CU_ASSERT_STRING_EQUAL(text, "its machine type is pc-2, configured here is pc-1");
+}
+
 UNIT_MAIN("migration stream", { "goes through", goes_through }, { "cut anywhere", cut_anywhere },
 	  { "flipped anywhere", flipped_anywhere },
 	  { "sections lost or moved", sections_lost_or_moved }, { "batches fill", batches_fill },
-	  { "hostile runs", hostile_runs }, { "replies", replies })
+	  { "hostile runs", hostile_runs }, { "replies", replies },
+	  { "machine types", machine_types })
