@@ -71,6 +71,8 @@
 #define CORE_LEVEL_GUARD      8u /* ... a witness's LUN is reserved, so that only nodes write there */
 #define CORE_LEVEL_TRIAL      8u /* ... a fence removes trial keys, so a path that returns can be registered */
 #define CORE_LEVEL_TOGETHER   8u /* ... VMs that are to be together must have a possible owner in common */
+#define CORE_LEVEL_REVERTS    8u /* ... a VM that went back to a checkpoint has another generation ID */
+#define CORE_LEVEL_MACHINES   8u /* ... vmms are told their machine's type, and migrations can have a cap */
 #define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u
@@ -446,6 +448,7 @@ struct core_vm {
 	uint8_t devices; /* enum core_guest_device: of the machine that was started last; from CORE_LEVEL_GUEST on */
 	struct core_attach attach;
 	struct core_layers layers; /* of its disks; from CORE_LEVEL_CHECKPOINTS on */
+	uint32_t reverts;	   /* how often a checkpoint was applied; from CORE_LEVEL_REVERTS on */
 	struct core_vm_policy policy;
 	struct core_vm_config config;
 };

@@ -50,3 +50,5 @@ CORE_SETTING("balance-rest-s", settings.balance_rest_s, 60, 604800, CORE_BALANCE
 	     "balance: a VM that was moved stays for so long; after a failed move all do")
 CORE_SETTING("tie-break", settings.tie_break, 0, 1, 0, "",
 	     "1: of an even number of nodes without a witness one has no vote, so that one half of a split goes on")
+CORE_SETTING("migration-mbps", settings.migration_mbps, 0, 100000, 0, "MB/s",
+	     "each live migration sends no more than this (0: no limit)")

@@ -355,6 +355,8 @@ static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 		code_limits(c, &vm->limits);
 	if (level >= CORE_LEVEL_CHECKPOINTS)
 		core_layers_code(c, &vm->layers);
+	if (level >= CORE_LEVEL_REVERTS)
+		code_u32(c, &vm->reverts);
 }
 
 static void code_effect(struct coder *c, struct core_effect *fx)

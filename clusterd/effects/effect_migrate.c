@@ -231,8 +231,8 @@ static int migration_begin(struct cd_effect *fx, struct cl_ctl_client *client, c
 	/* The vmm was not asked: that is a failure whose outcome is known. */
 	if (stream < 0)
 		return -EIO;
-	call.args = json_pack("{s:s s:I s:b}", "peer", fx->peer, "downtime_ms",
-			      (json_int_t)fx->effect.pause_ms, "throttle",
+	call.args = json_pack("{s:s s:I s:I s:b}", "peer", fx->peer, "downtime_ms",
+			      (json_int_t)fx->effect.pause_ms, "bandwidth_bps", (json_int_t)fx->migration_mbps * 1000000, "throttle",
 			      (fx->effect.flags & CORE_FLAG_THROTTLE) != 0);
 	rc = cl_ctl_client_call_fd(client, &call, &result, ret_error);
 	json_decref(result);

@@ -24,6 +24,8 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 
+#define VMM_OWN_MIB   1024u /* the tables of very large images take most of it */
+#define VMM_TASKS_MAX 4096u /* with io_uring's workers */
 #define START_MS    120000
 #define SHUTDOWN_MS 120000 /* for a guest to power off, then it is ended */
 #define KILL_MS	    20000
@@ -168,6 +170,19 @@ static json_t *config_net_bay(const struct cd_effect *fx)
 	return json_pack("{s:s s:b s:o*}", "tap", tap, "offload", fx->offload, "queues", fx->offload ? json_integer(queues(fx, i)) : NULL);
 }
 
+/* Another one for a copy of the VM, which has a UUID of its own, and each time that the VM goes back to a checkpoint. */
+static json_t *config_generation_id(const struct cd_effect *fx)
+{
+	uint64_t change = fx->reverts ? cl_hash64(fx->reverts, fx->vm.uuid, CL_UUID_BYTES) : 0;
+	uint8_t id[CL_UUID_BYTES];
+	char text[CD_UUID_TEXT];
+
+	for (unsigned i = 0; i < CL_UUID_BYTES; i++)
+		id[i] = fx->vm.uuid[i] ^ (uint8_t)(change >> i % 8 * 8);
+	cd_uuid_text(id, text);
+	return json_string(text);
+}
+
 static int config_write(const struct cd_effect *fx, const char *dir, const char *path, bool paused)
 {
 	const bool uefi = core_vm_nvram(&fx->vm);
@@ -203,9 +218,10 @@ static int config_write(const struct cd_effect *fx, const char *dir, const char 
 		json_object_set_new(json, "panic", json_true());
 	if (json && (fx->devices & CORE_GUEST_WATCHDOG))
 		json_object_set_new(json, "watchdog", json_true());
-	/* Nothing here goes back to an old state: a copy of the VM is another VM, with a UUID of its own. */
 	if (json && (fx->devices & CORE_GUEST_GENID))
-		json_object_set_new(json, "generation_id", json_string(uuid));
+		json_object_set_new(json, "generation_id", config_generation_id(fx));
+	if (json && fx->typed)
+		json_object_set_new(json, "machine", json_string(fx->vm.kernel[0] ? "direct-1" : "pc-1"));
 	if (json && (fx->devices & CORE_GUEST_AGENT))
 		json_object_set_new(json, "agent", json_true());
 	cl_cpu_text(&fx->cpu, cpu);
@@ -248,6 +264,14 @@ static int oom_score(const struct cd_effect *fx)
 	return fx->priority < CL_ARRAY_LEN(of) ? of[fx->priority] : 200;
 }
 
+/* Its guest's memory, the kernel's tables for that, and the vmm's own: far more than it needs, far less than the node has. */
+static uint64_t memory_limit_bytes(const struct cd_effect *fx)
+{
+	uint64_t mib = fx->map_mib ? fx->map_mib : fx->vm.memory_mib;
+
+	return (mib + mib / 16 + VMM_OWN_MIB) << 20;
+}
+
 int cd_effect_vmm_spawn(struct cd_effect *fx, const char *option, const char *value)
 {
 	char dir[CD_PATH_MAX], config[CD_PATH_MAX], holder[CD_PATH_MAX], cgroup[CL_NAME_MAX + 8];
@@ -288,6 +312,8 @@ int cd_effect_vmm_spawn(struct cd_effect *fx, const char *option, const char *va
 			     cd_exec_spawn(&(struct cd_exec){ .argv = argv,
 							      .log_fd = log_fd,
 							      .cgroup = cgroup,
+							      .memory_max_bytes = memory_limit_bytes(fx),
+							      .tasks_max = VMM_TASKS_MAX,
 							      .oom_score_adj = oom_score(fx),
 							      .own_pids = true,
 							      .pass_fds = { presence.pass_fd, -1 } },

@@ -202,6 +202,9 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->priority = st->vms[e->vm].policy.priority;
 		fx->devices = st->vms[e->vm].devices;
 		fx->spares = st->level >= CORE_LEVEL_CHECKPOINTS;
+		fx->reverts = st->vms[e->vm].reverts;
+		fx->typed = st->level >= CORE_LEVEL_MACHINES;
+		fx->migration_mbps = st->settings.migration_mbps;
 		fx->map_mib = st->vms[e->vm].map_mib;
 		fx->grant_mib = st->vms[e->vm].grant_mib;
 		fx->saving_ms = cd->effects->saving_ms[e->vm];

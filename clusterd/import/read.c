@@ -136,7 +136,7 @@ int foreign_read(const char *path, struct foreign_vm *vm, char *error, size_t ca
 		*strrchr(vm->name, '.') = '\0';
 	if (S_ISDIR(st.st_mode)) {
 		foreign_left(vm, "memory, processors and networks: Hyper-V has them in a format of its own; name them here");
-		foreign_left(vm, "its generation: one of generation 2 boots by UEFI only, and does not start here");
+		foreign_left(vm, "its generation: one of generation 2 needs --firmware uefi");
 		r = folder_read(path, FOLDER_DEPTH, vm, error, cap_bytes);
 	} else {
 		r = file_read(fd, path, (uint64_t)st.st_size, vm, error, cap_bytes);

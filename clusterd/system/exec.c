@@ -280,19 +280,34 @@ static void cgroup_account(void)
 		close(fd);
 }
 
+static void cgroup_limit(const char *cgroup, const char *file, uint64_t most)
+{
+	char path[900];
+	int fd;
+
+	snprintf(path, sizeof(path), "%s/%s", cgroup, file);
+	fd = most ? open(path, O_WRONLY | O_CLOEXEC) : -1;
+	if (fd < 0)
+		return;
+	dprintf(fd, "%llu", (unsigned long long)most);
+	close(fd);
+}
+
 /*
  * An fd of its cgroup.procs, or -1.  Best effort: a host without cgroup v2 or without delegation
- * loses the accounting and a witness of what runs.
+ * loses the accounting, the limits and a witness of what runs.
  */
-static int cgroup_open(const char *name)
+static int cgroup_open(const struct cd_exec *e)
 {
 	char path[800];
 
-	if (!name || cd_exec_cgroup_path(name, path, sizeof(path) - 16) < 0)
+	if (!e->cgroup || cd_exec_cgroup_path(e->cgroup, path, sizeof(path) - 16) < 0)
 		return -1;
 	cgroup_account();
 	if (mkdir(path, 0755) < 0 && errno != EEXIST)
 		return -1;
+	cgroup_limit(path, "memory.max", e->memory_max_bytes);
+	cgroup_limit(path, "pids.max", e->tasks_max);
 	strcat(path, "/cgroup.procs");
 	return open(path, O_WRONLY | O_CLOEXEC);
 }
@@ -370,7 +385,7 @@ int cd_exec_log(const char *path)
 int cd_exec_spawn(const struct cd_exec *e, pid_t *ret_pid)
 {
 	CL_CLEANUP_CLOSE int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
-	CL_CLEANUP_CLOSE int cgroup_fd = cgroup_open(e->cgroup);
+	CL_CLEANUP_CLOSE int cgroup_fd = cgroup_open(e);
 	CL_CLEANUP_CLOSE int read_fd = -1;
 	struct word w;
 	int fds[2], status, err = 0;

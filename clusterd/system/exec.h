@@ -25,6 +25,7 @@ struct cd_exec {
 	const char *const *argv;
 	int log_fd;	    /* its standard output and error */
 	const char *cgroup; /* name of a cgroup below ours or, under systemd, of one for what outlives us; NULL: none */
+	uint64_t memory_max_bytes, tasks_max; /* limits of that cgroup, where it has these controllers; 0: none */
 	int oom_score_adj;  /* what is ended first when memory runs out: -1000 (never) to 1000 */
 	bool own_pids;	    /* it sees no process but itself, as number 1; needs root */
 	int pass_fds[2];    /* it finds them open as numbers 3 and 4; -1: none */

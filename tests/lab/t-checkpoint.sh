@@ -28,7 +28,7 @@ whole() { # what that copy has is what a guest has written, up to some moment; t
 	ctl n1 vm delete copy || fail "vm delete"
 }
 
-ctl n1 vm create web --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/web.img,size=16M \
+ctl n1 vm create web --guest-agent on --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/web.img,size=16M \
 	--append "console=ttyS0 panic=-1 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=20" || fail "vm create"
 run_at n1
 ctl n1 vm checkpoint apply web early 2>&1 | grep "only while it is stopped" || fail "a checkpoint is applied to a VM that runs"
@@ -42,6 +42,8 @@ say "it runs on the checkpoint, and moves"
 run_at n1
 ctl n2 vm migrate web --to n2 --timeout 600 || fail "vm migrate"
 wait_for 300 "it writes there" writes n2
+generation_id() { on n2 cat /run/holdfast/vm/web/config.json | jq -er .generation_id; }
+id=$(generation_id) || fail "it has no generation ID"
 stop
 is "$before" "$(sum web.img)" "what is below a checkpoint stays as it is"
 copy
@@ -55,6 +57,7 @@ ctl n1 vm checkpoint apply web early --timeout 600 || fail "vm checkpoint apply"
 is '["early","late"]' "$(ctl n2 vm checkpoint list web --json | jq -c '[.checkpoints[].name]')" "its checkpoints"
 ctl n2 vm checkpoint list web
 run_at n2
+[ "$(generation_id)" != "$id" ] || fail "it went back, and has the same generation ID"
 stop
 ctl n1 vm checkpoint apply web early --timeout 600 || fail "vm checkpoint apply"
 copy

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 cluster seconds=900
 # lab-long: 6 minutes
-# How far a move is, seen from a node that has no part in it: a live migration through a narrow network, then a quick one.
+# How far a move is, seen from a node that has no part in it: a live migration through a narrow network, then one with a cap.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -36,4 +36,11 @@ ctl n3 status | grep '% *, .* sent' || fail "status: $(ctl n3 status)"
 wide
 wait_for 240 "it runs on n2" vm_is a "running n2"
 is null "$(progress)" "after the move there are no figures"
+is direct-1 "$(on n2 cat /run/holdfast/vm/a/config.json | jq -r .machine)" "its machine's type"
+
+say "back, with a cap instead of a narrow network"
+ctl n1 cluster set --migration-mbps 4 || fail "cluster set"
+began=$SECONDS
+ctl n2 vm migrate a --to n1 --live --timeout 600 || fail "vm migrate"
+[ $((SECONDS - began)) -ge 30 ] || fail "120 MiB took only $((SECONDS - began)) s at 4 MB a second"
 say "ok"

@@ -256,6 +256,8 @@ static void made(struct core_state *st, struct core_vm *vm)
 	if (name[0]) {
 		core_str_copy(frozen->name, sizeof(frozen->name), name);
 		frozen->wall_ms = st->wall_ms;
+	} else if (st->level >= CORE_LEVEL_REVERTS) {
+		vm->reverts++;
 	}
 	if (!(CORE_MUTANT(270) && name[0]))
 		l->current = vm->attach.layer;

@@ -74,6 +74,7 @@ static void taken_and_applied(void)
 	flow_settle(0);
 	CHAIN(3, 0);
 	CU_ASSERT_EQUAL(layers()->count, 3);
+	CU_ASSERT_EQUAL(flow_web()->reverts, 1); /* its generation ID is another one now */
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_APPLY, "checkpoint-2"), 0);
 	flow_settle(0);
 	CHAIN(4, 1, 0);
