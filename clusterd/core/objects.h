@@ -73,6 +73,7 @@
 #define CORE_LEVEL_TOGETHER   8u /* ... VMs that are to be together must have a possible owner in common */
 #define CORE_LEVEL_REVERTS    8u /* ... a VM that went back to a checkpoint has another generation ID */
 #define CORE_LEVEL_MACHINES   8u /* ... vmms are told their machine's type, and migrations can have a cap */
+#define CORE_LEVEL_DISKS_HELD 8u /* ... a VM's disks are not copied or layered during its hold */
 #define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u

@@ -653,7 +653,8 @@ static bool state_sound(const struct core_state *st)
 {
 	uint16_t i, d;
 
-	if (st->balance.vm && st->balance.vm >= st->vm_count)
+	/* The VM that was moved last may have been deleted since. */
+	if (st->balance.vm >= (st->balance.moving ? st->vm_count : CORE_VMS_MAX))
 		return false;
 	for (i = 1; i <= CL_NODES_MAX; i++)
 		if (st->nodes[i].state != CORE_NODE_UNUSED && st->nodes[i].id != i)

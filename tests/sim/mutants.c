@@ -168,6 +168,7 @@ static const struct {
 	{ 283, "sanlock's DEAD counts for a node that had no watchdog" },
 	{ 284, "a missing key counts where the node had a watchdog, before sanlock says DEAD" },
 	{ 286, "the witness has answered a lost node only when the node that has it now had its beat" },
+	{ 287, "a VM's disks are copied, or a checkpoint is finished, while a fenced node may still run it" },
 };
 
 /* What seeds meet less than once in a few hundred runs has a scenario that names it. */

@@ -629,17 +629,34 @@ bool sim_oracle_converged(bool say, bool all)
 
 #define STATE_EVERY 8u
 
+/* A state that cannot be read back keeps its node from starting again. */
+static void readable(const uint8_t *bytes, long len_bytes, uint64_t seq)
+{
+	static struct core_state back;
+
+	if (core_snapshot_decode(&back, bytes, (size_t)len_bytes))
+		sim_fail("I3: the snapshot of entry %llu cannot be read", (unsigned long long)seq);
+}
+
 /* Nodes that applied the same entries have the same state, or they decide differently from then on: looked at now and then. */
 void sim_oracle_state(uint8_t node)
 {
 	static uint8_t state[LOG_SNAPSHOT_MAX];
 	const struct core_state *st = &sim.nodes[node].r->st;
 	uint64_t *hash = &sim.state_hash[st->applied_seq % SIM_ENTRIES], mine;
+	unsigned objects = st->vm_count + st->volume_count + st->service_count + st->device_count;
+	long len;
 
 	if (st->applied_seq % STATE_EVERY || sim.state_seq[node] == st->applied_seq || st->applied_seq > sim.commit_max)
 		return;
 	sim.state_seq[node] = st->applied_seq;
-	mine = cl_hash64(0, state, (size_t)core_snapshot_encode(st, state, sizeof(state))) | 1;
+	len = core_snapshot_encode(st, state, sizeof(state));
+	mine = cl_hash64(0, state, (size_t)len) | 1;
+	/* Reading is slow: only when something is gone, which others may still point at. */
+	if (!*hash && objects < sim.state_objects)
+		readable(state, len, st->applied_seq);
+	if (!*hash)
+		sim.state_objects = objects;
 	if (*hash && *hash != mine)
 		sim_fail("I2: node %u has another state at entry %llu than others had", node, (unsigned long long)st->applied_seq);
 	*hash = mine;
@@ -652,6 +669,7 @@ void sim_oracle_end(void)
 	uint32_t vm;
 	uint8_t id;
 
+	readable(a, len, sim.nodes[1].r->st.applied_seq);
 	for (id = 2; id <= sim.count; id++)
 		if (core_snapshot_encode(&sim.nodes[id].r->st, b, sizeof(b)) != len ||
 		    memcmp(a, b, (size_t)len))

@@ -377,6 +377,7 @@ struct sim {
 	uint64_t state_hash[SIM_ENTRIES]; /* of what the first node that applied the entry had then, 0: none looked */
 	uint64_t commit_max;
 	uint64_t state_seq[SIM_NODES + 1]; /* the entry after which its state was last looked at */
+	unsigned state_objects; /* in the state that was looked at last */
 	uint64_t decisions, decided_count; /* digest of the trace of decisions, and how many those are */
 	uint8_t expect_met[PLAN_EXPECT];
 	uint32_t expect_next;

@@ -72,6 +72,8 @@ struct core_vm;
 void core_disks_busy(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans);
 /* No process of it is left, and none will start by itself. */
 bool core_vm_rests(const struct core_vm *vm);
+/* A fenced node may still run it, and would write again if the LUN forgot its keys: what reads its disks as final waits. */
+bool core_vm_held(const struct core_state *st, const struct core_vm *vm);
 /* ans->err: the VM runs, or something is being done to its disks.  what: "its disks can be changed". */
 void core_disks_rest(const struct core_state *st, const struct core_vm *vm, const char *what, struct core_answer *ans);
 /* ... but a VM may run, where that is known. */

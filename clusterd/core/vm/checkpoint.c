@@ -404,7 +404,7 @@ static void effect_order(struct core_state *st, struct core_vm *vm)
 	struct core_effect *fx;
 
 	if (core_effect_find(st, (enum core_effect_kind)kinds[a->step], 0, CORE_NONE, index) || st->now_ms < a->retry_ms ||
-	    v->state != CORE_VOLUME_ACTIVE || !core_node_ok(st, v->owner))
+	    core_vm_held(st, vm) || v->state != CORE_VOLUME_ACTIVE || !core_node_ok(st, v->owner))
 		return;
 	fx = core_effect_new(st, (enum core_effect_kind)kinds[a->step], v->owner, disk->volume, index);
 	if (!fx)

@@ -79,7 +79,8 @@ bool core_disks_step(struct core_state *st, uint16_t index, enum core_effect_kin
 						  keep && st->level < CORE_LEVEL_IDENTITY)
 			continue;
 		v = &st->volumes[disk->volume];
-		if (st->now_ms < vm->retry_ms || core_effect_find(st, 0, 0, CORE_NONE, index))
+		if (st->now_ms < vm->retry_ms || core_effect_find(st, 0, 0, CORE_NONE, index) ||
+		    (copies && core_vm_held(st, &st->vms[vm->from - 1])))
 			return false;
 		if (v->state != CORE_VOLUME_ACTIVE || !core_node_ok(st, v->owner)) {
 			core_vm_why(vm, CORE_WHY_VM_WAIT_VOLUME, 0, 0);

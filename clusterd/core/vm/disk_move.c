@@ -210,7 +210,7 @@ void core_disk_move_reconcile(struct core_state *st, struct core_vm *vm)
 	if (a->stage && !live_reconcile(st, vm))
 		return;
 	copies = kinds[a->stage] == CORE_FX_DISK_COPY;
-	if (core_effect_find(st, kinds[a->stage], 0, CORE_NONE, index) || st->now_ms < a->retry_ms ||
+	if (core_effect_find(st, kinds[a->stage], 0, CORE_NONE, index) || st->now_ms < a->retry_ms || core_vm_held(st, vm) ||
 	    (copies ? v->state != CORE_VOLUME_ACTIVE || !core_node_ok(st, v->owner) : !core_node_ok(st, a->node)))
 		return;
 	fx = core_effect_new(st, kinds[a->stage], copies ? v->owner : a->node, to->volume, index);

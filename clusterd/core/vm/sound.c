@@ -245,6 +245,11 @@ void core_disks_busy(const struct core_state *st, const struct core_vm *vm, stru
 		REFUSE(ans, EBUSY, "vm ", name, ": its disks are being copied for VM ", copy->config.name, "; try again when that is done");
 }
 
+bool core_vm_held(const struct core_state *st, const struct core_vm *vm)
+{
+	return st->level >= CORE_LEVEL_DISKS_HELD && st->now_ms < vm->hold_until_ms && !CORE_MUTANT(287);
+}
+
 bool core_vm_rests(const struct core_vm *vm)
 {
 	return (vm->state == CORE_VM_STOPPED || vm->state == CORE_VM_FAILED) && !vm->copies;

@@ -512,6 +512,13 @@ static void snapshot(void)
 	CU_ASSERT_EQUAL(core_snapshot_decode(&back, bytes, (size_t)len), 0);
 	CU_ASSERT_EQUAL(memcmp(&back.balance, &st.balance, sizeof(st.balance)), 0);
 	CU_ASSERT_EQUAL(core_vm_find(&back, "web", NULL)->sent, CORE_SENT_THERE);
+	/* The VM that was moved last, the last in the table, is deleted (seed 48156). */
+	st.balance.vm = st.vm_count;
+	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
+	CU_ASSERT_EQUAL(core_snapshot_decode(&back, bytes, (size_t)len), -EBADMSG);
+	st.balance.moving = false;
+	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
+	CU_ASSERT_EQUAL(core_snapshot_decode(&back, bytes, (size_t)len), 0);
 	/* An older release's has nothing of it. */
 	st.level = CORE_LEVEL_BALANCE - 1;
 	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
