@@ -96,8 +96,11 @@ is $((w1 * 512)) "$(figure 'disk_bytes_total{vm="web",disk="0",op="write"}')" "$
 [ "$(figure 'network_frames_total{vm="web",interface="0",direction="out"}')" -gt 0 ] || fail "no frame of the guest was counted"
 grep -q '^holdfast_migration_downtime_seconds_count [1-9]' "$W/metrics" || fail "$to does not know how long the guest stood still"
 [ -z "$(command -v promtool)" ] || promtool check metrics < "$W/metrics" || fail "promtool does not like the metrics"
-ctl n1 top --json | tee "$W/top" | jq -e --arg to $to '.silent == {} and (.vms | length) == 1 and
-	(.vms[0] | .vm == "web" and .node == $to and .writes > 0 and .cpu > 0 and .resident > 1000000)' > /dev/null || fail "top: $(cat "$W/top")"
+in_top() {
+	ctl n1 top --json | tee "$W/top" | jq -e --arg to $to '.silent == {} and (.vms | length) == 1 and
+		(.vms[0] | .vm == "web" and .node == $to and .writes > 0 and .cpu > 0 and .resident > 1000000)' > /dev/null
+}
+soon 120 in_top || fail "top: $(cat "$W/top")"
 
 on n1 crm_standby -N $to -v on || fail "crm_standby"
 away() { at=$(vm_place web n1); [ -n "$at" ] && [ "$at" != $to ] && agree n1 "$at"; }
