@@ -35,7 +35,7 @@ static void test_plans(void)
 	CU_ASSERT_TRUE(changes("vm-delete", "{\"name\": \"a\", \"plan\": false}"));
 	CU_ASSERT_TRUE(changes("vm-delete", "{\"name\": \"a\", \"plan\": 1}"));
 	/* It has no plan: whatever somebody writes, it would be done. */
-	CU_ASSERT_TRUE(changes("vm-stop", "{\"name\": \"a\", \"plan\": true}"));
+	CU_ASSERT_TRUE(changes("vm-start", "{\"name\": \"a\", \"plan\": true}"));
 }
 
 /* A secret is handed out: not for those who only look. */

@@ -155,7 +155,7 @@ def viewer():
     check("a viewer looks", v.send("GET", "/api/v1/status")[0] == 200)
     status, reply, _ = v.post("node-pause", {"name": "n2", "drain": True, "plan": True})
     check("a viewer sees a plan", status == 200 and reply["plan"], reply)
-    for verb, members in (("vm-stop", {"name": "web1"}), ("vm-stop", {"name": "web1", "plan": True}), ("node-pause", {"name": "n2", "plan": 1}),
+    for verb, members in (("vm-stop", {"name": "web1"}), ("vm-start", {"name": "web1", "plan": True}), ("node-pause", {"name": "n2", "plan": 1}),
                           ("cluster-token", {}), ("validate", {"scratch": "naa.1"})):
         refused(f"a viewer's {verb} {members}", v.post(verb, members), 403)
     refused("a viewer's console", v.send("GET", "/api/v1/serial?name=web1", headers={"Origin": f"https://127.0.0.1:{PORT}"}), 403)
