@@ -145,12 +145,20 @@ def log_in(p):
     p.says("What protects the data")
 
 
+def ways_known(p):
+    """A busy node may miss the question's time limit. The page says so, and a person would ask again."""
+    if "no answer in time" in p.text() or "did not answer lately" in p.text():
+        p.press("Ask the nodes again")
+        time.sleep(5)
+    return p.text().count("reads and writes the LUN itself") == 3
+
+
 def look(p):
     for where, name in (("", "overview"), ("node/n1", "node"), (f"vm/{p.o.vm}", "vm"), (f"volume/{p.o.volume}", "volume"), ("events", "events")):
         p.go(where)
         p.until(f"{name} is drawn", lambda: p.d.find_element(By.TAG_NAME, "h1").text and "Connecting" not in p.text() and "Asking the cluster" not in p.text())
         if name == "volume":
-            p.until("each node says how it reaches it", lambda: p.text().count("reads and writes the LUN itself") == 3, 60)
+            p.until("each node says how it reaches it", lambda: ways_known(p), 180)
         p.shots(name)
         p.labelled(name)
 
