@@ -49,6 +49,7 @@
 #define PATH_BYTES 128u
 #define HOLDER	  "vmm-lease"
 #define WDMD_PID_FILE "/run/wdmd/wdmd.pid"
+#define WDMD_ENDED    "wdmd has ended: the watchdog resets this node within a minute"
 
 enum state { LEFT, NONE, JOINING, REFUSED, JOINED };
 static const char *const state_names[] = { "left", "none", "joining", "refused", "joined" };
@@ -63,7 +64,7 @@ struct cd_leases {
 	uint64_t wants; /* how often that has changed */
 	enum state state, said; /* said: what the log has */
 	char text[TEXT_MAX];	/* why it is not joined, or what is wrong though it is */
-	bool watchdog;
+	bool watchdog, watchdog_known;
 	uint64_t generation; /* of this node in the lockspace; 0: not known */
 };
 
@@ -145,13 +146,15 @@ static void state_set(struct cd_leases *l, enum state state, const char *text)
 		cl_notice("volume %s: lockspace %s", l->volume, state_names[state]);
 }
 
-/* libsanlock does not tell whether it was started with a watchdog, its client does. */
-static bool watchdog_look(void)
+/* libsanlock does not tell whether it was started with a watchdog, its client does.  1: with one; 0: without; -1: no answer. */
+static int watchdog_look(void)
 {
 	static const char *const argv[] = { "sanlock", "client", "status", "-D", NULL };
 	char out[4096];
 
-	return cd_exec_run(argv, ASK_MS, out, sizeof(out)) == 0 && strstr(out, "use_watchdog=1");
+	if (cd_exec_run(argv, ASK_MS, out, sizeof(out)) != 0)
+		return -1;
+	return strstr(out, "use_watchdog=1") != NULL;
 }
 
 /* The host's generation, if sanlock here says that it is in that state; else 0. */
@@ -195,12 +198,17 @@ static void joined(struct cd_leases *l)
 {
 	bool before = l->state == JOINED;
 	uint64_t generation = before && l->generation ? l->generation : generation_in(l->uuid, l->node, SANLK_HOST_LIVE);
-	bool watchdog = before ? l->watchdog : watchdog_look();
-	const char *text = watchdog && wdmd_has_ended() ? "wdmd has ended: the watchdog resets this node within a minute" : "";
+	int watchdog = before && l->watchdog_known ? l->watchdog : watchdog_look();
+	const char *text = "";
 
+	if (watchdog < 0)
+		text = "sanlock has not said whether a watchdog stands behind them";
+	else if (watchdog && wdmd_has_ended())
+		text = WDMD_ENDED;
 	pthread_mutex_lock(&lock);
 	l->generation = generation;
-	l->watchdog = watchdog;
+	l->watchdog = watchdog > 0;
+	l->watchdog_known = watchdog >= 0;
 	pthread_mutex_unlock(&lock);
 	if (before && strcmp(text, l->text) == 0)
 		return;
@@ -278,8 +286,9 @@ static void join(struct cd_leases *l, const struct cd_leases_want *want)
 	uint32_t version, proto;
 	int rv = sanlock_version(0, &version, &proto);
 
+	/* sanlock ends when it next writes to a wdmd that is gone: name the first cause. */
 	if (rv < 0) {
-		state_set(l, NONE, words(-ENOENT));
+		state_set(l, NONE, l->watchdog && wdmd_has_ended() ? WDMD_ENDED : words(-ENOENT));
 		return;
 	}
 	space_fill(l, &space);
