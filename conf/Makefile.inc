@@ -28,6 +28,8 @@ storageunitdir = $(systemdsystemunitdir)/clusterstorage-.mount.d
 dist_storageunit_DATA = %D%/systemd/clusterstorage.conf
 sanlockunitdir = $(systemdsystemunitdir)/sanlock.service.d
 dist_sanlockunit_DATA = %D%/systemd/sanlock.conf
+wdmdunitdir = $(systemdsystemunitdir)/wdmd.service.d
+dist_wdmdunit_DATA = %D%/systemd/wdmd.conf
 pacemakerunitdir = $(systemdsystemunitdir)/pacemaker.service.d
 dist_pacemakerunit_DATA = %D%/systemd/pacemaker.conf
 

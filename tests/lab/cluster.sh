@@ -95,7 +95,7 @@ dies_without_key() {  # the node, not n1, loses its power; its key is gone befor
 sanlock_start() {  # sanlock_start NODE...: with a watchdog in software, until the node's next boot
 	local node
 	for node in "$@"; do
-		on "$node" sh -c 'modprobe softdog && mkdir -p /run/wdmd /run/sanlock && chown sanlock:sanlock /run/sanlock && wdmd &&
+		on "$node" sh -c 'modprobe softdog && mkdir -p /run/wdmd /run/sanlock && chown sanlock:sanlock /run/sanlock && wdmd -S 1 &&
 			sanlock daemon -w 1 -e "$(hostname)"' || fail "sanlock on $node"
 	done
 }

@@ -155,3 +155,4 @@ ctl n2 status | grep "hold no leases on this node" || fail "n2 has no watchdog, 
 on n2 sh -c 'modprobe softdog && systemctl reset-failed && systemctl restart wdmd.service sanlock.service' || fail "wdmd and sanlock"
 armed() { ctl n2 status | grep "a watchdog stands behind them"; }
 wait_for 300 "n2 says so" armed
+on n2 wdmd --dump | grep "allow_scripts 1" || fail "wdmd runs no tests: $(on n2 wdmd --dump)"
