@@ -68,7 +68,13 @@ agree() {  # agree FROM NODE|any: both say that it runs there
 }
 idle() { on n1 timeout 300 crm_resource --wait > /dev/null 2>&1 || fail "Pacemaker does not come to rest: $(on n1 crm_mon -1)"; }
 starts() { ctl n1 events --json | jq '[.events[] | select(.object == "vm" and .name == "web" and .old == "starting" and .new == "running")] | length'; }
-# On a busy machine the first unfencing may come before each fencer knows the device; Pacemaker then waits for 15 minutes.
+# A fencer tries the CIB five times at its start. On a busy machine it gives up, and never learns of a device: pacemakerd starts a new one.
+knows_device() { on "$1" stonith_admin --list-registered 2> /dev/null | grep -q storage; }
+fencer_ready() { soon 30 knows_device "$1" || { on "$1" sh -c 'kill -KILL $(pgrep -f "^/usr/lib/pacemaker/pacemaker-fenced")'; return 1; }; }
+for node in n1 n2 n3; do
+	wait_for 300 "$node's fencer knows the device" fencer_ready $node
+done
+# After an unfencing that failed, Pacemaker waits 15 minutes for a change.
 first_start() { soon 60 agree n1 any || { on n1 crm_attribute --type crm_config --name hf-nudge --update $SECONDS; return 1; }; }
 wait_for 600 "it runs, and both say where" first_start
 wait_for 300 "and answers" guest_answers $GUEST
