@@ -14,7 +14,7 @@ fi
 root=$(mktemp -d) || exit 1
 trap 'rm -rf "$root"' EXIT
 make -s -C "$build" install-systemdsystemunitDATA install-dist_corosyncunitDATA install-dist_storageunitDATA install-dist_pkglibexecSCRIPTS \
-	install-dist_sbinSCRIPTS DESTDIR="$root" prefix=/usr libexecdir=/usr/libexec > "$root/log" 2>&1 ||
+	install-dist_wdmdunitDATA install-dist_sbinSCRIPTS DESTDIR="$root" prefix=/usr libexecdir=/usr/libexec > "$root/log" 2>&1 ||
 	say "make install of the units: $(tail -n 1 "$root/log")"
 units=$root/usr/lib/systemd/system
 [ -f "$units/corosync.service.d/holdfast.conf" ] || say "no drop-in for corosync.service"
