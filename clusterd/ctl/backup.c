@@ -126,10 +126,10 @@ static int backup_write(const struct ctl *ctl, const char *passphrase, const jso
 static int rest_add(struct ctl *ctl, json_t *backup)
 {
 	json_t *status = NULL, *notify = NULL;
-	int rc = ctl_call(ctl, json_pack("{s:s}", "do", "status"), QUESTION_MS, &status);
+	int rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
 
 	if (rc == CTL_OK)
-		rc = ctl_call(ctl, json_pack("{s:s}", "do", "notify-list"), QUESTION_MS, &notify);
+		rc = ctl_call(ctl, ctl_request_new("notify-list"), QUESTION_MS, &notify);
 	if (rc == CTL_OK) {
 		json_object_set(backup, "witness", json_object_get(status, "witness"));
 		json_object_set(backup, "receivers", json_object_get(notify, "receivers"));
@@ -146,7 +146,7 @@ int ctl_backup(struct ctl *ctl)
 	int rc = passphrase_get(ctl, true, passphrase);
 
 	if (rc == CTL_OK)
-		rc = ctl_call(ctl, json_pack("{s:s}", "do", "config-export"), QUESTION_MS, &reply);
+		rc = ctl_call(ctl, ctl_request_new("config-export"), QUESTION_MS, &reply);
 	if (rc == CTL_OK) {
 		backup = json_pack("{s:O}", "config", json_object_get(reply, "config"));
 		rc = keys_add(ctl, backup);
@@ -197,7 +197,7 @@ static int up_wait(struct ctl *ctl, json_t **ret_status)
 	while (ctl_now_ms() < end) {
 		const json_t *node;
 		size_t i;
-		int rc = ctl_call(ctl, json_pack("{s:s}", "do", "status"), QUESTION_MS, ret_status);
+		int rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, ret_status);
 
 		if (rc != CTL_OK)
 			return rc;
@@ -217,7 +217,7 @@ static int cluster_make(struct ctl *ctl, const json_t *backup, json_t **ret_stat
 	const json_t *cluster = json_object_get(json_object_get(backup, "config"), "cluster");
 	const char *uuid = ctl_text(cluster, "uuid");
 	json_t *reply = NULL, *status = NULL;
-	int rc = ctl_call(ctl, json_pack("{s:s}", "do", "status"), QUESTION_MS, &status);
+	int rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
 
 	if (rc != CTL_OK)
 		return rc;
@@ -328,7 +328,7 @@ static void rest_by_hand(struct ctl *ctl, const json_t *backup, const json_t *st
 
 	if (json_is_object(witness) && !json_is_object(json_object_get(status, "witness")))
 		json_array_append_new(missing, json_sprintf("the witness: `witness set %s %s`", ctl_text(witness, "kind"), ctl_text(witness, "place")));
-	(void)ctl_ask(ctl, json_pack("{s:s}", "do", "notify-list"), QUESTION_MS, &notify);
+	(void)ctl_ask(ctl, ctl_request_new("notify-list"), QUESTION_MS, &notify);
 	if (!json_array_size(json_object_get(notify, "receivers")))
 		json_array_foreach(json_object_get(backup, "receivers"), i, item)
 			json_array_append_new(missing, json_sprintf("who is told: `notify add %s --level %s`", ctl_text(item, "to"), ctl_text(item, "level")));

@@ -96,7 +96,7 @@ int ctl_cluster_balance(struct ctl *ctl)
 		json_decref(reply);
 		reply = NULL;
 		ctl_progress(ctl, "measuring for 10 s ...");
-		rc = ctl_call(ctl, json_pack("{s:s}", "do", "cluster-balance"), (int)(ctl->timeout_s * 1000), &reply);
+		rc = ctl_call(ctl, ctl_request_new("cluster-balance"), (int)(ctl->timeout_s * 1000), &reply);
 		ctl_progress_end(ctl);
 		move = json_array_get(json_object_get(reply, "moves"), 0);
 		if (rc != CTL_OK || !move)

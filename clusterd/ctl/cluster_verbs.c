@@ -15,7 +15,7 @@
 static int settings_show(struct ctl *ctl)
 {
 	json_t *status = NULL, *settings;
-	int rc = ctl_call(ctl, json_pack("{s:s}", "do", "status"), QUESTION_MS, &status);
+	int rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
 
 	if (rc != CTL_OK)
 		return rc;
@@ -74,7 +74,7 @@ int ctl_cluster_set(struct ctl *ctl)
 
 int ctl_cluster_rekey(struct ctl *ctl)
 {
-	return ctl_change(ctl, json_pack("{s:s}", "do", "cluster-rekey"));
+	return ctl_change(ctl, ctl_request_new("cluster-rekey"));
 }
 
 int ctl_witness_set(struct ctl *ctl)
@@ -88,7 +88,7 @@ int ctl_quorum_status(struct ctl *ctl)
 {
 	json_t *status = NULL;
 	bool quorate;
-	int rc = ctl_call(ctl, json_pack("{s:s}", "do", "status"), QUESTION_MS, &status);
+	int rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
 
 	if (rc != CTL_OK)
 		return rc;
@@ -114,7 +114,7 @@ int ctl_cluster_level(struct ctl *ctl)
 
 	if (ctl->raise)
 		return ctl_change_named(ctl);
-	rc = ctl_call(ctl, json_pack("{s:s}", "do", "status"), QUESTION_MS, &status);
+	rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
 	if (rc != CTL_OK)
 		return rc;
 	if (!json_object_get(status, "level"))

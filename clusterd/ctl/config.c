@@ -30,7 +30,7 @@ static void file_free(struct file *file)
 int ctl_config_export(struct ctl *ctl)
 {
 	json_t *reply = NULL;
-	int rc = ctl_call(ctl, json_pack("{s:s}", "do", "config-export"), IMPORT_MS, &reply);
+	int rc = ctl_call(ctl, ctl_request_new("config-export"), IMPORT_MS, &reply);
 
 	if (rc != CTL_OK)
 		return rc;

@@ -16,7 +16,7 @@ int ctl_notify_list(struct ctl *ctl)
 	struct ctl_table table = { .heads = heads, .columns = CL_ARRAY_LEN(heads) };
 	json_t *reply = NULL, *r;
 	size_t i;
-	int rc = ctl_call(ctl, json_pack("{s:s}", "do", "notify-list"), QUESTION_MS, &reply);
+	int rc = ctl_call(ctl, ctl_request_new("notify-list"), QUESTION_MS, &reply);
 
 	if (rc != CTL_OK)
 		return rc;

@@ -177,7 +177,7 @@ static int look(struct ctl *ctl, const char *name)
 {
 	json_t *status = NULL, *r;
 	size_t i;
-	int rc = ctl_call(ctl, json_pack("{s:s}", "do", "status"), QUESTION_MS, &status);
+	int rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
 
 	if (rc != CTL_OK)
 		return rc;

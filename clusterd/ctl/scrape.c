@@ -41,7 +41,7 @@ static int text_make(struct ctl *ctl, char **ret_text)
 	json_t *status, *meters = NULL;
 	size_t len;
 	FILE *text;
-	int rc = ctl_call(ctl, json_pack("{s:s}", "do", "status"), QUESTION_MS, &status);
+	int rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
 
 	if (rc != CTL_OK)
 		return rc;
@@ -49,7 +49,7 @@ static int text_make(struct ctl *ctl, char **ret_text)
 	if (!text)
 		abort();
 	ctl_metrics_print(text, status);
-	if (ctl_call(ctl, json_pack("{s:s}", "do", "meters"), QUESTION_MS, &meters) == CTL_OK)
+	if (ctl_call(ctl, ctl_request_new("meters"), QUESTION_MS, &meters) == CTL_OK)
 		ctl_metrics_meters_print(text, meters);
 	if (fclose(text))
 		abort();

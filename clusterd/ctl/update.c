@@ -55,7 +55,7 @@ static json_t *status_get(struct update *u)
 	json_t *status;
 
 	while (ctl_now_ms() < end) {
-		if (ctl_ask(u->ctl, json_pack("{s:s}", "do", "status"), QUESTION_MS, &status) == 0 && json_object_get(status, "nodes"))
+		if (ctl_ask(u->ctl, ctl_request_new("status"), QUESTION_MS, &status) == 0 && json_object_get(status, "nodes"))
 			return status;
 		json_decref(status);
 		poll(NULL, 0, 500);

@@ -82,7 +82,7 @@ static void devices_test(struct ctl *ctl)
 	char error[512];
 	size_t i;
 
-	(void)ctl_ask(ctl, json_pack("{s:s}", "do", "status"), VALIDATE_MS, &status);
+	(void)ctl_ask(ctl, ctl_request_new("status"), VALIDATE_MS, &status);
 	json_array_foreach(json_is_true(json_object_get(status, "quorate")) ? json_object_get(status, "fence_devices") : NULL, i, item) {
 		json_t *reply = NULL;
 
@@ -101,7 +101,7 @@ static void devices_test(struct ctl *ctl)
 
 int ctl_validate(struct ctl *ctl)
 {
-	json_t *request = json_pack("{s:s}", "do", "validate"), *reply = NULL, *counts;
+	json_t *request = ctl_request_new("validate"), *reply = NULL, *counts;
 	bool good;
 	int rc;
 
