@@ -334,16 +334,19 @@ static void op_volume_move(struct core_state *st, const struct core_command *cmd
 		REFUSE(ans, ENOENT, "volume ", cmd->name, ": there is no such volume");
 	if (!n)
 		REFUSE(ans, ENOENT, "node ", cmd->target, ": there is no such node");
+	/* Before the volume's state, which passes: to wait for that would not help. */
+	if (!core_node_ok(st, n->id))
+		REFUSE(ans, EHOSTDOWN, "node ", n->name, " is ", core_node_state_name(n->state),
+		       ": it cannot own a volume");
 	if (v->state != CORE_VOLUME_ACTIVE || v->want)
 		REFUSE(ans, EBUSY, "volume ", v->name, " is ",
 		       v->want ? "being moved" : core_volume_state_name(v->state),
 		       ": only an active volume can be moved");
 	if (v->owner == n->id)
 		REFUSE(ans, EALREADY, "volume ", v->name, ": node ", n->name, " already owns it");
-	if (!core_node_ok(st, n->id) || !(v->attached & CORE_NODE_BIT(n->id)))
+	if (!(v->attached & CORE_NODE_BIT(n->id)))
 		REFUSE(ans, EHOSTDOWN, "node ", n->name, " is ", core_node_state_name(n->state),
-		       core_node_ok(st, n->id) ? " and does not have the volume attached" :
-						 ": it cannot own a volume");
+		       " and does not have the volume attached");
 	v->want = n->id;
 	core_job_end(st, &v->job, false, "replaced by a later command");
 	v->job = core_job_new(st, cmd->kind, CORE_OBJECT_VOLUME, index, v->name);

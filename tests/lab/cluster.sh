@@ -13,6 +13,10 @@ node_state() {  # as seen from $1, of node $2
 }
 is_state() { [ "$(node_state "$1" "$2")" = "$3" ]; }
 owner_of() { ctl "${2:-n1}" volume list --json | jq -r --arg n "$1" '.volumes[] | select(.name == $n) | .owner'; }
+volume_active() {  # volume_active NAME NODE...: one of these nodes owns it, as the first sees it
+	ctl "$2" volume list --json | jq -e '$ARGS.positional as $a | .volumes[] | select(.name == $a[0]) | .state == "active" and (.owner | IN($a[1:][]))' \
+		--args "$@" > /dev/null
+}
 vm_at() {  # "running n2", as seen from $2
 	ctl "${2:-n1}" vm list --json | jq -r --arg n "$1" '.vms[] | select(.name == $n) | "\(.state) \(.node)"'
 }

@@ -279,6 +279,7 @@ is_down() { case $(node_state n1 n3) in lost | fencing | fenced | down) ;; *) fa
 wait_for 240 "n3 is down for the others" is_down
 bad 1 "takes no VMs" vm migrate busy --to n3
 bad 1 "cannot own a volume" volume move vol1 n3
+wait_for 240 "vol1 is active, also if n3 owned it" volume_active vol1 n1 n2
 freezes() { on n1 grep -c 'thawed -> frozen' /var/log/clusterd.log; }
 before=$(freezes)
 pid=$(on n2 cat /run/holdfast/clusterd.pid)

@@ -198,7 +198,26 @@ static void space_is_told(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "there is room again"));
 }
 
-UNIT_MAIN("core storage", { "space is told", space_is_told }, { "given up", given_up_when_others_are_answered },
+/* The volume's state passes by itself, so it is not what a move to a lost node is refused for. */
+static void no_move_to_a_lost_node(void)
+{
+	struct core_command *cmd;
+	core_nodes rest;
+	uint8_t owner;
+
+	flow_cluster();
+	owner = st.volumes[0].owner;
+	rest = st.members & (core_nodes)~CORE_NODE_BIT(owner);
+	flow_members(rest, rest);
+	flow_settle(CORE_FX_VOL_OWN);
+	CU_ASSERT_NOT_EQUAL(st.volumes[0].state, CORE_VOLUME_ACTIVE);
+	cmd = flow_cmd(CORE_CMD_VOLUME_MOVE, "data");
+	strcpy(cmd->target, st.nodes[owner].name);
+	CU_ASSERT_EQUAL(flow_apply(cmd), -EHOSTDOWN);
+}
+
+UNIT_MAIN("core storage", { "space is told", space_is_told }, { "no move to a lost node", no_move_to_a_lost_node },
+	  { "given up", given_up_when_others_are_answered },
 	  { "nobody is answered", not_when_nobody_is_answered }, { "back in time", back_in_time },
 	  { "an idle node", idle_is_left_alone },
 	  { "disarmed, or of another time", disarmed_or_of_another_time },
