@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The commands on the cluster as a whole: settings, maintenance, functional level, timing. */
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "clusterd/system/node_file.h"
 
 #define QUESTION_MS 30000
+#define LEVEL_REPORT_MS 30000
 
 /* ---- settings ------------------------------------------------------------------------------- */
 
@@ -106,14 +108,44 @@ int ctl_quorum_status(struct ctl *ctl)
 	return quorate ? CTL_OK : CTL_NO_QUORUM;
 }
 
+static bool own_level_is_old(const json_t *status)
+{
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "nodes"), i, node)
+		if (json_is_true(json_object_get(node, "self")))
+			return ctl_number(node, "level") < ctl_number(status, "level_here");
+	return false;
+}
+
+/* A clusterd that was just replaced has yet to report its new level.  If it never does, the refusal names this node. */
+static void own_level_wait(struct ctl *ctl)
+{
+	long end = ctl_now_ms() + LEVEL_REPORT_MS;
+	bool old = true;
+
+	while (old && ctl_now_ms() < end) {
+		json_t *status;
+
+		(void)ctl_ask(ctl, ctl_request_new("status"), QUESTION_MS, &status);
+		old = own_level_is_old(status);
+		json_decref(status);
+		if (old)
+			poll(NULL, 0, 200);
+	}
+}
+
 int ctl_cluster_level(struct ctl *ctl)
 {
 	json_t *status = NULL, *node;
 	size_t i;
 	int rc;
 
-	if (ctl->raise)
+	if (ctl->raise) {
+		own_level_wait(ctl);
 		return ctl_change_named(ctl);
+	}
 	rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
 	if (rc != CTL_OK)
 		return rc;

@@ -43,7 +43,6 @@ for node in n1 n2; do
 	is "" "$(failed $node)" "no unit of $node has failed"
 	is active "$(unit $node multipathd.service ActiveState)" "multipathd runs on $node"
 	install $node old
-	on $node holdfast-host apply || fail "holdfast-host apply on $node"
 	wait_for 120 "clusterd runs on $node" on $node sh -c "clusterctl status 2>&1 | grep -q 'not in a cluster'"
 done
 guests_push n1 n2
@@ -56,18 +55,19 @@ wait_for 300 "the VM runs and answers" guest_answers $GUEST
 boot=$(stamps)
 
 say "an upgrade with the VM running"
-vmm=$(vmm_pid n1) csvd=$(on n1 pgrep -x csvd) daemon=$(unit n1 clusterd.service MainPID)
+vmm=$(vmm_pid n1) csvd=$(on n1 pgrep -x csvd) daemon=$(unit n1 clusterd.service MainPID) level=$(ctl n1 status --json | jq .level)
 install n1 new
+grep '^holdfast:' "$W/apt"
 grep -q "VMs run on this node" "$W/apt" || fail "apt does not say that the VM has its old program: $(tail -n 5 "$W/apt")"
 replaced() { [ "$(on n1 pgrep -x csvd)" != "$csvd" ] && on n1 pgrep -x csvd > /dev/null && [ "$(unit n1 clusterd.service MainPID)" != "$daemon" ]; }
 wait_for 120 "clusterd and csvd are replaced" replaced
 wait_for 240 "all are up" all_up 2 n1
 is "$vmm" "$(vmm_pid n1)" "the VM runs on"
+is "$level" "$(ctl n1 status --json | jq .level)" "the functional level waits for n2"
 install n2 new
+grep '^holdfast:' "$W/apt"
 wait_for 240 "all are up" all_up 2 n2
-level_is_newest() { ctl n2 status --json | jq -e '.level == .level_here' > /dev/null; }
-level_is_newest || ctl n2 cluster level --raise || fail "cluster level --raise"
-wait_for 60 "the functional level is this release's" level_is_newest
+ctl n2 status --json | jq -e '.level == .level_here' > /dev/null || fail "the last node's upgrade has not raised the level from $level"
 wait_for 120 "the guest answers" guest_answers $GUEST
 is "$boot" "$(stamps)" "the guest has not booted"
 

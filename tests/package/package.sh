@@ -36,7 +36,9 @@ inside() {  # in the namespaces: $1 is the root tree, then holdfast, holdfast-pa
 	cp "$4" $new/tmp/holdfast-console.deb
 	node() { chroot $new env PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive "$@" < /dev/null; }
 
+	cp $new/etc/lvm/lvmlocal.conf /mnt/lvmlocal.conf || fail "the tree has no LVM"
 	node dpkg -i /tmp/holdfast.deb || fail "dpkg -i"
+	node holdfast-host check || fail "the host's services may use the disks of VMs"
 	node clusterd --version && node clusterctl --help > /dev/null || fail "its programs do not run"
 	[ -L $new/etc/systemd/system/multi-user.target.wants/clusterd.service ] || fail "clusterd does not start at boot"
 	say "ok: installed"
@@ -66,6 +68,9 @@ inside() {  # in the namespaces: $1 is the root tree, then holdfast, holdfast-pa
 	echo 99 > $new/var/lib/holdfast/level
 	node dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 && fail "a release that cannot read the node's state was installed"
 	grep -q "the cluster works at functional level 99, and this release knows up to [0-9]" /mnt/out || fail "that does not say why: $(cat /mnt/out)"
+	echo 1 > $new/var/lib/holdfast/level
+	node dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 || fail "an upgrade without a clusterd to raise the level: $(cat /mnt/out)"
+	grep -q "the cluster stays at functional level 1" /mnt/out || fail "that does not say what is left to do: $(cat /mnt/out)"
 	rm $new/var/lib/holdfast/level
 	foreign "$new"
 	node dpkg -s holdfast | grep -q "^Status: install ok installed" || fail "what was refused left $(node dpkg -s holdfast | grep Status)"
@@ -85,6 +90,7 @@ inside() {  # in the namespaces: $1 is the root tree, then holdfast, holdfast-pa
 	[ -d $new/var/lib/holdfast/tls ] || fail "what the node knows of its cluster went with the programs"
 	node dpkg -P holdfast || fail "dpkg -P"
 	[ ! -e $new/var/lib/holdfast ] || fail "purge left /var/lib/holdfast"
+	cmp $new/etc/lvm/lvmlocal.conf /mnt/lvmlocal.conf || fail "purge left a filter for LVM"
 	[ "$(cat $new/clusterstorage/vol1/vm.img)" = data ] || fail "purge touched a volume"
 	node dpkg --unpack /tmp/holdfast-pacemaker.deb > /mnt/out 2>&1 || fail "holdfast-pacemaker: $(cat /mnt/out)"
 	node env OCF_ROOT=/usr/lib/ocf /usr/lib/ocf/resource.d/holdfast/hyperv-vm meta-data > /dev/null || fail "hyperv-vm meta-data"
