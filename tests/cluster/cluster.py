@@ -19,7 +19,7 @@ import sys
 import threading
 import time
 
-from schedule import UP
+from schedule import UP, process_one, tell
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.dirname(os.path.dirname(HERE))
@@ -56,6 +56,22 @@ def run_inside(file, *args):
     """Runs that program with --inside in namespaces of its own; its exit status."""
     return subprocess.run([*NAMESPACES, sys.executable, os.path.abspath(file), "--inside", *args],
                           stdin=subprocess.DEVNULL, check=False).returncode
+
+
+def one_story(file, story, nodes=3, prepare=None, more=None):
+    """The main() of a program that tells one story; its exit status. prepare(root, build) may skip it; more(world, logs) adds to its logs."""
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--logs", default=f"cluster-logs/{os.path.basename(file).removesuffix('.py')}")
+    parser.add_argument("--inside", nargs=4, help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    sys.stdout.reconfigure(line_buffering=True)
+    if options.inside:
+        process_one()
+        return tell(story, nodes, *options.inside, more=more and (lambda world: more(world, options.inside[3])))
+    root, build = lab()
+    if prepare:
+        prepare(root, build)
+    return run_inside(file, root, build, "/mnt", os.path.abspath(options.logs))
 
 
 def is_up(path):

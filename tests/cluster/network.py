@@ -7,7 +7,6 @@ usage: network.py [--logs DIR]      in the build folder
 Operators work during each. Afterwards the cluster must settle, with one history and never two writers. STEPS="ring replay" in the environment
 plays only those. The world is that of cluster.py. Exit 77 names what is missing.
 """
-import argparse
 import os
 import resource
 import signal
@@ -146,17 +145,5 @@ def story(world):
     oracle.history_check(history, {item["name"] for item in world.nodes[0].ctl("status")[1]["vms"]})
 
 
-def main():
-    parser = argparse.ArgumentParser(description="rare faults of the network, on five nodes")
-    parser.add_argument("--logs", default="cluster-logs/network")
-    parser.add_argument("--inside", nargs=4, help=argparse.SUPPRESS)
-    options = parser.parse_args()
-    if options.inside:
-        schedule.process_one()
-        return schedule.tell(story, NODES, *options.inside)
-    root, build = cluster.lab()
-    return cluster.run_inside(__file__, root, build, "/mnt", os.path.abspath(options.logs))
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(cluster.one_story(__file__, story, NODES))

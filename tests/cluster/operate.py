@@ -6,7 +6,6 @@ usage: operate.py [--logs DIR]      in the build folder
 
 STEPS="restore" in the environment plays only that. The world is that of cluster.py. The nodes' sendmail and curl are programs that write down what they get. Exit 77 names what is missing.
 """
-import argparse
 import concurrent.futures
 import json
 import os
@@ -390,17 +389,5 @@ def story(world):
             play(world)
 
 
-def main():
-    parser = argparse.ArgumentParser(description="operating a cluster")
-    parser.add_argument("--logs", default="cluster-logs/operate")
-    parser.add_argument("--inside", nargs=4, help=argparse.SUPPRESS)
-    options = parser.parse_args()
-    if options.inside:
-        schedule.process_one()
-        return schedule.tell(story, 3, *options.inside)
-    root, build = cluster.lab()
-    return cluster.run_inside(__file__, root, build, "/mnt", os.path.abspath(options.logs))
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(cluster.one_story(__file__, story))

@@ -7,7 +7,6 @@ usage: power.py [--logs DIR]      in the build folder
 A node loses its power while its BMC answers; while no LUN answers the others; while the BMC is dead, too; and an operator has one
 fenced. Each time its VMs run elsewhere once, and `why node` names the proof. The world is that of cluster.py. Exit 77 names what is missing.
 """
-import argparse
 import glob
 import os
 import shutil
@@ -215,22 +214,13 @@ def bmc_logs(base, logs):
         shutil.copy(log, f"{logs}/{os.path.basename(os.path.dirname(log))}.log")
 
 
-def main():
-    parser = argparse.ArgumentParser(description="real clusterds power off a dead node")
-    parser.add_argument("--logs", default="cluster-logs/power")
-    parser.add_argument("--inside", nargs=4, help=argparse.SUPPRESS)
-    options = parser.parse_args()
-    if options.inside:
-        schedule.process_one()
-        return schedule.tell(story, schedule.NODES, *options.inside, more=lambda _: bmc_logs(*options.inside[2:]))
-    root, build = cluster.lab()
+def prepare(root, build):
     if not shutil.which("ipmi_sim"):
         cluster.skip("needs ipmi_sim (package openipmi)")
     if not os.path.exists(f"{root}/usr/sbin/fence_ipmilan"):
         cluster.skip("no lab root tree with fence_ipmilan (tests/lab/lab build-root makes it)")
     agent_link(build)
-    return cluster.run_inside(__file__, root, build, "/mnt", os.path.abspath(options.logs))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(cluster.one_story(__file__, story, prepare=prepare, more=lambda _, logs: bmc_logs("/mnt", logs)))

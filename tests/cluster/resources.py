@@ -8,7 +8,6 @@ An address is moved, taken away, loses its guard, its node's power, and its node
 must reset itself. Somebody looks at all nodes all the time: the address is never on two. The world is that of cluster.py; the file that resets a
 machine is one of the test's, and a node that writes to it loses its power. Exit 77 names what is missing.
 """
-import argparse
 import os
 import signal
 import socket
@@ -186,18 +185,5 @@ def guards(world, logs):
                 file.write(node.run("sh", "-c", "tail -n 100 /run/holdfast/resource/*/*")[1])
 
 
-def main():
-    parser = argparse.ArgumentParser(description="resources under faults")
-    parser.add_argument("--logs", default="cluster-logs/resources")
-    parser.add_argument("--inside", nargs=4, help=argparse.SUPPRESS)
-    options = parser.parse_args()
-    sys.stdout.reconfigure(line_buffering=True)
-    if options.inside:
-        schedule.process_one()
-        return schedule.tell(lambda world: play(world, Watch(world)), 3, *options.inside, more=lambda world: guards(world, options.inside[3]))
-    root, build = cluster.lab()
-    return cluster.run_inside(__file__, root, build, "/mnt", os.path.abspath(options.logs))
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(cluster.one_story(__file__, lambda world: play(world, Watch(world)), more=guards))

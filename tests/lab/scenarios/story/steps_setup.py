@@ -13,6 +13,8 @@ def lab_up(story, row):
     began = time.monotonic()
     story.lab.call("up", "--nodes", "3", "--luns", "2", "--stage", story.stage, seconds=1800)
     row["measured"]["lab up"] = f"{time.monotonic() - began:.0f} s"
+    story.now("the package is installed")
+    together(*[lambda n=n: story.install(n) for n in story.node_names])
     status = story.lab.status()
     story.figures["accel"] = status.get("accel")
     row["verified"].append(f"3 nodes ({status.get('accel')}), LUN {status['luns'][0]['id']}")

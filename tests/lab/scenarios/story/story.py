@@ -133,25 +133,32 @@ class Story:
 
     # -- set-up --------------------------------------------------------------------------------
 
-    def stage_build(self):
-        """What the packages have, and the guest beside it, into the folder that the lab installs in its nodes."""
+    def package(self, name):
+        found = glob.glob(os.path.join(self.packages, f"{name}_*.deb"))
+        claim(len(found) == 1, f"{self.packages} has {len(found)} packages {name}_*.deb")
+        return found[0]
+
+    def stage_build(self, unpacked="holdfast-console"):
+        """The folder that the lab copies over its nodes: the guest, and the console, whose libraries dpkg would miss there."""
         if not os.path.exists(os.path.join(self.build, "Makefile")):
             raise StoryError(f"{self.build} is not a configured build (--build DIR)")
         run(["make", "-s", "-C", self.build, GUEST, *OUTSIDE], 1800)
-        packages = self.packages
-        if not packages:
-            packages = os.path.join(self.build, "packages")
-            run([os.path.join(SOURCE, "tests/package/package.sh"), "--build", packages], 1800, cwd=self.build)
+        if not self.packages:
+            self.packages = os.path.join(self.build, "packages")
+            run([os.path.join(SOURCE, "tests/package/package.sh"), "--build", self.packages], 1800, cwd=self.build)
         shutil.rmtree(self.stage, ignore_errors=True)
         os.makedirs(self.stage)
-        for name in ("holdfast", "holdfast-console"):
-            found = glob.glob(os.path.join(packages, f"{name}_*.deb"))
-            claim(len(found) == 1, f"{packages} has {len(found)} packages {name}_*.deb")
-            run(["dpkg-deb", "-x", found[0], self.stage])
+        run(["dpkg-deb", "-x", self.package(unpacked), self.stage])
         # /lib is a link in the nodes
         shutil.copytree(os.path.join(self.stage, "lib"), os.path.join(self.stage, "usr/lib"), dirs_exist_ok=True)
         shutil.rmtree(os.path.join(self.stage, "lib"))
         self.stage_guest()
+
+    def install(self, node):
+        """The package with its scripts. It must be on the disk before the first power cut."""
+        with open(self.package("holdfast"), "rb") as file:
+            self.lab.shell(node, "cat > /run/holdfast.deb && touch /run/lab/no-clusterd && dpkg -i /run/holdfast.deb && sync && "
+                           "rm /run/holdfast.deb /run/lab/no-clusterd", seconds=600, stdin=file.read())
 
     def stage_guest(self):
         root = os.environ.get("LAB_CACHE") or os.path.join(SOURCE, "build", "lab")
