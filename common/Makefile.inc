@@ -4,6 +4,7 @@ noinst_LIBRARIES += libcommon.a libcommon_io.a
 pure_archives += libcommon.a
 libcommon_a_SOURCES = \
 	%D%/cl_types.c %D%/cl_types.h \
+	%D%/cl_backup.c %D%/cl_backup.h \
 	%D%/cl_cpu.c %D%/cl_cpu.h \
 	%D%/cl_moment.c %D%/cl_moment.h \
 	%D%/cl_wire.c %D%/cl_wire.h \

@@ -114,7 +114,7 @@ struct vmm_machine {
 	struct vmm_io_item *memory_item;
 	uint64_t stats_seen; /* balloon.stats_count at the last look */
 	struct vmm_limits *limits;
-	struct vmm_copier *copier; /* NULL without a disk */
+	struct vmm_copier *copiers[VMM_DISKS_MAX]; /* one for each of blks */
 	struct vmm_csv *csv; /* connection to the cluster's volumes, NULL without one */
 	struct vmm_queue_ref queue_refs[VMM_DEVS_MAX][VMM_VIRTIO_QUEUES_MAX];
 	struct vmm_io_item *queue_items[VMM_DEVS_MAX][VMM_VIRTIO_QUEUES_MAX];

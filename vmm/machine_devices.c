@@ -530,8 +530,8 @@ int vmm_devices_new(struct vmm *vm, char **ret_error)
 		r = display_devices_new(vm, ret_error);
 	if (r == 0)
 		r = bays_new(vm, ret_error);
-	if (r == 0 && vm->n_disks) {
-		r = vmm_copier_new(vm, &m->copier);
+	for (unsigned i = 0; i < vm->n_disks && r == 0; i++) {
+		r = m->blks[i] ? vmm_copier_new(vm, i, &m->copiers[i]) : 0;
 		r = r < 0 ? vmm_error(ret_error, -r, "disks: %s", strerror(-r)) : 0;
 	}
 	if (r == 0)
@@ -559,10 +559,10 @@ void vmm_devices_free(struct vmm *vm)
 		if (vm->disks[i])
 			vm->disks[i]->ops->free(vm->disks[i]);
 		free(m->blks[i]);
+		vmm_copier_free(m->copiers[i]);
 	}
 	vmm_memory_use_free(m);
 	vmm_faults_free(vm);
-	vmm_copier_free(m->copier);
 	vmm_limits_free(m->limits);
 	vmm_csv_free(m->csv);
 	vmm_tty_free(m->serial_tty);

@@ -58,7 +58,7 @@ static void on_waits(void *arg, const char *what)
 /* What else is under way does not wait for it: the VM then starts anew by the cluster. */
 static void reboot_begin(struct vmm_control *c)
 {
-	if (vmm_job_running(c) != JOB_NONE) {
+	if (vmm_job_in_the_way(c) != JOB_NONE) {
 		vmm_stop(c->vm, VMM_EXIT_GUEST_RESET);
 		return;
 	}

@@ -51,7 +51,7 @@ static enum job_outcome outcome_await(struct vmm_control *c, char **ret_error)
 	enum job_outcome outcome;
 
 	for (;;) {
-		vmm_copier_look(c->vm->machine->copier, &p);
+		vmm_copier_look(c->vm->machine->copiers[c->disk_move.disk], &p);
 		if (p.state == VMM_COPIER_FAILED) {
 			(void)vmm_error(ret_error, p.error, "it cannot be copied: %s", strerror(p.error));
 			return OUTCOME_ABORTED;
@@ -83,7 +83,7 @@ static void name_change(struct vmm_control *c)
 void vmm_job_disk_move(struct vmm_control *c)
 {
 	struct disk_move *m = &c->disk_move;
-	struct vmm_copier *copier = c->vm->machine->copier;
+	struct vmm_copier *copier = c->vm->machine->copiers[m->disk];
 	struct vmm_disk *to = NULL;
 	enum job_outcome outcome = OUTCOME_ABORTED;
 	struct cl_ctl_request req;
@@ -91,7 +91,7 @@ void vmm_job_disk_move(struct vmm_control *c)
 	bool has_req;
 	int r = target_open(c, &to, &error);
 
-	if (r == 0 && (r = vmm_copier_begin(copier, m->disk, to, m->mbps)) < 0)
+	if (r == 0 && (r = vmm_copier_begin(copier, to, m->mbps)) < 0)
 		(void)vmm_error(&error, -r, "%s", strerror(-r));
 	if (r == 0) {
 		outcome = outcome_await(c, &error);

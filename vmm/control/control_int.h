@@ -41,6 +41,7 @@ enum job_kind {
 	JOB_UNPLUG,
 	JOB_LAYERS,
 	JOB_DISK_MOVE,
+	JOB_BACKUP,
 };
 
 enum job_outcome {
@@ -88,7 +89,7 @@ struct job {
 	struct cl_ctl_request req;
 	bool has_generation;
 	uint64_t generation;
-	int fd; /* SAVE: the file; MIGRATE: the stream; the worker closes it; else -1 */
+	int fd; /* SAVE: the file; MIGRATE, BACKUP: the stream; the worker closes it; else -1 */
 	char peer[CL_NAME_MAX];
 	struct vmm_send_params send;
 	struct vmm_config_disk bay; /* PLUG; UNPLUG: only its number */
@@ -96,6 +97,10 @@ struct job {
 	unsigned disk; /* GROW */
 	uint64_t size_bytes;
 	char *files[VMM_DISKS_MAX]; /* LAYERS: of each disk, or NULL; the worker frees them */
+	struct {
+		uint64_t id, since; /* since 0: a full one */
+		uint32_t mbps;
+	} backup;
 };
 
 struct vmm_control {
@@ -163,11 +168,16 @@ json_t *vmm_disk_move_json(const struct vmm_control *c);
 /* On the worker. */
 void vmm_job_disk_move(struct vmm_control *c);
 
+/* ---- control_backup.c, on the worker ---- */
+void vmm_job_backup(struct vmm_control *c);
+
 /* ---- control_status.c ---- */
 json_t *vmm_status_json(struct vmm_control *c);
 
 /* ---- control_worker.c, for the control thread ---- */
 enum job_kind vmm_job_running(struct vmm_control *c);
+/* The same for who has a job to start: a backup is ended first, which takes some milliseconds unless a disk hangs. */
+enum job_kind vmm_job_in_the_way(struct vmm_control *c);
 /* "a migration". */
 const char *vmm_job_name(enum job_kind kind);
 /* Starts c->job on the worker. */

@@ -93,8 +93,6 @@ static void move_begin(struct vmm_control *c, bool outgoing)
 	c->received = (struct vmm_recv_stats){ 0 };
 	c->ready_ns = c->waited_us = c->opened_us = c->stopped_us = 0;
 	c->started_ns = cl_now_ns();
-	if (c->outcome != OUTCOME_QUIT)
-		atomic_store(&c->cancel, false);
 	pthread_mutex_unlock(&c->lock);
 }
 
@@ -637,6 +635,9 @@ void vmm_job_run(struct vmm_control *c)
 		break;
 	case JOB_DISK_MOVE:
 		vmm_job_disk_move(c);
+		break;
+	case JOB_BACKUP:
+		vmm_job_backup(c);
 		break;
 	case JOB_NONE:
 		break;

@@ -26,7 +26,7 @@
  * job->fd. */
 static void job_request(struct vmm_control *c, struct cl_ctl_request req, const struct job *job)
 {
-	enum job_kind running = vmm_job_running(c);
+	enum job_kind running = job->kind == JOB_BACKUP ? vmm_job_running(c) : vmm_job_in_the_way(c);
 
 	if (running != JOB_NONE) {
 		if (job->fd >= 0)
@@ -353,7 +353,7 @@ static void do_checkpoint(struct vmm_control *c, struct cl_ctl_request req, cons
 	struct job job = { .kind = JOB_LAYERS, .fd = -1 };
 	bool all, ok = vmm_layers_read(c->vm, json_object_get(msg, "files"), job.files, &all);
 
-	if (ok && !all && vmm_state_get(c->vm) == VMM_RUNNING && vmm_job_running(c) == JOB_NONE &&
+	if (ok && !all && vmm_state_get(c->vm) == VMM_RUNNING && vmm_job_in_the_way(c) == JOB_NONE &&
 	    !refuse_no_space(c, req, "checkpoint")) {
 		job_request(c, req, &job);
 		return;
@@ -368,6 +368,30 @@ static void do_checkpoint(struct vmm_control *c, struct cl_ctl_request req, cons
 		refuse_state(c, req, "checkpoint", "running");
 	else if (vmm_job_running(c) != JOB_NONE)
 		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: %s is under way", c->vm->config->name, vmm_job_name(vmm_job_running(c)));
+}
+
+static void do_backup(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
+{
+	CL_CLEANUP_CLOSE int fd = cl_ctl_fd_take(c->server, req);
+	struct job job = { .kind = JOB_BACKUP };
+	uint64_t mbps = 0;
+
+	if (!is_stream(fd) || !number(msg, "backup", INT64_MAX, &job.backup.id) || !job.backup.id ||
+	    !number(msg, "since", INT64_MAX, &job.backup.since) || !number(msg, "mbps", VMM_LIMIT_MBPS_MAX, &mbps)) {
+		cl_ctl_reply_error(c->server, req, EINVAL,
+				   "backup needs \"backup\" (a number above 0) and the descriptor of a connected Unix stream; "
+				   "\"since\" and \"mbps\" (up to %u) are numbers", VMM_LIMIT_MBPS_MAX);
+		return;
+	}
+	if (vmm_state_get(c->vm) != VMM_RUNNING) {
+		refuse_state(c, req, "backup", "running");
+		return;
+	}
+	if (refuse_no_space(c, req, "backup"))
+		return;
+	job.backup.mbps = (uint32_t)mbps;
+	job.fd = cl_steal_fd(&fd);
+	job_request(c, req, &job);
 }
 
 static void do_disk_limit(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
@@ -529,6 +553,7 @@ static const struct {
 	{ "migrate-finish", do_finish },
 	{ "disk-grow", do_disk_grow },
 	{ "checkpoint", do_checkpoint },
+	{ "backup", do_backup },
 	{ "disk-limit", do_disk_limit },
 	{ "disk-move", vmm_do_disk_move },
 	{ "disk-move-end", vmm_do_disk_move_end },
@@ -548,7 +573,7 @@ void vmm_control_request(void *control, struct cl_ctl_request req, const char *v
 			 const json_t *msg, uid_t uid, pid_t pid)
 {
 	struct vmm_control *c = control;
-	char known[256] = "";
+	char known[320] = "";
 	size_t n = 0;
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(verbs); i++) {

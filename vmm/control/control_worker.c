@@ -13,11 +13,13 @@
 #include <unistd.h>
 
 #include "common/cl_log.h"
+#include "common/cl_time.h"
 #include "vmm/error.h"
 #include "vmm/vm_config.h"
 #include "vmm/vmm.h"
 
 #define END_WAIT_S 10
+#define GIVE_WAY_MS 5000
 
 enum job_kind vmm_job_running(struct vmm_control *c)
 {
@@ -29,6 +31,17 @@ enum job_kind vmm_job_running(struct vmm_control *c)
 	return kind;
 }
 
+enum job_kind vmm_job_in_the_way(struct vmm_control *c)
+{
+	uint64_t end_ms = cl_now_ms() + GIVE_WAY_MS;
+
+	while (vmm_job_running(c) == JOB_BACKUP && cl_now_ms() < end_ms) {
+		atomic_store(&c->cancel, true);
+		(void)poll(NULL, 0, 1);
+	}
+	return vmm_job_running(c);
+}
+
 const char *vmm_job_name(enum job_kind kind)
 {
 	static const char *const names[] = { "nothing",	    "the start",
@@ -37,7 +50,8 @@ const char *vmm_job_name(enum job_kind kind)
 					     "a save",	    "a migration",
 					     "the growth of a disk", "a reboot",
 					     "the return of memory from its file",
-					     "a device that is plugged in", "a device that is unplugged", "a checkpoint", "the move of a disk" };
+					     "a device that is plugged in", "a device that is unplugged", "a checkpoint", "the move of a disk",
+					     "a backup" };
 
 	return names[kind];
 }
@@ -46,6 +60,7 @@ void vmm_job_start(struct vmm_control *c)
 {
 	pthread_mutex_lock(&c->lock);
 	c->running = c->job.kind;
+	atomic_store(&c->cancel, false);
 	c->worker_go = c->worker_busy = true;
 	pthread_cond_broadcast(&c->worker_turn);
 	pthread_mutex_unlock(&c->lock);

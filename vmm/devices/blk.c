@@ -65,6 +65,8 @@ static void on_done(struct vmm_disk_req *disk_req, int res)
 	const struct vmm_mem *mem = blk->virtio.dev.host->mem;
 	uint32_t written = 0;
 
+	if (disk_req->op != VMM_DISK_READ)
+		vmm_changes_mark(&blk->changes, disk_req->offset_bytes, disk_req->len_bytes);
 	if (blk->disk->watch && disk_req->op != VMM_DISK_READ)
 		blk->disk->watch->changed(blk->disk->watch, disk_req->offset_bytes, disk_req->len_bytes);
 	if (disk_req->op == VMM_DISK_READ) {
@@ -282,8 +284,10 @@ static void blk_save(struct vmm_virtio *vd, struct cl_writer *w)
 
 	cl_write_u64(w, capacity(blk) * SECTOR);
 	/* Without this field the block size is 512: older vmms neither write nor expect it. */
-	if (blk->block_bytes != SECTOR)
+	if (blk->block_bytes != SECTOR || blk->changes.since)
 		cl_write_u32(w, blk->block_bytes);
+	if (blk->changes.since)
+		vmm_changes_save(&blk->changes, w);
 }
 
 static bool block_ok(uint32_t block_bytes)
@@ -303,6 +307,9 @@ static int blk_restore(struct vmm_virtio *vd, struct cl_reader *r)
 	blk->block_promised = blk->size_promised ? SECTOR : 0; /* 0: no guest has seen it */
 	if (cl_reader_left(r))
 		blk->block_promised = cl_read_u32(r);
+	/* A reboot loads the state of before the first backup: what is tracked stays. */
+	if (cl_reader_left(r))
+		vmm_changes_restore(&blk->changes, r);
 	/* An empty bay has no driver: nobody could have begun one. */
 	if (blk->disk->empty && (vd->status || blk->size_promised))
 		return -EBADMSG;
@@ -358,6 +365,7 @@ void vmm_blk_disk_changed(struct vmm_blk *blk)
 	blk->virtio.config_bytes = disk->may_discard ? CFG_DISCARD_BYTES : CFG_BYTES;
 	blk->size_promised = 0;
 	blk->block_promised = 0;
+	blk->changes.since = 0;
 	(void)vmm_blk_size_set(blk, blk->disk->size_bytes, blk->disk->align_bytes);
 }
 

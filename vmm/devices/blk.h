@@ -11,6 +11,7 @@
 #define VMM_DEVICES_BLK_H
 
 #include "vmm/devices/virtio.h"
+#include "vmm/disks/changes.h"
 #include "vmm/disks/disk.h"
 
 #define VMM_BLK_QUEUE_SIZE 128u
@@ -34,6 +35,7 @@ struct vmm_blk {
 	uint32_t block_bytes;	 /* that the guest is told */
 	unsigned n_busy;
 	struct vmm_blk_req reqs[VMM_BLK_QUEUE_SIZE];
+	struct vmm_changes changes;
 };
 
 /* disk has its size and alignment; it may be closed until the VM runs. */

@@ -18,10 +18,9 @@
 #include "vmm/machine.h"
 
 #define SLOTS	    4u
-#define SLOT_BYTES  (512u << 10)
 #define FEW_BYTES   (8u << 20) /* copied while the guest waits */
 #define LOOK_NS	    2000000u
-#define FROZEN_NS   100000000u
+#define REST_NS	    100000000u
 #define SHARE_NS    2500000u /* a guest that is held back waits for some of eight of these */
 #define END_LOOK_US 5000
 
@@ -31,6 +30,7 @@ struct slot {
 	struct iovec iov;
 	uint8_t *data;
 	bool busy;
+	bool offered; /* and busy: it was read, and waits for the reader */
 };
 
 /* All under dev_lock. */
@@ -42,7 +42,10 @@ struct vmm_copier {
 	enum vmm_copier_state state;
 	int error;
 	unsigned disk;
-	struct vmm_disk *to;
+	struct vmm_disk *to; /* NULL: an offer, with the next three */
+	int wake_fd;
+	bool patient; /* it may not hold the guest yet */
+	bool near;
 	struct vmm_blocks blocks;
 	struct slot slots[SLOTS];
 	struct vmm_limit limit;
@@ -80,6 +83,13 @@ static void fail(struct vmm_copier *c, int err)
 	c->state = VMM_COPIER_FAILED;
 	c->error = err;
 	hold(c, false);
+}
+
+static void wake(const struct vmm_copier *c)
+{
+	const uint64_t one = 1;
+
+	(void)!write(c->wake_fd, &one, sizeof(one));
 }
 
 static uint64_t left(const struct vmm_copier *c)
@@ -141,8 +151,14 @@ static void on_read(struct vmm_disk_req *req, int res)
 	s->busy = false;
 	if (res < 0)
 		fail(s->c, -res);
-	if (s->c->state != VMM_COPIER_FAILED)
+	if (s->c->state == VMM_COPIER_FAILED)
+		return;
+	if (s->c->to) {
 		submit(s, s->c->to, VMM_DISK_WRITE, on_written);
+	} else {
+		s->busy = s->offered = true;
+		wake(s->c);
+	}
 }
 
 static void on_flushed(struct vmm_disk_req *req, int res)
@@ -165,7 +181,7 @@ static bool slot_begin(struct vmm_copier *c, struct slot *s)
 		timer_set(c, wait_ns);
 		return false;
 	}
-	if (!vmm_blocks_take(&c->blocks, SLOT_BYTES, &offset, &len))
+	if (!vmm_blocks_take(&c->blocks, VMM_COPIER_PIECE_BYTES, &offset, &len))
 		return false;
 	if (under_way(c, offset, len)) {
 		vmm_blocks_mark(&c->blocks, offset, len);
@@ -182,6 +198,12 @@ static bool slot_begin(struct vmm_copier *c, struct slot *s)
 /* If much of what a pass has copied was written again meanwhile, the guest waits for a larger part of the next one. */
 static void pass_next(struct vmm_copier *c)
 {
+	if (left(c) <= FEW_BYTES && c->patient) {
+		c->near = true;
+		c->pass_bytes = c->before_bytes = c->held_back = 0;
+		hold(c, false);
+		return;
+	}
 	if (left(c) <= FEW_BYTES) {
 		c->state = VMM_COPIER_HOLDING;
 		return;
@@ -198,11 +220,15 @@ static void pump(struct vmm_copier *c)
 	if (c->state != VMM_COPIER_COPYING && c->state != VMM_COPIER_HOLDING)
 		return;
 	if (c->vm->devs_frozen) {
-		timer_set(c, FROZEN_NS);
+		timer_set(c, REST_NS);
 		return;
 	}
 	if (c->state == VMM_COPIER_COPYING && (!c->pass_bytes || !left(c)))
 		pass_next(c);
+	if (c->patient && !c->pass_bytes) {
+		timer_set(c, REST_NS);
+		return;
+	}
 	looks = c->state == VMM_COPIER_HOLDING || c->held_back;
 	if (looks) {
 		hold(c, c->state == VMM_COPIER_HOLDING || cl_now_ns() / SHARE_NS % 8 < c->held_back);
@@ -211,9 +237,14 @@ static void pump(struct vmm_copier *c)
 	for (unsigned i = 0; i < SLOTS; i++)
 		if (!c->slots[i].busy && !slot_begin(c, &c->slots[i]))
 			break;
-	if (c->state == VMM_COPIER_HOLDING && !left(c) && !any_busy(c) && !dev_of(c)->ops->in_flight(dev_of(c))) {
+	if (c->state != VMM_COPIER_HOLDING || left(c) || any_busy(c) || dev_of(c)->ops->in_flight(dev_of(c)))
+		return;
+	if (c->to) {
 		c->slots[0].req = (struct vmm_disk_req){ 0 };
 		submit(&c->slots[0], c->to, VMM_DISK_FLUSH, on_flushed);
+	} else {
+		c->state = VMM_COPIER_SAME;
+		wake(c);
 	}
 }
 
@@ -242,47 +273,106 @@ static void buffers_free(struct vmm_copier *c)
 	vmm_blocks_free(&c->blocks);
 }
 
-int vmm_copier_begin(struct vmm_copier *c, unsigned disk, struct vmm_disk *to, uint32_t mbps)
+static int buffers_new(struct vmm_copier *c)
 {
-	uint64_t size = c->vm->disks[disk]->size_bytes;
-	int r = vmm_blocks_init(&c->blocks, size);
+	int r = vmm_blocks_init(&c->blocks, c->vm->disks[c->disk]->size_bytes);
 
 	for (unsigned i = 0; i < SLOTS && r == 0; i++) {
 		c->slots[i].c = c;
-		r = posix_memalign((void **)&c->slots[i].data, 4096, SLOT_BYTES) ? -ENOMEM : 0;
+		r = posix_memalign((void **)&c->slots[i].data, 4096, VMM_COPIER_PIECE_BYTES) ? -ENOMEM : 0;
 	}
-	if (r < 0) {
+	if (r < 0)
 		buffers_free(c);
+	return r;
+}
+
+static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_changes *only, uint32_t mbps)
+{
+	uint64_t offset, len;
+	int r = buffers_new(c);
+
+	if (r < 0)
 		return r;
-	}
-	vmm_blocks_mark(&c->blocks, 0, size);
+	if (!only)
+		vmm_blocks_mark(&c->blocks, 0, c->blocks.size_bytes);
 	pthread_mutex_lock(&c->vm->dev_lock);
-	c->disk = disk;
+	for (uint32_t at = 0; only && vmm_changes_next(only, &at, &offset, &len);)
+		vmm_blocks_mark(&c->blocks, offset, len);
 	c->to = to;
+	c->patient = !to;
+	c->near = false;
 	c->error = 0;
 	c->copied_bytes = c->before_bytes = 0;
 	c->held_back = 0;
 	c->pass_bytes = left(c);
 	vmm_limit_set(&c->limit, 0, mbps);
 	c->state = VMM_COPIER_COPYING;
-	c->vm->disks[disk]->watch = &c->watch;
+	c->vm->disks[c->disk]->watch = &c->watch;
 	timer_set(c, 1);
 	pthread_mutex_unlock(&c->vm->dev_lock);
 	return 0;
 }
 
-void vmm_copier_look(struct vmm_copier *c, struct vmm_copier_progress *ret_progress)
+int vmm_copier_begin(struct vmm_copier *c, struct vmm_disk *to, uint32_t mbps)
 {
+	return begin(c, to, NULL, mbps);
+}
+
+int vmm_copier_offer(struct vmm_copier *c, const struct vmm_changes *only, int wake_fd, uint32_t mbps)
+{
+	c->wake_fd = wake_fd;
+	return begin(c, NULL, only, mbps);
+}
+
+struct vmm_disk_req *vmm_copier_piece(struct vmm_copier *c)
+{
+	struct slot *first = NULL;
+
 	pthread_mutex_lock(&c->vm->dev_lock);
-	*ret_progress = (struct vmm_copier_progress){ c->state, c->copied_bytes, left(c), c->error };
+	for (struct slot *s = c->slots; s < c->slots + SLOTS; s++)
+		if (s->offered && (!first || s->req.offset_bytes < first->req.offset_bytes))
+			first = s;
+	pthread_mutex_unlock(&c->vm->dev_lock);
+	return first ? &first->req : NULL;
+}
+
+void vmm_copier_piece_done(struct vmm_copier *c, struct vmm_disk_req *piece)
+{
+	struct slot *s = (struct slot *)piece;
+
+	pthread_mutex_lock(&c->vm->dev_lock);
+	s->busy = s->offered = false;
+	c->copied_bytes += piece->len_bytes;
+	timer_set(c, 1);
 	pthread_mutex_unlock(&c->vm->dev_lock);
 }
 
-/* What waits for the other disk's volume waits no more. */
+/* One more pass first, at full speed: the guest waits only for what it writes during that one. */
+void vmm_copier_finish(struct vmm_copier *c)
+{
+	pthread_mutex_lock(&c->vm->dev_lock);
+	c->patient = false;
+	c->pass_bytes = left(c);
+	vmm_limit_set(&c->limit, 0, 0);
+	timer_set(c, 1);
+	pthread_mutex_unlock(&c->vm->dev_lock);
+}
+
+void vmm_copier_look(struct vmm_copier *c, struct vmm_copier_progress *ret_progress)
+{
+	pthread_mutex_lock(&c->vm->dev_lock);
+	*ret_progress = (struct vmm_copier_progress){ c->state, c->copied_bytes, left(c), c->error, c->near };
+	pthread_mutex_unlock(&c->vm->dev_lock);
+}
+
+/* What waits for the reader, or for the other disk's volume, waits no more. */
 static void slots_await(struct vmm_copier *c)
 {
+	for (struct slot *s = c->slots; s < c->slots + SLOTS; s++)
+		if (s->offered)
+			s->busy = s->offered = false;
 	while (any_busy(c)) {
-		if (c->to->state == VMM_DISK_BLOCKED)
+		if (c->to && c->to->state == VMM_DISK_BLOCKED)
 			vmm_udisk_fail((struct vmm_udisk *)c->to, -ECANCELED);
 		pthread_mutex_unlock(&c->vm->dev_lock);
 		(void)usleep(END_LOOK_US);
@@ -318,7 +408,7 @@ struct vmm_disk *vmm_copier_end(struct vmm_copier *c, bool switch_over)
 
 /* ---- with the VM ---------------------------------------------------------------------------- */
 
-int vmm_copier_new(struct vmm *vm, struct vmm_copier **ret_copier)
+int vmm_copier_new(struct vmm *vm, unsigned disk, struct vmm_copier **ret_copier)
 {
 	struct vmm_copier *c = calloc(1, sizeof(*c));
 	int r;
@@ -326,6 +416,7 @@ int vmm_copier_new(struct vmm *vm, struct vmm_copier **ret_copier)
 	if (!c)
 		return -ENOMEM;
 	c->vm = vm;
+	c->disk = disk;
 	c->watch.changed = changed;
 	c->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
 	r = c->timer_fd < 0 ? -errno : vmm_io_add(vm->io, c->timer_fd, EPOLLIN, on_timer, c, &c->item);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Copies a disk to another one while its guest writes.
+ * Copies a disk while its guest writes: to another disk, or piece by piece to a reader.
  *
  *   COPYING   all blocks, then those that the guest has written since, until few are left.  A guest that writes faster than is
  *             copied is held back more and more
@@ -8,13 +8,16 @@
  *   SAME      both disks have the same bytes, stable, and the guest still waits: somebody has to say which one it goes on with
  *   FAILED    the guest goes on with its disk
  *
- * What the guest was told is written is on its own disk at any moment, and on both while it is SAME.  One copy at a time of a VM.  The
+ * What the guest was told is written is on its own disk at any moment, and on both while it is SAME.  Each disk has its copier.  The
  * I/O is the disks' own, on the I/O thread; while the node's lease is over nothing new begins.
  */
 #ifndef VMM_DISK_COPIER_H
 #define VMM_DISK_COPIER_H
 
+#include "vmm/disks/changes.h"
 #include "vmm/disks/disk.h"
+
+#define VMM_COPIER_PIECE_BYTES (512u << 10)
 
 struct vmm;
 struct vmm_copier;
@@ -32,22 +35,32 @@ struct vmm_copier_progress {
 	uint64_t copied_bytes; /* also those that were copied again */
 	uint64_t left_bytes;
 	int error; /* FAILED: errno */
+	bool near; /* an offer: few blocks were left at some time */
 };
 
-/* At the VM's start, when its devices are there. */
-int vmm_copier_new(struct vmm *vm, struct vmm_copier **ret_copier);
+/* For the VM's disk of that number; at its start, when its devices are there. */
+int vmm_copier_new(struct vmm *vm, unsigned disk, struct vmm_copier **ret_copier);
 /* The I/O thread has stopped. */
 void vmm_copier_free(struct vmm_copier *c);
 
 /*
- * These are for one thread that may block, without dev_lock.  `to` is open, a vmm_udisk as large as the VM's disk of that number,
+ * These are for one thread that may block, without dev_lock.  `to` is open, a vmm_udisk as large as the VM's disk,
  * takes its blocks, and is borrowed until vmm_copier_end().  mbps: 10^6 bytes a second at most; 0: no limit.  0 or -errno.
  */
-int vmm_copier_begin(struct vmm_copier *c, unsigned disk, struct vmm_disk *to, uint32_t mbps);
+int vmm_copier_begin(struct vmm_copier *c, struct vmm_disk *to, uint32_t mbps);
+/*
+ * The same without another disk: the caller takes the pieces.  only: these blocks instead of all; or NULL.  wake_fd, an eventfd, is
+ * written to when there is a piece, and when it is SAME.  It stays COPYING until vmm_copier_finish(), so that several disks end together.
+ */
+int vmm_copier_offer(struct vmm_copier *c, const struct vmm_changes *only, int wake_fd, uint32_t mbps);
+/* A range and its bytes, borrowed until vmm_copier_piece_done() or the end; NULL: none yet. */
+struct vmm_disk_req *vmm_copier_piece(struct vmm_copier *c);
+void vmm_copier_piece_done(struct vmm_copier *c, struct vmm_disk_req *piece);
+void vmm_copier_finish(struct vmm_copier *c);
 void vmm_copier_look(struct vmm_copier *c, struct vmm_copier_progress *ret_progress);
 /*
  * SAME and switch_over: the guest goes on with `to`, which is the VM's disk from now on, and its old one is returned.  Else it goes on
- * as it was, and `to` is returned.  Nobody uses what is returned.
+ * as it was, and `to` is returned (NULL of an offer).  Nobody uses what is returned.
  */
 struct vmm_disk *vmm_copier_end(struct vmm_copier *c, bool switch_over);
 

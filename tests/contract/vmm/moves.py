@@ -697,6 +697,42 @@ class Test:
         end("b", True)
         volume.permit(a, "a.img", "b.img")
 
+    @staticmethod
+    def backup_begin(vm, backup, since):
+        """The stream, and for each disk whether only its changes come."""
+        ours, theirs = socket.socketpair()
+        ours.settimeout(WAIT)
+        with theirs:
+            disks = vm.control.call("backup", fd=os.dup(theirs.fileno()), backup=backup, since=since)["disks"]
+        return ours, [disk["incremental"] for disk in disks]
+
+    def backup(self, vm, backup, since):
+        """Whether it was incremental, and {(disk, offset): bytes} of what was sent."""
+        line, incremental = self.backup_begin(vm, backup, since)
+        sent = {}
+        with line, line.makefile("rb") as stream:
+            while True:
+                kind, disk, length, offset, _ = struct.unpack("<BBIQQ", stream.read(22))
+                if kind in (1, 2):
+                    sent[disk, offset] = stream.read(length) if kind == 1 else bytes(length)
+                elif kind == 3:
+                    line.sendall(b"F")
+                else:
+                    need(kind == 4, f"the backup ends: {stream.read()}")
+                    return incremental, sent
+
+    def backups(self, a, volume):
+        incremental, sent = self.backup(a, 1, 99)
+        with open(volume.file("b.img"), "rb") as f:
+            need(incremental == [False] * 2 and b"".join(sent[at] for at in sorted(sent) if at[0] == 1) == f.read(), "a full backup")
+        need(self.backup(a, 2, 1) == ([True] * 2, {}), "nothing has changed since")
+        line, _ = self.backup_begin(a, 3, 0)
+        with line:
+            self.refused("EBUSY", "a second backup", lambda: self.backup_begin(a, 4, 0))
+            a.control.call("pause")
+            need(a.state() == "paused", "one whose reader reads nothing gives way")
+            a.control.call("resume")
+
     def csvd_away(self):
         """csvd is started anew just when a VM needs it: nothing fails, the VM waits and says for what. Its disks grow meanwhile."""
         def sizes(vm):
@@ -714,6 +750,7 @@ class Test:
                 a.control.call("disk-grow", disk=0, size=3 << 20)
                 need(sizes(a) == [3 << 20, 1 << 20], f"its disk has grown: {sizes(a)}")
             self.disk_moves(a, volume)
+            self.backups(a, volume)
             b = self.incoming("disked-in", generation=2, **disks)
             self.migrate(a)
             a.control.event("migration-switched")
@@ -728,6 +765,7 @@ class Test:
             a.control.call("migrate-finish", outcome="committed")
             b.goes_on("with its disks")
             need(sizes(b) == [3 << 20, 2 << 20], f"as large as they are now: {sizes(b)}")
+            need(self.backup(b, 5, 2)[0] == [True, False], "changes are still tracked, but not those of a disk that has grown")
             need(a.ended() == 0, "the source has ended")
             b.control.call("quit")
             need(b.ended() == 0, "it ends")

@@ -402,7 +402,73 @@ static void test_gate(void)
 	CU_ASSERT_EQUAL(guest_ram[STATUS], 0);
 }
 
-UNIT_MAIN("blk", { "discard and zero", test_ranges }, { "limits", test_gate }, { "read, write, flush", test_read_write },
+static unsigned changed_ranges(void)
+{
+	uint64_t offset, len;
+	unsigned n = 0;
+
+	for (uint32_t at = 0; vmm_changes_next(&blk.changes, &at, &offset, &len);)
+		n++;
+	return n;
+}
+
+static void state_load(const struct cl_writer *w)
+{
+	struct cl_reader r;
+
+	cl_reader_init(&r, w->data, w->pos);
+	CU_ASSERT_EQUAL(blk.virtio.dev.ops->restore(&blk.virtio.dev, &r), 0);
+	CU_ASSERT_EQUAL(cl_reader_done(&r), 0);
+}
+
+/* A write that failed may have changed the disk, too.  What is tracked outlives a move and a reboot, but not its disk. */
+static void test_changes(void)
+{
+	static uint8_t bytes[2][VMM_DEV_STATE_MAX];
+	struct cl_writer at_boot, moved_state;
+
+	fresh(F_FLUSH);
+	cl_writer_init(&at_boot, bytes[0], sizeof(bytes[0]));
+	blk.virtio.dev.ops->save(&blk.virtio.dev, &at_boot);
+	CU_ASSERT_FALSE(vmm_changes_known(&blk.changes, 0, 0));
+	vmm_changes_begin(&blk.changes, 7, DISK_BYTES);
+	request(0, 3, 512);
+	answer(0);
+	CU_ASSERT_EQUAL(changed_ranges(), 0);
+	request(1, 3, 512);
+	answer(-EIO);
+	CU_ASSERT_EQUAL(changed_ranges(), 1);
+	cl_writer_init(&moved_state, bytes[1], sizeof(bytes[1]));
+	blk.virtio.dev.ops->save(&blk.virtio.dev, &moved_state);
+	memset(&blk.changes, 0, sizeof(blk.changes));
+	fresh(F_FLUSH);
+	state_load(&moved_state);
+	state_load(&at_boot);
+	CU_ASSERT_EQUAL(changed_ranges(), 1);
+	CU_ASSERT_TRUE(vmm_changes_known(&blk.changes, 7, DISK_BYTES));
+	CU_ASSERT_FALSE(vmm_changes_known(&blk.changes, 8, DISK_BYTES));
+	CU_ASSERT_FALSE(vmm_changes_known(&blk.changes, 7, 2 * DISK_BYTES));
+	vmm_blk_disk_changed(&blk);
+	CU_ASSERT_FALSE(vmm_changes_known(&blk.changes, 7, DISK_BYTES));
+}
+
+static void test_changes_of_a_large_disk(void)
+{
+	const uint64_t size = (1ull << 40) + 512;
+	uint64_t offset, len;
+	uint32_t at = 0;
+
+	vmm_changes_begin(&blk.changes, 1, size);
+	vmm_changes_mark(&blk.changes, size - 512, UINT64_MAX);
+	vmm_changes_mark(&blk.changes, size, 512);
+	CU_ASSERT_EQUAL(changed_ranges(), 1);
+	CU_ASSERT_TRUE(vmm_changes_next(&blk.changes, &at, &offset, &len));
+	CU_ASSERT_EQUAL(offset, 1ull << 40);
+	CU_ASSERT_EQUAL(len, 8u << 20);
+}
+
+UNIT_MAIN("blk", { "changes", test_changes }, { "changes of a large disk", test_changes_of_a_large_disk },
+	  { "discard and zero", test_ranges }, { "limits", test_gate }, { "read, write, flush", test_read_write },
 	  { "writes are stable without FLUSH", test_write_through },
 	  { "the device id names the generation", test_device_id },
 	  { "bad requests", test_bad_requests }, { "reset in flight", test_reset_in_flight },

@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "tests/unit/unit.h"
@@ -59,6 +60,7 @@ static void on_done(struct vmm_disk_req *req, int res)
 	struct slot *s = (struct slot *)req;
 
 	CU_ASSERT_EQUAL(res, 0);
+	vmm_changes_mark(&blk.changes, req->offset_bytes, req->len_bytes);
 	if (blk.disk->watch)
 		blk.disk->watch->changed(blk.disk->watch, req->offset_bytes, req->len_bytes);
 	s->busy = false;
@@ -148,7 +150,7 @@ static void begin(void)
 		CU_ASSERT_EQUAL_FATAL(posix_memalign((void **)&slots[i].data, 4096, ZONE_BYTES), 0);
 	CU_ASSERT_EQUAL_FATAL(vmm_io_new(&vm.dev_lock, &vm.io), 0);
 	CU_ASSERT_EQUAL_FATAL(vmm_uring_new(vm.io, &ring), 0);
-	CU_ASSERT_EQUAL_FATAL(vmm_copier_new(&vm, &copier), 0);
+	CU_ASSERT_EQUAL_FATAL(vmm_copier_new(&vm, 0, &copier), 0);
 	vm.disks[0] = blk.disk = disk_new("copier_test.a");
 	vm.n_disks = 1;
 	CU_ASSERT_EQUAL_FATAL(vmm_io_start(vm.io, NULL), 0);
@@ -162,7 +164,7 @@ static void moves_while_it_writes(void)
 	to = disk_new("copier_test.b");
 	for (unsigned i = 0; i < 50; i++)
 		guest_writes();
-	CU_ASSERT_EQUAL(vmm_copier_begin(copier, 0, to, 0), 0);
+	CU_ASSERT_EQUAL(vmm_copier_begin(copier, to, 0), 0);
 	for (n_writes = 0; look().state != VMM_COPIER_SAME;)
 		guest_writes();
 	CU_ASSERT(n_writes > 0);
@@ -190,7 +192,7 @@ static void stays_where_it_is(void)
 	struct vmm_disk *to = disk_new("copier_test.a"), *mine = vm.disks[0];
 
 	for (unsigned same = 0; same < 2; same++) {
-		CU_ASSERT_EQUAL(vmm_copier_begin(copier, 0, to, same ? 0 : 1), 0);
+		CU_ASSERT_EQUAL(vmm_copier_begin(copier, to, same ? 0 : 1), 0);
 		while (same ? look().state != VMM_COPIER_SAME : !look().copied_bytes)
 			guest_writes();
 		CU_ASSERT(same || look().left_bytes > 0); /* 1 MB a second */
@@ -204,6 +206,53 @@ static void stays_where_it_is(void)
 	to->ops->free(to);
 }
 
+static void pieces_take(uint8_t *copy)
+{
+	struct vmm_disk_req *piece;
+
+	while ((piece = vmm_copier_piece(copier))) {
+		memcpy(copy + piece->offset_bytes, piece->iov->iov_base, piece->len_bytes);
+		vmm_copier_piece_done(copier, piece);
+	}
+}
+
+/* All of it, then twice what has changed: each time the reader has the disk as it is while the guest waits. */
+static void is_offered_to_a_reader(void)
+{
+	uint8_t *copy = malloc(DISK_BYTES);
+	int wake_fd = eventfd(0, EFD_NONBLOCK);
+
+	memset(copy, 0xee, DISK_BYTES);
+	for (unsigned backup = 1; backup <= 3; backup++) {
+		CU_ASSERT_EQUAL(vmm_copier_offer(copier, backup > 1 ? &blk.changes : NULL, wake_fd, 0), 0);
+		for (; !look().near; pieces_take(copy))
+			if (backup != 2)
+				guest_writes();
+		for (n_writes = 0; backup != 2 && n_writes < 50; pieces_take(copy))
+			guest_writes();
+		CU_ASSERT_EQUAL(look().state, VMM_COPIER_COPYING);
+		vmm_copier_finish(copier);
+		for (; look().state != VMM_COPIER_SAME; pieces_take(copy))
+			if (backup != 2)
+				guest_writes();
+		CU_ASSERT_EQUAL(memcmp(copy, shadow, DISK_BYTES), 0);
+		CU_ASSERT(backup != 2 || look().copied_bytes < DISK_BYTES / 2);
+		vmm_changes_begin(&blk.changes, backup, DISK_BYTES);
+		CU_ASSERT_PTR_NULL(vmm_copier_end(copier, false));
+		for (n_writes = 0; n_writes < 10;)
+			guest_writes();
+		guest_rests();
+	}
+	/* A reader that takes nothing does not keep it from ending. */
+	CU_ASSERT_EQUAL(vmm_copier_offer(copier, NULL, wake_fd, 0), 0);
+	while (!vmm_copier_piece(copier))
+		guest_writes();
+	CU_ASSERT_PTR_NULL(vmm_copier_end(copier, false));
+	guest_rests();
+	close(wake_fd);
+	free(copy);
+}
+
 /* Without a lease nobody writes, to either disk. */
 static void waits_for_its_lease(void)
 {
@@ -213,7 +262,7 @@ static void waits_for_its_lease(void)
 	pthread_mutex_lock(&vm.dev_lock);
 	vm.devs_frozen = true;
 	pthread_mutex_unlock(&vm.dev_lock);
-	CU_ASSERT_EQUAL(vmm_copier_begin(copier, 0, to, 0), 0);
+	CU_ASSERT_EQUAL(vmm_copier_begin(copier, to, 0), 0);
 	(void)poll(NULL, 0, 50);
 	before = look().copied_bytes;
 	CU_ASSERT_EQUAL(before, 0);
@@ -260,4 +309,5 @@ static void blocks(void)
 }
 
 UNIT_MAIN("vmm: a disk is copied while its guest writes", { "blocks", blocks }, { "moves while it writes", moves_while_it_writes },
-	  { "stays where it is", stays_where_it_is }, { "waits for its lease", waits_for_its_lease })
+	  { "stays where it is", stays_where_it_is }, { "is offered to a reader", is_offered_to_a_reader },
+	  { "waits for its lease", waits_for_its_lease })

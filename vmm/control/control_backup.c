@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The job of a backup: sends all disks, or what has changed on them, while the guest writes (docs/decisions/vm-backup.md).
+ *
+ * The guest matters more than its backup.  A reader that keeps it waiting for HOLD_MAX_MS loses the backup, and so does any
+ * reader when another job needs the worker.
+ */
+#include "vmm/control/control_int.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "common/cl_backup.h"
+#include "common/cl_log.h"
+#include "common/cl_time.h"
+#include "vmm/disks/copier.h"
+#include "vmm/error.h"
+#include "vmm/machine.h"
+
+#define LOOK_MS	    20
+#define HOLD_MAX_MS 10000u
+
+_Static_assert(VMM_COPIER_PIECE_BYTES <= CL_BACKUP_DATA_MAX, "a piece is one record");
+
+struct backup {
+	struct vmm_control *c;
+	int fd, wake_fd;
+	unsigned n;
+	struct vmm_copier *copiers[VMM_DISKS_MAX];
+	struct vmm_blk *blks[VMM_DISKS_MAX];
+	uint64_t left_bytes;
+	uint64_t held_ms; /* since when the guest waits; 0: it does not */
+	bool near, same;  /* all copiers are */
+	bool ready;	  /* READY was sent */
+	bool torn;	  /* a record was sent in part */
+	char *error;
+};
+
+/* Where the copiers are, and whether the backup may go on. */
+static int look(struct backup *b)
+{
+	b->left_bytes = 0;
+	b->near = b->same = true;
+	for (unsigned i = 0; i < b->n; i++) {
+		struct vmm_copier_progress p;
+
+		vmm_copier_look(b->copiers[i], &p);
+		if (p.state == VMM_COPIER_FAILED)
+			return vmm_error(&b->error, p.error, "a disk cannot be read: %s", strerror(p.error));
+		if (p.state != VMM_COPIER_COPYING && !b->held_ms)
+			b->held_ms = cl_now_ms();
+		b->left_bytes += p.left_bytes;
+		b->near &= p.near;
+		b->same &= p.state == VMM_COPIER_SAME;
+	}
+	if (atomic_load(&b->c->cancel))
+		return vmm_error(&b->error, ECANCELED, "it gave way: the VM moves, reboots, is changed or ends");
+	if (b->held_ms && cl_now_ms() - b->held_ms > HOLD_MAX_MS)
+		return vmm_error(&b->error, ETIMEDOUT, "the guest waited %u s for the last blocks to be taken", HOLD_MAX_MS / 1000);
+	return 0;
+}
+
+static int bytes_send(struct backup *b, const uint8_t *data, size_t len_bytes)
+{
+	while (len_bytes) {
+		struct pollfd p = { .fd = b->fd, .events = POLLOUT };
+		ssize_t n = send(b->fd, data, len_bytes, MSG_DONTWAIT | MSG_NOSIGNAL);
+		int r;
+
+		if (n >= 0) {
+			b->torn = true;
+			data += n;
+			len_bytes -= (size_t)n;
+			continue;
+		}
+		if (errno != EAGAIN && errno != EINTR)
+			return vmm_error(&b->error, errno, "its reader has gone: %s", strerror(errno));
+		(void)poll(&p, 1, LOOK_MS);
+		r = look(b);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+/* data: record->len_bytes of it, or NULL. */
+static int record_send(struct backup *b, struct cl_backup_record record, const void *data)
+{
+	uint8_t head[CL_BACKUP_HEAD_BYTES];
+	int r;
+
+	record.left_bytes = b->left_bytes;
+	cl_backup_encode(&record, head);
+	r = bytes_send(b, head, sizeof(head));
+	if (r == 0 && data)
+		r = bytes_send(b, data, record.len_bytes);
+	if (r == 0)
+		b->torn = false;
+	return r;
+}
+
+/* 1: a piece of that disk was sent; 0: none is there; or -errno. */
+static int piece_send(struct backup *b, unsigned i)
+{
+	struct vmm_disk_req *piece = vmm_copier_piece(b->copiers[i]);
+	const uint8_t *data;
+	bool zeros;
+	int r;
+
+	if (!piece)
+		return 0;
+	data = piece->iov->iov_base;
+	zeros = !data[0] && memcmp(data, data + 1, piece->len_bytes - 1) == 0;
+	r = record_send(b,
+			(struct cl_backup_record){ .kind = zeros ? CL_BACKUP_ZEROS : CL_BACKUP_DATA,
+						   .disk = (uint8_t)i,
+						   .len_bytes = (uint32_t)piece->len_bytes,
+						   .offset_bytes = piece->offset_bytes },
+			zeros ? NULL : data);
+	if (r < 0)
+		return r;
+	vmm_copier_piece_done(b->copiers[i], piece);
+	return 1;
+}
+
+/* Waits for a piece, or for the reader's word. */
+static int news_await(struct backup *b, int wait_ms)
+{
+	struct pollfd p[] = { { .fd = b->wake_fd, .events = POLLIN }, { .fd = b->fd, .events = POLLIN } };
+	uint64_t count;
+	char word = 0;
+
+	if (poll(p, CL_ARRAY_LEN(p), wait_ms) <= 0)
+		return 0;
+	if (p[0].revents)
+		(void)!read(b->wake_fd, &count, sizeof(count));
+	if (!p[1].revents)
+		return 0;
+	if (recv(b->fd, &word, 1, MSG_DONTWAIT) != 1 || word != CL_BACKUP_FINISH || !b->ready)
+		return vmm_error(&b->error, EPIPE, "its reader has gone");
+	for (unsigned i = 0; i < b->n; i++)
+		vmm_copier_finish(b->copiers[i]);
+	return 0;
+}
+
+/* Until all disks are sent and the guest waits for all of them. */
+static int disks_send(struct backup *b)
+{
+	int r;
+
+	while ((r = look(b)) == 0 && !b->same) {
+		bool sent = false;
+
+		if (b->near && !b->ready) {
+			b->ready = true;
+			r = record_send(b, (struct cl_backup_record){ .kind = CL_BACKUP_READY }, NULL);
+		}
+		for (unsigned i = 0; i < b->n && r >= 0; i++) {
+			r = piece_send(b, i);
+			sent |= r > 0;
+		}
+		if (r >= 0)
+			r = news_await(b, sent ? 0 : LOOK_MS);
+		if (r < 0)
+			break;
+	}
+	return r;
+}
+
+/* Starts a copier for each disk, and describes it in disks. */
+static int copiers_begin(struct backup *b, json_t *disks)
+{
+	const struct job *job = &b->c->job;
+	struct vmm *vm = b->c->vm;
+
+	for (unsigned i = 0; i < vm->n_disks; i++) {
+		struct vmm_blk *blk = vm->machine->blks[i];
+		bool incremental;
+		int r;
+
+		if (!blk || blk->disk->empty)
+			continue;
+		pthread_mutex_lock(&vm->dev_lock);
+		incremental = vmm_changes_known(&blk->changes, job->backup.since, blk->disk->size_bytes);
+		pthread_mutex_unlock(&vm->dev_lock);
+		r = vmm_copier_offer(vm->machine->copiers[i], incremental ? &blk->changes : NULL, b->wake_fd, job->backup.mbps);
+		if (r < 0)
+			return vmm_error(&b->error, -r, "disk %u: %s", i, strerror(-r));
+		b->blks[b->n] = blk;
+		b->copiers[b->n++] = vm->machine->copiers[i];
+		json_array_append_new(disks, json_pack("{s:i s:I s:b}", "disk", (int)i, "size", (json_int_t)blk->disk->size_bytes,
+						       "incremental", incremental));
+	}
+	return b->n ? 0 : vmm_error(&b->error, ENODEV, "it has no disk");
+}
+
+/* The guest still waits, so nothing is written between what was sent and what is tracked. */
+static void changes_begin(const struct backup *b)
+{
+	pthread_mutex_lock(&b->c->vm->dev_lock);
+	for (unsigned i = 0; i < b->n; i++)
+		vmm_changes_begin(&b->blks[i]->changes, b->c->job.backup.id, b->blks[i]->disk->size_bytes);
+	pthread_mutex_unlock(&b->c->vm->dev_lock);
+}
+
+/* Without waiting: a reader that does not read sees only that the stream ends. */
+static void error_send(const struct backup *b)
+{
+	uint8_t record[CL_BACKUP_HEAD_BYTES + CL_BACKUP_ERROR_MAX];
+	uint32_t len = (uint32_t)strnlen(b->error, CL_BACKUP_ERROR_MAX);
+
+	cl_backup_encode(&(struct cl_backup_record){ .kind = CL_BACKUP_ERROR, .len_bytes = len }, record);
+	memcpy(record + CL_BACKUP_HEAD_BYTES, b->error, len);
+	(void)send(b->fd, record, CL_BACKUP_HEAD_BYTES + len, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+void vmm_job_backup(struct vmm_control *c)
+{
+	struct backup b = { .c = c, .fd = c->job.fd, .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) };
+	const char *name = c->vm->config->name;
+	json_t *disks = json_array();
+	uint64_t waited_ms = 0;
+	int r = b.wake_fd < 0 ? vmm_error(&b.error, errno, "eventfd: %s", strerror(errno)) : copiers_begin(&b, disks);
+
+	if (r < 0) {
+		cl_ctl_reply_error(c->server, c->job.req, -r, "VM %s: %s", name, b.error ? b.error : strerror(-r));
+	} else {
+		cl_ctl_reply(c->server, c->job.req, json_pack("{s:O}", "disks", disks));
+		r = disks_send(&b);
+	}
+	if (r == 0) {
+		changes_begin(&b);
+		waited_ms = cl_now_ms() - b.held_ms;
+	}
+	for (unsigned i = 0; i < b.n; i++)
+		(void)vmm_copier_end(b.copiers[i], false);
+	b.n = 0;
+	b.held_ms = 0;
+	if (r == 0)
+		r = record_send(&b, (struct cl_backup_record){ .kind = CL_BACKUP_END }, NULL);
+	if (r == 0)
+		cl_notice("VM %s: a backup was sent; the guest's disks waited %llu ms", name, (unsigned long long)waited_ms);
+	else
+		cl_notice("VM %s: no backup: %s", name, b.error ? b.error : strerror(-r));
+	if (b.error && !b.torn)
+		error_send(&b);
+	if (b.wake_fd >= 0)
+		close(b.wake_fd);
+	json_decref(disks);
+	free(b.error);
+}
