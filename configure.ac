@@ -46,6 +46,7 @@ PKG_CHECK_MODULES([SANLOCK], [libsanlock_client])
 PKG_CHECK_MODULES([WEBSOCKETS], [libwebsockets])
 PKG_CHECK_MODULES([PAM], [pam])
 PKG_CHECK_MODULES([VNCSERVER], [libvncserver])
+PKG_CHECK_MODULES([NBD], [libnbd])
 PKG_CHECK_MODULES([PNG], [libpng])
 PKG_CHECK_MODULES([CUNIT], [cunit])
 

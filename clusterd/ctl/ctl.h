@@ -22,6 +22,7 @@ enum ctl_exit {
 
 #define CTL_DISKS_MAX 8u
 #define CTL_NETS_MAX  8u
+#define CTL_CHAIN_MAX 64 /* backups that stand on each other */
 #define CTL_PARAMETERS_MAX 64u
 #define CTL_POLICY_OPTIONS 23u
 
@@ -37,7 +38,7 @@ struct ctl_command {
 /* The command line.  Strings are borrowed from argv. */
 struct ctl {
 	bool json, no_wait, force, drain, failback, live, quick, follow, tty, plan, raise;
-	bool import, keep_disks, paths, kill, http, watch, resume, display;
+	bool import, keep_disks, paths, kill, http, watch, resume, display, full;
 	long timeout_s;
 	const char *address, *token, *name, *lun, *memory, *cpus, *kernel, *initrd, *append, *firmware, *cdrom, *boot, *to;
 	const char *token_ms, *since, *report, *scratch, *if_unchanged, *iops, *mbps, *passphrase_file, *command, *reboot;
@@ -99,6 +100,9 @@ int ctl_vm_import(struct ctl *ctl);
 int ctl_vm_set(struct ctl *ctl);
 int ctl_vm_clone(struct ctl *ctl);
 int ctl_vm_export(struct ctl *ctl);
+int ctl_vm_backup(struct ctl *ctl);
+/* --limit in 10^6 bytes a second, 0 without it; an exit code. */
+int ctl_limit_get(const struct ctl *ctl, uint32_t *ret_mbps);
 int ctl_vm_disk_grow(struct ctl *ctl);
 int ctl_vm_disk_limit(struct ctl *ctl);
 int ctl_vm_disk_add(struct ctl *ctl);
@@ -198,6 +202,10 @@ int ctl_restore_resources(struct ctl *ctl, const json_t *config, const json_t *n
 int ctl_plan(struct ctl *ctl, json_t *request);
 
 /* ---- convert.c ---- */
+/* What a program answers in JSON, or NULL and a line in why. */
+json_t *ctl_program_json(const char *const argv[], char *why, size_t cap_bytes);
+/* The same, of qemu-img about an image.  format NULL: source says it ("json:..."). */
+json_t *ctl_image_info(const char *source, const char *format, char *why, size_t cap_bytes);
 /* Runs qemu-img to its end, also when an interrupt ends it: 0 or -EIO, after it has said why. */
 int ctl_convert(const char *const argv[]);
 /* Its option for progress on a terminal, or for none. */

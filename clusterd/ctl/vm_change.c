@@ -257,21 +257,32 @@ int ctl_vm_disk_remove(struct ctl *ctl)
 					  ctl->keep_disks));
 }
 
+int ctl_limit_get(const struct ctl *ctl, uint32_t *ret_mbps)
+{
+	uint64_t limit = 0;
+
+	*ret_mbps = 0;
+	if (ctl->limit && (ctl_size_parse(ctl->limit, &limit) < 0 || limit < 1000000 || limit / 1000000 > UINT32_MAX))
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--limit '%.40s': expected bytes a second, as 100M", ctl->limit);
+	*ret_mbps = (uint32_t)(limit / 1000000);
+	return CTL_OK;
+}
+
 int ctl_vm_move_disk(struct ctl *ctl)
 {
 	const char *name = ctl_name_arg(ctl, 0), *why;
-	uint64_t limit = 0;
+	uint32_t mbps;
 	struct ctl_disk to;
 
 	if (!name)
 		return CTL_USAGE;
-	if (ctl->limit && (ctl_size_parse(ctl->limit, &limit) < 0 || limit < 1000000 || limit / 1000000 > UINT32_MAX))
-		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--limit '%.40s': expected bytes a second, as 100M", ctl->limit);
+	if (ctl_limit_get(ctl, &mbps) != CTL_OK)
+		return CTL_USAGE;
 	if (ctl_disk_parse(ctl->argv[2], &to, &why) < 0)
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "'%.120s': %s", ctl->argv[2], why);
 	if (to.size_bytes || to.readonly || to.nvram || to.iops || to.mbps)
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "'%.120s': expected VOLUME/PATH alone", ctl->argv[2]);
 	return disk_change(ctl, json_pack("{s:s s:s s:s s:s s:s s:b s:I}", "do", "vm-move-disk", "name", name, "disk", disk_arg(ctl),
 					  "volume", to.volume, "path", to.path, "keep_disks", ctl->keep_disks, "mbps",
-					  (json_int_t)(limit / 1000000)));
+					  (json_int_t)mbps));
 }

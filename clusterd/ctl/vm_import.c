@@ -10,16 +10,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "clusterd/ctl/ctl.h"
-#include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 
-#define ASK_MS	       60000
-#define ANSWER_BYTES   (256u << 10)
 #define MEMORY_DEFAULT 1024
 
 struct import_disk {
@@ -38,30 +36,6 @@ struct import {
 	unsigned n;
 	char name[CL_NAME_MAX], memory[24], cpus[12];
 };
-
-/* What a program answers in JSON, or NULL and a line in why. */
-static json_t *ask(const char *const argv[], char *why, size_t cap_bytes)
-{
-	CL_CLEANUP_FREE char *out = calloc(1, ANSWER_BYTES);
-	json_t *json;
-	int rc;
-
-	if (!out)
-		abort();
-	rc = cd_exec_run(argv, ASK_MS, out, ANSWER_BYTES);
-	json = rc < 0 ? NULL : json_loads(out, JSON_REJECT_DUPLICATES, NULL);
-	if (json && json_object_get(json, "error")) {
-		snprintf(why, cap_bytes, "%s", ctl_text(json, "error"));
-		json_decref(json);
-		return NULL;
-	}
-	out[strcspn(out, "\n")] = '\0';
-	if (!json)
-		snprintf(why, cap_bytes, "%s", rc == -ENOENT ? "qemu-img is not installed here (package qemu-utils)" :
-						rc < 0	    ? strerror(-rc) :
-							      out);
-	return json;
-}
 
 /* A disk within an OVA is a range of that file. */
 static void source_set(struct import_disk *d, const json_t *disk)
@@ -105,22 +79,48 @@ static const char *elsewhere(const struct import_disk *d, const json_t *info)
 	return NULL;
 }
 
+/* A backup stands on those before it: qcow2 files of the same folder, named without a path. */
+static bool stands_on_neighbour(const struct import_disk *d, const json_t *info)
+{
+	const char *name = ctl_text(info, "backing-filename");
+
+	return !d->within && name[0] && !strpbrk(name, "/:") && strcmp(ctl_text(info, "backing-filename-format"), "qcow2") == 0 &&
+	       !json_object_get(json_object_get(json_object_get(info, "format-specific"), "data"), "data-file");
+}
+
+/* Takes info over; that of the lowest file which may be followed, or NULL with a line in why. */
+static json_t *chain_follow(const struct import_disk *d, json_t *info, char *why, size_t cap_bytes)
+{
+	for (unsigned n = 1; info && n < CTL_CHAIN_MAX && stands_on_neighbour(d, info); n++) {
+		char path[2 * PATH_MAX];
+		struct stat st;
+
+		snprintf(path, sizeof(path), "%.*s/%.255s", (int)(strrchr(d->source, '/') - d->source), d->source,
+			 ctl_text(info, "backing-filename"));
+		if (lstat(path, &st) < 0 || !S_ISREG(st.st_mode))
+			break;
+		json_decref(info);
+		info = ctl_image_info(path, "qcow2", why, cap_bytes);
+	}
+	return info;
+}
+
 static int disk_look(const struct import *im, struct import_disk *d)
 {
-	const char *const within[] = { "qemu-img", "info", "--output=json", "--", d->source, NULL };
-	const char *const whole[] = { "qemu-img", "info", "--output=json", "-f", d->format, "--", d->source, NULL };
 	char why[1024];
-	json_t *info = ask(d->within ? within : whole, why, sizeof(why));
+	json_t *info = ctl_image_info(d->source, d->within ? NULL : d->format, why, sizeof(why));
 	const char *other;
 	int rc = CTL_OK;
 
+	d->size_bytes = (uint64_t)ctl_number(info, "virtual-size");
+	info = chain_follow(d, info, why, sizeof(why));
 	if (!info)
 		return ctl_error(im->ctl, CTL_FAILED, "EINVAL", "disk %.300s: %s", d->source, why);
 	other = elsewhere(d, info);
-	d->size_bytes = (uint64_t)ctl_number(info, "virtual-size");
 	if (other)
 		rc = ctl_error(im->ctl, CTL_FAILED, "EINVAL",
-			       "disk %.300s: it needs another file, %.300s; allowed is an image that holds all of its disk: "
+			       "disk %.300s: it needs another file, %.300s; allowed is an image that holds all of its disk, or stands on "
+			       "qcow2 files beside it: "
 			       "merge its snapshots first (qemu-img convert)",
 			       d->source, other);
 	else if (!d->size_bytes)
@@ -270,7 +270,7 @@ int ctl_vm_import(struct ctl *ctl)
 		return ctl_error(ctl, CTL_FAILED, "ENOENT", "%.300s: %s", ctl->argv[0], strerror(errno));
 	cd_path_program(program, sizeof(program), "vm-describe");
 	im->ctl = ctl;
-	im->vm = ask(argv, why, sizeof(why));
+	im->vm = ctl_program_json(argv, why, sizeof(why));
 	if (!im->vm)
 		return ctl_error(ctl, CTL_FAILED, "EINVAL", "%s", why);
 	rc = import_run(im);

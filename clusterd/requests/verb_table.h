@@ -123,6 +123,7 @@ CTL_COMMAND(ctl_vm_import,
 	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--plan]"
 	    " [what `vm set` takes]")
 CTL_COMMAND(ctl_vm_export, "vm export NAME FOLDER")
+CTL_COMMAND(ctl_vm_backup, "vm backup NAME FOLDER|URI [--full] [--since ID] [--limit 100M]")
 CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s nets:a firmware:bios|uefi policy:o digest:s plan:b", cd_request_vm_set)
 CTL_COMMAND(ctl_vm_set,
 	    "vm set NAME [--memory 1G] [--cpus 2] [--kernel K|none] [--initrd I|none] [--append S|none]"

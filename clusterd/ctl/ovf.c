@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See ovf.h. */
+#include "clusterd/ctl/ovf.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "clusterd/ctl/ctl.h"
+
+enum { ITEM_CPU = 3, ITEM_MEMORY = 4, ITEM_SCSI = 6, ITEM_NET = 10, ITEM_DISK = 17 };
+
+static void item(FILE *f, unsigned id, unsigned type, const char *name, const char *more)
+{
+	fprintf(f, "   <Item><rasd:InstanceID>%u</rasd:InstanceID><rasd:ElementName>%s</rasd:ElementName>"
+		   "<rasd:ResourceType>%u</rasd:ResourceType>%s</Item>\n", id, name, type, more);
+}
+
+/* Names are of letters that XML leaves alone (cl_name_valid()); nothing else of the VM is written as text. */
+static void envelope_write(FILE *f, const char *path, const json_t *vm, const struct ctl_ovf_disk *disks, unsigned n_disks)
+{
+	const json_t *nets = json_object_get(vm, "nets"), *net;
+	const char *name = ctl_text(vm, "name");
+	unsigned id = 4;
+	char text[400], file[PATH_MAX];
+	struct stat st;
+	size_t i;
+
+	fputs("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
+	      "<Envelope xmlns=\"http://schemas.dmtf.org/ovf/envelope/1\" xmlns:ovf=\"http://schemas.dmtf.org/ovf/envelope/1\"\n"
+	      " xmlns:rasd=\"http://schemas.dmtf.org/wbem/wscim/1/cim-schema/2/CIM_ResourceAllocationSettingData\"\n"
+	      " xmlns:vmw=\"http://www.vmware.com/schema/ovf\"\n"
+	      " xmlns:vssd=\"http://schemas.dmtf.org/wbem/wscim/1/cim-schema/2/CIM_VirtualSystemSettingData\">\n <References>\n", f);
+	for (i = 0; i < n_disks; i++) {
+		snprintf(file, sizeof(file), "%.*s/%s", (int)(strrchr(path, '/') - path), path, disks[i].file);
+		fprintf(f, "  <File ovf:id=\"file%zu\" ovf:href=\"%s\" ovf:size=\"%lld\"/>\n", i + 1, disks[i].file,
+			stat(file, &st) == 0 ? (long long)st.st_size : 0ll);
+	}
+	fputs(" </References>\n <DiskSection><Info>Its disks</Info>\n", f);
+	for (i = 0; i < n_disks; i++)
+		fprintf(f, "  <Disk ovf:diskId=\"disk%zu\" ovf:fileRef=\"file%zu\" ovf:capacity=\"%llu\" ovf:format=\"%s\"/>\n", i + 1, i + 1,
+			(unsigned long long)disks[i].size_bytes, disks[i].format);
+	fputs(" </DiskSection>\n <NetworkSection><Info>Its networks</Info>\n", f);
+	json_array_foreach(nets, i, net)
+		fprintf(f, "  <Network ovf:name=\"%s\"><Description>%s</Description></Network>\n", ctl_text(net, "switch"), ctl_text(net, "switch"));
+	fprintf(f, " </NetworkSection>\n <VirtualSystem ovf:id=\"%s\"><Info>A virtual machine</Info><Name>%s</Name>\n"
+		   "  <OperatingSystemSection ovf:id=\"101\"><Info>Its system</Info></OperatingSystemSection>\n"
+		   "  <VirtualHardwareSection><Info>Its hardware</Info>\n   <System><vssd:ElementName>Virtual Hardware Family</vssd:ElementName>"
+		   "<vssd:InstanceID>0</vssd:InstanceID><vssd:VirtualSystemType>vmx-10</vssd:VirtualSystemType></System>\n", name, name);
+	snprintf(text, sizeof(text), "<rasd:VirtualQuantity>%lld</rasd:VirtualQuantity>", (long long)ctl_number(vm, "cpus"));
+	item(f, 1, ITEM_CPU, "processors", text);
+	snprintf(text, sizeof(text), "<rasd:AllocationUnits>byte * 2^20</rasd:AllocationUnits><rasd:VirtualQuantity>%lld</rasd:VirtualQuantity>",
+		 (long long)ctl_number(vm, "memory_mib"));
+	item(f, 2, ITEM_MEMORY, "memory", text);
+	item(f, 3, ITEM_SCSI, "SCSI controller", "<rasd:Address>0</rasd:Address><rasd:ResourceSubType>lsilogic</rasd:ResourceSubType>");
+	for (i = 0; i < n_disks; i++) {
+		snprintf(text, sizeof(text), "<rasd:AddressOnParent>%zu</rasd:AddressOnParent><rasd:HostResource>ovf:/disk/disk%zu</rasd:HostResource>"
+			 "<rasd:Parent>3</rasd:Parent>", i, i + 1);
+		item(f, id++, ITEM_DISK, "disk", text);
+	}
+	json_array_foreach(nets, i, net) {
+		snprintf(text, sizeof(text), "<rasd:AutomaticAllocation>true</rasd:AutomaticAllocation><rasd:Connection>%.64s</rasd:Connection>"
+			 "<rasd:ResourceSubType>E1000</rasd:ResourceSubType>", ctl_text(net, "switch"));
+		item(f, id++, ITEM_NET, "network adapter", text);
+	}
+	if (strcmp(ctl_text(vm, "firmware"), "uefi") == 0)
+		fputs("   <vmw:Config ovf:required=\"false\" vmw:key=\"firmware\" vmw:value=\"efi\"/>\n", f);
+	fputs("  </VirtualHardwareSection>\n </VirtualSystem>\n</Envelope>\n", f);
+}
+
+int ctl_ovf_write(const char *path, const json_t *vm, const struct ctl_ovf_disk *disks, unsigned n_disks)
+{
+	FILE *f = fopen(path, "wxe");
+	int rc = 0;
+
+	if (!f)
+		return -errno;
+	envelope_write(f, path, vm, disks, n_disks);
+	if (ferror(f) || fflush(f) || fsync(fileno(f)) < 0) {
+		rc = errno ? -errno : -EIO;
+		(void)unlink(path);
+	}
+	(void)fclose(f);
+	return rc;
+}
+
+void ctl_ovf_left_out(const json_t *vm)
+{
+	const json_t *disk;
+	size_t i;
+
+	if (ctl_text(vm, "kernel")[0])
+		printf("left out: its kernel, which is no part of its disks: elsewhere it boots from the first one\n");
+	json_array_foreach(json_object_get(vm, "disks"), i, disk) {
+		if (json_is_true(json_object_get(disk, "nvram")))
+			printf("left out: what its systems wrote into UEFI: elsewhere it boots \\EFI\\BOOT\\BOOTX64.EFI\n");
+		else if (json_is_true(json_object_get(disk, "cdrom")))
+			printf("left out: its CD\n");
+		else if (json_is_true(json_object_get(disk, "readonly")))
+			printf("left out: that disk %s is read-only\n", ctl_text(disk, "path"));
+	}
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A VM's description as an OVF file (DSP0243), which other hypervisors and `vm import` read. */
+#ifndef CTL_OVF_H
+#define CTL_OVF_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#define CTL_OVF_NAME_MAX 128u
+#define CTL_OVF_VMDK	 "http://www.vmware.com/interfaces/specifications/vmdk.html#streamOptimized"
+#define CTL_OVF_QCOW2	 "http://www.gnome.org/~markmc/qcow-image-format.html"
+
+struct ctl_ovf_disk {
+	char file[CTL_OVF_NAME_MAX]; /* beside the OVF file; of letters that XML leaves alone */
+	const char *format;
+	uint64_t size_bytes; /* as the guest sees it */
+};
+
+/* vm: as `status` shows it.  path is absolute or has a folder, and is not there yet.  0 when it is stable; or -errno, and nothing is left. */
+int ctl_ovf_write(const char *path, const json_t *vm, const struct ctl_ovf_disk *disks, unsigned n_disks);
+/* Prints a line for each thing of the VM that has no place in it. */
+void ctl_ovf_left_out(const json_t *vm);
+
+#endif
