@@ -45,13 +45,31 @@ static const char *format_of(const char *path)
 	return ending && (!strcasecmp(ending, ".vhd") || !strcasecmp(ending, ".avhd")) ? "vpc" : "raw";
 }
 
+/* A VHDX may have a log to replay, which qemu-img does only by writing: it gets a copy. */
+static int disk_convert(const struct ctl *ctl, const char *from, const char *to)
+{
+	const char *format = format_of(from), *quiet = ctl_convert_quiet(ctl);
+	const bool logged = strcmp(format, "vhdx") == 0;
+	char part[PATH_MAX];
+	const char *const copy[] = { "qemu-img", "convert", quiet, "-f", "raw", "-O", "raw", "--", from, part, NULL };
+	const char *const replay[] = { "qemu-img", "check", "-q", "-r", "all", "-f", "vhdx", "--", part, NULL };
+	const char *const convert[] = { "qemu-img", "convert", quiet, "-f", format, "-O", "vmdk", "-o", "subformat=streamOptimized", "--",
+					logged ? part : from, to, NULL };
+	int rc;
+
+	if (!logged)
+		return ctl_convert(convert);
+	snprintf(part, sizeof(part), "%.4000s.part", to);
+	rc = ctl_convert(copy) < 0 || ctl_convert(replay) < 0 ? -EIO : ctl_convert(convert);
+	(void)unlink(part);
+	return rc;
+}
+
 static int disk_export(struct export *ex, const json_t *disk)
 {
 	struct ctl_ovf_disk *made = &ex->disks[ex->made];
 	char from[PATH_MAX], to[PATH_MAX], why[400] = "it is empty";
 	json_t *info;
-	const char *const argv[] = { "qemu-img", "convert", ctl_convert_quiet(ex->ctl), "-f", format_of(ctl_text(disk, "path")), "-O", "vmdk", "-o",
-				     "subformat=streamOptimized", "--", from, to, NULL };
 
 	cd_path(from, sizeof(from), CD_DIR_STORAGE, "%s/%s", ctl_text(disk, "volume"), ctl_text(disk, "path"));
 	path_of(ex, ex->made + 1, to);
@@ -61,7 +79,7 @@ static int disk_export(struct export *ex, const json_t *disk)
 		printf("disk %s/%s\n", ctl_text(disk, "volume"), ctl_text(disk, "path"));
 	fflush(stdout);
 	ex->made++;
-	if (ctl_convert(argv) < 0)
+	if (disk_convert(ex->ctl, from, to) < 0)
 		return ctl_error(ex->ctl, CTL_FAILED, "EIO", "disk %s/%s: it was not copied; nothing of the export is left",
 				 ctl_text(disk, "volume"), ctl_text(disk, "path"));
 	made->format = CTL_OVF_VMDK;

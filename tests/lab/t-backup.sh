@@ -11,7 +11,7 @@ stampcheck_need
 cluster_with_volume n1 n2
 GUEST=10.77.3.71 B=/root/backups
 
-stamper_create w $GUEST --disk vol1/idle.vhdx,size=128M
+stamper_create w $GUEST --disk vol1/idle.vhdx,size=96M
 refused() {  # refused WORDS NODE ARGS...
 	local text
 	text=$(ctl "${@:2}" 2>&1) && fail "clusterctl ${*:3} is not refused"
