@@ -14,6 +14,7 @@
 #define PORT_CMOS_DATA	   0x71u
 #define PORT_FWCFG_ITEM	   0x510u /* 16 bits */
 #define PORT_FWCFG_DATA	   0x511u
+#define PORT_FWCFG_DMA	   0x514u /* twice 32 bits */
 #define PORT_DISPI_INDEX   0x1ceu /* 16 bits, as the next */
 #define PORT_DISPI_DATA	   0x1cfu
 #define PORT_DISPI_DATA_2  0x1d0u /* the same: OVMF takes this one */
@@ -34,6 +35,8 @@ static uint32_t byte_read(struct vmm_bus *bus, unsigned port)
 		return vmm_cmos_read(bus->cmos);
 	if (port == PORT_FWCFG_DATA && bus->fwcfg)
 		return vmm_fwcfg_read(bus->fwcfg);
+	if (port - PORT_FWCFG_DMA < 8 && bus->fwcfg && bus->fwcfg->dma)
+		return vmm_fwcfg_dma_read(port - PORT_FWCFG_DMA);
 	if (bus->vga && port - PORT_VGA < PORT_VGA_LEN)
 		return vmm_vga_read(bus->vga, port);
 	if (bus->ps2 && (port == PORT_I8042_DATA || port == PORT_I8042_COMMAND))
@@ -104,6 +107,10 @@ void vmm_bus_pio(struct vmm_bus *bus, unsigned port, void *data, unsigned len, b
 	}
 	if (port == PORT_FWCFG_ITEM && len == 2 && write && bus->fwcfg) {
 		vmm_fwcfg_select(bus->fwcfg, (uint16_t)(bytes[0] | bytes[1] << 8));
+		return;
+	}
+	if ((port == PORT_FWCFG_DMA || port == PORT_FWCFG_DMA + 4) && len == 4 && write && bus->fwcfg && bus->fwcfg->dma) {
+		vmm_fwcfg_dma_write(bus->fwcfg, port != PORT_FWCFG_DMA, bytes);
 		return;
 	}
 	if (bus->vga && len == 2 && port >= PORT_DISPI_INDEX && port <= PORT_DISPI_DATA_2) {

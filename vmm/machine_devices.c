@@ -314,6 +314,7 @@ static int firmware_devices_new(struct vmm *vm, char **ret_error)
 	vmm_q35_init(&m->q35, &vm->host, &m->pci);
 	vmm_fixed_init(&m->fixed, &vm->host, VMM_GSI_SCI, cl_now_ns);
 	vmm_fwcfg_init(&m->fwcfg, &vm->host, vm->n_vcpus);
+	m->fwcfg.dma = vm->config->machine_version >= 2;
 	vmm_cmos_init(&m->cmos, &vm->host, wall_clock);
 	vmm_cmos_machine(&m->cmos, vm->mem.regions[0].len_bytes, vmm_mem_high_bytes(&vm->mem), vm->n_vcpus);
 	m->bus.q35 = &m->q35;
@@ -452,17 +453,30 @@ static unsigned slot_of(const struct vmm_pci_bus *bus, const struct vmm_pci_func
 static int cdrom_new(struct vmm *vm, unsigned disk, char **ret_error)
 {
 	struct vmm_machine *m = vm->machine;
-	int r;
 
 	m->ahci_buffer = aligned_alloc(VMM_PAGE_SIZE, VMM_AHCI_PIECE);
 	if (!m->ahci_buffer)
 		return vmm_error(ret_error, ENOMEM, "disk %u: out of memory", disk);
 	vmm_ahci_init(&m->ahci, &vm->host, vm->disks[disk], m->ahci_buffer);
-	r = pci_add(vm, &m->ahci.dev, &m->ahci.pci, ret_error);
-	if (r < 0 || !vm->config->disks[disk].first || !m->bus.fwcfg)
-		return r;
-	r = vmm_firmware_boot_order(&m->fwcfg, &m->firmware, slot_of(&m->pci, &m->ahci.pci),
-				    m->blks[0] ? slot_of(&m->pci, &m->blks[0]->virtio.pci) : 0);
+	return pci_add(vm, &m->ahci.dev, &m->ahci.pci, ret_error);
+}
+
+/* Where nothing is asked for, the firmware has its own order. */
+static int boot_order_set(struct vmm *vm, char **ret_error)
+{
+	struct vmm_machine *m = vm->machine;
+	struct vmm_boot_order order = { .disk = m->blks[0] ? slot_of(&m->pci, &m->blks[0]->virtio.pci) : 0 };
+	int r = 0;
+
+	if (vm->config->netboot && m->n_nics)
+		order.net = slot_of(&m->pci, &m->nics[0]->net.virtio.pci);
+	for (unsigned i = 0; i < vm->n_disks; i++)
+		if (vm->config->disks[i].first)
+			order.cdrom = slot_of(&m->pci, &m->ahci.pci);
+	if (order.net || order.cdrom)
+		r = vmm_firmware_boot_order(&m->fwcfg, &m->firmware, order);
+	if (r == 0 && vm->config->net_rom[0])
+		r = vmm_firmware_net_rom(&m->fwcfg, vmm_net_rom(vm));
 	return r < 0 ? vmm_error(ret_error, -r, "the boot order: %s", strerror(-r)) : 0;
 }
 
@@ -526,6 +540,8 @@ int vmm_devices_new(struct vmm *vm, char **ret_error)
 	for (unsigned i = 0; i < vm->n_disks && r == 0; i++)
 		if (vm->config->disks[i].cdrom)
 			r = cdrom_new(vm, i, ret_error);
+	if (r == 0 && m->bus.fwcfg)
+		r = boot_order_set(vm, ret_error);
 	if (r == 0 && vm->config->display)
 		r = display_devices_new(vm, ret_error);
 	if (r == 0)

@@ -117,7 +117,7 @@ static int rom_size(struct vmm *vm, uint64_t *ret_bytes, char **ret_error)
 	if (!S_ISREG(st.st_mode) || !vmm_firmware_size_ok((uint64_t)st.st_size))
 		return vmm_error(ret_error, EINVAL, "firmware %s: its size is not that of a firmware; allowed: SeaBIOS or OVMF",
 				 path);
-	*ret_bytes = (uint64_t)st.st_size + (vm->config->video_rom[0] ? VMM_VIDEO_ROM_BYTES : 0);
+	*ret_bytes = (uint64_t)st.st_size + vmm_option_roms_bytes(vm->config);
 	if (!vm->config->vars[0])
 		return 0;
 	if (stat(vm->config->vars, &st) < 0)
@@ -350,7 +350,7 @@ int vmm_new(const struct vmm_config *config, const struct vmm_rundir *run_dir, s
 	vm->n_vcpus = config->cpus;
 	vm->topology = (struct vmm_topology){ config->cpus, config->numa };
 	vm->generation = config->generation;
-	vm->kvm_fd = vm->vm_fd = vm->paged_fd = vm->mem_fd = vm->video_fd = vm->boot_fds[0] = vm->boot_fds[1] = -1;
+	vm->kvm_fd = vm->vm_fd = vm->paged_fd = vm->mem_fd = vm->video_fd = vm->boot_fds[0] = vm->boot_fds[1] = vm->boot_fds[2] = -1;
 	for (unsigned i = 0; i < CL_VM_CPUS_MAX; i++)
 		vm->vcpus[i].fd = -1;
 	vm->started_ms = cl_now_ms();
@@ -400,7 +400,7 @@ void vmm_free(struct vmm *vm)
 		close(vm->paged_fd);
 	if (vm->video_fd >= 0)
 		close(vm->video_fd);
-	for (unsigned i = 0; i < 2; i++)
+	for (unsigned i = 0; i < CL_ARRAY_LEN(vm->boot_fds); i++)
 		if (vm->boot_fds[i] >= 0)
 			close(vm->boot_fds[i]);
 	if (vm->vm_fd >= 0)

@@ -415,6 +415,8 @@ static int strings_get(const struct reader *r, struct vmm_config *c)
 	if (e == 0)
 		e = path_get(r, "video_rom", false, c->video_rom, sizeof(c->video_rom));
 	if (e == 0)
+		e = path_get(r, "net_rom", false, c->net_rom, sizeof(c->net_rom));
+	if (e == 0)
 		e = path_get(r, "initrd", false, c->initrd, sizeof(c->initrd));
 	if (e == 0)
 		e = str_get(r, "append", false, c->append, sizeof(c->append));
@@ -441,8 +443,9 @@ static int machine_get(const struct reader *r, struct vmm_config *c)
 {
 	int e = str_get(r, "machine", false, c->machine, sizeof(c->machine));
 
-	if (e == 0 && c->machine[0] && strcmp(c->machine, c->firmware[0] ? "pc-1" : "direct-1") != 0)
-		return refuse(r, "machine", c->machine, "direct-1 with a kernel, pc-1 with firmware");
+	c->machine_version = e == 0 && c->firmware[0] && strcmp(c->machine, "pc-2") == 0 ? 2 : 1;
+	if (e == 0 && c->machine[0] && c->machine_version == 1 && strcmp(c->machine, c->firmware[0] ? "pc-1" : "direct-1") != 0)
+		return refuse(r, "machine", c->machine, "direct-1 with a kernel, pc-1 or pc-2 with firmware");
 	return e;
 }
 
@@ -490,6 +493,17 @@ static int vars_check(const struct reader *r, const struct vmm_config *c)
 	return 0;
 }
 
+static int netboot_get(const struct reader *r, struct vmm_config *c)
+{
+	int e = bool_get(r, "netboot", &c->netboot);
+
+	if (e == 0 && c->netboot && !c->firmware[0])
+		return refuse(r, "netboot", "true", "it beside firmware");
+	if (e == 0 && c->net_rom[0] && (!c->netboot || c->vars[0]))
+		return refuse(r, "net_rom", c->net_rom, "it beside netboot and a BIOS; a UEFI has its own driver");
+	return e;
+}
+
 static int config_get(const struct reader *r, struct vmm_config *c)
 {
 	static const char *const known[] = { "name",
@@ -501,6 +515,8 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 					     "firmware",
 					     "display",
 					     "video_rom",
+					     "netboot",
+					     "net_rom",
 					     "vars",
 					     "kernel",
 					     "initrd",
@@ -561,6 +577,8 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 		e = vars_check(r, c);
 	if (e == 0 && c->video_rom[0] && !c->display)
 		e = refuse(r, "video_rom", c->video_rom, "only with a display");
+	if (e == 0)
+		e = netboot_get(r, c);
 	if (e == 0)
 		e = bool_get(r, "panic", &c->panic);
 	if (e == 0)

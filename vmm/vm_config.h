@@ -52,10 +52,13 @@ struct vmm_config {
 	unsigned numa; /* nodes that processors and memory are divided into; divides cpus */
 	struct cl_cpu processor; /* the guest gets no more than these features; vendor UNKNOWN: all that migrate */
 	char machine[CL_NAME_MAX]; /* its type (docs/formats/machines.md); empty: not named, so version 1 */
+	unsigned machine_version;
 	char firmware[PATH_MAX]; /* a BIOS; empty: boots the kernel itself */
 	char vars[PATH_MAX];	 /* the variables that come with a UEFI; empty: a BIOS, or none are kept */
 	bool display;		 /* with firmware only */
 	char video_rom[PATH_MAX]; /* the display's own BIOS; empty: none, as with UEFI */
+	bool netboot;		  /* its firmware tries the first network before all else */
+	char net_rom[PATH_MAX];	  /* ... a BIOS by this option ROM; empty: none, as with UEFI */
 	char kernel[PATH_MAX];
 	char initrd[PATH_MAX]; /* empty: none */
 	char append[VMM_CMDLINE_MAX];

@@ -101,7 +101,7 @@ struct vmm {
 	int mem_fd; /* memfd: low RAM, then high RAM */
 	int video_fd; /* memfd of the display (vmm/devices/vga.h), mapped over its places in the guest's memory; -1: none */
 	uint64_t video_gpa; /* dev_lock: where the guest has the framebuffer; 0: nowhere */
-	int boot_fds[2]; /* kernel and initrd, or firmware and video_rom or vars; -1: none */
+	int boot_fds[3]; /* kernel and initrd; or firmware, video_rom or vars, and net_rom; -1: none */
 	bool rom_hidden;    /* dev_lock: the guest asks the flash chip for its status */
 	uint32_t vars_bytes; /* of the firmware's memory: its variables, which are first; 0: none */
 	struct vmm_mem mem; /* mem.regions[i] is memslot i */
@@ -176,6 +176,9 @@ void vmm_free(struct vmm *vm);
 
 /* Opens what the VM boots from, a kernel and its initrd or a firmware, and keeps it open.  As root, before the sandbox. */
 int vmm_boot_open(struct vmm *vm, char **ret_error);
+/* Room for option ROMs before the firmware; where that of the network is, if there is one. */
+uint64_t vmm_option_roms_bytes(const struct vmm_config *config);
+uint8_t *vmm_net_rom(const struct vmm *vm);
 /*
  * Loads it, command line and ACPI tables; sets the boot vCPU's registers.  Again for each reboot, which a UEFI's variables outlive: -ESTALE if
  * one of the files has been replaced since.  Blocking.

@@ -211,6 +211,7 @@ static void machine_new(void)
 	vmm_genid_init(&genid, &guest_host, guest_ram, on_ready, NULL);
 	guest_bus.genid = &genid;
 	vmm_fwcfg_init(&fwcfg, &guest_host, 1);
+	fwcfg.dma = true;
 	(void)vmm_fwcfg_add(&fwcfg, "file", mac, sizeof(mac));
 	vmm_cmos_init(&cmos, &guest_host, on_now);
 	vmm_fixed_init(&fixed, &guest_host, VMM_GSI_SCI, on_now_ns);

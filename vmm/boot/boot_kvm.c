@@ -47,7 +47,9 @@ int vmm_boot_open(struct vmm *vm, char **ret_error)
 	const char *second = !firmware ? c->initrd : c->vars[0] ? c->vars : c->video_rom;
 	int r = file_open(firmware ? "firmware" : "kernel", first, &vm->boot_fds[0], ret_error);
 
-	return r < 0 || !second[0] ? r : file_open(what, second, &vm->boot_fds[1], ret_error);
+	if (r == 0 && second[0])
+		r = file_open(what, second, &vm->boot_fds[1], ret_error);
+	return r < 0 || !c->net_rom[0] ? r : file_open("net_rom", c->net_rom, &vm->boot_fds[2], ret_error);
 }
 
 /* A file that was replaced is not what the next boot is to find. */
@@ -152,31 +154,50 @@ static int tables_load(struct vmm *vm, const struct vmm_bzimage *image,
 	return 0;
 }
 
+static int option_rom_load(const char *what, const char *path, int fd, struct iovec room, char **ret_error)
+{
+	const uint8_t *rom = room.iov_base;
+	uint64_t bytes = 0;
+	int r = file_size(what, path, fd, &bytes, ret_error);
+
+	if (r < 0)
+		return r;
+	if (bytes < 512 || bytes > room.iov_len)
+		return vmm_error(ret_error, EINVAL, "%s %s: %llu bytes; allowed: 512 to %zu", what, path, (unsigned long long)bytes,
+				 room.iov_len);
+	r = file_load(what, path, fd, 0, (struct iovec){ room.iov_base, bytes }, ret_error);
+	if (r == 0 && (rom[0] != 0x55 || rom[1] != 0xaa))
+		r = vmm_error(ret_error, EINVAL, "%s %s: no option ROM; allowed: vgabios-stdvga.bin of SeaBIOS, pxe-virtio.rom of iPXE",
+			      what, path);
+	return r;
+}
+
+uint64_t vmm_option_roms_bytes(const struct vmm_config *c)
+{
+	return (c->video_rom[0] ? VMM_VIDEO_ROM_BYTES : 0) + (c->net_rom[0] ? VMM_NET_ROM_BYTES : 0);
+}
+
+uint8_t *vmm_net_rom(const struct vmm *vm)
+{
+	return vm->mem.regions[vm->mem.n_regions - 1].host + vmm_option_roms_bytes(vm->config) - VMM_NET_ROM_BYTES;
+}
+
 /*
- * What lies before the firmware, so that it moves with the VM: the display's own BIOS, which SeaBIOS asks the configuration device
- * for, or the variables that a UEFI begins with.
+ * What lies before the firmware, so that it moves with the VM: option ROMs, which SeaBIOS asks the configuration device for, or
+ * the variables that a UEFI begins with.
  */
 static int before_load(struct vmm *vm, bool again, char **ret_error)
 {
-	const struct vmm_mem_region *rom = &vm->mem.regions[vm->mem.n_regions - 1];
-	const char *path = vm->config->video_rom;
-	const int fd = vm->boot_fds[1];
-	uint64_t bytes = 0;
-	int r;
+	uint8_t *first = vm->mem.regions[vm->mem.n_regions - 1].host;
+	const struct vmm_config *c = vm->config;
+	int r = 0;
 
 	if (vm->vars_bytes)
-		return again ? 0 : file_load("vars", vm->config->vars, fd, 0, (struct iovec){ rom->host, vm->vars_bytes }, ret_error);
-	if (!path[0])
-		return 0;
-	r = file_size("video_rom", path, fd, &bytes, ret_error);
-	if (r < 0)
-		return r;
-	if (bytes < 512 || bytes > VMM_VIDEO_ROM_BYTES)
-		return vmm_error(ret_error, EINVAL, "video_rom %s: %llu bytes; allowed: 512 to %u", path, (unsigned long long)bytes,
-				 VMM_VIDEO_ROM_BYTES);
-	r = file_load("video_rom", path, fd, 0, (struct iovec){ rom->host, bytes }, ret_error);
-	if (r == 0 && (rom->host[0] != 0x55 || rom->host[1] != 0xaa))
-		r = vmm_error(ret_error, EINVAL, "video_rom %s: no option ROM; allowed: vgabios-stdvga.bin of SeaBIOS", path);
+		return again ? 0 : file_load("vars", c->vars, vm->boot_fds[1], 0, (struct iovec){ first, vm->vars_bytes }, ret_error);
+	if (c->video_rom[0])
+		r = option_rom_load("video_rom", c->video_rom, vm->boot_fds[1], (struct iovec){ first, VMM_VIDEO_ROM_BYTES }, ret_error);
+	if (r == 0 && c->net_rom[0])
+		r = option_rom_load("net_rom", c->net_rom, vm->boot_fds[2], (struct iovec){ vmm_net_rom(vm), VMM_NET_ROM_BYTES }, ret_error);
 	return r;
 }
 
@@ -189,7 +210,7 @@ static int firmware_load(struct vmm *vm, char **ret_error)
 	const struct vmm_mem_region *rom = &vm->mem.regions[vm->mem.n_regions - 1];
 	const char *path = vm->config->firmware;
 	struct kvm_regs regs = { .rip = 0xfff0, .rflags = 2 };
-	uint8_t *code = rom->host + (vm->config->video_rom[0] ? VMM_VIDEO_ROM_BYTES : 0) + vm->vars_bytes;
+	uint8_t *code = rom->host + vmm_option_roms_bytes(vm->config) + vm->vars_bytes;
 	int fd = vm->boot_fds[0], r;
 	uint64_t bytes = 0;
 

@@ -13,6 +13,7 @@
 #define FILE_RSDP   "etc/acpi/rsdp"
 #define FILE_TABLES "etc/acpi/tables"
 #define FILE_VIDEO  "pci1234,1111.rom" /* SeaBIOS runs it for that device */
+#define FILE_NET    "pci1af4,1041.rom"
 
 #define ENTRY_BYTES   128u
 #define ENTRIES_MAX   16u
@@ -136,12 +137,26 @@ int vmm_firmware_files(struct vmm_fwcfg *f, struct vmm_firmware_data *data, cons
 }
 
 /* Open Firmware's paths, as SeaBIOS and OVMF both read them; the end of the text belongs to the file. */
-int vmm_firmware_boot_order(struct vmm_fwcfg *f, struct vmm_firmware_data *data, unsigned cdrom, unsigned disk)
+int vmm_firmware_boot_order(struct vmm_fwcfg *f, struct vmm_firmware_data *data, struct vmm_boot_order order)
 {
-	int n = snprintf(data->order, sizeof(data->order), "/pci@i0cf8/pci8086,2922@%x/drive@0/disk@0\n/pci@i0cf8/scsi@%x/disk@0,0\n",
-			 cdrom, disk);
+	const struct {
+		unsigned slot;
+		const char *device, *below;
+	} paths[] = { { order.net, "ethernet", "ethernet-phy@0" },
+		      { order.cdrom, "pci8086,2922", "drive@0/disk@0" },
+		      { order.disk, "scsi", "disk@0,0" } };
+	size_t n = 0;
 
+	for (unsigned i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+		if (paths[i].slot)
+			n += (size_t)snprintf(data->order + n, sizeof(data->order) - n, "/pci@i0cf8/%s@%x/%s\n", paths[i].device,
+					      paths[i].slot, paths[i].below);
 	return vmm_fwcfg_add(f, "bootorder", data->order, (uint32_t)n + 1);
+}
+
+int vmm_firmware_net_rom(struct vmm_fwcfg *f, const void *rom)
+{
+	return vmm_fwcfg_add(f, FILE_NET, rom, VMM_NET_ROM_BYTES);
 }
 
 bool vmm_firmware_size_ok(uint64_t file_bytes)

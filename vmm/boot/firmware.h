@@ -14,6 +14,7 @@
 
 #define VMM_BIOS_MAX_BYTES (256u << 10) /* larger ones are UEFI */
 #define VMM_VIDEO_ROM_BYTES (64u << 10) /* room for the BIOS of the display, before the firmware */
+#define VMM_NET_ROM_BYTES  (96u << 10) /* and for that of a network, after it */
 #define VMM_RESET_BYTES	   16u		/* at its end, where a processor starts */
 
 bool vmm_firmware_size_ok(uint64_t file_bytes);
@@ -27,7 +28,7 @@ struct vmm_firmware_data {
 	uint8_t tables[8192];
 	uint8_t script[16 * 128];
 	uint8_t serial[8];
-	char order[128];
+	char order[160];
 };
 
 /*
@@ -36,7 +37,14 @@ struct vmm_firmware_data {
  */
 int vmm_firmware_files(struct vmm_fwcfg *f, struct vmm_firmware_data *data, const struct vmm_acpi_machine *m, const void *video_rom);
 
-/* Has it boot the drive in PCI slot cdrom first, then the disk in slot disk.  0 or -ENOSPC. */
-int vmm_firmware_boot_order(struct vmm_fwcfg *f, struct vmm_firmware_data *data, unsigned cdrom, unsigned disk);
+/* PCI slots, in the order in which they are tried; 0: it is not named, so it comes after those that are. */
+struct vmm_boot_order {
+	unsigned net, cdrom, disk;
+};
+
+/* 0 or -ENOSPC, as the next. */
+int vmm_firmware_boot_order(struct vmm_fwcfg *f, struct vmm_firmware_data *data, struct vmm_boot_order order);
+/* rom: VMM_NET_ROM_BYTES by which a BIOS boots from virtio-net, borrowed as long as the configuration device. */
+int vmm_firmware_net_rom(struct vmm_fwcfg *f, const void *rom);
 
 #endif

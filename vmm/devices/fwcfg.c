@@ -2,9 +2,12 @@
 /* Items of the firmware configuration device.  See fwcfg.h. */
 #include "vmm/devices/fwcfg.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+
+#include "vmm/mem.h"
 
 #define ITEM_SIGNATURE 0x00u
 #define ITEM_ID	       0x01u
@@ -12,8 +15,22 @@
 #define ITEM_CPUS_MAX  0x0fu
 #define ITEM_DIRECTORY 0x19u
 #define ITEM_FILES     0x20u
-#define ID_PORTS       0x01u /* reads by port; bit 1 would be DMA */
+#define ID_PORTS       0x01u
+#define ID_DMA	       0x02u
 #define ENTRY_BYTES    64u   /* size, item, reserved, name; big-endian */
+
+#define DMA_ERROR     0x01u
+#define DMA_READ      0x02u
+#define DMA_SKIP      0x04u
+#define DMA_SELECT    0x08u /* the item is in the upper 16 bits */
+#define DMA_WRITE     0x10u
+#define DMA_BYTES_MAX (1u << 20) /* more than any file has; all devices wait meanwhile */
+
+/* In the guest's memory; big-endian. */
+struct dma_request {
+	uint32_t control, len_bytes;
+	uint64_t gpa;
+};
 
 void vmm_fwcfg_select(struct vmm_fwcfg *f, uint16_t item)
 {
@@ -49,7 +66,7 @@ static uint8_t item_byte(const struct vmm_fwcfg *f, uint32_t at)
 	case ITEM_SIGNATURE:
 		return at < 4 ? (uint8_t)"QEMU"[at] : 0;
 	case ITEM_ID:
-		return at == 0 ? ID_PORTS : 0;
+		return at == 0 ? ID_PORTS | (f->dma ? ID_DMA : 0) : 0;
 	case ITEM_CPUS:
 	case ITEM_CPUS_MAX:
 		return at == 0 ? f->n_cpus : 0;
@@ -69,6 +86,48 @@ uint8_t vmm_fwcfg_read(struct vmm_fwcfg *f)
 	return v;
 }
 
+uint8_t vmm_fwcfg_dma_read(unsigned at)
+{
+	return (uint8_t)"QEMU CFG"[at % 8];
+}
+
+static bool dma_run(struct vmm_fwcfg *f, uint32_t control, uint32_t len_bytes, uint64_t gpa)
+{
+	uint8_t *to;
+
+	if (control & DMA_SELECT)
+		vmm_fwcfg_select(f, (uint16_t)(control >> 16));
+	if (!len_bytes)
+		return true;
+	if (!(control & DMA_READ)) {
+		if ((control & (DMA_SKIP | DMA_WRITE)) == DMA_SKIP)
+			f->at = len_bytes > UINT32_MAX - f->at ? UINT32_MAX : f->at + len_bytes;
+		return !(control & DMA_WRITE);
+	}
+	to = len_bytes <= DMA_BYTES_MAX ? vmm_mem_ptr_w(f->dev.host->mem, gpa, len_bytes) : NULL;
+	if (!to)
+		return false;
+	for (uint32_t i = 0; i < len_bytes; i++)
+		to[i] = vmm_fwcfg_read(f);
+	vmm_mem_dirty(f->dev.host->mem, gpa, len_bytes);
+	return true;
+}
+
+void vmm_fwcfg_dma_write(struct vmm_fwcfg *f, bool low, const uint8_t bytes[4])
+{
+	struct dma_request request;
+	uint32_t half, result;
+	uint64_t gpa;
+
+	memcpy(&half, bytes, sizeof(half));
+	gpa = (uint64_t)f->dma_high << 32 | be32toh(half);
+	f->dma_high = low ? 0 : be32toh(half);
+	if (!low || vmm_mem_read(f->dev.host->mem, gpa, &request, sizeof(request)) < 0)
+		return;
+	result = htobe32(dma_run(f, be32toh(request.control), be32toh(request.len_bytes), be64toh(request.gpa)) ? 0 : DMA_ERROR);
+	(void)vmm_mem_write(f->dev.host->mem, gpa, &result, sizeof(result));
+}
+
 int vmm_fwcfg_add(struct vmm_fwcfg *f, const char *name, const void *data, uint32_t len_bytes)
 {
 	struct vmm_fwcfg_file *file = &f->files[f->n_files];
@@ -86,9 +145,11 @@ static void fwcfg_save(struct vmm_dev *dev, struct cl_writer *w)
 {
 	const struct vmm_fwcfg *f = (const struct vmm_fwcfg *)dev;
 
-	cl_write_u8(w, 1);
+	cl_write_u8(w, f->dma ? 2 : 1);
 	cl_write_u16(w, f->selected);
 	cl_write_u32(w, f->at);
+	if (f->dma)
+		cl_write_u32(w, f->dma_high);
 }
 
 static int fwcfg_restore(struct vmm_dev *dev, struct cl_reader *r)
@@ -98,7 +159,8 @@ static int fwcfg_restore(struct vmm_dev *dev, struct cl_reader *r)
 
 	f->selected = cl_read_u16(r);
 	f->at = cl_read_u32(r);
-	return r->bad || version != 1 ? -EBADMSG : 0;
+	f->dma_high = f->dma ? cl_read_u32(r) : 0;
+	return r->bad || version != (f->dma ? 2 : 1) ? -EBADMSG : 0;
 }
 
 static const struct vmm_dev_ops fwcfg_ops = { .save = fwcfg_save, .restore = fwcfg_restore };

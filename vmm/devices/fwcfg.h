@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The firmware configuration device (QEMU's docs/specs/fw_cfg): the firmware selects an item and reads its bytes one after the
- * other.  Only the port interface, without DMA; nothing can be written.  Pure; the caller holds vmm.dev_lock.
+ * other, by a port or by DMA.  Nothing can be written.  Pure; the caller holds vmm.dev_lock.
  */
 #ifndef VMM_DEVICES_FWCFG_H
 #define VMM_DEVICES_FWCFG_H
@@ -22,6 +22,8 @@ struct vmm_fwcfg {
 	uint16_t selected;
 	uint32_t at; /* next byte of the item */
 	uint8_t n_cpus;
+	bool dma;	   /* it has that interface: from machine pc-2 on; set after vmm_fwcfg_init() */
+	uint32_t dma_high; /* of the next request's address */
 	struct vmm_fwcfg_file files[VMM_FWCFG_FILES_MAX];
 	unsigned n_files;
 };
@@ -32,5 +34,8 @@ int vmm_fwcfg_add(struct vmm_fwcfg *f, const char *name, const void *data, uint3
 void vmm_fwcfg_select(struct vmm_fwcfg *f, uint16_t item);
 /* The next byte; 0 after the end and of what is not there. */
 uint8_t vmm_fwcfg_read(struct vmm_fwcfg *f);
+/* The DMA register, of 8 bytes and big-endian: its signature's byte; and a half of it, of which the low one runs the request. */
+uint8_t vmm_fwcfg_dma_read(unsigned at);
+void vmm_fwcfg_dma_write(struct vmm_fwcfg *f, bool low, const uint8_t bytes[4]);
 
 #endif

@@ -3,6 +3,7 @@
 #include "tests/unit/unit.h"
 #include "tests/unit/vmm/guest.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <time.h>
 
@@ -11,6 +12,7 @@
 
 #define PORT_ITEM 0x510u
 #define PORT_DATA 0x511u
+#define PORT_DMA  0x514u
 #define FSEG	  0xf1000u
 #define HIGH	  0x40000u
 
@@ -249,11 +251,43 @@ static void test_q35(void)
 static void test_order(void)
 {
 	machine_new(1);
-	CU_ASSERT_EQUAL(vmm_firmware_boot_order(&fwcfg, &files, 10, 1), 0);
+	CU_ASSERT_EQUAL(vmm_firmware_boot_order(&fwcfg, &files, (struct vmm_boot_order){ 31, 10, 1 }), 0);
 	CU_ASSERT_STRING_EQUAL(fwcfg.files[fwcfg.n_files - 1].name, "bootorder");
 	CU_ASSERT_STRING_EQUAL((const char *)fwcfg.files[fwcfg.n_files - 1].data,
+			       "/pci@i0cf8/ethernet@1f/ethernet-phy@0\n"
 			       "/pci@i0cf8/pci8086,2922@a/drive@0/disk@0\n/pci@i0cf8/scsi@1/disk@0,0\n");
 	CU_ASSERT_EQUAL(fwcfg.files[fwcfg.n_files - 1].len_bytes, strlen(files.order) + 1);
+}
+
+/* What the device has written back: 0, or 1 for an error. */
+static uint32_t dma(uint32_t control, uint32_t len_bytes, uint64_t gpa)
+{
+	guest_put(HIGH, htobe32(control), 4);
+	guest_put(HIGH + 4, htobe32(len_bytes), 4);
+	guest_put(HIGH + 8, htobe64(gpa), 8);
+	guest_outp(PORT_DMA, 4, 0);
+	guest_outp(PORT_DMA + 4, 4, htobe32(HIGH));
+	return be32(guest_ram + HIGH);
+}
+
+static void test_dma(void)
+{
+	enum { READ = 2, SKIP = 4, SELECT = 8, WRITE = 16, TO = HIGH + 4096 };
+	uint8_t id;
+
+	machine_new(1);
+	CU_ASSERT_EQUAL(dma(SELECT | READ, 4, TO), SELECT | READ); /* pc-1 has none */
+	fwcfg.dma = true;
+	item_read(1, &id, 1);
+	CU_ASSERT_EQUAL(id, 3);
+	CU_ASSERT_EQUAL(guest_in(PORT_DMA + 4, 4), htobe32(0x20434647));
+	memset(guest_ram + TO, 0xee, 8);
+	CU_ASSERT_EQUAL(dma(SELECT | SKIP, 1, 0), 0);
+	CU_ASSERT_EQUAL(dma(READ, 5, TO), 0);
+	CU_ASSERT_EQUAL(memcmp(guest_ram + TO, "EMU\0\0\xee", 6), 0);
+	CU_ASSERT_EQUAL(dma(SELECT | WRITE, 1, TO), 1);
+	CU_ASSERT_EQUAL(dma(READ, 8, UINT64_MAX - 3), 1);
+	CU_ASSERT_EQUAL(dma(READ, UINT32_MAX, 0), 1);
 }
 
 static void test_judge(void)
@@ -335,4 +369,5 @@ static void test_vars(void)
 
 UNIT_MAIN("firmware", { "signature and files", test_signature }, { "tables by the loader's script", test_tables },
 	  { "clock", test_clock }, { "memory and processors", test_sizes }, { "state", test_state },
-	  { "what is no firmware", test_judge }, { "the Q35", test_q35 }, { "flash", test_flash }, { "a volume of variables", test_vars }, { "boot order", test_order })
+	  { "what is no firmware", test_judge }, { "the Q35", test_q35 }, { "flash", test_flash }, { "a volume of variables", test_vars }, { "boot order", test_order },
+	  { "DMA", test_dma })
