@@ -19,7 +19,7 @@ static bool is_alnum(char c)
 	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
 }
 
-bool cl_name_valid(const char *name)
+static bool name_valid(const char *name, bool unit)
 {
 	size_t i;
 
@@ -28,10 +28,21 @@ bool cl_name_valid(const char *name)
 	for (i = 0; name[i]; i++) {
 		if (i >= CL_NAME_MAX - 1)
 			return false;
-		if (!is_alnum(name[i]) && name[i] != '.' && name[i] != '_' && name[i] != '-')
+		if (!is_alnum(name[i]) && name[i] != '.' && name[i] != '_' && name[i] != '-' &&
+		    !(unit && (name[i] == '@' || name[i] == ':')))
 			return false;
 	}
 	return true;
+}
+
+bool cl_name_valid(const char *name)
+{
+	return name_valid(name, false);
+}
+
+bool cl_unit_valid(const char *name)
+{
+	return name_valid(name, true);
 }
 
 uint32_t cl_crc32c(uint32_t crc, const void *data, size_t len_bytes)

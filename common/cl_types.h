@@ -37,6 +37,8 @@ const char *cl_outcome_name(enum cl_outcome outcome);
  * Names never reach a shell, a path or a terminal without this check.
  */
 bool cl_name_valid(const char *name);
+/* The name of a unit of systemd: as above, and @ and : may be in it too. */
+bool cl_unit_valid(const char *name);
 
 /* CRC-32C (Castagnoli, RFC 3720 B.4), start with crc = 0. */
 uint32_t cl_crc32c(uint32_t crc, const void *data, size_t len_bytes);

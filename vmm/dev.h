@@ -33,6 +33,7 @@ enum vmm_exit_reason {
 	VMM_EXIT_GUEST_PANIC,
 	VMM_EXIT_GUEST_HUNG,
 	VMM_EXIT_WATCHDOG,
+	VMM_EXIT_GUEST_SERVICE,
 };
 
 /* The world as a device sees it.  arg comes back as the first argument. */

@@ -73,6 +73,10 @@ json_t *cd_policy_json(const struct core_state *st, const struct core_vm_policy 
 		json_object_set_new(json, "enlightenments", json_string(enlightenments_name(p->hyperv)));
 	if (core_policy_fields(st->level) & CORE_SET_TEMPLATE)
 		json_object_set_new(json, "template", json_boolean(p->template));
+	if (core_policy_fields(st->level) & CORE_SET_NETBOOT)
+		json_object_set_new(json, "netboot", json_boolean(p->netboot));
+	if (core_policy_fields(st->level) & CORE_SET_CHECK)
+		json_object_set_new(json, "service_check", p->check[0] ? json_string(p->check) : json_null());
 	return json;
 }
 
@@ -105,6 +109,12 @@ static int number(const struct reading *r, json_int_t min, json_int_t max, json_
 		return 0;
 	snprintf(allowed, sizeof(allowed), "%lld to %lld", (long long)min, (long long)max);
 	return wrong(r, allowed);
+}
+
+static int flag(const struct reading *r, bool *ret_value)
+{
+	*ret_value = json_is_true(r->value);
+	return json_is_boolean(r->value) ? 0 : wrong(r, "true, false");
 }
 
 /* One of the names of 0 to last. */
@@ -200,17 +210,26 @@ static int read_group(const struct reading *r)
 
 static int read_hard(const struct reading *r)
 {
-	if (!json_is_boolean(r->value))
-		return wrong(r, "true, false");
-	r->p->apart_hard = json_is_true(r->value);
-	return 0;
+	return flag(r, &r->p->apart_hard);
 }
 
 static int read_template(const struct reading *r)
 {
-	if (!json_is_boolean(r->value))
-		return wrong(r, "true, false");
-	r->p->template = json_is_true(r->value);
+	return flag(r, &r->p->template);
+}
+
+static int read_netboot(const struct reading *r)
+{
+	return flag(r, &r->p->netboot);
+}
+
+static int read_check(const struct reading *r)
+{
+	const char *text = json_string_value(r->value);
+
+	if (!json_is_null(r->value) && (!text || !cl_unit_valid(text)))
+		return wrong(r, "a unit's name (1 to 63 of A-Z a-z 0-9 . _ - @ :) or null");
+	snprintf(r->p->check, sizeof(r->p->check), "%s", text ? text : "");
 	return 0;
 }
 
@@ -312,10 +331,7 @@ static int read_heartbeat(const struct reading *r)
 
 static int read_agent(const struct reading *r)
 {
-	if (!json_is_boolean(r->value))
-		return wrong(r, "true, false");
-	r->p->agent = json_is_true(r->value);
-	return 0;
+	return flag(r, &r->p->agent);
 }
 
 static int read_memory(const struct reading *r)
@@ -377,6 +393,8 @@ static const struct {
 	{ "numa", CORE_SET_NUMA, read_numa },
 	{ "enlightenments", CORE_SET_HYPERV, read_enlightenments },
 	{ "template", CORE_SET_TEMPLATE, read_template },
+	{ "netboot", CORE_SET_NETBOOT, read_netboot },
+	{ "service_check", CORE_SET_CHECK, read_check },
 };
 
 int cd_policy_read(const struct core_state *st, const json_t *json, struct core_vm_policy *ret_policy,

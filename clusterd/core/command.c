@@ -514,7 +514,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		CODE_STR(c, cmd->name);
 		code_u64(c, &cmd->generation);
 		code_u8(c, &cmd->trouble);
-		if (c->r && cmd->trouble > CORE_TROUBLE_ANSWERS)
+		if (c->r && cmd->trouble > CORE_TROUBLE_CHECK)
 			c->r->bad = true;
 		CODE_STR(c, cmd->text);
 		break;

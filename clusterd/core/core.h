@@ -358,6 +358,7 @@ enum core_trouble {
 	CORE_TROUBLE_PANIC,    /* its guest has panicked and stands still, as it is to; this and the next two from CORE_LEVEL_GUEST on */
 	CORE_TROUBLE_HUNG,     /* its guest does nothing any more, and was restarted too often */
 	CORE_TROUBLE_ANSWERS,  /* ... and answers again */
+	CORE_TROUBLE_CHECK,    /* a service in its guest has failed, and it was restarted too often; from CORE_LEVEL_CHECK on */
 };
 
 /* How much room a node has for its own state. */
@@ -375,6 +376,7 @@ enum core_exit {
 	CORE_EXIT_PANIC,	/* the guest's kernel panicked; this and the next two from CORE_LEVEL_GUEST on */
 	CORE_EXIT_HUNG,		/* its agent was silent and it did nothing: its node ended it */
 	CORE_EXIT_WATCHDOG,	/* it did not feed its watchdog */
+	CORE_EXIT_CHECK,	/* a service in it had failed: its node ended it; from CORE_LEVEL_CHECK on */
 };
 
 struct core_seen {

@@ -33,6 +33,8 @@ enum option {
 	NUMA,
 	ENLIGHTENMENTS,
 	TEMPLATE,
+	NETBOOT,
+	SERVICE_CHECK,
 };
 
 const char *const ctl_policy_options[CTL_POLICY_OPTIONS] = {
@@ -59,6 +61,8 @@ const char *const ctl_policy_options[CTL_POLICY_OPTIONS] = {
 	[NUMA] = "numa",
 	[ENLIGHTENMENTS] = "enlightenments",
 	[TEMPLATE] = "template",
+	[NETBOOT] = "netboot",
+	[SERVICE_CHECK] = "service-check",
 };
 
 json_t *ctl_list(const char *text)
@@ -202,6 +206,10 @@ static bool take(json_t *json, enum option option, const char *text)
 		return json_object_set_new(json, "enlightenments", json_string(text)) == 0;
 	case TEMPLATE:
 		return on_or_off(json, "template", text);
+	case NETBOOT:
+		return on_or_off(json, "netboot", text);
+	case SERVICE_CHECK:
+		return json_object_set_new(json, "service_check", strcmp(text, "none") == 0 ? json_null() : json_string(text)) == 0;
 	case MANAGED_BY:
 		return json_object_set_new(json, "managed_by", json_string(text)) == 0;
 	case MEMORY_MIN:
@@ -246,6 +254,8 @@ int ctl_policy_request(const struct ctl *ctl, json_t *request)
 		[NUMA] = "a number of nodes, or auto",
 		[ENLIGHTENMENTS] = "hyperv or none",
 		[TEMPLATE] = "on or off",
+		[NETBOOT] = "on or off",
+		[SERVICE_CHECK] = "a unit of systemd, or none",
 	};
 	json_t *policy = json_object();
 
@@ -336,6 +346,8 @@ void ctl_policy_show(const json_t *policy, void (*show)(const char *name, const 
 	show("on panic", word(policy, "on_panic", "restart"));
 	snprintf(text, sizeof(text), "restarted if its agent is silent for %lld s, and the guest does nothing", silent_s);
 	show("heartbeat", silent_s ? text : "off");
+	show("service", word(policy, "service_check", "none is checked"));
+	show("netboot", json_is_true(json_object_get(policy, "netboot")) ? "on" : "off");
 	snprintf(number, sizeof(number), "%lld", (long long)json_integer_value(numa));
 	show("numa", json_is_integer(numa) ? number : "auto");
 	show("hypervisor", word(policy, "enlightenments", "none"));

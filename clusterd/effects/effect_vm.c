@@ -221,7 +221,9 @@ static int config_write(const struct cd_effect *fx, const char *dir, const char 
 	if (json && (fx->devices & CORE_GUEST_GENID))
 		json_object_set_new(json, "generation_id", config_generation_id(fx));
 	if (json && fx->typed)
-		json_object_set_new(json, "machine", json_string(fx->vm.kernel[0] ? "direct-1" : "pc-1"));
+		json_object_set_new(json, "machine", json_string(fx->vm.kernel[0] ? "direct-1" : fx->devices & CORE_GUEST_PC2 ? "pc-2" : "pc-1"));
+	if (json && (fx->devices & CORE_GUEST_NETBOOT))
+		json_object_update_new(json, json_pack("{s:b s:s*}", "netboot", 1, "net_rom", uefi ? NULL : CD_NET_BIOS));
 	if (json && (fx->devices & CORE_GUEST_AGENT))
 		json_object_set_new(json, "agent", json_true());
 	cl_cpu_text(&fx->cpu, cpu);

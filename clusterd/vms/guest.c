@@ -5,6 +5,8 @@
  */
 #include "clusterd/vms/guest.h"
 
+#define FAILURES_MIN 3u /* one check each 10 s: the guest's own means have their turn first */
+
 enum cd_guest_act cd_guest_judge(const struct core_state *st, const char *name, uint64_t generation,
 				 const struct cd_guest_signs *signs)
 {
@@ -16,6 +18,8 @@ enum cd_guest_act cd_guest_judge(const struct core_state *st, const char *name, 
 		return CD_GUEST_LEAVE;
 	if (signs->panicked)
 		return vm->policy.on_panic == CORE_PANIC_PAUSE ? CD_GUEST_SAY_PANIC : CD_GUEST_END_PANIC;
+	if (vm->policy.check[0] && signs->failures >= FAILURES_MIN)
+		return core_vm_may_restart(st, vm) ? CD_GUEST_END_SERVICE : CD_GUEST_SAY_SERVICE;
 	least_ms = (uint64_t)vm->policy.heartbeat_s * 1000;
 	if (!least_ms || signs->silent_ms < least_ms || signs->idle_ms < least_ms)
 		return CD_GUEST_LEAVE;

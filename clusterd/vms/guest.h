@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What a node does about a VM whose guest panicked or hangs.  It may end the VM's process at any time: that is never unsafe, and
+ * What a node does about a VM whose guest panicked, hangs, or has a service that failed.  It may end the VM's process at any time: that is never unsafe, and
  * the log decides what follows.  guest.c is pure;
  * guest_watch.c does it, on the loop's thread.
  */
@@ -17,14 +17,17 @@ struct cd_guest_signs {
 	bool panicked;	    /* it stands still since then */
 	uint64_t silent_ms; /* its agent, which answered before; 0: it answers, or nobody knows */
 	uint64_t idle_ms;   /* it has moved nothing to or from a disk and sent nothing */
+	uint64_t failures;  /* service checks in a row that found it failed */
 };
 
 enum cd_guest_act {
 	CD_GUEST_LEAVE = 0,
 	CD_GUEST_END_PANIC, /* the VM's process is ended, and the log told why */
 	CD_GUEST_END_HUNG,
+	CD_GUEST_END_SERVICE,
 	CD_GUEST_SAY_PANIC, /* people are told */
 	CD_GUEST_SAY_HUNG,
+	CD_GUEST_SAY_SERVICE,
 };
 
 enum cd_guest_act cd_guest_judge(const struct core_state *st, const char *vm, uint64_t generation,
@@ -42,6 +45,8 @@ struct cd_guest_watch {
 	uint64_t signs_ms; /* when its vmm said so last */
 	uint64_t ends_ms;  /* when its vmm was told to end; 0: it was not */
 	bool said;	   /* people know */
+	char check[CL_NAME_MAX]; /* the unit that its vmm was told to check */
+	uint64_t check_ms;	 /* when; 0: never */
 };
 
 /* Begins with a new guest. */

@@ -14,43 +14,64 @@
 #include "common/cl_time.h"
 
 #define SIGNS_MS 25000 /* a vmm says of a silent guest that it is, every 10 s */
-#define QUIT_MS	 5000
+#define CALL_MS	 5000
+#define CHECK_MS 60000
 #define AGAIN_MS 30000
 
-struct end {
+struct order {
 	struct cd_job job;
 	char vm[CL_NAME_MAX];
-	const char *because;
+	const char *verb;
+	json_t *args;
 };
 
-static void end_run(struct cd_job *job)
+static void order_run(struct cd_job *job)
 {
-	struct end *end = (struct end *)job;
+	struct order *order = (struct order *)job;
 	CL_CLEANUP_FREE char *error = NULL;
 	json_t *result = NULL;
 
 	/* If it fails, the timer comes back to it. */
-	(void)cd_vmproc_call(end->vm, "quit", json_pack("{s:s}", "because", end->because), QUIT_MS, &result, &error);
+	(void)cd_vmproc_call(order->vm, order->verb, order->args, CALL_MS, &result, &error);
 	json_decref(result);
 }
 
-static void end_done(struct cd_job *job)
+static void order_done(struct cd_job *job)
 {
 	free(job);
 }
 
+/* Takes args over. */
+static void vmm_order(const struct cd_guest_watch *watch, const char *verb, json_t *args)
+{
+	struct order *order = calloc(1, sizeof(*order));
+
+	if (!order)
+		abort();
+	order->job = (struct cd_job){ .run = order_run, .done = order_done };
+	order->verb = verb;
+	order->args = args;
+	snprintf(order->vm, sizeof(order->vm), "%s", watch->vm);
+	cd_pool_submit(watch->cd->work, &order->job);
+}
+
 static void guest_end(struct cd_guest_watch *watch, const char *because)
 {
-	struct end *end = calloc(1, sizeof(*end));
-
-	if (!end)
-		abort();
-	end->job = (struct cd_job){ .run = end_run, .done = end_done };
-	end->because = because;
-	snprintf(end->vm, sizeof(end->vm), "%s", watch->vm);
 	watch->ends_ms = cl_now_ms();
 	cl_warning("VM %s is ended because of its guest: %s", watch->vm, because);
-	cd_pool_submit(watch->cd->work, &end->job);
+	vmm_order(watch, "quit", json_pack("{s:s}", "because", because));
+}
+
+/* Its vmm is told when the policy changes, and again now and then: an order may be lost. */
+static void check_order(struct cd_guest_watch *watch)
+{
+	const struct core_vm *vm = core_vm_find(cd_state(watch->cd), watch->vm, NULL);
+
+	if (!vm || (strcmp(watch->check, vm->policy.check) == 0 && (!watch->check[0] || cl_now_ms() - watch->check_ms < CHECK_MS)))
+		return;
+	snprintf(watch->check, sizeof(watch->check), "%s", vm->policy.check);
+	watch->check_ms = cl_now_ms();
+	vmm_order(watch, "service-check", json_pack("{s:s}", "unit", watch->check));
 }
 
 static void say(struct cd_guest_watch *watch, enum core_trouble what)
@@ -61,11 +82,15 @@ static void say(struct cd_guest_watch *watch, enum core_trouble what)
 void cd_guest_see(struct cd_guest_watch *watch)
 {
 	const struct cd_guest_signs *signs = &watch->signs;
+	enum cd_guest_act act;
 
-	if ((watch->ends_ms && cl_now_ms() - watch->ends_ms < AGAIN_MS) || !cd_state(watch->cd) ||
-	    (!signs->panicked && (!signs->silent_ms || cl_now_ms() - watch->signs_ms > SIGNS_MS)))
+	if ((watch->ends_ms && cl_now_ms() - watch->ends_ms < AGAIN_MS) || !cd_state(watch->cd))
 		return;
-	switch (cd_guest_judge(cd_state(watch->cd), watch->vm, watch->generation, signs)) {
+	check_order(watch);
+	if (!signs->panicked && ((!signs->silent_ms && !signs->failures) || cl_now_ms() - watch->signs_ms > SIGNS_MS))
+		return;
+	act = cd_guest_judge(cd_state(watch->cd), watch->vm, watch->generation, signs);
+	switch (act) {
 	case CD_GUEST_LEAVE:
 		return;
 	case CD_GUEST_END_PANIC:
@@ -74,10 +99,14 @@ void cd_guest_see(struct cd_guest_watch *watch)
 	case CD_GUEST_END_HUNG:
 		guest_end(watch, "hung");
 		return;
+	case CD_GUEST_END_SERVICE:
+		guest_end(watch, "service");
+		return;
 	case CD_GUEST_SAY_PANIC:
 	case CD_GUEST_SAY_HUNG:
+	case CD_GUEST_SAY_SERVICE:
 		if (!watch->said)
-			say(watch, signs->panicked ? CORE_TROUBLE_PANIC : CORE_TROUBLE_HUNG);
+			say(watch, signs->panicked ? CORE_TROUBLE_PANIC : act == CD_GUEST_SAY_HUNG ? CORE_TROUBLE_HUNG : CORE_TROUBLE_CHECK);
 		watch->said = true;
 	}
 }
@@ -87,8 +116,9 @@ void cd_guest_seen(struct cd_guest_watch *watch, const struct cd_guest_signs *si
 	watch->signs.panicked |= signs->panicked;
 	watch->signs.silent_ms = signs->silent_ms;
 	watch->signs.idle_ms = signs->idle_ms;
+	watch->signs.failures = signs->failures;
 	watch->signs_ms = cl_now_ms();
-	if (watch->said && !watch->signs.panicked && !signs->silent_ms) {
+	if (watch->said && !watch->signs.panicked && !signs->silent_ms && !signs->failures) {
 		say(watch, CORE_TROUBLE_ANSWERS);
 		watch->said = false;
 	}

@@ -139,6 +139,8 @@ static enum core_exit exit_of(const char *reason)
 		return CORE_EXIT_HUNG;
 	if (strcmp(reason, "guest-watchdog") == 0)
 		return CORE_EXIT_WATCHDOG;
+	if (strcmp(reason, "guest-service") == 0)
+		return CORE_EXIT_CHECK;
 	return strcmp(reason, "quit") == 0 ? 0 : CORE_EXIT_ERROR;
 }
 
@@ -181,11 +183,11 @@ static void signs_post(struct cd_vm_monitor *m, const struct cd_guest_signs *sig
 }
 
 /* A vmm that lies about these ends itself, at worst. */
-static uint64_t ms_of(const json_t *event, const char *key)
+static uint64_t count_of(const json_t *event, const char *key)
 {
-	json_int_t ms = json_integer_value(json_object_get(event, key));
+	json_int_t n = json_integer_value(json_object_get(event, key));
 
-	return ms > 0 ? (uint64_t)ms : 0;
+	return n > 0 ? (uint64_t)n : 0;
 }
 
 /* What an earlier clusterd heard and we did not. */
@@ -240,9 +242,11 @@ static void event_take(struct cd_vm_monitor *m, json_t *event, struct monitor_no
 		/* One whose crash kernel takes over boots again by itself. */
 		signs_post(m, &(struct cd_guest_signs){ .panicked = !json_is_true(json_object_get(event, "dumps")) });
 	} else if (name && strcmp(name, "agent-silent") == 0) {
-		signs_post(m, &(struct cd_guest_signs){ .silent_ms = ms_of(event, "silent_ms"), .idle_ms = ms_of(event, "idle_ms") });
+		signs_post(m, &(struct cd_guest_signs){ .silent_ms = count_of(event, "silent_ms"), .idle_ms = count_of(event, "idle_ms") });
 	} else if (name && strcmp(name, "agent-answers") == 0) {
 		signs_post(m, &(struct cd_guest_signs){ .panicked = false });
+	} else if (name && strcmp(name, "service") == 0) {
+		signs_post(m, &(struct cd_guest_signs){ .failures = count_of(event, "failures") });
 	} else if (name && strcmp(name, "disk-error") == 0) {
 		trouble_post(m, CORE_TROUBLE_IO_ERROR, reason ? reason : "");
 	} else if (name && strcmp(name, "state") == 0) {

@@ -104,6 +104,16 @@ sanlock_start() {  # sanlock_start NODE...: with a watchdog in software, until t
 	done
 }
 
+uefi_ready() {  # uefi_ready NODE...: they have this machine's OVMF
+	local node file
+	for node in "$@"; do
+		on "$node" mkdir -p /usr/share/OVMF
+		for file in /usr/share/OVMF/OVMF_{CODE,VARS}_4M.fd; do push "$node" "$file" "$file" || fail "OVMF on $node"; done
+		# docs/decisions/firmware.md: the lab's QEMU takes no interrupt while another is handled
+		on "$node" sh -c 'echo 10000000 > /sys/module/kvm/parameters/min_timer_period_us'
+	done
+}
+
 stampcheck_need() {  # $STAMPCHECK: says whether a disk has all that its stamper was told is written
 	STAMPCHECK=$BUILD_DIR/tests/lab/checker/stampcheck
 	[ -x "$STAMPCHECK" ] || skip "$STAMPCHECK is not built"

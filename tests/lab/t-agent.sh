@@ -1,9 +1,9 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=1200
+# lab: nodes=2 luns=1 cluster seconds=1500
 # lab-long: 6 minutes
 # A guest with Debian's qemu-guest-agent and the stock drivers: asked from the other node, it tells addresses; its frozen file system goes on by itself,
-# also after a migration. It hangs, does not feed its watchdog and panics: it is started again, or stays down, and `why` knows. Deaf to its power button,
+# also after a migration. Its service fails; it hangs, does not feed its watchdog and panics: it is started again, or stays down, and `why` knows. Deaf to its power button,
 # it is shut down by its agent.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
@@ -61,6 +61,16 @@ wait_for 120 "frozen, it has moved, and writes on without anybody's help" writes
 ctl n1 vm agent ga fsthaw 2> "$W/late" && fail "fsthaw says that it was frozen until now"
 grep -q 'were not frozen any more' "$W/late" || fail "late: $(cat "$W/late")"
 say "ok: who comes too late hears so"
+
+# The guest has no systemd: this stands for `systemctl is-failed -q shop`, and counts its calls.
+guest_do 'printf "#!/bin/sh\\\\necho guest: asked \$* > /dev/console; test -e /failed\\\\n" > /bin/systemctl; chmod +x /bin/systemctl'
+ctl n1 vm set ga --service-check shop || fail "vm set"
+asked() { [ "$(on "$at" grep -ac '^guest: asked is-failed -q shop' $log)" -ge "$1" ]; }
+wait_for 200 "its service is checked, again and again" asked 5
+happened 'service that is checked' && fail "it was restarted, and its service is well"
+guest_do 'touch /failed'
+wait_for 200 "a guest whose service has failed is started again" happened 'the service that is checked in its guest on node n2 had failed'
+guest_wait
 
 ctl n1 vm set ga --heartbeat 30s || fail "vm set"
 guest_do 'touch /still; killall -STOP qemu-ga'

@@ -30,11 +30,7 @@ grub-mkstandalone -O x86_64-efi -o "$W/efi/BOOTX64.EFI" /boot/grub/grub.cfg=/dev
 truncate -s 16M "$W/uefi.img" && mformat -i "$W/uefi.img" :: && mmd -i "$W/uefi.img" ::/EFI ::/EFI/BOOT && mcopy -i "$W/uefi.img" "$W/efi/BOOTX64.EFI" ::/EFI/BOOT/BOOTX64.EFI ||
 	fail "the disk"
 image uefi "$W/uefi.img"
-for n in n1 n2 n3; do
-	on $n mkdir -p $ovmf && push $n $ovmf/OVMF_CODE_4M.fd $ovmf/OVMF_CODE_4M.fd && push $n $ovmf/OVMF_VARS_4M.fd $ovmf/OVMF_VARS_4M.fd || fail "OVMF on $n"
-	# docs/decisions/firmware.md: the lab's QEMU takes no interrupt while another is handled
-	on $n sh -c 'echo 10000000 > /sys/module/kvm/parameters/min_timer_period_us'
-done
+uefi_ready n1 n2 n3
 run uefi n2 128M --firmware uefi
 ctl n1 vm show uefi --json | jq -e '.vm.firmware == "uefi" and .vm.disks[1].path == "uefi.nvram"' > /dev/null || fail "no disk for its variables"
 wait_for 400 "GRUB was started by UEFI" serial_has n2 uefi 1

@@ -105,7 +105,7 @@ static void fault_make(struct plan *plan, struct plan_step *step, uint8_t act, u
 	case PLAN_GUEST:
 		step->value = (int32_t)(CORE_EXIT_SHUTDOWN + below(2) + 2 * chance(50));
 		if (step->value == CORE_EXIT_ERROR && step->at_ms % 2)
-			step->value = (int32_t)(CORE_EXIT_PANIC + step->at_ms / 2 % 3);
+			step->value = (int32_t)(CORE_EXIT_PANIC + step->at_ms / 2 % 4);
 		break;
 	case PLAN_HANG:
 		step->for_ms = 500 + below(15000);

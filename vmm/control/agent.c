@@ -5,6 +5,9 @@
  * A beat is an errand of our own every BEAT_MS.  An agent that has answered and no longer does is silent: clusterd hears for how
  * long, and for how long the guest has moved no byte of a disk or a network either.  Time in which the guest does not run does
  * not count, and an agent that closed its port, as at a shutdown, is not silent.
+ *
+ * With a service check the beat has the agent run `systemctl is-failed`, and the next beat fetches the result.  Only that command's
+ * "yes" is a failure: an agent that may not run it, or a guest without systemd, is left alone.
  */
 #include "vmm/control/agent.h"
 
@@ -37,6 +40,7 @@
 
 enum action {
 	DO_BEAT = 0,
+	DO_CHECK,
 	DO_PING,
 	DO_INFO,
 	DO_SHUTDOWN,
@@ -51,6 +55,7 @@ static const struct {
 	unsigned exchange_ms;
 } actions[ACTIONS] = {
 	[DO_BEAT] = { "", { NULL }, EXCHANGE_MS },
+	[DO_CHECK] = { "", { NULL }, EXCHANGE_MS }, /* check_command() */
 	[DO_PING] = { "ping", { NULL }, EXCHANGE_MS },
 	[DO_INFO] = { "addresses",
 		      { "{\"execute\":\"guest-get-host-name\"}", "{\"execute\":\"guest-get-osinfo\"}",
@@ -86,6 +91,10 @@ struct vmm_agent {
 	uint64_t moved;
 	bool open, stands, silent;
 	uint32_t frozen_ms;
+	char unit[CL_NAME_MAX]; /* that is checked; "": none */
+	char command[176];
+	json_int_t check_pid; /* in the guest; 0: no check runs */
+	unsigned failures;    /* checks in a row that found it failed */
 	uint8_t in[4096];
 };
 
@@ -120,6 +129,41 @@ static bool errand_add(struct vmm_agent *a, const struct errand *e)
 	return true;
 }
 
+static const char *check_command(struct vmm_agent *a)
+{
+	if (a->check_pid)
+		snprintf(a->command, sizeof(a->command), "{\"execute\":\"guest-exec-status\",\"arguments\":{\"pid\":%lld}}",
+			 (long long)a->check_pid);
+	else
+		snprintf(a->command, sizeof(a->command),
+			 "{\"execute\":\"guest-exec\",\"arguments\":{\"path\":\"systemctl\",\"arg\":[\"is-failed\",\"-q\",\"%s\"]}}", a->unit);
+	return a->command;
+}
+
+static void failures_set(struct vmm_agent *a, unsigned failures)
+{
+	if (failures || a->failures)
+		cl_ctl_event(a->server, json_pack("{s:s s:s s:I}", "event", "service", "unit", a->unit, "failures", (json_int_t)failures));
+	a->failures = failures;
+}
+
+static void check_take(struct vmm_agent *a)
+{
+	const json_t *answer = a->talk.state == VMM_TALK_DONE ? a->talk.answer : NULL;
+	const json_t *code = json_object_get(answer, "exitcode");
+
+	if (!a->check_pid) {
+		a->check_pid = json_integer_value(json_object_get(answer, "pid"));
+		return;
+	}
+	if (json_is_false(json_object_get(answer, "exited")))
+		return;
+	a->check_pid = 0;
+	failures_set(a, json_is_integer(code) && json_integer_value(code) == 0 ? a->failures + 1 : 0);
+	if (a->unit[0])
+		(void)errand_add(a, &(struct errand){ .action = DO_CHECK });
+}
+
 static void exchange_begin(struct vmm_agent *a, uint64_t now_ms)
 {
 	const struct errand *e = &a->errands[0];
@@ -134,7 +178,7 @@ static void exchange_begin(struct vmm_agent *a, uint64_t now_ms)
 		a->frozen_ms = e->time_ms;
 		a->thaw_ms = now_ms + FREEZE_MS + e->time_ms;
 	}
-	vmm_talk_begin(&a->talk, actions[e->action].commands[a->step]);
+	vmm_talk_begin(&a->talk, e->action == DO_CHECK ? check_command(a) : actions[e->action].commands[a->step]);
 	a->until_ms = now_ms + actions[e->action].exchange_ms;
 }
 
@@ -195,6 +239,8 @@ static void exchange_end(struct vmm_agent *a, uint64_t now_ms)
 
 	a->answered_ms = now_ms;
 	facts_take(a);
+	if (e->action == DO_CHECK)
+		check_take(a);
 	/* An agent may not know, or not permit, one of several questions. */
 	if (failed && e->action != DO_INFO) {
 		if (e->action == DO_FREEZE) /* nothing is frozen, or all is thawed again: it does so itself */
@@ -275,7 +321,7 @@ static void beat(struct vmm_agent *a, uint64_t now_ms)
 	}
 	silence_tell(a, now_ms);
 	if (!a->n_errands)
-		(void)errand_add(a, &(struct errand){ .action = DO_BEAT });
+		(void)errand_add(a, &(struct errand){ .action = a->unit[0] && !a->frozen_ms ? DO_CHECK : DO_BEAT });
 }
 
 static void port_changed(struct vmm_agent *a, uint64_t now_ms)
@@ -285,6 +331,8 @@ static void port_changed(struct vmm_agent *a, uint64_t now_ms)
 		return;
 	}
 	a->beat_ms = a->answered_ms = 0;
+	a->check_pid = 0;
+	failures_set(a, 0);
 	silence_tell(a, now_ms);
 	while (a->n_errands) {
 		/* One that shuts down ends its agent first. */
@@ -442,6 +490,14 @@ void vmm_agent_request(struct vmm_agent *a, struct cl_ctl_request req, const jso
 				   a->vm->config->name, ERRANDS_MAX);
 	else
 		vmm_agent_service(a);
+}
+
+void vmm_agent_check(struct vmm_agent *a, const char *unit)
+{
+	if (!a || strcmp(a->unit, unit) == 0)
+		return;
+	failures_set(a, 0);
+	snprintf(a->unit, sizeof(a->unit), "%s", unit);
 }
 
 void vmm_agent_shutdown_later(struct vmm_agent *a)

@@ -26,6 +26,8 @@ void vmm_agent_service(struct vmm_agent *agent);
 
 /* The verb: {action, time_ms}. */
 void vmm_agent_request(struct vmm_agent *agent, struct cl_ctl_request req, const json_t *msg);
+/* From now on each beat asks whether that unit of systemd has failed; "": none.  agent may be NULL. */
+void vmm_agent_check(struct vmm_agent *agent, const char *unit);
 /* The power button was pressed: a guest that does not answer it is asked by its agent. */
 void vmm_agent_shutdown_later(struct vmm_agent *agent);
 /* "none", "closed", "answers" or "silent", for `status`. */

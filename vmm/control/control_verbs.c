@@ -522,16 +522,30 @@ static void do_agent(struct vmm_control *c, struct cl_ctl_request req, const jso
 		cl_ctl_reply_error(c->server, req, ENODEV, "VM %s has no port for a guest agent", c->vm->config->name);
 }
 
+/* Without a port for an agent there is nothing to check, until the VM's next start. */
+static void do_service_check(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
+{
+	const char *unit = json_string_value(json_object_get(msg, "unit"));
+
+	if (!unit || (unit[0] && !cl_unit_valid(unit))) {
+		cl_ctl_reply_error(c->server, req, EINVAL, "service-check needs \"unit\": a unit's name, or \"\" for none");
+		return;
+	}
+	vmm_agent_check(c->agent, unit);
+	cl_ctl_reply(c->server, req, NULL);
+}
+
 static void do_quit(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
 {
 	const char *because = json_string_value(json_object_get(msg, "because"));
 	enum vmm_exit_reason reason = !because			       ? VMM_EXIT_QUIT :
 				      strcmp(because, "panic") == 0 ? VMM_EXIT_GUEST_PANIC :
 				      strcmp(because, "hung") == 0  ? VMM_EXIT_GUEST_HUNG :
+				      strcmp(because, "service") == 0 ? VMM_EXIT_GUEST_SERVICE :
 								      VMM_EXIT_NONE;
 
 	if (reason == VMM_EXIT_NONE) {
-		cl_ctl_reply_error(c->server, req, EINVAL, "quit: \"because\" is panic or hung");
+		cl_ctl_reply_error(c->server, req, EINVAL, "quit: \"because\" is panic, hung or service");
 		return;
 	}
 	cl_notice("VM %s: told to quit%s%s", c->vm->config->name, because ? ": its guest: " : "", because ? because : "");
@@ -567,6 +581,7 @@ static const struct {
 	{ "quit", do_quit },
 	{ "events", do_events },
 	{ "agent", do_agent },
+	{ "service-check", do_service_check },
 };
 
 void vmm_control_request(void *control, struct cl_ctl_request req, const char *verb,

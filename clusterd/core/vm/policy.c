@@ -43,6 +43,10 @@ uint32_t core_policy_fields(uint32_t level)
 		fields &= ~CORE_SET_MEMORY_ALL;
 	if (level < CORE_LEVEL_MACHINE)
 		fields &= ~CORE_SET_TEMPLATE;
+	if (level < CORE_LEVEL_NETBOOT)
+		fields &= ~CORE_SET_NETBOOT;
+	if (level < CORE_LEVEL_CHECK)
+		fields &= ~CORE_SET_CHECK;
 	return fields;
 }
 
@@ -101,6 +105,10 @@ static void policy_merge(struct core_vm_policy *to, const struct core_vm_policy 
 		to->hyperv = from->hyperv;
 	if (set & CORE_SET_TEMPLATE)
 		to->template = from->template;
+	if (set & CORE_SET_NETBOOT)
+		to->netboot = from->netboot;
+	if (set & CORE_SET_CHECK)
+		core_str_copy(to->check, sizeof(to->check), from->check);
 }
 
 static bool node_exists(const struct core_state *st, unsigned id)
@@ -157,6 +165,10 @@ static const char *policy_wrong(const struct core_state *st, const struct core_v
 		return ": memory: allowed are a buffer of 0 to 2000 per cent and a weight of 0 to 100";
 	if (p->heartbeat_s && (p->heartbeat_s < CORE_HEARTBEAT_MIN_S || p->heartbeat_s > CORE_HEARTBEAT_MAX_S))
 		return ": heartbeat: allowed 30 to 3600 seconds, or off";
+	if (p->check[0] && !cl_unit_valid(p->check))
+		return ": service check: that is no unit's name";
+	if (p->check[0] && !p->agent)
+		return ": a service check needs the guest agent: --guest-agent on, or --service-check none";
 	return NULL;
 }
 
@@ -323,6 +335,10 @@ void core_policy_code(struct coder *c, struct core_vm_policy *p, uint32_t set)
 		code_bool(c, &p->hyperv);
 	if (set & CORE_SET_TEMPLATE)
 		code_bool(c, &p->template);
+	if (set & CORE_SET_NETBOOT)
+		code_bool(c, &p->netboot);
+	if (set & CORE_SET_CHECK)
+		CODE_STR(c, p->check);
 }
 
 const char *core_priority_name(uint8_t priority)

@@ -107,6 +107,8 @@ struct core_vm_policy {
 	uint16_t memory_buffer;	 /* per cent more than its guest needs */
 	uint8_t memory_weight;	 /* who gets memory first, where there is too little for all */
 	bool template;			 /* it is there to be cloned, and does not start */
+	bool netboot;			 /* its firmware tries the first network first, from its next start on */
+	char check[CL_NAME_MAX];	 /* restarted when this unit of systemd in its guest has failed; "": none */
 };
 
 /* Which fields a command carries; the others keep their values, or their defaults. */
@@ -135,7 +137,9 @@ enum core_policy_field {
 	CORE_SET_NUMA = 1 << 20, /* this and the next from CORE_LEVEL_PROCESSORS on */
 	CORE_SET_HYPERV = 1 << 21,
 	CORE_SET_TEMPLATE = 1 << 22, /* from CORE_LEVEL_MACHINE on */
-	CORE_SET_VM_ALL = (1 << 23) - 1,
+	CORE_SET_NETBOOT = 1 << 23, /* from CORE_LEVEL_NETBOOT on */
+	CORE_SET_CHECK = 1 << 24, /* from CORE_LEVEL_CHECK on */
+	CORE_SET_VM_ALL = (1 << 25) - 1,
 };
 
 /* Of the cluster; rows of settings.h. */

@@ -68,7 +68,7 @@ bool core_restart_never(const struct core_vm *vm, enum core_reason why)
 	return vm->policy.priority == CORE_PRIORITY_NONE && !vm->job &&
 	       (why == CORE_WHY_VM_HOST_PROVEN || why == CORE_WHY_VM_HOST_MISSING ||
 		why == CORE_WHY_VM_DIED || why == CORE_WHY_SAVE_DROPPED || why == CORE_WHY_VM_PANIC ||
-		why == CORE_WHY_VM_HUNG || why == CORE_WHY_VM_WATCHDOG);
+		why == CORE_WHY_VM_HUNG || why == CORE_WHY_VM_WATCHDOG || why == CORE_WHY_VM_CHECK);
 }
 
 bool core_vm_may_restart(const struct core_state *st, const struct core_vm *vm)

@@ -59,10 +59,18 @@ static uint8_t start_place(const struct core_state *st, const struct core_vm *vm
 
 static uint8_t machine_devices(const struct core_state *st, const struct core_vm *vm)
 {
+	uint8_t devices = 0;
+
 	if (st->level < CORE_LEVEL_GUEST)
 		return 0;
+	if (vm->policy.agent)
+		devices |= CORE_GUEST_AGENT | CORE_GUEST_PANIC | CORE_GUEST_WATCHDOG | CORE_GUEST_GENID;
 	/* Its vmm talks to csvd only where it has a disk on a volume. */
-	return (uint8_t)((vm->policy.agent ? CORE_GUEST_ALL & ~CORE_GUEST_BAYS : 0) | (core_vm_savable(vm) ? CORE_GUEST_BAYS : 0));
+	if (core_vm_savable(vm))
+		devices |= CORE_GUEST_BAYS;
+	if (st->level >= CORE_LEVEL_NETBOOT && !vm->config.kernel[0])
+		devices |= CORE_GUEST_PC2 | (vm->policy.netboot ? CORE_GUEST_NETBOOT : 0);
+	return devices;
 }
 
 static void start_reconcile(struct core_state *st, uint16_t index)
@@ -203,6 +211,9 @@ static void process_ended(struct core_state *st, struct core_vm *vm, uint8_t nod
 		break;
 	case CORE_EXIT_HUNG:
 		core_vm_copy_ended(st, vm, node, CORE_WHY_VM_HUNG, true, 0);
+		break;
+	case CORE_EXIT_CHECK:
+		core_vm_copy_ended(st, vm, node, CORE_WHY_VM_CHECK, true, 0);
 		break;
 	case CORE_EXIT_WATCHDOG:
 		core_vm_copy_ended(st, vm, node, CORE_WHY_VM_WATCHDOG, true, 0);
@@ -429,7 +440,8 @@ void core_vm_trouble(struct core_state *st, const struct core_command *cmd)
 					[CORE_TROUBLE_WAITS] = CORE_WHY_VM_WAITS,
 					[CORE_TROUBLE_PANIC] = CORE_WHY_VM_PANIC_STAYS,
 					[CORE_TROUBLE_HUNG] = CORE_WHY_VM_HUNG_STAYS,
-					[CORE_TROUBLE_ANSWERS] = CORE_WHY_VM_ANSWERS };
+					[CORE_TROUBLE_ANSWERS] = CORE_WHY_VM_ANSWERS,
+					[CORE_TROUBLE_CHECK] = CORE_WHY_VM_CHECK_STAYS };
 	struct core_vm *vm = (struct core_vm *)core_vm_find(st, cmd->name, NULL);
 
 	if (!vm || vm->node != cmd->node || vm->generation != cmd->generation ||

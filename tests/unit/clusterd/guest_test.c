@@ -85,6 +85,28 @@ static void judged(void)
 	CU_ASSERT_EQUAL(judge(panic), CD_GUEST_LEAVE);
 }
 
+static void service_checked(void)
+{
+	const struct cd_guest_signs failed = { .failures = 3 };
+	uint64_t generation;
+
+	flow_cluster();
+	CU_ASSERT_EQUAL(judge(failed), CD_GUEST_LEAVE); /* a vmm that was told before the policy changed */
+	CU_ASSERT_EQUAL(flow_vm_set("web", CORE_SET_CHECK, &(struct core_vm_policy){ .check = "nginx" }), -EINVAL);
+	CU_ASSERT_EQUAL(flow_vm_set("web", CORE_SET_CHECK | CORE_SET_AGENT, &(struct core_vm_policy){ .check = "a\"b", .agent = true }), -EINVAL);
+	set(CORE_SET_CHECK | CORE_SET_AGENT, (struct core_vm_policy){ .check = "nginx", .agent = true });
+	CU_ASSERT_EQUAL(judge((struct cd_guest_signs){ .failures = 2 }), CD_GUEST_LEAVE);
+	for (unsigned i = 0; i < 2; i++) {
+		generation = flow_web()->generation;
+		CU_ASSERT_EQUAL(judge(failed), CD_GUEST_END_SERVICE);
+		ends(CORE_EXIT_CHECK);
+		flow_tick(3000);
+		flow_settle(0);
+		CU_ASSERT(flow_web()->state == CORE_VM_RUNNING && flow_web()->generation > generation);
+	}
+	CU_ASSERT_EQUAL(judge(failed), CD_GUEST_SAY_SERVICE);
+}
+
 /* What a machine was started with it keeps; what changes since counts from its next start on. */
 static void devices(void)
 {
@@ -96,5 +118,6 @@ static void devices(void)
 	CU_ASSERT_EQUAL(flow_web()->policy.agent, (flow_web()->devices & CORE_GUEST_AGENT) != 0);
 }
 
-UNIT_MAIN("guests", { "restarts within the limit", restarts_within_the_limit }, { "stays down", stays_down }, { "judged", judged },
+UNIT_MAIN("guests", { "a service is checked", service_checked },
+	  { "restarts within the limit", restarts_within_the_limit }, { "stays down", stays_down }, { "judged", judged },
 	  { "devices", devices })
