@@ -39,6 +39,8 @@ bool cd_effect_vmm_lease(struct cd_effect *fx, bool later);
 bool cd_effect_lease_take(struct cd_effect *fx);
 /* Ends what is left of a start that failed and sets the result. */
 void cd_effect_vmm_fail(struct cd_effect *fx, int err);
+/* effect_vm_config.c, as the next two.  dir: the vmm's run folder.  0 or -errno. */
+int cd_effect_vmm_config(const struct cd_effect *fx, const char *dir, const char *path, bool paused);
 /* Of the VM's network of that number. */
 void cd_effect_tap_name(const struct cd_effect *fx, unsigned net, char out[16]);
 void cd_effect_mac_text(const uint8_t mac[6], char out[20]);

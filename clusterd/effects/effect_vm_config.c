@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The configuration file of a VM's vmm (vmm(8)).  Every node writes the same machine for one generation, or the VM could not move. */
+#include <stdio.h>
+
+#include "clusterd/effects/effect.h"
+#include "clusterd/effects/effect_vm.h"
+#include "clusterd/system/check.h"
+#include "clusterd/system/node_file.h"
+#include "clusterd/system/paths.h"
+
+#define SPARES 4u /* checkpoints of a VM between two starts or moves of it */
+
+/* With checkpoints: the file that is written, and those below it. */
+static void layers_put(const struct cd_effect *fx, const struct core_disk *d, json_t *disk)
+{
+	json_t *parents = json_array(), *spares = json_array();
+	char path[CORE_PATH_MAX];
+
+	for (uint8_t i = 0; i < fx->layer_count; i++) {
+		(void)core_layer_path(d->path, fx->layers[i], path, sizeof(path));
+		if (i)
+			json_array_append_new(parents, json_string(path));
+		else
+			json_object_set_new(disk, "path", json_string(path));
+	}
+	if (json_array_size(parents))
+		json_object_set(disk, "parents", parents);
+	json_decref(parents);
+	for (uint32_t i = 1; fx->spares && i <= SPARES && core_layer_path(d->path, fx->layer_last + i, path, sizeof(path)); i++)
+		json_array_append_new(spares, json_string(path));
+	if (json_array_size(spares))
+		json_object_set(disk, "spares", spares);
+	json_decref(spares);
+}
+
+static json_t *config_disk(const struct cd_effect *fx, uint8_t i)
+{
+	const struct core_disk *d = &fx->vm.disks[i];
+	json_t *disk = fx->disk_volumes[i][0]
+			       ? json_pack("{s:s s:s}", "volume", fx->disk_volumes[i],
+					   "path", d->path)
+			       : json_pack("{s:s}", "file", d->path);
+
+	if (core_disk_layered(d))
+		layers_put(fx, d, disk);
+	if (d->readonly)
+		json_object_set_new(disk, "readonly", json_true());
+	if (d->role)
+		json_object_set_new(disk, d->role == CORE_DISK_NVRAM ? "nvram" : "cdrom", json_true());
+	if (d->role == CORE_DISK_CDROM_FIRST)
+		json_object_set_new(disk, "first", json_true());
+	if (d->iops)
+		json_object_set_new(disk, "iops", json_integer(d->iops));
+	if (d->mbps)
+		json_object_set_new(disk, "mbps", json_integer(d->mbps));
+	return disk;
+}
+
+/* Those that were there when it started, or those in its bays: {} is an empty one. */
+static json_t *config_disks(const struct cd_effect *fx, bool bays)
+{
+	json_t *list = json_array();
+
+	for (uint8_t i = 0; !bays && i < fx->vm.disk_count; i++)
+		if (!fx->vm.disks[i].bay)
+			json_array_append_new(list, config_disk(fx, i));
+	for (uint8_t bay = 1; bays && bay <= CORE_BAYS; bay++) {
+		json_t *disk = json_object();
+
+		for (uint8_t i = 0; i < fx->vm.disk_count; i++)
+			if (fx->vm.disks[i].bay == bay) {
+				json_decref(disk);
+				disk = config_disk(fx, i);
+			}
+		json_array_append_new(list, disk);
+	}
+	return list;
+}
+
+static json_int_t queues(const struct cd_effect *fx, uint8_t net)
+{
+	uint8_t set = net < fx->vm.net_count ? fx->vm.nets[net].queues : 0;
+
+	return set ? set : fx->vm.cpus < CL_NET_QUEUES_MAX ? fx->vm.cpus : CL_NET_QUEUES_MAX;
+}
+
+/* At most 15 bytes, the same on every node. */
+void cd_effect_tap_name(const struct cd_effect *fx, unsigned net, char out[16])
+{
+	snprintf(out, 16, "hf%u.%u", fx->effect.vm, net);
+}
+
+void cd_effect_mac_text(const uint8_t m[6], char out[20])
+{
+	snprintf(out, 20, "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3], m[4], m[5]);
+}
+
+static json_t *config_net(const struct cd_effect *fx, uint8_t i)
+{
+	const struct core_net *net = &fx->vm.nets[i];
+	char tap[16], mac[20];
+
+	cd_effect_tap_name(fx, i, tap);
+	cd_effect_mac_text(net->mac, mac);
+	return json_pack("{s:s s:s s:s s:b s:o* s:o*}", "tap", tap, "bridge", net->network, "mac", mac, "offload", fx->offload, "mtu",
+			 net->mtu ? json_integer(net->mtu) : NULL, "queues", fx->offload ? json_integer(queues(fx, i)) : NULL);
+}
+
+/* Those that were there when it started; one in a bay is the last. */
+static json_t *config_nets(const struct cd_effect *fx)
+{
+	json_t *list = json_array();
+
+	for (uint8_t i = 0; i < fx->vm.net_count && !fx->vm.nets[i].bay; i++)
+		json_array_append_new(list, config_net(fx, i));
+	return list;
+}
+
+/* With its tap, whether a network is there or not.  NULL: there are as many as can be. */
+static json_t *config_net_bay(const struct cd_effect *fx)
+{
+	uint8_t i = fx->vm.net_count;
+	char tap[16];
+
+	if (i && fx->vm.nets[i - 1].bay)
+		return config_net(fx, i - 1);
+	if (i == CORE_NETS_MAX)
+		return NULL;
+	cd_effect_tap_name(fx, i, tap);
+	return json_pack("{s:s s:b s:o*}", "tap", tap, "offload", fx->offload, "queues", fx->offload ? json_integer(queues(fx, i)) : NULL);
+}
+
+/* Another one for a copy of the VM, which has a UUID of its own, and each time that the VM goes back to a checkpoint. */
+static json_t *config_generation_id(const struct cd_effect *fx)
+{
+	uint64_t change = fx->reverts ? cl_hash64(fx->reverts, fx->vm.uuid, CL_UUID_BYTES) : 0;
+	uint8_t id[CL_UUID_BYTES];
+	char text[CD_UUID_TEXT];
+
+	for (unsigned i = 0; i < CL_UUID_BYTES; i++)
+		id[i] = fx->vm.uuid[i] ^ (uint8_t)(change >> i % 8 * 8);
+	cd_uuid_text(id, text);
+	return json_string(text);
+}
+
+static void memory_put(const struct cd_effect *fx, json_t *json)
+{
+	const json_int_t map_mib = fx->map_mib;
+	char paging[CD_PATH_MAX];
+
+	json_object_set_new(json, "memory_mib", json_integer(map_mib ? map_mib : fx->vm.memory_mib));
+	if (!map_mib)
+		return;
+	json_object_set_new(json, "balloon", json_true());
+	if (fx->effect.kind != CORE_FX_VM_START || !(fx->effect.flags & CORE_FLAG_PAGED)) {
+		json_object_set_new(json, "lent_mib", json_integer(map_mib - fx->grant_mib));
+		return;
+	}
+	/* It boots with all of its startup memory; what it was granted of that is memory. */
+	cd_path(paging, sizeof(paging), CD_DIR_STATE, ".");
+	json_object_update_new(json, json_pack("{s:I s:I s:s}", "lent_mib", map_mib - fx->vm.memory_mib, "paged_mib",
+					       map_mib - fx->grant_mib, "paging_dir", paging));
+}
+
+static void processors_put(const struct cd_effect *fx, json_t *json)
+{
+	char cpu[CL_CPU_TEXT_MAX];
+
+	cl_cpu_text(&fx->cpu, cpu);
+	json_object_set_new(json, "cpus", json_integer(fx->vm.cpus));
+	if (fx->cpu.vendor)
+		json_object_set_new(json, "processor", json_string(cpu));
+	if (fx->numa > 1)
+		json_object_set_new(json, "numa", json_integer(fx->numa));
+	if (fx->hyperv)
+		json_object_set_new(json, "enlightenments", json_true());
+}
+
+static void boot_put(const struct cd_effect *fx, json_t *json)
+{
+	const bool uefi = core_vm_nvram(&fx->vm), direct = fx->vm.kernel[0];
+
+	if (fx->typed)
+		json_object_set_new(json, "machine", json_string(direct ? "direct-1" : fx->devices & CORE_GUEST_PC2 ? "pc-2" : "pc-1"));
+	json_object_set_new(json, direct ? "kernel" : "firmware", json_string(direct ? fx->vm.kernel : uefi ? CD_UEFI : CD_BIOS));
+	if (fx->vm.initrd[0])
+		json_object_set_new(json, "initrd", json_string(fx->vm.initrd));
+	if (uefi)
+		json_object_set_new(json, "vars", json_string(CD_UEFI_VARS));
+	if (fx->devices & CORE_GUEST_NETBOOT)
+		json_object_update_new(json, json_pack("{s:b s:s*}", "netboot", 1, "net_rom", uefi ? NULL : CD_NET_BIOS));
+	if (fx->vm.options & CORE_VM_DISPLAY)
+		json_object_update_new(json, json_pack("{s:b s:s*}", "display", 1, "video_rom", uefi ? NULL : CD_VIDEO_BIOS));
+}
+
+static void devices_put(const struct cd_effect *fx, json_t *json)
+{
+	static const struct {
+		uint8_t bit;
+		const char *key;
+	} flags[] = { { CORE_GUEST_AGENT, "agent" }, { CORE_GUEST_PANIC, "panic" }, { CORE_GUEST_WATCHDOG, "watchdog" },
+		      { CORE_GUEST_SCSI, "scsi" } };
+
+	for (unsigned i = 0; i < CL_ARRAY_LEN(flags); i++)
+		if (fx->devices & flags[i].bit)
+			json_object_set_new(json, flags[i].key, json_true());
+	if (fx->devices & CORE_GUEST_GENID)
+		json_object_set_new(json, "generation_id", config_generation_id(fx));
+	if (fx->devices & CORE_GUEST_BAYS)
+		json_object_update_new(json, json_pack("{s:o s:o*}", "bays", config_disks(fx, true), "net_bay", config_net_bay(fx)));
+}
+
+int cd_effect_vmm_config(const struct cd_effect *fx, const char *dir, const char *path, bool paused)
+{
+	char uuid[CD_UUID_TEXT], lease[CD_PATH_MAX];
+	json_t *json;
+
+	cd_uuid_text(fx->vm.uuid, uuid);
+	cd_path(lease, sizeof(lease), CD_DIR_RUN, "lease");
+	json = json_pack("{s:s s:s s:I s:s s:I s:o s:o s:s s:i s:b s:s}", "name", fx->vm.name, "uuid", uuid, "generation",
+			 (json_int_t)fx->effect.generation, "append", fx->vm.append, "uid", (json_int_t)CD_VM_UID(fx->effect.vm),
+			 "disks", config_disks(fx, false), "nets", config_nets(fx), "run_dir", dir, "downtime_ms", 300, "paused",
+			 paused, "lease", lease);
+	if (json) {
+		memory_put(fx, json);
+		processors_put(fx, json);
+		boot_put(fx, json);
+		devices_put(fx, json);
+	}
+	if (json && fx->saving_ms)
+		json_object_set_new(json, "stopped_since_ms", json_integer((json_int_t)fx->saving_ms));
+	return cd_json_write(path, json);
+}
