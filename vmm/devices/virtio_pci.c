@@ -214,7 +214,8 @@ static uint64_t bar_read(struct vmm_pci_func *f, uint32_t offset, unsigned len)
 
 	switch (offset - at) {
 	case OFF_COMMON:
-		return common_fits(at, len) ? common_read(vd, at, len) : UINT64_MAX;
+		/* Debian's iPXE reads the features with 16 bits. */
+		return common_fits(at, len) || (at == 4 && len == 2) ? common_read(vd, at, len) : UINT64_MAX;
 	case OFF_ISR:
 		v = at == 0 ? vd->isr : 0;
 		vd->isr = at == 0 ? 0 : vd->isr;
@@ -326,6 +327,8 @@ static uint32_t class_of(uint16_t type)
 		return 0x018000u; /* mass storage, other */
 	case 3:
 		return 0x078000u; /* communication, other */
+	case 8:
+		return 0x010000u; /* mass storage, SCSI */
 	case 18:
 		return 0x098000u; /* input, other */
 	default:

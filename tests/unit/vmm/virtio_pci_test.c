@@ -62,6 +62,8 @@ static void test_bar_moves(void)
 	CU_ASSERT_EQUAL(guest_areas, 1);
 	CU_ASSERT_EQUAL(guest_read(0xd0000000 + 18, 2), 1);
 	/* Accesses that stick out or have a width of their own. */
+	guest_write(0xd0000000, 4, 1);
+	CU_ASSERT_EQUAL(guest_read(0xd0000000 + 4, 2), 1); /* the features, as iPXE reads them */
 	CU_ASSERT_EQUAL(guest_read(0xd0000000 + 0x7ffe, 4), 0xffffffff);
 	CU_ASSERT_EQUAL(guest_read(0xd0000000 + 18, 1), 0xff);
 	CU_ASSERT_EQUAL(guest_read(0xd0000000 + 0x6000, 4), 0xffffffff);
