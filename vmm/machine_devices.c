@@ -208,7 +208,10 @@ static int disks_new(struct vmm *vm, bool bays, char **ret_error)
 		if (!blk)
 			return vmm_error(ret_error, ENOMEM, "disk %u: out of memory", i);
 		vm->machine->blks[i] = blk;
-		vmm_blk_init(blk, &vm->host, name, vm->disks[i], &vm->generation);
+		if (vm->config->scsi)
+			vmm_blk_scsi_init(blk, &vm->host, name, vm->disks[i]);
+		else
+			vmm_blk_init(blk, &vm->host, name, vm->disks[i], &vm->generation);
 		r = bays ? bay_add(vm, &blk->virtio, vm->config->disks[i].bay, !vm->disks[i]->empty, ret_error) :
 			   virtio_add(vm, &blk->virtio, ret_error);
 		if (r < 0)
@@ -465,7 +468,7 @@ static int cdrom_new(struct vmm *vm, unsigned disk, char **ret_error)
 static int boot_order_set(struct vmm *vm, char **ret_error)
 {
 	struct vmm_machine *m = vm->machine;
-	struct vmm_boot_order order = { .disk = m->blks[0] ? slot_of(&m->pci, &m->blks[0]->virtio.pci) : 0 };
+	struct vmm_boot_order order = { .disk = m->blks[0] ? slot_of(&m->pci, &m->blks[0]->virtio.pci) : 0, .scsi = vm->config->scsi };
 	int r = 0;
 
 	if (vm->config->netboot && m->n_nics)

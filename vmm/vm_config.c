@@ -516,6 +516,7 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 					     "display",
 					     "video_rom",
 					     "netboot",
+					     "scsi",
 					     "net_rom",
 					     "vars",
 					     "kernel",
@@ -579,6 +580,8 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 		e = refuse(r, "video_rom", c->video_rom, "only with a display");
 	if (e == 0)
 		e = netboot_get(r, c);
+	if (e == 0)
+		e = bool_get(r, "scsi", &c->scsi);
 	if (e == 0)
 		e = bool_get(r, "panic", &c->panic);
 	if (e == 0)

@@ -31,6 +31,11 @@ static const char *enlightenments_name(uint8_t hyperv)
 	return hyperv ? "hyperv" : "none";
 }
 
+static const char *bus_name(uint8_t scsi)
+{
+	return scsi ? "scsi" : "virtio";
+}
+
 json_t *cd_policy_json(const struct core_state *st, const struct core_vm_policy *p)
 {
 	char failback[24] = "never";
@@ -77,6 +82,8 @@ json_t *cd_policy_json(const struct core_state *st, const struct core_vm_policy 
 		json_object_set_new(json, "netboot", json_boolean(p->netboot));
 	if (core_policy_fields(st->level) & CORE_SET_CHECK)
 		json_object_set_new(json, "service_check", p->check[0] ? json_string(p->check) : json_null());
+	if (core_policy_fields(st->level) & CORE_SET_SCSI)
+		json_object_set_new(json, "disk_bus", json_string(bus_name(p->scsi)));
 	return json;
 }
 
@@ -162,6 +169,15 @@ static int read_enlightenments(const struct reading *r)
 	int rc = named(r, enlightenments_name, 1, "none, hyperv", &v);
 
 	r->p->hyperv = v;
+	return rc;
+}
+
+static int read_bus(const struct reading *r)
+{
+	uint8_t v = 0;
+	int rc = named(r, bus_name, 1, "virtio, scsi", &v);
+
+	r->p->scsi = v;
 	return rc;
 }
 
@@ -395,6 +411,7 @@ static const struct {
 	{ "template", CORE_SET_TEMPLATE, read_template },
 	{ "netboot", CORE_SET_NETBOOT, read_netboot },
 	{ "service_check", CORE_SET_CHECK, read_check },
+	{ "disk_bus", CORE_SET_SCSI, read_bus },
 };
 
 int cd_policy_read(const struct core_state *st, const json_t *json, struct core_vm_policy *ret_policy,

@@ -24,7 +24,7 @@ enum ctl_exit {
 #define CTL_NETS_MAX  8u
 #define CTL_CHAIN_MAX 64 /* backups that stand on each other */
 #define CTL_PARAMETERS_MAX 64u
-#define CTL_POLICY_OPTIONS 25u
+#define CTL_POLICY_OPTIONS 26u
 
 struct ctl;
 

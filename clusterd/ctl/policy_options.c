@@ -35,6 +35,7 @@ enum option {
 	TEMPLATE,
 	NETBOOT,
 	SERVICE_CHECK,
+	DISK_BUS,
 };
 
 const char *const ctl_policy_options[CTL_POLICY_OPTIONS] = {
@@ -63,6 +64,7 @@ const char *const ctl_policy_options[CTL_POLICY_OPTIONS] = {
 	[TEMPLATE] = "template",
 	[NETBOOT] = "netboot",
 	[SERVICE_CHECK] = "service-check",
+	[DISK_BUS] = "disk-bus",
 };
 
 json_t *ctl_list(const char *text)
@@ -210,6 +212,8 @@ static bool take(json_t *json, enum option option, const char *text)
 		return on_or_off(json, "netboot", text);
 	case SERVICE_CHECK:
 		return json_object_set_new(json, "service_check", strcmp(text, "none") == 0 ? json_null() : json_string(text)) == 0;
+	case DISK_BUS:
+		return json_object_set_new(json, "disk_bus", json_string(text)) == 0;
 	case MANAGED_BY:
 		return json_object_set_new(json, "managed_by", json_string(text)) == 0;
 	case MEMORY_MIN:
@@ -256,6 +260,7 @@ int ctl_policy_request(const struct ctl *ctl, json_t *request)
 		[TEMPLATE] = "on or off",
 		[NETBOOT] = "on or off",
 		[SERVICE_CHECK] = "a unit of systemd, or none",
+		[DISK_BUS] = "virtio or scsi",
 	};
 	json_t *policy = json_object();
 
@@ -347,6 +352,7 @@ void ctl_policy_show(const json_t *policy, void (*show)(const char *name, const 
 	snprintf(text, sizeof(text), "restarted if its agent is silent for %lld s, and the guest does nothing", silent_s);
 	show("heartbeat", silent_s ? text : "off");
 	show("service", word(policy, "service_check", "none is checked"));
+	show("disk bus", word(policy, "disk_bus", "virtio"));
 	show("netboot", json_is_true(json_object_get(policy, "netboot")) ? "on" : "off");
 	snprintf(number, sizeof(number), "%lld", (long long)json_integer_value(numa));
 	show("numa", json_is_integer(numa) ? number : "auto");

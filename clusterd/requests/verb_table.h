@@ -136,7 +136,7 @@ CTL_COMMAND(ctl_vm_set,
 	    " [--memory-min SIZE|none] [--memory-max SIZE|none] [--memory-buffer N%]"
 	    " [--memory-weight N] [--on-panic restart|stop|pause]"
 	    " [--heartbeat off|TIME] [--numa N|auto] [--enlightenments hyperv|none] [--template on|off]"
-	    " [--netboot on|off] [--service-check UNIT|none]"
+	    " [--netboot on|off] [--service-check UNIT|none] [--disk-bus virtio|scsi]"
 	    " [--if-unchanged DIGEST] [--plan]")
 CD_CHANGE("vm-rename", CORE_CMD_VM_RENAME, "name:s to:s", ctl_change_named, "vm rename NAME NEW")
 CD_REQUEST("vm-clone", false, "name:s to:s volume:s plan:b", cd_request_vm_clone)

@@ -144,7 +144,7 @@ int vmm_firmware_boot_order(struct vmm_fwcfg *f, struct vmm_firmware_data *data,
 		const char *device, *below;
 	} paths[] = { { order.net, "ethernet", "ethernet-phy@0" },
 		      { order.cdrom, "pci8086,2922", "drive@0/disk@0" },
-		      { order.disk, "scsi", "disk@0,0" } };
+		      { order.disk, "scsi", order.scsi ? "channel@0/disk@0,0" : "disk@0,0" } };
 	size_t n = 0;
 
 	for (unsigned i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * virtio block device (virtio 1.2, 5.2): one queue; read, write, flush, device id.
+ * A disk as its guest has it, by virtio-blk or by virtio-scsi: one queue of requests; read, write, flush, discard.
  * Writes are acknowledged when the disk has taken them, flushes when it says they
- * are stable; with a driver that did not negotiate FLUSH each write is stable.
- * The device id is "gen-N", N the VM's generation, so a guest can tell that
+ * are stable; with a virtio-blk driver that did not negotiate FLUSH each write is stable.
+ * The id of a virtio-blk is "gen-N", N the VM's generation, so a guest can tell that
  * it was started again or moved.
  * Pure; the caller holds vmm.dev_lock and provides the disk.
  */
@@ -17,6 +17,8 @@
 #define VMM_BLK_QUEUE_SIZE 128u
 #define VMM_BLK_BLOCK_MAX  4096u
 
+struct vmm_blk_protocol;
+
 struct vmm_blk_req {
 	struct vmm_disk_req disk; /* first */
 	struct vmm_blk *blk;
@@ -28,12 +30,17 @@ struct vmm_blk_req {
 struct vmm_blk {
 	struct vmm_virtio virtio; /* "blk0"... */
 	struct vmm_disk *disk;	  /* borrowed */
-	const uint64_t *generation; /* borrowed */
+	const struct vmm_blk_protocol *protocol;
+	unsigned queue;		    /* of requests */
+	const uint64_t *generation; /* borrowed; of a virtio-blk */
+	uint64_t size_told;	    /* in bytes */
 	uint64_t size_promised;	 /* that a restored guest was told; the disk may not be smaller */
 	uint32_t block_promised; /* likewise; the disk may not need larger blocks; 0: a fresh
 				    guest */
 	uint32_t block_bytes;	 /* that the guest is told */
 	unsigned n_busy;
+	bool wants_idle; /* SCSI: the queue is run again when no request is left */
+	bool resized;	 /* SCSI: the guest is still to be told */
 	struct vmm_blk_req reqs[VMM_BLK_QUEUE_SIZE];
 	struct vmm_changes changes;
 };
@@ -41,6 +48,14 @@ struct vmm_blk {
 /* disk has its size and alignment; it may be closed until the VM runs. */
 void vmm_blk_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name,
 		  struct vmm_disk *disk, const uint64_t *generation);
+void vmm_blk_scsi_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name, struct vmm_disk *disk);
+
+/* Has its queue of requests run. */
+static inline void vmm_blk_kick(struct vmm_blk *blk)
+{
+	blk->virtio.dev.host->kick(blk->virtio.dev.host->arg, &blk->virtio.dev, blk->queue);
+}
+
 /* Its disk is another one now, as after vmm_blk_init(): no guest has it, and nothing is in flight. */
 void vmm_blk_disk_changed(struct vmm_blk *blk);
 /*

@@ -38,7 +38,7 @@ struct vmm_virtio;
 
 /* What all devices of one type have in common. */
 struct vmm_virtio_ops {
-	uint16_t type; /* virtio device id: 1 net, 2 block, 3 console, 4 rng, 5 balloon, 18 input */
+	uint16_t type; /* virtio device id: 1 net, 2 block, 3 console, 4 rng, 5 balloon, 8 SCSI, 18 input */
 	uint16_t queue_size;
 	unsigned n_queues;
 	uint32_t config_window; /* bytes of configuration that the capability names; 0: 64, as it always was */

@@ -68,12 +68,11 @@ static struct vmm_dev *dev_of(const struct vmm_copier *c)
 
 static void hold(struct vmm_copier *c, bool on)
 {
-	struct vmm_dev *dev = dev_of(c);
 	bool was = c->watch.hold;
 
 	c->watch.hold = on;
 	if (was && !on)
-		dev->host->kick(dev->host->arg, dev, 0);
+		vmm_blk_kick(c->vm->machine->blks[c->disk]);
 }
 
 static void fail(struct vmm_copier *c, int err)

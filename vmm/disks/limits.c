@@ -68,13 +68,12 @@ static void on_timer(void *arg, uint32_t events)
 	(void)!read(l->timer_fd, &count, sizeof(count));
 	l->next_ns = 0;
 	for (unsigned i = 0; i < l->vm->n_disks; i++) {
-		struct vmm_dev *dev;
+		struct vmm_blk *blk = l->vm->machine->blks[i];
 
 		if (!l->gates[i].waits)
 			continue;
 		l->gates[i].waits = false;
-		dev = &l->vm->machine->blks[i]->virtio.dev;
-		dev->ops->queue(dev, 0);
+		blk->virtio.dev.ops->queue(&blk->virtio.dev, blk->queue);
 	}
 }
 

@@ -47,6 +47,8 @@ uint32_t core_policy_fields(uint32_t level)
 		fields &= ~CORE_SET_NETBOOT;
 	if (level < CORE_LEVEL_CHECK)
 		fields &= ~CORE_SET_CHECK;
+	if (level < CORE_LEVEL_SCSI)
+		fields &= ~CORE_SET_SCSI;
 	return fields;
 }
 
@@ -109,6 +111,8 @@ static void policy_merge(struct core_vm_policy *to, const struct core_vm_policy 
 		to->netboot = from->netboot;
 	if (set & CORE_SET_CHECK)
 		core_str_copy(to->check, sizeof(to->check), from->check);
+	if (set & CORE_SET_SCSI)
+		to->scsi = from->scsi;
 }
 
 static bool node_exists(const struct core_state *st, unsigned id)
@@ -339,6 +343,8 @@ void core_policy_code(struct coder *c, struct core_vm_policy *p, uint32_t set)
 		code_bool(c, &p->netboot);
 	if (set & CORE_SET_CHECK)
 		CODE_STR(c, p->check);
+	if (set & CORE_SET_SCSI)
+		code_bool(c, &p->scsi);
 }
 
 const char *core_priority_name(uint8_t priority)

@@ -108,6 +108,7 @@ struct core_vm_policy {
 	uint8_t memory_weight;	 /* who gets memory first, where there is too little for all */
 	bool template;			 /* it is there to be cloned, and does not start */
 	bool netboot;			 /* its firmware tries the first network first, from its next start on */
+	bool scsi;			 /* its disks are on virtio-scsi, from its next start on */
 	char check[CL_NAME_MAX];	 /* restarted when this unit of systemd in its guest has failed; "": none */
 };
 
@@ -139,7 +140,8 @@ enum core_policy_field {
 	CORE_SET_TEMPLATE = 1 << 22, /* from CORE_LEVEL_MACHINE on */
 	CORE_SET_NETBOOT = 1 << 23, /* from CORE_LEVEL_NETBOOT on */
 	CORE_SET_CHECK = 1 << 24, /* from CORE_LEVEL_CHECK on */
-	CORE_SET_VM_ALL = (1 << 25) - 1,
+	CORE_SET_SCSI = 1 << 25, /* from CORE_LEVEL_SCSI on */
+	CORE_SET_VM_ALL = (1 << 26) - 1,
 };
 
 /* Of the cluster; rows of settings.h. */

@@ -70,6 +70,8 @@ static uint8_t machine_devices(const struct core_state *st, const struct core_vm
 		devices |= CORE_GUEST_BAYS;
 	if (st->level >= CORE_LEVEL_NETBOOT && !vm->config.kernel[0])
 		devices |= CORE_GUEST_PC2 | (vm->policy.netboot ? CORE_GUEST_NETBOOT : 0);
+	if (vm->policy.scsi)
+		devices |= CORE_GUEST_SCSI;
 	return devices;
 }
 

@@ -47,7 +47,7 @@ static void there_and_back(void)
 		"\"drain\":\"shutdown\",\"max_pause_ms\":0,\"isolation_s\":30,"
 		"\"managed_by\":\"pacemaker\",\"affinity\":\"shop\",\"guest_agent\":false,\"cpu\":\"x86-64-v3\",\"memory_min_mib\":512,\"memory_max_mib\":null,"
 		"\"memory_buffer\":30,\"memory_weight\":70,\"on_panic\":\"pause\",\"heartbeat_s\":60,\"numa\":2,\"enlightenments\":\"hyperv\",\"template\":true,"
-		"\"netboot\":true,\"service_check\":\"getty@tty1.service\"}";
+		"\"netboot\":true,\"service_check\":\"getty@tty1.service\",\"disk_bus\":\"scsi\"}";
 	json_t *json, *again;
 
 	nodes();

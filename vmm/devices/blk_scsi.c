@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A disk as virtio-scsi (virtio 1.2, 5.6): a controller of its own with one target and one LUN, so that it is limited, copied and
+ * plugged like any other.  The sizes of CDB and sense are the defaults, which every known driver keeps.
+ */
+#include "vmm/devices/blk_int.h"
+
+#include <string.h>
+
+#include "vmm/devices/scsi_disk.h"
+
+#define TYPE_SCSI 8u
+#define F_HOTPLUG (1ull << 1) /* no LUN comes or goes, but without it Linux listens for no event */
+#define F_CHANGE  (1ull << 2)
+
+enum queue { Q_CONTROL, Q_EVENT, Q_REQUEST, QUEUES };
+enum response { S_OK = 0, S_OVERRUN = 1, S_BAD_TARGET = 3 };
+
+#define LUN_BYTES	8u
+#define CDB_AT		19u
+#define REQUEST_BYTES	(CDB_AT + VMM_SCSI_CDB_BYTES)
+#define SENSE_ROOM	96u
+#define CHECK_CONDITION 2u
+#define CONTROL_TMF	0u
+#define EVENT_CHANGE	3u
+#define CAPACITY_CHANGED 0x092au /* as the event has it: the code first */
+
+/* Little-endian, as this host is. */
+struct reply {
+	uint32_t sense_bytes, residual_bytes;
+	uint16_t qualifier;
+	uint8_t status, response;
+	uint8_t sense[SENSE_ROOM];
+};
+
+struct event {
+	uint32_t kind;
+	uint8_t lun[LUN_BYTES];
+	uint32_t reason;
+};
+
+struct config {
+	uint32_t queues, seg_max, sectors_max, commands_max, event_bytes, sense_bytes, cdb_bytes;
+	uint16_t channel_max, target_max;
+	uint32_t lun_max;
+};
+
+_Static_assert(sizeof(struct reply) == 108 && sizeof(struct config) == 36, "5.6.6.1, 5.6.4");
+
+/* in_bytes, out_bytes: of data that was moved. */
+static void reply(struct vmm_blk_req *req, enum response response, uint32_t sense, uint32_t in_bytes, uint32_t out_bytes)
+{
+	const struct vmm_chain *chain = &req->chain;
+	struct reply r = { .response = (uint8_t)response };
+
+	r.residual_bytes = chain->in_bytes - (uint32_t)sizeof(r) - in_bytes + chain->out_bytes - REQUEST_BYTES - out_bytes;
+	if (sense) {
+		r.status = CHECK_CONDITION;
+		r.sense_bytes = VMM_SCSI_SENSE_BYTES;
+		vmm_scsi_sense(sense, r.sense);
+	}
+	vmm_chain_write(chain, req->blk->virtio.dev.host->mem, 0, &r, sizeof(r));
+	vmm_virtio_push(&req->blk->virtio, Q_REQUEST, chain->head, (uint32_t)sizeof(r) + in_bytes);
+}
+
+static void finish(struct vmm_blk_req *req, int res)
+{
+	const enum vmm_disk_op op = req->disk.op;
+	const uint32_t len = (uint32_t)req->disk.len_bytes;
+
+	if (res < 0)
+		reply(req, S_OK, op == VMM_DISK_READ ? VMM_SCSI_READ_ERROR : VMM_SCSI_WRITE_ERROR, 0, 0);
+	else
+		reply(req, S_OK, 0, op == VMM_DISK_READ ? len : 0,
+		      op == VMM_DISK_WRITE ? len : op == VMM_DISK_DISCARD ? req->chain.out_bytes - REQUEST_BYTES : 0);
+}
+
+/* 1, the target, and the LUN with or without the bit of flat addressing. */
+static bool is_ours(const uint8_t lun[LUN_BYTES])
+{
+	return lun[0] == 1 && lun[1] == 0 && (lun[2] & ~0x40) == 0 && lun[3] == 0;
+}
+
+static bool io_start(struct vmm_blk_req *req, const struct vmm_scsi_answer *a)
+{
+	const bool in = a->op == VMM_DISK_READ;
+
+	req->disk.op = a->op;
+	req->disk.offset_bytes = a->offset_bytes;
+	req->disk.len_bytes = a->len_bytes;
+	req->disk.durable = a->durable;
+	if (!in && a->op != VMM_DISK_WRITE)
+		return true;
+	if (a->len_bytes > (in ? req->chain.in_bytes - sizeof(struct reply) : req->chain.out_bytes - REQUEST_BYTES)) {
+		reply(req, S_OVERRUN, 0, 0, 0);
+		return false;
+	}
+	vmm_blk_data(req, in, in ? sizeof(struct reply) : REQUEST_BYTES, a->len_bytes);
+	return true;
+}
+
+static bool start(struct vmm_blk_req *req)
+{
+	const struct vmm_blk *blk = req->blk;
+	const struct vmm_scsi_disk disk = { blk->virtio.dev.name, blk->size_told, blk->block_bytes, blk->disk->readonly,
+					    blk->disk->may_discard };
+	struct vmm_scsi_command command = { 0 };
+	struct vmm_scsi_answer a;
+	uint8_t lun[LUN_BYTES];
+
+	vmm_chain_read(&req->chain, 0, lun, sizeof(lun));
+	if (!is_ours(lun)) {
+		reply(req, S_BAD_TARGET, 0, 0, 0);
+		return false;
+	}
+	vmm_chain_read(&req->chain, CDB_AT, command.cdb, sizeof(command.cdb));
+	vmm_chain_read(&req->chain, REQUEST_BYTES, command.parameters, sizeof(command.parameters));
+	vmm_scsi_disk_answer(&disk, &command, &a);
+	if (a.sense)
+		reply(req, S_OK, a.sense, 0, 0);
+	else if (a.io)
+		return io_start(req, &a);
+	else
+		reply(req, S_OK, 0, (uint32_t)vmm_chain_write(&req->chain, blk->virtio.dev.host->mem, sizeof(struct reply), a.data, a.len_bytes), 0);
+	return false;
+}
+
+/*
+ * Nothing can be taken back from a disk.  So an abort or a reset is answered when every request is: none of them happens
+ * afterwards.  The other kind of request asks for notifications, of which there are none.
+ */
+static void control_run(struct vmm_blk *blk)
+{
+	struct vmm_virtio *vd = &blk->virtio;
+	const struct vmm_mem *mem = vd->dev.host->mem;
+	static const uint8_t done[5];
+	struct vmm_chain chain;
+
+	blk->wants_idle = false;
+	while (vmm_virtio_may_run(vd) && vmm_virtq_notify_set(&vd->queues[Q_CONTROL], mem, true)) {
+		uint32_t type = CONTROL_TMF;
+
+		blk->wants_idle = blk->n_busy || (vd->queues[Q_REQUEST].enabled && vmm_virtq_notify_set(&vd->queues[Q_REQUEST], mem, true));
+		if (blk->wants_idle || !vmm_virtio_pop(vd, Q_CONTROL, &chain))
+			return;
+		vmm_chain_read(&chain, 0, &type, sizeof(type));
+		vmm_virtio_push(vd, Q_CONTROL, chain.head, (uint32_t)vmm_chain_write(&chain, mem, 0, done, type == CONTROL_TMF ? 1 : sizeof(done)));
+		vmm_virtio_flush(vd, Q_CONTROL);
+	}
+}
+
+static void event_run(struct vmm_blk *blk)
+{
+	static const struct event resized = { EVENT_CHANGE, { 1 }, CAPACITY_CHANGED };
+	struct vmm_virtio *vd = &blk->virtio;
+	struct vmm_chain chain;
+
+	if (!blk->resized || !(vd->driver_features & F_CHANGE) || !vmm_virtio_pop(vd, Q_EVENT, &chain))
+		return;
+	blk->resized = false;
+	vmm_virtio_push(vd, Q_EVENT, chain.head, (uint32_t)vmm_chain_write(&chain, vd->dev.host->mem, 0, &resized, sizeof(resized)));
+	vmm_virtio_flush(vd, Q_EVENT);
+}
+
+static void queue_run(struct vmm_virtio *vd, unsigned i)
+{
+	struct vmm_blk *blk = (struct vmm_blk *)vd;
+
+	if (i == Q_REQUEST)
+		vmm_blk_queue(vd, i);
+	if (i == Q_EVENT)
+		event_run(blk);
+	else if (vd->queues[Q_CONTROL].enabled && (i == Q_CONTROL || blk->wants_idle))
+		control_run(blk);
+}
+
+static void describe(struct vmm_blk *blk, bool resized)
+{
+	static const struct config config = { .queues = 1, .seg_max = VMM_BLK_SEG_MAX, .sectors_max = 0xffff,
+					      .commands_max = VMM_BLK_QUEUE_SIZE, .event_bytes = sizeof(struct event),
+					      .sense_bytes = SENSE_ROOM, .cdb_bytes = VMM_SCSI_CDB_BYTES };
+	struct vmm_dev *dev = &blk->virtio.dev;
+
+	memcpy(blk->virtio.config, &config, sizeof(config));
+	blk->virtio.config_bytes = sizeof(config);
+	blk->resized |= resized;
+	if (resized)
+		dev->host->kick(dev->host->arg, dev, Q_EVENT);
+}
+
+static const struct vmm_blk_protocol protocol = {
+	.virtio = { .type = TYPE_SCSI, .queue_size = VMM_BLK_QUEUE_SIZE, .n_queues = QUEUES, .features = F_HOTPLUG | F_CHANGE,
+		    .queue = queue_run, .in_flight = vmm_blk_in_flight, .save = vmm_blk_save, .restore = vmm_blk_restore },
+	.queue = Q_REQUEST,
+	.out_bytes = REQUEST_BYTES,
+	.in_bytes = sizeof(struct reply),
+	.start = start,
+	.finish = finish,
+	.describe = describe,
+};
+
+void vmm_blk_scsi_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name, struct vmm_disk *disk)
+{
+	vmm_blk_setup(blk, host, name, &protocol, disk);
+}
