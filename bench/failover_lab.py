@@ -120,7 +120,7 @@ class Cluster:
                      f'<meta_attributes id="m">{nvpairs("m", meta)}</meta_attributes></primitive>' +
                      "".join(f'<primitive id="{name}" class="ocf" provider="bench" type="guest"/>' for name in self.guests))
         places = "".join(f'<rsc_location id="at-{node}" rsc-pattern="^g" node="{node}" score="{score}"/>' for node, score in (("n3", 100), ("n2", 50)))
-        self.sh("on n1 crm_attribute --type op_defaults --name timeout --update 300s")
+        self.sh("wait_for 300 'its controller answers' on n1 crm_attribute --type op_defaults --name timeout --update 300s 2>&1")
         self.sh("on n1 cibadmin --replace -o constraints --xml-pipe", f"<constraints>{places}</constraints>")
         self.sh("on n1 cibadmin --replace -o resources --xml-pipe", f"<resources>{resources}</resources>")
         if way == "bmc":  # nobody registers n3 any more; an unfencing that is still under way would reserve the LUN again
