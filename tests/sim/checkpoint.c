@@ -135,8 +135,6 @@ void sim_checkpoint_operate(uint8_t node)
 	if (vm->policy.manager == CORE_MANAGER_PACEMAKER && (cmd.kind == CORE_CMD_VM_START || cmd.kind == CORE_CMD_VM_STOP))
 		return; /* policy.c decides that */
 	core_str_copy(cmd.name, sizeof(cmd.name), vm->config.name);
-	if (cmd.kind == CORE_CMD_VM_START)
-		sim_policy_asked(cmd.name);
 	core_command_mean(st, &cmd);
 	sim_command(node, PLAN_ACT_NONE, 0, false, &cmd);
 }

@@ -21,6 +21,7 @@
 void sim_command(uint8_t node, uint8_t act, uint8_t subject, bool flag, const struct core_command *cmd)
 {
 	struct sim_command *h;
+	const int starts = cmd->kind == CORE_CMD_VM_START || cmd->kind == CORE_CMD_VM_MIGRATE ? sim_vm_of(cmd->name) : -1;
 	uint64_t cookie = 0;
 
 	if (!node || !sim.nodes[node].daemon || !sim_node_runs(node) ||
@@ -30,12 +31,12 @@ void sim_command(uint8_t node, uint8_t act, uint8_t subject, bool flag, const st
 		cookie = ++sim.history_count; /* its place + 1 */
 		h = &sim.history[cookie - 1];
 		*h = (struct sim_command){ .invoked = sim.now, .node = node, .act = act,
-					   .subject = subject, .flag = flag };
+					   .subject = subject, .flag = flag, .starts = starts };
 	}
-	if (act == PLAN_VM_START)
+	if (cmd->kind == CORE_CMD_VM_START)
 		sim_policy_asked(cmd->name);
-	if (act == PLAN_VM_START || act == PLAN_VM_MIGRATE)
-		sim_policy_allowed(subject);
+	if (starts >= 0)
+		sim_policy_allowed((unsigned)starts);
 	SIM_SAY("node %u: operator %llu: %s %s %s", node, (unsigned long long)cookie,
 		core_command_name(cmd->kind),
 		cmd->kind == CORE_CMD_VM_CREATE ? cmd->vm.name : cmd->name, cmd->target);
@@ -56,8 +57,8 @@ void sim_answer(uint8_t node, uint64_t cookie, const struct core_answer *answer)
 	h = &sim.history[cookie - 1];
 	if (h->answered)
 		sim_fail("I2: command %llu is answered twice", (unsigned long long)cookie);
-	if (answer->err && (h->act == PLAN_VM_START || h->act == PLAN_VM_MIGRATE))
-		sim_policy_refused(h->subject);
+	if (answer->err && h->starts >= 0)
+		sim_policy_refused((unsigned)h->starts);
 	h->answered = sim.now;
 	h->err = answer->err;
 	h->seq = r->st.applied_seq;

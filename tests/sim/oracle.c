@@ -523,13 +523,13 @@ static const char *cause_text(const struct core_cause *cause)
 	return text;
 }
 
-static bool mute_anywhere(uint32_t volume)
+/* The volume of one of its disks, on some node. */
+static bool mute_anywhere(const struct core_state *st, const struct core_vm *vm)
 {
-	uint8_t id;
-
-	for (id = 1; id <= sim.count; id++)
-		if (sim_mute(id, volume))
-			return true;
+	for (uint8_t i = 0; i < vm->config.disk_count; i++)
+		for (uint8_t id = 1; id <= sim.count; id++)
+			if (sim_mute(id, sim_volume_named(st->volumes[vm->config.disks[i].volume].name)))
+				return true;
 	return false;
 }
 
@@ -599,7 +599,7 @@ bool sim_oracle_converged(bool say, bool all)
 		index = sim_vm_of(vm->config.name);
 		/* Its policy may leave it no node but the one whose paths are gone, or one less than it named. */
 		if ((vm->state == CORE_VM_WAITING || vm->state == CORE_VM_QUICK) && vm->cause.reason == CORE_WHY_VM_NO_ROOM &&
-		    (mute_anywhere(sim_volume_of((uint32_t)index)) || (vm->policy.possible && removed_once())))
+		    (mute_anywhere(st, vm) || (vm->policy.possible && removed_once())))
 			continue;
 		if (vm->state != (vm->run ? CORE_VM_RUNNING : CORE_VM_STOPPED))
 			WAITS("VM %s is %s: %s", vm->config.name, core_vm_state_name(vm->state),

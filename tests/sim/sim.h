@@ -273,6 +273,7 @@ struct sim_command {
 	uint64_t epoch;
 	uint8_t node, act, subject;
 	bool flag;
+	int starts; /* the VM that it may start on some node, or -1 */
 	int err;
 };
 
