@@ -642,9 +642,9 @@ void vmm_job_run(struct vmm_control *c)
 	case JOB_NONE:
 		break;
 	}
+	job_over(c); /* first: whoever sees the stream end may ask for the next job at once */
 	if (c->job.fd >= 0)
 		close(cl_steal_fd(&c->job.fd));
-	job_over(c);
 	if (write(c->job_fd, &one, sizeof(one)) < 0)
 		cl_warning("eventfd: %s", strerror(errno));
 }
