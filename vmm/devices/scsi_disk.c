@@ -102,7 +102,7 @@ static unsigned vpd_page(const struct vmm_scsi_disk *disk, uint8_t page, uint8_t
 static void inquiry(const struct vmm_scsi_disk *disk, const uint8_t *cdb, struct vmm_scsi_answer *a)
 {
 	/* A disk of SPC-3 that queues commands. */
-	static const char standard[36] __attribute__((nonstring)) = "\0\0\5\2\37\0\0\2" VENDOR "VIRTUAL DISK    " "1   ";
+	static const char standard[36] = "\0\0\5\2\37\0\0\2" VENDOR "VIRTUAL DISK    " "1   ";
 	unsigned len = cdb[1] & 1 ? vpd_page(disk, cdb[2], a->data) : 0;
 
 	if (len) {
