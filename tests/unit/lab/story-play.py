@@ -176,6 +176,7 @@ def play(world, of, steps):
     global WORLD
     WORLD = world
     of.stage_build = lambda _: None
+    of.install = lambda _, node: None
     tale = of(types.SimpleNamespace(build="."))
     tale.new = empty
     try:
