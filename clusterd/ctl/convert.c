@@ -17,6 +17,12 @@
 
 extern char **environ;
 
+const char *ctl_program_failure(int rc, char *said)
+{
+	said[strcspn(said, "\n")] = '\0';
+	return rc == -ENOENT ? "qemu-img is not installed here (package qemu-utils)" : rc < 0 ? strerror(-rc) : said;
+}
+
 json_t *ctl_program_json(const char *const argv[], char *why, size_t cap_bytes)
 {
 	CL_CLEANUP_FREE char *out = calloc(1, ANSWER_BYTES);
@@ -32,11 +38,8 @@ json_t *ctl_program_json(const char *const argv[], char *why, size_t cap_bytes)
 		json_decref(json);
 		return NULL;
 	}
-	out[strcspn(out, "\n")] = '\0';
 	if (!json)
-		snprintf(why, cap_bytes, "%s", rc == -ENOENT ? "qemu-img is not installed here (package qemu-utils)" :
-						rc < 0	    ? strerror(-rc) :
-							      out);
+		snprintf(why, cap_bytes, "%s", ctl_program_failure(rc, out));
 	return json;
 }
 

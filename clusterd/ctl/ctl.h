@@ -202,6 +202,8 @@ int ctl_restore_resources(struct ctl *ctl, const json_t *config, const json_t *n
 int ctl_plan(struct ctl *ctl, json_t *request);
 
 /* ---- convert.c ---- */
+/* Why cd_exec_run() gave rc, in one line; said is the program's output, and is cut to its first line. */
+const char *ctl_program_failure(int rc, char *said);
 /* What a program answers in JSON, or NULL and a line in why. */
 json_t *ctl_program_json(const char *const argv[], char *why, size_t cap_bytes);
 /* The same, of qemu-img about an image.  format NULL: source says it ("json:..."). */

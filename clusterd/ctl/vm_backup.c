@@ -16,6 +16,7 @@
 
 #include "clusterd/ctl/image_nbd.h"
 #include "clusterd/ctl/ovf.h"
+#include "clusterd/ctl/parse.h"
 #include "clusterd/ctl/table.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_backup.h"
@@ -28,7 +29,7 @@
 #define DISK_BYTES_MAX (64ull << 40)
 #define NUMBER_MAX     64
 #define ID_MASK	       ((1ull << 52) - 1) /* so that any reader of JSON keeps it */
-#define PLACEHOLDER    "{disk}"
+#define DISK_TOKEN     "{disk}"
 
 struct run {
 	struct ctl_backup b;
@@ -127,13 +128,13 @@ static int vmm_ask(struct run *run, uint32_t mbps)
 
 static int exports_name(struct run *run)
 {
-	const char *at = strstr(run->uri, PLACEHOLDER);
+	const char *at = strstr(run->uri, DISK_TOKEN);
 
 	if (!at && run->b.n_disks > 1)
-		return fail(run, "EINVAL", "it has several disks: the URI needs " PLACEHOLDER " where the number of each goes");
+		return fail(run, "EINVAL", "it has several disks: the URI needs " DISK_TOKEN " where the number of each goes");
 	for (struct ctl_backup_disk *d = run->b.disks; d < run->b.disks + run->b.n_disks; d++)
 		if (at)
-			snprintf(d->place, sizeof(d->place), "%.*s%u%s", (int)(at - run->uri), run->uri, d->number, at + strlen(PLACEHOLDER));
+			snprintf(d->place, sizeof(d->place), "%.*s%u%s", (int)(at - run->uri), run->uri, d->number, at + strlen(DISK_TOKEN));
 		else
 			snprintf(d->place, sizeof(d->place), "%s", run->uri);
 	return CTL_OK;
@@ -311,17 +312,13 @@ static int backup_run(struct run *run, uint32_t mbps)
 static int options_take(struct run *run, uint32_t *ret_mbps)
 {
 	const struct ctl *ctl = run->b.ctl;
-	char *end;
 
 	if (strncmp(ctl->argv[1], "nbd", 3) == 0 && strstr(ctl->argv[1], "://"))
 		run->uri = ctl->argv[1];
 	if (ctl->since && (!run->uri || ctl->full))
 		return ctl_usage_error(ctl, "--since goes with an NBD URI, and not with --full; a folder knows its last backup");
-	if (ctl->since) {
-		run->b.since = strtoull(ctl->since, &end, 10);
-		if (*end || !run->b.since || run->b.since > ID_MASK)
-			return ctl_usage_error(ctl, "--since: expected the number that the last backup has printed");
-	}
+	if (ctl->since && ctl_number_parse(ctl->since, 1, ID_MASK, &run->b.since) < 0)
+		return ctl_usage_error(ctl, "--since: expected the number that the last backup has printed");
 	return ctl_limit_get(ctl, ret_mbps);
 }
 

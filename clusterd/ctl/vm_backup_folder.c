@@ -15,8 +15,7 @@
 
 #include "clusterd/ctl/ovf.h"
 #include "clusterd/system/exec.h"
-#include "clusterd/system/paths.h"
-#include "common/cl_cleanup.h"
+#include "clusterd/system/node_file.h"
 
 #define CREATE_MS 120000
 
@@ -107,11 +106,7 @@ static int image_make(struct ctl_backup *b, struct ctl_backup_disk *d)
 	argv[n] = size;
 	b->n_made++;
 	rc = cd_exec_run(argv, CREATE_MS, said, sizeof(said));
-	if (rc == 0)
-		return CTL_OK;
-	said[strcspn(said, "\n")] = '\0';
-	return ctl_error(b->ctl, CTL_FAILED, "EIO", "%.300s: %s", d->place,
-			 rc == -ENOENT ? "qemu-img is not installed here (package qemu-utils)" : rc < 0 ? strerror(-rc) : said);
+	return rc == 0 ? CTL_OK : ctl_error(b->ctl, CTL_FAILED, "EIO", "%.300s: %s", d->place, ctl_program_failure(rc, said));
 }
 
 int ctl_backup_folder_images(struct ctl_backup *b)
@@ -125,7 +120,6 @@ int ctl_backup_folder_images(struct ctl_backup *b)
 
 static int last_write(const struct ctl_backup *b, const struct ctl_ovf_disk *disks)
 {
-	CL_CLEANUP_FREE char *text = NULL;
 	char path[PATH_MAX];
 	bool builds = false;
 	json_t *files, *last;
@@ -137,10 +131,8 @@ static int last_write(const struct ctl_backup *b, const struct ctl_ovf_disk *dis
 		json_array_append_new(files, json_string(disks[i].file));
 	last = json_pack("{s:I s:s s:I s:o}", "id", (json_int_t)b->id, "stem", b->stem, "length",
 			 builds ? ctl_number(b->last, "length") + 1 : 1, "files", files);
-	text = json_dumps(last, JSON_INDENT(1));
-	json_decref(last);
 	path_of(b, ctl_text(b->vm, "name"), ".last", path);
-	return text ? cd_file_write(path, 0600, text, strlen(text)) : -ENOMEM;
+	return cd_json_write(path, last);
 }
 
 int ctl_backup_folder_keep(struct ctl_backup *b)
