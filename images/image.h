@@ -23,6 +23,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
+#include <strings.h>
 
 #define IMG_ERROR_MAX  256u
 #define IMG_NAME_MAX   1024u
@@ -60,6 +62,16 @@ enum img_format {
 	IMG_VHD,
 	IMG_QCOW2,
 };
+
+/* The format of a VM's disk.  Its file's name decides, never its bytes: a guest may have written them. */
+static inline enum img_format img_format_named(const char *path)
+{
+	const char *dot = strrchr(path, '.');
+
+	if (dot && (!strcasecmp(dot, ".vhdx") || !strcasecmp(dot, ".avhdx")))
+		return IMG_VHDX;
+	return dot && (!strcasecmp(dot, ".vhd") || !strcasecmp(dot, ".avhd")) ? IMG_VHD : IMG_RAW;
+}
 
 enum img_kind {
 	IMG_FIXED,

@@ -14,6 +14,7 @@
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/ovf.h"
 #include "clusterd/system/paths.h"
+#include "images/image.h"
 
 struct export {
 	struct ctl *ctl;
@@ -35,21 +36,12 @@ static void path_of(const struct export *ex, unsigned disk, char out[PATH_MAX])
 		snprintf(out, PATH_MAX, "%.3000s/%s.ovf", ex->folder, name);
 }
 
-/* As the vmm decides it: by the name, never by what a guest may have written. */
-static const char *format_of(const char *path)
-{
-	const char *ending = strrchr(path, '.');
-
-	if (ending && (!strcasecmp(ending, ".vhdx") || !strcasecmp(ending, ".avhdx")))
-		return "vhdx";
-	return ending && (!strcasecmp(ending, ".vhd") || !strcasecmp(ending, ".avhd")) ? "vpc" : "raw";
-}
-
 /* A VHDX may have a log to replay, which qemu-img does only by writing: it gets a copy. */
 static int disk_convert(const struct ctl *ctl, const char *from, const char *to)
 {
-	const char *format = format_of(from), *quiet = ctl_convert_quiet(ctl);
-	const bool logged = strcmp(format, "vhdx") == 0;
+	const enum img_format named = img_format_named(from);
+	const bool logged = named == IMG_VHDX;
+	const char *format = logged ? "vhdx" : named == IMG_VHD ? "vpc" : "raw", *quiet = ctl_convert_quiet(ctl);
 	char part[PATH_MAX];
 	const char *const copy[] = { "qemu-img", "convert", quiet, "-f", "raw", "-O", "raw", "--", from, part, NULL };
 	const char *const replay[] = { "qemu-img", "check", "-q", "-r", "all", "-f", "vhdx", "--", part, NULL };

@@ -12,7 +12,7 @@
 
 int tool_create(struct tool_options *o)
 {
-	struct img_make make = { .format = o->to ? o->to : tool_format_of(o->args[0]),
+	struct img_make make = { .format = o->to ? o->to : img_format_named(o->args[0]),
 				 .kind = o->fixed    ? IMG_FIXED
 					 : o->parent ? IMG_DIFFERENCING
 						     : IMG_DYNAMIC,

@@ -37,7 +37,7 @@ static int target_write(struct tool_options *o, const struct img_chain *source, 
 {
 	struct img *from = source->links[0]->img, *to = NULL;
 	const struct img_facts *facts = img_facts(from);
-	struct img_make make = { .format = o->to ? o->to : tool_format_of(o->args[1]),
+	struct img_make make = { .format = o->to ? o->to : img_format_named(o->args[1]),
 				 .kind = o->fixed ? IMG_FIXED : IMG_DYNAMIC,
 				 .size_bytes = facts->size_bytes,
 				 .sector_bytes = o->sector_bytes ? (uint32_t)o->sector_bytes

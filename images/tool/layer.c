@@ -52,7 +52,7 @@ static int file_open(struct tool_options *o, struct layer *l, const char *path, 
 /* A copy that is being made has another name than it will have: --to says what it is. */
 static int image_open(struct tool_options *o, struct layer *l, unsigned flags)
 {
-	int r = img_open(&l->file.file, o->to && l->path == o->args[1] ? o->to : tool_format_of(l->path), flags, &l->img);
+	int r = img_open(&l->file.file, o->to && l->path == o->args[1] ? o->to : img_format_named(l->path), flags, &l->img);
 
 	if (r == 0 && img_facts(l->img)->format == IMG_VHD)
 		return tool_fail(o, -EOPNOTSUPP, "%s: a VHD can have no checkpoints; allowed: raw and VHDX (hfimg convert)", l->path);

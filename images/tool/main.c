@@ -95,15 +95,6 @@ void tool_progress(const struct tool_options *o, const char *what, uint64_t done
 		done_bytes < all_bytes ? "" : "\n");
 }
 
-enum img_format tool_format_of(const char *path)
-{
-	const char *dot = strrchr(path, '.');
-
-	return dot && (!strcasecmp(dot, ".vhdx") || !strcasecmp(dot, ".avhdx")) ? IMG_VHDX
-	       : dot && (!strcasecmp(dot, ".vhd") || !strcasecmp(dot, ".avhd")) ? IMG_VHD
-										: IMG_RAW;
-}
-
 static int format_get(const char *text, enum img_format *ret_format)
 {
 	for (enum img_format f = IMG_RAW; f <= IMG_QCOW2; f++)

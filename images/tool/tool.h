@@ -38,8 +38,6 @@ void tool_progress(const struct tool_options *o, const char *what, uint64_t done
 
 /* "10G".  0 or -EINVAL. */
 int tool_size_get(const char *text, uint64_t *ret_bytes);
-/* What a file of that name is to be. */
-enum img_format tool_format_of(const char *path);
 /* The parent's members of make, for a child at path; name is make's. */
 int tool_parent_set(struct tool_options *o, const struct img_link *parent, const char *path,
 		    char name[PATH_MAX], struct img_make *make);

@@ -19,7 +19,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -633,12 +632,7 @@ static const struct vmm_disk_ops image_ops = {
 
 static enum img_format format_of(const struct vmm_config_disk *c)
 {
-	const char *dot = strrchr(c->file[0] ? c->file : c->path, '.');
-
-	return !dot							 ? IMG_RAW
-	       : !strcasecmp(dot, ".vhdx") || !strcasecmp(dot, ".avhdx") ? IMG_VHDX
-	       : !strcasecmp(dot, ".vhd") || !strcasecmp(dot, ".avhd")	 ? IMG_VHD
-									 : IMG_RAW;
+	return img_format_named(c->file[0] ? c->file : c->path);
 }
 
 bool vmm_disk_image_named(const struct vmm_config_disk *c)
