@@ -19,7 +19,7 @@ libvmm_a_SOURCES = \
 	%D%/devices/q35.c %D%/devices/q35.h %D%/devices/fixed.c %D%/devices/fixed.h %D%/devices/fwcfg.c %D%/devices/fwcfg.h %D%/devices/cmos.c %D%/devices/cmos.h \
 	%D%/devices/bays.c %D%/devices/bays.h \
 	%D%/devices/blk.c %D%/devices/blk.h %D%/devices/blk_int.h %D%/devices/blk_virtio.c %D%/devices/blk_scsi.c \
-	%D%/devices/scsi_disk.c %D%/devices/scsi_disk.h \
+	%D%/devices/scsi_bytes.h %D%/devices/scsi_disk.c %D%/devices/scsi_disk.h \
 	%D%/devices/net.c %D%/devices/net.h %D%/devices/net_header.c %D%/devices/net_header.h \
 	%D%/devices/console.c %D%/devices/console.h \
 	%D%/devices/rng.c %D%/devices/rng.h \

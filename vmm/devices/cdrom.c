@@ -4,28 +4,13 @@
 
 #include <string.h>
 
+#include "vmm/devices/scsi_bytes.h"
+
 #define SENSE_OPCODE  0x052000u /* illegal request: no such command */
 #define SENSE_FIELD   0x052400u /* ... or not with these fields */
 #define SENSE_ADDRESS 0x052100u
 #define PROFILE_DVD   0x0010u
 #define LEAD_OUT      0xaau
-
-static uint32_t be_get(const uint8_t *p, unsigned len)
-{
-	uint32_t v = 0;
-
-	for (unsigned i = 0; i < len; i++)
-		v = v << 8 | p[i];
-	return v;
-}
-
-static void be_put(uint8_t *p, uint32_t v, unsigned len)
-{
-	while (len--) {
-		p[len] = (uint8_t)v;
-		v >>= 8;
-	}
-}
 
 static void reply(struct vmm_cdrom_answer *a, uint32_t len_bytes, uint32_t room_bytes)
 {
@@ -69,11 +54,11 @@ static bool toc(const struct vmm_cdrom *c, const uint8_t *cdb, struct vmm_cdrom_
 			continue;
 		a->reply[at + 1] = 0x14;
 		a->reply[at + 2] = (uint8_t)track;
-		be_put(a->reply + at + 4, track == LEAD_OUT ? c->blocks : 0, 4);
+		vmm_be_put(a->reply + at + 4, track == LEAD_OUT ? c->blocks : 0, 4);
 		at += 8;
 	}
-	be_put(a->reply, at - 2, 2);
-	reply(a, at, be_get(cdb + 7, 2));
+	vmm_be_put(a->reply, at - 2, 2);
+	reply(a, at, vmm_be_get(cdb + 7, 2));
 	return true;
 }
 
@@ -82,22 +67,22 @@ static bool mode_sense(const uint8_t *cdb, struct vmm_cdrom_answer *a)
 {
 	if ((cdb[2] & 0x3f) != 0x2a && (cdb[2] & 0x3f) != 0x3f)
 		return false;
-	be_put(a->reply, 8 + 22 - 2, 2);
+	vmm_be_put(a->reply, 8 + 22 - 2, 2);
 	a->reply[8] = 0x2a;
 	a->reply[9] = 20;
 	a->reply[10] = 0x08; /* reads DVD-ROMs */
 	a->reply[14] = 0x20; /* loads them by a tray */
-	reply(a, 8 + 22, be_get(cdb + 7, 2));
+	reply(a, 8 + 22, vmm_be_get(cdb + 7, 2));
 	return true;
 }
 
 static void configuration(struct vmm_cdrom_answer *a, uint32_t room_bytes)
 {
-	be_put(a->reply, 8 + 8 - 4, 4);
-	be_put(a->reply + 6, PROFILE_DVD, 2);
+	vmm_be_put(a->reply, 8 + 8 - 4, 4);
+	vmm_be_put(a->reply + 6, PROFILE_DVD, 2);
 	a->reply[10] = 3; /* the list of profiles, which is always there */
 	a->reply[11] = 4;
-	be_put(a->reply + 12, PROFILE_DVD, 2);
+	vmm_be_put(a->reply + 12, PROFILE_DVD, 2);
 	a->reply[14] = 1;
 	reply(a, 8 + 8, room_bytes);
 }
@@ -106,11 +91,11 @@ static void event(const uint8_t *cdb, struct vmm_cdrom_answer *a)
 {
 	bool media = cdb[4] & 0x10;
 
-	be_put(a->reply, media ? 6 : 2, 2);
+	vmm_be_put(a->reply, media ? 6 : 2, 2);
 	a->reply[2] = media ? 4 : 0x80;
 	a->reply[3] = 0x10;
 	a->reply[5] = 2; /* nothing happened, and a disc is there */
-	reply(a, media ? 8 : 4, be_get(cdb + 7, 2));
+	reply(a, media ? 8 : 4, vmm_be_get(cdb + 7, 2));
 }
 
 static bool fail(struct vmm_cdrom *c, uint32_t why)
@@ -146,21 +131,21 @@ bool vmm_cdrom_command(struct vmm_cdrom *c, const uint8_t *cdb, struct vmm_cdrom
 	case 0x12:
 		if (cdb[1] & 1)
 			return fail(c, SENSE_FIELD);
-		inquiry(a, be_get(cdb + 3, 2));
+		inquiry(a, vmm_be_get(cdb + 3, 2));
 		return true;
 	case 0x25: /* READ CAPACITY */
-		be_put(a->reply, c->blocks ? c->blocks - 1 : 0, 4);
-		be_put(a->reply + 4, VMM_CDROM_BLOCK, 4);
+		vmm_be_put(a->reply, c->blocks ? c->blocks - 1 : 0, 4);
+		vmm_be_put(a->reply + 4, VMM_CDROM_BLOCK, 4);
 		reply(a, 8, 8);
 		return true;
 	case 0x28:
-		return blocks_read(c, a, be_get(cdb + 2, 4), be_get(cdb + 7, 2));
+		return blocks_read(c, a, vmm_be_get(cdb + 2, 4), vmm_be_get(cdb + 7, 2));
 	case 0xa8:
-		return blocks_read(c, a, be_get(cdb + 2, 4), be_get(cdb + 6, 4));
+		return blocks_read(c, a, vmm_be_get(cdb + 2, 4), vmm_be_get(cdb + 6, 4));
 	case 0x43:
 		return toc(c, cdb, a) || fail(c, SENSE_FIELD);
 	case 0x46:
-		configuration(a, be_get(cdb + 7, 2));
+		configuration(a, vmm_be_get(cdb + 7, 2));
 		return true;
 	case 0x4a:
 		if (!(cdb[1] & 1))

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "vmm/devices/scsi_bytes.h"
+
 enum opcode {
 	TEST_UNIT_READY = 0x00,
 	REQUEST_SENSE = 0x03,
@@ -37,28 +39,13 @@ enum vpd_page { VPD_PAGES = 0x00, VPD_SERIAL = 0x80, VPD_IDENTITY = 0x83, VPD_LI
 #define MODE_CHANGEABLE	 1u
 #define UNMAP_BYTES_MAX	 (1u << 30)
 
-static uint64_t get(const uint8_t *p, unsigned bytes)
-{
-	uint64_t v = 0;
-
-	while (bytes--)
-		v = v << 8 | *p++;
-	return v;
-}
-
-static void put(uint8_t *p, uint64_t v, unsigned bytes)
-{
-	for (; bytes--; v >>= 8)
-		p[bytes] = (uint8_t)v;
-}
-
 void vmm_scsi_sense(uint32_t sense, uint8_t out[VMM_SCSI_SENSE_BYTES])
 {
 	memset(out, 0, VMM_SCSI_SENSE_BYTES);
 	out[0] = 0x70;
 	out[2] = (uint8_t)(sense >> 16);
 	out[7] = VMM_SCSI_SENSE_BYTES - 8;
-	put(out + 12, sense, 2);
+	vmm_be_put(out + 12, sense, 2);
 }
 
 /* a->data has len_bytes, of which the guest has room for so many. */
@@ -83,16 +70,16 @@ static unsigned vpd_page(const struct vmm_scsi_disk *disk, uint8_t page, uint8_t
 		memcpy(p + 4, disk->serial, serial);
 		return serial;
 	case VPD_IDENTITY: /* one designator: ASCII, based on the vendor's name */
-		put(p + 4, 0x02010000u | (8 + serial), 4);
+		vmm_be_put(p + 4, 0x02010000u | (8 + serial), 4);
 		memcpy(p + 8, VENDOR, 8);
 		memcpy(p + 16, disk->serial, serial);
 		return 12 + serial;
 	case VPD_LIMITS:
-		put(p + 20, disk->may_discard ? UNMAP_BYTES_MAX / disk->block_bytes : 0, 4);
-		put(p + 24, disk->may_discard, 4);
+		vmm_be_put(p + 20, disk->may_discard ? UNMAP_BYTES_MAX / disk->block_bytes : 0, 4);
+		vmm_be_put(p + 24, disk->may_discard, 4);
 		return 60;
 	case VPD_PROVISIONING: /* LBPU, thin */
-		put(p + 5, disk->may_discard ? 0x8002 : 0, 2);
+		vmm_be_put(p + 5, disk->may_discard ? 0x8002 : 0, 2);
 		return 4;
 	default:
 		return 0;
@@ -108,12 +95,12 @@ static void inquiry(const struct vmm_scsi_disk *disk, const uint8_t *cdb, struct
 	if (len) {
 		a->data[1] = cdb[2];
 		a->data[3] = (uint8_t)len;
-		data_end(a, 4 + len, get(cdb + 3, 2));
+		data_end(a, 4 + len, vmm_be_get(cdb + 3, 2));
 	} else if (cdb[1] & 1 || cdb[2]) {
 		a->sense = VMM_SCSI_BAD_FIELD;
 	} else {
 		memcpy(a->data, standard, sizeof(standard));
-		data_end(a, sizeof(standard), get(cdb + 3, 2));
+		data_end(a, sizeof(standard), vmm_be_get(cdb + 3, 2));
 	}
 }
 
@@ -126,12 +113,12 @@ static void mode_sense(const struct vmm_scsi_disk *disk, const uint8_t *cdb, str
 		a->sense = VMM_SCSI_BAD_FIELD;
 		return;
 	}
-	put(a->data, len - 1 - wide, 1 + wide);
+	vmm_be_put(a->data, len - 1 - wide, 1 + wide);
 	a->data[2 + wide] = disk->readonly ? 0x90 : 0x10; /* WP, DPOFUA */
 	a->data[head] = MODE_CACHING;
 	a->data[head + 1] = 18;
 	a->data[head + 2] = cdb[2] >> 6 == MODE_CHANGEABLE ? 0 : 0x04; /* WCE */
-	data_end(a, len, wide ? get(cdb + 7, 2) : cdb[4]);
+	data_end(a, len, wide ? vmm_be_get(cdb + 7, 2) : cdb[4]);
 }
 
 static void capacity(const struct vmm_scsi_disk *disk, const uint8_t *cdb, struct vmm_scsi_answer *a)
@@ -139,14 +126,14 @@ static void capacity(const struct vmm_scsi_disk *disk, const uint8_t *cdb, struc
 	uint64_t last = disk->size_bytes / disk->block_bytes - 1;
 
 	if (cdb[0] == READ_CAPACITY_10) {
-		put(a->data, last > UINT32_MAX ? UINT32_MAX : last, 4);
-		put(a->data + 4, disk->block_bytes, 4);
+		vmm_be_put(a->data, last > UINT32_MAX ? UINT32_MAX : last, 4);
+		vmm_be_put(a->data + 4, disk->block_bytes, 4);
 		a->len_bytes = 8;
 	} else if ((cdb[1] & 0x1f) == READ_CAPACITY_16) {
-		put(a->data, last, 8);
-		put(a->data + 8, disk->block_bytes, 4);
+		vmm_be_put(a->data, last, 8);
+		vmm_be_put(a->data + 8, disk->block_bytes, 4);
 		a->data[14] = disk->may_discard ? 0x80 : 0; /* LBPME */
-		data_end(a, 32, get(cdb + 10, 4));
+		data_end(a, 32, vmm_be_get(cdb + 10, 4));
 	} else {
 		a->sense = VMM_SCSI_BAD_FIELD;
 	}
@@ -177,26 +164,26 @@ static void read_write(const struct vmm_scsi_disk *disk, const uint8_t *cdb, str
 	a->op = cdb[0] & 2 ? VMM_DISK_WRITE : VMM_DISK_READ;
 	a->durable = size != READ_6 && a->op == VMM_DISK_WRITE && cdb[1] & FUA;
 	if (size == READ_6)
-		range(disk, get(cdb + 1, 3) & 0x1fffff, cdb[4] ? cdb[4] : 256, a);
+		range(disk, vmm_be_get(cdb + 1, 3) & 0x1fffff, cdb[4] ? cdb[4] : 256, a);
 	else if (cdb[1] >> 5) /* protection information */
 		a->sense = VMM_SCSI_BAD_FIELD;
 	else if (size == READ_16)
-		range(disk, get(cdb + 2, 8), get(cdb + 10, 4), a);
+		range(disk, vmm_be_get(cdb + 2, 8), vmm_be_get(cdb + 10, 4), a);
 	else
-		range(disk, get(cdb + 2, 4), size == READ_10 ? get(cdb + 7, 2) : get(cdb + 6, 4), a);
+		range(disk, vmm_be_get(cdb + 2, 4), size == READ_10 ? vmm_be_get(cdb + 7, 2) : vmm_be_get(cdb + 6, 4), a);
 }
 
 static void unmap(const struct vmm_scsi_disk *disk, const struct vmm_scsi_command *c, struct vmm_scsi_answer *a)
 {
-	uint64_t ranges = get(c->parameters + 2, 2) / 16, count = get(c->parameters + 16, 4);
+	uint64_t ranges = vmm_be_get(c->parameters + 2, 2) / 16, count = vmm_be_get(c->parameters + 16, 4);
 
 	a->op = VMM_DISK_DISCARD;
 	if (!disk->may_discard)
 		a->sense = VMM_SCSI_BAD_OPCODE;
 	else if (ranges > 1 || count > UNMAP_BYTES_MAX / disk->block_bytes)
 		a->sense = VMM_SCSI_BAD_PARAMETER;
-	else if (ranges && get(c->cdb + 7, 2) >= VMM_SCSI_PARAMETER_BYTES)
-		range(disk, get(c->parameters + 8, 8), count, a);
+	else if (ranges && vmm_be_get(c->cdb + 7, 2) >= VMM_SCSI_PARAMETER_BYTES)
+		range(disk, vmm_be_get(c->parameters + 8, 8), count, a);
 }
 
 void vmm_scsi_disk_answer(const struct vmm_scsi_disk *disk, const struct vmm_scsi_command *command, struct vmm_scsi_answer *a)
@@ -217,7 +204,7 @@ void vmm_scsi_disk_answer(const struct vmm_scsi_disk *disk, const struct vmm_scs
 		break;
 	case REPORT_LUNS: /* LUN 0 */
 		a->data[3] = 8;
-		data_end(a, 16, get(cdb + 6, 4));
+		data_end(a, 16, vmm_be_get(cdb + 6, 4));
 		break;
 	case MODE_SENSE_6:
 	case MODE_SENSE_10:
