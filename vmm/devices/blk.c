@@ -19,10 +19,6 @@ static void on_done(struct vmm_disk_req *disk_req, int res)
 	struct vmm_blk *blk = req->blk;
 	const struct vmm_mem *mem = blk->virtio.dev.host->mem;
 
-	if (disk_req->op != VMM_DISK_READ)
-		vmm_changes_mark(&blk->changes, disk_req->offset_bytes, disk_req->len_bytes);
-	if (blk->disk->watch && disk_req->op != VMM_DISK_READ)
-		blk->disk->watch->changed(blk->disk->watch, disk_req->offset_bytes, disk_req->len_bytes);
 	if (disk_req->op == VMM_DISK_READ) {
 		/* The device wrote these pages, even if the request failed half-way. */
 		for (unsigned i = 0; i < req->chain.n_in; i++) {
@@ -30,6 +26,10 @@ static void on_done(struct vmm_disk_req *disk_req, int res)
 
 			vmm_mem_dirty(mem, s->gpa, s->len_bytes);
 		}
+	} else {
+		vmm_changes_mark(&blk->changes, disk_req->offset_bytes, disk_req->len_bytes);
+		if (blk->disk->watch)
+			blk->disk->watch->changed(blk->disk->watch, disk_req->offset_bytes, disk_req->len_bytes);
 	}
 	/* After a reset the ring is gone: push would be refused, the status byte must not be written. */
 	if (vmm_virtio_live(&blk->virtio))
