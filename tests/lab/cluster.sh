@@ -104,6 +104,9 @@ sanlock_start() {  # sanlock_start NODE...: with a watchdog in software, until t
 	done
 }
 
+serial_said() { on "$1" grep -aq "$3" "/run/holdfast/vm/$2/serial.log"; }  # serial_said NODE VM PATTERN
+vm_discard() { ctl n1 vm stop "$1" --force --timeout 120 && ctl n1 vm delete "$1" --timeout 120 || fail "VM $1 does not go"; }
+
 uefi_ready() {  # uefi_ready NODE...: they have this machine's OVMF
 	local node file
 	for node in "$@"; do

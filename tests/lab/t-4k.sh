@@ -21,7 +21,6 @@ for bytes in 512 4096; do
 		--append "console=ttyS0 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10" || fail "vm create"
 	ctl n1 vm start vm$bytes --to n1 --timeout 600 || fail "vm start"
 done
-serial_has() { on "$1" grep -aq "$3" "/run/holdfast/vm/$2/serial.log"; }  # serial_has NODE VM PATTERN
 generation() { ctl n1 vm show "$1" --json | jq -r '.vm.generation'; }
 good() {  # good VM: what lies on its volume
 	on n1 sync
@@ -37,18 +36,18 @@ END
 }
 for bytes in 512 4096; do
 	vm=vm$bytes
-	wait_for 300 "$vm is told blocks of $bytes bytes" serial_has n1 $vm "vda. [0-9]* $bytes-byte logical blocks"
-	wait_for 300 "it writes" serial_has n1 $vm "^ack [0-9]* $(generation $vm) "
+	wait_for 300 "$vm is told blocks of $bytes bytes" serial_said n1 $vm "vda. [0-9]* $bytes-byte logical blocks"
+	wait_for 300 "it writes" serial_said n1 $vm "^ack [0-9]* $(generation $vm) "
 	[ $bytes = 512 ] || csvd_away $vm
 	ctl n1 vm migrate $vm --to n2 --live --timeout 600 || fail "vm migrate"
 	[ $bytes = 512 ] || ctl n1 why vm $vm | grep "it stands still on node n2: csvd" || fail "why vm $vm: $(ctl n1 why vm $vm)"
 	wait_for 240 "$vm runs on n2" vm_is $vm "running n2"
-	wait_for 300 "it writes there" serial_has n2 $vm "^ack [0-9]* $(generation $vm) "
-	serial_has n2 $vm "Linux version" && fail "$vm booted anew"
+	wait_for 300 "it writes there" serial_said n2 $vm "^ack [0-9]* $(generation $vm) "
+	serial_said n2 $vm "Linux version" && fail "$vm booted anew"
 	owner=$(owner_of vol$bytes)
 	ctl n1 volume move vol$bytes "n$((3 - ${owner#n}))" || fail "volume move"
 	on n2 sh -c ": > /run/holdfast/vm/$vm/serial.log"
-	wait_for 300 "it writes under another owner" serial_has n2 $vm '^ack '
+	wait_for 300 "it writes under another owner" serial_said n2 $vm '^ack '
 	ctl n1 vm stop $vm --timeout 600 || fail "vm stop"
 	good $vm
 done

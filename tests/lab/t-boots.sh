@@ -21,7 +21,6 @@ run() {  # run NAME NODE MEMORY OPTION...
 	ctl n1 vm create "$1" --memory "$3" --disk "vol1/$1.img" --display "${@:4}" && ctl n1 vm start "$1" --to "$2" --timeout 300 || fail "VM $1"
 }
 shows() { ctl n1 vm screenshot "$1" - 2> /dev/null | grep -q "$2"; }
-gone() { ctl n1 vm stop "$1" --force --timeout 120 && ctl n1 vm delete "$1" --timeout 120 || fail "VM $1 does not go"; }
 serial_has() { on "$1" sh -c '[ "$(grep -ac "grub>" /run/holdfast/vm/$0/serial.log)" -ge $1 ]' "$2" "$3"; }
 
 say "GRUB by UEFI"
@@ -60,11 +59,11 @@ cd_run both both n2 --firmware uefi
 run ipxe n3 64M
 wait_for 240 "GRUB's menu" shows rescue "GNU/Hurd"
 wait_for 240 "iPXE" shows ipxe "Open Source Network Boot Firmware"
-gone ipxe
+vm_discard ipxe
 run memtest n3 64M
 wait_for 240 "memtest86+" shows memtest "Memtest86+ v6"
 wait_for 400 "GRUB was started from the CD by UEFI" serial_has n2 both 1
-for vm in rescue memtest both; do gone $vm; done
+for vm in rescue memtest both; do vm_discard $vm; done
 on n1 test -e /clusterstorage/vol1/rescue.img || fail "the ISO went with its VM"
 
 [ -e $installer/linux ] || { say "ok, without Debian's installer: package debian-installer-12-netboot-amd64"; exit 0; }
@@ -73,5 +72,5 @@ say "Debian's installer"
 image installer "$W/installer.img"
 run installer n3 600M
 wait_for 900 "the installer asks for the language" shows installer "Select a language"
-gone installer
+vm_discard installer
 say "ok"

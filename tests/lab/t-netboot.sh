@@ -20,27 +20,25 @@ ip addr add $SERVER/24 dev vmbr0
 busybox udhcpd udhcpd.conf > /dev/null 2>&1
 setsid -f sh -c 'echo \$\$ > httpd.pid; exec busybox httpd -f -h /run/boot' > /dev/null 2>&1 < /dev/null
 END
-said() { on n2 grep -aq "$2" "/run/holdfast/vm/$1/serial.log"; }
 run() {  # run NAME OPTION...
 	ctl n1 vm create "$1" --memory 128M --net vmbr0 --netboot on "${@:2}" && ctl n1 vm start "$1" --to n2 --timeout 300 || fail "VM $1"
 }
-gone() { ctl n1 vm stop "$1" --force --timeout 120 && ctl n1 vm delete "$1" --timeout 120 || fail "VM $1 does not go"; }
 
 say "a BIOS"
 # A boot sector that stands still: it would end the boot if it came first.
 on n1 sh -c 'cd /clusterstorage/vol1 && { printf "\364\353\375"; head -c 507 /dev/zero; printf "\125\252"; head -c 1048064 /dev/zero; } > bios.img' || fail "the disk"
 run bios --disk vol1/bios.img
 is pc-2 "$(on n2 cat /run/holdfast/vm/bios/config.json | jq -r .machine)" "its machine"
-wait_for 400 "iPXE has run the server's script" said bios "a script from the network"
-wait_for 120 "then the disk is booted" said bios "Booting from Hard Disk"
+wait_for 400 "iPXE has run the server's script" serial_said n2 bios "a script from the network"
+wait_for 120 "then the disk is booted" serial_said n2 bios "Booting from Hard Disk"
 ctl n1 vm set bios --netboot off || fail "vm set"
 ctl n1 vm migrate bios --to n1 --live --timeout 300 || fail "it does not move with the ROM that it was started with"
-gone bios
+vm_discard bios
 
 say "UEFI"
 uefi_ready n1 n2
 run uefi --firmware uefi --disk vol1/uefi.img,size=8M
-wait_for 400 "OVMF begins PXE" said uefi "Start PXE over IPv4"
-said uefi "failed to load Boot.* Misc Device" && fail "it tried the disk first"
-gone uefi
+wait_for 400 "OVMF begins PXE" serial_said n2 uefi "Start PXE over IPv4"
+serial_said n2 uefi "failed to load Boot.* Misc Device" && fail "it tried the disk first"
+vm_discard uefi
 on n1 sh -c "kill \$(cat /run/boot/udhcpd.pid /run/boot/httpd.pid); ip addr del $SERVER/24 dev vmbr0"

@@ -12,19 +12,17 @@ stampcheck_need
 cluster_with_volume n1 n2
 "$LAB_DIR/guest/mkguest" --root "${LAB_CACHE:-$BUILD_DIR/lab}/root" --stamper "$STAMPER" --out "$W/scsi" --scsi yes || fail mkguest
 for node in n1 n2; do push $node "$W/scsi/initrd" "$H/scsi-initrd" || fail push; done
-said() { on "$1" grep -aq "$3" "/run/holdfast/vm/$2/serial.log"; }
-gone() { ctl n1 vm stop "$1" --force --timeout 120 && ctl n1 vm delete "$1" --timeout 120 || fail "VM $1 does not go"; }
 
 say "Linux"
 ctl n1 vm create s --kernel "$H/vmlinuz" --initrd "$H/scsi-initrd" --memory 128M --disk vol1/s.img,size=16M --disk-bus scsi \
 	--append "console=ttyS0 hf.generation=1 hf.size_mib=16 hf.ram_mib=4 hf.interval_ms=100 hf.tell_every=10" || fail "vm create"
 ctl n1 vm start s --to n1 --timeout 600 || fail "vm start"
-wait_for 300 "it has found its disk" said n1 s 'sda. Write cache: enabled.*supports DPO and FUA'
-wait_for 300 "and writes" said n1 s '^ack '
+wait_for 300 "it has found its disk" serial_said n1 s 'sda. Write cache: enabled.*supports DPO and FUA'
+wait_for 300 "and writes" serial_said n1 s '^ack '
 ctl n1 vm set s --disk-bus virtio && ctl n1 vm migrate s --to n2 --live --timeout 600 || fail "it does not move with the bus that it was started with"
-wait_for 300 "it writes on n2" said n2 s '^ack '
+wait_for 300 "it writes on n2" serial_said n2 s '^ack '
 ctl n1 vm disk grow s s.img 24M --timeout 600 || fail "vm disk grow"
-wait_for 120 "it hears of that" said n2 s 'sda: detected capacity change from 32768 to 49152'
+wait_for 120 "it hears of that" serial_said n2 s 'sda: detected capacity change from 32768 to 49152'
 ctl n1 vm stop s --force --timeout 120 || fail "vm stop"
 for node in n1 n2; do on $node grep -a '^ack ' /run/holdfast/vm/s/serial.log; done | tr -d '\r' > "$W/acks"
 on n2 head -c 16M /clusterstorage/vol1/s.img > "$W/s.img" && "$STAMPCHECK" "$W/s.img" --acks "$W/acks" || fail "stampcheck"
@@ -39,6 +37,6 @@ for firmware in bios uefi; do
 	push n1 "$W/grub.img" /clusterstorage/vol1/$firmware.img || fail "the disk"
 	ctl n1 vm create $firmware --memory 128M --firmware $firmware --disk vol1/$firmware.img --disk-bus scsi &&
 		ctl n1 vm start $firmware --to n2 --timeout 300 || fail "VM $firmware"
-	wait_for 400 "GRUB was started by $firmware" said n2 $firmware 'grub>'
-	gone $firmware
+	wait_for 400 "GRUB was started by $firmware" serial_said n2 $firmware 'grub>'
+	vm_discard $firmware
 done
