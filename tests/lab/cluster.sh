@@ -107,13 +107,14 @@ sanlock_start() {  # sanlock_start NODE...: with a watchdog in software, until t
 serial_said() { on "$1" grep -aq "$3" "/run/holdfast/vm/$2/serial.log"; }  # serial_said NODE VM PATTERN
 vm_discard() { ctl n1 vm stop "$1" --force --timeout 120 && ctl n1 vm delete "$1" --timeout 120 || fail "VM $1 does not go"; }
 
-uefi_ready() {  # uefi_ready NODE...: they have this machine's OVMF
+TIMER=/sys/module/kvm/parameters/min_timer_period_us TIMER_WAS=/run/min_timer_period_us
+uefi_ready() {  # uefi_ready NODE...: they have this machine's OVMF, and a timer too slow for iPXE until cluster_again
 	local node file
 	for node in "$@"; do
 		on "$node" mkdir -p /usr/share/OVMF
 		for file in /usr/share/OVMF/OVMF_{CODE,VARS}_4M.fd; do push "$node" "$file" "$file" || fail "OVMF on $node"; done
 		# docs/decisions/firmware.md: the lab's QEMU takes no interrupt while another is handled
-		on "$node" sh -c 'echo 10000000 > /sys/module/kvm/parameters/min_timer_period_us'
+		on "$node" sh -c "[ -e $TIMER_WAS ] || cat $TIMER > $TIMER_WAS; echo 10000000 > $TIMER"
 	done
 }
 
@@ -173,6 +174,7 @@ cluster_again() {
 		case $(node_state n1 "$node") in paused | quarantined) ctl n1 node resume "$node" || return ;; esac
 	done
 	for node in "$@"; do soon 240 is_state n1 "$node" up || return; done
+	for node in "$@"; do on "$node" sh -c "[ ! -e $TIMER_WAS ] || cat $TIMER_WAS > $TIMER" || return; done
 	ctl n1 config import "$config" && on n1 sh -c 'rm -rf /clusterstorage/vol1/*' || return
 	ctl n1 config export | on n1 cmp - "$config" || return
 	whole() { ctl n1 volume list --json | jq -e --argjson n $# '.volumes[0] | .state == "active" and (.attached | length) == $n' > /dev/null; }
