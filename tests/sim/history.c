@@ -21,7 +21,9 @@
 void sim_command(uint8_t node, uint8_t act, uint8_t subject, bool flag, const struct core_command *cmd)
 {
 	struct sim_command *h;
-	const int starts = cmd->kind == CORE_CMD_VM_START || cmd->kind == CORE_CMD_VM_MIGRATE ? sim_vm_of(cmd->name) : -1;
+	/* Nobody has asked for a move that balances the nodes. */
+	const bool asks = cmd->kind == CORE_CMD_VM_START || (cmd->kind == CORE_CMD_VM_MIGRATE && !cmd->uneven.what);
+	const int starts = asks ? sim_vm_of(cmd->name) : -1;
 	uint64_t cookie = 0;
 
 	if (!node || !sim.nodes[node].daemon || !sim_node_runs(node) ||
