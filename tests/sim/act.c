@@ -577,9 +577,15 @@ void sim_build(void)
 	}
 }
 
-/* Nodes may have left that were to reach a LUN for another: then its paths are mended like all else. */
+/* Nodes may have left that were to reach a LUN for another, or all others were removed: then its paths are mended like all else. */
 static bool some_leave(void)
 {
+	unsigned removed = 0;
+
+	for (uint8_t id = 1; id <= sim.count; id++)
+		removed += sim.removed[id];
+	if (removed + 1 >= sim.count)
+		return true;
 	for (uint32_t i = 0; i < sim.plan.count; i++)
 		if (sim.plan.steps[i].act == PLAN_NODE_LEAVE)
 			return true;

@@ -225,7 +225,9 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 	case CORE_FX_DISK_SETTLE:
 		return sim_file_move(node, run);
 	case CORE_FX_DISK_COPY:
-		sim_machine_read(node, fx->vm);
+		/* What a fenced owner reads goes nowhere. */
+		if (sim_may_write(node, fx->volume))
+			sim_machine_read(node, fx->vm);
 		/* fall through */
 	case CORE_FX_DISK_CREATE:
 	case CORE_FX_DISK_DELETE:

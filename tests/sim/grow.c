@@ -98,6 +98,9 @@ uint16_t sim_disk_do(uint8_t node, const struct sim_run *run)
 	/* It asks the owner, wherever that is; only on its own node it may. */
 	if (!sim.nodes[node].mounted[fx->volume])
 		return fx->kind == CORE_FX_DISK_GROW ? EACCES : ENOENT;
+	/* An owner that was fenced has it mounted still, and can change nothing there. */
+	if (sim.barred[fx->volume][node] && !sim_may_write(node, fx->volume))
+		return EIO;
 	if (fx->disk)
 		return sim_file_do(node, run); /* only the first one grows here */
 	if ((fx->kind == CORE_FX_DISK_CREATE || fx->kind == CORE_FX_DISK_COPY) && !g.image[vm])

@@ -360,6 +360,13 @@ static void joined(uint8_t node, const struct core_node *n)
 			sim_oracle_blame(n->id);
 }
 
+/* Its admission and its loss were ordered long ago, and are committed together now: what befell it in between counts. */
+static void lost_at_once(uint8_t id)
+{
+	if (sim.blamed_at[id] && sim.joined_at[id] == sim.now)
+		sim_oracle_blame(id);
+}
+
 /* Taken out: its end was proven; it is out: no target knows a key of it. */
 static void removed(uint8_t node, const struct core_trace *trace)
 {
@@ -474,6 +481,8 @@ static void decided(uint8_t node, const struct core_trace *trace)
 	sim_keys_trace(trace);
 	if (trace->object == CORE_OBJECT_NODE)
 		joined(node, core_node_find(&sim.nodes[node].r->st, trace->name));
+	if (trace->object == CORE_OBJECT_NODE && trace->before == CORE_NODE_JOINING && trace->after == CORE_NODE_LOST)
+		lost_at_once((uint8_t)(trace->name[1] - '0'));
 	if (trace->object == CORE_OBJECT_VM && trace->after == CORE_VM_UNUSED &&
 	    sim.freed_count < CL_ARRAY_LEN(sim.freed)) {
 		sim.freed[sim.freed_count].vm = (uint8_t)sim_vm_of(trace->name);
@@ -523,13 +532,20 @@ static const char *cause_text(const struct core_cause *cause)
 	return text;
 }
 
-/* The volume of one of its disks, on some node. */
-static bool mute_anywhere(const struct core_state *st, const struct core_vm *vm)
+/* The volume of one of its disks. */
+static bool mute_at(const struct core_state *st, const struct core_vm *vm, uint8_t node)
 {
 	for (uint8_t i = 0; i < vm->config.disk_count; i++)
-		for (uint8_t id = 1; id <= sim.count; id++)
-			if (sim_mute(id, sim_volume_named(st->volumes[vm->config.disks[i].volume].name)))
-				return true;
+		if (sim_mute(node, sim_volume_named(st->volumes[vm->config.disks[i].volume].name)))
+			return true;
+	return false;
+}
+
+static bool mute_anywhere(const struct core_state *st, const struct core_vm *vm)
+{
+	for (uint8_t id = 1; id <= sim.count; id++)
+		if (mute_at(st, vm, id))
+			return true;
 	return false;
 }
 
@@ -606,7 +622,7 @@ bool sim_oracle_converged(bool say, bool all)
 			      cause_text(&vm->cause));
 		if (vm->copies & ~(vm->run ? CORE_NODE_BIT(vm->node) : 0))
 			WAITS("VM %s: something of it may be left elsewhere", vm->config.name);
-		if (vm->run && sim_mute(vm->node, sim_volume_of((uint32_t)index)))
+		if (vm->run && mute_at(st, vm, vm->node))
 			WAITS("VM %s runs on node %u, which its LUN does not answer",
 			      vm->config.name, vm->node);
 		if (vm->run && !sim_executes(vm->node, (uint32_t)index))
