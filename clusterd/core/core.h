@@ -46,7 +46,7 @@ enum core_effect_kind {
 #define CORE_FLAG_COMMITTED (1u << 2)
 #define CORE_FLAG_AGAIN	    (1u << 3) /* DISK_CREATE asked before, outcome unknown: what is there is ours */
 #define CORE_FLAG_THROTTLE  (1u << 4) /* VM_MIGRATE: the guest may be held back */
-#define CORE_FLAG_KEEP	    (1u << 5) /* DISK_DELETE: the file stays, and is nobody's */
+#define CORE_FLAG_KEEP	    (1u << 5) /* DISK_DELETE: the file stays, and is nobody's.  VOL_LEAVE: the node's key stays */
 #define CORE_FLAG_HELD	    (1u << 6) /* VOL_JOIN: pr_key was registered before: where it is not, it was taken */
 #define CORE_FLAG_ADOPT	    (1u << 8) /* VOL_FORMAT: the volume is there already: nothing is formatted */
 #define CORE_FLAG_PAGED	    (1u << 9) /* VM_START: with its grant; the rest of its memory lies in a file at first */

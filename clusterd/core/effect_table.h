@@ -93,7 +93,7 @@ CORE_EFFECT(POWER_OFF, "power-off")
 CORE_EFFECT(POWER_TEST, "power-test")
 /*
  * volume, term, pr_key, flag FORCE (also while somebody uses it, or its LUN does not answer): csvd detach, own key removed. DONE: csvd
- * does not have it; the key may be left there where the LUN did not answer. FAILED: it is in use
+ * does not have it; the key may be left there where the LUN did not answer. FAILED: it is in use.  Flag KEEP: the key stays
  */
 CORE_EFFECT(VOL_LEAVE, "volume-leave")
 /* volume, pr_key: no key and no reservation is left on its LUN. Only once no node has it any more */

@@ -8,7 +8,8 @@
  * Decides: who lets go of it next, and when it is gone.  Assumes: no VM has a disk there, and none gets one
  * while v->remove is set (core_op_vm_create()).  So nothing on it needs a fence any more (core_volume_idle()).
  * Never: clears the LUN while a node that may live has a key there: the node would take that for its own fence; nor while one
- * whose key was taken may still run: then only the reservation keeps it from writing there when it wakes (barred()).
+ * whose key was taken may still run: then only the reservation keeps it from writing there when it wakes (barred()), so the
+ * others leave their keys there, too.
  *
  * forget (--force): the LUN may be gone for good.  An owner that cannot release it lets go of it all the same.
  */
@@ -97,6 +98,22 @@ static core_nodes users(const struct core_volume *v)
 	return v->attached | v->registered | v->maybe | CORE_NODE_BIT(v->owner);
 }
 
+/* A node that was proven dead by its keys alone, on some LUN, and of which nothing was heard since; or 0. */
+static uint8_t barred(const struct core_state *st)
+{
+	for (uint8_t id = 1; id <= CL_NODES_MAX && !CORE_MUTANT(255); id++) {
+		const struct core_node *n = &st->nodes[id];
+
+		if (st->power[id].off)
+			continue;
+		if ((n->state == CORE_NODE_FENCED || n->state == CORE_NODE_DOWN) && core_proof_only_bars(n->proof))
+			return id;
+		if (n->state == CORE_NODE_FENCING && st->level >= CORE_LEVEL_BARS)
+			return id;
+	}
+	return 0;
+}
+
 static void leave_start(struct core_state *st, uint16_t index, uint8_t node)
 {
 	struct core_effect *fx;
@@ -111,18 +128,9 @@ static void leave_start(struct core_state *st, uint16_t index, uint8_t node)
 	fx->pr_key = st->nodes[node].pr_key;
 	fx->term = st->volumes[index].term;
 	fx->flags = st->volumes[index].forget ? CORE_FLAG_FORCE : 0;
-}
-
-/* A node that was proven dead by its keys alone, and of which nothing was heard since; or 0. */
-static uint8_t barred(const struct core_state *st)
-{
-	for (uint8_t id = 1; id <= CL_NODES_MAX && !CORE_MUTANT(255); id++) {
-		const struct core_node *n = &st->nodes[id];
-
-		if ((n->state == CORE_NODE_FENCED || n->state == CORE_NODE_DOWN) && core_proof_only_bars(n->proof) && !st->power[id].off)
-			return id;
-	}
-	return 0;
+	/* The reservation ends with the last key (SPC-4 5.13.11.2.3). */
+	if (st->level >= CORE_LEVEL_BARS && barred(st) && !CORE_MUTANT(256))
+		fx->flags |= CORE_FLAG_KEEP;
 }
 
 /* In turn: the one before may not reach the LUN. */
@@ -165,6 +173,9 @@ void core_volume_removing(struct core_state *st, uint16_t index)
 	if (waits)
 		core_volume_set(st, v, v->state, core_cause(CORE_WHY_VOLUME_LEAVE_WAITS, waits, 0, 0));
 	if (left && !(waits && CORE_MUTANT(171))) /* planted: who does not answer has lost nothing */
+		return;
+	/* Also by force: one that comes late would take the keys of a volume that was brought back. */
+	if (st->level >= CORE_LEVEL_BARS && core_effect_find(st, CORE_FX_VOL_CLEAR, 0, index, CORE_NONE) && !CORE_MUTANT(257))
 		return;
 	waits = barred(st);
 	if (v->forget)

@@ -299,7 +299,7 @@ void cd_effect_vol_leave(struct cd_effect *fx)
 		return;
 	}
 	cd_effect_done(fx);
-	if (cd_paths_open(fx->lun, true, &paths, error, sizeof(error)) < 0)
+	if (fx->effect.flags & CORE_FLAG_KEEP || cd_paths_open(fx->lun, true, &paths, error, sizeof(error)) < 0)
 		return;
 	cd_path_keys_lock();
 	for (unsigned i = 0; i < paths.n; i++)

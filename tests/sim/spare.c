@@ -3,7 +3,8 @@
  * A volume without VMs, which operators take out of the cluster and bring back, while everything else goes on.  In one world
  * of eight, where only one volume has VMs; in no other, so that those stay as they were.
  *
- *   I21  who lets go of a volume does not use it, and when its LUN is cleared nobody has it but nodes that are proven dead
+ *   I21  who lets go of a volume does not use it, and when its LUN is cleared nobody has it but nodes that are proven dead;
+ *        a fenced node that has it mounted still is not let in by that
  */
 #include "tests/sim/sim.h"
 
@@ -52,6 +53,15 @@ void sim_spare_operate(uint8_t node)
 	sim_command(node, PLAN_ACT_NONE, 0, false, &cmd);
 }
 
+/* The reservation ends with the last key.  A node that was taken out of the cluster is gone by the operator's word. */
+static void still_barred(uint8_t node, uint32_t volume)
+{
+	for (uint8_t id = 1; id <= sim.count; id++)
+		if (sim.barred[volume][id] && !sim.let_in[volume][id] && sim.nodes[id].power && sim.nodes[id].mounted[volume] &&
+		    !sim.removed_seq[id] && sim_may_write(id, volume))
+			sim_fail("I21: node %u opens volume %u to node %u, which was fenced and has it mounted", node, volume, id);
+}
+
 void sim_spare_leaves(uint8_t node, const struct core_effect *fx)
 {
 	struct sim_node *n = &sim.nodes[node];
@@ -65,8 +75,10 @@ void sim_spare_leaves(uint8_t node, const struct core_effect *fx)
 			sim_fail("I21: node %u lets go of volume %u, and v%u uses it", node, fx->volume, vm);
 	n->attached[fx->volume] = n->layouts[fx->volume] = n->mounted[fx->volume] = false;
 	sim.mount_held[fx->volume][node] = false;
-	if (!sim_mute(node, fx->volume) && lun->registered[nexus] && lun->key[nexus] == fx->pr_key)
-		model_lun_register(lun, nexus, fx->pr_key, 0, true, true);
+	if (fx->flags & CORE_FLAG_KEEP || sim_mute(node, fx->volume) || !lun->registered[nexus] || lun->key[nexus] != fx->pr_key)
+		return;
+	model_lun_register(lun, nexus, fx->pr_key, 0, true, true);
+	still_barred(node, fx->volume);
 }
 
 /* Somebody else's keys keep it: with force only while their node lives, as its heartbeat there shows. */
@@ -107,5 +119,6 @@ uint16_t sim_spare_clear(uint8_t node, const struct core_effect *fx)
 		return EIO;
 	sim_spare_keys_end(node, fx);
 	model_lun_register(&sim.luns[fx->volume], sim_nexus(node, fx->volume), fx->pr_key, 0, true, true);
+	still_barred(node, fx->volume);
 	return 0;
 }

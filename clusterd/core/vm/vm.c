@@ -711,6 +711,9 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 			core_cause(vm->cause.reason, vm->cause.node, vm->cause.n1, vm->cause.n2));
 		core_job_end(st, &vm->job, true, "deleted");
 		core_vm_clear(vm);
+		/* Its last node may yet turn out to have kept the lease: core_vm_node_over() must find this place then. */
+		if (st->level >= CORE_LEVEL_SLOTS && !CORE_MUTANT(122))
+			break;
 		while (st->vm_count && st->vms[st->vm_count - 1].state == CORE_VM_UNUSED && !st->vms[st->vm_count - 1].lapsed)
 			st->vm_count--;
 		break;
