@@ -4,7 +4,7 @@ noinst_PROGRAMS += %D%/csvio
 %C%_csvio_CFLAGS = $(AM_CFLAGS) -pthread
 %C%_csvio_LDFLAGS = -pthread
 %C%_csvio_LDADD = $(LIBCSV_LIBS)
-EXTRA_DIST += %D%/boot %D%/io %D%/migrate %D%/benchlab.py %D%/README.md %D%/vmm \
+EXTRA_DIST += %D%/boot %D%/io %D%/migrate %D%/benchlab.py %D%/README.md %D%/vmm %D%/tunnel \
 	%D%/versus/README.md %D%/versus/peers.py %D%/versus/net.py
 noinst_PROGRAMS += %D%/fusewrites
 %C%_fusewrites_SOURCES = %D%/fusewrites.c

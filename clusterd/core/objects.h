@@ -79,6 +79,7 @@
 #define CORE_LEVEL_CHECK      8u /* ... a VM is restarted when a service in its guest has failed */
 #define CORE_LEVEL_BARS	      8u /* ... a volume that is removed keeps its reservation while a fenced node may wake */
 #define CORE_LEVEL_SLOTS      8u /* ... a deleted VM's number is remembered, with who may have left a lease in its place */
+#define CORE_LEVEL_STREAMS    8u /* ... tunnels speak in frames, over several connections */
 #define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u

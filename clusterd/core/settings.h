@@ -52,3 +52,7 @@ CORE_SETTING("tie-break", settings.tie_break, 0, 1, 0, "",
 	     "1: of an even number of nodes without a witness one has no vote, so that one half of a split goes on")
 CORE_SETTING("migration-mbps", settings.migration_mbps, 0, 100000, 0, "MB/s",
 	     "each live migration sends no more than this (0: no limit)")
+CORE_SETTING("migration-streams", settings.migration_streams, 0, 8, 0, "",
+	     "connections of each live migration (0: one for every four CPUs of its source, at most 4)")
+CORE_SETTING("migration-compress", settings.migration_compress, 0, 1, 0, "",
+	     "1: live migrations compress memory with LZ4 while that is faster than sending it as it is")

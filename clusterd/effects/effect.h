@@ -53,7 +53,8 @@ struct cd_effect {
 	uint8_t devices;  /* enum core_guest_device */
 	uint32_t map_mib, grant_mib, reverts; /* as in struct core_vm */
 	bool typed;		 /* every vmm knows machine types */
-	uint32_t migration_mbps; /* the setting */
+	bool framed; /* CORE_LEVEL_STREAMS */
+	uint32_t migration_mbps, migration_streams, migration_compress; /* the settings */
 	char disk_volumes[CORE_DISKS_HELD][CL_NAME_MAX];
 	char copy_volume[CL_NAME_MAX], copy_path[CORE_PATH_MAX]; /* DISK_COPY: from where */
 	uint32_t layers[CORE_LAYERS_MAX]; /* numbers of the files that a disk is made of, from the one that is written; DISK_COPY: of that one */

@@ -132,7 +132,10 @@ static struct cd_tunnel tunnel_of(const struct cd_effect *fx)
 				   .peer = fx->peer,
 				   .admission = fx->peer_admission,
 				   .uid = TUNNEL_UID(fx->effect.vm),
-				   .roleless = fx->roleless };
+				   .roleless = fx->roleless,
+				   .framed = fx->framed,
+				   .streams = fx->migration_streams,
+				   .compress = fx->migration_compress != 0 };
 }
 
 /* Listens on a port that nobody else listens on: the socket, or -EADDRINUSE. */

@@ -205,6 +205,9 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->reverts = st->vms[e->vm].reverts;
 		fx->typed = st->level >= CORE_LEVEL_MACHINES;
 		fx->migration_mbps = st->settings.migration_mbps;
+		fx->framed = st->level >= CORE_LEVEL_STREAMS;
+		fx->migration_streams = st->settings.migration_streams;
+		fx->migration_compress = st->settings.migration_compress;
 		fx->map_mib = st->vms[e->vm].map_mib;
 		fx->grant_mib = st->vms[e->vm].grant_mib;
 		fx->saving_ms = cd->effects->saving_ms[e->vm];

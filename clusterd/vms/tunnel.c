@@ -18,17 +18,27 @@
 #include "common/cl_cleanup.h"
 
 #define REPORT_MS 45000 /* more than the tunnel takes to connect and for the handshake */
+#define CPUS_PER_STREAM	 4
+#define STREAMS_AUTO_MAX 4
 
 /* Numbers of what it is passed (exec.h). */
 #define STREAM_FD "3"
 #define OTHER_FD  "4"
 
+/* One processor encrypts about 10 Gbit/s; the others are for VMs. */
+static unsigned streams_of(const struct cd_tunnel *t)
+{
+	long n = sysconf(_SC_NPROCESSORS_ONLN) / CPUS_PER_STREAM;
+
+	return t->streams ? t->streams : n < 1 ? 1 : n > STREAMS_AUTO_MAX ? STREAMS_AUTO_MAX : (unsigned)n;
+}
+
 static int spawn(const struct cd_tunnel *t, const char *how, const char *where, const char *report,
 		 int stream_fd, int other_fd)
 {
 	char program[CD_PATH_MAX], tls[CD_PATH_MAX], log[CD_PATH_MAX], uid[16], admission[24],
-		cgroup[CL_NAME_MAX + 16];
-	const char *argv[20] = { program, "--tls",    tls,	 "--peer", t->peer, "--uid",
+		cgroup[CL_NAME_MAX + 16], streams[16];
+	const char *argv[24] = { program, "--tls",    tls,	 "--peer", t->peer, "--uid",
 				 uid,	  "--stream", STREAM_FD, how,	   where };
 	CL_CLEANUP_CLOSE int log_fd = -1;
 	unsigned n = 11; /* of argv */
@@ -44,6 +54,14 @@ static int spawn(const struct cd_tunnel *t, const char *how, const char *where, 
 	}
 	if (t->roleless)
 		argv[n++] = "--roleless";
+	if (t->framed) {
+		argv[n++] = "--framed";
+		argv[n++] = "--streams";
+		argv[n++] = streams;
+	}
+	if (t->framed && t->compress)
+		argv[n++] = "--compress";
+	snprintf(streams, sizeof(streams), "%u", streams_of(t));
 	cd_path_program(program, sizeof(program), "vmm-tunnel");
 	cd_path(tls, sizeof(tls), CD_DIR_STATE, "tls");
 	cd_path(log, sizeof(log), CD_DIR_RUN, "vm/%s/tunnel.log", t->vm);

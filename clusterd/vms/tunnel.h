@@ -16,6 +16,9 @@ struct cd_tunnel {
 	uint64_t admission;    /* ... by the number in its certificate */
 	uid_t uid;	       /* user of the tunnel: not the VM's */
 	bool roleless;	       /* accepts a peer whose release knows no roles */
+	bool framed;	       /* the peer's release knows frames; only then do the next two count, at the source */
+	unsigned streams;      /* 0: by this node's processors */
+	bool compress;
 };
 
 /*

@@ -55,6 +55,7 @@ third_party() {
 	rfb/*) ret='vmm/display/*_vnc.c' ;;
 	libnbd.h) ret='clusterd/ctl/*_nbd.c' ;;
 	png.h) ret='vmm/display/*_png.c' ;;
+	lz4.h) ret='vmm/tunnel/*_lz4.c' ;;
 	libxml/*) ret='fencing/agent/*_xml.c services/agent/*_xml.c clusterd/import/*_xml.[ch]' ;;
 	jansson.h)
 		# what the pure parts of clusterd (core, log, replica) and of the others may not see

@@ -8,7 +8,6 @@ libvmm_migration_a_SOURCES = \
 	%D%/mig_machine.c %D%/mig_machine.h
 libvmm_migration_io_a_SOURCES = \
 	%D%/link.c %D%/file.c %D%/link.h \
-	%D%/accept.c %D%/accept.h \
 	%D%/send.c %D%/send.h \
 	%D%/recv.c %D%/recv.h \
 	%D%/throttle.c %D%/throttle.h \

@@ -8,6 +8,8 @@
  * access to the network.  It does not look at what it carries.  It opens the credentials as root,
  * then becomes a user of its own and opens nothing more.
  *
+ * With --framed the VM travels over several connections at once (stripes.h), and the replies over the first.
+ *
  * It ends when either side does, after delivering what the vmm wrote.
  */
 #include <errno.h>
@@ -31,13 +33,15 @@
 #include "common/cl_tls.h"
 #include "common/cl_types.h"
 #include "config.h"
-#include "vmm/migration/accept.h"
 #include "vmm/sandbox/sandbox.h"
+#include "vmm/tunnel/accept.h"
+#include "vmm/tunnel/stripes.h"
 
 #define EXIT_USAGE   2
 #define CHUNK_BYTES  (256u << 10)
 #define CONNECT_MS   10000
 #define HANDSHAKE_MS 30000
+#define UNSENT_BYTES (128 << 10) /* what waits in the kernel when the guest is paused makes its pause longer */
 #define DRAIN_MS     5000
 
 struct options {
@@ -46,12 +50,14 @@ struct options {
 	uint64_t admission; /* the number in the peer's certificate */
 	uid_t uid;
 	int stream_fd, report_fd, listen_fd; /* -1: not given */
-	bool roleless;
+	bool roleless, framed, compress;
+	unsigned streams;
 };
 
 struct tunnel {
-	struct cl_tls *tls;
-	int stream_fd;
+	const struct options *o;
+	struct vmm_stripes stripes; /* without frames: one connection */
+	unsigned accepted;
 	int over_fd; /* eventfd: one direction has ended */
 };
 
@@ -59,7 +65,8 @@ static int usage(FILE *to, int status)
 {
 	(void)fprintf(
 		to, "usage: vmm-tunnel --tls DIR --peer NODE [--admission N] --uid UID --stream FD"
-		    " {--listen FD | --connect ADDRESS:PORT [--report FD]} [--roleless]\n");
+		    " {--listen FD | --connect ADDRESS:PORT [--report FD]} [--roleless]"
+		    " [--framed [--streams N] [--compress]]\n");
 	return status;
 }
 
@@ -113,10 +120,13 @@ static int options_parse(int argc, char **argv, struct options *o)
 					       { "listen", required_argument, NULL, 'l' },
 					       { "connect", required_argument, NULL, 'c' },
 					       { "roleless", no_argument, NULL, 'n' },
+					       { "framed", no_argument, NULL, 'f' },
+					       { "streams", required_argument, NULL, 'N' },
+					       { "compress", no_argument, NULL, 'z' },
 					       { "help", no_argument, NULL, 'h' },
 					       { "version", no_argument, NULL, 'V' },
 					       { 0 } };
-	unsigned long uid = 0, admission = 0;
+	unsigned long uid = 0, admission = 0, streams = 1;
 	int c, r = 0;
 
 	while (r == 0 && (c = getopt_long(argc, argv, "", longs, NULL)) != -1) {
@@ -148,6 +158,15 @@ static int options_parse(int argc, char **argv, struct options *o)
 		case 'n':
 			o->roleless = true;
 			break;
+		case 'f':
+			o->framed = true;
+			break;
+		case 'N':
+			r = number(optarg, VMM_STREAMS_MAX, &streams);
+			break;
+		case 'z':
+			o->compress = true;
+			break;
 		case 'h':
 			exit(usage(stdout, EXIT_SUCCESS));
 		case 'V':
@@ -159,6 +178,9 @@ static int options_parse(int argc, char **argv, struct options *o)
 	}
 	o->uid = (uid_t)uid;
 	o->admission = admission;
+	o->streams = (unsigned)streams;
+	if (!streams || (!o->framed && (streams > 1 || o->compress)))
+		return -EINVAL;
 	if (r < 0 || optind != argc || !o->tls_dir || !o->peer || !cl_name_valid(o->peer) || !uid ||
 	    o->stream_fd < 0 || (o->listen_fd >= 0) == (o->address != NULL))
 		return -EINVAL;
@@ -178,44 +200,70 @@ static void report(const struct options *o, const char *text)
 		close(o->report_fd);
 }
 
-static struct cl_tls *connect_peer(const struct options *o, struct cl_tls_creds *creds)
+/* Before the first byte from the other side is read. */
+static bool confine(const struct options *o)
 {
-	struct cl_tls *tls = NULL;
-	char text[256], *error = NULL;
-	int fd = cl_tcp_connect(o->address, o->port, CONNECT_MS), r;
+	CL_CLEANUP_FREE char *error = NULL;
 
-	if (fd < 0) {
-		snprintf(text, sizeof(text), "cannot connect to %s port %u: %s", o->address,
-			 o->port, strerror(-fd));
-		report(o, text);
-		return NULL;
-	}
-	/* Before the first byte from the other side is read. */
-	if (vmm_sandbox_filter(VMM_THREAD_TUNNEL, &error) < 0) {
-		close(fd);
-		report(o, error ? error : "out of memory");
-		free(error);
-		return NULL;
-	}
-	r = cl_tls_connect(creds, fd, HANDSHAKE_MS, &tls);
+	if (vmm_sandbox_filter(VMM_THREAD_TUNNEL, &error) == 0)
+		return true;
+	report(o, error ? error : "out of memory");
+	return false;
+}
+
+/* Takes over fd. */
+static bool handshake(struct tunnel *t, struct cl_tls_creds *creds, int fd, unsigned index)
+{
+	const struct options *o = t->o;
+	struct cl_tls **tls = &t->stripes.tls[index];
+	uint8_t greeting[VMM_GREETING_BYTES];
+	int r = cl_tls_connect(creds, fd, HANDSHAKE_MS, tls);
+	char text[256];
+
 	if (r) {
-		close(fd);
 		snprintf(text, sizeof(text), "TLS with %s port %u: %s", o->address, o->port,
 			 r == -EKEYREJECTED ? cl_tls_refusal()
 			 : r == -EPROTO	    ? "the handshake failed"
 					    : strerror(-r));
 		report(o, text);
-		return NULL;
+		return false;
 	}
-	if (!cl_tls_peer_is(tls, o->peer, o->admission)) {
+	if (!cl_tls_peer_is(*tls, o->peer, o->admission)) {
 		snprintf(text, sizeof(text), "%s port %u: %s", o->address, o->port,
 			 cl_tls_refusal());
 		report(o, text);
-		cl_tls_free(tls);
-		return NULL;
+		return false;
 	}
+	/* If the peer has hung up, the vmm finds that out. */
+	vmm_greeting_encode((struct vmm_greeting){ (uint8_t)index, (uint8_t)o->streams }, greeting);
+	if (o->framed)
+		(void)cl_tls_write(*tls, greeting, sizeof(greeting));
+	return true;
+}
+
+static bool connect_peer(struct tunnel *t, struct cl_tls_creds *creds)
+{
+	const struct options *o = t->o;
+	int fds[VMM_STREAMS_MAX];
+	char text[256];
+
+	for (unsigned i = 0; i < o->streams; i++) {
+		fds[i] = cl_tcp_connect(o->address, o->port, CONNECT_MS);
+		if (fds[i] < 0) {
+			snprintf(text, sizeof(text), "cannot connect to %s port %u: %s", o->address,
+				 o->port, strerror(-fds[i]));
+			report(o, text);
+			return false;
+		}
+	}
+	if (!confine(o))
+		return false;
+	for (unsigned i = 0; i < o->streams; i++)
+		if (!handshake(t, creds, fds[i], i))
+			return false;
+	t->stripes.count = o->streams;
 	report(o, "");
-	return tls;
+	return true;
 }
 
 static void on_refused(void *arg, const char *text)
@@ -223,35 +271,64 @@ static void on_refused(void *arg, const char *text)
 	cl_warning("waiting for a migration: %s", text);
 }
 
-static struct cl_tls *accept_peer(const struct options *o, struct cl_tls_creds *creds)
+/* The first connection says how many there are. */
+static int greeting_read(const struct tunnel *t, struct cl_tls *tls, struct vmm_greeting *ret)
 {
+	uint8_t bytes[VMM_GREETING_BYTES];
+	int r;
+
+	cl_tls_timeout_set(tls, HANDSHAKE_MS);
+	r = cl_tls_read(tls, bytes, sizeof(bytes));
+	cl_tls_timeout_set(tls, 0);
+	r = r ? r : vmm_greeting_decode(ret, bytes);
+	if (r == 0 && t->accepted && (ret->count != t->stripes.count || t->stripes.tls[ret->index]))
+		return -EBADMSG;
+	return r;
+}
+
+static bool on_accepted(void *arg, struct cl_tls *tls)
+{
+	struct tunnel *t = arg;
+	struct vmm_greeting g = { 0, 1 };
+	int r = t->o->framed ? greeting_read(t, tls, &g) : 0;
+
+	if (r) {
+		cl_error("node %s: %s", t->o->peer, r == -EBADMSG ? "its tunnel's greeting is malformed" : strerror(-r));
+		cl_tls_free(tls);
+		t->stripes.count = 0;
+		return true;
+	}
+	t->stripes.tls[g.index] = tls;
+	t->stripes.count = g.count;
+	return ++t->accepted == g.count;
+}
+
+static bool accept_peer(struct tunnel *t, struct cl_tls_creds *creds)
+{
+	const struct options *o = t->o;
 	const struct vmm_accept_params params = { .creds = creds,
 						  .listen_fd = o->listen_fd,
 						  .stop_fd = o->stream_fd,
 						  .peer = o->peer,
 						  .admission = o->admission,
 						  .timeout_ms = HANDSHAKE_MS,
-						  .refused = on_refused };
-	struct cl_tls *tls;
-	char *error = NULL;
+						  .refused = on_refused,
+						  .accepted = on_accepted,
+						  .arg = t };
 
-	if (vmm_sandbox_filter(VMM_THREAD_TUNNEL, &error) < 0) {
-		report(o, error ? error : "out of memory");
-		free(error);
-		return NULL;
-	}
-	tls = vmm_accept(&params);
+	if (!confine(o) || !vmm_accept(&params) || !t->stripes.count)
+		return false;
 	close(o->listen_fd);
-	if (tls)
-		cl_notice("a migration comes from node %s", cl_tls_peer_name(tls));
-	return tls;
+	cl_notice("a migration comes from node %s", o->peer);
+	return true;
 }
 
 /* No delay; and keep-alives, which find out within half a minute that an idle peer lost power. */
 static void tune(int fd)
 {
-	int one = 1, idle_s = 10, every_s = 5, times = 4;
+	int one = 1, idle_s = 10, every_s = 5, times = 4, unsent = UNSENT_BYTES;
 
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent));
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &every_s, sizeof(every_s));
@@ -268,22 +345,47 @@ static void over(const struct tunnel *t)
 	(void)!write(t->over_fd, &one, sizeof(one));
 }
 
-/* From the vmm to the peer.  When the vmm closes the stream, all is sent before the tunnel ends. */
-static void *up_main(void *arg)
+static void plain_send(const struct vmm_stripes *s)
 {
-	const struct tunnel *t = arg;
-	char *buf = malloc(CHUNK_BYTES);
+	CL_CLEANUP_FREE char *buf = malloc(CHUNK_BYTES);
 
 	for (;;) {
-		ssize_t n = buf ? read(t->stream_fd, buf, CHUNK_BYTES) : 0;
+		ssize_t n = buf ? read(s->stream_fd, buf, CHUNK_BYTES) : 0;
 
 		if (n < 0 && errno == EINTR)
 			continue;
-		if (n <= 0 || cl_tls_write(t->tls, buf, (size_t)n) < 0)
-			break;
+		if (n <= 0 || cl_tls_write(s->tls[0], buf, (size_t)n) < 0)
+			return;
 	}
-	free(buf);
-	cl_tls_shutdown(t->tls);
+}
+
+static void plain_receive(const struct vmm_stripes *s)
+{
+	CL_CLEANUP_FREE char *buf = malloc(CHUNK_BYTES);
+
+	for (;;) {
+		ssize_t n = buf ? cl_tls_read_some(s->tls[0], buf, CHUNK_BYTES) : -EPIPE;
+
+		if (n <= 0 || cl_socket_send(s->stream_fd, buf, (size_t)n) < 0)
+			return;
+	}
+}
+
+/* From the vmm to the peer.  When the vmm closes the stream, all is sent before the tunnel ends. */
+static void *up_main(void *arg)
+{
+	struct tunnel *t = arg;
+	struct vmm_stripes *s = &t->stripes;
+
+	if (t->o->framed && t->o->address) {
+		vmm_stripes_send(s);
+		cl_notice("sent %llu bytes as %llu, streams: %u", (unsigned long long)s->plain_bytes,
+			  (unsigned long long)s->wire_bytes, s->count);
+	} else {
+		plain_send(s);
+	}
+	for (unsigned i = 0; i < s->count; i++)
+		cl_tls_shutdown(s->tls[i]);
 	over(t);
 	return NULL;
 }
@@ -291,17 +393,16 @@ static void *up_main(void *arg)
 /* From the peer to the vmm.  What the peer sent before its end stays readable in the vmm's socket. */
 static void *down_main(void *arg)
 {
-	const struct tunnel *t = arg;
-	char *buf = malloc(CHUNK_BYTES);
+	struct tunnel *t = arg;
+	int r = 0;
 
-	for (;;) {
-		ssize_t n = buf ? cl_tls_read_some(t->tls, buf, CHUNK_BYTES) : -EPIPE;
-
-		if (n <= 0 || cl_socket_send(t->stream_fd, buf, (size_t)n) < 0)
-			break;
-	}
-	free(buf);
-	(void)shutdown(t->stream_fd, SHUT_RDWR);
+	if (t->o->framed && !t->o->address)
+		r = vmm_stripes_receive(&t->stripes);
+	else
+		plain_receive(&t->stripes);
+	if (r)
+		cl_error("node %s: %s", t->o->peer, r == -EBADMSG ? "a frame from its tunnel is malformed" : strerror(-r));
+	(void)shutdown(t->stripes.stream_fd, SHUT_RDWR);
 	over(t);
 	return NULL;
 }
@@ -309,7 +410,7 @@ static void *down_main(void *arg)
 static void carry(struct tunnel *t)
 {
 	/* stream_fd: only POLLHUP, which comes even while data is still unread. */
-	struct pollfd p[2] = { { .fd = t->stream_fd }, { .fd = t->over_fd, .events = POLLIN } };
+	struct pollfd p[2] = { { .fd = t->stripes.stream_fd }, { .fd = t->over_fd, .events = POLLIN } };
 	pthread_t up, down;
 	uint64_t n, ended = 0;
 
@@ -328,7 +429,7 @@ static void carry(struct tunnel *t)
 int main(int argc, char **argv)
 {
 	struct options o = { .stream_fd = -1, .report_fd = -1, .listen_fd = -1 };
-	struct tunnel t = { 0 };
+	struct tunnel t = { .o = &o };
 	struct cl_tls_creds *creds;
 	char *error = NULL;
 
@@ -343,12 +444,12 @@ int main(int argc, char **argv)
 		return EXIT_FAILURE;
 	}
 	cl_tls_creds_roleless_set(creds, o.roleless);
-	t.stream_fd = o.stream_fd;
+	t.stripes = (struct vmm_stripes){ .stream_fd = o.stream_fd, .compress = o.compress };
 	t.over_fd = eventfd(0, EFD_CLOEXEC);
-	t.tls = o.address ? connect_peer(&o, creds) : accept_peer(&o, creds);
-	if (!t.tls || t.over_fd < 0)
+	if (t.over_fd < 0 || !(o.address ? connect_peer(&t, creds) : accept_peer(&t, creds)))
 		return EXIT_FAILURE;
-	tune(cl_tls_fd(t.tls));
+	for (unsigned i = 0; i < t.stripes.count; i++)
+		tune(cl_tls_fd(t.stripes.tls[i]));
 	carry(&t);
 	return EXIT_SUCCESS;
 }

@@ -27,6 +27,8 @@ BUILD = os.path.realpath(os.environ.get("top_builddir") or os.path.join(TOP, "bu
 VMM = os.path.join(BUILD, "vmm/vmm")
 os.environ["VMM_TUNNEL"] = os.path.join(BUILD, "vmm/tunnel/vmm-tunnel")
 sys.dont_write_bytecode = True
+from certificates import certificates  # noqa: E402
+
 loader = importlib.machinery.SourceFileLoader("vmmctl", os.path.join(TOP, "tests/lab/vmm/vmmctl"))
 vmmctl = importlib.util.module_from_spec(importlib.util.spec_from_loader("vmmctl", loader))
 loader.exec_module(vmmctl)
@@ -264,28 +266,6 @@ def check_output(what, *parts):
     need(n > 50, f"{what}: memory right, counter and clock rise over {n} lines")
 
 
-def certificates(top):
-    script = """
-set -e
-cd "$1"
-for ca in good bad; do
-    openssl ecparam -name prime256v1 -genkey -noout -out $ca.key
-    openssl req -x509 -new -key $ca.key -subj "/CN=$ca" -days 30 -out $ca.pem
-done
-for n in n1:good n2:good bad:bad csvd:good none:good; do
-    d=tls-${n%:*}; ca=${n#*:}; cn=${n%:*}; role=migration
-    case $cn in bad) cn=n2 ;; csvd) cn=n2 role=csvd ;; none) cn=n2 role= ;; esac
-    mkdir $d
-    openssl ecparam -name prime256v1 -genkey -noout -out $d/migration.key
-    openssl req -new -key $d/migration.key -subj "/CN=$cn${role:+/OU=$role}" |
-        openssl x509 -req -CA $ca.pem -CAkey $ca.key -set_serial 2 -days 30 -out $d/migration.pem
-    cp $ca.pem $d/ca.pem
-    chmod 600 $d/*
-done
-"""
-    subprocess.run(["sh", "-c", script, "sh", top], check=True, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
-
-
 class Test:
     def __init__(self, top):
         self.top, self.n, self.port = top, 0, 7410
@@ -303,11 +283,11 @@ class Test:
             raise Failed(f"{role}: the vmm does not start: {v.text().strip()}")
         return v
 
-    def incoming(self, role, tls="n2", peer="n1", **kw):
+    def incoming(self, role, tls="n2", peer="n1", framed=True, **kw):
         self.port += 1
         v = self.started(role, options=["--incoming"], **kw)
         wait("the destination waits", lambda: v.state() == "incoming")
-        v.control.call("receive", log=v.log, at=f"127.0.0.1:{self.port}", peer=peer, tls=f"{self.top}/tls-{tls}")
+        v.control.call("receive", log=v.log, at=f"127.0.0.1:{self.port}", peer=peer, tls=f"{self.top}/tls-{tls}", framed=framed)
         return v
 
     def dismiss(self, v):
@@ -377,7 +357,7 @@ class Test:
 
     def live(self, a, tls, peer, generation, **kw):
         """a moves to a new vmm, as the cluster would have it: commit, then resume with the next generation."""
-        b = self.incoming("in", tls=tls, peer=peer, generation=generation - 1)
+        b = self.incoming("in", tls=tls, peer=peer, generation=generation - 1, framed=kw.get("framed", True))
         self.migrate(a, peer=tls, **kw)
         e = a.control.event("migration-switched", "migration-failed")
         need(e["event"] == "migration-switched", f"switched: {e}")
@@ -434,6 +414,9 @@ class Test:
         other = self.incoming("other", memory_mib=96)
         self.fails(a, "64 MiB of memory, configured here are 96", "another machine")
         need(other.ended() == 1, "that destination ends with an error")
+        newer = self.incoming("newer")
+        self.fails(a, "closed", "a source that knows no frames", framed=False)
+        need(newer.ended() == 1 and "greeting is malformed" in newer.text(), "that destination says so")
         noise = self.incoming("noise")
         with socket.create_connection(("127.0.0.1", self.port)) as s:
             s.sendall(b"GET / HTTP/1.0\r\n\r\n" * 100)
@@ -445,7 +428,7 @@ class Test:
         """Who connects and says nothing, however many, does not keep the peer out or waiting for their time-out."""
         b = self.incoming("besieged")
         silent = [socket.create_connection(("127.0.0.1", self.port)) for _ in range(12)]
-        self.migrate(a)
+        self.migrate(a, streams=8)
         e = a.control.event("migration-switched", "migration-failed")
         need(e["event"] == "migration-switched" and "timed out" not in b.text(), "the peer came in past silent strangers")
         b.control.event("migration-ready")
@@ -457,7 +440,7 @@ class Test:
 
     def cancel(self, a):
         b = self.incoming("cancelled")
-        self.migrate(a, bandwidth_bps=200000)
+        self.migrate(a, bandwidth_bps=200000, streams=4)
         need(a.state() == "migrating", "a slow migration is under way")
         a.control.call("migrate-cancel")
         e = a.control.event("migration-failed")
@@ -468,7 +451,7 @@ class Test:
 
     def killed(self, a):
         b = self.incoming("killed")
-        self.migrate(a, bandwidth_bps=200000)
+        self.migrate(a, bandwidth_bps=200000, streams=4)
         wait("memory is under way", lambda: a.control.call("status").get("migration", {}).get("sent", 0) > 500000 or
              b.control.call("status").get("migration", {}).get("received", 0) > 500000)
         b.proc.send_signal(signal.SIGKILL)
@@ -909,9 +892,9 @@ class Test:
             skip(f"the guest does not run on this machine's KVM: {a.text().strip()[-200:]}")
         self.sandbox(a)
         self.second(a)
-        b = self.live(a, "n2", "n1", 2, verify=True)
-        c = self.live(b, "n1", "n2", 3, verify=True)
-        d = self.live(c, "n2", "n1", 4)
+        b = self.live(a, "n2", "n1", 2, verify=True, streams=8)
+        c = self.live(b, "n1", "n2", 3, verify=True, streams=3, compress=True)
+        d = self.live(c, "n2", "n1", 4, framed=False)
         e = self.live(d, "n1", "n2", 5)
         check_output("over four moves", a.said, b.said, c.said, d.said, e.said)
         self.must_fail(e)

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Accepts the connection of an incoming migration.
+ * Accepts the connections of an incoming migration.
  */
-#ifndef VMM_MIGRATION_ACCEPT_H
-#define VMM_MIGRATION_ACCEPT_H
+#ifndef VMM_TUNNEL_ACCEPT_H
+#define VMM_TUNNEL_ACCEPT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct cl_tls;
@@ -19,13 +20,15 @@ struct vmm_accept_params {
 	int timeout_ms;	  /* for a handshake */
 	/* Called on the caller's thread for each refused connection; text is one line. */
 	void (*refused)(void *arg, const char *text);
+	/* Likewise for each connection of the peer's, which it takes over.  True: no more is to come. */
+	bool (*accepted)(void *arg, struct cl_tls *tls);
 	void *arg;
 };
 
 /*
- * Waits for the peer; others are refused and delay nothing.  NULL when stop_fd is readable, or on
+ * Waits for the peer; others are refused and delay nothing.  False when stop_fd is readable, or on
  * an error (errno).  Blocking.
  */
-struct cl_tls *vmm_accept(const struct vmm_accept_params *params);
+bool vmm_accept(const struct vmm_accept_params *params);
 
 #endif

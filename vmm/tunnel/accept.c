@@ -3,11 +3,11 @@
  * Finds the expected peer among those that connect.
  *
  * Anybody may connect, and a silent client costs a handshake's whole time-out.  So each connection
- * has a thread for its handshake, and the first that proves to be the peer wins.  At most
+ * has a thread for its handshake, and those that prove to be the peer's are handed on.  At most
  * ATTEMPTS_MAX at once: when all are taken, the oldest that had GRACE_MS is dropped for the next,
  * so that silent clients cannot keep the peer out.
  */
-#include "vmm/migration/accept.h"
+#include "vmm/tunnel/accept.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -125,8 +125,8 @@ static bool attempt_over(struct acceptor *acceptor, struct attempt *a)
 	return over;
 }
 
-/* Looks at finished handshakes: returns the peer's session, or NULL and frees their slots. */
-static struct cl_tls *finished_take(struct acceptor *acceptor)
+/* Looks at finished handshakes: hands on the peer's and frees their slots.  True: that was its last. */
+static bool finished_take(struct acceptor *acceptor)
 {
 	const struct vmm_accept_params *params = acceptor->params;
 	char text[224];
@@ -137,11 +137,11 @@ static struct cl_tls *finished_take(struct acceptor *acceptor)
 		if (!attempt_over(acceptor, a))
 			continue;
 		if (a->tls && cl_tls_peer_is(a->tls, params->peer, params->admission)) {
-			struct cl_tls *tls = a->tls;
-
 			pthread_join(a->thread, NULL);
 			a->fd = -1;
-			return tls;
+			if (params->accepted(params->arg, a->tls))
+				return true;
+			continue;
 		}
 		if (a->tls)
 			snprintf(text, sizeof(text), "a node was refused: %s", cl_tls_refusal());
@@ -153,25 +153,25 @@ static struct cl_tls *finished_take(struct acceptor *acceptor)
 		params->refused(params->arg, text);
 		attempt_end(a);
 	}
-	return NULL;
+	return false;
 }
 
-struct cl_tls *vmm_accept(const struct vmm_accept_params *params)
+bool vmm_accept(const struct vmm_accept_params *params)
 {
 	struct acceptor acceptor = { .params = params, .lock = PTHREAD_MUTEX_INITIALIZER };
 	struct pollfd p[3] = { { .fd = params->stop_fd, .events = POLLIN },
 			       { .events = POLLIN },
 			       { .fd = params->listen_fd, .events = POLLIN } };
-	struct cl_tls *tls = NULL;
+	bool all = false;
 	uint64_t n;
 
 	for (unsigned i = 0; i < ATTEMPTS_MAX; i++)
 		acceptor.attempts[i].fd = -1;
 	acceptor.over_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (acceptor.over_fd < 0)
-		return NULL;
+		return false;
 	p[1].fd = acceptor.over_fd;
-	while (!tls) {
+	while (!all) {
 		int n_ready = poll(p, CL_ARRAY_LEN(p), -1);
 
 		if (n_ready < 0 && errno != EINTR)
@@ -182,8 +182,8 @@ struct cl_tls *vmm_accept(const struct vmm_accept_params *params)
 			break;
 		if (p[1].revents && read(acceptor.over_fd, &n, sizeof(n)) < 0 && errno != EAGAIN)
 			break;
-		tls = finished_take(&acceptor);
-		if (!tls && p[2].revents) {
+		all = finished_take(&acceptor);
+		if (!all && p[2].revents) {
 			struct attempt *a = slot_free(&acceptor);
 			int wait_ms;
 
@@ -203,5 +203,5 @@ struct cl_tls *vmm_accept(const struct vmm_accept_params *params)
 		}
 	close(acceptor.over_fd);
 	pthread_mutex_destroy(&acceptor.lock);
-	return tls;
+	return all;
 }
