@@ -34,6 +34,7 @@ enum vmm_exit_reason {
 	VMM_EXIT_GUEST_HUNG,
 	VMM_EXIT_WATCHDOG,
 	VMM_EXIT_GUEST_SERVICE,
+	VMM_EXIT_REPLACED, /* its successor has the VM */
 };
 
 /* The world as a device sees it.  arg comes back as the first argument. */

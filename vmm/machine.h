@@ -55,6 +55,7 @@ struct vmm_nic {
 	struct vmm *vm;
 	struct vmm_nic_pair pairs[VMM_NET_PAIRS_MAX];
 	unsigned n_pairs, n_used;
+	bool lent;		 /* another vmm uses the tap still: it is neither read nor set */
 	bool logged;		 /* what is written to the VM's memory must be known: the vmm receives */
 	struct cl_meter *meters; /* in and out, of the machine's */
 	int counter_fds[2];	 /* what the tap has given away: packets, bytes; files of /sys */

@@ -22,6 +22,7 @@
 #include "vmm/cpu/guard.h"
 #include "vmm/cpu/hyperv_kvm.h"
 #include "vmm/error.h"
+#include "vmm/handover.h"
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
 
@@ -92,7 +93,7 @@ static int memory_check(const struct vmm *vm, char **ret_error)
 				 mib, (unsigned long long)most, bits);
 	if (!available)
 		cl_warning("/proc/meminfo does not say how much memory is left");
-	else if (mib - not_mib > available)
+	else if (mib - not_mib > available && !vm->inherited)
 		return vmm_error(ret_error, ENOMEM,
 				 "memory_mib: %u; allowed on this host now: at most %llu (memory "
 				 "and swap that are free)",
@@ -166,8 +167,10 @@ static int memory_new(struct vmm *vm, char **ret_error)
 		return r;
 	bytes += rom_bytes + video_bytes;
 	huge_pages_allow();
-	vm->mem_fd = memfd_create("guest-memory", MFD_CLOEXEC);
-	if (vm->mem_fd < 0 || ftruncate(vm->mem_fd, (off_t)bytes) < 0)
+	vm->mem_fd = vm->inherited ? vmm_inherited_memory(vm->inherited, bytes, ret_error) : memfd_create("guest-memory", MFD_CLOEXEC);
+	if (vm->mem_fd < 0 && vm->inherited)
+		return vm->mem_fd;
+	if (vm->mem_fd < 0 || (!vm->inherited && ftruncate(vm->mem_fd, (off_t)bytes) < 0))
 		return vmm_error(ret_error, errno, "memory_mib: %u; guest memory: %s",
 				 vm->config->memory_mib, strerror(errno));
 	host = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_NORESERVE, vm->mem_fd, 0);
@@ -337,8 +340,8 @@ static void locks_init(struct vmm *vm)
 	pthread_condattr_destroy(&attr);
 }
 
-int vmm_new(const struct vmm_config *config, const struct vmm_rundir *run_dir, struct vmm **ret_vm,
-	    char **ret_error)
+int vmm_new(const struct vmm_config *config, const struct vmm_rundir *run_dir, struct vmm_inherited *inherited,
+	    struct vmm **ret_vm, char **ret_error)
 {
 	struct vmm *vm = calloc(1, sizeof(*vm));
 	int r;
@@ -347,6 +350,7 @@ int vmm_new(const struct vmm_config *config, const struct vmm_rundir *run_dir, s
 		return vmm_error(ret_error, ENOMEM, "out of memory");
 	vm->config = config;
 	vm->run_dir = run_dir;
+	vm->inherited = inherited;
 	vm->n_vcpus = config->cpus;
 	vm->topology = (struct vmm_topology){ config->cpus, config->numa };
 	vm->generation = config->generation;
@@ -373,6 +377,7 @@ int vmm_new(const struct vmm_config *config, const struct vmm_rundir *run_dir, s
 		vmm_free(vm);
 		return r;
 	}
+	vm->inherited = NULL;
 	*ret_vm = vm;
 	return 0;
 }

@@ -19,6 +19,7 @@
 #include "common/cl_log.h"
 #include "config.h"
 #include "vmm/control/control.h"
+#include "vmm/handover.h"
 #include "vmm/sandbox/rundir.h"
 #include "vmm/sandbox/sandbox.h"
 #include "vmm/vm_config.h"
@@ -29,13 +30,14 @@
 struct options {
 	const char *config;
 	const char *restore;
+	int take_over_fd; /* -1: not given */
 	bool incoming;
 	bool foreground;
 };
 
 static int usage(FILE *to, int status)
 {
-	(void)fprintf(to, "usage: vmm --config FILE [--incoming | --restore FILE] [--foreground]\n"
+	(void)fprintf(to, "usage: vmm --config FILE [--incoming | --restore FILE | --take-over FD] [--foreground]\n"
 			  "       vmm --processor\n");
 	return status;
 }
@@ -66,11 +68,13 @@ static int options_parse(int argc, char **argv, struct options *o)
 	static const struct option longs[] = { { "config", required_argument, NULL, 'c' },
 					       { "incoming", no_argument, NULL, 'i' },
 					       { "restore", required_argument, NULL, 'r' },
+					       { "take-over", required_argument, NULL, 't' },
 					       { "foreground", no_argument, NULL, 'f' },
 					       { "help", no_argument, NULL, 'h' },
 					       { "version", no_argument, NULL, 'V' },
 					       { "processor", no_argument, NULL, 'p' },
 					       { 0 } };
+	char *end;
 	int c;
 
 	while ((c = getopt_long(argc, argv, "", longs, NULL)) != -1) {
@@ -83,6 +87,11 @@ static int options_parse(int argc, char **argv, struct options *o)
 			break;
 		case 'r':
 			o->restore = optarg;
+			break;
+		case 't':
+			o->take_over_fd = (int)strtol(optarg, &end, 10);
+			if (*end || o->take_over_fd <= STDERR_FILENO)
+				return -EINVAL;
 			break;
 		case 'f':
 			o->foreground = true;
@@ -98,7 +107,7 @@ static int options_parse(int argc, char **argv, struct options *o)
 			return -EINVAL;
 		}
 	}
-	if (optind != argc || !o->config || (o->incoming && o->restore))
+	if (optind != argc || !o->config || o->incoming + !!o->restore + (o->take_over_fd >= 0) > 1)
 		return -EINVAL;
 	return 0;
 }
@@ -149,16 +158,22 @@ static int run(const struct options *o, const struct vmm_config *config,
 	       const struct vmm_rundir *dir, int signal_fd)
 {
 	struct vmm_control_params params = { .restore_path = o->restore,
-					     .incoming = o->incoming };
+					     .incoming = o->incoming,
+					     .take_over_fd = o->take_over_fd };
+	const bool successor = o->take_over_fd >= 0;
+	struct vmm_inherited inherited = { 0 };
 	struct vmm_control *control = NULL;
 	struct vmm *vm = NULL;
 	char *error = NULL;
 	int status, r;
 
-	r = vmm_new(config, dir, &vm, &error);
+	r = successor ? vmm_handover_receive(o->take_over_fd, &inherited, &error) : 0;
+	if (r == 0)
+		r = vmm_new(config, dir, successor ? &inherited : NULL, &vm, &error);
+	vmm_inherited_close(&inherited);
 	if (r == 0)
 		r = vmm_boot_open(vm, &error);
-	if (r == 0 && !o->restore && !o->incoming)
+	if (r == 0 && !o->restore && !o->incoming && !successor)
 		r = vmm_boot_load(vm, false, &error);
 	params.vm = vm;
 	params.signal_fd = signal_fd;
@@ -179,7 +194,7 @@ static int run(const struct options *o, const struct vmm_config *config,
 
 int main(int argc, char **argv)
 {
-	struct options o = { 0 };
+	struct options o = { .take_over_fd = -1 };
 	struct vmm_rundir dir = VMM_RUNDIR_NONE;
 	struct vmm_config *config = NULL;
 	char *error = NULL;

@@ -16,6 +16,7 @@
  *      │            │           │ cancel, failure └──> running  (aborted)
  *      │            │           └────────────────────> running
  *      ├──> incoming ──> ready ──> running                (resume with the generation)
+ *      ├──> incoming ──> running                          (taken over from a vmm on this host)
  *      └──> ready   (restored from a file)
  *   any ──> stopped  (guest shut down or reset, fenced, quit, error)
  *
@@ -54,6 +55,7 @@
 
 struct vmm_config;
 struct vmm_rundir;
+struct vmm_inherited;
 struct vmm_io;
 struct vmm_machine;
 struct vmm_guard;
@@ -94,6 +96,7 @@ struct vmm_vcpu {
 struct vmm {
 	const struct vmm_config *config; /* borrowed from main() */
 	const struct vmm_rundir *run_dir; /* likewise */
+	struct vmm_inherited *inherited;  /* likewise, during vmm_new(); NULL: it takes over from no vmm */
 
 	/* Fixed after vmm_new(). */
 	int kvm_fd;
@@ -165,10 +168,11 @@ struct vmm {
 /*
  * Makes the machine with its memory, vCPUs and devices, stopped, in state
  * `starting`; opens tap devices and sockets (needs root, before the sandbox), not disks.
- * ret_error (malloc'ed) is one line for people.  Blocking.
+ * With inherited (may be NULL), memory and taps are those of a vmm that still runs the VM: it leaves them alone until
+ * vmm_net_own() and vmm_resume().  ret_error (malloc'ed) is one line for people.  Blocking.
  */
-int vmm_new(const struct vmm_config *config, const struct vmm_rundir *run_dir, struct vmm **ret_vm,
-	    char **ret_error);
+int vmm_new(const struct vmm_config *config, const struct vmm_rundir *run_dir, struct vmm_inherited *inherited,
+	    struct vmm **ret_vm, char **ret_error);
 /* What this host's processors offer to any guest, without one.  Blocking. */
 int vmm_processor_look(struct cl_cpu *ret_cpu, char **ret_error);
 /* Stops every thread first.  NULL is fine. */
@@ -279,6 +283,8 @@ void vmm_reset(struct vmm *vm);
 void vmm_reset_over(struct vmm *vm);
 /* ACPI power button.  Any thread without dev_lock. */
 void vmm_power_button(struct vmm *vm);
+/* The taps that it inherited are its own now.  Any thread without dev_lock. */
+void vmm_net_own(struct vmm *vm);
 /* Sends a RARP of each interface's address, so that switches learn the new port.  Any thread without dev_lock. */
 void vmm_net_announce(struct vmm *vm);
 /* Asks the guest to use no more than so much; false: it has no balloon, or not so much memory.  Any thread without dev_lock. */

@@ -121,7 +121,8 @@ int vmm_control_new(const struct vmm_control_params *params, struct vmm_control 
 	pthread_mutex_init(&c->lock, NULL);
 	pthread_cond_init(&c->wake, NULL);
 	pthread_cond_init(&c->worker_turn, NULL);
-	c->first = params->restore_path ? JOB_RESTORE : params->incoming ? JOB_INCOMING : JOB_START;
+	c->first_fd = params->take_over_fd;
+	c->first = params->restore_path ? JOB_RESTORE : params->incoming ? JOB_INCOMING : c->first_fd >= 0 ? JOB_TAKE_OVER : JOB_START;
 	r = vmm_migrant_new(params->vm, "", &c->migrant, ret_error);
 	if (r)
 		goto fail;
@@ -222,7 +223,7 @@ int vmm_control_run(struct vmm_control *c)
 	enum vmm_exit_reason reason;
 	int code;
 
-	c->job = (struct job){ .kind = c->first, .fd = -1 };
+	c->job = (struct job){ .kind = c->first, .fd = c->first_fd };
 	vmm_job_start(c);
 	for (;;) {
 		if (poll(p, CL_ARRAY_LEN(p), -1) < 0 && errno != EINTR) {

@@ -17,6 +17,7 @@ struct vmm_control_params {
 	struct vmm *vm; /* borrowed; its config, too */
 	const char *restore_path; /* NULL: not restored */
 	bool incoming;		  /* arrives on a stream that "receive" hands in */
+	int take_over_fd;	  /* stream from the vmm before, which it closes; -1: none */
 	int signal_fd; /* signalfd: any signal on it ends the VM; borrowed, -1: none */
 };
 

@@ -42,6 +42,8 @@ enum job_kind {
 	JOB_LAYERS,
 	JOB_DISK_MOVE,
 	JOB_BACKUP,
+	JOB_HAND_OVER,
+	JOB_TAKE_OVER,
 };
 
 enum job_outcome {
@@ -89,7 +91,7 @@ struct job {
 	struct cl_ctl_request req;
 	bool has_generation;
 	uint64_t generation;
-	int fd; /* SAVE: the file; MIGRATE, BACKUP: the stream; the worker closes it; else -1 */
+	int fd; /* SAVE: the file; MIGRATE, BACKUP, HAND_OVER, TAKE_OVER: the stream; the worker closes it; else -1 */
 	char peer[CL_NAME_MAX];
 	struct vmm_send_params send;
 	struct vmm_config_disk bay; /* PLUG; UNPLUG: only its number */
@@ -118,6 +120,7 @@ struct vmm_control {
 	unsigned announce_left;
 	bool no_space; /* as last reported to listeners */
 	enum job_kind first;
+	int first_fd; /* its job.fd */
 
 	/* The job; written by the control thread while no worker runs. */
 	struct job job;
@@ -170,6 +173,12 @@ void vmm_job_disk_move(struct vmm_control *c);
 
 /* ---- control_backup.c, on the worker ---- */
 void vmm_job_backup(struct vmm_control *c);
+
+/* ---- control_handover.c, on the worker ---- */
+/* 0: the VM is paused, and the successor's for good.  -errno: it runs here. */
+int vmm_job_hand_over(struct vmm_control *c, char **ret_error);
+/* 0: it runs here.  -errno: it never has. */
+int vmm_job_take_over(struct vmm_control *c, char **ret_error);
 
 /* ---- control_status.c ---- */
 json_t *vmm_status_json(struct vmm_control *c);

@@ -579,6 +579,41 @@ static void job_do_migrate(struct vmm_control *c)
 	await_outcome(c);
 }
 
+static void job_do_hand_over(struct vmm_control *c)
+{
+	char *error = NULL;
+	int r = vmm_job_hand_over(c, &error);
+
+	if (r) {
+		cl_warning("VM %s: it stays in this vmm: %s", c->vm->config->name, error ? error : strerror(-r));
+		job_answer(c, r, error);
+		return;
+	}
+	/* The job is over only after the stop: no verb may find the VM running. */
+	reply_ok(c, NULL);
+	vmm_stop(c->vm, VMM_EXIT_REPLACED);
+}
+
+static void job_do_take_over(struct vmm_control *c)
+{
+	char *error = NULL;
+
+	reboot_keep(c);
+	move_begin(c, false);
+	link_set(c, c->job.fd);
+	vmm_state_set(c->vm, VMM_INCOMING, "waits for the vmm before");
+	if (vmm_job_take_over(c, &error) < 0) {
+		link_set(c, -1);
+		cl_error("VM %s: %s", c->vm->config->name, error ? error : "out of memory");
+		free(error);
+		end_failed(c);
+		return;
+	}
+	link_set(c, -1);
+	job_over(c);
+	vmm_state_set(c->vm, VMM_RUNNING, "taken over");
+}
+
 static void job_do_unpage(struct vmm_control *c)
 {
 	char *error = NULL;
@@ -638,6 +673,12 @@ void vmm_job_run(struct vmm_control *c)
 		break;
 	case JOB_BACKUP:
 		vmm_job_backup(c);
+		break;
+	case JOB_HAND_OVER:
+		job_do_hand_over(c);
+		break;
+	case JOB_TAKE_OVER:
+		job_do_take_over(c);
 		break;
 	case JOB_NONE:
 		break;

@@ -56,11 +56,11 @@ static bool refuse_no_space(struct vmm_control *c, struct cl_ctl_request req, co
 }
 
 /* Memory that lies in a file is not seen by a copy. */
-static bool refuse_paged(struct vmm_control *c, struct cl_ctl_request req, const char *verb)
+static bool refuse_paged(struct vmm_control *c, struct cl_ctl_request req, const char *verb, int err)
 {
 	if (!vmm_paged_bytes(c->vm))
 		return false;
-	cl_ctl_reply_error(c->server, req, EBUSY,
+	cl_ctl_reply_error(c->server, req, err,
 			   "VM %s booted with too little memory, and a part of it lies in a file; %s is allowed when its guest needs less",
 			   c->vm->config->name, verb);
 	return true;
@@ -160,7 +160,7 @@ static void do_save(struct vmm_control *c, struct cl_ctl_request req, const json
 		refuse_state(c, req, "save", "running or paused");
 		return;
 	}
-	if (refuse_no_space(c, req, "save") || refuse_paged(c, req, "save"))
+	if (refuse_no_space(c, req, "save") || refuse_paged(c, req, "save", EBUSY))
 		return;
 	job.fd = cl_steal_fd(&fd);
 	job_request(c, req, &job);
@@ -238,7 +238,7 @@ static void do_migrate(struct vmm_control *c, struct cl_ctl_request req, const j
 		refuse_state(c, req, "migrate", "running");
 		return;
 	}
-	if (refuse_no_space(c, req, "migrate") || refuse_paged(c, req, "migrate"))
+	if (refuse_no_space(c, req, "migrate") || refuse_paged(c, req, "migrate", EBUSY))
 		return;
 	snprintf(job.peer, sizeof(job.peer), "%s", peer);
 	job.fd = cl_steal_fd(&fd);
@@ -251,6 +251,18 @@ static void do_migrate(struct vmm_control *c, struct cl_ctl_request req, const j
 		.verify = json_is_true(json_object_get(msg, "verify")),
 	};
 	job_request(c, req, &job);
+}
+
+static void do_hand_over(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
+{
+	CL_CLEANUP_CLOSE int fd = cl_ctl_fd_take(c->server, req);
+
+	if (!is_stream(fd))
+		cl_ctl_reply_error(c->server, req, EINVAL, "hand-over needs the descriptor of a connected Unix stream");
+	else if (vmm_state_get(c->vm) != VMM_RUNNING)
+		refuse_state(c, req, "hand-over", "running");
+	else if (!refuse_no_space(c, req, "hand-over") && !refuse_paged(c, req, "hand-over", ENOMEM))
+		job_request(c, req, &(struct job){ .kind = JOB_HAND_OVER, .fd = cl_steal_fd(&fd) });
 }
 
 static void do_cancel(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
@@ -565,6 +577,7 @@ static const struct {
 	{ "receive", do_receive },
 	{ "migrate-cancel", do_cancel },
 	{ "migrate-finish", do_finish },
+	{ "hand-over", do_hand_over },
 	{ "disk-grow", do_disk_grow },
 	{ "checkpoint", do_checkpoint },
 	{ "backup", do_backup },

@@ -51,7 +51,7 @@ const char *vmm_job_name(enum job_kind kind)
 					     "the growth of a disk", "a reboot",
 					     "the return of memory from its file",
 					     "a device that is plugged in", "a device that is unplugged", "a checkpoint", "the move of a disk",
-					     "a backup" };
+					     "a backup", "a hand-over", "a take-over" };
 
 	return names[kind];
 }

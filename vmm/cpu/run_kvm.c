@@ -26,7 +26,7 @@ const char *vmm_exit_reason_name(enum vmm_exit_reason reason)
 {
 	static const char *const names[] = { "none",   "guest-shutdown", "guest-reset",
 					     "fenced", "quit",		 "error",
-					     "guest-panic", "guest-hung", "guest-watchdog", "guest-service" };
+					     "guest-panic", "guest-hung", "guest-watchdog", "guest-service", "replaced" };
 
 	return names[reason];
 }

@@ -93,7 +93,7 @@ static void fds_take(struct vmm_csv *csv, bool reissue)
 static void displaced(struct csv_vdisk *d)
 {
 	enum vmm_state state = vmm_state_get(d->csv->vm);
-	bool moved = state == VMM_SWITCHED || state == VMM_SAVED;
+	bool moved = state == VMM_SWITCHED || state == VMM_SAVED || state == VMM_STOPPED;
 
 	if (moved)
 		cl_notice("disk %s/%s: the VM runs elsewhere with a higher generation; ending",

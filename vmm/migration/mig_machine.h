@@ -54,6 +54,8 @@ struct vmm_mig_machine {
 
 	/* Sets the bits of pages that may be other than zero. */
 	int (*allocated)(void *arg, uint64_t *bitmap);
+	/* The same of those that a successor on this host does not share with us. */
+	int (*unshared)(void *arg, uint64_t *bitmap);
 	/*
 	 * The end of a hole that begins at page, which was given back and holds nothing: reading it would allocate it.  Or page,
 	 * if nothing is known of it.  What is sent as a hole is asked after log_clear.  NULL: nothing is ever given back.

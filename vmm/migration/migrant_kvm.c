@@ -73,19 +73,25 @@ static uint64_t hole(void *arg, uint64_t page)
 	return (uint64_t)data / VMM_PAGE_SIZE;
 }
 
-static int allocated(void *arg, uint64_t *bitmap)
+/* What the display's file covers in the guest's memory. */
+static int unshared(void *arg, uint64_t *bitmap)
 {
 	const struct vmm *vm = ((struct vmm_migrant *)arg)->vm;
 	const struct vmm_mem_region *video = vmm_mem_video(&vm->mem);
-	int r = data_pages(vm->mem_fd, 0, (off_t)vm->mem.total_bytes, 0, bitmap);
+	int r = video ? data_pages(vm->video_fd, 0, VMM_VIDEO_BYTES, video->file_offset / VMM_PAGE_SIZE, bitmap) : 0;
 
-	/* What the display's file covers in the guest's memory. */
-	if (r == 0 && video)
-		r = data_pages(vm->video_fd, 0, VMM_VIDEO_BYTES, video->file_offset / VMM_PAGE_SIZE, bitmap);
 	if (r == 0 && video)
 		r = data_pages(vm->video_fd, VMM_VIDEO_VGA_AT, VMM_VIDEO_VGA_AT + VMM_VGA_BYTES,
 			       VMM_GPA_VGA / VMM_PAGE_SIZE - (uint64_t)VMM_VIDEO_VGA_AT / VMM_PAGE_SIZE, bitmap);
 	return r;
+}
+
+static int allocated(void *arg, uint64_t *bitmap)
+{
+	const struct vmm *vm = ((struct vmm_migrant *)arg)->vm;
+	int r = data_pages(vm->mem_fd, 0, (off_t)vm->mem.total_bytes, 0, bitmap);
+
+	return r ? r : unshared(arg, bitmap);
 }
 
 static int log_start(void *arg)
@@ -363,6 +369,7 @@ int vmm_migrant_new(struct vmm *vm, const char *source, struct vmm_migrant **ret
 		.n_regions = vm->mem.n_regions,
 		.pages = vm->mem.total_bytes / VMM_PAGE_SIZE,
 		.allocated = allocated,
+		.unshared = unshared,
 		.hole = hole,
 		.discard = vm->mem.discard,
 		.log_start = log_start,

@@ -533,6 +533,40 @@ out:
 	return result;
 }
 
+int vmm_send_in_place(const struct vmm_mig_machine *m, struct vmm_link *link, const struct vmm_send_hooks *hooks, char **ret_error)
+{
+	struct vmm_send_stats stats = { 0 };
+	struct sender s = { .m = m, .link = link, .stats = &stats };
+	CL_CLEANUP_FREE uint32_t *lens = calloc(1 + m->config.cpus + m->config.devices, sizeof(*lens));
+	struct vmm_stream_reply_msg msg = { 0 };
+	struct vmm_stream peer;
+	uint64_t rtt_us;
+	bool paused;
+	int r = lens ? sender_init(&s) : -ENOMEM;
+
+	vmm_stream_init(&peer);
+	r = r ? r : greet(&s, &peer, &rtt_us, ret_error);
+	if (!r && !hooks->may_switch(hooks->arg))
+		r = -ECANCELED;
+	r = r ? r : m->pause(m->arg, ret_error);
+	paused = !r;
+	r = r ? r : serialise(&s, lens, ret_error);
+	r = r ? r : m->unshared(m->arg, s.dirty);
+	r = r ? r : send_pages(&s, false);
+	r = r ? r : send_state(&s, lens);
+	r = r ? r : read_reply(&s, &peer, &msg);
+	if (!r && msg.code != VMM_REPLY_READY) {
+		vmm_mig_explain(ret_error, "the new vmm cannot load the state: %s", msg.text);
+		r = -ECONNREFUSED;
+	}
+	if (r)
+		vmm_mig_explain(ret_error, "%s", r == -ETIMEDOUT ? "the new vmm does not answer" : r == -EPIPE ? "the new vmm has ended" : failure_text(r));
+	if (r && paused)
+		m->resume(m->arg);
+	sender_fini(&s);
+	return r;
+}
+
 /*
  * Passes over memory while the guest runs, so that little is left for its pause.  They end when little is left, when one
  * did not halve what the one before left, or after SAVE_PASSES: the file is at most about twice as long as memory.

@@ -78,6 +78,12 @@ enum vmm_send_result vmm_send_live(const struct vmm_mig_machine *m, struct vmm_l
 				   char **ret_error);
 
 /*
+ * To a vmm that has the same memory: only what is not shared, and the state.  0: it has loaded all, and the guest is paused.
+ * -errno and a malloc'ed ret_error: the guest runs.  Of the hooks only may_switch is used.  Blocking.
+ */
+int vmm_send_in_place(const struct vmm_mig_machine *m, struct vmm_link *link, const struct vmm_send_hooks *hooks, char **ret_error);
+
+/*
  * Writes the machine to a file's link.  runs: the guest is running.  Most is written before it is paused for the rest,
  * and it stays paused; after a failure or cancel it runs on.  Otherwise the caller has paused it.  Of the hooks only
  * progress and cancel are used; NULL: nobody looks, nobody cancels.  0 or -errno.

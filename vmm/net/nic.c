@@ -21,6 +21,7 @@
 #include "common/cl_meters.h"
 #include "common/cl_time.h"
 #include "vmm/error.h"
+#include "vmm/handover.h"
 #include "vmm/machine.h"
 #include "vmm/net/tap.h"
 #include "vmm/net/vhost.h"
@@ -191,7 +192,7 @@ static void rx_run(struct vmm_nic_pair *p)
 	struct vmm_nic *nic = p->nic;
 	unsigned left = FRAMES_PER_ROUND;
 
-	if (p->given)
+	if (p->given || nic->lent)
 		return;
 	while (left-- > 0) {
 		if (!p->n_packet) {
@@ -238,6 +239,8 @@ static void on_takes(void *arg, uint64_t features)
 {
 	struct vmm_nic *nic = arg;
 
+	if (nic->lent)
+		return;
 	for (unsigned i = 0; i < nic->n_pairs && !features; i++)
 		rx_take(&nic->pairs[i]); /* the driver is gone */
 	(void)vmm_tap_takes(nic->pairs[0].tap_fd, features);
@@ -248,6 +251,8 @@ static void on_uses(void *arg, unsigned pairs)
 {
 	struct vmm_nic *nic = arg;
 
+	if (nic->lent)
+		nic->n_used = pairs;
 	for (; nic->n_used < pairs; nic->n_used++)
 		(void)vmm_tap_queue(nic->pairs[nic->n_used].tap_fd, true);
 	while (nic->n_used > pairs) {
@@ -270,6 +275,20 @@ void vmm_nic_announce(struct vmm_nic *nic)
 	vmm_net_rarp(&nic->net, packet);
 	(void)!write(nic->pairs[0].tap_fd, packet, sizeof(packet));
 	(void)vmm_net_ask_announce(&nic->net);
+}
+
+/* The tap is set as the guest's driver wants it: the vmm before has done that. */
+void vmm_net_own(struct vmm *vm)
+{
+	pthread_mutex_lock(&vm->dev_lock);
+	for (unsigned i = 0; i < vm->machine->n_nics; i++) {
+		struct vmm_nic *nic = vm->machine->nics[i];
+
+		nic->lent = false;
+		for (unsigned k = 0; k < nic->n_pairs; k++)
+			events_set(&nic->pairs[k], EPOLLIN);
+	}
+	pthread_mutex_unlock(&vm->dev_lock);
 }
 
 void vmm_nics_take(struct vmm *vm)
@@ -338,13 +357,14 @@ static int pair_new(struct vmm_nic *nic, const struct vmm_config_net *c, char **
 	int r;
 
 	p->nic = nic;
-	p->tap_fd = nic->n_pairs ? vmm_tap_more(c->tap, ret_error) :
+	p->tap_fd = nic->lent	 ? vmm_inherited_tap(nic->vm->inherited, c->tap, ret_error) :
+		    nic->n_pairs ? vmm_tap_more(c->tap, ret_error) :
 				   vmm_tap_open(c->tap, c->bridge, c->mtu, c->queues > 1, ret_error);
 	if (p->tap_fd < 0)
 		return p->tap_fd;
-	p->events = EPOLLIN;
-	r = nic->n_pairs++ ? vmm_tap_queue(p->tap_fd, false) : 0;
-	r = r < 0 ? r : vmm_io_add(nic->vm->io, p->tap_fd, EPOLLIN, on_tap, p, &p->item);
+	p->events = nic->lent ? 0 : EPOLLIN;
+	r = nic->n_pairs++ && !nic->lent ? vmm_tap_queue(p->tap_fd, false) : 0;
+	r = r < 0 ? r : vmm_io_add(nic->vm->io, p->tap_fd, p->events, on_tap, p, &p->item);
 	r = r < 0 ? r : vhost_open(p);
 	return r < 0 ? vmm_error(ret_error, -r, "tap %s: %s", c->tap, strerror(-r)) : 0;
 }
@@ -367,6 +387,7 @@ int vmm_nic_new(struct vmm *vm, unsigned index, char **ret_error)
 		return vmm_error(ret_error, ENOMEM, "net %u: out of memory", index);
 	vm->machine->nics[index] = nic;
 	nic->vm = vm;
+	nic->lent = vm->inherited != NULL;
 	nic->meters = vm->machine->meters->nets[index];
 	nic->counter_fds[0] = nic->counter_fds[1] = -1;
 	do {
@@ -381,7 +402,7 @@ int vmm_nic_new(struct vmm *vm, unsigned index, char **ret_error)
 	memcpy(nic->net.mac, c->mac, sizeof(c->mac));
 	nic->net.mtu = c->mtu;
 	nic->net.pairs = c->queues;
-	nic->net.offloads = c->offload ? offloads_find(nic->pairs[0].tap_fd) : 0;
+	nic->net.offloads = !c->offload ? 0 : nic->lent ? VMM_NET_F_OFFLOADS : offloads_find(nic->pairs[0].tap_fd);
 	nic->net.takes = on_takes;
 	nic->net.uses = on_uses;
 	nic->net.messages_changed = on_messages_changed;

@@ -86,6 +86,13 @@ int vmm_tap_queue(int fd, bool on)
 	return ioctl(fd, TUNSETQUEUE, &ifr) < 0 ? -errno : 0;
 }
 
+bool vmm_tap_is(int fd, const char *name)
+{
+	struct ifreq ifr = { 0 };
+
+	return ioctl(fd, TUNGETIFF, &ifr) == 0 && strncmp(ifr.ifr_name, name, IFNAMSIZ) == 0;
+}
+
 static int queue_open(const char *name, bool several, char **ret_error)
 {
 	CL_CLEANUP_CLOSE int fd = open("/dev/net/tun", O_RDWR | O_CLOEXEC | O_NONBLOCK);

@@ -15,6 +15,8 @@
 int vmm_tap_open(const char *name, const char *bridge, uint16_t mtu, bool several, char **ret_error);
 /* One more queue of a tap that was opened so. */
 int vmm_tap_more(const char *name, char **ret_error);
+/* Whether fd is a queue of that tap. */
+bool vmm_tap_is(int fd, const char *name);
 /* Whether this queue gets packets; each does when it was opened.  0 or -errno. */
 int vmm_tap_queue(int fd, bool on);
 /*

@@ -12,6 +12,7 @@ import importlib.machinery
 import importlib.util
 import json
 import os
+import select
 import shutil
 import signal
 import socket
@@ -114,7 +115,7 @@ class Control:
 class Vm:
     """One vmm process. What its serial line says is collected by a thread."""
 
-    def __init__(self, top, name, generation=1, options=(), **config):
+    def __init__(self, top, name, generation=1, options=(), fds=(), **config):
         self.dir = os.path.join(top, name)
         run = os.path.join(self.dir, "run")
         os.makedirs(run, exist_ok=True)
@@ -128,7 +129,7 @@ class Vm:
                        "paused": False, **config}, f)
         self.log = open(os.path.join(self.dir, "start.log"), "wb")  # noqa: SIM115
         self.proc = subprocess.Popen([VMM, "--config", self.config, "--foreground", *options], stdin=subprocess.DEVNULL,
-                                     stdout=self.log, stderr=self.log)
+                                     stdout=self.log, stderr=self.log, pass_fds=fds)
         self.said, self.path = b"", run
         self.control = None
         end = time.monotonic() + WAIT
@@ -853,6 +854,72 @@ class Test:
         need(a.ended() == 0, "the source has ended")
         return b
 
+    def successor(self, a, role, relay=None, **kw):
+        """A new vmm to which a is told to hand its VM over; and a's refusal, or None.  relay(a's end, b's end) stands between them."""
+        def tell():
+            try:
+                a.control.call("hand-over", fd=old.detach())
+            except Refused as e:
+                refusal.append(e)
+
+        old, new = socket.socketpair()
+        if relay:
+            near, (far, new) = new, socket.socketpair()
+            threading.Thread(target=relay, args=(near, far), daemon=True).start()
+        refusal, teller = [], threading.Thread(target=tell)
+        teller.start()
+        with new:
+            b = self.vm(role, options=["--take-over", str(new.fileno())], fds=[new.fileno()], **kw)
+        teller.join()
+        return b, refusal[0] if refusal else None
+
+    def updates(self):
+        """The VM goes to a new vmm by its descriptors.  Whatever goes wrong before the commit, the old one has it still."""
+        def relay(fds_of=lambda fds: fds, replies=2):
+            def run(near, far):
+                with near, far, contextlib.suppress(ConnectionError):
+                    byte, fds, *_ = socket.recv_fds(near, 1, 32)
+                    socket.send_fds(far, [byte], fds_of(fds))
+                    left = replies
+                    while True:
+                        side = select.select([near, far], [], [])[0][0]
+                        got = side.recv(1 << 20)
+                        left -= side is far
+                        if not got or left < 0:
+                            return
+                        (near if side is far else far).sendall(got)
+            return run
+
+        def stays(what, pattern, **kw):
+            b, refusal = self.successor(a, "unfit", **{**machine, "generation": 9, **kw})
+            need(refusal and b.ended() == 1 and pattern in b.text(), f"{what}: {refusal}")
+            need(a.state() == "running" and not b.said, "the old vmm runs it")
+            a.goes_on("there")
+
+        machine = {"nets": [{"tap": "hfup0", "mac": "52:54:00:00:00:07", "queues": 2, "offload": True}],
+                   "disks": [{"volume": "vol", "path": "a.img"}]}
+        with Volume(f"{self.top}/update", a=1) as volume:
+            volume.serve()
+            a = self.started("old", **machine)
+            a.goes_on("in its first vmm")
+            stays("less memory", "configured here are 32768", memory_mib=32)
+            stays("other devices", "are not those configured here", agent=False)
+            stays("a file instead of memory", "no memory", relay=relay(lambda fds: [os.open(a.config, os.O_RDONLY), *fds[1:]]))
+            stays("a queue too few", "tap hfup0", relay=relay(lambda fds: fds[:2]))
+            stays("READY is lost", "keeps the VM", relay=relay(replies=1))
+            said = [a]
+            for generation in (2, 3):
+                b, refusal = self.successor(a, "new", generation=generation, **machine)
+                need(not refusal and a.ended() == 0 and "ends (replaced)" in a.text(), f"the old vmm has ended: {refusal}")
+                b.goes_on("in the new one")
+                status = b.control.call("status")
+                need(status["generation"] == generation, f"paused for {status['migration']['downtime_us']} us")
+                said.append(a := b)
+            check_output("over two updates", *(v.said for v in said))
+            self.reboot(a, "in its third vmm")
+            a.control.call("quit")
+            need(a.ended() == 0, "it ends")
+
     def processors(self):
         """Two nodes of three processors that are given less than the host has: they move where that is, and nowhere else."""
         offer = subprocess.run([VMM, "--processor"], capture_output=True, text=True, timeout=WAIT, check=True).stdout.split()
@@ -925,6 +992,7 @@ class Test:
             self.csvd_away()
             self.bays()
             self.checkpoints()
+            self.updates()
         else:
             print(f"  left out: {os.path.basename(Volume.SERVER)}, which serves a volume, is not built")
         self.processors()
