@@ -22,7 +22,7 @@ fake_sources = %D%/fake.h %D%/fake.c $(target_client)
 %C%_libexec_vmm_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 %C%_libexec_vmm_LDADD = libclusterd_io.a libscsi3pr.a $(COMMON_LIBS)
 # The real one.
-%C%_libexec_vmm_tunnel_SOURCES = vmm/tunnel/main.c
+%C%_libexec_vmm_tunnel_SOURCES = $(vmm_tunnel_vmm_tunnel_SOURCES)
 %C%_libexec_vmm_tunnel_LDADD = $(vmm_tunnel_vmm_tunnel_LDADD)
 %C%_libexec_csvd_SOURCES = %D%/csvd.c $(fake_sources)
 %C%_libexec_csvd_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
