@@ -50,6 +50,8 @@
 #define HOLDER	  "vmm-lease"
 #define WDMD_PID_FILE "/run/wdmd/wdmd.pid"
 #define WDMD_ENDED    "wdmd has ended: the watchdog resets this node within a minute"
+#define IS_JOINING    "sanlock is joining its lockspace"
+#define NO_SPACE      "the volume's owner has not created its lockspace yet; sanlock must run there"
 
 enum state { LEFT, NONE, JOINING, REFUSED, JOINED };
 static const char *const state_names[] = { "left", "none", "joining", "refused", "joined" };
@@ -297,8 +299,9 @@ static void join(struct cd_leases *l, const struct cd_leases_want *want)
 		joined(l);
 		return;
 	}
-	if (l->state != REFUSED) /* only this thread writes it; a try takes longer than the pause before the next */
-		state_set(l, JOINING, "sanlock is joining its lockspace");
+	/* Only this thread writes them.  A try takes longer than the pause before the next, so the last reason stays. */
+	if (l->state != REFUSED && strcmp(l->text, NO_SPACE) != 0)
+		state_set(l, JOINING, IS_JOINING);
 	rv = device_make(l->volume);
 	if (rv < 0) {
 		state_set(l, NONE, rv == -ENOENT ? strerror(ENOENT) : words(rv));
@@ -306,7 +309,9 @@ static void join(struct cd_leases *l, const struct cd_leases_want *want)
 	}
 	space_fill(l, &space);
 	rv = space_ready(l, &space, want);
-	if (rv == -EAGAIN) /* the owner does it in a moment */
+	if (l->state != REFUSED)
+		state_set(l, JOINING, rv == -EAGAIN ? NO_SPACE : IS_JOINING);
+	if (rv == -EAGAIN)
 		return;
 	if (rv >= 0)
 		rv = sanlock_add_lockspace_timeout(&space, 0, want->io_timeout_s);
