@@ -26,7 +26,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/host/ages.c %D%/host/measure.c %D%/host/membership.c %D%/host/peers.c %D%/host/peers.h %D%/host/start.c %D%/host/timing_warn.c %D%/host/witness.c \
 	%D%/vms/agent.c %D%/vms/agent.h %D%/vms/clients.c %D%/vms/clients.h %D%/vms/console.c %D%/vms/console.h %D%/vms/guest.c %D%/vms/guest.h %D%/vms/guest_watch.c %D%/vms/lease.c %D%/vms/lease.h %D%/vms/logs.c %D%/vms/logs.h \
 	%D%/vms/moves.c %D%/vms/moves.h %D%/vms/monitor_vmm.c %D%/vms/monitor_vmm.h %D%/vms/presence.c %D%/vms/presence.h %D%/vms/processor.c %D%/vms/processor.h %D%/vms/rundir.c %D%/vms/service.c %D%/vms/service.h \
-	%D%/vms/rundir.h %D%/vms/tunnel.c %D%/vms/tunnel.h %D%/vms/usage.c %D%/vms/usage.h %D%/vms/vm_words.c %D%/vms/vm_words.h %D%/vms/vmproc.c \
+	%D%/vms/rundir.h %D%/vms/successor.c %D%/vms/successor.h %D%/vms/tunnel.c %D%/vms/tunnel.h %D%/vms/usage.c %D%/vms/usage.h %D%/vms/vm_words.c %D%/vms/vm_words.h %D%/vms/vmproc.c \
 	%D%/vms/vmproc.h %D%/vms/vms_int.h \
 	%D%/volumes/csvd.c %D%/volumes/csvd.h %D%/volumes/csvd_watch.c %D%/volumes/csvd_whose.c %D%/volumes/grants.c \
 	%D%/volumes/grants.h %D%/volumes/grants_push.c %D%/volumes/luns_scsi3pr.c %D%/volumes/luns_scsi3pr.h \
@@ -47,7 +47,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/notices/deliver.c %D%/notices/message.c %D%/notices/notices.c %D%/notices/notices.h %D%/notices/urgency.c \
 	%D%/effects/effect.h %D%/effects/effect_adopt.c %D%/effects/effect_adopt.h %D%/effects/effect_fence.c %D%/effects/effect_copy.c %D%/effects/effect_mirror.c %D%/effects/effect_layer.c %D%/effects/effect_grow.c %D%/effects/effect_keys.c %D%/effects/effect_nets.c \
 	%D%/effects/effect_lun.c %D%/effects/effect_migrate.c %D%/effects/effect_node.c %D%/effects/effect_paths.c %D%/effects/effect_paths.h \
-	%D%/effects/effect_power.c %D%/effects/effect_result.c %D%/effects/effect_save.c %D%/effects/effect_service.c %D%/effects/effect_vm.c %D%/effects/effect_vm_config.c \
+	%D%/effects/effect_power.c %D%/effects/effect_result.c %D%/effects/effect_save.c %D%/effects/effect_service.c %D%/effects/effect_update.c %D%/effects/effect_vm.c %D%/effects/effect_vm_config.c \
 	%D%/effects/effect_vm.h %D%/effects/effect_volume.c %D%/effects/effects.c %D%/effects/effects.h %D%/effects/node_tasks.c \
 	%D%/requests/dispatch.c %D%/requests/request_balance.c %D%/requests/request.c %D%/requests/request_address.c %D%/requests/request.h %D%/requests/request_config.c \
 	%D%/requests/request_fence.c %D%/requests/request_keys.c %D%/requests/request_meters.c %D%/requests/request_notify.c \

@@ -15,14 +15,14 @@ clusterd_core_sources = \
 	clusterd/core/forecast/plan.c clusterd/core/forecast/plan.h clusterd/core/forecast/spare.c \
 	clusterd/core/forecast/terms.c clusterd/core/forecast/timing.c \
 	clusterd/core/node/address.c clusterd/core/node/csvd_lost.c clusterd/core/node/device.c clusterd/core/node/device.h \
-	clusterd/core/node/hold.c clusterd/core/node/hold.h clusterd/core/node/isolated.c clusterd/core/node/keys.c clusterd/core/node/leave.c clusterd/core/node/loss.c \
+	clusterd/core/node/hold.c clusterd/core/node/hold.h clusterd/core/node/isolated.c clusterd/core/node/keys.c clusterd/core/node/leave.c clusterd/core/node/loss.c clusterd/core/node/partial.c \
 	clusterd/core/node/loss.h clusterd/core/node/node.c clusterd/core/node/power.c clusterd/core/node/powered.c \
 	clusterd/core/node/quarantine.c \
 	clusterd/core/node/remove.c clusterd/core/node/storage.c clusterd/core/node/watchdog.c clusterd/core/node/who.c \
 	clusterd/core/vm/attach.c clusterd/core/vm/attach.h clusterd/core/vm/balance.c clusterd/core/vm/balance.h clusterd/core/vm/checkpoint.c clusterd/core/vm/checkpoint.h clusterd/core/vm/clone.c clusterd/core/vm/clone.h clusterd/core/vm/copy.c clusterd/core/vm/disk.c clusterd/core/vm/disk_move.c clusterd/core/vm/drain.c clusterd/core/vm/failback.c \
 	clusterd/core/vm/grow.c clusterd/core/vm/grow.h clusterd/core/vm/limits.c clusterd/core/vm/limits.h clusterd/core/vm/memory.c clusterd/core/vm/memory.h clusterd/core/vm/memory_size.c \
 	clusterd/core/vm/machine.c clusterd/core/vm/machine.h \
-	clusterd/core/vm/migrate.c clusterd/core/vm/moves.c clusterd/core/vm/moves.h clusterd/core/vm/nets.c clusterd/core/vm/nets.h clusterd/core/vm/place.c \
+	clusterd/core/vm/migrate.c clusterd/core/vm/update.c clusterd/core/vm/moves.c clusterd/core/vm/moves.h clusterd/core/vm/nets.c clusterd/core/vm/nets.h clusterd/core/vm/place.c \
 	clusterd/core/vm/place.h clusterd/core/vm/processor.c clusterd/core/vm/processor.h clusterd/core/vm/policy.c clusterd/core/vm/policy.h clusterd/core/vm/rename.c clusterd/core/vm/restart.c clusterd/core/vm/sound.c \
 	clusterd/core/vm/vm.c clusterd/core/vm/vm_verbs.c \
 	clusterd/core/service/config.c clusterd/core/service/place.c clusterd/core/service/service.c clusterd/core/service/service.h \

@@ -314,7 +314,8 @@ enum core_command_kind {
 	CORE_CMD_CHECKPOINT_APPLY,  /* name, uuid, target */
 	CORE_CMD_CHECKPOINT_DELETE, /* name, uuid, target */
 	CORE_CMD_DISK_MOVE,	 /* name, uuid, disk; volume_names[0], vm.disks[0].path: where to; keep: its old file stays; mbps: at most, or 0; from CORE_LEVEL_MACHINE on */
-	CORE_CMD_LAST = CORE_CMD_DISK_MOVE,
+	CORE_CMD_VM_UPDATE,	 /* name; from CORE_LEVEL_UPDATE on */
+	CORE_CMD_LAST = CORE_CMD_VM_UPDATE,
 	/* what daemons tell each other; never from an operator */
 	CORE_CMD_MEMBERS = 64,	 /* members, alive, serving */
 	CORE_CMD_HELLO,		 /* node: boot id, memory, cpus, report of what runs */

@@ -167,3 +167,8 @@ CORE_EFFECT(VM_LAYERS, "vm-layers")
 CORE_EFFECT(DISK_MIRROR, "disk-mirror")
 /* vm, disk, generation: the vmm goes on with the file that the configuration names.  DONE: it has the other one open no more */
 CORE_EFFECT(DISK_SETTLE, "disk-settle")
+/*
+ * vm, term: the generation of its vmm, generation: of a new one on that node, which takes the VM over.  DONE: the new one has it, and
+ * the old one has ended; values[0] = the guest's pause in microseconds.  FAILED: no vmm of the new generation runs it, or will
+ */
+CORE_EFFECT(VM_UPDATE, "vm-update")

@@ -310,6 +310,11 @@ void core_migrate_seen(struct core_state *st, struct core_vm *vm, uint8_t node, 
 void core_migrate_reconcile(struct core_state *st, struct core_vm *vm);
 void core_migrate_node_over(struct core_state *st, struct core_vm *vm, const struct core_node *n);
 
+/* update.c */
+void core_op_vm_update(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
+void core_update_reconcile(struct core_state *st, struct core_vm *vm);
+void core_update_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result);
+
 /* balance.c */
 /* ans->err says whether the VM may move there now to balance the nodes, as cmd wants it. */
 void core_balance_check(const struct core_state *st, const struct core_vm *vm, uint8_t to, const struct core_command *cmd,

@@ -80,6 +80,8 @@
 #define CORE_LEVEL_BARS	      8u /* ... a volume that is removed keeps its reservation while a fenced node may wake */
 #define CORE_LEVEL_SLOTS      8u /* ... a deleted VM's number is remembered, with who may have left a lease in its place */
 #define CORE_LEVEL_STREAMS    8u /* ... tunnels speak in frames, over several connections */
+#define CORE_LEVEL_UPDATE     8u /* ... a running VM can go to a new vmm on its node */
+#define CORE_LEVEL_PARTIAL    8u /* ... a proof on one LUN frees that volume, and the VMs that need no other */
 #define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u
@@ -326,6 +328,7 @@ enum core_migration_phase {
 	CORE_MIG_SAVED,	   /* quick, committed: the saved image is the VM; source quits */
 	CORE_MIG_RESTORE,  /* quick: target restores; the image may be used once */
 	CORE_MIG_UNSAVE,   /* quick, not committed: source resumes */
+	CORE_MIG_UPDATE,   /* to a new vmm on the same node (update.c) */
 };
 
 struct core_migration {

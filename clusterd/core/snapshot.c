@@ -166,7 +166,7 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 
 static void code_migration(struct coder *c, struct core_migration *m, bool texts)
 {
-	code_limit8(c, &m->phase, CORE_MIG_UNSAVE);
+	code_limit8(c, &m->phase, CORE_MIG_UPDATE);
 	code_bool(c, &m->quick);
 	code_bool(c, &m->drain);
 	code_bool(c, &m->switched);

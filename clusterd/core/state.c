@@ -207,7 +207,7 @@ const char *core_vm_state_name(uint8_t state)
 const char *core_migration_phase_name(uint8_t phase)
 {
 	static const char *const names[] = { "none",   "incoming", "copying", "aborting", "committed",
-					     "saving", "saved",	   "restoring", "resuming" };
+					     "saving", "saved",	   "restoring", "resuming", "updating" };
 
 	return NAME_OF(names, phase);
 }

@@ -120,6 +120,7 @@ void cd_effect_vm_stop(struct cd_effect *fx);
 void cd_effect_vm_kill(struct cd_effect *fx);
 void cd_effect_vm_resume(struct cd_effect *fx);
 void cd_effect_vm_query(struct cd_effect *fx);
+void cd_effect_vm_update(struct cd_effect *fx);
 void cd_effect_disk_tell(struct cd_effect *fx);
 void cd_effect_disk_limit(struct cd_effect *fx);
 void cd_effect_disk_plug(struct cd_effect *fx);

@@ -70,17 +70,26 @@ static uint64_t memory_limit_bytes(const struct cd_effect *fx)
 	return (mib + mib / 16 + VMM_OWN_MIB) << 20;
 }
 
-int cd_effect_vmm_spawn(struct cd_effect *fx, const char *option, const char *value)
+/* What differs between a VM's only vmm and a successor. */
+struct start {
+	const char *parent; /* of its run folder */
+	const char *option, *value;
+	int stream_fd; /* -1: it is no successor */
+	pid_t holder;  /* the vmm-lease that it is to run under; 0: none runs */
+};
+
+static int vmm_start(struct cd_effect *fx, const struct start *how)
 {
 	char dir[CD_PATH_MAX], config[CD_PATH_MAX], holder[CD_PATH_MAX], cgroup[CL_NAME_MAX + 8];
+	const bool first = how->stream_fd < 0;
 	const char *argv[10];
 	CL_CLEANUP_CLOSE int dir_fd = -1, log_fd = -1;
 	struct cd_presence presence = CD_PRESENCE_NONE;
 	int n = 0, rc;
 	pid_t pid;
 
-	cd_path(dir, sizeof(dir), CD_DIR_RUN, "vm/%s", fx->vm.name);
-	cd_path(config, sizeof(config), CD_DIR_RUN, "vm/%s/config.json", fx->vm.name);
+	cd_path(dir, sizeof(dir), CD_DIR_RUN, "%s/%s", how->parent, fx->vm.name);
+	cd_path(config, sizeof(config), CD_DIR_RUN, "%s/%s/config.json", how->parent, fx->vm.name);
 	snprintf(cgroup, sizeof(cgroup), "vm-%s", fx->vm.name);
 	if (fx->lease_arg[0]) {
 		cd_path_program(holder, sizeof(holder), "vmm-lease");
@@ -90,16 +99,16 @@ int cd_effect_vmm_spawn(struct cd_effect *fx, const char *option, const char *va
 	argv[n++] = cd_effect_vmm_path();
 	argv[n++] = "--config";
 	argv[n++] = config;
-	if (option)
-		argv[n++] = option;
-	if (value)
-		argv[n++] = value;
+	if (how->option)
+		argv[n++] = how->option;
+	if (how->value)
+		argv[n++] = how->value;
 	argv[n] = NULL;
-	dir_fd = cd_rundir_make(fx->vm.name);
+	dir_fd = first ? cd_rundir_make(fx->vm.name) : cd_rundir_next_make(fx->vm.name);
 	log_fd = dir_fd < 0 ? dir_fd : cd_rundir_log(dir_fd, "vmm.log");
-	rc = log_fd < 0 ? log_fd : cd_effect_vmm_config(fx, dir, config, option != NULL);
+	rc = log_fd < 0 ? log_fd : cd_effect_vmm_config(fx, dir, config, how->option != NULL);
 	if (rc == 0)
-		rc = cd_presence_take(fx->vm.name, cgroup, &presence);
+		rc = first ? cd_presence_take(fx->vm.name, cgroup, &presence) : cd_presence_share(fx->vm.name, &presence);
 	if (rc < 0)
 		return rc;
 	if (!cd_vmproc_gate_enter(fx->effect.incarnation)) {
@@ -113,14 +122,32 @@ int cd_effect_vmm_spawn(struct cd_effect *fx, const char *option, const char *va
 							      .memory_max_bytes = memory_limit_bytes(fx),
 							      .tasks_max = VMM_TASKS_MAX,
 							      .oom_score_adj = oom_score(fx),
-							      .own_pids = true,
-							      .pass_fds = { presence.pass_fd, -1 } },
+							      .own_pids = !how->holder,
+							      .under = how->holder,
+							      .pass_fds = { presence.pass_fd, how->stream_fd } },
 					   &pid);
 	cd_vmproc_gate_leave();
-	if (rc == 0)
+	if (rc == 0 && first)
 		cd_presence_pid(&presence, pid);
 	cd_presence_release(&presence);
 	return rc;
+}
+
+int cd_effect_vmm_spawn(struct cd_effect *fx, const char *option, const char *value)
+{
+	return vmm_start(fx, &(struct start){ .parent = CD_RUNDIR_NOW, .option = option, .value = value, .stream_fd = -1 });
+}
+
+/* Under the same vmm-lease, which so holds the lease without a gap. */
+int cd_effect_vmm_successor(struct cd_effect *fx, int stream_fd)
+{
+	pid_t pid = cd_presence_process(fx->vm.name);
+	int holds = cd_exec_look(pid, "vmm-lease");
+
+	if (!pid || holds < 0)
+		return pid ? holds : -ESRCH;
+	return vmm_start(fx, &(struct start){ .parent = CD_RUNDIR_NEXT, .option = "--take-over", .value = "4",
+					      .stream_fd = stream_fd, .holder = holds ? pid : 0 });
 }
 
 int cd_effect_vmm_wait(struct cd_effect *fx, const char *const states[], int timeout_ms,

@@ -22,6 +22,8 @@ struct cd_effect;
 const char *cd_effect_vmm_path(void);
 /* Folder, configuration, process.  option NULL: a fresh start; value may be NULL.  0 or -errno. */
 int cd_effect_vmm_spawn(struct cd_effect *fx, const char *option, const char *value);
+/* The same beside the vmm that runs, whose VM it is to take over on stream_fd (borrowed). */
+int cd_effect_vmm_successor(struct cd_effect *fx, int stream_fd);
 /* Until its state is one of states (NULL at the end): 0, -ESRCH: ended, -ETIMEDOUT, -ECANCELED. */
 int cd_effect_vmm_wait(struct cd_effect *fx, const char *const states[], int timeout_ms,
 		   struct cd_vm_status *status);

@@ -70,6 +70,7 @@ static const struct {
 	[CORE_FX_VM_RESUME] = { cd_effect_vm_resume, WORK, FREE },
 	[CORE_FX_VM_SAVE] = { cd_effect_vm_save, WORK, FREE },
 	[CORE_FX_VM_RESTORE] = { cd_effect_vm_restore, WORK, FREE },
+	[CORE_FX_VM_UPDATE] = { cd_effect_vm_update, WORK, BY_KIND },
 	[CORE_FX_VM_QUERY] = { cd_effect_vm_query, WORK, FREE },
 	[CORE_FX_KEYS] = { cd_effect_keys, WORK, BY_KIND },
 	[CORE_FX_POWER_OFF] = { cd_effect_power_off, FENCE, FREE },
@@ -252,6 +253,7 @@ static void effect_follow(struct cd *cd, const struct cd_effect *fx)
 	case CORE_FX_VM_INCOMING:
 	case CORE_FX_VM_RESUME:
 	case CORE_FX_VM_RESTORE:
+	case CORE_FX_VM_UPDATE:
 		cd_monitor_add(cd, fx->vm.name, fx->effect.generation);
 		break;
 	default:

@@ -163,6 +163,7 @@ CD_CHANGE("vm-checkpoint-apply", CORE_CMD_CHECKPOINT_APPLY, "name:s checkpoint:s
 CD_CHANGE("vm-checkpoint-delete", CORE_CMD_CHECKPOINT_DELETE, "name:s checkpoint:s plan:b", ctl_vm_checkpoint,
 	  "vm checkpoint delete NAME CHECKPOINT [--plan]")
 CTL_COMMAND(ctl_vm_checkpoint_list, "vm checkpoint list NAME")
+CD_CHANGE("vm-update", CORE_CMD_VM_UPDATE, "name:s", ctl_change_named, "vm update NAME")
 CD_CHANGE("vm-cancel", CORE_CMD_VM_CANCEL, "name:s", ctl_change_named, "vm cancel NAME")
 CTL_COMMAND(ctl_vm_list, "vm list")
 CTL_COMMAND(ctl_vm_show, "vm show NAME")

@@ -343,11 +343,27 @@ static void oom_score(int adj)
 		close(fd);
 }
 
+/* Goes on in a new process of that one's PID namespace, so that its orphans go to it. */
+static void namespace_enter(pid_t first, int err_fd)
+{
+	int fd = (int)syscall(SYS_pidfd_open, first, 0u);
+	pid_t pid = fd < 0 || setns(fd, CLONE_NEWPID) < 0 ? -1 : fork();
+
+	if (pid < 0)
+		word_send(err_fd, 0, errno);
+	while (pid > 0 && waitpid(pid, NULL, 0) < 0 && errno == EINTR)
+		;
+	if (pid)
+		_exit(pid < 0 ? 126 : 0);
+}
+
 static void spawn_child(const struct cd_exec *e, int null_fd, int cgroup_fd, int err_fd)
 {
 	pid_t pid;
 
 	setsid();
+	if (e->under)
+		namespace_enter(e->under, err_fd);
 	if (e->own_pids && unshare(CLONE_NEWPID) < 0) {
 		word_send(err_fd, 0, errno);
 		_exit(126);

@@ -28,6 +28,7 @@ struct cd_exec {
 	uint64_t memory_max_bytes, tasks_max; /* limits of that cgroup, where it has these controllers; 0: none */
 	int oom_score_adj;  /* what is ended first when memory runs out: -1000 (never) to 1000 */
 	bool own_pids;	    /* it sees no process but itself, as number 1; needs root */
+	pid_t under;	    /* not 0: it becomes a child of this number 1 of a PID namespace; ret_pid is its number there */
 	int pass_fds[2];    /* it finds them open as numbers 3 and 4; -1: none */
 };
 

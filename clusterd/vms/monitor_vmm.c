@@ -297,7 +297,9 @@ static void *monitor_thread(void *arg)
 			poll(NULL, 0, CONNECT_MS);
 			continue;
 		}
+		/* This may be the successor of the vmm that said its end. */
 		end->exit = CORE_EXIT_ERROR;
+		snprintf(end->text, sizeof(end->text), "the vmm died");
 		status_take(m, client);
 		while ((event = cl_ctl_client_event(client, EVENT_MS)) || errno == ETIMEDOUT) {
 			if (event)

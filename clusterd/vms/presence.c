@@ -132,6 +132,34 @@ void cd_presence_pid(const struct cd_presence *presence, pid_t pid)
 		(void)record_write(presence->write_fd, pid, cd_exec_start(pid), record.cgroup);
 }
 
+int cd_presence_share(const char *name, struct cd_presence *ret_presence)
+{
+	CL_CLEANUP_CLOSE int fd = -1;
+	char path[CD_PATH_MAX];
+	int rc;
+
+	lock_path(name, path);
+	fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	rc = fd < 0 ? -errno : lock_set(fd, F_RDLCK);
+	if (rc == 0)
+		*ret_presence = (struct cd_presence){ -1, cl_steal_fd(&fd) };
+	return rc;
+}
+
+void cd_presence_succeed(const char *name, pid_t pid)
+{
+	struct cd_presence presence = CD_PRESENCE_NONE;
+	char path[CD_PATH_MAX];
+
+	if (pid <= 1 || cd_exec_look(cd_presence_process(name), "vmm-lease") != 0)
+		return;
+	lock_path(name, path);
+	presence.write_fd = open(path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+	if (presence.write_fd >= 0)
+		cd_presence_pid(&presence, pid);
+	cd_presence_release(&presence);
+}
+
 void cd_presence_release(struct cd_presence *presence)
 {
 	if (presence->write_fd >= 0)

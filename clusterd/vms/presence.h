@@ -27,6 +27,10 @@ struct cd_presence {
 
 /* The lock of a VM that is about to be started: 0, -EBUSY (somebody has it), -errno. */
 int cd_presence_take(const char *name, const char *cgroup, struct cd_presence *ret_presence);
+/* A part in the lock of a VM that is here, for its vmm's successor: 0 or -errno. */
+int cd_presence_share(const char *name, struct cd_presence *ret_presence);
+/* The successor is the VM's process from now on, unless that of its start lives on (vmm-lease).  Best effort. */
+void cd_presence_succeed(const char *name, pid_t pid);
 /* What the start gave, for cd_presence_kill(). Best effort. */
 void cd_presence_pid(const struct cd_presence *presence, pid_t pid);
 /* Our part of it; the vmm, if there is one, keeps its own. Takes CD_PRESENCE_NONE. */

@@ -87,27 +87,66 @@ static int lock_ask(int parent, const char *name)
 	return 0;
 }
 
-int cd_rundir_make(const char *name)
+/* RUN/vm/NAME goes to RUN/vm-old/NAME. */
+static int retire(int parent, const char *name)
 {
-	CL_CLEANUP_CLOSE int parent = parent_open("vm");
 	CL_CLEANUP_CLOSE int old = parent_open("vm-old");
-	int rc;
+	int rc = old < 0 ? old : lock_ask(parent, name);
 
-	if (parent < 0 || old < 0)
-		return parent < 0 ? parent : old;
-	rc = lock_ask(parent, name);
+	if (rc == 0 && faccessat(parent, name, F_OK, AT_SYMLINK_NOFOLLOW) < 0 && errno == ENOENT)
+		return 0;
 	if (rc == 0)
 		rc = tree_remove(old, name, DEPTH_MAX);
-	if (rc == 0 && renameat(parent, name, old, name) < 0 && errno != ENOENT)
-		rc = -errno;
-	if (rc == 0 && mkdirat(parent, name, 0700) < 0)
-		rc = -errno;
-	return rc < 0 ? rc : folder_open(parent, name);
+	return rc == 0 && renameat(parent, name, old, name) < 0 && errno != ENOENT ? -errno : rc;
+}
+
+static int folder_make(int parent, const char *name)
+{
+	return mkdirat(parent, name, 0700) < 0 ? -errno : folder_open(parent, name);
+}
+
+int cd_rundir_make(const char *name)
+{
+	CL_CLEANUP_CLOSE int parent = parent_open(CD_RUNDIR_NOW);
+	int rc = parent < 0 ? parent : retire(parent, name);
+
+	return rc < 0 ? rc : folder_make(parent, name);
+}
+
+int cd_rundir_next_make(const char *name)
+{
+	CL_CLEANUP_CLOSE int next = parent_open(CD_RUNDIR_NEXT);
+
+	return next < 0 ? next : folder_make(next, name);
+}
+
+int cd_rundir_next_remove(const char *name)
+{
+	CL_CLEANUP_CLOSE int next = parent_open(CD_RUNDIR_NEXT);
+
+	return next < 0 ? next : tree_remove(next, name, DEPTH_MAX);
+}
+
+int cd_rundir_next_promote(const char *name)
+{
+	CL_CLEANUP_CLOSE int parent = parent_open(CD_RUNDIR_NOW);
+	CL_CLEANUP_CLOSE int next = parent_open(CD_RUNDIR_NEXT);
+	int rc = parent < 0 ? parent : next < 0 ? next : retire(parent, name);
+
+	return rc == 0 && renameat(next, name, parent, name) < 0 ? -errno : rc;
+}
+
+int cd_rundir_held(const char *parent, const char *name)
+{
+	CL_CLEANUP_CLOSE int fd = parent_open(parent);
+	int rc = fd < 0 ? fd : lock_ask(fd, name);
+
+	return rc == -EBUSY ? 1 : rc;
 }
 
 int cd_rundir_open(const char *name, const char *file)
 {
-	CL_CLEANUP_CLOSE int parent = parent_open("vm");
+	CL_CLEANUP_CLOSE int parent = parent_open(CD_RUNDIR_NOW);
 	CL_CLEANUP_CLOSE int dir = -1, fd = -1;
 	struct stat st;
 

@@ -8,11 +8,20 @@
 
 #include <stddef.h>
 
+#define CD_RUNDIR_NOW  "vm"
+#define CD_RUNDIR_NEXT "vm-next" /* of a vmm's successor, until it has the VM */
+
 /*
  * An empty folder RUN/vm/NAME (0700), open: fd or -errno; -EBUSY while a vmm holds the lock of the
  * one that is there.
  */
 int cd_rundir_make(const char *name);
+/* The same for a successor; its end; and its move to RUN/vm/NAME: 0 or -errno. */
+int cd_rundir_next_make(const char *name);
+int cd_rundir_next_remove(const char *name);
+int cd_rundir_next_promote(const char *name);
+/* 1: a vmm holds the lock of RUN/PARENT/NAME, 0: none does, or -errno. */
+int cd_rundir_held(const char *parent, const char *name);
 /* Opens a regular file of root's in RUN/vm/NAME to read it: fd or -errno; never waits, never
  * follows a link. */
 int cd_rundir_open(const char *name, const char *file);

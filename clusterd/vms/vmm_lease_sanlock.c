@@ -7,7 +7,7 @@
  *
  * A process of its own, because sanlock takes every order from whoever is connected to it: a vmm that its guest took
  * over must not find that connection among its descriptors.  clusterd starts this as number 1 of the VM's PID
- * namespace, so the vmm cannot outlive it.
+ * namespace, so the vmm cannot outlive it.  A vmm's successor is started in that namespace, too.
  *
  * When sanlock cannot renew the lockspace it sends SIGTERM: the vmm is killed, and the lease stays held, so that the
  * node's watchdog fires, until the vmm has really ended.
@@ -75,7 +75,7 @@ static int program_wait(pid_t pid, const sigset_t *signals)
 			return last;
 		if (sigwait(signals, &sig) == 0 && sig == SIGTERM) {
 			cl_error("sanlock cannot keep the lease: the VM is ended");
-			(void)kill(pid, SIGKILL);
+			(void)kill(getpid() == 1 ? -1 : pid, SIGKILL);
 		}
 	}
 }

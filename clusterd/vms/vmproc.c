@@ -42,7 +42,9 @@ static bool cmdline_name(const char *text, size_t len, char out[CL_NAME_MAX])
 	if (!path || strcmp(option + 1, "--config") != 0)
 		return false;
 	path++; /* text ends with a NUL of ours */
-	cd_path(prefix, sizeof(prefix), CD_DIR_RUN, "vm/");
+	cd_path(prefix, sizeof(prefix), CD_DIR_RUN, CD_RUNDIR_NOW "/");
+	if (strncmp(path, prefix, strlen(prefix)) != 0)
+		cd_path(prefix, sizeof(prefix), CD_DIR_RUN, CD_RUNDIR_NEXT "/");
 	if (strncmp(path, prefix, strlen(prefix)) != 0)
 		return false;
 	path += strlen(prefix);
@@ -256,6 +258,7 @@ int cd_vmproc_status(const char *name, int timeout_ms, struct cd_vm_status *ret_
 	json_t *result;
 	char *error;
 	const char *state;
+	json_int_t us;
 	int rc = cd_vmproc_call(name, "status", NULL, timeout_ms, &result, &error);
 
 	free(error);
@@ -265,6 +268,8 @@ int cd_vmproc_status(const char *name, int timeout_ms, struct cd_vm_status *ret_
 	snprintf(ret_status->state, sizeof(ret_status->state), "%s", state ? state : "");
 	ret_status->generation =
 		(uint64_t)json_integer_value(json_object_get(result, "generation"));
+	us = json_integer_value(json_object_get(json_object_get(result, "migration"), "downtime_us"));
+	ret_status->downtime_us = us > 0 ? (uint64_t)us : 0;
 	json_decref(result);
 	return state ? 0 : -EBADMSG;
 }

@@ -50,6 +50,7 @@ int cd_vmproc_call_fd(const char *name, const struct cl_ctl_call *call, json_t *
 struct cd_vm_status {
 	char state[24];
 	uint64_t generation;
+	uint64_t downtime_us; /* of its last move, as it says */
 };
 
 int cd_vmproc_status(const char *name, int timeout_ms, struct cd_vm_status *ret_status);

@@ -79,6 +79,7 @@ static void fault_node(const struct plan_step *step, uint8_t node)
 		sim_oracle_blame(node);
 		sim_net_disturb();
 		sim_push(n->stalled_until + 1, SIM_EV_WAKE, node, 0, 0);
+		sim_watchdog_unfed(node);
 		break;
 	case PLAN_STOP:
 		if (!n->daemon)

@@ -9,6 +9,7 @@
  *   I30  the file that the configuration names as a VM's disk is there, and is that VM's
  *   I31  ... and has all that its guest was told is written
  *   I32  the process that runs a VM goes by the limits of its disks, unless somebody is about to tell it
+ *   I36  the process that runs a VM has the generation that the log names
  */
 #include "tests/sim/sim.h"
 
@@ -158,6 +159,9 @@ void sim_edit_operate(uint8_t node)
 	} else if (vm->attach.step == CORE_ATTACH_MOVE && below(5) < 3) {
 		cmd.kind = below(5) ? CORE_CMD_VM_START : CORE_CMD_VM_CANCEL;
 		core_str_copy(cmd.name, sizeof(cmd.name), vm->config.name);
+	} else if (below(19) < 4) {
+		cmd.kind = CORE_CMD_VM_UPDATE;
+		core_str_copy(cmd.name, sizeof(cmd.name), vm->config.name);
 	} else if (below(17) < 5) {
 		limit_edit(vm, &cmd);
 	} else if (below(11) < 6) {
@@ -183,6 +187,16 @@ static void limits_check(const struct core_vm *vm)
 	    g.iops[index][vm->node] != vm->config.disks[0].iops)
 		sim_fail("I32: v%d at node %u goes by %u requests a second, not by %u", index, vm->node, g.iops[index][vm->node],
 			 vm->config.disks[0].iops);
+}
+
+/* A kill by the log's number would spare it. */
+static void generation_check(const struct core_vm *vm)
+{
+	const struct sim_vm *p = &sim.nodes[vm->node].vms[sim_vm_of(vm->config.name)];
+
+	if (p->state == SIM_VM_RUNNING && p->generation > vm->generation)
+		sim_fail("I36: VM %s runs at node %u with generation %llu, and the log has %llu", vm->config.name, vm->node,
+			 (unsigned long long)p->generation, (unsigned long long)vm->generation);
 }
 
 static uint64_t *told(unsigned file)
@@ -217,6 +231,8 @@ void sim_edit_commit(uint8_t node)
 				sim_fail("I31: node %u: disk x%u of VM %s is older than what its guest was told", node, file,
 					 vm->config.name);
 		}
+		if (vm->state == CORE_VM_RUNNING && st->applied_seq == sim.commit_max)
+			generation_check(vm);
 		if (vm->state == CORE_VM_RUNNING && !vm->limits.seq && st->applied_seq == sim.commit_max)
 			limits_check(vm);
 	}
@@ -302,6 +318,12 @@ void sim_file_written(uint8_t node, uint32_t vm)
 	}
 }
 
+/* A vmm can open only what its node has attached. */
+static bool reaches(uint8_t node, const struct core_state *st, const struct core_disk *disk)
+{
+	return sim.nodes[node].attached[sim_volume_named(st->volumes[disk->volume].name)];
+}
+
 uint16_t sim_file_move(uint8_t node, const struct sim_run *run)
 {
 	const struct core_state *st = &sim.nodes[node].r->st;
@@ -320,7 +342,7 @@ uint16_t sim_file_move(uint8_t node, const struct sim_run *run)
 		g.machine[vm][node] |= file_bit(&c->disks[run->fx.disk]);
 		return 0;
 	}
-	g.waits[vm][node] = !(run->fx.flags & CORE_FLAG_FORCE);
+	g.waits[vm][node] = !(run->fx.flags & CORE_FLAG_FORCE) && reaches(node, st, &c->disks[c->disk_count]);
 	if (!g.waits[vm][node])
 		return ECANCELED;
 	from = file_of(st, &c->disks[run->fx.disk]);
@@ -386,6 +408,8 @@ uint16_t sim_machine_plug(uint8_t node, const struct sim_run *run)
 
 	if (p->state != SIM_VM_RUNNING || p->generation != fx->generation || !bit)
 		return ESRCH;
+	if (fx->kind == CORE_FX_DISK_PLUG && !(g.machine[vm][node] & bit) && !reaches(node, st, &st->vms[fx->vm].config.disks[fx->disk]))
+		return ENODEV;
 	if (fx->kind != CORE_FX_VM_NETS)
 		file_plug(&g.uses[vm][node], file_of(st, &st->vms[fx->vm].config.disks[fx->disk]) + 1, fx->kind == CORE_FX_DISK_PLUG);
 	if (fx->kind == CORE_FX_DISK_PLUG || (fx->kind == CORE_FX_VM_NETS && st->vms[fx->vm].attach.net_count))
@@ -399,6 +423,28 @@ static void same(uint32_t vm, uint32_t from, uint32_t to, uint8_t node)
 {
 	if (here() && from != to)
 		sim_fail("I27: the guest of v%u goes on at node %u in another machine (%x, %x)", vm, node, from, to);
+}
+
+/* One worker does all of them, and ends a successor before it says FAILED: nothing of it is left to happen later. */
+uint16_t sim_machine_update(uint8_t node, const struct sim_run *run)
+{
+	const struct core_effect *fx = &run->fx;
+	uint32_t vm = (uint32_t)sim_vm_of(run->name), machine = g.machine[vm][node];
+	const struct sim_node *n = &sim.nodes[node];
+	const struct sim_vm *p = &n->vms[vm];
+
+	if (run->stage == 3 || (p->state && p->generation == fx->generation))
+		return 0;
+	if (p->state != SIM_VM_RUNNING || p->generation != fx->term || n->killed || fx->generation <= n->killed_up_to[vm])
+		return ESRCH;
+	sim_machine_made(node, vm);
+	same(vm, machine, g.machine[vm][node], node);
+	sim_writes_end(node, vm, false);
+	sim_process_set(node, vm, SIM_VM_RUNNING, fx->generation);
+	sim.held_generation[vm][node] = fx->generation;
+	if (fx->generation > sim.top_generation[vm])
+		sim.top_generation[vm] = fx->generation;
+	return 0;
 }
 
 void sim_machine_read(uint8_t node, uint16_t vm)

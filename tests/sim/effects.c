@@ -221,6 +221,8 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 	case CORE_FX_DISK_UNPLUG:
 	case CORE_FX_VM_NETS:
 		return sim_machine_plug(node, run);
+	case CORE_FX_VM_UPDATE:
+		return sim_machine_update(node, run);
 	case CORE_FX_DISK_MIRROR:
 	case CORE_FX_DISK_SETTLE:
 		return sim_file_move(node, run);
@@ -406,7 +408,7 @@ static void run_done(uint8_t node, struct sim_run *run)
 		run_answer(node, run, CL_UNKNOWN, run->code, 0, 0);
 		return;
 	}
-	if (run->code && (run->fx.kind == CORE_FX_DISK_GROW || run->fx.kind == CORE_FX_DISK_TELL ||
+	if (run->code && run->code != ENODEV && (run->fx.kind == CORE_FX_DISK_GROW || run->fx.kind == CORE_FX_DISK_TELL ||
 			  run->fx.kind == CORE_FX_DISK_LIMIT ||
 			  run->fx.kind == CORE_FX_DISK_PLUG || run->fx.kind == CORE_FX_DISK_UNPLUG || run->fx.kind == CORE_FX_VM_NETS || run->fx.kind == CORE_FX_VM_LAYERS)) {
 		run_answer(node, run, CL_UNKNOWN, run->code, 0, 0);
@@ -550,7 +552,7 @@ void sim_run_step(uint8_t node, uint32_t index)
 	if (run->fate == SIM_FATE_FAIL && vm >= 0 && n->vms[vm].state &&
 	    n->vms[vm].generation == run->fx.generation &&
 	    (run->fx.kind == CORE_FX_VM_START || run->fx.kind == CORE_FX_VM_INCOMING ||
-	     run->fx.kind == CORE_FX_VM_RESTORE))
+	     run->fx.kind == CORE_FX_VM_RESTORE || run->fx.kind == CORE_FX_VM_UPDATE))
 		run->fate = SIM_FATE_DONE;
 	if (run->fate == SIM_FATE_FAIL && (sim_service_there(node, run) || sim_disk_there(run)))
 		run->fate = SIM_FATE_DONE;

@@ -15,6 +15,7 @@
 
 #define SETTLED_MS    12000u /* all nodes are in by then */
 #define DEAD_MS	      15000u /* sanlock needs minutes, and a run is over by then: nothing may depend on the number */
+#define RESET_MS      10000u /* before DEAD_MS, as sanlock has it */
 #define MUTE_KNOWN_MS 20000u /* after a LUN answers again, everybody has heard so */
 
 static bool runs_it(uint8_t node, uint32_t vm)
@@ -88,7 +89,7 @@ uint16_t sim_lease_take(uint8_t node, uint32_t vm, core_nodes lapsed)
 	if (holder != node && held(lease, vm)) {
 		if (!(lapsed & CORE_NODE_BIT(holder)))
 			return EBUSY;
-		if (runs_it(holder, vm) && sim_executes(holder, vm))
+		if (runs_it(holder, vm) && sim_executes(holder, vm) && !sim_power_lied(holder))
 			sim_fail("I17: node %u breaks the lease of v%u, which runs on node %u", node, vm, holder);
 	}
 	*lease = (struct sim_lease){ node, sim.nodes[node].joined[volume] };
@@ -116,7 +117,20 @@ void sim_lease_watch(uint8_t node, uint16_t index, uint32_t volume)
 		replica_watchdog(n->r, sim_now(node), index, n->joined[volume]);
 }
 
-/* The watchdog is one in software, which fails with its machine: nothing is reset here. */
+/* Its machine stands still from now on.  A watchdog in software does so with it. */
+void sim_watchdog_unfed(uint8_t node)
+{
+	if (sim_has_watchdog(node) && sim.plan.watchdogs & PLAN_WATCHDOGS_RESET)
+		sim_push(sim.now + RESET_MS, SIM_EV_WATCHDOG, node, (uint32_t)sim.nodes[node].stalled_until, 0);
+}
+
+void sim_watchdog_fires(uint8_t node, uint32_t stalled_until)
+{
+	if (sim.nodes[node].stalled_until == stalled_until && stalled_until > sim.now)
+		sim_power_cut(node, "its watchdog resets it");
+}
+
+/* Also of a node that lives: its watchdog may be one in software. */
 bool sim_lease_dead(uint8_t node, uint32_t volume, uint64_t generation)
 {
 	const struct sim_node *n = &sim.nodes[node];

@@ -45,7 +45,7 @@ void sim_oracle_vms(uint32_t vm)
 	uint8_t node, first = 0, writer = 0;
 
 	for (node = 1; node <= sim.count; node++) {
-		if (!sim_executes(node, vm))
+		if (!sim_executes(node, vm) || (sim_power_lied(node) && !sim_may_write(node, sim_volume_of(vm))))
 			continue;
 		if (sim.nodes[node].vms[vm].generation < sim.top_generation[vm])
 			sim_fail("I1: v%u executes on node %u with generation %llu, %llu was given out", vm,
@@ -127,7 +127,7 @@ void sim_oracle_start(uint8_t node, uint32_t vm, uint64_t generation, bool migra
 	sim.top_generation[vm] = generation;
 	sim.top_node[vm] = node;
 	for (other = 1; other <= sim.count; other++) {
-		uint8_t state = sim.nodes[other].vms[vm].state;
+		uint8_t state = sim_power_lied(other) ? SIM_VM_NONE : sim.nodes[other].vms[vm].state;
 
 		/* A migration's target that was never told to run does not count. */
 		if (other != node && !migrated && (state == SIM_VM_RUNNING || state == SIM_VM_SENDING) &&
@@ -449,7 +449,7 @@ static void hold_over(uint8_t node)
 {
 	uint32_t vm;
 
-	for (vm = 0; vm < SIM_VMS; vm++) {
+	for (vm = 0; vm < SIM_VMS && !sim_power_lied(node); vm++) {
 		uint8_t state = sim.nodes[node].vms[vm].state;
 
 		if ((state == SIM_VM_RUNNING || state == SIM_VM_SENDING) && sim_lease_held(node, CORE_LEASE_STOP_MS))

@@ -386,7 +386,7 @@ static int line_read(struct reading *rd, struct plan *plan, char *line)
 	if (strcmp(word, "bmc") == 0) {
 		int err = step_pairs(rd, &drift, &save);
 
-		if (!err && (drift.value < 0 || drift.value >= SIM_BMCS))
+		if (!err && (drift.value < 0 || drift.value > SIM_BMC_TURNCOAT))
 			return bad(rd, word, "a value of enum sim_bmc");
 		if (!err)
 			plan->bmc[drift.node % 8] = (uint8_t)drift.value;

@@ -128,6 +128,8 @@ enum plan_play {
 
 enum plan_witness { PLAN_NO_WITNESS, PLAN_SLOTS, PLAN_QNETD, PLAN_TIE_BREAK };
 
+#define PLAN_WATCHDOGS_RESET 0x80u
+
 struct plan {
 	uint64_t world_seed;
 	uint8_t nodes, vms, volumes;
@@ -135,7 +137,7 @@ struct plan {
 	uint8_t p_slow;		/* percent of VM effects that take seconds */
 	uint8_t store;		/* a crash: 0 keeps whole transactions, 1 any prefix of the operations */
 	uint8_t witness;	/* enum plan_witness */
-	uint8_t watchdogs;	/* set of nodes that have one: 1 << (node - 1) */
+	uint8_t watchdogs;	/* set of nodes that have one: 1 << (node - 1); with PLAN_WATCHDOGS_RESET they are hardware */
 	bool lazy_abort;	/* the target answers PREEMPT AND ABORT and aborts nothing */
 	uint8_t managed;	/* set of VMs that Pacemaker manages: 1 << vm */
 	uint8_t services;     /* resources */

@@ -67,7 +67,7 @@ uint16_t sim_power_off_by(struct sim_run *run)
 	if (silent(peer))
 		return ETIMEDOUT;
 	run->boots = UINT32_MAX;
-	if (kind_of(peer) == SIM_BMC_LIAR)
+	if (kind_of(peer) == SIM_BMC_LIAR || kind_of(peer) == SIM_BMC_TURNCOAT)
 		return 0;
 	run->boots = sim.nodes[peer].boots;
 	/* Not at once: who is asked may be just dying, too. */
@@ -76,11 +76,11 @@ uint16_t sim_power_off_by(struct sim_run *run)
 }
 
 /* The machine is switched off; somebody switches it on again some time. */
-void sim_power_cut(uint8_t node)
+void sim_power_cut(uint8_t node, const char *why)
 {
 	if (!sim.nodes[node].power)
 		return;
-	SIM_SAY("node %u: its BMC switches it off", node);
+	SIM_SAY("node %u: %s", node, why);
 	sim_power_off(node);
 	/* An order of long ago may come after all was well: then it all comes back once more. */
 	if (sim.healed) {
@@ -88,6 +88,11 @@ void sim_power_cut(uint8_t node)
 		sim.heal_at = sim.now;
 	}
 	sim_push(sim.now + 500 + sim_below(sim.healed ? 5000 : 20000), SIM_EV_BOOT, node, 0, 0);
+}
+
+bool sim_power_lied(uint8_t node)
+{
+	return kind_of(node) == SIM_BMC_TURNCOAT && !sim.healed;
 }
 
 /* The answer arrives: what the machine had when it was off is over.  What it has since it was switched on again is not. */

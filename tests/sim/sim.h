@@ -70,6 +70,7 @@ enum sim_event_kind {
 	SIM_EV_BUILD,
 	SIM_EV_HEAL,
 	SIM_EV_CHECK,
+	SIM_EV_WATCHDOG, /* a: until when its node stands still */
 	SIM_EV_OFF, /* a BMC cuts the power */
 	SIM_EV_GUARD, /* services' guards look at the lease */
 };
@@ -552,6 +553,8 @@ void sim_lease_join(uint8_t node, uint32_t volume);
 void sim_lease_watch(uint8_t node, uint16_t index, uint32_t volume);
 bool sim_lease_dead(uint8_t node, uint32_t volume, uint64_t generation);
 bool sim_has_watchdog(uint8_t node);
+void sim_watchdog_unfed(uint8_t node);
+void sim_watchdog_fires(uint8_t node, uint32_t stalled_until);
 
 /* machine.c */
 void sim_sink(void *arg, const struct replica_out *out);
@@ -627,6 +630,7 @@ void sim_file_stays(uint8_t node, const struct sim_run *run);
 void sim_file_written(uint8_t node, uint32_t vm);
 void sim_machine_made(uint8_t node, uint32_t vm); /* a process begins there, by what the node knows */
 uint16_t sim_machine_limit(uint8_t node, const struct sim_run *run, bool told);
+uint16_t sim_machine_update(uint8_t node, const struct sim_run *run);
 void sim_machine_read(uint8_t node, uint16_t vm); /* a disk of the VM that this one is made of */
 uint16_t sim_machine_plug(uint8_t node, const struct sim_run *run);
 void sim_machine_sent(uint32_t vm, uint8_t from, uint8_t to);
@@ -713,12 +717,15 @@ enum sim_bmc {
 	SIM_BMC_LIAR,  /* another machine's, or not understood: always off */
 	SIM_BMC_MUTE,
 	SIM_BMCS,
+	SIM_BMC_TURNCOAT = SIM_BMCS, /* says on, and off when it is told to, and does nothing; in scenarios only */
 };
 void sim_power_build(void);
 uint32_t sim_power_delay(const struct core_effect *fx);
 uint16_t sim_power_test(struct sim_run *run);
 uint16_t sim_power_off_by(struct sim_run *run);
-void sim_power_cut(uint8_t node);
+void sim_power_cut(uint8_t node, const char *why);
+/* It runs on, though its BMC has said that it is off: nothing can keep its guests from executing twice. */
+bool sim_power_lied(uint8_t node);
 void sim_power_proven(const struct sim_run *run);
 void sim_power_begins(uint8_t executor, const struct core_effect *fx);
 

@@ -183,7 +183,10 @@ static bool handle_world(const struct sim_event *ev)
 		sim_step(ev->a, ev->node, (uint8_t)ev->b);
 		return true;
 	case SIM_EV_OFF:
-		sim_power_cut(ev->node);
+		sim_power_cut(ev->node, "its BMC switches it off");
+		return true;
+	case SIM_EV_WATCHDOG:
+		sim_watchdog_fires(ev->node, ev->a);
 		return true;
 	case SIM_EV_GUARD:
 		sim_guard(ev->node, ev->a);

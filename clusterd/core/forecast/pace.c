@@ -119,6 +119,7 @@ static uint64_t plain_ms(uint8_t kind)
 		return 10000;
 	case CORE_FX_VOL_JOIN:
 	case CORE_FX_VM_INCOMING:
+	case CORE_FX_VM_UPDATE:
 	case CORE_FX_SERVICE_START:
 	case CORE_FX_SERVICE_STOP:
 		return 1000;

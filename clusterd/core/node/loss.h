@@ -24,4 +24,9 @@ uint64_t core_fence_again_at(const struct core_state *st, const struct core_node
 uint8_t core_fence_executor(const struct core_state *st, const struct core_volume *v,
 			    const struct core_node *victim);
 
+/* partial.c.  The node is being fenced, and `open` LUNs have no proof yet: frees what needs none of them. */
+void core_partial_release(struct core_state *st, struct core_node *n, unsigned open);
+/* That was done for this volume. */
+bool core_partial_released(const struct core_volume *v, uint8_t node);
+
 #endif

@@ -9,7 +9,7 @@
  * LUN (or, where it is gone, sanlock's DEAD: watchdog.c), the node's own reboot, its own word that it has stopped everything, or an operator's word.
  * Unknown outcomes and missing keys are no proof.
  *
- * core_node_over() is the one place where what an incarnation held becomes free.
+ * core_node_over() frees all that an incarnation held; while some LUN lacks its proof, partial.c frees what does not need it.
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/node/hold.h"
@@ -318,6 +318,7 @@ static void fence_reconcile(struct core_state *st, struct core_node *n)
 		struct core_volume *v = &st->volumes[i];
 		struct core_effect *fx;
 
+		confirmed += st->level >= CORE_LEVEL_PARTIAL && core_partial_released(v, n->id);
 		if (v->state == CORE_VOLUME_UNUSED || core_volume_idle(st, v) || !((v->registered | v->maybe | v->stale) & bit))
 			continue;
 		if (v->registered & bit)
@@ -361,6 +362,7 @@ static void fence_reconcile(struct core_state *st, struct core_node *n)
 		core_node_set(st, n, CORE_NODE_FENCING,
 			      core_cause(CORE_WHY_FENCE_STARTED, 0, n->pr_key, 0));
 	if (open) {
+		core_partial_release(st, n, open);
 		if (executor_missing && !core_effect_find(st, CORE_FX_FENCE, 0, CORE_NONE, CORE_NONE))
 			core_node_set(st, n, n->state,
 				      core_cause(st->level >= CORE_LEVEL_BLAME && core_node_alone(st, n->id)

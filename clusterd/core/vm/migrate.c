@@ -537,6 +537,12 @@ void core_migrate_seen(struct core_state *st, struct core_vm *vm, uint8_t node, 
 		if (none)
 			vm->copies &= (core_nodes)~CORE_NODE_BIT(node);
 		break;
+	case CORE_MIG_UPDATE:
+		if (none && node == vm->node) {
+			mig_drop(st, vm, CORE_FX_VM_UPDATE);
+			core_vm_copy_ended(st, vm, node, CORE_WHY_VM_DIED, true, 0);
+		}
+		break;
 	}
 }
 
@@ -558,6 +564,7 @@ void core_migrate_node_over(struct core_state *st, struct core_vm *vm, const str
 		}
 		break;
 	case CORE_MIG_COMMIT:
+	case CORE_MIG_UPDATE:
 		if (n->id == vm->node)
 			core_vm_copy_ended(st, vm, n->id, CORE_WHY_VM_HOST_PROVEN, false, 0);
 		break;
@@ -611,6 +618,9 @@ void core_migrate_reconcile(struct core_state *st, struct core_vm *vm)
 	case CORE_MIG_RESTORE:
 		if (core_node_ok(st, vm->node) && !core_effect_steps(st, vm->node, index))
 			core_vm_query(st, vm, vm->node);
+		break;
+	case CORE_MIG_UPDATE:
+		core_update_reconcile(st, vm);
 		break;
 	case CORE_MIG_COPY:
 		/* An effect that did not fit into the table, or whose node's table was cleared. */

@@ -413,6 +413,9 @@ void core_vm_result(struct core_state *st, const struct core_effect *fx,
 	case CORE_FX_DISK_LIMIT:
 		core_limits_result(st, vm, fx, result);
 		break;
+	case CORE_FX_VM_UPDATE:
+		core_update_result(st, vm, fx, result);
+		break;
 	case CORE_FX_VM_START:
 		start_result(st, vm, fx, result);
 		break;
@@ -583,7 +586,7 @@ void core_vm_node_over(struct core_state *st, uint16_t index, const struct core_
 	/* A target that was never told to run needs no hold. */
 	if (n->hold_until_ms > vm->hold_until_ms &&
 	    !(vm->state == CORE_VM_LIVE && vm->migration.target == n->id &&
-	      vm->migration.phase != CORE_MIG_COMMIT))
+	      vm->migration.phase != CORE_MIG_COMMIT && (vm->migration.phase != CORE_MIG_UPDATE || CORE_MUTANT(291))))
 		vm->hold_until_ms = n->hold_until_ms;
 	if (vm->state == CORE_VM_LIVE || vm->state == CORE_VM_QUICK) {
 		core_migrate_node_over(st, vm, n);

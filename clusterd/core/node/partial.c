@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A lost node that is proven on some LUNs and not on others: one LUN is dead, or the node's key was gone there.
+ *
+ * Decides: which of its volumes and VMs are taken over all the same.  A volume needs the proof on its own LUN; a VM needs it on
+ * the LUNs of all its disks, and is held as long as after a whole proof.  Never: frees a resource, or a VM without a disk
+ * on a volume; these wait for core_node_over().
+ */
+#include "clusterd/core/internal.h"
+#include "clusterd/core/node/hold.h"
+#include "clusterd/core/node/loss.h"
+
+#define AFTER_MS 3000u /* a whole proof is there by then, unless something is wrong */
+
+bool core_partial_released(const struct core_volume *v, uint8_t node)
+{
+	return (v->fenced & ~(v->registered | v->maybe | v->stale) & CORE_NODE_BIT(node)) != 0;
+}
+
+static bool vm_proven(const struct core_state *st, const struct core_vm *vm, uint8_t node)
+{
+	bool any = false;
+
+	for (uint8_t i = 0; i < core_disks_held(vm); i++) {
+		uint16_t volume = vm->config.disks[i].volume;
+
+		if (volume == CORE_NONE)
+			continue;
+		if (!core_partial_released(&st->volumes[volume], node) && !CORE_MUTANT(294))
+			return false;
+		any = true;
+	}
+	return any;
+}
+
+static void effects_drop(struct core_state *st, uint8_t node, uint16_t volume, uint16_t vm)
+{
+	struct core_effect *fx;
+
+	while ((fx = core_effect_find(st, 0, node, volume, vm)) != NULL)
+		core_effect_drop(st, fx);
+}
+
+void core_partial_release(struct core_state *st, struct core_node *n, unsigned open)
+{
+	core_nodes bit = CORE_NODE_BIT(n->id);
+	bool any = false;
+
+	if (st->level < CORE_LEVEL_PARTIAL || st->now_ms < n->since_ms + AFTER_MS)
+		return;
+	for (uint16_t i = 0; i < st->volume_count; i++) {
+		struct core_volume *v = &st->volumes[i];
+
+		if (v->state == CORE_VOLUME_UNUSED || core_volume_idle(st, v) || !(v->registered & v->fenced & bit))
+			continue;
+		if (!any) {
+			n->hold_until_ms = CORE_MUTANT(295) ? st->now_ms : core_hold_until(st, n, CORE_PROOF_PR);
+			core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, core_cause(CORE_WHY_FENCE_PARTIAL, 0, open, 0));
+		}
+		any = true;
+		effects_drop(st, n->id, i, CORE_NONE);
+		core_volume_node_over(st, i, n, CORE_PROOF_PR);
+		v->fenced |= bit;
+	}
+	for (uint16_t i = 0; i < st->vm_count && any; i++) {
+		if (st->vms[i].state == CORE_VM_UNUSED || !vm_proven(st, &st->vms[i], n->id))
+			continue;
+		effects_drop(st, n->id, CORE_NONE, i);
+		core_vm_node_over(st, i, n);
+	}
+}
