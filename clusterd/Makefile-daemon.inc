@@ -95,7 +95,7 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/ctl.h %D%/ctl/main.c %D%/ctl/verbs.c %D%/ctl/vm_change.c %D%/ctl/cluster_verbs.c %D%/ctl/config.c \
 	%D%/ctl/checkpoint.c %D%/ctl/show_plan.c \
 	%D%/ctl/policy_options.c \
-	%D%/ctl/luns.c %D%/ctl/report.c %D%/ctl/validate.c \
+	%D%/ctl/luns.c %D%/ctl/report.c %D%/ctl/validate.c %D%/ctl/validate_with.c \
 	%D%/ctl/backup.c %D%/ctl/balance.c %D%/ctl/call.c %D%/ctl/display.c %D%/ctl/fence.c %D%/ctl/here.c %D%/ctl/notify.c %D%/ctl/quiet.c %D%/ctl/resource.c %D%/ctl/restore_resources.c %D%/ctl/scrape.c \
 	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c \
 	%D%/ctl/image_nbd.h %D%/ctl/image_nbd.c %D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vm_backup_folder.c \

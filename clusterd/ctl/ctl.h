@@ -38,7 +38,7 @@ struct ctl_command {
 /* The command line.  Strings are borrowed from argv. */
 struct ctl {
 	bool json, no_wait, force, drain, failback, live, quick, follow, tty, plan, raise;
-	bool import, keep_disks, paths, kill, http, watch, resume, display, full;
+	bool import, keep_disks, paths, kill, http, watch, resume, display, full, facts;
 	long timeout_s;
 	const char *address, *token, *name, *lun, *memory, *cpus, *kernel, *initrd, *append, *firmware, *cdrom, *boot, *to;
 	const char *token_ms, *since, *report, *scratch, *if_unchanged, *iops, *mbps, *passphrase_file, *command, *reboot;
@@ -165,6 +165,11 @@ int ctl_top(struct ctl *ctl);
 
 /* ---- validate.c ---- */
 int ctl_validate(struct ctl *ctl);
+
+/* ---- validate_with.c ---- */
+int ctl_validate_facts(struct ctl *ctl);
+/* Asks the hosts of --with; *ret_others is the request's "others".  An exit code. */
+int ctl_validate_others(struct ctl *ctl, json_t **ret_others);
 
 /* ---- report.c ---- */
 /* Writes what validate found to FILE.html and FILE.json; an exit code, after the error was shown. */

@@ -77,7 +77,7 @@ static const struct {
 	TEXT("passphrase-file", passphrase_file),
 	TEXT("volume", volume), TEXT("limit", limit), TEXT("cloud-init", cloud_init), TEXT("sort", sort),	  TEXT("command", command),   TEXT("reboot", reboot),
 	FLAG("resume", resume),	  TEXT("time", time),	  FLAG("display", display),
-	TEXT("firmware", firmware), TEXT("cdrom", cdrom), TEXT("boot", boot), FLAG("full", full),
+	TEXT("firmware", firmware), TEXT("cdrom", cdrom), TEXT("boot", boot), FLAG("full", full), FLAG("facts", facts),
 };
 
 /* Options that do something else, or may be given several times. */

@@ -101,10 +101,17 @@ static void devices_test(struct ctl *ctl)
 
 int ctl_validate(struct ctl *ctl)
 {
-	json_t *request = ctl_request_new("validate"), *reply = NULL, *counts;
+	json_t *request, *reply = NULL, *others = NULL, *counts;
 	bool good;
 	int rc;
 
+	if (ctl->facts)
+		return ctl_validate_facts(ctl);
+	if (ctl->with && (rc = ctl_validate_others(ctl, &others)) != CTL_OK)
+		return rc;
+	request = ctl_request_new("validate");
+	if (others)
+		json_object_set_new(request, "others", others);
 	/* What is no text must not count as "no LUN was named". */
 	if (ctl->scratch && json_object_set_new(request, "scratch", json_string(ctl->scratch)) < 0) {
 		json_decref(request);

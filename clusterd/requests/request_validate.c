@@ -148,13 +148,16 @@ struct gather {
 	json_t *volumes; /* [{id, name}] */
 	json_t *fence_devices; /* as in `status`; NULL: there is no cluster */
 	json_t *keys;	 /* {KEY: NODE} */
+	json_t *others;	 /* {HOST: {facts, error, at_ms, address}}: who is to be in a cluster with this node; or NULL */
+	bool facts_only;
 	json_t *reply;
 };
 
 /* [{name, facts, error, at_ms}], as judge.h wants it. */
 static json_t *answers_take(struct gather *g)
 {
-	json_t *nodes = json_array();
+	json_t *nodes = json_array(), *other;
+	const char *host;
 
 	for (unsigned i = 0; i < g->n; i++) {
 		struct asked *asked = (struct asked *)g->errands[i];
@@ -171,6 +174,10 @@ static json_t *answers_take(struct gather *g)
 								     "no answer in time"));
 		}
 		json_array_append_new(nodes, node);
+	}
+	json_object_foreach(g->others, host, other) {
+		json_object_set_new(other, "name", json_string(host));
+		json_array_append(nodes, other);
 	}
 	return nodes;
 }
@@ -281,6 +288,11 @@ static json_t *validate_reply(const struct gather *g, const json_t *nodes)
 			 "counts", counts, "lines", lines);
 }
 
+static json_t *facts_reply(const json_t *nodes)
+{
+	return json_pack("{s:b s:O?}", "ok", 1, "facts", json_object_get(json_array_get(nodes, 0), "facts"));
+}
+
 static void gather_run(struct cd_job *job)
 {
 	struct gather *g = (struct gather *)job;
@@ -303,7 +315,7 @@ static void gather_run(struct cd_job *job)
 		if (g->errands[i])
 			g->errands[i] = errands[at++];
 	nodes = answers_take(g);
-	g->reply = g->luns_only ? luns_reply(g, nodes) : validate_reply(g, nodes);
+	g->reply = g->luns_only ? luns_reply(g, nodes) : g->facts_only ? facts_reply(nodes) : validate_reply(g, nodes);
 	json_decref(nodes);
 }
 
@@ -315,6 +327,7 @@ static void gather_done(struct cd_job *job)
 	json_decref(g->volumes);
 	json_decref(g->fence_devices);
 	json_decref(g->keys);
+	json_decref(g->others);
 	free(g->scratch);
 	free(g);
 }
@@ -359,9 +372,21 @@ static json_t *keys_json(const struct core_state *st)
 	return keys;
 }
 
-/* scratch: a LUN that may be tried, or "". */
-static void gather(struct cd *cd, struct cd_ipc_call *call, unsigned wait_ms, bool luns_only, const char *scratch)
+/* Hosts in no cluster have no links yet: this node sends its packets to each. */
+static void others_reach(struct cd_facts *self, json_t *others)
 {
+	const char *host;
+	json_t *other;
+
+	json_object_foreach(others, host, other) {
+		snprintf(self->peers[self->n_peers].name, CL_NAME_MAX, "%s", host);
+		snprintf(self->peers[self->n_peers++].address, CORE_ADDRESS_MAX, "%s", cd_field_text(other, "address"));
+	}
+}
+
+static void gather(struct cd *cd, struct cd_ipc_call *call, unsigned wait_ms, bool luns_only, const json_t *request)
+{
+	const char *scratch = cd_field_text(request, "scratch");
 	struct cd_host_status status = cd_host_status(cd);
 	struct gather *g = calloc(1, sizeof(*g));
 	struct cd_facts *self = calloc(1, sizeof(*self));
@@ -376,6 +401,8 @@ static void gather(struct cd *cd, struct cd_ipc_call *call, unsigned wait_ms, bo
 	g->volumes = volumes_json(cd_state(cd));
 	g->fence_devices = cd_state(cd) ? cd_view_fence_devices(cd_state(cd)) : NULL;
 	g->keys = keys_json(cd_state(cd));
+	g->others = json_deep_copy(json_object_get(request, "others"));
+	g->facts_only = json_is_true(json_object_get(request, "facts"));
 	cd_facts_ask(cd, luns_only, self);
 	if (scratch[0]) {
 		g->scratch = calloc(1, sizeof(*g->scratch));
@@ -388,7 +415,7 @@ static void gather(struct cd *cd, struct cd_ipc_call *call, unsigned wait_ms, bo
 	if (!self->node[0] && gethostname(host, sizeof(host) - 1) == 0)
 		host[strcspn(host, ".")] = '\0';
 	asked_add(g, self->node[0] ? self->node : host[0] ? host : "localhost")->self = self;
-	for (unsigned i = 0; i < self->n_peers; i++) {
+	for (unsigned i = 0; i < self->n_peers && !g->facts_only; i++) {
 		core_nodes bit = CORE_NODE_BIT(self->peers[i].id);
 		struct asked *asked = asked_add(g, self->peers[i].name);
 
@@ -400,6 +427,7 @@ static void gather(struct cd *cd, struct cd_ipc_call *call, unsigned wait_ms, bo
 		g->errands[g->n - 1] = NULL;
 		asked_free(&asked->errand);
 	}
+	others_reach(self, g->others);
 	cd_pool_submit(cd->work, &g->job);
 }
 
@@ -407,12 +435,32 @@ void cd_request_luns(struct cd *cd, struct cd_ipc_call *call, const json_t *requ
 {
 	json_int_t wait_ms = json_integer_value(json_object_get(request, "wait_ms"));
 
-	gather(cd, call, wait_ms > 0 && wait_ms < (json_int_t)LUNS_MS ? (unsigned)wait_ms : LUNS_MS, true, "");
+	gather(cd, call, wait_ms > 0 && wait_ms < (json_int_t)LUNS_MS ? (unsigned)wait_ms : LUNS_MS, true, request);
+}
+
+/* NULL: they can be judged. */
+static const char *others_refusal(const struct cd *cd, const json_t *request)
+{
+	json_t *others = json_object_get(request, "others"), *other;
+	const char *host;
+
+	if (!others)
+		return NULL;
+	if (cd_state(cd))
+		return "--with is for hosts in no cluster; this node is in one, and validate asks all its nodes";
+	if (json_object_get(request, "scratch"))
+		return "--with and --scratch exclude each other: only the nodes of a cluster can try a fence together";
+	if (json_object_size(others) >= CL_NODES_MAX)
+		return "others: a cluster has at most 16 nodes";
+	json_object_foreach(others, host, other)
+		if (!json_is_object(other) || strlen(host) >= CL_NAME_MAX)
+			return "others: expected an object for each host, under a name of at most 63 bytes";
+	return NULL;
 }
 
 void cd_request_validate(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
-	const char *scratch = cd_field_text(request, "scratch");
+	const char *scratch = cd_field_text(request, "scratch"), *refusal = others_refusal(cd, request);
 	bool good = strlen(scratch) < CORE_LUN_MAX;
 
 	/* It becomes part of a question to others. */
@@ -421,6 +469,8 @@ void cd_request_validate(struct cd *cd, struct cd_ipc_call *call, const json_t *
 	if (!good || (!scratch[0] && json_object_get(request, "scratch")))
 		cd_ipc_reply_error(call, EINVAL, "scratch '%.80s': expected an id as `clusterctl lun list` shows it",
 				   scratch);
+	else if (refusal)
+		cd_ipc_reply_error(call, EINVAL, "%s", refusal);
 	else
-		gather(cd, call, ANSWER_MS, false, scratch);
+		gather(cd, call, ANSWER_MS, false, request);
 }

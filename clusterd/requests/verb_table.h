@@ -210,8 +210,8 @@ CTL_COMMAND(ctl_metrics, "metrics [--http]")
 CD_REQUEST("meters", true, "all:b", cd_request_meters)
 CTL_COMMAND(ctl_top, "top [--sort cpu|memory|disk|network|node|name]")
 CTL_COMMAND(ctl_support_report, "report [--to FILE]")
-CD_REQUEST("validate", true, "scratch:s", cd_request_validate)
-CTL_COMMAND(ctl_validate, "validate [--scratch LUN] [--report FILE]")
+CD_REQUEST("validate", true, "scratch:s facts:b others:o", cd_request_validate)
+CTL_COMMAND(ctl_validate, "validate [--with HOST,...] [--scratch LUN] [--report FILE] [--facts]")
 
 #undef CD_CHANGE
 #undef CD_REQUEST

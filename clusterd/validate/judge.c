@@ -244,7 +244,8 @@ static bool slow(const json_t *link)
 	return cd_said_number(json_object_get(link, "small"), "us", 0, 1 << 30, &us) && us > LINK_US_MAX;
 }
 
-static void link_line(json_t *lines, const char *node, const json_t *link)
+/* formed: the node is in a cluster, so corosync has an opinion. */
+static void link_line(json_t *lines, const char *node, const json_t *link, bool formed)
 {
 	static const char check[] = "check cable, switch and MTU; a firewall must let corosync (UDP 5405) and ICMP echo"
 				    " through";
@@ -258,6 +259,7 @@ static void link_line(json_t *lines, const char *node, const json_t *link)
 	(void)cd_said_number(link, "link", 0, LINKS_MAX - 1, &number);
 	snprintf(subject, sizeof(subject), "link %d to %.63s", (int)number, cd_said(link, "peer"));
 	cd_seen_add(seen, "corosync: %s",
+		    !formed		     ? "does not run yet" :
 		    json_is_true(connected)  ? "connected" :
 		    json_is_false(connected) ? "NOT CONNECTED" :
 					       "not known");
@@ -265,9 +267,9 @@ static void link_line(json_t *lines, const char *node, const json_t *link)
 	large = lost_of(json_object_get(link, "large"), seen);
 	if (json_is_false(connected))
 		verdict = CD_VERDICT_FAILED;
-	else if (small < 0 || large < 0 || !json_is_true(connected))
+	else if (small < 0 || large < 0 || (formed && !json_is_true(connected)))
 		verdict = CD_VERDICT_UNKNOWN;
-	else if (small >= 20 && large >= 20) /* corosync gets through: somebody drops ICMP */
+	else if (small >= 20 && large >= 20) /* somebody drops ICMP */
 		verdict = CD_VERDICT_UNKNOWN;
 	else if (small >= LINK_LOST_FAILED || large >= LINK_LOST_FAILED)
 		verdict = CD_VERDICT_FAILED;
@@ -291,9 +293,13 @@ static const json_t *link_find(const json_t *facts, const char *peer, json_int_t
 /* A line for each link to each other node; also for the first one where nothing was said of it. */
 static void links(json_t *lines, const json_t *nodes, const json_t *node, const json_t *facts)
 {
+	bool formed = cd_said(json_object_get(json_array_get(nodes, 0), "facts"), "node")[0];
 	const json_t *other;
 	size_t i;
 
+	/* Before there is a cluster only the node that asks knows the others. */
+	if (!formed && node != json_array_get(nodes, 0) && !cd_said(facts, "node")[0])
+		return;
 	json_array_foreach(nodes, i, other) {
 		const char *peer = cd_said(other, "name");
 		json_t *nothing = json_pack("{s:s s:i}", "peer", peer, "link", 0);
@@ -303,7 +309,7 @@ static void links(json_t *lines, const json_t *nodes, const json_t *node, const 
 				const json_t *link = link_find(facts, peer, number);
 
 				if (link || number == 0)
-					link_line(lines, cd_said(node, "name"), link ? link : nothing);
+					link_line(lines, cd_said(node, "name"), link ? link : nothing, formed || node != json_array_get(nodes, 0));
 			}
 		json_decref(nothing);
 	}

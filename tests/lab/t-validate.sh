@@ -50,6 +50,22 @@ is 1 $? "one node with one path cannot try a fence"
 jq -e 'any(.lines[]; .check == "scratch" and .state == "unknown")' "$W/v" > /dev/null || fail "the fence is not unknown: $(wrong)"
 is 0 "$(keys_on "$lun2")" "keys left on the spare LUN"
 
+on n1 sh -c 'mkdir -p /root/.ssh && ssh-keygen -qN "" -t ed25519 -f /root/.ssh/id_ed25519 && echo StrictHostKeyChecking no > /root/.ssh/config'
+n2=$(on n2 sh -c "ip -o -4 address | sed -n 's/.*inet \\(10\\.77\\.1\\.[0-9]*\\).*/\\1/p'")
+validate n1 --with "$n2"
+is 1 $? "a host that does not let us in is not well"
+wrong | grep -q "^node $n2 unknown by ssh: .*denied" || fail "ssh's reason is missing: $(wrong)"
+on n1 cat /root/.ssh/id_ed25519.pub | on n2 sh -c 'cat >> /etc/ssh/lab_authorized_keys'
+validate n1 --with "$n2"
+is 0 $? "both hosts together are well ($(wrong))"
+is "link n1, lun $n2" "$(jq -r --arg n "$n2" '[.lines[] | select(.check == "link" or (.check == "lun" and .node == $n)) | "\(.check) \(.node)"] | unique | join(", ")' "$W/v")" \
+	"the way to the other host, and its LUNs, were looked at"
+on n2 cp /etc/iscsi/initiatorname.iscsi /root/initiator
+on n1 cat /etc/iscsi/initiatorname.iscsi | on n2 sh -c 'cat > /etc/iscsi/initiatorname.iscsi'
+validate n1 --with "$n2"
+wrong | grep -q "^name .*failed" || fail "two hosts with one initiator name are not found: $(wrong)"
+on n2 cp /root/initiator /etc/iscsi/initiatorname.iscsi
+
 cluster_make n1 n2
 say "afterwards, from each node"
 for node in n1 n2; do
