@@ -15,6 +15,7 @@
 #include "clusterd/system/ipc_qb.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_progress.h"
 #include "common/cl_time.h"
 
 #define JOB_SLICE_MS 1000
@@ -168,8 +169,8 @@ static int job_poll(struct ctl *ctl, json_int_t job, long end_ms, json_t **ret_r
 	return rc < 0 || !*ret_reply ? -ETIMEDOUT : 0;
 }
 
-/* ", 3 of 20 GiB copied": of a disk that is being copied it is there under a name with the VM's id (effects/effect_copy.c). */
-static void copied_text(const json_t *vm, char *out, size_t cap_bytes)
+/* ", 3 GiB of disk 1 copied: 15 %": of a disk that is being copied it is there under a name with the VM's id (effects/effect_copy.c). */
+static void copied_text(const json_t *vm, long took_ms, char *out, size_t cap_bytes)
 {
 	const json_t *disk;
 	size_t i;
@@ -177,7 +178,7 @@ static void copied_text(const json_t *vm, char *out, size_t cap_bytes)
 	out[0] = '\0';
 	json_array_foreach(json_object_get(vm, "disks"), i, disk) {
 		const json_t *at = json_object_get(disk, "moves_to") ? json_object_get(disk, "moves_to") : disk;
-		char path[CD_PATH_MAX], done[24], all[24];
+		char path[CD_PATH_MAX], done[24], share[CL_PROGRESS_MAX];
 		struct stat st;
 
 		if (!ctl_text(at, "volume")[0] || strlen(ctl_text(at, "path")) >= CORE_PATH_MAX)
@@ -187,8 +188,8 @@ static void copied_text(const json_t *vm, char *out, size_t cap_bytes)
 		if (stat(path, &st) < 0)
 			continue;
 		ctl_size_text((uint64_t)st.st_size, done, sizeof(done));
-		ctl_size_text((uint64_t)ctl_number(disk, "size"), all, sizeof(all));
-		snprintf(out, cap_bytes, ", %s of %s of disk %zu copied", done, ctl_number(disk, "size") ? all : "?", i + 1);
+		cl_progress_text(share, (double)st.st_size, (double)ctl_number(disk, "size"), (uint64_t)took_ms);
+		snprintf(out, cap_bytes, ", %s of disk %zu copied: %s", done, i + 1, ctl_number(disk, "size") ? share : "? %");
 	}
 }
 
@@ -202,7 +203,7 @@ static void job_progress(const struct ctl *ctl, const json_t *reply, long since_
 	size_t i;
 
 	if (strcmp(ctl_text(object, "state"), "creating") == 0 || strcmp(ctl_text(job, "command"), "vm-move-disk") == 0)
-		copied_text(object, copied, sizeof(copied));
+		copied_text(object, ctl_now_ms() - since_ms, copied, sizeof(copied));
 	if (json_is_array(vms))
 		ctl_moved_all_text(vms, strcmp(ctl_text(job, "command"), "node-resume") == 0 ? "to come" : "left", moved, sizeof(moved));
 	else

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* qemu-img says what an image is; it copies one, and shows on the terminal how far it is. */
+/* qemu-img says what an image is; it copies one, and the terminal shows how far it is. */
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/system/exec.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_progress.h"
+#include "common/cl_time.h"
 
 #define ASK_MS	     60000
 #define ANSWER_BYTES (256u << 10)
@@ -51,29 +55,51 @@ json_t *ctl_image_info(const char *source, const char *format, char *why, size_t
 	return ctl_program_json(format ? file : described, why, cap_bytes);
 }
 
-const char *ctl_convert_quiet(const struct ctl *ctl)
+/* qemu-img -p prints "    (12.34/100%)\r" at each percent.  Closes fd. */
+static void progress_follow(const struct ctl *ctl, int fd)
 {
-	return ctl->json || !ctl->tty ? "-q" : "-p";
+	FILE *said = fdopen(fd, "r");
+	CL_CLEANUP_FREE char *line = NULL;
+	uint64_t begin_ms = cl_now_ms();
+	char text[CL_PROGRESS_MAX];
+	size_t cap_bytes = 0;
+
+	if (!said)
+		abort();
+	while (getdelim(&line, &cap_bytes, '\r', said) > 0)
+		if (strchr(line, '('))
+			ctl_progress(ctl, "a disk is copied: %s",
+				     cl_progress_text(text, strtod(strchr(line, '(') + 1, NULL), 100, cl_now_ms() - begin_ms));
+	ctl_progress_end(ctl);
+	fclose(said);
 }
 
-int ctl_convert(const char *const argv[])
+int ctl_convert(const struct ctl *ctl, const char *const argv[])
 {
 	struct sigaction ignore = { .sa_handler = SIG_IGN }, old;
+	posix_spawn_file_actions_t files;
 	posix_spawnattr_t attr;
 	sigset_t defaults;
-	int status = -1, rc;
+	int status = -1, rc, out[2];
 	pid_t pid;
 
+	if (pipe2(out, O_CLOEXEC) < 0)
+		return -EIO;
+	posix_spawn_file_actions_init(&files);
+	posix_spawn_file_actions_adddup2(&files, out[1], STDOUT_FILENO);
 	sigemptyset(&defaults);
 	sigaddset(&defaults, SIGINT);
 	posix_spawnattr_init(&attr);
 	posix_spawnattr_setsigdefault(&attr, &defaults);
 	posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGDEF);
 	sigaction(SIGINT, &ignore, &old);
-	rc = posix_spawnp(&pid, argv[0], NULL, &attr, (char *const *)argv, environ);
+	rc = posix_spawnp(&pid, argv[0], &files, &attr, (char *const *)argv, environ);
+	close(out[1]);
+	progress_follow(ctl, out[0]);
 	while (rc == 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		;
 	sigaction(SIGINT, &old, NULL);
 	posix_spawnattr_destroy(&attr);
+	posix_spawn_file_actions_destroy(&files);
 	return rc || status ? -EIO : 0;
 }

@@ -213,10 +213,8 @@ const char *ctl_program_failure(int rc, char *said);
 json_t *ctl_program_json(const char *const argv[], char *why, size_t cap_bytes);
 /* The same, of qemu-img about an image.  format NULL: source says it ("json:..."). */
 json_t *ctl_image_info(const char *source, const char *format, char *why, size_t cap_bytes);
-/* Runs qemu-img to its end, also when an interrupt ends it: 0 or -EIO, after it has said why. */
-int ctl_convert(const char *const argv[]);
-/* Its option for progress on a terminal, or for none. */
-const char *ctl_convert_quiet(const struct ctl *ctl);
+/* Runs qemu-img to its end, also when an interrupt ends it: 0 or -EIO, after it has said why.  With -p, progress is shown. */
+int ctl_convert(const struct ctl *ctl, const char *const argv[]);
 
 /* ---- verbs.c ---- */
 /* The argument at i as a name, or NULL after the error was shown. */

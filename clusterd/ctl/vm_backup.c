@@ -22,6 +22,7 @@
 #include "common/cl_backup.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
+#include "common/cl_progress.h"
 
 #define ASK_MS	       60000
 #define FREEZE_MS      60000
@@ -221,11 +222,12 @@ static int record_take(struct run *run, const struct cl_backup_record *r)
 
 static void progress_show(const struct run *run, uint64_t left_bytes, long took_ms)
 {
-	double taken = (double)run->taken_bytes, left = (double)left_bytes;
+	double taken = (double)run->taken_bytes;
+	char text[CL_PROGRESS_MAX];
 
 	if (run->taken_bytes)
-		ctl_progress(run->b.ctl, "VM %s: backup %.0f %%, %.0f MiB of its disks, about %.0f s left", run->name,
-			     100 * taken / (taken + left), taken / (1 << 20), left / taken * (double)took_ms / 1000);
+		ctl_progress(run->b.ctl, "VM %s: backup, %.0f MiB of its disks, %s", run->name, taken / (1 << 20),
+			     cl_progress_text(text, taken, taken + (double)left_bytes, (uint64_t)took_ms));
 }
 
 static int stream_take(struct run *run)

@@ -41,18 +41,18 @@ static int disk_convert(const struct ctl *ctl, const char *from, const char *to)
 {
 	const enum img_format named = img_format_named(from);
 	const bool logged = named == IMG_VHDX;
-	const char *format = logged ? "vhdx" : named == IMG_VHD ? "vpc" : "raw", *quiet = ctl_convert_quiet(ctl);
+	const char *format = logged ? "vhdx" : named == IMG_VHD ? "vpc" : "raw";
 	char part[PATH_MAX];
-	const char *const copy[] = { "qemu-img", "convert", quiet, "-f", "raw", "-O", "raw", "--", from, part, NULL };
+	const char *const copy[] = { "qemu-img", "convert", "-p", "-f", "raw", "-O", "raw", "--", from, part, NULL };
 	const char *const replay[] = { "qemu-img", "check", "-q", "-r", "all", "-f", "vhdx", "--", part, NULL };
-	const char *const convert[] = { "qemu-img", "convert", quiet, "-f", format, "-O", "vmdk", "-o", "subformat=streamOptimized", "--",
+	const char *const convert[] = { "qemu-img", "convert", "-p", "-f", format, "-O", "vmdk", "-o", "subformat=streamOptimized", "--",
 					logged ? part : from, to, NULL };
 	int rc;
 
 	if (!logged)
-		return ctl_convert(convert);
+		return ctl_convert(ctl, convert);
 	snprintf(part, sizeof(part), "%.4000s.part", to);
-	rc = ctl_convert(copy) < 0 || ctl_convert(replay) < 0 ? -EIO : ctl_convert(convert);
+	rc = ctl_convert(ctl, copy) < 0 || ctl_convert(ctl, replay) < 0 ? -EIO : ctl_convert(ctl, convert);
 	(void)unlink(part);
 	return rc;
 }

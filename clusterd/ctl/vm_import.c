@@ -206,7 +206,7 @@ static void plan_show(const struct import *im)
 
 static int disk_copy(struct import *im, struct import_disk *d)
 {
-	const char *argv[16] = { "qemu-img", "convert", ctl_convert_quiet(im->ctl), "-S", "0", "-O", "raw" };
+	const char *argv[16] = { "qemu-img", "convert", "-p", "-S", "0", "-O", "raw" };
 	unsigned n = 7;
 
 	if (!d->within) {
@@ -217,7 +217,7 @@ static int disk_copy(struct import *im, struct import_disk *d)
 	argv[n++] = d->source;
 	argv[n] = d->target;
 	d->made = true;
-	if (ctl_convert(argv) < 0)
+	if (ctl_convert(im->ctl, argv) < 0)
 		return ctl_error(im->ctl, CTL_FAILED, "EIO", "disk %s: it was not copied; nothing of the VM is left", d->name);
 	return CTL_OK;
 }

@@ -9,6 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/cl_progress.h"
+#include "common/cl_time.h"
 #include "common/cl_types.h"
 #include "config.h"
 #include "images/tool/tool.h"
@@ -80,19 +82,21 @@ const char *tool_size(uint64_t bytes, char out[32])
 void tool_progress(const struct tool_options *o, const char *what, uint64_t done_bytes,
 		   uint64_t all_bytes)
 {
-	static uint64_t last_ms;
-	struct timespec t;
-	uint64_t now_ms;
+	static uint64_t first_ms, last_ms;
+	char text[CL_PROGRESS_MAX];
+	uint64_t now_ms = cl_now_ms();
 
 	if (o->json || !all_bytes || !isatty(STDERR_FILENO))
 		return;
-	(void)clock_gettime(CLOCK_MONOTONIC, &t);
-	now_ms = (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+	if (!first_ms)
+		first_ms = now_ms;
 	if (done_bytes < all_bytes && now_ms - last_ms < 200)
 		return;
 	last_ms = now_ms;
-	fprintf(stderr, "\r%s: %3.0f %%%s", what, 100.0 * (double)done_bytes / (double)all_bytes,
+	fprintf(stderr, "\r\033[K%s: %s%s", what, cl_progress_text(text, (double)done_bytes, (double)all_bytes, now_ms - first_ms),
 		done_bytes < all_bytes ? "" : "\n");
+	if (done_bytes >= all_bytes)
+		first_ms = 0;
 }
 
 static int format_get(const char *text, enum img_format *ret_format)

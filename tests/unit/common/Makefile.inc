@@ -40,3 +40,9 @@ TESTS += cl_cpu_test
 cl_cpu_test_SOURCES = %D%/cl_cpu_test.c
 cl_cpu_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
 cl_cpu_test_LDADD = libcommon.a $(CUNIT_LIBS)
+
+check_PROGRAMS += cl_progress_test
+TESTS += cl_progress_test
+cl_progress_test_SOURCES = %D%/cl_progress_test.c
+cl_progress_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
+cl_progress_test_LDADD = libcommon.a $(CUNIT_LIBS)
