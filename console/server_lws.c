@@ -16,7 +16,7 @@
 
 #define SILENT_S    10 /* a connection that does not get on with its request */
 #define KEPT_S	    30 /* one that waits for the next */
-#define HEAD_BYTES  4096
+#define HEAD_BYTES  32768 /* libwebsockets hangs up beyond it; up to it we can say what is wrong */
 #define FILES_MAX   1024
 #define SERIAL_NAME "serial"
 
