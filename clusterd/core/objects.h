@@ -82,6 +82,7 @@
 #define CORE_LEVEL_STREAMS    8u /* ... tunnels speak in frames, over several connections */
 #define CORE_LEVEL_UPDATE     8u /* ... a running VM can go to a new vmm on its node */
 #define CORE_LEVEL_PARTIAL    8u /* ... a proof on one LUN frees that volume, and the VMs that need no other */
+#define CORE_LEVEL_OUTLINES   8u /* ... a saved VM has an outline, so it runs before its memory is read */
 #define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u

@@ -25,6 +25,7 @@
 #define SAVE_MS	       600000
 #define VOLUME_MS      60000
 #define VOLUME_POLL_MS 200
+#define FILL_POLL_MS   100
 
 /* A folder in another, made if it is not there: fd or -errno. */
 static int folder_open(int dir, const char *name, mode_t mode)
@@ -171,7 +172,7 @@ static int save_write(struct cd_effect *fx, int dir, char **ret_error)
 	if (fd < 0)
 		return -errno;
 	rc = cd_vmproc_call_fd(fx->vm.name,
-			       &(struct cl_ctl_call){ .verb = "save", .fd = fd, .timeout_ms = SAVE_MS },
+			       &(struct cl_ctl_call){ .verb = "save", .args = json_pack("{s:b}", "outline", fx->outlines), .fd = fd, .timeout_ms = SAVE_MS },
 			       &result, ret_error);
 	if (rc == 0) {
 		fx->result.values[0] =
@@ -202,6 +203,39 @@ static bool folders_again(const struct cd_effect *fx, int rc, int *root, int *di
 	return *dir >= 0;
 }
 
+bool cd_effect_vmm_filled(struct cd_effect *fx, const char *path)
+{
+	uint64_t end = cd_now_ms() + SAVE_MS;
+	struct cd_vm_status status;
+
+	for (; cd_now_ms() < end && !atomic_load(&fx->cancelled); poll(NULL, 0, FILL_POLL_MS)) {
+		CL_CLEANUP_CLOSE int fd = -1;
+		CL_CLEANUP_FREE char *error = NULL;
+		json_t *result = NULL;
+		int rc = cd_vmproc_status(fx->vm.name, CALL_MS, &status);
+
+		if (rc == 0 ? !status.unread : cd_vmproc_look(fx->vm.name) == 0)
+			return true;
+		if (rc == 0 && status.needs_file)
+			fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+		if (fd >= 0)
+			(void)cd_vmproc_call_fd(fx->vm.name, &(struct cl_ctl_call){ .verb = "restore-file", .fd = fd, .timeout_ms = CALL_MS },
+						&result, &error);
+		json_decref(result);
+	}
+	return false;
+}
+
+/* The image that this generation was restored from is no longer read. */
+static bool taken_read(struct cd_effect *fx)
+{
+	char path[CD_PATH_MAX], taken[48];
+
+	taken_name(fx, taken);
+	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s/.holdfast/save/%s/%s", fx->save_volume, fx->vm.name, taken);
+	return cd_effect_vmm_filled(fx, path);
+}
+
 void cd_effect_vm_save(struct cd_effect *fx)
 {
 	static const char *const settled[] = { "running", "paused", "saved", NULL };
@@ -226,6 +260,8 @@ void cd_effect_vm_save(struct cd_effect *fx)
 	rc = cd_vmproc_status(fx->vm.name, CALL_MS, &status);
 	if (rc == 0 && strcmp(status.state, "saving") == 0)
 		rc = cd_effect_vmm_wait(fx, settled, SAVE_MS, &status);
+	if (rc == 0 && status.unread && !taken_read(fx))
+		rc = -ETIMEDOUT;
 	/* Only of a VM that is seen to run: of one that is not, the file may be all that there is.
 	 */
 	if (rc == 0 &&
@@ -339,7 +375,8 @@ void cd_effect_vm_restore(struct cd_effect *fx)
 	/* From here on it may have run: that is no failure any more. */
 	if (fx->result.outcome == CL_FAILED)
 		fx->result.outcome = CL_UNKNOWN;
-	if (fx->result.outcome == CL_DONE) {
+	if (fx->result.outcome == CL_DONE && taken_read(fx)) {
+		(void)folders_again(fx, name_there(dir, taken), &root, &dir);
 		taken_remove(dir);
 		(void)unlinkat(root, fx->vm.name, AT_REMOVEDIR);
 	}

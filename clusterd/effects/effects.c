@@ -206,6 +206,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->reverts = st->vms[e->vm].reverts;
 		fx->typed = st->level >= CORE_LEVEL_MACHINES;
 		fx->migration_mbps = st->settings.migration_mbps;
+		fx->outlines = st->level >= CORE_LEVEL_OUTLINES;
 		fx->framed = st->level >= CORE_LEVEL_STREAMS;
 		fx->migration_streams = st->settings.migration_streams;
 		fx->migration_compress = st->settings.migration_compress;

@@ -270,6 +270,8 @@ int cd_vmproc_status(const char *name, int timeout_ms, struct cd_vm_status *ret_
 		(uint64_t)json_integer_value(json_object_get(result, "generation"));
 	us = json_integer_value(json_object_get(json_object_get(result, "migration"), "downtime_us"));
 	ret_status->downtime_us = us > 0 ? (uint64_t)us : 0;
+	ret_status->unread = json_is_object(json_object_get(result, "unread"));
+	ret_status->needs_file = json_is_true(json_object_get(json_object_get(result, "unread"), "waits"));
 	json_decref(result);
 	return state ? 0 : -EBADMSG;
 }

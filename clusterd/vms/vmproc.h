@@ -51,6 +51,8 @@ struct cd_vm_status {
 	char state[24];
 	uint64_t generation;
 	uint64_t downtime_us; /* of its last move, as it says */
+	bool unread;	      /* it still reads memory from its saved file */
+	bool needs_file;      /* ... and waits for another descriptor of that */
 };
 
 int cd_vmproc_status(const char *name, int timeout_ms, struct cd_vm_status *ret_status);

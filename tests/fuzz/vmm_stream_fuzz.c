@@ -2,16 +2,22 @@
 /*
  * The migration stream's receiver on hostile bytes: a machine of 64 pages takes
  * whatever comes.  The first byte of the input chooses between bytes as they are and sections
- * whose hashes are made right, so that the fuzzer gets past them.
+ * whose hashes are made right, so that the fuzzer gets past them.  It also chooses whether they are an outline; then the
+ * input is the saved file, too.
  *
  * fuzz-sources: vmm/migration/stream.c vmm/migration/mig_machine.c vmm/migration/recv.c vmm/migration/explain.c
- * fuzz-sources: common/cl_wire.c common/cl_types.c
+ * fuzz-sources: vmm/migration/demand.c vmm/migration/outline.c common/cl_wire.c common/cl_types.c common/cl_log.c
  */
 #include "vmm/migration/recv.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "vmm/migration/demand.h"
+#include "vmm/migration/outline.h"
 
 #define PAGES 64u
 
@@ -77,6 +83,22 @@ static void make(struct input *in, const uint8_t *data, size_t len)
 	in->len = (size_t)(out - in->made);
 }
 
+static void whole(void *arg)
+{
+}
+
+static struct vmm_demand *demand_of(const struct vmm_mig_machine *m, const struct input *in)
+{
+	struct vmm_outline outline;
+	int fd = memfd_create("saved", 0);
+
+	if (fd < 0 || write(fd, in->data, in->len) != (ssize_t)in->len)
+		abort();
+	(void)vmm_outline_read(fd, in->len, &outline);
+	vmm_outline_fini(&outline);
+	return vmm_demand_new(m, fd, 0, 0, &(struct vmm_demand_hooks){ .whole = whole });
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	static uint8_t ram[PAGES * 4096];
@@ -104,7 +126,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	else
 		in->data = data + 1, in->len = len - 1;
 	params.live = !(data[0] & 2);
+	params.demand = data[0] & 4 ? demand_of(&m, in) : NULL;
 	r = vmm_recv(&m, &in->link, &params, &stats, &error);
+	vmm_demand_free(params.demand);
 	if (r && !error)
 		abort(); /* a refusal always says why */
 	free(error);

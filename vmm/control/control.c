@@ -3,13 +3,11 @@
 #include "vmm/control/control_int.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/stat.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -110,14 +108,13 @@ int vmm_control_new(const struct vmm_control_params *params, struct vmm_control 
 	const struct vmm_config *config = params->vm->config;
 	struct vmm_control *c = calloc(1, sizeof(*c));
 	CL_CLEANUP_CLOSE int socket_fd = -1;
-	struct stat st;
 	int r;
 
 	if (!c)
 		return -ENOMEM;
 	c->vm = params->vm;
 	c->signal_fd = params->signal_fd;
-	c->restore_fd = c->job_fd = c->announce_fd = c->link_fd = c->incoming_fd = -1;
+	c->restore.fd = c->job_fd = c->announce_fd = c->link_fd = c->incoming_fd = -1;
 	pthread_mutex_init(&c->lock, NULL);
 	pthread_cond_init(&c->wake, NULL);
 	pthread_cond_init(&c->worker_turn, NULL);
@@ -126,20 +123,9 @@ int vmm_control_new(const struct vmm_control_params *params, struct vmm_control 
 	r = vmm_migrant_new(params->vm, "", &c->migrant, ret_error);
 	if (r)
 		goto fail;
-	if (c->first == JOB_RESTORE) {
-		snprintf(c->restore_path, sizeof(c->restore_path), "%s", params->restore_path);
-		c->restore_fd = open(params->restore_path,
-				     O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-		r = c->restore_fd < 0 || fstat(c->restore_fd, &st) < 0 ? -errno
-		    : !S_ISREG(st.st_mode)			       ? -EINVAL
-								       : 0;
-		if (r) {
-			vmm_error(ret_error, -r, "saved VM %s: %s", params->restore_path,
-				  strerror(-r));
-			goto fail;
-		}
-		c->restore_bytes = (uint64_t)st.st_size;
-	}
+	r = c->first == JOB_RESTORE ? vmm_restore_open(c, params->restore_path, ret_error) : 0;
+	if (r)
+		goto fail;
 	c->job_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	c->announce_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
 	if (c->job_fd < 0 || c->announce_fd < 0) {
@@ -265,6 +251,7 @@ void vmm_control_free(struct vmm_control *c)
 {
 	if (!c)
 		return;
+	vmm_restore_fini(&c->restore);
 	vmm_guard_stop(c->vm->guard);
 	c->vm->on_state = NULL;
 	c->vm->on_frozen = NULL;
@@ -273,7 +260,7 @@ void vmm_control_free(struct vmm_control *c)
 	cl_ctl_server_free(c->server);
 	vmm_reboot_free(c->reboot);
 	vmm_migrant_free(c->migrant);
-	for (int *fd = (int[]){ c->restore_fd, c->incoming_fd, c->job_fd, c->announce_fd, -2 };
+	for (int *fd = (int[]){ c->incoming_fd, c->job_fd, c->announce_fd, -2 };
 	     *fd != -2; fd++)
 		if (*fd >= 0)
 			close(*fd);

@@ -16,6 +16,7 @@
 #include "common/cl_ctl.h"
 #include "common/cl_types.h"
 #include "vmm/control/control.h"
+#include "vmm/migration/outline.h"
 #include "vmm/migration/recv.h"
 #include "vmm/layout.h"
 #include "vmm/migration/send.h"
@@ -85,6 +86,15 @@ struct disk_move {
 	char volume[CL_NAME_MAX], path[PATH_MAX];
 };
 
+/* control_restore.c; set before the worker starts. */
+struct restore {
+	int fd; /* -1: none, or demand has it */
+	uint64_t bytes;
+	char path[PATH_MAX];
+	struct vmm_outline outline;
+	struct vmm_demand *demand; /* NULL: the file has no outline */
+};
+
 struct job {
 	enum job_kind kind;
 	bool has_req;
@@ -92,6 +102,7 @@ struct job {
 	bool has_generation;
 	uint64_t generation;
 	int fd; /* SAVE: the file; MIGRATE, BACKUP, HAND_OVER, TAKE_OVER: the stream; the worker closes it; else -1 */
+	bool outline; /* SAVE */
 	char peer[CL_NAME_MAX];
 	struct vmm_send_params send;
 	struct vmm_config_disk bay; /* PLUG; UNPLUG: only its number */
@@ -111,9 +122,7 @@ struct vmm_control {
 	struct vmm_reboot *reboot; /* the worker's; NULL: a reset ends the vmm */
 	struct cl_ctl_server *server;
 	struct vmm_agent *agent; /* NULL: the VM has no port for one */
-	int restore_fd;
-	uint64_t restore_bytes; /* that file's size */
-	char restore_path[PATH_MAX];
+	struct restore restore;
 	int job_fd;	 /* eventfd: the worker is done */
 	int announce_fd; /* timerfd */
 	int signal_fd;	 /* borrowed */
@@ -179,6 +188,15 @@ void vmm_job_backup(struct vmm_control *c);
 int vmm_job_hand_over(struct vmm_control *c, char **ret_error);
 /* 0: it runs here.  -errno: it never has. */
 int vmm_job_take_over(struct vmm_control *c, char **ret_error);
+
+/* ---- control_restore.c ---- */
+/* As root. */
+int vmm_restore_open(struct vmm_control *c, const char *path, char **ret_error);
+/* On the worker. */
+int vmm_job_restore(struct vmm_control *c, struct vmm_recv_stats *ret_stats, char **ret_error);
+void vmm_do_restore_file(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
+/* Waits until memory is whole. */
+void vmm_restore_fini(struct restore *restore);
 
 /* ---- control_status.c ---- */
 json_t *vmm_status_json(struct vmm_control *c);

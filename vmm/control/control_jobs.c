@@ -23,6 +23,7 @@
 #include "common/cl_time.h"
 #include "vmm/control/reboot.h"
 #include "vmm/error.h"
+#include "vmm/migration/demand.h"
 #include "vmm/migration/migrant_kvm.h"
 #include "vmm/vm_config.h"
 #include "vmm/vmm.h"
@@ -179,43 +180,23 @@ static void job_do_start(struct vmm_control *c)
 	vmm_state_set(vm, VMM_RUNNING, "started");
 }
 
-static void restore_progress(void *arg, const struct vmm_recv_stats *s)
-{
-	struct vmm_control *c = arg;
-
-	vmm_progress_show(c, 1, s->received_bytes, c->restore_bytes > s->received_bytes ? c->restore_bytes - s->received_bytes : 0);
-}
-
 static void job_do_restore(struct vmm_control *c)
 {
-	const struct vmm_recv_params params = {
-		.stopped_since_ns = c->vm->config->stopped_since_ms * 1000000,
-		.progress = restore_progress,
-		.arg = c,
-	};
 	struct vmm_recv_stats stats = { 0 };
 	char *error = NULL;
-	struct vmm_link link;
 	int r;
 
 	reboot_keep(c);
 	move_begin(c, false);
 	phase_set(c, MOVE_COPYING);
-	r = vmm_link_file(&link, c->restore_fd, false);
-	if (!r)
-		r = vmm_recv(vmm_migrant_port(c->migrant), &link, &params, &stats, &error);
-	vmm_link_file_free(&link);
-	vmm_progress_show(c, 0, 0, 0);
-	/* Now removing the file frees its space. */
-	close(c->restore_fd);
-	c->restore_fd = -1;
+	r = vmm_job_restore(c, &stats, &error);
 	pthread_mutex_lock(&c->lock);
 	c->received = stats;
 	c->ready_ns = cl_now_ns();
 	c->phase = r ? MOVE_FAILED : MOVE_READY;
 	pthread_mutex_unlock(&c->lock);
 	if (r) {
-		cl_error("saved VM %s: %s", c->restore_path, error ? error : strerror(-r));
+		cl_error("saved VM %s: %s", c->restore.path, error ? error : strerror(-r));
 		free(error);
 		end_failed(c);
 		return;
@@ -400,7 +381,7 @@ static int save_to(struct vmm_control *c, bool runs, uint64_t *ret_paused_ns, ch
 	int r = vmm_link_file(&link, c->job.fd, true);
 
 	if (!r)
-		r = vmm_send_save(vmm_migrant_port(c->migrant), &link, runs, &hooks, &stats,
+		r = vmm_send_save(vmm_migrant_port(c->migrant), &link, runs, c->job.outline, &hooks, &stats,
 				  ret_error);
 	*ret_paused_ns = stats.paused_ns;
 	paused = !r && runs;
@@ -628,9 +609,13 @@ static void job_do_unpage(struct vmm_control *c)
 
 void vmm_job_run(struct vmm_control *c)
 {
+	const enum job_kind kind = c->job.kind;
 	uint64_t one = 1;
 
-	switch (c->job.kind) {
+	/* These take a page that is not in memory for empty. */
+	if (kind == JOB_SAVE || kind == JOB_MIGRATE || kind == JOB_HAND_OVER || kind == JOB_REBOOT || kind == JOB_LAYERS)
+		vmm_demand_wait(c->restore.demand);
+	switch (kind) {
 	case JOB_START:
 		job_do_start(c);
 		break;

@@ -11,6 +11,7 @@
 #include "vmm/cpu/guard.h"
 #include "vmm/sandbox/rundir.h"
 #include "vmm/vm_config.h"
+#include "vmm/migration/demand.h"
 #include "vmm/vmm.h"
 
 static const char *phase_name(enum move_phase phase)
@@ -159,7 +160,8 @@ json_t *vmm_status_json(struct vmm_control *c)
 {
 	struct vmm *vm = c->vm;
 	json_t *o = json_object();
-	uint64_t now_ms = cl_now_ms();
+	bool waits;
+	uint64_t now_ms = cl_now_ms(), unread = vmm_demand_left(c->restore.demand, &waits);
 	char text[400];
 
 	json_object_set_new(o, "name", json_string(vm->config->name));
@@ -174,9 +176,14 @@ json_t *vmm_status_json(struct vmm_control *c)
 	}
 	if (vmm_no_space(vm, text, sizeof(text)))
 		json_object_set_new(o, "stalled", json_string(text));
-	json_object_set_new(o, "disks", disks_json(vm, now_ms));
+	/* A device may wait for a page under its lock, and only this thread can take the file that the page comes from. */
+	if (unread) {
+		json_object_set_new(o, "unread", json_pack("{s:I s:b}", "bytes", (json_int_t)unread, "waits", waits));
+	} else {
+		json_object_set_new(o, "disks", disks_json(vm, now_ms));
+		json_object_set_new(o, "memory", memory_json(vm, now_ms));
+	}
 	json_object_set_new(o, "agent", vmm_agent_status(c->agent));
-	json_object_set_new(o, "memory", memory_json(vm, now_ms));
 	pthread_mutex_lock(&vm->run_lock);
 	json_object_set_new(o, "panicked", json_boolean(vm->crashed));
 	pthread_mutex_unlock(&vm->run_lock);

@@ -149,7 +149,7 @@ static void do_save(struct vmm_control *c, struct cl_ctl_request req, const json
 {
 	CL_CLEANUP_CLOSE int fd = cl_ctl_fd_take(c->server, req);
 	enum vmm_state state = vmm_state_get(c->vm);
-	struct job job = { .kind = JOB_SAVE };
+	struct job job = { .kind = JOB_SAVE, .outline = json_is_true(json_object_get(msg, "outline")) };
 
 	if (!is_new_file(fd)) {
 		cl_ctl_reply_error(c->server, req, EINVAL,
@@ -573,6 +573,7 @@ static const struct {
 	{ "pause", do_pause },
 	{ "resume", do_resume },
 	{ "save", do_save },
+	{ "restore-file", vmm_do_restore_file },
 	{ "migrate", do_migrate },
 	{ "receive", do_receive },
 	{ "migrate-cancel", do_cancel },
@@ -601,7 +602,7 @@ void vmm_control_request(void *control, struct cl_ctl_request req, const char *v
 			 const json_t *msg, uid_t uid, pid_t pid)
 {
 	struct vmm_control *c = control;
-	char known[320] = "";
+	char known[400] = "";
 	size_t n = 0;
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(verbs); i++) {

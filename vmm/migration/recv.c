@@ -16,6 +16,7 @@
 
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
+#include "vmm/migration/demand.h"
 #include "vmm/migration/explain.h"
 
 /* The guest's clock is moved on by at most this; see docs/formats/migration.md. */
@@ -115,15 +116,19 @@ static int take_ram(struct receiver *rc, const struct vmm_section *sec)
 
 		if (page == UINT64_MAX)
 			return bad(rc, "pages outside of the VM's memory");
+		*(run.kind == VMM_RAM_ZERO ? &rc->stats->zero_pages : &rc->stats->data_pages) += run.pages;
+		if (rc->params->demand) {
+			if (vmm_demand_note(rc->params->demand, sec, page, run.pages, run.kind == VMM_RAM_DATA) < 0)
+				return -ENOMEM;
+			continue;
+		}
 		reg = vmm_mig_region_of(rc->m, page);
 		host = reg->host + (page - reg->first_page) * VMM_STREAM_PAGE_BYTES;
 		if (run.kind == VMM_RAM_ZERO) {
 			take_zeros(rc, page, run.pages, host);
-			rc->stats->zero_pages += run.pages;
 			continue;
 		}
 		memcpy(host, run.data, (size_t)run.pages * VMM_STREAM_PAGE_BYTES);
-		rc->stats->data_pages += run.pages;
 		for (uint64_t p = page; p < page + run.pages; p++)
 			rc->seen[p / 64] |= 1ull << (p % 64);
 	}
@@ -220,6 +225,27 @@ static int take(struct receiver *rc, const struct vmm_section *sec, char **ret_e
 	}
 }
 
+/* An outline has only the runs of a RAM section; its hash is checked when the pages are read. */
+static int payload_read(struct receiver *rc, const struct vmm_section *sec)
+{
+	struct cl_reader head;
+	uint32_t runs;
+	int r;
+
+	if (!rc->params->demand || sec->type != VMM_SECTION_RAM) {
+		r = rc->link->read(rc->link, rc->payload, sec->len_bytes);
+		return r ? r : vmm_section_check(&rc->stream, sec, rc->payload);
+	}
+	r = rc->link->read(rc->link, rc->payload, VMM_STREAM_RAM_COUNTS_BYTES);
+	if (r)
+		return r;
+	cl_reader_init(&head, rc->payload, VMM_STREAM_RAM_COUNTS_BYTES);
+	runs = cl_read_u32(&head);
+	if (runs > VMM_STREAM_BATCH_RUNS)
+		return bad(rc, "runs of pages are malformed");
+	return rc->link->read(rc->link, rc->payload + VMM_STREAM_RAM_COUNTS_BYTES, (size_t)runs * VMM_STREAM_RUN_BYTES);
+}
+
 /* Everything from the header to END, into memory and rc->state. */
 static int receive(struct receiver *rc, char **ret_error)
 {
@@ -236,8 +262,7 @@ static int receive(struct receiver *rc, char **ret_error)
 		sec.type = 0;
 		r = rc->link->read(rc->link, sh, sizeof(sh));
 		r = r ? r : vmm_section_open(&rc->stream, sh, &sec);
-		r = r ? r : rc->link->read(rc->link, rc->payload, sec.len_bytes);
-		r = r ? r : vmm_section_check(&rc->stream, &sec, rc->payload);
+		r = r ? r : payload_read(rc, &sec);
 		r = r ? r : take(rc, &sec, ret_error);
 		rc->stats->received_bytes = rc->stream.offset;
 		if (rc->params->progress)
@@ -279,6 +304,8 @@ int vmm_recv(const struct vmm_mig_machine *m, struct vmm_link *link,
 		vmm_mig_explain(ret_error, "%s", strerror(ENOMEM));
 	}
 	r = r ? r : receive(&rc, ret_error);
+	if (!r && params->demand)
+		r = vmm_demand_begin(params->demand, ret_error);
 	if (!r && rc.end.ram_hash && rc.end.ram_hash != vmm_mig_ram_hash(m)) {
 		vmm_mig_explain(ret_error, "memory differs from the source's (hash over all of it)");
 		r = -EBADMSG;

@@ -11,6 +11,8 @@
 #include "vmm/migration/link.h"
 #include "vmm/migration/mig_machine.h"
 
+struct vmm_demand;
+
 struct vmm_recv_stats {
 	uint64_t received_bytes;
 	uint64_t data_pages;
@@ -31,6 +33,7 @@ struct vmm_recv_params {
 	 * clock is not moved on by more than the time since, whatever the wall clocks of the nodes say.
 	 */
 	uint64_t stopped_since_ns;
+	struct vmm_demand *demand; /* not NULL: the link reads an outline, and this gets the pages from the file */
 	/* NULL, or called after each section: received_bytes is new. */
 	void (*progress)(void *arg, const struct vmm_recv_stats *stats);
 	void *arg;

@@ -20,6 +20,7 @@
 
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
+#include "vmm/migration/outline.h"
 #include "vmm/migration/precopy.h"
 #include "vmm/migration/throttle.h"
 #include "vmm/migration/explain.h"
@@ -39,6 +40,7 @@ struct sender {
 	const atomic_bool *cancel;
 	struct vmm_send_stats *stats;
 	struct vmm_stream stream;
+	struct vmm_outline *outline; /* or NULL */
 	uint8_t *storage;  /* a section's header, then a batch */
 	struct vmm_ram_batch batch;
 	uint64_t *dirty;
@@ -83,12 +85,20 @@ static void sender_fini(struct sender *s)
 	free(s->state_out);
 }
 
-static int out(struct sender *s, const void *buf, size_t len_bytes)
+/* The bytes end with the data of so many pages. */
+static int out_pages(struct sender *s, const void *buf, size_t len_bytes, uint32_t pages)
 {
 	int r = s->link->write(s->link, buf, len_bytes);
 
+	if (s->outline)
+		vmm_outline_add(s->outline, buf, len_bytes - (size_t)pages * VMM_STREAM_PAGE_BYTES);
 	s->stats->sent_bytes = s->link->written_bytes;
 	return r;
+}
+
+static int out(struct sender *s, const void *buf, size_t len_bytes)
+{
+	return out_pages(s, buf, len_bytes, 0);
 }
 
 /* Header and payload in one write; payload is at most 4096 bytes. */
@@ -155,7 +165,7 @@ static int batch_flush(struct sender *s)
 	len_bytes = vmm_ram_batch_finish(&s->batch, &payload);
 	head = s->storage + (payload - s->storage) - VMM_SECTION_HEADER_BYTES;
 	vmm_section_seal(&s->stream, VMM_SECTION_RAM, 0, payload, len_bytes, head);
-	r = out(s, head, VMM_SECTION_HEADER_BYTES + len_bytes);
+	r = out_pages(s, head, VMM_SECTION_HEADER_BYTES + len_bytes, s->batch.data_pages);
 	s->stats->data_pages += s->batch.data_pages;
 	s->stats->zero_pages += s->batch.zero_pages;
 	vmm_ram_batch_init(&s->batch, s->batch.buf);
@@ -590,10 +600,12 @@ static int save_passes(struct sender *s)
 	return r;
 }
 
-int vmm_send_save(const struct vmm_mig_machine *m, struct vmm_link *link, bool runs,
+int vmm_send_save(const struct vmm_mig_machine *m, struct vmm_link *link, bool runs, bool outlined,
 		  const struct vmm_send_hooks *hooks, struct vmm_send_stats *stats, char **ret_error)
 {
-	struct sender s = { .m = m, .link = link, .hooks = hooks, .cancel = hooks ? hooks->cancel : NULL, .stats = stats };
+	struct vmm_outline outline = { 0 };
+	struct sender s = { .m = m, .link = link, .hooks = hooks, .cancel = hooks ? hooks->cancel : NULL, .stats = stats,
+			    .outline = outlined ? &outline : NULL };
 	CL_CLEANUP_FREE uint32_t *lens =
 		calloc(1 + m->config.cpus + m->config.devices, sizeof(*lens));
 	uint64_t start = cl_now_ns();
@@ -621,6 +633,9 @@ int vmm_send_save(const struct vmm_mig_machine *m, struct vmm_link *link, bool r
 		r = r ? r : send_pages(&s, false);
 	}
 	r = r ? r : send_state(&s, lens);
+	if (!r && outlined)
+		r = vmm_outline_write(&outline, link);
+	vmm_outline_fini(&outline);
 	stats->sent_ns = cl_now_ns();
 	stats->total_us = (stats->sent_ns - start) / 1000;
 	if (r)

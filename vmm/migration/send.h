@@ -86,9 +86,10 @@ int vmm_send_in_place(const struct vmm_mig_machine *m, struct vmm_link *link, co
 /*
  * Writes the machine to a file's link.  runs: the guest is running.  Most is written before it is paused for the rest,
  * and it stays paused; after a failure or cancel it runs on.  Otherwise the caller has paused it.  Of the hooks only
- * progress and cancel are used; NULL: nobody looks, nobody cancels.  0 or -errno.
+ * progress and cancel are used; NULL: nobody looks, nobody cancels.  outlined: an outline follows (outline.h), which older
+ * releases refuse.  0 or -errno.
  */
-int vmm_send_save(const struct vmm_mig_machine *m, struct vmm_link *link, bool runs,
+int vmm_send_save(const struct vmm_mig_machine *m, struct vmm_link *link, bool runs, bool outlined,
 		  const struct vmm_send_hooks *hooks, struct vmm_send_stats *stats, char **ret_error);
 
 #endif

@@ -28,7 +28,9 @@
 #define VMM_STREAM_PAGE_BYTES	  4096u
 #define VMM_STREAM_BATCH_PAGES	  256u		       /* data pages of a RAM section, at most */
 #define VMM_STREAM_BATCH_RUNS	  256u		       /* runs of a RAM section, at most */
-#define VMM_STREAM_RAM_HEAD_BYTES (8u + 16u * VMM_STREAM_BATCH_RUNS)
+#define VMM_STREAM_RAM_COUNTS_BYTES 8u
+#define VMM_STREAM_RUN_BYTES	  16u
+#define VMM_STREAM_RAM_HEAD_BYTES (VMM_STREAM_RAM_COUNTS_BYTES + VMM_STREAM_RUN_BYTES * VMM_STREAM_BATCH_RUNS)
 #define VMM_STREAM_PAYLOAD_MAX	  (2u << 20)	       /* bytes of any payload */
 #define VMM_STREAM_TEXT_MAX	  256u		       /* bytes of a reason, with its NUL */
 #define VMM_STREAM_CPUS_MAX	  256u

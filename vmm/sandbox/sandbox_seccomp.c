@@ -17,6 +17,7 @@
 #include <linux/fs.h>
 #include <linux/if_tun.h>
 #include <linux/kvm.h>
+#include <linux/userfaultfd.h>
 #include <linux/vhost.h>
 #include <sched.h>
 #include <seccomp.h>
@@ -160,6 +161,7 @@ static const struct {
 	{ KVM_KVMCLOCK_CTRL, G }, { BLKGETSIZE64, I | W }, { BLKSSZGET, I | W },
 	{ BLKPBSZGET, I | W },	  { BLKIOOPT, I | W },	   { BLKROGET, I | W },
 	{ TUNSETOFFLOAD, DEV },	  { TUNSETQUEUE, DEV },
+	{ UFFDIO_COPY, W },	  { UFFDIO_ZEROPAGE, W },  { UFFDIO_WAKE, W }, /* until a restored VM's memory is read */
 	/* The kernel receives for a network: given by the I/O thread, taken back by whoever resets or pauses the device. */
 	{ VHOST_SET_FEATURES, I }, { VHOST_SET_VRING_NUM, I },  { VHOST_SET_VRING_BASE, I },
 	{ VHOST_SET_VRING_ADDR, I }, { VHOST_SET_VRING_KICK, I }, { VHOST_SET_VRING_CALL, I },

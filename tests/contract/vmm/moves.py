@@ -526,6 +526,43 @@ class Test:
         check_output("over save and restore", said, b.said)
         return b
 
+    def on_demand(self):
+        """A file with an outline: the guest runs while its memory is read, and never sees a page that is not what was saved."""
+        def restored(path, generation):
+            v = self.started("demand", options=["--restore", path], generation=generation - 1)
+            wait("ready", lambda: v.state() == "ready")
+            v.control.call("resume", generation=generation)
+            return v
+
+        def altered(at):
+            with open(f"{self.top}/bad", "wb") as f:
+                f.write(data[:at] + bytes([data[at] ^ 1]) + data[at + 1:])
+            return self.vm("bad", options=["--restore", f"{self.top}/bad"])
+
+        path, said = f"{self.top}/outlined", [self.started("first")]
+        said[0].goes_on("at first")
+        for generation in (2, 3):  # the second is saved at once, perhaps before all is read
+            said[-1].control.call("save", path=path, outline=True)
+            said[-1].control.call("quit")
+            need(said[-1].ended() == 0, "saved")
+            said.append(restored(path, generation))
+        a = said[-1]
+        a.goes_on("restored")
+        wait("all is read", lambda: "unread" not in a.control.call("status"))
+        held = [os.readlink(f"/proc/{a.proc.pid}/fd/{n}") for n in os.listdir(f"/proc/{a.proc.pid}/fd")]
+        need(not any(path in h or "userfaultfd" in h for h in held), "neither the file nor the userfaultfd is kept")
+        print("   ", "at once: this kernel has no userfaultfd" if "userfaultfd:" in a.text() else "on demand")
+        said.append(self.live(a, "n2", "n1", 4, verify=True))
+        check_output("over two restores and a move", *(v.said for v in said))
+        said[-1].control.call("quit")
+        with open(path, "rb") as f:
+            data = f.read()
+        v = altered(len(data) - 100)
+        need(v.ended() == 1 and "the outline is damaged" in v.text(), "a damaged outline is refused")
+        stream = len(data) - 24 - struct.unpack("<Q", data[-24:-16])[0]
+        v = altered(data.rindex(b"SECT\x02\0", 0, stream) + 100)
+        need(v.ended() == 1 and "section RAM: it is not what was saved" in v.text(), "a damaged page ends the vmm")
+
     def reboot(self, a, what):
         """Inside the same process: the guest counts from the beginning, in memory that is empty again."""
         counter, n = a.last()[0], len(a.said)
@@ -988,6 +1025,7 @@ class Test:
         b.proc.send_signal(signal.SIGTERM)
         need(b.ended() == 0, "a destination that nobody came to ends when told")
         self.reboots()
+        self.on_demand()
         if os.path.exists(Volume.SERVER):
             self.csvd_away()
             self.bays()

@@ -534,7 +534,7 @@ static void a_save_while_it_runs(void)
 
 	unlink(path);
 	CU_ASSERT_EQUAL_FATAL(vmm_link_file(&link, fd, true), 0);
-	CU_ASSERT_EQUAL_FATAL(vmm_send_save(&a->m, &link, true, &hooks, &stats, &error), 0);
+	CU_ASSERT_EQUAL_FATAL(vmm_send_save(&a->m, &link, true, false, &hooks, &stats, &error), 0);
 	CU_ASSERT(a->paused);
 	CU_ASSERT_EQUAL(vmm_link_file_sync(&link), 0);
 	vmm_link_file_free(&link);
@@ -547,7 +547,7 @@ static void a_save_while_it_runs(void)
 	cancel = true;
 	CU_ASSERT_EQUAL_FATAL(vmm_link_file(&link, fd, true), 0);
 	stats = (struct vmm_send_stats){ 0 };
-	CU_ASSERT_EQUAL(vmm_send_save(&a->m, &link, true, &hooks, &stats, &error), -ECANCELED);
+	CU_ASSERT_EQUAL(vmm_send_save(&a->m, &link, true, false, &hooks, &stats, &error), -ECANCELED);
 	CU_ASSERT(!a->paused);
 	vmm_link_file_free(&link);
 	free(error);
@@ -569,7 +569,7 @@ static void a_clock_never_runs_ahead(void)
 	unlink(path);
 	toy_pause(a, &error);
 	CU_ASSERT_EQUAL_FATAL(vmm_link_file(&link, fd, true), 0);
-	CU_ASSERT_EQUAL_FATAL(vmm_send_save(&a->m, &link, false, NULL, &stats, &error), 0);
+	CU_ASSERT_EQUAL_FATAL(vmm_send_save(&a->m, &link, false, false, NULL, &stats, &error), 0);
 	CU_ASSERT_EQUAL_FATAL(vmm_link_file_sync(&link), 0);
 	vmm_link_file_free(&link);
 	usleep(50000);
@@ -599,7 +599,7 @@ static void files(void)
 	usleep(5000);
 	toy_pause(a, &error);
 	CU_ASSERT_EQUAL_FATAL(vmm_link_file(&link, fd, true), 0);
-	CU_ASSERT_EQUAL(vmm_send_save(&a->m, &link, false, NULL, &stats, &error), 0);
+	CU_ASSERT_EQUAL(vmm_send_save(&a->m, &link, false, false, NULL, &stats, &error), 0);
 	CU_ASSERT_EQUAL_FATAL(vmm_link_file_sync(&link), 0);
 	CU_ASSERT_EQUAL(lseek(fd, 0, SEEK_END), (off_t)link.written_bytes);
 	vmm_link_file_free(&link);
