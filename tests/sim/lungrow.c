@@ -60,7 +60,8 @@ uint16_t sim_lungrow_join(uint8_t node, uint16_t volume)
 uint16_t sim_lungrow_do(uint8_t node, struct sim_run *run)
 {
 	const struct core_effect *fx = &run->fx;
-	const struct core_volume *v = &sim.nodes[node].r->st.volumes[fx->volume];
+	uint16_t index; /* not fx->volume, which is the world's number */
+	const struct core_volume *v = core_volume_find(&sim.nodes[node].r->st, "d0", &index);
 
 	if (sim_mute(node, fx->volume))
 		return EIO;
@@ -76,7 +77,7 @@ uint16_t sim_lungrow_do(uint8_t node, struct sim_run *run)
 		return EINVAL;
 	sim.super_bytes = fx->generation;
 	for (uint8_t id = 1; id <= sim.count; id++)
-		if ((v->attached & CORE_NODE_BIT(id)) && sim.nodes[id].attached[fx->volume] && sim.seen_bytes[id] < sim.super_bytes)
+		if (v && (v->attached & CORE_NODE_BIT(id)) && sim.nodes[id].attached[fx->volume] && sim.seen_bytes[id] < sim.super_bytes)
 			sim_fail("I22: node %u has the volume, and sees less of its LUN than the volume is to have", id);
 	return 0;
 }
