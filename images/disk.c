@@ -94,6 +94,11 @@ uint64_t img_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes)
 	return img->ops->discard ? img->ops->discard(img, offset_bytes, len_bytes) : 0;
 }
 
+void img_forget(struct img *img)
+{
+	img->ops->forget(img);
+}
+
 int img_resize(struct img *img, uint64_t size_bytes)
 {
 	return img->ops->resize(img, size_bytes);

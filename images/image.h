@@ -203,6 +203,9 @@ int img_run(struct img *img);
  * Returns how many bytes read as zeros now, from the first on. */
 uint64_t img_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes);
 
+/* Of a differencing VHDX whose parent has all that it has: every block is the parent's again, in the file from the next commit on. */
+void img_forget(struct img *img);
+
 /* Blocking; the range lies in the disk. */
 int img_read(struct img *img, void *data, size_t len_bytes, uint64_t offset_bytes);
 int img_write(struct img *img, const void *data, size_t len_bytes, uint64_t offset_bytes);

@@ -13,6 +13,7 @@ struct img_ops {
 	void (*fill)(struct img *img, uint64_t offset_bytes);
 	void (*commit)(struct img *img, bool finish);
 	int (*next)(struct img *img, int result, struct img_step *ret_step);
+	void (*forget)(struct img *img);
 	uint64_t (*discard)(struct img *img, uint64_t offset_bytes, uint64_t len_bytes);
 	/* What map() calls packed; within one block. */
 	int (*unpack)(struct img *img, void *data, size_t len_bytes, uint64_t offset_bytes);

@@ -466,6 +466,7 @@ static const struct img_ops vhdx_ops = {
 	.commit = vhdx_commit,
 	.next = vhdx_next,
 	.discard = vhdx_discard,
+	.forget = vhdx_forget,
 	.resize = vhdx_resize,
 	.parent_note = vhdx_parent_note,
 	.id_renew = vhdx_id_renew,

@@ -146,6 +146,7 @@ void vhdx_map(const struct img *img, uint64_t offset_bytes, uint64_t len_bytes,
 void vhdx_fill(struct img *img, uint64_t offset_bytes);
 void vhdx_commit(struct img *img, bool finish);
 int vhdx_next(struct img *img, int result, struct img_step *ret_step);
+void vhdx_forget(struct img *img);
 uint64_t vhdx_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes);
 
 #endif

@@ -402,3 +402,12 @@ uint64_t vhdx_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes
 	}
 	return done;
 }
+
+void vhdx_forget(struct img *img)
+{
+	struct vhdx *v = (struct vhdx *)img;
+
+	(void)vhdx_discard(img, 0, img->facts.size_bytes);
+	for (uint64_t block = 0; block < img->facts.blocks; block++)
+		entry_set(v, block, VHDX_ABSENT);
+}

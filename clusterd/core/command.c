@@ -390,6 +390,12 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
 		code_nets(c, &cmd->vm);
 		break;
+	case CORE_CMD_CHECKPOINT_CREATE:
+		if (tail_begin(c, cmd->keep)) {
+			code_bool(c, &cmd->keep);
+			tail_end(c, cmd->keep);
+		}
+		break;
 	case CORE_CMD_CHECKPOINT_APPLY:
 	case CORE_CMD_CHECKPOINT_DELETE:
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));

@@ -439,7 +439,7 @@ struct core_command {
 	bool adopt; /* VM_CREATE: disks that are there already are its own; VOLUME_ADD: so is the volume */
 	bool look;  /* VOLUME_GROW: nothing is changed */
 	bool stopped; /* SERVICE_ADD: it is not started */
-	bool keep;  /* VM_DELETE: its disks stay, as files of nobody; from CORE_LEVEL_CAUSES on */
+	bool keep;  /* VM_DELETE: its disks stay, as files of nobody; from CORE_LEVEL_CAUSES on.  CHECKPOINT_CREATE: memory is kept, too */
 	uint8_t set_count;
 	struct core_set sets[CORE_SETS_MAX];
 	uint32_t set; /* enum core_policy_field */

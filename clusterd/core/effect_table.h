@@ -156,7 +156,7 @@ CORE_EFFECT(DISK_LAYER, "disk-layer")
 CORE_EFFECT(DISK_MERGE, "disk-merge")
 /*
  * vm, generation: its guest writes to the files of the VM's current layer, and to no other.  FAILED: this vmm cannot do that.  UNKNOWN:
- * also when no vmm of that generation runs, or it moves
+ * also when no vmm of that generation runs, or it moves.  Flag KEEP: memory is saved at that moment; DONE: values[0] = 1 if it was
  */
 CORE_EFFECT(VM_LAYERS, "vm-layers")
 /*
@@ -172,3 +172,8 @@ CORE_EFFECT(DISK_SETTLE, "disk-settle")
  * the old one has ended; values[0] = the guest's pause in microseconds.  FAILED: no vmm of the new generation runs it, or will
  */
 CORE_EFFECT(VM_UPDATE, "vm-update")
+/*
+ * vm, generation, disk, term: a file that the vmm has.  DONE: all that it had is in the one below, and the vmm has closed it; if the guest
+ * wrote to it, it is empty and the guest writes below.  FAILED: the vmm has it still.  Both files together read the same throughout
+ */
+CORE_EFFECT(VM_MERGE, "vm-merge")

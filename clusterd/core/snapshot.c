@@ -357,6 +357,8 @@ static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 		core_layers_code(c, &vm->layers);
 	if (level >= CORE_LEVEL_REVERTS)
 		code_u32(c, &vm->reverts);
+	if (level >= CORE_LEVEL_LIVE_MERGE)
+		core_layers_more_code(c, &vm->layers);
 }
 
 static void code_effect(struct coder *c, struct core_effect *fx)

@@ -14,6 +14,8 @@ int ctl_vm_checkpoint(struct ctl *ctl)
 		if (!ctl_name_arg(ctl, i))
 			return CTL_USAGE;
 	request = json_pack("{s:s s:s s:s}", "do", ctl->cmd->request, "name", ctl->argv[0], "checkpoint", ctl->argc > 1 ? ctl->argv[1] : "");
+	if (ctl->with_memory)
+		json_object_set_new(request, "with_memory", json_true());
 	return ctl->plan ? ctl_plan(ctl, request) : ctl_change(ctl, request);
 }
 
@@ -31,7 +33,8 @@ static void line(const json_t *list, const char *name, const char *now, unsigned
 			continue;
 		localtime_r(&when, &tm);
 		strftime(date, sizeof(date), "%Y-%m-%d %H:%M:%S", &tm);
-		printf("%s  %*s%s%s\n", date, (int)(2 * depth), "", ctl_text(c, "name"),
+		printf("%s  %*s%s%s%s\n", date, (int)(2 * depth), "", ctl_text(c, "name"),
+		       json_is_true(json_object_get(c, "memory")) ? " (with memory)" : "",
 		       strcmp(ctl_text(c, "name"), now) == 0 ? "  <- its disks stand on this one" : "");
 		line(list, ctl_text(c, "name"), now, depth + 1);
 	}

@@ -78,6 +78,7 @@ static const struct {
 	TEXT("volume", volume), TEXT("limit", limit), TEXT("cloud-init", cloud_init), TEXT("sort", sort),	  TEXT("command", command),   TEXT("reboot", reboot),
 	FLAG("resume", resume),	  TEXT("time", time),	  FLAG("display", display),
 	TEXT("firmware", firmware), TEXT("cdrom", cdrom), TEXT("boot", boot), FLAG("full", full), FLAG("facts", facts),
+	FLAG("with-memory", with_memory),
 };
 
 /* Options that do something else, or may be given several times. */

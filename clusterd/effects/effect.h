@@ -61,6 +61,9 @@ struct cd_effect {
 	uint32_t layers[CORE_LAYERS_MAX]; /* numbers of the files that a disk is made of, from the one that is written; DISK_COPY: of that one */
 	uint32_t layer_last;		  /* the highest number that a file of them was given */
 	uint8_t layer_count;		  /* 0: the disk's own, alone */
+	uint32_t memories[CORE_LAYERS_MAX]; /* numbers of its checkpoints' memory; 0: none */
+	uint64_t generation_now;	    /* the VM's */
+	bool deleting;			    /* the VM goes */
 	uint64_t saving_ms;	       /* CLOCK_MONOTONIC before which its save cannot have begun */
 	char save_volume[CL_NAME_MAX]; /* volume of the first disk on one, or "" */
 	struct cd_lease lease;
@@ -103,10 +106,20 @@ void cd_effect_copy_clean(const struct cd_effect *fx);
 void cd_effect_disk_layer(struct cd_effect *fx);
 void cd_effect_disk_merge(struct cd_effect *fx);
 void cd_effect_vm_layers(struct cd_effect *fx);
+void cd_effect_vm_merge(struct cd_effect *fx);
 /* The file of a disk's layer, absolute. */
 void cd_layer_path(const char *volume, const char *path, uint32_t file, char out[CD_PATH_MAX]);
 /* copy_of: the disk that below is a copy of, and the layer is only read; NULL: it is none.  0, or -errno and a line in error. */
 int cd_layer_merge(const char *layer, const char *below, const char *copy_of, char *error, size_t cap_bytes);
+/* effect_memory.c */
+/* The vmm's verb `checkpoint` with these arguments, which it takes over, and a file for memory.  0 or -errno, as of the verb. */
+int cd_memory_checkpoint(struct cd_effect *fx, json_t *args, bool *ret_kept, char **ret_error);
+/* VM_START with a checkpoint's memory; no vmm is here.  True: the result is set.  False: the VM is to boot. */
+bool cd_memory_wake(struct cd_effect *fx);
+/* Waits until its vmm has read all of that memory. */
+void cd_memory_follow(struct cd_effect *fx);
+/* Deletes memory that no checkpoint has any more. */
+void cd_memory_sweep(const struct cd_effect *fx);
 /* effect_mirror.c */
 void cd_effect_disk_mirror(struct cd_effect *fx);
 void cd_effect_disk_settle(struct cd_effect *fx);
@@ -133,6 +146,9 @@ void cd_effect_vm_migrate(struct cd_effect *fx);
 void cd_effect_vm_await(struct cd_effect *fx);
 void cd_effect_vm_finish(struct cd_effect *fx);
 /* effect_save.c */
+/* A folder in another, and one in .holdfast of a volume, root's; each is made if it is not there.  fd or -errno. */
+int cd_effect_folder(int dir, const char *name, mode_t mode);
+int cd_effect_own_folder(const char *volume, const char *name);
 void cd_effect_vm_save(struct cd_effect *fx);
 void cd_effect_vm_restore(struct cd_effect *fx);
 

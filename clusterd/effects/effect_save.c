@@ -27,8 +27,7 @@
 #define VOLUME_POLL_MS 200
 #define FILL_POLL_MS   100
 
-/* A folder in another, made if it is not there: fd or -errno. */
-static int folder_open(int dir, const char *name, mode_t mode)
+int cd_effect_folder(int dir, const char *name, mode_t mode)
 {
 	int fd;
 
@@ -38,18 +37,17 @@ static int folder_open(int dir, const char *name, mode_t mode)
 	return fd < 0 ? -errno : fd;
 }
 
-/* .holdfast/save of the volume, root's, in which each VM has a folder: fd or -errno. */
-static int save_root_try(const char *volume)
+int cd_effect_own_folder(const char *volume, const char *name)
 {
 	CL_CLEANUP_CLOSE int top = cd_volume_open(volume), own = -1;
 
 	if (top < 0)
 		return top;
-	own = folder_open(top, ".holdfast", 0711);
-	return own < 0 ? own : folder_open(own, "save", 0711);
+	own = cd_effect_folder(top, ".holdfast", 0711);
+	return own < 0 ? own : cd_effect_folder(own, name, 0711);
 }
 
-/* The same, but waits for a csvd that is being restarted: otherwise a saved VM would count as lost. */
+/* .holdfast/save, in which each VM has a folder.  Waits for a csvd that is being restarted: otherwise a saved VM would count as lost. */
 static int save_root_open(const struct cd_effect *fx)
 {
 	uint64_t end = cd_now_ms() + VOLUME_MS;
@@ -57,7 +55,7 @@ static int save_root_open(const struct cd_effect *fx)
 
 	if (!fx->save_volume[0])
 		return -ENODEV;
-	while ((fd = save_root_try(fx->save_volume)) == -ENOTCONN && cd_now_ms() < end &&
+	while ((fd = cd_effect_own_folder(fx->save_volume, "save")) == -ENOTCONN && cd_now_ms() < end &&
 	       !atomic_load(&fx->cancelled))
 		poll(NULL, 0, VOLUME_POLL_MS);
 	return fd;

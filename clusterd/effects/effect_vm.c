@@ -270,7 +270,7 @@ void cd_effect_vmm_fail(struct cd_effect *fx, int err)
 
 void cd_effect_vm_start(struct cd_effect *fx)
 {
-	static const char *const up[] = { "running", "stopped", NULL };
+	static const char *const up[] = { "running", "stopped", "ready", NULL };
 	struct cd_vm_status status;
 	int rc = cd_effect_vmm_here(fx);
 
@@ -278,10 +278,13 @@ void cd_effect_vm_start(struct cd_effect *fx)
 		return;
 	if (rc && cd_effect_vmm_wait(fx, up, START_MS, &status) == 0 &&
 	    strcmp(status.state, "running") == 0 && status.generation == fx->effect.generation) {
+		if (status.unread)
+			cd_memory_follow(fx);
 		cd_effect_done(fx);
 		return;
 	}
-	if (!cd_effect_vmm_clear(fx) || !cd_effect_vmm_check(fx) || !cd_effect_vmm_lease(fx, false))
+	if (!cd_effect_vmm_clear(fx) || !cd_effect_vmm_check(fx) || !cd_effect_vmm_lease(fx, false) ||
+	    (fx->effect.term && cd_memory_wake(fx)))
 		return;
 	rc = cd_effect_vmm_spawn(fx, NULL, NULL);
 	if (rc < 0) {

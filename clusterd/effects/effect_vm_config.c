@@ -227,7 +227,7 @@ int cd_effect_vmm_config(const struct cd_effect *fx, const char *dir, const char
 		boot_put(fx, json);
 		devices_put(fx, json);
 	}
-	if (json && fx->saving_ms)
+	if (json && fx->saving_ms && fx->effect.kind != CORE_FX_VM_START)
 		json_object_set_new(json, "stopped_since_ms", json_integer((json_int_t)fx->saving_ms));
 	return cd_json_write(path, json);
 }

@@ -172,6 +172,8 @@ void cd_effect_disk_delete(struct cd_effect *fx)
 			    json_pack("{s:s s:s}", "volume", fx->disk_volumes[fx->effect.disk],
 				      "path", path),
 			    FILE_MS, ENOENT);
+	if (fx->deleting || fx->effect.term)
+		cd_memory_sweep(fx);
 	if (!(fx->effect.flags & CORE_FLAG_KEEP) && !fx->effect.term)
 		cd_effect_copy_clean(fx);
 	/* FAILED would mean that the file is not this VM's.  Its vmm may have ended just now, and the owner not know yet. */

@@ -50,6 +50,7 @@ static const struct {
 	[CORE_FX_DISK_DELETE] = { cd_effect_disk_delete, WORK, FREE },
 	[CORE_FX_DISK_COPY] = { cd_effect_disk_copy, WORK, BY_KIND },
 	[CORE_FX_DISK_LAYER] = { cd_effect_disk_layer, WORK, FREE },
+	[CORE_FX_VM_MERGE] = { cd_effect_vm_merge, WORK, FREE },
 	[CORE_FX_VM_LAYERS] = { cd_effect_vm_layers, WORK, FREE },
 	[CORE_FX_DISK_MERGE] = { cd_effect_disk_merge, WORK, BY_KIND },
 	[CORE_FX_DISK_GROW] = { cd_effect_disk_grow, WORK, BY_VOLUME },
@@ -200,6 +201,10 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->numa = st->vms[e->vm].numa;
 		fx->hyperv = st->vms[e->vm].hyperv;
 		layers_copy(&st->vms[e->vm].layers, fx);
+		fx->generation_now = st->vms[e->vm].generation;
+		fx->deleting = st->vms[e->vm].state == CORE_VM_DELETING;
+		for (uint8_t i = 0; i < st->vms[e->vm].layers.count && !fx->deleting; i++)
+			fx->memories[i] = st->vms[e->vm].layers.list[i].memory;
 		fx->priority = st->vms[e->vm].policy.priority;
 		fx->devices = st->vms[e->vm].devices;
 		fx->spares = st->level >= CORE_LEVEL_CHECKPOINTS;

@@ -58,6 +58,11 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 				   cd_state(cd)->level, CORE_LEVEL_CAUSES);
 		return;
 	}
+	if (json_is_true(json_object_get(request, "with_memory")) && cd_state(cd)->level < CORE_LEVEL_LIVE_MERGE) {
+		cd_ipc_reply_error(call, EOPNOTSUPP, "with_memory: the cluster's functional level is %u, %u is needed; nothing was changed",
+				   cd_state(cd)->level, CORE_LEVEL_LIVE_MERGE);
+		return;
+	}
 	cmd = cd_request_command(kind);
 	copy(cmd->name, sizeof(cmd->name), kind == CORE_CMD_NODE_LEAVE ? cd->self->name : name);
 	copy(cmd->target, sizeof(cmd->target), target);
@@ -73,7 +78,7 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	cmd->force = json_is_true(json_object_get(request, "force"));
 	cmd->drain = json_is_true(json_object_get(request, "drain"));
 	cmd->failback = json_is_true(json_object_get(request, "failback"));
-	cmd->keep = json_is_true(json_object_get(request, "keep_disks"));
+	cmd->keep = json_is_true(json_object_get(request, "keep_disks")) || json_is_true(json_object_get(request, "with_memory"));
 	cmd->method = strcmp(method, "live") == 0    ? CORE_METHOD_LIVE
 		      : strcmp(method, "quick") == 0 ? CORE_METHOD_QUICK
 						     : CORE_METHOD_AUTO;

@@ -156,8 +156,8 @@ CD_CHANGE("vm-disk-grow", CORE_CMD_DISK_GROW, "name:s disk:s size:i plan:b", ctl
 	  "vm disk grow NAME DISK SIZE [--plan]")
 CD_CHANGE("vm-disk-limit", CORE_CMD_DISK_LIMIT, "name:s disk:s iops:i mbps:i plan:b", ctl_vm_disk_limit,
 	  "vm disk limit NAME DISK [--iops N] [--mbps N] [--plan]")
-CD_CHANGE("vm-checkpoint-create", CORE_CMD_CHECKPOINT_CREATE, "name:s checkpoint:s plan:b", ctl_vm_checkpoint,
-	  "vm checkpoint create NAME [CHECKPOINT] [--plan]")
+CD_CHANGE("vm-checkpoint-create", CORE_CMD_CHECKPOINT_CREATE, "name:s checkpoint:s with_memory:b plan:b", ctl_vm_checkpoint,
+	  "vm checkpoint create NAME [CHECKPOINT] [--with-memory] [--plan]")
 CD_CHANGE("vm-checkpoint-apply", CORE_CMD_CHECKPOINT_APPLY, "name:s checkpoint:s plan:b", ctl_vm_checkpoint,
 	  "vm checkpoint apply NAME CHECKPOINT [--plan]")
 CD_CHANGE("vm-checkpoint-delete", CORE_CMD_CHECKPOINT_DELETE, "name:s checkpoint:s plan:b", ctl_vm_checkpoint,

@@ -1,8 +1,9 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=900
-# lab-long: 5 minutes
+# lab: nodes=2 luns=1 cluster seconds=2400
+# lab-long: 10 minutes
 # A VM has checkpoints: it runs and moves on them, goes back to one, and has the disk that it had when they are deleted.
+# It wakes from one with memory, and loses no write while they are merged under it.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -83,5 +84,39 @@ whole
 ctl n1 vm checkpoint apply web live --timeout 600 || fail "vm checkpoint apply"
 copy
 whole
+
+LOG=/run/holdfast/vm/web/serial.log
+acks() { on "$1" grep -ac '^ack ' $LOG; }
+goes_on() { wait_for 300 "its guest goes on" on "$1" sh -c "[ \$(grep -ac '^ack ' $LOG) -gt $(($(acks "$1") + 3)) ]"; }
+memories() { on n1 sh -c "ls $V/.holdfast/memory/*/ 2> /dev/null | grep -c '^[0-9]'"; }
+say "with memory"
+run_at n1
+ctl n2 vm checkpoint create web awake --with-memory --timeout 600 || fail "vm checkpoint create"
+goes_on n1
+stop
+ctl n1 vm checkpoint apply web awake --timeout 600 || fail "vm checkpoint apply"
+run_at n2
+on n2 grep -aq "Linux version" $LOG && fail "it has booted"
+on n2 grep "all of its memory is read" ${LOG%/*}/vmm.log || fail "it was not restored"
+stop
+run_at n2
+on n2 grep -aq "Linux version" $LOG || fail "the same memory was used again"
+
+say "merged while it runs: in the middle, at the bottom, at the top"
+for name in one two; do
+	ctl n1 vm checkpoint create web $name --timeout 600 || fail "vm checkpoint create"
+	goes_on n2
+done
+for name in one live awake two; do
+	ctl n1 vm checkpoint delete web $name --timeout 600 || fail "vm checkpoint delete"
+	goes_on n2
+	[ $name != live ] || { ctl n1 vm migrate web --to n1 --timeout 600 && ctl n1 vm migrate web --to n2 --timeout 600; } || fail "vm migrate"
+done
+is web.img "$(files)" "its files"
+is 0 "$(memories)" "files with memory"
+on n2 grep "is merged" ${LOG%/*}/vmm.log || fail "its vmm has merged nothing"
+on n2 grep -a '^ack ' $LOG | tail -n 1 | tr -d '\r' > "$W/acks"
+ctl n1 vm stop web --force --timeout 600 || fail "vm stop"
+lab pull n2 $V/web.img "$W/web.img" && "$STAMPCHECK" "$W/web.img" --acks "$W/acks" || fail "stampcheck"
 ctl n1 vm delete web || fail "vm delete"
 is "" "$(files)" "what is left on the volume"

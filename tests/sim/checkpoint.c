@@ -5,7 +5,8 @@
  *
  *   I33  a checkpoint stays as it was taken; a guest that boots finds what was on its disk when it ended, or when the checkpoint was
  *        taken that was applied since
- *   I34  files are merged only while the VM does not run
+ *   I34  files are merged only while the VM does not run, or by its vmm
+ *   I37  a guest that wakes with a checkpoint's memory finds the disk that it had when that was saved
  */
 #include "tests/sim/sim.h"
 
@@ -38,6 +39,7 @@ static struct {
 		uint32_t writes;    /* the file that it writes to */
 		uint32_t born[SIM_NODES + 1]; /* ... that its process there was started with */
 		struct blocks before[FILES]; /* its disk when it began to write to each */
+		struct blocks memory[FILES]; /* its disk as each saved memory knows it */
 		uint32_t last;	    /* the last layer that became the current one */
 		uint32_t kept_count;
 		struct kept kept[FILES];
@@ -92,9 +94,14 @@ static bool command_choose(const struct core_vm *vm, struct core_command *cmd)
 					 CORE_CMD_CHECKPOINT_DELETE, CORE_CMD_VM_START, CORE_CMD_VM_START };
 	uint8_t named = 0;
 
+	if (vm->state == CORE_VM_RUNNING && vm->attach.step == CORE_ATTACH_MERGE) {
+		cmd->kind = CORE_CMD_VM_MIGRATE;
+		return true;
+	}
 	if (vm->state == CORE_VM_RUNNING && below(3)) {
-		cmd->kind = CORE_CMD_CHECKPOINT_CREATE;
-		cmd->target[0] = (char)('a' + below(5));
+		cmd->kind = vm->layers.count && below(7) < 4 ? CORE_CMD_CHECKPOINT_DELETE : CORE_CMD_CHECKPOINT_CREATE;
+		cmd->keep = cmd->kind == CORE_CMD_CHECKPOINT_CREATE && sim.nodes[vm->node].r->st.level >= CORE_LEVEL_LIVE_MERGE && below(11) < 8;
+		cmd->target[0] = (char)('a' + below(53) % 2);
 		return true;
 	}
 	if (vm->state == CORE_VM_RUNNING) {
@@ -132,7 +139,7 @@ void sim_checkpoint_operate(uint8_t node)
 	memset(&cmd, 0, offsetof(struct core_command, report));
 	if (vm->state == CORE_VM_UNUSED || !command_choose(vm, &cmd))
 		return;
-	if (vm->policy.manager == CORE_MANAGER_PACEMAKER && (cmd.kind == CORE_CMD_VM_START || cmd.kind == CORE_CMD_VM_STOP))
+	if (vm->policy.manager == CORE_MANAGER_PACEMAKER && (cmd.kind == CORE_CMD_VM_START || cmd.kind == CORE_CMD_VM_STOP || cmd.kind == CORE_CMD_VM_MIGRATE))
 		return; /* policy.c decides that */
 	core_str_copy(cmd.name, sizeof(cmd.name), vm->config.name);
 	core_command_mean(st, &cmd);
@@ -229,7 +236,7 @@ void sim_checkpoint_runs(uint8_t node, uint32_t vm)
 }
 
 /* The guest boots, and writes. */
-void sim_checkpoint_boots(uint8_t node, uint16_t index)
+void sim_checkpoint_boots(uint8_t node, uint16_t index, uint32_t memory)
 {
 	const struct core_state *st = &sim.nodes[node].r->st;
 	const struct core_vm *vm = &st->vms[index];
@@ -243,20 +250,60 @@ void sim_checkpoint_boots(uint8_t node, uint16_t index)
 	found = read_all(of, l, l->current);
 	if (memcmp(&found, &g.vms[of].disk, sizeof(found)) != 0)
 		sim_fail("I33: v%d boots at node %u with another disk than it had", of, node);
+	if (memory && memcmp(&found, &g.vms[of].memory[memory % FILES], sizeof(found)) != 0)
+		sim_fail("I37: v%d wakes at node %u with memory that knows another disk", of, node);
 	writes_to(of, current_file(l));
 	guest_writes(of);
 }
 
-uint16_t sim_layers_switch(uint8_t node, const struct sim_run *run)
+uint16_t sim_layers_switch(uint8_t node, struct sim_run *run)
 {
 	const struct core_state *st = &sim.nodes[node].r->st;
+	uint32_t file = current_file(&st->vms[run->fx.vm].layers);
 	int of = sim_vm_of(run->name);
 	const struct sim_vm *p = &sim.nodes[node].vms[of];
 
 	if (p->state != SIM_VM_RUNNING || p->generation != run->fx.generation || run->stage == 3)
 		return ESRCH;
-	if (sim_may_write(node, sim_volume_of((uint32_t)of)))
-		writes_to(of, current_file(&st->vms[run->fx.vm].layers));
+	run->says = 0;
+	if (!sim_may_write(node, sim_volume_of((uint32_t)of)))
+		return 0;
+	if (run->fx.flags & CORE_FLAG_KEEP && g.vms[of].writes != file) {
+		g.vms[of].memory[file] = g.vms[of].disk;
+		run->says = 1;
+	}
+	writes_to(of, file);
+	return 0;
+}
+
+bool sim_layers_merged(const struct sim_run *run)
+{
+	return run->fx.kind == CORE_FX_VM_MERGE && g.vms[sim_vm_of(run->name)].writes != run->fx.term % FILES;
+}
+
+uint16_t sim_layers_merge(uint8_t node, const struct sim_run *run)
+{
+	const struct core_layers *l = &sim.nodes[node].r->st.vms[run->fx.vm].layers;
+	int of = sim_vm_of(run->name);
+	const struct sim_vm *p = &sim.nodes[node].vms[of];
+	uint32_t file = (uint32_t)run->fx.term % FILES, under;
+	uint8_t at = 0;
+
+	while (at < l->count && l->list[at].file != run->fx.term)
+		at++;
+	if (p->state != SIM_VM_RUNNING || p->generation != run->fx.generation || run->stage == 3 || !sim_lease_holds(node) ||
+	    !sim_may_write(node, sim_volume_of((uint32_t)of)) || at == l->count || core_layer_below(l, at) >= l->count)
+		return ESRCH;
+	if (!here() || run->fx.disk)
+		return 0;
+	under = l->list[core_layer_below(l, at)].file % FILES;
+	for (unsigned b = 0; b < BLOCKS; b++)
+		if (g.vms[of].files[file].stamp[b])
+			g.vms[of].files[under].stamp[b] = g.vms[of].files[file].stamp[b];
+	if (g.vms[of].writes == file) {
+		memset(&g.vms[of].files[file], 0, sizeof(struct blocks));
+		g.vms[of].writes = g.vms[of].born[node] = under;
+	}
 	return 0;
 }
 

@@ -243,6 +243,8 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		return sim_disk_do(node, run);
 	case CORE_FX_VM_LAYERS:
 		return sim_layers_switch(node, run);
+	case CORE_FX_VM_MERGE:
+		return sim_layers_merge(node, run);
 	case CORE_FX_KEYS:
 		/* By one worker, one after the other: none of before is left to happen later. */
 		for (i = 0; i < SIM_RUNS; i++)
@@ -265,11 +267,12 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		if (fx->kind == CORE_FX_VM_START) {
 			sim_oracle_start(node, (uint32_t)vm, fx->generation, false);
 			sim_processor_boots(node, (uint32_t)vm, fx->vm);
-			sim_checkpoint_boots(node, fx->vm);
+			sim_checkpoint_boots(node, fx->vm, (uint32_t)fx->term);
 		}
 		sim_process_set(node, (uint32_t)vm,
 			    fx->kind == CORE_FX_VM_START ? SIM_VM_RUNNING : SIM_VM_INCOMING,
 			    fx->generation);
+		p->from = fx->kind == CORE_FX_VM_INCOMING ? n->r->st.vms[fx->vm].migration.source : 0;
 		if (fx->kind == CORE_FX_VM_START)
 			sim_lun_check();
 		return 0;
@@ -354,7 +357,8 @@ static uint16_t migrate_switch(uint8_t node, struct sim_run *run)
 		return 0;
 	if (p->state != SIM_VM_SENDING)
 		return ESRCH;
-	if (!sim_mutual(node, peer) || q->state != SIM_VM_INCOMING) {
+	/* A target's tunnel admits only the node that it was told of. */
+	if (!sim_mutual(node, peer) || q->state != SIM_VM_INCOMING || (q->from && q->from != node)) {
 		sim_process_set(node, (uint32_t)vm, SIM_VM_RUNNING, p->generation);
 		return EPIPE;
 	}
@@ -386,7 +390,7 @@ static bool run_must_wait(struct sim_node *n, const struct sim_run *run)
 		/* What only waits does not hold others up. */
 		if (other->fx.kind == CORE_FX_VM_AWAIT || other->fx.kind == CORE_FX_VM_MIGRATE ||
 		    other->fx.kind == CORE_FX_DISK_GROW || other->fx.kind == CORE_FX_DISK_LIMIT ||
-		    other->fx.kind == CORE_FX_DISK_MIRROR)
+		    other->fx.kind == CORE_FX_DISK_MIRROR || other->fx.kind == CORE_FX_VM_MERGE)
 			continue;
 		return true;
 	}
@@ -410,7 +414,8 @@ static void run_done(uint8_t node, struct sim_run *run)
 	}
 	if (run->code && run->code != ENODEV && (run->fx.kind == CORE_FX_DISK_GROW || run->fx.kind == CORE_FX_DISK_TELL ||
 			  run->fx.kind == CORE_FX_DISK_LIMIT ||
-			  run->fx.kind == CORE_FX_DISK_PLUG || run->fx.kind == CORE_FX_DISK_UNPLUG || run->fx.kind == CORE_FX_VM_NETS || run->fx.kind == CORE_FX_VM_LAYERS)) {
+			  run->fx.kind == CORE_FX_DISK_PLUG || run->fx.kind == CORE_FX_DISK_UNPLUG || run->fx.kind == CORE_FX_VM_NETS || run->fx.kind == CORE_FX_VM_LAYERS ||
+			  run->fx.kind == CORE_FX_VM_MERGE)) {
 		run_answer(node, run, CL_UNKNOWN, run->code, 0, 0);
 		return;
 	}
@@ -429,7 +434,7 @@ static void run_done(uint8_t node, struct sim_run *run)
 		sim_oracle_fenced(run->fx.volume, run->fx.peer);
 	run_answer(node, run, run->code ? CL_FAILED : CL_DONE, run->code,
 		   run->fx.kind == CORE_FX_VM_INCOMING ? 7410 :
-		   run->fx.kind == CORE_FX_POWER_TEST  ? run->says :
+		   run->fx.kind == CORE_FX_POWER_TEST || run->fx.kind == CORE_FX_VM_LAYERS ? run->says :
 		   run->fx.kind == CORE_FX_VOL_GROW    ? run->says_bytes :
 		   run->fx.kind == CORE_FX_VOL_JOIN    ? sim.nodes[node].csvd :
 		   run->fx.kind == CORE_FX_FENCE       ? sim.marks[run->fx.volume][run->fx.peer] == run->fx.pr_key :
@@ -554,7 +559,7 @@ void sim_run_step(uint8_t node, uint32_t index)
 	    (run->fx.kind == CORE_FX_VM_START || run->fx.kind == CORE_FX_VM_INCOMING ||
 	     run->fx.kind == CORE_FX_VM_RESTORE || run->fx.kind == CORE_FX_VM_UPDATE))
 		run->fate = SIM_FATE_DONE;
-	if (run->fate == SIM_FATE_FAIL && (sim_service_there(node, run) || sim_disk_there(run)))
+	if (run->fate == SIM_FATE_FAIL && (sim_service_there(node, run) || sim_disk_there(run) || sim_layers_merged(run)))
 		run->fate = SIM_FATE_DONE;
 	if (run->stage == 1)
 		run->stage = 2;

@@ -94,6 +94,7 @@ enum sim_vm_state {
 };
 
 struct sim_vm { /* one process on one node */
+	uint8_t from; /* INCOMING: the node that it is to come from */
 	uint8_t state;
 	uint64_t generation;
 	bool executed; /* since its process began: one that was frozen from the first moment harms nobody */
@@ -618,8 +619,11 @@ void sim_checkpoint_born(uint8_t node, uint32_t vm); /* a process begins there, 
 void sim_checkpoint_runs(uint8_t node, uint32_t vm); /* ... and runs the guest from now on */
 void sim_checkpoint_operate(uint8_t node);
 void sim_checkpoint_commit(uint8_t node);
-void sim_checkpoint_boots(uint8_t node, uint16_t vm);	      /* index in the state */
-uint16_t sim_layers_switch(uint8_t node, const struct sim_run *run); /* its vmm is told of the new one */
+void sim_checkpoint_boots(uint8_t node, uint16_t vm, uint32_t memory);	      /* index in the state */
+uint16_t sim_layers_switch(uint8_t node, struct sim_run *run);
+uint16_t sim_layers_merge(uint8_t node, const struct sim_run *run);
+/* VM_MERGE: the guest does not write to that file, so it may be merged already: that cannot fail. */
+bool sim_layers_merged(const struct sim_run *run); /* its vmm is told of the new one */
 uint16_t sim_layer_do(uint8_t node, const struct sim_run *run); /* an effect on a disk's files */
 void sim_edit_reset(void);
 void sim_edit_operate(uint8_t node);

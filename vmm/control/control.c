@@ -265,6 +265,7 @@ void vmm_control_free(struct vmm_control *c)
 		if (*fd >= 0)
 			close(*fd);
 	free(c->error);
+	free(c->merge_error);
 	pthread_cond_destroy(&c->wake);
 	pthread_cond_destroy(&c->worker_turn);
 	pthread_mutex_destroy(&c->lock);

@@ -45,6 +45,7 @@ enum job_kind {
 	JOB_BACKUP,
 	JOB_HAND_OVER,
 	JOB_TAKE_OVER,
+	JOB_MERGE,
 };
 
 enum job_outcome {
@@ -101,15 +102,15 @@ struct job {
 	struct cl_ctl_request req;
 	bool has_generation;
 	uint64_t generation;
-	int fd; /* SAVE: the file; MIGRATE, BACKUP, HAND_OVER, TAKE_OVER: the stream; the worker closes it; else -1 */
+	int fd; /* SAVE: the file; LAYERS: one for memory, or -1; MIGRATE, BACKUP, HAND_OVER, TAKE_OVER: the stream; the worker closes it; else -1 */
 	bool outline; /* SAVE */
 	char peer[CL_NAME_MAX];
 	struct vmm_send_params send;
 	struct vmm_config_disk bay; /* PLUG; UNPLUG: only its number */
 	struct vmm_config_net net;  /* PLUG of VMM_BAY_NET */
-	unsigned disk; /* GROW */
+	unsigned disk; /* GROW, MERGE */
 	uint64_t size_bytes;
-	char *files[VMM_DISKS_MAX]; /* LAYERS: of each disk, or NULL; the worker frees them */
+	char *files[VMM_DISKS_MAX]; /* LAYERS: of each disk, or NULL; MERGE: the first; the worker frees them */
 	struct {
 		uint64_t id, since; /* since 0: a full one */
 		uint32_t mbps;
@@ -151,6 +152,7 @@ struct vmm_control {
 	bool incoming_had;
 	char peer[CL_NAME_MAX]; /* the source of an incoming VM */
 	char *error;	    /* of the last move */
+	char *merge_error;  /* of the last merge, until somebody has heard of it */
 	char waits[160];    /* what the VM waits for; "": nothing */
 	struct vmm_send_stats sent;
 	struct vmm_recv_stats received;
@@ -203,7 +205,7 @@ json_t *vmm_status_json(struct vmm_control *c);
 
 /* ---- control_worker.c, for the control thread ---- */
 enum job_kind vmm_job_running(struct vmm_control *c);
-/* The same for who has a job to start: a backup is ended first, which takes some milliseconds unless a disk hangs. */
+/* The same for who has a job to start: a backup or a merge is ended first, which takes some milliseconds unless a disk hangs. */
 enum job_kind vmm_job_in_the_way(struct vmm_control *c);
 /* "a migration". */
 const char *vmm_job_name(enum job_kind kind);
@@ -222,10 +224,15 @@ void vmm_worker_end(struct vmm_control *c, int code);
 void vmm_progress_show(struct vmm_control *c, uint64_t pass, uint64_t sent_bytes, uint64_t left_bytes);
 
 /* ---- control_layers.c ---- */
-/* The worker: the guest writes to the job's files from now on. */
-int vmm_job_layers(struct vmm_control *c, char **ret_error);
+/* The worker: the guest writes to the job's files from now on.  *ret_memory: the job's descriptor has the VM as it was then. */
+int vmm_job_layers(struct vmm_control *c, bool *ret_memory, char **ret_error);
 /* The verb's list: of each disk its new file, or null.  False: it is none.  *ret_all: all disks have these files already. */
 bool vmm_layers_read(const struct vmm *vm, const json_t *list, char *files[VMM_DISKS_MAX], bool *ret_all);
+
+/* ---- control_merge.c ---- */
+void vmm_do_merge(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
+/* On the worker. */
+void vmm_job_merge(struct vmm_control *c);
 
 /* ---- control_jobs.c ---- */
 /* On the worker: does c->job, then wakes the control thread. */

@@ -335,9 +335,15 @@ static void job_do_grow(struct vmm_control *c)
 static void job_do_layers(struct vmm_control *c)
 {
 	char *error = NULL;
-	int r = vmm_job_layers(c, &error);
+	bool memory = false;
+	int r = vmm_job_layers(c, &memory, &error);
 
-	job_answer(c, r, error);
+	if (r || !memory) {
+		job_answer(c, r, error);
+		return;
+	}
+	job_over(c);
+	reply_ok(c, json_pack("{s:b}", "memory", 1));
 }
 
 static void hook_progress(void *arg, const struct vmm_send_stats *s)
@@ -664,6 +670,9 @@ void vmm_job_run(struct vmm_control *c)
 		break;
 	case JOB_TAKE_OVER:
 		job_do_take_over(c);
+		break;
+	case JOB_MERGE:
+		vmm_job_merge(c);
 		break;
 	case JOB_NONE:
 		break;

@@ -2,6 +2,9 @@
 /*
  * A checkpoint while the guest runs: each disk gets a new file, which csvd was told of when the VM started, and the guest writes there
  * from then on.  The guest stands still while the files change places.  All disks, or none.  May be asked again.
+ *
+ * With memory the VM is saved first, and the files change places in the pause at the end of that.  If it cannot be saved, the checkpoint
+ * is of its disks alone.
  */
 #include "vmm/control/control_int.h"
 
@@ -60,8 +63,24 @@ static int switched(struct vmm_control *c, struct vmm_disk *files[], char **ret_
 	return r;
 }
 
-int vmm_job_layers(struct vmm_control *c, char **ret_error)
+/* True: it is written, and the machine is paused. */
+static bool memory_write(struct vmm_control *c, struct vmm_link *link, uint64_t *ret_paused_ns)
 {
+	struct vmm_send_stats stats = { 0 };
+	char *error = NULL;
+	int r = vmm_link_file(link, c->job.fd, true);
+
+	r = r ? r : vmm_send_save(vmm_migrant_port(c->migrant), link, true, true, NULL, &stats, &error);
+	if (r)
+		cl_warning("VM %s: its checkpoint has no memory: %s", c->vm->config->name, error ? error : strerror(-r));
+	free(error);
+	*ret_paused_ns = stats.paused_ns;
+	return r == 0;
+}
+
+int vmm_job_layers(struct vmm_control *c, bool *ret_memory, char **ret_error)
+{
+	struct vmm_link link = { 0 };
 	struct vmm_disk *files[VMM_DISKS_MAX] = { NULL };
 	uint64_t begin_ns = 0;
 	int r = 0;
@@ -69,7 +88,8 @@ int vmm_job_layers(struct vmm_control *c, char **ret_error)
 	for (unsigned i = 0; i < c->vm->n_disks && r == 0; i++)
 		if (c->job.files[i])
 			r = vmm_disk_csv_also(c->vm, c->vm->config->disks[i].volume, c->job.files[i], &files[i], ret_error);
-	if (r == 0) {
+	*ret_memory = r == 0 && c->job.fd >= 0 && memory_write(c, &link, &begin_ns);
+	if (r == 0 && !*ret_memory) {
 		begin_ns = cl_now_ns();
 		r = vmm_migrant_pause(c->migrant, PAUSE_MS, ret_error);
 	}
@@ -79,6 +99,8 @@ int vmm_job_layers(struct vmm_control *c, char **ret_error)
 		cl_notice("VM %s: %s; its guest stood still for %llu ms", c->vm->config->name, r ? "no checkpoint" : "a checkpoint was taken",
 			  (unsigned long long)((cl_now_ns() - begin_ns) / 1000000));
 	}
+	*ret_memory = *ret_memory && r == 0 && vmm_link_file_sync(&link) == 0;
+	vmm_link_file_free(&link);
 	for (unsigned i = 0; i < VMM_DISKS_MAX; i++) {
 		if (files[i])
 			vmm_disk_csv_close(files[i]);

@@ -17,7 +17,7 @@
 #include "vmm/migration/migrant_kvm.h"
 #include "vmm/vmm.h"
 
-#define LOW_PAGES 256u /* the first MiB: the display's file is mapped into it */
+#define HUGE_PAGES 512u /* of a huge page */
 
 static void on_whole(void *arg)
 {
@@ -38,6 +38,7 @@ static void on_lost(void *arg, const char *why)
 int vmm_restore_open(struct vmm_control *c, const char *path, char **ret_error)
 {
 	const struct vmm_demand_hooks hooks = { .arg = c, .whole = on_whole, .lost = on_lost };
+	const uint64_t ram_pages = ((uint64_t)c->vm->config->memory_mib << 20) / VMM_STREAM_PAGE_BYTES;
 	struct restore *restore = &c->restore;
 	struct stat st;
 	int r;
@@ -53,8 +54,9 @@ int vmm_restore_open(struct vmm_control *c, const char *path, char **ret_error)
 		return vmm_error(ret_error, -r, "saved VM %s: %s", path, r == -EBADMSG ? "corrupt at its end: the outline is damaged" : strerror(-r));
 	if (r == 0)
 		return 0;
-	restore->demand = vmm_demand_new(vmm_migrant_port(c->migrant), cl_steal_fd(&restore->fd), LOW_PAGES,
-					 ((uint64_t)c->vm->config->memory_mib << 20) / VMM_STREAM_PAGE_BYTES, &hooks);
+	/* Not the first MiB, into which the display's file is mapped; and no huge page in part, since a touch beside it brings all of it. */
+	restore->demand = vmm_demand_new(vmm_migrant_port(c->migrant), cl_steal_fd(&restore->fd), HUGE_PAGES,
+					 ram_pages / HUGE_PAGES * HUGE_PAGES, &hooks);
 	return restore->demand ? 0 : -ENOMEM;
 }
 

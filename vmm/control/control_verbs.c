@@ -362,11 +362,14 @@ static void do_disk_grow(struct vmm_control *c, struct cl_ctl_request req, const
 
 static void do_checkpoint(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
 {
+	CL_CLEANUP_CLOSE int fd = cl_ctl_fd_take(c->server, req);
 	struct job job = { .kind = JOB_LAYERS, .fd = -1 };
 	bool all, ok = vmm_layers_read(c->vm, json_object_get(msg, "files"), job.files, &all);
 
 	if (ok && !all && vmm_state_get(c->vm) == VMM_RUNNING && vmm_job_in_the_way(c) == JOB_NONE &&
 	    !refuse_no_space(c, req, "checkpoint")) {
+		if (is_new_file(fd) && !vmm_paged_bytes(c->vm))
+			job.fd = cl_steal_fd(&fd);
 		job_request(c, req, &job);
 		return;
 	}
@@ -581,6 +584,7 @@ static const struct {
 	{ "hand-over", do_hand_over },
 	{ "disk-grow", do_disk_grow },
 	{ "checkpoint", do_checkpoint },
+	{ "merge", vmm_do_merge },
 	{ "backup", do_backup },
 	{ "disk-limit", do_disk_limit },
 	{ "disk-move", vmm_do_disk_move },

@@ -35,7 +35,7 @@ enum job_kind vmm_job_in_the_way(struct vmm_control *c)
 {
 	uint64_t end_ms = cl_now_ms() + GIVE_WAY_MS;
 
-	while (vmm_job_running(c) == JOB_BACKUP && cl_now_ms() < end_ms) {
+	while ((vmm_job_running(c) == JOB_BACKUP || vmm_job_running(c) == JOB_MERGE) && cl_now_ms() < end_ms) {
 		atomic_store(&c->cancel, true);
 		(void)poll(NULL, 0, 1);
 	}
@@ -51,7 +51,7 @@ const char *vmm_job_name(enum job_kind kind)
 					     "the growth of a disk", "a reboot",
 					     "the return of memory from its file",
 					     "a device that is plugged in", "a device that is unplugged", "a checkpoint", "the move of a disk",
-					     "a backup", "a hand-over", "a take-over" };
+					     "a backup", "a hand-over", "a take-over", "the merge of a checkpoint" };
 
 	return names[kind];
 }

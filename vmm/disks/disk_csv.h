@@ -35,6 +35,9 @@ int vmm_disk_csv_new(struct vmm_csv *csv, struct vmm_uring *ring, const struct v
  * both cases, if it is not NULL.  Blocking.
  */
 int vmm_disk_csv_also(struct vmm *vm, const char *volume, const char *path, struct vmm_disk **ret_disk, char **ret_error);
+/* It is the file of that name on a volume.  dev_lock held. */
+bool vmm_disk_csv_is(const struct vmm_disk *disk, const char *path);
+const char *vmm_disk_csv_path(const struct vmm_disk *disk);
 /* Frees a disk that nobody uses, while the VM runs.  Blocking. */
 void vmm_disk_csv_close(struct vmm_disk *disk);
 

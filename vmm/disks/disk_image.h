@@ -11,6 +11,7 @@
 
 #include "vmm/disks/disk_uring.h"
 
+struct img;
 struct vmm;
 
 bool vmm_disk_image_named(const struct vmm_config_disk *c);
@@ -28,5 +29,12 @@ int vmm_disk_image_new(struct vmm *vm, struct vmm_uring *ring, const struct vmm_
  */
 int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *below, const char *name, struct vmm_disk **ret_disk,
 			char **ret_error);
+/*
+ * The reverse: the file below `upper`, a layer of the VM's disk of that number, has all that upper has, and takes its place.  upper is
+ * freed.  The machine is paused; after a failure it must not go on.  Blocking.
+ */
+int vmm_disk_image_pop(struct vmm *vm, unsigned number, struct vmm_disk *upper, char **ret_error);
+/* Of a disk that has a file, and is open.  dev_lock held. */
+const struct img *vmm_disk_image_img(const struct vmm_disk *disk);
 
 #endif

@@ -67,6 +67,7 @@ struct image_disk {
 	enum img_format format;
 	struct vmm_image_file below;
 	struct img *img;
+	bool keeps_id; /* an empty layer still stands on it */
 	char parent_name[NAME_MAX + 1]; /* for people: what a new image says of its parent */
 	struct queue fills, flushes, committed, ready;
 	struct queue discards, behind; /* and what came after them */
@@ -554,7 +555,8 @@ static int image_open(struct vmm_disk *disk, uint64_t generation, char **ret_err
 	vmm_image_file_init(&d->below, disk->file, d->below.grows, &d->vm->dev_lock);
 	r = disk->readonly ? 0 : new_make(d, &made);
 	r = r < 0 ? r
-		  : img_open(&d->below.file, d->format, disk->readonly ? 0 : IMG_WRITE, &d->img);
+		  : img_open(&d->below.file, d->format, disk->readonly ? 0 : IMG_WRITE | (d->keeps_id ? IMG_SAME : 0), &d->img);
+	d->keeps_id = false;
 	/* A parent without an image is a raw disk, which has no id. */
 	if (r == 0 && disk->parent && disk->parent->file)
 		r = img_parent_set(d->img, ((struct image_disk *)disk->parent)->img);
@@ -783,6 +785,64 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *
 	image_free(disk);
 	pthread_mutex_unlock(&vm->dev_lock);
 	return r;
+}
+
+const struct img *vmm_disk_image_img(const struct vmm_disk *disk)
+{
+	return ((const struct image_disk *)disk)->img;
+}
+
+/* The topmost layer is emptied on the disk first: whoever starts with it finds what the guest writes below. */
+static int top_pop(struct vmm *vm, unsigned number, char **ret_error)
+{
+	struct vmm_disk *top = vm->disks[number], *below = top->parent, *file = below->file ? below->file : below;
+	struct image_disk *d = (struct image_disk *)top;
+	int r;
+
+	img_forget(d->img);
+	img_finish(d->img);
+	r = img_run(d->img);
+	if (r < 0)
+		return image_failed(d, r, "it cannot be emptied: ", ret_error);
+	below->readonly = file->readonly = false;
+	below->may_discard = top->may_discard;
+	if (below->file)
+		((struct image_disk *)below)->keeps_id = true;
+	r = below->ops->open(below, top->generation, ret_error);
+	if (r < 0)
+		return r;
+	pthread_mutex_lock(&vm->dev_lock);
+	below->meters = top->meters;
+	below->gate = top->gate;
+	vm->disks[number] = vm->machine->blks[number]->disk = below;
+	strcpy(((struct vmm_config_disk *)&vm->config->disks[number])->path, vmm_disk_csv_path(file));
+	pthread_mutex_unlock(&vm->dev_lock);
+	return 0;
+}
+
+int vmm_disk_image_pop(struct vmm *vm, unsigned number, struct vmm_disk *upper, char **ret_error)
+{
+	struct vmm_disk *top = vm->disks[number], *child = top, *file = upper->file;
+	int r;
+
+	if (upper == top) {
+		r = top_pop(vm, number, ret_error);
+	} else {
+		while (child->parent != upper)
+			child = child->parent;
+		pthread_mutex_lock(&vm->dev_lock);
+		child->parent = upper->parent;
+		pthread_mutex_unlock(&vm->dev_lock);
+		r = top->ops->open(top, top->generation, ret_error); /* all tables are read anew */
+	}
+	if (r < 0)
+		return r;
+	pthread_mutex_lock(&vm->dev_lock);
+	upper->parent = upper->file = NULL;
+	image_free(upper);
+	pthread_mutex_unlock(&vm->dev_lock);
+	vmm_disk_csv_close(file);
+	return 0;
 }
 
 int vmm_disk_image_new(struct vmm *vm, struct vmm_uring *ring, const struct vmm_config_disk *c,

@@ -407,6 +407,16 @@ static const struct vmm_disk_ops csv_ops = {
 	.free = csv_free,
 };
 
+const char *vmm_disk_csv_path(const struct vmm_disk *disk)
+{
+	return ((const struct csv_vdisk *)disk)->path;
+}
+
+bool vmm_disk_csv_is(const struct vmm_disk *disk, const char *path)
+{
+	return disk->ops == &csv_ops && strcmp(vmm_disk_csv_path(disk), path) == 0;
+}
+
 int vmm_disk_csv_new(struct vmm_csv *csv, struct vmm_uring *ring, const struct vmm_config_disk *c,
 		     struct vmm_disk **ret_disk, char **ret_error)
 {

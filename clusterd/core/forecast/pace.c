@@ -116,6 +116,7 @@ static uint64_t plain_ms(uint8_t kind)
 	case CORE_FX_DISK_LAYER:
 	case CORE_FX_DISK_MERGE:
 	case CORE_FX_VM_LAYERS:
+	case CORE_FX_VM_MERGE:
 		return 10000;
 	case CORE_FX_VOL_JOIN:
 	case CORE_FX_VM_INCOMING:

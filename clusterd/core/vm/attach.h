@@ -38,7 +38,7 @@ enum core_move_stage {
 struct core_attach {
 	uint8_t step; /* enum core_attach_step */
 	bool again;   /* the outcome of the last try is not known */
-	bool keep;    /* UNPLUG, MOVE: its file stays */
+	bool keep;    /* UNPLUG, MOVE: its file stays; LAYER, SWITCH: the checkpoint is to have memory */
 	bool cancel;  /* MOVE: it is not wanted any more; what there is of the copy is deleted */
 	bool moved;   /* the disk is elsewhere now: what is left is its old file */
 	uint8_t stage; /* MOVE: enum core_move_stage */
@@ -49,8 +49,8 @@ struct core_attach {
 	char name[CL_NAME_MAX]; /* RENAME: what it is to be called; LAYER: so is the checkpoint, "": none is taken */
 	uint8_t net_count;	/* NETS: all that it is to have */
 	struct core_net nets[CORE_NETS_MAX];
-	bool live; /* LAYER: the VM runs */
-	uint64_t generation; /* SWITCH, MOVE: of that vmm */
+	bool live; /* LAYER, MERGE: the VM runs */
+	uint64_t generation; /* SWITCH, MERGE, MOVE: of that vmm */
 	uint64_t job;
 	uint64_t retry_ms, wrong_ms;
 };

@@ -13,6 +13,9 @@
  * Otherwise only the current layer is written, and only while the VM runs.  A merge writes to a layer that nobody goes back to, with what
  * the one above has anyway: at any moment the chain reads the same, so it can be begun anew, or left for later.  Nothing of it is
  * under way when the VM starts.
+ *
+ * While the VM runs, its vmm merges.  It leaves the current layer empty, and its guest writes below that.  So a merge counts only while
+ * that very vmm runs the VM, and is not given up while it does: any other vmm has the layers that the log names.
  */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
@@ -78,8 +81,10 @@ static void over(struct core_vm *vm)
 static void begin(struct core_vm *vm, enum core_attach_step step, uint8_t layer)
 {
 	uint64_t job = vm->attach.job;
+	bool keep = vm->attach.keep;
 
 	over(vm);
+	vm->attach.keep = keep;
 	vm->attach.step = (uint8_t)step;
 	vm->attach.layer = layer;
 	vm->attach.job = job;
@@ -167,6 +172,7 @@ static void layer_new(struct core_state *st, struct core_vm *vm, uint8_t below, 
 	begin(vm, CORE_ATTACH_LAYER, l->count++);
 	core_str_copy(vm->attach.name, sizeof(vm->attach.name), name);
 	vm->attach.live = vm->state == CORE_VM_RUNNING;
+	vm->attach.keep = name[0] && cmd->keep;
 	vm->attach.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	ans->job = vm->attach.job;
 }
@@ -181,6 +187,10 @@ void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const 
 		if (vm->config.disks[i].bay)
 			REFUSE(ans, EBUSY, "vm ", vm->config.name, ": disk ", vm->config.disks[i].path,
 			       " came while it runs: a checkpoint can be taken while it is stopped, or after its next start");
+	if (!ans->err && cmd->keep && st->level < CORE_LEVEL_LIVE_MERGE)
+		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low for checkpoints with memory: clusterctl cluster level --raise");
+	if (!ans->err && cmd->keep && vm->state != CORE_VM_RUNNING)
+		REFUSE(ans, EINVAL, "vm ", vm->config.name, " does not run, so it has no memory to keep");
 	if (!ans->err)
 		room(vm, ans);
 	if (ans->err)
@@ -230,9 +240,12 @@ void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const 
 	}
 	told(st, vm, CORE_WHY_CHECKPOINT_DELETED, vm->layers.list[at].name);
 	memset(vm->layers.list[at].name, 0, sizeof(vm->layers.list[at].name));
+	if (vm->layers.wake == vm->layers.list[at].memory)
+		vm->layers.wake = 0;
+	vm->layers.list[at].memory = 0;
 	core_layers_tidy(st, vm);
 	if (!vm->attach.step)
-		return; /* others stand on it, or the VM runs */
+		return; /* others stand on it, or it waits for the VM's stop */
 	vm->attach.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	ans->job = vm->attach.job;
 }
@@ -241,7 +254,8 @@ void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const 
 
 static void taken(struct core_state *st, struct core_vm *vm)
 {
-	core_job_end(st, &vm->attach.job, true, "the checkpoint is taken");
+	core_job_end(st, &vm->attach.job, !vm->attach.keep,
+		     vm->attach.keep ? "the checkpoint is taken, but of the disks alone: memory could not be saved" : "the checkpoint is taken");
 	over(vm);
 }
 
@@ -258,6 +272,7 @@ static void made(struct core_state *st, struct core_vm *vm)
 		frozen->wall_ms = st->wall_ms;
 	} else if (st->level >= CORE_LEVEL_REVERTS) {
 		vm->reverts++;
+		l->wake = l->list[below].memory;
 	}
 	if (!(CORE_MUTANT(270) && name[0]))
 		l->current = vm->attach.layer;
@@ -293,8 +308,10 @@ static void switch_reconcile(struct core_state *st, struct core_vm *vm)
 	} else if (core_vm_runs(st, vm) && st->now_ms >= a->retry_ms &&
 		   !core_effect_find(st, CORE_FX_VM_LAYERS, 0, CORE_NONE, core_vm_index(st, vm))) {
 		fx = core_effect_new(st, CORE_FX_VM_LAYERS, vm->node, CORE_NONE, core_vm_index(st, vm));
-		if (fx)
+		if (fx) {
 			fx->generation = vm->generation;
+			fx->flags = a->keep ? CORE_FLAG_KEEP : 0;
+		}
 	}
 }
 
@@ -343,17 +360,43 @@ static const uint8_t kinds[] = { [CORE_ATTACH_LAYER] = CORE_FX_DISK_LAYER,  [COR
 				 [CORE_ATTACH_DROP] = CORE_FX_DISK_DELETE,  [CORE_ATTACH_SWITCH] = CORE_FX_VM_LAYERS,
 				 [CORE_ATTACH_REMAKE] = CORE_FX_DISK_LAYER };
 
+static bool merges_live(const struct core_attach *a)
+{
+	return a->step == CORE_ATTACH_MERGE && a->live;
+}
+
+static void merge_leave(struct core_state *st, struct core_vm *vm)
+{
+	core_effect_drop(st, core_effect_find(st, CORE_FX_VM_MERGE, 0, CORE_NONE, core_vm_index(st, vm)));
+	core_job_end(st, &vm->attach.job, true, "its name is gone; its files are merged later");
+	over(vm);
+}
+
+/* No disk before this one has layers, so its vmm has what the log names. */
+static bool first_layered(const struct core_vm *vm, uint8_t disk)
+{
+	while (disk--)
+		if (core_disk_layered(&vm->config.disks[disk]))
+			return false;
+	return true;
+}
+
 void core_layers_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {
+	struct core_layers *l = &vm->layers;
 	struct core_attach *a = &vm->attach;
 	uint8_t outcome = result->outcome;
 	char text[CORE_TEXT_MAX];
 
-	if (fx->kind != kinds[a->step])
+	if (fx->kind != (merges_live(a) ? CORE_FX_VM_MERGE : kinds[a->step]))
 		return;
 	if (outcome == CL_UNKNOWN && a->step == CORE_ATTACH_MERGE && CORE_MUTANT(273))
 		outcome = CL_DONE; /* planted */
 	if (outcome == CL_DONE && a->step == CORE_ATTACH_SWITCH) {
+		if (a->keep && result->values[0] == 1 && core_layer_below(l, a->layer) < l->count) {
+			l->list[core_layer_below(l, a->layer)].memory = l->list[a->layer].file;
+			a->keep = false;
+		}
 		taken(st, vm);
 		return;
 	}
@@ -375,6 +418,10 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 	core_job_end(st, &a->job, false, text);
 	if (a->step == CORE_ATTACH_LAYER)
 		over(vm); /* what was made of it is nobody's: tidy */
+	if (merges_live(a) && first_layered(vm, a->disk)) {
+		l->balked = a->generation;
+		over(vm);
+	}
 }
 
 static bool merge_under_way(struct core_state *st, const struct core_vm *vm)
@@ -384,13 +431,30 @@ static bool merge_under_way(struct core_state *st, const struct core_vm *vm)
 
 bool core_layers_merging(struct core_state *st, struct core_vm *vm)
 {
-	if (vm->attach.step != CORE_ATTACH_MERGE || CORE_MUTANT(274))
+	if (vm->attach.step != CORE_ATTACH_MERGE || vm->attach.live || CORE_MUTANT(274))
 		return false;
 	if (merge_under_way(st, vm))
 		return true;
-	core_job_end(st, &vm->attach.job, true, "its name is gone; its files are merged when the VM is stopped");
-	over(vm);
+	merge_leave(st, vm);
 	return false;
+}
+
+static void vmm_merge_order(struct core_state *st, struct core_vm *vm)
+{
+	const struct core_attach *a = &vm->attach;
+	uint16_t index = core_vm_index(st, vm);
+	struct core_effect *fx;
+	uint8_t child = 0;
+
+	if (!core_vm_runs(st, vm) || st->now_ms < a->retry_ms || core_effect_find(st, CORE_FX_VM_MERGE, 0, CORE_NONE, index))
+		return;
+	fx = core_effect_new(st, CORE_FX_VM_MERGE, vm->node, CORE_NONE, index);
+	if (!fx)
+		return;
+	(void)children(&vm->layers, a->layer, &child);
+	fx->generation = a->generation;
+	fx->disk = a->disk;
+	fx->term = vm->layers.list[child].file;
 }
 
 static void effect_order(struct core_state *st, struct core_vm *vm)
@@ -431,10 +495,14 @@ void core_layers_reconcile(struct core_state *st, struct core_vm *vm)
 			switch_reconcile(st, vm);
 			return;
 		}
+		if (merges_live(a) && ((vm->generation != a->generation && !CORE_MUTANT(299)) || !vm->copies)) {
+			merge_leave(st, vm);
+			return;
+		}
 		while (a->disk < vm->config.disk_count && !core_disk_layered(&vm->config.disks[a->disk]))
 			a->disk++;
 		if (a->disk < vm->config.disk_count) {
-			effect_order(st, vm);
+			(merges_live(a) ? vmm_merge_order : effect_order)(st, vm);
 			return;
 		}
 		if (a->live && ended(vm)) {
@@ -444,7 +512,7 @@ void core_layers_reconcile(struct core_state *st, struct core_vm *vm)
 			a->disk = 0;
 			continue;
 		}
-		if (a->live && !core_vm_runs(st, vm))
+		if (a->live && !core_vm_runs(st, vm) && !(CORE_MUTANT(300) && merges_live(a)))
 			return; /* a start or a move that is under way knows nothing of the layer */
 		if (a->step == CORE_ATTACH_LAYER)
 			made(st, vm);
@@ -462,12 +530,23 @@ void core_layers_reconcile(struct core_state *st, struct core_vm *vm)
 	}
 }
 
+/* A vmm has that layer open. */
+static bool in_use(const struct core_layers *l, uint8_t layer)
+{
+	uint8_t at = l->current;
+
+	while (at != layer && at < l->count)
+		at = core_layer_below(l, at);
+	return at == layer;
+}
+
 void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 {
 	const struct core_layers *l = &vm->layers;
+	bool live = st->level >= CORE_LEVEL_LIVE_MERGE && core_vm_runs(st, vm);
 	uint8_t child;
 
-	if (vm->attach.step || vm->state != CORE_VM_STOPPED || vm->run || vm->copies || core_vm_copied(st, vm) ||
+	if (vm->attach.step || (!live && (vm->state != CORE_VM_STOPPED || vm->run || vm->copies)) || core_vm_copied(st, vm) ||
 	    st->now_ms < vm->hold_until_ms) /* a node that was fenced may still be ending it, and its guest reads */
 		return;
 	for (uint8_t i = 0; i < l->count; i++) {
@@ -475,7 +554,11 @@ void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 
 		if (l->list[i].name[0] || i == l->current || (n > 1 && !CORE_MUTANT(271)))
 			continue;
+		if (live && n && (!in_use(l, i) || l->balked == vm->generation))
+			continue;
 		begin(vm, n ? CORE_ATTACH_MERGE : CORE_ATTACH_DROP, i);
+		vm->attach.live = live && n;
+		vm->attach.generation = vm->attach.live ? vm->generation : 0;
 		return;
 	}
 }
@@ -485,6 +568,7 @@ bool core_layers_end(struct core_state *st, struct core_vm *vm)
 	struct core_layers *l = &vm->layers;
 
 	if (vm->attach.step == CORE_ATTACH_SWITCH || (vm->attach.step == CORE_ATTACH_MERGE && !merge_under_way(st, vm))) {
+		core_effect_drop(st, core_effect_find(st, CORE_FX_VM_MERGE, 0, CORE_NONE, core_vm_index(st, vm)));
 		core_job_end(st, &vm->attach.job, false, "the VM is deleted");
 		over(vm);
 	}
@@ -513,6 +597,14 @@ void core_layers_code(struct coder *c, struct core_layers *l)
 		code_u64(c, &l->list[i].wall_ms);
 		CODE_STR(c, l->list[i].name);
 	}
+}
+
+void core_layers_more_code(struct coder *c, struct core_layers *l)
+{
+	code_u32(c, &l->wake);
+	code_u64(c, &l->balked);
+	for (uint8_t i = 0; i < l->count; i++)
+		code_u32(c, &l->list[i].memory);
 }
 
 bool core_layers_sound(const struct core_layers *l)

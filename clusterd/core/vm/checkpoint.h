@@ -9,6 +9,7 @@
 #include "common/cl_types.h"
 
 #define CORE_LEVEL_CHECKPOINTS 7u  /* from this level on VMs have checkpoints */
+#define CORE_LEVEL_LIVE_MERGE  8u  /* ... they can have memory, and are merged while the VM runs */
 #define CORE_LAYERS_MAX	       16u /* of a VM: 15 checkpoints, and what it writes to */
 #define CORE_LAYER_END	       ".avhdx" /* of their files' names, and of no disk's */
 
@@ -18,6 +19,7 @@ struct core_layer {
 	uint8_t below;		/* its place in the list + 1; 0: it is the lowest */
 	char name[CL_NAME_MAX]; /* of the checkpoint that it ends with; "": none */
 	uint64_t wall_ms;	/* when that was taken */
+	uint32_t memory;	/* number of the file that has the VM's memory as it was then; 0: none */
 };
 
 /* A tree.  Only the current layer is ever written, while the VM runs; a layer that is no checkpoint's goes when nothing needs it. */
@@ -25,6 +27,8 @@ struct core_layers {
 	uint8_t count;	/* 0: each disk is one file */
 	uint8_t current;
 	uint32_t last;	/* the highest number that a file was given */
+	uint32_t wake;	/* the memory that fits its disks, for its next start; 0: it boots */
+	uint64_t balked; /* generation of a vmm that could not merge */
 	struct core_layer list[CORE_LAYERS_MAX];
 };
 
@@ -56,6 +60,8 @@ bool core_layers_end(struct core_state *st, struct core_vm *vm);
 /* Its layers are being merged at this moment: it cannot start.  If not, what was merged so far waits for its next stop. */
 bool core_layers_merging(struct core_state *st, struct core_vm *vm);
 void core_layers_code(struct coder *c, struct core_layers *layers);
+/* What CORE_LEVEL_LIVE_MERGE has added. */
+void core_layers_more_code(struct coder *c, struct core_layers *layers);
 /* Each stands on one that is there, and none on itself. */
 bool core_layers_sound(const struct core_layers *layers);
 

@@ -148,6 +148,10 @@ static void start_reconcile(struct core_state *st, uint16_t index)
 	/* It keeps that wherever it goes until it boots again. */
 	core_memory_boot(st, vm, why == CORE_WHY_VM_PAGED);
 	fx->flags = why == CORE_WHY_VM_PAGED ? CORE_FLAG_PAGED : 0;
+	/* One start only: its guest may write, whatever we hear of it. */
+	fx->term = fx->flags ? 0 : vm->layers.wake;
+	if (!CORE_MUTANT(298))
+		vm->layers.wake = 0;
 	fx->generation = vm->generation;
 	vm->devices = machine_devices(st, vm);
 	core_processor_give(st, vm, node);
@@ -402,6 +406,7 @@ void core_vm_result(struct core_state *st, const struct core_effect *fx,
 	case CORE_FX_DISK_LAYER:
 	case CORE_FX_DISK_MERGE:
 	case CORE_FX_VM_LAYERS:
+	case CORE_FX_VM_MERGE:
 	case CORE_FX_DISK_MIRROR:
 	case CORE_FX_DISK_SETTLE:
 		core_attach_result(st, vm, fx, result);

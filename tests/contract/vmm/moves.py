@@ -879,6 +879,37 @@ class Test:
             c.control.call("quit")
             need(c.ended() == 0, "it ends")
 
+    def merges(self):
+        """Layers go while the VM runs: one in the middle, then the topmost.  The last checkpoint has memory."""
+        def merged(layer):
+            wait(f"{layer} is merged", lambda: a.control.call("merge", disk=0, file=layer)["done"])
+            a.goes_on("without it")
+
+        with Volume(f"{self.top}/merges", a=4, b=24, c=24) as volume:
+            for name in "bc":
+                os.link(volume.file(f"{name}.img"), volume.file(f"{name}.avhdx"))
+            volume.serve()
+            a = self.started("merges", disks=[{"volume": "vol", "path": "a.img", "spares": ["b.avhdx", "c.avhdx"]}])
+            a.goes_on("with one file")
+            a.control.call("checkpoint", files=["b.avhdx"])
+            memory = os.open(f"{self.top}/memory", os.O_WRONLY | os.O_CREAT)
+            need(a.control.call("checkpoint", fd=memory, files=["c.avhdx"]) == {"memory": True}, "a checkpoint with memory")
+            a.goes_on("after it")
+            self.refused("EINVAL", "a disk that there is not", lambda: a.control.call("merge", disk=1, file="b.avhdx"))
+            merged("b.avhdx")
+            merged("c.avhdx")
+            need(a.control.call("status")["disks"][0]["name"] == "vol/a.img", "it has one file again")
+            a.control.call("quit")
+            need(a.ended() == 0, "it ends")
+            b = self.started("wakes", options=["--restore", f"{self.top}/memory"], generation=2,
+                             disks=[{"volume": "vol", "path": "c.avhdx", "parents": ["a.img"]}])
+            wait("another vmm has that memory", lambda: b.state() == "ready")
+            b.control.call("resume", generation=2)
+            b.goes_on("from the checkpoint, on a layer that was merged")
+            check_output("since then", b.said)
+            b.control.call("quit")
+            need(b.ended() == 0, "it ends")
+
     def live_to(self, a, generation, **kw):
         b = self.incoming("bays", generation=generation, **kw)
         self.migrate(a)
@@ -1030,6 +1061,7 @@ class Test:
             self.csvd_away()
             self.bays()
             self.checkpoints()
+            self.merges()
             self.updates()
         else:
             print(f"  left out: {os.path.basename(Volume.SERVER)}, which serves a volume, is not built")

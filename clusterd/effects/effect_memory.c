@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Memory of checkpoints: saved VMs in .holdfast/memory/UUID of the VM's first volume, each under the number that the log has for it.
+ *
+ * Memory fits the disks only until the guest writes.  So a start leaves a mark, used.GENERATION, before its guest runs; asked again
+ * without a vmm, it boots.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "clusterd/effects/effect.h"
+#include "clusterd/effects/effect_vm.h"
+#include "clusterd/system/node_file.h"
+#include "clusterd/system/paths.h"
+#include "common/cl_cleanup.h"
+#include "common/cl_log.h"
+
+#define SAVE_MS	   3600000
+#define READY_MS   600000
+#define NAME_BYTES 32
+
+static void folder_path(const struct cd_effect *fx, const char *name, char out[CD_PATH_MAX])
+{
+	char uuid[CD_UUID_TEXT];
+
+	cd_uuid_text(fx->vm.uuid, uuid);
+	cd_path(out, CD_PATH_MAX, CD_DIR_STORAGE, "%s/.holdfast/memory/%s/%s", fx->save_volume, uuid, name);
+}
+
+static int folder_open(const struct cd_effect *fx)
+{
+	CL_CLEANUP_CLOSE int root = cd_effect_own_folder(fx->save_volume, "memory");
+	char uuid[CD_UUID_TEXT];
+
+	cd_uuid_text(fx->vm.uuid, uuid);
+	return root < 0 ? root : cd_effect_folder(root, uuid, 0700);
+}
+
+static bool there(int dir, const char *name)
+{
+	return faccessat(dir, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+int cd_memory_checkpoint(struct cd_effect *fx, json_t *args, bool *ret_kept, char **ret_error)
+{
+	CL_CLEANUP_CLOSE int dir = folder_open(fx), fd = -1;
+	char name[NAME_BYTES], part[NAME_BYTES];
+	json_t *result = NULL;
+	int rc;
+
+	snprintf(name, sizeof(name), "%u", fx->layers[0]);
+	snprintf(part, sizeof(part), "%u.tmp", fx->layers[0]);
+	*ret_kept = dir >= 0 && there(dir, name);
+	if (dir >= 0 && !*ret_kept) {
+		(void)unlinkat(dir, part, 0);
+		fd = openat(dir, part, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+	}
+	/* Without a file, too: the log has the new layer already. */
+	rc = cd_vmproc_call_fd(fx->vm.name, &(struct cl_ctl_call){ .verb = "checkpoint", .args = args, .fd = fd, .timeout_ms = SAVE_MS },
+			       &result, ret_error);
+	if (fd >= 0 && json_is_true(json_object_get(result, "memory")))
+		*ret_kept = renameat(dir, part, dir, name) == 0 && fsync(dir) == 0;
+	else if (fd >= 0)
+		(void)unlinkat(dir, part, 0);
+	json_decref(result);
+	return rc;
+}
+
+static int mark_make(int dir, const char *mark)
+{
+	CL_CLEANUP_CLOSE int fd = openat(dir, mark, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+
+	return fd < 0 || fsync(fd) < 0 || fsync(dir) < 0 ? -errno : 0;
+}
+
+static void memory_path(const struct cd_effect *fx, char out[CD_PATH_MAX])
+{
+	char name[NAME_BYTES];
+
+	snprintf(name, sizeof(name), "%llu", (unsigned long long)fx->effect.term);
+	folder_path(fx, name, out);
+}
+
+void cd_memory_follow(struct cd_effect *fx)
+{
+	char path[CD_PATH_MAX];
+
+	memory_path(fx, path);
+	(void)cd_effect_vmm_filled(fx, path);
+}
+
+bool cd_memory_wake(struct cd_effect *fx)
+{
+	static const char *const ready[] = { "ready", NULL };
+	CL_CLEANUP_CLOSE int dir = folder_open(fx);
+	char path[CD_PATH_MAX], mark[NAME_BYTES], words[CORE_TEXT_MAX];
+	struct cd_vm_status status;
+	int rc = dir;
+
+	memory_path(fx, path);
+	snprintf(mark, sizeof(mark), "used.%llu", (unsigned long long)fx->effect.generation);
+	rc = rc < 0 ? rc : mark_make(dir, mark);
+	rc = rc < 0 ? rc : cd_effect_vmm_spawn(fx, "--restore", path);
+	rc = rc < 0 ? rc : cd_effect_vmm_wait(fx, ready, READY_MS, &status);
+	if (rc == 0) {
+		cd_effect_vm_resume(fx);
+		if (fx->result.outcome == CL_DONE)
+			cd_memory_follow(fx);
+		return true;
+	}
+	if (rc != -ESRCH || !cd_vmproc_words(fx->vm.name, CD_WORDS_FIRST_ERROR, words, sizeof(words)))
+		snprintf(words, sizeof(words), "%s", rc == -EEXIST ? "it was used for this start already" : strerror(-rc));
+	cl_warning("VM %s boots without its checkpoint's memory: %s", fx->vm.name, words);
+	return !cd_effect_vmm_clear(fx);
+}
+
+/* A number that the log has not given yet may be a later checkpoint's, if we are late; so may a mark be a later start's. */
+static bool is_waste(const struct cd_effect *fx, const char *name)
+{
+	unsigned long long number;
+
+	if (sscanf(name, "used.%llu", &number) == 1)
+		return number < fx->generation_now || fx->deleting;
+	if (sscanf(name, "%llu", &number) != 1 || number > fx->layer_last)
+		return false;
+	for (unsigned i = 0; i < CL_ARRAY_LEN(fx->memories); i++)
+		if (fx->memories[i] == number)
+			return false;
+	return true;
+}
+
+void cd_memory_sweep(const struct cd_effect *fx)
+{
+	const struct dirent *entry;
+	char path[CD_PATH_MAX];
+	DIR *list;
+
+	folder_path(fx, "", path);
+	list = opendir(path);
+	if (!list)
+		return;
+	while ((entry = readdir(list)))
+		if (is_waste(fx, entry->d_name))
+			(void)unlinkat(dirfd(list), entry->d_name, 0);
+	closedir(list);
+	if (fx->deleting)
+		(void)rmdir(path);
+}
