@@ -87,6 +87,11 @@ def notices(world):
     expect("the audit record says who added it, without the secret", (True, False),
            (bool(re.search(r"audit: root\b.*: notify-add to https://chat.example/", log)), SECRET in log))
     expect("nor in what is shown", False, SECRET in json.dumps([n1.ctl(*words)[1] for words in (("notify", "list"), ("config", "export"), ("events",))]))
+    shutil.copy(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../conf/support-report"), world.shared)
+    said = n1.run("sh", "-c", "PATH=/hf/clusterd/ctl:$PATH /shared/support-report /tmp/report.tar.gz")[1]
+    taken = n1.run("sh", "-c", "tar -xzOf /tmp/report.tar.gz | tr -cd '[:print:]\\n'")[1]
+    expect("nor in a report, which lists what it leaves out", (True, False, False, True),
+           ("chat.example" in taken, SECRET in taken, "PRIVATE KEY" in taken, "left out:" in said and "keys: corosync's authkey" in taken))
     n1.run("touch", "/tmp/broken")
     n1.power_off()
 

@@ -62,6 +62,16 @@ is "running $run" "$(vm_at w)" "it runs where the volume is not owned"
 wait_for 60 "each node has a map over its paths" sh -c "for node in n1 n2; do $LAB exec \$node -- dmsetup table hf-vol1-lun | grep -q multipath || exit 1; done"
 before=$(incarnations)
 say "keys: $(keys)"
+keys_shown() { [ "$(ctl n1 lun list --paths | grep -c 'n1 x2, n2 x2\|n2 x2, n1 x2')" = 4 ]; }
+wait_for 120 "each of the four paths shows both keys twice" keys_shown
+
+say "somebody changes the list of our LUNs for multipathd"
+LIST=/etc/multipath/conf.d/holdfast-luns.conf
+on n2 mkdir -p ${LIST%/*}
+wait_for 120 "the volume's LUN is on n2's list" on n2 grep -q wwid $LIST
+on n2 sed -i /wwid/d $LIST
+wait_for 120 "it is there again" on n2 grep -q wwid $LIST
+on n2 grep "somebody had changed it" /var/log/clusterd.log || fail "the log does not say so"
 
 say "the path that $run uses dies"
 old=$(path_of $run) portal=$(portal_of $run "$(path_of $run)")

@@ -12,9 +12,21 @@ GUEST=10.77.3.69
 why_says() { ctl n1 why "$1" "$2" | grep "$3"; }
 writes_not_on() { [[ $(vm_place w n1) == n[!$1] ]] && guest_writes $GUEST; }
 
-sanlock_start n1 n2 n3
+sanlock_start n1 n2
 cluster_with_volume n1 n2 n3
 ctl n1 cluster set --sanlock 2 || fail "cluster set"
+stamper_create w $GUEST
+
+say "another program has n3's watchdog"
+on n3 sh -c 'modprobe softdog && touch /run/other && setsid -f sh -c "
+	{ while [ -e /run/other ]; do echo; sleep 1; done; printf V; } > /dev/watchdog" > /dev/null 2>&1 < /dev/null'
+wait_for 30 "it is armed" on n3 sh -c '! printf V > /dev/watchdog'
+on n3 sh -c 'mkdir -p /run/wdmd && wdmd -S 1; sleep 3; ! pidof wdmd' || fail "wdmd runs without the watchdog"
+ctl n3 status | grep "sanlock does not run" || fail "status does not say that n3's VMs would have no leases"
+ctl n1 vm start w --to n3 --timeout 120 && fail "a VM was started without a lease, though the cluster asks for one"
+ctl n1 vm stop w --force || fail "vm stop"
+on n3 sh -c 'rm /run/other; sleep 3'
+sanlock_start n3
 wait_for 240 "the log has it that n3's watchdog is armed" why_says node n3 "its watchdog is armed"
 ctl n3 status | grep "a watchdog stands behind them" || fail "status does not say what protects"
 sanlock_timing() { ctl n1 validate --json | jq -r '[.lines[] | select(.subject == "sanlock'\''s timing") | .state] | join(" ")'; }
@@ -23,7 +35,6 @@ wait_for 240 "validate finds sanlock's timing well" timing_is_well
 ctl n1 cluster set --storage-ms 90000 || fail "cluster set"
 is "warning warning warning" "$(sanlock_timing)" "validate sees that storage-ms has outgrown it"
 ctl n1 cluster set --storage-ms 30000 || fail "cluster set"
-stamper_create w $GUEST
 ctl n1 vm start w --to n3 || fail "vm start"
 wait_for 300 "the VM writes" guest_writes $GUEST
 

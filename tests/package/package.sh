@@ -26,6 +26,38 @@ foreign() {
 	rm -r /mnt/foreign "$1/tmp/foreign.deb"
 }
 
+# wishes ROOT: what an upgrade asks of a clusterd that runs. Scripts play systemctl and clusterctl; t-systemd has the real ones.
+wishes() {
+	local bin=$1/tmp/bin
+	mkdir -p "$bin" "$1/run/holdfast/vm/runs" "$1/run/holdfast/vm/stopped"
+	: > "$1/run/holdfast/vm/stopped/lock"
+	exec 8> "$1/run/holdfast/vm/runs/lock" && flock 8
+	printf '#!/bin/sh\n' > "$bin/systemctl"
+	printf '#!/bin/sh\n[ "$1" = status ] || echo "$1 $2 $3" >> /tmp/asked\n' > "$bin/clusterctl"
+	chmod 755 "$bin"/*
+	asks() { # asks WHAT VARIABLE...
+		: > "$bin/../asked"
+		node env PATH=/tmp/bin:/usr/sbin:/usr/bin:/sbin:/bin "${@:2}" dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 8>&- || fail "upgrade: $(cat /mnt/out)"
+		[ "$(cat "$bin/../asked")" = "$1" ] || fail "with '${*:2}' the upgrade asked for: $(cat "$bin/../asked")"
+	}
+	asks "cluster level --raise"
+	asks "" HOLDFAST_KEEP_LEVEL=1
+	asks "vm update runs" HOLDFAST_KEEP_LEVEL=1 HOLDFAST_UPDATE_VMS=1
+	exec 8>&-
+	rm -r "$bin" "$1/run/holdfast/vm"
+	say "ok: HOLDFAST_KEEP_LEVEL and HOLDFAST_UPDATE_VMS"
+}
+
+# edited ROOT: dpkg asks about a file in /etc only if both sides changed it; without an input it would fail.
+edited() {
+	local file
+	for file in $(cat "$1/var/lib/dpkg/info/holdfast.conffiles" 2> /dev/null); do
+		echo "# mine" >> "$1$file"
+	done
+	node dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 || fail "an upgrade over edited files in /etc: $(cat /mnt/out)"
+	! grep -q "^Configuration file" /mnt/out || fail "the upgrade asks: $(cat /mnt/out)"
+}
+
 inside() {  # in the namespaces: $1 is the root tree, then holdfast, holdfast-pacemaker, holdfast-console
 	local new=/mnt/root vmm status
 	mount -t tmpfs tmpfs /mnt && mkdir /mnt/upper /mnt/work $new &&
@@ -71,6 +103,8 @@ inside() {  # in the namespaces: $1 is the root tree, then holdfast, holdfast-pa
 	echo 1 > $new/var/lib/holdfast/level
 	node dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 || fail "an upgrade without a clusterd to raise the level: $(cat /mnt/out)"
 	grep -q "the cluster stays at functional level 1" /mnt/out || fail "that does not say what is left to do: $(cat /mnt/out)"
+	wishes $new
+	edited $new
 	rm $new/var/lib/holdfast/level
 	foreign "$new"
 	node dpkg -s holdfast | grep -q "^Status: install ok installed" || fail "what was refused left $(node dpkg -s holdfast | grep Status)"

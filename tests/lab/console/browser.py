@@ -138,11 +138,21 @@ def wrong_password(p):
     p.shots("login")
 
 
+def ask(p, verb, members):
+    """Why the API refuses that."""
+    return p.d.execute_async_script("const [verb, members, done] = arguments; import('/api.js').then((api) => api.ask(verb, members))"
+                                    ".then(() => done('it was done'), (e) => done(e.message));", verb, members)
+
+
 def log_in(p):
     p.go("")
     p.login("alice", p.o.password)
     p.says("Virtual machines")
     p.says("What protects the data")
+    for members, word in (({"name": 7}, "name"), ({"name": "web1", "colour": "red"}, "colour")):
+        answer = ask(p, "vm-stop", members)
+        if word not in answer:
+            raise Failed(f"clusterd does not say what is wrong with {members}: {answer}")
 
 
 def ways_known(p):
@@ -281,8 +291,7 @@ def viewer(p):
     p.until("the VM is there", lambda: p.d.find_element(By.CSS_SELECTOR, ".title .state").text)
     if "Delete" in p.text() or "Shut down" in p.text():
         raise Failed("a viewer is offered changes")
-    answer = p.d.execute_async_script(
-        "const done = arguments[1]; import('/api.js').then((api) => api.ask('vm-stop', { name: arguments[0] })).then(() => done('it was done'), (e) => done(e.message));", p.o.vm)
+    answer = ask(p, "vm-stop", {"name": p.o.vm})
     if "you may only look" not in answer:
         raise Failed(f"a viewer's change: {answer}")
     print(f"       ok: a viewer's change is refused: {answer}", flush=True)

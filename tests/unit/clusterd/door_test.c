@@ -125,6 +125,8 @@ static void test_ask(void)
 	CU_ASSERT_FALSE(logged("web9"));
 	CU_ASSERT_EQUAL(call("ask", json_pack("{s:s}", "request", "status"), &result, &error), -EINVAL);
 	free(error);
+	CU_ASSERT_EQUAL(call("ask", json_pack("{s:{s:s s:s}}", "request", "do", "node-run", "command", "id"), &result, &error), -EACCES);
+	free(error);
 	CU_ASSERT_EQUAL(call("shutdown", NULL, &result, &error), -ENOSYS);
 	free(error);
 }

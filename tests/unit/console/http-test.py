@@ -119,9 +119,11 @@ def nonsense(alice):
     refused("an unknown argument", alice.send("GET", "/api/v1/why?object=vm&colour=red"), 400)
     refused("a wrong type", alice.send("GET", "/api/v1/job?id=seven"), 400)
     refused("a verb that is a script", alice.post("%3Cscript%3E", {}), 404)
+    refused("root's verb", alice.post("node-run", {"name": "n1", "command": "id"}), 404)
+    refused("a long cookie", alice.send("GET", "/api/v1/status", headers={"Cookie": "a" * 20000}), 400)
     try:  # the one that gets no sentence: libwebsockets hangs up
-        check("a long header", alice.send("GET", "/api/v1/status", headers={"X-Long": "a" * 20000})[0] >= 400)
-    except ConnectionError:
+        check("a long header", alice.send("GET", "/api/v1/status", headers={"Cookie": "a" * 50000})[0] >= 400)
+    except OSError:
         pass
 
 

@@ -165,11 +165,15 @@ echo '["n1"]' > "$dir/mute"
 expect 1 "a volume whose LUN does not answer" csv monitor
 expect 0 "a volume, stopped" csv stop
 OCF_RESKEY_volume=vol9 expect 6 "a volume that does not exist" csv validate-all
+OCF_RESKEY_volume='' expect 6 "no volume is named" csv start
+PATH=$dir/few expect 5 "a volume's probe with nothing installed" "$src/resources/csv/csv" monitor
 
+expect 0 "fence: unfencing of one that is up" fence on n2
 expect 0 "fence: status of one that is up" fence status n2
 expect 0 "fence: off" fence off n2
 asked "node cut n2"
 expect 2 "fence: status of one that is off" fence status n2
+expect 1 "fence: unfencing of one that does not return" fence on n2
 expect 0 "fence: off again" fence off n2
 expect 1 "fence: a node that does not exist" fence off n9
 expect 1 "fence: no node" fence off ""
