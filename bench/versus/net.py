@@ -7,12 +7,9 @@ TRIPS = 300
 
 
 def measure(bench):
-    guests = {which: bench.guest(which, cpus=2) for which in ("vmm", "qemu")}
+    guests = bench.started(cpus=2)
 
-    def flow(what, n):
-        return lambda which: float(bench.sh(f"{bench.dir}/flow {guests[which].address} {what} {n}", seconds=120))
+    def flows(which):
+        return [bench.sh(f"{bench.dir}/flow {guests[which].address} {what}") for what in (f"to {SECONDS}", f"from {SECONDS}", f"trips {TRIPS}")]
 
-    rows = {"to the guest": ("MB/s", True, flow("to", SECONDS)), "from the guest": ("MB/s", True, flow("from", SECONDS)),
-            "round trip": ("us", False, flow("trips", TRIPS))}
-    found = bench.turns({what: m for what, (_, _, m) in rows.items()})
-    return [{"what": what, "unit": unit, "more": more, "goal": 1.0, **found[what]} for what, (unit, more, _) in rows.items()]
+    return bench.rows(flows, ("to the guest", "MB/s", True, 1.0), ("from the guest", "MB/s", True, 1.0), ("round trip", "us", False, 1.0))

@@ -11,6 +11,8 @@ BUILD = os.environ.get("BUILD_DIR") or os.path.join(SOURCE, "build")
 LAB = os.path.join(SOURCE, "tests/lab")
 BRIDGE = "hfbench0"
 HOST = "10.98.0.1"
+PEERS = ("vmm", "qemu")
+BIOS, UEFI, VARS = "/usr/share/seabios/bios-256k.bin", "/usr/share/OVMF/OVMF_CODE_4M.fd", "/usr/share/OVMF/OVMF_VARS_4M.fd"
 
 
 def read(path):
@@ -19,48 +21,74 @@ def read(path):
 
 
 class Guest:
-    """Runs until stop()."""
+    """One machine.  Each process that runs it has a folder and a tap of its own: process() describes the next one.
 
-    def __init__(self, bench, which, cpus, memory):
+    boot: "direct", "microvm" (for our vmm the same as direct), "bios" or "uefi"; these two boot the first disk.
+    """
+
+    def __init__(self, bench, which, cpus=1, memory=256, boot="direct", disks=(), net=True):
         number = bench.guests = bench.guests + 1
-        self.bench, self.which = bench, which
-        self.address = f"10.98.0.{number + 1}"
-        self.dir = f"{bench.dir}/{which}{number}"
-        self.tap = f"hfb{number}"
-        mac = f"52:54:00:98:00:{number:02x}"
-        append = f"console=ttyS0 quiet hf.ip={self.address}/24 hf.ram_mib=1 hf.interval_ms=1000"
-        bench.sh(f"mkdir -p -m 700 {self.dir}/run && truncate -s 16M {self.dir}/disk")
-        if which == "vmm":
-            self.vmm(cpus, memory, append, mac)
-        else:
-            self.qemu(cpus, memory, append, mac)
-        wait(f"the guest under {which}", 240, lambda: bench.ok(f"ping -q -c 1 -W 5 {self.address}"))
+        self.bench, self.which, self.cpus, self.memory, self.boot, self.net = bench, which, cpus, memory, boot, net
+        self.address, self.mac = f"10.98.0.{number + 1}", f"52:54:00:98:00:{number:02x}"
+        self.append = "console=ttyS0 quiet " + (f"hf.ip={self.address}/24 hf.ram_mib=1 hf.interval_ms=1000" if net else "hf.idle=1")
+        self.disks = ([] if boot in ("bios", "uefi") else [f"{bench.dir}/disk{number}"]) + list(disks)
+        self.dir = self.tap = None
+        self.generation = 0
+        bench.sh(f"truncate -s 16M {bench.dir}/disk{number}")
 
-    def start(self, command):
-        self.bench.sh(f"cd {self.dir} && (setsid {command} < /dev/null > out 2>&1 & echo $! > pid)")
+    def process(self):
+        """The command that starts it in self.dir."""
+        number = self.bench.processes = self.bench.processes + 1
+        self.dir, self.tap = f"{self.bench.dir}/{self.which}{number}", f"hfb{number}"
+        self.generation += 1
+        self.bench.sh(f"mkdir -p -m 700 {self.dir}/run" +
+                      (f" && cp {self.bench.dir}/vars {self.dir}/vars && truncate -s 1M {self.dir}/nvram" if self.boot == "uefi" else ""))
+        return self.vmm() if self.which == "vmm" else self.qemu()
 
-    def vmm(self, cpus, memory, append, mac):
+    def vmm(self):
         d = self.bench.dir
-        config = {"name": "bench", "uuid": "00000000-0000-4000-8000-0000000000be", "generation": 1,
-                  "memory_mib": memory, "cpus": cpus, "kernel": f"{d}/vmlinuz", "initrd": f"{d}/initrd",
-                  "append": append, "uid": 64098, "disks": [{"file": f"{self.dir}/disk"}],
-                  "nets": [{"tap": self.tap, "bridge": BRIDGE, "mac": mac, "offload": True, "queues": min(cpus, 4)}],
+        boot = {"bios": {"firmware": f"{d}/bios"}, "uefi": {"firmware": f"{d}/uefi", "vars": f"{d}/vars"}}.get(
+            self.boot, {"kernel": f"{d}/vmlinuz", "initrd": f"{d}/initrd", "append": self.append})
+        config = {"name": "bench", "uuid": "00000000-0000-4000-8000-0000000000be", "generation": self.generation,
+                  "memory_mib": self.memory, "cpus": self.cpus, "uid": 64098, **boot,
+                  "disks": [{"file": disk} for disk in self.disks] + [{"file": f"{self.dir}/nvram", "nvram": True}] * (self.boot == "uefi"),
+                  "nets": [{"tap": self.tap, "bridge": BRIDGE, "mac": self.mac, "offload": True, "queues": min(self.cpus, 4)}] * self.net,
                   "run_dir": f"{self.dir}/run"}
         self.bench.lab.put(self.bench.node, f"{self.dir}/config.json", json.dumps(config).encode())
-        self.start(f"{d}/vmm --foreground --config {self.dir}/config.json")
+        return f"{d}/vmm --foreground --config {self.dir}/config.json"
 
-    def qemu(self, cpus, memory, append, mac):
-        d, queues = self.bench.dir, min(cpus, 4)
-        self.start("qemu-system-x86_64 -M q35 -accel kvm -cpu host -nodefaults -no-user-config -display none"
-                   f" -smp {cpus} -m {memory} -kernel {d}/vmlinuz -initrd {d}/initrd -append '{append}' -serial file:serial"
-                   " -drive if=none,id=d,file=disk,format=raw,cache=none,aio=native -device virtio-blk-pci,drive=d"
-                   f" -netdev tap,id=n,ifname={self.tap},script=no,downscript=no,vhost=on,queues={queues}"
-                   f" -device virtio-net-pci,netdev=n,mac={mac},mq={'on' if queues > 1 else 'off'},vectors={2 * queues + 2}")
-        wait("QEMU's tap", 60, lambda: self.bench.ok(f"ip link set {self.tap} master {BRIDGE} up"))
+    def qemu(self):
+        d, queues, micro = self.bench.dir, min(self.cpus, 4), self.boot == "microvm"
+        boot = {"bios": f"-bios {d}/bios",
+                "uefi": f"-drive if=pflash,format=raw,readonly=on,file={d}/uefi -drive if=pflash,format=raw,file=vars"}.get(
+            self.boot, f"-kernel {d}/vmlinuz -initrd {d}/initrd -append '{self.append}'")
+        words = [f"qemu-system-x86_64 -M {'microvm' if micro else 'q35'} -accel kvm -cpu host -nodefaults -no-user-config -display none",
+                 f"-smp {self.cpus} -m {self.memory} {boot} -serial file:run/serial.log -qmp unix:run/qmp,server=on,wait=off"]
+        for i, disk in enumerate(self.disks):
+            words.append(f"-drive if=none,id=d{i},file={disk},format={'vhdx' if disk.endswith('.vhdx') else 'raw'},cache=none,aio=native"
+                         f" -device virtio-blk-{'device' if micro else 'pci'},drive=d{i}")
+        if self.net:
+            words.append(f"-netdev tap,id=n,ifname={self.tap},script={d}/tap-up,downscript=no,vhost=on,queues={queues} -device"
+                         f" virtio-net-pci,netdev=n,mac={self.mac},romfile=,mq={'on' if queues > 1 else 'off'},vectors={2 * queues + 2}")
+        return " ".join(words)
+
+    def launch(self):
+        """The shell's line that starts a new process."""
+        command = self.process()
+        return f"cd {self.dir} && (setsid {command} < /dev/null > out 2>&1 & echo $! > pid)"
+
+    def start(self):
+        self.bench.sh(self.launch())
+        wait(f"the guest under {self.which}", 600, lambda: self.bench.ok(f"bash -c 'exec 3<> /dev/tcp/{self.address}/7778'"))
+
+    def ask(self, line):
+        """One line from the guest's port for work (tests/lab/guest/README.md)."""
+        return self.bench.sh(f"bash -c 'exec 3<> /dev/tcp/{self.address}/7778; echo \"{line}\" >&3; read -r said <&3; echo $said'")
 
     def stop(self):
-        self.bench.sh(f"kill $(cat {self.dir}/pid); while kill -0 $(cat {self.dir}/pid); do sleep 0.1; done 2> /dev/null",
-                      check=False)
+        if self.dir:
+            self.bench.sh(f"kill $(cat {self.dir}/pid); while kill -0 $(cat {self.dir}/pid); do sleep 0.1; done 2> /dev/null", check=False)
+        self.dir = None
 
 
 class Bench:
@@ -68,13 +96,20 @@ class Bench:
 
     def __init__(self, lab, node, runs):
         self.lab, self.node, self.runs = lab, node, runs
-        self.dir, self.guests, self.running = "/var/lib/holdfast-bench", 0, []
+        self.dir, self.guests, self.processes, self.running = "/var/lib/holdfast-bench", 0, 0, []
+        self.work = None  # a folder on this machine, with the guest's vmlinuz and initrd
 
     def sh(self, line, seconds=120, check=True):
         return self.lab.shell(self.node, line, seconds=seconds, check=check).out.strip()
 
     def ok(self, line):
         return self.lab.shell(self.node, line, check=False).code == 0
+
+    def put(self, path, name=None):
+        there = f"{self.dir}/{name or os.path.basename(path)}"
+        self.lab.put(self.node, there, read(path))
+        self.sh(f"chmod 755 {there}")
+        return there
 
     def __enter__(self):
         stamper, vmm = os.path.join(BUILD, "tests/lab/guest/stamper"), os.path.join(BUILD, "vmm/vmm")
@@ -83,13 +118,13 @@ class Bench:
                 raise StoryError(f"{program} is not there: run make in {BUILD}")
         self.__exit__()
         self.sh(f"mkdir -p -m 711 {self.dir} && cp /lab-boot/vmlinuz-guest {self.dir}/vmlinuz")
-        with tempfile.TemporaryDirectory() as out:
-            root = os.path.join(os.environ.get("LAB_CACHE") or os.path.join(BUILD, "lab"), "root")
-            run([os.path.join(LAB, "guest/mkguest"), "--root", root, "--stamper", stamper, "--out", out])
-            self.lab.put(self.node, f"{self.dir}/initrd", read(os.path.join(out, "initrd")))
-        self.lab.put(self.node, f"{self.dir}/vmm", read(vmm))
-        self.lab.put(self.node, f"{self.dir}/flow", read(os.path.join(LAB, "vmm/flow")))
-        self.sh(f"chmod 755 {self.dir}/vmm {self.dir}/flow; ip link add {BRIDGE} type bridge && ip link set {BRIDGE} up &&"
+        self.work = tempfile.TemporaryDirectory()
+        root = os.path.join(os.environ.get("LAB_CACHE") or os.path.join(BUILD, "lab"), "root")
+        run([os.path.join(LAB, "guest/mkguest"), "--root", root, "--stamper", stamper, "--out", self.work.name])
+        for path in (os.path.join(self.work.name, "initrd"), vmm, os.path.join(LAB, "vmm/flow")):
+            self.put(path)
+        self.sh(f"printf '#!/bin/sh\\nip link set $1 master {BRIDGE} up\\n' > {self.dir}/tap-up && chmod 755 {self.dir}/tap-up &&"
+                f" ip link add {BRIDGE} type bridge && ip link set {BRIDGE} up &&"
                 " ip link add hfbench1 type veth peer name hfbench2 && ip link set hfbench2 master hfbench0 up &&"
                 f" ip addr add {HOST}/24 dev hfbench1 && ip link set hfbench1 up")
         return self
@@ -98,19 +133,28 @@ class Bench:
         for guest in self.running:
             guest.stop()
         self.running = []
+        if self.work:
+            self.work.cleanup()
         self.sh(f"ip link del hfbench1; ip link del {BRIDGE}; rm -rf {self.dir}", check=False)
 
-    def guest(self, which, cpus=1, memory=256):
-        self.running.append(Guest(self, which, cpus, memory))
+    def guest(self, which, **machine):
+        """Not started yet."""
+        self.running.append(Guest(self, which, **machine))
         return self.running[-1]
 
-    def turns(self, measures):
-        """measures: {row: function of a peer's name}; each for both peers in turn, runs + 1 times, without the first."""
-        out = {row: {"vmm": [], "qemu": []} for row in measures}
+    def started(self, **machine):
+        """{peer: its guest, which answers}; a value of `machine` may be a function of the peer's name."""
+        guests = {which: self.guest(which, **{k: v(which) if callable(v) else v for k, v in machine.items()}) for which in PEERS}
+        for guest in guests.values():
+            guest.start()
+        return guests
+
+    def rows(self, measure, *kinds):
+        """measure(peer) returns one value for each of kinds, (what, unit, more is better, goal).  The peers take turns, runs + 1 times;
+        the first turn does not count."""
+        rows = [{"what": what, "unit": unit, "more": more, "goal": goal, "vmm": [], "qemu": []} for what, unit, more, goal in kinds]
         for i in range(self.runs + 1):
-            for row, measure in measures.items():
-                for which in ("vmm", "qemu") if i % 2 else ("qemu", "vmm"):
-                    value = measure(which)
-                    if i:
-                        out[row][which].append(value)
-        return out
+            for which in PEERS if i % 2 else reversed(PEERS):
+                for row, value in zip(rows, measure(which)):
+                    row[which] += [float(value)] * (i > 0)
+        return rows

@@ -1,9 +1,9 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=1 seconds=1500
-# lab-long: 5 minutes
-# bench/vmm measures our vmm and QEMU and prints a table. No ratio is asserted: the nodes' processors may be emulated.
+# lab: nodes=1 luns=1 fresh seconds=7200
+# lab-long: 30 minutes
+# bench/vmm measures our vmm and QEMU and prints tables. No ratio is asserted: the nodes' processors may be emulated.
+# BENCH_SECTIONS and BENCH_RUNS choose less, or more.
 . "$(dirname "$0")/lib.sh"
-out=$("$LAB_DIR/../../bench/vmm" --runs "${BENCH_RUNS:-3}") || fail "bench/vmm: $out"
-echo "$out"
-grep -q '^round trip .* us ' <<< "$out" || fail "no row for the round trip"
+# shellcheck disable=SC2086 # a list
+"$LAB_DIR/../../bench/vmm" --runs "${BENCH_RUNS:-1}" ${BENCH_SECTIONS:-} || fail "bench/vmm"

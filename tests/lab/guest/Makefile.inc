@@ -3,7 +3,7 @@
 if !SANITIZERS
 noinst_PROGRAMS += %D%/stamper
 endif
-%C%_stamper_SOURCES = %D%/stamper.c %D%/ring.c %D%/ring.h %D%/serve.c %D%/serve.h %D%/flow.c %D%/flow.h
+%C%_stamper_SOURCES = %D%/stamper.c %D%/ring.c %D%/ring.h %D%/serve.c %D%/serve.h %D%/flow.c %D%/flow.h %D%/load.c %D%/load.h
 %C%_stamper_CFLAGS = $(AM_CFLAGS) -pthread
 %C%_stamper_LDFLAGS = -static -pthread
 %C%_stamper_LDADD = liblabcheck.a libcommon.a

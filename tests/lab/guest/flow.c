@@ -11,6 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "tests/lab/guest/load.h"
+
 #define PIECE_BYTES 65536u
 
 static int listen_fd = -1;
@@ -58,6 +60,10 @@ static void *conn_run(void *arg)
 			give(fd, buf);
 		else if (what == 'b')
 			back(fd, buf);
+		else if (what == 'd')
+			load_disk(fd);
+		else if (what == 'm')
+			load_memory(fd);
 	}
 	free(buf);
 	close(fd);

@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""From the start of the process to the guest's init, by Debian's firmware and GRUB."""
+import os
+
+from story.tools import run
+from versus import peers, start
+
+TITLE = "A guest of 256 MiB that boots its disk; QEMU as q35"
+TIMER = "/sys/module/kvm/parameters/min_timer_period_us"
+
+
+def booted(bench, boot, what, *options):
+    work = bench.work.name
+    run([os.path.join(peers.LAB, "guest/mkdisk"), *options, f"{work}/vmlinuz", f"{work}/initrd", "console=ttyS0 quiet hf.idle=1", f"{work}/{boot}.img"])
+    disk = bench.put(f"{work}/{boot}.img")
+    return bench.rows(lambda which: start.boot(bench, which, boot=boot, disks=[disk]), (what, "ms", False, 1.0))
+
+
+def measure(bench):
+    for path, name in ((peers.BIOS, "bios"), (peers.UEFI, "uefi"), (peers.VARS, "vars")):
+        bench.put(path, name)
+    rows = booted(bench, "bios", "start to init, SeaBIOS")
+    was = bench.sh(f"cat {TIMER}; echo 10000000 > {TIMER}")  # for emulated nodes: docs/decisions/firmware.md
+    try:
+        return rows + booted(bench, "uefi", "start to init, OVMF", "--uefi")
+    finally:
+        bench.sh(f"echo {was} > {TIMER}")

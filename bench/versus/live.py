@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Live migration between two processes on the node.  Ours travels by TLS; QEMU's by multifd, in the clear and without its cap."""
+import json
+import os
+import shlex
+import sys
+
+from benchlab import SOURCE
+from versus import peers
+
+sys.path.insert(0, os.path.join(SOURCE, "tests/contract/vmm"))
+from certificates import certificates  # noqa: E402
+
+TITLE = "Live migration of a guest of 1 GiB; the gap is the longest time without an answer to ping"
+LOADS = (("idle", ""), ("dirties 4 MiB/s", "32 4"), ("dirties 32 MiB/s", "32 32"))  # MiB, and MiB a second
+
+
+def prepared(bench):
+    certificates(bench.work.name)
+    for node in ("n1", "n2"):
+        bench.sh(f"mkdir -m 700 {bench.dir}/tls-{node}")
+        for name in ("ca.pem", "migration.pem", "migration.key"):
+            bench.sh(f"chmod 600 {bench.put(f'{bench.work.name}/tls-{node}/{name}', f'tls-{node}/{name}')}")
+    for path in (f"{peers.BUILD}/vmm/tunnel/vmm-tunnel", f"{peers.LAB}/vmm/vmmctl", f"{SOURCE}/bench/versus/mover"):
+        bench.put(path)
+    return bench.started(memory=1024)
+
+
+def move(bench, guest, how, load):
+    """Milliseconds: in all, and the gap."""
+    old, command = guest.dir, guest.process()
+    order = {"peer": guest.which, "how": how, "old": old, "new": guest.dir, "command": command, "generation": guest.generation,
+             "address": guest.address, "load": load}
+    return bench.sh(f"{bench.dir}/mover {shlex.quote(json.dumps(order))}", seconds=900).split()
+
+
+def measure(bench):
+    guests = prepared(bench)
+    return [row for what, load in LOADS
+            for row in bench.rows(lambda which, load=load: move(bench, guests[which], "live", load),
+                                  (f"{what}: total", "ms", False, 0.8), (f"{what}: gap", "ms", False, 0.5))]

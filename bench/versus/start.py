@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""From the start of the process to the guest's init, and what the process needs beside the guest's memory then."""
+
+TITLE = "A guest of 256 MiB that is given its kernel; QEMU as microvm"
+# Of all mappings but the guest's memory.
+PRIVATE = "awk '/^Size:/ { own = $2 < 262144 } /^Private_Dirty:/ && own { sum += $2 } END { print sum / 1024 }' /proc/$(cat pid)/smaps"
+
+
+def boot(bench, which, **machine):
+    """Milliseconds until init; MiB."""
+    guest = bench.guest(which, net=False, **machine)
+    said = bench.sh(f"a=$(date +%s%N); {guest.launch()} && {{ tail --pid $(cat pid) -n +1 -F run/serial.log 2> /dev/null & }} |"
+                    f" grep -aqm 1 'guest: init' || {{ cat out >&2; exit 1; }}; echo $((($(date +%s%N) - a) / 1000000)); sleep 2; {PRIVATE}",
+                    seconds=900)
+    guest.stop()
+    return said.split()
+
+
+def measure(bench):
+    return bench.rows(lambda which: boot(bench, which, boot="microvm"), ("start to init", "ms", False, 0.5), ("private memory", "MiB", False, 0.4))
