@@ -497,7 +497,8 @@ void core_layers_reconcile(struct core_state *st, struct core_vm *vm)
 		}
 		if (merges_live(a) && ((vm->generation != a->generation && !CORE_MUTANT(299)) || !vm->copies)) {
 			merge_leave(st, vm);
-			return;
+			core_layers_tidy(st, vm);
+			continue;
 		}
 		while (a->disk < vm->config.disk_count && !core_disk_layered(&vm->config.disks[a->disk]))
 			a->disk++;

@@ -108,6 +108,52 @@ static void taken_while_it_runs(void)
 	}
 }
 
+static void with_memory(void)
+{
+	for (unsigned saved = 0; saved < 2; saved++) {
+		struct core_command *cmd;
+		uint64_t id;
+
+		flow_cluster();
+		cmd = flow_cmd(CORE_CMD_CHECKPOINT_CREATE, "web");
+		strcpy(cmd->target, "awake");
+		cmd->keep = true;
+		CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+		id = ans.job;
+		flow_answer(CORE_FX_DISK_LAYER, 0, CL_DONE, 0);
+		CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_LAYERS, 0)->flags, CORE_FLAG_KEEP);
+		flow_result(CORE_FX_VM_LAYERS, 0, CL_DONE, 0, saved);
+		CU_ASSERT_EQUAL(core_job_find(&st, id)->state, saved ? CORE_JOB_DONE : CORE_JOB_FAILED);
+		/* Only the first start after it was applied has its memory. */
+		for (unsigned start = 0; start < 2; start++) {
+			flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web"));
+			flow_settle(0);
+			if (!start)
+				CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_APPLY, "awake"), 0);
+			flow_settle(0);
+			flow_apply(flow_cmd(CORE_CMD_VM_START, "web"));
+			CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_START, 0)->term, start ? 0 : saved);
+			flow_settle(0);
+		}
+	}
+}
+
+static void merged_while_it_runs(void)
+{
+	for (unsigned fails = 0; fails < 2; fails++) {
+		flow_cluster();
+		CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "live"), 0);
+		flow_settle(0);
+		CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_DELETE, "live"), 0);
+		CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_MERGE, 0)->term, 1);
+		flow_answer(CORE_FX_VM_MERGE, 0, fails ? CL_FAILED : CL_DONE, 0);
+		flow_settle(0);
+		/* A vmm that cannot is not asked again, and is in nobody's way. */
+		CU_ASSERT_EQUAL(layers()->count, fails ? 2 : 0);
+		CU_ASSERT_EQUAL(flow_web()->attach.step, CORE_ATTACH_NONE);
+	}
+}
+
 static void deleted(void)
 {
 	uint64_t id;
@@ -154,11 +200,11 @@ static void a_merge_that_fails_keeps_nobody_from_work(void)
 	core_trace_render(&st, &st.trace[(st.trace_next + CORE_TRACE_MAX - 1) % CORE_TRACE_MAX], text, sizeof(text));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "the files of its checkpoints are not as they shall be yet; node n1 is asked again"));
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), 0);
-	flow_settle(0);
+	flow_settle(CORE_FX_VM_MERGE);
 	CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_RUNNING);
 	CHAIN(1, 0);
 	flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web"));
-	flow_settle(0);
+	flow_settle(CORE_FX_VM_MERGE);
 	CU_ASSERT_EQUAL(layers()->count, 0);
 }
 
@@ -238,6 +284,7 @@ static void what_is_refused(void)
 }
 
 UNIT_MAIN("core checkpoints", { "taken and applied", taken_and_applied }, { "taken while it runs", taken_while_it_runs }, { "deleted", deleted },
+	  { "with memory", with_memory }, { "merged while it runs", merged_while_it_runs },
 	  { "a merge that fails keeps nobody from work", a_merge_that_fails_keeps_nobody_from_work },
 	  { "applied after it was given up", applied_after_it_was_given_up },
 	  { "what cannot be made leaves nothing", what_cannot_be_made_leaves_nothing }, { "what is refused", what_is_refused })

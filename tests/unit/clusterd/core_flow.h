@@ -89,7 +89,7 @@ static inline const struct core_effect *flow_effect(uint8_t kind, uint8_t node)
 }
 
 /* Answers one effect of this kind; false if there is none. */
-static inline bool flow_answer(uint8_t kind, uint8_t node, enum cl_outcome outcome, uint16_t code)
+static inline bool flow_result(uint8_t kind, uint8_t node, enum cl_outcome outcome, uint16_t code, uint64_t value)
 {
 	const struct core_effect *fx = flow_effect(kind, node);
 	struct core_command *cmd = flow_cmd(CORE_CMD_RESULT, "");
@@ -99,9 +99,14 @@ static inline bool flow_answer(uint8_t kind, uint8_t node, enum cl_outcome outco
 	cmd->result.id = fx->id;
 	cmd->result.outcome = (uint8_t)outcome;
 	cmd->result.code = code;
-	cmd->result.values[0] = kind == CORE_FX_FENCE ? 0 : 7410; /* not marked; a port */
+	cmd->result.values[0] = value;
 	flow_apply(cmd);
 	return true;
+}
+
+static inline bool flow_answer(uint8_t kind, uint8_t node, enum cl_outcome outcome, uint16_t code)
+{
+	return flow_result(kind, node, outcome, code, kind == CORE_FX_FENCE ? 0 : 7410); /* not marked; a port */
 }
 
 /* Everything that is asked succeeds, but for one kind (0: none). */

@@ -846,6 +846,40 @@ static void without_a_volume(void)
 	CU_ASSERT_EQUAL(st.tick_ms, 0);
 }
 
+/* The fence succeeds on the first LUN, and never on the second. */
+static void proof_on_one_lun(void)
+{
+	struct core_command *cmd;
+	uint64_t generation;
+
+	flow_cluster();
+	host = flow_web()->node;
+	cmd = flow_cmd(CORE_CMD_VOLUME_ADD, "more");
+	strcpy(cmd->lun, "naa.2");
+	flow_apply(cmd);
+	flow_settle(0);
+	cmd = flow_vm_cmd("both", 256);
+	cmd->vm.disks[cmd->vm.disk_count++] = cmd->vm.disks[0];
+	strcpy(cmd->volume_names[1], "more");
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	flow_settle(0);
+	cmd = flow_cmd(CORE_CMD_VM_START, "both");
+	strcpy(cmd->target, st.nodes[host].name);
+	flow_apply(cmd);
+	flow_settle(0);
+	generation = flow_vm("both")->generation;
+	flow_members(7 & ~CORE_NODE_BIT(host), 7 & ~CORE_NODE_BIT(host));
+	for (unsigned s = 0; s < 30; s++) {
+		for (const struct core_effect *fx; (fx = flow_effect(CORE_FX_FENCE, 0));)
+			flow_answer(CORE_FX_FENCE, 0, fx->volume == 0 ? CL_DONE : CL_UNKNOWN, 0);
+		flow_settle(CORE_FX_FENCE);
+		flow_tick(1000);
+	}
+	CU_ASSERT_EQUAL(st.nodes[host].state, CORE_NODE_FENCING);
+	CU_ASSERT_TRUE(flow_web()->state == CORE_VM_RUNNING && flow_web()->node != host);
+	CU_ASSERT_TRUE(flow_vm("both")->node == host && flow_vm("both")->generation == generation);
+}
+
 UNIT_MAIN("core node", { "a key that comes late", a_key_that_comes_late }, { "a fence that stays wrong", a_fence_that_stays_wrong },
 	  { "a stop that gets no answer", a_stop_that_gets_no_answer }, { "without a volume", without_a_volume }, { "a word takes the keys", a_word_takes_the_keys }, { "csvd of before", csvd_of_before_is_noticed }, { "reset ends with the boot", reset_ends_with_the_boot },
 	  { "every record is rendered", every_record_is_rendered }, { "csvd dies on a silent node", csvd_dies_on_a_silent_node }, { "proof, hold, start", proof_then_hold_then_start },
@@ -863,6 +897,7 @@ UNIT_MAIN("core node", { "a key that comes late", a_key_that_comes_late }, { "a 
 	  { "the old key of a node that leaves", left_with_an_old_key },
 	  { "time of before a loss does not count", time_of_before_does_not_count },
 	  { "a word is for one incarnation", a_word_is_for_one_incarnation },
+	  { "proof on one LUN", proof_on_one_lun },
 	  { "same boot must reset", same_boot_must_reset },
 	  { "silent clusterd", silent_clusterd_disturbs_nothing },
 	  { "every reason is rendered", every_reason_is_rendered })
