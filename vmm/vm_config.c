@@ -443,9 +443,9 @@ static int machine_get(const struct reader *r, struct vmm_config *c)
 {
 	int e = str_get(r, "machine", false, c->machine, sizeof(c->machine));
 
-	c->machine_version = e == 0 && c->firmware[0] && strcmp(c->machine, "pc-2") == 0 ? 2 : 1;
+	c->machine_version = e == 0 && strcmp(c->machine, c->firmware[0] ? "pc-2" : "direct-2") == 0 ? 2 : 1;
 	if (e == 0 && c->machine[0] && c->machine_version == 1 && strcmp(c->machine, c->firmware[0] ? "pc-1" : "direct-1") != 0)
-		return refuse(r, "machine", c->machine, "direct-1 with a kernel, pc-1 or pc-2 with firmware");
+		return refuse(r, "machine", c->machine, "direct-1 or direct-2 with a kernel, pc-1 or pc-2 with firmware");
 	return e;
 }
 

@@ -74,7 +74,7 @@
 #define CORE_LEVEL_REVERTS    8u /* ... a VM that went back to a checkpoint has another generation ID */
 #define CORE_LEVEL_MACHINES   8u /* ... vmms are told their machine's type, and migrations can have a cap */
 #define CORE_LEVEL_DISKS_HELD 8u /* ... a VM's disks are not copied or layered during its hold */
-#define CORE_LEVEL_NETBOOT    8u /* ... VMs with firmware are of type pc-2, and can boot from the network */
+#define CORE_LEVEL_NETBOOT    8u /* ... VMs are of type pc-2 or direct-2, and firmware can boot from the network */
 #define CORE_LEVEL_SCSI	      8u /* ... disks can be on virtio-scsi */
 #define CORE_LEVEL_CHECK      8u /* ... a VM is restarted when a service in its guest has failed */
 #define CORE_LEVEL_BARS	      8u /* ... a volume that is removed keeps its reservation while a fenced node may wake */
@@ -409,7 +409,7 @@ enum core_guest_device {
 	CORE_GUEST_WATCHDOG = 4,
 	CORE_GUEST_GENID = 8, /* the VM generation ID */
 	CORE_GUEST_BAYS = 16, /* places for disks that come and go while it runs */
-	CORE_GUEST_PC2 = 32,  /* its type is pc-2 (docs/formats/machines.md) */
+	CORE_GUEST_TYPE2 = 32, /* its type is pc-2 or direct-2 (docs/formats/machines.md) */
 	CORE_GUEST_NETBOOT = 64,
 	CORE_GUEST_SCSI = 128, /* its disks are on virtio-scsi */
 	CORE_GUEST_ALL = 255,

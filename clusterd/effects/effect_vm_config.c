@@ -181,7 +181,7 @@ static void boot_put(const struct cd_effect *fx, json_t *json)
 	const bool uefi = core_vm_nvram(&fx->vm), direct = fx->vm.kernel[0];
 
 	if (fx->typed)
-		json_object_set_new(json, "machine", json_string(direct ? "direct-1" : fx->devices & CORE_GUEST_PC2 ? "pc-2" : "pc-1"));
+		json_object_set_new(json, "machine", json_sprintf("%s-%d", direct ? "direct" : "pc", fx->devices & CORE_GUEST_TYPE2 ? 2 : 1));
 	json_object_set_new(json, direct ? "kernel" : "firmware", json_string(direct ? fx->vm.kernel : uefi ? CD_UEFI : CD_BIOS));
 	if (fx->vm.initrd[0])
 		json_object_set_new(json, "initrd", json_string(fx->vm.initrd));

@@ -392,6 +392,7 @@ struct vmm_disk *vmm_copier_end(struct vmm_copier *c, bool switch_over)
 		to->gate = old->gate;
 		to->meters = old->meters;
 		to->readonly = old->readonly;
+		to->may_discard = old->may_discard;
 		vm->disks[c->disk] = vm->machine->blks[c->disk]->disk = to;
 		to = old;
 	} else {

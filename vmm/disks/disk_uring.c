@@ -3,16 +3,18 @@
  * The ring, and what follows from each completion.  Submitting never blocks the I/O
  * thread: I/O that would block goes to the kernel's workers, I/O to a suspended
  * device waits in the device.  Buffers that the disk cannot take as they are (address or
- * length not aligned) go through one of our own.
+ * length not aligned) go through one of our own.  Zeros are written from such a buffer, too.
  */
 #include "vmm/disks/disk_uring.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <liburing.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -56,12 +58,17 @@ static bool aligned(const struct vmm_udisk *d, const struct vmm_disk_req *req)
 	return true;
 }
 
+static bool has_data(const struct vmm_disk_req *req)
+{
+	return req->op != VMM_DISK_FLUSH && req->op != VMM_DISK_DISCARD;
+}
+
 static int bounce_make(struct vmm_udisk *d, struct vmm_disk_req *req, bool force)
 {
 	struct bounce *b;
 	size_t at = 0;
 
-	if (!force && (req->op == VMM_DISK_FLUSH || aligned(d, req)))
+	if (!force && req->op != VMM_DISK_ZERO && (!has_data(req) || aligned(d, req)))
 		return 0;
 	if (req->len_bytes > BOUNCE_MAX)
 		return -EINVAL;
@@ -71,6 +78,8 @@ static int bounce_make(struct vmm_udisk *d, struct vmm_disk_req *req, bool force
 		return -ENOMEM;
 	}
 	b->iov = (struct iovec){ b->data, req->len_bytes };
+	if (req->op == VMM_DISK_ZERO)
+		memset(b->data, 0, req->len_bytes);
 	for (unsigned i = 0; req->op == VMM_DISK_WRITE && i < req->n_iov; i++) {
 		memcpy(b->data + at, req->iov[i].iov_base, req->iov[i].iov_len);
 		at += req->iov[i].iov_len;
@@ -95,6 +104,14 @@ static void bounce_end(struct vmm_disk_req *req, bool copy_back)
 	req->priv[PRIV_BOUNCE] = NULL;
 }
 
+/* On a block device a hole is an UNMAP, and the file keeps its blocks.  A volume's file must keep them: others have its layout. */
+static bool may_punch(const struct vmm_udisk *d)
+{
+	struct stat st;
+
+	return !d->hold_errors || (fstat(d->fd, &st) == 0 && S_ISBLK(st.st_mode));
+}
+
 static int issue(struct vmm_udisk *d, struct vmm_disk_req *req)
 {
 	const struct bounce *b = req->priv[PRIV_BOUNCE];
@@ -113,6 +130,7 @@ static int issue(struct vmm_udisk *d, struct vmm_disk_req *req)
 		io_uring_prep_readv(sqe, d->fd, iov, n, req->offset_bytes);
 		break;
 	case VMM_DISK_WRITE:
+	case VMM_DISK_ZERO:
 		io_uring_prep_writev2(sqe, d->fd, iov, n, req->offset_bytes + req->priv_u[U_DONE],
 				      req->durable ? RWF_DSYNC : 0);
 		break;
@@ -120,8 +138,11 @@ static int issue(struct vmm_udisk *d, struct vmm_disk_req *req)
 		io_uring_prep_fsync(sqe, d->fd, IORING_FSYNC_DATASYNC);
 		break;
 	case VMM_DISK_DISCARD:
-	case VMM_DISK_ZERO:
-		assert(!"a file takes neither");
+		if (req->len_bytes && may_punch(d))
+			io_uring_prep_fallocate(sqe, d->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)req->offset_bytes, (off_t)req->len_bytes);
+		else
+			io_uring_prep_nop(sqe);
+		break;
 	}
 	io_uring_sqe_set_data(sqe, req);
 	return 0;
@@ -219,7 +240,7 @@ static void complete(struct vmm_udisk *d, struct vmm_disk_req *req, int res)
 	d->disk.oldest_ms = now_ns / 1000000u;
 	if (res < 0)
 		error_note(d, req, res);
-	else if (d->disk.meters)
+	else if (d->disk.meters && req->op <= VMM_DISK_FLUSH)
 		cl_meter_add(&d->disk.meters[req->op], req->len_bytes, now_ns - req->begin_ns);
 	/* Only once all have completed: the next one may still find the file system full. */
 	if (d->disk.no_space && !d->held && d->disk.in_flight == 0) {
@@ -288,12 +309,15 @@ static void on_cqe(struct vmm_disk_req *req, int res)
 		d->on_fenced(d);
 		return;
 	}
+	/* A discard is a hint: nothing is lost where it fails. */
+	if (req->op == VMM_DISK_DISCARD)
+		res = 0;
 	if (res >= 0 &&
-	    (req->op == VMM_DISK_FLUSH || (uint64_t)res == req->len_bytes - req->priv_u[U_DONE])) {
+	    (!has_data(req) || (uint64_t)res == req->len_bytes - req->priv_u[U_DONE])) {
 		complete(d, req, 0);
 		return;
 	}
-	if (res > 0 && req->op == VMM_DISK_WRITE && req->priv_u[U_TRIES]++ < SHORT_TRIES &&
+	if (res > 0 && req->op != VMM_DISK_READ && req->priv_u[U_TRIES]++ < SHORT_TRIES &&
 	    rest_issue(d, req, (uint64_t)res))
 		return;
 	/* Interrupted, or a short read: repeat the whole request, which is harmless. */
@@ -350,6 +374,8 @@ static int ring_close_in(struct io_uring *ring)
 		{ .opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_READV },
 		{ .opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_WRITEV },
 		{ .opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_FSYNC },
+		{ .opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_FALLOCATE },
+		{ .opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_NOP },
 		/*
 		 * Recent kernels restrict registrations only if the list names one.  This one fails on an enabled ring.
 		 */

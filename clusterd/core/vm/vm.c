@@ -68,8 +68,8 @@ static uint8_t machine_devices(const struct core_state *st, const struct core_vm
 	/* Its vmm talks to csvd only where it has a disk on a volume. */
 	if (core_vm_savable(vm))
 		devices |= CORE_GUEST_BAYS;
-	if (st->level >= CORE_LEVEL_NETBOOT && !vm->config.kernel[0])
-		devices |= CORE_GUEST_PC2 | (vm->policy.netboot ? CORE_GUEST_NETBOOT : 0);
+	if (st->level >= CORE_LEVEL_NETBOOT)
+		devices |= CORE_GUEST_TYPE2 | (vm->policy.netboot && !vm->config.kernel[0] ? CORE_GUEST_NETBOOT : 0);
 	if (vm->policy.scsi)
 		devices |= CORE_GUEST_SCSI;
 	return devices;

@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static char dir[] = "disk_file_test.XXXXXX"; /* here: /tmp may have no direct I/O */
@@ -261,6 +262,49 @@ static void test_space(void)
 	free(back);
 }
 
+/* A discard frees the blocks of a plain file, and never those of a volume's; zeros are written to both. */
+static void test_discard(void)
+{
+	static uint8_t data[1 << 20], back[1 << 20];
+
+	for (int on_volume = 0; on_volume < 2; on_volume++) {
+		struct vmm_disk_req reqs[] = { { .op = VMM_DISK_DISCARD, .len_bytes = 1 << 19, .done = on_done },
+					       { .op = VMM_DISK_ZERO, .offset_bytes = 3 << 18, .len_bytes = 8192, .done = on_done } };
+		int fd = open(path_of("a"), O_RDWR);
+		struct vmm_uring *ring = NULL;
+		struct vmm_disk *disk = NULL;
+		struct vmm_io *io = NULL;
+		char *error = NULL;
+		struct stat st;
+
+		memset(data, 'd', sizeof(data));
+		CU_ASSERT_TRUE_FATAL(pwrite(fd, data, sizeof(data), 0) == sizeof(data) && fsync(fd) == 0);
+		CU_ASSERT_EQUAL_FATAL(vmm_io_new(&lock, &io), 0);
+		if (vmm_uring_new(io, &ring) < 0 || vmm_disk_file_new(ring, configured(path_of("a"), false), on_fenced, NULL, &disk, &error) < 0) {
+			fprintf(stderr, "skipped: %s\n", error ? error : "no io_uring");
+			free(error);
+		} else {
+			((struct vmm_udisk *)disk)->hold_errors = on_volume;
+			CU_ASSERT_TRUE_FATAL(disk->ops->open(disk, 1, &error) == 0 && vmm_io_start(io, NULL) == 0);
+			pthread_mutex_lock(&lock);
+			n_done = n_failed = 0;
+			CU_ASSERT_TRUE_FATAL(disk->ops->submit(disk, &reqs[0]) == 0 && disk->ops->submit(disk, &reqs[1]) == 0);
+			vmm_udisk_flush((struct vmm_udisk *)disk);
+			pthread_mutex_unlock(&lock);
+			until(n_done == 2);
+			vmm_io_stop(io);
+			disk->ops->free(disk);
+			memset(data, 0, on_volume ? 0 : 1 << 19);
+			memset(data + (3 << 18), 0, 8192);
+			CU_ASSERT_TRUE(!n_failed && pread(fd, back, sizeof(back), 0) == sizeof(back) && memcmp(back, data, sizeof(data)) == 0);
+			CU_ASSERT_TRUE(fstat(fd, &st) == 0 && (st.st_blocks * 512 >= (off_t)sizeof(data)) == on_volume);
+		}
+		vmm_uring_free(ring);
+		vmm_io_free(io);
+		close(fd);
+	}
+}
+
 static void test_end(void)
 {
 	static const char *const names[] = { "a", "b", "odd", "empty", "other", "sparse" };
@@ -271,4 +315,4 @@ static void test_end(void)
 }
 
 UNIT_MAIN("disk_file", { "open", test_open }, { "device", test_device },
-	  { "a full file system", test_space }, { "end", test_end })
+	  { "a full file system", test_space }, { "discard and zeros", test_discard }, { "end", test_end })

@@ -85,7 +85,7 @@ static void test_bad(void)
 		"memory_mib: 1", "32");
 	refused("{\"name\":\"a\",\"kernel\":\"/k\",\"run_dir\":\"/r\",\"memory_mib\":64,\"cpus\":65}",
 		"cpus: 65", "1 to 64");
-	refused(GOOD ",\"machine\":\"direct-2\"}", "machine: direct-2", "direct-1");
+	refused(GOOD ",\"machine\":\"direct-3\"}", "machine: direct-3", "direct-1");
 	refused(GOOD ",\"machine\":\"pc-1\"}", "machine", "with firmware");
 	refused(GOOD ",\"display\":true}", "display", "firmware");
 	refused(GOOD ",\"disks\":[{\"file\":\"/a\",\"nvram\":true}]}", "vars", "missing");
