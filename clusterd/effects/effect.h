@@ -105,12 +105,13 @@ void cd_effect_copy_clean(const struct cd_effect *fx);
 /* effect_layer.c */
 void cd_effect_disk_layer(struct cd_effect *fx);
 void cd_effect_disk_merge(struct cd_effect *fx);
-void cd_effect_vm_layers(struct cd_effect *fx);
-void cd_effect_vm_merge(struct cd_effect *fx);
 /* The file of a disk's layer, absolute. */
 void cd_layer_path(const char *volume, const char *path, uint32_t file, char out[CD_PATH_MAX]);
 /* copy_of: the disk that below is a copy of, and the layer is only read; NULL: it is none.  0, or -errno and a line in error. */
 int cd_layer_merge(const char *layer, const char *below, const char *copy_of, char *error, size_t cap_bytes);
+/* effect_layer_vmm.c */
+void cd_effect_vm_layers(struct cd_effect *fx);
+void cd_effect_vm_merge(struct cd_effect *fx);
 /* effect_memory.c */
 /* The vmm's verb `checkpoint` with these arguments, which it takes over, and a file for memory.  0 or -errno, as of the verb. */
 int cd_memory_checkpoint(struct cd_effect *fx, json_t *args, bool *ret_kept, char **ret_error);
@@ -118,6 +119,9 @@ int cd_memory_checkpoint(struct cd_effect *fx, json_t *args, bool *ret_kept, cha
 bool cd_memory_wake(struct cd_effect *fx);
 /* Waits until its vmm has read all of that memory. */
 void cd_memory_follow(struct cd_effect *fx);
+/* effect_memory_files.c */
+/* A file in the folder of the VM's memory, absolute. */
+void cd_memory_path(const struct cd_effect *fx, const char *name, char out[CD_PATH_MAX]);
 /* Deletes memory that no checkpoint has any more. */
 void cd_memory_sweep(const struct cd_effect *fx);
 /* effect_mirror.c */
@@ -128,8 +132,9 @@ void cd_effect_vol_grow(struct cd_effect *fx);
 /* effect_fence.c */
 void cd_effect_fence(struct cd_effect *fx);
 
-/* effect_vm.c */
+/* effect_start.c */
 void cd_effect_vm_start(struct cd_effect *fx);
+/* effect_vm.c */
 void cd_effect_vm_stop(struct cd_effect *fx);
 void cd_effect_vm_kill(struct cd_effect *fx);
 void cd_effect_vm_resume(struct cd_effect *fx);

@@ -6,7 +6,6 @@
  * that are named here; it ends with us, and before we answer.
  */
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,11 +13,8 @@
 #include <sys/stat.h>
 
 #include "clusterd/effects/effect.h"
-#include "clusterd/effects/effect_vm.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
-#include "clusterd/vms/agent.h"
-#include "clusterd/vms/vmproc.h"
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
 
@@ -28,9 +24,6 @@
 #define MIB	     (1u << 20)
 #define BLOCK_BYTES  (2u * MIB)
 #define TABLES_BYTES (16u * MIB)
-#define FREEZE_MS    10000
-#define CALL_MS	     60000
-#define LOOK_MS	     200
 #define DAMAGED	 3 /* its exit status */
 
 void cd_layer_path(const char *volume, const char *path, uint32_t file, char out[CD_PATH_MAX])
@@ -160,75 +153,4 @@ void cd_effect_disk_merge(struct cd_effect *fx)
 		cd_effect_failed(fx, EBADMSG, "node %s: %.150s", fx->self, error);
 	else /* the volume may be away for a moment; whatever it was, both files together are as before */
 		cd_effect_unknown(fx, "node %s: %.150s", fx->self, error[0] ? error : strerror(-rc));
-}
-
-void cd_effect_vm_merge(struct cd_effect *fx)
-{
-	CL_CLEANUP_FREE char *error = NULL;
-	char path[CORE_PATH_MAX];
-	bool done = false;
-	int rc = 0;
-
-	(void)core_layer_path(fx->vm.disks[fx->effect.disk].path, (uint32_t)fx->effect.term, path, sizeof(path));
-	while (rc == 0 && !done) {
-		json_t *result = NULL;
-
-		rc = atomic_load(&fx->cancelled) ? -ECANCELED : cd_vmproc_same(fx->vm.name, fx->effect.generation, CALL_MS);
-		if (rc == 0)
-			rc = cd_vmproc_call(fx->vm.name, "merge", json_pack("{s:i s:s}", "disk", fx->effect.disk, "file", path), CALL_MS, &result,
-					    &error);
-		done = json_is_true(json_object_get(result, "done"));
-		json_decref(result);
-		if (rc == 0 && !done)
-			(void)poll(NULL, 0, LOOK_MS);
-	}
-	if (rc == -EOPNOTSUPP || (rc == -EIO && error)) {
-		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, rc == -EIO ? error : "its vmm is of an older release");
-		return;
-	}
-	if (rc == 0)
-		rc = cd_effect_disk_permit(fx, fx->disk_volumes[fx->effect.disk], path, false, &error);
-	if (rc == 0)
-		cd_effect_done(fx);
-	else
-		cd_effect_unknown(fx, "node %s: %.150s", fx->self, error ? error : strerror(-rc));
-}
-
-/*
- * The guest's agent, if there is one that answers, writes what its file systems have in memory, and holds them still for that moment.
- * Not so if memory is kept: the guest would wake with them frozen.
- */
-void cd_effect_vm_layers(struct cd_effect *fx)
-{
-	json_t *files = json_array(), *result = NULL, *asked = NULL;
-	CL_CLEANUP_FREE char *error = NULL;
-	bool memory = fx->effect.flags & CORE_FLAG_KEEP, kept = false;
-	char path[CORE_PATH_MAX];
-	int rc = cd_vmproc_same(fx->vm.name, fx->effect.generation, CALL_MS);
-
-	for (uint8_t i = 0; i < fx->vm.disk_count; i++) {
-		(void)core_layer_path(fx->vm.disks[i].path, fx->layers[0], path, sizeof(path));
-		json_array_append_new(files, core_disk_layered(&fx->vm.disks[i]) ? json_string(path) : json_null());
-	}
-	for (uint8_t bay = 0; fx->devices & CORE_GUEST_BAYS && bay < CORE_BAYS; bay++) /* behind the others, and empty */
-		json_array_append_new(files, json_null());
-	if (rc == 0 && fx->devices & CORE_GUEST_AGENT && !memory)
-		asked = cd_agent_ask(fx->vm.name, "fsfreeze", FREEZE_MS);
-	if (rc == 0 && memory)
-		rc = cd_memory_checkpoint(fx, json_pack("{s:O}", "files", files), &kept, &error);
-	else if (rc == 0)
-		rc = cd_vmproc_call(fx->vm.name, "checkpoint", json_pack("{s:O}", "files", files), CALL_MS, &result, &error);
-	if (json_is_true(json_object_get(asked, "ok")))
-		json_decref(cd_agent_ask(fx->vm.name, "fsthaw", 0));
-	json_decref(asked);
-	json_decref(result);
-	json_decref(files);
-	fx->result.values[0] = kept;
-	if (rc == 0)
-		cd_effect_done(fx);
-	else if (rc == -EOPNOTSUPP || rc == -EACCES || rc == -EINVAL)
-		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, error ? error : strerror(-rc));
-	else
-		cd_effect_unknown(fx, "the vmm of VM %s on node %s has no new files yet: %.100s", fx->vm.name, fx->self,
-				  error ? error : strerror(-rc));
 }

@@ -5,7 +5,6 @@
  * Memory fits the disks only until the guest writes.  So a start leaves a mark, used.GENERATION, before its guest runs; asked again
  * without a vmm, it boots.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -24,14 +23,6 @@
 #define SAVE_MS	   3600000
 #define READY_MS   600000
 #define NAME_BYTES 32
-
-static void folder_path(const struct cd_effect *fx, const char *name, char out[CD_PATH_MAX])
-{
-	char uuid[CD_UUID_TEXT];
-
-	cd_uuid_text(fx->vm.uuid, uuid);
-	cd_path(out, CD_PATH_MAX, CD_DIR_STORAGE, "%s/.holdfast/memory/%s/%s", fx->save_volume, uuid, name);
-}
 
 static int folder_open(const struct cd_effect *fx)
 {
@@ -84,7 +75,7 @@ static void memory_path(const struct cd_effect *fx, char out[CD_PATH_MAX])
 	char name[NAME_BYTES];
 
 	snprintf(name, sizeof(name), "%llu", (unsigned long long)fx->effect.term);
-	folder_path(fx, name, out);
+	cd_memory_path(fx, name, out);
 }
 
 void cd_memory_follow(struct cd_effect *fx)
@@ -118,37 +109,4 @@ bool cd_memory_wake(struct cd_effect *fx)
 		snprintf(words, sizeof(words), "%s", rc == -EEXIST ? "it was used for this start already" : strerror(-rc));
 	cl_warning("VM %s boots without its checkpoint's memory: %s", fx->vm.name, words);
 	return !cd_effect_vmm_clear(fx);
-}
-
-/* A number that the log has not given yet may be a later checkpoint's, if we are late; so may a mark be a later start's. */
-static bool is_waste(const struct cd_effect *fx, const char *name)
-{
-	unsigned long long number;
-
-	if (sscanf(name, "used.%llu", &number) == 1)
-		return number < fx->generation_now || fx->deleting;
-	if (sscanf(name, "%llu", &number) != 1 || number > fx->layer_last)
-		return false;
-	for (unsigned i = 0; i < CL_ARRAY_LEN(fx->memories); i++)
-		if (fx->memories[i] == number)
-			return false;
-	return true;
-}
-
-void cd_memory_sweep(const struct cd_effect *fx)
-{
-	const struct dirent *entry;
-	char path[CD_PATH_MAX];
-	DIR *list;
-
-	folder_path(fx, "", path);
-	list = opendir(path);
-	if (!list)
-		return;
-	while ((entry = readdir(list)))
-		if (is_waste(fx, entry->d_name))
-			(void)unlinkat(dirfd(list), entry->d_name, 0);
-	closedir(list);
-	if (fx->deleting)
-		(void)rmdir(path);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Effects on a VM's process: start, stop, kill, resume, query.  Every one may be
+ * Effects on a VM's process: stop, kill, resume, query.  Every one may be
  * asked twice and looks first what is there.
  */
 #include <errno.h>
@@ -266,40 +266,6 @@ void cd_effect_vmm_fail(struct cd_effect *fx, int err)
 			     fx->self, words);
 		fx->result.values[1] = floor_in(words);
 	}
-}
-
-void cd_effect_vm_start(struct cd_effect *fx)
-{
-	static const char *const up[] = { "running", "stopped", "ready", NULL };
-	struct cd_vm_status status;
-	int rc = cd_effect_vmm_here(fx);
-
-	if (rc < 0)
-		return;
-	if (rc && cd_effect_vmm_wait(fx, up, START_MS, &status) == 0 &&
-	    strcmp(status.state, "running") == 0 && status.generation == fx->effect.generation) {
-		if (status.unread)
-			cd_memory_follow(fx);
-		cd_effect_done(fx);
-		return;
-	}
-	if (!cd_effect_vmm_clear(fx) || !cd_effect_vmm_check(fx) || !cd_effect_vmm_lease(fx, false) ||
-	    (fx->effect.term && cd_memory_wake(fx)))
-		return;
-	rc = cd_effect_vmm_spawn(fx, NULL, NULL);
-	if (rc < 0) {
-		if (cd_effect_vmm_clear(fx))
-			cd_effect_failed(fx, -rc, "VM %s on node %s: %s: %s", fx->vm.name, fx->self,
-				     cd_effect_vmm_path(), strerror(-rc));
-		return;
-	}
-	rc = cd_effect_vmm_wait(fx, up, START_MS, &status);
-	if (rc == 0 && strcmp(status.state, "running") != 0)
-		rc = -ESRCH;
-	if (rc < 0)
-		cd_effect_vmm_fail(fx, -rc);
-	else
-		cd_effect_done(fx);
 }
 
 void cd_effect_vm_stop(struct cd_effect *fx)

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* disk-move and disk-move-end on the control thread; control_disk.c says what they do. */
+/* disk-move, disk-move-end and merge on the control thread; control_disk.c and control_merge.c do the work. */
 #include "vmm/control/control_int.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/cl_cleanup.h"
+#include "vmm/disks/merger.h"
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
 
@@ -102,4 +104,40 @@ void vmm_do_disk_move_end(struct vmm_control *c, struct cl_ctl_request req, cons
 	else
 		cl_ctl_reply_error(c->server, req, early ? EBUSY : ESTALE, "VM %s: its disk %s at %s/%s", c->vm->config->name,
 				   early ? "is not yet" : committed ? "is not" : "is", volume, path);
+}
+
+/* Asked again and again: it begins the job, says that it is under way, tells of its failure once, or says that the layer is gone. */
+void vmm_do_merge(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
+{
+	const char *path = json_string_value(json_object_get(msg, "file"));
+	json_int_t disk = json_integer_value(json_object_get(msg, "disk"));
+	enum job_kind running = vmm_job_running(c);
+	CL_CLEANUP_FREE char *error = NULL;
+	bool there = true;
+
+	if (!path || disk < 0 || disk >= (json_int_t)c->vm->n_disks) {
+		cl_ctl_reply_error(c->server, req, EINVAL, "merge needs \"disk\" (0 to %d) and \"file\"", (int)c->vm->n_disks - 1);
+		return;
+	}
+	if (running != JOB_MERGE && (running != JOB_NONE || vmm_state_get(c->vm) != VMM_RUNNING)) {
+		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: merge is allowed when it runs and nothing else is under way", c->vm->config->name);
+		return;
+	}
+	if (running == JOB_NONE) {
+		vmm_job_join(c);
+		error = cl_steal_ptr(c->merge_error);
+		pthread_mutex_lock(&c->vm->dev_lock);
+		there = vmm_layer_find(c->vm, (unsigned)disk, path);
+		pthread_mutex_unlock(&c->vm->dev_lock);
+	}
+	if (there && error) {
+		cl_ctl_reply_error(c->server, req, EIO, "VM %s: %s", c->vm->config->name, error);
+		return;
+	}
+	if (there && running == JOB_NONE) {
+		c->job = (struct job){ .kind = JOB_MERGE, .fd = -1, .disk = (unsigned)disk, .files = { strdup(path) } };
+		if (c->job.files[0])
+			vmm_job_start(c);
+	}
+	cl_ctl_reply(c->server, req, json_pack("{s:b}", "done", !there));
 }

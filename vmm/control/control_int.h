@@ -176,6 +176,7 @@ void vmm_control_request(void *control, struct cl_ctl_request req, const char *v
 /* ---- control_disk_verbs.c ---- */
 void vmm_do_disk_move(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
 void vmm_do_disk_move_end(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
+void vmm_do_merge(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
 /* ---- control_disk.c ---- */
 /* lock held. */
 json_t *vmm_disk_move_json(const struct vmm_control *c);
@@ -230,7 +231,6 @@ int vmm_job_layers(struct vmm_control *c, bool *ret_memory, char **ret_error);
 bool vmm_layers_read(const struct vmm *vm, const json_t *list, char *files[VMM_DISKS_MAX], bool *ret_all);
 
 /* ---- control_merge.c ---- */
-void vmm_do_merge(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
 /* On the worker. */
 void vmm_job_merge(struct vmm_control *c);
 

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Where checkpoints' memory lies, and which of it can go; effect_memory.c writes and uses it. */
+#include <dirent.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "clusterd/effects/effect.h"
+#include "clusterd/system/node_file.h"
+#include "clusterd/system/paths.h"
+
+void cd_memory_path(const struct cd_effect *fx, const char *name, char out[CD_PATH_MAX])
+{
+	char uuid[CD_UUID_TEXT];
+
+	cd_uuid_text(fx->vm.uuid, uuid);
+	cd_path(out, CD_PATH_MAX, CD_DIR_STORAGE, "%s/.holdfast/memory/%s/%s", fx->save_volume, uuid, name);
+}
+
+/* A number that the log has not given yet may be a later checkpoint's, if we are late; so may a mark be a later start's. */
+static bool is_waste(const struct cd_effect *fx, const char *name)
+{
+	unsigned long long number;
+
+	if (sscanf(name, "used.%llu", &number) == 1)
+		return number < fx->generation_now || fx->deleting;
+	if (sscanf(name, "%llu", &number) != 1 || number > fx->layer_last)
+		return false;
+	for (unsigned i = 0; i < CL_ARRAY_LEN(fx->memories); i++)
+		if (fx->memories[i] == number)
+			return false;
+	return true;
+}
+
+void cd_memory_sweep(const struct cd_effect *fx)
+{
+	const struct dirent *entry;
+	char path[CD_PATH_MAX];
+	DIR *list;
+
+	cd_memory_path(fx, "", path);
+	list = opendir(path);
+	if (!list)
+		return;
+	while ((entry = readdir(list)))
+		if (is_waste(fx, entry->d_name))
+			(void)unlinkat(dirfd(list), entry->d_name, 0);
+	closedir(list);
+	if (fx->deleting)
+		(void)rmdir(path);
+}
