@@ -23,7 +23,8 @@ on n3 sh -c 'modprobe softdog && touch /run/other && setsid -f sh -c "
 wait_for 30 "it is armed" on n3 sh -c '! printf V > /dev/watchdog'
 on n3 sh -c 'mkdir -p /run/wdmd && wdmd -S 1; sleep 3; ! pidof wdmd' || fail "wdmd runs without the watchdog"
 ctl n3 status | grep "sanlock does not run" || fail "status does not say that n3's VMs would have no leases"
-ctl n1 vm start w --to n3 --timeout 120 && fail "a VM was started without a lease, though the cluster asks for one"
+ctl n1 vm start w --to n3 --timeout 300
+[ "$(vm_place w n1)" != n3 ] && ctl n1 events | grep "on node n3 failed: no lease" || fail "n3 did not refuse a VM that must have a lease"
 ctl n1 vm stop w --force || fail "vm stop"
 on n3 sh -c 'rm /run/other; sleep 3'
 sanlock_start n3
