@@ -66,6 +66,7 @@ int cd_vmproc_call(const char *name, const char *verb, json_t *args, int timeout
 int cd_vmproc_call_fd(const char *name, const struct cl_ctl_call *call, json_t **ret_result, char **ret_error)
 {
 	CU_ASSERT_STRING_EQUAL(call->verb, "save");
+	json_decref(call->args);
 	*ret_result = NULL;
 	*ret_error = NULL;
 	if (saves_fail && saves_fail--)
