@@ -404,5 +404,5 @@ int main(int argc, char **argv)
 	unlink(path);
 	fprintf(stderr, "corpus: %u inputs, %llu entries, %zu bytes of messages\n", files,
 		(unsigned long long)replicas[1]->log.commit.seq, pack_len);
-	return replicas[1]->st.vm_count == 0 && replicas[1]->st.volume_count ? 0 : 1;
+	return replicas[1]->st.vms[0].state == CORE_VM_UNUSED && replicas[1]->st.volume_count ? 0 : 1;
 }
