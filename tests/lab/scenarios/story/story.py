@@ -156,6 +156,10 @@ class Story:
 
     def install(self, node):
         """The package with its scripts. It must be on the disk before the first power cut."""
+        root = os.path.join(os.environ.get("LAB_CACHE") or os.path.join(SOURCE, "build", "lab"), "root")
+        self.lab.shell(node, "mkdir -p /var/lib/dpkg")
+        with open(os.path.join(root, "var/lib/dpkg/status"), "rb") as file:  # the lab's nodes come without dpkg's database
+            self.lab.put(node, "/var/lib/dpkg/status", file.read())
         with open(self.package("holdfast"), "rb") as file:
             self.lab.shell(node, "cat > /run/holdfast.deb && touch /run/lab/no-clusterd && dpkg -i /run/holdfast.deb && sync && "
                            "rm /run/holdfast.deb /run/lab/no-clusterd", seconds=600, stdin=file.read())
