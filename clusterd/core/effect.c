@@ -71,10 +71,10 @@ void core_effect_drop(struct core_state *st, struct core_effect *fx)
 		st->effect_count--;
 }
 
-void core_effects_drop_vm(struct core_state *st, uint16_t vm)
+void core_effects_drop(struct core_state *st, uint8_t kind, uint8_t node, uint16_t volume, uint16_t vm)
 {
 	struct core_effect *fx;
 
-	while ((fx = core_effect_find(st, 0, 0, CORE_NONE, vm)) != NULL)
+	while ((fx = core_effect_find(st, kind, node, volume, vm)) != NULL)
 		core_effect_drop(st, fx);
 }

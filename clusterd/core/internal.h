@@ -90,7 +90,8 @@ struct core_effect *core_effect_find(struct core_state *st, uint8_t kind, uint8_
 /* One of the VM's own steps is out at that node.  The growth and the move of a disk are none: they take long, and hold nothing up. */
 bool core_effect_steps(struct core_state *st, uint8_t node, uint16_t vm);
 void core_effect_drop(struct core_state *st, struct core_effect *fx);
-void core_effects_drop_vm(struct core_state *st, uint16_t vm);
+/* All that core_effect_find() finds. */
+void core_effects_drop(struct core_state *st, uint8_t kind, uint8_t node, uint16_t volume, uint16_t vm);
 
 /* node.c */
 void core_node_members(struct core_state *st, core_nodes members, core_nodes alive, core_nodes serving);

@@ -81,15 +81,13 @@ static void out(struct core_state *st, uint16_t index)
 {
 	struct core_volume *v = &st->volumes[index];
 	char text[CORE_TEXT_MAX];
-	struct core_effect *fx;
 
 	core_text_join(text, sizeof(text), "volume ", v->name, " is out of the cluster; what is on its LUN is still there", NULL);
 	core_job_end(st, &v->job, true, text);
 	core_trace_add(st, CORE_OBJECT_VOLUME, v->name, v->state, CORE_VOLUME_UNUSED, core_cause(CORE_WHY_VOLUME_OUT, 0, 0, 0));
 	memset(v, 0, sizeof(*v));
 	/* Its number may become that of another. */
-	while ((fx = core_effect_find(st, 0, 0, index, CORE_NONE)) != NULL)
-		core_effect_drop(st, fx);
+	core_effects_drop(st, 0, 0, index, CORE_NONE);
 }
 
 /* Where csvd has it, or a key of the node may be on its LUN. */

@@ -30,10 +30,7 @@ static void keys_tell(struct core_state *st, enum core_reason why, uint8_t node,
 static void step_set(struct core_state *st, enum core_keys_step step, enum core_reason why,
 		     uint8_t node)
 {
-	struct core_effect *fx;
-
-	while ((fx = core_effect_find(st, CORE_FX_KEYS, 0, CORE_NONE, CORE_NONE)) != NULL)
-		core_effect_drop(st, fx);
+	core_effects_drop(st, CORE_FX_KEYS, 0, CORE_NONE, CORE_NONE);
 	st->keys.step = (uint8_t)step;
 	st->keys.done = 0;
 	st->keys.retry_ms = st->keys.wrong_ms = 0;

@@ -34,7 +34,6 @@ void core_node_timing_changed(struct core_state *st, uint32_t before_ms)
 void core_node_over(struct core_state *st, struct core_node *n, enum core_proof proof,
 		    enum core_reason why, uint64_t n1, uint64_t n2)
 {
-	struct core_effect *fx;
 	uint16_t i;
 
 	if (n->over)
@@ -45,8 +44,7 @@ void core_node_over(struct core_state *st, struct core_node *n, enum core_proof 
 	n->hold_until_ms = core_hold_until(st, n, proof);
 	core_node_set(st, n, n->state == CORE_NODE_LEAVING && proof == CORE_PROOF_SELF ? CORE_NODE_LEAVING : CORE_NODE_FENCED,
 		      core_cause(why, n->fence_last, n1, n2));
-	while ((fx = core_effect_find(st, 0, n->id, CORE_NONE, CORE_NONE)) != NULL)
-		core_effect_drop(st, fx);
+	core_effects_drop(st, 0, n->id, CORE_NONE, CORE_NONE);
 	for (i = 0; i < st->effect_count; i++)
 		if (st->effects[i].kind == CORE_FX_FENCE && st->effects[i].peer == n->id)
 			core_effect_drop(st, &st->effects[i]);

@@ -33,14 +33,6 @@ static bool vm_proven(const struct core_state *st, const struct core_vm *vm, uin
 	return any;
 }
 
-static void effects_drop(struct core_state *st, uint8_t node, uint16_t volume, uint16_t vm)
-{
-	struct core_effect *fx;
-
-	while ((fx = core_effect_find(st, 0, node, volume, vm)) != NULL)
-		core_effect_drop(st, fx);
-}
-
 void core_partial_release(struct core_state *st, struct core_node *n, unsigned open)
 {
 	core_nodes bit = CORE_NODE_BIT(n->id);
@@ -58,14 +50,14 @@ void core_partial_release(struct core_state *st, struct core_node *n, unsigned o
 			core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, core_cause(CORE_WHY_FENCE_PARTIAL, 0, open, 0));
 		}
 		any = true;
-		effects_drop(st, n->id, i, CORE_NONE);
+		core_effects_drop(st, 0, n->id, i, CORE_NONE);
 		core_volume_node_over(st, i, n, CORE_PROOF_PR);
 		v->fenced |= bit;
 	}
 	for (uint16_t i = 0; i < st->vm_count && any; i++) {
 		if (st->vms[i].state == CORE_VM_UNUSED || !vm_proven(st, &st->vms[i], n->id))
 			continue;
-		effects_drop(st, n->id, CORE_NONE, i);
+		core_effects_drop(st, 0, n->id, CORE_NONE, i);
 		core_vm_node_over(st, i, n);
 	}
 }

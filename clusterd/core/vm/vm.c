@@ -713,7 +713,7 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 		}
 		if (!core_layers_end(st, vm) || !core_disks_step(st, index, CORE_FX_DISK_DELETE))
 			break;
-		core_effects_drop_vm(st, index);
+		core_effects_drop(st, 0, 0, CORE_NONE, index);
 		core_trace_add(
 			st, CORE_OBJECT_VM, vm->config.name, vm->state, CORE_VM_UNUSED,
 			core_cause(vm->cause.reason, vm->cause.node, vm->cause.n1, vm->cause.n2));
