@@ -6,4 +6,6 @@
 # BENCH_SECTIONS and BENCH_RUNS choose less, or more.
 . "$(dirname "$0")/lib.sh"
 # shellcheck disable=SC2086 # a list
-"$LAB_DIR/../../bench/vmm" --runs "${BENCH_RUNS:-1}" ${BENCH_SECTIONS:-} || fail "bench/vmm"
+out=$("$LAB_DIR/../../bench/vmm" --runs "${BENCH_RUNS:-1}" ${BENCH_SECTIONS:-}) || fail "bench/vmm: $out"
+echo "$out"
+[[ ${BENCH_SECTIONS:-net} != *net* ]] || grep -q '^round trip .* us ' <<< "$out" || fail "no row for the round trip"
