@@ -121,10 +121,11 @@ def nonsense(alice):
     refused("a verb that is a script", alice.post("%3Cscript%3E", {}), 404)
     refused("root's verb", alice.post("node-run", {"name": "n1", "command": "id"}), 404)
     refused("a long cookie", alice.send("GET", "/api/v1/status", headers={"Cookie": "a" * 20000}), 400)
-    try:  # the one that gets no sentence: libwebsockets hangs up
-        check("a long header", alice.send("GET", "/api/v1/status", headers={"Cookie": "a" * 50000})[0] >= 400)
-    except OSError:
-        pass
+    for name in ("Cookie", "X-Long"):
+        try:  # the one that gets no sentence: libwebsockets hangs up
+            check(f"a long header {name}", alice.send("GET", "/api/v1/status", headers={name: "a" * 50000})[0] >= 400)
+        except OSError:
+            pass
 
 
 def huge(alice):
