@@ -191,8 +191,7 @@ static bool caught_by_file(int number, char **files, int count, double start)
 	for (i = 0; i < count; i++) {
 		if (plan_read(&sim.plan, files[i], error, sizeof(error)) || sim.plan.mutant != number)
 			continue;
-		sim_run();
-		if (!sim.failed)
+		if (!sim_scenario_catches(files[i]))
 			continue;
 		printf("mutant %2d caught by %s (%.1f s): %s\n", number, files[i],
 		       sim_clock_s() - start, sim.why);

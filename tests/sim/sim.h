@@ -753,6 +753,7 @@ void sim_quarantine_trace(const struct core_state *st, const struct core_trace *
 /* shrink.c, mutants.c */
 int sim_shrink(uint64_t seed, const char *path);
 int sim_scenario(const char *path);
+bool sim_scenario_catches(const char *path); /* the planted bug of sim.plan, read from path; sim.why says how */
 int sim_mutants_run(int only, uint64_t seeds, char **files, int count);
 /* True if the planted bug is on now: in the shipped code there is none. */
 bool sim_mutant_set(int number);
