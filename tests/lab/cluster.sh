@@ -32,8 +32,8 @@ guest_writes() {  # the stamper at address $1 has a newer stamp on its disk than
 	local was now
 	was=$(guest_says "$1" stamp) && sleep 1 && now=$(guest_says "$1" stamp) && [[ $was == stamp* && $now == stamp* && $now != "$was" ]]
 }
-stamper_create() {  # stamper_create NAME ADDRESS [OPTION...]: a VM of the test guest, on vol1
-	ctl n1 vm create "$1" --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk "vol1/$1.img,size=16M" --net vmbr0 \
+stamper_create() {  # stamper_create NAME ADDRESS [OPTION...]: a VM of the test guest, on $VOLUME or vol1
+	ctl n1 vm create "$1" --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk "${VOLUME:-vol1}/$1.img,size=16M" --net vmbr0 \
 		--append "console=ttyS0 quiet hf.ip=$2/24 hf.size_mib=16 hf.ram_mib=4 hf.interval_ms=200" "${@:3}" || fail "vm create"
 }
 # cluster_cut "FROM..." "TO...": the cluster's switch drops what the first nodes send to the others; cluster_heal ends all of it

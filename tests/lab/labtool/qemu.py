@@ -59,6 +59,7 @@ def command(lab, state, machine, without=""):
                        "random.trust_cpu=on nowatchdog audit=0 "
                        f"{accel.kernel_options(state['accel'], state.get('tsc_khz'))} "
                        f"lab.root={root_name} lab.node={machine} lab.host={net_host(machine)}"
+                       + (" lab.keep-root" if state.get("keep_root") and not san else "")
                        + (f" lab.layer={layer_name} systemd.show_status=yes" if layer else ""),
             "-device", "virtio-rng-pci",
             "-chardev", f"socket,id=con,path={lab.sock}/{machine}.con,server=on,wait=off,"
