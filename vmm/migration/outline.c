@@ -16,9 +16,10 @@
 
 void vmm_outline_add(struct vmm_outline *o, const void *bytes, size_t len_bytes)
 {
+	o->lost |= len_bytes > MAX_BYTES - o->len;
 	if (!o->lost && o->len + len_bytes > o->cap) {
 		size_t cap = 2 * (o->len + len_bytes);
-		uint8_t *more = o->len + len_bytes <= MAX_BYTES ? realloc(o->bytes, cap) : NULL;
+		uint8_t *more = realloc(o->bytes, cap);
 
 		o->lost = !more;
 		o->bytes = more ? more : o->bytes;
