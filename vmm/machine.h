@@ -105,6 +105,7 @@ struct vmm_machine {
 	struct vmm_message messages[VMM_IRQFDS_MAX]; /* that the kernel sends */
 	struct vmm_ahci ahci; /* with a CD */
 	uint8_t *ahci_buffer; /* malloc'ed */
+	struct vmm_blk *scsi_cdrom; /* instead; malloc'ed */
 	struct vmm_flash flash; /* with a UEFI whose variables are kept */
 	struct vmm_nvram *nvram;
 	struct vmm_tty *serial_tty;

@@ -458,6 +458,13 @@ static int cdrom_new(struct vmm *vm, unsigned disk, char **ret_error)
 {
 	struct vmm_machine *m = vm->machine;
 
+	if (vm->config->scsi_cdrom) {
+		m->scsi_cdrom = calloc(1, sizeof(*m->scsi_cdrom));
+		if (!m->scsi_cdrom)
+			return vmm_error(ret_error, ENOMEM, "disk %u: out of memory", disk);
+		vmm_blk_cdrom_init(m->scsi_cdrom, &vm->host, "cdrom0", vm->disks[disk]);
+		return virtio_add(vm, &m->scsi_cdrom->virtio, ret_error);
+	}
 	m->ahci_buffer = aligned_alloc(VMM_PAGE_SIZE, VMM_AHCI_PIECE);
 	if (!m->ahci_buffer)
 		return vmm_error(ret_error, ENOMEM, "disk %u: out of memory", disk);
@@ -469,14 +476,15 @@ static int cdrom_new(struct vmm *vm, unsigned disk, char **ret_error)
 static int boot_order_set(struct vmm *vm, char **ret_error)
 {
 	struct vmm_machine *m = vm->machine;
-	struct vmm_boot_order order = { .disk = m->blks[0] ? slot_of(&m->pci, &m->blks[0]->virtio.pci) : 0, .scsi = vm->config->scsi };
+	struct vmm_boot_order order = { .disk = m->blks[0] ? slot_of(&m->pci, &m->blks[0]->virtio.pci) : 0, .scsi = vm->config->scsi,
+					.scsi_cdrom = m->scsi_cdrom != NULL };
 	int r = 0;
 
 	if (vm->config->netboot && m->n_nics)
 		order.net = slot_of(&m->pci, &m->nics[0]->net.virtio.pci);
 	for (unsigned i = 0; i < vm->n_disks; i++)
 		if (vm->config->disks[i].first)
-			order.cdrom = slot_of(&m->pci, &m->ahci.pci);
+			order.cdrom = slot_of(&m->pci, m->scsi_cdrom ? &m->scsi_cdrom->virtio.pci : &m->ahci.pci);
 	if (order.net || order.cdrom)
 		r = vmm_firmware_boot_order(&m->fwcfg, &m->firmware, order);
 	if (r == 0 && vm->config->net_rom[0])
@@ -594,6 +602,7 @@ void vmm_devices_free(struct vmm *vm)
 		close(m->watchdog_fd);
 	vmm_nvram_free(m->nvram);
 	free(m->ahci_buffer);
+	free(m->scsi_cdrom);
 	cl_meters_free(m->meters);
 	free(m);
 	vm->machine = NULL;

@@ -517,6 +517,7 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 					     "video_rom",
 					     "netboot",
 					     "scsi",
+					     "scsi_cdrom",
 					     "net_rom",
 					     "vars",
 					     "kernel",
@@ -582,6 +583,8 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 		e = netboot_get(r, c);
 	if (e == 0)
 		e = bool_get(r, "scsi", &c->scsi);
+	if (e == 0)
+		e = bool_get(r, "scsi_cdrom", &c->scsi_cdrom);
 	if (e == 0)
 		e = bool_get(r, "panic", &c->panic);
 	if (e == 0)

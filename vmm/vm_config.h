@@ -72,6 +72,7 @@ struct vmm_config {
 	uint64_t stopped_since_ms; /* --restore: CLOCK_MONOTONIC before which it cannot have stopped; 0: unknown */
 	bool paused;
 	bool scsi;  /* its disks are on virtio-scsi, not virtio-blk */
+	bool scsi_cdrom; /* ... and its CD is, not on AHCI */
 	bool agent; /* a port for the guest's agent */
 	bool balloon; /* the guest has one */
 	unsigned paged_mib; /* so much of memory_mib lies in a file in paging_dir until its guest needs less */

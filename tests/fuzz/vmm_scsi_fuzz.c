@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Any command to a disk on virtio-scsi.  Each is answered, and the disk is asked only for whole blocks that it has, in the guest's buffer.
+ * Any command to a disk or CD on virtio-scsi.  Each is answered, and the disk is asked only for whole blocks that it has, in the guest's buffer.
  *
  * fuzz-sources: vmm/mem.c vmm/bus.c vmm/devices vmm/disks/changes.c vmm/display/screen.c common/cl_wire.c
  */
@@ -20,6 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	len_bytes = data[1] | (uint32_t)data[2] << 8;
 	scsi_new(data[0] & 1 ? 4096 : 512, data[0] & 2, data[0] & 4);
+	scsi.cdrom = data[0] & 32;
 	memcpy(guest_ram + SCSI_DATA, data + 3 + 16, 24);
 	scsi_command(0, data + 3, data[0] & 8, len_bytes);
 	req = scsi_asked;
@@ -27,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		for (unsigned i = 0; i < req->n_iov; i++)
 			sum += req->iov[i].iov_len;
 		if (req->offset_bytes > SCSI_DISK_BYTES || req->len_bytes > SCSI_DISK_BYTES - req->offset_bytes ||
-		    (req->offset_bytes | req->len_bytes) % scsi_disk.align_bytes || sum > len_bytes ||
+		    (req->offset_bytes | req->len_bytes) % scsi_disk.align_bytes || sum > len_bytes + scsi.reqs[0].pad_bytes ||
 		    (req->op <= VMM_DISK_WRITE && sum != req->len_bytes) || (req->op == VMM_DISK_WRITE && scsi_disk.readonly))
 			abort();
 		scsi_answer(data[0] & 16 ? -5 : 0);

@@ -143,7 +143,7 @@ int vmm_firmware_boot_order(struct vmm_fwcfg *f, struct vmm_firmware_data *data,
 		unsigned slot;
 		const char *device, *below;
 	} paths[] = { { order.net, "ethernet", "ethernet-phy@0" },
-		      { order.cdrom, "pci8086,2922", "drive@0/disk@0" },
+		      { order.cdrom, order.scsi_cdrom ? "scsi" : "pci8086,2922", order.scsi_cdrom ? "channel@0/disk@0,0" : "drive@0/disk@0" },
 		      { order.disk, "scsi", order.scsi ? "channel@0/disk@0,0" : "disk@0,0" } };
 	size_t n = 0;
 

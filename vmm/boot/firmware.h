@@ -40,7 +40,7 @@ int vmm_firmware_files(struct vmm_fwcfg *f, struct vmm_firmware_data *data, cons
 /* PCI slots, in the order in which they are tried; 0: it is not named, so it comes after those that are. */
 struct vmm_boot_order {
 	unsigned net, cdrom, disk;
-	bool scsi; /* the disk is behind a controller */
+	bool scsi, scsi_cdrom; /* the disk, the CD is behind virtio-scsi */
 };
 
 /* 0 or -ENOSPC, as the next. */

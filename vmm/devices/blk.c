@@ -73,6 +73,7 @@ static bool start(struct vmm_blk_req *req)
 	req->disk.len_bytes = 0;
 	req->disk.durable = false;
 	req->disk.offset_bytes = 0;
+	req->pad_bytes = 0;
 	if (!blk->protocol->start(req))
 		return false;
 	r = blk->disk->ops->submit(blk->disk, &req->disk);
@@ -211,6 +212,7 @@ void vmm_blk_setup(struct vmm_blk *blk, const struct vmm_host *host, const char 
 	blk->queue = protocol->queue;
 	blk->disk = disk;
 	blk->n_busy = 0;
+	blk->cdrom = false;
 	for (unsigned i = 0; i < VMM_BLK_QUEUE_SIZE; i++) {
 		blk->reqs[i].busy = false;
 		blk->reqs[i].blk = blk;

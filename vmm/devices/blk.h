@@ -24,7 +24,8 @@ struct vmm_blk_req {
 	struct vmm_blk *blk;
 	bool busy;
 	struct vmm_chain chain;
-	struct iovec iov[VMM_CHAIN_SEGS_MAX];
+	struct iovec iov[VMM_CHAIN_SEGS_MAX + 2];
+	uint32_t pad_bytes; /* of disk.len_bytes, which the guest has not asked for */
 };
 
 struct vmm_blk {
@@ -41,6 +42,8 @@ struct vmm_blk {
 	unsigned n_busy;
 	bool wants_idle; /* SCSI: the queue is run again when no request is left */
 	bool resized;	 /* SCSI: the guest is still to be told */
+	bool cdrom;	 /* SCSI: it is a CD drive */
+	uint8_t pad[VMM_BLK_BLOCK_MAX / 2]; /* ... for the half of a disk's block that is not asked for */
 	struct vmm_blk_req reqs[VMM_BLK_QUEUE_SIZE];
 	struct vmm_changes changes;
 };
@@ -49,6 +52,8 @@ struct vmm_blk {
 void vmm_blk_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name,
 		  struct vmm_disk *disk, const uint64_t *generation);
 void vmm_blk_scsi_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name, struct vmm_disk *disk);
+/* The same controller with a CD drive; disk is read-only, and may have its size later. */
+void vmm_blk_cdrom_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name, struct vmm_disk *disk);
 
 /* Has its queue of requests run. */
 static inline void vmm_blk_kick(struct vmm_blk *blk)

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "vmm/devices/cdrom.h"
 #include "vmm/devices/scsi_disk.h"
 
 #define TYPE_SCSI 8u
@@ -23,6 +24,7 @@ enum response { S_OK = 0, S_OVERRUN = 1, S_BAD_TARGET = 3 };
 #define CHECK_CONDITION 2u
 #define CONTROL_TMF	0u
 #define EVENT_CHANGE	3u
+#define REPORT_LUNS	0xa0u
 #define CAPACITY_CHANGED 0x092au /* as the event has it: the code first */
 
 /* Little-endian, as this host is. */
@@ -66,7 +68,7 @@ static void reply(struct vmm_blk_req *req, enum response response, uint32_t sens
 static void finish(struct vmm_blk_req *req, int res)
 {
 	const enum vmm_disk_op op = req->disk.op;
-	const uint32_t len = (uint32_t)req->disk.len_bytes;
+	const uint32_t len = (uint32_t)req->disk.len_bytes - req->pad_bytes;
 
 	if (res < 0)
 		reply(req, S_OK, op == VMM_DISK_READ ? VMM_SCSI_READ_ERROR : VMM_SCSI_WRITE_ERROR, 0, 0);
@@ -79,6 +81,28 @@ static void finish(struct vmm_blk_req *req, int res)
 static bool is_ours(const uint8_t lun[LUN_BYTES])
 {
 	return lun[0] == 1 && lun[1] == 0 && (lun[2] & ~0x40) == 0 && lun[3] == 0;
+}
+
+/* A disk with blocks of 4096 bytes has two of the CD's in each. */
+static void cdrom_pad(struct vmm_blk_req *req)
+{
+	const struct iovec pad = { req->blk->pad, VMM_CDROM_BLOCK };
+	struct vmm_disk_req *d = &req->disk;
+	const uint64_t end = d->offset_bytes + d->len_bytes;
+
+	if (req->blk->disk->align_bytes <= VMM_CDROM_BLOCK)
+		return;
+	if (d->offset_bytes % VMM_BLK_BLOCK_MAX) {
+		memmove(req->iov + 1, req->iov, d->n_iov++ * sizeof(*req->iov));
+		req->iov[0] = pad;
+		d->offset_bytes -= VMM_CDROM_BLOCK;
+		req->pad_bytes += VMM_CDROM_BLOCK;
+	}
+	if (end % VMM_BLK_BLOCK_MAX) {
+		req->iov[d->n_iov++] = pad;
+		req->pad_bytes += VMM_CDROM_BLOCK;
+	}
+	d->len_bytes += req->pad_bytes;
 }
 
 static bool io_start(struct vmm_blk_req *req, const struct vmm_scsi_answer *a)
@@ -96,7 +120,23 @@ static bool io_start(struct vmm_blk_req *req, const struct vmm_scsi_answer *a)
 		return false;
 	}
 	vmm_blk_data(req, in, in ? sizeof(struct reply) : REQUEST_BYTES, a->len_bytes);
+	if (req->blk->cdrom)
+		cdrom_pad(req);
 	return true;
+}
+
+/* Errors come with their sense, so the drive remembers nothing. */
+static void cdrom_answer(const struct vmm_disk *disk, const uint8_t *cdb, struct vmm_scsi_answer *a)
+{
+	struct vmm_cdrom drive = { .blocks = (uint32_t)(disk->size_bytes / VMM_CDROM_BLOCK) };
+	struct vmm_cdrom_answer said;
+
+	_Static_assert(sizeof(said.reply) == sizeof(a->data), "one is copied to the other");
+	(void)vmm_cdrom_command(&drive, cdb, &said);
+	*a = (struct vmm_scsi_answer){ .sense = drive.sense, .io = said.blocks != 0, .op = VMM_DISK_READ,
+				       .offset_bytes = (uint64_t)said.first * VMM_CDROM_BLOCK,
+				       .len_bytes = said.blocks ? (uint64_t)said.blocks * VMM_CDROM_BLOCK : said.reply_bytes };
+	memcpy(a->data, said.reply, sizeof(a->data));
 }
 
 static bool start(struct vmm_blk_req *req)
@@ -115,7 +155,10 @@ static bool start(struct vmm_blk_req *req)
 	}
 	vmm_chain_read(&req->chain, CDB_AT, command.cdb, sizeof(command.cdb));
 	vmm_chain_read(&req->chain, REQUEST_BYTES, command.parameters, sizeof(command.parameters));
-	vmm_scsi_disk_answer(&disk, &command, &a);
+	if (blk->cdrom && command.cdb[0] != REPORT_LUNS)
+		cdrom_answer(blk->disk, command.cdb, &a);
+	else
+		vmm_scsi_disk_answer(&disk, &command, &a);
 	if (a.sense)
 		reply(req, S_OK, a.sense, 0, 0);
 	else if (a.io)
@@ -202,4 +245,10 @@ static const struct vmm_blk_protocol protocol = {
 void vmm_blk_scsi_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name, struct vmm_disk *disk)
 {
 	vmm_blk_setup(blk, host, name, &protocol, disk);
+}
+
+void vmm_blk_cdrom_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name, struct vmm_disk *disk)
+{
+	vmm_blk_scsi_init(blk, host, name, disk);
+	blk->cdrom = true;
 }

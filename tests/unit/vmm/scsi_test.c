@@ -134,5 +134,27 @@ static void grows(void)
 	DATA_IS(0, "\xff\xff\xff\xff");
 }
 
+static void is_a_cd_drive(void)
+{
+	scsi_new(4096, true, false);
+	scsi.cdrom = true;
+	IN(96, 0x12, 0, 0, 0, 96);
+	DATA_IS(0, "\5\x80");
+	IN(8, 0x25);
+	DATA_IS(0, "\0\0\1\xff\0\0\x08\0");
+	IN(16, 0xa0, 0, 0, 0, 0, 0, 0, 0, 0, 16);
+	DATA_IS(0, "\0\0\0\x08");
+	IN(4096, 0x28, 0, 0, 0, 0, 3, 0, 0, 2); /* halves of two of the disk's blocks */
+	CU_ASSERT_PTR_NOT_NULL_FATAL(scsi_asked);
+	CU_ASSERT(scsi_asked->offset_bytes == 4096 && scsi_asked->len_bytes == 8192 && scsi_asked->n_iov == 3);
+	CU_ASSERT(scsi_asked->iov[1].iov_base == guest_ram + SCSI_DATA && scsi_asked->iov[1].iov_len == 4096);
+	scsi_answer(0);
+	CU_ASSERT(sense() == 0 && residual() == 0);
+	IN(4096, 0x28, 0, 0, 0, 1, 0xff, 0, 0, 2);
+	CU_ASSERT_EQUAL(sense(), VMM_SCSI_OUT_OF_RANGE);
+	OUT(2048, 0x2a, 0, 0, 0, 0, 0, 0, 0, 1);
+	CU_ASSERT_EQUAL(sense(), VMM_SCSI_BAD_OPCODE);
+}
+
 UNIT_MAIN("scsi", { "says what it is", says_what_it_is }, { "reads and writes", reads_and_writes }, { "unmaps", unmaps },
-	  { "an abort waits for the disk", an_abort_waits_for_the_disk }, { "grows", grows })
+	  { "an abort waits for the disk", an_abort_waits_for_the_disk }, { "grows", grows }, { "is a CD drive", is_a_cd_drive })
