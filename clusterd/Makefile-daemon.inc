@@ -52,7 +52,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/requests/dispatch.c %D%/requests/request_balance.c %D%/requests/request.c %D%/requests/request_address.c %D%/requests/request.h %D%/requests/request_config.c \
 	%D%/requests/request_fence.c %D%/requests/request_keys.c %D%/requests/request_meters.c %D%/requests/request_notify.c \
 	%D%/requests/request_plan.c %D%/requests/request_resource.c %D%/requests/request_scratch.c \
-	%D%/requests/scratch.h %D%/requests/request_validate.c %D%/requests/request_clone.c %D%/requests/request_firmware.c %D%/requests/machine_changes.c %D%/requests/request_machine.c %D%/requests/request_vm.c \
+	%D%/requests/scratch.h %D%/requests/request_validate.c %D%/requests/request_clone.c %D%/requests/request_transfer.c %D%/requests/request_firmware.c %D%/requests/machine_changes.c %D%/requests/request_machine.c %D%/requests/request_vm.c \
 	%D%/requests/audit.c %D%/requests/door.c %D%/requests/verb_class.c %D%/requests/verb_class.h \
 	%D%/requests/request_agent.c %D%/requests/request_run.c %D%/requests/request_unchanged.c %D%/requests/request_wait.c %D%/requests/request_witness.c \
 	%D%/requests/request_volume_state.c %D%/requests/verb_table.h %D%/requests/view.c %D%/requests/view.h
@@ -99,6 +99,7 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/backup.c %D%/ctl/balance.c %D%/ctl/call.c %D%/ctl/display.c %D%/ctl/fence.c %D%/ctl/here.c %D%/ctl/notify.c %D%/ctl/quiet.c %D%/ctl/resource.c %D%/ctl/restore_resources.c %D%/ctl/scrape.c \
 	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c \
 	%D%/ctl/image_nbd.h %D%/ctl/image_nbd.c %D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vm_backup_folder.c \
+	%D%/ctl/transfer.h %D%/ctl/transfer_line.c %D%/ctl/transfer_receive.c %D%/ctl/transfer_send.c \
 	%D%/ctl/ovf.h %D%/ctl/ovf.c %D%/ctl/convert.c %D%/ctl/vm_export.c %D%/ctl/vm_import.c %D%/ctl/vm_seed.c
 clusterd_ctl_clusterctl_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(JANSSON_CFLAGS) $(NBD_CFLAGS)
 clusterd_ctl_clusterctl_LDADD = libclusterctl.a libclusterd_io.a libclusterd_core.a $(COMMON_LIBS) $(QB_LIBS)

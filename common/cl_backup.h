@@ -11,6 +11,9 @@
 #define CL_BACKUP_DATA_MAX   (512u << 10)
 #define CL_BACKUP_ERROR_MAX  255u
 #define CL_BACKUP_FINISH     'F' /* the one byte that the reader sends, after READY */
+/* A move to another cluster (docs/formats/vm-transfer.md) has these instead, after END. */
+#define CL_BACKUP_COMMIT     'C'
+#define CL_BACKUP_ABORT	     'A'
 
 enum cl_backup_kind {
 	CL_BACKUP_DATA = 1, /* len_bytes of the disk follow; they replace what came before for that range */

@@ -71,6 +71,15 @@ static int data_open(struct csv_vol *v, char *error)
 	return 0;
 }
 
+static int files_open(struct csv_vol *v, char *error)
+{
+	int rc = csvd_disks_adopt(v, error);
+
+	if (!rc)
+		rc = csv_front_mount(v, error);
+	return rc ? rc : csv_link_start(v);
+}
+
 static struct csv_vol *vol_new(struct csvd *d, const struct csv_attach *a)
 {
 	struct csv_vol *v = calloc(1, sizeof(*v));
@@ -93,6 +102,8 @@ static struct csv_vol *vol_new(struct csvd *d, const struct csv_attach *a)
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	pthread_cond_init(&v->cond, &attr);
 	csv_state_init(&v->state, cl_now_ms());
+	v->state.raw = a->raw_bytes != 0;
+	(void)csv_state_input(&v->state, CSV_IN_OWNER, 0, 0, NULL, cl_now_ms());
 	return v;
 }
 
@@ -187,22 +198,19 @@ int csvd_attach(struct csvd *d, const struct csv_attach *a, char *error)
 		free(v);
 		return rc;
 	}
-	rc = backing_find(v, error);
+	v->backing = (struct csv_map_backing){v->via, 0, a->raw_bytes};
+	rc = v->state.raw ? 0 : backing_find(v, error);
 	if (!rc)
 		rc = csv_paths_open(v, a->paths, error);
 	if (!rc)
 		rc = data_open(v, error);
-	if (rc)
-		goto fail;
-	rc = csvd_disks_adopt(v, error);
-	if (!rc)
-		rc = csv_front_mount(v, error);
-	if (!rc)
-		rc = csv_link_start(v);
+	if (!rc && !v->state.raw)
+		rc = files_open(v, error);
 	if (rc)
 		goto fail;
 	change_end(d, v, true);
-	csv_space_start(v);
+	if (!v->state.raw)
+		csv_space_start(v);
 	cl_notice("volume %s: attached, %s", v->name, v->device);
 	return 0;
 fail:
@@ -314,7 +322,8 @@ int csvd_detach(struct csv_vol *v, bool force, char *error)
 		pthread_mutex_unlock(&v->admin);
 		return 0;
 	}
-	csv_link_stop(v);
+	if (!v->state.raw)
+		csv_link_stop(v);
 	if (v->mounted)
 		(void)csv_front_umount(v, true);
 	close(v->data_fd);

@@ -164,7 +164,8 @@ static int do_attach(struct request *r)
 	struct csv_attach a = {.volume = text_of(r, "volume"),
 			       .uuid = text_of(r, "uuid"),
 			       .device = text_of(r, "device"),
-			       .paths = flag_of(r, "paths")};
+			       .paths = flag_of(r, "paths"),
+			       .raw_bytes = json_object_get(r->msg, "raw") ? number_of(r, "raw") : 0};
 	const char *key = text_of(r, "prkey");
 	bool known;
 
@@ -464,12 +465,12 @@ static int do_file_whose(struct request *r)
 {
 	struct csv_vol *v = vol_of(r);
 	const char *path = text_of(r, "path");
-	struct csv_xrecord record;
+	struct csv_xrecord record = {0};
 	int rc;
 
 	if (!v || r->error[0])
 		return v ? -EINVAL : -ENODEV;
-	rc = csv_file_whose(v, path, WHOSE_MS, &record, r->error);
+	rc = v->state.raw ? 0 : csv_file_whose(v, path, WHOSE_MS, &record, r->error);
 	if (!rc)
 		r->result = json_pack("{s:s,s:I,s:i}", "vm", record.vm, "generation",
 				      (json_int_t)record.generation, "block", (int)csvd_block_bytes(v));

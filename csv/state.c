@@ -35,6 +35,10 @@ static enum csv_state work_out(const struct csv_volume_state *s, const char **re
 		*ret_reason = s->lost[0] ? s->lost : "this node may not write to the volume";
 		return CSV_STATE_DOWN;
 	}
+	if (s->raw) {
+		*ret_reason = "pass-through";
+		return CSV_STATE_DIRECT;
+	}
 	if (s->releasing) {
 		*ret_reason = "this node gives the volume up";
 		return CSV_STATE_DRAINING;

@@ -55,6 +55,7 @@ struct csv_volume_state {
 	char reason[CSV_REASON_MAX];
 	uint64_t since_ms;
 	/* the facts */
+	bool raw; /* a pass-through LUN */
 	uint32_t owner;
 	uint64_t term;
 	bool connected;

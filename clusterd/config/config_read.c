@@ -243,7 +243,7 @@ static void volumes_read(struct reading *r, const json_t *volumes)
 		snprintf(base, sizeof(base), "volumes[%zu]", i);
 		memset(v, 0, sizeof(*v));
 		st->volume_count = (uint16_t)(i + 1);
-		if (!members_known(r, volume, base, " name uuid lun size "))
+		if (!members_known(r, volume, base, " name uuid lun size pass_through "))
 			continue;
 		name = name_get(r, volume, base, "name");
 		uuid_get(r, volume, base, uuid);

@@ -142,9 +142,9 @@ json_t *cd_config_write(const struct core_state *st)
 
 		if (v->state != CORE_VOLUME_UNUSED)
 			json_array_append_new(volumes,
-					      json_pack("{s:s s:o s:s s:I}", "name", v->name, "uuid",
+					      json_pack("{s:s s:o s:s s:I s:o*}", "name", v->name, "uuid",
 							uuid_json(v->uuid), "lun", v->lun, "size",
-							(json_int_t)v->size_bytes));
+							(json_int_t)v->size_bytes, "pass_through", v->raw ? json_true() : NULL));
 	}
 	for (i = 0; i < st->vm_count; i++)
 		if (st->vms[i].state != CORE_VM_UNUSED && st->vms[i].state != CORE_VM_DELETING)

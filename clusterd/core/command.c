@@ -314,10 +314,14 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		}
 		break;
 	case CORE_CMD_VOLUME_ADD:
-		/* From CORE_LEVEL_RESTORE on: nobody sets it before. */
-		if (tail_begin(c, cmd->adopt)) {
+		/* From CORE_LEVEL_RESTORE and CORE_LEVEL_RAW on: nobody sets them before. */
+		if (tail_begin(c, cmd->adopt || cmd->raw)) {
 			code_bool(c, &cmd->adopt);
-			tail_end(c, cmd->adopt);
+			if (tail_begin(c, cmd->raw)) {
+				code_bool(c, &cmd->raw);
+				tail_end(c, cmd->raw);
+			}
+			tail_end(c, cmd->adopt != cmd->raw);
 		}
 		break;
 	case CORE_CMD_NODE_ADD:
@@ -396,6 +400,19 @@ static void code_command(struct coder *c, struct core_command *cmd)
 			tail_end(c, cmd->keep);
 		}
 		break;
+	case CORE_CMD_VM_EXPECT:
+		code_nets(c, &cmd->vm);
+		core_transfer_code(c, cmd);
+		break;
+	case CORE_CMD_VM_WHOLE:
+		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
+		code_bool(c, &cmd->look);
+		break;
+	case CORE_CMD_VM_LEAVE:
+		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
+		code_u64(c, &cmd->generation);
+		break;
+	case CORE_CMD_VM_CLAIM:
 	case CORE_CMD_CHECKPOINT_APPLY:
 	case CORE_CMD_CHECKPOINT_DELETE:
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));

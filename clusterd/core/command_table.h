@@ -75,3 +75,7 @@ CORE_VERB(CHECKPOINT_CREATE, "vm-checkpoint-create", CORE_HAS_NAME | CORE_HAS_TA
 CORE_VERB(CHECKPOINT_APPLY, "vm-checkpoint-apply", CORE_HAS_NAME | CORE_HAS_TARGET, .vm = core_op_checkpoint_apply)
 CORE_VERB(CHECKPOINT_DELETE, "vm-checkpoint-delete", CORE_HAS_NAME | CORE_HAS_TARGET, .vm = core_op_checkpoint_delete)
 CORE_VERB(VM_UPDATE, "vm-update", CORE_HAS_NAME, .vm = core_op_vm_update)
+CORE_VERB(VM_EXPECT, "vm-expect", CORE_HAS_TARGET | CORE_HAS_VM | CORE_HAS_POLICY, .run = core_op_vm_expect)
+CORE_VERB(VM_WHOLE, "vm-whole", CORE_HAS_NAME, .vm = core_op_vm_whole)
+CORE_VERB(VM_LEAVE, "vm-leave", CORE_HAS_NAME | CORE_HAS_TARGET, .vm = core_op_vm_leave)
+CORE_VERB(VM_CLAIM, "vm-claim", CORE_HAS_NAME, .vm = core_op_vm_claim)

@@ -315,7 +315,11 @@ enum core_command_kind {
 	CORE_CMD_CHECKPOINT_DELETE, /* name, uuid, target */
 	CORE_CMD_DISK_MOVE,	 /* name, uuid, disk; volume_names[0], vm.disks[0].path: where to; keep: its old file stays; mbps: at most, or 0; from CORE_LEVEL_MACHINE on */
 	CORE_CMD_VM_UPDATE,	 /* name; from CORE_LEVEL_UPDATE on */
-	CORE_CMD_LAST = CORE_CMD_VM_UPDATE,
+	CORE_CMD_VM_EXPECT,	 /* vm, policy, guest, cpu, generation; target: the other cluster; this and the next three from CORE_LEVEL_TRANSFER on */
+	CORE_CMD_VM_WHOLE,	 /* name, uuid; look: only whether a node can take it */
+	CORE_CMD_VM_LEAVE,	 /* name, uuid, generation; target: the other cluster */
+	CORE_CMD_VM_CLAIM,	 /* name, uuid */
+	CORE_CMD_LAST = CORE_CMD_VM_CLAIM,
 	/* what daemons tell each other; never from an operator */
 	CORE_CMD_MEMBERS = 64,	 /* members, alive, serving */
 	CORE_CMD_HELLO,		 /* node: boot id, memory, cpus, report of what runs */
@@ -437,7 +441,9 @@ struct core_command {
 	struct core_service_config service;
 	struct core_uneven uneven;
 	bool adopt; /* VM_CREATE: disks that are there already are its own; VOLUME_ADD: so is the volume */
-	bool look;  /* VOLUME_GROW: nothing is changed */
+	struct core_guest guest;
+	bool raw;   /* VOLUME_ADD: pass-through */
+	bool look;  /* VOLUME_GROW, VM_WHOLE: nothing is changed */
 	bool stopped; /* SERVICE_ADD: it is not started */
 	bool keep;  /* VM_DELETE: its disks stay, as files of nobody; from CORE_LEVEL_CAUSES on.  CHECKPOINT_CREATE: memory is kept, too */
 	uint8_t set_count;

@@ -33,7 +33,7 @@ uint16_t core_volume_named(const struct core_state *st, const char *name);
 static inline struct core_cause core_cause(enum core_reason why, uint8_t node, uint64_t n1,
 					   uint64_t n2)
 {
-	return (struct core_cause){ .reason = (uint8_t)why, .node = node, .n1 = n1, .n2 = n2 };
+	return (struct core_cause){ .reason = (uint16_t)why, .node = node, .n1 = n1, .n2 = n2 };
 }
 
 /*
@@ -315,6 +315,27 @@ void core_migrate_node_over(struct core_state *st, struct core_vm *vm, const str
 void core_op_vm_update(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
 void core_update_reconcile(struct core_state *st, struct core_vm *vm);
 void core_update_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result);
+
+/* pass_through.c */
+bool core_volume_raw(const struct core_state *st, uint16_t volume); /* or CORE_NONE */
+/* disk is to be on that volume, of a VM whose first disk is on first_volume. */
+void core_raw_disk_check(const struct core_state *st, const char *vm, uint16_t volume, const struct core_disk *disk, uint16_t first_volume,
+			 struct core_answer *ans);
+/* Unless ans has an error already: refuses if that volume, or any of the VM, is one, "which" what. */
+void core_raw_refuse(const struct core_state *st, const char *vm, uint16_t volume, const char *what, struct core_answer *ans);
+void core_raw_refuse_any(const struct core_state *st, const struct core_vm *vm, const char *what, struct core_answer *ans);
+
+/* transfer.c */
+void core_op_vm_expect(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);
+void core_op_vm_whole(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
+void core_op_vm_leave(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
+void core_op_vm_claim(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
+/* Refuses a VM that comes from another cluster, or has left for one. */
+void core_transfer_check(const struct core_vm *vm, struct core_answer *ans);
+struct core_cause core_transfer_cause(const struct core_vm *vm);
+/* What VM_EXPECT has beyond a new VM. */
+struct coder;
+void core_transfer_code(struct coder *c, struct core_command *cmd);
 
 /* balance.c */
 /* ans->err says whether the VM may move there now to balance the nodes, as cmd wants it. */

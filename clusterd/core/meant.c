@@ -10,7 +10,7 @@
  *
  *   node confirm-dead, remove, fence, leave   the node's incarnation
  *   vm delete, clone, move-disk, disk grow, limit, remove  the VM's UUID
- *   vm checkpoint apply, delete               the VM's UUID
+ *   vm checkpoint apply, delete; vm claim     the VM's UUID
  *
  * All other commands (start, stop, migrate, pause, resume) act on whatever has the name.  Nothing
  * is lost by that, and the next command undoes it.
@@ -44,6 +44,9 @@ void core_command_mean(const struct core_state *st, struct core_command *cmd)
 	case CORE_CMD_VM_CLONE:
 	case CORE_CMD_CHECKPOINT_APPLY:
 	case CORE_CMD_CHECKPOINT_DELETE:
+	case CORE_CMD_VM_WHOLE:
+	case CORE_CMD_VM_LEAVE:
+	case CORE_CMD_VM_CLAIM:
 		vm = core_vm_find(st, cmd->name, NULL);
 		if (vm)
 			memcpy(cmd->uuid, vm->config.uuid, sizeof(cmd->uuid));
@@ -79,6 +82,9 @@ void core_meant_check(const struct core_state *st, const struct core_command *cm
 	case CORE_CMD_VM_CLONE:
 	case CORE_CMD_CHECKPOINT_APPLY:
 	case CORE_CMD_CHECKPOINT_DELETE:
+	case CORE_CMD_VM_WHOLE:
+	case CORE_CMD_VM_LEAVE:
+	case CORE_CMD_VM_CLAIM:
 		vm = core_vm_find(st, cmd->name, NULL);
 		if (vm && memcmp(vm->config.uuid, cmd->uuid, sizeof(cmd->uuid)) != 0)
 			CORE_REFUSE(ans, ESTALE, "vm ", cmd->name,

@@ -15,6 +15,7 @@
 #include "clusterd/core/vm/memory.h"
 #include "clusterd/core/vm/machine.h"
 #include "clusterd/core/vm/policy.h"
+#include "clusterd/core/vm/transfer.h"
 #include "common/cl_cpu.h"
 #include "common/cl_types.h"
 
@@ -84,6 +85,8 @@
 #define CORE_LEVEL_PARTIAL    8u /* ... a proof on one LUN frees that volume, and the VMs that need no other */
 #define CORE_LEVEL_OUTLINES   8u /* ... a saved VM has an outline, so it runs before its memory is read */
 #define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
+#define CORE_LEVEL_RAW	      8u /* ... a LUN can be passed through to a VM */
+#define CORE_RAW_PATH	  "lun" /* the one disk of such a volume */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u
 #define CORE_EFFECTS_MAX  1024u
@@ -182,8 +185,8 @@ enum core_reason {
 
 /* A reason with what its text names: %n, %1 and %2. */
 struct core_cause {
-	uint8_t reason; /* enum core_reason */
-	uint8_t node;	/* node concerned, or 0 */
+	uint16_t reason; /* enum core_reason */
+	uint8_t node;	 /* node concerned, or 0 */
 	uint64_t n1, n2;
 	char text[CORE_CAUSE_MAX]; /* of a failure: what was said of it; "": nothing, or before the level */
 };
@@ -274,6 +277,7 @@ struct core_volume {
 	struct core_cause cause; /* of its state */
 	bool force;  /* add: overwrite what is there */
 	bool adopt;  /* add: it is there already, of a cluster that is gone; force: also with that one's keys */
+	bool raw;    /* pass-through: all of its LUN is one disk, and its owner has nothing to do; from CORE_LEVEL_RAW on */
 	bool fresh;  /* the next OWN follows a clean release */
 	bool undo;   /* RELEASING after a failed OWN, to be sure that it is not mounted */
 	bool remove; /* an operator takes it out: nobody owns it again, and no VM gets a disk there */
@@ -395,6 +399,16 @@ struct core_vm_config {
 	struct core_net nets[CORE_NETS_MAX];
 };
 
+/* The vmm's number of a disk: those in bays are behind the others. */
+static inline int core_disk_number(const struct core_vm_config *c, uint8_t index)
+{
+	int before = 0;
+
+	for (uint8_t i = 0; i < c->disk_count; i++)
+		before += !c->disks[i].bay;
+	return c->disks[index].bay ? before + c->disks[index].bay - 1 : index;
+}
+
 /* Whether a VM is where it is because it was moved there, by an operator or to balance the nodes. */
 enum core_sent {
 	CORE_SENT_NOT = 0,
@@ -463,6 +477,7 @@ struct core_vm {
 	struct core_attach attach;
 	struct core_layers layers; /* of its disks; from CORE_LEVEL_CHECKPOINTS on */
 	uint32_t reverts;	   /* how often a checkpoint was applied; from CORE_LEVEL_REVERTS on */
+	struct core_transfer transfer; /* from CORE_LEVEL_TRANSFER on */
 	struct core_vm_policy policy;
 	struct core_vm_config config;
 };

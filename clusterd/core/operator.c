@@ -294,6 +294,8 @@ static void op_volume_add(struct core_state *st, const struct core_command *cmd,
 		REFUSE(ans, EEXIST, "volume ", cmd->name, " already exists");
 	if (cmd->adopt && st->level < CORE_LEVEL_RESTORE)
 		REFUSE(ans, EOPNOTSUPP, "volume ", cmd->name, ": taken over as it is only from functional level 6 on");
+	if (cmd->raw && st->level < CORE_LEVEL_RAW)
+		REFUSE(ans, EOPNOTSUPP, "volume ", cmd->name, ": pass-through needs functional level 8: clusterctl cluster level --raise");
 	for (i = 0; i < st->volume_count; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED &&
 		    core_str_equal(st->volumes[i].lun, cmd->lun))
@@ -318,6 +320,7 @@ static void op_volume_add(struct core_state *st, const struct core_command *cmd,
 	memcpy(v->uuid, cmd->uuid, sizeof(v->uuid));
 	v->force = cmd->force;
 	v->adopt = cmd->adopt;
+	v->raw = cmd->raw;
 	core_volume_set(st, v, CORE_VOLUME_ADDING, core_cause(CORE_WHY_OPERATOR, 0, 0, 0));
 	v->job = core_job_new(st, cmd->kind, CORE_OBJECT_VOLUME, i, v->name);
 	ans->job = v->job;
@@ -326,7 +329,7 @@ static void op_volume_add(struct core_state *st, const struct core_command *cmd,
 static void op_volume_move(struct core_state *st, const struct core_command *cmd,
 			   struct core_answer *ans)
 {
-	uint16_t index;
+	uint16_t index = CORE_NONE;
 	struct core_volume *v = (struct core_volume *)core_volume_find(st, cmd->name, &index);
 	const struct core_node *n = core_node_find(st, cmd->target);
 

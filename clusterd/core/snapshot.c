@@ -33,10 +33,21 @@ static void code_limit16(struct coder *c, uint16_t *v, uint16_t max)
 	}
 }
 
+/* One byte; from 255 on, the rest is in a second one. */
+static void code_reason(struct coder *c, uint16_t *reason)
+{
+	uint8_t first = *reason < UINT8_MAX ? (uint8_t)*reason : UINT8_MAX, rest = (uint8_t)(*reason - first);
+
+	code_u8(c, &first);
+	if (first == UINT8_MAX)
+		code_limit8(c, &rest, CORE_WHY_COUNT - 1 - UINT8_MAX);
+	*reason = first == UINT8_MAX ? first + rest : first;
+}
+
 /* texts: the level has come from which on causes have one. */
 static void code_cause(struct coder *c, struct core_cause *cause, bool texts)
 {
-	code_limit8(c, &cause->reason, CORE_WHY_COUNT - 1);
+	code_reason(c, &cause->reason);
 	code_limit8(c, &cause->node, CL_NODES_MAX);
 	code_u64(c, &cause->n1);
 	code_u64(c, &cause->n2);
@@ -129,6 +140,8 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 	code_bool(c, &v->undo);
 	if (level >= CORE_LEVEL_RESTORE)
 		code_bool(c, &v->adopt);
+	if (level >= CORE_LEVEL_RAW)
+		code_bool(c, &v->raw);
 	CODE_STR(c, v->name);
 	code_bytes(c, v->uuid, sizeof(v->uuid));
 	CODE_STR(c, v->lun);
@@ -359,6 +372,10 @@ static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 		code_u32(c, &vm->reverts);
 	if (level >= CORE_LEVEL_LIVE_MERGE)
 		core_layers_more_code(c, &vm->layers);
+	if (level >= CORE_LEVEL_TRANSFER) {
+		code_limit8(c, &vm->transfer.step, CORE_TRANSFER_LEFT);
+		CODE_STR(c, vm->transfer.cluster);
+	}
 }
 
 static void code_effect(struct coder *c, struct core_effect *fx)

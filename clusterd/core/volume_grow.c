@@ -29,6 +29,8 @@ void core_op_volume_grow(struct core_state *st, const struct core_command *cmd, 
 	if (v->state != CORE_VOLUME_ACTIVE || v->remove)
 		REFUSE(ans, EBUSY, "volume ", v->name, " is ", v->remove ? "being removed" : core_volume_state_name(v->state),
 		       ": only an active volume can grow");
+	if (v->raw)
+		REFUSE(ans, EINVAL, "volume ", v->name, " is a pass-through LUN: remove it and add it again, which keeps its data");
 	if (!v->grow) {
 		v->grow = CORE_GROW_LOOK;
 		v->grown = 0;

@@ -256,14 +256,15 @@ static void volumes_take(struct ctl *ctl, const json_t *config, json_t *volumes,
 
 	json_array_foreach(json_object_get(config, "volumes"), i, volume) {
 		const char *name = ctl_text(volume, "name");
+		const bool raw = json_is_true(json_object_get(volume, "pass_through"));
 		char error[512];
 
 		if (has_name(volumes, name))
 			continue;
 		ctl_progress(ctl, "volume %s ...", name);
 		ctl_change_quiet(ctl,
-			   json_pack("{s:s s:s s:s s:s s:b}", "do", "volume-add", "name", name, "lun", ctl_text(volume, "lun"), "uuid",
-				     ctl_text(volume, "uuid"), "force", ctl->force),
+			   json_pack("{s:s s:s s:s s:s s:b s:b}", "do", "volume-add", "name", name, "lun", ctl_text(volume, "lun"), "uuid",
+				     raw ? "" : ctl_text(volume, "uuid"), "force", ctl->force, "pass_through", raw),
 			   error, sizeof(error));
 		if (error[0])
 			json_array_append_new(missing, json_sprintf("volume %s: %s", name, error));

@@ -38,14 +38,14 @@ struct ctl_command {
 /* The command line.  Strings are borrowed from argv. */
 struct ctl {
 	bool json, no_wait, force, drain, failback, live, quick, follow, tty, plan, raise;
-	bool import, keep_disks, paths, kill, http, watch, resume, display, full, facts, with_memory;
+	bool import, keep_disks, paths, kill, http, watch, resume, display, full, facts, with_memory, pass_through;
 	long timeout_s;
 	const char *address, *token, *name, *lun, *memory, *cpus, *kernel, *initrd, *append, *firmware, *cdrom, *boot, *to;
 	const char *token_ms, *since, *report, *scratch, *if_unchanged, *iops, *mbps, *passphrase_file, *command, *reboot;
 	const char *agent, *secret_file, *level, *off_time, *delay;
 	const char *with, *possible, *start_time, *stop_time, *monitor_time, *every, *after[CORE_AFTER_MAX];
 	unsigned n_after;
-	const char *sort, *volume, *cloud_init, *time, *limit;
+	const char *sort, *volume, *cloud_init, *time, *limit, *to_cluster;
 	const char *disks[CTL_DISKS_MAX], *nets[CTL_NETS_MAX];
 	const char *nodes[CL_NODES_MAX], *parameters[CTL_PARAMETERS_MAX];
 	unsigned n_disks, n_nets, n_nodes, n_parameters;
@@ -101,6 +101,8 @@ int ctl_vm_set(struct ctl *ctl);
 int ctl_vm_clone(struct ctl *ctl);
 int ctl_vm_export(struct ctl *ctl);
 int ctl_vm_backup(struct ctl *ctl);
+int ctl_vm_migrate(struct ctl *ctl);
+int ctl_vm_receive(struct ctl *ctl);
 /* --limit in 10^6 bytes a second, 0 without it; an exit code. */
 int ctl_limit_get(const struct ctl *ctl, uint32_t *ret_mbps);
 int ctl_vm_disk_grow(struct ctl *ctl);
@@ -167,6 +169,8 @@ int ctl_top(struct ctl *ctl);
 int ctl_validate(struct ctl *ctl);
 
 /* ---- validate_with.c ---- */
+/* It can be given to ssh as a host. */
+bool ctl_host_valid(const char *host);
 int ctl_validate_facts(struct ctl *ctl);
 /* Asks the hosts of --with; *ret_others is the request's "others".  An exit code. */
 int ctl_validate_others(struct ctl *ctl, json_t **ret_others);

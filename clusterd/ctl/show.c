@@ -92,7 +92,7 @@ void ctl_show_volumes(const json_t *volumes)
 		ctl_table_add(&table, "%s", size);
 		space_cells(&table, v);
 		ctl_table_add(&table, "%s", ctl_text(json_object_get(v, "local"), "state"));
-		ctl_table_add(&table, "%s", ctl_text(v, "lun"));
+		ctl_table_add(&table, "%s%s", ctl_text(v, "lun"), json_is_true(json_object_get(v, "pass_through")) ? " (pass-through)" : "");
 		ctl_table_add(&table, "%s", ctl_text(v, "reason"));
 	}
 	ctl_table_print(&table, stdout);

@@ -18,6 +18,11 @@
 #define FACTS_BYTES (1u << 18)
 #define HOST_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:_-"
 
+bool ctl_host_valid(const char *host)
+{
+	return host[0] && host[0] != '-' && strlen(host) < CL_NAME_MAX && !host[strspn(host, HOST_CHARS)];
+}
+
 int ctl_validate_facts(struct ctl *ctl)
 {
 	json_t *reply = NULL;
@@ -78,8 +83,7 @@ int ctl_validate_others(struct ctl *ctl, json_t **ret_others)
 	if (!list)
 		abort();
 	for (char *rest = list, *host; (host = strsep(&rest, ",")); hosts[n++] = host)
-		if (n == CL_ARRAY_LEN(hosts) || !host[0] || host[0] == '-' || strlen(host) >= CL_NAME_MAX ||
-		    host[strspn(host, HOST_CHARS)])
+		if (n == CL_ARRAY_LEN(hosts) || !ctl_host_valid(host))
 			return ctl_usage_error(ctl, "--with expects up to 15 host names or addresses, separated by commas");
 	*ret_others = json_object();
 	for (unsigned i = 0; i < n; i++) {

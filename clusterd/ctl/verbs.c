@@ -377,6 +377,7 @@ int ctl_volume_add(struct ctl *ctl)
 	ctl_request_set(request, "lun", ctl->lun);
 	flag(request, "force", ctl->force);
 	flag(request, "import", ctl->import);
+	flag(request, "pass_through", ctl->pass_through);
 	return ctl_change(ctl, request);
 }
 

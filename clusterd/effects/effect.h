@@ -28,6 +28,8 @@ struct cd_effect {
 	char volume[CL_NAME_MAX];
 	char lun[CORE_LUN_MAX];
 	uint8_t volume_uuid[CL_UUID_BYTES];
+	bool raw;	    /* pass-through */
+	uint64_t raw_bytes; /* ... and its size when it was added */
 	json_t *grants; /* VOL_OWN: cd_grants_json(), ours; or NULL */
 	/* peer */
 	char peer[CL_NAME_MAX];
@@ -57,6 +59,7 @@ struct cd_effect {
 	bool outlines; /* CORE_LEVEL_OUTLINES */
 	uint32_t migration_mbps, migration_streams, migration_compress; /* the settings */
 	char disk_volumes[CORE_DISKS_HELD][CL_NAME_MAX];
+	bool disk_raw[CORE_DISKS_HELD];
 	char copy_volume[CL_NAME_MAX], copy_path[CORE_PATH_MAX]; /* DISK_COPY: from where */
 	uint32_t layers[CORE_LAYERS_MAX]; /* numbers of the files that a disk is made of, from the one that is written; DISK_COPY: of that one */
 	uint32_t layer_last;		  /* the highest number that a file of them was given */
@@ -154,6 +157,8 @@ void cd_effect_vm_finish(struct cd_effect *fx);
 /* A folder in another, and one in .holdfast of a volume, root's; each is made if it is not there.  fd or -errno. */
 int cd_effect_folder(int dir, const char *name, mode_t mode);
 int cd_effect_own_folder(const char *volume, const char *name);
+/* 1: there, 0: not there, or -errno: nobody knows. */
+int cd_effect_name_there(int dir, const char *name);
 void cd_effect_vm_save(struct cd_effect *fx);
 void cd_effect_vm_restore(struct cd_effect *fx);
 

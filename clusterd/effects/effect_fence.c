@@ -78,7 +78,7 @@ void cd_effect_fence(struct cd_effect *fx)
 		cd_path_keys_unlock();
 	}
 	/* Without its key it leaves no mark any more. */
-	fx->result.values[0] = answered && is_marked(fx, answered);
+	fx->result.values[0] = answered && !fx->raw && is_marked(fx, answered);
 	if (rc < 0) {
 		cd_paths_close(&paths);
 		cd_effect_error(fx, -rc, error);

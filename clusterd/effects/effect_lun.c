@@ -232,6 +232,7 @@ void cd_effect_vol_format(struct cd_effect *fx)
 	int rc = adopt ? cd_adopt_prepare(fx, error, sizeof(error)) : 0;
 
 	check.old_key = old;
+	check.raw = fx->raw;
 	if (rc == 0)
 		rc = cd_lun_check(fx->lun, true, fx->effect.pr_key, &check, error, sizeof(error));
 	if (rc == 0)
@@ -244,7 +245,7 @@ void cd_effect_vol_format(struct cd_effect *fx)
 		rc = cd_paths_key_remove(&paths, fx->effect.pr_key, old, error, sizeof(error));
 	if (rc == 0)
 		rc = qualify(fx, &paths, error, sizeof(error));
-	if (rc == 0)
+	if (rc == 0 && !fx->raw)
 		rc = adopt ? cd_adopt_look(fx, paths.lun.path[0], check.size_bytes, error, sizeof(error)) :
 			     format(fx, &paths, error, sizeof(error));
 	/* Nothing of a refused volume stays on the LUN. */

@@ -33,11 +33,6 @@ static int folder_open(const struct cd_effect *fx)
 	return root < 0 ? root : cd_effect_folder(root, uuid, 0700);
 }
 
-static bool there(int dir, const char *name)
-{
-	return faccessat(dir, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
-}
-
 int cd_memory_checkpoint(struct cd_effect *fx, json_t *args, bool *ret_kept, char **ret_error)
 {
 	CL_CLEANUP_CLOSE int dir = folder_open(fx), fd = -1;
@@ -47,8 +42,10 @@ int cd_memory_checkpoint(struct cd_effect *fx, json_t *args, bool *ret_kept, cha
 
 	snprintf(name, sizeof(name), "%u", fx->layers[0]);
 	snprintf(part, sizeof(part), "%u.tmp", fx->layers[0]);
-	*ret_kept = dir >= 0 && there(dir, name);
-	if (dir >= 0 && !*ret_kept) {
+	rc = dir < 0 ? dir : cd_effect_name_there(dir, name);
+	*ret_kept = rc == 1;
+	/* What could not be looked for may be the memory of that moment: a later one must not replace it. */
+	if (rc == 0) {
 		(void)unlinkat(dir, part, 0);
 		fd = openat(dir, part, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 	}

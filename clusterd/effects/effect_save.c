@@ -120,8 +120,7 @@ static void taken_name(const struct cd_effect *fx, char out[48])
 	snprintf(out, 48, SAVE_NAME ".%llu", (unsigned long long)fx->effect.generation);
 }
 
-/* 1: there, 0: not there, or -errno: nobody knows. */
-static int name_there(int dir, const char *name)
+int cd_effect_name_there(int dir, const char *name)
 {
 	if (faccessat(dir, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
 		return 1;
@@ -132,7 +131,7 @@ static int name_there(int dir, const char *name)
 static int image_take(int dir, const char *taken)
 {
 	if (renameat(dir, SAVE_NAME, dir, taken) < 0 &&
-	    (errno != ENOENT || name_there(dir, taken) != 1))
+	    (errno != ENOENT || cd_effect_name_there(dir, taken) != 1))
 		return errno ? -errno : -EIO;
 	return fsync(dir) < 0 ? -errno : 0;
 }
@@ -303,7 +302,7 @@ void cd_effect_vm_save(struct cd_effect *fx)
 /* No process is here: a new one that has read the image and waits.  False: the result is set. */
 static bool restore_begin(struct cd_effect *fx, int dir, const char *taken, const char *path)
 {
-	int rc = name_there(dir, taken);
+	int rc = cd_effect_name_there(dir, taken);
 
 	if (rc < 0) {
 		cd_effect_unknown(fx, "VM %s: whether its saved image was used is not known: volume %s: %s",
@@ -374,7 +373,7 @@ void cd_effect_vm_restore(struct cd_effect *fx)
 	if (fx->result.outcome == CL_FAILED)
 		fx->result.outcome = CL_UNKNOWN;
 	if (fx->result.outcome == CL_DONE && taken_read(fx)) {
-		(void)folders_again(fx, name_there(dir, taken), &root, &dir);
+		(void)folders_again(fx, cd_effect_name_there(dir, taken), &root, &dir);
 		taken_remove(dir);
 		(void)unlinkat(root, fx->vm.name, AT_REMOVEDIR);
 	}

@@ -396,17 +396,6 @@ void cd_effect_vm_query(struct cd_effect *fx)
 	cd_effect_done(fx);
 }
 
-/* The vmm's number of a disk: those in bays are behind the others. */
-static int number_of(const struct cd_effect *fx, uint8_t index)
-{
-	const struct core_disk *disk = &fx->vm.disks[index];
-	int before = 0;
-
-	for (uint8_t i = 0; i < fx->vm.disk_count; i++)
-		before += !fx->vm.disks[i].bay;
-	return disk->bay ? before + disk->bay - 1 : index;
-}
-
 /* One that moves, or waits for its disk, is told later. */
 void cd_effect_disk_tell(struct cd_effect *fx)
 {
@@ -416,7 +405,7 @@ void cd_effect_disk_tell(struct cd_effect *fx)
 
 	if (rc == 0)
 		rc = cd_vmproc_call(fx->vm.name, "disk-grow",
-				    json_pack("{s:i s:I}", "disk", number_of(fx, fx->effect.disk), "size", (json_int_t)fx->effect.term), CALL_MS,
+				    json_pack("{s:i s:I}", "disk", core_disk_number(&fx->vm, fx->effect.disk), "size", (json_int_t)fx->effect.term), CALL_MS,
 				    &result, &error);
 	json_decref(result);
 	if (rc == 0)
@@ -439,7 +428,7 @@ void cd_effect_disk_limit(struct cd_effect *fx)
 		json_t *result = NULL;
 
 		rc = cd_vmproc_call(fx->vm.name, "disk-limit",
-				    json_pack("{s:i s:I s:I}", "disk", number_of(fx, i), "iops", (json_int_t)d->iops, "mbps", (json_int_t)d->mbps), CALL_MS,
+				    json_pack("{s:i s:I s:I}", "disk", core_disk_number(&fx->vm, i), "iops", (json_int_t)d->iops, "mbps", (json_int_t)d->mbps), CALL_MS,
 				    &result, &error);
 		json_decref(result);
 	}

@@ -7,6 +7,7 @@
 #include "clusterd/system/check.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/volumes/csvd.h"
 
 #define SPARES 4u /* checkpoints of a VM between two starts or moves of it */
 
@@ -33,15 +34,24 @@ static void layers_put(const struct cd_effect *fx, const struct core_disk *d, js
 	json_decref(spares);
 }
 
+static json_t *place_of(const struct cd_effect *fx, uint8_t i)
+{
+	char device[CD_PATH_MAX];
+
+	if (!fx->disk_volumes[i][0])
+		return json_pack("{s:s}", "file", fx->vm.disks[i].path);
+	if (!fx->disk_raw[i])
+		return json_pack("{s:s s:s}", "volume", fx->disk_volumes[i], "path", fx->vm.disks[i].path);
+	cd_csvd_raw_device(fx->disk_volumes[i], device, sizeof(device));
+	return json_pack("{s:s}", "file", device);
+}
+
 static json_t *config_disk(const struct cd_effect *fx, uint8_t i)
 {
 	const struct core_disk *d = &fx->vm.disks[i];
-	json_t *disk = fx->disk_volumes[i][0]
-			       ? json_pack("{s:s s:s}", "volume", fx->disk_volumes[i],
-					   "path", d->path)
-			       : json_pack("{s:s}", "file", d->path);
+	json_t *disk = place_of(fx, i);
 
-	if (core_disk_layered(d))
+	if (core_disk_layered(d) && !fx->disk_raw[i])
 		layers_put(fx, d, disk);
 	if (d->readonly)
 		json_object_set_new(disk, "readonly", json_true());
@@ -204,6 +214,9 @@ static void devices_put(const struct cd_effect *fx, json_t *json)
 	for (unsigned i = 0; i < CL_ARRAY_LEN(flags); i++)
 		if (fx->devices & flags[i].bit)
 			json_object_set_new(json, flags[i].key, json_true());
+	/* The installer of Windows has to read its CD before it has a driver for virtio. */
+	if (fx->devices & CORE_GUEST_SCSI && !fx->hyperv)
+		json_object_set_new(json, "scsi_cdrom", json_true());
 	if (fx->devices & CORE_GUEST_GENID)
 		json_object_set_new(json, "generation_id", config_generation_id(fx));
 	if (fx->devices & CORE_GUEST_BAYS)

@@ -56,9 +56,9 @@ int cd_csvd_attach(struct cd_effect *fx, const char *device, bool paths, char *e
 	snprintf(key, sizeof(key), "%016llx", (unsigned long long)fx->effect.pr_key);
 	for (int tries = 0;; tries++) {
 		rc = cd_csvd_call("attach",
-				  json_pack("{s:s s:s s:s s:s s:s s:b}", "volume", fx->volume,
+				  json_pack("{s:s s:s s:s s:s s:s s:b s:I}", "volume", fx->volume,
 					    "uuid", uuid, "lun", fx->lun, "device", device, "prkey",
-					    key, "paths", paths),
+					    key, "paths", paths, "raw", (json_int_t)fx->raw_bytes),
 				  CALL_MS, &result, &text);
 		/* Another worker is still configuring a csvd that has just started. */
 		if (rc != -EAGAIN || tries == CONFIGURE_TRIES)

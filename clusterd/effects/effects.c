@@ -92,7 +92,7 @@ struct running {
 struct cd_effects {
 	struct running *running;
 	struct cd_watch *watches[CORE_VOLUMES_MAX];
-	struct cd_heartbeat *heartbeats[CORE_VOLUMES_MAX]; /* one with each watch */
+	struct cd_heartbeat *heartbeats[CORE_VOLUMES_MAX]; /* one with each watch, but none on a pass-through LUN */
 	char devices[CORE_DEVICES_MAX][CL_NAME_MAX]; /* fence devices as they were */
 	uint64_t looked_ms; /* at resources */
 	uint64_t tested_ms; /* cd_now_ms() when all fence devices were last asked for; 0: never */
@@ -192,6 +192,8 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		memcpy(fx->volume, volume->name, sizeof(fx->volume));
 		memcpy(fx->lun, volume->lun, sizeof(fx->lun));
 		memcpy(fx->volume_uuid, volume->uuid, CL_UUID_BYTES);
+		fx->raw = volume->raw;
+		fx->raw_bytes = volume->raw ? volume->size_bytes : 0;
 		if (e->kind == CORE_FX_VOL_OWN)
 			fx->grants = cd_grants_json(st, e->volume);
 	}
@@ -223,6 +225,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 				continue;
 			memcpy(fx->disk_volumes[i], st->volumes[fx->vm.disks[i].volume].name,
 			       CL_NAME_MAX);
+			fx->disk_raw[i] = st->volumes[fx->vm.disks[i].volume].raw;
 			if (!fx->save_volume[0]) {
 				memcpy(fx->save_volume, fx->disk_volumes[i], CL_NAME_MAX);
 				lease_copy(st, &st->volumes[fx->vm.disks[i].volume], fx);
@@ -241,12 +244,21 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 	}
 }
 
+/* A pass-through volume has no file system: its owner has nothing to do. */
+static bool is_of_files(uint8_t kind)
+{
+	return kind == CORE_FX_VOL_OWN || kind == CORE_FX_VOL_RELEASE || kind == CORE_FX_VOL_GONE || kind == CORE_FX_DISK_DELETE;
+}
+
 static void effect_run(struct cd_job *job)
 {
 	struct cd_effect *fx = (struct cd_effect *)job;
 
 	cd_effect_unknown(fx, "no result");
-	table[fx->effect.kind].run(fx);
+	if (fx->raw && is_of_files(fx->effect.kind))
+		cd_effect_done(fx);
+	else
+		table[fx->effect.kind].run(fx);
 }
 
 /* Starts to listen to a VM that an effect left running here. */
@@ -400,7 +412,7 @@ static void watch_begin(struct cd *cd, unsigned volume, uint64_t key)
 	memcpy(at.lun, v->lun, sizeof(at.lun));
 	memcpy(at.uuid, v->uuid, sizeof(at.uuid));
 	cd->effects->watches[volume] = cd_watch_start(cd, v->name, v->lun, key);
-	cd->effects->heartbeats[volume] = cd_heartbeat_start(cd, &at);
+	cd->effects->heartbeats[volume] = v->raw ? NULL : cd_heartbeat_start(cd, &at);
 }
 
 /*
@@ -440,7 +452,7 @@ static void leases_keep(struct cd *cd)
 		const struct core_volume *volume = &st->volumes[i];
 		struct cd_leases **leases = &cd->effects->leases[i];
 		bool there = i < st->volume_count && volume->state != CORE_VOLUME_UNUSED &&
-			     volume->state != CORE_VOLUME_REMOVING;
+			     volume->state != CORE_VOLUME_REMOVING && !volume->raw;
 		struct cd_leases_want want = {
 			.joined = there && may && volume->attached & CORE_NODE_BIT(cd->self->id),
 			.owner = there && volume->state == CORE_VOLUME_ACTIVE && volume->owner == cd->self->id,

@@ -8,7 +8,8 @@
  *
  * What the others count from is the last beat that they answered (core/node/hold.c), which is long ago then.  So the
  * node first leaves a mark on each of its LUNs, as owner of its key; who fences it reads the mark afterwards, and the hold
- * counts from the fence.  The mark stays for as long as that key is the node's: taken back, it could come too late.
+ * counts from the fence.  A pass-through LUN has no place for one, so such keys alone renew nothing.
+ * The mark stays for as long as that key is the node's: taken back, it could come too late.
  *
  *   second 0   no majority: corosync says so, or too many clusterds are gone
  *   0 .. 1     if the others have one, they fence this node now, and its VMs end
@@ -33,6 +34,7 @@ static bool has_key(const struct replica *r, const struct core_volume *v)
 uint64_t replica_keys_proof_ms(const struct replica *r)
 {
 	uint64_t proof_ms = 0;
+	bool markable = false;
 	uint16_t i;
 
 	for (i = 0; i < r->st.volume_count; i++) {
@@ -42,8 +44,9 @@ uint64_t replica_keys_proof_ms(const struct replica *r)
 			return 0;
 		if (!proof_ms || r->key_seen_ms[i] < proof_ms)
 			proof_ms = r->key_seen_ms[i];
+		markable |= !r->st.volumes[i].raw;
 	}
-	return proof_ms;
+	return markable ? proof_ms : 0;
 }
 
 /* True if there is none without one.  Those that are missing are asked for again each second. */
@@ -56,7 +59,7 @@ static bool marked(struct replica *r)
 	for (i = 0; i < r->st.volume_count; i++) {
 		struct replica_task task = { .kind = REPLICA_MARK, .volume = i, .why = "it runs on by its keys" };
 
-		if (!has_key(r, &r->st.volumes[i]) || r->marked_key[i] == key)
+		if (!has_key(r, &r->st.volumes[i]) || r->st.volumes[i].raw || r->marked_key[i] == key)
 			continue;
 		all = false;
 		if (ask)

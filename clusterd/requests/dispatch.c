@@ -116,6 +116,7 @@ struct volume_add {
 	struct cd_ipc_call *call;
 	struct core_command *cmd;
 	struct cd_lun_check check;
+	char url[512]; /* instead of an id, or "" */
 	int rc;
 	char error[1024];
 };
@@ -124,8 +125,9 @@ static void volume_add_run(struct cd_job *job)
 {
 	struct volume_add *add = (struct volume_add *)job;
 
-	add->rc = cd_lun_check(add->cmd->lun, add->cmd->force, add->check.own_key, &add->check,
-			       add->error, sizeof(add->error));
+	add->rc = add->url[0] ? cd_lun_id_at(add->url, add->cmd->lun, sizeof(add->cmd->lun), add->error, sizeof(add->error)) : 0;
+	if (add->rc == 0)
+		add->rc = cd_lun_check(add->cmd->lun, add->cmd->force, add->check.own_key, &add->check, add->error, sizeof(add->error));
 }
 
 static void volume_add_done(struct cd_job *job)
@@ -138,6 +140,8 @@ static void volume_add_done(struct cd_job *job)
 	}
 	if (add->rc < 0)
 		cd_ipc_reply_error(add->call, -add->rc, "%s", add->error);
+	else if (strcasecmp(cd_state(add->cd)->witness.place, add->cmd->lun) == 0)
+		cd_ipc_reply_error(add->call, EBUSY, "LUN %s is the cluster's witness", add->cmd->lun);
 	else
 		cd_request_propose(add->cd, add->call, add->cmd);
 	free(add->cmd);
@@ -148,6 +152,7 @@ static void do_volume_add(struct cd *cd, struct cd_ipc_call *call, const json_t 
 {
 	const char *name = cd_request_name(call, request, "name"), *lun = cd_field_text(request, "lun");
 	const char *uuid = cd_field_text(request, "uuid");
+	const bool raw = json_is_true(json_object_get(request, "pass_through")), url = !uuid[0] && strncmp(lun, "iscsi://", 8) == 0;
 	const struct core_state *st = cd_state(cd);
 	uint8_t bytes[CL_UUID_BYTES];
 	struct volume_add *add;
@@ -158,7 +163,11 @@ static void do_volume_add(struct cd *cd, struct cd_ipc_call *call, const json_t 
 		cd_ipc_reply_error(call, EINVAL, "uuid '%.40s': expected 36 characters", uuid);
 		return;
 	}
-	if (!lun[0] || strlen(lun) >= CORE_LUN_MAX) {
+	if (raw && (uuid[0] || json_is_true(json_object_get(request, "import")))) {
+		cd_ipc_reply_error(call, EINVAL, "volume %s: a pass-through LUN keeps its data in any case, and is not imported", name);
+		return;
+	}
+	if (!lun[0] || strlen(lun) >= (url ? sizeof(add->url) : CORE_LUN_MAX)) {
 		cd_ipc_reply_error(call, EINVAL,
 				   "LUN '%.80s': expected an id as `clusterctl lun list` shows it", lun);
 		return;
@@ -190,6 +199,8 @@ static void do_volume_add(struct cd *cd, struct cd_ipc_call *call, const json_t 
 	for (char *p = add->cmd->lun; *p && strncmp(add->cmd->lun, "t10.", 4) != 0; p++)
 		*p = (char)(*p >= 'A' && *p <= 'Z' ? *p + 'a' - 'A' : *p);
 	add->cmd->force = json_is_true(json_object_get(request, "force"));
+	add->cmd->raw = add->check.raw = raw;
+	copy(add->url, sizeof(add->url), url ? lun : "");
 	if (uuid[0]) { /* it is there: whoever carries this out looks, for the LUN may have keys of a cluster that is gone */
 		add->cmd->adopt = true;
 		memcpy(add->cmd->uuid, bytes, sizeof(bytes));

@@ -58,6 +58,8 @@ void cd_request_vm_firmware(struct cd *cd, struct cd_ipc_call *call, const json_
 
 /* ---- request_vm.c ---- */
 void cd_request_vm_create(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+/* Proposes cmd (borrowed), which makes a VM, if this node has the files and bridges that it names. */
+void cd_request_vm_propose(struct cd *cd, struct cd_ipc_call *call, const struct core_command *cmd);
 void cd_request_vm_disk_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 /*
  * Asks the volume's owner whether the file may become a disk of the new VM vm.  0: yes; -EBUSY: it is another VM's disk,
@@ -66,6 +68,12 @@ void cd_request_vm_disk_add(struct cd *cd, struct cd_ipc_call *call, const json_
  */
 int cd_disk_unclaimed(const char *volume, const struct core_disk *disk, const char *vm, char *error,
 		    size_t cap_bytes);
+
+/* ---- request_transfer.c ---- */
+void cd_request_vm_offer(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_vm_expect(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_vm_whole(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_vm_leave(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
 /* ---- request_address.c ---- */
 void cd_request_node_address(struct cd *cd, struct cd_ipc_call *call, const json_t *request);

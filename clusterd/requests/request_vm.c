@@ -32,6 +32,7 @@ struct vm_create {
 	struct core_command *cmd;
 	bool whose; /* owners can be asked whose disk a file is */
 	bool plan;
+	bool raw[CORE_DISKS_MAX]; /* that disk is a pass-through LUN */
 	int rc;
 	char error[1024];
 };
@@ -85,8 +86,8 @@ static void vm_create_run(struct cd_job *job)
 
 	create->rc = cd_vm_machine_check(vm, create->cmd->machine, create->error, sizeof(create->error));
 	for (uint8_t i = 0; create->rc == 0 && i < vm->disk_count; i++) {
-		if (vm->disks[i].size_bytes)
-			continue; /* will be created */
+		if (vm->disks[i].size_bytes || create->raw[i])
+			continue; /* will be created, or is no file */
 		create->rc = disk_seen(create->cmd->volume_names[i], &vm->disks[i], create->error,
 				       sizeof(create->error));
 		if (create->rc == 0 && create->whose)
@@ -254,6 +255,11 @@ static struct vm_create *create_new(struct cd *cd, struct cd_ipc_call *call, enu
 /* What the request says was read: a worker looks for what it names, if that is right. */
 static void create_go(struct vm_create *create, int rc)
 {
+	for (uint8_t i = 0; i < create->cmd->vm.disk_count; i++) {
+		const struct core_volume *v = core_volume_find(cd_state(create->cd), create->cmd->volume_names[i], NULL);
+
+		create->raw[i] = v && v->raw;
+	}
 	create->rc = rc;
 	if (rc < 0)
 		vm_create_done(&create->job);
@@ -273,6 +279,15 @@ void cd_request_vm_create(struct cd *cd, struct cd_ipc_call *call, const json_t 
 	rc = vm_config_read(cd, request, create->cmd, create->error, sizeof(create->error));
 	create->cmd->machine = CORE_SET_MACHINE_ALL;
 	create_go(create, rc);
+}
+
+void cd_request_vm_propose(struct cd *cd, struct cd_ipc_call *call, const struct core_command *cmd)
+{
+	struct vm_create *create = create_new(cd, call, cmd->kind, cmd->vm.name);
+
+	*create->cmd = *cmd;
+	create->cmd->machine = CORE_SET_MACHINE_ALL;
+	create_go(create, 0);
 }
 
 void cd_request_vm_disk_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request)

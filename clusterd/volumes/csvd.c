@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -22,6 +23,7 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
 #include "common/cl_log.h"
+#include "csv/lun/map.h"
 
 #define CONNECT_MS   10000
 #define START_MS     20000
@@ -319,4 +321,16 @@ void cd_csvd_space_text(const char *volume, uint64_t needed_bytes, char *out, si
 			 (unsigned long long)(free_bytes >> 20));
 	snprintf(out, cap_bytes, needed[0] || room[0] ? " (%s%s%s)" : "%s%s%s", needed,
 		 needed[0] && room[0] ? ", " : "", room);
+}
+
+void cd_csvd_raw_device(const char *volume, char *out, size_t cap_bytes)
+{
+	char name[CSV_MAP_NAME_MAX];
+	struct csv_map_info info;
+
+	snprintf(name, sizeof(name), "hf-%s-data", volume);
+	if (csv_map_info(name, &info) == 0)
+		snprintf(out, cap_bytes, "/dev/dm-%u", minor(info.dev));
+	else
+		snprintf(out, cap_bytes, "/dev/mapper/%s", name);
 }

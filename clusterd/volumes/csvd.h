@@ -60,5 +60,7 @@ void cd_multipath_keep(struct cd *cd);
 int cd_csvd_put_down(char *error, size_t cap_bytes);
 /* No vmm, no csvd and no device of ours is left; or -errno and one line in error. */
 int cd_node_clear(char *error, size_t cap_bytes);
+/* The device that csvd has made over a pass-through LUN; if there is none, a name that cannot be opened.  Blocks. */
+void cd_csvd_raw_device(const char *volume, char *out, size_t cap_bytes);
 
 #endif

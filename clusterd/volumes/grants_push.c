@@ -96,7 +96,7 @@ void cd_grants_changed(struct cd *cd)
 		struct tell_job *job;
 		uint64_t digest;
 
-		if (v->state == CORE_VOLUME_UNUSED || v->owner != cd->self->id) {
+		if (v->state == CORE_VOLUME_UNUSED || v->raw || v->owner != cd->self->id) {
 			cd->volumes->grants_told[i] = 0;
 			continue;
 		}

@@ -107,7 +107,7 @@ int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_che
 	csv_lun_close(open);
 	if (rc < 0)
 		rc = cd_check_fail(error, cap_bytes, rc, "LUN %s: %s", id, text);
-	else if (probe->too_small && !ret_check->witness)
+	else if (probe->too_small && !ret_check->witness && !ret_check->raw)
 		rc = cd_check_fail(error, cap_bytes, -ENOSPC, "LUN %s is too small: %llu MiB, at least %llu MiB",
 			 id, (unsigned long long)(probe->size_bytes >> 20),
 			 (unsigned long long)(CSV_LUN_SIZE_MIN >> 20));
@@ -116,11 +116,32 @@ int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_che
 			 probe->found[0] ? probe->found : lun.path[0]);
 	else if (ret_check->cluster_uuid)
 		rc = comes_back(id, probe, ret_check, error, cap_bytes);
-	else if (probe->has_data && !force)
+	else if (ret_check->raw && probe->is_ours && !force)
+		rc = cd_check_fail(error, cap_bytes, -EEXIST, "LUN %s carries volume %s, all of which a guest could read and write; --force allows that",
+				   id, probe->super.name);
+	else if (probe->has_data && !force && !ret_check->raw)
 		rc = cd_check_fail(error, cap_bytes, -EEXIST,
 			 "LUN %s carries data: %s; %s%s", id, probe->found,
 			 ret_check->witness ? "a witness needs an empty one" : "--force overwrites it",
 			 probe->is_ours && !ret_check->witness ? ", --import brings a volume of this cluster back as it was" : "");
 	free(probe);
+	return rc;
+}
+
+int cd_lun_id_at(const char *url, char *ret_id, size_t id_bytes, char *error, size_t cap_bytes)
+{
+	char text[SCSI3PR_TEXT_MAX];
+	struct scsi3pr_dev *dev;
+	struct scsi3pr_lun lun;
+	int rc = scsi3pr_open(url, 0, &dev, text);
+
+	if (rc < 0)
+		return cd_check_fail(error, cap_bytes, rc, "%s", text);
+	rc = scsi3pr_identify(dev, &lun);
+	if (rc < 0)
+		rc = cd_check_fail(error, cap_bytes, rc, "%s", scsi3pr_error(dev));
+	else if ((size_t)snprintf(ret_id, id_bytes, "%s", lun.id) >= id_bytes)
+		rc = cd_check_fail(error, cap_bytes, -ENAMETOOLONG, "LUN %s: allowed are ids of up to %zu characters", lun.id, id_bytes - 1);
+	scsi3pr_close(dev);
 	return rc;
 }

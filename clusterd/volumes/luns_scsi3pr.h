@@ -11,6 +11,7 @@ struct cd_lun_check {
 	uint64_t own_key; /* of this node; 0: not known */
 	uint64_t old_key; /* ... of one that began to format it, and is dead; or 0 */
 	bool witness;	  /* it is to be one: any size will do */
+	bool raw;	  /* it is to be passed through: any size and data will do, but a volume only with force */
 	const uint8_t *cluster_uuid; /* it was a volume of this cluster, and comes back with what is on it; or NULL */
 	uint8_t volume_uuid[16];     /* ... its uuid */
 	uint64_t size_bytes;
@@ -23,5 +24,7 @@ struct cd_lun_check {
  */
 int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_check *ret_check,
 		 char *error, size_t cap_bytes);
+/* Worker.  The id of the LUN at iscsi://HOST/TARGET/LUN, for which it logs in by itself.  0 or -errno with one line. */
+int cd_lun_id_at(const char *url, char *ret_id, size_t id_bytes, char *error, size_t cap_bytes);
 
 #endif

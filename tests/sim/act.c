@@ -270,7 +270,7 @@ static void vm_create(uint8_t node, unsigned vm)
 	cmd->vm.cpus = 1;
 	core_str_copy(cmd->vm.kernel, sizeof(cmd->vm.kernel), "/k");
 	cmd->vm.disk_count = 1;
-	name_of(cmd->volume_names[0], 'd', vm % sim.volume_count);
+	name_of(cmd->volume_names[0], 'd', sim_volume_of(vm));
 	name_of(cmd->vm.disks[0].path, 'f', vm);
 	cmd->vm.disks[0].size_bytes = 1 << 20;
 	sim_policy_create(cmd, vm);
@@ -562,6 +562,7 @@ void sim_build(void)
 		cmd = command(CORE_CMD_VOLUME_ADD);
 		name_of(cmd->name, 'd', volume);
 		name_of(cmd->lun, 'l', volume);
+		cmd->raw = sim_volume_raw(volume);
 		sim_command((uint8_t)(1 + sim_below(sim.count)), PLAN_ACT_NONE, 0, false, cmd);
 	}
 	if (sim.plan.witness && !sim.nodes[1].r->st.witness.id)

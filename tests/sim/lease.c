@@ -113,7 +113,7 @@ void sim_lease_watch(uint8_t node, uint16_t index, uint32_t volume)
 	struct sim_node *n = &sim.nodes[node];
 
 	n->renewed[volume] = sim.now;
-	if (sim_has_watchdog(node))
+	if (sim_has_watchdog(node) && !sim_volume_raw(volume))
 		replica_watchdog(n->r, sim_now(node), index, n->joined[volume]);
 }
 

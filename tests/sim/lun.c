@@ -154,6 +154,8 @@ void sim_lun_marked(uint8_t node, uint16_t volume, uint32_t incarnation)
 	uint64_t key = sim.nodes[node].r->st.nodes[node].pr_key;
 	uint16_t lun = sim_volume_named(v->name);
 
+	if (sim_volume_raw(lun))
+		sim_fail("I39: node %u writes a mark to a LUN that is a guest's", node);
 	if ((uint32_t)key != incarnation || sim_mute(node, lun) || !sim_may_write(node, lun))
 		return;
 	sim.marks[lun][node] = key;
@@ -169,7 +171,7 @@ static bool reads(uint8_t node, uint32_t volume)
 	const struct sim_node *n = &sim.nodes[node];
 
 	return sim_node_runs(node) && n->daemon && n->daemon_stalled <= sim.now && !sim_mute(node, volume) &&
-	       sim_may_write(node, volume);
+	       sim_may_write(node, volume) && !sim_volume_raw(volume);
 }
 
 bool sim_lun_ask(uint8_t node, struct sim_run *run)

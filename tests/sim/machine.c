@@ -26,7 +26,12 @@ uint16_t sim_volume_named(const char *name)
 
 uint32_t sim_volume_of(uint32_t vm)
 {
-	return vm % sim.volume_count;
+	return sim_volume_raw(1) ? 0 : vm % sim.volume_count;
+}
+
+bool sim_volume_raw(uint32_t volume)
+{
+	return volume == 1 && sim.plan.plays & PLAN_PLAYS_RAW;
 }
 
 void sim_after(uint8_t node)

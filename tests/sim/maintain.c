@@ -66,6 +66,7 @@ void sim_keys_watch(uint8_t node)
 	sim_memory_operate(node);
 	sim_grow_operate(node);
 	sim_edit_operate(node);
+	sim_transfer_operate(node);
 	sim_checkpoint_operate(node);
 	for (uint16_t i = 0; i < n->r->st.volume_count; i++) {
 		const struct core_volume *volume = &n->r->st.volumes[i];

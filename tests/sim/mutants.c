@@ -87,6 +87,8 @@ static const struct {
 	{ 255, "a volume's LUN is cleared while a node that was fenced may wake" },
 	{ 256, "the last node that lets go of a volume ends its reservation, though a fenced node may wake" },
 	{ 257, "a volume is removed by force while its LUN is being cleared" },
+	{ 301, "a VM leaves for another cluster though it was restarted after it was copied" },
+	{ 302, "a VM that has left for another cluster can be started" },
 	{ 291, "a VM whose vmm is being replaced needs no hold" },
 	{ 292, "an unknown outcome of replacing a vmm counts as failure" },
 	{ 293, "a vmm is replaced while its guest is being given a disk" },

@@ -263,6 +263,7 @@ void sim_oracle_commit(uint8_t node)
 	sim_maintain_commit(node);
 	sim_grow_commit(node);
 	sim_edit_commit(node);
+	sim_transfer_commit(node);
 	sim_checkpoint_commit(node);
 	if (!log_is_open(log))
 		sim.learning_at[node] = sim.now;

@@ -126,7 +126,8 @@ void sim_policy_change(struct core_command *cmd)
 
 void sim_policy_trace(const struct core_state *st, const struct core_trace *trace)
 {
-	uint8_t reason = trace->cause.reason, home = trace->cause.node;
+	uint16_t reason = trace->cause.reason;
+	uint8_t home = trace->cause.node;
 	const struct core_vm *vm = trace->object == CORE_OBJECT_VM ? core_vm_find(st, trace->name, NULL) : NULL;
 
 	if (vm && reason == CORE_WHY_VM_PANIC && vm->policy.on_panic == CORE_PANIC_STOP && trace->after == CORE_VM_WAITING)

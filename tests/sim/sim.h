@@ -576,6 +576,7 @@ bool sim_lease_holds(uint8_t node);
 bool sim_may_register(uint8_t node); /* a key that it may not have registered before */
 int sim_vm_of(const char *name);
 uint32_t sim_volume_of(uint32_t vm);
+bool sim_volume_raw(uint32_t volume);
 uint16_t sim_volume_named(const char *name);
 void sim_process_set(uint8_t node, uint32_t vm, uint8_t state, uint64_t generation);
 void sim_process_end(uint8_t node, uint32_t vm, bool seen);
@@ -625,6 +626,9 @@ uint16_t sim_layers_merge(uint8_t node, const struct sim_run *run);
 /* VM_MERGE: the guest does not write to that file, so it may be merged already: that cannot fail. */
 bool sim_layers_merged(const struct sim_run *run);
 uint16_t sim_layer_do(uint8_t node, const struct sim_run *run); /* an effect on a disk's files */
+void sim_transfer_reset(void);
+void sim_transfer_operate(uint8_t node);
+void sim_transfer_commit(uint8_t node);
 void sim_edit_reset(void);
 void sim_edit_operate(uint8_t node);
 void sim_edit_commit(uint8_t node);

@@ -312,6 +312,7 @@ bool sim_run(void)
 	sim_grow_reset();
 	sim_processor_reset();
 	sim_edit_reset();
+	sim_transfer_reset();
 	sim_checkpoint_reset();
 	sim_plan_start();
 	while (!sim.failed && !sim.converged && sim.heap_count) {

@@ -5,7 +5,7 @@
  * The guest matters more than its backup.  A reader that keeps it waiting for HOLD_MAX_MS loses the backup, and so does any
  * reader when another job needs the worker.
  */
-#include "vmm/control/control_int.h"
+#include "vmm/control/control_backup.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -15,7 +15,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "common/cl_backup.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 #include "vmm/disks/copier.h"
@@ -27,22 +26,7 @@
 
 _Static_assert(VMM_COPIER_PIECE_BYTES <= CL_BACKUP_DATA_MAX, "a piece is one record");
 
-struct backup {
-	struct vmm_control *c;
-	int fd, wake_fd;
-	unsigned n;
-	struct vmm_copier *copiers[VMM_DISKS_MAX];
-	struct vmm_blk *blks[VMM_DISKS_MAX];
-	uint64_t left_bytes;
-	uint64_t held_ms; /* since when the guest waits; 0: it does not */
-	bool near, same;  /* all copiers are */
-	bool ready;	  /* READY was sent */
-	bool torn;	  /* a record was sent in part */
-	char *error;
-};
-
-/* Where the copiers are, and whether the backup may go on. */
-static int look(struct backup *b)
+int vmm_backup_look(struct vmm_backup *b)
 {
 	b->left_bytes = 0;
 	b->near = b->same = true;
@@ -60,12 +44,12 @@ static int look(struct backup *b)
 	}
 	if (atomic_load(&b->c->cancel))
 		return vmm_error(&b->error, ECANCELED, "it gave way: the VM moves, reboots, is changed or ends");
-	if (b->held_ms && cl_now_ms() - b->held_ms > HOLD_MAX_MS)
-		return vmm_error(&b->error, ETIMEDOUT, "the guest waited %u s for the last blocks to be taken", HOLD_MAX_MS / 1000);
+	if (b->held_ms && cl_now_ms() - b->held_ms > b->hold_max_ms)
+		return vmm_error(&b->error, ETIMEDOUT, "the guest waited %u s for the last blocks to be taken", b->hold_max_ms / 1000);
 	return 0;
 }
 
-static int bytes_send(struct backup *b, const uint8_t *data, size_t len_bytes)
+static int bytes_send(struct vmm_backup *b, const uint8_t *data, size_t len_bytes)
 {
 	while (len_bytes) {
 		struct pollfd p = { .fd = b->fd, .events = POLLOUT };
@@ -81,15 +65,14 @@ static int bytes_send(struct backup *b, const uint8_t *data, size_t len_bytes)
 		if (errno != EAGAIN && errno != EINTR)
 			return vmm_error(&b->error, errno, "its reader has gone: %s", strerror(errno));
 		(void)poll(&p, 1, LOOK_MS);
-		r = look(b);
+		r = vmm_backup_look(b);
 		if (r < 0)
 			return r;
 	}
 	return 0;
 }
 
-/* data: record->len_bytes of it, or NULL. */
-static int record_send(struct backup *b, struct cl_backup_record record, const void *data)
+int vmm_backup_record(struct vmm_backup *b, struct cl_backup_record record, const void *data)
 {
 	uint8_t head[CL_BACKUP_HEAD_BYTES];
 	int r;
@@ -105,7 +88,7 @@ static int record_send(struct backup *b, struct cl_backup_record record, const v
 }
 
 /* 1: a piece of that disk was sent; 0: none is there; or -errno. */
-static int piece_send(struct backup *b, unsigned i)
+static int piece_send(struct vmm_backup *b, unsigned i)
 {
 	struct vmm_disk_req *piece = vmm_copier_piece(b->copiers[i]);
 	const uint8_t *data;
@@ -116,12 +99,12 @@ static int piece_send(struct backup *b, unsigned i)
 		return 0;
 	data = piece->iov->iov_base;
 	zeros = !data[0] && memcmp(data, data + 1, piece->len_bytes - 1) == 0;
-	r = record_send(b,
-			(struct cl_backup_record){ .kind = zeros ? CL_BACKUP_ZEROS : CL_BACKUP_DATA,
-						   .disk = (uint8_t)i,
-						   .len_bytes = (uint32_t)piece->len_bytes,
-						   .offset_bytes = piece->offset_bytes },
-			zeros ? NULL : data);
+	r = vmm_backup_record(b,
+			      (struct cl_backup_record){ .kind = zeros ? CL_BACKUP_ZEROS : CL_BACKUP_DATA,
+							 .disk = (uint8_t)i,
+							 .len_bytes = (uint32_t)piece->len_bytes,
+							 .offset_bytes = piece->offset_bytes },
+			      zeros ? NULL : data);
 	if (r < 0)
 		return r;
 	vmm_copier_piece_done(b->copiers[i], piece);
@@ -129,7 +112,7 @@ static int piece_send(struct backup *b, unsigned i)
 }
 
 /* Waits for a piece, or for the reader's word. */
-static int news_await(struct backup *b, int wait_ms)
+static int news_await(struct vmm_backup *b, int wait_ms)
 {
 	struct pollfd p[] = { { .fd = b->wake_fd, .events = POLLIN }, { .fd = b->fd, .events = POLLIN } };
 	uint64_t count;
@@ -148,24 +131,28 @@ static int news_await(struct backup *b, int wait_ms)
 	return 0;
 }
 
+int vmm_backup_step(struct vmm_backup *b, bool wait)
+{
+	int r = 0;
+
+	for (unsigned i = 0; i < b->n && r >= 0; i++) {
+		r = piece_send(b, i);
+		wait &= r == 0;
+	}
+	return r < 0 ? r : news_await(b, wait ? LOOK_MS : 0);
+}
+
 /* Until all disks are sent and the guest waits for all of them. */
-static int disks_send(struct backup *b)
+static int disks_send(struct vmm_backup *b)
 {
 	int r;
 
-	while ((r = look(b)) == 0 && !b->same) {
-		bool sent = false;
-
+	while ((r = vmm_backup_look(b)) == 0 && !b->same) {
 		if (b->near && !b->ready) {
 			b->ready = true;
-			r = record_send(b, (struct cl_backup_record){ .kind = CL_BACKUP_READY }, NULL);
+			r = vmm_backup_record(b, (struct cl_backup_record){ .kind = CL_BACKUP_READY }, NULL);
 		}
-		for (unsigned i = 0; i < b->n && r >= 0; i++) {
-			r = piece_send(b, i);
-			sent |= r > 0;
-		}
-		if (r >= 0)
-			r = news_await(b, sent ? 0 : LOOK_MS);
+		r = r ? r : vmm_backup_step(b, true);
 		if (r < 0)
 			break;
 	}
@@ -173,7 +160,7 @@ static int disks_send(struct backup *b)
 }
 
 /* Starts a copier for each disk, and describes it in disks. */
-static int copiers_begin(struct backup *b, json_t *disks)
+static int copiers_begin(struct vmm_backup *b, json_t *disks)
 {
 	const struct job *job = &b->c->job;
 	struct vmm *vm = b->c->vm;
@@ -200,7 +187,7 @@ static int copiers_begin(struct backup *b, json_t *disks)
 }
 
 /* The guest still waits, so nothing is written between what was sent and what is tracked. */
-static void changes_begin(const struct backup *b)
+static void changes_begin(const struct vmm_backup *b)
 {
 	pthread_mutex_lock(&b->c->vm->dev_lock);
 	for (unsigned i = 0; i < b->n; i++)
@@ -209,7 +196,7 @@ static void changes_begin(const struct backup *b)
 }
 
 /* Without waiting: a reader that does not read sees only that the stream ends. */
-static void error_send(const struct backup *b)
+static void error_send(const struct vmm_backup *b)
 {
 	uint8_t record[CL_BACKUP_HEAD_BYTES + CL_BACKUP_ERROR_MAX];
 	uint32_t len = (uint32_t)strnlen(b->error, CL_BACKUP_ERROR_MAX);
@@ -219,38 +206,57 @@ static void error_send(const struct backup *b)
 	(void)send(b->fd, record, CL_BACKUP_HEAD_BYTES + len, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
+int vmm_backup_begin(struct vmm_backup *b, struct vmm_control *c, uint32_t hold_max_ms)
+{
+	json_t *disks = json_array();
+	int r;
+
+	*b = (struct vmm_backup){ .c = c, .fd = c->job.fd, .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), .hold_max_ms = hold_max_ms };
+	r = b->wake_fd < 0 ? vmm_error(&b->error, errno, "eventfd: %s", strerror(errno)) : copiers_begin(b, disks);
+	if (r < 0)
+		cl_ctl_reply_error(c->server, c->job.req, -r, "VM %s: %s", c->vm->config->name, b->error ? b->error : strerror(-r));
+	else
+		cl_ctl_reply(c->server, c->job.req, json_pack("{s:O}", "disks", disks));
+	json_decref(disks);
+	return r;
+}
+
+static void copiers_end(struct vmm_backup *b)
+{
+	for (unsigned i = 0; i < b->n; i++)
+		(void)vmm_copier_end(b->copiers[i], false);
+	b->n = 0;
+	b->held_ms = 0;
+}
+
+void vmm_backup_end(struct vmm_backup *b)
+{
+	copiers_end(b);
+	if (b->error && !b->torn)
+		error_send(b);
+	if (b->wake_fd >= 0)
+		close(b->wake_fd);
+	free(b->error);
+}
+
 void vmm_job_backup(struct vmm_control *c)
 {
-	struct backup b = { .c = c, .fd = c->job.fd, .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) };
 	const char *name = c->vm->config->name;
-	json_t *disks = json_array();
 	uint64_t waited_ms = 0;
-	int r = b.wake_fd < 0 ? vmm_error(&b.error, errno, "eventfd: %s", strerror(errno)) : copiers_begin(&b, disks);
+	struct vmm_backup b;
+	int r = vmm_backup_begin(&b, c, HOLD_MAX_MS);
 
-	if (r < 0) {
-		cl_ctl_reply_error(c->server, c->job.req, -r, "VM %s: %s", name, b.error ? b.error : strerror(-r));
-	} else {
-		cl_ctl_reply(c->server, c->job.req, json_pack("{s:O}", "disks", disks));
-		r = disks_send(&b);
-	}
+	r = r ? r : disks_send(&b);
 	if (r == 0) {
 		changes_begin(&b);
 		waited_ms = cl_now_ms() - b.held_ms;
 	}
-	for (unsigned i = 0; i < b.n; i++)
-		(void)vmm_copier_end(b.copiers[i], false);
-	b.n = 0;
-	b.held_ms = 0;
+	copiers_end(&b);
 	if (r == 0)
-		r = record_send(&b, (struct cl_backup_record){ .kind = CL_BACKUP_END }, NULL);
+		r = vmm_backup_record(&b, (struct cl_backup_record){ .kind = CL_BACKUP_END }, NULL);
 	if (r == 0)
 		cl_notice("VM %s: a backup was sent; the guest's disks waited %llu ms", name, (unsigned long long)waited_ms);
 	else
 		cl_notice("VM %s: no backup: %s", name, b.error ? b.error : strerror(-r));
-	if (b.error && !b.torn)
-		error_send(&b);
-	if (b.wake_fd >= 0)
-		close(b.wake_fd);
-	json_decref(disks);
-	free(b.error);
+	vmm_backup_end(&b);
 }

@@ -46,6 +46,7 @@ enum job_kind {
 	JOB_HAND_OVER,
 	JOB_TAKE_OVER,
 	JOB_MERGE,
+	JOB_TRANSFER,
 };
 
 enum job_outcome {
@@ -102,7 +103,7 @@ struct job {
 	struct cl_ctl_request req;
 	bool has_generation;
 	uint64_t generation;
-	int fd; /* SAVE: the file; LAYERS: one for memory, or -1; MIGRATE, BACKUP, HAND_OVER, TAKE_OVER: the stream; the worker closes it; else -1 */
+	int fd; /* SAVE: the file; LAYERS: one for memory, or -1; MIGRATE, BACKUP, TRANSFER, HAND_OVER, TAKE_OVER: the stream; the worker closes it; else -1 */
 	bool outline; /* SAVE */
 	char peer[CL_NAME_MAX];
 	struct vmm_send_params send;
@@ -186,6 +187,10 @@ void vmm_job_disk_move(struct vmm_control *c);
 /* ---- control_backup.c, on the worker ---- */
 void vmm_job_backup(struct vmm_control *c);
 
+/* ---- control_transfer.c, on the worker ---- */
+/* False: the guest is paused for good, and nobody has told the vmm to quit. */
+bool vmm_job_transfer(struct vmm_control *c);
+
 /* ---- control_handover.c, on the worker ---- */
 /* 0: the VM is paused, and the successor's for good.  -errno: it runs here. */
 int vmm_job_hand_over(struct vmm_control *c, char **ret_error);
@@ -206,7 +211,7 @@ json_t *vmm_status_json(struct vmm_control *c);
 
 /* ---- control_worker.c, for the control thread ---- */
 enum job_kind vmm_job_running(struct vmm_control *c);
-/* The same for who has a job to start: a backup or a merge is ended first, which takes some milliseconds unless a disk hangs. */
+/* The same for who has a job to start: a backup, a transfer or a merge is ended first, which takes some milliseconds unless a disk hangs. */
 enum job_kind vmm_job_in_the_way(struct vmm_control *c);
 /* "a migration". */
 const char *vmm_job_name(enum job_kind kind);

@@ -601,6 +601,15 @@ static void job_do_take_over(struct vmm_control *c)
 	vmm_state_set(c->vm, VMM_RUNNING, "taken over");
 }
 
+/* The job is over only after the stop, as of a hand-over. */
+static void job_do_transfer(struct vmm_control *c)
+{
+	if (vmm_job_transfer(c))
+		return;
+	cl_error("VM %s: it was sent to another cluster, and nobody has said what came of it", c->vm->config->name);
+	end_failed(c);
+}
+
 static void job_do_unpage(struct vmm_control *c)
 {
 	char *error = NULL;
@@ -619,7 +628,7 @@ void vmm_job_run(struct vmm_control *c)
 	uint64_t one = 1;
 
 	/* These take a page that is not in memory for empty. */
-	if (kind == JOB_SAVE || kind == JOB_MIGRATE || kind == JOB_HAND_OVER || kind == JOB_REBOOT || kind == JOB_LAYERS)
+	if (kind == JOB_SAVE || kind == JOB_MIGRATE || kind == JOB_HAND_OVER || kind == JOB_REBOOT || kind == JOB_LAYERS || kind == JOB_TRANSFER)
 		vmm_demand_wait(c->restore.demand);
 	switch (kind) {
 	case JOB_START:
@@ -673,6 +682,9 @@ void vmm_job_run(struct vmm_control *c)
 		break;
 	case JOB_MERGE:
 		vmm_job_merge(c);
+		break;
+	case JOB_TRANSFER:
+		job_do_transfer(c);
 		break;
 	case JOB_NONE:
 		break;

@@ -26,7 +26,7 @@
  * job->fd. */
 static void job_request(struct vmm_control *c, struct cl_ctl_request req, const struct job *job)
 {
-	enum job_kind running = job->kind == JOB_BACKUP ? vmm_job_running(c) : vmm_job_in_the_way(c);
+	enum job_kind running = job->kind == JOB_BACKUP || job->kind == JOB_TRANSFER ? vmm_job_running(c) : vmm_job_in_the_way(c);
 
 	if (running != JOB_NONE) {
 		if (job->fd >= 0)
@@ -409,6 +409,26 @@ static void do_backup(struct vmm_control *c, struct cl_ctl_request req, const js
 	job_request(c, req, &job);
 }
 
+static void do_transfer(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
+{
+	CL_CLEANUP_CLOSE int fd = cl_ctl_fd_take(c->server, req);
+	struct job job = { .kind = JOB_TRANSFER };
+	uint64_t mbps = 0, generation = 0;
+
+	if (!is_stream(fd) || !number(msg, "generation", INT64_MAX, &generation) || !number(msg, "mbps", VMM_LIMIT_MBPS_MAX, &mbps)) {
+		cl_ctl_reply_error(c->server, req, EINVAL, "transfer needs \"generation\" and the descriptor of a connected Unix stream; "
+				   "\"mbps\" is a number up to %u", VMM_LIMIT_MBPS_MAX);
+	} else if (vmm_state_get(c->vm) != VMM_RUNNING) {
+		refuse_state(c, req, "transfer", "running");
+	} else if (generation != c->vm->generation) {
+		cl_ctl_reply_error(c->server, req, ESTALE, "VM %s was restarted or moved meanwhile", c->vm->config->name);
+	} else if (!refuse_no_space(c, req, "transfer")) {
+		job.backup.mbps = (uint32_t)mbps;
+		job.fd = cl_steal_fd(&fd);
+		job_request(c, req, &job);
+	}
+}
+
 static void do_disk_limit(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
 {
 	uint64_t disk = UINT64_MAX, iops = 0, mbps = 0;
@@ -586,6 +606,7 @@ static const struct {
 	{ "checkpoint", do_checkpoint },
 	{ "merge", vmm_do_merge },
 	{ "backup", do_backup },
+	{ "transfer", do_transfer },
 	{ "disk-limit", do_disk_limit },
 	{ "disk-move", vmm_do_disk_move },
 	{ "disk-move-end", vmm_do_disk_move_end },

@@ -31,11 +31,16 @@ enum job_kind vmm_job_running(struct vmm_control *c)
 	return kind;
 }
 
+static bool gives_way(enum job_kind kind)
+{
+	return kind == JOB_BACKUP || kind == JOB_TRANSFER || kind == JOB_MERGE;
+}
+
 enum job_kind vmm_job_in_the_way(struct vmm_control *c)
 {
 	uint64_t end_ms = cl_now_ms() + GIVE_WAY_MS;
 
-	while ((vmm_job_running(c) == JOB_BACKUP || vmm_job_running(c) == JOB_MERGE) && cl_now_ms() < end_ms) {
+	while (gives_way(vmm_job_running(c)) && cl_now_ms() < end_ms) {
 		atomic_store(&c->cancel, true);
 		(void)poll(NULL, 0, 1);
 	}
@@ -51,7 +56,8 @@ const char *vmm_job_name(enum job_kind kind)
 					     "the growth of a disk", "a reboot",
 					     "the return of memory from its file",
 					     "a device that is plugged in", "a device that is unplugged", "a checkpoint", "the move of a disk",
-					     "a backup", "a hand-over", "a take-over", "the merge of a checkpoint" };
+					     "a backup", "a hand-over", "a take-over", "the merge of a checkpoint",
+					     "a move to another cluster" };
 
 	return names[kind];
 }

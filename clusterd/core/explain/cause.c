@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static const char *reason_text(uint8_t reason)
+static const char *reason_text(uint16_t reason)
 {
 	static const char *const texts[] = {
 		"",

@@ -263,3 +263,7 @@ CORE_WHY(UPDATE_ASKED, "it goes to a new vmm on node %n, which has generation %1
 CORE_WHY(UPDATED, "it runs in a new vmm on node %n with generation %1; its guest stood still for %2 ms")
 CORE_WHY(UPDATE_FAILED, "it has not got a new vmm on node %n: %e")
 CORE_WHY(FENCE_PARTIAL, "%1 LUNs have no proof yet; the volumes that have one are taken over, and the VMs that need no other")
+CORE_WHY(TRANSFER_COMING, "it is coming from cluster %w; if no migration is under way there, delete it")
+CORE_WHY(TRANSFER_WHOLE, "all of it has come from cluster %w; `vm claim` it if `why vm` there says that it has left, else delete it")
+CORE_WHY(TRANSFER_LEFT, "it has left for cluster %w, and does not start here")
+CORE_WHY(TRANSFER_CLAIMED, "it belongs to this cluster, and not to cluster %w")

@@ -39,7 +39,7 @@ static const struct core_trace *trace_at(const struct core_state *st, uint32_t i
 
 /* The record that began what `end` ended: the object's last one of that reason before it. */
 static const struct core_trace *begun(const struct core_state *st, const struct core_trace *end,
-				      uint32_t at, uint32_t used, uint8_t reason)
+				      uint32_t at, uint32_t used, uint16_t reason)
 {
 	while (at--) {
 		const struct core_trace *t = trace_at(st, at, used);

@@ -220,7 +220,7 @@ void core_node_space(struct core_state *st, const struct core_command *cmd)
 {
 	static const uint8_t reasons[] = { CORE_WHY_NONE, CORE_WHY_SPACE_LOW, CORE_WHY_SPACE_NONE };
 	struct core_node *n = &st->nodes[cmd->node];
-	uint8_t why = reasons[cmd->space];
+	uint16_t why = reasons[cmd->space];
 
 	if (n->state == CORE_NODE_UNUSED || n->space.reason == why)
 		return;

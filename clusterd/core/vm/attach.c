@@ -121,6 +121,10 @@ void core_op_disk_add(struct core_state *st, const struct core_command *cmd, str
 		REFUSE(ans, ENOSPC, "vm ", cmd->vm.name, ": 2 disks have come since it was started, which is as many as can: stop it first");
 	volume = core_disk_check(st, cmd->vm.name, cmd->volume_names[0], disk->path, ans);
 	if (!ans->err)
+		core_raw_disk_check(st, cmd->vm.name, volume, disk, vm->config.disk_count ? vm->config.disks[0].volume : CORE_NONE, ans);
+	if (core_vm_runs(st, vm))
+		core_raw_refuse(st, cmd->vm.name, volume, "can be added only while the VM is stopped", ans);
+	if (!ans->err)
 		core_limits_sane(st, cmd->vm.name, disk, ans);
 	if (!ans->err)
 		after_check(st, &vm->config, 0, disk, ans);
@@ -213,6 +217,10 @@ void core_op_disk_remove(struct core_state *st, struct core_vm *vm, const struct
 	after_check(st, c, index, NULL, ans);
 	if (ans->err)
 		REFUSE(ans, EINVAL, "vm ", c->name, ": it boots from disk ", c->disks[index].path, ", its only one; delete the VM instead");
+	if (index == 0)
+		core_raw_refuse_any(st, vm, "needs the VM's first disk: remove it before that one", ans);
+	if (ans->err)
+		return;
 	if (core_vm_runs(st, vm) && !c->disks[index].bay)
 		REFUSE(ans, EBUSY, "vm ", c->name, ": disk ", c->disks[index].path, " was there when it was started: it can be removed only while the VM is stopped");
 	job_begin(st, vm, cmd, CORE_ATTACH_UNPLUG, ans);

@@ -183,6 +183,7 @@ void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const 
 	struct core_text t;
 
 	may(st, vm, true, "a checkpoint can be taken", ans);
+	core_raw_refuse_any(st, vm, "cannot have checkpoints", ans);
 	for (uint8_t i = 0; i < vm->config.disk_count && !ans->err && vm->state == CORE_VM_RUNNING; i++)
 		if (vm->config.disks[i].bay)
 			REFUSE(ans, EBUSY, "vm ", vm->config.name, ": disk ", vm->config.disks[i].path,

@@ -37,6 +37,7 @@ void core_op_vm_clone(struct core_state *st, struct core_vm *vm, const struct co
 	if (st->level < CORE_LEVEL_MACHINE)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to clone a VM: clusterctl cluster level --raise");
 	core_disks_rest(st, vm, "its disks can be copied", ans);
+	core_raw_refuse_any(st, vm, "cannot be cloned", ans);
 	if (ans->err)
 		return;
 	if (!like(st, vm, cmd))

@@ -82,6 +82,8 @@ void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct c
 	if (c->disks[index].volume == CORE_NONE)
 		REFUSE(ans, EINVAL, "vm ", c->name, ": disk ", c->disks[index].path, " is on no volume: only files on volumes can move");
 	volume = core_disk_check(st, c->name, cmd->volume_names[0], path, ans);
+	core_raw_refuse(st, c->name, c->disks[index].volume, "cannot move", ans);
+	core_raw_refuse(st, c->name, volume, "has no files", ans);
 	if (ans->err)
 		return;
 	if (format(path) != format(c->disks[index].path))

@@ -37,6 +37,9 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 	}
 	if (disk->volume >= st->volume_count)
 		REFUSE(ans, EINVAL, "vm ", name, ": disk ", disk->path, " is on no volume: only images on volumes can grow");
+	core_raw_refuse(st, name, disk->volume, "grows at its array", ans);
+	if (ans->err)
+		return;
 	if (disk->readonly)
 		REFUSE(ans, EROFS, "vm ", name, ": disk ", disk->path, " is read-only: it cannot grow");
 	if (disk->role == CORE_DISK_NVRAM)

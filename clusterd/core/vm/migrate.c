@@ -81,7 +81,7 @@ static void copy_begins(struct core_state *st, struct core_vm *vm, uint8_t node)
 int core_migrate_start(struct core_state *st, struct core_vm *vm, uint8_t target, enum core_rung rung,
 		       bool drain)
 {
-	static const uint8_t whys[] = { CORE_WHY_MIG_ASKED, CORE_WHY_MIG_THROTTLED_ASKED,
+	static const uint16_t whys[] = { CORE_WHY_MIG_ASKED, CORE_WHY_MIG_THROTTLED_ASKED,
 					CORE_WHY_MIG_PAUSE_ASKED };
 	struct core_migration *m = &vm->migration;
 	uint8_t tries = m->tries;

@@ -227,6 +227,8 @@ void core_disks_busy(const struct core_state *st, const struct core_vm *vm, stru
 	if (vm->grow.size_bytes)
 		REFUSE(ans, EBUSY, "vm ", name, ": disk ", vm->config.disks[vm->grow.disk].path, " is growing; try again when that is done");
 	core_disk_move_check(vm, ans);
+	if (!ans->err)
+		core_transfer_check(vm, ans);
 	if (ans->err)
 		return;
 	if (a->step == CORE_ATTACH_RENAME)

@@ -444,7 +444,7 @@ void core_vm_result(struct core_state *st, const struct core_effect *fx,
 /* Nothing is done about it: it is said.  Its state is what it was, and nobody takes it for dead. */
 void core_vm_trouble(struct core_state *st, const struct core_command *cmd)
 {
-	static const uint8_t whys[] = { [CORE_TROUBLE_OVER] = CORE_WHY_VM_ROOM,
+	static const uint16_t whys[] = { [CORE_TROUBLE_OVER] = CORE_WHY_VM_ROOM,
 					[CORE_TROUBLE_NO_SPACE] = CORE_WHY_VM_NO_SPACE,
 					[CORE_TROUBLE_IO_ERROR] = CORE_WHY_VM_IO_ERROR,
 					[CORE_TROUBLE_WAITS] = CORE_WHY_VM_WAITS,

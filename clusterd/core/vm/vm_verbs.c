@@ -32,6 +32,8 @@ void core_vm_create_check(const struct core_state *st, const struct core_command
 		if (!cmd->volume_names[d][0])
 			continue;
 		volumes[d] = core_disk_check(st, c->name, cmd->volume_names[d], c->disks[d].path, ans);
+		if (!ans->err)
+			core_raw_disk_check(st, c->name, volumes[d], &c->disks[d], volumes[0], ans);
 		if (ans->err)
 			return;
 		for (k = 0; k < d; k++)
@@ -143,6 +145,10 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 	}
 	if (vm->state == CORE_VM_CREATING)
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is still being created");
+	if (!CORE_MUTANT(302))
+		core_transfer_check(vm, ans);
+	if (ans->err)
+		return;
 	if (vm->policy.template)
 		REFUSE(ans, EINVAL, "vm ", vm->config.name, " is a template, which does not start; clone it, or `vm set ", vm->config.name,
 		       " --template off`");

@@ -910,6 +910,59 @@ class Test:
             b.control.call("quit")
             need(b.ended() == 0, "it ends")
 
+    def transfer_to_end(self, vm, generation):
+        """The stream at its END, and what was sent of the disk and of memory."""
+        line, theirs = socket.socketpair()
+        line.settimeout(WAIT)
+        with theirs:
+            vm.control.call("transfer", fd=os.dup(theirs.fileno()), generation=generation)
+        files = [bytearray(), bytearray()]
+        with line.makefile("rb") as stream:
+            while True:
+                kind, disk, length, offset, _ = struct.unpack("<BBIQQ", stream.read(22))
+                if kind > 2:
+                    need(kind == 4, "all is sent")
+                    wait("the guest is paused", vm.quiet)
+                    return line, files
+                files[disk].extend(bytes(max(0, offset + length - len(files[disk]))))
+                files[disk][offset:offset + length] = stream.read(length) if kind == 1 else bytes(length)
+
+    def transfers(self):
+        """To another cluster: the guest goes on by itself only before the reader's COMMIT."""
+        def promised(line):
+            line.sendall(b"C")
+            need(line.recv(22, socket.MSG_WAITALL)[0] == 3, "it promises not to go on")
+
+        with open(f"{self.top}/leaves.img", "wb") as f:
+            f.write(os.urandom(3 << 20))
+        disks = [{"file": f.name}]
+        a = self.started("leaves", disks=disks)
+        a.goes_on("at home")
+        self.refused("ESTALE", "another generation", lambda: self.transfer_to_end(a, 2))
+        self.transfer_to_end(a, 1)[0].close()
+        a.goes_on("when its reader has gone")
+        line, _ = self.transfer_to_end(a, 1)
+        with line:
+            promised(line)
+            self.refused("EBUSY", "a pause, and so a resume", lambda: a.control.call("pause"))
+            line.sendall(b"A")
+            a.goes_on("when the log has refused")
+        line, (disk, memory) = self.transfer_to_end(a, 1)
+        with line:
+            promised(line)
+            said = len(a.said)
+        need(a.ended() == 1 and len(a.said) == said, "without a word after its promise it ends, and its guest has not run")
+        with open(f.name, "rb") as original, open(f"{self.top}/leaves.saved", "wb") as saved:
+            need(original.read() == disk, "its disk was sent")
+            saved.write(memory)
+        b = self.started("comes", options=["--restore", saved.name], generation=2, disks=disks)
+        wait("another vmm has its memory", lambda: b.state() == "ready")
+        b.control.call("resume", generation=2)
+        b.goes_on("there")
+        check_output("over the move", a.said, b.said)
+        b.control.call("quit")
+        need(b.ended() == 0, "it ends")
+
     def live_to(self, a, generation, **kw):
         b = self.incoming("bays", generation=generation, **kw)
         self.migrate(a)
@@ -1057,6 +1110,7 @@ class Test:
         need(b.ended() == 0, "a destination that nobody came to ends when told")
         self.reboots()
         self.on_demand()
+        self.transfers()
         if os.path.exists(Volume.SERVER):
             self.csvd_away()
             self.bays()

@@ -32,7 +32,7 @@ static void every_reason_is_rendered(void)
 {
 	flow_cluster();
 	for (unsigned reason = 1; reason < CORE_WHY_COUNT; reason++) {
-		struct core_cause cause = { .reason = (uint8_t)reason, .node = 2, .n1 = 7, .n2 = 8 };
+		struct core_cause cause = { .reason = (uint16_t)reason, .node = 2, .n1 = 7, .n2 = 8 };
 		char text[512];
 
 		core_cause_render(&st, &cause, text, sizeof(text));
@@ -52,7 +52,7 @@ static void every_record_is_rendered(void)
 							    .after = (uint8_t)(state + 1), .name = "x" };
 				char text[512];
 
-				trace.cause = (struct core_cause){ .reason = (uint8_t)reason, .node = 2,
+				trace.cause = (struct core_cause){ .reason = (uint16_t)reason, .node = 2,
 								   .n1 = 1, .n2 = 8 };
 				core_trace_render(&st, &trace, text, sizeof(text));
 				CU_ASSERT_TRUE(strlen(text) > 10 && strlen(text) + 1 < sizeof(text));

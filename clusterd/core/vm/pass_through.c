@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A pass-through volume is a LUN that is one disk of one VM, NAME/lun (docs/decisions/pass-through.md).  It is registered, watched
+ * and fenced like any other volume.  Nothing of ours is on it, so the VM's first disk has its lease and its generation.
+ *
+ * Decides: which VM may have such a disk, and what cannot be done with it.
+ */
+#include "clusterd/core/internal.h"
+
+#include <errno.h>
+
+#define REFUSE CORE_REFUSE
+
+bool core_volume_raw(const struct core_state *st, uint16_t volume)
+{
+	return volume < st->volume_count && st->volumes[volume].raw;
+}
+
+void core_raw_disk_check(const struct core_state *st, const char *vm, uint16_t volume, const struct core_disk *disk, uint16_t first_volume,
+			 struct core_answer *ans)
+{
+	const char *name;
+
+	if (!core_volume_raw(st, volume))
+		return;
+	name = st->volumes[volume].name;
+	if (!core_str_equal(disk->path, CORE_RAW_PATH) || disk->size_bytes || disk->role)
+		REFUSE(ans, EINVAL, "vm ", vm, ": volume ", name, " is a pass-through LUN and has no files: its disk is ", name, "/" CORE_RAW_PATH
+		       ", without a size");
+	if (first_volume == CORE_NONE || core_volume_raw(st, first_volume))
+		REFUSE(ans, EINVAL, "vm ", vm, ": beside pass-through LUN ", name, " its first disk must be an image on a volume");
+}
+
+void core_raw_refuse(const struct core_state *st, const char *vm, uint16_t volume, const char *what, struct core_answer *ans)
+{
+	if (!ans->err && core_volume_raw(st, volume))
+		REFUSE(ans, EINVAL, "vm ", vm, ": ", st->volumes[volume].name, " is a pass-through LUN, which ", what);
+}
+
+void core_raw_refuse_any(const struct core_state *st, const struct core_vm *vm, const char *what, struct core_answer *ans)
+{
+	for (uint8_t i = 0; i < vm->config.disk_count; i++)
+		core_raw_refuse(st, vm->config.name, vm->config.disks[i].volume, what, ans);
+}

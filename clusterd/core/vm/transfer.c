@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A running VM goes to another cluster.  Two logs cannot share an entry, so there are two, in this order:
+ *
+ *   destination   VM_EXPECT -> COMING -- VM_WHOLE --> WHOLE ----------------------- VM_CLAIM --> restored
+ *   source        RUNNING ------------------------------------ VM_LEAVE --> LEFT
+ *
+ * Decides: VM_LEAVE is the commit.  It names the generation whose disks and memory were sent.  That vmm has promised never to run
+ * its guest again, so the copy is the VM unless another generation was started.  Never: starts a VM that has a step.
+ * VM_CLAIM is the word of whoever has seen the other log: clusterctl, or an operator.
+ */
+#include "clusterd/core/coder.h"
+#include "clusterd/core/internal.h"
+#include "clusterd/core/vm/processor.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define REFUSE CORE_REFUSE
+
+/* Nodes, groups and Pacemaker are each cluster's own. */
+#define POLICY_STAYS (CORE_SET_FAILBACK | CORE_SET_APART | CORE_SET_POSSIBLE | CORE_SET_PREFERRED | CORE_SET_MANAGER | CORE_SET_TOGETHER)
+
+void core_transfer_code(struct coder *c, struct core_command *cmd)
+{
+	struct core_guest *g = &cmd->guest;
+	bool bad = false;
+
+	code_u64(c, &cmd->generation);
+	core_processor_code(c, &cmd->cpu);
+	code_u8(c, &g->devices);
+	code_u8(c, &g->numa);
+	code_bool(c, &g->hyperv);
+	code_u32(c, &g->map_mib);
+	code_u32(c, &g->grant_mib);
+	code_u32(c, &g->reverts);
+	for (uint8_t i = 0; i < cmd->vm.disk_count; i++) {
+		code_u8(c, &cmd->vm.disks[i].bay);
+		bad |= cmd->vm.disks[i].bay > CORE_BAYS;
+	}
+	for (uint8_t i = 0; i < cmd->vm.net_count; i++)
+		code_bool(c, &cmd->vm.nets[i].bay);
+	if (c->r && (bad || g->numa > CORE_NUMA_MAX || g->grant_mib > g->map_mib || g->map_mib > 1u << 24 ||
+		     cmd->generation >= CORE_GENERATION_MAX / 2))
+		c->r->bad = true;
+}
+
+struct core_cause core_transfer_cause(const struct core_vm *vm)
+{
+	static const uint16_t whys[] = { [CORE_TRANSFER_COMING] = CORE_WHY_TRANSFER_COMING, [CORE_TRANSFER_WHOLE] = CORE_WHY_TRANSFER_WHOLE,
+					[CORE_TRANSFER_LEFT] = CORE_WHY_TRANSFER_LEFT };
+	struct core_cause cause = core_cause((enum core_reason)whys[vm->transfer.step], 0, 0, 0);
+
+	core_str_copy(cause.text, sizeof(cause.text), vm->transfer.cluster);
+	return cause;
+}
+
+void core_transfer_check(const struct core_vm *vm, struct core_answer *ans)
+{
+	const char *name = vm->config.name, *cluster = vm->transfer.cluster;
+
+	if (vm->transfer.step == CORE_TRANSFER_LEFT)
+		REFUSE(ans, EREMOTE, "vm ", name, " has left for cluster ", cluster, ": delete it here; or, if it is not there, `vm claim` it");
+	if (vm->transfer.step)
+		REFUSE(ans, EBUSY, "vm ", name, " is coming from cluster ", cluster, ": `why vm` says how far it is");
+}
+
+static void step_set(struct core_state *st, struct core_vm *vm, enum core_transfer_step step)
+{
+	vm->transfer.step = (uint8_t)step;
+	vm->cause = core_transfer_cause(vm);
+	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, vm->cause);
+}
+
+static void level_check(const struct core_state *st, const char *cluster, struct core_answer *ans)
+{
+	if (st->level < CORE_LEVEL_TRANSFER)
+		REFUSE(ans, ENOTSUP, "the functional level of cluster ", st->name, " is too low to move VMs between clusters: clusterctl cluster level --raise");
+	if (!cl_name_valid(cluster))
+		REFUSE(ans, EINVAL, "the other cluster's name is not valid");
+}
+
+/* ---- the source ----------------------------------------------------------------------------- */
+
+static void may_leave(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
+{
+	const char *name = vm->config.name;
+
+	if (vm->state != CORE_VM_RUNNING || !vm->run)
+		REFUSE(ans, EBUSY, "vm ", name, " is ", core_vm_state_name(vm->state), ": only a running VM can be migrated; `vm export` copies a stopped one");
+	if (vm->policy.manager != CORE_MANAGER_CLUSTER)
+		REFUSE(ans, EINVAL, "vm ", name, " is managed by Pacemaker: `vm set ", name, " --managed-by cluster` first");
+	if (vm->layers.count)
+		REFUSE(ans, EBUSY, "vm ", name, " has checkpoints, which cannot go with it: delete them first");
+	core_disks_busy(st, vm, ans);
+}
+
+void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, struct core_command *cmd, struct core_answer *ans)
+{
+	level_check(st, st->name, ans);
+	if (!ans->err)
+		may_leave(st, vm, ans);
+	if (ans->err)
+		return;
+	if (!core_vm_savable(vm))
+		REFUSE(ans, EINVAL, "vm ", vm->config.name, ": its first disk is on no volume");
+	cmd->kind = CORE_CMD_VM_EXPECT;
+	cmd->vm = vm->config;
+	core_str_copy(cmd->target, sizeof(cmd->target), st->name);
+	cmd->policy = vm->policy;
+	cmd->set = CORE_SET_VM_ALL & ~POLICY_STAYS;
+	cmd->generation = vm->generation;
+	cmd->cpu = vm->cpu;
+	cmd->guest = (struct core_guest){ vm->devices, vm->numa, vm->hyperv, vm->map_mib, vm->grant_mib, vm->reverts };
+}
+
+void core_op_vm_leave(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	if (vm->generation != cmd->generation && !CORE_MUTANT(301))
+		REFUSE(ans, ESTALE, "vm ", vm->config.name, " was restarted or moved meanwhile");
+	if (vm->transfer.step == CORE_TRANSFER_LEFT)
+		return; /* asked again */
+	level_check(st, cmd->target, ans);
+	if (!ans->err)
+		may_leave(st, vm, ans);
+	if (ans->err) {
+		ans->err = -ESTALE; /* the one code by which clusterctl knows that the VM has stayed */
+		return;
+	}
+	vm->run = false;
+	vm->force = true;
+	vm->retry_ms = vm->wrong_ms = 0;
+	core_str_copy(vm->transfer.cluster, sizeof(vm->transfer.cluster), cmd->target);
+	step_set(st, vm, CORE_TRANSFER_LEFT);
+}
+
+/* ---- the destination ------------------------------------------------------------------------ */
+
+void core_op_vm_expect(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
+{
+	struct core_vm *vm;
+
+	level_check(st, cmd->target, ans);
+	if (ans->err)
+		return;
+	if (cmd->set & POLICY_STAYS || !cmd->vm.disk_count || !cmd->volume_names[0][0])
+		REFUSE(ans, EINVAL, "vm ", cmd->vm.name, ": needed is a disk on a volume, and no policy that names nodes or groups");
+	core_op_vm_create(st, cmd, ans);
+	if (ans->err)
+		return;
+	vm = (struct core_vm *)core_vm_find(st, cmd->vm.name, NULL);
+	vm->cpu = cmd->cpu;
+	vm->devices = cmd->guest.devices;
+	vm->numa = cmd->guest.numa;
+	vm->hyperv = cmd->guest.hyperv;
+	vm->map_mib = cmd->guest.map_mib;
+	vm->grant_mib = cmd->guest.grant_mib;
+	vm->grant_seq = st->applied_seq;
+	vm->reverts = cmd->guest.reverts;
+	/* A vmm goes on only with a higher one than it was saved with. */
+	if (vm->generation_last < cmd->generation)
+		vm->generation_last = cmd->generation;
+	core_str_copy(vm->transfer.cluster, sizeof(vm->transfer.cluster), cmd->target);
+	step_set(st, vm, CORE_TRANSFER_COMING);
+}
+
+void core_op_vm_whole(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	char why[CORE_TEXT_MAX] = "";
+	uint8_t node;
+
+	if (vm->transfer.step != CORE_TRANSFER_COMING || vm->state != CORE_VM_STOPPED)
+		REFUSE(ans, EINVAL, "vm ", vm->config.name, " is not coming from another cluster");
+	vm->saved = true; /* so that its grant counts, and not its startup memory */
+	node = core_place(st, vm, 0);
+	if (!node)
+		core_explain_nowhere(st, vm, 0, why, sizeof(why));
+	vm->saved = false;
+	if (!node)
+		REFUSE(ans, ENOMEM, "vm ", vm->config.name, ": no node can take it", why[0] ? ": " : "", why);
+	if (!cmd->look)
+		step_set(st, vm, CORE_TRANSFER_WHOLE);
+}
+
+void core_op_vm_claim(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	const bool whole = vm->transfer.step == CORE_TRANSFER_WHOLE;
+	struct core_migration *m = &vm->migration;
+	struct core_cause cause = core_cause(CORE_WHY_TRANSFER_CLAIMED, 0, 0, 0);
+
+	if (!vm->transfer.step)
+		REFUSE(ans, EALREADY, "vm ", vm->config.name, " belongs to this cluster already");
+	if (vm->transfer.step == CORE_TRANSFER_COMING)
+		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": only a part of it has come; if no migration is under way, delete it");
+	if (vm->state != CORE_VM_STOPPED)
+		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is still being stopped; try again");
+	memcpy(cause.text, vm->transfer.cluster, sizeof(vm->transfer.cluster));
+	memset(&vm->transfer, 0, sizeof(vm->transfer));
+	/* From here on it is a quick migration whose source has saved it. */
+	if (whole) {
+		vm->run = vm->saved = true;
+		*m = (struct core_migration){ .phase = CORE_MIG_SAVED, .quick = true, .rung = CORE_RUNG_QUICK, .since_ms = st->now_ms };
+		ans->job = m->job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
+	}
+	core_vm_set(st, vm, whole ? CORE_VM_QUICK : CORE_VM_STOPPED, cause);
+}

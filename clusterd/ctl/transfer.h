@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A running VM goes to another cluster (docs/formats/vm-transfer.md).  transfer_send.c is `vm migrate --to-cluster`; by ssh it
+ * starts `vm receive`, which is transfer_receive.c.  transfer_line.c has what both read and write.
+ */
+#ifndef CTL_TRANSFER_H
+#define CTL_TRANSFER_H
+
+#include "clusterd/ctl/ctl.h"
+#include "common/cl_backup.h"
+
+#define CTL_TRANSFER_VERSION 1
+#define CTL_TRANSFER_FILES   (CORE_DISKS_MAX + 1u) /* the disks, then the saved VM */
+
+/* These block, and return 0 or -errno: -EPIPE at the end, -ETIMEDOUT after timeout_ms without a byte (-1: never). */
+int ctl_transfer_read(int fd, void *out, size_t len_bytes, int timeout_ms);
+int ctl_transfer_write(int fd, const void *data, size_t len_bytes);
+/* One JSON object on a line; -EBADMSG for anything else.  ctl_transfer_say() takes it over. */
+int ctl_transfer_hear(int fd, int timeout_ms, json_t **ret_object);
+int ctl_transfer_say(int fd, json_t *object);
+/* A record and its bytes, for which data has CL_BACKUP_DATA_MAX.  sizes: of n files. */
+int ctl_transfer_record_read(int fd, int timeout_ms, const uint64_t *sizes, unsigned n, struct cl_backup_record *ret_record, uint8_t *data);
+int ctl_transfer_record_write(int fd, const struct cl_backup_record *record, const uint8_t *data);
+/* No saved VM of a guest that has at most so much memory is larger. */
+uint64_t ctl_transfer_saved_max(const json_t *vm);
+
+#endif

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See transfer.h. */
+#include "clusterd/ctl/transfer.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/cl_cleanup.h"
+
+#define LINE_BYTES 16384u
+
+int ctl_transfer_read(int fd, void *out, size_t len_bytes, int timeout_ms)
+{
+	for (size_t at = 0; at < len_bytes;) {
+		struct pollfd p = { .fd = fd, .events = POLLIN };
+		ssize_t n = poll(&p, 1, timeout_ms);
+
+		if (n == 0)
+			return -ETIMEDOUT;
+		if (n > 0)
+			n = read(fd, (uint8_t *)out + at, len_bytes - at);
+		if (n == 0 || (n < 0 && errno != EINTR))
+			return n && errno != ECONNRESET ? -errno : -EPIPE;
+		at += n < 0 ? 0 : (size_t)n;
+	}
+	return 0;
+}
+
+int ctl_transfer_write(int fd, const void *data, size_t len_bytes)
+{
+	for (size_t at = 0; at < len_bytes;) {
+		ssize_t n = write(fd, (const uint8_t *)data + at, len_bytes - at);
+
+		if (n < 0 && errno != EINTR)
+			return -errno;
+		at += n < 0 ? 0 : (size_t)n;
+	}
+	return 0;
+}
+
+/* Byte by byte: records may follow. */
+int ctl_transfer_hear(int fd, int timeout_ms, json_t **ret_object)
+{
+	char line[LINE_BYTES];
+	size_t len = 0;
+	int rc;
+
+	*ret_object = NULL;
+	while ((rc = ctl_transfer_read(fd, line + len, 1, timeout_ms)) == 0 && line[len] != '\n')
+		if (++len == sizeof(line))
+			return -EBADMSG;
+	if (rc == 0)
+		*ret_object = json_loadb(line, len, JSON_REJECT_DUPLICATES, NULL);
+	return rc ? rc : *ret_object ? 0 : -EBADMSG;
+}
+
+int ctl_transfer_say(int fd, json_t *object)
+{
+	CL_CLEANUP_FREE char *text = object ? json_dumps(object, JSON_COMPACT) : NULL;
+	size_t len = text ? strlen(text) : 0;
+
+	json_decref(object);
+	if (!text)
+		return -ENOMEM;
+	text[len] = '\n';
+	return ctl_transfer_write(fd, text, len + 1);
+}
+
+static size_t follows_bytes(const struct cl_backup_record *record)
+{
+	return record->kind == CL_BACKUP_ZEROS ? 0 : record->len_bytes;
+}
+
+int ctl_transfer_record_read(int fd, int timeout_ms, const uint64_t *sizes, unsigned n, struct cl_backup_record *ret_record, uint8_t *data)
+{
+	uint8_t head[CL_BACKUP_HEAD_BYTES];
+	int rc = ctl_transfer_read(fd, head, sizeof(head), timeout_ms);
+
+	rc = rc ? rc : cl_backup_decode(head, sizes, n, ret_record);
+	return rc ? rc : ctl_transfer_read(fd, data, follows_bytes(ret_record), timeout_ms);
+}
+
+int ctl_transfer_record_write(int fd, const struct cl_backup_record *record, const uint8_t *data)
+{
+	uint8_t head[CL_BACKUP_HEAD_BYTES];
+	int rc;
+
+	cl_backup_encode(record, head);
+	rc = ctl_transfer_write(fd, head, sizeof(head));
+	return rc ? rc : ctl_transfer_write(fd, data, follows_bytes(record));
+}
+
+/* Its passes halve, but for the last two; then come state and outline. */
+uint64_t ctl_transfer_saved_max(const json_t *vm)
+{
+	uint64_t mib = (uint64_t)(ctl_number(vm, "memory_mib") + ctl_number(json_object_get(vm, "policy"), "memory_max_mib"));
+
+	return (4 * mib + 512) << 20;
+}

@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * `vm receive`: the destination of `vm migrate --to-cluster`, on standard input and output.  sshd has decided who may ask.  What
+ * comes reaches only the files of one new VM.  Until that is whole, any failure removes it; afterwards only the source's word does.
+ */
+#include "clusterd/ctl/transfer.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "clusterd/system/paths.h"
+#include "common/cl_cleanup.h"
+
+#define ASK_MS	   60000
+#define CREATE_S   86400 /* disks are written with zeros */
+#define SAVED_PART "coming.tmp"
+#define SAVED_NAME "image" /* where a restore looks (clusterd/effects/effect_save.c) */
+
+struct receive {
+	struct ctl *ctl;
+	json_t *offer, *disks;
+	const char *name;
+	char volume[CL_NAME_MAX], cluster[CL_NAME_MAX], node[CL_NAME_MAX], uuid[40];
+	int top, saved_dir; /* the volume; the folder of the saved VM */
+	unsigned n_disks;
+	int fds[CTL_TRANSFER_FILES];
+	uint64_t sizes[CTL_TRANSFER_FILES];
+	uint64_t written_to[CTL_TRANSFER_FILES]; /* behind that a file is still zeros */
+	bool own[CTL_TRANSFER_FILES];		 /* made here, and not by the cluster */
+	bool created;
+	char error[512];
+	uint8_t data[CL_BACKUP_DATA_MAX];
+};
+
+__attribute__((format(printf, 2, 3))) static bool fail(struct receive *r, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(r->error, sizeof(r->error), format, args);
+	va_end(args);
+	return false;
+}
+
+static int timeout_ms(const struct receive *r)
+{
+	return (int)r->ctl->timeout_s * 1000;
+}
+
+static bool change(struct receive *r, json_t *request)
+{
+	ctl_change_quiet(r->ctl, request, r->error, sizeof(r->error));
+	return !r->error[0];
+}
+
+/* A new reference, or NULL. */
+static json_t *status_get(struct receive *r)
+{
+	json_t *status;
+
+	if (ctl_ask(r->ctl, ctl_request_new("status"), ASK_MS, &status) < 0)
+		fail(r, "clusterd does not answer");
+	return status;
+}
+
+static bool vm_look(struct receive *r)
+{
+	json_t *status = status_get(r), *vm;
+	bool found = false;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "vms"), i, vm) {
+		if (strcmp(ctl_text(vm, "name"), r->name) != 0)
+			continue;
+		found = true;
+		snprintf(r->uuid, sizeof(r->uuid), "%s", ctl_text(vm, "uuid"));
+		snprintf(r->node, sizeof(r->node), "%s", ctl_text(vm, "node"));
+		r->sizes[r->n_disks] = ctl_transfer_saved_max(vm);
+	}
+	json_decref(status);
+	return found || fail(r, "VM %s cannot be seen in this cluster", r->name);
+}
+
+/* ---- the offer ------------------------------------------------------------------------------ */
+
+/* Our own --volume allows no other. */
+static bool volume_choose(struct receive *r)
+{
+	const char *asked = ctl_text(r->offer, "volume"), *name = r->ctl->volume ? r->ctl->volume : asked;
+	json_t *status = status_get(r);
+	const json_t *volumes = json_object_get(status, "volumes");
+	size_t count = json_array_size(volumes);
+
+	if (!status)
+		return false;
+	snprintf(r->cluster, sizeof(r->cluster), "%s", ctl_text(status, "cluster"));
+	snprintf(r->volume, sizeof(r->volume), "%s", !name[0] && count == 1 ? ctl_text(json_array_get(volumes, 0), "name") : name);
+	json_decref(status);
+	if (!r->cluster[0])
+		return fail(r, "that host is in no cluster");
+	if (!cl_name_valid(r->volume))
+		return fail(r, "cluster %s has %zu volumes: --volume names one", r->cluster, count);
+	if (asked[0] && strcmp(asked, r->volume) != 0)
+		return fail(r, "cluster %s takes VMs only on volume %s", r->cluster, r->volume);
+	r->top = cd_volume_open(r->volume);
+	return r->top >= 0 || fail(r, "volume %s: that node does not have it", r->volume);
+}
+
+static const char *path_of(const struct receive *r, unsigned disk)
+{
+	return disk < r->n_disks ? ctl_text(json_array_get(r->disks, disk), "path") : "the saved VM";
+}
+
+static bool file_fail(struct receive *r, unsigned disk)
+{
+	return fail(r, "volume %s: %s: %s", r->volume, path_of(r, disk), strerror(errno));
+}
+
+/* Names the files, and makes those that the guest only reads. */
+static bool disks_name(struct receive *r)
+{
+	const json_t *offered = json_object_get(r->offer, "disks");
+
+	if (json_array_size(offered) > CORE_DISKS_MAX)
+		return fail(r, "%zu disks: allowed are %u", json_array_size(offered), CORE_DISKS_MAX);
+	r->n_disks = (unsigned)json_array_size(offered);
+	for (unsigned i = 0; i < r->n_disks; i++) {
+		const json_t *disk = json_array_get(offered, i);
+		const char *end = json_is_true(json_object_get(disk, "cdrom")) ? "iso" : json_is_true(json_object_get(disk, "nvram")) ? "nvram" : "img";
+		bool readonly = json_is_true(json_object_get(disk, "readonly"));
+
+		r->sizes[i] = (uint64_t)ctl_number(disk, "size");
+		json_array_append_new(r->disks, json_pack("{s:o s:I s:b}", "path", i ? json_sprintf("%s-%u.%s", r->name, i + 1, end) :
+							  json_sprintf("%s.%s", r->name, end), "size", (json_int_t)r->sizes[i], "readonly", readonly));
+		if (!readonly)
+			continue;
+		r->fds[i] = openat(r->top, path_of(r, i), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+		r->own[i] = r->fds[i] >= 0;
+		if (!r->own[i] || ftruncate(r->fds[i], (off_t)r->sizes[i]) < 0)
+			return file_fail(r, i);
+	}
+	return true;
+}
+
+static bool files_open(struct receive *r)
+{
+	char path[CD_PATH_MAX];
+
+	for (unsigned i = 0; i < r->n_disks; i++)
+		if (!r->own[i] && (r->fds[i] = openat(r->top, path_of(r, i), O_WRONLY | O_NOFOLLOW | O_CLOEXEC)) < 0)
+			return file_fail(r, i);
+	snprintf(path, sizeof(path), ".holdfast/save/%s", r->name);
+	(void)mkdirat(r->top, ".holdfast", 0711);
+	(void)mkdirat(r->top, ".holdfast/save", 0711);
+	(void)mkdirat(r->top, path, 0700);
+	r->saved_dir = openat(r->top, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	/* A restore would prefer what a save of an earlier VM of this name has left. */
+	if (r->saved_dir >= 0 && (unlinkat(r->saved_dir, SAVED_NAME ".tmp", 0) == 0 || errno == ENOENT))
+		r->fds[r->n_disks] = openat(r->saved_dir, SAVED_PART, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	return r->fds[r->n_disks] >= 0 || file_fail(r, r->n_disks);
+}
+
+static bool whole_say(struct receive *r, bool look)
+{
+	return change(r, json_pack("{s:s s:s s:s s:b}", "do", "vm-whole", "name", r->name, "uuid", r->uuid, "look", look));
+}
+
+static bool offer_take(struct receive *r)
+{
+	long timeout_s = r->ctl->timeout_s;
+
+	if (ctl_transfer_hear(STDIN_FILENO, timeout_ms(r), &r->offer) < 0 || ctl_number(r->offer, "version") != CTL_TRANSFER_VERSION ||
+	    !cl_name_valid(ctl_text(r->offer, "name")))
+		return fail(r, "`vm receive` expects what `vm migrate --to-cluster` sends, in version %d", CTL_TRANSFER_VERSION);
+	r->name = ctl_text(r->offer, "name");
+	if (!volume_choose(r) || !disks_name(r))
+		return false;
+	r->ctl->timeout_s = CREATE_S;
+	r->created = change(r, json_pack("{s:s s:s s:s s:s s:O}", "do", "vm-expect", "name", r->name, "entry", ctl_text(r->offer, "entry"), "volume",
+					 r->volume, "disks", r->disks));
+	r->ctl->timeout_s = timeout_s;
+	return r->created && vm_look(r) && whole_say(r, true) && files_open(r);
+}
+
+/* ---- disks and memory ----------------------------------------------------------------------- */
+
+static bool record_write(struct receive *r, const struct cl_backup_record *record)
+{
+	uint64_t *written_to = &r->written_to[record->disk], end = record->offset_bytes + record->len_bytes;
+
+	if (record->kind == CL_BACKUP_ZEROS && record->offset_bytes >= *written_to)
+		return true;
+	if (record->kind == CL_BACKUP_ZEROS)
+		memset(r->data, 0, record->len_bytes);
+	if (end > *written_to)
+		*written_to = end;
+	return (lseek(r->fds[record->disk], (off_t)record->offset_bytes, SEEK_SET) >= 0 &&
+		ctl_transfer_write(r->fds[record->disk], r->data, record->len_bytes) == 0) ||
+	       file_fail(r, record->disk);
+}
+
+static bool records_take(struct receive *r)
+{
+	struct cl_backup_record record;
+	int rc;
+
+	while ((rc = ctl_transfer_record_read(STDIN_FILENO, timeout_ms(r), r->sizes, r->n_disks + 1, &record, r->data)) == 0 &&
+	       record.kind <= CL_BACKUP_ZEROS)
+		if (!record_write(r, &record))
+			return false;
+	if (rc < 0 || record.kind != CL_BACKUP_END)
+		return fail(r, "VM %s: its stream: %s", r->name, strerror(rc < 0 ? -rc : EBADMSG));
+	for (unsigned i = 0; i <= r->n_disks; i++)
+		if (fsync(r->fds[i]) < 0 || close(cl_steal_fd(&r->fds[i])) < 0)
+			return file_fail(r, i);
+	if (renameat(r->saved_dir, SAVED_PART, r->saved_dir, SAVED_NAME) < 0 || fsync(r->saved_dir) < 0)
+		return file_fail(r, r->n_disks);
+	return whole_say(r, false);
+}
+
+/* ---- the command ---------------------------------------------------------------------------- */
+
+static bool answer(const struct receive *r, bool ok)
+{
+	json_t *text = json_string(r->error);
+
+	(void)ctl_transfer_say(STDOUT_FILENO, ok ? json_pack("{s:b s:s s:s}", "ok", 1, "cluster", r->cluster, "node", r->node) :
+						   json_pack("{s:b s:O?}", "ok", 0, "error", text));
+	json_decref(text);
+	return ok;
+}
+
+static void undo(struct receive *r)
+{
+	for (unsigned i = 0; i < CTL_TRANSFER_FILES; i++)
+		if (r->fds[i] >= 0)
+			close(cl_steal_fd(&r->fds[i]));
+	if (r->saved_dir >= 0) {
+		(void)unlinkat(r->saved_dir, SAVED_PART, 0);
+		(void)unlinkat(r->saved_dir, SAVED_NAME, 0);
+	}
+	if (r->created && !change(r, json_pack("{s:s s:s}", "do", "vm-delete", "name", r->name)))
+		return;
+	for (unsigned i = 0; i < r->n_disks; i++)
+		if (r->own[i])
+			(void)unlinkat(r->top, path_of(r, i), 0);
+}
+
+static bool receive_run(struct receive *r)
+{
+	char word = CL_BACKUP_ABORT;
+
+	/* Without the source's word nobody here knows whose the VM is: it stays, and waits for an operator. */
+	if (answer(r, offer_take(r)) && answer(r, records_take(r)) && ctl_transfer_read(STDIN_FILENO, &word, 1, timeout_ms(r)) < 0)
+		return false;
+	if (word == CL_BACKUP_COMMIT)
+		return answer(r, change(r, json_pack("{s:s s:s}", "do", "vm-claim", "name", r->name)) && vm_look(r));
+	if (word == CL_BACKUP_ABORT)
+		undo(r);
+	return false;
+}
+
+int ctl_vm_receive(struct ctl *ctl)
+{
+	CL_CLEANUP_FREE struct receive *r = calloc(1, sizeof(*r));
+	bool ok;
+
+	if (!r)
+		abort();
+	if (isatty(STDIN_FILENO))
+		return ctl_usage_error(ctl, "`vm migrate --to-cluster` of another cluster runs this command, by ssh");
+	signal(SIGPIPE, SIG_IGN);
+	signal(SIGHUP, SIG_IGN);
+	r->ctl = ctl;
+	r->disks = json_array();
+	r->top = r->saved_dir = -1;
+	memset(r->fds, -1, sizeof(r->fds));
+	ok = receive_run(r);
+	if (r->top >= 0)
+		close(r->top);
+	if (r->saved_dir >= 0)
+		close(r->saved_dir);
+	json_decref(r->disks);
+	json_decref(r->offer);
+	return ok ? CTL_OK : CTL_FAILED;
+}

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The requests by which clusterctl moves a VM between clusters (docs/formats/vm-transfer.md).  What describes the VM is an entry
+ * of the log: the source encodes it, and the destination decodes it as strictly as any other.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "clusterd/requests/request.h"
+#include "clusterd/system/node_file.h"
+#include "common/cl_cleanup.h"
+
+#define ENTRY_BYTES 4096u
+
+void cd_request_vm_offer(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const char *name = cd_request_name(call, request, "name");
+	const struct core_vm *vm = name ? core_vm_find(cd_state(cd), name, NULL) : NULL;
+	CL_CLEANUP_FREE struct core_command *cmd = cd_request_command(CORE_CMD_VM_EXPECT);
+	struct core_answer answer = { 0 };
+	uint8_t entry[ENTRY_BYTES];
+	char hex[2 * ENTRY_BYTES + 1];
+	json_t *numbers;
+	long len;
+
+	if (!name)
+		return;
+	if (!vm) {
+		cd_ipc_reply_error(call, ENOENT, "vm %s: there is no such VM", name);
+		return;
+	}
+	core_transfer_offer(cd_state(cd), vm, cmd, &answer);
+	len = answer.err ? answer.err : core_command_encode(cmd, entry, sizeof(entry));
+	if (len < 0) {
+		cd_ipc_reply_error(call, (int)-len, "%s", answer.err ? answer.text : strerror((int)-len));
+		return;
+	}
+	cd_hex_encode(entry, (size_t)len, hex);
+	numbers = json_array();
+	for (uint8_t i = 0; i < vm->config.disk_count; i++)
+		json_array_append_new(numbers, json_integer(core_disk_number(&vm->config, i)));
+	cd_ipc_reply(call, json_pack("{s:b s:s s:I s:o}", "ok", 1, "entry", hex, "generation", (json_int_t)vm->generation, "numbers", numbers));
+}
+
+static bool entry_read(const char *hex, struct core_command *cmd)
+{
+	size_t len = strlen(hex) / 2;
+	uint8_t entry[ENTRY_BYTES];
+
+	return len <= sizeof(entry) && cd_hex_decode(hex, entry, len) == 0 && core_command_decode(cmd, entry, len) == 0 &&
+	       cmd->kind == CORE_CMD_VM_EXPECT;
+}
+
+/* Raw files, named after the VM.  The cluster makes those that the guest writes to; the others are there. */
+static bool disks_place(struct core_command *cmd, const char *volume, const json_t *disks)
+{
+	if (json_array_size(disks) != cmd->vm.disk_count)
+		return false;
+	for (uint8_t i = 0; i < cmd->vm.disk_count; i++) {
+		const json_t *disk = json_array_get(disks, i);
+		json_int_t size = json_integer_value(json_object_get(disk, "size"));
+		struct core_disk *d = &cmd->vm.disks[i];
+
+		if (size <= 0 || (uint64_t)size > CORE_DISK_MAX || d->readonly != json_is_true(json_object_get(disk, "readonly")))
+			return false;
+		snprintf(cmd->volume_names[i], CL_NAME_MAX, "%s", volume);
+		snprintf(d->path, sizeof(d->path), "%s", cd_field_text(disk, "path"));
+		d->size_bytes = d->readonly ? 0 : ((uint64_t)size + CORE_DISK_UNIT - 1) / CORE_DISK_UNIT * CORE_DISK_UNIT;
+	}
+	return true;
+}
+
+void cd_request_vm_expect(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const char *name = cd_request_name(call, request, "name"), *volume = name ? cd_request_name(call, request, "volume") : NULL;
+	CL_CLEANUP_FREE struct core_command *cmd = cd_request_command(CORE_CMD_VM_EXPECT);
+
+	if (!volume)
+		return;
+	if (!entry_read(cd_field_text(request, "entry"), cmd) || strcmp(cmd->vm.name, name) != 0 ||
+	    !disks_place(cmd, volume, json_object_get(request, "disks")))
+		cd_ipc_reply_error(call, EBADMSG, "vm %s: its description is not understood: is the other cluster of a newer release?", name);
+	else
+		cd_request_vm_propose(cd, call, cmd);
+}
+
+/* The VM that the request names by its UUID, whatever has its name by now. */
+static struct core_command *command_new(struct cd_ipc_call *call, const json_t *request, enum core_command_kind kind)
+{
+	const char *name = cd_request_name(call, request, "name");
+	struct core_command *cmd = name ? cd_request_command(kind) : NULL;
+
+	if (cmd && cd_uuid_parse(cd_field_text(request, "uuid"), cmd->uuid) < 0) {
+		cd_ipc_reply_error(call, EINVAL, "uuid: expected 36 characters");
+		free(cmd);
+		return NULL;
+	}
+	if (cmd)
+		snprintf(cmd->name, sizeof(cmd->name), "%s", name);
+	return cmd;
+}
+
+void cd_request_vm_whole(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	CL_CLEANUP_FREE struct core_command *cmd = command_new(call, request, CORE_CMD_VM_WHOLE);
+
+	if (!cmd)
+		return;
+	cmd->look = json_is_true(json_object_get(request, "look"));
+	cd_request_propose(cd, call, cmd);
+}
+
+void cd_request_vm_leave(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	CL_CLEANUP_FREE struct core_command *cmd = command_new(call, request, CORE_CMD_VM_LEAVE);
+
+	if (!cmd)
+		return;
+	snprintf(cmd->target, sizeof(cmd->target), "%s", cd_field_text(request, "cluster"));
+	cmd->generation = (uint64_t)json_integer_value(json_object_get(request, "generation"));
+	cd_request_propose(cd, call, cmd);
+}

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* clusterd/core/vm/pass_through.c: a LUN that is one disk of one VM. */
+#include "clusterd/core/internal.h"
+#include "clusterd/replica/replica_int.h"
+#include "tests/unit/clusterd/core_flow.h"
+
+#include <errno.h>
+
+#include "tests/unit/unit.h"
+
+static void with_lun(void)
+{
+	struct core_command *cmd;
+
+	flow_cluster();
+	cmd = flow_cmd(CORE_CMD_VOLUME_ADD, "sql");
+	strcpy(cmd->lun, "naa.2");
+	cmd->raw = true;
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	flow_settle(0);
+}
+
+static struct core_command *vm_cmd(const char *name, const char *path)
+{
+	struct core_command *cmd = flow_vm_cmd(name, 512);
+
+	strcpy(cmd->volume_names[1], "sql");
+	strcpy(cmd->vm.disks[cmd->vm.disk_count++].path, path);
+	return cmd;
+}
+
+static int disk_command(uint8_t kind, const char *disk)
+{
+	struct core_command *cmd = flow_cmd(kind, "db");
+
+	strcpy(cmd->disk, disk);
+	strcpy(cmd->volume_names[0], "data");
+	strcpy(cmd->vm.disks[0].path, "new");
+	cmd->size_bytes = 1 << 30;
+	return flow_apply(cmd);
+}
+
+static void is_one_disk(void)
+{
+	with_lun();
+	CU_ASSERT_EQUAL(flow_apply(vm_cmd("db", "file.img")), -EINVAL);
+	CU_ASSERT_EQUAL(flow_apply(vm_cmd("db", "lun")), 0);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(flow_apply(vm_cmd("second", "lun")), -EBUSY);
+	CU_ASSERT_EQUAL(disk_command(CORE_CMD_DISK_REMOVE, "db"), -EINVAL);
+	CU_ASSERT_EQUAL(disk_command(CORE_CMD_DISK_MOVE, "lun"), -EINVAL);
+	CU_ASSERT_EQUAL(disk_command(CORE_CMD_DISK_GROW, "lun"), -EINVAL);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_CHECKPOINT_CREATE, "db")), -EINVAL);
+	CU_ASSERT_STRING_EQUAL(ans.text, "vm db: sql is a pass-through LUN, which cannot have checkpoints");
+	CU_ASSERT_EQUAL(disk_command(CORE_CMD_DISK_REMOVE, "lun"), 0);
+}
+
+static void needs_its_proof(void)
+{
+	const struct core_vm *vm;
+	core_nodes rest;
+
+	with_lun();
+	vm = flow_create(vm_cmd("db", "lun"));
+	rest = st.members & (core_nodes)~CORE_NODE_BIT(vm->node);
+	flow_members(rest, rest);
+	for (unsigned s = 0; s < 60; s++) {
+		const struct core_effect *fx;
+
+		while ((fx = flow_effect(CORE_FX_FENCE, 0)))
+			flow_answer(CORE_FX_FENCE, fx->node, st.volumes[fx->volume].raw ? CL_UNKNOWN : CL_DONE, 0);
+		flow_settle(CORE_FX_FENCE);
+		flow_tick(1000);
+	}
+	CU_ASSERT_EQUAL(vm->state, CORE_VM_UNKNOWN);
+	flow_tick(600000);
+	flow_settle(0);
+	flow_tick(60000);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(vm->state, CORE_VM_RUNNING);
+}
+
+static void takes_no_mark(void)
+{
+	static struct replica r = { .self = 1, .key_seen_ms = { 7, 5 } };
+
+	with_lun();
+	r.st = st;
+	CU_ASSERT_EQUAL(replica_keys_proof_ms(&r), 5);
+	r.st.volumes[0].registered = 0;
+	CU_ASSERT_EQUAL(replica_keys_proof_ms(&r), 0);
+}
+
+UNIT_MAIN("pass-through", { "it is one disk of one VM", is_one_disk }, { "its VM waits for the proof on it", needs_its_proof },
+	  { "keys on it alone renew no lease", takes_no_mark })

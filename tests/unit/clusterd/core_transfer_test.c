@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* clusterd/core/vm/transfer.c: a VM leaves for another cluster, and one comes from there. */
+#include "clusterd/core/internal.h"
+#include "tests/unit/clusterd/core_flow.h"
+
+#include <errno.h>
+
+#include "tests/unit/unit.h"
+
+static int leave(uint64_t generation)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_VM_LEAVE, "web");
+
+	strcpy(cmd->target, "other");
+	cmd->generation = generation;
+	return flow_apply(cmd);
+}
+
+static int whole(bool look)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_VM_WHOLE, "guest");
+
+	cmd->look = look;
+	return flow_apply(cmd);
+}
+
+/* The same cluster plays the destination, for a VM like "web". */
+static struct core_command *offer(void)
+{
+	struct core_command *cmd = flow_cmd(0, "");
+
+	ans.err = 0;
+	core_transfer_offer(&st, flow_web(), cmd, &ans);
+	strcpy(cmd->vm.name, "guest");
+	strcpy(cmd->volume_names[0], "data");
+	strcpy(cmd->vm.disks[0].path, "guest.img");
+	return cmd;
+}
+
+static void leaves_once(void)
+{
+	uint64_t generation;
+
+	flow_cluster();
+	generation = flow_web()->generation;
+	CU_ASSERT_EQUAL(leave(generation - 1), -ESTALE);
+	CU_ASSERT_EQUAL(leave(generation), 0);
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_STOP, 0)->flags, CORE_FLAG_FORCE);
+	flow_lose(flow_web()->node);
+	CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_VM_START, 0));
+	CU_ASSERT_EQUAL(flow_web()->cause.reason, CORE_WHY_TRANSFER_LEFT);
+	CU_ASSERT_EQUAL(leave(generation), 0); /* its answer was lost */
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), -EREMOTE);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_CLAIM, "web")), 0);
+	CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_STOPPED);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), 0);
+}
+
+static void stays_while_it_moves(void)
+{
+	flow_cluster();
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web")), 0);
+	CU_ASSERT_EQUAL(leave(flow_web()->generation), -ESTALE);
+	CU_ASSERT_TRUE(flow_web()->run);
+}
+
+static void comes_with_its_machine(void)
+{
+	struct core_command *cmd;
+	const struct core_vm *vm;
+
+	flow_cluster();
+	cmd = offer();
+	cmd->generation = 1000000;
+	cmd->guest.numa = 2;
+	CU_ASSERT_EQUAL_FATAL(flow_apply(cmd), 0);
+	flow_settle(0);
+	vm = flow_vm("guest");
+	CU_ASSERT_EQUAL(whole(true), 0);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_CLAIM, "guest")), -EBUSY);
+	CU_ASSERT_EQUAL(whole(false), 0);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "guest")), -EBUSY);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_CHECKPOINT_CREATE, "guest")), -EBUSY);
+	flow_tick(600000);
+	CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_VM_RESTORE, 0));
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_CLAIM, "guest")), 0);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(flow_effect(CORE_FX_VM_RESTORE, 0));
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_RESTORE, 0)->generation, 1000001);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(vm->state, CORE_VM_RUNNING);
+	CU_ASSERT(vm->numa == 2 && vm->devices == flow_web()->devices && vm->map_mib == flow_web()->map_mib);
+}
+
+static void needs_a_node(void)
+{
+	struct core_command *cmd;
+
+	flow_cluster();
+	cmd = offer();
+	cmd->guest.map_mib = cmd->guest.grant_mib = 8192;
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(whole(true), -ENOMEM);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_DELETE, "guest")), 0);
+	flow_settle(0);
+	cmd = offer();
+	cmd->cpu.vendor = CL_CPU_AMD;
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(whole(false), -ENOMEM);
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "processor"));
+}
+
+UNIT_MAIN("transfer", { "it leaves once, and does not start again", leaves_once }, { "it stays while it moves", stays_while_it_moves },
+	  { "it comes with its machine", comes_with_its_machine }, { "it needs a node that can take it", needs_a_node })
