@@ -48,14 +48,21 @@ wishes() {
 	say "ok: HOLDFAST_KEEP_LEVEL and HOLDFAST_UPDATE_VMS"
 }
 
-# edited ROOT: dpkg asks about a file in /etc only if both sides changed it; without an input it would fail.
-edited() {
-	local file
-	for file in $(cat "$1/var/lib/dpkg/info/holdfast.conffiles" 2> /dev/null); do
-		echo "# mine" >> "$1$file"
-	done
-	node dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 || fail "an upgrade over edited files in /etc: $(cat /mnt/out)"
-	! grep -q "^Configuration file" /mnt/out || fail "the upgrade asks: $(cat /mnt/out)"
+# dpkg asks about a file in /etc if both the administrator and the package have changed it. So the packages never change theirs.
+conffiles() {
+	local deb file found
+	found=$(for deb in "$work"/holdfast{,-console,-pacemaker}_*.deb; do
+		for file in $(dpkg-deb -I "$deb" conffiles); do
+			echo "$(dpkg-deb --fsys-tarfile "$deb" | tar -xO ".$file" | md5sum | cut -c 1-32) $file"
+		done
+	done)
+	diff - <(echo "$found") << 'END' || fail "a conffile is new or has changed; a change makes an upgrade ask who has edited it"
+72d3ce7106b85a3e0056fa5983216a75 /etc/multipath/conf.d/holdfast.conf
+ffac92ca18a46e8936d82ee309966e33 /etc/wdmd.d/holdfast
+0e898eb8df2635bb81e9bbc9ce127a54 /etc/pam.d/holdfast
+e9e0ff91b7de6980b658ffa8727f70bf /etc/sudoers.d/holdfast-pacemaker
+END
+	say "ok: no conffile has changed"
 }
 
 inside() {  # in the namespaces: $1 is the root tree, then holdfast, holdfast-pacemaker, holdfast-console
@@ -104,7 +111,6 @@ inside() {  # in the namespaces: $1 is the root tree, then holdfast, holdfast-pa
 	node dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 || fail "an upgrade without a clusterd to raise the level: $(cat /mnt/out)"
 	grep -q "the cluster stays at functional level 1" /mnt/out || fail "that does not say what is left to do: $(cat /mnt/out)"
 	wishes $new
-	edited $new
 	rm $new/var/lib/holdfast/level
 	foreign "$new"
 	node dpkg -s holdfast | grep -q "^Status: install ok installed" || fail "what was refused left $(node dpkg -s holdfast | grep Status)"
@@ -172,5 +178,6 @@ build "$work"
 for name in holdfast holdfast-console; do
 	[ -e "$(echo "$work/$name"-dbgsym_*.deb)" ] || fail "no package with $name's debug symbols"
 done
+conffiles
 lintian --fail-on error "$work"/holdfast_*.changes || fail "lintian"
 unshare --mount --pid --fork --kill-child=KILL --mount-proc --propagation private "$0" --inside "$root" "$(echo "$work"/holdfast_*.deb)" "$(echo "$work"/holdfast-pacemaker_*.deb)" "$(echo "$work"/holdfast-console_*.deb)"
