@@ -10,6 +10,7 @@
 
 #define MEASURE_MIN_BYTES (64u << 10)
 #define MEASURE_MIN_US	  1000u
+#define WORTH_A_PASS_US	  5000u
 
 enum vmm_precopy_verdict vmm_precopy_round(struct vmm_precopy *p, uint64_t sent_bytes,
 					   uint64_t elapsed_us, uint64_t pending_bytes)
@@ -38,7 +39,8 @@ enum vmm_precopy_verdict vmm_precopy_round(struct vmm_precopy *p, uint64_t sent_
 	}
 	p->est_downtime_us = memory_us + p->state_us + p->fixed_us;
 	if (p->est_downtime_us <= p->downtime_us)
-		return VMM_PRECOPY_SWITCH;
+		return memory_us > WORTH_A_PASS_US && pending_bytes <= sent_bytes / 2 && p->round < p->rounds_max ? VMM_PRECOPY_AGAIN :
+														    VMM_PRECOPY_SWITCH;
 	constant_us = p->state_us + p->fixed_us;
 	if (memory_us <= p->downtime_us / 2 || memory_us <= constant_us / 4)
 		p->state_bound += p->downtime_us && constant_us >= p->downtime_us / 2;

@@ -10,6 +10,8 @@
  * nothing, where memory alone would meet half the target or is small beside the others, and these
  * are still too long when measured again.
  *
+ * The target is the longest pause allowed, not the one aimed at: passes go on while each at least halves what is left.
+ *
  * Pure: no I/O, no clock, no allocation.
  */
 #ifndef VMM_MIGRATION_PRECOPY_H

@@ -81,7 +81,7 @@ static int take_config(struct receiver *rc, const struct vmm_section *sec, char 
 	}
 	rc->stats->generation = rc->theirs.generation;
 	snprintf(rc->stats->source, sizeof(rc->stats->source), "%s", rc->theirs.source);
-	return reply(rc, VMM_REPLY_ACCEPT, 0, "");
+	return reply(rc, VMM_REPLY_ACCEPT, VMM_ROUND_ANSWERED, "");
 }
 
 /*
@@ -213,7 +213,9 @@ static int take(struct receiver *rc, const struct vmm_section *sec, char **ret_e
 		return take_ram(rc, sec);
 	case VMM_SECTION_ROUND:
 		rc->stats->rounds++;
-		return sec->len_bytes ? bad(rc, "a round has no payload") : 0;
+		if (sec->len_bytes)
+			return bad(rc, "a round has no payload");
+		return sec->instance == VMM_ROUND_ANSWERED ? reply(rc, VMM_REPLY_ACCEPT, VMM_ROUND_ANSWERED, "") : 0;
 	case VMM_SECTION_VM:
 	case VMM_SECTION_VCPU:
 	case VMM_SECTION_DEVICE:

@@ -39,7 +39,8 @@ struct sender {
 	const struct vmm_send_hooks *hooks;
 	const atomic_bool *cancel;
 	struct vmm_send_stats *stats;
-	struct vmm_stream stream;
+	struct vmm_stream stream, replies;
+	bool answers; /* the destination says when it has all of a pass */
 	struct vmm_outline *outline; /* or NULL */
 	uint8_t *storage;  /* a section's header, then a batch */
 	struct vmm_ram_batch batch;
@@ -64,6 +65,7 @@ static int sender_init(struct sender *s)
 	const struct vmm_stream_config *c = &s->m->config;
 
 	vmm_stream_init(&s->stream);
+	vmm_stream_init(&s->replies);
 	s->storage = malloc(VMM_SECTION_HEADER_BYTES + VMM_STREAM_RAM_HEAD_BYTES +
 			    (size_t)VMM_STREAM_BATCH_PAGES * VMM_STREAM_PAGE_BYTES);
 	s->dirty = calloc(vmm_mig_words(s->m->pages), sizeof(*s->dirty));
@@ -311,8 +313,9 @@ static int send_state(struct sender *s, const uint32_t *lens)
 }
 
 /* One REPLY; the peer's stream starts with its own header. */
-static int read_reply(struct sender *s, struct vmm_stream *peer, struct vmm_stream_reply_msg *msg)
+static int read_reply(struct sender *s, struct vmm_stream_reply_msg *msg)
 {
+	struct vmm_stream *peer = &s->replies;
 	uint8_t head[VMM_STREAM_HEADER_BYTES], sh[VMM_SECTION_HEADER_BYTES];
 	uint8_t payload[VMM_STREAM_TEXT_MAX + 32];
 	struct vmm_section sec;
@@ -333,6 +336,27 @@ static int read_reply(struct sender *s, struct vmm_stream *peer, struct vmm_stre
 	r = s->link->read(s->link, payload, sec.len_bytes);
 	r = r ? r : vmm_section_check(peer, &sec, payload);
 	return r ? r : vmm_stream_reply_decode(msg, payload, sec.len_bytes);
+}
+
+static int accept_read(struct sender *s, char **ret_error)
+{
+	struct vmm_stream_reply_msg msg = { 0 };
+	int r = read_reply(s, &msg);
+
+	if (!r && msg.code != VMM_REPLY_ACCEPT) {
+		vmm_mig_explain(ret_error, "refused by the destination: %s", msg.text);
+		r = -ECONNREFUSED;
+	}
+	s->answers = msg.load_us & VMM_ROUND_ANSWERED;
+	return r;
+}
+
+/* A pass ends when it has arrived: what is still in the buffers on the way would be sent while the guest is paused. */
+static int pass_end(struct sender *s, char **ret_error)
+{
+	int r = send_small(s, VMM_SECTION_ROUND, s->answers ? VMM_ROUND_ANSWERED : 0, NULL, 0);
+
+	return r || !s->answers ? r : accept_read(s, ret_error);
 }
 
 /* Measures, by a dry run, what saving the state costs at the switch-over. */
@@ -372,6 +396,7 @@ static int precopy(struct sender *s, uint32_t *lens, uint64_t rtt_us, struct vmm
 		uint64_t start = cl_now_ns(), sent = s->stats->data_pages, us;
 
 		r = send_pages(s, true);
+		r = r ? r : pass_end(s, ret_error);
 		if (r)
 			break;
 		us = (cl_now_ns() - start) / 1000;
@@ -382,7 +407,6 @@ static int precopy(struct sender *s, uint32_t *lens, uint64_t rtt_us, struct vmm
 			p.fixed_us = FIXED_US_MIN + rtt_us + p.state_us;
 		}
 		r = r ? r : m->log_fetch(m->arg, s->dirty);
-		r = r ? r : send_small(s, VMM_SECTION_ROUND, 0, NULL, 0);
 		if (r)
 			break;
 		verdict = vmm_precopy_round(&p, sent, us, pending_bytes(s));
@@ -432,18 +456,13 @@ static int final_copy(struct sender *s, uint32_t *lens, char **ret_error)
 }
 
 /* CONFIG to the destination, ACCEPT from it; and how long that took. */
-static int greet(struct sender *s, struct vmm_stream *peer, uint64_t *ret_rtt_us, char **ret_error)
+static int greet(struct sender *s, uint64_t *ret_rtt_us, char **ret_error)
 {
-	struct vmm_stream_reply_msg msg = { 0 };
 	uint64_t start = cl_now_ns();
 	int r = send_head(s);
 
-	r = r ? r : read_reply(s, peer, &msg);
+	r = r ? r : accept_read(s, ret_error);
 	*ret_rtt_us = (cl_now_ns() - start) / 1000;
-	if (!r && msg.code != VMM_REPLY_ACCEPT) {
-		vmm_mig_explain(ret_error, "refused by the destination: %s", msg.text);
-		r = -ECONNREFUSED;
-	}
 	return r;
 }
 
@@ -471,17 +490,15 @@ enum vmm_send_result vmm_send_live(const struct vmm_mig_machine *m, struct vmm_l
 	CL_CLEANUP_FREE uint32_t *lens = NULL;
 	enum vmm_send_result result = VMM_SEND_FAILED;
 	struct vmm_stream_reply_msg msg = { 0 };
-	struct vmm_stream peer;
 	uint64_t start = cl_now_ns(), rtt_us = 0;
 	bool logging = false, paused = false;
 	int r = sender_init(&s);
 
 	vmm_throttle_init(&t, m);
-	vmm_stream_init(&peer);
 	lens = calloc(1 + m->config.cpus + m->config.devices, sizeof(*lens));
 	if (!r && !lens)
 		r = -ENOMEM;
-	r = r ? r : greet(&s, &peer, &rtt_us, ret_error);
+	r = r ? r : greet(&s, &rtt_us, ret_error);
 	if (!r) {
 		r = m->log_start(m->arg);
 		logging = !r;
@@ -510,7 +527,7 @@ enum vmm_send_result vmm_send_live(const struct vmm_mig_machine *m, struct vmm_l
 	stats->sent_ns = cl_now_ns();
 	stats->total_us = (stats->sent_ns - start) / 1000;
 	hooks->switched(hooks->arg, stats);
-	r = read_reply(&s, &peer, &msg);
+	r = read_reply(&s, &msg);
 	if (r)
 		goto out;
 	if (msg.code == VMM_REPLY_READY) {
@@ -549,13 +566,11 @@ int vmm_send_in_place(const struct vmm_mig_machine *m, struct vmm_link *link, co
 	struct sender s = { .m = m, .link = link, .stats = &stats };
 	CL_CLEANUP_FREE uint32_t *lens = calloc(1 + m->config.cpus + m->config.devices, sizeof(*lens));
 	struct vmm_stream_reply_msg msg = { 0 };
-	struct vmm_stream peer;
 	uint64_t rtt_us;
 	bool paused;
 	int r = lens ? sender_init(&s) : -ENOMEM;
 
-	vmm_stream_init(&peer);
-	r = r ? r : greet(&s, &peer, &rtt_us, ret_error);
+	r = r ? r : greet(&s, &rtt_us, ret_error);
 	if (!r && !hooks->may_switch(hooks->arg))
 		r = -ECANCELED;
 	r = r ? r : m->pause(m->arg, ret_error);
@@ -564,7 +579,7 @@ int vmm_send_in_place(const struct vmm_mig_machine *m, struct vmm_link *link, co
 	r = r ? r : m->unshared(m->arg, s.dirty);
 	r = r ? r : send_pages(&s, false);
 	r = r ? r : send_state(&s, lens);
-	r = r ? r : read_reply(&s, &peer, &msg);
+	r = r ? r : read_reply(&s, &msg);
 	if (!r && msg.code != VMM_REPLY_READY) {
 		vmm_mig_explain(ret_error, "the new vmm cannot load the state: %s", msg.text);
 		r = -ECONNREFUSED;

@@ -53,6 +53,9 @@ enum vmm_stream_reply {
 	VMM_REPLY_FAIL = 3,   /* never ready, and never will be */
 };
 
+/* In ACCEPT, where READY has the time to load: the destination answers a ROUND of this instance with another ACCEPT. */
+#define VMM_ROUND_ANSWERED 1u
+
 /* One direction, written or read. Start with vmm_stream_init(). */
 struct vmm_stream {
 	uint64_t chain;

@@ -236,43 +236,9 @@ static void toy_free(struct toy *t)
 	free(t);
 }
 
-/* In place of TLS: one end of a socket pair. */
-struct sock_link {
-	struct vmm_link link; /* first */
-	int fd;
-};
-
-static int sock_write(struct vmm_link *link, const void *buf, size_t len_bytes)
-{
-	const char *p = buf;
-
-	while (len_bytes) {
-		ssize_t n = write(((struct sock_link *)link)->fd, p, len_bytes);
-
-		if (n < 0)
-			return -errno;
-		p += n;
-		len_bytes -= (size_t)n;
-		link->written_bytes += (uint64_t)n;
-	}
-	return 0;
-}
-
-static int sock_read(struct vmm_link *link, void *buf, size_t len_bytes)
-{
-	ssize_t n = recv(((struct sock_link *)link)->fd, buf, len_bytes, MSG_WAITALL);
-
-	return n < 0 ? -errno : (size_t)n < len_bytes ? -ENODATA : 0;
-}
-
-static void sock_link(struct sock_link *s, int fd)
-{
-	*s = (struct sock_link){ .link = { .write = sock_write, .read = sock_read }, .fd = fd };
-}
-
 struct destination {
 	struct toy *toy;
-	struct sock_link link;
+	struct vmm_link link;
 	struct vmm_recv_stats stats;
 	int rc;
 	char *error;
@@ -283,12 +249,12 @@ static void *destination_main(void *arg)
 	const struct vmm_recv_params live = { .live = true };
 	struct destination *d = arg;
 
-	d->rc = vmm_recv(&d->toy->m, &d->link.link, &live, &d->stats, &d->error);
+	d->rc = vmm_recv(&d->toy->m, &d->link, &live, &d->stats, &d->error);
 	shutdown(d->link.fd, SHUT_RDWR);
 	return NULL;
 }
 
-static unsigned told, switched;
+static unsigned told, switched, arrived_rounds; /* the last: before the pause */
 static uint64_t most_left_bytes; /* after a pass */
 static bool allow_switch;
 static int cut_fd;
@@ -302,6 +268,9 @@ static void on_progress(void *arg, const struct vmm_send_stats *stats)
 
 static bool on_may_switch(void *arg)
 {
+	const struct destination *d = arg;
+
+	arrived_rounds = d->stats.rounds;
 	return allow_switch;
 }
 
@@ -329,7 +298,7 @@ static enum vmm_send_result move(struct toy *a, struct toy *b, struct destinatio
 	atomic_bool cancel = cancelled;
 	struct vmm_send_hooks cancellable = hooks;
 	enum vmm_send_result res;
-	struct sock_link link;
+	struct vmm_link link;
 	pthread_t thread;
 	int fds[2];
 
@@ -339,12 +308,13 @@ static enum vmm_send_result move(struct toy *a, struct toy *b, struct destinatio
 	CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
 	if (cut_fd >= 0)
 		cut_fd = fds[0];
-	sock_link(&link, fds[0]);
+	vmm_link_stream(&link, fds[0]);
 	*d = (struct destination){ .toy = b };
-	sock_link(&d->link, fds[1]);
+	vmm_link_stream(&d->link, fds[1]);
 	pthread_create(&thread, NULL, destination_main, d);
 	cancellable.cancel = &cancel;
-	res = vmm_send_live(&a->m, &link.link, params, &cancellable, &stats, error);
+	cancellable.arg = d;
+	res = vmm_send_live(&a->m, &link, params, &cancellable, &stats, error);
 	shutdown(fds[0], SHUT_RDWR);
 	pthread_join(thread, NULL);
 	close(fds[0]);
@@ -371,7 +341,7 @@ static void moves_under_load(void)
 	CU_ASSERT_EQUAL(b->loads, 1);
 	CU_ASSERT(a->paused);
 	CU_ASSERT(a->writes > 0);
-	CU_ASSERT_EQUAL(d.stats.rounds, 3);
+	CU_ASSERT_EQUAL(arrived_rounds, 3);
 	CU_ASSERT_EQUAL(memcmp(a->ram, b->ram, PAGES * PAGE), 0);
 	toy_free(a);
 	toy_free(b);

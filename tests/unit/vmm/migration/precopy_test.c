@@ -27,9 +27,10 @@ static void slow_writer(void)
 				 .rounds_max = 40 };
 
 	CU_ASSERT_EQUAL(run(&p, 1000 * MB, 20 * MB), VMM_PRECOPY_SWITCH);
-	CU_ASSERT(p.round <= 3);
+	/* The third pass would meet the target; two more bring the pause down to what no pass can shorten. */
+	CU_ASSERT_EQUAL(p.round, 5);
 	CU_ASSERT_EQUAL(p.throttle_pct, 0);
-	CU_ASSERT(p.est_downtime_us <= 300000);
+	CU_ASSERT(p.est_downtime_us <= 15000);
 }
 
 static void idle_guest(void)
