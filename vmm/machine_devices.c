@@ -87,12 +87,11 @@ static void on_fenced(struct vmm_udisk *d)
 	vmm_stop(vm, VMM_EXIT_FENCED);
 }
 
+/* Edge-triggered: each write to the eventfd wakes us, so it is never read. */
 static void on_queue(void *arg, uint32_t events)
 {
 	struct vmm_queue_ref *ref = arg;
-	uint64_t count;
 
-	(void)!read(ref->dev->notify_fd[ref->queue], &count, sizeof(count));
 	ref->dev->ops->queue(ref->dev, ref->queue);
 }
 
@@ -112,7 +111,7 @@ static int dev_add(struct vmm *vm, struct vmm_dev *dev, char **ret_error)
 		if (dev->notify_fd[i] < 0)
 			return vmm_error(ret_error, errno, "eventfd: %s", strerror(errno));
 		*ref = (struct vmm_queue_ref){ dev, i };
-		r = vmm_io_add(vm->io, dev->notify_fd[i], EPOLLIN, on_queue, ref,
+		r = vmm_io_add(vm->io, dev->notify_fd[i], EPOLLIN | EPOLLET, on_queue, ref,
 			       &vm->machine->queue_items[index][i]);
 		if (r < 0)
 			return vmm_error(ret_error, -r, "%s: %s", dev->name, strerror(-r));

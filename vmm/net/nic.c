@@ -91,7 +91,7 @@ static void kicks_listen(const struct vmm_nic_pair *p, bool on)
 
 	for (unsigned i = 0; i < vm->n_devs; i++)
 		if (vm->devs[i] == &p->nic->net.virtio.dev)
-			vmm_io_mod(vm->machine->queue_items[i][vmm_net_rx_queue(number(p))], on ? EPOLLIN : 0);
+			vmm_io_mod(vm->machine->queue_items[i][vmm_net_rx_queue(number(p))], on ? EPOLLIN | EPOLLET : 0);
 }
 
 static unsigned irqfd_of(const struct vmm_nic_pair *p)
