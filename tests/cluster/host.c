@@ -207,6 +207,11 @@ int csv_pathmap_look(const char *volume, struct csv_pathmap *ret_map)
 	return -ENXIO;
 }
 
+int csv_map_info(const char *name, struct csv_map_info *ret_info)
+{
+	return -ENXIO;
+}
+
 int csv_map_list(struct csv_map_info **ret_infos, size_t *ret_n)
 {
 	*ret_infos = NULL;

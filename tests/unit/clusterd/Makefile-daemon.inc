@@ -140,7 +140,7 @@ check_PROGRAMS += clusterd_copy_test
 TESTS += clusterd_copy_test
 clusterd_copy_test_SOURCES = %D%/copy_test.c
 clusterd_copy_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS) $(QB_CFLAGS)
-clusterd_copy_test_LDADD = libclusterd_io.a $(CLUSTERD_CORE_LIBS) $(COMMON_LIBS) $(JANSSON_LIBS) $(CUNIT_LIBS)
+clusterd_copy_test_LDADD = libclusterd_io.a $(CLUSTERD_CORE_LIBS) $(CSVLUN_LIBS) $(COMMON_LIBS) $(JANSSON_LIBS) $(CUNIT_LIBS)
 
 check_PROGRAMS += clusterd_mirror_test
 TESTS += clusterd_mirror_test

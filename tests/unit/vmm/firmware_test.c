@@ -251,7 +251,7 @@ static void test_q35(void)
 static void test_order(void)
 {
 	machine_new(1);
-	CU_ASSERT_EQUAL(vmm_firmware_boot_order(&fwcfg, &files, (struct vmm_boot_order){ 31, 10, 1, false }), 0);
+	CU_ASSERT_EQUAL(vmm_firmware_boot_order(&fwcfg, &files, (struct vmm_boot_order){ 31, 10, 1, false, false }), 0);
 	CU_ASSERT_STRING_EQUAL(fwcfg.files[fwcfg.n_files - 1].name, "bootorder");
 	CU_ASSERT_STRING_EQUAL((const char *)fwcfg.files[fwcfg.n_files - 1].data,
 			       "/pci@i0cf8/ethernet@1f/ethernet-phy@0\n"
