@@ -14,7 +14,7 @@ writes_not_on() { [[ $(vm_place w n1) == n[!$1] ]] && guest_writes $GUEST; }
 
 sanlock_start n1 n2
 cluster_with_volume n1 n2 n3
-ctl n1 cluster set --sanlock 2 || fail "cluster set"
+ctl n1 cluster set --sanlock 2 --quarantine-losses 0 || fail "cluster set"  # n3 is lost three times
 stamper_create w $GUEST
 
 say "another program has n3's watchdog"
