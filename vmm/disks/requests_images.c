@@ -1,0 +1,459 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Runs a disk from a VHDX or VHD.  images/ says where a range lies and what is to be written to
+ * change that; here it is carried out on the disk below, which is what fences, waits and reports
+ * errors.
+ *
+ *   read, write    go straight to the file where the image has a place for them.
+ *   new block      the request waits, in order, while a job gives the block its place.
+ *   discard, zero  when nothing is under way to the file: a place that a write still goes to must
+ *                  not become another block's.
+ *   flush          a job makes data and tables stable; it answers the flushes that came before it began.
+ *
+ * One job at a time, and none without a request that waits for it: when the device has nothing in
+ * flight, nothing is. While the node's lease is over, no step begins.  All on the I/O thread with
+ * dev_lock held.
+ */
+#include "vmm/disks/requests_images.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/cl_log.h"
+#include "common/cl_meters.h"
+#include "common/cl_time.h"
+#include "vmm/machine.h"
+#include "vmm/vm_config.h"
+
+/* A request of the guest, or of a child's. */
+struct work {
+	struct image_disk *d;
+	struct vmm_disk_req *req;
+	struct work *next;
+	uint64_t at_bytes;		    /* up to here it was given to the file */
+	unsigned parts;			    /* under way there */
+	bool waits;			    /* in a list */
+	uint64_t gone_at_bytes, gone_bytes; /* a part that needs nothing more */
+	int res;
+};
+
+/* A part of a request. */
+struct part {
+	struct vmm_disk_req req; /* first */
+	struct work *work;
+	struct iovec iov[];
+};
+
+static void job_start(struct image_disk *d);
+static void work_go_on(struct work *w);
+static void discards_go_on(struct image_disk *d);
+
+static void put(struct queue *q, struct work *w)
+{
+	if (!q->first)
+		q->last = &q->first;
+	w->next = NULL;
+	w->waits = true;
+	*q->last = w;
+	q->last = &w->next;
+}
+
+static struct work *take(struct queue *q)
+{
+	struct work *w = q->first;
+
+	if (w) {
+		q->first = w->next;
+		w->waits = false;
+	}
+	return w;
+}
+
+/* Never from inside submit(): the answer comes from the I/O thread's next round. */
+static void answer(struct work *w)
+{
+	uint64_t one = 1;
+
+	put(&w->d->ready, w);
+	(void)!write(w->d->ready_fd, &one, sizeof(one));
+}
+
+void vmm_image_ready(void *arg, uint32_t events)
+{
+	struct image_disk *d = arg;
+	struct work *w;
+	uint64_t count;
+
+	(void)!read(d->ready_fd, &count, sizeof(count));
+	while ((w = take(&d->ready))) {
+		struct vmm_disk_req *req = w->req;
+		int res = w->res;
+
+		if (res == 0 && d->disk.meters && req->op <= VMM_DISK_FLUSH)
+			cl_meter_add(&d->disk.meters[req->op], req->len_bytes,
+				     cl_now_ns() - req->begin_ns);
+		free(w);
+		req->done(req, res);
+	}
+}
+
+/* After each thing that happened to it: is that all? */
+static void work_look(struct work *w)
+{
+	bool all = w->at_bytes == w->req->len_bytes || w->res < 0;
+
+	if (!all || w->parts || w->waits)
+		return;
+	if (w->res == 0 && w->req->op != VMM_DISK_READ && w->req->durable) {
+		put(&w->d->flushes, w);
+		job_start(w->d);
+		return;
+	}
+	answer(w);
+}
+
+static void on_part(struct vmm_disk_req *req, int res)
+{
+	struct part *p = (struct part *)req;
+	struct work *w = p->work;
+
+	if (res < 0 && w->res == 0)
+		w->res = res;
+	w->parts--;
+	w->d->parts--;
+	free(p);
+	discards_go_on(w->d);
+	work_look(w);
+}
+
+/* Of iov, len bytes from skip on; returns how many elements. */
+static unsigned iov_cut(const struct iovec *iov, unsigned n, uint64_t skip, uint64_t len,
+			struct iovec *out)
+{
+	unsigned k = 0;
+
+	for (unsigned i = 0; i < n && len; i++) {
+		uint64_t off = skip < iov[i].iov_len ? skip : iov[i].iov_len,
+			 left = iov[i].iov_len - off;
+
+		skip -= off;
+		if (left > len)
+			left = len;
+		if (left)
+			out[k++] = (struct iovec){ (uint8_t *)iov[i].iov_base + off, left };
+		len -= left;
+	}
+	return k;
+}
+
+static int part_send(struct work *w, struct vmm_disk *to, uint64_t len, uint64_t offset)
+{
+	struct part *p = calloc(1, sizeof(*p) + w->req->n_iov * sizeof(struct iovec));
+	int r;
+
+	if (!p)
+		return -ENOMEM;
+	p->work = w;
+	p->req.op = w->req->op == VMM_DISK_READ ? VMM_DISK_READ : VMM_DISK_WRITE;
+	p->req.offset_bytes = offset;
+	p->req.len_bytes = len;
+	p->req.iov = p->iov;
+	p->req.n_iov = iov_cut(w->req->iov, w->req->n_iov, w->at_bytes, len, p->iov);
+	p->req.done = on_part;
+	w->parts++;
+	w->d->parts++;
+	r = to->ops->submit(to, &p->req);
+	if (r < 0) {
+		w->parts--;
+		w->d->parts--;
+		free(p);
+	}
+	return r;
+}
+
+static void zeros_give(struct work *w, uint64_t len)
+{
+	uint64_t skip = w->at_bytes;
+
+	for (unsigned i = 0; i < w->req->n_iov && len; i++) {
+		const struct iovec *v = &w->req->iov[i];
+		uint64_t off = skip < v->iov_len ? skip : v->iov_len,
+			 n = v->iov_len - off < len ? v->iov_len - off : len;
+
+		memset((uint8_t *)v->iov_base + off, 0, n);
+		skip -= off;
+		len -= n;
+	}
+}
+
+/* Gives to the file, or to the parent, what has a place; the first block without one stops a write.
+ */
+static void work_go_on(struct work *w)
+{
+	struct image_disk *d = w->d;
+	const struct vmm_disk_req *req = w->req;
+
+	while (w->at_bytes < req->len_bytes && w->res == 0) {
+		uint64_t offset = req->offset_bytes + w->at_bytes,
+			 below = d->disk.parent ? d->disk.parent->size_bytes : 0;
+		uint64_t left = req->len_bytes - w->at_bytes;
+		struct img_extent e;
+
+		if (w->gone_bytes && w->at_bytes == w->gone_at_bytes) {
+			w->at_bytes += w->gone_bytes;
+			continue;
+		}
+		if (w->gone_bytes && w->at_bytes < w->gone_at_bytes)
+			left = w->gone_at_bytes - w->at_bytes;
+		img_map(d->img, offset, left, &e);
+		if (req->op != VMM_DISK_READ && !e.writable) {
+			put(&d->fills, w);
+			job_start(d);
+			return;
+		}
+		if (e.where == IMG_PARENT && offset < below && e.len_bytes > below - offset)
+			e.len_bytes = below - offset;
+		if (e.where == IMG_HERE)
+			w->res = part_send(w, d->disk.file, e.len_bytes, e.file_offset_bytes);
+		else if (e.where == IMG_PARENT && offset < below)
+			w->res = part_send(w, d->disk.parent, e.len_bytes, offset);
+		else
+			zeros_give(w, e.len_bytes);
+		w->at_bytes += e.len_bytes;
+	}
+	work_look(w);
+}
+
+/* The blocks that a range covers whole lose their place; the rest of a zeroed one is written. */
+static void discard(struct work *w)
+{
+	struct image_disk *d = w->d;
+	struct vmm_disk_req *req = w->req;
+	uint64_t block = img_facts(d->img)->block_bytes, end = req->offset_bytes + req->len_bytes;
+	uint64_t first = (req->offset_bytes + block - 1) / block * block;
+
+	if (first < end) {
+		w->gone_at_bytes = first - req->offset_bytes;
+		w->gone_bytes = img_discard(d->img, first, end - first);
+	}
+	if (req->op == VMM_DISK_DISCARD)
+		w->at_bytes = req->len_bytes;
+	req->iov = d->zero_iov;
+	req->n_iov = VMM_DISK_ZERO_MAX / ZERO_BYTES;
+	work_go_on(w);
+}
+
+static void discards_go_on(struct image_disk *d)
+{
+	struct queue behind;
+	struct work *w;
+
+	if (!d->discards.first || d->parts || d->job || d->fills.first || d->vm->devs_frozen)
+		return;
+	w = take(&d->discards);
+	discard(w);
+	if (d->discards.first) {
+		discards_go_on(d);
+		return;
+	}
+	behind = d->behind;
+	d->behind.first = NULL;
+	while ((w = take(&behind)))
+		work_go_on(w);
+}
+
+int vmm_image_submit(struct vmm_disk *disk, struct vmm_disk_req *req)
+{
+	struct image_disk *d = (struct image_disk *)disk;
+	struct work *w = d->img ? calloc(1, sizeof(*w)) : NULL;
+
+	if (!w)
+		return d->img ? -ENOMEM : -EIO;
+	req->begin_ns = cl_now_ns();
+	w->d = d;
+	w->req = req;
+	if (req->op == VMM_DISK_FLUSH) {
+		put(&d->flushes, w);
+		job_start(d);
+	} else if (req->op == VMM_DISK_DISCARD || req->op == VMM_DISK_ZERO) {
+		put(&d->discards, w);
+		discards_go_on(d);
+	} else if (d->discards.first) {
+		put(&d->behind, w);
+	} else {
+		work_go_on(w);
+	}
+	return 0;
+}
+
+/* ---- jobs ---- */
+
+static struct image_disk *step_of(struct vmm_disk_req *req)
+{
+	return (struct image_disk *)((uint8_t *)req - offsetof(struct image_disk, step));
+}
+
+static void on_step(struct vmm_disk_req *req, int res);
+
+/* True: it is under way; else d->result has what came of it. */
+static bool step_send(struct image_disk *d, struct vmm_disk *to, enum vmm_disk_op op,
+		      unsigned n_iov, uint64_t offset)
+{
+	d->step = (struct vmm_disk_req){ .op = op,
+					 .offset_bytes = offset,
+					 .iov = d->step_iov,
+					 .n_iov = n_iov,
+					 .done = on_step };
+	for (unsigned i = 0; i < n_iov; i++)
+		d->step.len_bytes += d->step_iov[i].iov_len;
+	d->result = to->ops->submit(to, &d->step);
+	return d->result == 0;
+}
+
+static unsigned zeros_iov(struct image_disk *d, uint64_t len)
+{
+	unsigned n = 0;
+
+	for (; len && n < ZERO_IOVS; n++) {
+		d->step_iov[n] = (struct iovec){ d->zeros, len < ZERO_BYTES ? len : ZERO_BYTES };
+		len -= d->step_iov[n].iov_len;
+	}
+	return n;
+}
+
+static bool parent_send(struct image_disk *d)
+{
+	uint64_t size = d->disk.parent->size_bytes, len = d->what.len_bytes, there = 0;
+
+	if (d->what.offset_bytes < size)
+		there = size - d->what.offset_bytes < len ? size - d->what.offset_bytes : len;
+	memset((uint8_t *)d->what.data + there, 0, len - there);
+	d->step_iov[0] = (struct iovec){ d->what.data, there };
+	d->result = 0;
+	return there && step_send(d, d->disk.parent, VMM_DISK_READ, 1, d->what.offset_bytes);
+}
+
+/* A file becomes longer when its new end is written; a device is full there, and the disk below
+ * waits until it is not. */
+static bool end_send(struct image_disk *d)
+{
+	unsigned align = d->disk.file->align_bytes;
+
+	d->step_iov[0] = (struct iovec){ d->zeros, align };
+	return step_send(d, d->disk.file, VMM_DISK_WRITE, 1,
+			 (d->what.offset_bytes + align - 1) / align * align - align);
+}
+
+static bool step_begin(struct image_disk *d)
+{
+	switch (d->what.kind) {
+	case IMG_STEP_WRITE:
+		d->step_iov[0] = (struct iovec){ d->what.data, d->what.len_bytes };
+		return step_send(d, d->disk.file, VMM_DISK_WRITE, 1, d->what.offset_bytes);
+	case IMG_STEP_ZERO:
+		return step_send(d, d->disk.file, VMM_DISK_WRITE,
+				 zeros_iov(d, d->what.len_bytes - d->zeroed_bytes),
+				 d->what.offset_bytes + d->zeroed_bytes);
+	case IMG_STEP_FLUSH:
+		return step_send(d, d->disk.file, VMM_DISK_FLUSH, 0, 0);
+	case IMG_STEP_RESIZE:
+		return end_send(d);
+	default:
+		return parent_send(d);
+	}
+}
+
+static void job_end(struct image_disk *d, int res)
+{
+	/* The next job may begin below. */
+	struct queue *from = d->commits ? &d->committed : &d->fills, done = *from;
+	bool commits = d->commits;
+	struct work *w;
+
+	d->job = false;
+	from->first = NULL;
+	if (res < 0)
+		cl_warning("image: %s: %s",
+			   commits ? "its tables were not written" : "no new block",
+			   d->below.file.error);
+	while ((w = take(&done))) {
+		w->res = w->res ? w->res : res;
+		if (commits)
+			answer(w);
+		else
+			work_go_on(w);
+	}
+	job_start(d);
+	discards_go_on(d);
+}
+
+/* Until a step is under way, or the job is done. */
+static void job_go_on(struct image_disk *d)
+{
+	for (;;) {
+		int r;
+
+		if (d->vm->devs_frozen) {
+			d->held = true;
+			return;
+		}
+		r = img_next(d->img, d->result, &d->what);
+		d->result = 0;
+		d->zeroed_bytes = 0;
+		if (r < 0 || d->what.kind == IMG_STEP_DONE) {
+			job_end(d, r);
+			return;
+		}
+		if (step_begin(d))
+			return;
+	}
+}
+
+static void on_step(struct vmm_disk_req *req, int res)
+{
+	struct image_disk *d = step_of(req);
+
+	if (res == 0 && d->what.kind == IMG_STEP_ZERO) {
+		d->zeroed_bytes += req->len_bytes;
+		if (d->zeroed_bytes < d->what.len_bytes && step_begin(d))
+			return;
+		res = d->result;
+	}
+	if (res == 0 && d->what.kind == IMG_STEP_RESIZE &&
+	    d->below.file.size_bytes < d->what.offset_bytes)
+		d->below.file.size_bytes = d->what.offset_bytes;
+	d->result = res;
+	job_go_on(d);
+}
+
+/* In turn, so that neither new blocks nor flushes wait for ever. */
+static void job_start(struct image_disk *d)
+{
+	if (d->job || (!d->fills.first && !d->flushes.first))
+		return;
+	d->job = true;
+	d->result = 0;
+	d->commits = d->flushes.first && (!d->commits || !d->fills.first);
+	if (d->commits) {
+		d->committed = d->flushes;
+		d->flushes.first = NULL;
+		img_commit(d->img);
+	} else {
+		img_fill(d->img, d->fills.first->req->offset_bytes + d->fills.first->at_bytes);
+	}
+	job_go_on(d);
+}
+
+void vmm_image_thaw(struct vmm_disk *disk)
+{
+	struct image_disk *d = (struct image_disk *)disk;
+
+	if (d->held) {
+		d->held = false;
+		job_go_on(d);
+	}
+	discards_go_on(d);
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A disk that is an image: what disk_images.c, which opens it, shares with requests_images.c, which runs it. */
+#ifndef VMM_DISKS_REQUESTS_IMAGES_H
+#define VMM_DISKS_REQUESTS_IMAGES_H
+
+#include <limits.h>
+
+#include "images/chain.h"
+#include "vmm/disks/image_file.h"
+
+#define ZERO_BYTES (64u << 10)
+#define ZERO_IOVS  32u
+
+struct work;
+
+struct queue {
+	struct work *first, **last;
+};
+
+struct image_disk {
+	struct vmm_disk disk; /* first */
+	struct vmm *vm;
+	enum img_format format;
+	struct vmm_image_file below;
+	struct img *img;
+	bool keeps_id; /* an empty layer still stands on it */
+	char parent_name[NAME_MAX + 1]; /* for people: what a new image says of its parent */
+	struct queue fills, flushes, committed, ready;
+	struct queue discards, behind; /* and what came after them */
+	unsigned parts;		       /* under way to the file, of requests */
+	bool job, commits, held;       /* held: its next step, until the node has a lease again */
+	struct iovec zero_iov[VMM_DISK_ZERO_MAX / ZERO_BYTES];
+	struct vmm_disk_req step;
+	struct iovec step_iov[ZERO_IOVS];
+	struct img_step what;
+	uint64_t zeroed_bytes;
+	int result;
+	int ready_fd;
+	struct vmm_io_item *ready_item;
+	uint8_t *zeros;
+};
+
+/* Of struct vmm_disk_ops. */
+int vmm_image_submit(struct vmm_disk *disk, struct vmm_disk_req *req);
+void vmm_image_thaw(struct vmm_disk *disk);
+/* When ready_fd is readable; arg is the disk. */
+void vmm_image_ready(void *arg, uint32_t events);
+
+#endif
