@@ -7,7 +7,7 @@ H=$PWD/images/tool/hfimg
 for t in qemu-img /usr/bin/python3; do
 	command -v $t > /dev/null || { echo "skipped: $t is missing"; exit 77; }
 done
-/usr/bin/python3 -c 'import pyvhdi' 2> /dev/null || { echo "skipped: python3-libvhdi is missing"; exit 77; }
+/usr/bin/python3 -c 'import pyvhdi, pyqcow' 2> /dev/null || { echo "skipped: python3-libvhdi or python3-libqcow is missing"; exit 77; }
 # In memory: each image is flushed many times.
 W=$(mktemp -d /dev/shm/interchange.XXXXXX) || W=$(mktemp -d "$PWD/interchange.XXXXXX")
 trap 'rm -rf "$W"' EXIT
@@ -29,11 +29,11 @@ with open(name, "r+b" if len(sys.argv) > 4 else "w+b") as f:
 EOF
 }
 
-# second IMAGE RAW [PARENT]: libvhdi reads the same bytes
+# second IMAGE RAW [PARENT]: libvhdi or libqcow reads the same bytes
 second() {
 	/usr/bin/python3 - "$@" << 'EOF'
-import os, pyvhdi, sys
-f = pyvhdi.file()
+import os, pyqcow, pyvhdi, sys
+f = pyqcow.file() if sys.argv[1].endswith(".qcow2") else pyvhdi.file()
 f.open(sys.argv[1])
 if len(sys.argv) > 3:
     parent = pyvhdi.file()
@@ -45,9 +45,9 @@ with open(sys.argv[2], "rb") as raw:
         if not want:
             break
         if f.read(len(want)) != want:
-            sys.exit(f"{sys.argv[1]}: libvhdi reads other bytes before {raw.tell()}")
+            sys.exit(f"{sys.argv[1]}: the second reader has other bytes before {raw.tell()}")
 if f.get_media_size() != os.path.getsize(sys.argv[2]):
-    sys.exit(f"{sys.argv[1]}: libvhdi sees {f.get_media_size()} bytes")
+    sys.exit(f"{sys.argv[1]}: the second reader sees {f.get_media_size()} bytes")
 EOF
 }
 
@@ -71,6 +71,7 @@ theirs() {
 	qemu-img convert -f raw -O "$1" -o "$3" a.raw "$2" || { fail "qemu-img makes $2"; return; }
 	"$H" check "$2" > /dev/null || fail "check $2 of qemu-img"
 	"$H" convert "$2" back.raw && cmp a.raw back.raw || fail "$2 of qemu-img is read"
+	[ "$1" != qcow2 ] || second "$2" back.raw || fail "libqcow reads $2 otherwise"
 	rm -f back.raw
 }
 
