@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Live migration between two processes on the node.  Ours travels by TLS; QEMU's by multifd, in the clear and without its cap."""
+"""Live migration between two processes on the node.  QEMU's travels by multifd, without its cap.
+
+Ours travels by TLS and QEMU's in the clear, as each does by default. The last rows show what of the difference is TLS.
+"""
 import json
 import os
 import shlex
@@ -23,19 +26,24 @@ def prepared(bench):
             bench.sh(f"chmod 600 {bench.put(f'{bench.work.name}/tls-{node}/{name}', f'tls-{node}/{name}')}")
     for path in (f"{peers.BUILD}/vmm/tunnel/vmm-tunnel", f"{peers.LAB}/vmm/vmmctl", f"{SOURCE}/bench/versus/mover"):
         bench.put(path)
+    bench.sh(f"echo qemu:{os.urandom(32).hex()} > {bench.dir}/keys.psk")
     return bench.started(memory=1024)
 
 
-def move(bench, guest, how, load):
+def move(bench, guest, how, load, tls=False):
     """Milliseconds: in all, and the gap."""
     old, command = guest.dir, guest.process()
     order = {"peer": guest.which, "how": how, "old": old, "new": guest.dir, "command": command, "generation": guest.generation,
-             "address": guest.address, "load": load}
+             "address": guest.address, "load": load, "tls": tls, "ping": ["ping"]}
     return bench.sh(f"{bench.dir}/mover {shlex.quote(json.dumps(order))}", seconds=900).split()
+
+
+def rows(bench, what, measured):
+    return bench.rows(measured, (f"{what}: total", "ms", False, 0.8), (f"{what}: gap", "ms", False, 0.5))
 
 
 def measure(bench):
     guests = prepared(bench)
-    return [row for what, load in LOADS
-            for row in bench.rows(lambda which, load=load: move(bench, guests[which], "live", load),
-                                  (f"{what}: total", "ms", False, 0.8), (f"{what}: gap", "ms", False, 0.5))]
+    cases = [(what, load, ["vmm"]) for what, load in LOADS] + [("idle, both in the clear", "", []), ("idle, both by TLS", "", peers.PEERS)]
+    return [row for what, load, tls in cases
+            for row in rows(bench, what, lambda which, load=load, tls=tls: move(bench, guests[which], "live", load, which in tls))]

@@ -9,6 +9,7 @@ from story.tools import run, wait
 
 BUILD = os.environ.get("BUILD_DIR") or os.path.join(SOURCE, "build")
 LAB = os.path.join(SOURCE, "tests/lab")
+ROOT = os.path.join(os.environ.get("LAB_CACHE") or os.path.join(BUILD, "lab"), "root")
 BRIDGE = "hfbench0"
 HOST = "10.98.0.1"
 PEERS = ("vmm", "qemu")
@@ -24,16 +25,17 @@ class Guest:
     """One machine.  Each process that runs it has a folder and a tap of its own: process() describes the next one.
 
     boot: "direct", "microvm" (for our vmm the same as direct), "bios" or "uefi"; these two boot the first disk.
+    vhost: false hides vhost-net from our vmm.
     """
 
-    def __init__(self, bench, which, cpus=1, memory=256, boot="direct", disks=(), net=True):
+    def __init__(self, bench, which, cpus=1, memory=256, boot="direct", disks=(), net=True, vhost=True):
         number = bench.guests = bench.guests + 1
         self.bench, self.which, self.cpus, self.memory, self.boot, self.net = bench, which, cpus, memory, boot, net
         self.address, self.mac = f"10.98.0.{number + 1}", f"52:54:00:98:00:{number:02x}"
         self.append = "console=ttyS0 quiet " + (f"hf.ip={self.address}/24 hf.ram_mib=1 hf.interval_ms=1000" if net else "hf.idle=1")
         self.disks = ([] if boot in ("bios", "uefi") else [f"{bench.dir}/disk{number}"]) + list(disks)
         self.dir = self.tap = None
-        self.generation = 0
+        self.generation, self.vhost = 0, vhost
         bench.sh(f"truncate -s 16M {bench.dir}/disk{number}")
 
     def process(self):
@@ -55,7 +57,8 @@ class Guest:
                   "nets": [{"tap": self.tap, "bridge": BRIDGE, "mac": self.mac, "offload": True, "queues": min(self.cpus, 4)}] * self.net,
                   "run_dir": f"{self.dir}/run"}
         self.bench.lab.put(self.bench.node, f"{self.dir}/config.json", json.dumps(config).encode())
-        return f"{d}/vmm --foreground --config {self.dir}/config.json"
+        command = f"{d}/vmm --foreground --config {self.dir}/config.json"
+        return command if self.vhost else f"unshare -m sh -c 'mount --bind /dev/null /dev/vhost-net && exec {command}'"
 
     def qemu(self):
         d, queues, micro = self.bench.dir, min(self.cpus, 4), self.boot == "microvm"
@@ -72,10 +75,10 @@ class Guest:
                          f" virtio-net-pci,netdev=n,mac={self.mac},romfile=,mq={'on' if queues > 1 else 'off'},vectors={2 * queues + 2}")
         return " ".join(words)
 
-    def launch(self):
+    def launch(self, options=""):
         """The shell's line that starts a new process."""
         command = self.process()
-        return f"cd {self.dir} && (setsid {command} < /dev/null > out 2>&1 & echo $! > pid)"
+        return f"cd {self.dir} && (setsid {command} {options} < /dev/null > out 2>&1 & echo $! > pid)"
 
     def start(self):
         self.bench.sh(self.launch())
@@ -119,8 +122,7 @@ class Bench:
         self.__exit__()
         self.sh(f"mkdir -p -m 711 {self.dir} && cp /lab-boot/vmlinuz-guest {self.dir}/vmlinuz")
         self.work = tempfile.TemporaryDirectory()
-        root = os.path.join(os.environ.get("LAB_CACHE") or os.path.join(BUILD, "lab"), "root")
-        run([os.path.join(LAB, "guest/mkguest"), "--root", root, "--stamper", stamper, "--out", self.work.name])
+        run([os.path.join(LAB, "guest/mkguest"), "--root", ROOT, "--stamper", stamper, "--out", self.work.name])
         for path in (os.path.join(self.work.name, "initrd"), vmm, os.path.join(LAB, "vmm/flow")):
             self.put(path)
         self.sh(f"printf '#!/bin/sh\\nip link set $1 master {BRIDGE} up\\n' > {self.dir}/tap-up && chmod 755 {self.dir}/tap-up &&"

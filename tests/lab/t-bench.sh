@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=1 luns=1 fresh seconds=7200
-# lab-long: 30 minutes
+# lab: nodes=2 luns=2 fresh seconds=14400
+# lab-long: 40 minutes
 # bench/vmm measures our vmm and QEMU and prints tables. No ratio is asserted: the nodes' processors may be emulated.
 # BENCH_SECTIONS and BENCH_RUNS choose less, or more.
 . "$(dirname "$0")/lib.sh"
