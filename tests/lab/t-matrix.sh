@@ -33,22 +33,23 @@ release() { local node; for node in n2 n3; do on $node sh -c "echo ${1:-} > /run
 must_survive() {  # must_survive PHASE FAULT
 	case $1:$2 in
 	*:flip | *-clusterd) ;;
-	ready:* | committed:*-target | told:*-target) return 1 ;;
+	committed:*-target | told:*-target) return 1 ;;
 	committed:* | told:* | *-target) ;;
 	*) return 1 ;;
 	esac
 }
 
-# The commit does not wait for READY to reach the source, and may overtake it.
-is_held() { on "$2" test -e /run/hold/at || { [ "$1" = ready ] && vm_is w "running $target"; }; }
-
-reach() {  # reach PHASE: the migration from $source to $target stands there
+reach() {  # reach PHASE FAULT: the migration from $source to $target stands there
 	local node point=$1 holder=$source
-	case $1 in starting) holder=$target ;; committed | told) point=state ;; esac
+	case $1 in starting) holder=$target ;; ready | committed | told) point=state ;; esac
 	for node in n2 n3; do on $node sh -c "rm -f /run/hold/* && echo $point > /run/hold/point"; done
 	ctl n1 vm migrate w --to "$target" --live --no-wait > /dev/null || fail "vm migrate"
-	wait_for 300 "it is held" is_held "$1" "$holder"
+	wait_for 300 "it is held" on "$holder" test -e /run/hold/at
 	case $1 in
+	ready)
+		signal "$target" STOP clusterd && release "$2-ready"
+		wait_for 60 READY on "$source" test -e /run/hold/ready
+		;;
 	committed)
 		signal "$target" STOP csvd && release
 		wait_for 120 "the commit" vm_has ".node == \"$target\" and .migration != null"
@@ -61,6 +62,7 @@ reach() {  # reach PHASE: the migration from $source to $target stands there
 }
 
 go_on() {  # go_on PHASE FAULT
+	[ "$1" != ready ] || signal "$target" CONT clusterd
 	[ "$1" != committed ] || signal "$target" CONT csvd
 	[ "$1" != told ] || [ "$2" = stop-source ] || signal "$source" CONT vmm
 	release "$2"
@@ -73,11 +75,11 @@ cell() {  # cell PHASE FAULT
 	node=$([[ $2 == *source* ]] && echo "$source" || echo "$target")
 	for n in n1 n2 n3; do [ $n = "$node" ] || others+=" $n"; done
 	say "$1:$2"
-	reach "$1"
+	reach "$1" "$2"
 	case $2 in
 	kill-*-clusterd) signal "$node" KILL clusterd || fail "no clusterd on $node" ;;
-	kill-*) signal "$node" KILL vmm || [ "$1" = ready ] || fail "no vmm on $node" ;;
-	stop-*) signal "$node" STOP vmm || [ "$1" = ready ] || fail "no vmm on $node" ;;
+	kill-*) signal "$node" KILL vmm || fail "no vmm on $node" ;;
+	stop-*) signal "$node" STOP vmm || fail "no vmm on $node" ;;
 	cut-*) cluster_cut "$node" "$others" && cluster_cut "$others" "$node" ;;
 	esac
 	go_on "$1" "$2"
