@@ -270,6 +270,30 @@ static void code_fields(struct coder *c, struct core_command *cmd, uint32_t fiel
 		code_policy(c, cmd);
 }
 
+static void code_guest(struct coder *c, struct core_command *cmd)
+{
+	struct core_guest *g = &cmd->guest;
+	bool bad = false;
+
+	code_u64(c, &cmd->generation);
+	core_processor_code(c, &cmd->cpu);
+	code_u8(c, &g->devices);
+	code_u8(c, &g->numa);
+	code_bool(c, &g->hyperv);
+	code_u32(c, &g->map_mib);
+	code_u32(c, &g->grant_mib);
+	code_u32(c, &g->reverts);
+	for (uint8_t i = 0; i < cmd->vm.disk_count; i++) {
+		code_u8(c, &cmd->vm.disks[i].bay);
+		bad |= cmd->vm.disks[i].bay > CORE_BAYS;
+	}
+	for (uint8_t i = 0; i < cmd->vm.net_count; i++)
+		code_bool(c, &cmd->vm.nets[i].bay);
+	if (c->r && (bad || g->numa > CORE_NUMA_MAX || g->grant_mib > g->map_mib || g->map_mib > 1u << 24 ||
+		     cmd->generation >= CORE_GENERATION_MAX / 2))
+		c->r->bad = true;
+}
+
 static void code_command(struct coder *c, struct core_command *cmd)
 {
 	const struct verb *verb;
@@ -402,7 +426,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		break;
 	case CORE_CMD_VM_EXPECT:
 		code_nets(c, &cmd->vm);
-		core_transfer_code(c, cmd);
+		code_guest(c, cmd);
 		break;
 	case CORE_CMD_VM_WHOLE:
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));

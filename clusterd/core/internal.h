@@ -335,7 +335,6 @@ void core_transfer_check(const struct core_vm *vm, struct core_answer *ans);
 struct core_cause core_transfer_cause(const struct core_vm *vm);
 /* What VM_EXPECT has beyond a new VM. */
 struct coder;
-void core_transfer_code(struct coder *c, struct core_command *cmd);
 
 /* balance.c */
 /* ans->err says whether the VM may move there now to balance the nodes, as cmd wants it. */

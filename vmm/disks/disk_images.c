@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/cl_log.h"
+#include "images/chain.h"
 #include "vmm/disks/disk_csv.h"
 #include "vmm/disks/disk_image.h"
 #include "vmm/disks/requests_images.h"

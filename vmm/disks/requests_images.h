@@ -5,7 +5,7 @@
 
 #include <limits.h>
 
-#include "images/chain.h"
+#include "images/image.h"
 #include "vmm/disks/image_file.h"
 
 #define ZERO_BYTES (64u << 10)

@@ -218,6 +218,26 @@ void core_disk_move_check(const struct core_vm *vm, struct core_answer *ans)
 		       " is being moved; try again when that is done, or end it by `vm cancel`");
 }
 
+struct core_cause core_transfer_cause(const struct core_vm *vm)
+{
+	static const uint16_t whys[] = { [CORE_TRANSFER_COMING] = CORE_WHY_TRANSFER_COMING, [CORE_TRANSFER_WHOLE] = CORE_WHY_TRANSFER_WHOLE,
+					[CORE_TRANSFER_LEFT] = CORE_WHY_TRANSFER_LEFT };
+	struct core_cause cause = core_cause((enum core_reason)whys[vm->transfer.step], 0, 0, 0);
+
+	core_str_copy(cause.text, sizeof(cause.text), vm->transfer.cluster);
+	return cause;
+}
+
+void core_transfer_check(const struct core_vm *vm, struct core_answer *ans)
+{
+	const char *name = vm->config.name, *cluster = vm->transfer.cluster;
+
+	if (vm->transfer.step == CORE_TRANSFER_LEFT)
+		REFUSE(ans, EREMOTE, "vm ", name, " has left for cluster ", cluster, ": delete it here; or, if it is not there, `vm claim` it");
+	if (vm->transfer.step)
+		REFUSE(ans, EBUSY, "vm ", name, " is coming from cluster ", cluster, ": `why vm` says how far it is");
+}
+
 void core_disks_busy(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
 {
 	const struct core_vm *copy = core_vm_copied(st, vm);

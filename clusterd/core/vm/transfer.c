@@ -9,9 +9,7 @@
  * its guest again, so the copy is the VM unless another generation was started.  Never: starts a VM that has a step.
  * VM_CLAIM is the word of whoever has seen the other log: clusterctl, or an operator.
  */
-#include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
-#include "clusterd/core/vm/processor.h"
 
 #include <errno.h>
 #include <string.h>
@@ -20,50 +18,6 @@
 
 /* Nodes, groups and Pacemaker are each cluster's own. */
 #define POLICY_STAYS (CORE_SET_FAILBACK | CORE_SET_APART | CORE_SET_POSSIBLE | CORE_SET_PREFERRED | CORE_SET_MANAGER | CORE_SET_TOGETHER)
-
-void core_transfer_code(struct coder *c, struct core_command *cmd)
-{
-	struct core_guest *g = &cmd->guest;
-	bool bad = false;
-
-	code_u64(c, &cmd->generation);
-	core_processor_code(c, &cmd->cpu);
-	code_u8(c, &g->devices);
-	code_u8(c, &g->numa);
-	code_bool(c, &g->hyperv);
-	code_u32(c, &g->map_mib);
-	code_u32(c, &g->grant_mib);
-	code_u32(c, &g->reverts);
-	for (uint8_t i = 0; i < cmd->vm.disk_count; i++) {
-		code_u8(c, &cmd->vm.disks[i].bay);
-		bad |= cmd->vm.disks[i].bay > CORE_BAYS;
-	}
-	for (uint8_t i = 0; i < cmd->vm.net_count; i++)
-		code_bool(c, &cmd->vm.nets[i].bay);
-	if (c->r && (bad || g->numa > CORE_NUMA_MAX || g->grant_mib > g->map_mib || g->map_mib > 1u << 24 ||
-		     cmd->generation >= CORE_GENERATION_MAX / 2))
-		c->r->bad = true;
-}
-
-struct core_cause core_transfer_cause(const struct core_vm *vm)
-{
-	static const uint16_t whys[] = { [CORE_TRANSFER_COMING] = CORE_WHY_TRANSFER_COMING, [CORE_TRANSFER_WHOLE] = CORE_WHY_TRANSFER_WHOLE,
-					[CORE_TRANSFER_LEFT] = CORE_WHY_TRANSFER_LEFT };
-	struct core_cause cause = core_cause((enum core_reason)whys[vm->transfer.step], 0, 0, 0);
-
-	core_str_copy(cause.text, sizeof(cause.text), vm->transfer.cluster);
-	return cause;
-}
-
-void core_transfer_check(const struct core_vm *vm, struct core_answer *ans)
-{
-	const char *name = vm->config.name, *cluster = vm->transfer.cluster;
-
-	if (vm->transfer.step == CORE_TRANSFER_LEFT)
-		REFUSE(ans, EREMOTE, "vm ", name, " has left for cluster ", cluster, ": delete it here; or, if it is not there, `vm claim` it");
-	if (vm->transfer.step)
-		REFUSE(ans, EBUSY, "vm ", name, " is coming from cluster ", cluster, ": `why vm` says how far it is");
-}
 
 static void step_set(struct core_state *st, struct core_vm *vm, enum core_transfer_step step)
 {
