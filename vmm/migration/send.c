@@ -396,10 +396,10 @@ static int precopy(struct sender *s, uint32_t *lens, uint64_t rtt_us, struct vmm
 		uint64_t start = cl_now_ns(), sent = s->stats->data_pages, us;
 
 		r = send_pages(s, true);
+		us = (cl_now_ns() - start) / 1000; /* without the wait for the answer: a short pass would measure latency */
 		r = r ? r : pass_end(s, ret_error);
 		if (r)
 			break;
-		us = (cl_now_ns() - start) / 1000;
 		sent = (s->stats->data_pages - sent) * VMM_STREAM_PAGE_BYTES;
 		if (p.round == 0 || p.state_bound) {
 			r = dry_run(s, lens, &p.state_us, ret_error);
