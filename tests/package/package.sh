@@ -65,6 +65,16 @@ END
 	say "ok: no conffile has changed"
 }
 
+# edited ROOT: dpkg asks about a file in /etc only if both sides changed it; without an input it would fail.
+edited() {
+	local file
+	for file in $(cat "$1/var/lib/dpkg/info/holdfast.conffiles" 2> /dev/null); do
+		echo "# mine" >> "$1$file"
+	done
+	node dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 || fail "an upgrade over edited files in /etc: $(cat /mnt/out)"
+	! grep -q "^Configuration file" /mnt/out || fail "the upgrade asks: $(cat /mnt/out)"
+}
+
 inside() {  # in the namespaces: $1 is the root tree, then holdfast, holdfast-pacemaker, holdfast-console
 	local new=/mnt/root vmm status
 	mount -t tmpfs tmpfs /mnt && mkdir /mnt/upper /mnt/work $new &&
@@ -111,6 +121,7 @@ inside() {  # in the namespaces: $1 is the root tree, then holdfast, holdfast-pa
 	node dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 || fail "an upgrade without a clusterd to raise the level: $(cat /mnt/out)"
 	grep -q "the cluster stays at functional level 1" /mnt/out || fail "that does not say what is left to do: $(cat /mnt/out)"
 	wishes $new
+	edited $new
 	rm $new/var/lib/holdfast/level
 	foreign "$new"
 	node dpkg -s holdfast | grep -q "^Status: install ok installed" || fail "what was refused left $(node dpkg -s holdfast | grep Status)"
