@@ -15,6 +15,8 @@ import time
 
 LAB = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests", "lab")
 WAYS = ("pr", "sanlock", "bmc")
+# Of both clusters' guests. One emulated processor has to carry up to sixteen: they boot the cheap way, and after the first stamp write few.
+APPEND = "console=ttyS0 quiet cryptomgr.notests mitigations=off init_on_alloc=0 rodata=off nokaslr hf.size_mib=16 hf.ram_mib=1 hf.interval_ms=5000"
 AGENT = r"""#!/bin/sh
 # The test guest as a resource: gN has the Nth 16 MiB of the LUN.
 n=${OCF_RESOURCE_INSTANCE#g} H=/var/lib/hftest
@@ -28,7 +30,7 @@ start)
 	cat > $dir/peer.json << END
 {"name":"peer$n","uuid":"5a3c2b10-0000-4000-8000-0000000000$((10 + n))","generation":$(date +%s),"uid":$((64000 + n)),"cpus":1,"memory_mib":128,
  "kernel":"$H/vmlinuz","initrd":"$H/initrd","disks":[{"file":"$disk"}],"run_dir":"$dir/run",
- "append":"console=ttyS0 quiet hf.ip=10.77.3.$((150 + n))/24 hf.size_mib=16 hf.ram_mib=4 hf.interval_ms=200",
+ "append":"@APPEND@ hf.ip=10.77.3.$((150 + n))/24",
  "nets":[{"tap":"peer$n","bridge":"vmbr0","mac":"52:54:00:4d:49:$((10 + n))"}]}
 END
 	setsid $H/peer-vmm --foreground --config $dir/peer.json < /dev/null > $dir/log 2>&1 &
@@ -39,32 +41,31 @@ monitor) runs || exit 7 ;;
 *) exit 3 ;;
 esac
 exit 0
-"""
+""".replace("@APPEND@", APPEND)
 # Pacemaker gives an agent 10 s for its metadata, and Python needs more on an emulated processor. All else goes to the real agent.
 FENCE = '''#!/bin/sh
 real=$(basename "$0" _lab) asked=$(cat)
 case $asked in *action=metadata*) exec cat "/var/lib/hftest/$real.xml" ;; esac
 echo "$asked" | "/usr/sbin/$real"
 '''
-# Inside the lab's network: {address: boot id, or ""} in; when each has a stamp of another boot, {address: [boot id, time]} out.
+# Inside the lab's network: the addresses of each cluster's guests in; for each cluster, the time at which all have had a stamp out.
+# It asks one guest of a cluster at a time: each unanswered ARP request wakes all guests, and sixteen a second starve an emulated node.
 CLIENT = """
 import concurrent.futures, json, socket, sys, time
-def back(address, old):
+def back(address):
     end = time.monotonic() + 900
     while time.monotonic() < end:
         try:
-            with socket.create_connection((address, 7777), 0.3) as s:
+            with socket.create_connection((address, 7777), 0.5) as s:
                 s.settimeout(5)
                 s.sendall(b"stamp\\n")
-                words = s.recv(999).decode().split()
-            if len(words) > 3 and words[3] != old:
-                return address, [words[3], time.time()]
+                if len(s.recv(999).split()) > 3:
+                    return time.time()
         except OSError:
             pass
         time.sleep(0.2)
     sys.exit(f"the guest at {address} is not back")
-boots = json.loads(sys.argv[1])
-print(json.dumps(dict(concurrent.futures.ThreadPoolExecutor(len(boots)).map(back, boots, boots.values()))))
+print(json.dumps(list(concurrent.futures.ThreadPoolExecutor(2).map(lambda side: max(map(back, side)), json.loads(sys.argv[1])))))
 """
 
 
@@ -83,8 +84,8 @@ class Cluster:
             raise RuntimeError(f"{script[:100]}: {done.stdout[-500:]}")
         return done.stdout
 
-    def back(self, boots):
-        return json.loads(self.sh(f'ip netns exec "$(lab netns)" python3 - {shlex.quote(json.dumps(boots))}', CLIENT))
+    def back(self):
+        return json.loads(self.sh(f'ip netns exec "$(lab netns)" python3 - {shlex.quote(json.dumps([self.ours, self.theirs]))}', CLIENT))
 
     def pacemaker_start(self, node):
         self.sh(f"""on {node} sh -c 'install -D /var/lib/hftest/guest /usr/lib/ocf/resource.d/bench/guest && install -d -o hacluster /var/log/pacemaker &&
@@ -96,13 +97,16 @@ class Cluster:
                 "ctl n1 cluster set --quarantine-losses 0 --cpu-overcommit 0")
         self.lun = json.loads(self.sh("lab status --json"))["luns"][1]["device"]
         for name, address in zip(self.guests, self.ours):
-            self.sh(f"stamper_create {name} {address} --possible n1,n3 --isolation 0 --failover-limit 100")
+            self.sh(f"ctl n1 vm create {name} --kernel $H/vmlinuz --initrd $H/initrd --append '{APPEND} hf.ip={address}/24' --memory 128M"
+                    f" --disk vol1/{name}.img,size=16M --net vmbr0 --possible n1,n3 --isolation 0 --failover-limit 100")
         for node in ("n1", "n2", "n3"):
             self.sh(f'on {node} sh -c "cat > $H/fence"', FENCE)
             self.sh(f'for agent in fence_scsi fence_ipmilan; do $agent -o metadata 2> /dev/null | on {node} sh -c "cat > $H/$agent.xml"; done')
             self.sh(f'on {node} sh -c "cd $H && cat > guest && echo {self.lun} > lun && cp /usr/libexec/holdfast/vmm peer-vmm && sync"', AGENT)
             self.pacemaker_start(node)
         self.sh("wait_for 300 'Pacemaker answers' on n1 crm_attribute --type crm_config --name stonith-action --update off 2>&1")
+        for name, value in (("node-action-limit", 32), ("load-threshold", "10000%")):  # it starts all guests at once, as we do
+            self.sh(f"on n1 crm_attribute --type crm_config --name {name} --update {value}")
 
     def fence_by(self, way, nvpairs):
         """Pacemaker's whole configuration, and what Holdfast has besides its reservations."""
@@ -134,24 +138,28 @@ class Cluster:
             self.sh(f"wait_for 300 '{name} starts' ctl n1 vm start {name} --to n3")
         self.sh(f"""wait_for 900 "Pacemaker's guests are on n3" on n3 sh -c 'sleep 2; [ $(cat /run/peer-*/pid 2> /dev/null | wc -l) = {len(self.guests)} ]'
                     on n1 crm_resource --wait""")
-        return {address: boot for address, (boot, _) in self.back(dict.fromkeys(self.ours + self.theirs, "")).items()}
+        if len(self.guests) == 1:  # more would take minutes on one emulated processor; they lose their power while they boot
+            self.back()
 
     def cut(self, way):
         """(events, the moment of the cut by their clock, milliseconds of ours, of Pacemaker's, the proof)"""
-        boots = self.gather()
+        self.gather()
         pid = next(machine["pid"] for machine in json.loads(self.sh("lab status --json"))["machines"] if machine["name"] == "n3")
         ahead = float(self.sh("on n1 date +%s.%N")) - time.time()
         began = time.time()
         os.kill(pid, 9)
-        seen = self.back(boots)
-        ours, theirs = (1000 * (max(seen[address][1] for address in side) - began) for side in (self.ours, self.theirs))
+        time.sleep(1)  # for its end: after that only a restarted guest can answer
+        ours, theirs = (1000 * (seen - began) for seen in self.back())
         events = json.loads(self.sh("ctl n1 events --json"))["events"]
         proof = next(node["proof"] for node in json.loads(self.sh("ctl n1 node list --json"))["nodes"] if node["name"] == "n3")
-        self.sh(f"for vm in {' '.join(self.guests)}; do ctl n1 vm stop $vm --force || exit; done; lab power-on n3")
+        self.sh(f"lab power-on n3 & for vm in {' '.join(self.guests)}; do ctl n1 vm stop $vm --force || exit; done; wait $!")
         if way == "sanlock":
             self.sh("sanlock_start n3")
         self.sh("wait_for 300 'n3 is up' is_state n1 n3 up")
         self.pacemaker_start("n3")
+        # On a slow node Pacemaker's fencer can give up on its CIB. It then knows no device until it is started again.
+        self.sh("""knows() { on n3 stonith_admin -L 2> /dev/null | grep -q _lab; }
+                   soon 60 knows || { on n3 sh -c 'kill -KILL $(pidof pacemaker-fenced)'; wait_for 120 "its fencer" knows && on n1 crm_resource --refresh; }""")
         return events, 1000 * (began + ahead), ours, theirs, proof
 
 
