@@ -22,7 +22,6 @@
 #include "clusterd/ctl/table.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
-#include "common/cl_ctl.h"
 #include "common/cl_progress.h"
 
 #define ASK_MS	    60000
@@ -214,28 +213,15 @@ static bool files_send(struct send *s, const char *role)
 
 static bool vmm_ask(struct send *s, uint32_t mbps)
 {
-	struct cl_ctl_call call = { .verb = "transfer", .timeout_ms = ASK_MS };
-	struct cl_ctl_client *client = NULL;
+	json_t *args = json_pack("{s:I s:I}", "generation", ctl_number(s->offer, "generation"), "mbps", (json_int_t)mbps), *reply = NULL;
 	CL_CLEANUP_FREE char *error = NULL;
-	char path[CD_PATH_MAX];
-	json_t *reply = NULL;
-	int pair[2], rc;
+	int fd = ctl_vmm_stream(s->name, "transfer", args, &reply, &error);
 	bool ok;
 
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-		return fail(s, "", strerror(errno));
-	s->vmm_fd = pair[0];
-	call.fd = pair[1];
-	cd_path(path, sizeof(path), CD_DIR_RUN, "vm/%s/control.sock", s->name);
-	rc = cl_ctl_client_connect(path, &client);
-	if (rc == 0) {
-		call.args = json_pack("{s:I s:I}", "generation", ctl_number(s->offer, "generation"), "mbps", (json_int_t)mbps);
-		rc = cl_ctl_client_call_fd(client, &call, &reply, &error);
-		cl_ctl_client_free(client);
-	}
-	close(pair[1]);
-	ok = rc == 0 ? sizes_take(s, json_object_get(reply, "disks")) :
-		       fail(s, "", rc == -EOPNOTSUPP ? "its vmm is of an older release: `vm update` first" : error ? error : strerror(-rc));
+	if (fd < 0)
+		return fail(s, "", fd == -EOPNOTSUPP ? "its vmm is of an older release: `vm update` first" : error ? error : strerror(-fd));
+	s->vmm_fd = fd;
+	ok = sizes_take(s, json_object_get(reply, "disks"));
 	json_decref(reply);
 	return ok;
 }

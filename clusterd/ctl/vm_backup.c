@@ -18,7 +18,6 @@
 #include "clusterd/ctl/ovf.h"
 #include "clusterd/ctl/parse.h"
 #include "clusterd/ctl/table.h"
-#include "clusterd/system/paths.h"
 #include "common/cl_backup.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
@@ -95,36 +94,22 @@ static bool disks_take(struct run *run, const json_t *disks)
 
 static int vmm_ask(struct run *run, uint32_t mbps)
 {
+	json_t *args = json_pack("{s:I s:I s:I}", "backup", (json_int_t)run->b.id, "since", (json_int_t)run->b.since, "mbps", (json_int_t)mbps);
 	struct timeval silence = { .tv_sec = run->b.ctl->timeout_s };
-	struct cl_ctl_call call = { .verb = "backup", .timeout_ms = ASK_MS };
-	struct cl_ctl_client *client = NULL;
 	CL_CLEANUP_FREE char *error = NULL;
-	char path[CD_PATH_MAX];
 	json_t *reply = NULL;
-	int pair[2], rc;
+	int fd = ctl_vmm_stream(run->name, "backup", args, &reply, &error);
+	bool ok;
 
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-		return fail(run, "EIO", strerror(errno));
-	run->fd = pair[0];
-	call.fd = pair[1];
-	(void)setsockopt(run->fd, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof(silence));
-	cd_path(path, sizeof(path), CD_DIR_RUN, "vm/%s/control.sock", run->name);
-	rc = cl_ctl_client_connect(path, &client);
-	if (rc == 0) {
-		call.args = json_pack("{s:I s:I s:I}", "backup", (json_int_t)run->b.id, "since", (json_int_t)run->b.since, "mbps",
-				      (json_int_t)mbps);
-		rc = cl_ctl_client_call_fd(client, &call, &reply, &error);
-		cl_ctl_client_free(client);
-	}
-	close(pair[1]);
-	if (rc == -EOPNOTSUPP)
-		rc = fail(run, "EOPNOTSUPP", "its vmm is of an older release; it gets a new one when it moves or starts");
-	else if (rc < 0)
-		rc = fail(run, cl_errno_name(-rc), error ? error : strerror(-rc));
-	else if (!disks_take(run, json_object_get(reply, "disks")))
-		rc = fail(run, "EBADMSG", "what its vmm says of its disks is not understood");
+	if (fd == -EOPNOTSUPP)
+		return fail(run, "EOPNOTSUPP", "its vmm is of an older release; it gets a new one when it moves or starts");
+	if (fd < 0)
+		return fail(run, cl_errno_name(-fd), error ? error : strerror(-fd));
+	run->fd = fd;
+	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof(silence));
+	ok = disks_take(run, json_object_get(reply, "disks"));
 	json_decref(reply);
-	return rc;
+	return ok ? CTL_OK : fail(run, "EBADMSG", "what its vmm says of its disks is not understood");
 }
 
 static int exports_name(struct run *run)
