@@ -11,6 +11,8 @@
 #   config     the machines are compared                      P3            committed  the target does not run yet              P10 P11
 #   first      the first pass                                 P5            told       it runs; the source has not heard yet    P12 P13 P14
 #   later      between passes                                 P6
+#
+# One more cell, "quick:kill-target-csvd": the guest runs at the target, and its saved memory is still being read.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -94,6 +96,21 @@ cell() {  # cell PHASE FAULT
 	say "ok: on the $(vm_is w "running $source" && echo source || echo target), $([ "$(boot)" = "$before" ] && echo same boot || echo booted anew)"
 }
 
+quick_cell() {
+	local before target killer
+	before=$(boot) target=$(vm_is w "running n2" && echo n3 || echo n2)
+	say quick:kill-target-csvd
+	on "$target" sh -c 'rm -f /run/hold/* && csvd=$(pgrep -x csvd) &&
+		timeout 600 sh -c "until grep -qsx vmm-fill /proc/[0-9]*/task/*/comm; do sleep 0.1; done" && kill -KILL $csvd' &
+	killer=$!
+	ctl n1 vm migrate w --to "$target" --quick --timeout 600 || fail "vm migrate --quick"
+	wait $killer || fail "no memory was read on demand"
+	wait_for 600 "one vmm runs it, and it writes" settled
+	on "$target" grep -q 'its file is waited for' /run/holdfast/vm/w/vmm.log || fail "all was read before csvd died"
+	vm_is w "running $target" && [ "$(boot)" = "$before" ] || fail "the guest was booted anew"
+	say "ok: on the target, same boot"
+}
+
 for node in n2 n3; do
 	on $node sh -c "mkdir -p /run/hold /root/real && cp $PROGRAMS/vmm $PROGRAMS/vmm-tunnel /root/real && cat > $PROGRAMS/vmm" << 'END'
 #!/bin/sh
@@ -115,10 +132,13 @@ ip netns exec "$(lab netns)" python3 "$LAB_DIR/scenarios/story/follow_client.py"
 follower=$!
 wait_for 600 "it writes" settled
 
-cells=${MATRIX:-$(for i in $(seq "${MATRIX_FROM:-0}" "${MATRIX_TO:-80}"); do echo "${PHASES[i % 9]}:${FAULTS[(i + i / 9) % 9]}"; done)}
+cells=${MATRIX:-quick:kill-target-csvd $(for i in $(seq "${MATRIX_FROM:-0}" "${MATRIX_TO:-80}"); do echo "${PHASES[i % 9]}:${FAULTS[(i + i / 9) % 9]}"; done)}
 for one in $cells; do
-	case $one in starting:flip | connect:flip | committed:flip | told:flip) continue ;; esac  # no stream is there
-	cell "${one%:*}" "${one#*:}"
+	case $one in
+	starting:flip | connect:flip | committed:flip | told:flip) ;;  # no stream is there
+	quick:*) quick_cell ;;
+	*) cell "${one%:*}" "${one#*:}" ;;
+	esac
 done
 ctl n1 vm stop w --force || fail "vm stop"
 on n1 cat /clusterstorage/vol1/w.img > "$W/disk"
