@@ -5,6 +5,7 @@
 # A live migration through the cluster is held in each of its phases. There one side is killed, stopped or cut off, or a bit of the stream
 # is flipped. Afterwards one vmm runs the guest, and nothing that it was told is written is lost. The SAN's record shows that there never were two.
 # MATRIX="PHASE:FAULT ..." chooses cells, MATRIX_FROM and MATRIX_TO a range of all of them. Any nine in a row have every phase.
+# With MATRIX_MINUTES no cell begins after so many; what has run is judged.
 #
 #   starting   the target's vmm starts, and opens its disks   P0 P1 P4      state      the source is paused, and has sent all   P7 P8
 #   connect    before TLS                                     P2            ready      the target has said READY                P9
@@ -134,6 +135,7 @@ wait_for 600 "it writes" settled
 
 cells=${MATRIX:-quick:kill-target-csvd $(for i in $(seq "${MATRIX_FROM:-0}" "${MATRIX_TO:-80}"); do echo "${PHASES[i % 9]}:${FAULTS[(i + i / 9) % 9]}"; done)}
 for one in $cells; do
+	[ -z "${MATRIX_MINUTES:-}" ] || [ $SECONDS -lt $((MATRIX_MINUTES * 60)) ] || { say "time is up before $one" && break; }
 	case $one in
 	starting:flip | connect:flip | committed:flip | told:flip) ;;  # no stream is there
 	quick:*) quick_cell ;;
