@@ -26,6 +26,7 @@
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
 
+#define ANNOUNCE_WAIT_MS  50
 #define CPUID_ENTRIES_MAX 256u
 #define HYPERV_OFFER_MAX  64u
 #define HYPERV_ENTRIES	  (VMM_HYPERV_LEAF_LAST - VMM_HYPERV_LEAF_FIRST + 1)
@@ -546,11 +547,15 @@ void vmm_power_button(struct vmm *vm)
 	pthread_mutex_unlock(&vm->dev_lock);
 }
 
-void vmm_net_announce(struct vmm *vm)
+bool vmm_net_announce(struct vmm *vm)
 {
-	pthread_mutex_lock(&vm->dev_lock);
+	const struct timespec until = cl_now_after_ms(ANNOUNCE_WAIT_MS);
+
+	if (pthread_mutex_clocklock(&vm->dev_lock, CLOCK_MONOTONIC, &until) != 0)
+		return false;
 	/* A node that was paused must not tell switches that the VM is here. */
 	for (unsigned i = 0; i < vm->machine->n_nics && (!vm->guard || vmm_guard_holds(vm->guard)); i++)
 		vmm_nic_announce(vm->machine->nics[i]);
 	pthread_mutex_unlock(&vm->dev_lock);
+	return true;
 }

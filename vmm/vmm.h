@@ -285,8 +285,11 @@ void vmm_reset_over(struct vmm *vm);
 void vmm_power_button(struct vmm *vm);
 /* The taps that it inherited are its own now.  Any thread without dev_lock. */
 void vmm_net_own(struct vmm *vm);
-/* Sends a RARP of each interface's address, so that switches learn the new port.  Any thread without dev_lock. */
-void vmm_net_announce(struct vmm *vm);
+/*
+ * Sends a RARP of each interface's address, so that switches learn the new port.  Any thread without dev_lock.  False: a device
+ * keeps that lock, as one does that waits for a page of a restored guest; nothing was sent.
+ */
+bool vmm_net_announce(struct vmm *vm);
 /* Asks the guest to use no more than so much; false: it has no balloon, or not so much memory.  Any thread without dev_lock. */
 bool vmm_memory_limit(struct vmm *vm, uint64_t mib);
 /* How much of its memory lies in a file; then it is neither saved nor moved.  Any thread. */

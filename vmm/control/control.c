@@ -166,15 +166,21 @@ static void announce_arm(struct vmm_control *c, unsigned ms)
 	(void)timerfd_settime(c->announce_fd, 0, &t, NULL);
 }
 
+/* A round that cannot be sent is tried again: this thread must stay free to take the file that a device waits for. */
+static void announce_round(struct vmm_control *c)
+{
+	if (!vmm_net_announce(c->vm) || c->announce_left-- == ANNOUNCE_ROUNDS)
+		announce_arm(c, ANNOUNCE_FIRST_MS);
+	else if (c->announce_left)
+		announce_arm(c, (ANNOUNCE_ROUNDS - c->announce_left) * ANNOUNCE_STEP_MS);
+}
+
 static void announce(struct vmm_control *c)
 {
 	uint64_t n;
 
-	if (read(c->announce_fd, &n, sizeof(n)) < 0 || !c->announce_left)
-		return;
-	vmm_net_announce(c->vm);
-	if (--c->announce_left)
-		announce_arm(c, (ANNOUNCE_ROUNDS - c->announce_left) * ANNOUNCE_STEP_MS);
+	if (read(c->announce_fd, &n, sizeof(n)) > 0 && c->announce_left)
+		announce_round(c);
 }
 
 static void job_done(struct vmm_control *c)
@@ -189,9 +195,8 @@ static void job_done(struct vmm_control *c)
 	c->must_announce = false;
 	pthread_mutex_unlock(&c->lock);
 	if (announce_now) {
-		vmm_net_announce(c->vm);
-		c->announce_left = ANNOUNCE_ROUNDS - 1;
-		announce_arm(c, ANNOUNCE_FIRST_MS);
+		c->announce_left = ANNOUNCE_ROUNDS;
+		announce_round(c);
 	}
 }
 

@@ -174,12 +174,12 @@ json_t *vmm_status_json(struct vmm_control *c)
 		json_object_set_new(o, "lease_ms",
 				    json_integer((json_int_t)vmm_guard_left_ms(vm->guard)));
 	}
-	if (vmm_no_space(vm, text, sizeof(text)))
-		json_object_set_new(o, "stalled", json_string(text));
 	/* A device may wait for a page under its lock, and only this thread can take the file that the page comes from. */
 	if (unread) {
 		json_object_set_new(o, "unread", json_pack("{s:I s:b}", "bytes", (json_int_t)unread, "waits", waits));
 	} else {
+		if (vmm_no_space(vm, text, sizeof(text)))
+			json_object_set_new(o, "stalled", json_string(text));
 		json_object_set_new(o, "disks", disks_json(vm, now_ms));
 		json_object_set_new(o, "memory", memory_json(vm, now_ms));
 	}
