@@ -15,6 +15,7 @@
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_vm.h"
+#include "clusterd/effects/feeder.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
@@ -78,9 +79,11 @@ static void memory_path(const struct cd_effect *fx, char out[CD_PATH_MAX])
 void cd_memory_follow(struct cd_effect *fx)
 {
 	char path[CD_PATH_MAX];
+	CD_CLEANUP_FEEDER struct cd_feeder feeder = { 0 };
 
 	memory_path(fx, path);
-	(void)cd_effect_vmm_filled(fx, path);
+	cd_feeder_start(&feeder, fx, path, NULL);
+	(void)cd_feeder_filled(fx);
 }
 
 bool cd_memory_wake(struct cd_effect *fx)
@@ -88,6 +91,7 @@ bool cd_memory_wake(struct cd_effect *fx)
 	static const char *const ready[] = { "ready", NULL };
 	CL_CLEANUP_CLOSE int dir = folder_open(fx);
 	char path[CD_PATH_MAX], mark[NAME_BYTES], words[CORE_TEXT_MAX];
+	CD_CLEANUP_FEEDER struct cd_feeder feeder = { 0 };
 	struct cd_vm_status status;
 	int rc = dir;
 
@@ -95,11 +99,13 @@ bool cd_memory_wake(struct cd_effect *fx)
 	snprintf(mark, sizeof(mark), "used.%llu", (unsigned long long)fx->effect.generation);
 	rc = rc < 0 ? rc : mark_make(dir, mark);
 	rc = rc < 0 ? rc : cd_effect_vmm_spawn(fx, "--restore", path);
+	if (rc == 0)
+		cd_feeder_start(&feeder, fx, path, NULL);
 	rc = rc < 0 ? rc : cd_effect_vmm_wait(fx, ready, READY_MS, &status);
 	if (rc == 0) {
 		cd_effect_vm_resume(fx);
 		if (fx->result.outcome == CL_DONE)
-			cd_memory_follow(fx);
+			(void)cd_feeder_filled(fx);
 		return true;
 	}
 	if (rc != -ESRCH || !cd_vmproc_words(fx->vm.name, CD_WORDS_FIRST_ERROR, words, sizeof(words)))

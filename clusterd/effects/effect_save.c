@@ -15,6 +15,7 @@
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_vm.h"
+#include "clusterd/effects/feeder.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/volumes/csvd.h"
@@ -25,7 +26,6 @@
 #define SAVE_MS	       600000
 #define VOLUME_MS      60000
 #define VOLUME_POLL_MS 200
-#define FILL_POLL_MS   100
 
 int cd_effect_folder(int dir, const char *name, mode_t mode)
 {
@@ -200,37 +200,21 @@ static bool folders_again(const struct cd_effect *fx, int rc, int *root, int *di
 	return *dir >= 0;
 }
 
-bool cd_effect_vmm_filled(struct cd_effect *fx, const char *path)
+static void image_path(const struct cd_effect *fx, const char *name, char out[CD_PATH_MAX])
 {
-	uint64_t end = cd_now_ms() + SAVE_MS;
-	struct cd_vm_status status;
-
-	for (; cd_now_ms() < end && !atomic_load(&fx->cancelled); poll(NULL, 0, FILL_POLL_MS)) {
-		CL_CLEANUP_CLOSE int fd = -1;
-		CL_CLEANUP_FREE char *error = NULL;
-		json_t *result = NULL;
-		int rc = cd_vmproc_status(fx->vm.name, CALL_MS, &status);
-
-		if (rc == 0 ? !status.unread : cd_vmproc_look(fx->vm.name) == 0)
-			return true;
-		if (rc == 0 && status.needs_file)
-			fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-		if (fd >= 0)
-			(void)cd_vmproc_call_fd(fx->vm.name, &(struct cl_ctl_call){ .verb = "restore-file", .fd = fd, .timeout_ms = CALL_MS },
-						&result, &error);
-		json_decref(result);
-	}
-	return false;
+	cd_path(out, CD_PATH_MAX, CD_DIR_STORAGE, "%s/.holdfast/save/%s/%s", fx->save_volume, fx->vm.name, name);
 }
 
 /* The image that this generation was restored from is no longer read. */
 static bool taken_read(struct cd_effect *fx)
 {
 	char path[CD_PATH_MAX], taken[48];
+	CD_CLEANUP_FEEDER struct cd_feeder feeder = { 0 };
 
 	taken_name(fx, taken);
-	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s/.holdfast/save/%s/%s", fx->save_volume, fx->vm.name, taken);
-	return cd_effect_vmm_filled(fx, path);
+	image_path(fx, taken, path);
+	cd_feeder_start(&feeder, fx, path, NULL);
+	return cd_feeder_filled(fx);
 }
 
 void cd_effect_vm_save(struct cd_effect *fx)
@@ -333,7 +317,8 @@ void cd_effect_vm_restore(struct cd_effect *fx)
 	static const char *const up[] = { "paused", "ready", "running", NULL };
 	CL_CLEANUP_CLOSE int root = save_root_open(fx), dir = -1;
 	struct cd_vm_status status;
-	char path[CD_PATH_MAX], taken[48];
+	char path[CD_PATH_MAX], taken_path[CD_PATH_MAX], taken[48];
+	CD_CLEANUP_FEEDER struct cd_feeder feeder = { 0 };
 	int rc, here;
 
 	if (root == -ENODEV) {
@@ -347,12 +332,13 @@ void cd_effect_vm_restore(struct cd_effect *fx)
 		return;
 	}
 	taken_name(fx, taken);
-	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s/.holdfast/save/%s/" SAVE_NAME,
-		fx->save_volume, fx->vm.name);
+	image_path(fx, SAVE_NAME, path);
+	image_path(fx, taken, taken_path);
 	/* Asked again: it may be running already. */
 	here = cd_effect_vmm_here(fx);
 	if (here < 0 || (!here && !restore_begin(fx, dir, taken, path)))
 		return;
+	cd_feeder_start(&feeder, fx, taken_path, path);
 	rc = cd_effect_vmm_wait(fx, up, SAVE_MS, &status);
 	if (rc < 0) {
 		cd_effect_vmm_fail(fx, -rc);
@@ -362,6 +348,8 @@ void cd_effect_vm_restore(struct cd_effect *fx)
 		return;
 	}
 	rc = strcmp(status.state, "running") == 0 ? 0 : image_take(dir, taken);
+	if (folders_again(fx, rc, &root, &dir))
+		rc = image_take(dir, taken);
 	if (rc < 0) {
 		if (cd_effect_vmm_clear(fx))
 			cd_effect_failed(fx, -rc, "volume %s: the saved image of VM %s cannot be taken: %s",
@@ -372,7 +360,7 @@ void cd_effect_vm_restore(struct cd_effect *fx)
 	/* From here on it may have run: that is no failure any more. */
 	if (fx->result.outcome == CL_FAILED)
 		fx->result.outcome = CL_UNKNOWN;
-	if (fx->result.outcome == CL_DONE && taken_read(fx)) {
+	if (fx->result.outcome == CL_DONE && cd_feeder_filled(fx)) {
 		(void)folders_again(fx, cd_effect_name_there(dir, taken), &root, &dir);
 		taken_remove(dir);
 		(void)unlinkat(root, fx->vm.name, AT_REMOVEDIR);

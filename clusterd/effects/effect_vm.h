@@ -53,10 +53,4 @@ void cd_effect_bay_call(struct cd_effect *fx, const char *verb, json_t *args);
 /* enum core_vm_seen of a vmm's state name. */
 uint8_t cd_effect_vmm_seen(const char *state);
 
-/*
- * Waits until the vmm has read all memory from the saved VM at path, and opens that again for it after a restart of csvd.  False:
- * it may still need the file.
- */
-bool cd_effect_vmm_filled(struct cd_effect *fx, const char *path);
-
 #endif
