@@ -296,10 +296,11 @@ void cd_effect_vm_await(struct cd_effect *fx)
 	if (rc == 0 && strcmp(state, "ready") != 0)
 		rc = event_wait(fx, client, "migration-ready", "ready", why, sizeof(why));
 	cl_ctl_client_free(client);
-	if (rc == 0)
-		cd_effect_done(fx);
-	else if (cd_vmproc_look(fx->vm.name) == 0)
+	/* Its word may have waited in the socket.  A commit to a vmm that has died since would cost the guest, which the source still has. */
+	if (cd_vmproc_look(fx->vm.name) == 0)
 		cd_effect_vmm_fail(fx, ESRCH);
+	else if (rc == 0)
+		cd_effect_done(fx);
 	else if (rc == -EIO)
 		cd_effect_failed(fx, EIO, "VM %s into node %s: %s", fx->vm.name, fx->self, why);
 	else

@@ -23,13 +23,14 @@ FAULTS=(kill-target cut-source flip kill-source-clusterd stop-target kill-source
 STOP_S=35 # longer than a vmm waits for its peer
 stampcheck_need
 cluster_with_volume n1 n2 n3
-account() { local node; ctl n1 why vm w; for node in n2 n3; do on $node sh -c 'ls /run/hold; tail -n 30 /run/holdfast/vm/w/vmm.log'; done; }
+account() { local node; ctl n1 why vm w | tail -n 20; for node in n2 n3; do on $node sh -c 'ls /run/hold; tail -n 30 /run/holdfast/vm/w/vmm.log'; done; }
 trap '[ $? = 0 ] || account; [ -z "$follower" ] || kill "$follower" 2> /dev/null; rm -rf "$W"' EXIT
 
 signal() { on "$1" sh -c "kill -$2 \$(pgrep -x $3)" 2> /dev/null; }  # signal NODE SIGNAL PROGRAM
 boot() { guest_says $GUEST stamp | cut -d ' ' -f 4; }
 vm_has() { ctl n1 vm list --json | jq -e ".vms[0] | $1" > /dev/null; }
 vmms() { local node; for node in n2 n3; do on $node pgrep -x vmm; done | wc -l; }
+none_on() { ! ctl "$1" vm here w > /dev/null; }
 settled() { all_up 3 n1 && vm_has '.state == "running" and .migration == null' && [ "$(vmms)" = 1 ] && guest_writes $GUEST; }
 release() { local node; for node in n2 n3; do on $node sh -c "echo ${1:-} > /run/hold/word && mv /run/hold/word /run/hold/go"; done; }
 
@@ -86,13 +87,14 @@ cell() {  # cell PHASE FAULT
 	stop-*) signal "$node" STOP vmm || fail "no vmm on $node" ;;
 	cut-*) cluster_cut "$node" "$others" && cluster_cut "$others" "$node" ;;
 	esac
+	[ "$1:$2" != ready:kill-target ] || wait_for 60 "its vmm has ended" none_on "$node"
 	go_on "$1" "$2"
 	case $2 in
 	stop-*) sleep $STOP_S; signal "$node" CONT vmm ;;
 	cut-*) wait_for 240 "$node is fenced" is_state n1 "$node" down && cluster_heal ;;
 	esac
 	wait_for 600 "one vmm runs it, and it writes" settled
-	[ "$(boot)" = "$before" ] || ! must_survive "$1" "$2" || fail "$1:$2: the guest was booted anew: $(ctl n1 why vm w)"
+	[ "$(boot)" = "$before" ] || ! must_survive "$1" "$2" || fail "$1:$2: the guest was booted anew"
 	[ "$2" != flip ] || [ "$1" = ready ] || vm_is w "running $source" || fail "$1: a flipped bit was not noticed"
 	say "ok: on the $(vm_is w "running $source" && echo source || echo target), $([ "$(boot)" = "$before" ] && echo same boot || echo booted anew)"
 }
