@@ -79,11 +79,9 @@ static void memory_path(const struct cd_effect *fx, char out[CD_PATH_MAX])
 void cd_memory_follow(struct cd_effect *fx)
 {
 	char path[CD_PATH_MAX];
-	CD_CLEANUP_FEEDER struct cd_feeder feeder = { 0 };
 
 	memory_path(fx, path);
-	cd_feeder_start(&feeder, fx, path, NULL);
-	(void)cd_feeder_filled(fx);
+	(void)cd_feeder_follow(fx, path);
 }
 
 bool cd_memory_wake(struct cd_effect *fx)

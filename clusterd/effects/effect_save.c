@@ -209,12 +209,10 @@ static void image_path(const struct cd_effect *fx, const char *name, char out[CD
 static bool taken_read(struct cd_effect *fx)
 {
 	char path[CD_PATH_MAX], taken[48];
-	CD_CLEANUP_FEEDER struct cd_feeder feeder = { 0 };
 
 	taken_name(fx, taken);
 	image_path(fx, taken, path);
-	cd_feeder_start(&feeder, fx, path, NULL);
-	return cd_feeder_filled(fx);
+	return cd_feeder_follow(fx, path);
 }
 
 void cd_effect_vm_save(struct cd_effect *fx)

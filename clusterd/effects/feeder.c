@@ -76,3 +76,11 @@ bool cd_feeder_filled(struct cd_effect *fx)
 			return true;
 	return false;
 }
+
+bool cd_feeder_follow(struct cd_effect *fx, const char *path)
+{
+	CD_CLEANUP_FEEDER struct cd_feeder feeder = { 0 };
+
+	cd_feeder_start(&feeder, fx, path, NULL);
+	return cd_feeder_filled(fx);
+}

@@ -25,5 +25,7 @@ void cd_feeder_stop(struct cd_feeder *feeder);
 
 /* Blocks until the vmm has read all of its memory, or has ended.  False: it may still need the file. */
 bool cd_feeder_filled(struct cd_effect *fx);
+/* The same for an effect that has no feeder yet. */
+bool cd_feeder_follow(struct cd_effect *fx, const char *path);
 
 #endif
