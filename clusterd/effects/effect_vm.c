@@ -260,7 +260,7 @@ void cd_effect_vmm_fail(struct cd_effect *fx, int err)
 	if (err != ESRCH)
 		snprintf(words, sizeof(words), "%s", strerror(err));
 	else if (!cd_vmproc_words(fx->vm.name, CD_WORDS_FIRST_ERROR, words, sizeof(words)))
-		snprintf(words, sizeof(words), "the vmm ended at once and logged nothing");
+		snprintf(words, sizeof(words), "the vmm has ended and logged no error");
 	if (cd_effect_vmm_clear(fx)) {
 		cd_effect_failed(fx, err == ESRCH ? EIO : err, "VM %s on node %s: %s", fx->vm.name,
 			     fx->self, words);
