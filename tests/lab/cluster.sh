@@ -32,9 +32,21 @@ guest_writes() {  # the stamper at address $1 has a newer stamp on its disk than
 	local was now
 	was=$(guest_says "$1" stamp) && sleep 1 && now=$(guest_says "$1" stamp) && [[ $was == stamp* && $now == stamp* && $now != "$was" ]]
 }
-stamper_create() {  # stamper_create NAME ADDRESS [OPTION...]: a VM of the test guest, on $VOLUME or vol1
+refused() {  # refused WORDS NODE ARGS...: clusterctl exits with 1, and WORDS are on its stderr
+	local text
+	text=$(ctl "${@:2}" 2>&1 > /dev/null)
+	is 1 $? "$2: clusterctl ${*:3} ($text)"
+	[[ $text == *"$1"* ]] || fail "clusterctl ${*:3}: '$1' is not in: $text"
+}
+fails_with() {  # fails_with WORDS NODE ARGS...: the same for any exit status but 0, and either stream
+	local text
+	text=$(ctl "${@:2}" 2>&1) && fail "clusterctl ${*:3} has not failed"
+	[[ $text == *"$1"* ]] || fail "clusterctl ${*:3}: '$1' is not in: $text"
+	say "ok: $text"
+}
+stamper_create() {  # stamper_create NAME ADDRESS [OPTION...]: a VM of the test guest, on $VOLUME or vol1; $STAMPER_APPEND replaces its kernel options
 	ctl n1 vm create "$1" --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk "${VOLUME:-vol1}/$1.img,size=16M" --net vmbr0 \
-		--append "console=ttyS0 quiet hf.ip=$2/24 hf.size_mib=16 hf.ram_mib=4 hf.interval_ms=200" "${@:3}" || fail "vm create"
+		--append "${STAMPER_APPEND:-console=ttyS0 quiet hf.size_mib=16 hf.ram_mib=4 hf.interval_ms=200} hf.ip=$2/24" "${@:3}" || fail "vm create"
 }
 # cluster_cut "FROM..." "TO...": the cluster's switch drops what the first nodes send to the others; cluster_heal ends all of it
 cluster_cut() {

@@ -12,19 +12,13 @@ cluster_with_volume n1 n2
 GUEST=10.77.3.71 B=/root/backups
 
 stamper_create w $GUEST --disk vol1/idle.vhdx,size=96M
-refused() {  # refused WORDS NODE ARGS...
-	local text
-	text=$(ctl "${@:2}" 2>&1) && fail "clusterctl ${*:3} is not refused"
-	[[ $text == *"$1"* ]] || fail "clusterctl ${*:3}: '$1' is not in: $text"
-	say "ok: $text"
-}
-refused "is stopped" n1 vm backup w $B
+fails_with "is stopped" n1 vm backup w $B
 ctl n1 vm start w --to n1 --timeout 600 || fail "vm start"
 wait_for 300 "the VM writes" guest_writes $GUEST
-refused "runs on node n1" n2 vm backup w $B
-refused "--since goes with an NBD URI" n1 vm backup w $B --since 5
-refused "needs {disk}" n1 vm backup w nbd://127.0.0.1/x
-refused "Connection refused" n1 vm backup w 'nbd://127.0.0.1/{disk}'
+fails_with "runs on node n1" n2 vm backup w $B
+fails_with "--since goes with an NBD URI" n1 vm backup w $B --since 5
+fails_with "needs {disk}" n1 vm backup w nbd://127.0.0.1/x
+fails_with "Connection refused" n1 vm backup w 'nbd://127.0.0.1/{disk}'
 
 # has_all NODE FORMAT FILE: no gap in its stamps, and the one that was acknowledged before the backup is there
 has_all() {
@@ -72,7 +66,7 @@ is "$second" "$(on n2 stat -c %s /clusterstorage/vol1/back-2.img)" "its second d
 
 say "a folder that lacks a file gets a full one"
 on n2 sh -c "rm \$(ls $B/*-disk1.qcow2 | head -n 1)"
-refused "it needs another file" n2 vm import "$(said .file)" --volume vol1 --name broken
+fails_with "it needs another file" n2 vm import "$(said .file)" --volume vol1 --name broken
 backup n2 false $B
 
 say "to NBD"

@@ -9,24 +9,19 @@
 
 cluster_with_volume n1 n2 n3
 serial_has() { on n2 grep -aq "$1" /run/holdfast/vm/edited/serial.log; }
-refused() { # WORDS COMMAND...: it is refused with these words
-	local out
-	out=$(ctl n1 "${@:2}" 2>&1) && fail "taken: ${*:2}"
-	[[ $out == *"$1"* ]] || fail "${*:2}: $out"
-}
 
 say "its machine"
 ctl n1 vm create edited --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/edited.img,size=16M \
 	--append "console=ttyS0 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10" || fail "vm create"
 ctl n1 vm start edited --to n2 --timeout 600 || fail "vm start"
-refused "its machine can be changed only while it is stopped" vm set edited --memory 192M
+fails_with "its machine can be changed only while it is stopped" n1 vm set edited --memory 192M
 ctl n1 vm stop edited --force --timeout 600 || fail "vm stop"
 ctl n1 vm set edited --memory 192M --cpus 2 --plan | grep "memory_mib 128 -> 192, cpus 1 -> 2" || fail "the plan"
 is 128 "$(ctl n3 vm show edited --json | jq .vm.memory_mib)" "a plan changes nothing"
 digest=$(ctl n1 config export | jq -r .digest)
 ctl n1 vm set edited --memory 192M --net vmbr0 --priority high --if-unchanged "$digest" || fail "vm set"
-refused "the configuration is another one by now" vm set edited --cpus 2 --if-unchanged "$digest"
-refused "there is no bridge" vm set edited --net nowhere0
+fails_with "the configuration is another one by now" n1 vm set edited --cpus 2 --if-unchanged "$digest"
+fails_with "there is no bridge" n1 vm set edited --net nowhere0
 mac=$(ctl n3 vm show edited --json | jq -r '.vm.nets[0].mac')
 ctl n3 vm start edited --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "its guest has 192 MiB" serial_has 'K/196[0-9]*K available'
@@ -39,7 +34,7 @@ ctl n1 vm disk add edited vol1/more.img,size=16M --timeout 600 || fail "vm disk 
 is '["edited.img","more.img"]' "$(disks edited)" "its disks"
 "$LAB_DIR/guest/mkdisk" "$W/vmlinuz" "$W/initrd" "console=ttyS0 hf.idle=1" "$W/setup.iso" || fail mkdisk
 push n1 "$W/setup.iso" /clusterstorage/vol1/setup.iso || fail push
-refused "belongs to VM edited" vm create fresh --disk vol1/setup.iso,readonly --disk vol1/more.img
+fails_with "belongs to VM edited" n1 vm create fresh --disk vol1/setup.iso,readonly --disk vol1/more.img
 ctl n1 vm create fresh --memory 256M --disk vol1/setup.iso,readonly --disk vol1/fresh.img,size=16M --timeout 600 || fail "vm create"
 ctl n1 vm start fresh --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "its BIOS boots the installer" on n2 grep -aq GRUB /run/holdfast/vm/fresh/serial.log
@@ -67,7 +62,7 @@ for vm in shop copy; do ctl n1 vm stop $vm --force --timeout 600 || fail "vm sto
 
 say "a template; and a VM that goes to another hypervisor, and comes back"
 ctl n1 vm set shop --template on || fail "vm set"
-refused "is a template" vm start shop
+fails_with "is a template" n1 vm start shop
 ctl n1 vm export shop /root/away || fail "vm export"
 ctl n1 vm import /root/away/shop.ovf --volume vol1 --name back || fail "vm import"
 is '[192,1]' "$(ctl n1 vm show back --json | jq -c '[.vm.memory_mib, .vm.cpus]')" "its machine"

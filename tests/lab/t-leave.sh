@@ -11,13 +11,6 @@
 votes() { [ "$(ctl "$1" status --json | jq -r '"\(.votes.total)/\(.votes.expected)"')" = "$2" ]; }
 names() { ctl n1 node list --json | jq -r '[.nodes[].name] | join(" ")'; }
 names_are() { [ "$(names)" = "$1" ]; }
-refused() {  # refused NODE WORD ARGS...: exits with 1, and WORD is in its text
-	local node=$1 word=$2 text
-	shift 2
-	text=$(ctl "$node" "$@" 2>&1 > /dev/null)
-	is 1 $? "$node: clusterctl $* ($text)"
-	case $text in *"$word"*) ;; *) fail "clusterctl $*: '$word' is not in: $text" ;; esac
-}
 keys_of() {  # keys_of NODE-ID: on the volume, as n1 reads it
 	local keys
 	keys=$(on n1 scsi3pr keys "$path") || { echo "not read"; return; }
@@ -45,8 +38,8 @@ say "a VM that can go nowhere"
 ctl n1 vm create w --kernel $H/vmlinuz --initrd $H/initrd --append "quiet hf.idle=1" --memory 128M --disk vol1/w.img,size=16M --possible n3 || fail "vm create"
 ctl n1 vm start w --timeout 600 || fail "vm start"
 wait_for 240 "it runs on n3" vm_is w "running n3"
-refused n3 "only possible owner of VM w" node leave
-refused n3 "only possible owner of VM w" node leave --plan
+refused "only possible owner of VM w" n3 node leave
+refused "only possible owner of VM w" n3 node leave --plan
 is up "$(node_state n1 n3)" "n3"
 ctl n1 vm set w --possible any || fail "vm set"
 
@@ -75,7 +68,7 @@ wait_for 120 "n1 counts one vote" votes n1 1/1
 wait_for 240 "the VM runs on n1" vm_is w "running n1"
 is 0 "$(fenced)" "nodes that were lost or fenced"
 unfrozen
-refused n1 "is the only one" node leave
+refused "is the only one" n1 node leave
 
 say "n3 joins again"
 ctl n3 cluster join "$(cluster_address n1)" --token "$(ctl n1 cluster token)" --address "$(cluster_address n3)" || fail "join"

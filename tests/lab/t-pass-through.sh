@@ -17,12 +17,6 @@ device=$(lab status --json | jq -r '.luns[1].device')
 acks() { grep -c ' ack ' "$W/acks"; }
 more_than() { [ "$(acks)" -gt "$1" ]; }
 goes_on() { wait_for 300 "the guest goes on $1" more_than $(($(acks) + 5)); }
-refused() {  # refused WORDS ARGS...
-	local text
-	text=$(ctl n1 "${@:2}" 2>&1) && fail "clusterctl ${*:2} is not refused"
-	[[ $text == *"$1"* ]] || fail "clusterctl ${*:2}: '$1' is not in: $text"
-	say "ok: $text"
-}
 keys() { on n1 sg_persist -n -i -k "$device" | grep -c '^ *0xc5'; }
 part() { on n1 dd if="$device" bs=1M skip="$1" count="$2" iflag=direct status=none; }  # part FROM_MIB MIB
 attached() { [ "$(ctl n1 volume list --json | jq '.volumes[] | select(.name == "sql") | .attached | length')" = 3 ]; }
@@ -33,13 +27,13 @@ target=$(on n1 iscsiadm -m session | grep -o 'iqn[^ ]*')
 ctl n1 volume add sql --lun "iscsi://10.77.2.2/$target/2" --pass-through || fail "volume add"
 wait_for 120 "all nodes have it" attached
 is 3 "$(keys)" "each node has its key there"
-refused "has no files" vm create x --kernel "$H/vmlinuz" --disk vol1/x.img,size=4M --disk sql/x.img,size=4M
-refused "first disk must be an image" vm create x --kernel "$H/vmlinuz" --disk sql/lun
+fails_with "has no files" n1 vm create x --kernel "$H/vmlinuz" --disk vol1/x.img,size=4M --disk sql/x.img,size=4M
+fails_with "first disk must be an image" n1 vm create x --kernel "$H/vmlinuz" --disk sql/lun
 ctl n1 vm create p --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/p.img,size=4M --disk sql/lun --net vmbr0 \
 	--append "console=ttyS0 quiet hf.ip=$GUEST/24 hf.disk=/dev/vdb hf.size_mib=16 hf.ram_mib=4 hf.interval_ms=200 hf.discard=1" || fail "vm create"
-refused "belongs to VM p" vm create x --kernel "$H/vmlinuz" --disk vol1/x.img,size=4M --disk sql/lun
-refused "cannot have checkpoints" vm checkpoint create p
-refused "cannot be cloned" vm clone p q
+fails_with "belongs to VM p" n1 vm create x --kernel "$H/vmlinuz" --disk vol1/x.img,size=4M --disk sql/lun
+fails_with "cannot have checkpoints" n1 vm checkpoint create p
+fails_with "cannot be cloned" n1 vm clone p q
 is "$before" "$(part 0 18 | sha256sum)" "nothing was written to it"
 
 ctl n1 vm start p --to n2 --timeout 600 || fail "vm start"

@@ -14,13 +14,6 @@ vm() { ctl n1 vm list --json | jq -r --arg n "$1" --arg k "$2" '.vms[] | select(
 on_nodes() { ctl n1 vm list --json | jq -r '[.vms[] | select(.run) | "\(.name)=\(.node)"] | sort | join(" ")'; }
 runs() { [ "$(vm "$1" state)" = running ]; }
 at() { vm_is "$1" "running $2"; }
-refused() {  # refused WORD ARGS...: exit 1, WORD is in its line
-	local word=$1 text
-	shift
-	text=$(ctl n1 "$@" 2>&1 > /dev/null)
-	is 1 $? "clusterctl $* is refused ($text)"
-	case $text in *"$word"*) ;; *) fail "'$word' is not in: $text" ;; esac
-}
 planned() { jq -r '[.items[] | select(.object == "vm") | "\(.name)=\(.to)"] | sort | join(" ")' "$1"; }
 # came FILE NODE: of the VMs that the plan in FILE names, where they are now, as NODE knows it
 came() { jq -r --argjson now "$(ctl "$2" vm list --json)" '[.items[] | select(.object == "vm") | .name as $n |
@@ -39,7 +32,7 @@ jq --arg h $H '.vms = [
 sed 's/"cpus": 1,/"cpus": 99,/' "$W/want.json" > "$W/bad.json"
 line=$(grep -n '"cpus": 99' "$W/bad.json" | head -n 1 | cut -d: -f1)
 for file in want bad; do push n1 "$W/$file.json" /root/$file.json || fail push; done
-refused "/root/bad.json:$line:" config import /root/bad.json
+refused "/root/bad.json:$line:" n1 config import /root/bad.json
 is "" "$(on_nodes)" "nothing was imported in part"
 ctl n1 config import /root/want.json --plan > "$W/plan.txt" || fail "config import --plan: $(cat "$W/plan.txt")"
 is 0 "$(ctl n1 vm list --json | jq '.vms | length')" "a plan makes nothing"
@@ -60,8 +53,8 @@ for name in a b c d; do wait_for 240 "$name runs" runs $name; done
 is n1 "$(vm a node)" "a is on its preferred node"
 is n3 "$(vm d node)" "d is on its only possible node"
 [ "$(vm b node)" != "$(vm c node)" ] || fail "b and c share $(vm b node)"
-refused "anti-affinity" vm migrate b --to "$(vm c node)"
-refused "possible owners" vm migrate d --to n1
+refused "anti-affinity" n1 vm migrate b --to "$(vm c node)"
+refused "possible owners" n1 vm migrate d --to n1
 
 say "a drain that cannot be done says so before it begins"
 ctl n1 node pause n3 --drain --plan --json > "$W/plan.json"
@@ -112,7 +105,7 @@ wait_for 240 "an operator starts it again" runs a
 
 say "a disarmed cluster leaves a dead node alone; armed, it takes over"
 ctl n1 cluster set --quarantine-losses 1 || fail "cluster set"
-refused "not safe" cluster set --takeover-ms 3000
+refused "not safe" n1 cluster set --takeover-ms 3000
 ctl n1 cluster disarm || fail "disarm"
 before=$(on_nodes)
 lab power-off n3

@@ -20,12 +20,7 @@ start() {
 	wait_for 240 "$name is up" on "$node" grep -aq 'guest: ready' "/run/holdfast/vm/$name/serial.log"
 }
 has_aes() { on "$2" grep -aq '^flags.* aes' "/run/holdfast/vm/$1/serial.log"; }
-refused() {  # refused ARGS...: exit 1, and the feature's name is in its line
-	local text
-	text=$(ctl n1 "$@" 2>&1)
-	is 1 $? "clusterctl $* ($text)"
-	case $text in *"lacks what the guest was given: aes"*) ;; *) fail "it does not name what is missing: $text" ;; esac
-}
+LACKS="lacks what the guest was given: aes"
 
 known() { [ "$(ctl n1 node list --json | jq '[.nodes[] | select(.processor)] | length')" = 3 ]; }
 wait_for 120 "all nodes have said what their processors can do" known
@@ -40,8 +35,8 @@ wait_for 300 "n2 is up" is_state n1 n2 up
 less() { ctl n1 why node n2 | grep -q "lacks what the others have (aes)"; }
 wait_for 120 "it says so" less
 vm_is rich "running n1" || fail "rich is $(vm_at rich)"
-refused vm migrate rich --to n2
-refused vm migrate rich --to n2 --plan
+refused "$LACKS" n1 vm migrate rich --to n2
+refused "$LACKS" n1 vm migrate rich --to n2 --plan
 ctl n1 validate --json > "$W/v"
 jq -e 'any(.lines[]; .subject == "common baseline" and (.seen | contains("n2 lowers it: it lacks aes")))' "$W/v" > /dev/null ||
 	fail "validate: $(jq -c '.lines[] | select(.check == "cpu")' "$W/v")"

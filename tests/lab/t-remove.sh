@@ -13,13 +13,6 @@ names() { ctl n1 node list --json | jq -r '[.nodes[].name] | join(" ")'; }
 not_there() { [ "$(names)" = "n1 n2" ]; }
 conf_nodes() { on "$1" grep -c 'nodeid:' /etc/corosync/corosync.conf; }
 conf_has() { [ "$(conf_nodes "$1")" = "$2" ]; }
-refused() {  # refused WORD ARGS...: exits with 1, and WORD is in its text
-	local word=$1 text
-	shift
-	text=$(ctl n1 "$@" 2>&1 > /dev/null)
-	is 1 $? "clusterctl $* ($text)"
-	case $text in *"$word"*) ;; *) fail "clusterctl $*: '$word' is not in: $text" ;; esac
-}
 join_n3() { ctl n3 cluster join "$(cluster_address n1)" --token "$(ctl n1 cluster token)" --address "$(cluster_address n3)"; }
 
 deploy_build n1 n2 n3
@@ -38,8 +31,8 @@ n3_has_key() { [ "$(keys_of_n3)" = 1 ] || [ "$(keys_of_n3)" = 2 ]; }
 wait_for 120 "n3 has its key" n3_has_key
 
 say "what is refused"
-refused "is up" node remove n3
-refused "no such node" node remove n9
+refused "is up" n1 node remove n3
+refused "no such node" n1 node remove n9
 
 say "off for ever"
 lab power-off n3 || fail "power-off"

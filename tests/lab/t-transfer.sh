@@ -17,12 +17,6 @@ trap '[ -z "$follower" ] || kill "$follower" 2> /dev/null; rm -rf "$W"' EXIT
 acks() { grep -c ' ack ' "$W/acks"; }
 more_than() { [ "$(acks)" -gt "$1" ]; }
 goes_on() { wait_for 300 "the guest goes on $1" more_than $(($(acks) + 5)); }
-refused() {  # refused WORDS NODE ARGS...
-	local text
-	text=$(ctl "${@:2}" 2>&1) && fail "clusterctl ${*:3} is not refused"
-	[[ $text == *"$1"* ]] || fail "clusterctl ${*:3}: '$1' is not in: $text"
-	say "ok: $text"
-}
 allow() {  # allow FROM AT COMMAND: its key may run that and nothing else
 	on "$2" sed -i "/root@$1\$/d" $KEYS
 	echo "restrict,command=\"$3\" $(on "$1" cat /root/.ssh/id_ed25519.pub)" | on "$2" sh -c "cat >> $KEYS"
@@ -43,7 +37,7 @@ one=$(cluster_address n1) two=$(cluster_address n2)
 on n1 sh -c 'head -c 700K /dev/urandom > /clusterstorage/vol1/tools.iso' || fail "the ISO"
 iso=$(on n1 sha256sum < <(on n1 cat /clusterstorage/vol1/tools.iso))
 stamper_create w $GUEST --disk vol1/more.vhdx,size=16M --cdrom vol1/tools.iso --priority high
-refused "is stopped" n1 vm migrate w --to-cluster "$two"
+fails_with "is stopped" n1 vm migrate w --to-cluster "$two"
 ctl n1 vm start w --timeout 600 || fail "vm start"
 touch "$W/acks"
 ip netns exec "$(lab netns)" python3 "$LAB_DIR/scenarios/story/follow_client.py" $GUEST "$W/acks" &
@@ -51,17 +45,17 @@ follower=$!
 goes_on "at first"
 
 say "it stays"
-refused "Permission denied" n1 vm migrate w --to-cluster "$two"
+fails_with "Permission denied" n1 vm migrate w --to-cluster "$two"
 allow n1 n2 "clusterctl vm receive --volume vol2"
-refused "takes VMs only on volume vol2" n1 vm migrate w --to-cluster "$two" --volume other
+fails_with "takes VMs only on volume vol2" n1 vm migrate w --to-cluster "$two" --volume other
 on n2 sh -c 'ip link set vmbr0 down && ip link set vmbr0 name away'
-refused vmbr0 n1 vm migrate w --to-cluster "$two"
+fails_with vmbr0 n1 vm migrate w --to-cluster "$two"
 on n2 sh -c 'ip link set away name vmbr0 && ip link set vmbr0 up'
 echo '{"version":1,"name":"x","entry":"00","disks":[]}' | on n2 clusterctl vm receive | grep "not understood" || fail "nonsense is taken"
 on n1 sh -c "clusterctl vm migrate w --to-cluster $two --limit 1M > /dev/null 2>&1 & echo \$! > /run/sender.pid"
 wait_for 120 "it is coming" on n2 test -e /clusterstorage/vol2/.holdfast/save/w/coming.tmp
-refused "is coming from cluster site1" n2 vm start w
-refused "only a part of it" n2 vm claim w
+fails_with "is coming from cluster site1" n2 vm start w
+fails_with "only a part of it" n2 vm claim w
 on n1 sh -c 'kill -9 $(cat /run/sender.pid)'
 wait_for 120 "the command was killed: nothing is left at the destination" is_empty n2 vol2 '*'
 goes_on "at home"
@@ -80,9 +74,9 @@ on n1 sh -c 'cat > /root/deaf && chmod +x /root/deaf' << 'END'
 sh -c 'echo $$ > /run/receiver.pid; exec clusterctl vm receive' | { read -r a; echo "$a"; read -r a; kill -9 "$(cat /run/receiver.pid)"; echo "$a"; }
 END
 allow n2 n1 /root/deaf
-refused "has left for cluster site1, but is not known to go on" n2 vm migrate w --to-cluster "$one" --timeout 600
+fails_with "has left for cluster site1, but is not known to go on" n2 vm migrate w --to-cluster "$one" --timeout 600
 wait_for 60 "it has ended at the source" vm_is w "stopped n2" n2
-refused "has left for cluster site1" n2 vm start w
+fails_with "has left for cluster site1" n2 vm start w
 ctl n1 why vm w | grep "all of it has come from cluster site2" || fail "why: $(ctl n1 why vm w)"
 ctl n1 vm claim w --timeout 600 || fail "vm claim"
 goes_on "at home again"

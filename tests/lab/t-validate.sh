@@ -29,7 +29,7 @@ keys_on() { # how many keys are registered on the LUN $1, read by n1
 	path=$(ctl n1 lun list --json | jq -r --arg id "$1" '.luns[] | select(.id == $id) | .paths[0]')
 	on n1 scsi3pr --json keys "$path" | jq '.keys | length'
 }
-refused() { # refused WORD LUN: --scratch does not touch it, and says why
+untouched() { # untouched WORD LUN: --scratch does not touch it, and says why
 	local text
 	text=$(ctl n1 validate --scratch "$2" 2>&1 > /dev/null)
 	is 1 $? "--scratch $2 is refused ($text)"
@@ -85,15 +85,15 @@ is 0 "$(keys_on "$lun2")" "keys left on it"
 
 say "LUNs that hold something"
 ctl n1 volume add vol1 --lun "$lun1" || fail "volume add"
-refused "is a volume" "$lun1"
+untouched "is a volume" "$lun1"
 path=$(ctl n1 lun list --json | jq -r --arg id "$lun2" '.luns[] | select(.id == $id) | .paths[0]')
 on n1 scsi3pr register "$path" --key bad1 > /dev/null || fail "register"
-refused "somebody uses it" "$lun2"
+untouched "somebody uses it" "$lun2"
 is 1 "$(keys_on "$lun2")" "the stranger's key is where it was"
 on n1 scsi3pr clear "$path" --key bad1 --every-key > /dev/null || fail "clear"
 on n1 sh -c "mkfs.xfs -q -f $path && wipefs -n $path" > /dev/null || fail "mkfs"
-refused "carries data" "$lun2"
-refused "no such LUN" naa.6000000000000000
+untouched "carries data" "$lun2"
+untouched "no such LUN" naa.6000000000000000
 
 say "a live volume is not harmed"
 whole() { ctl n1 volume list --json | jq -e '.volumes[0] | .state == "active" and (.attached | length) == 2' > /dev/null; }

@@ -19,9 +19,3 @@ votes_are() { [ "$(votes "$1")" = "$2" ]; }
 quorate() { [ "$(quorum "$1" | jq -r .quorate)" = "$2" ]; }
 says() { ctl "$1" quorum status 2>&1 | grep -q "$2"; }  # says NODE TEXT
 one_quorate() { quorate n1 true && quorate n2 false || { quorate n1 false && quorate n2 true; }; }
-refused() {  # refused TEXT ARGS...
-	local text=$1 out
-	shift
-	out=$(ctl n1 "$@" 2>&1) && fail "clusterctl $*: not refused"
-	case $out in *"$text"*) say "ok: refused: $out" ;; *) fail "clusterctl $*: expected '$text', got '$out'" ;; esac
-}
