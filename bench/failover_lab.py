@@ -7,7 +7,9 @@ its new boot.
 """
 import json
 import os
+import select
 import shlex
+import signal
 import subprocess
 import sys
 import tempfile
@@ -48,10 +50,12 @@ real=$(basename "$0" _lab) asked=$(cat)
 case $asked in *action=metadata*) exec cat "/var/lib/hftest/$real.xml" ;; esac
 echo "$asked" | "/usr/sbin/$real"
 '''
-# Inside the lab's network: the addresses of each cluster's guests in; for each cluster, the time at which all have had a stamp out.
+# Inside the lab's network. In: the addresses of each cluster's guests, and {address: boot id} of boots whose stamps do not count.
+# Out: for each cluster the time at which all have had a stamp, and the boot ids of those.
 # It asks one guest of a cluster at a time: each unanswered ARP request wakes all guests, and sixteen a second starve an emulated node.
 CLIENT = """
 import concurrent.futures, json, socket, sys, time
+sides, boots = json.loads(sys.argv[1])
 def back(address):
     end = time.monotonic() + 900
     while time.monotonic() < end:
@@ -59,14 +63,27 @@ def back(address):
             with socket.create_connection((address, 7777), 0.5) as s:
                 s.settimeout(5)
                 s.sendall(b"stamp\\n")
-                if len(s.recv(999).split()) > 3:
+                words = s.recv(999).decode().split()
+                if len(words) > 3 and words[3] != boots.get(address):
+                    boots[address] = words[3]
                     return time.time()
         except OSError:
             pass
         time.sleep(0.2)
     sys.exit(f"the guest at {address} is not back")
-print(json.dumps(list(concurrent.futures.ThreadPoolExecutor(2).map(lambda side: max(map(back, side)), json.loads(sys.argv[1])))))
+print(json.dumps([list(concurrent.futures.ThreadPoolExecutor(2).map(lambda side: max(map(back, side)), sides)), boots]))
 """
+
+
+def power_cut(pid):
+    """The time of the cut.  Returns when the machine has ended: from then on only a restarted guest can answer."""
+    process, began = os.pidfd_open(pid), time.time()
+    signal.pidfd_send_signal(process, signal.SIGKILL)
+    ended = select.select([process], [], [], 60)[0]
+    os.close(process)
+    if not ended:
+        raise RuntimeError(f"process {pid} does not end")
+    return began
 
 
 class Cluster:
@@ -84,21 +101,20 @@ class Cluster:
             raise RuntimeError(f"{script[:100]}: {done.stdout[-500:]}")
         return done.stdout
 
-    def back(self):
-        return json.loads(self.sh(f'ip netns exec "$(lab netns)" python3 - {shlex.quote(json.dumps([self.ours, self.theirs]))}', CLIENT))
+    def back(self, boots):
+        return json.loads(self.sh(f'ip netns exec "$(lab netns)" python3 - {shlex.quote(json.dumps([[self.ours, self.theirs], boots]))}', CLIENT))
 
     def pacemaker_start(self, node):
         self.sh(f"""on {node} sh -c 'install -D /var/lib/hftest/guest /usr/lib/ocf/resource.d/bench/guest && install -d -o hacluster /var/log/pacemaker &&
                     for agent in scsi ipmilan; do install /var/lib/hftest/fence /usr/sbin/fence_${{agent}}_lab; done &&
-                    setsid -f pacemakerd -f > /dev/null 2>&1 < /dev/null'""")
+                    {{ setsid pacemakerd -f > /dev/null 2>&1 < /dev/null & echo $! > /run/bench-pacemakerd.pid; }}'""")
 
     def set_up(self):
         self.sh(f"lab up --nodes 3 --luns 2 --memory {2 + self.options.vms // 4}G && cluster_with_volume n1 n2 n3 && "
                 "ctl n1 cluster set --quarantine-losses 0 --cpu-overcommit 0")
         self.lun = json.loads(self.sh("lab status --json"))["luns"][1]["device"]
         for name, address in zip(self.guests, self.ours):
-            self.sh(f"ctl n1 vm create {name} --kernel $H/vmlinuz --initrd $H/initrd --append '{APPEND} hf.ip={address}/24' --memory 128M"
-                    f" --disk vol1/{name}.img,size=16M --net vmbr0 --possible n1,n3 --isolation 0 --failover-limit 100")
+            self.sh(f"STAMPER_APPEND='{APPEND}' stamper_create {name} {address} --possible n1,n3 --isolation 0 --failover-limit 100")
         for node in ("n1", "n2", "n3"):
             self.sh(f'on {node} sh -c "cat > $H/fence"', FENCE)
             self.sh(f'for agent in fence_scsi fence_ipmilan; do $agent -o metadata 2> /dev/null | on {node} sh -c "cat > $H/$agent.xml"; done')
@@ -132,24 +148,23 @@ class Cluster:
             self.sh(f"on n1 sh -c 'sg_persist -n -o -I -S 1 {self.lun} && sg_persist -n -o -C -K 1 {self.lun}'")
 
     def gather(self):
+        """Brings all guests to n3.  The boot ids of those that were waited for."""
         self.sh("""wait_for 300 'n3 is up' is_state n1 n3 up
                    [ "$(owner_of vol1)" = n3 ] || wait_for 120 'n3 owns the volume' ctl n1 volume move vol1 n3""")
         for name in self.guests:
             self.sh(f"wait_for 300 '{name} starts' ctl n1 vm start {name} --to n3")
         self.sh(f"""wait_for 900 "Pacemaker's guests are on n3" on n3 sh -c 'sleep 2; [ $(cat /run/peer-*/pid 2> /dev/null | wc -l) = {len(self.guests)} ]'
                     on n1 crm_resource --wait""")
-        if len(self.guests) == 1:  # more would take minutes on one emulated processor; they lose their power while they boot
-            self.back()
+        # More than one would take minutes on one emulated processor; they lose their power while they boot.
+        return self.back({})[1] if len(self.guests) == 1 else {}
 
     def cut(self, way):
         """(events, the moment of the cut by their clock, milliseconds of ours, of Pacemaker's, the proof)"""
-        self.gather()
+        boots = self.gather()
         pid = next(machine["pid"] for machine in json.loads(self.sh("lab status --json"))["machines"] if machine["name"] == "n3")
         ahead = float(self.sh("on n1 date +%s.%N")) - time.time()
-        began = time.time()
-        os.kill(pid, 9)
-        time.sleep(1)  # for its end: after that only a restarted guest can answer
-        ours, theirs = (1000 * (seen - began) for seen in self.back())
+        began = power_cut(pid)
+        ours, theirs = (1000 * (seen - began) for seen in self.back(boots)[0])
         events = json.loads(self.sh("ctl n1 events --json"))["events"]
         proof = next(node["proof"] for node in json.loads(self.sh("ctl n1 node list --json"))["nodes"] if node["name"] == "n3")
         self.sh(f"lab power-on n3 & for vm in {' '.join(self.guests)}; do ctl n1 vm stop $vm --force || exit; done; wait $!")
@@ -159,7 +174,8 @@ class Cluster:
         self.pacemaker_start("n3")
         # On a slow node Pacemaker's fencer can give up on its CIB. It then knows no device until it is started again.
         self.sh("""knows() { on n3 stonith_admin -L 2> /dev/null | grep -q _lab; }
-                   soon 60 knows || { on n3 sh -c 'kill -KILL $(pidof pacemaker-fenced)'; wait_for 120 "its fencer" knows && on n1 crm_resource --refresh; }""")
+                   soon 60 knows || { on n3 sh -c 'kill -KILL $(pgrep -P $(cat /run/bench-pacemakerd.pid) -f pacemaker-fenced$)'
+                                      wait_for 120 "its fencer" knows && on n1 crm_resource --refresh; }""")
         return events, 1000 * (began + ahead), ours, theirs, proof
 
 
