@@ -14,11 +14,13 @@ def measure(bench):
         raise StoryError(f"the node's last LUN ({lun or 'there is none'}) must hold nothing: it would be overwritten")
     bench.sh(f"cd {bench.dir} && tr '\\0' z < /dev/zero | head -c 64M > data && for peer in vmm qemu; do cp data $peer.img &&"
              " qemu-img convert -O vhdx -o block_size=2M data $peer.vhdx || exit; done", seconds=600)
+    # A direct write to a cached page must wait for it to be dropped, and io_uring hands that to a thread.  An image in use has none.
+    bench.sh("sync && echo 1 > /proc/sys/vm/drop_caches", seconds=600)
     guests = bench.started(disks=lambda which: [f"{bench.dir}/{which}.img", f"{bench.dir}/{which}.vhdx", lun])
     rows = []
     for kind, device in (("raw", "vdb"), ("VHDX", "vdc"), ("LUN", "vdd")):
-        rows += bench.rows(lambda which, device=device: [guests[which].ask(f"d/dev/{device} {load} {MS}") for _, load, _ in LOADS],
-                           *((f"{kind}, {what}", unit, True, 1.0) for what, _, unit in LOADS))
+        for what, load, unit in LOADS:
+            rows += bench.rows(lambda which, order=f"d/dev/{device} {load} {MS}": [guests[which].ask(order)], (f"{kind}, {what}", unit, True, 1.0))
     if any(value <= 0 for row in rows for value in row["vmm"] + row["qemu"]):
         raise StoryError("a guest had I/O errors")
     return rows

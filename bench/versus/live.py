@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Live migration between two processes on the node.  QEMU's travels by multifd, without its cap.
 
-Ours travels by TLS and QEMU's in the clear, as each does by default. The last rows show what of the difference is TLS.
+Ours travels by TLS and QEMU's in the clear, as each does by default. The first rows show what of the difference is TLS.
 """
 import json
 import os
@@ -30,11 +30,11 @@ def prepared(bench):
     return bench.started(memory=1024)
 
 
-def move(bench, guest, how, load, tls=False):
+def move(bench, guest, how, load, tls=False, compress=False):
     """Milliseconds: in all, and the gap."""
     old, command = guest.dir, guest.process()
     order = {"peer": guest.which, "how": how, "old": old, "new": guest.dir, "command": command, "generation": guest.generation,
-             "address": guest.address, "load": load, "tls": tls, "ping": ["ping"]}
+             "address": guest.address, "load": load, "tls": tls, "compress": compress, "ping": ["ping"]}
     return bench.sh(f"{bench.dir}/mover {shlex.quote(json.dumps(order))}", seconds=900).split()
 
 
@@ -44,6 +44,8 @@ def rows(bench, what, measured):
 
 def measure(bench):
     guests = prepared(bench)
-    cases = [(what, load, ["vmm"]) for what, load in LOADS] + [("idle, both in the clear", "", []), ("idle, both by TLS", "", peers.PEERS)]
-    return [row for what, load, tls in cases
-            for row in rows(bench, what, lambda which, load=load, tls=tls: move(bench, guests[which], "live", load, which in tls))]
+    # The idle cases come first: what a load has written stays in the guest's memory.
+    cases = [("idle, both in the clear", "", [], False), ("idle, both by TLS", "", peers.PEERS, False), ("idle, ours with LZ4", "", ["vmm"], True)]
+    cases += [(what, load, ["vmm"], False) for what, load in LOADS]
+    return [row for what, load, tls, compress in cases
+            for row in rows(bench, what, lambda which, load=load, tls=tls, compress=compress: move(bench, guests[which], "live", load, which in tls, compress))]

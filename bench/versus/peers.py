@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The same guest under our vmm and under QEMU, on one node."""
+import contextlib
 import json
 import os
 import tempfile
 
 from benchlab import SOURCE, StoryError
 from story.tools import run, wait
+from versus.profiler import Profile
 
 BUILD = os.environ.get("BUILD_DIR") or os.path.join(SOURCE, "build")
 LAB = os.path.join(SOURCE, "tests/lab")
@@ -97,8 +99,8 @@ class Guest:
 class Bench:
     """A folder and a bridge with one host on the node, as long as the measurements last."""
 
-    def __init__(self, lab, node, runs):
-        self.lab, self.node, self.runs = lab, node, runs
+    def __init__(self, lab, node, runs, profiled=False):
+        self.lab, self.node, self.runs, self.profiled, self.profile = lab, node, runs, profiled, None
         self.dir, self.guests, self.processes, self.running = "/var/lib/holdfast-bench", 0, 0, []
         self.work = None  # a folder on this machine, with the guest's vmlinuz and initrd
 
@@ -129,6 +131,7 @@ class Bench:
                 f" ip link add {BRIDGE} type bridge && ip link set {BRIDGE} up &&"
                 " ip link add hfbench1 type veth peer name hfbench2 && ip link set hfbench2 master hfbench0 up &&"
                 f" ip addr add {HOST}/24 dev hfbench1 && ip link set hfbench1 up")
+        self.profile = Profile(self) if self.profiled else None
         return self
 
     def __exit__(self, *_):
@@ -157,6 +160,8 @@ class Bench:
         rows = [{"what": what, "unit": unit, "more": more, "goal": goal, "vmm": [], "qemu": []} for what, unit, more, goal in kinds]
         for i in range(self.runs + 1):
             for which in PEERS if i % 2 else reversed(PEERS):
-                for row, value in zip(rows, measure(which)):
+                with self.profile.of(f"{which}: {kinds[0][0]}") if self.profile and i == self.runs else contextlib.nullcontext():
+                    values = measure(which)
+                for row, value in zip(rows, values):
                     row[which] += [float(value)] * (i > 0)
         return rows
