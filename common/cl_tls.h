@@ -92,6 +92,12 @@ int cl_tls_write(struct cl_tls *tls, const void *buf, size_t len_bytes);
 int cl_tls_read(struct cl_tls *tls, void *buf, size_t len_bytes);
 /* Waits for at least one byte and returns how many came, or -EPIPE on end, -ETIMEDOUT. */
 ssize_t cl_tls_read_some(struct cl_tls *tls, void *buf, size_t cap_bytes);
+/*
+ * For a session that carries much: from now on many records share a system call.  A write still returns with all of it sent, but
+ * reads take more from the socket than they return, so the descriptor no longer shows whether one would wait.  Once, while no other
+ * thread uses the session.  0, or -ENOMEM and nothing has changed.
+ */
+int cl_tls_bulk(struct cl_tls *tls);
 /* 0 = for ever (the default). */
 void cl_tls_timeout_set(struct cl_tls *tls, int timeout_ms);
 /* Wakes both directions with -EPIPE; safe from any thread. */

@@ -160,6 +160,7 @@ static void session_free(struct cl_tls *tls)
 		gnutls_x509_crt_deinit(tls->crt);
 	gnutls_deinit(tls->session);
 	cl_tls_keys_put(tls->keys);
+	free(tls->bulk);
 	free(tls);
 }
 
@@ -271,6 +272,7 @@ int cl_tls_write(struct cl_tls *tls, const void *buf, size_t len_bytes)
 
 	while (len_bytes) {
 		ssize_t n = gnutls_record_send(tls->session, p, len_bytes);
+		int r;
 
 		if (n == GNUTLS_E_INTERRUPTED)
 			continue;
@@ -278,6 +280,9 @@ int cl_tls_write(struct cl_tls *tls, const void *buf, size_t len_bytes)
 			return io_error(n);
 		p += n;
 		len_bytes -= (size_t)n;
+		r = tls->bulk ? cl_tls_bulk_flush(tls->bulk, len_bytes == 0) : 0;
+		if (r)
+			return r;
 	}
 	return 0;
 }

@@ -42,7 +42,11 @@ struct cl_tls {
 	gnutls_x509_crt_t crt; /* the peer's; NULL: it presented none */
 	char peer[CL_TLS_NAME_MAX];
 	uint64_t admission;
+	struct cl_tls_bulk *bulk; /* or NULL; one allocation */
 };
+
+/* After each record: sends what has gathered, if that is enough or the record was the last.  Errors as cl_tls_write(). */
+int cl_tls_bulk_flush(struct cl_tls_bulk *b, bool last);
 
 /* Takes a reference. */
 struct cl_tls_keys *cl_tls_keys_get(struct cl_tls_creds *creds);

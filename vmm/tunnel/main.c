@@ -448,8 +448,10 @@ int main(int argc, char **argv)
 	t.over_fd = eventfd(0, EFD_CLOEXEC);
 	if (t.over_fd < 0 || !(o.address ? connect_peer(&t, creds) : accept_peer(&t, creds)))
 		return EXIT_FAILURE;
-	for (unsigned i = 0; i < t.stripes.count; i++)
+	for (unsigned i = 0; i < t.stripes.count; i++) {
 		tune(cl_tls_fd(t.stripes.tls[i]));
+		(void)cl_tls_bulk(t.stripes.tls[i]); /* without it the tunnel is slower */
+	}
 	carry(&t);
 	return EXIT_SUCCESS;
 }

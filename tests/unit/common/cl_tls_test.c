@@ -294,6 +294,54 @@ static struct cl_tls *session(struct cl_tls_creds *client, struct side *server)
 	return tls;
 }
 
+static const size_t pieces[] = { 1, 16384, 16385, 128 << 10, (160 << 10) + 1, 1 << 20, 7 };
+
+/* Sends each piece back once it has all of it: bytes that stayed in a buffer would stop the talk. */
+static void *echo(void *arg)
+{
+	static uint8_t data[1 << 20];
+	struct side *side = arg;
+
+	for (size_t i = 0; i < sizeof(pieces) / sizeof(pieces[0]) && !side->rc; i++) {
+		side->rc = cl_tls_read(side->tls, data, pieces[i]);
+		side->rc = side->rc ? side->rc : cl_tls_write(side->tls, data, pieces[i]);
+	}
+	return NULL;
+}
+
+/* The peer is as an older release's: without buffers. */
+static void bulk_holds_nothing_back(void)
+{
+	static uint8_t sent[1 << 20], got[1 << 20];
+	struct cl_tls_creds *creds = load("n1");
+	struct side server = { .creds = load("n2") };
+	struct cl_tls *tls = session(creds, &server);
+	pthread_t thread;
+
+	CU_ASSERT_EQUAL_FATAL(cl_tls_bulk(tls), 0);
+	cl_tls_timeout_set(tls, WAIT_MS);
+	cl_tls_timeout_set(server.tls, WAIT_MS);
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, echo, &server), 0);
+	for (size_t i = 0; i < sizeof(pieces) / sizeof(pieces[0]); i++) {
+		for (size_t k = 0; k < pieces[i]; k++)
+			sent[k] = (uint8_t)(k % 251 + i);
+		CU_ASSERT_EQUAL(cl_tls_write(tls, sent, pieces[i]), 0);
+		CU_ASSERT_EQUAL(cl_tls_read(tls, got, pieces[i]), 0);
+		CU_ASSERT_EQUAL(memcmp(sent, got, pieces[i]), 0);
+	}
+	pthread_join(thread, NULL);
+	CU_ASSERT_EQUAL(server.rc, 0);
+	cl_tls_timeout_set(tls, 10);
+	CU_ASSERT_EQUAL(cl_tls_read(tls, got, 1), -ETIMEDOUT);
+	CU_ASSERT_EQUAL(cl_tls_write(tls, sent, sizeof(sent)), -ETIMEDOUT);
+	cl_tls_free(server.tls);
+	CU_ASSERT_EQUAL(cl_tls_write(tls, sent, 1), -EPIPE);
+	CU_ASSERT_EQUAL(cl_tls_read(tls, got, 1), -EPIPE);
+	cl_tls_free(tls);
+	cl_tls_creds_free(server.creds);
+	cl_tls_creds_free(creds);
+}
+
 /* n1 changes to a CA that did not sign n2: sessions go on until they are cut, and only those that
  * must. */
 static void keys_change_under_sessions(void)
@@ -360,5 +408,6 @@ UNIT_MAIN("cl_tls", { "friends talk", friends_talk }, { "strangers do not", stra
 	  { "clocks may be wrong", clocks_may_be_wrong },
 	  { "another role is refused", another_role_is_refused },
 	  { "an admission has a number", an_admission_has_a_number },
+	  { "bulk holds nothing back", bulk_holds_nothing_back },
 	  { "keys change under sessions", keys_change_under_sessions },
 	  { "a readable key is refused", a_readable_key_is_refused }, { "clean up", clean_up })
