@@ -63,7 +63,7 @@ CORE_EFFECT(VM_INCOMING, "vm-incoming")
  * sent, ms that it took
  */
 CORE_EFFECT(VM_MIGRATE, "vm-migrate")
-/* vm, generation: DONE: complete and paused here (migration-ready) */
+/* vm, generation: DONE: complete and paused here (migration-ready); values: as of VM_MIGRATE */
 CORE_EFFECT(VM_AWAIT, "vm-await")
 /* vm, flags COMMITTED or not: COMMITTED DONE: no process here; else DONE: running here again */
 CORE_EFFECT(VM_FINISH, "vm-finish")

@@ -86,6 +86,7 @@
 #define CORE_LEVEL_OUTLINES   8u /* ... a saved VM has an outline, so it runs before its memory is read */
 #define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
 #define CORE_LEVEL_RAW	      8u /* ... a LUN can be passed through to a VM */
+#define CORE_LEVEL_READY      8u /* ... the target's word alone commits a live migration */
 #define CORE_RAW_PATH	  "lun" /* the one disk of such a volume */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u
@@ -340,7 +341,7 @@ struct core_migration {
 	uint8_t phase; /* enum core_migration_phase */
 	bool quick;
 	bool drain;	 /* asked by a drain: fall back to quick when live fails */
-	bool switched;	 /* source said: paused, everything sent */
+	bool switched;	 /* the source is paused, everything sent */
 	bool ready;	 /* target said: complete, paused */
 	bool spent;	 /* the rung itself failed, not its target */
 	uint8_t rung;	 /* enum core_rung: of this try, or the next one */

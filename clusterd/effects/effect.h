@@ -56,6 +56,7 @@ struct cd_effect {
 	uint32_t map_mib, grant_mib, reverts; /* as in struct core_vm */
 	bool typed;		 /* every vmm knows machine types */
 	bool framed; /* CORE_LEVEL_STREAMS */
+	bool ready_commits; /* CORE_LEVEL_READY */
 	bool outlines; /* CORE_LEVEL_OUTLINES */
 	uint32_t migration_mbps, migration_streams, migration_compress; /* the settings */
 	char disk_volumes[CORE_DISKS_HELD][CL_NAME_MAX];

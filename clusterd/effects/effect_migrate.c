@@ -26,6 +26,8 @@
 #define START_MS       120000
 #define QUIT_MS	       30000
 #define EVENT_SLICE_MS 1000
+#define COMMIT_MS      2000u /* a commit that takes longer is worth an event */
+#define COMMIT_POLL_MS 20
 #define MOVE_MS	       3600000u
 #define PORT_FIRST     7410u
 #define PORT_LAST      7499u
@@ -60,17 +62,17 @@ static int state_get(struct cl_ctl_client *client, char out[24], char *why, size
 	return 0;
 }
 
-/* What the source says of the move: bytes and milliseconds go into the result, all of it into the
- * log. */
+/* Bytes and milliseconds of the move go into the result; what the source says also into the log. */
 static void figures_take(struct cd_effect *fx, const json_t *event)
 {
-	json_int_t sent = json_integer_value(json_object_get(event, "sent"));
+	bool source = fx->effect.kind == CORE_FX_VM_MIGRATE;
+	json_int_t sent = json_integer_value(json_object_get(event, source ? "sent" : "received"));
 	json_int_t total_ms = json_integer_value(json_object_get(event, "total_ms"));
 
-	if (fx->effect.kind != CORE_FX_VM_MIGRATE)
-		return;
 	fx->result.values[0] = (uint64_t)sent;
 	fx->result.values[1] = (uint64_t)total_ms;
+	if (!source)
+		return;
 	cl_notice(
 		"migration of VM %s to node %s: sent %lld bytes in %lld rounds, %lld ms, estimated"
 		" downtime %lld ms",
@@ -245,13 +247,18 @@ static int migration_begin(struct cd_effect *fx, struct cl_ctl_client *client, c
 /*
  * The source stands still until the log has decided, and its lease is free meanwhile: after a commit the target takes
  * it, after an abort the source does, again.  If it cannot be given back, the target waits for the source's end.
+ *
+ * Where the target's word commits, ours would only be an entry that the commit has to wait for.  The commit calls this effect off.
  */
 static void switched(struct cd_effect *fx)
 {
+	uint64_t end = cd_now_ms() + COMMIT_MS;
 	char error[CORE_TEXT_MAX];
 
 	if (cd_lease_drop(&fx->lease, fx->vm.name, error, sizeof(error)) < 0)
 		cl_warning("VM %s: %s", fx->vm.name, error);
+	while (fx->ready_commits && !atomic_load(&fx->cancelled) && cd_now_ms() < end)
+		(void)poll(NULL, 0, COMMIT_POLL_MS);
 	cd_effect_done(fx);
 }
 

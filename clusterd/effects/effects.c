@@ -214,6 +214,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->typed = st->level >= CORE_LEVEL_MACHINES;
 		fx->migration_mbps = st->settings.migration_mbps;
 		fx->outlines = st->level >= CORE_LEVEL_OUTLINES;
+		fx->ready_commits = st->level >= CORE_LEVEL_READY;
 		fx->framed = st->level >= CORE_LEVEL_STREAMS;
 		fx->migration_streams = st->settings.migration_streams;
 		fx->migration_compress = st->settings.migration_compress;

@@ -549,11 +549,13 @@ static int lease_wait(const struct cd_lease *lease, const atomic_bool *cancelled
 		      struct resource *resource, char *error, size_t cap_bytes)
 {
 	uint64_t end = cd_now_ms() + HELD_MS;
-	int rv;
+	int rv, pause_ms = 5; /* a migration's source is just giving it back, and the guest stands still */
 
 	while ((rv = lease_look(lease, self, resource)) > 0 && cd_now_ms() < end &&
-	       !(cancelled && atomic_load(cancelled)))
-		poll(NULL, 0, POLL_MS);
+	       !(cancelled && atomic_load(cancelled))) {
+		poll(NULL, 0, pause_ms);
+		pause_ms = 2 * pause_ms < POLL_MS ? 2 * pause_ms : POLL_MS;
+	}
 	if (rv > 0)
 		snprintf(error, cap_bytes, "its lease on volume %s is held by node id %d: it runs there, or that host says so",
 			 lease->volume, rv);

@@ -613,6 +613,12 @@ void sim_run_step(uint8_t node, uint32_t index)
 		sim_push(sim.now + 1, SIM_EV_RUN, node, index, 0);
 		return;
 	}
+	/* A source holds its word back for a while, so the commit mostly comes without it. */
+	if (run->fx.kind == CORE_FX_VM_MIGRATE && !run->code && !run->late && run->fate == SIM_FATE_DONE && run->fx.id % 4) {
+		run->stage = 4;
+		sim_push(sim.now + 2000, SIM_EV_RUN, node, index, 0);
+		return;
+	}
 	run_done(node, run);
 }
 

@@ -261,8 +261,9 @@ static void job_do_incoming(struct vmm_control *c)
 		job_over(c);
 		vmm_state_set(c->vm, VMM_READY, "received, waits for its generation");
 		cl_ctl_event(c->server,
-			     json_pack("{s:s, s:I, s:I, s:I}", "event", "migration-ready",
+			     json_pack("{s:s, s:I, s:I, s:I, s:I}", "event", "migration-ready",
 				       "received", (json_int_t)c->received.received_bytes,
+				       "total_ms", (json_int_t)((c->received.end_ns - c->received.begin_ns) / 1000000),
 				       "load_us", (json_int_t)c->received.load_us, "generation",
 				       (json_int_t)c->received.generation));
 	}

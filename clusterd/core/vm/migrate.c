@@ -3,14 +3,15 @@
  * Moving a running VM, live or by save and restore.
  *
  *   live    INCOMING -> COPY ----------> COMMIT -> (runs on the target)
- *               |        |  both sides: switched, ready
+ *               |        |  the target: ready
  *               +--------+--> ABORT -> (runs on the source)
  *
  *   quick   SAVE -> SAVED -> RESTORE -> (runs on the target)
  *             |        the saved image is the VM; it may be used once
  *             +-> UNSAVE -> (runs on the source)
  *
- * The commit is the one entry that completes (switched, ready), or that says "saved".
+ * The commit is the one entry that says "ready", or "saved".  A target is ready only when it has the stream's end, and a source
+ * that has begun to send that stays paused.  Below CORE_LEVEL_READY the source must have said so, too ("switched").
  * Before it only the source may run: the target's copy waits for VM_RESUME, which is
  * issued only after it.  After it only the target may: the source's copy does nothing until it is told
  * to end.  Nobody is ever told by a time-out: a lost answer leads to ABORT before the commit, where
@@ -353,14 +354,17 @@ static void live_result(struct core_state *st, struct core_vm *vm, const struct 
 			core_migrate_abort(st, vm, CORE_WHY_MIG_ABORTED, m->source, result->code);
 			return;
 		}
-		if (fx->kind == CORE_FX_VM_MIGRATE)
+		if (!m->switched && (fx->kind == CORE_FX_VM_MIGRATE || st->level >= CORE_LEVEL_READY)) {
 			m->switched = true;
-		else
+			mig_drop(st, vm, CORE_FX_VM_MIGRATE);
+			core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
+				       core_cause(CORE_WHY_MIG_SWITCHED, m->source, result->values[0], result->values[1]));
+		}
+		if (fx->kind == CORE_FX_VM_AWAIT) {
 			m->ready = true;
-		core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
-			       core_cause(fx->kind == CORE_FX_VM_MIGRATE ? CORE_WHY_MIG_SWITCHED
-									 : CORE_WHY_MIG_READY,
-					  fx->node, result->values[0], result->values[1]));
+			core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
+				       core_cause(CORE_WHY_MIG_READY, fx->node, result->values[0], result->values[1]));
+		}
 		if (m->switched && m->ready)
 			mig_commit(st, vm);
 		return;

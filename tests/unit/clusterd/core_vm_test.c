@@ -86,7 +86,7 @@ static void live(bool commit)
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web")), -EBUSY);
 	flow_answer(CORE_FX_VM_INCOMING, 0, CL_DONE, 0);
 	flow_answer(CORE_FX_VM_MIGRATE, source, CL_DONE, 0);
-	/* One side's word is not enough. */
+	/* The source's word is not enough. */
 	CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_VM_RESUME, 0));
 	CU_ASSERT_EQUAL(flow_web()->node, source);
 	flow_answer(CORE_FX_VM_AWAIT, 0, commit ? CL_DONE : CL_UNKNOWN, 0);
@@ -103,6 +103,26 @@ static void live(bool commit)
 	CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_RUNNING);
 	CU_ASSERT_EQUAL(flow_web()->node == source, !commit);
 	CU_ASSERT_EQUAL(flow_web()->copies, CORE_NODE_BIT(flow_web()->node));
+}
+
+/* One entry of the log between the guest's stop and its resume; an older cluster waits for both sides. */
+static void ready_commits(void)
+{
+	for (int old = 0; old < 2; old++) {
+		uint8_t source;
+
+		flow_cluster();
+		source = flow_web()->node;
+		flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web"));
+		flow_answer(CORE_FX_VM_INCOMING, 0, CL_DONE, 0);
+		st.level = CORE_LEVEL_READY - (unsigned)old;
+		flow_answer(CORE_FX_VM_AWAIT, 0, CL_DONE, 0);
+		CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_RESUME, 0) == NULL, old);
+		CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_MIGRATE, source) != NULL, old);
+		flow_settle(0);
+		CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_RUNNING);
+		CU_ASSERT_NOT_EQUAL(flow_web()->node, source);
+	}
 }
 
 static void live_commit(void)
@@ -382,7 +402,7 @@ UNIT_MAIN("core vm", { "what boots", what_boots }, { "mtu", mtu }, { "end during
 	  { "late start", late_start_is_doubted }, { "lost save", lost_save_is_asked_anew }, { "late answer", late_answer_is_doubted }, { "late finish", late_finish_hides_nothing },
 	  { "unknown start", unknown_start_is_asked },
 	  { "failed stop", failed_stop_is_asked },
-	  { "abort while copying", abort_waits_for_the_copying }, { "live", live_commit },
+	  { "abort while copying", abort_waits_for_the_copying }, { "live", live_commit }, { "ready commits", ready_commits },
 	  { "live aborted", live_abort },
 	  { "refusals", refusals }, { "delete means one VM", delete_means_one_vm }, { "snapshot and why", snapshot },
 	  { "snapshot over an old state", snapshot_over_old })
