@@ -117,10 +117,10 @@ CD_REQUEST("vm-create", false,
 	   cd_request_vm_create)
 CTL_COMMAND(ctl_vm_create,
 	    "vm create NAME [--kernel K] [--initrd I] [--append S] [--memory 256M] [--cpus 1]"
-	    " [--disk VOLUME/PATH[,size=1G|,readonly|,nvram][,iops=N][,mbps=N]]... [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--display] [--firmware bios|uefi] [--cdrom VOLUME/PATH] [--boot disk|cdrom]"
+	    " [--disk VOLUME/PATH[,size=1G|,readonly|,nvram][,iops=N][,mbps=N]]... [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE] [--display] [--firmware bios|uefi] [--cdrom VOLUME/PATH] [--boot disk|cdrom]"
 	    " [what `vm set` takes]")
 CTL_COMMAND(ctl_vm_import,
-	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--plan]"
+	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE] [--plan]"
 	    " [what `vm set` takes]")
 CTL_COMMAND(ctl_vm_export, "vm export NAME FOLDER")
 CTL_COMMAND(ctl_vm_backup, "vm backup NAME FOLDER|URI [--full] [--since ID] [--limit 100M]")

@@ -237,10 +237,8 @@ def node_initramfs(root, path):
         initramfs(root, path, kernel_version(root, False), BOOT_MODULES, f.read())
 
 
-def debootstrap(lab, work):
-    log = os.path.join(lab.cache, "root.log")
-    say(f"building the nodes' root tree (once; about a minute and a half; log {log})")
-    argv = ["mmdebstrap", "--variant=essential", "--mode=root", f"--include={','.join(PACKAGES)}",
+def debootstrap(work, packages, log):
+    argv = ["mmdebstrap", "--variant=essential", "--mode=root", f"--include={','.join(packages)}",
             '--aptopt=APT::Install-Recommends "false"', *apt_options(),
             # the lab makes its own initramfs, so the kernels' packages need not
             "--essential-hook=mkdir -p \"$1/etc/initramfs-tools\" && "
@@ -279,7 +277,9 @@ def build_locked(lab, tree):
         raise LabError("mmdebstrap is not installed on this machine: the root tree needs it")
     work = os.path.join(lab.cache, "root.new")
     remove_tree(work)
-    debootstrap(lab, work)
+    log = os.path.join(lab.cache, "root.log")
+    say(f"building the nodes' root tree (once; about a minute and a half; log {log})")
+    debootstrap(work, PACKAGES, log)
     fill(work)
     remove_tree(tree)
     remove_made(tree)
@@ -293,7 +293,7 @@ def build_locked(lab, tree):
 
 def remove_made(tree):
     """What was made of it and lies beside it."""
-    for kind in (".ext4", ".vmlinux", "-systemd.ext4"):
+    for kind in (".ext4", ".vmlinux", "-systemd.ext4", "-cloud.ext4"):
         if os.path.exists(tree + kind):
             os.unlink(tree + kind)
     remove_tree(tree + "-systemd")
