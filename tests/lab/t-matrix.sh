@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 record seconds=10800
-# lab-long: 60 minutes
+# lab-long: 40 minutes
 # A live migration through the cluster is held in each of its phases. There one side is killed, stopped or cut off, or a bit of the stream
 # is flipped. Afterwards one vmm runs the guest, and nothing that it was told is written is lost. The SAN's record shows that there never were two.
 # MATRIX="PHASE:FAULT ..." chooses cells, MATRIX_FROM and MATRIX_TO a range of all of them. Any nine in a row have every phase.
@@ -73,6 +73,9 @@ go_on() {  # go_on PHASE FAULT
 	release "$2"
 }
 
+# Once the target runs, the cluster kills the source's stopped vmm, and may be faster than the test.
+hit() { signal "$2" "$3" vmm || [ "$1:$2" = "told:$source" ] || fail "no vmm on $2"; }  # hit PHASE NODE SIGNAL
+
 cell() {  # cell PHASE FAULT
 	local before node n others=''
 	source=$(vm_place w n1) before=$(boot)
@@ -83,8 +86,8 @@ cell() {  # cell PHASE FAULT
 	reach "$1" "$2"
 	case $2 in
 	kill-*-clusterd) signal "$node" KILL clusterd || fail "no clusterd on $node" ;;
-	kill-*) signal "$node" KILL vmm || fail "no vmm on $node" ;;
-	stop-*) signal "$node" STOP vmm || fail "no vmm on $node" ;;
+	kill-*) hit "$1" "$node" KILL ;;
+	stop-*) hit "$1" "$node" STOP ;;
 	cut-*) cluster_cut "$node" "$others" && cluster_cut "$others" "$node" ;;
 	esac
 	[ "$1:$2" != ready:kill-target ] || wait_for 60 "its vmm has ended" none_on "$node"
