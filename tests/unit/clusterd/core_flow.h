@@ -116,7 +116,8 @@ static inline void flow_settle(uint8_t but)
 		const struct core_effect *fx = NULL;
 
 		for (uint16_t i = 0; i < st.effect_count && !fx; i++)
-			if (st.effects[i].kind && st.effects[i].kind != but)
+			if (st.effects[i].kind && st.effects[i].kind != but &&
+			    !(but == CORE_FX_VM_MIGRATE && st.effects[i].kind == CORE_FX_VM_AWAIT)) /* no target is ready before the copy */
 				fx = &st.effects[i];
 		if (!fx)
 			return;
