@@ -1041,6 +1041,30 @@ class Test:
             a.control.call("quit")
             need(a.ended() == 0, "it ends")
 
+    def announces(self):
+        """The network hears of the VM's new place at its resume, and not before."""
+        mac, rarp = "52:54:00:00:00:08", 0x8035
+        a, delays_ms = self.started("heard", nets=[{"tap": "hfan0", "mac": mac}]), []
+        for n in range(1, 6):
+            b = self.incoming("heard-in", generation=n, nets=[{"tap": f"hfan{n}", "mac": mac}])
+            with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as wire:
+                wire.bind((f"hfan{n}", rarp))
+                wire.settimeout(WAIT)
+                self.migrate(a)
+                a.control.event("migration-switched")
+                b.control.event("migration-ready")
+                need(not select.select([wire], [], [], 0)[0], "a target that waits says nothing")
+                begin = time.monotonic()
+                b.control.call("resume", generation=n + 1)
+                frame = wire.recv(100)
+                delays_ms.append((time.monotonic() - begin) * 1000)
+            need(frame[6:12].hex(":") == mac, "its RARP has the VM's address")
+            a.control.call("migrate-finish", outcome="committed")
+            a.ended()
+            a = b
+        print(f"  heard {sorted(delays_ms)[2]:.1f} ms after the request to resume (median of 5)")
+        self.dismiss(a)
+
     def processors(self):
         """Two nodes of three processors that are given less than the host has: they move where that is, and nowhere else."""
         offer = subprocess.run([VMM, "--processor"], capture_output=True, text=True, timeout=WAIT, check=True).stdout.split()
@@ -1119,6 +1143,7 @@ class Test:
             self.updates()
         else:
             print(f"  left out: {os.path.basename(Volume.SERVER)}, which serves a volume, is not built")
+        self.announces()
         self.processors()
         self.lease()
 
