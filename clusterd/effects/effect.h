@@ -57,6 +57,7 @@ struct cd_effect {
 	bool typed;		 /* every vmm knows machine types */
 	bool framed; /* CORE_LEVEL_STREAMS */
 	bool ready_commits; /* CORE_LEVEL_READY */
+	uint64_t round_ms; /* one round of the log, as measured here */
 	bool outlines; /* CORE_LEVEL_OUTLINES */
 	uint32_t migration_mbps, migration_streams, migration_compress; /* the settings */
 	char disk_volumes[CORE_DISKS_HELD][CL_NAME_MAX];

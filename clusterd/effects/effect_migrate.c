@@ -75,11 +75,11 @@ static void figures_take(struct cd_effect *fx, const json_t *event)
 		return;
 	cl_notice(
 		"migration of VM %s to node %s: sent %lld bytes in %lld rounds, %lld ms, estimated"
-		" downtime %lld ms",
+		" downtime %lld ms (the log's part: %llu ms)",
 		fx->vm.name, fx->peer, (long long)sent,
 		(long long)json_integer_value(json_object_get(event, "rounds")),
 		(long long)total_ms,
-		(long long)json_integer_value(json_object_get(event, "est_downtime_ms")));
+		(long long)json_integer_value(json_object_get(event, "est_downtime_ms")), (unsigned long long)fx->round_ms);
 }
 
 /*
@@ -236,8 +236,8 @@ static int migration_begin(struct cd_effect *fx, struct cl_ctl_client *client, c
 	/* The vmm was not asked: that is a failure whose outcome is known. */
 	if (stream < 0)
 		return -EIO;
-	call.args = json_pack("{s:s s:I s:I s:b}", "peer", fx->peer, "downtime_ms",
-			      (json_int_t)fx->effect.pause_ms, "bandwidth_bps", (json_int_t)fx->migration_mbps * 1000000, "throttle",
+	call.args = json_pack("{s:s s:I s:I s:I s:b}", "peer", fx->peer, "downtime_ms", (json_int_t)fx->effect.pause_ms, "commit_ms",
+			      (json_int_t)fx->round_ms, "bandwidth_bps", (json_int_t)fx->migration_mbps * 1000000, "throttle",
 			      (fx->effect.flags & CORE_FLAG_THROTTLE) != 0);
 	rc = cl_ctl_client_call_fd(client, &call, &result, ret_error);
 	json_decref(result);

@@ -215,6 +215,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->migration_mbps = st->settings.migration_mbps;
 		fx->outlines = st->level >= CORE_LEVEL_OUTLINES;
 		fx->ready_commits = st->level >= CORE_LEVEL_READY;
+		fx->round_ms = cd_host_round_ms(cd);
 		fx->framed = st->level >= CORE_LEVEL_STREAMS;
 		fx->migration_streams = st->settings.migration_streams;
 		fx->migration_compress = st->settings.migration_compress;

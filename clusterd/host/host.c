@@ -27,6 +27,11 @@ const struct core_state *cd_state(const struct cd *cd)
 	return cd->host->replica ? &cd->host->replica->st : NULL;
 }
 
+uint64_t cd_host_round_ms(const struct cd *cd)
+{
+	return replica_round_ms(cd->host->replica);
+}
+
 /* Where there is a witness or a tie-break, or a quorum was forced, the log's own votes decide. */
 static void own_votes(const struct cd_host *host, struct cd_host_status *status)
 {

@@ -60,6 +60,8 @@ int cd_host_force(struct cd *cd);
 /* What the rooms above have found out; replica.h says more of each. */
 void cd_host_result(struct cd *cd, const struct core_result *result);
 void cd_host_hello(struct cd *cd, const struct replica_inventory *here);
+/* replica_round_ms(); only once there is a state. */
+uint64_t cd_host_round_ms(const struct cd *cd);
 void cd_host_vm_exit(struct cd *cd, const char *name, uint64_t generation, enum core_exit exit, const char *text);
 void cd_host_service_failed(struct cd *cd, const char *name, uint64_t generation, const char *text);
 void cd_host_vm_trouble(struct cd *cd, const char *name, uint64_t generation, enum core_trouble trouble,

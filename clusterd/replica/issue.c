@@ -139,6 +139,7 @@ void replica_results_propose(struct replica *r)
 		cmd = replica_fresh(r);
 		cmd->kind = CORE_CMD_RESULT;
 		cmd->result = issue->result;
+		issue->proposed_ms = r->now_ms;
 		issue->cookie = replica_propose(r, cmd, 0);
 		if (!issue->cookie)
 			return;
@@ -157,4 +158,20 @@ void replica_result(struct replica *r, uint64_t now_ms, const struct core_result
 	issue->result.text[sizeof(issue->result.text) - 1] = '\0';
 	if (log_is_open(&r->log))
 		replica_results_propose(r);
+}
+
+uint64_t replica_round_ms(const struct replica *r)
+{
+	unsigned count = r->round_count < REPLICA_ROUNDS_MAX ? (unsigned)r->round_count : REPLICA_ROUNDS_MAX;
+	uint64_t median = 0;
+
+	for (unsigned i = 0; i < count; i++) {
+		unsigned shorter = 0;
+
+		for (unsigned k = 0; k < count; k++)
+			shorter += r->rounds_ms[k] < r->rounds_ms[i];
+		if (shorter <= count / 2 && r->rounds_ms[i] > median)
+			median = r->rounds_ms[i];
+	}
+	return median;
 }

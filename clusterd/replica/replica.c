@@ -79,9 +79,13 @@ static void proposal_over(struct replica *r, uint64_t cookie, bool lost)
 		r->notes[i].cookie = 0;
 		r->notes[i].used = lost;
 	}
-	for (i = 0; i < r->issue_count; i++)
-		if (r->issues[i].cookie == cookie)
-			r->issues[i].cookie = 0; /* asked again if the effect still stands */
+	for (i = 0; i < r->issue_count; i++) {
+		if (r->issues[i].cookie != cookie)
+			continue;
+		r->issues[i].cookie = 0; /* asked again if the effect still stands */
+		if (cookie && !lost)
+			r->rounds_ms[r->round_count++ % REPLICA_ROUNDS_MAX] = r->now_ms - r->issues[i].proposed_ms;
+	}
 }
 
 /* Nodes whose lease may have been renewed without our answers. */

@@ -92,6 +92,7 @@ struct replica_issue {
 	uint64_t id; /* 0: free */
 	bool have_result;
 	uint64_t cookie; /* of the proposal that carries the result; 0: none is out */
+	uint64_t proposed_ms;
 	struct core_result result;
 };
 
@@ -112,6 +113,7 @@ struct replica_client {
 
 #define REPLICA_NOTES_MAX  32u
 #define REPLICA_BEATS_MAX  32u	 /* own beats whose answers still count */
+#define REPLICA_ROUNDS_MAX 5u	 /* rounds of the log whose times are kept */
 #define REPLICA_AGAIN_MS   3000u /* a LIST that was not answered is asked again */
 
 struct replica_beat {
@@ -207,6 +209,7 @@ struct replica {
 	struct replica_client clients[LOG_PENDING_MAX];
 	uint16_t issue_count;
 	struct replica_issue issues[CORE_EFFECTS_MAX];
+	uint64_t round_count, rounds_ms[REPLICA_ROUNDS_MAX]; /* a ring */
 	struct replica_note notes[REPLICA_NOTES_MAX];
 
 	struct core_command scratch;
@@ -249,6 +252,8 @@ void replica_arbiter(struct replica *r, uint64_t now_ms, enum core_session sessi
 void replica_timer(struct replica *r, uint64_t now_ms, uint64_t wall_ms);
 /* The result of an effect. */
 void replica_result(struct replica *r, uint64_t now_ms, const struct core_result *result);
+/* How long this node's latest results took from proposal to commit: the median; 0 if there was none. */
+uint64_t replica_round_ms(const struct replica *r);
 /* What runs on this node, and what it has for VMs. */
 struct replica_inventory {
 	const struct core_seen *seen;

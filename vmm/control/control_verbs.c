@@ -218,11 +218,12 @@ static void do_migrate(struct vmm_control *c, struct cl_ctl_request req, const j
 	const char *peer = json_string_value(json_object_get(msg, "peer"));
 	const char *stall = json_string_value(json_object_get(msg, "on_stall"));
 	const json_t *throttle = json_object_get(msg, "throttle");
-	uint64_t downtime_ms = c->vm->config->downtime_ms, bandwidth = 0, rounds = 0;
+	uint64_t downtime_ms = c->vm->config->downtime_ms, commit_ms = 0, bandwidth = 0, rounds = 0;
 	struct job job = { .kind = JOB_MIGRATE };
 
 	if (!is_stream(fd) || !peer || !cl_name_valid(peer) ||
 	    !number(msg, "downtime_ms", 3600000, &downtime_ms) ||
+	    !number(msg, "commit_ms", 3600000, &commit_ms) ||
 	    !number(msg, "bandwidth_bps", UINT64_MAX / 2, &bandwidth) ||
 	    !number(msg, "rounds", 1000, &rounds) ||
 	    (stall && strcmp(stall, "fail") && strcmp(stall, "switch")) ||
@@ -230,7 +231,7 @@ static void do_migrate(struct vmm_control *c, struct cl_ctl_request req, const j
 		cl_ctl_reply_error(
 			c->server, req, EINVAL,
 			"migrate needs \"peer\" (node name) and the descriptor of a connected "
-			"Unix stream; \"downtime_ms\", \"bandwidth_bps\", \"rounds\" are "
+			"Unix stream; \"downtime_ms\", \"commit_ms\", \"bandwidth_bps\", \"rounds\" are "
 			"numbers, \"on_stall\" is fail or switch, \"throttle\" true or false");
 		return;
 	}
@@ -244,6 +245,7 @@ static void do_migrate(struct vmm_control *c, struct cl_ctl_request req, const j
 	job.fd = cl_steal_fd(&fd);
 	job.send = (struct vmm_send_params){
 		.downtime_us = downtime_ms * 1000,
+		.commit_us = commit_ms * 1000,
 		.bandwidth_bps = bandwidth,
 		.rounds_max = (uint32_t)rounds,
 		.switch_anyway = stall && strcmp(stall, "switch") == 0,

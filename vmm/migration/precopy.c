@@ -12,6 +12,15 @@
 #define MEASURE_MIN_US	  1000u
 #define WORTH_A_PASS_US	  5000u
 
+/* The target is met, or missed only by the commit while throttling cannot make up for that. */
+static bool good_enough(const struct vmm_precopy *p)
+{
+	bool throttling_helps = !p->no_throttle && p->round < p->rounds_max &&
+				p->state_us + p->fixed_us + p->commit_us < p->downtime_us / 2;
+
+	return p->est_downtime_us <= p->downtime_us + (throttling_helps ? 0 : p->commit_us);
+}
+
 enum vmm_precopy_verdict vmm_precopy_round(struct vmm_precopy *p, uint64_t sent_bytes,
 					   uint64_t elapsed_us, uint64_t pending_bytes)
 {
@@ -37,8 +46,8 @@ enum vmm_precopy_verdict vmm_precopy_round(struct vmm_precopy *p, uint64_t sent_
 
 		memory_us = (pending_bytes >> 10) * 1000000 / (kib_s ? kib_s : 1);
 	}
-	p->est_downtime_us = memory_us + p->state_us + p->fixed_us;
-	if (p->est_downtime_us <= p->downtime_us)
+	p->est_downtime_us = memory_us + p->state_us + p->fixed_us + p->commit_us;
+	if (good_enough(p))
 		return memory_us > WORTH_A_PASS_US && pending_bytes <= sent_bytes / 2 && p->round < p->rounds_max ? VMM_PRECOPY_AGAIN :
 														    VMM_PRECOPY_SWITCH;
 	constant_us = p->state_us + p->fixed_us;

@@ -10,6 +10,8 @@
  * nothing, where memory alone would meet half the target or is small beside the others, and these
  * are still too long when measured again.
  *
+ * The cluster's commit is a fourth number.  A guest that may be throttled is throttled for it, but no migration fails because of it.
+ *
  * The target is the longest pause allowed, not the one aimed at: passes go on while each at least halves what is left.
  *
  * Pure: no I/O, no clock, no allocation.
@@ -31,6 +33,7 @@ struct vmm_precopy {
 	uint64_t downtime_us; /* target */
 	uint64_t state_us;
 	uint64_t fixed_us;
+	uint64_t commit_us;
 	uint32_t rounds_max;
 	bool switch_anyway; /* at rounds_max: switch beyond the target instead of giving up */
 	bool no_throttle;   /* never hold the guest back: give up after some stalls */

@@ -383,6 +383,7 @@ static int precopy(struct sender *s, uint32_t *lens, uint64_t rtt_us, struct vmm
 {
 	struct vmm_precopy p = {
 		.downtime_us = s->params->downtime_us,
+		.commit_us = s->params->commit_us,
 		.rounds_max = s->params->rounds_max ? s->params->rounds_max :
 						      VMM_PRECOPY_ROUNDS_DEFAULT,
 		.switch_anyway = s->params->switch_anyway,

@@ -14,6 +14,7 @@
 
 struct vmm_send_params {
 	uint64_t downtime_us;
+	uint64_t commit_us;	/* how long the cluster is expected to take for its decision */
 	uint64_t bandwidth_bps; /* cap, bytes a second; 0 = none */
 	uint32_t rounds_max;	/* 0 = default */
 	bool switch_anyway;	/* switch over beyond the target rather than fail */

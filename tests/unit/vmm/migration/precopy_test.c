@@ -90,6 +90,21 @@ static void state_takes_too_long(void)
 	CU_ASSERT_EQUAL(p.throttle_pct, 0);
 }
 
+/* The link carries 100 MB/s, and each pass leaves 25 MB: 250 ms, and 100 ms more for the commit. */
+static void the_commit_counts(void)
+{
+	struct vmm_precopy p = { .downtime_us = 300000, .commit_us = 100000, .rounds_max = 9 }, plain = p, slow = p;
+
+	CU_ASSERT_EQUAL(vmm_precopy_round(&p, 25 * MB, 250000, 25 * MB), VMM_PRECOPY_AGAIN);
+	CU_ASSERT(p.est_downtime_us > 340000 && p.est_downtime_us < 360000);
+	CU_ASSERT_EQUAL(vmm_precopy_round(&p, 25 * MB, 250000, 15 * MB), VMM_PRECOPY_SWITCH);
+	/* Nothing would shorten the pause in these two. */
+	plain.no_throttle = true;
+	CU_ASSERT_EQUAL(vmm_precopy_round(&plain, 25 * MB, 250000, 25 * MB), VMM_PRECOPY_SWITCH);
+	slow.commit_us = 2000000;
+	CU_ASSERT_EQUAL(vmm_precopy_round(&slow, 25 * MB, 250000, 25 * MB), VMM_PRECOPY_SWITCH);
+}
+
 static void tiny_passes_do_not_measure(void)
 {
 	struct vmm_precopy p = { .downtime_us = 1, .rounds_max = 9 };
@@ -120,6 +135,6 @@ static void a_pass_too_short_to_time(void)
 UNIT_MAIN("migration precopy", { "slow writer", slow_writer }, { "idle guest", idle_guest },
 	  { "fast writer is throttled", fast_writer_is_throttled }, 
 	  { "fast writer is left alone", fast_writer_is_left_alone }, { "hopeless", hopeless },
-	  { "state takes too long", state_takes_too_long },
+	  { "state takes too long", state_takes_too_long }, { "the commit counts", the_commit_counts },
 	  { "tiny passes do not measure", tiny_passes_do_not_measure },
 	  { "a pass too short to time", a_pass_too_short_to_time })
