@@ -43,8 +43,17 @@ static struct cl_ctl_client *control_open(const char *vm)
 	return cl_ctl_client_connect(path, &client) == 0 ? client : NULL;
 }
 
-/* The vmm's state by a call on this connection; -errno. */
-static int state_get(struct cl_ctl_client *client, char out[24], char *why, size_t cap_bytes)
+/* Bytes and milliseconds of the move go into the result.  figures: an event, or "migration" of the status. */
+static void figures_take(struct cd_effect *fx, const json_t *figures)
+{
+	const char *bytes = fx->effect.kind == CORE_FX_VM_MIGRATE ? "sent" : "received";
+
+	fx->result.values[0] = (uint64_t)json_integer_value(json_object_get(figures, bytes));
+	fx->result.values[1] = (uint64_t)json_integer_value(json_object_get(figures, "total_ms"));
+}
+
+/* The vmm's state by a call on this connection, and the move's figures so far; -errno. */
+static int state_get(struct cd_effect *fx, struct cl_ctl_client *client, char out[24], char *why, size_t cap_bytes)
 {
 	json_t *result = NULL;
 	char *error = NULL;
@@ -58,28 +67,17 @@ static int state_get(struct cl_ctl_client *client, char out[24], char *why, size
 	failure = json_string_value(json_object_get(json_object_get(result, "migration"), "error"));
 	snprintf(out, 24, "%s", state ? state : "");
 	snprintf(why, cap_bytes, "%s", failure ? failure : "");
+	figures_take(fx, json_object_get(result, "migration"));
 	json_decref(result);
 	return 0;
 }
 
-/* Bytes and milliseconds of the move go into the result; what the source says also into the log. */
-static void figures_take(struct cd_effect *fx, const json_t *event)
+static void sent_log(const struct cd_effect *fx, const json_t *event)
 {
-	bool source = fx->effect.kind == CORE_FX_VM_MIGRATE;
-	json_int_t sent = json_integer_value(json_object_get(event, source ? "sent" : "received"));
-	json_int_t total_ms = json_integer_value(json_object_get(event, "total_ms"));
-
-	fx->result.values[0] = (uint64_t)sent;
-	fx->result.values[1] = (uint64_t)total_ms;
-	if (!source)
-		return;
-	cl_notice(
-		"migration of VM %s to node %s: sent %lld bytes in %lld rounds, %lld ms, estimated"
-		" downtime %lld ms (the log's part: %llu ms)",
-		fx->vm.name, fx->peer, (long long)sent,
-		(long long)json_integer_value(json_object_get(event, "rounds")),
-		(long long)total_ms,
-		(long long)json_integer_value(json_object_get(event, "est_downtime_ms")), (unsigned long long)fx->round_ms);
+	cl_notice("migration of VM %s to node %s: sent %llu bytes in %lld rounds, %llu ms, estimated downtime %lld ms (the log's part: %llu ms)",
+		  fx->vm.name, fx->peer, (unsigned long long)fx->result.values[0],
+		  (long long)json_integer_value(json_object_get(event, "rounds")), (unsigned long long)fx->result.values[1],
+		  (long long)json_integer_value(json_object_get(event, "est_downtime_ms")), (unsigned long long)fx->round_ms);
 }
 
 /*
@@ -103,6 +101,8 @@ static int event_wait(struct cd_effect *fx, struct cl_ctl_client *client, const 
 			return -EPIPE;
 		if (name && strcmp(name, want) == 0) {
 			figures_take(fx, event);
+			if (fx->effect.kind == CORE_FX_VM_MIGRATE)
+				sent_log(fx, event);
 			rc = 0;
 		} else if (name && strcmp(name, "migration-failed") == 0) {
 			snprintf(why, cap_bytes, "%s", error ? error : "no reason given");
@@ -113,7 +113,7 @@ static int event_wait(struct cd_effect *fx, struct cl_ctl_client *client, const 
 			return rc;
 		/* Events may have passed before we listened. */
 		if (timed_out) {
-			rc = state_get(client, state, why, cap_bytes);
+			rc = state_get(fx, client, state, why, cap_bytes);
 			if (rc < 0 && rc != -ETIMEDOUT)
 				return -EPIPE;
 			if (rc == 0 && strcmp(state, want_state) == 0)
@@ -267,7 +267,7 @@ void cd_effect_vm_migrate(struct cd_effect *fx)
 	struct cl_ctl_client *client = control_open(fx->vm.name);
 	char state[24] = "", why[CORE_TEXT_MAX] = "";
 	CL_CLEANUP_FREE char *error = NULL;
-	int rc = client ? state_get(client, state, why, sizeof(why)) : -EPIPE;
+	int rc = client ? state_get(fx, client, state, why, sizeof(why)) : -EPIPE;
 
 	/* Asked again after our restart: it may be under way or over. */
 	if (rc == 0 && strcmp(state, "switched") == 0) {
@@ -298,7 +298,7 @@ void cd_effect_vm_await(struct cd_effect *fx)
 {
 	struct cl_ctl_client *client = control_open(fx->vm.name);
 	char state[24] = "", why[CORE_TEXT_MAX] = "";
-	int rc = client ? state_get(client, state, why, sizeof(why)) : -EPIPE;
+	int rc = client ? state_get(fx, client, state, why, sizeof(why)) : -EPIPE;
 
 	if (rc == 0 && strcmp(state, "ready") != 0)
 		rc = event_wait(fx, client, "migration-ready", "ready", why, sizeof(why));

@@ -72,8 +72,10 @@ static json_t *move_json(struct vmm_control *c)
 		NUM("rounds", r->rounds);
 		NUM("data_pages", r->data_pages);
 		NUM("zero_pages", r->zero_pages);
-		if (r->end_ns)
+		if (r->end_ns) {
 			NUM("receive_us", (r->end_ns - r->begin_ns) / 1000);
+			NUM("total_ms", (r->end_ns - r->begin_ns) / 1000000);
+		}
 		NUM("load_us", r->load_us);
 		NUM("stopped_at_end_us", r->age_ns / 1000);
 		NUM("wait_us", c->waited_us);
