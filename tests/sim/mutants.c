@@ -24,6 +24,7 @@ static const struct {
 	{ 10, "an aborted migration resumes both sides" },
 	{ 11, "after the commit the source is told that it was aborted" },
 	{ 12, "a time-out in a migration counts as ready" },
+	{ 303, "the source's word alone commits a migration" },
 	{ 13, "a saved image that may have been used is used again" },
 	{ 14, "cluster time runs faster than a clock" },
 	{ 15, "an isolated node does not kill its VMs" },

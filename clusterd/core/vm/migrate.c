@@ -365,7 +365,7 @@ static void live_result(struct core_state *st, struct core_vm *vm, const struct 
 			core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 				       core_cause(CORE_WHY_MIG_READY, fx->node, result->values[0], result->values[1]));
 		}
-		if (m->switched && m->ready)
+		if (m->switched && (m->ready || CORE_MUTANT(303)))
 			mig_commit(st, vm);
 		return;
 	case CORE_FX_VM_FINISH:
