@@ -33,11 +33,12 @@ struct options {
 	int take_over_fd; /* -1: not given */
 	bool incoming;
 	bool foreground;
+	bool trace;
 };
 
 static int usage(FILE *to, int status)
 {
-	(void)fprintf(to, "usage: vmm --config FILE [--incoming | --restore FILE | --take-over FD] [--foreground]\n"
+	(void)fprintf(to, "usage: vmm --config FILE [--incoming | --restore FILE | --take-over FD] [--foreground] [--trace]\n"
 			  "       vmm --processor\n");
 	return status;
 }
@@ -70,6 +71,7 @@ static int options_parse(int argc, char **argv, struct options *o)
 					       { "restore", required_argument, NULL, 'r' },
 					       { "take-over", required_argument, NULL, 't' },
 					       { "foreground", no_argument, NULL, 'f' },
+					       { "trace", no_argument, NULL, 'T' },
 					       { "help", no_argument, NULL, 'h' },
 					       { "version", no_argument, NULL, 'V' },
 					       { "processor", no_argument, NULL, 'p' },
@@ -95,6 +97,9 @@ static int options_parse(int argc, char **argv, struct options *o)
 			break;
 		case 'f':
 			o->foreground = true;
+			break;
+		case 'T':
+			o->trace = true;
 			break;
 		case 'h':
 			exit(usage(stdout, EXIT_SUCCESS));
@@ -171,8 +176,10 @@ static int run(const struct options *o, const struct vmm_config *config,
 	if (r == 0)
 		r = vmm_new(config, dir, successor ? &inherited : NULL, &vm, &error);
 	vmm_inherited_close(&inherited);
-	if (r == 0)
+	if (r == 0) {
+		vm->trace = o->trace;
 		r = vmm_boot_open(vm, &error);
+	}
 	if (r == 0 && !o->restore && !o->incoming && !successor)
 		r = vmm_boot_load(vm, false, &error);
 	params.vm = vm;

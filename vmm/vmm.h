@@ -147,6 +147,7 @@ struct vmm {
 	bool resetting;	 /* parked until the machine is as new */
 	bool crashed;	 /* parked for good: the guest's kernel panicked */
 	int news_fd;	 /* eventfd: the guest has panicked, or resets */
+	bool trace;	 /* --trace; set before any thread runs */
 	bool storing;	 /* parked until the firmware's variables are stored */
 	bool frozen;	 /* parked as long as the lease is over */
 	bool quit;

@@ -57,14 +57,26 @@ static bool park(struct vmm_vcpu *v)
 	return go;
 }
 
+static void trace(const char *space, uint64_t address, const void *data, unsigned len_bytes, bool write)
+{
+	uint64_t value = 0;
+
+	memcpy(&value, data, len_bytes < sizeof(value) ? len_bytes : sizeof(value));
+	cl_info("%s %s 0x%llx size %u value 0x%llx", space, write ? "write" : "read", (unsigned long long)address, len_bytes,
+		(unsigned long long)value);
+}
+
 static void exit_io(struct vmm *vm, struct kvm_run *run)
 {
 	uint8_t *data = (uint8_t *)run + run->io.data_offset;
+	bool write = run->io.direction == KVM_EXIT_IO_OUT;
 
 	pthread_mutex_lock(&vm->dev_lock);
-	for (uint32_t i = 0; i < run->io.count; i++, data += run->io.size)
-		vmm_bus_pio(&vm->machine->bus, run->io.port, data, run->io.size,
-			    run->io.direction == KVM_EXIT_IO_OUT);
+	for (uint32_t i = 0; i < run->io.count; i++, data += run->io.size) {
+		vmm_bus_pio(&vm->machine->bus, run->io.port, data, run->io.size, write);
+		if (vm->trace)
+			trace("port", run->io.port, data, run->io.size, write);
+	}
 	pthread_mutex_unlock(&vm->dev_lock);
 }
 
@@ -73,6 +85,8 @@ static void exit_mmio(struct vmm *vm, struct kvm_run *run)
 	pthread_mutex_lock(&vm->dev_lock);
 	vmm_bus_mmio(&vm->machine->bus, run->mmio.phys_addr, run->mmio.data, run->mmio.len,
 		     run->mmio.is_write);
+	if (vm->trace)
+		trace("memory", run->mmio.phys_addr, run->mmio.data, run->mmio.len, run->mmio.is_write);
 	pthread_mutex_unlock(&vm->dev_lock);
 }
 
