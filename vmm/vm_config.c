@@ -382,7 +382,7 @@ static int numbers_get(const struct reader *r, struct vmm_config *c)
 	if (e == 0 && cpus % numa)
 		return refuse_value(r, "numa", json_object_get(r->object, "numa"), "a number that divides cpus");
 	if (e == 0)
-		e = uint_get(r, "uid", 0, UINT32_MAX - 1, false, &uid);
+		e = uint_get(r, "uid", 1, UINT32_MAX - 1, true, &uid);
 	if (e == 0)
 		e = uint_get(r, "downtime_ms", 1, 60000, false, &downtime);
 	if (e == 0)

@@ -81,6 +81,7 @@ static void test_bad(void)
 	refused("{\"name\":\"a/b\"}", "name", "allowed");
 	refused("{\"name\":\"a\"}", "kernel", "missing");
 	refused("{\"name\":\"a\",\"kernel\":\"k\"}", "kernel", "absolute");
+	refused("{\"name\":\"a\",\"kernel\":\"/k\",\"run_dir\":\"/r\",\"memory_mib\":64,\"cpus\":1}", "uid", "from 1");
 	refused("{\"name\":\"a\",\"kernel\":\"/k\",\"run_dir\":\"/r\",\"memory_mib\":1,\"cpus\":1}",
 		"memory_mib: 1", "32");
 	refused("{\"name\":\"a\",\"kernel\":\"/k\",\"run_dir\":\"/r\",\"memory_mib\":64,\"cpus\":65}",
