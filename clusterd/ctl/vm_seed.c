@@ -54,7 +54,8 @@ static int seed_make(struct ctl *ctl, char target[PATH_MAX])
 		return rc;
 	files[1].len_bytes = (size_t)snprintf(meta, sizeof(meta), "instance-id: %s\nlocal-hostname: %s\n", ctl->argv[0], ctl->argv[0]);
 	if (!image || ctl_seed_build(image, files, network ? 3 : 2) < 0)
-		return ctl_error(ctl, CTL_FAILED, "EFBIG", "--cloud-init %.300s: it is too large: allowed are 1000 KiB, with --network-config", ctl->cloud_init);
+		return ctl_error(ctl, CTL_FAILED, "EFBIG", "--cloud-init %.300s%s: too large; allowed: 1000 KiB in all", ctl->cloud_init,
+				 network ? " and --network-config" : "");
 	snprintf(disk, sizeof(disk), "%s/%s-seed.img,readonly", first.volume, ctl->argv[0]);
 	cd_path(target, PATH_MAX, CD_DIR_STORAGE, "%s/%s-seed.img", first.volume, ctl->argv[0]);
 	fd = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
