@@ -290,7 +290,9 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 			return ESRCH;
 		if (sim_lease_take(node, (uint32_t)vm, lapsed_now(n, run)))
 			return EBUSY;
-		if (p->state == SIM_VM_READY || p->state == SIM_VM_INCOMING)
+		if (p->state == SIM_VM_INCOMING)
+			sim_fail("I7: v%d is told to run on node %u before all of it has arrived", vm, node);
+		if (p->state == SIM_VM_READY)
 			sim_oracle_start(node, (uint32_t)vm, fx->generation, true);
 		sim_processor_goes_on(node, (uint32_t)vm);
 		if (p->state != SIM_VM_SENDING)

@@ -24,7 +24,7 @@
  *   I27 a guest goes on only in the machine that it was started in; a file is a disk of one VM (I28; edit.c)
  *   I30 a VM's disk is there, with all that its guest was told is written (I31), by the limits that it has (I32; edit.c)
  *   I33 a checkpoint stays as it was taken; its files are merged only while the VM does not run (I34; checkpoint.c)
- *   I7  a migration's target runs only when the source is paused for good; an image is used once
+ *   I7  a migration's target runs only when it has all, and the source is paused for good; an image is used once
  */
 #include "tests/sim/sim.h"
 
