@@ -10,8 +10,8 @@
 
 rescue=/usr/lib/grub-rescue/grub-rescue-cdrom.iso ipxe=/usr/lib/ipxe/ipxe.iso memtest=/usr/lib/memtest86+/memtest86+x64.iso
 ovmf=/usr/share/OVMF installer=/usr/lib/debian-installer/images/12/amd64/text/debian-installer/amd64
-for f in $rescue $ipxe $memtest $ovmf/OVMF_CODE_4M.fd; do
-	[ -e "$f" ] || skip "no $f here: packages grub-rescue-pc, ipxe, memtest86+, ovmf"
+for f in $rescue $ipxe $memtest $ovmf/OVMF_CODE_4M.fd $installer/linux; do
+	[ -e "$f" ] || skip "no $f here: packages grub-rescue-pc, ipxe, memtest86+, ovmf, debian-installer-12-netboot-amd64"
 done
 command -v grub-mkrescue xorriso > /dev/null || skip "no grub-mkrescue here: packages grub-common, xorriso"
 cluster_with_volume n1 n2 n3
@@ -66,7 +66,6 @@ wait_for 400 "GRUB was started from the CD by UEFI" serial_has n2 both 1
 for vm in rescue memtest both; do vm_discard $vm; done
 on n1 test -e /clusterstorage/vol1/rescue.img || fail "the ISO went with its VM"
 
-[ -e $installer/linux ] || { say "ok, without Debian's installer: package debian-installer-12-netboot-amd64"; exit 0; }
 say "Debian's installer"
 "$LAB_DIR/guest/mkdisk" $installer/linux $installer/initrd.gz "vga=normal fb=false" "$W/installer.img" || fail mkdisk
 image installer "$W/installer.img"
