@@ -53,6 +53,6 @@ mutants: tests/sim/simulator-mutants tests/sim/csv/simulator-mutants tests/sim/p
 	tests/sim/csv/simulator-mutants --mutants --seeds $(MUTANT_SEEDS)
 	tests/sim/path/simulator-mutants --mutants --seeds $(MUTANT_SEEDS)
 
-dist_check_SCRIPTS += tests/sim/sim.sh tests/sim/scenarios.sh tests/sim/calm.sh
-TESTS += tests/sim/sim.sh tests/sim/scenarios.sh tests/sim/calm.sh
+dist_check_SCRIPTS += tests/sim/sim.sh tests/sim/scenarios.sh tests/sim/calm.sh tests/sim/matrix.sh
+TESTS += tests/sim/sim.sh tests/sim/scenarios.sh tests/sim/calm.sh tests/sim/matrix.sh
 EXTRA_DIST += tests/scenarios

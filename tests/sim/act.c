@@ -467,10 +467,9 @@ void sim_step(uint32_t index, uint8_t where, uint8_t other)
 	    step->act < PLAN_WITNESS_LOST)
 		return;
 	sim.steps_done++;
-	if (sim.opt.trace) {
-		sim_say("-- step %u%s:", index, step->when ? " (triggered)" : "");
+	SIM_SAY("-- step %u%s:", index, step->when ? " (triggered)" : "");
+	if (sim.opt.trace)
 		plan_step_print(step, stdout);
-	}
 	if (step->act >= PLAN_SERVICE_DIE)
 		sim_service_step(step, node, peer);
 	else if (step->act >= PLAN_WITNESS_LOST && step->act <= PLAN_WITNESS_OLD)
