@@ -139,7 +139,7 @@ static int active_find(struct img_file *file, struct scan *s, struct vhdx_log *l
 	if (!s->budget_bytes || !log->sequence)
 		return img_say(
 			file, EBADMSG,
-			"the log has no valid entry, and the header says that there are some");
+			"the log has no valid entry, but the header names one; if QEMU crashed while writing it, copy it with qemu-img convert");
 	if (file->size_bytes < flushed)
 		return img_say(file, EBADMSG,
 			       "the file has %llu bytes, and had %llu when its log was written: it "

@@ -17,5 +17,5 @@ images_layer_test_SOURCES = %D%/layer_test.c
 images_layer_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
 images_layer_test_LDADD = $(IMAGES_LIBS) libcommon.a $(CUNIT_LIBS)
 
-dist_check_SCRIPTS += %D%/interchange-test.sh
-TESTS += %D%/interchange-test.sh
+dist_check_SCRIPTS += %D%/interchange-test.sh %D%/interchange-crash-test.sh
+TESTS += %D%/interchange-test.sh %D%/interchange-crash-test.sh

@@ -3,6 +3,7 @@
  * A disk is written, flushed and discarded at random.  After every change of its file the power
  * fails: the image must open, and each sector must be what it was at the last flush that was done,
  * or what was written since.
+ * With CRASHED_IMAGES=FOLDER some of these files are kept there, for other readers (interchange-test.sh).
  */
 #include "tests/unit/images/sim_file.h"
 #include "tests/unit/unit.h"
@@ -12,6 +13,7 @@
 #define FILE_CAP   (16u << 20)
 #define KEPT_BYTES (12u << 20)
 #define LATER_MAX  24u
+#define KEEP_EVERY 17u
 
 /* A sector holds its number and its version in each 16 bytes; version 0: zeros. */
 struct sector {
@@ -95,6 +97,20 @@ static int look(struct sim_file *f, unsigned flags)
 	return r;
 }
 
+static void keep(const struct sim_file *f)
+{
+	static unsigned number;
+	const char *folder = getenv("CRASHED_IMAGES");
+	char path[512];
+	FILE *out;
+
+	if (!folder || parent || crashes % KEEP_EVERY)
+		return;
+	snprintf(path, sizeof(path), "%s/%u.%s", folder, number++, format == IMG_VHDX ? "vhdx" : "vhd");
+	out = fopen(path, "wb");
+	CU_ASSERT_FATAL(out && fwrite(f->now, f->file.size_bytes, 1, out) == 1 && fclose(out) == 0);
+}
+
 /* Reads without writing; then opens it for writing, which may itself be cut short; then reads
  * again. */
 static void power_fails(struct sim_file *f)
@@ -109,6 +125,7 @@ static void power_fails(struct sim_file *f)
 	if (!again.now)
 		sim_new(&again, FILE_CAP);
 	sim_crash(f, &after);
+	keep(&after);
 	r = look(&after, 0);
 	if (r == 0 && crashes % 4 == 0) {
 		after.fail_at = 1 + sim_random(12);
