@@ -37,9 +37,9 @@ CONFIG
 }
 C="\"cpus\":1,\"memory_mib\":128"
 K="\"kernel\":\"$D/vmlinuz\",\"initrd\":\"$D/initrd\""
-refused() { # refused WHAT TEXT-IN-THE-ERROR MEMBERS
+refused() { # refused WHAT TEXT-IN-THE-ERROR MEMBERS [WRAPPER]
 	local out
-	out=$(config "$3" "timeout 60 $D/vmm --foreground --config $D/config.json < /dev/null 2>&1")
+	out=$(config "$3" "timeout 60 ${4:-} $D/vmm --foreground --config $D/config.json < /dev/null 2>&1")
 	[ $? = 1 ] || fail "$1: exit status is not 1: $out"
 	case $out in *"$2"*) say "ok: refused: $1" ;; *) fail "$1: the error does not say '$2': $out" ;; esac
 }
@@ -55,6 +55,16 @@ refused "an empty initrd" "initrd $D/empty: 0 bytes; allowed" "$C,\"kernel\":\"$
 refused "more memory than the host has" "memory_mib: 1048576; allowed on this host" "\"cpus\":1,$K,\"memory_mib\":1048576"
 refused "two names of one file" "the same file as disk" "$C,$K,\"disks\":[{\"file\":\"$D/disk.img\"},{\"file\":\"$D/other.img\"}]"
 refused "a read-only device" "$RO: the device is read-only; allowed" "$C,$K,\"disks\":[{\"file\":\"$RO\"}]"
+BIOS=/usr/share/seabios/bios-256k.bin
+on n1 sh -c "cd $D; head -c 128K $BIOS > half; head -c 100000 $BIOS > odd; truncate -s 512M huge; yes | head -c 1M > nvram" || fail "the firmwares"
+for file in CODE VARS; do push n1 /usr/share/OVMF/OVMF_${file}_4M.fd $D/$file || fail "package ovmf"; done
+UEFI="$C,\"firmware\":\"$D/CODE\",\"vars\""
+refused "half a firmware" "firmware $D/half: its end is no reset vector" "$C,\"firmware\":\"$D/half\""
+for file in odd huge; do refused "a firmware of $file size" "firmware $D/$file: its size" "$C,\"firmware\":\"$D/$file\""; done
+refused "truncated variables" "vars $D/odd: its size" "$UEFI:\"$D/odd\",\"disks\":[{\"file\":\"$D/nvram\",\"nvram\":true}]"
+refused "garbage as NVRAM" "holds something else" "$UEFI:\"$D/VARS\",\"disks\":[{\"file\":\"$D/nvram\",\"nvram\":true}]"
+refused "a truncated ISO" "$D/odd" "$C,\"firmware\":\"$BIOS\",\"disks\":[{\"file\":\"$D/odd\",\"cdrom\":true,\"readonly\":true}]"
+refused "a host without KVM" "/dev/kvm: No such file" "$C,$K" "unshare -m sh -c 'mount -t tmpfs none /dev && exec \"\$@\"' sh"
 refused "too many processors" "cpus: 65; allowed: an integer from 1 to 64" "\"cpus\":65,\"memory_mib\":128,$K"
 
 start() { # start CPUS

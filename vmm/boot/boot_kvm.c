@@ -222,7 +222,7 @@ static int firmware_load(struct vmm *vm, char **ret_error)
 	if (r < 0)
 		return r;
 	if (!vmm_firmware_starts(code + bytes - VMM_RESET_BYTES))
-		return vmm_error(ret_error, EINVAL, "firmware %s: there is no code where a processor starts; allowed: SeaBIOS or OVMF",
+		return vmm_error(ret_error, EINVAL, "firmware %s: its end is no reset vector (truncated?); allowed: SeaBIOS or OVMF",
 				 path);
 	if (bytes <= VMM_BIOS_MAX_BYTES &&
 	    vmm_mem_write(&vm->mem, VMM_GPA_HIGH_LOAD - bytes, code, bytes) < 0)

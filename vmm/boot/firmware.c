@@ -176,6 +176,11 @@ bool vmm_firmware_vars_ok(const uint8_t *data, uint32_t len_bytes)
 
 bool vmm_firmware_starts(const uint8_t *reset)
 {
-	/* SeaBIOS jumps at once, OVMF asks first in which mode it was started; what is no firmware mostly ends in zeros or ones. */
-	return reset[0] != 0 && reset[0] != 0xff && memcmp(reset, reset + 1, VMM_RESET_BYTES - 1) != 0;
+	static const uint8_t nop = 0x90, jump_near = 0xe9, jump_far = 0xea, read_cr0[] = { 0x0f, 0x20, 0xc0 };
+	unsigned at = 0;
+
+	while (reset[at] == nop && at < VMM_RESET_BYTES - sizeof(read_cr0))
+		at++;
+	/* SeaBIOS jumps at once.  OVMF jumps after NOPs, or asks first in which mode it was started. */
+	return reset[at] == jump_near || reset[at] == jump_far || memcmp(reset + at, read_cr0, sizeof(read_cr0)) == 0;
 }

@@ -20,7 +20,7 @@
 bool vmm_firmware_size_ok(uint64_t file_bytes);
 /* Whether this is a volume with variables that fills len_bytes. */
 bool vmm_firmware_vars_ok(const uint8_t *data, uint32_t len_bytes);
-/* Whether there is code in its last VMM_RESET_BYTES. */
+/* Whether its last VMM_RESET_BYTES are a reset vector.  A truncated firmware has none. */
 bool vmm_firmware_starts(const uint8_t *reset);
 /* What those files hold; as long as the configuration device. */
 struct vmm_firmware_data {

@@ -298,6 +298,7 @@ static void test_judge(void)
 	memset(nops, 0x90, sizeof(nops));
 	CU_ASSERT_TRUE(vmm_firmware_starts(bios) && vmm_firmware_starts(uefi));
 	CU_ASSERT_FALSE(vmm_firmware_starts(zeros) || vmm_firmware_starts(nops));
+	CU_ASSERT_FALSE(vmm_firmware_starts((const uint8_t[VMM_RESET_BYTES]){ 0xc3, 0x85, 0xc0, 0x75 })); /* the middle of a BIOS */
 	CU_ASSERT_TRUE(vmm_firmware_size_ok(256 << 10) && vmm_firmware_size_ok(2 << 20));
 	CU_ASSERT_FALSE(vmm_firmware_size_ok(0) || vmm_firmware_size_ok((256 << 10) + 1) || vmm_firmware_size_ok(1 << 30));
 }
