@@ -3,6 +3,7 @@
 # lab: nodes=3 luns=1 cluster seconds=900
 # lab-long: 6 minutes
 # How far a move is, seen from a node that has no part in it: a live migration through a narrow network, then one with a cap.
+# At the end it prints how long a drain takes.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -43,4 +44,12 @@ ctl n1 cluster set --migration-mbps 4 || fail "cluster set"
 began=$SECONDS
 ctl n2 vm migrate a --to n1 --live --timeout 600 || fail "vm migrate"
 [ $((SECONDS - began)) -ge 30 ] || fail "120 MiB took only $((SECONDS - began)) s at 4 MB a second"
-say "ok"
+on n2 cat /var/log/clusterd.log | grep "estimated downtime .* (the log's part: [1-9]" || fail "the estimate lacks the log's round"
+
+say "a drain of two idle guests of 256 MiB"
+ctl n1 cluster set --migration-mbps 0 || fail "cluster set"
+ctl n1 vm create b --kernel $H/vmlinuz --initrd $H/initrd --memory 256M --append "console=ttyS0 quiet hf.idle=1" && ctl n1 vm start b --to n1 || fail "VM b"
+wait_for 300 "it has booted" serial_said n1 b "guest: ready"
+began=$SECONDS
+ctl n2 node pause n1 --drain --timeout 600 || fail "the drain"
+say "ok: drained in $((SECONDS - began)) s"
