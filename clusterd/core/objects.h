@@ -87,6 +87,7 @@
 #define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
 #define CORE_LEVEL_RAW	      8u /* ... a LUN can be passed through to a VM */
 #define CORE_LEVEL_READY      8u /* ... the target's word alone commits a live migration */
+#define CORE_LEVEL_IMAGE_MOVE 8u /* ... a VHDX or VHD can move while its VM runs */
 #define CORE_RAW_PATH	  "lun" /* the one disk of such a volume */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u

@@ -57,3 +57,15 @@ is here "$(files)" "what is on the volume"
 is "$(sha256sum < "$W/two.img")" "$(on n2 cat $V/here/three.img | sha256sum)" "what is on it"
 ctl n1 vm delete mover || fail "vm delete"
 on n1 rmdir $V/here
+
+say "a VHDX while its guest writes; then the VM migrates"
+ctl n1 vm create mover --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/one.vhdx,size=32M \
+	--append "console=ttyS0 panic=-1 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=20" && ctl n1 vm start mover --to n2 --timeout 600 || fail "the VM"
+wait_for 300 "its guest writes" writes 3
+ctl n1 vm move-disk mover one.vhdx vol1/two.vhdx --limit 4M --timeout 600 || fail "move-disk: $(on n2 tail -n 3 /run/holdfast/vm/mover/vmm.log)"
+is two.vhdx "$(files)" "what is on the volume"
+wait_for 300 "its guest writes there" writes "$(($(acks) + 2))"
+ctl n1 vm migrate mover --to n1 --live --timeout 600 && ctl n1 vm stop mover --timeout 600 || fail "migrate and stop"
+on n2 hfimg convert $V/two.vhdx $V/plain.img || fail "hfimg convert"
+intact plain.img
+say "ok: $(cat "$W/check")"

@@ -19,6 +19,7 @@
 #include "common/cl_log.h"
 #include "vmm/disks/copier.h"
 #include "vmm/disks/disk_csv.h"
+#include "vmm/disks/disk_image.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
@@ -28,13 +29,16 @@
 static int target_open(struct vmm_control *c, struct vmm_disk **ret_to, char **ret_error)
 {
 	const struct disk_move *m = &c->disk_move;
-	const struct vmm_disk *from = c->vm->disks[m->disk];
 	const struct vmm_blk *blk = c->vm->machine->blks[m->disk];
 	int r = vmm_disk_csv_also(c->vm, m->volume, m->path, ret_to, ret_error);
+	uint64_t size_bytes;
 
-	if (r == 0 && (*ret_to)->size_bytes != from->size_bytes)
+	pthread_mutex_lock(&c->vm->dev_lock);
+	size_bytes = vmm_disk_file_bytes(c->vm->disks[m->disk]);
+	pthread_mutex_unlock(&c->vm->dev_lock);
+	if (r == 0 && (*ret_to)->size_bytes != size_bytes)
 		r = vmm_error(ret_error, EINVAL, "disk %s of volume %s: %llu bytes, and the disk has %llu", m->path, m->volume,
-			      (unsigned long long)(*ret_to)->size_bytes, (unsigned long long)from->size_bytes);
+			      (unsigned long long)(*ret_to)->size_bytes, (unsigned long long)size_bytes);
 	if (r == 0 && (*ret_to)->align_bytes > blk->block_bytes)
 		r = vmm_error(ret_error, EINVAL, "volume %s: its LUN has blocks of %u bytes, and the guest was told %u", m->volume,
 			      (*ret_to)->align_bytes, blk->block_bytes);
@@ -53,7 +57,8 @@ static enum job_outcome outcome_await(struct vmm_control *c, char **ret_error)
 	for (;;) {
 		vmm_copier_look(c->vm->machine->copiers[c->disk_move.disk], &p);
 		if (p.state == VMM_COPIER_FAILED) {
-			(void)vmm_error(ret_error, p.error, "it cannot be copied: %s", strerror(p.error));
+			(void)vmm_error(ret_error, p.error, "it cannot be copied: %s",
+					p.error == EFBIG ? "its image has grown meanwhile; try again, or stop the VM first" : strerror(p.error));
 			return OUTCOME_ABORTED;
 		}
 		pthread_mutex_lock(&c->lock);

@@ -49,8 +49,8 @@ void vmm_do_disk_move(struct vmm_control *c, struct cl_ctl_request req, const js
 				   running ? vmm_job_name(running) : vmm_state_name(vmm_state_get(c->vm)), running ? " is under way" : "");
 		return;
 	}
-	if (!c->vm->machine->csv || !c->vm->machine->blks[disk] || c->vm->disks[disk]->file || c->vm->config->disks[disk].file[0]) {
-		cl_ctl_reply_error(c->server, req, EOPNOTSUPP, "VM %s: disk %d is no raw disk on a volume: it can move while the VM is stopped",
+	if (!c->vm->machine->csv || !c->vm->machine->blks[disk] || c->vm->disks[disk]->parent || c->vm->config->disks[disk].file[0]) {
+		cl_ctl_reply_error(c->server, req, EOPNOTSUPP, "VM %s: disk %d is not a single file on a volume: it can move while the VM is stopped",
 				   c->vm->config->name, (int)disk);
 		return;
 	}

@@ -13,6 +13,7 @@
 
 #include "common/cl_time.h"
 #include "vmm/disks/blocks.h"
+#include "vmm/disks/disk_image.h"
 #include "vmm/disks/disk_uring.h"
 #include "vmm/disks/limit.h"
 #include "vmm/machine.h"
@@ -42,6 +43,8 @@ struct vmm_copier {
 	enum vmm_copier_state state;
 	int error;
 	unsigned disk;
+	struct vmm_disk *from; /* the VM's disk, or the file of an image that moves */
+	struct vmm_disk_watch guest_watch; /* then only this one is on the disk, to hold the guest */
 	struct vmm_disk *to; /* NULL: an offer, with the next three */
 	int wake_fd;
 	bool patient; /* it may not hold the guest yet */
@@ -70,7 +73,7 @@ static void hold(struct vmm_copier *c, bool on)
 {
 	bool was = c->watch.hold;
 
-	c->watch.hold = on;
+	c->watch.hold = c->guest_watch.hold = on;
 	if (was && !on)
 		vmm_blk_kick(c->vm->machine->blks[c->disk]);
 }
@@ -190,7 +193,7 @@ static bool slot_begin(struct vmm_copier *c, struct slot *s)
 	c->pass_bytes = c->pass_bytes > len ? c->pass_bytes - len : 0;
 	s->iov = (struct iovec){ s->data, len };
 	s->req = (struct vmm_disk_req){ .offset_bytes = offset, .len_bytes = len, .iov = &s->iov, .n_iov = 1 };
-	submit(s, c->vm->disks[c->disk], VMM_DISK_READ, on_read);
+	submit(s, c->from, VMM_DISK_READ, on_read);
 	return c->state != VMM_COPIER_FAILED;
 }
 
@@ -258,7 +261,15 @@ static void on_timer(void *arg, uint32_t events)
 
 static void changed(struct vmm_disk_watch *watch, uint64_t offset_bytes, uint64_t len_bytes)
 {
-	vmm_blocks_mark(&((struct vmm_copier *)watch)->blocks, offset_bytes, len_bytes);
+	struct vmm_copier *c = (struct vmm_copier *)watch;
+
+	if (c->to && offset_bytes + len_bytes > c->blocks.size_bytes)
+		fail(c, EFBIG);
+	vmm_blocks_mark(&c->blocks, offset_bytes, len_bytes);
+}
+
+static void ignored(struct vmm_disk_watch *watch, uint64_t offset_bytes, uint64_t len_bytes)
+{
 }
 
 /* ---- for who has it copied ------------------------------------------------------------------ */
@@ -272,9 +283,9 @@ static void buffers_free(struct vmm_copier *c)
 	vmm_blocks_free(&c->blocks);
 }
 
-static int buffers_new(struct vmm_copier *c)
+static int buffers_new(struct vmm_copier *c, uint64_t size_bytes)
 {
-	int r = vmm_blocks_init(&c->blocks, c->vm->disks[c->disk]->size_bytes);
+	int r = vmm_blocks_init(&c->blocks, size_bytes);
 
 	for (unsigned i = 0; i < SLOTS && r == 0; i++) {
 		c->slots[i].c = c;
@@ -287,8 +298,9 @@ static int buffers_new(struct vmm_copier *c)
 
 static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_changes *only, uint32_t mbps)
 {
+	struct vmm_disk *disk = c->vm->disks[c->disk];
 	uint64_t offset, len;
-	int r = buffers_new(c);
+	int r = buffers_new(c, (to ? to : disk)->size_bytes);
 
 	if (r < 0)
 		return r;
@@ -297,6 +309,7 @@ static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_cha
 	pthread_mutex_lock(&c->vm->dev_lock);
 	for (uint32_t at = 0; only && vmm_changes_next(only, &at, &offset, &len);)
 		vmm_blocks_mark(&c->blocks, offset, len);
+	c->from = to && disk->file ? disk->file : disk;
 	c->to = to;
 	c->patient = !to;
 	c->near = false;
@@ -306,7 +319,10 @@ static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_cha
 	c->pass_bytes = left(c);
 	vmm_limit_set(&c->limit, 0, mbps);
 	c->state = VMM_COPIER_COPYING;
-	c->vm->disks[c->disk]->watch = &c->watch;
+	disk->watch = &c->guest_watch;
+	c->from->watch = &c->watch;
+	if (to && vmm_disk_file_bytes(disk) != to->size_bytes)
+		fail(c, EFBIG);
 	timer_set(c, 1);
 	pthread_mutex_unlock(&c->vm->dev_lock);
 	return 0;
@@ -387,8 +403,10 @@ struct vmm_disk *vmm_copier_end(struct vmm_copier *c, bool switch_over)
 	pthread_mutex_lock(&vm->dev_lock);
 	old = vm->disks[c->disk];
 	to = c->to;
-	old->watch = NULL;
-	if (switch_over && c->state == VMM_COPIER_SAME) {
+	old->watch = c->from->watch = NULL;
+	if (switch_over && c->state == VMM_COPIER_SAME && old->file) {
+		to = vmm_disk_image_switch(old, to);
+	} else if (switch_over && c->state == VMM_COPIER_SAME) {
 		to->gate = old->gate;
 		to->meters = old->meters;
 		to->readonly = old->readonly;
@@ -418,6 +436,7 @@ int vmm_copier_new(struct vmm *vm, unsigned disk, struct vmm_copier **ret_copier
 	c->vm = vm;
 	c->disk = disk;
 	c->watch.changed = changed;
+	c->guest_watch.changed = ignored;
 	c->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
 	r = c->timer_fd < 0 ? -errno : vmm_io_add(vm->io, c->timer_fd, EPOLLIN, on_timer, c, &c->item);
 	if (r < 0) {

@@ -34,6 +34,10 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *
  * freed.  The machine is paused; after a failure it must not go on.  Blocking.
  */
 int vmm_disk_image_pop(struct vmm *vm, unsigned number, struct vmm_disk *upper, char **ret_error);
+/* Bytes of the file that holds an open disk, image or raw; a dynamic image's grows.  dev_lock held. */
+uint64_t vmm_disk_file_bytes(const struct vmm_disk *disk);
+/* The image goes on in `file`, which has the same bytes; its old file is returned.  Nothing is in flight.  dev_lock held. */
+struct vmm_disk *vmm_disk_image_switch(struct vmm_disk *disk, struct vmm_disk *file);
 /* Of a disk that has a file, and is open.  dev_lock held. */
 const struct img *vmm_disk_image_img(const struct vmm_disk *disk);
 

@@ -307,6 +307,21 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *
 	return r;
 }
 
+uint64_t vmm_disk_file_bytes(const struct vmm_disk *disk)
+{
+	return disk->file ? ((const struct image_disk *)disk)->below.file.size_bytes : disk->size_bytes;
+}
+
+struct vmm_disk *vmm_disk_image_switch(struct vmm_disk *disk, struct vmm_disk *file)
+{
+	struct vmm_disk *old = disk->file;
+
+	file->readonly = old->readonly;
+	disk->file = file;
+	((struct image_disk *)disk)->below.disk = (struct vmm_udisk *)file;
+	return old;
+}
+
 const struct img *vmm_disk_image_img(const struct vmm_disk *disk)
 {
 	return ((const struct image_disk *)disk)->img;

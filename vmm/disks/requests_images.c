@@ -115,11 +115,21 @@ static void work_look(struct work *w)
 	answer(w);
 }
 
+/* Whoever copies the file hears of each write to it, data or table. */
+static void watch_tell(const struct image_disk *d, const struct vmm_disk_req *req)
+{
+	struct vmm_disk_watch *watch = d->disk.file->watch;
+
+	if (watch && req->op == VMM_DISK_WRITE)
+		watch->changed(watch, req->offset_bytes, req->len_bytes);
+}
+
 static void on_part(struct vmm_disk_req *req, int res)
 {
 	struct part *p = (struct part *)req;
 	struct work *w = p->work;
 
+	watch_tell(w->d, req);
 	if (res < 0 && w->res == 0)
 		w->res = res;
 	w->parts--;
@@ -416,6 +426,7 @@ static void on_step(struct vmm_disk_req *req, int res)
 {
 	struct image_disk *d = step_of(req);
 
+	watch_tell(d, req);
 	if (res == 0 && d->what.kind == IMG_STEP_ZERO) {
 		d->zeroed_bytes += req->len_bytes;
 		if (d->zeroed_bytes < d->what.len_bytes && step_begin(d))

@@ -50,7 +50,7 @@ static void live_check(const struct core_state *st, const struct core_vm *vm, ui
 	if (disk->role || disk->bay)
 		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": disk ", disk->path,
 		       disk->role ? " is a CD or UEFI's: it" : " has come while the VM ran: it", " can move only while the VM is stopped");
-	if (format(disk->path))
+	if (format(disk->path) && st->level < CORE_LEVEL_IMAGE_MOVE)
 		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": disk ", disk->path, " is an image, which can move only while the VM is stopped");
 	while (vm->config.disks[first].volume == CORE_NONE)
 		first++;

@@ -176,7 +176,11 @@ static void what_is_refused(void)
 	CU_ASSERT_STRING_EQUAL(ans.text, "vm web: its lease is on volume more, with its first disk, which can leave that volume only "
 					 "while the VM is stopped");
 	strcpy(((struct core_vm *)flow_web())->config.disks[0].path, "web.vhdx");
+	st.settings.sanlock = 0;
+	st.level = CORE_LEVEL_IMAGE_MOVE - 1;
 	CU_ASSERT_EQUAL(move("web.vhdx", "there.vhdx", false), -EOPNOTSUPP);
+	st.level++;
+	CU_ASSERT_EQUAL(move("web.vhdx", "there.vhdx", false), 0);
 	stopped();
 	CU_ASSERT_EQUAL(move("web.img", "web.img", false), -EBUSY);
 	CU_ASSERT_EQUAL(move("other", "there.img", false), -ENOENT);

@@ -3,6 +3,7 @@
  * vmm/disks/copier.c on real files, while a guest writes all the time: when both disks are said to be the same they are, with all that
  * the guest was told is written; and it goes on with the one that was decided on.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -10,10 +11,11 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "images/chain.h"
 #include "tests/unit/unit.h"
 #include "vmm/disks/blocks.h"
 #include "vmm/disks/copier.h"
-#include "vmm/disks/disk_uring.h"
+#include "vmm/disks/disk_image.h"
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
 
@@ -80,13 +82,14 @@ static void guest_writes(void)
 		s->req.iov = &s->iov;
 		s->req.n_iov = 1;
 		s->req.done = on_done;
+		s->req.durable = blk.disk->file != NULL; /* so its tables are written, too */
 		memset(s->data, 1 + rand() % 255, len);
 		memcpy(shadow + s->req.offset_bytes, s->data, len);
 		s->busy = true;
 		n_writes++;
 		CU_ASSERT_EQUAL(blk.disk->ops->submit(blk.disk, &s->req), 0);
 	}
-	vmm_udisk_flush((struct vmm_udisk *)blk.disk);
+	vmm_udisk_flush((struct vmm_udisk *)(blk.disk->file ? blk.disk->file : blk.disk));
 	pthread_mutex_unlock(&vm.dev_lock);
 	(void)poll(NULL, 0, 1);
 }
@@ -114,20 +117,25 @@ static void same_as_shadow(const char *path, bool same)
 	free(data);
 }
 
-static struct vmm_disk *disk_new(const char *path)
+static struct vmm_disk *file_open(const char *path, off_t size_bytes, int flags)
 {
 	struct vmm_config_disk *c = calloc(1, sizeof(*c));
-	int fd = open(path, O_RDWR | O_CREAT | O_TRUNC, 0600);
+	int fd = open(path, O_RDWR | flags, 0600);
 	struct vmm_disk *disk = NULL;
 	char *error = NULL;
 
-	CU_ASSERT_EQUAL(ftruncate(fd, DISK_BYTES), 0);
+	CU_ASSERT_EQUAL(ftruncate(fd, size_bytes), 0);
 	close(fd);
 	strcpy(c->file, path);
 	CU_ASSERT_EQUAL_FATAL(vmm_disk_file_new(ring, c, NULL, &vm, &disk, &error), 0);
 	CU_ASSERT_EQUAL(disk->ops->open(disk, 1, &error), 0);
 	free(c);
 	return disk;
+}
+
+static struct vmm_disk *disk_new(const char *path)
+{
+	return file_open(path, DISK_BYTES, O_CREAT | O_TRUNC);
 }
 
 static struct vmm_copier_progress look(void)
@@ -253,6 +261,87 @@ static void is_offered_to_a_reader(void)
 	free(copy);
 }
 
+/* An empty dynamic VHDX in a file of that size, as on a volume. */
+static struct vmm_disk *image_new(const char *path, off_t file_bytes)
+{
+	static const struct vmm_config_disk on_volume = { .path = "a.vhdx" };
+	struct img_make make = { .format = IMG_VHDX, .kind = IMG_DYNAMIC, .size_bytes = DISK_BYTES, .block_bytes = ZONE_BYTES };
+	struct vmm_disk *file, *disk = NULL;
+	struct img_posix f;
+	char *error = NULL;
+
+	CU_ASSERT_FATAL(img_posix_open(&f, path, IMG_POSIX_NEW) == 0 && img_create(&f.file, &make) == 0);
+	img_posix_close(&f);
+	file = file_open(path, file_bytes, 0);
+	pthread_mutex_lock(&vm.dev_lock);
+	CU_ASSERT_EQUAL(vmm_disk_image_new(&vm, ring, &on_volume, file, NULL, &disk, &error), 0);
+	pthread_mutex_unlock(&vm.dev_lock);
+	CU_ASSERT_EQUAL_FATAL(disk->ops->open(disk, 1, &error), 0);
+	return disk;
+}
+
+static void image_is_shadow(const char *path, bool same)
+{
+	uint8_t *data = malloc(DISK_BYTES);
+	struct img_chain c;
+
+	CU_ASSERT_EQUAL_FATAL(img_chain_open(&c, path, IMG_VHDX, 0), 0);
+	CU_ASSERT_EQUAL(img_read(c.links[0]->img, data, DISK_BYTES, 0), 0);
+	CU_ASSERT_EQUAL(memcmp(data, shadow, DISK_BYTES) == 0, same);
+	img_chain_close(&c);
+	free(data);
+}
+
+static void disk_free(struct vmm_disk *disk)
+{
+	pthread_mutex_lock(&vm.dev_lock);
+	disk->ops->free(disk);
+	pthread_mutex_unlock(&vm.dev_lock);
+}
+
+/* The guest begins when the tables have been copied, so they change afterwards. */
+static void an_image_moves(void)
+{
+	const off_t roomy = 40 << 20, tight = 8 << 20;
+	struct vmm_disk *raw = vm.disks[0], *image = image_new("copier_test.old", roomy);
+	uint8_t *raw_shadow = shadow;
+
+	shadow = calloc(1, DISK_BYTES);
+	vm.disks[0] = blk.disk = image;
+	CU_ASSERT_EQUAL(vmm_copier_begin(copier, file_open("copier_test.new", roomy, O_CREAT | O_TRUNC), 40), 0);
+	while (look().copied_bytes < (uint64_t)tight)
+		(void)poll(NULL, 0, 1);
+	while (look().state != VMM_COPIER_SAME)
+		guest_writes();
+	image_is_shadow("copier_test.new", true);
+	disk_free(vmm_copier_end(copier, true));
+	for (n_writes = 0; n_writes < 20;)
+		guest_writes();
+	guest_rests();
+	image_is_shadow("copier_test.new", true);
+	image_is_shadow("copier_test.old", false);
+	disk_free(image);
+
+	/* Its file grows during the copy; and then it has grown before the next one. */
+	memset(shadow, 0, DISK_BYTES);
+	vm.disks[0] = blk.disk = image = image_new("copier_test.old", tight);
+	for (unsigned i = 0; i < 2; i++) {
+		CU_ASSERT_EQUAL(vmm_copier_begin(copier, file_open("copier_test.new", tight, O_TRUNC), 1), 0);
+		while (!i && look().state == VMM_COPIER_COPYING)
+			guest_writes();
+		CU_ASSERT_EQUAL(look().error, EFBIG);
+		disk_free(vmm_copier_end(copier, true));
+		guest_rests();
+		image_is_shadow("copier_test.old", true);
+	}
+	disk_free(image);
+	free(shadow);
+	shadow = raw_shadow;
+	vm.disks[0] = blk.disk = raw;
+	(void)unlink("copier_test.old");
+	(void)unlink("copier_test.new");
+}
+
 /* Without a lease nobody writes, to either disk. */
 static void waits_for_its_lease(void)
 {
@@ -310,4 +399,4 @@ static void blocks(void)
 
 UNIT_MAIN("vmm: a disk is copied while its guest writes", { "blocks", blocks }, { "moves while it writes", moves_while_it_writes },
 	  { "stays where it is", stays_where_it_is }, { "is offered to a reader", is_offered_to_a_reader },
-	  { "waits for its lease", waits_for_its_lease })
+	  { "an image moves", an_image_moves }, { "waits for its lease", waits_for_its_lease })
