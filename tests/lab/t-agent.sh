@@ -16,7 +16,7 @@ for n in n1 n2; do
 done
 on n1 mke2fs -q -t ext4 /clusterstorage/vol1/ga.img 32M || fail "mke2fs"
 ctl n1 vm create ga --kernel "$H/agent-vmlinuz" --initrd "$H/agent-initrd" --memory 256M --disk vol1/ga.img --net vmbr0,mac=52:54:00:00:00:61 \
-	--guest-agent on --append "console=ttyS0 panic=-1 hf.idle=1 hf.write=1 hf.deaf=1 hf.ip=10.77.3.61/24" || fail "vm create"
+	--guest-agent on --failover-limit 9 --append "console=ttyS0 panic=-1 hf.idle=1 hf.write=1 hf.deaf=1 hf.ip=10.77.3.61/24" || fail "vm create"
 
 log=/run/holdfast/vm/ga/serial.log
 at=n1

@@ -67,9 +67,9 @@ for vm in rescue memtest both; do vm_discard $vm; done
 on n1 test -e /clusterstorage/vol1/rescue.img || fail "the ISO went with its VM"
 
 say "Debian's installer"
-"$LAB_DIR/guest/mkdisk" $installer/linux $installer/initrd.gz "vga=normal fb=false" "$W/installer.img" || fail mkdisk
+"$LAB_DIR/guest/mkdisk" $installer/linux $installer/initrd.gz "nomodeset fb=false" "$W/installer.img" || fail mkdisk
 image installer "$W/installer.img"
-run installer n3 600M
+run installer n3 1000M # with less it first warns of low memory
 wait_for 900 "the installer asks for the language" shows installer "Select a language"
 vm_discard installer
 say "ok"
