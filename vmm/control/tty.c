@@ -23,6 +23,7 @@ struct client {
 	struct vmm_io_item *item;
 	uint64_t pos; /* of the stream, sent so far */
 	uint32_t events;
+	bool deaf; /* it takes no output, but may have left input */
 };
 
 struct vmm_tty {
@@ -53,6 +54,8 @@ static void client_events(struct client *c, bool blocked)
 {
 	uint32_t events = (c->tty->n_pending ? 0 : EPOLLIN) | (blocked ? EPOLLOUT : 0);
 
+	if (!events)
+		events = EPOLLONESHOT; /* a hang-up is reported whatever the mask */
 	if (events != c->events) {
 		c->events = events;
 		vmm_io_mod(c->item, events);
@@ -65,21 +68,20 @@ static void client_flush(struct client *c)
 
 	if (s->head - c->pos > RING_BYTES)
 		c->pos = s->head - RING_BYTES;
-	while (c->pos < s->head) {
+	while (c->pos < s->head && !c->deaf) {
 		size_t at = c->pos % RING_BYTES, len = RING_BYTES - at;
 		ssize_t n;
 
 		if (len > s->head - c->pos)
 			len = s->head - c->pos;
 		n = send(c->fd, s->ring + at, len, MSG_NOSIGNAL | MSG_DONTWAIT);
-		if (n < 0 && errno != EAGAIN && errno != EINTR) {
-			client_close(c);
-			return;
-		}
+		c->deaf = n < 0 && errno != EAGAIN && errno != EINTR;
 		if (n <= 0)
 			break;
 		c->pos += (size_t)n;
 	}
+	if (c->deaf)
+		c->pos = s->head;
 	client_events(c, c->pos < s->head);
 }
 
@@ -124,29 +126,39 @@ static void on_client(void *arg, uint32_t events)
 						      s->clients[i].pos < s->head);
 		}
 	} else if (events & (EPOLLHUP | EPOLLERR)) {
-		client_close(c);
-		return;
+		c->deaf = true; /* it is closed when its input has been read */
 	}
 	client_flush(c);
+}
+
+/* A free place, or that of a client who has left and whose input the guest does not take; or NULL. */
+static struct client *client_room(struct vmm_tty *s)
+{
+	struct client *gone = NULL;
+
+	for (struct client *c = s->clients; c < s->clients + CLIENTS_MAX; c++) {
+		if (c->fd < 0)
+			return c;
+		gone = c->deaf ? c : gone;
+	}
+	if (gone)
+		client_close(gone);
+	return gone;
 }
 
 static void on_listen(void *arg, uint32_t events)
 {
 	struct vmm_tty *s = arg;
 	CL_CLEANUP_CLOSE int fd = accept4(s->listen_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	struct client *c = fd < 0 ? NULL : client_room(s);
 
-	for (unsigned i = 0; fd >= 0 && i < CLIENTS_MAX; i++) {
-		struct client *c = &s->clients[i];
-
-		if (c->fd >= 0)
-			continue;
-		c->events = s->n_pending ? 0 : EPOLLIN;
-		if (vmm_io_add(s->io, fd, c->events, on_client, c, &c->item) < 0)
-			return;
-		c->fd = cl_steal_fd(&fd);
-		c->pos = s->head > RING_BYTES ? s->head - RING_BYTES : 0;
-		client_flush(c);
-	}
+	if (!c)
+		return;
+	*c = (struct client){ .tty = s, .fd = -1, .events = EPOLLIN, .pos = s->head > RING_BYTES ? s->head - RING_BYTES : 0 };
+	if (vmm_io_add(s->io, fd, c->events, on_client, c, &c->item) < 0)
+		return;
+	c->fd = cl_steal_fd(&fd);
+	client_flush(c);
 }
 
 static void log_write(struct vmm_tty *s, const uint8_t *data, size_t len_bytes)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 vmm_tests = cdrom_test firmware_test virtq_test virtio_pci_test blk_test scsi_test bays_test net_test serial_test acpi_test bzimage_test \
-	vm_config_test rundir_test mem_test disk_file_test tap_test port_test agent_talk_test cpuid_test balloon_test display_test small_test nic_test disk_image_test limit_test copier_test
+	vm_config_test rundir_test mem_test disk_file_test tap_test port_test agent_talk_test cpuid_test balloon_test display_test small_test nic_test disk_image_test limit_test copier_test tty_test
 check_PROGRAMS += $(vmm_tests) faults_test
 TESTS += $(vmm_tests)
 dist_check_SCRIPTS += %D%/disk_file-test.sh
@@ -77,6 +77,9 @@ disk_image_test_LDADD = libvmm_io.a libvmm.a $(IMAGES_LIBS) $(LIBCSV_LIBS) $(COM
 faults_test_SOURCES = %D%/faults_test.c
 faults_test_CFLAGS = $(VMM_TEST_CFLAGS)
 faults_test_LDADD = libvmm_io.a libvmm.a $(LIBCSV_LIBS) $(COMMON_LIBS) $(CUNIT_LIBS) $(URING_LIBS) -lpthread
+tty_test_SOURCES = %D%/tty_test.c
+tty_test_CFLAGS = $(VMM_TEST_CFLAGS)
+tty_test_LDADD = libvmm_io.a libvmm.a $(COMMON_LIBS) $(CUNIT_LIBS) -lpthread
 copier_test_SOURCES = %D%/copier_test.c
 copier_test_CFLAGS = $(VMM_TEST_CFLAGS)
 copier_test_LDADD = libvmm_io.a libvmm.a $(IMAGES_LIBS) $(LIBCSV_LIBS) $(COMMON_LIBS) $(CUNIT_LIBS) $(URING_LIBS) -lpthread
