@@ -41,7 +41,7 @@ static int client(size_t typed_bytes)
 static void types_and_leaves(void)
 {
 	int listen_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0), fd;
-	struct vmm_tty *tty;
+	struct vmm_tty *tty = NULL;
 	struct vmm_io *io;
 	bool all = false;
 	char seen;
