@@ -20,7 +20,7 @@ idle p 512 n1 --memory-min 96M
 idle b $(($(free n2) - 300)) n2
 idle c $(($(free n3) - 300)) n3
 wait_for 400 "p gives back what it does not need" has_less p 250
-idle q $(($(free n1) - 100)) n1
+idle q $(($(free n1) - 250)) n1 # a node uses more than the cluster reserves for it; with what p has, this is still less than 512
 on n1 sh -c 'kill -KILL $(cat /run/holdfast/vm/p/vmm.pid)' || fail "no vmm of p"
 says() { ctl n1 why vm p | grep -q 'lie in a file there until its guest needs less'; }
 wait_for 240 "p starts again with too little memory, and why says so" says
