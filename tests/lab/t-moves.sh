@@ -44,7 +44,7 @@ ctl n1 cluster set --migration-mbps 4 || fail "cluster set"
 began=$SECONDS
 ctl n2 vm migrate a --to n1 --live --timeout 600 || fail "vm migrate"
 [ $((SECONDS - began)) -ge 30 ] || fail "120 MiB took only $((SECONDS - began)) s at 4 MB a second"
-on n2 cat /var/log/clusterd.log | grep "estimated downtime .* (the log's part: [1-9]" || fail "the estimate lacks the log's round"
+on n2 cat /var/log/clusterd.log | grep "VM a to node n1: .* estimated downtime .* (the log's part: [1-9]" || fail "the estimate lacks the log's round"
 
 say "a drain of two idle guests of 256 MiB"
 ctl n1 cluster set --migration-mbps 0 || fail "cluster set"
