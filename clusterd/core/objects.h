@@ -19,7 +19,9 @@
 #include "common/cl_cpu.h"
 #include "common/cl_types.h"
 
-#define CORE_LEVEL	  8u /* functional level of this build: the newest that it knows */
+#define CORE_LEVEL	  9u /* functional level of this build: the newest that it knows */
+#define CORE_LEVEL_RELEASED 8u /* the newest level whose formats and rules are frozen */
+#define CORE_LEVEL_R3	  9u /* gates every rule and field that the third release adds */
 #define CORE_LEVEL_QUARANTINE 2u /* from this level on nodes are put into quarantine */
 #define CORE_LEVEL_DOUBTS     3u /* ... a question about a VM that got no answer is asked again */
 #define CORE_LEVEL_IDENTITY   3u /* ... an address, a MAC, a disk is of one node or VM */

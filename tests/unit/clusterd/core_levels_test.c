@@ -18,7 +18,7 @@ static void same_bytes(void)
 	static uint8_t kept[1u << 18], again[sizeof(kept)];
 	static struct core_state st;
 
-	for (unsigned level = FIRST_KEPT; level <= CORE_LEVEL; level++) {
+	for (unsigned level = FIRST_KEPT; level <= CORE_LEVEL_RELEASED; level++) {
 		char path[4096];
 		size_t len;
 		FILE *file;
