@@ -97,10 +97,17 @@ int qrm_share_make(const struct qrm_name *name, const char *folder, bool local_t
 {
 	CL_CLEANUP_CLOSE int fd = -1;
 	char path[QRM_PATH_MAX];
+	const char *problem;
 	int rc = local_too ? 0 : shared_check(folder, error, cap_bytes);
 
 	if (rc < 0)
 		return rc;
+	rc = qrm_mount_check(QRM_MOUNTS, folder, &problem);
+	if (rc < 0 || problem) {
+		snprintf(error, cap_bytes, "%s: %s%s", folder, problem ? problem : "cannot check the mount options: ",
+			 problem ? "" : strerror(-rc));
+		return problem ? -EINVAL : rc;
+	}
 	qrm_share_path(name, folder, path);
 	fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_DIRECT | O_DSYNC | O_CLOEXEC, 0600);
 	if (fd < 0 && errno == EINVAL) {
@@ -238,14 +245,22 @@ int qrm_disk_copy_get(const struct qrm_name *name, const char *device, bool olde
 /* The name of a device may have become another LUN's: what is not this witness is not written to. */
 static int slot_write(int fd, const struct qrm_name *name, uint8_t node, const struct qrm_slot *mine, uint8_t *block)
 {
-	int rc = read_all(fd, block, QRM_BLOCK);
+	int rc = read_all(fd, block, qrm_slot_offset(node, QRM_COPIES - 1) + QRM_BLOCK);
+	bool both;
 
 	if (rc == 0)
 		rc = qrm_header_check(name, block);
 	if (rc < 0)
 		return rc;
+	/*
+	 * A write number was skipped, and a torn write would destroy the newest slot.  The other copy alone will not do
+	 * either: the skipped write may still arrive there.  So that copy is written first, and then this one.
+	 */
+	both = qrm_slot_replaces_newest(name, node, mine->counter, block);
 	qrm_slot_write(name, node, mine, block);
-	return write_all(fd, block, QRM_BLOCK, qrm_slot_offset(node, mine->counter));
+	if (both)
+		rc = write_all(fd, block, QRM_BLOCK, qrm_slot_offset(node, mine->counter + 1));
+	return rc < 0 ? rc : write_all(fd, block, QRM_BLOCK, qrm_slot_offset(node, mine->counter));
 }
 
 int qrm_exchange(const struct qrm_name *name, const char *path, uint8_t node, const struct qrm_slot *mine,

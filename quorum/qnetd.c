@@ -20,8 +20,9 @@
 #define HEAD_BYTES   6u
 
 enum message { PREINIT, PREINIT_REPLY, INIT = 3, INIT_REPLY, SERVER_ERROR, ECHO = 8, ECHO_REPLY, LIST, LIST_REPLY, VOTE = 14, VOTE_REPLY };
-enum option { NUMBER, CLUSTER, TLS, ERROR = 6, NODE_ID = 9, ALGORITHM = 11, HEARTBEAT, RING, NODE = 17, LIST_KIND, VERDICT, TIE = 21, OPTIONS };
+enum option { NUMBER, CLUSTER, TLS, ERROR = 6, NODE_ID = 9, ALGORITHM = 11, HEARTBEAT, RING, NODE = 17, LIST_KIND, VERDICT, TIE = 21, HEURISTICS, OPTIONS };
 enum { TLS_REQUIRED = 2, FFSPLIT = 1, TIE_LOWEST = 1, LIST_CONFIG = 0, LIST_MEMBERS = 2, VERDICT_YES = 1, ERROR_TWICE = 17 };
+enum { HEURISTICS_FAIL = 2 };
 enum { RING_ALL = 1, RING_CLAIM };
 
 void qrm_qnetd_end(struct qrm_qnetd *q, const char *error)
@@ -81,7 +82,7 @@ static void message_end(struct qrm_qnetd *q, struct cl_writer *w)
 }
 
 /* ring 0: the configuration.  The ring is the message's number, too. */
-static void list_send(struct qrm_qnetd *q, unsigned ring)
+static void list_send(struct qrm_qnetd *q, unsigned ring, bool low)
 {
 	struct cl_writer w;
 
@@ -89,6 +90,8 @@ static void list_send(struct qrm_qnetd *q, unsigned ring)
 	option_put(&w, LIST_KIND, ring ? LIST_MEMBERS : LIST_CONFIG, 1);
 	if (ring)
 		ring_put(&w, ring == RING_CLAIM ? q->node : 1, ring);
+	if (low)
+		option_put(&w, HEURISTICS, HEURISTICS_FAIL, 1);
 	for (unsigned id = 1; id <= NODES_NAMED; id++) {
 		if (ring == RING_CLAIM && id != q->node && id <= CL_NODES_MAX)
 			continue;
@@ -110,8 +113,8 @@ static void join(struct qrm_qnetd *q)
 	option_put(&w, TIE, (uint64_t)TIE_LOWEST << 32, 5);
 	ring_put(&w, 1, RING_ALL);
 	message_end(q, &w);
-	list_send(q, 0);
-	list_send(q, RING_ALL);
+	list_send(q, 0, false);
+	list_send(q, RING_ALL, false);
 }
 
 static void empty_send(struct qrm_qnetd *q, enum message message, uint64_t number)
@@ -133,12 +136,22 @@ void qrm_qnetd_begin(struct qrm_qnetd *q, const char *cluster, uint8_t node, uin
 	message_end(q, &w);
 }
 
-void qrm_qnetd_claim(struct qrm_qnetd *q)
+static void claim(struct qrm_qnetd *q, bool low)
 {
 	if (q->state != QRM_QNETD_OPEN)
 		return;
 	q->state = QRM_QNETD_CLAIMED;
-	list_send(q, RING_CLAIM);
+	list_send(q, RING_CLAIM, low);
+}
+
+void qrm_qnetd_claim(struct qrm_qnetd *q)
+{
+	claim(q, false);
+}
+
+void qrm_qnetd_claim_low(struct qrm_qnetd *q)
+{
+	claim(q, true);
 }
 
 /* ---- in ------------------------------------------------------------------------------------- */
@@ -166,6 +179,7 @@ static void message_take(struct qrm_qnetd *q, uint64_t message, struct cl_reader
 	if (cl_reader_done(r)) {
 		qrm_qnetd_end(q, "its answer is malformed");
 	} else if (values[ERROR] == ERROR_TWICE) {
+		q->duplicate = true;
 		qrm_qnetd_end(q, "it has a session with this node's id already");
 	} else if (values[ERROR] || message == SERVER_ERROR) {
 		qrm_qnetd_end(q, "it refuses the session; its own log says why");

@@ -29,6 +29,7 @@ struct qrm_qnetd {
 	enum qrm_qnetd_state state;
 	const char *error; /* static; NULL: none */
 	uint8_t node;
+	bool duplicate; /* ENDED, because qnetd has a session with this cluster name and node */
 	uint64_t heard_ms, echo_ms;
 	size_t in_bytes, out_bytes;
 	uint8_t in[QRM_QNETD_BUFFER];  /* received, and not yet a whole message */
@@ -39,6 +40,8 @@ struct qrm_qnetd {
 /* cluster: the same on all of its nodes, and no other cluster's; node: 1 to 16. */
 void qrm_qnetd_begin(struct qrm_qnetd *q, const char *cluster, uint8_t node, uint64_t now_ms);
 void qrm_qnetd_claim(struct qrm_qnetd *q);
+/* A claim with failed heuristics: it is granted only if no ordinary claim competes with it. */
+void qrm_qnetd_claim_low(struct qrm_qnetd *q);
 /* Takes the whole messages from q->in, and keeps the session alive. */
 void qrm_qnetd_step(struct qrm_qnetd *q, uint64_t now_ms);
 void qrm_qnetd_end(struct qrm_qnetd *q, const char *error);

@@ -57,6 +57,11 @@ void qrm_slot_write(const struct qrm_name *name, uint8_t node, const struct qrm_
 uint64_t qrm_disk_key(const struct qrm_name *name, uint8_t node);
 /* Where the slot's next copy belongs. */
 size_t qrm_slot_offset(uint8_t node, uint64_t counter);
+/*
+ * True if write number counter would replace the only copy of the node's newest slot.  image holds at least the blocks up to
+ * the end of that slot.
+ */
+bool qrm_slot_replaces_newest(const struct qrm_name *name, uint8_t node, uint64_t counter, const void *image);
 /* The newest whole copy of each slot.  As qrm_header_check(), and -EBADMSG: both copies of a slot are damaged. */
 int qrm_image_read(const struct qrm_name *name, const void *image, size_t len_bytes,
 		   struct qrm_slot ret_slots[CL_NODES_MAX + 1]);
@@ -80,5 +85,10 @@ int qrm_disk_copy_get(const struct qrm_name *name, const char *device, bool olde
  */
 int qrm_exchange(const struct qrm_name *name, const char *path, uint8_t node, const struct qrm_slot *mine,
 		 struct qrm_slot ret_slots[CL_NODES_MAX + 1], char *error, size_t cap_bytes);
+
+/* ---- mount.c: may block, too ---- */
+#define QRM_MOUNTS "/proc/self/mounts"
+/* *ret_problem: static advice if the options of the directory's mount in table can delay a failover, else NULL.  0 or -errno. */
+int qrm_mount_check(const char *table, const char *directory, const char **ret_problem);
 
 #endif

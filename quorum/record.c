@@ -134,6 +134,21 @@ static int copy_read(const struct qrm_name *name, uint8_t node, const uint8_t *b
 	return 1;
 }
 
+static uint64_t counter_in(const struct qrm_name *name, uint8_t node, const uint8_t *block)
+{
+	struct qrm_slot slot;
+
+	return copy_read(name, node, block, &slot) > 0 ? slot.counter : 0;
+}
+
+bool qrm_slot_replaces_newest(const struct qrm_name *name, uint8_t node, uint64_t counter, const void *image)
+{
+	const uint8_t *bytes = image;
+
+	return counter_in(name, node, bytes + qrm_slot_offset(node, counter)) >
+	       counter_in(name, node, bytes + qrm_slot_offset(node, counter + 1));
+}
+
 int qrm_image_read(const struct qrm_name *name, const void *image, size_t len_bytes,
 		   struct qrm_slot ret_slots[CL_NODES_MAX + 1])
 {

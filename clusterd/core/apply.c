@@ -192,6 +192,9 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	case CORE_CMD_SESSION:
 		core_witness_session(st, cmd, ret_answer);
 		break;
+	case CORE_CMD_WITNESS_REACH:
+		core_witness_reach(st, cmd);
+		break;
 	case CORE_CMD_WATCHDOG:
 		core_watchdog_said(st, cmd);
 		break;

@@ -583,6 +583,11 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		if (c->r && cmd->session > CORE_SESSION_ENDED)
 			c->r->bad = true;
 		break;
+	case CORE_CMD_WITNESS_REACH:
+		code_node(c, &cmd->node, false);
+		code_u64(c, &cmd->generation);
+		CODE_STR(c, cmd->text);
+		break;
 	case CORE_CMD_WATCHDOG:
 		code_node(c, &cmd->node, false);
 		code_u32(c, &cmd->incarnation);

@@ -148,6 +148,7 @@ struct core_witness {
 	bool voter;
 	bool leaving; /* an operator removes it: it is gone when its vote is */
 	char place[CORE_CAUSE_MAX]; /* "/...": a folder on a share that is mounted there on every node; "qnetd:ADDRESS"; or a LUN's id */
+	core_nodes unreachable;	    /* nodes that have reported that they cannot reach it; from CORE_LEVEL_R3 on */
 	/* qnetd only (replica/arbiter.c) */
 	core_nodes ready; /* these had a session before it got its vote */
 	uint8_t owner;	  /* the node whose claim was granted, as far as that one has said so */
@@ -340,7 +341,8 @@ enum core_command_kind {
 	CORE_CMD_PROCESSOR,	 /* node, cpu; from CORE_LEVEL_PROCESSORS on */
 	CORE_CMD_SESSION,	 /* node, session, generation: the witness's id; from CORE_LEVEL_QNETD on */
 	CORE_CMD_WATCHDOG,	 /* node, incarnation, volume name, generation: in its lockspace, or 0; from CORE_LEVEL_WATCHDOG on */
-	CORE_CMD_INTERNAL_LAST = CORE_CMD_WATCHDOG,
+	CORE_CMD_WITNESS_REACH,	 /* node, generation: the witness's id, text: why it is unreachable, or ""; from CORE_LEVEL_R3 on */
+	CORE_CMD_INTERNAL_LAST = CORE_CMD_WITNESS_REACH,
 };
 
 struct core_set {

@@ -157,6 +157,7 @@ void core_op_quorum_forced(struct core_state *st, const struct core_command *cmd
 /* The log has given it a vote, or withdrawn it. */
 void core_witness_vote(struct core_state *st, bool has);
 void core_witness_session(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);
+void core_witness_reach(struct core_state *st, const struct core_command *cmd);
 
 /* node/watchdog.c */
 void core_watchdog_said(struct core_state *st, const struct core_command *cmd);

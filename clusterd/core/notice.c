@@ -105,12 +105,15 @@ void core_notified(struct core_state *st, const struct core_command *cmd)
 
 void core_margin_reconcile(struct core_state *st)
 {
-	unsigned votes = st->witness.voter, here = votes;
 	core_nodes voters = core_voters(st);
-	bool thin, unasked = false;
+	/* Any member may be the one that is left, so the witness counts only if all of them reach it. */
+	bool witness_lost = st->witness.voter && (st->witness.unreachable & st->members);
+	unsigned votes = st->witness.voter, here = votes - witness_lost;
+	bool thin, unasked = witness_lost;
 
 	if (st->level < CORE_LEVEL_NOTICES)
 		return;
+	st->witness.unreachable &= core_nodes_in(st);
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
 		const struct core_node *n = &st->nodes[id];
 

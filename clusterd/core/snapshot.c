@@ -450,6 +450,8 @@ static void code_witness(struct coder *c, struct core_witness *w, uint32_t level
 		code_limit8(c, &w->owner, CL_NODES_MAX);
 		code_bool(c, &w->spent);
 	}
+	if (level >= CORE_LEVEL_R3)
+		code_u16(c, &w->unreachable);
 }
 
 static void code_power(struct coder *c, struct core_power *p)

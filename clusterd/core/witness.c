@@ -207,6 +207,21 @@ void core_witness_session(struct core_state *st, const struct core_command *cmd,
 	}
 }
 
+void core_witness_reach(struct core_state *st, const struct core_command *cmd)
+{
+	struct core_witness *w = &st->witness;
+	core_nodes bit = CORE_NODE_BIT(cmd->node);
+	bool unreachable = cmd->text[0];
+
+	if (st->level < CORE_LEVEL_R3 || !w->id || cmd->generation != w->id || !!(w->unreachable & bit) == unreachable)
+		return;
+	w->unreachable ^= bit;
+	st->told = cmd->text;
+	core_trace_add(st, CORE_OBJECT_CLUSTER, st->name, 1, 1,
+		       core_cause(unreachable ? CORE_WHY_WITNESS_UNREACHABLE : CORE_WHY_WITNESS_REACHABLE, cmd->node, 0, 0));
+	st->told = NULL;
+}
+
 void core_witness_vote(struct core_state *st, bool has)
 {
 	if (!st->witness.id)

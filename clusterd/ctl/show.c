@@ -334,6 +334,8 @@ static void rekey_print(const json_t *rekey)
 static void witness_print(const json_t *witness)
 {
 	const char *vote = ctl_text(witness, "vote"), *trouble = ctl_text(witness, "trouble");
+	const json_t *node;
+	size_t i;
 
 	if (!json_is_object(witness))
 		return;
@@ -346,6 +348,10 @@ static void witness_print(const json_t *witness)
 	       trouble[0] ? "NO ANSWER: " : "it answers this node", trouble,
 	       json_is_true(json_object_get(witness, "copied")) ? ", and has a copy of the configuration" : "",
 	       json_is_true(json_object_get(witness, "reserved")) ? "; it is reserved for the nodes" : "");
+	json_array_foreach(json_object_get(witness, "unreachable_from"), i, node)
+		printf("witness: UNREACHABLE from node %s\n", json_string_value(node));
+	if (ctl_text(witness, "mount_problem")[0])
+		printf("witness: WARNING: %s\n", ctl_text(witness, "mount_problem"));
 }
 
 static bool has_power_device(const json_t *devices, const char *node)

@@ -52,6 +52,7 @@ static void own_votes(const struct cd_host *host, struct cd_host_status *status)
 								       host->witness_error;
 	status->witness_copied = host->witness_copied && host->witness_copied >= r->log.commit.seq;
 	status->witness_guarded = host->witness_guarded;
+	status->witness_mount = host->witness_mount;
 	status->witness_misses = log_witness_misses(&r->log);
 }
 
@@ -237,10 +238,12 @@ void cd_host_command(struct cd *cd, const struct core_command *cmd, unsigned tim
 		answer(cd, arg, rc, NULL);
 }
 
-int cd_host_force(struct cd *cd)
+int cd_host_force(struct cd *cd, core_nodes heartbeats)
 {
-	int rc = replica_force(cd->host->replica, cd_now_ms());
+	int rc;
 
+	replica_heartbeats(cd->host->replica, heartbeats);
+	rc = replica_force(cd->host->replica, cd_now_ms());
 	cd_host_notify(cd);
 	return rc;
 }

@@ -55,8 +55,8 @@ const struct core_state *cd_state(const struct cd *cd);
 void cd_host_command(struct cd *cd, const struct core_command *cmd, unsigned timeout_ms,
 		     void (*answer)(struct cd *cd, void *arg, int err, const struct core_answer *answer),
 		     void *arg);
-/* Opens the log without a majority (replica_force()). 0 or -errno. */
-int cd_host_force(struct cd *cd);
+/* Opens the log without a majority (replica_force()). heartbeats: see replica_heartbeats().  0 or -errno. */
+int cd_host_force(struct cd *cd, core_nodes heartbeats);
 /* What the rooms above have found out; replica.h says more of each. */
 void cd_host_result(struct cd *cd, const struct core_result *result);
 void cd_host_hello(struct cd *cd, const struct replica_inventory *here);
@@ -95,6 +95,7 @@ struct cd_host_status {
 	bool witness_copied;	   /* it has a copy of all that this node has committed */
 	bool witness_guarded;	   /* its LUN is reserved: only nodes can write there */
 	const char *witness_error; /* why this node does not reach it, borrowed; "" or NULL: it does */
+	const char *witness_mount; /* what is wrong with the mount options of its share, static; NULL: nothing is known */
 	uint8_t witness_misses;	   /* the node whose newer entries the witness knows of; 0: none */
 	/* the log; 0 until member */
 	enum log_state log_state;
@@ -106,6 +107,10 @@ struct cd_host_status {
 	struct cd_store_counts stored;
 };
 struct cd_host_status cd_host_status(const struct cd *cd);
+
+/* ---- beacon.c ---- */
+/* Worker; takes up to some seconds.  True if qnetd at address says that a node of this cluster runs it with a quorum. */
+bool cd_beacon_probe(const char *address, const uint8_t cluster[CL_UUID_BYTES]);
 
 /* ---- events.c ---- */
 /* Something that happened on this node alone: `name` went from before to after. */

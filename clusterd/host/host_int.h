@@ -49,6 +49,14 @@ struct cd_witness_place {
 	char place[CORE_CAUSE_MAX];
 };
 
+/* beacon.c */
+struct cd_beacon {
+	struct qrm_qnetd session;
+	bool connected; /* fd is open */
+	int fd;
+	uint64_t retry_ms;
+};
+
 struct cd_host {
 	const struct cd_host_ops *ops;
 	struct cd_store *store;
@@ -76,8 +84,13 @@ struct cd_host {
 	struct cd_votes votes;
 
 	void (*witness_ask)(struct cd *cd, const struct replica_out *out); /* witness.c, which calls host.c */
-	struct cd_pool *witness_pool; /* of one thread */
-	unsigned witness_busy;	      /* ... and how much it has to do */
+	struct cd_pool *witness_pool; /* jobs are keyed by the witness's id */
+	uint64_t witness_id;	      /* of the witness that the fields below describe */
+	bool witness_qnetd;
+	unsigned witness_busy;	      /* its jobs that are queued or running ... */
+	uint64_t witness_busy_ms;     /* ... and when the running one started */
+	const char *witness_mount;    /* what is wrong with its mount options, static; NULL: nothing */
+	uint64_t witness_mount_ms;    /* when they are checked next */
 	uint64_t witness_op;	      /* what the log waits for; 0: nothing */
 	uint64_t witness_until_ms, witness_look_ms;
 	bool witness_seen; /* it was looked at */
@@ -91,6 +104,7 @@ struct cd_host {
 	struct qrm_qnetd qnetd;
 	enum qrm_qnetd_state qnetd_told; /* what the replica knows of it; ENDED: there is no session */
 	int qnetd_fd;
+	struct cd_beacon beacon;
 
 	struct cd_measure measure;
 	struct cd_ages ages;
@@ -139,6 +153,10 @@ int cd_membership_start(struct cd *cd);
 void cd_witness_ask(struct cd *cd, const struct replica_out *out);
 /* From the timer. */
 void cd_witness_keep(struct cd *cd);
+
+/* ---- beacon.c ---- */
+/* From the timer. */
+void cd_beacon_keep(struct cd *cd);
 
 /* ---- timing_warn.c ---- */
 /* Looks whether corosync's times fit the settings, and logs what does not. */

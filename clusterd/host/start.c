@@ -13,6 +13,7 @@
 #include "common/cl_log.h"
 
 #define NO_ROOM_MS 1000u
+#define WITNESS_THREADS 64u /* one for the witness; each dead share that was replaced keeps another */
 
 struct cd_host *cd_host_new(const struct cd_host_ops *ops)
 {
@@ -88,7 +89,7 @@ int cd_host_start(struct cd *cd, const struct core_command *genesis, char **ret_
 		return rc;
 	cd->host->witness_ask = cd_witness_ask;
 	if (!cd->host->witness_pool)
-		rc = cd_pool_new(cd->calls, 1, &cd->host->witness_pool);
+		rc = cd_pool_new(cd->calls, WITNESS_THREADS, &cd->host->witness_pool);
 	if (rc < 0)
 		return rc;
 	rc = cd_store_open(path, cd->self->uuid, cd->self->id, true, &cd->host->store, ret_error);
@@ -162,5 +163,6 @@ void cd_host_timer(struct cd *cd)
 	replica_timer(cd->host->replica, cd_now_ms(), (uint64_t)cd_wall_ms());
 	cd_host_notify(cd);
 	cd_witness_keep(cd);
+	cd_beacon_keep(cd);
 	cd_host_commands_expire(cd);
 }

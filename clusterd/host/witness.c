@@ -2,7 +2,8 @@
 /*
  * Asks the witness for the log (log/witness.c).  A share may answer after minutes, or never: a thread of its own asks, one
  * question at a time, and the log is told that there was no answer when it has waited long enough.  What that thread then
- * still does is harmless: it writes nothing but this node's own slot, and in order.
+ * still does is harmless: it writes nothing but this node's own slot, and in order.  Each witness has its own
+ * queue, so a dead share does not block the one that replaces it.
  *
  * A session with qnetd never blocks, so the loop serves it: a clusterd that stands still loses it.
  */
@@ -21,6 +22,9 @@
 #define ANSWER_MS 3000u /* who holds the witness must be heard by it each 5 s (replica/beat.c) */
 #define LOOK_MS	  2000u /* a hold counts from when a slot was first seen, so this may add to it (replica/answered.c) */
 #define GUARD_MS  10000u
+#define MOUNT_MS  10000u
+
+#define NO_ANSWER "the witness does not answer"
 
 struct question {
 	struct cd_job job;
@@ -39,6 +43,8 @@ struct question {
 	uint64_t key; /* of this node on the witness's LUN; 0: that is not reserved */
 	bool guards;  /* see to the reservation, too */
 	bool guarded; /* ... and it is there */
+	bool checks_mount;
+	const char *mount_problem;
 	struct qrm_slot mine;
 	struct qrm_slot slots[CL_NODES_MAX + 1];
 	int rc;
@@ -130,6 +136,8 @@ static void run(struct cd_job *job)
 	}
 	qrm_share_path(&q->at.name, q->at.place, path);
 	q->rc = exchange(q, path);
+	if (q->checks_mount)
+		q->checks_mount = q->rc == 0 && qrm_mount_check(QRM_MOUNTS, q->at.place, &q->mount_problem) == 0;
 }
 
 /* How it is with the witness, from here: said when it changes. */
@@ -139,6 +147,7 @@ static void look_note(struct cd *cd, const char *error)
 	bool was_well = !host->witness_error[0];
 
 	host->witness_look_ms = cd_now_ms() + LOOK_MS;
+	replica_witness_reach(host->replica, cd_now_ms(), error);
 	if (host->witness_seen && was_well == !error[0]) {
 		snprintf(host->witness_error, sizeof(host->witness_error), "%s", error);
 		return;
@@ -147,6 +156,16 @@ static void look_note(struct cd *cd, const char *error)
 		      error[0] ? "no witness" : "witness", error[0] ? error : "the witness answers");
 	host->witness_seen = true;
 	snprintf(host->witness_error, sizeof(host->witness_error), "%s", error);
+}
+
+static void mount_note(struct cd *cd, const char *problem)
+{
+	struct cd_host *host = cd->host;
+
+	host->witness_mount_ms = cd_now_ms() + MOUNT_MS;
+	if (problem && problem != host->witness_mount)
+		cd_host_event(cd, "local", cd->self->name, "witness", "witness", problem);
+	host->witness_mount = problem;
 }
 
 static void slots_convert(const struct qrm_slot *slots, struct log_slot out[CL_NODES_MAX + 1])
@@ -188,14 +207,23 @@ static void done(struct cd_job *job)
 	struct question *q = (struct question *)job;
 	struct log_slot slots[CL_NODES_MAX + 1];
 	struct cd *cd = q->cd;
+	bool late = cd_now_ms() - cd->host->witness_busy_ms >= ANSWER_MS;
 
+	if (q->at.name.id != cd->host->witness_id) {
+		free(q->copy);
+		free(q);
+		return;
+	}
 	cd->host->witness_busy--;
+	cd->host->witness_busy_ms = cd_now_ms();
 	if (q->takes) {
 		copy_done(cd, q);
 		return;
 	}
 	if (q->at.name.id == cd_state(cd)->witness.id)
-		look_note(cd, q->rc < 0 ? q->error : "");
+		look_note(cd, q->rc < 0 ? q->error : late ? NO_ANSWER : "");
+	if (q->checks_mount)
+		mount_note(cd, q->mount_problem);
 	if (q->rc == 0 && q->leaves)
 		cd->host->witness_copied = q->seq;
 	if (q->rc == 0)
@@ -227,7 +255,7 @@ static void ask(struct cd *cd, const struct log_out *out)
 
 	if (!q)
 		abort();
-	*q = (struct question){ .job = { .run = run, .done = done }, .cd = cd, .node = (uint8_t)cd->self->id };
+	*q = (struct question){ .job = { .run = run, .done = done, .key = w->id }, .cd = cd, .node = (uint8_t)cd->self->id };
 	if (out) {
 		q->op = out->op;
 		q->leaves = out->copy;
@@ -259,7 +287,9 @@ static void ask(struct cd *cd, const struct log_out *out)
 			.hash = slot->mark.hash,
 		};
 	}
-	cd->host->witness_busy++;
+	q->checks_mount = w->place[0] == '/' && cd_now_ms() >= cd->host->witness_mount_ms;
+	if (!cd->host->witness_busy++)
+		cd->host->witness_busy_ms = cd_now_ms();
 	cd_pool_submit(cd->host->witness_pool, &q->job);
 }
 
@@ -270,6 +300,10 @@ static void qnetd_ask(struct cd *cd, enum replica_arbiter_op op)
 
 	if (op == REPLICA_ARBITER_CLAIM) {
 		qrm_qnetd_claim(&host->qnetd);
+		return;
+	}
+	if (op == REPLICA_ARBITER_CLAIM_LOW) {
+		qrm_qnetd_claim_low(&host->qnetd);
 		return;
 	}
 	if (host->qnetd_told != QRM_QNETD_ENDED && host->qnetd_fd >= 0)
@@ -312,22 +346,6 @@ static void qnetd_serve(struct cd *cd)
 	cd_host_notify(cd);
 }
 
-/* From the replica's sink: only queues. */
-void cd_witness_ask(struct cd *cd, const struct replica_out *out)
-{
-	struct cd_host *host = cd->host;
-
-	if (out->kind == REPLICA_ARBITER) {
-		qnetd_ask(cd, out->arbiter);
-		return;
-	}
-	host->witness_op = out->log->op;
-	host->witness_until_ms = cd_now_ms() + ANSWER_MS;
-	/* One may be our own look; more than that, and the thread hangs: no answer, then. */
-	if (host->witness_busy < 2)
-		ask(cd, out->log);
-}
-
 /* Who wipes the header takes all keys along, also those of nodes that are away.  The others may have registered since. */
 static void disk_remove(const struct question *q)
 {
@@ -355,7 +373,7 @@ static void remove_done(struct cd_job *job)
 	free(job);
 }
 
-/* The cluster has none any more: what lies on the share is nobody's.  Each node tries. */
+/* It is the cluster's witness no more: what lies on the share is nobody's.  Each node tries. */
 static void removed(struct cd *cd)
 {
 	struct cd_host *host = cd->host;
@@ -363,7 +381,7 @@ static void removed(struct cd *cd)
 
 	if (!q)
 		abort();
-	q->job = (struct cd_job){ .run = remove_run, .done = remove_done };
+	q->job = (struct cd_job){ .run = remove_run, .done = remove_done, .key = host->witness_place.name.id };
 	q->at = host->witness_place;
 	q->key = key_of(cd, &q->at);
 	memcpy(q->device, host->witness_device, sizeof(q->device));
@@ -372,27 +390,65 @@ static void removed(struct cd *cd)
 	cd_pool_submit(host->witness_pool, &q->job);
 }
 
+/* The witness may have been removed, or replaced, since the last call. */
+static void follow(struct cd *cd)
+{
+	const struct core_witness *w = &cd_state(cd)->witness;
+	struct cd_host *host = cd->host;
+	bool renewed = host->witness_qnetd && core_witness_kind(w) == CORE_WITNESS_QNETD;
+
+	if (w->id == host->witness_id)
+		return;
+	host->witness_id = w->id;
+	host->witness_qnetd = core_witness_kind(w) == CORE_WITNESS_QNETD;
+	if (renewed)
+		return;
+	if (host->witness_place.name.id)
+		removed(cd);
+	host->witness_seen = host->witness_guarded = false;
+	host->witness_busy = 0;
+	host->witness_op = host->witness_copied = 0;
+	host->witness_look_ms = host->witness_guard_ms = host->witness_mount_ms = 0;
+	host->witness_mount = NULL;
+	host->witness_error[0] = '\0';
+}
+
+/* From the replica's sink: only queues. */
+void cd_witness_ask(struct cd *cd, const struct replica_out *out)
+{
+	struct cd_host *host = cd->host;
+
+	if (out->kind == REPLICA_ARBITER) {
+		qnetd_ask(cd, out->arbiter);
+		return;
+	}
+	follow(cd);
+	host->witness_op = out->log->op;
+	host->witness_until_ms = cd_now_ms() + ANSWER_MS;
+	/* One may be our own look; more than that, and the thread hangs: no answer, then. */
+	if (host->witness_busy < 2)
+		ask(cd, out->log);
+}
+
 void cd_witness_keep(struct cd *cd)
 {
 	struct cd_host *host = cd->host;
-	uint64_t now = cd_now_ms(), op = host->witness_op;
+	uint64_t now = cd_now_ms(), op;
 
-	if (!cd_state(cd)->witness.id) {
-		if (host->witness_place.name.id)
-			removed(cd);
-		host->witness_seen = host->witness_guarded = false;
-		host->witness_guard_ms = 0;
-		host->witness_error[0] = '\0';
+	follow(cd);
+	if (!host->witness_id)
 		return;
-	}
-	if (core_witness_kind(&cd_state(cd)->witness) == CORE_WITNESS_QNETD) {
+	if (host->witness_qnetd) {
 		qnetd_serve(cd);
 		return;
 	}
+	op = host->witness_op;
 	if (op && now >= host->witness_until_ms) {
 		host->witness_op = 0;
-		look_note(cd, "the witness does not answer");
+		look_note(cd, NO_ANSWER);
 		answer(cd, op, NULL);
+	} else if (host->witness_busy && now >= host->witness_busy_ms + ANSWER_MS) {
+		look_note(cd, NO_ANSWER);
 	}
 	/* Only one node asks it for the log: the others want to know whether they could, and when it was written. */
 	if (!host->witness_busy && !host->witness_op && now >= host->witness_look_ms)

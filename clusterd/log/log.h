@@ -189,6 +189,8 @@ struct log_witness {
 	uint64_t checked; /* epoch for which it is sure that both are one */
 	bool room;     /* for copies of the log */
 	bool needed;   /* the caller's word: without its answers this node is not sure to be heard */
+	bool announces; /* write the own slot each second, so that missing nodes see that the cluster runs here */
+	bool yields;	/* leave the witness to another node for now */
 	uint64_t op;   /* last one asked */
 	bool busy;     /* ... and not answered */
 	bool written;  /* ... with mine */
@@ -218,6 +220,8 @@ struct log {
 	enum log_state state;
 	bool halted;	   /* our committed history is not the cluster's: take no further part */
 	bool forcing;	   /* the next epoch is opened without a majority: log_force() */
+	bool force_cancelled;	/* the last log_force() ended without an epoch of its own */
+	uint64_t force_counter; /* own SYNCs after this one belong to log_force() */
 	bool given_up;	   /* a quorum was forced without what we have committed: it is replaced as a whole */
 	bool away;	   /* no epoch was open here since the start, or since away_ms: others may have gone on */
 	uint64_t away_ms;
@@ -344,6 +348,8 @@ void log_votes_own(struct log *log, bool own);
  * known.  room: for copies of the log.  needed: ask it each second whether it is still this node's.
  */
 void log_witness_use(struct log *log, uint64_t id, uint64_t voter_id, bool room, bool needed);
+/* Sets the fields of these names in struct log_witness; call it after log_witness_use(). */
+void log_witness_policy(struct log *log, bool announces, bool yields);
 /*
  * Answer to LOG_OUT_WITNESS: slots[id] of all nodes, read after the own one was durable.  NULL: it did not answer, and the
  * slot may have been written or not.
@@ -363,6 +369,8 @@ void log_witness_copy(struct log *log, uint64_t now_ms, uint64_t op, const void 
  * -ENODATA: this node has no log.
  */
 int log_force(struct log *log, uint64_t now_ms);
+/* Cancels a log_force() that has not decided its epoch yet.  A new configuration or another node's epoch does so, too. */
+void log_force_cancel(struct log *log);
 
 /* ---- questions ------------------------------------------------------------------------------ */
 

@@ -91,6 +91,8 @@ void log_config(struct log *log, uint64_t now_ms, log_nodes members, bool quorat
 	if (log->halted)
 		return;
 	if (changed) {
+		if (!LOG_MUTANT(461))
+			log_force_cancel(log);
 		epoch_leave(log, log_has_majority(log, log_witness_hoped(log, members)) || !log->voters ?
 					 LOG_STATE_SYNC :
 					 LOG_STATE_DOWN);
@@ -213,6 +215,7 @@ static void decide(struct log *log)
 	struct log_message msg = { .type = LOG_MSG_EPOCH, .epoch = log->sync_epoch };
 	const struct log_peer *best = NULL;
 	log_nodes yes = 0, refused = 0, answered = 0;
+	bool forcing = log->forcing && log->sync_counter > log->force_counter;
 	uint8_t id;
 
 	for (id = 1; id <= CL_NODES_MAX; id++) {
@@ -249,19 +252,19 @@ static void decide(struct log *log)
 	}
 	if (best && witness_votes(log, best))
 		yes |= LOG_NODE_BIT(LOG_WITNESS);
-	if (!best || !best->last.seq || !(log_nodes_majority(best->voters, yes) || log->forcing))
+	if (!best || !best->last.seq || !(log_nodes_majority(best->voters, yes) || forcing))
 		return;
 	if (answered != log->members && log->now_ms - log->sync_since_ms < STRAGGLER_MS)
 		return;
 	/* While we were away an operator may have forced a quorum without us.  Whose votes rest cannot say so. */
-	if (!log->forcing && !LOG_MUTANT(119) && (log_witness_unseen(log) || log_witness_forced(log, &best->last)))
+	if (!forcing && !LOG_MUTANT(119) && (log_witness_unseen(log) || log_witness_forced(log, &best->last)))
 		return;
 	log->sync_decided = true;
 	msg.instance = log->sync_instance;
 	msg.counter = log->sync_counter;
 	msg.mark = best->last;
 	msg.voters = best->voters;
-	if (log->forcing) {
+	if (forcing) {
 		msg.type = LOG_MSG_FORCE;
 		msg.voters = LOG_NODE_BIT(log->self);
 		log->forcing = false;
@@ -279,8 +282,16 @@ int log_force(struct log *log, uint64_t now_ms)
 	if ((log_has_majority(log, log->members) && !log_witness_forced(log, &log->last)) || log_witness_ours(log))
 		return -EALREADY;
 	log->forcing = true;
+	log->force_cancelled = false;
+	log->force_counter = log->counter;
 	log_sync_start(log);
 	return 0;
+}
+
+void log_force_cancel(struct log *log)
+{
+	log->force_cancelled |= log->forcing;
+	log->forcing = false;
 }
 
 void log_sync_look(struct log *log)
@@ -358,6 +369,7 @@ void log_on_epoch(struct log *log, const struct log_message *msg)
 		log_sync_start(log);
 		return;
 	}
+	log_force_cancel(log);
 	log->state = LOG_STATE_OPENING;
 	log->progress_ms = log->now_ms;
 	log->epoch = msg->epoch;

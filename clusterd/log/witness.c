@@ -320,7 +320,7 @@ void log_witness_step(struct log *log)
 		log->waiting_ms = 0;
 	else if (!log->waiting_ms)
 		log->waiting_ms = log->now_ms;
-	if (!w->id || w->busy || !acting(log) || !is_current(log) || log->now_ms < w->next_ms ||
+	if (!w->id || w->busy || w->yields || !acting(log) || !is_current(log) || log->now_ms < w->next_ms ||
 	    (log->state == LOG_STATE_SYNC && (!log->sync_answered || log->sync_decided)))
 		return;
 	if (w->joined != epoch) {
@@ -331,6 +331,7 @@ void log_witness_step(struct log *log)
 		return;
 	}
 	due = mark_due(log, &slot.mark);
+	due |= w->announces && log->now_ms - w->asked_ms >= RENEW_MS;
 	if (due || copy_due(log) || (leaned_on(log) && (log->now_ms - w->asked_ms >= RENEW_MS ||
 				       (log->state == LOG_STATE_OPEN && !w->opened))))
 		ask(log, &slot);
@@ -407,4 +408,10 @@ void log_witness_use(struct log *log, uint64_t id, uint64_t voter_id, bool room,
 	w->voter_id = voter_id;
 	w->room = room;
 	w->needed = needed;
+}
+
+void log_witness_policy(struct log *log, bool announces, bool yields)
+{
+	log->witness.announces = announces;
+	log->witness.yields = yields;
 }

@@ -83,6 +83,8 @@ static const struct {
 	ROW(DISARMED, WARNING, ONCE),
 	ROW(ARMED, INFO, ONCE),
 	ROW(MARGIN_BACK, INFO, ONCE),
+	ROW(WITNESS_UNREACHABLE, WARNING, ONCE),
+	ROW(WITNESS_REACHABLE, INFO, ONCE),
 };
 
 static int row_of(const json_t *event)

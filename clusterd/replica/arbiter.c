@@ -70,7 +70,7 @@ static void claim(struct replica *r)
 	if (r->arbiter.state != REPLICA_ARBITER_ARMED || !r->st.witness.voter)
 		return;
 	r->arbiter.state = REPLICA_ARBITER_CLAIMED;
-	ask(r, REPLICA_ARBITER_CLAIM);
+	ask(r, replica_storage_lost(r) && !CORE_MUTANT(465) ? REPLICA_ARBITER_CLAIM_LOW : REPLICA_ARBITER_CLAIM);
 }
 
 /* qnetd decides when each session has claimed or ended: so one node of a side claims, and the others close. */

@@ -189,6 +189,11 @@ uint64_t replica_beat_proof_ms(const struct replica *r)
 	return proof_of(r, LOG_WITNESS);
 }
 
+uint64_t replica_beat_nodes_proof_ms(const struct replica *r)
+{
+	return proof_of(r, CL_NODES_MAX);
+}
+
 bool replica_beat_needs_witness(const struct replica *r)
 {
 	return r->now_ms - proof_of(r, CL_NODES_MAX) >= PROOF_OLD_MS;

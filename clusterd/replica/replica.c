@@ -40,6 +40,7 @@ static void emit_answer(struct replica *r, uint64_t cookie, const struct core_an
 {
 	struct replica_out out = { .kind = REPLICA_ANSWER, .cookie = cookie, .answer = answer };
 
+	replica_force_end(r, cookie);
 	replica_emit(r, &out);
 }
 
@@ -350,6 +351,7 @@ static void witness_use(struct replica *r, bool needed)
 {
 	log_witness_use(&r->log, r->st.witness.id, witness_at_end(r), core_witness_kind(&r->st.witness) == CORE_WITNESS_DISK, needed);
 	replica_arbiter_step(r);
+	log_witness_policy(&r->log, replica_announces(r), replica_witness_yields(r));
 }
 
 /* After every event: whatever has become possible. */
@@ -362,6 +364,7 @@ static void step(struct replica *r)
 
 	if (!r->started)
 		return;
+	replica_force_step(r);
 	log_votes_own(&r->log, core_votes_own(&r->st));
 	witness_use(r, replica_beat_needs_witness(r));
 	cut = replica_is_cut(r);
@@ -388,6 +391,7 @@ static void step(struct replica *r)
 	replica_issues_forget(r);
 	replica_members_propose(r);
 	replica_arbiter_say(r);
+	replica_witness_reach_say(r);
 	replica_answered_say(r);
 	replica_ticks_propose(r);
 	replica_hello_propose(r);
@@ -517,9 +521,9 @@ int replica_force(struct replica *r, uint64_t now_ms)
 	int rc;
 
 	r->now_ms = now_ms;
-	if (r->st.level < CORE_LEVEL_WITNESS)
-		return -EOPNOTSUPP;
-	rc = log_force(&r->log, now_ms);
+	rc = replica_force_check(r);
+	if (rc == 0)
+		rc = log_force(&r->log, now_ms);
 	step(r);
 	return rc;
 }
@@ -586,6 +590,9 @@ int replica_command(struct replica *r, uint64_t now_ms, uint64_t cookie,
 	for (i = 0; i < LOG_PENDING_MAX && !client; i++)
 		if (!r->clients[i].log_cookie)
 			client = &r->clients[i];
+	/* A forced quorum must not go unrecorded. */
+	if (cmd->kind == CORE_CMD_QUORUM_FORCED && (!client || r->log.pending_count >= LOG_PENDING_MAX))
+		log_force_cancel(&r->log);
 	if (!client)
 		return -EAGAIN;
 	memcpy(&r->scratch, cmd, offsetof(struct core_command, report));
@@ -601,6 +608,8 @@ int replica_command(struct replica *r, uint64_t now_ms, uint64_t cookie,
 		return err;
 	}
 	r->next_cookie++;
+	if (cmd->kind == CORE_CMD_QUORUM_FORCED)
+		r->force_cookie = cookie;
 	return 0;
 }
 
@@ -608,6 +617,7 @@ void replica_withdraw(struct replica *r, uint64_t cookie)
 {
 	uint16_t i;
 
+	replica_force_end(r, cookie);
 	for (i = 0; i < LOG_PENDING_MAX; i++) {
 		if (!r->clients[i].log_cookie || r->clients[i].cookie != cookie)
 			continue;

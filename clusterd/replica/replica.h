@@ -27,7 +27,12 @@ enum replica_out_kind {
 };
 
 /* After CLOSE nothing more is told of that session. */
-enum replica_arbiter_op { REPLICA_ARBITER_CONNECT = 1, REPLICA_ARBITER_CLAIM, REPLICA_ARBITER_CLOSE };
+enum replica_arbiter_op {
+	REPLICA_ARBITER_CONNECT = 1,
+	REPLICA_ARBITER_CLAIM,
+	REPLICA_ARBITER_CLOSE,
+	REPLICA_ARBITER_CLAIM_LOW, /* a claim that loses against every ordinary one */
+};
 
 /* arbiter.c */
 enum replica_arbiter_state {
@@ -45,6 +50,19 @@ struct replica_arbiter {
 	uint64_t id; /* of the witness; 0: it is no qnetd */
 	uint64_t cookie, open_ms;
 	struct log_slot slot; /* OWNER: all that the witness knows */
+};
+
+/* witness_watch.c */
+struct replica_witness_watch {
+	uint64_t id; /* of the witness that the other fields describe */
+	bool qnetd;
+	bool probed;		    /* the daemon has tried to reach it */
+	bool led;		    /* this node led the last epoch, in which the nodes were a majority */
+	char error[CORE_CAUSE_MAX]; /* "": it is reachable */
+	uint64_t failing_since_ms, reported_ms;
+	uint64_t first_read_ms, last_read_ms;
+	uint64_t counters[CL_NODES_MAX + 1];   /* of the slots, as read last */
+	uint64_t written_ms[CL_NODES_MAX + 1]; /* when a read last showed a new counter; 0: never */
 };
 
 enum replica_task_kind {
@@ -178,6 +196,11 @@ struct replica {
 	uint64_t witness_heard[CL_NODES_MAX + 1]; /* heard, when the witness was asked last */
 
 	struct replica_arbiter arbiter;
+	struct replica_witness_watch witness_watch;
+
+	/* force.c */
+	core_nodes heartbeats; /* nodes whose disk heartbeat advances */
+	uint64_t force_cookie; /* the client's, of the CORE_CMD_QUORUM_FORCED that is pending; 0: none is */
 
 	/* answered.c */
 	uint64_t had_ms[CL_NODES_MAX + 1]; /* when each one's last beat came */
@@ -238,8 +261,18 @@ void replica_config(struct replica *r, uint64_t now_ms, core_nodes members, core
 int replica_message(struct replica *r, uint64_t now_ms, uint8_t node, const void *data,
 		    size_t len_bytes);
 void replica_durable(struct replica *r, uint64_t now_ms, uint64_t op);
-/* log_force(); then propose CORE_CMD_QUORUM_FORCED.  Also -EOPNOTSUPP: the functional level is too low. */
+/*
+ * log_force(); then propose CORE_CMD_QUORUM_FORCED.  Withdrawing that command cancels the request.  Also -EOPNOTSUPP: the
+ * functional level is too low; -ENOTCONN: no corosync; -EINPROGRESS: a request is pending; -EADDRINUSE: a missing node writes
+ * its disk heartbeat; -EAGAIN: the witness has not been observed for long enough.
+ */
 int replica_force(struct replica *r, uint64_t now_ms);
+/* The nodes whose disk heartbeat advances on some LUN.  Call it before replica_force(). */
+void replica_heartbeats(struct replica *r, core_nodes nodes);
+/* The result of the latest attempt to reach the cluster's witness; "": it answered in time. */
+void replica_witness_reach(struct replica *r, uint64_t now_ms, const char *error);
+/* This node leads a cluster with a missing node, and is to show that on the witness. */
+bool replica_announces(const struct replica *r);
 /* The witness has answered (log_witness_answer()). */
 void replica_witness(struct replica *r, uint64_t now_ms, uint64_t op, const struct log_slot *slots);
 /* The slots of that witness were read without the log asking.  Do so every few seconds: it shortens a lost node's hold. */

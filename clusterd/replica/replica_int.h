@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Private to the files of the replica.
- * One object over several files: answered.c arbiter.c beat.c by_keys.c hello.c issue.c own_vms.c replica.c report.c upkeep.c.
+ * One object over several files: answered.c arbiter.c beat.c by_keys.c force.c hello.c issue.c own_vms.c replica.c report.c upkeep.c witness_watch.c.
  */
 #ifndef CLUSTERD_CORE_REPLICA_INT_H
 #define CLUSTERD_CORE_REPLICA_INT_H
@@ -25,6 +25,22 @@ void replica_arbiter_say(struct replica *r);
 /* An own proposal is resolved. */
 void replica_arbiter_said(struct replica *r, uint64_t cookie, bool accepted);
 void replica_arbiter_take(struct replica *r, enum core_session session);
+
+/* force.c: `quorum force` */
+/* 0, or an error of replica_force(). */
+int replica_force_check(const struct replica *r);
+void replica_force_step(struct replica *r);
+/* The client's command with this cookie was answered or withdrawn. */
+void replica_force_end(struct replica *r, uint64_t cookie);
+
+/* witness_watch.c: the witness as every node observes it */
+void replica_witness_reach_say(struct replica *r);
+void replica_witness_slots_note(struct replica *r, uint64_t now_ms, uint64_t id, const struct log_slot *slots);
+/* 0: no missing node is seen to write its slot; -EBUSY: one is; -EAGAIN: too early to tell. */
+int replica_witness_idle(const struct replica *r);
+bool replica_witness_yields(struct replica *r);
+/* None of the LUNs on which this node is registered answers. */
+bool replica_storage_lost(const struct replica *r);
 
 /* upkeep.c: members, votes and time, where this node is the lowest that speaks */
 void replica_members_propose(struct replica *r);
@@ -96,6 +112,8 @@ core_nodes replica_beat_present(const struct replica *r);
 uint64_t replica_beat_proof_ms(const struct replica *r);
 /* The witness was asked, and was ours: it has heard what we had heard when it was asked. */
 void replica_beat_witness(struct replica *r, const uint64_t heard[CL_NODES_MAX + 1]);
+/* As replica_beat_proof_ms(), without the witness. */
+uint64_t replica_beat_nodes_proof_ms(const struct replica *r);
 /* True if the nodes' answers alone are no fresh proof. */
 bool replica_beat_needs_witness(const struct replica *r);
 

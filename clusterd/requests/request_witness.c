@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `quorum-force`; and `witness-set`: a worker makes the witness, then the cluster is told of it (docs/decisions/witness.md). */
+/* `witness-set`: a worker makes the witness, then the cluster is told of it (docs/decisions/witness.md). */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -9,6 +9,7 @@
 
 #include "clusterd/requests/request.h"
 #include "clusterd/system/clock.h"
+#include "clusterd/system/errand.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
@@ -18,6 +19,7 @@
 #include "quorum/quorum.h"
 
 #define QNETD_TRY_MS 15000u
+#define SHARE_TRY_MS 20000u
 
 struct witness_set {
 	struct cd_job job;
@@ -75,6 +77,52 @@ static void qnetd_try(struct witness_set *set)
 	}
 }
 
+struct share_errand {
+	struct cd_errand errand;
+	struct witness_set set; /* a copy: the errand may outlive the request */
+};
+
+static void share_run(struct cd_errand *errand)
+{
+	struct witness_set *set = &((struct share_errand *)errand)->set;
+
+	if (on_volume(set->place)) {
+		set->rc = -EINVAL;
+		snprintf(set->error, sizeof(set->error),
+			 "%s: this is on a volume of the cluster; a witness must be where no node of it is needed", set->place);
+	} else {
+		set->rc = qrm_share_make(&set->name, set->place, false, set->error, sizeof(set->error));
+	}
+}
+
+/* The request has failed by now, so a file that was created late is nobody's. */
+static void share_abandoned(struct cd_errand *errand)
+{
+	struct witness_set *set = &((struct share_errand *)errand)->set;
+
+	if (set->rc == 0)
+		qrm_share_remove(&set->name, set->place);
+	free(errand);
+}
+
+static void share_make(struct witness_set *set)
+{
+	struct share_errand *share = malloc(sizeof(*share));
+	struct cd_errand *errand = (struct cd_errand *)share;
+
+	if (!share)
+		abort();
+	set->rc = -EHOSTDOWN;
+	snprintf(set->error, sizeof(set->error), "%s: the share does not answer; nothing was changed", set->place);
+	*share = (struct share_errand){ { share_run, share_abandoned }, *set };
+	cd_errands_run(&errand, 1, SHARE_TRY_MS);
+	if (!errand)
+		return;
+	set->rc = share->set.rc;
+	memcpy(set->error, share->set.error, sizeof(set->error));
+	free(share);
+}
+
 static void run(struct cd_job *job)
 {
 	struct witness_set *set = (struct witness_set *)job;
@@ -83,12 +131,8 @@ static void run(struct cd_job *job)
 		qnetd_try(set);
 	} else if (set->place[0] != '/') {
 		disk_make(set);
-	} else if (on_volume(set->place)) {
-		set->rc = -EINVAL;
-		snprintf(set->error, sizeof(set->error),
-			 "%s: this is on a volume of the cluster; a witness must be where no node of it is needed", set->place);
 	} else {
-		set->rc = qrm_share_make(&set->name, set->place, false, set->error, sizeof(set->error));
+		share_make(set);
 	}
 }
 
@@ -191,38 +235,4 @@ void cd_request_witness_set(struct cd *cd, struct cd_ipc_call *call, const json_
 	set->name.id |= 1;
 	snprintf(set->place, sizeof(set->place), "%s", place);
 	cd_pool_submit(cd->work, &set->job);
-}
-
-/* ---- without a majority --------------------------------------------------------------------- */
-
-static void forced_answer(struct cd *cd, void *arg, int err, const struct core_answer *answer)
-{
-	cd_request_answer(cd, arg, err, answer);
-}
-
-/* The name is the operator's proof that they know which cluster they stand before. */
-void cd_request_quorum_force(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
-{
-	const char *cluster = cd_field_text(request, "cluster"), *who = cd_field_text(request, "who");
-	struct core_command *cmd;
-	int rc;
-
-	if (strcmp(cluster, cd->self->cluster) != 0) {
-		cd_ipc_reply_error(call, EINVAL, "'%.63s' is not the name of this cluster; nothing was changed", cluster);
-		return;
-	}
-	rc = cd_host_force(cd);
-	if (rc < 0) {
-		cd_ipc_reply_error(call, -rc,
-				   rc == -EALREADY   ? "there is a quorum here; nothing was changed" :
-				   rc == -EBUSY	     ? "another node has the witness, and the cluster goes on there; nothing was changed" :
-				   rc == -EOPNOTSUPP ? "this needs functional level 4; nothing was changed" :
-						       "this node has no state of the cluster to go on with; nothing was changed");
-		return;
-	}
-	cmd = cd_request_command(CORE_CMD_QUORUM_FORCED);
-	cmd->node = (uint8_t)cd->self->id;
-	snprintf(cmd->text, sizeof(cmd->text), "%s", who[0] ? who : "root");
-	cd_host_command(cd, cmd, 0, forced_answer, call);
-	free(cmd);
 }

@@ -302,9 +302,11 @@ static json_t *view_witness(const struct core_state *st, const struct cd_host_st
 
 	if (!w->id)
 		return json_null();
-	return json_pack("{s:s s:s s:s s:b s:b s:b s:s}", "kind", kinds[core_witness_kind(w)], "place", core_witness_place(w), "vote",
+	return json_pack("{s:s s:s s:s s:b s:b s:b s:s s:b s:o s:s?}", "kind", kinds[core_witness_kind(w)], "place", core_witness_place(w), "vote",
 			 w->leaving ? "leaving" : here->witness_votes ? "yes" : "no", "here", here->witness_here, "copied",
-			 here->witness_copied, "reserved", here->witness_guarded, "trouble", here->witness_error);
+			 here->witness_copied, "reserved", here->witness_guarded, "trouble", here->witness_error,
+			 "lost", here->witness_error && here->witness_error[0], "unreachable_from",
+			 node_set(st, w->unreachable & st->members), "mount_problem", here->witness_mount);
 }
 
 static json_t *view_device(const struct core_state *st, const struct core_device *d)

@@ -286,6 +286,19 @@ uint16_t cd_heartbeats_serving(bool own)
 	return set;
 }
 
+uint16_t cd_heartbeats_alive(void)
+{
+	uint16_t set = 0;
+
+	pthread_mutex_lock(&lock);
+	for (struct cd_heartbeat *h = all; h; h = h->next)
+		for (unsigned id = 1; id <= CL_NODES_MAX; id++)
+			if (moves(&h->seen[id]))
+				set |= (uint16_t)(1u << (id - 1));
+	pthread_mutex_unlock(&lock);
+	return set;
+}
+
 enum word { WORD_NONE, WORD_AWAITED, WORD_GIVEN };
 
 /* How it is, and whether a mail is to be there. */

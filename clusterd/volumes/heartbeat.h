@@ -40,6 +40,8 @@ void cd_heartbeat_ended(uint64_t key);
  * on and say the same, bit id - 1.
  */
 uint16_t cd_heartbeats_serving(bool own);
+/* Any thread. The nodes whose heartbeat advances on some LUN, bit id - 1. */
+uint16_t cd_heartbeats_alive(void);
 
 /*
  * Worker. If node's heartbeat with that key goes on there: asks it to end its VMs, and waits for that for up to wait_ms, or until

@@ -15,6 +15,12 @@ export function concerns(s) {
   const add = (kind, what, why) => all.push({ kind, what, why });
 
   if (!s.quorate || s.missing) add("bad", "Quorum", s.missing || "this side has none: nothing can be decided");
+  if (s.witness) {
+    const cut = s.witness.unreachable_from || [];
+    if (cut.length) add("warn", "Witness", `unreachable from ${list(cut)}`);
+    if (s.witness.trouble && !cut.includes(s.node)) add("warn", "Witness", `unreachable from ${s.node}: ${s.witness.trouble}`);
+    if (s.witness.mount_problem) add("warn", "Witness", `on ${s.node}, ${s.witness.mount_problem}`);
+  }
   if (s.outside) add("bad", `Node ${s.node}`, s.outside.text);
   if (s.trouble) add("bad", `Node ${s.node}`, s.trouble);
   if (s.disarmed) add("warn", "Disarmed", `${s.disarmed.by} told the cluster to start, move and fence nothing`);

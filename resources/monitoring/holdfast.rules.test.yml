@@ -5,6 +5,31 @@ evaluation_interval: 30s
 tests:
   - interval: 30s
     input_series:
+      - { series: 'holdfast_witness_unreachable{instance="n1"}', values: "0x20" }
+      - { series: 'holdfast_witness_unreachable{instance="n2"}', values: "1x20" }
+      - { series: 'holdfast_votes_present{instance="n1"}', values: "3x20" }
+      - { series: 'holdfast_votes_present{instance="n2"}', values: "2x20" }
+      - { series: 'holdfast_votes_needed{instance="n1"}', values: "2x20" }
+      - { series: 'holdfast_votes_needed{instance="n2"}', values: "2x20" }
+      - { series: 'holdfast_votes_expected{instance="n1"}', values: "3x20" }
+      - { series: 'holdfast_votes_expected{instance="n2"}', values: "3x20" }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastWitnessUnreachable
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n2 }
+            exp_annotations:
+              summary: "n2 cannot reach the witness"
+              description: "That node cannot use the witness's vote when another node fails. `clusterctl quorum status` on it shows the error."
+      - eval_time: 6m
+        alertname: HoldfastQuorumAtRisk
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n2 }
+            exp_annotations:
+              summary: "n2 loses the quorum if one more vote fails"
+              description: "`clusterctl quorum status` on that node shows which vote is missing."
+  - interval: 30s
+    input_series:
       - { series: 'holdfast_quorate{instance="n1"}', values: "1x20" }
       - { series: 'holdfast_quorate{instance="n2"}', values: "1 1 0x18" }
       - { series: 'holdfast_node_state{instance="n1",node="n3",state="down"}', values: "1x20" }

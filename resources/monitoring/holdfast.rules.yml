@@ -10,6 +10,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not part of a majority"
           description: "Nothing is started or restarted there. `clusterctl quorum status` on that node says what is missing."
+      - alert: HoldfastWitnessUnreachable
+        expr: holdfast_witness_unreachable == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the witness"
+          description: "That node cannot use the witness's vote when another node fails. `clusterctl quorum status` on it shows the error."
+      - alert: HoldfastWitnessMountOptions
+        expr: holdfast_witness_mount_problem == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The mount options of the witness share on {{ $labels.instance }} can delay a failover"
+          description: "`clusterctl quorum status` on that node names the option."
+      - alert: HoldfastQuorumAtRisk
+        expr: holdfast_votes_present == holdfast_votes_needed and holdfast_votes_expected > 2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} loses the quorum if one more vote fails"
+          description: "`clusterctl quorum status` on that node shows which vote is missing."
       - alert: HoldfastNodeAway
         expr: max without (instance) (holdfast_node_state{state=~"lost|fencing|fenced|isolated|down|quarantined"}) == 1
         for: 2m

@@ -96,7 +96,7 @@ static int race(void)
 		if (nodes[i].q.state == QRM_QNETD_OPEN && what == 0) {
 			node_close(i);
 		} else if (nodes[i].q.state == QRM_QNETD_OPEN && what < 4) {
-			qrm_qnetd_claim(&nodes[i].q);
+			(what == 1 ? qrm_qnetd_claim_low : qrm_qnetd_claim)(&nodes[i].q);
 			claims++;
 		}
 		node_serve((unsigned)rand() % count);
@@ -125,6 +125,26 @@ static int silence(void)
 	return 0;
 }
 
+/* A low claim loses against an ordinary one, though it comes first and has the lower id; alone it is granted. */
+static int low_claims(void)
+{
+	CHECK(all_open(2));
+	qrm_qnetd_claim_low(&nodes[0].q);
+	CHECK(!comes(QRM_QNETD_GRANTED, 1, 200));
+	qrm_qnetd_claim(&nodes[1].q);
+	CHECK(comes(QRM_QNETD_CLAIMED, 0, LIMIT_MS));
+	CHECK(nodes[0].q.state == QRM_QNETD_ENDED && nodes[1].q.state == QRM_QNETD_GRANTED);
+	CHECK(all_open(2));
+	qrm_qnetd_claim_low(&nodes[0].q);
+	qrm_qnetd_claim_low(&nodes[1].q);
+	CHECK(comes(QRM_QNETD_CLAIMED, 0, LIMIT_MS) && in_state(QRM_QNETD_GRANTED) == 1);
+	CHECK(all_open(2));
+	qrm_qnetd_claim_low(&nodes[0].q);
+	node_close(1);
+	CHECK(comes(QRM_QNETD_GRANTED, 1, LIMIT_MS));
+	return 0;
+}
+
 static int refusals(void)
 {
 	static const char *const wrong[] = { "", "name", "127.0.0.1:", "127.0.0.1:0", "127.0.0.1:65536", "[::1", "[]:1", "[::1]:x" };
@@ -134,7 +154,7 @@ static int refusals(void)
 	CHECK(qrm_qnetd_is_local(address) && !qrm_qnetd_is_local("192.0.2.1"));
 	CHECK(all_open(1));
 	node_open(count++, ids[0]);
-	CHECK(comes(QRM_QNETD_ENDED, 1, LIMIT_MS) && strstr(nodes[1].q.error, "already"));
+	CHECK(comes(QRM_QNETD_ENDED, 1, LIMIT_MS) && strstr(nodes[1].q.error, "already") && nodes[1].q.duplicate);
 	return 0;
 }
 
@@ -145,5 +165,5 @@ int main(int argc, char **argv)
 	for (unsigned i = 0; i < RACES; i++)
 		CHECK(race() == 0);
 	printf("%u races: one claim of each was granted\n", RACES);
-	return silence() || refusals();
+	return silence() || low_claims() || refusals();
 }

@@ -312,7 +312,7 @@ static void force(uint8_t node, bool lossy)
 	struct core_command *cmd = command(CORE_CMD_QUORUM_FORCED);
 
 	if (!n->daemon || !sim_node_runs(node) || (n->r->log.last.seq < sim.commit_max && !lossy) ||
-	    replica_force(n->r, sim_now(node)))
+	    !sim_force_ask(node))
 		return;
 	if (n->r->log.last.seq < sim.commit_max) {
 		sim.forced_seq = n->r->log.last.seq;

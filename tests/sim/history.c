@@ -57,6 +57,8 @@ void sim_answer(uint8_t node, uint64_t cookie, const struct core_answer *answer)
 	if (!cookie || cookie > sim.history_count || answer->err == -EINPROGRESS)
 		return;
 	h = &sim.history[cookie - 1];
+	if (answer->err == -ECANCELED && h->act == PLAN_ACT_NONE)
+		return; /* a forced quorum that was cancelled has no entry */
 	if (h->answered)
 		sim_fail("I2: command %llu is answered twice", (unsigned long long)cookie);
 	if (answer->err && h->starts >= 0)

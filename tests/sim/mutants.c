@@ -181,6 +181,12 @@ static const struct {
 	{ 282, "a claim that qnetd has refused, or not answered, counts" },
 	{ 283, "sanlock's DEAD counts for a node that had no watchdog" },
 	{ 284, "a missing key counts where the node had a watchdog, before sanlock says DEAD" },
+	{ 460, "a forced quorum stays armed after its command has timed out" },
+	{ 461, "a forced quorum stays armed when the missing nodes return" },
+	{ 462, "the only voter does not write its witness slot" },
+	{ 463, "a quorum is forced although a missing node writes its disk heartbeat" },
+	{ 464, "a node without storage does not yield the witness" },
+	{ 465, "a node without storage makes an ordinary claim at qnetd" },
 	{ 286, "the witness has answered a lost node only when the node that has it now had its beat" },
 	{ 287, "a VM's disks are copied, or a checkpoint is finished, while a fenced node may still run it" },
 };

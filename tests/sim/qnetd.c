@@ -16,9 +16,10 @@ void sim_qnetd_ask(uint8_t node, enum replica_arbiter_op op)
 {
 	struct sim_qnetd_session *s = &sim.witness.sessions[node];
 
-	if (op == REPLICA_ARBITER_CLAIM) {
+	if (op == REPLICA_ARBITER_CLAIM || op == REPLICA_ARBITER_CLAIM_LOW) {
 		SIM_SAY("node %u: claims the vote of qnetd", node);
 		s->claims = true;
+		s->low = op == REPLICA_ARBITER_CLAIM_LOW;
 	} else {
 		*s = (struct sim_qnetd_session){ .state = op == REPLICA_ARBITER_CONNECT ? CONNECTING : NONE, .heard = sim.now };
 	}
@@ -27,20 +28,22 @@ void sim_qnetd_ask(uint8_t node, enum replica_arbiter_op op)
 static void decide(void)
 {
 	struct sim_qnetd_session *all = sim.witness.sessions;
-	bool granted = false, waits = false;
+	bool granted = false, waits = false, ordinary = false;
 
 	for (uint8_t id = 1; id <= sim.count; id++) {
 		if (all[id].state && sim.now - all[id].heard >= SILENT_MS)
 			all[id] = (struct sim_qnetd_session){ .news = CORE_SESSION_ENDED };
 		waits |= all[id].state == OPEN;
+		ordinary |= all[id].state == CLAIMED && !all[id].low;
 	}
 	for (unsigned i = 0; i < sim.count && !waits; i++) {
 		struct sim_qnetd_session *s = &all[1 + (i + sim.now) % sim.count];
+		bool wins = !granted && !(s->low && ordinary);
 
 		if (s->state != CLAIMED)
 			continue;
-		*s = (struct sim_qnetd_session){ .news = granted ? CORE_SESSION_ENDED : CORE_SESSION_GRANTED };
-		granted = true;
+		*s = (struct sim_qnetd_session){ .news = wins ? CORE_SESSION_GRANTED : CORE_SESSION_ENDED };
+		granted |= wins;
 	}
 }
 

@@ -309,11 +309,19 @@ struct sim_witness_op {
 
 struct sim_qnetd_session {
 	uint8_t state, news;
-	bool claims;
+	bool claims, low;
 	uint64_t heard;
 };
 
+struct sim_force { /* the last `quorum force` that a node has accepted */
+	uint64_t until_ms; /* when the command times out; 0: it has */
+	uint64_t forced; /* st.forced of that node when it was checked last */
+	core_nodes members;
+	uint8_t node;
+};
+
 struct sim_witness {
+	struct sim_force force;
 	struct sim_qnetd_session sessions[SIM_NODES + 1];
 	uint64_t owned[SIM_NODES + 1]; /* the last witness of qnetd that each node has owned */
 	uint64_t rng, last_id;
@@ -504,6 +512,11 @@ bool sim_disk_damage(uint8_t node, bool byte);
 void sim_disk_wipe(uint8_t node);
 /* What node id knows, and will after a crash, of the acknowledgements of node, or of the witness. */
 bool sim_disk_knows_more(uint8_t id, uint8_t node, const struct log_mark *end);
+
+/* force.c */
+/* An operator runs `quorum force` on the node; false: it is refused. */
+bool sim_force_ask(uint8_t node);
+void sim_force_watch(uint8_t node);
 
 /* qnetd.c */
 void sim_qnetd_ask(uint8_t node, enum replica_arbiter_op op);

@@ -5,6 +5,8 @@
  * A node's write lands at some moment, or never; what it reads is what lies there at a later one.  Between, anybody may
  * write.  Of a torn write the slot's other copy is left (quorum/): it has not landed.  Chance has a stream of its own, so
  * worlds without a witness stay as they were.
+ *
+ *   I62  a node that has lost its cluster link and all LUNs at once goes on with the witness, while nothing else has failed
  */
 #include "tests/sim/sim.h"
 
@@ -144,12 +146,42 @@ void sim_witness_step(uint8_t node, uint32_t stage, uint32_t number)
 	}
 }
 
+/* The plan's only faults are that the node loses its cluster link and every LUN, at one moment. */
+static bool only_adapter_fails(uint8_t node)
+{
+	unsigned paths = 0, links = 0;
+
+	for (uint32_t i = 0; i < sim.plan.count; i++) {
+		const struct plan_step *step = &sim.plan.steps[i];
+
+		if (step->node != node || step->at_ms != sim.plan.steps[0].at_ms)
+			return false;
+		paths += step->act == PLAN_PATHS;
+		links += step->act == PLAN_ISOLATE;
+	}
+	return paths == sim.volume_count && links == 1 && sim.plan.count == paths + links;
+}
+
+static void winner_check(uint8_t node)
+{
+	const struct replica *r = sim.nodes[node].r;
+
+	if (r->st.witness.id && sim_mute(node, 0) && r->members == CORE_NODE_BIT(node) && log_is_open(&r->log) &&
+	    only_adapter_fails(node))
+		sim_fail("I62: node %u has no storage, and takes the witness from a node that has", node);
+}
+
 /* Every two seconds or so, as clusterd does without the log asking. */
 void sim_witness_look(uint8_t node)
 {
 	struct replica *r = sim.nodes[node].r;
 
-	if (sim.now % 2000 < 200 && r->st.witness.id && sim.plan.witness != PLAN_QNETD && !sim_witness_away(node))
+	sim_force_watch(node);
+	winner_check(node);
+	if (sim.now % 2000 >= 200 || !r->st.witness.id)
+		return;
+	replica_witness_reach(r, sim_now(node), sim_witness_away(node) ? "no answer" : "");
+	if (sim.plan.witness != PLAN_QNETD && !sim_witness_away(node))
 		replica_witness_seen(r, sim_now(node), r->st.witness.id, slots_of(r->st.witness.id));
 }
 

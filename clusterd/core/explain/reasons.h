@@ -267,3 +267,5 @@ CORE_WHY(TRANSFER_COMING, "it is coming from cluster %w; if no migration is unde
 CORE_WHY(TRANSFER_WHOLE, "all of it has come from cluster %w; `vm claim` it if `why vm` there says that it has left, else delete it")
 CORE_WHY(TRANSFER_LEFT, "it has left for cluster %w, and does not start here")
 CORE_WHY(TRANSFER_CLAIMED, "it belongs to this cluster, and not to cluster %w")
+CORE_WHY(WITNESS_UNREACHABLE, "node %n cannot reach the witness, and cannot use its vote when another node fails: %w")
+CORE_WHY(WITNESS_REACHABLE, "node %n reaches the witness again")

@@ -78,6 +78,59 @@ static void case_torn(void)
 	end();
 }
 
+/* After a restart, or a write that never arrived, the write number skips one. */
+static void case_skipped_write(void)
+{
+	begin();
+	CU_ASSERT_EQUAL(put(2, 1, 3), 0);
+	CU_ASSERT_EQUAL(put(2, 2, 4), 0);
+	CU_ASSERT_EQUAL(put(2, 4, 5), 0);
+	scribble(qrm_slot_offset(2, 4) + 300, 1);
+	CU_ASSERT_EQUAL(qrm_exchange(&name, path, 1, NULL, slots, error, sizeof(error)), 0);
+	CU_ASSERT(slots[2].promised >= 4);
+	end();
+
+	/* The skipped write arrives after all. */
+	begin();
+	CU_ASSERT_EQUAL(put(2, 2, 4), 0);
+	CU_ASSERT_EQUAL(put(2, 4, 6), 0);
+	CU_ASSERT_EQUAL(put(2, 3, 5), 0);
+	CU_ASSERT_EQUAL(slots[2].promised, 6);
+	end();
+}
+
+/* The advice for a mount table whose last line mounts the test's directory, plus suffix, as given. */
+static const char *mount_problem(const char *suffix, const char *type, const char *options)
+{
+	const char *problem = NULL;
+	char *real = realpath(folder, NULL);
+	FILE *table = fopen(path, "w");
+
+	CU_ASSERT_FATAL(real && table);
+	fprintf(table, "/dev/root / ext4 rw 0 0\nsystemd-1 %s autofs rw 0 0\nserver %s%s %s %s 0 0\n", real, real, suffix, type, options);
+	fclose(table);
+	free(real);
+	CU_ASSERT_EQUAL(qrm_mount_check(path, folder, &problem), 0);
+	return problem ? problem : "";
+}
+
+static void case_mount_options(void)
+{
+	const char *problem;
+
+	begin();
+	CU_ASSERT_PTR_NOT_NULL(strstr(mount_problem("", "cifs", "rw,vers=3.1.1,cache=none"), "nolease"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(mount_problem("", "smb3", "rw,username=nolease"), "nolease"));
+	CU_ASSERT_STRING_EQUAL(mount_problem("", "cifs", "rw,vers=3.1.1,nolease,soft"), "");
+	CU_ASSERT_PTR_NOT_NULL(strstr(mount_problem("", "nfs4", "rw,vers=4.0,hard"), "NFS 4.0"));
+	CU_ASSERT_STRING_EQUAL(mount_problem("", "nfs4", "rw,vers=4.1,hard"), "");
+	CU_ASSERT_STRING_EQUAL(mount_problem("", "nfs", "rw,vers=3,mountvers=3"), "");
+	CU_ASSERT_STRING_EQUAL(mount_problem("2", "cifs", "rw"), "");
+	CU_ASSERT_STRING_EQUAL(mount_problem("/below", "cifs", "rw"), "");
+	CU_ASSERT_EQUAL(qrm_mount_check("./no-table", folder, &problem), -ENOENT);
+	end();
+}
+
 static void case_foreign(void)
 {
 	struct qrm_name other = name;
@@ -150,5 +203,6 @@ static void case_not_shared(void)
 }
 
 UNIT_MAIN("witness", { "each node has its slot", case_each_has_its_slot }, { "a torn write", case_torn },
+	  { "a skipped write", case_skipped_write }, { "mount options", case_mount_options },
 	  { "another's, or none", case_foreign },
 	  { "on a LUN", case_disk }, { "copies of the log", case_copies }, { "a folder of one node", case_not_shared })
