@@ -118,7 +118,8 @@ static int submit(struct con_server *server, struct con_http *http)
 		taken = con_ask_submit(server->ask, http->id, "login", request);
 	} else {
 		taken = con_ask_submit(server->ask, http->id, "ask",
-				       json_pack("{s:s s:o}", "by", http->order.by, "request", request));
+				       json_pack("{s:s s:b s:o}", "by", http->order.by, "admin", http->order.admin,
+						 "request", request));
 	}
 	if (!taken) {
 		con_order_refuse(&http->order, 503, "EAGAIN", "too many requests wait for clusterd: try again");

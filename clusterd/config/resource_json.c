@@ -165,6 +165,15 @@ static int possible_read(const struct reading *r, const json_t *list)
 	return 0;
 }
 
+void cd_resource_times_assume(struct core_service_config *config)
+{
+	for (unsigned i = 0; i < CL_ARRAY_LEN(times); i++) {
+		uint32_t *ms = (uint32_t *)((char *)config + times[i].at);
+
+		*ms = *ms ? *ms : 20000;
+	}
+}
+
 int cd_resource_read(const struct core_state *st, const json_t *json, struct core_service_config *ret, char *error,
 		     size_t cap_bytes)
 {

@@ -18,5 +18,7 @@ int cd_resource_read(const struct core_state *st, const json_t *json, struct cor
  * by way of each other, and *ret_circle is one such.
  */
 unsigned cd_resource_order(const struct core_state *st, uint16_t ret_order[CORE_SERVICES_MAX], uint16_t *ret_circle);
+/* For a plan that does not ask the agent: a timeout or interval that is left out becomes 20 s. */
+void cd_resource_times_assume(struct core_service_config *config);
 
 #endif

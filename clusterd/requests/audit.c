@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Who asked for what, from where, and what came of it: one line of the log for each request that would change something, whether
+ * Who asked for what, from where, and what came of it: one line of the log for each change and each plan, whether
  * it came from clusterctl or from the web console.  The line is written with the reply; a job that begins then ends later, and
  * `clusterctl events` tells how.
  */
@@ -59,14 +59,16 @@ void cd_audit(struct cd_ipc_call *call, const json_t *request)
 	const struct cd_verb *verb = cd_verb_find(cd_field_text(request, "do"));
 	char place[CORE_CAUSE_MAX];
 	const char *object = object_of(request), *to = target_of(request, place);
+	bool changes = verb && cd_verb_changes(verb, request);
 	struct record *r;
 
-	if (!verb || !cd_verb_changes(verb, request))
+	if (!verb || (!changes && !json_is_true(json_object_get(request, "plan"))))
 		return;
 	r = calloc(1, sizeof(*r));
 	if (!r)
 		abort();
 	cd_ipc_call_by(call, r->by, sizeof(r->by));
-	snprintf(r->what, sizeof(r->what), "%s%s%.100s%s%.64s", verb->name, object[0] ? " " : "", object, to[0] ? " to " : "", to);
+	snprintf(r->what, sizeof(r->what), "%s%s%s%.100s%s%.64s", changes ? "" : "plan of ", verb->name, object[0] ? " " : "",
+		 object, to[0] ? " to " : "", to);
 	cd_ipc_call_watch(call, replied, r);
 }

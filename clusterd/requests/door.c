@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clusterd/requests/access.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/verb_class.h"
 #include "clusterd/system/exec.h"
@@ -37,23 +38,32 @@ static struct {
 
 /* ---- ask ------------------------------------------------------------------------------------ */
 
+struct asked {
+	struct cl_ctl_request req;
+	struct cd_access access;
+};
+
 static void asked_answer(void *arg, json_t *reply)
 {
-	struct cl_ctl_request *req = arg;
+	struct asked *asked = arg;
 
 	door.asks--;
-	cl_ctl_reply(door.server, *req, reply);
-	free(req);
+	if (asked->access.unchecked)
+		json_object_set_new(reply, "unchecked", json_string(asked->access.unchecked));
+	cl_ctl_reply(door.server, asked->req, reply);
+	free(asked);
 }
 
 static void do_ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
 {
 	const json_t *request = json_object_get(msg, "request");
 	const char *user = cd_field_text(msg, "by");
-	struct cl_ctl_request *own;
+	const json_t *admin = json_object_get(msg, "admin");
+	struct asked *own;
 	const struct cd_verb *verb;
 	struct cd_ipc_call *call;
 	char by[160];
+	bool changes;
 
 	if (!json_is_object(request) || door.asks >= DOOR_ASKS_MAX) {
 		cl_ctl_reply_error(door.server, req, json_is_object(request) ? EAGAIN : EINVAL,
@@ -71,9 +81,18 @@ static void do_ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
 	call = own ? cd_ipc_call_new(by, asked_answer, own) : NULL;
 	if (!call)
 		abort();
-	*own = req;
+	/* A console that names no role has refused a viewer's changes itself, but not the plans. */
+	changes = verb && cd_verb_changes(verb, request);
+	*own = (struct asked){ req, { .restricted = !changes && !json_is_true(admin) } };
 	door.asks++;
+	if (changes && json_is_false(admin)) {
+		cd_audit(call, request);
+		cd_ipc_reply_error(call, EACCES, "%s requires membership of the group holdfast-admin", verb->name);
+		return;
+	}
+	cd_access_begin(&own->access);
 	cd_request(cd, call, request);
+	cd_access_end();
 }
 
 /* ---- login ---------------------------------------------------------------------------------- */

@@ -16,6 +16,7 @@
 #include "clusterd/config/policy_json.h"
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/vm_mac.h"
+#include "clusterd/requests/access.h"
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/vms/service.h"
 
@@ -36,6 +37,7 @@ struct import {
 	uint64_t id;
 	uint64_t digest; /* only while the configuration has it; 0: any */
 	bool too_big;
+	bool no_agents; /* a viewer's plan */
 	bool unasked; /* an owner could not be asked whose a file is: the next files are not tried */
 	bool silent;  /* a resource's agent did not answer in time: the next ones are not tried */
 	uint8_t bytes[CORE_BATCH_MAX];
@@ -351,6 +353,10 @@ static bool agent_takes(struct import *im, struct core_service_config *config, c
 	char error[300];
 	int rc;
 
+	if (im->no_agents) {
+		cd_resource_times_assume(config);
+		return true;
+	}
 	if (im->silent)
 		return false;
 	rc = cd_service_check(config, error, sizeof(error));
@@ -561,6 +567,7 @@ void cd_request_config_import(struct cd *cd, struct cd_ipc_call *call, const jso
 	im->call = call;
 	im->root = json_incref(json_object_get(request, "config"));
 	im->plan = json_is_true(json_object_get(request, "plan"));
+	im->no_agents = json_array_size(json_object_get(im->root, "resources")) && cd_access_skips(CD_UNCHECKED_AGENT);
 	im->before = *cd_state(cd);
 	im->changes = json_array();
 	cd_pki_random(&im->id, sizeof(im->id));

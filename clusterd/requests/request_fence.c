@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/requests/access.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/pki_gnutls.h"
@@ -228,6 +229,14 @@ static void agents_done(struct cd_job *job)
 	fence_free(f);
 }
 
+static bool agent_configured(const struct core_state *st, const char *agent)
+{
+	for (unsigned i = 0; st && i < st->device_count; i++)
+		if (st->devices[i].config.name[0] && strcmp(st->devices[i].config.agent, agent) == 0)
+			return true;
+	return false;
+}
+
 void cd_request_fence_agents(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const char *agent = cd_field_text(request, "agent");
@@ -235,6 +244,12 @@ void cd_request_fence_agents(struct cd *cd, struct cd_ipc_call *call, const json
 
 	if (agent[0] && !cl_name_valid(agent)) {
 		cd_ipc_reply_error(call, EINVAL, "'%.60s' is no name of a fence agent", agent);
+		return;
+	}
+	if (agent[0] && cd_access_restricted() && !agent_configured(cd_state(cd), agent)) {
+		cd_ipc_reply_error(call, EACCES,
+				   "describing %s runs that program; a viewer may describe only the agents of configured fence devices",
+				   agent);
 		return;
 	}
 	f = fence_new(cd, call, agents_run, agents_done);

@@ -3,6 +3,7 @@
  * A VM's machine in a request: memory_mib, cpus, kernel, initrd, append, nets.  `vm-create` has all of them, `vm-set` those that
  * change.  What they name is looked for on this node, by a worker; whether the machine may change now is decided by the core.
  */
+#include "clusterd/requests/access.h"
 #include "clusterd/requests/request.h"
 
 #include <errno.h>
@@ -168,6 +169,7 @@ struct vm_set {
 	struct cd_ipc_call *call;
 	json_t *request;
 	struct core_command *cmd;
+	uint8_t checked; /* the fields of cmd->machine that are checked on this node */
 	int rc;
 	char error[1024];
 };
@@ -176,7 +178,7 @@ static void vm_set_run(struct cd_job *job)
 {
 	struct vm_set *set = (struct vm_set *)job;
 
-	set->rc = cd_vm_machine_check(&set->cmd->vm, set->cmd->machine, set->error, sizeof(set->error));
+	set->rc = cd_vm_machine_check(&set->cmd->vm, set->checked, set->error, sizeof(set->error));
 }
 
 static void vm_set_done(struct cd_job *job)
@@ -238,6 +240,9 @@ void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 		rc = -EINVAL;
 	}
 	set->rc = rc;
+	set->checked = set->cmd->machine;
+	if (set->checked & (CORE_SET_KERNEL | CORE_SET_INITRD) && cd_access_skips(CD_UNCHECKED_FILES))
+		set->checked &= (uint8_t) ~(CORE_SET_KERNEL | CORE_SET_INITRD);
 	if (set->cmd->machine) /* else as releases before this one have it in the log */
 		set->cmd->kind = CORE_CMD_VM_MACHINE;
 	if (rc == 0 && set->cmd->machine)

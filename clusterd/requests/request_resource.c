@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "clusterd/config/resource_json.h"
+#include "clusterd/requests/access.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/vms/service.h"
 
@@ -73,6 +74,10 @@ static struct ask *ask_new(struct cd *cd, struct cd_ipc_call *call, const json_t
 static void ask_begin(struct ask *ask, const json_t *wanted, bool agent)
 {
 	ask->rc = cd_resource_read(cd_state(ask->cd), wanted, &ask->cmd->service, ask->error, sizeof(ask->error));
+	if (ask->rc == 0 && agent && cd_access_skips(CD_UNCHECKED_AGENT)) {
+		cd_resource_times_assume(&ask->cmd->service);
+		agent = false;
+	}
 	if (ask->rc == 0 && agent)
 		cd_pool_submit(ask->cd->work, &ask->job);
 	else

@@ -3,6 +3,7 @@
  * `validate` and `luns`: this node looks at itself and asks every other one to do the same, all at once.  Who does not
  * answer in time, or talks nonsense, is not known: that never looks like "well".
  */
+#include "clusterd/requests/access.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/scratch.h"
 #include "clusterd/requests/view.h"
@@ -469,6 +470,8 @@ void cd_request_validate(struct cd *cd, struct cd_ipc_call *call, const json_t *
 	if (!good || (!scratch[0] && json_object_get(request, "scratch")))
 		cd_ipc_reply_error(call, EINVAL, "scratch '%.80s': expected an id as `clusterctl lun list` shows it",
 				   scratch);
+	else if (json_object_get(request, "others") && cd_access_restricted())
+		cd_ipc_reply_error(call, EACCES, "validating other hosts requires membership of the group holdfast-admin");
 	else if (refusal)
 		cd_ipc_reply_error(call, EINVAL, "%s", refusal);
 	else

@@ -58,6 +58,7 @@ function step(item) {
 function planShow(plan) {
   return [
     plan.items.length ? h("ol", { class: "plan" }, plan.items.map(step)) : h("p", null, "No VM and no volume is affected."),
+    ...(plan.unchecked ? [h("p", { class: "quiet" }, `Not checked for a viewer: ${plan.unchecked}.`)] : []),
     h("p", { class: plan.finished ? "quiet" : "strong" },
       plan.finished ? (plan.items.length ? `Done after about ${span(plan.end_ms)}.` : "") : "Not all of it can be done: what is marked stays as it is, the rest is done."),
   ];

@@ -165,6 +165,9 @@ static int metadata_tell(const char *agent)
 
 	if (!cl_name_valid(agent))
 		return error_tell(EXIT_USAGE, "that is no name of an agent");
+	/* libstonithd runs any program of that name in the agents' directory, /usr/sbin. */
+	if (strncmp(agent, "fence_", 6) != 0)
+		return error_tell(1, "there is no such agent: the name of a fence agent begins with fence_");
 	if (metadata_read(agent, LOCAL_MS, &m, error) < 0)
 		return error_tell(1, error);
 	list = json_array();

@@ -22,11 +22,13 @@
 #define BOOTED	  "/run/systemd/system" /* sd_booted(3) */
 #define UNIT_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:-_.\\@" /* systemd.unit(5) */
 
-static GHashTable *parameters(const struct service_config *config)
+/* meta-data gets none: they are not validated yet, and agents use parameters before they read the action. */
+static GHashTable *parameters(const struct service_config *config, const char *action)
 {
 	GHashTable *table = g_hash_table_new_full(g_str_hash, g_str_equal, free, free);
+	unsigned n = strcmp(action, "meta-data") == 0 ? 0 : config->n;
 
-	for (unsigned i = 0; i < config->n; i++) {
+	for (unsigned i = 0; i < n; i++) {
 		const char *value = strchr(config->parameters[i], '=');
 
 		g_hash_table_replace(table, strndup(config->parameters[i], (size_t)(value - config->parameters[i])),
@@ -136,7 +138,7 @@ static svc_action_t *agent_action(const struct service_config *config, const cha
 	op->provider = strdup(provider);
 	op->agent = strdup(type);
 	op->action = strdup(action);
-	op->params = parameters(config);
+	op->params = parameters(config, action);
 	return op;
 }
 

@@ -51,6 +51,11 @@ cluster-units: cluster-programs services/agent/resource-agent services/guard/res
 	[ -e package/holdfast_*.deb ] || $(srcdir)/tests/package/package.sh --build package
 	$(srcdir)/tests/lab/lab build-root --init systemd
 	$(srcdir)/tests/cluster/units.py package/holdfast_*.deb
+dist_check_SCRIPTS += %D%/access.py
+EXTRA_DIST += %D%/access_requests.py
+.PHONY: cluster-access
+cluster-access: cluster-programs cluster-services console/holdfast-console console/login-check
+	$(srcdir)/tests/cluster/access.py
 cluster-console: cluster-programs console/holdfast-console console/login-check
 	$(srcdir)/tests/cluster/console.py
 cluster: cluster-programs

@@ -119,6 +119,15 @@ static void test_ask(void)
 	json_decref(result);
 	CU_ASSERT_TRUE(logged("notify-add to https://chat.example/...: accepted"));
 	CU_ASSERT_FALSE(logged("s3cret"));
+	/* A plan is audited, and clusterd refuses a viewer's change even if the console lets it through. */
+	CU_ASSERT_EQUAL(call("ask", json_pack("{s:b s:{s:s s:s s:b}}", "admin", 0, "request", "do", "vm-stop", "name", "web7", "plan", 1),
+			     &result, &error), 0);
+	json_decref(result);
+	CU_ASSERT_TRUE(logged("plan of vm-stop web7: "));
+	CU_ASSERT_EQUAL(call("ask", json_pack("{s:b s:{s:s s:s}}", "admin", 0, "request", "do", "vm-stop", "name", "web8"), &result, &error), 0);
+	CU_ASSERT_STRING_EQUAL(cd_field_text(result, "code"), "EACCES");
+	json_decref(result);
+	CU_ASSERT_TRUE(logged("vm-stop web8: not done (EACCES)"));
 	/* Who only looks leaves no line. */
 	CU_ASSERT_EQUAL(call("ask", json_pack("{s:{s:s s:s}}", "request", "do", "why", "name", "web9"), &result, &error), 0);
 	json_decref(result);

@@ -1,0 +1,193 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A viewer of the web console sends every verb, with and without `plan`, to real daemons.
+
+usage: access.py [--logs DIR]      in the build directory
+
+strace records each exec and each file access of clusterd and its children. None may contain the
+viewer's input, open a secret, or write outside clusterd's own state; the configuration must not
+change, and each plan must be audited. The same requests from an administrator must trip the same
+checks, which shows that the checks can fail.
+"""
+import http.client
+import json
+import os
+import re
+import signal
+import ssl
+import subprocess
+import sys
+import time
+
+import access_requests
+import cluster
+import console
+import schedule
+import world as worlds
+from access_requests import AGENT, MARK
+from oracle import Violation
+
+RECORDER = """#!/bin/sh
+{ echo "$0 $1"; env | grep ^OCF_RESKEY_; } >> /shared/agent-runs
+[ "$1" != monitor ] || exit 7
+[ "$1" != meta-data ] || echo '<?xml version="1.0"?><resource-agent name="recorder"><parameters>
+<parameter name="note"><content type="string"/></parameter></parameters><actions/></resource-agent>'
+"""
+PROGRAMS = ("/usr/lib/ocf/resource.d/test/recorder", f"/usr/lib/ocf/resource.d/test/{MARK}",
+            f"/usr/sbin/fence_{MARK}", f"/usr/sbin/{MARK}")
+# A node reads its own key for a role when it asks another node a question over TLS.
+SECRETS = re.compile(r'"[^"]*(/ca\.key|\.secret|/authkey|/etc/shadow)"')
+WRITES = re.compile(r"O_WRONLY|O_RDWR|O_CREAT|^(mkdir|unlink|rename|link|symlink|truncate|chmod)")
+# The log's database, the node's lease, libqb's buffers, the log files that clusterd rotates, the
+# disk heartbeat of these nodes, and validate's probe of KVM.
+OWN_FILES = re.compile(r'"(/var/lib/holdfast/state\.db|/run/holdfast/lease|/dev/shm/qb-|/dev/null'
+                       r'|/proc/self/oom_score_adj|[a-z]+\.log(\.1)?"|/shared/beat-1|/dev/kvm")')
+
+
+class User:
+    """A logged-in user of n1's web console."""
+
+    def __init__(self, name, ca):
+        self.tls = ssl.create_default_context(cadata=ca)
+        self.tls.check_hostname = False
+        self.headers = {"Content-Type": "application/json"}
+        response, reply = self.send("login", {"user": name, "password": "ecila"})
+        if response.status != 200:
+            raise Violation(f"login of {name}: {reply}")
+        self.headers["Cookie"] = response.getheader("Set-Cookie").split(";")[0]
+        self.headers["X-CSRF-Token"] = reply["csrf"]
+
+    def send(self, verb, members):
+        for _ in range(100):
+            link = http.client.HTTPSConnection("10.99.0.1", 7403, timeout=140, context=self.tls)
+            link.request("POST", f"/api/v1/{verb}", json.dumps(members), self.headers)
+            response = link.getresponse()
+            reply = json.loads(response.read())
+            link.close()
+            if response.status != 429:
+                return response, reply
+            time.sleep(0.2)
+        raise Violation(f"{verb}: still rate-limited")
+
+
+class Trace:
+    """strace on n1's clusterd for the length of a `with`; then `calls` has one line per call."""
+
+    def __init__(self, world):
+        self.path, self.pid = f"{world.shared}/logs/strace.log", world.nodes[0].pids("clusterd")[-1]
+        self.calls, self.process = [], None
+
+    def __enter__(self):
+        self.process = subprocess.Popen(
+            ["strace", "-f", "-v", "-s", "4096", "-e", "trace=%file", "-o", self.path,
+             "-p", str(self.pid)], stderr=subprocess.PIPE, text=True)
+        said = self.process.stderr.readline()
+        if "attached" not in said:
+            raise Violation(f"strace: {said}")
+        return self
+
+    def __exit__(self, *_):
+        self.process.send_signal(signal.SIGINT)
+        self.process.communicate()
+        with open(self.path, encoding="utf-8", errors="replace") as file:
+            self.calls = [line.split(None, 1)[1].strip() for line in file]
+
+    def faults(self):
+        """{kind: calls} of what a viewer must not cause."""
+        found = {
+            "input in an exec": [c for c in self.calls if c.startswith("execve") and MARK in c],
+            "input in a path": [c for c in self.calls if not c.startswith("execve") and MARK in c
+                                and '"/clusterstorage/' not in c and '"/sys/class/net/' not in c],
+            "secret": [c for c in self.calls if SECRETS.search(c)],
+            "write": [c for c in self.calls if WRITES.search(c) and not OWN_FILES.search(c)],
+        }
+        return {kind: calls for kind, calls in found.items() if calls}
+
+
+def read(path):
+    with open(path, encoding="utf-8", errors="replace") as file:
+        return file.read()
+
+
+def prepare(world):
+    n1 = world.nodes[0]
+    schedule.set_up(world)
+    with open(f"{world.shared}/recorder", "w", encoding="ascii") as file:
+        file.write(RECORDER)
+    for node in world.nodes:
+        for program in PROGRAMS:
+            node.run("install", "-D", "/shared/recorder", program)
+    resource = {"name": "r0", "agent": AGENT, "parameters": {"note": "first"}}
+    with open(f"{world.shared}/config.json", "w", encoding="ascii") as file:
+        json.dump({**access_requests.HEADER, "resources": [resource]}, file)
+    schedule.must(n1, "config", "import", "/shared/config.json")
+    console.console_start(world, n1)
+    worlds.sh("ip", "addr", "add", "10.99.0.200/24", "dev", "br0")
+    schedule.wait_for("the console listens", 60, lambda: n1.run(
+        "grep", "-q", ":1CEB ", "/proc/net/tcp", "/proc/net/tcp6")[0] == 0)
+    return n1.run("cat", "/run/keys/ca.pem")[1]
+
+
+def walk(viewer):
+    """Returns the number of requests, and the verbs whose plan clusterd answered."""
+    count, planned = 0, set()
+    for verb, members in access_requests.verbs().items():
+        for request in access_requests.requests(verb, members):
+            for plan in ({}, {"plan": True}):
+                response, reply = viewer.send(verb, {**request, **plan})
+                count += 1
+                if plan and "plan" in members:
+                    if response.status == 403:
+                        raise Violation(f"a viewer's plan was refused: {verb} {request}: {reply}")
+                    planned.add(verb)
+    return count, planned
+
+
+def story(world):
+    n1 = world.nodes[0]
+    ca = prepare(world)
+    viewer, admin = User("victor", ca), User("alice", ca)
+    runs, config = read(f"{world.shared}/agent-runs"), n1.ctl("config", "export")[1]
+    with Trace(world) as trace:
+        count, planned = walk(viewer)
+    for kind, calls in trace.faults().items():
+        print(f"{kind}: {len(calls)} calls, such as", *(c[:300] for c in calls[:4]), sep="\n  ")
+    if trace.faults():
+        raise Violation("a viewer reached what only an administrator may")
+    if read(f"{world.shared}/agent-runs") != runs or n1.ctl("config", "export")[1] != config:
+        raise Violation("a viewer ran an agent or changed the configuration")
+    log = read(f"{world.shared}/logs/n1.clusterd.log")
+    silent = [v for v in planned if not re.search(f"audit: victor@.*: plan of {v}[ :]", log)]
+    if silent:
+        raise Violation(f"plans without an audit record: {silent}")
+    programs = sorted({c.split('"')[1] for c in trace.calls if re.match("execve.*= 0$", c)})
+    print(f"ok: {count} requests of a viewer, {len(access_requests.verbs())} verbs, "
+          f"{len(planned)} audited as plans; programs started: {' '.join(programs) or 'none'}")
+
+    new = {"plan": True, "config": access_requests.POINTED["config"][0]}
+    reply = viewer.send("config-import", new)[1]
+    if reply.get("state") != "plan" or "agent" not in reply.get("unchecked", ""):
+        raise Violation(f"a viewer's plan must work and say what was not checked: {reply}")
+    print("ok: a viewer's plan says what it did not check")
+
+    admin.send("fence-agents", {"agent": MARK})
+    with Trace(world) as trace:
+        reply = admin.send("config-import", new)[1]
+        admin.send("fence-agents", {"agent": f"fence_{MARK}"})
+        admin.send("vm-set", {"plan": True, "name": "v0", "kernel": access_requests.SECRET_FILE})
+    if len(trace.faults()) != 4 or "unchecked" in reply:
+        raise Violation(f"an administrator's requests tripped only {list(trace.faults())}: {reply}")
+    runs = read(f"{world.shared}/agent-runs")
+    if "recorder meta-data" not in runs or "OCF_RESKEY_note" in runs or f"/sbin/{MARK}" in runs:
+        raise Violation(f"meta-data got parameters, or a program that is no agent ran: {runs}")
+    print("ok: an administrator's requests trip all four checks; meta-data gets no parameters")
+
+
+def link_login_check(_root, build):
+    program = f"{build}/tests/cluster/libexec/login-check"
+    if not os.path.lexists(program):
+        os.symlink("../../../console/login-check", program)
+
+
+if __name__ == "__main__":
+    sys.exit(cluster.one_story(__file__, story, nodes=2, prepare=link_login_check))
