@@ -359,8 +359,9 @@ static void commit_up_to(struct log *log, uint64_t seq)
 		if (entry->kind == LOG_ENTRY_DATA || entry->voter_add & LOG_VOTER_ALONE)
 			log->sink(log->sink_arg, &out);
 		/* Now and then: the store forgets the entries below it. */
-		if (log->commits_since_snapshot >= log->snapshot_every)
+		if (log->commits_since_snapshot >= log->snapshot_every || log->snapshot_due)
 			log_snapshot_own(log);
+		log->snapshot_due = false;
 	}
 }
 

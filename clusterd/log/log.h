@@ -282,6 +282,7 @@ struct log {
 	size_t snap_len;
 	uint64_t commits_since_snapshot;
 	uint64_t snapshot_every; /* commits between own snapshots */
+	bool snapshot_due;	 /* set by the sink during LOG_OUT_COMMIT: take one after this entry */
 
 	struct log_counters counters;
 	struct log_pending pending[LOG_PENDING_MAX];

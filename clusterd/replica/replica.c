@@ -103,6 +103,7 @@ static core_nodes loose(const struct core_state *st)
 static void on_commit(struct replica *r, const struct log_entry *entry)
 {
 	core_nodes before = loose(&r->st);
+	uint32_t level = r->st.level;
 	struct core_answer answer;
 	struct replica_client *client;
 
@@ -114,6 +115,8 @@ static void on_commit(struct replica *r, const struct log_entry *entry)
 	}
 	if (!core_refuse_origin(&r->st, entry->mark.seq, entry->origin, &answer))
 		core_apply(&r->st, entry->mark.seq, entry->bytes, entry->len_bytes, &r->scratch, &answer);
+	/* After a raise no restart replays entries under the old level's rules. */
+	r->log.snapshot_due = r->st.level > level;
 	/* That may have gone on until the HELLO in which it says that only beats renew it now. */
 	if ((before & ~loose(&r->st)) && !CORE_MUTANT(94))
 		replica_answered_anew(r);

@@ -64,6 +64,22 @@ static void cluster_of_one(void)
 	settle();
 }
 
+static void raising_the_level_takes_a_snapshot(void)
+{
+	static struct core_command raise = { .kind = CORE_CMD_CLUSTER_LEVEL };
+
+	cluster_of_one();
+	answer(round_asked, 1);
+	settle();
+	r->st.level = CORE_LEVEL_RELEASED;
+	CU_ASSERT_EQUAL(r->log.base.seq, 0);
+	CU_ASSERT_NOT_EQUAL(replica_propose(r, &raise, 0), 0);
+	settle();
+	CU_ASSERT_EQUAL(r->st.level, CORE_LEVEL);
+	CU_ASSERT_NOT_EQUAL(r->log.base.seq, 0);
+	free(r);
+}
+
 /* A list that was begun before something ended may still have it (seed 6539681). */
 static void a_list_of_before_does_not_count(void)
 {
@@ -107,4 +123,5 @@ static void cluster_time_keeps_up_with_slow_commits(void)
 }
 
 UNIT_MAIN("replica", { "a list of before does not count", a_list_of_before_does_not_count },
+	  { "raising the level takes a snapshot", raising_the_level_takes_a_snapshot },
 	  { "cluster time keeps up with slow commits", cluster_time_keeps_up_with_slow_commits })
