@@ -1,0 +1,58 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# style.sh [FILE...]: the usual linters on these files, or on every file that style-exempt does not list.
+# C: clang-format and clang-tidy. Python: flake8, and mypy outside tests/. JavaScript: eslint.
+set -u
+here=$(cd "$(dirname "$0")" && pwd)
+top=$(cd "$here/../.." && pwd)
+cd "${srcdir:-$top}" || exit 99
+LIBRARIES="cunit fuse3 gnutls jansson libarchive libqb libxml-2.0 pacemaker-service"
+
+all_files() {
+	find . \( -path ./build -o -path ./build-aux -o -path ./.git -o -path ./autom4te.cache -o -path './debian/*/*' \) -prune -o \
+		-type f \( -name '*.[ch]' -o -name '*.py' -o -name '*.js' -o -perm -u+x \) ! -name config.h -printf '%P\n' |
+		LC_ALL=C sort | LC_ALL=C comm -23 - "$here/style-exempt"
+}
+
+files=("$@")
+[ $# -gt 0 ] || mapfile -t files < <(all_files)
+c=() units=() python=() typed=() js=()
+for file in "${files[@]}"; do
+	case $file in
+	*.c) c+=("$file") units+=("$file") ;;
+	*.h) c+=("$file") ;;
+	*.js) js+=("$file") ;;
+	*.py) python+=("$file") ;;
+	*) head -n 1 "$file" | grep -qa '^#!.*python' && python+=("$file") ;;
+	esac
+done
+for file in "${python[@]}"; do
+	[[ $file == tests/* ]] || typed+=("$file")
+done
+
+tidy() {
+	local flags headers
+	read -ra flags < <(pkg-config --cflags "$LIBRARIES")
+	# A header is checked through the files that include it.
+	headers=$(printf '%s\n' "${c[@]}" | sed -n 's/\.h$/\\.h$/p' | paste -sd'|')
+	printf '%s\0' "$@" | xargs -0 -P "$(nproc)" -I{} clang-tidy --quiet --config-file="$top/.clang-tidy" \
+		--header-filter="${headers:-^\$}" {} -- -std=gnu17 -I. -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 \
+		-DHF_SYSCONFDIR='"/etc"' -DHF_LIBEXECDIR='"/usr/libexec/holdfast"' -DHF_SBINDIR='"/usr/sbin"' "${flags[@]}" \
+		2> >(grep -v ' generated\.$' >&2)
+}
+
+failed=()
+lint() { # lint NAME COUNT COMMAND...
+	local name=$1 count=$2
+	shift 2
+	[ "$count" = 0 ] || "$@" || failed+=("$name")
+	echo "$name: $count files"
+}
+
+lint clang-format ${#c[@]} clang-format --style="file:$top/.clang-format" --dry-run -Werror "${c[@]}"
+lint clang-tidy ${#units[@]} tidy "${units[@]}"
+lint flake8 ${#python[@]} /usr/bin/flake8 --config "$top/.flake8" "${python[@]}"
+lint mypy ${#typed[@]} /usr/bin/mypy --strict --scripts-are-modules --follow-imports=silent --cache-dir=/dev/null "${typed[@]}"
+lint eslint ${#js[@]} env NODE_PATH=/usr/share/nodejs /usr/bin/eslint --format unix --no-eslintrc --config "$here/eslint.json" "${js[@]}"
+[ ${#failed[@]} = 0 ] || echo "failed: ${failed[*]}"
+[ ${#failed[@]} = 0 ]
