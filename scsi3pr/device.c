@@ -31,6 +31,16 @@ void scsi3pr_dev_init(struct scsi3pr_dev *dev, const struct scsi3pr_transport *t
 	snprintf(dev->name, sizeof(dev->name), "%s", name);
 }
 
+void scsi3pr_timeout_set(struct scsi3pr_dev *dev, unsigned timeout_ms)
+{
+	dev->timeout_ms = timeout_ms ? timeout_ms : SCSI3PR_TIMEOUT_MS;
+}
+
+enum cl_outcome scsi3pr_outcome(int ret)
+{
+	return ret == 0 ? CL_DONE : ret == -ETIMEDOUT ? CL_UNKNOWN : CL_FAILED;
+}
+
 const char *scsi3pr_name(const struct scsi3pr_dev *dev)
 {
 	return dev->name;

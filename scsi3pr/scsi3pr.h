@@ -62,6 +62,10 @@ const char *scsi3pr_type_name(unsigned type);
  */
 int scsi3pr_open(const char *name, unsigned timeout_ms, struct scsi3pr_dev **ret_dev, char *error);
 void scsi3pr_close(struct scsi3pr_dev *dev);
+/* For the commands from now on; 0: SCSI3PR_TIMEOUT_MS. */
+void scsi3pr_timeout_set(struct scsi3pr_dev *dev, unsigned timeout_ms);
+/* DONE, FAILED or UNKNOWN, of what a call returned. */
+enum cl_outcome scsi3pr_outcome(int ret);
 const char *scsi3pr_name(const struct scsi3pr_dev *dev);
 /* One line about the last call that failed; "" if none did.  Lives until the next call. */
 const char *scsi3pr_error(const struct scsi3pr_dev *dev);
