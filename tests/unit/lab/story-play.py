@@ -92,6 +92,8 @@ class Lab:
             out += "====\n    type: Exclusive Access, all registrants\n"
         elif "saved" in line:
             out = "VM a: saved 4096 bytes in 250 ms, the last 40 of them paused\n"
+        elif "link-bytes" in line:
+            out = "8000000\n"
         elif "/proc/mounts" in line:
             out = "1\n"
         elif "readlink" in line:

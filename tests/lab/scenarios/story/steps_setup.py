@@ -2,6 +2,7 @@
 """From nothing to a VM that runs on the cluster shared volume."""
 import time
 
+from . import link
 from .story import VOLUME
 from .tools import claim, together, wait
 
@@ -81,5 +82,6 @@ STEPS = [
     ("lab", "the lab: three nodes, a SAN", lab_up),
     ("cluster", "cluster create, token, join", cluster_create),
     ("volume", "volume add", volume_add),
+    ("link", "the migration link is measured", link.measure),
     ("boot", "vm create, start: two guests write stamps", vm_boot),
 ]

@@ -25,6 +25,7 @@ OUTSIDE = ("tests/lab/checker/stampcheck", "bench/csvio")
 
 class Story:
     stamp_ms = 100  # between two stamps of a guest: with less the emulated nodes have time for nothing else
+    swaps = 4  # of two pages, for each stamp; link.py lowers the load on a slow machine
 
     def __init__(self, options):
         self.options = options
@@ -187,7 +188,7 @@ class Story:
         self.cluster.ask(
             "vm", "create", name, "--memory", "256M", "--cpus", CPUS[name],
             "--kernel", f"{verify.TEST_DIR}/vmlinuz", "--initrd", f"{verify.TEST_DIR}/initrd",
-            "--append", f"console=ttyS0 quiet mitigations=off hf.ip={VMS[name]}/24 hf.interval_ms={self.stamp_ms} hf.swaps=4",
+            "--append", f"console=ttyS0 quiet mitigations=off hf.ip={VMS[name]}/24 hf.interval_ms={self.stamp_ms} hf.swaps={self.swaps}",
             "--disk", f"{VOLUME}/{name}.img,size={DISK_MIB}M", "--net", SWITCH, seconds=600)
 
     def attach(self):
