@@ -1,13 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Each test that docs/faults.md names exists: a lab test, a scenario, a path below tests/, or a fault of the simulator. What is
-# marked (long) is played by --long alone, and nothing else is; what is marked (in turn) takes turns with others.
+# marked (long) has a lab-long line, and nothing else has.
 # shellcheck disable=SC2016 # the page's backticks
 set -u
 cd "${srcdir:-.}" || exit 99
 page=docs/faults.md
 # the last column of the tables
-names=$(sed -n 's/^| [0-9].*| \([^|]*\) |$/\1/p' "$page" | grep -o 'sim `[^`]*`\|`[^`]*`\( (long)\| (in turn)\)*' | tr -d '`' | sort -u)
+names=$(sed -n 's/^| [0-9].*| \([^|]*\) |$/\1/p' "$page" | grep -o 'sim `[^`]*`\|`[^`]*`\( (long)\)*' | tr -d '`' | sort -u)
 [ -n "$names" ] || {
 	echo "$page: no test is named: nothing was checked" >&2
 	exit 99
@@ -16,7 +16,6 @@ wrong=$(echo "$names" | while read -r name; do
 	when=always
 	case $name in
 	*" (long)") when=long name=${name%" (long)"} ;;
-	*" (in turn)") when=turn name=${name%" (in turn)"} ;;
 	esac
 	case $name in
 	"sim "*) grep -Eqs "^	\[PLAN_[A-Z_]*\] = (\{ )?\"${name#sim }\"" tests/sim/plan.c ;;
@@ -26,7 +25,7 @@ wrong=$(echo "$names" | while read -r name; do
 	esac || echo "$page: $name does not exist"
 	case $name in
 	tests/lab/*)
-		is=$(sed -n 's/^# lab-\(long\|turn\).*/\1/p' "$name" | head -n 1)
+		is=$(sed -n 's/^# lab-\(long\).*/\1/p' "$name" | head -n 1)
 		[ "${is:-always}" = $when ] || echo "$page: $name: ${is:-always}, says the test; $when, says the page"
 		;;
 	esac

@@ -9,4 +9,6 @@ TESTS += %D%/check_test %D%/stamp_test
 %C%_stamp_test_LDADD = liblabcheck.a libcommon.a $(CUNIT_LIBS)
 dist_check_SCRIPTS += %D%/record-test.py %D%/stamper-test.sh %D%/story-test.sh %D%/story-play-test.sh
 TESTS += %D%/record-test.py %D%/stamper-test.sh %D%/story-test.sh %D%/story-play-test.sh
+dist_check_SCRIPTS += %D%/turns-test.sh
+TESTS += %D%/turns-test.sh
 EXTRA_DIST += %D%/story-play.py

@@ -1,0 +1,24 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# Every long lab test has exactly one turn, and only a pass with the same sources is resumed.
+[ -n "${BASH_VERSION:-}" ] || exec bash "$0"
+set -u
+cd "${top_srcdir:-..}/tests/lab" || exit 99
+fail() { echo "FAIL: $*" && exit 1; }
+
+count=$(./turns | wc -l)
+played=$(for ((turn = 0; turn < count; turn++)); do LAB_TURN=$turn ./turns --now; done | xargs -n 1 | sort)
+[ "$played" = "$(grep -sl '^# lab-long' t-*.sh scenarios/* | sort)" ] || fail "the turns are not the long tests: $played"
+LAB_TURN=next ./turns --now && fail "LAB_TURN=next is accepted"
+
+BUILD_DIR=$(mktemp -d) || exit 99
+trap 'rm -rf "$BUILD_DIR"' EXIT
+# shellcheck source=../../lab/results.sh
+. ./results.sh
+result_passed t-a && fail "a test that never ran has passed"
+result_record t-a 0 1 && result_record t-b 0 1 && result_record t-b 1 1 && result_record t-c 77 1
+result_passed t-a || fail "a pass is forgotten"
+result_passed t-b && fail "a later failure does not count"
+result_passed t-c && fail "a skipped test has passed"
+SOURCES=other result_passed t-a && fail "a pass with other sources counts"
+echo "ok: $count turns"
