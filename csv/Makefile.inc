@@ -30,7 +30,7 @@ libcsvd_a_SOURCES = \
 	%D%/owner/owner.c %D%/owner/ownerrecall.c %D%/owner/ownerops.c %D%/owner/ownernames.c \
 	%D%/owner/ownerdata.c %D%/owner/ownerlayout.c %D%/owner/ownergrants.c %D%/owner/owner.h %D%/owner/owner_priv.h \
 	%D%/owner/fs.c %D%/owner/fsdata.c %D%/owner/fsgrow_xfs.c %D%/owner/fs.h %D%/owner/fs_priv.h \
-	%D%/disk/disk_dm.c %D%/disk/diskevent_dm.c %D%/disk/diskadopt_dm.c %D%/disk/diskgrow_dm.c %D%/disk/disk.h %D%/disk/disk_priv.h \
+	%D%/disk/disk_dm.c %D%/disk/diskevent_dm.c %D%/disk/diskadopt_dm.c %D%/disk/diskgrow_dm.c %D%/disk/diskextend.c %D%/disk/disk.h %D%/disk/disk_priv.h \
 	%D%/disk/diskjournal.c %D%/disk/diskjournal.h %D%/disk/diskseal.c %D%/disk/diskseal.h \
 	%D%/disk/disksock.c %D%/disk/disksock.h
 libcsvd_a_CFLAGS = $(AM_CFLAGS) $(FUSE_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)

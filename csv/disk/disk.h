@@ -61,6 +61,11 @@ void csvd_disk_close(struct csvd_disk *disk);
  * and who has it open.  0: disk->size is the file's; -EAGAIN: something else is done to the disk now.
  */
 int csvd_disk_grow(struct csvd_disk *disk, int timeout_ms);
+/*
+ * diskextend.c: extends the file of a VHDX or VHD to at least size_bytes, then continues as csvd_disk_grow().
+ * -EPERM: the disk is raw; -ENOSPC: the volume is full.
+ */
+int csvd_disk_extend(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms);
 
 /* ---- diskevent_dm.c: what the owner or clusterd does to them ---- */
 

@@ -323,7 +323,7 @@ static int do_resume(struct session *s, const struct csv_local_msg *m, struct cs
 	return rc ? rc : do_activate(s, m, r, ret_fd);
 }
 
-/* A sealed session may ask it, too: it gets no more of its own file than that has. */
+/* A sealed session may ask it, too: the request concerns only its own file. */
 static int do_grow(struct session *s, const struct csv_local_msg *m, struct csv_local_msg *r)
 {
 	struct csvd_disk *disk = m->disk < DISKS_MAX ? s->disks[m->disk] : NULL;
@@ -331,7 +331,7 @@ static int do_grow(struct session *s, const struct csv_local_msg *m, struct csv_
 
 	if (!disk)
 		return -EINVAL;
-	rc = csvd_disk_grow(disk, (int)m->timeout_ms);
+	rc = m->size ? csvd_disk_extend(disk, m->size, (int)m->timeout_ms) : csvd_disk_grow(disk, (int)m->timeout_ms);
 	r->size = disk->size;
 	return rc;
 }

@@ -496,7 +496,7 @@ uint64_t csv_disk_generation_floor(const struct csv_disk *disk, const char **ret
 	return disk->floor;
 }
 
-int csv_disk_grow(struct csv_disk *d)
+int csv_disk_extend(struct csv_disk *d, uint64_t size_bytes)
 {
 	struct csv_client *c = d->client;
 	struct csv_local_msg *m;
@@ -505,14 +505,20 @@ int csv_disk_grow(struct csv_disk *d)
 	if (!csv_client_settled(c))
 		return -ECONNREFUSED;
 	if (d->grow_id)
-		return 0;
+		return size_bytes ? -EBUSY : 0;
 	m = out_new(c, CSV_LOCAL_GROW);
+	m->size = size_bytes;
 	m->disk = d->number;
 	m->timeout_ms = CALL_SLACK_MS;
 	rc = csv_local_send(c->sock, m, -1, MSG_DONTWAIT);
 	if (!rc)
 		d->grow_id = m->id;
 	return rc;
+}
+
+int csv_disk_grow(struct csv_disk *d)
+{
+	return csv_disk_extend(d, 0);
 }
 
 int csv_disk_grown(const struct csv_disk *disk)

@@ -112,6 +112,11 @@ int csv_disk_open(struct csv_client *client, const char *volume, const char *pat
  */
 int csv_disk_grow(struct csv_disk *disk);
 /*
+ * Like csv_disk_grow(), but csvd first extends the file with zeros to at least size_bytes.  Only for files named as VHDX or VHD.
+ * -EBUSY: an earlier request has no reply yet.
+ */
+int csv_disk_extend(struct csv_disk *disk, uint64_t size_bytes);
+/*
  * What came of it: -EINPROGRESS; 0: csv_disk_size() is the file's, and I/O up to there is good; -EAGAIN: not now; -ECONNRESET: csvd
  * ended, or is of an older release.
  */

@@ -51,6 +51,13 @@ enum vmm_disk_state {
 	VMM_DISK_FENCED,  /* for ever */
 };
 
+/* Waits for vmm_disk_ops.extend. */
+struct vmm_disk_waiter {
+	/* Called once, on the I/O thread with dev_lock held: 0, or -errno if the extension was refused. */
+	void (*done)(struct vmm_disk_waiter *waiter, int res);
+	bool will_write; /* the caller writes the new last sector afterwards */
+};
+
 struct vmm_disk_ops {
 	/*
 	 * Opens or, with a higher generation, opens again.  Blocking: called by worker or start-up
@@ -68,6 +75,11 @@ struct vmm_disk_ops {
 	 * Blocking, as open, but the machine need not be quiet.
 	 */
 	int (*grow)(struct vmm_disk *disk, char **ret_error);
+	/*
+	 * Extends an image's file with zeros to at least size_bytes.  0: nothing to wait for; -EINPROGRESS: the waiter is notified later.
+	 * A refused request is repeated until the next call; size 0 withdraws it.  NULL: a write extends the file.  dev_lock held.
+	 */
+	int (*extend)(struct vmm_disk *disk, uint64_t size_bytes, struct vmm_disk_waiter *waiter);
 	/*
 	 * The VM was paused and may go on elsewhere: what the back end has in memory alone goes to the disk.  NULL: nothing.
 	 * Blocking, as open; the disk stays open.

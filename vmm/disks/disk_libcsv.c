@@ -23,6 +23,7 @@
 #include "common/cl_time.h"
 #include "csv/lib/libcsv.h"
 #include "vmm/disks/disk_csv.h"
+#include "vmm/disks/extend.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
@@ -43,6 +44,7 @@ struct csv_vdisk {
 	struct csv_disk *handle; /* NULL until the first open */
 	bool changed;		 /* reported by the library since the last reissue */
 	int open_ms;		 /* patience of an open */
+	struct vmm_extender extender;
 	char volume[CL_NAME_MAX];
 	char path[PATH_MAX];
 };
@@ -134,6 +136,8 @@ static void service(struct vmm_csv *csv)
 		vmm_udisk_flush(&csv->disks[0]->u);
 	csv_client_service(csv->client);
 	fds_take(csv, true);
+	for (unsigned i = 0; i < csv->n_disks && !csv->vm->devs_frozen; i++)
+		vmm_extender_poll(&csv->disks[i]->extender, &csv->disks[i]->u.disk, csv->disks[i]->handle);
 }
 
 static void on_readable(void *arg, uint32_t events)
@@ -161,7 +165,7 @@ static void on_tick(void *arg, uint32_t events)
 				   d->path);
 			vmm_udisk_fail(&d->u, -EIO);
 		}
-		held = held || d->u.held;
+		held = held || d->u.held || d->extender.wanted_bytes;
 	}
 	tick_set(csv, held);
 }
@@ -374,6 +378,19 @@ static int csv_grow(struct vmm_disk *disk, char **ret_error)
 		       0;
 }
 
+static int csv_extend(struct vmm_disk *disk, uint64_t size_bytes, struct vmm_disk_waiter *waiter)
+{
+	struct csv_vdisk *d = (struct csv_vdisk *)disk;
+	const struct itimerspec at_once = { .it_value.tv_nsec = 1, .it_interval.tv_nsec = TICK_MS * 1000000L };
+	int r = vmm_extender_set(&d->extender, disk, d->handle, size_bytes, waiter);
+
+	if (r == -EINPROGRESS) {
+		d->csv->ticking = true;
+		(void)timerfd_settime(d->csv->tick_fd, 0, &at_once, NULL);
+	}
+	return r;
+}
+
 static void csv_free(struct vmm_disk *disk)
 {
 	struct csv_vdisk *d = (struct csv_vdisk *)disk;
@@ -403,6 +420,7 @@ static const struct vmm_disk_ops csv_ops = {
 	.open = csv_open,
 	.prepare = csv_prepare,
 	.grow = csv_grow,
+	.extend = csv_extend,
 	.submit = vmm_udisk_submit,
 	.free = csv_free,
 };

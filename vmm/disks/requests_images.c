@@ -357,6 +357,41 @@ static bool end_send(struct image_disk *d)
 			 (d->what.offset_bytes + align - 1) / align * align - align);
 }
 
+/* After a refusal the write finds the device full, which pauses the guest until a later extension succeeds. */
+static void on_extended(struct vmm_disk_waiter *waiter, int res)
+{
+	struct image_disk *d = (struct image_disk *)((uint8_t *)waiter - offsetof(struct image_disk, extension));
+
+	if (res < 0)
+		cl_warning("image: cannot extend the file to %llu bytes: %s", (unsigned long long)d->what.offset_bytes, strerror(-res));
+	if (!end_send(d))
+		on_step(&d->step, d->result);
+}
+
+static bool resize_send(struct image_disk *d)
+{
+	struct vmm_disk *file = d->disk.file;
+
+	d->extension = (struct vmm_disk_waiter){ .done = on_extended, .will_write = true };
+	if (file->ops->extend && file->ops->extend(file, d->what.offset_bytes, &d->extension) == -EINPROGRESS)
+		return true;
+	return end_send(d);
+}
+
+/* The file may have grown by more than was asked for, and a VHD's footer belongs at its real end. */
+static void resize_end(struct image_disk *d, int res)
+{
+	struct vmm_disk *file = d->disk.file;
+	uint64_t size = d->what.offset_bytes;
+
+	if (file->ops->extend) {
+		(void)file->ops->extend(file, 0, NULL);
+		size = file->size_bytes > size ? file->size_bytes : size;
+	}
+	if (res == 0 && d->below.file.size_bytes < size)
+		d->below.file.size_bytes = size;
+}
+
 static bool step_begin(struct image_disk *d)
 {
 	switch (d->what.kind) {
@@ -370,7 +405,7 @@ static bool step_begin(struct image_disk *d)
 	case IMG_STEP_FLUSH:
 		return step_send(d, d->disk.file, VMM_DISK_FLUSH, 0, 0);
 	case IMG_STEP_RESIZE:
-		return end_send(d);
+		return resize_send(d);
 	default:
 		return parent_send(d);
 	}
@@ -433,9 +468,8 @@ static void on_step(struct vmm_disk_req *req, int res)
 			return;
 		res = d->result;
 	}
-	if (res == 0 && d->what.kind == IMG_STEP_RESIZE &&
-	    d->below.file.size_bytes < d->what.offset_bytes)
-		d->below.file.size_bytes = d->what.offset_bytes;
+	if (d->what.kind == IMG_STEP_RESIZE)
+		resize_end(d, res);
 	d->result = res;
 	job_go_on(d);
 }

@@ -33,6 +33,7 @@ struct image_disk {
 	struct vmm_disk_req step;
 	struct iovec step_iov[ZERO_IOVS];
 	struct img_step what;
+	struct vmm_disk_waiter extension; /* of the file, before a step that resizes it */
 	uint64_t zeroed_bytes;
 	int result;
 	int ready_fd;

@@ -36,6 +36,7 @@ static bool whole;	   /* the owner gives a layout */
 static int reclaim_rc;
 static unsigned events;
 static uint64_t file_bytes; /* as the owner maps it */
+static uint64_t volume_bytes; /* the size up to which the owner extends the file */
 
 /* ---- what is around ---- */
 
@@ -48,6 +49,10 @@ int csv_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_msg *m,
 	asked[op]++;
 	if (op == CSV_OP_RECLAIM)
 		return reclaim_rc;
+	if (op == CSV_OP_GROW && m->len > volume_bytes)
+		return -ENOSPC;
+	if (op == CSV_OP_GROW)
+		r->len = file_bytes = m->len < file_bytes + (4u << 20) ? m->len : file_bytes + (4u << 20);
 	if (op != CSV_OP_XOPEN && op != CSV_OP_PREPARE)
 		return 0;
 	r->seq = 5;
@@ -327,6 +332,31 @@ static void grows_while_it_is_used(void)
 }
 
 /* Whatever fails, the VM goes on with what it had. */
+static void dynamic_image_is_extended(void)
+{
+	struct csvd_disk *k = grown_file(true);
+
+	file_bytes = k->size;
+	volume_bytes = 20u << 20;
+	strcpy(k->path, "a.img");
+	CU_ASSERT_EQUAL(csvd_disk_extend(k, 5u << 20, 0), -EPERM);
+	strcpy(k->path, "a.VHDX");
+	CU_ASSERT_EQUAL(csvd_disk_extend(k, UINT64_MAX, 0), -EFBIG);
+	CU_ASSERT_EQUAL(asked[CSV_OP_GROW], 0);
+	CU_ASSERT_EQUAL(csvd_disk_extend(k, 5u << 20, 0), 0);
+	CU_ASSERT_EQUAL(k->size, 16u << 20);
+	CU_ASSERT_EQUAL(fake_dm_find(MAP)->sectors, (16u << 20) / 512);
+	CU_ASSERT_TRUE(fake_dm_writes(MAP) && k->held);
+	/* A nearly full volume still gives what is needed. */
+	CU_ASSERT_EQUAL(csvd_disk_extend(k, (17u << 20) + 512, 0), 0);
+	CU_ASSERT_EQUAL(k->size, 18u << 20);
+	CU_ASSERT_EQUAL(csvd_disk_extend(k, 21u << 20, 0), -ENOSPC);
+	/* A displaced generation must not change the file. */
+	k->active = false;
+	CU_ASSERT_EQUAL(csvd_disk_extend(k, 19u << 20, 0), -EAGAIN);
+	CU_ASSERT_EQUAL(file_bytes, 18u << 20);
+}
+
 static void growth_that_fails(void)
 {
 	static const unsigned long commands[] = { DM_TABLE_LOAD, DM_DEV_SUSPEND, DM_TABLE_STATUS };
@@ -571,6 +601,7 @@ UNIT_MAIN("csv disks, what cannot be asked", { "recall is answered", recall_answ
 	  { "recall is not answered", recall_not_answered }, { "recall, other ways", recall_other_ways },
 	  { "recall without descriptors", recall_without_fds }, { "reclaim refused", reclaim_refused },
 	  { "redirect", redirect_not_told }, { "grows while it is used", grows_while_it_is_used },
+	  { "a dynamic image is extended", dynamic_image_is_extended },
 	  { "growth that fails", growth_that_fails }, { "growth resumes nothing", growth_resumes_nothing },
 	  { "activate takes the size", activate_takes_the_size }, { "activate", activate_needs_the_journal },
 	  { "close", close_keeps_what_stays }, { "tidy", tidy_closes_no_live_disk },

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Extends the file of a dynamic image at its vmm's request.  The volume's owner appends zeroed
+ * blocks, so the file stays fully mapped and the VM keeps its direct I/O.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/cl_cleanup.h"
+#include "csv/client/client.h"
+#include "csv/client/inode.h"
+#include "csv/disk/disk_priv.h"
+
+#define MIB	       (1ull << 20)
+#define STEP_MIN_BYTES (16 * MIB)
+#define STEP_MAX_BYTES (256 * MIB)
+#define FILE_MAX_BYTES (65ull << 40) /* the largest VHDX, with its metadata */
+
+/* A raw disk never needs more than its file, so its vmm may not allocate space. */
+static bool is_image(const char *path)
+{
+	static const char *const suffixes[] = { ".vhdx", ".avhdx", ".vhd", ".avhd" };
+	const char *dot = strrchr(path, '.');
+
+	for (size_t i = 0; dot && i < CL_ARRAY_LEN(suffixes); i++)
+		if (strcasecmp(dot, suffixes[i]) == 0)
+			return true;
+	return false;
+}
+
+static uint64_t round_up(uint64_t value, uint64_t unit)
+{
+	return (value + unit - 1) / unit * unit;
+}
+
+/* Larger files grow in larger steps, which bounds the number of requests and of extents. */
+static uint64_t step_for(uint64_t size_bytes)
+{
+	uint64_t step = STEP_MIN_BYTES;
+
+	while (step < STEP_MAX_BYTES && step * 32 <= size_bytes)
+		step *= 2;
+	return step;
+}
+
+static int owner_extend(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms)
+{
+	CL_CLEANUP_FREE struct csv_rpc_msg *request = calloc(2, sizeof(*request));
+	struct csv_rpc_msg *reply;
+	int rc;
+
+	if (!request)
+		return -ENOMEM;
+	reply = request + 1;
+	request->fh = disk->inode->fh;
+	request->len = size_bytes;
+	request->flags = CSV_GROW_RESERVE;
+	(void)snprintf(request->vm, sizeof(request->vm), "%s", disk->vm);
+	do {
+		rc = csv_call_timeout(disk->v, CSV_OP_GROW, request, reply, timeout_ms);
+		request->flags = 0;
+	} while (rc == 0 && reply->len < size_bytes);
+	return rc;
+}
+
+int csvd_disk_extend(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms)
+{
+	bool active;
+	int rc;
+
+	if (!is_image(disk->path))
+		return -EPERM;
+	if (size_bytes > FILE_MAX_BYTES)
+		return -EFBIG;
+	pthread_mutex_lock(&disk->v->lock);
+	active = disk->active;
+	pthread_mutex_unlock(&disk->v->lock);
+	if (!active)
+		return -EAGAIN;
+	if (size_bytes <= disk->size)
+		return 0;
+	rc = owner_extend(disk, round_up(size_bytes, step_for(size_bytes)), timeout_ms);
+	if (rc == -ENOSPC || rc == -EDQUOT)
+		rc = owner_extend(disk, round_up(size_bytes, MIB), timeout_ms);
+	return rc ? rc : csvd_disk_grow(disk, timeout_ms);
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Asks csvd to extend the file of a dynamic image, and repeats the request until the file is large
+ * enough or the request is withdrawn.  All calls need dev_lock.
+ */
+#ifndef VMM_DISKS_EXTEND_H
+#define VMM_DISKS_EXTEND_H
+
+#include "vmm/disks/disk.h"
+
+struct csv_disk;
+
+struct vmm_extender {
+	uint64_t wanted_bytes;		/* 0: idle */
+	struct vmm_disk_waiter *waiter; /* borrowed; NULL once it has been notified */
+	bool asked;			/* a request is in flight to csvd */
+	uint64_t retry_ms;
+};
+
+/* Implements vmm_disk_ops.extend.  handle is NULL while the disk is not open. */
+int vmm_extender_set(struct vmm_extender *e, const struct vmm_disk *disk,
+		     const struct csv_disk *handle, uint64_t size_bytes,
+		     struct vmm_disk_waiter *waiter);
+/* Sends the request or takes its result.  On the I/O thread, while no worker is inside libcsv. */
+void vmm_extender_poll(struct vmm_extender *e, struct vmm_disk *disk, struct csv_disk *handle);
+
+#endif
