@@ -155,7 +155,7 @@ CORE_EFFECT(DISK_LAYER, "disk-layer")
  */
 CORE_EFFECT(DISK_MERGE, "disk-merge")
 /*
- * vm, generation: its guest writes to the files of the VM's current layer, and to no other.  FAILED: this vmm cannot do that.  UNKNOWN:
+ * vm, generation: its guest writes to the files of the VM's current layer, and to no other.  FAILED: this vmm has none of them, and will not.  UNKNOWN:
  * also when no vmm of that generation runs, or it moves.  Flag KEEP: memory is saved at that moment; DONE: values[0] = 1 if it was
  */
 CORE_EFFECT(VM_LAYERS, "vm-layers")

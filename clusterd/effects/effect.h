@@ -35,7 +35,6 @@ struct cd_effect {
 	char peer[CL_NAME_MAX];
 	uint64_t peer_admission; /* the number in its certificate */
 	char peer_address[CORE_ADDRESS_MAX]; /* its vm_address; KEYS: its address */
-	bool spares;   /* the VM may get new files while it runs, for checkpoints */
 	bool offload;  /* all nodes' vmms can take over a VM whose network has offloads */
 	bool roleless; /* nodes of a release from before roles may be there */
 	char own_vm_address[CORE_ADDRESS_MAX];

@@ -2,6 +2,7 @@
 /* Checkpoints of a VM that runs here (clusterd/core/vm/checkpoint.c): its vmm takes a new layer, or merges one. */
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,6 +48,66 @@ void cd_effect_vm_merge(struct cd_effect *fx)
 		cd_effect_unknown(fx, "node %s: %.150s", fx->self, error ? error : strerror(-rc));
 }
 
+/* csvd lets the vmm open the files of the new layer, or no longer. */
+static int layer_permit(const struct cd_effect *fx, bool may, char **ret_error)
+{
+	char path[CORE_PATH_MAX];
+	int rc = 0;
+
+	for (uint8_t i = 0; i < fx->vm.disk_count && rc == 0; i++) {
+		if (!core_disk_layered(&fx->vm.disks[i]))
+			continue;
+		(void)core_layer_path(fx->vm.disks[i].path, fx->layers[0], path, sizeof(path));
+		rc = cd_effect_disk_permit(fx, fx->disk_volumes[i], path, may, ret_error);
+	}
+	return rc;
+}
+
+/* True only if this generation's vmm is running and reports none of the new files as a disk. */
+static bool uses_old_files(const struct cd_effect *fx)
+{
+	char path[CORE_PATH_MAX], name[CL_NAME_MAX + CORE_PATH_MAX];
+	CL_CLEANUP_FREE char *error = NULL;
+	json_t *status = NULL, *disk;
+	bool old = cd_vmproc_call(fx->vm.name, "status", NULL, CALL_MS, &status, &error) == 0;
+	const char *state = json_string_value(json_object_get(status, "state"));
+	const json_t *disks = json_object_get(status, "disks");
+	size_t k;
+
+	old = old && state && strcmp(state, "running") == 0 && json_array_size(disks) &&
+	      (uint64_t)json_integer_value(json_object_get(status, "generation")) == fx->effect.generation;
+	for (uint8_t i = 0; i < fx->vm.disk_count && old; i++) {
+		(void)core_layer_path(fx->vm.disks[i].path, fx->layers[0], path, sizeof(path));
+		snprintf(name, sizeof(name), "%s/%s", fx->disk_volumes[i], path);
+		json_array_foreach(disks, k, disk) {
+			const char *has = json_string_value(json_object_get(disk, "name"));
+
+			old = old && has && strcmp(has, name) != 0;
+		}
+	}
+	json_decref(status);
+	return old;
+}
+
+/* The vmm has tried and failed, or cannot try.  Other errors mean that it is busy, or that its answer was lost. */
+static bool is_refusal(int rc, const char *error)
+{
+	static const int codes[] = { EOPNOTSUPP, EACCES, EINVAL, EIO, ENOMEM, ENOSPC, EBADMSG, EMFILE, ENOENT, ETXTBSY, ESTALE };
+
+	for (unsigned i = 0; error && i < CL_ARRAY_LEN(codes); i++)
+		if (rc == -codes[i])
+			return true;
+	return false;
+}
+
+/* FAILED lets the core delete the new files, so the vmm must not have them and must be unable to open them later. */
+static bool switch_abandon(const struct cd_effect *fx)
+{
+	CL_CLEANUP_FREE char *error = NULL;
+
+	return uses_old_files(fx) && layer_permit(fx, false, &error) == 0 && uses_old_files(fx);
+}
+
 /*
  * The guest's agent, if there is one that answers, writes what its file systems have in memory, and holds them still for that moment.
  * Not so if memory is kept: the guest would wake with them frozen.
@@ -65,6 +126,8 @@ void cd_effect_vm_layers(struct cd_effect *fx)
 	}
 	for (uint8_t bay = 0; fx->devices & CORE_GUEST_BAYS && bay < CORE_BAYS; bay++) /* behind the others, and empty */
 		json_array_append_new(files, json_null());
+	if (rc == 0)
+		rc = layer_permit(fx, true, &error);
 	if (rc == 0 && fx->devices & CORE_GUEST_AGENT && !memory)
 		asked = cd_agent_ask(fx->vm.name, "fsfreeze", FREEZE_MS);
 	if (rc == 0 && memory)
@@ -79,7 +142,7 @@ void cd_effect_vm_layers(struct cd_effect *fx)
 	fx->result.values[0] = kept;
 	if (rc == 0)
 		cd_effect_done(fx);
-	else if (rc == -EOPNOTSUPP || rc == -EACCES || rc == -EINVAL)
+	else if (is_refusal(rc, error) && switch_abandon(fx))
 		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, error ? error : strerror(-rc));
 	else
 		cd_effect_unknown(fx, "the vmm of VM %s on node %s has no new files yet: %.100s", fx->vm.name, fx->self,

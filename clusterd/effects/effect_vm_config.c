@@ -9,12 +9,10 @@
 #include "clusterd/system/paths.h"
 #include "clusterd/volumes/csvd.h"
 
-#define SPARES 4u /* checkpoints of a VM between two starts or moves of it */
-
 /* With checkpoints: the file that is written, and those below it. */
 static void layers_put(const struct cd_effect *fx, const struct core_disk *d, json_t *disk)
 {
-	json_t *parents = json_array(), *spares = json_array();
+	json_t *parents = json_array();
 	char path[CORE_PATH_MAX];
 
 	for (uint8_t i = 0; i < fx->layer_count; i++) {
@@ -27,11 +25,6 @@ static void layers_put(const struct cd_effect *fx, const struct core_disk *d, js
 	if (json_array_size(parents))
 		json_object_set(disk, "parents", parents);
 	json_decref(parents);
-	for (uint32_t i = 1; fx->spares && i <= SPARES && core_layer_path(d->path, fx->layer_last + i, path, sizeof(path)); i++)
-		json_array_append_new(spares, json_string(path));
-	if (json_array_size(spares))
-		json_object_set(disk, "spares", spares);
-	json_decref(spares);
 }
 
 static json_t *place_of(const struct cd_effect *fx, uint8_t i)

@@ -41,6 +41,7 @@ static struct {
 		struct blocks before[FILES]; /* its disk when it began to write to each */
 		struct blocks memory[FILES]; /* its disk as each saved memory knows it */
 		uint32_t last;	    /* the last layer that became the current one */
+		uint64_t switched;  /* generation + 1 of the vmm that has the layer of the switch under way */
 		uint32_t kept_count;
 		struct kept kept[FILES];
 	} vms[SIM_VMS];
@@ -94,7 +95,7 @@ static bool command_choose(const struct core_vm *vm, struct core_command *cmd)
 					 CORE_CMD_CHECKPOINT_DELETE, CORE_CMD_VM_START, CORE_CMD_VM_START };
 	uint8_t named = 0;
 
-	if (vm->state == CORE_VM_RUNNING && vm->attach.step == CORE_ATTACH_MERGE) {
+	if (vm->state == CORE_VM_RUNNING && (vm->attach.step == CORE_ATTACH_MERGE || vm->attach.step == CORE_ATTACH_SWITCH)) {
 		cmd->kind = CORE_CMD_VM_MIGRATE;
 		return true;
 	}
@@ -266,6 +267,7 @@ uint16_t sim_layers_switch(uint8_t node, struct sim_run *run)
 	if (p->state != SIM_VM_RUNNING || p->generation != run->fx.generation || run->stage == 3)
 		return ESRCH;
 	run->says = 0;
+	g.vms[of].switched = run->fx.generation + 1;
 	if (!sim_may_write(node, sim_volume_of((uint32_t)of)))
 		return 0;
 	if (run->fx.flags & CORE_FLAG_KEEP && g.vms[of].writes != file) {
@@ -278,6 +280,9 @@ uint16_t sim_layers_switch(uint8_t node, struct sim_run *run)
 
 bool sim_layers_merged(const struct sim_run *run)
 {
+	/* A vmm that has switched to the new layer never reports failure. */
+	if (run->fx.kind == CORE_FX_VM_LAYERS)
+		return g.vms[sim_vm_of(run->name)].switched == run->fx.generation + 1;
 	return run->fx.kind == CORE_FX_VM_MERGE && g.vms[sim_vm_of(run->name)].writes != run->fx.term % FILES;
 }
 
@@ -378,6 +383,8 @@ void sim_checkpoint_commit(uint8_t node)
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		int of = st->vms[i].state == CORE_VM_UNUSED ? -1 : sim_vm_of(st->vms[i].config.name);
 
+		if (of >= 0 && st->vms[i].attach.step != CORE_ATTACH_SWITCH)
+			g.vms[of].switched = 0;
 		if (of >= 0)
 			deleted_forget(of, &st->vms[i].layers);
 		if (of >= 0 && st->vms[i].state == CORE_VM_CREATING)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A checkpoint while the guest runs: each disk gets a new file, which csvd was told of when the VM started, and the guest writes there
+ * A checkpoint while the guest runs: each disk gets a new file, which clusterd has permitted at csvd, and the guest writes there
  * from then on.  The guest stands still while the files change places.  All disks, or none.  May be asked again.
  *
  * With memory the VM is saved first, and the files change places in the pause at the end of that.  If it cannot be saved, the checkpoint

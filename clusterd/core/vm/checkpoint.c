@@ -253,8 +253,18 @@ void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const 
 
 /* ---- what follows --------------------------------------------------------------------------- */
 
+/* From level 9 on the event of a running VM's checkpoint waits for the switch, which may fail. */
+static bool told_after_switch(const struct core_state *st, const struct core_attach *a)
+{
+	return st->level >= CORE_LEVEL_R3 && (a->live || a->step == CORE_ATTACH_SWITCH || a->step == CORE_ATTACH_REMAKE);
+}
+
 static void taken(struct core_state *st, struct core_vm *vm)
 {
+	uint8_t below = core_layer_below(&vm->layers, vm->attach.layer);
+
+	if (told_after_switch(st, &vm->attach) && below < vm->layers.count)
+		told(st, vm, CORE_WHY_CHECKPOINT_TAKEN, vm->layers.list[below].name);
 	core_job_end(st, &vm->attach.job, !vm->attach.keep,
 		     vm->attach.keep ? "the checkpoint is taken, but of the disks alone: memory could not be saved" : "the checkpoint is taken");
 	over(vm);
@@ -277,7 +287,8 @@ static void made(struct core_state *st, struct core_vm *vm)
 	}
 	if (!(CORE_MUTANT(270) && name[0]))
 		l->current = vm->attach.layer;
-	told(st, vm, name[0] ? CORE_WHY_CHECKPOINT_TAKEN : CORE_WHY_CHECKPOINT_APPLIED, name[0] ? name : l->list[below].name);
+	if (!told_after_switch(st, &vm->attach))
+		told(st, vm, name[0] ? CORE_WHY_CHECKPOINT_TAKEN : CORE_WHY_CHECKPOINT_APPLIED, name[0] ? name : l->list[below].name);
 	if (vm->attach.live) {
 		begin(vm, CORE_ATTACH_SWITCH, vm->attach.layer);
 		vm->attach.generation = vm->generation;
@@ -382,6 +393,27 @@ static bool first_layered(const struct core_vm *vm, uint8_t disk)
 	return true;
 }
 
+/*
+ * The vmm still writes to the layer below, so the checkpoint never came to be.  Any other vmm, also one that a migration has just
+ * started, has the new layer; then the switch is left to switch_reconcile().
+ */
+static void switch_failed(struct core_state *st, struct core_vm *vm, const struct core_result *result)
+{
+	struct core_layers *l = &vm->layers;
+	struct core_attach *a = &vm->attach;
+	uint8_t below = core_layer_below(l, a->layer);
+	char text[CORE_TEXT_MAX];
+
+	if (below >= l->count || (!CORE_MUTANT(440) && (!core_vm_runs(st, vm) || vm->generation != a->generation)))
+		return;
+	core_text_join(text, sizeof(text), "no checkpoint was taken: ", result->text[0] ? result->text : "the vmm cannot switch files", NULL);
+	core_job_end(st, &a->job, false, text);
+	memset(l->list[below].name, 0, sizeof(l->list[below].name));
+	l->list[below].wall_ms = 0;
+	l->current = below;
+	begin(vm, CORE_ATTACH_DROP, a->layer);
+}
+
 void core_layers_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {
 	struct core_layers *l = &vm->layers;
@@ -413,6 +445,10 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 	a->retry_ms = core_retry_wrong(st, &a->wrong_ms);
 	if (outcome == CL_UNKNOWN || a->step == CORE_ATTACH_DROP)
 		return;
+	if (a->step == CORE_ATTACH_SWITCH && st->level >= CORE_LEVEL_R3) {
+		switch_failed(st, vm, result);
+		return;
+	}
 	core_text_join(text, sizeof(text), a->step == CORE_ATTACH_SWITCH ? "" : "disk ",
 		       a->step == CORE_ATTACH_SWITCH ? "" : vm->config.disks[fx->disk].path, a->step == CORE_ATTACH_SWITCH ? "" : ": ",
 		       result->text[0] ? result->text : "it could not be done", NULL);

@@ -108,6 +108,35 @@ static void taken_while_it_runs(void)
 	}
 }
 
+static void a_failed_switch_leaves_no_checkpoint(void)
+{
+	uint64_t id;
+
+	flow_cluster();
+	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "night"), 0);
+	id = ans.job;
+	flow_answer(CORE_FX_DISK_LAYER, 0, CL_DONE, 0);
+	flow_answer(CORE_FX_VM_LAYERS, 0, CL_FAILED, EACCES);
+	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_FAILED);
+	CHAIN(0);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(flow_effect(CORE_FX_DISK_DELETE, 0));
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, 1);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(layers()->count, 0);
+	for (unsigned i = 0; i < CORE_TRACE_MAX; i++)
+		CU_ASSERT_NOT_EQUAL(st.trace[i].cause.reason, CORE_WHY_CHECKPOINT_TAKEN);
+	/* The target of a migration has the new layer already: the checkpoint stays. */
+	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "night"), 0);
+	id = ans.job;
+	flow_answer(CORE_FX_DISK_LAYER, 0, CL_DONE, 0);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web")), 0);
+	flow_answer(CORE_FX_VM_LAYERS, 0, CL_FAILED, EACCES);
+	CHAIN(2, 0);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_DONE);
+	CU_ASSERT_STRING_EQUAL(layers()->list[0].name, "night");
+}
+
 static void with_memory(void)
 {
 	for (unsigned saved = 0; saved < 2; saved++) {
@@ -284,6 +313,7 @@ static void what_is_refused(void)
 }
 
 UNIT_MAIN("core checkpoints", { "taken and applied", taken_and_applied }, { "taken while it runs", taken_while_it_runs }, { "deleted", deleted },
+	  { "a failed switch leaves no checkpoint", a_failed_switch_leaves_no_checkpoint },
 	  { "with memory", with_memory }, { "merged while it runs", merged_while_it_runs },
 	  { "a merge that fails keeps nobody from work", a_merge_that_fails_keeps_nobody_from_work },
 	  { "applied after it was given up", applied_after_it_was_given_up },
