@@ -19,6 +19,7 @@
  */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/disk_format.h"
 
 #include <errno.h>
 #include <string.h>

@@ -17,28 +17,12 @@
  * nobody is left to be told.  A stopped VM does not start before the copying is over, or has been ended by `vm cancel`.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/disk_format.h"
 
 #include <errno.h>
 #include <string.h>
 
 #define REFUSE CORE_REFUSE
-
-/* The ending of a file's name says what it is (vmm/disks/disk_image.h): VHDX, VHD, or neither. */
-static unsigned format(const char *path)
-{
-	static const char *const endings[] = { "", "xdhv.", "xdhva.", "dhv.", "dhva." };
-	size_t len = strlen(path);
-
-	for (unsigned i = 1; i < CL_ARRAY_LEN(endings); i++) {
-		size_t n = 0;
-
-		while (endings[i][n] && n < len && (path[len - 1 - n] | 0x20) == (endings[i][n] | 0x20))
-			n++;
-		if (!endings[i][n])
-			return (i + 1) / 2;
-	}
-	return 0;
-}
 
 /* ans->err: this disk of a VM that runs cannot move now. */
 static void live_check(const struct core_state *st, const struct core_vm *vm, uint8_t index, uint16_t volume, struct core_answer *ans)
@@ -50,7 +34,7 @@ static void live_check(const struct core_state *st, const struct core_vm *vm, ui
 	if (disk->role || disk->bay)
 		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": disk ", disk->path,
 		       disk->role ? " is a CD or UEFI's: it" : " has come while the VM ran: it", " can move only while the VM is stopped");
-	if (format(disk->path) && st->level < CORE_LEVEL_IMAGE_MOVE)
+	if (core_disk_format(disk->path) && st->level < CORE_LEVEL_IMAGE_MOVE)
 		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": disk ", disk->path, " is an image, which can move only while the VM is stopped");
 	while (vm->config.disks[first].volume == CORE_NONE)
 		first++;
@@ -86,7 +70,7 @@ void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct c
 	core_raw_refuse(st, c->name, volume, "has no files", ans);
 	if (ans->err)
 		return;
-	if (format(path) != format(c->disks[index].path))
+	if (core_disk_format(path) != core_disk_format(c->disks[index].path))
 		REFUSE(ans, EINVAL, "vm ", c->name, ": disk ", path, ": the ending says what is in the file: it must be that of ",
 		       c->disks[index].path);
 	if (live)

@@ -12,6 +12,7 @@
  * new size.  The short one waits until the VM runs and does not move; for that moment no migration begins.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/disk_format.h"
 
 #include <errno.h>
 #include <string.h>
