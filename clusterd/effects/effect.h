@@ -64,6 +64,7 @@ struct cd_effect {
 	char copy_volume[CL_NAME_MAX], copy_path[CORE_PATH_MAX]; /* DISK_COPY: from where */
 	uint32_t layers[CORE_LAYERS_MAX]; /* numbers of the files that a disk is made of, from the one that is written; DISK_COPY: of that one */
 	uint32_t layer_last;		  /* the highest number that a file of them was given */
+	bool layers_grow;		  /* the vmms of all nodes extend a layer's file when it is full */
 	uint8_t layer_count;		  /* 0: the disk's own, alone */
 	uint32_t memories[CORE_LAYERS_MAX]; /* numbers of its checkpoints' memory; 0: none */
 	uint64_t generation_now;	    /* the VM's */

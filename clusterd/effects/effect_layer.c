@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 
 #include "clusterd/effects/effect.h"
@@ -17,6 +16,7 @@
 #include "clusterd/system/paths.h"
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
+#include "images/image.h"
 
 #define FILE_MS	 3600000
 #define MERGE_MS 86400000
@@ -24,7 +24,6 @@
 #define MIB	     (1u << 20)
 #define BLOCK_BYTES  (2u * MIB)
 #define TABLES_BYTES (16u * MIB)
-#define DAMAGED	 3 /* its exit status */
 
 void cd_layer_path(const char *volume, const char *path, uint32_t file, char out[CD_PATH_MAX])
 {
@@ -37,17 +36,19 @@ void cd_layer_path(const char *volume, const char *path, uint32_t file, char out
 /* 0, or -errno and a line in out. */
 static int hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes)
 {
+	/* By its exit status. */
+	static const int codes[] = { 0, EIO, EINVAL, EBADMSG, EBUSY, EOPNOTSUPP, EBADMSG, ENOSPC };
 	int rc = cd_exec_run(argv, timeout_ms, out, cap_bytes);
 
 	out[strcspn(out, "\n")] = '\0';
-	return rc == DAMAGED ? -EBADMSG : rc > 0 ? -EIO : rc;
+	return rc < 0 ? rc : (size_t)rc < CL_ARRAY_LEN(codes) ? -codes[rc] : -EIO;
 }
 
 int cd_layer_merge(const char *layer, const char *below, const char *copy_of, char *error, size_t cap_bytes)
 {
-	const char *end = copy_of ? strrchr(copy_of, '.') : NULL;
+	enum img_format format = img_format_named(copy_of ? copy_of : below);
 	const char *argv[] = { HFIMG, "layer-merge", layer, below, copy_of ? "--force" : NULL, "--to",
-			       end && strcasecmp(end, ".vhdx") == 0 ? "vhdx" : "raw", NULL };
+			       format == IMG_VHDX ? "vhdx" : format == IMG_VHD ? "vhd" : "raw", NULL };
 
 	return hfimg(argv, MERGE_MS, error, cap_bytes);
 }
@@ -83,7 +84,7 @@ static int file_make(const char *volume, const char *path, uint64_t size, char s
 	return rc;
 }
 
-/* As hfimg says it (layer-room), of a file that a guest uses: a layer has room for the disk, and anything else is larger than its. */
+/* By the size of the file below, which a guest may be using.  The layer of a dynamic image is smaller than its disk, and grows. */
 static int room_look(const char *below, bool layer, uint64_t *ret_size)
 {
 	struct stat s;
@@ -94,6 +95,28 @@ static int room_look(const char *below, bool layer, uint64_t *ret_size)
 	blocks = ((uint64_t)s.st_size + BLOCK_BYTES - 1) / BLOCK_BYTES;
 	*ret_size = layer ? (uint64_t)s.st_size : TABLES_BYTES + blocks * 9 / MIB * MIB + blocks * BLOCK_BYTES;
 	return 0;
+}
+
+/* The size of a new layer's file.  0, or -errno and perhaps a line in out. */
+static int layer_size(const struct cd_effect *fx, const char *below, uint64_t *ret_size, char *out, size_t cap_bytes)
+{
+	uint64_t full, tables;
+	int rc;
+
+	if (img_format_named(below) == IMG_VHD) {
+		snprintf(out, cap_bytes, "a VHD cannot have checkpoints; allowed: raw and VHDX");
+		return -EOPNOTSUPP;
+	}
+	rc = room_look(below, fx->effect.generation != 0, ret_size);
+	if (rc < 0 || fx->effect.flags & CORE_FLAG_FRESH)
+		return rc;
+	rc = hfimg((const char *const[]){ HFIMG, "layer-room", below, NULL }, FILE_MS, out, cap_bytes);
+	full = rc == 0 ? strtoull(out, NULL, 10) : 0;
+	tables = full / BLOCK_BYTES * 9 / MIB * MIB;
+	*ret_size = fx->layers_grow && *ret_size + tables < full ? *ret_size + tables : full;
+	if (rc == 0)
+		out[0] = '\0';
+	return rc;
 }
 
 void cd_effect_disk_layer(struct cd_effect *fx)
@@ -119,12 +142,7 @@ void cd_effect_disk_layer(struct cd_effect *fx)
 		free(error);
 		error = NULL;
 	}
-	if (fresh) {
-		rc = room_look(below, fx->effect.generation != 0, &size);
-	} else {
-		rc = keep ? 0 : hfimg((const char *const[]){ HFIMG, "layer-room", below, NULL }, FILE_MS, out, sizeof(out));
-		size = rc == 0 && !keep ? strtoull(out, NULL, 10) : 0;
-	}
+	rc = keep ? 0 : layer_size(fx, below, &size, out, sizeof(out));
 	if (rc == 0)
 		rc = file_make(volume, name, size, sector, &error);
 	if (rc == 0 && !fresh) {
@@ -149,8 +167,8 @@ void cd_effect_disk_merge(struct cd_effect *fx)
 	rc = cd_layer_merge(layer, below, NULL, error, sizeof(error));
 	if (rc == 0)
 		cd_effect_done(fx);
-	else if (rc == -EBADMSG)
-		cd_effect_failed(fx, EBADMSG, "node %s: %.150s", fx->self, error);
+	else if (rc == -EBADMSG || rc == -EINVAL || rc == -EOPNOTSUPP || rc == -ENOSPC)
+		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, error);
 	else /* the volume may be away for a moment; whatever it was, both files together are as before */
 		cd_effect_unknown(fx, "node %s: %.150s", fx->self, error[0] ? error : strerror(-rc));
 }

@@ -209,6 +209,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 			fx->memories[i] = st->vms[e->vm].layers.list[i].memory;
 		fx->priority = st->vms[e->vm].policy.priority;
 		fx->devices = st->vms[e->vm].devices;
+		fx->layers_grow = st->level >= CORE_LEVEL_R3;
 		fx->reverts = st->vms[e->vm].reverts;
 		fx->typed = st->level >= CORE_LEVEL_MACHINES;
 		fx->migration_mbps = st->settings.migration_mbps;

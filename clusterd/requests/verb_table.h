@@ -168,6 +168,7 @@ CD_CHANGE("vm-checkpoint-apply", CORE_CMD_CHECKPOINT_APPLY, "name:s checkpoint:s
 	  "vm checkpoint apply NAME CHECKPOINT [--plan]")
 CD_CHANGE("vm-checkpoint-delete", CORE_CMD_CHECKPOINT_DELETE, "name:s checkpoint:s plan:b", ctl_vm_checkpoint,
 	  "vm checkpoint delete NAME CHECKPOINT [--plan]")
+CD_CHANGE("vm-checkpoint-merge", CORE_CMD_CHECKPOINT_DELETE, "name:s", ctl_change_named, "vm checkpoint merge NAME")
 CTL_COMMAND(ctl_vm_checkpoint_list, "vm checkpoint list NAME")
 CD_CHANGE("vm-update", CORE_CMD_VM_UPDATE, "name:s", ctl_change_named, "vm update NAME")
 CD_CHANGE("vm-cancel", CORE_CMD_VM_CANCEL, "name:s", ctl_change_named, "vm cancel NAME")

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * `hfimg layer-room`, `layer-make` and `layer-merge`: checkpoints of VMs' disks, for clusterd.  The cluster's log says what stands on
- * what: of an image's own words about its parent only the id counts, and nothing but the files that are named is opened.  A layer's
- * file has its full size from the beginning, and keeps it.
+ * what: of an image's own words about its parent only the id counts, and nothing but the files that are named is opened.  A file
+ * grows where its image needs a new block, and never shrinks.
  *
  * A merge may be ended at any moment, and repeated.  The layer knows first which id the one below will have, which is its own: so
  * both fit together throughout, and what stands on the layer fits the merged one afterwards.  With --force the layer is only read:
@@ -39,12 +39,23 @@ static int zeros_write(struct img_file *file, uint64_t len_bytes, uint64_t offse
 	return r;
 }
 
+/* With written zeros: a file with holes would lose its direct I/O. */
+static int file_extend(struct img_file *file, uint64_t size_bytes)
+{
+	uint64_t old_bytes = file->size_bytes;
+	int r = size_bytes > old_bytes ? zeros_write(file, size_bytes - old_bytes, old_bytes) : 0;
+
+	if (r == 0 && size_bytes > old_bytes)
+		file->size_bytes = size_bytes;
+	return r;
+}
+
 static int file_open(struct tool_options *o, struct layer *l, const char *path, enum img_posix_mode mode)
 {
 	int r = img_posix_open(&l->file, path, mode);
 
 	l->path = path;
-	l->file.file.resize = NULL;
+	l->file.file.resize = file_extend;
 	l->file.file.zero = zeros_write;
 	return r < 0 ? tool_fail(o, r, "%s: %s", path, l->file.file.error) : 0;
 }
@@ -54,7 +65,8 @@ static int image_open(struct tool_options *o, struct layer *l, unsigned flags)
 {
 	int r = img_open(&l->file.file, o->to && l->path == o->args[1] ? o->to : img_format_named(l->path), flags, &l->img);
 
-	if (r == 0 && img_facts(l->img)->format == IMG_VHD)
+	/* Into a copy of a VHD a layer can be merged: no other layer has to recognise the result. */
+	if (r == 0 && img_facts(l->img)->format == IMG_VHD && !o->force)
 		return tool_fail(o, -EOPNOTSUPP, "%s: a VHD can have no checkpoints; allowed: raw and VHDX (hfimg convert)", l->path);
 	return r < 0 ? tool_fail(o, r, "%s: %s", l->path, l->file.file.error) : 0;
 }
@@ -164,7 +176,7 @@ static int merge(struct tool_options *o, struct layer *layer, struct layer *belo
 	memcpy(facts.id, img_facts(layer->img)->id, sizeof(facts.id));
 	r = r < 0 ? r : tool_copy(o, layer->img, &layer->file, below->img, true);
 	r = r < 0 ? r : tool_finish(o, below->img, below->path);
-	if (r < 0 || facts.format == IMG_RAW)
+	if (r < 0 || facts.format != IMG_VHDX)
 		return r;
 	img_close(below->img);
 	below->img = NULL;
@@ -182,5 +194,7 @@ int tool_layer_merge(struct tool_options *o)
 	r = r < 0 ? r : merge(o, &layer, &below);
 	layer_close(&layer);
 	layer_close(&below);
+	if (r == -ENOSPC || r == -EDQUOT)
+		o->status = TOOL_NO_SPACE;
 	return r;
 }

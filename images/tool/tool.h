@@ -14,6 +14,7 @@ enum {
 	TOOL_BUSY = 4,
 	TOOL_UNSUPPORTED = 5,
 	TOOL_NO_PARENT = 6,
+	TOOL_NO_SPACE = 7, /* only of the layer verbs */
 };
 
 struct tool_options {

@@ -73,6 +73,8 @@ static int image_open(struct vmm_disk *disk, uint64_t generation, char **ret_err
 	img_close(d->img);
 	d->img = NULL;
 	vmm_image_file_init(&d->below, disk->file, d->below.grows, &d->vm->dev_lock);
+	if (d->format == IMG_VHDX && !disk->readonly)
+		vmm_image_file_extendable(&d->below);
 	r = disk->readonly ? 0 : new_make(d, &made);
 	r = r < 0 ? r
 		  : img_open(&d->below.file, d->format, disk->readonly ? 0 : IMG_WRITE | (d->keeps_id ? IMG_SAME : 0), &d->img);

@@ -17,5 +17,7 @@ struct vmm_image_file {
 /* The disk is open. */
 void vmm_image_file_init(struct vmm_image_file *f, struct vmm_disk *disk, bool grows,
 			 pthread_mutex_t *lock);
+/* After init, for a VHDX: lets the image extend its file on a volume.  The file never shrinks. */
+void vmm_image_file_extendable(struct vmm_image_file *f);
 
 #endif

@@ -18,6 +18,8 @@
 #define PIECE_BYTES (1u << 20)
 #define PATIENCE_MS 30000u
 #define LOOK_MS	    50u
+#define EXTEND_MS   120000u
+#define EXTEND_LOOK_US 2000u
 
 static int failed(struct img_file *file, const char *what, uint64_t offset_bytes, int code)
 {
@@ -139,6 +141,45 @@ static int file_resize(struct img_file *file, uint64_t size_bytes)
 		return failed(file, "set its size", size_bytes, errno);
 	file->size_bytes = size_bytes;
 	return 0;
+}
+
+struct extension {
+	struct vmm_disk_waiter waiter; /* first */
+	int res;
+};
+
+static void on_extended(struct vmm_disk_waiter *waiter, int res)
+{
+	((struct extension *)waiter)->res = res;
+}
+
+static int file_extend(struct img_file *file, uint64_t size_bytes)
+{
+	struct vmm_image_file *f = (struct vmm_image_file *)file;
+	struct vmm_disk *disk = &f->disk->disk;
+	struct extension e = { .waiter.done = on_extended };
+	uint64_t end_ms = cl_now_ms() + EXTEND_MS;
+
+	if (size_bytes <= file->size_bytes)
+		return 0;
+	pthread_mutex_lock(f->lock);
+	e.res = disk->ops->extend(disk, size_bytes, &e.waiter);
+	while (e.res == -EINPROGRESS && cl_now_ms() < end_ms) {
+		pthread_mutex_unlock(f->lock);
+		(void)usleep(EXTEND_LOOK_US);
+		pthread_mutex_lock(f->lock);
+	}
+	(void)disk->ops->extend(disk, 0, NULL);
+	if (e.res == 0)
+		file->size_bytes = disk->size_bytes;
+	pthread_mutex_unlock(f->lock);
+	return e.res == 0 ? 0 : failed(file, "extend the file", size_bytes, e.res == -EINPROGRESS ? ETIMEDOUT : -e.res);
+}
+
+void vmm_image_file_extendable(struct vmm_image_file *f)
+{
+	if (f->disk->disk.ops->extend)
+		f->file.resize = file_extend;
 }
 
 /* io_uring writes these buffers without a copy. */

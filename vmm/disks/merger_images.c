@@ -100,6 +100,8 @@ int vmm_merger_new(struct vmm *vm, unsigned disk, const char *path, const atomic
 	lower = m->upper->parent;
 	vmm_image_file_init(&m->from, m->upper->file, false, &vm->dev_lock);
 	vmm_image_file_init(&m->to, lower->file ? lower->file : lower, false, &vm->dev_lock);
+	if (lower->file)
+		vmm_image_file_extendable(&m->to);
 	m->data = malloc(m->facts.block_bytes);
 	r = m->data ? vmm_blocks_init(&m->blocks, m->facts.size_bytes) : -ENOMEM;
 	r = r < 0 ? r : lower_open(m);

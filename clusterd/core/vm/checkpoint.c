@@ -26,6 +26,9 @@
 
 #define REFUSE CORE_REFUSE
 
+/* In core_layers.balked, with the VM's last generation: the merge failed while the VM was stopped. */
+#define BALKED_STOPPED (1ull << 63)
+
 _Static_assert(CORE_LAYERS_MAX == 16, "a text below says 15");
 
 bool core_disk_layered(const struct core_disk *disk)
@@ -189,6 +192,10 @@ void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const 
 		if (vm->config.disks[i].bay)
 			REFUSE(ans, EBUSY, "vm ", vm->config.name, ": disk ", vm->config.disks[i].path,
 			       " came while it runs: a checkpoint can be taken while it is stopped, or after its next start");
+	for (uint8_t i = 0; i < vm->config.disk_count && !ans->err && st->level >= CORE_LEVEL_R3; i++)
+		if (core_disk_layered(&vm->config.disks[i]) && core_disk_format(vm->config.disks[i].path) == CORE_DISK_FORMAT_VHD)
+			REFUSE(ans, EOPNOTSUPP, "vm ", vm->config.name, ": disk ", vm->config.disks[i].path,
+			       " is a VHD; checkpoints need raw or VHDX disks (see hfimg convert)");
 	if (!ans->err && cmd->keep && st->level < CORE_LEVEL_LIVE_MERGE)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low for checkpoints with memory: clusterctl cluster level --raise");
 	if (!ans->err && cmd->keep && vm->state != CORE_VM_RUNNING)
@@ -226,6 +233,25 @@ void core_op_checkpoint_apply(struct core_state *st, struct core_vm *vm, const s
 		layer_new(st, vm, at, cmd, "", ans);
 }
 
+static bool merge_waits(const struct core_layers *l)
+{
+	uint8_t child;
+
+	for (uint8_t i = 0; i < l->count; i++)
+		if (!l->list[i].name[0] && children(l, i, &child) == 1)
+			return true;
+	return false;
+}
+
+static void name_delete(struct core_state *st, struct core_vm *vm, struct core_layer *layer)
+{
+	told(st, vm, CORE_WHY_CHECKPOINT_DELETED, layer->name);
+	memset(layer->name, 0, sizeof(layer->name));
+	if (vm->layers.wake == layer->memory)
+		vm->layers.wake = 0;
+	layer->memory = 0;
+}
+
 void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
 {
 	uint8_t at = named(&vm->layers, cmd->target);
@@ -236,15 +262,17 @@ void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const 
 			ans->err = -EBUSY;
 		return;
 	}
-	if (at >= vm->layers.count) {
+	/* Without a name only the merges that have failed are tried again. */
+	if (at >= vm->layers.count && (cmd->target[0] || st->level < CORE_LEVEL_R3)) {
 		none(vm, cmd->target, ans);
 		return;
 	}
-	told(st, vm, CORE_WHY_CHECKPOINT_DELETED, vm->layers.list[at].name);
-	memset(vm->layers.list[at].name, 0, sizeof(vm->layers.list[at].name));
-	if (vm->layers.wake == vm->layers.list[at].memory)
-		vm->layers.wake = 0;
-	vm->layers.list[at].memory = 0;
+	if (at < vm->layers.count)
+		name_delete(st, vm, &vm->layers.list[at]);
+	else if (!merge_waits(&vm->layers))
+		REFUSE(ans, ENOENT, "vm ", vm->config.name, " has no deleted checkpoint that can be merged");
+	if (st->level >= CORE_LEVEL_R3)
+		vm->layers.balked = 0;
 	core_layers_tidy(st, vm);
 	if (!vm->attach.step)
 		return; /* others stand on it, or it waits for the VM's stop */
@@ -454,6 +482,12 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 		       a->step == CORE_ATTACH_SWITCH ? "" : vm->config.disks[fx->disk].path, a->step == CORE_ATTACH_SWITCH ? "" : ": ",
 		       result->text[0] ? result->text : "it could not be done", NULL);
 	core_job_end(st, &a->job, false, text);
+	if (a->step == CORE_ATTACH_MERGE && st->level >= CORE_LEVEL_R3 && (!a->live || first_layered(vm, a->disk))) {
+		core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
+			       core_cause(CORE_WHY_MERGE_FAILED, fx->node, result->code, 0));
+		l->balked = a->live ? a->generation : vm->generation_last | BALKED_STOPPED;
+		over(vm);
+	}
 	if (a->step == CORE_ATTACH_LAYER)
 		over(vm); /* what was made of it is nobody's: tidy */
 	if (merges_live(a) && first_layered(vm, a->disk)) {
@@ -594,6 +628,8 @@ void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 		if (l->list[i].name[0] || i == l->current || (n > 1 && !CORE_MUTANT(271)))
 			continue;
 		if (live && n && (!in_use(l, i) || l->balked == vm->generation))
+			continue;
+		if (!live && n && l->balked == (vm->generation_last | BALKED_STOPPED))
 			continue;
 		begin(vm, n ? CORE_ATTACH_MERGE : CORE_ATTACH_DROP, i);
 		vm->attach.live = live && n;

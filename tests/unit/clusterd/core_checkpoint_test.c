@@ -123,7 +123,7 @@ static void a_failed_switch_leaves_no_checkpoint(void)
 	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, 1);
 	flow_settle(0);
 	CU_ASSERT_EQUAL(layers()->count, 0);
-	for (unsigned i = 0; i < CORE_TRACE_MAX; i++)
+	for (unsigned i = 0; i < st.trace_next; i++)
 		CU_ASSERT_NOT_EQUAL(st.trace[i].cause.reason, CORE_WHY_CHECKPOINT_TAKEN);
 	/* The target of a migration has the new layer already: the checkpoint stays. */
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "night"), 0);
@@ -237,6 +237,37 @@ static void a_merge_that_fails_keeps_nobody_from_work(void)
 	CU_ASSERT_EQUAL(layers()->count, 0);
 }
 
+static void a_merge_that_cannot_succeed_is_given_up(void)
+{
+	uint64_t id;
+
+	stopped();
+	checkpoint(CORE_CMD_CHECKPOINT_CREATE, "one");
+	flow_settle(0);
+	checkpoint(CORE_CMD_CHECKPOINT_DELETE, "one");
+	id = ans.job;
+	flow_answer(CORE_FX_DISK_MERGE, 0, CL_FAILED, ENOSPC);
+	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_FAILED);
+	flow_tick(60000);
+	CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_DISK_MERGE, 0));
+	CU_ASSERT_EQUAL(flow_web()->attach.step, CORE_ATTACH_NONE);
+	CHAIN(1, 0);
+	/* The operator has freed space, and asks again. */
+	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_DELETE, ""), 0);
+	id = ans.job;
+	flow_settle(0);
+	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_DONE);
+	CU_ASSERT_EQUAL(layers()->count, 0);
+}
+
+static void a_vhd_is_refused(void)
+{
+	flow_cluster();
+	strcpy(((struct core_vm *)flow_web())->config.disks[0].path, "web.VHD");
+	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "one"), -EOPNOTSUPP);
+	CU_ASSERT_EQUAL(layers()->count, 0);
+}
+
 /* What is no checkpoint's is merged and deleted once it is stopped; nobody waits for that. */
 static void applied_after_it_was_given_up(void)
 {
@@ -316,5 +347,6 @@ UNIT_MAIN("core checkpoints", { "taken and applied", taken_and_applied }, { "tak
 	  { "a failed switch leaves no checkpoint", a_failed_switch_leaves_no_checkpoint },
 	  { "with memory", with_memory }, { "merged while it runs", merged_while_it_runs },
 	  { "a merge that fails keeps nobody from work", a_merge_that_fails_keeps_nobody_from_work },
+	  { "a merge that cannot succeed is given up", a_merge_that_cannot_succeed_is_given_up }, { "a VHD is refused", a_vhd_is_refused },
 	  { "applied after it was given up", applied_after_it_was_given_up },
 	  { "what cannot be made leaves nothing", what_cannot_be_made_leaves_nothing }, { "what is refused", what_is_refused })

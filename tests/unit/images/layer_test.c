@@ -61,8 +61,9 @@ static void layer_open(struct layer *l, const char *name, bool write)
 
 	snprintf(path, sizeof(path), "%s/%s", folder, name);
 	CU_ASSERT_EQUAL_FATAL(img_posix_open(&l->file, path, write ? IMG_POSIX_WRITE : IMG_POSIX_READ), 0);
-	l->file.file.resize = NULL; /* as on a volume */
-	CU_ASSERT_EQUAL_FATAL(img_open(&l->file.file, strstr(name, "vhdx") ? IMG_VHDX : IMG_RAW, write ? IMG_WRITE : 0, &l->img), 0);
+	if (strstr(name, ".avhdx"))
+		l->file.file.resize = NULL; /* it has room for the whole disk */
+	CU_ASSERT_EQUAL_FATAL(img_open(&l->file.file, img_format_named(name), write ? IMG_WRITE : 0, &l->img), 0);
 }
 
 /* The first is written, in some places, and all of it compared; the others are below it. */
@@ -93,13 +94,14 @@ static void used(const char *const names[], unsigned n, unsigned seed)
 	}
 }
 
-static void played(const char *base, const char *made_by)
+static void played(const char *base, const char *made_by, bool empty)
 {
 	char out[300], what[200];
 
 	CU_ASSERT_EQUAL_FATAL(hfimg(made_by, out, sizeof(out)), 0);
 	memset(shadow, 0, sizeof(shadow));
-	used((const char *[]){ base }, 1, 1);
+	if (!empty)
+		used((const char *[]){ base }, 1, 1);
 	made(base, "1.avhdx");
 	used((const char *[]){ "1.avhdx", base }, 2, 2);
 	made("1.avhdx", "2.avhdx");
@@ -124,13 +126,37 @@ static void played(const char *base, const char *made_by)
 static void on_a_raw_disk(void)
 {
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
-	played("disk.img", "create disk.img 9M");
+	played("disk.img", "create disk.img 9M", false);
 }
 
 static void on_a_vhdx(void)
 {
-	played("disk.vhdx", "create disk.vhdx 9M --fixed");
-	CU_ASSERT_EQUAL(rmdir(folder), 0);
+	played("disk.vhdx", "create disk.vhdx 9M --fixed", false);
 }
 
-UNIT_MAIN("layers", { "on a raw disk", on_a_raw_disk }, { "on a VHDX", on_a_vhdx })
+/* The base has no block yet, so its file must grow during the merge. */
+static void on_a_dynamic_vhdx(void)
+{
+	played("disk.vhdx", "create disk.vhdx 9M --block 1M", true);
+}
+
+/* A VHD takes no layer.  One that it has all the same can be merged into a copy, as a clone does. */
+static void on_a_vhd(void)
+{
+	char out[300];
+
+	memset(shadow, 0, sizeof(shadow));
+	CU_ASSERT_EQUAL_FATAL(hfimg("create disk.vhd 9M", out, sizeof(out)), 0);
+	CU_ASSERT_EQUAL_FATAL(hfimg("create disk.img 9M", out, sizeof(out)), 0);
+	CU_ASSERT_NOT_EQUAL(hfimg("layer-room disk.vhd", out, sizeof(out)), 0);
+	made("disk.img", "1.avhdx");
+	used((const char *[]){ "1.avhdx", "disk.img" }, 2, 2);
+	CU_ASSERT_NOT_EQUAL(hfimg("layer-merge 1.avhdx disk.vhd", out, sizeof(out)), 0);
+	CU_ASSERT_EQUAL(hfimg("layer-merge 1.avhdx disk.vhd --force --to vhd", out, sizeof(out)), 0);
+	used((const char *[]){ "disk.vhd" }, 1, 3);
+	snprintf(out, sizeof(out), "rm -r %s", folder);
+	CU_ASSERT_EQUAL(system(out), 0);
+}
+
+UNIT_MAIN("layers", { "on a raw disk", on_a_raw_disk }, { "on a VHDX", on_a_vhdx }, { "on a dynamic VHDX", on_a_dynamic_vhdx },
+	  { "on a VHD", on_a_vhd })
