@@ -7,6 +7,7 @@ libcommon_a_SOURCES = \
 	%D%/cl_backup.c %D%/cl_backup.h \
 	%D%/cl_cpu.c %D%/cl_cpu.h \
 	%D%/cl_moment.c %D%/cl_moment.h %D%/cl_progress.c %D%/cl_progress.h \
+	%D%/cl_text.c %D%/cl_text.h %D%/cl_units.c %D%/cl_units.h \
 	%D%/cl_wire.c %D%/cl_wire.h \
 	%D%/cl_cleanup.h
 libcommon_io_a_SOURCES = \

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "clusterd/config/policy_json.h"
+#include "clusterd/config/quantity_json.h"
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/settings_json.h"
 #include "clusterd/config/vm_mac.h"
@@ -124,12 +125,12 @@ static json_int_t number_get(struct reading *r, const json_t *object, const char
 			     const char *key, bool needed, json_int_t min, json_int_t max)
 {
 	const json_t *value = json_object_get(object, key);
-	json_int_t n = json_integer_value(value);
+	json_int_t n;
 	char allowed[64];
 
 	if (!value && !needed)
 		return 0;
-	if (json_is_integer(value) && n >= min && n <= max)
+	if (cd_quantity_read(value, cd_quantity_unit(key), &n) && n >= min && n <= max)
 		return n;
 	snprintf(allowed, sizeof(allowed), "%lld to %lld", (long long)min, (long long)max);
 	wrong(r, base, key, value, allowed);

@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "clusterd/config/quantity_json.h"
+
 static const char *const rung_names[] = { [CORE_RUNG_LIVE] = "live",
 					  [CORE_RUNG_QUICK] = "quick",
 					  [CORE_RUNG_SHUTDOWN] = "shutdown" };
@@ -111,8 +113,7 @@ static int number(const struct reading *r, json_int_t min, json_int_t max, json_
 {
 	char allowed[80];
 
-	*ret_value = json_integer_value(r->value);
-	if (json_is_integer(r->value) && *ret_value >= min && *ret_value <= max)
+	if (cd_quantity_read(r->value, cd_quantity_unit(r->key), ret_value) && *ret_value >= min && *ret_value <= max)
 		return 0;
 	snprintf(allowed, sizeof(allowed), "%lld to %lld", (long long)min, (long long)max);
 	return wrong(r, allowed);

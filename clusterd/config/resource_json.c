@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/config/quantity_json.h"
 #include "clusterd/system/field.h"
 
 static const char *const kinds[] = { "", "vm:", "volume:" }; /* enum core_service_with */
@@ -187,8 +188,9 @@ int cd_resource_read(const struct core_state *st, const json_t *json, struct cor
 		return wrong(&r, "agent", agent, "allowed are ocf:PROVIDER:TYPE and systemd:UNIT");
 	snprintf(ret->agent, sizeof(ret->agent), "%s", agent);
 	for (unsigned i = 0; i < CL_ARRAY_LEN(times); i++) {
-		json_int_t ms = json_integer_value(json_object_get(json, times[i].key));
+		json_int_t ms;
 
+		(void)cd_quantity_read(json_object_get(json, times[i].key), "ms", &ms); /* the callers checked its type */
 		if (ms && (ms < (json_int_t)CORE_SERVICE_MS_MIN || ms > (json_int_t)CORE_SERVICE_MS_MAX))
 			return wrong(&r, times[i].key, "", "allowed are 1 to 600 seconds");
 		*(uint32_t *)((char *)ret + times[i].at) = (uint32_t)ms;

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "clusterd/config/quantity_json.h"
+
 int cd_settings_read(const json_t *sets, struct core_command *cmd, const char **ret_key, char *error,
 		     size_t cap_bytes)
 {
@@ -15,7 +17,7 @@ int cd_settings_read(const json_t *sets, struct core_command *cmd, const char **
 	*ret_key = "";
 	json_object_foreach((json_t *)sets, key, value) {
 		int setting = core_setting_find(key);
-		json_int_t v = json_integer_value(value);
+		json_int_t v;
 		size_t len = 0;
 
 		*ret_key = key;
@@ -26,7 +28,7 @@ int cd_settings_read(const json_t *sets, struct core_command *cmd, const char **
 							i ? ", " : "", core_settings[i].name);
 			return -EINVAL;
 		}
-		if (!json_is_integer(value) || v < core_settings[setting].min ||
+		if (!cd_quantity_read(value, core_settings[setting].unit, &v) || v < core_settings[setting].min ||
 		    v > core_settings[setting].max) {
 			char *seen = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
 

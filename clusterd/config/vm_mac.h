@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/cl_types.h"
+#include "common/cl_units.h"
 
 /* 52:54:00 and three bytes of a hash of the cluster, the VM's name and the device's number. */
 static inline void cd_vm_mac_make(const uint8_t cluster[CL_UUID_BYTES], const char *vm, unsigned index,
@@ -24,18 +25,10 @@ static inline void cd_vm_mac_make(const uint8_t cluster[CL_UUID_BYTES], const ch
 	out[5] = (uint8_t)hash;
 }
 
-/* 52:54:00:12:34:56; false for anything else, and for a group address. */
+/* As cl_mac_parse(); false for anything else, and for a group address. */
 static inline bool cd_vm_mac_parse(const char *text, uint8_t out[6])
 {
-	unsigned b[6];
-	char end;
-
-	if (strlen(text) != 17 || sscanf(text, "%2x:%2x:%2x:%2x:%2x:%2x%c", &b[0], &b[1], &b[2], &b[3],
-					 &b[4], &b[5], &end) != 6)
-		return false;
-	for (unsigned i = 0; i < 6; i++)
-		out[i] = (uint8_t)b[i];
-	return !(b[0] & 1);
+	return cl_mac_parse(text, out) == 0 && !(out[0] & 1);
 }
 
 #endif

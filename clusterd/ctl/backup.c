@@ -14,6 +14,7 @@
 
 #include "clusterd/config/config_json.h"
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/text_file.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/system/pki_gnutls.h"
@@ -45,17 +46,46 @@ static bool line_ask(const char *prompt, char out[PASSPHRASE_MAX])
 	return got;
 }
 
-static int passphrase_get(const struct ctl *ctl, bool twice, char out[PASSPHRASE_MAX])
+/*
+ * The first line of the file.  verbatim (may be NULL) gets that line undecoded, with its BOM and CR: backups of functional
+ * level 8 and below are sealed with those bytes.
+ */
+static int passphrase_file_read(const char *path, char out[PASSPHRASE_MAX], char *verbatim)
 {
-	char again[PASSPHRASE_MAX] = "", *text;
+	char *data, *text;
+	size_t file_bytes, len_bytes;
+	int rc = cd_file_read(path, 4 * PASSPHRASE_MAX, &data, &file_bytes);
+
+	if (rc < 0)
+		return rc;
+	rc = ctl_text_decode(data, file_bytes, &text, &len_bytes);
+	if (rc == -EILSEQ) { /* random bytes */
+		text = strdup(data);
+		rc = text ? 0 : -ENOMEM;
+	}
+	if (rc == 0) {
+		if ((size_t)snprintf(out, PASSPHRASE_MAX, "%.*s", (int)strcspn(text, "\n"), text) >= PASSPHRASE_MAX)
+			rc = -EFBIG;
+		cl_secret_free(text);
+	}
+	if (verbatim && file_bytes < PASSPHRASE_MAX) {
+		snprintf(verbatim, PASSPHRASE_MAX, "%.*s", (int)strcspn(data, "\n"), data);
+		rc = rc == -EFBIG ? 0 : rc;
+	}
+	explicit_bzero(data, file_bytes);
+	free(data);
+	return rc;
+}
+
+static int passphrase_get(const struct ctl *ctl, bool twice, char out[PASSPHRASE_MAX], char *verbatim)
+{
+	char again[PASSPHRASE_MAX] = "";
 	int rc;
 
 	if (ctl->passphrase_file) {
-		rc = cd_file_read(ctl->passphrase_file, PASSPHRASE_MAX - 1, &text, NULL);
+		rc = passphrase_file_read(ctl->passphrase_file, out, verbatim);
 		if (rc < 0)
 			return ctl_error(ctl, CTL_USAGE, "EINVAL", "%s: %s", ctl->passphrase_file, strerror(-rc));
-		snprintf(out, PASSPHRASE_MAX, "%.*s", (int)strcspn(text, "\n"), text);
-		cl_secret_free(text);
 	} else if (!line_ask("passphrase: ", out) || (twice && !line_ask("once more: ", again))) {
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "there is no terminal to ask for the passphrase: --passphrase-file FILE");
 	} else if (twice && strcmp(out, again) != 0) {
@@ -143,7 +173,7 @@ int ctl_backup(struct ctl *ctl)
 {
 	char passphrase[PASSPHRASE_MAX];
 	json_t *reply = NULL, *backup = NULL;
-	int rc = passphrase_get(ctl, true, passphrase);
+	int rc = passphrase_get(ctl, true, passphrase, NULL);
 
 	if (rc == CTL_OK)
 		rc = ctl_call(ctl, ctl_request_new("config-export"), QUESTION_MS, &reply);
@@ -165,15 +195,17 @@ int ctl_backup(struct ctl *ctl)
 
 static int backup_read(const struct ctl *ctl, json_t **ret_backup)
 {
-	char passphrase[PASSPHRASE_MAX], *data = NULL, *text = NULL;
+	char passphrase[PASSPHRASE_MAX], verbatim[PASSPHRASE_MAX] = "", *data = NULL, *text = NULL;
 	size_t len;
 	int rc = cd_file_read(ctl->argv[0], FILE_MAX_BYTES, &data, &len);
 
 	if (rc < 0)
 		return ctl_error(ctl, CTL_FAILED, "EIO", "%s: %s", ctl->argv[0], strerror(-rc));
-	rc = passphrase_get(ctl, false, passphrase);
+	rc = passphrase_get(ctl, false, passphrase, verbatim);
 	if (rc == CTL_OK) {
 		rc = cd_unseal(passphrase, data, len, &text);
+		if (rc == -EACCES && verbatim[0] && strcmp(verbatim, passphrase) != 0)
+			rc = cd_unseal(verbatim, data, len, &text);
 		if (rc < 0)
 			rc = ctl_error(ctl, CTL_FAILED, "EBADMSG", "%s: %s", ctl->argv[0],
 				       rc == -EACCES	 ? "the passphrase is another one, or the file is damaged" :
@@ -181,6 +213,7 @@ static int backup_read(const struct ctl *ctl, json_t **ret_backup)
 							   "it is no backup");
 	}
 	free(data);
+	explicit_bzero(verbatim, sizeof(verbatim));
 	explicit_bzero(passphrase, sizeof(passphrase));
 	if (rc != CTL_OK)
 		return rc;

@@ -48,7 +48,7 @@ static json_t *settings_named(const struct ctl *ctl)
 
 		if (!ctl->sets[i])
 			continue;
-		if (ctl_number_parse(ctl->sets[i], s->min, s->max, &v) < 0) {
+		if (ctl_quantity_parse(ctl->sets[i], s->unit, s->min, s->max, &v) < 0) {
 			json_decref(sets);
 			ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.40s': allowed %u to %u", s->name,
 				  ctl->sets[i], s->min, s->max);
@@ -221,7 +221,7 @@ static int timing_request(const struct ctl *ctl, json_t **ret_request)
 	*ret_request = json_pack("{s:s s:o}", "do", "timing", "sets", sets);
 	if (!ctl->token_ms)
 		return CTL_OK;
-	if (ctl_number_parse(ctl->token_ms, CD_TOKEN_MS_MIN, CD_TOKEN_MS_MAX, &token_ms) < 0) {
+	if (ctl_quantity_parse(ctl->token_ms, "ms", CD_TOKEN_MS_MIN, CD_TOKEN_MS_MAX, &token_ms) < 0) {
 		json_decref(*ret_request);
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--token-ms '%.40s': allowed %u to %u", ctl->token_ms,
 				 CD_TOKEN_MS_MIN, CD_TOKEN_MS_MAX);

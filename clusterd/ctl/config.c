@@ -11,6 +11,7 @@
 #include "clusterd/config/config_at.h"
 #include "clusterd/config/config_json.h"
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/text_file.h"
 
 #define IMPORT_MS 300000
 
@@ -69,24 +70,16 @@ static int problems_show(const struct ctl *ctl, const struct file *file, const j
 
 static int file_read(struct ctl *ctl, struct file *file)
 {
-	FILE *f = fopen(file->name, "re");
+	int rc = ctl_text_file_read(file->name, CD_CONFIG_FILE_MAX, &file->text, &file->len_bytes);
 	json_error_t error;
 	json_t *list;
-	int rc;
 
-	if (!f)
-		return ctl_error(ctl, CTL_FAILED, "ENOENT", "%s: %s", file->name, strerror(errno));
-	file->text = calloc(1, CD_CONFIG_FILE_MAX + 1);
-	if (!file->text)
-		abort();
-	file->len_bytes = fread(file->text, 1, CD_CONFIG_FILE_MAX + 1, f);
-	rc = ferror(f) ? errno : 0;
-	fclose(f);
-	if (rc)
-		return ctl_error(ctl, CTL_FAILED, "EIO", "%s: %s", file->name, strerror(rc));
-	if (file->len_bytes > CD_CONFIG_FILE_MAX)
+	if (rc == -EFBIG)
 		return ctl_error(ctl, CTL_FAILED, "EFBIG", "%s: allowed are files of up to %u KiB",
 				 file->name, CD_CONFIG_FILE_MAX >> 10);
+	if (rc < 0)
+		return ctl_error(ctl, CTL_FAILED, rc == -EILSEQ ? "EBADMSG" : rc == -EISDIR || rc == -EIO ? "EIO" : "ENOENT", "%s: %s",
+				 file->name, ctl_text_file_error(rc));
 	file->root = json_loadb(file->text, file->len_bytes, JSON_REJECT_DUPLICATES, &error);
 	if (file->root)
 		return CTL_OK;

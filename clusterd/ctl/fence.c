@@ -6,7 +6,7 @@
 
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/table.h"
-#include "clusterd/system/paths.h"
+#include "clusterd/ctl/text_file.h"
 #include "common/cl_cleanup.h"
 
 #define QUESTION_MS 60000
@@ -27,14 +27,14 @@ static int secrets_read(const struct ctl *ctl, json_t *secrets)
 {
 	char *text = NULL, *rest, *line;
 	unsigned number = 0;
-	int rc = cd_file_read(ctl->secret_file, SECRETS_MAX, &text, NULL);
+	int rc = ctl_text_file_read(ctl->secret_file, SECRETS_MAX, &text, NULL);
 
 	if (rc < 0)
-		return ctl_error(ctl, CTL_USAGE, "EINVAL", "%s: %s", ctl->secret_file, strerror(-rc));
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "%s: %s", ctl->secret_file, ctl_text_file_error(rc));
 	rest = text;
 	while ((line = strsep(&rest, "\n"))) {
 		number++;
-		if (*line && !pair_add(secrets, line)) {
+		if (line[strspn(line, " \t")] && line[0] != '#' && !pair_add(secrets, line)) {
 			rc = ctl_error(ctl, CTL_USAGE, "EINVAL", "%s:%u: expected NAME=VALUE",
 				       ctl->secret_file, number);
 			break;

@@ -175,7 +175,7 @@ static bool option_take(struct ctl *ctl, int c)
 	} else if (c == 'n') {
 		ctl->no_wait = true;
 	} else if (c == 't') {
-		if (ctl_number_parse(optarg, 1, 86400, &n) < 0)
+		if (ctl_quantity_parse(optarg, "s", 1, 86400, &n) < 0)
 			return false;
 		ctl->timeout_s = (long)n;
 	} else if (c == 'D') {

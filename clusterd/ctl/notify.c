@@ -43,8 +43,8 @@ int ctl_notify_add(struct ctl *ctl)
 	if (strcmp(to, "-") == 0) {
 		if (!fgets(line, sizeof(line), stdin))
 			return ctl_error(ctl, CTL_USAGE, "EINVAL", "standard input has no line with an address");
-		line[strcspn(line, "\n")] = '\0';
-		to = line;
+		line[strcspn(line, "\r\n")] = '\0';
+		to = line + (strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0);
 	}
 	return ctl_change(ctl, json_pack("{s:s s:s s:s*}", "do", "notify-add", "to", to, "level", ctl->level));
 }

@@ -6,84 +6,34 @@
 #include <stdio.h>
 #include <string.h>
 
-static int digits(const char **p, uint64_t *ret_value)
-{
-	uint64_t v = 0;
-	const char *start = *p;
-
-	for (; **p >= '0' && **p <= '9'; (*p)++) {
-		if (v > (UINT64_MAX - 9) / 10)
-			return -ERANGE;
-		v = v * 10 + (uint64_t)(**p - '0');
-	}
-	*ret_value = v;
-	return *p == start ? -EINVAL : 0;
-}
+#include "common/cl_units.h"
 
 int ctl_size_parse(const char *text, uint64_t *ret_bytes)
 {
-	static const char units[] = "kmgt";
-	const char *p = text, *unit;
-	unsigned shift = 0;
-	uint64_t v;
-	int rc = digits(&p, &v);
-
-	if (rc < 0)
-		return rc;
-	if (*p && (unit = strchr(units, *p | 0x20)) && *unit) {
-		shift = 10u * (unsigned)(unit - units + 1);
-		p++;
-		if (p[0] == 'i' && p[1] == 'B')
-			p += 2;
-		else if (p[0] == 'B')
-			p++;
-	}
-	if (*p)
-		return -EINVAL;
-	if (v > UINT64_MAX >> shift)
-		return -ERANGE;
-	*ret_bytes = v << shift;
-	return 0;
+	return cl_size_parse(text, 1, ret_bytes);
 }
 
 int ctl_period_parse(const char *text, uint64_t default_ms, uint64_t *ret_ms)
 {
-	static const struct {
-		const char *name;
-		uint64_t ms;
-	} units[] = { { "ms", 1 },	 { "s", 1000 },	      { "m", 60000 },
-		      { "h", 3600000 }, { "d", 86400000 } };
-	uint64_t unit = default_ms, v;
-	const char *p = text;
-	int rc = digits(&p, &v);
+	return cl_duration_parse(text, default_ms, ret_ms);
+}
+
+int ctl_quantity_parse(const char *text, const char *unit, uint64_t min, uint64_t max, uint64_t *ret_value)
+{
+	uint64_t v;
+	int rc = cl_quantity_parse(text, unit, &v);
 
 	if (rc < 0)
 		return rc;
-	for (unsigned i = 0; *p && i < CL_ARRAY_LEN(units); i++)
-		if (strcmp(p, units[i].name) == 0) {
-			unit = units[i].ms;
-			p += strlen(p);
-		}
-	if (*p)
-		return -EINVAL;
-	if (v > INT64_MAX / unit)
+	if (v < min || v > max)
 		return -ERANGE;
-	*ret_ms = v * unit;
+	*ret_value = v;
 	return 0;
 }
 
 int ctl_number_parse(const char *text, uint64_t min, uint64_t max, uint64_t *ret_value)
 {
-	const char *p = text;
-	uint64_t v;
-	int rc = digits(&p, &v);
-
-	if (rc < 0 || *p)
-		return rc < 0 ? rc : -EINVAL;
-	if (v < min || v > max)
-		return -ERANGE;
-	*ret_value = v;
-	return 0;
+	return ctl_quantity_parse(text, "", min, max, ret_value);
 }
 
 /* Copies [from, to) if it fits. */
@@ -111,10 +61,10 @@ static bool disk_option(const char *text, struct ctl_disk *disk, const char **re
 	} else if (strcmp(text, "nvram") == 0) {
 		disk->nvram = true;
 	} else if (strncmp(text, "iops=", 5) == 0) {
-		if (ctl_number_parse(text + 5, 1, CTL_IOPS_MAX, &disk->iops) < 0)
+		if (ctl_quantity_parse(text + 5, "IOPS", 1, CTL_IOPS_MAX, &disk->iops) < 0)
 			*ret_why = "iops: expected requests a second, 1 to 10000000";
 	} else if (strncmp(text, "mbps=", 5) == 0) {
-		if (ctl_number_parse(text + 5, 1, CTL_MBPS_MAX, &disk->mbps) < 0)
+		if (ctl_quantity_parse(text + 5, "MB/s", 1, CTL_MBPS_MAX, &disk->mbps) < 0)
 			*ret_why = "mbps: expected 10^6 bytes a second, 1 to 1000000";
 	} else {
 		return false;
@@ -160,24 +110,18 @@ int ctl_disk_parse(const char *text, struct ctl_disk *ret_disk, const char **ret
 	return 0;
 }
 
-static bool mac_valid(const char *text)
-{
-	if (strlen(text) != 17)
-		return false;
-	for (unsigned i = 0; i < 17; i++)
-		if (i % 3 == 2 ? text[i] != ':' : !strchr("0123456789abcdefABCDEF", text[i]))
-			return false;
-	return !(strchr("13579bBdDfF", text[1]));
-}
-
 /* One option of a network, from text to end. */
 static int net_option(const char *text, const char *end, struct ctl_net *net, const char **ret_why)
 {
+	uint8_t mac[CL_MAC_BYTES];
 	char value[32];
 
 	if (!strncmp(text, "mac=", 4) && !net->mac[0]) {
 		*ret_why = "mac: expected six hex bytes as 52:54:00:12:34:56, not a group address";
-		return part(net->mac, sizeof(net->mac), text + 4, end) < 0 || !mac_valid(net->mac) ? -EINVAL : 0;
+		if (part(value, sizeof(value), text + 4, end) < 0 || cl_mac_parse(value, mac) < 0 || mac[0] & 1)
+			return -EINVAL;
+		cl_mac_format(mac, net->mac);
+		return 0;
 	}
 	if (!strncmp(text, "mtu=", 4) && !net->mtu) {
 		*ret_why = "mtu: allowed 1280 to 65521";

@@ -12,12 +12,14 @@
 #define CTL_PATH_MAX 256u
 #define CTL_WORD_MAX 40u
 
-/* "512", "4k", "256M", "1G", "2T" (powers of 1024, either case, an "iB" or "B" after it is fine). 0 or -EINVAL, -ERANGE. */
+/* cl_size_parse() in bytes. */
 int ctl_size_parse(const char *text, uint64_t *ret_bytes);
 /* A decimal number within [min, max]: 0, -EINVAL or -ERANGE. */
 int ctl_number_parse(const char *text, uint64_t min, uint64_t max, uint64_t *ret_value);
 
-/* "500ms", "30s", "5m", "6h", "1d", or a plain number, in units of default_ms: 0, -EINVAL or -ERANGE. */
+/* cl_quantity_parse() within [min, max]. */
+int ctl_quantity_parse(const char *text, const char *unit, uint64_t min, uint64_t max, uint64_t *ret_value);
+/* cl_duration_parse() */
 int ctl_period_parse(const char *text, uint64_t default_ms, uint64_t *ret_ms);
 
 struct ctl_disk {

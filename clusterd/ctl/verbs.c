@@ -144,7 +144,7 @@ int ctl_cluster_create(struct ctl *ctl)
 	uint64_t token_ms = 0;
 	char what[128];
 
-	if (!name || (ctl->token_ms && ctl_number_parse(ctl->token_ms, 1, 1000000, &token_ms) < 0)) {
+	if (!name || (ctl->token_ms && ctl_quantity_parse(ctl->token_ms, "ms", 1, 1000000, &token_ms) < 0)) {
 		json_decref(request);
 		return name ? ctl_usage_error(ctl, "--token-ms: expected milliseconds") : CTL_USAGE;
 	}

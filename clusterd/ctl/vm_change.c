@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "clusterd/ctl/ctl.h"
+#include "common/cl_units.h"
 
 /* A disk as a request has it, with what comes besides; NULL: the user knows why. */
 static json_t *disk_json(const struct ctl *ctl, const char *option, const char *text, bool cdrom)
@@ -73,7 +74,7 @@ static int machine_request(struct ctl *ctl, json_t *request)
 		return ctl_usage_error(ctl, "--boot: expected disk or cdrom, which is tried first, beside --cdrom");
 	if (ctl->memory && (ctl_size_parse(ctl->memory, &memory) < 0 || memory % (1 << 20)))
 		return ctl_error(ctl, CTL_USAGE, "EINVAL",
-				 "--memory '%.40s': expected whole MiB, as 256M or 1G", ctl->memory);
+				 "--memory '%.40s': expected whole MiB, as 256M or 1.5G", ctl->memory);
 	if (ctl->memory)
 		json_object_set_new(request, "memory_mib", json_integer((json_int_t)(memory >> 20)));
 	if (ctl->cpus && ctl_number_parse(ctl->cpus, 1, CL_VM_CPUS_MAX, &cpus) < 0)
@@ -222,9 +223,9 @@ int ctl_vm_disk_add(struct ctl *ctl)
 int ctl_vm_disk_limit(struct ctl *ctl)
 {
 	const struct {
-		const char *key, *text;
+		const char *key, *text, *unit;
 		uint64_t max;
-	} limits[] = { { "iops", ctl->iops, CTL_IOPS_MAX }, { "mbps", ctl->mbps, CTL_MBPS_MAX } };
+	} limits[] = { { "iops", ctl->iops, "IOPS", CTL_IOPS_MAX }, { "mbps", ctl->mbps, "MB/s", CTL_MBPS_MAX } };
 	const char *name = ctl_name_arg(ctl, 0);
 	json_t *request;
 	uint64_t n;
@@ -237,10 +238,10 @@ int ctl_vm_disk_limit(struct ctl *ctl)
 	for (unsigned i = 0; i < CL_ARRAY_LEN(limits); i++) {
 		if (!limits[i].text)
 			continue;
-		if (ctl_number_parse(limits[i].text, 0, limits[i].max, &n) < 0) {
+		if (ctl_quantity_parse(limits[i].text, limits[i].unit, 0, limits[i].max, &n) < 0) {
 			json_decref(request);
-			return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.40s': allowed are 0, which is no limit, to %llu", limits[i].key,
-					 limits[i].text, (unsigned long long)limits[i].max);
+			return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.40s': allowed are 0, which is no limit, to %llu %s", limits[i].key,
+					 limits[i].text, (unsigned long long)limits[i].max, limits[i].unit);
 		}
 		json_object_set_new(request, limits[i].key, json_integer((json_int_t)n));
 	}
@@ -262,8 +263,8 @@ int ctl_limit_get(const struct ctl *ctl, uint32_t *ret_mbps)
 	uint64_t limit = 0;
 
 	*ret_mbps = 0;
-	if (ctl->limit && (ctl_size_parse(ctl->limit, &limit) < 0 || limit < 1000000 || limit / 1000000 > UINT32_MAX))
-		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--limit '%.40s': expected bytes a second, as 100M", ctl->limit);
+	if (ctl->limit && (cl_rate_parse(ctl->limit, 1, &limit) < 0 || limit < 1000000 || limit / 1000000 > UINT32_MAX))
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--limit '%.40s': expected bytes a second, as 100M or 1Gbit/s; the minimum is 1M", ctl->limit);
 	*ret_mbps = (uint32_t)(limit / 1000000);
 	return CTL_OK;
 }

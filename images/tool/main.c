@@ -12,6 +12,7 @@
 #include "common/cl_progress.h"
 #include "common/cl_time.h"
 #include "common/cl_types.h"
+#include "common/cl_units.h"
 #include "config.h"
 #include "images/tool/tool.h"
 
@@ -111,21 +112,7 @@ static int format_get(const char *text, enum img_format *ret_format)
 
 int tool_size_get(const char *text, uint64_t *ret_bytes)
 {
-	static const char units[] = "KMGT";
-	char *end;
-	const char *u;
-	uint64_t v;
-
-	errno = 0;
-	v = strtoull(text, &end, 10);
-	u = *end ? strchr(units, *end & ~32) : NULL;
-	if (errno || end == text || text[0] == '-' || (*end && (!u || end[1])))
-		return -EINVAL;
-	for (long i = u ? u - units + 1 : 0; i; i--)
-		if (__builtin_mul_overflow(v, (uint64_t)1024, &v))
-			return -EINVAL;
-	*ret_bytes = v;
-	return 0;
+	return cl_size_parse(text, 1, ret_bytes) < 0 ? -EINVAL : 0;
 }
 
 static int options_parse(int argc, char **argv, struct tool_options *o)

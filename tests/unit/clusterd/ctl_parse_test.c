@@ -19,13 +19,13 @@ static void test_sizes(void)
 		{ "256M", 0, 256ull << 20 },
 		{ "256MiB", 0, 256ull << 20 },
 		{ "1G", 0, 1ull << 30 },
-		{ "2tb", -EINVAL, 0 },
+		{ "2tb", 0, 2ull << 40 },
 		{ "2TB", 0, 2ull << 40 },
 		{ "", -EINVAL, 0 },
 		{ "M", -EINVAL, 0 },
 		{ "-1G", -EINVAL, 0 },
 		{ " 1G", -EINVAL, 0 },
-		{ "1.5G", -EINVAL, 0 },
+		{ "1.5G", 0, 1536ull << 20 },
 		{ "1GG", -EINVAL, 0 },
 		{ "1X", -EINVAL, 0 },
 		{ "0x10", -EINVAL, 0 },
@@ -64,7 +64,7 @@ static void test_periods(void)
 		{ "7", 0, 7000 },	  { "500ms", 0, 500 },	{ "30s", 0, 30000 },
 		{ "5m", 0, 300000 },	  { "6h", 0, 21600000 }, { "1d", 0, 86400000 },
 		{ "0", 0, 0 },		  { "", -EINVAL, 1 },	{ "h", -EINVAL, 1 },
-		{ "1w", -EINVAL, 1 },	  { "1.5h", -EINVAL, 1 }, { "-1s", -EINVAL, 1 },
+		{ "1y", -EINVAL, 1 },	  { "1.5h", 0, 5400000 }, { "-1s", -EINVAL, 1 },
 		{ "1sm", -EINVAL, 1 },	  { "99999999999999999d", -ERANGE, 1 },
 	};
 
@@ -109,7 +109,7 @@ static void test_disks(void)
 static void test_nets(void)
 {
 	static const char *const bad[] = { "", ",mac=52:54:00:12:34:56", "vmbr0,mac=",
-					   "vmbr0,mac=53:54:00:12:34:56", "vmbr0,mac=52-54-00-12-34-56",
+					   "vmbr0,mac=53:54:00:12:34:56", "vmbr0,mac=52-54-00:12-34-56",
 					   "vmbr0,vlan=3", "vm br0", "vmbr0,", "vmbr0,mtu=", "vmbr0,mtu=1279", "vmbr0,mtu=65522",
 					   "vmbr0,mtu=9000,mtu=9000", "vmbr0,queues=0", "vmbr0,queues=5", "vmbr0,mac=52:54:00:12:34:56,mac=52:54:00:12:34:56" };
 	struct ctl_net net;

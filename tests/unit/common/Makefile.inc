@@ -46,3 +46,9 @@ TESTS += cl_progress_test
 cl_progress_test_SOURCES = %D%/cl_progress_test.c
 cl_progress_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
 cl_progress_test_LDADD = libcommon.a $(CUNIT_LIBS)
+
+check_PROGRAMS += cl_units_test
+TESTS += cl_units_test
+cl_units_test_SOURCES = %D%/cl_units_test.c
+cl_units_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
+cl_units_test_LDADD = libcommon.a $(CUNIT_LIBS)
