@@ -174,6 +174,15 @@ bool scsi3pr_keys_have(const struct scsi3pr_keys *keys, uint64_t key)
 	return false;
 }
 
+unsigned scsi3pr_keys_count(const struct scsi3pr_keys *keys, uint64_t key)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < keys->n; i++)
+		n += keys->key[i] == key;
+	return n;
+}
+
 /* SPC-4 6.15.3 */
 int scsi3pr_reservation_decode(const uint8_t *buf, size_t len_bytes,
 			       struct scsi3pr_reservation *ret_reservation)

@@ -13,7 +13,7 @@
 #define SCSI3PR_OUT_LIST_BYTES 24u /* the basic parameter list, SPC-4 6.16.3 */
 #define SCSI3PR_HEADER_BYTES   8u
 #define SCSI3PR_KEYS_BYTES     (SCSI3PR_HEADER_BYTES + 8u * SCSI3PR_KEYS_MAX)
-#define SCSI3PR_FULL_BYTES     32768u
+#define SCSI3PR_FULL_BYTES     65532u /* the allocation length has 16 bits */
 
 enum scsi3pr_in_action {
 	SCSI3PR_IN_READ_KEYS = 0,

@@ -21,12 +21,15 @@
 #define BUSY_TRIES	8u
 #define BUSY_PAUSE_MS	250u
 
+#define FULL_STATUS_FIRST_BYTES 32768u
+
 void scsi3pr_dev_init(struct scsi3pr_dev *dev, const struct scsi3pr_transport *transport, void *ctx,
 		      const char *name, unsigned timeout_ms)
 {
 	memset(dev, 0, sizeof(*dev));
 	dev->transport = transport;
 	dev->ctx = ctx;
+	dev->initiator = -1;
 	dev->timeout_ms = timeout_ms ? timeout_ms : SCSI3PR_TIMEOUT_MS;
 	snprintf(dev->name, sizeof(dev->name), "%s", name);
 }
@@ -149,6 +152,25 @@ int scsi3pr_dev_execute(struct scsi3pr_dev *dev, struct scsi3pr_command *command
 	return class_error(class);
 }
 
+int scsi3pr_dev_data_in(struct scsi3pr_dev *dev, const uint8_t cdb[SCSI3PR_CDB_MAX],
+			unsigned cdb_bytes, size_t cap_bytes, const char *what)
+{
+	struct scsi3pr_command command = {
+		.cdb_bytes = cdb_bytes,
+		.data = dev->answer,
+		.data_bytes = cap_bytes,
+		.timeout_ms = dev->timeout_ms,
+	};
+	int ret;
+
+	memcpy(command.cdb, cdb, sizeof(command.cdb));
+	memset(dev->answer, 0, cap_bytes);
+	ret = scsi3pr_dev_execute(dev, &command, what);
+	if (ret < 0)
+		return ret;
+	return (int)(command.transferred < cap_bytes ? command.transferred : cap_bytes);
+}
+
 int scsi3pr_dev_reset(struct scsi3pr_dev *dev)
 {
 	int ret;
@@ -224,17 +246,27 @@ int scsi3pr_capabilities_read(struct scsi3pr_dev *dev, struct scsi3pr_capabiliti
 			"REPORT CAPABILITIES", len);
 }
 
-int scsi3pr_full_status_read(struct scsi3pr_dev *dev, struct scsi3pr_full_status *ret_status)
+static int full_status_read(struct scsi3pr_dev *dev, size_t cap_bytes,
+			    struct scsi3pr_full_status *ret_status)
 {
 	size_t len;
-	int ret = in_execute(dev, SCSI3PR_IN_READ_FULL_STATUS, SCSI3PR_FULL_BYTES,
-			     "READ FULL STATUS", &len);
+	int ret = in_execute(dev, SCSI3PR_IN_READ_FULL_STATUS, cap_bytes, "READ FULL STATUS", &len);
 
 	ret_status->n = 0;
 	if (ret < 0)
 		return ret;
 	return nonsense(dev, scsi3pr_full_status_decode(dev->answer, len, ret_status),
 			"READ FULL STATUS", len);
+}
+
+/* The largest allocation length is used only when it is needed: a target may refuse it. */
+int scsi3pr_full_status_read(struct scsi3pr_dev *dev, struct scsi3pr_full_status *ret_status)
+{
+	int ret = full_status_read(dev, FULL_STATUS_FIRST_BYTES, ret_status);
+
+	if (ret == 0 && ret_status->truncated)
+		ret = full_status_read(dev, SCSI3PR_FULL_BYTES, ret_status);
+	return ret;
 }
 
 static int out_execute(struct scsi3pr_dev *dev, enum scsi3pr_out_action action, unsigned type,

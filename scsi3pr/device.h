@@ -46,6 +46,7 @@ struct scsi3pr_dev {
 	void *ctx;
 	char name[SCSI3PR_TEXT_MAX];
 	unsigned timeout_ms;
+	int initiator;	       /* paths with the same number share an initiator port; < 0: not known */
 	unsigned attentions;   /* SCSI3PR_UA_* since last asked */
 	uint32_t block_bytes;  /* 0 = not asked yet */
 	struct scsi3pr_sense sense; /* of the last command */
@@ -62,6 +63,9 @@ void scsi3pr_dev_init(struct scsi3pr_dev *dev, const struct scsi3pr_transport *t
  * scsi3pr.h, with dev->error.  what is its name in error texts.
  */
 int scsi3pr_dev_execute(struct scsi3pr_dev *dev, struct scsi3pr_command *command, const char *what);
+/* Sends a command that returns data into dev->answer: the number of bytes, or -errno. */
+int scsi3pr_dev_data_in(struct scsi3pr_dev *dev, const uint8_t cdb[SCSI3PR_CDB_MAX],
+			unsigned cdb_bytes, size_t cap_bytes, const char *what);
 /*
  * LOGICAL UNIT RESET (SAM-5 7.7): every command of every nexus is ended before the answer. 0 or
  * -errno with dev->error.

@@ -229,6 +229,7 @@ static bool preempt_all(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t vict
 			return false;
 		} else {
 			taken = taken || key == victim_listed(dev, own_key, victim_key);
+			fence->preempted = taken;
 			if (scsi3pr_keys_read(dev, &dev->keys) < 0) {
 				verdict(fence, SCSI3PR_UNKNOWN, -ETIMEDOUT, "%s", dev->error);
 				return false;

@@ -3,6 +3,7 @@
  * Chooses the transport by the form of a name, and finds this node's SCSI disks.  Never trusts a
  * /dev name to mean the same LUN twice: what counts is the id that the LUN gives.
  */
+#include "scsi3pr/disk.h"
 #include "scsi3pr/transport.h"
 #include "scsi3pr/vpd.h"
 
@@ -51,6 +52,8 @@ int scsi3pr_open(const char *name, unsigned timeout_ms, struct scsi3pr_dev **ret
 		return ret;
 	}
 	scsi3pr_dev_init(dev, transport, ctx, name, timeout_ms);
+	if (strncmp(name, "/dev/", 5) == 0)
+		dev->initiator = scsi3pr_disk_initiator(name);
 	*ret_dev = dev;
 	return 0;
 }
@@ -172,60 +175,73 @@ static int disk_look(const char *disk, struct scsi3pr_lun *lun)
 	return ret < 0 ? ret : 1;
 }
 
-static void lun_add(struct scsi3pr_lun *luns, size_t cap, size_t *n, bool *full,
-		    const struct scsi3pr_lun *lun)
+int scsi3pr_disks_visit(int (*visit)(const struct scsi3pr_lun *path, void *arg), void *arg)
 {
-	for (size_t i = 0; i < *n; i++) {
-		if (lun->id[0] == '\0' || strcmp(luns[i].id, lun->id) != 0)
-			continue;
-		scsi3pr_lun_path_add(&luns[i], lun->path[0]);
-		return;
+	struct dirent **entries = NULL;
+	int count = scandir(SYS_BLOCK, &entries, NULL, versionsort), ret = 0;
+
+	if (count < 0)
+		return -errno;
+	for (int i = 0; i < count; i++) {
+		struct scsi3pr_lun path;
+
+		if (ret == 0) {
+			ret = disk_look(entries[i]->d_name, &path);
+			if (ret > 0)
+				ret = visit(&path, arg);
+		}
+		free(entries[i]);
 	}
-	if (*n == cap)
-		*full = true;
+	free(entries);
+	return ret;
+}
+
+struct listing {
+	const char *id; /* only this LUN, or NULL */
+	struct scsi3pr_lun *luns;
+	size_t cap, n;
+	bool full;
+};
+
+static int lun_add(const struct scsi3pr_lun *path, void *arg)
+{
+	struct listing *list = arg;
+
+	if (list->id && (path->id[0] == '\0' || strcasecmp(path->id, list->id) != 0))
+		return 0;
+	for (size_t i = 0; i < list->n; i++) {
+		struct scsi3pr_lun *lun = &list->luns[i];
+
+		if (path->id[0] == '\0' || strcmp(lun->id, path->id) != 0)
+			continue;
+		scsi3pr_lun_path_add(lun, path->path[0]);
+		/* The kernel has no size for a path that was unavailable when it was scanned. */
+		if (lun->size_bytes == 0) {
+			lun->size_bytes = path->size_bytes;
+			lun->block_bytes = path->block_bytes;
+		}
+		return 0;
+	}
+	if (list->n == list->cap)
+		list->full = true;
 	else
-		luns[(*n)++] = *lun;
+		list->luns[list->n++] = *path;
+	return 0;
 }
 
 int scsi3pr_luns_list(struct scsi3pr_lun *ret_luns, size_t cap, size_t *ret_n)
 {
-	struct dirent **entries = NULL;
-	bool full = false;
-	int count, ret = 0;
+	struct listing list = { .luns = ret_luns, .cap = cap };
+	int ret = scsi3pr_disks_visit(lun_add, &list);
 
-	*ret_n = 0;
-	count = scandir(SYS_BLOCK, &entries, NULL, versionsort);
-	if (count < 0)
-		return -errno;
-	for (int i = 0; i < count; i++) {
-		struct scsi3pr_lun lun;
-		int is = ret < 0 ? 0 : disk_look(entries[i]->d_name, &lun);
-
-		if (is > 0)
-			lun_add(ret_luns, cap, ret_n, &full, &lun);
-		ret = is < 0 ? is : ret;
-		free(entries[i]);
-	}
-	free(entries);
-	return ret < 0 ? ret : full ? -ENOSPC : 0;
+	*ret_n = list.n;
+	return ret < 0 ? ret : list.full ? -ENOSPC : 0;
 }
 
 int scsi3pr_lun_find(const char *id, struct scsi3pr_lun *ret_lun)
 {
-	enum { CAP = 256 };
-	CL_CLEANUP_FREE struct scsi3pr_lun *luns = calloc(CAP, sizeof(*luns));
-	size_t n;
-	int ret;
+	struct listing list = { .id = id, .luns = ret_lun, .cap = 1 };
+	int ret = scsi3pr_disks_visit(lun_add, &list);
 
-	if (!luns)
-		return -ENOMEM;
-	ret = scsi3pr_luns_list(luns, CAP, &n);
-	if (ret < 0 && ret != -ENOSPC)
-		return ret;
-	for (size_t i = 0; i < n; i++)
-		if (luns[i].id[0] != '\0' && strcasecmp(luns[i].id, id) == 0) {
-			*ret_lun = luns[i];
-			return 0;
-		}
-	return -ENODEV;
+	return ret < 0 ? ret : list.n ? 0 : -ENODEV;
 }

@@ -33,7 +33,7 @@
 
 #define SCSI3PR_TEXT_MAX    256u
 #define SCSI3PR_KEYS_MAX    1024u /* at most accepted from one READ KEYS */
-#define SCSI3PR_NEXUSES_MAX 128u
+#define SCSI3PR_NEXUSES_MAX 512u
 #define SCSI3PR_LUN_ID_MAX  96u /* bytes with the NUL */
 #define SCSI3PR_LUN_PATHS   32u
 #define SCSI3PR_PATH_MAX    256u
@@ -122,6 +122,7 @@ struct scsi3pr_full_status {
 
 int scsi3pr_keys_read(struct scsi3pr_dev *dev, struct scsi3pr_keys *ret_keys);
 bool scsi3pr_keys_have(const struct scsi3pr_keys *keys, uint64_t key);
+unsigned scsi3pr_keys_count(const struct scsi3pr_keys *keys, uint64_t key);
 int scsi3pr_reservation_read(struct scsi3pr_dev *dev, struct scsi3pr_reservation *ret_reservation);
 int scsi3pr_capabilities_read(struct scsi3pr_dev *dev, struct scsi3pr_capabilities *ret_caps);
 int scsi3pr_full_status_read(struct scsi3pr_dev *dev, struct scsi3pr_full_status *ret_status);
@@ -178,6 +179,7 @@ struct scsi3pr_fence {
 	int error; /* 0 or the -errno behind UNKNOWN and FAILED; -EBADE: our own key or the
 		      reservation is lost */
 	uint32_t generation; /* PRgeneration after it */
+	bool preempted;	     /* our own PREEMPT AND ABORT removed a key of the victim */
 	char text[SCSI3PR_TEXT_MAX];
 };
 
@@ -217,7 +219,7 @@ int scsi3pr_qualify(struct scsi3pr_dev *dev, uint64_t own_key);
  * paths: the others; key: this incarnation's, registered on all of them.  They change to the second key, so that only
  * the dead path has key.  One of them fences key (or drains it, if it is gone already), and all change back to key.
  * Returns the index of the path to use from now on, or -errno without proof: then nothing may be sent again, and the
- * call may be repeated.  The caller sends nothing by the dead path during the call or after it.
+ * call may be repeated.  -EXDEV: another nexus changed its key too, possibly the dead path.  The caller sends nothing by the dead path during the call or after it.
  */
 int scsi3pr_path_fence(struct scsi3pr_dev *const *paths, unsigned n, uint64_t key,
 		       struct scsi3pr_fence *ret_fence);
@@ -285,6 +287,8 @@ int scsi3pr_identify(struct scsi3pr_dev *dev, struct scsi3pr_lun *ret_lun);
  * listed apart.  -ENOSPC after filling cap entries; any other error: not all of them are known.
  */
 int scsi3pr_luns_list(struct scsi3pr_lun *ret_luns, size_t cap, size_t *ret_n);
+/* Calls visit for each SCSI disk, as a LUN with one path, until it returns other than 0.  Returns that value, 0 or -errno. */
+int scsi3pr_disks_visit(int (*visit)(const struct scsi3pr_lun *path, void *arg), void *arg);
 /* Finds the LUN with that id (ignoring case), or -ENODEV; any other error: the search failed. */
 int scsi3pr_lun_find(const char *id, struct scsi3pr_lun *ret_lun);
 

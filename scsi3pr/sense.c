@@ -31,6 +31,7 @@ static const struct {
 	{ KEY_RECOVERED, CODE_ANY, CODE_ANY, SCSI3PR_CLASS_GOOD },
 	{ KEY_NOT_READY, 0x04, 0x0b, SCSI3PR_CLASS_PATH }, /* target port in standby state */
 	{ KEY_NOT_READY, 0x04, 0x0c, SCSI3PR_CLASS_PATH }, /* target port in unavailable state */
+	{ KEY_NOT_READY, 0x04, 0x12, SCSI3PR_CLASS_PATH }, /* target port offline */
 	{ KEY_NOT_READY, 0x3a, CODE_ANY, SCSI3PR_CLASS_MEDIA },
 	{ KEY_NOT_READY, CODE_ANY, CODE_ANY, SCSI3PR_CLASS_BUSY },
 	{ KEY_MEDIUM, CODE_ANY, CODE_ANY, SCSI3PR_CLASS_MEDIA },
@@ -52,6 +53,7 @@ static const struct {
 	{ 0x04, 0x0a, "asymmetric access state transition" },
 	{ 0x04, 0x0b, "target port in standby" },
 	{ 0x04, 0x0c, "target port unavailable" },
+	{ 0x04, 0x12, "target port offline" },
 	{ 0x04, CODE_ANY, "logical unit not ready" },
 	{ 0x1a, 0x00, "parameter list length error" },
 	{ 0x1d, 0x00, "miscompare during verify" },

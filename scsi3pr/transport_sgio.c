@@ -20,12 +20,9 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Host bytes of the kernel's scsi_status.h: the command never left this machine. */
 #ifndef SG_SCSI_RESET_NO_ESCALATE
 #define SG_SCSI_RESET_NO_ESCALATE 0x100
 #endif
-#define DID_NO_CONNECT	   0x01
-#define DID_BAD_TARGET	   0x04
 #define DRIVER_SENSE	   0x08
 #define DRIVER_STATUS_MASK 0x0f
 
@@ -60,10 +57,8 @@ static void sgio_execute(void *ctx, struct scsi3pr_command *command)
 		return;
 	}
 	if (io.host_status != 0) {
-		command->delivery =
-			io.host_status == DID_NO_CONNECT || io.host_status == DID_BAD_TARGET
-				? SCSI3PR_CMD_NOT_SENT
-				: SCSI3PR_CMD_NO_ANSWER;
+		/* Drivers such as qla2xxx end commands in flight with DID_NO_CONNECT, too. */
+		command->delivery = SCSI3PR_CMD_NO_ANSWER;
 		snprintf(command->note, sizeof(command->note), "host status 0x%02x%s",
 			 io.host_status, io.host_status == 0x03 ? " time-out" : "");
 		return;

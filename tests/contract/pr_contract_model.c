@@ -44,10 +44,14 @@ static unsigned suite(const char *name, bool full)
 		.c = &dev[2],
 		.has_abort = full,
 		.has_aptpl = full,
+		.has_full_status = full,
 	};
+	static struct pr_model_array tgt = { .no_full_status = true };
 
 	setup();
 	lun.no_abort = lun.no_aptpl = !full;
+	for (unsigned i = 0; i < 3 && !full; i++)
+		nexus[i].array = &tgt;
 	return pr_contract_run(&target);
 }
 
@@ -123,6 +127,7 @@ static void a_lie_is_caught(void)
 		.c = &dev[2],
 		.has_abort = true,
 		.has_aptpl = true,
+		.has_full_status = true,
 	};
 
 	setup();

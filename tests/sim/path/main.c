@@ -13,7 +13,9 @@
  *
  * A dead path may come back when nothing of it is in the network any more; A admits it beside all else that it does.
  *
- * The target tells the paths apart; clusterd looks at that when a volume is attached.
+ * Half of the targets register each path separately; the others register an initiator port on all target ports
+ * (ALL_TG_PT), where A's paths 0 and 1 share a port.  In half of the runs ports change their ALUA state at any moment,
+ * and a reset through a port that was never active ends nothing.  B has two paths.
  *
  * Wrong is a write that lands over a newer one, one that lands after A was fenced, and a conflict
  * where nobody fences.
@@ -21,6 +23,7 @@
 #include "tests/contract/pr_model.h"
 
 #include "common/cl_types.h"
+#include "scsi3pr/array.h"
 #include "scsi3pr/mutant.h"
 
 #include <errno.h>
@@ -28,7 +31,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PATHS = 3, B = PATHS, C, NEXUSES, LATE = 16, ADMITTER = 1, STEPS = 60 };
+enum { PATHS = 3, B = PATHS, B2, C, NEXUSES, LATE = 16, ADMITTER = 1, STEPS = 60 };
 
 #define KEY_A 0xc500000100000001ull
 #define KEY_B 0xc500000200000001ull
@@ -42,12 +45,18 @@ static const char *const mutants[] = {
 	"a key that is absent is proof that its commands have ended",
 	"a fence leaves the trial key",
 	"a path is admitted without a look for the node's key",
+	"the registrations are not counted after the change of keys",
+	"the ALL_TG_PT flag is ignored",
+	"a fence goes through a standby path",
+	"a fence that changes paths leaves out the reset",
 };
 #endif
 
 static struct {
 	uint64_t random;
 	struct model_lun lun;
+	struct pr_model_array array;
+	bool passive;	 /* B's first port belongs to a controller that is always in standby */
 	struct scsi3pr_dev dev[NEXUSES], model[NEXUSES];
 	struct pr_model_nexus nexus[NEXUSES];
 	bool dead[PATHS], busy[NEXUSES];
@@ -65,9 +74,11 @@ static struct {
 	const char *wrong;
 } w;
 
-static unsigned long long done[5];
+static struct scsi3pr_full_status status;
+static unsigned long long done[7];
 static const char *const kinds[] = { "writes", "paths given up", "fences",
-				     "late writes that landed", "paths admitted" };
+				     "late writes that landed", "paths admitted",
+				     "paths given up with ALL_TG_PT", "standby paths admitted" };
 
 static unsigned dice(unsigned n)
 {
@@ -103,10 +114,30 @@ static void late_step(void)
 	land(w.late[i].number);
 }
 
+static bool is_active(unsigned nexus)
+{
+	return w.array.state[nexus] <= PR_MODEL_NON_OPTIMIZED;
+}
+
+static void state_change(void)
+{
+	static const uint8_t states[] = { PR_MODEL_OPTIMIZED,	PR_MODEL_OPTIMIZED,	PR_MODEL_NON_OPTIMIZED,
+					  PR_MODEL_STANDBY,	PR_MODEL_STANDBY,	PR_MODEL_TRANSITIONING,
+					  PR_MODEL_UNAVAILABLE, PR_MODEL_OFFLINE };
+	unsigned nexus = dice(NEXUSES);
+
+	if (nexus != B || !w.passive)
+		w.array.state[nexus] = states[dice(CL_ARRAY_LEN(states))];
+}
+
 static void write_send(void)
 {
 	if (w.out || w.dead[w.used])
 		return;
+	if (!is_active(w.used)) { /* refused: the kernel fails the path */
+		w.dead[w.used] = true;
+		return;
+	}
 	if (dice(4) == 0) { /* the path dies with it */
 		unsigned i = dice(LATE);
 
@@ -144,18 +175,19 @@ static void path_give_up(void)
 	if (w.out || !w.dead[w.used] || !n)
 		return;
 	w.held = true;
-	path = scsi3pr_path_fence(others, n, KEY_A, &fence);
+	path = scsi3pr_path_failover(others, n, w.dev[w.used].initiator, KEY_A, &status, &fence);
 	if (path < 0)
 		return;
 	w.used = number[path];
 	w.held = false;
 	done[1]++;
+	done[5] += w.array.all_tg_pt != PR_MODEL_PER_NEXUS;
 }
 
 static bool has_late(unsigned path)
 {
 	for (unsigned i = 0; i < LATE; i++)
-		if (w.late[i].there && w.late[i].nexus == path)
+		if (w.late[i].there && pr_model_shared(&w.array, w.late[i].nexus, path))
 			return true;
 	return false;
 }
@@ -168,18 +200,21 @@ static void path_return(void)
 	if (path == w.used || has_late(path))
 		return;
 	w.dead[path] = false;
-	if (scsi3pr_dev_read_block0(&w.dev[path]) != -EBADE)
+	if (!scsi3pr_path_lacks_key(&w.dev[path], KEY_A, PATHS)) {
 		(void)scsi3pr_unregister(&w.dev[path], scsi3pr_trial_key(KEY_A));
-	else if (!has_late(path) && path != w.used && !w.held && scsi3pr_path_admit(&w.dev[path], KEY_A) == 0)
+	} else if (!has_late(path) && path != w.used && !w.held && scsi3pr_path_admit(&w.dev[path], KEY_A) == 0) {
 		done[4]++;
+		done[6] += w.array.state[path] == PR_MODEL_STANDBY;
+	}
 }
 
 static void fence(unsigned nexus, uint64_t key)
 {
+	struct scsi3pr_dev *paths[] = { &w.dev[nexus], &w.dev[B2] };
 	struct scsi3pr_fence result;
 
 	w.attacked = true;
-	scsi3pr_fence(&w.dev[nexus], key, KEY_A, &result);
+	(void)scsi3pr_fence_any(paths, nexus == B ? 2 : 1, key, KEY_A, &result);
 	if (result.proof != SCSI3PR_FENCED)
 		return;
 	w.fenced = true;
@@ -193,6 +228,8 @@ static void step(void)
 	unsigned who = what == 0 ? B : what == 1 ? C : what == 9 || what == 10 ? ADMITTER : 0;
 
 	if (what > 10) {
+		if (w.array.alua && dice(12) == 0)
+			state_change();
 		late_step();
 		return;
 	}
@@ -235,6 +272,10 @@ static int sim_reset(void *ctx, unsigned timeout_ms)
 	between();
 	if (dice(10) == 0)
 		return -ETIMEDOUT;
+	if (nexus == B && w.passive)
+		return 0;
+	if (!is_active(nexus))
+		return -EOPNOTSUPP;
 	for (unsigned i = 0; i < LATE; i++)
 		w.late[i].there = w.late[i].there && !w.late[i].accepted;
 	return w.model[nexus].transport->reset(ctx, timeout_ms);
@@ -252,16 +293,22 @@ static const char *run(uint64_t seed)
 {
 	static const struct scsi3pr_transport transport = { sim_execute, sim_pause, sim_reset,
 							    sim_close };
-	static const uint64_t keys[NEXUSES] = { KEY_A, KEY_A, KEY_A, KEY_B, KEY_C };
+	static const uint64_t keys[NEXUSES] = { KEY_A, KEY_A, KEY_A, KEY_B, KEY_B, KEY_C };
 
 	memset(&w, 0, sizeof(w));
 	w.random = seed * 0x9e3779b97f4a7c15ull + 1;
 	w.number = 1;
 	model_lun_init(&w.lun);
+	w.array.all_tg_pt = dice(2) ? PR_MODEL_PER_NEXUS : dice(2) ? PR_MODEL_ALL_TG_PT_FLAGGED : PR_MODEL_ALL_TG_PT_LISTED;
+	w.array.initiator[0] = w.array.initiator[1] = 1;
+	w.array.alua = dice(2);
+	w.passive = w.array.alua && dice(2);
+	w.array.state[B] = w.passive ? PR_MODEL_STANDBY : PR_MODEL_OPTIMIZED;
 	for (unsigned i = 0; i < NEXUSES; i++) {
-		w.nexus[i] = (struct pr_model_nexus){ .lun = &w.lun, .nexus = i };
+		w.nexus[i] = (struct pr_model_nexus){ .lun = &w.lun, .nexus = i, .array = &w.array };
 		pr_model_open(&w.model[i], &w.nexus[i], "model");
 		scsi3pr_dev_init(&w.dev[i], &transport, &w.nexus[i], "path", 1000);
+		w.dev[i].initiator = w.model[i].initiator;
 		model_lun_register(&w.lun, i, 0, keys[i], true, true);
 	}
 	model_lun_reserve(&w.lun, B, KEY_B, 8);

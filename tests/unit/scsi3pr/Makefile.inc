@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-scsi3pr_tests = codec_test sense_test vpd_test
+scsi3pr_tests = codec_test sense_test vpd_test lun_name_test
 check_PROGRAMS += $(scsi3pr_tests)
 TESTS += $(scsi3pr_tests)
 
@@ -14,3 +14,7 @@ sense_test_LDADD = libscsi3pr.a libcommon.a $(CUNIT_LIBS)
 vpd_test_SOURCES = %D%/vpd_test.c
 vpd_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
 vpd_test_LDADD = libscsi3pr.a libcommon.a $(CUNIT_LIBS)
+
+lun_name_test_SOURCES = %D%/lun_name_test.c
+lun_name_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
+lun_name_test_LDADD = libscsi3pr.a libcommon.a $(CUNIT_LIBS)
