@@ -270,18 +270,29 @@ static void first_line(int fd, char *text, size_t cap_bytes)
 	text[strcspn(text, "\r\n")] = '\0';
 }
 
-static int mkfs_run(const char *node, const char *uuid, char *error)
+/*
+ * Features that newer versions of mkfs.xfs turn on and Linux 6.1 cannot mount, oldest first.  An older
+ * mkfs.xfs refuses an option that it does not know, before it writes anything.
+ */
+static char *const late_features[] = { "-inrext64=0", "-iexchange=0", "-nparent=0", "-mmetadir=0" };
+
+/* With the first n_late of late_features.  -EOPNOTSUPP: mkfs.xfs does not know an option. */
+static int mkfs_try(const char *node, const char *uuid, size_t n_late, char *error)
 {
 	static char *const environment[] = { "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C",
 					     NULL };
 	static const char *const programs[] = { "/usr/sbin/mkfs.xfs", "/sbin/mkfs.xfs" };
-	char meta[64], path[64], text[160];
-	char *const argv[] = { "mkfs.xfs", "-q", "-f", "-K", "-m", meta, path, NULL };
+	char meta[128], path[64], text[160];
+	char *argv[10 + CL_ARRAY_LEN(late_features)] = { "mkfs.xfs", "-q", "-f", "-K", "-isparse=1", "-nftype=1", "-m", meta };
+	size_t argc = 8;
 	posix_spawn_file_actions_t actions;
 	int ret = ENOENT, status = 0, pipes[2];
 	pid_t pid;
 
-	snprintf(meta, sizeof(meta), "reflink=0,uuid=%s", uuid);
+	snprintf(meta, sizeof(meta), "crc=1,finobt=1,inobtcount=1,bigtime=1,rmapbt=0,reflink=0,uuid=%s", uuid);
+	for (size_t i = 0; i < n_late; i++)
+		argv[argc++] = late_features[i];
+	argv[argc] = path;
 	snprintf(path, sizeof(path), "%s", node);
 	if (pipe2(pipes, O_CLOEXEC) < 0)
 		return -errno;
@@ -303,7 +314,19 @@ static int mkfs_run(const char *node, const char *uuid, char *error)
 		;
 	if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
 		return 0;
-	return fail(error, -EIO, "mkfs.xfs failed: %s", text[0] ? text : "no message");
+	return fail(error, strstr(text, "unknown option") ? -EOPNOTSUPP : -EIO, "mkfs.xfs failed: %s",
+		    text[0] ? text : "no message");
+}
+
+/* Every feature is named: each node must be able to mount the volume, whichever node made it. */
+static int mkfs_run(const char *node, const char *uuid, char *error)
+{
+	size_t n_late = CL_ARRAY_LEN(late_features);
+	int ret = mkfs_try(node, uuid, n_late, error);
+
+	while (ret == -EOPNOTSUPP && n_late > 0)
+		ret = mkfs_try(node, uuid, --n_late, error);
+	return ret;
 }
 
 /* Through a linear device of just the data partition: mkfs can reach nothing else. */
