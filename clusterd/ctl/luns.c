@@ -65,7 +65,7 @@ static void keys_text(const json_t *keys, const json_t *owners, char *out, size_
 
 static void paths_show(const json_t *reply)
 {
-	static const char *const heads[] = { "LUN", "NODE", "PATH", "STATE", "ANSWERS-IN", "KEYS", "WHY" };
+	static const char *const heads[] = { "LUN", "NODE", "PATH", "STATE", "ANSWERS-IN", "KEYS", "ALUA", "WHY" };
 	struct ctl_table table = { .heads = heads, .columns = CL_ARRAY_LEN(heads) };
 	const json_t *lun, *node, *path;
 	size_t i, k, p;
@@ -90,6 +90,7 @@ static void paths_show(const json_t *reply)
 				else
 					ctl_table_add(&table, "-");
 				ctl_table_add(&table, "%s", keys);
+				ctl_table_add(&table, "%s", ctl_text(path, "alua"));
 				ctl_table_add(&table, "%s", ctl_text(path, "text"));
 			}
 		}

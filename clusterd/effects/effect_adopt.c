@@ -12,6 +12,7 @@
 #include "clusterd/effects/effect_adopt.h"
 #include "clusterd/effects/effect_paths.h"
 #include "clusterd/vms/lease.h"
+#include "clusterd/volumes/path_setup.h"
 #include "clusterd/volumes/heartbeat.h"
 #include "common/cl_log.h"
 #include "csv/lun/lun.h"
@@ -122,6 +123,7 @@ int cd_adopt_prepare(struct cd_effect *fx, char *error, size_t cap_bytes)
 
 	if (rc < 0 || !lun.n_paths)
 		return say(error, cap_bytes, rc < 0 ? rc : -ENODEV, fx->lun, "this node does not see that LUN");
+	cd_lun_prefer_active(&lun);
 	rc = scsi3pr_open(lun.path[0], 0, &dev, text);
 	if (rc < 0)
 		return say(error, cap_bytes, rc, fx->lun, text);
@@ -129,7 +131,7 @@ int cd_adopt_prepare(struct cd_effect *fx, char *error, size_t cap_bytes)
 	if (rc < 0)
 		say(error, cap_bytes, rc, "read the keys", scsi3pr_error(dev));
 	/* Asked again: its own key alone is there. */
-	else if (keys.n > 1 || (keys.n == 1 && keys.key[0] != fx->effect.pr_key))
+	else if (keys.n > scsi3pr_keys_count(&keys, fx->effect.pr_key))
 		rc = registered_end(fx, dev, &keys, lun.path[0], error, cap_bytes);
 	scsi3pr_close(dev);
 	return rc < 0 ? rc : 0;

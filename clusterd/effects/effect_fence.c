@@ -11,6 +11,7 @@
 #include "clusterd/volumes/mark.h"
 #include "clusterd/volumes/path_scsi3pr.h"
 #include "csv/lun/lun.h"
+#include "scsi3pr/array.h"
 
 static bool is_marked(const struct cd_effect *fx, const char *path)
 {
@@ -18,33 +19,6 @@ static bool is_marked(const struct cd_effect *fx, const char *path)
 
 	memcpy(mark.volume_uuid, fx->volume_uuid, CL_UUID_BYTES);
 	return cd_mark_may_be_there(path, &mark);
-}
-
-typedef void (*fence_step)(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t victim_key, struct scsi3pr_fence *ret_fence);
-
-/*
- * Tries one path after the other until one answers.  An unknown outcome never becomes proof because
- * a later path says "the key is absent": our own command may have removed the key while its abort
- * is still running.  A path that has just come back is not registered and can do
- * nothing; another one is.  Returns the path that answered, or NULL.
- */
-static const char *fence_by_any(struct cd_effect *fx, struct cd_paths *paths, fence_step step, struct scsi3pr_fence *ret_fence)
-{
-	bool unknown = false;
-	unsigned i;
-
-	for (i = 0; i < paths->n; i++) {
-		memset(ret_fence, 0, sizeof(*ret_fence));
-		step(paths->dev[i], fx->own_key, fx->effect.pr_key, ret_fence);
-		if (ret_fence->proof == SCSI3PR_UNKNOWN)
-			unknown = true;
-		else if (ret_fence->proof == SCSI3PR_FENCED ||
-			 (!cd_path_is_mute(ret_fence->error) && ret_fence->error != -EBADE))
-			break;
-	}
-	if (unknown && ret_fence->proof != SCSI3PR_FENCED)
-		ret_fence->proof = SCSI3PR_UNKNOWN;
-	return i < paths->n ? paths->lun.path[i] : NULL;
 }
 
 /*
@@ -55,9 +29,8 @@ void cd_effect_fence(struct cd_effect *fx)
 {
 	char error[CORE_TEXT_MAX] = "";
 	struct scsi3pr_fence fence;
-	const char *answered = NULL;
 	struct cd_paths paths;
-	int rc;
+	int rc, answered = -1;
 
 	/* Only now: without its key it can say nothing there any more. */
 	fx->result.values[1] = cd_heartbeat_ask(fx->volume, fx->effect.peer, fx->effect.pr_key, fx->effect.pause_ms, &fx->cancelled);
@@ -69,16 +42,16 @@ void cd_effect_fence(struct cd_effect *fx)
 		rc = cd_paths_keys_remove(&paths, fx->own_key, fx->effect.pr_key, CD_KEYS_OF_NODE, error,
 					  sizeof(error));
 	if (rc == 0)
-		answered = fence_by_any(fx, &paths, scsi3pr_fence, &fence);
+		answered = scsi3pr_fence_any(paths.dev, paths.n, fx->own_key, fx->effect.pr_key, &fence);
 	cd_path_keys_unlock();
 	/* Not before, and not under the lock: a sanlock that hangs must not hold up a fence that needs none. */
 	if (rc == 0 && fence.proof == SCSI3PR_KEY_ABSENT && cd_leases_dead(fx->volume_uuid, fx->effect.peer, fx->effect.generation)) {
 		cd_path_keys_lock();
-		answered = fence_by_any(fx, &paths, scsi3pr_drain, &fence);
+		answered = scsi3pr_drain_any(paths.dev, paths.n, fx->own_key, fx->effect.pr_key, &fence);
 		cd_path_keys_unlock();
 	}
 	/* Without its key it leaves no mark any more. */
-	fx->result.values[0] = answered && !fx->raw && is_marked(fx, answered);
+	fx->result.values[0] = answered >= 0 && !fx->raw && is_marked(fx, paths.lun.path[answered]);
 	if (rc < 0) {
 		cd_paths_close(&paths);
 		cd_effect_error(fx, -rc, error);

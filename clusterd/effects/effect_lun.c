@@ -1,22 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Effects on LUNs: admission to a volume, formatting, and the way out.  A key is only ever
- * registered here, as part of an admission that the log ordered for this
- * incarnation, and never because it was found missing.  (The watch extends it to further paths while it stands.)
+ * Effects on LUNs: admission to a volume (effect_admit.c), formatting, and the way out.
  */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "clusterd/effects/effect.h"
+#include "clusterd/effects/effect_admit.h"
 #include "clusterd/effects/effect_adopt.h"
 #include "clusterd/effects/effect_paths.h"
-#include "clusterd/vms/lease.h"
 #include "clusterd/vms/vmproc.h"
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/luns_scsi3pr.h"
+#include "clusterd/volumes/multipath_release.h"
 #include "clusterd/volumes/path_scsi3pr.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
@@ -24,88 +22,6 @@
 
 #define STATUS_MS 30000
 #define DETACH_MS 60000
-#define HEARD_TRIES 30 /* ... of 0.1 s: a majority answers each second */
-
-/*
- * A node that stood still may have been fenced meanwhile, and its key is looked for only until takeover-ms after its loss.  So
- * a majority must have heard it since.
- */
-static int heard(struct cd_effect *fx, char *error, size_t cap_bytes)
-{
-	for (int i = 0; i < HEARD_TRIES && !atomic_load(&fx->cancelled); i++) {
-		if (cd_lease_keys_hold(fx->own_lease))
-			return 0;
-		usleep(100000);
-	}
-	snprintf(error, cap_bytes, "no majority hears this node, or it was given up: it registers no key");
-	return -ESTALE;
-}
-
-/*
- * HELD: this incarnation was registered before.  This node may have been paused since the effect
- * was issued, and fenced meanwhile.  So the key must still be there (else -ENOKEY);
- * otherwise writes that the kernel has held since before the fence would reach the LUN.
- */
-static int path_register(struct cd_effect *fx, struct scsi3pr_dev *dev, char *error, size_t cap_bytes)
-{
-	int rc;
-
-	if (fx->effect.flags & CORE_FLAG_HELD) {
-		rc = scsi3pr_register_held(dev, fx->effect.pr_key);
-		if (rc == -EBADE)
-			return cd_path_say(error, cap_bytes, -ENOKEY, dev, "this node's key is not registered");
-	} else {
-		rc = cd_path_identity(dev, fx->lun, error, cap_bytes);
-		if (rc == 0)
-			rc = heard(fx, error, cap_bytes);
-		if (rc < 0)
-			return rc;
-		rc = scsi3pr_register(dev, fx->effect.pr_key, true);
-	}
-	return rc < 0 ? cd_path_say(error, cap_bytes, rc, dev, "register") : 0;
-}
-
-/*
- * Registers key on every path, then checks the reservation: any member may make it; an existing one
- * must be of an all-registrants type.  A path by which no command reaches the LUN, or that has lost
- * the key, is left out if there is another: no data goes that way (csvd uses the first path that is left).
- */
-static int admit(struct cd_effect *fx, struct cd_paths *paths, char *error, size_t cap_bytes)
-{
-	uint64_t key = fx->effect.pr_key, bytes;
-	int rc;
-
-	for (unsigned i = 0; i < paths->n;) {
-		rc = path_register(fx, paths->dev[i], error, cap_bytes);
-		if (rc < 0 && rc != -ETIMEDOUT && (cd_path_is_mute(rc) || rc == -ENOKEY) &&
-		    paths->n > 1) {
-			cl_warning("%s: this path is not used", error);
-			cd_path_drop(paths, i);
-			continue;
-		}
-		if (rc < 0)
-			return rc;
-		/* Without a size the attach, which needs it, says so. */
-		(void)cd_path_size(paths->dev[i], paths->lun.path[i], &bytes, error, cap_bytes);
-		i++;
-	}
-	rc = scsi3pr_reserve(paths->dev[0], key, 0, NULL);
-	return rc < 0 ? cd_path_say(error, cap_bytes, rc, paths->dev[0], "reserve") : 0;
-}
-
-/* True if the target tells the paths apart: then one can be fenced while the others stay in use. */
-static bool are_apart(struct cd_paths *paths, uint64_t key)
-{
-	CL_CLEANUP_FREE struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
-	int rc = status ? scsi3pr_full_status_read(paths->dev[0], status) : -ENOMEM;
-
-	if (rc == 0 && scsi3pr_paths_apart(status, key, paths->n))
-		return true;
-	cl_warning("LUN %s: when the path in use dies, this node is given up: %s", paths->lun.id,
-		   rc < 0 ? scsi3pr_error(paths->dev[0]) :
-			    "its target may take several paths for one (each portal needs a portal group of its own)");
-	return false;
-}
 
 /*
  * Ends a csvd that has the volume for an earlier identity of this node (its state was wiped while
@@ -161,21 +77,25 @@ void cd_effect_vol_join(struct cd_effect *fx)
 		return;
 	}
 	rc = cd_paths_open(fx->lun, true, &paths, error, sizeof(error));
+	if (rc == 0 && !(fx->effect.flags & CORE_FLAG_HELD))
+		rc = cd_multipath_release(&paths.lun, error, sizeof(error));
 	if (rc == 0) {
 		cd_path_keys_lock();
 		rc = atomic_load(&fx->cancelled) ? -ECANCELED :
-						   admit(fx, &paths, error, sizeof(error));
+						   cd_admit_register(fx, &paths, error, sizeof(error));
 		if (rc == 0 && fx->effect.pr_key_old && fx->effect.pr_key_old != fx->effect.pr_key)
 			rc = cd_paths_key_remove(&paths, fx->effect.pr_key, fx->effect.pr_key_old, error,
 					    sizeof(error));
 		cd_path_keys_unlock();
-		several = rc == 0 && fx->paths && paths.n > 1 && are_apart(&paths, fx->effect.pr_key);
+		if (rc == 0)
+			rc = cd_admit_choose(fx, &paths, error, sizeof(error));
+		several = rc == 0 && fx->paths && paths.n > 1 && cd_admit_has_failover(&paths, fx->effect.pr_key);
 		for (unsigned i = 0; several && i < paths.n; i++)
 			cd_path_hasten(paths.lun.path[i]);
 		if (rc == 0)
 			rc = cd_csvd_attach(fx, paths.lun.path[0], several, error, sizeof(error));
-		cd_paths_close(&paths);
 	}
+	cd_paths_close(&paths);
 	if (rc < 0)
 		cd_effect_error(fx, -rc, error);
 	else
@@ -237,10 +157,14 @@ void cd_effect_vol_format(struct cd_effect *fx)
 		rc = cd_lun_check(fx->lun, true, fx->effect.pr_key, &check, error, sizeof(error));
 	if (rc == 0)
 		rc = cd_paths_open(fx->lun, false, &paths, error, sizeof(error));
+	if (rc == 0)
+		rc = cd_multipath_release(&paths.lun, error, sizeof(error));
 	if (rc == 0) {
-		rc = admit(fx, &paths, error, sizeof(error));
+		rc = cd_admit_register(fx, &paths, error, sizeof(error));
 		admitted = true;
 	}
+	if (rc == 0)
+		rc = cd_admit_choose(fx, &paths, error, sizeof(error));
 	if (rc == 0 && old && old != fx->effect.pr_key)
 		rc = cd_paths_key_remove(&paths, fx->effect.pr_key, old, error, sizeof(error));
 	if (rc == 0)
@@ -316,19 +240,19 @@ void cd_effect_vol_clear(struct cd_effect *fx)
 	struct cd_paths paths;
 	int rc = cd_paths_open(fx->lun, true, &paths, error, sizeof(error));
 
-	if (rc == 0) {
-		rc = scsi3pr_keys_read(paths.dev[0], &keys);
-		if (rc < 0)
-			cd_path_say(error, sizeof(error), rc, paths.dev[0], "read the keys");
-	}
+	if (rc == 0)
+		rc = cd_paths_keys_read(&paths, &keys, error, sizeof(error));
 	if (rc == 0 && keys.n) {
 		cd_path_keys_lock();
-		rc = admit(fx, &paths, error, sizeof(error));
+		rc = cd_admit_register(fx, &paths, error, sizeof(error));
 		if (rc == 0)
 			rc = cd_paths_keys_remove(&paths, fx->effect.pr_key, fx->effect.pr_key, CD_KEYS_OF_CLUSTER, error,
 						  sizeof(error));
 		for (unsigned i = 0; i < paths.n && rc == 0; i++) {
 			rc = scsi3pr_unregister(paths.dev[i], fx->effect.pr_key);
+			/* With ALL_TG_PT the key has left this path along with an earlier one. */
+			if (rc == -EBADE && i > 0)
+				rc = 0;
 			if (rc < 0)
 				cd_path_say(error, sizeof(error), rc, paths.dev[i], "remove its own key");
 		}

@@ -3,14 +3,12 @@
 #include "clusterd/effects/effect_paths.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <linux/fs.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 
-#include "common/cl_cleanup.h"
+#include "clusterd/volumes/path_setup.h"
 #include "common/cl_log.h"
+#include "scsi3pr/disk.h"
 
 void cd_paths_close(struct cd_paths *paths)
 {
@@ -59,44 +57,18 @@ int cd_path_say(char *error, size_t cap_bytes, int rc, struct scsi3pr_dev *dev, 
 	return rc;
 }
 
-/* As the kernel has it: I/O goes by that. */
-static int kernel_bytes(const char *path, uint64_t *ret_bytes)
-{
-	CL_CLEANUP_CLOSE int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-
-	return fd < 0 || ioctl(fd, BLKGETSIZE64, ret_bytes) < 0 ? -errno : 0;
-}
-
-static int rescan(const char *path)
-{
-	const char *base = strrchr(path, '/');
-	char file[256];
-	FILE *f;
-	int rc;
-
-	snprintf(file, sizeof(file), "/sys/class/block/%.64s/device/rescan", base ? base + 1 : path);
-	f = fopen(file, "we");
-	if (!f)
-		return -errno;
-	rc = fputs("1", f) < 0 ? -EIO : 0;
-	return fclose(f) && !rc ? -errno : rc;
-}
-
 int cd_path_size(struct scsi3pr_dev *dev, const char *path, uint64_t *ret_bytes, char *error, size_t cap_bytes)
 {
-	struct scsi3pr_lun lun;
-	int rc = scsi3pr_identify(dev, &lun);
+	struct scsi3pr_disk disk = { 0 };
+	int rc = cd_path_setup(dev, CD_RESCAN_IF_STALE, error, cap_bytes);
 
-	if (rc < 0)
-		return cd_path_say(error, cap_bytes, rc, dev, "read its size");
-	rc = kernel_bytes(path, ret_bytes);
-	if (rc == 0 && lun.size_bytes && *ret_bytes != lun.size_bytes) {
-		rc = rescan(path);
-		if (rc == 0)
-			rc = kernel_bytes(path, ret_bytes);
-	}
+	/* A path without the key carries no data, and is rescanned when it is registered. */
+	if (rc < 0 && rc != -EBADE)
+		return rc;
+	rc = scsi3pr_disk_read(path, &disk);
 	if (rc < 0)
 		snprintf(error, cap_bytes, "%.64s: its size: %s", path, strerror(-rc));
+	*ret_bytes = disk.size_bytes;
 	return rc;
 }
 
@@ -113,13 +85,6 @@ int cd_path_identity(struct scsi3pr_dev *dev, const char *id, char *error, size_
 	return -ENXIO;
 }
 
-bool cd_path_is_mute(int err)
-{
-	err = err < 0 ? -err : err;
-	return err == ETIMEDOUT || err == EIO || err == ENXIO || err == ENODEV || err == ENOLINK ||
-	       err == ECONNRESET || err == EPIPE;
-}
-
 void cd_path_drop(struct cd_paths *paths, unsigned i)
 {
 	scsi3pr_close(paths->dev[i]);
@@ -132,14 +97,22 @@ void cd_path_drop(struct cd_paths *paths, unsigned i)
 int cd_paths_key_remove(struct cd_paths *paths, uint64_t key, uint64_t old, char *error, size_t cap_bytes)
 {
 	struct scsi3pr_fence fence;
+
+	(void)scsi3pr_fence_any(paths->dev, paths->n, key, old, &fence);
+	if (fence.proof == SCSI3PR_FENCED || fence.proof == SCSI3PR_KEY_ABSENT)
+		return 0;
+	snprintf(error, cap_bytes, "%.180s", fence.text);
+	return fence.error ? fence.error : -ETIMEDOUT;
+}
+
+int cd_paths_keys_read(struct cd_paths *paths, struct scsi3pr_keys *ret_keys, char *error, size_t cap_bytes)
+{
 	int rc = -ENODEV;
 
-	for (unsigned i = 0; i < paths->n && (cd_path_is_mute(rc) || rc == -EBADE); i++) {
-		scsi3pr_fence(paths->dev[i], key, old, &fence);
-		if (fence.proof == SCSI3PR_FENCED || fence.proof == SCSI3PR_KEY_ABSENT)
-			return 0;
-		snprintf(error, cap_bytes, "%.180s", fence.text);
-		rc = fence.error ? fence.error : -EIO;
+	for (unsigned i = 0; i < paths->n && scsi3pr_is_path_error(rc); i++) {
+		rc = scsi3pr_keys_read(paths->dev[i], ret_keys);
+		if (rc < 0)
+			cd_path_say(error, cap_bytes, rc, paths->dev[i], "read the keys");
 	}
 	return rc;
 }
@@ -148,13 +121,8 @@ int cd_paths_keys_remove(struct cd_paths *paths, uint64_t key, uint64_t stays, e
 			 size_t cap_bytes)
 {
 	struct scsi3pr_keys keys = { 0 };
-	int rc = -ENODEV;
+	int rc = cd_paths_keys_read(paths, &keys, error, cap_bytes);
 
-	for (unsigned i = 0; i < paths->n && cd_path_is_mute(rc); i++) {
-		rc = scsi3pr_keys_read(paths->dev[i], &keys);
-		if (rc < 0)
-			cd_path_say(error, cap_bytes, rc, paths->dev[i], "read the keys");
-	}
 	for (unsigned i = 0; i < keys.n && rc >= 0; i++)
 		if (keys.key[i] != stays && keys.key[i] != scsi3pr_second_key(stays) &&
 		    keys.key[i] >> of == stays >> of)

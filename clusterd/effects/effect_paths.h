@@ -22,15 +22,12 @@ void cd_paths_close(struct cd_paths *paths);
 void cd_path_drop(struct cd_paths *paths, unsigned i);
 /* Returns rc, after it said what failed. */
 int cd_path_say(char *error, size_t cap_bytes, int rc, struct scsi3pr_dev *dev, const char *what);
-/*
- * The disk's size as the kernel has it, which reads it anew where the LUN says another: it has grown, or was reserved by others
- * when the disk was found.  Only then, for the kernel's own look at a path that does not answer takes minutes.
- */
+/* The disk's size as the kernel has it, after a rescan if the target reports another one. */
 int cd_path_size(struct scsi3pr_dev *dev, const char *path, uint64_t *ret_bytes, char *error, size_t cap_bytes);
 /* Asks the target: the kernel keeps the id that a path had when it was found.  -ENXIO: it is another LUN. */
 int cd_path_identity(struct scsi3pr_dev *dev, const char *id, char *error, size_t cap_bytes);
-/* True if another path is worth trying: this one gave no answer, or no command reached the LUN by it. */
-bool cd_path_is_mute(int err);
+/* READ KEYS on the first path that answers. */
+int cd_paths_keys_read(struct cd_paths *paths, struct scsi3pr_keys *ret_keys, char *error, size_t cap_bytes);
 
 /*
  * Removes a key of an incarnation that is over, by any path that answers and is registered with key; a path that

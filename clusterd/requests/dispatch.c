@@ -121,6 +121,26 @@ struct volume_add {
 	char error[1024];
 };
 
+/* Any other name is resolved by a worker. */
+static bool is_lun_id(const char *name)
+{
+	return strncmp(name, "naa.", 4) == 0 || strncmp(name, "eui.", 4) == 0 || strncmp(name, "t10.", 4) == 0;
+}
+
+/* True if the cluster uses the LUN already; the call is answered then. */
+static bool lun_refuse_taken(const struct core_state *st, struct cd_ipc_call *call, const char *lun)
+{
+	for (uint16_t i = 0; i < st->volume_count; i++)
+		if (st->volumes[i].state != CORE_VOLUME_UNUSED && strcasecmp(st->volumes[i].lun, lun) == 0) {
+			cd_ipc_reply_error(call, EBUSY, "LUN %s is already volume %s", lun, st->volumes[i].name);
+			return true;
+		}
+	if (strcasecmp(st->witness.place, lun) != 0)
+		return false;
+	cd_ipc_reply_error(call, EBUSY, "LUN %s is the cluster's witness", lun);
+	return true;
+}
+
 static void volume_add_run(struct cd_job *job)
 {
 	struct volume_add *add = (struct volume_add *)job;
@@ -138,12 +158,12 @@ static void volume_add_done(struct cd_job *job)
 		add->cmd->adopt = true;
 		memcpy(add->cmd->uuid, add->check.volume_uuid, sizeof(add->cmd->uuid));
 	}
-	if (add->rc < 0)
-		cd_ipc_reply_error(add->call, -add->rc, "%s", add->error);
-	else if (strcasecmp(cd_state(add->cd)->witness.place, add->cmd->lun) == 0)
-		cd_ipc_reply_error(add->call, EBUSY, "LUN %s is the cluster's witness", add->cmd->lun);
-	else
-		cd_request_propose(add->cd, add->call, add->cmd);
+	if (!lun_refuse_taken(cd_state(add->cd), add->call, add->cmd->lun)) {
+		if (add->rc < 0)
+			cd_ipc_reply_error(add->call, -add->rc, "%s", add->error);
+		else
+			cd_request_propose(add->cd, add->call, add->cmd);
+	}
 	free(add->cmd);
 	free(add);
 }
@@ -152,7 +172,7 @@ static void do_volume_add(struct cd *cd, struct cd_ipc_call *call, const json_t 
 {
 	const char *name = cd_request_name(call, request, "name"), *lun = cd_field_text(request, "lun");
 	const char *uuid = cd_field_text(request, "uuid");
-	const bool raw = json_is_true(json_object_get(request, "pass_through")), url = !uuid[0] && strncmp(lun, "iscsi://", 8) == 0;
+	const bool raw = json_is_true(json_object_get(request, "pass_through")), url = !uuid[0] && !is_lun_id(lun);
 	const struct core_state *st = cd_state(cd);
 	uint8_t bytes[CL_UUID_BYTES];
 	struct volume_add *add;
@@ -176,17 +196,8 @@ static void do_volume_add(struct cd *cd, struct cd_ipc_call *call, const json_t 
 		cd_ipc_reply_error(call, EEXIST, "volume %s already exists", name);
 		return;
 	}
-	for (uint16_t i = 0; i < st->volume_count; i++)
-		if (st->volumes[i].state != CORE_VOLUME_UNUSED &&
-		    strcasecmp(st->volumes[i].lun, lun) == 0) {
-			cd_ipc_reply_error(call, EBUSY, "LUN %s is already volume %s", lun,
-					   st->volumes[i].name);
-			return;
-		}
-	if (strcasecmp(st->witness.place, lun) == 0) {
-		cd_ipc_reply_error(call, EBUSY, "LUN %s is the cluster's witness", lun);
+	if (lun_refuse_taken(st, call, lun))
 		return;
-	}
 	add = calloc(1, sizeof(*add));
 	if (!add)
 		abort();

@@ -15,6 +15,8 @@
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/validate/judge.h"
 #include "clusterd/validate/scratch.h"
+#include "clusterd/validate/scratch_failover.h"
+#include "clusterd/volumes/luns_scsi3pr.h"
 
 #define TEXT_MAX (SCSI3PR_TEXT_MAX + 200u)
 
@@ -32,14 +34,14 @@ static uint64_t key_new(void)
 	uint64_t key;
 
 	cd_pki_random(&key, sizeof(key));
-	/* Not 0, and never the second key of the other (scsi3pr_second_key()). */
-	return (key & ~(1ull << 31)) | 1;
+	/* Not 0, and never a second or a trial key (scsi3pr_second_key(), scsi3pr_trial_key()). */
+	return (key & ~(3ull << 30)) | 1;
 }
 
 /* 0 or -errno with the text. */
 static int member_ask(struct round *round, const char *what)
 {
-	char members[256], request[400];
+	char members[384], request[512];
 	json_t *json;
 	int rc;
 
@@ -121,11 +123,13 @@ static int round_run(struct round *round)
 	return rc < 0 ? rc : ended;
 }
 
-int cd_scratch_free(const struct cd_scratch *scratch, char *error, size_t cap_bytes)
+int cd_scratch_free(struct cd_scratch *scratch, char *error, size_t cap_bytes)
 {
 	struct scsi3pr_dev *dev;
-	int rc = cd_scratch_open(&scratch->self, scratch->lun, 0, 0, &dev, error, cap_bytes);
+	int rc = cd_lun_id_at(scratch->lun, scratch->lun, CORE_LUN_MAX, error, cap_bytes);
 
+	if (rc == 0 || rc == -ENODEV)
+		rc = cd_scratch_open(&scratch->self, scratch->lun, 0, 0, &dev, error, cap_bytes);
 	if (rc == 0)
 		scsi3pr_close(dev);
 	return rc;
@@ -133,6 +137,9 @@ int cd_scratch_free(const struct cd_scratch *scratch, char *error, size_t cap_by
 
 void cd_scratch_rounds(const struct cd_scratch *scratch, json_t *lines)
 {
+	char error[TEXT_MAX];
+	struct scsi3pr_dev *dev;
+
 	for (unsigned i = 0; i < (scratch->n ? scratch->n : 1); i++) {
 		struct round round = { .scratch = scratch, .key = key_new(), .victim = key_new() };
 		int rc;
@@ -141,4 +148,9 @@ void cd_scratch_rounds(const struct cd_scratch *scratch, json_t *lines)
 		rc = round_run(&round);
 		cd_judge_scratch(lines, scratch->n ? scratch->name[i] : "", scratch->lun, rc, round.text);
 	}
+	/* A round that left a key behind has said so. */
+	if (cd_scratch_open(&scratch->self, scratch->lun, 0, 0, &dev, error, sizeof(error)) < 0)
+		return;
+	scsi3pr_close(dev);
+	cd_scratch_failover(lines, scratch->self.node, scratch->lun, key_new());
 }

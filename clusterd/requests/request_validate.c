@@ -99,7 +99,7 @@ static struct spare *spare_new(const struct cd_scratch *scratch, bool look)
 }
 
 /* NULL if the LUN is free; else why it must not be touched. */
-static json_t *spare_refusal(const struct cd_scratch *scratch)
+static json_t *spare_refusal(struct cd_scratch *scratch)
 {
 	struct cd_errand *errand = &spare_new(scratch, true)->errand;
 	const struct spare *spare;
@@ -109,10 +109,11 @@ static json_t *spare_refusal(const struct cd_scratch *scratch)
 	cd_errands_run(&errand, 1, ANSWER_MS);
 	spare = (const struct spare *)errand;
 	if (spare && spare->rc == 0) {
+		memcpy(scratch->lun, spare->scratch.lun, sizeof(scratch->lun));
 		spare_free(errand);
 		return NULL;
 	}
-	snprintf(text, sizeof(text), "LUN %s is not tried: %s; nothing was changed", scratch->lun,
+	snprintf(text, sizeof(text), "LUN %.160s is not tried: %s; nothing was changed", scratch->lun,
 		 spare ? spare->error : "it does not answer");
 	refusal = json_pack("{s:b s:s s:s}", "ok", 0, "code", "EBUSY", "error", text);
 	if (errand)
@@ -462,7 +463,7 @@ static const char *others_refusal(const struct cd *cd, const json_t *request)
 void cd_request_validate(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const char *scratch = cd_field_text(request, "scratch"), *refusal = others_refusal(cd, request);
-	bool good = strlen(scratch) < CORE_LUN_MAX;
+	bool good = strlen(scratch) < CD_SCRATCH_NAME_MAX && !strstr(scratch, "://");
 
 	/* It becomes part of a question to others. */
 	for (const char *p = scratch; *p; p++)

@@ -44,7 +44,9 @@ static bool on_volume(const char *folder)
 
 static void disk_make(struct witness_set *set)
 {
-	set->rc = cd_lun_check(set->place, false, set->lun.own_key, &set->lun, set->error, sizeof(set->error));
+	set->rc = cd_lun_id_at(set->place, set->place, sizeof(set->place), set->error, sizeof(set->error));
+	if (set->rc == 0)
+		set->rc = cd_lun_check(set->place, false, set->lun.own_key, &set->lun, set->error, sizeof(set->error));
 	if (set->rc == 0)
 		set->rc = qrm_disk_make(&set->name, set->lun.device, set->error, sizeof(set->error));
 }
@@ -129,7 +131,7 @@ static void run(struct cd_job *job)
 
 	if (set->qnetd) {
 		qnetd_try(set);
-	} else if (set->place[0] != '/') {
+	} else if (set->lun.witness) {
 		disk_make(set);
 	} else {
 		share_make(set);
@@ -190,7 +192,8 @@ static bool place_check(const char *kind, const char *place, char *error, size_t
 	if (strcmp(kind, "share") != 0 && strcmp(kind, "disk") != 0)
 		snprintf(error, cap_bytes, "witness '%.40s': expected share, with a folder that every node has mounted; disk, "
 			 "with a LUN that every node sees; or qnetd, with its address", kind);
-	else if (strlen(place) >= CORE_CAUSE_MAX || (kind[0] == 's') != (place[0] == '/') || !place[0])
+	else if (strlen(place) >= CORE_CAUSE_MAX || !place[0] ||
+		 ((kind[0] == 's') != (place[0] == '/') && strncmp(place, "/dev/", 5) != 0))
 		snprintf(error, cap_bytes, kind[0] == 's' ?
 			 "'%.100s': expected a path that begins with / and has at most 127 characters" :
 			 "LUN '%.100s': expected an id as `clusterctl lun list` shows it", place);
@@ -228,7 +231,7 @@ void cd_request_witness_set(struct cd *cd, struct cd_ipc_call *call, const json_
 		abort();
 	*set = (struct witness_set){ .job = { .run = run, .done = done }, .cd = cd, .call = call };
 	set->lun.own_key = st->nodes[cd->self->id].pr_key;
-	set->lun.witness = true;
+	set->lun.witness = kind[0] == 'd';
 	set->qnetd = kind[0] == 'q';
 	memcpy(set->name.cluster, cd->self->uuid, sizeof(set->name.cluster));
 	cd_pki_random(&set->name.id, sizeof(set->name.id));

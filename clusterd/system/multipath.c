@@ -48,6 +48,18 @@ enum cd_multipath cd_multipath_look(const char *const ids[], unsigned n)
 	return strcmp(there, want) == 0 ? CD_MULTIPATH_RIGHT : CD_MULTIPATH_OTHER;
 }
 
+bool cd_multipath_lists(const char *id)
+{
+	CL_CLEANUP_FREE char *there = NULL;
+	char path[CD_PATH_MAX], wwid[80];
+
+	if (!prefix_of(id))
+		return false;
+	snprintf(wwid, sizeof(wwid), "\"%c%.64s\"", prefix_of(id), id + 4);
+	cd_path(path, sizeof(path), CD_DIR_MULTIPATH, CD_MULTIPATH_FILE);
+	return cd_file_read(path, TEXT_MAX, &there, NULL) >= 0 && strstr(there, wwid);
+}
+
 int cd_multipath_write(const char *const ids[], unsigned n)
 {
 	const char *const argv[] = { "multipathd", "reconfigure", NULL };

@@ -6,6 +6,7 @@
 #ifndef CD_MULTIPATH_H
 #define CD_MULTIPATH_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 enum cd_multipath {
@@ -19,6 +20,8 @@ enum cd_multipath {
 
 /* ids: as `clusterctl lun list` has them. */
 enum cd_multipath cd_multipath_look(const char *const ids[], unsigned n);
+/* True if the drop-in names this LUN. */
+bool cd_multipath_lists(const char *id);
 /* Writes it, and has multipathd read it.  0 or -errno. */
 int cd_multipath_write(const char *const ids[], unsigned n);
 const char *cd_multipath_name(enum cd_multipath state);

@@ -23,7 +23,7 @@ void cd_facts_ask(const struct cd *cd, bool luns_only, struct cd_facts *ret_ask)
 	const struct core_state *st = cd_state(cd);
 	struct cd_facts *ask = ret_ask;
 
-	*ask = (struct cd_facts){ .luns_only = luns_only };
+	*ask = (struct cd_facts){ .luns_only = luns_only, .arrays = !st || st->level >= CORE_LEVEL_R3 };
 	if (!st)
 		return;
 	snprintf(ask->node, sizeof(ask->node), "%s", cd->self->name);

@@ -23,6 +23,7 @@ struct cd_facts {
 	char address[CORE_ADDRESS_MAX];
 	bool luns_only;
 	unsigned sanlock_io_s; /* the least io_timeout that the cluster's settings ask for */
+	bool arrays;	/* all nodes know the facts of array_facts.h */
 	bool multipath; /* the cluster says what multipathd is told */
 	uint64_t key; /* of this node's incarnation */
 	unsigned n_peers, n_luns;

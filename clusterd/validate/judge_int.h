@@ -29,6 +29,15 @@ bool cd_said_number(const json_t *json, const char *key, json_int_t min, json_in
 /* ---- judge_processor.c ---- */
 void cd_judge_processor_line(json_t *lines, const json_t *nodes);
 
+/* ---- judge_arrays.c ---- */
+/* A LUN as one node sees it; lun is NULL if the node does not. */
+struct cd_lun_view {
+	const char *node;
+	const json_t *lun;
+};
+/* At most CL_NODES_MAX views. */
+void cd_judge_array_lines(json_t *lines, const char *lun_name, const struct cd_lun_view *views, unsigned n);
+
 /* ---- judge_luns.c ---- */
 void cd_judge_lun_lines(json_t *lines, const json_t *nodes, const json_t *volumes);
 

@@ -37,6 +37,7 @@ static const json_t *lun_at(const json_t *node, const char *id)
 
 struct paths {
 	unsigned all, good;
+	unsigned active; /* good, and not in standby */
 	const json_t *bad; /* the first that is not well */
 };
 
@@ -49,9 +50,11 @@ static struct paths paths_of(const json_t *lun)
 	if (json_array_size(list) > NODE_PATHS_MAX)
 		return paths;
 	json_array_foreach(list, i, path) {
-		bool good = strcmp(cd_said(path, "state"), "ok") == 0;
+		bool active = strcmp(cd_said(path, "state"), "ok") == 0;
+		bool good = active || strcmp(cd_said(path, "state"), "standby") == 0;
 
 		paths.all++;
+		paths.active += active;
 		paths.good += good;
 		if (!good && !paths.bad)
 			paths.bad = path;
@@ -84,7 +87,7 @@ static const char *state_of(const json_t *node, const json_t *lun, unsigned most
 		return "unknown";
 	if (!lun)
 		return "missing";
-	if (!paths.good)
+	if (!paths.active)
 		return "unknown"; /* it is there and says nothing */
 	return paths.good < most ? "degraded" : "optimal";
 }
@@ -212,6 +215,10 @@ static void paths_judge(struct finding *f, const json_t *lun, unsigned most)
 		const char *todo;
 	} rows[] = {
 		{ "silent", CD_VERDICT_WARNING, "check the cable, the port and the session of that path" },
+		{ "standby", CD_VERDICT_OK, "" },
+		{ "transitioning", CD_VERDICT_WARNING, "the array is moving the LUN between controllers: try again" },
+		{ "unavailable", CD_VERDICT_WARNING, "check the array's controller behind that path" },
+		{ "offline", CD_VERDICT_WARNING, "check the array's port behind that path" },
 		{ "other-lun", CD_VERDICT_FAILED, "the LUNs were mapped anew: rescan the disks of that node" },
 		{ "no-reservations", CD_VERDICT_FAILED, "switch persistent reservations on at the array" },
 		{ "lost-nexus", CD_VERDICT_WARNING, "the path came back unregistered: see `clusterctl why volume`" },
@@ -227,7 +234,7 @@ static void paths_judge(struct finding *f, const json_t *lun, unsigned most)
 	if (paths.bad)
 		cd_seen_add(f->seen, " (%.32s: %.20s: %.100s)", cd_said(paths.bad, "device"),
 			    cd_said(paths.bad, "state"), cd_said(paths.bad, "text"));
-	if (!paths.good)
+	if (!paths.active)
 		find(f, CD_VERDICT_UNKNOWN, "the LUN hangs or is gone: see `clusterctl lun list --paths`");
 	else if (paths.all < most)
 		find(f, CD_VERDICT_WARNING, "other nodes have more paths: show the LUN by the same ports");
@@ -287,6 +294,8 @@ static void lun_judge(json_t *lines, const json_t *nodes, const json_t *first, c
 	struct cd_about about = { "lun", "", subject,
 				  "the same size on all nodes; 2 paths or more, all answer within 20 ms;"
 				  " reservation type 8, APTPL", "" };
+	struct cd_lun_view views[CL_NODES_MAX];
+	unsigned n_views = 0;
 	const json_t *node;
 	size_t i;
 
@@ -295,6 +304,8 @@ static void lun_judge(json_t *lines, const json_t *nodes, const json_t *first, c
 		const json_t *lun = lun_at(node, id);
 		struct finding f = { .todo = "" };
 
+		if (n_views < CL_NODES_MAX)
+			views[n_views++] = (struct cd_lun_view){ cd_said(node, "name"), lun };
 		if (!luns_of(node)) {
 			cd_seen_add(silent, "%s%.63s", silent[0] ? ", " : "", cd_said(node, "name"));
 			continue;
@@ -324,6 +335,7 @@ static void lun_judge(json_t *lines, const json_t *nodes, const json_t *first, c
 		cd_seen_add(seen, "%snot known of %s", seen[0] ? "; " : "", silent);
 	if (well || silent[0])
 		cd_line(lines, &about, silent[0] ? CD_VERDICT_UNKNOWN : CD_VERDICT_OK, seen);
+	cd_judge_array_lines(lines, subject, views, n_views);
 }
 
 void cd_judge_lun_lines(json_t *lines, const json_t *nodes, const json_t *volumes)

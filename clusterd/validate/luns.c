@@ -10,13 +10,16 @@
 #include <string.h>
 #include <strings.h>
 
+#include "clusterd/validate/array_facts.h"
 #include "clusterd/validate/validate_int.h"
+#include "clusterd/volumes/path_setup.h"
 #include "common/cl_time.h"
 #include "csv/lun/lun.h"
 #include "scsi3pr/scsi3pr.h"
 
 #define LUNS_MAX	256u
 #define COMMAND_MS	4000u
+#define FAILOVER_MS	5000u
 #define ANSWERS_TIMED	4u
 #define KEYS_SHOWN	64u
 #define TYPE_ALL_ACCESS (1u << SCSI3PR_EXCLUSIVE_ACCESS_AR)
@@ -50,12 +53,15 @@ struct look {
 	char id[SCSI3PR_LUN_ID_MAX], device[SCSI3PR_PATH_MAX];
 	uint64_t key; /* 0: this node is not registered there */
 	bool content; /* what is on the LUN, instead of how the path is */
+	bool arrays;  /* CORE_LEVEL_R3: with the facts of array_facts.h */
+	json_t *paths; /* for the check of path failover: their facts */
 	json_t *result;
 };
 
 static void look_free(struct cd_errand *errand)
 {
 	json_decref(((struct look *)errand)->result);
+	json_decref(((struct look *)errand)->paths);
 	free(errand);
 }
 
@@ -80,7 +86,7 @@ static json_t *path_json(const struct look *look, const char *state, const char 
 }
 
 /* How the target answers, and who is registered. */
-static json_t *answers_look(const struct look *look, struct scsi3pr_dev *dev)
+static json_t *answers_look(const struct look *look, struct scsi3pr_dev *dev, enum scsi3pr_alua alua)
 {
 	struct scsi3pr_capabilities caps;
 	struct scsi3pr_check check = { 0 };
@@ -108,6 +114,8 @@ static json_t *answers_look(const struct look *look, struct scsi3pr_dev *dev)
 		scsi3pr_check(dev, look->key, &check);
 	if (rc < 0)
 		json = path_json(look, "silent", scsi3pr_error(dev));
+	else if (alua == SCSI3PR_ALUA_STANDBY && (!look->key || (check.health == SCSI3PR_NO_ANSWER && check.type)))
+		json = path_json(look, "standby", "");
 	else if (check.health == SCSI3PR_NO_ANSWER)
 		json = path_json(look, "silent", check.text);
 	else
@@ -118,6 +126,8 @@ static json_t *answers_look(const struct look *look, struct scsi3pr_dev *dev)
 			    caps.types_valid ? json_boolean(caps.types & TYPE_ALL_ACCESS) : json_null());
 	json_object_set_new(json, "aptpl", json_boolean(caps.persist_capable));
 	json_object_set_new(json, "keys", keys_json(keys));
+	if (look->arrays)
+		json_object_set_new(json, "registrations", json_integer(keys->n));
 	free(keys);
 	return json;
 }
@@ -127,7 +137,9 @@ static void path_run(struct cd_errand *errand)
 	struct look *look = (struct look *)errand;
 	char text[SCSI3PR_TEXT_MAX];
 	struct scsi3pr_lun *seen = calloc(1, sizeof(*seen));
+	enum scsi3pr_alua alua = SCSI3PR_ALUA_NONE;
 	struct scsi3pr_dev *dev;
+	bool answers;
 	int rc = scsi3pr_open(look->device, COMMAND_MS, &dev, text);
 
 	if (!seen)
@@ -137,15 +149,22 @@ static void path_run(struct cd_errand *errand)
 		free(seen);
 		return;
 	}
-	rc = scsi3pr_identify(dev, seen);
+	rc = look->arrays ? scsi3pr_alua_read(dev, &alua) : 0;
+	answers = rc == 0;
+	if (answers && alua <= SCSI3PR_ALUA_STANDBY)
+		rc = scsi3pr_identify(dev, seen);
 	if (rc < 0) {
 		look->result = path_json(look, "silent", scsi3pr_error(dev));
+	} else if (alua > SCSI3PR_ALUA_STANDBY) {
+		look->result = path_json(look, scsi3pr_alua_name(alua), "the target reports this ALUA state");
 	} else if (strcasecmp(seen->id, look->id) != 0) {
 		snprintf(text, sizeof(text), "it leads to LUN %.100s", seen->id[0] ? seen->id : "without an id");
 		look->result = path_json(look, "other-lun", text);
 	} else {
-		look->result = answers_look(look, dev);
+		look->result = answers_look(look, dev, alua);
 	}
+	if (look->arrays && answers)
+		cd_array_path_facts(look->result, dev, alua);
 	scsi3pr_close(dev);
 	free(seen);
 }
@@ -155,10 +174,15 @@ static void content_run(struct cd_errand *errand)
 	struct csv_lun_probe *probe = calloc(1, sizeof(*probe));
 	struct look *look = (struct look *)errand;
 	char text[CSV_LUN_TEXT_MAX];
+	struct scsi3pr_lun lun;
 	struct csv_lun *open;
 
 	if (!probe)
 		abort();
+	if (scsi3pr_lun_find(look->id, &lun) == 0) {
+		cd_lun_prefer_active(&lun);
+		memcpy(look->device, lun.path[0], sizeof(look->device));
+	}
 	if (csv_lun_open(look->device, &open, text) == 0) {
 		if (csv_lun_probe(open, probe, text) == 0)
 			look->result = json_string(probe->found);
@@ -176,6 +200,7 @@ static struct cd_errand *look_new(const struct cd_facts *ask, const struct scsi3
 		abort();
 	look->errand = (struct cd_errand){ path < 0 ? content_run : path_run, look_free };
 	look->content = path < 0;
+	look->arrays = ask->arrays;
 	look->lun = index;
 	memcpy(look->id, lun->id, sizeof(look->id));
 	memcpy(look->device, lun->path[path < 0 ? 0 : path], sizeof(look->device));
@@ -229,6 +254,43 @@ static void look_take(json_t *list, struct look *look)
 	look_free(&look->errand);
 }
 
+static void failover_run(struct cd_errand *errand)
+{
+	struct look *look = (struct look *)errand;
+
+	look->result = cd_array_failover_facts(look->paths, look->key);
+}
+
+/* For the LUNs of volumes, once the state of each path is known. */
+static void failovers_add(json_t *list, const struct cd_facts *ask, const struct listing *listing)
+{
+	struct cd_errand *looks[LUNS_MAX];
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < listing->n; i++) {
+		struct look *look = (struct look *)look_new(ask, &listing->luns[i], i, 0);
+		json_t *lun = json_array_get(list, i);
+
+		if (!look->key) {
+			look_free(&look->errand);
+			continue;
+		}
+		look->errand.run = failover_run;
+		look->paths = json_deep_copy(json_object_get(lun, "paths"));
+		json_object_set_new(lun, "failover", json_string(scsi3pr_failover_name(SCSI3PR_FAILOVER_UNKNOWN)));
+		looks[n++] = &look->errand;
+	}
+	cd_errands_run(looks, n, FAILOVER_MS);
+	for (unsigned i = 0; i < n; i++) {
+		struct look *look = (struct look *)looks[i];
+
+		if (!look)
+			continue;
+		json_object_update(json_array_get(list, look->lun), look->result);
+		look_free(&look->errand);
+	}
+}
+
 json_t *cd_luns_read(const struct cd_facts *ask, unsigned timeout_ms, char *error, size_t cap_bytes)
 {
 	struct listing *listing = calloc(1, sizeof(*listing));
@@ -264,6 +326,8 @@ json_t *cd_luns_read(const struct cd_facts *ask, unsigned timeout_ms, char *erro
 	for (unsigned i = 0; i < n; i++)
 		if (looks[i])
 			look_take(list, (struct look *)looks[i]);
+	if (ask->arrays && !ask->luns_only)
+		failovers_add(list, ask, listing);
 	free(looks);
 	free(listing);
 	return list;

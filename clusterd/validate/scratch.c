@@ -8,13 +8,15 @@
 #include <strings.h>
 
 #include "clusterd/system/check.h"
+#include "clusterd/volumes/multipath_release.h"
+#include "clusterd/volumes/path_setup.h"
 #include "csv/lun/lun.h"
 
 #define COMMAND_MS 10000u
 
 /* ---- is it free? ---------------------------------------------------------------------------- */
 
-static int content_check(const char *device, char *error, size_t cap_bytes)
+static int content_check(const char *device, bool mapped, char *error, size_t cap_bytes)
 {
 	struct csv_lun_probe *probe = calloc(1, sizeof(*probe));
 	char text[CSV_LUN_TEXT_MAX] = "";
@@ -30,7 +32,7 @@ static int content_check(const char *device, char *error, size_t cap_bytes)
 	}
 	if (rc < 0) /* which says nothing of the target's reservations */
 		rc = cd_check_fail(error, cap_bytes, -ENXIO, "it cannot be looked at: %s", text);
-	else if (probe->in_use)
+	else if (probe->in_use && !mapped)
 		rc = cd_check_fail(error, cap_bytes, -EBUSY, "it is in use on this node: %s", probe->found);
 	else if (probe->has_data || probe->is_ours)
 		rc = cd_check_fail(error, cap_bytes, -EEXIST, "it carries data: %s", probe->found);
@@ -38,7 +40,7 @@ static int content_check(const char *device, char *error, size_t cap_bytes)
 	return rc;
 }
 
-/* Nobody has a key there but `beside`, once. */
+/* Nobody has a key there but `beside`; with ALL_TG_PT it is listed once for each target port. */
 static int keys_check(struct scsi3pr_dev *dev, uint64_t beside, char *error, size_t cap_bytes)
 {
 	struct scsi3pr_keys *keys = calloc(1, sizeof(*keys));
@@ -54,7 +56,7 @@ static int keys_check(struct scsi3pr_dev *dev, uint64_t beside, char *error, siz
 		rc = cd_check_fail(error, cap_bytes, rc, "%s", scsi3pr_error(dev));
 	else if (held.held)
 		rc = cd_check_fail(error, cap_bytes, -EBUSY, "it is reserved, type %s", scsi3pr_type_name(held.type));
-	else if (keys->n != (beside != 0) || (beside && keys->key[0] != beside))
+	else if (keys->n != scsi3pr_keys_count(keys, beside) || (beside && !keys->n))
 		rc = cd_check_fail(error, cap_bytes, -EBUSY,
 			 "somebody uses it: %u registration(s), the first with key 0x%016llx",
 			 keys->n, (unsigned long long)(keys->n ? keys->key[0] : 0));
@@ -77,6 +79,7 @@ static int path_open(const char *id, unsigned path, struct scsi3pr_dev **ret_dev
 	if (rc < 0) {
 		cd_check_fail(error, cap_bytes, rc, rc == -ENODEV ? "this node has no such LUN or path" : "%s", strerror(-rc));
 	} else {
+		cd_lun_prefer_active(lun);
 		memcpy(device, lun->path[path], SCSI3PR_PATH_MAX);
 		rc = scsi3pr_open(device, COMMAND_MS, ret_dev, text);
 		if (rc < 0)
@@ -84,6 +87,15 @@ static int path_open(const char *id, unsigned path, struct scsi3pr_dev **ret_dev
 	}
 	free(lun);
 	return rc;
+}
+
+/* 1: multipathd has a map of the LUN that nothing uses. */
+static int map_check(const char *id, char *error, size_t cap_bytes)
+{
+	struct scsi3pr_lun lun;
+	int rc = scsi3pr_lun_find(id, &lun);
+
+	return rc < 0 ? cd_check_fail(error, cap_bytes, -ENXIO, "%s", strerror(-rc)) : cd_multipath_map_check(&lun, error, cap_bytes);
 }
 
 int cd_scratch_open(const struct cd_facts *self, const char *lun, unsigned path, uint64_t beside,
@@ -101,7 +113,9 @@ int cd_scratch_open(const struct cd_facts *self, const char *lun, unsigned path,
 		return rc;
 	rc = keys_check(*ret_dev, beside, error, cap_bytes);
 	if (rc == 0)
-		rc = content_check(device, error, cap_bytes);
+		rc = map_check(lun, error, cap_bytes);
+	if (rc >= 0)
+		rc = content_check(device, rc > 0, error, cap_bytes);
 	if (rc < 0) {
 		scsi3pr_close(*ret_dev);
 		*ret_dev = NULL;

@@ -8,8 +8,10 @@
 #include <string.h>
 
 #include "clusterd/system/check.h"
+#include "clusterd/volumes/multipath_release.h"
+#include "clusterd/volumes/path_setup.h"
 #include "csv/lun/lun.h"
-#include "scsi3pr/scsi3pr.h"
+#include "scsi3pr/disk.h"
 
 /* What is on it is to stay: it must be a volume of this cluster. */
 static int comes_back(const char *id, const struct csv_lun_probe *probe, struct cd_lun_check *check, char *error,
@@ -72,6 +74,21 @@ static int reservations_check(const char *id, const char *path, uint64_t own_key
 	return rc;
 }
 
+/* The kernel may have scanned the path while it was unavailable, or while others had reserved the LUN. */
+static int path_refresh(const char *path, char *error, size_t cap_bytes)
+{
+	char text[SCSI3PR_TEXT_MAX];
+	struct scsi3pr_dev *dev;
+	int rc = scsi3pr_open(path, 0, &dev, text);
+
+	if (rc < 0)
+		return cd_check_fail(error, cap_bytes, rc, "%s", text);
+	rc = cd_path_verify(dev, error, cap_bytes);
+	scsi3pr_close(dev);
+	/* The reads that follow report a reservation. */
+	return rc == -EBADE ? 0 : rc;
+}
+
 int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_check *ret_check,
 		 char *error, size_t cap_bytes)
 {
@@ -79,7 +96,7 @@ int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_che
 	char text[CSV_LUN_TEXT_MAX];
 	struct scsi3pr_lun lun;
 	struct csv_lun *open;
-	int rc = scsi3pr_lun_find(id, &lun);
+	int mapped, rc = scsi3pr_lun_find(id, &lun);
 
 	if (rc < 0 && rc != -ENODEV)
 		return cd_check_fail(error, cap_bytes, rc, "LUN %s: the disks of this node cannot be looked at: %s", id,
@@ -92,12 +109,17 @@ int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_che
 		return cd_check_fail(error, cap_bytes, -E2BIG,
 			   "LUN %s has %u paths on this node; allowed are %u: show it through fewer ports",
 			   id, lun.n_paths + lun.n_more, SCSI3PR_LUN_PATHS);
-	ret_check->size_bytes = lun.size_bytes;
+	mapped = cd_multipath_map_check(&lun, text, sizeof(text));
+	if (mapped < 0)
+		return cd_check_fail(error, cap_bytes, mapped, "LUN %s: %s", id, text);
+	cd_lun_prefer_active(&lun);
 	snprintf(ret_check->device, sizeof(ret_check->device), "%s", lun.path[0]);
 	rc = reservations_check(id, lun.path[0], own_key, ret_check->old_key, error, cap_bytes);
 	if (rc < 0)
 		return rc;
-	rc = csv_lun_open(lun.path[0], &open, text);
+	rc = path_refresh(lun.path[0], text, sizeof(text));
+	if (rc == 0)
+		rc = csv_lun_open(lun.path[0], &open, text);
 	if (rc < 0)
 		return cd_check_fail(error, cap_bytes, rc, "LUN %s: %s", id, text);
 	probe = calloc(1, sizeof(*probe));
@@ -105,13 +127,14 @@ int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_che
 		abort();
 	rc = csv_lun_probe(open, probe, text);
 	csv_lun_close(open);
+	ret_check->size_bytes = probe->size_bytes;
 	if (rc < 0)
 		rc = cd_check_fail(error, cap_bytes, rc, "LUN %s: %s", id, text);
 	else if (probe->too_small && !ret_check->witness && !ret_check->raw)
 		rc = cd_check_fail(error, cap_bytes, -ENOSPC, "LUN %s is too small: %llu MiB, at least %llu MiB",
 			 id, (unsigned long long)(probe->size_bytes >> 20),
 			 (unsigned long long)(CSV_LUN_SIZE_MIN >> 20));
-	else if (probe->in_use)
+	else if (probe->in_use && !mapped)
 		rc = cd_check_fail(error, cap_bytes, -EBUSY, "LUN %s is in use on this node: %s", id,
 			 probe->found[0] ? probe->found : lun.path[0]);
 	else if (ret_check->cluster_uuid)
@@ -128,20 +151,29 @@ int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_che
 	return rc;
 }
 
-int cd_lun_id_at(const char *url, char *ret_id, size_t id_bytes, char *error, size_t cap_bytes)
+static int identify_at(const char *url, struct scsi3pr_lun *ret_lun, char *text)
 {
-	char text[SCSI3PR_TEXT_MAX];
 	struct scsi3pr_dev *dev;
-	struct scsi3pr_lun lun;
 	int rc = scsi3pr_open(url, 0, &dev, text);
 
 	if (rc < 0)
-		return cd_check_fail(error, cap_bytes, rc, "%s", text);
-	rc = scsi3pr_identify(dev, &lun);
-	if (rc < 0)
-		rc = cd_check_fail(error, cap_bytes, rc, "%s", scsi3pr_error(dev));
-	else if ((size_t)snprintf(ret_id, id_bytes, "%s", lun.id) >= id_bytes)
-		rc = cd_check_fail(error, cap_bytes, -ENAMETOOLONG, "LUN %s: allowed are ids of up to %zu characters", lun.id, id_bytes - 1);
+		return rc;
+	rc = scsi3pr_identify(dev, ret_lun);
+	snprintf(text, SCSI3PR_TEXT_MAX, "%s", scsi3pr_error(dev));
 	scsi3pr_close(dev);
 	return rc;
+}
+
+int cd_lun_id_at(const char *name, char *ret_id, size_t id_bytes, char *error, size_t cap_bytes)
+{
+	char text[SCSI3PR_TEXT_MAX];
+	struct scsi3pr_lun lun;
+	int rc = strncmp(name, "iscsi://", 8) == 0 ? identify_at(name, &lun, text) : scsi3pr_lun_resolve(name, &lun, text);
+
+	if (rc < 0)
+		return cd_check_fail(error, cap_bytes, rc, "%s", text);
+	if (strlen(lun.id) >= id_bytes)
+		return cd_check_fail(error, cap_bytes, -ENAMETOOLONG, "LUN %s: allowed are ids of up to %zu characters", lun.id, id_bytes - 1);
+	snprintf(ret_id, id_bytes, "%s", lun.id);
+	return 0;
 }

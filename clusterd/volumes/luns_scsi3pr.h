@@ -24,7 +24,10 @@ struct cd_lun_check {
  */
 int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_check *ret_check,
 		 char *error, size_t cap_bytes);
-/* Worker.  The id of the LUN at iscsi://HOST/TARGET/LUN, for which it logs in by itself.  0 or -errno with one line. */
-int cd_lun_id_at(const char *url, char *ret_id, size_t id_bytes, char *error, size_t cap_bytes);
+/*
+ * Worker.  The id of a LUN by any of its names (scsi3pr_lun_resolve()), or of that at iscsi://HOST/TARGET/LUN, for which it logs
+ * in by itself.  ret_id may be name.  0 or -errno with one line.
+ */
+int cd_lun_id_at(const char *name, char *ret_id, size_t id_bytes, char *error, size_t cap_bytes);
 
 #endif

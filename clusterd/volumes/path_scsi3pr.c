@@ -19,9 +19,10 @@
 #include <string.h>
 
 #include "clusterd/volumes/csvd.h"
+#include "clusterd/volumes/path_setup.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
-#include "scsi3pr/scsi3pr.h"
+#include "scsi3pr/disk.h"
 
 #define PATH_MS	      10000u
 #define CSVD_MS	      10000
@@ -39,10 +40,14 @@ void cd_path_keys_unlock(void)
 	pthread_rwlock_unlock(&keys_lock);
 }
 
+/* The first `usable` can carry the data, the best one first.  The rest are here to keep their key. */
 struct others {
 	struct scsi3pr_dev *dev[SCSI3PR_LUN_PATHS];
-	unsigned n;
+	unsigned rank[SCSI3PR_LUN_PATHS];
+	unsigned n, usable;
 };
+
+#define RANK_UNUSABLE UINT_MAX
 
 static void others_close(struct others *others)
 {
@@ -50,26 +55,67 @@ static void others_close(struct others *others)
 		scsi3pr_close(others->dev[--others->n]);
 }
 
-static enum scsi3pr_health health_of(const char *path, uint64_t key, struct scsi3pr_dev **ret_dev,
-				     char *text)
+static enum scsi3pr_health health_of(struct scsi3pr_dev *dev, uint64_t key, char *text)
 {
 	struct scsi3pr_check check = { .health = SCSI3PR_NO_ANSWER };
 
-	*ret_dev = NULL;
-	if (scsi3pr_open(path, PATH_MS, ret_dev, text) < 0)
-		return SCSI3PR_NO_ANSWER;
 	/* A loss ends every VM of this node, so it is looked at twice. */
 	for (int i = 0; i < 2 && check.health != SCSI3PR_HEALTHY; i++) {
-		scsi3pr_check(*ret_dev, key, &check);
+		scsi3pr_check(dev, key, &check);
 		if (check.health == SCSI3PR_NO_ANSWER)
 			break;
 	}
-	if (check.health != SCSI3PR_HEALTHY) {
+	if (check.health != SCSI3PR_HEALTHY)
 		snprintf(text, SCSI3PR_TEXT_MAX, "%s", check.text);
-		scsi3pr_close(*ret_dev);
-		*ret_dev = NULL;
-	}
 	return check.health;
+}
+
+static bool is_healthy(const char *path, uint64_t key, char *text)
+{
+	struct scsi3pr_dev *dev;
+	bool healthy;
+
+	if (scsi3pr_open(path, PATH_MS, &dev, text) < 0)
+		return false;
+	healthy = health_of(dev, key, text) == SCSI3PR_HEALTHY;
+	scsi3pr_close(dev);
+	return healthy;
+}
+
+static void others_insert(struct others *others, struct scsi3pr_dev *dev, unsigned rank)
+{
+	unsigned i = others->n++;
+
+	for (; i > 0 && others->rank[i - 1] > rank; i--) {
+		others->dev[i] = others->dev[i - 1];
+		others->rank[i] = others->rank[i - 1];
+	}
+	others->dev[i] = dev;
+	others->rank[i] = rank;
+	others->usable += rank != RANK_UNUSABLE;
+}
+
+static enum scsi3pr_health other_add(struct others *others, const char *path, uint64_t key, char *text)
+{
+	enum scsi3pr_health health = SCSI3PR_NO_ANSWER;
+	enum scsi3pr_alua state;
+	struct scsi3pr_dev *dev;
+
+	if (scsi3pr_open(path, PATH_MS, &dev, text) < 0)
+		return health;
+	if (scsi3pr_alua_read(dev, &state) < 0)
+		snprintf(text, SCSI3PR_TEXT_MAX, "%s", scsi3pr_error(dev));
+	else if (state > SCSI3PR_ALUA_STANDBY)
+		snprintf(text, SCSI3PR_TEXT_MAX, "%.64s: the path's ALUA state is %s", path, scsi3pr_alua_name(state));
+	else
+		health = health_of(dev, key, text);
+	if (health == SCSI3PR_HEALTHY && cd_path_setup(dev, CD_RESCAN_IF_STALE, text, SCSI3PR_TEXT_MAX) == 0)
+		others_insert(others, dev, state);
+	else if (health == SCSI3PR_HEALTHY || state == SCSI3PR_ALUA_STANDBY)
+		others_insert(others, dev, RANK_UNUSABLE);
+	else
+		scsi3pr_close(dev);
+	return health;
 }
 
 /* Those that answer and are registered.  A path that has just come back is not. */
@@ -80,18 +126,17 @@ static int others_open(const char *id, uint64_t key, const char *dead, struct ot
 	bool lost = false;
 	int rc = scsi3pr_lun_find(id, &lun);
 
-	others->n = 0;
+	others->n = others->usable = 0;
 	snprintf(text, SCSI3PR_TEXT_MAX, "no other path of LUN %s", id);
 	for (unsigned i = 0; rc == 0 && i < lun.n_paths; i++) {
 		enum scsi3pr_health health;
 
 		if (strcmp(lun.path[i], dead) == 0)
 			continue;
-		health = health_of(lun.path[i], key, &others->dev[others->n], text);
-		others->n += health == SCSI3PR_HEALTHY;
+		health = other_add(others, lun.path[i], key, text);
 		lost = lost || health == SCSI3PR_LOST_KEY || health == SCSI3PR_LOST_RESERVATION;
 	}
-	return others->n ? 0 : lost ? -EBADE : rc < 0 ? rc : -ENODEV;
+	return others->usable ? 0 : lost ? -EBADE : rc < 0 ? rc : -ENODEV;
 }
 
 /* device NULL: hold. */
@@ -111,18 +156,25 @@ static int csvd_path(const char *volume, const char *device, char *text)
 }
 
 /* The path to go on by, with proof that the old one is at its end. */
-static int fence(const struct others *others, uint64_t key, char *ret_path, char *text)
+static int fence(const struct others *others, const char *dead, uint64_t key, char *ret_path, char *text)
 {
+	CL_CLEANUP_FREE struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
 	struct scsi3pr_fence proof;
 	struct scsi3pr_check check;
 	int path;
 
+	if (!status)
+		abort();
 	pthread_rwlock_wrlock(&keys_lock);
-	path = scsi3pr_path_fence(others->dev, others->n, key, &proof);
+	path = scsi3pr_path_failover(others->dev, others->n, scsi3pr_disk_initiator(dead), key, status, &proof);
 	pthread_rwlock_unlock(&keys_lock);
 	if (path < 0) {
 		snprintf(text, SCSI3PR_TEXT_MAX, "%s", proof.text);
 		return path;
+	}
+	if ((unsigned)path >= others->usable) {
+		snprintf(text, SCSI3PR_TEXT_MAX, "no active path is left after the fence of %.64s", dead);
+		return -ETIMEDOUT;
 	}
 	/* Nothing that was held may meet a conflict: its VM would take that for a fence. */
 	scsi3pr_check(others->dev[path], key, &check);
@@ -138,7 +190,6 @@ int cd_path_change(const struct cd_path_data *data, const char *dead, char *ret_
 		   size_t cap_bytes)
 {
 	char why[SCSI3PR_TEXT_MAX] = "", first[SCSI3PR_TEXT_MAX] = "", path[SCSI3PR_PATH_MAX];
-	struct scsi3pr_dev *old = NULL;
 	struct others others;
 	int rc = others_open(data->lun, data->key, dead, &others, why), held = rc;
 	bool back = false;
@@ -146,12 +197,10 @@ int cd_path_change(const struct cd_path_data *data, const char *dead, char *ret_
 	snprintf(path, sizeof(path), "%s", dead);
 	if (rc == 0)
 		held = rc = csvd_path(data->volume, NULL, why);
-	if (held == 0 || rc == -ENODEV) {
-		back = health_of(dead, data->key, &old, first) == SCSI3PR_HEALTHY;
-		scsi3pr_close(old);
-	}
+	if (held == 0 || rc == -ENODEV)
+		back = is_healthy(dead, data->key, first);
 	if (rc == 0 && !back)
-		rc = fence(&others, data->key, path, why);
+		rc = fence(&others, dead, data->key, path, why);
 	others_close(&others);
 	/* Without another path, too: it may be held since a change that was begun. */
 	if (rc == 0 || back)

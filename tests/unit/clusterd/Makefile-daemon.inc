@@ -158,12 +158,17 @@ check_PROGRAMS += clusterd_judge_test clusterd_machine_test
 TESTS += clusterd_judge_test clusterd_machine_test
 clusterd_judge_test_SOURCES = %D%/judge_test.c
 clusterd_judge_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS)
-clusterd_judge_test_LDADD = libclusterd_io.a libcommon.a $(JANSSON_LIBS) $(CUNIT_LIBS)
+clusterd_judge_test_LDADD = libclusterd_io.a libscsi3pr.a libcommon.a $(JANSSON_LIBS) $(CUNIT_LIBS)
 
 clusterd_machine_test_SOURCES = %D%/machine_test.c
 clusterd_machine_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_machine_test_LDADD = libclusterd_io.a libcommon.a $(JANSSON_LIBS) $(CUNIT_LIBS)
 
+check_PROGRAMS += clusterd_arrays_test
+TESTS += clusterd_arrays_test
+clusterd_arrays_test_SOURCES = %D%/arrays_test.c tests/contract/pr_model.c tests/contract/pr_model.h
+clusterd_arrays_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS)
+clusterd_arrays_test_LDADD = libmodel_lun.a $(CLUSTERD_LIBS) $(CUNIT_LIBS)
 check_PROGRAMS += clusterd_scratch_test
 TESTS += clusterd_scratch_test
 clusterd_scratch_test_SOURCES = %D%/scratch_test.c tests/contract/pr_model.c tests/contract/pr_model.h

@@ -21,8 +21,10 @@ static const char facts_text[] =
 	"{'version':'3.1.7'},'mkfs.xfs':{'version':'6.1'},'sanlock':{'watchdog':true,'io_timeout_s':6}},'sanlock_io_s':6,'links':[{'peer':'%s','address':'10.0.0.2','link':0,"
 	"'connected':true,'small':{'bytes':100,'sent':20,'answered':20,'us':300},'large':{'bytes':1500,'sent':20,"
 	"'answered':20,'us':350}}],'luns':[{'id':'" ID "','size':1073741824,'block':512,'vendor':'LIO','product':'a',"
-	"'san':true,'more':0,'found':'','paths':[{'device':'/dev/sda','state':'ok','text':'','us':400,"
+	"'san':true,'more':0,'found':'','failover':'per-path','failover_enabled':true,'paths':[{'device':'/dev/sda','state':'ok','text':'','us':400,"
+	"'alua':'optimized','write_cache':true,'kernel_write_cache':true,'tas':true,'timeout_s':10,'registrations':4,"
 	"'all_registrants':true,'aptpl':true,'keys':{}},{'device':'/dev/sdb','state':'ok','text':'','us':400,"
+	"'alua':'non-optimized','write_cache':true,'kernel_write_cache':true,'tas':true,"
 	"'all_registrants':true,'aptpl':true,'keys':{}}]}]}";
 
 /* JSON with ' for ". */
@@ -114,6 +116,19 @@ static const struct {
 	const char *path, *value, *check, *subject, *state, *seen;
 } table[] = {
 	/* faults */
+	{ "facts/luns/0/paths/0/alua", "'standby'", "array", ID ", vol1: ALUA", "warning", "1 non-optimized, 1 standby" },
+	{ "facts/luns/0/paths", "[{'state':'standby','alua':'standby'}]", "array", ID ", vol1: ALUA", "failed", "1 standby" },
+	{ "facts/luns/0/paths/0/alua", "'unknown'", "array", ID ", vol1: ALUA", "unknown", "1 unknown" },
+	{ "facts/luns/0/paths/1/state", "'transitioning'", "lun", ID ", vol1", "warning", "1 of 2 paths" },
+	{ "facts/luns/0/paths/1/kernel_write_cache", "false", "array", ID ", vol1: write cache", "failed", "flushes are not sent" },
+	{ "facts/luns/0/paths/1/write_cache", "null", "array", ID ", vol1: write cache", "unknown", "does not report" },
+	{ "facts/luns/0/paths/0/tas", "false", "array", ID ", vol1: TAS", "warning", "(10 s)" },
+	{ "facts/luns/0/paths/0/tas", "'on'", "array", ID ", vol1: TAS", "unknown", "does not report" },
+	{ "facts/luns/0/paths/0/unmaps", "false", "array", ID ", vol1: thin provisioning", "warning", "releases no space" },
+	{ "facts/luns/0/paths/0/registrations", "513", "array", ID ", vol1: registrations", "warning", "513 of at most 512" },
+	{ "facts/luns/0/failover", "'all-tg-pt'", "array", ID ", vol1: path failover", "warning", "ALL_TG_PT" },
+	{ "facts/luns/0/failover", "'maybe'", "array", ID ", vol1: path failover", "unknown", "not known" },
+	{ "facts/luns/0/failover_enabled", "false", "array", ID ", vol1: path failover", "warning", "not enabled" },
 	{ "facts/kvm", "'No such file or directory'", "cpu", "virtualisation", "failed", "No such file" },
 	{ "facts/cpu/flags", "'fpu cx16'", "cpu", "virtualisation", "warning", "neither" },
 	{ "facts/cpu/vendor", "'GenuineIntel'", "cpu", "vendor", "failed", "n1: AuthenticAMD, n2: GenuineIntel" },

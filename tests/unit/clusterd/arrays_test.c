@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A node's admission to a LUN, its fences and its path failover, on each profile of the model
+ * target.  The kernel is a model too: a scan asks the target, and assumes a disk without a write
+ * cache if MODE SENSE fails, as Linux's sd driver does.
+ */
+#include "clusterd/effects/effect_admit.h"
+#include "clusterd/validate/scratch_failover.h"
+#include "clusterd/vms/lease.h"
+#include "clusterd/volumes/path_setup.h"
+#include "scsi3pr/disk.h"
+#include "tests/contract/pr_model.h"
+#include "tests/unit/unit.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#define KEY	  0xc500000100000001ull
+#define OTHER_KEY 0xc500000200000001ull
+#define LUN_ID	  "naa.60014050000000000000000000000001"
+
+enum { PATHS = 4, OTHER = PATHS, NEXUSES };
+
+static struct model_lun lun;
+static struct pr_model_array array;
+static struct pr_model_nexus nexus[NEXUSES];
+static struct scsi3pr_dev dev[NEXUSES];
+static struct kernel_disk {
+	struct scsi3pr_disk disk;
+	unsigned rescans, timeout_s;
+	bool overridden; /* "temporary write through" in cache_type */
+	bool mapped;	 /* by csvd */
+} kernel[PATHS];
+
+static struct scsi3pr_full_status status;
+static struct scsi3pr_fence fence;
+static struct cd_effect fx;
+static struct cd_paths paths;
+static char error[SEEN_MAX];
+
+/* ---- what the code under test calls instead of sysfs and the daemon ---- */
+
+static unsigned index_of(const char *path)
+{
+	return (unsigned)(path[strlen("/dev/sd")] - 'a');
+}
+
+int scsi3pr_disk_read(const char *path, struct scsi3pr_disk *ret_disk)
+{
+	*ret_disk = kernel[index_of(path)].disk;
+	return 0;
+}
+
+int scsi3pr_disk_rescan(const char *path)
+{
+	struct kernel_disk *k = &kernel[index_of(path)];
+	struct scsi3pr_modes modes;
+	struct scsi3pr_lun seen;
+
+	k->rescans++;
+	k->disk.size_bytes = scsi3pr_identify(&dev[index_of(path)], &seen) ? 0 : seen.size_bytes;
+	k->disk.write_cache = !k->overridden &&
+			      scsi3pr_modes_read(&dev[index_of(path)], &modes) == 0 &&
+			      modes.write_cache == SCSI3PR_BIT_ON;
+	return 0;
+}
+
+int scsi3pr_disk_timeout(const char *path)
+{
+	return (int)kernel[index_of(path)].timeout_s;
+}
+
+int scsi3pr_disk_timeout_set(const char *path, unsigned timeout_s)
+{
+	kernel[index_of(path)].timeout_s = timeout_s;
+	return 0;
+}
+
+int scsi3pr_disk_initiator(const char *path)
+{
+	return dev[index_of(path)].initiator;
+}
+
+int scsi3pr_disk_holder(const char *path, unsigned nth, struct scsi3pr_holder *ret_holder)
+{
+	*ret_holder = (struct scsi3pr_holder){ .name = "hf-vol1-data" };
+	return kernel[index_of(path)].mapped;
+}
+
+int scsi3pr_open(const char *name, unsigned timeout_ms, struct scsi3pr_dev **ret_dev, char *text)
+{
+	*ret_dev = &dev[index_of(name)];
+	return 0;
+}
+
+void scsi3pr_close(struct scsi3pr_dev *closed)
+{
+}
+
+int scsi3pr_lun_find(const char *id, struct scsi3pr_lun *ret_lun)
+{
+	*ret_lun = (struct scsi3pr_lun){ .id = LUN_ID };
+	for (unsigned i = 0; i < PATHS; i++)
+		scsi3pr_lun_path_add(ret_lun, dev[i].name);
+	return 0;
+}
+
+bool cd_lease_keys_hold(const struct cd_lease *lease)
+{
+	return true;
+}
+
+/* ---- the cases ---- */
+
+/* Another node has reserved the LUN; then this node boots and scans its four paths. */
+static void boot(struct pr_model_array profile)
+{
+	array = profile;
+	model_lun_init(&lun);
+	model_lun_register(&lun, OTHER, 0, OTHER_KEY, true, true);
+	model_lun_reserve(&lun, OTHER, OTHER_KEY, 8);
+	for (unsigned i = 0; i < NEXUSES; i++) {
+		char name[16];
+
+		snprintf(name, sizeof(name), "/dev/sd%c", 'a' + (int)i);
+		nexus[i] = (struct pr_model_nexus){ .lun = &lun, .nexus = i, .array = &array };
+		pr_model_open(&dev[i], &nexus[i], name);
+	}
+	for (unsigned i = 0; i < PATHS; i++) {
+		kernel[i] = (struct kernel_disk){ .timeout_s = 30 };
+		scsi3pr_disk_rescan(dev[i].name);
+		kernel[i].rescans = 0;
+	}
+	fx = (struct cd_effect){ .effect.pr_key = KEY, .lun = LUN_ID };
+}
+
+/* The index of the path for the data, or -errno. */
+static int join(void)
+{
+	int rc = cd_paths_open(LUN_ID, true, &paths, error, sizeof(error));
+
+	if (rc == 0)
+		rc = cd_admit_register(&fx, &paths, error, sizeof(error));
+	if (rc == 0)
+		rc = cd_admit_choose(&fx, &paths, error, sizeof(error));
+	return rc < 0 ? rc : (int)index_of(paths.lun.path[0]);
+}
+
+static int fence_other(void)
+{
+	struct scsi3pr_dev *const all[] = { &dev[0], &dev[1], &dev[2], &dev[3] };
+
+	return scsi3pr_fence_any(all, PATHS, KEY, OTHER_KEY, &fence);
+}
+
+/* Path 0 has failed.  Returns the index of the path to continue on, or -errno. */
+static int fail_over(void)
+{
+	struct scsi3pr_dev *const others[] = { &dev[1], &dev[2], &dev[3] };
+	int rc = scsi3pr_path_failover(others, 3, dev[0].initiator, KEY, &status, &fence);
+
+	return rc < 0 ? rc : rc + 1;
+}
+
+static enum scsi3pr_failover failover(void)
+{
+	return scsi3pr_failover_read(paths.dev, paths.n, KEY, &status);
+}
+
+static void test_write_cache(void)
+{
+	for (int six = 0; six < 2; six++) {
+		boot((struct pr_model_array){
+			.capacity_for_all = true, .write_cache = true, .mode_sense6 = six });
+		CU_ASSERT(kernel[0].disk.size_bytes > 0 && !kernel[0].disk.write_cache);
+		CU_ASSERT_EQUAL(join(), 0);
+		for (unsigned i = 0; i < PATHS; i++)
+			CU_ASSERT(kernel[i].disk.write_cache && kernel[i].timeout_s == 30);
+	}
+	/* Without a caching page nothing can be compared, but the rescan is done. */
+	boot((struct pr_model_array){ .capacity_for_all = true, .no_modes = true });
+	CU_ASSERT_EQUAL(join(), 0);
+	CU_ASSERT_EQUAL(kernel[3].rescans, 1);
+}
+
+static void test_cache_mode_refused(void)
+{
+	boot((struct pr_model_array){ .write_cache = true });
+	kernel[0].overridden = true;
+	CU_ASSERT_EQUAL(join(), 1);
+	kernel[1].overridden = kernel[2].overridden = kernel[3].overridden = true;
+	CU_ASSERT_EQUAL(join(), -EMEDIUMTYPE);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "write through in the kernel but write back on"));
+}
+
+static void test_path_choice(void)
+{
+	boot((struct pr_model_array){ .alua = true,
+				      .state = { PR_MODEL_STANDBY, PR_MODEL_NON_OPTIMIZED,
+						 PR_MODEL_STANDBY, PR_MODEL_OPTIMIZED } });
+	CU_ASSERT_EQUAL(join(), 3);
+	CU_ASSERT(lun.registered[0] && lun.registered[2] && kernel[0].disk.size_bytes > 0);
+	CU_ASSERT_EQUAL(failover(), SCSI3PR_FAILOVER_PER_PATH);
+
+	/* Without ALUA only the read shows a passive controller. */
+	boot((struct pr_model_array){ .state = { PR_MODEL_STANDBY, PR_MODEL_STANDBY } });
+	CU_ASSERT_EQUAL(join(), 2);
+
+	boot((struct pr_model_array){ .alua = true, .state = { 2, 2, 2, 2 } });
+	CU_ASSERT_EQUAL(join(), -ENODEV);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "standby"));
+}
+
+static void test_unusable_paths(void)
+{
+	for (int alua = 0; alua < 2; alua++) {
+		boot((struct pr_model_array){ .alua = alua,
+					      .state = { PR_MODEL_TRANSITIONING, PR_MODEL_OFFLINE,
+							 PR_MODEL_UNAVAILABLE } });
+		CU_ASSERT_EQUAL(join(), 3);
+		CU_ASSERT_EQUAL(fence_other(), 3);
+		CU_ASSERT(fence.proof == SCSI3PR_FENCED && !lun.registered[OTHER]);
+	}
+	/* A query without an answer skips the path; a REGISTER without one ends the admission. */
+	boot((struct pr_model_array){ 0 });
+	nexus[0].lose_at = 1;
+	CU_ASSERT_EQUAL(join(), 1);
+	boot((struct pr_model_array){ 0 });
+	nexus[0].lose_at = 5;
+	CU_ASSERT_EQUAL(join(), -ETIMEDOUT);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "REGISTER"));
+}
+
+static void test_restart(void)
+{
+	boot((struct pr_model_array){ .alua = true, .write_cache = true });
+	CU_ASSERT_EQUAL(join(), 0);
+	kernel[0].mapped = true;
+	array.state[0] = PR_MODEL_NON_OPTIMIZED;
+	fx.effect.flags = CORE_FLAG_HELD;
+	CU_ASSERT_EQUAL(join(), 0);
+	CU_ASSERT_EQUAL(kernel[0].rescans, 1);
+
+	/* The key is on a path in transition only: that is no fence. */
+	for (unsigned i = 1; i < PATHS; i++)
+		model_lun_register(&lun, i, KEY, 0, false, true);
+	array.state[0] = PR_MODEL_TRANSITIONING;
+	CU_ASSERT_EQUAL(join(), -EBUSY);
+	model_lun_preempt(&lun, OTHER, OTHER_KEY, KEY, 8, true, NULL);
+	array.state[0] = PR_MODEL_OPTIMIZED;
+	array.state[3] = PR_MODEL_OFFLINE;
+	CU_ASSERT_EQUAL(join(), -ENOKEY);
+}
+
+static void test_fence_paths(void)
+{
+	boot((struct pr_model_array){ .alua = true, .state = { PR_MODEL_STANDBY } });
+	CU_ASSERT_EQUAL(join(), 1);
+	nexus[1].refuses_reset = true;
+	CU_ASSERT_EQUAL(fence_other(), 2);
+	CU_ASSERT_EQUAL(fence.proof, SCSI3PR_FENCED);
+	CU_ASSERT(lun.attention[3] & MODEL_LUN_UA_RESET);
+	CU_ASSERT_EQUAL(fence_other(), 1);
+	CU_ASSERT_EQUAL(fence.proof, SCSI3PR_KEY_ABSENT);
+
+	/* The answer to PREEMPT AND ABORT is lost: the absent key on the next path is no proof. */
+	boot((struct pr_model_array){ 0 });
+	CU_ASSERT_EQUAL(join(), 0);
+	nexus[0].lose_at = 4;
+	nexus[0].lose_reply = true;
+	(void)fence_other();
+	CU_ASSERT(fence.proof == SCSI3PR_UNKNOWN && !lun.registered[OTHER]);
+}
+
+static void test_standby_admission(void)
+{
+	boot((struct pr_model_array){ .alua = true, .state = { PR_MODEL_UNAVAILABLE, 2 } });
+	CU_ASSERT_EQUAL(join(), 2);
+	CU_ASSERT_FALSE(scsi3pr_path_lacks_key(&dev[0], KEY, PATHS));
+	CU_ASSERT_FALSE(scsi3pr_path_lacks_key(&dev[1], KEY, PATHS));
+	CU_ASSERT(lun.registered[1]);
+	array.state[0] = PR_MODEL_STANDBY;
+	CU_ASSERT_TRUE(scsi3pr_path_lacks_key(&dev[0], KEY, PATHS));
+	CU_ASSERT_FALSE(lun.registered[0]);
+}
+
+static void test_tas_off(void)
+{
+	struct scsi3pr_check check;
+
+	boot((struct pr_model_array){ .tas_off = true, .busy = { [1] = true } });
+	kernel[2].timeout_s = 5;
+	CU_ASSERT_EQUAL(join(), 0);
+	CU_ASSERT(kernel[0].timeout_s == CD_PATH_TAS_OFF_TIMEOUT_S && kernel[2].timeout_s == 5);
+	CU_ASSERT_EQUAL(fence_other(), 0);
+	scsi3pr_check(&dev[1], KEY, &check);
+	CU_ASSERT_EQUAL(check.health, SCSI3PR_NO_ANSWER);
+	scsi3pr_check(&dev[1], KEY, &check);
+	CU_ASSERT_EQUAL(check.health, SCSI3PR_HEALTHY);
+}
+
+static void test_all_tg_pt(void)
+{
+	for (int kind = PR_MODEL_ALL_TG_PT_FLAGGED; kind <= PR_MODEL_ALL_TG_PT_LISTED; kind++) {
+		boot((struct pr_model_array){ .all_tg_pt = kind, .initiator = { 1, 1, 2, 2 } });
+		CU_ASSERT_EQUAL(join(), 0);
+		CU_ASSERT_TRUE(cd_admit_has_failover(&paths, KEY));
+		CU_ASSERT_EQUAL(fail_over(), 2);
+		CU_ASSERT(!lun.registered[0] && !lun.registered[1] && lun.key[3] == KEY);
+
+		/* With one HBA port the failed path cannot be fenced, and all keep the key. */
+		boot((struct pr_model_array){ .all_tg_pt = kind, .initiator = { 1, 1, 1, 1 } });
+		CU_ASSERT_EQUAL(join(), 0);
+		if (kind == PR_MODEL_ALL_TG_PT_FLAGGED)
+			CU_ASSERT_EQUAL(failover(), SCSI3PR_FAILOVER_ALL_TG_PT);
+		CU_ASSERT_EQUAL(fail_over(), -EXDEV);
+		CU_ASSERT(lun.key[0] == KEY && lun.key[3] == KEY);
+	}
+}
+
+static void test_second_key_left(void)
+{
+	struct scsi3pr_dev *const others[] = { &dev[1], &dev[2] };
+
+	boot((struct pr_model_array){ .iscsi = true, .initiator = { 1, 2, 3, 4 } });
+	CU_ASSERT_EQUAL(join(), 0);
+	lun.key[3] = scsi3pr_second_key(KEY);
+	CU_ASSERT_EQUAL(scsi3pr_path_failover(others, 2, 1, KEY, &status, &fence), -EXDEV);
+	CU_ASSERT_EQUAL(scsi3pr_path_failover(others, 2, 1, KEY, &status, &fence), 0);
+	CU_ASSERT(!lun.registered[0] && !lun.registered[3]);
+}
+
+static void test_many_registrations(void)
+{
+	for (int iscsi = 0; iscsi < 2; iscsi++) {
+		boot((struct pr_model_array){ .iscsi = iscsi, .strangers = 512 - NEXUSES });
+		CU_ASSERT_EQUAL(join(), 0);
+		CU_ASSERT_EQUAL(failover(), SCSI3PR_FAILOVER_PER_PATH);
+		CU_ASSERT_EQUAL(status.n, 512);
+		array.strangers++;
+		CU_ASSERT_EQUAL(failover(), SCSI3PR_FAILOVER_TRUNCATED);
+		array.strangers--;
+		CU_ASSERT_EQUAL(fail_over(), 1);
+	}
+}
+
+static enum cd_verdict scratch(struct pr_model_array profile)
+{
+	struct scsi3pr_dev *const all[] = { &dev[0], &dev[1], &dev[2], &dev[3] };
+	enum cd_verdict verdict;
+
+	boot(profile);
+	model_lun_init(&lun);
+	verdict = cd_scratch_failover_try(all, PATHS, dev[3].initiator, KEY, error);
+	CU_ASSERT(!lun.held && !model_lun_have_key(&lun, KEY));
+	return verdict;
+}
+
+static void test_scratch(void)
+{
+	struct pr_model_array one_port = { .all_tg_pt = PR_MODEL_ALL_TG_PT_LISTED,
+					   .initiator = { 1, 1, 1, 1 } };
+
+	CU_ASSERT_EQUAL(scratch((struct pr_model_array){ .alua = true, .state = { 0, 0, 2, 2 } }),
+			CD_VERDICT_OK);
+	CU_ASSERT_EQUAL(scratch(one_port), CD_VERDICT_WARNING);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "ALL_TG_PT"));
+}
+
+UNIT_MAIN("arrays", { "write cache", test_write_cache },
+	  { "another cache mode is refused", test_cache_mode_refused },
+	  { "choice of the data path", test_path_choice },
+	  { "unusable paths", test_unusable_paths }, { "restart of clusterd", test_restart },
+	  { "paths of a fence", test_fence_paths },
+	  { "a standby path without the key", test_standby_admission }, { "TAS off", test_tas_off },
+	  { "ALL_TG_PT", test_all_tg_pt }, { "a second key that was left", test_second_key_left },
+	  { "512 registrations", test_many_registrations }, { "validate --scratch", test_scratch })
