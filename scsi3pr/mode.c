@@ -54,7 +54,8 @@ static int bit_read(struct scsi3pr_dev *dev, uint8_t page, enum scsi3pr_bit *ret
 {
 	int ret = bit_query(dev, true, page, ret_bit);
 
-	if (ret == -EOPNOTSUPP || ret == -EBADMSG)
+	/* LIO's standby ports accept only MODE SENSE(6). */
+	if (ret == -EOPNOTSUPP || ret == -EBADMSG || ret == -ENODEV)
 		ret = bit_query(dev, false, page, ret_bit);
 	return ret == -EOPNOTSUPP || ret == -EBADMSG ? 0 : ret;
 }

@@ -136,7 +136,11 @@ static int sysfs_has(dev_t dev, const char *name)
 int scsi3pr_sgio_open(const char *path, const struct scsi3pr_transport **ret_transport,
 		      void **ret_ctx, char *error)
 {
-	CL_CLEANUP_CLOSE int fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
+	/*
+	 * CAP_SYS_RAWIO permits every command on a read-only descriptor.  Closing a writable one would
+	 * make udev probe the disk and read its partition table again.
+	 */
+	CL_CLEANUP_CLOSE int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	struct sgio *sgio;
 	struct stat st;
 	int version = 0, is_dm, is_partition;

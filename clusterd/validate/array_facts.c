@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "clusterd/system/field.h"
-#include "common/cl_cleanup.h"
 #include "scsi3pr/disk.h"
 
 #define COMMAND_MS    4000u
@@ -63,7 +62,7 @@ static unsigned doubt_of(const json_t *path)
 
 static enum scsi3pr_failover failover_find(const json_t *paths, uint64_t key)
 {
-	CL_CLEANUP_FREE struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
+	struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
 	enum scsi3pr_failover failover = SCSI3PR_FAILOVER_SHARED;
 	struct scsi3pr_dev *devs[SCSI3PR_LUN_PATHS];
 	unsigned n = 0, certain = 0;
@@ -88,6 +87,7 @@ static enum scsi3pr_failover failover_find(const json_t *paths, uint64_t key)
 		failover = scsi3pr_failover_read(devs, count, key, status);
 	while (n > 0)
 		scsi3pr_close(devs[--n]);
+	free(status);
 	return failover;
 }
 

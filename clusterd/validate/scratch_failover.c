@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "clusterd/volumes/path_setup.h"
-#include "common/cl_cleanup.h"
 #include "scsi3pr/disk.h"
 
 #define COMMAND_MS 10000u
@@ -20,16 +19,13 @@ static enum cd_verdict report(enum cd_verdict verdict, const char *result, const
 }
 
 static enum cd_verdict exercise(struct scsi3pr_dev *const *paths, unsigned n, int last_initiator,
-				uint64_t key, char *text)
+				uint64_t key, struct scsi3pr_full_status *status, char *text)
 {
-	CL_CLEANUP_FREE struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
 	struct scsi3pr_dev *last = paths[n - 1];
 	enum scsi3pr_failover failover;
 	struct scsi3pr_fence fence;
 	int rc;
 
-	if (!status)
-		abort();
 	for (unsigned i = 0; i < n; i++)
 		if (scsi3pr_register(paths[i], key, true) < 0)
 			return report(CD_VERDICT_UNKNOWN, "not tried", scsi3pr_error(paths[i]),
@@ -58,18 +54,21 @@ static enum cd_verdict exercise(struct scsi3pr_dev *const *paths, unsigned n, in
 enum cd_verdict cd_scratch_failover_try(struct scsi3pr_dev *const *paths, unsigned n,
 					int last_initiator, uint64_t key, char *text)
 {
-	CL_CLEANUP_FREE struct scsi3pr_keys *keys = calloc(1, sizeof(*keys));
-	enum cd_verdict verdict = exercise(paths, n, last_initiator, key, text);
+	struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
 	uint64_t second = scsi3pr_second_key(key);
+	struct scsi3pr_keys keys;
+	enum cd_verdict verdict;
 
-	if (!keys)
+	if (!status)
 		abort();
+	verdict = exercise(paths, n, last_initiator, key, status, text);
+	free(status);
 	/* The reservation ends with the last registration. */
 	for (unsigned i = 0; i < n; i++)
 		if (scsi3pr_unregister(paths[i], key) == -EBADE)
 			(void)scsi3pr_unregister(paths[i], second);
-	if (scsi3pr_keys_read(paths[0], keys) == 0 && !scsi3pr_keys_have(keys, key) &&
-	    !scsi3pr_keys_have(keys, second))
+	if (scsi3pr_keys_read(paths[0], &keys) == 0 && !scsi3pr_keys_have(&keys, key) &&
+	    !scsi3pr_keys_have(&keys, second))
 		return verdict;
 	cd_seen_add(text, "; key 0x%016llx may be left on the LUN", (unsigned long long)key);
 	return verdict > CD_VERDICT_UNKNOWN ? verdict : CD_VERDICT_UNKNOWN;

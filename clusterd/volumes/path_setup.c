@@ -45,7 +45,7 @@ static int synchronize(struct scsi3pr_dev *dev, enum cd_rescan rescan, enum scsi
 		       char *error, size_t cap_bytes)
 {
 	const char *path = scsi3pr_name(dev);
-	struct scsi3pr_modes modes;
+	struct scsi3pr_modes modes = { SCSI3PR_BIT_UNKNOWN, SCSI3PR_BIT_UNKNOWN };
 	struct scsi3pr_disk disk;
 	struct scsi3pr_lun lun;
 	int rc = scsi3pr_identify(dev, &lun);

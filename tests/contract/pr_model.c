@@ -263,7 +263,7 @@ static uint8_t port_refusal(const struct pr_model_nexus *m, uint8_t op)
 
 	switch (array_of(m)->state[m->nexus]) {
 	case PR_MODEL_STANDBY:
-		return op == 0x28 || op == 0x2a ? 0x0b : 0;
+		return op == 0x28 || op == 0x2a || op == 0x5a ? 0x0b : 0;
 	case PR_MODEL_UNAVAILABLE:
 		return query ? 0 : 0x0c;
 	case PR_MODEL_TRANSITIONING:

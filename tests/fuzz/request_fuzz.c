@@ -192,7 +192,7 @@ json_t *cd_member_says(const char *name, const char *address, const char *questi
 	abort();
 }
 
-int cd_scratch_free(const struct cd_scratch *scratch, char *error, size_t cap_bytes)
+int cd_scratch_free(struct cd_scratch *scratch, char *error, size_t cap_bytes)
 {
 	if (!scratch->lun[0])
 		abort();
