@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A fault during a command: fault=KIND:VICTIM:DELAY.
+
+KIND is a program to kill, or a power cut. VICTIM is the node that runs the step's VM, or that owns
+a volume. DELAY counts milliseconds from the start of the command.
+"""
+import signal
+import time
+
+from cluster import VOLUMES
+
+KINDS = ("vmm", "vmm", "clusterd", "clusterd", "csvd", "csvd", "power")
+VICTIMS = ("vm", "vm", *VOLUMES)
+
+
+class Fault:
+    def __init__(self, context):
+        self.cluster = context.cluster
+        self.kind, victim, delay_ms = context.step.fault.split(":")
+        self.delay_s = int(delay_ms) / 1000
+        self.node = context.owner(victim) if victim in VOLUMES else (
+            context.vm_node or context.step.node or context.owner(VOLUMES[0]))
+
+    def inject(self):
+        if self.kind == "power":
+            self.cluster.power_off(self.node)
+            self.cluster.power_on(self.node)
+        else:
+            self.cluster.call(self.node, "send_signal", self.kind, signal.SIGKILL)
+            time.sleep(0.1)  # the status must not be read before the process has died

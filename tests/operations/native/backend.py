@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Nodes as namespaces of this machine. Assumes that run.py has entered namespaces of its own."""
+import os
+import shutil
+import signal
+import subprocess
+import sys
+
+from native.devmapper import BlockFs, DeviceMapper
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+LUN_BYTES = 2 << 30
+LUNS = 2
+
+
+def ip(*commands, pid=None):
+    enter = ["nsenter", "-t", str(pid), "-n"] if pid else []
+    subprocess.run([*enter, "ip", "-batch", "-"], input="\n".join(commands), text=True, check=True)
+
+
+def unavailable(options):
+    """What this machine lacks, or ""."""
+    if os.getuid() != 0:
+        return "namespaces and loop devices need root"
+    if not os.path.exists(f"{options.root}/usr/sbin/corosync"):
+        return "no root tree (tests/lab/lab build-root creates it)"
+    for device in ("/dev/kvm", "/dev/fuse", "/dev/net/tun", "/dev/loop-control"):
+        try:
+            os.close(os.open(device, os.O_RDWR))
+        except OSError as error:
+            return str(error)
+    return ""
+
+
+class Native:
+    nodes = ("n1", "n2", "n3")
+    patience = 1
+
+    def __init__(self, options):
+        self.options, self.base, self.token_ms = options, "/mnt", options.token_ms or 1000
+        self.running, self.boots = {}, 0
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=6g", "tmpfs", self.base], check=True)
+        os.makedirs(f"{self.base}/shared")
+        files = [f"{self.base}/lun{lun}" for lun in range(LUNS)]
+        self.targets = []
+        for lun, path in enumerate(files):
+            with open(path, "wb") as file:
+                file.truncate(LUN_BYTES)
+            self.targets.append(subprocess.Popen([f"{options.build}/tests/cluster/target",
+                                                  f"{self.base}/shared/lun{lun}.sock",
+                                                  os.devnull]))
+        self.blockfs = BlockFs(f"{options.build}/tests/operations/blockfs", f"{self.base}/block",
+                               files)
+        ip("link add br0 type bridge", "link set br0 up")
+        for node in self.nodes:
+            self.power_on(node)
+
+    @staticmethod
+    def address(node):
+        return f"10.99.0.{node[1:]}"
+
+    def command(self, node):
+        """The prefix of a command line that runs on the node."""
+        return ["nsenter", "-t", str(self.running[node][1]), "-m", "-u", "-i", "-n", "-p"]
+
+    def power_on(self, node):
+        options = self.options
+        mapper = DeviceMapper(self.blockfs, [LUN_BYTES] * LUNS,
+                              f"{self.base}/shared/{node}.dm.sock")
+        with open(f"{self.base}/{node}.log", "ab") as log:
+            process = subprocess.Popen(
+                ["unshare", "--mount", "--pid", "--net", "--ipc", "--uts", "--fork",
+                 "--kill-child=KILL", sys.executable, "-B", f"{HERE}/node.py", node, options.root,
+                 options.stage, options.build, self.base, *(str(d.dev) for d in mapper.disks)],
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log)
+        if not process.stdout.readline():
+            with open(f"{self.base}/{node}.log", encoding="utf-8") as log:
+                raise RuntimeError(f"{node} does not boot: {log.read()[-2000:]}")
+        with open(f"/proc/{process.pid}/task/{process.pid}/children", encoding="ascii") as file:
+            pid = int(file.read())
+        self.running[node] = process, pid, mapper
+        # The kernel removes the veth of the previous boot some time later.
+        self.boots += 1
+        ip(f"link add v{self.boots} type veth peer name eth0 address 02:00:00:00:00:0{node[1:]} "
+           f"netns {pid}", f"link set v{self.boots} master br0 up")
+        ip("link set lo up", f"addr add {self.address(node)}/24 dev eth0", "link set eth0 up",
+           pid=pid)
+        process.stdin.close()
+        process.stdout.close()
+
+    def power_off(self, node):
+        """The node's dirty pages and its unwritten XFS log never reach the LUN."""
+        process, pid, mapper = self.running.pop(node)
+        mapper.freeze()
+        os.kill(pid, signal.SIGKILL)
+        mapper.close()
+        process.wait()
+
+    def logs(self, directory):
+        for node in self.nodes:
+            shutil.copy(f"{self.base}/{node}.log", f"{directory}/{node}-clusterd.log")
+
+    def close(self):
+        for node in list(self.running):
+            self.power_off(node)
+        for process in (*self.targets, self.blockfs.process):
+            process.kill()
+            process.wait()
+        ip("link delete br0")
+        subprocess.run(["umount", "--lazy", self.base], check=True)

@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * blockfs MOUNTPOINT LUN-FILE...: the data path of the emulated device-mapper (devmapper.py).
+ *
+ * Each device is a FUSE file named by its number, and a loop device on that file is the block
+ * device.  Devices 0 to N-1 are the LUN files.  Every other device is defined by a line on standard
+ * input, which is acknowledged with a newline once it is in effect:
+ *
+ *     DEVICE HELD [LENGTH LOWER-DEVICE OFFSET]...
+ *
+ * A device without segments fails all I/O.  A held device queues its I/O.  One thread serves both
+ * inputs, so no request is in flight when a change is acknowledged.
+ */
+#define FUSE_USE_VERSION 31
+#include <errno.h>
+#include <fcntl.h>
+#include <fuse_lowlevel.h>
+#include <poll.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define DEVICES_MAX (1u << 20)
+#define INODE_FIRST 2u
+
+struct segment {
+	uint64_t len_bytes, lower, offset;
+};
+
+struct device {
+	int fd; /* of a LUN file; 0 for a mapped device */
+	bool held;
+	struct segment *segments;
+	size_t n_segments;
+	uint64_t size_bytes;
+};
+
+enum action { CHECK, READ, WRITE, ZERO };
+
+struct request {
+	struct request *next;
+	fuse_req_t fuse;
+	enum action action;
+	uint64_t device, offset, len_bytes;
+	char data[];
+};
+
+static struct device devices[DEVICES_MAX];
+static struct request *queued;
+
+static int lun_io(int fd, enum action action, uint64_t offset, uint64_t len_bytes, char *data)
+{
+	ssize_t n = (ssize_t)len_bytes;
+
+	if (action == READ)
+		n = pread(fd, data, len_bytes, (off_t)offset);
+	else if (action == WRITE)
+		n = pwrite(fd, data, len_bytes, (off_t)offset);
+	else if (action == ZERO && fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+					     (off_t)offset, (off_t)len_bytes) < 0)
+		n = -1;
+	return n == (ssize_t)len_bytes ? 0 : -EIO;
+}
+
+/* -EAGAIN: this device or one below it is held. */
+static int device_io(const struct device *device, enum action action, uint64_t offset,
+		     uint64_t len_bytes, char *data)
+{
+	if (device->fd)
+		return lun_io(device->fd, action, offset, len_bytes, data);
+	if (device->held)
+		return -EAGAIN;
+	for (size_t i = 0; i < device->n_segments && len_bytes; i++) {
+		const struct segment *segment = &device->segments[i];
+		uint64_t n;
+		int rc;
+
+		if (offset >= segment->len_bytes) {
+			offset -= segment->len_bytes;
+			continue;
+		}
+		n = segment->len_bytes - offset < len_bytes ? segment->len_bytes - offset
+							    : len_bytes;
+		rc = device_io(&devices[segment->lower], action, segment->offset + offset, n, data);
+		if (rc < 0)
+			return rc;
+		data += action == READ || action == WRITE ? n : 0;
+		len_bytes -= n;
+		offset = 0;
+	}
+	return len_bytes ? -EIO : 0;
+}
+
+/* Answers and frees the request, or queues it. */
+static void request_run(struct request *r)
+{
+	const struct device *device = &devices[r->device];
+	int rc = device_io(device, CHECK, r->offset, r->len_bytes, r->data);
+
+	if (rc == -EAGAIN) {
+		r->next = queued;
+		queued = r;
+		return;
+	}
+	if (rc == 0)
+		rc = device_io(device, r->action, r->offset, r->len_bytes, r->data);
+	if (rc < 0 || r->action == ZERO)
+		fuse_reply_err(r->fuse, -rc);
+	else if (r->action == READ)
+		fuse_reply_buf(r->fuse, r->data, r->len_bytes);
+	else
+		fuse_reply_write(r->fuse, r->len_bytes);
+	free(r);
+}
+
+static void request_new(const struct request *head, const char *data)
+{
+	struct request *r = malloc(sizeof(*r) + (head->action == ZERO ? 0 : head->len_bytes));
+
+	if (!r)
+		abort();
+	*r = *head;
+	if (data)
+		memcpy(r->data, data, r->len_bytes);
+	request_run(r);
+}
+
+static struct stat attributes(fuse_ino_t inode)
+{
+	struct stat st = { .st_ino = inode, .st_mode = S_IFDIR | 0700, .st_nlink = 1 };
+
+	if (inode >= INODE_FIRST) {
+		st.st_mode = S_IFREG | 0600;
+		st.st_size = (off_t)devices[inode - INODE_FIRST].size_bytes;
+	}
+	return st;
+}
+
+static void on_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+	const fuse_ino_t inode = strtoul(name, NULL, 10) % DEVICES_MAX + INODE_FIRST;
+
+	fuse_reply_entry(req,
+			 &(struct fuse_entry_param){ .ino = inode, .attr = attributes(inode) });
+}
+
+static void on_getattr(fuse_req_t req, fuse_ino_t inode, struct fuse_file_info *file)
+{
+	const struct stat st = attributes(inode);
+
+	fuse_reply_attr(req, &st, 0);
+}
+
+static void on_open(fuse_req_t req, fuse_ino_t inode, struct fuse_file_info *file)
+{
+	file->direct_io = 1;
+	fuse_reply_open(req, file);
+}
+
+static void on_read(fuse_req_t req, fuse_ino_t inode, size_t len, off_t at,
+		    struct fuse_file_info *file)
+{
+	request_new(&(struct request){ NULL, req, READ, inode - INODE_FIRST, (uint64_t)at, len },
+		    NULL);
+}
+
+static void on_write(fuse_req_t req, fuse_ino_t inode, const char *data, size_t len, off_t at,
+		     struct fuse_file_info *file)
+{
+	request_new(&(struct request){ NULL, req, WRITE, inode - INODE_FIRST, (uint64_t)at, len },
+		    data);
+}
+
+/* The loop driver turns discard and write-zeroes into fallocate. */
+static void on_fallocate(fuse_req_t req, fuse_ino_t inode, int mode, off_t at, off_t len,
+			 struct fuse_file_info *file)
+{
+	request_new(&(struct request){ NULL, req, ZERO, inode - INODE_FIRST, (uint64_t)at,
+				       (uint64_t)len },
+		    NULL);
+}
+
+static void device_define(char *line)
+{
+	struct device *device = &devices[strtoul(line, &line, 10) % DEVICES_MAX];
+	struct request *waiting = queued;
+	uint64_t size_bytes = 0;
+
+	device->held = strtoul(line, &line, 10);
+	for (device->n_segments = 0; *line == ' '; device->n_segments++) {
+		struct segment *segment =
+			reallocarray(device->segments, device->n_segments + 1, sizeof(*segment));
+
+		if (!segment)
+			abort();
+		device->segments = segment;
+		segment += device->n_segments;
+		segment->len_bytes = strtoull(line, &line, 10);
+		segment->lower = strtoull(line, &line, 10) % DEVICES_MAX;
+		segment->offset = strtoull(line, &line, 10);
+		size_bytes += segment->len_bytes;
+	}
+	if (size_bytes)
+		device->size_bytes = size_bytes;
+	for (queued = NULL; waiting;) {
+		struct request *r = waiting;
+
+		waiting = r->next;
+		request_run(r);
+	}
+}
+
+static void serve(struct fuse_session *session)
+{
+	struct pollfd fds[2] = { { STDIN_FILENO, POLLIN, 0 },
+				 { fuse_session_fd(session), POLLIN, 0 } };
+	struct fuse_buf buffer = { 0 };
+	size_t cap_bytes = 0;
+	char *line = NULL;
+
+	while (poll(fds, 2, -1) > 0) {
+		if (fds[0].revents) {
+			if (getline(&line, &cap_bytes, stdin) <= 0)
+				break;
+			device_define(line);
+			if (write(STDOUT_FILENO, "\n", 1) != 1)
+				break;
+		} else if (fuse_session_receive_buf(session, &buffer) > 0) {
+			fuse_session_process_buf(session, &buffer);
+		} else if (fuse_session_exited(session)) {
+			break;
+		}
+	}
+	free(line);
+	free(buffer.mem);
+}
+
+int main(int argc, char **argv)
+{
+	static const struct fuse_lowlevel_ops ops = { .lookup = on_lookup,
+						      .getattr = on_getattr,
+						      .open = on_open,
+						      .read = on_read,
+						      .write = on_write,
+						      .fallocate = on_fallocate };
+	struct fuse_args args = FUSE_ARGS_INIT(1, argv);
+	struct fuse_session *session;
+
+	for (int i = 2; i < argc; i++) {
+		devices[i - 2].fd = open(argv[i], O_RDWR | O_CLOEXEC);
+		if (devices[i - 2].fd < 0) {
+			perror(argv[i]);
+			return 1;
+		}
+	}
+	session = argc > 2 ? fuse_session_new(&args, &ops, sizeof(ops), NULL) : NULL;
+	if (!session || fuse_session_mount(session, argv[1]) != 0 ||
+	    fcntl(fuse_session_fd(session), F_SETFL, O_NONBLOCK) < 0) {
+		fprintf(stderr, "usage: blockfs MOUNTPOINT LUN-FILE...\n");
+		return 1;
+	}
+	serve(session);
+	return 0;
+}

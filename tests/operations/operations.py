@@ -1,0 +1,256 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The table of operations: how each one is drawn, carried out, and reflected in the model.
+
+Each callback gets the Context `c` of one step (runner.py): c.step, c.vm (the model of the step's
+VM), c.model, c.cluster, c.client (the node that runs the command) and c.reply.
+"""
+from typing import Callable, NamedTuple
+
+from agent import HOME, STORAGE
+from cluster import VOLUMES
+from model import MIB, Archive, Disk, Vm, changed, narrowed
+
+MACHINE = "--kernel", f"{HOME}/kernel", "--memory", "64M", "--failover-limit", "100"
+VMS_MAX, CHECKPOINTS_MAX, DISK_MIB_MAX = 4, 8, 48
+VHDX_OVERHEAD_MIB = 5  # size= is the size of the file, which includes the tables
+# name: (file name extension, options of qemu-img; None if the cluster creates the file)
+FORMATS = {
+    "raw": ("img", None),
+    "vhdx": ("vhdx", None),
+    "raw-copied": ("img", "-O raw"),
+    "vhd-fixed": ("vhd", "-O vpc -o subformat=fixed,force_size=on"),
+    "vhd-dynamic": ("vhd", "-O vpc -o subformat=dynamic,force_size=on"),
+    "vhdx-fixed": ("vhdx", "-O vhdx -o subformat=fixed,block_size=1M"),
+    "vhdx-dynamic": ("vhdx", "-O vhdx -o subformat=dynamic,block_size=1M"),
+}
+
+
+class Operation(NamedTuple):
+    weight: float
+    subject: str  # the state that the step's VM must have: running, stopped, any; "" for no VM
+    draw: Callable  # (Dice, Vm): further arguments, or None if the operation does not fit
+    command: Callable = None  # (c): the arguments of clusterctl
+    effect: Callable = lambda c: None  # changes the model after success
+    prepare: Callable = lambda c: None  # before the command; all the work if there is no command
+    verify: Callable = lambda c: None  # after success, once the cluster has settled
+    may_refuse: Callable = lambda c: False  # the manual allows a refusal in this state
+    client: Callable = None  # (c): the node that must run the command
+
+
+def extension(vm, disk):
+    return FORMATS[vm.formats[disk]][0]
+
+
+def disk_mib(vm, disk):
+    return max(state[disk].sectors for state in vm.contents) // MIB
+
+
+def first_contents(step, index, image_format):
+    """A copied image starts with data in its first and last MiB."""
+    disk = Disk(step.mib * MIB)
+    if FORMATS[image_format][1] is None:
+        return disk
+    stamp = step.stamp + index
+    return disk.written(0, 72, stamp).written(disk.sectors - 40, 40, stamp)
+
+
+def image_make(c, path, index, image_format):
+    c.cluster.call(c.client, "image_make", path, first_contents(c.step, index, image_format),
+                   FORMATS[image_format][1].split(), c.step.sparse or "always")
+
+
+def create_draw(dice, _):
+    formats = ",".join(dice.choice(dice.formats) for _ in range(dice.choice((1, 1, 2))))
+    return dice.new_vm(formats=formats, mib=dice.choice((6, 6, 6, 8, 8, 24)), stamp=dice.stamp(),
+                       sparse=dice.choice(("always", "always", "never")))
+
+
+def create_disks(step):
+    return [(f"{step.volume}/{step.new}-{i}.{FORMATS[name][0]}", name)
+            for i, name in enumerate(step.formats.split(","))]
+
+
+def create_prepare(c):
+    for i, (path, name) in enumerate(create_disks(c.step)):
+        if FORMATS[name][1]:
+            image_make(c, f"{STORAGE}/{path}", i, name)
+            c.model.copied |= {path}
+
+
+def create_command(c):
+    sizes = {"raw": c.step.mib, "vhdx": c.step.mib + VHDX_OVERHEAD_MIB}
+    disks = (f"{path},size={sizes[name]}M" if name in sizes else path
+             for path, name in create_disks(c.step))
+    return ["vm", "create", c.step.new, *MACHINE, *(w for disk in disks for w in ("--disk", disk))]
+
+
+def create_effect(c):
+    paths, formats = zip(*create_disks(c.step))
+    state = tuple(first_contents(c.step, i, name) for i, name in enumerate(formats))
+    c.model.vms[c.step.new] = Vm(frozenset([state]), formats, paths)
+
+
+def write_draw(dice, vm):
+    disk = dice.randrange(len(vm.formats))
+    sectors = min(state[disk].sectors for state in vm.contents)
+    count = dice.choice((1, 7, 8, 8, 64, 129, 1024, MIB + 8))
+    boundary = dice.randrange(0, sectors + 1, MIB) - dice.choice((0, 1, count // 2, count))
+    sector = max(0, min(sectors - count, dice.choice((boundary, dice.randrange(sectors)))))
+    return {"disk": disk, "sector": sector, "count": count,
+            "stamp": dice.stamp() if dice.random() < 0.9 else 0}
+
+
+def write(c):
+    step = c.step
+    c.guest(3, step.disk, step.sector, step.count, step.stamp)
+    c.vm.contents = changed(c.vm.contents, step.disk,
+                            lambda disk: disk.written(step.sector, step.count, step.stamp))
+
+
+def checkpoint_draw(dice, vm):
+    if len(vm.checkpoints) >= CHECKPOINTS_MAX:
+        return None
+    # A guest that resumes from saved memory would continue its burst.
+    memory = {"memory": 1, "busy": None} if vm.running and dice.random() < 0.15 else {}
+    return {"name": dice.name("c"), **memory}
+
+
+def checkpoint_choose(dice, vm):
+    return {"checkpoint": dice.choice(sorted(vm.checkpoints))} if vm.checkpoints else None
+
+
+def uncheckpoint_draw(dice, vm):
+    chosen = checkpoint_choose(dice, vm)
+    return chosen and {**chosen, **({"hold": 1, "fault": None} if dice.random() < 0.3 else {})}
+
+
+def apply_effect(c):
+    c.vm.contents, c.vm.branched = c.vm.checkpoints[c.step.checkpoint], True
+
+
+def grow_draw(dice, vm):
+    disk = dice.randrange(len(vm.formats))
+    mib = disk_mib(vm, disk) + dice.choice((1, 2, 5))
+    return {"disk": disk, "mib": mib} if mib <= DISK_MIB_MAX else None
+
+
+def grow_effect(c):
+    c.vm.contents = changed(c.vm.contents, c.step.disk,
+                            lambda disk: disk._replace(sectors=c.step.mib * MIB))
+
+
+def move_target(c):
+    return f"{c.step.volume}/{c.step.name}.{extension(c.vm, c.step.disk)}"
+
+
+def move_effect(c):
+    paths = list(c.vm.paths)
+    if paths[c.step.disk] in c.model.copied:
+        c.model.copied -= {paths[c.step.disk]}
+        c.model.kept |= {paths[c.step.disk], move_target(c)}
+    paths[c.step.disk] = move_target(c)
+    c.vm.paths = tuple(paths)
+
+
+def archive_verify(c, image_format):
+    file = c.reply.body["file"]
+    seen = c.read(c.client, "image_disks", f"{file.removesuffix('.ovf')}-disk*", image_format)
+    c.model.archives[c.step.name] = Archive(c.client, file, narrowed(c.captured, seen, file))
+
+
+def import_command(c, file):
+    return ["vm", "import", file, "--volume", c.step.volume, "--name", c.step.new]
+
+
+def import_effect(c, contents):
+    c.model.vms[c.step.new] = Vm(contents, ("raw",) * len(next(iter(contents))))
+
+
+def image_path(c):
+    return f"{HOME}/{c.step.new}.{FORMATS[c.step.format][0]}"
+
+
+def rebuild(c):
+    c.cluster.rebuild()
+    for vm in c.model.vms.values():
+        vm.running = False
+
+
+def archive_operation(kind):
+    return Operation(
+        2, "", lambda dice, _: dice.archive(kind),
+        lambda c: import_command(c, c.model.archives[c.step.archive].file),
+        lambda c: import_effect(c, c.model.archives[c.step.archive].contents),
+        client=lambda c: c.model.archives[c.step.archive].node)
+
+
+OPERATIONS = {
+    "create": Operation(3, "", create_draw, create_command, create_effect, create_prepare),
+    "start": Operation(
+        14, "stopped", lambda dice, _: {"node": dice.node()},
+        lambda c: ["vm", "start", c.step.vm, "--to", c.step.node],
+        lambda c: setattr(c.vm, "running", True)),
+    "stop": Operation(
+        5, "running", lambda dice, _: dice.choice(({}, {"force": 1})),
+        lambda c: ["vm", "stop", c.step.vm, *["--force"] * bool(c.step.force)],
+        lambda c: setattr(c.vm, "running", False)),
+    "write": Operation(16, "running", write_draw, prepare=write),
+    "migrate": Operation(
+        4, "running",
+        lambda dice, _: {"hop": dice.choice((1, 2)), "how": dice.choice(("live", "live", "quick"))},
+        lambda c: ["vm", "migrate", c.step.vm, "--to", c.hop(c.vm_node), f"--{c.step.how}"]),
+    "checkpoint": Operation(
+        7, "any", checkpoint_draw,
+        lambda c: ["vm", "checkpoint", "create", c.step.vm, c.step.name,
+                   *["--with-memory"] * bool(c.step.memory and c.vm.running)],
+        lambda c: c.vm.checkpoints.update({c.step.name: c.vm.contents}),
+        may_refuse=lambda c: any(name.startswith("vhd-") for name in c.vm.formats)),
+    "apply": Operation(
+        6, "stopped", checkpoint_choose,
+        lambda c: ["vm", "checkpoint", "apply", c.step.vm, c.step.checkpoint], apply_effect),
+    "delete-checkpoint": Operation(
+        7, "any", uncheckpoint_draw,
+        lambda c: ["vm", "checkpoint", "delete", c.step.vm, c.step.checkpoint,
+                   *["--no-wait"] * bool(c.step.hold)],
+        lambda c: c.vm.checkpoints.pop(c.step.checkpoint)),
+    "clone": Operation(
+        4, "stopped", lambda dice, _: dice.new_vm(),
+        lambda c: ["vm", "clone", c.step.vm, c.step.new, "--volume", c.step.volume],
+        lambda c: c.model.vms.update({c.step.new: Vm(c.vm.contents, c.vm.formats)})),
+    "grow": Operation(
+        3, "any", grow_draw,
+        lambda c: ["vm", "disk", "grow", c.step.vm, c.vm.paths[c.step.disk], f"{c.step.mib}M"],
+        grow_effect,
+        may_refuse=lambda c: c.vm.has_overlays or extension(c.vm, c.step.disk) != "img"),
+    "move-disk": Operation(
+        4, "any", lambda dice, vm: {"disk": dice.randrange(len(vm.formats)),
+                                    "volume": dice.choice(VOLUMES), "name": dice.name("m")},
+        lambda c: ["vm", "move-disk", c.step.vm, c.vm.paths[c.step.disk], move_target(c)],
+        move_effect,
+        may_refuse=lambda c: c.vm.has_overlays or (
+            c.step.busy and c.vm.formats[c.step.disk].endswith("dynamic"))),
+    "backup": Operation(
+        4, "running", lambda dice, _: {"name": dice.name("backup")},
+        lambda c: ["vm", "backup", c.step.vm, f"{HOME}/backups"],
+        verify=lambda c: archive_verify(c, "qcow2"), client=lambda c: c.vm_node),
+    "restore": archive_operation("backup"),
+    "export": Operation(
+        5, "stopped", lambda dice, _: {"name": dice.name("export")},
+        lambda c: ["vm", "export", c.step.vm, f"{HOME}/{c.step.name}"],
+        verify=lambda c: archive_verify(c, "vmdk"), may_refuse=lambda c: c.vm.has_overlays),
+    "import": archive_operation("export"),
+    "import-image": Operation(
+        1, "", lambda dice, _: dice.new_vm(
+            format=dice.choice([name for name, row in FORMATS.items() if row[1]]), mib=6,
+            stamp=dice.stamp()),
+        lambda c: import_command(c, image_path(c)),
+        lambda c: import_effect(c, frozenset([(first_contents(c.step, 0, c.step.format),)])),
+        lambda c: image_make(c, image_path(c), 0, c.step.format)),
+    "delete": Operation(
+        2, "stopped", lambda dice, _: {}, lambda c: ["vm", "delete", c.step.vm],
+        lambda c: c.model.vms.pop(c.step.vm), may_refuse=lambda c: bool(c.vm.checkpoints)),
+    "move-volume": Operation(
+        1, "", lambda dice, _: {"volume": dice.choice(VOLUMES), "hop": dice.choice((1, 2))},
+        lambda c: ["volume", "move", c.step.volume, c.hop(c.owner(c.step.volume))]),
+    "restore-configuration": Operation(0.15, "", lambda dice, _: {}, prepare=rebuild),
+}
