@@ -170,6 +170,14 @@ void cl_cpu_hypervisor(struct cl_cpu *cpu, bool hyperv)
 		cpu->words[CL_CPU_HV_3_EAX] = cpu->words[CL_CPU_HV_3_EDX] = cpu->words[CL_CPU_HV_4_EAX] = 0;
 }
 
+void cl_cpu_hide_emulated(struct cl_cpu *cpu)
+{
+	if (cpu->vendor != CL_CPU_AMD && cpu->vendor != CL_CPU_HYGON)
+		return;
+	cpu->words[CL_CPU_7_EDX] &= ~BIT(29);
+	cpu->words[CL_CPU_ARCH] = cpu->words[CL_CPU_ARCH_HIGH] = 0;
+}
+
 bool cl_cpu_is(const struct cl_cpu *cpu, uint8_t level)
 {
 	struct cl_cpu need;

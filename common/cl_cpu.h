@@ -77,6 +77,8 @@ bool cl_cpu_covers(const struct cl_cpu *have, const struct cl_cpu *need);
 void cl_cpu_common(struct cl_cpu *cpu, const struct cl_cpu *other);
 /* A guest sees one interface of a hypervisor: Hyper-V's, or KVM's own. */
 void cl_cpu_hypervisor(struct cl_cpu *cpu, bool hyperv);
+/* Removes IA32_ARCH_CAPABILITIES on AMD and Hygon, where only KVM's emulation has it and some Windows builds crash on it. */
+void cl_cpu_hide_emulated(struct cl_cpu *cpu);
 /* cpu has everything without which it is not of that level. */
 bool cl_cpu_is(const struct cl_cpu *cpu, uint8_t level);
 /* What a VM of that level has no less than; words alone, without a vendor. */

@@ -10,6 +10,7 @@ libvmm_a_SOURCES = \
 	%D%/boot/acpi.c %D%/boot/acpi.h %D%/boot/aml.c %D%/boot/aml.h \
 	%D%/boot/bytes.h %D%/boot/bzimage.c %D%/boot/bzimage.h %D%/boot/firmware.c %D%/boot/firmware.h \
 	%D%/cpu/cpuid_kvm.c %D%/cpu/cpuid_kvm.h %D%/cpu/hyperv_kvm.c %D%/cpu/hyperv_kvm.h %D%/cpu/topology.h \
+	%D%/cpu/model_kvm.c %D%/cpu/model_kvm.h %D%/cpu/tsc.c %D%/cpu/tsc.h \
 	%D%/devices/virtq.c %D%/devices/virtq.h \
 	%D%/devices/pci.c %D%/devices/pci.h \
 	%D%/devices/virtio.c %D%/devices/virtio.h \

@@ -161,6 +161,7 @@ static int fill(struct vmm *vm, unsigned i, const struct vmm_config_disk *c, cha
 	(void)vmm_disk_limit(vm, i, c->iops, c->mbps);
 	pthread_mutex_lock(&vm->dev_lock);
 	vm->bays[c->bay - 1] = *c;
+	vmm_blk_serial_set(vm->machine->blks[i], c->serial);
 	vmm_blk_disk_changed(vm->machine->blks[i]);
 	pthread_mutex_unlock(&vm->dev_lock);
 	return 0;

@@ -31,6 +31,8 @@ static uint32_t byte_read(struct vmm_bus *bus, unsigned port)
 		return vmm_pm_read(bus->pm, port - VMM_PORT_PM);
 	if (bus->bays && port - VMM_PORT_BAYS < VMM_PORT_BAYS_LEN)
 		return vmm_bays_read(bus->bays, port - VMM_PORT_BAYS);
+	if (bus->generation && port - VMM_PORT_GENERATION < VMM_PORT_GENERATION_LEN)
+		return (uint8_t)(*bus->generation >> 8 * (port - VMM_PORT_GENERATION));
 	if (port == PORT_CMOS_DATA && bus->cmos)
 		return vmm_cmos_read(bus->cmos);
 	if (port == PORT_FWCFG_DATA && bus->fwcfg)

@@ -33,6 +33,7 @@ struct vmm_bus {
 	struct vmm_genid *genid; /* or NULL */
 	struct vmm_bays *bays; /* or NULL */
 	struct vmm_flash *flash; /* with a UEFI whose variables are kept */
+	const uint64_t *generation; /* read at VMM_PORT_GENERATION; or NULL */
 };
 
 /* One access of len 1, 2 or 4; what nobody claims reads as ones. */

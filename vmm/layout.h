@@ -7,7 +7,10 @@
 #ifndef VMM_LAYOUT_H
 #define VMM_LAYOUT_H
 
+#define VMM_MACHINE_VERSION_MAX 3u /* docs/formats/machines.md */
+
 #define VMM_DISKS_MAX 8u
+#define VMM_DISK_SERIAL_MAX 20u /* characters; virtio 1.2, 5.2.6 */
 #define VMM_PARENTS_MAX 15u /* of an image on a volume */
 #define VMM_FILES_MAX 64u /* on volumes, of all disks: as many as csvd gives a VM */
 #define VMM_NETS_MAX 4u
@@ -40,6 +43,10 @@
 /* PCI memory window, bus 0 only. */
 #define VMM_GPA_PCI	 0xc0000000u
 #define VMM_GPA_PCI_SIZE 0x20000000u
+/* Where firmware maps PCI configuration space (ECAM): SeaBIOS and OVMF up to 2022, and newer OVMF. */
+#define VMM_GPA_ECAM_LOW  0xb0000000u
+#define VMM_GPA_ECAM_HIGH 0xe0000000u
+#define VMM_GPA_ECAM_SIZE 0x10000000u
 /* What the vmm and a migration call the framebuffer; the guest puts it where it likes. */
 #define VMM_GPA_VIDEO	 0xd0000000u
 #define VMM_GPA_IOAPIC	 0xfec00000u
@@ -59,6 +66,9 @@
 
 #define VMM_PORT_BAYS	  0xae00u
 #define VMM_PORT_BAYS_LEN 4u
+
+#define VMM_PORT_GENERATION	0xae20u /* machine version 3: the VM's generation, read-only, little-endian */
+#define VMM_PORT_GENERATION_LEN 8u
 
 #define VMM_PCI_SLOT_BAY 24u /* of the first bay */
 

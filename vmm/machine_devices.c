@@ -212,6 +212,7 @@ static int disks_new(struct vmm *vm, bool bays, char **ret_error)
 			vmm_blk_scsi_init(blk, &vm->host, name, vm->disks[i]);
 		else
 			vmm_blk_init(blk, &vm->host, name, vm->disks[i], &vm->generation);
+		vmm_blk_serial_set(blk, vm->config->disks[i].serial);
 		r = bays ? bay_add(vm, &blk->virtio, vm->config->disks[i].bay, !vm->disks[i]->empty, ret_error) :
 			   virtio_add(vm, &blk->virtio, ret_error);
 		if (r < 0)
@@ -516,6 +517,8 @@ int vmm_devices_new(struct vmm *vm, char **ret_error)
 	vmm_serial_init(&m->serial, &vm->host, VMM_GSI_COM1, on_serial_out, on_serial_ready, vm);
 	vmm_pm_init(&m->pm, &vm->host, VMM_GSI_GED);
 	m->bus = (struct vmm_bus){ .serial = &m->serial, .pm = &m->pm, .pci = &m->pci };
+	if (vm->config->machine_version >= 3)
+		m->bus.generation = &vm->generation;
 	if (dev_add(vm, &m->pci.dev, ret_error) < 0 || dev_add(vm, &m->serial.dev, ret_error) < 0 ||
 	    dev_add(vm, &m->pm.dev, ret_error) < 0)
 		return -EIO;

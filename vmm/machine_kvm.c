@@ -21,6 +21,7 @@
 #include "vmm/cpu/cpuid_kvm.h"
 #include "vmm/cpu/guard.h"
 #include "vmm/cpu/hyperv_kvm.h"
+#include "vmm/cpu/model_kvm.h"
 #include "vmm/error.h"
 #include "vmm/handover.h"
 #include "vmm/machine.h"
@@ -261,7 +262,7 @@ static int cpuid_get(struct vmm *vm, char **ret_error)
 	int r;
 
 	vm->cpuid = calloc(1, sizeof(*vm->cpuid) +
-				      (CPUID_ENTRIES_MAX + HYPERV_ENTRIES) * sizeof(vm->cpuid->entries[0]));
+				      (CPUID_ENTRIES_MAX + HYPERV_ENTRIES + VMM_MODEL_ENTRIES) * sizeof(vm->cpuid->entries[0]));
 	if (!vm->cpuid)
 		return vmm_error(ret_error, ENOMEM, "CPUID: out of memory");
 	vm->cpuid->nent = CPUID_ENTRIES_MAX;
@@ -308,6 +309,8 @@ static int vm_create(struct vmm *vm, char **ret_error)
 
 	if (r == 0)
 		r = cpuid_get(vm, ret_error);
+	if (r == 0)
+		vmm_model_cpuid(vm->cpuid, vm->config->machine_version);
 	if (r == 0)
 		r = memory_check(vm, ret_error);
 	if (r == 0)

@@ -31,10 +31,22 @@ int vmm_mem_slot_flags(struct vmm *vm, uint32_t flags)
 
 	pthread_mutex_lock(&vm->dev_lock);
 	vm->slot_flags = flags;
-	for (unsigned i = 0; i < vm->mem.n_regions && r == 0; i++)
-		if (vmm_mem_seen(vm, i))
-			r = slot_set(vm, i, vm->mem.regions[i].len_bytes);
 	pthread_mutex_unlock(&vm->dev_lock);
+	/*
+	 * KVM write-protects and splits all pages of a slot within this call, which takes seconds for a large guest.  RAM slots never
+	 * move, so devices keep running meanwhile.
+	 */
+	for (unsigned i = 0; i < vm->mem.n_regions && r == 0; i++) {
+		const struct vmm_mem_region *m = &vm->mem.regions[i];
+		const bool movable = m->video || m->rom;
+
+		if (movable)
+			pthread_mutex_lock(&vm->dev_lock);
+		if (vmm_mem_seen(vm, i))
+			r = slot_set(vm, i, m->len_bytes);
+		if (movable)
+			pthread_mutex_unlock(&vm->dev_lock);
+	}
 	return r;
 }
 

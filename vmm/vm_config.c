@@ -167,9 +167,14 @@ static int paths_get(const struct reader *r, const char *field, char ***ret_path
 	return 0;
 }
 
+bool vmm_config_serial_valid(const char *serial)
+{
+	return !serial[0] || (strlen(serial) <= VMM_DISK_SERIAL_MAX && cl_name_valid(serial));
+}
+
 static int disk_get(const struct reader *r, struct vmm_config_disk *d)
 {
-	static const char *const known[] = { "volume", "path", "file", "size", "readonly", "iops", "mbps", "nvram", "cdrom", "first", "parents", "spares", NULL };
+	static const char *const known[] = { "volume", "path", "file", "size", "readonly", "iops", "mbps", "nvram", "cdrom", "first", "parents", "spares", "serial", NULL };
 	uint64_t iops = 0, mbps = 0;
 	bool file = json_object_get(r->object, "file"),
 	     volume = json_object_get(r->object, "volume");
@@ -187,8 +192,12 @@ static int disk_get(const struct reader *r, struct vmm_config_disk *d)
 		e = bool_get(r, "cdrom", &d->cdrom);
 	if (e == 0)
 		e = bool_get(r, "first", &d->first);
+	if (e == 0)
+		e = str_get(r, "serial", false, d->serial, sizeof(d->serial));
 	if (e < 0)
 		return e;
+	if (!vmm_config_serial_valid(d->serial))
+		return refuse(r, "serial", d->serial, "up to 20 of A-Z a-z 0-9 . _ -");
 	if (d->cdrom && d->nvram)
 		return refuse(r, "cdrom", "true", "one use of a disk");
 	if (d->first && !d->cdrom)
@@ -343,6 +352,8 @@ static int unique_check(const struct reader *r, const struct vmm_config *c)
 					      c->disks[i].file[0] ? c->disks[i].file
 								  : c->disks[i].path,
 					      "each file once in a VM");
+			if (c->disks[i].serial[0] && strcmp(c->disks[i].serial, c->disks[k].serial) == 0)
+				return refuse(r, field, c->disks[i].serial, "each serial number once in a VM");
 		}
 	}
 	for (unsigned i = 0; i < c->n_nets; i++) {
@@ -443,10 +454,17 @@ static int machine_get(const struct reader *r, struct vmm_config *c)
 {
 	int e = str_get(r, "machine", false, c->machine, sizeof(c->machine));
 
-	c->machine_version = e == 0 && strcmp(c->machine, c->firmware[0] ? "pc-2" : "direct-2") == 0 ? 2 : 1;
-	if (e == 0 && c->machine[0] && c->machine_version == 1 && strcmp(c->machine, c->firmware[0] ? "pc-1" : "direct-1") != 0)
-		return refuse(r, "machine", c->machine, "direct-1 or direct-2 with a kernel, pc-1 or pc-2 with firmware");
-	return e;
+	c->machine_version = 1;
+	if (e < 0 || !c->machine[0])
+		return e;
+	for (; c->machine_version <= VMM_MACHINE_VERSION_MAX; c->machine_version++) {
+		char name[CL_NAME_MAX];
+
+		(void)snprintf(name, sizeof(name), "%s-%u", c->firmware[0] ? "pc" : "direct", c->machine_version);
+		if (strcmp(c->machine, name) == 0)
+			return 0;
+	}
+	return refuse(r, "machine", c->machine, "direct-1 to direct-3 with a kernel, pc-1 to pc-3 with firmware");
 }
 
 /* As text it is a UUID; in memory its first three parts are little-endian. */

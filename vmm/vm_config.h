@@ -21,6 +21,7 @@ struct vmm_config_disk {
 	char volume[CL_NAME_MAX];
 	char path[PATH_MAX];
 	char file[PATH_MAX];
+	char serial[VMM_DISK_SERIAL_MAX + 1]; /* empty: the default of its bus (devices/blk.h) */
 	bool readonly;
 	char **parents; /* paths on the volume: what the image has not is in the first of them, and so on */
 	unsigned n_parents;
@@ -86,6 +87,8 @@ struct vmm_config {
 	char lease[PATH_MAX]; /* page of the node's lease; empty: runs without */
 };
 
+/* True for a disk serial number that a guest can use in a device name, and for "". */
+bool vmm_config_serial_valid(const char *serial);
 /* A unicast address as 52:54:00:12:34:56, not all zeros. */
 bool vmm_config_mac(const char *text, uint8_t mac[6]);
 /* 0 or -errno with *ret_error (malloc'ed).  Free with vmm_config_free(). */

@@ -317,7 +317,7 @@ static inline struct vmm_acpi_machine vmm_acpi_machine_of(const struct vmm *vm, 
 {
 	const struct vmm_config *c = vm->config;
 
-	return (struct vmm_acpi_machine){ .platform = platform, .topology = vm->topology,
+	return (struct vmm_acpi_machine){ .platform = platform, .topology = vm->topology, .version = c->machine_version,
 					  .bays = c->n_disks && c->disks[c->n_disks - 1].bay,
 					  .low_bytes = vm->mem.regions[0].len_bytes, .high_bytes = vmm_mem_high_bytes(&vm->mem) };
 }

@@ -13,6 +13,7 @@
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/settings_json.h"
 #include "clusterd/config/vm_mac.h"
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/system/check.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
@@ -384,7 +385,7 @@ static void disks_read(struct reading *r, const json_t *vm, const char *base,
 		char at[128];
 
 		snprintf(at, sizeof(at), "%.90s.disks[%zu]", base, i);
-		if (!members_known(r, disk, at, " volume path size readonly iops mbps nvram cdrom first "))
+		if (!members_known(r, disk, at, " volume path size readonly iops mbps nvram cdrom first id "))
 			continue;
 		snprintf(out->volume_names[i], CL_NAME_MAX, "%s", name_get(r, disk, at, "volume"));
 		if (out->volume_names[i][0] && st && !core_volume_find(st, out->volume_names[i], NULL))
@@ -409,6 +410,11 @@ static void disks_read(struct reading *r, const json_t *vm, const char *base,
 		d->mbps = (uint32_t)number_get(r, disk, at, "mbps", false, 0, CORE_MBPS_MAX);
 		d->role = role_get(r, disk, at, st);
 		out->config.disk_count = (uint8_t)(i + 1);
+		d->id = (uint32_t)number_get(r, disk, at, "id", false, 1, UINT32_MAX);
+		if (d->id && r->cluster && r->cluster->level < CORE_LEVEL_R3)
+			wrong(r, at, "id", json_object_get(disk, "id"), "a disk id from functional level 9 on");
+		else if (!core_disk_ids_unique(&out->config))
+			wrong(r, at, "id", json_object_get(disk, "id"), "each disk id once in a VM; the default is the disk's position, from 1");
 	}
 }
 

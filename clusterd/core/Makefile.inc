@@ -22,6 +22,7 @@ clusterd_core_sources = \
 	clusterd/core/vm/attach.c clusterd/core/vm/attach.h clusterd/core/vm/balance.c clusterd/core/vm/balance.h clusterd/core/vm/checkpoint.c clusterd/core/vm/checkpoint.h clusterd/core/vm/clone.c clusterd/core/vm/clone.h clusterd/core/vm/copy.c clusterd/core/vm/disk.c clusterd/core/vm/disk_format.h clusterd/core/vm/disk_move.c clusterd/core/vm/drain.c clusterd/core/vm/failback.c \
 	clusterd/core/vm/grow.c clusterd/core/vm/grow.h clusterd/core/vm/limits.c clusterd/core/vm/limits.h clusterd/core/vm/memory.c clusterd/core/vm/memory.h clusterd/core/vm/memory_size.c \
 	clusterd/core/vm/machine.c clusterd/core/vm/machine.h \
+	clusterd/core/vm/machine_type.c clusterd/core/vm/machine_type.h \
 	clusterd/core/vm/migrate.c clusterd/core/vm/update.c clusterd/core/vm/pass_through.c clusterd/core/vm/transfer.c clusterd/core/vm/transfer.h clusterd/core/vm/moves.c clusterd/core/vm/moves.h clusterd/core/vm/nets.c clusterd/core/vm/nets.h clusterd/core/vm/place.c \
 	clusterd/core/vm/place.h clusterd/core/vm/processor.c clusterd/core/vm/processor.h clusterd/core/vm/policy.c clusterd/core/vm/policy.h clusterd/core/vm/rename.c clusterd/core/vm/restart.c clusterd/core/vm/sound.c \
 	clusterd/core/vm/vm.c clusterd/core/vm/vm_verbs.c \

@@ -8,6 +8,7 @@
  */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/vm/processor.h"
 
@@ -48,14 +49,22 @@ const char *core_command_name(uint8_t kind)
 #define DISK_READONLY (1ull << 63)
 #define DISK_LIMITED  (1ull << 62) /* its limits follow */
 #define DISK_ROLE     60
-#define DISK_BITS     (15ull << DISK_ROLE)
+#define DISK_HAS_ID   (1ull << 59) /* its id follows; nobody sets it before CORE_LEVEL_R3 */
+#define DISK_BITS     (15ull << DISK_ROLE | DISK_HAS_ID)
 
 void core_disk_code(struct coder *c, struct core_disk *disk)
 {
 	bool limited = disk->iops || disk->mbps;
 	uint64_t v = disk->size_bytes | (disk->readonly ? DISK_READONLY : 0) | (limited ? DISK_LIMITED : 0) | (uint64_t)disk->role << DISK_ROLE;
 
+	v |= disk->id ? DISK_HAS_ID : 0;
 	code_u64(c, &v);
+	if (v & DISK_HAS_ID)
+		code_u32(c, &disk->id);
+	else
+		disk->id = 0;
+	if (c->r && v & DISK_HAS_ID && !disk->id)
+		c->r->bad = true;
 	disk->readonly = (v & DISK_READONLY) != 0;
 	disk->role = (uint8_t)(v >> DISK_ROLE & 3);
 	disk->size_bytes = v & ~DISK_BITS;
@@ -427,6 +436,11 @@ static void code_command(struct coder *c, struct core_command *cmd)
 	case CORE_CMD_VM_EXPECT:
 		code_nets(c, &cmd->vm);
 		code_guest(c, cmd);
+		/* From CORE_LEVEL_R3 on: nobody proposes it before. */
+		if (tail_begin(c, cmd->guest.machine_version != 0)) {
+			code_u8(c, &cmd->guest.machine_version);
+			tail_end(c, cmd->guest.machine_version == CORE_MACHINE_VERSION);
+		}
 		break;
 	case CORE_CMD_VM_WHOLE:
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));

@@ -380,6 +380,7 @@ struct core_disk {
 	uint32_t iops, mbps; /* what its guest may ask of it in a second; 0: no limit; from CORE_LEVEL_DISK_LIMIT on */
 	uint8_t bay;	     /* 1 to CORE_BAYS: there it came to the VM that runs; 0: it was there before */
 	uint8_t role;	     /* enum core_disk_role; from CORE_LEVEL_UEFI on */
+	uint32_t id;	     /* part of its serial number; 0: its position + 1; from CORE_LEVEL_R3 on (vm/machine_type.h) */
 };
 
 /* A set. */
@@ -478,6 +479,7 @@ struct core_vm {
 	struct core_grow grow;
 	struct core_limits limits;
 	uint8_t devices; /* enum core_guest_device: of the machine that was started last; from CORE_LEVEL_GUEST on */
+	uint8_t machine_version; /* of the machine that was started last; 0: `devices` says it; from CORE_LEVEL_R3 on */
 	struct core_attach attach;
 	struct core_layers layers; /* of its disks; from CORE_LEVEL_CHECKPOINTS on */
 	uint32_t reverts;	   /* how often a checkpoint was applied; from CORE_LEVEL_REVERTS on */

@@ -53,6 +53,7 @@ struct cd_effect {
 	uint8_t priority; /* enum core_priority */
 	uint8_t devices;  /* enum core_guest_device */
 	uint32_t map_mib, grant_mib, reverts; /* as in struct core_vm */
+	unsigned machine_version;
 	bool typed;		 /* every vmm knows machine types */
 	bool framed; /* CORE_LEVEL_STREAMS */
 	bool ready_commits; /* CORE_LEVEL_READY */

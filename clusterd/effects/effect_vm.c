@@ -477,8 +477,9 @@ void cd_effect_disk_plug(struct cd_effect *fx)
 	if (!disk_bind(fx, true))
 		return;
 	cd_effect_bay_call(fx, "disk-plug",
-			   json_pack("{s:i s:s s:s s:b s:I s:I}", "bay", disk->bay, "volume", fx->volume, "path", disk->path, "readonly",
-				     disk->readonly, "iops", (json_int_t)disk->iops, "mbps", (json_int_t)disk->mbps));
+			   json_pack("{s:i s:s s:s s:b s:I s:I s:o*}", "bay", disk->bay, "volume", fx->volume, "path", disk->path, "readonly",
+				     disk->readonly, "iops", (json_int_t)disk->iops, "mbps", (json_int_t)disk->mbps, "serial",
+				     cd_effect_disk_serial(fx, fx->effect.disk)));
 	if (fx->result.outcome == CL_FAILED)
 		(void)disk_bind(fx, false);
 }

@@ -43,6 +43,8 @@ bool cd_effect_lease_take(struct cd_effect *fx);
 void cd_effect_vmm_fail(struct cd_effect *fx, int err);
 /* effect_vm_config.c, as the next two.  dir: the vmm's run folder.  0 or -errno. */
 int cd_effect_vmm_config(const struct cd_effect *fx, const char *dir, const char *path, bool paused);
+/* The serial number that the guest sees; NULL before machine version 3. */
+json_t *cd_effect_disk_serial(const struct cd_effect *fx, uint8_t disk);
 /* Of the VM's network of that number. */
 void cd_effect_tap_name(const struct cd_effect *fx, unsigned net, char out[16]);
 void cd_effect_mac_text(const uint8_t mac[6], char out[20]);

@@ -2,6 +2,7 @@
 /* The configuration file of a VM's vmm (vmm(8)).  Every node writes the same machine for one generation, or the VM could not move. */
 #include <stdio.h>
 
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_vm.h"
 #include "clusterd/system/check.h"
@@ -39,6 +40,16 @@ static json_t *place_of(const struct cd_effect *fx, uint8_t i)
 	return json_pack("{s:s}", "file", device);
 }
 
+json_t *cd_effect_disk_serial(const struct cd_effect *fx, uint8_t disk)
+{
+	char serial[CORE_DISK_SERIAL_BYTES];
+
+	if (fx->machine_version < 3)
+		return NULL;
+	core_disk_serial(&fx->vm, disk, serial);
+	return json_string(serial);
+}
+
 static json_t *config_disk(const struct cd_effect *fx, uint8_t i)
 {
 	const struct core_disk *d = &fx->vm.disks[i];
@@ -46,6 +57,8 @@ static json_t *config_disk(const struct cd_effect *fx, uint8_t i)
 
 	if (core_disk_layered(d) && !fx->disk_raw[i])
 		layers_put(fx, d, disk);
+	if (fx->machine_version >= 3)
+		json_object_set_new(disk, "serial", cd_effect_disk_serial(fx, i));
 	if (d->readonly)
 		json_object_set_new(disk, "readonly", json_true());
 	if (d->role)
@@ -184,7 +197,7 @@ static void boot_put(const struct cd_effect *fx, json_t *json)
 	const bool uefi = core_vm_nvram(&fx->vm), direct = fx->vm.kernel[0];
 
 	if (fx->typed)
-		json_object_set_new(json, "machine", json_sprintf("%s-%d", direct ? "direct" : "pc", fx->devices & CORE_GUEST_TYPE2 ? 2 : 1));
+		json_object_set_new(json, "machine", json_sprintf("%s-%u", direct ? "direct" : "pc", fx->machine_version));
 	json_object_set_new(json, direct ? "kernel" : "firmware", json_string(direct ? fx->vm.kernel : uefi ? CD_UEFI : CD_BIOS));
 	if (fx->vm.initrd[0])
 		json_object_set_new(json, "initrd", json_string(fx->vm.initrd));

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "clusterd/core/timing.h"
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/daemon.h"
 #include "clusterd/effects/effect.h"
 #include "clusterd/host/host.h"
@@ -211,6 +212,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->devices = st->vms[e->vm].devices;
 		fx->layers_grow = st->level >= CORE_LEVEL_R3;
 		fx->reverts = st->vms[e->vm].reverts;
+		fx->machine_version = core_machine_version(&st->vms[e->vm]);
 		fx->typed = st->level >= CORE_LEVEL_MACHINES;
 		fx->migration_mbps = st->settings.migration_mbps;
 		fx->outlines = st->level >= CORE_LEVEL_OUTLINES;

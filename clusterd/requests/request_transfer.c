@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
 #include "common/cl_cleanup.h"
@@ -76,12 +77,19 @@ void cd_request_vm_expect(struct cd *cd, struct cd_ipc_call *call, const json_t 
 {
 	const char *name = cd_request_name(call, request, "name"), *volume = name ? cd_request_name(call, request, "volume") : NULL;
 	CL_CLEANUP_FREE struct core_command *cmd = cd_request_command(CORE_CMD_VM_EXPECT);
+	struct core_answer answer = { 0 };
 
 	if (!volume)
 		return;
 	if (!entry_read(cd_field_text(request, "entry"), cmd) || strcmp(cmd->vm.name, name) != 0 ||
-	    !disks_place(cmd, volume, json_object_get(request, "disks")))
+	    !disks_place(cmd, volume, json_object_get(request, "disks"))) {
 		cd_ipc_reply_error(call, EBADMSG, "vm %s: its description is not understood: is the other cluster of a newer release?", name);
+		return;
+	}
+	/* Before it is proposed: a node of an older release could not decode the entry. */
+	core_machine_type_check(cd_state(cd), cmd, &answer);
+	if (answer.err)
+		cd_ipc_reply_error(call, -answer.err, "%s", answer.text);
 	else
 		cd_request_vm_propose(cd, call, cmd);
 }

@@ -16,6 +16,7 @@
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/policy_json.h"
 #include "clusterd/config/settings_json.h"
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
@@ -156,6 +157,7 @@ static json_t *vm_disks(const struct core_state *st, const struct core_vm *vm)
 
 	for (uint8_t i = 0; i < config->disk_count; i++) {
 		const struct core_disk *d = &config->disks[i];
+		char serial[CORE_DISK_SERIAL_BYTES];
 
 		json_array_append_new(list,
 				      json_pack("{s:o s:s s:I s:b s:I s:I s:b s:b s:b}", "volume",
@@ -166,6 +168,9 @@ static json_t *vm_disks(const struct core_state *st, const struct core_vm *vm)
 						"readonly", d->readonly, "iops", (json_int_t)d->iops, "mbps",
 						(json_int_t)d->mbps, "nvram", d->role == CORE_DISK_NVRAM, "cdrom",
 						core_disk_cdrom(d->role), "first", d->role == CORE_DISK_CDROM_FIRST));
+		core_disk_serial(config, i, serial);
+		if (vm->machine_version && !d->role)
+			json_object_set_new(json_array_get(list, i), "serial", json_string(serial));
 	}
 	if (vm->grow.size_bytes)
 		json_object_set_new(json_array_get(list, vm->grow.disk), "grows_to", json_integer((json_int_t)vm->grow.size_bytes));

@@ -20,7 +20,7 @@ if !SANITIZERS
 TESTS += %D%/vmm/moves.py
 endif
 dist_check_SCRIPTS += %D%/vmm/moves.py
-EXTRA_DIST += %D%/vmm/counter.S %D%/vmm/certificates.py
+EXTRA_DIST += %D%/vmm/counter.S %D%/vmm/vectors.S %D%/vmm/certificates.py
 # A csvd of our own, in folders of its own.
 check_PROGRAMS += csvd_doors_contract
 csvd_doors_contract_SOURCES = %D%/csvd_doors_contract.c %D%/check.h

@@ -3,7 +3,7 @@
  * The state of a VM and its vCPU, as a hostile stream has it.  Input: the length of the VM's part (u16), that part, then the vCPU's.
  * KVM is replaced by an ioctl() that reads all that the kernel would; vcpu_state_test has the real one.
  *
- * fuzz-sources: vmm/cpu/vcpu_load_kvm.c vmm/cpu/vcpu_state_kvm.c vmm/cpu/cpuid_kvm.c vmm/cpu/hyperv_kvm.c
+ * fuzz-sources: vmm/cpu/vcpu_load_kvm.c vmm/cpu/vcpu_state_kvm.c vmm/cpu/cpuid_kvm.c vmm/cpu/model_kvm.c vmm/cpu/tsc.c vmm/cpu/hyperv_kvm.c
  * fuzz-sources: common/cl_cpu.c common/cl_types.c common/cl_wire.c
  * fuzz-flags: -Wl,--wrap=ioctl
  */

@@ -20,6 +20,7 @@
 
 #define HEADER_BYTES 36u
 #define FADT_BYTES   276u
+#define FACS_BYTES   64u /* also its alignment */
 #define RSDP_BYTES   36u
 #define DSDT_CAP     4096u
 #define NODE_TABLES_CAP 2048u
@@ -96,9 +97,19 @@ static void block_put(uint8_t *t, unsigned old, unsigned extended, uint16_t port
 	t[extended + 3] = bits == 32 ? 3 : 2;
 }
 
-static void fadt_fixed_build(uint8_t *t, uint64_t dsdt_gpa, const struct vmm_acpi_machine *m)
+/* Required with fixed hardware (ACPI 6.4, 5.2.10); Windows does not boot without one.  t is zeroed. */
+static void facs_build(uint8_t *t)
+{
+	memcpy(t, "FACS", 4);
+	put32(t + 4, FACS_BYTES);
+	t[32] = 2; /* version */
+}
+
+/* facs_gpa 0: there is no FACS. */
+static void fadt_fixed_build(uint8_t *t, uint64_t dsdt_gpa, uint64_t facs_gpa, const struct vmm_acpi_machine *m)
 {
 	memset(t, 0, FADT_BYTES);
+	put32(t + 36, (uint32_t)facs_gpa);
 	put32(t + 40, (uint32_t)dsdt_gpa);
 	put16(t + 46, VMM_GSI_SCI);
 	block_put(t, 56, 148, VMM_PORT_PM + VMM_FIXED_EVENT, 32);
@@ -359,6 +370,18 @@ static void dsdt_bays(struct aml *a, enum vmm_platform platform)
 	aml_pkg_close(a, dev);
 }
 
+/*
+ * The tables are built before the firmware has placed any BAR, so the windows cover every firmware: newer OVMF allocates upwards
+ * from 2 GiB, older OVMF upwards from 3 GiB, SeaBIOS downwards from the I/O APIC.  Both ECAM ranges are left out, so that the
+ * guest never assigns them to a hot-plugged device.
+ */
+static void firmware_windows(struct aml *a)
+{
+	aml_crs_mem32(a, (uint32_t)VMM_GPA_HOLE_FIRMWARE, VMM_GPA_ECAM_LOW - 1);
+	aml_crs_mem32(a, VMM_GPA_ECAM_LOW + VMM_GPA_ECAM_SIZE, VMM_GPA_ECAM_HIGH - 1);
+	aml_crs_mem32(a, VMM_GPA_ECAM_HIGH + VMM_GPA_ECAM_SIZE, VMM_GPA_IOAPIC - 1);
+}
+
 static void dsdt_pci(struct aml *a, const struct vmm_acpi_machine *m)
 {
 	size_t dev = aml_device_open(a, "PCI0");
@@ -373,8 +396,12 @@ static void dsdt_pci(struct aml *a, const struct vmm_acpi_machine *m)
 	crs = aml_crs_open(a);
 	aml_crs_bus(a, 0, 0);
 	aml_crs_io(a, VMM_PORT_PCI_ADDR, 8);
-	aml_crs_mem32(a, VMM_GPA_PCI,
-		      m->platform != VMM_PLATFORM_DIRECT ? VMM_GPA_IOAPIC - 1 : VMM_GPA_PCI + VMM_GPA_PCI_SIZE - 1);
+	if (m->platform == VMM_PLATFORM_DIRECT)
+		aml_crs_mem32(a, VMM_GPA_PCI, VMM_GPA_PCI + VMM_GPA_PCI_SIZE - 1);
+	else if (m->version < 3)
+		aml_crs_mem32(a, VMM_GPA_PCI, VMM_GPA_IOAPIC - 1);
+	else
+		firmware_windows(a);
 	aml_crs_close(a, crs);
 	for (unsigned i = 0; m->bays && i < VMM_BAY_NET; i++)
 		dsdt_bay(a, i);
@@ -563,7 +590,10 @@ long vmm_acpi_build(void *out, size_t cap_bytes, uint64_t gpa, const struct vmm_
 	uint8_t *base = out;
 	unsigned nodes = m->topology.nodes, n_tables = 0;
 	size_t xsdt = align16(RSDP_BYTES), fadt = align16(xsdt + HEADER_BYTES + 4 * 8);
-	size_t madt = align16(fadt + FADT_BYTES), srat = align16(madt + HEADER_BYTES + 8 + 8ul * m->topology.cpus + 12 + 10);
+	const bool has_facs = m->platform != VMM_PLATFORM_DIRECT && m->version >= 3;
+	size_t facs = (fadt + FADT_BYTES + FACS_BYTES - 1) / FACS_BYTES * FACS_BYTES;
+	size_t madt = has_facs ? facs + FACS_BYTES : align16(fadt + FADT_BYTES);
+	size_t srat = align16(madt + HEADER_BYTES + 8 + 8ul * m->topology.cpus + 12 + 10);
 	size_t slit = srat, dsdt = srat;
 	long len;
 
@@ -577,8 +607,10 @@ long vmm_acpi_build(void *out, size_t cap_bytes, uint64_t gpa, const struct vmm_
 	len = dsdt_build(base + dsdt, DSDT_CAP, m);
 	if (len < 0)
 		return len;
+	if (has_facs)
+		facs_build(base + facs);
 	if (m->platform != VMM_PLATFORM_DIRECT)
-		fadt_fixed_build(base + fadt, gpa + dsdt, m);
+		fadt_fixed_build(base + fadt, gpa + dsdt, has_facs ? gpa + facs : 0, m);
 	else
 		fadt_build(base + fadt, gpa + dsdt);
 	madt_build(base + madt, &m->topology, m->platform);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The ACPI tables of our machine: RSDP, XSDT, FADT, MADT, DSDT, and with several nodes SRAT and SLIT.
+ * The ACPI tables of our machine: RSDP, XSDT, FADT, MADT, DSDT, with firmware the FACS, and with several nodes SRAT and SLIT.
  * Pure: writes into the caller's buffer.
  */
 #ifndef VMM_ACPI_H
@@ -23,10 +23,11 @@ struct vmm_acpi_machine {
 	struct vmm_topology topology;
 	uint64_t low_bytes, high_bytes; /* RAM from 0 and from 4 GiB on; only where there are several nodes */
 	bool bays; /* slots where devices come and go */
+	unsigned version; /* of the machine type */
 };
 
 /*
- * Builds the tables as they will lie at guest address gpa (16-byte aligned; the RSDP comes first).  Returns the bytes used or
+ * Builds the tables as they will lie at guest address gpa (64-byte aligned; the RSDP comes first).  Returns the bytes used or
  * -EMSGSIZE.
  */
 long vmm_acpi_build(void *out, size_t cap_bytes, uint64_t gpa, const struct vmm_acpi_machine *m);

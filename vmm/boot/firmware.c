@@ -29,6 +29,7 @@
 #define TABLE_LENGTH	 4u
 #define TABLE_CHECKSUM	 9u
 #define TABLE_HEADER	 36u
+#define FADT_FACS	 36u
 #define FADT_DSDT_OLD	 40u
 #define FADT_DSDT	 140u
 #define SIZE_MIN	 (64ull << 10)
@@ -101,6 +102,8 @@ static void script_write(struct script *s, const uint8_t *tables)
 		uint32_t table = (uint32_t)vmm_le_get(tables + at, 4);
 
 		if (memcmp(tables + table, "FACP", 4) == 0) {
+			if (vmm_le_get(tables + table + FADT_FACS, 4))
+				pointer_add(s, FILE_TABLES, table + FADT_FACS, 4);
 			pointer_add(s, FILE_TABLES, table + FADT_DSDT_OLD, 4);
 			pointer(s, FILE_TABLES, table + FADT_DSDT);
 			checksum(s, FILE_TABLES, table + TABLE_CHECKSUM, table,

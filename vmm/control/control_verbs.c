@@ -473,6 +473,7 @@ static void do_unpage(struct vmm_control *c, struct cl_ctl_request req, const js
 static void do_disk_bay(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg, enum job_kind kind, const char *verb)
 {
 	const char *volume = json_string_value(json_object_get(msg, "volume")), *path = json_string_value(json_object_get(msg, "path"));
+	const char *serial = json_string_value(json_object_get(msg, "serial"));
 	struct job job = { .kind = kind, .fd = -1 };
 	enum vmm_state state = vmm_state_get(c->vm);
 	uint64_t bay = 0, iops = 0, mbps = 0;
@@ -484,10 +485,15 @@ static void do_disk_bay(struct vmm_control *c, struct cl_ctl_request req, const 
 				   kind == JOB_PLUG ? ", \"volume\" and \"path\"" : "");
 		return;
 	}
+	if (json_object_get(msg, "serial") && (!serial || !vmm_config_serial_valid(serial))) {
+		cl_ctl_reply_error(c->server, req, EINVAL, "%s: \"serial\" allows up to 20 of A-Z a-z 0-9 . _ -", verb);
+		return;
+	}
 	if (state != VMM_RUNNING) {
 		refuse_state(c, req, verb, "running");
 		return;
 	}
+	snprintf(job.bay.serial, sizeof(job.bay.serial), "%s", serial ? serial : "");
 	job.bay.bay = (uint8_t)bay;
 	job.bay.iops = (uint32_t)iops;
 	job.bay.mbps = (uint32_t)mbps;

@@ -18,6 +18,7 @@
 #include "common/cl_time.h"
 #include "vmm/cpu/cpuid_kvm.h"
 #include "vmm/cpu/hyperv_kvm.h"
+#include "vmm/cpu/model_kvm.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
@@ -172,21 +173,39 @@ static void *vcpu_main(void *arg)
 	return NULL;
 }
 
-/* KVM gives each vCPU the host's IA32_ARCH_CAPABILITIES: the guest's has no more than its limit.  What says that something is worse stays. */
-static int arch_limit(const struct vmm *vm, int fd)
-{
-	const struct cl_cpu *limit = &vm->config->processor;
-	uint64_t keep = (uint64_t)limit->words[CL_CPU_ARCH_HIGH] << 32 | limit->words[CL_CPU_ARCH] |
-			(uint32_t)~cl_cpu_word_mask(CL_CPU_ARCH);
-	struct { /* struct kvm_msrs with one entry */
-		uint32_t nmsrs, pad;
-		struct kvm_msr_entry entry;
-	} call = { .nmsrs = 1, .entry.index = MSR_ARCH_CAPABILITIES };
+struct one_msr { /* struct kvm_msrs with one entry */
+	uint32_t nmsrs, pad;
+	struct kvm_msr_entry entry;
+};
 
-	if (!limit->vendor || ioctl(fd, KVM_GET_MSRS, &call) != 1 || !(call.entry.data & ~keep))
-		return 0;
-	call.entry.data &= keep;
-	return ioctl(fd, KVM_SET_MSRS, &call) == 1 ? 0 : EIO;
+static bool msr_read(int fd, uint32_t index, uint64_t *ret_value)
+{
+	struct one_msr call = { .nmsrs = 1, .entry.index = index };
+	bool ok = ioctl(fd, KVM_GET_MSRS, &call) == 1;
+
+	*ret_value = ok ? call.entry.data : 0;
+	return ok;
+}
+
+static bool msr_change(int fd, uint32_t index, uint64_t from, uint64_t to)
+{
+	struct one_msr call = { .nmsrs = 1, .entry = { .index = index, .data = to } };
+
+	return from == to || ioctl(fd, KVM_SET_MSRS, &call) == 1;
+}
+
+/* Power-on values that differ from KVM's.  A reboot restores the state that is saved after this. */
+static int msrs_init(const struct vmm *vm, const struct vmm_vcpu *v, char **ret_error)
+{
+	uint64_t value;
+
+	if (msr_read(v->fd, MSR_ARCH_CAPABILITIES, &value) &&
+	    !msr_change(v->fd, MSR_ARCH_CAPABILITIES, value, vmm_model_arch_capabilities(value, &vm->config->processor)))
+		return vmm_error(ret_error, EIO, "IA32_ARCH_CAPABILITIES of vCPU %u cannot be set", v->index);
+	(void)msr_read(v->fd, VMM_MSR_MISC_ENABLE, &value);
+	if (!msr_change(v->fd, VMM_MSR_MISC_ENABLE, value, vmm_model_misc_enable(value, vm->config->machine_version)))
+		return vmm_error(ret_error, EIO, "IA32_MISC_ENABLE of vCPU %u cannot be set", v->index);
+	return 0;
 }
 
 static int vcpu_new(struct vmm *vm, unsigned index, int run_bytes, char **ret_error)
@@ -218,8 +237,7 @@ static int vcpu_new(struct vmm *vm, unsigned index, int run_bytes, char **ret_er
 		return vmm_error(ret_error, r, "KVM_SET_CPUID2: %s", strerror(r));
 	if (vm->config->enlightenments && ioctl(v->fd, KVM_ENABLE_CAP, &synic) < 0)
 		return vmm_error(ret_error, errno, "KVM_CAP_HYPERV_SYNIC2 of vCPU %u: %s", index, strerror(errno));
-	r = arch_limit(vm, v->fd);
-	return r ? vmm_error(ret_error, r, "IA32_ARCH_CAPABILITIES of vCPU %u cannot be set", index) : 0;
+	return msrs_init(vm, v, ret_error);
 }
 
 int vmm_vcpus_new(struct vmm *vm, char **ret_error)

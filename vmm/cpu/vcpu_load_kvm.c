@@ -8,8 +8,8 @@
  * deadline (a deadline is taken only in the LAPIC's deadline mode), TSC, deadline, VCPU_EVENTS,
  * MP_STATE, DEBUGREGS; then the VM: PIT, interrupt controllers, clock.
  *
- * The guest's TSC goes by offset, computed from one reading of the host's for all vCPUs, so that they stay
- * in step; kvmclock and TSC are moved on by the same time.
+ * The guest's TSC is computed from one reading of the host's for all vCPUs (tsc.h);
+ * kvmclock and TSC are moved on by the same time.
  */
 #include "vmm/cpu/vcpu_state_int_kvm.h"
 
@@ -23,9 +23,8 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
 #include "common/cl_types.h"
-#include "vmm/cpu/cpuid_kvm.h"
-
-#define TSC_TOLERANCE_PPM 250u
+#include "vmm/cpu/model_kvm.h"
+#include "vmm/cpu/tsc.h"
 
 /* A parsed list of tags, borrowed from the bytes. */
 struct pieces {
@@ -93,37 +92,20 @@ static bool vm_pieces_ok(const struct pieces *p)
 	       (!p->data[TAG_PIT] || fits(p, TAG_PIT, sizeof(struct kvm_pit_state2)));
 }
 
-/* Features that the guest was promised and that this node does not have. */
-static int cpuid_covers(const struct kvm_cpuid2 *theirs, const struct kvm_cpuid2 *ours, char **ret_error)
-{
-	struct cl_cpu need, have;
-	char missing[256];
-
-	vmm_cpuid_read(theirs, 0, &need);
-	vmm_cpuid_read(ours, 0, &have);
-	if (need.vendor != have.vendor)
-		return vmm_kvm_fail(ret_error, EOPNOTSUPP, "the guest began on a processor of %s, this node's is of %s",
-				    cl_cpu_vendor_name(need.vendor), cl_cpu_vendor_name(have.vendor));
-	if (cl_cpu_missing(&have, &need, missing, sizeof(missing)))
-		return vmm_kvm_fail(ret_error, EOPNOTSUPP, "the guest uses processor features that this node lacks: %s", missing);
-	return 0;
-}
-
 static int cpuid_load(struct vmm_kvm_state *st, int fd, unsigned index, const struct pieces *p,
 		      const struct kvm_cpuid2 *ours, char **ret_error)
 {
 	uint32_t n = p->len[TAG_CPUID] / sizeof(struct kvm_cpuid_entry2);
 	CL_CLEANUP_FREE struct kvm_cpuid2 *c =
 		calloc(1, sizeof(*c) + CPUID_ENTRIES_MAX * sizeof(c->entries[0]));
-	int r;
+	char why[400];
 
 	if (!c)
 		return vmm_kvm_fail(ret_error, ENOMEM, "CPUID");
 	c->nent = n;
 	memcpy(c->entries, p->data[TAG_CPUID], p->len[TAG_CPUID]);
-	r = cpuid_covers(c, ours, ret_error);
-	if (r)
-		return r;
+	if (!vmm_model_compatible(c, ours, why, sizeof(why)))
+		return vmm_kvm_fail(ret_error, EOPNOTSUPP, "%s", why);
 	if (ioctl(fd, KVM_SET_CPUID2, c) < 0)
 		return vmm_kvm_fail(ret_error, errno, "KVM_SET_CPUID2 of vCPU %u", index);
 	free(st->loaded[index]);
@@ -210,13 +192,6 @@ static int msrs_load(int fd, unsigned index, const struct kvm_msr_entry *entries
 	return 0;
 }
 
-static bool khz_same(uint32_t a, uint32_t b)
-{
-	uint64_t diff = a > b ? a - b : b - a;
-
-	return a && b && diff * 1000000 <= (uint64_t)a * TSC_TOLERANCE_PPM;
-}
-
 static const struct kvm_msr_entry *msr_find(const struct pieces *p, uint32_t index)
 {
 	const struct kvm_msr_entry *e = (const void *)p->data[TAG_MSRS];
@@ -235,39 +210,72 @@ static const struct kvm_msr_entry *msr_find(const struct pieces *p, uint32_t ind
 /* One reading of the node's TSC for all vCPUs and how long the guest has been stopped at it. */
 struct tsc_base {
 	uint64_t src_host_tsc, dst_host_tsc, stopped_ns;
+	bool paravirtual_clock; /* on any vCPU */
 };
 
-static int tsc_load(int fd, unsigned index, const struct pieces *p, const struct tsc_base *base,
+/* Whether the guest has enabled kvm-clock or Hyper-V's reference TSC page, which KVM keeps right at any TSC frequency. */
+static bool has_paravirtual_clock(const struct pieces *p)
+{
+	static const uint32_t clocks[] = { 0x12, 0x4b564d01, 0x40000021 };
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(clocks); i++) {
+		const struct kvm_msr_entry *msr = msr_find(p, clocks[i]);
+		struct kvm_msr_entry entry = { 0 };
+
+		if (msr)
+			memcpy(&entry, msr, sizeof(entry));
+		if (entry.data & 1)
+			return true;
+	}
+	return false;
+}
+
+static int tsc_khz_load(struct vmm_kvm_state *st, int fd, uint32_t khz, const struct tsc_base *base,
+			const struct vmm_kvm_load *load, char **ret_error)
+{
+	uint32_t here = vmm_kvm_tsc_khz(st, fd);
+
+	if (!khz || !here || vmm_tsc_khz_same(khz, here) || ioctl(fd, KVM_SET_TSC_KHZ, (unsigned long)khz) == 0)
+		return 0;
+	/* KVM keeps a frequency that it has refused, and would run the deadline timer by it. */
+	(void)ioctl(fd, KVM_SET_TSC_KHZ, (unsigned long)st->host_khz);
+	if (!base->paravirtual_clock)
+		return vmm_kvm_fail(ret_error, EOPNOTSUPP,
+				    "the guest's TSC runs at %u kHz, this node's at %u kHz; the node cannot scale its TSC, and the guest "
+				    "uses no paravirtual clock", khz, st->host_khz);
+	if (load->warn)
+		load->warn("this node's TSC has another frequency and cannot be scaled; the guest keeps time by its paravirtual clock");
+	return 0;
+}
+
+static int tsc_load(struct vmm_kvm_state *st, int fd, unsigned index, const struct pieces *p, const struct tsc_base *base,
 		    const struct vmm_kvm_load *load, char **ret_error)
 {
-	uint64_t offset, moved;
+	struct vmm_tsc_saved saved = { .host_tsc = base->src_host_tsc };
+	struct vmm_tsc_plan plan;
 	struct kvm_device_attr attr = { .group = KVM_VCPU_TSC_CTRL,
 					.attr = KVM_VCPU_TSC_OFFSET,
-					.addr = (uint64_t)(uintptr_t)&offset };
+					.addr = (uint64_t)(uintptr_t)&plan.offset };
 	const struct kvm_msr_entry *msr = msr_find(p, MSR_TSC);
 	struct kvm_msr_entry entry;
-	uint32_t khz, known;
 	struct cl_reader r;
-	int here;
+	int rc;
 
-	cl_reader_init(&r, p->data[TAG_TSC], p->len[TAG_TSC]);
-	khz = cl_read_u32(&r);
-	known = cl_read_u32(&r);
-	offset = cl_read_u64(&r);
-	here = ioctl(fd, KVM_GET_TSC_KHZ, 0);
-	if (khz && here > 0 && !khz_same(khz, (uint32_t)here) &&
-	    ioctl(fd, KVM_SET_TSC_KHZ, khz) < 0 && load->warn)
-		load->warn("this node's TSC has another frequency and cannot be scaled; only a guest that uses kvm-clock keeps correct time");
-	moved = (uint64_t)((unsigned __int128)base->stopped_ns * khz / 1000000);
-	if (known && khz_same(khz, here > 0 ? (uint32_t)here : 0)) {
-		offset += base->src_host_tsc + moved - base->dst_host_tsc;
-		if (ioctl(fd, KVM_SET_DEVICE_ATTR, &attr) == 0)
-			return 0;
-	}
 	if (!msr)
 		return vmm_kvm_fail(ret_error, EINVAL, "vCPU %u has no TSC", index);
 	memcpy(&entry, msr, sizeof(entry));
-	if (msr_set(fd, MSR_TSC, entry.data + moved) < 0)
+	saved.counter = entry.data;
+	cl_reader_init(&r, p->data[TAG_TSC], p->len[TAG_TSC]);
+	saved.khz = cl_read_u32(&r);
+	saved.offset_valid = cl_read_u32(&r) != 0;
+	saved.offset = cl_read_u64(&r);
+	rc = tsc_khz_load(st, fd, saved.khz, base, load, ret_error);
+	if (rc)
+		return rc;
+	plan = vmm_tsc_plan(&saved, st->host_khz, base->dst_host_tsc, base->stopped_ns);
+	if (plan.use_offset && ioctl(fd, KVM_SET_DEVICE_ATTR, &attr) == 0)
+		return 0;
+	if (msr_set(fd, MSR_TSC, plan.counter) < 0)
 		return vmm_kvm_fail(ret_error, EINVAL, "TSC of vCPU %u cannot be set", index);
 	return 0;
 }
@@ -323,7 +331,7 @@ static int vcpu_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, 
 	SET(KVM_SET_LAPIC, TAG_LAPIC);
 	memcpy(msrs, p->data[TAG_MSRS], p->len[TAG_MSRS]);
 	r = msrs_load(fd, index, msrs, n_msrs, load, ret_error);
-	r = r ? r : tsc_load(fd, index, p, base, load, ret_error);
+	r = r ? r : tsc_load(st, fd, index, p, base, load, ret_error);
 	if (r)
 		return r;
 	if (deadline) {
@@ -401,6 +409,8 @@ int vmm_kvm_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, char
 			return vmm_kvm_fail(ret_error, ENOMEM, "state");
 		st->n_loaded = load->n_vcpus;
 	}
+	for (unsigned i = 0; i < load->n_vcpus; i++)
+		base.paravirtual_clock |= has_paravirtual_clock(&vcpus[i]);
 	memcpy(&base.src_host_tsc, vm.data[TAG_CLOCK] + 8, 8);
 	base.stopped_ns = stopped_ns(load);
 	base.dst_host_tsc = __rdtsc();

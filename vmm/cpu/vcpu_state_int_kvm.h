@@ -59,7 +59,7 @@ struct vmm_kvm_state {
 	int vm_fd;
 	bool sregs2, xsave2, nested, debugregs, xcrs;
 	uint32_t xsave_bytes, nested_bytes;
-	uint32_t tsc_khz;
+	uint32_t host_khz; /* of the host's TSC; 0: not asked yet, or unknown */
 	uint32_t n_msrs;
 	uint32_t *msrs;
 	struct kvm_cpuid2 **loaded; /* CPUID that came with a vCPU, by index; else what was set here */
@@ -69,6 +69,8 @@ struct vmm_kvm_state {
 	uint64_t clock_ns, host_tsc, read_ns;
 };
 
+/* The vCPU's TSC frequency, or 0.  The first call precedes any scaling and records the host's. */
+uint32_t vmm_kvm_tsc_khz(struct vmm_kvm_state *st, int vcpu_fd);
 /* Sets *ret_error to "format: strerror(err)", unless it is set; returns -err. */
 int vmm_kvm_fail(char **ret_error, int err, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));

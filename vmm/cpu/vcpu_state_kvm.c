@@ -20,6 +20,7 @@
 #include "common/cl_time.h"
 #include "common/cl_types.h"
 #include "vmm/cpu/hyperv_kvm.h"
+#include "vmm/cpu/tsc.h"
 
 int vmm_kvm_fail(char **ret_error, int err, const char *format, ...)
 {
@@ -96,11 +97,45 @@ int vmm_kvm_state_new(int kvm_fd, int vm_fd, struct vmm_kvm_state **ret_st, char
 	return 0;
 }
 
+static void msr_add(struct vmm_kvm_state *st, uint32_t msr)
+{
+	if (st->n_msrs < MSRS_MAX && !msr_listed(st, msr))
+		st->msrs[st->n_msrs++] = msr;
+}
+
 void vmm_kvm_state_hyperv(struct vmm_kvm_state *st)
 {
-	for (uint32_t i = 0; i < vmm_hyperv_n_msrs && st->n_msrs < MSRS_MAX; i++)
-		if (!msr_listed(st, vmm_hyperv_msrs[i]))
-			st->msrs[st->n_msrs++] = vmm_hyperv_msrs[i];
+	for (uint32_t i = 0; i < vmm_hyperv_n_msrs; i++)
+		msr_add(st, vmm_hyperv_msrs[i]);
+}
+
+void vmm_kvm_state_mtrrs(struct vmm_kvm_state *st)
+{
+	static const struct {
+		uint32_t first, count, step;
+	} ranges[] = {
+		{ 0x200, 16, 1 }, /* eight variable ranges: base and mask */
+		{ 0x250, 1, 1 },  /* fixed ranges of 64 KiB */
+		{ 0x258, 2, 1 },  /* 16 KiB */
+		{ 0x268, 8, 1 },  /* 4 KiB */
+		{ 0x2ff, 1, 1 },  /* IA32_MTRR_DEF_TYPE */
+		{ 0x400, 32, 4 }, /* IA32_MCi_CTL */
+	};
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(ranges); i++)
+		for (uint32_t k = 0; k < ranges[i].count; k++)
+			msr_add(st, ranges[i].first + k * ranges[i].step);
+}
+
+uint32_t vmm_kvm_tsc_khz(struct vmm_kvm_state *st, int vcpu_fd)
+{
+	int khz = ioctl(vcpu_fd, KVM_GET_TSC_KHZ, 0);
+
+	if (khz <= 0)
+		return 0;
+	if (!st->host_khz)
+		st->host_khz = (uint32_t)khz;
+	return (uint32_t)khz;
 }
 
 void vmm_kvm_state_free(struct vmm_kvm_state *st)
@@ -166,7 +201,7 @@ int vmm_kvm_vm_save(struct vmm_kvm_state *st, struct cl_writer *w, char **ret_er
 		return vmm_kvm_fail(ret_error, EINVAL, "the guest's clock was not read");
 	clock[0] = st->clock_ns;
 	clock[1] = st->host_tsc;
-	clock[2] = st->tsc_khz;
+	clock[2] = st->host_khz;
 	put(w, TAG_CLOCK, clock, sizeof(clock));
 	for (size_t i = 0; i < CL_ARRAY_LEN(chips); i++) {
 		struct kvm_irqchip chip = { .chip_id = chips[i].id };
@@ -231,15 +266,14 @@ static int tsc_save(struct vmm_kvm_state *st, int fd, struct cl_writer *w)
 	struct kvm_device_attr attr = { .group = KVM_VCPU_TSC_CTRL,
 					.attr = KVM_VCPU_TSC_OFFSET,
 					.addr = (uint64_t)(uintptr_t)&offset };
-	int khz = ioctl(fd, KVM_GET_TSC_KHZ, 0);
-	uint32_t known = ioctl(fd, KVM_GET_DEVICE_ATTR, &attr) == 0;
+	uint32_t khz = vmm_kvm_tsc_khz(st, fd);
+	/* The offset of a scaled TSC is useless on another host (tsc.h). */
+	uint32_t known = vmm_tsc_khz_same(khz, st->host_khz) && ioctl(fd, KVM_GET_DEVICE_ATTR, &attr) == 0;
 	uint8_t buf[16];
 	struct cl_writer tsc;
 
-	if (khz > 0)
-		st->tsc_khz = (uint32_t)khz;
 	cl_writer_init(&tsc, buf, sizeof(buf));
-	cl_write_u32(&tsc, khz > 0 ? (uint32_t)khz : 0);
+	cl_write_u32(&tsc, khz);
 	cl_write_u32(&tsc, known);
 	cl_write_u64(&tsc, offset);
 	put(w, TAG_TSC, buf, sizeof(buf));

@@ -23,6 +23,8 @@ struct kvm_cpuid2;
 int vmm_kvm_state_new(int kvm_fd, int vm_fd, struct vmm_kvm_state **ret_st, char **ret_error);
 /* The guest sees Hyper-V's interface: of its MSRs KVM lists only one for each kind. */
 void vmm_kvm_state_hyperv(struct vmm_kvm_state *st);
+/* Adds the MTRRs and the machine-check banks' control registers, which KVM does not list. */
+void vmm_kvm_state_mtrrs(struct vmm_kvm_state *st);
 void vmm_kvm_state_free(struct vmm_kvm_state *st);
 
 /* The guest's clocks, read together as soon as the vCPUs have stopped. */

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <string.h>
 
 static void release(struct vmm_blk_req *req)
 {
@@ -191,6 +192,13 @@ bool vmm_blk_size_set(struct vmm_blk *blk, uint64_t size_bytes, unsigned align_b
 	/* Where it was 0, no guest has seen it. */
 	blk->protocol->describe(blk, before && before != blk->size_told);
 	return true;
+}
+
+void vmm_blk_serial_set(struct vmm_blk *blk, const char *serial)
+{
+	memset(blk->serial, 0, sizeof(blk->serial));
+	for (unsigned i = 0; i < VMM_DISK_SERIAL_MAX && serial[i]; i++)
+		blk->serial[i] = serial[i];
 }
 
 void vmm_blk_disk_changed(struct vmm_blk *blk)

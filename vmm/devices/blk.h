@@ -3,8 +3,8 @@
  * A disk as its guest has it, by virtio-blk or by virtio-scsi: one queue of requests; read, write, flush, discard.
  * Writes are acknowledged when the disk has taken them, flushes when it says they
  * are stable; with a virtio-blk driver that did not negotiate FLUSH each write is stable.
- * The id of a virtio-blk is "gen-N", N the VM's generation, so a guest can tell that
- * it was started again or moved.
+ * A disk without a configured serial number reports "gen-N" on virtio-blk, N the VM's
+ * generation, and its device name on virtio-scsi.
  * Pure; the caller holds vmm.dev_lock and provides the disk.
  */
 #ifndef VMM_DEVICES_BLK_H
@@ -13,6 +13,7 @@
 #include "vmm/devices/virtio.h"
 #include "vmm/disks/changes.h"
 #include "vmm/disks/disk.h"
+#include "vmm/layout.h"
 
 #define VMM_BLK_QUEUE_SIZE 128u
 #define VMM_BLK_BLOCK_MAX  4096u
@@ -34,6 +35,7 @@ struct vmm_blk {
 	const struct vmm_blk_protocol *protocol;
 	unsigned queue;		    /* of requests */
 	const uint64_t *generation; /* borrowed; of a virtio-blk */
+	char serial[VMM_DISK_SERIAL_MAX + 1]; /* padded with NULs; empty: none is configured */
 	uint64_t size_told;	    /* in bytes */
 	uint64_t size_promised;	 /* that a restored guest was told; the disk may not be smaller */
 	uint32_t block_promised; /* likewise; the disk may not need larger blocks; 0: a fresh
@@ -54,6 +56,9 @@ void vmm_blk_init(struct vmm_blk *blk, const struct vmm_host *host, const char *
 void vmm_blk_scsi_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name, struct vmm_disk *disk);
 /* The same controller with a CD drive; disk is read-only, and may have its size later. */
 void vmm_blk_cdrom_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name, struct vmm_disk *disk);
+
+/* Call while the guest cannot see the disk.  serial has at most VMM_DISK_SERIAL_MAX characters. */
+void vmm_blk_serial_set(struct vmm_blk *blk, const char *serial);
 
 /* Has its queue of requests run. */
 static inline void vmm_blk_kick(struct vmm_blk *blk)

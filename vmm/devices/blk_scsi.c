@@ -142,7 +142,8 @@ static void cdrom_answer(const struct vmm_disk *disk, const uint8_t *cdb, struct
 static bool start(struct vmm_blk_req *req)
 {
 	const struct vmm_blk *blk = req->blk;
-	const struct vmm_scsi_disk disk = { blk->virtio.dev.name, blk->size_told, blk->block_bytes, blk->disk->readonly,
+	const char *serial = blk->serial[0] ? blk->serial : blk->virtio.dev.name;
+	const struct vmm_scsi_disk disk = { serial, blk->size_told, blk->block_bytes, blk->disk->readonly,
 					    blk->disk->may_discard };
 	struct vmm_scsi_command command = { 0 };
 	struct vmm_scsi_answer a;

@@ -65,6 +65,8 @@ static void id_write(struct vmm_blk_req *req)
 	} while (g);
 	while (n && len < ID_BYTES)
 		id[len++] = digits[--n];
+	if (req->blk->serial[0])
+		memcpy(id, req->blk->serial, ID_BYTES);
 	len = req->chain.in_bytes - 1 < ID_BYTES ? req->chain.in_bytes - 1 : ID_BYTES;
 	vmm_chain_write(&req->chain, req->blk->virtio.dev.host->mem, 0, id, len);
 	reply(req, S_OK, len);

@@ -15,6 +15,7 @@
  * of its new disk is there.  An outcome that is not known leads to the same effect again, as for the disks of a new VM (disk.c).
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/machine_type.h"
 
 #include <errno.h>
 #include <string.h>
@@ -132,6 +133,7 @@ void core_op_disk_add(struct core_state *st, const struct core_command *cmd, str
 		return;
 	*coming(vm) = *disk;
 	coming(vm)->volume = volume;
+	coming(vm)->id = core_disk_id_new(st, &vm->config, disk->path);
 	coming(vm)->created = false;
 	coming(vm)->bay = 0;
 	if (disk->size_bytes || core_vm_runs(st, vm))
@@ -190,6 +192,7 @@ static void take_out(struct core_state *st, struct core_vm *vm, uint8_t index, b
 
 	gone.created &= !keep;
 	gone.bay = 0;
+	core_disk_ids_pin(st, c);
 	memmove(&c->disks[index], &c->disks[index + 1], sizeof(gone) * (size_t)(c->disk_count - index - 1));
 	c->disk_count--;
 	*coming(vm) = gone;

@@ -457,6 +457,7 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 	if (outcome == CL_DONE && a->step == CORE_ATTACH_SWITCH) {
 		if (a->keep && result->values[0] == 1 && core_layer_below(l, a->layer) < l->count) {
 			l->list[core_layer_below(l, a->layer)].memory = l->list[a->layer].file;
+			l->list[core_layer_below(l, a->layer)].machine_version = vm->machine_version;
 			a->keep = false;
 		}
 		taken(st, vm);

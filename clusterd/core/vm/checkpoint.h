@@ -20,6 +20,7 @@ struct core_layer {
 	char name[CL_NAME_MAX]; /* of the checkpoint that it ends with; "": none */
 	uint64_t wall_ms;	/* when that was taken */
 	uint32_t memory;	/* number of the file that has the VM's memory as it was then; 0: none */
+	uint8_t machine_version; /* of that memory, as in struct core_vm */
 };
 
 /* A tree.  Only the current layer is ever written, while the VM runs; a layer that is no checkpoint's goes when nothing needs it. */

@@ -10,6 +10,7 @@
  * VM_CLAIM is the word of whoever has seen the other log: clusterctl, or an operator.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/machine_type.h"
 
 #include <errno.h>
 #include <string.h>
@@ -65,7 +66,10 @@ void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, 
 	cmd->set = CORE_SET_VM_ALL & ~POLICY_STAYS;
 	cmd->generation = vm->generation;
 	cmd->cpu = vm->cpu;
-	cmd->guest = (struct core_guest){ vm->devices, vm->numa, vm->hyperv, vm->map_mib, vm->grant_mib, vm->reverts };
+	cmd->guest = (struct core_guest){ vm->devices, vm->numa, vm->hyperv, vm->map_mib, vm->grant_mib, vm->reverts, vm->machine_version };
+	/* Such a guest has seen no serial number, and may go to a cluster that has no disk ids. */
+	for (uint8_t i = 0; !vm->machine_version && i < cmd->vm.disk_count; i++)
+		cmd->vm.disks[i].id = 0;
 }
 
 void core_op_vm_leave(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
@@ -95,6 +99,8 @@ void core_op_vm_expect(struct core_state *st, const struct core_command *cmd, st
 	struct core_vm *vm;
 
 	level_check(st, cmd->target, ans);
+	if (!ans->err)
+		core_machine_type_check(st, cmd, ans);
 	if (ans->err)
 		return;
 	if (cmd->set & POLICY_STAYS || !cmd->vm.disk_count || !cmd->volume_names[0][0])
@@ -105,6 +111,7 @@ void core_op_vm_expect(struct core_state *st, const struct core_command *cmd, st
 	vm = (struct core_vm *)core_vm_find(st, cmd->vm.name, NULL);
 	vm->cpu = cmd->cpu;
 	vm->devices = cmd->guest.devices;
+	vm->machine_version = cmd->guest.machine_version;
 	vm->numa = cmd->guest.numa;
 	vm->hyperv = cmd->guest.hyperv;
 	vm->map_mib = cmd->guest.map_mib;

@@ -28,6 +28,7 @@ struct core_guest {
 	uint8_t devices, numa;
 	bool hyperv;
 	uint32_t map_mib, grant_mib, reverts;
+	uint8_t machine_version;
 };
 
 struct core_state;

@@ -15,6 +15,7 @@
  *                  +- FAILED <+  too often
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/processor.h"
 
@@ -155,6 +156,7 @@ static void start_reconcile(struct core_state *st, uint16_t index)
 	fx->generation = vm->generation;
 	vm->devices = machine_devices(st, vm);
 	core_processor_give(st, vm, node);
+	core_machine_type_give(st, vm, (uint32_t)fx->term);
 	for (uint8_t i = 0; i < vm->config.disk_count; i++)
 		vm->config.disks[i].bay = 0;
 	for (uint8_t i = 0; i < vm->config.net_count; i++)

@@ -1093,6 +1093,47 @@ class Test:
         v = self.vm("foreign", processor=" ".join([offer[0], "ffffffff", *offer[2:]]))
         need(v.ended() == 1 and "processor: this host lacks " in v.text(), f"more than the host has: {v.text().strip()[-120:]}")
 
+    def vectors(self):
+        """Machine version 3 with a guest that has live AVX state: power-on values, two migrations, a save and a reboot."""
+        offer = subprocess.run([VMM, "--processor"], capture_output=True, text=True, timeout=WAIT, check=True).stdout.split()
+        with open("/proc/cpuinfo", encoding="ascii") as f:
+            if not int(offer[9], 16) & 4 or "avx2" not in f.read().split():
+                print("  left out: this machine has no AVX2, or its KVM keeps no AVX state")
+                return
+        machine = {"machine": "direct-3", "kernel": f"{self.top}/vectors"}
+
+        def boots(v):
+            """MISC_ENABLE's bit 0, MTRR_DEF_TYPE, cores and generation of each boot."""
+            with open(f"{v.path}/serial.log", "rb") as f:
+                lines = [x.split(b"boot")[1].split() for x in f.read().split(b"\n")[:-1] if b"boot" in x]
+            return [(int(x[0], 16) & 1, *(int(n, 16) for n in x[1:])) for x in lines]
+
+        vms = [self.started("vectors", **machine)]
+        vms[0].goes_on("with AVX")
+        need(boots(vms[0]) == [(1, 0, 2, 1)], f"fast strings, two cores, generation 1: {boots(vms[0])}")
+        for generation in (2, 3):
+            a, b = vms[-1], self.incoming("vectors", generation=generation - 1, **machine)
+            self.migrate(a)
+            b.control.event("migration-ready")
+            b.control.call("resume", generation=generation)
+            a.control.call("migrate-finish", outcome="committed")
+            b.goes_on("with AVX after a migration")
+            vms.append(b)
+        b.control.call("save", path=f"{self.top}/vectors.saved")
+        b.control.call("quit")
+        c = self.started("vectors", options=["--restore", f"{self.top}/vectors.saved"], generation=3, **machine)
+        wait("restored", lambda: c.state() == "ready")
+        c.control.call("resume", generation=4)
+        c.goes_on("with AVX after a restore")
+        check_output("all YMM registers and MXCSR", *(v.said.split(b"\n", 1)[1] for v in (*vms, c)))
+        with socket.socket(socket.AF_UNIX) as s:
+            s.connect(f"{c.path}/serial.sock")
+            s.sendall(b"r")
+            wait("it reboots", lambda: boots(c))
+        need(boots(c) == [(1, 0, 2, 4)], f"a reboot resets the MTRRs and keeps fast strings: {boots(c)}")
+        c.control.call("quit")
+        need([v.ended() for v in (*vms, c)] == [0] * 4, "all end")
+
     def run(self):
         if os.environ.get("VMM_MOVES_ONLY"):  # one of them, by hand
             getattr(self, os.environ["VMM_MOVES_ONLY"])()
@@ -1145,6 +1186,7 @@ class Test:
             print(f"  left out: {os.path.basename(Volume.SERVER)}, which serves a volume, is not built")
         self.announces()
         self.processors()
+        self.vectors()
         self.lease()
 
 
@@ -1171,8 +1213,9 @@ def main():
     test = Test(top)
     try:
         cc = os.environ.get("CC", "cc").split()
-        subprocess.run([*cc, "-c", "-o", f"{top}/counter.o", f"{TOP}/tests/contract/vmm/counter.S"], check=True)
-        subprocess.run(["objcopy", "-O", "binary", "-j", ".text", f"{top}/counter.o", f"{top}/kernel"], check=True)
+        for source, kernel in (("counter", "kernel"), ("vectors", "vectors")):
+            subprocess.run([*cc, "-c", "-o", f"{top}/{source}.o", f"{TOP}/tests/contract/vmm/{source}.S"], check=True)
+            subprocess.run(["objcopy", "-O", "binary", "-j", ".text", f"{top}/{source}.o", f"{top}/{kernel}"], check=True)
         certificates(top)
         test.run()
     except (Failed, EOFError, Refused, vmmctl.Refused, OSError) as e:

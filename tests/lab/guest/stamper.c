@@ -5,8 +5,8 @@
  * back, and tells its TCP clients of each stamp when the disk has it.
  *
  * It trusts nothing but its disk: after a guest restart it goes on where the
- * last stamp ends.  The generation comes from the disk's serial number ("gen-N",
- * asked of the VMM again and again), else from --generation, else it is one more than the
+ * last stamp ends.  The generation comes from the VMM's register or the disk's serial number ("gen-N";
+ * both are asked of the VMM again and again), else from --generation, else it is one more than the
  * last on the disk.
  */
 #include <errno.h>
@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/io.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
@@ -25,6 +26,7 @@
 #include "tests/lab/guest/ring.h"
 #include "tests/lab/guest/serve.h"
 #include "tests/lab/guest/stamp.h"
+#include "vmm/layout.h"
 
 #define GENERATION_LOOK_NS 25000000ull
 #define READ_BACK_EVERY	   16
@@ -70,6 +72,27 @@ static uint64_t serial_generation(const char *disk)
 		text[0] = '\0';
 	close(fd);
 	return sscanf(text, "gen-%llu", &n) == 1 ? n : 0;
+}
+
+/* The generation register of machine version 3; 0 if not offered.  A port without a device reads as ones. */
+static uint64_t port_generation(void)
+{
+	uint32_t high, low;
+
+	if (ioperm(VMM_PORT_GENERATION, VMM_PORT_GENERATION_LEN, 1) < 0)
+		return 0;
+	do {
+		high = inl(VMM_PORT_GENERATION + 4);
+		low = inl(VMM_PORT_GENERATION);
+	} while (high != inl(VMM_PORT_GENERATION + 4));
+	return high == UINT32_MAX ? 0 : (uint64_t)high << 32 | low;
+}
+
+static uint64_t vmm_generation(const char *disk)
+{
+	uint64_t n = port_generation();
+
+	return n ? n : serial_generation(disk);
 }
 
 static int options_parse(int argc, char **argv, struct options *ret_o)
@@ -142,7 +165,7 @@ static void run(const struct options *o, struct ring *ring, struct ram *ram, str
 		uint64_t now = clock_ns(CLOCK_MONOTONIC);
 
 		if (now - looked_ns >= GENERATION_LOOK_NS) {
-			n = serial_generation(o->disk);
+			n = vmm_generation(o->disk);
 			if (n)
 				s->generation = n;
 			looked_ns = now;
@@ -202,7 +225,7 @@ int main(int argc, char **argv)
 		fprintf(stderr, "stamper: start: %s\n", strerror(-rc));
 		return 1;
 	}
-	stamp.generation = serial_generation(o.disk);
+	stamp.generation = vmm_generation(o.disk);
 	if (!stamp.generation)
 		stamp.generation = o.generation ? o.generation : ring.last_generation + 1;
 	stamp_id_text(stamp.boot_id, boot);

@@ -93,3 +93,4 @@ nic_test_SOURCES = %D%/nic_test.c %D%/guest.h
 nic_test_CFLAGS = $(VMM_TEST_CFLAGS)
 nic_test_LDADD = libvmm_io.a libvmm.a $(LIBCSV_LIBS) $(COMMON_LIBS) $(CUNIT_LIBS) $(URING_LIBS) -lpthread
 include tests/unit/vmm/migration/Makefile.inc
+include tests/unit/vmm/cpu/Makefile.inc

@@ -122,6 +122,13 @@ static void test_device_id(void)
 	request(8, 0, 3);
 	CU_ASSERT_EQUAL(guest_used(0), 3);
 	generation = 42;
+	vmm_blk_serial_set(&blk, "5a3c2b10000000000002");
+	request(8, 0, 20);
+	CU_ASSERT_EQUAL(memcmp(guest_ram + DATA, "5a3c2b10000000000002", 20), 0);
+	vmm_blk_serial_set(&blk, "a");
+	request(8, 0, 20);
+	CU_ASSERT_EQUAL(memcmp(guest_ram + DATA, (char[20]){ "a" }, 20), 0);
+	vmm_blk_serial_set(&blk, "");
 }
 
 static void test_bad_requests(void)

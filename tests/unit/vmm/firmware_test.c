@@ -26,14 +26,19 @@ static int64_t on_now(void)
 	return now;
 }
 
-static void machine_new(unsigned n_cpus)
+static void machine_of_version(unsigned n_cpus, unsigned version)
 {
 	guest_new();
 	vmm_fwcfg_init(&fwcfg, &guest_host, n_cpus);
 	vmm_cmos_init(&cmos, &guest_host, on_now);
 	guest_bus.fwcfg = &fwcfg;
 	guest_bus.cmos = &cmos;
-	CU_ASSERT_EQUAL_FATAL(vmm_firmware_files(&fwcfg, &files, &(struct vmm_acpi_machine){ VMM_PLATFORM_FIRMWARE, { n_cpus, 1 }, 64 << 20, 0, true }, NULL), 0);
+	CU_ASSERT_EQUAL_FATAL(vmm_firmware_files(&fwcfg, &files, &(struct vmm_acpi_machine){ VMM_PLATFORM_FIRMWARE, { n_cpus, 1 }, 64 << 20, 0, true, version }, NULL), 0);
+}
+
+static void machine_new(unsigned n_cpus)
+{
+	machine_of_version(n_cpus, 2);
 }
 
 static void item_read(unsigned item, uint8_t *out, size_t len_bytes)
@@ -134,6 +139,46 @@ static const uint8_t *table(uint64_t gpa, const char *signature)
 	CU_ASSERT_EQUAL(memcmp(t, signature, 4), 0);
 	CU_ASSERT_EQUAL(sum(t, vmm_le_get(t + 4, 4)), 0);
 	return t;
+}
+
+static const uint8_t *fadt_load(unsigned version)
+{
+	machine_of_version(64, version);
+	script_run();
+	return table(vmm_le_get(table(vmm_le_get(guest_ram + FSEG + 24, 8), "XSDT") + 36, 8), "FACP");
+}
+
+static void test_facs(void)
+{
+	uint64_t gpa;
+
+	CU_ASSERT_EQUAL(vmm_le_get(fadt_load(2) + 36, 4), 0);
+	gpa = vmm_le_get(fadt_load(3) + 36, 4);
+	CU_ASSERT_TRUE_FATAL(gpa >= HIGH && gpa < FSEG && gpa % 64 == 0);
+	CU_ASSERT_EQUAL(memcmp(guest_ram + gpa, "FACS\x40\0\0\0", 8), 0);
+}
+
+/* Whether a memory window of the root bridge (a DWord address space descriptor) holds the address. */
+static bool in_window(const uint8_t *dsdt, uint32_t address)
+{
+	for (const uint8_t *p = dsdt; p + 26 <= dsdt + vmm_le_get(dsdt + 4, 4); p++)
+		if (memcmp(p, "\x87\x17\0\0", 4) == 0 && address >= vmm_le_get(p + 10, 4) && address <= vmm_le_get(p + 14, 4))
+			return true;
+	return false;
+}
+
+static void test_pci_windows(void)
+{
+	const uint8_t *dsdt = table(vmm_le_get(fadt_load(3) + 140, 8), "DSDT");
+
+	CU_ASSERT_TRUE(in_window(dsdt, 0x80000000)); /* newer OVMF's first BAR */
+	CU_ASSERT_TRUE(in_window(dsdt, 0xc0000000)); /* older OVMF's */
+	CU_ASSERT_TRUE(in_window(dsdt, 0xfd000000) && in_window(dsdt, 0xfebff000)); /* SeaBIOS's */
+	CU_ASSERT_FALSE(in_window(dsdt, 0x7fffffff) || in_window(dsdt, VMM_GPA_IOAPIC));
+	CU_ASSERT_FALSE(in_window(dsdt, 0xb0000000) || in_window(dsdt, 0xbfffffff)); /* ECAM */
+	CU_ASSERT_FALSE(in_window(dsdt, 0xe0000000) || in_window(dsdt, 0xefffffff));
+	dsdt = table(vmm_le_get(fadt_load(2) + 140, 8), "DSDT");
+	CU_ASSERT_TRUE(!in_window(dsdt, 0x80000000) && in_window(dsdt, 0xe0000000));
 }
 
 static void test_tables(void)
@@ -371,4 +416,4 @@ static void test_vars(void)
 UNIT_MAIN("firmware", { "signature and files", test_signature }, { "tables by the loader's script", test_tables },
 	  { "clock", test_clock }, { "memory and processors", test_sizes }, { "state", test_state },
 	  { "what is no firmware", test_judge }, { "the Q35", test_q35 }, { "flash", test_flash }, { "a volume of variables", test_vars }, { "boot order", test_order },
-	  { "DMA", test_dma })
+	  { "DMA", test_dma }, { "FACS", test_facs }, { "PCI windows", test_pci_windows })

@@ -42,6 +42,12 @@ static void says_what_it_is(void)
 	DATA_IS(8, "HOLDFASTVIRTUAL DISK    1   ");
 	IN(96, 0x12, 1, 0x80, 0, 96);
 	DATA_IS(0, "\0\x80\0\4blk0");
+	vmm_blk_serial_set(&scsi, "5a3c2b10000000000002");
+	IN(96, 0x12, 1, 0x80, 0, 96);
+	DATA_IS(3, "\0245a3c2b10000000000002");
+	IN(96, 0x12, 1, 0x83, 0, 96);
+	DATA_IS(8, "HOLDFAST5a3c2b10000000000002");
+	vmm_blk_serial_set(&scsi, "");
 	IN(8, 0x25);
 	DATA_IS(0, "\0\0\0\xff\0\0\x10\0");
 	IN(64, 0x1a, 0, 0x3f, 0, 64);

@@ -86,7 +86,9 @@ static void test_bad(void)
 		"memory_mib: 1", "32");
 	refused("{\"name\":\"a\",\"kernel\":\"/k\",\"run_dir\":\"/r\",\"memory_mib\":64,\"cpus\":65}",
 		"cpus: 65", "1 to 64");
-	refused(GOOD ",\"machine\":\"direct-3\"}", "machine: direct-3", "direct-1");
+	refused(GOOD ",\"machine\":\"direct-4\"}", "machine: direct-4", "direct-1");
+	refused(GOOD ",\"disks\":[{\"file\":\"/a\",\"serial\":\"a b\"}]}", "disks[0].serial", "up to 20");
+	refused(GOOD ",\"disks\":[{\"file\":\"/a\",\"serial\":\"1\"},{\"file\":\"/b\",\"serial\":\"1\"}]}", "disks[1]", "each serial number once");
 	refused(GOOD ",\"machine\":\"pc-1\"}", "machine", "with firmware");
 	refused(GOOD ",\"display\":true}", "display", "firmware");
 	refused(GOOD ",\"disks\":[{\"file\":\"/a\",\"nvram\":true}]}", "vars", "missing");

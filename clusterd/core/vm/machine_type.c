@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See machine_type.h. */
+#include "clusterd/core/vm/machine_type.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "clusterd/core/coder.h"
+#include "clusterd/core/internal.h"
+
+#define ID_ATTACHED 0x80000000u /* keeps the ids of attached disks apart from positions */
+#define UUID_DIGITS 12u
+
+void core_machine_type_give(const struct core_state *st, struct core_vm *vm, uint32_t memory)
+{
+	if (st->level < CORE_LEVEL_R3)
+		return;
+	vm->machine_version = CORE_MACHINE_VERSION;
+	for (uint8_t i = 0; memory && i < vm->layers.count; i++)
+		if (vm->layers.list[i].memory == memory)
+			vm->machine_version = vm->layers.list[i].machine_version;
+	if (vm->machine_version)
+		cl_cpu_hide_emulated(&vm->cpu);
+}
+
+unsigned core_machine_version(const struct core_vm *vm)
+{
+	if (vm->machine_version)
+		return vm->machine_version;
+	return vm->devices & CORE_GUEST_TYPE2 ? 2 : 1;
+}
+
+void core_machine_type_check(const struct core_state *st, const struct core_command *cmd,
+			     struct core_answer *ans)
+{
+	bool needs_level = cmd->guest.machine_version != 0;
+
+	for (uint8_t i = 0; i < cmd->vm.disk_count; i++)
+		needs_level |= cmd->vm.disks[i].id != 0;
+	if (needs_level && st->level < CORE_LEVEL_R3)
+		CORE_REFUSE(ans, ENOTSUP, "vm ", cmd->vm.name,
+			    ": its machine type needs functional level 9 in cluster ", st->name,
+			    ": clusterctl cluster level --raise");
+	if (needs_level && !core_disk_ids_unique(&cmd->vm))
+		CORE_REFUSE(ans, EINVAL, "vm ", cmd->vm.name, ": two disks have the same id");
+}
+
+void core_machine_type_code(struct coder *c, struct core_vm *vm)
+{
+	bool bad;
+
+	code_u8(c, &vm->machine_version);
+	bad = vm->machine_version > CORE_MACHINE_VERSION;
+	for (uint8_t i = 0; i < vm->layers.count; i++) {
+		code_u8(c, &vm->layers.list[i].machine_version);
+		bad |= vm->layers.list[i].machine_version > CORE_MACHINE_VERSION;
+	}
+	if (c->r && bad)
+		c->r->bad = true;
+}
+
+static uint32_t id_of(const struct core_vm_config *c, uint8_t index)
+{
+	return c->disks[index].id ? c->disks[index].id : index + 1u;
+}
+
+static bool id_used(const struct core_vm_config *c, uint8_t count, uint32_t id)
+{
+	for (uint8_t i = 0; i < count; i++)
+		if (id_of(c, i) == id)
+			return true;
+	return false;
+}
+
+/* Derived from the path, so that a new disk does not inherit the serial number of a detached one.
+ */
+uint32_t core_disk_id_new(const struct core_state *st, const struct core_vm_config *c,
+			  const char *path)
+{
+	uint32_t id = (uint32_t)cl_hash64(1, path, strlen(path)) | ID_ATTACHED;
+
+	if (st->level < CORE_LEVEL_R3)
+		return 0;
+	while (id_used(c, c->disk_count, id))
+		id = (id + 1) | ID_ATTACHED;
+	return id;
+}
+
+void core_disk_ids_pin(const struct core_state *st, struct core_vm_config *c)
+{
+	for (uint8_t i = 0; st->level >= CORE_LEVEL_R3 && i < c->disk_count; i++)
+		c->disks[i].id = id_of(c, i);
+}
+
+bool core_disk_ids_unique(const struct core_vm_config *c)
+{
+	for (uint8_t i = 0; i < c->disk_count; i++)
+		if (id_used(c, i, id_of(c, i)))
+			return false;
+	return true;
+}
+
+void core_disk_serial(const struct core_vm_config *c, uint8_t index,
+		      char out[CORE_DISK_SERIAL_BYTES])
+{
+	static const char digits[] = "0123456789abcdef";
+	uint32_t id = id_of(c, index);
+
+	for (unsigned i = 0; i < UUID_DIGITS; i++)
+		out[i] = digits[c->uuid[i / 2] >> (i % 2 ? 0 : 4) & 15];
+	for (unsigned i = CORE_DISK_SERIAL_BYTES - 1; i > UUID_DIGITS; id >>= 4)
+		out[--i] = digits[id & 15];
+	out[CORE_DISK_SERIAL_BYTES - 1] = '\0';
+}

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* clusterd/core/vm/machine_type.c: when a VM gets machine version 3, and its disks' serial numbers.
+ */
+#include "clusterd/core/vm/machine_type.h"
+
+#include <errno.h>
+
+#include "clusterd/core/internal.h"
+#include "tests/unit/clusterd/core_flow.h"
+#include "tests/unit/unit.h"
+
+static void run(struct core_command *cmd)
+{
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	flow_settle(0);
+}
+
+static void restart(void)
+{
+	run(flow_cmd(CORE_CMD_VM_STOP, "web"));
+	run(flow_cmd(CORE_CMD_VM_START, "web"));
+}
+
+static void snapshot_round_trip(void)
+{
+	static uint8_t bytes[1 << 20];
+	long len = core_snapshot_encode(&st, bytes, sizeof(bytes));
+
+	CU_ASSERT_TRUE_FATAL(len > 0);
+	CU_ASSERT_EQUAL_FATAL(core_snapshot_decode(&st, bytes, (size_t)len), 0);
+}
+
+/* "web" runs as the release of level 8 started it. */
+static void level_8_cluster(void)
+{
+	flow_cluster();
+	st.level = CORE_LEVEL_R3 - 1;
+	((struct core_vm *)flow_web())->machine_version = 0;
+	restart();
+	CU_ASSERT_EQUAL(core_machine_version(flow_web()), 2);
+}
+
+static void next_cold_start(void)
+{
+	level_8_cluster();
+	st.level = CORE_LEVEL_R3;
+	run(flow_cmd(CORE_CMD_VM_MIGRATE, "web"));
+	CU_ASSERT_EQUAL(core_machine_version(flow_web()), 2);
+	restart();
+	snapshot_round_trip();
+	CU_ASSERT_EQUAL(core_machine_version(flow_web()), 3);
+}
+
+static void checkpoint_with_memory(const char *name)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_CHECKPOINT_CREATE, "web");
+
+	memcpy(cmd->target, name, strlen(name) + 1);
+	cmd->keep = true;
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	flow_settle(CORE_FX_VM_LAYERS);
+	CU_ASSERT_TRUE(flow_result(CORE_FX_VM_LAYERS, 0, CL_DONE, 0, 1));
+	flow_settle(0);
+}
+
+static unsigned version_after_apply(const char *name)
+{
+	struct core_command *cmd;
+
+	run(flow_cmd(CORE_CMD_VM_STOP, "web"));
+	cmd = flow_cmd(CORE_CMD_CHECKPOINT_APPLY, "web");
+	memcpy(cmd->target, name, strlen(name) + 1);
+	run(cmd);
+	snapshot_round_trip();
+	run(flow_cmd(CORE_CMD_VM_START, "web"));
+	return core_machine_version(flow_web());
+}
+
+static void memory_keeps_its_version(void)
+{
+	level_8_cluster();
+	checkpoint_with_memory("old");
+	st.level = CORE_LEVEL_R3;
+	restart();
+	checkpoint_with_memory("new");
+	CU_ASSERT_EQUAL(version_after_apply("old"), 2);
+	CU_ASSERT_EQUAL(version_after_apply("new"), 3);
+}
+
+static void amd_has_no_arch_capabilities(void)
+{
+	for (uint8_t vendor = CL_CPU_INTEL; vendor <= CL_CPU_AMD; vendor++) {
+		flow_cluster();
+		for (uint8_t id = 1; id <= 3; id++)
+			st.nodes[id].cpu = (struct cl_cpu){
+				vendor, { [CL_CPU_7_EDX] = 1u << 29, [CL_CPU_ARCH] = 0x69 }
+			};
+		restart();
+		CU_ASSERT_EQUAL(flow_web()->cpu.words[CL_CPU_7_EDX] != 0, vendor == CL_CPU_INTEL);
+		CU_ASSERT_EQUAL(flow_web()->cpu.words[CL_CPU_ARCH] != 0, vendor == CL_CPU_INTEL);
+	}
+}
+
+static void attach(const char *path)
+{
+	struct core_command *cmd = flow_vm_cmd("web", 1024);
+
+	cmd->kind = CORE_CMD_DISK_ADD;
+	memcpy(cmd->vm.disks[0].path, path, strlen(path) + 1);
+	run(cmd);
+}
+
+static void detach(const char *path)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_DISK_REMOVE, "web");
+
+	memcpy(cmd->disk, path, strlen(path) + 1);
+	run(cmd);
+}
+
+static void serial_is(uint8_t index, const char *expected)
+{
+	char serial[CORE_DISK_SERIAL_BYTES];
+
+	core_disk_serial(&flow_web()->config, index, serial);
+	CU_ASSERT_STRING_EQUAL(serial, expected);
+}
+
+static void serials_survive_detach(void)
+{
+	char before[4][CORE_DISK_SERIAL_BYTES], added[CORE_DISK_SERIAL_BYTES];
+	struct core_command *cmd;
+
+	level_8_cluster();
+	run(flow_cmd(CORE_CMD_VM_STOP, "web"));
+	attach("b.img");
+	attach("c.img");
+	CU_ASSERT_EQUAL(flow_web()->config.disks[2].id, 0);
+	st.level = CORE_LEVEL_R3;
+	attach("d.img");
+	memcpy(((struct core_vm *)flow_web())->config.uuid, "\x5a\x3c\x2b\x10\xab\xcd\xef", 7);
+	for (uint8_t i = 0; i < 4; i++)
+		core_disk_serial(&flow_web()->config, i, before[i]);
+	CU_ASSERT_STRING_EQUAL(before[2], "5a3c2b10abcd00000003");
+	detach("b.img");
+	cmd = flow_cmd(CORE_CMD_DISK_MOVE, "web");
+	memcpy(cmd->disk, "d.img", 6);
+	memcpy(cmd->volume_names[0], "data", 5);
+	memcpy(cmd->vm.disks[0].path, "moved.img", 10);
+	run(cmd);
+	attach("e.img");
+	snapshot_round_trip();
+	serial_is(0, before[0]);
+	serial_is(1, before[2]);
+	serial_is(2, before[3]);
+	core_disk_serial(&flow_web()->config, 3, added);
+	for (uint8_t i = 0; i < 4; i++)
+		CU_ASSERT_STRING_NOT_EQUAL(added, before[i]);
+}
+
+static void transfer_needs_the_level(void)
+{
+	struct core_command *cmd;
+
+	flow_cluster();
+	attach("b.img");
+	cmd = flow_cmd(0, "");
+	core_transfer_offer(&st, flow_web(), cmd, &ans);
+	memcpy(cmd->vm.name, "guest", 6);
+	for (uint8_t i = 0; i < 2; i++) {
+		memcpy(cmd->volume_names[i], "data", 5);
+		cmd->vm.disks[i].path[0] = 'x';
+	}
+	st.level = CORE_LEVEL_R3 - 1;
+	CU_ASSERT_EQUAL(flow_apply(cmd), -ENOTSUP);
+	st.level = CORE_LEVEL_R3;
+	CU_ASSERT_EQUAL_FATAL(flow_apply(cmd), 0);
+	CU_ASSERT_EQUAL(core_machine_version(flow_vm("guest")), 3);
+	CU_ASSERT_EQUAL(flow_vm("guest")->config.disks[1].id, flow_web()->config.disks[1].id);
+}
+
+UNIT_MAIN("machine type", { "version 3 at the next cold start", next_cold_start },
+	  { "checkpoint memory keeps its version", memory_keeps_its_version },
+	  { "no ARCH_CAPABILITIES on AMD", amd_has_no_arch_capabilities },
+	  { "serial numbers survive a detach and a move", serials_survive_detach },
+	  { "a transfer needs level 9", transfer_needs_the_level })

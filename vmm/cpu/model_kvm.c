@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See model_kvm.h.  Bit positions: Intel SDM volume 2, CPUID, and volume 4, table 2-2. */
+#include "vmm/cpu/model_kvm.h"
+
+#include <stdio.h>
+
+#include "vmm/cpu/cpuid_kvm.h"
+
+#define LEAF_FEATURES	 0x7u
+#define LEAF_TOPOLOGY	 0xbu
+#define LEAF_XSAVE	 0xdu
+#define LEAF_TOPOLOGY_V2 0x1fu
+#define LEAF_ADDRESS	 0x80000008u
+
+#define EBX_ERMS	  (1u << 9)
+#define ECX_LA57	  (1u << 16)
+#define EDX_FSRM	  (1u << 4)
+#define MISC_FAST_STRINGS 1u
+#define PHYSICAL_BITS_MAX 46u /* Xeons from Haswell to Cascade Lake have no more */
+
+static struct kvm_cpuid_entry2 *leaf_find(const struct kvm_cpuid2 *cpuid, uint32_t function,
+					  uint32_t index)
+{
+	for (unsigned i = 0; i < cpuid->nent; i++)
+		if (cpuid->entries[i].function == function && cpuid->entries[i].index == index)
+			return (struct kvm_cpuid_entry2 *)&cpuid->entries[i];
+	return NULL;
+}
+
+/*
+ * KVM lists only subleaf 0, the thread level.  Without the core level every vCPU is a socket.
+ * vmm_cpuid_topology() fills in the values.
+ */
+static void topology_complete(struct kvm_cpuid2 *cpuid, uint32_t function)
+{
+	if (!leaf_find(cpuid, function, 0))
+		return;
+	for (uint32_t index = 0; index <= 2; index++) {
+		struct kvm_cpuid_entry2 *e = leaf_find(cpuid, function, index);
+
+		if (!e) {
+			e = &cpuid->entries[cpuid->nent++];
+			*e = (struct kvm_cpuid_entry2){ .function = function, .index = index };
+		}
+		e->flags |= KVM_CPUID_FLAG_SIGNIFCANT_INDEX;
+	}
+}
+
+/* The same address widths on every server, so that they stay true after a migration. */
+static void address_limit(struct kvm_cpuid2 *cpuid)
+{
+	const struct kvm_cpuid_entry2 *features = leaf_find(cpuid, LEAF_FEATURES, 0);
+	struct kvm_cpuid_entry2 *e = leaf_find(cpuid, LEAF_ADDRESS, 0);
+	uint32_t physical, linear;
+
+	if (!e)
+		return;
+	physical = e->eax & 0xff;
+	linear = e->eax >> 8 & 0xff;
+	if (physical > PHYSICAL_BITS_MAX)
+		physical = PHYSICAL_BITS_MAX;
+	if (linear > 48 && !(features && features->ecx & ECX_LA57))
+		linear = 48;
+	e->eax = linear << 8 | physical;
+}
+
+void vmm_model_cpuid(struct kvm_cpuid2 *cpuid, unsigned machine_version)
+{
+	struct kvm_cpuid_entry2 *features = leaf_find(cpuid, LEAF_FEATURES, 0);
+	struct cl_cpu cpu;
+
+	if (machine_version < 3)
+		return;
+	vmm_cpuid_read(cpuid, 0, &cpu);
+	cl_cpu_hide_emulated(&cpu);
+	if (features) {
+		features->edx = cpu.words[CL_CPU_7_EDX];
+		/* memmove() of Linux 5.6 to 6.3 corrupts memory with FSRM but no ERMS. */
+		if (!(features->ebx & EBX_ERMS))
+			features->edx &= ~EDX_FSRM;
+	}
+	topology_complete(cpuid, LEAF_TOPOLOGY);
+	topology_complete(cpuid, LEAF_TOPOLOGY_V2);
+	address_limit(cpuid);
+}
+
+/* Linux on Intel drops ERMS, but not FSRM, if firmware has left fast strings off. */
+uint64_t vmm_model_misc_enable(uint64_t reset_value, unsigned machine_version)
+{
+	return machine_version >= 3 ? reset_value | MISC_FAST_STRINGS : reset_value;
+}
+
+uint64_t vmm_model_arch_capabilities(uint64_t host_value, const struct cl_cpu *limit)
+{
+	uint64_t keep = (uint64_t)limit->words[CL_CPU_ARCH_HIGH] << 32 | limit->words[CL_CPU_ARCH] |
+			(uint32_t)~cl_cpu_word_mask(CL_CPU_ARCH);
+
+	return limit->vendor ? host_value & keep : host_value;
+}
+
+/* The first XSAVE component of the guest that has another offset on the host, or 0. */
+static unsigned xsave_mismatch(const struct kvm_cpuid2 *guest, const struct kvm_cpuid2 *host,
+			       uint32_t xcr0)
+{
+	for (unsigned i = 2; i < 32; i++) {
+		const struct kvm_cpuid_entry2 *a = leaf_find(guest, LEAF_XSAVE, i);
+		const struct kvm_cpuid_entry2 *b = leaf_find(host, LEAF_XSAVE, i);
+
+		if (xcr0 & 1u << i && a && b && a->ebx != b->ebx)
+			return i;
+	}
+	return 0;
+}
+
+bool vmm_model_compatible(const struct kvm_cpuid2 *guest, const struct kvm_cpuid2 *host, char *text,
+			  size_t cap_bytes)
+{
+	struct cl_cpu need, have;
+	char missing[256];
+	unsigned component;
+
+	vmm_cpuid_read(guest, 0, &need);
+	vmm_cpuid_read(host, 0, &have);
+	component = xsave_mismatch(guest, host, need.words[CL_CPU_D_EAX]);
+	if (need.vendor != have.vendor)
+		(void)snprintf(text, cap_bytes,
+			       "the guest began on a processor of %s, this node's is of %s",
+			       cl_cpu_vendor_name(need.vendor), cl_cpu_vendor_name(have.vendor));
+	else if (cl_cpu_missing(&have, &need, missing, sizeof(missing)))
+		(void)snprintf(text, cap_bytes,
+			       "the guest uses processor features that this node lacks: %s",
+			       missing);
+	else if (component)
+		(void)snprintf(text, cap_bytes,
+			       "this node's CPU stores XSAVE component %u at another offset than "
+			       "the source's",
+			       component);
+	else
+		return true;
+	return false;
+}
