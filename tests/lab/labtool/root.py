@@ -297,6 +297,7 @@ def remove_made(tree):
         if os.path.exists(tree + kind):
             os.unlink(tree + kind)
     remove_tree(tree + "-systemd")
+    remove_tree(tree + "-postgres")
 
 
 def remove_tree(path):

@@ -89,11 +89,11 @@ static void memory_keeps_its_version(void)
 
 static void amd_has_no_arch_capabilities(void)
 {
-	for (uint8_t vendor = CL_CPU_INTEL; vendor <= CL_CPU_AMD; vendor++) {
+	for (unsigned vendor = CL_CPU_INTEL; vendor <= CL_CPU_AMD; vendor++) {
 		flow_cluster();
 		for (uint8_t id = 1; id <= 3; id++)
 			st.nodes[id].cpu = (struct cl_cpu){
-				vendor, { [CL_CPU_7_EDX] = 1u << 29, [CL_CPU_ARCH] = 0x69 }
+				(uint8_t)vendor, { [CL_CPU_7_EDX] = 1u << 29, [CL_CPU_ARCH] = 0x69 }
 			};
 		restart();
 		CU_ASSERT_EQUAL(flow_web()->cpu.words[CL_CPU_7_EDX] != 0, vendor == CL_CPU_INTEL);
