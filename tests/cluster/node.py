@@ -64,6 +64,10 @@ def disk_of_sysfs(base):
     write(disk + "/device/model", "target\n")
     write(disk + "/size", f"{64 << 21}\n")
     write(disk + "/queue/logical_block_size", "512\n")
+    write(disk + "/queue/write_cache", "write through\n")
+    write(disk + "/device/rescan", "")
+    os.makedirs(base + "/class", exist_ok=True)
+    os.symlink("../block", base + "/class/block")
 
 
 def root_make(number, lower, build, base):
