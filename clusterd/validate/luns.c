@@ -54,6 +54,7 @@ struct look {
 	uint64_t key; /* 0: this node is not registered there */
 	bool content; /* what is on the LUN, instead of how the path is */
 	bool arrays;  /* CORE_LEVEL_R3: with the facts of array_facts.h */
+	struct scsi3pr_lun all; /* its LUN, with every path */
 	json_t *paths; /* for the check of path failover: their facts */
 	json_t *result;
 };
@@ -174,16 +175,12 @@ static void content_run(struct cd_errand *errand)
 	struct csv_lun_probe *probe = calloc(1, sizeof(*probe));
 	struct look *look = (struct look *)errand;
 	char text[CSV_LUN_TEXT_MAX];
-	struct scsi3pr_lun lun;
 	struct csv_lun *open;
 
 	if (!probe)
 		abort();
-	if (scsi3pr_lun_find(look->id, &lun) == 0) {
-		cd_lun_prefer_active(&lun);
-		memcpy(look->device, lun.path[0], sizeof(look->device));
-	}
-	if (csv_lun_open(look->device, &open, text) == 0) {
+	cd_lun_prefer_active(&look->all);
+	if (csv_lun_open(look->all.path[0], &open, text) == 0) {
 		if (csv_lun_probe(open, probe, text) == 0)
 			look->result = json_string(probe->found);
 		csv_lun_close(open);
@@ -201,6 +198,7 @@ static struct cd_errand *look_new(const struct cd_facts *ask, const struct scsi3
 	look->errand = (struct cd_errand){ path < 0 ? content_run : path_run, look_free };
 	look->content = path < 0;
 	look->arrays = ask->arrays;
+	look->all = *lun;
 	look->lun = index;
 	memcpy(look->id, lun->id, sizeof(look->id));
 	memcpy(look->device, lun->path[path < 0 ? 0 : path], sizeof(look->device));
