@@ -27,6 +27,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/host/ages.c %D%/host/measure.c %D%/host/membership.c %D%/host/peers.c %D%/host/peers.h %D%/host/start.c %D%/host/timing_warn.c %D%/host/witness.c \
 	%D%/vms/agent.c %D%/vms/agent.h %D%/vms/clients.c %D%/vms/clients.h %D%/vms/console.c %D%/vms/console.h %D%/vms/guest.c %D%/vms/guest.h %D%/vms/guest_watch.c %D%/vms/lease.c %D%/vms/lease.h %D%/vms/logs.c %D%/vms/logs.h \
 	%D%/vms/moves.c %D%/vms/moves.h %D%/vms/monitor_vmm.c %D%/vms/monitor_vmm.h %D%/vms/presence.c %D%/vms/presence.h %D%/vms/processor.c %D%/vms/processor.h %D%/vms/rundir.c %D%/vms/service.c %D%/vms/service.h \
+	%D%/vms/service_reset.c %D%/vms/service_reset.h %D%/validate/judge_pacemaker.c %D%/validate/pacemaker.c %D%/validate/pacemaker.h \
 	%D%/vms/rundir.h %D%/vms/successor.c %D%/vms/successor.h %D%/vms/tunnel.c %D%/vms/tunnel.h %D%/vms/usage.c %D%/vms/usage.h %D%/vms/vm_words.c %D%/vms/vm_words.h %D%/vms/vmproc.c \
 	%D%/vms/vmproc.h %D%/vms/vms_int.h \
 	%D%/volumes/csvd.c %D%/volumes/csvd.h %D%/volumes/csvd_watch.c %D%/volumes/csvd_whose.c %D%/volumes/grants.c \

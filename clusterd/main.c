@@ -33,6 +33,7 @@
 #include "clusterd/vms/lease.h"
 #include "clusterd/vms/logs.h"
 #include "clusterd/vms/monitor_vmm.h"
+#include "clusterd/vms/service_reset.h"
 #include "clusterd/vms/processor.h"
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/grants.h"
@@ -99,8 +100,16 @@ static int lock_take(void)
 
 /* ---- what the rooms do when the replica says so --------------------------------------------- */
 
+static void on_guard_reset(void *arg, const char *name)
+{
+	cd_host_event(arg, "local", name, "stopping", "reset",
+		      "the previous boot ended while this resource was still active after the node's lease had expired; "
+		      "the resource's guard resets the node 4 s after the lease expires");
+}
+
 static void on_started(struct cd *cd)
 {
+	cd_service_resets_take(on_guard_reset, cd);
 	cd_csvd_keep(cd, cd_node_configure);
 }
 

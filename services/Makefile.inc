@@ -2,9 +2,11 @@
 # libservices.a is what clusterd, the guard and the agents' runner share.  Only resource-agent is linked with Pacemaker's libraries.
 noinst_LIBRARIES += libservices.a libservice_agent.a libservice_guard.a
 libservices_a_SOURCES = %D%/config.c %D%/services.h
-libservice_agent_a_SOURCES = %D%/agent/metadata.h %D%/agent/metadata_xml.c %D%/agent/run.h %D%/agent/run_crmservice.c
+libservice_agent_a_SOURCES = %D%/agent/metadata.h %D%/agent/metadata_xml.c %D%/agent/run.h %D%/agent/run_crmservice.c \
+	%D%/agent/unit_order.c %D%/agent/unit_order.h
 libservice_agent_a_CFLAGS = $(AM_CFLAGS) $(PACEMAKER_CFLAGS)
-libservice_guard_a_SOURCES = %D%/guard/life.c %D%/guard/life.h %D%/guard/processes.c %D%/guard/processes.h
+libservice_guard_a_SOURCES = %D%/guard/life.c %D%/guard/life.h %D%/guard/processes.c %D%/guard/processes.h \
+	%D%/guard/reset_record.c %D%/guard/reset_record.h
 
 pkglibexec_PROGRAMS += services/agent/resource-agent services/guard/resource-guard
 services_agent_resource_agent_SOURCES = %D%/agent/main.c

@@ -6,6 +6,7 @@
  *   lock     locked by the guard as long as it lives
  *   state    what the guard says: "STATE GENERATION WORDS"
  *   stop     made by clusterd: the guard is to stop the service and to end
+ *   reset-record  a symbolic link, made by clusterd, to a file that survives a reset (guard/reset_record.h)
  *   log      of the guard and the agent
  *
  * config has lines KEY VALUE: name, agent, generation, start_ms, stop_ms, monitor_ms, every_ms, and one line

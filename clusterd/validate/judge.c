@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "clusterd/validate/judge_int.h"
+#include "clusterd/validate/pacemaker.h"
 #include "common/cl_types.h"
 
 #define CLOCK_APART_MS	 1000
@@ -466,6 +467,7 @@ json_t *cd_judge(const json_t *nodes, const json_t *volumes)
 	same(lines, nodes, vendor, "cpu/vendor", CD_VERDICT_FAILED);
 	cd_judge_processor_line(lines, nodes);
 	programs(lines, nodes);
+	cd_judge_pacemaker(lines, nodes);
 	cd_judge_lun_lines(lines, nodes, volumes);
 	return lines;
 }

@@ -7,6 +7,7 @@
 
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/validate/pacemaker.h"
 #include "clusterd/validate/validate_int.h"
 #include "clusterd/vms/processor.h"
 #include "common/cl_cleanup.h"
@@ -120,5 +121,7 @@ unsigned cd_programs_errands(struct cd_errand *out[], unsigned cap)
 		out[n] = errand_new(programs[n].name, program_run);
 	if (n < cap)
 		out[n++] = errand_new("sanlock", sanlock_run);
+	if (n < cap)
+		out[n++] = errand_new("pacemaker", cd_pacemaker_run);
 	return n;
 }

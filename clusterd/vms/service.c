@@ -16,6 +16,7 @@
 #include "clusterd/system/clock.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/vms/service_reset.h"
 #include "clusterd/vms/vmproc.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
@@ -70,6 +71,19 @@ static int guard_unit(const char *dir, const char *name, bool stop)
 	return rc;
 }
 
+/* A guard that comes late stops the service on SIGTERM and says STOPPED: that must not be taken for the next start's result. */
+static int guard_unit_stop(const char *name)
+{
+	char unit[CL_NAME_MAX + 32], error[300];
+	int rc;
+
+	snprintf(unit, sizeof(unit), "holdfast-resource@%s.service", name);
+	rc = cd_exec_unit("stop", unit, error, sizeof(error));
+	if (rc < 0)
+		cl_warning("resource %s: %s", name, error);
+	return rc;
+}
+
 static int guard_spawn(const char *dir, const char *name, bool stop)
 {
 	char program[CD_PATH_MAX], lease[CD_PATH_MAX], log[CD_PATH_MAX + 8], cgroup[CL_NAME_MAX + 16];
@@ -103,6 +117,7 @@ static int folder_make(const char *dir, const struct core_service_config *config
 
 	if (rc < 0)
 		return rc;
+	cd_service_reset_link(dir, config->name);
 	snprintf(path, sizeof(path), "%s/state", dir);
 	if (unlink(path) < 0 && errno != ENOENT)
 		return -errno;
@@ -141,8 +156,10 @@ static int guard_wait(const char *dir, uint64_t end_ms)
 
 static int start(struct cd_service *s, const char *dir)
 {
-	int rc = folder_make(dir, s->config, s->generation);
+	int rc = cd_exec_has_units() ? guard_unit_stop(s->config->name) : 0;
 
+	if (rc == 0)
+		rc = folder_make(dir, s->config, s->generation);
 	if (rc < 0)
 		return rc;
 	if (!cd_vmproc_gate_enter(s->incarnation))

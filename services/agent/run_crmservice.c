@@ -16,6 +16,8 @@
 
 #include <crm/services.h>
 
+#include "services/agent/unit_order.h"
+
 #define OCF_DIR	  "/usr/lib/ocf/resource.d"
 #define OCF_TMP	  "/run/resource-agents" /* where agents keep their state */
 #define SYSTEMD	  "/usr/bin/systemctl"
@@ -68,6 +70,22 @@ static bool unit_valid(const char *unit)
 	return *unit != '-' && strspn(unit, UNIT_CHARS) == strlen(unit);
 }
 
+#define SYSTEMD_MS 20000
+
+/* Runs `systemctl VERB`; true if its output begins with `expected`. */
+static bool systemctl_says(const char *verb, const char *expected)
+{
+	const char *args[] = { verb, NULL };
+	svc_action_t *op = services_action_create_generic(SYSTEMD, args);
+	bool says;
+
+	op->timeout = SYSTEMD_MS;
+	services_action_sync(op);
+	says = op->stdout_data && strncmp(op->stdout_data, expected, strlen(expected)) == 0;
+	services_action_free(op);
+	return says;
+}
+
 static svc_action_t *unit_action(const char *unit, const char *action)
 {
 	static const struct {
@@ -84,6 +102,11 @@ static svc_action_t *unit_action(const char *unit, const char *action)
 		if (strcmp(verbs[i].action, action) == 0)
 			for (n = 0; n < CL_ARRAY_LEN(verbs[i].args) && verbs[i].args[n]; n++)
 				args[n] = verbs[i].args[n];
+	if (strcmp(action, "start") == 0 && unit_order_write(unit))
+		(void)systemctl_says("daemon-reload", "");
+	/* During a shutdown the unit's stop job is queued behind clusterd's, and so behind the drain that waits for this stop. */
+	if (strcmp(action, "stop") == 0 && systemctl_says("is-system-running", "stopping"))
+		args[n++] = "--job-mode=ignore-dependencies";
 	args[n++] = "--";
 	args[n] = unit;
 	return services_action_create_generic(SYSTEMD, args);

@@ -9,7 +9,7 @@
  *
  * The guard needs no clusterd.  When the node's lease ends it stops the service; if that is not done GUARD_STOP_MS later it
  * resets the node, for then the service may start elsewhere.  So it runs when nothing else does: with real-time priority,
- * and all of it locked in memory.
+ * and all of it locked in memory.  SIGTERM stops the service as the file `stop` does.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -29,6 +29,7 @@
 #include "common/cl_time.h"
 #include "services/guard/life.h"
 #include "services/guard/processes.h"
+#include "services/guard/reset_record.h"
 
 #define LOOK_MS	 100
 #define SOON_MS	 20   /* while an agent is at work */
@@ -49,6 +50,14 @@ struct guard {
 	pid_t agent; /* at work; 0: none */
 	int out_fd;
 };
+
+static volatile sig_atomic_t terminated;
+
+static void on_sigterm(int number)
+{
+	(void)number;
+	terminated = 1;
+}
 
 /* ---- the lease ------------------------------------------------------------------------------ */
 
@@ -168,7 +177,7 @@ static bool step(struct guard *g, const struct cl_moment *now, bool over)
 	if (g->life.under_way && agent_ended(g, &status))
 		answer(g, now_ms, status, NULL);
 	tell(g);
-	switch (life_next(&g->life, now_ms, access(g->stop_path, F_OK) == 0, over)) {
+	switch (life_next(&g->life, now_ms, terminated || access(g->stop_path, F_OK) == 0, over)) {
 	case LIFE_START:
 		agent_start(g, "start");
 		break;
@@ -262,6 +271,7 @@ static int prepare(struct guard *g, char **argv)
 int main(int argc, char **argv)
 {
 	static struct guard g;
+	static struct reset_record record;
 	bool stop_only = argc == 5 && strcmp(argv[4], "stop") == 0;
 	struct cl_moment now;
 	uint64_t begun_ms;
@@ -273,6 +283,7 @@ int main(int argc, char **argv)
 	}
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 	signal(SIGPIPE, SIG_IGN);
+	sigaction(SIGTERM, &(struct sigaction){ .sa_handler = on_sigterm, .sa_flags = SA_RESTART }, NULL);
 	if (prepare(&g, argv) < 0)
 		return 1;
 	cl_clocks_open(&g.clocks);
@@ -288,8 +299,12 @@ int main(int argc, char **argv)
 	for (;;) {
 		bool over = !lease_holds(&g, &now);
 
-		if (!step(&g, &now, over))
+		if (over)
+			reset_record_begin(&record, g.dir);
+		if (!step(&g, &now, over)) {
+			reset_record_clear(&record);
 			return 0;
+		}
 		if (over && too_late(&g, &now)) {
 			reset(&g, "its lease is over, and the service has not stopped in time");
 			poll(NULL, 0, 1000);

@@ -154,6 +154,12 @@ clusterd_errand_test_SOURCES = %D%/errand_test.c
 clusterd_errand_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
 clusterd_errand_test_LDADD = libclusterd_io.a $(CUNIT_LIBS) -lpthread
 
+check_PROGRAMS += clusterd_judge_pacemaker_test
+TESTS += clusterd_judge_pacemaker_test
+clusterd_judge_pacemaker_test_SOURCES = %D%/judge_pacemaker_test.c
+clusterd_judge_pacemaker_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS)
+clusterd_judge_pacemaker_test_LDADD = libclusterd_io.a libcommon.a $(JANSSON_LIBS) $(CUNIT_LIBS)
+
 check_PROGRAMS += clusterd_judge_test clusterd_machine_test
 TESTS += clusterd_judge_test clusterd_machine_test
 clusterd_judge_test_SOURCES = %D%/judge_test.c

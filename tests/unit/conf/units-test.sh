@@ -86,6 +86,7 @@ for other in clusterd holdfast-vms holdfast-csvd corosync iscsid open-iscsi mult
 		say "clusterd-drain.service: not After=$other.service, so that would be stopped before the drain"
 done
 grep -q '^After=.*network.target' "$units/clusterd-drain.service" || say "clusterd-drain.service: not After=network.target"
+has holdfast-resource@.service "Before=clusterd.service clusterd-drain.service" "a shutdown would end the guards before the drain"
 # the bound of the script lies within systemd's
 most=$(sed -n 's/.*DRAIN_SECONDS:-}" 300 \([0-9]*\)).*/\1/p' "$src/conf/drain-node")
 limit=$(sed -n 's/^TimeoutStopSec=//p' "$units/clusterd-drain.service")

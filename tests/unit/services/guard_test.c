@@ -56,7 +56,7 @@ static pid_t guard(void)
 	static const char agent[] = "#!/bin/sh\ncd \"${2%/*}\" || exit 1\ncase $1 in\nstart) : >active ;;\n"
 				    "stop) [ -e stuck ] && exit 1; rm -f active ;;\n"
 				    "monitor) [ -e active ] || exit 7 ;;\nesac\n";
-	const char *const names[] = { "state", "stop", "stuck", "active", "reset" };
+	const char *const names[] = { "state", "stop", "stuck", "active", "reset", "record" };
 	pid_t pid;
 
 	for (unsigned i = 0; i < CL_ARRAY_LEN(names); i++)
@@ -86,6 +86,13 @@ static bool comes_to(enum service_state state, unsigned within_ms)
 		if (service_status_read(dir, &status) == 0 && status.state == state && status.generation == 3)
 			return true;
 	return false;
+}
+
+static bool is_recorded(void)
+{
+	struct stat st;
+
+	return stat(in("record"), &st) == 0 && st.st_size > 0;
 }
 
 static bool was_reset(void)
@@ -133,6 +140,22 @@ static void the_lease_ends(void)
 	CU_ASSERT_NOT_EQUAL(access(in("active"), F_OK), 0);
 	waitpid(pid, NULL, 0);
 	CU_ASSERT_FALSE(was_reset());
+	CU_ASSERT_FALSE(is_recorded());
+}
+
+static void sigterm(void)
+{
+	pid_t pid;
+	int status;
+
+	lease_give(60000);
+	pid = guard();
+	CU_ASSERT_TRUE(comes_to(SERVICE_RUNNING, 10000));
+	kill(pid, SIGTERM);
+	CU_ASSERT_TRUE(comes_to(SERVICE_STOPPED, 10000));
+	CU_ASSERT_NOT_EQUAL(access(in("active"), F_OK), 0);
+	waitpid(pid, &status, 0);
+	CU_ASSERT_EQUAL(status, 0);
 }
 
 static void it_does_not_stop(void)
@@ -148,6 +171,7 @@ static void it_does_not_stop(void)
 	while (!was_reset() && boot_ms() < over + 10000)
 		poll(NULL, 0, 20);
 	CU_ASSERT_TRUE(was_reset());
+	CU_ASSERT_TRUE(is_recorded());
 	CU_ASSERT_TRUE(boot_ms() >= over + GUARD_STOP_MS);
 	CU_ASSERT_TRUE(boot_ms() < over + GUARD_STOP_MS + 2000); /* CORE_LEASE_STOP_MS is for that */
 	guard_kill(pid);
@@ -180,6 +204,7 @@ static void after_its_guard_was_killed(void)
 static void begin(void)
 {
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(dir));
+	CU_ASSERT_EQUAL(symlink("record", in("reset-record")), 0);
 	CU_ASSERT_EQUAL(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
 	CU_ASSERT_EQUAL_FATAL(cl_lease_create(in("lease"), &lease), 0);
 }
@@ -193,4 +218,4 @@ static void end(void)
 }
 
 UNIT_MAIN("services/guard", { "begin", begin }, { "ordinary life", ordinary_life }, { "the lease ends", the_lease_ends },
-	  { "it does not stop", it_does_not_stop }, { "after its guard was killed", after_its_guard_was_killed }, { "end", end })
+	  { "SIGTERM", sigterm }, { "it does not stop", it_does_not_stop }, { "after its guard was killed", after_its_guard_was_killed }, { "end", end })
