@@ -214,6 +214,17 @@ static json_t *set_json(const struct ask *ask)
 			 node[0] ? "it runs on meanwhile" : "it has what was changed when it starts");
 }
 
+/* Other items may be there only because their objects are in motion. */
+static bool set_is_planned(const struct ask *ask, const struct core_plan *plan)
+{
+	const struct core_service *s = core_service_find(&ask->before, ask->cmd.service.name);
+
+	for (uint16_t i = 0; i < plan->count; i++)
+		if (plan->items[i].object == CORE_OBJECT_SERVICE && &ask->before.services[plan->items[i].index] == s)
+			return true;
+	return false;
+}
+
 static bool sets(uint8_t kind)
 {
 	return kind == CORE_CMD_VM_SET || kind == CORE_CMD_VM_MACHINE || kind == CORE_CMD_DISK_ADD || kind == CORE_CMD_DISK_REMOVE ||
@@ -303,7 +314,7 @@ static void plan_done(struct cd_job *job)
 						     item_json(ask, &plan->items[i]));
 	if (ask->command && ask->cmd.kind == CORE_CMD_DISK_GROW)
 		json_array_append_new(items, grow_json(ask));
-	if (ask->command && ask->cmd.kind == CORE_CMD_SERVICE_SET && !plan->count)
+	if (ask->command && ask->cmd.kind == CORE_CMD_SERVICE_SET && !set_is_planned(ask, plan))
 		json_array_append_new(items, set_json(ask));
 	if (ask->command && sets(ask->cmd.kind))
 		json_array_append_new(items, vm_set_json(ask));
