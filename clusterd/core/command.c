@@ -228,6 +228,15 @@ static void tail_end(struct coder *c, bool set)
 		c->r->bad = true;
 }
 
+/* A flag that is encoded only when set. */
+static void tail_flag(struct coder *c, bool *flag)
+{
+	if (tail_begin(c, *flag)) {
+		code_bool(c, flag);
+		tail_end(c, *flag);
+	}
+}
+
 static bool delete_means(const struct core_command *cmd)
 {
 	static const uint8_t none[CL_UUID_BYTES];
@@ -362,6 +371,15 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		CODE_STR(c, cmd->name);
 		CODE_STR(c, cmd->address);
 		CODE_STR(c, cmd->vm_address);
+		break;
+	case CORE_CMD_NODE_PAUSE: /* these three from CORE_LEVEL_R3 on: nobody sets them before */
+		tail_flag(c, &cmd->shutdown);
+		break;
+	case CORE_CMD_NODE_RESUME:
+		tail_flag(c, &cmd->unfence);
+		break;
+	case CORE_CMD_NODE_CUT:
+		tail_flag(c, &cmd->keep_out);
 		break;
 	case CORE_CMD_NODE_CONFIRM:
 		/* From CORE_LEVEL_MEANT on: nobody sets it before. */

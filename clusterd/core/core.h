@@ -397,6 +397,7 @@ struct core_command {
 	uint8_t kind;
 	uint8_t node;	/* origin where daemons speak; subject for NODE_ADD and VOTE */
 	bool force, drain, failback;
+	bool shutdown, keep_out, unfence; /* NODE_PAUSE, NODE_CUT, NODE_RESUME; from CORE_LEVEL_R3 on */
 	uint8_t method;
 	uint8_t exit;
 	uint8_t trouble; /* enum core_trouble */

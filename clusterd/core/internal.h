@@ -221,6 +221,10 @@ void core_margin_reconcile(struct core_state *st);
 void core_power_reconcile(struct core_state *st, struct core_node *n);
 /* Another incarnation begins, or is given up: nothing of before counts for it. */
 void core_power_forget(struct core_state *st, struct core_node *n);
+/* The node was just lost: decides whether the power off waits for the outcome of the fence on its LUNs. */
+void core_power_lost(struct core_state *st, struct core_node *n);
+/* True if the incarnation was given something that could write or run. */
+bool core_node_held(const struct core_state *st, const struct core_node *n);
 /* An operator has it powered off: it is not let in before that is done. */
 bool core_power_holds(const struct core_state *st, const struct core_node *n);
 /* Who can power it off, in turn; 0: nobody. */
@@ -230,6 +234,8 @@ uint8_t core_power_executor(const struct core_state *st, uint8_t victim, uint8_t
 void core_power_result(struct core_state *st, const struct core_effect *fx, const struct core_result *result);
 void core_op_node_fence(struct core_state *st, struct core_node *n, const struct core_command *cmd,
 			struct core_answer *ans);
+/* Ends `node cut --keep-out`. */
+void core_node_unfence(struct core_state *st, struct core_node *n);
 /* As core_op_node_fence(), without power: its keys are taken, and if it lives it ends its VMs. */
 void core_op_node_cut(struct core_state *st, struct core_node *n, const struct core_command *cmd,
 		      struct core_answer *ans);

@@ -202,6 +202,13 @@ struct core_certs {
 	bool soon;		  /* one of them ends soon, by its clock */
 };
 
+/* What a node has announced for its current boot (node/shutdown.c). */
+enum core_shutdown {
+	CORE_SHUTDOWN_NONE = 0,
+	CORE_SHUTDOWN_DRAIN,
+	CORE_SHUTDOWN_STOP,
+};
+
 struct core_node {
 	uint8_t state; /* enum core_node_state */
 	uint8_t id;
@@ -210,6 +217,10 @@ struct core_node {
 	bool drain;	/* ... and drained */
 	bool failback;	/* resuming: bring home the VMs that the drain moved */
 	bool leave;	/* ... and then it leaves the cluster; from CORE_LEVEL_LEAVE on */
+	uint8_t shutdown; /* enum core_shutdown; this and the next three from CORE_LEVEL_R3 on */
+	bool resume_at_boot; /* the shutdown paused the node, and the next boot resumes it */
+	bool spared;	/* lost while empty or shutting down: power off only if the LUNs give no proof */
+	bool keep_out;	/* `node cut --keep-out`: not admitted before it is unfenced or has rebooted */
 	bool seen;	/* its HELLO was applied since it came into the configuration */
 	bool doomed;	/* given up: this incarnation is never adopted again */
 	bool reset;	/* NODE_RESET must be DONE before it is admitted again */

@@ -5,6 +5,7 @@
  * was seen and what is allowed.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/node/shutdown.h"
 #include "clusterd/core/service/services.h"
 
 #include <errno.h>
@@ -208,6 +209,11 @@ static void node_drain(struct core_state *st, struct core_node *n, uint8_t comma
 static void op_node_pause(struct core_state *st, struct core_node *n, const struct core_command *cmd,
 			  struct core_answer *ans)
 {
+	if (cmd->shutdown) {
+		core_op_node_shutdown(st, n, cmd, ans);
+		return;
+	}
+	n->resume_at_boot = false;
 	if (n->pause && (n->drain || !cmd->drain)) {
 		/* Already paused, or about to be: the answer is the running job. */
 		ans->job = n->job;
@@ -245,6 +251,10 @@ static void op_node_leave(struct core_state *st, struct core_node *n, const stru
 static void op_node_resume(struct core_state *st, struct core_node *n,
 			   const struct core_command *cmd, struct core_answer *ans)
 {
+	core_node_unfence(st, n);
+	if (cmd->unfence)
+		return;
+	core_shutdown_cancel(st, n);
 	n->pause = n->drain = n->leave = false;
 	n->losses = 0;
 	n->quarantine_until_ms = 0;

@@ -111,6 +111,12 @@ static void code_the_node(struct coder *c, struct core_node *n, uint32_t level)
 	}
 	if (level >= CORE_LEVEL_LEAVE)
 		code_bool(c, &n->leave);
+	if (level >= CORE_LEVEL_R3) {
+		code_limit8(c, &n->shutdown, CORE_SHUTDOWN_STOP);
+		code_bool(c, &n->resume_at_boot);
+		code_bool(c, &n->spared);
+		code_bool(c, &n->keep_out);
+	}
 	if (level >= CORE_LEVEL_CERTS)
 		core_certs_code(c, &n->certs);
 	for (i = 0; i < CORE_LINKS_MAX - 1 && level >= CORE_LEVEL_LINKS; i++)

@@ -39,6 +39,7 @@ struct ctl_command {
 struct ctl {
 	bool json, no_wait, force, drain, failback, live, quick, follow, tty, plan, raise;
 	bool import, keep_disks, paths, kill, http, watch, resume, display, full, facts, with_memory, pass_through;
+	bool shutdown, keep_out, unfence;
 	long timeout_s;
 	const char *address, *token, *name, *lun, *memory, *cpus, *kernel, *initrd, *append, *firmware, *cdrom, *boot, *to;
 	const char *token_ms, *since, *report, *scratch, *if_unchanged, *iops, *mbps, *passphrase_file, *command, *reboot;

@@ -63,6 +63,7 @@ static const struct {
 } plain_options[] = {
 	TEXT("address", address), TEXT("token", token),	      TEXT("token-ms", token_ms),
 	TEXT("name", name),	  FLAG("drain", drain),	      FLAG("failback", failback),
+	FLAG("shutdown", shutdown), FLAG("keep-out", keep_out), FLAG("unfence", unfence),
 	TEXT("lun", lun),	  FLAG("import", import),     FLAG("force", force),	      TEXT("memory", memory),
 	TEXT("cpus", cpus),	  TEXT("kernel", kernel),     TEXT("initrd", initrd),
 	TEXT("append", append),	  TEXT("to", to),	      FLAG("live", live),

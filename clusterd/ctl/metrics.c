@@ -47,6 +47,8 @@ static const struct metric metrics[] = {
 	{ "nodes", "node", "holdfast_node_memory_bytes", "Memory that a node has for VMs.", "memory_mib", NUMBER, MIB, false },
 	{ "nodes", "node", "holdfast_node_memory_used_bytes", "Memory of the VMs that a node has.", "used_mib", NUMBER, MIB, false },
 	{ "nodes", "node", "holdfast_node_losses", "Losses of a node that count towards its quarantine.", "losses", NUMBER, 1, false },
+	{ "nodes", "node", "holdfast_node_shutting_down", "Whether a node has announced a planned shutdown.", "shutdown", FLAG, 1, false },
+	{ "nodes", "node", "holdfast_node_kept_out", "Whether a node was fenced for Pacemaker and waits to be unfenced.", "keep_out", FLAG, 1, false },
 	{ "nodes", "node", "holdfast_node_disk_full", "Whether the disk with a node's own state is nearly full.", "space", FLAG, 1, false },
 	{ "nodes", "node", "holdfast_node_certificate_end_seconds", "When a node's certificates end (Unix time).", "certificates.end_s",
 	  NUMBER, 1, false },

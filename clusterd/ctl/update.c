@@ -100,6 +100,19 @@ static void refusal(const json_t *status, const char *name, bool boots, char *ou
 			 (long long)left, by_votes ? "votes" : "room", (long long)ctl_number(spare, "wanted"));
 }
 
+/* Below CORE_LEVEL_R3 the cluster powers off a node that leaves, also one that reboots. */
+static bool reboot_powers_off(const json_t *status, const char *name)
+{
+	const json_t *device, *node;
+	size_t i, k;
+
+	json_array_foreach(json_object_get(status, "fence_devices"), i, device)
+		json_array_foreach(json_object_get(device, "nodes"), k, node)
+			if (strcmp(ctl_text(node, "node"), name) == 0)
+				return ctl_number(status, "level") < CORE_LEVEL_R3;
+	return false;
+}
+
 /* False with error. */
 static bool may_go(struct update *u, const json_t *status, const char *name, bool boots)
 {
@@ -208,6 +221,13 @@ static int node_update(struct update *u, const char *name, bool self)
 			status = status_get(u);
 			json_object_set(u->state, "incarnation", json_object_get(node_of(status, name), "incarnation"));
 			rc = status && may_go(u, status, name, true) ? 0 : -1; /* the command took its time */
+			if (rc == 0 && reboot_powers_off(status, name)) {
+				snprintf(u->error, sizeof(u->error),
+					 "node %s is not rebooted: below functional level %u its fence device would power it off; "
+					 "raise the level, or remove the fence device until the update is done",
+					 name, CORE_LEVEL_R3);
+				rc = -1;
+			}
 			json_decref(status);
 			if (rc < 0)
 				return -1;

@@ -293,6 +293,9 @@ int ctl_change_named(struct ctl *ctl)
 	flag(request, "force", ctl->force);
 	flag(request, "drain", ctl->drain);
 	flag(request, "failback", ctl->failback);
+	flag(request, "shutdown", ctl->shutdown);
+	flag(request, "keep_out", ctl->keep_out);
+	flag(request, "unfence", ctl->unfence);
 	flag(request, "keep_disks", ctl->keep_disks);
 	if (ctl->live || ctl->quick)
 		ctl_request_set(request, "method", ctl->live ? "live" : "quick");

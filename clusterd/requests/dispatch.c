@@ -35,6 +35,24 @@ static uint32_t limit_get(const json_t *request, const char *key)
 	return !value ? CORE_LIMIT_SAME : n < 0 || n >= CORE_LIMIT_SAME ? CORE_LIMIT_SAME - 1 : (uint32_t)n;
 }
 
+/* An older release cannot decode an entry with one of these flags. False: the error was sent. */
+static bool node_flags_check(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	static const char *const flags[] = { "shutdown", "keep_out", "unfence" };
+
+	for (unsigned i = 0; i < CL_ARRAY_LEN(flags); i++)
+		if (json_is_true(json_object_get(request, flags[i])) && cd_state(cd)->level < CORE_LEVEL_R3) {
+			cd_ipc_reply_error(call, EOPNOTSUPP, "%s: the cluster's functional level is %u, %u is needed; nothing was changed",
+					   flags[i], cd_state(cd)->level, CORE_LEVEL_R3);
+			return false;
+		}
+	if (json_is_true(json_object_get(request, "unfence")) && json_is_true(json_object_get(request, "failback"))) {
+		cd_ipc_reply_error(call, EINVAL, "unfence and failback exclude each other");
+		return false;
+	}
+	return true;
+}
+
 /*
  * A verb whose row has a kind: the request's members become the command's fields.  That only those of the row are
  * there was checked before.
@@ -63,6 +81,8 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 				   cd_state(cd)->level, CORE_LEVEL_LIVE_MERGE);
 		return;
 	}
+	if (!node_flags_check(cd, call, request))
+		return;
 	cmd = cd_request_command(kind);
 	copy(cmd->name, sizeof(cmd->name), kind == CORE_CMD_NODE_LEAVE ? cd->self->name : name);
 	copy(cmd->target, sizeof(cmd->target), target);
@@ -78,6 +98,9 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	cmd->force = json_is_true(json_object_get(request, "force"));
 	cmd->drain = json_is_true(json_object_get(request, "drain"));
 	cmd->failback = json_is_true(json_object_get(request, "failback"));
+	cmd->shutdown = json_is_true(json_object_get(request, "shutdown"));
+	cmd->keep_out = json_is_true(json_object_get(request, "keep_out"));
+	cmd->unfence = json_is_true(json_object_get(request, "unfence"));
 	cmd->keep = json_is_true(json_object_get(request, "keep_disks")) || json_is_true(json_object_get(request, "with_memory"));
 	cmd->method = strcmp(method, "live") == 0    ? CORE_METHOD_LIVE
 		      : strcmp(method, "quick") == 0 ? CORE_METHOD_QUICK

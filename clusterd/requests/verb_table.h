@@ -69,10 +69,10 @@ CTL_COMMAND(ctl_backup, "backup FILE [--passphrase-file P]")
 CTL_COMMAND(ctl_restore, "restore FILE [--passphrase-file P] [--address A] [--force]")
 
 CTL_COMMAND(ctl_node_list, "node list")
-CD_CHANGE("node-pause", CORE_CMD_NODE_PAUSE, "name:s drain:b plan:b", ctl_change_named,
-	  "node pause NODE [--drain] [--plan]")
-CD_CHANGE("node-resume", CORE_CMD_NODE_RESUME, "name:s failback:b", ctl_change_named,
-	  "node resume NODE [--failback]")
+CD_CHANGE("node-pause", CORE_CMD_NODE_PAUSE, "name:s drain:b shutdown:b plan:b", ctl_change_named,
+	  "node pause NODE [--drain] [--shutdown] [--plan]")
+CD_CHANGE("node-resume", CORE_CMD_NODE_RESUME, "name:s failback:b unfence:b", ctl_change_named,
+	  "node resume NODE [--failback|--unfence]")
 CD_CHANGE("node-confirm-dead", CORE_CMD_NODE_CONFIRM, "name:s who:s", ctl_change_named,
 	  "node confirm-dead NODE")
 CD_CHANGE("node-remove", CORE_CMD_NODE_REMOVE, "name:s plan:b", ctl_change_named,
@@ -83,7 +83,7 @@ CTL_COMMAND(ctl_node_address, "node address NODE ADDRESS[,ADDRESS]...")
 CD_REQUEST("node-fail", false, "name:s plan:b", cd_request_node_fail)
 CTL_COMMAND(ctl_node_fail, "node fail NODE --plan")
 
-CD_CHANGE("node-cut", CORE_CMD_NODE_CUT, "name:s", ctl_change_named, "node cut NODE")
+CD_CHANGE("node-cut", CORE_CMD_NODE_CUT, "name:s keep_out:b", ctl_change_named, "node cut NODE [--keep-out]")
 CD_CHANGE("node-fence", CORE_CMD_NODE_FENCE, "name:s plan:b", ctl_change_named, "node fence NODE [--plan]")
 
 CD_REQUEST("fence-device-add", false,

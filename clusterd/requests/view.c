@@ -99,7 +99,7 @@ json_t *cd_view_node(struct cd *cd, uint8_t id)
 	const struct core_state *st = cd_state(cd);
 	const struct core_node *n = &st->nodes[id];
 
-	return json_pack("{s:i s:s s:s s:s s:b s:b s:I s:o s:s s:I s:I s:i s:o s:I s:b s:b s:b s:i s:i s:o s:I s:o s:o s:o}",
+	return json_pack("{s:i s:s s:s s:s s:b s:b s:I s:o s:s s:I s:I s:i s:o s:I s:b s:b s:b s:i s:i s:o s:I s:o s:o s:o s:b s:b}",
 			 "id", id, "name", n->name, "address", n->address, "state",
 			 core_node_state_name(n->state), "self", id == cd->self->id, "voter",
 			 n->voter, "incarnation", (json_int_t)n->incarnation, "pr_key",
@@ -111,7 +111,8 @@ json_t *cd_view_node(struct cd *cd, uint8_t id)
 			 (st->alive & CORE_NODE_BIT(id)) != 0, "level", (int)n->level, "losses",
 			 (int)n->losses, "space", n->space.reason ? cause_text(st, &n->space) : json_null(),
 			 "admission", (json_int_t)n->admission, "links", node_links(cd, id),
-			 "certificates", node_certs(&n->certs), "processor", view_processor(&n->cpu));
+			 "certificates", node_certs(&n->certs), "processor", view_processor(&n->cpu),
+			 "shutdown", n->shutdown != CORE_SHUTDOWN_NONE, "keep_out", n->keep_out);
 }
 
 static json_t *volume_local(const struct cd *cd, const char *name)
@@ -231,6 +232,11 @@ json_t *cd_view_vms_of(const struct cd *cd, uint8_t node, bool away)
 	return list;
 }
 
+static bool start_pending(const struct core_vm *vm)
+{
+	return vm->run && (vm->state == CORE_VM_WAITING || vm->state == CORE_VM_STOPPING || vm->state == CORE_VM_UNKNOWN);
+}
+
 json_t *cd_view_vm(struct cd *cd, uint16_t index)
 {
 	const struct core_state *st = cd_state(cd);
@@ -240,14 +246,15 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 	json_t *migration = view_migration(cd, index);
 
 	cd_uuid_text(c->uuid, uuid);
-	return json_pack("{s:s s:s s:s s:b s:b s:o s:o s:I s:I s:i s:s s:s s:s s:o s:o s:o s:b s:o "
+	return json_pack("{s:s s:s s:s s:b s:b s:o s:o s:o s:I s:I s:i s:s s:s s:s s:o s:o s:o s:b s:o "
 			 "s:I s:i s:o s:o s:I s:b s:s s:o s:s}",
 			 "name", c->name, "uuid", uuid, "state", core_vm_state_name(vm->state),
 			 "run", vm->run, "paused",
 			 vm->cause.reason == CORE_WHY_VM_NO_SPACE ||
 				 vm->cause.reason == CORE_WHY_VM_WAITS,
 			 "node",
-			 text_or_null(node_name(st, vm->node)), "home",
+			 text_or_null(node_name(st, vm->node)), "start_on",
+			 text_or_null(node_name(st, start_pending(vm) ? vm->prefer : 0)), "home",
 			 text_or_null(node_name(st, vm->home)), "generation",
 			 (json_int_t)vm->generation, "memory_mib", (json_int_t)c->memory_mib,
 			 "cpus", c->cpus, "kernel", c->kernel, "initrd", c->initrd, "append",

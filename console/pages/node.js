@@ -15,7 +15,7 @@ const drains = new Map(); // how many VMs a node had when its drain began here
 function actions(n) {
   const name = n.name;
   if (!mayChange()) return null;
-  const away = ["paused", "draining"].includes(n.state) || n.pause;
+  const away = ["paused", "draining"].includes(n.state) || n.pause || n.keep_out;
 
   return h("div", { class: "actions" },
     away ? button("Take into service", () => change(`Node ${name}`, "node-resume", { name }), { class: "primary" })

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# usage: package.sh, in the build folder; package.sh --build FOLDER [COMMIT] only builds, from this tree or a commit of it
+# usage: package.sh, in the build folder; package.sh --build FOLDER [COMMIT] only builds, from this tree or a commit of it;
+# package.sh --pack FOLDER packs what the build folder has compiled, for tests of the installed product
 # Builds the Debian package from a copy of the source tree, looks at it with lintian, and installs, upgrades, removes and purges it in
 # an overlay of the lab's root tree, in a mount and pid namespace of its own. Needs root. Exit 77 names what is missing.
 set -u
@@ -178,6 +179,25 @@ build() {
 	say "ok: built, $(du -k "$1"/holdfast_*.deb | cut -f1) KiB"
 }
 
+# pack FOLDER: debian/rules as it is, but the build folder (configured with --prefix=/usr) stands in for its own build.
+pack() {
+	local at=$1/holdfast name
+	rm -rf "$1"
+	mkdir -p "$at/build" && cp -r "$top/debian" "$top/configure" "$at/" && ln -s "$PWD" "$at/build/deb" || exit 99
+	for name in "$top"/*; do
+		[ -e "$at/${name##*/}" ] || ln -s "$name" "$at/"
+	done
+	(cd "$at" && dh_listpackages > debian/debhelper-build-stamp &&
+		MAKEFLAGS=systemdsystemunitdir=/lib/systemd/system DEB_BUILD_OPTIONS=nostrip DEB_RULES_REQUIRES_ROOT=no DPKG_DEB_COMPRESSOR_TYPE=none \
+			debian/rules binary) > "$1/build.log" 2>&1 || fail "debian/rules binary: $(tail -n 5 "$1/build.log")"
+	rm -rf "$at"
+	say "ok: packed, $(du -k "$1"/holdfast_*.deb | cut -f1) KiB"
+}
+
+if [ "${1:-}" = --pack ]; then
+	pack "$2"
+	exit
+fi
 if [ "${1:-}" = --build ]; then
 	build "$2" "${3:-}"
 	exit

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The steps of a plan: faults, operators' commands; building the cluster before, healing after. */
+#include "tests/sim/shutdown.h"
 #include "tests/sim/sim.h"
 
 #include <string.h>
@@ -344,6 +345,8 @@ static void operate(const struct plan_step *step)
 	struct core_command *cmd = command(kinds[step->act]);
 	uint8_t subject = step->vm;
 
+	if (sim_shutdown_step(step))
+		return;
 	name_of(cmd->name, 'v', step->vm);
 	switch (step->act) {
 	case PLAN_VM_CREATE:
@@ -391,6 +394,7 @@ static void operate(const struct plan_step *step)
 	case PLAN_NODE_CUT:
 		name_of(cmd->name, 'n', step->peer);
 		subject = step->peer;
+		cmd->keep_out = step->act == PLAN_NODE_CUT && step->value;
 		sim_oracle_blame(step->peer);
 		break;
 	case PLAN_ADDRESS:
@@ -522,6 +526,7 @@ void sim_plan_start(void)
 	sim.p_fail = sim.plan.p_fail;
 	sim.p_slow = sim.plan.p_slow;
 	sim_policy_start();
+	sim_shutdown_start();
 	for (id = 1; id <= sim.count; id++) {
 		sim.nodes[id].drift_ppm = sim.plan.drift_ppm[id];
 		sim_boot(id);
@@ -640,7 +645,7 @@ static void clean_up(void)
 		struct core_command *cmd = command(CORE_CMD_NODE_RESUME);
 
 		if (!sim.nodes[id].daemon || st->nodes[id].state == CORE_NODE_UP ||
-		    (!st->nodes[id].pause && st->nodes[id].state != CORE_NODE_QUARANTINED))
+		    (!st->nodes[id].pause && !st->nodes[id].keep_out && st->nodes[id].state != CORE_NODE_QUARANTINED))
 			continue;
 		name_of(cmd->name, 'n', id);
 		sim_quarantine_resumed(id);

@@ -31,6 +31,7 @@
 #include <string.h>
 
 #include "clusterd/log/internal.h"
+#include "tests/sim/shutdown.h"
 
 bool sim_executes(uint8_t node, uint32_t vm)
 {
@@ -480,6 +481,7 @@ static void decided(uint8_t node, const struct core_trace *trace)
 	if (trace->object == CORE_OBJECT_NODE && trace->cause.reason == CORE_WHY_TAKEN_OVER)
 		hold_over((uint8_t)(trace->name[1] - '0'));
 	sim_keys_trace(trace);
+	sim_shutdown_trace(trace);
 	if (trace->object == CORE_OBJECT_NODE)
 		joined(node, core_node_find(&sim.nodes[node].r->st, trace->name));
 	if (trace->object == CORE_OBJECT_NODE && trace->before == CORE_NODE_JOINING && trace->after == CORE_NODE_LOST)

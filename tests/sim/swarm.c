@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "clusterd/log/message.h"
+#include "tests/sim/shutdown.h"
 #include "tests/sim/sim.h"
 
 static uint64_t state;
@@ -416,4 +417,5 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 	power_make(plan, seed, limit);
 	leave_make(plan, limit);
 	services_make(plan, seed, limit);
+	sim_shutdown_plan(plan, seed, limit);
 }

@@ -20,6 +20,7 @@ void core_node_lost(struct core_state *st, struct core_node *n, enum core_reason
 	core_node_set(st, n, CORE_NODE_LOST, core_cause(why, 0, n1, 0));
 	core_quarantine_lost(st, n, why);
 	core_power_forget(st, n);
+	core_power_lost(st, n);
 	for (i = 0; i < st->volume_count; i++)
 		st->volumes[i].fenced &= (core_nodes)~CORE_NODE_BIT(n->id);
 	for (i = 0; i < st->vm_count; i++)

@@ -14,6 +14,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/node/hold.h"
 #include "clusterd/core/node/loss.h"
+#include "clusterd/core/node/shutdown.h"
 #include "clusterd/core/service/services.h"
 
 #include <errno.h>
@@ -173,6 +174,8 @@ void core_node_hello(struct core_state *st, const struct core_command *cmd)
 	if (!same) {
 		memcpy(n->boot_id, cmd->uuid, sizeof(n->boot_id));
 		n->booted = st->level >= CORE_LEVEL_BLAME;
+		n->shutdown = CORE_SHUTDOWN_NONE;
+		n->keep_out = false;
 		if (n->state != CORE_NODE_NEW && !n->over)
 			core_node_over(st, n, CORE_PROOF_REBOOT, CORE_WHY_PROOF_REBOOT,
 				       n->incarnation, 0);
@@ -244,20 +247,6 @@ void core_node_certs(struct core_state *st, const struct core_command *cmd)
 }
 
 /* ---- fencing -------------------------------------------------------------------------------- */
-
-/* True if the incarnation was given something that could write or run. */
-static bool node_held(const struct core_state *st, const struct core_node *n)
-{
-	uint16_t i;
-
-	for (i = 0; i < st->vm_count; i++)
-		if (st->vms[i].state != CORE_VM_UNUSED && (st->vms[i].copies & CORE_NODE_BIT(n->id)))
-			return true;
-	for (i = 0; i < st->volume_count; i++)
-		if (st->volumes[i].state != CORE_VOLUME_UNUSED && st->volumes[i].owner == n->id)
-			return true;
-	return core_services_at(st, n->id);
-}
 
 static struct core_effect *fence_find(struct core_state *st, uint16_t volume, uint8_t victim)
 {
@@ -375,7 +364,7 @@ static void fence_reconcile(struct core_state *st, struct core_node *n)
 		core_node_over(st, n, n->expired ? CORE_PROOF_SANLOCK : CORE_PROOF_PR,
 			       n->expired ? CORE_WHY_PROOF_SANLOCK : CORE_WHY_PROOF_PR, confirmed,
 			       until_ms > st->now_ms ? until_ms - st->now_ms : 0);
-	} else if (!node_held(st, n)) {
+	} else if (!core_node_held(st, n)) {
 		core_node_over(st, n, CORE_PROOF_EMPTY, CORE_WHY_PROOF_EMPTY, 0, 0);
 	} else {
 		core_node_set(st, n, n->state, core_cause(CORE_WHY_FENCE_NOTHING, 0, 0, 0));
@@ -581,7 +570,8 @@ void core_node_reconcile(struct core_state *st, struct core_node *n)
 	if (n->seen && n->doomed && n->reset && (st->members & bit) && st->now_ms >= n->retry_ms &&
 	    !core_effect_find(st, CORE_FX_NODE_RESET, n->id, CORE_NONE, CORE_NONE))
 		core_effect_new(st, CORE_FX_NODE_RESET, n->id, CORE_NONE, CORE_NONE);
-	if (n->seen && n->over && !n->reset && (st->members & bit) && !n->leave) {
+	if (n->seen && n->over && !n->reset && (st->members & bit) && !n->leave &&
+	    (!n->keep_out || CORE_MUTANT(484))) {
 		/* It is back and holds nothing. */
 		if (!core_power_holds(st, n) && !core_quarantine_holds(st, n))
 			node_admit(st, n);
@@ -610,6 +600,8 @@ void core_node_reconcile(struct core_state *st, struct core_node *n)
 	case CORE_NODE_LEAVING:
 		if (n->leave && n->over)
 			core_leave_reconcile(st, n);
+		else if (n->keep_out && !n->reset)
+			core_node_set(st, n, n->state, core_cause(CORE_WHY_KEPT_OUT, 0, 0, 0));
 		break;
 	case CORE_NODE_FENCED:
 		if (taken_over(st, n))
@@ -625,7 +617,7 @@ void core_node_reconcile(struct core_state *st, struct core_node *n)
 				core_cause(n->pause ? CORE_WHY_PAUSED : CORE_WHY_RESUMED, 0, 0, 0));
 		if (n->cause.reason == CORE_WHY_JOINED || n->cause.reason == CORE_WHY_JOINED_WITHOUT)
 			joined_tell(st, n, n->state);
-		core_drain_reconcile(st, n);
+		core_shutdown_reconcile(st, n);
 		break;
 	}
 }

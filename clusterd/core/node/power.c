@@ -10,12 +10,18 @@
  * Only what one node reports as DONE is proof, only for the incarnation that it was ordered for, and only by
  * devices that have said ON for this node while it ran.  UNKNOWN and FAILED: another node tries, less and less often.
  *
+ * A node that was empty, or had announced a shutdown, is spared: a power off would interrupt a planned reboot and speed up nothing.
+ * It is powered off only if its LUNs give no proof within a grace period, and never if it was both empty and paused.
+ *
  * Never: powers off a node that has come back, or twice for one incarnation; but for an operator (`node fence`).
  * What comes of an answer is in powered.c.
  */
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/node/loss.h"
+
+#define REBOOT_MS 600000u /* a large server's shutdown and firmware self-test */
 
 bool core_power_can(const struct core_state *st, uint8_t node)
 {
@@ -53,6 +59,30 @@ uint8_t core_power_executor(const struct core_state *st, uint8_t victim, uint8_t
 	return core_node_after(ok & able ? ok & able : ok, last);
 }
 
+void core_power_lost(struct core_state *st, struct core_node *n)
+{
+	struct core_power *p = &st->power[n->id];
+	uint64_t until_ms;
+
+	if (st->level < CORE_LEVEL_R3 || !core_power_can(st, n->id) || CORE_MUTANT(480))
+		return;
+	n->spared = n->shutdown || !core_node_held(st, n);
+	if (!n->spared)
+		return;
+	until_ms = st->now_ms + (n->shutdown ? REBOOT_MS : takeover_ms(st, n));
+	if (until_ms > p->retry_ms)
+		p->retry_ms = until_ms;
+}
+
+/* A spared node has its proof: the grace period needs no more ticks. */
+static void spared_proven(struct core_state *st, struct core_node *n, struct core_power *p)
+{
+	if (!n->spared || !n->over || p->asked || p->off || !p->retry_ms)
+		return;
+	p->retry_ms = 0;
+	core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, core_cause(CORE_WHY_POWER_SPARED, 0, 0, 0));
+}
+
 static bool wanted(const struct core_state *st, const struct core_node *n, const struct core_power *p)
 {
 	if ((st->disarmed && !CORE_MUTANT(107)) || p->off || !core_power_can(st, n->id))
@@ -61,6 +91,8 @@ static bool wanted(const struct core_state *st, const struct core_node *n, const
 		return true;
 	if (n->seen && !CORE_MUTANT(103))
 		return false; /* it is back, and stops everything itself */
+	if (n->spared && (n->over || (n->pause && !core_node_held(st, n))))
+		return false;
 	if (n->state == CORE_NODE_LOST || n->state == CORE_NODE_FENCING)
 		return true;
 	/* What runs there is barred from its disks: now only the hold can be spared. */
@@ -82,6 +114,7 @@ void core_power_reconcile(struct core_state *st, struct core_node *n)
 		p->asked = false;
 		core_job_end(st, &p->job, false, "the node is back, and no other is up that could power it off");
 	}
+	spared_proven(st, n, p);
 	if (!st->device_count)
 		return;
 	fx = off_of(st, n->id);
@@ -105,6 +138,7 @@ void core_power_reconcile(struct core_state *st, struct core_node *n)
 	fx = core_effect_new(st, CORE_FX_POWER_OFF, node, CORE_NONE, CORE_NONE);
 	if (!fx)
 		return;
+	n->spared = false;
 	fx->peer = n->id;
 	fx->pr_key = n->pr_key;
 	core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state,
@@ -121,6 +155,7 @@ void core_power_forget(struct core_state *st, struct core_node *n)
 	core_job_end(st, &p->job, false, "the node is back");
 	memset(p, 0, sizeof(*p));
 	p->retry_ms = retry_ms;
+	n->spared = false;
 }
 
 bool core_power_holds(const struct core_state *st, const struct core_node *n)

@@ -108,19 +108,45 @@ void core_op_node_fence(struct core_state *st, struct core_node *n, const struct
 	ans->job = p->job;
 }
 
+/* The node may be running with its keys on the LUNs. */
+static bool has_keys(const struct core_state *st, const struct core_node *n)
+{
+	if (n->state == CORE_NODE_SILENT || n->state == CORE_NODE_ISOLATED)
+		return st->level >= CORE_LEVEL_R3;
+	return core_node_ok(st, n->id) || n->state == CORE_NODE_JOINING;
+}
+
 void core_op_node_cut(struct core_state *st, struct core_node *n, const struct core_command *cmd,
 		      struct core_answer *ans)
 {
-	(void)cmd;
-	if (st->level < CORE_LEVEL_MANAGER)
+	if (st->level < CORE_LEVEL_MANAGER || (cmd->keep_out && st->level < CORE_LEVEL_R3))
 		REFUSE(ans, EOPNOTSUPP, "node ", n->name, ": not before all nodes know it: `clusterctl cluster level`");
 	if (st->disarmed)
 		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster is disarmed, and nobody fences: "
 		       "clusterctl cluster arm first");
-	if (!core_node_ok(st, n->id) && n->state != CORE_NODE_JOINING)
+	/* A node that was evicted already would be admitted again in the same boot, so it is kept out, too. */
+	if (!has_keys(st, n) && !cmd->keep_out)
 		REFUSE(ans, EALREADY, "node ", n->name, " is ", core_node_state_name(n->state),
 		       ": it is given up already, or has no keys");
-	if (core_node_alone(st, n->id))
+	if (has_keys(st, n) && core_node_alone(st, n->id))
 		REFUSE(ans, EHOSTDOWN, "node ", n->name, ": no other node is up that could take its keys");
-	core_node_lost(st, n, CORE_WHY_FENCE_ASKED, 0);
+	if (cmd->keep_out && !n->keep_out) {
+		n->keep_out = true;
+		core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, core_cause(CORE_WHY_KEPT_OUT, 0, 0, 0));
+	}
+	if (has_keys(st, n))
+		core_node_lost(st, n, CORE_WHY_FENCE_ASKED, 0);
+}
+
+void core_node_unfence(struct core_state *st, struct core_node *n)
+{
+	struct core_cause cause = core_cause(CORE_WHY_UNFENCED, 0, 0, 0);
+
+	if (!n->keep_out)
+		return;
+	n->keep_out = false;
+	if (n->cause.reason == CORE_WHY_KEPT_OUT)
+		core_node_set(st, n, n->state, cause);
+	else
+		core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, cause);
 }

@@ -8,6 +8,7 @@
  *
  * Decides nothing that is needed for safety: service.c stops before it starts.
  */
+#include "clusterd/core/node/shutdown.h"
 #include "clusterd/core/service/services.h"
 
 static bool possible(const struct core_service *s, uint8_t node)
@@ -53,6 +54,8 @@ static uint8_t follow(const struct core_state *st, const struct core_service *s,
 		return nowhere(why, s->config.with == CORE_WITH_VM ? CORE_WHY_SERVICE_WAIT_VM : CORE_WHY_SERVICE_WAIT_VOLUME, 0);
 	if (!possible(s, node))
 		return nowhere(why, CORE_WHY_SERVICE_NOT_POSSIBLE, node);
+	if (s->config.with == CORE_WITH_VOLUME && core_shutdown_stops(st, &st->nodes[node]))
+		return nowhere(why, CORE_WHY_SHUTDOWN_SERVICE, node);
 	return node;
 }
 
@@ -96,6 +99,8 @@ static uint8_t place(const struct core_state *st, const struct core_service *s, 
 	if (s->state == CORE_SERVICE_RUNNING && !leaves && possible(s, s->at) && (!s->want || !core_node_up(st, s->want)))
 		return s->at;
 	node = choose(st, s);
+	if (!node && s->state == CORE_SERVICE_RUNNING && core_shutdown_stops(st, n))
+		return nowhere(why, CORE_WHY_SHUTDOWN_SERVICE, n->id);
 	if (!node && s->state == CORE_SERVICE_RUNNING)
 		return s->at; /* there is no better one */
 	return node ? node : nowhere(why, CORE_WHY_SERVICE_NO_NODE, 0);

@@ -46,6 +46,9 @@ static void vm_rest(struct core_state *st, struct core_vm *vm, enum core_reason 
 {
 	memset(&vm->migration, 0, offsetof(struct core_migration, job));
 	core_job_end_reason(st, &vm->migration.job, false, core_cause(why, node, n1, 0));
+	/* The node went down before the guest finished a planned shutdown: no failure, whatever the VM's priority. */
+	if (vm->restart && why == CORE_WHY_VM_HOST_PROVEN && st->level >= CORE_LEVEL_R3 && !CORE_MUTANT(482))
+		why = CORE_WHY_VM_STOPPED;
 	vm->exited = vm->restart = false;
 	if (vm->run && core_restart_never(vm, why)) {
 		vm->run = false;

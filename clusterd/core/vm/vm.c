@@ -175,14 +175,15 @@ static void stop_start(struct core_state *st, uint16_t index)
 {
 	struct core_vm *vm = &st->vms[index];
 	struct core_effect *fx = core_effect_new(st, CORE_FX_VM_STOP, vm->node, CORE_NONE, index);
+	enum core_reason why = CORE_WHY_OPERATOR;
 
 	if (!fx)
 		return;
 	fx->generation = vm->generation;
 	fx->flags = vm->force ? CORE_FLAG_FORCE : 0;
-	core_vm_set(st, vm, CORE_VM_STOPPING,
-		    core_cause(vm->restart && vm->run ? CORE_WHY_DRAIN_SHUTDOWN : CORE_WHY_OPERATOR,
-			       vm->node, 0, 0));
+	if (vm->restart && vm->run)
+		why = st->nodes[vm->node].shutdown ? CORE_WHY_SHUTDOWN_GUEST : CORE_WHY_DRAIN_SHUTDOWN;
+	core_vm_set(st, vm, CORE_VM_STOPPING, core_cause(why, vm->node, 0, 0));
 }
 
 void core_vm_shutdown(struct core_state *st, struct core_vm *vm)

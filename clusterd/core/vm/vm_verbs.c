@@ -125,6 +125,22 @@ static bool spare_left(const struct core_state *st, const struct core_vm *vm, st
 	return false;
 }
 
+/* `vm start --to` for a VM that already has a run order: the job must not succeed with the VM on another node. */
+static void start_redirect(struct core_state *st, struct core_vm *vm, const struct core_node *n,
+			   struct core_answer *ans)
+{
+	if (vm->state == CORE_VM_STARTING && vm->node != n->id)
+		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is already starting on node ", st->nodes[vm->node].name);
+	if ((vm->state == CORE_VM_LIVE || vm->state == CORE_VM_QUICK) && vm->migration.target != n->id)
+		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is migrating to node ", st->nodes[vm->migration.target].name);
+	if (vm->state != CORE_VM_WAITING && vm->state != CORE_VM_STOPPING && vm->state != CORE_VM_UNKNOWN)
+		return;
+	if (vm->prefer && vm->prefer != n->id)
+		core_job_end(st, &vm->job, false, "replaced by a start on another node");
+	/* A VM that turns out to be running there has no start left that would clear this. */
+	vm->prefer = vm->state == CORE_VM_UNKNOWN && vm->node == n->id && core_node_ok(st, n->id) ? 0 : n->id;
+}
+
 void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		      struct core_answer *ans)
 {
@@ -171,6 +187,10 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 		if (vm->state == CORE_VM_RUNNING)
 			REFUSE(ans, EALREADY, "vm ", vm->config.name, " is already running on node ",
 			       st->nodes[vm->node].name);
+		if (n && st->level >= CORE_LEVEL_R3)
+			start_redirect(st, vm, n, ans);
+		if (ans->err)
+			return;
 		if (!vm->job)
 			vm_job(st, vm, cmd, ans);
 		ans->job = vm->job;

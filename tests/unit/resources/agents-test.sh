@@ -40,20 +40,26 @@ if [ "$1 $2" = "vm here" ]; then
 fi
 answer=$(cat "$DIR/answer")
 [ "$answer" = 0 ] || { echo "clusterctl: no answer" >&2; exit "$answer"; }
-read -r state node paused manager < "$DIR/vm"
-read -r nstate incarnation < "$DIR/node"
+read -r state node paused manager start_on < "$DIR/vm"
+read -r nstate incarnation proof < "$DIR/node"
+read -r level own < "$DIR/cluster"
 case "$1 $2" in
 "status ")
-	printf '{"node":"n1","nodes":[{"name":"n1","state":"up","incarnation":1},{"name":"n2","state":"%s","incarnation":%s}],' "$nstate" "$incarnation"
+	printf '{"node":"n1","level":%s,"nodes":[{"name":"n1","state":"%s","incarnation":1},' "$level" "$own"
+	printf '{"name":"n2","state":"%s","incarnation":%s,"proof":"%s","keep_out":%s}],' "$nstate" "$incarnation" "${proof:-none}" \
+		"$([ -e "$DIR/kept-out" ] && echo true || echo false)"
 	printf '"volumes":[{"name":"vol1","state":"active","attached":["n1","n2"],"mute":%s}],' "$(cat "$DIR/mute")"
-	printf '"vms":[{"name":"web","state":"%s","node":"%s","paused":%s,"reason":"no space on vol1","policy":{"managed_by":"%s"}}]}\n' \
-		"$state" "$node" "$paused" "$manager" ;;
-"vm start") echo "running n1 false $manager" > "$DIR/vm" ;;
+	printf '"vms":[{"name":"web",%s"state":"%s","node":"%s","paused":%s,"reason":"no space on vol1","policy":{"managed_by":"%s"}}]}\n' \
+		"${start_on:+\"run\":true,\"start_on\":\"$start_on\",}" "$state" "$node" "$paused" "$manager" ;;
+"vm start") echo "running ${start_on:-n1} false $manager" > "$DIR/vm" ;;
 "vm stop") [ -e "$DIR/deaf" ] && [ "$4" != --force ] && { echo "the guest did not shut down" >&2; exit 1; }
 	echo "stopped n1 false $manager" > "$DIR/vm" ;;
 "vm migrate") echo "running $5 false $manager" > "$DIR/vm" ;;
 "node fence") echo "no fence device has said that it has power" >&2; exit 1 ;;
-"node cut") echo "down $incarnation" > "$DIR/node" ;;
+"node cut") [ "$4" != --keep-out ] || : > "$DIR/kept-out"
+	[ -e "$DIR/alive" ] && [ "$4" != --keep-out ] && echo "up $((incarnation + 1)) own-word" > "$DIR/node" && exit
+	echo "down $incarnation" > "$DIR/node" ;;
+"node resume") rm "$DIR/kept-out"; echo "up $((incarnation + 1))" > "$DIR/node" ;;
 esac
 END
 chmod +x "$dir/bin/clusterctl"
@@ -66,6 +72,7 @@ world() {  # world "VM" [ANSWER [HERE]]
 	echo "${3:-1}" > "$dir/here"
 	echo '[]' > "$dir/mute"
 	echo "up 2" > "$dir/node"
+	echo "8 up" > "$dir/cluster"
 	: > "$dir/asked"
 }
 expect() {  # expect STATUS WHAT COMMAND...
@@ -103,6 +110,18 @@ world "stopped n1 false pacemaker"
 expect 0 "start" vm start
 asked "vm start web --to n1"
 expect 0 "start again" vm start
+world "waiting n2 false pacemaker n1"
+expect 0 "stop of a start that waits" vm stop
+asked "vm stop web --force"
+world "waiting n1 false pacemaker n2"
+expect 0 "stop beside a start that waits for another node" vm stop
+not_asked "vm stop"
+expect 1 "a start that brings the VM up elsewhere" vm start
+world "running n1 false pacemaker" 5 0
+(sleep 1 && echo 0 > "$dir/answer") &
+OCF_RESKEY_CRM_meta_timeout=180000 expect 0 "stop just before the witness gives its vote" vm stop
+asked "vm stop web"
+not_asked "--kill"
 world "stopped n1 false cluster"
 expect 6 "start of a VM that the cluster manages" vm start
 not_asked "vm start"
@@ -179,6 +198,22 @@ expect 1 "fence: a node that does not exist" fence off n9
 expect 1 "fence: no node" fence off ""
 expect 0 "fence: metadata" fence metadata ""
 expect 1 "fence: an unknown action" fence explode n2
+: > "$dir/alive"
+world "running n1 false pacemaker"
+expect 1 "fence: below level 9 a live node has its keys again" fence off n2
+for state in up silent fenced down; do
+	world "running n1 false pacemaker"
+	echo "9 up" > "$dir/cluster"
+	echo "$state 2" > "$dir/node"
+	expect 0 "fence: off of a live node that is $state" fence off n2
+	asked "node cut n2 --keep-out"
+	expect 0 "fence: unfencing" fence on n2
+	asked "node resume n2 --unfence"
+done
+world "running n1 false pacemaker"
+echo "9 down" > "$dir/cluster"
+expect 1 "fence: by the loser of a split" fence off n2
+not_asked "node "
 world "running n1 false pacemaker" 3
 expect 1 "fence: clusterd is away" fence off n2
 expect 1 "fence: clusterd is away" fence status n2

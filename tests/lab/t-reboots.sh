@@ -1,0 +1,210 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab-long: 15 minutes
+# lab: own seconds=3600
+# Planned shutdowns of the most common cluster: two nodes with systemd and the package, a witness, BMCs, a resource and a VM.
+# No step powers a node off or leaves a VM stopped. STEPS selects some of:
+#   reboot    each node reboots while it has the VM and the resource
+#   drain     a node reboots during an operator's drain
+#   together  both nodes shut down at once, and one guest ignores the power button
+#   update    `cluster update` with reboots
+#   crash     the control: a node that hangs with a VM on it is powered off
+# PACKAGES names a directory with the result of `package.sh --pack`.
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=cluster.sh
+. "$LAB_DIR/cluster.sh"
+# shellcheck source=bmc.sh
+. "$LAB_DIR/bmc.sh"
+# shellcheck source=witness.sh
+. "$LAB_DIR/witness.sh"
+guests_need
+GUEST=10.77.3.66
+declare -A boot_id console_at
+
+finish() {
+	local status=$? node
+	if [ $status != 0 ] && [ $status != 77 ]; then
+		for node in n1 n2; do
+			echo "---- $node"
+			lab console $node --log | tr -d '\r' | tail -n 40
+			timeout 60 "$LAB" exec $node -- sh -c 'clusterctl status; clusterctl events | tail -n 70; tail /run/holdfast/resource/*/log'
+		done
+	fi
+	"$LAB" down
+	rm -rf "$W"
+}
+trap finish EXIT
+
+other() { [ "$1" = n1 ] && echo n2 || echo n1; }
+forget() { ssh -F "${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}/ssh_config" -O exit "$1" > /dev/null 2>&1; }
+is_off() { lab status --json | jq -e --arg n "$1" '.machines[] | select(.name == $n) | .state == "off"' > /dev/null; }
+guest_boot() { guest_says $GUEST stamp | cut -d' ' -f4; }
+unit_at() { ctl "$1" resource list --json | jq -r '.resources[] | "\(.state) \(.node)"'; }
+unit_runs() { [ "$(unit_at "$1")" = "running $1" ] && on "$1" systemctl is-active --quiet nap.service; }
+console() { lab console "$1" --log | tail -c +"${console_at[$1]}" | tr -d '\r'; }
+console_says() { console "$1" | grep -aq "$2"; }
+# Each poll of a node costs an emulated CPU a second.
+slowly() { "$@" || { sleep 3 && false; }; }
+
+mark() {
+	boot_id[$1]=$(on "$1" cat /proc/sys/kernel/random/boot_id)
+	console_at[$1]=$(lab console "$1" --log | wc -c)
+}
+has_booted() {
+	local now
+	! is_off "$1" || fail "$1 was powered off"
+	now=$(timeout 20 "$LAB" exec "$1" -- cat /proc/sys/kernel/random/boot_id 2> /dev/null) && [ "$now" != "${boot_id[$1]}" ] && return
+	forget "$1"
+	return 1
+}
+boot_wait() {
+	wait_for 900 "$1 has booted" slowly has_booted "$1"
+	console "$1" | grep -a 'drain-node'
+}
+nothing_bad_happened() {
+	ctl "$1" events > "$W/events" || fail "events"
+	! grep -e 'powers it off' -e 'resource nap.*\(failed\|not running any more\|guard has\)' "$W/events" || fail "see the events above"
+	say "ok: no power off was ordered, and the resource has not failed"
+}
+complete() {
+	wait_for 600 "both nodes are up" slowly all_up 2 "$1"
+	wait_for 300 "3 votes" slowly votes_are "$1" "3 of 3"
+}
+load_onto() {
+	vm_is web "running $1" "$1" || ctl "$1" vm migrate web --to "$1" --timeout 600 || fail "vm migrate"
+	unit_runs "$1" || ctl "$1" resource move nap "$1" --timeout 300 || fail "resource move"
+}
+# After $1 has rebooted: everything had moved in good order.
+moved_off() {
+	console_says "$1" "nothing runs on $1 any more" || fail "$1 went down before its drain had ended"
+	unit_runs "$(other "$1")" || fail "the resource is $(unit_at "$(other "$1")")"
+	is "$guest" "$(guest_boot)" "the guest has not rebooted"
+	nothing_bad_happened "$(other "$1")"
+}
+
+setup() {
+	local node pid pids=()
+	if [ -z "${PACKAGES:-}" ]; then
+		PACKAGES=$W/packages
+		(cd "$BUILD_DIR" && "$LAB_DIR/../package/package.sh" --pack "$PACKAGES") || fail "no package"
+	fi
+	"$LAB" down
+	lab up --nodes 2 --luns 2 --init systemd || fail "up"
+	bmc_need
+	for node in n1 n2; do
+		bmc_start $node "$W"
+		node_setup $node &
+		pids+=($!)
+	done
+	for pid in "${pids[@]}"; do wait "$pid" || fail "the setup of a node"; done
+	guests_push n1 n2
+	TOKEN_MS=${TOKEN_MS:-10000} cluster_make n1 n2
+	volume_make
+	ctl n1 witness set disk "$(ctl n1 lun list --json | jq -r '[.luns[].id] | max')" || fail "witness set"
+	for node in n1 n2; do
+		ctl n1 fence device add bmc-$node --agent fence_lab --node $node --parameter ip="$(bmc_address $node)" || fail "fence device add"
+	done
+	stamper_create web $GUEST
+	ctl n1 vm start web --to n1 --timeout 600 || fail "vm start"
+	ctl n1 resource add nap --agent systemd:nap --every 30s --timeout 300 || fail "resource add"
+	wait_for 300 "the BMCs have answered" slowly bmc_known n1
+	wait_for 600 "the guest answers" slowly guest_answers $GUEST
+	complete n1
+}
+node_setup() {
+	push "$1" "$(echo "$PACKAGES"/holdfast_*.deb)" /root/holdfast.deb && push "$1" "$LAB_DIR/node/fence_lab" /usr/sbin/fence_lab || fail push
+	on "$1" sh -c 'printf "[Service]\nExecStart=/bin/sleep infinity\n" > /etc/systemd/system/nap.service && dpkg -i /root/holdfast.deb 2>&1' \
+		> "$W/dpkg-$1" || fail "dpkg on $1: $(tail -n 5 "$W/dpkg-$1")"
+	wait_for 300 "clusterd runs on $1" slowly on "$1" sh -c "clusterctl status 2>&1 | grep -q 'not in a cluster'"
+}
+
+step_reboot() {
+	local node
+	for node in ${REBOOT_NODES:-n1 n2}; do
+		load_onto "$node"
+		mark "$node"
+		on "$node" systemctl reboot
+		boot_wait "$node"
+		complete "$(other "$node")"
+		wait_for 600 "the VM is back on $node" slowly vm_is web "running $node" "$node"
+		moved_off "$node"
+	done
+}
+
+step_drain() {
+	local node
+	node=$(vm_place web n1)
+	load_onto "$node"
+	mark "$node"
+	# At this rate the migration is still under way when the shutdown begins.
+	ctl n1 cluster set --migration-mbps 2 || fail "cluster set"
+	on "$node" sh -c "clusterctl node pause $node --drain --no-wait && systemctl reboot"
+	boot_wait "$node"
+	console_says "$node" "still here: web (live-migrating)" || fail "the drain had ended before the shutdown began"
+	wait_for 600 "$node stays paused, as its operator wanted" slowly is_state "$(other "$node")" "$node" paused
+	moved_off "$node"
+	ctl n1 cluster set --migration-mbps 0 && ctl n1 node resume "$node" || fail "node resume"
+	complete n1
+}
+
+step_together() {
+	local node
+	STAMPER_APPEND="console=ttyS0 quiet hf.idle=1 hf.deaf=1" stamper_create deaf 10.77.3.67 --priority none
+	node=$(vm_place web n1)
+	ctl n1 vm start deaf --to "$(other "$node")" --timeout 600 || fail "vm start"
+	for node in n1 n2; do
+		# A UPS that lasts less than the two minutes after which clusterd kills a guest
+		on $node sh -c 'printf "DRAIN_SECONDS=60\nGUEST_SECONDS=10\n" > /etc/default/holdfast'
+		mark $node
+	done
+	on n1 systemctl poweroff &
+	on n2 systemctl poweroff
+	wait $!
+	for node in n1 n2; do
+		wait_for 600 "$node is off" slowly is_off $node
+		console $node | grep -a 'drain-node'
+		forget $node
+	done
+	console_says n1 "goes down anyway.*deaf" || console_says n2 "goes down anyway.*deaf" || fail "no node went down with the deaf guest"
+	for node in n1 n2; do lab power-on $node --no-wait || fail "power-on"; done
+	for node in n1 n2; do boot_wait $node; done
+	complete n1
+	runs() { [ -n "$(vm_place "$1" n1)" ]; }
+	wait_for 600 "the deaf guest runs again" slowly runs deaf
+	wait_for 600 "the other guest answers" slowly guest_answers $GUEST
+	somewhere() { unit_runs n1 || unit_runs n2; }
+	wait_for 300 "the resource runs" slowly somewhere
+	nothing_bad_happened n1
+	grep -q "vm web: stopping -> waiting: stopped" "$W/events" || fail "web did not shut down before its node"
+	vm_discard deaf
+	for node in n1 n2; do on $node rm /etc/default/holdfast; done
+}
+
+step_update() {
+	mark n1
+	mark n2
+	# The connection ends with n1's own reboot.
+	timeout 1500 "$LAB" exec n1 -- clusterctl cluster update --reboot always --command true --timeout 900 | tee "$W/update"
+	grep -q "this node boots" "$W/update" || fail "cluster update did not reach its own node"
+	boot_wait n2
+	boot_wait n1
+	ctl n1 cluster update --resume --timeout 900 || fail "cluster update --resume"
+	complete n1
+	is "$guest" "$(guest_boot)" "the guest has not rebooted"
+	unit_runs n1 || unit_runs n2 || fail "the resource is $(unit_at n1)"
+	nothing_bad_happened n1
+}
+
+step_crash() {
+	local node
+	node=$(vm_place web n1)
+	lab link "$node" cluster down && lab pause "$node" || fail "lab pause"
+	wait_for 600 "$node is powered off by its BMC" slowly is_off "$node"
+}
+
+setup
+for step in ${STEPS:-reboot drain together update crash}; do
+	say "step $step"
+	guest=$(guest_boot)
+	"step_$step" || fail "step $step"
+done
