@@ -539,7 +539,7 @@ static json_t *vol_status(struct csv_vol *v)
 		      (json_int_t)s.term, "role", role ? "owner" : "client", "opens", (int)opens,
 		      "layouts", (int)layouts, "mounted", v->mounted, "path", v->path, "device",
 		      v->device, "disks", csvd_disks_status(v));
-	json_object_set_new(j, "paths", csv_paths_status(v));
+	csv_paths_status(v, j);
 	json_object_set_new(j, "space", csv_space_status(v));
 	json_object_set_new(j, "prkey", json_sprintf("%016llx", (unsigned long long)v->prkey));
 	if (role)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A volume whose LUN this node reaches by several paths.  All I/O goes through one map
+ * How this node reaches a volume's LUN, by one path or several.  All I/O goes through one map
  * (csv/lun/map.h) with one path in it.  When that path does not answer, the kernel holds back what
  * failed.  clusterd decides which path comes next, and when: it has the proof that no command sent
  * by the old path can still be carried out.
@@ -14,6 +14,7 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
+#include "csv/lun/lun.h"
 #include "csv/rpc/buf.h"
 
 #include <errno.h>
@@ -58,11 +59,12 @@ static int map_make(struct csv_vol *v, bool several)
 	rc = left_over(data);
 	if (!rc)
 		rc = left_over(lun);
-	if (rc || !several)
-		return rc > 0 ? 0 : rc;
-	rc = csv_pathmap_create(v->name, v->device);
 	if (rc)
-		cl_warning("volume %s: its LUN has several paths, but only %s can be used: no multipath map: %s",
+		return rc > 0 ? 0 : rc;
+	rc = several ? csv_pathmap_create(v->name, v->device) : csv_pathmap_create_single(v->name, v->device);
+	if (rc)
+		cl_warning("volume %s: no multipath map over %s, so there is no path failover and a storage "
+			   "outage shuts the file system down: %s",
 			   v->name, v->device, strerror(-rc));
 	return 0;
 }
@@ -229,6 +231,18 @@ void csv_paths_remove(struct csv_vol *v, bool force)
 	(void)csv_map_remove(name, force);
 }
 
+/* After an outage an array may present another LUN under the same number: held writes must not go there. */
+static bool path_has_volume(const struct csv_vol *v, int fd)
+{
+	uint8_t *block = csv_thread_buf(CSV_BUF_DATA);
+	struct csv_super super;
+
+	if (v->state.raw)
+		return pread(fd, block, CSV_LUN_BLOCK, 0) == CSV_LUN_BLOCK;
+	return pread(fd, block, CSV_LUN_BLOCK, CSV_LUN_META_OFF + CSV_LUN_BLOCK_SUPER * CSV_LUN_BLOCK) == CSV_LUN_BLOCK &&
+	       csv_super_decode(block, &super) == 0 && memcmp(super.volume_uuid, v->uuid, CL_UUID_BYTES) == 0;
+}
+
 static void *retry_main(void *arg)
 {
 	struct csv_vol *v = arg;
@@ -238,8 +252,7 @@ static void *retry_main(void *arg)
 	if (!rc) {
 		CL_CLEANUP_CLOSE int fd = open(map.path_name, O_RDONLY | O_DIRECT | O_CLOEXEC);
 
-		if (fd >= 0 && pread(fd, csv_thread_buf(CSV_BUF_DATA), 4096, 0) == 4096 &&
-		    !csv_pathmap_retry(v->name))
+		if (fd >= 0 && path_has_volume(v, fd) && !csv_pathmap_retry(v->name))
 			cl_notice("volume %s: path %s answers again", v->name, map.path_name);
 	}
 	thread_end(v, false);
@@ -257,18 +270,24 @@ bool csv_paths_tick(struct csv_vol *v)
 	return !map.failed && !map.held;
 }
 
-json_t *csv_paths_status(struct csv_vol *v)
+void csv_paths_status(struct csv_vol *v, json_t *status)
 {
 	bool begun = hold_begun(v);
 	struct csv_pathmap map;
 	json_t *j;
 
+	json_object_set_new(status, "paths", json_null());
+	json_object_set_new(status, "path_map", json_null());
 	if (!v->paths || csv_pathmap_look(v->name, &map))
-		return json_null();
+		return;
 	pthread_mutex_lock(&v->lock);
 	j = json_pack("{s:s,s:b,s:b,s:s,s:I}", "device", map.path_name, "failed", map.failed, "held",
 		      map.held || begun, "before", v->path_before, "since_ms",
 		      v->path_before[0] ? (json_int_t)(cl_now_ms() - v->path_ms) : 0);
 	pthread_mutex_unlock(&v->lock);
-	return j;
+	json_object_set_new(status, "path_map", j);
+	if (map.single)
+		json_object_set_new(status, "device", json_string(map.path_name));
+	else
+		json_object_set(status, "paths", j);
 }

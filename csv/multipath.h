@@ -21,9 +21,9 @@ void csv_paths_remove(struct csv_vol *v, bool force);
 /* Tries a path that has failed once more.  True: the path in use has not failed. */
 bool csv_paths_tick(struct csv_vol *v);
 /*
- * {device, failed, held, before, since_ms}: the path in use and the one before; null: the LUN has
- * one path.
+ * Adds "path_map" to a volume's status: {device, failed, held, before, since_ms}, the path in use and
+ * the one before, or null without a map.  "paths" is the same, but null without path failover.
  */
-json_t *csv_paths_status(struct csv_vol *v);
+void csv_paths_status(struct csv_vol *v, json_t *status);
 
 #endif

@@ -116,7 +116,7 @@ int csv_map_info(const char *name, struct csv_map_info *ret_info);
 int csv_map_list(struct csv_map_info **ret_infos, size_t *ret_n);
 
 /*
- * The map of a LUN with several paths: "hf-VOLUME-lun" is the whole LUN through one of them.  When
+ * The map of a LUN: "hf-VOLUME-lun" is the whole LUN through one of its paths.  When
  * that path does not answer, the kernel holds back what failed and all that comes after it, until
  * csv_pathmap_use() names the path to use.  A reservation conflict is no failure of the path: the
  * sender of the command gets it.
@@ -129,10 +129,13 @@ struct csv_pathmap {
 	char path_name[64]; /* "/dev/sda"; "8:0" where that disk is gone */
 	bool failed;	   /* it did not answer a command */
 	bool held;	   /* nothing is under way, and nothing is sent */
+	bool single;	   /* made by csv_pathmap_create_single() */
 };
 
 /* device: the first path to use. -EEXIST: there is such a map. */
 int csv_pathmap_create(const char *volume, const char *device);
+/* The same for a LUN without path failover: the map only holds I/O during an outage. */
+int csv_pathmap_create_single(const char *volume, const char *device);
 /* -ENXIO: there is none, or it was put down. */
 int csv_pathmap_look(const char *volume, struct csv_pathmap *ret_map);
 /* Waits until every command under way has ended, answered or not; from then on none is sent. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The map of a LUN with several paths; see csv/lun/map.h.  dm-multipath with one path in it: the
+ * The map of a LUN, with one path or several; see csv/lun/map.h.  dm-multipath with one path in it: the
  * kernel holds back what the path did not answer, and never chooses another by itself.
  */
 #include "csv/lun/map_priv.h"
@@ -20,6 +20,9 @@
 #include <unistd.h>
 
 #define TEXT_MAX 512u
+/* The uuid records whether the path may change, so that a restarted csvd knows. */
+#define UUID_FAILOVER "lun-"
+#define UUID_SINGLE   "single-"
 
 static int name_of(const char *volume, char *ret_name)
 {
@@ -48,14 +51,14 @@ static int table_load(const char *name, const char *device)
 	return csv_dm_load(name, size_bytes, "multipath", params);
 }
 
-int csv_pathmap_create(const char *volume, const char *device)
+static int map_create(const char *volume, const char *device, const char *uuid_prefix)
 {
 	char name[CSV_MAP_NAME_MAX], uuid[CSV_MAP_NAME_MAX];
 	int ret = name_of(volume, name);
 
 	if (ret < 0)
 		return ret;
-	snprintf(uuid, sizeof(uuid), "lun-%s", volume);
+	snprintf(uuid, sizeof(uuid), "%s%s", uuid_prefix, volume);
 	ret = csv_dm_create(name, uuid, NULL);
 	if (ret < 0)
 		return ret;
@@ -65,6 +68,16 @@ int csv_pathmap_create(const char *volume, const char *device)
 	if (ret < 0)
 		(void)csv_dm_simple(DM_DEV_REMOVE, name, 0);
 	return ret;
+}
+
+int csv_pathmap_create(const char *volume, const char *device)
+{
+	return map_create(volume, device, UUID_FAILOVER);
+}
+
+int csv_pathmap_create_single(const char *volume, const char *device)
+{
+	return map_create(volume, device, UUID_SINGLE);
 }
 
 /* "/dev/sda" of 8:0. */
@@ -118,6 +131,7 @@ int csv_pathmap_look(const char *volume, struct csv_pathmap *ret_map)
 	if (!path_find(text, &ret_map->path, &state))
 		return -EBADMSG;
 	ret_map->dev = info.dev;
+	ret_map->single = strncmp(info.uuid, UUID_SINGLE, strlen(UUID_SINGLE)) == 0;
 	ret_map->held = info.suspended;
 	ret_map->failed = state == 'F';
 	path_name(ret_map->path, ret_map->path_name, sizeof(ret_map->path_name));
