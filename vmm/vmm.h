@@ -141,7 +141,7 @@ struct vmm {
 	pthread_cond_t park_cond; /* a vCPU parked */
 	bool vcpus_run;
 	bool vcpus_held; /* parked for a moment, whatever vcpus_run says */
-	bool stalled;	 /* parked as long as a disk has no space */
+	bool stalled;	 /* parked as long as a disk has no space or does not respond */
 	unsigned n_stalls; /* how often */
 	bool reboots;	 /* a reset of the guest's does not end this process */
 	bool resetting;	 /* parked until the machine is as new */
@@ -257,6 +257,7 @@ enum vmm_fault {
 			       one in 5 minutes */
 	VMM_FAULT_NO_SPACE, /* the VM is stalled */
 	VMM_FAULT_ROOM,	    /* the VM goes on */
+	VMM_FAULT_STORAGE,  /* the VM is stalled: a disk does not respond, or its sanlock lease is lost */
 };
 /* Calls fn for each report; text is one line, disk the disk's index. */
 void vmm_faults_take(struct vmm *vm,
@@ -265,6 +266,8 @@ void vmm_faults_take(struct vmm *vm,
 int vmm_faults_fd(const struct vmm *vm);
 /* True if the VM is stalled; text says why. */
 bool vmm_no_space(struct vmm *vm, char *text, size_t cap_bytes);
+/* The same for VMM_FAULT_STORAGE. */
+bool vmm_storage_wait(struct vmm *vm, char *text, size_t cap_bytes);
 void vmm_space_retry(struct vmm *vm);
 /* As people name a disk: "vol1/a.img" or its path. */
 const char *vmm_disk_name(const struct vmm *vm, unsigned disk, char *out, size_t cap_bytes);

@@ -94,6 +94,14 @@ static void on_fault(void *arg, enum vmm_fault fault, unsigned disk, const char 
 						  (int)disk, "reason", text));
 		return;
 	}
+	if (c->storage_wait != (fault == VMM_FAULT_STORAGE)) {
+		c->storage_wait = fault == VMM_FAULT_STORAGE;
+		/* From one pause straight into the other: the guest has not resumed. */
+		if (fault != VMM_FAULT_NO_SPACE)
+			cl_ctl_event(c->server, json_pack("{s:s, s:b, s:s}", "event", "storage", "paused", c->storage_wait,
+							  "reason", c->storage_wait ? text : "the storage is back"));
+		c->no_space = false;
+	}
 	if (c->no_space == (fault == VMM_FAULT_NO_SPACE))
 		return;
 	c->no_space = fault == VMM_FAULT_NO_SPACE;

@@ -129,7 +129,7 @@ struct vmm_control {
 	int announce_fd; /* timerfd */
 	int signal_fd;	 /* borrowed */
 	unsigned announce_left;
-	bool no_space; /* as last reported to listeners */
+	bool no_space, storage_wait; /* as last reported to listeners */
 	enum job_kind first;
 	int first_fd; /* its job.fd */
 

@@ -182,6 +182,8 @@ json_t *vmm_status_json(struct vmm_control *c)
 	} else {
 		if (vmm_no_space(vm, text, sizeof(text)))
 			json_object_set_new(o, "stalled", json_string(text));
+		else if (vmm_storage_wait(vm, text, sizeof(text)))
+			json_object_set_new(o, "storage_wait", json_string(text));
 		json_object_set_new(o, "disks", disks_json(vm, now_ms));
 		json_object_set_new(o, "memory", memory_json(vm, now_ms));
 	}

@@ -18,6 +18,7 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "vmm/control/agent.h"
+#include "vmm/cpu/guard.h"
 #include "vmm/disks/limit.h"
 #include "vmm/vm_config.h"
 #include "vmm/vmm.h"
@@ -42,11 +43,16 @@ static void job_request(struct vmm_control *c, struct cl_ctl_request req, const 
 	vmm_job_start(c);
 }
 
-/* While writes wait for disk space, the VM can neither be paused nor copied completely. */
+/* While writes wait for disk space or for the storage, the VM can neither be paused nor copied completely. */
 static bool refuse_no_space(struct vmm_control *c, struct cl_ctl_request req, const char *verb)
 {
 	char text[400];
 
+	if (vmm_storage_wait(c->vm, text, sizeof(text))) {
+		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s is paused: %s; %s is allowed when the storage is back",
+				   c->vm->config->name, text, verb);
+		return true;
+	}
 	if (!vmm_no_space(c->vm, text, sizeof(text)))
 		return false;
 	cl_ctl_reply_error(c->server, req, ENOSPC,
@@ -459,6 +465,19 @@ static void do_memory(struct vmm_control *c, struct cl_ctl_request req, const js
 		cl_ctl_reply(c->server, req, NULL);
 }
 
+/* From vmm-lease, which repeats the request until the reply says that the VM is frozen. */
+static void do_vm_lease(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
+{
+	const json_t *lost = json_object_get(msg, "lost");
+
+	if (!json_is_boolean(lost) || !c->vm->guard) {
+		cl_ctl_reply_error(c->server, req, EINVAL, "vm-lease needs a VM with a lease page and \"lost\" (true or false)");
+		return;
+	}
+	vmm_guard_revoke(c->vm->guard, json_is_true(lost));
+	cl_ctl_reply(c->server, req, json_pack("{s:b}", "frozen", vmm_frozen(c->vm)));
+}
+
 static void do_unpage(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
 {
 	if (vmm_state_get(c->vm) != VMM_RUNNING)
@@ -620,6 +639,7 @@ static const struct {
 	{ "disk-move-end", vmm_do_disk_move_end },
 	{ "memory", do_memory },
 	{ "unpage", do_unpage },
+	{ "vm-lease", do_vm_lease },
 	{ "disk-plug", do_disk_plug },
 	{ "disk-unplug", do_disk_unplug },
 	{ "net-plug", do_net_plug },

@@ -50,6 +50,7 @@ struct vmm_guard {
 	struct cl_clocks clocks;
 	int timer_fd, stop_fd, look_fd;
 	atomic_bool missed;    /* vmm_guard_holds() said no since the last check */
+	atomic_bool revoked;   /* the VM's own sanlock lease is lost */
 	struct cl_moment slow; /* dev_lock: last reading of the slow clock */
 	void *stack;
 	pthread_t thread;
@@ -71,7 +72,20 @@ static uint64_t look(const struct vmm_guard *g, struct cl_moment *ret_now)
 {
 	(void)cl_clocks_read(&g->clocks, cl_lease_wants_rtc(g->lease), cl_lease_wants_tsc(g->lease),
 			     ret_now);
-	return cl_lease_left_ms(g->lease, ret_now);
+	return atomic_load(&g->revoked) ? 0 : cl_lease_left_ms(g->lease, ret_now);
+}
+
+void vmm_guard_revoke(struct vmm_guard *g, bool revoked)
+{
+	uint64_t one = 1;
+
+	atomic_store(&g->revoked, revoked);
+	(void)!write(g->look_fd, &one, sizeof(one));
+}
+
+bool vmm_guard_revoked(const struct vmm_guard *g)
+{
+	return g && atomic_load(&g->revoked);
 }
 
 bool vmm_guard_holds(struct vmm_guard *g)
@@ -86,7 +100,7 @@ bool vmm_guard_holds(struct vmm_guard *g)
 		g->slow = now;
 	}
 	now.rtc_s = g->slow.rtc_s;
-	if (cl_lease_left_ms(g->lease, &now))
+	if (cl_lease_left_ms(g->lease, &now) && !atomic_load(&g->revoked))
 		return true;
 	if (!atomic_exchange(&g->missed, true))
 		(void)!write(g->look_fd, &one, sizeof(one));
@@ -102,6 +116,8 @@ static void change(struct vmm_guard *g, const struct cl_moment *now, bool frozen
 	vmm_freeze(vm, frozen);
 	if (!frozen)
 		snprintf(text, sizeof(text), "the node's lease holds again");
+	else if (atomic_load(&g->revoked))
+		snprintf(text, sizeof(text), "frozen: the VM's sanlock lease has expired");
 	else if (cl_lease_until_ms(g->lease) > now_ms)
 		snprintf(text, sizeof(text),
 			 cl_lease_wants_rtc(g->lease) && !now->rtc_s

@@ -26,6 +26,10 @@ void vmm_guard_free(struct vmm_guard *guard);
  * holds after all.  dev_lock held.
  */
 bool vmm_guard_holds(struct vmm_guard *guard);
+/* While the VM's own sanlock lease is lost, the guard freezes the VM as if the node's lease had ended.  Any thread. */
+void vmm_guard_revoke(struct vmm_guard *guard, bool revoked);
+/* NULL is fine. */
+bool vmm_guard_revoked(const struct vmm_guard *guard);
 /* Time left of the lease.  Any thread. */
 uint64_t vmm_guard_left_ms(const struct vmm_guard *guard);
 

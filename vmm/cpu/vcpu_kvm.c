@@ -38,10 +38,11 @@ static bool may_run(const struct vmm *vm)
 static bool park(struct vmm_vcpu *v)
 {
 	struct vmm *vm = v->vm;
-	bool go;
+	bool go, stalled = false;
 
 	pthread_mutex_lock(&vm->run_lock);
 	while (!may_run(vm) && !vm->quit) {
+		stalled |= vm->stalled;
 		if (!v->parked) {
 			v->parked = true;
 			pthread_cond_broadcast(&vm->park_cond);
@@ -55,6 +56,9 @@ static bool park(struct vmm_vcpu *v)
 	else
 		pthread_cond_broadcast(&vm->park_cond);
 	pthread_mutex_unlock(&vm->run_lock);
+	/* So that the guest does not take the jump of its clock for a lockup.  Fails without kvmclock. */
+	if (go && stalled)
+		(void)ioctl(v->fd, KVM_KVMCLOCK_CTRL, 0);
 	return go;
 }
 

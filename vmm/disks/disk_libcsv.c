@@ -7,7 +7,8 @@
  *
  * A request that failed is held.  The event that follows decides: the path changed (issue it again),
  * this node was fenced (stop), or, if none comes within PATIENCE_MS, the disk itself failed (tell
- * the guest).
+ * the guest).  A path error is never given to the guest: the request is retried for as long as it takes.
+ * Such errors arrive only on a volume that csvd has attached without a multipath map.
  *
  * When csvd ends, open calls and requests get no answer until clusterd has started a new one, which
  * takes over this VM's disks.  Until then the VM waits, and reports it.
@@ -16,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -34,6 +36,7 @@
 #define CONNECT_TIMEOUT_MS 30000 /* clusterd restarts csvd */
 #define GROW_TIMEOUT_MS	   10000 /* clusterd asks again */
 #define PATIENCE_MS	   30000u
+#define PATH_RETRY_MS	   2000u
 #define TICK_MS		   250
 #define LOOK_MS		   50
 #define SEAL_TRIES	   3u
@@ -43,6 +46,7 @@ struct csv_vdisk {
 	struct vmm_csv *csv;
 	struct csv_disk *handle; /* NULL until the first open */
 	bool changed;		 /* reported by the library since the last reissue */
+	bool path_error;	 /* the last error was the path's, not the disk's */
 	int open_ms;		 /* patience of an open */
 	struct vmm_extender extender;
 	char volume[CL_NAME_MAX];
@@ -158,7 +162,11 @@ static void on_tick(void *arg, uint32_t events)
 	for (unsigned i = 0; i < csv->n_disks; i++) {
 		struct csv_vdisk *d = csv->disks[i];
 
-		if (d->u.held && !d->u.disk.no_space &&
+		if (d->u.held && d->path_error) {
+			if (!csv->busy && d->u.fd >= 0 && !csv->vm->devs_frozen && d->u.disk.state != VMM_DISK_FENCED &&
+			    cl_now_ms() - d->u.held_since_ms > PATH_RETRY_MS)
+				vmm_udisk_reissue(&d->u);
+		} else if (d->u.held && !d->u.disk.no_space &&
 		    cl_now_ms() - d->u.held_since_ms > PATIENCE_MS &&
 		    cl_now_ms() - csv->away_ms > PATIENCE_MS) {
 			cl_warning("disk %s/%s: I/O failed and the volume reported no reason", d->volume,
@@ -170,13 +178,25 @@ static void on_tick(void *arg, uint32_t events)
 	tick_set(csv, held);
 }
 
+/* A block device reports medium and target errors as ENODATA and EREMOTEIO; a file has only EIO. */
+static bool is_path_error(int fd, int res)
+{
+	struct stat st;
+
+	return (res == -ENOLINK || res == -ETIMEDOUT || res == -ENODEV || res == -EIO) && fstat(fd, &st) == 0 &&
+	       S_ISBLK(st.st_mode);
+}
+
 /* I/O thread. */
 static void on_io_error(struct vmm_udisk *u, int res)
 {
 	struct csv_vdisk *d = (struct csv_vdisk *)u;
 
-	cl_warning("disk %s/%s: %s; waiting for a report from the volume", d->volume, d->path,
-		   strerror(-res));
+	/* Not for every retry of a long outage. */
+	if (!d->path_error || cl_now_ms() - d->u.disk.oldest_ms < PATH_RETRY_MS)
+		cl_warning("disk %s/%s: %s; waiting for a report from the volume", d->volume, d->path,
+			   strerror(-res));
+	d->path_error = is_path_error(u->fd, res);
 	tick_set(d->csv, true);
 	service(d->csv);
 }

@@ -9,6 +9,9 @@
  *   lost.  The writes are kept and retried after 0.5, 1, 2, 4, 8, 10, 10... seconds; when all are
  *   written the guest goes on.  Nothing is retried while the node's lease is over.
  *
+ *   A disk that completes nothing for 10 s pauses the guest, too, before the guest's own timeouts
+ *   expire.  Its requests wait in the kernel; when they complete, the guest resumes.
+ *
  * Callbacks come on the I/O thread with dev_lock held; faults_fd wakes the control thread, which
  * passes the reports on.
  */
@@ -22,6 +25,8 @@
 
 #include "common/cl_log.h"
 #include "common/cl_time.h"
+#include "vmm/cpu/guard.h"
+#include "vmm/disks/silence.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
@@ -36,13 +41,15 @@ struct disk_faults {
 	uint64_t logged_errors;	     /* disk.errors then */
 	bool news;		     /* an error has to be reported */
 	bool no_space;		     /* as last reported */
+	struct vmm_silence silence;
 };
 
 /* All under dev_lock. */
 struct vmm_faults {
 	struct vmm *vm;
-	int tick_fd, news_fd;
-	struct vmm_io_item *tick_item;
+	int tick_fd, news_fd, sample_fd;
+	struct vmm_io_item *tick_item, *sample_item;
+	char storage[200]; /* why the guest waits for its storage; "": it does not */
 	unsigned retry_ms; /* the pause that runs */
 	struct disk_faults disks[VMM_DISKS_MAX];
 };
@@ -150,7 +157,7 @@ static void on_news(void *arg, struct vmm_disk *disk, enum vmm_udisk_news news)
 			break;
 		f->retry_ms = 0;
 		timer_set(f, 0);
-		vmm_vcpus_stall(vm, false);
+		vmm_vcpus_stall(vm, f->storage[0] != '\0');
 		break;
 	}
 	if (f->disks[i].no_space == disk->no_space)
@@ -186,6 +193,57 @@ static void on_tick(void *arg, uint32_t events)
 	f->retry_ms = 2 * f->retry_ms < RETRY_MOST_MS ? 2 * f->retry_ms : RETRY_MOST_MS;
 	timer_set(f, f->retry_ms);
 	try_again(f);
+}
+
+/* An image and its backing files count as one disk. */
+static void disk_sample(const struct vmm_disk *disk, struct vmm_silence *silence)
+{
+	uint64_t progress_ms = UINT64_MAX;
+
+	for (const struct vmm_disk *d = disk; d; d = d->parent) {
+		const struct vmm_disk *io = vmm_disk_io(d);
+
+		if (io->in_flight && !io->no_space && io->oldest_ms < progress_ms)
+			progress_ms = io->oldest_ms;
+	}
+	vmm_silence_sample(silence, progress_ms != UINT64_MAX, progress_ms);
+}
+
+static void on_sample(void *arg, uint32_t events)
+{
+	struct vmm_faults *f = arg;
+	struct vmm *vm = f->vm;
+	bool waited = f->storage[0] != '\0';
+	char name[160];
+	uint64_t count;
+
+	if (read(f->sample_fd, &count, sizeof(count)) < 0)
+		return;
+	f->storage[0] = '\0';
+	for (unsigned i = 0; i < vm->n_disks; i++) {
+		disk_sample(vm->disks[i], &f->disks[i].silence);
+		if (f->disks[i].silence.silent && !f->storage[0])
+			(void)snprintf(f->storage, sizeof(f->storage), "disk %s does not respond",
+				       vmm_disk_name(vm, i, name, sizeof(name)));
+	}
+	if (!f->storage[0] && vmm_guard_revoked(vm->guard))
+		(void)snprintf(f->storage, sizeof(f->storage), "the VM's sanlock lease has expired");
+	if (waited == (f->storage[0] != '\0'))
+		return;
+	if (waited)
+		cl_notice("the storage is back%s", any_no_space(vm) ? "" : ": the guest resumes");
+	else
+		cl_warning("%s: the guest is paused", f->storage);
+	vmm_vcpus_stall(vm, !waited || any_no_space(vm));
+	wake(f);
+}
+
+bool vmm_storage_wait(struct vmm *vm, char *text, size_t cap_bytes)
+{
+	pthread_mutex_lock(&vm->dev_lock);
+	(void)snprintf(text, cap_bytes, "%s", vm->faults ? vm->faults->storage : "");
+	pthread_mutex_unlock(&vm->dev_lock);
+	return text[0] != '\0';
 }
 
 void vmm_space_retry(struct vmm *vm)
@@ -244,12 +302,15 @@ void vmm_faults_take(struct vmm *vm,
 	}
 	if (vmm_no_space(vm, text, sizeof(text)))
 		fn(arg, VMM_FAULT_NO_SPACE, 0, text);
+	else if (vmm_storage_wait(vm, text, sizeof(text)))
+		fn(arg, VMM_FAULT_STORAGE, 0, text);
 	else
 		fn(arg, VMM_FAULT_ROOM, 0, nothing);
 }
 
 int vmm_faults_new(struct vmm *vm, char **ret_error)
 {
+	const struct timespec interval = { .tv_sec = VMM_SILENCE_SAMPLE_MS / 1000 };
 	struct vmm_faults *f = calloc(1, sizeof(*f));
 	int r;
 
@@ -259,7 +320,12 @@ int vmm_faults_new(struct vmm *vm, char **ret_error)
 	f->vm = vm;
 	f->tick_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
 	f->news_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	r = f->tick_fd < 0 || f->news_fd < 0 ? -errno : 0;
+	f->sample_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+	r = f->tick_fd < 0 || f->news_fd < 0 || f->sample_fd < 0 ? -errno : 0;
+	if (r == 0 && timerfd_settime(f->sample_fd, 0, &(struct itimerspec){ interval, interval }, NULL) < 0)
+		r = -errno;
+	if (r == 0)
+		r = vmm_io_add(vm->io, f->sample_fd, EPOLLIN, on_sample, f, &f->sample_item);
 	if (r == 0)
 		r = vmm_io_add(vm->io, f->tick_fd, EPOLLIN, on_tick, f, &f->tick_item);
 	if (r < 0)
@@ -275,6 +341,9 @@ void vmm_faults_free(struct vmm *vm)
 	if (!f)
 		return;
 	vmm_io_del(f->tick_item);
+	vmm_io_del(f->sample_item);
+	if (f->sample_fd >= 0)
+		close(f->sample_fd);
 	if (f->tick_fd >= 0)
 		close(f->tick_fd);
 	if (f->news_fd >= 0)

@@ -23,7 +23,7 @@
 static struct vmm_config config;
 static struct vmm_machine machine;
 static struct vmm vm;
-static unsigned n_done, n_failed, told[3];
+static unsigned n_done, n_failed, told[VMM_FAULT_STORAGE + 1];
 static char words[400];
 
 static void on_done(struct vmm_disk_req *req, int res)
