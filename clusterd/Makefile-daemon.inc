@@ -74,9 +74,9 @@ clusterd_clusterd_LDADD = $(CLUSTERD_LIBS)
 
 # Holds a VM's lease beside its vmm.
 pkglibexec_PROGRAMS += clusterd/vmm-lease
-clusterd_vmm_lease_SOURCES = %D%/vms/vmm_lease_sanlock.c
-clusterd_vmm_lease_CFLAGS = $(AM_CFLAGS) $(SANLOCK_CFLAGS)
-clusterd_vmm_lease_LDADD = libcommon_io.a libcommon.a $(SANLOCK_LIBS)
+clusterd_vmm_lease_SOURCES = %D%/vms/vmm_lease_sanlock.c %D%/vms/lease_outage.h %D%/vms/lease_outage_sanlock.c
+clusterd_vmm_lease_CFLAGS = $(AM_CFLAGS) $(SANLOCK_CFLAGS) $(JANSSON_CFLAGS)
+clusterd_vmm_lease_LDADD = libcommon_io.a libcommon.a $(SANLOCK_LIBS) $(JANSSON_LIBS)
 
 # For wdmd: does a VM outlive the node's lease?
 pkglibexec_PROGRAMS += clusterd/watchdog-check

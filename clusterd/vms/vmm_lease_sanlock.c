@@ -9,13 +9,14 @@
  * over must not find that connection among its descriptors.  clusterd starts this as number 1 of the VM's PID
  * namespace, so the vmm cannot outlive it.  A vmm's successor is started in that namespace, too.
  *
- * When sanlock cannot renew the lockspace it sends SIGTERM: the vmm is killed, and the lease stays held, so that the
- * node's watchdog fires, until the vmm has really ended.
+ * When sanlock cannot renew the lockspace it sends SIGTERM: the VM is paused until it has the lease again
+ * (lease_outage_sanlock.c), and killed if another host has held the lease in between.
  */
 #include <errno.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -27,6 +28,7 @@
 #include <sanlock_resource.h>
 #include <sanlock_rv.h>
 
+#include "clusterd/vms/lease_outage.h"
 #include "common/cl_log.h"
 
 #define PROGRAM 2 /* its place among the arguments */
@@ -59,10 +61,23 @@ static pid_t program_start(char **argv, int sock, const sigset_t *before)
 	_exit(127);
 }
 
-/* Until the vmm and all that it left behind have ended: its status. */
-static int program_wait(pid_t pid, const sigset_t *signals)
+/* The vmm's control socket is in the directory of its --config file. */
+static void control_path(char **argv, char *out, size_t cap_bytes)
 {
+	for (; argv[0] && argv[1]; argv++) {
+		const char *slash = strrchr(argv[1], '/');
+
+		if (strcmp(argv[0], "--config") == 0 && slash)
+			(void)snprintf(out, cap_bytes, "%.*s/control.sock", (int)(slash - argv[1]), argv[1]);
+	}
+}
+
+/* Until the vmm and all that it left behind have ended: its status. */
+static int program_wait(pid_t pid, const sigset_t *signals, struct cd_lease_outage *outage)
+{
+	const struct timespec retry = { .tv_sec = 1 };
 	int status = 0, last = 0, sig;
+	bool killed = false;
 
 	for (;;) {
 		pid_t ended = waitpid(-1, &status, WNOHANG);
@@ -73,15 +88,24 @@ static int program_wait(pid_t pid, const sigset_t *signals)
 			continue;
 		if (ended < 0 && errno == ECHILD)
 			return last;
-		if (sigwait(signals, &sig) == 0 && sig == SIGTERM) {
+		sig = sigtimedwait(signals, NULL, outage->released && !killed ? &retry : NULL);
+		if (killed || sig == SIGCHLD)
+			continue;
+		if (sig == SIGTERM && !cd_lease_outage_begin(outage)) {
 			cl_error("sanlock cannot keep the lease: the VM is ended");
-			(void)kill(getpid() == 1 ? -1 : pid, SIGKILL);
+			killed = true;
+		} else if (sig != SIGTERM && outage->released && !cd_lease_outage_retry(outage)) {
+			cl_error("another host has held or broken the VM's lease while the VM was paused: the VM is killed");
+			killed = true;
 		}
+		if (killed)
+			(void)kill(outage->vmm, SIGKILL);
 	}
 }
 
 int main(int argc, char **argv)
 {
+	static struct cd_lease_outage outage;
 	sigset_t signals, before;
 	int sock, rv, status;
 	pid_t pid;
@@ -112,7 +136,10 @@ int main(int argc, char **argv)
 		cl_error("%s: %s", argv[PROGRAM], strerror(errno));
 		return 1;
 	}
-	status = program_wait(pid, &signals);
+	outage.sock = sock;
+	outage.vmm = getpid() == 1 ? -1 : pid;
+	control_path(argv + PROGRAM, outage.control, sizeof(outage.control));
+	status = program_wait(pid, &signals, &outage);
 	/* Before our end, which is what others wait for. */
 	rv = sanlock_release(sock, -1, SANLK_REL_ALL, 0, NULL);
 	if (rv < 0 && rv != -ENOENT)

@@ -299,6 +299,11 @@ static void join(struct cd_leases *l, const struct cd_leases_want *want)
 		joined(l);
 		return;
 	}
+	/* After an outage sanlock keeps the old lockspace, and its device, until the held I/O has completed. */
+	if (rv == -EINPROGRESS) {
+		state_set(l, JOINING, IS_JOINING);
+		return;
+	}
 	/* Only this thread writes them.  A try takes longer than the pause before the next, so the last reason stays. */
 	if (l->state != REFUSED && strcmp(l->text, NO_SPACE) != 0)
 		state_set(l, JOINING, IS_JOINING);
