@@ -26,6 +26,7 @@ clusterd_core_sources = \
 	clusterd/core/vm/migrate.c clusterd/core/vm/update.c clusterd/core/vm/pass_through.c clusterd/core/vm/transfer.c clusterd/core/vm/transfer.h clusterd/core/vm/moves.c clusterd/core/vm/moves.h clusterd/core/vm/nets.c clusterd/core/vm/nets.h clusterd/core/vm/place.c \
 	clusterd/core/vm/place.h clusterd/core/vm/processor.c clusterd/core/vm/processor.h clusterd/core/vm/policy.c clusterd/core/vm/policy.h clusterd/core/vm/rename.c clusterd/core/vm/restart.c clusterd/core/vm/sound.c \
 	clusterd/core/vm/vm.c clusterd/core/vm/vm_verbs.c \
+	clusterd/core/node/outage.c clusterd/core/node/outage.h clusterd/core/vm/pause.c clusterd/core/vm/pause.h \
 	clusterd/core/service/config.c clusterd/core/service/place.c clusterd/core/service/service.c clusterd/core/service/service.h \
 	clusterd/core/service/services.h clusterd/core/service/service_verbs.c \
 	clusterd/replica/answered.c clusterd/replica/arbiter.c clusterd/replica/beat.c clusterd/replica/by_keys.c clusterd/replica/hello.c \

@@ -332,6 +332,8 @@ uint32_t core_timer_ms(const struct core_state *st)
 
 	if (timer_near(st))
 		return CORE_TICK_MS;
+	if (core_pause_timer_ms(st))
+		return core_pause_timer_ms(st);
 	if (st->level >= CORE_LEVEL_CALM && retry_far(st))
 		return CORE_TICK_SLOW_MS;
 	for (id = 1; id <= CL_NODES_MAX; id++)

@@ -593,7 +593,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		CODE_STR(c, cmd->name);
 		code_u64(c, &cmd->generation);
 		code_u8(c, &cmd->trouble);
-		if (c->r && cmd->trouble > CORE_TROUBLE_CHECK)
+		if (c->r && cmd->trouble > CORE_TROUBLE_STORAGE)
 			c->r->bad = true;
 		CODE_STR(c, cmd->text);
 		break;

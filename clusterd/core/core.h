@@ -366,6 +366,7 @@ enum core_trouble {
 	CORE_TROUBLE_HUNG,     /* its guest does nothing any more, and was restarted too often */
 	CORE_TROUBLE_ANSWERS,  /* ... and answers again */
 	CORE_TROUBLE_CHECK,    /* a service in its guest has failed, and it was restarted too often; from CORE_LEVEL_CHECK on */
+	CORE_TROUBLE_STORAGE,  /* paused: a disk does not respond, or the sanlock lease is lost; from CORE_LEVEL_R3 on */
 };
 
 /* How much room a node has for its own state. */

@@ -98,6 +98,8 @@ void core_node_members(struct core_state *st, core_nodes members, core_nodes ali
 void core_node_hello(struct core_state *st, const struct core_command *cmd);
 /* storage.c: nodes whose paths to a LUN are gone */
 void core_storage_said(struct core_state *st, const struct core_command *cmd);
+/* The node owns the volume, or has a VM with a disk on it. */
+bool core_storage_used(const struct core_state *st, uint16_t volume, uint8_t node);
 void core_storage_reconcile(struct core_state *st, uint16_t volume);
 bool core_storage_waits(const struct core_state *st, const struct core_volume *v);
 void core_node_key_lost(struct core_state *st, const struct core_command *cmd);

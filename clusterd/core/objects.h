@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "clusterd/core/node/outage.h"
 #include "clusterd/core/vm/attach.h"
 #include "clusterd/core/vm/checkpoint.h"
 #include "clusterd/core/vm/clone.h"
@@ -14,6 +15,7 @@
 #include "clusterd/core/vm/limits.h"
 #include "clusterd/core/vm/memory.h"
 #include "clusterd/core/vm/machine.h"
+#include "clusterd/core/vm/pause.h"
 #include "clusterd/core/vm/policy.h"
 #include "clusterd/core/vm/transfer.h"
 #include "common/cl_cpu.h"
@@ -318,6 +320,7 @@ struct core_volume {
 	uint64_t grow_job;
 	uint64_t wrong_ms;     /* since when it could not be taken, or an owner not told who is gone; 0: it could */
 	uint64_t mute_ms;      /* when the last of them said so */
+	struct core_outage outage; /* from CORE_LEVEL_R3 on */
 	uint64_t since_ms;
 	uint64_t retry_ms;
 	uint64_t job;
@@ -489,6 +492,7 @@ struct core_vm {
 	struct core_migration migration;
 	struct core_grow grow;
 	struct core_limits limits;
+	struct core_pause pause; /* from CORE_LEVEL_R3 on */
 	uint8_t devices; /* enum core_guest_device: of the machine that was started last; from CORE_LEVEL_GUEST on */
 	uint8_t machine_version; /* of the machine that was started last; 0: `devices` says it; from CORE_LEVEL_R3 on */
 	struct core_attach attach;

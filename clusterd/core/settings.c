@@ -13,6 +13,7 @@
 #define SETTINGS_LEVEL_5 14u
 #define SETTINGS_LEVEL_6 20u
 #define SETTINGS_LEVEL_7 21u
+#define SETTINGS_LEVEL_8 24u
 
 const struct core_setting core_settings[] = {
 #define CORE_SETTING(name, field, min, max, value, unit, text) { name, unit, text, min, max, value },
@@ -41,7 +42,9 @@ unsigned core_setting_count_at(uint32_t level)
 		return SETTINGS_LEVEL_5;
 	if (level < CORE_LEVEL_TIE)
 		return SETTINGS_LEVEL_6;
-	return level < CORE_LEVEL_MACHINES ? SETTINGS_LEVEL_7 : core_setting_count();
+	if (level < CORE_LEVEL_MACHINES)
+		return SETTINGS_LEVEL_7;
+	return level < CORE_LEVEL_R3 ? SETTINGS_LEVEL_8 : core_setting_count();
 }
 
 int core_setting_find(const char *name)

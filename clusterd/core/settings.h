@@ -56,3 +56,7 @@ CORE_SETTING("migration-streams", settings.migration_streams, 0, 8, 0, "",
 	     "connections of each live migration (0: one for every four CPUs of its source, at most 4)")
 CORE_SETTING("migration-compress", settings.migration_compress, 0, 1, 0, "",
 	     "1: live migrations compress memory with LZ4 while that is faster than sending it as it is")
+CORE_SETTING("storage-grace-s", settings.storage_grace_s, 0, 86400, CORE_STORAGE_GRACE_S, "s",
+	     "after a storage outage, no node is evicted for this long after the first node has recovered")
+CORE_SETTING("storage-limit-s", settings.storage_limit_s, 0, 604800, 0, "s",
+	     "VMs are powered off when no node has reached their LUN for this long (0: they stay paused)")

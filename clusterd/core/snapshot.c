@@ -182,6 +182,8 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 	}
 	for (unsigned id = 1; id <= CL_NODES_MAX && level >= CORE_LEVEL_WATCHDOG; id++)
 		code_u64(c, &v->armed[id]);
+	if (level >= CORE_LEVEL_R3)
+		core_outage_code(c, &v->outage);
 }
 
 static void code_migration(struct coder *c, struct core_migration *m, bool texts)
@@ -377,6 +379,8 @@ static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 		core_layers_code(c, &vm->layers);
 	if (level >= CORE_LEVEL_REVERTS)
 		code_u32(c, &vm->reverts);
+	if (level >= CORE_LEVEL_R3)
+		core_pause_code(c, &vm->pause);
 	if (level >= CORE_LEVEL_LIVE_MERGE)
 		core_layers_more_code(c, &vm->layers);
 	if (level >= CORE_LEVEL_TRANSFER) {

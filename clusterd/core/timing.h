@@ -81,7 +81,7 @@
 #define CORE_LEASE_MS(t) ((uint64_t)(t)->takeover_ms - CORE_LEASE_STOP_MS)
 
 /*
- * sanlock's io_timeout.  It ends VMs when it could not renew a lockspace for eight times this: only after the cluster itself
+ * sanlock's io_timeout.  It pauses VMs when it could not renew a lockspace for eight times this: only after the cluster itself
  * has given the node's storage up.  It calls a host dead when that one's watchdog must have fired, a minute later.
  */
 #define CORE_SANLOCK_IO_S(storage_ms)	 (((storage_ms) + CORE_STORAGE_SETTLE_MS + 7999u) / 8000u)

@@ -12,7 +12,7 @@
 #define MIB   1048576
 #define TOTAL "_total"
 
-enum kind { NUMBER, FLAG, STATE, SET, LENGTH };
+enum kind { NUMBER, FLAG, STATE, SET, LENGTH, SINCE };
 
 struct metric {
 	const char *list;  /* of the status: one sample for each object; NULL: of the status itself */
@@ -57,6 +57,9 @@ static const struct metric metrics[] = {
 	{ "volumes", "volume", "holdfast_volume_free_bytes", "Free space of a volume's file system.", "free", NUMBER, 1, false },
 	{ "volumes", "volume", "holdfast_volume_attached", "Nodes that have a volume attached.", "attached", SET, 1, false },
 	{ "volumes", "volume", "holdfast_volume_silent", "Nodes that a volume's LUN does not answer.", "mute", SET, 1, false },
+	{ "volumes", "volume", "holdfast_volume_outage", "Whether no node reaches a volume's LUN.", "outage", FLAG, 1, false },
+	{ "volumes", "volume", "holdfast_volume_unreachable_since_seconds", "Since when a node cannot reach a volume's LUN (Unix time).",
+	  "unreachable", SINCE, 1, false },
 	{ "volumes", "volume", "holdfast_volume_access",
 	  "How this node reaches each volume: direct, redirected through its owner, or not now.", "local.state", STATE, 1, false },
 	{ "leases", "volume", "holdfast_lockspace_state", "Whether this node can hold leases of VMs (sanlock) on each volume.", "state",
@@ -103,6 +106,13 @@ static void sample(FILE *out, const struct metric *m, const json_t *object)
 	if (m->kind == SET) {
 		json_array_foreach(value, i, node)
 			fprintf(out, "%s{%s,node=\"%.64s\"} 1\n", m->name, labels, json_string_value(node));
+		return;
+	}
+	if (m->kind == SINCE) {
+		json_array_foreach(value, i, node)
+			if (json_is_integer(json_object_get(node, "since_s")))
+				fprintf(out, "%s{%s,node=\"%.64s\"} %lld\n", m->name, labels, text_of(node, "node"),
+					(long long)json_integer_value(json_object_get(node, "since_s")));
 		return;
 	}
 	if (m->kind == STATE && !json_is_string(value))

@@ -75,6 +75,24 @@ static void space_cells(struct ctl_table *table, const json_t *v)
 	ctl_table_add(table, "%s", size);
 }
 
+/* One line for each node that cannot reach the volume's LUN. */
+static void unreachable_print(const json_t *volume)
+{
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(json_object_get(volume, "unreachable"), i, item) {
+		time_t since_s = (time_t)ctl_number(item, "since_s");
+		char since[48] = "";
+		struct tm tm;
+
+		if (since_s && localtime_r(&since_s, &tm))
+			(void)strftime(since, sizeof(since), " since %F %T %Z", &tm);
+		printf("*** volume %s: the LUN is unreachable from node %s%s ***\n", ctl_text(volume, "name"),
+		       ctl_text(item, "node"), since);
+	}
+}
+
 void ctl_show_volumes(const json_t *volumes)
 {
 	static const char *const heads[] = { "VOLUME", "STATE", "OWNER", "SIZE", "USED",
@@ -87,7 +105,7 @@ void ctl_show_volumes(const json_t *volumes)
 	json_array_foreach(volumes, i, v) {
 		ctl_size_text((uint64_t)ctl_number(v, "size"), size, sizeof(size));
 		ctl_table_add(&table, "%s", ctl_text(v, "name"));
-		ctl_table_add(&table, "%s", ctl_text(v, "state"));
+		ctl_table_add(&table, "%s%s", ctl_text(v, "state"), json_is_true(json_object_get(v, "outage")) ? ", unreachable" : "");
 		ctl_table_add(&table, "%s", ctl_text(v, "owner"));
 		ctl_table_add(&table, "%s", size);
 		space_cells(&table, v);
@@ -96,6 +114,8 @@ void ctl_show_volumes(const json_t *volumes)
 		ctl_table_add(&table, "%s", ctl_text(v, "reason"));
 	}
 	ctl_table_print(&table, stdout);
+	json_array_foreach(volumes, i, v)
+		unreachable_print(v);
 }
 
 static void state_row(struct ctl_table *table, const char *node, const char *volume, const char *state, const char *why)

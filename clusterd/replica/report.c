@@ -184,7 +184,7 @@ void replica_vm_trouble(struct replica *r, uint64_t now_ms, const char *name, ui
 	struct core_command *cmd = replica_fresh(r);
 
 	r->now_ms = now_ms;
-	if (r->st.level < CORE_LEVEL_CAUSES)
+	if (r->st.level < (trouble == CORE_TROUBLE_STORAGE ? CORE_LEVEL_R3 : CORE_LEVEL_CAUSES))
 		return;
 	cmd->kind = CORE_CMD_VM_TROUBLE;
 	cmd->node = r->self;
@@ -292,7 +292,7 @@ void replica_watchdog(struct replica *r, uint64_t now_ms, uint16_t volume, uint6
 void replica_storage_mute(struct replica *r, uint64_t now_ms, const char *volume, uint64_t for_ms)
 {
 	r->now_ms = now_ms;
-	if (for_ms >= r->st.settings.storage_ms)
+	if (for_ms >= core_outage_report_ms(&r->st))
 		storage_say(r, volume, true);
 }
 

@@ -119,7 +119,7 @@ static json_t *volume_local(const struct cd *cd, const char *name)
 {
 	const json_t *here = cd_csvd_volume(cd, name);
 
-	return here ? json_deep_copy(here) : json_null();
+	return here ? cd_csvd_volume_view(cd, here) : json_null();
 }
 
 /* Bytes of a volume's file system, or null: this node does not know. */
@@ -134,6 +134,21 @@ static json_t *space_of(const struct cd *cd, const char *name, bool used)
 	return json_integer(used ? total - room : room);
 }
 
+/* [{node, since_s}]: the nodes that cannot reach the LUN; since_s is Unix time, or null where unknown. */
+static json_t *volume_unreachable(const struct core_state *st, const struct core_volume *v)
+{
+	json_t *list = json_array();
+
+	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
+		json_int_t since_s = (json_int_t)(v->outage.since_wall_ms[id] / 1000);
+
+		if (v->mute & CORE_NODE_BIT(id))
+			json_array_append_new(list, json_pack("{s:s s:o}", "node", st->nodes[id].name, "since_s",
+							      since_s ? json_integer(since_s) : json_null()));
+	}
+	return list;
+}
+
 json_t *cd_view_volume(struct cd *cd, uint16_t index)
 {
 	const struct core_state *st = cd_state(cd);
@@ -142,13 +157,15 @@ json_t *cd_view_volume(struct cd *cd, uint16_t index)
 
 	cd_uuid_text(v->uuid, uuid);
 	return json_pack(
-		"{s:s s:s s:s s:I s:o s:o s:s s:o s:I s:o s:o s:o s:o s:I s:o s:b}", "name", v->name,
+		"{s:s s:s s:s s:I s:o s:o s:s s:o s:I s:o s:o s:o s:o s:I s:o s:b s:o s:b s:b}", "name", v->name,
 		"uuid", uuid, "lun", v->lun, "size", (json_int_t)v->size_bytes, "used",
 		space_of(cd, v->name, true), "free", space_of(cd, v->name, false), "state",
 		core_volume_state_name(v->state), "owner", text_or_null(node_name(st, v->owner)),
 		"term", (json_int_t)v->term, "attached", node_set(st, v->attached), "registered",
 		node_set(st, v->registered), "mute", node_set(st, v->mute), "reason", cause_text(st, &v->cause), "since_ms",
-		(json_int_t)cd_host_volume_age_ms(cd, index), "local", volume_local(cd, v->name), "pass_through", v->raw);
+		(json_int_t)cd_host_volume_age_ms(cd, index), "local", volume_local(cd, v->name), "pass_through", v->raw,
+		"unreachable", volume_unreachable(st, v), "outage", v->outage.total,
+		"reconnecting", st->level >= CORE_LEVEL_R3 && core_outage_waits(st, v));
 }
 
 static json_t *vm_disks(const struct core_state *st, const struct core_vm *vm)
@@ -250,7 +267,7 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 			 "s:I s:i s:o s:o s:I s:b s:s s:o s:s}",
 			 "name", c->name, "uuid", uuid, "state", core_vm_state_name(vm->state),
 			 "run", vm->run, "paused",
-			 vm->cause.reason == CORE_WHY_VM_NO_SPACE ||
+			 core_vm_paused(vm) || vm->cause.reason == CORE_WHY_VM_NO_SPACE ||
 				 vm->cause.reason == CORE_WHY_VM_WAITS,
 			 "node",
 			 text_or_null(node_name(st, vm->node)), "start_on",

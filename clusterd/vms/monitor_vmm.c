@@ -10,6 +10,8 @@
 #include <string.h>
 
 #include "clusterd/host/host.h"
+#include "clusterd/system/clock.h"
+#include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/system/thread.h"
 #include "clusterd/vms/guest.h"
@@ -21,6 +23,7 @@
 #define EVENT_MS   5000
 #define CONNECT_MS 200
 #define ENDING_MS  10000
+#define RETELL_MS  10000u
 #define ENDED	   "the vmm ended: " /* it said so itself */
 
 /* On the loop's list; the thread has a copy of the name and a pointer that outlives it. */
@@ -34,6 +37,9 @@ struct cd_vm_monitor {
 	char frozen[96];   /* by its lease: in words; "": it is not */
 	char stalled[128]; /* for want of space, or because something does not answer, as it was told */
 	bool waits;	   /* ... the latter */
+	bool known;	   /* the vmm has answered, so pause is current */
+	uint8_t pause;	   /* as core_vm_paused() */
+	uint64_t told_ms;  /* when pause was last proposed for the log */
 	struct cd_guest_watch guest;
 };
 
@@ -66,14 +72,22 @@ static void trouble_run(struct cd_vm_monitor *m, const struct monitor_notice *no
 	bool over = what == CORE_TROUBLE_OVER, waited = m->waits;
 
 	if (what != CORE_TROUBLE_IO_ERROR) {
-		if (over == !m->stalled[0])
+		uint8_t pause = what == CORE_TROUBLE_WAITS ? CORE_TROUBLE_OVER : (uint8_t)what;
+		bool same = pause == m->pause, storage = m->pause == CORE_TROUBLE_STORAGE;
+
+		m->known = true;
+		m->pause = pause;
+		if (same && over == !m->stalled[0])
 			return;
+		m->told_ms = cd_now_ms();
 		snprintf(m->stalled, sizeof(m->stalled), "%.127s", over ? "" : notice->text);
 		m->waits = what == CORE_TROUBLE_WAITS;
 		if (over && waited)
 			return; /* its start reports that it runs */
+		if (over && storage && (!cd_state(m->cd) || cd_state(m->cd)->level < CORE_LEVEL_R3))
+			return; /* the log does not know of the pause */
 	}
-	cl_warning("VM %s: %s%s", m->vm, what == CORE_TROUBLE_NO_SPACE ? "paused: " : "",
+	cl_warning("VM %s: %s%s", m->vm, what == CORE_TROUBLE_NO_SPACE || what == CORE_TROUBLE_STORAGE ? "paused: " : "",
 		   notice->text);
 	cd_host_vm_trouble(m->cd, m->vm, m->generation, what, notice->text);
 }
@@ -199,6 +213,7 @@ static void status_take(struct cd_vm_monitor *m, struct cl_ctl_client *client)
 	if (cl_ctl_client_call(client, "status", NULL, EVENT_MS, &status, &error) == 0) {
 		const char *stalled = json_string_value(json_object_get(status, "stalled"));
 		const char *waits = json_string_value(json_object_get(status, "waits"));
+		const char *storage = json_string_value(json_object_get(status, "storage_wait"));
 
 		if (json_is_true(json_object_get(status, "frozen")))
 			lease_post(m, true, "frozen: the node's lease is over");
@@ -206,9 +221,11 @@ static void status_take(struct cd_vm_monitor *m, struct cl_ctl_client *client)
 			signs_post(m, &(struct cd_guest_signs){ .panicked = true });
 		trouble_post(m,
 			     stalled ? CORE_TROUBLE_NO_SPACE
+			     : storage ? CORE_TROUBLE_STORAGE
 			     : waits ? CORE_TROUBLE_WAITS
 				     : CORE_TROUBLE_OVER,
 			     stalled ? stalled
+			     : storage ? storage
 			     : waits ? waits
 				     : "");
 	}
@@ -232,6 +249,9 @@ static void event_take(struct cd_vm_monitor *m, json_t *event, struct monitor_no
 		trouble_post(m,
 			     json_is_true(json_object_get(event, "paused")) ? CORE_TROUBLE_NO_SPACE :
 									      CORE_TROUBLE_OVER,
+			     reason ? reason : "");
+	} else if (name && strcmp(name, "storage") == 0) {
+		trouble_post(m, json_is_true(json_object_get(event, "paused")) ? CORE_TROUBLE_STORAGE : CORE_TROUBLE_OVER,
 			     reason ? reason : "");
 	} else if (name && strcmp(name, "waits") == 0) {
 		trouble_post(m,
@@ -349,12 +369,26 @@ void cd_monitor_add(struct cd *cd, const char *vm, uint64_t generation)
 	monitor_start(m);
 }
 
+/* A report can be lost, in a restart of clusterd for example; a stale pause would keep the VM from migrating. */
+static void pause_retell(struct cd_vm_monitor *m)
+{
+	const struct core_state *st = cd_state(m->cd);
+	const struct core_vm *vm = st && st->level >= CORE_LEVEL_R3 ? core_vm_find(st, m->vm, NULL) : NULL;
+
+	if (!vm || !m->known || vm->node != m->cd->self->id || vm->generation != m->generation ||
+	    vm->state != CORE_VM_RUNNING || core_vm_paused(vm) == m->pause || cd_now_ms() - m->told_ms < RETELL_MS)
+		return;
+	m->told_ms = cd_now_ms();
+	cd_host_vm_trouble(m->cd, m->vm, m->generation, m->pause, m->stalled);
+}
+
 void cd_monitor_retry(struct cd *cd)
 {
 	for (struct cd_vm_monitor *m = cd->vms->monitors; m; m = m->next) {
 		if (m->unwatched)
 			monitor_start(m);
 		cd_guest_see(&m->guest);
+		pause_retell(m);
 	}
 }
 

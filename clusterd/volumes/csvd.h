@@ -46,6 +46,8 @@ void cd_csvd_keep(struct cd *cd, void (*started)(struct cd *cd));
 json_t *cd_csvd_volume(const struct cd *cd, const char *name);
 /* {node, volumes: [all of those]}, a copy. */
 json_t *cd_csvd_states(const struct cd *cd);
+/* A copy of one of csvd's volumes for display: `paused` while the LUN is unreachable from this node. */
+json_t *cd_csvd_volume_view(const struct cd *cd, const json_t *volume);
 /* {total, free, age_ms} of a volume, borrowed; NULL: not known. */
 const json_t *cd_csvd_space(const struct cd *cd, const char *name);
 /* By which of several paths this node's data goes (csvd's "paths"), borrowed; null or NULL: one path, or not known. */

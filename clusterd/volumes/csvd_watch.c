@@ -53,11 +53,28 @@ json_t *cd_csvd_volume(const struct cd *cd, const char *name)
 	return NULL;
 }
 
+json_t *cd_csvd_volume_view(const struct cd *cd, const json_t *volume)
+{
+	const char *name = json_string_value(json_object_get(volume, "name"));
+	const char *state = json_string_value(json_object_get(volume, "state"));
+	const struct core_volume *v = name && cd_state(cd) ? core_volume_find(cd_state(cd), name, NULL) : NULL;
+	json_t *view = json_deep_copy(volume);
+
+	/* csvd cannot tell: its I/O waits in the kernel. */
+	if (v && (v->mute & CORE_NODE_BIT(cd->self->id)) && state && strcmp(state, "down") != 0)
+		json_object_update_new(view, json_pack("{s:s s:s}", "state", "paused", "reason",
+						       "the LUN is unreachable from this node; I/O is held"));
+	return view;
+}
+
 json_t *cd_csvd_states(const struct cd *cd)
 {
-	const json_t *volumes = cd->volumes->csvd_volumes;
+	json_t *list = json_array(), *volume;
+	size_t i;
 
-	return json_pack("{s:s s:o}", "node", cd->self->name, "volumes", volumes ? json_deep_copy(volumes) : json_array());
+	json_array_foreach(cd->volumes->csvd_volumes, i, volume)
+		json_array_append_new(list, cd_csvd_volume_view(cd, volume));
+	return json_pack("{s:s s:o}", "node", cd->self->name, "volumes", list);
 }
 
 const json_t *cd_csvd_paths(const struct cd *cd, const char *name)

@@ -13,6 +13,7 @@
  * is reported only if none does.
  *
  * A second thread registers paths that have returned or are new.  It waits for dead paths, which the first one must not.
+ * A third thread reports the silence: while a transport reconnects, the kernel blocks commands beyond their timeout.
  */
 #include "clusterd/volumes/watch_scsi3pr.h"
 
@@ -48,6 +49,7 @@ struct cd_watch {
 	int wake_fd;
 	atomic_bool stop, admits;
 	atomic_int refs;
+	atomic_uint answers; /* successful checks on the data path */
 };
 
 /* The thread's. */
@@ -55,10 +57,10 @@ struct watch_state {
 	struct scsi3pr_dev *dev;
 	char data[SCSI3PR_PATH_MAX]; /* csvd's path to the LUN, "" until it is known */
 	bool several;		     /* csvd can go on by another one */
+	bool single;		     /* csvd holds I/O in a map without path failover */
 	bool changing;		     /* it has been asked to, and that is not over */
 	bool missed;		     /* the last look got no answer: a reset of the LUN does that, too */
 	bool silent, lost;
-	uint64_t answer_ms; /* the last one by that path */
 };
 
 struct watch_notice {
@@ -167,7 +169,7 @@ static void data_path_ask(const struct cd_watch *watch, struct watch_state *s)
 	if (cd_csvd_call("status", NULL, DOWN_MS, &status, &error) == 0)
 		json_array_foreach(json_object_get(status, "volumes"), i, v)
 		{
-			const json_t *paths = json_object_get(v, "paths");
+			const json_t *paths = json_object_get(v, "paths"), *map = json_object_get(v, "path_map");
 			const char *name = json_string_value(json_object_get(v, "name")),
 				   *device = json_string_value(json_object_get(
 					   json_is_object(paths) ? paths : v, "device"));
@@ -175,8 +177,9 @@ static void data_path_ask(const struct cd_watch *watch, struct watch_state *s)
 			if (!name || !device || strcmp(name, watch->volume) != 0)
 				continue;
 			s->several = json_is_object(paths);
-			s->changing = json_is_true(json_object_get(paths, "held"));
-			if (s->several || is_path(&lun, device))
+			s->single = !s->several && json_is_object(map);
+			s->changing = json_is_true(json_object_get(s->single ? map : paths, "held"));
+			if (s->several || s->single || is_path(&lun, device))
 				snprintf(s->data, sizeof(s->data), "%s", device);
 		}
 	json_decref(status);
@@ -266,7 +269,7 @@ static bool path_change(struct cd_watch *watch, struct watch_state *s, struct sc
 	if (rc == 0) {
 		snprintf(s->data, sizeof(s->data), "%s", path);
 		s->changing = s->silent = s->missed = false;
-		s->answer_ms = cd_now_ms();
+		atomic_fetch_add(&watch->answers, 1);
 		notice_post(watch, NOTICE_PATH, 0, text);
 		return true;
 	}
@@ -278,14 +281,33 @@ static bool path_change(struct cd_watch *watch, struct watch_state *s, struct sc
 	return false;
 }
 
+/*
+ * The kernel has removed the only path's device, as FC does after dev_loss_tmo, and dev is the same I_T nexus under
+ * another name: it can read, and the node's key is registered only once.
+ */
+static bool device_replaced(struct cd_watch *watch, const struct watch_state *s)
+{
+	struct scsi3pr_keys keys;
+	struct scsi3pr_lun lun;
+	unsigned registrations = 0;
+
+	if (!atomic_load(&watch->admits) || scsi3pr_lun_find(watch->lun, &lun) < 0 || is_path(&lun, s->data) ||
+	    scsi3pr_keys_read(s->dev, &keys) < 0)
+		return false;
+	for (unsigned i = 0; i < keys.n; i++)
+		registrations += keys.key[i] == watch->key;
+	return registrations == 1;
+}
+
 /* Reports what one look found. False: the path is of no more use. */
 static bool looked(struct cd_watch *watch, struct watch_state *s, uint64_t looked_ms,
 		   struct scsi3pr_check *check)
 {
 	bool by_data = !s->data[0] || (s->dev && strcmp(scsi3pr_name(s->dev), s->data) == 0);
 	bool answer = check->health != SCSI3PR_NO_ANSWER;
+	bool replaced = s->single && !by_data && check->health == SCSI3PR_HEALTHY && device_replaced(watch, s);
 
-	if (s->several && !is_loss(check) && !(answer && by_data)) {
+	if ((s->several || s->changing || replaced) && !is_loss(check) && !(answer && by_data)) {
 		bool again = s->missed || s->changing;
 
 		s->missed = true;
@@ -305,7 +327,7 @@ static bool looked(struct cd_watch *watch, struct watch_state *s, uint64_t looke
 	}
 	if (answer && by_data) {
 		s->silent = false;
-		s->answer_ms = cd_now_ms();
+		atomic_fetch_add(&watch->answers, 1);
 		if (check->health == SCSI3PR_HEALTHY)
 			notice_post(watch, NOTICE_SEEN, looked_ms, "");
 		return true;
@@ -317,7 +339,6 @@ static bool looked(struct cd_watch *watch, struct watch_state *s, uint64_t looke
 	if (!s->silent)
 		notice_post(watch, NOTICE_TEXT, 0, check->text);
 	s->silent = true;
-	notice_post(watch, NOTICE_MUTE, cd_now_ms() - s->answer_ms, check->text);
 	return false;
 }
 
@@ -383,10 +404,29 @@ static void *paths_thread(void *arg)
 	return NULL;
 }
 
+/* Counts intervals instead of reading a clock: time during which the whole node was stopped is no silence of the LUN. */
+static void *silence_thread(void *arg)
+{
+	struct cd_watch *watch = arg;
+	uint64_t silent_ms = 0;
+	unsigned seen = 0;
+
+	while (rest(watch, CD_WATCH_MS)) {
+		unsigned answers = atomic_load(&watch->answers);
+
+		silent_ms = answers == seen ? silent_ms + CD_WATCH_MS : 0;
+		seen = answers;
+		if (silent_ms > CD_WATCH_MS)
+			notice_post(watch, NOTICE_MUTE, silent_ms, "");
+	}
+	watch_put(watch);
+	return NULL;
+}
+
 static void *watch_thread(void *arg)
 {
 	struct cd_watch *watch = arg;
-	struct watch_state s = { .answer_ms = cd_now_ms() };
+	struct watch_state s = { 0 };
 	unsigned next = 0, looks = 0;
 
 	while (!atomic_load(&watch->stop)) {
@@ -437,6 +477,13 @@ struct cd_watch *cd_watch_start(struct cd *cd, const char *volume, const char *l
 	if (cd_thread_start(paths_thread, watch, 0) != 0) {
 		cl_warning("volume %s: paths that return are not registered: no thread", volume);
 		watch_put(watch);
+	}
+	atomic_fetch_add(&watch->refs, 1);
+	if (cd_thread_start(silence_thread, watch, 0) != 0) {
+		cl_error("volume %s: an unreachable LUN cannot be reported: no thread", volume);
+		watch_put(watch);
+		cd_watch_stop(watch); /* the caller tries again */
+		return NULL;
 	}
 	return watch;
 }

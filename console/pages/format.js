@@ -49,10 +49,17 @@ const TONES = {
 
 // good, busy, warn, bad or off: what is not known is bad.
 export function tone(object, thing) {
+  if (thing.outage) return "bad";
   if (thing.paused) return "warn";
   return (TONES[object] || {})[thing.state] || "bad";
 }
 
 export function stateWords(thing) {
-  return thing.state.replaceAll("-", " ") + (thing.paused ? ", paused" : "");
+  return thing.state.replaceAll("-", " ") + (thing.paused ? ", paused" : "") + (thing.outage ? ", unreachable" : "");
+}
+
+// " since 14:02:11" for a node that cannot reach the volume's LUN; "" if the time is unknown.
+export function unreachableSince(volume, node) {
+  const since = volume.unreachable?.find((x) => x.node === node)?.since_s;
+  return since ? ` since ${clock(1000 * since)}` : "";
 }

@@ -2,7 +2,7 @@
 // The whole cluster: what needs somebody, what protects it, and all that is in it.
 import { mayChange } from "/api.js";
 import { h } from "/dom.js";
-import { age, bytes, count, list, mib, tone } from "/format.js";
+import { age, bytes, count, list, mib, tone, unreachableSince } from "/format.js";
 import { facts, link, meter, section, state, table } from "/widgets.js";
 
 export const title = () => "Overview";
@@ -32,9 +32,9 @@ export function concerns(s) {
     if (n.certificates && n.certificates.soon) add("warn", link("node", n.name), "a certificate ends within half a year");
   }
   for (const v of s.volumes) {
-    if (tone("volume", v) !== "good") add(tone("volume", v), link("volume", v.name), `${v.state}: ${v.reason}`);
+    if (v.mute.length) add(v.outage ? "bad" : "warn", link("volume", v.name), `the LUN is unreachable from ${list(v.mute.map((n) => n + unreachableSince(v, n)))}`);
+    else if (tone("volume", v) !== "good") add(tone("volume", v), link("volume", v.name), `${v.state}: ${v.reason}`);
     else if (v.local && tone("here", v.local) !== "good") add("warn", link("volume", v.name), `${v.local.state} on ${s.node}: ${v.local.reason}`);
-    if (v.mute.length) add("warn", link("volume", v.name), `its LUN does not answer ${list(v.mute)}`);
     if (v.used !== null && v.used > 0.92 * (v.used + v.free)) add("warn", link("volume", v.name), `only ${bytes(v.free)} are free`);
   }
   for (const v of s.vms) if (!["good", "off"].includes(tone("vm", v))) add(tone("vm", v), link("vm", v.name), `${v.state.replaceAll("-", " ")}: ${v.reason}`);

@@ -3,7 +3,7 @@
 import { look, mayChange } from "/api.js";
 import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
-import { bytes, span, stateFor } from "/format.js";
+import { bytes, span, stateFor, unreachableSince } from "/format.js";
 import { confirm } from "/plan.js";
 import { button, facts, link, meter, section, state, table } from "/widgets.js";
 import { why } from "/why.js";
@@ -38,7 +38,7 @@ const wayOf = (v, n) => (n.self ? v.local : states.nodes.find((x) => x.node === 
 
 function reach(v, n) {
   const way = wayOf(v, n);
-  if (v.mute.includes(n.name)) return h("span", { class: "state bad" }, "the LUN does not answer it");
+  if (v.mute.includes(n.name)) return h("span", { class: "state bad" }, `LUN unreachable${unreachableSince(v, n.name)}`);
   if (way) return h("span", { class: `state ${way.state === "direct" ? "good" : "warn"}` }, way.state);
   if (v.attached.includes(n.name)) return h("span", { class: "state good" }, "has the volume");
   return h("span", { class: "state off" }, v.registered.includes(n.name) ? "registered, not attached" : "does not have it");

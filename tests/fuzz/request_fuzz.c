@@ -294,6 +294,11 @@ void qrm_qnetd_serve(struct qrm_qnetd *q, int fd, uint64_t now_ms)
 {
 }
 
+json_t *cd_csvd_volume_view(const struct cd *d, const json_t *volume)
+{
+	return json_deep_copy(volume);
+}
+
 json_t *cd_csvd_states(const struct cd *d)
 {
 	return json_object();

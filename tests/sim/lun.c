@@ -7,6 +7,7 @@
  * of its sender: only an abort or a reset ends it.
  */
 #include "tests/sim/sim.h"
+#include "tests/sim/outage.h"
 
 #include <errno.h>
 #include <string.h>
@@ -293,7 +294,7 @@ static void land(struct sim_write *w)
 
 void sim_land(uint32_t index)
 {
-	if (sim.writes[index].used)
+	if (sim.writes[index].used && !sim_outage_holds(index))
 		land(&sim.writes[index]);
 }
 

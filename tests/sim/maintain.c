@@ -6,6 +6,7 @@
  *   I14  what a plan says is what then happens, if nothing else does
  */
 #include "tests/sim/sim.h"
+#include "tests/sim/outage.h"
 
 #include <string.h>
 
@@ -59,6 +60,7 @@ void sim_keys_watch(uint8_t node)
 		return;
 	m.watch_ms[node] = sim.now;
 	space_watch(node);
+	sim_outage_watch(node);
 	sim_processor_say(node);
 	sim_spare_operate(node);
 	sim_lungrow_operate(node);

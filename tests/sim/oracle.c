@@ -27,6 +27,7 @@
  *   I7  a migration's target runs only when it has all, and the source is paused for good; an image is used once
  */
 #include "tests/sim/sim.h"
+#include "tests/sim/outage.h"
 
 #include <string.h>
 
@@ -514,6 +515,7 @@ void sim_oracle_trace(uint8_t node, const struct core_trace *trace)
 	if (number <= sim.decided_count)
 		return;
 	sim.decided_count = number;
+	sim_outage_trace(node, trace);
 	lost(node, trace);
 	decided(node, trace);
 }

@@ -11,6 +11,7 @@
 #include "clusterd/log/message.h"
 #include "tests/sim/shutdown.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/outage.h"
 
 static uint64_t state;
 
@@ -352,6 +353,10 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 	plan->nodes = (uint8_t)(nodes ? nodes : chance(60) ? 3 : 2 + below(4));
 	plan->heal_ms = limit;
 	world_make(plan);
+	if (seed % 64 == 37) {
+		sim_outage_plan(plan);
+		return;
+	}
 	/* Not from the plan's stream: what seeds have found stays where it is. */
 	if (seed % 3 == 0)
 		plan->slow_ms = (uint32_t)(cl_hash64(seed, "notice", 6) % SIM_SLOW_MS);

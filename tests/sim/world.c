@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Virtual time: events in order, chance, and one run from a plan to its end. */
 #include "tests/sim/sim.h"
+#include "tests/sim/outage.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -309,6 +310,7 @@ bool sim_run(void)
 	}
 	sim.witness.rng = sim.plan.world_seed ^ 0x5851f42d4c957f2du;
 	sim_maintain_reset();
+	sim_outage_reset();
 	sim_grow_reset();
 	sim_processor_reset();
 	sim_edit_reset();

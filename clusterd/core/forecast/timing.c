@@ -68,10 +68,13 @@ static void other_rows(struct core_timing_model *m, const struct core_state *st)
 	}
 	row(m, "storage", "storage-ms", storage_ms, "a node says that a LUN does not answer it");
 	row(m, "storage", "settle", CORE_STORAGE_SETTLE_MS, "then it is given up, if the LUN answers others");
+	if (st->level >= CORE_LEVEL_R3)
+		row(m, "storage", "storage-grace-s", 1000 * st->settings.storage_grace_s,
+		    "after an outage on all nodes, from the first node's recovery until others are evicted");
 	if (st->level < CORE_LEVEL_LEASES || !st->settings.sanlock)
 		return;
-	row(m, "sanlock", "renewal", CORE_SANLOCK_FAIL_MS(storage_ms), "it ends the VMs of a node that could not write for so long");
-	row(m, "sanlock", "watchdog", CORE_WATCHDOG_MS, "then that node is reset, and DEAD: a proof where its key is gone already");
+	row(m, "sanlock", "renewal", CORE_SANLOCK_FAIL_MS(storage_ms), "it pauses the VMs of a node that could not write for so long");
+	row(m, "sanlock", "watchdog", CORE_WATCHDOG_MS, "then a node that still holds leases is reset, and DEAD: a proof where its key is gone already");
 }
 
 void core_timing_model(const struct core_state *st, const struct core_totem *totem, const struct core_pace *pace,

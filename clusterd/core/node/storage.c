@@ -13,13 +13,14 @@
  *
  * Nothing softer first: a release needs the LUN, so does a migration's last step, and neither says
  * when it hangs. A node that neither owns the volume nor runs VMs from it is left alone.  When the
- * LUN answers nobody, nothing is given up: there is no better place.
+ * LUN answers nobody, nothing is given up: there is no better place.  From CORE_LEVEL_R3 on, outage.c
+ * sets the waiting periods.
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/node/loss.h"
 #include "clusterd/core/mutant.h"
 
-static bool uses(const struct core_state *st, uint16_t volume, uint8_t node)
+bool core_storage_used(const struct core_state *st, uint16_t volume, uint8_t node)
 {
 	uint16_t i;
 	uint8_t d;
@@ -65,6 +66,10 @@ void core_storage_said(struct core_state *st, const struct core_command *cmd)
 	v->mute ^= bit;
 	if (cmd->force)
 		v->mute_ms = st->now_ms;
+	if (st->level >= CORE_LEVEL_R3) {
+		core_outage_reported(st, v, cmd->node);
+		return;
+	}
 	core_trace_add(st, CORE_OBJECT_VOLUME, v->name, v->state, v->state,
 		       core_cause(cmd->force ? CORE_WHY_STORAGE_MUTE : CORE_WHY_STORAGE_BACK,
 				  cmd->node, 0, 0));
@@ -72,20 +77,24 @@ void core_storage_said(struct core_state *st, const struct core_command *cmd)
 
 bool core_storage_waits(const struct core_state *st, const struct core_volume *v)
 {
+	if (st->level >= CORE_LEVEL_R3)
+		return core_outage_waits(st, v);
 	return v->mute && st->now_ms < v->mute_ms + CORE_STORAGE_SETTLE_MS;
 }
 
 void core_storage_reconcile(struct core_state *st, uint16_t index)
 {
-	const struct core_volume *v = &st->volumes[index];
+	struct core_volume *v = &st->volumes[index];
 	uint8_t id;
 
+	if (st->level >= CORE_LEVEL_R3)
+		core_outage_reconcile(st, v, answers_others(st, v));
 	if (!v->mute || st->disarmed || core_storage_waits(st, v) || !answers_others(st, v))
 		return;
 	if (CORE_MUTANT(63))
 		return; /* planted: it is known, and nothing is done */
 	for (id = 1; id <= CL_NODES_MAX; id++)
 		if ((v->mute & CORE_NODE_BIT(id)) && core_node_ok(st, id) &&
-		    !st->nodes[id].doomed && uses(st, index, id))
+		    !st->nodes[id].doomed && core_storage_used(st, index, id))
 			core_node_give_up(st, &st->nodes[id], CORE_WHY_STORAGE_LOST, index);
 }

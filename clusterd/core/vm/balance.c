@@ -76,7 +76,9 @@ void core_balance_stays(const struct core_state *st, const struct core_vm *vm, c
 	const struct core_service *s = companion(st, vm);
 	const char *why = "", *whose = "";
 
-	if (!core_vm_movable(st, vm))
+	if (core_vm_paused(vm))
+		why = "it stands still";
+	else if (!core_vm_movable(st, vm))
 		why = vm->state == CORE_VM_RUNNING ? "something of it is still being settled" : "it does not run";
 	else if (vm->cause.reason == CORE_WHY_VM_NO_SPACE || vm->cause.reason == CORE_WHY_VM_WAITS)
 		why = "it stands still";

@@ -101,6 +101,7 @@ static bool volumes_leave(struct core_state *st, const struct core_node *n)
 
 	for (i = 0; i < st->volume_count; i++) {
 		struct core_volume *v = &st->volumes[i];
+		core_nodes unreachable = st->level >= CORE_LEVEL_R3 ? v->mute : 0;
 		uint8_t id, best = 0;
 
 		if (v->state == CORE_VOLUME_UNUSED || v->owner != n->id)
@@ -108,8 +109,11 @@ static bool volumes_leave(struct core_state *st, const struct core_node *n)
 		left = true;
 		if (v->state != CORE_VOLUME_ACTIVE || v->want || st->now_ms < v->retry_ms)
 			continue;
+		/* Releasing and mounting both write to the LUN. */
+		if (unreachable & CORE_NODE_BIT(n->id))
+			continue;
 		for (id = 1; id <= CL_NODES_MAX && !best; id++)
-			if (id != n->id && core_node_up(st, id) && (v->attached & CORE_NODE_BIT(id)))
+			if (id != n->id && core_node_up(st, id) && (v->attached & ~unreachable & CORE_NODE_BIT(id)))
 				best = id;
 		v->want = best;
 		if (best)
@@ -126,6 +130,7 @@ static void drain_step(struct core_state *st, struct core_node *n)
 	int priority;
 	uint16_t i;
 
+	core_pause_drain(st, n);
 	core_moves_count(st, &moves);
 	for (priority = CORE_PRIORITY_HIGH; priority >= CORE_PRIORITY_NONE; priority--)
 		for (i = 0; i < st->vm_count; i++) {

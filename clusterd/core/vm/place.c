@@ -276,6 +276,8 @@ enum core_reason core_place_volumes(const struct core_state *st, const struct co
 		v = &st->volumes[index];
 		if (v->state != CORE_VOLUME_ACTIVE)
 			return CORE_WHY_VM_WAIT_VOLUME;
+		if (v->outage.total)
+			return CORE_WHY_VM_WAIT_LUN;
 		/* The owner must have dropped the opens of the node where it ran. */
 		if (vm->node && ((v->stale | v->gone) & CORE_NODE_BIT(vm->node))) {
 			*ret_node = vm->node;

@@ -459,7 +459,7 @@ void core_vm_trouble(struct core_state *st, const struct core_command *cmd)
 
 	if (!vm || vm->node != cmd->node || vm->generation != cmd->generation ||
 	    st->nodes[cmd->node].incarnation != cmd->incarnation ||
-	    !(vm->copies & CORE_NODE_BIT(cmd->node)) ||
+	    !(vm->copies & CORE_NODE_BIT(cmd->node)) || core_pause_report(st, vm, cmd) ||
 	    (cmd->trouble != CORE_TROUBLE_IO_ERROR && vm->cause.reason == whys[cmd->trouble]) ||
 	    (cmd->trouble == CORE_TROUBLE_WAITS && vm->state == CORE_VM_RUNNING))
 		return;
@@ -627,6 +627,7 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 {
 	struct core_vm *vm = &st->vms[index];
 
+	core_pause_reconcile(st, vm);
 	if (vm->grow.size_bytes)
 		core_grow_reconcile(st, vm);
 	if (vm->limits.seq)

@@ -7,6 +7,9 @@
 
 #include "tests/unit/unit.h"
 
+/* From a node's report to its eviction. */
+#define EVICT_MS (CORE_STORAGE_MS - CORE_STORAGE_REPORT_MS + CORE_STORAGE_SETTLE_MS)
+
 static void say(uint8_t node, bool mute)
 {
 	struct core_command *cmd = flow_cmd(CORE_CMD_STORAGE, "data");
@@ -37,7 +40,7 @@ static void given_up_when_others_are_answered(void)
 	say(node, true);
 	CU_ASSERT_EQUAL(st.nodes[node].state, CORE_NODE_UP);
 	CU_ASSERT_EQUAL(st.tick_ms, CORE_TICK_MS);
-	flow_tick(CORE_STORAGE_SETTLE_MS - 1);
+	flow_tick(EVICT_MS - 1);
 	CU_ASSERT_EQUAL(st.nodes[node].state, CORE_NODE_UP);
 	flow_tick(1);
 	CU_ASSERT_TRUE(st.nodes[node].doomed);
@@ -66,6 +69,8 @@ static void not_when_nobody_is_answered(void)
 	CU_ASSERT_EQUAL(st.nodes[node].state, CORE_NODE_UP);
 	/* One is answered again: now there is a better place. */
 	say(node % 3 + 1, false);
+	CU_ASSERT_FALSE(st.nodes[node].doomed);
+	flow_tick(1000 * CORE_STORAGE_GRACE_S);
 	CU_ASSERT_TRUE(st.nodes[node].doomed);
 }
 
@@ -75,7 +80,7 @@ static void back_in_time(void)
 
 	say(node, true);
 	say(node, true);
-	flow_tick(CORE_STORAGE_SETTLE_MS - 1);
+	flow_tick(EVICT_MS - 1);
 	say(node, false);
 	flow_tick(60000);
 	CU_ASSERT_EQUAL(st.nodes[node].state, CORE_NODE_UP);

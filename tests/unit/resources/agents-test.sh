@@ -182,6 +182,10 @@ expect 0 "a volume" csv start
 expect 0 "a volume that can be used" csv monitor
 echo '["n1"]' > "$dir/mute"
 expect 1 "a volume whose LUN does not answer" csv monitor
+echo '["n1","n2"],"outage":true' > "$dir/mute"
+expect 0 "a volume in a storage outage" csv monitor
+echo '["n1"],"reconnecting":true' > "$dir/mute"
+expect 0 "a volume in the grace period after an outage" csv monitor
 expect 0 "a volume, stopped" csv stop
 OCF_RESKEY_volume=vol9 expect 6 "a volume that does not exist" csv validate-all
 OCF_RESKEY_volume='' expect 6 "no volume is named" csv start
