@@ -29,6 +29,25 @@ uint32_t core_outage_report_ms(const struct core_state *st)
 	return CORE_STORAGE_REPORT_MS;
 }
 
+bool core_storage_used(const struct core_state *st, uint16_t volume, uint8_t node)
+{
+	uint16_t i;
+	uint8_t d;
+
+	if (st->volumes[volume].owner == node)
+		return true;
+	for (i = 0; i < st->vm_count; i++) {
+		const struct core_vm *vm = &st->vms[i];
+
+		if (vm->state == CORE_VM_UNUSED || !(vm->copies & CORE_NODE_BIT(node)))
+			continue;
+		for (d = 0; d < vm->config.disk_count; d++)
+			if (vm->config.disks[d].volume == volume)
+				return true;
+	}
+	return false;
+}
+
 static void trace(struct core_state *st, const struct core_volume *v, enum core_reason why,
 		  uint8_t node, uint64_t n1)
 {
@@ -104,7 +123,7 @@ void core_outage_reconcile(struct core_state *st, struct core_volume *v, bool re
 	if (!v->mute) {
 		/* Nodes that were evicted are no longer listed, but have not recovered. */
 		if (o->notified && reachable && !(v->failed & ~v->attached) &&
-		    !core_volume_unproven(st, v) && v->state == CORE_VOLUME_ACTIVE) {
+		    v->state == CORE_VOLUME_ACTIVE) {
 			trace(st, v, CORE_WHY_LUN_RECOVERED, 0, 0);
 			o->notified = false;
 		}

@@ -20,25 +20,6 @@
 #include "clusterd/core/node/loss.h"
 #include "clusterd/core/mutant.h"
 
-bool core_storage_used(const struct core_state *st, uint16_t volume, uint8_t node)
-{
-	uint16_t i;
-	uint8_t d;
-
-	if (st->volumes[volume].owner == node)
-		return true;
-	for (i = 0; i < st->vm_count; i++) {
-		const struct core_vm *vm = &st->vms[i];
-
-		if (vm->state == CORE_VM_UNUSED || !(vm->copies & CORE_NODE_BIT(node)))
-			continue;
-		for (d = 0; d < vm->config.disk_count; d++)
-			if (vm->config.disks[d].volume == volume)
-				return true;
-	}
-	return false;
-}
-
 /* Another node has the volume, and has not said that its LUN is mute. */
 static bool answers_others(const struct core_state *st, const struct core_volume *v)
 {

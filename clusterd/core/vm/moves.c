@@ -9,6 +9,13 @@ bool core_vm_savable(const struct core_vm *vm)
 	return vm->config.disk_count && vm->config.disks[0].volume != CORE_NONE;
 }
 
+uint8_t core_vm_paused(const struct core_vm *vm)
+{
+	if (vm->pause.generation != vm->generation || !(vm->copies & CORE_NODE_BIT(vm->node)))
+		return 0;
+	return vm->pause.trouble;
+}
+
 bool core_vm_movable(const struct core_state *st, const struct core_vm *vm)
 {
 	return vm->state == CORE_VM_RUNNING && vm->run && vm->copies == CORE_NODE_BIT(vm->node) &&

@@ -16,13 +16,6 @@
 #include "clusterd/core/vm/moves.h"
 #include "clusterd/core/vm/place.h"
 
-uint8_t core_vm_paused(const struct core_vm *vm)
-{
-	if (vm->pause.generation != vm->generation || !(vm->copies & CORE_NODE_BIT(vm->node)))
-		return 0;
-	return vm->pause.trouble;
-}
-
 static void explain(struct core_state *st, struct core_vm *vm, struct core_cause cause)
 {
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, cause);

@@ -20,7 +20,7 @@ struct core_node;
 struct core_state;
 struct core_vm;
 
-/* Why the VM's current vmm has paused the guest (enum core_trouble); 0: it has not. */
+/* Why the VM's current vmm has paused the guest (enum core_trouble); 0: it has not.  In moves.c. */
 uint8_t core_vm_paused(const struct core_vm *vm);
 /* Records a VM_TROUBLE entry of the VM's current vmm.  True: the entry needs no further handling.
  */
