@@ -77,15 +77,14 @@ filesystems_check() {  # filesystems_check VM: it is shut down, then e2fsck read
 : > "$W/errors"
 disks=$("$LAB_DIR/guest/mkpostgres") || fail mkpostgres
 deploy_build n1 n2 n3
-push n1 "$disks/system.vhdx" /root/system.vhdx &
-pushing=$!
+# The nodes see this directory as /lab/disks.
+cp -r "$disks" "${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}/share/disks" || fail "copy of the disks"
 cluster_make n1 n2 n3
 volume_make
-wait $pushing || fail "push"
 
 say "import: the system disk by vm import, the data disk as a copied dynamic VHDX"
-must vm import /root/system.vhdx --volume vol1 --name db --memory 224M --net vmbr0 --timeout 900
-on "$(owner_of vol1)" dd of=$VOLUME_DIR/data.vhdx bs=4M iflag=fullblock conv=fsync status=none < "$disks/data.vhdx" || fail "copy of data.vhdx"
+must vm import /lab/disks/system.vhdx --volume vol1 --name db --memory 224M --net vmbr0 --timeout 900
+on "$(owner_of vol1)" dd if=/lab/disks/data.vhdx of=$VOLUME_DIR/data.vhdx bs=4M conv=fsync status=none || fail "copy of data.vhdx"
 must vm disk add db vol1/data.vhdx
 must vm start db --to n1 --timeout 900
 wait_for 1200 "PostgreSQL accepts connections" database_up

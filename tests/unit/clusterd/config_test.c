@@ -210,7 +210,7 @@ static void disks(void)
 	vm = &((struct core_vm *)flow_web())->config;
 	vm->disk_count = 3;
 	vm->disks[0] = (struct core_disk){ .path = "web.img", .size_bytes = 1 << 20, .iops = 100, .mbps = 7 };
-	vm->disks[1] = (struct core_disk){ .path = "web.nvram", .size_bytes = 1 << 20, .role = CORE_DISK_NVRAM };
+	vm->disks[1] = (struct core_disk){ .path = "web.nvram", .size_bytes = 1 << 20, .role = CORE_DISK_NVRAM, .id = 0x80000007 };
 	vm->disks[2] = (struct core_disk){ .path = "a.iso", .readonly = true, .role = CORE_DISK_CDROM_FIRST };
 	json = cd_config_write(&st);
 	c = cd_config_read(json, NULL);
@@ -221,6 +221,7 @@ static void disks(void)
 	CU_ASSERT_EQUAL(back->disks[0].mbps, 7);
 	for (unsigned i = 0; i < 3; i++) {
 		CU_ASSERT_EQUAL(back->disks[i].role, vm->disks[i].role);
+		CU_ASSERT_EQUAL(back->disks[i].id, vm->disks[i].id);
 		CU_ASSERT_EQUAL(back->disks[i].readonly, vm->disks[i].readonly);
 		CU_ASSERT_EQUAL(back->disks[i].size_bytes, vm->disks[i].size_bytes);
 	}
