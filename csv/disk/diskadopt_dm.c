@@ -320,28 +320,53 @@ static void *close_main(void *arg)
 	return NULL;
 }
 
-void csvd_disks_tidy(struct csvd *d)
+/* False if no disk is idle, or if it cannot be closed now. */
+static bool idle_close(struct csv_vol *v)
 {
+	struct csvd_disk *idle = NULL;
 	pthread_t t;
 
+	pthread_mutex_lock(&v->lock);
+	for (struct csvd_disk *k = v->disks; k && !idle; k = k->next)
+		if (disk_idle(k))
+			idle = k;
+	if (idle)
+		idle->adopted = false;
+	pthread_mutex_unlock(&v->lock);
+	if (!idle)
+		return false;
+	/* In a thread: the volume may be without an owner for long. */
+	if (pthread_create(&t, NULL, close_main, idle)) {
+		csvd_disk_unclaim(idle);
+		return false;
+	}
+	pthread_detach(t);
+	return true;
+}
+
+static size_t adopted_count(struct csv_vol *v)
+{
+	size_t n = 0;
+
+	pthread_mutex_lock(&v->lock);
+	for (const struct csvd_disk *k = v->disks; k; k = k->next)
+		n += k->adopted;
+	pthread_mutex_unlock(&v->lock);
+	return n;
+}
+
+void csvd_disks_tidy(struct csvd *d)
+{
 	for (struct csv_vol *v = csvd_vol_next(d, NULL); v; v = csvd_vol_next(d, v)) {
-		struct csvd_disk *idle = NULL, *cut = cut_find(v);
+		struct csvd_disk *cut = cut_find(v);
+		/* Bounded, because a disk whose close fails becomes idle again. */
+		size_t left = adopted_count(v);
 
 		if (cut) {
 			csvd_disk_cut_again(cut);
 			csvd_disk_put(cut);
 		}
-		pthread_mutex_lock(&v->lock);
-		for (struct csvd_disk *k = v->disks; k && !idle; k = k->next)
-			if (disk_idle(k))
-				idle = k;
-		if (idle)
-			idle->adopted = false;
-		pthread_mutex_unlock(&v->lock);
-		/* In a thread: the volume may be without an owner for long. */
-		if (idle && pthread_create(&t, NULL, close_main, idle))
-			csvd_disk_unclaim(idle);
-		else if (idle)
-			pthread_detach(t);
+		while (left && idle_close(v))
+			left--;
 	}
 }

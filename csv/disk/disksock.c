@@ -22,6 +22,7 @@
 
 #include <errno.h>
 #include <linux/fs.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,6 +44,7 @@
 #define GRACE_MS  3000u /* a silent client keeps its place that long when others wait */
 #define YOUNG_MS  30000u /* after its start: by then clusterd has told csvd of all volumes */
 #define LOOK_MS	  50u
+#define EXIT_WAIT_MS 1000
 
 struct session {
 	struct csvd *d;
@@ -393,6 +395,9 @@ static struct session *session_new(struct csvd *d, int sock)
 static void *session_thread(void *arg)
 {
 	struct session *s = arg;
+	struct pollfd process = { .events = POLLIN };
+	struct csvd *d = s->d;
+	bool had_disks = false;
 	CL_CLEANUP_FREE struct csv_local_msg *m = calloc(1, sizeof(*m));
 	CL_CLEANUP_FREE struct csv_local_msg *r = calloc(1, sizeof(*r));
 	int in;
@@ -440,9 +445,16 @@ static void *session_thread(void *arg)
 			continue;
 		disk_forget(s, i);
 		csvd_disk_unclaim(disk);
+		had_disks = true;
 	}
-	csvd_disks_tidy(s->d);
+	process.fd = had_disks ? (int)syscall(SYS_pidfd_open, s->pid, 0) : -1;
 	session_free(s);
+	/* A killed vmm closes its socket before it has exited. */
+	if (process.fd >= 0) {
+		(void)poll(&process, 1, EXIT_WAIT_MS);
+		close(process.fd);
+	}
+	csvd_disks_tidy(d);
 	return NULL;
 }
 

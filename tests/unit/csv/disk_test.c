@@ -46,7 +46,7 @@ int csv_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_msg *m,
 	static uint8_t data[256];
 
 	memset(r, 0, sizeof(*r));
-	asked[op]++;
+	__atomic_add_fetch(&asked[op], 1, __ATOMIC_SEQ_CST);
 	if (op == CSV_OP_RECLAIM)
 		return reclaim_rc;
 	if (op == CSV_OP_GROW && m->len > volume_bytes)
@@ -479,6 +479,26 @@ static void tidy_closes_no_live_disk(void)
 	CU_ASSERT_EQUAL(asked[CSV_OP_XCLOSE], 0);
 }
 
+/* A VM with many checkpoints has dozens of files, and none can be deleted or merged before it is closed. */
+static void tidy_closes_all_idle_disks(void)
+{
+	bool closed = false;
+
+	world();
+	for (unsigned i = 0; i < 5; i++) {
+		struct csvd_disk *k = disk_new(false);
+
+		k->pid_start++; /* its process is gone */
+		k->adopted = true;
+	}
+	csvd_disks_tidy(&d);
+	for (unsigned waited_ms = 0; waited_ms < 20000 && !closed; waited_ms += 10) {
+		usleep(10000);
+		closed = __atomic_load_n(&asked[CSV_OP_XCLOSE], __ATOMIC_SEQ_CST) == 5;
+	}
+	CU_ASSERT_TRUE(closed);
+}
+
 /* ---- adoption ---- */
 
 static void journal_of(bool with_map)
@@ -605,6 +625,7 @@ UNIT_MAIN("csv disks, what cannot be asked", { "recall is answered", recall_answ
 	  { "growth that fails", growth_that_fails }, { "growth resumes nothing", growth_resumes_nothing },
 	  { "activate takes the size", activate_takes_the_size }, { "activate", activate_needs_the_journal },
 	  { "close", close_keeps_what_stays }, { "tidy", tidy_closes_no_live_disk },
+	  { "tidy closes all idle disks", tidy_closes_all_idle_disks },
 	  { "adopt direct", adopt_direct }, { "adopt, cannot look", adopt_cannot_look },
 	  { "adopt redirected", adopt_redirected }, { "adopt, the dead", adopt_drops_the_dead },
 	  { "strays", strays }, { "end", end })
