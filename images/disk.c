@@ -130,7 +130,23 @@ static int parent_read(struct img *img, void *data, uint64_t len_bytes, uint64_t
 	return 0;
 }
 
-int img_run(struct img *img)
+/* Data that is about to be written to the disk. */
+struct incoming {
+	const uint8_t *data;
+	uint64_t offset_bytes, len_bytes;
+};
+
+/* What a write replaces is not read from the parent, so a merge writes whole blocks without opening the parent. */
+static int block_content_get(struct img *img, const struct img_step *s, const struct incoming *in)
+{
+	if (!in || s->offset_bytes < in->offset_bytes ||
+	    s->offset_bytes + s->len_bytes > in->offset_bytes + in->len_bytes)
+		return parent_read(img, s->data, s->len_bytes, s->offset_bytes);
+	memcpy(s->data, in->data + (s->offset_bytes - in->offset_bytes), s->len_bytes);
+	return 0;
+}
+
+static int job_run(struct img *img, const struct incoming *in)
 {
 	struct img_file *f = img->file;
 	struct img_step s;
@@ -154,10 +170,15 @@ int img_run(struct img *img)
 			result = img_file_resize(f, s.offset_bytes);
 			break;
 		default:
-			result = parent_read(img, s.data, s.len_bytes, s.offset_bytes);
+			result = block_content_get(img, &s, in);
 			break;
 		}
 	}
+}
+
+int img_run(struct img *img)
+{
+	return job_run(img, NULL);
 }
 
 int img_read(struct img *img, void *data, size_t len_bytes, uint64_t offset_bytes)
@@ -195,7 +216,7 @@ int img_write(struct img *img, const void *data, size_t len_bytes, uint64_t offs
 		img_map(img, offset_bytes, len_bytes, &e);
 		if (!e.writable) {
 			img_fill(img, offset_bytes);
-			r = img_run(img);
+			r = job_run(img, &(struct incoming){ from, offset_bytes, len_bytes });
 			continue;
 		}
 		r = img_file_write(img->file, from, e.len_bytes, e.file_offset_bytes, "data");

@@ -7,7 +7,7 @@
 
 #include "images/tool/tool.h"
 
-#define PIECE_BYTES (1u << 20)
+#define PIECE_BYTES (2u << 20) /* a whole block of a layer: merging it needs no parent */
 #define GRAIN_BYTES (64u << 10) /* zeros of that length are not written */
 
 static bool zero(const uint8_t *p, size_t len_bytes)

@@ -123,6 +123,21 @@ static void played(const char *base, const char *made_by, bool empty)
 	CU_ASSERT_EQUAL(unlink(what), 0);
 }
 
+/* A middle checkpoint is deleted: the lower layer lacks the blocks, and its own parent is not open. */
+static void into_a_layer(void)
+{
+	char out[300];
+
+	CU_ASSERT_EQUAL_FATAL(hfimg("create base.img 9M", out, sizeof(out)), 0);
+	memset(shadow, 0, sizeof(shadow));
+	used((const char *[]){ "base.img" }, 1, 1);
+	made("base.img", "lower.avhdx");
+	made("lower.avhdx", "upper.avhdx");
+	used((const char *[]){ "upper.avhdx", "lower.avhdx", "base.img" }, 3, 2);
+	CU_ASSERT_EQUAL_FATAL(hfimg("layer-merge upper.avhdx lower.avhdx", out, sizeof(out)), 0);
+	used((const char *[]){ "lower.avhdx", "base.img" }, 2, 3);
+}
+
 static void on_a_raw_disk(void)
 {
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
@@ -159,4 +174,4 @@ static void on_a_vhd(void)
 }
 
 UNIT_MAIN("layers", { "on a raw disk", on_a_raw_disk }, { "on a VHDX", on_a_vhdx }, { "on a dynamic VHDX", on_a_dynamic_vhdx },
-	  { "on a VHD", on_a_vhd })
+	  { "into a layer", into_a_layer }, { "on a VHD", on_a_vhd })
