@@ -156,7 +156,8 @@ class Cluster:
         self.must(first, "cluster", "create", "operations", "--address",
                   self.backend.address(first), "--token-ms", str(self.backend.token_ms))
         self.join()
-        self.must(first, "cluster", "set", "--quarantine-losses", "0", "--retry-ms", "200")
+        self.must(first, "cluster", "set", "--quarantine-losses", "0", "--retry-ms", "200",
+                  "--sanlock", "0")
         luns = sorted(lun["id"] for lun in self.must(first, "lun", "list")["luns"])
         for volume, lun in zip(VOLUMES, luns):
             self.must(first, "volume", "add", volume, "--lun", lun)

@@ -145,9 +145,9 @@ def move_target(c):
 
 def move_effect(c):
     paths = list(c.vm.paths)
-    if paths[c.step.disk] in c.model.copied:
+    if paths[c.step.disk] in c.model.copied | c.model.kept:
+        c.model.kept |= {move_target(c)}
         c.model.copied -= {paths[c.step.disk]}
-        c.model.kept |= {paths[c.step.disk], move_target(c)}
     paths[c.step.disk] = move_target(c)
     c.vm.paths = tuple(paths)
 

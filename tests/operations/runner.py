@@ -222,6 +222,8 @@ class Runner:
             if not self.listed(name)["kernel"]:  # an imported VM boots by firmware
                 self.cluster.must(self.cluster.nodes[0], "vm", "set", name, *MACHINE)
                 self.status = self.cluster.status()
+                # vm delete treats imported disks like image files that were there before the VM.
+                self.model.kept |= set(disk_paths(self.listed(name)))
             vm.paths = vm.paths or disk_paths(self.listed(name))
             vm.branched = self.holding and (vm.branched or name in names) or (
                 vm.branched and (vm.running or bool(vm.checkpoints)))

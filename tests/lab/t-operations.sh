@@ -1,0 +1,16 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: own seconds=2400
+# lab-long: 10 minutes
+# Random operations with a content oracle (tests/operations/README.md) on lab nodes, where
+# device-mapper and SCSI are real. OPERATIONS_SEEDS sets the number of random sequences.
+# shellcheck source=lib.sh
+. "$(dirname "$0")/lib.sh"
+operations=$(realpath "$LAB_DIR/../operations")
+export LAB_NAME=${LAB_NAME:-holdfast}-t
+trap '"$LAB" down' EXIT
+
+make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
+cd "$BUILD_DIR" || fail "no build directory"
+"$operations/run.py" --backend lab --seeds "${OPERATIONS_SEEDS:-1}" --steps 25 --faults 0.1 \
+	"$operations/scripts/dynamic-after-copy.ops" || fail "see $BUILD_DIR/operations-logs"
