@@ -52,6 +52,7 @@ static void own_votes(const struct cd_host *host, struct cd_host_status *status)
 								       host->witness_error;
 	status->witness_copied = host->witness_copied && host->witness_copied >= r->log.commit.seq;
 	status->witness_guarded = host->witness_guarded;
+	status->witness_probed = host->witness_seen;
 	status->witness_mount = host->witness_mount;
 	status->witness_misses = log_witness_misses(&r->log);
 }

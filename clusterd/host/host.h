@@ -92,6 +92,7 @@ struct cd_host_status {
 	struct cd_votes votes; /* corosync's or, where there is a witness, the log's */
 	bool witness_votes;	   /* at the end of this node's log */
 	bool witness_here;	   /* the witness's vote is with this side: it answered lately, or is not needed */
+	bool witness_probed;	   /* this node has tried to reach it */
 	bool witness_copied;	   /* it has a copy of all that this node has committed */
 	bool witness_guarded;	   /* its LUN is reserved: only nodes can write there */
 	const char *witness_error; /* why this node does not reach it, borrowed; "" or NULL: it does */

@@ -18,6 +18,23 @@
 #define PARTS_MS 15000u /* programs and links, before the LUNs */
 #define PARTS_MAX (CL_NODES_MAX * CD_KNET_LINKS + 16u)
 
+static void witness_ask(const struct cd *cd, struct cd_facts *ask)
+{
+	struct cd_host_status here = cd_host_status(cd);
+
+	ask->witness = cd_state(cd)->witness.id != 0;
+	ask->witness_probed = here.witness_probed;
+	ask->witness_mount = here.witness_mount;
+	snprintf(ask->witness_error, sizeof(ask->witness_error), "%s", here.witness_error ? here.witness_error : "");
+}
+
+static json_t *witness_fact(const struct cd_facts *ask)
+{
+	if (!ask->witness)
+		return json_null();
+	return json_pack("{s:s? s:s?}", "error", ask->witness_probed ? ask->witness_error : NULL, "mount_problem", ask->witness_mount);
+}
+
 void cd_facts_ask(const struct cd *cd, bool luns_only, struct cd_facts *ret_ask)
 {
 	const struct core_state *st = cd_state(cd);
@@ -29,6 +46,7 @@ void cd_facts_ask(const struct cd *cd, bool luns_only, struct cd_facts *ret_ask)
 	snprintf(ask->node, sizeof(ask->node), "%s", cd->self->name);
 	snprintf(ask->address, sizeof(ask->address), "%s", cd->self->address);
 	ask->key = st->nodes[cd->self->id].pr_key;
+	witness_ask(cd, ask);
 	ask->sanlock_io_s = CORE_SANLOCK_IO_S(st->settings.storage_ms);
 	ask->multipath = st->level >= CORE_LEVEL_MULTIPATH && st->settings.multipath;
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
@@ -90,6 +108,7 @@ json_t *cd_facts_read(const struct cd_facts *ask)
 	if (!ask->luns_only) {
 		json_object_set_new(facts, "multipath", json_string(multipath(ask)));
 		json_object_set_new(facts, "sanlock_io_s", json_integer(ask->sanlock_io_s));
+		json_object_set_new(facts, "witness", witness_fact(ask));
 		cd_machine_read(ask, facts);
 		parts_read(ask, facts);
 	}

@@ -26,6 +26,9 @@ struct cd_facts {
 	bool arrays;	/* all nodes know the facts of array_facts.h */
 	bool multipath; /* the cluster says what multipathd is told */
 	uint64_t key; /* of this node's incarnation */
+	bool witness, witness_probed;
+	char witness_error[256];
+	const char *witness_mount; /* static; NULL: nothing is wrong */
 	unsigned n_peers, n_luns;
 	struct {
 		uint8_t id;

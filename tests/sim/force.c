@@ -21,7 +21,7 @@ static core_nodes heartbeats_seen_by(uint8_t node)
 {
 	core_nodes seen = 0;
 
-	for (uint8_t id = 1; id <= sim.count; id++)
+	for (uint32_t id = 1; id <= sim.count; id++)
 		for (uint32_t volume = 0; volume < sim.volume_count; volume++)
 			if (uses_lun(node, volume) && uses_lun(id, volume))
 				seen |= CORE_NODE_BIT(id);
@@ -50,7 +50,7 @@ bool sim_force_ask(uint8_t node)
 		SIM_SAY("node %u: refuses to force a quorum: %s", node, strerrorname_np(-rc));
 		return false;
 	}
-	for (uint8_t id = 1; id <= sim.count; id++)
+	for (uint32_t id = 1; id <= sim.count; id++)
 		if (visibly_quorate(node, id))
 			sim_fail("I61: node %u forces a quorum while node %u has one", node, id);
 	sim.witness.force = (struct sim_force){

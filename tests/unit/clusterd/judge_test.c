@@ -360,6 +360,33 @@ static void test_power(void)
 		 "failed", "b has failed its last test: no route");
 }
 
+/* The state of the last line about the witness, after n2 has reported this of it. */
+static void witness_is(const char *fact, const char *state)
+{
+	json_t *nodes = nodes_new(), *lines, *line;
+	const char *found = "";
+	size_t i;
+
+	json_object_set_new(json_object_get(json_array_get(nodes, 1), "facts"), "witness", json_loads(fact, JSON_DECODE_ANY, NULL));
+	lines = judge(nodes);
+	json_array_foreach(lines, i, line)
+		if (strcmp(text_of(line, "check"), "witness") == 0)
+			found = text_of(line, "state");
+	CU_ASSERT_STRING_EQUAL(found, state);
+	json_decref(lines);
+	json_decref(nodes);
+}
+
+static void test_witness(void)
+{
+	witness_is("null", "");
+	witness_is("{\"error\": \"\"}", "ok");
+	witness_is("{\"error\": \"no answer\"}", "failed");
+	witness_is("{\"error\": 7}", "unknown");
+	witness_is("{\"error\": \"\", \"mount_problem\": \"leases\"}", "warning");
+}
+
 UNIT_MAIN("judge", { "all is well", test_well }, { "one thing is not", test_table }, { "matrix", test_matrix }, { "power", test_power },
 	  { "before there is a cluster", test_before },
+	  { "witness", test_witness },
 	  { "flood", test_flood })
