@@ -21,7 +21,7 @@ STAGGER_S=${STAGGER_S:-50} # longer than a node that loses its storage alone is 
 stampcheck_need
 
 cluster_with_volume "${NODES[@]}"
-owner=$(owner_of vol1) host=n1 follower='' leases=''
+owner=$(owner_of vol1) host=n1 follower='' leases='' boot=''
 [ "$owner" != n1 ] || host=n2
 
 finish() {
@@ -141,14 +141,14 @@ outage() { # outage FAULT SECONDS
 sanlock_enable() {
 	local node
 	sanlock_start "${NODES[@]}"
-	ctl n1 vm stop w --force || fail "vm stop"
+	[ -z "$boot" ] || ctl n1 vm stop w --force || fail "vm stop"
 	for node in "${NODES[@]}"; do wait_for 240 "$node is in the lockspace" joined "$node"; done
 	vm_boot
 	holds_lease || fail "the VM has no lease"
 	leases=yes
 }
 
-# The other host resets the lease first, so that it ends up with the version that the VM had.
+# The other host breaks the lease instead of waiting until its holder counts as dead.
 lease_stolen() {
 	local lease
 	say "== another host takes the lease"
@@ -158,14 +158,14 @@ lease_stolen() {
 	wait_for 240 "the VM has released its lease" lacks_lease
 	cables up "$owner"
 	wait_for 300 "the other host has held the lease" on "$owner" sh -c \
-		"sanlock client init -r $lease -Z 512 -A 1M > /dev/null 2>&1 && sanlock client command -r $lease -c /bin/true 2>&1 | grep -q 'acquire done 0'"
+		"sanlock client init -r $lease -Z 512 -A 1M > /dev/null 2>&1 && sanlock client command -r $lease -c /bin/echo acquired | grep -qx acquired"
 	cables up "$host"
 	wait_for 300 "the paused VM is killed" eval '[ "$(vmm_said "another host has held or broken")" = 1 ]'
 	wait_for 600 "the VM boots again" eval 'now=$(guest_boot) && [ "$now" != "$boot" ]'
 }
 
 stamper_create w $GUEST
-vm_boot
+[[ $OUTAGES == sanlock* ]] || vm_boot
 ip netns exec "$(lab netns)" python3 "$LAB_DIR/scenarios/story/follow_client.py" $GUEST "$W/acks" &
 follower=$!
 for step in $OUTAGES; do
