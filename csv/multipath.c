@@ -21,6 +21,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -48,6 +49,21 @@ static int left_over(const char *name)
 	return rc == -ENXIO ? 0 : rc;
 }
 
+/*
+ * A map that was left behind, over another device, may be of an earlier volume of the same name.  It is removed
+ * unless a VM or a mount still uses it.
+ */
+static void stale_map_remove(const struct csv_vol *v, const char *data, const char *lun)
+{
+	struct csv_pathmap map;
+	struct stat st;
+
+	if (csv_pathmap_look(v->name, &map) || !map.single || stat(v->device, &st) < 0 || st.st_rdev == map.path)
+		return;
+	(void)csv_map_remove(data, false);
+	(void)csv_map_remove(lun, false);
+}
+
 /* An earlier csvd may have made the data device without a map: then it stays as it is. */
 static int map_make(struct csv_vol *v, bool several)
 {
@@ -56,6 +72,7 @@ static int map_make(struct csv_vol *v, bool several)
 
 	snprintf(data, sizeof(data), "hf-%s-data", v->name);
 	map_name(v, lun);
+	stale_map_remove(v, data, lun);
 	rc = left_over(data);
 	if (!rc)
 		rc = left_over(lun);
@@ -228,7 +245,9 @@ void csv_paths_remove(struct csv_vol *v, bool force)
 	char name[CSV_MAP_NAME_MAX];
 
 	map_name(v, name);
-	(void)csv_map_remove(name, force);
+	/* sanlock's device may still be on top; the map must not keep the LUN open after that. */
+	if (csv_map_remove(name, force) == -EBUSY)
+		(void)csv_pathmap_remove_deferred(v->name);
 }
 
 /* After an outage an array may present another LUN under the same number: held writes must not go there. */

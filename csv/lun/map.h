@@ -146,6 +146,8 @@ int csv_pathmap_use(const char *volume, const char *device);
 int csv_pathmap_resize(const char *volume);
 /* The path in use answers again: sends what was held back. */
 int csv_pathmap_retry(const char *volume);
+/* The kernel removes the map when its last user has closed it. */
+int csv_pathmap_remove_deferred(const char *volume);
 
 /* ---- leasemap_dm.c: where sanlock keeps its leases ---- */
 #define CSV_LEASE_STEP (1u << 20) /* bytes from one lease to the next, as sanlock lays them out */

@@ -197,3 +197,15 @@ int csv_pathmap_retry(const char *volume)
 	snprintf(text, sizeof(text), "reinstate_path %u:%u", major(map.path), minor(map.path));
 	return csv_dm_message(name, text);
 }
+
+int csv_pathmap_remove_deferred(const char *volume)
+{
+	char name[CSV_MAP_NAME_MAX];
+	struct csv_pathmap map;
+	int ret = csv_pathmap_look(volume, &map);
+
+	if (ret < 0)
+		return ret;
+	(void)name_of(volume, name);
+	return csv_dm_simple(DM_DEV_REMOVE, name, DM_DEFERRED_REMOVE);
+}
