@@ -57,7 +57,7 @@ def disk_of_sysfs(base):
     """The one LUN, as the kernel would show it."""
     naa = bytes.fromhex("60014050000000000000000000000001")
     page = bytes([0, 0x83, 0, 4 + len(naa), 0x01, 0x03, 0, len(naa)]) + naa
-    disk = base + "/block/sda"
+    disk = base + "/devices/block/sda"  # clusterd.service may write only below /sys/devices
     write(disk + "/device/type", "0\n")
     write(disk + "/device/vpd_pg83", page)
     write(disk + "/device/vendor", "TEST\n")
@@ -67,6 +67,7 @@ def disk_of_sysfs(base):
     write(disk + "/queue/write_cache", "write through\n")
     write(disk + "/device/rescan", "")
     os.makedirs(base + "/class", exist_ok=True)
+    os.symlink("devices/block", base + "/block")
     os.symlink("../block", base + "/class/block")
 
 
