@@ -16,6 +16,7 @@
 #include "clusterd/host/host_int.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/volumes/path_setup.h"
 #include "common/cl_log.h"
 #include "scsi3pr/scsi3pr.h"
 
@@ -81,12 +82,16 @@ static int exchange(struct question *q, const char *path)
 
 static bool guard(const struct question *q, const char *device, bool lost)
 {
+	char error[SCSI3PR_TEXT_MAX];
 	struct scsi3pr_dev *dev;
 	int rc = scsi3pr_open(device, 0, &dev, NULL);
 
 	if (rc < 0)
 		return false;
 	rc = scsi3pr_guard(dev, q->key, lost);
+	/* A target may have hidden its write cache from the scan of an unregistered path. */
+	if (rc == 0 && cd_path_verify(dev, error, sizeof(error)) < 0)
+		cl_warning("witness: %s", error);
 	scsi3pr_close(dev);
 	return rc == 0;
 }
