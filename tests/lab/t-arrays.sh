@@ -130,29 +130,6 @@ wait_for 240 "both nodes have vol1" attached vol1
 # udevd probes a disk after each write to it, which is too much for emulated nodes.
 for node in n1 n2; do on $node udevadm control --exit; done
 both_via $B || fail "the data does not use the optimized path"
-for name in "$(wwid "$lun1")" "/dev/disk/by-id/wwn-0x${lun1#naa.}" "/dev/$(disk n1 "$lun1" $A)"; do
-	refused "is already volume vol1" n1 volume add again --lun "$name"
-done
-
-wait_for 240 "validate gets all answers" validate --scratch "$(wwid "$lun2")"
-reports "$lun1, vol1: ALUA" ok "1 optimized, 1 standby"
-reports "$lun1, vol1: write cache" ok "write back"
-reports "$lun1, vol1: TAS" ok "on"
-reports "$lun1, vol1: registrations" ok "4 of at most 512"
-reports "$lun1, vol1: path failover" ok "possible"
-grep -q "2 of 2 paths" <(jq -r --arg s "$lun1, vol1" '.lines[] | select(.subject == $s) | .seen' "$W/v") ||
-	fail "a standby path does not count as healthy"
-reports "$lun2: TAS" warning "off"
-reports "$lun2: path failover" ok "one path was fenced"
-
-say "TAS off, and a path whose cache mode is overridden"
-on n2 sh -c "echo 'temporary write through' | tee /sys/block/$(disk n2 "$lun2" $A)/device/scsi_disk/*/cache_type" || fail "cache_type"
-ctl n1 volume add vol2 --lun "$(wwid "$lun2")" || fail "volume add by WWID"
-wait_for 240 "both nodes have vol2" attached vol2
-data_via n2 vol2 "$lun2" $B || fail "n2 uses the path that would drop flushes"
-is 10 "$(on n1 cat "/sys/block/$(disk n1 "$lun2" $A)/device/timeout")" "the command timeout with TAS off"
-wait_for 240 "validate gets all answers" validate
-reports "$lun2, vol2: write cache" failed "flushes are not sent"
 
 say "A takes over under load, and B is registered again while in standby"
 before=$(incarnations)
@@ -193,3 +170,30 @@ wait_for 400 "both nodes have vol1" attached vol1
 data_via n2 vol1 "$lun1" $B || fail "n2 does not use the active path"
 is "write back" "$(on n2 sh -c "cat /sys/block/$(disk n2 "$lun1" $A)/queue/write_cache /sys/block/$(disk n2 "$lun1" $B)/holders/*/queue/write_cache" | sort -u)" \
 	"n2 sends flushes"
+
+say "the names of a LUN, and what validate reports"
+alua b $OPTIMIZED
+wait_for 240 "all four paths are registered" registrations 4
+for name in "$(wwid "$lun1")" "/dev/disk/by-id/wwn-0x${lun1#naa.}" "/dev/$(disk n1 "$lun1" $A)"; do
+	refused "is already volume vol1" n1 volume add again --lun "$name"
+done
+
+wait_for 240 "validate gets all answers" validate --scratch "$(wwid "$lun2")"
+reports "$lun1, vol1: ALUA" ok "1 optimized, 1 standby"
+reports "$lun1, vol1: write cache" ok "write back"
+reports "$lun1, vol1: TAS" ok "on"
+reports "$lun1, vol1: registrations" ok "4 of at most 512"
+reports "$lun1, vol1: path failover" ok "possible"
+grep -q "2 of 2 paths" <(jq -r --arg s "$lun1, vol1" '.lines[] | select(.subject == $s) | .seen' "$W/v") ||
+	fail "a standby path does not count as healthy"
+reports "$lun2: TAS" warning "off"
+reports "$lun2: path failover" ok "one path was fenced"
+
+say "TAS off, and a path whose cache mode is overridden"
+on n2 sh -c "echo 'temporary write through' | tee /sys/block/$(disk n2 "$lun2" $A)/device/scsi_disk/*/cache_type" || fail "cache_type"
+ctl n1 volume add vol2 --lun "$(wwid "$lun2")" || fail "volume add by WWID"
+wait_for 240 "both nodes have vol2" attached vol2
+data_via n2 vol2 "$lun2" $B || fail "n2 uses the path that would drop flushes"
+is 10 "$(on n1 cat "/sys/block/$(disk n1 "$lun2" $A)/device/timeout")" "the command timeout with TAS off"
+wait_for 240 "validate gets all answers" validate
+reports "$lun2, vol2: write cache" failed "flushes are not sent"
