@@ -32,6 +32,7 @@
 #include "clusterd/system/thread.h"
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/path_scsi3pr.h"
+#include "clusterd/volumes/path_setup.h"
 #include "common/cl_log.h"
 #include "scsi3pr/scsi3pr.h"
 
@@ -360,11 +361,10 @@ static bool carries_no_data(const struct cd_watch *watch, const char *path)
 	return s.data[0] && !s.changing && strcmp(s.data, path) != 0;
 }
 
-static void path_admit(struct cd_watch *watch, struct scsi3pr_dev *dev)
+static void path_admit(struct cd_watch *watch, struct scsi3pr_dev *dev, unsigned n_paths)
 {
 	uint64_t trial = scsi3pr_trial_key(watch->key);
 	char text[SCSI3PR_TEXT_MAX + 64];
-	struct scsi3pr_check check;
 	struct scsi3pr_keys keys;
 	int rc;
 
@@ -372,8 +372,7 @@ static void path_admit(struct cd_watch *watch, struct scsi3pr_dev *dev)
 		return;
 	if (scsi3pr_keys_have(&keys, trial))
 		(void)scsi3pr_unregister(dev, trial); /* of an admission that was cut off */
-	scsi3pr_check(dev, watch->key, &check);
-	if (check.health != SCSI3PR_LOST_NEXUS || !rest(watch, FABRIC_MS) || !carries_no_data(watch, scsi3pr_name(dev)) ||
+	if (!scsi3pr_path_lacks_key(dev, watch->key, n_paths) || !rest(watch, FABRIC_MS) || !carries_no_data(watch, scsi3pr_name(dev)) ||
 	    atomic_load(&watch->stop))
 		return;
 	rc = scsi3pr_path_admit(dev, watch->key);
@@ -381,6 +380,8 @@ static void path_admit(struct cd_watch *watch, struct scsi3pr_dev *dev)
 					       "path %.64s answers, but could not be registered: %.150s",
 		 scsi3pr_name(dev), rc == -ENOKEY ? "this node's key is gone" : scsi3pr_error(dev));
 	notice_post(watch, rc == 0 ? NOTICE_ADMITTED : NOTICE_TEXT, 0, text);
+	if (rc == 0 && cd_path_setup(dev, CD_RESCAN_ALWAYS, text, sizeof(text)) < 0)
+		notice_post(watch, NOTICE_TEXT, 0, text);
 }
 
 static void *paths_thread(void *arg)
@@ -396,7 +397,7 @@ static void *paths_thread(void *arg)
 		for (unsigned i = 0; i < lun.n_paths; i++) {
 			if (scsi3pr_open(lun.path[i], 10000, &dev, NULL) < 0)
 				continue;
-			path_admit(watch, dev);
+			path_admit(watch, dev, lun.n_paths);
 			scsi3pr_close(dev);
 		}
 	}
