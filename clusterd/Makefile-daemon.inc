@@ -34,7 +34,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/volumes/grants.h %D%/volumes/grants_push.c %D%/volumes/luns_scsi3pr.c %D%/volumes/luns_scsi3pr.h \
 	%D%/volumes/leases.h %D%/volumes/leases_sanlock.c %D%/volumes/heartbeat.c %D%/volumes/heartbeat.h %D%/volumes/mark.c %D%/volumes/mark.h %D%/volumes/multipath_keep.c \
 	%D%/volumes/node_clear.c %D%/volumes/path_scsi3pr.c %D%/volumes/path_scsi3pr.h %D%/volumes/volumes_int.h \
-	%D%/volumes/path_setup.c %D%/volumes/path_setup.h %D%/volumes/multipath_release.c %D%/volumes/multipath_release.h \
+	%D%/system/path_setup.c %D%/system/path_setup.h %D%/system/multipath_release.c %D%/system/multipath_release.h \
 	%D%/effects/effect_admit.c %D%/effects/effect_admit.h %D%/validate/array_facts.c %D%/validate/array_facts.h %D%/validate/judge_arrays.c \
 	%D%/validate/scratch_failover.c %D%/validate/scratch_failover.h \
 	%D%/volumes/watch_scsi3pr.c %D%/volumes/watch_scsi3pr.h \

@@ -14,7 +14,7 @@
 
 #include "clusterd/system/check.h"
 #include "clusterd/vms/lease.h"
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "scsi3pr/disk.h"

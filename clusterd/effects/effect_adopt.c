@@ -12,7 +12,7 @@
 #include "clusterd/effects/effect_adopt.h"
 #include "clusterd/effects/effect_paths.h"
 #include "clusterd/vms/lease.h"
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 #include "clusterd/volumes/heartbeat.h"
 #include "common/cl_log.h"
 #include "csv/lun/lun.h"

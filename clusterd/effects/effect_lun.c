@@ -14,7 +14,7 @@
 #include "clusterd/vms/vmproc.h"
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/luns_scsi3pr.h"
-#include "clusterd/volumes/multipath_release.h"
+#include "clusterd/system/multipath_release.h"
 #include "clusterd/volumes/path_scsi3pr.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"

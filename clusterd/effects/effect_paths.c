@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 #include "common/cl_log.h"
 #include "scsi3pr/disk.h"
 

@@ -16,7 +16,7 @@
 #include "clusterd/host/host_int.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 #include "common/cl_log.h"
 #include "scsi3pr/scsi3pr.h"
 

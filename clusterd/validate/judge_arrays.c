@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "clusterd/validate/judge_int.h"
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 #include "common/cl_types.h"
 
 struct finding {

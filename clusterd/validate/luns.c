@@ -12,7 +12,7 @@
 
 #include "clusterd/validate/array_facts.h"
 #include "clusterd/validate/validate_int.h"
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 #include "common/cl_time.h"
 #include "csv/lun/lun.h"
 #include "scsi3pr/scsi3pr.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 #include "scsi3pr/disk.h"
 
 #define COMMAND_MS 10000u

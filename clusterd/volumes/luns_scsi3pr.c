@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "clusterd/system/check.h"
-#include "clusterd/volumes/multipath_release.h"
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/multipath_release.h"
+#include "clusterd/system/path_setup.h"
 #include "csv/lun/lun.h"
 #include "scsi3pr/disk.h"
 

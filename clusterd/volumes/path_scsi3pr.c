@@ -19,7 +19,7 @@
 #include <string.h>
 
 #include "clusterd/volumes/csvd.h"
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "scsi3pr/disk.h"

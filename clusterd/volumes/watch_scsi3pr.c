@@ -32,7 +32,7 @@
 #include "clusterd/system/thread.h"
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/path_scsi3pr.h"
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 #include "common/cl_log.h"
 #include "scsi3pr/scsi3pr.h"
 

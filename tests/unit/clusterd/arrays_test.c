@@ -7,7 +7,7 @@
 #include "clusterd/effects/effect_admit.h"
 #include "clusterd/validate/scratch_failover.h"
 #include "clusterd/vms/lease.h"
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 #include "scsi3pr/disk.h"
 #include "tests/contract/pr_model.h"
 #include "tests/unit/unit.h"

@@ -3,7 +3,7 @@
  * Under reservation type 8 a target refuses MODE SENSE from an unregistered node.  Linux then
  * assumes a disk without a write cache and drops all flushes, until the next rescan.
  */
-#include "clusterd/volumes/path_setup.h"
+#include "clusterd/system/path_setup.h"
 
 #include <errno.h>
 #include <string.h>

@@ -4,7 +4,7 @@
  * after multipath_keep.c has blacklisted the LUN: otherwise multipathd would create it again, and
  * the cluster setting `multipath` would be ignored.  A map that is in use is never removed.
  */
-#include "clusterd/volumes/multipath_release.h"
+#include "clusterd/system/multipath_release.h"
 
 #include <errno.h>
 #include <fcntl.h>
