@@ -4,7 +4,7 @@ noinst_LIBRARIES += libimages.a libimages_io.a
 pure_archives += libimages.a
 libimages_a_SOURCES = \
 	%D%/image.h %D%/image_int.h %D%/image.c %D%/disk.c %D%/base.c %D%/bytes.h %D%/text.c %D%/raw.c \
-	%D%/copy.h %D%/copy.c %D%/qcow2.c \
+	%D%/copy.h %D%/copy.c %D%/qcow2.c %D%/signature.h %D%/signature.c \
 	%D%/vhd_int.h %D%/vhd.c %D%/vhd_map.c %D%/vhd_footer.c %D%/vhd_write.c %D%/vhd_create.c %D%/vhd_change.c \
 	%D%/space.h %D%/space.c \
 	%D%/vhdx_int.h %D%/vhdx.c %D%/vhdx_map.c %D%/vhdx_log.c %D%/vhdx_write.c %D%/vhdx_create.c %D%/vhdx_change.c
@@ -13,5 +13,6 @@ IMAGES_LIBS = libimages_io.a libimages.a $(ZLIB_LIBS)
 
 bin_PROGRAMS += images/tool/hfimg
 images_tool_hfimg_SOURCES = %D%/tool/main.c %D%/tool/tool.h %D%/tool/info.c %D%/tool/copy.c %D%/tool/convert.c %D%/tool/change.c %D%/tool/merge.c %D%/tool/layer.c %D%/tool/confine_seccomp.c
+images_tool_hfimg_SOURCES += %D%/tool/format.c
 images_tool_hfimg_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS) $(SECCOMP_CFLAGS)
 images_tool_hfimg_LDADD = $(IMAGES_LIBS) libcommon.a $(JANSSON_LIBS) $(SECCOMP_LIBS)

@@ -9,13 +9,14 @@
 
 #include "images/image_int.h"
 
-#define CLUSTERS_MAX	(32ull << 20)
+#define CLUSTERS_MAX	(1ull << 30)
 #define OFFSET_MASK	0x00fffffffffffe00ull
 #define L2_ZERO		1ull
 #define L2_PACKED	(1ull << 62)
 #define FEATURE_DIRTY	1u
 #define FEATURE_PACKING 8u /* the kind of compression is said */
 #define HEADER_BYTES	112u
+#define BACKING_FORMAT	0xe2792acau /* a header extension */
 
 struct qcow2 {
 	struct img img;	    /* first */
@@ -93,6 +94,64 @@ static const struct img_ops qcow2_ops = { .map = qcow2_map,
 					  .unpack = qcow2_unpack,
 					  .free = qcow2_free };
 
+/* A raw backing file that a guest gave a qcow2 header must not be read as qcow2. */
+static int parent_format_check(struct qcow2 *q, const uint8_t *h)
+{
+	struct img_file *file = q->img.file;
+	uint64_t at = img_be(h + 4, 4) > 2 ? img_be(h + 100, 4) : 72;
+	uint8_t e[16];
+
+	while (at + sizeof(e) <= img_be(h + 8, 8) && at < q->img.facts.block_bytes) {
+		int r = img_file_read(file, e, sizeof(e), at, "header extension");
+
+		if (r < 0 || !img_be(e, 4))
+			return r;
+		if (img_be(e, 4) == BACKING_FORMAT && (img_be(e + 4, 4) != 5 || memcmp(e + 8, "qcow2", 5) != 0))
+			return img_say(file, EOPNOTSUPP, "its backing file is not qcow2: qemu-img can convert it");
+		at += 8 + img_round_up(img_be(e + 4, 4), 8);
+	}
+	return 0;
+}
+
+static void used_extend(struct qcow2 *q, uint64_t end_bytes)
+{
+	if (q->img.facts.used_bytes < end_bytes)
+		q->img.facts.used_bytes = img_min(end_bytes, q->img.file->size_bytes);
+}
+
+/* A truncated file lacks a part of some cluster.  The length of a compressed one is known only to the sector. */
+static int cluster_check(struct qcow2 *q, uint64_t cluster, uint64_t e)
+{
+	struct img_file *f = q->img.file;
+	unsigned bits = 62 - (q->bits - 8);
+	uint64_t at = e & OFFSET_MASK, len = img_min(1ull << q->bits, q->img.facts.size_bytes - (cluster << q->bits));
+
+	if (e & L2_PACKED) {
+		at = e & ((1ull << bits) - 1);
+		len = ((e & (L2_PACKED - 1)) >> bits) * 512;
+		len = (len > at % 512 ? len - at % 512 : 0) + 1;
+	}
+	used_extend(q, at ? at + len : 0);
+	if ((!(e & L2_PACKED) && (!at || e & L2_ZERO)) || at + len <= f->size_bytes)
+		return 0;
+	return img_say(f, EBADMSG, "cluster %llu: at %llu, and the file has %llu bytes; is it cut off?",
+		       (unsigned long long)cluster, (unsigned long long)at, (unsigned long long)f->size_bytes);
+}
+
+/* Only to know where the image ends; reading needs no reference counts.  Snapshots may lie anywhere. */
+static void refcounts_locate(struct qcow2 *q, const uint8_t *h)
+{
+	struct img_file *f = q->img.file;
+	uint64_t at = img_be(h + 48, 8) & OFFSET_MASK, size = 1ull << q->bits;
+
+	used_extend(q, img_be(h + 60, 4) ? f->size_bytes : at + img_be(h + 56, 4) * size);
+	used_extend(q, (img_be(h + 40, 8) & OFFSET_MASK) + img_be(h + 36, 4) * 8);
+	if (at + size > f->size_bytes || f->read(f, q->unpacked, size, at) < 0)
+		return;
+	for (uint64_t i = 0; i < size; i += 8)
+		used_extend(q, (img_be(q->unpacked + i, 8) & OFFSET_MASK) + size);
+}
+
 static int parent_read(struct qcow2 *q, const uint8_t *h)
 {
 	struct img_facts *f = &q->img.facts;
@@ -115,7 +174,7 @@ static int parent_read(struct qcow2 *q, const uint8_t *h)
 		name[0] = 0;
 	}
 	f->kind = IMG_DIFFERENCING;
-	return r;
+	return r < 0 ? r : parent_format_check(q, h);
 }
 
 /* One second-level table describes as many clusters as entries fit into a cluster. */
@@ -137,20 +196,14 @@ static int clusters_read(struct qcow2 *q, uint64_t l1_offset, uint64_t l1_entrie
 		at = img_be(entry, 8) & OFFSET_MASK;
 		if (r < 0 || !at)
 			continue;
+		used_extend(q, at + size);
 		r = img_file_read(f, q->unpacked, n * 8, at, "second table");
 		for (uint64_t i = 0; i < n && r == 0; i++) {
 			uint64_t e = img_be(q->unpacked + i * 8, 8);
 
 			q->clusters[t * per_table + i] = e;
 			q->img.facts.blocks_here += (e & (L2_PACKED | OFFSET_MASK)) != 0;
-			if (!(e & (L2_PACKED | L2_ZERO)) && e & OFFSET_MASK &&
-			    (e & OFFSET_MASK) >= f->size_bytes)
-				r = img_say(f, EBADMSG,
-					    "cluster %llu: at %llu, and the file has %llu bytes; "
-					    "is it cut off?",
-					    (unsigned long long)(t * per_table + i),
-					    (unsigned long long)(e & OFFSET_MASK),
-					    (unsigned long long)f->size_bytes);
+			r = cluster_check(q, t * per_table + i, e);
 		}
 	}
 	return r;
@@ -173,7 +226,6 @@ static int header_read(struct qcow2 *q)
 	f->kind = IMG_DYNAMIC;
 	f->size_bytes = img_be(h + 24, 8);
 	f->sector_bytes = f->physical_bytes = 512;
-	f->used_bytes = file->size_bytes;
 	if (memcmp(h, "QFI\xfb", 4) != 0)
 		return img_say(file, EBADMSG, "it does not begin like a qcow2");
 	if (version < 2 || version > 3 || features & ~(uint64_t)(FEATURE_DIRTY | FEATURE_PACKING) ||
@@ -186,7 +238,7 @@ static int header_read(struct qcow2 *q)
 	    f->size_bytes >> q->bits >= CLUSTERS_MAX)
 		return img_say(file, EBADMSG,
 			       "a disk of %llu bytes, clusters of 2^%u; allowed: whole sectors, at "
-			       "most 32 Mi clusters, "
+			       "most 1 Gi clusters, "
 			       "2^9 to 2^21",
 			       (unsigned long long)f->size_bytes, q->bits);
 	f->block_bytes = 1u << q->bits;
@@ -196,6 +248,7 @@ static int header_read(struct qcow2 *q)
 	q->packed = img_alloc(file, 2, f->block_bytes + 512ull);
 	if (!q->clusters || !q->unpacked || !q->packed)
 		return -ENOMEM;
+	refcounts_locate(q, h);
 	r = parent_read(q, h);
 	return r < 0 ? r : clusters_read(q, img_be(h + 40, 8), img_be(h + 36, 4));
 }

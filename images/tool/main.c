@@ -200,7 +200,9 @@ static int run(int argc, char **argv, struct tool_options *o)
 		if (o->n_args < verbs[i].args_min || o->n_args > verbs[i].args_max || optind < argc)
 			return tool_fail(o, -EINVAL, "hfimg %s takes %u file%s; try hfimg --help",
 					 name, verbs[i].args_max, verbs[i].args_max > 1 ? "s" : "");
-		return verbs[i].run(o);
+		if (verbs[i].run != tool_create && strncmp(name, "layer-", 6) != 0)
+			r = tool_source_format(o, o->args[0]);
+		return r < 0 ? r : verbs[i].run(o);
 	}
 	return tool_fail(o, -EINVAL, "%s%s; try hfimg --help",
 			 name[0] ? "there is no command " : "no command", name);

@@ -37,6 +37,8 @@ const char *tool_size(uint64_t bytes, char out[32]);
 void tool_progress(const struct tool_options *o, const char *what, uint64_t done_bytes,
 		   uint64_t all_bytes);
 
+/* Sets o->from, unless --from did; refuses a file whose name and content disagree. */
+int tool_source_format(struct tool_options *o, const char *path);
 /* "10G".  0 or -EINVAL. */
 int tool_size_get(const char *text, uint64_t *ret_bytes);
 /* The parent's members of make, for a child at path; name is make's. */
