@@ -86,13 +86,24 @@ clusterd_watchdog_check_LDADD = libclusterd_io.a $(COMMON_LIBS)
 
 # Reads other hypervisors' descriptions of VMs, for `clusterctl vm import`.
 noinst_LIBRARIES += libforeign.a
-libforeign_a_SOURCES = %D%/import/foreign.h %D%/import/foreign.c %D%/import/read.c %D%/import/ova.c \
-	%D%/import/tree_xml.h %D%/import/tree_xml.c %D%/import/ovf_xml.c %D%/import/domain_xml.c
-libforeign_a_CFLAGS = $(AM_CFLAGS) $(XML_CFLAGS)
-pkglibexec_PROGRAMS += clusterd/import/vm-describe
+libforeign_a_SOURCES = %D%/import/foreign.h %D%/import/foreign.c %D%/import/name.c %D%/import/read.c \
+	%D%/import/file_name.h %D%/import/file_name.c %D%/import/settings.h %D%/import/settings.c %D%/import/vmx.c %D%/import/proxmox.c \
+	%D%/import/tree_xml.h %D%/import/tree_xml.c %D%/import/ovf_xml.c %D%/import/ovf_disk_xml.h %D%/import/ovf_disk_xml.c \
+	%D%/import/domain_xml.c %D%/import/vbox_xml.c \
+	%D%/import/package.h %D%/import/package.c %D%/import/package_archive.c %D%/import/contents.h %D%/import/contents.c \
+	%D%/import/stream.h %D%/import/stream_archive.c %D%/import/manifest.h %D%/import/manifest_gnutls.c %D%/import/locate.h %D%/import/locate.c \
+	%D%/import/range.h %D%/import/range.c %D%/import/format.h %D%/import/format.c %D%/import/inspect.h %D%/import/inspect.c \
+	%D%/import/partitions.h %D%/import/partitions.c %D%/import/source.h %D%/import/source.c %D%/import/source_path.c %D%/import/source_qemu.c \
+	%D%/import/layer.c %D%/import/vmdk.h %D%/import/vmdk.c
+libforeign_a_CFLAGS = $(AM_CFLAGS) $(XML_CFLAGS) $(ARCHIVE_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)
+FOREIGN_LIBS = libforeign.a libclusterd_io.a $(IMAGES_LIBS) $(COMMON_LIBS) $(XML_LIBS) $(ARCHIVE_LIBS)
+pkglibexec_PROGRAMS += clusterd/import/vm-describe clusterd/import/vm-disk-copy
 clusterd_import_vm_describe_SOURCES = %D%/import/main.c
 clusterd_import_vm_describe_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
-clusterd_import_vm_describe_LDADD = libforeign.a libclusterd_io.a $(COMMON_LIBS) $(JANSSON_LIBS) $(XML_LIBS)
+clusterd_import_vm_describe_LDADD = $(FOREIGN_LIBS)
+clusterd_import_vm_disk_copy_SOURCES = %D%/import/copy_main.c
+clusterd_import_vm_disk_copy_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
+clusterd_import_vm_disk_copy_LDADD = $(FOREIGN_LIBS)
 
 libclusterctl_a_SOURCES = %D%/ctl/metrics.h %D%/ctl/metrics.c %D%/ctl/moved.c %D%/ctl/moved.h %D%/ctl/page.h %D%/ctl/page.c %D%/ctl/parse.h %D%/ctl/parse.c %D%/ctl/table.h %D%/ctl/table.c \
 	%D%/ctl/seed.h %D%/ctl/seed.c %D%/ctl/metrics_meters.c %D%/ctl/top_view.h %D%/ctl/top_view.c
@@ -105,6 +116,7 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/backup.c %D%/ctl/balance.c %D%/ctl/call.c %D%/ctl/display.c %D%/ctl/fence.c %D%/ctl/here.c %D%/ctl/notify.c %D%/ctl/quiet.c %D%/ctl/resource.c %D%/ctl/restore_resources.c %D%/ctl/scrape.c \
 	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c \
 	%D%/ctl/image_nbd.h %D%/ctl/image_nbd.c %D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vm_backup_folder.c %D%/ctl/vmm_stream.c \
+	%D%/ctl/import.h %D%/ctl/import_disks.c %D%/ctl/import_helper.c %D%/ctl/import_machine.c \
 	%D%/ctl/transfer.h %D%/ctl/transfer_line.c %D%/ctl/transfer_receive.c %D%/ctl/transfer_send.c \
 	%D%/ctl/ovf.h %D%/ctl/ovf.c %D%/ctl/convert.c %D%/ctl/vm_export.c %D%/ctl/vm_import.c %D%/ctl/vm_seed.c
 clusterd_ctl_clusterctl_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(JANSSON_CFLAGS) $(NBD_CFLAGS)

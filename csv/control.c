@@ -540,6 +540,8 @@ static json_t *vol_status(struct csv_vol *v)
 		      "layouts", (int)layouts, "mounted", v->mounted, "path", v->path, "device",
 		      v->device, "disks", csvd_disks_status(v));
 	csv_paths_status(v, j);
+	if (v->mounted)
+		json_object_set_new(j, "block_bytes", json_integer(csvd_block_bytes(v)));
 	json_object_set_new(j, "space", csv_space_status(v));
 	json_object_set_new(j, "prkey", json_sprintf("%016llx", (unsigned long long)v->prkey));
 	if (role)

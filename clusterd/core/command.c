@@ -488,7 +488,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		break;
 	case CORE_CMD_VM_MACHINE:
 		code_u8(c, &cmd->machine);
-		if (c->r && (!cmd->machine || cmd->machine & ~CORE_SET_MACHINE_ALL))
+		if (c->r && (!cmd->machine || cmd->machine & ~(CORE_SET_MACHINE_ALL | CORE_SET_OPTIONS)))
 			c->r->bad = true;
 		code_nets(c, &cmd->vm);
 		break;

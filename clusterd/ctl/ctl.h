@@ -38,6 +38,8 @@ struct ctl_command {
 /* The command line.  Strings are borrowed from argv. */
 struct ctl {
 	bool json, no_wait, force, drain, failback, live, quick, follow, tty, plan, raise;
+	bool no_display;
+	const char *format;
 	bool import, keep_disks, paths, kill, http, watch, resume, display, full, facts, with_memory, pass_through;
 	bool shutdown, keep_out, unfence;
 	long timeout_s;
@@ -94,8 +96,12 @@ int ctl_volume_list(struct ctl *ctl);
 int ctl_volume_state(struct ctl *ctl);
 /* (vm_seed.c) */
 int ctl_vm_create(struct ctl *ctl);
+/* Everything of --cloud-init that can fail before its disk is written. */
+int ctl_seed_check(const struct ctl *ctl);
 /* (vm_change.c, as the others that change a VM) Asks for the VM of the command line, with its disks as they are. */
 int ctl_vm_request(struct ctl *ctl);
+/* Only builds that request. */
+int ctl_vm_request_build(struct ctl *ctl, json_t **ret_request);
 /* (vm_import.c) */
 int ctl_vm_import(struct ctl *ctl);
 int ctl_vm_set(struct ctl *ctl);

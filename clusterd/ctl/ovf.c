@@ -11,7 +11,7 @@
 
 #include "clusterd/ctl/ctl.h"
 
-enum { ITEM_CPU = 3, ITEM_MEMORY = 4, ITEM_SCSI = 6, ITEM_NET = 10, ITEM_DISK = 17 };
+enum { ITEM_CPU = 3, ITEM_MEMORY = 4, ITEM_SCSI = 6, ITEM_NET = 10, ITEM_DISK = 17, ITEM_DISPLAY = 24 };
 
 static void item(FILE *f, unsigned id, unsigned type, const char *name, const char *more)
 {
@@ -51,21 +51,25 @@ static void envelope_write(FILE *f, const char *path, const json_t *vm, const st
 		   "  <VirtualHardwareSection><Info>Its hardware</Info>\n   <System><vssd:ElementName>Virtual Hardware Family</vssd:ElementName>"
 		   "<vssd:InstanceID>0</vssd:InstanceID><vssd:VirtualSystemType>vmx-10</vssd:VirtualSystemType></System>\n", name, name);
 	snprintf(text, sizeof(text), "<rasd:VirtualQuantity>%lld</rasd:VirtualQuantity>", (long long)ctl_number(vm, "cpus"));
+	/* `vm import` knows these files by the names of this item and of the controller. */
 	item(f, 1, ITEM_CPU, "processors", text);
 	snprintf(text, sizeof(text), "<rasd:AllocationUnits>byte * 2^20</rasd:AllocationUnits><rasd:VirtualQuantity>%lld</rasd:VirtualQuantity>",
 		 (long long)ctl_number(vm, "memory_mib"));
 	item(f, 2, ITEM_MEMORY, "memory", text);
-	item(f, 3, ITEM_SCSI, "SCSI controller", "<rasd:Address>0</rasd:Address><rasd:ResourceSubType>lsilogic</rasd:ResourceSubType>");
+	item(f, 3, ITEM_SCSI, strcmp(ctl_text(json_object_get(vm, "policy"), "disk_bus"), "scsi") ? "SCSI controller" : "virtio-scsi controller",
+	     "<rasd:Address>0</rasd:Address><rasd:ResourceSubType>lsilogic</rasd:ResourceSubType>");
 	for (i = 0; i < n_disks; i++) {
 		snprintf(text, sizeof(text), "<rasd:AddressOnParent>%zu</rasd:AddressOnParent><rasd:HostResource>ovf:/disk/disk%zu</rasd:HostResource>"
 			 "<rasd:Parent>3</rasd:Parent>", i, i + 1);
 		item(f, id++, ITEM_DISK, "disk", text);
 	}
 	json_array_foreach(nets, i, net) {
-		snprintf(text, sizeof(text), "<rasd:AutomaticAllocation>true</rasd:AutomaticAllocation><rasd:Connection>%.64s</rasd:Connection>"
-			 "<rasd:ResourceSubType>E1000</rasd:ResourceSubType>", ctl_text(net, "switch"));
+		snprintf(text, sizeof(text), "<rasd:Address>%.17s</rasd:Address><rasd:AutomaticAllocation>true</rasd:AutomaticAllocation>"
+			 "<rasd:Connection>%.64s</rasd:Connection><rasd:ResourceSubType>E1000</rasd:ResourceSubType>", ctl_text(net, "mac"), ctl_text(net, "switch"));
 		item(f, id++, ITEM_NET, "network adapter", text);
 	}
+	if (json_is_true(json_object_get(vm, "display")))
+		item(f, id, ITEM_DISPLAY, "video card", "");
 	if (strcmp(ctl_text(vm, "firmware"), "uefi") == 0)
 		fputs("   <vmw:Config ovf:required=\"false\" vmw:key=\"firmware\" vmw:value=\"efi\"/>\n", f);
 	fputs("  </VirtualHardwareSection>\n </VirtualSystem>\n</Envelope>\n", f);

@@ -25,7 +25,7 @@ int ctl_text_file_read(const char *path, size_t max_bytes, char **ret_text, size
 {
 	CL_CLEANUP_FREE char *data = NULL;
 	size_t file_bytes, len_bytes;
-	char *text;
+	char *text = NULL;
 	int rc = cd_file_read(path, 4 * max_bytes + 4, &data, &file_bytes);
 
 	if (rc < 0)

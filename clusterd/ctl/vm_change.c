@@ -74,7 +74,7 @@ static int machine_request(struct ctl *ctl, json_t *request)
 		return ctl_usage_error(ctl, "--boot: expected disk or cdrom, which is tried first, beside --cdrom");
 	if (ctl->memory && (ctl_size_parse(ctl->memory, &memory) < 0 || memory % (1 << 20)))
 		return ctl_error(ctl, CTL_USAGE, "EINVAL",
-				 "--memory '%.40s': expected whole MiB, as 256M or 1.5G", ctl->memory);
+				 "--memory '%.40s': expected whole MiB with a unit, as 256M or 1.5G", ctl->memory);
 	if (ctl->memory)
 		json_object_set_new(request, "memory_mib", json_integer((json_int_t)(memory >> 20)));
 	if (ctl->cpus && ctl_number_parse(ctl->cpus, 1, CL_VM_CPUS_MAX, &cpus) < 0)
@@ -86,10 +86,14 @@ static int machine_request(struct ctl *ctl, json_t *request)
 		if (texts[i].value && json_object_set_new(request, texts[i].key,
 							  json_string(strcmp(texts[i].value, "none") ? texts[i].value : "")) < 0)
 			return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s is not UTF-8 text", texts[i].key);
+	if (ctl->display && ctl->no_display)
+		return ctl_usage_error(ctl, "--display and --no-display exclude each other");
+	if (ctl->display || ctl->no_display)
+		json_object_set_new(request, "display", json_boolean(ctl->display));
 	return ctl->n_nets ? nets_request(ctl, request) : CTL_OK;
 }
 
-int ctl_vm_request(struct ctl *ctl)
+int ctl_vm_request_build(struct ctl *ctl, json_t **ret_request)
 {
 	const char *name = ctl_name_arg(ctl, 0);
 	json_t *request;
@@ -98,18 +102,24 @@ int ctl_vm_request(struct ctl *ctl)
 	if (!name)
 		return CTL_USAGE;
 	request = json_pack("{s:s s:s s:i s:i s:s}", "do", "vm-create", "name", name, "memory_mib", 256, "cpus", 1, "kernel", "");
-	if (ctl->display)
-		json_object_set_new(request, "display", json_true());
 	rc = machine_request(ctl, request);
 	if (rc == CTL_OK)
 		rc = disks_request(ctl, request);
 	if (rc == CTL_OK)
 		rc = ctl_policy_request(ctl, request);
-	if (rc != CTL_OK) {
+	if (rc == CTL_OK)
+		*ret_request = request;
+	else
 		json_decref(request);
-		return rc;
-	}
-	return ctl_change(ctl, request);
+	return rc;
+}
+
+int ctl_vm_request(struct ctl *ctl)
+{
+	json_t *request = NULL;
+	int rc = ctl_vm_request_build(ctl, &request);
+
+	return rc == CTL_OK ? ctl_change(ctl, request) : rc;
 }
 
 static int disk_change(struct ctl *ctl, json_t *request)

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A VM as another hypervisor describes it.  Everything read is hostile: bounds-checked, and refused whole. */
+/*
+ * A VM as another hypervisor describes it.  All input is untrusted.  Functions that take a
+ * struct foreign_vm return 0, or -errno with a message in its `error`.
+ */
 #ifndef IMPORT_FOREIGN_H
 #define IMPORT_FOREIGN_H
 
@@ -8,46 +11,120 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "clusterd/system/check.h"
 #include "common/cl_types.h"
+#include "common/cl_units.h"
 
-#define FOREIGN_DISKS_MAX 8u
-#define FOREIGN_LEFT_MAX  16u
-#define FOREIGN_TEXT_MAX  (4u << 20) /* bytes of a description */
+#define FOREIGN_DISKS_MAX  16u
+#define FOREIGN_NICS_MAX   32u
+#define FOREIGN_FORMAT_MAX 16u
+#define FOREIGN_TEXT_MAX   (4u << 20) /* bytes of a description */
+
+/* Owns its strings. */
+struct foreign_list {
+	char **items;
+	size_t count;
+};
+
+enum foreign_firmware { FOREIGN_FIRMWARE_UNKNOWN, FOREIGN_BIOS, FOREIGN_UEFI };
 
 struct foreign_disk {
-	char path[PATH_MAX];
-	char format[8];	       /* as qemu-img names it: raw, qcow2, vmdk, vpc, vhdx */
-	uint64_t offset, size_bytes; /* where it lies in an OVA; 0, 0: all of the file */
+	/* From the description; 0 and "" where it is silent. */
+	char reference[PATH_MAX];	 /* the file's name; "": a new, empty disk */
+	char format[FOREIGN_FORMAT_MAX]; /* as qemu-img names it */
+	uint64_t size_bytes;		 /* of the virtual disk; corrected by inspection */
+	uint64_t file_bytes, chunk_bytes;
+	uint32_t sector_bytes; /* stays 0 if neither the format nor a partition table shows it */
+	unsigned boot_order;   /* 1 boots first */
+	uint64_t position;     /* sorts by controller and unit */
+	bool scsi;	       /* the guest knows the disk as sdX: SCSI, SATA or IDE */
+	bool compressed, readonly;
+
+	/* From locate.c and inspect.c. */
+	char name[PATH_MAX];	       /* of the file that was found, without .gz and the like */
+	char path[PATH_MAX];	       /* the file, or the archive that contains it */
+	uint64_t offset, length_bytes; /* within that archive; 0, 0: all of the file */
+	bool packed;		       /* unreadable until it is unpacked */
+	bool bootable, boots_uefi;     /* according to its partition table */
+	struct foreign_list files;     /* backing files and extents */
 };
 
+struct foreign_nic {
+	char mac[CL_MAC_TEXT_MAX]; /* "": not stated */
+	char network[64], vlan[32];
+	uint64_t mtu;
+};
+
+/* Starts zeroed; foreign_vm_clear() frees the lists. */
 struct foreign_vm {
-	char name[CL_NAME_MAX]; /* a valid one, or "" */
-	uint64_t memory_mib;	/* 0: not said */
-	uint64_t cpus;
-	bool uefi;
+	char name[CL_NAME_MAX]; /* a valid name, or "" */
+	uint64_t memory_mib, cpus;
+	enum foreign_firmware firmware;
+	bool display, windows;
+	bool native;	     /* written by `vm export` or `vm backup` */
+	bool host_paths;     /* the description may name files anywhere on this node */
+	bool url_references; /* file names may be percent-encoded */
+	bool unordered;	     /* no description states the order of the disks */
+	bool unverified;     /* there is a manifest that has not been verified */
 	struct foreign_disk disks[FOREIGN_DISKS_MAX];
-	unsigned n_disks;
-	unsigned n_nets;
-	char left[FOREIGN_LEFT_MAX][120]; /* what has no counterpart, a line each */
-	unsigned n_left;
+	struct foreign_nic nics[FOREIGN_NICS_MAX];
+	unsigned n_disks, n_nics;
+	char root[PATH_MAX];	     /* backing files and extents must be below this directory */
+	struct foreign_list trusted; /* or be one of these real paths */
+	struct foreign_list left_out, notes;
+	char error[2048];
 };
 
-/* 0, or -errno with a line in error. */
-int foreign_read(const char *path, struct foreign_vm *vm, char *error, size_t cap_bytes);
+struct foreign_options {
+	const char *format;  /* of all disks; NULL: from the description or the file name */
+	const char *system;  /* selects one VM of an OVF that has several; may be NULL */
+	const char *scratch; /* an empty directory; NULL: unpack nothing, verify no checksum */
+	bool skip_manifest;
+};
 
-/* The parts.  folder: where the description lies, without a slash at the end; disks are taken from there only. */
-int foreign_ovf(const char *text, size_t len_bytes, const char *folder, struct foreign_vm *vm, char *error, size_t cap_bytes);
-int foreign_domain(const char *text, size_t len_bytes, struct foreign_vm *vm, char *error, size_t cap_bytes);
-/* fd is a tar file; its disks are named by their place in it. */
-int foreign_ova(int fd, const char *path, struct foreign_vm *vm, char *error, size_t cap_bytes);
-/* By what the file begins and ends with; size_bytes 0: all of it. */
-int foreign_format(int fd, uint64_t offset, uint64_t size_bytes, char out[8]);
+/* Reads a description, an archive, a directory or a disk image.  (read.c) */
+int foreign_read(const char *path, const struct foreign_options *options, struct foreign_vm *vm);
 
-/* The next disk, zeroed, or NULL and a line in error. */
-struct foreign_disk *foreign_disk_add(struct foreign_vm *vm, char *error, size_t cap_bytes);
-void foreign_left(struct foreign_vm *vm, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* A name of ours made of theirs: other characters become '-'. */
+/* Parsers of descriptions.  They take decoded text and open no file. */
+int foreign_ovf(const char *text, const char *wanted_system, struct foreign_vm *vm);
+int foreign_domain(const char *text, struct foreign_vm *vm);
+int foreign_vbox(const char *text, struct foreign_vm *vm);
+int foreign_vmx(const char *text, struct foreign_vm *vm);
+int foreign_proxmox(const char *text, struct foreign_vm *vm);
+
+#define FOREIGN_PRINTF(n) __attribute__((format(printf, n, (n) + 1)))
+
+/* Sets vm->error and returns rc. */
+int foreign_fail(struct foreign_vm *vm, int rc, const char *format, ...) FOREIGN_PRINTF(3);
+/* Something of the VM that is not imported. */
+void foreign_left(struct foreign_vm *vm, const char *format, ...) FOREIGN_PRINTF(2);
+/* Something else that the administrator should know. */
+void foreign_note(struct foreign_vm *vm, const char *format, ...) FOREIGN_PRINTF(2);
+void foreign_vm_clear(struct foreign_vm *vm);
+
+/* Adds a copy, unless the list has that string. */
+void foreign_list_add(struct foreign_list *list, const char *text);
+bool foreign_list_has(const struct foreign_list *list, const char *text);
+void foreign_list_clear(struct foreign_list *list);
+
+/* The next disk or NIC; NULL with a message if there are too many. */
+struct foreign_disk *foreign_disk_add(struct foreign_vm *vm, const char *reference);
+struct foreign_nic *foreign_nic_add(struct foreign_vm *vm, const char *mac, const char *network);
+/* By boot order, then by position; stable. */
+void foreign_disks_sort(struct foreign_vm *vm);
+/* A positive number in `unit` of cl_quantity_parse().  An empty text leaves *ret_value alone. */
+int foreign_number(struct foreign_vm *vm, const char *what, const char *text, const char *unit,
+		   uint64_t *ret_value);
+/* Takes a guest OS name or architecture: notes Windows, and refuses ARM. */
+int foreign_guest_os(struct foreign_vm *vm, const char *os);
+/* Derives a valid VM name; keeps the present one if nothing is left of text.  (name.c) */
 void foreign_name(struct foreign_vm *vm, const char *text);
+
+/* Cuts white space off both ends, in place. */
+char *foreign_trim(char *text);
+/* A copy that aborts when memory runs out. */
+char *foreign_strdup(const char *text);
+/* Copies what fits. */
+void foreign_copy(char *out, size_t cap_bytes, const char *text);
+#define FOREIGN_COPY(array, text) foreign_copy(array, sizeof(array), text)
 
 #endif

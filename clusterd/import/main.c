@@ -1,46 +1,117 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* vm-describe PATH: prints what is there as JSON, or {"error": LINE} and exit 1. */
+/*
+ * vm-describe [--format FORMAT] [--system NAME] [--scratch DIRECTORY] [--force] PATH
+ *
+ * Prints what is there as JSON, or {"error": LINE} and exit 1.  Progress lines, each ended by CR,
+ * may come first.
+ */
+#include <errno.h>
+#include <getopt.h>
 #include <jansson.h>
+#include <locale.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "clusterd/import/file_name.h"
 #include "clusterd/import/foreign.h"
 
+static json_t *list_json(const struct foreign_list *list)
+{
+	json_t *array = json_array();
+
+	for (size_t i = 0; i < list->count; i++)
+		json_array_append_new(array, json_string(list->items[i]));
+	return array;
+}
+
+static json_t *disk_json(const struct foreign_disk *d)
+{
+	return json_pack("{s:s s:s s:s s:I s:I s:I s:i s:b s:b s:b s:b s:o}", "file", d->name,
+			 "path", d->path, "format", d->format, "offset", (json_int_t)d->offset,
+			 "bytes", (json_int_t)d->length_bytes, "size", (json_int_t)d->size_bytes,
+			 "sector", (int)d->sector_bytes, "scsi", d->scsi, "readonly", d->readonly,
+			 "packed", d->packed, "boots_uefi", d->boots_uefi, "other_files",
+			 list_json(&d->files));
+}
+
+/* NULL: a path is not UTF-8. */
 static json_t *vm_json(const struct foreign_vm *vm)
 {
-	json_t *disks = json_array(), *left = json_array();
+	static const char *const firmwares[] = {
+		[FOREIGN_FIRMWARE_UNKNOWN] = "", [FOREIGN_BIOS] = "bios", [FOREIGN_UEFI] = "uefi"
+	};
+	json_t *disks = json_array(), *nics = json_array();
 
-	for (unsigned i = 0; i < vm->n_disks; i++) {
-		const struct foreign_disk *d = &vm->disks[i];
-
-		json_array_append_new(disks, json_pack("{s:s s:s s:I s:I}", "path", d->path, "format", d->format, "offset",
-						       (json_int_t)d->offset, "bytes", (json_int_t)d->size_bytes));
+	for (unsigned i = 0; disks && i < vm->n_disks; i++) {
+		if (json_array_append_new(disks, disk_json(&vm->disks[i])) < 0) {
+			json_decref(disks);
+			disks = NULL;
+		}
 	}
-	for (unsigned i = 0; i < vm->n_left; i++)
-		json_array_append_new(left, json_string(vm->left[i]));
-	return json_pack("{s:s s:I s:I s:b s:i s:o s:o}", "name", vm->name, "memory_mib", (json_int_t)vm->memory_mib, "cpus",
-			 (json_int_t)vm->cpus, "uefi", vm->uefi, "nets", (int)vm->n_nets, "disks", disks, "left_out", left);
+	for (const struct foreign_nic *n = vm->nics; n < vm->nics + vm->n_nics; n++)
+		json_array_append_new(nics, json_pack("{s:s s:s s:s s:I}", "mac", n->mac, "network",
+						      n->network, "vlan", n->vlan, "mtu",
+						      (json_int_t)n->mtu));
+	return json_pack("{s:s s:I s:I s:b s:s s:b s:b s:b s:i s:o s:o s:o s:o}", "name", vm->name,
+			 "memory_mib", (json_int_t)vm->memory_mib, "cpus", (json_int_t)vm->cpus,
+			 "uefi", vm->firmware == FOREIGN_UEFI, "firmware", firmwares[vm->firmware],
+			 "display", vm->display, "windows", vm->windows, "unverified",
+			 vm->unverified, "nets", (int)vm->n_nics, "nics", nics, "disks", disks,
+			 "left_out", list_json(&vm->left_out), "notes", list_json(&vm->notes));
+}
+
+static bool options_parse(int argc, char **argv, struct foreign_options *options)
+{
+	static const struct option known[] = { { "format", required_argument, NULL, 'f' },
+					       { "system", required_argument, NULL, 'n' },
+					       { "scratch", required_argument, NULL, 's' },
+					       { "force", no_argument, NULL, 'F' },
+					       { 0 } };
+	int c;
+
+	while ((c = getopt_long(argc, argv, "", known, NULL)) != -1) {
+		if (c == 'f')
+			options->format = optarg;
+		else if (c == 'n')
+			options->system = optarg;
+		else if (c == 's')
+			options->scratch = optarg;
+		else if (c == 'F')
+			options->skip_manifest = true;
+		else
+			return false;
+	}
+	return optind + 1 == argc;
 }
 
 int main(int argc, char **argv)
 {
-	struct foreign_vm *vm = calloc(1, sizeof(*vm));
-	char error[PATH_MAX + 200] = "out of memory";
-	json_t *out = NULL;
-	int r;
+	static struct foreign_vm vm;
+	struct foreign_options options = { 0 };
+	json_t *out;
+	int r = 0;
 
-	if (argc != 2) {
-		fputs("usage: vm-describe PATH\n", stderr);
+	if (!options_parse(argc, argv, &options)) {
+		fputs("usage: vm-describe [--format FORMAT] [--system NAME] [--scratch DIRECTORY] "
+		      "[--force] PATH\n",
+		      stderr);
 		return 2;
 	}
-	r = vm ? foreign_read(argv[1], vm, error, sizeof(error)) : -1;
-	out = r < 0 ? json_pack("{s:s}", "error", error) : vm_json(vm);
-	/* A path need not be UTF-8. */
+	setlocale(LC_CTYPE, "C.UTF-8"); /* libarchive converts names to the locale */
+	signal(SIGPIPE, SIG_IGN);	/* gzip may exit early */
+	if (options.format && !file_format_canonical(options.format))
+		r = foreign_fail(&vm, -EINVAL, "--format '%.40s': allowed are " FILE_FORMATS,
+				 options.format);
+	else if (options.format)
+		options.format = file_format_canonical(options.format);
+	r = r < 0 ? r : foreign_read(argv[optind], &options, &vm);
+	out = r < 0 ? json_pack("{s:s}", "error", vm.error) : vm_json(&vm);
 	if (!out)
-		out = json_pack("{s:s}", "error", "a name in it is not UTF-8 text");
+		out = json_pack("{s:s}", "error", "a file's path is not UTF-8 text");
 	json_dumpf(out, stdout, JSON_COMPACT);
 	r = r < 0 || json_object_get(out, "error");
 	json_decref(out);
-	free(vm);
+	foreign_vm_clear(&vm);
 	return r ? EXIT_FAILURE : EXIT_SUCCESS;
 }

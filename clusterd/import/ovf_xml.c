@@ -1,154 +1,298 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* OVF 1.x and 2.x (DSP0243): an envelope with files, disks, and the items of a virtual system (CIM_ResourceAllocationSettingData). */
+/* OVF 1.x and 2.x (DSP0243): an envelope with files, disks, and the items of a virtual system
+ * (CIM_ResourceAllocationSettingData). */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "clusterd/import/foreign.h"
-#include "clusterd/import/tree_xml.h"
+#include "clusterd/import/ovf_disk_xml.h"
 
 enum {
 	ITEM_CPU = 3,
 	ITEM_MEMORY = 4,
+	ITEM_IDE = 5,
+	ITEM_SCSI = 6,
 	ITEM_NET = 10,
 	ITEM_FLOPPY = 14,
 	ITEM_CD = 15,
 	ITEM_DVD = 16,
 	ITEM_DISK = 17,
+	ITEM_OTHER_STORAGE = 20,
+	ITEM_USB = 23,
 	ITEM_DISPLAY = 24,
+	ITEM_LOGICAL_DISK = 31,
+	ITEM_SOUND = 35,
 };
 
-/* "byte * 2^20", "MegaBytes", "GB" ...: how many bits to shift to get bytes; MiB where it is not known. */
-static unsigned unit_shift(const char *text)
+static bool is_item(const xmlNode *node)
 {
-	const char *power = strstr(text, "2^");
-	unsigned shift = 20;
-
-	if (power && sscanf(power + 2, "%2u", &shift) == 1 && shift <= 40)
-		return shift;
-	return strchr("Gg", text[0]) && text[0] ? 30 : strchr("Kk", text[0]) && text[0] ? 10 : 20;
+	return xml_is(node, "Item") || xml_is(node, "StorageItem") ||
+	       xml_is(node, "EthernetPortItem");
 }
 
-static uint64_t memory_mib(const xmlNode *item, uint64_t quantity)
+/* ovf:configuration is a list with spaces between. */
+static bool names_configuration(const struct ovf *ovf, const xmlNode *item)
 {
-	char units[64];
-	unsigned shift;
+	const char *list = xml_attribute(item, "configuration");
 
-	xml_text(xml_child(item, NULL, "AllocationUnits"), units, sizeof(units));
-	shift = unit_shift(units);
-	if (quantity >> 40)
-		return 0;
-	return shift >= 20 ? quantity << (shift - 20) : quantity >> (20 - shift);
-}
+	while (*list) {
+		size_t len = strcspn(list, " ");
 
-/* The child of that name whose attribute is value. */
-static xmlNode *find(const xmlNode *parent, const char *name, const char *attribute, const char *value)
-{
-	xmlNode *node = NULL;
-	char text[256];
-
-	while ((node = xml_child(parent, node, name))) {
-		xml_attribute(node, attribute, text, sizeof(text));
-		if (strcmp(text, value) == 0)
-			return node;
+		if (len == strlen(ovf->configuration) && !strncmp(list, ovf->configuration, len))
+			return true;
+		list += len + (list[len] != '\0');
 	}
-	return NULL;
+	return false;
 }
 
-/* "ovf:/disk/vmdisk1" or "ovf:/file/file1" -> the file's name. */
-static int disk_read(const xmlNode *root, const xmlNode *item, const char *folder, struct foreign_vm *vm, char *error, size_t cap_bytes)
+/* An item for the default deployment option replaces a general one with the same InstanceID. */
+static bool item_applies(const struct ovf *ovf, const xmlNode *item)
 {
-	char host[256], id[256], href[256];
-	const char *last;
-	struct foreign_disk *disk;
+	const char *bound = xml_attribute(item, "bound"), *id = xml_child_text(item, "InstanceID");
 
-	xml_text(xml_child(item, NULL, "HostResource"), host, sizeof(host));
-	last = strrchr(host, '/');
-	snprintf(id, sizeof(id), "%s", last ? last + 1 : host);
-	if (!strstr(host, "/file/")) {
-		const xmlNode *d = find(xml_child(root, NULL, "DiskSection"), "Disk", "diskId", id);
-
-		if (!d)
-			return cd_check_fail(error, cap_bytes, -EINVAL, "the description names a disk '%.60s' that it does not describe", id);
-		xml_attribute(d, "fileRef", id, sizeof(id));
-		if (!id[0]) {
-			foreign_left(vm, "an empty disk");
-			return 0;
-		}
+	if (!is_item(item) || (bound[0] && strcmp(bound, "normal") != 0))
+		return false;
+	if (xml_attribute(item, "configuration")[0])
+		return names_configuration(ovf, item);
+	XML_FOR_EACH(other, ovf->hardware, (const char *)item->name)
+	{
+		bound = xml_attribute(other, "bound");
+		if (id[0] && names_configuration(ovf, other) &&
+		    (!bound[0] || !strcmp(bound, "normal")) &&
+		    !strcmp(xml_child_text(other, "InstanceID"), id))
+			return false;
 	}
-	xml_attribute(find(xml_child(root, NULL, "References"), "File", "id", id), "href", href, sizeof(href));
-	if (!href[0] || strchr(href, '/') || strcmp(href, "..") == 0)
-		return cd_check_fail(error, cap_bytes, -EINVAL, "disk file '%.100s': allowed is a file beside the description", href);
-	disk = foreign_disk_add(vm, error, cap_bytes);
-	if (!disk)
-		return -E2BIG;
-	snprintf(disk->path, sizeof(disk->path), "%s/%s", folder, href);
-	return 0;
+	return true;
 }
 
-static int item_read(const xmlNode *root, const xmlNode *item, const char *folder, struct foreign_vm *vm, char *error, size_t cap_bytes)
+/* An element of an item, or of the general item that it refines. */
+static const char *item_text(const struct ovf *ovf, const xmlNode *item, const char *name)
 {
-	uint64_t quantity = xml_number(xml_child(item, NULL, "VirtualQuantity"));
+	const char *id = xml_child_text(item, "InstanceID");
 
-	switch (xml_number(xml_child(item, NULL, "ResourceType"))) {
-	case ITEM_CPU:
-		vm->cpus = quantity;
-		return 0;
-	case ITEM_MEMORY:
-		vm->memory_mib = memory_mib(item, quantity);
-		return 0;
-	case ITEM_NET:
-		vm->n_nets++;
-		return 0;
-	case ITEM_DISK:
-		return disk_read(root, item, folder, vm, error, cap_bytes);
-	case ITEM_CD:
-	case ITEM_DVD:
-		foreign_left(vm, "a CD drive");
-		return 0;
-	case ITEM_FLOPPY:
-		foreign_left(vm, "a floppy drive");
-		return 0;
-	case ITEM_DISPLAY:
-		foreign_left(vm, "the display: use the serial console");
-		return 0;
-	default: /* controllers and the like have no counterpart, and need none */
-		return 0;
-	}
+	if (xml_child(item, NULL, name) || !id[0] || !xml_attribute(item, "configuration")[0])
+		return xml_child_text(item, name);
+	XML_FOR_EACH(other, ovf->hardware, (const char *)item->name)
+	if (!xml_attribute(other, "configuration")[0] &&
+	    !strcmp(xml_child_text(other, "InstanceID"), id))
+		return xml_child_text(other, name);
+	return "";
 }
 
-static int envelope_read(const xmlNode *root, const char *folder, struct foreign_vm *vm, char *error, size_t cap_bytes)
+static int memory_read(const struct ovf *ovf, const xmlNode *item)
 {
-	const xmlNode *system = xml_child(root, NULL, "VirtualSystem"), *hardware, *node = NULL;
-	char text[256];
-	int r = 0;
+	const char *units = item_text(ovf, item, "AllocationUnits");
+	uint64_t bytes;
+	int r;
 
-	if (!xml_is(root, "Envelope") || !system)
-		return cd_check_fail(error, cap_bytes, -EINVAL, "an OVF file with one virtual system is expected");
-	xml_text(xml_child(system, NULL, "Name"), text, sizeof(text));
-	if (!text[0])
-		xml_attribute(system, "id", text, sizeof(text));
-	if (text[0])
-		foreign_name(vm, text);
-	hardware = xml_child(system, NULL, "VirtualHardwareSection");
-	while (r == 0 && (node = xml_child(hardware, node, "Item")))
-		r = item_read(root, node, folder, vm, error, cap_bytes);
-	node = NULL;
-	while (r == 0 && (node = xml_child(hardware, node, "StorageItem"))) /* 2.x has disks and networks apart */
-		r = item_read(root, node, folder, vm, error, cap_bytes);
-	node = NULL;
-	while (r == 0 && (node = xml_child(hardware, node, "EthernetPortItem")))
-		vm->n_nets++;
-	xml_attribute(find(hardware, "Config", "key", "firmware"), "value", text, sizeof(text));
-	vm->uefi = strcmp(text, "efi") == 0;
+	if (!units[0])
+		units = item_text(ovf, item, "VirtualQuantityUnits");
+	r = ovf_bytes(ovf, "memory", item_text(ovf, item, "VirtualQuantity"),
+		      units[0] ? units : "MiB", &bytes);
+	ovf->vm->memory_mib = (bytes + (1u << 20) - 1) >> 20;
 	return r;
 }
 
-int foreign_ovf(const char *text, size_t len_bytes, const char *folder, struct foreign_vm *vm, char *error, size_t cap_bytes)
+static int nic_read(const struct ovf *ovf, const xmlNode *item)
 {
-	xmlDocPtr doc = xml_read(text, len_bytes);
-	int r = doc ? envelope_read(xmlDocGetRootElement(doc), folder, vm, error, cap_bytes) :
-		      cd_check_fail(error, cap_bytes, -EINVAL, "the description is no XML, or not a plain one");
+	struct foreign_nic *nic = foreign_nic_add(ovf->vm, item_text(ovf, item, "Address"),
+						  item_text(ovf, item, "Connection"));
+	uint64_t vlan = xml_number(item_text(ovf, item, "DefaultPortVID"));
+
+	if (nic && vlan)
+		snprintf(nic->vlan, sizeof(nic->vlan), "%u", (unsigned)vlan);
+	return nic ? 0 : -E2BIG;
+}
+
+static void other_item_read(const struct ovf *ovf, const xmlNode *item, uint64_t type)
+{
+	const char *subtype = item_text(ovf, item, "ResourceSubType"),
+		   *name = item_text(ovf, item, "ElementName");
+
+	if (strcasestr(subtype, "tpm"))
+		foreign_left(ovf->vm, "the TPM: have BitLocker's recovery key at hand");
+	else if (strcasestr(subtype, "pci"))
+		foreign_left(ovf->vm, "a passed-through PCI device: %.80s",
+			     name[0] ? name : subtype);
+	else
+		foreign_left(ovf->vm, "a device: %.80s%s%.80s (resource type %u)", name,
+			     name[0] && subtype[0] ? ", " : "", subtype, (unsigned)type);
+}
+
+static int item_read(const struct ovf *ovf, const xmlNode *item)
+{
+	uint64_t type = xml_is(item, "EthernetPortItem")
+				? ITEM_NET
+				: xml_number(item_text(ovf, item, "ResourceType"));
+
+	switch (type) {
+	case ITEM_CPU:
+		return foreign_number(ovf->vm, "number of vCPUs",
+				      item_text(ovf, item, "VirtualQuantity"), "", &ovf->vm->cpus);
+	case ITEM_MEMORY:
+		return memory_read(ovf, item);
+	case ITEM_NET:
+		return nic_read(ovf, item);
+	case ITEM_DISK:
+	case ITEM_LOGICAL_DISK:
+		return ovf_disk_read(ovf, item);
+	case ITEM_CD:
+	case ITEM_DVD:
+		foreign_left(ovf->vm, "a CD drive");
+		break;
+	case ITEM_FLOPPY:
+		foreign_left(ovf->vm, "a floppy drive");
+		break;
+	case ITEM_USB:
+		foreign_left(ovf->vm, "a USB controller");
+		break;
+	case ITEM_SOUND:
+		foreign_left(ovf->vm, "a sound card");
+		break;
+	case ITEM_DISPLAY:
+		ovf->vm->display = true;
+		break;
+	case ITEM_IDE:
+	case ITEM_SCSI:
+	case ITEM_OTHER_STORAGE:
+		break;
+	default:
+		other_item_read(ovf, item, type);
+	}
+	return 0;
+}
+
+static void configuration_choose(struct ovf *ovf)
+{
+	const xmlNode *section = xml_child(ovf->envelope, NULL, "DeploymentOptionSection");
+
+	ovf->configuration = xml_child_attribute(section, "Configuration", "id");
+	XML_FOR_EACH(option, section, "Configuration")
+	if (xml_true(xml_attribute(option, "default")))
+		ovf->configuration = xml_attribute(option, "id");
+	XML_FOR_EACH(option, section, "Configuration")
+	if (strcmp(xml_attribute(option, "id"), ovf->configuration) != 0)
+		foreign_left(ovf->vm, "deployment option '%.60s': the default, '%.60s', is used",
+			     xml_attribute(option, "id"), ovf->configuration);
+}
+
+static int os_read(const struct ovf *ovf)
+{
+	/* Windows in CIM_OperatingSystem.OSType */
+	static const uint8_t windows[] = { 58, 67,  69,	 70,  71,  72,	73,  74,  75, 76,
+					   77, 103, 105, 111, 112, 113, 114, 115, 116 };
+	const xmlNode *os = xml_child(ovf->system, NULL, "OperatingSystemSection");
+	int r = foreign_guest_os(ovf->vm, xml_attribute(os, "osType"));
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(windows); i++)
+		ovf->vm->windows |= xml_number(xml_attribute(os, "id")) == windows[i];
+	r = r < 0 ? r : foreign_guest_os(ovf->vm, xml_child_text(os, "OSType"));
+	return r < 0 ? r : foreign_guest_os(ovf->vm, xml_child_text(os, "Description"));
+}
+
+/* VMware's Config and ExtraConfig. */
+static void settings_read(const struct ovf *ovf, const xmlNode *parent)
+{
+	XML_FOR_EACH(node, parent, NULL)
+	{
+		const char *key = xml_attribute(node, "key"), *value = xml_attribute(node, "value");
+
+		if (!strcasecmp(key, "firmware"))
+			ovf->vm->firmware = strcasestr(value, "efi") ? FOREIGN_UEFI : FOREIGN_BIOS;
+		else if (strcasestr(key, "secureboot") && xml_true(value))
+			foreign_left(ovf->vm, "Secure Boot");
+		else if (xml_is(node, "ProductSection") && xml_child(node, NULL, "Property"))
+			foreign_left(ovf->vm, "the appliance's properties (OVF environment): "
+					      "configure it in the guest");
+	}
+}
+
+static int system_read(struct ovf *ovf)
+{
+	const xmlNode *vbox = xml_child(ovf->system, NULL, "Machine");
+	const char *type;
+	int r;
+
+	ovf->hardware = xml_child(ovf->system, NULL, "VirtualHardwareSection");
+	type = xml_child_text(xml_child(ovf->hardware, NULL, "System"), "VirtualSystemType");
+	ovf->vm->url_references = true;
+	/* The wording of ctl/ovf.c identifies its files. */
+	ovf->vm->native =
+		!strcmp(xml_child_text(xml_child(ovf->hardware, NULL, "Item"), "ElementName"),
+			"processors") &&
+		!strcmp(type, "vmx-10");
+	if (strcasestr(type, "Hyper-V:SubType:2"))
+		ovf->vm->firmware = FOREIGN_UEFI;
+	else if (!strncmp(type, "vmx-", 4))
+		ovf->vm->firmware = FOREIGN_BIOS;
+	configuration_choose(ovf);
+	settings_read(ovf, ovf->hardware);
+	settings_read(ovf, ovf->system);
+	r = os_read(ovf);
+	XML_FOR_EACH(item, ovf->hardware, NULL)
+	if (r == 0 && item_applies(ovf, item))
+		r = item_read(ovf, item);
+	ovf_unattached_disks(ovf);
+	return r == 0 && vbox ? vbox_hardware_read(vbox, ovf->vm) : r;
+}
+
+struct selection {
+	const char *wanted;
+	const xmlNode *first, *chosen;
+	unsigned count;
+	char names[512];
+};
+
+static void system_name(const xmlNode *system, struct foreign_vm *vm)
+{
+	foreign_name(vm, xml_attribute(system, "id"));
+	foreign_name(vm, xml_child_text(system, "Name"));
+}
+
+/* Collections (vApps) may be nested. */
+static void systems_collect(const xmlNode *parent, struct selection *selection,
+			    struct foreign_vm *vm)
+{
+	XML_FOR_EACH(collection, parent, "VirtualSystemCollection")
+	systems_collect(collection, selection, vm);
+	XML_FOR_EACH(system, parent, "VirtualSystem")
+	{
+		size_t len = strlen(selection->names);
+
+		system_name(system, vm);
+		snprintf(selection->names + len, sizeof(selection->names) - len, "%s%s",
+			 len ? ", " : "", vm->name);
+		if (!selection->count++)
+			selection->first = system;
+		if (selection->wanted && !strcmp(selection->wanted, vm->name) && !selection->chosen)
+			selection->chosen = system;
+	}
+}
+
+static int envelope_read(const xmlNode *root, const char *wanted_system, struct foreign_vm *vm)
+{
+	struct selection selection = { .wanted = wanted_system };
+	struct ovf ovf = { .envelope = root, .vm = vm };
+
+	systems_collect(root, &selection, vm);
+	if (!xml_is(root, "Envelope") || !selection.count)
+		return foreign_fail(vm, -EINVAL, "expected an OVF Envelope with a VirtualSystem");
+	ovf.system = selection.count == 1 ? selection.first : selection.chosen;
+	if (!ovf.system)
+		return foreign_fail(
+			vm, -EINVAL,
+			"the OVF describes %u virtual systems; select one VM with --name: %s",
+			selection.count, selection.names);
+	if (selection.count > 1)
+		foreign_left(vm, "the other VMs of the OVF, which has: %s", selection.names);
+	system_name(ovf.system, vm);
+	return system_read(&ovf);
+}
+
+int foreign_ovf(const char *text, const char *wanted_system, struct foreign_vm *vm)
+{
+	xmlDocPtr doc = xml_read(text, vm);
+	int r = doc ? envelope_read(xmlDocGetRootElement(doc), wanted_system, vm) : -EINVAL;
 
 	xmlFreeDoc(doc);
 	return r;

@@ -1,145 +1,222 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Finds out what a path is, and reads it as that.  See foreign.h. */
-#include "clusterd/import/foreign.h"
-
-#include <dirent.h>
+/*
+ * Finds out by its name what a path is, reads it as that, and locates and inspects the disks.
+ * Nothing is written except below options->scratch.
+ */
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
+#include "clusterd/import/contents.h"
+#include "clusterd/import/file_name.h"
+#include "clusterd/import/inspect.h"
+#include "clusterd/import/locate.h"
+#include "clusterd/import/range.h"
 #include "common/cl_cleanup.h"
 
-#define FOLDER_DEPTH 3
+struct reading {
+	struct foreign_vm *vm;
+	struct foreign_options options;
+	struct package package;
+	char name[PATH_MAX]; /* decides the kind of the file */
+	bool from_archive;   /* the package is an archive, or was extracted from one */
+};
 
-int foreign_format(int fd, uint64_t offset, uint64_t size_bytes, char out[8])
+static int description_parse(struct reading *rd, const struct package_file *file,
+			     enum file_kind kind)
 {
-	static const struct {
-		const char *magic, *format;
-	} known[] = { { "QFI\xfb", "qcow2" }, { "KDMV", "vmdk" }, { "COWD", "vmdk" }, { "# Disk DescriptorFile", "vmdk" },
-		      { "vhdxfile", "vhdx" }, { "conectix", "vpc" } };
-	char head[32] = "", tail[8] = "";
-	struct stat st;
+	CL_CLEANUP_FREE char *text = NULL;
+	struct foreign_vm *vm = rd->vm;
+	int r = package_text(&rd->package, file, &text);
 
-	if (fstat(fd, &st) < 0 || pread(fd, head, sizeof(head) - 1, (off_t)offset) < 0)
-		return -errno;
-	if (!size_bytes)
-		size_bytes = (uint64_t)st.st_size;
-	if (size_bytes >= 512 && pread(fd, tail, sizeof(tail), (off_t)(offset + size_bytes - 512)) < 0)
-		return -errno;
-	strcpy(out, memcmp(tail, "conectix", 8) == 0 ? "vpc" : "raw");
-	for (size_t i = 0; i < CL_ARRAY_LEN(known); i++)
-		if (memcmp(head, known[i].magic, strlen(known[i].magic)) == 0)
-			strcpy(out, known[i].format);
+	if (r < 0)
+		return r;
+	switch (kind) {
+	case FILE_OVF:
+		r = foreign_ovf(text, rd->options.system, vm);
+		break;
+	case FILE_VMX:
+		r = foreign_vmx(text, vm);
+		break;
+	case FILE_VBOX:
+		r = foreign_vbox(text, vm);
+		break;
+	case FILE_PROXMOX:
+		r = foreign_proxmox(text, vm);
+		break;
+	default:
+		r = foreign_domain(text, vm);
+	}
+	if (r == 0 && !vm->n_disks)
+		r = foreign_fail(
+			vm, -ENOENT,
+			"no disk was found in the description: there is nothing to boot from");
+	return r < 0 ? foreign_fail(vm, r, "%s: %s", file->name, vm->error) : 0;
+}
+
+static int duplicates_refuse(struct foreign_vm *vm)
+{
+	for (unsigned i = 0; i < vm->n_disks; i++) {
+		const struct foreign_disk *a = &vm->disks[i];
+
+		for (const struct foreign_disk *b = vm->disks; b < a && a->reference[0]; b++)
+			if (!strcmp(a->name, b->name))
+				return foreign_fail(vm, -EINVAL,
+						    "the disks %s and %s are both found as %s; "
+						    "give each its own file",
+						    b->reference, a->reference, a->name);
+	}
 	return 0;
 }
 
-static bool ends_with(const char *text, const char *end)
+/* description may be NULL. */
+static int disks_read(struct reading *rd, const struct package_file *description)
 {
-	size_t n = strlen(text), m = strlen(end);
+	struct locator locator = { .package = &rd->package, .options = &rd->options };
+	struct foreign_vm *vm = rd->vm;
+	int r = 0;
 
-	return n > m && strcasecmp(text + n - m, end) == 0;
+	locator.from_archive = rd->from_archive;
+	locator.host_paths = vm->host_paths && !rd->from_archive;
+	if (!locator.host_paths)
+		foreign_list_clear(&vm->trusted);
+	if (description)
+		file_name_directory(description->name, locator.directory);
+	if (description && vm->url_references)
+		r = locate_manifest(&locator, description);
+	foreign_disks_sort(vm);
+	for (unsigned i = 0; r == 0 && i < vm->n_disks; i++)
+		if (vm->disks[i].reference[0])
+			r = locate_disk(&locator, &vm->disks[i]);
+	free(locator.manifest);
+	r = r < 0 ? r : duplicates_refuse(vm);
+	return r < 0 ? r : inspect_disks(vm, rd->options.format);
 }
 
-/* The disks of an exported folder, in the order of their names. */
-static int folder_read(const char *path, unsigned depth, struct foreign_vm *vm, char *error, size_t cap_bytes)
+/* Of a directory or an archive that has been listed. */
+static int contents_read(struct reading *rd)
 {
-	struct dirent **list;
-	int n = scandir(path, &list, NULL, alphasort), r = 0;
+	const struct package_file *description;
+	int r = contents_description(&rd->package, &description);
 
-	if (n < 0)
-		return cd_check_fail(error, cap_bytes, -errno, "%s: %s", path, strerror(errno));
-	for (int i = 0; i < n; i++) {
-		const char *name = list[i]->d_name;
-		char below[PATH_MAX];
-		struct stat st;
+	if (r == 0 && description)
+		r = description_parse(rd, description, file_name_kind(description->name));
+	else if (r == 0)
+		r = contents_disks(&rd->package);
+	return r < 0 ? r : disks_read(rd, description);
+}
 
-		if (r < 0 || name[0] == '.' || snprintf(below, sizeof(below), "%s/%s", path, name) >= (int)sizeof(below) ||
-		    lstat(below, &st) < 0) {
-			/* hidden, gone meanwhile, or over after an error */
-		} else if (S_ISDIR(st.st_mode) && depth) {
-			r = folder_read(below, depth - 1, vm, error, cap_bytes);
-		} else if (ends_with(name, ".avhdx") || ends_with(name, ".avhd")) {
-			r = cd_check_fail(error, cap_bytes, -EINVAL,
-					 "%s: a checkpoint; merge the VM's checkpoints in Hyper-V, then export it again", below);
-		} else if (S_ISREG(st.st_mode) && (ends_with(name, ".vhdx") || ends_with(name, ".vhd"))) {
-			struct foreign_disk *disk = foreign_disk_add(vm, error, cap_bytes);
+static int directory_read(struct reading *rd, const char *path)
+{
+	int r;
 
-			if (!disk)
-				r = -E2BIG;
-			else
-				snprintf(disk->path, sizeof(disk->path), "%s", below);
-		}
-		free(list[i]);
-	}
-	free(list);
+	FOREIGN_COPY(rd->package.path, path);
+	FOREIGN_COPY(rd->vm->root, path);
+	r = package_list_directory(&rd->package);
+	return r < 0 ? r : contents_read(rd);
+}
+
+/* Lists the archive and reads its contents in place.  *ret_complete: nothing must be extracted. */
+static int archive_list(struct reading *rd, bool *ret_complete)
+{
+	struct foreign_vm *vm = rd->vm;
+	int r = package_list_archive(&rd->package);
+
+	r = r < 0 ? r : contents_read(rd);
+	*ret_complete = !vm->unverified;
+	for (unsigned i = 0; i < vm->n_disks; i++)
+		*ret_complete &= !vm->disks[i].packed;
 	return r;
 }
 
-/* What one file is: a description, an archive of one, or a disk. */
-static int file_read(int fd, const char *path, uint64_t file_bytes, struct foreign_vm *vm, char *error, size_t cap_bytes)
+static bool is_compressed(const char *path, struct foreign_vm *vm)
 {
-	CL_CLEANUP_FREE char *text = NULL;
-	char folder[PATH_MAX], *slash;
-	struct foreign_disk *disk;
-	ssize_t n;
+	RANGE_AUTO range = { 0 };
 
-	if (ends_with(path, ".ova"))
-		return foreign_ova(fd, path, vm, error, cap_bytes);
-	if (!ends_with(path, ".ovf") && !ends_with(path, ".xml")) {
-		disk = foreign_disk_add(vm, error, cap_bytes);
-		snprintf(disk->path, sizeof(disk->path), "%s", path);
-		return 0;
-	}
-	if (file_bytes > FOREIGN_TEXT_MAX)
-		return cd_check_fail(error, cap_bytes, -EFBIG, "%s: more than %u bytes: no description of a VM", path, FOREIGN_TEXT_MAX);
-	text = calloc(1, file_bytes + 1);
-	n = text ? pread(fd, text, file_bytes, 0) : -1;
-	if (n < 0)
-		return cd_check_fail(error, cap_bytes, -EIO, "%s: cannot be read", path);
-	if (ends_with(path, ".xml"))
-		return foreign_domain(text, (size_t)n, vm, error, cap_bytes);
-	snprintf(folder, sizeof(folder), "%s", path);
-	slash = strrchr(folder, '/');
-	*(slash ? slash : folder) = '\0';
-	return foreign_ovf(text, (size_t)n, slash ? folder : ".", vm, error, cap_bytes);
+	return range_open(&range, path, 0, 0, vm) == 0 && range.signature &&
+	       range.signature->content == IMG_CONTENT_COMPRESSED;
 }
 
-static int formats_find(struct foreign_vm *vm, char *error, size_t cap_bytes)
+/* A plain tar archive is read in place; any other is extracted, and read as a directory. */
+static int archive_read(struct reading *rd, const char *path)
 {
-	for (unsigned i = 0; i < vm->n_disks; i++) {
-		struct foreign_disk *disk = &vm->disks[i];
-		CL_CLEANUP_CLOSE int fd = open(disk->path, O_RDONLY | O_CLOEXEC);
-		int r = fd < 0 ? -errno : foreign_format(fd, disk->offset, disk->size_bytes, disk->format);
+	const char *scratch = rd->options.scratch;
+	char name[CL_NAME_MAX], directory[PATH_MAX];
+	struct foreign_vm *vm = rd->vm;
+	bool complete = false;
+	int r = 0;
 
-		if (r < 0)
-			return cd_check_fail(error, cap_bytes, r, "disk %s: %s", disk->path, strerror(-r));
-	}
-	return vm->n_disks ? 0 : cd_check_fail(error, cap_bytes, -ENOENT, "no disk was found: there is nothing to boot from");
+	FOREIGN_COPY(name, vm->name);
+	FOREIGN_COPY(rd->package.path, path);
+	rd->from_archive = true;
+	/* Listing a compressed archive takes as long as extracting it. */
+	if (!scratch || !is_compressed(path, vm))
+		r = archive_list(rd, &complete);
+	if (r < 0 || !scratch || complete)
+		return r;
+	if (!file_name_join(scratch, "archive", directory))
+		return foreign_fail(vm, -ENAMETOOLONG, "the scratch directory's path is too long");
+	r = package_extract(&rd->package, directory);
+	if (r < 0)
+		return r;
+	package_clear(&rd->package);
+	rd->package.archive = false;
+	foreign_vm_clear(vm);
+	FOREIGN_COPY(vm->name, name);
+	rd->options.scratch = directory;
+	r = directory_read(rd, directory);
+	rd->options.scratch = scratch;
+	return r;
 }
 
-int foreign_read(const char *path, struct foreign_vm *vm, char *error, size_t cap_bytes)
+static int file_read(struct reading *rd, const char *path)
 {
-	CL_CLEANUP_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC);
-	const char *base = strrchr(path, '/');
+	char plain[PATH_MAX];
+	bool compressed = file_name_decompressed(rd->name, plain);
+	enum file_kind kind = file_name_kind(plain);
+	const struct package_file *file;
+	int r;
+
+	if (kind == FILE_ARCHIVE)
+		return archive_read(rd, path);
+	file_name_directory(path, rd->package.path);
+	FOREIGN_COPY(rd->vm->root, rd->package.path);
+	file = package_find_external(&rd->package, file_name_base(rd->name), path);
+	if (!file)
+		return foreign_fail(rd->vm, -EINVAL,
+				    "%s is not a file, a block device or a directory", path);
+	if (kind == FILE_MANIFEST)
+		return foreign_fail(rd->vm, -EINVAL,
+				    "%s is a manifest, not a disk; import the .ovf file", path);
+	if (kind <= FILE_XML && compressed)
+		return foreign_fail(rd->vm, -EINVAL,
+				    "%s is a compressed description; unpack it first", path);
+	if (kind <= FILE_XML) {
+		r = description_parse(rd, file, kind);
+		return r < 0 ? r : disks_read(rd, file);
+	}
+	foreign_disk_add(rd->vm, file->name);
+	r = disks_read(rd, NULL);
+	if (r == 0)
+		inspect_newer_files(rd->vm, path);
+	return r;
+}
+
+int foreign_read(const char *path, const struct foreign_options *options, struct foreign_vm *vm)
+{
+	struct reading rd = { .vm = vm, .options = *options, .package.vm = vm };
+	char real[PATH_MAX], plain[PATH_MAX];
 	struct stat st;
 	int r;
 
-	memset(vm, 0, sizeof(*vm));
-	if (fd < 0 || fstat(fd, &st) < 0)
-		return cd_check_fail(error, cap_bytes, -errno, "%s: %s", path, strerror(errno));
-	foreign_name(vm, base ? base + 1 : path);
-	if (strrchr(vm->name, '.') && !S_ISDIR(st.st_mode))
-		*strrchr(vm->name, '.') = '\0';
-	if (S_ISDIR(st.st_mode)) {
-		foreign_left(vm, "memory, processors and networks: Hyper-V has them in a format of its own; name them here");
-		foreign_left(vm, "its generation: one of generation 2 needs --firmware uefi");
-		r = folder_read(path, FOLDER_DEPTH, vm, error, cap_bytes);
-	} else {
-		r = file_read(fd, path, (uint64_t)st.st_size, vm, error, cap_bytes);
-	}
-	return r < 0 ? r : formats_find(vm, error, cap_bytes);
+	if (!realpath(path, real) || stat(real, &st) < 0)
+		return foreign_fail(vm, -errno, "%s: %s", path, strerror(errno));
+	/* The target of a symbolic link may have a name that says nothing, such as /dev/dm-3. */
+	(void)file_name_decompressed(real, plain);
+	FOREIGN_COPY(rd.name,
+		     S_ISDIR(st.st_mode) || file_name_kind(plain) != FILE_UNKNOWN ? real : path);
+	file_name_stem(rd.name, plain);
+	foreign_name(vm, S_ISDIR(st.st_mode) ? file_name_base(real) : plain);
+	r = S_ISDIR(st.st_mode) ? directory_read(&rd, real) : file_read(&rd, real);
+	package_clear(&rd.package);
+	return r;
 }

@@ -6,21 +6,72 @@
 #include <stdlib.h>
 #include <string.h>
 
-xmlDocPtr xml_read(const char *text, size_t len_bytes)
-{
-	xmlDocPtr doc = xmlReadMemory(text, (int)len_bytes, NULL, NULL, XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
+#include "common/cl_cleanup.h"
+#include "common/cl_text.h"
 
+static void text_trim(xmlNode *node)
+{
+	CL_CLEANUP_FREE char *copy = NULL;
+
+	if (node->type != XML_TEXT_NODE || !node->content)
+		return;
+	copy = foreign_strdup((const char *)node->content);
+	xmlNodeSetContent(node, (const xmlChar *)foreign_trim(copy));
+}
+
+/* libxml2 limits the depth to 256. */
+static void tree_trim(xmlNode *node)
+{
+	for (; node; node = node->next) {
+		text_trim(node);
+		if (node->type != XML_ELEMENT_NODE)
+			continue;
+		for (xmlAttr *a = node->properties; a; a = a->next)
+			tree_trim(a->children);
+		tree_trim(node->children);
+	}
+}
+
+static void error_ignore(void *context, const char *format, ...)
+{
+}
+
+xmlDocPtr xml_read(const char *text, struct foreign_vm *vm)
+{
+	int options = XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING | XML_PARSE_NOCDATA;
+	const xmlError *error;
+	xmlDocPtr doc;
+
+	/* Editors and PowerShell change the encoding without changing its declaration. */
+	if (cl_utf8_valid(text))
+		options |= XML_PARSE_IGNORE_ENC;
+	text += strspn(text, " \t\n");
+	xmlResetLastError();
+	xmlSetGenericErrorFunc(NULL, error_ignore);
+	doc = xmlReadMemory(text, (int)strlen(text), NULL, NULL, options);
+	if (!doc) {
+		const char *message;
+
+		error = xmlGetLastError();
+		message = error && error->message ? error->message : "the file is empty";
+		foreign_fail(vm, 0, "line %d: not well-formed XML: %.*s", error ? error->line : 1,
+			     (int)strcspn(message, "\n"), message);
+		return NULL;
+	}
 	/* Entities are all that a DTD could bring. */
-	if (doc && (doc->intSubset || doc->extSubset || !xmlDocGetRootElement(doc))) {
+	if (doc->intSubset || doc->extSubset || !xmlDocGetRootElement(doc)) {
+		foreign_fail(vm, 0, "the XML is not a plain one: a DOCTYPE is not allowed");
 		xmlFreeDoc(doc);
 		return NULL;
 	}
+	tree_trim(doc->children);
 	return doc;
 }
 
 bool xml_is(const xmlNode *node, const char *name)
 {
-	return node->type == XML_ELEMENT_NODE && strcmp((const char *)node->name, name) == 0;
+	return node->type == XML_ELEMENT_NODE &&
+	       (!name || strcmp((const char *)node->name, name) == 0);
 }
 
 xmlNode *xml_child(const xmlNode *parent, const xmlNode *after, const char *name)
@@ -32,32 +83,56 @@ xmlNode *xml_child(const xmlNode *parent, const xmlNode *after, const char *name
 	return node;
 }
 
-static void take(xmlChar *from, char *out, size_t cap_bytes)
+xmlNode *xml_find(const xmlNode *parent, const char *name, const char *attribute, const char *value)
 {
-	snprintf(out, cap_bytes, "%s", from ? (const char *)from : "");
-	xmlFree(from);
+	xmlNode *node = xml_child(parent, NULL, name);
+
+	while (node && strcmp(xml_attribute(node, attribute), value) != 0)
+		node = xml_child(parent, node, name);
+	return node;
 }
 
-void xml_text(const xmlNode *node, char *out, size_t cap_bytes)
+static const char *first_text(const xmlNode *node)
 {
-	take(node ? xmlNodeGetContent(node) : NULL, out, cap_bytes);
+	for (; node; node = node->next)
+		if (node->type == XML_TEXT_NODE && node->content && node->content[0])
+			return (const char *)node->content;
+	return "";
 }
 
-void xml_attribute(const xmlNode *node, const char *name, char *out, size_t cap_bytes)
+const char *xml_text(const xmlNode *node)
+{
+	return first_text(node ? node->children : NULL);
+}
+
+const char *xml_attribute(const xmlNode *node, const char *name)
 {
 	const xmlAttr *a = node ? node->properties : NULL;
 
 	while (a && strcmp((const char *)a->name, name) != 0)
 		a = a->next;
-	take(a ? xmlNodeGetContent((const xmlNode *)a) : NULL, out, cap_bytes);
+	return first_text(a ? a->children : NULL);
 }
 
-uint64_t xml_number(const xmlNode *node)
+const char *xml_child_text(const xmlNode *parent, const char *name)
 {
-	char text[32], *end;
-	unsigned long long v;
+	return xml_text(xml_child(parent, NULL, name));
+}
 
-	xml_text(node, text, sizeof(text));
-	v = strtoull(text, &end, 10);
-	return text[0] == '-' || end == text || v > UINT64_MAX / 2 ? 0 : v;
+const char *xml_child_attribute(const xmlNode *parent, const char *child, const char *name)
+{
+	return xml_attribute(xml_child(parent, NULL, child), name);
+}
+
+bool xml_true(const char *text)
+{
+	return !strcasecmp(text, "true") || !strcmp(text, "1") || !strcasecmp(text, "yes") ||
+	       !strcasecmp(text, "on");
+}
+
+uint64_t xml_number(const char *text)
+{
+	uint64_t v = 0;
+
+	return cl_quantity_parse(text, "", &v) < 0 || v > INT64_MAX ? 0 : v;
 }

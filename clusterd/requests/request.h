@@ -58,6 +58,8 @@ void cd_request_vm_firmware(struct cd *cd, struct cd_ipc_call *call, const json_
 
 /* ---- request_vm.c ---- */
 void cd_request_vm_create(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+/* Answers as `vm-create` would, and creates nothing. */
+void cd_request_vm_check(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 /* Proposes cmd (borrowed), which makes a VM, if this node has the files and bridges that it names. */
 void cd_request_vm_propose(struct cd *cd, struct cd_ipc_call *call, const struct core_command *cmd);
 void cd_request_vm_disk_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request);

@@ -235,6 +235,13 @@ void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 		rc = cd_vm_machine_read(cd, request, set->cmd, set->error, sizeof(set->error));
 	if (rc == 0)
 		rc = kernel_none(cd, set->cmd, set->error, sizeof(set->error));
+	if (rc == 0 && json_object_get(request, "display")) {
+		set->cmd->machine |= CORE_SET_OPTIONS;
+		set->cmd->vm.options = json_is_true(json_object_get(request, "display")) ? CORE_VM_DISPLAY : 0;
+		if (cd_state(cd)->level < CORE_LEVEL_R3) /* older nodes could not read the entry */
+			rc = cd_check_fail(set->error, sizeof(set->error), -ENOTSUP,
+					   "changing the display needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R3);
+	}
 	if (rc == 0 && !set->cmd->set && !set->cmd->machine) {
 		snprintf(set->error, sizeof(set->error), "nothing to set");
 		rc = -EINVAL;

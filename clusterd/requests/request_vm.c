@@ -267,7 +267,7 @@ static void create_go(struct vm_create *create, int rc)
 		cd_pool_submit(create->cd->work, &create->job);
 }
 
-void cd_request_vm_create(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+static void create_request(struct cd *cd, struct cd_ipc_call *call, const json_t *request, bool plan)
 {
 	const char *name = cd_request_name(call, request, "name");
 	struct vm_create *create;
@@ -276,9 +276,20 @@ void cd_request_vm_create(struct cd *cd, struct cd_ipc_call *call, const json_t 
 	if (!name)
 		return;
 	create = create_new(cd, call, CORE_CMD_VM_CREATE, name);
+	create->plan = plan;
 	rc = vm_config_read(cd, request, create->cmd, create->error, sizeof(create->error));
 	create->cmd->machine = CORE_SET_MACHINE_ALL;
 	create_go(create, rc);
+}
+
+void cd_request_vm_create(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	create_request(cd, call, request, false);
+}
+
+void cd_request_vm_check(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	create_request(cd, call, request, true);
 }
 
 void cd_request_vm_propose(struct cd *cd, struct cd_ipc_call *call, const struct core_command *cmd)

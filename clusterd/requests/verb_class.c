@@ -39,6 +39,7 @@ enum {
 	CLASS(cd_request_vm_agent, CD_CHANGES),
 	CLASS(cd_request_vm_guest, CD_LOOKS),
 	CLASS(cd_request_vm_clone, CD_CHANGES),
+	CLASS(cd_request_vm_check, CD_ROOTS),
 	CLASS(cd_request_vm_offer, CD_ROOTS),
 	CLASS(cd_request_vm_expect, CD_ROOTS),
 	CLASS(cd_request_vm_whole, CD_ROOTS),

@@ -119,15 +119,19 @@ CTL_COMMAND(ctl_vm_create,
 	    "vm create NAME [--kernel K] [--initrd I] [--append S] [--memory 256M] [--cpus 1]"
 	    " [--disk VOLUME/PATH[,size=1G|,readonly|,nvram][,iops=N][,mbps=N]]... [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE] [--display] [--firmware bios|uefi] [--cdrom VOLUME/PATH] [--boot disk|cdrom]"
 	    " [what `vm set` takes]")
+CD_REQUEST("vm-check", false,
+	   "name:s memory_mib:i cpus:i kernel:s initrd:s append:s disks:a nets:a policy:o display:b firmware:bios|uefi",
+	   cd_request_vm_check)
 CTL_COMMAND(ctl_vm_import,
-	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE] [--plan]"
+	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE]"
+	    " [--format FORMAT] [--firmware bios|uefi] [--display|--no-display] [--cdrom VOLUME/PATH] [--boot disk|cdrom] [--scratch DIRECTORY] [--force] [--plan]"
 	    " [what `vm set` takes]")
 CTL_COMMAND(ctl_vm_export, "vm export NAME FOLDER")
 CTL_COMMAND(ctl_vm_backup, "vm backup NAME FOLDER|URI [--full] [--since ID] [--limit 100M]")
-CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s nets:a firmware:bios|uefi policy:o digest:s plan:b", cd_request_vm_set)
+CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s nets:a display:b firmware:bios|uefi policy:o digest:s plan:b", cd_request_vm_set)
 CTL_COMMAND(ctl_vm_set,
 	    "vm set NAME [--memory 1G] [--cpus 2] [--kernel K|none] [--initrd I|none] [--append S|none]"
-	    " [--net SWITCH[,mac=M][,mtu=N][,queues=N]|none]... [--firmware bios|uefi] [--cdrom VOLUME/PATH|none] [--boot disk|cdrom] [--priority high|medium|low|none] [--preferred N1,N2|none]"
+	    " [--net SWITCH[,mac=M][,mtu=N][,queues=N]|none]... [--display|--no-display] [--firmware bios|uefi] [--cdrom VOLUME/PATH|none] [--boot disk|cdrom] [--priority high|medium|low|none] [--preferred N1,N2|none]"
 	    " [--possible N1,N2|any] [--anti-affinity GROUP[,hard]|none]"
 	    " [--failover-limit N|auto[/PERIOD]] [--failback never|immediate|HH-HH]"
 	    " [--restart-wait TIME] [--drain live|quick|shutdown] [--max-pause TIME]"

@@ -314,7 +314,15 @@ static void texts_write(void)
 		"</Item></VirtualHardwareSection></VirtualSystem></Envelope>",
 		"1<domain><name>a</name><memory unit=\"MiB\">9</memory><vcpu>2</vcpu><os firmware=\"efi\"/><devices><disk device=\"disk\"><source "
 		"file=\"/a\"/></disk><disk device=\"cdrom\"/><interface/><tpm/></devices></domain>",
+		"3.encoding = \"latin1\"\ndisplayName = \"a|22\xfc\"\nmemsize = \"64\"\nscsi0:1.present = \"TRUE\"\nscsi0:1.fileName = \"a.vmdk\"\n"
+		"bios.hddOrder = \"scsi0:1\"\nethernet0.present = \"TRUE\"\nethernet0.address = \"00:50:56:00:00:01\"\n",
+		"4memory: 64\ncores: 2\nboot: order=scsi0;net0\nscsi0: local:1/a.raw,format=raw,size=1G\nnet0: virtio=00:50:56:00:00:01,tag=2\n[a]\n",
+		"5<V><Machine name=\"a\"><MediaRegistry><HardDisks><HardDisk uuid=\"1\" location=\"a.vdi\"/></HardDisks></MediaRegistry><Hardware>"
+		"<Network><Adapter enabled=\"true\"/></Network></Hardware><StorageControllers><StorageController><AttachedDevice type=\"HardDisk\">"
+		"<Image uuid=\"1\"/></AttachedDevice></StorageController></StorageControllers></Machine></V>",
+		"6SHA1(a)= da39a3ee5e6b4b0d3255bfef95601890afd80709\nd41d8cd98f00b204e9800998ecf8427e  b\n",
 	};
+	static const char descriptor[] = "0# Disk DescriptorFile\nCID=1\nparentCID=2\nparentFileNameHint=\"b\"\nRW 8 FLAT \"a\" 0\n";
 	/* ... and guest_agent_fuzz: an answer to a command. */
 	static const char *const guests[] = {
 		"2{\"return\": {\"host-name\": \"a\", \"pretty-name\": \"Debian\", \"kernel-release\": \"6.1\"}}\n",
@@ -335,6 +343,7 @@ static void texts_write(void)
 	corpus_write("fence_metadata_fuzz", agent, sizeof(agent) - 1);
 	for (unsigned i = 0; i < sizeof(foreign) / sizeof(foreign[0]); i++)
 		corpus_write("foreign_fuzz", foreign[i], strlen(foreign[i]));
+	corpus_write("import_image_fuzz", descriptor, sizeof(descriptor) - 1);
 	for (unsigned i = 0; i < sizeof(guests) / sizeof(guests[0]); i++)
 		corpus_write("guest_agent_fuzz", guests[i], strlen(guests[i]));
 	if (cd_token_encode(&token, text) == 0)

@@ -1,54 +1,90 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Descriptions of VMs that strangers wrote: OVF, libvirt's XML, and the archive around the first.  The first byte says which.
+ * Descriptions of VMs that strangers wrote, their manifests, and the archives around them.  The
+ * first byte says which.
  *
- * fuzz-sources: clusterd/import/foreign.c clusterd/import/tree_xml.c clusterd/import/ovf_xml.c clusterd/import/domain_xml.c clusterd/import/ova.c clusterd/system/check.c
- * fuzz-flags: -lxml2
+ * fuzz-sources: clusterd/import/[d-ln-z]*.c clusterd/import/contents.c images/[a-z]*.c
+ *
+ * fuzz-sources: clusterd/import/manifest_gnutls.c clusterd/system/paths.c common/cl_text.c
+ *
+ * fuzz-sources: common/cl_types.c common/cl_units.c
+ *
+ * fuzz-flags: -lxml2 -larchive -lgnutls -ljansson -lz
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "clusterd/import/foreign.h"
+#include "clusterd/import/contents.h"
+#include "clusterd/import/file_name.h"
+#include "clusterd/import/manifest.h"
+#include "common/cl_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
-static int archive_read(const uint8_t *data, size_t len, struct foreign_vm *vm, char *error, size_t cap_bytes)
-{
-	int fd = memfd_create("ova", MFD_CLOEXEC), r = -1;
+enum { OVF, DOMAIN, ARCHIVE, VMX, PROXMOX, VBOX, MANIFEST, KINDS };
 
-	if (fd >= 0 && write(fd, data, len) == (ssize_t)len)
-		r = foreign_ova(fd, "x.ova", vm, error, cap_bytes);
-	if (fd >= 0)
-		close(fd);
-	return r;
+static void archive_read(const uint8_t *data, size_t len, struct foreign_vm *vm)
+{
+	struct package package = { .vm = vm };
+	const struct package_file *description;
+	int fd = memfd_create("ova", MFD_CLOEXEC);
+
+	if (fd < 0 || write(fd, data, len) != (ssize_t)len)
+		abort();
+	snprintf(package.path, sizeof(package.path), "/proc/self/fd/%d", fd);
+	if (package_list_archive(&package) == 0 &&
+	    contents_description(&package, &description) == 0)
+		(void)contents_disks(&package);
+	for (size_t i = 0; i < package.n_files; i++)
+		if (package.files[i]->name[0] == '/' || strstr(package.files[i]->name, "/../") ||
+		    !strncmp(package.files[i]->name, "../", 3))
+			abort();
+	package_clear(&package);
+	close(fd);
+}
+
+static void ovf_read(const char *text, struct foreign_vm *vm)
+{
+	char normal[PATH_MAX];
+
+	/* Disks of a description lie beside it. */
+	if (foreign_ovf(text, "a", vm) == 0)
+		for (const struct foreign_disk *d = vm->disks; d < vm->disks + vm->n_disks; d++)
+			if (d->reference[0] == '/' ||
+			    (d->reference[0] && !file_name_normalize(d->reference, normal)))
+				abort();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
+	static struct manifest_entry entry;
 	static struct foreign_vm vm;
-	char error[300], *text;
-	int r;
+	unsigned kind = len ? (data[0] - '0' + 8u * KINDS) % KINDS : KINDS;
+	char *text = len ? strndup((const char *)data + 1, len - 1) : NULL;
 
-	if (!len)
-		return 0;
-	memset(&vm, 0, sizeof(vm));
-	text = strndup((const char *)data + 1, len - 1);
 	if (!text)
-		abort();
-	if (data[0] % 3 == 0)
-		r = foreign_ovf(text, strlen(text), "/folder", &vm, error, sizeof(error));
-	else if (data[0] % 3 == 1)
-		r = foreign_domain(text, strlen(text), &vm, error, sizeof(error));
-	else
-		r = archive_read(data + 1, len - 1, &vm, error, sizeof(error));
+		return 0;
+	if (kind == OVF)
+		ovf_read(text, &vm);
+	else if (kind == DOMAIN)
+		(void)foreign_domain(text, &vm);
+	else if (kind == ARCHIVE)
+		archive_read(data + 1, len - 1, &vm);
+	else if (kind == VMX)
+		(void)foreign_vmx(text, &vm);
+	else if (kind == PROXMOX)
+		(void)foreign_proxmox(text, &vm);
+	else if (kind == VBOX)
+		(void)foreign_vbox(text, &vm);
+	for (const char *rest = text; kind == MANIFEST && manifest_next(&rest, &entry, &vm) > 0;)
+		;
 	free(text);
-	if (r < 0 && !memchr(error, '\0', sizeof(error)))
+	foreign_disks_sort(&vm);
+	if ((vm.name[0] && !cl_name_valid(vm.name)) || !cl_utf8_valid(vm.error))
 		abort();
-	/* Disks of a description lie beside it. */
-	for (unsigned i = 0; r == 0 && data[0] % 3 == 0 && i < vm.n_disks; i++)
-		if (strncmp(vm.disks[i].path, "/folder/", 8) != 0 || strchr(vm.disks[i].path + 8, '/'))
-			abort();
+	foreign_vm_clear(&vm);
 	return 0;
 }

@@ -42,6 +42,7 @@ third_party() {
 	linux/dm-ioctl.h) ret='csv/*_dm.c' ;;
 	xfs/*) ret='csv/*_xfs.c' ;;
 	fuse_lowlevel.h | fuse3/*) ret='csv/*_fuse.c csv/*_fuse.h csv/*_fuse_*.c' ;;
+	archive.h | archive_entry.h) ret='clusterd/import/*_archive.c' ;;
 	zlib.h) ret='images/*_zlib.c' ;;
 	liburing.h) ret='*_uring.c' ;;
 	seccomp.h) ret='vmm/*_seccomp.c images/tool/*_seccomp.c' ;;
@@ -60,7 +61,7 @@ third_party() {
 	jansson.h)
 		# what the pure parts of clusterd (core, log, replica) and of the others may not see
 		ret='common/* clusterd/admission/* clusterd/balance/* clusterd/config/* clusterd/ctl/* clusterd/effects/*
-			clusterd/host/* clusterd/import/main.c clusterd/notices/* clusterd/requests/* clusterd/system/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
+			clusterd/host/* clusterd/import/*main.c clusterd/import/source_qemu.c clusterd/notices/* clusterd/requests/* clusterd/system/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
 			csv/multipath.h csv/space.h csv/disk/disk.h csv/disk/diskjournal.h csv/owner/owner.h scsi3pr/tool_*.h vmm/vm_config.c images/tool/* fencing/ask_json.c fencing/agent/main.c console/*'
 		;;
 	qb/*) ret='clusterd/daemon.h clusterd/*_qb.c clusterd/*_qb.h clusterd/main.c clusterd/ctl/*_qb.c' ;;

@@ -111,7 +111,7 @@ void core_vm_machine_check(const struct core_state *st, const struct core_comman
 {
 	struct core_vm_policy policy;
 
-	if (st->level < CORE_LEVEL_MACHINE)
+	if (st->level < (cmd->machine & CORE_SET_OPTIONS ? CORE_LEVEL_R3 : CORE_LEVEL_MACHINE))
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to change a VM's machine: clusterctl cluster level --raise");
 	machine_check(st, &cmd->vm, cmd->machine, ans);
 	if (ans->err)

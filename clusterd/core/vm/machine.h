@@ -13,7 +13,7 @@ enum core_machine_field {
 	CORE_SET_APPEND = 1u << 4,
 	CORE_SET_NETS = 1u << 5,
 	CORE_SET_MACHINE_ALL = (1u << 6) - 1,
-	CORE_SET_OPTIONS = 1u << 6, /* in no command: an import changes them, with all the rest */
+	CORE_SET_OPTIONS = 1u << 6, /* the display; in a command from CORE_LEVEL_R3 on */
 };
 
 #endif

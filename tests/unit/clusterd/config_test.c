@@ -136,7 +136,7 @@ static void mistakes(void)
 		{ "[]", "[\"c\"]", "resources[", "would run after itself" },
 		{ "[]", "\"c\"", "resources[1].after", "after: \"c\": allowed a list of up to 4" },
 		{ "ocf:x:y", "", "resources[0].agent", "agent: \"\": allowed text of 1 to" },
-		{ "\"ocf:x:y\"", "\"ocf:x:y\", \"stop_ms\": \"1s\"", "resources[0].stop_ms", "\"1s\": allowed 0 to 600000" },
+		{ "\"ocf:x:y\"", "\"ocf:x:y\", \"stop_ms\": \"1G\"", "resources[0].stop_ms", "\"1G\": allowed 0 to 600000" },
 		{ "volume:data", "volume:date", "resources[0].with", "allowed vm:NAME, or volume: and the name of a volume" },
 		{ "\"name\": \"d\"", "\"name\": \"c\"", "resources[1]", "resource c is named twice" },
 	};

@@ -128,6 +128,20 @@ static void a_display_goes(void)
 	CU_ASSERT_EQUAL(flow_web()->config.options, 0);
 }
 
+static void display_is_set(void)
+{
+	struct core_command *cmd;
+
+	stopped();
+	CU_ASSERT_EQUAL(flow_apply(machine("web", CORE_SET_KERNEL | CORE_SET_INITRD | CORE_SET_APPEND)), 0);
+	for (st.level = CORE_LEVEL_RELEASED; st.level <= CORE_LEVEL_R3; st.level++) {
+		cmd = machine("web", CORE_SET_OPTIONS);
+		cmd->vm.options = CORE_VM_DISPLAY;
+		CU_ASSERT_EQUAL(flow_apply(cmd), st.level < CORE_LEVEL_R3 ? -ENOTSUP : 0);
+		CU_ASSERT_EQUAL(flow_web()->config.options, st.level < CORE_LEVEL_R3 ? 0 : CORE_VM_DISPLAY);
+	}
+}
+
 UNIT_MAIN("core machine", { "only what is named", only_what_is_named }, { "not while it runs", not_while_it_runs },
 	  { "together with its policy", together_with_its_policy }, { "what is refused", what_is_refused },
-	  { "a display goes", a_display_goes })
+	  { "a display goes", a_display_goes }, { "the display is set from level 9 on", display_is_set })

@@ -1,3 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-dist_check_SCRIPTS += %D%/describe-test.sh
-TESTS += %D%/describe-test.sh
+check_PROGRAMS += mocked_clusterctl
+mocked_clusterctl_SOURCES = %D%/mock_clusterd.c
+mocked_clusterctl_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS) $(QB_CFLAGS)
+mocked_clusterctl_LDADD = $(clusterd_ctl_clusterctl_OBJECTS) $(clusterd_ctl_clusterctl_LDADD)
+EXTRA_mocked_clusterctl_DEPENDENCIES = clusterd/ctl/clusterctl$(EXEEXT)
+
+import_tests = %D%/describe-test.sh %D%/disks_test.py %D%/descriptions_test.py %D%/command_test.py
+dist_check_SCRIPTS += $(import_tests)
+TESTS += $(import_tests)
+EXTRA_DIST += %D%/harness.py

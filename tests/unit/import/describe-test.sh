@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # What vm-describe makes of other hypervisors' VMs, and of what is none.
 set -u
+command -v qemu-img > /dev/null || { echo 'skipped: qemu-img is missing'; exit 77; }
 program=$PWD/clusterd/import/vm-describe
-dir=$(mktemp -d)
+dir=$(realpath "$(mktemp -d)")
 trap 'rm -rf "$dir"' EXIT
 cd "$dir" || exit 99
 failed=0
@@ -45,11 +46,10 @@ ovf() {  # ovf HREF [MORE-ITEMS]: as VMware's ovftool writes it
 </Envelope>
 END
 }
-printf 'KDMV' > disk1.vmdk
-truncate -s 64K disk1.vmdk
+qemu-img create -q -f vmdk disk1.vmdk 1M
 ovf disk1.vmdk > shop.ovf
 is "OVF" shop.ovf '[.name, .memory_mib, .cpus, .nets, .uefi]' '["Shop-old",4096,2,1,false]'
-is "its disk" shop.ovf '.disks' '[{"path":"./disk1.vmdk","format":"vmdk","offset":0,"bytes":0}]'
+is "its disk" shop.ovf '.disks | map([.path, .format, .offset, .bytes])' "[[\"$dir/disk1.vmdk\",\"vmdk\",0,0]]"
 is "what is left out" shop.ovf '.left_out' '["a CD drive"]'
 ovf disk1.vmdk '<vmw:Config ovf:required="false" vmw:key="firmware" vmw:value="efi"/>' > efi.ovf
 is "UEFI" efi.ovf .uefi true
@@ -66,17 +66,17 @@ cat > web.xml << END
   <interface type='bridge'><source bridge='br0'/></interface><tpm model='tpm-crb'/>
  </devices></domain>
 END
-printf 'QFI\373' > a.img
+qemu-img create -q -f qcow2 a.img 1M
 is "libvirt" web.xml '[.name, .memory_mib, .cpus, .nets, .disks[0].format]' '["web.1",2048,8,1,"qcow2"]'
-is "what is left out" web.xml '.left_out' '["a drive: cdrom","a device: tpm"]'
+is "what is left out" web.xml '.left_out' '["drive sda (cdrom)","the TPM: have BitLocker'\''s recovery key at hand"]'
 
 mkdir -p 'My Server/Virtual Hard Disks' 'My Server/Virtual Machines'
 : > 'My Server/Virtual Machines/A.vmcx'
-printf 'vhdxfile' > 'My Server/Virtual Hard Disks/c.vhdx'
+qemu-img create -q -f vhdx 'My Server/Virtual Hard Disks/c.vhdx' 1M
 is "Hyper-V's folder" 'My Server' '[.name, .disks[0].format, .memory_mib]' '["My-Server","vhdx",0]'
 : > 'My Server/Virtual Hard Disks/c_1.avhdx'
 refused "a checkpoint" 'My Server' "merge the VM's checkpoints"
-{ head -c 4096 /dev/zero; printf 'conectix'; head -c 504 /dev/zero; } > old.vhd
+qemu-img create -q -f vpc -o subformat=fixed old.vhd 1M
 is "a VHD" old.vhd '[.name, .disks[0].format]' '["old","vpc"]'
 head -c 4096 /dev/zero > plain.img
 is "a raw disk" plain.img '.disks[0].format' '"raw"'

@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The files that an import creates on the volume.  No existing file is overwritten or removed. */
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include "clusterd/ctl/import.h"
+#include "common/cl_cleanup.h"
+
+#define SECTOR_SMALL 512u
+#define SECTOR_LARGE 4096u
+
+/*
+ * A guest sees the volume's block size as the sector size of a raw disk.  A VHDX can present 4096
+ * on a volume of 512; nothing can present 512 on a volume of 4096.
+ */
+static int sectors_plan(struct import *im, struct import_disk *d)
+{
+	json_int_t sector = ctl_number(d->source, "sector");
+	const char *file = ctl_text(d->source, "file");
+	const struct ctl *ctl = im->ctl;
+
+	d->vhdx = sector == SECTOR_LARGE && im->block_bytes != SECTOR_LARGE;
+	if (d->vhdx)
+		import_line(im, "notes",
+			    "%s has sectors of 4096 bytes, and becomes a VHDX that keeps them",
+			    file);
+	if (im->block_bytes != SECTOR_LARGE || sector == SECTOR_LARGE || d->empty ||
+	    json_is_true(json_object_get(d->source, "packed")))
+		return CTL_OK;
+	if (sector == SECTOR_SMALL && !ctl->force)
+		return ctl_error(ctl, CTL_FAILED, "EINVAL",
+				 "disk %s has sectors of 512 bytes, and volume %s has blocks of "
+				 "4096 bytes: the guest could not read its partition table;"
+				 " use a volume with 512-byte blocks, or --force",
+				 file, ctl->volume);
+	import_line(im, "notes",
+		    "the guest will see sectors of 4096 bytes on %s; a partition table or file "
+		    "system made for 512 bytes will be unreadable",
+		    d->name);
+	return CTL_OK;
+}
+
+static void name_choose(struct import *im, struct import_disk *d, size_t index)
+{
+	const char *extension = d->vhdx ? "vhdx" : "img";
+	char number[24] = "";
+
+	if (index)
+		(void)snprintf(number, sizeof(number), "-%zu", index + 1);
+	(void)snprintf(d->name, sizeof(d->name), "%.63s/%.63s%.3s.%s", im->ctl->volume, im->name,
+		       number, extension);
+}
+
+static int disk_plan(struct import *im, struct import_disk *d, size_t index)
+{
+	char option[sizeof(d->option)] = "", suffix[32] = "";
+	uint64_t unit = SECTOR_SMALL;
+	struct stat st;
+	int rc;
+
+	d->empty = !ctl_text(d->source, "path")[0];
+	name_choose(im, d, index);
+	rc = sectors_plan(im, d);
+	if (rc != CTL_OK)
+		return rc;
+	name_choose(im, d, index);
+	if (d->empty || d->vhdx || im->block_bytes == SECTOR_LARGE)
+		unit = SECTOR_LARGE;
+	d->size_bytes = ((uint64_t)ctl_number(d->source, "size") + unit - 1) / unit * unit;
+	if (d->empty)
+		(void)snprintf(suffix, sizeof(suffix), ",size=%llu",
+			       (unsigned long long)d->size_bytes);
+	else if (json_is_true(json_object_get(d->source, "readonly")))
+		(void)snprintf(suffix, sizeof(suffix), ",readonly");
+	(void)snprintf(option, sizeof(option), "%s%s", d->name, suffix);
+	memcpy(d->option, option, sizeof(option));
+	json_object_set_new(d->source, "target", json_string(d->name));
+	cd_path(d->target, sizeof(d->target), CD_DIR_STORAGE, "%s", d->name);
+	if (lstat(d->target, &st) == 0)
+		return ctl_error(im->ctl, CTL_FAILED, "EEXIST",
+				 "disk %s: there is such a file already; allowed is another --name",
+				 d->name);
+	return errno == ENOENT ? CTL_OK
+			       : ctl_error(im->ctl, CTL_FAILED, "EIO", "%s: %s", d->target,
+					   strerror(errno));
+}
+
+int import_disks_plan(struct import *im)
+{
+	struct ctl *ctl = im->ctl;
+	uint64_t needed_bytes = 0, free_bytes;
+	char top[CD_PATH_MAX];
+	struct statvfs fs;
+	json_t *source;
+	size_t i;
+
+	cd_path(top, sizeof(top), CD_DIR_STORAGE, "%s", ctl->volume);
+	if (statvfs(top, &fs) < 0)
+		return ctl_error(ctl, CTL_FAILED, "ENOENT",
+				 "volume %s is not available on this node", ctl->volume);
+	im->n_disks = 0;
+	json_array_foreach(json_object_get(im->vm, "disks"), i, source)
+	{
+		struct import_disk *d = &im->disks[im->n_disks++];
+		int rc;
+
+		*d = (struct import_disk){ .source = source };
+		rc = disk_plan(im, d, i);
+		if (rc != CTL_OK)
+			return rc;
+		if (__builtin_add_overflow(needed_bytes, d->size_bytes, &needed_bytes))
+			needed_bytes = UINT64_MAX;
+		ctl->disks[i] = d->option;
+	}
+	ctl->n_disks = im->n_disks;
+	free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+	if (needed_bytes <= free_bytes)
+		return CTL_OK;
+	return ctl_error(ctl, CTL_FAILED, "ENOSPC",
+			 "volume %s: the disks need %llu MiB, %llu are free%s", ctl->volume,
+			 (unsigned long long)(needed_bytes >> 20),
+			 (unsigned long long)(free_bytes >> 20),
+			 im->scratch[0] && !ctl->scratch
+				 ? " beside the unpacked files; --scratch unpacks them elsewhere"
+				 : "");
+}
+
+int import_scratch_create(struct import *im)
+{
+	char parent[CD_PATH_MAX], name[PATH_MAX];
+
+	cd_path(parent, sizeof(parent), CD_DIR_STORAGE, "%s", im->ctl->volume);
+	(void)snprintf(name, sizeof(name), "%.3900s/%s.import-XXXXXX",
+		       im->ctl->scratch ? im->ctl->scratch : parent, im->name);
+	if (mkdtemp(name) && realpath(name, im->scratch))
+		return CTL_OK;
+	im->scratch[0] = '\0';
+	return ctl_error(im->ctl, CTL_FAILED, "EIO", "cannot create the scratch directory %s: %s",
+			 name, strerror(errno));
+}
+
+static int disk_copy(struct import *im, struct import_disk *d)
+{
+	char size[24], activity[sizeof(d->name) + 16];
+	const char *const argv[] = { "vm-disk-copy", d->vhdx ? "vhdx" : "raw", d->partial, size,
+				     NULL };
+	int fd;
+
+	cd_path(d->partial, sizeof(d->partial), CD_DIR_STORAGE, "%s.import-XXXXXX", d->name);
+	fd = mkostemp(d->partial, O_CLOEXEC);
+	if (fd < 0) {
+		d->partial[0] = '\0';
+		return ctl_error(im->ctl, CTL_FAILED, "EIO", "disk %s: %s", d->name,
+				 strerror(errno));
+	}
+	(void)close(fd);
+	(void)snprintf(size, sizeof(size), "%llu", (unsigned long long)d->size_bytes);
+	(void)snprintf(activity, sizeof(activity), "copying to %s", d->name);
+	return import_helper_run(im->ctl, argv, d->source, activity, NULL);
+}
+
+static int disk_publish(struct import *im, struct import_disk *d)
+{
+	if (renameat2(AT_FDCWD, d->partial, AT_FDCWD, d->target, RENAME_NOREPLACE) == 0)
+		d->partial[0] = '\0';
+	else if (errno == EEXIST ||
+		 link(d->partial, d->target) < 0) /* not every file system has that flag */
+		return ctl_error(im->ctl, CTL_FAILED, errno == EEXIST ? "EEXIST" : "EIO",
+				 "disk %s: %s; nothing was imported", d->name, strerror(errno));
+	d->published = true;
+	return CTL_OK;
+}
+
+int import_disks_copy(struct import *im)
+{
+	CL_CLEANUP_CLOSE int directory = -1;
+	char top[CD_PATH_MAX];
+	int rc = CTL_OK;
+
+	for (unsigned i = 0; i < im->n_disks && rc == CTL_OK; i++)
+		if (!im->disks[i].empty)
+			rc = disk_copy(im, &im->disks[i]);
+	for (unsigned i = 0; i < im->n_disks && rc == CTL_OK; i++)
+		if (!im->disks[i].empty)
+			rc = disk_publish(im, &im->disks[i]);
+	if (rc != CTL_OK)
+		return rc;
+	import_disks_remove(im, false);
+	cd_path(top, sizeof(top), CD_DIR_STORAGE, "%s", im->ctl->volume);
+	directory = open(top, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (directory < 0 || fsync(directory) < 0)
+		return ctl_error(im->ctl, CTL_FAILED, "EIO", "%s: sync: %s; nothing was imported",
+				 top, strerror(errno));
+	return CTL_OK;
+}
+
+static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *where)
+{
+	if (remove(path) < 0 && errno != ENOENT)
+		(void)fprintf(stderr, "clusterctl: cannot remove %s: %s\n", path, strerror(errno));
+	return 0;
+}
+
+void import_disks_remove(struct import *im, bool targets)
+{
+	for (struct import_disk *d = im->disks; d < im->disks + im->n_disks; d++) {
+		if (d->partial[0])
+			(void)entry_remove(d->partial, NULL, 0, NULL);
+		if (d->published && targets)
+			(void)entry_remove(d->target, NULL, 0, NULL);
+		d->partial[0] = '\0';
+	}
+	if (im->scratch[0])
+		(void)nftw(im->scratch, entry_remove, 16, FTW_DEPTH | FTW_PHYS);
+	im->scratch[0] = '\0';
+}

@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The virtual hardware of an imported VM: the description's, as far as the cluster supports it. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "clusterd/ctl/import.h"
+
+#define MEMORY_DEFAULT_MIB 1024
+
+void import_line(struct import *im, const char *list, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	json_array_append_new(json_object_get(im->vm, list), json_vsprintf(format, ap));
+	va_end(ap);
+}
+
+static bool flag(const json_t *json, const char *key)
+{
+	return json_is_true(json_object_get(json, key));
+}
+
+/* False, and listed as left out, if the cluster's functional level is too low. */
+static bool supported(struct import *im, bool by_level, const char *what)
+{
+	if (!by_level)
+		import_line(im, "left_out", "%s: the cluster's functional level is too low", what);
+	return by_level;
+}
+
+static unsigned level(const struct import *im)
+{
+	json_int_t found = ctl_number(im->status, "level");
+
+	return found > 0 && found < CORE_LEVEL_R3 ? (unsigned)found : CORE_LEVEL_R3;
+}
+
+static const char **policy(struct import *im, const char *option)
+{
+	unsigned i = 0;
+
+	while (strcmp(ctl_policy_options[i], option) != 0)
+		i++;
+	return &im->ctl->policy[i];
+}
+
+static void size_set(struct import *im)
+{
+	json_int_t memory = ctl_number(im->vm, "memory_mib"), cpus = ctl_number(im->vm, "cpus");
+	struct ctl *ctl = im->ctl;
+
+	if (cpus > CL_VM_CPUS_MAX && !ctl->cpus) {
+		import_line(im, "left_out", "%lld of %lld vCPUs: the maximum is %u",
+			    cpus - CL_VM_CPUS_MAX, cpus, CL_VM_CPUS_MAX);
+		cpus = CL_VM_CPUS_MAX;
+	}
+	(void)snprintf(im->memory, sizeof(im->memory), "%lldM",
+		       memory ? memory : MEMORY_DEFAULT_MIB);
+	(void)snprintf(im->cpus, sizeof(im->cpus), "%lld", cpus ? cpus : 1);
+	ctl->memory = ctl->memory ? ctl->memory : im->memory;
+	ctl->cpus = ctl->cpus ? ctl->cpus : im->cpus;
+}
+
+static void firmware_set(struct import *im, const json_t *boot_disk)
+{
+	const char *stated = ctl_text(im->vm, "firmware");
+
+	if (im->ctl->firmware)
+		return;
+	if (!strcmp(stated, "uefi")) {
+		im->ctl->firmware = "uefi";
+	} else if (!stated[0] && flag(boot_disk, "boots_uefi") && level(im) >= CORE_LEVEL_UEFI) {
+		im->ctl->firmware = "uefi";
+		import_line(im, "notes",
+			    "the firmware is not stated; UEFI is used because the disk has an EFI "
+			    "system partition and no BIOS boot partition");
+	} else if (!stated[0] && !flag(boot_disk, "packed")) {
+		import_line(im, "notes",
+			    "the firmware is not stated; BIOS is used. A UEFI guest, such as a "
+			    "Hyper-V VM of generation 2, needs --firmware uefi");
+	}
+	if (im->ctl->firmware)
+		import_line(im, "left_out",
+			    "the UEFI variables: the VM boots \\EFI\\BOOT\\BOOTX64.EFI");
+}
+
+static void bus_set(struct import *im, const json_t *disks)
+{
+	const char **bus = policy(im, "disk-bus");
+	const json_t *disk;
+	bool scsi;
+	size_t i;
+
+	if (!*bus && flag(json_array_get(disks, 0), "scsi") &&
+	    supported(im, level(im) >= CORE_LEVEL_SCSI, "the SCSI disk bus"))
+		*bus = "scsi";
+	scsi = *bus && !strcmp(*bus, "scsi");
+	json_array_foreach(disks, i, disk) if (!im->given.policy[bus - im->ctl->policy] &&
+					       flag(disk, "scsi") != scsi)
+		import_line(
+			im, "notes",
+			"disk %zu moves to the %s bus: its device name in the guest changes to %s",
+			i + 1, scsi ? "virtio-scsi" : "virtio-blk", scsi ? "sdX" : "vdX");
+}
+
+static void windows_set(struct import *im)
+{
+	const char **enlightenments = policy(im, "enlightenments"), *bus = *policy(im, "disk-bus");
+
+	if (!flag(im->vm, "windows"))
+		return;
+	if (!*enlightenments && supported(im, core_policy_fields(level(im)) & CORE_SET_HYPERV,
+					  "Hyper-V enlightenments"))
+		*enlightenments = "hyperv";
+	import_line(im, "notes",
+		    "Windows finds its disks and NICs only with the virtio drivers (%s and "
+		    "NetKVM): install them before the import",
+		    bus && !strcmp(bus, "scsi") ? "vioscsi" : "viostor");
+}
+
+/* The name of the VM that has this MAC address, or NULL. */
+static const char *mac_holder(const struct import *im, const char *mac)
+{
+	const json_t *vm, *net;
+	size_t i, k;
+
+	json_array_foreach(json_object_get(im->status, "vms"), i, vm) json_array_foreach(
+		json_object_get(vm, "nets"), k,
+		net) if (!strcasecmp(ctl_text(net, "mac"), mac)) return ctl_text(vm, "name");
+	return NULL;
+}
+
+/* The n-th --net is the n-th NIC of the description. */
+static void nic_connect(struct import *im, size_t index, const json_t *nic)
+{
+	const char *mac = ctl_text(nic, "mac"), *holder = mac_holder(im, mac), *why;
+	json_int_t mtu = ctl_number(nic, "mtu");
+	struct ctl_net net;
+
+	if (ctl_net_parse(im->ctl->nets[index], &net, &why) < 0)
+		return; /* reported with the other options */
+	if (ctl_text(nic, "vlan")[0])
+		import_line(im, "left_out",
+			    "VLAN %s of NIC %zu: its frames are untagged on bridge %s, so that "
+			    "bridge must carry this VLAN",
+			    ctl_text(nic, "vlan"), index + 1, net.name);
+	if (mtu >= CL_MTU_MIN && mtu != 1500 && !net.mtu)
+		import_line(im, "left_out", "the MTU %lld of NIC %zu: see mtu= of --net", mtu,
+			    index + 1);
+	if (!mac[0] || net.mac[0])
+		return;
+	if (holder) {
+		import_line(
+			im, "left_out",
+			"the MAC address %s of NIC %zu, which VM %s has: the NIC gets a new one",
+			mac, index + 1, holder);
+		return;
+	}
+	(void)snprintf(im->nets[index], sizeof(im->nets[index]), "%.200s,mac=%s",
+		       im->ctl->nets[index], mac);
+	im->ctl->nets[index] = im->nets[index];
+}
+
+static void nics_set(struct import *im)
+{
+	const struct ctl *ctl = im->ctl;
+	size_t connected = ctl->n_nets == 1 && !strcmp(ctl->nets[0], "none") ? 0 : ctl->n_nets, i;
+	const json_t *nics = json_object_get(im->vm, "nics"), *nic;
+
+	if (json_array_size(nics) > connected)
+		import_line(im, "left_out",
+			    "%zu of %zu networks: --net names a bridge for each NIC",
+			    json_array_size(nics) - connected, json_array_size(nics));
+	json_array_foreach(nics, i, nic)
+	{
+		const char *mac = ctl_text(nic, "mac"), *network = ctl_text(nic, "network"),
+			   *vlan = ctl_text(nic, "vlan");
+
+		if (i < connected)
+			nic_connect(im, i, nic);
+		else if (mac[0] || network[0] || vlan[0])
+			import_line(im, "left_out", "NIC %zu%s%s%s%s%s%s", i + 1,
+				    mac[0] ? ", MAC address " : "", mac,
+				    network[0] ? ", network " : "", network,
+				    vlan[0] ? ", VLAN " : "", vlan);
+	}
+}
+
+int import_machine_set(struct import *im)
+{
+	const json_t *disks = json_object_get(im->vm, "disks");
+	struct ctl *ctl = im->ctl;
+	size_t extras;
+
+	(void)snprintf(im->name, sizeof(im->name), "%s",
+		       ctl->name ? ctl->name : ctl_text(im->vm, "name"));
+	if (!cl_name_valid(im->name))
+		return ctl_error(ctl, CTL_USAGE, "EINVAL",
+				 "no VM name can be derived from the source; give one with --name");
+	ctl->argv[0] = im->name;
+	size_set(im);
+	firmware_set(im, json_array_get(disks, 0));
+	if (flag(im->vm, "display") && !ctl->display && !ctl->no_display)
+		ctl->display = supported(im, level(im) >= CORE_LEVEL_DISPLAY, "the display");
+	bus_set(im, disks);
+	windows_set(im);
+	nics_set(im);
+	extras = (size_t)(ctl->firmware && !strcmp(ctl->firmware, "uefi")) +
+		 (ctl->cloud_init != NULL) + (ctl->cdrom != NULL);
+	if (json_array_size(disks) + extras <= CORE_DISKS_MAX)
+		return CTL_OK;
+	return ctl_error(ctl, CTL_FAILED, "E2BIG", "VM %s has %zu disks: allowed are %zu%s",
+			 im->name, json_array_size(disks), CORE_DISKS_MAX - extras,
+			 extras ? ", since UEFI, --cloud-init and --cdrom take one each" : "");
+}

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See contents.h. */
+#include "clusterd/import/contents.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "clusterd/import/file_name.h"
+#include "common/cl_cleanup.h"
+
+/* Names for a message. */
+struct names {
+	char text[1024];
+	unsigned count;
+};
+
+static void names_add(struct names *names, const char *name)
+{
+	size_t len = strlen(names->text);
+
+	(void)snprintf(names->text + len, sizeof(names->text) - len, "%s%s", len ? ", " : "", name);
+	names->count++;
+}
+
+/* Other programs use .xml and .conf, too. */
+static bool describes_vm(struct package *package, const struct package_file *file,
+			 enum file_kind kind)
+{
+	CL_CLEANUP_FREE char *text = NULL;
+
+	if (kind != FILE_XML && kind != FILE_PROXMOX)
+		return true;
+	if (package_text(package, file, &text) < 0)
+		return false;
+	if (kind == FILE_XML)
+		return (strstr(text, "<domain ") || strstr(text, "<domain>")) &&
+		       !strstr(text, "<domainsnapshot");
+	return strstr(text, "memory:") || strstr(text, "cores:") || strstr(text, "ostype:");
+}
+
+int contents_description(struct package *package, const struct package_file **ret_description)
+{
+	*ret_description = NULL;
+	for (enum file_kind kind = FILE_OVF; kind <= FILE_XML && !*ret_description; kind++) {
+		struct names found = { 0 };
+
+		for (size_t i = 0; i < package->n_files; i++) {
+			const struct package_file *file = package->files[i];
+
+			if (file_name_kind(file->name) == kind &&
+			    describes_vm(package, file, kind)) {
+				names_add(&found, file->name);
+				*ret_description = file;
+			}
+		}
+		if (found.count > 1)
+			return foreign_fail(package->vm, -EINVAL,
+					    "%s has several descriptions; %simport one of: %s",
+					    package->path, package->archive ? "unpack it and " : "",
+					    found.text);
+	}
+	return 0;
+}
+
+static bool is_disk(const char *name)
+{
+	char plain[PATH_MAX];
+
+	(void)file_name_decompressed(name, plain);
+	return file_name_kind(plain) == FILE_DISK && !file_name_is_extent(plain);
+}
+
+static bool is_hyperv_disk(const char *name)
+{
+	char plain[PATH_MAX];
+
+	(void)file_name_decompressed(name, plain);
+	return file_name_ends(plain, ".vhdx") || file_name_ends(plain, ".vhd");
+}
+
+/* Checkpoints have configurations of their own, in "Snapshots". */
+static bool is_hyperv_configuration(const char *name)
+{
+	return file_name_ends(name, ".vmcx") && !strcasestr(name, "Snapshots/");
+}
+
+static int hyperv_read(struct package *package)
+{
+	struct foreign_vm *vm = package->vm;
+	struct names configurations = { 0 };
+
+	for (size_t i = 0; i < package->n_files; i++) {
+		const char *name = package->files[i]->name;
+
+		if (file_name_ends(name, ".avhdx") || file_name_ends(name, ".avhd"))
+			return foreign_fail(
+				vm, -EINVAL,
+				"%s is a checkpoint's disk; merge the VM's checkpoints in Hyper-V "
+				"and export it again, or import the newest .avhdx file",
+				name);
+		if (is_hyperv_configuration(name))
+			names_add(&configurations, name);
+		if (is_hyperv_disk(name) && !foreign_disk_add(vm, name))
+			return -E2BIG;
+		if ((is_disk(name) && !is_hyperv_disk(name)) || file_name_ends(name, ".vhds") ||
+		    file_name_ends(name, ".iso"))
+			foreign_left(vm, "the file %s", name);
+	}
+	if (configurations.count > 1)
+		return foreign_fail(
+			vm, -EINVAL,
+			"%s holds several Hyper-V VMs (%s); import the directory of one",
+			package->path, configurations.text);
+	vm->unordered = vm->display = true;
+	foreign_left(vm, "memory, vCPUs, NICs and their MAC addresses, TPM and Secure Boot: "
+			 "Hyper-V's configuration is not read; see --memory, --cpus and --net");
+	return 0;
+}
+
+int contents_disks(struct package *package)
+{
+	struct names disks = { 0 }, archives = { 0 };
+	const char *disk = NULL;
+
+	for (size_t i = 0; i < package->n_files; i++) {
+		const char *name = package->files[i]->name;
+
+		if (is_hyperv_disk(name))
+			return hyperv_read(package);
+		if (file_name_kind(name) == FILE_ARCHIVE)
+			names_add(&archives, name);
+		if (is_disk(name)) {
+			names_add(&disks, name);
+			disk = name;
+		}
+	}
+	if (disks.count > 1)
+		return foreign_fail(package->vm, -EINVAL,
+				    "%s has no description (.ovf, .vmx, .vbox, .conf or .xml), and "
+				    "several disks: %s",
+				    package->path, disks.text);
+	if (!disk && archives.count)
+		return foreign_fail(package->vm, -EINVAL, "%s has only archives; import one of: %s",
+				    package->path, archives.text);
+	if (!disk || file_name_ends(package->path, ".ova"))
+		return foreign_fail(package->vm, -ENOENT,
+				    "%s has no description (.ovf, .vmx, .vbox, .conf or .xml)%s",
+				    package->path, disk ? "" : " and no disk");
+	return foreign_disk_add(package->vm, disk) ? 0 : -E2BIG;
+}

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See inspect.h.  Partition tables are a guest's data: they affect only that guest's own VM. */
+#include "clusterd/import/inspect.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <sys/mman.h>
+
+#include "clusterd/import/file_name.h"
+#include "clusterd/import/format.h"
+#include "clusterd/import/partitions.h"
+#include "clusterd/import/source.h"
+#include "common/cl_cleanup.h"
+#include "images/bytes.h"
+
+static int table_read(struct source *source, struct foreign_disk *disk, struct foreign_vm *vm)
+{
+	CL_CLEANUP_CLOSE int fd = memfd_create("head", MFD_CLOEXEC);
+	uint8_t head[PARTITIONS_HEAD_BYTES];
+	struct partitions table;
+	int r;
+
+	if (fd < 0 || ftruncate(fd, sizeof(head)) < 0)
+		return foreign_fail(vm, -errno, "%s", strerror(errno));
+	r = source_copy(source, fd, 0, img_min(sizeof(head), source->size_bytes));
+	if (r < 0 || pread(fd, head, sizeof(head), 0) != sizeof(head))
+		return r < 0 ? r : foreign_fail(vm, -EIO, "its first sectors cannot be read");
+	table = partitions_read(head, source->size_bytes);
+	if (source->sector_bytes)
+		disk->sector_bytes = source->sector_bytes;
+	else if (disk->sector_bytes != 512 && disk->sector_bytes != 4096)
+		disk->sector_bytes = table.sector_bytes;
+	disk->bootable = table.bios_boot || table.efi_system;
+	disk->boots_uefi = table.efi_system && !table.bios_boot;
+	if (table.end_bytes > source->size_bytes)
+		foreign_note(vm,
+			     "the partition table of %s describes %llu bytes, and the disk has "
+			     "%llu: the file may be truncated",
+			     disk->name, (unsigned long long)table.end_bytes,
+			     (unsigned long long)source->size_bytes);
+	return 0;
+}
+
+static int disk_inspect(struct foreign_disk *disk, const char *format_option, struct foreign_vm *vm)
+{
+	struct source *source = NULL;
+	int r = format_decide(disk, format_option, vm);
+
+	if (r < 0 || disk->packed)
+		return r;
+	r = source_open(disk, vm, &source);
+	disk->packed = r == -EXDEV;
+	if (r < 0)
+		return disk->packed ? 0 : r;
+	if (disk->size_bytes > source->size_bytes)
+		foreign_note(vm,
+			     "the description gives %s a capacity of %llu MiB, and the image has "
+			     "%llu MiB: see `vm disk grow`",
+			     disk->name, (unsigned long long)(disk->size_bytes >> 20),
+			     (unsigned long long)(source->size_bytes >> 20));
+	disk->size_bytes = source->size_bytes;
+	r = table_read(source, disk, vm);
+	source_free(source);
+	return r;
+}
+
+static bool is_parent(const struct foreign_vm *vm, const struct foreign_disk *disk)
+{
+	char real[PATH_MAX];
+
+	for (unsigned i = 0; i < vm->n_disks; i++)
+		for (size_t k = 0; k < vm->disks[i].files.count; k++)
+			if (realpath(vm->disks[i].files.items[k], real) &&
+			    !strcmp(real, disk->path))
+				return true;
+	return false;
+}
+
+/* 0 for a disk named like the VM, 1 for a usual name of a system disk, else 2. */
+static unsigned name_rank(const struct foreign_vm *vm, const char *name)
+{
+	static const char *const words[] = { "os", "c", "boot", "system", "sys", "root" };
+	char stem[PATH_MAX], directory[PATH_MAX];
+	size_t start;
+
+	file_name_stem(name, stem);
+	FOREIGN_COPY(directory, name);
+	directory[strcspn(directory, "/")] = '\0';
+	if (!strcasecmp(stem, vm->name) || !strcasecmp(stem, directory) ||
+	    !strcasecmp(stem, file_name_base(vm->root)))
+		return 0;
+	for (start = strlen(stem); start && !strchr("-_ .", stem[start - 1]);)
+		start--;
+	for (size_t i = 0; i < CL_ARRAY_LEN(words); i++)
+		if (!strcasecmp(stem + start, words[i]))
+			return 1;
+	return 2;
+}
+
+/* A Hyper-V export contains the parents of its differencing disks. */
+static void order_guess(struct foreign_vm *vm)
+{
+	bool parent[FOREIGN_DISKS_MAX] = { false };
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < vm->n_disks; i++)
+		parent[i] = is_parent(vm, &vm->disks[i]);
+	for (unsigned i = 0; i < vm->n_disks; i++) {
+		struct foreign_disk *disk = &vm->disks[i];
+
+		disk->position = (disk->bootable ? 0 : 4) + name_rank(vm, disk->name);
+		if (parent[i])
+			foreign_list_clear(&disk->files);
+		else
+			memmove(&vm->disks[kept++], disk, sizeof(*disk));
+	}
+	vm->n_disks = kept;
+	foreign_disks_sort(vm);
+	if (kept > 1)
+		foreign_note(vm,
+			     "the order of the disks is not recorded; %s comes first, by its "
+			     "partition table or its name",
+			     vm->disks[0].name);
+}
+
+int inspect_disks(struct foreign_vm *vm, const char *format_option)
+{
+	for (unsigned i = 0; i < vm->n_disks; i++) {
+		struct foreign_disk *disk = &vm->disks[i];
+		int r = disk->reference[0] ? disk_inspect(disk, format_option, vm) : 0;
+
+		if (r < 0)
+			return foreign_fail(vm, r, "disk %s: %s", disk->name, vm->error);
+	}
+	if (vm->unordered)
+		order_guess(vm);
+	return 0;
+}
+
+/* Hyper-V names a checkpoint's disk NAME_GUID.avhdx, and VMware a snapshot's NAME-000001.vmdk. */
+static bool named_as_child(const char *name, const char *parent)
+{
+	char stem[PATH_MAX];
+	size_t len;
+
+	file_name_stem(parent, stem);
+	len = strlen(stem) - (file_name_ends(parent, "-flat.vmdk") ? strlen("-flat") : 0);
+	if (strncasecmp(name, stem, len) != 0)
+		return false;
+	if (file_name_ends(parent, ".vmdk"))
+		return name[len] == '-' && strspn(name + len + 1, "0123456789") == 6 &&
+		       !strcasecmp(name + len + 7, ".vmdk");
+	return name[len] == '_' &&
+	       (file_name_ends(name, ".avhdx") || file_name_ends(name, ".avhd"));
+}
+
+static bool refers_to(const char *path, const char *parent)
+{
+	CL_CLEANUP_FREE struct foreign_vm *ignored = calloc(1, sizeof(*ignored));
+	struct layer layer = { .descriptor_fd = -1 };
+	RANGE_AUTO range = { 0 };
+	struct img *img = NULL;
+	char normal[PATH_MAX];
+
+	if (!ignored)
+		abort();
+	FOREIGN_COPY(layer.format, file_name_format(path));
+	if (layer.format[0] && !file_name_is_extent(path) &&
+	    range_open(&range, path, 0, 0, ignored) == 0) {
+		if (strcmp(layer.format, "vhdx") != 0 && strcmp(layer.format, "vpc") != 0)
+			(void)layer_header_read(&layer, &range, ignored);
+		else if (img_open(&range.file, img_format_named(path), 0, &img) == 0)
+			FOREIGN_COPY(layer.parent, img_facts(img)->parent_name[0]
+							   ? img_facts(img)->parent_name
+							   : img_facts(img)->parent_path);
+	}
+	img_close(img);
+	foreign_vm_clear(ignored);
+	return file_name_normalize(file_name_base(layer.parent), normal) &&
+	       !strcmp(file_name_base(normal), parent);
+}
+
+void inspect_newer_files(struct foreign_vm *vm, const char *path)
+{
+	const char *base = file_name_base(path);
+	char directory[PATH_MAX], other[PATH_MAX];
+	const struct dirent *entry;
+	DIR *dir;
+
+	file_name_directory(path, directory);
+	dir = opendir(directory);
+	while (dir && (entry = readdir(dir))) {
+		if (!strcmp(entry->d_name, base) ||
+		    !file_name_join(directory, entry->d_name, other))
+			continue;
+		if (named_as_child(entry->d_name, base) || refers_to(other, base))
+			foreign_left(vm,
+				     "the changes in %s, a checkpoint or snapshot on top of this "
+				     "disk: WARNING, the disk is imported as it was before; import "
+				     "that file for the newer state",
+				     entry->d_name);
+	}
+	if (dir)
+		closedir(dir);
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See range.h. */
+#include "clusterd/import/range.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+#include "images/bytes.h"
+
+/* QEMU locks this byte of an image while it may write to the image. */
+#define QEMU_WRITE_LOCK_BYTE 101
+
+static int file_read(struct img_file *file, void *data, size_t len_bytes, uint64_t offset_bytes)
+{
+	struct range *range = (struct range *)file;
+	struct img_file *whole = &range->whole.file;
+	int r = whole->read(whole, data, len_bytes, range->offset + offset_bytes);
+
+	if (r < 0)
+		FOREIGN_COPY(file->error, whole->error);
+	return r;
+}
+
+static bool qemu_writes(int fd)
+{
+	struct flock lock = { .l_type = F_WRLCK, .l_start = QEMU_WRITE_LOCK_BYTE, .l_len = 1 };
+
+	return fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK && lock.l_len;
+}
+
+int range_open(struct range *range, const char *path, uint64_t offset, uint64_t length_bytes,
+	       struct foreign_vm *vm)
+{
+	int r = img_posix_open(&range->whole, path, IMG_POSIX_READ);
+	uint64_t size_bytes = range->whole.file.size_bytes;
+
+	if (r < 0)
+		return foreign_fail(vm, r, "%s: %s", path,
+				    r == -EBUSY ? range->whole.file.error : strerror(-r));
+	range->open = true;
+	if (qemu_writes(range->whole.fd))
+		return foreign_fail(vm, -EBUSY,
+				    "%s is in use by a running VM; shut that VM down first", path);
+	if (offset > size_bytes || length_bytes > size_bytes - offset)
+		return foreign_fail(vm, -EBADMSG, "%s is truncated", path);
+	range->offset = offset;
+	range->file = range->whole.file;
+	range->file.read = file_read;
+	range->file.write = NULL;
+	range->file.zero = NULL;
+	range->file.flush = NULL;
+	range->file.resize = NULL;
+	range->file.size_bytes = length_bytes ? length_bytes : size_bytes - offset;
+	r = img_signature_find(&range->file, &range->signature);
+	return r < 0 ? foreign_fail(vm, r, "%s: %s", path, range->file.error) : 0;
+}
+
+int range_read(struct range *range, void *data, size_t len_bytes, uint64_t offset)
+{
+	uint64_t size_bytes = range->file.size_bytes;
+	size_t present = offset < size_bytes ? (size_t)img_min(len_bytes, size_bytes - offset) : 0;
+
+	memset((uint8_t *)data + present, 0, len_bytes - present);
+	return present ? file_read(&range->file, data, present, offset) : 0;
+}
+
+void range_close(struct range *range)
+{
+	if (range->open)
+		img_posix_close(&range->whole);
+	range->open = false;
+}

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Opens and copies a disk's chain of images.  See source.h. */
+#include "clusterd/import/source.h"
+
+#include <errno.h>
+
+#include "clusterd/import/file_name.h"
+#include "clusterd/import/stream.h"
+#include "common/cl_cleanup.h"
+#include "images/bytes.h"
+
+#define COPY_BYTES (4u << 20)
+
+static struct layer *layer_add(struct source *s, const char *path, const char *format)
+{
+	struct layer *layer = calloc(1, sizeof(*layer));
+
+	if (!layer)
+		abort();
+	layer->descriptor_fd = -1;
+	FOREIGN_COPY(layer->path, path);
+	FOREIGN_COPY(layer->format, format);
+	s->layers[s->n_layers++] = layer;
+	return layer;
+}
+
+static int layer_open(struct source *s, struct layer *layer)
+{
+	RANGE_AUTO range = { 0 };
+	int r = range_open(&range, layer->path, layer->offset, layer->length_bytes, s->vm);
+
+	layer->device = range.whole.device;
+	r = r < 0 ? r : layer_header_read(layer, &range, s->vm);
+	return r < 0 ? r : layer_verify(s, layer, &range);
+}
+
+static int parent_open(struct source *s, const struct layer *child)
+{
+	const char *format = child->parent_format[0] ? file_format_canonical(child->parent_format)
+						     : file_name_format(child->parent);
+	char path[PATH_MAX];
+	struct layer *parent;
+	int r = source_resolve(s, child, child->parent, path);
+
+	if (r < 0)
+		return r;
+	if (!format || !format[0] || !strcmp(format, "vpc") || !strcmp(format, "vhdx"))
+		return foreign_fail(s->vm, -ENOTSUP,
+				    "the format of the backing file %s is not recorded, or not "
+				    "supported there; flatten the image with qemu-img convert",
+				    path);
+	/* Any file is a valid raw image, also a private key that happens to lie in the directory.
+	 */
+	if (!strcmp(format, "raw") && file_name_kind(path) != FILE_DISK &&
+	    !source_path_trusted(s->vm, path))
+		return foreign_fail(s->vm, -EPERM,
+				    "it needs another file, %s, as a raw backing file; allowed is "
+				    "one named .raw or .img",
+				    path);
+	for (unsigned i = 0; i < s->n_layers; i++)
+		if (!strcmp(s->layers[i]->path, path) || s->n_layers == SOURCE_LAYERS_MAX)
+			return foreign_fail(s->vm, -ELOOP,
+					    "its backing files form a loop, or are more than %u",
+					    SOURCE_LAYERS_MAX - 1);
+	parent = layer_add(s, path, format);
+	r = layer_open(s, parent);
+	if (r < 0)
+		return foreign_fail(s->vm, r, "backing file %s: %s", path, s->vm->error);
+	if (!strcmp(child->format, "vmdk") && child->parent_cid != parent->cid)
+		return foreign_fail(s->vm, -ESTALE,
+				    "the parent %s was changed after the snapshot was taken: CID "
+				    "%08x, expected %08x",
+				    path, parent->cid, child->parent_cid);
+	return 0;
+}
+
+static int layers_open(struct source *s)
+{
+	struct layer *top = layer_add(s, s->disk->path, s->disk->format);
+	int r;
+
+	top->offset = s->disk->offset;
+	top->length_bytes = s->disk->length_bytes;
+	r = layer_open(s, top);
+	while (r == 0 && s->layers[s->n_layers - 1]->parent[0])
+		r = parent_open(s, s->layers[s->n_layers - 1]);
+	return r < 0 ? r : source_qemu_size(s);
+}
+
+/* A parent must have the ID that its child records, so no unrelated file can stand in for it. */
+static int microsoft_open(struct source *s, enum img_format format)
+{
+	int r = img_open(&s->range.file, format, 0, &s->img);
+
+	if (r < 0)
+		return foreign_fail(s->vm, r, "damaged or unsupported %s: %s",
+				    img_format_name(format), s->range.file.error);
+	if (img_facts(s->img)->kind == IMG_DIFFERENCING) {
+		img_close(cl_steal_ptr(s->img));
+		if (s->disk->length_bytes)
+			return foreign_fail(s->vm, -EXDEV, "it needs its parent");
+		r = img_chain_open(&s->chain, s->disk->path, format, 0);
+		if (r < 0)
+			return foreign_fail(
+				s->vm, r, "the parent of this differencing disk cannot be used: %s",
+				s->chain.error);
+		s->img = s->chain.links[0]->img;
+		for (unsigned i = 1; i < s->chain.n; i++)
+			foreign_list_add(&s->disk->files, s->chain.links[i]->path);
+	}
+	s->size_bytes = img_facts(s->img)->size_bytes;
+	s->sector_bytes = img_facts(s->img)->sector_bytes;
+	if (img_facts(s->img)->log_pending)
+		foreign_note(s->vm,
+			     "%s was not closed cleanly: the guest finds its disk as after a power "
+			     "failure",
+			     s->disk->name);
+	return 0;
+}
+
+int source_open(struct foreign_disk *disk, struct foreign_vm *vm, struct source **ret_source)
+{
+	struct source *s = calloc(1, sizeof(*s));
+	int r;
+
+	if (!s)
+		abort();
+	s->vm = vm;
+	s->disk = disk;
+	r = range_open(&s->range, disk->path, disk->offset, disk->length_bytes, vm);
+	if (r == 0 && !strcmp(disk->format, "raw"))
+		s->size_bytes = s->range.file.size_bytes;
+	else if (r == 0 && !strcmp(disk->format, "vhdx"))
+		r = microsoft_open(s, IMG_VHDX);
+	else if (r == 0 && !strcmp(disk->format, "vpc"))
+		r = microsoft_open(s, IMG_VHD);
+	else if (r == 0)
+		r = layers_open(s);
+	if (r == 0 && !s->size_bytes)
+		r = foreign_fail(vm, -EINVAL, "the disk is empty");
+	if (r < 0)
+		source_free(s);
+	else
+		*ret_source = s;
+	return r;
+}
+
+void source_free(struct source *source)
+{
+	if (!source)
+		return;
+	if (!source->chain.n)
+		img_close(source->img);
+	img_chain_close(&source->chain);
+	range_close(&source->range);
+	for (unsigned i = 0; i < source->n_layers; i++) {
+		cl_cleanup_close_fd(&source->layers[i]->descriptor_fd);
+		free(source->layers[i]);
+	}
+	free(source);
+}
+
+int source_copy(struct source *source, int fd, uint64_t offset, uint64_t len_bytes)
+{
+	struct img_file *file = source->img ? img_file(source->img) : &source->range.file;
+	CL_CLEANUP_FREE uint8_t *block = NULL;
+
+	if (source->n_layers)
+		return source_qemu_copy(source, fd, offset, len_bytes);
+	block = malloc(COPY_BYTES);
+	if (!block)
+		abort();
+	for (uint64_t at = 0; at < len_bytes;) {
+		size_t len = (size_t)img_min(COPY_BYTES, len_bytes - at);
+		int r = source->img ? img_read(source->img, block, len, at)
+				    : range_read(&source->range, block, len, at);
+
+		if (r < 0)
+			return foreign_fail(source->vm, r, "read at %llu: %s",
+					    (unsigned long long)at, file->error);
+		for (size_t done = 0; done < len;) {
+			ssize_t n =
+				pwrite(fd, block + done, len - done, (off_t)(offset + at + done));
+
+			if (n <= 0)
+				return foreign_fail(source->vm, -EIO, "write at %llu: %s",
+						    (unsigned long long)at,
+						    strerror(n ? errno : EIO));
+			done += (size_t)n;
+		}
+		at += len;
+		progress_print("", at, len_bytes);
+	}
+	return 0;
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A disk to import, open with all its backing files.  Raw, VHD and VHDX are read by images/; the
+ * other formats by qemu-img, which is told every file and format and is left to choose none.
+ */
+#ifndef IMPORT_SOURCE_H
+#define IMPORT_SOURCE_H
+
+#include "clusterd/import/range.h"
+#include "images/chain.h"
+
+#define SOURCE_LAYERS_MAX 128u
+
+/* One image of a chain that qemu-img reads. */
+struct layer {
+	char path[PATH_MAX];
+	uint64_t offset, length_bytes;
+	char format[FOREIGN_FORMAT_MAX];
+	bool device;
+	char parent[PATH_MAX]; /* as the image names it; "": none */
+	char parent_format[FOREIGN_FORMAT_MAX];
+	uint32_t cid, parent_cid; /* VMDK's content IDs */
+	int descriptor_fd;	  /* a verified copy of a VMDK descriptor, or -1 */
+	bool checked;		  /* for truncation */
+};
+
+struct source {
+	struct foreign_vm *vm;	   /* has the allowed paths, and gets the messages */
+	struct foreign_disk *disk; /* gets the list of other files */
+	uint64_t size_bytes;
+	uint32_t sector_bytes; /* 0: the format does not record it */
+	struct range range;
+	struct img *img; /* of a VHD or VHDX */
+	struct img_chain chain;
+	struct layer *layers[SOURCE_LAYERS_MAX]; /* the disk first; none unless qemu-img reads it */
+	unsigned n_layers;
+};
+
+/* -EXDEV: the disk is within an archive, and needs other files of the archive. */
+int source_open(struct foreign_disk *disk, struct foreign_vm *vm, struct source **ret_source);
+void source_free(struct source *source);
+/* Writes the first len_bytes of the disk, zeros too, to an open file at that offset.  No fsync. */
+int source_copy(struct source *source, int fd, uint64_t offset, uint64_t len_bytes);
+
+/* ---- source_path.c ---- */
+/* The description lists the file with this real path. */
+bool source_path_trusted(const struct foreign_vm *vm, const char *real);
+/* Where a file that an image names is, if it may be read.  It is added to the disk's files. */
+int source_resolve(struct source *source, const struct layer *layer, const char *name,
+		   char out[PATH_MAX]);
+
+/* ---- layer.c ---- */
+/* Reads what the image's header says of its parent; opens no other file. */
+int layer_header_read(struct layer *layer, struct range *range, struct foreign_vm *vm);
+/* Refuses a truncated image, and verifies the extents of a VMDK. */
+int layer_verify(struct source *source, struct layer *layer, struct range *range);
+
+/* ---- source_qemu.c ---- */
+int source_qemu_size(struct source *source);
+int source_qemu_copy(struct source *source, int fd, uint64_t offset, uint64_t len_bytes);
+/* `qemu-img check` of the image without its parent.  *ret_end_bytes: the end of its data, or 0. */
+int layer_qemu_check(const struct layer *layer, struct foreign_vm *vm, uint64_t *ret_end_bytes);
+/* Where in the file the last of the guest's uncompressed data ends. */
+int layer_qemu_data_end(const struct layer *layer, struct foreign_vm *vm, uint64_t *ret_end_bytes);
+
+#endif

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What an import reads of an image itself: signatures, headers, VMDK descriptors and grain tables,
+ * and partition tables.  The first byte selects the format.  qemu-img is not run.
+ *
+ * fuzz-sources: clusterd/import/[d-ln-z]*.c clusterd/import/contents.c images/[a-z]*.c
+ *
+ * fuzz-sources: clusterd/import/manifest_gnutls.c clusterd/system/paths.c common/cl_text.c
+ *
+ * fuzz-sources: common/cl_types.c common/cl_units.c
+ *
+ * fuzz-flags: -lxml2 -larchive -lgnutls -ljansson -lz
+ */
+#include <stdio.h>
+#include <sys/mman.h>
+
+#include "clusterd/import/partitions.h"
+#include "clusterd/import/vmdk.h"
+#include "common/cl_cleanup.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
+{
+	static const char *const formats[] = { "vmdk", "qcow2", "vdi", "qed" };
+	static uint8_t head[PARTITIONS_HEAD_BYTES];
+	static struct foreign_vm vm;
+	struct source source = { .vm = &vm, .disk = foreign_disk_add(&vm, "") };
+	CL_CLEANUP_CLOSE int fd = memfd_create("image", MFD_CLOEXEC);
+	struct layer layer = { .descriptor_fd = -1,
+			       .length_bytes = 1 }; /* no other file is opened */
+	RANGE_AUTO range = { 0 };
+
+	if (fd < 0 || (len && write(fd, data + 1, len - 1) != (ssize_t)len - 1))
+		abort();
+	(void)snprintf(layer.path, sizeof(layer.path), "/proc/self/fd/%d", fd);
+	FOREIGN_COPY(layer.format, formats[len ? data[0] % CL_ARRAY_LEN(formats) : 0]);
+	if (range_open(&range, layer.path, 0, 0, &vm) < 0 ||
+	    range_read(&range, head, sizeof(head), 0) < 0)
+		abort();
+	(void)partitions_read(head, len);
+	if (layer_header_read(&layer, &range, &vm) == 0 && !strcmp(layer.format, "vmdk"))
+		(void)vmdk_verify(&source, &layer, &range);
+	cl_cleanup_close_fd(&layer.descriptor_fd);
+	foreign_vm_clear(&vm);
+	return 0;
+}
