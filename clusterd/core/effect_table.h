@@ -112,7 +112,7 @@ CORE_EFFECT(SERVICE_STOP, "resource-stop")
 CORE_EFFECT(VOL_GROW, "volume-grow")
 /*
  * vm, disk, term: a size in bytes: its file at the volume's owner grows to it; never smaller.  DONE: it has that size.  FAILED: nothing
- * has changed, for want of room above all
+ * has changed, for want of room above all.  Flag KEEP: the VM stays stopped, so the metadata of a VHDX may be rewritten
  */
 CORE_EFFECT(DISK_GROW, "disk-grow")
 /*

@@ -93,7 +93,8 @@ void cd_effect_vol_release(struct cd_effect *fx);
 void cd_effect_vol_gone(struct cd_effect *fx);
 void cd_effect_disk_create(struct cd_effect *fx);
 void cd_effect_disk_delete(struct cd_effect *fx);
-void cd_effect_disk_grow(struct cd_effect *fx);
+/* The step of DISK_GROW that appends zeros to the disk's file; sets the result. */
+void cd_effect_file_grow(struct cd_effect *fx, uint64_t size_bytes);
 /* Calls csvd and sets the result; the error err_done also counts as DONE (0: none does). */
 void cd_csvd_result(struct cd_effect *fx, const char *verb, json_t *args, int timeout_ms, int err_done);
 /* Step of VOL_JOIN. */
@@ -108,7 +109,11 @@ void cd_effect_vol_clear(struct cd_effect *fx);
 void cd_effect_disk_copy(struct cd_effect *fx);
 /* The disk is deleted: so is what a copy that never became whole has left. */
 void cd_effect_copy_clean(const struct cd_effect *fx);
+/* effect_grow_image.c */
+void cd_effect_disk_grow(struct cd_effect *fx);
 /* effect_layer.c */
+/* Runs hfimg: 0, or its exit status as -errno.  out gets its first line. */
+int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes);
 void cd_effect_disk_layer(struct cd_effect *fx);
 void cd_effect_disk_merge(struct cd_effect *fx);
 /* The file of a disk's layer, absolute. */

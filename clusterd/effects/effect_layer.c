@@ -33,8 +33,7 @@ void cd_layer_path(const char *volume, const char *path, uint32_t file, char out
 	cd_path(out, CD_PATH_MAX, CD_DIR_STORAGE, "%s/%s", volume, name);
 }
 
-/* 0, or -errno and a line in out. */
-static int hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes)
+int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes)
 {
 	/* By its exit status. */
 	static const int codes[] = { 0, EIO, EINVAL, EBADMSG, EBUSY, EOPNOTSUPP, EBADMSG, ENOSPC };
@@ -50,7 +49,7 @@ int cd_layer_merge(const char *layer, const char *below, const char *copy_of, ch
 	const char *argv[] = { HFIMG, "layer-merge", layer, below, copy_of ? "--force" : NULL, "--to",
 			       format == IMG_VHDX ? "vhdx" : format == IMG_VHD ? "vhd" : "raw", NULL };
 
-	return hfimg(argv, MERGE_MS, error, cap_bytes);
+	return cd_hfimg(argv, MERGE_MS, error, cap_bytes);
 }
 
 static void not_made(struct cd_effect *fx, int rc, const char *error)
@@ -110,7 +109,7 @@ static int layer_size(const struct cd_effect *fx, const char *below, uint64_t *r
 	rc = room_look(below, fx->effect.generation != 0, ret_size);
 	if (rc < 0 || fx->effect.flags & CORE_FLAG_FRESH)
 		return rc;
-	rc = hfimg((const char *const[]){ HFIMG, "layer-room", below, NULL }, FILE_MS, out, cap_bytes);
+	rc = cd_hfimg((const char *const[]){ HFIMG, "layer-room", below, NULL }, FILE_MS, out, cap_bytes);
 	full = rc == 0 ? strtoull(out, NULL, 10) : 0;
 	tables = full / BLOCK_BYTES * 9 / MIB * MIB;
 	*ret_size = fx->layers_grow && *ret_size + tables < full ? *ret_size + tables : full;
@@ -148,7 +147,7 @@ void cd_effect_disk_layer(struct cd_effect *fx)
 	if (rc == 0 && !fresh) {
 		const char *argv[] = { HFIMG, "layer-make", "--sector", sector, below, path, NULL };
 
-		rc = hfimg(argv, FILE_MS, out, sizeof(out));
+		rc = cd_hfimg(argv, FILE_MS, out, sizeof(out));
 	}
 	if (rc == 0)
 		cd_effect_done(fx);

@@ -185,7 +185,7 @@ void cd_effect_disk_delete(struct cd_effect *fx)
  * What was done of it is taken up again by whoever is asked next.  So FAILED is said only of what no later try can change, and
  * before anything was done.
  */
-void cd_effect_disk_grow(struct cd_effect *fx)
+void cd_effect_file_grow(struct cd_effect *fx, uint64_t size_bytes)
 {
 	static const int final[] = { EINVAL, EPERM, ENOENT, EFBIG, EISDIR, EOPNOTSUPP };
 	const struct core_disk *disk = &fx->vm.disks[fx->effect.disk];
@@ -193,17 +193,17 @@ void cd_effect_disk_grow(struct cd_effect *fx)
 	json_t *result = NULL;
 	int rc = cd_csvd_call("file-grow",
 			      json_pack("{s:s s:s s:s s:I}", "volume", fx->disk_volumes[fx->effect.disk], "path", disk->path, "vm",
-					fx->vm.name, "size", (json_int_t)fx->effect.term),
+					fx->vm.name, "size", (json_int_t)size_bytes),
 			      FILE_MS, &result, &error);
 	uint64_t size = (uint64_t)json_integer_value(json_object_get(result, "size"));
 
 	json_decref(result);
-	if (rc == 0 && size == fx->effect.term)
+	if (rc == 0 && size == size_bytes)
 		cd_effect_done(fx);
 	else if (rc == 0)
 		cd_effect_failed(fx, EINVAL, "it has %llu bytes already: it can only become larger", (unsigned long long)size);
 	else if (rc == -ENOSPC)
-		disk_full(fx, fx->effect.term - disk->size_bytes, error);
+		disk_full(fx, size_bytes - disk->size_bytes, error);
 	else
 		cd_effect_unknown(fx, "node %s: %.120s", fx->self, error ? error : strerror(-rc));
 	for (unsigned i = 0; i < CL_ARRAY_LEN(final); i++)

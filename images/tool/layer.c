@@ -12,16 +12,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "images/tool/tool.h"
+#include "images/tool/layer_file.h"
 
 #define BLOCK_BYTES (2u << 20)
 #define MIB	    (1u << 20)
-
-struct layer {
-	struct img_posix file;
-	struct img *img;
-	const char *path;
-};
 
 /* Written, not punched: a node writes to the blocks of a volume's file directly, so they must stay. */
 static int zeros_write(struct img_file *file, uint64_t len_bytes, uint64_t offset_bytes)
@@ -61,7 +55,7 @@ static int file_open(struct tool_options *o, struct layer *l, const char *path, 
 }
 
 /* A copy that is being made has another name than it will have: --to says what it is. */
-static int image_open(struct tool_options *o, struct layer *l, unsigned flags)
+int layer_image_open(struct tool_options *o, struct layer *l, unsigned flags)
 {
 	int r = img_open(&l->file.file, o->to && l->path == o->args[1] ? o->to : img_format_named(l->path), flags, &l->img);
 
@@ -71,14 +65,14 @@ static int image_open(struct tool_options *o, struct layer *l, unsigned flags)
 	return r < 0 ? tool_fail(o, r, "%s: %s", l->path, l->file.file.error) : 0;
 }
 
-static void layer_close(struct layer *l)
+void layer_close(struct layer *l)
 {
 	img_close(l->img);
 	img_posix_close(&l->file);
 }
 
 /* Both files, and no right but to use them. */
-static int both_open(struct tool_options *o, struct layer *first, enum img_posix_mode mode, struct layer *second)
+int layer_files_open(struct tool_options *o, struct layer *first, enum img_posix_mode mode, struct layer *second)
 {
 	int r = file_open(o, first, o->args[0], mode);
 
@@ -91,9 +85,9 @@ static int both_open(struct tool_options *o, struct layer *first, enum img_posix
 int tool_layer_room(struct tool_options *o)
 {
 	struct layer below = { .file.fd = -1 };
-	int r = both_open(o, &below, IMG_POSIX_READ, NULL);
+	int r = layer_files_open(o, &below, IMG_POSIX_READ, NULL);
 
-	r = r < 0 ? r : image_open(o, &below, 0);
+	r = r < 0 ? r : layer_image_open(o, &below, 0);
 	if (r == 0) {
 		uint64_t blocks = (img_facts(below.img)->size_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
 
@@ -104,7 +98,7 @@ int tool_layer_room(struct tool_options *o)
 }
 
 /* 0, -EEXIST: it has an image, or -errno, said.  What says so is written last. */
-static int new(struct tool_options *o, struct layer *l)
+int layer_blank_check(struct tool_options *o, struct layer *l)
 {
 	uint8_t first[512];
 	int r = l->file.file.read(&l->file.file, first, sizeof(first), 0);
@@ -120,15 +114,15 @@ int tool_layer_make(struct tool_options *o)
 	struct img_make make = { .format = IMG_VHDX, .kind = IMG_DIFFERENCING, .block_bytes = BLOCK_BYTES };
 	const char *slash = strrchr(o->args[0], '/');
 	struct img_facts facts;
-	int r = both_open(o, &below, IMG_POSIX_READ, &layer);
+	int r = layer_files_open(o, &below, IMG_POSIX_READ, &layer);
 
-	r = r < 0 ? r : new(o, &layer);
+	r = r < 0 ? r : layer_blank_check(o, &layer);
 	if (r == -EEXIST) { /* a vmm was there first, and its guest may have written since */
 		layer_close(&below);
 		layer_close(&layer);
 		return 0;
 	}
-	r = r < 0 ? r : image_open(o, &below, 0);
+	r = r < 0 ? r : layer_image_open(o, &below, 0);
 	if (r == 0) {
 		facts = *img_facts(below.img);
 		make.sector_bytes = facts.format == IMG_RAW && o->sector_bytes ? (uint32_t)o->sector_bytes : facts.sector_bytes;
@@ -157,15 +151,15 @@ static int id_announce(struct tool_options *o, struct layer *layer, const struct
 
 	img_close(layer->img);
 	layer->img = NULL;
-	return r < 0 ? tool_fail(o, r, "%s: %s", layer->path, layer->file.file.error) : image_open(o, layer, 0);
+	return r < 0 ? tool_fail(o, r, "%s: %s", layer->path, layer->file.file.error) : layer_image_open(o, layer, 0);
 }
 
 static int merge(struct tool_options *o, struct layer *layer, struct layer *below)
 {
 	struct img_facts facts;
-	int r = image_open(o, below, IMG_WRITE | IMG_SAME);
+	int r = layer_image_open(o, below, IMG_WRITE | IMG_SAME);
 
-	r = r < 0 ? r : image_open(o, layer, o->force ? 0 : IMG_WRITE | IMG_SAME);
+	r = r < 0 ? r : layer_image_open(o, layer, o->force ? 0 : IMG_WRITE | IMG_SAME);
 	if (r < 0)
 		return r;
 	facts = *img_facts(below->img);
@@ -180,7 +174,7 @@ static int merge(struct tool_options *o, struct layer *layer, struct layer *belo
 		return r;
 	img_close(below->img);
 	below->img = NULL;
-	r = image_open(o, below, IMG_WRITE | IMG_SAME);
+	r = layer_image_open(o, below, IMG_WRITE | IMG_SAME);
 	if (r == 0 && img_id_renew(below->img, facts.id) < 0)
 		r = tool_fail(o, -EIO, "%s: %s", below->path, below->file.file.error);
 	return r;
@@ -189,7 +183,7 @@ static int merge(struct tool_options *o, struct layer *layer, struct layer *belo
 int tool_layer_merge(struct tool_options *o)
 {
 	struct layer layer = { .file.fd = -1 }, below = { .file.fd = -1 };
-	int r = both_open(o, &layer, o->force ? IMG_POSIX_READ : IMG_POSIX_WRITE, &below);
+	int r = layer_files_open(o, &layer, o->force ? IMG_POSIX_READ : IMG_POSIX_WRITE, &below);
 
 	r = r < 0 ? r : merge(o, &layer, &below);
 	layer_close(&layer);

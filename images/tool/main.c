@@ -26,7 +26,8 @@ static const struct {
 	{ "resize", tool_resize, 2, 2 }, { "compact", tool_compact, 1, 1 },
 	{ "rebase", tool_rebase, 2, 2 }, { "commit", tool_commit, 1, 1 },
 	{ "layer-room", tool_layer_room, 1, 1 }, { "layer-make", tool_layer_make, 2, 2 },
-	{ "layer-merge", tool_layer_merge, 2, 2 },
+	{ "layer-merge", tool_layer_merge, 2, 2 }, { "grow-room", tool_grow_room, 2, 2 },
+	{ "grow", tool_grow, 2, 2 },
 };
 
 static void usage(void)

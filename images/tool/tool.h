@@ -14,7 +14,7 @@ enum {
 	TOOL_BUSY = 4,
 	TOOL_UNSUPPORTED = 5,
 	TOOL_NO_PARENT = 6,
-	TOOL_NO_SPACE = 7, /* only of the layer verbs */
+	TOOL_NO_SPACE = 7, /* only of layer-merge and grow */
 };
 
 struct tool_options {
@@ -72,6 +72,8 @@ int tool_resize(struct tool_options *o);
 int tool_compact(struct tool_options *o);
 int tool_rebase(struct tool_options *o);
 int tool_commit(struct tool_options *o);
+int tool_grow_room(struct tool_options *o);
+int tool_grow(struct tool_options *o);
 int tool_layer_room(struct tool_options *o);
 int tool_layer_make(struct tool_options *o);
 int tool_layer_merge(struct tool_options *o);

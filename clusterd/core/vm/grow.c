@@ -10,6 +10,8 @@
  *
  * The long step holds nothing up: the VM may start, move, stop or fail over meanwhile, and whoever opens the disk afterwards has its
  * new size.  The short one waits until the VM runs and does not move; for that moment no migration begins.
+ *
+ * A VHDX is the exception: its metadata are rewritten, so the VM is stopped and cannot start meanwhile.  A VHD does not grow.
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/disk_format.h"
@@ -18,6 +20,17 @@
 #include <string.h>
 
 #define REFUSE CORE_REFUSE
+
+static bool is_stopped(const struct core_vm *vm)
+{
+	return core_vm_rests(vm) && (vm->state == CORE_VM_FAILED || !vm->run);
+}
+
+bool core_grow_rewrites(const struct core_state *st, const struct core_vm *vm)
+{
+	return st->level >= CORE_LEVEL_R3 && vm->grow.size_bytes && !vm->grow.there &&
+	       core_disk_format(vm->config.disks[vm->grow.disk].path) == CORE_DISK_FORMAT_VHDX;
+}
 
 void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
 			  struct core_answer *ans)
@@ -49,6 +62,10 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 		REFUSE(ans, EINVAL, "vm ", name, ": disk ", disk->path, ": allowed are sizes in multiples of 4096 bytes, up to 64T");
 	if (vm->state == CORE_VM_CREATING)
 		REFUSE(ans, EBUSY, "vm ", name, " is still being created");
+	if (st->level >= CORE_LEVEL_R3 && core_disk_format(disk->path) == CORE_DISK_FORMAT_VHD)
+		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": disk ", disk->path, " is a VHD; only raw and VHDX disks can grow (see hfimg convert)");
+	if (st->level >= CORE_LEVEL_R3 && core_disk_format(disk->path) == CORE_DISK_FORMAT_VHDX && !is_stopped(vm))
+		REFUSE(ans, EBUSY, "vm ", name, ": disk ", disk->path, " is a VHDX, which can grow only while the VM is stopped");
 	if (vm->layers.count)
 		REFUSE(ans, EBUSY, "vm ", name, " has checkpoints: its disks can grow when they are deleted");
 	core_disk_move_check(vm, ans);
@@ -173,6 +190,8 @@ static void effect_new(struct core_state *st, struct core_vm *vm, enum core_effe
 	fx->term = g->size_bytes;
 	if (kind == CORE_FX_DISK_TELL)
 		fx->generation = vm->generation;
+	else if (core_grow_rewrites(st, vm) && is_stopped(vm))
+		fx->flags = CORE_FLAG_KEEP;
 }
 
 void core_grow_reconcile(struct core_state *st, struct core_vm *vm)
@@ -193,7 +212,7 @@ void core_grow_reconcile(struct core_state *st, struct core_vm *vm)
 		return;
 	v = &st->volumes[vm->config.disks[g->disk].volume];
 	if (!g->there) {
-		if (v->state == CORE_VOLUME_ACTIVE && core_node_ok(st, v->owner))
+		if (v->state == CORE_VOLUME_ACTIVE && core_node_ok(st, v->owner) && !(core_grow_rewrites(st, vm) && core_vm_held(st, vm)))
 			effect_new(st, vm, CORE_FX_DISK_GROW, v->owner);
 	} else if (vm->state == CORE_VM_STOPPED || vm->state == CORE_VM_WAITING || vm->state == CORE_VM_FAILED ||
 		   (CORE_MUTANT(211) && vm->state != CORE_VM_RUNNING)) {

@@ -174,6 +174,9 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 		core_disk_move_check(vm, ans);
 	if (ans->err)
 		return;
+	if (core_grow_rewrites(st, vm))
+		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": disk ", vm->config.disks[vm->grow.disk].path,
+		       " is growing; try again when that is done");
 	if (vm->attach.step == CORE_ATTACH_CREATE)
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": disk ", vm->config.disks[vm->config.disk_count].path,
 		       " is being made; try again when that is done");

@@ -35,6 +35,28 @@ static void refused(int err, const char *text)
 	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_GROW, 0), NULL);
 }
 
+static void images(void)
+{
+	struct core_vm *vm;
+
+	flow_cluster();
+	vm = (struct core_vm *)flow_web();
+	strcpy(vm->config.disks[0].path, "web.vhd");
+	grow("web", "web.vhd", SIZE);
+	refused(EOPNOTSUPP, "vm web: disk web.vhd is a VHD; only raw and VHDX disks can grow (see hfimg convert)");
+	strcpy(vm->config.disks[0].path, "web.vhdx");
+	grow("web", "web.vhdx", SIZE);
+	refused(EBUSY, "vm web: disk web.vhdx is a VHDX, which can grow only while the VM is stopped");
+	flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web"));
+	flow_settle(0);
+	CU_ASSERT_EQUAL_FATAL(grow("web", "web.vhdx", SIZE), 0);
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_GROW, 0)->flags, CORE_FLAG_KEEP);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), -EBUSY);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(size(), SIZE);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), 0);
+}
+
 static void what_is_refused(void)
 {
 	struct core_vm *vm;
@@ -279,4 +301,5 @@ UNIT_MAIN("core grow", { "what is refused", what_is_refused }, { "another VM of 
 	  { "the owner is lost", the_owner_is_lost },
 	  { "a deletion waits for what is out", a_deletion_waits_for_what_is_out },
 	  { "an image that was brought gets no size", an_image_that_was_brought_gets_no_size },
+	  { "VHD and VHDX", images },
 	  { "a snapshot has it", a_snapshot_has_it })

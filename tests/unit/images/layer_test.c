@@ -35,7 +35,7 @@ static int hfimg(const char *what, char *out, size_t cap_bytes)
 	f = popen(command, "r");
 	n = fread(out, 1, cap_bytes - 1, f);
 	out[n] = '\0';
-	if (out[0] && strncmp(what, "layer-room", 10) != 0)
+	if (out[0] && !strstr(what, "-room"))
 		printf("hfimg %s: %s", what, out);
 	return pclose(f);
 }
@@ -155,6 +155,29 @@ static void on_a_dynamic_vhdx(void)
 	played("disk.vhdx", "create disk.vhdx 9M --block 1M", true);
 }
 
+static void a_vhdx_grows(void)
+{
+	for (unsigned fixed = 0; fixed < 2; fixed++) {
+		char out[300];
+		struct layer l;
+
+		CU_ASSERT_EQUAL_FATAL(hfimg(fixed ? "create g.vhdx 9M --fixed --force" : "create g.vhdx 9M", out, sizeof(out)), 0);
+		memset(shadow, 0, sizeof(shadow));
+		used((const char *[]){ "g.vhdx" }, 1, 1);
+		CU_ASSERT_NOT_EQUAL(hfimg("grow-room g.vhdx 8M", out, sizeof(out)), 0);
+		CU_ASSERT_EQUAL(hfimg("grow-room g.vhdx 80M", out, sizeof(out)), 0);
+		CU_ASSERT_EQUAL(atoll(out) > 80 << 20, fixed);
+		for (unsigned again = 0; again < 2; again++)
+			CU_ASSERT_EQUAL(hfimg("grow g.vhdx 80M", out, sizeof(out)), 0);
+		used((const char *[]){ "g.vhdx" }, 1, 2);
+		layer_open(&l, "g.vhdx", false);
+		CU_ASSERT_EQUAL(img_facts(l.img)->size_bytes, 80u << 20);
+		CU_ASSERT_EQUAL(img_facts(l.img)->blocks_here == img_facts(l.img)->blocks, fixed);
+		img_close(l.img);
+		img_posix_close(&l.file);
+	}
+}
+
 /* A VHD takes no layer.  One that it has all the same can be merged into a copy, as a clone does. */
 static void on_a_vhd(void)
 {
@@ -174,4 +197,5 @@ static void on_a_vhd(void)
 }
 
 UNIT_MAIN("layers", { "on a raw disk", on_a_raw_disk }, { "on a VHDX", on_a_vhdx }, { "on a dynamic VHDX", on_a_dynamic_vhdx },
-	  { "into a layer", into_a_layer }, { "on a VHD", on_a_vhd })
+	  { "into a layer", into_a_layer },
+	  { "a VHDX grows", a_vhdx_grows }, { "on a VHD", on_a_vhd })

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * `hfimg grow-room` and `hfimg grow`: enlarge the VHDX of a stopped VM, for clusterd.  Unlike
+ * `hfimg resize` they run without privileges, leave no holes in the file, and may be repeated.
+ *
+ * A file that no vmm has opened yet has no image.  Only that file grows; the vmm makes the image.
+ */
+#include <errno.h>
+#include <stdio.h>
+
+#include "images/tool/layer_file.h"
+
+#define MIB (1ull << 20)
+
+/* 0: the image is open and not larger than *ret_size; 1: the file is blank; or -errno, reported. */
+static int grow_open(struct tool_options *o, struct layer *l, enum img_posix_mode mode,
+		     uint64_t *ret_size)
+{
+	const struct img_facts *facts;
+	int r;
+
+	if (tool_size_get(o->args[1], ret_size) < 0)
+		return tool_fail(o, -EINVAL, "%s: not a size", o->args[1]);
+	r = layer_files_open(o, l, mode, NULL);
+	r = r < 0 ? r : layer_blank_check(o, l);
+	if (r != -EEXIST)
+		return r < 0 ? r : 1;
+	r = layer_image_open(o, l, 0);
+	if (r < 0)
+		return r;
+	facts = img_facts(l->img);
+	if (facts->format != IMG_VHDX || facts->kind == IMG_DIFFERENCING)
+		return tool_fail(o, -EOPNOTSUPP, "%s: allowed: a fixed or dynamic VHDX", l->path);
+	if (facts->size_bytes > *ret_size)
+		return tool_fail(o, -EINVAL, "the disk has %llu bytes already; it can only grow",
+				 (unsigned long long)facts->size_bytes);
+	return 0;
+}
+
+/* A fixed image needs every new block, and perhaps a larger block table. */
+static uint64_t file_bytes_needed(const struct layer *l, uint64_t size_bytes)
+{
+	const struct img_facts *facts = img_facts(l->img);
+	uint64_t blocks = (size_bytes + facts->block_bytes - 1) / facts->block_bytes, needed;
+
+	if (facts->kind != IMG_FIXED || blocks <= facts->blocks_here)
+		return 0;
+	needed = facts->used_bytes + (blocks - facts->blocks_here) * facts->block_bytes +
+		 blocks * 9 + 2 * MIB;
+	needed = needed / MIB * MIB;
+	return needed > l->file.file.size_bytes ? needed : 0;
+}
+
+int tool_grow_room(struct tool_options *o)
+{
+	struct layer l = { .file.fd = -1 };
+	uint64_t size = 0;
+	int r = grow_open(o, &l, IMG_POSIX_READ, &size);
+
+	if (r >= 0)
+		printf("%llu\n", (unsigned long long)(r ? size : file_bytes_needed(&l, size)));
+	layer_close(&l);
+	return r;
+}
+
+static int reopen(struct tool_options *o, struct layer *l)
+{
+	img_close(l->img);
+	l->img = NULL;
+	return layer_image_open(o, l, IMG_WRITE);
+}
+
+static int blocks_allocate(struct img *img)
+{
+	const struct img_facts *facts = img_facts(img);
+	struct img_extent extent;
+	int r = 0;
+
+	for (uint64_t at = 0; r == 0 && facts->kind == IMG_FIXED && at < facts->size_bytes;
+	     at += facts->block_bytes) {
+		img_map(img, at, facts->sector_bytes, &extent);
+		if (extent.where == IMG_HERE)
+			continue;
+		img_fill(img, at);
+		r = img_run(img);
+	}
+	if (r < 0)
+		return r;
+	img_finish(img);
+	return img_run(img);
+}
+
+static int grow(struct tool_options *o, struct layer *l, uint64_t size_bytes)
+{
+	int r = reopen(o, l);
+
+	if (r == 0 && img_facts(l->img)->size_bytes < size_bytes) {
+		r = img_resize(l->img, size_bytes);
+		r = r < 0 ? r : reopen(o, l);
+	}
+	r = r < 0 ? r : blocks_allocate(l->img);
+	if (r < 0 && !o->status)
+		(void)tool_fail(o, r, "%s: %s", l->path, l->file.file.error);
+	if (r == -ENOSPC || r == -EDQUOT)
+		o->status = TOOL_NO_SPACE;
+	return r;
+}
+
+int tool_grow(struct tool_options *o)
+{
+	struct layer l = { .file.fd = -1 };
+	uint64_t size = 0;
+	int r = grow_open(o, &l, IMG_POSIX_WRITE, &size);
+
+	if (r == 0)
+		r = grow(o, &l, size);
+	layer_close(&l);
+	return r;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A file on a volume that hfimg opens for clusterd.  Errors are reported as by tool_fail(). */
+#ifndef IMAGES_TOOL_LAYER_FILE_H
+#define IMAGES_TOOL_LAYER_FILE_H
+
+#include "images/tool/tool.h"
+
+struct layer {
+	struct img_posix file;
+	struct img *img;
+	const char *path;
+};
+
+/* Opens the first argument, and the second one unless second is NULL, then drops all privileges. */
+int layer_files_open(struct tool_options *o, struct layer *first, enum img_posix_mode mode,
+		     struct layer *second);
+int layer_image_open(struct tool_options *o, struct layer *l, unsigned flags);
+/* 0: the file has no image yet; -EEXIST, not reported: it has one. */
+int layer_blank_check(struct tool_options *o, struct layer *l);
+void layer_close(struct layer *l);
+
+#endif
