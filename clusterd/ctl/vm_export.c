@@ -13,8 +13,8 @@
 
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/ovf.h"
+#include "clusterd/ctl/vm_export.h"
 #include "clusterd/system/paths.h"
-#include "images/image.h"
 
 struct export {
 	struct ctl *ctl;
@@ -36,31 +36,16 @@ static void path_of(const struct export *ex, unsigned disk, char out[PATH_MAX])
 		snprintf(out, PATH_MAX, "%.3000s/%s.ovf", ex->folder, name);
 }
 
-/* A VHDX may have a log to replay, which qemu-img does only by writing: it gets a copy. */
-static int disk_convert(const struct ctl *ctl, const char *from, const char *to)
+static const json_t *layers_of(const json_t *vm, const char *member)
 {
-	const enum img_format named = img_format_named(from);
-	const bool logged = named == IMG_VHDX;
-	const char *format = logged ? "vhdx" : named == IMG_VHD ? "vpc" : "raw";
-	char part[PATH_MAX];
-	const char *const copy[] = { "qemu-img", "convert", "-p", "-f", "raw", "-O", "raw", "--", from, part, NULL };
-	const char *const replay[] = { "qemu-img", "check", "-q", "-r", "all", "-f", "vhdx", "--", part, NULL };
-	const char *const convert[] = { "qemu-img", "convert", "-p", "-f", format, "-O", "vmdk", "-o", "subformat=streamOptimized", "--",
-					logged ? part : from, to, NULL };
-	int rc;
-
-	if (!logged)
-		return ctl_convert(ctl, convert);
-	snprintf(part, sizeof(part), "%.4000s.part", to);
-	rc = ctl_convert(ctl, copy) < 0 || ctl_convert(ctl, replay) < 0 ? -EIO : ctl_convert(ctl, convert);
-	(void)unlink(part);
-	return rc;
+	return json_object_get(json_object_get(vm, "layers"), member);
 }
 
 static int disk_export(struct export *ex, const json_t *disk)
 {
 	struct ctl_ovf_disk *made = &ex->disks[ex->made];
-	char from[PATH_MAX], to[PATH_MAX], why[400] = "it is empty";
+	char from[PATH_MAX], to[PATH_MAX], why[400];
+	bool layered = !json_is_true(json_object_get(disk, "readonly"));
 	json_t *info;
 
 	cd_path(from, sizeof(from), CD_DIR_STORAGE, "%s/%s", ctl_text(disk, "volume"), ctl_text(disk, "path"));
@@ -71,9 +56,10 @@ static int disk_export(struct export *ex, const json_t *disk)
 		printf("disk %s/%s\n", ctl_text(disk, "volume"), ctl_text(disk, "path"));
 	fflush(stdout);
 	ex->made++;
-	if (disk_convert(ex->ctl, from, to) < 0)
-		return ctl_error(ex->ctl, CTL_FAILED, "EIO", "disk %s/%s: it was not copied; nothing of the export is left",
-				 ctl_text(disk, "volume"), ctl_text(disk, "path"));
+	if (ctl_export_disk(ex->ctl, from, layered ? layers_of(ex->vm, "chain") : NULL, to, why, sizeof(why)) < 0)
+		return ctl_error(ex->ctl, CTL_FAILED, "EIO", "disk %s/%s: it was not copied; nothing of the export is left: %s",
+				 ctl_text(disk, "volume"), ctl_text(disk, "path"), why);
+	snprintf(why, sizeof(why), "it is empty");
 	made->format = CTL_OVF_VMDK;
 	snprintf(made->file, sizeof(made->file), "%s", strrchr(to, '/') + 1);
 	info = ctl_image_info(to, "vmdk", why, sizeof(why));
@@ -94,6 +80,9 @@ static int still_check(const struct export *ex)
 	if (ctl_number(vm, "generation") != ctl_number(ex->vm, "generation") || strcmp(ctl_text(vm, "state"), ctl_text(ex->vm, "state")) != 0)
 		rc = ctl_error(ex->ctl, CTL_FAILED, "EBUSY", "VM %s was started meanwhile: its disks do not belong together; nothing of the export is left",
 			       name);
+	else if (!json_equal(json_object_get(vm, "layers"), json_object_get(ex->vm, "layers")) ||
+		 !json_equal(json_object_get(vm, "disks"), json_object_get(ex->vm, "disks")))
+		rc = ctl_error(ex->ctl, CTL_FAILED, "EBUSY", "the disks of VM %s changed during the export, which was discarded; try again", name);
 	json_decref(status);
 	return rc;
 }
@@ -137,8 +126,10 @@ int ctl_vm_export(struct ctl *ctl)
 	ex.vm = vm;
 	if (strcmp(ctl_text(vm, "state"), "stopped") != 0)
 		rc = ctl_error(ctl, CTL_FAILED, "EBUSY", "VM %s is %s: it can be exported only while it is stopped", ctl->argv[0], ctl_text(vm, "state"));
-	else if (json_array_size(json_object_get(vm, "checkpoints")))
-		rc = ctl_error(ctl, CTL_FAILED, "EBUSY", "VM %s has checkpoints, and its disks are in several files: `vm clone` makes a VM with its disks as they are now; export that one",
+	else if (!json_is_object(json_object_get(vm, "layers")))
+		rc = ctl_error(ctl, CTL_FAILED, "EOPNOTSUPP", "clusterd on this node is of an older release and does not report the disks' files; restart it");
+	else if (json_is_true(layers_of(vm, "busy")))
+		rc = ctl_error(ctl, CTL_FAILED, "EBUSY", "VM %s: a merge or another operation is changing its disks; try again when that is done",
 			       ctl->argv[0]);
 	else if (!json_array_size(json_object_get(vm, "disks")))
 		rc = ctl_error(ctl, CTL_FAILED, "EINVAL", "VM %s has no disk to export", ctl->argv[0]);

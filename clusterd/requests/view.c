@@ -219,6 +219,19 @@ static json_t *vm_checkpoints(const struct core_layers *l)
 	return list;
 }
 
+/* The numbers of each disk's files: all of them, and those that make up its current state from the base upwards. */
+static json_t *vm_layers(const struct core_state *st, const struct core_vm *vm)
+{
+	const struct core_layers *l = &vm->layers;
+	json_t *files = json_array(), *chain = json_array();
+
+	for (uint8_t i = 0; i < l->count; i++)
+		json_array_append_new(files, json_integer(l->list[i].file));
+	for (uint8_t at = l->current; at < l->count; at = core_layer_below(l, at))
+		json_array_insert_new(chain, 0, json_integer(l->list[at].file));
+	return json_pack("{s:o s:o s:b}", "files", files, "chain", chain, "busy", vm->attach.step || vm->grow.size_bytes || core_vm_held(st, vm));
+}
+
 static json_t *view_migration(const struct cd *cd, uint16_t index)
 {
 	const struct core_state *st = cd_state(cd);
@@ -264,7 +277,7 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 
 	cd_uuid_text(c->uuid, uuid);
 	return json_pack("{s:s s:s s:s s:b s:b s:o s:o s:o s:I s:I s:i s:s s:s s:s s:o s:o s:o s:b s:o "
-			 "s:I s:i s:o s:o s:I s:b s:s s:o s:s}",
+			 "s:I s:i s:o s:o s:I s:b s:s s:o s:s s:o}",
 			 "name", c->name, "uuid", uuid, "state", core_vm_state_name(vm->state),
 			 "run", vm->run, "paused",
 			 core_vm_paused(vm) || vm->cause.reason == CORE_WHY_VM_NO_SPACE ||
@@ -282,7 +295,7 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 			 view_processor(&vm->cpu), "granted_mib", (json_int_t)core_memory_mib(vm), "display",
 			 (c->options & CORE_VM_DISPLAY) != 0, "firmware",
 			 c->kernel[0] ? "" : core_vm_nvram(c) ? "uefi" : "bios", "checkpoints", vm_checkpoints(&vm->layers), "checkpoint",
-			 vm->layers.count ? checkpoint_below(&vm->layers, vm->layers.current) : "");
+			 vm->layers.count ? checkpoint_below(&vm->layers, vm->layers.current) : "", "layers", vm_layers(st, vm));
 }
 
 /* How many node losses the cluster can absorb, and what prevents more. */
