@@ -87,6 +87,28 @@ static int still_check(const struct export *ex)
 	return rc;
 }
 
+/* qemu-img flushes nothing.  The OVF file comes last, so it never names a disk that is not stable. */
+static int disks_sync(const struct export *ex)
+{
+	char path[PATH_MAX];
+	int rc = 0;
+
+	for (unsigned i = 1; i <= ex->made && rc == 0; i++) {
+		path_of(ex, i, path);
+		rc = ctl_path_sync(path);
+	}
+	return rc < 0 ? ctl_error(ex->ctl, CTL_FAILED, "EIO", "%.300s: %s", path, strerror(-rc)) : CTL_OK;
+}
+
+static int directory_sync(const struct export *ex)
+{
+	char parent[PATH_MAX];
+	int rc = ctl_path_sync(ex->folder);
+
+	snprintf(parent, sizeof(parent), "%.3000s/..", ex->folder);
+	return rc == 0 && ex->folder_made ? ctl_path_sync(parent) : rc;
+}
+
 static int export_run(struct export *ex)
 {
 	const json_t *disks = json_object_get(ex->vm, "disks"), *disk;
@@ -101,11 +123,15 @@ static int export_run(struct export *ex)
 		if (rc != CTL_OK)
 			return rc;
 	}
-	rc = still_check(ex);
+	rc = disks_sync(ex);
+	if (rc == CTL_OK)
+		rc = still_check(ex);
 	if (rc != CTL_OK)
 		return rc;
 	path_of(ex, 0, path);
 	rc = ctl_ovf_write(path, ex->vm, ex->disks, ex->made);
+	if (rc == 0 && (rc = directory_sync(ex)) < 0)
+		(void)unlink(path);
 	if (rc < 0)
 		return ctl_error(ex->ctl, CTL_FAILED, "EIO", "%.300s: %s", path, strerror(-rc));
 	if (ex->ctl->json)
