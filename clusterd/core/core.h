@@ -44,7 +44,7 @@ enum core_effect_kind {
 #define CORE_FLAG_FORCE	    (1u << 0)
 #define CORE_FLAG_FRESH	    (1u << 1)
 #define CORE_FLAG_COMMITTED (1u << 2)
-#define CORE_FLAG_AGAIN	    (1u << 3) /* DISK_CREATE asked before, outcome unknown: what is there is ours */
+#define CORE_FLAG_AGAIN	    (1u << 3) /* DISK_CREATE asked before, outcome unknown: what is there may be ours */
 #define CORE_FLAG_THROTTLE  (1u << 4) /* VM_MIGRATE: the guest may be held back */
 #define CORE_FLAG_KEEP	    (1u << 5) /* DISK_DELETE: the file stays, and is nobody's.  VOL_LEAVE: the node's key stays */
 #define CORE_FLAG_HELD	    (1u << 6) /* VOL_JOIN: pr_key was registered before: where it is not, it was taken */

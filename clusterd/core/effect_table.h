@@ -46,6 +46,7 @@ CORE_EFFECT(FENCE, "fence")
  */
 CORE_EFFECT(DISK_CREATE, "disk-create")
 /* vm, disk, term: number of its file, 0: the disk's own; DONE also when absent. Flag KEEP: the file stays, and is that VM's no more */
+/* Flag FRESH: a file that this operation has not created stays, and that is DONE too */
 CORE_EFFECT(DISK_DELETE, "disk-delete")
 /*
  * vm, generation. DONE: running with that generation. FAILED: no process; values[1] = the

@@ -69,6 +69,8 @@ struct cd_effect {
 	uint8_t layer_count;		  /* 0: the disk's own, alone */
 	uint32_t memories[CORE_LAYERS_MAX]; /* numbers of its checkpoints' memory; 0: none */
 	uint64_t generation_now;	    /* the VM's */
+	uint64_t file_tag;		    /* of the operation that creates files (new_file.h) */
+	bool adopts;			    /* an import declares existing files to be the VM's disks */
 	bool deleting;			    /* the VM goes */
 	uint64_t saving_ms;	       /* CLOCK_MONOTONIC before which its save cannot have begun */
 	char save_volume[CL_NAME_MAX]; /* volume of the first disk on one, or "" */

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "clusterd/effects/effect.h"
+#include "clusterd/effects/new_file.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
@@ -200,13 +201,15 @@ static int copy(const struct cd_effect *fx, uint64_t *ret_size, const char **ret
 	if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0) {
 		/* Of a disk with checkpoints the copy has all layers in one file: its bytes are those of none. */
 		if (fx->layer_count)
-			return fx->effect.flags & CORE_FLAG_AGAIN && faccessat(folder, part, F_OK, 0) < 0 && errno == ENOENT ? 0 : -EEXIST;
+			return cd_new_file_check(fx, fx->volume, disk->path);
 		return there(fx, from, folder, name, *ret_size);
 	}
 	to = openat(folder, part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 	rc = to < 0 ? -errno : fill(fx, from, to, *ret_size);
 	if (rc == 0)
 		rc = layers_add(fx, part);
+	if (rc == 0)
+		rc = cd_new_file_stamp(fx, disk->path, folder, part);
 	if (rc == 0 && renameat2(folder, part, folder, name, RENAME_NOREPLACE) < 0)
 		rc = -errno;
 	if (rc == 0 && fsync(folder) < 0)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "clusterd/effects/effect.h"
+#include "clusterd/effects/new_file.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/volumes/csvd.h"
@@ -147,27 +148,65 @@ static void file_result(struct cd_effect *fx, const char *verb, json_t *args, in
 	json_decref(args);
 }
 
+/* rc is a result of new_file.h. */
+static void created_result(struct cd_effect *fx, int rc)
+{
+	const char *volume = fx->disk_volumes[fx->effect.disk], *path = fx->vm.disks[fx->effect.disk].path;
+
+	if (rc == 0)
+		cd_effect_done(fx);
+	else if (rc == -EEXIST || rc == -ENAMETOOLONG || rc == -EINVAL || rc == -EPERM || rc == -EACCES || rc == -ENOSPC)
+		cd_effect_failed(fx, -rc, "node %s: %s/%.100s: %s", fx->self, volume, path, strerror(-rc));
+	else
+		cd_effect_unknown(fx, "node %s: %s/%.100s: %s", fx->self, volume, path, strerror(-rc));
+}
+
 void cd_effect_disk_create(struct cd_effect *fx)
 {
 	const struct core_disk *disk = &fx->vm.disks[fx->effect.disk];
+	const char *volume = fx->disk_volumes[fx->effect.disk];
+	char temp[CD_NEW_FILE_TEMP_MAX];
+	int rc = cd_new_file_check(fx, volume, disk->path);
 
-	file_result(fx, "file-create",
-		    json_pack("{s:s s:s s:I}", "volume", fx->disk_volumes[fx->effect.disk], "path",
-			      disk->path, "size", (json_int_t)disk->size_bytes),
-		    FILE_MS, fx->effect.flags & CORE_FLAG_AGAIN ? EEXIST : 0);
+	if (rc != -ENOENT) {
+		created_result(fx, rc == -EEXIST && fx->adopts ? 0 : rc);
+		return;
+	}
+	cd_new_file_reset(fx, volume, disk->path, temp);
+	file_result(fx, "file-create", json_pack("{s:s s:s s:I}", "volume", volume, "path", temp, "size", (json_int_t)disk->size_bytes),
+		    FILE_MS, 0);
+	if (fx->result.outcome == CL_DONE)
+		created_result(fx, cd_new_file_publish(fx, volume, disk->path));
+	else if (fx->result.code == EEXIST) /* an earlier attempt still holds the temporary name */
+		fx->result.outcome = CL_UNKNOWN;
+	if (fx->result.outcome == CL_FAILED)
+		cd_new_file_reset(fx, volume, disk->path, temp);
+}
+
+/* False, and the result is set, unless this operation has created the file. */
+static bool is_own_file(struct cd_effect *fx, const char *path)
+{
+	int rc = cd_new_file_check(fx, fx->disk_volumes[fx->effect.disk], path);
+
+	if (rc == -ENOENT || rc == -EEXIST)
+		cd_effect_done(fx);
+	else if (rc < 0)
+		cd_effect_unknown(fx, "node %s: %.100s: %s", fx->self, path, strerror(-rc));
+	return rc == 0;
 }
 
 void cd_effect_disk_delete(struct cd_effect *fx)
 {
-	char path[CORE_PATH_MAX];
+	char path[CORE_PATH_MAX], temp[CD_NEW_FILE_TEMP_MAX];
 
 	(void)core_layer_path(fx->vm.disks[fx->effect.disk].path, (uint32_t)fx->effect.term, path, sizeof(path));
+	cd_new_file_reset(fx, fx->disk_volumes[fx->effect.disk], path, temp);
 	if (fx->effect.flags & CORE_FLAG_KEEP)
 		file_result(fx, "file-disown",
 			    json_pack("{s:s s:s s:s}", "volume", fx->disk_volumes[fx->effect.disk],
 				      "path", path, "vm", fx->vm.name),
 			    CALL_MS, ENOENT);
-	else
+	else if (!(fx->effect.flags & CORE_FLAG_FRESH) || is_own_file(fx, path))
 		file_result(fx, "file-delete",
 			    json_pack("{s:s s:s}", "volume", fx->disk_volumes[fx->effect.disk],
 				      "path", path),

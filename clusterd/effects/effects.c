@@ -205,6 +205,8 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->hyperv = st->vms[e->vm].hyperv;
 		layers_copy(&st->vms[e->vm].layers, fx);
 		fx->generation_now = st->vms[e->vm].generation;
+		fx->file_tag = core_attach_file_tag(&st->vms[e->vm].attach);
+		fx->adopts = st->vms[e->vm].adopt && st->vms[e->vm].state == CORE_VM_CREATING;
 		fx->deleting = st->vms[e->vm].state == CORE_VM_DELETING;
 		for (uint8_t i = 0; i < st->vms[e->vm].layers.count && !fx->deleting; i++)
 			fx->memories[i] = st->vms[e->vm].layers.list[i].memory;

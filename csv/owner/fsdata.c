@@ -319,7 +319,10 @@ int csv_fs_fsync(struct csv_fs_file *file)
 
 int csv_fs_touch(struct csv_fs_file *file)
 {
-	return futimens(file->buffered, NULL) ? -errno : 0;
+	/* Only the modification time: clusterd marks the files that it creates by their access time. */
+	static const struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, { .tv_nsec = UTIME_NOW } };
+
+	return futimens(file->buffered, times) ? -errno : 0;
 }
 
 int csv_fs_size(struct csv_fs_file *file, uint64_t *ret_size)

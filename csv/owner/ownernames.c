@@ -381,8 +381,12 @@ int csv_owner_op_create(struct csv_op_ctx *c)
 		return -EINVAL;
 	pthread_mutex_lock(&c->o->ns_lock);
 	rc = csv_fs_make(c->o->fs, m->fh, m->name, &a, &c->r->attr);
-	if (rc == -EEXIST && (!(m->flags & O_EXCL) || c->retry))
+	if (rc == -EEXIST && (!(m->flags & O_EXCL) || c->retry)) {
 		rc = csv_fs_lookup(c->o->fs, m->fh, m->name, &c->r->attr);
+		/* The file that an unanswered exclusive create has made is still empty. */
+		if (!rc && m->flags & O_EXCL && c->r->attr.size)
+			rc = -EEXIST;
+	}
 	if (!rc)
 		rc = open_locked(c, c->r->attr.fh);
 	pthread_mutex_unlock(&c->o->ns_lock);

@@ -61,6 +61,12 @@ static inline bool core_attach_held(uint8_t step)
 	return step == CORE_ATTACH_CREATE || step == CORE_ATTACH_DELETE || step == CORE_ATTACH_MOVE || step == CORE_ATTACH_PLUG;
 }
 
+/* Identifies the operation in the files that it creates.  A DROP that undoes a failed LAYER keeps the tag in `generation`. */
+static inline uint64_t core_attach_file_tag(const struct core_attach *a)
+{
+	return a->step == CORE_ATTACH_DROP ? a->generation : a->step ? a->job + 1 : 0;
+}
+
 struct core_answer;
 struct core_command;
 struct core_effect;

@@ -31,8 +31,9 @@ void core_disk_result(struct core_state *st, struct core_vm *vm, const struct co
 		return;
 	}
 	if (vm->state != CORE_VM_CREATING) {
-		/* Deleted meanwhile: whatever is there is ours. */
+		/* Deleted meanwhile.  After an unknown outcome the executor decides whether the file is ours. */
 		disk->created |= result->outcome != CL_FAILED;
+		vm->again |= result->outcome == CL_UNKNOWN && st->level >= CORE_LEVEL_R3;
 		return;
 	}
 	switch (result->outcome) {
@@ -87,7 +88,10 @@ bool core_disks_step(struct core_state *st, uint16_t index, enum core_effect_kin
 			return false;
 		}
 		fx = core_effect_new(st, copies ? CORE_FX_DISK_COPY : kind, v->owner, disk->volume, index);
-		if (fx) {
+		if (fx && kind == CORE_FX_DISK_DELETE && vm->again && st->level >= CORE_LEVEL_R3) {
+			fx->disk = i;
+			fx->flags = keep ? CORE_FLAG_KEEP : CORE_FLAG_FRESH;
+		} else if (fx) {
 			fx->disk = i;
 			fx->flags = keep		     ? CORE_FLAG_KEEP :
 				    vm->again || vm->adopt ? CORE_FLAG_AGAIN :

@@ -142,6 +142,12 @@ clusterd_copy_test_SOURCES = %D%/copy_test.c
 clusterd_copy_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS) $(QB_CFLAGS)
 clusterd_copy_test_LDADD = libclusterd_io.a $(CLUSTERD_CORE_LIBS) $(CSVLUN_LIBS) $(COMMON_LIBS) $(JANSSON_LIBS) $(CUNIT_LIBS)
 
+check_PROGRAMS += clusterd_new_file_test
+TESTS += clusterd_new_file_test
+clusterd_new_file_test_SOURCES = %D%/new_file_test.c
+clusterd_new_file_test_CFLAGS = $(clusterd_copy_test_CFLAGS)
+clusterd_new_file_test_LDADD = $(clusterd_copy_test_LDADD)
+
 check_PROGRAMS += clusterd_mirror_test
 TESTS += clusterd_mirror_test
 clusterd_mirror_test_SOURCES = %D%/mirror_test.c

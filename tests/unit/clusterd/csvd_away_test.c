@@ -6,6 +6,7 @@
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/effects/effect.h"
+#include "clusterd/effects/new_file.h"
 #include "clusterd/system/paths.h"
 
 #include <errno.h>
@@ -47,6 +48,27 @@ int cd_csvd_call(const char *verb, json_t *args, int timeout_ms, json_t **ret_re
 	if (asked == gives_up)
 		atomic_store(&fx.cancelled, true);
 	return rc;
+}
+
+/* The name is free, and the file needs no other one: new_file_test covers that part. */
+int cd_new_file_check(const struct cd_effect *f, const char *volume, const char *path)
+{
+	return -ENOENT;
+}
+
+void cd_new_file_reset(const struct cd_effect *f, const char *volume, const char *path, char ret_temp[CD_NEW_FILE_TEMP_MAX])
+{
+	strcpy(ret_temp, path);
+}
+
+int cd_new_file_publish(const struct cd_effect *f, const char *volume, const char *path)
+{
+	return answers[2] == -EEXIST ? -EEXIST : 0;
+}
+
+int cd_new_file_stamp(const struct cd_effect *f, const char *path, int dir, const char *name)
+{
+	return 0;
 }
 
 int cd_csvd_look(void)
@@ -109,7 +131,7 @@ static void test_files(void)
 	CU_ASSERT_EQUAL(outcome(cd_effect_disk_create, 0, -ENOTCONN, -ENODEV, 0), CL_DONE);
 	CU_ASSERT_EQUAL(asked, 3);
 	CU_ASSERT_STRING_EQUAL(fx.result.text, "");
-	CU_ASSERT_EQUAL(outcome(cd_effect_disk_create, 0, -ENOTCONN, -EEXIST, 0), CL_FAILED);
+	CU_ASSERT_EQUAL(outcome(cd_effect_disk_create, 0, -ENOTCONN, 0, -EEXIST), CL_FAILED);
 	CU_ASSERT_EQUAL(fx.result.code, EEXIST);
 	/* It ended while it was at it: somebody has to ask what is there. */
 	CU_ASSERT_EQUAL(outcome(cd_effect_disk_create, 0, -EPIPE, 0, 0), CL_UNKNOWN);

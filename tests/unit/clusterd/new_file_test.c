@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The effects that create files never adopt or delete a file that they did not create, also when
+ * they are repeated.  The volume is a tmpfs and csvd is a stub.  Needs root.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "clusterd/effects/effect.h"
+#include "clusterd/volumes/csvd.h"
+#include "tests/unit/unit.h"
+
+#define SIZE (1 << 20)
+
+static struct cd_effect fx;
+static int opened_by; /* the generation that the owner has recorded for every file */
+
+static int file_create(const char *path, off_t size)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL, 0600);
+
+	if (fd < 0)
+		return -errno;
+	CU_ASSERT_EQUAL(ftruncate(fd, size), 0);
+	return close(fd);
+}
+
+int cd_csvd_call(const char *verb, json_t *args, int timeout_ms, json_t **ret_result,
+		 char **ret_error)
+{
+	const char *path = json_string_value(json_object_get(args, "path"));
+	int rc = 0;
+
+	if (strcmp(verb, "file-create") == 0)
+		rc = file_create(path, json_integer_value(json_object_get(args, "size")));
+	else if (strcmp(verb, "file-delete") == 0)
+		rc = unlink(path) < 0 ? -errno : 0;
+	*ret_result = json_pack("{s:i s:i}", "generation", opened_by, "block", 512);
+	*ret_error = NULL;
+	json_decref(args);
+	return rc;
+}
+
+int cd_csvd_look(void)
+{
+	return 1;
+}
+
+void cd_csvd_space_text(const char *volume, uint64_t needed_bytes, char *out, size_t cap_bytes)
+{
+	out[0] = '\0';
+}
+
+static bool exists(const char *path)
+{
+	return access(path, F_OK) == 0;
+}
+
+static void begin(const char *path)
+{
+	memset(&fx, 0, sizeof(fx));
+	fx.vm.uuid[0] = 1;
+	fx.vm.disk_count = 1;
+	fx.vm.disks[0].size_bytes = SIZE;
+	fx.file_tag = 7;
+	(void)snprintf(fx.vm.disks[0].path, CORE_PATH_MAX, "%s", path);
+	(void)snprintf(fx.volume, sizeof(fx.volume), "v");
+	(void)snprintf(fx.disk_volumes[0], CL_NAME_MAX, "v");
+	opened_by = 0;
+}
+
+/* 0 for DONE, the code for FAILED, -1 for UNKNOWN. */
+static int run(void (*effect)(struct cd_effect *fx), uint16_t flags)
+{
+	fx.effect.flags = flags;
+	cd_effect_unknown(&fx, "no result");
+	effect(&fx);
+	return fx.result.outcome == CL_UNKNOWN ? -1 : fx.result.code;
+}
+
+static void own_disk(void)
+{
+	begin("own.img");
+	CU_ASSERT_EQUAL(run(cd_effect_disk_create, 0), 0);
+	CU_ASSERT_EQUAL(run(cd_effect_disk_create, CORE_FLAG_AGAIN), 0);
+	fx.file_tag++;
+	CU_ASSERT_EQUAL(run(cd_effect_disk_create, CORE_FLAG_AGAIN), EEXIST);
+	fx.file_tag--;
+	opened_by = 3;
+	CU_ASSERT_EQUAL(run(cd_effect_disk_create, CORE_FLAG_AGAIN), EEXIST);
+	opened_by = 0;
+	CU_ASSERT_EQUAL(run(cd_effect_disk_delete, CORE_FLAG_FRESH), 0);
+	CU_ASSERT_FALSE(exists("own.img"));
+}
+
+static void foreign_disk(void)
+{
+	begin("kept.img");
+	CU_ASSERT_EQUAL(file_create("kept.img", SIZE), 0);
+	CU_ASSERT_EQUAL(run(cd_effect_disk_create, 0), EEXIST);
+	CU_ASSERT_EQUAL(run(cd_effect_disk_create, CORE_FLAG_AGAIN), EEXIST);
+	CU_ASSERT_EQUAL(run(cd_effect_disk_delete, CORE_FLAG_FRESH), 0);
+	CU_ASSERT_TRUE(exists("kept.img"));
+	fx.adopts = true;
+	CU_ASSERT_EQUAL(run(cd_effect_disk_create, CORE_FLAG_AGAIN), 0);
+}
+
+static void foreign_file_is_no_clone(void)
+{
+	begin("clone.img");
+	CU_ASSERT_EQUAL(file_create("source.img", SIZE), 0);
+	CU_ASSERT_EQUAL(file_create("clone.img", SIZE), 0);
+	(void)snprintf(fx.copy_volume, CL_NAME_MAX, "v");
+	(void)snprintf(fx.copy_path, CORE_PATH_MAX, "source.img");
+	fx.layer_count = 1;
+	CU_ASSERT_EQUAL(run(cd_effect_disk_copy, CORE_FLAG_AGAIN), EEXIST);
+	CU_ASSERT_EQUAL(unlink("clone.img"), 0);
+	CU_ASSERT_EQUAL(run(cd_effect_disk_copy, 0), 0);
+	CU_ASSERT_EQUAL(run(cd_effect_disk_copy, CORE_FLAG_AGAIN), 0);
+}
+
+int main(void)
+{
+	CU_pSuite suite;
+	unsigned failures;
+
+	if (geteuid() != 0 || unshare(CLONE_NEWNS) ||
+	    mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL)) {
+		printf("needs root: skipped\n");
+		return 77;
+	}
+	if (mount("tmpfs", "/tmp", "tmpfs", 0, NULL) || mkdir("/tmp/v", 0700) ||
+	    mount("tmpfs", "/tmp/v", "tmpfs", MS_NOATIME, NULL) || chdir("/tmp/v") ||
+	    setenv("HOLDFAST_STORAGE_DIR", "/tmp", 1) || CU_initialize_registry() != CUE_SUCCESS)
+		return 99;
+	suite = CU_add_suite("new files", NULL, NULL);
+	CU_add_test(suite, "a disk that this operation created", own_disk);
+	CU_add_test(suite, "a file that was there before", foreign_disk);
+	CU_add_test(suite, "a file in the place of a clone", foreign_file_is_no_clone);
+	CU_basic_run_tests();
+	failures = CU_get_number_of_failures();
+	CU_cleanup_registry();
+	return failures ? 1 : 0;
+}
