@@ -10,6 +10,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/system/exec.h %D%/system/field.c %D%/system/field.h %D%/system/ipc_client_qb.c %D%/system/ipc_qb.c \
 	%D%/system/ipc_qb.h %D%/system/loop_calls.c %D%/system/loop_calls.h %D%/system/meters.c %D%/system/meters.h %D%/system/meters_json.c %D%/system/multipath.c %D%/system/multipath.h %D%/system/node_file.c \
 	%D%/system/node_file.h %D%/system/paths.c %D%/system/paths.h %D%/system/pki_gnutls.c %D%/system/pki_gnutls.h \
+	%D%/system/layer_scan.c %D%/system/layer_scan.h \
 	%D%/system/pool.c %D%/system/pool.h %D%/system/power.c %D%/system/power.h \
 	%D%/system/sealed_gnutls.c %D%/system/sealed_gnutls.h %D%/system/thread.c %D%/system/thread.h \
 	%D%/config/config_at.c %D%/config/config_at.h %D%/config/config_json.h %D%/config/config_read.c \
@@ -60,6 +61,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/requests/request_plan.c %D%/requests/request_resource.c %D%/requests/request_scratch.c \
 	%D%/requests/scratch.h %D%/requests/request_validate.c %D%/requests/request_clone.c %D%/requests/request_transfer.c %D%/requests/request_firmware.c %D%/requests/machine_changes.c %D%/requests/request_machine.c %D%/requests/request_vm.c \
 	%D%/requests/access.c %D%/requests/access.h \
+	%D%/requests/import_disks.c %D%/requests/import_disks.h \
 	%D%/requests/audit.c %D%/requests/door.c %D%/requests/verb_class.c %D%/requests/verb_class.h \
 	%D%/requests/request_agent.c %D%/requests/request_run.c %D%/requests/request_unchanged.c %D%/requests/request_wait.c %D%/requests/request_witness.c \
 	%D%/requests/request_volume_state.c %D%/requests/verb_table.h %D%/requests/view.c %D%/requests/view.h

@@ -147,7 +147,7 @@ CORE_EFFECT(VM_NETS, "vm-nets")
 /*
  * vm, disk, term: number of a file, generation: of the one below it; flag AGAIN.  An empty image of the disk is there, which stands on
  * that one.  Flag FRESH: the VM runs, and its vmm makes the image in a file of zeros.  Flag KEEP: the file is there, and
- * is left alone unless it is all zeros.  FAILED, UNKNOWN: what is there may be deleted
+ * is left alone unless it is all zeros.  FAILED, UNKNOWN: what it has created may be deleted
  */
 CORE_EFFECT(DISK_LAYER, "disk-layer")
 /*

@@ -406,8 +406,9 @@ int ctl_restore(struct ctl *ctl)
 	nodes = json_object_get(status, "nodes");
 	volumes = json_copy(json_object_get(status, "volumes"));
 	volumes_take(ctl, config, volumes, missing);
-	rc = ctl_call(ctl, json_pack("{s:s s:o}", "do", "config-import", "config", rest_make(config, volumes, nodes, missing)),
+	rc = ctl_call(ctl, json_pack("{s:s s:b s:o}", "do", "config-import", "restore", 1, "config", rest_make(config, volumes, nodes, missing)),
 		      (int)(ctl->timeout_s * 1000), &reply);
+	json_array_extend(missing, json_object_get(reply, "warnings"));
 	by_hand(config, nodes, missing);
 	rest_by_hand(ctl, backup, status, missing);
 	if (rc == CTL_OK && json_array_size(json_object_get(reply, "problems"))) {

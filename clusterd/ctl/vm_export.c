@@ -11,9 +11,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "clusterd/core/vm/checkpoint.h"
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/ovf.h"
 #include "clusterd/ctl/vm_export.h"
+#include "clusterd/system/layer_scan.h"
 #include "clusterd/system/paths.h"
 
 struct export {
@@ -41,6 +43,15 @@ static const json_t *layers_of(const json_t *vm, const char *member)
 	return json_object_get(json_object_get(vm, "layers"), member);
 }
 
+static int layers_check(const json_t *vm, const json_t *disk, char *why, size_t cap_bytes)
+{
+	uint32_t known[CORE_LAYERS_MAX];
+
+	for (size_t i = 0; i < CORE_LAYERS_MAX; i++)
+		known[i] = (uint32_t)json_integer_value(json_array_get(layers_of(vm, "files"), i));
+	return cd_layers_check(ctl_text(disk, "volume"), ctl_text(disk, "path"), known, CORE_LAYERS_MAX, why, cap_bytes);
+}
+
 static int disk_export(struct export *ex, const json_t *disk)
 {
 	struct ctl_ovf_disk *made = &ex->disks[ex->made];
@@ -52,6 +63,8 @@ static int disk_export(struct export *ex, const json_t *disk)
 	path_of(ex, ex->made + 1, to);
 	if (access(to, F_OK) == 0)
 		return ctl_error(ex->ctl, CTL_FAILED, "EEXIST", "%.300s: there is such a file already", to);
+	if (layers_check(ex->vm, disk, why, sizeof(why)) < 0)
+		return ctl_error(ex->ctl, CTL_FAILED, "EIO", "%s", why);
 	if (!ex->ctl->json)
 		printf("disk %s/%s\n", ctl_text(disk, "volume"), ctl_text(disk, "path"));
 	fflush(stdout);

@@ -64,6 +64,7 @@ struct cd_effect {
 	bool disk_raw[CORE_DISKS_HELD];
 	char copy_volume[CL_NAME_MAX], copy_path[CORE_PATH_MAX]; /* DISK_COPY: from where */
 	uint32_t layers[CORE_LAYERS_MAX]; /* numbers of the files that a disk is made of, from the one that is written; DISK_COPY: of that one */
+	uint32_t layer_files[CORE_LAYERS_MAX]; /* numbers of all files that the log knows, of other branches too */
 	uint32_t layer_last;		  /* the highest number that a file of them was given */
 	bool layers_grow;		  /* the vmms of all nodes extend a layer's file when it is full */
 	uint8_t layer_count;		  /* 0: the disk's own, alone */
@@ -118,6 +119,8 @@ void cd_effect_disk_grow(struct cd_effect *fx);
 int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes);
 void cd_effect_disk_layer(struct cd_effect *fx);
 void cd_effect_disk_merge(struct cd_effect *fx);
+/* False, and the result is set, if the disk has a checkpoint file that the log does not know, or that cannot be checked. */
+bool cd_effect_layers_known(struct cd_effect *fx, const char *volume, const char *path);
 /* The file of a disk's layer, absolute. */
 void cd_layer_path(const char *volume, const char *path, uint32_t file, char out[CD_PATH_MAX]);
 /* copy_of: the disk that below is a copy of, and the layer is only read; NULL: it is none.  0, or -errno and a line in error. */

@@ -223,8 +223,11 @@ void cd_effect_disk_copy(struct cd_effect *fx)
 {
 	const char *path = "";
 	uint64_t size = 0;
-	int rc = fx->copy_path[0] ? copy(fx, &size, &path) : -ESRCH;
+	int rc;
 
+	if (fx->copy_path[0] && !(fx->effect.flags & CORE_FLAG_FORCE) && !cd_effect_layers_known(fx, fx->copy_volume, fx->copy_path))
+		return;
+	rc = fx->copy_path[0] ? copy(fx, &size, &path) : -ESRCH;
 	fx->result.values[0] = size;
 	if (rc == 0)
 		cd_effect_done(fx);

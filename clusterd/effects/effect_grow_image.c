@@ -60,6 +60,7 @@ void cd_effect_disk_grow(struct cd_effect *fx)
 		cd_effect_failed(
 			fx, EOPNOTSUPP,
 			"a VHDX grows only while its VM is stopped, from functional level 9");
-	else
+	else if (cd_effect_layers_known(fx, fx->disk_volumes[fx->effect.disk],
+					fx->vm.disks[fx->effect.disk].path))
 		vhdx_grow(fx);
 }

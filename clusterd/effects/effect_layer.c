@@ -12,7 +12,9 @@
 #include <sys/stat.h>
 
 #include "clusterd/effects/effect.h"
+#include "clusterd/effects/new_file.h"
 #include "clusterd/system/exec.h"
+#include "clusterd/system/layer_scan.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
@@ -31,6 +33,18 @@ void cd_layer_path(const char *volume, const char *path, uint32_t file, char out
 
 	(void)core_layer_path(path, file, name, sizeof(name));
 	cd_path(out, CD_PATH_MAX, CD_DIR_STORAGE, "%s/%s", volume, name);
+}
+
+bool cd_effect_layers_known(struct cd_effect *fx, const char *volume, const char *path)
+{
+	char error[CORE_TEXT_MAX];
+	int rc = cd_layers_check(volume, path, fx->layer_files, CORE_LAYERS_MAX, error, sizeof(error));
+
+	if (rc == -EEXIST || rc == -ENOTDIR)
+		cd_effect_failed(fx, -rc, "%s", error);
+	else if (rc < 0)
+		cd_effect_unknown(fx, "node %s: %.150s", fx->self, error);
+	return rc == 0;
 }
 
 int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes)
@@ -118,37 +132,51 @@ static int layer_size(const struct cd_effect *fx, const char *below, uint64_t *r
 	return rc;
 }
 
+/* Frees the name of a new layer from an earlier attempt's file.  False, and the result is set, if it is not free then. */
+static bool name_free(struct cd_effect *fx, const char *volume, const char *name)
+{
+	CL_CLEANUP_FREE char *error = NULL;
+	json_t *result = NULL;
+	int rc = cd_new_file_check(fx, volume, name);
+
+	if (rc == 0)
+		rc = cd_csvd_call("file-delete", json_pack("{s:s s:s}", "volume", volume, "path", name), FILE_MS, &result, &error);
+	json_decref(result);
+	if (rc == -EEXIST)
+		cd_effect_failed(fx, EEXIST, "unknown checkpoint file %.70s was kept; see UNKNOWN CHECKPOINT FILES in clusterctl(8)", name);
+	else if (rc < 0 && rc != -ENOENT)
+		cd_effect_unknown(fx, "node %s: %.120s", fx->self, error ? error : strerror(-rc));
+	return rc == 0 || rc == -ENOENT;
+}
+
 void cd_effect_disk_layer(struct cd_effect *fx)
 {
 	bool fresh = fx->effect.flags & CORE_FLAG_FRESH, keep = fx->effect.flags & CORE_FLAG_KEEP;
 	const char *volume = fx->disk_volumes[fx->effect.disk], *disk = fx->vm.disks[fx->effect.disk].path;
-	char below[CD_PATH_MAX], path[CD_PATH_MAX], name[CORE_PATH_MAX], out[256] = "", sector[16] = "0";
+	char below[CD_PATH_MAX], path[CD_PATH_MAX], name[CORE_PATH_MAX], temp[CD_NEW_FILE_TEMP_MAX], out[256] = "", sector[16] = "0";
+	const char *file = keep ? name : temp;
 	CL_CLEANUP_FREE char *error = NULL;
-	json_t *result = NULL;
 	uint64_t size = 0;
-	int rc;
+	int rc = 0;
 
 	(void)core_layer_path(disk, (uint32_t)fx->effect.term, name, sizeof(name));
 	cd_layer_path(volume, disk, (uint32_t)fx->effect.generation, below);
-	cd_layer_path(volume, disk, (uint32_t)fx->effect.term, path);
-	if (fx->effect.flags & CORE_FLAG_AGAIN) {
-		rc = cd_csvd_call("file-delete", json_pack("{s:s s:s}", "volume", volume, "path", name), FILE_MS, &result, &error);
-		json_decref(result);
-		if (rc < 0 && rc != -ENOENT) {
-			not_made(fx, rc, error);
+	if (!keep) {
+		if (!name_free(fx, volume, name))
 			return;
-		}
-		free(error);
-		error = NULL;
+		cd_new_file_reset(fx, volume, name, temp);
+		rc = layer_size(fx, below, &size, out, sizeof(out));
 	}
-	rc = keep ? 0 : layer_size(fx, below, &size, out, sizeof(out));
+	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s/%s", volume, file);
 	if (rc == 0)
-		rc = file_make(volume, name, size, sector, &error);
+		rc = file_make(volume, file, size, sector, &error);
 	if (rc == 0 && !fresh) {
 		const char *argv[] = { HFIMG, "layer-make", "--sector", sector, below, path, NULL };
 
 		rc = cd_hfimg(argv, FILE_MS, out, sizeof(out));
 	}
+	if (rc == 0 && !keep)
+		rc = cd_new_file_publish(fx, volume, name);
 	if (rc == 0)
 		cd_effect_done(fx);
 	else

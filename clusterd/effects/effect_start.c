@@ -9,6 +9,15 @@
 
 #define START_MS 120000
 
+/* A guest that wrote below a forgotten layer would lose that layer's data for good. */
+static bool layers_known(struct cd_effect *fx)
+{
+	for (uint8_t i = 0; i < fx->vm.disk_count; i++)
+		if (core_disk_layered(&fx->vm.disks[i]) && !fx->disk_raw[i] && !cd_effect_layers_known(fx, fx->disk_volumes[i], fx->vm.disks[i].path))
+			return false;
+	return true;
+}
+
 void cd_effect_vm_start(struct cd_effect *fx)
 {
 	static const char *const up[] = { "running", "stopped", "ready", NULL };
@@ -24,7 +33,7 @@ void cd_effect_vm_start(struct cd_effect *fx)
 		cd_effect_done(fx);
 		return;
 	}
-	if (!cd_effect_vmm_clear(fx) || !cd_effect_vmm_check(fx) || !cd_effect_vmm_lease(fx, false) ||
+	if (!cd_effect_vmm_clear(fx) || !cd_effect_vmm_check(fx) || !layers_known(fx) || !cd_effect_vmm_lease(fx, false) ||
 	    (fx->effect.term && cd_memory_wake(fx)))
 		return;
 	rc = cd_effect_vmm_spawn(fx, NULL, NULL);

@@ -474,7 +474,7 @@ void cd_effect_disk_plug(struct cd_effect *fx)
 {
 	const struct core_disk *disk = &fx->vm.disks[fx->effect.disk];
 
-	if (!disk_bind(fx, true))
+	if (!cd_effect_layers_known(fx, fx->volume, disk->path) || !disk_bind(fx, true))
 		return;
 	cd_effect_bay_call(fx, "disk-plug",
 			   json_pack("{s:i s:s s:s s:b s:I s:I s:o*}", "bay", disk->bay, "volume", fx->volume, "path", disk->path, "readonly",

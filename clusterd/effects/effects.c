@@ -118,6 +118,8 @@ static void layers_copy(const struct core_layers *l, struct cd_effect *fx)
 {
 	fx->layer_count = 0;
 	fx->layer_last = l->last;
+	for (uint8_t i = 0; i < CORE_LAYERS_MAX; i++)
+		fx->layer_files[i] = i < l->count ? l->list[i].file : 0;
 	for (uint8_t at = l->current; l->count && at < CORE_LAYERS_MAX && fx->layer_count < CORE_LAYERS_MAX; at = core_layer_below(l, at))
 		fx->layers[fx->layer_count++] = l->list[at].file;
 }

@@ -17,6 +17,7 @@
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/vm_mac.h"
 #include "clusterd/requests/access.h"
+#include "clusterd/requests/import_disks.h"
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/vms/service.h"
 
@@ -32,6 +33,8 @@ struct import {
 	struct core_command one, scratch;
 	struct cd_config *config;
 	json_t *changes; /* lines for people */
+	json_t *warnings; /* about disks with which a VM cannot start; also in changes */
+	bool restore;
 	unsigned created, changed, policies, set, resources, resources_changed;
 	uint32_t len_bytes, sent_bytes;
 	uint64_t id;
@@ -47,6 +50,7 @@ static void import_free(struct import *im)
 {
 	json_decref(im->root);
 	json_decref(im->changes);
+	json_decref(im->warnings);
 	cd_config_free(im->config);
 	free(im);
 }
@@ -189,7 +193,7 @@ static void vm_command(struct import *im, uint8_t kind, const struct cd_config_v
 }
 
 /* An existing image is used as it is: as for `vm-create`, it must not be another VM's. */
-static void disks_ask(struct import *im, const struct cd_config_vm *vm, const char *path)
+static void disks_ask(struct import *im, const struct cd_config_vm *vm, unsigned missing, const char *path)
 {
 	char error[512], at[64];
 
@@ -197,7 +201,7 @@ static void disks_ask(struct import *im, const struct cd_config_vm *vm, const ch
 		const struct core_disk *disk = &vm->config.disks[i];
 		int rc = cd_disk_unclaimed(vm->volume_names[i], disk, vm->config.name, error, sizeof(error));
 
-		if (rc == 0 || (rc == -ENOENT && disk->size_bytes)) /* will be created */
+		if (rc == 0 || (rc == -ENOENT && (disk->size_bytes || missing & 1u << i))) /* will be created, or was reported */
 			continue;
 		im->unasked = rc != -EBUSY && rc != -ENOENT;
 		snprintf(at, sizeof(at), "%s.disks[%u]", path, i);
@@ -205,8 +209,9 @@ static void disks_ask(struct import *im, const struct cd_config_vm *vm, const ch
 	}
 }
 
-static void vm_create(struct import *im, const struct cd_config_vm *vm, const char *path)
+static void vm_create(struct import *im, struct cd_config_vm *vm, const char *path)
 {
+	unsigned missing = cd_import_disks_check(&im->before, vm, im->restore, im->warnings);
 	struct core_command *cmd = &im->one;
 
 	vm_command(im, CORE_CMD_VM_CREATE, vm);
@@ -221,7 +226,7 @@ static void vm_create(struct import *im, const struct cd_config_vm *vm, const ch
 			cd_vm_mac_make(im->before.uuid, cmd->vm.name, i, cmd->vm.nets[i].mac);
 	if (take(im, cmd, path)) {
 		if (im->before.level >= CORE_LEVEL_IDENTITY)
-			disks_ask(im, vm, path);
+			disks_ask(im, vm, missing, path);
 		im->created++;
 		change(im, "vm %s: created", vm->config.name);
 	}
@@ -455,6 +460,7 @@ static void import_run(struct cd_job *job)
 		else
 			vm_create(im, vm, path);
 	}
+	json_array_extend(im->changes, im->warnings);
 	resources_import(im); /* VMs that they are with are there by now */
 }
 
@@ -480,8 +486,8 @@ static void import_reply(struct import *im, const char *state)
 		len += snprintf(text + len, sizeof(text) - (size_t)len, ", %u resources created", im->resources);
 	if (im->resources_changed)
 		snprintf(text + len, sizeof(text) - (size_t)len, ", %u resources changed", im->resources_changed);
-	cd_ipc_reply(im->call, json_pack("{s:b s:s s:s s:O s:o}", "ok", 1, "state", state, "text", text,
-					 "changes", im->changes, "problems",
+	cd_ipc_reply(im->call, json_pack("{s:b s:s s:s s:O s:O s:o}", "ok", 1, "state", state, "text", text,
+					 "changes", im->changes, "warnings", im->warnings, "problems",
 					 problems_json(im->config)));
 	import_free(im);
 }
@@ -570,6 +576,8 @@ void cd_request_config_import(struct cd *cd, struct cd_ipc_call *call, const jso
 	im->no_agents = json_array_size(json_object_get(im->root, "resources")) && cd_access_skips(CD_UNCHECKED_AGENT);
 	im->before = *cd_state(cd);
 	im->changes = json_array();
+	im->warnings = json_array();
+	im->restore = json_is_true(json_object_get(request, "restore"));
 	cd_pki_random(&im->id, sizeof(im->id));
 	im->id |= 1;
 	cd_pool_submit(cd->work, &im->job);

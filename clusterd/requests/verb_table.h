@@ -62,7 +62,7 @@ CTL_COMMAND(ctl_notify_test, "notify test [--to TO]")
 
 CD_REQUEST("config-export", false, "", cd_request_config_export)
 CTL_COMMAND(ctl_config_export, "config export")
-CD_REQUEST("config-import", false, "config:o plan:b digest:s", cd_request_config_import)
+CD_REQUEST("config-import", false, "config:o plan:b digest:s restore:b", cd_request_config_import)
 CTL_COMMAND(ctl_config_import, "config import FILE [--plan] [--if-unchanged DIGEST]")
 CTL_COMMAND(ctl_config_check, "config check FILE")
 CTL_COMMAND(ctl_backup, "backup FILE [--passphrase-file P]")

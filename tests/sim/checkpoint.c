@@ -6,6 +6,7 @@
  *   I33  a checkpoint stays as it was taken; a guest that boots finds what was on its disk when it ended, or when the checkpoint was
  *        taken that was applied since
  *   I34  files are merged only while the VM does not run, or by its vmm
+ *   I33  also: a file that was there before a checkpoint wanted its name is never deleted
  *   I37  a guest that wakes with a checkpoint's memory finds the disk that it had when that was saved
  */
 #include "tests/sim/sim.h"
@@ -18,6 +19,7 @@
 #define FROM_MS	 5000u
 #define BLOCKS	 4u
 #define FILES	 512u
+#define FOREIGN_EVERY 7u /* one number in so many is taken */
 
 struct blocks {
 	uint32_t stamp[BLOCKS]; /* 0: not in this file */
@@ -34,6 +36,7 @@ static struct {
 	uint32_t stamp;
 	struct {
 		bool there[FILES];
+		bool foreign[FILES]; /* a layer that the log has forgotten */
 		struct blocks files[FILES];
 		struct blocks disk; /* as its guest knows it */
 		uint32_t writes;    /* the file that it writes to */
@@ -171,6 +174,13 @@ uint16_t sim_layer_do(uint8_t node, const struct sim_run *run)
 	/* One that was fenced has it mounted still, and can change nothing there. */
 	if (!sim.nodes[node].mounted[fx->volume] || !sim_may_write(node, sim_volume_of((uint32_t)vm)))
 		return EIO;
+	if (fx->kind == CORE_FX_DISK_LAYER && st->level >= CORE_LEVEL_R3 && file % FOREIGN_EVERY == 0 && !g.vms[vm].there[file])
+		g.vms[vm].foreign[file] = true;
+	if (g.vms[vm].foreign[file]) {
+		if (fx->kind == CORE_FX_DISK_DELETE && !(fx->flags & (CORE_FLAG_KEEP | CORE_FLAG_FRESH)))
+			sim_fail("I33: file %u of v%d is deleted, and the cluster did not create it", file, vm);
+		return fx->kind == CORE_FX_DISK_DELETE ? 0 : EEXIST;
+	}
 	if (fx->kind == CORE_FX_DISK_LAYER) {
 		if (!(fx->flags & CORE_FLAG_KEEP))
 			g.vms[vm].files[file] = empty;

@@ -103,6 +103,7 @@ static const struct {
 	{ 298, "a checkpoint's memory is used by more than one start" },
 	{ 299, "what one vmm has merged counts for the next one" },
 	{ 300, "a vmm's merge counts while the VM moves" },
+	{ 441, "a failed checkpoint deletes a file that it did not create" },
 	{ 440, "a failed switch is rolled back although another vmm has the new layer" },
 	{ 249, "a node is attached to a volume while its owner writes a new size" },
 	{ 174, "a node that removes its key to let go of a volume takes that for its fence" },

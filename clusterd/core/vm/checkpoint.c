@@ -447,6 +447,7 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 {
 	struct core_layers *l = &vm->layers;
 	struct core_attach *a = &vm->attach;
+	uint64_t file_tag = core_attach_file_tag(a);
 	uint8_t outcome = result->outcome;
 	char text[CORE_TEXT_MAX];
 
@@ -488,6 +489,11 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 			       core_cause(CORE_WHY_MERGE_FAILED, fx->node, result->code, 0));
 		l->balked = a->live ? a->generation : vm->generation_last | BALKED_STOPPED;
 		over(vm);
+	}
+	if (a->step == CORE_ATTACH_LAYER && st->level >= CORE_LEVEL_R3 && !CORE_MUTANT(441)) {
+		/* A file of that name may be a layer that the log has forgotten: only those that were just created are deleted. */
+		begin(vm, CORE_ATTACH_DROP, a->layer);
+		a->generation = file_tag;
 	}
 	if (a->step == CORE_ATTACH_LAYER)
 		over(vm); /* what was made of it is nobody's: tidy */
@@ -556,6 +562,8 @@ static void effect_order(struct core_state *st, struct core_vm *vm)
 		fx->generation = fx->term;
 		(void)children(l, a->layer, &other);
 		fx->term = l->list[other].file;
+	} else if (a->generation) {
+		fx->flags = CORE_FLAG_FRESH;
 	}
 }
 

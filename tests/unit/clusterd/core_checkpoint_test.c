@@ -295,6 +295,8 @@ static void what_cannot_be_made_leaves_nothing(void)
 	flow_answer(CORE_FX_DISK_LAYER, 0, CL_FAILED, ENOSPC);
 	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_FAILED);
 	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, 1);
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->flags, CORE_FLAG_FRESH);
+	CU_ASSERT_EQUAL(core_attach_file_tag(&flow_web()->attach), id + 1);
 	flow_settle(0);
 	CU_ASSERT_EQUAL(layers()->count, 0);
 	/* All files go with the VM. */

@@ -126,6 +126,32 @@ static void foreign_file_is_no_clone(void)
 	CU_ASSERT_EQUAL(run(cd_effect_disk_copy, CORE_FLAG_AGAIN), 0);
 }
 
+static void forgotten_layer(void)
+{
+	begin("web.img");
+	CU_ASSERT_EQUAL(file_create("web.img", SIZE), 0);
+	CU_ASSERT_EQUAL(file_create("web.img.old.avhdx", SIZE), 0);
+	CU_ASSERT_EQUAL(file_create("web.img2.1.avhdx", SIZE), 0);
+	CU_ASSERT_TRUE(cd_effect_layers_known(&fx, "v", "web.img"));
+	CU_ASSERT_EQUAL(file_create("web.img.1.avhdx", SIZE), 0);
+	CU_ASSERT_FALSE(cd_effect_layers_known(&fx, "v", "web.img"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(fx.result.text, "v/web.img.1.avhdx"));
+	CU_ASSERT_FALSE(cd_effect_layers_known(&fx, "absent", "web.img"));
+	CU_ASSERT_EQUAL(fx.result.outcome, CL_UNKNOWN);
+	fx.layer_files[1] = 1;
+	CU_ASSERT_TRUE(cd_effect_layers_known(&fx, "v", "web.img"));
+	fx.effect.term = 1;
+	CU_ASSERT_EQUAL(run(cd_effect_disk_layer, CORE_FLAG_FRESH | CORE_FLAG_AGAIN), EEXIST);
+	CU_ASSERT_EQUAL(run(cd_effect_disk_delete, CORE_FLAG_FRESH), 0);
+	CU_ASSERT_TRUE(exists("web.img.1.avhdx"));
+	fx.effect.term = 2;
+	CU_ASSERT_EQUAL(run(cd_effect_disk_layer, CORE_FLAG_FRESH), 0);
+	CU_ASSERT_EQUAL(run(cd_effect_disk_layer, CORE_FLAG_FRESH | CORE_FLAG_AGAIN), 0);
+	CU_ASSERT_TRUE(exists("web.img.2.avhdx"));
+	CU_ASSERT_EQUAL(run(cd_effect_disk_delete, CORE_FLAG_FRESH), 0);
+	CU_ASSERT_FALSE(exists("web.img.2.avhdx"));
+}
+
 int main(void)
 {
 	CU_pSuite suite;
@@ -144,6 +170,7 @@ int main(void)
 	CU_add_test(suite, "a disk that this operation created", own_disk);
 	CU_add_test(suite, "a file that was there before", foreign_disk);
 	CU_add_test(suite, "a file in the place of a clone", foreign_file_is_no_clone);
+	CU_add_test(suite, "a layer that the log has forgotten", forgotten_layer);
 	CU_basic_run_tests();
 	failures = CU_get_number_of_failures();
 	CU_cleanup_registry();
