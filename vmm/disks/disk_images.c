@@ -45,7 +45,9 @@ static int new_make(struct image_disk *d, bool *ret_made)
 	if (!buf)
 		return -ENOMEM;
 	r = f->read(f, buf, FIRST, 0);
-	if (r == 0 && buf[0] == 0 && memcmp(buf, buf + 1, FIRST - 1) == 0) {
+	*ret_made = r == 0 && buf[0] == 0 && memcmp(buf, buf + 1, FIRST - 1) == 0;
+	/* The first sector is written last, so a layer without it is an interrupted one.  A base could be a user's damaged image. */
+	if (*ret_made && !parent) {
 		r = f->read(f, buf, LOOK, 0);
 		*ret_made = r == 0 && memcmp(buf, buf + 1, LOOK - 1) == 0;
 	}
@@ -298,6 +300,9 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *
 		return 0;
 	}
 	below->readonly = false;
+	/* The log may still name the new layer, which knows its parent by this id. */
+	if (below->file)
+		((struct image_disk *)below)->keeps_id = true;
 	if (below->file && below->ops->open(below, below->generation, &ignored) < 0) {
 		free(ignored);
 		vmm_stop(vm, VMM_EXIT_ERROR); /* it cannot go on with either */
