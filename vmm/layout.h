@@ -12,7 +12,7 @@
 #define VMM_DISKS_MAX 8u
 #define VMM_DISK_SERIAL_MAX 20u /* characters; virtio 1.2, 5.2.6 */
 #define VMM_PARENTS_MAX 15u /* of an image on a volume */
-#define VMM_FILES_MAX 64u /* on volumes, of all disks: as many as csvd gives a VM */
+#define VMM_FILES_MAX 256u /* on volumes, of all disks: as many as csvd gives a VM */
 #define VMM_NETS_MAX 4u
 #define VMM_BAYS 2u	/* slots for disks that come and go while the guest runs */
 #define VMM_BAY_NET 3u	/* the next is for a network */

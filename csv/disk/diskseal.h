@@ -9,7 +9,7 @@
 
 #include "csv/disk/disk.h"
 
-#define CSV_SEAL_DISKS 128u /* open ones, and files that it may get while it runs */
+#define CSV_SEAL_DISKS 512u /* open ones, and files that it may get while it runs */
 
 struct csv_seal {
 	char vm[CL_NAME_MAX];

@@ -40,7 +40,7 @@
 #define KNOCKS	       64u
 #define HELLO_MS       10000u
 
-#define DISKS_MAX 64u
+#define DISKS_MAX CSV_LOCAL_DISKS
 #define GRACE_MS  3000u /* a silent client keeps its place that long when others wait */
 #define YOUNG_MS  30000u /* after its start: by then clusterd has told csvd of all volumes */
 #define LOOK_MS	  50u

@@ -20,7 +20,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define DISKS_MAX    64u
+#define DISKS_MAX    CSV_LOCAL_DISKS
 #define RECONNECT_MS 500
 #define CALL_SLACK_MS 10000 /* beyond the timeout that csvd was given */
 

@@ -5,7 +5,14 @@
 
 #include <errno.h>
 
+#include "csv/lib/local.h"
 #include "tests/unit/unit.h"
+#include "vmm/layout.h"
+
+/* Every layer of every disk, the hotplug slots, and the target of a move. */
+#define FILES_NEEDED (CORE_DISKS_MAX * CORE_LAYERS_MAX + CORE_BAYS + 1)
+_Static_assert(FILES_NEEDED <= VMM_FILES_MAX, "a vmm opens all files that the core allows");
+_Static_assert(FILES_NEEDED <= CSV_LOCAL_DISKS, "csvd gives a vmm all files that the core allows");
 
 static int checkpoint(uint8_t kind, const char *name)
 {
