@@ -872,6 +872,9 @@ class Test:
             b.control.call("quit")
             need(b.ended() == 0, "it ends")
             disks = [{"volume": "vol", "path": "d.avhdx", "parents": [*reversed(layers), "a.img"]}]
+            with open(volume.file("d.avhdx"), "r+b") as f:  # a node died while it wrote this layer's headers
+                f.seek(64 << 10)
+                f.write(b"head")
             c = self.started("layered-anew", generation=3, disks=disks)
             c.goes_on("from all files, and one that no vmm has had")
             need(is_image("d.avhdx"), "which has an image now")
