@@ -54,6 +54,10 @@ int ctl_vm_checkpoint_list(struct ctl *ctl)
 		printf("VM %s has no checkpoints\n", ctl->argv[0]);
 	else
 		line(list, "", ctl_text(vm, "checkpoint"), 0);
+	if (!ctl->json && json_array_size(json_object_get(json_object_get(vm, "layers"), "files")) > json_array_size(list) + 1)
+		printf("%s\n", json_is_true(json_object_get(json_object_get(vm, "layers"), "busy")) ?
+				       "checkpoint files are being created or merged" :
+				       "files of deleted checkpoints are not merged yet");
 	json_decref(status);
 	return rc;
 }

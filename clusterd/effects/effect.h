@@ -121,6 +121,8 @@ void cd_effect_disk_layer(struct cd_effect *fx);
 void cd_effect_disk_merge(struct cd_effect *fx);
 /* False, and the result is set, if the disk has a checkpoint file that the log does not know, or that cannot be checked. */
 bool cd_effect_layers_known(struct cd_effect *fx, const char *volume, const char *path);
+/* True, and the result is FAILED, if that file of the effect's disk is known not to exist. */
+bool cd_effect_file_missing(struct cd_effect *fx, uint32_t file);
 /* The file of a disk's layer, absolute. */
 void cd_layer_path(const char *volume, const char *path, uint32_t file, char out[CD_PATH_MAX]);
 /* copy_of: the disk that below is a copy of, and the layer is only read; NULL: it is none.  0, or -errno and a line in error. */

@@ -32,6 +32,8 @@ static void vhdx_grow(struct cd_effect *fx)
 	uint64_t file_bytes;
 	int rc;
 
+	if (cd_effect_file_missing(fx, 0))
+		return;
 	cd_layer_path(fx->disk_volumes[fx->effect.disk], fx->vm.disks[fx->effect.disk].path, 0,
 		      path);
 	(void)snprintf(size, sizeof(size), "%llu", (unsigned long long)fx->effect.term);

@@ -35,6 +35,19 @@ void cd_layer_path(const char *volume, const char *path, uint32_t file, char out
 	cd_path(out, CD_PATH_MAX, CD_DIR_STORAGE, "%s/%s", volume, name);
 }
 
+bool cd_effect_file_missing(struct cd_effect *fx, uint32_t file)
+{
+	CL_CLEANUP_CLOSE int top = cd_volume_open(fx->disk_volumes[fx->effect.disk]);
+	char name[CORE_PATH_MAX];
+	struct stat s;
+
+	(void)core_layer_path(fx->vm.disks[fx->effect.disk].path, file, name, sizeof(name));
+	if (top < 0 || fstatat(top, name, &s, 0) == 0 || errno != ENOENT)
+		return false;
+	cd_effect_failed(fx, ENOENT, "node %s: %.120s: no such file", fx->self, name);
+	return true;
+}
+
 bool cd_effect_layers_known(struct cd_effect *fx, const char *volume, const char *path)
 {
 	char error[CORE_TEXT_MAX];
@@ -191,6 +204,8 @@ void cd_effect_disk_merge(struct cd_effect *fx)
 
 	cd_layer_path(volume, disk, (uint32_t)fx->effect.term, layer);
 	cd_layer_path(volume, disk, (uint32_t)fx->effect.generation, below);
+	if (cd_effect_file_missing(fx, (uint32_t)fx->effect.term) || cd_effect_file_missing(fx, (uint32_t)fx->effect.generation))
+		return;
 	rc = cd_layer_merge(layer, below, NULL, error, sizeof(error));
 	if (rc == 0)
 		cd_effect_done(fx);

@@ -44,20 +44,56 @@ static void layers_report(const struct cd_config_vm *vm, uint8_t disk, json_t *w
 		json_array_append_new(warnings, json_sprintf("vm %s: %s", vm->config.name, error));
 }
 
+static bool is_layered(const struct core_disk *disk)
+{
+	return !disk->readonly && !disk->role;
+}
+
+/* True only if every layer file of every disk is known to be absent. */
+static bool layers_gone(const struct cd_config_vm *vm)
+{
+	char path[CORE_PATH_MAX];
+
+	for (uint8_t i = 0; i < vm->config.disk_count; i++) {
+		CL_CLEANUP_CLOSE int top = cd_volume_open(vm->volume_names[i]);
+
+		for (uint8_t k = 0; is_layered(&vm->config.disks[i]) && k < vm->layers.count; k++) {
+			if (!vm->layers.list[k].file)
+				continue;
+			(void)core_layer_path(vm->config.disks[i].path, vm->layers.list[k].file,
+					      path, sizeof(path));
+			if (top < 0 || faccessat(top, path, F_OK, 0) == 0 || errno != ENOENT)
+				return false;
+		}
+	}
+	return vm->layers.count > 0;
+}
+
 unsigned cd_import_disks_check(const struct core_state *st, struct cd_config_vm *vm, bool restore,
 			       json_t *warnings)
 {
+	bool must_exist = restore || vm->layers.count;
 	unsigned missing = 0;
 
+	/* They were merged after the export.  With them the VM could neither start nor lose them.
+	 */
+	if (layers_gone(vm)) {
+		vm->layers = (struct core_layers){ .last = vm->layers.last };
+		json_array_append_new(
+			warnings,
+			json_sprintf("vm %s: the files of its checkpoints no longer exist; "
+				     "the VM is defined without checkpoints",
+				     vm->config.name));
+	}
 	for (uint8_t i = 0; i < vm->config.disk_count; i++) {
 		const struct core_volume *volume = core_volume_find(st, vm->volume_names[i], NULL);
 		struct core_disk *disk = &vm->config.disks[i];
 
 		if (!volume || volume->raw || disk->role == CORE_DISK_NVRAM)
 			continue;
-		if (!disk->readonly && !disk->role)
+		if (is_layered(disk))
 			layers_report(vm, i, warnings);
-		if ((restore || vm->layers.count) && report_missing(vm, i, 0, warnings)) {
+		if (must_exist && report_missing(vm, i, 0, warnings)) {
 			disk->size_bytes = 0;
 			missing |= 1u << i;
 		}

@@ -16,6 +16,7 @@
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/machine_type.h"
+#include "clusterd/core/vm/file_error.h"
 
 #include <errno.h>
 #include <string.h>
@@ -251,7 +252,15 @@ static void unplug_result(struct core_state *st, struct core_vm *vm, const struc
 static void delete_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {
 	bool keep = fx->flags & CORE_FLAG_KEEP;
+	char text[CORE_TEXT_MAX];
 
+	if (!keep && core_file_error_final(st, result)) {
+		core_text_join(text, sizeof(text), "file ", coming(vm)->path, " is no longer a disk of the VM, but could not be deleted: ", result->text, NULL);
+		core_job_end(st, &vm->attach.job, false, text);
+		memset(coming(vm), 0, sizeof(*coming(vm)));
+		over(vm);
+		return;
+	}
 	/* Of one that is kept FAILED says that it is not there, or another's: it is nothing of this VM. */
 	if (result->outcome != CL_DONE && !(keep && result->outcome == CL_FAILED)) {
 		vm->attach.retry_ms = core_retry_wrong(st, &vm->attach.wrong_ms);

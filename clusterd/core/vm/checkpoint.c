@@ -19,6 +19,7 @@
  */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/file_error.h"
 #include "clusterd/core/vm/disk_format.h"
 
 #include <errno.h>
@@ -474,7 +475,7 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 		core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_CHECKPOINT_AGAIN, fx->node, 0, 0));
 	a->again = true;
 	a->retry_ms = core_retry_wrong(st, &a->wrong_ms);
-	if (outcome == CL_UNKNOWN || a->step == CORE_ATTACH_DROP)
+	if (outcome == CL_UNKNOWN || (a->step == CORE_ATTACH_DROP && !core_file_error_final(st, result)))
 		return;
 	if (a->step == CORE_ATTACH_SWITCH && st->level >= CORE_LEVEL_R3) {
 		switch_failed(st, vm, result);
@@ -484,6 +485,12 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 		       a->step == CORE_ATTACH_SWITCH ? "" : vm->config.disks[fx->disk].path, a->step == CORE_ATTACH_SWITCH ? "" : ": ",
 		       result->text[0] ? result->text : "it could not be done", NULL);
 	core_job_end(st, &a->job, false, text);
+	if (a->step == CORE_ATTACH_DROP) {
+		a->disk++; /* its file stays behind */
+		return;
+	}
+	if (a->step == CORE_ATTACH_REMAKE && core_file_error_final(st, result))
+		over(vm);
 	if (a->step == CORE_ATTACH_MERGE && st->level >= CORE_LEVEL_R3 && (!a->live || first_layered(vm, a->disk))) {
 		core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 			       core_cause(CORE_WHY_MERGE_FAILED, fx->node, result->code, 0));

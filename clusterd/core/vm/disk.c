@@ -4,6 +4,7 @@
  * An outcome that is not known is asked for again, with the word that what is there may be ours.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/file_error.h"
 
 void core_disk_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,
 		      const struct core_result *result)
@@ -25,6 +26,10 @@ void core_disk_result(struct core_state *st, struct core_vm *vm, const struct co
 			vm->wrong_ms = 0;
 			core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 				       core_cause(CORE_WHY_DISK_DELETED, fx->node, fx->disk, 0));
+		} else if (core_file_error_final(st, result)) {
+			core_text_join(text, sizeof(text), "the VM is removed, but disk ", disk->path, " could not be deleted: ", result->text, NULL);
+			core_job_end(st, &vm->job, false, text);
+			disk->created = false;
 		} else {
 			vm->retry_ms = core_retry_wrong(st, &vm->wrong_ms);
 		}

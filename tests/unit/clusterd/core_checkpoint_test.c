@@ -267,6 +267,30 @@ static void a_merge_that_cannot_succeed_is_given_up(void)
 	CU_ASSERT_EQUAL(layers()->count, 0);
 }
 
+static void a_file_that_cannot_be_deleted_stays(void)
+{
+	uint64_t id;
+
+	stopped();
+	checkpoint(CORE_CMD_CHECKPOINT_CREATE, "one");
+	flow_settle(0);
+	checkpoint(CORE_CMD_CHECKPOINT_DELETE, "one");
+	id = ans.job;
+	flow_answer(CORE_FX_DISK_MERGE, 0, CL_DONE, 0);
+	flow_answer(CORE_FX_DISK_DELETE, 0, CL_FAILED, EIO);
+	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_RUNNING);
+	flow_tick(60000);
+	flow_answer(CORE_FX_DISK_DELETE, 0, CL_FAILED, EISDIR);
+	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_FAILED);
+	CU_ASSERT_EQUAL(layers()->count, 0);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_DELETE, "web")), 0);
+	id = ans.job;
+	flow_answer(CORE_FX_DISK_DELETE, 0, CL_FAILED, EISDIR);
+	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_FAILED);
+	flow_settle(0);
+	CU_ASSERT_PTR_NULL(flow_web());
+}
+
 static void a_vhd_is_refused(void)
 {
 	flow_cluster();
@@ -357,5 +381,6 @@ UNIT_MAIN("core checkpoints", { "taken and applied", taken_and_applied }, { "tak
 	  { "with memory", with_memory }, { "merged while it runs", merged_while_it_runs },
 	  { "a merge that fails keeps nobody from work", a_merge_that_fails_keeps_nobody_from_work },
 	  { "a merge that cannot succeed is given up", a_merge_that_cannot_succeed_is_given_up }, { "a VHD is refused", a_vhd_is_refused },
+	  { "a file that cannot be deleted stays", a_file_that_cannot_be_deleted_stays },
 	  { "applied after it was given up", applied_after_it_was_given_up },
 	  { "what cannot be made leaves nothing", what_cannot_be_made_leaves_nothing }, { "what is refused", what_is_refused })
