@@ -1,20 +1,32 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A VM boots, or wakes with a checkpoint's memory.  It may be asked twice, and looks first what is there. */
 #include <errno.h>
+#include <poll.h>
 #include <string.h>
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_vm.h"
+#include "clusterd/system/clock.h"
 #include "clusterd/vms/vmproc.h"
 
 #define START_MS 120000
+#define VOLUME_AWAY_MS 60000 /* csvd restarts, or the volume changes its owner */
+#define VOLUME_POLL_MS 200
 
 /* A guest that wrote below a forgotten layer would lose that layer's data for good. */
 static bool layers_known(struct cd_effect *fx)
 {
-	for (uint8_t i = 0; i < fx->vm.disk_count; i++)
-		if (core_disk_layered(&fx->vm.disks[i]) && !fx->disk_raw[i] && !cd_effect_layers_known(fx, fx->disk_volumes[i], fx->vm.disks[i].path))
-			return false;
+	uint64_t end_ms = cd_now_ms() + VOLUME_AWAY_MS;
+
+	for (uint8_t i = 0; i < fx->vm.disk_count; i++) {
+		if (!core_disk_layered(&fx->vm.disks[i]) || fx->disk_raw[i])
+			continue;
+		while (!cd_effect_layers_known(fx, fx->disk_volumes[i], fx->vm.disks[i].path)) {
+			if (fx->result.outcome == CL_FAILED || atomic_load(&fx->cancelled) || cd_now_ms() >= end_ms)
+				return false;
+			(void)poll(NULL, 0, VOLUME_POLL_MS);
+		}
+	}
 	return true;
 }
 

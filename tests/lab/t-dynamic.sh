@@ -84,7 +84,8 @@ is $((512 << 20)) "$(on n1 qemu-img info --output=json $V/moved.vhdx | jq '."vir
 has_all_writes vhdx $V/moved.vhdx
 
 say "an older configuration comes back, which knows nothing of a checkpoint"
-ctl n1 config export > "$W/monday.json" && push n1 "$W/monday.json" /root/monday.json || fail "config export"
+ctl n1 config export > "$W/monday.json" || fail "config export"
+push n1 "$W/monday.json" /root/monday.json || fail "push"
 must vm checkpoint create web tuesday
 start web
 stop web
