@@ -125,9 +125,9 @@ static uint64_t joined_host_id(const struct sanlk_resource *lease)
 static int geometry_set(struct sanlk_resource *lease)
 {
 	CL_CLEANUP_CLOSE int fd = open(lease->disks[0].path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	int block_bytes;
+	int block_bytes = 512; /* sanlock's default for a regular file */
 
-	if (fd < 0 || ioctl(fd, BLKSSZGET, &block_bytes) < 0)
+	if (fd < 0 || (ioctl(fd, BLKSSZGET, &block_bytes) < 0 && errno != ENOTTY))
 		return -errno;
 	lease->flags = SANLK_RES_ALIGN1M |
 		       (block_bytes == 4096 ? SANLK_RES_SECTOR4K : SANLK_RES_SECTOR512);

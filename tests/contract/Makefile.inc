@@ -51,3 +51,8 @@ votes_CFLAGS = $(AM_CFLAGS)
 votes_LDADD = $(CLUSTERD_CORE_LIBS)
 TESTS += %D%/vqsim.py
 dist_check_SCRIPTS += %D%/vqsim.py
+
+# vmm-lease against two real sanlock daemons.
+TESTS += %D%/lease_outage.sh
+dist_check_SCRIPTS += %D%/lease_outage.sh
+EXTRA_DIST += %D%/lease_outage.py

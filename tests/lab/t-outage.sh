@@ -15,7 +15,7 @@
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
 GUEST=10.77.3.60 NODES=(n1 n2)
-OUTAGES=${OUTAGES:-pause:20 cables:20 sanlock power:90}
+OUTAGES=${OUTAGES:-power:20 cables:20 sanlock pause:90}
 [ "$OUTAGES" != all ] || OUTAGES=$(echo {pause,power,cables}:{20,90,600} devices:20 sanlock {pause,power,cables}:{20,90,600} stolen)
 STAGGER_S=${STAGGER_S:-50} # longer than a node that loses its storage alone is tolerated
 stampcheck_need
