@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Reference files of the releases (README.md).
 check_PROGRAMS += compat_replay_test compat_stored_test
-TESTS += compat_replay_test %D%/interface-test.sh
+TESTS += compat_replay_test compat_stored_test %D%/interface-test.sh
 compat_replay_test_SOURCES = %D%/replay_test.c %D%/replay.h
 compat_replay_test_LDADD = $(CLUSTERD_CORE_LIBS) $(CUNIT_LIBS)
 compat_stored_test_SOURCES = %D%/stored_test.c

@@ -27,6 +27,7 @@ on n1 dd if="$(lab status --json | jq -r '.luns[0].device')" bs=1M count=2 iflag
 ctl n1 --help | grep -q "vm checkpoint" || exit 0
 
 guests_push n1
+on n1 mkdir -p /root/disks/backup
 acks() { on n1 grep -ac '^ack ' /run/holdfast/vm/web/serial.log; }
 more_than() { [ "$(acks)" -gt "$1" ]; }
 writes() { wait_for 300 "the guest writes" more_than $(($(acks) + 2)); }
