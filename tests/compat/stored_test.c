@@ -8,6 +8,7 @@
 #include "clusterd/config/config_json.h"
 #include "clusterd/store/store_sqlite.h"
 #include "clusterd/system/node_file.h"
+#include "clusterd/system/paths.h"
 #include "clusterd/system/sealed_gnutls.h"
 #include "csv/lun/lun.h"
 #include "tests/unit/unit.h"
