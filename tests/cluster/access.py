@@ -39,9 +39,10 @@ PROGRAMS = ("/usr/lib/ocf/resource.d/test/recorder", f"/usr/lib/ocf/resource.d/t
 SECRETS = re.compile(r'"[^"]*(/ca\.key|\.secret|/authkey|/etc/shadow)"')
 WRITES = re.compile(r"O_WRONLY|O_RDWR|O_CREAT|^(mkdir|unlink|rename|link|symlink|truncate|chmod)")
 # The log's database, the node's lease, libqb's buffers, the log files that clusterd rotates, the
-# disk heartbeat of these nodes, and validate's probe of KVM.
+# disk heartbeat of these nodes, validate's probe of KVM, and the rescan in a plan of volume-grow.
 OWN_FILES = re.compile(r'"(/var/lib/holdfast/state\.db|/run/holdfast/lease|/dev/shm/qb-|/dev/null'
-                       r'|/proc/self/oom_score_adj|[a-z]+\.log(\.1)?"|/shared/beat-1|/dev/kvm")')
+                       r'|/proc/self/oom_score_adj|[a-z]+\.log(\.1)?"|/shared/beat-1|/dev/kvm"'
+                       r'|/sys/class/block/sda/device/rescan")')
 
 
 class User:

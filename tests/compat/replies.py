@@ -119,6 +119,8 @@ def play(world):
     """[{command, status, keys}]; a command that this release lacks is left out."""
     replies = []
     for command in SCRIPT:
+        if command.startswith("volume move"):  # either node may have become the first owner
+            world.nodes[0].ctl("--timeout", "120", "volume", "move", "data", "n1", timeout=130)
         status, reply = world.nodes[0].ctl("--timeout", "120", *command.split(), timeout=130)
         world.note(f"{command}: {status} {reply}")
         if status != 2:
