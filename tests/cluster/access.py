@@ -161,7 +161,8 @@ def story(world):
     silent = [v for v in planned if not re.search(f"audit: victor@.*: plan of {v}[ :]", log)]
     if silent:
         raise Violation(f"plans without an audit record: {silent}")
-    programs = sorted({c.split('"')[1] for c in trace.calls if re.match("execve.*= 0$", c)})
+    programs = sorted({os.path.basename(c.split('"')[1]) for c in trace.calls
+                       if c.startswith("execve(")})
     print(f"ok: {count} requests of a viewer, {len(access_requests.verbs())} verbs, "
           f"{len(planned)} audited as plans; programs started: {' '.join(programs) or 'none'}")
 
@@ -175,20 +176,24 @@ def story(world):
     with Trace(world) as trace:
         reply = admin.send("config-import", new)[1]
         admin.send("fence-agents", {"agent": f"fence_{MARK}"})
-        admin.send("vm-set", {"plan": True, "name": "v0", "kernel": access_requests.SECRET_FILE})
+        for kernel in access_requests.POINTED["kernel"]:
+            admin.send("vm-set", {"plan": True, "name": "v0", "kernel": kernel})
     if len(trace.faults()) != 4 or "unchecked" in reply:
         raise Violation(f"an administrator's requests tripped only {list(trace.faults())}: {reply}")
     runs = read(f"{world.shared}/agent-runs")
-    if "recorder meta-data" not in runs or "OCF_RESKEY_note" in runs or f"/sbin/{MARK}" in runs:
+    if "recorder meta-data" not in runs or f"/sbin/fence_{MARK}" not in runs:
+        raise Violation(f"an administrator's requests ran no agent: {runs}")
+    if "OCF_RESKEY_note" in runs or f"/sbin/{MARK}" in runs:
         raise Violation(f"meta-data got parameters, or a program that is no agent ran: {runs}")
     print("ok: an administrator's requests trip all four checks; meta-data gets no parameters")
 
 
-def link_login_check(_root, build):
-    program = f"{build}/tests/cluster/libexec/login-check"
-    if not os.path.lexists(program):
-        os.symlink("../../../console/login-check", program)
+def link_programs(_root, build):
+    for program in ("console/login-check", "fencing/agent/fence-agent"):
+        link = f"{build}/tests/cluster/libexec/{os.path.basename(program)}"
+        if not os.path.lexists(link):
+            os.symlink(f"../../../{program}", link)
 
 
 if __name__ == "__main__":
-    sys.exit(cluster.one_story(__file__, story, nodes=2, prepare=link_login_check))
+    sys.exit(cluster.one_story(__file__, story, nodes=2, prepare=link_programs))
