@@ -33,8 +33,6 @@ RECORDER = """#!/bin/sh
 [ "$1" != meta-data ] || echo '<?xml version="1.0"?><resource-agent name="recorder"><parameters>
 <parameter name="note"><content type="string"/></parameter></parameters><actions/></resource-agent>'
 """
-PROGRAMS = ("/usr/lib/ocf/resource.d/test/recorder", f"/usr/lib/ocf/resource.d/test/{MARK}",
-            f"/usr/sbin/fence_{MARK}", f"/usr/sbin/{MARK}")
 # A node reads its own key for a role when it asks another node a question over TLS.
 SECRETS = re.compile(r'"[^"]*(/ca\.key|\.secret|/authkey|/etc/shadow)"')
 WRITES = re.compile(r"O_WRONLY|O_RDWR|O_CREAT|^(mkdir|unlink|rename|link|symlink|truncate|chmod)")
@@ -116,8 +114,7 @@ def prepare(world):
     with open(f"{world.shared}/recorder", "w", encoding="ascii") as file:
         file.write(RECORDER)
     for node in world.nodes:
-        for program in PROGRAMS:
-            node.run("install", "-D", "/shared/recorder", program)
+        node.run("install", "-D", "/shared/recorder", "/usr/lib/ocf/resource.d/test/recorder")
     resource = {"name": "r0", "agent": AGENT, "parameters": {"note": "first"}}
     with open(f"{world.shared}/config.json", "w", encoding="ascii") as file:
         json.dump({**access_requests.HEADER, "resources": [resource]}, file)
@@ -172,6 +169,8 @@ def story(world):
         raise Violation(f"a viewer's plan must work and say what was not checked: {reply}")
     print("ok: a viewer's plan says what it did not check")
 
+    for name in (MARK, f"fence_{MARK}"):
+        n1.run("install", "/shared/recorder", f"/usr/sbin/{name}")
     admin.send("fence-agents", {"agent": MARK})
     with Trace(world) as trace:
         reply = admin.send("config-import", new)[1]
