@@ -112,6 +112,8 @@ void cd_effect_vol_clear(struct cd_effect *fx);
 void cd_effect_disk_copy(struct cd_effect *fx);
 /* The disk is deleted: so is what a copy that never became whole has left. */
 void cd_effect_copy_clean(const struct cd_effect *fx);
+/* effect_format.c: writes the image of a new VHDX into its temporary file.  False, and the result is set, if that fails. */
+bool cd_effect_disk_format(struct cd_effect *fx, const char *temp);
 /* effect_grow_image.c */
 void cd_effect_disk_grow(struct cd_effect *fx);
 /* effect_layer.c */

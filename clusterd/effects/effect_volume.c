@@ -175,7 +175,7 @@ void cd_effect_disk_create(struct cd_effect *fx)
 	cd_new_file_reset(fx, volume, disk->path, temp);
 	file_result(fx, "file-create", json_pack("{s:s s:s s:I}", "volume", volume, "path", temp, "size", (json_int_t)disk->size_bytes),
 		    FILE_MS, 0);
-	if (fx->result.outcome == CL_DONE)
+	if (fx->result.outcome == CL_DONE && cd_effect_disk_format(fx, temp))
 		created_result(fx, cd_new_file_publish(fx, volume, disk->path));
 	else if (fx->result.code == EEXIST) /* an earlier attempt still holds the temporary name */
 		fx->result.outcome = CL_UNKNOWN;

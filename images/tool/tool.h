@@ -74,6 +74,7 @@ int tool_rebase(struct tool_options *o);
 int tool_commit(struct tool_options *o);
 int tool_grow_room(struct tool_options *o);
 int tool_grow(struct tool_options *o);
+int tool_format(struct tool_options *o);
 int tool_layer_room(struct tool_options *o);
 int tool_layer_make(struct tool_options *o);
 int tool_layer_merge(struct tool_options *o);
