@@ -243,7 +243,8 @@ static void discard(struct work *w)
 	struct image_disk *d = w->d;
 	struct vmm_disk_req *req = w->req;
 	uint64_t block = img_facts(d->img)->block_bytes, end = req->offset_bytes + req->len_bytes;
-	uint64_t first = (req->offset_bytes + block - 1) / block * block;
+	/* A fixed VHD has no blocks. */
+	uint64_t first = block ? (req->offset_bytes + block - 1) / block * block : end;
 
 	if (first < end) {
 		w->gone_at_bytes = first - req->offset_bytes;
