@@ -136,9 +136,10 @@ def systemd(number, lower, build, base, console, cgroup):
     write(f"{root}/etc/hostname", f"n{number}\n")
     write(f"{root}/etc/machine-id", f"{number:032x}\n")
     write(f"{root}/etc/boot_id", f"{uuid.uuid4()}\n")  # a unit may have a /proc of its own
+    # the fake disks are in /sys/block itself, not in /sys/devices, where the unit may write
     for unit in UNITS:
         write(f"{root}/etc/systemd/system/{unit}.d/test.conf", f"[Service]\nEnvironment=HF_TEST_NODE={number}\n"
-              + ("BindReadOnlyPaths=/etc/boot_id:/proc/sys/kernel/random/boot_id\n" if unit == "clusterd.service" else ""))
+              + ("BindReadOnlyPaths=/etc/boot_id:/proc/sys/kernel/random/boot_id\nReadWritePaths=/sys/block\n" if unit == "clusterd.service" else ""))
     # a guard never resets this machine
     write(f"{root}/etc/systemd/system/holdfast-resource@.service.d/test.conf", "[Service]\nExecStart=\nExecStart=/usr/libexec/holdfast/resource-guard "
           f"/run/holdfast/resource/%i /run/holdfast/lease /shared/reset.{number} $GUARD\n")
