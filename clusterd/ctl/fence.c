@@ -34,6 +34,8 @@ static int secrets_read(const struct ctl *ctl, json_t *secrets)
 	rest = text;
 	while ((line = strsep(&rest, "\n"))) {
 		number++;
+		if (line[0] != '#' && strchr(line, '=') && strchr(" \t", line[strlen(line) - 1]))
+			fprintf(stderr, "clusterctl: warning: %s:%u ends with white space, which is part of the value\n", ctl->secret_file, number);
 		if (line[strspn(line, " \t")] && line[0] != '#' && !pair_add(secrets, line)) {
 			rc = ctl_error(ctl, CTL_USAGE, "EINVAL", "%s:%u: expected NAME=VALUE",
 				       ctl->secret_file, number);
@@ -41,6 +43,8 @@ static int secrets_read(const struct ctl *ctl, json_t *secrets)
 		}
 	}
 	cl_secret_free(text);
+	if (rc == CTL_OK && !json_object_size(secrets))
+		fprintf(stderr, "clusterctl: warning: %s holds no secret\n", ctl->secret_file);
 	return rc;
 }
 

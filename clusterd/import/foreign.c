@@ -212,3 +212,16 @@ int foreign_guest_os(struct foreign_vm *vm, const char *os)
 		       strcasestr(os, "microsoft.com/win");
 	return 0;
 }
+
+int foreign_firmware(struct foreign_vm *vm, const char *value)
+{
+	bool uefi = !strcasecmp(value, "efi") || !strcasecmp(value, "uefi") ||
+		    !strcasecmp(value, "ovmf");
+
+	if (value[0] && !uefi && strcasecmp(value, "bios") != 0 &&
+	    strcasecmp(value, "seabios") != 0)
+		return foreign_fail(vm, -EINVAL,
+				    "firmware '%.40s': expected bios, seabios, efi or ovmf", value);
+	vm->firmware = uefi ? FOREIGN_UEFI : FOREIGN_BIOS;
+	return 0;
+}

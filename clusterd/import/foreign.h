@@ -116,6 +116,8 @@ int foreign_number(struct foreign_vm *vm, const char *what, const char *text, co
 		   uint64_t *ret_value);
 /* Takes a guest OS name or architecture: notes Windows, and refuses ARM. */
 int foreign_guest_os(struct foreign_vm *vm, const char *os);
+/* Takes the firmware setting of a .vmx or .conf file, where "" means BIOS. */
+int foreign_firmware(struct foreign_vm *vm, const char *value);
 /* Derives a valid VM name; keeps the present one if nothing is left of text.  (name.c) */
 void foreign_name(struct foreign_vm *vm, const char *text);
 

@@ -43,12 +43,14 @@ static const char *transliterate(int32_t c, char letter[2])
 void foreign_name(struct foreign_vm *vm, const char *text)
 {
 	char name[CL_NAME_MAX], letter[2];
+	bool ascii = true;
 	size_t len = 0;
 
 	while (*text) {
 		uint8_t byte = (uint8_t)*text;
 		int32_t c = cl_utf8_next(&text);
 
+		ascii &= byte < 0x80;
 		/* A byte that is not UTF-8 is taken for Latin-1. */
 		for (const char *p = transliterate(c < 0 ? byte : c, letter); *p; p++) {
 			bool repeats = *p == '-' && byte != '-' && len && name[len - 1] == '-';
@@ -60,6 +62,7 @@ void foreign_name(struct foreign_vm *vm, const char *text)
 	while (len && name[len - 1] == '-')
 		len--;
 	name[len] = '\0';
-	if (len)
+	/* Of a name in another script, only digits may be left. */
+	if (len && (ascii || name[strspn(name, "0123456789._-")]))
 		FOREIGN_COPY(vm->name, name);
 }

@@ -168,7 +168,7 @@ static int machine_read(const struct settings *s, struct foreign_vm *vm)
 	foreign_name(vm, settings_get(s, "name", ""));
 	vm->host_paths = true;
 	vm->windows = settings_get(s, "ostype", "")[0] == 'w';
-	vm->firmware = !strcmp(settings_get(s, "bios", ""), "ovmf") ? FOREIGN_UEFI : FOREIGN_BIOS;
+	r = r < 0 ? r : foreign_firmware(vm, settings_get(s, "bios", ""));
 	vga = option_get(settings_get(s, "vga", ""), "type", true, text);
 	vm->display = strcmp(vga, "none") != 0 && strncmp(vga, "serial", 6) != 0;
 	if (strstr(settings_get(s, "efidisk0", ""), "pre-enrolled-keys=1"))

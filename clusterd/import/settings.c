@@ -10,8 +10,12 @@ static char *unquote(char *value)
 {
 	char *end = value[0] == '"' ? strchr(value + 1, '"') : NULL;
 
-	if (!end)
-		return value;
+	if (!end) {
+		end = strstr(value, " #"); /* a comment */
+		if (end)
+			*end = '\0';
+		return foreign_trim(value);
+	}
 	*end = '\0';
 	return value + 1;
 }

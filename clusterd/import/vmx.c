@@ -139,8 +139,7 @@ static int machine_read(const struct settings *s, struct foreign_vm *vm)
 				    "the VM is encrypted; remove the encryption in VMware");
 	foreign_name(vm, settings_get(s, "displayName", ""));
 	vm->cpus = 1;
-	vm->firmware =
-		strcasestr(settings_get(s, "firmware", ""), "efi") ? FOREIGN_UEFI : FOREIGN_BIOS;
+	r = r < 0 ? r : foreign_firmware(vm, settings_get(s, "firmware", ""));
 	vm->display = strcasecmp(settings_get(s, "svga.present", ""), "false") != 0;
 	if (is_true(settings_get(s, "uefi.secureBoot.enabled", "")))
 		foreign_left(vm, "Secure Boot");

@@ -138,6 +138,11 @@ class Descriptions(ImportCase):
                                ("vm.vbox", "Windows10_64", "Ubuntu_arm64")):
             self.refuses("x86", write(name, DESCRIPTIONS[name].replace(old, new)))
 
+    def test_edited_by_hand(self):
+        self.check(write("100.conf", PROXMOX.replace("bios: ovmf", "BIOS:  OVMF  # UEFI")))
+        self.refuses("firmware 'ovnf'", write("100.conf", PROXMOX.replace("ovmf", "ovnf")))
+        self.assertEqual(self.imports(write("db.vmx", VMX.replace("Küche", "База")))["name"], "db")
+
     def test_ovf_units(self):
         disk = item(17, HostResource="ovf:/disk/d0")
         for units, quantity in (("byte", 1 << 30), ("byte*2^10", MIB), ("MB", 1024), ("GiB", 1),
