@@ -163,13 +163,10 @@ void source_free(struct source *source)
 int source_copy(struct source *source, int fd, uint64_t offset, uint64_t len_bytes)
 {
 	struct img_file *file = source->img ? img_file(source->img) : &source->range.file;
-	CL_CLEANUP_FREE uint8_t *block = NULL;
+	static uint8_t block[COPY_BYTES];
 
 	if (source->n_layers)
 		return source_qemu_copy(source, fd, offset, len_bytes);
-	block = malloc(COPY_BYTES);
-	if (!block)
-		abort();
 	for (uint64_t at = 0; at < len_bytes;) {
 		size_t len = (size_t)img_min(COPY_BYTES, len_bytes - at);
 		int r = source->img ? img_read(source->img, block, len, at)

@@ -44,10 +44,8 @@ static int descriptor_read(struct range *range, struct foreign_vm *vm, char **re
 	size_t len = embedded ? EMBEDDED_BYTES
 			      : (size_t)img_min(range->file.size_bytes, DESCRIPTOR_MAX),
 	       text_len;
-	CL_CLEANUP_FREE char *data = malloc(len + 1), *text = malloc(CL_TEXT_DECODED_MAX(len));
+	static char data[DESCRIPTOR_MAX], text[CL_TEXT_DECODED_MAX(DESCRIPTOR_MAX)];
 
-	if (!data || !text)
-		abort();
 	if (range_read(range, data, len, embedded ? SECTOR : 0) < 0)
 		return foreign_fail(vm, -EIO, "%s", range->file.error);
 	/* Plain text may be padded with zeros; UTF-16 has one among its first bytes. */
@@ -55,7 +53,7 @@ static int descriptor_read(struct range *range, struct foreign_vm *vm, char **re
 		len = strnlen(data, len);
 	if (cl_text_decode(data, len, text, &text_len) < 0)
 		return foreign_fail(vm, -EBADMSG, "the VMDK descriptor is not text");
-	*ret_text = cl_steal_ptr(text);
+	*ret_text = foreign_strdup(text);
 	return 0;
 }
 
