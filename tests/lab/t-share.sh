@@ -8,7 +8,7 @@
 #   smb      the NFS server dies, and an SMB share replaces it while clusterd keeps running
 #   force    as qnetd, with the share; and it is refused without corosync
 #   adapter  the leading node loses its SAN and its cluster link at once: the other one runs the VM
-# BMC=0 leaves the BMCs out; their agent takes a minute for each call on emulated CPUs.
+# BMC=1 adds BMCs to the last stage; their agent takes a minute for each call on emulated CPUs.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -16,7 +16,7 @@
 . "$LAB_DIR/witness.sh"
 # shellcheck source=bmc.sh
 . "$LAB_DIR/bmc.sh"
-SERVER=10.77.0.2 GUEST=10.77.3.69 NFS=/mnt/nfs SMB=/mnt/smb BMC=${BMC:-1}
+SERVER=10.77.0.2 GUEST=10.77.3.69 NFS=/mnt/nfs SMB=/mnt/smb BMC=${BMC:-0}
 
 whole() { votes_are n1 "3 of 3" && votes_are n2 "3 of 3" && all_up 2 n1; }
 event() { ctl "$1" events --since 0 | grep -q "$2"; }
@@ -39,21 +39,21 @@ smb_mount() {
 		-o "ip=$SERVER,username=root,password=witness,vers=3.0,$2" //$SERVER/witness
 }
 
-# The kernel's SMB server. The root tree lacks its daemon, so that is unpacked from Debian's packages.
+# The root tree lacks Samba, so smbd and its libraries are unpacked from Debian's packages.
 smb_serve() {
-	local debs=${LAB_CACHE:-$BUILD_DIR/lab}/ksmbd deb
-	if [ ! -d "$debs" ]; then
-		mkdir "$W/debs"
-		(cd "$W/debs" && apt-get -q download ksmbd-tools libnl-genl-3-200) || skip "cannot download ksmbd-tools"
-		mv -T "$W/debs" "$debs"
+	local archive=${LAB_CACHE:-$BUILD_DIR/lab}/samba.tar deb
+	if [ ! -f "$archive" ]; then
+		mkdir -p "$W/debs/tree"
+		(cd "$W/debs" && apt-get -q download samba samba-common-bin samba-libs libavahi-client3 libavahi-common3 libcups2 \
+			libldb2 liblmdb0 libtalloc2 libtdb1 libtevent0 libwbclient0) || skip "cannot download Samba"
+		for deb in "$W"/debs/*.deb; do dpkg-deb -x "$deb" "$W/debs/tree" || fail "unpacking $deb"; done
+		tar -cf "$archive.$$" -C "$W/debs/tree" usr/lib/x86_64-linux-gnu usr/sbin/smbd usr/bin/smbpasswd || fail "tar"
+		mv "$archive.$$" "$archive"
 	fi
-	for deb in "$debs"/*.deb; do
-		dpkg-deb --fsys-tarfile "$deb" | on san tar -x --keep-directory-symlink -C / || fail "unpacking $deb"
-	done
-	on san sh -ec 'mkdir -p /var/lib/smb-witness
-		printf "[global]\n\tsmb2 leases = yes\n[witness]\n\tpath = /var/lib/smb-witness\n\tread only = no\n" > /etc/ksmbd/ksmbd.conf
-		modprobe ksmbd; ksmbd.adduser --add-user=root --password=witness; ksmbd.mountd < /dev/null > /dev/null 2>&1' ||
-		fail "ksmbd on san"
+	on san tar -x -C / < "$archive" || fail "unpacking Samba on san"
+	on san sh -ec 'mkdir -p /etc/samba /run/samba /var/cache/samba /var/log/samba /var/lib/samba/private /var/lib/smb-witness
+		printf "[global]\nload printers = no\n[witness]\npath = /var/lib/smb-witness\nread only = no\n" > /etc/samba/smb.conf
+		printf "witness\nwitness\n" | smbpasswd -s -a root; smbd < /dev/null > /dev/null 2>&1' || fail "smbd on san"
 }
 
 split_and_force() {
@@ -92,7 +92,9 @@ stage_nfs() {
 	ctl n1 notify add mail:admin@example.org --level info || fail "notify add"
 
 	say "the share hangs for n2, which does not lead"
-	on n2 ip route add blackhole $SERVER/32 || fail "ip route"
+	# In the switch: a blackhole route would fail with EINVAL, from which the NFS client does not recover.
+	ip netns exec "$(lab netns)" nft 'add table bridge share; add chain bridge share through { type filter hook forward priority 0; };
+		add rule bridge share through iifname n2-mgmt oifname san-mgmt drop' || fail "nft"
 	wait_for 60 "n2 misses the vote" votes_are n2 "2 of 3"
 	wait_for 60 "n1 knows" says n1 "UNREACHABLE from node n2"
 	event n1 "node n2 cannot reach the witness" || fail "no event"
@@ -101,7 +103,7 @@ stage_nfs() {
 	ctl n1 validate | grep -i "witness.*does not answer" || fail "validate does not show it"
 	wait_for 180 "the administrator is notified" mailed "node n2 cannot reach the witness"
 	wait_for 180 "of the lost margin, too" mailed "only 2 votes of 3"
-	on n2 ip route del blackhole $SERVER/32
+	ip netns exec "$(lab netns)" nft delete table bridge share || fail "nft"
 	wait_for 300 "all three vote" whole
 	wait_for 60 "the return is an event" event n1 "node n2 reaches the witness again"
 }
