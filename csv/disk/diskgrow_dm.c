@@ -14,10 +14,16 @@
 #include "csv/client/client.h"
 #include "csv/client/inode.h"
 #include "csv/disk/diskjournal.h"
+#include "csv/lib/libcsv.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+
+#define REFRESH_TRIES 100u
 
 /* Under disk->dm: it has its file, and nobody is taking it away.  *ret_held: it does I/O on the LUN itself. */
 static bool in_use(const struct csvd_disk *disk, bool *ret_held)
@@ -81,6 +87,26 @@ static int size_take(struct csvd_disk *disk, const struct csv_rpc_msg *r, const 
 	return 0;
 }
 
+/*
+ * A redirected disk is the FUSE file, and newer kernels end an asynchronous read at the size that they have cached.  They discard
+ * a refresh that overlaps a write, so the cached size is read back.
+ */
+static int cached_size_refresh(const struct csvd_disk *disk, uint64_t size)
+{
+	char path[CSVD_PATH + CL_NAME_MAX + CSV_RPC_TEXT_MAX + 1];
+	struct statx st;
+
+	snprintf(path, sizeof(path), "%s/%s", disk->v->path, disk->path);
+	for (unsigned i = 0; i < REFRESH_TRIES; i++) {
+		if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_SIZE, &st) ||
+		    statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, STATX_SIZE, &st))
+			return errno == ENOENT ? 0 : -errno;
+		if (st.stx_size >= size)
+			return 0;
+	}
+	return -EAGAIN;
+}
+
 int csvd_disk_grow(struct csvd_disk *disk, int timeout_ms)
 {
 	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(2, sizeof(*m));
@@ -92,6 +118,8 @@ int csvd_disk_grow(struct csvd_disk *disk, int timeout_ms)
 		return -ENOMEM;
 	m->fh = disk->inode->fh;
 	rc = csv_call_timeout(disk->v, CSV_OP_PREPARE, m, r, timeout_ms);
+	if (!rc && disk->mode == CSV_DISK_REDIRECTED)
+		rc = cached_size_refresh(disk, r->attr.size);
 	if (!rc)
 		rc = csvd_extents_get(disk->v, r, &x);
 	if (rc)
