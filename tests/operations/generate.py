@@ -68,7 +68,7 @@ def steps(runner, seed, options):
         if runner.model.vms and (name not in runner.model.vms or dice.random() < 0.1):
             name = dice.choice(sorted(runner.model.vms))
         verb, = dice.choices(list(dice.weights), list(dice.weights.values()))
-        if dice.random() < 0.2 and last.verb != "restore-configuration":
+        if dice.random() < 0.2 and last.verb != "restore-configuration" and not runner.refused:
             verb = last.verb
         elif runner.holding and dice.random() < 0.7:
             verb = dice.choice(("stop", "export", "clone"))

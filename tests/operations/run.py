@@ -18,7 +18,7 @@ from cluster import Cluster, NodeError
 from lab import Lab
 from model import Violation
 from native.backend import Native, unavailable
-from operations import FORMATS
+from operations import FORMATS, OPERATIONS
 from runner import Runner
 from shrink import shrink
 
@@ -148,7 +148,7 @@ def main():
     sys.stdout.reconfigure(line_buffering=True)
     if options.backend == "native" and not options.inside:
         if reason := unavailable(options):
-            print(f"SKIP: {reason}")
+            print(f"skipped: {reason}")
             return 77
         return subprocess.call([*NAMESPACES, sys.executable, "-B", *sys.argv, "--inside"])
     if options.inside:
@@ -166,6 +166,7 @@ def main():
             results.append(session.sequence(f"seed-{seed}", source))
     finally:
         session.close()
+    print("succeeded: " + ", ".join(f"{session.counts.pop(verb, 0)} {verb}" for verb in OPERATIONS))
     print(f"{len(results)} sequences, {results.count(False)} failed, "
           + "".join(f"{count} {what}, " for what, count in sorted(session.counts.items()))
           + f"{time.monotonic() - began:.0f} s")

@@ -86,7 +86,7 @@ class Burst:
 class Runner:
     def __init__(self, cluster, log):
         self.cluster, self.log, self.model, self.done = cluster, log, Model(), []
-        self.holding, self.counts = False, collections.Counter()
+        self.holding, self.refused, self.counts = False, False, collections.Counter()
         self.status = cluster.status()
 
     def listed(self, name):
@@ -203,7 +203,6 @@ class Runner:
             c.vm.contents = burst.possible(c.vm.contents,
                                            BURST_WRITES if survived else burst.flushed)
         self.counts["faults"] += bool(fault)
-        self.counts["refused"] += bool(c.reply.status)
         if c.reply.status == 0:
             row.verify(c)
         elif not fault and (c.reply.status != 1 or not row.may_refuse(c)):
@@ -250,7 +249,9 @@ class Runner:
             if text := self.model.mismatch(self.status):
                 raise Violation("state", text)
         self.check([step.vm] if step.vm and not step.fault else list(self.model.vms))
+        self.refused = bool(c.reply and c.reply.status)
         self.counts["operations"] += 1
+        self.counts["refused" if self.refused else step.verb] += 1
         self.log(f"    {time.monotonic() - began:.2f} s")
 
     def planted_steps(self):

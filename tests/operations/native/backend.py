@@ -37,7 +37,7 @@ class Native:
     patience = 1
 
     def __init__(self, options):
-        self.options, self.base, self.token_ms = options, "/mnt", options.token_ms or 1000
+        self.options, self.base, self.token_ms = options, "/mnt", options.token_ms or 2000
         self.running, self.boots = {}, 0
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=6g", "tmpfs", self.base], check=True)
         os.makedirs(f"{self.base}/shared")
