@@ -29,6 +29,7 @@
 #include "clusterd/validate/question.h"
 #include "clusterd/vms/lease.h"
 #include "clusterd/vms/service.h"
+#include "clusterd/volumes/heartbeat.h"
 #include "clusterd/volumes/leases.h"
 #include "fencing/fencing.h"
 #include "quorum/qnetd.h"
@@ -317,7 +318,17 @@ void cd_others_free(struct cd_others *others)
 {
 }
 
-int cd_host_force(struct cd *d)
+int cd_host_force(struct cd *d, core_nodes heartbeats)
+{
+	return 0;
+}
+
+bool cd_beacon_probe(const char *address, const uint8_t cluster[CL_UUID_BYTES])
+{
+	return false;
+}
+
+uint16_t cd_heartbeats_alive(void)
 {
 	return 0;
 }
