@@ -19,7 +19,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "clusterd/system/check.h"
 #include "tests/unit/clusterd/core_flow.h"
 #include "tests/unit/clusterd/no_daemon.h"
 #include "tests/unit/unit.h"
@@ -457,7 +459,37 @@ static void test_resources_refused(void)
 	json_decref(config);
 }
 
-UNIT_MAIN("import", { "an image of another VM", test_anothers }, { "an image of nobody", test_nobodys },
+/* The error of `vm-check` for a UEFI VM as `vm import` requests it; "" if it could be created. */
+static const char *vm_check(const char *name, const char *possible)
+{
+	static struct cd_ipc_call call;
+	json_t *request = json_pack("{s:s s:i s:i s:s s:b s:s s:[{s:s s:s s:i}] s:{s:s s:s s:[s]}}", "name", name, "memory_mib", 256, "cpus", 1,
+				    "kernel", "", "display", 1, "firmware", "uefi", "disks", "volume", "data", "path", "new.img", "size", 1 << 20,
+				    "policy", "disk_bus", "scsi", "enlightenments", "hyperv", "possible", possible);
+
+	refusal[0] = '\0';
+	cd_request_vm_check(&cd, &call, request);
+	json_decref(request);
+	return refusal;
+}
+
+static void test_vm_check(void)
+{
+	begin();
+	proposed = 0;
+	CU_ASSERT_PTR_NOT_NULL(strstr(vm_check("new", "n9"), "n9"));
+	if (access(CD_UEFI, R_OK) == 0) {
+		CU_ASSERT_STRING_EQUAL(vm_check("new", "n1"), "");
+		CU_ASSERT(json_is_true(json_object_get(reply, "ok")) && json_is_true(json_object_get(reply, "plan")));
+		CU_ASSERT_PTR_NOT_NULL(strstr(vm_check("web", "n1"), "web"));
+	} else {
+		CU_ASSERT_PTR_NOT_NULL(strstr(vm_check("new", "n1"), "ovmf"));
+	}
+	CU_ASSERT_EQUAL(proposed, 0);
+}
+
+UNIT_MAIN("import", { "vm-check creates nothing", test_vm_check },
+	  { "an image of another VM", test_anothers }, { "an image of nobody", test_nobodys },
 	  { "nobody to ask", test_unasked }, { "only if unchanged", test_digest }, { "resources", test_resources },
 	  { "resources that change", test_resources_changed }, { "resource set", test_resource_set },
 	  { "resources that do not fit", test_resources_refused })
