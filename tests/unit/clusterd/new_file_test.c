@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "clusterd/effects/effect.h"
+#include "clusterd/requests/import_disks.h"
 #include "clusterd/volumes/csvd.h"
 #include "tests/unit/unit.h"
 
@@ -152,6 +153,47 @@ static void forgotten_layer(void)
 	CU_ASSERT_FALSE(exists("web.img.2.avhdx"));
 }
 
+/* Checks VM "db" with one disk; returns the bits of the missing disks. */
+static unsigned import(struct cd_config_vm *vm, bool restore, bool checkpoint, const char *warning)
+{
+	static struct core_state st = {
+		.volume_count = 1, .volumes = { { .name = "v", .state = CORE_VOLUME_ACTIVE } }
+	};
+	json_t *warnings = json_array();
+	const char *first;
+	unsigned missing;
+
+	*vm = (struct cd_config_vm){ .config = { .name = "db", .disk_count = 1 },
+				     .volume_names = { "v" } };
+	vm->config.disks[0] = (struct core_disk){ .path = "db.img", .size_bytes = SIZE };
+	if (checkpoint)
+		vm->layers = (struct core_layers){ .count = 2,
+						   .current = 1,
+						   .list[1] = { .file = 1, .below = 1 } };
+	missing = cd_import_disks_check(&st, vm, restore, warnings);
+	first = json_string_value(json_array_get(warnings, 0));
+	CU_ASSERT_TRUE(warning ? first && strstr(first, warning) : !first);
+	json_decref(warnings);
+	return missing;
+}
+
+static void restore_creates_no_disk(void)
+{
+	static struct cd_config_vm vm;
+
+	CU_ASSERT_EQUAL(import(&vm, false, false, NULL), 0);
+	CU_ASSERT_EQUAL(vm.config.disks[0].size_bytes, SIZE);
+	CU_ASSERT_EQUAL(import(&vm, true, false, "v/db.img is missing"), 1);
+	CU_ASSERT_EQUAL(vm.config.disks[0].size_bytes, 0);
+	CU_ASSERT_EQUAL(file_create("db.img", SIZE), 0);
+	CU_ASSERT_EQUAL(import(&vm, true, true, "defined without checkpoints"), 0);
+	CU_ASSERT_EQUAL(vm.layers.count, 0);
+	CU_ASSERT_EQUAL(file_create("db.img.1.avhdx", SIZE), 0);
+	CU_ASSERT_EQUAL(import(&vm, true, true, NULL), 0);
+	CU_ASSERT_EQUAL(vm.layers.count, 2);
+	CU_ASSERT_EQUAL(import(&vm, true, false, "unknown checkpoint file v/db.img.1.avhdx"), 0);
+}
+
 int main(void)
 {
 	CU_pSuite suite;
@@ -171,6 +213,7 @@ int main(void)
 	CU_add_test(suite, "a file that was there before", foreign_disk);
 	CU_add_test(suite, "a file in the place of a clone", foreign_file_is_no_clone);
 	CU_add_test(suite, "a layer that the log has forgotten", forgotten_layer);
+	CU_add_test(suite, "a restore creates no disk", restore_creates_no_disk);
 	CU_basic_run_tests();
 	failures = CU_get_number_of_failures();
 	CU_cleanup_registry();
