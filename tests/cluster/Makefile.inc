@@ -56,6 +56,15 @@ EXTRA_DIST += %D%/access_requests.py
 .PHONY: cluster-access
 cluster-access: cluster-programs cluster-services console/holdfast-console console/login-check
 	$(srcdir)/tests/cluster/access.py
+dist_check_SCRIPTS += %D%/pacemaker.py %D%/reboots.py
+.PHONY: cluster-package cluster-pacemaker cluster-reboots
+cluster-package: cluster-programs
+	$(srcdir)/tests/package/package.sh --pack $$PWD/packed
+	$(srcdir)/tests/lab/lab build-root --init systemd
+cluster-reboots: cluster-package
+	$(srcdir)/tests/cluster/reboots.py packed/holdfast_*.deb
+cluster-pacemaker: cluster-package
+	$(srcdir)/tests/cluster/pacemaker.py packed/holdfast_*.deb
 cluster-console: cluster-programs console/holdfast-console console/login-check
 	$(srcdir)/tests/cluster/console.py
 cluster: cluster-programs

@@ -179,7 +179,9 @@ static void handle(void *arg, struct cl_ctl_request req, const char *verb, const
 		do_finish(req, msg);
 	} else if (strcmp(verb, "shutdown") == 0 || strcmp(verb, "quit") == 0) {
 		cl_ctl_reply(server, req, NULL);
-		stopping = true;
+		/* The guest of a VM named "deaf" ignores the power button. */
+		if (strcmp(verb, "quit") == 0 || strcmp(name, "deaf") != 0)
+			stopping = true;
 	} else {
 		cl_ctl_reply_error(server, req, EINVAL, "no verb %s", verb);
 	}
