@@ -80,6 +80,8 @@ class Pair(reboots.Pair):
         incarnation = power.node_of(n1, "n2")["incarnation"]
         n1.must("stonith_admin", "--fence", "n2", "--timeout", "120", timeout=PATIENCE_S)
         self.runs("v1", "n1")
+        # A fenced Pacemaker stops corosync, and clusterd starts corosync again.
+        wait_for("n2 has rejoined", PATIENCE_S, lambda: quorum.votes(n2, 3, 3))
         seen = power.node_of(n1, "n2")
         check("n2 is a member, and stays out", seen["corosync"] and seen["keep_out"] and
               (seen["state"], seen["incarnation"]) == ("down", incarnation), seen)

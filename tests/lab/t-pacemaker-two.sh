@@ -64,6 +64,8 @@ say "Pacemaker fences a node that lives"
 incarnation=$(node_field n2 incarnation)
 on n1 stonith_admin --fence n2 --timeout 300 || fail "stonith_admin --fence"
 wait_for 600 "VM two runs on n1" slowly vm_is two "running n1"
+# A fenced Pacemaker stops corosync, and clusterd starts corosync again.
+wait_for 300 "n2 has rejoined" slowly votes_are n2 "3 of 3"
 is "down true true $incarnation" "$(node_field n2 'state + " \(.keep_out) \(.corosync) \(.incarnation)"')" "n2 is a member, and stays out"
 ctl n1 why node n2 | grep -m 1 'kept out' || fail "why node does not say so"
 on n2 touch /clusterstorage/vol1/late 2> /dev/null
