@@ -118,7 +118,7 @@ int csvd_disk_grow(struct csvd_disk *disk, int timeout_ms)
 		return -ENOMEM;
 	m->fh = disk->inode->fh;
 	rc = csv_call_timeout(disk->v, CSV_OP_PREPARE, m, r, timeout_ms);
-	if (!rc && disk->mode == CSV_DISK_REDIRECTED)
+	if (!rc && disk->mode == CSV_DISK_REDIRECTED && r->attr.size > disk->size)
 		rc = cached_size_refresh(disk, r->attr.size);
 	if (!rc)
 		rc = csvd_extents_get(disk->v, r, &x);
