@@ -146,7 +146,7 @@ static void node_trace(const struct core_trace *trace)
 
 static bool any_node_comes_or_is_up(void)
 {
-	for (uint8_t id = 1; id <= sim.count; id++)
+	for (unsigned id = 1; id <= sim.count; id++)
 		if (seen.state[id] == CORE_NODE_UP || seen.state[id] == CORE_NODE_JOINING ||
 		    seen.state[id] == CORE_NODE_SILENT)
 			return true;
