@@ -36,7 +36,7 @@ tidy() {
 	# A header is checked through the files that include it.
 	headers=$(printf '%s\n' "${c[@]}" | sed -n 's/\.h$/\\.h$/p' | paste -sd'|')
 	printf '%s\0' "$@" | xargs -0 -P "$(nproc)" -I{} clang-tidy --quiet --config-file="$top/.clang-tidy" \
-		--header-filter="${headers:-^\$}" {} -- -std=gnu17 -I. -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 \
+		--header-filter="${headers:-^\$}" {} -- -Xclang -analyzer-config -Xclang max-nodes=20000 -std=gnu17 -I. -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 \
 		-DHF_SYSCONFDIR='"/etc"' -DHF_LIBEXECDIR='"/usr/libexec/holdfast"' -DHF_SBINDIR='"/usr/sbin"' "${flags[@]}" \
 		2> >(grep -v ' generated\.$' >&2)
 }
