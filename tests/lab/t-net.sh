@@ -12,6 +12,7 @@ for p in "$VMM" "$STAMPER"; do [ -x "$p" ] || skip "$p is not built"; done
 W=$(mktemp -d)
 GUEST=10.99.0.2
 clean_up() {
+	[ $? = 0 ] || on n1 tail -n 40 $D/run/vmm.log $D/run/serial.log $D/start.log
 	on n1 sh -c "kill -9 \$(cat $D/run/vmm.pid); ip link del hfnet0; ip link del nt0" 2> /dev/null
 	rm -rf "$W"
 }

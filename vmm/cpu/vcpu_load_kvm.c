@@ -13,6 +13,7 @@
  */
 #include "vmm/cpu/vcpu_state_int_kvm.h"
 
+#include <cpuid.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +26,10 @@
 #include "common/cl_types.h"
 #include "vmm/cpu/model_kvm.h"
 #include "vmm/cpu/tsc.h"
+
+#define TSS_AVAILABLE 9u
+#define TSS_BUSY      11u
+#define CPUID_SVM     (1u << 2) /* leaf 0x80000001, ECX */
 
 /* A parsed list of tags, borrowed from the bytes. */
 struct pieces {
@@ -280,6 +285,35 @@ static int tsc_load(struct vmm_kvm_state *st, int fd, unsigned index, const stru
 	return 0;
 }
 
+/*
+ * On SVM, KVM reports the task register as busy although the VMCB has it as available.  Loading the
+ * busy type back is harmless on hardware, but emulated SVM then refuses all port I/O from user mode.
+ */
+static void task_register_restore(struct kvm_segment *tr)
+{
+	unsigned eax, ebx, ecx, edx;
+
+	if (tr->type == TSS_BUSY && __get_cpuid(0x80000001, &eax, &ebx, &ecx, &edx) && ecx & CPUID_SVM)
+		tr->type = TSS_AVAILABLE;
+}
+
+static int sregs_load(const struct vmm_kvm_state *st, int fd, unsigned index, const struct pieces *p, char **ret_error)
+{
+	bool second = p->data[TAG_SREGS2] != NULL;
+	union {
+		struct kvm_sregs first;
+		struct kvm_sregs2 second;
+	} sregs;
+
+	if (second && !st->sregs2)
+		return vmm_kvm_fail(ret_error, EOPNOTSUPP, "this kernel has no KVM_SET_SREGS2");
+	memcpy(&sregs, p->data[second ? TAG_SREGS2 : TAG_SREGS], second ? sizeof(sregs.second) : sizeof(sregs.first));
+	task_register_restore(second ? &sregs.second.tr : &sregs.first.tr);
+	if (ioctl(fd, second ? KVM_SET_SREGS2 : KVM_SET_SREGS, &sregs) < 0)
+		return vmm_kvm_fail(ret_error, errno, "KVM_SET_SREGS%s of vCPU %u", second ? "2" : "", index);
+	return 0;
+}
+
 static int vcpu_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, unsigned index,
 		     const struct pieces *p, const struct tsc_base *base, char **ret_error)
 {
@@ -303,13 +337,9 @@ static int vcpu_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, 
 	r = load->again ? 0 : cpuid_load(st, fd, index, p, load->cpuids[index], ret_error);
 	if (r)
 		return r;
-	if (p->data[TAG_SREGS2]) {
-		if (!st->sregs2)
-			return vmm_kvm_fail(ret_error, EOPNOTSUPP, "this kernel has no KVM_SET_SREGS2");
-		SET(KVM_SET_SREGS2, TAG_SREGS2);
-	} else {
-		SET(KVM_SET_SREGS, TAG_SREGS);
-	}
+	r = sregs_load(st, fd, index, p, ret_error);
+	if (r)
+		return r;
 	if (p->data[TAG_NESTED]) {
 		struct kvm_nested_state *ns = (struct kvm_nested_state *)big;
 

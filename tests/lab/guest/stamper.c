@@ -90,9 +90,9 @@ static uint64_t port_generation(void)
 
 static uint64_t vmm_generation(const char *disk)
 {
-	uint64_t n = port_generation();
+	uint64_t n = serial_generation(disk);
 
-	return n ? n : serial_generation(disk);
+	return n ? n : port_generation();
 }
 
 static int options_parse(int argc, char **argv, struct options *ret_o)
