@@ -66,6 +66,23 @@ int scsi3pr_path_read(struct scsi3pr_dev *dev);
  */
 bool scsi3pr_path_lacks_key(struct scsi3pr_dev *dev, uint64_t key, unsigned n_paths);
 
+/* The admissions of one node's paths to one LUN, one at a time.  Starts zeroed. */
+struct scsi3pr_admission {
+	char unverified[SCSI3PR_TEXT_MAX]; /* a path whose admission may have raced with a fence */
+};
+
+/* True if the path lacks the key and does not share its registration with the data path. */
+bool scsi3pr_admission_check(struct scsi3pr_admission *admission, struct scsi3pr_dev *path,
+			     uint64_t key, unsigned n_paths);
+
+/* scsi3pr_path_admit(), with its preconditions, for a path that has passed the check. */
+int scsi3pr_admission_run(struct scsi3pr_admission *admission, struct scsi3pr_dev *path,
+			  uint64_t key);
+
+/* Clears admission->unverified if the data path is still registered. */
+void scsi3pr_admission_verify(struct scsi3pr_admission *admission, struct scsi3pr_dev *data_path,
+			      uint64_t key);
+
 /*
  * scsi3pr_fence(), or scsi3pr_drain(), through the first active path that can complete it.
  * Returns the index of that path, or -1 if no path gave a final result.

@@ -361,7 +361,18 @@ static bool carries_no_data(const struct cd_watch *watch, const char *path)
 	return s.data[0] && !s.changing && strcmp(s.data, path) != 0;
 }
 
-static void path_admit(struct cd_watch *watch, struct scsi3pr_dev *dev, unsigned n_paths)
+static void admission_verify(const struct cd_watch *watch, const struct scsi3pr_lun *lun, struct scsi3pr_admission *admission)
+{
+	struct watch_state s = { 0 };
+
+	data_path_ask(watch, &s);
+	if (!is_path(lun, s.data) || scsi3pr_open(s.data, 10000, &s.dev, NULL) < 0)
+		return;
+	scsi3pr_admission_verify(admission, s.dev, watch->key);
+	scsi3pr_close(s.dev);
+}
+
+static void path_admit(struct cd_watch *watch, struct scsi3pr_admission *admission, struct scsi3pr_dev *dev, unsigned n_paths)
 {
 	uint64_t trial = scsi3pr_trial_key(watch->key);
 	char text[SCSI3PR_TEXT_MAX + 64];
@@ -372,10 +383,10 @@ static void path_admit(struct cd_watch *watch, struct scsi3pr_dev *dev, unsigned
 		return;
 	if (scsi3pr_keys_have(&keys, trial))
 		(void)scsi3pr_unregister(dev, trial); /* of an admission that was cut off */
-	if (!scsi3pr_path_lacks_key(dev, watch->key, n_paths) || !rest(watch, FABRIC_MS) || !carries_no_data(watch, scsi3pr_name(dev)) ||
+	if (!scsi3pr_admission_check(admission, dev, watch->key, n_paths) || !rest(watch, FABRIC_MS) || !carries_no_data(watch, scsi3pr_name(dev)) ||
 	    atomic_load(&watch->stop))
 		return;
-	rc = scsi3pr_path_admit(dev, watch->key);
+	rc = scsi3pr_admission_run(admission, dev, watch->key);
 	snprintf(text, sizeof(text), rc == 0 ? "path %.64s answers, and has this node's key now" :
 					       "path %.64s answers, but could not be registered: %.150s",
 		 scsi3pr_name(dev), rc == -ENOKEY ? "this node's key is gone" : scsi3pr_error(dev));
@@ -387,6 +398,7 @@ static void path_admit(struct cd_watch *watch, struct scsi3pr_dev *dev, unsigned
 static void *paths_thread(void *arg)
 {
 	struct cd_watch *watch = arg;
+	struct scsi3pr_admission admission = { 0 };
 
 	while (rest(watch, PATHS_MS)) {
 		struct scsi3pr_lun lun;
@@ -397,7 +409,9 @@ static void *paths_thread(void *arg)
 		for (unsigned i = 0; i < lun.n_paths; i++) {
 			if (scsi3pr_open(lun.path[i], 10000, &dev, NULL) < 0)
 				continue;
-			path_admit(watch, dev, lun.n_paths);
+			if (admission.unverified[0])
+				admission_verify(watch, &lun, &admission);
+			path_admit(watch, &admission, dev, lun.n_paths);
 			scsi3pr_close(dev);
 		}
 	}

@@ -49,6 +49,7 @@ static const char *const mutants[] = {
 	"the ALL_TG_PT flag is ignored",
 	"a fence goes through a standby path",
 	"a fence that changes paths leaves out the reset",
+	"a path that may share the data path's registration is admitted",
 };
 #endif
 
@@ -56,8 +57,10 @@ static struct {
 	uint64_t random;
 	struct model_lun lun;
 	struct pr_model_array array;
+	struct scsi3pr_admission admission;
 	bool passive;	 /* B's first port belongs to a controller that is always in standby */
 	struct scsi3pr_dev dev[NEXUSES], model[NEXUSES];
+	struct scsi3pr_dev admitter[PATHS]; /* each thread of clusterd opens a path for itself */
 	struct pr_model_nexus nexus[NEXUSES];
 	bool dead[PATHS], busy[NEXUSES];
 	struct {
@@ -200,9 +203,11 @@ static void path_return(void)
 	if (path == w.used || has_late(path))
 		return;
 	w.dead[path] = false;
-	if (!scsi3pr_path_lacks_key(&w.dev[path], KEY_A, PATHS)) {
-		(void)scsi3pr_unregister(&w.dev[path], scsi3pr_trial_key(KEY_A));
-	} else if (!has_late(path) && path != w.used && !w.held && scsi3pr_path_admit(&w.dev[path], KEY_A) == 0) {
+	if (w.admission.unverified[0] && !w.dead[w.used])
+		scsi3pr_admission_verify(&w.admission, &w.admitter[w.used], KEY_A);
+	if (!scsi3pr_admission_check(&w.admission, &w.admitter[path], KEY_A, PATHS)) {
+		(void)scsi3pr_unregister(&w.admitter[path], scsi3pr_trial_key(KEY_A));
+	} else if (!has_late(path) && path != w.used && !w.held && scsi3pr_admission_run(&w.admission, &w.admitter[path], KEY_A) == 0) {
 		done[4]++;
 		done[6] += w.array.state[path] == PR_MODEL_STANDBY;
 	}
@@ -293,6 +298,7 @@ static const char *run(uint64_t seed)
 {
 	static const struct scsi3pr_transport transport = { sim_execute, sim_pause, sim_reset,
 							    sim_close };
+	static const char *const names[PATHS] = { "sda", "sdb", "sdc" };
 	static const uint64_t keys[NEXUSES] = { KEY_A, KEY_A, KEY_A, KEY_B, KEY_B, KEY_C };
 
 	memset(&w, 0, sizeof(w));
@@ -308,6 +314,8 @@ static const char *run(uint64_t seed)
 		w.nexus[i] = (struct pr_model_nexus){ .lun = &w.lun, .nexus = i, .array = &w.array };
 		pr_model_open(&w.model[i], &w.nexus[i], "model");
 		scsi3pr_dev_init(&w.dev[i], &transport, &w.nexus[i], "path", 1000);
+		if (i < PATHS)
+			scsi3pr_dev_init(&w.admitter[i], &transport, &w.nexus[i], names[i], 1000);
 		w.dev[i].initiator = w.model[i].initiator;
 		model_lun_register(&w.lun, i, 0, keys[i], true, true);
 	}
