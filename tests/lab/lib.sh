@@ -8,7 +8,10 @@ LAB=$LAB_DIR/lab
 BUILD_DIR=${BUILD_DIR:-$(cd "$LAB_DIR/../.." && pwd)/build}
 export BUILD_DIR
 
-lab() { "$LAB" "$@"; }
+lab() {
+	# Polls ask for the namespace: without a Python for each.
+	if [ "$*" = netns ]; then echo "lab-${LAB_NAME:-holdfast}"; else "$LAB" "$@"; fi
+}
 # on NODE CMD...: a command in a node. Like `lab exec`, which starts a Python each time, but by the kept connection where it is there.
 on() {
 	local node=$1 config=${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}/ssh_config word line=''
@@ -42,13 +45,15 @@ is() {
 	[ "$1" = "$2" ] || fail "$3: expected '$1', got '$2'"
 	say "ok: $3"
 }
+# poll_pause SECONDS_WAITED: each poll takes CPU time from the emulated node that is waited for
+poll_pause() { if [ "$1" -lt 8 ]; then sleep 0.5; else sleep 2; fi; }
 # wait_for SECONDS WHAT CMD...: until the command succeeds; HF_SLOW=3 waits three times as long
 wait_for() {
-	local end=$((SECONDS + $1 * ${HF_SLOW:-1})) what=$2
+	local end=$((SECONDS + $1 * ${HF_SLOW:-1})) what=$2 wait_began=$SECONDS
 	shift 2
 	until "$@"; do
 		[ "$SECONDS" -lt "$end" ] || fail "gave up waiting for $what"
-		sleep 0.5
+		poll_pause $((SECONDS - wait_began))
 	done
 	say "ok: $what"
 }
