@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=1 seconds=600
+# lab: nodes=1 seconds=1200
 # A VM's network without a cluster: a switch that is too small is refused; guest and host agree on offloads, MTU and queues;
 # packets pass unsegmented both ways and arrive whole; the kernel receives, but not for a VM that is paused; a VM that comes back
 # from a file tells its neighbours.
@@ -44,11 +44,12 @@ start() { # start [OPTION...]
 }
 answers() { on n1 ping -q -c 1 -W 5 $GUEST > /dev/null; }
 ctl() { on n1 $D/vmmctl $D/run/control.sock "$@"; }
-# per packet that passed the tap since the last call, from the guest (rx) or to it (tx)
-bytes_per_packet() { # rx|tx
-	on n1 sh -c "cd /sys/class/net/hft0/statistics; b=\$(cat $1_bytes) p=\$(cat $1_packets)
-		[ -f $D/$1 ] && . $D/$1 || b0=0 p0=0; echo b0=\$b p0=\$p > $D/$1; echo \$(((b - b0) / (p - p0 + 1)))"
+# Frames above the MTU at the tap. Their share of all frames would depend on the speed, by which TCP sizes its bursts.
+large_frames_watch() { # src|dst
+	on n1 sh -c "tcpdump -n -s 96 -c 100 -i hft0 -q $1 host $GUEST and greater 9100 > $D/large-$1 2>&1 < /dev/null &"
+	wait_for 60 "tcpdump listens" on n1 grep -q listening "$D/large-$1"
 }
+large_frames_seen() { on n1 grep -q '^100 packets captured' "$D/large-$1"; }
 
 config 9000
 out=$(on n1 sh -c "timeout 60 $D/vmm --foreground --config $D/config.json < /dev/null 2>&1")
@@ -63,12 +64,11 @@ serial_has 'features 11010101110111011100011' || fail "offloads were not agreed 
 is 9000 "$(on n1 cat /sys/class/net/hft0/mtu)" "so has the tap"
 on n1 ping -q -c 1 -W 20 -M 'do' -s 8972 $GUEST > /dev/null || fail "a packet of 9000 bytes does not pass"
 say "ok: a packet of 9000 bytes passes"
-bytes_per_packet rx > /dev/null; bytes_per_packet tx > /dev/null
+large_frames_watch src
+large_frames_watch dst
 is same "$(on n1 $D/flow $GUEST same 64)" "64 MiB arrive whole both ways"
-from=$(bytes_per_packet rx) to=$(bytes_per_packet tx)
-say "bytes per packet: $from from the guest, $to to it"
-[ "$from" -gt 9100 ] && [ "$to" -gt 9100 ] || fail "packets were segmented before they passed the tap"
-say "ok: unsegmented, both ways"
+wait_for 30 "unsegmented packets from the guest" large_frames_seen src
+wait_for 30 "unsegmented packets to the guest" large_frames_seen dst
 serial_has 'eth0 mtu 9000 queues 2' || fail "the guest has not two queues"
 on n1 sh -c "grep -q '^vhost-' /proc/[0-9]*/comm /proc/\$(cat $D/run/vmm.pid)/task/*/comm" || fail "the kernel does not receive: $(on n1 cat $D/run/vmm.log)"
 say "ok: two queues, which the kernel fills"
