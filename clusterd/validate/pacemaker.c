@@ -2,6 +2,7 @@
 /* Reads Pacemaker's cluster options; see pacemaker.h. */
 #include "clusterd/validate/pacemaker.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "clusterd/system/exec.h"
@@ -27,11 +28,27 @@ static int option_get(const char *name, const char *fallback, char value[VALUE_M
 	return rc;
 }
 
+/* True only if the CIB manager is known to have no socket, so that no query can time out. */
+static bool cib_absent(void)
+{
+	FILE *sockets = fopen("/proc/net/unix", "re");
+	bool absent = true;
+	char line[512];
+
+	if (!sockets)
+		return false;
+	while (absent && fgets(line, sizeof(line), sockets))
+		absent = !strstr(line, "cib_r"); /* cib_ro and cib_rw */
+	absent = absent && !ferror(sockets);
+	(void)fclose(sockets);
+	return absent;
+}
+
 void cd_pacemaker_run(struct cd_errand *errand)
 {
 	struct cd_fact *fact = (struct cd_fact *)errand;
 	char policy[VALUE_MAX] = "", fencing[VALUE_MAX] = "";
-	int rc = option_get("no-quorum-policy", "stop", policy);
+	int rc = cib_absent() ? NOT_CONNECTED : option_get("no-quorum-policy", "stop", policy);
 
 	if (rc == NOT_INSTALLED || rc == NOT_CONNECTED)
 		fact->result = json_pack("{s:b}", "running", 0);

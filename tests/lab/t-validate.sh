@@ -69,7 +69,7 @@ on n2 cp /root/initiator /etc/iscsi/initiatorname.iscsi
 cluster_make n1 n2
 say "afterwards, from each node"
 for node in n1 n2; do
-	well() { validate "$node"; }
+	well() { validate "$node" || { wrong && false; }; }
 	wait_for 120 "$node finds nothing wrong" well
 	is 2 "$(jq '[.lines[] | select(.check == "link" and (.seen | contains("corosync: connected")))] | length' "$W/v")" "links that were looked at"
 done
