@@ -5,10 +5,11 @@
  *   second
  *   0        the LUN stops responding
  *   48       sanlock sends SIGTERM.  The VM is frozen and its lease is released, in sanlock's
- * memory only.  With no lease left, sanlock drops the lockspace and disarms the watchdog R the LUN
- * is back; clusterd joins the lockspace again R + 12   the record on the LUN still names this host
- * and the same lease version, so nobody else has held the lease: it is acquired again and the VM
- * resumes
+ *            memory only.  With no lease left, sanlock drops the lockspace and disarms the
+ *            watchdog
+ *   R        the LUN is back; clusterd joins the lockspace again
+ *   R + 12   the record on the LUN still names this host and the same lease version, so nobody
+ *            else has held the lease: it is acquired again and the VM resumes
  *
  * The guest never executes without its lease.
  */
