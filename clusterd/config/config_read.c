@@ -385,7 +385,7 @@ static void disks_read(struct reading *r, const json_t *vm, const char *base,
 		char at[128];
 
 		snprintf(at, sizeof(at), "%.90s.disks[%zu]", base, i);
-		if (!members_known(r, disk, at, " volume path size readonly iops mbps nvram cdrom first id "))
+		if (!members_known(r, disk, at, " volume path size readonly iops mbps nvram cdrom first id created "))
 			continue;
 		snprintf(out->volume_names[i], CL_NAME_MAX, "%s", name_get(r, disk, at, "volume"));
 		if (out->volume_names[i][0] && st && !core_volume_find(st, out->volume_names[i], NULL))
@@ -406,6 +406,9 @@ static void disks_read(struct reading *r, const json_t *vm, const char *base,
 		if (d->readonly && (d->size_bytes || (st && st->level < CORE_LEVEL_CAUSES)))
 			wrong(r, at, "readonly", json_object_get(disk, "readonly"),
 			      "true only without a size, from functional level 3 on");
+		d->created = json_is_true(json_object_get(disk, "created"));
+		if (json_object_get(disk, "created") && (!d->created || d->size_bytes || (r->cluster && r->cluster->level < CORE_LEVEL_R3)))
+			wrong(r, at, "created", json_object_get(disk, "created"), "true, only without a size, from functional level 9 on");
 		d->iops = (uint32_t)number_get(r, disk, at, "iops", false, 0, CORE_IOPS_MAX);
 		d->mbps = (uint32_t)number_get(r, disk, at, "mbps", false, 0, CORE_MBPS_MAX);
 		d->role = role_get(r, disk, at, st);

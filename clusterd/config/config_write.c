@@ -26,7 +26,7 @@ static json_t *disks_json(const struct core_state *st, const struct core_vm_conf
 
 	for (uint8_t i = 0; i < c->disk_count; i++)
 		json_array_append_new(list,
-				      json_pack("{s:s s:s s:I s:o* s:o* s:o* s:o* s:o* s:o* s:o*}", "volume",
+				      json_pack("{s:s s:s s:I s:o* s:o* s:o* s:o* s:o* s:o* s:o* s:o*}", "volume",
 						c->disks[i].volume < st->volume_count
 							? st->volumes[c->disks[i].volume].name
 							: "",
@@ -38,7 +38,8 @@ static json_t *disks_json(const struct core_state *st, const struct core_vm_conf
 						c->disks[i].role == CORE_DISK_NVRAM ? json_true() : NULL, "cdrom",
 						core_disk_cdrom(c->disks[i].role) ? json_true() : NULL, "first",
 						c->disks[i].role == CORE_DISK_CDROM_FIRST ? json_true() : NULL, "id",
-						c->disks[i].id ? json_integer(c->disks[i].id) : NULL));
+						c->disks[i].id ? json_integer(c->disks[i].id) : NULL, "created",
+						c->disks[i].created && !c->disks[i].size_bytes && st->level >= CORE_LEVEL_R3 ? json_true() : NULL));
 	return list;
 }
 

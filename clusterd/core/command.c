@@ -252,6 +252,28 @@ static void code_uneven(struct coder *c, struct core_command *cmd)
 	code_u64(c, &cmd->generation);
 }
 
+/* Bit 0: adopt.  Bit 1 + i: disk i has no size, but the cluster created its file; nobody sets those before CORE_LEVEL_R3. */
+static void code_adopt(struct coder *c, struct core_command *cmd)
+{
+	uint8_t bits = cmd->adopt;
+
+	_Static_assert(CORE_DISKS_MAX < 8, "one bit for each disk");
+	for (uint8_t i = 0; cmd->adopt && i < cmd->vm.disk_count; i++)
+		if (cmd->vm.disks[i].created && !cmd->vm.disks[i].size_bytes)
+			bits |= (uint8_t)(2u << i);
+	code_u8(c, &bits);
+	if (!c->r)
+		return;
+	cmd->adopt = bits & 1;
+	if ((bits && !cmd->adopt) || bits >> (cmd->vm.disk_count + 1))
+		c->r->bad = true;
+	for (uint8_t i = 0; i < cmd->vm.disk_count; i++) {
+		cmd->vm.disks[i].created = bits & 2u << i;
+		if (cmd->vm.disks[i].created && cmd->vm.disks[i].size_bytes)
+			c->r->bad = true;
+	}
+}
+
 /* What the row of an operator's command names. */
 static void code_fields(struct coder *c, struct core_command *cmd, uint32_t fields)
 {
@@ -283,7 +305,7 @@ static void code_fields(struct coder *c, struct core_command *cmd, uint32_t fiel
 	if (fields & CORE_HAS_VM)
 		code_vm(c, cmd);
 	if (fields & CORE_HAS_ADOPT)
-		code_bool(c, &cmd->adopt);
+		code_adopt(c, cmd);
 	if (fields & CORE_HAS_POLICY)
 		code_policy(c, cmd);
 }

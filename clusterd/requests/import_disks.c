@@ -95,6 +95,7 @@ unsigned cd_import_disks_check(const struct core_state *st, struct cd_config_vm 
 			layers_report(vm, i, warnings);
 		if (must_exist && report_missing(vm, i, 0, warnings)) {
 			disk->size_bytes = 0;
+			disk->created = false;
 			missing |= 1u << i;
 		}
 	}

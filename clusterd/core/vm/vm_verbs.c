@@ -74,7 +74,7 @@ void core_op_vm_create(struct core_state *st, const struct core_command *cmd,
 	core_policy_take(st, &vm->policy, cmd, c->name, ans);
 	for (d = 0; d < c->disk_count; d++) {
 		vm->config.disks[d].volume = core_volume_named(st, cmd->volume_names[d]);
-		vm->config.disks[d].created = false;
+		vm->config.disks[d].created &= cmd->adopt && !c->disks[d].size_bytes && st->level >= CORE_LEVEL_R3;
 	}
 	vm->adopt = cmd->adopt;
 	/* Higher than any of an earlier VM of this name: a late start of that one must be stale. */
