@@ -177,7 +177,8 @@ static int merge(struct tool_options *o, struct layer *layer, struct layer *belo
 	r = layer_image_open(o, below, IMG_WRITE | IMG_SAME);
 	if (r == 0 && img_id_renew(below->img, facts.id) < 0)
 		r = tool_fail(o, -EIO, "%s: %s", below->path, below->file.file.error);
-	return r;
+	/* Opening it began a log, and other programs refuse to read a VHDX that has one. */
+	return r < 0 ? r : tool_finish(o, below->img, below->path);
 }
 
 int tool_layer_merge(struct tool_options *o)

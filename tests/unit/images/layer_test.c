@@ -94,6 +94,15 @@ static void used(const char *const names[], unsigned n, unsigned seed)
 	}
 }
 
+/* The LogGuid of both headers is zero. */
+static bool has_no_log(const char *vhdx)
+{
+	char line[400];
+
+	snprintf(line, sizeof(line), "for at in 65584 131120; do cmp -n 16 -i $at:0 %s/%s /dev/zero || exit; done", folder, vhdx);
+	return system(line) == 0;
+}
+
 static void played(const char *base, const char *made_by, bool empty)
 {
 	char out[300], what[200];
@@ -114,6 +123,7 @@ static void played(const char *base, const char *made_by, bool empty)
 	used((const char *[]){ "2.avhdx", base }, 2, 5);
 	snprintf(what, sizeof(what), "layer-merge 2.avhdx %s", base);
 	CU_ASSERT_EQUAL(hfimg(what, out, sizeof(out)), 0);
+	CU_ASSERT_TRUE(!strstr(base, ".vhdx") || has_no_log(base));
 	used((const char *[]){ base }, 1, 6);
 	snprintf(what, sizeof(what), "%s/1.avhdx", folder);
 	CU_ASSERT_EQUAL(unlink(what), 0);
