@@ -94,7 +94,7 @@ static void plug_add(struct agent *agent, const char *plug)
 static void check(struct agent *agent, const char *plug, struct fencing_result *ret)
 {
 	static struct metadata metadata;
-	struct agent_answer answer;
+	struct agent_answer answer = { .exited = true };
 	int rc = metadata_read(agent->name, agent->timeout_ms, &metadata, ret->evidence);
 
 	ret->outcome = rc == -ENOENT ? CL_FAILED : CL_UNKNOWN;
@@ -104,7 +104,8 @@ static void check(struct agent *agent, const char *plug, struct fencing_result *
 	if (metadata_check(&metadata, agent, plug, ret->evidence) < 0)
 		return;
 	plug_add(agent, plug);
-	agent_run(agent, "validate-all", agent->timeout_ms, &answer);
+	if (metadata.has_validate) /* an optional action */
+		agent_run(agent, "validate-all", agent->timeout_ms, &answer);
 	ret->outcome = !answer.exited ? CL_UNKNOWN : answer.status ? CL_FAILED : CL_DONE;
 	ret->evidence[0] = '\0';
 	if (ret->outcome == CL_DONE) {

@@ -28,7 +28,7 @@ struct metadata_parameter {
 
 struct metadata {
 	char about[METADATA_TEXT_MAX];
-	bool has_off, has_status;
+	bool has_off, has_status, has_validate;
 	bool cuts_only; /* its off cuts storage or network: the machine runs on */
 	unsigned n;
 	struct metadata_parameter parameters[METADATA_PARAMETERS_MAX];

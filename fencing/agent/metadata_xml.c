@@ -139,6 +139,7 @@ static void actions_take(const xmlNode *list, struct metadata *ret)
 			continue;
 		ret->has_off |= attribute_is(node, "name", "off");
 		ret->has_status |= attribute_is(node, "name", "status");
+		ret->has_validate |= attribute_is(node, "name", "validate-all");
 		if (attribute_is(node, "name", "on"))
 			ret->cuts_only |= attribute_is(node, "automatic", "1") ||
 					  attribute_is(node, "on_target", "1");
