@@ -90,10 +90,18 @@ class Agent:
         return done.returncode, done.stdout, done.stderr
 
     def send_signal(self, program, number):
+        """Returns the VMs whose vmm got the signal."""
+        vm_of, signalled = {}, []
+        for path in glob.glob("/run/holdfast/vm/*/vmm.pid"):
+            with contextlib.suppress(OSError, ValueError), open(path, encoding="ascii") as file:
+                vm_of[int(file.read())] = path.split("/")[-2]
         for path in glob.glob("/proc/[0-9]*/comm"):
             with contextlib.suppress(OSError), open(path, encoding="utf-8") as file:
                 if file.read().strip() == program:
-                    os.kill(int(path.split("/")[2]), signal.Signals(number))
+                    pid = int(path.split("/")[2])
+                    os.kill(pid, signal.Signals(number))
+                    signalled.append(pid)
+        return [vm_of[pid] for pid in signalled if pid in vm_of]
 
     def files(self):
         return sorted(os.path.relpath(f"{directory}/{name}", STORAGE)

@@ -7,7 +7,7 @@ a volume. DELAY counts milliseconds from the start of the command.
 import signal
 import time
 
-from cluster import VOLUMES
+from cluster import VOLUMES, wait_until
 
 KINDS = ("vmm", "vmm", "clusterd", "clusterd", "csvd", "csvd", "power")
 VICTIMS = ("vm", "vm", *VOLUMES)
@@ -26,5 +26,15 @@ class Fault:
             self.cluster.power_off(self.node)
             self.cluster.power_on(self.node)
         else:
-            self.cluster.call(self.node, "send_signal", self.kind, signal.SIGKILL)
+            before = self.running() if self.kind == "vmm" else set()
+            killed = self.cluster.call(self.node, "send_signal", self.kind, signal.SIGKILL)
             time.sleep(0.1)  # the status must not be read before the process has died
+            if killed:
+                wait_until(self.cluster.patience_s, "stuck", lambda: "; ".join(
+                    f"VM {name} is listed as running after its vmm was killed"
+                    for name, _ in before & self.running() if name in killed))
+
+    def running(self):
+        """Name and generation of each VM that the cluster lists as running on the victim."""
+        return {(vm["name"], vm["generation"]) for vm in self.cluster.status(self.node)["vms"]
+                if (vm["state"], vm["node"]) == ("running", self.node)}

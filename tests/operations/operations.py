@@ -227,8 +227,7 @@ OPERATIONS = {
                                     "volume": dice.choice(VOLUMES), "name": dice.name("m")},
         lambda c: ["vm", "move-disk", c.step.vm, c.vm.paths[c.step.disk], move_target(c)],
         move_effect,
-        may_refuse=lambda c: c.vm.has_overlays or (
-            c.step.busy and c.vm.formats[c.step.disk].endswith("dynamic"))),
+        may_refuse=lambda c: c.vm.has_overlays),
     "backup": Operation(
         4, "running", lambda dice, _: {"name": dice.name("backup")},
         lambda c: ["vm", "backup", c.step.vm, f"{HOME}/backups"],

@@ -32,11 +32,13 @@ static int target_open(struct vmm_control *c, struct vmm_disk **ret_to, char **r
 	const struct vmm_blk *blk = c->vm->machine->blks[m->disk];
 	int r = vmm_disk_csv_also(c->vm, m->volume, m->path, ret_to, ret_error);
 	uint64_t size_bytes;
+	bool grows;
 
 	pthread_mutex_lock(&c->vm->dev_lock);
 	size_bytes = vmm_disk_file_bytes(c->vm->disks[m->disk]);
+	grows = c->vm->disks[m->disk]->file != NULL;
 	pthread_mutex_unlock(&c->vm->dev_lock);
-	if (r == 0 && (*ret_to)->size_bytes != size_bytes)
+	if (r == 0 && !grows && (*ret_to)->size_bytes != size_bytes)
 		r = vmm_error(ret_error, EINVAL, "disk %s of volume %s: %llu bytes, and the disk has %llu", m->path, m->volume,
 			      (unsigned long long)(*ret_to)->size_bytes, (unsigned long long)size_bytes);
 	if (r == 0 && (*ret_to)->align_bytes > blk->block_bytes)
@@ -57,8 +59,7 @@ static enum job_outcome outcome_await(struct vmm_control *c, char **ret_error)
 	for (;;) {
 		vmm_copier_look(c->vm->machine->copiers[c->disk_move.disk], &p);
 		if (p.state == VMM_COPIER_FAILED) {
-			(void)vmm_error(ret_error, p.error, "it cannot be copied: %s",
-					p.error == EFBIG ? "its image has grown meanwhile; try again, or stop the VM first" : strerror(p.error));
+			(void)vmm_error(ret_error, p.error, "it cannot be copied: %s", strerror(p.error));
 			return OUTCOME_ABORTED;
 		}
 		pthread_mutex_lock(&c->lock);

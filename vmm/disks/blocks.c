@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 int vmm_blocks_init(struct vmm_blocks *b, uint64_t size_bytes)
 {
@@ -11,6 +12,23 @@ int vmm_blocks_init(struct vmm_blocks *b, uint64_t size_bytes)
 	*b = (struct vmm_blocks){ .size_bytes = size_bytes, .count = count };
 	b->bits = calloc((size_t)(count / 64 + 1), sizeof(*b->bits));
 	return b->bits ? 0 : -ENOMEM;
+}
+
+int vmm_blocks_grow(struct vmm_blocks *b, uint64_t size_bytes)
+{
+	uint64_t count = (size_bytes + VMM_BLOCK_BYTES - 1) / VMM_BLOCK_BYTES, *bits;
+	size_t old_words = (size_t)(b->count / 64 + 1), words = (size_t)(count / 64 + 1);
+
+	if (size_bytes <= b->size_bytes)
+		return 0;
+	bits = reallocarray(b->bits, words, sizeof(*bits));
+	if (!bits)
+		return -ENOMEM;
+	memset(bits + old_words, 0, (words - old_words) * sizeof(*bits));
+	b->bits = bits;
+	b->size_bytes = size_bytes;
+	b->count = count;
+	return 0;
 }
 
 void vmm_blocks_free(struct vmm_blocks *b)

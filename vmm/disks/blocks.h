@@ -21,6 +21,8 @@ struct vmm_blocks {
 
 /* None is marked.  0 or -ENOMEM. */
 int vmm_blocks_init(struct vmm_blocks *b, uint64_t size_bytes);
+/* The new blocks are not marked; a smaller size changes nothing.  0 or -ENOMEM. */
+int vmm_blocks_grow(struct vmm_blocks *b, uint64_t size_bytes);
 void vmm_blocks_free(struct vmm_blocks *b);
 void vmm_blocks_mark(struct vmm_blocks *b, uint64_t offset_bytes, uint64_t len_bytes);
 /* The next that are marked, in a row, of at most max_bytes, are so no more.  False: none is. */

@@ -49,6 +49,8 @@ struct vmm_copier {
 	int wake_fd;
 	bool patient; /* it may not hold the guest yet */
 	bool near;
+	struct vmm_disk_waiter extension; /* of `to`, after an image's file has grown */
+	bool extending;
 	struct vmm_blocks blocks;
 	struct slot slots[SLOTS];
 	struct vmm_limit limit;
@@ -215,6 +217,33 @@ static void pass_next(struct vmm_copier *c)
 	c->pass_bytes = c->before_bytes = left(c);
 }
 
+static void on_extended(struct vmm_disk_waiter *waiter, int res)
+{
+	struct vmm_copier *c = (struct vmm_copier *)((uint8_t *)waiter - offsetof(struct vmm_copier, extension));
+
+	c->extending = false;
+	if (res < 0)
+		fail(c, -res);
+	timer_set(c, 1);
+}
+
+/* Keeps the copy at least as long as the image's file.  Both grow by zeros, so only written blocks need a copy. */
+static bool target_fits(struct vmm_copier *c)
+{
+	uint64_t size_bytes = vmm_disk_file_bytes(c->vm->disks[c->disk]);
+	int r;
+
+	if (!c->to || !c->to->ops->extend)
+		return true;
+	if (c->extending)
+		return false;
+	r = c->to->ops->extend(c->to, size_bytes > c->blocks.size_bytes ? size_bytes : c->blocks.size_bytes, &c->extension);
+	c->extending = r == -EINPROGRESS;
+	if (r < 0 && !c->extending)
+		fail(c, -r);
+	return r == 0;
+}
+
 static void pump(struct vmm_copier *c)
 {
 	bool looks;
@@ -223,6 +252,10 @@ static void pump(struct vmm_copier *c)
 		return;
 	if (c->vm->devs_frozen) {
 		timer_set(c, REST_NS);
+		return;
+	}
+	if (!target_fits(c)) {
+		hold(c, c->state == VMM_COPIER_HOLDING);
 		return;
 	}
 	if (c->state == VMM_COPIER_COPYING && (!c->pass_bytes || !left(c)))
@@ -263,8 +296,8 @@ static void changed(struct vmm_disk_watch *watch, uint64_t offset_bytes, uint64_
 {
 	struct vmm_copier *c = (struct vmm_copier *)watch;
 
-	if (c->to && offset_bytes + len_bytes > c->blocks.size_bytes)
-		fail(c, EFBIG);
+	if (c->to && vmm_blocks_grow(&c->blocks, offset_bytes + len_bytes) < 0)
+		fail(c, ENOMEM);
 	vmm_blocks_mark(&c->blocks, offset_bytes, len_bytes);
 }
 
@@ -300,7 +333,7 @@ static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_cha
 {
 	struct vmm_disk *disk = c->vm->disks[c->disk];
 	uint64_t offset, len;
-	int r = buffers_new(c, (to ? to : disk)->size_bytes);
+	int r = buffers_new(c, to && disk->file ? 0 : disk->size_bytes);
 
 	if (r < 0)
 		return r;
@@ -316,13 +349,15 @@ static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_cha
 	c->error = 0;
 	c->copied_bytes = c->before_bytes = 0;
 	c->held_back = 0;
-	c->pass_bytes = left(c);
 	vmm_limit_set(&c->limit, 0, mbps);
 	c->state = VMM_COPIER_COPYING;
 	disk->watch = &c->guest_watch;
 	c->from->watch = &c->watch;
-	if (to && vmm_disk_file_bytes(disk) != to->size_bytes)
+	if (to && disk->file)
+		changed(&c->watch, 0, vmm_disk_file_bytes(disk)); /* its size holds only under the lock */
+	else if (to && disk->size_bytes != to->size_bytes)
 		fail(c, EFBIG);
+	c->pass_bytes = left(c);
 	timer_set(c, 1);
 	pthread_mutex_unlock(&c->vm->dev_lock);
 	return 0;
@@ -404,6 +439,9 @@ struct vmm_disk *vmm_copier_end(struct vmm_copier *c, bool switch_over)
 	old = vm->disks[c->disk];
 	to = c->to;
 	old->watch = c->from->watch = NULL;
+	if (to && to->ops->extend)
+		(void)to->ops->extend(to, 0, NULL);
+	c->extending = false;
 	if (switch_over && c->state == VMM_COPIER_SAME && old->file) {
 		to = vmm_disk_image_switch(old, to);
 	} else if (switch_over && c->state == VMM_COPIER_SAME) {
@@ -437,6 +475,7 @@ int vmm_copier_new(struct vmm *vm, unsigned disk, struct vmm_copier **ret_copier
 	c->disk = disk;
 	c->watch.changed = changed;
 	c->guest_watch.changed = ignored;
+	c->extension.done = on_extended;
 	c->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
 	r = c->timer_fd < 0 ? -errno : vmm_io_add(vm->io, c->timer_fd, EPOLLIN, on_timer, c, &c->item);
 	if (r < 0) {

@@ -45,7 +45,7 @@ void vmm_copier_free(struct vmm_copier *c);
 
 /*
  * These are for one thread that may block, without dev_lock.  `to` is open, a vmm_udisk that takes the disk's blocks, and is borrowed until
- * vmm_copier_end().  Of an image the file is copied.  It fails with EFBIG if `to` has another size, or the file grows meanwhile.
+ * vmm_copier_end().  Of an image the file is copied, and `to` is extended as that file grows.  A raw disk of another size fails with EFBIG.
  * mbps: 10^6 bytes a second at most; 0: no limit.  0 or -errno.
  */
 int vmm_copier_begin(struct vmm_copier *c, struct vmm_disk *to, uint32_t mbps);

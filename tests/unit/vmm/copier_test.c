@@ -326,12 +326,16 @@ static void an_image_moves(void)
 	memset(shadow, 0, DISK_BYTES);
 	vm.disks[0] = blk.disk = image = image_new("copier_test.old", tight);
 	for (unsigned i = 0; i < 2; i++) {
-		CU_ASSERT_EQUAL(vmm_copier_begin(copier, file_open("copier_test.new", tight, O_TRUNC), 1), 0);
-		while (!i && look().state == VMM_COPIER_COPYING)
+		CU_ASSERT_EQUAL(vmm_copier_begin(copier, file_open("copier_test.new", tight, O_TRUNC), 40), 0);
+		while (look().state < VMM_COPIER_SAME)
 			guest_writes();
-		CU_ASSERT_EQUAL(look().error, EFBIG);
-		disk_free(vmm_copier_end(copier, true));
-		guest_rests();
+		CU_ASSERT_EQUAL(look().error, 0);
+		image_is_shadow("copier_test.new", true);
+		disk_free(vmm_copier_end(copier, false));
+		while (vmm_disk_file_bytes(image) <= (uint64_t)tight) {
+			guest_writes();
+			guest_rests();
+		}
 		image_is_shadow("copier_test.old", true);
 	}
 	disk_free(image);
