@@ -331,12 +331,18 @@ static bool lists_it(struct admit *admit, const struct cd_conf_node *member)
  */
 static bool all_list_it(struct admit *admit)
 {
-	uint64_t end_ms = cd_now_ms() + LISTED_MS;
+	uint64_t begin_ms = cd_now_ms();
 
-	for (unsigned i = 0; i < CL_NODES_MAX; i++)
-		for (; admit->ring[i].id && !lists_it(admit, &admit->ring[i]); usleep(LISTED_LOOK_MS * 1000))
-			if (cd_now_ms() >= end_ms)
+	for (unsigned i = 0; i < CL_NODES_MAX; i++) {
+		while (admit->ring[i].id && !lists_it(admit, &admit->ring[i])) {
+			uint64_t waited_ms = cd_now_ms() - begin_ms;
+
+			if (waited_ms >= LISTED_MS)
 				return false;
+			/* Each question is a TLS handshake, which takes CPU time from a member that is slow already. */
+			(void)usleep((useconds_t)(LISTED_LOOK_MS + waited_ms / 16) * 1000);
+		}
+	}
 	return true;
 }
 
