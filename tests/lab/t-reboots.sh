@@ -113,7 +113,7 @@ setup() {
 }
 node_setup() {
 	push "$1" "$(echo "$PACKAGES"/holdfast_*.deb)" /root/holdfast.deb && push "$1" "$LAB_DIR/node/fence_lab" /usr/sbin/fence_lab || fail push
-	on "$1" sh -c 'printf "[Service]\nExecStart=/bin/sleep infinity\n" > /etc/systemd/system/nap.service && dpkg -i /root/holdfast.deb 2>&1' \
+	on "$1" sh -c 'printf "[Service]\nExecStart=/bin/sleep infinity\n" > /etc/systemd/system/nap.service && modprobe xfs && dpkg -i /root/holdfast.deb 2>&1' \
 		> "$W/dpkg-$1" || fail "dpkg on $1: $(tail -n 5 "$W/dpkg-$1")"
 	wait_for 300 "clusterd runs on $1" slowly on "$1" sh -c "clusterctl status 2>&1 | grep -q 'not in a cluster'"
 }

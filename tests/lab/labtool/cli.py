@@ -80,6 +80,7 @@ def stage_files(lab, folder):
     run(["cp", "-a", "--no-preserve=ownership", folder, target + ".new"])
     # the nodes read one file at once; each file over 9p takes an emulated processor many messages
     run(["tar", "-C", target + ".new", "-cf", target + ".tar.new", "."])
+    run(["find", target + ".new", "-regex", r".*\.so\(\..*\)?", "-fprint", target + ".libraries"])
     os.rename(target + ".tar.new", target + ".tar")
     shutil.rmtree(target, ignore_errors=True)
     os.rename(target + ".new", target)
