@@ -106,7 +106,7 @@ setup() {
 	done
 	stamper_create web $GUEST
 	ctl n1 vm start web --to n1 --timeout 600 || fail "vm start"
-	ctl n1 resource add nap --agent systemd:nap --every 30s --timeout 300 || fail "resource add"
+	ctl n1 resource add nap --agent systemd:nap --every 30s --start-time 120s --monitor-time 120s --timeout 300 || fail "resource add"
 	wait_for 300 "the BMCs have answered" slowly bmc_known n1
 	wait_for 600 "the guest answers" slowly guest_answers $GUEST
 	complete n1

@@ -104,6 +104,8 @@ ctl n1 resource set ip --param ip=$other --plan | tee "$W/plan"
 grep -q 'it is stopped, and starts with' "$W/plan" || fail "the plan does not say that it starts again"
 has $IP || fail "a plan has changed the address"
 ctl n1 resource set ip --param ip=$other || fail "resource set: $(ctl n1 why resource ip)"
+! has $IP || fail "$at still has the old address"
+at=$(runs ip) # a restart places the resource anew
 { has $other && ! has $IP; } || fail "the new address is not there alone: $(on "$at" ip -o addr show)"
 ctl n1 resource set ip --possible "$at" --plan | grep 'it runs on meanwhile' || fail "a plan of where it may run"
 wait_for 300 "the one that comes after it runs again" is_at dummy "$(owner_of vol1)"
