@@ -332,9 +332,13 @@ static int buffers_new(struct vmm_copier *c, uint64_t size_bytes)
 static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_changes *only, uint32_t mbps)
 {
 	struct vmm_disk *disk = c->vm->disks[c->disk];
-	uint64_t offset, len;
-	int r = buffers_new(c, to && disk->file ? 0 : disk->size_bytes);
+	uint64_t offset, len, size_bytes;
+	int r;
 
+	pthread_mutex_lock(&c->vm->dev_lock);
+	size_bytes = to ? vmm_disk_file_bytes(disk) : disk->size_bytes;
+	pthread_mutex_unlock(&c->vm->dev_lock);
+	r = buffers_new(c, size_bytes);
 	if (r < 0)
 		return r;
 	if (!only)
@@ -354,7 +358,7 @@ static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_cha
 	disk->watch = &c->guest_watch;
 	c->from->watch = &c->watch;
 	if (to && disk->file)
-		changed(&c->watch, 0, vmm_disk_file_bytes(disk)); /* its size holds only under the lock */
+		changed(&c->watch, size_bytes, vmm_disk_file_bytes(disk) - size_bytes); /* growth while the lock was free */
 	else if (to && disk->size_bytes != to->size_bytes)
 		fail(c, EFBIG);
 	c->pass_bytes = left(c);
