@@ -33,7 +33,8 @@
 	"status() { if [ \"$(cat power)\" = on ]; then echo 'Status: ON'; exit 0; fi\n"            \
 	"	echo 'Status: OFF'; exit 2; }\n"                                                         \
 	"metadata() { cat metadata; exit 0; }\n"                                                   \
-	"case $action in metadata) metadata ;; validate-all) echo refused; exit 1 ;; esac\n"
+	"case $action in metadata) metadata ;;\n"                                                  \
+	"validate-all) [ \"$tries\" = 5 ] || exit 0; echo refused; exit 1 ;; esac\n"
 
 #define METADATA                                                                                   \
 	"<?xml version=\"1.0\"?><resource-agent name=\"x\" shortdesc=\"A test\"><parameters>"      \
@@ -241,12 +242,15 @@ static void check_is(const char *metadata, const char *name, const char *value,
 
 static void case_check(void)
 {
+	const char *validating =
+		"<resource-agent><parameters><parameter name='ip'/><parameter name='ipaddr'/>"
+		"<parameter name='tries'/></parameters><actions><action name='off'/>"
+		"<action name='status'/><action name='validate-all'/></actions></resource-agent>";
+
+	/* validate-all refuses 5 tries, which counts only if the metadata lists the action. */
 	check_is(METADATA, "tries", "5", CL_DONE, "fence_test takes these parameters");
-	/* The agent's validate-all fails, which counts only if its metadata lists the action. */
-	check_is("<resource-agent><parameters><parameter name='ip'/><parameter name='ipaddr'/>"
-		 "<parameter name='tries'/></parameters><actions><action name='off'/>"
-		 "<action name='status'/><action name='validate-all'/></actions></resource-agent>",
-		 "tries", "5", CL_FAILED, "fence_test: validate-all said 'refused'");
+	check_is(validating, "tries", "5", CL_FAILED, "fence_test: validate-all said 'refused'");
+	check_is(validating, "tries", "4", CL_DONE, "fence_test takes these parameters");
 	check_is(METADATA, "tries", "many", CL_FAILED,
 		 "parameter 'tries' is 'many'; allowed: a whole number");
 	check_is(METADATA, "how", "softly", CL_FAILED,

@@ -342,6 +342,12 @@ static void an_image_moves(void)
 	free(shadow);
 	shadow = raw_shadow;
 	vm.disks[0] = blk.disk = raw;
+
+	/* A raw disk needs a target of its own size, and a failed copy never replaces the disk. */
+	CU_ASSERT_EQUAL(vmm_copier_begin(copier, file_open("copier_test.new", tight, O_TRUNC), 1), 0);
+	CU_ASSERT_EQUAL(look().error, EFBIG);
+	disk_free(vmm_copier_end(copier, true));
+	CU_ASSERT_PTR_EQUAL(vm.disks[0], raw);
 	(void)unlink("copier_test.old");
 	(void)unlink("copier_test.new");
 }
