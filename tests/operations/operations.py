@@ -107,6 +107,18 @@ def write(c):
                             lambda disk: disk.written(step.sector, step.count, step.stamp))
 
 
+def stop_verify(c):
+    """Another tool reads the disk files of a guest that has shut down."""
+    if c.step.force or c.step.fault or c.vm.has_overlays or c.runner.holding:
+        return
+    drivers = {"img": "raw", "vhd": "vpc", "vhdx": "vhdx"}
+    seen = ()
+    for i, path in enumerate(c.vm.paths):
+        seen += c.read(c.owner(path.split("/")[0]), "image_disks", f"{STORAGE}/{path}",
+                       drivers[extension(c.vm, i)])
+    c.vm.contents = narrowed(c.vm.contents, seen, f"the disk files of {c.step.vm}")
+
+
 def checkpoint_draw(dice, vm):
     if len(vm.checkpoints) >= CHECKPOINTS_MAX:
         return None
@@ -193,7 +205,7 @@ OPERATIONS = {
     "stop": Operation(
         5, "running", lambda dice, _: dice.choice(({}, {"force": 1})),
         lambda c: ["vm", "stop", c.step.vm, *["--force"] * bool(c.step.force)],
-        lambda c: setattr(c.vm, "running", False)),
+        lambda c: setattr(c.vm, "running", False), verify=stop_verify),
     "write": Operation(16, "running", write_draw, prepare=write),
     "migrate": Operation(
         4, "running",

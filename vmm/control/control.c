@@ -253,10 +253,13 @@ int vmm_control_run(struct vmm_control *c)
 	reason = c->vm->exit_reason;
 	pthread_mutex_unlock(&c->vm->run_lock);
 	code = reason == VMM_EXIT_FENCED ? 2 : reason == VMM_EXIT_ERROR || c->failed ? 1 : 0;
-	vmm_worker_end(c, code);
+	/* A disk may block the close. The reason is sent first, or the shutdown would count as a crash. */
+	if (reason != VMM_EXIT_GUEST_SHUTDOWN || !vmm_close_begin(c))
+		vmm_worker_end(c, code);
 	cl_ctl_event(c->server, json_pack("{s:s, s:s}", "event", "exit", "reason",
 					  vmm_exit_reason_name(reason)));
 	cl_notice("VM %s: ends (%s)", c->vm->config->name, vmm_exit_reason_name(reason));
+	vmm_worker_end(c, code);
 	return code;
 }
 

@@ -47,6 +47,7 @@ enum job_kind {
 	JOB_TAKE_OVER,
 	JOB_MERGE,
 	JOB_TRANSFER,
+	JOB_CLOSE,
 };
 
 enum job_outcome {
@@ -238,6 +239,12 @@ bool vmm_layers_read(const struct vmm *vm, const json_t *list, char *files[VMM_D
 /* ---- control_merge.c ---- */
 /* On the worker. */
 void vmm_job_merge(struct vmm_control *c);
+
+/* ---- control_close.c ---- */
+/* On the control thread, after the guest has powered off. True if the job was started. */
+bool vmm_close_begin(struct vmm_control *c);
+/* On the worker. */
+void vmm_job_close(struct vmm_control *c);
 
 /* ---- control_jobs.c ---- */
 /* On the worker: does c->job, then wakes the control thread. */

@@ -687,6 +687,9 @@ void vmm_job_run(struct vmm_control *c)
 	case JOB_TRANSFER:
 		job_do_transfer(c);
 		break;
+	case JOB_CLOSE:
+		vmm_job_close(c);
+		break;
 	case JOB_NONE:
 		break;
 	}

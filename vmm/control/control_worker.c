@@ -57,7 +57,7 @@ const char *vmm_job_name(enum job_kind kind)
 					     "the return of memory from its file",
 					     "a device that is plugged in", "a device that is unplugged", "a checkpoint", "the move of a disk",
 					     "a backup", "a hand-over", "a take-over", "the merge of a checkpoint",
-					     "a move to another cluster" };
+					     "a move to another cluster", "closing the disks" };
 
 	return names[kind];
 }

@@ -41,4 +41,7 @@ struct vmm_disk *vmm_disk_image_switch(struct vmm_disk *disk, struct vmm_disk *f
 /* Of a disk that has a file, and is open.  dev_lock held. */
 const struct img *vmm_disk_image_img(const struct vmm_disk *disk);
 
+/* Marks an idle image as closed cleanly; no write may follow before the next open. A raw disk is left alone. Blocking. */
+int vmm_disk_image_finish(struct vmm_disk *disk, char **ret_error);
+
 #endif

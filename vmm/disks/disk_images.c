@@ -117,17 +117,27 @@ static int image_grow(struct vmm_disk *disk, char **ret_error)
 	return disk->file->ops->grow ? disk->file->ops->grow(disk->file, ret_error) : 0;
 }
 
-static int image_settle(struct vmm_disk *disk, char **ret_error)
+static int tables_write(struct vmm_disk *disk, void (*begin)(struct img *img), char **ret_error)
 {
 	struct image_disk *d = (struct image_disk *)disk;
 	int r = 0;
 
 	if (d->img && !disk->readonly) {
 		assert(!d->job);
-		img_commit(d->img);
+		begin(d->img);
 		r = img_run(d->img);
 	}
 	return r < 0 ? image_failed(d, r, "its tables cannot be written: ", ret_error) : 0;
+}
+
+static int image_settle(struct vmm_disk *disk, char **ret_error)
+{
+	return tables_write(disk, img_commit, ret_error);
+}
+
+int vmm_disk_image_finish(struct vmm_disk *disk, char **ret_error)
+{
+	return disk->file ? tables_write(disk, img_finish, ret_error) : 0;
 }
 
 static void image_free(struct vmm_disk *disk)
@@ -289,7 +299,7 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *
 	parent_name_set((struct image_disk *)disk, name);
 	disk->may_discard = below->may_discard; /* its guest was told so */
 	disk->parent = below;
-	r = below->ops->settle ? below->ops->settle(below, ret_error) : 0;
+	r = vmm_disk_image_finish(below, ret_error);
 	below->readonly = true;
 	r = r < 0 ? r : disk->ops->open(disk, below->generation, ret_error);
 	if (r == 0 && (disk->size_bytes != below->size_bytes || disk->align_bytes != below->align_bytes))
