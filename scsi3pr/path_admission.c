@@ -19,7 +19,8 @@
 bool scsi3pr_admission_check(struct scsi3pr_admission *admission, struct scsi3pr_dev *path,
 			     uint64_t key, unsigned n_paths)
 {
-	if (admission->unverified[0] && strcmp(admission->unverified, path->name) != 0)
+	if (admission->unverified[0] && strcmp(admission->unverified, path->name) != 0 &&
+	    !SCSI3PR_MUTANT(11))
 		return false;
 	if (!scsi3pr_path_lacks_key(path, key, n_paths))
 		return false;

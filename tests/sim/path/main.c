@@ -50,6 +50,7 @@ static const char *const mutants[] = {
 	"a fence goes through a standby path",
 	"a fence that changes paths leaves out the reset",
 	"a path that may share the data path's registration is admitted",
+	"a second path is admitted while the first admission is unverified",
 };
 #endif
 
@@ -74,6 +75,7 @@ static struct {
 	bool out;	 /* A has seen a conflict, and stops */
 	bool attacked;	 /* B or C has begun to fence A */
 	bool fenced;	 /* one of them has proof */
+	void (*directed)(void); /* runs between commands in place of random steps */
 	const char *wrong;
 } w;
 
@@ -196,10 +198,8 @@ static bool has_late(unsigned path)
 }
 
 /* As clusterd does it: a conflict first, a wait for what is late, then the question whether the data goes that way or is held. */
-static void path_return(void)
+static void path_return(unsigned path)
 {
-	unsigned path = dice(PATHS);
-
 	if (path == w.used || has_late(path))
 		return;
 	w.dead[path] = false;
@@ -242,7 +242,7 @@ static void step(void)
 		return;
 	w.busy[who] = true;
 	if (who == ADMITTER)
-		path_return();
+		path_return(dice(PATHS));
 	else if (who && dice(6) == 0)
 		fence(who, who == B ? KEY_B : KEY_C);
 	else if (!who && what < 5)
@@ -254,8 +254,45 @@ static void step(void)
 
 static void between(void)
 {
-	while (dice(3) == 0)
-		step();
+	if (w.directed)
+		w.directed();
+	else
+		while (dice(3) == 0)
+			step();
+}
+
+/* C fails after the first command of its fence. */
+static void fence_cut_short(void)
+{
+	uint32_t aborted;
+
+	if (w.attacked || !model_lun_may_write(&w.lun, 2) || dice(3))
+		return;
+	w.attacked = true;
+	(void)model_lun_preempt(&w.lun, C, KEY_C, KEY_A, 8, true, &aborted);
+}
+
+static void fence_then_write(void)
+{
+	if (w.busy[B] || dice(w.fenced ? 3 : 10))
+		return;
+	w.busy[B] = true;
+	if (w.fenced)
+		write_send();
+	else
+		fence(B, KEY_B);
+	w.busy[B] = false;
+}
+
+/* Two admissions in a row, each racing with a fence: too rare for random steps. */
+static void admissions_race(void)
+{
+	model_lun_register(&w.lun, 2, 0, 0, true, true);
+	w.directed = fence_cut_short;
+	path_return(2);
+	w.directed = fence_then_write;
+	path_return(1);
+	w.directed = NULL;
 }
 
 static void sim_execute(void *ctx, struct scsi3pr_command *c)
@@ -320,6 +357,8 @@ static const char *run(uint64_t seed)
 		model_lun_register(&w.lun, i, 0, keys[i], true, true);
 	}
 	model_lun_reserve(&w.lun, B, KEY_B, 8);
+	if (seed % 4 == 3)
+		admissions_race();
 	for (unsigned i = 0; i < STEPS && !w.wrong; i++)
 		step();
 	while (!w.wrong && dice(100))
