@@ -162,22 +162,48 @@ static void loop(struct csvd *d)
 	}
 }
 
+/* Takes no lock: a killed csvd may still hold the lock while it waits for one of these devices. */
+static int devices_disable(void)
+{
+	struct csv_map_info *maps = NULL;
+	size_t n = 0;
+	int rc = csv_map_list(&maps, &n), status = rc < 0;
+
+	if (rc < 0)
+		cl_error("cannot list the device-mapper devices: %s", strerror(-rc));
+	for (size_t i = 0; i < n; i++) {
+		rc = csv_map_down(maps[i].name);
+		if (rc < 0 && rc != -ENXIO) {
+			cl_error("cannot disable device %s: %s", maps[i].name, strerror(-rc));
+			status = 1;
+		}
+	}
+	free(maps);
+	return status;
+}
+
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
-		{"help", no_argument, NULL, 'h'}, {"version", no_argument, NULL, 'V'}, {0}};
+		{"help", no_argument, NULL, 'h'}, {"version", no_argument, NULL, 'V'},
+		{"disable-devices", no_argument, NULL, 'd'}, {0}};
 	static struct csvd d;
 	const char *what;
 	pthread_t ticker;
 	sigset_t set;
+	bool disable = false;
 	int c, rc;
 
 	while ((c = getopt_long(argc, argv, "hV", options, NULL)) != -1) {
+		if (c == 'd') {
+			disable = true;
+			continue;
+		}
 		if (c == 'V') {
 			printf("csvd %s\n", PACKAGE_VERSION);
 			return 0;
 		}
-		printf("usage: csvd [--help | --version]\n"
+		printf("usage: csvd [--help | --version | --disable-devices]\n"
 		       "Cluster shared volumes of this node; started and told what to do by clusterd.\n"
 		       "See csvd(8).\n");
 		return c == 'h' ? 0 : 2;
@@ -191,6 +217,8 @@ int main(int argc, char **argv)
 		cl_error("must be started as root");
 		return 1;
 	}
+	if (disable)
+		return devices_disable();
 	umask(0);
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);

@@ -1,13 +1,15 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab-long: 15 minutes
-# lab: own seconds=3600
+# lab-long: 15 minutes for each part
+# lab-parts: reboot drain together update outage crash
+# lab: own seconds=7200
 # Planned shutdowns of the most common cluster: two nodes with systemd and the package, a witness, BMCs, a resource and a VM.
 # No step powers a node off or leaves a VM stopped. STEPS selects some of:
 #   reboot    each node reboots while it has the VM and the resource
 #   drain     a node reboots during an operator's drain
 #   together  both nodes shut down at once, and one guest ignores the power button
 #   update    `cluster update` with reboots
+#   outage    a node reboots while it has no path to its LUNs
 #   crash     the control: a node that hangs with a VM on it is powered off
 # PACKAGES names a directory with the result of `package.sh --pack`.
 . "$(dirname "$0")/lib.sh"
@@ -195,6 +197,20 @@ step_update() {
 	nothing_bad_happened n1
 }
 
+step_outage() {
+	local node
+	node=$(other "$(vm_place web n1)")
+	ctl n1 node pause "$node" --drain --timeout 600 || fail "node pause"
+	mark "$node"
+	on "$node" sh -c 'iscsiadm -m node -u && timeout 60 dmsetup status hf-vol1-lun' || fail "iSCSI logout"
+	on "$node" systemctl reboot
+	boot_wait "$node"
+	wait_for 600 "$node is back" slowly is_state "$(other "$node")" "$node" paused
+	ctl n1 node resume "$node" || fail "node resume"
+	complete n1
+	is "$guest" "$(guest_boot)" "the guest has not rebooted"
+}
+
 step_crash() {
 	local node
 	node=$(vm_place web n1)
@@ -203,7 +219,7 @@ step_crash() {
 }
 
 setup
-for step in ${STEPS:-reboot drain together update crash}; do
+for step in ${STEPS:-${LAB_PART:-reboot drain together update outage crash}}; do
 	say "step $step"
 	guest=$(guest_boot)
 	"step_$step" || fail "step $step"

@@ -31,7 +31,7 @@ printf '[Service]\nExecStart=/usr/sbin/holdfast-host\n' > "$units/corosync.servi
 
 verify() {  # anything that is said of a unit of ours
 	systemd-analyze verify --man=no --root="$root" "$units/clusterd.service" "$units/clusterd-drain.service" \
-		"$units/clusterd-resume.service" "$units/holdfast-csvd.service" "$units/holdfast-vms.service" "$units/holdfast-resource@ip.service" \
+		"$units/clusterd-resume.service" "$units/holdfast-csvd.service" "$units/holdfast-vms.service" "$units/holdfast-devices.service" "$units/holdfast-resource@ip.service" \
 		"$units/corosync.service" "$units/holdfast-console.service" "$units/holdfast-console-keys.path" \
 		"$units/holdfast-metrics.socket" "$units/holdfast-metrics@1.service" 2>&1 | grep -E 'clusterd|corosync|holdfast'
 }
@@ -87,6 +87,8 @@ for other in clusterd holdfast-vms holdfast-csvd corosync iscsid open-iscsi mult
 done
 grep -q '^After=.*network.target' "$units/clusterd-drain.service" || say "clusterd-drain.service: not After=network.target"
 has holdfast-resource@.service "Before=clusterd.service clusterd-drain.service" "a shutdown would end the guards before the drain"
+has holdfast-csvd.service Wants=holdfast-devices.service "queued I/O would hang the end of a shutdown"
+has holdfast-devices.service "Before=holdfast-csvd.service sanlock.service" "a shutdown would disable devices that are in use"
 # the bound of the script lies within systemd's
 most=$(sed -n 's/.*DRAIN_SECONDS:-}" 300 \([0-9]*\)).*/\1/p' "$src/conf/drain-node")
 limit=$(sed -n 's/^TimeoutStopSec=//p' "$units/clusterd-drain.service")
