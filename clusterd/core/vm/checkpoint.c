@@ -295,6 +295,13 @@ static void taken(struct core_state *st, struct core_vm *vm)
 
 	if (told_after_switch(st, &vm->attach) && below < vm->layers.count)
 		told(st, vm, CORE_WHY_CHECKPOINT_TAKEN, vm->layers.list[below].name);
+	if (vm->attach.keep && st->level >= CORE_LEVEL_R3 && below < vm->layers.count) {
+		/* A failed command leaves no checkpoint. The guest has the new layer already, so that layer is merged back. */
+		name_delete(st, vm, &vm->layers.list[below]);
+		core_job_end(st, &vm->attach.job, false, "no checkpoint was kept: the VM's memory could not be saved");
+		over(vm);
+		return;
+	}
 	core_job_end(st, &vm->attach.job, !vm->attach.keep,
 		     vm->attach.keep ? "the checkpoint is taken, but of the disks alone: memory could not be saved" : "the checkpoint is taken");
 	over(vm);

@@ -160,6 +160,11 @@ static void with_memory(void)
 		CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_LAYERS, 0)->flags, CORE_FLAG_KEEP);
 		flow_result(CORE_FX_VM_LAYERS, 0, CL_DONE, 0, saved);
 		CU_ASSERT_EQUAL(core_job_find(&st, id)->state, saved ? CORE_JOB_DONE : CORE_JOB_FAILED);
+		if (!saved) {
+			flow_settle(0);
+			CU_ASSERT_EQUAL(layers()->count, 0);
+			continue;
+		}
 		/* Only the first start after it was applied has its memory. */
 		for (unsigned start = 0; start < 2; start++) {
 			flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web"));
