@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 record seconds=10800
-# lab-long: 40 minutes
+# lab-long: 10 minutes for each part
+# lab-parts: 0 1 2 3 4 5 6 7 8
 # A live migration through the cluster is held in each of its phases. There one side is killed, stopped or cut off, or a bit of the stream
 # is flipped. Afterwards one vmm runs the guest, and nothing that it was told is written is lost. The SAN's record shows that there never were two.
 # MATRIX="PHASE:FAULT ..." chooses cells, MATRIX_FROM and MATRIX_TO a range of all of them. Any nine in a row have every phase.
@@ -20,6 +21,7 @@
 GUEST=10.77.3.76 PROGRAMS=/usr/libexec/holdfast follower=''
 PHASES=(starting connect config first later state ready committed told)
 FAULTS=(kill-target cut-source flip kill-source-clusterd stop-target kill-source cut-target kill-target-clusterd stop-source)
+[ -z "${LAB_PART:-}" ] || MATRIX_FROM=$((LAB_PART * 9)) MATRIX_TO=$((LAB_PART * 9 + 8))
 STOP_S=35 # longer than a vmm waits for its peer
 stampcheck_need
 cluster_with_volume n1 n2 n3

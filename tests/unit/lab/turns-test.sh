@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Every long lab test has exactly one turn, and only a pass with the same sources is resumed.
+# Every long lab test, or each of its parts, has exactly one turn, and only a pass with the same sources is resumed.
 [ -n "${BASH_VERSION:-}" ] || exec bash "$0"
 set -u
 cd "${top_srcdir:-..}/tests/lab" || exit 99
@@ -8,7 +8,12 @@ fail() { echo "FAIL: $*" && exit 1; }
 
 count=$(./turns | wc -l)
 played=$(for ((turn = 0; turn < count; turn++)); do LAB_TURN=$turn ./turns --now; done | xargs -n 1 | sort)
-[ "$played" = "$(grep -sl '^# lab-long' t-*.sh scenarios/* | sort)" ] || fail "the turns are not the long tests: $played"
+expected=$(grep -sl '^# lab-long' t-*.sh scenarios/* | while read -r file; do
+	parts=$(sed -n 's/^# lab-parts://p' "$file")
+	[ -n "$parts" ] || echo "$file"
+	for part in $parts; do echo "$file:$part"; done
+done | sort)
+[ "$played" = "$expected" ] || fail "the turns are not the long tests: $played"
 LAB_TURN=next ./turns --now && fail "LAB_TURN=next is accepted"
 
 BUILD_DIR=$(mktemp -d) || exit 99
