@@ -16,6 +16,10 @@ done | sort)
 [ "$played" = "$expected" ] || fail "the turns are not the long tests: $played"
 LAB_TURN=next ./turns --now && fail "LAB_TURN=next is accepted"
 
+# A cluster keeps writing to its LUNs, so the next test must not inherit that lab unawares.
+leaky=$(grep -lE 'cluster_make|cluster_with_volume' t-*.sh | xargs grep -LE '^# lab:.* (fresh|record|own|cluster)')
+[ -z "$leaky" ] || fail "these tests leave a cluster in a shared lab: $leaky"
+
 BUILD_DIR=$(mktemp -d) || exit 99
 trap 'rm -rf "$BUILD_DIR"' EXIT
 # shellcheck source=../../lab/results.sh
