@@ -35,6 +35,8 @@ ctl n1 config export > "$W/empty.json" || fail "config export"
 jq --arg h $H '.vms = [{name: "a", disks: [{volume: "vol1", path: "a.img", size: 1048576}], memory_mib: 128, cpus: 1,
 	kernel: "\($h)/vmlinuz", initrd: "\($h)/initrd", append: "console=ttyS0 quiet hf.idle=1"}]' "$W/empty.json" > "$W/want.json"
 lab push n1 "$W/want.json" /root/want.json && ctl n1 config import /root/want.json || fail "config import"
+created() { [[ $(vm_at a) == stopped* ]]; }
+wait_for 240 "the disk of VM a is created" created
 ctl n1 vm start a --to n2 || fail "vm start"
 wait_for 240 "a runs on n2" vm_is a "running n2"
 generation() { ctl n1 vm list --json | jq '.vms[0].generation'; }
