@@ -208,6 +208,17 @@ static void job_done(struct vmm_control *c)
 	}
 }
 
+/* Starts closing the disk images after the guest has powered off. True if the job was started. */
+static bool close_begin(struct vmm_control *c)
+{
+	if (c->storage_wait || c->no_space || vmm_job_in_the_way(c) != JOB_NONE)
+		return false;
+	vmm_job_join(c);
+	c->job = (struct job){ .kind = JOB_CLOSE, .fd = -1 };
+	vmm_job_start(c);
+	return true;
+}
+
 int vmm_control_run(struct vmm_control *c)
 {
 	struct pollfd p[9] = { { .fd = cl_ctl_server_fd(c->server), .events = POLLIN },
@@ -254,7 +265,7 @@ int vmm_control_run(struct vmm_control *c)
 	pthread_mutex_unlock(&c->vm->run_lock);
 	code = reason == VMM_EXIT_FENCED ? 2 : reason == VMM_EXIT_ERROR || c->failed ? 1 : 0;
 	/* A disk may block the close. The reason is sent first, or the shutdown would count as a crash. */
-	if (reason != VMM_EXIT_GUEST_SHUTDOWN || !vmm_close_begin(c))
+	if (reason != VMM_EXIT_GUEST_SHUTDOWN || !close_begin(c))
 		vmm_worker_end(c, code);
 	cl_ctl_event(c->server, json_pack("{s:s, s:s}", "event", "exit", "reason",
 					  vmm_exit_reason_name(reason)));

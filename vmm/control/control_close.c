@@ -14,16 +14,6 @@
 
 #define IDLE_WAIT_MS 2000
 
-bool vmm_close_begin(struct vmm_control *c)
-{
-	if (c->storage_wait || c->no_space || vmm_job_in_the_way(c) != JOB_NONE)
-		return false;
-	vmm_job_join(c);
-	c->job = (struct job){ .kind = JOB_CLOSE, .fd = -1 };
-	vmm_job_start(c);
-	return true;
-}
-
 void vmm_job_close(struct vmm_control *c)
 {
 	struct vmm *vm = c->vm;

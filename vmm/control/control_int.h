@@ -241,8 +241,6 @@ bool vmm_layers_read(const struct vmm *vm, const json_t *list, char *files[VMM_D
 void vmm_job_merge(struct vmm_control *c);
 
 /* ---- control_close.c ---- */
-/* On the control thread, after the guest has powered off. True if the job was started. */
-bool vmm_close_begin(struct vmm_control *c);
 /* On the worker. */
 void vmm_job_close(struct vmm_control *c);
 
