@@ -69,9 +69,10 @@ class Guest:
             self.boot, f"-kernel {d}/vmlinuz -initrd {d}/initrd -append '{self.append}'")
         words = [f"qemu-system-x86_64 -M {'microvm' if micro else 'q35'} -accel kvm -cpu host -nodefaults -no-user-config -display none",
                  f"-smp {self.cpus} -m {self.memory} {boot} -serial file:run/serial.log -qmp unix:run/qmp,server=on,wait=off"]
+        # With this serial number the test guest does not probe the vmm's generation port, which faults under QEMU on emulated SVM.
         for i, disk in enumerate(self.disks):
             words.append(f"-drive if=none,id=d{i},file={disk},format={'vhdx' if disk.endswith('.vhdx') else 'raw'},cache=none,aio=native"
-                         f" -device virtio-blk-{'device' if micro else 'pci'},drive=d{i}")
+                         f" -device virtio-blk-{'device' if micro else 'pci'},drive=d{i},serial=gen-1")
         if self.net:
             words.append(f"-netdev tap,id=n,ifname={self.tap},script={d}/tap-up,downscript=no,vhost=on,queues={queues} -device"
                          f" virtio-net-pci,netdev=n,mac={self.mac},romfile=,mq={'on' if queues > 1 else 'off'},vectors={2 * queues + 2}")
