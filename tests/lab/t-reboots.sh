@@ -139,7 +139,7 @@ step_drain() {
 	load_onto "$node"
 	mark "$node"
 	# At this rate the migration is still under way when the shutdown begins.
-	ctl n1 cluster set --migration-mbps 2 || fail "cluster set"
+	ctl n1 cluster set --migration-mbps 4 || fail "cluster set"
 	on "$node" sh -c "clusterctl node pause $node --drain --no-wait && systemctl reboot"
 	boot_wait "$node"
 	console_says "$node" "still here: web (live-migrating)" || fail "the drain had ended before the shutdown began"
