@@ -9,7 +9,6 @@ import glob
 import itertools
 import json
 import os
-import signal
 import socket
 import struct
 import subprocess
@@ -90,7 +89,7 @@ class Agent:
         return done.returncode, done.stdout, done.stderr
 
     def send_signal(self, program, number):
-        """Returns the VMs whose vmm got the signal."""
+        """Returns the VMs whose vmm got the signal; 0 only lists them."""
         vm_of, signalled = {}, []
         for path in glob.glob("/run/holdfast/vm/*/vmm.pid"):
             with contextlib.suppress(OSError, ValueError), open(path, encoding="ascii") as file:
@@ -99,7 +98,7 @@ class Agent:
             with contextlib.suppress(OSError), open(path, encoding="utf-8") as file:
                 if file.read().strip() == program:
                     pid = int(path.split("/")[2])
-                    os.kill(pid, signal.Signals(number))
+                    os.kill(pid, number)
                     signalled.append(pid)
         return [vm_of[pid] for pid in signalled if pid in vm_of]
 

@@ -26,15 +26,20 @@ class Fault:
             self.cluster.power_off(self.node)
             self.cluster.power_on(self.node)
         else:
-            before = self.running() if self.kind == "vmm" else set()
             killed = self.cluster.call(self.node, "send_signal", self.kind, signal.SIGKILL)
             time.sleep(0.1)  # the status must not be read before the process has died
             if killed:
                 wait_until(self.cluster.patience_s, "stuck", lambda: "; ".join(
-                    f"VM {name} is listed as running after its vmm was killed"
-                    for name, _ in before & self.running() if name in killed))
+                    f"VM {name} is listed as running or migrating after its vmm was killed"
+                    for name in self.unnoticed(killed)))
 
-    def running(self):
-        """Name and generation of each VM that the cluster lists as running on the victim."""
-        return {(vm["name"], vm["generation"]) for vm in self.cluster.status(self.node)["vms"]
-                if (vm["state"], vm["node"]) == ("running", self.node)}
+    def unnoticed(self, killed):
+        """The VMs that have no vmm on the victim, but may be listed as running there.
+
+        A migration can still commit to a destination whose vmm has died.
+        """
+        listed = {vm["name"] for vm in self.cluster.status(self.node)["vms"]
+                  if (vm["state"], vm["node"]) == ("running", self.node)
+                  or vm["state"].endswith("migrating")}
+        alive = self.cluster.call(self.node, "send_signal", "vmm", 0)
+        return listed.intersection(killed).difference(alive)
