@@ -191,7 +191,8 @@ class World:
         kernel_file(f"{self.shared}/kernel")
         self.log = open(f"{self.shared}/logs/schedule.log", "a", encoding="utf-8", buffering=1)
         sh("ip", "link", "set", "lo", "up")
-        sh("ip", "link", "add", "br0", "type", "bridge")
+        # Without its own MAC address a bridge takes that of a port, and changes it when that node is powered off.
+        sh("ip", "link", "add", "br0", "address", mac(200), "type", "bridge")
         sh("ip", "link", "set", "br0", "up")
         self.target = subprocess.Popen([f"{build}/tests/cluster/target", f"{self.shared}/target.sock", f"{self.shared}/writes"],
                                        stdin=subprocess.DEVNULL)
