@@ -83,7 +83,8 @@ bool replica_runs_by_keys(struct replica *r, uint32_t kill_ms)
 	r->by_keys = false;
 	if (r->frozen || r->st.level < CORE_LEVEL_MARK || r->now_ms >= r->lease_last_ms || !replica_keys_proof_ms(r))
 		return false;
-	if (alone_ms < FENCED_MS)
+	/* The wait takes at most half of what was left of the lease: writing the marks needs the rest. */
+	if (alone_ms < FENCED_MS && alone_ms < r->lease_last_ms - r->now_ms)
 		return true;
 	r->by_keys = marked(r);
 	return r->by_keys || alone_ms < kill_ms;

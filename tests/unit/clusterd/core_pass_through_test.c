@@ -91,5 +91,19 @@ static void takes_no_mark(void)
 	CU_ASSERT_EQUAL(replica_keys_proof_ms(&r), 0);
 }
 
+static void marks_before_a_short_lease_ends(void)
+{
+	static struct replica r = { .self = 1, .key_seen_ms = { 7, 5 }, .alone_since_ms = 10000, .now_ms = 10500 };
+
+	with_lun();
+	r.st = st;
+	r.marked_key[0] = st.nodes[1].pr_key;
+	r.lease_last_ms = 12500;
+	CU_ASSERT(replica_runs_by_keys(&r, 5000) && !r.by_keys);
+	r.lease_last_ms = 10950;
+	CU_ASSERT(replica_runs_by_keys(&r, 5000) && r.by_keys);
+}
+
 UNIT_MAIN("pass-through", { "it is one disk of one VM", is_one_disk }, { "its VM waits for the proof on it", needs_its_proof },
-	  { "keys on it alone renew no lease", takes_no_mark })
+	  { "keys on it alone renew no lease", takes_no_mark },
+	  { "the other LUN is marked before a short lease ends", marks_before_a_short_lease_ends })
