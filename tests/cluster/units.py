@@ -159,11 +159,12 @@ def alone(node):
     seen = len(node.console())
     node.run("systemctl", "poweroff", timeout=60)
     schedule.wait_for(f"{node.name} is down", 200, node.gone)
-    check("without another node the guest shuts down", "VM solo shuts down" in node.console()[seen:], node.console()[seen:])
+    text = node.console()[seen:]
+    check("without another node the guest shuts down", "the guests shut down" in text and f"nothing runs on {node.name} any more" in text, text)
     node.boot()
     schedule.wait_for("it runs again", 60, lambda: vm_at(node, "solo") == ("running", node.name))
     events = "\n".join(event["text"] for event in node.ctl("events")[1]["events"])
-    check("its guest had ended before its node", "vm solo: stopping -> stopped" in events, events)
+    check("its guest had ended before its node", "vm solo: stopping -> waiting: stopped on node" in events, events)
     node.power_off()
 
 
