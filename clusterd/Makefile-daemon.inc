@@ -16,6 +16,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/config/config_at.c %D%/config/config_at.h %D%/config/config_json.h %D%/config/config_read.c \
 	%D%/config/config_write.c %D%/config/policy_json.c %D%/config/policy_json.h %D%/config/resource_json.c %D%/config/resource_json.h %D%/config/settings_json.c \
 	%D%/config/settings_json.h %D%/config/vm_mac.h %D%/config/quantity_json.h \
+	%D%/config/field_json.h %D%/config/field_read.c %D%/config/field_write.c \
 	%D%/corosync/corosync_conf.c %D%/corosync/corosync_conf.h %D%/corosync/corosync_files_exec.c \
 	%D%/corosync/corosync_files_exec.h %D%/corosync/group_cpg.c %D%/corosync/group_cpg.h \
 	%D%/corosync/knet_cmap.c %D%/corosync/knet_cmap.h \
@@ -114,7 +115,7 @@ libclusterctl_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/ctl.h %D%/ctl/main.c %D%/ctl/verbs.c %D%/ctl/vm_change.c %D%/ctl/cluster_verbs.c %D%/ctl/config.c \
 	%D%/ctl/checkpoint.c %D%/ctl/show_plan.c \
-	%D%/ctl/policy_options.c %D%/ctl/text_file.h %D%/ctl/text_file.c \
+	%D%/ctl/policy_options.c %D%/ctl/vm_show.c %D%/ctl/text_file.h %D%/ctl/text_file.c \
 	%D%/ctl/luns.c %D%/ctl/report.c %D%/ctl/validate.c %D%/ctl/validate_with.c \
 	%D%/ctl/backup.c %D%/ctl/balance.c %D%/ctl/call.c %D%/ctl/display.c %D%/ctl/fence.c %D%/ctl/here.c %D%/ctl/notify.c %D%/ctl/quiet.c %D%/ctl/resource.c %D%/ctl/restore_resources.c %D%/ctl/scrape.c \
 	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c \

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/config/field_json.h"
 #include "clusterd/config/policy_json.h"
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/settings_json.h"
@@ -48,14 +49,12 @@ json_t *cd_config_nets(const struct core_vm_config *config)
 	json_t *list = json_array();
 
 	for (uint8_t i = 0; i < config->net_count; i++) {
-		const uint8_t *m = config->nets[i].mac;
-		char mac[20];
+		json_t *nic = json_object();
 
-		snprintf(mac, sizeof(mac), "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3],
-			 m[4], m[5]);
-		json_array_append_new(list, json_pack("{s:s s:s s:o* s:o*}", "switch", config->nets[i].network, "mac", mac, "mtu",
-						      config->nets[i].mtu ? json_integer(config->nets[i].mtu) : NULL, "queues",
-						      config->nets[i].queues ? json_integer(config->nets[i].queues) : NULL));
+		for (const struct core_field *f = core_fields(CORE_SCOPE_NIC); f->tag; f++)
+			if (!f->level || !core_field_is_default(f, &config->nets[i]))
+				json_object_set_new(nic, f->key, cd_setting_json(NULL, f, &config->nets[i]));
+		json_array_append_new(list, nic);
 	}
 	return list;
 }

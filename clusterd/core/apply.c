@@ -5,6 +5,7 @@
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/processor.h"
+#include "clusterd/core/vm/settings/pending.h"
 #include "clusterd/core/node/hold.h"
 #include "clusterd/core/service/services.h"
 
@@ -28,8 +29,11 @@ static void reconcile(struct core_state *st)
 			core_node_reconcile(st, &st->nodes[id]);
 		for (i = 0; i < st->volume_count; i++)
 			core_volume_reconcile(st, i);
-		for (i = 0; i < st->vm_count; i++)
+		for (i = 0; i < st->vm_count; i++) {
+			if (st->vms[i].pending.set)
+				core_pending_reconcile(st, &st->vms[i]);
 			core_vm_reconcile(st, i);
+		}
 		/* The last VM that a node waits for may have come home just now, and no other entry may come for long. */
 		for (id = 1; id <= CL_NODES_MAX; id++)
 			if (st->nodes[id].failback && st->level >= CORE_LEVEL_SERVICES)
@@ -127,7 +131,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 
 	memset(ret_answer, 0, sizeof(*ret_answer));
 	st->applied_seq = seq;
-	if (core_command_decode(cmd, data, len_bytes)) {
+	if (core_command_decode(cmd, data, len_bytes) || (cmd->tagged && st->level < CORE_LEVEL_R3)) {
 		/* Every node refuses it alike. */
 		ret_answer->err = -EBADMSG;
 		core_str_copy(ret_answer->text, sizeof(ret_answer->text), "malformed entry");

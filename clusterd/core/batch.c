@@ -233,6 +233,9 @@ bool core_batch_check(struct core_state *st, const struct core_command *cmd, str
 	}
 	b->id = 0;
 	while (next(b, &at, &one, &bad)) {
+		bad = one.tagged && st->level < CORE_LEVEL_R3;
+		if (bad)
+			break;
 		one_check(st, &one, &taken, ans);
 		if (ans->err)
 			break;

@@ -11,6 +11,7 @@
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/vm/processor.h"
+#include "clusterd/core/vm/settings/tagged.h"
 
 #include <errno.h>
 #include <string.h>
@@ -107,6 +108,15 @@ static void code_vm(struct coder *c, struct core_command *cmd)
 	struct core_vm_config *v = &cmd->vm;
 	uint8_t i;
 
+	if (cmd->tagged) {
+		core_tagged_config_code(c, v);
+		for (i = 0; i < v->disk_count; i++) {
+			CODE_STR(c, cmd->volume_names[i]);
+			if (c->r)
+				v->disks[i].volume = CORE_NONE;
+		}
+		return;
+	}
 	CODE_STR(c, v->name);
 	code_bytes(c, v->uuid, sizeof(v->uuid));
 	core_memory_code(c, v);
@@ -134,18 +144,21 @@ static void code_vm(struct coder *c, struct core_command *cmd)
 	}
 }
 
-static bool nets_mean(const struct core_vm_config *v)
+static bool nets_mean(const struct core_command *cmd)
 {
+	const struct core_vm_config *v = &cmd->vm;
 	bool any = false;
 
 	for (uint8_t i = 0; i < v->net_count; i++)
 		any = any || v->nets[i].mtu || v->nets[i].queues;
-	return any;
+	return any && !cmd->tagged;
 }
 
-static void code_nets(struct coder *c, struct core_vm_config *v)
+static void code_nets(struct coder *c, struct core_command *cmd)
 {
-	for (uint8_t i = 0; i < v->net_count; i++) {
+	struct core_vm_config *v = &cmd->vm;
+
+	for (uint8_t i = 0; !cmd->tagged && i < v->net_count; i++) {
 		code_u16(c, &v->nets[i].mtu);
 		code_u8(c, &v->nets[i].queues);
 	}
@@ -155,9 +168,48 @@ static void code_nets(struct coder *c, struct core_vm_config *v)
 static void code_policy(struct coder *c, struct core_command *cmd)
 {
 	code_u32(c, &cmd->set);
-	if (c->r && (cmd->set & ~(uint32_t)CORE_SET_VM_ALL))
+	if (c->r && (cmd->set & ~core_policy_fields(cmd->tagged ? CORE_LEVEL : CORE_LEVEL_RELEASED)))
 		c->r->bad = true;
-	core_policy_code(c, &cmd->policy, cmd->set);
+	if (cmd->tagged)
+		core_tagged_code(c, CORE_SCOPE_POLICY, &cmd->policy, cmd->set);
+	else
+		core_policy_code(c, &cmd->policy, cmd->set);
+}
+
+static void code_machine(struct coder *c, struct core_command *cmd)
+{
+	uint32_t known = CORE_SET_NETS | core_fields_at_level(CORE_SCOPE_VM, cmd->tagged ? CORE_LEVEL : CORE_LEVEL_RELEASED);
+	uint8_t narrow = (uint8_t)cmd->machine;
+
+	if (cmd->tagged) {
+		code_u32(c, &cmd->machine);
+		code_bool(c, &cmd->revert);
+	} else {
+		code_u8(c, &narrow);
+		if (c->r)
+			cmd->machine = narrow;
+	}
+	if (c->r && ((!cmd->machine && !cmd->revert) || cmd->machine & ~known))
+		c->r->bad = true;
+	code_nets(c, cmd);
+}
+
+#define KIND_TAGGED 0x80u
+
+static bool has_settings(uint8_t kind)
+{
+	return verb_of(kind) && verb_of(kind)->fields & (CORE_HAS_VM | CORE_HAS_POLICY);
+}
+
+static void code_kind(struct coder *c, struct core_command *cmd)
+{
+	uint8_t byte = cmd->kind | (cmd->tagged && has_settings(cmd->kind) ? KIND_TAGGED : 0);
+
+	code_u8(c, &byte);
+	if (!c->r)
+		return;
+	cmd->tagged = byte & KIND_TAGGED && has_settings(byte & ~KIND_TAGGED);
+	cmd->kind = cmd->tagged ? byte & ~KIND_TAGGED : byte;
 }
 
 static void code_report(struct coder *c, struct core_command *cmd)
@@ -338,7 +390,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 {
 	const struct verb *verb;
 
-	code_u8(c, &cmd->kind);
+	code_kind(c, cmd);
 	code_u64(c, &cmd->wall_ms);
 	verb = verb_of(cmd->kind);
 	if (verb)
@@ -368,13 +420,13 @@ static void code_command(struct coder *c, struct core_command *cmd)
 	case CORE_CMD_VM_CREATE:
 	case CORE_CMD_VM_CHANGE:
 		/* From CORE_LEVEL_OFFLOAD and CORE_LEVEL_CHECKPOINTS on: nobody sets them before. */
-		if (tail_begin(c, nets_mean(&cmd->vm) || cmd->layers.count)) {
-			code_nets(c, &cmd->vm);
+		if (tail_begin(c, nets_mean(cmd) || cmd->layers.count)) {
+			code_nets(c, cmd);
 			if (tail_begin(c, cmd->layers.count != 0)) {
 				core_layers_code(c, &cmd->layers);
 				tail_end(c, cmd->layers.count && core_layers_sound(&cmd->layers));
 			}
-			tail_end(c, nets_mean(&cmd->vm) || cmd->layers.count);
+			tail_end(c, nets_mean(cmd) || cmd->layers.count);
 		}
 		break;
 	case CORE_CMD_VOLUME_ADD:
@@ -465,7 +517,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		break;
 	case CORE_CMD_VM_CLONE:
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
-		code_nets(c, &cmd->vm);
+		code_nets(c, cmd);
 		break;
 	case CORE_CMD_CHECKPOINT_CREATE:
 		if (tail_begin(c, cmd->keep)) {
@@ -474,7 +526,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		}
 		break;
 	case CORE_CMD_VM_EXPECT:
-		code_nets(c, &cmd->vm);
+		code_nets(c, cmd);
 		code_guest(c, cmd);
 		/* From CORE_LEVEL_R3 on: nobody proposes it before. */
 		if (tail_begin(c, cmd->guest.machine_version != 0)) {
@@ -509,10 +561,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_u32(c, &cmd->mbps);
 		break;
 	case CORE_CMD_VM_MACHINE:
-		code_u8(c, &cmd->machine);
-		if (c->r && (!cmd->machine || cmd->machine & ~(CORE_SET_MACHINE_ALL | CORE_SET_OPTIONS)))
-			c->r->bad = true;
-		code_nets(c, &cmd->vm);
+		code_machine(c, cmd);
 		break;
 	case CORE_CMD_DEVICE_ADD:
 		core_device_code(c, &cmd->device);
@@ -683,7 +732,13 @@ long core_command_encode(const struct core_command *cmd, void *data, size_t cap_
 {
 	struct cl_writer w;
 	struct coder c = { .w = &w };
+	struct core_command tagged;
 
+	if (!cmd->tagged && (cmd->revert || cmd->set & ~(uint32_t)CORE_SET_VM_ALL)) { /* no positional form */
+		tagged = *cmd;
+		tagged.tagged = true;
+		cmd = &tagged;
+	}
 	cl_writer_init(&w, data, cap_bytes);
 	code_command(&c, (struct core_command *)cmd); /* a writer changes nothing */
 	return cl_writer_done(&w);

@@ -453,7 +453,9 @@ struct core_command {
 	uint8_t set_count;
 	struct core_set sets[CORE_SETS_MAX];
 	uint32_t set; /* enum core_policy_field */
-	uint8_t machine; /* VM_MACHINE: enum core_machine_field */
+	uint32_t machine; /* VM_MACHINE: enum core_machine_field */
+	bool revert; /* VM_MACHINE: pending changes are discarded first; from CORE_LEVEL_R3 on */
+	bool tagged; /* VM settings are in the tagged encoding; from CORE_LEVEL_R3 on */
 	struct core_vm_policy policy;
 	struct core_vm_config vm;
 	struct core_layers layers; /* VM_CREATE: of disks that are there already; from CORE_LEVEL_CHECKPOINTS on */

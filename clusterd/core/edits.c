@@ -8,6 +8,7 @@
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/service/services.h"
+#include "clusterd/core/vm/settings/field.h"
 
 #include <errno.h>
 #include <string.h>
@@ -57,6 +58,15 @@ static uint64_t policy_digest(const struct core_state *st, const struct core_vm_
 	return len < 0 ? 0 : cl_hash64(0, bytes, (size_t)len);
 }
 
+static uint64_t hardware_digest(const struct core_vm_config *v, uint64_t hash)
+{
+	for (uint8_t i = 0; i < v->disk_count; i++)
+		hash = core_fields_hash(CORE_SCOPE_DISK, &v->disks[i], hash);
+	for (uint8_t i = 0; i < v->net_count; i++)
+		hash = core_fields_hash(CORE_SCOPE_NIC, &v->nets[i], hash);
+	return core_fields_hash(CORE_SCOPE_VM, v, hash);
+}
+
 static uint64_t vm_digest(const struct core_state *st, const struct core_vm *vm)
 {
 	const struct core_vm_config *v = &vm->config;
@@ -84,7 +94,11 @@ static uint64_t vm_digest(const struct core_state *st, const struct core_vm *vm)
 	}
 	for (uint8_t i = 0; i < vm->layers.count; i++)
 		hash = number(text(hash, vm->layers.list[i].name), vm->layers.list[i].file);
-	return number(hash, policy_digest(st, &vm->policy));
+	if (st->level < CORE_LEVEL_R3)
+		return number(hash, policy_digest(st, &vm->policy));
+	if (vm->pending.set)
+		hash = hardware_digest(&vm->pending.config, number(hash, vm->pending.set));
+	return core_fields_hash(CORE_SCOPE_POLICY, &vm->policy, hardware_digest(v, hash));
 }
 
 static uint64_t device_digest(const struct core_device_config *d)

@@ -418,6 +418,12 @@ struct core_vm_config {
 	struct core_net nets[CORE_NETS_MAX];
 };
 
+/* vm/settings/pending.h */
+struct core_pending {
+	uint32_t set; /* enum core_machine_field */
+	struct core_vm_config config; /* only the fields in set */
+};
+
 /* The vmm's number of a disk: those in bays are behind the others. */
 static inline int core_disk_number(const struct core_vm_config *c, uint8_t index)
 {
@@ -501,6 +507,7 @@ struct core_vm {
 	struct core_transfer transfer; /* from CORE_LEVEL_TRANSFER on */
 	struct core_vm_policy policy;
 	struct core_vm_config config;
+	struct core_pending pending; /* from CORE_LEVEL_R3 on */
 };
 
 #endif

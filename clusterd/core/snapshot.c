@@ -8,6 +8,8 @@
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/vm/processor.h"
+#include "clusterd/core/vm/settings/pending.h"
+#include "clusterd/core/vm/settings/tagged.h"
 
 #include <errno.h>
 #include <string.h>
@@ -288,6 +290,40 @@ static void code_attach(struct coder *c, struct core_vm *vm)
 	code_u64(c, &a->wrong_ms);
 }
 
+static void code_positional_settings(struct coder *c, struct core_vm *vm, uint32_t level)
+{
+	struct core_vm_config *v = &vm->config;
+	uint8_t i;
+
+	if (c->r)
+		core_policy_default(&vm->policy); /* what it does not have yet */
+	core_policy_code(c, &vm->policy, core_policy_fields(level));
+	CODE_STR(c, v->name);
+	code_bytes(c, v->uuid, sizeof(v->uuid));
+	core_memory_code(c, v);
+	code_u16(c, &v->cpus);
+	CODE_STR(c, v->kernel);
+	CODE_STR(c, v->initrd);
+	CODE_STR(c, v->append);
+	code_limit8(c, &v->disk_count, CORE_DISKS_MAX);
+	code_limit8(c, &v->net_count, CORE_NETS_MAX);
+	for (i = 0; i < v->disk_count; i++)
+		code_disk(c, &v->disks[i]);
+	for (i = 0; i < v->net_count; i++)
+		code_net(c, &v->nets[i], level);
+}
+
+static void code_settings(struct coder *c, struct core_vm *vm)
+{
+	core_tagged_code(c, CORE_SCOPE_POLICY, &vm->policy, CORE_ALL_FIELDS);
+	core_tagged_config_code(c, &vm->config);
+	for (uint8_t i = 0; i < vm->config.disk_count; i++) {
+		code_limit16(c, &vm->config.disks[i].volume, CORE_VOLUMES_MAX - 1);
+		code_bool(c, &vm->config.disks[i].created);
+	}
+	core_pending_code(c, &vm->pending);
+}
+
 static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 {
 	struct core_vm_config *v = &vm->config;
@@ -337,22 +373,10 @@ static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 	code_u64(c, &vm->failures_ms);
 	code_u64(c, &vm->job);
 	code_migration(c, &vm->migration, texts);
-	if (c->r)
-		core_policy_default(&vm->policy); /* what it does not have yet */
-	core_policy_code(c, &vm->policy, core_policy_fields(level));
-	CODE_STR(c, v->name);
-	code_bytes(c, v->uuid, sizeof(v->uuid));
-	core_memory_code(c, v);
-	code_u16(c, &v->cpus);
-	CODE_STR(c, v->kernel);
-	CODE_STR(c, v->initrd);
-	CODE_STR(c, v->append);
-	code_limit8(c, &v->disk_count, CORE_DISKS_MAX);
-	code_limit8(c, &v->net_count, CORE_NETS_MAX);
-	for (i = 0; i < v->disk_count; i++)
-		code_disk(c, &v->disks[i]);
-	for (i = 0; i < v->net_count; i++)
-		code_net(c, &v->nets[i], level);
+	if (level >= CORE_LEVEL_R3)
+		code_settings(c, vm);
+	else
+		code_positional_settings(c, vm, level);
 	if (level >= CORE_LEVEL_DISK_GROW)
 		code_grow(c, &vm->grow);
 	if (level >= CORE_LEVEL_GUEST)

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "clusterd/core/core.h"
+#include "clusterd/core/vm/settings/fields.h"
 #include "clusterd/ctl/parse.h"
 #include "clusterd/vms/console.h"
 
@@ -24,7 +25,7 @@ enum ctl_exit {
 #define CTL_NETS_MAX  8u
 #define CTL_CHAIN_MAX 64 /* backups that stand on each other */
 #define CTL_PARAMETERS_MAX 64u
-#define CTL_POLICY_OPTIONS 26u
+#define CTL_POLICY_OPTIONS ((unsigned)CORE_POLICY_OPTIONS)
 
 struct ctl;
 
@@ -38,7 +39,7 @@ struct ctl_command {
 /* The command line.  Strings are borrowed from argv. */
 struct ctl {
 	bool json, no_wait, force, drain, failback, live, quick, follow, tty, plan, raise;
-	bool no_display;
+	bool no_display, revert;
 	const char *format;
 	bool import, keep_disks, paths, kill, http, watch, resume, display, full, facts, with_memory, pass_through;
 	bool shutdown, keep_out, unfence;
@@ -246,8 +247,6 @@ json_t *ctl_list(const char *text);
 extern const char *const ctl_policy_options[CTL_POLICY_OPTIONS];
 /* Adds "policy" to the request if one was named; an exit code, after the error was shown. */
 int ctl_policy_request(const struct ctl *ctl, json_t *request);
-/* What `vm show` says of it, line by line. */
-void ctl_policy_show(const json_t *policy, void (*show)(const char *name, const char *text));
 
 /* ---- show.c ---- */
 void ctl_show_status(const json_t *status);
@@ -256,7 +255,10 @@ void ctl_show_nodes(const json_t *nodes);
 void ctl_show_volumes(const json_t *volumes);
 void ctl_show_volume_states(const json_t *reply);
 void ctl_show_vms(const json_t *vms);
+/* (vm_show.c) defaults: also the settings that have their default values. */
+void ctl_vm_print(const json_t *vm, bool defaults);
 void ctl_show_vm(const json_t *vm);
+void ctl_policy_show(const json_t *policy, void (*show)(const char *name, const char *text));
 void ctl_show_event(const json_t *event);
 
 /* Where a VM runs: peer is its node as `status` shows it, or NULL when that is this one. */

@@ -1,71 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A VM's policy on the command line, for `vm create` and `vm set`, and as `vm show` prints it.  Spelling only:
+ * A VM's policy on the command line, for `vm create` and `vm set`.  Spelling only:
  * clusterd decides what is allowed.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/config/field_json.h"
 #include "clusterd/ctl/ctl.h"
+#include "common/cl_text.h"
 
-enum option {
-	PRIORITY,
-	PREFERRED,
-	POSSIBLE,
-	ANTI_AFFINITY,
-	FAILOVER_LIMIT,
-	FAILBACK,
-	RESTART_WAIT,
-	DRAIN,
-	MAX_PAUSE,
-	ISOLATION,
-	MANAGED_BY,
-	AFFINITY,
-	GUEST_AGENT,
-	CPU,
-	MEMORY_MIN,
-	MEMORY_MAX,
-	MEMORY_BUFFER,
-	MEMORY_WEIGHT,
-	ON_PANIC,
-	HEARTBEAT,
-	NUMA,
-	ENLIGHTENMENTS,
-	TEMPLATE,
-	NETBOOT,
-	SERVICE_CHECK,
-	DISK_BUS,
-};
-
-const char *const ctl_policy_options[CTL_POLICY_OPTIONS] = {
-	[PRIORITY] = "priority",
-	[PREFERRED] = "preferred",
-	[POSSIBLE] = "possible",
-	[ANTI_AFFINITY] = "anti-affinity",
-	[FAILOVER_LIMIT] = "failover-limit",
-	[FAILBACK] = "failback",
-	[RESTART_WAIT] = "restart-wait",
-	[DRAIN] = "drain",
-	[MAX_PAUSE] = "max-pause",
-	[ISOLATION] = "isolation",
-	[MANAGED_BY] = "managed-by",
-	[AFFINITY] = "affinity",
-	[GUEST_AGENT] = "guest-agent",
-	[CPU] = "cpu",
-	[MEMORY_MIN] = "memory-min",
-	[MEMORY_MAX] = "memory-max",
-	[MEMORY_BUFFER] = "memory-buffer",
-	[MEMORY_WEIGHT] = "memory-weight",
-	[ON_PANIC] = "on-panic",
-	[HEARTBEAT] = "heartbeat",
-	[NUMA] = "numa",
-	[ENLIGHTENMENTS] = "enlightenments",
-	[TEMPLATE] = "template",
-	[NETBOOT] = "netboot",
-	[SERVICE_CHECK] = "service-check",
-	[DISK_BUS] = "disk-bus",
-};
+const char *const ctl_policy_options[CTL_POLICY_OPTIONS] = { CORE_POLICY_FIELDS(CORE_FIELD_OPTION, CORE_FIELD_SKIP) };
 
 json_t *ctl_list(const char *text)
 {
@@ -80,14 +26,11 @@ json_t *ctl_list(const char *text)
 }
 
 /* A comma may end it. */
-static json_t *names(const char *text, const char *nobody)
+static json_t *names(const char *text)
 {
-	json_t *list;
+	json_t *list = ctl_list(text);
 	size_t last;
 
-	if (strcmp(text, nobody) == 0)
-		return json_array();
-	list = ctl_list(text);
 	last = json_array_size(list) - 1;
 	if (!json_string_length(json_array_get(list, last)))
 		json_array_remove(list, last);
@@ -129,147 +72,62 @@ static bool limit(json_t *json, const char *text)
 	return true;
 }
 
-static bool seconds(json_t *json, const char *key, const char *text)
+static json_t *number(const struct core_field *f, const char *text)
 {
-	uint64_t ms;
-
-	return ctl_period_parse(text, 1000, &ms) == 0 && ms % 1000 == 0 &&
-	       json_object_set_new(json, key, json_integer((json_int_t)(ms / 1000))) == 0;
-}
-
-static bool on_or_off(json_t *json, const char *key, const char *text)
-{
-	bool on = strcmp(text, "on") == 0;
-
-	return (on || strcmp(text, "off") == 0) && json_object_set_new(json, key, json_boolean(on)) == 0;
-}
-
-/* "1G", in whole MiB, or "none". */
-static bool memory(json_t *json, const char *key, const char *text)
-{
-	uint64_t bytes;
-
-	if (strcmp(text, "none") == 0)
-		return json_object_set_new(json, key, json_null()) == 0;
-	return ctl_size_parse(text, &bytes) == 0 && bytes >> 20 && bytes % (1u << 20) == 0 &&
-	       json_object_set_new(json, key, json_integer((json_int_t)(bytes >> 20))) == 0;
-}
-
-/* "20" or "20%" */
-static bool percent(json_t *json, const char *key, const char *text)
-{
-	size_t len = strlen(text);
-	char number[24];
 	uint64_t n;
 
-	snprintf(number, sizeof(number), "%.*s", (int)(len && text[len - 1] == '%' ? len - 1 : len), text);
-	return len < sizeof(number) && ctl_number_parse(number, 0, INT32_MAX, &n) == 0 &&
-	       json_object_set_new(json, key, json_integer((json_int_t)n)) == 0;
+	/* A size without a unit counts bytes. */
+	if (f->unit && strcmp(f->unit, "MiB") == 0)
+		return ctl_size_parse(text, &n) == 0 && n >> 20 && n % (1u << 20) == 0 ? json_integer((json_int_t)(n >> 20)) : NULL;
+	if (ctl_quantity_parse(text, f->unit ? f->unit : "", f->nullable && f->min, INT64_MAX, &n) < 0)
+		return NULL;
+	return json_integer((json_int_t)n);
 }
 
-static bool take(json_t *json, enum option option, const char *text)
+/* NULL: the text does not have the field's syntax. */
+static json_t *value(const struct core_field *f, const char *text)
 {
-	uint64_t ms;
-
-	switch (option) {
-	case PRIORITY:
-		return json_object_set_new(json, "priority", json_string(text)) == 0;
-	case PREFERRED:
-		return json_object_set_new(json, "preferred", names(text, "none")) == 0;
-	case POSSIBLE:
-		return json_object_set_new(json, "possible", names(text, "any")) == 0;
-	case ANTI_AFFINITY:
-		return group(json, text);
-	case FAILOVER_LIMIT:
-		return limit(json, text);
-	case FAILBACK:
-		return json_object_set_new(json, "failback", json_string(text)) == 0;
-	case RESTART_WAIT:
-		return seconds(json, "restart_wait_s", text);
-	case DRAIN:
-		return json_object_set_new(json, "drain", json_string(text)) == 0;
-	case ISOLATION:
-		return seconds(json, "isolation_s", text);
-	case AFFINITY:
-		return json_object_set_new(json, "affinity", strcmp(text, "none") == 0 ? json_null() : json_string(text)) == 0;
-	case GUEST_AGENT:
-		return on_or_off(json, "guest_agent", text);
-	case CPU:
-		return json_object_set_new(json, "cpu", json_string(text)) == 0;
-	case ON_PANIC:
-		return json_object_set_new(json, "on_panic", json_string(text)) == 0;
-	case HEARTBEAT:
-		return seconds(json, "heartbeat_s", strcmp(text, "off") == 0 ? "0" : text);
-	case NUMA:
-		if (strcmp(text, "auto") == 0)
-			return json_object_set_new(json, "numa", json_null()) == 0;
-		return ctl_number_parse(text, 1, INT32_MAX, &ms) == 0 && json_object_set_new(json, "numa", json_integer((json_int_t)ms)) == 0;
-	case ENLIGHTENMENTS:
-		return json_object_set_new(json, "enlightenments", json_string(text)) == 0;
-	case TEMPLATE:
-		return on_or_off(json, "template", text);
-	case NETBOOT:
-		return on_or_off(json, "netboot", text);
-	case SERVICE_CHECK:
-		return json_object_set_new(json, "service_check", strcmp(text, "none") == 0 ? json_null() : json_string(text)) == 0;
-	case DISK_BUS:
-		return json_object_set_new(json, "disk_bus", json_string(text)) == 0;
-	case MANAGED_BY:
-		return json_object_set_new(json, "managed_by", json_string(text)) == 0;
-	case MEMORY_MIN:
-		return memory(json, "memory_min_mib", text);
-	case MEMORY_MAX:
-		return memory(json, "memory_max_mib", text);
-	case MEMORY_BUFFER:
-		return percent(json, "memory_buffer", text);
-	case MEMORY_WEIGHT:
-		return ctl_number_parse(text, 0, INT32_MAX, &ms) == 0 &&
-		       json_object_set_new(json, "memory_weight", json_integer((json_int_t)ms)) == 0;
-	case MAX_PAUSE:
-		return ctl_period_parse(text, 1, &ms) == 0 &&
-		       json_object_set_new(json, "max_pause_ms", json_integer((json_int_t)ms)) == 0;
+	if (f->unset && strcmp(text, f->unset) == 0)
+		return cd_setting_default(f);
+	switch (f->type) {
+	case CORE_FIELD_NUMBER:
+		return number(f, text);
+	case CORE_FIELD_BOOL:
+		return strcmp(text, "on") == 0 ? json_true() : strcmp(text, "off") == 0 ? json_false() : NULL;
+	case CORE_FIELD_NODE_SET:
+	case CORE_FIELD_NODE_LIST:
+	case CORE_FIELD_TAGS:
+		return cl_utf8_valid(text) ? names(text) : NULL;
+	default:
+		return json_string(text);
 	}
-	return false;
+}
+
+static bool take(json_t *json, const struct core_field *f, const char *text)
+{
+	if (f->bit == CORE_SET_APART)
+		return group(json, text);
+	if (f->bit == CORE_SET_LIMIT)
+		return limit(json, text);
+	return json_object_set_new(json, f->key, value(f, text)) == 0;
 }
 
 int ctl_policy_request(const struct ctl *ctl, json_t *request)
 {
-	static const char *const expected[] = {
-		[PRIORITY] = "high, medium, low or none",
-		[PREFERRED] = "nodes with commas between, or none",
-		[POSSIBLE] = "nodes with commas between, or any",
-		[ANTI_AFFINITY] = "GROUP, GROUP,hard or none",
-		[FAILOVER_LIMIT] = "N, N/PERIOD or auto/PERIOD, as 3/6h",
-		[FAILBACK] = "never, immediate or hours as 22-05",
-		[RESTART_WAIT] = "a time as 30s",
-		[DRAIN] = "live, quick or shutdown",
-		[MAX_PAUSE] = "a time as 500ms or 10s",
-		[ISOLATION] = "a time as 60s, or 0",
-		[MANAGED_BY] = "cluster or pacemaker",
-		[AFFINITY] = "GROUP or none",
-		[GUEST_AGENT] = "on or off",
-		[CPU] = "cluster, x86-64-v2, x86-64-v3 or host",
-		[MEMORY_MIN] = "a size as 512M, or none",
-		[MEMORY_MAX] = "a size as 4G, or none",
-		[MEMORY_BUFFER] = "per cent as 20%",
-		[MEMORY_WEIGHT] = "a number from 0 to 100",
-		[ON_PANIC] = "restart, stop or pause",
-		[HEARTBEAT] = "off, or a time as 60s",
-		[NUMA] = "a number of nodes, or auto",
-		[ENLIGHTENMENTS] = "hyperv or none",
-		[TEMPLATE] = "on or off",
-		[NETBOOT] = "on or off",
-		[SERVICE_CHECK] = "a unit of systemd, or none",
-		[DISK_BUS] = "virtio or scsi",
-	};
 	json_t *policy = json_object();
+	unsigned option = 0;
 
-	for (unsigned i = 0; i < CTL_POLICY_OPTIONS; i++) {
-		if (!ctl->policy[i] || take(policy, (enum option)i, ctl->policy[i]))
+	for (const struct core_field *f = core_fields(CORE_SCOPE_POLICY); f->tag; f++) {
+		const char *text = f->option ? ctl->policy[option++] : NULL;
+
+		if (!text || take(policy, f, text))
 			continue;
 		json_decref(policy);
-		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.80s': expected %s",
-				 ctl_policy_options[i], ctl->policy[i], expected[i]);
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.80s': expected %s%s", f->option, text, f->syntax,
+				 !cl_utf8_valid(text)	   ? " in UTF-8" :
+				 f->bit == CORE_SET_LIMIT  ? ", as 3/6h" :
+				 strstr(f->syntax, "TIME") ? (strcmp(f->unit, "ms") ? ", as 30s or 5m" : ", as 500ms or 10s") :
+				 strstr(f->syntax, "SIZE") ? ", a size as 512M" : "");
 	}
 	if (json_object_size(policy))
 		json_object_set(request, "policy", policy);

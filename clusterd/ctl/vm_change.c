@@ -165,6 +165,8 @@ int ctl_vm_set(struct ctl *ctl)
 		return CTL_USAGE;
 	request = ctl_request_new("vm-set");
 	ctl_request_set(request, "name", name);
+	if (ctl->revert)
+		json_object_set_new(request, "revert", json_true());
 	rc = machine_request(ctl, request);
 	if (rc == CTL_OK)
 		rc = ctl_policy_request(ctl, request);

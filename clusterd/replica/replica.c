@@ -600,6 +600,7 @@ int replica_command(struct replica *r, uint64_t now_ms, uint64_t cookie,
 		return -EAGAIN;
 	memcpy(&r->scratch, cmd, offsetof(struct core_command, report));
 	r->scratch.wall_ms = r->wall_ms;
+	r->scratch.tagged = r->st.level >= CORE_LEVEL_R3;
 	len = core_command_encode(&r->scratch, bytes, sizeof(bytes));
 	if (len < 0)
 		return -EMSGSIZE;

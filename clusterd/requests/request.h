@@ -48,6 +48,7 @@ void cd_vm_mac_free(const struct cd *cd, const char *vm, unsigned index, uint8_t
 int cd_vm_machine_read(const struct cd *cd, const json_t *request, struct core_command *cmd, char *error, size_t cap_bytes);
 /* Whether this node has what these fields (enum core_machine_field) name.  Blocks: for workers only. */
 int cd_vm_machine_check(const struct core_vm_config *vm, uint8_t set, char *error, size_t cap_bytes);
+void cd_request_vm_settings(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
 /* ---- request_firmware.c ---- */

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/config/field_json.h"
 #include "clusterd/config/policy_json.h"
 #include "clusterd/config/vm_mac.h"
 #include "clusterd/system/check.h"
@@ -242,7 +243,11 @@ void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 			rc = cd_check_fail(set->error, sizeof(set->error), -ENOTSUP,
 					   "changing the display needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R3);
 	}
-	if (rc == 0 && !set->cmd->set && !set->cmd->machine) {
+	set->cmd->revert = json_is_true(json_object_get(request, "revert"));
+	if (rc == 0 && set->cmd->revert && cd_state(cd)->level < CORE_LEVEL_R3)
+		rc = cd_check_fail(set->error, sizeof(set->error), -ENOTSUP,
+				   "pending settings need functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R3);
+	if (rc == 0 && !set->cmd->set && !set->cmd->machine && !set->cmd->revert) {
 		snprintf(set->error, sizeof(set->error), "nothing to set");
 		rc = -EINVAL;
 	}
@@ -250,10 +255,15 @@ void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 	set->checked = set->cmd->machine;
 	if (set->checked & (CORE_SET_KERNEL | CORE_SET_INITRD) && cd_access_skips(CD_UNCHECKED_FILES))
 		set->checked &= (uint8_t) ~(CORE_SET_KERNEL | CORE_SET_INITRD);
-	if (set->cmd->machine) /* else as releases before this one have it in the log */
+	if (set->cmd->machine || set->cmd->revert) /* else as releases before this one have it in the log */
 		set->cmd->kind = CORE_CMD_VM_MACHINE;
 	if (rc == 0 && set->cmd->machine)
 		cd_pool_submit(cd->work, &set->job);
 	else
 		vm_set_done(&set->job);
+}
+
+void cd_request_vm_settings(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	cd_ipc_reply(call, json_pack("{s:b s:o}", "ok", 1, "settings", cd_fields_describe(cd_state(cd)->level)));
 }

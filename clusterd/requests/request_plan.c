@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "clusterd/config/settings_json.h"
+#include "clusterd/core/vm/settings/pending.h"
 #include "clusterd/core/forecast/plan.h"
 #include "clusterd/corosync/corosync_conf.h"
 #include "clusterd/corosync/totem_cmap.h"
@@ -264,6 +265,13 @@ static json_t *vm_set_json(const struct ask *ask)
 	uint32_t room_mib = 0;
 	char text[600];
 
+	if (after->pending.set && ask->cmd.kind == CORE_CMD_VM_MACHINE) {
+		struct core_vm_config wanted;
+
+		core_pending_config(after, &wanted);
+		cd_vm_machine_changes(&after->config, &wanted, text, sizeof(text));
+		step_add(steps, "at the next cold start: %s", text);
+	}
 	cd_vm_machine_changes(&vm->config, &after->config, text, sizeof(text));
 	if (ask->cmd.kind == CORE_CMD_DISK_ADD)
 		step_add(steps, ask->cmd.vm.disks[0].size_bytes ? "its disk %s is made" : "%s becomes a disk of it", ask->cmd.vm.disks[0].path);

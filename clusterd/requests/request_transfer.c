@@ -9,11 +9,12 @@
 #include <string.h>
 
 #include "clusterd/core/vm/machine_type.h"
+#include "clusterd/core/vm/settings/field.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
 #include "common/cl_cleanup.h"
 
-#define ENTRY_BYTES 4096u
+#define ENTRY_BYTES 6144u
 
 void cd_request_vm_offer(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
@@ -32,7 +33,13 @@ void cd_request_vm_offer(struct cd *cd, struct cd_ipc_call *call, const json_t *
 		cd_ipc_reply_error(call, ENOENT, "vm %s: there is no such VM", name);
 		return;
 	}
+	if (vm->pending.set) {
+		cd_ipc_reply_error(call, EBUSY, "VM %s has pending settings: restart the VM, or discard them with `vm set --revert`", name);
+		return;
+	}
 	core_transfer_offer(cd_state(cd), vm, cmd, &answer);
+	/* Newer settings only where they are used: the other cluster may not know them. */
+	cmd->set |= core_fields_customized(CORE_SCOPE_POLICY, &vm->policy) & ~(uint32_t)CORE_SET_VM_ALL;
 	len = answer.err ? answer.err : core_command_encode(cmd, entry, sizeof(entry));
 	if (len < 0) {
 		cd_ipc_reply_error(call, (int)-len, "%s", answer.err ? answer.text : strerror((int)-len));

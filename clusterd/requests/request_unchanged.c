@@ -81,8 +81,12 @@ void cd_request_propose_unchanged(struct cd *cd, struct cd_ipc_call *call, const
 	part = cd_request_command(CORE_CMD_BATCH_PART);
 	apply = cd_request_command(CORE_CMD_BATCH_APPLY);
 	len = core_command_encode(cmd, part->part + 2, sizeof(part->part) - 2);
-	if (len < 0)
-		abort(); /* settings and a policy are far shorter */
+	if (len < 0) {
+		cd_ipc_reply_error(call, EMSGSIZE, "the change exceeds %u bytes: split it into two commands", CORE_PART_MAX);
+		free(part);
+		free(apply);
+		return;
+	}
 	part->part[0] = (uint8_t)len;
 	part->part[1] = (uint8_t)(len >> 8);
 	part->part_len = (uint16_t)(2 + len);

@@ -128,19 +128,12 @@ CTL_COMMAND(ctl_vm_import,
 	    " [what `vm set` takes]")
 CTL_COMMAND(ctl_vm_export, "vm export NAME FOLDER")
 CTL_COMMAND(ctl_vm_backup, "vm backup NAME FOLDER|URI [--full] [--since ID] [--limit 100M]")
-CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s nets:a display:b firmware:bios|uefi policy:o digest:s plan:b", cd_request_vm_set)
+CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s nets:a display:b firmware:bios|uefi policy:o revert:b digest:s plan:b", cd_request_vm_set)
+CD_REQUEST("vm-settings", false, "", cd_request_vm_settings)
 CTL_COMMAND(ctl_vm_set,
 	    "vm set NAME [--memory 1G] [--cpus 2] [--kernel K|none] [--initrd I|none] [--append S|none]"
-	    " [--net SWITCH[,mac=M][,mtu=N][,queues=N]|none]... [--display|--no-display] [--firmware bios|uefi] [--cdrom VOLUME/PATH|none] [--boot disk|cdrom] [--priority high|medium|low|none] [--preferred N1,N2|none]"
-	    " [--possible N1,N2|any] [--anti-affinity GROUP[,hard]|none]"
-	    " [--failover-limit N|auto[/PERIOD]] [--failback never|immediate|HH-HH]"
-	    " [--restart-wait TIME] [--drain live|quick|shutdown] [--max-pause TIME]"
-	    " [--isolation TIME] [--managed-by cluster|pacemaker]"
-	    " [--affinity GROUP|none] [--cpu cluster|x86-64-v2|x86-64-v3|host] [--guest-agent on|off]"
-	    " [--memory-min SIZE|none] [--memory-max SIZE|none] [--memory-buffer N%]"
-	    " [--memory-weight N] [--on-panic restart|stop|pause]"
-	    " [--heartbeat off|TIME] [--numa N|auto] [--enlightenments hyperv|none] [--template on|off]"
-	    " [--netboot on|off] [--service-check UNIT|none] [--disk-bus virtio|scsi]"
+	    " [--net SWITCH[,mac=M][,mtu=N][,queues=N]|none]... [--display|--no-display] [--firmware bios|uefi] [--cdrom VOLUME/PATH|none] [--boot disk|cdrom]"
+	    CORE_POLICY_USAGE " [--revert]"
 	    " [--if-unchanged DIGEST] [--plan]")
 CD_CHANGE("vm-rename", CORE_CMD_VM_RENAME, "name:s to:s", ctl_change_named, "vm rename NAME NEW")
 CD_REQUEST("vm-clone", false, "name:s to:s volume:s plan:b", cd_request_vm_clone)
@@ -177,7 +170,7 @@ CTL_COMMAND(ctl_vm_checkpoint_list, "vm checkpoint list NAME")
 CD_CHANGE("vm-update", CORE_CMD_VM_UPDATE, "name:s", ctl_change_named, "vm update NAME")
 CD_CHANGE("vm-cancel", CORE_CMD_VM_CANCEL, "name:s", ctl_change_named, "vm cancel NAME")
 CTL_COMMAND(ctl_vm_list, "vm list")
-CTL_COMMAND(ctl_vm_show, "vm show NAME")
+CTL_COMMAND(ctl_vm_show, "vm show NAME [--full]")
 CTL_COMMAND(ctl_vm_console, "vm console NAME")
 CD_REQUEST("vm-agent", false, "name:s action:ping|shutdown|fsfreeze|fsthaw time_ms:i", cd_request_vm_agent)
 CD_REQUEST("vm-guest", false, "name:s", cd_request_vm_guest)

@@ -13,6 +13,7 @@
 #include "clusterd/balance/progress.h"
 #include "clusterd/vms/moves.h"
 #include "clusterd/config/config_json.h"
+#include "clusterd/config/field_json.h"
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/policy_json.h"
 #include "clusterd/config/settings_json.h"
@@ -267,6 +268,15 @@ static bool start_pending(const struct core_vm *vm)
 	return vm->run && (vm->state == CORE_VM_WAITING || vm->state == CORE_VM_STOPPING || vm->state == CORE_VM_UNKNOWN);
 }
 
+static json_t *vm_pending(const struct core_state *st, const struct core_pending *pending)
+{
+	json_t *json = cd_fields_json(st, CORE_SCOPE_VM, &pending->config, pending->set);
+
+	if (pending->set & CORE_SET_NETS)
+		json_object_set_new(json, "nets", cd_config_nets(&pending->config));
+	return json;
+}
+
 json_t *cd_view_vm(struct cd *cd, uint16_t index)
 {
 	const struct core_state *st = cd_state(cd);
@@ -277,7 +287,7 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 
 	cd_uuid_text(c->uuid, uuid);
 	return json_pack("{s:s s:s s:s s:b s:b s:o s:o s:o s:I s:I s:i s:s s:s s:s s:o s:o s:o s:b s:o "
-			 "s:I s:i s:o s:o s:I s:b s:s s:o s:s s:o}",
+			 "s:I s:i s:o s:o s:I s:b s:s s:o s:s s:o s:o}",
 			 "name", c->name, "uuid", uuid, "state", core_vm_state_name(vm->state),
 			 "run", vm->run, "paused",
 			 core_vm_paused(vm) || vm->cause.reason == CORE_WHY_VM_NO_SPACE ||
@@ -295,7 +305,8 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 			 view_processor(&vm->cpu), "granted_mib", (json_int_t)core_memory_mib(vm), "display",
 			 (c->options & CORE_VM_DISPLAY) != 0, "firmware",
 			 c->kernel[0] ? "" : core_vm_nvram(c) ? "uefi" : "bios", "checkpoints", vm_checkpoints(&vm->layers), "checkpoint",
-			 vm->layers.count ? checkpoint_below(&vm->layers, vm->layers.current) : "", "layers", vm_layers(st, vm));
+			 vm->layers.count ? checkpoint_below(&vm->layers, vm->layers.current) : "", "layers", vm_layers(st, vm),
+			 "pending", vm_pending(st, &vm->pending));
 }
 
 /* How many node losses the cluster can absorb, and what prevents more. */

@@ -37,7 +37,7 @@ serial_has 'guest: has .*VMGENCTR' || fail "the kernel found no VM generation ID
 wait_for 60 "n2 asks the agent in a guest of n1's" ctl n2 vm agent ga ping
 shows_guest() {  # the agent is asked for one thing after the other
 	ctl n2 vm show ga > "$W/show" || return
-	for what in '10.77.3.61/24 on eth0' 'The lab guest, kernel 6.1' '^guest  *guest$'; do
+	for what in '10.77.3.61/24 on eth0' 'The lab guest' 'Kernel version  *6.1' 'Host name  *guest$'; do
 		grep -q "$what" "$W/show" || return
 	done
 }

@@ -14,7 +14,9 @@ say "its machine"
 ctl n1 vm create edited --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/edited.img,size=16M \
 	--append "console=ttyS0 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10" || fail "vm create"
 ctl n1 vm start edited --to n2 --timeout 600 || fail "vm start"
-fails_with "its machine can be changed only while it is stopped" n1 vm set edited --memory 192M
+ctl n1 vm set edited --memory 192M || fail "vm set of a running VM"
+is "128 192" "$(ctl n1 vm show edited --json | jq -r '"\(.vm.memory_mib) \(.vm.pending.memory_mib)"')" "the change is pending"
+ctl n1 vm set edited --revert || fail "vm set --revert"
 ctl n1 vm stop edited --force --timeout 600 || fail "vm stop"
 ctl n1 vm set edited --memory 192M --cpus 2 --plan | grep "memory_mib 128 -> 192, cpus 1 -> 2" || fail "the plan"
 is 128 "$(ctl n3 vm show edited --json | jq .vm.memory_mib)" "a plan changes nothing"

@@ -25,7 +25,7 @@ wait_for 300 "the guest has filled 100 MiB and freed them" serial_has 'touched 1
 wait_for 120 "the node has them again" at_least returned 80
 wait_for 60 "the guest says what it needs" at_least needed 1
 [ "$(use resident)" -lt $((170 * MIB)) ] || fail "it uses $(use resident) bytes"
-ctl n1 vm show m | grep -q 'memory .* in use, .* given back, .* never touched; its guest needs' || fail "vm show: $(ctl n1 vm show m)"
+ctl n1 vm show m | grep -q 'Memory use .* in use, .* returned, .* untouched, .* guest demand' || fail "vm show: $(ctl n1 vm show m)"
 ctl n1 metrics | grep -q '^holdfast_vm_memory_returned_bytes{vm="m"}' || fail "metrics"
 
 wait_for 240 "u needs more than it booted with, and gets it" has_more u 200

@@ -32,7 +32,7 @@ say "$last"
 more() { seen && [ "$(jq .sent <<< "$last")" -gt "$first" ] && [ "$(jq .rate <<< "$last")" -gt 0 ]; }
 wait_for 60 "it goes on, at a rate" more
 say "$last"
-ctl n3 vm show a | grep '^moved  *[0-9]*%, .* sent, .* left, .*/s, about .*, pass [0-9]' || fail "vm show: $(ctl n3 vm show a)"
+ctl n3 vm show a | grep '^  Progress  *[0-9]*%, .* sent, .* left, .*/s, about .*, pass [0-9]' || fail "vm show: $(ctl n3 vm show a)"
 ctl n3 status | grep '% *, .* sent' || fail "status: $(ctl n3 status)"
 wide
 wait_for 240 "it runs on n2" vm_is a "running n2"

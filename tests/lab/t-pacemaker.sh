@@ -13,7 +13,7 @@ AGENT=/usr/lib/ocf/resource.d/holdfast/hyperv-vm
 cluster_with_volume n1 n2 n3
 ctl n1 vm create web --kernel $H/vmlinuz --initrd $H/initrd --append "console=ttyS0 quiet hf.ip=$GUEST/24 hf.size_mib=16" \
 	--memory 128M --disk vol1/web.img,size=16M --net vmbr0,mac=52:54:00:00:00:64 --managed-by pacemaker || fail "vm create"
-ctl n1 vm show web | grep -q 'managed by *pacemaker' || fail "vm show does not say who manages it: $(ctl n1 vm show web)"
+ctl n1 vm show web | grep -q 'Managed by *pacemaker' || fail "vm show does not say who manages it: $(ctl n1 vm show web)"
 
 on n1 ocf-tester -n web -o name=web $AGENT > "$W/ocf-tester" 2>&1 || fail "ocf-tester: $(tail -n 20 "$W/ocf-tester")"
 say "ok: ocf-tester: $(tail -n 1 "$W/ocf-tester")"

@@ -292,3 +292,5 @@ CORE_WHY(VM_WAIT_LUN, "the VM cannot start while no node reaches the LUN of one 
 CORE_WHY(DRAIN_POWER_OFF, "powered off to drain node %n: a paused VM cannot migrate, and its drain policy allows a shutdown")
 CORE_WHY(DRAIN_VM_BLOCKS, "not drained: VM %w has been paused for storage or free space for %1 s; it migrates when it resumes, or stop it with `vm stop --force`")
 CORE_WHY(DRAIN_LUN_BLOCKS, "not drained: the LUN of volume %w has been unreachable for %1 s; the drain continues when the LUN is back")
+CORE_WHY(PENDING_SET, "an operator changed the settings for the next cold start")
+CORE_WHY(PENDING_APPLIED, "pending settings applied")

@@ -3,39 +3,65 @@
  * The machine of a VM that is there already: memory, CPUs, kernel, networks.
  *
  * It changes only while the VM is stopped; networks also while it runs (nets.c).  Where one runs, the next start may come at any moment, as a failover, and its
- * migration's target is made from the configuration: both must find the machine that the guest has.
+ * migration's target is made from the configuration: both must find the machine that the guest has.  From CORE_LEVEL_R3 on, other changes
+ * are kept for the next cold start (settings/pending.h).
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/settings/pending.h"
 
 #include <errno.h>
 #include <string.h>
 
 #define REFUSE CORE_REFUSE
 
-static void machine_take(struct core_vm_config *to, const struct core_vm_config *from, uint32_t set)
-{
-	if (set & CORE_SET_MEMORY)
-		to->memory_mib = from->memory_mib;
-	if (set & CORE_SET_CPUS)
-		to->cpus = from->cpus;
-	if (set & CORE_SET_KERNEL)
-		memcpy(to->kernel, from->kernel, sizeof(to->kernel));
-	if (set & CORE_SET_INITRD)
-		memcpy(to->initrd, from->initrd, sizeof(to->initrd));
-	if (set & CORE_SET_APPEND)
-		memcpy(to->append, from->append, sizeof(to->append));
-	if (set & CORE_SET_NETS) {
-		to->net_count = from->net_count;
-		memcpy(to->nets, from->nets, sizeof(to->nets));
-	}
-	if (set & CORE_SET_OPTIONS)
-		to->options = from->options;
-}
-
 /* Of a VM that runs, and nothing else of it. */
 static bool nets_live(const struct core_state *st, const struct core_vm *vm, uint32_t set)
 {
 	return set == CORE_SET_NETS && core_vm_runs(st, vm);
+}
+
+/* True if the change goes to the pending settings. */
+static bool deferred(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd)
+{
+	struct core_answer live = { 0 }, busy = { 0 };
+
+	if (st->level < CORE_LEVEL_R3 || !vm || vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING || CORE_MUTANT(230))
+		return false;
+	if (cmd->revert || !nets_live(st, vm, cmd->machine))
+		return cmd->revert || vm->pending.set || vm->saved || (vm->state != CORE_VM_STOPPED && vm->state != CORE_VM_FAILED);
+	core_disks_busy(st, vm, &busy);
+	core_nets_check(st, vm, &cmd->vm, &live);
+	return live.err && !busy.err;
+}
+
+static void deferred_config(const struct core_vm *vm, const struct core_command *cmd, struct core_vm_config *ret_config)
+{
+	if (cmd->revert)
+		*ret_config = vm->config;
+	else
+		core_pending_config(vm, ret_config);
+	core_hardware_copy(ret_config, &cmd->vm, cmd->machine);
+}
+
+static void deferred_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	struct core_vm_config wanted;
+
+	deferred_config(vm, cmd, &wanted);
+	core_vm_sane(st, &wanted, ans);
+	if (!ans->err)
+		core_macs_check(st, &wanted, ans);
+}
+
+static void defer(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	struct core_vm_config wanted;
+
+	deferred_config(vm, cmd, &wanted);
+	core_pending_set(vm, &wanted);
+	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_PENDING_SET, 0, 0, 0));
+	core_text_join(ans->text, sizeof(ans->text), "VM ", vm->config.name,
+		       vm->pending.set ? ": hardware changes are pending until the next cold start" : " has no pending changes", NULL);
 }
 
 /* ans->err says why its machine cannot be that one. */
@@ -48,7 +74,7 @@ static void machine_check(const struct core_state *st, const struct core_vm_conf
 	if (!vm)
 		REFUSE(ans, ENOENT, "vm ", c->name, ": there is no such VM");
 	after = vm->config;
-	machine_take(&after, c, set);
+	core_hardware_copy(&after, c, set);
 	if ((vm->attach.step == CORE_ATTACH_CREATE || vm->attach.step == CORE_ATTACH_PLUG) && vm->config.disks[after.disk_count].role)
 		after.disk_count++; /* UEFI is on its way */
 	core_vm_sane(st, &after, ans);
@@ -56,6 +82,8 @@ static void machine_check(const struct core_state *st, const struct core_vm_conf
 		return;
 	if (nets_live(st, vm, set))
 		core_nets_check(st, vm, &after, ans);
+	else if (vm->saved && st->level >= CORE_LEVEL_R3)
+		REFUSE(ans, EBUSY, "VM ", c->name, " is saved: change its hardware with `vm set`, or stop the VM first");
 	else if (vm->state != CORE_VM_STOPPED && vm->state != CORE_VM_FAILED && !CORE_MUTANT(230))
 		REFUSE(ans, EBUSY, "vm ", c->name, " is ", core_vm_state_name(vm->state),
 		       ": its machine can be changed only while it is stopped");
@@ -65,7 +93,8 @@ static void machine_check(const struct core_state *st, const struct core_vm_conf
 
 static void machine_change(struct core_state *st, struct core_vm *vm, const struct core_vm_config *c, uint32_t set)
 {
-	machine_take(&vm->config, c, set);
+	core_hardware_copy(&vm->config, c, set);
+	vm->pending.set &= ~set;
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_VM_CHANGED, 0, 0, 0));
 }
 
@@ -109,14 +138,18 @@ void core_op_vm_change(struct core_state *st, const struct core_command *cmd,
 
 void core_vm_machine_check(const struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
 {
+	const struct core_vm *vm = core_vm_find(st, cmd->vm.name, NULL);
 	struct core_vm_policy policy;
 
 	if (st->level < (cmd->machine & CORE_SET_OPTIONS ? CORE_LEVEL_R3 : CORE_LEVEL_MACHINE))
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to change a VM's machine: clusterctl cluster level --raise");
-	machine_check(st, &cmd->vm, cmd->machine, ans);
+	if (deferred(st, vm, cmd))
+		deferred_check(st, vm, cmd, ans);
+	else
+		machine_check(st, &cmd->vm, cmd->machine, ans);
 	if (ans->err)
 		return;
-	policy = core_vm_find(st, cmd->vm.name, NULL)->policy;
+	policy = vm->policy;
 	core_policy_take(st, &policy, cmd, cmd->vm.name, ans);
 }
 
@@ -128,10 +161,14 @@ void core_op_vm_machine(struct core_state *st, const struct core_command *cmd, s
 	if (ans->err)
 		return;
 	vm = (struct core_vm *)core_vm_find(st, cmd->vm.name, NULL);
-	if (nets_live(st, vm, cmd->machine))
+	if (deferred(st, vm, cmd)) {
+		defer(st, vm, cmd, ans);
+	} else if (nets_live(st, vm, cmd->machine)) {
+		vm->pending.set &= ~(uint32_t)CORE_SET_NETS;
 		core_nets_change(st, vm, &cmd->vm, ans);
-	else
+	} else {
 		machine_change(st, vm, &cmd->vm, cmd->machine);
+	}
 	if (cmd->set)
 		core_op_vm_set(st, vm, cmd, ans);
 }

@@ -110,6 +110,9 @@ struct core_vm_policy {
 	bool netboot;			 /* its firmware tries the first network first, from its next start on */
 	bool scsi;			 /* its disks are on virtio-scsi, from its next start on */
 	char check[CL_NAME_MAX];	 /* restarted when this unit of systemd in its guest has failed; "": none */
+	char description[1024];
+	char tags[256];
+	char display_name[256];
 };
 
 /* Which fields a command carries; the others keep their values, or their defaults. */
@@ -141,7 +144,7 @@ enum core_policy_field {
 	CORE_SET_NETBOOT = 1 << 23, /* from CORE_LEVEL_NETBOOT on */
 	CORE_SET_CHECK = 1 << 24, /* from CORE_LEVEL_CHECK on */
 	CORE_SET_SCSI = 1 << 25, /* from CORE_LEVEL_SCSI on */
-	CORE_SET_VM_ALL = (1 << 26) - 1,
+	CORE_SET_VM_ALL = (1 << 26) - 1, /* of the positional encoding; settings/fields.h has the later bits */
 };
 
 /* Of the cluster; rows of settings.h. */

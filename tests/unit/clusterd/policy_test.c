@@ -47,12 +47,13 @@ static void there_and_back(void)
 		"\"drain\":\"shutdown\",\"max_pause_ms\":0,\"isolation_s\":30,"
 		"\"managed_by\":\"pacemaker\",\"affinity\":\"shop\",\"guest_agent\":false,\"cpu\":\"x86-64-v3\",\"memory_min_mib\":512,\"memory_max_mib\":null,"
 		"\"memory_buffer\":30,\"memory_weight\":70,\"on_panic\":\"pause\",\"heartbeat_s\":60,\"numa\":2,\"enlightenments\":\"hyperv\",\"template\":true,"
-		"\"netboot\":true,\"service_check\":\"getty@tty1.service\",\"disk_bus\":\"scsi\"}";
+		"\"netboot\":true,\"service_check\":\"getty@tty1.service\",\"disk_bus\":\"scsi\","
+		"\"description\":\"shop\",\"tags\":[\"a\",\"b\"],\"display_name\":null}";
 	json_t *json, *again;
 
 	nodes();
 	CU_ASSERT_EQUAL(take(text), 0);
-	CU_ASSERT_EQUAL(set, CORE_SET_VM_ALL);
+	CU_ASSERT_EQUAL(set, core_policy_fields(CORE_LEVEL));
 	CU_ASSERT_EQUAL(policy.preferred[0], 3);
 	CU_ASSERT_EQUAL(policy.preferred[1], 1);
 	CU_ASSERT_EQUAL(policy.preferred[2], 0);
@@ -95,7 +96,7 @@ static void refused(void)
 		{ "{\"isolation_s\":3601}", "allowed 0 to 3600" },
 		{ "{\"guest_agent\":1}", "allowed true, false" },
 		{ "{\"on_panic\":\"reboot\"}", "allowed restart, stop, pause" },
-		{ "{\"heartbeat_s\":3601}", "allowed 0 to 3600" },
+		{ "{\"heartbeat_s\":3601}", "allowed 30 to 3600 s, or 0" },
 	};
 
 	nodes();

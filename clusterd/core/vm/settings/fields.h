@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The settings of a VM, its disks and its NICs, one row each. See field.h for the attributes.
+ *
+ *   X(tag, member, type, key, option, syntax, group, label, help, attributes...)
+ *   PART(tag, member, type, key, group, label, help, attributes...)   has no option of its own
+ *
+ * Tags rise within a list. A tag and its default are part of the stored format: never change or
+ * reuse them. Rows with the same `bit` are set together.
+ */
+#ifndef CLUSTERD_CORE_VM_SETTINGS_FIELDS_H
+#define CLUSTERD_CORE_VM_SETTINGS_FIELDS_H
+
+/* clang-format off */
+
+/* struct core_vm_policy */
+#define CORE_POLICY_FIELDS(X, PART) \
+X(1, priority, CHOICE, "priority", "priority", "high|medium|low|none", "Availability", "Priority", \
+  "Restart order after a failure; none: no automatic restart", \
+  .bit = CORE_SET_PRIORITY, .choices = "none|low|medium|high", .value = CORE_PRIORITY_MEDIUM) \
+X(2, preferred, NODE_LIST, "preferred", "preferred", "N1,N2|none", "Placement", "Preferred nodes", \
+  "Nodes to start the VM on, best first", .bit = CORE_SET_PREFERRED, .unset = "none") \
+X(3, possible, NODE_SET, "possible", "possible", "N1,N2|any", "Placement", "Possible nodes", \
+  "The only nodes that may run the VM", .bit = CORE_SET_POSSIBLE, .unset = "any") \
+X(4, apart, NAME, "anti_affinity", "anti-affinity", "GROUP[,hard]|none", "Placement", \
+  "Anti-affinity group", "Keep the VMs of this group on different nodes", \
+  .bit = CORE_SET_APART, .unset = "none", .nullable = true) \
+PART(5, apart_hard, BOOL, "anti_affinity_hard", "Placement", "Hard anti-affinity", \
+  "Leave the VM stopped rather than share a node with its group", .bit = CORE_SET_APART) \
+X(6, failover_limit, NUMBER, "failover_limit", "failover-limit", "N|auto[/PERIOD]", \
+  "Availability", "Failover limit", "Failures within the period before restarts end", \
+  .bit = CORE_SET_LIMIT, .max = CORE_LIMIT_MAX, .value = CORE_LIMIT_AUTO, .unset = "auto", \
+  .nullable = true) \
+PART(7, failover_period_s, NUMBER, "failover_period_s", "Availability", "Failover period", \
+  "Period in which failures are counted", \
+  .bit = CORE_SET_LIMIT, .unit = "s", .min = 1, .max = CORE_PERIOD_MAX_S, .value = CORE_PERIOD_S) \
+X(8, failback, FAILBACK, "failback", "failback", "never|immediate|HH-HH", "Availability", \
+  "Failback", "When the VM returns to its node: never, immediate or UTC hours (22-05)", \
+  .bit = CORE_SET_FAILBACK) \
+X(9, restart_wait_s, NUMBER, "restart_wait_s", "restart-wait", "TIME", "Availability", \
+  "Restart wait", "How long VMs of lower priority wait for this VM", \
+  .bit = CORE_SET_RESTART_WAIT, .unit = "s", .max = CORE_RESTART_WAIT_MAX_S, \
+  .value = CORE_RESTART_WAIT_S) \
+X(10, drain, CHOICE, "drain", "drain", "live|quick|shutdown", "Migration", "Last drain step", \
+  "The most disruptive method that a drain may use", \
+  .bit = CORE_SET_DRAIN, .choices = "live|||quick|shutdown", .value = CORE_RUNG_QUICK) \
+X(11, max_pause_ms, NUMBER, "max_pause_ms", "max-pause", "TIME", "Migration", "Maximum downtime", \
+  "Longest pause of a live migration during a drain", \
+  .bit = CORE_SET_MAX_PAUSE, .unit = "ms", .max = CORE_MAX_PAUSE_MAX_MS, \
+  .value = CORE_MAX_PAUSE_MS) \
+X(12, isolation_s, NUMBER, "isolation_s", "isolation", "TIME", "Availability", "Isolation time", \
+  "How long the VM stays on an isolated node while clients reach it", \
+  .bit = CORE_SET_ISOLATION, .level = CORE_LEVEL_ASK, .unit = "s", .max = CORE_ISOLATION_MAX_S, \
+  .value = CORE_ISOLATION_S) \
+X(13, manager, CHOICE, "managed_by", "managed-by", "cluster|pacemaker", "Availability", \
+  "Managed by", "What places and restarts the VM", \
+  .bit = CORE_SET_MANAGER, .level = CORE_LEVEL_MANAGER, .choices = "cluster|pacemaker") \
+X(14, together, NAME, "affinity", "affinity", "GROUP|none", "Placement", "Affinity group", \
+  "Prefer one node for the VMs of this group", \
+  .bit = CORE_SET_TOGETHER, .level = CORE_LEVEL_MANAGER, .unset = "none", .nullable = true) \
+X(15, agent, BOOL, "guest_agent", "guest-agent", "on|off", "Guest", "Guest agent", \
+  "Provide a port for the QEMU guest agent", \
+  .bit = CORE_SET_AGENT, .level = CORE_LEVEL_GUEST, .applies = CORE_AT_RESTART) \
+X(16, cpu, CHOICE, "cpu", "cpu", "cluster|x86-64-v2|x86-64-v3|host", "Hardware", "CPU model", \
+  "CPU features that the guest sees", .bit = CORE_SET_CPU, .level = CORE_LEVEL_PROCESSORS, \
+  .choices = "cluster|x86-64-v2|x86-64-v3|host", .applies = CORE_AT_RESTART) \
+X(17, memory_min_mib, NUMBER, "memory_min_mib", "memory-min", "SIZE|none", "Dynamic memory", \
+  "Minimum memory", "Lower limit of dynamic memory", \
+  .bit = CORE_SET_MEMORY_MIN, .level = CORE_LEVEL_MEMORY, .unit = "MiB", \
+  .min = CORE_MEMORY_MIB_MIN, .max = CORE_MEMORY_MIB_MAX, .unset = "none", .nullable = true) \
+X(18, memory_max_mib, NUMBER, "memory_max_mib", "memory-max", "SIZE|none", "Dynamic memory", \
+  "Maximum memory", "Upper limit of dynamic memory", \
+  .bit = CORE_SET_MEMORY_MAX, .level = CORE_LEVEL_MEMORY, .unit = "MiB", \
+  .min = CORE_MEMORY_MIB_MIN, .max = CORE_MEMORY_MIB_MAX, .unset = "none", .nullable = true, \
+  .applies = CORE_AT_RESTART) \
+X(19, memory_buffer, NUMBER, "memory_buffer", "memory-buffer", "N%", "Dynamic memory", \
+  "Memory buffer", "Extra memory granted above the guest's demand", \
+  .bit = CORE_SET_MEMORY_BUFFER, .level = CORE_LEVEL_MEMORY, .unit = "%", \
+  .max = CORE_MEMORY_BUFFER_MAX, .value = CORE_MEMORY_BUFFER) \
+X(20, memory_weight, NUMBER, "memory_weight", "memory-weight", "N", "Dynamic memory", \
+  "Memory weight", "VMs with a higher weight get scarce memory first", \
+  .bit = CORE_SET_MEMORY_WEIGHT, .level = CORE_LEVEL_MEMORY, .max = CORE_MEMORY_WEIGHT_MAX, \
+  .value = CORE_MEMORY_WEIGHT) \
+X(21, on_panic, CHOICE, "on_panic", "on-panic", "restart|stop|pause", "Guest", "On panic", \
+  "Action after a kernel panic in the guest", \
+  .bit = CORE_SET_PANIC, .level = CORE_LEVEL_GUEST, .choices = "restart|stop|pause") \
+X(22, heartbeat_s, NUMBER, "heartbeat_s", "heartbeat", "off|TIME", "Guest", "Heartbeat timeout", \
+  "Restart the VM after this long without an agent reply or I/O", \
+  .bit = CORE_SET_HEARTBEAT, .level = CORE_LEVEL_GUEST, .unit = "s", \
+  .min = CORE_HEARTBEAT_MIN_S, .max = CORE_HEARTBEAT_MAX_S, .unset = "off") \
+X(23, numa, NUMBER, "numa", "numa", "N|auto", "Hardware", "NUMA nodes", \
+  "NUMA nodes that the guest sees", .bit = CORE_SET_NUMA, .level = CORE_LEVEL_PROCESSORS, \
+  .min = 1, .max = CORE_NUMA_MAX, .unset = "auto", .nullable = true, .applies = CORE_AT_RESTART) \
+X(24, hyperv, CHOICE, "enlightenments", "enlightenments", "hyperv|none", "Hardware", \
+  "Enlightenments", "Offer the Hyper-V interface, for Windows guests", .bit = CORE_SET_HYPERV, \
+  .level = CORE_LEVEL_PROCESSORS, .choices = "none|hyperv", .applies = CORE_AT_RESTART) \
+X(25, template, BOOL, "template", "template", "on|off", "General", "Template", \
+  "A template can be cloned but not started", \
+  .bit = CORE_SET_TEMPLATE, .level = CORE_LEVEL_MACHINE) \
+X(26, netboot, BOOL, "netboot", "netboot", "on|off", "Boot", "Network boot", \
+  "Try PXE on the first NIC before the disks", \
+  .bit = CORE_SET_NETBOOT, .level = CORE_LEVEL_NETBOOT, .applies = CORE_AT_RESTART) \
+X(27, check, UNIT, "service_check", "service-check", "UNIT|none", "Guest", "Service check", \
+  "Restart the VM when this systemd unit fails in the guest", \
+  .bit = CORE_SET_CHECK, .level = CORE_LEVEL_CHECK, .unset = "none", .nullable = true) \
+X(28, scsi, CHOICE, "disk_bus", "disk-bus", "virtio|scsi", "Hardware", "Disk bus", \
+  "Attach the disks by virtio-blk or virtio-scsi", .bit = CORE_SET_SCSI, \
+  .level = CORE_LEVEL_SCSI, .choices = "virtio|scsi", .applies = CORE_AT_RESTART) \
+X(29, description, PROSE, "description", "description", "TEXT", "General", "Description", \
+  "Notes on the VM", .bit = 1u << 26, .level = CORE_LEVEL_R3, .nullable = true) \
+X(30, tags, TAGS, "tags", "tags", "T1,T2|none", "General", "Tags", \
+  "Labels for selecting VMs", .bit = 1u << 27, .level = CORE_LEVEL_R3, .unset = "none") \
+X(31, display_name, LINE, "display_name", "display-name", "TEXT", "General", "Display name", \
+  "A name for people, in any script", .bit = 1u << 28, .level = CORE_LEVEL_R3, .nullable = true) \
+
+/* struct core_vm_config */
+#define CORE_VM_FIELDS(X, PART) \
+X(1, memory_mib, NUMBER, "memory_mib", "memory", "SIZE", "Hardware", "Memory", \
+  "Memory at startup", .bit = CORE_SET_MEMORY, .unit = "MiB", .min = CORE_MEMORY_MIB_MIN, \
+  .max = CORE_MEMORY_MIB_MAX, .stored_max = 1u << 24, .value = 256, .applies = CORE_AT_RESTART) \
+X(2, cpus, NUMBER, "cpus", "cpus", "N", "Hardware", "vCPUs", "Number of virtual CPUs", \
+  .bit = CORE_SET_CPUS, .min = 1, .max = CL_VM_CPUS_MAX, .value = 1, .applies = CORE_AT_RESTART) \
+X(3, kernel, PATH, "kernel", "kernel", "K|none", "Boot", "Kernel", \
+  "Boot this Linux kernel directly, without firmware", \
+  .bit = CORE_SET_KERNEL, .unset = "none", .applies = CORE_AT_RESTART) \
+X(4, initrd, PATH, "initrd", "initrd", "I|none", "Boot", "Initrd", "Initrd for direct boot", \
+  .bit = CORE_SET_INITRD, .unset = "none", .applies = CORE_AT_RESTART) \
+X(5, append, TEXT, "append", "append", "S|none", "Boot", "Kernel arguments", \
+  "Kernel command line for direct boot", \
+  .bit = CORE_SET_APPEND, .unset = "none", .applies = CORE_AT_RESTART) \
+X(6, options, BOOL, "display", "display", "", "Hardware", "Display", \
+  "Provide a graphical display, keyboard and mouse", \
+  .bit = CORE_SET_OPTIONS, .level = CORE_LEVEL_DISPLAY, .applies = CORE_AT_RESTART) \
+
+/* struct core_disk. The role is written as the JSON members nvram, cdrom and first. */
+#define CORE_DISK_FIELDS(X, PART) \
+PART(1, path, TEXT, "path", "Disks", "Path", "Image file, relative to its volume", \
+  .applies = CORE_AT_CREATE) \
+X(2, size_bytes, NUMBER, "size", "size", "SIZE", "Disks", "Size", \
+  "Create the image with this size; 0: the image exists", \
+  .unit = "bytes", .max = 1ull << 46, .stored_max = (1ull << 59) - 1, .applies = CORE_AT_CREATE) \
+X(3, readonly, BOOL, "readonly", "readonly", "", "Disks", "Read-only", "Refuse guest writes", \
+  .level = CORE_LEVEL_CAUSES, .applies = CORE_AT_CREATE) \
+X(4, iops, NUMBER, "iops", "iops", "N", "Disks", "IOPS limit", "Requests a second; 0: no limit", \
+  .level = CORE_LEVEL_DISK_LIMIT, .unit = "IOPS", .max = CORE_IOPS_MAX) \
+X(5, mbps, NUMBER, "mbps", "mbps", "N", "Disks", "Bandwidth limit", "MB a second; 0: no limit", \
+  .level = CORE_LEVEL_DISK_LIMIT, .unit = "MB/s", .max = CORE_MBPS_MAX) \
+PART(6, role, NUMBER, NULL, "Disks", "Role", "Disk, UEFI variables or CD", \
+  .level = CORE_LEVEL_UEFI, .max = CORE_DISK_ROLES - 1, .applies = CORE_AT_CREATE) \
+PART(7, id, NUMBER, NULL, "Disks", "Id", "Part of the disk's serial number", \
+  .level = CORE_LEVEL_R3, .max = UINT32_MAX, .applies = CORE_AT_CREATE) \
+
+/* struct core_net */
+#define CORE_NIC_FIELDS(X, PART) \
+PART(1, network, NAME, "switch", "NICs", "Bridge", "The nodes' bridge to connect to", \
+  .applies = CORE_AT_ONCE) \
+X(2, mac, MAC, "mac", "mac", "M", "NICs", "MAC address", "Generated if left out", \
+  .applies = CORE_AT_RESTART) \
+X(3, mtu, NUMBER, "mtu", "mtu", "N", "NICs", "MTU", "MTU announced to the guest", \
+  .level = CORE_LEVEL_OFFLOAD, .min = CL_MTU_MIN, .max = CL_MTU_MAX, .applies = CORE_AT_RESTART) \
+X(4, queues, NUMBER, "queues", "queues", "N", "NICs", "Queues", \
+  "Queue pairs; by default one for each vCPU, up to the maximum", \
+  .level = CORE_LEVEL_OFFLOAD, .min = 1, .max = CL_NET_QUEUES_MAX, .applies = CORE_AT_RESTART)
+
+/* clang-format on */
+
+#define CORE_FIELD_SKIP(...)
+#define CORE_FIELD_USAGE(tag, member, type, key, option, syntax, ...) " [--" option " " syntax "]"
+#define CORE_FIELD_OPTION(tag, member, type, key, option, ...)	      option,
+#define CORE_FIELD_COUNTER(tag, member, ...)			      CORE_OPTION_##member,
+/* The policy's options as part of a usage line, and their number. */
+#define CORE_POLICY_USAGE CORE_POLICY_FIELDS(CORE_FIELD_USAGE, CORE_FIELD_SKIP)
+enum { CORE_POLICY_FIELDS(CORE_FIELD_COUNTER, CORE_FIELD_SKIP) CORE_POLICY_OPTIONS };
+
+#endif

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See pending.h. */
+#include "clusterd/core/vm/settings/pending.h"
+
+#include <string.h>
+
+#include "clusterd/core/internal.h"
+#include "clusterd/core/vm/settings/tagged.h"
+
+void core_hardware_copy(struct core_vm_config *to, const struct core_vm_config *from, uint32_t set)
+{
+	core_fields_copy(CORE_SCOPE_VM, to, from, set);
+	if (set & CORE_SET_NETS) {
+		to->net_count = from->net_count;
+		memcpy(to->nets, from->nets, sizeof(to->nets));
+	}
+}
+
+uint32_t core_hardware_differences(const struct core_vm_config *a, const struct core_vm_config *b)
+{
+	uint32_t set = a->net_count == b->net_count ? 0 : CORE_SET_NETS;
+	const struct core_field *f;
+
+	for (uint8_t i = 0; !set && i < a->net_count; i++)
+		for (f = core_fields(CORE_SCOPE_NIC); f->tag; f++)
+			set |= core_field_equal(f, &a->nets[i], &b->nets[i]) ? 0 : CORE_SET_NETS;
+	for (f = core_fields(CORE_SCOPE_VM); f->tag; f++)
+		set |= core_field_equal(f, a, b) ? 0 : f->bit;
+	return set;
+}
+
+void core_pending_config(const struct core_vm *vm, struct core_vm_config *ret_config)
+{
+	*ret_config = vm->config;
+	core_hardware_copy(ret_config, &vm->pending.config, vm->pending.set);
+}
+
+void core_pending_set(struct core_vm *vm, const struct core_vm_config *wanted)
+{
+	memset(&vm->pending, 0, sizeof(vm->pending));
+	vm->pending.set = core_hardware_differences(&vm->config, wanted);
+	core_hardware_copy(&vm->pending.config, wanted, vm->pending.set);
+}
+
+static bool is_cold(const struct core_vm *vm)
+{
+	return !vm->copies && !vm->saved &&
+	       (vm->state == CORE_VM_STOPPED || vm->state == CORE_VM_FAILED ||
+		vm->state == CORE_VM_WAITING);
+}
+
+void core_pending_reconcile(struct core_state *st, struct core_vm *vm)
+{
+	struct core_vm_config before, wanted;
+	struct core_answer answer = { 0 };
+
+	if (!is_cold(vm) && !CORE_MUTANT(530))
+		return;
+	core_pending_config(vm, &wanted);
+	core_disks_busy(st, vm, &answer);
+	if (!answer.err)
+		core_vm_sane(st, &wanted, &answer);
+	if (!answer.err)
+		core_macs_check(st, &wanted, &answer);
+	if (answer.err)
+		return;
+	before = vm->config;
+	vm->config = wanted;
+	/* A failover must not fail because no node has the capacity for the new hardware. */
+	if (vm->state == CORE_VM_WAITING && !core_place(st, vm, 0)) {
+		vm->config = before;
+		return;
+	}
+	core_pending_set(vm, &wanted);
+	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
+		       core_cause(CORE_WHY_PENDING_APPLIED, 0, 0, 0));
+	core_edit_add(st, CORE_CMD_VM_MACHINE, vm->config.name);
+}
+
+void core_pending_code(struct coder *c, struct core_pending *pending)
+{
+	code_u32(c, &pending->set);
+	if (pending->set)
+		core_tagged_config_code(c, &pending->config);
+}

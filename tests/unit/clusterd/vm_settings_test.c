@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The table of VM settings, its encodings, and pending changes. */
+#include <errno.h>
+
+#include "clusterd/config/field_json.h"
+#include "clusterd/core/vm/settings/tagged.h"
+#include "tests/unit/clusterd/core_flow.h"
+#include "tests/unit/unit.h"
+
+static union object {
+	struct core_vm_config config;
+	struct core_vm_policy policy;
+} object, back;
+
+static int decode(enum core_scope scope, const void *bytes, size_t len)
+{
+	struct cl_reader r;
+
+	cl_reader_init(&r, bytes, len);
+	core_tagged_code(&(struct coder){ .r = &r }, scope, &back, CORE_ALL_FIELDS);
+	return cl_reader_done(&r);
+}
+
+static void sample(const struct core_field *f)
+{
+	char *at = core_field_at(f, &object);
+
+	if (f->type == CORE_FIELD_NUMBER)
+		core_field_put(f, &object, f->max);
+	else if (core_field_is_number(f))
+		core_field_put(f, &object, !f->value);
+	else if (core_field_is_text(f))
+		memset(at, f->type == CORE_FIELD_PATH ? '/' : 'x', f->size - 1u);
+	else
+		at[0] = f->type == CORE_FIELD_MAC ? 2 : 1;
+}
+
+static void round_trip(enum core_scope scope, const struct core_field *f)
+{
+	uint8_t bytes[2048];
+	struct cl_writer w;
+	char error[256];
+	uint64_t hash;
+	json_t *json;
+
+	core_fields_default(scope, &object);
+	hash = core_fields_hash(scope, &object, 0);
+	sample(f);
+	CU_ASSERT_NOT_EQUAL(core_fields_hash(scope, &object, 0), hash);
+	cl_writer_init(&w, bytes, sizeof(bytes));
+	core_tagged_code(&(struct coder){ .w = &w }, scope, &object, CORE_ALL_FIELDS);
+	CU_ASSERT(!decode(scope, bytes, w.pos) && core_field_equal(f, &object, &back));
+	if (!f->key)
+		return;
+	core_fields_default(scope, &back);
+	json = cd_setting_json(&st, f, &object);
+	CU_ASSERT(!cd_setting_read(&st, f, json, &back, error, sizeof(error)));
+	CU_ASSERT(core_field_equal(f, &object, &back));
+	if (!json_integer_set(json, (json_int_t)f->max + 1))
+		CU_ASSERT(cd_setting_read(&st, f, json, &back, error, sizeof(error)) < 0);
+	json_decref(json);
+}
+
+static void every_row(void)
+{
+	flow_cluster();
+	for (enum core_scope scope = 0; scope < CORE_SCOPES; scope++)
+		for (const struct core_field *f = core_fields(scope); f->tag; f++) {
+			CU_ASSERT(!f[1].tag || f[1].tag > f->tag);
+			round_trip(scope, f);
+		}
+}
+
+static void one_encoding(void)
+{
+#define DECODE(bytes) decode(CORE_SCOPE_POLICY, bytes, sizeof(bytes))
+	CU_ASSERT(!DECODE("\1\1\0\3\5\1\0\1") && back.policy.priority == CORE_PRIORITY_HIGH);
+	CU_ASSERT(DECODE("\5\1\0\1\1\1\0\3")); /* out of order */
+	CU_ASSERT(DECODE("\1\1\0\3\1\1\0\3")); /* repeated */
+	CU_ASSERT(DECODE("\1\1\0\2"));	       /* the default */
+	CU_ASSERT(DECODE("\1\1\0\4"));	       /* out of range */
+	CU_ASSERT(DECODE("\1\2\0\3\0"));       /* wrong length */
+	CU_ASSERT(DECODE("\377\1\0\1"));       /* unknown */
+}
+
+static int take(const char *key, const char *text)
+{
+	json_t *json = json_loads(text, JSON_DECODE_ANY, NULL);
+	char error[256];
+	int rc = cd_setting_read(&st, core_field_find(CORE_SCOPE_POLICY, key), json, &object, error,
+				 sizeof(error));
+
+	CU_ASSERT_PTR_NOT_NULL(json);
+	json_decref(json);
+	return rc;
+}
+
+static void typed_text(void)
+{
+	CU_ASSERT(!take("tags", "[\"prod\", \" 本番 \", \"prod\", \"pro\"]"));
+	CU_ASSERT_STRING_EQUAL(object.policy.tags, "prod,本番,pro");
+	CU_ASSERT(take("tags", "[\"a,b\"]") && take("tags", "[\" \"]") && take("tags", "\"a\""));
+	CU_ASSERT(!take("description", "\"one\\r\\ntwo\""));
+	CU_ASSERT_STRING_EQUAL(object.policy.description, "one\ntwo");
+	CU_ASSERT(take("display_name", "\"a\\nb\"") && take("description", "\"\\u001b[2J\""));
+}
+
+static int set_memory(uint32_t mib)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_VM_MACHINE, "");
+
+	memcpy(cmd->vm.name, "web", 4);
+	cmd->machine = mib ? CORE_SET_MEMORY : 0;
+	cmd->vm.memory_mib = mib;
+	cmd->revert = !mib;
+	return flow_apply(cmd);
+}
+
+static void run(uint8_t kind)
+{
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(kind, "web")), 0);
+	flow_settle(0);
+}
+
+static void pending_until_cold(void)
+{
+	static uint8_t bytes[1 << 18];
+	uint64_t digest;
+
+	flow_cluster();
+	digest = core_config_digest(&st);
+	CU_ASSERT(!set_memory(2048) && core_config_digest(&st) != digest);
+	CU_ASSERT(!set_memory(0) && core_config_digest(&st) == digest);
+	CU_ASSERT(!set_memory(2048) && !set_memory(1024) && !flow_web()->pending.set);
+	CU_ASSERT(!set_memory(2048));
+	run(CORE_CMD_VM_MIGRATE);
+	CU_ASSERT(!core_snapshot_decode(&st, bytes,
+					(size_t)core_snapshot_encode(&st, bytes, sizeof(bytes))));
+	CU_ASSERT_EQUAL(flow_web()->config.memory_mib, 1024);
+	run(CORE_CMD_VM_STOP);
+	CU_ASSERT(flow_web()->config.memory_mib == 2048 && !flow_web()->pending.set);
+	st.level = CORE_LEVEL_RELEASED;
+	CU_ASSERT_EQUAL(set_memory(0), -EBADMSG); /* as a node of that release answers */
+}
+
+static uint32_t memory_after_restart(uint32_t pending_mib)
+{
+	struct core_command *cmd;
+
+	flow_cluster();
+	CU_ASSERT(!set_memory(pending_mib));
+	cmd = flow_cmd(CORE_CMD_VM_EXIT, "web");
+	cmd->node = flow_web()->node;
+	cmd->incarnation = st.nodes[cmd->node].incarnation;
+	cmd->generation = flow_web()->generation;
+	cmd->exit = CORE_EXIT_RESET;
+	flow_apply(cmd);
+	CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_STARTING);
+	return flow_web()->config.memory_mib;
+}
+
+static void restart_comes_first(void)
+{
+	CU_ASSERT_EQUAL(memory_after_restart(2048), 2048);
+	CU_ASSERT_EQUAL(memory_after_restart(65536), 1024);
+	CU_ASSERT_EQUAL(flow_web()->pending.set, CORE_SET_MEMORY);
+}
+
+UNIT_MAIN("VM settings", { "every row is stored, hashed, and written and read as JSON", every_row },
+	  { "other encodings are refused", one_encoding }, { "text as people type it", typed_text },
+	  { "a change stays pending while the guest exists", pending_until_cold },
+	  { "a change that fits no node does not block a restart", restart_comes_first })
