@@ -74,6 +74,9 @@ struct cd_host_status cd_host_status(const struct cd *cd)
 		status.stored = cd_store_counts_get(host->store);
 	if (!host->replica)
 		return status;
+	if (host->replica->snapshot_failed && !host->trouble[0])
+		status.trouble = "the cluster's state exceeds the snapshot size limit, so the log grows and a node that has fallen behind"
+				 " cannot rejoin: delete VMs or shorten their descriptions";
 	status.log_state = host->replica->log.state;
 	status.open = log_is_open(&host->replica->log);
 	status.safe = host->replica->safe;

@@ -170,6 +170,7 @@ static void on_log(void *arg, const struct log_out *lo)
 		break;
 	case LOG_OUT_SNAPSHOT_TAKE:
 		len = core_snapshot_encode(&r->st, r->snapshot, sizeof(r->snapshot));
+		r->snapshot_failed = len < 0;
 		if (len > 0)
 			log_snapshot_give(&r->log, r->snapshot, (size_t)len);
 		break;

@@ -148,6 +148,7 @@ struct replica {
 	uint8_t self;
 	uint8_t boot_id[CL_UUID_BYTES];
 	bool started;
+	bool snapshot_failed;	   /* the state did not fit into the last snapshot */
 	bool damaged;		   /* a snapshot from another node could not be read: halted */
 	core_nodes members, alive; /* as corosync says now */
 	core_nodes serving;	   /* as their heartbeats on the LUNs say */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* clusterd/replica: what one node alone tells its log. */
 #include "clusterd/core/timing.h"
+#include "clusterd/log/internal.h"
 #include "clusterd/replica/replica_int.h"
 #include "tests/unit/unit.h"
 
@@ -122,6 +123,26 @@ static void cluster_time_keeps_up_with_slow_commits(void)
 	free(r);
 }
 
+static void a_failed_snapshot_is_reported(void)
+{
+	cluster_of_one();
+	for (r->st.vm_count = 0; r->st.vm_count < CORE_VMS_MAX; r->st.vm_count++) {
+		struct core_vm *vm = &r->st.vms[r->st.vm_count];
+
+		vm->state = CORE_VM_STOPPED;
+		memset(vm->policy.description, 'x', sizeof(vm->policy.description) - 1);
+		memset(vm->config.append, 'x', sizeof(vm->config.append) - 1);
+		for (; vm->config.disk_count < CORE_DISKS_MAX; vm->config.disk_count++)
+			memset(vm->config.disks[vm->config.disk_count].path, 'x', CORE_PATH_MAX - 1);
+		vm->pending = (struct core_pending){ CORE_SET_APPEND, vm->config };
+	}
+	CU_ASSERT(!log_snapshot_take(&r->log) && r->snapshot_failed);
+	r->st.vm_count = 10;
+	CU_ASSERT(log_snapshot_take(&r->log) && !r->snapshot_failed);
+	free(r);
+}
+
 UNIT_MAIN("replica", { "a list of before does not count", a_list_of_before_does_not_count },
+	  { "a failed snapshot is reported", a_failed_snapshot_is_reported },
 	  { "raising the level takes a snapshot", raising_the_level_takes_a_snapshot },
 	  { "cluster time keeps up with slow commits", cluster_time_keeps_up_with_slow_commits })
