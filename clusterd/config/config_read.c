@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/config/field_json.h"
 #include "clusterd/config/policy_json.h"
 #include "clusterd/config/quantity_json.h"
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/settings_json.h"
-#include "clusterd/config/vm_mac.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/system/check.h"
 #include "clusterd/system/field.h"
@@ -421,48 +421,46 @@ static void disks_read(struct reading *r, const json_t *vm, const char *base,
 	}
 }
 
+/* Reads the members that the table has for the scope.  others: the object's remaining members, with a space around each name. */
+static bool fields_read(struct reading *r, enum core_scope scope, const json_t *json, const char *base, const char *others, void *object)
+{
+	const struct core_field *f;
+	char names[512], text[256];
+
+	snprintf(names, sizeof(names), "%s", others);
+	for (f = core_fields(scope); f->tag; f++)
+		snprintf(names + strlen(names), sizeof(names) - strlen(names), "%s ", f->key);
+	if (!members_known(r, json, base, names))
+		return false;
+	for (f = core_fields(scope); f->tag; f++) {
+		const json_t *value = json_object_get(json, f->key);
+
+		if (value ? cd_setting_read(r->cluster, f, value, object, text, sizeof(text)) < 0 : f->required) {
+			core_field_allowed(f, text, sizeof(text));
+			wrong(r, base, f->key, value, text);
+		} else if (r->cluster && r->cluster->level < f->level && !core_field_is_default(f, object)) {
+			snprintf(text, sizeof(text), "none before functional level %u", f->level);
+			wrong(r, base, f->key, value, text);
+		}
+	}
+	return true;
+}
+
 static void nets_read(struct reading *r, const json_t *vm, const char *base,
 		      struct cd_config_vm *out)
 {
-	const struct core_state *st = r->cluster ? r->cluster : r->config->named;
 	const json_t *net;
 	size_t i;
 
 	json_array_foreach(list_get(r, vm, base, "nets", CORE_NETS_MAX), i, net) {
-		struct core_net *n = &out->config.nets[i];
-		const char *mac;
 		char at[128];
 
 		snprintf(at, sizeof(at), "%.90s.nets[%zu]", base, i);
-		if (!members_known(r, net, at, " switch mac mtu queues "))
+		if (!fields_read(r, CORE_SCOPE_NIC, net, at, " ", &out->config.nets[i]))
 			continue;
-		snprintf(n->network, sizeof(n->network), "%s", name_get(r, net, at, "switch"));
-		if (strlen(n->network) > 15)
-			wrong(r, at, "switch", json_object_get(net, "switch"),
-			      "the name of a bridge, up to 15 bytes");
-		mac = text_get(r, net, at, "mac", false, 18);
-		out->has_mac[i] = mac[0] != '\0';
-		if (mac[0] && !cd_vm_mac_parse(mac, n->mac))
-			wrong(r, at, "mac", json_object_get(net, "mac"),
-			      "six hex bytes as 52:54:00:12:34:56, not a group address");
-		n->mtu = (uint16_t)number_get(r, net, at, "mtu", false, CL_MTU_MIN, CL_MTU_MAX);
-		n->queues = (uint8_t)number_get(r, net, at, "queues", false, 1, CL_NET_QUEUES_MAX);
-		if (n->mtu && st && st->level < CORE_LEVEL_OFFLOAD)
-			wrong(r, at, "mtu", json_object_get(net, "mtu"), "none before functional level 7");
-		if (n->queues && st && st->level < CORE_LEVEL_OFFLOAD)
-			wrong(r, at, "queues", json_object_get(net, "queues"), "none before functional level 7");
+		out->has_mac[i] = cd_field_text(net, "mac")[0] != '\0';
 		out->config.net_count = (uint8_t)(i + 1);
 	}
-}
-
-static void path_get(struct reading *r, const json_t *vm, const char *base, const char *key,
-		     bool needed, char out[CORE_PATH_MAX])
-{
-	const char *text = text_get(r, vm, base, key, needed, CORE_PATH_MAX);
-
-	if (text[0] && text[0] != '/')
-		wrong(r, base, key, json_object_get(vm, key), "an absolute path");
-	snprintf(out, CORE_PATH_MAX, "%s", text);
 }
 
 static void layers_read(struct reading *r, const json_t *vm, const char *base, struct core_layers *l)
@@ -498,23 +496,13 @@ static void vm_read(struct reading *r, const json_t *vm, const char *base, struc
 	struct core_vm_config *c = &out->config;
 	char error[400], path[128];
 
-	if (!members_known(r, vm, base,
-			   " name uuid memory_mib cpus kernel initrd append disks nets policy display layers "))
+	if (!fields_read(r, CORE_SCOPE_VM, vm, base, " name uuid disks nets policy layers ", c))
 		return;
 	snprintf(c->name, sizeof(c->name), "%s", name_get(r, vm, base, "name"));
 	out->has_uuid = uuid_get(r, vm, base, c->uuid);
-	c->memory_mib = (uint32_t)number_get(r, vm, base, "memory_mib", true, 64, 1 << 20);
-	c->cpus = (uint16_t)number_get(r, vm, base, "cpus", true, 1, CL_VM_CPUS_MAX);
-	path_get(r, vm, base, "kernel", false, c->kernel);
-	path_get(r, vm, base, "initrd", false, c->initrd);
-	snprintf(c->append, sizeof(c->append), "%s",
-		 text_get(r, vm, base, "append", false, sizeof(c->append)));
 	if (!c->kernel[0] && cd_boots_disk(r->cluster ? r->cluster->level : CORE_LEVEL, c->initrd, c->append,
 					   json_array_size(json_object_get(vm, "disks")), error, sizeof(error)) < 0)
 		cd_config_problem(r->config, base, "%s", error);
-	if (json_object_get(vm, "display") && !json_is_boolean(json_object_get(vm, "display")))
-		wrong(r, base, "display", json_object_get(vm, "display"), "true or false");
-	c->options = json_is_true(json_object_get(vm, "display")) ? CORE_VM_DISPLAY : 0;
 	if (c->options && c->kernel[0])
 		cd_config_problem(r->config, base, "display: a VM with a kernel of its own has none");
 	disks_read(r, vm, base, out);

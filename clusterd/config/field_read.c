@@ -119,7 +119,8 @@ static bool text_read(const struct core_field *f, const char *text, char *out)
 			return false;
 		out[len++] = *text;
 	}
-	return len || (f->type != CORE_FIELD_NAME && f->type != CORE_FIELD_UNIT);
+	return len || (f->type != CORE_FIELD_NAME && f->type != CORE_FIELD_INTERFACE &&
+		       f->type != CORE_FIELD_UNIT);
 }
 
 static bool value_read(const struct core_state *st, const struct core_field *f, const json_t *value,

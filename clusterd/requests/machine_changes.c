@@ -3,18 +3,16 @@
 #include "clusterd/requests/request.h"
 
 #include <stdio.h>
-#include <string.h>
+
+#include "clusterd/core/vm/settings/field.h"
+#include "clusterd/core/vm/settings/pending.h"
 
 void cd_vm_machine_changes(const struct core_vm_config *have, const struct core_vm_config *want, char *out, size_t cap_bytes)
 {
-	bool nets = have->net_count != want->net_count;
+	uint32_t changed = core_hardware_differences(have, want);
 	size_t len = 0;
 
 	out[0] = '\0';
-	for (uint8_t i = 0; !nets && i < want->net_count; i++)
-		nets = strcmp(have->nets[i].network, want->nets[i].network) != 0 ||
-		       have->nets[i].mtu != want->nets[i].mtu || have->nets[i].queues != want->nets[i].queues ||
-		       memcmp(have->nets[i].mac, want->nets[i].mac, 6) != 0;
 #define PUT(differs, ...)                                                                          \
 	do {                                                                                       \
 		if ((differs) && len < cap_bytes)                                                  \
@@ -22,16 +20,18 @@ void cd_vm_machine_changes(const struct core_vm_config *have, const struct core_
 		if ((differs) && len < cap_bytes)                                                  \
 			len += (size_t)snprintf(out + len, cap_bytes - len, __VA_ARGS__);          \
 	} while (0)
-	PUT(have->memory_mib != want->memory_mib, "memory_mib %u -> %u", have->memory_mib,
-	    want->memory_mib);
-	PUT(have->cpus != want->cpus, "cpus %u -> %u", have->cpus, want->cpus);
-	PUT(strcmp(have->kernel, want->kernel) != 0, "kernel %.100s -> %.100s", have->kernel[0] ? have->kernel : "none",
-	    want->kernel[0] ? want->kernel : "none");
-	PUT(strcmp(have->initrd, want->initrd) != 0, "initrd %.100s -> %.100s", have->initrd[0] ? have->initrd : "none",
-	    want->initrd[0] ? want->initrd : "none");
-	PUT(strcmp(have->append, want->append) != 0, "append");
-	PUT(have->options != want->options, "display");
-	PUT(nets, "nets");
+	for (const struct core_field *f = core_fields(CORE_SCOPE_VM); f->tag; f++) {
+		const char *from = core_field_at(f, have), *to = core_field_at(f, want);
+
+		if (f->type == CORE_FIELD_NUMBER)
+			PUT(changed & f->bit, "%s %llu -> %llu", f->key, (unsigned long long)core_field_get(f, have),
+			    (unsigned long long)core_field_get(f, want));
+		else if (f->type == CORE_FIELD_PATH)
+			PUT(changed & f->bit, "%s %.100s -> %.100s", f->key, from[0] ? from : "none", to[0] ? to : "none");
+		else
+			PUT(changed & f->bit, "%s", f->key);
+	}
+	PUT(changed & CORE_SET_NETS, "nets");
 	PUT(have->disk_count != want->disk_count, "disks");
 #undef PUT
 }

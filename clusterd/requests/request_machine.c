@@ -32,123 +32,67 @@ void cd_vm_mac_free(const struct cd *cd, const char *vm, unsigned index, uint8_t
 	}
 }
 
-static int nets_read(const struct cd *cd, const json_t *request, struct core_command *cmd,
-			char *error, size_t cap_bytes)
+static int setting_read(const struct cd *cd, const struct core_field *f, const json_t *value, void *object, char *error, size_t cap_bytes)
 {
-	const json_t *nets = json_object_get(request, "nets"), *net;
+	int rc = cd_setting_read(cd_state(cd), f, value, object, error, cap_bytes);
+
+	if (rc == 0 && cd_state(cd)->level < f->level && !core_field_is_default(f, object))
+		return cd_check_fail(error, cap_bytes, -ENOTSUP, "%s: needs functional level %u: clusterctl cluster level --raise", f->key, f->level);
+	return rc;
+}
+
+static int nic_read(const struct cd *cd, json_t *json, struct core_net *nic, char *error, size_t cap_bytes)
+{
+	const json_t *value;
+	const char *key;
+
+	if (!json_object_get(json, "switch"))
+		return cd_check_fail(error, cap_bytes, -EINVAL, "expected an object with `switch`, the name of a bridge");
+	json_object_foreach(json, key, value) {
+		const struct core_field *f = core_field_find(CORE_SCOPE_NIC, key);
+		int rc = f ? setting_read(cd, f, value, nic, error, cap_bytes) :
+			     cd_check_fail(error, cap_bytes, -EINVAL, "'%.40s' is not known; `vm-settings` lists the members", key);
+
+		if (rc < 0)
+			return rc;
+	}
+	return 0;
+}
+
+static int nets_read(const struct cd *cd, const json_t *nets, struct core_command *cmd, char *error, size_t cap_bytes)
+{
+	json_t *net;
 	size_t i;
 
-	if (json_array_size(nets) > CORE_NETS_MAX) {
-		snprintf(error, cap_bytes, "%zu nets: allowed up to %u", json_array_size(nets),
-			 CORE_NETS_MAX);
-		return -EINVAL;
-	}
+	if (json_array_size(nets) > CORE_NETS_MAX)
+		return cd_check_fail(error, cap_bytes, -EINVAL, "%zu nets: allowed up to %u", json_array_size(nets), CORE_NETS_MAX);
 	json_array_foreach(nets, i, net) {
-		const char *name = cd_field_text(net, "switch"), *mac = cd_field_text(net, "mac");
-		json_int_t mtu = json_integer_value(json_object_get(net, "mtu"));
-		json_int_t queues = json_integer_value(json_object_get(net, "queues"));
-		struct core_net *n = &cmd->vm.nets[i];
 		char wrong[256];
+		int rc = nic_read(cd, net, &cmd->vm.nets[i], wrong, sizeof(wrong));
 
-		if (!cd_members_check(net, "switch:s mac:s mtu:i queues:i", wrong, sizeof(wrong))) {
-			snprintf(error, cap_bytes, "net %zu: %s", i, wrong);
-			return -EINVAL;
-		}
-		if (!cl_name_valid(name) || strlen(name) > 15) {
-			snprintf(error, cap_bytes,
-				 "net %zu: switch '%.64s': expected the name of a bridge, up to 15"
-				 " bytes",
-				 i, name);
-			return -EINVAL;
-		}
-		if (mac[0] && !cd_vm_mac_parse(mac, n->mac)) {
-			snprintf(error, cap_bytes,
-				 "net %zu: mac '%.40s': expected six hex bytes as 52:54:00:12:34:56,"
-				 " not a group address",
-				 i, mac);
-			return -EINVAL;
-		}
-		if (mtu && (mtu < CL_MTU_MIN || mtu > CL_MTU_MAX)) {
-			snprintf(error, cap_bytes, "net %zu: mtu %lld: allowed %u to %u", i, (long long)mtu, CL_MTU_MIN,
-				 CL_MTU_MAX);
-			return -EINVAL;
-		}
-		if (queues < 0 || queues > CL_NET_QUEUES_MAX) {
-			snprintf(error, cap_bytes, "net %zu: queues %lld: allowed 1 to %u", i, (long long)queues, CL_NET_QUEUES_MAX);
-			return -EINVAL;
-		}
-		n->mtu = (uint16_t)mtu;
-		n->queues = (uint8_t)queues;
-		if (!mac[0])
-			cd_vm_mac_free(cd, cmd->vm.name, (unsigned)i, n->mac);
-		snprintf(n->network, sizeof(n->network), "%s", name);
+		if (rc < 0)
+			return cd_check_fail(error, cap_bytes, rc, "NIC %zu: %s", i, wrong);
+		if (!cd_field_text(net, "mac")[0])
+			cd_vm_mac_free(cd, cmd->vm.name, (unsigned)i, cmd->vm.nets[i].mac);
 		cmd->vm.net_count++;
 	}
 	return 0;
 }
 
-static int path_read(const json_t *request, const char *key, char out[CORE_PATH_MAX], char *error, size_t cap_bytes)
-{
-	const char *path = cd_field_text(request, key);
-
-	if ((path[0] && path[0] != '/') || strlen(path) >= CORE_PATH_MAX) {
-		snprintf(error, cap_bytes, "%s: expected an absolute path of up to %u bytes", key, CORE_PATH_MAX - 1);
-		return -EINVAL;
-	}
-	snprintf(out, CORE_PATH_MAX, "%s", path);
-	return 0;
-}
-
-static int field_read(const struct cd *cd, const json_t *request, uint8_t field, struct core_command *cmd, char *error,
-		      size_t cap_bytes)
-{
-	struct core_vm_config *vm = &cmd->vm;
-	json_int_t n;
-
-	switch (field) {
-	case CORE_SET_MEMORY:
-		n = json_integer_value(json_object_get(request, "memory_mib"));
-		vm->memory_mib = (uint32_t)n;
-		if (n >= 64 && n <= 1 << 20)
-			return 0;
-		snprintf(error, cap_bytes, "memory %lld MiB: allowed 64 MiB to 1 TiB", (long long)n);
-		return -EINVAL;
-	case CORE_SET_CPUS:
-		n = json_integer_value(json_object_get(request, "cpus"));
-		vm->cpus = (uint16_t)n;
-		if (n >= 1 && n <= CL_VM_CPUS_MAX)
-			return 0;
-		snprintf(error, cap_bytes, "cpus %lld: allowed 1 to %u", (long long)n, CL_VM_CPUS_MAX);
-		return -EINVAL;
-	case CORE_SET_KERNEL:
-		return path_read(request, "kernel", vm->kernel, error, cap_bytes);
-	case CORE_SET_INITRD:
-		return path_read(request, "initrd", vm->initrd, error, cap_bytes);
-	case CORE_SET_APPEND:
-		snprintf(vm->append, sizeof(vm->append), "%s", cd_field_text(request, "append"));
-		if (strlen(cd_field_text(request, "append")) < sizeof(vm->append))
-			return 0;
-		snprintf(error, cap_bytes, "append: %zu bytes: allowed up to %u", strlen(cd_field_text(request, "append")),
-			 CORE_APPEND_MAX - 1);
-		return -EINVAL;
-	default:
-		return nets_read(cd, request, cmd, error, cap_bytes);
-	}
-}
-
 int cd_vm_machine_read(const struct cd *cd, const json_t *request, struct core_command *cmd, char *error, size_t cap_bytes)
 {
-	static const char *const keys[] = { "memory_mib", "cpus", "kernel", "initrd", "append", "nets" };
-	int rc = 0;
+	const json_t *nets = json_object_get(request, "nets");
 
-	_Static_assert((1u << CL_ARRAY_LEN(keys)) - 1 == CORE_SET_MACHINE_ALL, "each field has its key");
-	for (unsigned i = 0; rc == 0 && i < CL_ARRAY_LEN(keys); i++) {
-		if (!json_object_get(request, keys[i]))
-			continue;
-		cmd->machine |= (uint8_t)(1u << i);
-		rc = field_read(cd, request, (uint8_t)(1u << i), cmd, error, cap_bytes);
+	for (const struct core_field *f = core_fields(CORE_SCOPE_VM); f->tag; f++) {
+		const json_t *value = json_object_get(request, f->key);
+		int rc = value ? setting_read(cd, f, value, &cmd->vm, error, cap_bytes) : 0;
+
+		if (rc < 0)
+			return rc;
+		cmd->machine |= value ? f->bit : 0;
 	}
-	return rc;
+	cmd->machine |= nets ? CORE_SET_NETS : 0;
+	return nets_read(cd, nets, cmd, error, cap_bytes);
 }
 
 int cd_vm_machine_check(const struct core_vm_config *vm, uint8_t set, char *error, size_t cap_bytes)
@@ -236,13 +180,9 @@ void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 		rc = cd_vm_machine_read(cd, request, set->cmd, set->error, sizeof(set->error));
 	if (rc == 0)
 		rc = kernel_none(cd, set->cmd, set->error, sizeof(set->error));
-	if (rc == 0 && json_object_get(request, "display")) {
-		set->cmd->machine |= CORE_SET_OPTIONS;
-		set->cmd->vm.options = json_is_true(json_object_get(request, "display")) ? CORE_VM_DISPLAY : 0;
-		if (cd_state(cd)->level < CORE_LEVEL_R3) /* older nodes could not read the entry */
-			rc = cd_check_fail(set->error, sizeof(set->error), -ENOTSUP,
-					   "changing the display needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R3);
-	}
+	if (rc == 0 && set->cmd->machine & CORE_SET_OPTIONS && cd_state(cd)->level < CORE_LEVEL_R3) /* older nodes could not read the entry */
+		rc = cd_check_fail(set->error, sizeof(set->error), -ENOTSUP,
+				   "changing the display needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R3);
 	set->cmd->revert = json_is_true(json_object_get(request, "revert"));
 	if (rc == 0 && set->cmd->revert && cd_state(cd)->level < CORE_LEVEL_R3)
 		rc = cd_check_fail(set->error, sizeof(set->error), -ENOTSUP,

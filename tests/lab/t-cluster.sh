@@ -114,7 +114,7 @@ bad 1 "there is no bridge" vm create a --kernel /lab-boot/vmlinuz-guest --net no
 bad 1 "there is no volume" vm create a --kernel /lab-boot/vmlinuz-guest --disk vol9/a.img
 bad 2 "whole MiB" vm create a --kernel /lab-boot/vmlinuz-guest --memory lots
 bad 2 "allowed 1 to 64" vm create a --kernel /lab-boot/vmlinuz-guest --cpus 65
-bad 1 "allowed 64 MiB" vm create a --kernel /lab-boot/vmlinuz-guest --memory 1M
+bad 1 "allowed 64 to 1048576 MiB" vm create a --kernel /lab-boot/vmlinuz-guest --memory 1M
 bad 2 "size=" vm create a --kernel /lab-boot/vmlinuz-guest --disk vol1/a.img,size=
 bad 2 "mac" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,mac=zz
 bad 1 "carries packets of 1500 bytes on this node, not of 9000" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,mtu=9000

@@ -30,7 +30,8 @@ static void sample(const struct core_field *f)
 	else if (core_field_is_number(f))
 		core_field_put(f, &object, !f->value);
 	else if (core_field_is_text(f))
-		memset(at, f->type == CORE_FIELD_PATH ? '/' : 'x', f->size - 1u);
+		memset(at, f->type == CORE_FIELD_PATH ? '/' : 'x',
+		       f->type == CORE_FIELD_INTERFACE ? 15 : f->size - 1u);
 	else
 		at[0] = f->type == CORE_FIELD_MAC ? 2 : 1;
 }

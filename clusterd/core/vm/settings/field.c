@@ -9,6 +9,7 @@
 #include "clusterd/core/vm/settings/fields.h"
 #include "common/cl_text.h"
 
+#define INTERFACE_MAX  15u
 #define FAILBACK_BYTES 3u
 _Static_assert(offsetof(struct core_vm_policy, failback_to) ==
 		       offsetof(struct core_vm_policy, failback) + FAILBACK_BYTES - 1,
@@ -135,6 +136,8 @@ static bool text_valid(const struct core_field *f, const char *text)
 		return text[0] == '/';
 	case CORE_FIELD_NAME:
 		return cl_name_valid(text);
+	case CORE_FIELD_INTERFACE:
+		return cl_name_valid(text) && strlen(text) <= INTERFACE_MAX;
 	case CORE_FIELD_UNIT:
 		return cl_unit_valid(text);
 	case CORE_FIELD_TAGS:
@@ -183,6 +186,7 @@ void core_field_allowed(const struct core_field *f, char *out, size_t cap_bytes)
 		[CORE_FIELD_TEXT] = "text",
 		[CORE_FIELD_PATH] = "an absolute path",
 		[CORE_FIELD_NAME] = "a name (A-Z a-z 0-9 . _ -)",
+		[CORE_FIELD_INTERFACE] = "a bridge name",
 		[CORE_FIELD_UNIT] = "a unit's name (A-Z a-z 0-9 . _ - @ :)",
 		[CORE_FIELD_LINE] = "one line of printable UTF-8 text",
 		[CORE_FIELD_PROSE] = "printable UTF-8 text",
@@ -207,7 +211,7 @@ void core_field_allowed(const struct core_field *f, char *out, size_t cap_bytes)
 	}
 	if (core_field_is_text(f)) {
 		core_text_add(&t, " of up to ");
-		core_text_u64(&t, f->size - 1u);
+		core_text_u64(&t, f->type == CORE_FIELD_INTERFACE ? INTERFACE_MAX : f->size - 1u);
 		core_text_add(&t, " bytes");
 	}
 }

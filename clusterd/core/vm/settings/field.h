@@ -23,10 +23,11 @@ enum core_field_type {
 	CORE_FIELD_TEXT,
 	CORE_FIELD_PATH, /* absolute */
 	CORE_FIELD_NAME,
-	CORE_FIELD_UNIT,  /* of systemd */
-	CORE_FIELD_LINE,  /* UTF-8 without control characters */
-	CORE_FIELD_PROSE, /* a LINE that may have tabs and line feeds */
-	CORE_FIELD_TAGS,  /* LINEs separated by commas */
+	CORE_FIELD_INTERFACE, /* a NAME that Linux accepts for a network interface */
+	CORE_FIELD_UNIT,      /* of systemd */
+	CORE_FIELD_LINE,      /* UTF-8 without control characters */
+	CORE_FIELD_PROSE,     /* a LINE that may have tabs and line feeds */
+	CORE_FIELD_TAGS,      /* LINEs separated by commas */
 };
 
 enum core_applies { CORE_AT_ONCE, CORE_AT_RESTART, CORE_AT_CREATE };
@@ -47,6 +48,7 @@ struct core_field {
 	uint8_t type;	 /* enum core_field_type */
 	uint8_t level;	 /* the first functional level that has the field */
 	uint8_t applies; /* enum core_applies */
+	bool required;	 /* in a configuration file */
 	bool nullable;	 /* the default is null in JSON */
 };
 

@@ -116,9 +116,10 @@ X(31, display_name, LINE, "display_name", "display-name", "TEXT", "General", "Di
 /* struct core_vm_config */
 #define CORE_VM_FIELDS(X, PART) \
 X(1, memory_mib, NUMBER, "memory_mib", "memory", "SIZE", "Hardware", "Memory", \
-  "Memory at startup", .bit = CORE_SET_MEMORY, .unit = "MiB", .min = CORE_MEMORY_MIB_MIN, \
+  "Memory at startup", .required = true, \
+  .bit = CORE_SET_MEMORY, .unit = "MiB", .min = CORE_MEMORY_MIB_MIN, \
   .max = CORE_MEMORY_MIB_MAX, .stored_max = 1u << 24, .value = 256, .applies = CORE_AT_RESTART) \
-X(2, cpus, NUMBER, "cpus", "cpus", "N", "Hardware", "vCPUs", "Number of virtual CPUs", \
+X(2, cpus, NUMBER, "cpus", "cpus", "N", "Hardware", "vCPUs", "Number of virtual CPUs", .required = true, \
   .bit = CORE_SET_CPUS, .min = 1, .max = CL_VM_CPUS_MAX, .value = 1, .applies = CORE_AT_RESTART) \
 X(3, kernel, PATH, "kernel", "kernel", "K|none", "Boot", "Kernel", \
   "Boot this Linux kernel directly, without firmware", \
@@ -152,8 +153,8 @@ PART(7, id, NUMBER, NULL, "Disks", "Id", "Part of the disk's serial number", \
 
 /* struct core_net */
 #define CORE_NIC_FIELDS(X, PART) \
-PART(1, network, NAME, "switch", "NICs", "Bridge", "The nodes' bridge to connect to", \
-  .applies = CORE_AT_ONCE) \
+PART(1, network, INTERFACE, "switch", "NICs", "Bridge", "The nodes' bridge to connect to", \
+  .required = true) \
 X(2, mac, MAC, "mac", "mac", "M", "NICs", "MAC address", "Generated if left out", \
   .applies = CORE_AT_RESTART) \
 X(3, mtu, NUMBER, "mtu", "mtu", "N", "NICs", "MTU", "MTU announced to the guest", \
