@@ -112,6 +112,8 @@ int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 	if (!fields_valid(&merged, name, ans))
 		return -EINVAL;
 	wrong = policy_wrong(st, &merged);
+	if (core_fields_customized(CORE_SCOPE_POLICY, &merged) & cmd->set & ~core_policy_fields(st->level)) /* a snapshot would lose it */
+		wrong = ": a setting needs a higher functional level: clusterctl cluster level --raise";
 	if (!wrong && (cmd->set & CORE_SET_POSSIBLE) && merged.possible && !(merged.possible & core_nodes_staying(st)))
 		wrong = ": possible owners: none of these nodes stays in the cluster";
 	vm = core_vm_find(st, name, NULL);
