@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
+EXTRA_DIST += $(wildcard $(srcdir)/docs/*.png $(srcdir)/docs/*.md $(srcdir)/docs/*/*.md)
+
+guidedir = $(docdir)/guide
+guide_DATA = $(wildcard $(srcdir)/docs/guide/*.md)
+
 # Man pages are listed by hand: a page that is missing fails the build.
-EXTRA_DIST += $(wildcard $(srcdir)/docs/*.png) %D%/architecture.md %D%/journeys.md %D%/glossary.md %D%/faults.md $(wildcard $(srcdir)/docs/decisions/*.md) $(wildcard $(srcdir)/docs/formats/*.md)
 dist_man_MANS += %D%/man/scsi3pr.8
 dist_man_MANS += %D%/man/clusterd.8 %D%/man/clusterctl.8 %D%/man/vmm-control.7
 dist_man_MANS += %D%/man/holdfast-lab.7
