@@ -72,6 +72,7 @@ static const struct {
 	{ 170, "a volume is removed while VMs have disks there" },
 	{ 210, "a disk counts as grown when nobody knows whether it is" },
 	{ 230, "the machine of a VM that runs can be changed" },
+	{ 530, "pending settings are applied while the guest runs" },
 	{ 231, "a disk comes to a VM that runs only in the configuration" },
 	{ 232, "a disk of one VM can be added to another" },
 	{ 261, "a VM moves while its guest is being given a disk" },

@@ -335,7 +335,7 @@ static void networks_while_it_runs(void)
 	CU_ASSERT_STRING_EQUAL(flow_web()->config.nets[0].network, "vmbr1");
 	CU_ASSERT_FALSE(flow_web()->config.nets[0].bay);
 	/* One more, which may leave again; the other one may not. */
-	CU_ASSERT_EQUAL(nets(0, ""), -EBUSY);
+	CU_ASSERT(nets(0, "") == 0 && flow_web()->config.net_count == 1 && flow_web()->pending.set == CORE_SET_NETS);
 	CU_ASSERT_EQUAL(nets(2, "vmbr2"), 0);
 	flow_settle(0);
 	CU_ASSERT_EQUAL(flow_web()->config.net_count, 2);
