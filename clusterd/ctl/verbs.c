@@ -476,7 +476,7 @@ int ctl_vm_show(struct ctl *ctl)
 	if (ctl->json)
 		rc = ctl_json(json_pack("{s:O}", "vm", vm));
 	else
-		ctl_show_vm(vm);
+		ctl_vm_print(vm, ctl->full);
 	json_decref(status);
 	return rc;
 }
