@@ -28,3 +28,8 @@ bool cd_access_skips(const char *check)
 	current->unchecked = check;
 	return true;
 }
+
+int cd_access_data(void)
+{
+	return current ? current->data : -1;
+}

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What clusterd does on behalf of a viewer, a user of the web console without write access.
+ * What clusterd does on behalf of a viewer or an operator; "viewer" below means both.
  *
  * clusterd runs as root, so a viewer's input must never select a program, reach a program's
  * arguments or environment, name a file that clusterd opens, or name an address that clusterd
@@ -18,6 +18,7 @@
 /* One request's restriction. The caller of cd_access_begin() owns it. */
 struct cd_access {
 	bool restricted;
+	int data; /* the descriptor that came with the request, or -1 */
 	const char *unchecked; /* what the plan left out, a string literal; NULL: nothing */
 };
 
@@ -29,5 +30,7 @@ void cd_access_end(void);
 bool cd_access_restricted(void);
 /* The same, for a check that a plan can leave out. If true, the reply names the check. */
 bool cd_access_skips(const char *check);
+/* The descriptor that came with the request, borrowed until the handler returns; or -1. */
+int cd_access_data(void);
 
 #endif

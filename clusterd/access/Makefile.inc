@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+libclusterd_io_a_SOURCES += \
+	%D%/audit_log.c \
+	%D%/audit_log.h \
+	%D%/role.c \
+	%D%/role.h \
+	%D%/tokens.c \
+	%D%/tokens.h
+EXTRA_DIST += %D%/README.md

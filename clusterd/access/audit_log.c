@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See audit_log.h. Appends and reads share one pool key, so a read sees every earlier entry. */
+#include "clusterd/access/audit_log.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "clusterd/requests/access.h"
+#include "clusterd/system/node_file.h"
+#include "clusterd/system/paths.h"
+#include "common/cl_log.h"
+#include "common/cl_time.h"
+
+#define CURRENT		"audit.log"
+#define PREVIOUS	"audit.log.1"
+#define ROTATE_BYTES	400000 /* both files fit into one reply */
+#define ENTRIES_DEFAULT 200
+
+struct append {
+	struct cd_job job;
+	char *line;
+	int rc;
+};
+
+struct query {
+	struct cd_job job;
+	struct cd_ipc_call *call;
+	json_t *entries;
+	size_t max;
+	int damaged, rc;
+};
+
+static struct cd *daemon_state;
+
+void cd_audit_log_start(struct cd *cd)
+{
+	daemon_state = cd;
+}
+
+static void append_run(struct cd_job *job)
+{
+	struct append *a = (struct append *)job;
+	char path[CD_PATH_MAX], previous[CD_PATH_MAX];
+	struct stat st;
+	int fd;
+
+	cd_path(path, sizeof(path), CD_DIR_STATE, CURRENT);
+	cd_path(previous, sizeof(previous), CD_DIR_STATE, PREVIOUS);
+	if (stat(path, &st) == 0 && st.st_size >= ROTATE_BYTES && rename(path, previous) < 0) {
+		a->rc = -errno;
+		return;
+	}
+	fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+	/* The line feed comes first, so a torn entry cannot damage the next one. */
+	if (fd < 0 || dprintf(fd, "\n%s", a->line) < 0)
+		a->rc = -errno;
+	if (fd >= 0)
+		close(fd);
+}
+
+static void append_done(struct cd_job *job)
+{
+	struct append *a = (struct append *)job;
+
+	if (a->rc < 0)
+		cl_warning("cannot append to " CURRENT ": %s", strerror(-a->rc));
+	free(a->line);
+	free(a);
+}
+
+/* A text that was truncated inside a character keeps its valid prefix. */
+static json_t *valid_prefix(const char *text)
+{
+	size_t len = strlen(text);
+	json_t *json = json_stringn(text, len);
+
+	while (!json && len)
+		json = json_stringn(text, --len);
+	return json;
+}
+
+void cd_audit_log_add(const char *user, const char *command, const char *name, const char *text)
+{
+	struct cd *cd = daemon_state;
+	struct append *a;
+	json_t *entry;
+
+	if (!cd || !cd->self || !cd->self->id)
+		return;
+	a = calloc(1, sizeof(*a));
+	if (!a)
+		abort();
+	entry = json_pack("{s:I s:o s:s s:s s:o s:o}", "time_ms",
+			  (json_int_t)cl_clock_ms(CLOCK_REALTIME), "user", valid_prefix(user),
+			  "node", cd->self->name, "command", command, "name", valid_prefix(name),
+			  "text", valid_prefix(text));
+	a->line = json_dumps(entry, JSON_COMPACT);
+	json_decref(entry);
+	if (!a->line)
+		abort();
+	a->job = (struct cd_job){ .run = append_run,
+				  .done = append_done,
+				  .key = cd_pool_key("file", CURRENT) };
+	cd_pool_submit(cd->work, &a->job);
+}
+
+static int read_backwards(struct query *q, const char *file)
+{
+	char path[CD_PATH_MAX], *text = NULL;
+	size_t end = 0;
+	int rc;
+
+	cd_path(path, sizeof(path), CD_DIR_STATE, "%s", file);
+	rc = cd_file_read(path, (size_t)2 * ROTATE_BYTES, &text, &end);
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : rc;
+	while (end && json_array_size(q->entries) < q->max) {
+		const char *feed = memrchr(text, '\n', end);
+		size_t start = feed ? (size_t)(feed - text) : 0;
+		json_t *entry = json_loadb(text + start, end - start, 0, NULL);
+
+		if (json_is_object(entry))
+			json_array_append(q->entries, entry);
+		else
+			q->damaged++;
+		json_decref(entry);
+		end = start;
+	}
+	free(text);
+	return 0;
+}
+
+static void query_run(struct cd_job *job)
+{
+	struct query *q = (struct query *)job;
+
+	q->rc = read_backwards(q, CURRENT);
+	if (q->rc == 0)
+		q->rc = read_backwards(q, PREVIOUS);
+}
+
+static void query_done(struct cd_job *job)
+{
+	struct query *q = (struct query *)job;
+
+	if (q->rc < 0)
+		cd_ipc_reply_error(q->call, EIO, "cannot read the audit log: %s", strerror(-q->rc));
+	else
+		cd_ipc_reply(q->call, json_pack("{s:b s:O s:i}", "ok", 1, "entries", q->entries,
+						"damaged", q->damaged));
+	json_decref(q->entries);
+	free(q);
+}
+
+void cd_request_audit(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const json_t *given = json_object_get(request, "max");
+	json_int_t max = given ? json_integer_value(given) : ENTRIES_DEFAULT;
+	struct query *q;
+
+	if (cd_access_restricted()) {
+		cd_ipc_reply_error(call, EACCES, "reading the audit log requires the admin role");
+		return;
+	}
+	if (max < 1) {
+		cd_ipc_reply_error(call, EINVAL, "max %lld: expected 1 or more", (long long)max);
+		return;
+	}
+	q = malloc(sizeof(*q));
+	if (!q)
+		abort();
+	*q = (struct query){ .call = call, .entries = json_array(), .max = (size_t)max };
+	q->job = (struct cd_job){ .run = query_run,
+				  .done = query_done,
+				  .key = cd_pool_key("file", CURRENT) };
+	cd_pool_submit(cd->work, &q->job);
+}

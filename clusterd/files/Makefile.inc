@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+libclusterd_io_a_SOURCES += \
+	%D%/browse.c \
+	%D%/files.h \
+	%D%/location.c \
+	%D%/location.h \
+	%D%/upload.c
+EXTRA_DIST += %D%/README.md
