@@ -1,3 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 include clusterd/core/Makefile.inc
 include clusterd/Makefile-daemon.inc
+include clusterd/access/Makefile.inc
+include clusterd/files/Makefile.inc

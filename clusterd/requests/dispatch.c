@@ -9,8 +9,11 @@
 #include <string.h>
 #include <strings.h>
 
+#include "clusterd/access/audit_log.h"
+#include "clusterd/access/tokens.h"
 #include "clusterd/admission/admission.h"
 #include "clusterd/config/settings_json.h"
+#include "clusterd/files/files.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/view.h"
 #include "clusterd/system/node_file.h"
