@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The state's basics: look-up, names of states, trace ring, jobs. */
+/* The state's basics: look-up, names of states, trace ring. */
 #include "clusterd/core/internal.h"
 
 #include <string.h>
@@ -8,8 +8,8 @@ void core_state_init(struct core_state *st)
 {
 	/* Slots beyond the counts are cleared when they are taken. */
 	memset(st, 0, offsetof(struct core_state, volumes));
-	memset(st->jobs, 0, sizeof(st->jobs));
-	st->job_next = st->trace_next = 0;
+	memset(st->jobs, 0, CORE_JOBS_MAX * sizeof(st->jobs[0]));
+	st->job_count = st->job_next = st->trace_next = 0;
 	st->trace_total = 0;
 	st->batch.id = 0;
 	st->told = NULL;
@@ -121,56 +121,6 @@ void core_trace_add(struct core_state *st, enum core_object object, const char *
 	t->cause = cause;
 	core_cause_tell(st, &t->cause);
 	core_str_copy(t->name, sizeof(t->name), name);
-}
-
-/* ---- jobs ----------------------------------------------------------------------------------- */
-
-const struct core_job *core_job_find(const struct core_state *st, uint64_t id)
-{
-	uint32_t i;
-
-	for (i = 0; i < CORE_JOBS_MAX; i++)
-		if (id && st->jobs[i].id == id)
-			return &st->jobs[i];
-	return NULL;
-}
-
-uint64_t core_job_new(struct core_state *st, uint8_t command, enum core_object object,
-		      uint16_t index, const char *name)
-{
-	struct core_job *job = &st->jobs[st->job_next];
-
-	st->job_next = (st->job_next + 1) % CORE_JOBS_MAX;
-	memset(job, 0, sizeof(*job));
-	job->id = st->applied_seq;
-	job->state = CORE_JOB_RUNNING;
-	job->command = command;
-	job->object = (uint8_t)object;
-	job->index = index;
-	core_str_copy(job->name, sizeof(job->name), name);
-	return job->id;
-}
-
-void core_job_end(struct core_state *st, uint64_t *job, bool done, const char *text)
-{
-	struct core_job *j = (struct core_job *)core_job_find(st, *job);
-
-	*job = 0;
-	if (!j || j->state != CORE_JOB_RUNNING)
-		return;
-	j->state = done ? CORE_JOB_DONE : CORE_JOB_FAILED;
-	core_str_copy(j->text, sizeof(j->text), text);
-}
-
-void core_job_end_reason(struct core_state *st, uint64_t *job, bool done, struct core_cause cause)
-{
-	char text[CORE_TEXT_MAX];
-
-	if (!*job)
-		return;
-	core_cause_tell(st, &cause);
-	core_cause_render(st, &cause, text, sizeof(text));
-	core_job_end(st, job, done, text);
 }
 
 /* ---- names ---------------------------------------------------------------------------------- */

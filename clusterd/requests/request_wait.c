@@ -161,7 +161,7 @@ static bool job_answer(struct cd *cd, struct waiter *w, bool late)
 	if (job->state == CORE_JOB_RUNNING && !late)
 		return false;
 	view = cd_view_job(cd, job);
-	if (job->object == CORE_OBJECT_VM && job->index < CORE_VMS_MAX &&
+	if (job->object == CORE_OBJECT_VM && job->index < cd_state(cd)->vm_count &&
 	    cd_state(cd)->vms[job->index].state != CORE_VM_UNUSED) {
 		json_decref(object);
 		object = cd_view_vm(cd, job->index);

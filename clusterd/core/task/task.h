@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Tasks: the record of each command that takes time.  The protocol calls a task a "job".
+ *
+ * Below CORE_LEVEL_R3 the table is a ring of CORE_JOBS_MAX slots.  From that level on the table
+ * grows, and only the slot of a finished task is reused.
+ */
+#ifndef CORE_TASK_H
+#define CORE_TASK_H
+
+#include "clusterd/core/objects.h"
+
+#define CORE_USER_MAX 64u
+/* With this many tasks running, VM commands are refused; the other slots serve the other objects.
+ */
+#define CORE_TASKS_RUNNING_MAX (2u * CORE_VMS_MAX)
+#define CORE_TASKS_MAX	       (CORE_TASKS_RUNNING_MAX + CORE_SERVICES_MAX + 2u * CORE_VOLUMES_MAX + 128u)
+#define CORE_TASKS_KEPT	       256u /* finished tasks that are kept regardless of their age */
+#define CORE_TASK_KEEP_MS      600000u
+#define CORE_PROGRESS_UNKNOWN  255u
+
+enum core_job_state {
+	CORE_JOB_NONE = 0,
+	CORE_JOB_RUNNING,
+	CORE_JOB_DONE,
+	CORE_JOB_FAILED,
+};
+
+/* What a worker process does for the task. */
+enum core_work {
+	CORE_WORK_NONE = 0, /* the core runs the task by effects */
+	CORE_WORK_IMPORT,
+	CORE_WORK_EXPORT,
+	CORE_WORK_BACKUP,
+	CORE_WORK_BACKUP_FULL,
+	CORE_WORKS,
+};
+
+struct core_job {
+	uint64_t id;	 /* seq of the command's entry */
+	uint8_t state;	 /* enum core_job_state */
+	uint8_t command; /* enum core_command_kind */
+	uint8_t object;
+	uint16_t index;
+	char name[CL_NAME_MAX];
+	char text[CORE_TEXT_MAX]; /* the result; while a worker runs, its destination */
+	/* From CORE_LEVEL_R3 on: */
+	char user[CORE_USER_MAX];      /* "": the cluster itself */
+	uint64_t started_ms, ended_ms; /* wall clock; 0: not recorded */
+	uint32_t parts;		       /* the commands of a batch share one task */
+	bool failed;		       /* a part has failed */
+	bool cancel;		       /* cancellation was requested */
+	uint8_t work;		       /* enum core_work */
+	uint8_t node;		       /* of the worker */
+	uint8_t progress;	       /* of the worker, in percent */
+	uint32_t incarnation;	       /* of that node */
+};
+
+enum core_task_action {
+	CORE_TASK_CANCEL = 0, /* id */
+	CORE_TASK_START,      /* work, node; the command's name and text */
+	CORE_TASK_PROGRESS,   /* id, node, progress */
+	CORE_TASK_DONE,	      /* id, node; the command's text */
+	CORE_TASK_FAILED,     /* id, node; the command's text */
+};
+
+/* The fields of CORE_CMD_TASK. */
+struct core_task_command {
+	uint64_t id;
+	uint8_t action, work, node, progress;
+};
+
+struct coder;
+struct core_answer;
+struct core_command;
+struct core_state;
+
+/* table.c */
+/* How many slots of st->jobs are valid. */
+uint32_t core_task_slots(const struct core_state *st);
+/* Whether the table has room for cmd; otherwise ans has the refusal. */
+bool core_task_admit(const struct core_state *st, const struct core_command *cmd,
+		     struct core_answer *ans);
+/* After each entry: records the user of a new task, and fails the workers of lost nodes. */
+void core_tasks_reconcile(struct core_state *st, const struct core_command *cmd);
+
+/* verbs.c */
+const char *core_task_command_name(const struct core_job *task);
+bool core_task_cancellable(const struct core_state *st, const struct core_job *task);
+void core_op_task(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);
+
+/* encoding.c */
+void core_tasks_code(struct coder *c, struct core_state *st);
+void core_task_command_code(struct coder *c, struct core_task_command *task);
+/* The time and the user of an entry. */
+void core_origin_code(struct coder *c, struct core_command *cmd);
+
+#endif

@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+clusterd_core_sources += clusterd/core/task/task.h clusterd/core/task/table.c \
+	clusterd/core/task/verbs.c clusterd/core/task/encoding.c
+libclusterd_io_a_SOURCES += clusterd/requests/request_task.h clusterd/requests/request_task.c \
+	clusterd/requests/task_view.c
+clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/task.h clusterd/ctl/task.c
+
+check_PROGRAMS += core_task_test
+TESTS += core_task_test
+core_task_test_SOURCES = tests/unit/clusterd/core_task_test.c
+core_task_test_LDADD = $(CLUSTERD_CORE_LIBS) $(CUNIT_LIBS)

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* clusterd/core/task: slots, users, cancellation and workers. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "clusterd/core/internal.h"
+#include "tests/unit/clusterd/core_flow.h"
+#include "tests/unit/unit.h"
+
+static int start(uint8_t work, const char *name, uint8_t node)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_TASK, name);
+
+	cmd->task =
+		(struct core_task_command){ .action = CORE_TASK_START, .work = work, .node = node };
+	core_str_copy(cmd->user, sizeof(cmd->user), "alice");
+	return flow_apply(cmd);
+}
+
+static int act(uint8_t action, uint64_t id, uint8_t node)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_TASK, "");
+
+	cmd->task = (struct core_task_command){
+		.action = action, .id = id, .node = node, .progress = 40
+	};
+	return flow_apply(cmd);
+}
+
+static uint8_t state_of(uint64_t id)
+{
+	const struct core_job *task = core_job_find(&st, id);
+
+	return task ? task->state : CORE_JOB_NONE;
+}
+
+static uint64_t job_add(void)
+{
+	st.applied_seq++;
+	return core_job_new(&st, CORE_CMD_VM_START, CORE_OBJECT_VM, 0, "web");
+}
+
+static void running_tasks_stay(void)
+{
+	uint64_t first, last = 0;
+	unsigned running = 0;
+
+	flow_cluster();
+	first = job_add();
+	for (unsigned i = 1; i < CORE_TASKS_RUNNING_MAX; i++)
+		last = job_add();
+	for (uint64_t id = first; id <= last; id++)
+		running += state_of(id) == CORE_JOB_RUNNING;
+	CU_ASSERT_EQUAL(running, CORE_TASKS_RUNNING_MAX);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web")), -EBUSY);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_CLUSTER_DISARM, "")), 0);
+	core_job_end(&st, &last, true, "");
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web")), 0);
+}
+
+static void history_is_bounded(void)
+{
+	uint64_t first;
+
+	flow_cluster();
+	first = job_add();
+	for (unsigned i = 0; i < 1000; i++) {
+		uint64_t id = job_add();
+
+		core_job_end(&st, &id, true, "");
+		st.wall_ms += 60000;
+	}
+	CU_ASSERT_EQUAL(st.job_count, CORE_TASKS_KEPT + 2);
+	CU_ASSERT_EQUAL(state_of(first), CORE_JOB_RUNNING);
+	CU_ASSERT_EQUAL(state_of(first + 1), CORE_JOB_NONE);
+	CU_ASSERT_EQUAL(state_of(st.applied_seq - CORE_TASKS_KEPT), CORE_JOB_DONE);
+}
+
+static void released_level_keeps_the_ring(void)
+{
+	uint64_t first;
+
+	flow_cluster();
+	st.level = CORE_LEVEL_RELEASED;
+	first = job_add();
+	for (unsigned i = 0; i < CORE_JOBS_MAX; i++)
+		job_add();
+	CU_ASSERT_EQUAL(state_of(first), CORE_JOB_NONE);
+	CU_ASSERT_EQUAL(start(CORE_WORK_BACKUP, "web", 1), -EBADMSG);
+	CU_ASSERT_EQUAL(act(CORE_TASK_CANCEL, first + 1, 1), -EOPNOTSUPP);
+}
+
+static void batch_ends_with_its_last_part(void)
+{
+	uint64_t a, b;
+
+	flow_cluster();
+	a = job_add();
+	b = core_job_new(&st, CORE_CMD_VM_CREATE, CORE_OBJECT_VM, 1, "db");
+	core_job_end(&st, &a, false, "no space");
+	CU_ASSERT_EQUAL(state_of(st.applied_seq), CORE_JOB_RUNNING);
+	core_job_end(&st, &b, true, "created");
+	CU_ASSERT_EQUAL(state_of(st.applied_seq), CORE_JOB_FAILED);
+	CU_ASSERT_STRING_EQUAL(core_job_find(&st, st.applied_seq)->text, "no space");
+}
+
+static void cancel(void)
+{
+	uint64_t id;
+
+	flow_cluster();
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web")), 0);
+	id = ans.job;
+	CU_ASSERT_EQUAL(act(CORE_TASK_CANCEL, id, 1), 0);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(state_of(id), CORE_JOB_FAILED);
+	CU_ASSERT_EQUAL(act(CORE_TASK_CANCEL, id, 1), -EALREADY);
+	CU_ASSERT_EQUAL(act(CORE_TASK_CANCEL, id + 1000, 1), -ENOENT);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web")), 0);
+	CU_ASSERT_EQUAL(act(CORE_TASK_CANCEL, ans.job, 1), -EBUSY);
+}
+
+static void worker(void)
+{
+	static uint8_t bytes[1 << 18];
+	uint8_t node, other;
+	uint64_t id;
+	long len;
+
+	flow_cluster();
+	node = flow_web()->node;
+	other = node == 1 ? 2 : 1;
+	CU_ASSERT_EQUAL(start(CORE_WORK_EXPORT, "web", other), -EBUSY);
+	CU_ASSERT_EQUAL(start(CORE_WORK_IMPORT, "web", other), -EEXIST);
+	CU_ASSERT_EQUAL(start(CORE_WORK_BACKUP, "web", other), 0);
+	id = ans.job;
+	CU_ASSERT_EQUAL(start(CORE_WORK_BACKUP, "web", other), -EBUSY);
+	CU_ASSERT_EQUAL(act(CORE_TASK_DONE, id, other), -EPERM);
+	CU_ASSERT_EQUAL(act(CORE_TASK_PROGRESS, id, node), 0);
+	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
+	CU_ASSERT_FATAL(len > 0);
+	CU_ASSERT_EQUAL(core_snapshot_decode(&st, bytes, (size_t)len), 0);
+	CU_ASSERT_EQUAL(core_job_find(&st, id)->progress, 40);
+	CU_ASSERT_STRING_EQUAL(core_job_find(&st, id)->user, "alice");
+	flow_lose(node);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(state_of(id), CORE_JOB_FAILED);
+}
+
+UNIT_MAIN("core task", { "running tasks stay", running_tasks_stay },
+	  { "history is bounded", history_is_bounded },
+	  { "the released level keeps the ring", released_level_keeps_the_ring },
+	  { "a batch ends with its last part", batch_ends_with_its_last_part },
+	  { "cancel", cancel }, { "worker", worker })
