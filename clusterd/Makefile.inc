@@ -3,3 +3,4 @@ include clusterd/core/Makefile.inc
 include clusterd/Makefile-daemon.inc
 include clusterd/access/Makefile.inc
 include clusterd/files/Makefile.inc
+include clusterd/tasks/Makefile.inc

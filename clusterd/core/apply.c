@@ -131,7 +131,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 
 	memset(ret_answer, 0, sizeof(*ret_answer));
 	st->applied_seq = seq;
-	if (core_command_decode(cmd, data, len_bytes) || (cmd->tagged && st->level < CORE_LEVEL_R3)) {
+	if (core_command_decode(cmd, data, len_bytes) || ((cmd->tagged || cmd->user[0]) && st->level < CORE_LEVEL_R3)) {
 		/* Every node refuses it alike. */
 		ret_answer->err = -EBADMSG;
 		core_str_copy(ret_answer->text, sizeof(ret_answer->text), "malformed entry");
@@ -214,12 +214,14 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 		core_notified(st, cmd);
 		break;
 	default:
-		core_operator(st, cmd, ret_answer);
+		if (core_task_admit(st, cmd, ret_answer))
+			core_operator(st, cmd, ret_answer);
 		if (!ret_answer->err)
 			core_edit_note(st, cmd);
 		break;
 	}
 	reconcile(st);
+	core_tasks_reconcile(st, cmd);
 	pace = core_timer_ms(st);
 	/* A deadline was set: time that passed before it does not count. */
 	if (pace == CORE_TICK_MS && st->tick_ms != CORE_TICK_MS)

@@ -391,7 +391,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 	const struct verb *verb;
 
 	code_kind(c, cmd);
-	code_u64(c, &cmd->wall_ms);
+	core_origin_code(c, cmd);
 	verb = verb_of(cmd->kind);
 	if (verb)
 		code_fields(c, cmd, verb->fields);
@@ -461,6 +461,9 @@ static void code_command(struct coder *c, struct core_command *cmd)
 			code_u32(c, &cmd->incarnation);
 			tail_end(c, cmd->incarnation != 0);
 		}
+		break;
+	case CORE_CMD_TASK:
+		core_task_command_code(c, &cmd->task);
 		break;
 	case CORE_CMD_BATCH_PART:
 		code_u64(c, &cmd->batch);

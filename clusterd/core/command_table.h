@@ -30,6 +30,7 @@ CORE_VERB(NODE_CUT, "node-cut", CORE_HAS_NAME | CORE_HAS_INCARNATION, .node = co
 CORE_VERB(NOTIFY_ADD, "notify-add", CORE_HAS_TEXT, .run = core_op_notify_add)
 CORE_VERB(NOTIFY_REMOVE, "notify-remove", 0, .run = core_op_notify_remove)
 CORE_VERB(QUORUM_FORCED, "quorum-force", CORE_HAS_TEXT, .run = core_op_quorum_forced)
+CORE_VERB(TASK, "task", CORE_HAS_NAME | CORE_HAS_TEXT, .run = core_op_task)
 CORE_VERB(BATCH_PART, "batch-part", 0, .run = core_batch_part)
 CORE_VERB(BATCH_APPLY, "batch-apply", 0, .run = op_batch_apply)
 CORE_VERB(NODE_ADD, "node-add", 0, .run = op_node_add)

@@ -26,6 +26,7 @@
 #include "clusterd/core/node/device.h"
 #include "clusterd/core/notice.h"
 #include "clusterd/core/objects.h"
+#include "clusterd/core/task/task.h"
 #include "clusterd/core/service/service.h"
 #include "clusterd/core/vm/balance.h"
 #include "common/cl_types.h"
@@ -120,24 +121,6 @@ struct core_trace {
 	uint8_t object; /* enum core_object */
 	uint8_t before, after;
 	char name[CL_NAME_MAX]; /* of the object */
-};
-
-enum core_job_state {
-	CORE_JOB_NONE = 0,
-	CORE_JOB_RUNNING,
-	CORE_JOB_DONE,
-	CORE_JOB_FAILED,
-};
-
-/* What a command set going: clusterctl waits for it. */
-struct core_job {
-	uint64_t id;	/* seq of the command's entry */
-	uint8_t state;	/* enum core_job_state */
-	uint8_t command; /* enum core_command_kind */
-	uint8_t object;
-	uint16_t index;
-	char name[CL_NAME_MAX];
-	char text[CORE_TEXT_MAX]; /* DONE, FAILED: one line */
 };
 
 /* ---- the state ------------------------------------------------------------------------------ */
@@ -247,7 +230,8 @@ struct core_state {
 	struct core_vm vms[CORE_VMS_MAX];
 	struct core_service services[CORE_SERVICES_MAX];
 	struct core_effect effects[CORE_EFFECTS_MAX];
-	struct core_job jobs[CORE_JOBS_MAX]; /* ring, by id */
+	struct core_job jobs[CORE_TASKS_MAX];
+	uint32_t job_count; /* high-water mark; 0 while the table is a ring (task/task.h) */
 	uint32_t job_next;
 	struct core_trace trace[CORE_TRACE_MAX]; /* ring */
 	uint32_t trace_next;
@@ -320,7 +304,8 @@ enum core_command_kind {
 	CORE_CMD_VM_WHOLE,	 /* name, uuid; look: only whether a node can take it */
 	CORE_CMD_VM_LEAVE,	 /* name, uuid, generation; target: the other cluster */
 	CORE_CMD_VM_CLAIM,	 /* name, uuid */
-	CORE_CMD_LAST = CORE_CMD_VM_CLAIM,
+	CORE_CMD_TASK,		 /* task, name, text; from CORE_LEVEL_R3 on */
+	CORE_CMD_LAST = CORE_CMD_TASK,
 	/* what daemons tell each other; never from an operator */
 	CORE_CMD_MEMBERS = 64,	 /* members, alive, serving */
 	CORE_CMD_HELLO,		 /* node: boot id, memory, cpus, report of what runs */
@@ -433,6 +418,8 @@ struct core_command {
 	char links[CORE_LINKS_MAX][CORE_ADDRESS_MAX]; /* "": none */
 	char lun[CORE_LUN_MAX];
 	char text[CORE_TEXT_MAX];
+	char user[CORE_USER_MAX]; /* who asked; from CORE_LEVEL_R3 on */
+	struct core_task_command task;
 	struct core_result result;
 	uint64_t batch;
 	uint32_t offset;

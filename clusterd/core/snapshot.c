@@ -438,19 +438,6 @@ static void code_effect(struct coder *c, struct core_effect *fx)
 	code_u64(c, &fx->since_ms);
 }
 
-static void code_job(struct coder *c, struct core_job *job)
-{
-	code_limit8(c, &job->state, CORE_JOB_FAILED);
-	if (job->state == CORE_JOB_NONE)
-		return;
-	code_u64(c, &job->id);
-	code_u8(c, &job->command);
-	code_u8(c, &job->object);
-	code_u16(c, &job->index);
-	CODE_STR(c, job->name);
-	CODE_STR(c, job->text);
-}
-
 static void code_trace(struct coder *c, struct core_trace *t, bool texts)
 {
 	code_u64(c, &t->seq);
@@ -669,9 +656,7 @@ static void code_state(struct coder *c, struct core_state *st)
 		SLOT_BEGIN(c, &st->effects[i]);
 		code_effect(c, &st->effects[i]);
 	}
-	code_u32(c, &st->job_next);
-	for (i = 0; i < CORE_JOBS_MAX; i++)
-		code_job(c, &st->jobs[i]);
+	core_tasks_code(c, st);
 	code_u32(c, &st->trace_next);
 	code_u64(c, &st->trace_total);
 	if (c->r && (st->job_next >= CORE_JOBS_MAX || st->trace_next >= CORE_TRACE_MAX)) {

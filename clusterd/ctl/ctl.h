@@ -9,6 +9,7 @@
 #include "clusterd/core/core.h"
 #include "clusterd/core/vm/settings/fields.h"
 #include "clusterd/ctl/parse.h"
+#include "clusterd/ctl/task.h"
 #include "clusterd/vms/console.h"
 
 /* Exit codes, in clusterctl(8). */

@@ -123,8 +123,13 @@ bool cd_request_quorate(const struct cd *cd, struct cd_ipc_call *call)
 
 void cd_request_propose(struct cd *cd, struct cd_ipc_call *call, const struct core_command *cmd)
 {
+	struct core_command *named = cd_request_command(cmd->kind);
+
+	*named = *cmd;
+	cd_task_user_set(cd, call, named);
 	if (cd_request_quorate(cd, call))
-		cd_host_command(cd, cmd, COMMAND_MS, command_answer, call);
+		cd_host_command(cd, named, COMMAND_MS, command_answer, call);
+	free(named);
 }
 
 struct core_command *cd_request_command(enum core_command_kind kind)

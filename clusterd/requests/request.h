@@ -5,6 +5,7 @@
 
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
+#include "clusterd/requests/request_task.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/ipc_qb.h"
 

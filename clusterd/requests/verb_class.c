@@ -54,6 +54,8 @@ enum {
 	CLASS(cd_request_vm_disk_add, CD_CHANGES),
 	CLASS(cd_request_resource_add, CD_CHANGES),
 	CLASS(cd_request_resource_set, CD_CHANGES),
+	CLASS(cd_request_task_list, CD_LOOKS),
+	CLASS(cd_request_task_cancel, CD_CHANGES),
 	CLASS(cd_request_job, CD_LOOKS),
 	CLASS(cd_request_events, CD_LOOKS),
 	CLASS(do_why, CD_LOOKS),

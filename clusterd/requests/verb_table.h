@@ -209,6 +209,12 @@ CD_CHANGE("resource-stop", CORE_CMD_SERVICE_STOP, "name:s plan:b", ctl_change_na
 CD_CHANGE("resource-move", CORE_CMD_SERVICE_MOVE, "name:s to:s plan:b", ctl_change_named, "resource move NAME NODE [--plan]")
 CD_CHANGE("resource-remove", CORE_CMD_SERVICE_REMOVE, "name:s plan:b", ctl_change_named, "resource remove NAME [--plan]")
 
+CD_REQUEST("task-list", false, "before:i max:i", cd_request_task_list)
+CTL_COMMAND(ctl_task_list, "task list")
+CTL_COMMAND(ctl_task_show, "task show ID")
+CTL_COMMAND(ctl_task_wait, "task wait ID")
+CD_REQUEST("task-cancel", false, "id:i", cd_request_task_cancel)
+CTL_COMMAND(ctl_task_cancel, "task cancel ID")
 CD_REQUEST("job", false, "id:i wait_ms:i", cd_request_job)
 CD_REQUEST("events", false, "since:i max:i wait_ms:i", cd_request_events)
 CTL_COMMAND(ctl_events, "events [--follow] [--since ID]")

@@ -325,16 +325,6 @@ static json_t *view_spare(const struct core_state *st)
 						 json_string(st->vms[spare.vm].config.name));
 }
 
-json_t *cd_view_job(struct cd *cd, const struct core_job *job)
-{
-	static const char *const states[] = { "none", "running", "done", "failed" };
-
-	return json_pack("{s:I s:s s:s s:s s:s}", "id", (json_int_t)job->id, "command",
-			 core_command_name(job->command), "name", job->name, "state",
-			 job->state < CL_ARRAY_LEN(states) ? states[job->state] : "none", "text",
-			 job->text);
-}
-
 /* A change of keys that is under way, or null. */
 json_t *cd_view_rekey(const struct cd *cd)
 {
@@ -437,7 +427,7 @@ json_t *cd_view_status(struct cd *cd)
 	for (uint16_t i = 0; i < st->vm_count; i++)
 		if (st->vms[i].state != CORE_VM_UNUSED)
 			json_array_append_new(vms, cd_view_vm(cd, i));
-	for (unsigned i = 0; i < CORE_JOBS_MAX; i++)
+	for (unsigned i = 0; i < core_task_slots(st); i++)
 		if (st->jobs[i].state == CORE_JOB_RUNNING)
 			json_array_append_new(jobs, cd_view_job(cd, &st->jobs[i]));
 	cd_uuid_text(cd->self->uuid, uuid);
@@ -463,6 +453,7 @@ json_t *cd_view_status(struct cd *cd)
 						     (json_int_t)st->disarmed_wall_ms) :
 					   json_null());
 	json_object_set_new(status, "rekey", cd_view_rekey(cd));
+	json_object_set_new(status, "tasks_failed", cd_view_tasks_failed(cd));
 	json_object_set_new(status, "witness", view_witness(st, &here));
 	json_object_set_new(status, "tie_breaker", json_string(st->nodes[core_tie_breaker(st)].name));
 	json_object_set_new(status, "by_keys", json_boolean(here.by_keys));

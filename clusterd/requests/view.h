@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "clusterd/core/core.h"
+#include "clusterd/requests/request_task.h"
 
 struct cd;
 
@@ -18,6 +19,5 @@ json_t *cd_view_volume(struct cd *cd, uint16_t index);
 json_t *cd_view_vm(struct cd *cd, uint16_t index);
 /* [{name, migration, reason}] of the VMs that are on that node; or of those that are away from it, their home. */
 json_t *cd_view_vms_of(const struct cd *cd, uint8_t node, bool away);
-json_t *cd_view_job(struct cd *cd, const struct core_job *job);
 
 #endif
