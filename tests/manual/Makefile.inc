@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# Tests of the README and the guide (README.md).
+%D%/boot.bin: %D%/boot.S
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(CC) -c -o $@ $< && objcopy -O binary -j .text $@
+CLEANFILES += %D%/boot.bin
+
+TESTS += %D%/lint.py
+dist_check_SCRIPTS += %D%/lint.py %D%/walk.py
+EXTRA_DIST += %D%/README.md %D%/boot.S %D%/example.py %D%/pages.py
+
+.PHONY: manual manual-programs
+manual-programs: operations-programs %D%/boot.bin
+manual: all manual-programs
+	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
+	$(srcdir)/%D%/walk.py --stage %D%/stage

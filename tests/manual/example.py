@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What the manual assumes: the reader's files, and the failures that its sections start from."""
+import base64
+import gzip
+import signal
+import struct
+
+from cluster import wait_until
+
+HOME = "/var/lib/manual"
+CD_SECTOR = 2048
+# A pattern for each command that the test cannot run, and the reason.
+NOT_RUN = {
+    r"^\./quickstart": "quickstart runs this test",
+    r"^(apt|apt-get|dpkg-buildpackage|systemctl|adduser) ":
+        "needs the packages and systemd; see make package-check and make cluster-units",
+    r"validate --with": "needs SSH logins between the nodes",
+    r"volume grow": "needs a LUN that the array has enlarged",
+    r"--pass-through|sql/lun": "needs a third LUN",
+    r"vm (console|display) ": "interactive",
+    r"vm agent ": "the test guest has no agent",
+    r"fence device ": "needs a BMC",
+    r"--to-cluster": "needs a second cluster",
+    r"node address ": "needs a second cluster network",
+}
+VMX = b"""config.version = "8"
+virtualHW.version = "14"
+displayName = "crm"
+memsize = "256"
+scsi0.present = "TRUE"
+scsi0:0.present = "TRUE"
+scsi0:0.fileName = "crm.vmdk"
+ethernet0.present = "TRUE"
+"""
+
+
+def bootable_cd(boot_sector):
+    """El Torito without emulation: boot record in sector 17, catalog in 19, image in 20."""
+    validation = struct.pack("<H26xHH", 1, -(1 + 0xaa55) & 0xffff, 0xaa55)
+    sectors = {16: b"\1CD001\1",
+               17: struct.pack("<71sI", b"\0CD001\1EL TORITO SPECIFICATION", 19),
+               18: b"\xffCD001\1",
+               19: validation + struct.pack("<B5xHI", 0x88, 4, 20),
+               20: boot_sector}
+    return b"".join(sectors.get(n, b"").ljust(CD_SECTOR, b"\0") for n in range(512))
+
+
+def bridge_add(cluster, node):
+    cluster.shell(node, "ip link show vmbr0 || ip link add vmbr0 up type bridge")
+    # A native node's /sys lists only its LUNs.
+    cluster.shell(node, "[ -e /sys/class/net ] || { mkdir /run/sysfs && "
+                        "mount -r -t sysfs sysfs /run/sysfs && "
+                        "ln -s /run/sysfs/class/net /sys/class/net; }")
+
+
+def prepare(cluster, boot_sector):
+    for node in cluster.nodes:
+        cluster.connect(node)
+        bridge_add(cluster, node)
+        cluster.shell(node, f"mkdir -p {HOME} /mnt/backups && rm -f /usr/sbin/sendmail && "
+                            f"printf '#!/bin/sh\\ncat >> {HOME}/mail\\n' > /usr/sbin/sendmail && "
+                            "chmod +x /usr/sbin/sendmail")
+    files = {"disk.raw": boot_sector.ljust(8 << 20, b"\0"), "crm.vmx": VMX,
+             "installer.iso": bootable_cd(boot_sector), "passphrase": b"example passphrase\n",
+             "id_ed25519.pub": b"ssh-ed25519 AAAA alice\n"}
+    for name, data in files.items():
+        packed = base64.b64encode(gzip.compress(data)).decode()
+        cluster.shell("n1", f"echo {packed} | base64 -d | gunzip > {HOME}/{name}")
+    cluster.shell("n1", f"cd {HOME} && qemu-img convert -f raw -O qcow2 disk.raw debian.qcow2 && "
+                        "qemu-img convert -f raw -O vmdk disk.raw crm.vmdk")
+    cluster.await_clusterd()
+
+
+def lose_node(cluster):
+    cluster.power_off("n3")
+    wait_until(cluster.setup_s, "stuck", lambda: "" if any(
+        node["name"] == "n3" and node["state"] in ("fencing", "down")
+        for node in cluster.status()["nodes"]) else "n3 is not reported as lost")
+
+
+def lose_quorum(cluster):
+    cluster.power_off("n2")
+    wait_until(cluster.setup_s, "stuck",
+               lambda: "n1 still has the quorum" if cluster.status()["quorate"] else "")
+
+
+def lose_last_node(cluster):
+    cluster.call("n1", "send_signal", "clusterd", signal.SIGSTOP)
+    cluster.shell("n1", "rm -rf /var/lib/holdfast/* /etc/corosync/* /var/lib/corosync/* && "
+                        "sync -f /var/lib /etc/corosync /mnt/backups")
+    cluster.power_off("n1")
+    cluster.power_on("n1")
+    bridge_add(cluster, "n1")
+    wait_until(cluster.setup_s, "stuck", lambda: "" if cluster.status().get(
+        "state") == "not-in-cluster" else "no unconfigured clusterd on n1")
+
+
+# What has happened when the reader turns to the section with this heading.
+BEFORE_SECTION = {
+    "Fencing does not finish": lose_node,
+    "There is no quorum": lose_quorum,
+    "All nodes are lost": lose_last_node,
+}

@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Extracts the commands that a page of the manual prints."""
+import re
+from pathlib import Path
+from typing import NamedTuple
+
+ROOT = Path(__file__).resolve().parents[2]
+PROMPT = re.compile(r"(n\d)# ")
+
+
+class Command(NamedTuple):
+    page: str
+    line: int
+    section: str
+    node: str
+    text: str
+    status: int
+
+    def __str__(self):
+        return f"{self.page}:{self.line}: " + re.sub(r"\\\n\s*", "", self.text)
+
+
+def commands(page, text):
+    """Indented lines and ```sh blocks are commands; after a prompt, other lines are output."""
+    section, fence, prompted = "", None, False
+    lines = enumerate(text.splitlines(), 1)
+    for number, line in lines:
+        if line.startswith("```"):
+            fence, prompted = line[3:] if fence is None else None, False
+        elif fence is None and line and not line.startswith("    "):
+            prompted = False
+            if line.startswith("#"):
+                section = line.lstrip("# ")
+        elif line := line.strip():
+            prompt = PROMPT.match(line)
+            if not prompt and (prompted or fence not in (None, "sh")):
+                continue
+            prompted = bool(prompt)
+            while line.endswith("\\"):
+                line += "\n" + next(lines)[1]
+            status = re.search(r"# exit status (\d+)$", line)
+            yield Command(page, number, section, prompt[1] if prompt else "n1",
+                          line[prompt.end():] if prompt else line, int(status[1]) if status else 0)
+
+
+def read(page):
+    return (ROOT / page).read_text(encoding="utf-8")
+
+
+def guide_pages(index):
+    """The pages in the order of the guide's table of contents."""
+    return [f"docs/guide/{name}" for name in re.findall(r"^\| \[.*?\]\((.*?)\)", index, re.M)]

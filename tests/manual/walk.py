@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Runs the commands of the README and the guide in order. Run it in the build directory, as root.
+
+Exit status: 0 every command had its documented status, 1 one did not, 77 the test cannot run here.
+"""
+import argparse
+import collections
+import os
+import re
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pages
+
+sys.path.insert(0, str(pages.ROOT / "tests/operations"))
+import example  # noqa: E402
+from cluster import Cluster  # noqa: E402
+from lab import Lab  # noqa: E402
+from native.backend import Native, unavailable  # noqa: E402
+from run import NAMESPACES, reap_orphans  # noqa: E402
+
+PLACEHOLDER = re.compile(r"\b(ADDRESS\d|LUN\d|WITNESS_LUN|TOKEN|NEW_OWNER)\b")
+PLANTED = "    n1# clusterctl vm start never-created | cat\n"
+
+
+def options_parse():
+    parser = argparse.ArgumentParser(description=__doc__)
+    add = parser.add_argument
+    add("--only", choices=("readme", "guide"))
+    add("--backend", choices=("native", "lab"), default="native")
+    add("--stage", default="lab/stage", help="DESTDIR of the installed programs to test")
+    add("--logs", default="manual-logs", help="directory for the nodes' logs after a failure")
+    add("--keep-going", action="store_true", help="continue after a failed command")
+    add("--verbose", action="store_true", help="print each command's output")
+    add("--inside", action="store_true", help=argparse.SUPPRESS)
+    parser.set_defaults(token_ms=None)
+    options = parser.parse_args()
+    options.build, options.stage = os.getcwd(), os.path.abspath(options.stage)
+    options.root = os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root")
+    return options
+
+
+class Reader:
+    """Types commands, and fills in the placeholders as the manual instructs."""
+
+    def __init__(self, cluster):
+        self.cluster, self.output = cluster, ""
+
+    def value(self, match):
+        word = match[0]
+        if word == "TOKEN":
+            return re.search(r"HF1-\S+", self.output)[0]
+        if word.startswith("ADDRESS"):
+            return self.cluster.backend.address(f"n{word[-1]}")
+        if word == "NEW_OWNER":
+            owners = {volume["owner"] for volume in self.cluster.status()["volumes"]}
+            return min(set(self.cluster.nodes) - owners)
+        luns = sorted(lun["id"] for lun in self.cluster.must("n1", "lun", "list")["luns"])
+        return luns[-1 if word == "WITNESS_LUN" else int(word[-1]) - 1]
+
+    def succeeds(self, command):
+        line = f"cd {example.HOME}; {PLACEHOLDER.sub(self.value, command.text)}"
+        status, out, err = self.cluster.call(
+            command.node, "run", ["bash", "-e", "-o", "pipefail", "-c", line], self.cluster.setup_s)
+        self.output = out + err + (f"exit status {status}\n" if status else "")
+        return status == command.status
+
+
+def follow(cluster, commands, options):
+    """Yields the outcome of each command."""
+    reader, events = Reader(cluster), dict(example.BEFORE_SECTION)
+    for command in commands:
+        if event := events.pop(command.section, None):
+            event(cluster)
+        reasons = [why for text, why in example.NOT_RUN.items() if re.search(text, command.text)]
+        if reasons:
+            print(f"not run {command} ({reasons[0]})")
+            yield "not run"
+            continue
+        began, passed = time.monotonic(), reader.succeeds(command)
+        print(f"{'ok' if passed else 'FAIL'} {command} ({time.monotonic() - began:.1f} s)")
+        if options.verbose or not passed:
+            print(reader.output, end="")
+        yield "passed" if passed else "failed"
+        if not passed:
+            cluster.logs(options.logs)
+            if not options.keep_going:
+                return
+    if reader.succeeds(next(pages.commands("planted", PLANTED))):
+        print("FAIL: the planted wrong command passed")
+        yield "failed"
+
+
+def walk(names, options):
+    """Follows these pages on new nodes."""
+    commands = [command for name in names for command in pages.commands(name, pages.read(name))]
+    backend = (Native if options.backend == "native" else Lab)(options)
+    cluster = Cluster(backend, "tests/operations/guest.bzImage")
+    try:
+        example.prepare(cluster, Path("tests/manual/boot.bin").read_bytes())
+        return collections.Counter(follow(cluster, commands, options))
+    finally:
+        cluster.close()
+
+
+def main():
+    options = options_parse()
+    sys.stdout.reconfigure(line_buffering=True)
+    if options.backend == "native" and not options.inside:
+        if reason := unavailable(options):
+            print(f"skipped: {reason}")
+            return 77
+        return subprocess.call([*NAMESPACES, sys.executable, "-B", *sys.argv, "--inside"])
+    if options.inside:
+        reap_orphans()
+    counts, began = collections.Counter(), time.monotonic()
+    if options.only != "guide":
+        counts += walk(["README.md"], options)
+    if options.only != "readme":
+        counts += walk(pages.guide_pages(pages.read("docs/guide/README.md")), options)
+    print(f"commands: {counts['passed']} passed, {counts['failed']} failed, "
+          f"{counts['not run']} not run, {time.monotonic() - began:.0f} s")
+    return int(counts["failed"] > 0 or not counts["passed"])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
