@@ -14,6 +14,7 @@ include tests/contract/Makefile.inc
 include tests/crash/Makefile.inc
 include tests/cluster/Makefile.inc
 include tests/operations/Makefile.inc
+include tests/manual/Makefile.inc
 include tests/compat/Makefile.inc
 include tests/sim/Makefile.inc
 include tests/fuzz/Makefile.inc
