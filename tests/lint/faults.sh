@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Each test that docs/faults.md names exists: a lab test, a scenario, a path below tests/, or a fault of the simulator. What is
+# Each test that docs/testing.md names exists: a lab test, a scenario, a path below tests/, or a fault of the simulator. What is
 # marked (long) has a lab-long line, and nothing else has.
 # shellcheck disable=SC2016 # the page's backticks
 set -u
 cd "${srcdir:-.}" || exit 99
-page=docs/faults.md
+page=docs/testing.md
 # the last column of the tables
 names=$(sed -n 's/^| [0-9].*| \([^|]*\) |$/\1/p' "$page" | grep -o 'sim `[^`]*`\|`[^`]*`\( (long)\)*' | tr -d '`' | sort -u)
 [ -n "$names" ] || {

@@ -1,10 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Each function that docs/journeys.md names is defined in the file that it names. A function without a file is in the one named before it.
+# Each function that docs/design/journeys.md names is defined in the file that it names. A function without a file is in the one named before it.
 # shellcheck disable=SC2016 # the page's backticks
 set -u
 cd "${srcdir:-.}" || exit 99
-page=docs/journeys.md
+page=docs/design/journeys.md
 names=$(grep -no '`[^`]*()`' "$page" | tr -d '`')
 [ -n "$names" ] || {
 	echo "$page: no function is named: nothing was checked" >&2

@@ -43,24 +43,24 @@ env srcdir="$tmp" sh "$here/includes.sh" || {
 	echo "a clean tree is refused" >&2
 	bad=1
 }
-mkdir -p docs
-printf '1. `vmm/x.c: f()` is gone.\n' >docs/journeys.md
+mkdir -p docs/design
+printf '1. `vmm/x.c: f()` is gone.\n' >docs/design/journeys.md
 must_fail "a journey names a function that does not exist" env srcdir="$tmp" sh "$here/journeys.sh"
-printf '1. Then something happens, see `vmm/x.c: f()`.\n' >docs/journeys.md
+printf '1. Then something happens, see `vmm/x.c: f()`.\n' >docs/design/journeys.md
 printf '%s\nint f(void);\nint f(void) { return 0; }\n' "$L" >vmm/x.c
 must_fail "a journey's step without a function" env srcdir="$tmp" sh "$here/journeys.sh"
-printf '1. `vmm/x.c: f()` is there.\n' >docs/journeys.md
+printf '1. `vmm/x.c: f()` is there.\n' >docs/design/journeys.md
 env srcdir="$tmp" sh "$here/journeys.sh" || {
 	echo "a journey that can be followed is refused" >&2
 	bad=1
 }
-printf '| 1 | a fault | what holds | `01-gone` |\n' >docs/faults.md
+printf '| 1 | a fault | what holds | `01-gone` |\n' >docs/testing.md
 must_fail "a fault's test that does not exist" env srcdir="$tmp" sh "$here/faults.sh"
 mkdir -p tests/lab
 printf '# lab-long: an hour\n' >tests/lab/t-x.sh
-printf '| 1 | a fault | what holds | `t-x` |\n' >docs/faults.md
+printf '| 1 | a fault | what holds | `t-x` |\n' >docs/testing.md
 must_fail "a long test that the page takes for one of each check" env srcdir="$tmp" sh "$here/faults.sh"
-printf '| 1 | a fault | what holds | `t-x` (long) |\n' >docs/faults.md
+printf '| 1 | a fault | what holds | `t-x` (long) |\n' >docs/testing.md
 env srcdir="$tmp" sh "$here/faults.sh" || {
 	echo "a page of faults that is right is refused" >&2
 	bad=1
