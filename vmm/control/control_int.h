@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * struct vmm_control, one object over several files.  On the control thread: control.c (main loop),
- * control_verbs.c, control_status.c.  On the worker: control_jobs.c, control_progress.c.  Between them:
- * control_worker.c.
+ * struct vmm_control, one object over several files: control*.c.  control.c is the control thread's
+ * main loop, control_jobs.c runs on the worker, and control_worker.c passes jobs between the two.
  */
 #ifndef VMM_CONTROL_INT_H
 #define VMM_CONTROL_INT_H
