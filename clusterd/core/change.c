@@ -42,7 +42,8 @@ void core_vm_set(struct core_state *st, struct core_vm *vm, uint8_t state, struc
 	vm->state = state;
 	if (state == CORE_VM_STOPPED && vm->transfer.step)
 		cause = core_transfer_cause(vm);
-	if ((state == CORE_VM_WAITING || state == CORE_VM_STOPPED || state == CORE_VM_FAILED) && vm->transfer.step != CORE_TRANSFER_COMING) {
+	if ((state == CORE_VM_WAITING || state == CORE_VM_STOPPED || state == CORE_VM_FAILED) && vm->transfer.step != CORE_TRANSFER_COMING &&
+	    !(vm->saved && vm->power.save.step == CORE_SAVE_KEPT && !CORE_MUTANT(504))) {
 		/* No guest is left that has seen a processor. */
 		vm->cpu = (struct cl_cpu){ 0 };
 		vm->numa = 0;

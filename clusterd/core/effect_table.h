@@ -178,3 +178,7 @@ CORE_EFFECT(VM_UPDATE, "vm-update")
  * wrote to it, it is empty and the guest writes below.  FAILED: the vmm has it still.  Both files together read the same throughout
  */
 CORE_EFFECT(VM_MERGE, "vm-merge")
+/* vm, generation.  Flag KEEP: pause the guest; otherwise resume it.  FAILED: the vmm refused the pause */
+CORE_EFFECT(VM_PAUSE, "vm-pause")
+/* vm: delete its saved image.  DONE also when there is none */
+CORE_EFFECT(VM_DISCARD, "vm-discard")

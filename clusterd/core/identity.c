@@ -40,6 +40,9 @@ const struct core_vm *core_mac_holder(const struct core_state *st, const uint8_t
 		for (uint8_t k = 0; k < vm->config.net_count; k++)
 			if (memcmp(vm->config.nets[k].mac, mac, 6) == 0)
 				return vm;
+		for (uint8_t k = 0; vm->pending.set & CORE_SET_NETS && k < vm->pending.config.net_count; k++)
+			if (memcmp(vm->pending.config.nets[k].mac, mac, 6) == 0)
+				return vm;
 		for (uint8_t k = 0; k < vm->attach.net_count; k++)
 			if (memcmp(vm->attach.nets[k].mac, mac, 6) == 0)
 				return vm;

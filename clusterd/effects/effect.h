@@ -155,6 +155,7 @@ void cd_effect_fence(struct cd_effect *fx);
 /* effect_start.c */
 void cd_effect_vm_start(struct cd_effect *fx);
 /* effect_vm.c */
+void cd_effect_vm_pause(struct cd_effect *fx);
 void cd_effect_vm_stop(struct cd_effect *fx);
 void cd_effect_vm_kill(struct cd_effect *fx);
 void cd_effect_vm_resume(struct cd_effect *fx);
@@ -177,6 +178,7 @@ int cd_effect_own_folder(const char *volume, const char *name);
 /* 1: there, 0: not there, or -errno: nobody knows. */
 int cd_effect_name_there(int dir, const char *name);
 void cd_effect_vm_save(struct cd_effect *fx);
+void cd_effect_vm_discard(struct cd_effect *fx);
 void cd_effect_vm_restore(struct cd_effect *fx);
 
 /* effect_keys.c */

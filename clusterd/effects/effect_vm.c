@@ -268,6 +268,42 @@ void cd_effect_vmm_fail(struct cd_effect *fx, int err)
 	}
 }
 
+/* Switches the vmm of the effect's generation between "running" and "paused", and never out of another state. */
+static int paused_set(const struct cd_effect *fx, bool paused, char **ret_error)
+{
+	struct cd_vm_status status;
+	json_t *result = NULL;
+	int rc = cd_vmproc_status(fx->vm.name, CALL_MS, &status);
+
+	if (rc < 0)
+		return rc;
+	if (status.generation != fx->effect.generation)
+		return -ESRCH;
+	if (strcmp(status.state, paused ? "paused" : "running") == 0)
+		return 0;
+	if (strcmp(status.state, paused ? "running" : "paused") != 0)
+		return -EAGAIN;
+	rc = cd_vmproc_call(fx->vm.name, paused ? "pause" : "resume", json_pack("{s:I}", "generation", (json_int_t)status.generation),
+			    START_MS, &result, ret_error);
+	json_decref(result);
+	return rc;
+}
+
+void cd_effect_vm_pause(struct cd_effect *fx)
+{
+	CL_CLEANUP_FREE char *error = NULL;
+	bool paused = fx->effect.flags & CORE_FLAG_KEEP;
+	int rc = paused_set(fx, paused, &error);
+
+	/* EBUSY is not final if the vmm is busy with an earlier attempt to pause. */
+	if (rc == 0)
+		cd_effect_done(fx);
+	else if (paused && error && (rc == -ENOSPC || (rc == -EBUSY && !strstr(error, "pause is"))))
+		cd_effect_failed(fx, -rc, "%.150s", error);
+	else
+		cd_effect_unknown(fx, "VM %s on node %s: %.100s", fx->vm.name, fx->self, error ? error : strerror(-rc));
+}
+
 void cd_effect_vm_stop(struct cd_effect *fx)
 {
 	bool force = fx->effect.flags & CORE_FLAG_FORCE;
@@ -277,14 +313,20 @@ void cd_effect_vm_stop(struct cd_effect *fx)
 
 	if (here < 0)
 		return;
+	if (here && !force) {
+		CL_CLEANUP_FREE char *ignored = NULL;
+
+		(void)paused_set(fx, false, &ignored); /* a paused guest cannot shut down */
+	}
 	if (here) {
 		cd_vmproc_call(fx->vm.name, force ? "quit" : "shutdown", NULL, CALL_MS, &result,
 			       &error);
 		json_decref(result);
 		free(error);
-		if (cd_vmproc_wait(fx->vm.name, force ? CALL_MS : SHUTDOWN_MS) < 0 &&
-		    !cd_effect_vmm_clear(fx))
+		if (cd_vmproc_wait(fx->vm.name, force ? CALL_MS : SHUTDOWN_MS) < 0) {
+			cd_effect_vm_kill(fx); /* spares a later generation, which a reset may have started meanwhile */
 			return;
+		}
 	}
 	cd_effect_done(fx);
 }

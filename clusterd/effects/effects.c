@@ -73,6 +73,8 @@ static const struct {
 	[CORE_FX_VM_SAVE] = { cd_effect_vm_save, WORK, FREE },
 	[CORE_FX_VM_RESTORE] = { cd_effect_vm_restore, WORK, FREE },
 	[CORE_FX_VM_UPDATE] = { cd_effect_vm_update, WORK, BY_KIND },
+	[CORE_FX_VM_PAUSE] = { cd_effect_vm_pause, WORK, FREE },
+	[CORE_FX_VM_DISCARD] = { cd_effect_vm_discard, WORK, FREE },
 	[CORE_FX_VM_QUERY] = { cd_effect_vm_query, WORK, FREE },
 	[CORE_FX_KEYS] = { cd_effect_keys, WORK, BY_KIND },
 	[CORE_FX_POWER_OFF] = { cd_effect_power_off, FENCE, FREE },
@@ -490,7 +492,7 @@ static void saves_note(struct cd *cd)
 	const struct core_state *st = cd_state(cd);
 
 	for (uint16_t i = 0; i < CORE_VMS_MAX; i++) {
-		bool saving = i < st->vm_count && st->vms[i].state == CORE_VM_QUICK;
+		bool saving = i < st->vm_count && (st->vms[i].state == CORE_VM_QUICK || st->vms[i].saved);
 
 		if (!saving)
 			cd->effects->saving_ms[i] = 0;

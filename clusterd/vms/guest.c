@@ -14,7 +14,7 @@ enum cd_guest_act cd_guest_judge(const struct core_state *st, const char *name, 
 	uint64_t least_ms;
 
 	/* One that starts, moves or stops is somebody else's business just now; it is judged again after. */
-	if (!vm || vm->state != CORE_VM_RUNNING || vm->generation != generation || !vm->run || st->disarmed)
+	if (!vm || vm->state != CORE_VM_RUNNING || vm->generation != generation || !vm->run || vm->power.suspend.step || st->disarmed)
 		return CD_GUEST_LEAVE;
 	if (signs->panicked)
 		return vm->policy.on_panic == CORE_PANIC_PAUSE ? CD_GUEST_SAY_PANIC : CD_GUEST_END_PANIC;

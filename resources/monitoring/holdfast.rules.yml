@@ -54,7 +54,7 @@ groups:
           summary: "VM {{ $labels.vm }} is to run, and does not"
           description: "`clusterctl why vm {{ $labels.vm }}` says what it waits for."
       - alert: HoldfastVmPaused
-        expr: max without (instance) (holdfast_vm_paused) == 1
+        expr: max without (instance) (holdfast_vm_paused) == 1 unless max without (instance) (holdfast_vm_paused_by_operator) == 1
         for: 30s
         labels: { severity: critical }
         annotations:

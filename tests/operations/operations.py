@@ -6,6 +6,7 @@ VM), c.model, c.cluster, c.client (the node that runs the command) and c.reply.
 """
 from typing import Callable, NamedTuple
 
+import power
 from agent import HOME, STORAGE
 from cluster import VOLUMES
 from model import MIB, Archive, Disk, Vm, changed, narrowed
@@ -207,6 +208,17 @@ OPERATIONS = {
         lambda c: ["vm", "stop", c.step.vm, *["--force"] * bool(c.step.force)],
         lambda c: setattr(c.vm, "running", False), verify=stop_verify),
     "write": Operation(16, "running", write_draw, prepare=write),
+    "pause": Operation(0.5, "running", lambda dice, _: {"stamp": dice.stamp()},
+                       prepare=power.pause),
+    "save": Operation(
+        1, "running",
+        lambda dice, _: {"stamp": dice.stamp(), "node": dice.node(),
+                         **dice.choice(({}, {}, {"paused": 1}, {"discard": 1}))},
+        prepare=power.save),
+    "restart": Operation(
+        1, "running",
+        lambda dice, _: {"stamp": dice.stamp(), "how": dice.choice(("reboot", "reset"))},
+        prepare=power.restart),
     "migrate": Operation(
         4, "running",
         lambda dice, _: {"hop": dice.choice((1, 2)), "how": dice.choice(("live", "live", "quick"))},

@@ -6,6 +6,7 @@
 #include "clusterd/core/mutant.h"
 #include "clusterd/core/service/services.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/vm_power.h"
 
 #include <errno.h>
 #include <string.h>
@@ -315,12 +316,20 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 			return EBUSY;
 		sim_process_set(node, (uint32_t)vm, SIM_VM_RUNNING, p->generation);
 		return 0;
+	case CORE_FX_VM_PAUSE:
+		return sim_vm_power_pause(node, (uint32_t)vm, fx);
+	case CORE_FX_VM_DISCARD:
+		if (!sim_may_write(node, sim_volume_of((uint32_t)vm)))
+			return EIO;
+		sim.image_there[vm] = false;
+		return 0;
 	case CORE_FX_VM_SAVE:
 		if (p->state == SIM_VM_SAVED)
 			return 0;
-		if (p->state != SIM_VM_RUNNING || p->generation != fx->generation)
+		if ((p->state != SIM_VM_RUNNING && p->state != SIM_VM_PAUSED) || p->generation != fx->generation)
 			return ESRCH;
 		sim_process_set(node, (uint32_t)vm, SIM_VM_SAVED, p->generation);
+		sim_vm_power_saved(node, (uint32_t)vm, fx);
 		sim.image_there[vm] = true;
 		sim_machine_saved((uint32_t)vm, node);
 		sim.image_taken[vm] = 0;
@@ -334,6 +343,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 			return ENOENT;
 		if (sim_lease_take(node, (uint32_t)vm, lapsed_now(n, run)))
 			return EBUSY;
+		sim_vm_power_restored(node, (uint32_t)vm, fx);
 		/* Taken away before anything runs: no other restore finds it. */
 		sim.image_there[vm] = false;
 		sim.image_taken[vm] = fx->generation;

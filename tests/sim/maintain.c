@@ -6,6 +6,7 @@
  *   I14  what a plan says is what then happens, if nothing else does
  */
 #include "tests/sim/sim.h"
+#include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
 
 #include <string.h>
@@ -69,6 +70,7 @@ void sim_keys_watch(uint8_t node)
 	sim_grow_operate(node);
 	sim_edit_operate(node);
 	sim_transfer_operate(node);
+	sim_vm_power_operate(node);
 	sim_checkpoint_operate(node);
 	for (uint16_t i = 0; i < n->r->st.volume_count; i++) {
 		const struct core_volume *volume = &n->r->st.volumes[i];

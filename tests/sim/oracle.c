@@ -27,6 +27,7 @@
  *   I7  a migration's target runs only when it has all, and the source is paused for good; an image is used once
  */
 #include "tests/sim/sim.h"
+#include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
 
 #include <string.h>
@@ -266,6 +267,7 @@ void sim_oracle_commit(uint8_t node)
 	sim_grow_commit(node);
 	sim_edit_commit(node);
 	sim_transfer_commit(node);
+	sim_vm_power_commit(node);
 	sim_checkpoint_commit(node);
 	if (!log_is_open(log))
 		sim.learning_at[node] = sim.now;
@@ -630,7 +632,8 @@ bool sim_oracle_converged(bool say, bool all)
 		if (vm->run && mute_at(st, vm, vm->node))
 			WAITS("VM %s runs on node %u, which its LUN does not answer",
 			      vm->config.name, vm->node);
-		if (vm->run && !sim_executes(vm->node, (uint32_t)index))
+		if (vm->power.suspend.step == CORE_SUSPEND_PAUSED ? sim.nodes[vm->node].vms[index].state != SIM_VM_PAUSED :
+		    vm->run && !sim_executes(vm->node, (uint32_t)index))
 			WAITS("VM %s should run on node %u and does not", vm->config.name, vm->node);
 		if (!sim_guest_knows(vm))
 			WAITS("I23: VM %s: a disk has grown, and its guest does not know", vm->config.name);

@@ -126,7 +126,8 @@ enum plan_play {
 	PLAN_PLAYS_TRANSFERS = 1 << 4,	 /* VMs leave for another cluster (transfer.c) */
 	PLAN_PLAYS_RAW = 1 << 5,	 /* the second volume is a pass-through LUN: no marks, no mail, no leases */
 	PLAN_PLAYS_OUTAGE = 1 << 6,	 /* the only fault is a storage outage on all nodes (outage.c) */
-	PLAN_PLAYS_ALL = (1 << 7) - 1,
+	PLAN_PLAYS_VM_POWER = 1 << 7,	 /* operators pause, save and restart VMs (vm_power.c) */
+	PLAN_PLAYS_ALL = (1 << 8) - 1,
 };
 
 enum plan_witness { PLAN_NO_WITNESS, PLAN_SLOTS, PLAN_QNETD, PLAN_TIE_BREAK };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Virtual time: events in order, chance, and one run from a plan to its end. */
 #include "tests/sim/sim.h"
+#include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
 
 #include <stdarg.h>
@@ -315,6 +316,7 @@ bool sim_run(void)
 	sim_processor_reset();
 	sim_edit_reset();
 	sim_transfer_reset();
+	sim_vm_power_reset();
 	sim_checkpoint_reset();
 	sim_plan_start();
 	while (!sim.failed && !sim.converged && sim.heap_count) {

@@ -106,6 +106,8 @@ void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct c
 		       struct core_answer *ans);
 void core_disk_move_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,
 			   const struct core_result *result);
+/* False: no disk is being moved. */
+bool core_disk_move_cancel(struct core_vm *vm, struct core_answer *ans);
 void core_disk_move_reconcile(struct core_state *st, struct core_vm *vm);
 /* A VM has that name, or is about to. */
 bool core_vm_named(const struct core_state *st, const char *name);

@@ -19,6 +19,7 @@
  */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/file_error.h"
 #include "clusterd/core/vm/disk_format.h"
 
@@ -642,6 +643,8 @@ void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 	bool live = st->level >= CORE_LEVEL_LIVE_MERGE && core_vm_runs(st, vm);
 	uint8_t child;
 
+	if (core_vm_conflict(vm, CORE_INTENT_CHANGE))
+		return;
 	if (vm->attach.step || (!live && (vm->state != CORE_VM_STOPPED || vm->run || vm->copies)) || core_vm_copied(st, vm) ||
 	    st->now_ms < vm->hold_until_ms) /* a node that was fenced may still be ending it, and its guest reads */
 		return;

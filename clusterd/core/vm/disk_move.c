@@ -210,3 +210,16 @@ void core_disk_move_reconcile(struct core_state *st, struct core_vm *vm)
 	/* Its executor may be lost, and with it what it has to say. */
 	a->again |= copies;
 }
+
+bool core_disk_move_cancel(struct core_vm *vm, struct core_answer *ans)
+{
+	if (vm->attach.step != CORE_ATTACH_MOVE)
+		return false;
+	if (vm->attach.stage == CORE_MOVE_TELL) {
+		ans->err = -EBUSY;
+		core_text_join(ans->text, sizeof(ans->text), "vm ", vm->config.name, ": its disk is in its new place already", NULL);
+	} else {
+		vm->attach.cancel = true;
+	}
+	return true;
+}

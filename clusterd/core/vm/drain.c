@@ -167,7 +167,7 @@ static void failback_step(struct core_state *st, struct core_node *n)
 	for (i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];
 
-		if (vm->state != CORE_VM_UNUSED && vm->home == n->id && vm->run &&
+		if (vm->state != CORE_VM_UNUSED && vm->home == n->id && vm->run && vm->power.suspend.step != CORE_SUSPEND_PAUSED &&
 		    vm->state != CORE_VM_FAILED)
 			return;
 	}

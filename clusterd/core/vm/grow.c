@@ -14,6 +14,7 @@
  * A VHDX is the exception: its metadata are rewritten, so the VM is stopped and cannot start meanwhile.  A VHD does not grow.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/disk_format.h"
 
 #include <errno.h>
@@ -68,6 +69,7 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 		REFUSE(ans, EBUSY, "vm ", name, ": disk ", disk->path, " is a VHDX, which can grow only while the VM is stopped");
 	if (vm->layers.count)
 		REFUSE(ans, EBUSY, "vm ", name, " has checkpoints: its disks can grow when they are deleted");
+	core_vm_conflict_check(vm, CORE_INTENT_CHANGE, ans);
 	core_disk_move_check(vm, ans);
 	if (ans->err)
 		return;

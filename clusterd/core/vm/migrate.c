@@ -97,8 +97,10 @@ int core_migrate_start(struct core_state *st, struct core_vm *vm, uint8_t target
 	if (m->quick) {
 		if (!mig_effect(st, vm, CORE_FX_VM_SAVE, m->source, vm->generation))
 			return -EAGAIN;
+		/* Without a target the VM stays saved (ops/save.c). */
+		vm->power.save.step = target ? CORE_SAVE_NONE : CORE_SAVE_WRITING;
 		core_vm_set(st, vm, CORE_VM_QUICK,
-			    core_cause(CORE_WHY_MIG_QUICK_ASKED, target, 0, 0));
+			    target ? core_cause(CORE_WHY_MIG_QUICK_ASKED, target, 0, 0) : core_cause(CORE_WHY_POWER_SAVING, m->source, 0, 0));
 		m->phase = CORE_MIG_SAVE;
 		return 0;
 	}
@@ -259,6 +261,16 @@ static uint8_t quick_place(const struct core_state *st, const struct core_vm *vm
 
 static void quick_drop(struct core_state *st, struct core_vm *vm, uint8_t node);
 
+/* An image that an operator has saved is kept where that of a migration is dropped.  False: it is a migration's. */
+static bool quick_keep(struct core_state *st, struct core_vm *vm, struct core_cause cause)
+{
+	if (!vm->power.save.step)
+		return false;
+	core_cause_tell(st, &cause);
+	core_save_keep(st, vm, &cause);
+	return true;
+}
+
 /* SAVED and nobody has a copy: restore it somewhere. */
 static void quick_restore(struct core_state *st, struct core_vm *vm)
 {
@@ -267,6 +279,8 @@ static void quick_restore(struct core_state *st, struct core_vm *vm)
 	struct core_effect *fx;
 	uint8_t node;
 
+	if ((!vm->run || vm->power.save.step == CORE_SAVE_WRITING) && quick_keep(st, vm, core_cause(CORE_WHY_POWER_SAVED, 0, 0, 0)))
+		return;
 	if (!vm->run) {
 		/* Asked to stop meanwhile: the image was the running VM, and is dropped with it. */
 		vm->saved = false;
@@ -285,7 +299,8 @@ static void quick_restore(struct core_state *st, struct core_vm *vm)
 	node = quick_place(st, vm);
 	if (!node && !core_node_ok(st, m->source) && core_processor_nowhere(st, vm, 0)) {
 		/* Who could have gone on with it is gone, as after the loss of a VM's node. */
-		quick_drop(st, vm, m->source);
+		if (!quick_keep(st, vm, core_cause(CORE_WHY_POWER_NO_CPU, 0, 0, 0)))
+			quick_drop(st, vm, m->source);
 		return;
 	}
 	if (!node) {
@@ -431,7 +446,8 @@ static void quick_result(struct core_state *st, struct core_vm *vm, const struct
 		case CL_FAILED:
 			vm->copies &= (core_nodes)~CORE_NODE_BIT(fx->node);
 			if (++m->tries >= CORE_RESTORE_TRIES) {
-				quick_drop(st, vm, fx->node);
+				if (!quick_keep(st, vm, core_cause(CORE_WHY_POWER_NOT_RESTORED, fx->node, result->code, 0)))
+					quick_drop(st, vm, fx->node);
 				return;
 			}
 			mig_phase(st, vm, CORE_MIG_SAVED, CORE_WHY_RESTORE_FAILED, fx->node,

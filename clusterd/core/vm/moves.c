@@ -3,6 +3,7 @@
 #include "clusterd/core/vm/moves.h"
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/conflicts.h"
 
 bool core_vm_savable(const struct core_vm *vm)
 {
@@ -20,7 +21,7 @@ bool core_vm_movable(const struct core_state *st, const struct core_vm *vm)
 {
 	return vm->state == CORE_VM_RUNNING && vm->run && vm->copies == CORE_NODE_BIT(vm->node) &&
 	       st->now_ms >= vm->retry_ms && !core_grow_tells(st, vm) && !core_attach_plugs(vm) &&
-	       vm->attach.step != CORE_ATTACH_MOVE && !core_vm_paused(vm);
+	       vm->attach.step != CORE_ATTACH_MOVE && !core_vm_paused(vm) && !core_vm_conflict(vm, CORE_INTENT_MIGRATE);
 }
 
 void core_moves_count(const struct core_state *st, struct core_moves *moves)

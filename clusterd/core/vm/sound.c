@@ -4,6 +4,7 @@
  * something happen to its disks already?
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/conflicts.h"
 
 #include <errno.h>
 #include <string.h>
@@ -249,6 +250,8 @@ void core_disks_busy(const struct core_state *st, const struct core_vm *vm, stru
 	core_disk_move_check(vm, ans);
 	if (!ans->err)
 		core_transfer_check(vm, ans);
+	if (!ans->err)
+		core_vm_conflict_check(vm, CORE_INTENT_CHANGE, ans);
 	if (ans->err)
 		return;
 	if (a->step == CORE_ATTACH_RENAME)

@@ -15,6 +15,7 @@
  *                  +- FAILED <+  too often
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/processor.h"
@@ -181,6 +182,8 @@ static void stop_start(struct core_state *st, uint16_t index)
 		return;
 	fx->generation = vm->generation;
 	fx->flags = vm->force ? CORE_FLAG_FORCE : 0;
+	if (vm->power.reboot.active && vm->state == CORE_VM_STOPPING)
+		return; /* the reboot remains the cause */
 	if (vm->restart && vm->run)
 		why = st->nodes[vm->node].shutdown ? CORE_WHY_SHUTDOWN_GUEST : CORE_WHY_DRAIN_SHUTDOWN;
 	core_vm_set(st, vm, CORE_VM_STOPPING, core_cause(why, vm->node, 0, 0));
@@ -278,7 +281,7 @@ static void stop_result(struct core_state *st, struct core_vm *vm, const struct 
 		core_vm_copy_ended(st, vm, fx->node, CORE_WHY_VM_STOPPED, false, 0);
 		break;
 	case CL_FAILED:
-		if (vm->force) {
+		if (vm->force || vm->power.reboot.active) {
 			vm->retry_ms = core_retry_wrong(st, &vm->wrong_ms);
 			core_trace_add(
 				st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
@@ -399,27 +402,9 @@ void core_vm_result(struct core_state *st, const struct core_effect *fx,
 	case CORE_FX_DISK_CREATE:
 	case CORE_FX_DISK_DELETE:
 		if (vm->attach.step)
-			core_attach_result(st, vm, fx, result);
+			core_ops_result(st, vm, fx, result);
 		else
 			core_disk_result(st, vm, fx, result);
-		break;
-	case CORE_FX_DISK_PLUG:
-	case CORE_FX_DISK_UNPLUG:
-	case CORE_FX_VM_NETS:
-	case CORE_FX_DISK_LAYER:
-	case CORE_FX_DISK_MERGE:
-	case CORE_FX_VM_LAYERS:
-	case CORE_FX_VM_MERGE:
-	case CORE_FX_DISK_MIRROR:
-	case CORE_FX_DISK_SETTLE:
-		core_attach_result(st, vm, fx, result);
-		break;
-	case CORE_FX_DISK_GROW:
-	case CORE_FX_DISK_TELL:
-		core_grow_result(st, vm, fx, result);
-		break;
-	case CORE_FX_DISK_LIMIT:
-		core_limits_result(st, vm, fx, result);
 		break;
 	case CORE_FX_VM_UPDATE:
 		core_update_result(st, vm, fx, result);
@@ -437,7 +422,8 @@ void core_vm_result(struct core_state *st, const struct core_effect *fx,
 		kill_result(st, vm, fx, result);
 		break;
 	default:
-		core_migrate_result(st, vm, fx, result);
+		if (!core_ops_result(st, vm, fx, result))
+			core_migrate_result(st, vm, fx, result);
 		break;
 	}
 }
@@ -628,14 +614,7 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 	struct core_vm *vm = &st->vms[index];
 
 	core_pause_reconcile(st, vm);
-	if (vm->grow.size_bytes)
-		core_grow_reconcile(st, vm);
-	if (vm->limits.seq)
-		core_limits_reconcile(st, vm);
-	if (vm->layers.count && !vm->attach.step)
-		core_layers_tidy(st, vm);
-	if (vm->attach.step)
-		core_attach_reconcile(st, vm);
+	core_ops_reconcile(st, vm);
 	switch (vm->state) {
 	case CORE_VM_CREATING:
 		if (core_disks_step(st, index, CORE_FX_DISK_CREATE)) {
@@ -678,6 +657,9 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 		if (vm->avoid && st->now_ms - vm->since_ms >= CORE_STABLE_MS)
 			vm->avoid = 0;
 		if (!vm->run && core_node_ok(st, vm->node)) {
+			/* A pause that arrived after the power button would keep the guest from shutting down. */
+			if (!vm->force && core_effect_find(st, CORE_FX_VM_PAUSE, 0, CORE_NONE, index))
+				break;
 			if (st->level >= CORE_LEVEL_CALM && st->now_ms < vm->retry_ms)
 				break;
 			stop_start(st, index);
@@ -715,7 +697,7 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 			start_reconcile(st, index);
 			break;
 		}
-		if (!core_layers_end(st, vm) || !core_disks_step(st, index, CORE_FX_DISK_DELETE))
+		if (vm->power.save.step == CORE_SAVE_DISCARDING || !core_layers_end(st, vm) || !core_disks_step(st, index, CORE_FX_DISK_DELETE))
 			break;
 		core_effects_drop(st, 0, 0, CORE_NONE, index);
 		core_trace_add(

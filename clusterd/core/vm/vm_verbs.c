@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Operators' commands on VMs; see operator.c. */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/conflicts.h"
+#include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/place.h"
 
 #include <errno.h>
@@ -163,6 +165,8 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is still being created");
 	if (!CORE_MUTANT(302))
 		core_transfer_check(vm, ans);
+	if (!ans->err)
+		core_vm_conflict_check(vm, CORE_INTENT_START, ans);
 	if (ans->err)
 		return;
 	if (vm->policy.template)
@@ -187,6 +191,8 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": its disks are being copied for VM ", copy->config.name,
 		       "; try again when that is done");
 	if (vm->run && vm->state != CORE_VM_FAILED) {
+		if (vm->power.suspend.step == CORE_SUSPEND_PAUSED)
+			REFUSE(ans, EALREADY, "VM ", vm->config.name, " is paused; `vm resume` continues the guest");
 		if (vm->state == CORE_VM_RUNNING)
 			REFUSE(ans, EALREADY, "vm ", vm->config.name, " is already running on node ",
 			       st->nodes[vm->node].name);
@@ -222,6 +228,13 @@ void core_op_vm_stop(struct core_state *st, struct core_vm *vm, const struct cor
 
 	if (vm->state == CORE_VM_CREATING)
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is still being created");
+	if (vm->state == CORE_VM_STOPPED && core_vm_activities(vm) & CORE_ACTIVITY_SAVED) {
+		if (!cmd->force)
+			REFUSE(ans, EALREADY, "VM ", vm->config.name, " is saved; --force discards the saved state");
+		vm_job(st, vm, cmd, ans);
+		core_save_discard(st, vm);
+		return;
+	}
 	if (vm->state == CORE_VM_STOPPED)
 		REFUSE(ans, EALREADY, "vm ", vm->config.name, " is already stopped");
 	vm->run = false;
@@ -258,6 +271,7 @@ void core_op_vm_migrate(struct core_state *st, struct core_vm *vm, const struct 
 		       ": what is left of its last migration is still being removed");
 	if (core_attach_plugs(vm))
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": its guest is being given a disk, or lets go of one; try again");
+	core_vm_conflict_check(vm, CORE_INTENT_MIGRATE, ans);
 	core_disk_move_check(vm, ans);
 	if (ans->err)
 		return;
@@ -348,12 +362,8 @@ void core_op_vm_cancel(struct core_state *st, struct core_vm *vm, const struct c
 {
 	const struct core_migration *m = &vm->migration;
 
-	if (vm->attach.step == CORE_ATTACH_MOVE && vm->attach.stage == CORE_MOVE_TELL)
-		REFUSE(ans, EBUSY, "vm ", cmd->name, ": its disk is in its new place already");
-	if (vm->attach.step == CORE_ATTACH_MOVE) {
-		vm->attach.cancel = true;
+	if (core_ops_cancel(vm, ans))
 		return;
-	}
 	if (vm->state != CORE_VM_LIVE || (m->phase != CORE_MIG_INCOMING && m->phase != CORE_MIG_COPY))
 		REFUSE(ans, EINVAL, "vm ", cmd->name, " is ",
 		       vm->state == CORE_VM_LIVE ? core_migration_phase_name(m->phase) :

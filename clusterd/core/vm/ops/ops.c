@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The kinds of operation on a VM.  Reconciliation, effect results, timers and `vm cancel` reach an
+ * operation through its row.  The order of the rows determines effect ids and the snapshot layout:
+ * append only.
+ */
+#include "clusterd/core/vm/ops/ops.h"
+
+#include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/conflicts.h"
+
+#include <string.h>
+
+#define KIND_EFFECTS_MAX 12
+
+struct kind {
+	unsigned activities; /* enum core_activity: reconcile runs during any of these */
+	uint8_t effects[KIND_EFFECTS_MAX];
+	size_t retry_offset; /* of its retry time in struct core_vm; 0: none */
+	void (*reconcile)(struct core_state *st, struct core_vm *vm);
+	void (*result)(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,
+		       const struct core_result *result);
+	bool (*cancel)(struct core_vm *vm, struct core_answer *ans);
+	/* NULL for kinds that have a fixed position in the released snapshot formats. */
+	void (*code)(struct coder *c, struct core_vm *vm);
+};
+
+static const struct kind kinds[] = {
+	{
+		.activities = CORE_ACTIVITY_GROW,
+		.effects = { CORE_FX_DISK_GROW, CORE_FX_DISK_TELL },
+		.retry_offset = offsetof(struct core_vm, grow.retry_ms),
+		.reconcile = core_grow_reconcile,
+		.result = core_grow_result,
+	},
+	{
+		.activities = CORE_ACTIVITY_LIMITS,
+		.effects = { CORE_FX_DISK_LIMIT },
+		.retry_offset = offsetof(struct core_vm, limits.retry_ms),
+		.reconcile = core_limits_reconcile,
+		.result = core_limits_result,
+	},
+	{
+		.activities = CORE_ACTIVITY_LAYERS,
+		.reconcile = core_layers_tidy,
+	},
+	{
+		.activities = CORE_ACTIVITY_DEVICES,
+		.effects = { CORE_FX_DISK_COPY, CORE_FX_DISK_CREATE, CORE_FX_DISK_DELETE,
+			     CORE_FX_DISK_PLUG, CORE_FX_DISK_UNPLUG, CORE_FX_VM_NETS,
+			     CORE_FX_DISK_LAYER, CORE_FX_DISK_MERGE, CORE_FX_VM_LAYERS,
+			     CORE_FX_VM_MERGE, CORE_FX_DISK_MIRROR, CORE_FX_DISK_SETTLE },
+		.retry_offset = offsetof(struct core_vm, attach.retry_ms),
+		.reconcile = core_attach_reconcile,
+		.result = core_attach_result,
+		.cancel = core_disk_move_cancel,
+	},
+	{
+		.activities = CORE_ACTIVITY_PAUSING | CORE_ACTIVITY_PAUSED,
+		.effects = { CORE_FX_VM_PAUSE },
+		.retry_offset = offsetof(struct core_vm, power.suspend.retry_ms),
+		.reconcile = core_suspend_reconcile,
+		.result = core_suspend_result,
+		.code = core_suspend_code,
+	},
+	{
+		.activities = CORE_ACTIVITY_REBOOT | CORE_ACTIVITY_REBOOT_DOWN,
+		.reconcile = core_reboot_reconcile,
+		.code = core_reboot_code,
+	},
+	{
+		.activities = CORE_ACTIVITY_SAVED | CORE_ACTIVITY_DISCARD,
+		.effects = { CORE_FX_VM_DISCARD },
+		.retry_offset = offsetof(struct core_vm, power.save.retry_ms),
+		.reconcile = core_save_reconcile,
+		.result = core_save_result,
+		.code = core_save_code,
+	},
+};
+
+void core_ops_reconcile(struct core_state *st, struct core_vm *vm)
+{
+	unsigned active = core_vm_activities(vm);
+
+	for (size_t i = 0; active && i < CL_ARRAY_LEN(kinds); i++) {
+		if (!(active & kinds[i].activities))
+			continue;
+		kinds[i].reconcile(st, vm);
+		active = core_vm_activities(vm);
+	}
+}
+
+bool core_ops_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,
+		     const struct core_result *result)
+{
+	for (size_t i = 0; i < CL_ARRAY_LEN(kinds); i++)
+		for (size_t k = 0; k < KIND_EFFECTS_MAX && kinds[i].effects[k]; k++)
+			if (kinds[i].effects[k] == fx->kind) {
+				kinds[i].result(st, vm, fx, result);
+				return true;
+			}
+	return false;
+}
+
+bool core_ops_cancel(struct core_vm *vm, struct core_answer *ans)
+{
+	for (size_t i = 0; i < CL_ARRAY_LEN(kinds); i++)
+		if (kinds[i].cancel && kinds[i].cancel(vm, ans))
+			return true;
+	return false;
+}
+
+uint64_t core_ops_retry_ms(const struct core_state *st, const struct core_vm *vm)
+{
+	uint64_t first_ms = 0;
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(kinds); i++) {
+		uint64_t retry_ms;
+
+		if (!kinds[i].retry_offset)
+			continue;
+		memcpy(&retry_ms, (const char *)vm + kinds[i].retry_offset, sizeof(retry_ms));
+		if (retry_ms > st->now_ms && (!first_ms || retry_ms < first_ms))
+			first_ms = retry_ms;
+	}
+	return first_ms;
+}
+
+void core_ops_code(struct coder *c, struct core_vm *vm)
+{
+	for (size_t i = 0; i < CL_ARRAY_LEN(kinds); i++)
+		if (kinds[i].code)
+			kinds[i].code(c, vm);
+}
