@@ -4,6 +4,7 @@
  * possible is decided (reconcile), until nothing changes any more.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/processor.h"
 #include "clusterd/core/vm/settings/pending.h"
 #include "clusterd/core/node/hold.h"
@@ -238,7 +239,7 @@ static bool retry_near(const struct core_state *st, uint64_t retry_ms)
 
 static bool vm_near(const struct core_state *st, const struct core_vm *vm)
 {
-	return retry_near(st, vm->retry_ms) || retry_near(st, vm->grow.retry_ms) || retry_near(st, vm->attach.retry_ms) || retry_near(st, vm->limits.retry_ms) ||
+	return retry_near(st, vm->retry_ms) || retry_near(st, core_ops_retry_ms(st, vm)) ||
 	       vm->hold_until_ms > st->now_ms ||
 	       (vm->doubt && retry_near(st, vm->doubt_ms)) ||
 	       (vm->avoid && vm->state == CORE_VM_RUNNING) ||
@@ -266,8 +267,7 @@ static bool retry_far(const struct core_state *st)
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];
 
-		if (vm->state != CORE_VM_UNUSED && (vm->retry_ms > st->now_ms || vm->grow.retry_ms > st->now_ms ||
-						    vm->attach.retry_ms > st->now_ms || vm->limits.retry_ms > st->now_ms ||
+		if (vm->state != CORE_VM_UNUSED && (vm->retry_ms > st->now_ms || core_ops_retry_ms(st, vm) ||
 						    (vm->doubt && vm->doubt_ms > st->now_ms)))
 			return true;
 	}

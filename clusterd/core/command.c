@@ -537,6 +537,11 @@ static void code_command(struct coder *c, struct core_command *cmd)
 			tail_end(c, cmd->guest.machine_version == CORE_MACHINE_VERSION);
 		}
 		break;
+	case CORE_CMD_VM_POWER:
+		code_u8(c, &cmd->vm_action);
+		if (c->r && cmd->vm_action >= CORE_ACTIONS)
+			c->r->bad = true;
+		break;
 	case CORE_CMD_VM_WHOLE:
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
 		code_bool(c, &cmd->look);

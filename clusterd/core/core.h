@@ -305,7 +305,8 @@ enum core_command_kind {
 	CORE_CMD_VM_LEAVE,	 /* name, uuid, generation; target: the other cluster */
 	CORE_CMD_VM_CLAIM,	 /* name, uuid */
 	CORE_CMD_TASK,		 /* task, name, text; from CORE_LEVEL_R3 on */
-	CORE_CMD_LAST = CORE_CMD_TASK,
+	CORE_CMD_VM_POWER,	 /* name, vm_action; from CORE_LEVEL_R3 on */
+	CORE_CMD_LAST = CORE_CMD_VM_POWER,
 	/* what daemons tell each other; never from an operator */
 	CORE_CMD_MEMBERS = 64,	 /* members, alive, serving */
 	CORE_CMD_HELLO,		 /* node: boot id, memory, cpus, report of what runs */
@@ -385,6 +386,7 @@ struct core_command {
 	bool force, drain, failback;
 	bool shutdown, keep_out, unfence; /* NODE_PAUSE, NODE_CUT, NODE_RESUME; from CORE_LEVEL_R3 on */
 	uint8_t method;
+	uint8_t vm_action; /* enum core_vm_action */
 	uint8_t exit;
 	uint8_t trouble; /* enum core_trouble */
 	uint8_t space; /* enum core_space */

@@ -159,7 +159,7 @@ static const struct core_edit *edit_before(const struct core_edits *e, uint32_t 
 /* What runs where is no configuration, and the digest of a thousand VMs takes a while. */
 static bool is_edit(uint8_t kind)
 {
-	return kind != CORE_CMD_BATCH_PART && kind != CORE_CMD_VM_START && kind != CORE_CMD_VM_STOP &&
+	return kind != CORE_CMD_BATCH_PART && kind != CORE_CMD_VM_START && kind != CORE_CMD_VM_STOP && kind != CORE_CMD_VM_POWER &&
 	       kind != CORE_CMD_VM_MIGRATE && kind != CORE_CMD_VM_MEMORY;
 }
 

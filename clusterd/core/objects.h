@@ -15,6 +15,7 @@
 #include "clusterd/core/vm/limits.h"
 #include "clusterd/core/vm/memory.h"
 #include "clusterd/core/vm/machine.h"
+#include "clusterd/core/vm/ops/vm_power.h"
 #include "clusterd/core/vm/pause.h"
 #include "clusterd/core/vm/policy.h"
 #include "clusterd/core/vm/transfer.h"
@@ -498,6 +499,7 @@ struct core_vm {
 	struct core_migration migration;
 	struct core_grow grow;
 	struct core_limits limits;
+	struct core_vm_power power; /* from CORE_LEVEL_R3 on */
 	struct core_pause pause; /* from CORE_LEVEL_R3 on */
 	uint8_t devices; /* enum core_guest_device: of the machine that was started last; from CORE_LEVEL_GUEST on */
 	uint8_t machine_version; /* of the machine that was started last; 0: `devices` says it; from CORE_LEVEL_R3 on */

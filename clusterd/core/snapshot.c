@@ -5,6 +5,7 @@
  */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/vm/processor.h"
@@ -413,6 +414,8 @@ static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 	}
 	if (level >= CORE_LEVEL_R3)
 		core_machine_type_code(c, vm);
+	if (level >= CORE_LEVEL_R3)
+		core_ops_code(c, vm);
 }
 
 static void code_effect(struct coder *c, struct core_effect *fx)

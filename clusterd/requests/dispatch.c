@@ -84,6 +84,11 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 				   cd_state(cd)->level, CORE_LEVEL_LIVE_MERGE);
 		return;
 	}
+	if (kind == CORE_CMD_VM_POWER && cd_state(cd)->level < CORE_LEVEL_R3) {
+		cd_ipc_reply_error(call, EOPNOTSUPP, "%s: the cluster's functional level is %u, %u is needed; nothing was changed",
+				   cd_field_text(request, "do"), cd_state(cd)->level, CORE_LEVEL_R3);
+		return;
+	}
 	if (!node_flags_check(cd, call, request))
 		return;
 	cmd = cd_request_command(kind);
@@ -105,6 +110,7 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	cmd->keep_out = json_is_true(json_object_get(request, "keep_out"));
 	cmd->unfence = json_is_true(json_object_get(request, "unfence"));
 	cmd->keep = json_is_true(json_object_get(request, "keep_disks")) || json_is_true(json_object_get(request, "with_memory"));
+	cmd->vm_action = core_vm_action_find(cd_field_text(request, "do"));
 	cmd->method = strcmp(method, "live") == 0    ? CORE_METHOD_LIVE
 		      : strcmp(method, "quick") == 0 ? CORE_METHOD_QUICK
 						     : CORE_METHOD_AUTO;

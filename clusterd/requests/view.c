@@ -286,11 +286,11 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 	json_t *migration = view_migration(cd, index);
 
 	cd_uuid_text(c->uuid, uuid);
-	return json_pack("{s:s s:s s:s s:b s:b s:o s:o s:o s:I s:I s:i s:s s:s s:s s:o s:o s:o s:b s:o "
+	return json_pack("{s:s s:s s:s s:b s:b s:b s:o s:o s:o s:I s:I s:i s:s s:s s:s s:o s:o s:o s:b s:o "
 			 "s:I s:i s:o s:o s:I s:b s:s s:o s:s s:o s:o}",
 			 "name", c->name, "uuid", uuid, "state", core_vm_state_name(vm->state),
-			 "run", vm->run, "paused",
-			 core_vm_paused(vm) || vm->cause.reason == CORE_WHY_VM_NO_SPACE ||
+			 "run", vm->run, "paused_by_operator", vm->power.suspend.step == CORE_SUSPEND_PAUSED, "paused",
+			 core_vm_paused(vm) || vm->power.suspend.step == CORE_SUSPEND_PAUSED || vm->cause.reason == CORE_WHY_VM_NO_SPACE ||
 				 vm->cause.reason == CORE_WHY_VM_WAITS,
 			 "node",
 			 text_or_null(node_name(st, vm->node)), "start_on",
