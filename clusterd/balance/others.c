@@ -116,3 +116,10 @@ void cd_others_free(struct cd_others *others)
 	json_decref(others->silent);
 	free(others);
 }
+
+void cd_others_discard(struct cd_others *others)
+{
+	if (others && others->read)
+		others->n = 0;
+	cd_others_free(others);
+}

@@ -16,5 +16,7 @@ struct cd_others *cd_others_new(const struct cd *cd, core_nodes which, const cha
 void cd_others_read(struct cd_others *others, unsigned timeout_ms, json_t *answers, json_t *silent);
 /* Loop thread.  Who has hung is not asked again for a while, whatever the question. */
 void cd_others_free(struct cd_others *others);
+/* As cd_others_free(), for a background poll: a timeout does not suppress an operator's next question. */
+void cd_others_discard(struct cd_others *others);
 
 #endif

@@ -253,6 +253,18 @@ static json_t *busy_us(void)
 	return json_integer((json_int_t)((user + nice + system + irq + softirq + steal) * 1000000u / (uint64_t)sysconf(_SC_CLK_TCK)));
 }
 
+/* The node's memory that a new program could not get, in bytes. */
+static json_t *memory_used(void)
+{
+	uint64_t total_kib, available_kib;
+	CL_CLEANUP_FREE char *text = NULL;
+
+	if (cd_file_read("/proc/meminfo", 1u << 16, &text, NULL) < 0 ||
+	    sscanf(text, "MemTotal: %" SCNu64 " kB MemFree: %*u kB MemAvailable: %" SCNu64, &total_kib, &available_kib) != 2)
+		return json_null();
+	return known(available_kib <= total_kib, (total_kib - available_kib) << 10);
+}
+
 json_t *cd_usage_read(const struct cd_usage *ask, bool summed)
 {
 	json_t *vms = json_array();
@@ -260,6 +272,6 @@ json_t *cd_usage_read(const struct cd_usage *ask, bool summed)
 
 	for (unsigned i = 0; i < ask->n; i++)
 		json_array_append_new(vms, vm_read(&ask->vms[i], summed));
-	return json_pack("{s:s s:I s:I s:o s:o}", "node", ask->node, "at_us", (json_int_t)at_us, "cpus",
-			 (json_int_t)sysconf(_SC_NPROCESSORS_ONLN), "busy_us", busy_us(), "vms", vms);
+	return json_pack("{s:s s:I s:I s:o s:o s:o}", "node", ask->node, "at_us", (json_int_t)at_us, "cpus",
+			 (json_int_t)sysconf(_SC_NPROCESSORS_ONLN), "busy_us", busy_us(), "memory_used", memory_used(), "vms", vms);
 }

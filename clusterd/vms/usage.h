@@ -22,7 +22,7 @@ uint64_t cd_usage_needed(const struct cl_memory *m);
 /* Loop thread: which VMs are here; free(). */
 struct cd_usage *cd_usage_ask(const struct cd *cd);
 /*
- * Worker: {node, at_us, cpus, busy_us, vms: [...]} (docs/formats/ipc.md, "meters").  What cannot be read is null and never 0.
+ * Worker: {node, at_us, cpus, busy_us, memory_used, vms: [...]} (docs/formats/ipc.md, "meters").  What cannot be read is null and never 0.
  * summed: all disks of a VM as one, and all networks.
  */
 json_t *cd_usage_read(const struct cd_usage *ask, bool summed);

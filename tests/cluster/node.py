@@ -166,6 +166,7 @@ def run(number):
            "HF_TEST_NODE": str(number), "HOLDFAST_DEBUG": "1", "LANG": "C",
            # never the machine's own
            "HOLDFAST_RESET_FILE": f"/shared/reset.{number}"}
+    env["HOLDFAST_HISTORY_INTERVAL_MS"] = os.environ.get("HOLDFAST_HISTORY_INTERVAL_MS", "")
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
     while not os.path.exists(f"/shared/go.{number}"):
         time.sleep(0.02)

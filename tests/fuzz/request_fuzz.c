@@ -5,6 +5,7 @@
  *
  * fuzz-sources: clusterd/system/node_file.c clusterd/config clusterd/requests/dispatch.c clusterd/requests/audit.c clusterd/requests/verb_class.c clusterd/requests/machine_changes.c clusterd/requests/request.c clusterd/requests/request_[abcfkmnprtuvw]*.c clusterd/validate/judge*.c clusterd/requests/view.c clusterd/notices/deliver.c clusterd/notices/message.c clusterd/notices/urgency.c clusterd/system/field.c clusterd/volumes/csvd_whose.c clusterd/volumes/grants.c clusterd/system/paths.c clusterd/system/power.c quorum/qnetd.c fencing/device.c fencing/secrets.c clusterd/system/check.c clusterd/core clusterd/log clusterd/replica common/cl_log.c common/cl_errno.c common/cl_cpu.c common/cl_types.c common/cl_units.c common/cl_wire.c
  * fuzz-sources: clusterd/requests/access.c clusterd/requests/import_disks.c clusterd/system/layer_scan.c scsi3pr/alua.c scsi3pr/codec.c scsi3pr/device.c scsi3pr/fence.c scsi3pr/path_fence.c scsi3pr/path_choice.c scsi3pr/sense.c scsi3pr/vpd.c
+ * fuzz-sources: clusterd/history/series.c
  * fuzz-flags: -ljansson
  */
 #include "clusterd/admission/admission.h"
@@ -23,6 +24,7 @@
 #include "clusterd/vms/monitor_vmm.h"
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/corosync/totem_cmap.h"
+#include "clusterd/history/history.h"
 #include "clusterd/host/host.h"
 #include "clusterd/notices/notices.h"
 #include "clusterd/system/exec.h"
@@ -370,6 +372,11 @@ json_t *cd_usages_read(struct cd_usages *usages)
 void cd_usages_free(struct cd_usages *usages)
 {
 	free(usages);
+}
+
+void cd_history_ask(struct cd *d, struct cd_ipc_call *call, const struct cd_history_query *query)
+{
+	cd_ipc_reply(call, json_pack("{s:b s:s}", "ok", 1, "period", query->period->name));
 }
 
 json_t *cd_balance_json(const struct cd *d)
