@@ -4,3 +4,4 @@ include clusterd/Makefile-daemon.inc
 include clusterd/access/Makefile.inc
 include clusterd/files/Makefile.inc
 include clusterd/tasks/Makefile.inc
+include clusterd/history/Makefile.inc

@@ -24,6 +24,7 @@
 #include "clusterd/balance/memory.h"
 #include "clusterd/daemon.h"
 #include "clusterd/effects/effects.h"
+#include "clusterd/history/history.h"
 #include "clusterd/host/host.h"
 #include "clusterd/notices/notices.h"
 #include "clusterd/requests/request.h"
@@ -228,6 +229,7 @@ static void on_timer(void *arg)
 		cd_effects_timer(cd);
 		cd_notices_keep(cd);
 		cd_balance_keep(cd);
+		cd_history_keep(cd);
 		cd_memory_keep(cd);
 		cd_host_serving(cd, cd_heartbeats_serving(cd_clients_reach(cd)));
 	}

@@ -50,7 +50,7 @@ struct ctl {
 	const char *agent, *secret_file, *level, *off_time, *delay;
 	const char *with, *possible, *start_time, *stop_time, *monitor_time, *every, *after[CORE_AFTER_MAX];
 	unsigned n_after;
-	const char *sort, *volume, *cloud_init, *network_config, *time, *limit, *to_cluster;
+	const char *sort, *period, *volume, *cloud_init, *network_config, *time, *limit, *to_cluster;
 	const char *disks[CTL_DISKS_MAX], *nets[CTL_NETS_MAX];
 	const char *nodes[CL_NODES_MAX], *parameters[CTL_PARAMETERS_MAX];
 	unsigned n_disks, n_nets, n_nodes, n_parameters;
@@ -204,6 +204,10 @@ void ctl_change_quiet(struct ctl *ctl, json_t *request, char *error, size_t cap_
 /* ---- vmm_stream.c ---- */
 /* Sends a request (args are taken over) to the VM's vmm on this node.  The socket on which its records come, or -errno; blocks. */
 int ctl_vmm_stream(const char *vm, const char *verb, json_t *args, json_t **ret_reply, char **ret_error);
+
+/* ---- usage_history.c ---- */
+int ctl_vm_usage(struct ctl *ctl);
+int ctl_node_usage(struct ctl *ctl);
 
 /* ---- balance.c ---- */
 int ctl_cluster_balance(struct ctl *ctl);

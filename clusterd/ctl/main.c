@@ -74,7 +74,7 @@ static const struct {
 	TEXT("off-time", off_time), TEXT("delay", delay),   FLAG("kill", kill),
 	FLAG("http", http),	  FLAG("watch", watch),	      TEXT("with", with),
 	TEXT("possible", possible), TEXT("start-time", start_time), TEXT("stop-time", stop_time),
-	TEXT("monitor-time", monitor_time), TEXT("every", every), TEXT("if-unchanged", if_unchanged), TEXT("iops", iops), TEXT("mbps", mbps),
+	TEXT("monitor-time", monitor_time), TEXT("period", period), TEXT("every", every), TEXT("if-unchanged", if_unchanged), TEXT("iops", iops), TEXT("mbps", mbps),
 	TEXT("passphrase-file", passphrase_file), TEXT("network-config", network_config),
 	TEXT("volume", volume), TEXT("limit", limit), TEXT("cloud-init", cloud_init), TEXT("sort", sort),	  TEXT("command", command),   TEXT("reboot", reboot),
 	FLAG("resume", resume),	  TEXT("time", time),	  FLAG("display", display),

@@ -106,6 +106,10 @@ void cd_request_plan(struct cd *cd, struct cd_ipc_call *call, const struct core_
 void cd_request_node_fail(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_timing(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
+/* ---- request_usage.c ---- */
+void cd_request_usage(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_vm_usage(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+
 /* ---- request_balance.c ---- */
 void cd_request_balance(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 

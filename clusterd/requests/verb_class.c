@@ -60,6 +60,8 @@ enum {
 	CLASS(cd_request_events, CD_LOOKS),
 	CLASS(do_why, CD_LOOKS),
 	CLASS(cd_request_timing, CD_LOOKS),
+	CLASS(cd_request_usage, CD_LOOKS),
+	CLASS(cd_request_vm_usage, CD_LOOKS),
 	CLASS(cd_request_meters, CD_LOOKS),
 	CLASS(cd_request_volume_state, CD_LOOKS),
 	CLASS(cd_request_validate, CD_PROBES),
