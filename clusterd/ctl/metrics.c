@@ -29,6 +29,7 @@ static const struct metric metrics[] = {
 	{ NULL, NULL, "holdfast_disarmed", "Whether an operator has disarmed the cluster: nothing is fenced or restarted.", "disarmed",
 	  FLAG, 1, false },
 	{ NULL, NULL, "holdfast_jobs", "Operators' commands under way.", "jobs", LENGTH, 1, false },
+	{ NULL, NULL, "holdfast_tasks_failed", "Failed tasks in the task list, without cancelled tasks.", "tasks_failed", NUMBER, 1, false },
 	{ "votes", NULL, "holdfast_votes_expected", "Votes of the cluster.", "expected", NUMBER, 1, false },
 	{ "votes", NULL, "holdfast_votes_present", "Votes that are here.", "total", NUMBER, 1, false },
 	{ "votes", NULL, "holdfast_votes_needed", "Votes that make a majority.", "needed", NUMBER, 1, false },
