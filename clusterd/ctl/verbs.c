@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "clusterd/ctl/ctl.h"
@@ -557,6 +558,26 @@ int ctl_events(struct ctl *ctl)
 	return CTL_OK;
 }
 
+/* The history comes in UTC, and is shown in local time like the events. */
+static void why_print(const char *text)
+{
+	while (*text) {
+		struct tm tm = { 0 };
+		const char *rest = strptime(text, " %F %T UTC", &tm);
+		time_t when = timegm(&tm);
+		char local[64];
+		int len;
+
+		if (rest && localtime_r(&when, &tm) && strftime(local, sizeof(local), "%F %T", &tm)) {
+			printf("  %s", local);
+			text = rest;
+		}
+		len = (int)strcspn(text, "\n");
+		printf("%.*s\n", len, text);
+		text += len + (text[len] == '\n');
+	}
+}
+
 int ctl_why(struct ctl *ctl)
 {
 	static const char *const objects[] = { "vm", "volume", "node", "resource" };
@@ -578,7 +599,7 @@ int ctl_why(struct ctl *ctl)
 		return rc;
 	if (ctl->json)
 		return ctl_json(reply);
-	printf("%s\n", ctl_text(reply, "text"));
+	why_print(ctl_text(reply, "text"));
 	if (ctl_text(reply, "here")[0])
 		printf("  on this node: %s\n", ctl_text(reply, "here"));
 	if (ctl_text(reply, "missing")[0])

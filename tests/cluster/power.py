@@ -120,7 +120,7 @@ def fault(world, bmcs, what, victim, act, proofs, after=None):
         raise oracle.Violation(f"{what}: started so often: {more}")
     print(f"ok: {what}: {node_of(witness, victim.name)['proof']} after {proof_s:.1f} s, {' '.join(mine)} run after {time.monotonic() - began:.1f} s")
     why = witness.ctl("why", "node", victim.name)[1].get("text", "")
-    for line in [line for line in why.splitlines() if "power" in line][-3:]:
+    for line in [line for line in why.splitlines() if "power" in line][:3]:
         print("   " + line)
     sys.stdout.flush()
     victim.power_off()

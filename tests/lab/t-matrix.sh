@@ -25,7 +25,7 @@ FAULTS=(kill-target cut-source flip kill-source-clusterd stop-target kill-source
 STOP_S=35 # longer than a vmm waits for its peer
 stampcheck_need
 cluster_with_volume n1 n2 n3
-account() { local node; ctl n1 why vm w | tail -n 20; for node in n2 n3; do on $node sh -c 'ls /run/hold; tail -n 30 /run/holdfast/vm/w/vmm.log'; done; }
+account() { local node; ctl n1 why vm w | head -n 20; for node in n2 n3; do on $node sh -c 'ls /run/hold; tail -n 30 /run/holdfast/vm/w/vmm.log'; done; }
 trap '[ $? = 0 ] || account; [ -z "$follower" ] || kill "$follower" 2> /dev/null; rm -rf "$W"' EXIT
 
 signal() { on "$1" sh -c "kill -$2 \$(pgrep -x $3)" 2> /dev/null; }  # signal NODE SIGNAL PROGRAM

@@ -41,7 +41,7 @@ moved() {  # moved FROM TO
 	wait_for 300 "the VM runs on $2" vm_is a "running $2" n3
 	say "     $((SECONDS - began)) s since the fault; proof: $(proof "$1")"
 	is $((before + 1)) "$(starts)" "it was started once"
-	ctl n3 why node "$1" | grep -e 'power' -e 'fenced' | tail -n 6
+	ctl n3 why node "$1" | grep -e 'power' -e 'fenced' | head -n 6
 }
 back() {
 	[ "$(machine "$1")" = running ] || lab power-on "$1" || fail "power-on"

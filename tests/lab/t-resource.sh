@@ -78,7 +78,7 @@ began=$SECONDS
 elsewhere() { local now; now=$(runs ip); [ -n "$now" ] && [ "$now" != "$at" ] && answers; }
 wait_for 300 "after a power cut of $at it answers from another node" elsewhere
 say "     $((SECONDS - began)) s after the cut"
-ctl n1 why resource ip | tail -n 6
+ctl n1 why resource ip | head -n 6
 lab power-on "$at" || fail "power-on"
 wait_for 300 "$at is up" is_state n1 "$at" up
 

@@ -144,6 +144,7 @@ void core_cause_tell(const struct core_state *st, struct core_cause *cause)
 	for (; *s; s++)
 		if (*s == '%' && s[1] && strchr("efxtw", s[1]))
 			break;
+	/* Nodes of earlier releases keep only the beginning. */
 	if (*s)
-		core_str_copy(cause->text, sizeof(cause->text), st->told);
+		core_str_copy(cause->text, st->level >= CORE_LEVEL_R3 ? sizeof(cause->text) : CORE_CAUSE_MAX, st->told);
 }

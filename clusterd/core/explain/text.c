@@ -48,6 +48,42 @@ void core_text_hex(struct core_text *t, uint64_t v)
 	core_text_add(t, digits + i);
 }
 
+static unsigned month_days(uint64_t year, unsigned month)
+{
+	static const uint8_t days[] = { 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31 };
+	bool leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+
+	return days[month] + (month == 1 && leap ? 1u : 0u);
+}
+
+static void add_two_digits(struct core_text *t, const char *separator, uint64_t v)
+{
+	core_text_add(t, separator);
+	core_text_u64(t, v / 10);
+	core_text_u64(t, v % 10);
+}
+
+void core_text_time(struct core_text *t, uint64_t unix_ms)
+{
+	const uint64_t cycle_days = 146097; /* the calendar repeats after 400 years */
+	uint64_t seconds = unix_ms / 1000, day = seconds / 86400 % cycle_days;
+	uint64_t year = 1970 + seconds / 86400 / cycle_days * 400;
+	unsigned month = 0;
+
+	while (day >= month_days(year, month)) {
+		day -= month_days(year, month);
+		month = (month + 1) % 12;
+		year += month == 0;
+	}
+	core_text_u64(t, year);
+	add_two_digits(t, "-", month + 1);
+	add_two_digits(t, "-", day + 1);
+	add_two_digits(t, " ", seconds / 3600 % 24);
+	add_two_digits(t, ":", seconds / 60 % 60);
+	add_two_digits(t, ":", seconds % 60);
+	core_text_add(t, " UTC");
+}
+
 void core_text_join(char *out, size_t cap_bytes, ...)
 {
 	struct core_text t;

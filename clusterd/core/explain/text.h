@@ -15,6 +15,7 @@ struct core_text {
 void core_text_init(struct core_text *t, char *out, size_t cap_bytes);
 void core_text_add(struct core_text *t, const char *s);
 void core_text_u64(struct core_text *t, uint64_t v);
+void core_text_time(struct core_text *t, uint64_t unix_ms); /* "2024-02-29 23:59:59 UTC" */
 void core_text_hex(struct core_text *t, uint64_t v);
 /* Strings up to a NULL. */
 void core_text_join(char *out, size_t cap_bytes, ...) __attribute__((sentinel));

@@ -161,16 +161,36 @@ static void why_service(struct core_text *t, const struct core_state *st, const 
 	core_text_add(t, ".\n");
 }
 
+/* The latest change first.  A line that does not fit is left out, with all older ones. */
+static void add_history(struct core_text *t, const struct core_state *st, enum core_object object, const char *name)
+{
+	for (uint32_t age = 1; age <= CORE_TRACE_MAX && age <= st->trace_total; age++) {
+		const struct core_trace *trace = &st->trace[(st->trace_next + CORE_TRACE_MAX - age) % CORE_TRACE_MAX];
+		size_t start = t->len;
+
+		if (trace->object != object || !core_str_equal(trace->name, name))
+			continue;
+		core_text_add(t, "  ");
+		core_text_time(t, trace->wall_ms);
+		core_text_add(t, "  ");
+		add_change(t, st, trace);
+		if (t->len + 1 >= t->cap) {
+			t->len = start;
+			core_text_add(t, "");
+			return;
+		}
+		core_text_add(t, "\n");
+	}
+}
+
 int core_why(const struct core_state *st, enum core_object object, const char *name, char *text,
 	     size_t cap_bytes)
 {
-	uint32_t used = st->trace_total < CORE_TRACE_MAX ? (uint32_t)st->trace_total : CORE_TRACE_MAX;
 	const struct core_volume *v;
 	const struct core_node *n;
 	const struct core_service *s;
 	const struct core_vm *vm;
 	struct core_text t;
-	uint32_t i;
 
 	core_text_init(&t, text, cap_bytes);
 	switch (object) {
@@ -201,17 +221,6 @@ int core_why(const struct core_state *st, enum core_object object, const char *n
 	default:
 		return -ENOENT;
 	}
-	for (i = 0; i < used; i++) {
-		const struct core_trace *trace =
-			&st->trace[(st->trace_next + CORE_TRACE_MAX - used + i) % CORE_TRACE_MAX];
-
-		if (trace->object != object || !core_str_equal(trace->name, name))
-			continue;
-		core_text_add(&t, "  entry ");
-		core_text_u64(&t, trace->seq);
-		core_text_add(&t, ": ");
-		add_change(&t, st, trace);
-		core_text_add(&t, "\n");
-	}
+	add_history(&t, st, object, name);
 	return 0;
 }

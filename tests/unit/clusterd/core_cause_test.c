@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The first failure that explains, in words: in a job's answer, in `why`, in what is traced, in snapshots. */
+#include <time.h>
+
+#include "clusterd/core/explain/text.h"
 #include "tests/unit/clusterd/core_flow.h"
 #include "tests/unit/unit.h"
 
@@ -307,7 +310,39 @@ static void test_words(void)
 	}
 }
 
-UNIT_MAIN("core causes", { "quick migration", test_quick }, { "live migration", test_live },
+/* The longest text that a node can report is kept, except beside nodes of an earlier release. */
+static void test_long_cause(void)
+{
+	char text[CORE_TEXT_MAX] = "";
+
+	memset(text, 'x', sizeof(text) - 1);
+	flow_cluster();
+	migrate(true);
+	fail(CORE_FX_VM_SAVE, EIO, text);
+	says(text);
+	snapshot_same();
+	flow_cluster();
+	st.level = CORE_LEVEL_R3 - 1;
+	migrate(true);
+	fail(CORE_FX_VM_SAVE, EIO, text);
+	CU_ASSERT_EQUAL(strlen(web()->migration.first.text), CORE_CAUSE_MAX - 1);
+}
+
+static void test_times(void)
+{
+	for (time_t when = 0; when < 20000000000; when += 2000003) {
+		char ours[40], libc[40];
+		struct core_text t;
+
+		core_text_init(&t, ours, sizeof(ours));
+		core_text_time(&t, (uint64_t)when * 1000 + 999);
+		strftime(libc, sizeof(libc), "%F %T UTC", gmtime(&when));
+		CU_ASSERT_STRING_EQUAL_FATAL(ours, libc);
+	}
+}
+
+UNIT_MAIN("core causes", { "a long cause", test_long_cause }, { "times", test_times },
+	  { "quick migration", test_quick }, { "live migration", test_live },
 	  { "start", test_start }, { "trouble", test_trouble }, { "waits", test_waits }, { "keep disks", test_keep },
 	  { "a read-only disk", test_readonly }, { "before the level", test_level },
 	  { "words", test_words })
