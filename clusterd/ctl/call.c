@@ -12,6 +12,7 @@
 
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/moved.h"
+#include "clusterd/ctl/result.h"
 #include "clusterd/system/ipc_qb.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
@@ -98,6 +99,13 @@ static int code_of(const char *name)
 	return CTL_FAILED;
 }
 
+int ctl_reply_error(const struct ctl *ctl, const json_t *reply)
+{
+	const char *code = ctl_text(reply, "code");
+
+	return ctl_error(ctl, code_of(code), code, "%s", ctl_text(reply, "error"));
+}
+
 static int connect_once(struct ctl *ctl)
 {
 	int rc = ctl->client ? 0 : cd_ipc_client_connect(NULL, CONNECT_MS, &ctl->client);
@@ -136,8 +144,7 @@ int ctl_call(struct ctl *ctl, json_t *request, int timeout_ms, json_t **ret_repl
 				 " taken effect");
 	}
 	if (!json_is_true(json_object_get(reply, "ok"))) {
-		rc = code_of(ctl_text(reply, "code"));
-		ctl_error(ctl, rc, ctl_text(reply, "code"), "%s", ctl_text(reply, "error"));
+		rc = ctl_reply_error(ctl, reply);
 		json_decref(reply);
 		return rc;
 	}
@@ -220,8 +227,7 @@ static void job_progress(const struct ctl *ctl, const json_t *reply, long since_
 		     moved[0] ? " " : "", moved, (ctl_now_ms() - since_ms) / 1000, reason);
 }
 
-/* Waits for the end of job; shows the outcome. */
-static int job_wait(struct ctl *ctl, json_int_t job)
+int ctl_result_wait(struct ctl *ctl, json_int_t job, const char *verb, const char *name)
 {
 	long start = ctl_now_ms(), end = start + ctl->timeout_s * 1000;
 
@@ -261,14 +267,15 @@ static int job_wait(struct ctl *ctl, json_int_t job)
 			return ctl_json(json_pack("{s:b s:I s:s s:s s:I}", "ok", 1, "job", job,
 						  "state", state, "text", text, "ms",
 						  (json_int_t)(ctl_now_ms() - start)));
-		if (text[0])
-			printf("%s\n", text);
+		ctl_result_print(verb, name, text);
 		return CTL_OK;
 	}
 }
 
 int ctl_change(struct ctl *ctl, json_t *request)
 {
+	json_auto_t *sent = json_incref(request);
+	const char *verb = ctl_text(sent, "do"), *name = ctl_text(sent, "name");
 	json_t *reply = NULL;
 	json_int_t job;
 	int rc;
@@ -279,11 +286,13 @@ int ctl_change(struct ctl *ctl, json_t *request)
 	job = json_integer_value(json_object_get(reply, "job"));
 	if (job && !ctl->no_wait) {
 		json_decref(reply);
-		return job_wait(ctl, job);
+		return ctl_result_wait(ctl, job, verb, name);
 	}
 	if (ctl->json)
 		return ctl_json(reply);
-	if (ctl_text(reply, "text")[0])
+	if (!job)
+		ctl_result_print(verb, name, ctl_text(reply, "text"));
+	else if (ctl_text(reply, "text")[0])
 		printf("%s\n", ctl_text(reply, "text"));
 	json_decref(reply);
 	return CTL_OK;

@@ -20,13 +20,15 @@ def read(path):
         return file.read()
 
 
-def usage(program):
-    return subprocess.run([program, "--help"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+def usage(program, option="--help"):
+    return subprocess.run([program, option], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, timeout=60, check=False).stdout
 
 
 def commands(build):
     text = usage(f"{build}/clusterd/ctl/clusterctl")
+    if "--usage" in text:  # the releases print the syntax with --help
+        text = usage(f"{build}/clusterd/ctl/clusterctl", "--usage")
     lines = dict(re.findall(r"^  clusterctl ((?:[a-z-]+(?: |$))+)(.*)", text, re.M))
     lines = {words.strip(): rest for words, rest in lines.items()}
     for words, rest in lines.items():

@@ -117,7 +117,7 @@ sanlock_start() {  # sanlock_start NODE...: with a watchdog in software, until t
 }
 
 serial_said() { on "$1" grep -aq "$3" "/run/holdfast/vm/$2/serial.log"; }  # serial_said NODE VM PATTERN
-vm_discard() { ctl n1 vm stop "$1" --force --timeout 120 && ctl n1 vm delete "$1" --timeout 120 || fail "VM $1 does not go"; }
+vm_discard() { ctl n1 --timeout 120 vm stop "$1" --force && ctl n1 vm delete "$1" --timeout 120 || fail "VM $1 does not go"; }
 
 TIMER=/sys/module/kvm/parameters/min_timer_period_us TIMER_WAS=/run/min_timer_period_us
 uefi_ready() {  # uefi_ready NODE...: they have this machine's OVMF, and a timer too slow for iPXE until cluster_again

@@ -35,7 +35,7 @@ ctl n1 vm show uefi --json | jq -e '.vm.firmware == "uefi" and .vm.disks[1].path
 wait_for 400 "GRUB was started by UEFI" serial_has n2 uefi 1
 on n2 head -c 44 /clusterstorage/vol1/uefi.nvram | grep -q _FVH || fail "the variables are not on the volume"
 ctl n1 vm migrate uefi --to n3 --live --timeout 300 || fail "vm migrate"
-ctl n1 vm stop uefi --force --timeout 120 || fail "vm stop"
+ctl n1 --timeout 120 vm stop uefi --force || fail "vm stop"
 ctl n1 vm clone uefi twin --timeout 120 || fail "vm clone"
 same() { on n1 cmp /clusterstorage/vol1/uefi.nvram /clusterstorage/vol1/twin-2.nvram; }
 same || fail "the clone has other variables"

@@ -46,7 +46,7 @@ wait_for 60 "the same text is there" shows "^moved"
 on n2 sh -c '/root/viewer "$(grep -o "127.0.0.1:[0-9]*" /root/port)" type="echo updated" key=0xff0d' > /dev/null || fail "the viewer does not come again"
 wait_for 60 "keys arrive" shows "^updated"
 on n2 sh -c 'kill "$(cat /root/pid)"'
-ctl n1 vm stop menu --force --timeout 120 || fail "vm stop"
+ctl n1 --timeout 120 vm stop menu --force || fail "vm stop"
 
 say "the same with UEFI"
 uefi_ready n1
@@ -60,7 +60,7 @@ ctl n1 vm update u --timeout 300 || fail "vm update"
 wait_for 120 "and goes on" guest_writes $GUEST
 is "$boot" "$(guest_says $GUEST stamp | cut -d ' ' -f 4)" "in the same boot"
 is "$before" "$(size u)" "with a picture of the same size"
-ctl n1 vm stop u --force --timeout 120 || fail "vm stop"
+ctl n1 --timeout 120 vm stop u --force || fail "vm stop"
 
 say "a VM without one"
 text=$(ctl n1 vm screenshot menu - 2>&1)

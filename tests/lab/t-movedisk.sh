@@ -47,7 +47,7 @@ on n2 kill -9 "$(on n2 pgrep -f vm/mover/config.json | head -n 1)" || fail "kill
 wait_for 300 "nothing is left of the copy" gone two.img
 runs() { [ -n "$(vm_place mover n1)" ]; }
 wait_for 300 "it runs again" runs
-ctl n1 vm stop mover --force --timeout 600 || fail "vm stop"
+ctl n1 --timeout 600 vm stop mover --force || fail "vm stop"
 intact two.img
 
 say "while it is stopped"

@@ -40,6 +40,6 @@ on n1 sh -c 'ls /sys/class/net/vmbr0/brif' | grep -q '^hf' || fail "it is in no 
 ctl n1 vm set hot --net none --timeout 600 || fail "vm set --net none"
 on n1 sh -c 'ls /sys/class/net/vmbr0/brif' | grep -q '^hf' && fail "it is still in the switch"
 
-ctl n1 vm stop hot --force --timeout 600 || fail "vm stop"
+ctl n1 --timeout 600 vm stop hot --force || fail "vm stop"
 ctl n1 vm delete hot || fail "vm delete"
 on n1 rm /clusterstorage/vol1/more.img

@@ -23,7 +23,7 @@ ctl n1 vm set s --disk-bus virtio && ctl n1 vm migrate s --to n2 --live --timeou
 wait_for 300 "it writes on n2" serial_said n2 s '^ack '
 ctl n1 vm disk grow s s.img 24M --timeout 600 || fail "vm disk grow"
 wait_for 120 "it hears of that" serial_said n2 s 'sda: detected capacity change from 32768 to 49152'
-ctl n1 vm stop s --force --timeout 120 || fail "vm stop"
+ctl n1 --timeout 120 vm stop s --force || fail "vm stop"
 for node in n1 n2; do on $node grep -a '^ack ' /run/holdfast/vm/s/serial.log; done | tr -d '\r' > "$W/acks"
 on n2 head -c 16M /clusterstorage/vol1/s.img > "$W/s.img" && "$STAMPCHECK" "$W/s.img" --acks "$W/acks" || fail "stampcheck"
 ctl n1 vm delete s || fail "vm delete"

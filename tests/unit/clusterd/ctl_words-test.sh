@@ -13,7 +13,7 @@ say() {
 # words PROGRAM: "noun verb" or "verb" a line, then the options
 commands() {
 	case $1 in
-	clusterctl) "$build/clusterd/ctl/clusterctl" --help | sed -n 's/^  clusterctl \([a-z]*\) \{0,1\}\([a-z-]*\).*/\1 \2/p' | sed 's/ $//' ;;
+	clusterctl) "$build/clusterd/ctl/clusterctl" --usage | sed -n 's/^  clusterctl \([a-z]*\) \{0,1\}\([a-z-]*\).*/\1 \2/p' | sed 's/ $//' ;;
 	scsi3pr) "$build/scsi3pr/scsi3pr" --help | sed -n 's/^  \([a-z-]*\) .*/\1/p' ;;
 	esac
 }
@@ -32,7 +32,7 @@ for program in clusterctl scsi3pr; do
 			grep -qw -e "$word" "$completion" || echo "$completion: '$word' is missing"
 		done
 	done > missing-words.$$
-	for option in $("$path" --help | grep -o -e '--[a-z][a-z-]*' | sort -u); do
+	for option in $({ "$path" --help; "$path" --usage 2> /dev/null; } | grep -o -e '--[a-z][a-z-]*' | sort -u); do
 		printf '%s\n' "$page" | grep -q -e "$option\b" || echo "docs/man/$program.8: $option is missing"
 		[ "$program" = clusterctl ] || grep -q -e "$option\b" "$completion" || echo "$completion: $option is missing"
 	done >> missing-words.$$
@@ -43,7 +43,7 @@ done
 # ---- clusterctl's verbs, as requests/verb_table.h has them: each check is shown a planted fault, too
 
 usages() {
-	"$build/clusterd/ctl/clusterctl" --help | sed -n 's/^  clusterctl //p'
+	"$build/clusterd/ctl/clusterctl" --usage | sed -n 's/^  clusterctl //p'
 }
 
 # The usage lines that are no heading of the page.  An option may have a heading of its own.
@@ -138,6 +138,25 @@ refused() {
 	case $text in *'"ok": false'*) ;; *) say "$path --json $*: no JSON but: $text" ;; esac
 }
 ctl=$build/clusterd/ctl/clusterctl pr=$build/scsi3pr/scsi3pr
+
+# Every command and option has its line in ctl/help/texts.c, and all help fits 80 columns.
+faults=$({ echo; usages; } | while read -r usage; do
+	words=$(printf '%s\n' "$usage " | grep -oE '^([a-z-]+ )+')
+	# shellcheck disable=SC2086 # several words
+	help=$("$ctl" $words --help)
+	printf '%s\n' "$help" | grep -E '.{81}|undocumented' | sed "s/^/$words--help: /"
+	for option in $(printf '%s\n' "$usage" | grep -o -e '--[a-z][a-z-]*'); do
+		case $help in *"  $option"*) ;; *) echo "$words--help lacks $option" ;; esac
+	done
+done)
+[ -z "$faults" ] || say "$faults"
+"$ctl" --help | grep '^   ' && say "a command takes two lines of --help"
+"$ctl" vm set 2>&1 | grep '.\{81\}' && say "a usage error is wider than 80 columns"
+refused "$ctl" "in place of names" vm stop a --all
+refused "$ctl" "--all excludes" vm delete --all --tag a
+refused "$ctl" "not a name" vm stop a 'b c'
+refused "$ctl" "a single VM" vm migrate a b --to-cluster c
+refused "$ctl" "--all does not belong" vm show --all
 refused "$ctl" "no command"
 refused "$ctl" "there is no such command: foo" foo
 refused "$ctl" "which of create, import" vm
