@@ -148,7 +148,7 @@ static int backup_write(const struct ctl *ctl, const char *passphrase, const jso
 		return ctl_error(ctl, CTL_FAILED, "EIO", "%s: %s", ctl->argv[0], strerror(-rc));
 	if (ctl->json)
 		return ctl_json(json_pack("{s:b s:s s:I}", "ok", 1, "file", ctl->argv[0], "bytes", (json_int_t)len));
-	printf("%s has the configuration and the CA: keep it and its passphrase apart\n", ctl->argv[0]);
+	printf("%s has the configuration and the CA: store the passphrase separately\n", ctl->argv[0]);
 	return CTL_OK;
 }
 
@@ -209,8 +209,8 @@ static int backup_read(const struct ctl *ctl, json_t **ret_backup)
 		if (rc < 0)
 			rc = ctl_error(ctl, CTL_FAILED, "EBADMSG", "%s: %s", ctl->argv[0],
 				       rc == -EACCES	 ? "the passphrase is another one, or the file is damaged" :
-				       rc == -EOPNOTSUPP ? "it is of a later release" :
-							   "it is no backup");
+				       rc == -EOPNOTSUPP ? "written by a later release" :
+							   "not a backup file");
 	}
 	free(data);
 	explicit_bzero(verbatim, sizeof(verbatim));
@@ -219,7 +219,7 @@ static int backup_read(const struct ctl *ctl, json_t **ret_backup)
 		return rc;
 	*ret_backup = json_loads(text, JSON_REJECT_DUPLICATES, NULL);
 	cl_secret_free(text);
-	return *ret_backup ? CTL_OK : ctl_error(ctl, CTL_FAILED, "EBADMSG", "%s: it is no backup", ctl->argv[0]);
+	return *ret_backup ? CTL_OK : ctl_error(ctl, CTL_FAILED, "EBADMSG", "%s: not a backup file", ctl->argv[0]);
 }
 
 /* Until this node is up; *ret_status is ours. */
@@ -332,7 +332,7 @@ static json_t *rest_make(const json_t *config, const json_t *volumes, const json
 		owners_cut(json_object_get(copy, "policy"), "preferred", nodes);
 		owners_cut(json_object_get(copy, "policy"), "possible", nodes);
 		if (lacks)
-			json_array_append_new(missing, json_sprintf("vm %s: it is on volume %s", ctl_text(vm, "name"), lacks));
+			json_array_append_new(missing, json_sprintf("vm %s: needs volume %s", ctl_text(vm, "name"), lacks));
 		else
 			json_array_append(vms, copy);
 		json_decref(copy);
@@ -348,7 +348,7 @@ static void by_hand(const json_t *config, const json_t *nodes, json_t *missing)
 
 	json_array_foreach(json_object_get(config, "nodes"), i, item)
 		if (!has_name(nodes, ctl_text(item, "name")))
-			json_array_append_new(missing, json_sprintf("node %s: it joins by `cluster join`", ctl_text(item, "name")));
+			json_array_append_new(missing, json_sprintf("node %s: add the node with `cluster join`", ctl_text(item, "name")));
 	json_array_foreach(json_object_get(config, "fence_devices"), i, item)
 		json_array_append_new(missing, json_sprintf("fence device %s: `fence device add` takes its secrets", ctl_text(item, "name")));
 }
@@ -365,7 +365,7 @@ static void rest_by_hand(struct ctl *ctl, const json_t *backup, const json_t *st
 	(void)ctl_ask(ctl, ctl_request_new("notify-list"), QUESTION_MS, &notify);
 	if (!json_array_size(json_object_get(notify, "receivers")))
 		json_array_foreach(json_object_get(backup, "receivers"), i, item)
-			json_array_append_new(missing, json_sprintf("who is told: `notify add %s --level %s`", ctl_text(item, "to"), ctl_text(item, "level")));
+			json_array_append_new(missing, json_sprintf("notification recipient: `notify add %s --level %s`", ctl_text(item, "to"), ctl_text(item, "level")));
 	json_decref(notify);
 }
 
@@ -383,7 +383,7 @@ static int result_show(const struct ctl *ctl, const char *rest, size_t resources
 	json_array_foreach(missing, i, line)
 		printf("  not yet: %s\n", json_string_value(line));
 	if (json_array_size(missing))
-		printf("run this again when more of it is there\n");
+		printf("repeat the restore when the missing nodes and volumes are available\n");
 	json_decref(missing);
 	return CTL_OK;
 }

@@ -238,7 +238,7 @@ int ctl_result_wait(struct ctl *ctl, json_int_t job, const char *verb, const cha
 		if (job_poll(ctl, job, end, &reply) < 0 || ctl_now_ms() >= end) {
 			json_decref(reply);
 			return ctl_error(ctl, CTL_TIMEOUT, "ETIMEDOUT",
-					 "not done after %ld s; it goes on, `clusterctl status` shows it",
+					 "not done after %ld s; the task continues: `clusterctl task list`",
 					 ctl->timeout_s);
 		}
 		if (!json_is_true(json_object_get(reply, "ok"))) {

@@ -35,7 +35,7 @@ static void line(const json_t *list, const char *name, const char *now, unsigned
 		strftime(date, sizeof(date), "%Y-%m-%d %H:%M:%S", &tm);
 		printf("%s  %*s%s%s%s\n", date, (int)(2 * depth), "", ctl_text(c, "name"),
 		       json_is_true(json_object_get(c, "memory")) ? " (with memory)" : "",
-		       strcmp(ctl_text(c, "name"), now) == 0 ? "  <- its disks stand on this one" : "");
+		       strcmp(ctl_text(c, "name"), now) == 0 ? "  <- parent of the current state" : "");
 		line(list, ctl_text(c, "name"), now, depth + 1);
 	}
 }

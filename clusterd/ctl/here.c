@@ -28,7 +28,7 @@ int ctl_vm_here(struct ctl *ctl)
 		here = cd_presence_look(name);
 	}
 	if (here < 0 || rc < 0)
-		return ctl_error(ctl, CTL_TIMEOUT, "EIO", "VM %s: whether a process of it is on this node is not known: %s", name,
+		return ctl_error(ctl, CTL_TIMEOUT, "EIO", "VM %s: cannot check for a process on this node: %s", name,
 				 strerror(here < 0 ? -here : -rc));
 	if (ctl->kill && here)
 		return ctl_error(ctl, CTL_TIMEOUT, "ETIMEDOUT", "VM %s: its process on this node has not ended yet", name);

@@ -58,9 +58,9 @@ static bool takes(struct nbd_handle *nbd, uint64_t size_bytes)
 	if (!went_well(size))
 		return false;
 	if (lib.is_read_only(nbd))
-		snprintf(error, sizeof(error), "it is read-only");
+		snprintf(error, sizeof(error), "the export is read-only");
 	else if ((uint64_t)size < size_bytes)
-		snprintf(error, sizeof(error), "it has %lld bytes, and the disk has %llu", (long long)size, (unsigned long long)size_bytes);
+		snprintf(error, sizeof(error), "the export has %lld bytes, and the disk has %llu", (long long)size, (unsigned long long)size_bytes);
 	else
 		return true;
 	return false;

@@ -106,7 +106,7 @@ static void silent_show(const json_t *reply)
 
 	json_object_foreach((json_t *)(uintptr_t)json_object_get(reply, "silent"), node, why) {
 		ctl_clean_text(text, sizeof(text), json_string_value(why));
-		fprintf(stderr, "clusterctl: node %s does not say what it sees: %s\n", node, text);
+		fprintf(stderr, "clusterctl: node %s did not report its LUNs: %s\n", node, text);
 	}
 }
 

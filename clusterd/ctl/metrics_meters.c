@@ -26,10 +26,10 @@ static const struct {
 	const char *key, *name, *help;
 } histograms[] = {
 	{ "commit", "holdfast_log_commit_seconds",
-	  "Time from an entry's way to this node's disk until a majority has it." },
+	  "Time from the local write of a log entry to its commit." },
 	{ "fsync", "holdfast_store_fsync_seconds", "Time to make a transaction of the state file durable." },
 	{ "downtime", "holdfast_migration_downtime_seconds", "Time for which guests that came by live migration stood still." },
-	{ "restart", "holdfast_vm_restart_seconds", "Time from a node's loss until a VM of it ran on this node." },
+	{ "restart", "holdfast_vm_restart_seconds", "Time from a node's loss until one of its VMs ran on this node." },
 };
 
 /* Of microseconds, in the spelling that both formats have: 1.0, 0.25 */
@@ -65,7 +65,7 @@ static const struct {
 	{ "holdfast_fence_attempts_total", "Fences that this node carried out, by LUN or fence device, and how they ended.",
 	  "fence-keys", "reservation" },
 	{ "holdfast_fence_attempts_total", NULL, "fence-power", "power" },
-	{ "holdfast_migrations_total", "VMs that were copied or saved on this node to leave it, and how that ended.", "migrate-live",
+	{ "holdfast_migrations_total", "Outgoing migrations, by result.", "migrate-live",
 	  "live" },
 	{ "holdfast_migrations_total", NULL, "migrate-quick", "quick" },
 };
@@ -90,7 +90,7 @@ static void proofs_print(FILE *out, const json_t *proofs)
 	const json_t *count;
 	const char *proof;
 
-	family(out, "holdfast_node_proofs_total", "Nodes given up, by what proved that they had stopped; every node counts all.",
+	family(out, "holdfast_node_proofs_total", "Evicted nodes, by what proved that they had stopped; every node counts all.",
 	       "counter");
 	json_object_foreach((json_t *)(uintptr_t)proofs, proof, count)
 		fprintf(out, "holdfast_node_proofs_total{proof=\"%.32s\"} %lld\n", proof, (long long)json_integer_value(count));
@@ -107,10 +107,10 @@ static const struct use {
 	bool gauge;
 } uses[] = {
 	{ "holdfast_vm_cpu_seconds_total", "Processor time of a VM, with that of its devices.", NULL, NULL, "cpu_us", "", US, false },
-	{ "holdfast_vm_cpu_steal_seconds_total", "Time for which a VM's processors could have run and had to wait.", NULL, NULL,
+	{ "holdfast_vm_cpu_steal_seconds_total", "Time that a VM's vCPUs waited for a host CPU.", NULL, NULL,
 	  "steal_us", "", US, false },
 	{ "holdfast_vm_memory_resident_bytes", "Memory that a VM uses: touched, and not given back.", NULL, NULL, "resident", "", 1, true },
-	{ "holdfast_vm_memory_needed_bytes", "Memory that a VM's guest has in use, as it says itself.", NULL, NULL, "needed", "", 1, true },
+	{ "holdfast_vm_memory_needed_bytes", "Memory in use, as reported by the guest.", NULL, NULL, "needed", "", 1, true },
 	{ "holdfast_vm_memory_returned_bytes", "Memory that a VM's guest has given back.", NULL, NULL, "returned", "", 1, true },
 	{ "holdfast_vm_memory_untouched_bytes", "Memory that a VM's guest has never touched.", NULL, NULL, "untouched", "", 1, true },
 	{ "holdfast_vm_disk_operations_total", "Requests of a VM to its disks that succeeded.", "disks", "disk", "reads", ",op=\"read\"",

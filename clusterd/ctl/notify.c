@@ -74,7 +74,7 @@ int ctl_notify_test(struct ctl *ctl)
 			printf("%s: %s\n", ctl_text(r, "to"), error[0] ? error : "sent");
 	}
 	if (!json_array_size(json_object_get(reply, "results")))
-		rc = ctl_error(ctl, CTL_FAILED, "ENOENT", "nobody is told of anything: `clusterctl notify add mail:ADDRESS`");
+		rc = ctl_error(ctl, CTL_FAILED, "ENOENT", "no notification recipients: `clusterctl notify add mail:ADDRESS`");
 	else if (ctl->json)
 		ctl_json(json_incref(reply));
 	json_decref(reply);

@@ -97,10 +97,10 @@ void ctl_ovf_left_out(const json_t *vm)
 	size_t i;
 
 	if (ctl_text(vm, "kernel")[0])
-		printf("left out: its kernel, which is no part of its disks: elsewhere it boots from the first one\n");
+		printf("left out: the direct-boot kernel; the exported VM boots from its first disk\n");
 	json_array_foreach(json_object_get(vm, "disks"), i, disk) {
 		if (json_is_true(json_object_get(disk, "nvram")))
-			printf("left out: what its systems wrote into UEFI: elsewhere it boots \\EFI\\BOOT\\BOOTX64.EFI\n");
+			printf("left out: the UEFI variables; the exported VM boots \\EFI\\BOOT\\BOOTX64.EFI\n");
 		else if (json_is_true(json_object_get(disk, "cdrom")))
 			printf("left out: its CD\n");
 		else if (json_is_true(json_object_get(disk, "readonly")))

@@ -41,7 +41,7 @@ void ctl_job_quiet(struct ctl *ctl, json_int_t job, char *error, size_t cap_byte
 		else if (strcmp(state, "failed") == 0)
 			snprintf(error, cap_bytes, "%s", ctl_text(json_object_get(reply, "job"), "text"));
 		else if (ctl_now_ms() > end)
-			snprintf(error, cap_bytes, "not done after %ld s; it goes on", ctl->timeout_s);
+			snprintf(error, cap_bytes, "not done after %ld s; the task continues", ctl->timeout_s);
 		json_decref(reply);
 		if (rc < 0)
 			poll(NULL, 0, 500);

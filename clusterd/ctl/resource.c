@@ -120,7 +120,7 @@ int ctl_resource_set(struct ctl *ctl)
 
 void ctl_show_resources(const json_t *resources)
 {
-	static const char *const heads[] = { "RESOURCE", "STATE", "NODE", "AGENT", "WITH", "WHY" };
+	static const char *const heads[] = { "RESOURCE", "STATE", "NODE", "AGENT", "WITH", "REASON" };
 	struct ctl_table table = { .heads = heads, .columns = CL_ARRAY_LEN(heads) };
 	const json_t *r;
 	size_t i;

@@ -37,7 +37,7 @@ static json_t *possible_now(const json_t *config, const json_t *nodes, json_t *m
 		const char *node = absent(json_object_get(resource, "possible"), nodes);
 
 		if (node)
-			json_array_append_new(missing, json_sprintf("resource %s: it may run on node %s, which is not back",
+			json_array_append_new(missing, json_sprintf("resource %s: possible node %s has not rejoined",
 								    ctl_text(resource, "name"), node));
 		else
 			json_array_append(list, resource);

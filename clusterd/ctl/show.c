@@ -34,7 +34,7 @@ static void links_cell(struct ctl_table *table, const json_t *links)
 
 void ctl_show_nodes(const json_t *nodes)
 {
-	static const char *const heads[] = { "NODE", "STATE", "ADDRESS", "LINKS", "VMS-MEMORY", "WHY" };
+	static const char *const heads[] = { "NODE", "STATE", "ADDRESS", "LINKS", "VM-MEMORY", "REASON" };
 	struct ctl_table table = TABLE(heads);
 	const json_t *n;
 	size_t i;
@@ -96,7 +96,7 @@ static void unreachable_print(const json_t *volume)
 void ctl_show_volumes(const json_t *volumes)
 {
 	static const char *const heads[] = { "VOLUME", "STATE", "OWNER", "SIZE", "USED",
-					     "FREE",   "HERE",	"LUN",	 "WHY" };
+					     "FREE",   "ACCESS",	"LUN",	 "REASON" };
 	struct ctl_table table = TABLE(heads);
 	char size[SIZE_CAP];
 	const json_t *v;
@@ -128,7 +128,7 @@ static void state_row(struct ctl_table *table, const char *node, const char *vol
 
 void ctl_show_volume_states(const json_t *reply)
 {
-	static const char *const heads[] = { "NODE", "VOLUME", "STATE", "WHY" };
+	static const char *const heads[] = { "NODE", "VOLUME", "STATE", "REASON" };
 	struct ctl_table table = TABLE(heads);
 	json_t *silent = json_object_get(reply, "silent"), *node, *v;
 	const char *name;
@@ -144,7 +144,7 @@ void ctl_show_volume_states(const json_t *reply)
 
 void ctl_show_vms(const json_t *vms)
 {
-	static const char *const heads[] = { "VM", "STATE", "NODE", "MEMORY", "CPUS", "WHY" };
+	static const char *const heads[] = { "VM", "STATE", "NODE", "MEMORY", "VCPUS", "REASON" };
 	struct ctl_table table = TABLE(heads);
 	char moved[200];
 	const json_t *vm;
@@ -183,9 +183,9 @@ static void spare_print(const json_t *spare)
 	else
 		printf("%sno node's loss can be absorbed", wanted ? "*** " : "");
 	if (strcmp(limit, "room") == 0)
-		printf("; without %s there would be no room for VM %s", lost, ctl_text(spare, "vm"));
+		printf("; without %s there would be no capacity for VM %s", lost, ctl_text(spare, "vm"));
 	else if (strcmp(limit, "quorum") == 0)
-		printf(losses ? "; one more would cost the quorum" : ": it would cost the quorum");
+		printf(losses ? "; one more would cost the quorum" : ": quorum would be lost");
 	else
 		printf(", or more");
 	if (losses < wanted)
@@ -222,8 +222,8 @@ static void leases_print(const json_t *leases)
 		else
 			printf("VMs on volume %s hold sanlock's leases, %s\n", ctl_text(l, "volume"),
 			       json_is_true(json_object_get(l, "watchdog")) ?
-				       "and a watchdog stands behind them" :
-				       "but no watchdog behind sanlock: a node that hangs is not reset");
+				       "protected by a watchdog" :
+				       "but sanlock has no watchdog: a node that hangs is not reset");
 	}
 }
 
@@ -255,14 +255,14 @@ static void witness_print(const json_t *witness)
 	if (!json_is_object(witness))
 		return;
 	printf("witness: %s %s: %s; %s%s%s%s\n", ctl_text(witness, "kind"), ctl_text(witness, "place"),
-	       strcmp(vote, "yes") == 0	    ? "it has a vote" :
+	       strcmp(vote, "yes") == 0	    ? "has a vote" :
 	       strcmp(vote, "leaving") == 0 ? "its vote is being withdrawn" :
 	       strcmp(ctl_text(witness, "kind"), "qnetd") == 0 ?
-					      "it has no vote: that needs an even number of nodes, each with a session" :
-					      "it has no vote, for the nodes' votes are odd in number",
-	       trouble[0] ? "NO ANSWER: " : "it answers this node", trouble,
+					      "has no vote: that needs an even number of nodes, each with a session" :
+					      "has no vote, because the number of node votes is odd",
+	       trouble[0] ? "NO ANSWER: " : "responds to this node", trouble,
 	       json_is_true(json_object_get(witness, "copied")) ? ", and has a copy of the configuration" : "",
-	       json_is_true(json_object_get(witness, "reserved")) ? "; it is reserved for the nodes" : "");
+	       json_is_true(json_object_get(witness, "reserved")) ? "; reserved for the nodes" : "");
 	json_array_foreach(json_object_get(witness, "unreachable_from"), i, node)
 		printf("witness: UNREACHABLE from node %s\n", json_string_value(node));
 	if (ctl_text(witness, "mount_problem")[0])
@@ -326,19 +326,19 @@ void ctl_show_quorum(const json_t *status)
 	json_array_foreach(json_object_get(status, "nodes"), i, node)
 		printf("node %s: %s, %s\n", ctl_text(node, "name"),
 		       listed(status, "present", ctl_text(node, "name")) ? "here" : "not here",
-		       listed(status, "voters", ctl_text(node, "name"))	    ? "it has a vote" :
+		       listed(status, "voters", ctl_text(node, "name"))	    ? "has a vote" :
 		       strcmp(ctl_text(status, "tie_breaker"), ctl_text(node, "name")) == 0 ?
-								      "its vote rests to break a tie" :
-		       json_is_true(json_object_get(node, "voter")) ? "its vote rests until it is back" :
-								      "it has no vote yet");
+								      "vote suspended to break a tie" :
+		       json_is_true(json_object_get(node, "voter")) ? "vote suspended until the node rejoins" :
+								      "has no vote yet");
 	if (json_is_object(json_object_get(status, "witness")))
 		witness_print(json_object_get(status, "witness"));
 	else
 		printf("witness: none\n");
 	if (ctl_text(status, "tie_breaker")[0])
-		printf("even split: the half without %s goes on\n", ctl_text(status, "tie_breaker"));
+		printf("even split: the half without %s keeps quorum\n", ctl_text(status, "tie_breaker"));
 	else if (ctl_number(votes, "expected") % 2 == 0 && !json_is_object(json_object_get(status, "witness")))
-		printf("even split: neither half goes on, and VMs stay where they are (see `witness set`, `cluster set --tie-break`)\n");
+		printf("even split: neither half keeps quorum, and VMs stay where they are (see `witness set`, `cluster set --tie-break`)\n");
 }
 
 static void names_add(char *names, size_t cap_bytes, const char *name)
@@ -379,8 +379,8 @@ static void certificates_print(const json_t *nodes)
 	gmtime_r(&when, &tm);
 	strftime(date, sizeof(date), "%Y-%m-%d", &tm);
 	if (soon[0])
-		printf("*** certificates of %s end on %s: `clusterctl cluster rekey` makes new ones ***\n", soon, date);
-	printf("certificates are good until %s; the CA's key is on %s%s\n", date, with[0] ? with : "no node",
+		printf("*** certificates of %s expire on %s: `clusterctl cluster rekey` makes new ones ***\n", soon, date);
+	printf("certificates are valid until %s; the CA's key is on %s%s\n", date, with[0] ? with : "no node",
 	       holders > 1 || json_array_size(nodes) < 2 ? "" : ": `clusterctl cluster rekey` gives one to every node");
 }
 
@@ -395,7 +395,7 @@ void ctl_show_status(const json_t *status)
 		return;
 	}
 	if (strcmp(state, "no-room") == 0) {
-		printf("*** node %s of cluster %s takes no part: %s; it goes on by itself when there is room"
+		printf("*** node %s of cluster %s takes no part: %s; the node rejoins when there is free space"
 		       " ***\n", ctl_text(status, "node"), ctl_text(status, "cluster"), trouble);
 		return;
 	}

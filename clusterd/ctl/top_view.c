@@ -333,7 +333,7 @@ static unsigned head_print(FILE *out, const json_t *view, const struct ctl_top_s
 		cpu += value(node, "cpu");
 		cpus += value(node, "cpus");
 	}
-	snprintf(line, sizeof(line), "%zu VMs on %zu nodes use %.1f of %.0f processors; by %s (keys: c m d n, q)",
+	snprintf(line, sizeof(line), "%zu VMs on %zu nodes use %.1f of %.0f CPUs; by %s (keys: c m d n, q)",
 		 json_array_size(json_object_get(view, "vms")), json_array_size(nodes), cpu, cpus, screen->sort);
 	line_end(out, line, screen, false);
 	return 1 + silent_print(out, view, screen);

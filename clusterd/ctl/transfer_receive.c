@@ -110,7 +110,7 @@ static bool volume_choose(struct receive *r)
 	if (asked[0] && strcmp(asked, r->volume) != 0)
 		return fail(r, "cluster %s takes VMs only on volume %s", r->cluster, r->volume);
 	r->top = cd_volume_open(r->volume);
-	return r->top >= 0 || fail(r, "volume %s: that node does not have it", r->volume);
+	return r->top >= 0 || fail(r, "volume %s: not available on the target node", r->volume);
 }
 
 static const char *path_of(const struct receive *r, unsigned disk)

@@ -234,7 +234,7 @@ static bool vmm_follow(struct send *s, enum cl_backup_kind until)
 		int rc = ctl_transfer_record_read(s->vmm_fd, (int)s->ctl->timeout_s * 1000, s->sent_sizes, s->n_sent + 1, &record, s->data);
 
 		if (rc < 0)
-			return fail(s, "its vmm", rc == -EPIPE ? "it has given the move up, or has ended" : strerror(-rc));
+			return fail(s, "its vmm", rc == -EPIPE ? "the peer cancelled the move or exited" : strerror(-rc));
 		if (record.kind == until)
 			return true;
 		if (record.kind == CL_BACKUP_ERROR) {

@@ -96,7 +96,7 @@ static void refusal(const json_t *status, const char *name, bool boots, char *ou
 			snprintf(out, cap_bytes, "volume %s is %s", ctl_text(item, "name"), ctl_text(item, "state"));
 	/* One node less, and the spare that was asked for must be left; votes are lost only while it boots. */
 	if (!out[0] && left < ctl_number(spare, "wanted") && (boots || !by_votes))
-		snprintf(out, cap_bytes, "without it the cluster could lose %lld nodes (%s), `spare` asks for %lld",
+		snprintf(out, cap_bytes, "without this node the cluster could lose %lld nodes (%s), `spare` asks for %lld",
 			 (long long)left, by_votes ? "votes" : "room", (long long)ctl_number(spare, "wanted"));
 }
 
@@ -374,7 +374,7 @@ static int update_begin(struct update *u)
 	if (strcmp(reboot, "always") != 0 && strcmp(reboot, "needed") != 0 && strcmp(reboot, "never") != 0)
 		return ctl_usage_error(u->ctl, "--reboot: allowed are always, needed, never");
 	if (u->state && !u->ctl->plan)
-		return ctl_error(u->ctl, CTL_FAILED, "EEXIST", "an update has stopped at node %s: --resume goes on with it; delete %s to forget it",
+		return ctl_error(u->ctl, CTL_FAILED, "EEXIST", "an update has stopped at node %s: --resume continues the update; delete %s to discard it",
 				 ctl_text(u->state, "node"), path);
 	json_decref(u->state);
 	u->state = json_pack("{s:s s:s s:[] s:s s:s}", "command", u->ctl->command, "reboot", reboot, "done", "node", "", "step", "");
@@ -390,7 +390,7 @@ static int result_show(struct update *u, int rc)
 	if (rc < 0 && access(path, F_OK) < 0)
 		return ctl_error(u->ctl, CTL_FAILED, "EIO", "%s; nothing was changed", u->error);
 	if (rc < 0)
-		return ctl_error(u->ctl, CTL_FAILED, "EIO", "%s; `clusterctl cluster update --resume` goes on from here", u->error);
+		return ctl_error(u->ctl, CTL_FAILED, "EIO", "%s; `clusterctl cluster update --resume` continues the update", u->error);
 	if (rc == 0)
 		unlink(path);
 	if (u->ctl->json)

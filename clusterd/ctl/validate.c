@@ -131,7 +131,7 @@ int ctl_validate(struct ctl *ctl)
 		rc = ctl_json(json_incref(reply));
 	} else if (rc == CTL_OK) {
 		lines_show(json_object_get(reply, "lines"));
-		printf("\n%lld ok, %lld to be looked at, %lld failed, %lld unknown\n",
+		printf("\n%lld ok, %lld warnings, %lld failed, %lld unknown\n",
 		       (long long)ctl_number(counts, "ok"), (long long)ctl_number(counts, "warning"),
 		       (long long)ctl_number(counts, "failed"), (long long)ctl_number(counts, "unknown"));
 	}

@@ -80,7 +80,7 @@ static int up_wait(struct ctl *ctl, const char *what)
 		poll(NULL, 0, 200);
 	}
 	return ctl_error(ctl, CTL_TIMEOUT, "ETIMEDOUT", "%s, but this node is %s after %ld s", what,
-			 state[0] ? state : "not known to it yet", ctl->timeout_s);
+			 state[0] ? state : "not a member yet", ctl->timeout_s);
 }
 
 /* This node is no member any more: clusterd deletes what was left of its cluster and restarts. */
@@ -110,7 +110,7 @@ static int anew_wait(struct ctl *ctl, const char *then)
 		poll(NULL, 0, 200);
 	}
 	return ctl_error(ctl, CTL_TIMEOUT, "ETIMEDOUT",
-			 "this node is no member any more, but clusterd has not restarted without its cluster within"
+			 "this node is no longer a member, but clusterd has not restarted without its cluster within"
 			 " %d s: `service clusterd start`%s",
 			 ANEW_MS / 1000, then);
 }
@@ -235,7 +235,7 @@ int ctl_no_cluster(struct ctl *ctl, json_t *status)
 	int rc;
 
 	if (member)
-		rc = ctl_error(ctl, CTL_NO_QUORUM, "ENOSPC", "this node takes no part until there is room: %s",
+		rc = ctl_error(ctl, CTL_NO_QUORUM, "ENOSPC", "this node takes no part until there is free space: %s",
 			       ctl_text(status, "trouble"));
 	else
 		rc = ctl_error(ctl, CTL_NO_CLUSTER, "ENOTCONN", "this node is not in a cluster");
@@ -344,7 +344,7 @@ int ctl_node_leave(struct ctl *ctl)
 	rc = anew_wait(ctl, "");
 	ctl_progress_end(ctl);
 	if (rc == CTL_OK && !ctl->json)
-		printf("this node is in no cluster any more\n");
+		printf("this node has left the cluster\n");
 	return rc;
 }
 
@@ -603,7 +603,7 @@ int ctl_why(struct ctl *ctl)
 	if (ctl_text(reply, "here")[0])
 		printf("  on this node: %s\n", ctl_text(reply, "here"));
 	if (ctl_text(reply, "missing")[0])
-		printf("  nothing is decided here now: %s\n", ctl_text(reply, "missing"));
+		printf("  no quorum, so this may be out of date: %s\n", ctl_text(reply, "missing"));
 	json_decref(reply);
 	return CTL_OK;
 }

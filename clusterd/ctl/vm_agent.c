@@ -66,7 +66,7 @@ static int shown(struct ctl *ctl, const char *name, const char *action, const js
 		printf("VM %s: %lld file systems were frozen until now\n", name, (long long)n);
 	else
 		return ctl_error(ctl, CTL_FAILED, "ESTALE",
-				 "VM %s: its file systems were not frozen any more; a copy that was made meanwhile may not be whole", name);
+				 "VM %s: the file systems were already thawed; a copy made meanwhile may be inconsistent", name);
 	return CTL_OK;
 }
 

@@ -153,6 +153,6 @@ is "" "$(failed n1)" "no unit has failed"
 say "a node that has a watchdog is protected by it, without a setting"
 ctl n2 status | grep "hold no leases on this node" || fail "n2 has no watchdog, and does not say what is missing: $(ctl n2 status)"
 on n2 sh -c 'modprobe softdog && systemctl reset-failed && systemctl restart wdmd.service sanlock.service' || fail "wdmd and sanlock"
-armed() { ctl n2 status | grep "a watchdog stands behind them"; }
+armed() { ctl n2 status | grep "leases, protected by a watchdog"; }
 wait_for 300 "n2 says so" armed
 on n2 wdmd --dump | grep "allow_scripts 1" || fail "wdmd runs no tests: $(on n2 wdmd --dump)"

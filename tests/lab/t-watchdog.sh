@@ -29,7 +29,7 @@ ctl n1 vm stop w --force || fail "vm stop"
 on n3 sh -c 'rm /run/other; sleep 3'
 sanlock_start n3
 wait_for 240 "the log has it that n3's watchdog is armed" why_says node n3 "its watchdog is armed"
-ctl n3 status | grep "a watchdog stands behind them" || fail "status does not say what protects"
+ctl n3 status | grep "leases, protected by a watchdog" || fail "status does not say what protects"
 sanlock_timing() { ctl n1 validate --json | jq -r '[.lines[] | select(.subject == "sanlock'\''s timing") | .state] | join(" ")'; }
 timing_is_well() { [ "$(sanlock_timing)" = "ok ok ok" ]; }
 wait_for 240 "validate finds sanlock's timing well" timing_is_well

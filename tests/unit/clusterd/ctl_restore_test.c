@@ -91,7 +91,7 @@ static void parts(void)
 	CU_ASSERT_EQUAL(n, 1);
 	CU_ASSERT_EQUAL(calls, 3);
 	CU_ASSERT_STRING_EQUAL(text_of(created), "[\"a\"]");
-	CU_ASSERT_STRING_EQUAL(text_of(missing), "[\"resource d: it may run on node n2, which is not back\",\"resource b: no\","
+	CU_ASSERT_STRING_EQUAL(text_of(missing), "[\"resource d: possible node n2 has not rejoined\",\"resource b: no\","
 						 "\"resource c: no\"]");
 	json_decref(missing);
 }
