@@ -195,7 +195,7 @@ struct core_cause {
 	uint16_t reason; /* enum core_reason */
 	uint8_t node;	 /* node concerned, or 0 */
 	uint64_t n1, n2;
-	char text[CORE_CAUSE_MAX]; /* of a failure: what was said of it; "": nothing, or before the level */
+	char text[CORE_TEXT_MAX]; /* of a failure: what was said of it; "": nothing, or before the level */
 };
 
 /* What a node says of its certificates and of the CA's key; for people. */

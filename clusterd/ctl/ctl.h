@@ -25,6 +25,7 @@ enum ctl_exit {
 #define CTL_DISKS_MAX 8u
 #define CTL_NETS_MAX  8u
 #define CTL_CHAIN_MAX 64 /* backups that stand on each other */
+#define CTL_TAGS_MAX 32u
 #define CTL_PARAMETERS_MAX 64u
 #define CTL_POLICY_OPTIONS ((unsigned)CORE_POLICY_OPTIONS)
 
@@ -45,6 +46,10 @@ struct ctl {
 	bool import, keep_disks, paths, kill, http, watch, resume, display, full, facts, with_memory, pass_through;
 	bool shutdown, keep_out, unfence;
 	long timeout_s;
+	bool command_timeout; /* --timeout follows the command's words */
+	bool all;
+	const char *tags[CTL_TAGS_MAX];
+	unsigned n_tags;
 	const char *address, *token, *name, *lun, *memory, *cpus, *kernel, *initrd, *append, *firmware, *cdrom, *boot, *to;
 	const char *token_ms, *since, *report, *scratch, *if_unchanged, *iops, *mbps, *passphrase_file, *command, *reboot;
 	const char *agent, *secret_file, *level, *off_time, *delay;
@@ -111,6 +116,7 @@ int ctl_vm_clone(struct ctl *ctl);
 int ctl_vm_export(struct ctl *ctl);
 int ctl_vm_backup(struct ctl *ctl);
 int ctl_vm_migrate(struct ctl *ctl);
+int ctl_vm_stop(struct ctl *ctl);
 int ctl_vm_receive(struct ctl *ctl);
 /* --limit in 10^6 bytes a second, 0 without it; an exit code. */
 int ctl_limit_get(const struct ctl *ctl, uint32_t *ret_mbps);

@@ -9,7 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clusterd/ctl/bulk/bulk.h"
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/help/help.h"
 #include "clusterd/ctl/parse.h"
 #include "clusterd/system/ipc_qb.h"
 #include "config.h"
@@ -34,7 +36,7 @@ static void words_make(void)
 		ctl_usage_parse(commands[i].usage, &words[i]);
 }
 
-/* All commands, or those that begin with the words that were given. */
+/* --usage, which the completion reads: all commands, or those that begin with the words that were given. */
 static int usage(int argc, char **argv)
 {
 	printf("usage: clusterctl COMMAND [--json] [--no-wait] [--timeout SECONDS]\n\n");
@@ -90,7 +92,8 @@ static const struct option other_options[] = {
 	{ "version", no_argument, NULL, 'V' },	     { "disk", required_argument, NULL, 'D' },
 	{ "net", required_argument, NULL, 'E' },	     { "node", required_argument, NULL, 'N' },
 	{ "parameter", required_argument, NULL, 'P' }, { "param", required_argument, NULL, 'P' },
-	{ "after", required_argument, NULL, 'A' },
+	{ "after", required_argument, NULL, 'A' },   { "tag", required_argument, NULL, 'T' },
+	{ "all", no_argument, NULL, 'a' },	     { "usage", no_argument, NULL, 'u' },
 };
 
 /* getopt_long() returns one of these plus the option's index in its table. */
@@ -121,6 +124,8 @@ static bool takes(const struct ctl_command *cmd, const struct option *option)
 		return takes_policy(cmd);
 	if (option->val >= SETTING_FIRST)
 		return ctl_usage_names(cmd->usage, "SETTING");
+	if ((option->val == 'T' || option->val == 'N' || option->val == 'a') && ctl_bulk_selects(cmd))
+		return true;
 	return option->val == 'j' || option->val == 'n' || option->val == 't' ||
 	       ctl_usage_names(cmd->usage, option->name);
 }
@@ -192,6 +197,12 @@ static bool option_take(struct ctl *ctl, int c)
 		if (ctl->n_nodes == CL_NODES_MAX)
 			return false;
 		ctl->nodes[ctl->n_nodes++] = optarg;
+	} else if (c == 'a') {
+		ctl->all = true;
+	} else if (c == 'T') {
+		if (ctl->n_tags == CTL_TAGS_MAX)
+			return false;
+		ctl->tags[ctl->n_tags++] = optarg;
 	} else if (c == 'A') {
 		if (ctl->n_after == CORE_AFTER_MAX)
 			return false;
@@ -208,8 +219,10 @@ static bool option_take(struct ctl *ctl, int c)
 
 int ctl_usage_error(const struct ctl *ctl, const char *what)
 {
-	return ctl_error(ctl, CTL_USAGE, "EINVAL", "%s; usage: clusterctl %s", what,
-			 ctl->cmd ? ctl->cmd->usage : "COMMAND (see clusterctl --help)");
+	char hint[200];
+
+	ctl_help_hint(ctl->cmd, hint, sizeof(hint));
+	return ctl_error(ctl, CTL_USAGE, "EINVAL", "%s; %s", what, hint);
 }
 
 /* The commands of a noun, as "create, list or move"; or the third words of those with that verb. */
@@ -313,6 +326,8 @@ static int dispatch(struct ctl *ctl, int argc, char **argv, const struct option 
 			return ctl_usage_error(ctl, what);
 		}
 	given = argc - w->count;
+	if (ctl_bulk_wanted(ctl, given))
+		return ctl_bulk(ctl, given, argv + w->count);
 	if (given < w->args || given > w->args + w->more_args)
 		return ctl_usage_error(ctl, given < w->args ? "an argument is missing" :
 							      "too many arguments");
@@ -358,16 +373,31 @@ static int bad_option(const struct ctl *ctl, const struct option *options, int c
 	return ctl_usage_error(ctl, what);
 }
 
+/* Call this before getopt_long() reorders argv. */
+static bool timeout_follows_command(int argc, char **argv)
+{
+	const struct ctl_words *w;
+	bool after = false;
+
+	for (int i = 1; i < argc; i++) {
+		if (after && strncmp(argv[i], "--timeout", strlen("--timeout")) == 0)
+			return true;
+		after = after || command_find(argc - i, argv + i, &w);
+	}
+	return false;
+}
+
 int main(int argc, char **argv)
 {
 	struct ctl ctl = { .timeout_s = TIMEOUT_DEFAULT_S, .tty = isatty(2) };
 	struct option options[OPTIONS_MAX + 1];
-	bool used[OPTIONS_MAX] = { false }, help = false;
+	bool used[OPTIONS_MAX] = { false }, help = false, syntax = false;
 	const struct ctl_words *w;
 	int c, index, rc;
 
 	opterr = 0;
 	words_make();
+	ctl.command_timeout = timeout_follows_command(argc, argv);
 	options_make(options, about_policy(argc, argv));
 	for (int i = 1; i < argc; i++)
 		if (strcmp(argv[i], "--json") == 0)
@@ -379,8 +409,9 @@ int main(int argc, char **argv)
 			printf("clusterctl %s\n", PACKAGE_VERSION);
 			return 0;
 		}
-		if (c == 'h') {
+		if (c == 'h' || c == 'u') {
 			help = true;
+			syntax |= c == 'u';
 			continue;
 		}
 		if (c == '?' || c == ':')
@@ -392,8 +423,13 @@ int main(int argc, char **argv)
 	/* The witness's commands are found under `quorum`, too. */
 	if (argc - optind >= 2 && strcmp(argv[optind], "quorum") == 0 && strcmp(argv[optind + 1], "witness") == 0)
 		optind++;
-	if (help)
+	if (syntax)
 		return usage(argc - optind, argv + optind);
+	if (help) {
+		if (!ctl_help(commands, CL_ARRAY_LEN(commands), argc - optind, argv + optind))
+			ctl_help(commands, CL_ARRAY_LEN(commands), 0, NULL);
+		return CTL_OK;
+	}
 	rc = dispatch(&ctl, argc - optind, argv + optind, options, used);
 	cd_ipc_client_free(ctl.client);
 	return rc;

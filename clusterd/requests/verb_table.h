@@ -34,6 +34,8 @@ CD_REQUEST("cluster-set", false, "sets:o digest:s", do_cluster_set)
 CTL_COMMAND(ctl_cluster_set, "cluster set [--SETTING VALUE]... [--if-unchanged DIGEST]")
 CD_CHANGE("cluster-disarm", CORE_CMD_CLUSTER_DISARM, "who:s", ctl_change_named, "cluster disarm")
 CD_CHANGE("cluster-arm", CORE_CMD_CLUSTER_ARM, "who:s", ctl_change_named, "cluster arm")
+CTL_COMMAND(ctl_cluster_shutdown, "cluster shutdown")
+CTL_COMMAND(ctl_cluster_start, "cluster start [--force]")
 CD_CHANGE("cluster-level", CORE_CMD_CLUSTER_LEVEL, "who:s", ctl_cluster_level, "cluster level [--raise]")
 CD_REQUEST("cluster-balance", false, "plan:b", cd_request_balance)
 CTL_COMMAND(ctl_cluster_balance, "cluster balance [--plan]")
@@ -148,7 +150,7 @@ CD_REQUEST("vm-clone", false, "name:s to:s volume:s plan:b", cd_request_vm_clone
 CTL_COMMAND(ctl_vm_clone, "vm clone NAME NEW [--volume VOLUME] [--plan]")
 CD_CHANGE("vm-start", CORE_CMD_VM_START, "name:s to:s force:b", ctl_change_named,
 	  "vm start NAME [--to NODE] [--force]")
-CD_CHANGE("vm-stop", CORE_CMD_VM_STOP, "name:s force:b plan:b", ctl_change_named, "vm stop NAME [--force] [--plan]")
+CD_CHANGE("vm-stop", CORE_CMD_VM_STOP, "name:s force:b plan:b", ctl_vm_stop, "vm stop NAME [--force] [--plan]")
 CD_CHANGE("vm-migrate", CORE_CMD_VM_MIGRATE, "name:s to:s method:live|quick|auto plan:b",
 	  ctl_vm_migrate, "vm migrate NAME [--to NODE] [--live|--quick] [--plan] [--to-cluster ADDRESS] [--volume VOLUME] [--limit 100M] [--keep]")
 CD_REQUEST("vm-offer", false, "name:s", cd_request_vm_offer)

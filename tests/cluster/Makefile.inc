@@ -47,6 +47,10 @@ cluster-resources: cluster-programs cluster-services
 	$(srcdir)/tests/cluster/resources.py
 cluster-operate: cluster-programs cluster-services
 	$(srcdir)/tests/cluster/operate.py
+dist_check_SCRIPTS += %D%/bulk.py
+.PHONY: cluster-bulk
+cluster-bulk: cluster-programs cluster-services
+	$(srcdir)/tests/cluster/bulk.py
 cluster-units: cluster-programs services/agent/resource-agent services/guard/resource-guard
 	[ -e package/holdfast_*.deb ] || $(srcdir)/tests/package/package.sh --build package
 	$(srcdir)/tests/lab/lab build-root --init systemd

@@ -59,7 +59,7 @@ ctl n1 vm migrate ga --to n2 --live || fail "migrate"
 at=n2
 wait_for 120 "frozen, it has moved, and writes on without anybody's help" writes_on 0
 ctl n1 vm agent ga fsthaw 2> "$W/late" && fail "fsthaw says that it was frozen until now"
-grep -q 'were not frozen any more' "$W/late" || fail "late: $(cat "$W/late")"
+grep -q 'were already thawed' "$W/late" || fail "late: $(cat "$W/late")"
 say "ok: who comes too late hears so"
 
 # The guest has no systemd: this stands for `systemctl is-failed -q shop`, and counts its calls.

@@ -17,7 +17,7 @@ ctl n1 vm start edited --to n2 --timeout 600 || fail "vm start"
 ctl n1 vm set edited --memory 192M || fail "vm set of a running VM"
 is "128 192" "$(ctl n1 vm show edited --json | jq -r '"\(.vm.memory_mib) \(.vm.pending.memory_mib)"')" "the change is pending"
 ctl n1 vm set edited --revert || fail "vm set --revert"
-ctl n1 vm stop edited --force --timeout 600 || fail "vm stop"
+ctl n1 --timeout 600 vm stop edited --force || fail "vm stop"
 ctl n1 vm set edited --memory 192M --cpus 2 --plan | grep "memory_mib 128 -> 192, cpus 1 -> 2" || fail "the plan"
 is 128 "$(ctl n3 vm show edited --json | jq .vm.memory_mib)" "a plan changes nothing"
 digest=$(ctl n1 config export | jq -r .digest)
@@ -28,7 +28,7 @@ mac=$(ctl n3 vm show edited --json | jq -r '.vm.nets[0].mac')
 ctl n3 vm start edited --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "its guest has 192 MiB" serial_has 'K/196[0-9]*K available'
 [ -n "$mac" ] || fail "it has no MAC"
-ctl n1 vm stop edited --force --timeout 600 || fail "vm stop"
+ctl n1 --timeout 600 vm stop edited --force || fail "vm stop"
 
 say "its disks: an installer's, as the first, and an empty one"
 disks() { ctl n3 vm show "$1" --json | jq -c '[.vm.disks[].path]'; }
@@ -40,7 +40,7 @@ fails_with "belongs to VM edited" n1 vm create fresh --disk vol1/setup.iso,reado
 ctl n1 vm create fresh --memory 256M --disk vol1/setup.iso,readonly --disk vol1/fresh.img,size=16M --timeout 600 || fail "vm create"
 ctl n1 vm start fresh --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "its BIOS boots the installer" on n2 grep -aq GRUB /run/holdfast/vm/fresh/serial.log
-ctl n1 vm stop fresh --force --timeout 600 || fail "vm stop"
+ctl n1 --timeout 600 vm stop fresh --force || fail "vm stop"
 ctl n1 vm disk remove fresh setup.iso --plan | grep "setup.iso is no disk of it any more; the file stays" || fail "the plan"
 ctl n1 vm disk remove fresh setup.iso --timeout 600 || fail "vm disk remove"
 is '["fresh.img"]' "$(disks fresh)" "its disks"
@@ -60,7 +60,7 @@ is 16777216 "$(on n1 stat -c %s /clusterstorage/vol1/copy.img)" "its size"
 macs() { ctl n1 vm list --json | jq -r '[.vms[].nets[].mac] | unique | length'; }
 is 2 "$(macs)" "each has a MAC of its own"
 for vm in shop copy; do ctl n2 vm start $vm --timeout 600 || fail "$vm does not start"; done
-for vm in shop copy; do ctl n1 vm stop $vm --force --timeout 600 || fail "vm stop"; done
+for vm in shop copy; do ctl n1 --timeout 600 vm stop $vm --force || fail "vm stop"; done
 
 say "a template; and a VM that goes to another hypervisor, and comes back"
 ctl n1 vm set shop --template on || fail "vm set"
