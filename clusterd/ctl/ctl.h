@@ -46,7 +46,7 @@ struct ctl {
 	bool import, keep_disks, paths, kill, http, watch, resume, display, full, facts, with_memory, pass_through;
 	bool shutdown, keep_out, unfence;
 	long timeout_s;
-	bool command_timeout; /* --timeout follows the command's words */
+	bool command_timeout; /* --timeout follows the command's words and precedes --force */
 	bool all;
 	const char *tags[CTL_TAGS_MAX];
 	unsigned n_tags;
@@ -268,8 +268,6 @@ void ctl_show_volume_states(const json_t *reply);
 void ctl_show_vms(const json_t *vms);
 /* (vm_show.c) defaults: also the settings that have their default values. */
 void ctl_vm_print(const json_t *vm, bool defaults);
-void ctl_show_vm(const json_t *vm);
-void ctl_policy_show(const json_t *policy, void (*show)(const char *name, const char *text));
 void ctl_show_event(const json_t *event);
 
 /* Where a VM runs: peer is its node as `status` shows it, or NULL when that is this one. */

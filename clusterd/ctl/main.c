@@ -379,7 +379,8 @@ static bool timeout_follows_command(int argc, char **argv)
 	const struct ctl_words *w;
 	bool after = false;
 
-	for (int i = 1; i < argc; i++) {
+	/* Scripts append --timeout to `vm stop --force` to limit the wait, and expect an immediate power-off. */
+	for (int i = 1; i < argc && strcmp(argv[i], "--force") != 0; i++) {
 		if (after && strncmp(argv[i], "--timeout", strlen("--timeout")) == 0)
 			return true;
 		after = after || command_find(argc - i, argv + i, &w);
