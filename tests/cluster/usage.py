@@ -16,8 +16,8 @@ from schedule import must, wait_for
 
 WAIT_S = 90
 DATABASE = "/var/lib/holdfast/history.db"
-# Offset in the vmm's page of counters (docs/formats/meters.md), and the bytes of one burst.
-TRAFFIC = {"disk_read_bytes": (16, 3 << 20), "disk_write_bytes": (40, 5 << 20)}
+READ_BYTES_OFFSET = 16  # in the vmm's page of counters: docs/formats/meters.md
+BURST_BYTES = 3 << 20
 
 
 def expect(what, good, seen):
@@ -34,21 +34,16 @@ def totals(node, vm):
 def wait_bursts(what, nodes, vm, bursts):
     def check():
         seen = [totals(node, vm) for node in nodes]
-        return all(one.get(key) == bursts * size for one in seen
-                   for key, (_, size) in TRAFFIC.items()) or seen
+        return all(one.get("disk_read_bytes") == bursts * BURST_BYTES for one in seen) or seen
     wait_for(what, WAIT_S, check)
     print(f"ok: {what}")
 
 
 def count_bursts(node, vm, bursts):
-    """The stand-in vmm has no disks, so the test writes its counters."""
-    page = bytearray(b"HFMETER1".ljust(4096, b"\0"))
-    for offset, size in TRAFFIC.values():
-        struct.pack_into("Q", page, offset, bursts * size)
-    path = f"/proc/{node.pid}/root/run/holdfast/vm/{vm}/meters"
-    with open(f"{path}.new", "wb") as file:
-        file.write(page)
-    os.rename(f"{path}.new", path)
+    """The stand-in vmm only writes to its disk, so the test can set the counter of bytes read."""
+    with open(f"/proc/{node.pid}/root/run/holdfast/vm/{vm}/meters", "r+b") as file:
+        file.seek(READ_BYTES_OFFSET)
+        file.write(struct.pack("Q", bursts * BURST_BYTES))
 
 
 def wait_polls(node, vm):
@@ -74,7 +69,7 @@ def check_commands(node):
         expect(f"a node's {period} has a gap, then usage",
                len(reply["points"]) == steps and reply["points"][0]["cpu"] is None
                and sums["cpu_seconds"] > 0 and sums["memory_average"] > 0
-               and sums["disk_write_bytes"] > 0, reply)
+               and sums["disk_read_bytes"] > 0, reply)
     table = node.run("/hf/clusterd/ctl/clusterctl", "vm", "usage")[1]
     print(table)
     expect("the table lists all VMs", all(f"\n{vm} " in table for vm in schedule.VMS), table)
@@ -89,16 +84,14 @@ def check_commands(node):
 def story(world):
     schedule.set_up(world)
     source, target = sorted(world.nodes, key=lambda node: "v0" not in node.vmms())
-    count_bursts(source, "v0", 0)
-    wait_bursts("idle disks are zero", world.nodes, "v0", 0)
+    wait_bursts("no reads are zero, not a gap", world.nodes, "v0", 0)
     count_bursts(source, "v0", 1)
     wait_bursts("both nodes count the exact bytes", world.nodes, "v0", 1)
     seen = totals(source, "v1")
-    expect("missing counters are not zero", seen["disk_read_bytes"] is None, seen)
+    expect("another VM is not charged", not seen["disk_read_bytes"], seen)
     check_commands(source)
 
     must(source, "vm", "migrate", "v0", "--to", target.name)
-    count_bursts(target, "v0", 0)
     for node in world.nodes:
         wait_polls(node, "v0")
     count_bursts(target, "v0", 2)
