@@ -19,6 +19,7 @@ NOT_RUN = {
     r"--pass-through|sql/lun": "needs a third LUN",
     r"vm (console|display) ": "interactive",
     r"vm agent ": "the test guest has no agent",
+    r"/api/v1/|\bapi \"": "the test does not start the console's server",
     r"fence device ": "needs a BMC",
     r"--to-cluster": "needs a second cluster",
     r"node address ": "needs a second cluster network",

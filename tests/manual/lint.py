@@ -66,7 +66,8 @@ def limits(read):
 def control_verbs(read):
     for page, section, entry, table in (
             (VMM_PAGE, r"\.SH VERBS(.*?)\n\.SH", r"\.TP\n\.B[IR]? ([a-z-]+)", VMM_TABLE),
-            ("docs/man/csvd.8", r"The verbs are(.*?);", r"\.BR? ([a-z-]+)", "csv/control.c")):
+            ("docs/man/csvd.8", r"\.SH CONTROL SOCKET(.*?)\n\.SH", r"\.T[PQ]\n\.B ([a-z-]+)",
+             "csv/control.c")):
         text = re.search(section, read(page).replace("\\-", "-"), re.S)[1]
         yield from differences(page, re.findall(entry, text),
                                re.findall(r'\{ ?"([a-z-]+)", \w*do_\w+ ?\}', read(table)))

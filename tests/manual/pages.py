@@ -17,23 +17,25 @@ class Command(NamedTuple):
     status: int
 
     def __str__(self):
-        return f"{self.page}:{self.line}: " + re.sub(r"\\\n\s*", "", self.text)
+        return f"{self.page}:{self.line}: " + re.sub(r"\\\n\s*", "", self.text).split("\n")[0]
 
 
 def commands(page, text):
-    """Indented lines and ```sh blocks are commands; after a prompt, other lines are output."""
-    section, fence, prompted = "", None, False
+    """An indented line or a whole ```sh block is a command; lines after a prompt are output."""
+    section, prompted = "", False
     lines = enumerate(text.splitlines(), 1)
     for number, line in lines:
         if line.startswith("```"):
-            fence, prompted = line[3:] if fence is None else None, False
-        elif fence is None and line and not line.startswith("    "):
+            script = "\n".join(iter(lambda: next(lines)[1], "```"))
+            if line == "```sh":
+                yield Command(page, number + 1, section, "n1", script, 0)
+        elif line and not line.startswith("    "):
             prompted = False
             if line.startswith("#"):
                 section = line.lstrip("# ")
         elif line := line.strip():
             prompt = PROMPT.match(line)
-            if not prompt and (prompted or fence not in (None, "sh")):
+            if prompted and not prompt:
                 continue
             prompted = bool(prompt)
             while line.endswith("\\"):

@@ -1,0 +1,14 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: own seconds=2400
+# lab-long: 10 minutes
+# The commands of the README and the guide (tests/manual/README.md) on lab nodes.
+# shellcheck source=lib.sh
+. "$(dirname "$0")/lib.sh"
+manual=$(realpath "$LAB_DIR/../manual")
+export LAB_NAME=${LAB_NAME:-holdfast}-t
+trap '"$LAB" down' EXIT
+
+make -s -C "$BUILD_DIR" manual-programs || fail "make manual-programs"
+cd "$BUILD_DIR" || fail "no build directory"
+"$manual/walk.py" --backend lab || fail "see $BUILD_DIR/manual-logs"
