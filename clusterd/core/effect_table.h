@@ -140,7 +140,7 @@ CORE_EFFECT(DISK_PLUG, "disk-plug")
 /* vm, disk, generation: DONE: the guest has let go of it.  FAILED: it does not, and has it still.  UNKNOWN: as above */
 CORE_EFFECT(DISK_UNPLUG, "disk-unplug")
 /*
- * vm, generation: the VM that runs there gets the networks that the state names (core_attach.nets).  DONE: its guest has them.  FAILED: it
+ * vm, generation: the VM that runs there gets the networks that the state names (core_vm_op.nics).  DONE: its guest has them.  FAILED: it
  * has those of before.  UNKNOWN: also when no vmm of that generation runs
  */
 CORE_EFFECT(VM_NETS, "vm-nets")

@@ -132,8 +132,8 @@ static void source_copy(const struct core_state *st, const struct core_effect *e
 	const struct core_vm *vm = &st->vms[e->vm];
 	const struct core_disk *disk;
 
-	if (vm->attach.step == CORE_ATTACH_MOVE)
-		disk = &vm->config.disks[vm->attach.disk];
+	if (vm->op.step == CORE_STEP_MOVE)
+		disk = &vm->config.disks[vm->op.disk];
 	else if (vm->from && vm->from <= st->vm_count)
 		disk = &st->vms[vm->from - 1].config.disks[e->disk];
 	else
@@ -209,7 +209,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->hyperv = st->vms[e->vm].hyperv;
 		layers_copy(&st->vms[e->vm].layers, fx);
 		fx->generation_now = st->vms[e->vm].generation;
-		fx->file_tag = core_attach_file_tag(&st->vms[e->vm].attach);
+		fx->file_tag = core_op_file_tag(&st->vms[e->vm].op);
 		fx->adopts = st->vms[e->vm].adopt && st->vms[e->vm].state == CORE_VM_CREATING;
 		fx->deleting = st->vms[e->vm].state == CORE_VM_DELETING;
 		for (uint8_t i = 0; i < st->vms[e->vm].layers.count && !fx->deleting; i++)
@@ -242,8 +242,8 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 			}
 		}
 		if (e->kind == CORE_FX_VM_NETS) {
-			fx->vm.net_count = st->vms[e->vm].attach.net_count;
-			memcpy(fx->vm.nets, st->vms[e->vm].attach.nets, sizeof(fx->vm.nets));
+			fx->vm.net_count = st->vms[e->vm].op.nics.net_count;
+			memcpy(fx->vm.nets, st->vms[e->vm].op.nics.nets, sizeof(fx->vm.nets));
 		}
 		if (e->kind == CORE_FX_DISK_COPY)
 			source_copy(st, e, fx);
@@ -605,7 +605,7 @@ static void lapsed_keep(struct cd *cd)
 
 static bool copy_wanted(const struct core_vm *vm, const struct core_effect *e)
 {
-	return vm->state == CORE_VM_CREATING || e->flags & CORE_FLAG_FORCE || (vm->attach.step == CORE_ATTACH_MOVE && !vm->attach.cancel);
+	return vm->state == CORE_VM_CREATING || e->flags & CORE_FLAG_FORCE || (vm->op.step == CORE_STEP_MOVE && !vm->op.move.cancel);
 }
 
 /* Copying a disk may take an hour: not for a VM that is deleted meanwhile, or a move that is cancelled. */

@@ -24,8 +24,8 @@ uint8_t cd_moves_node(const struct core_vm *vm)
 {
 	const struct core_migration *m = &vm->migration;
 
-	if (vm->attach.step == CORE_ATTACH_MOVE && vm->attach.stage == CORE_MOVE_MIRROR)
-		return vm->attach.node;
+	if (vm->op.step == CORE_STEP_MOVE && vm->op.move.stage == CORE_MOVE_MIRROR)
+		return vm->op.move.node;
 	return m->phase == CORE_MIG_COPY || m->phase == CORE_MIG_SAVE ? m->source : m->phase == CORE_MIG_RESTORE ? m->target : 0;
 }
 

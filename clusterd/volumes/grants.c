@@ -16,7 +16,7 @@ uint64_t cd_grants_generation(const struct core_vm *vm, uint8_t node)
 
 uint8_t cd_grants_disks(const struct core_vm *vm)
 {
-	return (uint8_t)(vm->config.disk_count + (vm->attach.step == CORE_ATTACH_PLUG || vm->attach.step == CORE_ATTACH_MOVE));
+	return (uint8_t)(vm->config.disk_count + (vm->op.step == CORE_STEP_PLUG || vm->op.step == CORE_STEP_MOVE));
 }
 
 static json_t *holders_json(const struct core_vm *vm)

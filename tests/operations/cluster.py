@@ -64,7 +64,7 @@ def unsettled(status, merging):
                 if not merging]
     pending += [f"VM {vm['name']} is {vm['state']}: {vm['reason']}" for vm in status["vms"]
                 if vm["state"] not in ("running" if vm["run"] else "stopped", "failed")
-                or vm["migration"] or vm["paused"]]
+                or vm["migration"] or vm["paused"] != vm.get("paused_by_operator", False)]
     return "; ".join(pending)
 
 

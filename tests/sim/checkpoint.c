@@ -98,7 +98,7 @@ static bool command_choose(const struct core_vm *vm, struct core_command *cmd)
 					 CORE_CMD_CHECKPOINT_DELETE, CORE_CMD_VM_START, CORE_CMD_VM_START };
 	uint8_t named = 0;
 
-	if (vm->state == CORE_VM_RUNNING && (vm->attach.step == CORE_ATTACH_MERGE || vm->attach.step == CORE_ATTACH_SWITCH)) {
+	if (vm->state == CORE_VM_RUNNING && (vm->op.step == CORE_STEP_MERGE || vm->op.step == CORE_STEP_SWITCH)) {
 		cmd->kind = CORE_CMD_VM_MIGRATE;
 		return true;
 	}
@@ -351,7 +351,7 @@ static bool settled(const struct core_vm *vm, uint8_t layer)
 {
 	const struct core_layers *l = &vm->layers;
 
-	return (vm->attach.step != CORE_ATTACH_SWITCH && vm->attach.step != CORE_ATTACH_REMAKE) || core_layer_below(l, l->current) != layer;
+	return (vm->op.step != CORE_STEP_SWITCH && vm->op.step != CORE_STEP_REMAKE) || core_layer_below(l, l->current) != layer;
 }
 
 static void decided(int of, const struct core_vm *vm)
@@ -393,7 +393,7 @@ void sim_checkpoint_commit(uint8_t node)
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		int of = st->vms[i].state == CORE_VM_UNUSED ? -1 : sim_vm_of(st->vms[i].config.name);
 
-		if (of >= 0 && st->vms[i].attach.step != CORE_ATTACH_SWITCH)
+		if (of >= 0 && st->vms[i].op.step != CORE_STEP_SWITCH)
 			g.vms[of].switched = 0;
 		if (of >= 0)
 			deleted_forget(of, &st->vms[i].layers);

@@ -156,7 +156,7 @@ void sim_edit_operate(uint8_t node)
 		return;
 	if (cmd.kind) {
 		;
-	} else if (vm->attach.step == CORE_ATTACH_MOVE && below(5) < 3) {
+	} else if (vm->op.step == CORE_STEP_MOVE && below(5) < 3) {
 		cmd.kind = below(5) ? CORE_CMD_VM_START : CORE_CMD_VM_CANCEL;
 		core_str_copy(cmd.name, sizeof(cmd.name), vm->config.name);
 	} else if (below(19) < 4) {
@@ -290,7 +290,7 @@ uint16_t sim_file_do(uint8_t node, const struct sim_run *run)
 		file_new(file, run->name, 0);
 		return 0;
 	case CORE_FX_DISK_COPY:
-		return copy(node, run, file_of(st, &vm->config.disks[vm->attach.disk]), file);
+		return copy(node, run, file_of(st, &vm->config.disks[vm->op.disk]), file);
 	case CORE_FX_DISK_DELETE: /* somebody clears away what was kept */
 		g.file[file] = 0;
 		return 0;
@@ -412,7 +412,7 @@ uint16_t sim_machine_plug(uint8_t node, const struct sim_run *run)
 		return ENODEV;
 	if (fx->kind != CORE_FX_VM_NETS)
 		file_plug(&g.uses[vm][node], file_of(st, &st->vms[fx->vm].config.disks[fx->disk]) + 1, fx->kind == CORE_FX_DISK_PLUG);
-	if (fx->kind == CORE_FX_DISK_PLUG || (fx->kind == CORE_FX_VM_NETS && st->vms[fx->vm].attach.net_count))
+	if (fx->kind == CORE_FX_DISK_PLUG || (fx->kind == CORE_FX_VM_NETS && st->vms[fx->vm].op.nics.net_count))
 		g.machine[vm][node] |= bit;
 	else
 		g.machine[vm][node] &= ~bit;
@@ -453,7 +453,7 @@ void sim_machine_read(uint8_t node, uint16_t vm)
 	uint16_t from = vm < st->vm_count && st->vms[vm].state == CORE_VM_CREATING ? st->vms[vm].from : 0;
 	int of = from ? sim_vm_of(st->vms[from - 1].config.name) : -1;
 
-	if (vm < st->vm_count && st->vms[vm].attach.step == CORE_ATTACH_MOVE && !st->vms[vm].attach.stage)
+	if (vm < st->vm_count && st->vms[vm].op.step == CORE_STEP_MOVE && !st->vms[vm].op.move.stage)
 		of = sim_vm_of(st->vms[vm].config.name);
 	for (uint8_t id = 1; id <= sim.count && of >= 0; id++)
 		if (sim.nodes[id].vms[of].state == SIM_VM_RUNNING && sim_lease_holds(id))

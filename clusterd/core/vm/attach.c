@@ -30,7 +30,7 @@ static struct core_disk *coming(struct core_vm *vm)
 
 static void over(struct core_vm *vm)
 {
-	memset(&vm->attach, 0, sizeof(vm->attach));
+	memset(&vm->op, 0, sizeof(vm->op));
 }
 
 /* Whether the VM is possible with the disk that comes, or without the one at index. */
@@ -59,20 +59,20 @@ static void may_change(const struct core_state *st, const struct core_vm *vm, st
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, " has checkpoints, which are of all its disks: delete them first");
 }
 
-static void job_begin(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, enum core_attach_step step,
+static void job_begin(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, enum core_op_step step,
 		      struct core_answer *ans)
 {
 	over(vm);
-	vm->attach.step = (uint8_t)step;
-	vm->attach.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
-	ans->job = vm->attach.job;
+	vm->op.step = (uint8_t)step;
+	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
+	ans->job = vm->op.job;
 }
 
-static void next_step(struct core_vm *vm, enum core_attach_step step)
+static void next_step(struct core_vm *vm, enum core_op_step step)
 {
-	vm->attach.step = (uint8_t)step;
-	vm->attach.again = false;
-	vm->attach.retry_ms = vm->attach.wrong_ms = 0;
+	vm->op.step = (uint8_t)step;
+	vm->op.again = false;
+	vm->op.retry_ms = vm->op.wrong_ms = 0;
 }
 
 /* ---- add ------------------------------------------------------------------------------------ */
@@ -95,7 +95,7 @@ static void added(struct core_state *st, struct core_vm *vm, uint8_t node)
 {
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 		       core_cause(CORE_WHY_DISK_ADDED, node, vm->config.disk_count, 0));
-	core_job_end(st, &vm->attach.job, true,
+	core_job_end(st, &vm->op.job, true,
 		     coming(vm)->bay ? "it has the disk now, and its guest uses it" : "it has the disk now, and its guest sees it when it starts");
 	vm->config.disk_count++;
 	over(vm);
@@ -138,7 +138,7 @@ void core_op_disk_add(struct core_state *st, const struct core_command *cmd, str
 	coming(vm)->created = false;
 	coming(vm)->bay = 0;
 	if (disk->size_bytes || core_vm_runs(st, vm))
-		job_begin(st, vm, cmd, disk->size_bytes ? CORE_ATTACH_CREATE : CORE_ATTACH_PLUG, ans);
+		job_begin(st, vm, cmd, disk->size_bytes ? CORE_STEP_CREATE : CORE_STEP_PLUG, ans);
 	else
 		added(st, vm, 0);
 }
@@ -149,7 +149,7 @@ static void undo(struct core_state *st, struct core_vm *vm, const struct core_ef
 	char text[CORE_TEXT_MAX];
 
 	core_text_join(text, sizeof(text), "disk ", coming(vm)->path, ": ", result->text[0] ? result->text : "it could not be added", NULL);
-	core_job_end(st, &vm->attach.job, false, text);
+	core_job_end(st, &vm->op.job, false, text);
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 		       core_cause(CORE_WHY_DISK_FAILED, fx->node, fx->disk, result->code));
 }
@@ -158,14 +158,14 @@ static void create_result(struct core_state *st, struct core_vm *vm, const struc
 {
 	if (result->outcome == CL_DONE) {
 		coming(vm)->created = true;
-		next_step(vm, CORE_ATTACH_PLUG);
+		next_step(vm, CORE_STEP_PLUG);
 	} else if (result->outcome == CL_FAILED) {
 		undo(st, vm, fx, result);
 		memset(coming(vm), 0, sizeof(*coming(vm)));
 		over(vm);
 	} else {
-		vm->attach.again = true;
-		vm->attach.retry_ms = core_retry_wrong(st, &vm->attach.wrong_ms);
+		vm->op.again = true;
+		vm->op.retry_ms = core_retry_wrong(st, &vm->op.wrong_ms);
 	}
 }
 
@@ -173,13 +173,13 @@ static void plug_result(struct core_state *st, struct core_vm *vm, const struct 
 {
 	if (result->outcome == CL_DONE && core_effect_of_now(vm, fx)) {
 		added(st, vm, fx->node);
-	} else if (result->outcome == CL_FAILED && !vm->attach.again) {
+	} else if (result->outcome == CL_FAILED && !vm->op.again) {
 		undo(st, vm, fx, result);
 		coming(vm)->bay = 0;
-		next_step(vm, CORE_ATTACH_DELETE);
+		next_step(vm, CORE_STEP_DELETE);
 	} else {
-		vm->attach.again = true; /* it may have it: what is said of a later try does not say that it has not */
-		vm->attach.retry_ms = core_retry_wrong(st, &vm->attach.wrong_ms);
+		vm->op.again = true; /* it may have it: what is said of a later try does not say that it has not */
+		vm->op.retry_ms = core_retry_wrong(st, &vm->op.wrong_ms);
 	}
 }
 
@@ -198,9 +198,9 @@ static void take_out(struct core_state *st, struct core_vm *vm, uint8_t index, b
 	c->disk_count--;
 	*coming(vm) = gone;
 	core_trace_add(st, CORE_OBJECT_VM, c->name, vm->state, vm->state, core_cause(CORE_WHY_DISK_REMOVED, 0, index, 0));
-	next_step(vm, CORE_ATTACH_DELETE);
+	next_step(vm, CORE_STEP_DELETE);
 	if (gone.volume == CORE_NONE) { /* a file of each node */
-		core_job_end(st, &vm->attach.job, true, "the disk is none of its any more");
+		core_job_end(st, &vm->op.job, true, "the disk is none of its any more");
 		over(vm);
 	}
 	core_edit_add(st, CORE_CMD_DISK_REMOVE, c->name);
@@ -227,9 +227,9 @@ void core_op_disk_remove(struct core_state *st, struct core_vm *vm, const struct
 		return;
 	if (core_vm_runs(st, vm) && !c->disks[index].bay)
 		REFUSE(ans, EBUSY, "vm ", c->name, ": disk ", c->disks[index].path, " was there when it was started: it can be removed only while the VM is stopped");
-	job_begin(st, vm, cmd, CORE_ATTACH_UNPLUG, ans);
-	vm->attach.disk = index;
-	vm->attach.keep = cmd->keep;
+	job_begin(st, vm, cmd, CORE_STEP_UNPLUG, ans);
+	vm->op.disk = index;
+	vm->op.keep = cmd->keep;
 }
 
 static void unplug_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
@@ -237,15 +237,15 @@ static void unplug_result(struct core_state *st, struct core_vm *vm, const struc
 	char text[CORE_TEXT_MAX];
 
 	if (result->outcome == CL_DONE && core_effect_of_now(vm, fx)) {
-		take_out(st, vm, vm->attach.disk, vm->attach.keep);
-	} else if (result->outcome == CL_FAILED && !vm->attach.again) {
-		core_text_join(text, sizeof(text), "disk ", vm->config.disks[vm->attach.disk].path, ": ",
+		take_out(st, vm, vm->op.disk, vm->op.keep);
+	} else if (result->outcome == CL_FAILED && !vm->op.again) {
+		core_text_join(text, sizeof(text), "disk ", vm->config.disks[vm->op.disk].path, ": ",
 			       result->text[0] ? result->text : "it could not be removed", NULL);
-		core_job_end(st, &vm->attach.job, false, text);
+		core_job_end(st, &vm->op.job, false, text);
 		over(vm);
 	} else {
-		vm->attach.again = true; /* it may be gone */
-		vm->attach.retry_ms = core_retry_wrong(st, &vm->attach.wrong_ms);
+		vm->op.again = true; /* it may be gone */
+		vm->op.retry_ms = core_retry_wrong(st, &vm->op.wrong_ms);
 	}
 }
 
@@ -256,18 +256,18 @@ static void delete_result(struct core_state *st, struct core_vm *vm, const struc
 
 	if (!keep && core_file_error_final(st, result)) {
 		core_text_join(text, sizeof(text), "file ", coming(vm)->path, " is no longer a disk of the VM, but could not be deleted: ", result->text, NULL);
-		core_job_end(st, &vm->attach.job, false, text);
+		core_job_end(st, &vm->op.job, false, text);
 		memset(coming(vm), 0, sizeof(*coming(vm)));
 		over(vm);
 		return;
 	}
 	/* Of one that is kept FAILED says that it is not there, or another's: it is nothing of this VM. */
 	if (result->outcome != CL_DONE && !(keep && result->outcome == CL_FAILED)) {
-		vm->attach.retry_ms = core_retry_wrong(st, &vm->attach.wrong_ms);
+		vm->op.retry_ms = core_retry_wrong(st, &vm->op.wrong_ms);
 		return;
 	}
-	core_job_end(st, &vm->attach.job, true,
-		     vm->attach.moved ? (keep ? "the disk is in its new place; its old file stays" :
+	core_job_end(st, &vm->op.job, true,
+		     vm->op.move.moved ? (keep ? "the disk is in its new place; its old file stays" :
 						"the disk is in its new place, and its old file is deleted") :
 		     keep	      ? "the disk is none of its any more; the file stays" :
 					"the disk is deleted");
@@ -279,39 +279,26 @@ static void delete_result(struct core_state *st, struct core_vm *vm, const struc
 
 void core_attach_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {
-	static const uint8_t kinds[] = { [CORE_ATTACH_CREATE] = CORE_FX_DISK_CREATE, [CORE_ATTACH_DELETE] = CORE_FX_DISK_DELETE,
-					 [CORE_ATTACH_PLUG] = CORE_FX_DISK_PLUG, [CORE_ATTACH_UNPLUG] = CORE_FX_DISK_UNPLUG,
-					 [CORE_ATTACH_NETS] = CORE_FX_VM_NETS, [CORE_ATTACH_RENAME] = CORE_FX_DISK_DELETE };
+	static const uint8_t kinds[] = { [CORE_STEP_CREATE] = CORE_FX_DISK_CREATE, [CORE_STEP_DELETE] = CORE_FX_DISK_DELETE,
+					 [CORE_STEP_PLUG] = CORE_FX_DISK_PLUG, [CORE_STEP_UNPLUG] = CORE_FX_DISK_UNPLUG };
 
-	if (vm->attach.step == CORE_ATTACH_MOVE) {
-		core_disk_move_result(st, vm, fx, result);
+	if (fx->kind != kinds[vm->op.step])
 		return;
-	}
-	if (vm->attach.step > CORE_ATTACH_RENAME) {
-		core_layers_result(st, vm, fx, result);
-		return;
-	}
-	if (fx->kind != kinds[vm->attach.step])
-		return;
-	if (vm->attach.step == CORE_ATTACH_CREATE)
+	if (vm->op.step == CORE_STEP_CREATE)
 		create_result(st, vm, fx, result);
-	else if (vm->attach.step == CORE_ATTACH_PLUG)
+	else if (vm->op.step == CORE_STEP_PLUG)
 		plug_result(st, vm, fx, result);
-	else if (vm->attach.step == CORE_ATTACH_UNPLUG)
+	else if (vm->op.step == CORE_STEP_UNPLUG)
 		unplug_result(st, vm, fx, result);
-	else if (vm->attach.step == CORE_ATTACH_DELETE)
-		delete_result(st, vm, fx, result);
-	else if (vm->attach.step == CORE_ATTACH_NETS)
-		core_nets_result(st, vm, fx, result);
 	else
-		core_rename_result(st, vm, result);
+		delete_result(st, vm, fx, result);
 }
 
 /* Where the VM runs, or without a guest. */
 static void plugs_reconcile(struct core_state *st, struct core_vm *vm)
 {
-	bool plug = vm->attach.step == CORE_ATTACH_PLUG;
-	struct core_disk *disk = plug ? coming(vm) : &vm->config.disks[vm->attach.disk];
+	bool plug = vm->op.step == CORE_STEP_PLUG;
+	struct core_disk *disk = plug ? coming(vm) : &vm->config.disks[vm->op.disk];
 	enum core_effect_kind kind = plug ? CORE_FX_DISK_PLUG : CORE_FX_DISK_UNPLUG;
 	uint16_t index = core_vm_index(st, vm);
 	struct core_effect *fx;
@@ -323,10 +310,10 @@ static void plugs_reconcile(struct core_state *st, struct core_vm *vm)
 		if (plug)
 			added(st, vm, 0);
 		else
-			take_out(st, vm, vm->attach.disk, vm->attach.keep);
+			take_out(st, vm, vm->op.disk, vm->op.keep);
 		return;
 	}
-	if (!core_vm_runs(st, vm) || st->now_ms < vm->attach.retry_ms || (plug && !bay_free(vm)))
+	if (!core_vm_runs(st, vm) || st->now_ms < vm->op.retry_ms || (plug && !bay_free(vm)))
 		return;
 	fx = core_effect_new(st, kind, vm->node, disk->volume, index);
 	if (!fx)
@@ -339,41 +326,25 @@ static void plugs_reconcile(struct core_state *st, struct core_vm *vm)
 
 void core_attach_reconcile(struct core_state *st, struct core_vm *vm)
 {
-	enum core_effect_kind kind = vm->attach.step == CORE_ATTACH_CREATE ? CORE_FX_DISK_CREATE : CORE_FX_DISK_DELETE;
+	enum core_effect_kind kind = vm->op.step == CORE_STEP_CREATE ? CORE_FX_DISK_CREATE : CORE_FX_DISK_DELETE;
 	uint16_t index = core_vm_index(st, vm);
 	const struct core_disk *disk;
 	const struct core_volume *v;
 	struct core_effect *fx;
 
-	if (vm->attach.step == CORE_ATTACH_NETS) {
-		core_nets_reconcile(st, vm);
-		return;
-	}
-	if (vm->attach.step > CORE_ATTACH_RENAME) {
-		core_layers_reconcile(st, vm);
-		return;
-	}
-	if (vm->attach.step == CORE_ATTACH_RENAME) {
-		core_rename_reconcile(st, vm);
-		return;
-	}
-	if (vm->attach.step == CORE_ATTACH_PLUG || vm->attach.step == CORE_ATTACH_UNPLUG) {
+	if (vm->op.step == CORE_STEP_PLUG || vm->op.step == CORE_STEP_UNPLUG) {
 		plugs_reconcile(st, vm);
-		if (vm->attach.step != CORE_ATTACH_DELETE)
+		if (vm->op.step != CORE_STEP_DELETE)
 			return;
 	}
-	if (vm->attach.step == CORE_ATTACH_MOVE)
-		core_disk_move_reconcile(st, vm);
-	if (vm->attach.step != CORE_ATTACH_CREATE && vm->attach.step != CORE_ATTACH_DELETE)
-		return;
 	disk = coming(vm);
 	v = &st->volumes[disk->volume];
-	if (core_effect_find(st, kind, 0, CORE_NONE, index) || st->now_ms < vm->attach.retry_ms ||
+	if (core_effect_find(st, kind, 0, CORE_NONE, index) || st->now_ms < vm->op.retry_ms ||
 	    v->state != CORE_VOLUME_ACTIVE || !core_node_ok(st, v->owner))
 		return;
 	fx = core_effect_new(st, kind, v->owner, disk->volume, index);
 	if (!fx)
 		return;
-	fx->disk = CORE_MUTANT(266) && vm->attach.moved ? vm->attach.disk : vm->config.disk_count;
-	fx->flags = kind == CORE_FX_DISK_CREATE ? (vm->attach.again ? CORE_FLAG_AGAIN : 0) : (disk->created ? 0 : CORE_FLAG_KEEP);
+	fx->disk = CORE_MUTANT(266) && vm->op.move.moved ? vm->op.disk : vm->config.disk_count;
+	fx->flags = kind == CORE_FX_DISK_CREATE ? (vm->op.again ? CORE_FLAG_AGAIN : 0) : (disk->created ? 0 : CORE_FLAG_KEEP);
 }

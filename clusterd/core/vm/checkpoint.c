@@ -81,19 +81,19 @@ static uint8_t named(const struct core_layers *l, const char *name)
 
 static void over(struct core_vm *vm)
 {
-	memset(&vm->attach, 0, sizeof(vm->attach));
+	memset(&vm->op, 0, sizeof(vm->op));
 }
 
-static void begin(struct core_vm *vm, enum core_attach_step step, uint8_t layer)
+static void begin(struct core_vm *vm, enum core_op_step step, uint8_t layer)
 {
-	uint64_t job = vm->attach.job;
-	bool keep = vm->attach.keep;
+	uint64_t job = vm->op.job;
+	bool keep = vm->op.keep;
 
 	over(vm);
-	vm->attach.keep = keep;
-	vm->attach.step = (uint8_t)step;
-	vm->attach.layer = layer;
-	vm->attach.job = job;
+	vm->op.keep = keep;
+	vm->op.step = (uint8_t)step;
+	vm->op.files.layer = layer;
+	vm->op.job = job;
 }
 
 static void told(struct core_state *st, const struct core_vm *vm, enum core_reason why, const char *name)
@@ -175,12 +175,12 @@ static void layer_new(struct core_state *st, struct core_vm *vm, uint8_t below, 
 	memset(&l->list[l->count], 0, sizeof(l->list[0]));
 	l->list[l->count].file = ++l->last;
 	l->list[l->count].below = (uint8_t)(below + 1);
-	begin(vm, CORE_ATTACH_LAYER, l->count++);
-	core_str_copy(vm->attach.name, sizeof(vm->attach.name), name);
-	vm->attach.live = vm->state == CORE_VM_RUNNING;
-	vm->attach.keep = name[0] && cmd->keep;
-	vm->attach.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
-	ans->job = vm->attach.job;
+	begin(vm, CORE_STEP_LAYER, l->count++);
+	core_str_copy(vm->op.files.name, sizeof(vm->op.files.name), name);
+	vm->op.files.live = vm->state == CORE_VM_RUNNING;
+	vm->op.keep = name[0] && cmd->keep;
+	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
+	ans->job = vm->op.job;
 }
 
 void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
@@ -258,7 +258,7 @@ void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const 
 {
 	uint8_t at = named(&vm->layers, cmd->target);
 
-	if (st->level < CORE_LEVEL_CHECKPOINTS || vm->attach.step || vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING) {
+	if (st->level < CORE_LEVEL_CHECKPOINTS || vm->op.step || vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING) {
 		may(st, vm, false, "a checkpoint can be deleted", ans);
 		if (!ans->err)
 			ans->err = -EBUSY;
@@ -276,35 +276,35 @@ void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const 
 	if (st->level >= CORE_LEVEL_R3)
 		vm->layers.balked = 0;
 	core_layers_tidy(st, vm);
-	if (!vm->attach.step)
+	if (!vm->op.step)
 		return; /* others stand on it, or it waits for the VM's stop */
-	vm->attach.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
-	ans->job = vm->attach.job;
+	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
+	ans->job = vm->op.job;
 }
 
 /* ---- what follows --------------------------------------------------------------------------- */
 
 /* From level 9 on the event of a running VM's checkpoint waits for the switch, which may fail. */
-static bool told_after_switch(const struct core_state *st, const struct core_attach *a)
+static bool told_after_switch(const struct core_state *st, const struct core_vm_op *a)
 {
-	return st->level >= CORE_LEVEL_R3 && (a->live || a->step == CORE_ATTACH_SWITCH || a->step == CORE_ATTACH_REMAKE);
+	return st->level >= CORE_LEVEL_R3 && (a->files.live || a->step == CORE_STEP_SWITCH || a->step == CORE_STEP_REMAKE);
 }
 
 static void taken(struct core_state *st, struct core_vm *vm)
 {
-	uint8_t below = core_layer_below(&vm->layers, vm->attach.layer);
+	uint8_t below = core_layer_below(&vm->layers, vm->op.files.layer);
 
-	if (told_after_switch(st, &vm->attach) && below < vm->layers.count)
+	if (told_after_switch(st, &vm->op) && below < vm->layers.count)
 		told(st, vm, CORE_WHY_CHECKPOINT_TAKEN, vm->layers.list[below].name);
-	if (vm->attach.keep && st->level >= CORE_LEVEL_R3 && below < vm->layers.count) {
+	if (vm->op.keep && st->level >= CORE_LEVEL_R3 && below < vm->layers.count) {
 		/* A failed command leaves no checkpoint. The guest has the new layer already, so that layer is merged back. */
 		name_delete(st, vm, &vm->layers.list[below]);
-		core_job_end(st, &vm->attach.job, false, "no checkpoint was kept: the VM's memory could not be saved");
+		core_job_end(st, &vm->op.job, false, "no checkpoint was kept: the VM's memory could not be saved");
 		over(vm);
 		return;
 	}
-	core_job_end(st, &vm->attach.job, !vm->attach.keep,
-		     vm->attach.keep ? "the checkpoint is taken, but of the disks alone: memory could not be saved" : "the checkpoint is taken");
+	core_job_end(st, &vm->op.job, !vm->op.keep,
+		     vm->op.keep ? "the checkpoint is taken, but of the disks alone: memory could not be saved" : "the checkpoint is taken");
 	over(vm);
 }
 
@@ -313,8 +313,8 @@ static void made(struct core_state *st, struct core_vm *vm)
 {
 	struct core_layers *l = &vm->layers;
 	struct core_layer *frozen = &l->list[l->current];
-	char *name = vm->attach.name;
-	uint8_t below = core_layer_below(l, vm->attach.layer);
+	char *name = vm->op.files.name;
+	uint8_t below = core_layer_below(l, vm->op.files.layer);
 
 	if (name[0]) {
 		core_str_copy(frozen->name, sizeof(frozen->name), name);
@@ -324,18 +324,18 @@ static void made(struct core_state *st, struct core_vm *vm)
 		l->wake = l->list[below].memory;
 	}
 	if (!(CORE_MUTANT(270) && name[0]))
-		l->current = vm->attach.layer;
-	if (!told_after_switch(st, &vm->attach))
+		l->current = vm->op.files.layer;
+	if (!told_after_switch(st, &vm->op))
 		told(st, vm, name[0] ? CORE_WHY_CHECKPOINT_TAKEN : CORE_WHY_CHECKPOINT_APPLIED, name[0] ? name : l->list[below].name);
-	if (vm->attach.live) {
-		begin(vm, CORE_ATTACH_SWITCH, vm->attach.layer);
-		vm->attach.generation = vm->generation;
+	if (vm->op.files.live) {
+		begin(vm, CORE_STEP_SWITCH, vm->op.files.layer);
+		vm->op.generation = vm->generation;
 		return;
 	}
 	if (name[0])
 		taken(st, vm);
 	else
-		begin(vm, CORE_ATTACH_NONE, 0); /* it is done when the files of before are gone: tidy */
+		begin(vm, CORE_STEP_NONE, 0); /* it is done when the files of before are gone: tidy */
 }
 
 /* Nobody makes images in the files of a layer any more: it rests, or is being deleted. */
@@ -347,11 +347,11 @@ static bool ended(const struct core_vm *vm)
 /* Its vmm is told; one that began since has the new layer from the beginning. */
 static void switch_reconcile(struct core_state *st, struct core_vm *vm)
 {
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 	struct core_effect *fx;
 
 	if (ended(vm)) {
-		begin(vm, CORE_ATTACH_REMAKE, a->layer);
+		begin(vm, CORE_STEP_REMAKE, a->files.layer);
 		core_layers_reconcile(st, vm);
 	} else if (vm->state == CORE_VM_RUNNING && vm->generation != a->generation) {
 		taken(st, vm);
@@ -369,7 +369,7 @@ static void switch_reconcile(struct core_state *st, struct core_vm *vm)
 static void merged(struct core_vm *vm)
 {
 	struct core_layers *l = &vm->layers;
-	uint8_t at = vm->attach.layer, child = 0;
+	uint8_t at = vm->op.files.layer, child = 0;
 	uint32_t file = l->list[at].file;
 
 	(void)children(l, at, &child);
@@ -379,14 +379,14 @@ static void merged(struct core_vm *vm)
 	}
 	l->list[child].below = l->list[at].below;
 	l->list[at].below = 0;
-	begin(vm, CORE_ATTACH_DROP, at);
+	begin(vm, CORE_STEP_DROP, at);
 }
 
 /* Its files are gone. */
 static void dropped(struct core_state *st, struct core_vm *vm)
 {
 	struct core_layers *l = &vm->layers;
-	uint8_t at = vm->attach.layer;
+	uint8_t at = vm->op.files.layer;
 
 	for (uint8_t i = 0; i < l->count; i++) {
 		uint8_t *below = &l->list[i].below;
@@ -402,23 +402,23 @@ static void dropped(struct core_state *st, struct core_vm *vm)
 		memset(l->list, 0, sizeof(l->list));
 		l->count = l->current = 0;
 	}
-	core_job_end(st, &vm->attach.job, true, "its disks are as they shall be, and files that nothing needs are deleted");
+	core_job_end(st, &vm->op.job, true, "its disks are as they shall be, and files that nothing needs are deleted");
 	over(vm);
 }
 
-static const uint8_t kinds[] = { [CORE_ATTACH_LAYER] = CORE_FX_DISK_LAYER,  [CORE_ATTACH_MERGE] = CORE_FX_DISK_MERGE,
-				 [CORE_ATTACH_DROP] = CORE_FX_DISK_DELETE,  [CORE_ATTACH_SWITCH] = CORE_FX_VM_LAYERS,
-				 [CORE_ATTACH_REMAKE] = CORE_FX_DISK_LAYER };
+static const uint8_t kinds[] = { [CORE_STEP_LAYER] = CORE_FX_DISK_LAYER,  [CORE_STEP_MERGE] = CORE_FX_DISK_MERGE,
+				 [CORE_STEP_DROP] = CORE_FX_DISK_DELETE,  [CORE_STEP_SWITCH] = CORE_FX_VM_LAYERS,
+				 [CORE_STEP_REMAKE] = CORE_FX_DISK_LAYER };
 
-static bool merges_live(const struct core_attach *a)
+static bool merges_live(const struct core_vm_op *a)
 {
-	return a->step == CORE_ATTACH_MERGE && a->live;
+	return a->step == CORE_STEP_MERGE && a->files.live;
 }
 
 static void merge_leave(struct core_state *st, struct core_vm *vm)
 {
 	core_effect_drop(st, core_effect_find(st, CORE_FX_VM_MERGE, 0, CORE_NONE, core_vm_index(st, vm)));
-	core_job_end(st, &vm->attach.job, true, "its name is gone; its files are merged later");
+	core_job_end(st, &vm->op.job, true, "its name is gone; its files are merged later");
 	over(vm);
 }
 
@@ -438,8 +438,8 @@ static bool first_layered(const struct core_vm *vm, uint8_t disk)
 static void switch_failed(struct core_state *st, struct core_vm *vm, const struct core_result *result)
 {
 	struct core_layers *l = &vm->layers;
-	struct core_attach *a = &vm->attach;
-	uint8_t below = core_layer_below(l, a->layer);
+	struct core_vm_op *a = &vm->op;
+	uint8_t below = core_layer_below(l, a->files.layer);
 	char text[CORE_TEXT_MAX];
 
 	if (below >= l->count || (!CORE_MUTANT(440) && (!core_vm_runs(st, vm) || vm->generation != a->generation)))
@@ -449,25 +449,25 @@ static void switch_failed(struct core_state *st, struct core_vm *vm, const struc
 	memset(l->list[below].name, 0, sizeof(l->list[below].name));
 	l->list[below].wall_ms = 0;
 	l->current = below;
-	begin(vm, CORE_ATTACH_DROP, a->layer);
+	begin(vm, CORE_STEP_DROP, a->files.layer);
 }
 
 void core_layers_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {
 	struct core_layers *l = &vm->layers;
-	struct core_attach *a = &vm->attach;
-	uint64_t file_tag = core_attach_file_tag(a);
+	struct core_vm_op *a = &vm->op;
+	uint64_t file_tag = core_op_file_tag(a);
 	uint8_t outcome = result->outcome;
 	char text[CORE_TEXT_MAX];
 
 	if (fx->kind != (merges_live(a) ? CORE_FX_VM_MERGE : kinds[a->step]))
 		return;
-	if (outcome == CL_UNKNOWN && a->step == CORE_ATTACH_MERGE && CORE_MUTANT(273))
+	if (outcome == CL_UNKNOWN && a->step == CORE_STEP_MERGE && CORE_MUTANT(273))
 		outcome = CL_DONE; /* planted */
-	if (outcome == CL_DONE && a->step == CORE_ATTACH_SWITCH) {
-		if (a->keep && result->values[0] == 1 && core_layer_below(l, a->layer) < l->count) {
-			l->list[core_layer_below(l, a->layer)].memory = l->list[a->layer].file;
-			l->list[core_layer_below(l, a->layer)].machine_version = vm->machine_version;
+	if (outcome == CL_DONE && a->step == CORE_STEP_SWITCH) {
+		if (a->keep && result->values[0] == 1 && core_layer_below(l, a->files.layer) < l->count) {
+			l->list[core_layer_below(l, a->files.layer)].memory = l->list[a->files.layer].file;
+			l->list[core_layer_below(l, a->files.layer)].machine_version = vm->machine_version;
 			a->keep = false;
 		}
 		taken(st, vm);
@@ -483,34 +483,34 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 		core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_CHECKPOINT_AGAIN, fx->node, 0, 0));
 	a->again = true;
 	a->retry_ms = core_retry_wrong(st, &a->wrong_ms);
-	if (outcome == CL_UNKNOWN || (a->step == CORE_ATTACH_DROP && !core_file_error_final(st, result)))
+	if (outcome == CL_UNKNOWN || (a->step == CORE_STEP_DROP && !core_file_error_final(st, result)))
 		return;
-	if (a->step == CORE_ATTACH_SWITCH && st->level >= CORE_LEVEL_R3) {
+	if (a->step == CORE_STEP_SWITCH && st->level >= CORE_LEVEL_R3) {
 		switch_failed(st, vm, result);
 		return;
 	}
-	core_text_join(text, sizeof(text), a->step == CORE_ATTACH_SWITCH ? "" : "disk ",
-		       a->step == CORE_ATTACH_SWITCH ? "" : vm->config.disks[fx->disk].path, a->step == CORE_ATTACH_SWITCH ? "" : ": ",
+	core_text_join(text, sizeof(text), a->step == CORE_STEP_SWITCH ? "" : "disk ",
+		       a->step == CORE_STEP_SWITCH ? "" : vm->config.disks[fx->disk].path, a->step == CORE_STEP_SWITCH ? "" : ": ",
 		       result->text[0] ? result->text : "it could not be done", NULL);
 	core_job_end(st, &a->job, false, text);
-	if (a->step == CORE_ATTACH_DROP) {
+	if (a->step == CORE_STEP_DROP) {
 		a->disk++; /* its file stays behind */
 		return;
 	}
-	if (a->step == CORE_ATTACH_REMAKE && core_file_error_final(st, result))
+	if (a->step == CORE_STEP_REMAKE && core_file_error_final(st, result))
 		over(vm);
-	if (a->step == CORE_ATTACH_MERGE && st->level >= CORE_LEVEL_R3 && (!a->live || first_layered(vm, a->disk))) {
+	if (a->step == CORE_STEP_MERGE && st->level >= CORE_LEVEL_R3 && (!a->files.live || first_layered(vm, a->disk))) {
 		core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 			       core_cause(CORE_WHY_MERGE_FAILED, fx->node, result->code, 0));
-		l->balked = a->live ? a->generation : vm->generation_last | BALKED_STOPPED;
+		l->balked = a->files.live ? a->generation : vm->generation_last | BALKED_STOPPED;
 		over(vm);
 	}
-	if (a->step == CORE_ATTACH_LAYER && st->level >= CORE_LEVEL_R3 && !CORE_MUTANT(441)) {
+	if (a->step == CORE_STEP_LAYER && st->level >= CORE_LEVEL_R3 && !CORE_MUTANT(441)) {
 		/* A file of that name may be a layer that the log has forgotten: only those that were just created are deleted. */
-		begin(vm, CORE_ATTACH_DROP, a->layer);
+		begin(vm, CORE_STEP_DROP, a->files.layer);
 		a->generation = file_tag;
 	}
-	if (a->step == CORE_ATTACH_LAYER)
+	if (a->step == CORE_STEP_LAYER)
 		over(vm); /* what was made of it is nobody's: tidy */
 	if (merges_live(a) && first_layered(vm, a->disk)) {
 		l->balked = a->generation;
@@ -525,7 +525,7 @@ static bool merge_under_way(struct core_state *st, const struct core_vm *vm)
 
 bool core_layers_merging(struct core_state *st, struct core_vm *vm)
 {
-	if (vm->attach.step != CORE_ATTACH_MERGE || vm->attach.live || CORE_MUTANT(274))
+	if (vm->op.step != CORE_STEP_MERGE || vm->op.files.live || CORE_MUTANT(274))
 		return false;
 	if (merge_under_way(st, vm))
 		return true;
@@ -535,7 +535,7 @@ bool core_layers_merging(struct core_state *st, struct core_vm *vm)
 
 static void vmm_merge_order(struct core_state *st, struct core_vm *vm)
 {
-	const struct core_attach *a = &vm->attach;
+	const struct core_vm_op *a = &vm->op;
 	uint16_t index = core_vm_index(st, vm);
 	struct core_effect *fx;
 	uint8_t child = 0;
@@ -545,7 +545,7 @@ static void vmm_merge_order(struct core_state *st, struct core_vm *vm)
 	fx = core_effect_new(st, CORE_FX_VM_MERGE, vm->node, CORE_NONE, index);
 	if (!fx)
 		return;
-	(void)children(&vm->layers, a->layer, &child);
+	(void)children(&vm->layers, a->files.layer, &child);
 	fx->generation = a->generation;
 	fx->disk = a->disk;
 	fx->term = vm->layers.list[child].file;
@@ -554,11 +554,11 @@ static void vmm_merge_order(struct core_state *st, struct core_vm *vm)
 static void effect_order(struct core_state *st, struct core_vm *vm)
 {
 	struct core_layers *l = &vm->layers;
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 	const struct core_disk *disk = &vm->config.disks[a->disk];
 	const struct core_volume *v = &st->volumes[disk->volume];
 	uint16_t index = core_vm_index(st, vm);
-	uint8_t other = core_layer_below(l, a->layer);
+	uint8_t other = core_layer_below(l, a->files.layer);
 	struct core_effect *fx;
 
 	if (core_effect_find(st, (enum core_effect_kind)kinds[a->step], 0, CORE_NONE, index) || st->now_ms < a->retry_ms ||
@@ -568,14 +568,14 @@ static void effect_order(struct core_state *st, struct core_vm *vm)
 	if (!fx)
 		return;
 	fx->disk = a->disk;
-	fx->term = l->list[a->layer].file;
+	fx->term = l->list[a->files.layer].file;
 	if (kinds[a->step] == CORE_FX_DISK_LAYER) {
-		fx->flags = a->step == CORE_ATTACH_REMAKE ? CORE_FLAG_KEEP :
-						     (a->again ? CORE_FLAG_AGAIN : 0) | (a->live ? CORE_FLAG_FRESH : 0);
+		fx->flags = a->step == CORE_STEP_REMAKE ? CORE_FLAG_KEEP :
+						     (a->again ? CORE_FLAG_AGAIN : 0) | (a->files.live ? CORE_FLAG_FRESH : 0);
 		fx->generation = l->list[other].file;
-	} else if (a->step == CORE_ATTACH_MERGE) {
+	} else if (a->step == CORE_STEP_MERGE) {
 		fx->generation = fx->term;
-		(void)children(l, a->layer, &other);
+		(void)children(l, a->files.layer, &other);
 		fx->term = l->list[other].file;
 	} else if (a->generation) {
 		fx->flags = CORE_FLAG_FRESH;
@@ -584,10 +584,10 @@ static void effect_order(struct core_state *st, struct core_vm *vm)
 
 void core_layers_reconcile(struct core_state *st, struct core_vm *vm)
 {
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 
 	while (a->step) {
-		if (a->step == CORE_ATTACH_SWITCH) {
+		if (a->step == CORE_STEP_SWITCH) {
 			switch_reconcile(st, vm);
 			return;
 		}
@@ -602,20 +602,20 @@ void core_layers_reconcile(struct core_state *st, struct core_vm *vm)
 			(merges_live(a) ? vmm_merge_order : effect_order)(st, vm);
 			return;
 		}
-		if (a->live && ended(vm)) {
+		if (a->files.live && ended(vm)) {
 			/* It has stopped meanwhile, so nobody makes images in these files. */
-			a->live = false;
+			a->files.live = false;
 			a->again = true;
 			a->disk = 0;
 			continue;
 		}
-		if (a->live && !core_vm_runs(st, vm) && !(CORE_MUTANT(300) && merges_live(a)))
+		if (a->files.live && !core_vm_runs(st, vm) && !(CORE_MUTANT(300) && merges_live(a)))
 			return; /* a start or a move that is under way knows nothing of the layer */
-		if (a->step == CORE_ATTACH_LAYER)
+		if (a->step == CORE_STEP_LAYER)
 			made(st, vm);
-		else if (a->step == CORE_ATTACH_REMAKE)
+		else if (a->step == CORE_STEP_REMAKE)
 			taken(st, vm);
-		else if (a->step == CORE_ATTACH_MERGE)
+		else if (a->step == CORE_STEP_MERGE)
 			merged(vm);
 		else
 			dropped(st, vm);
@@ -643,9 +643,9 @@ void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 	bool live = st->level >= CORE_LEVEL_LIVE_MERGE && core_vm_runs(st, vm);
 	uint8_t child;
 
-	if (core_vm_conflict(vm, CORE_INTENT_CHANGE))
+	if (core_vm_conflict(vm, CORE_INTENT_MERGE))
 		return;
-	if (vm->attach.step || (!live && (vm->state != CORE_VM_STOPPED || vm->run || vm->copies)) || core_vm_copied(st, vm) ||
+	if (vm->op.step || (!live && (vm->state != CORE_VM_STOPPED || vm->run || vm->copies)) || core_vm_copied(st, vm) ||
 	    st->now_ms < vm->hold_until_ms) /* a node that was fenced may still be ending it, and its guest reads */
 		return;
 	for (uint8_t i = 0; i < l->count; i++) {
@@ -657,9 +657,9 @@ void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 			continue;
 		if (!live && n && l->balked == (vm->generation_last | BALKED_STOPPED))
 			continue;
-		begin(vm, n ? CORE_ATTACH_MERGE : CORE_ATTACH_DROP, i);
-		vm->attach.live = live && n;
-		vm->attach.generation = vm->attach.live ? vm->generation : 0;
+		begin(vm, n ? CORE_STEP_MERGE : CORE_STEP_DROP, i);
+		vm->op.files.live = live && n;
+		vm->op.generation = vm->op.files.live ? vm->generation : 0;
 		return;
 	}
 }
@@ -668,17 +668,17 @@ bool core_layers_end(struct core_state *st, struct core_vm *vm)
 {
 	struct core_layers *l = &vm->layers;
 
-	if (vm->attach.step == CORE_ATTACH_SWITCH || (vm->attach.step == CORE_ATTACH_MERGE && !merge_under_way(st, vm))) {
+	if (vm->op.step == CORE_STEP_SWITCH || (vm->op.step == CORE_STEP_MERGE && !merge_under_way(st, vm))) {
 		core_effect_drop(st, core_effect_find(st, CORE_FX_VM_MERGE, 0, CORE_NONE, core_vm_index(st, vm)));
-		core_job_end(st, &vm->attach.job, false, "the VM is deleted");
+		core_job_end(st, &vm->op.job, false, "the VM is deleted");
 		over(vm);
 	}
-	for (uint8_t i = 0; i < l->count && !vm->attach.step; i++)
+	for (uint8_t i = 0; i < l->count && !vm->op.step; i++)
 		if (l->list[i].file) {
-			begin(vm, CORE_ATTACH_DROP, i);
+			begin(vm, CORE_STEP_DROP, i);
 			core_layers_reconcile(st, vm);
 		}
-	return !vm->attach.step;
+	return !vm->op.step;
 }
 
 /* ---- snapshots ------------------------------------------------------------------------------ */

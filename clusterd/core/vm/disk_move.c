@@ -80,42 +80,42 @@ void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct c
 	*to = c->disks[index];
 	to->volume = volume;
 	core_str_copy(to->path, sizeof(to->path), path);
-	memset(&vm->attach, 0, sizeof(vm->attach));
-	vm->attach.step = CORE_ATTACH_MOVE;
-	vm->attach.disk = index;
-	vm->attach.keep = cmd->keep;
+	memset(&vm->op, 0, sizeof(vm->op));
+	vm->op.step = CORE_STEP_MOVE;
+	vm->op.disk = index;
+	vm->op.keep = cmd->keep;
 	if (live) {
-		vm->attach.stage = CORE_MOVE_MAKE;
-		vm->attach.node = vm->node;
-		vm->attach.generation = vm->generation;
-		vm->attach.mbps = cmd->mbps == CORE_LIMIT_SAME ? 0 : cmd->mbps;
+		vm->op.move.stage = CORE_MOVE_MAKE;
+		vm->op.move.node = vm->node;
+		vm->op.generation = vm->generation;
+		vm->op.move.mbps = cmd->mbps == CORE_LIMIT_SAME ? 0 : cmd->mbps;
 	}
-	vm->attach.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), c->name);
-	ans->job = vm->attach.job;
+	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), c->name);
+	ans->job = vm->op.job;
 }
 
 /* The vmm that copies may be there. */
 static bool runs(const struct core_vm *vm)
 {
-	const struct core_attach *a = &vm->attach;
+	const struct core_vm_op *a = &vm->op;
 
-	return vm->copies & CORE_NODE_BIT(a->node) && vm->generation == a->generation;
+	return vm->copies & CORE_NODE_BIT(a->move.node) && vm->generation == a->generation;
 }
 
 /* From here on the new file is the disk, and the old one is what is left. */
 static void moved(struct core_state *st, struct core_vm *vm, const struct core_effect *fx)
 {
 	struct core_vm_config *c = &vm->config;
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 	struct core_disk *disk = &c->disks[a->disk], *other = &c->disks[c->disk_count], old = *disk;
 
 	*disk = *other;
 	disk->created = old.created;
 	*other = old;
 	other->created = !a->keep;
-	a->step = a->stage && !CORE_MUTANT(269) ? CORE_ATTACH_MOVE : CORE_ATTACH_DELETE;
-	a->stage = a->stage ? CORE_MOVE_TELL : CORE_MOVE_COPY;
-	a->moved = true;
+	a->step = a->move.stage && !CORE_MUTANT(269) ? CORE_STEP_MOVE : CORE_STEP_DELETE;
+	a->move.stage = a->move.stage ? CORE_MOVE_TELL : CORE_MOVE_COPY;
+	a->move.moved = true;
 	a->again = false;
 	a->retry_ms = a->wrong_ms = 0;
 	core_trace_add(st, CORE_OBJECT_VM, c->name, vm->state, vm->state, core_cause(CORE_WHY_DISK_MOVED, fx->node, a->disk, 0));
@@ -126,60 +126,60 @@ static void moved(struct core_state *st, struct core_vm *vm, const struct core_e
 static void failed(struct core_state *st, struct core_vm *vm, uint8_t node, uint64_t code, const char *why, bool made)
 {
 	struct core_vm_config *c = &vm->config;
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 	char text[CORE_TEXT_MAX];
 
 	core_text_join(text, sizeof(text), "disk ", c->disks[a->disk].path, " stays where it is: ",
-		       a->cancel ? "the move was cancelled" : why[0] ? why : "it could not be copied", NULL);
+		       a->move.cancel ? "the move was cancelled" : why[0] ? why : "it could not be copied", NULL);
 	core_job_end(st, &a->job, false, text);
 	core_trace_add(st, CORE_OBJECT_VM, c->name, vm->state, vm->state,
-		       core_cause(CORE_WHY_DISK_MOVE_FAILED, node, a->disk, a->cancel ? ECANCELED : code));
+		       core_cause(CORE_WHY_DISK_MOVE_FAILED, node, a->disk, a->move.cancel ? ECANCELED : code));
 	if (!made)
 		memset(&c->disks[c->disk_count], 0, sizeof(c->disks[0]));
 	memset(a, 0, sizeof(*a));
 	c->disks[c->disk_count].created = made;
-	a->step = made ? CORE_ATTACH_DELETE : CORE_ATTACH_NONE;
+	a->step = made ? CORE_STEP_DELETE : CORE_STEP_NONE;
 }
 
 void core_disk_move_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 	bool done = result->outcome == CL_DONE || (CORE_MUTANT(265) && fx->kind == CORE_FX_DISK_COPY) ||
 		    (CORE_MUTANT(268) && fx->kind == CORE_FX_DISK_MIRROR);
 
 	if (fx->kind == CORE_FX_DISK_SETTLE && done)
-		a->step = CORE_ATTACH_DELETE;
+		a->step = CORE_STEP_DELETE;
 	else if (fx->kind != CORE_FX_DISK_SETTLE && result->outcome == CL_FAILED)
-		failed(st, vm, fx->node, result->code, result->text, a->stage == CORE_MOVE_MIRROR);
-	else if (fx->kind == CORE_FX_DISK_SETTLE || !done || a->cancel)
+		failed(st, vm, fx->node, result->code, result->text, a->move.stage == CORE_MOVE_MIRROR);
+	else if (fx->kind == CORE_FX_DISK_SETTLE || !done || a->move.cancel)
 		a->retry_ms = core_retry_wrong(st, &a->wrong_ms);
-	else if (a->stage != CORE_MOVE_MAKE)
+	else if (a->move.stage != CORE_MOVE_MAKE)
 		moved(st, vm, fx);
 	else
-		a->stage = CORE_MOVE_MIRROR;
+		a->move.stage = CORE_MOVE_MIRROR;
 }
 
 /* Of a VM that runs: false: there is no vmm any more, and what follows from that is done. */
 static bool live_reconcile(struct core_state *st, struct core_vm *vm)
 {
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 	uint16_t index = core_vm_index(st, vm);
 
 	/* Who empties a node does not wait for a disk. */
-	if (st->nodes[a->node].state == CORE_NODE_DRAINING && a->stage != CORE_MOVE_TELL)
-		a->cancel = true;
+	if (st->nodes[a->move.node].state == CORE_NODE_DRAINING && a->move.stage != CORE_MOVE_TELL)
+		a->move.cancel = true;
 	if (runs(vm))
 		return true;
-	if (a->stage == CORE_MOVE_MAKE) {
-		a->cancel = true;
+	if (a->move.stage == CORE_MOVE_MAKE) {
+		a->move.cancel = true;
 		return true;
 	}
 	core_effect_drop(st, core_effect_find(st, CORE_FX_DISK_MIRROR, 0, CORE_NONE, index));
 	core_effect_drop(st, core_effect_find(st, CORE_FX_DISK_SETTLE, 0, CORE_NONE, index));
-	if (a->stage == CORE_MOVE_TELL)
-		a->step = CORE_ATTACH_DELETE;
+	if (a->move.stage == CORE_MOVE_TELL)
+		a->step = CORE_STEP_DELETE;
 	else
-		failed(st, vm, a->node, ESRCH, "the VM's process ended meanwhile", true);
+		failed(st, vm, a->move.node, ESRCH, "the VM's process ended meanwhile", true);
 	return false;
 }
 
@@ -189,37 +189,37 @@ void core_disk_move_reconcile(struct core_state *st, struct core_vm *vm)
 	const struct core_disk *to = &vm->config.disks[vm->config.disk_count];
 	const struct core_volume *v = &st->volumes[to->volume];
 	uint16_t index = core_vm_index(st, vm);
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 	struct core_effect *fx;
 	bool copies;
 
-	if (a->stage && !live_reconcile(st, vm))
+	if (a->move.stage && !live_reconcile(st, vm))
 		return;
-	copies = kinds[a->stage] == CORE_FX_DISK_COPY;
-	if (core_effect_find(st, kinds[a->stage], 0, CORE_NONE, index) || st->now_ms < a->retry_ms || core_vm_held(st, vm) ||
-	    (copies ? v->state != CORE_VOLUME_ACTIVE || !core_node_ok(st, v->owner) : !core_node_ok(st, a->node)))
+	copies = kinds[a->move.stage] == CORE_FX_DISK_COPY;
+	if (core_effect_find(st, kinds[a->move.stage], 0, CORE_NONE, index) || st->now_ms < a->retry_ms || core_vm_held(st, vm) ||
+	    (copies ? v->state != CORE_VOLUME_ACTIVE || !core_node_ok(st, v->owner) : !core_node_ok(st, a->move.node)))
 		return;
-	fx = core_effect_new(st, kinds[a->stage], copies ? v->owner : a->node, to->volume, index);
+	fx = core_effect_new(st, kinds[a->move.stage], copies ? v->owner : a->move.node, to->volume, index);
 	if (!fx)
 		return;
 	fx->disk = copies ? vm->config.disk_count : a->disk;
-	fx->flags = (a->cancel ? CORE_FLAG_FORCE : 0) | (copies && a->again ? CORE_FLAG_AGAIN : 0) |
-		    (a->stage == CORE_MOVE_MAKE ? CORE_FLAG_FRESH : 0);
+	fx->flags = (a->move.cancel ? CORE_FLAG_FORCE : 0) | (copies && a->again ? CORE_FLAG_AGAIN : 0) |
+		    (a->move.stage == CORE_MOVE_MAKE ? CORE_FLAG_FRESH : 0);
 	fx->generation = copies ? 0 : a->generation;
-	fx->term = a->mbps;
+	fx->term = a->move.mbps;
 	/* Its executor may be lost, and with it what it has to say. */
 	a->again |= copies;
 }
 
 bool core_disk_move_cancel(struct core_vm *vm, struct core_answer *ans)
 {
-	if (vm->attach.step != CORE_ATTACH_MOVE)
+	if (vm->op.step != CORE_STEP_MOVE)
 		return false;
-	if (vm->attach.stage == CORE_MOVE_TELL) {
+	if (vm->op.move.stage == CORE_MOVE_TELL) {
 		ans->err = -EBUSY;
 		core_text_join(ans->text, sizeof(ans->text), "vm ", vm->config.name, ": its disk is in its new place already", NULL);
 	} else {
-		vm->attach.cancel = true;
+		vm->op.move.cancel = true;
 	}
 	return true;
 }

@@ -69,8 +69,7 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 		REFUSE(ans, EBUSY, "vm ", name, ": disk ", disk->path, " is a VHDX, which can grow only while the VM is stopped");
 	if (vm->layers.count)
 		REFUSE(ans, EBUSY, "vm ", name, " has checkpoints: its disks can grow when they are deleted");
-	core_vm_conflict_check(vm, CORE_INTENT_CHANGE, ans);
-	core_disk_move_check(vm, ans);
+	core_vm_conflict_check(vm, CORE_INTENT_GROW, ans);
 	if (ans->err)
 		return;
 	if (core_vm_copied(st, vm))

@@ -20,8 +20,8 @@ uint8_t core_vm_paused(const struct core_vm *vm)
 bool core_vm_movable(const struct core_state *st, const struct core_vm *vm)
 {
 	return vm->state == CORE_VM_RUNNING && vm->run && vm->copies == CORE_NODE_BIT(vm->node) &&
-	       st->now_ms >= vm->retry_ms && !core_grow_tells(st, vm) && !core_attach_plugs(vm) &&
-	       vm->attach.step != CORE_ATTACH_MOVE && !core_vm_paused(vm) && !core_vm_conflict(vm, CORE_INTENT_MIGRATE);
+	       st->now_ms >= vm->retry_ms && !core_grow_tells(st, vm) &&
+	       !core_vm_paused(vm) && !core_vm_conflict(vm, CORE_INTENT_MIGRATE);
 }
 
 void core_moves_count(const struct core_state *st, struct core_moves *moves)

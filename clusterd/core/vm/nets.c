@@ -44,14 +44,14 @@ void core_nets_check(const struct core_state *st, const struct core_vm *vm, cons
 
 void core_nets_change(struct core_state *st, struct core_vm *vm, const struct core_vm_config *want, struct core_answer *ans)
 {
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 
 	memset(a, 0, sizeof(*a));
-	a->step = CORE_ATTACH_NETS;
-	a->net_count = want->net_count;
+	a->step = CORE_STEP_NETS;
+	a->nics.net_count = want->net_count;
 	for (uint8_t i = 0; i < want->net_count; i++) {
-		a->nets[i] = want->nets[i];
-		a->nets[i].bay = i >= vm->config.net_count || vm->config.nets[i].bay;
+		a->nics.nets[i] = want->nets[i];
+		a->nics.nets[i].bay = i >= vm->config.net_count || vm->config.nets[i].bay;
 	}
 	a->job = core_job_new(st, CORE_CMD_VM_MACHINE, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	ans->job = a->job;
@@ -59,10 +59,10 @@ void core_nets_change(struct core_state *st, struct core_vm *vm, const struct co
 
 static void changed(struct core_state *st, struct core_vm *vm, uint8_t node, const char *how)
 {
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 
-	vm->config.net_count = a->net_count;
-	memcpy(vm->config.nets, a->nets, sizeof(vm->config.nets));
+	vm->config.net_count = a->nics.net_count;
+	memcpy(vm->config.nets, a->nics.nets, sizeof(vm->config.nets));
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_VM_CHANGED, node, 0, 0));
 	core_job_end(st, &a->job, true, how);
 	memset(a, 0, sizeof(*a));
@@ -71,7 +71,7 @@ static void changed(struct core_state *st, struct core_vm *vm, uint8_t node, con
 
 void core_nets_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 
 	if ((result->outcome == CL_DONE && core_effect_of_now(vm, fx)) || CORE_MUTANT(262)) {
 		changed(st, vm, fx->node, "it has its networks now");
@@ -92,12 +92,12 @@ void core_nets_reconcile(struct core_state *st, struct core_vm *vm)
 	if (core_effect_find(st, CORE_FX_VM_NETS, 0, CORE_NONE, index))
 		return;
 	if (core_vm_away(vm)) {
-		for (uint8_t i = 0; i < vm->attach.net_count; i++)
-			vm->attach.nets[i].bay = false;
+		for (uint8_t i = 0; i < vm->op.nics.net_count; i++)
+			vm->op.nics.nets[i].bay = false;
 		changed(st, vm, 0, "it has its networks when it starts");
 		return;
 	}
-	if (!core_vm_runs(st, vm) || st->now_ms < vm->attach.retry_ms)
+	if (!core_vm_runs(st, vm) || st->now_ms < vm->op.retry_ms)
 		return;
 	fx = core_effect_new(st, CORE_FX_VM_NETS, vm->node, CORE_NONE, index);
 	if (fx)

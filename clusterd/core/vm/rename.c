@@ -28,11 +28,11 @@ void core_op_vm_rename(struct core_state *st, struct core_vm *vm, const struct c
 		return;
 	if (core_vm_named(st, cmd->target))
 		REFUSE(ans, EEXIST, "vm ", name, ": there is a VM ", cmd->target, " already");
-	memset(&vm->attach, 0, sizeof(vm->attach));
-	vm->attach.step = CORE_ATTACH_RENAME;
-	core_str_copy(vm->attach.name, sizeof(vm->attach.name), cmd->target);
-	vm->attach.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), name);
-	ans->job = vm->attach.job;
+	memset(&vm->op, 0, sizeof(vm->op));
+	vm->op.step = CORE_STEP_RENAME;
+	core_str_copy(vm->op.files.name, sizeof(vm->op.files.name), cmd->target);
+	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), name);
+	ans->job = vm->op.job;
 }
 
 static void renamed(struct core_state *st, struct core_vm *vm)
@@ -44,37 +44,37 @@ static void renamed(struct core_state *st, struct core_vm *vm)
 		struct core_service_config *c = &st->services[i].config;
 
 		if (st->services[i].state != CORE_SERVICE_UNUSED && c->with == CORE_WITH_VM && core_str_equal(c->with_name, old))
-			core_str_copy(c->with_name, sizeof(c->with_name), vm->attach.name);
+			core_str_copy(c->with_name, sizeof(c->with_name), vm->op.files.name);
 	}
-	core_str_copy(vm->config.name, sizeof(vm->config.name), vm->attach.name);
+	core_str_copy(vm->config.name, sizeof(vm->config.name), vm->op.files.name);
 	/* As of a new VM: higher than any of an earlier one of this name. */
 	if (vm->generation_last < st->applied_seq + st->forced)
 		vm->generation_last = st->applied_seq + st->forced;
 	st->told = old;
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_RENAMED, 0, 0, 0));
 	st->told = NULL;
-	core_job_end(st, &vm->attach.job, true, "it has its new name");
-	memset(&vm->attach, 0, sizeof(vm->attach));
+	core_job_end(st, &vm->op.job, true, "it has its new name");
+	memset(&vm->op, 0, sizeof(vm->op));
 	core_edit_add(st, CORE_CMD_VM_RENAME, vm->config.name);
 }
 
 /* FAILED: the image is not there, or another VM's.  Either way it is nothing of the old name. */
-void core_rename_result(struct core_state *st, struct core_vm *vm, const struct core_result *result)
+void core_rename_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {
 	if (result->outcome == CL_UNKNOWN) {
-		vm->attach.retry_ms = core_retry_wrong(st, &vm->attach.wrong_ms);
+		vm->op.retry_ms = core_retry_wrong(st, &vm->op.wrong_ms);
 		return;
 	}
-	vm->attach.wrong_ms = 0;
-	if (++vm->attach.layer < vm->layers.count && core_disk_layered(&vm->config.disks[vm->attach.disk]))
+	vm->op.wrong_ms = 0;
+	if (++vm->op.files.layer < vm->layers.count && core_disk_layered(&vm->config.disks[vm->op.disk]))
 		return; /* the next file of that disk */
-	vm->attach.layer = 0;
-	vm->attach.disk++;
+	vm->op.files.layer = 0;
+	vm->op.disk++;
 }
 
 void core_rename_reconcile(struct core_state *st, struct core_vm *vm)
 {
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 	uint16_t index = core_vm_index(st, vm);
 	const struct core_volume *v;
 	struct core_effect *fx;
@@ -93,6 +93,6 @@ void core_rename_reconcile(struct core_state *st, struct core_vm *vm)
 	if (!fx)
 		return;
 	fx->disk = a->disk;
-	fx->term = vm->layers.list[a->layer].file;
+	fx->term = vm->layers.list[a->files.layer].file;
 	fx->flags = CORE_FLAG_KEEP;
 }

@@ -17,8 +17,8 @@ bool core_vm_named(const struct core_state *st, const char *name)
 {
 	for (uint16_t i = 0; i < st->vm_count; i++)
 		if (st->vms[i].state != CORE_VM_UNUSED && (core_str_equal(st->vms[i].config.name, name) ||
-							   (st->vms[i].attach.step == CORE_ATTACH_RENAME &&
-							    core_str_equal(st->vms[i].attach.name, name))))
+							   (st->vms[i].op.step == CORE_STEP_RENAME &&
+							    core_str_equal(st->vms[i].op.files.name, name))))
 			return true;
 	return false;
 }
@@ -207,18 +207,6 @@ const struct core_vm *core_vm_copied(const struct core_state *st, const struct c
 	return NULL;
 }
 
-bool core_attach_plugs(const struct core_vm *vm)
-{
-	return vm->attach.step >= CORE_ATTACH_PLUG && vm->attach.step <= CORE_ATTACH_NETS && !CORE_MUTANT(261);
-}
-
-void core_disk_move_check(const struct core_vm *vm, struct core_answer *ans)
-{
-	if (vm->attach.step == CORE_ATTACH_MOVE)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": disk ", vm->config.disks[vm->attach.disk].path,
-		       " is being moved; try again when that is done, or end it by `vm cancel`");
-}
-
 struct core_cause core_transfer_cause(const struct core_vm *vm)
 {
 	static const uint16_t whys[] = { [CORE_TRANSFER_COMING] = CORE_WHY_TRANSFER_COMING, [CORE_TRANSFER_WHOLE] = CORE_WHY_TRANSFER_WHOLE,
@@ -242,30 +230,13 @@ void core_transfer_check(const struct core_vm *vm, struct core_answer *ans)
 void core_disks_busy(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
 {
 	const struct core_vm *copy = core_vm_copied(st, vm);
-	const struct core_attach *a = &vm->attach;
 	const char *name = vm->config.name;
 
-	if (vm->grow.size_bytes)
-		REFUSE(ans, EBUSY, "vm ", name, ": disk ", vm->config.disks[vm->grow.disk].path, " is growing; try again when that is done");
-	core_disk_move_check(vm, ans);
+	core_vm_conflict_check(vm, CORE_INTENT_CHANGE, ans);
 	if (!ans->err)
 		core_transfer_check(vm, ans);
-	if (!ans->err)
-		core_vm_conflict_check(vm, CORE_INTENT_CHANGE, ans);
 	if (ans->err)
 		return;
-	if (a->step == CORE_ATTACH_RENAME)
-		REFUSE(ans, EBUSY, "vm ", name, " is being renamed; try again when that is done");
-	if (a->step == CORE_ATTACH_NETS)
-		REFUSE(ans, EBUSY, "vm ", name, ": its networks are being changed; try again when that is done");
-	if (a->step > CORE_ATTACH_RENAME)
-		REFUSE(ans, EBUSY, "vm ", name, ": a checkpoint of it is being ",
-		       a->step == CORE_ATTACH_MERGE ? "merged" : a->step == CORE_ATTACH_DROP ? "deleted" : "made",
-		       "; try again when that is done");
-	if (a->step)
-		REFUSE(ans, EBUSY, "vm ", name, ": disk ", vm->config.disks[a->step == CORE_ATTACH_UNPLUG ? a->disk : vm->config.disk_count].path,
-		       " is being ", a->step == CORE_ATTACH_CREATE || a->step == CORE_ATTACH_PLUG ? "made" : "deleted",
-		       "; try again when that is done");
 	if (copy)
 		REFUSE(ans, EBUSY, "vm ", name, ": its disks are being copied for VM ", copy->config.name, "; try again when that is done");
 }

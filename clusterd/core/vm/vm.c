@@ -401,7 +401,7 @@ void core_vm_result(struct core_state *st, const struct core_effect *fx,
 	case CORE_FX_DISK_COPY:
 	case CORE_FX_DISK_CREATE:
 	case CORE_FX_DISK_DELETE:
-		if (vm->attach.step)
+		if (vm->op.step)
 			core_ops_result(st, vm, fx, result);
 		else
 			core_disk_result(st, vm, fx, result);

@@ -165,28 +165,19 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is still being created");
 	if (!CORE_MUTANT(302))
 		core_transfer_check(vm, ans);
-	if (!ans->err)
-		core_vm_conflict_check(vm, CORE_INTENT_START, ans);
 	if (ans->err)
 		return;
 	if (vm->policy.template)
 		REFUSE(ans, EINVAL, "vm ", vm->config.name, " is a template, which does not start; clone it, or `vm set ", vm->config.name,
 		       " --template off`");
-	if (vm->attach.step == CORE_ATTACH_RENAME)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is being renamed; try again when that is done");
-	if (!CORE_MUTANT(267))
-		core_disk_move_check(vm, ans);
+	core_vm_conflict_check(vm, CORE_INTENT_START, ans);
 	if (ans->err)
 		return;
 	if (core_grow_rewrites(st, vm))
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": disk ", vm->config.disks[vm->grow.disk].path,
 		       " is growing; try again when that is done");
-	if (vm->attach.step == CORE_ATTACH_CREATE)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": disk ", vm->config.disks[vm->config.disk_count].path,
-		       " is being made; try again when that is done");
-	if (vm->attach.step == CORE_ATTACH_LAYER || vm->attach.step == CORE_ATTACH_REMAKE || core_layers_merging(st, vm))
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": a checkpoint of it is being ",
-		       vm->attach.step == CORE_ATTACH_MERGE ? "merged" : "made", "; try again when that is done");
+	if (core_layers_merging(st, vm))
+		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": a checkpoint of it is being merged; try again when that is done");
 	if (copy)
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": its disks are being copied for VM ", copy->config.name,
 		       "; try again when that is done");
@@ -269,10 +260,7 @@ void core_op_vm_migrate(struct core_state *st, struct core_vm *vm, const struct 
 	if (vm->copies != CORE_NODE_BIT(vm->node))
 		REFUSE(ans, EBUSY, "vm ", vm->config.name,
 		       ": what is left of its last migration is still being removed");
-	if (core_attach_plugs(vm))
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": its guest is being given a disk, or lets go of one; try again");
 	core_vm_conflict_check(vm, CORE_INTENT_MIGRATE, ans);
-	core_disk_move_check(vm, ans);
 	if (ans->err)
 		return;
 	if (core_grow_tells(st, vm))
@@ -337,12 +325,10 @@ void core_op_vm_delete(struct core_state *st, struct core_vm *vm, const struct c
 	    vm->state != CORE_VM_CREATING)
 		REFUSE(ans, EBUSY, "vm ", cmd->name, " is ", core_vm_state_name(vm->state),
 		       ": stop it first");
-	if (vm->attach.step == CORE_ATTACH_RENAME)
-		REFUSE(ans, EBUSY, "vm ", cmd->name, " is being renamed; try again when that is done");
-	core_disk_move_check(vm, ans);
+	core_vm_conflict_check(vm, CORE_INTENT_DELETE, ans);
 	if (ans->err)
 		return;
-	if (cmd->keep && (vm->state == CORE_VM_CREATING || vm->attach.step == CORE_ATTACH_CREATE))
+	if (cmd->keep && (vm->state == CORE_VM_CREATING || vm->op.step == CORE_STEP_CREATE))
 		REFUSE(ans, EBUSY, "vm ", cmd->name, vm->state == CORE_VM_CREATING ? "" : ": a disk of it",
 		       " is being created: its disks cannot be kept yet");
 	for (uint8_t i = 0; vm->layers.count && i < vm->config.disk_count; i++)

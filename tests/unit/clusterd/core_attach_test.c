@@ -50,7 +50,7 @@ static void one_that_is_made(void)
 	/* It is none of its disks yet, and nobody else's either. */
 	CU_ASSERT_EQUAL(flow_web()->config.disk_count, 1);
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), -EBUSY);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web: disk more.img is being made; try again when that is done");
+	CU_ASSERT_STRING_EQUAL(ans.text, "VM web: disk more.img is being created; try again later");
 	CU_ASSERT_EQUAL(add("web", "third.img", 1 << 20), -EBUSY);
 	CU_ASSERT_EQUAL(take("web", "web.img", false), -EBUSY);
 	{
@@ -289,7 +289,7 @@ static void its_node_is_lost_then(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(flow_effect(CORE_FX_VM_START, 0));
 	CU_ASSERT_EQUAL(flow_web()->config.disk_count, 2);
 	CU_ASSERT_EQUAL(flow_web()->config.disks[1].bay, 0);
-	CU_ASSERT_EQUAL(flow_web()->attach.step, CORE_ATTACH_NONE);
+	CU_ASSERT_EQUAL(flow_web()->op.step, CORE_STEP_NONE);
 }
 
 /* What a VM that runs is to have: n networks, the last of them in that switch. */
@@ -350,7 +350,7 @@ static void networks_while_it_runs(void)
 	flow_settle(0);
 	CU_ASSERT_EQUAL(flow_web()->config.net_count, 2);
 	CU_ASSERT_FALSE(flow_web()->config.nets[1].bay);
-	CU_ASSERT_EQUAL(flow_web()->attach.step, CORE_ATTACH_NONE);
+	CU_ASSERT_EQUAL(flow_web()->op.step, CORE_STEP_NONE);
 }
 
 static void a_snapshot_has_it(void)
@@ -363,7 +363,7 @@ static void a_snapshot_has_it(void)
 	add("web", "more.img", 1 << 20);
 	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
 	CU_ASSERT_EQUAL(core_snapshot_decode(&back, bytes, (size_t)len), 0);
-	CU_ASSERT_EQUAL(back.vms[0].attach.step, CORE_ATTACH_CREATE);
+	CU_ASSERT_EQUAL(back.vms[0].op.step, CORE_STEP_CREATE);
 	CU_ASSERT_STRING_EQUAL(back.vms[0].config.disks[1].path, "more.img");
 	CU_ASSERT_EQUAL(core_snapshot_encode(&back, again, sizeof(again)), len);
 	CU_ASSERT_EQUAL(memcmp(bytes, again, (size_t)len), 0);

@@ -63,7 +63,7 @@ static void taken_and_applied(void)
 	/* Until its file is there, nothing has changed, and the VM does not start. */
 	CU_ASSERT_EQUAL(layers()->current, 0);
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), -EBUSY);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web: a checkpoint of it is being made; try again when that is done");
+	CU_ASSERT_STRING_EQUAL(ans.text, "VM web: a checkpoint is being created; try again later");
 	flow_answer(CORE_FX_DISK_LAYER, 0, CL_UNKNOWN, 0);
 	flow_tick(60000);
 	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_LAYER, 0)->flags, CORE_FLAG_AGAIN);
@@ -111,7 +111,7 @@ static void taken_while_it_runs(void)
 		flow_settle(0);
 		CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_DONE);
 		CHAIN(1, 0);
-		CU_ASSERT_EQUAL(flow_web()->attach.step, CORE_ATTACH_NONE);
+		CU_ASSERT_EQUAL(flow_web()->op.step, CORE_STEP_NONE);
 	}
 }
 
@@ -191,7 +191,7 @@ static void merged_while_it_runs(void)
 		flow_settle(0);
 		/* A vmm that cannot is not asked again, and is in nobody's way. */
 		CU_ASSERT_EQUAL(layers()->count, fails ? 2 : 0);
-		CU_ASSERT_EQUAL(flow_web()->attach.step, CORE_ATTACH_NONE);
+		CU_ASSERT_EQUAL(flow_web()->op.step, CORE_STEP_NONE);
 	}
 }
 
@@ -262,7 +262,7 @@ static void a_merge_that_cannot_succeed_is_given_up(void)
 	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_FAILED);
 	flow_tick(60000);
 	CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_DISK_MERGE, 0));
-	CU_ASSERT_EQUAL(flow_web()->attach.step, CORE_ATTACH_NONE);
+	CU_ASSERT_EQUAL(flow_web()->op.step, CORE_STEP_NONE);
 	CHAIN(1, 0);
 	/* The operator has freed space, and asks again. */
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_DELETE, ""), 0);
@@ -317,7 +317,7 @@ static void applied_after_it_was_given_up(void)
 	id = ans.job;
 	flow_settle(0);
 	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_DONE);
-	CU_ASSERT_EQUAL(flow_web()->attach.job, 0);
+	CU_ASSERT_EQUAL(flow_web()->op.job, 0);
 	CHAIN(2, 0);
 }
 
@@ -332,7 +332,7 @@ static void what_cannot_be_made_leaves_nothing(void)
 	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_FAILED);
 	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, 1);
 	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->flags, CORE_FLAG_FRESH);
-	CU_ASSERT_EQUAL(core_attach_file_tag(&flow_web()->attach), id + 1);
+	CU_ASSERT_EQUAL(core_op_file_tag(&flow_web()->op), id + 1);
 	flow_settle(0);
 	CU_ASSERT_EQUAL(layers()->count, 0);
 	/* All files go with the VM. */

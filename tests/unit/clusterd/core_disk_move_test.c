@@ -45,7 +45,7 @@ static void a_copy_then_the_switch(void)
 		CU_ASSERT_STRING_EQUAL(flow_web()->config.disks[fx->disk].path, "there.img");
 		CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), -EBUSY);
 		CU_ASSERT_STRING_EQUAL(ans.text,
-				       "vm web: disk web.img is being moved; try again when that is done, or end it by `vm cancel`");
+				       "VM web: disk web.img is being moved; try again later, or run `vm cancel`");
 		CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_DELETE, "web")), -EBUSY);
 		flow_answer(CORE_FX_DISK_COPY, 0, CL_UNKNOWN, 0);
 		CU_ASSERT_STRING_EQUAL(disk(), "web.img");
@@ -108,7 +108,7 @@ static void of_a_vm_that_runs(void)
 	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_COPY, 0)->flags, CORE_FLAG_FRESH);
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web")), -EBUSY);
 	CU_ASSERT_STRING_EQUAL(ans.text,
-			       "vm web: disk web.img is being moved; try again when that is done, or end it by `vm cancel`");
+			       "VM web: disk web.img is being moved; try again later, or run `vm cancel`");
 	ans.text[0] = '\0';
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_CHECKPOINT_CREATE, "web")), -EBUSY);
 	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "disk web.img is being moved"));

@@ -89,7 +89,7 @@ static void the_table(void)
 	CU_ASSERT_EQUAL(json_integer_value(json_object_get(entry, "generation")), 5);
 	json_decref(table);
 	/* Its disk moves while it runs: the new file is its, too. */
-	vm->attach.step = CORE_ATTACH_MOVE;
+	vm->op.step = CORE_STEP_MOVE;
 	vm->config.disks[2].volume = 1;
 	strcpy(vm->config.disks[2].path, "there.img");
 	table = cd_grants_json(&st, 1);
@@ -97,7 +97,7 @@ static void the_table(void)
 	CU_ASSERT_EQUAL(json_array_size(json_object_get(entry, "disks")), 2);
 	json_decref(table);
 	/* csvd takes four files in an entry, and no table with more: then no volume would get an owner. */
-	vm->attach.step = CORE_ATTACH_NONE;
+	vm->op.step = CORE_STEP_NONE;
 	vm->layers.count = 6;
 	for (uint8_t i = 1; i < vm->layers.count; i++)
 		vm->layers.list[i].file = i;

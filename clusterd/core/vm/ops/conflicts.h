@@ -8,15 +8,23 @@
 enum core_activity {
 	CORE_ACTIVITY_GROW = 1u << 0,
 	CORE_ACTIVITY_LIMITS = 1u << 1,
-	CORE_ACTIVITY_LAYERS = 1u << 2,	 /* the disks have layers that may need merging */
-	CORE_ACTIVITY_DEVICES = 1u << 3, /* any step of attach.h */
-	CORE_ACTIVITY_PAUSING = 1u << 4, /* or resuming */
-	CORE_ACTIVITY_PAUSED = 1u << 5,
-	CORE_ACTIVITY_REBOOT = 1u << 6, /* the old vmm may still exist */
-	CORE_ACTIVITY_REBOOT_DOWN = 1u << 7,
-	CORE_ACTIVITY_SAVING = 1u << 8,
-	CORE_ACTIVITY_SAVED = 1u << 9,
-	CORE_ACTIVITY_DISCARD = 1u << 10,
+	CORE_ACTIVITY_LAYERS = 1u << 2, /* the disks have layers that may need merging */
+	CORE_ACTIVITY_DISK_CREATE = 1u << 3,
+	CORE_ACTIVITY_DISK_PLUG = 1u << 4, /* or unplug */
+	CORE_ACTIVITY_DISK_DELETE = 1u << 5,
+	CORE_ACTIVITY_DISK_MOVE = 1u << 6,
+	CORE_ACTIVITY_NICS = 1u << 7,
+	CORE_ACTIVITY_RENAME = 1u << 8,
+	CORE_ACTIVITY_LAYER_CREATE = 1u << 9,
+	CORE_ACTIVITY_LAYER_SWITCH = 1u << 10,
+	CORE_ACTIVITY_LAYER_REMOVE = 1u << 11, /* merge or delete */
+	CORE_ACTIVITY_PAUSING = 1u << 12,      /* or resuming */
+	CORE_ACTIVITY_PAUSED = 1u << 13,
+	CORE_ACTIVITY_REBOOT = 1u << 14, /* the old vmm may still exist */
+	CORE_ACTIVITY_REBOOT_DOWN = 1u << 15,
+	CORE_ACTIVITY_SAVING = 1u << 16,
+	CORE_ACTIVITY_SAVED = 1u << 17,
+	CORE_ACTIVITY_DISCARD = 1u << 18,
 };
 
 enum core_intent {
@@ -27,12 +35,14 @@ enum core_intent {
 	CORE_INTENT_SAVE = 1u << 4,
 	CORE_INTENT_REBOOT = 1u << 5,
 	CORE_INTENT_RESET = 1u << 6,
+	CORE_INTENT_GROW = 1u << 7,
+	CORE_INTENT_MERGE = 1u << 8, /* of unnamed layers, in the background */
+	CORE_INTENT_DELETE = 1u << 9,
 };
 
 /* A set of enum core_activity. */
 unsigned core_vm_activities(const struct core_vm *vm);
-/* NULL, or what prevents the operation, as text that follows the VM's name. */
-const char *core_vm_conflict(const struct core_vm *vm, enum core_intent intent);
+bool core_vm_conflict(const struct core_vm *vm, enum core_intent intent);
 /* Refuses with EBUSY if there is a conflict. */
 void core_vm_conflict_check(const struct core_vm *vm, enum core_intent intent,
 			    struct core_answer *ans);

@@ -14,7 +14,7 @@
 #define KIND_EFFECTS_MAX 12
 
 struct kind {
-	unsigned activities; /* enum core_activity: reconcile runs during any of these */
+	unsigned activities; /* enum core_activity: the kind is active during any of these */
 	uint8_t effects[KIND_EFFECTS_MAX];
 	size_t retry_offset; /* of its retry time in struct core_vm; 0: none */
 	void (*reconcile)(struct core_state *st, struct core_vm *vm);
@@ -45,15 +45,48 @@ static const struct kind kinds[] = {
 		.reconcile = core_layers_tidy,
 	},
 	{
-		.activities = CORE_ACTIVITY_DEVICES,
-		.effects = { CORE_FX_DISK_COPY, CORE_FX_DISK_CREATE, CORE_FX_DISK_DELETE,
-			     CORE_FX_DISK_PLUG, CORE_FX_DISK_UNPLUG, CORE_FX_VM_NETS,
-			     CORE_FX_DISK_LAYER, CORE_FX_DISK_MERGE, CORE_FX_VM_LAYERS,
-			     CORE_FX_VM_MERGE, CORE_FX_DISK_MIRROR, CORE_FX_DISK_SETTLE },
-		.retry_offset = offsetof(struct core_vm, attach.retry_ms),
+		.activities = CORE_ACTIVITY_LAYER_CREATE | CORE_ACTIVITY_LAYER_SWITCH |
+			      CORE_ACTIVITY_LAYER_REMOVE,
+		.effects = { CORE_FX_DISK_LAYER, CORE_FX_DISK_MERGE, CORE_FX_DISK_DELETE,
+			     CORE_FX_VM_LAYERS, CORE_FX_VM_MERGE },
+		.retry_offset = offsetof(struct core_vm, op.retry_ms),
+		.reconcile = core_layers_reconcile,
+		.result = core_layers_result,
+	},
+	{
+		.activities = CORE_ACTIVITY_NICS,
+		.effects = { CORE_FX_VM_NETS },
+		.retry_offset = offsetof(struct core_vm, op.retry_ms),
+		.reconcile = core_nets_reconcile,
+		.result = core_nets_result,
+	},
+	{
+		.activities = CORE_ACTIVITY_RENAME,
+		.effects = { CORE_FX_DISK_DELETE },
+		.retry_offset = offsetof(struct core_vm, op.retry_ms),
+		.reconcile = core_rename_reconcile,
+		.result = core_rename_result,
+	},
+	{
+		/* As in the released levels, a move also gets the late results of other steps. */
+		.activities = CORE_ACTIVITY_DISK_MOVE,
+		.effects = { CORE_FX_DISK_COPY, CORE_FX_DISK_MIRROR, CORE_FX_DISK_SETTLE,
+			     CORE_FX_DISK_CREATE, CORE_FX_DISK_DELETE, CORE_FX_DISK_PLUG,
+			     CORE_FX_DISK_UNPLUG, CORE_FX_VM_NETS, CORE_FX_DISK_LAYER,
+			     CORE_FX_DISK_MERGE, CORE_FX_VM_LAYERS, CORE_FX_VM_MERGE },
+		.retry_offset = offsetof(struct core_vm, op.retry_ms),
+		.reconcile = core_disk_move_reconcile,
+		.result = core_disk_move_result,
+		.cancel = core_disk_move_cancel,
+	},
+	{
+		.activities = CORE_ACTIVITY_DISK_CREATE | CORE_ACTIVITY_DISK_PLUG |
+			      CORE_ACTIVITY_DISK_DELETE,
+		.effects = { CORE_FX_DISK_CREATE, CORE_FX_DISK_DELETE, CORE_FX_DISK_PLUG,
+			     CORE_FX_DISK_UNPLUG },
+		.retry_offset = offsetof(struct core_vm, op.retry_ms),
 		.reconcile = core_attach_reconcile,
 		.result = core_attach_result,
-		.cancel = core_disk_move_cancel,
 	},
 	{
 		.activities = CORE_ACTIVITY_PAUSING | CORE_ACTIVITY_PAUSED,
@@ -93,9 +126,11 @@ void core_ops_reconcile(struct core_state *st, struct core_vm *vm)
 bool core_ops_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,
 		     const struct core_result *result)
 {
+	unsigned active = core_vm_activities(vm);
+
 	for (size_t i = 0; i < CL_ARRAY_LEN(kinds); i++)
 		for (size_t k = 0; k < KIND_EFFECTS_MAX && kinds[i].effects[k]; k++)
-			if (kinds[i].effects[k] == fx->kind) {
+			if (active & kinds[i].activities && kinds[i].effects[k] == fx->kind) {
 				kinds[i].result(st, vm, fx, result);
 				return true;
 			}

@@ -7,7 +7,7 @@
 #include "clusterd/core/core.h"
 
 void core_ops_reconcile(struct core_state *st, struct core_vm *vm);
-/* False: the effect belongs to no operation. */
+/* False: the effect belongs to no active operation. */
 bool core_ops_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,
 		     const struct core_result *result);
 /* False: no active operation supports cancellation.  Otherwise ans has the outcome. */
