@@ -409,7 +409,7 @@ uint16_t core_disk_check(const struct core_state *st, const char *vm, const char
 /* So many of config.disks are the VM's, with the one that comes or goes. */
 static inline uint8_t core_disks_held(const struct core_vm *vm)
 {
-	return (uint8_t)(vm->config.disk_count + core_attach_held(vm->attach.step));
+	return (uint8_t)(vm->config.disk_count + core_op_holds_disk(vm->op.step));
 }
 void core_vm_sane(const struct core_state *st, const struct core_vm_config *c, struct core_answer *ans);
 

@@ -503,7 +503,7 @@ struct core_vm {
 	struct core_pause pause; /* from CORE_LEVEL_R3 on */
 	uint8_t devices; /* enum core_guest_device: of the machine that was started last; from CORE_LEVEL_GUEST on */
 	uint8_t machine_version; /* of the machine that was started last; 0: `devices` says it; from CORE_LEVEL_R3 on */
-	struct core_attach attach;
+	struct core_vm_op op;
 	struct core_layers layers; /* of its disks; from CORE_LEVEL_CHECKPOINTS on */
 	uint32_t reverts;	   /* how often a checkpoint was applied; from CORE_LEVEL_REVERTS on */
 	struct core_transfer transfer; /* from CORE_LEVEL_TRANSFER on */

@@ -255,35 +255,35 @@ static void code_net(struct coder *c, struct core_net *net, uint32_t level)
 /* From CORE_LEVEL_MACHINE on. */
 static void code_attach(struct coder *c, struct core_vm *vm)
 {
-	struct core_attach *a = &vm->attach;
+	struct core_vm_op *a = &vm->op;
 
-	code_limit8(c, &a->step, CORE_ATTACH_REMAKE);
+	code_limit8(c, &a->step, CORE_STEP_REMAKE);
 	if (!a->step)
 		return;
-	if (a->step >= CORE_ATTACH_RENAME || a->step == CORE_ATTACH_UNPLUG) {
+	if (a->step >= CORE_STEP_RENAME || a->step == CORE_STEP_UNPLUG) {
 		code_limit8(c, &a->disk, CORE_DISKS_MAX);
 		code_bool(c, &a->keep);
-		code_limit8(c, &a->layer, CORE_LAYERS_MAX);
-		code_bool(c, &a->live);
+		code_limit8(c, &a->files.layer, CORE_LAYERS_MAX);
+		code_bool(c, &a->files.live);
 		code_u64(c, &a->generation);
-		CODE_STR(c, a->name);
-	} else if (a->step == CORE_ATTACH_NETS) {
-		code_limit8(c, &a->net_count, CORE_NETS_MAX);
-		for (uint8_t i = 0; i < a->net_count; i++) {
-			code_net(c, &a->nets[i], CORE_LEVEL_MACHINE);
-			code_bool(c, &a->nets[i].bay);
+		CODE_STR(c, a->files.name);
+	} else if (a->step == CORE_STEP_NETS) {
+		code_limit8(c, &a->nics.net_count, CORE_NETS_MAX);
+		for (uint8_t i = 0; i < a->nics.net_count; i++) {
+			code_net(c, &a->nics.nets[i], CORE_LEVEL_MACHINE);
+			code_bool(c, &a->nics.nets[i].bay);
 		}
 	} else {
 		code_disk(c, &vm->config.disks[vm->config.disk_count]);
 		code_limit8(c, &vm->config.disks[vm->config.disk_count].bay, CORE_BAYS);
 		code_limit8(c, &a->disk, CORE_DISKS_MAX - 1);
 		code_bool(c, &a->keep);
-		code_bool(c, &a->cancel);
-		code_bool(c, &a->moved);
-		code_limit8(c, &a->stage, CORE_MOVE_TELL);
-		code_limit8(c, &a->node, CL_NODES_MAX);
+		code_bool(c, &a->move.cancel);
+		code_bool(c, &a->move.moved);
+		code_limit8(c, &a->move.stage, CORE_MOVE_TELL);
+		code_limit8(c, &a->move.node, CL_NODES_MAX);
 		code_u64(c, &a->generation);
-		code_u32(c, &a->mbps);
+		code_u32(c, &a->move.mbps);
 	}
 	code_bool(c, &a->again);
 	code_u64(c, &a->job);
@@ -724,15 +724,15 @@ static bool state_sound(const struct core_state *st)
 		const struct core_vm *vm = &st->vms[i];
 
 		if (vm->state != CORE_VM_UNUSED && (vm->from > st->vm_count || !core_layers_sound(&vm->layers) ||
-						    (vm->attach.step == CORE_ATTACH_UNPLUG && vm->attach.disk >= vm->config.disk_count)))
+						    (vm->op.step == CORE_STEP_UNPLUG && vm->op.disk >= vm->config.disk_count)))
 			return false;
-		if (vm->state != CORE_VM_UNUSED && vm->attach.step > CORE_ATTACH_RENAME &&
-		    (vm->attach.layer >= vm->layers.count || vm->attach.disk > vm->config.disk_count))
+		if (vm->state != CORE_VM_UNUSED && vm->op.step > CORE_STEP_RENAME &&
+		    (vm->op.files.layer >= vm->layers.count || vm->op.disk > vm->config.disk_count))
 			return false;
 		if (vm->state != CORE_VM_UNUSED && core_disks_held(vm) > vm->config.disk_count &&
 		    vm->config.disks[vm->config.disk_count].volume == CORE_NONE)
 			return false;
-		if (vm->state != CORE_VM_UNUSED && vm->attach.step == CORE_ATTACH_MOVE && vm->attach.disk >= vm->config.disk_count)
+		if (vm->state != CORE_VM_UNUSED && vm->op.step == CORE_STEP_MOVE && vm->op.disk >= vm->config.disk_count)
 			return false;
 	}
 	for (i = 0; i < st->effect_count; i++) {

@@ -193,8 +193,8 @@ static json_t *vm_disks(const struct core_state *st, const struct core_vm *vm)
 	}
 	if (vm->grow.size_bytes)
 		json_object_set_new(json_array_get(list, vm->grow.disk), "grows_to", json_integer((json_int_t)vm->grow.size_bytes));
-	if (vm->attach.step == CORE_ATTACH_MOVE && !vm->attach.moved)
-		json_object_set_new(json_array_get(list, vm->attach.disk), "moves_to",
+	if (vm->op.step == CORE_STEP_MOVE && !vm->op.move.moved)
+		json_object_set_new(json_array_get(list, vm->op.disk), "moves_to",
 				    json_pack("{s:s s:s}", "volume", st->volumes[config->disks[config->disk_count].volume].name, "path",
 					      config->disks[config->disk_count].path));
 	return list;
@@ -230,7 +230,7 @@ static json_t *vm_layers(const struct core_state *st, const struct core_vm *vm)
 		json_array_append_new(files, json_integer(l->list[i].file));
 	for (uint8_t at = l->current; at < l->count; at = core_layer_below(l, at))
 		json_array_insert_new(chain, 0, json_integer(l->list[at].file));
-	return json_pack("{s:o s:o s:b}", "files", files, "chain", chain, "busy", vm->attach.step || vm->grow.size_bytes || core_vm_held(st, vm));
+	return json_pack("{s:o s:o s:b}", "files", files, "chain", chain, "busy", vm->op.step || vm->grow.size_bytes || core_vm_held(st, vm));
 }
 
 static json_t *view_migration(const struct cd *cd, uint16_t index)

@@ -75,7 +75,7 @@ static void machine_check(const struct core_state *st, const struct core_vm_conf
 		REFUSE(ans, ENOENT, "vm ", c->name, ": there is no such VM");
 	after = vm->config;
 	core_hardware_copy(&after, c, set);
-	if ((vm->attach.step == CORE_ATTACH_CREATE || vm->attach.step == CORE_ATTACH_PLUG) && vm->config.disks[after.disk_count].role)
+	if ((vm->op.step == CORE_STEP_CREATE || vm->op.step == CORE_STEP_PLUG) && vm->config.disks[after.disk_count].role)
 		after.disk_count++; /* UEFI is on its way */
 	core_vm_sane(st, &after, ans);
 	if (ans->err)
