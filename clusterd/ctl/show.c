@@ -154,7 +154,7 @@ void ctl_show_vms(const json_t *vms)
 		ctl_moved_text(json_object_get(vm, "migration"), moved, sizeof(moved));
 		ctl_table_add(&table, "%s", ctl_text(vm, "name"));
 		ctl_table_add(&table, "%s%s", ctl_text(vm, "state"),
-			      json_is_true(json_object_get(vm, "paused")) ? ", paused" : "");
+			      json_is_true(json_object_get(vm, "paused")) ? ", paused" : json_is_true(json_object_get(vm, "saved")) ? ", saved" : "");
 		ctl_table_add(&table, "%s", ctl_text(vm, "node"));
 		ctl_table_add(&table, "%lld MiB", (long long)ctl_number(vm, "memory_mib"));
 		ctl_table_add(&table, "%lld", (long long)ctl_number(vm, "cpus"));
