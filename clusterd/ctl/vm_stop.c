@@ -2,8 +2,8 @@
 /*
  * `vm stop NAME --timeout T --force`: a guest shutdown, then a power-off after T.
  *
- * A --timeout before the command's words only limits the wait. Resource agents rely on that form
- * to power off at once.
+ * A --timeout before the command's words or after --force only limits the wait. Scripts rely on
+ * those forms to power off at once.
  */
 #include <string.h>
 

@@ -66,6 +66,9 @@ def timed_stop(n1):
     expect("a global --timeout does not delay --force", 0,
            n1.ctl("--timeout", "100", "vm", "stop", "deaf", "--force")[0])
     must(n1, "vm", "start", "deaf")
+    expect("nor does a --timeout after --force", 0,
+           n1.ctl("vm", "stop", "deaf", "--force", "--timeout", "100")[0])
+    must(n1, "vm", "start", "deaf")
     expect("a guest that ignores the shutdown", 0,
            n1.ctl("vm", "stop", "deaf", "--timeout", "1", "--force")[0])
     code, reply = n1.ctl("vm", "stop", "v1", "--timeout", "100", "--force")
