@@ -265,6 +265,8 @@ static int result_show(struct run *run)
 	       run->frozen ? "the guest's file systems were frozen" : "no guest agent froze the file systems: they are as after a power cut");
 	if (run->uri)
 		printf("next time: --since %llu\n", (unsigned long long)b->id);
+	else if (b->ctl->cmd->run == ctl_task_worker) /* the last line is the task's result */
+		printf("%s\n", b->description);
 	else
 		printf("to restore it: clusterctl vm import %s --volume VOLUME\n", b->description);
 	return CTL_OK;
@@ -309,7 +311,7 @@ static int options_take(struct run *run, uint32_t *ret_mbps)
 	return ctl_limit_get(ctl, ret_mbps);
 }
 
-int ctl_vm_backup(struct ctl *ctl)
+static int backup_here(struct ctl *ctl)
 {
 	CL_CLEANUP_FREE struct run *run = calloc(1, sizeof(*run));
 	const char *state, *node;
@@ -338,4 +340,9 @@ int ctl_vm_backup(struct ctl *ctl)
 		rc = backup_run(run, mbps);
 	json_decref(status);
 	return rc;
+}
+
+int ctl_vm_backup(struct ctl *ctl)
+{
+	return ctl->background ? ctl_task_submit_copy(ctl, "vm-backup") : backup_here(ctl);
 }

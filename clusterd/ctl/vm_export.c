@@ -15,6 +15,7 @@
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/ovf.h"
 #include "clusterd/ctl/vm_export.h"
+#include "clusterd/system/ipc_qb.h"
 #include "clusterd/system/layer_scan.h"
 #include "clusterd/system/paths.h"
 
@@ -86,8 +87,11 @@ static int still_check(const struct export *ex)
 {
 	const char *name = ctl_text(ex->vm, "name");
 	json_t *status, *vm;
-	int rc = ctl_vm_get(ex->ctl, name, &status, &vm);
+	int rc;
 
+	cd_ipc_client_free(ex->ctl->client); /* clusterd may have restarted */
+	ex->ctl->client = NULL;
+	rc = ctl_vm_get(ex->ctl, name, &status, &vm);
 	if (rc != CTL_OK)
 		return rc;
 	if (ctl_number(vm, "generation") != ctl_number(ex->vm, "generation") || strcmp(ctl_text(vm, "state"), ctl_text(ex->vm, "state")) != 0)
@@ -153,7 +157,7 @@ static int export_run(struct export *ex)
 	return CTL_OK;
 }
 
-int ctl_vm_export(struct ctl *ctl)
+static int export_here(struct ctl *ctl)
 {
 	struct export ex = { .ctl = ctl, .folder = ctl->argv[1] };
 	json_t *status, *vm;
@@ -188,4 +192,9 @@ int ctl_vm_export(struct ctl *ctl)
 		(void)rmdir(ex.folder);
 	json_decref(status);
 	return rc;
+}
+
+int ctl_vm_export(struct ctl *ctl)
+{
+	return ctl->background ? ctl_task_submit_copy(ctl, "vm-export") : export_here(ctl);
 }

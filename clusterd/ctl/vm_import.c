@@ -14,6 +14,8 @@
 
 #include "clusterd/config/policy_json.h"
 #include "clusterd/ctl/import.h"
+#include "clusterd/system/ipc_qb.h"
+#include "clusterd/tasks/location.h"
 #include "common/cl_cleanup.h"
 
 #define QUESTION_MS    60000
@@ -281,6 +283,7 @@ static int import_run(struct import *im)
 	}
 	if (rc != CTL_OK)
 		return rc;
+	cd_ipc_client_free(cl_steal_ptr(im->ctl->client)); /* clusterd may have restarted */
 	rc = ctl_vm_create(im->ctl);
 	/* After a time-out the VM may have been made. */
 	if (rc != CTL_OK && rc != CTL_TIMEOUT)
@@ -312,7 +315,7 @@ static int arguments_check(const struct ctl *ctl)
 	return CTL_OK;
 }
 
-int ctl_vm_import(struct ctl *ctl)
+static int import_here(struct ctl *ctl)
 {
 	CL_CLEANUP_FREE struct import *im = calloc(1, sizeof(*im));
 	int rc = arguments_check(ctl);
@@ -338,4 +341,11 @@ int ctl_vm_import(struct ctl *ctl)
 	json_decref(im->status);
 	json_decref(im->shown);
 	return rc;
+}
+
+int ctl_vm_import(struct ctl *ctl)
+{
+	if (ctl->background || cd_location_is_url(ctl->argv[0]))
+		return ctl_task_submit_import(ctl);
+	return import_here(ctl);
 }

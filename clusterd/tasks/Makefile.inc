@@ -9,3 +9,10 @@ check_PROGRAMS += core_task_test
 TESTS += core_task_test
 core_task_test_SOURCES = tests/unit/clusterd/core_task_test.c
 core_task_test_LDADD = $(CLUSTERD_CORE_LIBS) $(CUNIT_LIBS)
+
+libclusterd_io_a_SOURCES += %D%/confine.c %D%/confine.h %D%/location.c %D%/location.h \
+	%D%/record.h %D%/workers.c %D%/workers.h clusterd/requests/request_task_start.c
+clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/task_run.c clusterd/ctl/task_submit.c \
+	clusterd/ctl/task_worker.c
+EXTRA_DIST += %D%/README.md
+dist_check_SCRIPTS += tests/operations/tasks.py

@@ -115,7 +115,12 @@ void core_job_end_reason(struct core_state *st, uint64_t *job, bool done, struct
 
 static bool limited(const struct core_command *cmd)
 {
-	const char *name = core_command_name(cmd->kind);
+	static const char *const names[CORE_CMD_LAST + 1] = {
+#define CORE_VERB(kind, name, ...) [CORE_CMD_##kind] = (name),
+#include "clusterd/core/command_table.h"
+#undef CORE_VERB
+	};
+	const char *name = names[cmd->kind];
 
 	if (cmd->kind == CORE_CMD_TASK)
 		return cmd->task.action == CORE_TASK_START;

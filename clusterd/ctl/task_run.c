@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The confined half of a worker: runs the task's request with the code of the foreground commands.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#include "clusterd/ctl/ctl.h"
+#include "clusterd/system/paths.h"
+#include "clusterd/tasks/confine.h"
+#include "clusterd/tasks/location.h"
+#include "common/cl_cleanup.h"
+
+#define WORD_MAX 160
+
+/* Storage for the options that struct ctl borrows. */
+struct options {
+	char memory[WORD_MAX], cpus[WORD_MAX], nets[CTL_NETS_MAX][WORD_MAX];
+	char user_data[WORD_MAX], network_config[WORD_MAX];
+};
+
+/* Symbolic links must not lead out of the allowed directories. */
+static int locate(const struct ctl *ctl, const char *text, struct cd_location *ret)
+{
+	char real[PATH_MAX], inside[PATH_MAX + 2];
+	struct cd_location resolved;
+	CL_CLEANUP_CLOSE int fd = -1;
+
+	if (!cd_location_parse(text, ret))
+		return ctl_error(ctl, CTL_FAILED, "EINVAL", "%s: expected %s", text,
+				 CD_LOCATION_ALLOWED);
+	if (ret->volume[0]) {
+		fd = cd_volume_open(ret->volume);
+		if (fd < 0)
+			return ctl_error(ctl, CTL_FAILED, "EIO", "cannot open volume %s: %s",
+					 ret->volume, strerror(-fd));
+	}
+	if (!realpath(ret->parent, real))
+		return ctl_error(ctl, CTL_FAILED, "EIO", "%s: %s", ret->parent, strerror(errno));
+	(void)snprintf(inside, sizeof(inside), "%s/x", real);
+	if (!cd_location_parse(inside, &resolved))
+		return ctl_error(ctl, CTL_FAILED, "EINVAL", "%s links to %s; expected %s",
+				 ret->parent, real, CD_LOCATION_ALLOWED);
+	return CTL_OK;
+}
+
+static int confine(const struct ctl *ctl, const char *readable, const char *writable)
+{
+	int rc = cd_task_confine(readable, writable);
+
+	return rc == 0 ? CTL_OK
+		       : ctl_error(ctl, CTL_FAILED, "EIO",
+				   "cannot confine the worker (Landlock of Linux 5.19 or later is "
+				   "required): %s",
+				   strerror(-rc));
+}
+
+/* The path of a file in memory that holds text until the process ends; NULL for an empty text. */
+static const char *memory_file(const char *text, char path[WORD_MAX])
+{
+	int fd;
+
+	if (!text[0])
+		return NULL;
+	fd = memfd_create("task", 0);
+	if (fd < 0 || cd_write_all(fd, text, strlen(text)) < 0)
+		abort();
+	(void)snprintf(path, WORD_MAX, "/proc/self/fd/%d", fd);
+	return path;
+}
+
+/* Appends the member, if it is set, as an option would spell it.  NULL if it is not set. */
+static const char *word_add(char word[WORD_MAX], const json_t *object, const char *key,
+			    const char *prefix, const char *unit)
+{
+	size_t len = strlen(word);
+
+	if (ctl_number(object, key))
+		(void)snprintf(word + len, WORD_MAX - len, "%s%lld%s", prefix,
+			       (long long)ctl_number(object, key), unit);
+	else if (ctl_text(object, key)[0])
+		(void)snprintf(word + len, WORD_MAX - len, "%s%s", prefix, ctl_text(object, key));
+	return word[len] ? word : NULL;
+}
+
+static void options_take(struct ctl *ctl, const json_t *request, struct options *options)
+{
+	const json_t *nets = json_object_get(request, "nets");
+
+	ctl->name = ctl_text(request, "name");
+	ctl->volume = ctl_text(request, "volume");
+	ctl->format = json_string_value(json_object_get(request, "format"));
+	ctl->firmware = json_string_value(json_object_get(request, "firmware"));
+	ctl->force = json_is_true(json_object_get(request, "force"));
+	ctl->display = json_is_true(json_object_get(request, "display"));
+	ctl->no_display = json_is_false(json_object_get(request, "display"));
+	ctl->task_policy = json_object_get(request, "policy");
+	ctl->memory = word_add(options->memory, request, "memory_mib", "", "M");
+	ctl->cpus = word_add(options->cpus, request, "cpus", "", "");
+	ctl->cloud_init = memory_file(ctl_text(request, "user_data"), options->user_data);
+	ctl->network_config =
+		memory_file(ctl_text(request, "network_config"), options->network_config);
+	for (size_t i = 0; i < json_array_size(nets) && i < CTL_NETS_MAX; i++) {
+		const json_t *net = json_array_get(nets, i);
+
+		word_add(options->nets[i], net, "switch", "", "");
+		word_add(options->nets[i], net, "mac", ",mac=", "");
+		word_add(options->nets[i], net, "mtu", ",mtu=", "");
+		word_add(options->nets[i], net, "queues", ",queues=", "");
+		ctl->nets[ctl->n_nets++] = options->nets[i];
+	}
+	if (nets && !ctl->n_nets)
+		ctl->nets[ctl->n_nets++] = "none";
+}
+
+/* The URL may hold a password, so it stays out of curl's arguments. */
+static int download(const struct ctl *ctl, const char *url, const char *file)
+{
+	CL_CLEANUP_FREE char *text = NULL;
+	char config[WORD_MAX];
+	const char *const argv[] = { "curl",
+				     "-q",
+				     "--fail",
+				     "--location",
+				     "--globoff",
+				     "--progress-bar",
+				     "--proto",
+				     "=http,https",
+				     "--connect-timeout",
+				     "30",
+				     "--speed-time",
+				     "300",
+				     "--config",
+				     config,
+				     "--output",
+				     file,
+				     NULL };
+
+	if (asprintf(&text, "url = \"%s\"\n", url) < 0)
+		abort();
+	memory_file(text, config);
+	if (ctl_convert(ctl, argv) < 0) /* a message of curl comes first and becomes the result */
+		return ctl_error(ctl, CTL_FAILED, "EIO",
+				 "the download failed; check that curl is installed");
+	return CTL_OK;
+}
+
+/* The file keeps its name, whose suffix can tell the format. */
+static int url_import(struct ctl *ctl, const char *url, char *directory)
+{
+	static char file[2 * PATH_MAX];
+	size_t end = strcspn(url, "?#"), start = end;
+	int rc;
+
+	while (url[start - 1] != '/' && url[start - 1] != '@' && end - start < 100)
+		start--;
+	if (!mkdtemp(directory))
+		return ctl_error(ctl, CTL_FAILED, "EIO", "cannot create %s: %s", directory,
+				 strerror(errno));
+	(void)snprintf(file, sizeof(file), "%s/url-%.*s", directory, (int)(end - start),
+		       url + start);
+	ctl->argv[0] = file;
+	rc = download(ctl, url, file);
+	if (rc == CTL_OK)
+		rc = ctl_vm_import(ctl);
+	(void)unlink(file);
+	(void)rmdir(directory);
+	return rc;
+}
+
+static int import_run(struct ctl *ctl, const json_t *request)
+{
+	static struct cd_location from, scratch;
+	static struct options options;
+	const char *source = ctl_text(request, "source");
+	bool url = cd_location_is_url(source);
+	char pattern[WORD_MAX];
+	int rc;
+
+	options_take(ctl, request, &options);
+	(void)snprintf(pattern, sizeof(pattern), "%s/.download-XXXXXX", ctl->volume);
+	rc = locate(ctl, pattern, &scratch);
+	if (rc == CTL_OK && !url)
+		rc = locate(ctl, source, &from);
+	if (rc == CTL_OK)
+		rc = confine(ctl, url ? NULL : from.parent, scratch.parent);
+	if (rc != CTL_OK)
+		return rc;
+	ctl->argc = 1;
+	ctl->argv[0] = from.path;
+	rc = url ? url_import(ctl, source, scratch.path) : ctl_vm_import(ctl);
+	if (rc == CTL_OK)
+		printf("VM %s imported\n", ctl_text(request, "name"));
+	return rc;
+}
+
+int ctl_task_run(struct ctl *ctl, const json_t *request)
+{
+	static struct cd_location to;
+	const char *verb = ctl_text(request, "do");
+	int rc;
+
+	if (strcmp(verb, "vm-import") == 0)
+		return import_run(ctl, request);
+	rc = locate(ctl, ctl_text(request, "to"), &to);
+	if (rc == CTL_OK)
+		rc = confine(ctl, NULL, to.parent);
+	if (rc != CTL_OK)
+		return rc;
+	ctl->argc = 2;
+	ctl->argv[0] = ctl_text(request, "name");
+	ctl->argv[1] = to.path;
+	ctl->full = json_is_true(json_object_get(request, "full"));
+	return strcmp(verb, "vm-export") == 0 ? ctl_vm_export(ctl) : ctl_vm_backup(ctl);
+}

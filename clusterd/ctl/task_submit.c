@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Hands an import, export or backup to the cluster instead of running it in this process. */
+#include <stdio.h>
+#include <string.h>
+
+#include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/seed.h"
+#include "clusterd/ctl/text_file.h"
+#include "clusterd/system/paths.h"
+#include "common/cl_cleanup.h"
+
+#define REPLY_MS 60000
+
+static int submit(struct ctl *ctl, json_t *request)
+{
+	json_auto_t *reply = NULL;
+	int rc;
+
+	if (!request)
+		return ctl_usage_error(ctl, "an argument is not UTF-8 text");
+	if (!ctl->background || ctl->json) {
+		ctl->no_wait |= ctl->background;
+		return ctl_change(ctl, request);
+	}
+	rc = ctl_call(ctl, request, REPLY_MS, &reply);
+	if (rc == CTL_OK)
+		printf("Task %lld started\n", (long long)ctl_number(reply, "job"));
+	return rc;
+}
+
+int ctl_task_submit_copy(struct ctl *ctl, const char *verb)
+{
+	if (ctl->since || ctl->limit)
+		return ctl_usage_error(ctl, "--since and --limit cannot be used with --background");
+	return submit(ctl, json_pack("{s:s s:s s:s s:o*}", "do", verb, "name", ctl->argv[0], "to",
+				     ctl->argv[1], "full", ctl->full ? json_true() : NULL));
+}
+
+static int file_add(const struct ctl *ctl, json_t *request, const char *key, const char *path)
+{
+	CL_CLEANUP_FREE char *data = NULL, *text = NULL;
+	size_t len_bytes = 0;
+	int rc;
+
+	if (!path)
+		return CTL_OK;
+	rc = cd_file_read(path, CTL_SEED_BYTES, &data, &len_bytes);
+	if (rc == 0)
+		rc = ctl_text_decode(data, len_bytes, &text, &len_bytes);
+	if (rc < 0 || json_object_set_new(request, key, json_string(len_bytes ? text : "\n")) < 0)
+		return ctl_error(ctl, CTL_FAILED, "EIO", "%.300s: %s", path,
+				 rc < 0 ? ctl_text_file_error(rc) : "expected UTF-8 text");
+	return CTL_OK;
+}
+
+int ctl_task_submit_import(struct ctl *ctl)
+{
+	json_auto_t *request = NULL;
+	struct ctl create = *ctl;
+	int rc;
+
+	if (!ctl->name || !ctl->volume)
+		return ctl_usage_error(ctl, "an import task needs --name and --volume");
+	if (ctl->plan || ctl->scratch || ctl->cdrom || ctl->kernel || ctl->n_disks)
+		return ctl_usage_error(ctl, "an import task does not take --plan, --scratch, "
+					    "--cdrom, --kernel or --disk");
+	create.argv[0] = ctl->name;
+	rc = ctl_vm_request_build(&create, &request);
+	rc = rc != CTL_OK ? rc : file_add(ctl, request, "user_data", ctl->cloud_init);
+	rc = rc != CTL_OK ? rc : file_add(ctl, request, "network_config", ctl->network_config);
+	if (rc != CTL_OK)
+		return rc;
+	/* The source's description takes the place of the defaults of `vm create`. */
+	json_object_del(request, "kernel");
+	json_object_del(request, "disks");
+	if (!ctl->memory)
+		json_object_del(request, "memory_mib");
+	if (!ctl->cpus)
+		json_object_del(request, "cpus");
+	if (json_object_update_new(request, json_pack("{s:s s:s s:s s:s* s:b}", "do", "vm-import",
+						      "source", ctl->argv[0], "volume", ctl->volume,
+						      "format", ctl->format, "force", ctl->force)) <
+	    0)
+		return submit(ctl, NULL);
+	return submit(ctl, json_incref(request));
+}

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* `vm-import`, `vm-export` and `vm-backup`: checked here, then run by a worker (clusterd/tasks). */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "clusterd/config/policy_json.h"
+#include "clusterd/requests/request.h"
+#include "clusterd/tasks/location.h"
+#include "clusterd/tasks/workers.h"
+#include "common/cl_cleanup.h"
+
+/* The checks return false, or NULL, after sending the error. */
+static bool volume_check(struct cd *cd, struct cd_ipc_call *call, const char *volume)
+{
+	if (core_volume_find(cd_state(cd), volume, NULL))
+		return true;
+	cd_ipc_reply_error(call, ENOENT, "volume %s does not exist", volume);
+	return false;
+}
+
+static bool location_check(struct cd *cd, struct cd_ipc_call *call, const char *what,
+			   const char *text)
+{
+	struct cd_location location;
+
+	if (cd_location_parse(text, &location))
+		return !location.volume[0] || volume_check(cd, call, location.volume);
+	if (strstr(text, "://")) /* may hold a password */
+		cd_ipc_reply_error(call, EINVAL,
+				   "%s: a task accepts only http and https URLs, percent-encoded, "
+				   "as the source of an import",
+				   what);
+	else
+		cd_ipc_reply_error(call, EINVAL, "%s '%.200s': expected %s, without '..'", what,
+				   text, CD_LOCATION_ALLOWED);
+	return false;
+}
+
+static struct core_command *start_command(struct cd *cd, struct cd_ipc_call *call,
+					  const json_t *request, uint8_t work)
+{
+	const char *name = cd_request_name(call, request, "name");
+	struct core_command *cmd = name ? cd_task_command(cd, call, CORE_TASK_START) : NULL;
+
+	if (cmd) {
+		cmd->task.work = work;
+		(void)snprintf(cmd->name, sizeof(cmd->name), "%s", name);
+	}
+	return cmd;
+}
+
+static void copy_start(struct cd *cd, struct cd_ipc_call *call, const json_t *request, uint8_t work)
+{
+	CL_CLEANUP_FREE struct core_command *cmd = start_command(cd, call, request, work);
+	const char *to = cd_field_text(request, "to");
+
+	if (!cmd || !location_check(cd, call, "destination", to))
+		return;
+	if ((size_t)snprintf(cmd->text, sizeof(cmd->text), "%s", to) >= sizeof(cmd->text))
+		cd_ipc_reply_error(call, EINVAL, "the destination has %zu bytes; the limit is %zu",
+				   strlen(to), sizeof(cmd->text) - 1);
+	else
+		cd_request_propose(cd, call, cmd);
+}
+
+void cd_request_vm_export(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	copy_start(cd, call, request, CORE_WORK_EXPORT);
+}
+
+void cd_request_vm_backup(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	copy_start(cd, call, request,
+		   json_is_true(json_object_get(request, "full")) ? CORE_WORK_BACKUP_FULL
+								  : CORE_WORK_BACKUP);
+}
+
+/* Refuses bad settings before a long download. */
+static bool import_check(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	CL_CLEANUP_FREE struct core_command *vm = cd_request_command(CORE_CMD_VM_CREATE);
+	const char *volume = cd_request_name(call, request, "volume"),
+		   *source = cd_field_text(request, "source");
+	char error[512] = "network_config needs user_data";
+
+	if (!volume || !volume_check(cd, call, volume) ||
+	    (!cd_location_is_url(source) && !location_check(cd, call, "source", source)))
+		return false;
+	if ((cd_field_text(request, "network_config")[0] &&
+	     !cd_field_text(request, "user_data")[0]) ||
+	    cd_vm_machine_read(cd, request, vm, error, sizeof(error)) < 0 ||
+	    cd_policy_read(cd_state(cd), json_object_get(request, "policy"), &vm->policy, &vm->set,
+			   error, sizeof(error)) < 0) {
+		cd_ipc_reply_error(call, EINVAL, "%s", error);
+		return false;
+	}
+	return true;
+}
+
+struct import {
+	struct cd_ipc_call *call;
+	json_t *request;
+};
+
+static void import_answered(struct cd *cd, void *arg, int err, const struct core_answer *answer)
+{
+	struct import *import = arg;
+
+	cd_workers_supply(!err && answer ? answer->job : 0, import->request);
+	cd_request_answer(cd, import->call, err, answer);
+	json_decref(import->request);
+	free(import);
+}
+
+void cd_request_vm_import(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	CL_CLEANUP_FREE struct core_command *cmd =
+		start_command(cd, call, request, CORE_WORK_IMPORT);
+	struct import *import;
+
+	if (!cmd || !import_check(cd, call, request) || !cd_request_quorate(cd, call))
+		return;
+	import = calloc(1, sizeof(*import));
+	if (!import)
+		abort();
+	*import = (struct import){ call, json_deep_copy(request) };
+	(void)snprintf(cmd->text, sizeof(cmd->text), "%s", cd_field_text(request, "volume"));
+	cd_task_user_set(cd, call, cmd);
+	cd_workers_expect();
+	cd_host_command(cd, cmd, 0, import_answered, import);
+}

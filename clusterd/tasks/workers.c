@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See workers.h.  Each pass compares the replicated tasks with the records of record.h. */
+#include "clusterd/tasks/workers.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+
+#include "clusterd/daemon.h"
+#include "clusterd/host/host.h"
+#include "clusterd/system/exec.h"
+#include "clusterd/system/node_file.h"
+#include "clusterd/system/paths.h"
+#include "clusterd/tasks/record.h"
+#include "common/cl_cleanup.h"
+
+#define WORKERS_MAX 4u /* further tasks wait */
+#define PASS_MS	    250u
+#define PROGRESS_MS 5000u /* each progress report is a log entry */
+
+static struct {
+	unsigned expected, reporting;
+	uint64_t pass_ms, progress_ms;
+} workers;
+
+static int record_open(uint64_t id, int flags)
+{
+	char path[CD_PATH_MAX];
+
+	cd_path(path, sizeof(path), CD_DIR_RUN, "tasks/%llu", (unsigned long long)id);
+	return open(path, O_RDWR | O_CLOEXEC | flags, 0600);
+}
+
+static bool record_create(uint64_t id, const json_t *request)
+{
+	const struct cd_task_record record = { 0 };
+	CL_CLEANUP_CLOSE int fd = -1;
+	char directory[CD_PATH_MAX];
+
+	cd_path(directory, sizeof(directory), CD_DIR_RUN, "tasks");
+	(void)cd_path_mkdirs(directory, 0700);
+	fd = record_open(id, O_CREAT | O_EXCL);
+	return fd >= 0 && cd_write_all(fd, &record, sizeof(record)) == 0 &&
+	       json_dumpfd(request, fd, JSON_COMPACT) == 0;
+}
+
+void cd_workers_expect(void)
+{
+	workers.expected++;
+}
+
+void cd_workers_supply(uint64_t id, const json_t *request)
+{
+	workers.expected--;
+	if (id)
+		(void)record_create(id,
+				    request); /* without a record, the next pass fails the task */
+}
+
+static void reported(struct cd *cd, void *arg, int err, const struct core_answer *answer)
+{
+	workers.reporting--;
+}
+
+/* A lost report is repeated by a later pass. */
+static void report(struct cd *cd, const struct core_job *task, uint8_t action, uint8_t progress,
+		   const char *text)
+{
+	struct core_command *cmd = workers.reporting < WORKERS_MAX ? calloc(1, sizeof(*cmd)) : NULL;
+
+	if (!cmd)
+		return;
+	cmd->kind = CORE_CMD_TASK;
+	cmd->task = (struct core_task_command){
+		.id = task->id, .action = action, .node = task->node, .progress = progress
+	};
+	(void)snprintf(cmd->text, sizeof(cmd->text), "%s", text);
+	workers.reporting++;
+	cd_host_command(cd, cmd, 0, reported, NULL);
+	free(cmd);
+}
+
+struct launch {
+	struct cd_job job;
+	int fd; /* the locked record */
+};
+
+static void launch_run(struct cd_job *job)
+{
+	static const char program[] = HF_SBINDIR "/clusterctl";
+	static const char *const argv[] = { program, "task", "worker", NULL };
+	CL_CLEANUP_CLOSE int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	CL_CLEANUP_CLOSE int fd = ((struct launch *)job)->fd;
+	struct cd_exec exec = { .argv = argv,
+				.log_fd = null,
+				.cgroup = "task-workers",
+				.oom_score_adj = 800,
+				.pass_fds = { fd, -1 } };
+	pid_t pid;
+	int rc = cd_exec_spawn(&exec, &pid);
+
+	if (rc < 0 && lseek(fd, CD_TASK_AT(text), SEEK_SET) > 0)
+		(void)dprintf(fd, "cannot start the worker: %s", strerror(-rc));
+}
+
+static void launch_done(struct cd_job *job)
+{
+	free(job);
+}
+
+static void launch(struct cd *cd, uint64_t id)
+{
+	struct launch *launch = calloc(1, sizeof(*launch));
+
+	if (!launch)
+		abort();
+	launch->job = (struct cd_job){ .run = launch_run, .done = launch_done };
+	launch->fd = record_open(id, 0);
+	if (launch->fd >= 0 && flock(launch->fd, LOCK_EX | LOCK_NB) == 0 &&
+	    cd_task_record_set(launch->fd, CD_TASK_AT(launched), 1)) {
+		cd_pool_submit(cd->work, &launch->job);
+		return;
+	}
+	if (launch->fd >= 0)
+		close(launch->fd);
+	free(launch);
+}
+
+static void task_enqueue(struct cd *cd, const struct core_job *task)
+{
+	json_auto_t *request = json_pack("{s:s s:s s:s s:b}", "do", core_task_command_name(task),
+					 "name", task->name, "to", task->text, "full",
+					 task->work == CORE_WORK_BACKUP_FULL);
+
+	if (task->work == CORE_WORK_IMPORT && workers.expected)
+		return;
+	if (task->work == CORE_WORK_IMPORT || task->progress != CORE_PROGRESS_UNKNOWN ||
+	    !record_create(task->id, request))
+		report(cd, task, CORE_TASK_FAILED, 0,
+		       "the node lost the task's request or could not store it; start the task "
+		       "again");
+}
+
+enum worker_state { WORKER_NONE, WORKER_QUEUED, WORKER_ALIVE };
+
+static enum worker_state task_watch(struct cd *cd, const struct core_job *task, bool progress_due)
+{
+	CL_CLEANUP_CLOSE int fd = record_open(task->id, 0);
+	struct cd_task_record record = { 0 };
+	bool alive;
+
+	if (fd < 0) {
+		if (errno == ENOENT)
+			task_enqueue(cd, task);
+		return WORKER_NONE;
+	}
+	alive = flock(fd, LOCK_EX | LOCK_NB) < 0;
+	(void)flock(fd, LOCK_UN); /* a concurrent fork may have copied fd */
+	if (cd_task_record_read(fd, &record) && !record.launched && !task->cancel)
+		return WORKER_QUEUED;
+	if (alive) {
+		if (task->cancel)
+			(void)cd_task_record_set(fd, CD_TASK_AT(cancel), 1);
+		if (record.progress != task->progress &&
+		    (progress_due || task->progress == CORE_PROGRESS_UNKNOWN))
+			report(cd, task, CORE_TASK_PROGRESS, record.progress, "");
+		return WORKER_ALIVE;
+	}
+	if (record.done)
+		report(cd, task, CORE_TASK_DONE, 0, record.text);
+	else if (task->cancel)
+		report(cd, task, CORE_TASK_FAILED, 0, "cancelled on request");
+	else
+		report(cd, task, CORE_TASK_FAILED, 0,
+		       record.text[0]
+			       ? record.text
+			       : "the worker ended without a result; partial files may remain");
+	return WORKER_NONE;
+}
+
+static void records_sweep(const struct core_state *st)
+{
+	char path[CD_PATH_MAX];
+	DIR *directory;
+
+	cd_path(path, sizeof(path), CD_DIR_RUN, "tasks");
+	directory = opendir(path);
+	if (!directory)
+		return;
+	for (struct dirent *entry = readdir(directory); entry; entry = readdir(directory)) {
+		uint64_t id = strtoull(entry->d_name, NULL, 10);
+		const struct core_job *task = core_job_find(st, id);
+
+		if (id && id <= st->applied_seq && (!task || task->state != CORE_JOB_RUNNING))
+			(void)unlinkat(dirfd(directory), entry->d_name, 0);
+	}
+	closedir(directory);
+}
+
+void cd_workers_keep(struct cd *cd)
+{
+	const struct core_state *st = cd_state(cd);
+	uint64_t now_ms = cd_now_ms(), next = 0;
+	bool progress_due = now_ms >= workers.progress_ms;
+	unsigned alive = 0;
+
+	if (now_ms < workers.pass_ms || workers.reporting || !cd_host_status(cd).votes.quorate)
+		return;
+	workers.pass_ms = now_ms + PASS_MS;
+	if (progress_due)
+		workers.progress_ms = now_ms + PROGRESS_MS;
+	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++) {
+		enum worker_state state;
+
+		if (task->state != CORE_JOB_RUNNING || !task->work || task->node != cd->self->id)
+			continue;
+		state = task_watch(cd, task, progress_due);
+		alive += state == WORKER_ALIVE;
+		if (state == WORKER_QUEUED && (!next || task->id < next))
+			next = task->id;
+	}
+	if (next && alive < WORKERS_MAX)
+		launch(cd, next);
+	records_sweep(st);
+}
