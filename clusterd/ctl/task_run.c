@@ -22,13 +22,13 @@ struct options {
 };
 
 /* Symbolic links must not lead out of the allowed directories. */
-static int locate(const struct ctl *ctl, const char *text, struct cd_location *ret)
+static int locate(const struct ctl *ctl, const char *text, struct cd_task_location *ret)
 {
 	char real[PATH_MAX], inside[PATH_MAX + 2];
-	struct cd_location resolved;
+	struct cd_task_location resolved;
 	CL_CLEANUP_CLOSE int fd = -1;
 
-	if (!cd_location_parse(text, ret))
+	if (!cd_task_location_parse(text, ret))
 		return ctl_error(ctl, CTL_FAILED, "EINVAL", "%s: expected %s", text,
 				 CD_LOCATION_ALLOWED);
 	if (ret->volume[0]) {
@@ -40,7 +40,7 @@ static int locate(const struct ctl *ctl, const char *text, struct cd_location *r
 	if (!realpath(ret->parent, real))
 		return ctl_error(ctl, CTL_FAILED, "EIO", "%s: %s", ret->parent, strerror(errno));
 	(void)snprintf(inside, sizeof(inside), "%s/x", real);
-	if (!cd_location_parse(inside, &resolved))
+	if (!cd_task_location_parse(inside, &resolved))
 		return ctl_error(ctl, CTL_FAILED, "EINVAL", "%s links to %s; expected %s",
 				 ret->parent, real, CD_LOCATION_ALLOWED);
 	return CTL_OK;
@@ -172,10 +172,10 @@ static int url_import(struct ctl *ctl, const char *url, char *directory)
 
 static int import_run(struct ctl *ctl, const json_t *request)
 {
-	static struct cd_location from, scratch;
+	static struct cd_task_location from, scratch;
 	static struct options options;
 	const char *source = ctl_text(request, "source");
-	bool url = cd_location_is_url(source);
+	bool url = cd_task_location_is_url(source);
 	char pattern[WORD_MAX];
 	int rc;
 
@@ -198,7 +198,7 @@ static int import_run(struct ctl *ctl, const json_t *request)
 
 int ctl_task_run(struct ctl *ctl, const json_t *request)
 {
-	static struct cd_location to;
+	static struct cd_task_location to;
 	const char *verb = ctl_text(request, "do");
 	int rc;
 

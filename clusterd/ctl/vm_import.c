@@ -317,7 +317,7 @@ static int arguments_check(const struct ctl *ctl)
 
 static int import_here(struct ctl *ctl)
 {
-	CL_CLEANUP_FREE struct import *im = calloc(1, sizeof(*im));
+	struct import *im = calloc(1, sizeof(*im));
 	int rc = arguments_check(ctl);
 
 	if (!im)
@@ -340,12 +340,13 @@ static int import_here(struct ctl *ctl)
 	json_decref(im->vm);
 	json_decref(im->status);
 	json_decref(im->shown);
+	free(im);
 	return rc;
 }
 
 int ctl_vm_import(struct ctl *ctl)
 {
-	if (ctl->background || cd_location_is_url(ctl->argv[0]))
+	if (ctl->background || cd_task_location_is_url(ctl->argv[0]))
 		return ctl_task_submit_import(ctl);
 	return import_here(ctl);
 }

@@ -23,9 +23,9 @@ static bool volume_check(struct cd *cd, struct cd_ipc_call *call, const char *vo
 static bool location_check(struct cd *cd, struct cd_ipc_call *call, const char *what,
 			   const char *text)
 {
-	struct cd_location location;
+	struct cd_task_location location;
 
-	if (cd_location_parse(text, &location))
+	if (cd_task_location_parse(text, &location))
 		return !location.volume[0] || volume_check(cd, call, location.volume);
 	if (strstr(text, "://")) /* may hold a password */
 		cd_ipc_reply_error(call, EINVAL,
@@ -86,7 +86,7 @@ static bool import_check(struct cd *cd, struct cd_ipc_call *call, const json_t *
 	char error[512] = "network_config needs user_data";
 
 	if (!volume || !volume_check(cd, call, volume) ||
-	    (!cd_location_is_url(source) && !location_check(cd, call, "source", source)))
+	    (!cd_task_location_is_url(source) && !location_check(cd, call, "source", source)))
 		return false;
 	if ((cd_field_text(request, "network_config")[0] &&
 	     !cd_field_text(request, "user_data")[0]) ||

@@ -27,7 +27,7 @@ static bool plain(const char *path)
 	return true;
 }
 
-static bool volume_parse(const char *text, struct cd_location *ret)
+static bool volume_parse(const char *text, struct cd_task_location *ret)
 {
 	size_t len = strcspn(text, "/");
 
@@ -38,7 +38,7 @@ static bool volume_parse(const char *text, struct cd_location *ret)
 	return cl_name_valid(ret->volume);
 }
 
-static bool outside_parse(const char *text, struct cd_location *ret)
+static bool outside_parse(const char *text, struct cd_task_location *ret)
 {
 	static const char *const roots[] = { "/mnt", "/media", "/srv", "/var/backups" };
 
@@ -49,7 +49,7 @@ static bool outside_parse(const char *text, struct cd_location *ret)
 	return false;
 }
 
-bool cd_location_parse(const char *text, struct cd_location *ret)
+bool cd_task_location_parse(const char *text, struct cd_task_location *ret)
 {
 	const char *on_volume = text[0] == '/' ? below(text, cd_path_dir(CD_DIR_STORAGE)) : text;
 	size_t len;
@@ -68,7 +68,7 @@ bool cd_location_parse(const char *text, struct cd_location *ret)
 	return true;
 }
 
-bool cd_location_is_url(const char *text)
+bool cd_task_location_is_url(const char *text)
 {
 	for (const char *p = text; *p; p++)
 		if ((unsigned char)*p <= ' ' || *p == '"' || *p == '\\')

@@ -10,15 +10,15 @@
 
 #define CD_LOCATION_ALLOWED "VOLUME/PATH, or a path below /mnt, /media, /srv or /var/backups"
 
-struct cd_location {
+struct cd_task_location {
 	char volume[CL_NAME_MAX]; /* "": outside the volumes */
 	char path[PATH_MAX];
 	char parent[PATH_MAX];
 };
 
 /* Checks only the text.  False: not one of CD_LOCATION_ALLOWED. */
-bool cd_location_parse(const char *text, struct cd_location *ret);
+bool cd_task_location_parse(const char *text, struct cd_task_location *ret);
 /* An http or https URL that needs no quoting in a curl configuration. */
-bool cd_location_is_url(const char *text);
+bool cd_task_location_is_url(const char *text);
 
 #endif

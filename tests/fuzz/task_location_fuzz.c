@@ -14,11 +14,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char *text = strndup((const char *)data, size);
-	struct cd_location location;
+	struct cd_task_location location;
 
-	if (!text || (cd_location_is_url(text) && strpbrk(text, "\"\\\n")))
+	if (!text || (cd_task_location_is_url(text) && strpbrk(text, "\"\\\n")))
 		abort();
-	if (cd_location_parse(text, &location) &&
+	if (cd_task_location_parse(text, &location) &&
 	    (location.parent[0] != '/' || strstr(location.path, "/../")))
 		abort();
 	free(text);
