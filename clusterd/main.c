@@ -30,6 +30,7 @@
 #include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/tasks/workers.h"
 #include "clusterd/vms/clients.h"
 #include "clusterd/vms/lease.h"
 #include "clusterd/vms/logs.h"
@@ -227,6 +228,7 @@ static void on_timer(void *arg)
 		cd_grants_retry(cd);
 		cd_request_wake(cd);
 		cd_effects_timer(cd);
+		cd_workers_keep(cd);
 		cd_notices_keep(cd);
 		cd_balance_keep(cd);
 		cd_history_keep(cd);

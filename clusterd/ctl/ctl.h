@@ -50,6 +50,8 @@ struct ctl {
 	bool all;
 	const char *tags[CTL_TAGS_MAX];
 	unsigned n_tags;
+	bool background;
+	json_t *task_policy; /* of an import task; takes the place of the policy options */
 	const char *address, *token, *name, *lun, *memory, *cpus, *kernel, *initrd, *append, *firmware, *cdrom, *boot, *to;
 	const char *token_ms, *since, *report, *scratch, *if_unchanged, *iops, *mbps, *passphrase_file, *command, *reboot;
 	const char *agent, *secret_file, *level, *off_time, *delay;

@@ -63,6 +63,7 @@ static const struct {
 	int has_arg;
 	size_t at;
 } plain_options[] = {
+	FLAG("background", background),
 	TEXT("address", address), TEXT("token", token),	      TEXT("token-ms", token_ms),
 	TEXT("name", name),	  FLAG("drain", drain),	      FLAG("failback", failback),
 	FLAG("shutdown", shutdown), FLAG("keep-out", keep_out), FLAG("unfence", unfence),

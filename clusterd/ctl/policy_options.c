@@ -129,6 +129,8 @@ int ctl_policy_request(const struct ctl *ctl, json_t *request)
 				 strstr(f->syntax, "TIME") ? (strcmp(f->unit, "ms") ? ", as 30s or 5m" : ", as 500ms or 10s") :
 				 strstr(f->syntax, "SIZE") ? ", a size as 512M" : "");
 	}
+	if (ctl->task_policy)
+		json_object_update(policy, ctl->task_policy);
 	if (json_object_size(policy))
 		json_object_set(request, "policy", policy);
 	json_decref(policy);

@@ -132,12 +132,17 @@ CTL_COMMAND(ctl_vm_create,
 CD_REQUEST("vm-check", false,
 	   "name:s memory_mib:i cpus:i kernel:s initrd:s append:s disks:a nets:a policy:o display:b firmware:bios|uefi",
 	   cd_request_vm_check)
+CD_REQUEST("vm-import", false,
+	   "name:s source:s volume:s format:s force:b memory_mib:i cpus:i nets:a policy:o display:b firmware:bios|uefi user_data:s network_config:s",
+	   cd_request_vm_import)
+CD_REQUEST("vm-export", false, "name:s to:s", cd_request_vm_export)
+CD_REQUEST("vm-backup", false, "name:s to:s full:b", cd_request_vm_backup)
 CTL_COMMAND(ctl_vm_import,
 	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE]"
-	    " [--format FORMAT] [--firmware bios|uefi] [--display|--no-display] [--cdrom VOLUME/PATH] [--boot disk|cdrom] [--scratch DIRECTORY] [--force] [--plan]"
+	    " [--format FORMAT] [--firmware bios|uefi] [--display|--no-display] [--cdrom VOLUME/PATH] [--boot disk|cdrom] [--scratch DIRECTORY] [--background] [--force] [--plan]"
 	    " [what `vm set` takes]")
-CTL_COMMAND(ctl_vm_export, "vm export NAME FOLDER")
-CTL_COMMAND(ctl_vm_backup, "vm backup NAME FOLDER|URI [--full] [--since ID] [--limit 100M]")
+CTL_COMMAND(ctl_vm_export, "vm export NAME FOLDER [--background]")
+CTL_COMMAND(ctl_vm_backup, "vm backup NAME FOLDER|URI [--full] [--since ID] [--limit 100M] [--background]")
 CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s nets:a display:b firmware:bios|uefi policy:o revert:b digest:s plan:b", cd_request_vm_set)
 CD_REQUEST("vm-settings", false, "", cd_request_vm_settings)
 CTL_COMMAND(ctl_vm_set,
@@ -225,6 +230,7 @@ CTL_COMMAND(ctl_task_show, "task show ID")
 CTL_COMMAND(ctl_task_wait, "task wait ID")
 CD_REQUEST("task-cancel", false, "id:i", cd_request_task_cancel)
 CTL_COMMAND(ctl_task_cancel, "task cancel ID")
+CTL_COMMAND(ctl_task_worker, "task worker")
 CD_REQUEST("job", false, "id:i wait_ms:i", cd_request_job)
 CD_REQUEST("events", false, "since:i max:i wait_ms:i", cd_request_events)
 CTL_COMMAND(ctl_events, "events [--follow] [--since ID]")

@@ -61,7 +61,7 @@ third_party() {
 	jansson.h)
 		# what the pure parts of clusterd (core, log, replica) and of the others may not see
 		ret='common/* clusterd/admission/* clusterd/balance/* clusterd/config/* clusterd/ctl/* clusterd/effects/*
-			clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/source_qemu.c clusterd/notices/* clusterd/requests/* clusterd/system/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
+			clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/source_qemu.c clusterd/notices/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
 			csv/multipath.h csv/space.h csv/disk/disk.h csv/disk/diskjournal.h csv/owner/owner.h scsi3pr/tool_*.h vmm/vm_config.c images/tool/* fencing/ask_json.c fencing/agent/main.c console/*'
 		;;
 	qb/*) ret='clusterd/daemon.h clusterd/*_qb.c clusterd/*_qb.h clusterd/main.c clusterd/ctl/*_qb.c' ;;
@@ -81,7 +81,7 @@ room_may() {
 	store) ret='core replica system' ;;
 	daemon.h) ret='system' ;;
 	host) ret='core replica system store corosync daemon.h' ;;
-	vms) ret='core system daemon.h host' ;;
+	vms | tasks) ret='core system daemon.h host' ;;
 	volumes) ret='core system daemon.h host vms' ;;
 	validate) ret='core system corosync daemon.h host vms' ;;
 	admission) ret='core system corosync daemon.h host vms volumes validate' ;;
@@ -89,8 +89,8 @@ room_may() {
 	balance) ret='core system daemon.h host vms admission' ;;
 	history) ret='core system daemon.h host vms balance' ;;
 	effects) ret='core replica system corosync daemon.h host vms volumes admission' ;;
-	requests) ret='core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
-	ctl) ret='core system config vms history requests' ;;
+	requests) ret='tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
+	ctl) ret='tasks core system config vms history requests' ;;
 	*) ret='nothing: it is not in the table' ;;
 	esac
 }
