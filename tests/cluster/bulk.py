@@ -54,6 +54,9 @@ def selection(n1):
     expect("low stops first", (0, ["v0", "v2"]),
            changed(n1, "vm", "stop", "--tag", "web", "--node", "n2"))
     expect("high starts first", (0, ["v2", "v0"]), changed(n1, "vm", "start", "--all"))
+    for verb in ("pause", "resume", "reboot", "reset", "save", "start"):
+        code, names = changed(n1, "vm", verb, "--tag", "web")
+        expect(f"{verb} by tag", (0, ["v0", "v2"]), (code, sorted(names)))
     expect("the result names the VM", (0, "VM old created\n"), create(n1, "old"))
     expect("a failure does not hold up the others", (1, "VM old deleted\n"),
            n1.run(CLUSTERCTL, "vm", "delete", "v0", "old"))
