@@ -3,6 +3,7 @@
 
 export const me = { user: "", role: "", csrf: "" };
 export const mayChange = () => me.role === "admin";
+export const mayOperate = () => mayChange() || me.role === "operator";
 
 export class Refused extends Error {
   constructor(reply, status) {
@@ -17,7 +18,7 @@ async function call(path, options) {
   try {
     response = await fetch(`/api/v1/${path}`, { credentials: "same-origin", cache: "no-store", ...options });
   } catch {
-    throw new Refused({ code: "ENOTCONN", error: "this node's console does not answer; any other node serves it, too" }, 0);
+    throw new Refused({ code: "ENOTCONN", error: "this node's console is not responding; try the console of another node" }, 0);
   }
   const reply = await response.json().catch(() => ({}));
   if (response.ok && reply.ok !== false) return reply;
@@ -33,6 +34,9 @@ const post = (path, members) => call(path, {
 });
 
 export const ask = (verb, members = {}) => post(verb, members);
+export const sendBytes = (verb, args, body) => call(`${verb}?${Object.entries(args).map(([key, value]) => `${key}=${encodeURIComponent(value)}`).join("&")}`, {
+  method: "POST", body, headers: { "Content-Type": "application/octet-stream", "X-CSRF-Token": me.csrf },
+});
 export const look = (verb, args = {}) => call([verb, String(new URLSearchParams(args))].filter(Boolean).join("?"));
 
 function forget() {

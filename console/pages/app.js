@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The frame around the pages: who is logged in, which page the address names, and drawing it again when something has changed.
 import { logout, me, resume } from "/api.js";
+import * as cluster from "/cluster.js";
 import * as create from "/create.js";
 import { h, patch } from "/dom.js";
 import * as events from "/events.js";
@@ -8,35 +9,45 @@ import { span } from "/format.js";
 import { live, start, stop } from "/live.js";
 import * as login from "/login.js";
 import * as node from "/node.js";
+import * as nodes from "/nodes.js";
 import * as overview from "/overview.js";
+import { clearQueries } from "/query.js";
+import * as resources from "/resources.js";
 import { turnOff } from "/screen.js";
+import * as storage from "/storage.js";
+import * as tasks from "/tasks.js";
 import { hangUp } from "/terminal.js";
+import { uploadProgress } from "/upload.js";
 import * as vm from "/vm.js";
+import * as vms from "/vms.js";
 import * as volume from "/volume.js";
 import { button } from "/widgets.js";
 
-const pages = { "": overview, node, vm, volume, events, "new-vm": create };
+const pages = { "": overview, vms, vm, "new-vm": create, nodes, node, storage, volume, resources, tasks, events, cluster };
+// A label, its page, and the pages below it.
+const NAVIGATION = [["Overview", ""], ["VMs", "vms", "vm", "new-vm"], ["Nodes", "nodes", "node"], ["Storage", "storage", "volume"],
+  ["Resources", "resources"], ["Tasks", "tasks"], ["Events", "events"], ["Cluster", "cluster"]];
 const main = document.getElementById("main"), top = document.getElementById("top"), banner = document.getElementById("banner");
 let why = "", due = false;
 
 function route() {
-  const [page, name] = location.hash.replace(/^#\/?/, "").split("/");
+  const [page, name, tab] = location.hash.replace(/^#\/?/, "").split("/");
   let decoded = "";
   try {
     decoded = decodeURIComponent(name || "");
   } catch { /* an address that somebody typed */ }
-  return { id: page, page: pages[page] || overview, name: decoded };
+  return { id: page, page: pages[page] || overview, name: decoded, tab };
 }
 
 const wrap = (...content) => h("div", null, content).childNodes;
 
 function frame(where) {
-  const item = (href, text, id) => h("a", { href, "aria-current": where.id === id ? "page" : null }, text);
+  const item = ([text, ...ids]) => h("a", { href: `#/${ids[0]}`, "aria-current": ids.includes(where.id) ? "page" : null }, text);
 
   patch(top, me.user ? wrap(
     h("a", { class: "brand", href: "#/" }, h("img", { src: "/holdfast.svg", alt: "", width: 24, height: 24 }), live.status?.cluster || "Holdfast"),
-    h("nav", { "aria-label": "Pages" }, item("#/", "Overview", ""), item("#/events", "Events", "events")),
-    h("div", { class: "user" }, h("span", { title: me.role === "admin" ? "may change things" : "may only look" }, me.user, me.role === "admin" ? "" : " (looking)"),
+    h("nav", { "aria-label": "Pages" }, NAVIGATION.map(item)),
+    h("div", { class: "user" }, h("span", null, me.user, me.role === "admin" ? "" : me.role === "operator" ? " (operator)" : " (read-only)"),
       button("Log out", async () => { await logout(); leave("You are logged out."); }))) : []);
 }
 
@@ -45,8 +56,8 @@ function connecting() {
 }
 
 function outsider(s) {
-  return [h("h1", { tabindex: -1 }, s.state === "no-room" ? "This node takes no part" : "This node is in no cluster"),
-    h("p", null, s.trouble || "clusterctl cluster create, or clusterctl cluster join, puts it into one.")];
+  return [h("h1", { tabindex: -1 }, s.state === "no-room" ? "This node is inactive" : "This node is not in a cluster"),
+    h("p", null, s.trouble || "Run clusterctl cluster create or clusterctl cluster join.")];
 }
 
 function draw() {
@@ -55,7 +66,7 @@ function draw() {
   const stale = live.trouble && s;
 
   frame(where);
-  patch(banner, stale ? wrap(h("p", { class: "stale" }, `What you see is ${span(Date.now() - live.at)} old: ${live.trouble}.`)) : []);
+  patch(banner, wrap(stale && h("p", { class: "stale" }, `This data is ${span(Date.now() - live.at)} old: ${live.trouble}.`), uploadProgress()));
   if (!me.user) {
     document.title = "Log in – Holdfast";
     patch(main, wrap(login.view(why, enter, redraw)));
@@ -63,7 +74,7 @@ function draw() {
   }
   document.title = `${where.page.title(where)} – ${s?.cluster || "Holdfast"}`;
   patch(main, wrap(!s ? connecting() : ["not-in-cluster", "no-room"].includes(s.state) ? outsider(s)
-    : where.page.view({ status: s, live, name: where.name, redraw })));
+    : where.page.view({ status: s, live, name: where.name, tab: where.tab, redraw })));
 }
 
 // Several changes at once are one drawing.
@@ -84,15 +95,19 @@ function leave(text) {
   Object.assign(me, { user: "", role: "", csrf: "" });
   hangUp();
   turnOff();
+  clearQueries();
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
   stop();
   redraw();
 }
 
-addEventListener("logged-out", () => leave("The session is over. Log in again."));
+addEventListener("redraw", redraw);
+addEventListener("logged-out", () => leave("The session has expired. Log in again."));
 addEventListener("stream-broke", () => me.user && resume().catch(() => {}));
 addEventListener("hashchange", () => {
   hangUp();
   turnOff();
+  clearQueries();
   main.replaceChildren();
   draw();
   scrollTo(0, 0);

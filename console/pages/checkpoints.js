@@ -1,30 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-// A VM's checkpoints, each under the one that it stands on: taken, gone back to, deleted.
-import { mayChange } from "/api.js";
+// A VM's checkpoints, each listed under its parent.
+import { mayOperate } from "/api.js";
+import { vmForm } from "/devices.js";
 import { h } from "/dom.js";
 import { clock } from "/format.js";
-import { change, confirm } from "/plan.js";
+import { confirm } from "/plan.js";
 import { button, section } from "/widgets.js";
-
-const rests = (vm) => vm.state === "stopped";
 
 function one(vm, c) {
   const members = { name: vm.name, checkpoint: c.name };
 
-  return h("li", { "data-key": `checkpoint-${c.name}` }, h("strong", null, c.name), ` ${clock(c.ts_ms)}`, c.name === vm.checkpoint ? ", which its disks stand on now " : " ",
-    mayChange() && rests(vm) ? button("Go back…", () => confirm({ title: `Go back to checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members, planned: true, does: "Go back to it" }), { class: "quiet" }) : null,
-    mayChange() ? button("Delete…", () => confirm({ title: `Delete checkpoint ${c.name}?`, verb: "vm-checkpoint-delete", members, planned: true, gentle: true, does: "Delete it" }), { class: "quiet" }) : null,
+  return h("li", { "data-key": `checkpoint-${c.name}` },
+    h("div", { class: "actions" }, h("strong", null, c.name), clock(c.ts_ms), c.memory && h("span", { class: "tag" }, "with memory"), c.name === vm.checkpoint && h("span", { class: "tag" }, "current parent"),
+      mayOperate() && [
+        button("Apply…", () => confirm({ title: `Apply checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members, planned: true, does: "Apply", words: "Changes that are in no checkpoint are lost." })),
+        button("Delete…", () => confirm({ title: `Delete checkpoint ${c.name}?`, verb: "vm-checkpoint-delete", members, planned: true, gentle: true, does: "Delete" }))]),
     tree(vm, c.name));
 }
 
 function tree(vm, on) {
-  const list = vm.checkpoints.filter((c) => c.on === on);
-  return list.length ? h("ul", null, list.map((c) => one(vm, c))) : null;
+  const list = (vm.checkpoints || []).filter((c) => c.on === on);
+  return list.length ? h("ul", { class: "before" }, list.map((c) => one(vm, c))) : null;
 }
 
-export function checkpoints(vm) {
-  if (!vm.checkpoints || (!vm.checkpoints.length && !mayChange())) return null;
+export function checkpoints(s, vm) {
+  const fields = [{ key: "checkpoint", label: "Name", optional: true, help: "Leave empty for a generated name" }];
+  if (vm.state === "running") fields.push({ key: "with_memory", label: "Include memory", type: "boolean" });
 
-  return section("Checkpoints", "checkpoints", tree(vm, "") || h("p", { class: "empty" }, "None: its disks cannot go back."),
-    mayChange() && (rests(vm) || vm.state === "running") ? button("Take one", () => change(`VM ${vm.name}`, "vm-checkpoint-create", { name: vm.name })) : null);
+  return section("Checkpoints", "checkpoints", mayOperate() && h("div", { class: "actions" }, vmForm(vm, "Create checkpoint", { verb: "vm-checkpoint-create", fields })),
+    tree(vm, "") || h("p", { class: "empty" }, "The VM has no checkpoints."));
 }

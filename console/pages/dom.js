@@ -26,6 +26,8 @@ function patchOne(old, fresh) {
   // What the user has opened or written stays.
   for (const { name } of [...old.attributes]) if (!fresh.hasAttribute(name) && name !== "open") old.removeAttribute(name);
   for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value && name !== "open") old.setAttribute(name, value);
+  if (old.nodeName === "INPUT" && old !== document.activeElement && fresh.hasAttribute("value")) old.value = fresh.value;
+  if (old.type === "checkbox") old.checked = fresh.checked;
   for (const name of HANDLERS) if (old[name] !== fresh[name]) old[name] = fresh[name];
   if (!("own" in old.dataset)) patch(old, fresh.childNodes);
 }

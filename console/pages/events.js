@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // What happened, newest first; also a part of other pages, for one object.
+import { mayChange } from "/api.js";
 import { h } from "/dom.js";
 import { clock } from "/format.js";
-import { link } from "/widgets.js";
+import { grid } from "/grid.js";
+import { loaded, query, refresh } from "/query.js";
+import { button, heading, link, tabs } from "/widgets.js";
 
 export const title = () => "Events";
 
@@ -21,13 +24,20 @@ export function eventList(events, empty) {
 export const eventsOf = (events, object, name) => events.filter((e) => e.name === name && (e.object === object || e.object === "local")
   || (object === "node" && e.node === name)).slice(0, 30);
 
-export function view({ live, redraw }) {
+const audit = ({ status: s }) => loaded(query("audit", { max: 1000 }), ({ entries }) => grid({
+  label: "Audit log", rows: entries.map((entry, id) => ({ ...entry, id })), empty: "The audit log is empty.", text: (e) => [e.user, e.command, e.name, e.text].join(" "),
+  tools: () => [h("span", { class: "quiet" }, `The latest requests made on node ${s.node}`), button("Refresh", refresh)],
+  columns: [["Time", (e) => clock(e.time_ms), null, (e) => e.time_ms], ["User", (e) => e.user, null, (e) => e.user], ["Request", (e) => e.command, null, (e) => e.command],
+    ["Object", (e) => e.name], ["Result", (e) => e.text, "why"]] }));
+
+export const view = (page) => [heading(title()), tabs("#/events", page.name, [["", "Events", recent], mayChange() && ["audit", "Audit log", audit]], page)];
+
+function recent({ live, redraw }) {
   const events = live.events.filter((e) => [e.text, e.name, e.object].some((t) => t && t.toLowerCase().includes(filter)));
 
   return [
-    h("h1", { tabindex: -1 }, "Events"),
     h("div", { class: "tools" }, h("input", { type: "search", value: filter, placeholder: "Filter by name or text", "aria-label": "Filter the events", oninput: (e) => { filter = e.target.value.trim().toLowerCase(); redraw(); } }),
-      h("span", { class: "quiet" }, "as this node has them, newest first")),
-    eventList(events, live.events.length ? "None matches the filter." : "Nothing has happened yet."),
+      h("span", { class: "quiet" }, "Recorded on this node, latest first")),
+    eventList(events, live.events.length ? "No event matches the filter." : "No events."),
   ];
 }

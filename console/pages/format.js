@@ -3,7 +3,7 @@
 import { live } from "/live.js";
 
 export function bytes(n) {
-  if (n === null || n === undefined) return "not known";
+  if (n === null || n === undefined) return "unknown";
   const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
   let i = 0;
   for (; n >= 1024 && i < units.length - 1; i++) n /= 1024;
@@ -44,6 +44,7 @@ const TONES = {
     running: "good", stopped: "off", creating: "busy", starting: "busy", stopping: "busy", deleting: "busy", waiting: "warn",
     "live-migrating": "busy", "quick-migrating": "busy",
   },
+  resource: { running: "good", stopped: "off", starting: "busy", stopping: "busy", probing: "busy", waiting: "warn" },
   here: { direct: "good", draining: "busy", reclaim: "busy", "block-redirected": "warn", "fs-redirected": "warn", paused: "warn" },
 };
 
@@ -55,7 +56,7 @@ export function tone(object, thing) {
 }
 
 export function stateWords(thing) {
-  return thing.state.replaceAll("-", " ") + (thing.paused ? ", paused" : "") + (thing.outage ? ", unreachable" : "");
+  return thing.state.replaceAll("-", " ") + (thing.paused ? ", paused" : "") + (thing.saved && thing.state === "stopped" ? ", saved" : "") + (thing.outage ? ", unreachable" : "");
 }
 
 // " since 14:02:11" for a node that cannot reach the volume's LUN; "" if the time is unknown.

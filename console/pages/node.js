@@ -5,7 +5,9 @@ import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
 import { count, list, mib, stateFor } from "/format.js";
 import { change, confirm } from "/plan.js";
-import { button, facts, link, meter, moved, section, state, table } from "/widgets.js";
+import { usage } from "/usage.js";
+import { vmList } from "/vms.js";
+import { button, facts, link, menu, meter, moved, section, state, tabs } from "/widgets.js";
 import { why } from "/why.js";
 
 export const title = ({ name }) => `Node ${name}`;
@@ -18,17 +20,20 @@ function actions(n) {
   const away = ["paused", "draining"].includes(n.state) || n.pause || n.keep_out;
 
   return h("div", { class: "actions" },
-    away ? button("Take into service", () => change(`Node ${name}`, "node-resume", { name }), { class: "primary" })
+    away ? button("Resume", () => change(`Node ${name}`, "node-resume", { name }), { class: "primary" })
       : button("Drain…", async () => {
         drains.set(name, 0);
         await confirm({ title: `Drain node ${name}?`, verb: "node-pause", members: { name, drain: true }, planned: true, gentle: true, does: "Drain the node",
-          words: "Its VMs move away, its volumes get other owners, and it takes no new ones until it is back in service." });
+          words: "VMs and volume ownership move to other nodes. The node stays paused until you resume it." });
       }, { class: "primary" }),
-    away ? null : button("Pause", () => change(`Node ${name}`, "node-pause", { name }), { title: "It takes no new VMs; those that it has stay" }),
-    button("If it fails…", () => confirm({ title: `If node ${name} lost its power now`, verb: "node-fail", members: { name }, planned: true,
+    away ? null : button("Pause", () => change(`Node ${name}`, "node-pause", { name }), { title: "Keep the running VMs, but place no new VMs on this node" }),
+    button("Simulate failure…", () => confirm({ title: `If node ${name} lost its power now`, verb: "node-fail", members: { name }, planned: true,
       words: "Only a forecast: this never cuts a node's power." })),
     button("Fence…", () => confirm({ title: `Fence node ${name}?`, verb: "node-fence", members: { name }, planned: true, does: "Fence the node",
-      words: "It loses its access to all volumes at once, and its power if there is a fence device. Its VMs start again elsewhere, like after a power cut." }), { class: "danger quiet" }));
+      words: "The node loses access to all volumes and is powered off if it has a fence device. Its VMs restart on other nodes." }), { class: "danger quiet" }),
+    menu("More",
+      away && button("Resume with failback", () => change(`Node ${name}`, "node-resume", { name, failback: true })),
+      button("Remove…", () => confirm({ title: `Remove node ${name} from the cluster?`, verb: "node-remove", members: { name }, planned: true, does: "Remove" }))));
 }
 
 function drainProgress(n, vms) {
@@ -44,7 +49,7 @@ function drainProgress(n, vms) {
     moved(vms));
 }
 
-export function view({ status: s, name, live, redraw }) {
+export function view({ status: s, name, tab, live, redraw }) {
   const n = s.nodes.find((x) => x.name === name);
   if (!n) return [h("h1", { tabindex: -1 }, `There is no node ${name}`), h("p", null, h("a", { href: "#/" }, "Back to the overview"))];
   const vms = s.vms.filter((v) => v.node === name);
@@ -52,21 +57,27 @@ export function view({ status: s, name, live, redraw }) {
   return [
     h("div", { class: "title" }, h("h1", { tabindex: -1 }, `Node ${name}`), state("node", n), actions(n)),
     drainProgress(n, vms),
+    tabs(`#/node/${encodeURIComponent(name)}`, tab, [["", "Summary", summary], ["usage", "Usage", () => usage("node", name)]], s, n, vms, live, redraw),
+  ];
+}
+
+function summary(s, n, vms, live, redraw) {
+  const name = n.name;
+
+  return [
     h("div", { class: "columns" },
       why("node", n, redraw),
-      section("The node", "facts", facts([
+      section("Details", "facts", facts([
         ["State", stateFor("node", n)],
-        ["Memory of VMs", meter(`memory on ${name}`, n.used_mib, n.memory_mib, `${mib(n.used_mib)} of ${mib(n.memory_mib)}`)],
-        ["Processors", `${n.cpus}${n.processor ? `, ${n.processor}` : ""}`],
+        ["VM memory", meter(`memory on ${name}`, n.used_mib, n.memory_mib, `${mib(n.used_mib)} of ${mib(n.memory_mib)}`)],
+        ["Host CPUs", `${n.cpus}${n.processor ? `, ${n.processor}` : ""}`],
         ["Links", n.links.map((l) => h("div", null, l.address, " ", h("span", { class: `state ${l.connected === false ? "bad" : l.connected ? "good" : "off"}` },
-          l.connected === false ? "down" : l.connected ? "up" : n.self ? "this node" : "not known")))],
-        ["Owns", s.volumes.some((v) => v.owner === name) ? s.volumes.filter((v) => v.owner === name).map((v) => h("div", null, link("volume", v.name))) : "no volume"],
-        ["Can be powered off by", list(s.fence_devices.filter((d) => d.nodes.some((p) => p.node === name)).map((d) => d.name))],
-        ["Losses", n.losses ? `${count(n.losses, "time")} lately` : null],
+          l.connected === false ? "down" : l.connected ? "up" : n.self ? "this node" : "unknown")))],
+        ["Owned volumes", s.volumes.some((v) => v.owner === name) ? s.volumes.filter((v) => v.owner === name).map((v) => h("div", null, link("volume", v.name))) : "none"],
+        ["Fence devices", list(s.fence_devices.filter((d) => d.nodes.some((p) => p.node === name)).map((d) => d.name))],
+        ["Recent failures", n.losses || null],
       ].filter(([, v]) => v !== null)))),
-    section("Virtual machines here", "vms", table("Virtual machines here", [
-      ["VM", (v) => link("vm", v.name)], ["State", (v) => state("vm", v)], ["Memory", (v) => mib(v.memory_mib), "number"], ["Why", (v) => v.reason, "why"],
-    ], vms, "None runs here.")),
-    section("Events", "events", eventList(eventsOf(live.events, "node", name), "None that this page knows of.")),
+    section("Virtual machines", "vms", vmList(s, vms, "No VMs run on this node.")),
+    section("Events", "events", eventList(eventsOf(live.events, "node", name), "No recent events.")),
   ];
 }

@@ -3,64 +3,55 @@
 import { ask } from "/api.js";
 import { h } from "/dom.js";
 import { span } from "/format.js";
+import { refresh } from "/query.js";
 import { button, notice } from "/widgets.js";
 
 const METHODS = {
-  live: "moves live", quick: "is saved, moved and restored", restart: "starts again elsewhere", stop: "stops", delete: "is deleted",
-  owner: "gets another owner", remove: "is taken out", grow: "gets a larger disk", set: "changes", stays: "STAYS", waits: "WAITS",
+  live: "migrates live", quick: "is saved, moved and restored", restart: "restarts on another node", stop: "stops", delete: "is deleted",
+  owner: "gets another owner", remove: "is removed", grow: "gets a larger disk", set: "changes", stays: "STAYS", waits: "WAITS",
 };
 
-// One job until it is over: a change on its way is also in the status, so the page shows it meanwhile.
-async function follow(title, reply) {
-  if (!reply.job) {
-    notice(`${title}: ${reply.text || "done"}`);
-    return;
+// Resolves to the result text of the task that `reply` names, and throws if the task fails.
+async function finished(reply) {
+  while (reply.job) {
+    const answer = await ask("job", { id: reply.job, wait_ms: 10000 }).catch((e) => {
+      if (!["EAGAIN", "ENOTCONN", "EPIPE"].includes(e.code)) throw e;
+      return new Promise((done) => setTimeout(done, 2000));
+    });
+    if (!answer || answer.job.state === "running") continue;
+    if (answer.job.state !== "done") throw new Error(answer.job.text || answer.job.state);
+    return answer.job.text;
   }
-  for (;;) {
-    let answer;
-    try {
-      answer = await ask("job", { id: reply.job, wait_ms: 10000 });
-    } catch (e) {
-      if (["EAGAIN", "ENOTCONN", "EPIPE"].includes(e.code)) {
-        await new Promise((done) => setTimeout(done, 2000));
-        continue;
-      }
-      notice(`${title}: ${e.message}`, "bad");
-      return;
-    }
-    if (answer.job.state === "running") continue;
-    notice(`${title}: ${answer.job.text || "done"}`, answer.job.state === "done" ? "good" : "bad");
-    return;
-  }
+  return reply.text;
 }
 
-// Without questions: for what takes nothing away.
-export async function change(title, verb, members) {
-  try {
-    const reply = await ask(verb, members);
-    follow(title, reply);
-    return reply;
-  } catch (e) {
-    notice(`${title}: ${e.message}`, "bad");
-    return null;
-  }
+export const complete = async (verb, members) => finished(await ask(verb, members));
+
+// Throws if the cluster refuses the request. The task's result follows as a notice.
+export async function submit(title, verb, members) {
+  const reply = await ask(verb, members);
+  finished(reply).then((text) => notice(`${title}: ${text || "done"}`), (e) => notice(`${title}: ${e.message}`, "bad")).then(refresh);
+  return reply;
 }
+
+// Like submit(), but a refusal is a notice too.
+export const change = (title, verb, members) => submit(title, verb, members).catch((e) => notice(`${title}: ${e.message}`, "bad"));
 
 function step(item) {
   const way = item.from && item.to && item.from !== item.to ? `${item.from} → ${item.to}` : item.to || item.from || "";
   return h("li", { class: item.blocker ? "blocked" : null },
     h("strong", null, `${item.object} ${item.name}`), ` ${METHODS[item.method] || item.method}`, way ? h("span", { class: "way" }, way) : null,
     h("span", { class: "quiet" }, item.blocker || (item.end_ms ? `${span(item.begin_ms)} to ${span(item.end_ms)}, ${item.measured ? "as measured" : "assumed"}` : "")),
-    (item.disks || []).map((d) => h("span", { class: "loss" }, `its disk ${d.volume}/${d.path} is deleted`)),
+    (item.disks || []).map((d) => h("span", { class: "loss" }, `disk ${d.volume}/${d.path} is deleted`)),
     (item.steps || []).map((s) => h("span", { class: "quiet" }, s)));
 }
 
 function planShow(plan) {
   return [
     plan.items.length ? h("ol", { class: "plan" }, plan.items.map(step)) : h("p", null, "No VM and no volume is affected."),
-    ...(plan.unchecked ? [h("p", { class: "quiet" }, `Not checked for a viewer: ${plan.unchecked}.`)] : []),
+    ...(plan.unchecked ? [h("p", { class: "quiet" }, `Not checked for your role: ${plan.unchecked}.`)] : []),
     h("p", { class: plan.finished ? "quiet" : "strong" },
-      plan.finished ? (plan.items.length ? `Done after about ${span(plan.end_ms)}.` : "") : "Not all of it can be done: what is marked stays as it is, the rest is done."),
+      plan.finished ? (plan.items.length ? `Estimated duration: ${span(plan.end_ms)}.` : "") : "The marked steps are blocked. The other steps will run."),
   ];
 }
 
@@ -81,7 +72,7 @@ export function confirm({ title, verb, members, words, planned, does, gentle }) 
     document.body.append(dialog);
     dialog.showModal();
     if (!planned) return;
-    const waits = h("p", { class: "quiet" }, "Working out what would happen…");
+    const waits = h("p", { class: "quiet" }, "Calculating the plan…");
     body.append(waits);
     ask(verb, { ...members, plan: true }).then((plan) => {
       waits.replaceWith(...planShow(plan));

@@ -17,7 +17,7 @@ async function connect(place, vm) {
   said.textContent = "Connecting…";
   const viewer = await import("/novnc/core/rfb.js").catch(() => null);
   if (!viewer) {
-    said.textContent = "This node lacks Debian's package novnc. With it, and the console started again, the display is here; clusterctl vm display works without.";
+    said.textContent = "Install the package novnc on this node and restart the console, or use clusterctl vm display.";
     return;
   }
   view.hidden = false;
@@ -26,12 +26,14 @@ async function connect(place, vm) {
   open = { vm, rfb };
   rfb.scaleViewport = true;
   rfb.addEventListener("connect", () => {
-    said.textContent = `Connected to ${vm}. Keys go there while the pointer is in the picture.`;
+    said.textContent = `Connected to ${vm}. Click the display to send keyboard input.`;
     keys.hidden = false;
     rfb.focus();
   });
   rfb.addEventListener("disconnect", () => {
-    said.textContent = "The display is closed: the VM stopped or moved, or the session is over.";
+    said.textContent = "The display is closed: the VM stopped or moved, or the session expired.";
+    if (open && open.rfb !== rfb) return;
+    if (document.fullscreenElement) document.exitFullscreen();
     view.hidden = keys.hidden = true;
   });
 }
@@ -39,10 +41,11 @@ async function connect(place, vm) {
 export function screen(vm) {
   if (open && open.vm !== vm.name) turnOff();
   if (!vm.display) return null;
-  return section("Screen", "screen",
+  return section("Display", "screen",
     h("div", { class: "terminal", "data-own": "", "data-key": `screen-${vm.name}` },
       h("div", { class: "tools" }, button("Show the display", (e) => connect(e.target.closest(".terminal"), vm.name)),
-        h("span", { class: "keys", hidden: true }, button("Ctrl-Alt-Del", () => open && open.rfb.sendCtrlAltDel())),
+        h("span", { class: "keys actions", hidden: true }, button("Ctrl-Alt-Del", () => open && open.rfb.sendCtrlAltDel()),
+          button("Full screen", (e) => (document.fullscreenElement ? document.exitFullscreen() : e.target.closest(".terminal").requestFullscreen()).then(() => open?.rfb.focus()))),
         h("span", { class: "said quiet", role: "status" }, "")),
-      h("div", { class: "display", hidden: true, "aria-label": `What ${vm.name} shows` })));
+      h("div", { class: "display", hidden: true, "aria-label": `Display of ${vm.name}` })));
 }

@@ -3,26 +3,32 @@
 import { look, mayChange } from "/api.js";
 import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
+import { fileBrowser } from "/files.js";
 import { bytes, span, stateFor, unreachableSince } from "/format.js";
 import { confirm } from "/plan.js";
-import { button, facts, link, meter, section, state, table } from "/widgets.js";
+import { vmList } from "/vms.js";
+import { button, facts, link, menu, meter, section, state, table, tabs } from "/widgets.js";
 import { why } from "/why.js";
 
 export const title = ({ name }) => `Volume ${name}`;
 
 const WAYS = {
-  direct: "reads and writes the LUN itself", "block-redirected": "goes through the owner: it does not reach the LUN itself",
-  "fs-redirected": "goes through the owner's file system", paused: "its I/O waits", draining: "its I/O is being held back",
-  reclaim: "tells the new owner what it has open", down: "has no access",
+  direct: "direct I/O to the LUN", "block-redirected": "block I/O is redirected through the owner",
+  "fs-redirected": "I/O is redirected through the owner's file system", paused: "I/O is paused", draining: "I/O is draining",
+  reclaim: "reclaiming open files from the new owner", down: "has no access",
 };
 
-function mover(s, v) {
+function actions(s, v) {
   const others = s.nodes.filter((n) => n.name !== v.owner && n.state === "up" && v.attached.includes(n.name));
-  if (!mayChange() || v.state !== "active" || !others.length) return null;
-  return h("div", { class: "actions" }, others.map((n) => button(`Owner to ${n.name}…`, () => confirm({
+  if (!mayChange()) return null;
+  const members = { name: v.name };
+  return h("div", { class: "actions" },
+    button("Grow…", () => confirm({ title: `Grow volume ${v.name}?`, verb: "volume-grow", members, planned: true, gentle: true, does: "Grow", words: "Enlarge the LUN on the array first. The volume grows to fill the LUN." })),
+    button("Remove…", () => confirm({ title: `Remove volume ${v.name}?`, verb: "volume-remove", members, planned: true, does: "Remove" }), { class: "danger quiet" }),
+    v.state === "active" && others.length > 0 && menu("Change owner", others.map((n) => button(`${n.name}…`, () => confirm({
     title: `Make ${n.name} the owner of ${v.name}?`, verb: "volume-move", members: { name: v.name, to: n.name }, planned: true, gentle: true, does: "Move the ownership",
-    words: "VMs go on meanwhile; only changes of files wait for a moment.",
-  }))));
+    words: "VMs keep running. Metadata changes pause briefly.",
+  })))));
 }
 
 let states = { nodes: [], silent: {} }, asked = "";
@@ -40,8 +46,8 @@ function reach(v, n) {
   const way = wayOf(v, n);
   if (v.mute.includes(n.name)) return h("span", { class: "state bad" }, `LUN unreachable${unreachableSince(v, n.name)}`);
   if (way) return h("span", { class: `state ${way.state === "direct" ? "good" : "warn"}` }, way.state);
-  if (v.attached.includes(n.name)) return h("span", { class: "state good" }, "has the volume");
-  return h("span", { class: "state off" }, v.registered.includes(n.name) ? "registered, not attached" : "does not have it");
+  if (v.attached.includes(n.name)) return h("span", { class: "state good" }, "attached");
+  return h("span", { class: "state off" }, v.registered.includes(n.name) ? "registered, not attached" : "not attached");
 }
 
 function detail(v, n) {
@@ -50,33 +56,37 @@ function detail(v, n) {
   return `${WAYS[way.state] || way.state}${way.reason ? `: ${way.reason}` : ""}${way.since_ms ? `, for ${span(way.since_ms)}` : ""}`;
 }
 
-export function view({ status: s, name, live, redraw }) {
+export function view({ status: s, name, tab, live, redraw }) {
   const v = s.volumes.find((x) => x.name === name);
   if (!v) return [h("h1", { tabindex: -1 }, `There is no volume ${name}`), h("p", null, h("a", { href: "#/" }, "Back to the overview"))];
-  const disks = s.vms.filter((vm) => vm.disks.some((d) => d.volume === name));
+
+  return [
+    h("div", { class: "title" }, h("h1", { tabindex: -1 }, `Volume ${name}`), state("volume", v), actions(s, v)),
+    tabs(`#/volume/${encodeURIComponent(name)}`, tab, [["", "Summary", summary], mayChange() && !v.pass_through && ["files", "Files", () => fileBrowser(name)]], s, v, live, redraw),
+  ];
+}
+
+function summary(s, v, live, redraw) {
+  const name = v.name, disks = s.vms.filter((vm) => vm.disks.some((d) => d.volume === name));
   const key = JSON.stringify([name, v.state, v.term, v.attached, v.mute, v.local?.state]);
   if (key !== asked) statesAsk(redraw);
   asked = key;
 
   return [
-    h("div", { class: "title" }, h("h1", { tabindex: -1 }, `Volume ${name}`), state("volume", v), mover(s, v)),
     h("div", { class: "columns" },
       why("volume", v, redraw),
-      section("The volume", "facts", facts([
+      section("Details", "facts", facts([
         ["State", stateFor("volume", v)],
         ["Owner", link("node", v.owner)],
-        ["Space", v.used === null ? "this node has not heard from the owner lately" : meter(`space on ${name}`, v.used, v.used + v.free, `${bytes(v.free)} free of ${bytes(v.used + v.free)}`)],
+        ["Space", v.used === null ? "unknown: no recent report from the owner" : meter(`space on ${name}`, v.used, v.used + v.free, `${bytes(v.free)} free of ${bytes(v.used + v.free)}`)],
         ["LUN", h("code", null, v.lun), ` ${bytes(v.size)}`],
       ]))),
-    section("Each node's way to it", "ways", h("div", { class: "tools" }, button("Ask the nodes again", () => statesAsk(redraw))), table("Each node's way to it", [
+    section("Access by node", "ways", h("div", { class: "tools" }, button("Refresh", () => statesAsk(redraw))), table("Access by node", [
       ["Node", (n) => [link("node", n.name), n.name === v.owner ? h("span", { class: "tag" }, "owner") : null]],
-      ["Way", (n) => reach(v, n)],
-      ["What that means", (n) => detail(v, n), "why"],
+      ["I/O mode", (n) => reach(v, n)],
+      ["Details", (n) => detail(v, n), "why"],
     ], s.nodes, "No nodes.")),
-    section("Virtual machines with disks on it", "vms", table("Virtual machines with disks on it", [
-      ["VM", (vm) => link("vm", vm.name)], ["State", (vm) => state("vm", vm)],
-      ["Disks", (vm) => vm.disks.filter((d) => d.volume === name).map((d) => h("div", null, h("code", null, d.path)))],
-    ], disks, "None.")),
-    section("Events", "events", eventList(eventsOf(live.events, "volume", name), "None that this page knows of.")),
+    section("Virtual machines", "vms", vmList(s, disks, "No VM has a disk on this volume.")),
+    section("Events", "events", eventList(eventsOf(live.events, "volume", name), "No recent events.")),
   ];
 }

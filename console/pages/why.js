@@ -16,7 +16,7 @@ export function why(object, thing, redraw) {
     asked = key;
     look("why", { object, name: thing.name }).then((reply) => {
       if (asked !== key) return;
-      text = [reply.text, reply.here && `On this node: ${reply.here}`, reply.missing && `Nothing is decided here now: ${reply.missing}`].filter(Boolean).join("\n");
+      text = [reply.text, reply.here && `On this node: ${reply.here}`, reply.missing && `Changes are blocked on this node: ${reply.missing}`].filter(Boolean).join("\n");
       failed = false;
       redraw();
     }, (e) => {
@@ -25,13 +25,13 @@ export function why(object, thing, redraw) {
       redraw();
     });
   }
-  // What is indented is how it came to that, the oldest first.
-  const lines = text.split("\n"), now = lines.filter((l) => !l.startsWith(" ")), before = lines.filter((l) => l.startsWith(" ")).reverse();
+  // What is indented is how it came to that, the latest first.
+  const lines = text.split("\n"), now = lines.filter((l) => !l.startsWith(" ")), before = lines.filter((l) => l.startsWith(" "));
   const steps = (list) => h("ul", { class: "before" }, list.map((l) => h("li", null, l.trim())));
 
-  return section("Why it is so", "why",
-    h("p", { class: failed ? "error" : "reason" }, text ? now.join("\n") : "Asking the cluster…"),
-    before.length ? h("h3", null, "How it came to that, newest first") : null,
+  return section("Reason for the current state", "why",
+    h("p", { class: failed ? "error" : "reason" }, text ? now.join("\n") : "Loading…"),
+    before.length ? h("h3", null, "History, latest first") : null,
     before.length ? steps(before.slice(0, SHOWN)) : null,
     before.length > SHOWN ? h("details", null, h("summary", null, `${before.length - SHOWN} more`), steps(before.slice(SHOWN))) : null);
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // What several pages are made of.
+import { mayChange } from "/api.js";
 import { h } from "/dom.js";
 import { bytes, span, stateWords, tone } from "/format.js";
 
@@ -12,11 +13,12 @@ export function section(title, id, ...content) {
 
 // The roles are said since a table that is laid out as cards is none for a browser.
 // columns: [heading, row => cell, class?]. On a narrow screen each row becomes a card with its headings beside the values.
-export function table(label, columns, rows, empty) {
+export function table(label, columns, rows, empty, order) {
   if (!rows.length) return h("p", { class: "empty" }, empty);
   return h("table", { "aria-label": label, role: "table" },
-    h("thead", { role: "rowgroup" }, h("tr", { role: "row" }, columns.map(([heading, , kind]) => h("th", { scope: "col", role: "columnheader", class: kind }, heading)))),
-    h("tbody", { role: "rowgroup" }, rows.map((row) => h("tr", { role: "row", "data-key": `row-${row.name ?? row.id}` },
+    h("thead", { role: "rowgroup" }, h("tr", { role: "row" }, columns.map(([heading, , kind, key], i) => h("th", { scope: "col", role: "columnheader", class: kind,
+      "aria-sort": order?.column === i && (order.direction > 0 ? "ascending" : "descending") }, key ? button(heading, () => order.by(i)) : h("span", null, heading))))),
+    h("tbody", { role: "rowgroup" }, rows.map((row, at) => h("tr", { role: "row", "data-key": `row-${row.id ?? row.name ?? at}` },
       columns.map(([heading, cell, kind], i) => h(i ? "td" : "th", { "data-label": heading, class: kind, role: i ? "cell" : "rowheader", scope: i ? null : "row" },
         h("span", null, cell(row))))))));
 }
@@ -58,4 +60,22 @@ export function notice(text, kind = "good") {
   place.append(el);
   while (place.childElementCount > 4) place.firstElementChild.remove();
   if (kind !== "bad") setTimeout(() => el.remove(), 12000);
+}
+
+export const badge = (kind, text) => h("span", { class: `state ${kind}` }, text);
+export const heading = (text, ...controls) => h("div", { class: "title" }, h("h1", { tabindex: -1 }, text), h("div", { class: "actions" }, controls));
+export const adminActions = (...controls) => mayChange() && h("div", { class: "actions" }, controls);
+export const menu = (label, ...buttons) => h("details", { class: "menu" }, h("summary", { class: "button" }, label), h("div", null, buttons));
+
+function closeMenus(except) {
+  for (const open of document.querySelectorAll(".menu[open]")) if (open.firstChild !== except) open.open = false;
+}
+addEventListener("click", (e) => closeMenus(e.target));
+addEventListener("keydown", (e) => e.key === "Escape" && closeMenus());
+
+// entries: [id, label, render] or false. Only the current tab is rendered, with `args`.
+export function tabs(base, id, entries, ...args) {
+  const all = entries.filter(Boolean), current = all.find(([key]) => key === id) || all[0];
+  return [h("nav", { class: "tabs", "aria-label": "Tabs", "data-key": "tabs" },
+    all.map(([key, label]) => h("a", { href: key ? `${base}/${key}` : base, "aria-current": key === current[0] ? "page" : null }, label))), current[2](...args)];
 }

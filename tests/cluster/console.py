@@ -26,7 +26,9 @@ import world as worlds  # noqa: E402
 
 BROWSER = f"{HERE}/../lab/console/browser.py"
 PYTHON = "/usr/bin/python3"  # the one that has Debian's selenium
-PARTS = ["wrong_password", "log_in", "create", "look", "keyboard", "serial", "migrate", "drain", "cut", "viewer", "stale"]
+NOVNC = os.environ.get("HF_NOVNC", "/usr/share/novnc")
+PARTS = ["wrong_password", "log_in", "create", "settings", "devices", "several", "cluster", "resources", "install", "display", "records", "power", "charts",
+         "many", "look", "keyboard", "serial", "migrate", "drain", "cut", "viewer", "stale"]
 
 USERS = """set -e
 useradd --system --no-create-home holdfast-console
@@ -48,7 +50,7 @@ START = """#!/bin/sh
 sleep 1
 export LD_LIBRARY_PATH=/shared/console
 setsid setpriv --reuid holdfast-console --regid holdfast-console --clear-groups --inh-caps=-all --no-new-privs sh -c \\
-	'echo $$ && exec /hf/console/holdfast-console --keys /run/keys --pages /shared/console/pages --xterm /shared/console/xterm' \\
+	'echo $$ && exec /hf/console/holdfast-console --keys /run/keys --pages /shared/console/pages --xterm /shared/console/xterm --chart /shared/console/chart --novnc /shared/console/novnc' \\
 	> /run/console.pid 2>> /shared/logs/console.log < /dev/null &
 """
 
@@ -89,6 +91,13 @@ def console_start(world, node):
     shutil.copytree(f"{HERE}/../../console/pages", f"{share}/pages")
     shutil.copytree("/usr/share/nodejs/xterm/lib", f"{share}/xterm")
     shutil.copy(f"{HERE}/../../console/pam/holdfast", f"{share}/pam")
+    shutil.copytree("/usr/share/javascript/chart.js", f"{share}/chart")
+    shutil.copy(f"{HERE}/console_display.py", share)
+    if os.path.isdir(NOVNC):
+        shutil.copytree(NOVNC, f"{share}/novnc", ignore_dangling_symlinks=True)
+    else:
+        print("skipped: the display, which needs the package novnc")
+        PARTS.remove("display")
     shutil.copy(library(), share)
     with open(f"{share}/start", "w", encoding="ascii") as file:
         file.write(START)
@@ -96,7 +105,9 @@ def console_start(world, node):
         file.write(SERIAL)
     for each in world.nodes:
         each.run("touch", "/run/holdfast/slow-copies")
-        each.run("sh", "-c", "setsid python3 /shared/console/serial.py > /dev/null 2>&1 < /dev/null &")
+        each.run("mkdir", "-p", "/sys/class/net/vmbr0/bridge")
+        for server in ("serial", "console_display"):
+            each.run("sh", "-c", f"setsid python3 /shared/console/{server}.py > /dev/null 2>&1 < /dev/null &")
     with open(f"{world.shared}/logs/console.log", "w", encoding="ascii"):
         pass
     for path, mode in ((f"{share}/start", 0o755), (f"{world.shared}/logs/console.log", 0o666), (world.shared, 0o755), (f"{world.shared}/logs", 0o755)):
@@ -123,6 +134,7 @@ def who(log):
 
 def inside(root, build, base, shots, parts):
     worlds.sh("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", base)
+    os.environ["HOLDFAST_HISTORY_INTERVAL_MS"] = "500"
     world = worlds.World(root, build, base, schedule.NODES)
     first = world.nodes[0]
     try:

@@ -18,6 +18,8 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
+import browser_manage
+
 SLOW = int(os.environ.get("HF_SLOW", "1"))
 EVIL = "<img src=x onerror=document.title='owned'>"
 
@@ -47,6 +49,16 @@ class Page:
 
     def text(self):
         return self.d.find_element(By.TAG_NAME, "body").text
+
+    def texts(self, selector):
+        return self.d.execute_script("return [...document.querySelectorAll(arguments[0])].map((e) => e.textContent)", selector)
+
+    def api(self, verb, **members):
+        return self.d.execute_async_script("const [verb, members, done] = arguments; import('/api.js').then((api) => api.ask(verb, members))"
+                                           ".then(done, (e) => done({ error: e.message }));", verb, members)
+
+    def click(self, selector):
+        self.until(f"{selector} is clicked", lambda: self.d.find_element(By.CSS_SELECTOR, selector).click() or True)
 
     def until(self, what, test, seconds=60):
         end = time.time() + seconds * SLOW
@@ -94,7 +106,7 @@ class Page:
         os.makedirs(self.o.shots, exist_ok=True)
         self.d.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 500})
         self.d.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": "dark" if dark else "light"}]})
-        time.sleep(0.3)
+        self.d.execute_async_script("requestAnimationFrame(() => requestAnimationFrame(arguments[0]))")
         self.d.save_screenshot(os.path.join(self.o.shots, f"{name}.png"))
         wide = self.d.execute_script("return document.documentElement.scrollWidth - document.documentElement.clientWidth")
         self.d.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
@@ -148,7 +160,7 @@ def log_in(p):
     p.go("")
     p.login("alice", p.o.password)
     p.says("Virtual machines")
-    p.says("What protects the data")
+    p.says("Data protection")
     for members, word in (({"name": 7}, "name"), ({"name": "web1", "colour": "red"}, "colour")):
         answer = ask(p, "vm-stop", members)
         if word not in answer:
@@ -158,15 +170,16 @@ def log_in(p):
 def ways_known(p):
     """A busy node may miss the question's time limit. The page says so, and a person would ask again."""
     if "no answer in time" in p.text() or "did not answer lately" in p.text():
-        p.press("Ask the nodes again")
+        p.press("Refresh")
         time.sleep(5)
-    return p.text().count("reads and writes the LUN itself") == 3
+    return p.text().count("direct I/O to the LUN") == 3
 
 
 def look(p):
-    for where, name in (("", "overview"), ("node/n1", "node"), (f"vm/{p.o.vm}", "vm"), (f"volume/{p.o.volume}", "volume"), ("events", "events")):
+    for where, name in (("", "overview"), ("node/n1", "node"), (f"vm/{p.o.vm}", "vm"), (f"volume/{p.o.volume}", "volume"), (f"vm/{p.o.vm}/checkpoints", "checkpoints"),
+                        *((page, page.split("/")[-1]) for page in ("vms", "nodes", "storage", "events", "cluster", "cluster/witness", "cluster/fencing"))):
         p.go(where)
-        p.until(f"{name} is drawn", lambda: p.d.find_element(By.TAG_NAME, "h1").text and "Connecting" not in p.text() and "Asking the cluster" not in p.text())
+        p.until(f"{name} is drawn", lambda: p.d.find_element(By.TAG_NAME, "h1").text and "Connecting" not in p.text() and "Loading…" not in p.text())
         if name == "volume":
             p.until("each node says how it reaches it", lambda: ways_known(p), 180)
         p.shots(name)
@@ -194,18 +207,19 @@ def create(p):
     p.press("Next")
     p.says("Name: 1 to 63 letters")
     p.write("name", p.o.vm)
-    p.write("memory_mib", "128")
-    p.write("cpus", "1")
+    p.pick("[name=source]", "kernel")
     p.press("Next")
     p.write("kernel", p.o.kernel)
     p.write("initrd", p.o.initrd)
     p.write("append", f"console=ttyS0 quiet {p.o.append} {EVIL}")
     p.press("Next")
-    p.write("gib", "0.001")
-    p.write("network", p.o.network)
+    p.write("memory_mib", "128")
+    p.write("cpus", "1")
+    p.write("size", "0.001")
+    p.write("bridge", p.o.network)
     p.shots("create")
     p.press("Next")
-    p.says("Start it at once")
+    p.says("Start the VM after")
     p.press("Create the VM")
     p.says(f"VM {p.o.vm}")
     p.until("the VM runs", lambda: p.d.find_element(By.CSS_SELECTOR, ".title .state").text == "running", 300)
@@ -226,7 +240,7 @@ def migrate(p):
     p.pick(".pick select", to)
     p.says(f"{was} → {to}")
     p.shot("migrate-plan")
-    p.progress(lambda: p.press("Move it", "dialog"))
+    p.progress(lambda: p.press("Migrate", "dialog"))
     if p.o.quick:  # copies take their time there, though there is no memory
         p.says("MiB left, ")
     p.shots("migrate")
@@ -237,22 +251,22 @@ def migrate(p):
 def drain(p):
     node = place(p)
     p.go(f"node/{node}")
-    p.press("If it fails…")
-    p.says("start" if p.o.url.startswith("https://localhost") else "starts again elsewhere")
+    p.press("Simulate failure…")
+    p.says("start" if p.o.url.startswith("https://localhost") else "restarts on another node")
     p.press("Close", "dialog")
     p.press("Drain…")
-    p.says("Done after about")
+    p.says("Estimated duration")
     p.shots("drain-plan")
     p.progress(lambda: p.press("Drain the node", "dialog"))
     p.shot("drain")
     p.until(f"{node} is paused", lambda: p.d.find_element(By.CSS_SELECTOR, ".title .state").text == "paused", 600)
-    p.says("None runs here.")
-    p.press("Take into service")
+    p.says("No VMs run on this node.")
+    p.press("Resume")
     p.until(f"{node} is up", lambda: p.d.find_element(By.CSS_SELECTOR, ".title .state").text == "up", 120)
 
 
 def serial(p):
-    p.go(f"vm/{p.o.vm}")
+    p.go(f"vm/{p.o.vm}/console")
     p.press("Open the console")
     p.says(f"Connected to {p.o.vm}")
     p.d.switch_to.active_element.send_keys("holdfast", Keys.ENTER)
@@ -269,7 +283,7 @@ def cut(p):
     if node == "n1":
         p.until("it can be moved", lambda: p.d.find_element(By.CSS_SELECTOR, ".pick select"))
         p.pick(".pick select", "n2")
-        p.press("Move it", "dialog")
+        p.press("Migrate", "dialog")
         node = p.until("it is on n2", lambda: p.d.find_element(By.CSS_SELECTOR, ".facts dd a[href^='#/node/']").text == "n2" and "n2", 300)
         p.until("it runs there", lambda: p.d.find_element(By.CSS_SELECTOR, ".title .state").text == "running", 300)
     p.go("")
@@ -286,10 +300,10 @@ def cut(p):
 def viewer(p):
     p.press("Log out")
     p.login("victor", p.o.password)
-    p.says("(looking)")
+    p.says("(read-only)")
     p.go(f"vm/{p.o.vm}")
     p.until("the VM is there", lambda: p.d.find_element(By.CSS_SELECTOR, ".title .state").text)
-    if "Delete" in p.text() or "Shut down" in p.text():
+    if p.texts("main button, main select"):
         raise Failed("a viewer is offered changes")
     answer = ask(p, "vm-stop", {"name": p.o.vm})
     if "you may only look" not in answer:
@@ -299,10 +313,10 @@ def viewer(p):
 
 def stale(p):
     subprocess.run(p.o.restart, shell=True, check=True)
-    p.says("The session is over. Log in again.", 60)
+    p.says("The session has expired. Log in again.", 60)
 
 
-PARTS = [wrong_password, log_in, look, keyboard, create, migrate, drain, serial, cut, viewer, stale]
+PARTS = [wrong_password, log_in, look, keyboard, create, migrate, drain, serial, cut, viewer, stale, *browser_manage.PARTS]
 
 
 def main():
@@ -318,7 +332,7 @@ def main():
     try:
         for part in o.parts:
             print(f"       -- {part}", flush=True)
-            globals()[part](p)
+            next(f for f in PARTS if f.__name__ == part)(p)
         p.clean()
     except Failed as e:
         print(f"FAIL: {e}", flush=True)

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+// A VM's disks, CD, NICs and firmware.
+import { mayChange } from "/api.js";
+import { h } from "/dom.js";
+import { formDialog } from "/form.js";
+import { bytes } from "/format.js";
+import { confirm, submit } from "/plan.js";
+import { loaded, query } from "/query.js";
+import { volumeField } from "/storage.js";
+import { adminActions, button, link, menu, section, table } from "/widgets.js";
+
+const PATH = { key: "path", label: "Path", required: true, help: "Relative to the volume" };
+
+// A button whose form becomes one request about the VM.
+export function vmForm(vm, label, { verb, fields, members = (values) => values, ...more }) {
+  return button(`${label}…`, () => formDialog({ title: `${label}: VM ${vm.name}`, does: label, fields, ...more,
+    submit: (values) => submit(`VM ${vm.name}`, verb, { name: vm.name, ...members(values) }) }));
+}
+
+function diskActions(s, vm, d, rows) {
+  const disk = `${d.volume}/${d.path}`, common = { words: disk, members: (values) => ({ disk, ...values }) };
+  const remove = (does, keep, words) => button(`${does}…`, () => confirm({ title: `${does} ${disk}?`, verb: "vm-disk-remove",
+    members: { name: vm.name, disk, keep_disks: keep }, planned: true, does, words }));
+
+  if (d.cdrom) return remove("Eject", true, "The ISO file is kept.");
+  return menu("Actions", !d.nvram && [
+    vmForm(vm, "Grow", { ...common, verb: "vm-disk-grow", fields: [{ key: "size", label: "New size", type: "gib", value: d.size || null }] }),
+    vmForm(vm, "Set I/O limits", { ...common, verb: "vm-disk-limit", fields: rows.filter((row) => ["iops", "mbps"].includes(row.key)).map((row) => ({ ...row, value: d[row.key] })) })],
+  vmForm(vm, "Move", { ...common, verb: "vm-move-disk", fields: [volumeField(s), { ...PATH, value: d.path }, { key: "keep_disks", label: "Keep the source file", type: "boolean" }] }),
+  remove("Detach", true, "The image file is kept."), remove("Delete", false, "An image file that was created for this VM is deleted permanently."));
+}
+
+function disks(s, vm, rows) {
+  const size = { key: "size", label: "Size", type: "gib", optional: true, help: "Leave empty to attach an existing image" };
+
+  return section("Disks", "disks", adminActions(
+    vmForm(vm, "Add disk", { verb: "vm-disk-add", fields: [volumeField(s), PATH, size, ...rows.filter((row) => !["path", "size"].includes(row.key)).map((row) => ({ ...row, optional: true }))] }),
+    vmForm(vm, "Insert CD", { verb: "vm-disk-add", members: (values) => ({ ...values, cdrom: true }), fields: [volumeField(s), PATH, { key: "first", label: "Boot from the CD first", type: "boolean" }] }),
+    vm.firmware && vmForm(vm, "Change firmware", { verb: "vm-set", fields: [{ key: "firmware", label: "Firmware", type: "choice", choices: [["bios", "BIOS"], ["uefi", "UEFI"]], value: vm.firmware }] })),
+  table("Disks", [
+    ["Image", (d) => h("code", null, d.path)], ["Volume", (d) => link("volume", d.volume)],
+    ["Type", (d) => (d.cdrom ? "CD" : d.nvram ? "UEFI variables" : d.readonly ? "Read-only disk" : "Disk")],
+    ["Size", (d) => (d.size ? bytes(d.size) : "–"), "number"],
+    ["I/O limits", (d) => [d.iops && `${d.iops} IOPS`, d.mbps && `${d.mbps} MB/s`].filter(Boolean).join(", ") || "none"],
+    ["", (d) => mayChange() && diskActions(s, vm, d, rows), "controls"],
+  ], vm.disks, "The VM has no disks."));
+}
+
+function nics(vm, rows) {
+  const pending = (vm.pending || {}).nets, nets = pending || vm.nets;
+  const fields = (nic) => rows.map((row) => ({ ...row, nullable: false, optional: true, required: row.key === "switch", value: nic[row.key] || null }));
+
+  return section(pending ? "NICs (pending)" : "NICs", "nics",
+    adminActions(vmForm(vm, "Add NIC", { verb: "vm-set", fields: fields({}), members: (nic) => ({ nets: [...nets, nic] }) })),
+    table("NICs", [...rows.map((row) => [row.label, (nic) => nic[row.key] || "default"]), ["", (nic) => adminActions(
+      vmForm(vm, "Edit NIC", { verb: "vm-set", fields: fields(nic), members: (edited) => ({ nets: nets.map((n) => (n === nic ? edited : n)) }) }),
+      vmForm(vm, "Remove NIC", { verb: "vm-set", danger: true, words: `${nic.mac} on bridge ${nic.switch}`, members: () => ({ nets: nets.filter((n) => n !== nic) }) })), "controls"],
+    ], nets, "The VM has no NICs."));
+}
+
+export const devices = (s, vm) => loaded(query("vm-settings"), ({ settings }) => [
+  disks(s, vm, settings.filter((row) => row.scope === "disk")), nics(vm, settings.filter((row) => row.scope === "nic"))]);

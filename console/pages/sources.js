@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+// What a new VM can be made from. A source has a label, steps(status) => [[title, fields]],
+// and create(values), which resolves once the VM exists.
+import { complete } from "/plan.js";
+import { volumeField } from "/storage.js";
+
+const MEMORY = { key: "memory_mib", label: "Memory", unit: "MiB", type: "integer", value: 2048 };
+const CPUS = { key: "cpus", label: "vCPUs", type: "integer", value: 2 };
+const FIRMWARE = { key: "firmware", label: "Firmware", type: "choice", choices: [["bios", "BIOS"], ["uefi", "UEFI"]] };
+const PRIORITY = { key: "priority", label: "Restart priority", type: "choice", choices: ["high", "medium", "low", "none"], value: "medium" };
+const SIZE = { key: "size", label: "Disk size", type: "gib", value: 20 * 2 ** 30, help: "The space is reserved immediately" };
+
+function bridge(s) {
+  const used = [...new Set(s.vms.flatMap((vm) => vm.nets.map((nic) => nic.switch)))];
+  return { key: "bridge", label: "Bridge", value: used[0] || "vmbr0", suggestions: used, help: "A bridge that exists on every node; empty for no NIC" };
+}
+
+const fileFields = (s, label, help = "Type a path on the volume, or choose or upload a file below") => [
+  { ...volumeField(s), key: "file_volume", label: "Source volume" }, { key: "file", label, required: true, help }];
+const machine = (v) => ({ name: v.name, memory_mib: v.memory_mib, cpus: v.cpus, firmware: v.firmware, nets: v.bridge ? [{ switch: v.bridge }] : [], policy: { priority: v.priority } });
+const newDisk = (v) => ({ volume: v.volume, path: `${v.name}.img`, size: v.size });
+const sourceFile = (v) => ({ volume: v.file_volume, path: v.file });
+const importSource = (v) => (/^https?:/.test(v.file) ? v.file : `${v.file_volume}/${v.file}`);
+const IMPORT_HELP = "Type an HTTP(S) URL or a path on the volume, or choose or upload a file below";
+const inherited = (spec) => ({ ...spec, value: null, optional: true, help: "Empty for the source's value" });
+
+const CLOUD_INIT = [
+  { key: "ssh_keys", label: "SSH public keys", type: "prose", help: "One key on each line, for the image's default user" },
+  { key: "user_data", label: "User data", type: "prose", help: "A complete cloud-init document, instead of SSH keys" },
+  { key: "network_config", label: "Network configuration", type: "prose", optional: true, help: "Empty for DHCP" }];
+
+function userData(v) {
+  const keys = v.ssh_keys.split("\n").map((key) => key.trim()).filter(Boolean);
+  if (keys.length && v.user_data) throw new Error("Enter either SSH keys or user data. To use both, put the keys into the user data.");
+  return v.user_data || `#cloud-config\n${JSON.stringify(keys.length ? { ssh_authorized_keys: keys } : {})}\n`;
+}
+
+export const SOURCES = {
+  iso: {
+    label: "An installation ISO",
+    steps: (s) => [["ISO", fileFields(s, "ISO file")], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), SIZE, bridge(s), PRIORITY]]],
+    // The empty disk does not boot, so the CD does until the system is installed.
+    create: (v) => complete("vm-create", { ...machine(v), display: true, disks: [newDisk(v), { ...sourceFile(v), cdrom: true }] }),
+  },
+  cloud: {
+    label: "A cloud image",
+    steps: (s) => [["Image", fileFields(s, "Cloud image", IMPORT_HELP)], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), bridge(s), PRIORITY]], ["Cloud-init", CLOUD_INIT]],
+    create: async (v) => complete("vm-import", { ...machine(v), source: importSource(v), volume: v.volume, user_data: userData(v), network_config: v.network_config }),
+  },
+  import: {
+    label: "A VM or disk from another hypervisor",
+    steps: (s) => [["File", fileFields(s, "OVA, OVF or disk image", IMPORT_HELP)],
+      ["Hardware", [inherited(MEMORY), inherited(CPUS), { ...FIRMWARE, optional: true, choices: [["", "Same as the source"], ...FIRMWARE.choices] }, volumeField(s), bridge(s), PRIORITY]]],
+    create: (v) => complete("vm-import", { ...machine(v), source: importSource(v), volume: v.volume }),
+  },
+  template: {
+    label: "A template",
+    steps: (s) => [["Template", [{ key: "template", label: "Template", type: "choice", required: true, help: "Make a VM a template in its General settings",
+      choices: s.vms.filter((vm) => vm.policy.template).map((vm) => vm.name) }, volumeField(s)]]],
+    create: (v) => complete("vm-clone", { name: v.template, to: v.name, volume: v.volume }),
+  },
+  disk: {
+    label: "A disk image on a volume, used in place",
+    steps: (s) => [["Image", fileFields(s, "Image file")], ["Hardware", [MEMORY, CPUS, FIRMWARE, bridge(s), PRIORITY]]],
+    create: (v) => complete("vm-create", { ...machine(v), display: true, disks: [sourceFile(v)] }),
+  },
+  kernel: {
+    label: "A Linux kernel, booted directly",
+    steps: (s) => [
+      ["Kernel", [{ key: "kernel", label: "Kernel", required: true, help: "A file that exists on every node" }, { key: "initrd", label: "Initrd", optional: true },
+        { key: "append", label: "Kernel arguments", value: "console=ttyS0 root=/dev/vda" }]],
+      ["Hardware", [MEMORY, CPUS, { ...volumeField(s), required: false }, { ...SIZE, optional: true, help: "Empty for no disk" }, bridge(s), PRIORITY]]],
+    create: (v) => complete("vm-create", { ...machine(v), kernel: v.kernel, initrd: v.initrd, append: v.append, disks: v.size ? [newDisk(v)] : [] }),
+  },
+};

@@ -1,0 +1,254 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Parts of browser.py for day-to-day management.
+
+Each part changes something through the pages and reads the result back from the API.
+"""
+import os
+
+
+def vm(p, name):
+    return next((v for v in p.api("status")["vms"] if v["name"] == name), None)
+
+
+def fill(p, opener, does, inside="main", **values):
+    """Opens a dialog, types the values and submits them."""
+    p.press(opener, inside)
+    for name, value in values.items():
+        p.write(name, value)
+    p.press(does, "dialog")
+
+
+def closed(p):
+    p.until("the dialog is closed", lambda: not p.texts("dialog"))
+
+
+def idle(p):
+    closed(p)
+    p.until("no task runs", lambda: all(j["state"] != "running" for j in p.api("status")["jobs"]))
+
+
+def settings(p):
+    name, label = p.o.vm, "<b>Büro</b> Сервер"
+    p.go(f"vm/{name}/settings")
+    labels = {row["label"] for row in p.api("vm-settings")["settings"]
+              if row["scope"] in ("vm", "policy") and row["applies"] != "create"}
+    p.until("every setting is shown", lambda: labels == set(p.texts("dt")))
+    fill(p, "Edit…", "Save", "[data-key=General]", display_name=label, tags="web, prod")
+    p.says(label)
+    p.until("the tags are set", lambda: set(vm(p, name)["policy"]["tags"]) == {"web", "prod"})
+    for values in ({"failover_limit": "5"}, {"failover_period_s": "600"}):
+        fill(p, "Edit…", "Save", "[data-key=Availability]", **values)
+        idle(p)
+    p.until("a setting keeps its other half", lambda: vm(p, name)["policy"].items()
+            >= {"failover_limit": 5, "failover_period_s": 600}.items())
+    fill(p, "Edit…", "Save", "[data-key=Hardware]", memory_mib="192", cpus="many")
+    p.says("vCPUs: expected a whole number")
+    p.write("cpus", "99999")
+    p.press("Save", "dialog")
+    p.until("the refusal is in the dialog", lambda: "cpus" in p.texts("dialog .error")[0])
+    p.shots("settings-dialog")
+    p.write("cpus", "1")
+    p.press("Save", "dialog")
+    p.says("pending: 192 MiB")
+    p.shots("settings")
+    p.press("Discard pending changes")
+    p.until("nothing is pending", lambda: not vm(p, name)["pending"])
+
+
+def wizard(p, name, source, *steps):
+    p.go("new-vm")
+    p.write("name", name)
+    p.pick("[name=source]", source)
+    p.press("Next")
+    for number, values in enumerate(steps, 1):
+        p.until("the next step is shown", lambda: len(p.texts(".wizard .done")) == number)
+        for key, value in values.items():
+            p.write(key, value)
+        p.press("Next")
+    p.click("[name=start]")
+    p.press("Create the VM")
+    p.until(f"{name} exists", lambda: p.texts(".title .state") == ["stopped"])
+
+
+def devices(p):
+    wizard(p, "batch1", "kernel", {"kernel": p.o.kernel, "initrd": p.o.initrd},
+           {"memory_mib": "128", "cpus": "1", "size": "", "bridge": ""})
+    p.go("vm/batch1/devices")
+    fill(p, "Add disk…", "Add disk", path="batch1.img", size="0.0078125")
+    idle(p)
+    fill(p, "Set I/O limits…", "Set I/O limits", iops="500")
+    idle(p)
+    p.until("the disk is attached", lambda: [
+        (d["size"], d["iops"]) for d in vm(p, "batch1")["disks"]] == [(8 << 20, 500)])
+    fill(p, "Add NIC…", "Add NIC", switch=p.o.network or "vmbr0", mac="52:54:00:00:28:01")
+    p.says("52:54:00:00:28:01")
+    p.shots("devices")
+    fill(p, "Remove NIC…", "Remove NIC")
+    p.says("The VM has no NICs")
+    fill(p, "Delete…", "Delete", "[data-key=disks]")
+    p.says("The VM has no disks")
+
+
+def several(p):
+    """Clones the VM of devices() as a template, and deletes both from the list."""
+    p.go("vm/batch1/settings")
+    p.press("Edit…", "[data-key=General]")
+    p.click("[name=template]")
+    p.press("Save", "dialog")
+    idle(p)
+    wizard(p, "batch2", "template", {})
+    p.go("vms")
+    p.click("[aria-label='Select all']")
+    p.write("filter", "batch")
+    p.says("(2 of 2)")
+    fill(p, "Delete…", "Delete")
+    p.says("Delete: 2 of 2 VMs succeeded")
+    p.until("only the filtered VMs are deleted",
+            lambda: vm(p, p.o.vm) and not vm(p, "batch1") and not vm(p, "batch2"))
+    p.write("filter", "")
+
+
+def cluster(p):
+    p.go("cluster")
+    fill(p, "Edit settings…", "Save", **{"migrations-in": "3"})
+    p.until("the setting is stored", lambda: p.api("status")["settings"]["migrations-in"] == 3)
+    p.go("cluster/notifications")
+    fill(p, "Add recipient…", "Add recipient", to="mail:root@localhost")
+    p.says("Sent by")
+    p.shots("notifications")
+    fill(p, "Remove…", "Remove")
+    p.says("No recipients are configured")
+    p.go("cluster/validation")
+    p.press("Run validation")
+    p.says("Remedy")
+    p.shots("validation")
+
+
+def resources(p):
+    p.go("resources")
+    fill(p, "Add resource…", "Add resource", name="dummy", agent="ocf:heartbeat:Dummy",
+         parameters="fake=a=b")
+    p.until("the resource exists",
+            lambda: [r["parameters"] for r in p.api("status")["resources"]] == [{"fake": "a=b"}])
+    idle(p)
+    p.shots("resource-list")
+    fill(p, "Edit…", "Save", parameters="")
+    p.until("the parameter is removed", lambda: not p.api("status")["resources"][0]["parameters"])
+    idle(p)
+    fill(p, "Remove…", "Remove")
+    p.says("The cluster has no resources")
+
+
+def install(p):
+    """Uploads an ISO in several parts and creates a VM from it."""
+    iso, size = os.path.join(p.data.name, "setup+1.iso"), 9 << 20
+    with open(iso, "wb") as file:
+        file.truncate(size)
+    p.go("new-vm")
+    p.write("name", "setup")
+    p.press("Next")
+    for outcome in ("setup+1.iso uploaded", "setup+1.iso failed"):  # no file is overwritten
+        p.until("files are listed", lambda: p.d.find_element("name", "upload")).send_keys(iso)
+        p.says(outcome)
+    p.until("the ISO is complete", lambda: ("setup+1.iso", size) in [
+        (f["name"], f["size"]) for f in p.api("volume-files", volume=p.o.volume)["files"]])
+    p.shots("wizard-iso")
+    p.press("Next")
+    p.write("memory_mib", "128")
+    p.write("size", "0.001")
+    p.write("bridge", "")
+    p.press("Next")
+    p.click("[name=start]")
+    p.press("Create the VM")
+    p.says("setup+1.iso, CD")
+    p.go(f"volume/{p.o.volume}/files")
+    p.until("the ISO is in use", lambda: "setup" in p.texts(".files td"))
+    p.shots("files")
+
+
+def display(p):
+    """The display of the VM of install(), served by tests/cluster/console_display.py."""
+    pixel = ("return [...document.querySelector('.display canvas')"
+             ".getContext('2d').getImageData(0, 0, 1, 1).data]")
+    p.go("vm/setup/console")
+    p.press("Start")
+    p.until("the VM runs", lambda: p.texts(".title .state") == ["running"])
+    p.press("Show the display")
+    p.until("the screen is shown", lambda: p.d.execute_script(pixel) == [0, 0, 255, 255])
+    p.shots("display")
+    p.press("Ctrl-Alt-Del")
+    p.until("the keys arrive", lambda: p.d.execute_script(pixel) == [0, 255, 0, 255])
+    for full in (True, False):
+        p.click(".keys button:last-child")
+        p.until(f"full screen: {full}", lambda: bool(p.texts(".terminal:fullscreen")) == full)
+    fill(p, "Power off…", "Power off")
+    p.until("the VM is off", lambda: p.texts(".title .state") == ["stopped"])
+
+
+def records(p):
+    p.go("cluster/tokens")
+    fill(p, "Create token…", "Create", name="monitor", days="7")
+    p.until("the token is shown", lambda: any(p.texts("dialog code")))
+    p.press("Close", "dialog")
+    p.says("Created by")
+    p.shots("tokens")
+    fill(p, "Revoke…", "Revoke")
+    p.says("This node has no API tokens")
+    for page, request in (("events/audit", "token-revoke"), ("tasks", p.o.vm)):
+        p.go(page)
+        p.until(f"{page} names the user",
+                lambda: any(request in row and "alice" in row for row in p.texts("tbody tr")))
+        p.shots(page.split("/")[-1])
+
+
+def power(p):
+    p.go(f"vm/{p.o.vm}")
+    for action, state in (("Pause", "running, paused"), ("Resume", "running")):
+        p.press(action)
+        p.until(f"the VM is {state}", lambda: p.texts(".title .state") == [state])
+        idle(p)
+
+
+def charts(p):
+    lengths = ("return [...document.querySelectorAll('canvas')]"
+               ".map((c) => Chart.getChart(c).data.datasets[0].data.length)")
+    for kind, name, period in (("node", "n1", "week"), ("vm", p.o.vm, "hour")):
+        p.go(f"{kind}/{name}/usage")
+        p.press(period.title())
+        points = p.api("usage", object=kind, name=name, period=period)["points"]
+        p.until("four charts show the period",
+                lambda: p.d.execute_script(lengths) == [len(points)] * 4)
+        p.shots(f"usage-{kind}")
+
+
+MANY = """const done = arguments[0];
+import('/live.js').then(({ live, stop }) => {
+  const s = live.status;
+  const vms = Array.from({ length: 8000 }, (_, i) =>
+    ({ ...s.vms[0], name: `vm${i * 7919 % 8000}`, uuid: `${i}`, memory_mib: 128 + i }));
+  const text = JSON.stringify({ ...s, vms }), began = performance.now();
+  stop();
+  live.status = JSON.parse(text);
+  dispatchEvent(new Event('hashchange'));
+  requestAnimationFrame(() => setTimeout(() => done(performance.now() - began)));
+});"""
+
+
+def many(p):
+    """The browser's share of a list of 8,000 VMs, which are copies of a real VM's status."""
+    p.go("vms")
+    p.says(p.o.vm)
+    print(f"       8000 VMs parsed and painted in {p.d.execute_async_script(MANY):.0f} ms")
+    p.until("one page is rendered", lambda: p.texts("tbody th a") == [f"vm{i}" for i in range(50)])
+    p.shots("vms-8000")
+    p.press("Next")
+    p.says("51–100 of 8000")
+    p.press("VM", "thead")
+    p.until("the order is reversed", lambda: p.texts("tbody th a")[0] == "vm7999")
+    p.write("filter", "vm432")
+    p.until("the filter applies", lambda: len(p.texts("tbody tr")) == 11)
+    p.d.refresh()
+
+
+PARTS = [settings, devices, several, cluster, resources, install, display, records, power,
+         charts, many]
