@@ -28,7 +28,7 @@ fake_sources = %D%/fake.h %D%/fake.c $(target_client)
 %C%_libexec_csvd_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 %C%_libexec_csvd_LDADD = libclusterd_io.a libscsi3pr.a $(COMMON_LIBS)
 
-dist_check_SCRIPTS += %D%/cluster.py %D%/console.py %D%/members.py %D%/schedule.py %D%/world.py %D%/network.py %D%/node.py %D%/oracle.py %D%/operate.py \
+dist_check_SCRIPTS += %D%/cluster.py %D%/console.py %D%/console_display.py %D%/members.py %D%/schedule.py %D%/world.py %D%/network.py %D%/node.py %D%/oracle.py %D%/operate.py \
 	%D%/power.py %D%/quorum.py %D%/resources.py %D%/units.py
 EXTRA_DIST += %D%/README.md
 CLUSTER_SEEDS = 20
@@ -69,7 +69,7 @@ cluster-reboots: cluster-package
 	$(srcdir)/tests/cluster/reboots.py packed/holdfast_*.deb
 cluster-pacemaker: cluster-package
 	$(srcdir)/tests/cluster/pacemaker.py packed/holdfast_*.deb
-cluster-console: cluster-programs console/holdfast-console console/login-check
+cluster-console: cluster-programs cluster-services console/holdfast-console console/login-check
 	$(srcdir)/tests/cluster/console.py
 cluster: cluster-programs
 	$(srcdir)/tests/cluster/cluster.py --seeds $(CLUSTER_SEEDS)
