@@ -29,3 +29,4 @@ operations-programs: %D%/blockfs %D%/preload.so %D%/guest.bzImage tests/cluster/
 operations: all operations-programs
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
 	$(srcdir)/%D%/run.py --stage %D%/stage --seeds $(OPERATIONS_SEEDS) $(OPERATIONS_FLAGS)
+	$(srcdir)/%D%/tasks.py %D%/stage
