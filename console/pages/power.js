@@ -11,6 +11,6 @@ export const POWER = [
   { label: "Reset", verb: "vm-reset", applies: (vm) => vm.state === "running", warning: "The guest restarts immediately. Data that the guest has not written to disk is lost." },
   { label: "Shut down", verb: "vm-stop", planned: true, applies: (vm) => vm.run,
     warning: "The guest is asked to shut down. The cluster does not restart a stopped VM." },
-  { label: "Power off", verb: "vm-stop", members: { force: true }, planned: true, applies: (vm) => Boolean(vm.node),
+  { label: "Power off", verb: "vm-stop", members: { force: true }, planned: true, applies: (vm) => Boolean(vm.node) && vm.state !== "stopped",
     warning: "The guest stops immediately. Data that the guest has not written to disk is lost." },
 ];
