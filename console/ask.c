@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/cl_ctl.h"
 
@@ -17,6 +18,7 @@ struct question {
 	uint64_t id;
 	const char *verb;
 	json_t *args, *answer;
+	int data;
 	struct question *next;
 };
 
@@ -65,7 +67,7 @@ static bool hung_up(const struct cl_ctl_client *client)
 	return poll(&p, 1, 0) > 0;
 }
 
-json_t *con_ask_once(const char *socket, struct cl_ctl_client **client, const char *verb, json_t *args, int timeout_ms)
+static json_t *call_once(const char *socket, struct cl_ctl_client **client, const struct cl_ctl_call *call)
 {
 	json_t *result = NULL;
 	char *error = NULL;
@@ -77,11 +79,11 @@ json_t *con_ask_once(const char *socket, struct cl_ctl_client **client, const ch
 	}
 	rc = *client ? 0 : cl_ctl_client_connect(socket, client);
 	if (rc < 0) {
-		json_decref(args);
+		json_decref(call->args);
 		return rc == -EACCES ? trouble("EACCES", "clusterd does not let the console's user in: see its log") :
 				       trouble("ENOTCONN", "clusterd does not run on this node, or is from a release without a console");
 	}
-	rc = cl_ctl_client_call(*client, verb, args, timeout_ms, &result, &error);
+	rc = cl_ctl_client_call_fd(*client, call, &result, &error);
 	if (rc == 0 && json_is_object(result))
 		return result;
 	json_decref(result);
@@ -94,6 +96,11 @@ json_t *con_ask_once(const char *socket, struct cl_ctl_client **client, const ch
 	*client = NULL;
 	return rc == -ETIMEDOUT ? trouble("ETIMEDOUT", "clusterd did not answer in time; a change may have taken effect") :
 				  trouble("EPIPE", "clusterd stopped before it answered; a change may have taken effect");
+}
+
+json_t *con_ask_once(const char *socket, struct cl_ctl_client **client, const char *verb, json_t *args, int timeout_ms)
+{
+	return call_once(socket, client, &(struct cl_ctl_call){ verb, args, -1, timeout_ms });
 }
 
 static void *serve(void *arg)
@@ -111,7 +118,9 @@ static void *serve(void *arg)
 			ask->idle--;
 		}
 		pthread_mutex_unlock(&ask->lock);
-		q->answer = con_ask_once(ask->socket, &client, q->verb, q->args, ANSWER_MS);
+		q->answer = call_once(ask->socket, &client, &(struct cl_ctl_call){ q->verb, q->args, q->data, ANSWER_MS });
+		if (q->data >= 0)
+			close(q->data);
 		pthread_mutex_lock(&ask->lock);
 		ask->waiting--;
 		list_add(&ask->answered, q);
@@ -146,14 +155,14 @@ static void thread_add(struct con_ask *ask)
 	ask->threads++;
 }
 
-bool con_ask_submit(struct con_ask *ask, uint64_t id, const char *verb, json_t *args)
+bool con_ask_submit(struct con_ask *ask, uint64_t id, const char *verb, json_t *args, int data)
 {
 	struct question *q = calloc(1, sizeof(*q));
 	bool taken = false;
 
 	pthread_mutex_lock(&ask->lock);
 	if (q && args && ask->waiting < CON_ASK_QUEUE) {
-		*q = (struct question){ .id = id, .verb = verb, .args = args };
+		*q = (struct question){ .id = id, .verb = verb, .args = args, .data = data };
 		thread_add(ask);
 		taken = ask->threads > 0;
 	}
@@ -164,6 +173,8 @@ bool con_ask_submit(struct con_ask *ask, uint64_t id, const char *verb, json_t *
 	}
 	pthread_mutex_unlock(&ask->lock);
 	if (!taken) {
+		if (data >= 0)
+			close(data);
 		json_decref(args);
 		free(q);
 	}

@@ -24,8 +24,8 @@ json_t *con_ask_once(const char *socket, struct cl_ctl_client **client, const ch
 
 /* ready(arg) is called from any thread when con_ask_next() has something. 0 or -errno. */
 int con_ask_new(const char *socket, void (*ready)(void *arg), void *arg, struct con_ask **ret_ask);
-/* Takes over args.  False: too many are waiting already. */
-bool con_ask_submit(struct con_ask *ask, uint64_t id, const char *verb, json_t *args);
+/* Takes over args and data, a descriptor to pass along or -1.  False: too many are waiting already. */
+bool con_ask_submit(struct con_ask *ask, uint64_t id, const char *verb, json_t *args, int data);
 /* The next answer (new reference) and whose it is; NULL: none is there. */
 json_t *con_ask_next(struct con_ask *ask, uint64_t *ret_id);
 

@@ -6,11 +6,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/cl_types.h"
 #include "console/verbs.h"
 
 #define API "/api/v1/"
+#define BEARER "Bearer "
+#define TYPE_JSON "application/json"
+#define TYPE_PART "application/octet-stream"
 
 struct con_edge *con_edge_new(void)
 {
@@ -36,7 +40,7 @@ void con_order_refuse(struct con_order *order, int status, const char *code, con
 
 	con_order_clear(order);
 	order->kind = CON_REFUSED;
-	order->body = false;
+	order->body = order->part = false;
 	order->status = status;
 	order->code = code;
 	va_start(ap, format);
@@ -60,7 +64,7 @@ int con_reply_status(const json_t *reply)
 		int status;
 	} map[] = { { "EINVAL", 400 },	  { "EBADMSG", 400 }, { "EMSGSIZE", 413 }, { "ENOENT", 404 },	 { "ENOSYS", 404 },
 		    { "EACCES", 403 },	  { "EPERM", 403 },   { "EAGAIN", 503 },   { "ENOLINK", 503 },	 { "ENOTCONN", 503 },
-		    { "ETIMEDOUT", 504 }, { "EPIPE", 502 } };
+		    { "ETIMEDOUT", 504 }, { "EPIPE", 502 },   { "ENOKEY", 401 } };
 	const char *code = json_string_value(json_object_get(reply, "code"));
 
 	if (json_is_true(json_object_get(reply, "ok")))
@@ -116,6 +120,7 @@ static bool session_need(struct con_edge *edge, const struct con_head *head, uin
 	case CON_FOUND:
 		order->session = (*ret_session)->id;
 		order->admin = (*ret_session)->admin;
+		order->operator = (*ret_session)->operator;
 		snprintf(order->by, sizeof(order->by), "%s@%s", (*ret_session)->user, (*ret_session)->address);
 		return true;
 	case CON_OVER:
@@ -133,14 +138,12 @@ static bool session_need(struct con_edge *edge, const struct con_head *head, uin
 }
 
 /* POST only: forged requests end here. */
-static bool post_good(const struct con_head *head, size_t max_bytes, struct con_order *order)
+static bool post_good(const struct con_head *head, const char *type, size_t max_bytes, struct con_order *order)
 {
-	static const char json[] = "application/json";
-
 	if (head->origin[0] && !own_origin(head))
 		con_order_refuse(order, 403, "EPERM", "the request comes from a page of %.80s", head->origin);
-	else if (strncmp(head->type, json, strlen(json)) != 0 || (head->type[strlen(json)] && head->type[strlen(json)] != ';'))
-		con_order_refuse(order, 415, "EINVAL", "content type '%.60s': allowed is %s", head->type, json);
+	else if (strncmp(head->type, type, strlen(type)) != 0 || (head->type[strlen(type)] && head->type[strlen(type)] != ';'))
+		con_order_refuse(order, 415, "EINVAL", "content type '%.60s': allowed is %s", head->type, type);
 	else if (head->length < 0)
 		con_order_refuse(order, 411, "EINVAL", "the request does not say how long it is (Content-Length)");
 	else if ((uint64_t)head->length > max_bytes)
@@ -162,7 +165,7 @@ static void login_head(struct con_edge *edge, const struct con_head *head, uint6
 		method_wrong(order, head->path, "POST");
 		return;
 	}
-	if (!post_good(head, CON_LOGIN_MAX, order))
+	if (!post_good(head, TYPE_JSON, CON_LOGIN_MAX, order))
 		return;
 	if (!con_limit_take(&edge->logins, head->who, now_ms) || !con_limit_take(&edge->all, 1, now_ms)) {
 		con_order_refuse(order, 429, "EAGAIN", "too many tries to log in: wait ten seconds");
@@ -170,6 +173,20 @@ static void login_head(struct con_edge *edge, const struct con_head *head, uint6
 	}
 	order->kind = CON_LOGIN;
 	order->body = true;
+}
+
+static void part_head(const struct con_head *head, struct con_order *order)
+{
+	if (!order->admin && !order->token[0]) {
+		con_order_refuse(order, 403, "EACCES", "%s requires the admin role", order->verb->name);
+		return;
+	}
+	if (!post_good(head, TYPE_PART, CON_PART_MAX, order))
+		return;
+	order->part = true;
+	order->request = con_verb_args(order->verb, head->args, head->n_args, order->error, sizeof(order->error));
+	if (!order->request)
+		con_order_refuse(order, 400, "EINVAL", "%s", strdupa(order->error));
 }
 
 static void call_head(struct con_edge *edge, const struct con_head *head, struct con_session *session, struct con_order *order)
@@ -182,8 +199,12 @@ static void call_head(struct con_edge *edge, const struct con_head *head, struct
 	}
 	order->kind = CON_CALL;
 	order->verb = verb;
+	if (head->method == CON_POST && strcmp(verb->name, "volume-upload") == 0 && head->n_args) {
+		part_head(head, order);
+		return;
+	}
 	if (head->method == CON_POST) {
-		order->body = post_good(head, CON_BODY_MAX, order);
+		order->body = post_good(head, TYPE_JSON, CON_BODY_MAX, order);
 		return;
 	}
 	if (head->method != CON_GET || verb->class == CD_CHANGES) {
@@ -197,6 +218,23 @@ static void call_head(struct con_edge *edge, const struct con_head *head, struct
 		method_wrong(order, head->path, "POST with what changes something");
 }
 
+/* A token reaches only clusterd's verbs: clusterd checks it with each request, so revocation is immediate. */
+static void bearer_head(struct con_edge *edge, const struct con_head *head, struct con_order *order)
+{
+	const char *token = head->authorization + strlen(BEARER);
+	size_t len = strspn(token, "abcdefghijklmnopqrstuvwxyz0123456789_");
+
+	if (!len || token[len] || len >= sizeof(order->token)) {
+		con_order_refuse(order, 401, "ENOKEY", "the API token is malformed");
+	} else if (head->upgrade) {
+		con_order_refuse(order, 403, "EACCES", "a WebSocket requires a login session");
+	} else {
+		memcpy(order->token, token, len + 1);
+		snprintf(order->by, sizeof(order->by), "%s", head->address);
+		call_head(edge, head, NULL, order);
+	}
+}
+
 static void line_head(const struct con_head *head, bool display, struct con_order *order)
 {
 	const char *it = display ? "a display" : "a serial console";
@@ -204,8 +242,8 @@ static void line_head(const struct con_head *head, bool display, struct con_orde
 
 	if (!own_origin(head))
 		con_order_refuse(order, 403, "EPERM", "the request comes from a page of '%.80s'", head->origin);
-	else if (!order->admin)
-		con_order_refuse(order, 403, "EACCES", "%s is for members of holdfast-admin", it);
+	else if (!order->admin && !order->operator)
+		con_order_refuse(order, 403, "EACCES", "%s is for members of holdfast-admin and holdfast-operator", it);
 	else if (!head->upgrade)
 		con_order_refuse(order, 426, "EINVAL", "%s is a WebSocket", it);
 	else if (!cl_name_valid(vm))
@@ -247,6 +285,11 @@ void con_edge_head(struct con_edge *edge, const struct con_head *head, uint64_t 
 	what = head->path + strlen(API);
 	if (strcmp(what, "login") == 0) {
 		login_head(edge, head, now_ms, ret_order);
+		return;
+	}
+	/* A proxy in front may pass on a bearer token of its own. */
+	if (head->authorization && strncasecmp(head->authorization, BEARER "hf_", strlen(BEARER "hf_")) == 0) {
+		bearer_head(edge, head, ret_order);
 		return;
 	}
 	if (!session_need(edge, head, now_ms, ret_order, &session) || !token_good(head, session, ret_order))
@@ -335,7 +378,7 @@ void con_edge_body(struct con_edge *edge, struct con_order *order, const char *b
 		return;
 	}
 	order->request = members;
-	if (!con_session_get(&edge->sessions, order->session, now_ms)) {
+	if (!order->token[0] && !con_session_get(&edge->sessions, order->session, now_ms)) {
 		con_order_refuse(order, 401, "EKEYEXPIRED", "the session is over: log in again");
 		return;
 	}
@@ -343,7 +386,7 @@ void con_edge_body(struct con_edge *edge, struct con_order *order, const char *b
 		con_order_refuse(order, 400, "EINVAL", "'do' is in the address: " API "%s", order->verb->name);
 		return;
 	}
-	if (!order->admin && cd_verb_changes(order->verb, members)) {
+	if (!order->admin && !order->operator && !order->token[0] && cd_verb_changes(order->verb, members)) {
 		con_order_refuse(order, 403, "EACCES", "%s changes something: you may only look (group holdfast-view)",
 				 order->verb->name);
 		return;

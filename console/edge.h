@@ -16,6 +16,8 @@
 #include "console/sessions.h"
 
 #define CON_BODY_MAX	(1000u * 1000u) /* a request to clusterd is at most 1020 KiB */
+#define CON_PART_MAX	(8u << 20) /* of an upload */
+#define CON_TOKEN_MAX	128u
 #define CON_LOGIN_MAX	1024u
 #define CON_DEPTH_MAX	16u   /* of JSON: a configuration has 6 */
 #define CON_WAIT_MAX_MS 20000 /* clusterd may be asked to wait so long */
@@ -31,6 +33,7 @@ struct con_head {
 	const char *args[CON_ARGS_MAX]; /* "name=value", decoded */
 	unsigned n_args;
 	const char *type, *host, *origin, *cookie, *csrf;
+	const char *authorization; /* may be NULL */
 	const char *address; /* the peer's */
 	uint64_t who;	     /* a hash of it */
 	int64_t length;	     /* of the body, -1: not said */
@@ -56,6 +59,9 @@ struct con_order {
 	char error[400];
 	uint64_t session; /* id, 0: none */
 	bool admin, body;  /* body: con_edge_body() decides when it is there */
+	bool operator;
+	bool part; /* the body is a part of an upload; request is complete without it */
+	char token[CON_TOKEN_MAX]; /* in place of a session; only clusterd can check it */
 	char by[CON_USER_MAX + CON_ADDRESS_MAX + 2]; /* "alice@192.0.2.7" */
 	const struct cd_verb *verb;
 	json_t *request; /* for clusterd, or the login's members; con_order_clear() */

@@ -3,7 +3,7 @@
  * login-check: is this password right, and what may the user do?  clusterd runs it as root, since nobody else may check
  * another user's password; the web console, which the network reaches, never sees a hash.
  *
- * Standard input: user, password and the address that they came from, each ended by a NUL.  Standard output: "admin" or "view",
+ * Standard input: user, password and the address that they came from, each ended by a NUL.  Standard output: "admin", "operator" or "view",
  * or one line that says why not.  Exit status: 0 right, 1 refused, 2 it could not be checked.  A refusal takes two seconds.
  */
 #include <grp.h>
@@ -83,9 +83,11 @@ static int role_say(const char *user)
 
 	if (pw && member(user, own, "holdfast-admin"))
 		return puts("admin") < 0 ? 2 : 0;
+	if (pw && member(user, own, "holdfast-operator"))
+		return puts("operator") < 0 ? 2 : 0;
 	if (pw && member(user, own, "holdfast-view"))
 		return puts("view") < 0 ? 2 : 0;
-	puts("you are in neither of the groups holdfast-admin and holdfast-view on this node");
+	puts("you are in none of the groups holdfast-admin, holdfast-operator and holdfast-view on this node");
 	return 1;
 }
 

@@ -20,6 +20,7 @@
 #define PAGES	     HF_DATADIR "/console"
 #define NOVNC	     "/usr/share/novnc"
 #define XTERM	     "/usr/share/nodejs/xterm/lib"
+#define CHART	     "/usr/share/javascript/chart.js"
 #define EXIT_CONFIG  78
 
 static volatile int stop;
@@ -32,7 +33,8 @@ static void on_signal(int sig)
 static void usage(FILE *to)
 {
 	fprintf(to, "usage: holdfast-console [--address A] [--port %d] [--keys DIR] [--certificate FILE --key FILE]\n"
-		    "                        [--socket FILE] [--pages DIR] [--novnc DIR] [--xterm DIR] [--help] [--version]\n"
+		    "                        [--socket FILE] [--pages DIR] [--novnc DIR] [--xterm DIR]\n"
+		    "                        [--chart DIR] [--help] [--version]\n"
 		    "Runs in the foreground; see holdfast-console(8).\n", PORT);
 }
 
@@ -44,7 +46,7 @@ static int options_read(int argc, char **argv, struct con_options *o)
 		{ "keys", required_argument, NULL, 'K' },    { "certificate", required_argument, NULL, 'c' },
 		{ "key", required_argument, NULL, 'k' },     { "socket", required_argument, NULL, 's' },
 		{ "pages", required_argument, NULL, 'P' },   { "novnc", required_argument, NULL, 'N' },
-		{ "xterm", required_argument, NULL, 'X' },
+		{ "xterm", required_argument, NULL, 'X' },   { "chart", required_argument, NULL, 'C' },
 		{ "help", no_argument, NULL, 'h' },	     { "version", no_argument, NULL, 'V' },
 		{ 0 }
 	};
@@ -62,6 +64,7 @@ static int options_read(int argc, char **argv, struct con_options *o)
 		case 'P': o->pages = optarg; break;
 		case 'N': o->novnc = optarg; break;
 		case 'X': o->xterm = optarg; break;
+		case 'C': o->chart = optarg; break;
 		case 'h':
 			usage(stdout);
 			return 1;
@@ -87,7 +90,7 @@ int main(int argc, char **argv)
 {
 	static char certificate[512], key[512];
 	struct con_options o = { .port = PORT, .socket = SOCKET, .pages = PAGES, .novnc = NOVNC, .xterm = XTERM,
-				 .keys = getenv("CREDENTIALS_DIRECTORY") };
+				 .chart = CHART, .keys = getenv("CREDENTIALS_DIRECTORY") };
 	struct rlimit core = { 0, 0 };
 	int rc = options_read(argc, argv, &o);
 

@@ -5,8 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/random.h>
+#include <unistd.h>
 
+#include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 
@@ -60,6 +63,8 @@ bool con_head_read(struct lws *wsi, struct con_head_text *text, struct con_head 
 			return false;
 		ret_head->args[n] = text->args[n];
 	}
+	if (header(wsi, WSI_TOKEN_HTTP_AUTHORIZATION, text->authorization, sizeof(text->authorization)))
+		ret_head->authorization = text->authorization;
 	ret_head->n_args = (unsigned)n;
 	return lws_hdr_fragment_length(wsi, WSI_TOKEN_HTTP_URI_ARGS, n) <= 0 &&
 	       header(wsi, WSI_TOKEN_HTTP_CONTENT_TYPE, text->type, sizeof(text->type)) &&
@@ -92,8 +97,17 @@ static int page_send(struct con_server *server, struct con_http *http)
 
 static json_t *session_view(const struct con_session *session)
 {
-	return json_pack("{s:b s:s s:s s:s}", "ok", 1, "user", session->user, "role", session->admin ? "admin" : "view", "csrf",
-			 session->csrf);
+	return json_pack("{s:b s:s s:s s:s}", "ok", 1, "user", session->user, "role",
+			 session->admin ? "admin" : session->operator ? "operator" : "view", "csrf", session->csrf);
+}
+
+static unsigned token_asks(const struct con_server *server)
+{
+	unsigned count = 0;
+
+	for (const struct con_http *http = server->list; http; http = http->next)
+		count += http->asking && http->order.token[0];
+	return count;
 }
 
 static int submit(struct con_server *server, struct con_http *http)
@@ -115,11 +129,18 @@ static int submit(struct con_server *server, struct con_http *http)
 		json_object_set_new(request, "from", json_string(address));
 		/* Until the answer it is known whose session it will be. */
 		snprintf(http->order.by, sizeof(http->order.by), "%s", json_string_value(json_object_get(request, "user")));
-		taken = con_ask_submit(server->ask, http->id, "login", request);
+		taken = con_ask_submit(server->ask, http->id, "login", request, -1);
+	} else if (http->order.token[0] && token_asks(server) >= CON_TOKEN_ASKS) {
+		json_decref(request);
+		taken = false;
+	} else if (http->order.token[0]) {
+		taken = con_ask_submit(server->ask, http->id, "ask-token",
+				       json_pack("{s:s s:s s:o}", "by", http->order.by, "token", http->order.token,
+						 "request", request), cl_steal_fd(&http->part));
 	} else {
 		taken = con_ask_submit(server->ask, http->id, "ask",
-				       json_pack("{s:s s:b s:o}", "by", http->order.by, "admin", http->order.admin,
-						 "request", request));
+				       json_pack("{s:s s:b s:b s:o}", "by", http->order.by, "admin", http->order.admin,
+						 "operator", http->order.operator, "request", request), cl_steal_fd(&http->part));
 	}
 	if (!taken) {
 		con_order_refuse(&http->order, 503, "EAGAIN", "too many requests wait for clusterd: try again");
@@ -158,6 +179,24 @@ static int carry_out(struct con_server *server, struct con_http *http)
 
 /* ---- callbacks ------------------------------------------------------------------------------ */
 
+/* Bounds the memory of uploads, and of bodies whose token has not been checked yet. */
+static void body_admit(const struct con_server *server, struct con_http *http, int64_t len_bytes)
+{
+	struct con_order *order = &http->order;
+	bool large = len_bytes > CON_LARGE_BYTES && (order->part || (order->body && order->token[0]));
+	unsigned others = 0;
+
+	for (const struct con_http *other = server->list; other; other = other->next)
+		others += other->large && !other->order.token[0] == !order->token[0];
+	if (large && others >= CON_LARGE_MAX) {
+		con_order_refuse(order, 503, "EAGAIN", "%u large requests are in progress: try again", others);
+		return;
+	}
+	http->large = large;
+	if (order->part && (http->part = memfd_create("upload", MFD_CLOEXEC)) < 0)
+		con_order_refuse(order, 503, "EAGAIN", "cannot buffer the upload: %m");
+}
+
 int con_request_begin(struct lws *wsi, struct con_slot *slot)
 {
 	struct con_server *server = con_server_of(wsi);
@@ -171,6 +210,7 @@ int con_request_begin(struct lws *wsi, struct con_slot *slot)
 		return -1;
 	http->id = ++server->last_id;
 	http->wsi = wsi;
+	http->part = -1;
 	http->next = server->list;
 	server->list = http;
 	slot->http = http;
@@ -178,7 +218,9 @@ int con_request_begin(struct lws *wsi, struct con_slot *slot)
 		con_edge_head(server->edge, &head, cl_now_ms(), &http->order);
 	else
 		con_order_refuse(&http->order, 400, "EINVAL", "the request's head is not understood, or too long");
-	if (head.method == CON_POST && head.length >= 0 && head.length <= (int64_t)CON_BODY_MAX)
+	body_admit(server, http, head.length);
+	if (head.method == CON_POST && head.length >= 0 &&
+	    head.length <= (int64_t)(head.n_args ? CON_PART_MAX : CON_BODY_MAX))
 		return 0; /* its body comes first; it is dropped if the request was refused */
 	if (head.length > 0 || head.method == CON_POST) {
 		/* What we do not read is still on its way. */
@@ -194,6 +236,10 @@ int con_request_body(struct lws *wsi, struct con_slot *slot, const void *data, s
 	struct con_http *http = slot->http;
 	char *body;
 
+	if (http && http->order.part) {
+		http->body_bytes += len_bytes;
+		return http->body_bytes <= CON_PART_MAX && write(http->part, data, len_bytes) == (ssize_t)len_bytes ? 0 : -1;
+	}
 	if (!http || !http->order.body || !len_bytes)
 		return 0;
 	if (http->body_bytes + len_bytes > CON_BODY_MAX)
@@ -239,6 +285,8 @@ static void http_free(struct con_server *server, struct con_http *http)
 	if (http->news)
 		con_news_put(server->watch, http->news);
 	con_order_clear(&http->order);
+	if (http->part >= 0)
+		close(http->part);
 	free(http->body);
 	free(http->own);
 	free(http);
@@ -266,6 +314,7 @@ static int login_answer(struct con_server *server, struct con_http *http, json_t
 
 	if (!json_is_true(json_object_get(answer, "ok")))
 		return con_reply_json(http, con_reply_status(answer), NULL, answer);
+	login.operator = json_is_true(json_object_get(answer, "operator"));
 	json_decref(answer);
 	if (getrandom(login.random, sizeof(login.random), 0) != (ssize_t)sizeof(login.random))
 		return -1;
@@ -296,7 +345,7 @@ void con_answers_take(struct con_server *server)
 		session = con_session_get(&server->edge->sessions, http->order.session, cl_now_ms());
 		if (session && session->asks)
 			session->asks--;
-		http->asking = false;
+		http->asking = http->large = false;
 		if (!http->wsi) {
 			json_decref(answer);
 			http_free(server, http);

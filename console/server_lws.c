@@ -192,6 +192,7 @@ static int files_load(struct con_server *server, const struct con_options *optio
 		return rc;
 	}
 	library_load(files, "novnc", options->novnc, novnc);
+	library_load(files, "chart", options->chart, (const char *const[]){ "", NULL });
 	first = files->count;
 	library_load(files, "xterm", options->xterm, xterm);
 	for (unsigned i = first; rc == 0 && i < files->count; i++)

@@ -20,6 +20,9 @@
 #define CON_PEERS_MAX	 480u /* connections */
 #define CON_PEERS_ONE	 48u  /* of one address */
 #define CON_STREAMS_MAX	 128u
+#define CON_TOKEN_ASKS	 12u /* requests with an API token that clusterd works on at the same time */
+#define CON_LARGE_BYTES	 65536
+#define CON_LARGE_MAX	 6u /* larger bodies in memory: so many with a token, and so many uploads of sessions */
 #define CON_SEND_BYTES	 16384u
 #define CON_BEAT_MS	 15000u /* a quiet stream says that it lives */
 
@@ -31,6 +34,8 @@ struct con_http {
 	struct con_order order;
 	char *body; /* what came */
 	size_t body_bytes;
+	int part;   /* in place of body: a memory file with a part of an upload; or -1 */
+	bool large; /* counts towards CON_LARGE_MAX */
 	const char *data; /* what goes, from here on */
 	char *own;	  /* the same if it is to be freed */
 	size_t left_bytes;
@@ -52,7 +57,7 @@ struct con_peer {
 };
 
 struct con_options {
-	const char *socket, *address, *certificate, *key, *keys, *pages, *novnc, *xterm;
+	const char *socket, *address, *certificate, *key, *keys, *pages, *novnc, *xterm, *chart;
 	int port;
 };
 
@@ -84,7 +89,7 @@ int con_server_run(const struct con_options *options, volatile int *stop);
 /* The head of a request as the edge wants it; text holds the copies.  False: it does not fit. */
 struct con_head_text {
 	char path[256], args[CON_ARGS_MAX][512], type[80], host[256], origin[256], cookie[1024], csrf[CON_SECRET_TEXT + 8],
-		address[CON_ADDRESS_MAX];
+		address[CON_ADDRESS_MAX], authorization[2 * CON_TOKEN_MAX];
 };
 bool con_head_read(struct lws *wsi, struct con_head_text *text, struct con_head *ret_head);
 int con_request_begin(struct lws *wsi, struct con_slot *slot);

@@ -43,6 +43,7 @@ struct con_session *con_session_begin(struct con_sessions *s, const struct con_l
 				break;
 		}
 	*place = (struct con_session){ .id = ++s->last_id, .admin = login->admin, .begin_ms = now_ms, .used_ms = now_ms };
+	place->operator = login->operator;
 	snprintf(place->user, sizeof(place->user), "%s", login->user);
 	snprintf(place->address, sizeof(place->address), "%s", login->address);
 	hex(login->random[0], place->cookie);

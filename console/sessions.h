@@ -24,6 +24,7 @@ struct con_session {
 	uint64_t id; /* 0: the place is free; never used twice */
 	char user[CON_USER_MAX], address[CON_ADDRESS_MAX];
 	bool admin; /* may change things */
+	bool operator; /* may run VMs; clusterd has the list of verbs */
 	char cookie[CON_SECRET_TEXT], csrf[CON_SECRET_TEXT];
 	uint64_t begin_ms, used_ms;
 	unsigned asks; /* under way */
@@ -36,7 +37,7 @@ struct con_sessions {
 
 struct con_login {
 	const char *user, *address;
-	bool admin;
+	bool admin, operator;
 	uint8_t random[2][CON_SECRET_BYTES]; /* for the cookie and for the token against forged requests */
 };
 

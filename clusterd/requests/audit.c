@@ -8,13 +8,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/access/audit_log.h"
 #include "clusterd/notices/notices.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/verb_class.h"
 #include "common/cl_log.h"
 
 struct record {
-	char by[200], what[300];
+	char by[200], what[400], object[256];
+	const char *change; /* the verb; NULL for a plan */
+	bool later_part;    /* of an upload: only the last part and failures are recorded */
 };
 
 /* The thing that the request names.  Never the others of its members: there are passwords and tokens among them. */
@@ -41,23 +44,28 @@ static void replied(void *arg, const json_t *reply)
 {
 	json_int_t job = json_integer_value(json_object_get(reply, "job"));
 	struct record *r = arg;
+	char outcome[1200] = "done";
 
 	if (!reply)
-		cl_notice("audit: %s: %s: the asker left before the answer", r->by, r->what);
+		snprintf(outcome, sizeof(outcome), "the asker left before the answer");
 	else if (!json_is_true(json_object_get(reply, "ok")))
-		cl_notice("audit: %s: %s: not done (%s): %s", r->by, r->what, cd_field_text(reply, "code"),
-			  cd_field_text(reply, "error"));
+		snprintf(outcome, sizeof(outcome), "not done (%s): %s", cd_field_text(reply, "code"),
+			 cd_field_text(reply, "error"));
 	else if (job)
-		cl_notice("audit: %s: %s: accepted, job %lld", r->by, r->what, (long long)job);
-	else
-		cl_notice("audit: %s: %s: done", r->by, r->what);
+		snprintf(outcome, sizeof(outcome), "accepted, job %lld", (long long)job);
+	else if (json_is_false(json_object_get(reply, "complete")))
+		snprintf(outcome, sizeof(outcome), "%s", r->later_part ? "" : "started");
+	if (outcome[0])
+		cl_notice("audit: %s: %s: %s", r->by, r->what, outcome);
+	if (outcome[0] && r->change)
+		cd_audit_log_add(r->by, r->change, r->object, outcome);
 	free(r);
 }
 
 void cd_audit(struct cd_ipc_call *call, const json_t *request)
 {
 	const struct cd_verb *verb = cd_verb_find(cd_field_text(request, "do"));
-	char place[CORE_CAUSE_MAX];
+	char place[CORE_CAUSE_MAX], file[256];
 	const char *object = object_of(request), *to = target_of(request, place);
 	bool changes = verb && cd_verb_changes(verb, request);
 	struct record *r;
@@ -67,6 +75,13 @@ void cd_audit(struct cd_ipc_call *call, const json_t *request)
 	r = calloc(1, sizeof(*r));
 	if (!r)
 		abort();
+	if (strcmp(verb->name, "volume-upload") == 0) {
+		snprintf(file, sizeof(file), "%.63s/%.190s", cd_field_text(request, "volume"), cd_field_text(request, "path"));
+		object = file;
+		r->later_part = cd_field_text(request, "id")[0];
+	}
+	r->change = changes ? verb->name : NULL;
+	snprintf(r->object, sizeof(r->object), "%s", object);
 	cd_ipc_call_by(call, r->by, sizeof(r->by));
 	snprintf(r->what, sizeof(r->what), "%s%s%s%.100s%s%.64s", changes ? "" : "plan of ", verb->name, object[0] ? " " : "",
 		 object, to[0] ? " to " : "", to);

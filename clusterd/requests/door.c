@@ -4,7 +4,7 @@
  * protocol (common/cl_ctl.h).  Not libqb's service, which shares memory with its clients: whoever takes the console over can ask
  * for what its users may ask for, and reach nothing else of clusterd (docs/decisions/console.md).
  *
- * Two verbs: `ask` passes a request of verb_table.h on, with the user on whose behalf; `login` has a password checked.
+ * `ask` passes a request of verb_table.h on for a user, `ask-token` for an API token; `login` has a password checked.
  */
 #include <errno.h>
 #include <poll.h>
@@ -14,11 +14,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clusterd/access/audit_log.h"
+#include "clusterd/access/tokens.h"
 #include "clusterd/requests/access.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/verb_class.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
+#include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
 #include "common/cl_log.h"
 
@@ -54,16 +57,21 @@ static void asked_answer(void *arg, json_t *reply)
 	free(asked);
 }
 
-static void do_ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
+struct caller {
+	char by[160];
+	enum cd_role role;
+	bool token;
+	bool unnamed; /* a console that names no role has refused a viewer's changes itself, but not the plans */
+};
+
+static void ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg, const struct caller *caller)
 {
 	const json_t *request = json_object_get(msg, "request");
-	const char *user = cd_field_text(msg, "by");
-	const json_t *admin = json_object_get(msg, "admin");
+	CL_CLEANUP_CLOSE int data = cl_ctl_fd_take(door.server, req);
 	struct asked *own;
 	const struct cd_verb *verb;
 	struct cd_ipc_call *call;
-	char by[160];
-	bool changes;
+	bool changes, admin;
 
 	if (!json_is_object(request) || door.asks >= DOOR_ASKS_MAX) {
 		cl_ctl_reply_error(door.server, req, json_is_object(request) ? EAGAIN : EINVAL,
@@ -77,22 +85,64 @@ static void do_ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
 		return;
 	}
 	own = malloc(sizeof(*own));
-	snprintf(by, sizeof(by), "%.128s by the web console", user[0] ? user : "nobody");
-	call = own ? cd_ipc_call_new(by, asked_answer, own) : NULL;
+	call = own ? cd_ipc_call_new(caller->by, asked_answer, own) : NULL;
 	if (!call)
 		abort();
-	/* A console that names no role has refused a viewer's changes itself, but not the plans. */
 	changes = verb && cd_verb_changes(verb, request);
-	*own = (struct asked){ req, { .restricted = !changes && !json_is_true(admin) } };
+	admin = caller->role == CD_ROLE_ADMIN || (changes && caller->unnamed);
+	*own = (struct asked){ req, { .restricted = !admin, .data = data } };
 	door.asks++;
-	if (changes && json_is_false(admin)) {
+	if (changes && !admin && !cd_role_may_change(caller->role, verb->name)) {
 		cd_audit(call, request);
-		cd_ipc_reply_error(call, EACCES, "%s requires membership of the group holdfast-admin", verb->name);
+		cd_ipc_reply_error(call, EACCES, "%s requires the %s role", verb->name,
+				   cd_role_may_change(CD_ROLE_OPERATOR, verb->name) ? "operator or admin" : "admin");
+		return;
+	}
+	if (changes && caller->token && strcmp(verb->name, "token-create") == 0) {
+		cd_audit(call, request);
+		cd_ipc_reply_error(call, EACCES, "an API token cannot create tokens: log in with a password");
 		return;
 	}
 	cd_access_begin(&own->access);
 	cd_request(cd, call, request);
 	cd_access_end();
+}
+
+static void do_ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
+{
+	const char *user = cd_field_text(msg, "by");
+	struct caller caller = { .role = CD_ROLE_VIEWER };
+
+	if (json_is_true(json_object_get(msg, "admin")))
+		caller.role = CD_ROLE_ADMIN;
+	else if (json_is_true(json_object_get(msg, "operator")))
+		caller.role = CD_ROLE_OPERATOR;
+	else
+		caller.unnamed = !json_object_get(msg, "admin");
+	snprintf(caller.by, sizeof(caller.by), "%.128s by the web console", user[0] ? user : "nobody");
+	ask(cd, req, msg, &caller);
+}
+
+static void do_ask_token(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
+{
+	json_t *request = json_object_get(msg, "request");
+	struct caller caller = { .token = true };
+	char name[CL_NAME_MAX];
+	int rc = cd_api_token_check(cd, cd_field_text(msg, "token"), name, &caller.role);
+
+	if (rc == -ENOKEY) {
+		cl_ctl_reply(door.server, req, json_pack("{s:b s:s s:s}", "ok", 0, "code", "ENOKEY", "error",
+							 "the API token is revoked, expired or not known on this node"));
+		return;
+	}
+	if (rc < 0) {
+		cl_ctl_reply_error(door.server, req, EIO, "cannot read this node's API tokens: %s", strerror(-rc));
+		return;
+	}
+	snprintf(caller.by, sizeof(caller.by), "token:%s@%.64s", name, cd_field_text(msg, "by"));
+	if (json_object_get(request, "who"))
+		json_object_set_new(request, "who", json_string(caller.by));
+	ask(cd, req, msg, &caller);
 }
 
 /* ---- login ---------------------------------------------------------------------------------- */
@@ -121,12 +171,15 @@ static void login_done(struct cd_job *job)
 {
 	struct login *login = (struct login *)job;
 	const char *role = login->status == 0 ? login->answer : "";
-	bool admin = strcmp(role, "admin") == 0;
+	bool admin = strcmp(role, "admin") == 0, operator = strcmp(role, "operator") == 0;
+	char by[160];
 
 	door.logins--;
-	if (admin || strcmp(role, "view") == 0) {
+	snprintf(by, sizeof(by), "%s@%s by the web console", login->user, login->from);
+	cd_audit_log_add(by, "login", "", role[0] ? role : "refused");
+	if (admin || operator || strcmp(role, "view") == 0) {
 		cl_notice("audit: %s@%s by the web console: login: %s", login->user, login->from, role);
-		cl_ctl_reply(door.server, login->req, json_pack("{s:b s:b}", "ok", 1, "admin", admin));
+		cl_ctl_reply(door.server, login->req, json_pack("{s:b s:b s:b}", "ok", 1, "admin", admin, "operator", operator));
 	} else {
 		const char *why = login->status == 1 && login->answer[0] ? login->answer :
 				  login->status == 127			 ? "login-check is not installed on this node" :
@@ -175,10 +228,12 @@ static void on_request(void *arg, struct cl_ctl_request req, const char *verb, c
 		cl_ctl_reply_error(door.server, req, EACCES, "this socket is for %s", DOOR_USER);
 	else if (strcmp(verb, "ask") == 0)
 		do_ask(arg, req, msg);
+	else if (strcmp(verb, "ask-token") == 0)
+		do_ask_token(arg, req, msg);
 	else if (strcmp(verb, "login") == 0)
 		do_login(arg, req, msg);
 	else
-		cl_ctl_reply_error(door.server, req, ENOSYS, "verb '%.40s': known are ask and login", verb);
+		cl_ctl_reply_error(door.server, req, ENOSYS, "verb '%.40s': known are ask, ask-token and login", verb);
 }
 
 static int32_t on_readable(int32_t fd __attribute__((unused)), int32_t events __attribute__((unused)),
@@ -213,6 +268,7 @@ void cd_door_keep(struct cd *cd)
 	door.look_ms = cd_now_ms() + DOOR_LOOK_MS;
 	cd_path(path, sizeof(path), CD_DIR_RUN, "console.sock");
 	if (!door.server) {
+		cd_audit_log_start(cd);
 		rc = cl_ctl_server_new(path, 0600, on_request, cd, &door.server);
 		if (rc == 0)
 			rc = qb_loop_poll_add(cd->loop, QB_LOOP_MED, cl_ctl_server_fd(door.server), POLLIN, cd, on_readable);

@@ -4,7 +4,7 @@
  * Nobody gets past it without a session, a viewer asks clusterd for nothing that changes, no change goes without the token or by
  * GET, and each refusal has a sentence that is JSON.
  *
- * The input is lines: method and flags, path, arguments, type, host, origin, cookie, token; the rest is the body.
+ * The input is lines: method and flags, path, arguments, type, host, origin, cookie, token (also the Authorization header); the rest is the body.
  *
  * fuzz-sources: console/edge.c console/limits.c console/sessions.c console/verbs.c clusterd/requests/verb_class.c common/cl_types.c
  * fuzz-flags: -ljansson
@@ -46,6 +46,11 @@ static void call_check(const struct con_head *head, const struct con_order *orde
 	const char *verb = json_string_value(json_object_get(order->request, "do"));
 	bool changes = cd_verb_changes(order->verb, order->request);
 
+	if (order->token[0]) { /* clusterd decides, and must not be told a role */
+		if (order->session || order->admin || order->operator || (changes && head->method != CON_POST))
+			abort();
+		return;
+	}
 	if (!session || order->session != session->id || !verb || strcmp(verb, order->verb->name) != 0)
 		abort();
 	if (changes && (!session->admin || head->method != CON_POST || strcmp(head->csrf, session->csrf) != 0))
@@ -76,9 +81,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		if (text[7][0] == 'T')
 			snprintf(text[7], sizeof(text[7]), "%s", session->csrf);
 	}
+	if (text[7][0] == 'B')
+		memcpy(text[7], "Bearer hf_", 10);
 	head = (struct con_head){ .method = (enum con_method)(flags & 3) % 3, .path = text[1], .args = { text[2] }, .n_args = text[2][0] != 0,
 				  .type = text[3], .host = text[4], .origin = text[5], .cookie = text[6], .csrf = text[7],
-				  .address = "192.0.2.7", .who = 7, .length = (int64_t)size, .upgrade = flags & 16 };
+				  .authorization = text[7], .address = "192.0.2.7", .who = 7, .length = (int64_t)size, .upgrade = flags & 16 };
 	con_edge_head(edge, &head, 2000, &order);
 	if (order.body)
 		con_edge_body(edge, &order, at, size, 2000);
