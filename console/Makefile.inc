@@ -24,9 +24,9 @@ console_login_check_CFLAGS = $(AM_CFLAGS) $(PAM_CFLAGS)
 console_login_check_LDADD = $(PAM_LIBS)
 
 # Writes pages/openapi.json from the table of verbs; `make openapi` after a change there.
-console_openapi_SOURCES = %D%/openapi.c
+console_openapi_SOURCES = %D%/openapi.c %D%/schema/schema.c %D%/schema/schema.h %D%/schema/types.h
 console_openapi_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
-console_openapi_LDADD = libconsole.a libclusterd_io.a $(COMMON_LIBS)
+console_openapi_LDADD = libconsole.a libclusterd_io.a libclusterd_core.a $(COMMON_LIBS)
 .PHONY: openapi
 openapi: console/openapi
 	console/openapi > $(srcdir)/console/pages/openapi.json

@@ -6,4 +6,5 @@ libclusterd_io_a_SOURCES += \
 	%D%/role.h \
 	%D%/tokens.c \
 	%D%/tokens.h
+clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/access.c clusterd/ctl/access.h
 EXTRA_DIST += %D%/README.md

@@ -18,7 +18,7 @@
 /* One request's restriction. The caller of cd_access_begin() owns it. */
 struct cd_access {
 	bool restricted;
-	int data; /* the descriptor that came with the request, or -1 */
+	int data;	       /* the descriptor that came with the request, or -1 */
 	const char *unchecked; /* what the plan left out, a string literal; NULL: nothing */
 };
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A viewer of the web console sends every verb, with and without `plan`, to real daemons.
 
@@ -7,7 +7,8 @@ usage: access.py [--logs DIR]      in the build directory
 strace records each exec and each file access of clusterd and its children. None may contain the
 viewer's input, open a secret, or write outside clusterd's own state; the configuration must not
 change, and each plan must be audited. The same requests from an administrator must trip the same
-checks, which shows that the checks can fail.
+checks, which shows that the checks can fail. An operator then sends every change, and only those
+of OPERATOR_VERBS may pass. All replies are checked against openapi.json.
 """
 import http.client
 import json
@@ -19,7 +20,9 @@ import subprocess
 import sys
 import time
 
+import access_api
 import access_requests
+import access_schema
 import cluster
 import console
 import schedule
@@ -39,8 +42,12 @@ WRITES = re.compile(r"O_WRONLY|O_RDWR|O_CREAT|^(mkdir|unlink|rename|link|symlink
 # The log's database, the node's lease, libqb's buffers, the log files that clusterd rotates, the
 # disk heartbeat of these nodes, validate's probe of KVM, and the rescan in a plan of volume-grow.
 OWN_FILES = re.compile(r'"(/var/lib/holdfast/state\.db|/run/holdfast/lease|/dev/shm/qb-|/dev/null'
+                       r'|/var/lib/holdfast/history\.db'
                        r'|/proc/self/oom_score_adj|[a-z]+\.log(\.1)?"|/shared/beat-1|/dev/kvm"'
                        r'|/sys/class/block/sda/device/rescan")')
+OPERATOR_VERBS = {f"vm-{word}" for word in """start stop pause resume save reboot reset migrate
+    cancel agent checkpoint-create checkpoint-apply checkpoint-delete checkpoint-merge""".split()}
+EXCHANGES = []  # (verb, request, status, reply)
 
 
 class User:
@@ -57,13 +64,18 @@ class User:
         self.headers["X-CSRF-Token"] = reply["csrf"]
 
     def send(self, verb, members):
+        raw = isinstance(members, bytes)
+        body = members if raw else json.dumps(members)
+        headers = {**self.headers, **({"Content-Type": "application/octet-stream"} if raw else {})}
         for _ in range(100):
             link = http.client.HTTPSConnection("10.99.0.1", 7403, timeout=140, context=self.tls)
-            link.request("POST", f"/api/v1/{verb}", json.dumps(members), self.headers)
+            link.request("POST", f"/api/v1/{verb}", body, headers)
             response = link.getresponse()
             reply = json.loads(response.read())
             link.close()
             if response.status != 429:
+                EXCHANGES.append((verb.split("?")[0], {} if raw else members, response.status,
+                                  reply))
                 return response, reply
             time.sleep(0.2)
         raise Violation(f"{verb}: still rate-limited")
@@ -120,6 +132,8 @@ def prepare(world):
         json.dump({**access_requests.HEADER, "resources": [resource]}, file)
     schedule.must(n1, "config", "import", "/shared/config.json")
     console.console_start(world, n1)
+    n1.run("sh", "-c", "groupadd -f holdfast-operator; useradd -M -G holdfast-operator otto; "
+           "echo otto:ecila | chpasswd")
     worlds.sh("ip", "addr", "add", "10.99.0.200/24", "dev", "br0")
     schedule.wait_for("the console listens", 60, lambda: n1.run(
         "grep", "-q", ":1CEB ", "/proc/net/tcp", "/proc/net/tcp6")[0] == 0)
@@ -141,10 +155,35 @@ def walk(viewer):
     return count, planned
 
 
+def operate(world, operator):
+    """Sends the requests that the viewer was refused."""
+    n1 = world.nodes[0]
+    refused = [(verb, request) for verb, request, status, _ in EXCHANGES
+               if status == 403 and "plan" not in request]
+    for verb, state in (("vm-stop", "stopped"), ("vm-start", "running")):
+        access_api.expect(200, operator, verb, name="v0", force=True)
+        schedule.wait_for(f"v0 is {state}", 60, lambda state=state: any(
+            vm["name"] == "v0" and vm["state"] == state for vm in n1.ctl("status")[1]["vms"]))
+    with Trace(world) as trace:
+        passed = {verb for verb, request in refused
+                  if operator.send(verb, request)[0].status != 403}
+        operator.send("config-import", {"plan": True,
+                                        "config": access_requests.POINTED["config"][2]})
+        operator.send("vm-set", {"plan": True, "name": "v1", "kernel": access_requests.SECRET_FILE})
+    if passed != OPERATOR_VERBS & set(access_requests.verbs()):
+        raise Violation(f"an operator's verbs differ by {passed ^ OPERATOR_VERBS}")
+    # Running a VM writes to its run directory.
+    faults = {kind: calls for kind, calls in trace.faults().items() if kind != "write"}
+    if faults:
+        raise Violation(f"an operator reached what only an administrator may: {faults}")
+    print(f"ok: {len(refused)} requests of an operator, {len(passed)} verbs allowed")
+
+
 def story(world):
     n1 = world.nodes[0]
     ca = prepare(world)
     viewer, admin = User("victor", ca), User("alice", ca)
+    admin.send("audit", {})  # waits until the logins are written
     runs, config = read(f"{world.shared}/agent-runs"), n1.ctl("config", "export")[1]
     with Trace(world) as trace:
         count, planned = walk(viewer)
@@ -185,6 +224,12 @@ def story(world):
     if "OCF_RESKEY_note" in runs or f"/sbin/{MARK}" in runs:
         raise Violation(f"meta-data got parameters, or a program that is no agent ran: {runs}")
     print("ok: an administrator's requests trip all four checks; meta-data gets no parameters")
+
+    operator = User("otto", ca)
+    operate(world, operator)
+    access_api.uploads(world, admin, access_api.tokens(world, admin), operator)
+    access_api.browsing(world, admin)
+    access_schema.check(EXCHANGES)
 
 
 def link_programs(_root, build):

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The types of the API, for the OpenAPI document. schema.c includes this file once.
+ *
+ *   TYPE(name, members)     an object
+ *   REPLY(verb, members)    a verb's reply, besides `ok`; a change without a row replies Change
+ *   MEMBER(name, type)      a request member that verb_table.h only calls an object or an array
+ *
+ * A member is KEY:TYPE, or KEY?:TYPE if optional; @SCOPE adds the VM settings of that scope.
+ * Types: s string, i integer, n number, b boolean, o any object, x|y one of these words,
+ * Name a TYPE above, []T array, {}T map, ~T nullable.
+ */
+/* clang-format off */
+TYPE("Policy", "@policy")
+TYPE("Nic", "@nic")
+TYPE("Location", "volume:s path:s")
+TYPE("Disk", "@disk volume?:~s nvram?:b cdrom?:b first?:b serial?:s grows_to?:i moves_to?:Location")
+TYPE("Pending", "@vm nets?:[]Nic")
+TYPE("Checkpoint", "name:s on:s ts_ms:i memory:b")
+TYPE("Layers", "files:[]i chain:[]i busy:b")
+TYPE("Progress", "pass?:i sent?:i left?:i rate?:i")
+TYPE("Migration", "phase:s quick:b rung:s source:s target:s progress:~Progress")
+TYPE("Vm", "name:s uuid:s state:s run:b paused:b saved:b node:~s start_on:~s home:~s generation:i"
+     " @vm disks:[]Disk nets:[]Nic policy:Policy pending:Pending reason:~s migration:~Migration"
+     " since_ms:i failures:i processor:~s granted_mib:i firmware:s checkpoints:[]Checkpoint"
+     " checkpoint:s layers:~Layers")
+TYPE("Link", "address:s connected:~b used:b latency_us:i")
+TYPE("Certificates", "end_s:i ca_end_s:i ca_key:b soon:b")
+TYPE("Node", "id:i name:s address:s state:s self:b voter:b incarnation:i pr_key:s proof:s"
+     " memory_mib:i used_mib:i cpus:i reason:~s since_ms:i pause:b drain:b corosync:b level:i"
+     " losses:i space:~s admission:i links:[]Link certificates:~Certificates processor:~s"
+     " shutdown:b keep_out:b")
+TYPE("Unreachable", "node:s since_s:~i")
+TYPE("Volume", "name:s uuid:s lun:s size:i used:~i free:~i state:s owner:~s term:i attached:[]s"
+     " registered:[]s mute:[]s reason:~s since_ms:i local:~o pass_through:b"
+     " unreachable:[]Unreachable outage:b reconnecting:b")
+TYPE("Resource", "name:s agent:s parameters:{}s with:s after:[]s possible:[]s start_ms?:i"
+     " stop_ms?:i monitor_ms?:i every_ms?:i state:s run:b node:s reason:~s")
+TYPE("Plug", "node:s plug?:s seen_on?:b")
+TYPE("FenceDevice", "name:s agent:s parameters:s secrets:b level:i off_ms:i delay_ms:i"
+     " nodes:[]Plug able:[]s reason:~s failing:b")
+TYPE("Witness", "kind:disk|share|qnetd place:s vote:yes|no|leaving here:b copied:b reserved:b"
+     " trouble:s lost:b unreachable_from:[]s mount_problem:~s")
+TYPE("Votes", "expected:i total:i needed:i")
+TYPE("Disarmed", "by:s ts_ms:i")
+TYPE("Spare", "losses:i wanted:i limit:s lost:[]s vm:~s")
+TYPE("Task", "id:i command:s name:s state:s text:s user?:~s node?:~s progress?:~i started_ms?:~i"
+     " ended_ms?:~i cancellable?:b cancelled?:b")
+TYPE("Event", "id:i ts_ms:i seq:i object:s name:s old:s new:s reason:s node:s text:s")
+TYPE("PlanItem", "object:s name:s method:s from:~s to:~s before:s after:s begin_ms:i end_ms:i"
+     " measured:b blocker:~s steps?:[]s disks?:[]Disk")
+TYPE("Pace", "what:s ms:i measured:i")
+TYPE("Plan", "ok:b plan:b finished:b end_ms:i text:s items:[]PlanItem paces:[]Pace unchecked?:s")
+TYPE("Change", "ok:b job:i state:running|done text:s")
+TYPE("Recipient", "number:i to:s level:info|warning|error node:s tries:i trouble:s error?:s")
+TYPE("Problem", "path:s text:s")
+TYPE("Token", "name:s role:viewer|operator|admin user:~s created_ms:i expires_ms:~i")
+TYPE("AuditEntry", "time_ms:i user:s node:s command:s name:s text:s")
+TYPE("File", "name:s directory:b size:i modified_ms:i vm:~s")
+TYPE("Setting", "scope:vm|policy|disk|nic key:s option:~s label:s group:s type:s unit:s"
+     " nullable:b level:i applies:now|restart|create help:s min?:i max?:i choices?:[]s")
+TYPE("LunAccess", "state:s answering?:i of?:i paths?:[]o")
+TYPE("Lun", "id:s size?:~i block?:~i vendor?:~s product?:~s volume?:~s nodes:{}LunAccess")
+TYPE("Finding", "check:s node:s subject:s state:s seen:s allowed:s todo:s")
+TYPE("Term", "term:s ms:i text:s")
+TYPE("Move", "vm:s from:s to:s what:s before:[]n after:[]n")
+TYPE("Interface", "name?:s mac?:s addresses?:[]s")
+TYPE("Guest", "host_name?:s os?:s kernel?:s interfaces?:[]Interface")
+TYPE("Sample", "t:i cpu:~n memory:~n disk_read:~n disk_write:~n net_in:~n net_out:~n")
+TYPE("Totals", "measured_s:~i cpu_seconds:~n cpu_average:~n memory_average:~n disk_read_bytes:~i"
+     " disk_write_bytes:~i net_in_bytes:~i net_out_bytes:~i")
+TYPE("VmTotals", "name:s totals:~Totals")
+TYPE("Login", "user:s password:s")
+
+MEMBER("policy", "Policy")
+MEMBER("disks", "[]Disk")
+MEMBER("nets", "[]Nic")
+MEMBER("nodes", "[]Plug")
+MEMBER("addresses", "[]s")
+MEMBER("after", "[]s")
+MEMBER("possible", "[]s")
+MEMBER("secrets", "{}s")
+
+REPLY("login", "user:s role:admin|operator|view csrf:s")
+REPLY("session", "user:s role:admin|operator|view csrf:s")
+REPLY("status", "state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s"
+      " node?:s node_id?:i quorate?:b votes?:Votes log?:{}i store?:{}i frozen?:b trouble?:s"
+      " level?:i level_here?:i disarmed?:~Disarmed rekey?:~o witness?:~Witness tie_breaker?:s"
+      " by_keys?:b missing?:s voters?:[]s present?:[]s outside?:~o fence_devices?:[]FenceDevice"
+      " resources?:[]Resource settings?:o spare?:Spare balance?:~o")
+REPLY("cluster-join", "job?:i state?:s text?:s restarts?:b")
+REPLY("cluster-token", "token:s address:s expires_s:i")
+REPLY("cluster-balance", "seconds:i waits:s nodes:[]o moves:[]Move more:b job?:i")
+REPLY("notify-list", "receivers:[]Recipient")
+REPLY("notify-test", "results:[]Recipient")
+REPLY("token-create", "name:s role:viewer|operator|admin token:s")
+REPLY("token-list", "tokens:[]Token")
+REPLY("audit", "entries:[]AuditEntry damaged:i")
+REPLY("config-export", "config:o")
+REPLY("config-import", "state:done|plan|refused text:s changes:[]s warnings:[]s problems:[]Problem"
+      " unchecked?:s")
+REPLY("node-fail", "plan:b finished:b end_ms:i text:s items:[]PlanItem paces:[]Pace")
+REPLY("fence-agents", "agents?:[]s about?:s power?:b parameters?:[]o")
+REPLY("luns", "nodes:[]s luns:[]Lun silent:{}s keys:{}s")
+REPLY("volume-files", "files:[]File more:b")
+REPLY("volume-upload", "id:s offset:i complete:b")
+REPLY("volume-state", "nodes:[]o silent:{}s")
+REPLY("vm-settings", "settings:[]Setting")
+REPLY("vm-agent", "guest:o")
+REPLY("vm-guest", "guest:Guest")
+REPLY("job", "job:Task object:~o")
+REPLY("task-list", "tasks:[]Task more:b")
+REPLY("events", "newest:i events:[]Event")
+REPLY("why", "object:s name:s here?:s text:s missing:s")
+REPLY("timing", "corosync:b detect_ms:i fence_ms:i restart_ms:i restart_worst_ms:i rows:[]o"
+      " rules:[]o terms:[]Term refused:~s")
+REPLY("meters", "node?:s lease_ms?:~i proofs?:{}i measured?:o")
+REPLY("validate", "ts_ms?:i nodes?:[]s counts?:{}i lines?:[]Finding facts?:~o")
+REPLY("usage", "period:s step_s:i from_s:i to_s:i points:[]Sample totals:Totals"
+      " recording_error?:~s")
+REPLY("vm-usage", "period:s step_s:i from_s:i to_s:i vms:[]VmTotals next:~s recording_error?:~s")
+/* clang-format on */

@@ -1,0 +1,139 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The parts of access.py for API tokens, uploads, browsing and the audit log."""
+import copy
+import glob
+import json
+import os
+import urllib.parse
+
+import schedule
+from oracle import Violation
+
+PART = 8 << 20
+TOKENS = "/var/lib/holdfast/api-tokens.json"
+
+
+def check(what, holds, seen=""):
+    if not holds:
+        raise Violation(f"{what}: {seen}")
+
+
+def expect(status, user, verb, **members):
+    response, reply = user.send(verb, members)
+    check(f"{verb} {members} must give {status}", response.status == status, reply)
+    return reply
+
+
+def bearer(user, token):
+    client = copy.copy(user)
+    client.headers = {"Content-Type": "application/json", "Authorization": f"Bearer {token}"}
+    return client
+
+
+def tokens(world, admin):
+    n1 = world.nodes[0]
+    secrets = {role: expect(200, admin, "token-create", name=role, role=role, days=1)["token"]
+               for role in ("viewer", "operator", "admin")}
+    viewer, operator, root = (bearer(admin, secret) for secret in secrets.values())
+    expect(409, admin, "token-create", name="viewer", role="admin")
+    for bad in ({"name": "../x"}, {"name": "x", "days": 0}, {"name": "x", "role": "root"}):
+        expect(400, admin, "token-create", **bad)
+    for bad in ("hf_", "hf_" + "0" * 64, secrets["admin"][:-1], secrets["admin"] + "0"):
+        expect(401, bearer(admin, bad), "status")
+    expect(200, viewer, "status")
+    expect(403, viewer, "vm-stop", name="v1")
+    expect(200, operator, "vm-stop", name="v1", force=True)
+    for verb in ("vm-delete", "token-list", "audit", "volume-files", "token-revoke"):
+        expect(403, operator, verb)
+    expect(403, root, "token-create", name="child")
+    listed = expect(200, root, "token-list")["tokens"]
+    check("all tokens are listed", [t["name"] for t in listed] == list(secrets), listed)
+    status, stored = n1.run("cat", TOKENS, "/var/lib/holdfast/audit.log",
+                            "/shared/logs/n1.clusterd.log", "/shared/logs/console.log")
+    check("no secret is stored", status == 0 and all(s[3:] not in stored for s in secrets.values()))
+
+    # The revocation makes clusterd read the edited file.
+    aged = json.loads(n1.run("cat", TOKENS)[1])
+    aged["viewer"]["expires_ms"] -= 86400 * 1000
+    n1.run("sh", "-c", f'printf %s "$0" > {TOKENS}', json.dumps(aged))
+    expect(200, admin, "token-revoke", name="operator")
+    expect(404, admin, "token-revoke", name="operator")
+    expect(401, operator, "status")
+    expect(401, viewer, "status")
+    entries = expect(200, root, "audit")["entries"]
+    check("the latest entry comes first", entries[0]["command"] == "token-revoke", entries[0])
+    check("the audit log names the token", any(
+        e["user"].startswith("token:operator@") and e["name"] == "v1" for e in entries), entries)
+    client = bearer(admin, n1.ctl("token", "create", "nightly", "operator", "90")[1]["token"])
+    expect(200, client, "status")
+    check("clusterctl lists the token", n1.ctl("token", "list")[1]["tokens"][-1]["expires_ms"])
+    schedule.must(n1, "token", "revoke", "nightly")
+    expect(401, client, "status")
+    check("clusterctl is audited", n1.ctl("audit")[1]["entries"][0]["name"] == "nightly")
+    print("ok: tokens have their role, are stored hashed, expire and can be revoked")
+    return root
+
+
+def part(status, user, data, **members):
+    query = urllib.parse.urlencode({"volume": "data", "size": len(data), **members})
+    response, reply = user.send(f"volume-upload?{query}", data)
+    check(f"upload {members} must give {status}", response.status == status, reply)
+    return reply
+
+
+def content(path):
+    with open(path, "rb") as file:
+        return file.read()
+
+
+def uploads(world, admin, token, operator):
+    top, data = f"{world.shared}/volumes/data", os.urandom(2 * PART + 5)
+    iso = {"path": "iso/new/Größe 1.iso", "size": len(data)}
+    iso["id"] = part(200, admin, data[:PART], **iso)["id"]
+    part(400, admin, data[2 * PART:], offset=2 * PART, **iso)
+    part(404, admin, b"x", offset=PART, **{**iso, "size": PART + 1})
+    for user in (admin, token):
+        part(200, user, data[PART:2 * PART], offset=PART, **iso)
+    check("no partial file has the final name", not os.path.exists(f"{top}/{iso['path']}"))
+    check("complete", part(200, admin, data[2 * PART:], offset=2 * PART, **iso)["complete"])
+    part(409, admin, b"x", path=iso["path"])
+    check("the file has the uploaded bytes", content(f"{top}/{iso['path']}") == data)
+
+    slow = part(200, admin, b"a", path="race", size=2)["id"]
+    part(200, admin, b"first", path="race")
+    part(409, admin, b"b", path="race", size=2, offset=1, id=slow)
+    check("the slower upload replaces nothing", content(f"{top}/race") == b"first")
+    os.symlink("/shared", f"{top}/link")
+    part(409, admin, b"x", path="link/outside")
+    expect(409, admin, "volume-files", volume="data", path="link")
+    for path in ("../outside", "/shared/outside", ".holdfast/x", "iso/"):
+        part(400, admin, b"x", path=path)
+    part(400, admin, b"long", path="x", size=1)
+    part(409, admin, b"x", path="x", size=1 << 60)
+    part(403, operator, data[:PART], path="x")
+    part(401, bearer(admin, "hf_0"), b"x", path="x")
+    part(200, admin, b"a", path="abandoned", size=2)
+    os.utime(glob.glob(f"{top}/.holdfast-upload-*")[0], (0, 0))
+    started = part(200, admin, b"a", path="x", size=2)["id"]
+    expect(200, admin, "volume-upload", volume="data", path="x", size=2, id=started, cancel=True)
+    check("no temporary file is left", not glob.glob(f"{top}/.holdfast-upload-*"))
+    print("ok: an upload is whole or absent, replaces nothing and stays inside the volume")
+
+
+def browsing(world, admin):
+    part(200, admin, b"cd", path="iso/cd.iso")
+    schedule.must(world.nodes[0], "vm", "create", "cd", "--kernel", "/shared/kernel",
+                  "--disk", "data/iso/cd.iso,readonly")
+    files = expect(200, admin, "volume-files", volume="data", path="iso")["files"]
+    check("files, directories and owners", [(f["name"], f["directory"], f["vm"]) for f in files]
+          == [("cd.iso", False, "cd"), ("new", True, None)] and files[0]["size"] == 2, files)
+    names = [f"{n:04}" for n in range(2001)]
+    for name in names:
+        os.makedirs(f"{world.shared}/volumes/data/many/{name}")
+    first = expect(200, admin, "volume-files", volume="data", path="many")
+    rest = expect(200, admin, "volume-files", volume="data", path="many",
+                  after=first["files"][-1]["name"])
+    check("two pages have all files", first["more"] and not rest["more"]
+          and [f["name"] for f in first["files"] + rest["files"]] == names)
+    expect(404, admin, "volume-files", volume="data", path="absent")
+    print("ok: a volume is listed in pages, with the VM of each disk")
