@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clusterd/ctl/access.h"
 #include "clusterd/ctl/bulk/bulk.h"
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/help/help.h"

@@ -63,9 +63,13 @@ CD_REQUEST("notify-test", false, "to:s", cd_request_notify_test)
 CTL_COMMAND(ctl_notify_test, "notify test [--to TO]")
 
 CD_REQUEST("token-create", false, "name:s role:viewer|operator|admin days:i", cd_request_token_create)
+CTL_COMMAND(ctl_token_create, "token create NAME ROLE [DAYS]")
 CD_REQUEST("token-list", false, "", cd_request_token_list)
+CTL_COMMAND(ctl_token_list, "token list")
 CD_REQUEST("token-revoke", false, "name:s", cd_request_token_revoke)
+CTL_COMMAND(ctl_token_revoke, "token revoke NAME")
 CD_REQUEST("audit", true, "max:i", cd_request_audit)
+CTL_COMMAND(ctl_audit, "audit")
 
 CD_REQUEST("config-export", false, "", cd_request_config_export)
 CTL_COMMAND(ctl_config_export, "config export")

@@ -56,7 +56,7 @@ cluster-units: cluster-programs services/agent/resource-agent services/guard/res
 	$(srcdir)/tests/lab/lab build-root --init systemd
 	$(srcdir)/tests/cluster/units.py package/holdfast_*.deb
 dist_check_SCRIPTS += %D%/access.py
-EXTRA_DIST += %D%/access_requests.py
+EXTRA_DIST += %D%/access_requests.py %D%/access_api.py %D%/access_schema.py
 .PHONY: cluster-access
 cluster-access: cluster-programs cluster-services console/holdfast-console console/login-check
 	$(srcdir)/tests/cluster/access.py

@@ -141,6 +141,7 @@ for f in $(sources); do
 		case $inc in tests/*) say "$f: includes $inc; the product never includes tests" ;; esac
 		case $me/$inc in ?*/clusterd/*) say "$f: includes $inc; a leaf never includes clusterd" ;; esac
 		case $f/$inc in
+		console/schema/schema.c/clusterd/config/field_json.h) ;; # not part of the server
 		console/*/clusterd/requests/verb_class.h | console/*/clusterd/vms/console.h) ;;
 		console/*.[ch]/clusterd/*) say "$f: includes $inc; of clusterd the console may include verb_class.h and vms/console.h" ;;
 		console/*.[ch]/?*/*) [ -z "$other" ] || say "$f: includes $inc; the console includes no leaf module" ;;
