@@ -362,7 +362,7 @@ static uint8_t role_get(struct reading *r, const json_t *disk, const char *at, c
 		const json_t *value = json_object_get(disk, names[i]);
 
 		if (value && (!json_is_boolean(value) || role || (st && st->level < CORE_LEVEL_UEFI)))
-			wrong(r, at, names[i], value, "true for one use of a disk, from functional level 7 on");
+			wrong(r, at, names[i], value, "true for one use of a disk, from functional level 8 on");
 		if (json_is_true(value))
 			role = i;
 	}
@@ -405,7 +405,7 @@ static void disks_read(struct reading *r, const json_t *vm, const char *base,
 		d->readonly = json_is_true(json_object_get(disk, "readonly"));
 		if (d->readonly && (d->size_bytes || (st && st->level < CORE_LEVEL_CAUSES)))
 			wrong(r, at, "readonly", json_object_get(disk, "readonly"),
-			      "true only without a size, from functional level 3 on");
+			      "true only without a size, from functional level 8 on");
 		d->created = json_is_true(json_object_get(disk, "created"));
 		if (json_object_get(disk, "created") && (!d->created || d->size_bytes || (r->cluster && r->cluster->level < CORE_LEVEL_R3)))
 			wrong(r, at, "created", json_object_get(disk, "created"), "true, only without a size, from functional level 9 on");

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "clusterd/core/level.h"
 #include "clusterd/core/node/outage.h"
 #include "clusterd/core/vm/attach.h"
 #include "clusterd/core/vm/checkpoint.h"
@@ -26,73 +27,73 @@
 #define CORE_LEVEL_RELEASED 8u /* the newest level whose formats and rules are frozen */
 #define CORE_LEVEL_R3	  9u /* gates every rule and field that the third release adds */
 #define CORE_LEVEL_QUARANTINE 2u /* from this level on nodes are put into quarantine */
-#define CORE_LEVEL_DOUBTS     3u /* ... a question about a VM that got no answer is asked again */
-#define CORE_LEVEL_IDENTITY   3u /* ... an address, a MAC, a disk is of one node or VM */
-#define CORE_LEVEL_CAUSES     3u /* ... causes have texts, in snapshots too; so have VMs' ends */
-#define CORE_LEVEL_ROLES      3u /* from this level on every certificate has a role */
-#define CORE_LEVEL_HELD	      3u /* ... a key that was taken is not registered again by an effect that comes late */
-#define CORE_LEVEL_WORD	      3u /* ... a node that was confirmed dead loses its keys first */
-#define CORE_LEVEL_GENESIS    3u /* from this level on a new cluster's first entry says which level it begins with */
-#define CORE_LEVEL_CALM	      3u /* ... what fails again and again is tried less and less often */
-#define CORE_LEVEL_BLAME      3u /* ... what befell the whole site, or an outsider did, is no node's fault */
-#define CORE_LEVEL_SPACE      3u /* ... nodes say that the disk with their own state is full */
-#define CORE_LEVEL_PATHS      3u /* ... a node that gives up one of several paths has a second key for a moment */
-#define CORE_LEVEL_REMOVE     3u /* ... a node can be taken out of the cluster for good */
-#define CORE_LEVEL_MEANT      3u /* ... what cannot be undone is done only to the one that the operator saw */
-#define CORE_LEVEL_ADMISSION  3u /* ... a node's certificates bear the number of its admission */
-#define CORE_LEVEL_REKEY      3u /* ... the cluster can change its keys */
-#define CORE_LEVEL_LATE	      3u /* ... a key that was never confirmed is looked for again after a fence took it */
-#define CORE_LEVEL_LEASES     4u /* ... VMs hold leases of sanlock's */
-#define CORE_LEVEL_STORAGE    3u /* ... nodes say that a LUN does not answer them */
-#define CORE_LEVEL_WITNESS    4u /* from this level on the cluster can have a witness */
-#define CORE_LEVEL_HOLD	      4u /* ... nodes say when they last answered a lost one: its VMs' hold counts from there */
-#define CORE_LEVEL_MARK	      4u /* ... a node without a majority marks its LUNs and runs on by its keys */
-#define CORE_LEVEL_ANEW	      4u /* ... what was asked about a VM before it changed says nothing of it after */
-#define CORE_LEVEL_LEAVE      4u /* ... a node can leave by its own wish */
-#define CORE_LEVEL_RENAME     4u /* ... the cluster can have another name */
-#define CORE_LEVEL_LINKS      4u /* ... a node's addresses can change, and it can have several links */
-#define CORE_LEVEL_CERTS      4u /* ... nodes say until when their certificates are good */
-#define CORE_LEVEL_MULTIPATH  4u /* ... multipathd's list of our LUNs is a setting */
-#define CORE_LEVEL_ASK	      4u /* ... a lost node that still writes to its LUNs is asked there to end its VMs */
-#define CORE_LEVEL_MANAGER    5u /* ... Pacemaker can decide where a VM runs */
-#define CORE_LEVEL_VOLUME_REMOVE 6u /* ... a volume can be taken out of the cluster, and one that was comes back with what is on it */
-#define CORE_LEVEL_DISPLAY    7u /* ... VMs that boot their disk can have a display */
-#define CORE_LEVEL_UEFI       7u /* ... disks have a role: of UEFI's variables, or of a CD */
-#define CORE_LEVEL_VOLUME_GROW 6u /* ... a volume can grow with its LUN */
-#define CORE_LEVEL_FIRMWARE   6u /* ... a VM without a kernel boots from its disk, by a BIOS */
-#define CORE_LEVEL_OFFLOAD    7u /* ... VMs leave checksums and segmentation to their host, and a network has an MTU */
-#define CORE_LEVEL_SERVICES   6u /* ... the cluster runs generic services */
-#define CORE_LEVEL_SERVICE_SET 7u /* ... a resource can change */
-#define CORE_LEVEL_FAILBACK   7u /* ... a node that is resumed waits for its volumes before its VMs stay away */
-#define CORE_LEVEL_RESTORE    6u /* ... a volume that is there already can be taken over as it is */
-#define CORE_LEVEL_GUEST	      7u /* ... VMs have devices by which the cluster learns of their guests */
-#define CORE_LEVEL_PROCESSORS 7u /* ... guests are given what the nodes' processors have in common */
-#define CORE_LEVEL_CPUS	      7u /* ... a VM can have more than CORE_CPUS_OLD processors */
+#define CORE_LEVEL_DOUBTS     CORE_LEVEL_R2 /* ... a question about a VM that got no answer is asked again */
+#define CORE_LEVEL_IDENTITY   CORE_LEVEL_R2 /* ... an address, a MAC, a disk is of one node or VM */
+#define CORE_LEVEL_CAUSES     CORE_LEVEL_R2 /* ... causes have texts, in snapshots too; so have VMs' ends */
+#define CORE_LEVEL_ROLES      CORE_LEVEL_R2 /* from this level on every certificate has a role */
+#define CORE_LEVEL_HELD	      CORE_LEVEL_R2 /* ... a key that was taken is not registered again by an effect that comes late */
+#define CORE_LEVEL_WORD	      CORE_LEVEL_R2 /* ... a node that was confirmed dead loses its keys first */
+#define CORE_LEVEL_GENESIS    CORE_LEVEL_R2 /* from this level on a new cluster's first entry says which level it begins with */
+#define CORE_LEVEL_CALM	      CORE_LEVEL_R2 /* ... what fails again and again is tried less and less often */
+#define CORE_LEVEL_BLAME      CORE_LEVEL_R2 /* ... what befell the whole site, or an outsider did, is no node's fault */
+#define CORE_LEVEL_SPACE      CORE_LEVEL_R2 /* ... nodes say that the disk with their own state is full */
+#define CORE_LEVEL_PATHS      CORE_LEVEL_R2 /* ... a node that gives up one of several paths has a second key for a moment */
+#define CORE_LEVEL_REMOVE     CORE_LEVEL_R2 /* ... a node can be taken out of the cluster for good */
+#define CORE_LEVEL_MEANT      CORE_LEVEL_R2 /* ... what cannot be undone is done only to the one that the operator saw */
+#define CORE_LEVEL_ADMISSION  CORE_LEVEL_R2 /* ... a node's certificates bear the number of its admission */
+#define CORE_LEVEL_REKEY      CORE_LEVEL_R2 /* ... the cluster can change its keys */
+#define CORE_LEVEL_LATE	      CORE_LEVEL_R2 /* ... a key that was never confirmed is looked for again after a fence took it */
+#define CORE_LEVEL_LEASES     CORE_LEVEL_R2 /* ... VMs hold leases of sanlock's */
+#define CORE_LEVEL_STORAGE    CORE_LEVEL_R2 /* ... nodes say that a LUN does not answer them */
+#define CORE_LEVEL_WITNESS    CORE_LEVEL_R2 /* from this level on the cluster can have a witness */
+#define CORE_LEVEL_HOLD	      CORE_LEVEL_R2 /* ... nodes say when they last answered a lost one: its VMs' hold counts from there */
+#define CORE_LEVEL_MARK	      CORE_LEVEL_R2 /* ... a node without a majority marks its LUNs and runs on by its keys */
+#define CORE_LEVEL_ANEW	      CORE_LEVEL_R2 /* ... what was asked about a VM before it changed says nothing of it after */
+#define CORE_LEVEL_LEAVE      CORE_LEVEL_R2 /* ... a node can leave by its own wish */
+#define CORE_LEVEL_RENAME     CORE_LEVEL_R2 /* ... the cluster can have another name */
+#define CORE_LEVEL_LINKS      CORE_LEVEL_R2 /* ... a node's addresses can change, and it can have several links */
+#define CORE_LEVEL_CERTS      CORE_LEVEL_R2 /* ... nodes say until when their certificates are good */
+#define CORE_LEVEL_MULTIPATH  CORE_LEVEL_R2 /* ... multipathd's list of our LUNs is a setting */
+#define CORE_LEVEL_ASK	      CORE_LEVEL_R2 /* ... a lost node that still writes to its LUNs is asked there to end its VMs */
+#define CORE_LEVEL_MANAGER    CORE_LEVEL_R2 /* ... Pacemaker can decide where a VM runs */
+#define CORE_LEVEL_VOLUME_REMOVE CORE_LEVEL_R2 /* ... a volume can be taken out of the cluster, and one that was comes back with what is on it */
+#define CORE_LEVEL_DISPLAY    CORE_LEVEL_R2 /* ... VMs that boot their disk can have a display */
+#define CORE_LEVEL_UEFI       CORE_LEVEL_R2 /* ... disks have a role: of UEFI's variables, or of a CD */
+#define CORE_LEVEL_VOLUME_GROW CORE_LEVEL_R2 /* ... a volume can grow with its LUN */
+#define CORE_LEVEL_FIRMWARE   CORE_LEVEL_R2 /* ... a VM without a kernel boots from its disk, by a BIOS */
+#define CORE_LEVEL_OFFLOAD    CORE_LEVEL_R2 /* ... VMs leave checksums and segmentation to their host, and a network has an MTU */
+#define CORE_LEVEL_SERVICES   CORE_LEVEL_R2 /* ... the cluster runs generic services */
+#define CORE_LEVEL_SERVICE_SET CORE_LEVEL_R2 /* ... a resource can change */
+#define CORE_LEVEL_FAILBACK   CORE_LEVEL_R2 /* ... a node that is resumed waits for its volumes before its VMs stay away */
+#define CORE_LEVEL_RESTORE    CORE_LEVEL_R2 /* ... a volume that is there already can be taken over as it is */
+#define CORE_LEVEL_GUEST	      CORE_LEVEL_R2 /* ... VMs have devices by which the cluster learns of their guests */
+#define CORE_LEVEL_PROCESSORS CORE_LEVEL_R2 /* ... guests are given what the nodes' processors have in common */
+#define CORE_LEVEL_CPUS	      CORE_LEVEL_R2 /* ... a VM can have more than CORE_CPUS_OLD processors */
 #define CORE_CPUS_OLD	      4u
-#define CORE_LEVEL_MEMORY     7u /* ... VMs have a memory balloon from their next boot on, and dynamic memory */
-#define CORE_LEVEL_QNETD      7u /* ... corosync-qnetd can be the witness */
-#define CORE_LEVEL_TIE	      7u /* ... one node's vote can rest, so that an even split has a winner */
-#define CORE_LEVEL_WATCHDOG   7u /* ... sanlock's DEAD is a proof for a node whose watchdog was armed */
-#define CORE_LEVEL_WITNESS_HOLD 8u /* ... who has the witness says when that last answered a lost node */
-#define CORE_LEVEL_GUARD      8u /* ... a witness's LUN is reserved, so that only nodes write there */
-#define CORE_LEVEL_TRIAL      8u /* ... a fence removes trial keys, so a path that returns can be registered */
-#define CORE_LEVEL_TOGETHER   8u /* ... VMs that are to be together must have a possible owner in common */
-#define CORE_LEVEL_REVERTS    8u /* ... a VM that went back to a checkpoint has another generation ID */
-#define CORE_LEVEL_MACHINES   8u /* ... vmms are told their machine's type, and migrations can have a cap */
-#define CORE_LEVEL_DISKS_HELD 8u /* ... a VM's disks are not copied or layered during its hold */
-#define CORE_LEVEL_NETBOOT    8u /* ... VMs are of type pc-2 or direct-2, and firmware can boot from the network */
-#define CORE_LEVEL_SCSI	      8u /* ... disks can be on virtio-scsi */
-#define CORE_LEVEL_CHECK      8u /* ... a VM is restarted when a service in its guest has failed */
-#define CORE_LEVEL_BARS	      8u /* ... a volume that is removed keeps its reservation while a fenced node may wake */
-#define CORE_LEVEL_SLOTS      8u /* ... a deleted VM's number is remembered, with who may have left a lease in its place */
-#define CORE_LEVEL_STREAMS    8u /* ... tunnels speak in frames, over several connections */
-#define CORE_LEVEL_UPDATE     8u /* ... a running VM can go to a new vmm on its node */
-#define CORE_LEVEL_PARTIAL    8u /* ... a proof on one LUN frees that volume, and the VMs that need no other */
-#define CORE_LEVEL_OUTLINES   8u /* ... a saved VM has an outline, so it runs before its memory is read */
-#define CORE_LEVEL_VOTERS     8u /* ... the spare and the margin know that the tie-break's vote rests */
-#define CORE_LEVEL_RAW	      8u /* ... a LUN can be passed through to a VM */
-#define CORE_LEVEL_READY      8u /* ... the target's word alone commits a live migration */
-#define CORE_LEVEL_IMAGE_MOVE 8u /* ... a VHDX or VHD can move while its VM runs */
+#define CORE_LEVEL_MEMORY     CORE_LEVEL_R2 /* ... VMs have a memory balloon from their next boot on, and dynamic memory */
+#define CORE_LEVEL_QNETD      CORE_LEVEL_R2 /* ... corosync-qnetd can be the witness */
+#define CORE_LEVEL_TIE	      CORE_LEVEL_R2 /* ... one node's vote can rest, so that an even split has a winner */
+#define CORE_LEVEL_WATCHDOG   CORE_LEVEL_R2 /* ... sanlock's DEAD is a proof for a node whose watchdog was armed */
+#define CORE_LEVEL_WITNESS_HOLD CORE_LEVEL_R2 /* ... who has the witness says when that last answered a lost node */
+#define CORE_LEVEL_GUARD      CORE_LEVEL_R2 /* ... a witness's LUN is reserved, so that only nodes write there */
+#define CORE_LEVEL_TRIAL      CORE_LEVEL_R2 /* ... a fence removes trial keys, so a path that returns can be registered */
+#define CORE_LEVEL_TOGETHER   CORE_LEVEL_R2 /* ... VMs that are to be together must have a possible owner in common */
+#define CORE_LEVEL_REVERTS    CORE_LEVEL_R2 /* ... a VM that went back to a checkpoint has another generation ID */
+#define CORE_LEVEL_MACHINES   CORE_LEVEL_R2 /* ... vmms are told their machine's type, and migrations can have a cap */
+#define CORE_LEVEL_DISKS_HELD CORE_LEVEL_R2 /* ... a VM's disks are not copied or layered during its hold */
+#define CORE_LEVEL_NETBOOT    CORE_LEVEL_R2 /* ... VMs are of type pc-2 or direct-2, and firmware can boot from the network */
+#define CORE_LEVEL_SCSI	      CORE_LEVEL_R2 /* ... disks can be on virtio-scsi */
+#define CORE_LEVEL_CHECK      CORE_LEVEL_R2 /* ... a VM is restarted when a service in its guest has failed */
+#define CORE_LEVEL_BARS	      CORE_LEVEL_R2 /* ... a volume that is removed keeps its reservation while a fenced node may wake */
+#define CORE_LEVEL_SLOTS      CORE_LEVEL_R2 /* ... a deleted VM's number is remembered, with who may have left a lease in its place */
+#define CORE_LEVEL_STREAMS    CORE_LEVEL_R2 /* ... tunnels speak in frames, over several connections */
+#define CORE_LEVEL_UPDATE     CORE_LEVEL_R2 /* ... a running VM can go to a new vmm on its node */
+#define CORE_LEVEL_PARTIAL    CORE_LEVEL_R2 /* ... a proof on one LUN frees that volume, and the VMs that need no other */
+#define CORE_LEVEL_OUTLINES   CORE_LEVEL_R2 /* ... a saved VM has an outline, so it runs before its memory is read */
+#define CORE_LEVEL_VOTERS     CORE_LEVEL_R2 /* ... the spare and the margin know that the tie-break's vote rests */
+#define CORE_LEVEL_RAW	      CORE_LEVEL_R2 /* ... a LUN can be passed through to a VM */
+#define CORE_LEVEL_READY      CORE_LEVEL_R2 /* ... the target's word alone commits a live migration */
+#define CORE_LEVEL_IMAGE_MOVE CORE_LEVEL_R2 /* ... a VHDX or VHD can move while its VM runs */
 #define CORE_RAW_PATH	  "lun" /* the one disk of such a volume */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u

@@ -23,7 +23,7 @@ static void op_init(struct core_state *st, const struct core_command *cmd, struc
 	    cmd->node > CL_NODES_MAX)
 		REFUSE(ans, EINVAL, "a cluster needs a name, and its first node a name and an id");
 	/* The entry's level, not this release's: a newer one would otherwise make another state of the same log. */
-	st->level = cmd->level ? cmd->level : CORE_LEVEL_GENESIS - 1;
+	st->level = cmd->level ? cmd->level : CORE_LEVEL_R1;
 	core_str_copy(st->name, sizeof(st->name), cmd->name);
 	memcpy(st->uuid, cmd->uuid, sizeof(st->uuid));
 	core_settings_init(st);
@@ -112,7 +112,7 @@ static void op_level(struct core_state *st, const struct core_command *cmd, stru
 			oldest = &st->nodes[id];
 	core_text_init(&t, number, sizeof(number));
 	core_text_u64(&t, oldest ? oldest->level : 0);
-	if (!oldest || oldest->level <= st->level)
+	if (!oldest || oldest->level <= st->level || core_level_unreleased(oldest->level))
 		REFUSE(ans, EALREADY, "the functional level cannot be raised: node ",
 		       oldest ? oldest->name : "?",
 		       oldest && !oldest->level ? " has not reported yet" : " supports no newer than ",
@@ -303,7 +303,7 @@ static void op_volume_add(struct core_state *st, const struct core_command *cmd,
 	if (core_volume_find(st, cmd->name, NULL))
 		REFUSE(ans, EEXIST, "volume ", cmd->name, " already exists");
 	if (cmd->adopt && st->level < CORE_LEVEL_RESTORE)
-		REFUSE(ans, EOPNOTSUPP, "volume ", cmd->name, ": taken over as it is only from functional level 6 on");
+		REFUSE(ans, EOPNOTSUPP, "volume ", cmd->name, ": taken over as it is only from functional level 8 on");
 	if (cmd->raw && st->level < CORE_LEVEL_RAW)
 		REFUSE(ans, EOPNOTSUPP, "volume ", cmd->name, ": pass-through needs functional level 8: clusterctl cluster level --raise");
 	for (i = 0; i < st->volume_count; i++)

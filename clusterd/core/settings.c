@@ -9,10 +9,6 @@
 #include <string.h>
 
 #define SETTINGS_LEVEL_2 11u /* so many are known at level 2 */
-#define SETTINGS_LEVEL_3 12u
-#define SETTINGS_LEVEL_5 14u
-#define SETTINGS_LEVEL_6 20u
-#define SETTINGS_LEVEL_7 21u
 #define SETTINGS_LEVEL_8 24u
 
 const struct core_setting core_settings[] = {
@@ -34,16 +30,8 @@ unsigned core_setting_count(void)
 
 unsigned core_setting_count_at(uint32_t level)
 {
-	if (level < CORE_LEVEL_STORAGE)
+	if (level < CORE_LEVEL_R2)
 		return SETTINGS_LEVEL_2;
-	if (level < CORE_LEVEL_LEASES)
-		return SETTINGS_LEVEL_3;
-	if (level < CORE_LEVEL_BALANCE)
-		return SETTINGS_LEVEL_5;
-	if (level < CORE_LEVEL_TIE)
-		return SETTINGS_LEVEL_6;
-	if (level < CORE_LEVEL_MACHINES)
-		return SETTINGS_LEVEL_7;
 	return level < CORE_LEVEL_R3 ? SETTINGS_LEVEL_8 : core_setting_count();
 }
 

@@ -642,7 +642,7 @@ static void code_state(struct coder *c, struct core_state *st)
 	code_limit16(c, &st->volume_count, CORE_VOLUMES_MAX);
 	code_limit16(c, &st->vm_count, CORE_VMS_MAX);
 	code_limit16(c, &st->effect_count, CORE_EFFECTS_MAX);
-	if (c->r && (st->level > CORE_LEVEL || st->volume_count > CORE_VOLUMES_MAX ||
+	if (c->r && (st->level > CORE_LEVEL || core_level_unreleased(st->level) || st->volume_count > CORE_VOLUMES_MAX ||
 		     st->vm_count > CORE_VMS_MAX || st->effect_count > CORE_EFFECTS_MAX))
 		c->r->bad = true;
 	if (c->r && c->r->bad)

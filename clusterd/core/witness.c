@@ -104,9 +104,9 @@ void core_op_witness_set(struct core_state *st, const struct core_command *cmd, 
 
 	if (st->level < CORE_LEVEL_WITNESS)
 		CORE_REFUSE(ans, EOPNOTSUPP,
-			    "a witness needs functional level 4: clusterctl cluster level --raise");
+			    "a witness needs functional level 8: clusterctl cluster level --raise");
 	if (is_qnetd(cmd->text) && st->level < CORE_LEVEL_QNETD)
-		CORE_REFUSE(ans, EOPNOTSUPP, "qnetd as a witness needs functional level 7: clusterctl cluster level --raise");
+		CORE_REFUSE(ans, EOPNOTSUPP, "qnetd as a witness needs functional level 8: clusterctl cluster level --raise");
 	if (w->id)
 		CORE_REFUSE(ans, EEXIST, "there is a witness: ", w->place,
 			    w->leaving ? "; its vote is still being withdrawn" :

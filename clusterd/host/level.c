@@ -29,6 +29,12 @@ int cd_level_check(struct cd *cd, char **ret_error)
 	if (end == text || (*end && *end != '\n'))
 		return 0;
 	cd->host->level = (uint32_t)level;
+	if (core_level_unreleased(level)) {
+		if (asprintf(ret_error, "functional level %lu is that of a development build: raise the cluster to level %u with the second "
+					"release first", level, CORE_LEVEL_R2) < 0)
+			*ret_error = NULL;
+		return -EPROTONOSUPPORT;
+	}
 	if (level <= CORE_LEVEL)
 		return 0;
 	if (asprintf(ret_error, "the cluster works at functional level %lu, and this release knows up to %u: install the release that the "

@@ -45,7 +45,7 @@ static const char *refusal(int rc)
 	case -EAGAIN:
 		return "could not check yet whether another node uses the witness: try again";
 	case -EOPNOTSUPP:
-		return "this needs functional level 4";
+		return "this needs functional level 8";
 	default:
 		return "this node has no state of the cluster to go on with";
 	}

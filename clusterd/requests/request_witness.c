@@ -217,13 +217,13 @@ void cd_request_witness_set(struct cd *cd, struct cd_ipc_call *call, const json_
 	if (st->witness.id || st->level < CORE_LEVEL_WITNESS) {
 		cd_ipc_reply_error(call, st->witness.id ? EEXIST : EOPNOTSUPP,
 				   st->witness.id ? "there is a witness: %s; remove it first: clusterctl witness remove" :
-						    "a witness needs functional level 4: clusterctl cluster level --raise",
+						    "a witness needs functional level 8: clusterctl cluster level --raise",
 				   st->witness.place);
 		return;
 	}
 	/* Nodes of an older release would take it for a LUN. */
 	if (kind[0] == 'q' && st->level < CORE_LEVEL_QNETD) {
-		cd_ipc_reply_error(call, EOPNOTSUPP, "qnetd as a witness needs functional level 7: clusterctl cluster level --raise");
+		cd_ipc_reply_error(call, EOPNOTSUPP, "qnetd as a witness needs functional level 8: clusterctl cluster level --raise");
 		return;
 	}
 	set = calloc(1, sizeof(*set));

@@ -28,7 +28,7 @@
 #include "common/cl_wire.h"
 
 #define VERSION_SERIAL	1 /* asks for a serial line, and says no more than the VM */
-#define VERSION_LINE	2 /* from functional level 7 on: says which line */
+#define VERSION_LINE	2 /* from functional level 8 on: says which line */
 #define ERROR_MAX	256u
 
 static atomic_uint consoles;

@@ -7,7 +7,7 @@ libmodel_lun_a_SOURCES = tests/sim/model_lun.c tests/sim/model_lun.h
 check_PROGRAMS += tests/sim/simulator tests/sim/simulator-mutants
 simulator_sources = \
 	tests/sim/act.c tests/sim/balance.c tests/sim/memory.c tests/sim/calm.c tests/sim/checkpoint.c tests/sim/cpg.c tests/sim/disk.c tests/sim/edit.c tests/sim/transfer.c tests/sim/effects.c tests/sim/grow.c tests/sim/history.c \
-	tests/sim/keys.c tests/sim/lease.c tests/sim/lun.c tests/sim/machine.c tests/sim/main.c tests/sim/maintain.c tests/sim/mutants.c tests/sim/net.c \
+	tests/sim/keys.c tests/sim/lease.c tests/sim/level.c tests/sim/level.h tests/sim/lun.c tests/sim/machine.c tests/sim/main.c tests/sim/maintain.c tests/sim/mutants.c tests/sim/net.c \
 	tests/sim/oracle.c tests/sim/plan.c tests/sim/plan.h tests/sim/policy.c tests/sim/power.c tests/sim/processor.c tests/sim/qnetd.c tests/sim/quarantine.c tests/sim/service.c \
 	tests/sim/shrink.c tests/sim/shutdown.c tests/sim/shutdown.h tests/sim/spare.c tests/sim/lungrow.c tests/sim/sim.h \
 	tests/sim/force.c tests/sim/swarm.c tests/sim/outage.c tests/sim/outage.h tests/sim/vm_power.c tests/sim/vm_power.h tests/sim/witness.c tests/sim/world.c

@@ -398,6 +398,15 @@ static void file_plug(unsigned (*uses)[CORE_DISKS_MAX], unsigned file, bool come
 		}
 }
 
+bool sim_disk_plugged(uint8_t node, const struct sim_run *run)
+{
+	const struct core_state *st = &sim.nodes[node].r->st;
+	const struct core_effect *fx = &run->fx;
+
+	return fx->kind == CORE_FX_DISK_PLUG && fx->vm < st->vm_count &&
+	       g.machine[sim_vm_of(run->name)][node] & file_bit(&st->vms[fx->vm].config.disks[fx->disk]);
+}
+
 uint16_t sim_machine_plug(uint8_t node, const struct sim_run *run)
 {
 	const struct core_state *st = &sim.nodes[node].r->st;

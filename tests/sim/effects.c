@@ -571,7 +571,7 @@ void sim_run_step(uint8_t node, uint32_t index)
 	    (run->fx.kind == CORE_FX_VM_START || run->fx.kind == CORE_FX_VM_INCOMING ||
 	     run->fx.kind == CORE_FX_VM_RESTORE || run->fx.kind == CORE_FX_VM_UPDATE))
 		run->fate = SIM_FATE_DONE;
-	if (run->fate == SIM_FATE_FAIL && (sim_service_there(node, run) || sim_disk_there(run) || sim_layers_merged(run)))
+	if (run->fate == SIM_FATE_FAIL && (sim_service_there(node, run) || sim_disk_there(run) || sim_disk_plugged(node, run) || sim_layers_merged(run)))
 		run->fate = SIM_FATE_DONE;
 	if (run->stage == 1)
 		run->stage = 2;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The model of a node's machine: power, clusterd, vmm processes and their lease, csvd. */
 #include "clusterd/core/mutant.h"
+#include "tests/sim/level.h"
 #include "tests/sim/sim.h"
 
 #include <errno.h>
@@ -228,7 +229,7 @@ void sim_daemon_start(uint8_t node)
 		memset(init, 0, sizeof(*init));
 		init->kind = CORE_CMD_INIT;
 		init->node = 1;
-		init->level = CORE_LEVEL;
+		init->level = sim_level_first();
 		core_str_copy(init->name, sizeof(init->name), "sim");
 		core_str_copy(init->target, sizeof(init->target), "n1");
 		sim.bootstrapped = true;

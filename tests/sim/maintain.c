@@ -5,6 +5,7 @@
  *   I12  while the cluster is disarmed no node is fenced
  *   I14  what a plan says is what then happens, if nothing else does
  */
+#include "tests/sim/level.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
@@ -68,6 +69,7 @@ void sim_keys_watch(uint8_t node)
 	sim_balance_operate(node);
 	sim_memory_operate(node);
 	sim_grow_operate(node);
+	sim_level_operate(node);
 	sim_edit_operate(node);
 	sim_transfer_operate(node);
 	sim_vm_power_operate(node);

@@ -653,6 +653,8 @@ void sim_machine_made(uint8_t node, uint32_t vm); /* a process begins there, by 
 uint16_t sim_machine_limit(uint8_t node, const struct sim_run *run, bool told);
 uint16_t sim_machine_update(uint8_t node, const struct sim_run *run);
 void sim_machine_read(uint8_t node, uint16_t vm); /* a disk of the VM that this one is made of */
+/* A repeated DISK_PLUG whose first run has succeeded. */
+bool sim_disk_plugged(uint8_t node, const struct sim_run *run);
 uint16_t sim_machine_plug(uint8_t node, const struct sim_run *run);
 void sim_machine_sent(uint32_t vm, uint8_t from, uint8_t to);
 void sim_machine_saved(uint32_t vm, uint8_t node);

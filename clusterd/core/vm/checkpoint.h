@@ -8,8 +8,8 @@
 
 #include "common/cl_types.h"
 
-#define CORE_LEVEL_CHECKPOINTS 7u  /* from this level on VMs have checkpoints */
-#define CORE_LEVEL_LIVE_MERGE  8u  /* ... they can have memory, and are merged while the VM runs */
+#define CORE_LEVEL_CHECKPOINTS CORE_LEVEL_R2  /* from this level on VMs have checkpoints */
+#define CORE_LEVEL_LIVE_MERGE  CORE_LEVEL_R2  /* ... they can have memory, and are merged while the VM runs */
 #define CORE_LAYERS_MAX	       16u /* of a VM: 15 checkpoints, and what it writes to */
 #define CORE_LAYER_END	       ".avhdx" /* of their files' names, and of no disk's */
 

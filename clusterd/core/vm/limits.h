@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#define CORE_LEVEL_DISK_LIMIT 7u /* from this level on disks have limits */
+#define CORE_LEVEL_DISK_LIMIT CORE_LEVEL_R2 /* from this level on disks have limits */
 
 #define CORE_IOPS_MAX  10000000u
 #define CORE_MBPS_MAX  1000000u

@@ -63,7 +63,7 @@ static void roles_sane(const struct core_state *st, const struct core_vm_config 
 		if (!d->role)
 			continue;
 		if (st->level < CORE_LEVEL_UEFI)
-			REFUSE(ans, ENOTSUP, "vm ", c->name, ": UEFI and CDs need functional level 7: clusterctl cluster level --raise");
+			REFUSE(ans, ENOTSUP, "vm ", c->name, ": UEFI and CDs need functional level 8: clusterctl cluster level --raise");
 		if (core_disk_cdrom(d->role) ? cdrom : nvram)
 			REFUSE(ans, EINVAL, "vm ", c->name, core_disk_cdrom(d->role) ? " has a CD already: " : " has UEFI's variables already: ",
 			       (core_disk_cdrom(d->role) ? cdrom : nvram)->path);
@@ -102,7 +102,7 @@ void core_vm_sane(const struct core_state *st, const struct core_vm_config *c, s
 		uint16_t mtu = c->nets[i].mtu;
 
 		if ((mtu || c->nets[i].queues) && st->level < CORE_LEVEL_OFFLOAD)
-			REFUSE(ans, EOPNOTSUPP, "vm ", c->name, ": a network has an MTU or queues only from functional level 7 on");
+			REFUSE(ans, EOPNOTSUPP, "vm ", c->name, ": a network has an MTU or queues only from functional level 8 on");
 		if (c->nets[i].queues > CL_NET_QUEUES_MAX)
 			REFUSE(ans, EINVAL, "vm ", c->name, ": allowed are up to 4 queues of a network");
 		if (mtu && (mtu < CL_MTU_MIN || mtu > CL_MTU_MAX))
@@ -113,7 +113,7 @@ void core_vm_sane(const struct core_state *st, const struct core_vm_config *c, s
 	if (ans->err)
 		return;
 	if (c->options && (c->kernel[0] || st->level < CORE_LEVEL_DISPLAY))
-		REFUSE(ans, EINVAL, "vm ", c->name, ": a display is for VMs that boot their disk, and for functional level 7");
+		REFUSE(ans, EINVAL, "vm ", c->name, ": a display is for VMs that boot their disk, and for functional level 8");
 	roles_sane(st, c, ans);
 }
 

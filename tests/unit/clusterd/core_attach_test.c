@@ -155,7 +155,7 @@ static void what_is_refused(void)
 	CU_ASSERT_EQUAL(take("web", "a", false), 0); /* the last slot is free for it */
 	flow_settle(0);
 	CU_ASSERT_EQUAL(flow_web()->config.disk_count, 3);
-	st.level = CORE_LEVEL_MACHINE - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(add("web", "e", 0), -ENOTSUP);
 }
 
@@ -420,7 +420,7 @@ static void uefi_comes_and_goes(void)
 	CU_ASSERT_EQUAL(nvram("web.nvram"), -EINVAL); /* it has a kernel */
 	CU_ASSERT_EQUAL(kernel(""), 0);
 	CU_ASSERT_PTR_NULL(core_vm_nvram(&flow_web()->config));
-	st.level = CORE_LEVEL_UEFI - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_NOT_EQUAL(nvram("web.nvram"), 0);
 	st.level = CORE_LEVEL;
 	CU_ASSERT_EQUAL(nvram("web.nvram"), 0);

@@ -490,7 +490,7 @@ static void refused(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "Pacemaker"));
 	CU_ASSERT_EQUAL(flow_vm_set("web", CORE_SET_MANAGER, &(struct core_vm_policy){ 0 }), 0);
 	/* Before all nodes know it. */
-	st.level = CORE_LEVEL_BALANCE - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(flow_apply(balance_cmd("web", to)), -EOPNOTSUPP);
 	CU_ASSERT_EQUAL(flow_setting("balance", 1), -EINVAL);
 	st.level = CORE_LEVEL_BALANCE;
@@ -520,7 +520,7 @@ static void snapshot(void)
 	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
 	CU_ASSERT_EQUAL(core_snapshot_decode(&back, bytes, (size_t)len), 0);
 	/* An older release's has nothing of it. */
-	st.level = CORE_LEVEL_BALANCE - 1;
+	st.level = CORE_LEVEL_R1;
 	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
 	CU_ASSERT_EQUAL(core_snapshot_decode(&back, bytes, (size_t)len), 0);
 	CU_ASSERT_FALSE(back.balance.moving);

@@ -273,7 +273,7 @@ static void test_keep(void)
 static void test_level(void)
 {
 	flow_cluster();
-	st.level = CORE_LEVEL_CAUSES - 1;
+	st.level = CORE_LEVEL_R1;
 	migrate(true);
 	fail(CORE_FX_VM_SAVE, ENOSPC, "VM web on node n1: somewhere");
 	CU_ASSERT_EQUAL(web()->cause.text[0], '\0');

@@ -377,7 +377,7 @@ static void what_is_refused(void)
 	cmd = flow_vm_cmd("shop", 256);
 	strcpy(cmd->vm.disks[0].path, "web.img.1.avhdx");
 	CU_ASSERT_EQUAL(flow_apply(cmd), -EINVAL);
-	st.level = CORE_LEVEL_CHECKPOINTS - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "one"), -ENOTSUP);
 }
 

@@ -119,7 +119,7 @@ static void what_is_refused(void)
 	cmd = clone("web", "shop");
 	cmd->uuid[0]++;
 	CU_ASSERT_EQUAL(flow_apply(cmd), -ESTALE);
-	st.level = CORE_LEVEL_MACHINE - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(flow_apply(clone("web", "shop")), -ENOTSUP);
 	CU_ASSERT_EQUAL(st.effect_count, 0);
 }

@@ -297,7 +297,7 @@ static void site_outage_does_not_count(void)
 	CU_ASSERT_EQUAL(st.nodes[3].losses, 1);
 	/* The level before counts them all. */
 	flow_cluster();
-	st.level = CORE_LEVEL_BLAME - 1;
+	st.level = CORE_LEVEL_R1;
 	lose(1);
 	flow_members(3, 3);
 	flow_hello_again(1, 10, 10);
@@ -464,7 +464,7 @@ static void model(void)
 	CU_ASSERT_FALSE(m.rules[2].safety);
 	CU_ASSERT_EQUAL(m.rules[2].sum_ms, 20600);
 	/* Below the level the hold begins with the loss. */
-	st.level = CORE_LEVEL_HOLD - 1;
+	st.level = CORE_LEVEL_R1;
 	core_timing_model(&st, &totem, &pace, &m);
 	st.level = CORE_LEVEL;
 	CU_ASSERT_EQUAL(m.restart_ms, 17600 + CORE_TAKEOVER_MS + CORE_TICK_MS);
@@ -520,7 +520,7 @@ static void level_is_in_the_log(void)
 	cmd->node = 1;
 	strcpy(cmd->target, "n1");
 	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
-	CU_ASSERT_EQUAL(st.level, CORE_LEVEL_GENESIS - 1);
+	CU_ASSERT_EQUAL(st.level, CORE_LEVEL_R1);
 	core_state_init(&st);
 	cmd = flow_cmd(CORE_CMD_INIT, "demo");
 	cmd->node = 1;
@@ -554,7 +554,7 @@ static void adopted_volume(void)
 	flow_settle(0);
 	CU_ASSERT_EQUAL(core_volume_find(&st, "old", NULL)->state, CORE_VOLUME_ACTIVE);
 	CU_ASSERT_EQUAL(core_volume_find(&st, "old", NULL)->term, 57 + (1ull << 32) + 1);
-	st.level = CORE_LEVEL_RESTORE - 1;
+	st.level = CORE_LEVEL_R1;
 	cmd = flow_cmd(CORE_CMD_VOLUME_ADD, "older");
 	strcpy(cmd->lun, "naa.10");
 	cmd->adopt = true;

@@ -177,9 +177,9 @@ static void what_is_refused(void)
 					 "while the VM is stopped");
 	strcpy(((struct core_vm *)flow_web())->config.disks[0].path, "web.vhdx");
 	st.settings.sanlock = 0;
-	st.level = CORE_LEVEL_IMAGE_MOVE - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(move("web.vhdx", "there.vhdx", false), -EOPNOTSUPP);
-	st.level++;
+	st.level = CORE_LEVEL_R2;
 	CU_ASSERT_EQUAL(move("web.vhdx", "there.vhdx", false), 0);
 	stopped();
 	CU_ASSERT_EQUAL(move("web.img", "web.img", false), -EBUSY);
@@ -189,7 +189,7 @@ static void what_is_refused(void)
 	CU_ASSERT_STRING_EQUAL(ans.text,
 			       "vm web: disk there.VHDX: the ending says what is in the file: it must be that of web.img");
 	CU_ASSERT_EQUAL(move("web.img", "there.vhd.img", false), 0);
-	st.level = CORE_LEVEL_MACHINE - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(move("web.img", "there.img", false), -ENOTSUP);
 }
 

@@ -90,7 +90,7 @@ static void what_is_refused(void)
 	grow("web", "web.img", SIZE);
 	refused(EINVAL, "vm web: disk web.img is on no volume: only images on volumes can grow");
 	vm->config.disks[0].volume = 0;
-	st.level = CORE_LEVEL_DISK_GROW - 1;
+	st.level = CORE_LEVEL_R1;
 	grow("web", "web.img", SIZE);
 	CU_ASSERT_EQUAL(ans.err, -ENOTSUP);
 	flow_apply(flow_vm_cmd("new", 512));

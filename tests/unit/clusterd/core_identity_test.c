@@ -37,7 +37,7 @@ static void one_address_one_node(void)
 	CU_ASSERT_PTR_NULL(core_node_find(&st, "n4b"));
 	CU_ASSERT_EQUAL(node_add("n5", "10.77.1.15"), 0);
 	/* Not before all nodes decide so. */
-	st.level = CORE_LEVEL_IDENTITY - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(node_add("n6", "10.77.1.15"), 0);
 }
 
@@ -65,7 +65,7 @@ static void one_mac_one_vm(void)
 	cmd = with_mac("b", first);
 	cmd->kind = CORE_CMD_VM_CHANGE;
 	CU_ASSERT_EQUAL(flow_apply(cmd), -EEXIST);
-	st.level = CORE_LEVEL_IDENTITY - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(flow_apply(with_mac("c", first)), 0);
 }
 

@@ -161,7 +161,7 @@ static void snapshots_have_it(void)
 	CU_ASSERT_EQUAL(copy.serving, CORE_NODE_BIT(host));
 	CU_ASSERT_EQUAL(core_vm_find(&copy, "web", NULL)->policy.isolation_s, 7);
 	/* One of a release that does not know it. */
-	st.level = CORE_LEVEL_ASK - 1;
+	st.level = CORE_LEVEL_R1;
 	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
 	CU_ASSERT_TRUE_FATAL(len > 0);
 	CU_ASSERT_EQUAL_FATAL(core_snapshot_decode(&copy, bytes, (size_t)len), 0);

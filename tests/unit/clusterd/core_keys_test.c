@@ -25,7 +25,7 @@ static void all_three_steps(void)
 	uint64_t job;
 
 	flow_cluster();
-	st.level = CORE_LEVEL_REKEY - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(rekey(2, 7), -ENOTSUP);
 	st.level = CORE_LEVEL;
 	CU_ASSERT_EQUAL(rekey(2, 7), 0);

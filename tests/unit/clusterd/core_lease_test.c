@@ -92,7 +92,7 @@ static void kept_in_snapshots(void)
 	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
 	CU_ASSERT_EQUAL_FATAL(core_snapshot_decode(&copy, bytes, (size_t)len), 0);
 	CU_ASSERT_EQUAL(copy.vms[0].lapsed, st.vms[0].lapsed);
-	st.level = CORE_LEVEL_LEASES - 1;
+	st.level = CORE_LEVEL_R1;
 	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
 	CU_ASSERT_EQUAL_FATAL(core_snapshot_decode(&copy, bytes, (size_t)len), 0);
 	CU_ASSERT_EQUAL(copy.vms[0].lapsed, 0);

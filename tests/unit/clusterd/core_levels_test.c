@@ -28,6 +28,10 @@ static void same_bytes(void)
 		CU_ASSERT_PTR_NOT_NULL_FATAL(file);
 		len = fread(kept, 1, sizeof(kept), file);
 		fclose(file);
+		if (core_level_unreleased(level)) {
+			CU_ASSERT(core_snapshot_decode(&st, kept, len) < 0);
+			continue;
+		}
 		CU_ASSERT_EQUAL_FATAL(core_snapshot_decode(&st, kept, len), 0);
 		CU_ASSERT_EQUAL(st.level, level);
 		CU_ASSERT_TRUE(st.volume_count && st.vm_count && st.service_count && st.device_count && st.witness.id);

@@ -83,7 +83,7 @@ static void what_is_refused(void)
 	CU_ASSERT_EQUAL(limit("web.img", CORE_IOPS_MAX + 1, 1), -EINVAL);
 	CU_ASSERT_EQUAL(limit("web.img", 1, CORE_MBPS_MAX + 1), -EINVAL);
 	CU_ASSERT_EQUAL(disk()->iops, 0);
-	st.level = CORE_LEVEL_DISK_LIMIT - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(limit("web.img", 1, 1), -ENOTSUP);
 	cmd = flow_vm_cmd("new", 512);
 	cmd->vm.disks[0].iops = 1;

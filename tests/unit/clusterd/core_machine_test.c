@@ -100,7 +100,7 @@ static void what_is_refused(void)
 	CU_ASSERT_EQUAL(flow_apply(cmd), -EINVAL);
 	cmd = machine("web", 0); /* no such entry is ever written */
 	CU_ASSERT_EQUAL(flow_apply(cmd), -EBADMSG);
-	st.level = CORE_LEVEL_MACHINE - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(memory("web", 512), -ENOTSUP);
 	CU_ASSERT_EQUAL(flow_web()->config.memory_mib, 1024);
 	CU_ASSERT_EQUAL(flow_web()->config.net_count, 0);

@@ -288,7 +288,7 @@ static void a_key_that_comes_late(void)
 	/* The level before takes the first answer for the proof. */
 	flow_members(7, 7);
 	flow_hello(3, 100);
-	st.level = CORE_LEVEL_LATE - 1;
+	st.level = CORE_LEVEL_R1;
 	flow_members(3, 3);
 	CU_ASSERT_TRUE(flow_answer(CORE_FX_FENCE, 0, CL_DONE, 0));
 	CU_ASSERT_TRUE(st.nodes[3].over);
@@ -418,7 +418,7 @@ static void a_word_is_for_one_incarnation(void)
 	CU_ASSERT_EQUAL(st.nodes[host].state, CORE_NODE_DOWN);
 	CU_ASSERT_EQUAL(flow_apply(&remove), -ESTALE);
 	/* The level before knows names only. */
-	st.level = CORE_LEVEL_MEANT - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(flow_apply(&word), -EINVAL);
 }
 
@@ -444,7 +444,7 @@ static void left(void)
 	host = web->node;
 	rest = (core_nodes)(7 & ~CORE_NODE_BIT(host));
 	snprintf(name, sizeof(name), "%s", st.nodes[host].name);
-	st.level = CORE_LEVEL_LEAVE - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_NODE_LEAVE, name)), -ENOTSUP);
 	st.level = CORE_LEVEL;
 	web->policy.possible = CORE_NODE_BIT(host);
@@ -545,7 +545,7 @@ static void readdressed(void)
 	flow_members(3, 3);
 	CU_ASSERT_EQUAL(address("n1", "a1", "c1"), -EBUSY);
 	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "node n3 is"));
-	st.level = CORE_LEVEL_LINKS - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(address("n1", "c1", "b1"), -ENOTSUP);
 }
 
@@ -556,7 +556,7 @@ static void renamed(void)
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_CLUSTER_RENAME, "no name")), -EINVAL);
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_CLUSTER_RENAME, "other")), 0);
 	CU_ASSERT_STRING_EQUAL(st.name, "other");
-	st.level = CORE_LEVEL_RENAME - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_CLUSTER_RENAME, "more")), -ENOTSUP);
 }
 
@@ -649,7 +649,7 @@ static void removed(void)
 	flow_tick(60000);
 	flow_settle(0);
 	CU_ASSERT_EQUAL(st.nodes[host].state, CORE_NODE_DOWN);
-	st.level = CORE_LEVEL_REMOVE - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_NODE_REMOVE, name)), -ENOTSUP);
 	st.level = CORE_LEVEL;
 	for (uint8_t id = 1; id <= 3; id++)

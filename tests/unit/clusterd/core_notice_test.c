@@ -59,7 +59,7 @@ static void receivers(void)
 	cmd = flow_cmd(CORE_CMD_NOTIFY_REMOVE, "");
 	CU_ASSERT_EQUAL(flow_apply(cmd), -ENOENT); /* an empty slot is no receiver */
 	CU_ASSERT_EQUAL(add("mail:boss", 0), 0);
-	st.level = CORE_LEVEL_NOTICES - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(add("mail:all", 0), -EOPNOTSUPP);
 }
 

@@ -51,7 +51,7 @@ static void drained(void)
 static void older_levels(void)
 {
 	flow_cluster();
-	CU_ASSERT_EQUAL(core_policy_fields(CORE_LEVEL_MANAGER - 1) & (CORE_SET_MANAGER | CORE_SET_TOGETHER), 0);
+	CU_ASSERT_EQUAL(core_policy_fields(CORE_LEVEL_R1) & (CORE_SET_MANAGER | CORE_SET_TOGETHER), 0);
 }
 
 static void cut(void)
@@ -62,7 +62,7 @@ static void cut(void)
 	CU_ASSERT_EQUAL(st.nodes[2].cause.reason, CORE_WHY_FENCE_STARTED);
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_NODE_CUT, "n2")), -EALREADY);
 	flow_settle(0);
-	st.level = CORE_LEVEL_MANAGER - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_NODE_CUT, "n3")), -EOPNOTSUPP);
 }
 

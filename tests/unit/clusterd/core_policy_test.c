@@ -49,7 +49,7 @@ static void spare_knows_the_tie_break(void)
 	st.settings.tie_break = 1;
 	core_spare(&st, CORE_NONE, 1, &spare);
 	CU_ASSERT_EQUAL(spare.losses, 1);
-	st.level = CORE_LEVEL_VOTERS - 1;
+	st.level = CORE_LEVEL_R1;
 	core_spare(&st, CORE_NONE, 1, &spare);
 	CU_ASSERT_EQUAL(spare.losses, 0);
 }

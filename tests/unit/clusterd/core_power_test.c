@@ -226,7 +226,7 @@ static void old_snapshots(void)
 	CU_ASSERT_EQUAL(core_snapshot_decode(&copy, after, (size_t)len), 0);
 	CU_ASSERT_EQUAL(copy.device_count, 1);
 	CU_ASSERT_TRUE(core_power_can(&copy, host));
-	st.level = CORE_LEVEL_POWER - 1;
+	st.level = CORE_LEVEL_R1;
 	len = core_snapshot_encode(&st, before, sizeof(before));
 	memset(st.devices, 0, sizeof(st.devices));
 	memset(st.power, 0, sizeof(st.power));

@@ -264,7 +264,7 @@ static void refused(void)
 	cmd = add_cmd("a");
 	cmd->service.stop_ms = 0;
 	CU_ASSERT_EQUAL(flow_apply(cmd), -EINVAL);
-	st.level = CORE_LEVEL_SERVICES - 1;
+	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(flow_apply(add_cmd("a")), -ENOTSUP);
 }
 

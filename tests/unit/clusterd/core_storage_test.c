@@ -146,7 +146,7 @@ static void the_level_before(void)
 	CU_ASSERT_EQUAL_FATAL(core_snapshot_decode(&copy, bytes, (size_t)len), 0);
 	CU_ASSERT_EQUAL(copy.volumes[0].mute, CORE_NODE_BIT(node));
 	CU_ASSERT_EQUAL(copy.settings.storage_ms, CORE_STORAGE_MS);
-	st.level = CORE_LEVEL_STORAGE - 1;
+	st.level = CORE_LEVEL_R1;
 	len_3 = core_snapshot_encode(&st, other, sizeof(other));
 	CU_ASSERT(len_3 < len);
 	CU_ASSERT_EQUAL_FATAL(core_snapshot_decode(&copy, other, (size_t)len_3), 0);

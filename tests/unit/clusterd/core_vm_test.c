@@ -361,7 +361,7 @@ static void what_boots(void)
 	static const struct {
 		uint16_t level, disks;
 		bool made;
-	} cases[] = { { CORE_LEVEL_FIRMWARE, 1, true }, { CORE_LEVEL_FIRMWARE, 0, false }, { CORE_LEVEL_FIRMWARE - 1, 1, false } };
+	} cases[] = { { CORE_LEVEL_FIRMWARE, 1, true }, { CORE_LEVEL_FIRMWARE, 0, false }, { CORE_LEVEL_R1, 1, false } };
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct core_command *cmd;
@@ -383,7 +383,7 @@ static void mtu(void)
 		uint16_t level, mtu;
 		bool made;
 	} cases[] = { { CORE_LEVEL_OFFLOAD, 9000, true }, { CORE_LEVEL_OFFLOAD, 1279, false }, { CORE_LEVEL_OFFLOAD, 65522, false },
-		      { CORE_LEVEL_OFFLOAD - 1, 9000, false }, { CORE_LEVEL_OFFLOAD - 1, 0, true } };
+		      { CORE_LEVEL_R1, 9000, false }, { CORE_LEVEL_R1, 0, true } };
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct core_command *cmd;

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Some seeds create the cluster at the functional level of a release and raise it on the way. */
+#ifndef SIM_LEVEL_H
+#define SIM_LEVEL_H
+
+#include <stdint.h>
+
+/* For the cluster's first entry. */
+uint8_t sim_level_first(void);
+void sim_level_operate(uint8_t node);
+
+#endif
