@@ -12,7 +12,8 @@
 #include <stdint.h>
 
 #define CL_METERS_FILE	"meters"
-#define CL_METERS_DISKS 8u
+#define CL_METERS_DISKS 16u
+#define CL_METERS_FIRST_DISKS 8u /* the others follow the members that releases have */
 #define CL_METERS_NETS	4u
 
 enum cl_disk_meter { CL_METER_READ, CL_METER_WRITE, CL_METER_FLUSH, CL_DISK_METERS };
@@ -47,11 +48,14 @@ struct cl_memory {
 
 struct cl_meters {
 	uint64_t magic;
-	struct cl_meter disks[CL_METERS_DISKS][CL_DISK_METERS];
+	struct cl_meter disks[CL_METERS_FIRST_DISKS][CL_DISK_METERS];
 	struct cl_meter nets[CL_METERS_NETS][CL_NET_METERS];
 	struct cl_meter_move move;
 	struct cl_memory memory;
+	struct cl_meter more_disks[CL_METERS_DISKS - CL_METERS_FIRST_DISKS][CL_DISK_METERS];
 };
+
+#define CL_METERS_DISK(m, i) ((i) < CL_METERS_FIRST_DISKS ? (m)->disks[i] : (m)->more_disks[(i) - CL_METERS_FIRST_DISKS])
 
 /* One writer at a time: no locked instruction is needed. */
 static inline void cl_meter_add(struct cl_meter *m, uint64_t bytes, uint64_t ns)

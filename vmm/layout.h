@@ -9,7 +9,7 @@
 
 #define VMM_MACHINE_VERSION_MAX 3u /* docs/formats/machines.md */
 
-#define VMM_DISKS_MAX 8u
+#define VMM_DISKS_MAX 13u
 #define VMM_DISK_SERIAL_MAX 20u /* characters; virtio 1.2, 5.2.6 */
 #define VMM_PARENTS_MAX 15u /* of an image on a volume */
 #define VMM_FILES_MAX 256u /* on volumes, of all disks: as many as csvd gives a VM */

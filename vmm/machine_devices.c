@@ -192,7 +192,7 @@ static int disks_new(struct vmm *vm, bool bays, char **ret_error)
 			return r;
 		vm->n_disks = i + 1;
 		vm->disks[i]->may_discard |= vm->config->machine_version >= 2;
-		vm->disks[i]->meters = vm->machine->meters->disks[i];
+		vm->disks[i]->meters = CL_METERS_DISK(vm->machine->meters, i);
 		r = disk_unique(vm, i, ret_error);
 		if (r < 0)
 			return r;

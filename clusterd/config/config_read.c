@@ -17,6 +17,7 @@
 #include "clusterd/system/check.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
+#include "clusterd/core/vm/settings/device_count.h"
 
 struct reading {
 	struct cd_config *config;
@@ -494,6 +495,7 @@ static void vm_read(struct reading *r, const json_t *vm, const char *base, struc
 	const struct core_state *st = r->cluster ? r->cluster : r->config->named;
 	const json_t *policy = json_object_get(vm, "policy");
 	struct core_vm_config *c = &out->config;
+	struct core_answer answer = { 0 };
 	char error[400], path[128];
 
 	if (!fields_read(r, CORE_SCOPE_VM, vm, base, " name uuid disks nets policy layers ", c))
@@ -508,6 +510,9 @@ static void vm_read(struct reading *r, const json_t *vm, const char *base, struc
 	disks_read(r, vm, base, out);
 	layers_read(r, vm, base, &out->layers);
 	nets_read(r, vm, base, out);
+	core_device_count_check(r->cluster ? r->cluster->level : CORE_LEVEL, c, NULL, &answer);
+	if (answer.err)
+		cd_config_problem(r->config, base, "%s", answer.text);
 	if (policy && cd_policy_read(st, policy, &out->policy, &out->policy_set, error,
 				     sizeof(error)) < 0) {
 		join(path, base, "policy");

@@ -126,7 +126,7 @@ static void code_vm(struct coder *c, struct core_command *cmd)
 	CODE_STR(c, v->append);
 	code_u8(c, &v->disk_count);
 	code_u8(c, &v->net_count);
-	if (c->r && (v->disk_count > CORE_DISKS_MAX || v->net_count > CORE_NETS_MAX ||
+	if (c->r && (v->disk_count > CORE_DISKS_R2 || v->net_count > CORE_NETS_R2 ||
 		     v->memory_mib > 1u << 24)) {
 		c->r->bad = true;
 		v->disk_count = v->net_count = 0;
@@ -309,7 +309,13 @@ static void code_adopt(struct coder *c, struct core_command *cmd)
 {
 	uint8_t bits = cmd->adopt;
 
-	_Static_assert(CORE_DISKS_MAX < 8, "one bit for each disk");
+	if (cmd->tagged) {
+		code_bool(c, &cmd->adopt);
+		for (uint8_t i = 0; cmd->adopt && i < cmd->vm.disk_count; i++)
+			if (!cmd->vm.disks[i].size_bytes)
+				code_bool(c, &cmd->vm.disks[i].created);
+		return;
+	}
 	for (uint8_t i = 0; cmd->adopt && i < cmd->vm.disk_count; i++)
 		if (cmd->vm.disks[i].created && !cmd->vm.disks[i].size_bytes)
 			bits |= (uint8_t)(2u << i);
@@ -742,7 +748,8 @@ long core_command_encode(const struct core_command *cmd, void *data, size_t cap_
 	struct coder c = { .w = &w };
 	struct core_command tagged;
 
-	if (!cmd->tagged && (cmd->revert || cmd->set & ~(uint32_t)CORE_SET_VM_ALL)) { /* no positional form */
+	if (!cmd->tagged && (cmd->revert || cmd->set & ~(uint32_t)CORE_SET_VM_ALL || cmd->vm.disk_count > CORE_DISKS_R2 ||
+			     cmd->vm.net_count > CORE_NETS_R2)) { /* no positional form */
 		tagged = *cmd;
 		tagged.tagged = true;
 		cmd = &tagged;

@@ -101,7 +101,9 @@
 #define CORE_EFFECTS_KEPT 128u /* of them never for VMs: fencing and volumes go on whatever starts */
 #define CORE_JOBS_MAX	  64u
 #define CORE_TRACE_MAX	  256u
-#define CORE_DISKS_MAX	  4u
+#define CORE_DATA_DISKS_MAX 8u
+#define CORE_DISKS_MAX	  11u /* with a CD, UEFI variables and a cloud-init seed */
+#define CORE_DISKS_R2	  4u /* of all kinds, below CORE_LEVEL_R3 */
 #define CORE_BAYS	  2u /* VMM_BAYS */
 #define CORE_DISKS_HELD	  (CORE_DISKS_MAX + 1u) /* ... and one that comes or goes (vm/attach.h) */
 #define CORE_ADDRESS_MAX  64u

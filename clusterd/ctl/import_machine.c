@@ -192,7 +192,7 @@ int import_machine_set(struct import *im)
 {
 	const json_t *disks = json_object_get(im->vm, "disks");
 	struct ctl *ctl = im->ctl;
-	size_t extras;
+	size_t allowed, extras;
 
 	(void)snprintf(im->name, sizeof(im->name), "%s",
 		       ctl->name ? ctl->name : ctl_text(im->vm, "name"));
@@ -209,9 +209,10 @@ int import_machine_set(struct import *im)
 	nics_set(im);
 	extras = (size_t)(ctl->firmware && !strcmp(ctl->firmware, "uefi")) +
 		 (ctl->cloud_init != NULL) + (ctl->cdrom != NULL);
-	if (json_array_size(disks) + extras <= CORE_DISKS_MAX)
+	allowed = level(im) >= CORE_LEVEL_R3 ? CORE_DATA_DISKS_MAX : CORE_DISKS_R2 - extras;
+	if (json_array_size(disks) <= allowed)
 		return CTL_OK;
 	return ctl_error(ctl, CTL_FAILED, "E2BIG", "VM %s has %zu disks: allowed are %zu%s",
-			 im->name, json_array_size(disks), CORE_DISKS_MAX - extras,
-			 extras ? ", since UEFI, --cloud-init and --cdrom take one each" : "");
+			 im->name, json_array_size(disks), allowed,
+			 level(im) >= CORE_LEVEL_R3 ? "" : " at this functional level");
 }

@@ -49,7 +49,7 @@ void cd_effect_vm_nets(struct cd_effect *fx)
 		cd_effect_unknown(fx, "VM %s on node %s: %s", fx->vm.name, fx->self, error);
 		return;
 	}
-	if (!new && (!(fx->devices & CORE_GUEST_BAYS) || bay == CORE_NETS_MAX)) {
+	if (!new && (!(fx->devices & CORE_GUEST_BAYS) || bay == CORE_NETS_OF_MACHINE(fx->machine_version))) {
 		cd_effect_done(fx);
 		return;
 	}

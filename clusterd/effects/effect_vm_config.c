@@ -140,7 +140,7 @@ static json_t *config_net_bay(const struct cd_effect *fx)
 
 	if (i && fx->vm.nets[i - 1].bay)
 		return config_net(fx, i - 1);
-	if (i == CORE_NETS_MAX)
+	if (i >= CORE_NETS_OF_MACHINE(fx->machine_version))
 		return NULL;
 	cd_effect_tap_name(fx, i, tap);
 	return json_pack("{s:s s:b s:o*}", "tap", tap, "offload", fx->offload, "queues", fx->offload ? json_integer(queues(fx, i)) : NULL);

@@ -65,7 +65,9 @@ static int nets_read(const struct cd *cd, const json_t *nets, struct core_comman
 	size_t i;
 
 	if (json_array_size(nets) > CORE_NETS_MAX)
-		return cd_check_fail(error, cap_bytes, -EINVAL, "%zu nets: allowed up to %u", json_array_size(nets), CORE_NETS_MAX);
+		return cd_check_fail(error, cap_bytes, -EINVAL, "%zu NICs: the limit is %u NICs per VM", json_array_size(nets), CORE_NETS_MAX);
+	if (json_array_size(nets) > CORE_NETS_R2 && cd_state(cd)->level < CORE_LEVEL_R3)
+		return cd_check_fail(error, cap_bytes, -EINVAL, "more than %u NICs need functional level 9: clusterctl cluster level --raise", CORE_NETS_R2);
 	json_array_foreach(nets, i, net) {
 		char wrong[256];
 		int rc = nic_read(cd, net, &cmd->vm.nets[i], wrong, sizeof(wrong));

@@ -16,6 +16,7 @@
 #include "clusterd/system/paths.h"
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/volumes/csvd.h"
+#include "clusterd/core/vm/settings/device_count.h"
 #include "common/cl_cleanup.h"
 
 static void copy(char *to, size_t cap_bytes, const char *from)
@@ -126,8 +127,8 @@ static int vm_disks_read(const struct cd *cd, const json_t *request, struct core
 	size_t i;
 
 	if (json_array_size(disks) > CORE_DISKS_MAX) {
-		snprintf(error, cap_bytes, "%zu disks: allowed up to %u", json_array_size(disks),
-			 CORE_DISKS_MAX);
+		snprintf(error, cap_bytes, "%zu disks: the limit is %u disks per VM", json_array_size(disks),
+			 CORE_DATA_DISKS_MAX);
 		return -EINVAL;
 	}
 	json_array_foreach(disks, i, disk) {
@@ -193,8 +194,7 @@ static int firmware_read(const struct cd *cd, const json_t *request, struct core
 	else if (uefi && cd_state(cd)->level < CORE_LEVEL_UEFI)
 		snprintf(error, cap_bytes, "firmware: UEFI needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_UEFI);
 	else if (uefi && !core_vm_nvram(&cmd->vm) && cmd->vm.disk_count == CORE_DISKS_MAX)
-		snprintf(error, cap_bytes, "%u disks: allowed are up to %u with UEFI, which needs one for its variables", CORE_DISKS_MAX,
-			 CORE_DISKS_MAX - 1);
+		snprintf(error, cap_bytes, "%u disks: the limit is %u disks per VM", CORE_DISKS_MAX, CORE_DATA_DISKS_MAX);
 	else {
 		if (uefi && !core_vm_nvram(&cmd->vm))
 			cd_nvram_add(cd, cmd->volume_names[0], cmd);
@@ -255,6 +255,11 @@ static struct vm_create *create_new(struct cd *cd, struct cd_ipc_call *call, enu
 /* What the request says was read: a worker looks for what it names, if that is right. */
 static void create_go(struct vm_create *create, int rc)
 {
+	struct core_answer answer = { 0 };
+
+	core_device_count_check(cd_state(create->cd)->level, &create->cmd->vm, NULL, &answer);
+	if (rc == 0 && answer.err)
+		rc = cd_check_fail(create->error, sizeof(create->error), answer.err, "%s", answer.text);
 	for (uint8_t i = 0; i < create->cmd->vm.disk_count; i++) {
 		const struct core_volume *v = core_volume_find(cd_state(create->cd), create->cmd->volume_names[i], NULL);
 

@@ -169,7 +169,7 @@ static void devices_sum(struct cl_meters *m)
 {
 	for (unsigned i = 1; i < CL_METERS_DISKS; i++)
 		for (unsigned k = 0; k < CL_DISK_METERS; k++)
-			add(&m->disks[0][k], &m->disks[i][k]);
+			add(&m->disks[0][k], &CL_METERS_DISK(m, i)[k]);
 	for (unsigned i = 1; i < CL_METERS_NETS; i++)
 		for (unsigned k = 0; k < CL_NET_METERS; k++)
 			add(&m->nets[0][k], &m->nets[i][k]);
@@ -220,7 +220,7 @@ static void devices_read(const struct here *vm, bool there, bool summed, json_t 
 	if (summed)
 		devices_sum(&m);
 	for (unsigned i = 0; i < disks && i < CL_METERS_DISKS; i++)
-		json_array_append_new(d, disk_json(m.disks[i]));
+		json_array_append_new(d, disk_json(CL_METERS_DISK(&m, i)));
 	for (unsigned i = 0; i < nets && i < CL_METERS_NETS; i++)
 		json_array_append_new(n, net_json(m.nets[i]));
 	json_object_set_new(out, "disks", d);

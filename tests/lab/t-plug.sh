@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=600
+# lab: nodes=3 luns=1 cluster seconds=1200
 # lab-long: 4 minutes
 # A disk and a network come to a VM that runs, and leave it: a stock Linux guest finds and uses them, also where it moves meanwhile.
 . "$(dirname "$0")/lib.sh"
@@ -43,3 +43,29 @@ on n1 sh -c 'ls /sys/class/net/vmbr0/brif' | grep -q '^hf' && fail "it is still 
 ctl n1 --timeout 600 vm stop hot --force || fail "vm stop"
 ctl n1 vm delete hot || fail "vm delete"
 on n1 rm /clusterstorage/vol1/more.img
+
+say "8 disks, a CD, a cloud-init seed and 4 NICs; settings that wait for a cold start"
+on n1 sh -c 'head -c 1M /dev/zero > /clusterstorage/vol1/hot.iso && echo "#cloud-config" > /root/user-data'
+shown() { ctl n1 vm show hot --json | jq -c ".vm | $1"; }
+nics=(--net vmbr0 --net vmbr0 --net vmbr0)
+ctl n1 vm create hot --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --append "console=ttyS0 hf.idle=1 hf.hot=1" "${nics[@]}" \
+	--disk=vol1/hot{1..7}.img,size=1M --cdrom vol1/hot.iso --cloud-init /root/user-data --display-name 'Бухгалтерия' --tags prod,erp ||
+	fail "vm create"
+ctl n1 vm start hot --to n2 --timeout 600 || fail "vm start"
+wait_for 300 "the guest runs" serial_has n2 "guest: ready"
+ctl n1 vm disk add hot vol1/hot8.img,size=1M --timeout 600 || fail "the eighth disk"
+fails_with "8 disks per VM" n1 vm disk add hot vol1/hot9.img,size=1M
+ctl n1 vm set hot "${nics[@]}" --net vmbr0 --timeout 600 || fail "the fourth NIC"
+fails_with "4 NICs per VM" n1 vm set hot "${nics[@]}" --net vmbr0 --net vmbr0
+wait_for 120 "the guest has the fourth NIC" serial_has n2 "guest: has now:.* eth3"
+ctl n1 vm set hot --memory 192M || fail "vm set"
+ctl n1 vm migrate hot --to n1 --live --timeout 600 || fail "vm migrate"
+wait_for 120 "the guest writes after the migration" serial_has n1 "guest: vd. wrote"
+ctl n1 vm show hot
+is '[128,{"memory_mib":192},"Бухгалтерия"]' "$(shown '[.memory_mib, .pending, .policy.display_name]')" "the change is still pending"
+ctl n1 vm stop hot --force || fail "vm stop"
+ctl n1 vm start hot --to n3 --timeout 600 || fail "vm start"
+is '[192,{}]' "$(shown '[.memory_mib, .pending]')" "the cold start has applied the change"
+wait_for 300 "the guest boots with all NICs" serial_has n3 "guest: has now:.* eth3"
+ctl n1 vm stop hot --force && ctl n1 vm delete hot || fail "vm delete"
+on n1 rm -f /clusterstorage/vol1/hot.iso /clusterstorage/vol1/hot-seed.img

@@ -28,7 +28,7 @@ LIMITS = {
     "vCPUs": "CL_VM_CPUS_MAX",
     "Memory in GiB": "CORE_MEMORY_MIB_MAX >> 10",
     "NUMA nodes": "CORE_NUMA_MAX",
-    "Disks": "CORE_DISKS_MAX",
+    "Disks": "CORE_DATA_DISKS_MAX",
     "Disk hotplug slots": "CORE_BAYS",
     "Disk size in TiB": "CORE_DISK_MAX >> 40",
     "Checkpoints": "CORE_LAYERS_MAX - 1",

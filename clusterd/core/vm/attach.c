@@ -17,6 +17,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/file_error.h"
+#include "clusterd/core/vm/settings/device_count.h"
 
 #include <errno.h>
 #include <string.h>
@@ -115,8 +116,11 @@ void core_op_disk_add(struct core_state *st, const struct core_command *cmd, str
 		return;
 	if (cmd->vm.disk_count != 1 || !cmd->volume_names[0][0])
 		REFUSE(ans, EINVAL, "vm ", cmd->vm.name, ": one disk on a volume is needed");
-	if (vm->config.disk_count == CORE_DISKS_MAX)
-		REFUSE(ans, ENOSPC, "vm ", cmd->vm.name, " has 4 disks already, which is as many as a VM can have");
+	core_device_count_check(st->level, &vm->config, disk, ans);
+	if (ans->err) {
+		ans->err = -ENOSPC;
+		return;
+	}
 	if (core_vm_runs(st, vm) && disk->role)
 		REFUSE(ans, EBUSY, "vm ", cmd->vm.name, ": a CD and UEFI come and go only while the VM is stopped");
 	if (core_vm_runs(st, vm) && !bay_free(vm))

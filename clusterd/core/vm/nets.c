@@ -32,7 +32,7 @@ void core_nets_check(const struct core_state *st, const struct core_vm *vm, cons
 	if (want->net_count > have->net_count) {
 		const struct core_net *new = &want->nets[have->net_count];
 
-		if (!(vm->devices & CORE_GUEST_BAYS))
+		if (!(vm->devices & CORE_GUEST_BAYS) || have->net_count >= CORE_NETS_OF_MACHINE(vm->machine_version))
 			REFUSE(ans, EBUSY, "vm ", name, " was started without a place for a network that comes while it runs: stop it first");
 		if (want->net_count > have->net_count + 1 || (have->net_count && have->nets[have->net_count - 1].bay))
 			REFUSE(ans, EBUSY, "vm ", name, ": one network can come while it runs; stop it first");

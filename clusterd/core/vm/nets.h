@@ -8,7 +8,10 @@
 
 #include "common/cl_types.h"
 
-#define CORE_NETS_MAX 2u
+#define CORE_NETS_MAX 4u
+#define CORE_NETS_R2 2u /* below CORE_LEVEL_R3 */
+/* A machine that starts with this many NICs has no hotplug slot for another. */
+#define CORE_NETS_OF_MACHINE(version) ((version) >= 3 ? CORE_NETS_MAX : CORE_NETS_R2)
 
 struct core_net {
 	char network[CL_NAME_MAX];

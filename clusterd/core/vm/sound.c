@@ -5,6 +5,7 @@
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/ops/conflicts.h"
+#include "clusterd/core/vm/settings/device_count.h"
 
 #include <errno.h>
 #include <string.h>
@@ -84,7 +85,7 @@ static bool of_checkpoint(const char *path)
 	return len >= end && core_str_equal(path + len - end, CORE_LAYER_END);
 }
 
-_Static_assert(CL_VM_CPUS_MAX == 64 && CORE_CPUS_OLD == 4 && CORE_DISKS_MAX == 4 && CORE_NETS_MAX == 2, "the texts below name them");
+_Static_assert(CL_VM_CPUS_MAX == 64 && CORE_CPUS_OLD == 4, "the texts below name them");
 
 void core_vm_sane(const struct core_state *st, const struct core_vm_config *c, struct core_answer *ans)
 {
@@ -92,10 +93,12 @@ void core_vm_sane(const struct core_state *st, const struct core_vm_config *c, s
 
 	if (!cl_name_valid(c->name))
 		REFUSE(ans, EINVAL, "vm: not a valid name: allowed are 1 to 63 of A-Z a-z 0-9 . _ -");
-	if (!c->memory_mib || !c->cpus || c->cpus > CL_VM_CPUS_MAX || c->disk_count > CORE_DISKS_MAX ||
-	    c->net_count > CORE_NETS_MAX || !boots)
+	core_device_count_check(st->level, c, NULL, ans);
+	if (ans->err)
+		return;
+	if (!c->memory_mib || !c->cpus || c->cpus > CL_VM_CPUS_MAX || !boots)
 		REFUSE(ans, EINVAL, "vm ", c->name,
-		       ": needed are memory, 1 to 64 CPUs, and a kernel or a disk to boot from; allowed are 4 disks and 2 networks");
+		       ": needed are memory, 1 to 64 CPUs, and a kernel or a disk to boot from");
 	if (st->level < CORE_LEVEL_CPUS && c->cpus > CORE_CPUS_OLD)
 		REFUSE(ans, EINVAL, "vm ", c->name, ": more than 4 CPUs are not known to all nodes yet: `clusterctl cluster level`");
 	for (uint8_t i = 0; i < c->net_count; i++) {
