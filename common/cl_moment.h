@@ -2,7 +2,7 @@
 /*
  * A lease by several clocks.  In a virtual machine CLOCK_BOOTTIME may stop while the hypervisor
  * pauses, moves or restores it; other clocks may keep running.  None of them is reliable everywhere
- * (docs/decisions/lease.md), so a lease holds only while *every* clock says so.
+ * (docs/design/fencing.md#lease), so a lease holds only while *every* clock says so.
  *
  *   moment  what all clocks showed at one time.  BOOTTIME is read last: a pause in between makes
  *           the others older, never younger

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * csvd's control verbs (docs/architecture.md).  Each request runs in a thread of its own, since
+ * csvd's control verbs (docs/man/csvd.8).  Each request runs in a thread of its own, since
  * most wait for the LUN or for other nodes.  All arguments are checked before anything happens.
  */
 #include "csv/control.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The verbs of clusterd (docs/architecture.md). */
+/* The verbs of clusterd (docs/man/csvd.8). */
 #ifndef CSV_CONTROL_H
 #define CSV_CONTROL_H
 

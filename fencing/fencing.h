@@ -3,7 +3,7 @@
  * Power off a node by the distribution's fence agents.
  *
  * Any thread that may block: each call waits for a program of ours, fence-agent, that runs the
- * agent in a process tree of its own, limited in time and bytes (docs/decisions/fence-agents.md).
+ * agent in a process tree of its own, limited in time and bytes (docs/design/fencing.md#agents).
  * Nothing is kept between calls, nothing is logged.  What is passed in is borrowed for the call.
  */
 #ifndef FENCING_H

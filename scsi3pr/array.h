@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * What differs between storage arrays: ALUA states, mode pages, and registrations that several
- * paths share (docs/decisions/arrays.md).  Errors, blocking and threads are as in scsi3pr.h.
+ * paths share (docs/design/volumes.md#arrays).  Errors, blocking and threads are as in scsi3pr.h.
  */
 #ifndef SCSI3PR_ARRAY_H
 #define SCSI3PR_ARRAY_H

@@ -5,10 +5,10 @@
  * PREEMPT AND ABORT is followed by a LOGICAL UNIT RESET, because the abort cannot be relied on:
  * Linux's LIO answers GOOD and aborts nothing where the victim is not the nexus that made the
  * all-registrants reservation (tests/contract/pr_held.c saw such a write land seconds later;
- * docs/decisions/fence-drain.md). The victim's key is gone by then, so none of its commands
+ * docs/design/fencing.md#scsi-fence). The victim's key is gone by then, so none of its commands
  * can follow the reset.
  *
- * Decides what is proof (docs/architecture.md): only that our own PREEMPT AND ABORT answered GOOD
+ * Decides what is proof (docs/design/fencing.md#proof): only that our own PREEMPT AND ABORT answered GOOD
  * for a key that was seen present, and that afterwards the key is gone while our own key and the
  * reservation stand.  An absent key proves nothing: whoever removed it may still be
  * aborting, and some arrays purge registrations of lost sessions.  Never uses PREEMPT without ABORT, CLEAR,

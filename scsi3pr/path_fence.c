@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One path of this node does not answer, another does (docs/decisions/lost-storage.md).
+ * One path of this node does not answer, another does (docs/design/volumes.md#paths).
  *
  * All paths of an incarnation are registered with one key.  PREEMPT AND ABORT takes a key wherever
  * it is registered, so the paths that answer change to the incarnation's second key first, by

@@ -266,7 +266,7 @@ struct scsi3pr_check {
 void scsi3pr_check(struct scsi3pr_dev *dev, uint64_t own_key, struct scsi3pr_check *ret_check);
 
 struct scsi3pr_lun {
-	char id[SCSI3PR_LUN_ID_MAX]; /* naa.… eui.… t10.… (docs/architecture.md); "" if it has none
+	char id[SCSI3PR_LUN_ID_MAX]; /* naa.… eui.… t10.… (docs/design/architecture.md); "" if it has none
 				      */
 	char vendor[9], product[17];
 	uint64_t size_bytes;

@@ -2,7 +2,7 @@
 /*
  * libiscsi as a transport: a session of its own, thus an I_T nexus of its own, to one LUN.
  *
- * Decides that a lost session stays lost (csv.md D1): automatic reconnection would send commands in
+ * Decides that a lost session stays lost: automatic reconnection would send commands in
  * flight again, over another nexus that is not registered.  Whoever wants to go on opens a new
  * device and is admitted anew.  A command whose session went away is "no answer", never "failed".
  */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * INQUIRY data and the Device Identification page to the LUN id that the whole cluster uses
- * (docs/architecture.md, Identities).  Pure; target data is hostile.
+ * (docs/design/architecture.md, Identities).  Pure; target data is hostile.
  */
 #ifndef SCSI3PR_VPD_H
 #define SCSI3PR_VPD_H

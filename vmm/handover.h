@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * What a vmm hands to its successor on the same host, as descriptors: the guest's memory and its taps
- * (docs/decisions/vm-update.md).  The successor trusts none of them.
+ * (docs/design/migration.md#update).  The successor trusts none of them.
  */
 #ifndef VMM_HANDOVER_H
 #define VMM_HANDOVER_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The VM's configuration file, checked: what vmm(8) and docs/architecture.md
+ * The VM's configuration file, checked: what vmm(8) and docs/design/vmm.md
  * describe.  Every refusal names the file, the field, what was seen and what is
  * allowed.  Read-only after loading, so any thread may look.
  */

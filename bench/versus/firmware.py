@@ -20,7 +20,7 @@ def measure(bench):
     for path, name in ((peers.BIOS, "bios"), (peers.UEFI, "uefi"), (peers.VARS, "vars")):
         bench.put(path, name)
     rows = booted(bench, "bios", "start to init, SeaBIOS")
-    was = bench.sh(f"cat {TIMER}; echo 10000000 > {TIMER}")  # for emulated nodes: docs/decisions/firmware.md
+    was = bench.sh(f"cat {TIMER}; echo 10000000 > {TIMER}")  # for emulated nodes: docs/testing.md#lab
     try:
         return rows + booted(bench, "uefi", "start to init, OVMF", "--uefi")
     finally:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""TCP between a host on the bridge and the guest; QEMU with vhost-net.  The second rows are explained in docs/decisions/vhost.md."""
+"""TCP between a host on the bridge and the guest; QEMU with vhost-net.  The second rows are explained in docs/design/vmm.md#network."""
 
 TITLE = "Network, TCP between the node and a guest with 2 vCPUs, or 1 on a node with one processor"
 FLOWS = (("to the guest", "to 3", "MB/s", True), ("from the guest", "from 3", "MB/s", True), ("round trip", "trips 300", "us", False))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * This node's certificates are looked at a few times a day: those that end soon are made anew, with the CA's key that is
- * here, and the others hear until when they are good.  Nobody refuses a certificate for its date (admission.md); what ends
+ * here, and the others hear until when they are good.  Nobody refuses a certificate for its date (docs/design/security.md#tls); what ends
  * soon is for people and for foreign tools.  A CA that ends is changed by `cluster rekey`.
  */
 #include <errno.h>

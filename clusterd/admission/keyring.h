@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The CAs in this node's tls folder, while the cluster changes to a new one
- * (docs/decisions/rekey.md).
+ * (docs/design/security.md#rekey).
  *
  *   ca.pem            the CAs that this node trusts; the first one signed its own certificates
  *   ca.key            the key of that first one

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * This node's certificates: a key and a certificate for each role, so that the key of one service
- * opens no other (docs/decisions/admission.md).  Keys are made on the node that uses them.
+ * opens no other (docs/design/security.md#tls).  Keys are made on the node that uses them.
  * Blocking; any thread.
  */
 #ifndef CD_ROLES_H

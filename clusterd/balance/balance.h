@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Moves VMs so that the nodes have as much to do as each other (docs/decisions/balance.md).  The lowest node that is there does
+ * Moves VMs so that the nodes have as much to do as each other (docs/design/services.md#balancing).  The lowest node that is there does
  * it for all; what it measures is in its memory alone, and the log gets a command when a VM is to move.
  */
 #ifndef CD_BALANCE_H

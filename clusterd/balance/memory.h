@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Dynamic memory: gives the VMs of this node what their guests need (docs/decisions/memory.md). */
+/* Dynamic memory: gives the VMs of this node what their guests need (docs/design/vmm.md#memory). */
 #ifndef CD_MEMORY_H
 #define CD_MEMORY_H
 

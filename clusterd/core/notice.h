@@ -2,7 +2,7 @@
 /*
  * Who is told what happens, and how far they have been told.  A node sends (clusterd/notices/), then says here what it has
  * sent; so another one can go on from there.  What has a secret, such as a web hook's address, is never here: each node has it
- * in a file of its own (docs/decisions/notify.md).
+ * in a file of its own (docs/design/security.md#secrets).
  */
 #ifndef CLUSTERD_CORE_NOTICE_H
 #define CLUSTERD_CORE_NOTICE_H

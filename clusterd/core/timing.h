@@ -8,7 +8,7 @@
  *
  *   P   a proof: a beat was sent then that a majority has answered (beat.c)
  *   A   the newest moment at which one of a majority of the survivors had a beat of the node: never before P
- *       (docs/decisions/hold.md)
+ *       (docs/design/fencing.md#takeover-delay)
  *   L   the entry that says LOST is committed; who has spoken by then or soon after has said how long ago A was
  *
  *   second      lost node                             majority
@@ -44,7 +44,7 @@
 #define CORE_LEASE_STOP_MS  2000u  /* from the lease's end until the vmm's last instruction, at most */
 /*
  * A lost node's services: their guard (services/guard) begins to stop them when the lease ends, and resets the node if that
- * takes longer than this.  So they start elsewhere so much later than VMs (docs/decisions/services.md).
+ * takes longer than this.  So they start elsewhere so much later than VMs (docs/design/services.md#resources).
  */
 #define CORE_SERVICE_STOP_MS 4000u
 #define CORE_BEAT_MS	    1000u /* at most */

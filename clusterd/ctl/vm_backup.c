@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * `vm backup`: the disks of a VM that runs here, at one moment, to a folder or to NBD exports (docs/decisions/vm-backup.md).
+ * `vm backup`: the disks of a VM that runs here, at one moment, to a folder or to NBD exports (docs/design/disks.md#backup).
  * Nothing in the cluster changes.  The vmm may be its guest's: whatever it says is checked, and reaches only this backup's images.
  */
 #include "clusterd/ctl/vm_backup.h"

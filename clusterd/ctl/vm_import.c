@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * `vm import`: a VM of another hypervisor becomes one of the cluster (docs/decisions/import.md).
+ * `vm import`: a VM of another hypervisor becomes one of the cluster (docs/design/disks.md#import).
  *
  *   describe -> check -> [unpack, verify checksums -> check] -> copy and sync -> create the VM
  *

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A volume that is there already, for a cluster that was restored from a backup (docs/decisions/backup.md).  Nothing is
+ * A volume that is there already, for a cluster that was restored from a backup (docs/design/security.md#backup).  Nothing is
  * formatted.  The cluster that has it is left alone while one of its nodes lives: its keys say so, and its heartbeats.
  */
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * KEYS: this node's part in a change of the cluster's keys (docs/decisions/rekey.md).  The files
+ * KEYS: this node's part in a change of the cluster's keys (docs/design/security.md#rekey).  The files
  * first, then whoever has loaded them: csvd and the console port.  A tunnel loads them when it
  * starts.
  */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Decides the format of a disk (docs/decisions/import.md). */
+/* Decides the format of a disk (docs/design/disks.md#import). */
 #ifndef IMPORT_FORMAT_H
 #define IMPORT_FORMAT_H
 

@@ -5,7 +5,7 @@
  * CPG gives order, this file adds durability.  An entry is delivered by CPG,
  * durable when nodes holding a majority of the votes have fsynced it and said so,
  * and committed, in order, at the point of the total order where the
- * acknowledgement that made the majority is delivered.  docs/decisions/log.md has
+ * acknowledgement that made the majority is delivered.  docs/design/log.md has
  * the protocol and the argument for it.
  *
  * Decides: epochs, sequence numbers, what is committed, what is dropped, who

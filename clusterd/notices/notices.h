@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Tells people what happens (docs/decisions/notify.md).  Nothing of the cluster waits for it: messages are sent by workers of
+ * Tells people what happens (docs/design/services.md#notifications).  Nothing of the cluster waits for it: messages are sent by workers of
  * its own, each by a short-lived process with a time limit.
  */
 #ifndef CD_NOTICES_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * corosync-qnetd as the witness.  It stores nothing, so it decides one thing, once: which node owns this witness.  The owner
- * keeps the witness's slot itself, and nobody else ever gets an answer (docs/decisions/qnetd.md).
+ * keeps the witness's slot itself, and nobody else ever gets an answer (docs/design/quorum.md#qnetd).
  *
  *   IDLE -> OPENING -> OPEN -> ARMED -> CLAIMED -> OWNER
  *                        \-------\---------\-----> OUT

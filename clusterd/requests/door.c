@@ -2,7 +2,7 @@
 /*
  * The web console's way in: a Unix socket in the run directory that belongs to its user, holdfast-console, and speaks the control
  * protocol (common/cl_ctl.h).  Not libqb's service, which shares memory with its clients: whoever takes the console over can ask
- * for what its users may ask for, and reach nothing else of clusterd (docs/decisions/console.md).
+ * for what its users may ask for, and reach nothing else of clusterd (docs/design/security.md#console).
  *
  * `ask` passes a request of verb_table.h on for a user, `ask-token` for an API token; `login` has a password checked.
  */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `cluster-rekey`: a worker makes the new CA, then the change is proposed (docs/decisions/rekey.md). */
+/* `cluster-rekey`: a worker makes the new CA, then the change is proposed (docs/design/security.md#rekey). */
 #include <stdlib.h>
 #include <string.h>
 

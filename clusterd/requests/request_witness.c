@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `witness-set`: a worker makes the witness, then the cluster is told of it (docs/decisions/witness.md). */
+/* `witness-set`: a worker makes the witness, then the cluster is told of it (docs/design/quorum.md#witness). */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * What multipathd of this node is told of the cluster's LUNs: a drop-in that names each one, so that multipathd leaves them
- * to Holdfast (docs/decisions/lost-storage.md says why).  Blocking.
+ * to Holdfast (docs/design/volumes.md#paths says why).  Blocking.
  */
 #ifndef CD_MULTIPATH_H
 #define CD_MULTIPATH_H

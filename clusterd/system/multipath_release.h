@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Takes a LUN over from multipathd (docs/decisions/arrays.md).  Blocking. */
+/* Takes a LUN over from multipathd (docs/design/volumes.md#arrays).  Blocking. */
 #ifndef CD_MULTIPATH_RELEASE_H
 #define CD_MULTIPATH_RELEASE_H
 

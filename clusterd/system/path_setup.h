@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Makes the kernel's view of a path agree with the target (docs/decisions/arrays.md).  Blocking.
- * Functions return 0, or -errno with one line in error.
+ * Makes the kernel's view of a path agree with the target (docs/design/volumes.md#arrays).
+ * Blocking. Functions return 0, or -errno with one line in error.
  */
 #ifndef CD_PATH_SETUP_H
 #define CD_PATH_SETUP_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Where things are on a node (docs/architecture.md, "Paths"), and whole-file
+ * Where things are on a node (docs/design/architecture.md, "Paths"), and whole-file
  * reads and atomic writes.  HOLDFAST_RUN_DIR, HOLDFAST_STATE_DIR,
  * HOLDFAST_STORAGE_DIR, HOLDFAST_COROSYNC_DIR and HOLDFAST_MULTIPATH_DIR move the folders for tests, HOLDFAST_LIBEXEC_DIR the programs.
  */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What all nodes' processors give a guest, and who has less than others; see judge.h and docs/decisions/processors.md. */
+/* What all nodes' processors give a guest, and who has less than others; see judge.h and docs/design/vmm.md#cpus. */
 #include <stdio.h>
 
 #include "clusterd/validate/judge_int.h"

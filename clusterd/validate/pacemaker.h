@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The quorum policy of a Pacemaker that shares this cluster's corosync
- * (docs/decisions/pacemaker.md). */
+ * (docs/design/services.md#pacemaker). */
 #ifndef CD_VALIDATE_PACEMAKER_H
 #define CD_VALIDATE_PACEMAKER_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * For vmm-lease: keeps a VM alive while sanlock cannot renew its lockspace
- * (docs/decisions/vm-lease.md).
+ * (docs/design/fencing.md#sanlock).
  */
 #ifndef CD_LEASE_OUTAGE_H
 #define CD_LEASE_OUTAGE_H

@@ -9,7 +9,7 @@
  *               descriptor, but cannot leave its cgroup.
  *
  * A look takes no lock: many may look at once, beside a start.  1: it is here, 0: it is not, -errno: that is not known,
- * and nobody may act as if it were not here (docs/decisions/could-not-look.md).  Any thread.
+ * and nobody may act as if it were not here (docs/design/log.md#unknown-outcomes).  Any thread.
  */
 #ifndef CD_PRESENCE_H
 #define CD_PRESENCE_H

@@ -3,7 +3,7 @@
  * watchdog-check: wdmd runs it every ten seconds, and lets the watchdog reset the node when it has failed for a minute.
  *
  * It fails while the node's lease is over and a VM does not say that it is frozen: then neither clusterd, which would have ended
- * that VM, nor the vmm's guard runs (docs/decisions/vm-lease.md).  Only VMs that hold a lease of sanlock's count, so
+ * that VM, nor the vmm's guard runs (docs/design/fencing.md#sanlock).  Only VMs that hold a lease of sanlock's count, so
  * `cluster set --sanlock 0` turns it off.
  *
  * Never fails because it could not look: a reset ends every VM of the node, and no proof depends on this one.

@@ -2,7 +2,7 @@
 /*
  * The heartbeat on a volume's LUN: each node with its key there writes its block once a second and reads the others'.  It
  * tells a node that is dead from one that corosync has lost, and the second kind can be asked, by a mail on the LUN, to end
- * its VMs (docs/decisions/heartbeat.md).
+ * its VMs (docs/design/fencing.md#disk-heartbeat).
  */
 #ifndef CD_HEARTBEAT_H
 #define CD_HEARTBEAT_H

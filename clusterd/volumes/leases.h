@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * sanlock's leases of VMs, the fourth lock (docs/decisions/vm-lease.md).
+ * sanlock's leases of VMs, the fourth lock (docs/design/fencing.md#sanlock).
  *
  * A keeper for each volume that this node has attached: it joins the volume's lockspace with the node's id as host
  * id, looks after it and leaves it when the volume goes.  It never ends a VM to do so.

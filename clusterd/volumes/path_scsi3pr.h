@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A LUN with several paths: which one the data of this node goes by (docs/decisions/lost-storage.md).
+ * A LUN with several paths: which one the data of this node goes by (docs/design/volumes.md#paths).
  * Every call may block as long as the LUN does.
  */
 #ifndef CD_PATH_SCSI3PR_H

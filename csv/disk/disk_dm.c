@@ -8,7 +8,7 @@
  *   recalled  the device is suspended, which ends its I/O in flight, and becomes an error table
  *
  * The device is not touched when the owner changes: nobody can change the map of a file while no owner serves, and the
- * next one first hears from every client what it holds (docs/decisions/csv-io-through-owner-change.md).
+ * next one first hears from every client what it holds (docs/design/volumes.md#owner-change).
  */
 #include "csv/disk/disk_priv.h"
 

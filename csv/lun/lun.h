@@ -56,7 +56,7 @@ struct csv_term {
 	uint64_t sequence; /* one up at each write, so that no two records are alike */
 };
 
-/* Short records, one of each kind for each node; docs/decisions/heartbeat.md and by-keys.md. */
+/* Short records, one of each kind for each node; docs/design/fencing.md#disk-heartbeat and #no-quorum. */
 enum csv_note_kind {
 	CSV_NOTE_MARK, /* the node writes it before it runs on by its keys */
 	CSV_NOTE_MAIL, /* others write it to the node: it is to end its VMs */

@@ -14,7 +14,7 @@
  * Returns 0 or -errno: -EINVAL: an extent is not on a sector boundary, not in file order or out of
  * range; -EEXIST; -ENXIO: no such device; -EBUSY: open elsewhere; -EPERM: not ours.  Only 0 and
  * -ENXIO say what is there; after any other error nothing is known
- * (docs/decisions/could-not-look.md).
+ * (docs/design/volumes.md#recovery).
  */
 #ifndef CSV_MAP_H
 #define CSV_MAP_H
@@ -121,7 +121,7 @@ int csv_map_list(struct csv_map_info **ret_infos, size_t *ret_n);
  * csv_pathmap_use() names the path to use.  A reservation conflict is no failure of the path: the
  * sender of the command gets it.
  *
- * Decides nothing about when a change of path is safe (docs/decisions/lost-storage.md).
+ * Decides nothing about when a change of path is safe (docs/design/volumes.md#paths).
  */
 struct csv_pathmap {
 	dev_t dev;

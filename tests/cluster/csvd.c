@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * csvd for tests/cluster: speaks the control protocol of docs/architecture.md.  It mounts nothing: an
+ * csvd for tests/cluster: speaks the control protocol of docs/man/csvd.8.  It mounts nothing: an
  * owner writes a record "volume/NAME TERM INSTANCE" to the LUN now and then, as a journal would be, so
  * that two owners show in the target's log.
  */

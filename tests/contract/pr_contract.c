@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The suite.  Every case starts from a LUN without registrations and says which rule of
- * docs/decisions it stands for.  A case that needs a command which the target refuses checks the
+ * docs/design it stands for.  A case that needs a command which the target refuses checks the
  * refusal, and that nothing was changed by it.
  */
 #include "tests/contract/pr_contract.h"

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Who may include whom (docs/architecture.md, "Purity and includes").
+# Who may include whom (docs/design/architecture.md, "Purity and includes").
 #
 #  1. leaf modules never include each other
 #  2. each third-party header is included only by the files named here

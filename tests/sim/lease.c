@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * sanlock's lease of each VM, on the LUN of its volume (docs/decisions/vm-lease.md).
+ * sanlock's lease of each VM, on the LUN of its volume (docs/design/fencing.md#sanlock).
  *
  * A process that ends gives it back, if its node can still write there.  A lease of a host that has joined the
  * lockspace anew since counts for nothing.  In all other cases only the log's proof breaks it: that its holder's dead

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What must never be (numbers of docs/decisions/proof.md): judged from processes, registrations,
+ * What must never be (numbers of docs/testing.md#invariants): judged from processes, registrations,
  * disks and answers, never from what the core believes.
  *
  *   I1  no two copies of a VM that can write; no two that execute; no volume mounted twice
@@ -161,7 +161,7 @@ void sim_oracle_mount(uint8_t node, uint32_t volume, core_nodes members)
 
 		/*
 		 * What a fence has barred and its target then forgot, the target has let in again: VMs are held
-		 * by their lease, a lost owner's mount by nothing (docs/decisions/simulation.md).
+		 * by their lease, a lost owner's mount by nothing (docs/testing.md#invariants).
 		 */
 		if (other == node || sim.let_in[volume][other])
 			continue;

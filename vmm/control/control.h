@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The vmm's control socket and what its verbs do (docs/architecture.md, "vmm";
+ * The vmm's control socket and what its verbs do (docs/design/architecture.md, "vmm";
  * docs/man/vmm.8).  One worker thread does what may block: start,
  * pause, resume, save, restore, migration.  The control thread never does.
  */

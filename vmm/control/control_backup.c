@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The job of a backup: sends all disks, or what has changed on them, while the guest writes (docs/decisions/vm-backup.md).
+ * The job of a backup: sends all disks, or what has changed on them, while the guest writes (docs/design/disks.md#backup).
  *
  * The guest matters more than its backup.  A reader that keeps it waiting for HOLD_MAX_MS loses the backup, and so does any
  * reader when another job needs the worker.

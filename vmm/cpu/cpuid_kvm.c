@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * CPUID edits.  A bit is cleared for one of three reasons, named beside it; what is left is the host's, and what a VM may move
- * with is less than that: the limit that the cluster gives it (docs/decisions/processors.md).
+ * with is less than that: the limit that the cluster gives it (docs/design/vmm.md#cpus).
  */
 #include "vmm/cpu/cpuid_kvm.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Merges one layer of a disk into the one below while the guest runs (docs/decisions/checkpoints.md).
+ * Merges one layer of a disk into the one below while the guest runs (docs/design/disks.md#checkpoints).
  *
  * The files read the same together at every moment, so the VM may end or move whenever.  A layer that the guest writes to is
  * left empty before the guest goes on below it: the cluster's log may name it for some time yet.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Memory of a saved VM that is read while the guest runs (docs/decisions/restore-on-demand.md).
+ * Memory of a saved VM that is read while the guest runs (docs/design/migration.md#lazy-restore).
  *
  * One thread reads the file's RAM sections in order; a page that somebody touches comes first (userfaultfd(2)).  Each section is
  * checked against the outline's hash before any of its pages is seen.  Without userfaultfd all is read before the guest runs.

@@ -8,7 +8,7 @@
  *
  *   the vmm ──the driver is ready, nothing waits here──> the kernel ──reset, pause, dirty log──> the vmm
  *
- * The vmm sends, always: it asks for the lease before each packet (docs/decisions/vhost.md).
+ * The vmm sends, always: it asks for the lease before each packet (docs/design/vmm.md#network).
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One receive queue that the kernel fills by itself (vhost-net): docs/decisions/vhost.md.  Only receive queues: what leaves
+ * One receive queue that the kernel fills by itself (vhost-net): docs/design/vmm.md#network.  Only receive queues: what leaves
  * the machine passes the vmm, which asks for the lease before each packet.
  */
 #ifndef VMM_VHOST_H

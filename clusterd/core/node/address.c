@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node's addresses on the cluster's networks (docs/decisions/links.md).  The first is that of corosync's link 0 and of
+ * A node's addresses on the cluster's networks (docs/design/quorum.md#links).  The first is that of corosync's link 0 and of
  * the node's services; the others are of further links between the same nodes.
  *
  * Decides: which change is small enough that every node keeps a way to every other.  Assumes: the clusterd that was asked

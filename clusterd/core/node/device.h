@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Fence devices, which cut a node's power, and what was done to each node's; device.c and power.c go by it.
- * Passwords are never here: each node has them in a file of its own (docs/decisions/power.md).
+ * Passwords are never here: each node has them in a file of its own (docs/design/security.md#secrets).
  */
 #ifndef CLUSTERD_CORE_DEVICE_H
 #define CLUSTERD_CORE_DEVICE_H

@@ -7,7 +7,7 @@
  * have spoken are a majority of the votes, no other majority can have answered without one of them, and the newest
  * of these moments bounds the lease.  Until then the hold is what it would be if the node had been heard when it was given up.
  *
- * Decides: from when on the VMs may start elsewhere.  Assumes: docs/decisions/hold.md, where the proof is.
+ * Decides: from when on the VMs may start elsewhere.  Assumes: docs/design/fencing.md#takeover-delay, where the proof is.
  * Never: makes the hold longer than that bound, or reads a clock.
  */
 #include "clusterd/core/node/hold.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* How long the VMs of a lost node must not start elsewhere (docs/decisions/hold.md). */
+/* How long the VMs of a lost node must not start elsewhere (docs/design/fencing.md#takeover-delay). */
 #ifndef CLUSTERD_CORE_HOLD_H
 #define CLUSTERD_CORE_HOLD_H
 

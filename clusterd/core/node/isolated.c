@@ -4,7 +4,7 @@
  * them.  To take its VMs over would end what works.  So it is left alone for as long as the policy of each of its VMs permits.
  *
  * Decides: whether a lost node is given up at once.  Never needed for safety: nothing of the node starts elsewhere before it was
- * given up and fenced (docs/decisions/heartbeat.md).
+ * given up and fenced (docs/design/fencing.md#disk-heartbeat).
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/node/hold.h"

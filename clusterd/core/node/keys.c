@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The cluster changes its keys (docs/decisions/rekey.md): a new CA, and certificates of it for
+ * The cluster changes its keys (docs/design/security.md#rekey): a new CA, and certificates of it for
  * every node.
  *
  *   TRUST  each node trusts the new CA beside the old one, and has its key

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node leaves by its own wish (docs/decisions/node-remove.md): `node leave`.
+ * A node leaves by its own wish (docs/design/quorum.md#removal): `node leave`.
  *
  *   DRAINING  its VMs and volumes go elsewhere, as with `node pause --drain`
  *   LEAVING   it stops what it still runs (NODE_RESET): its own word is the proof, nobody fences it

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Storage outages: tracks whether a LUN is unreachable from every node, and delays evictions
- * (storage.c) while the nodes reconnect.  See docs/decisions/storage-outage.md.
+ * (storage.c) while the nodes reconnect.  See docs/design/volumes.md#outage.
  *
  *   second
  *   0        the array stops responding; every node holds its I/O

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A node that was given up is powered off, beside the fence on its LUNs; the first sufficient proof frees
- * what it held (docs/decisions/power.md).
+ * what it held (docs/design/fencing.md#power).
  *
  *   LOST ---- fences on every LUN ---- all done: PROOF_PR, its VMs wait for the hold
  *        \--- POWER_OFF -------------- confirmed: its key is taken where that can be done, PROOF_POWER, no hold;

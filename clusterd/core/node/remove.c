@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node is taken out for good (docs/decisions/node-remove.md).
+ * A node is taken out for good (docs/design/quorum.md#removal).
  *
  * The entry NODE_REMOVE is the decision: from it on nothing that the node says counts, whatever
  * becomes of the rest.  Then, level-triggered: its vote is withdrawn, and its key is removed from every volume (an

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Planned shutdown of a node (docs/decisions/shutdown.md).
+ * Planned shutdown of a node (docs/design/fencing.md#shutdown).
  *
  *   DRAIN  VMs, resources and volumes move to other nodes, as in any drain.
  *   STOP   The remaining guests shut down and the remaining resources stop. Both keep their run

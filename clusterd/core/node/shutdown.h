@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Planned shutdown of a node: `node pause --shutdown` (docs/decisions/shutdown.md). */
+/* Planned shutdown of a node: `node pause --shutdown` (docs/design/fencing.md#shutdown). */
 #ifndef CLUSTERD_CORE_NODE_SHUTDOWN_H
 #define CLUSTERD_CORE_NODE_SHUTDOWN_H
 

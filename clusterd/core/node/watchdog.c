@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * sanlock's DEAD as a proof (docs/decisions/proof.md).
+ * sanlock's DEAD as a proof (docs/design/fencing.md#proof).
  *
  * A node says for each volume with which generation it has joined the lockspace, if a watchdog stands behind its sanlock.  When
  * its key is found missing, PREEMPT AND ABORT can prove nothing any more; that generation's death can.

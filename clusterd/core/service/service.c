@@ -5,7 +5,7 @@
  * `at` is the node where something of it may be active.  Only this clears it: that node's word that it is stopped or never
  * started, or the end of the node's incarnation.  After a proof that ends the node (its reboot, its power off, its own word)
  * that is at once.  A proof of its storage ends writes and not an address: then the service is held until its guard there has
- * stopped it or reset the node (core/timing.h, docs/decisions/services.md).
+ * stopped it or reset the node (core/timing.h, docs/design/services.md#resources).
  */
 #include "clusterd/core/service/services.h"
 

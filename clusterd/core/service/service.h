@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Resources: generic services (an address, an NFS server, a web server) that the cluster runs by their agents.  Each
- * is active on one node at a time.  docs/decisions/services.md has the rule by which that is kept.
+ * is active on one node at a time.  docs/design/services.md#resources has the rule by which that is kept.
  */
 #ifndef CLUSTERD_CORE_SERVICE_H
 #define CLUSTERD_CORE_SERVICE_H

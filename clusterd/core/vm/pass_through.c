@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A pass-through volume is a LUN that is one disk of one VM, NAME/lun (docs/decisions/pass-through.md).  It is registered, watched
+ * A pass-through volume is a LUN that is one disk of one VM, NAME/lun (docs/design/volumes.md#pass-through).  It is registered, watched
  * and fenced like any other volume.  Nothing of ours is on it, so the VM's first disk has its lease and its generation.
  *
  * Decides: which VM may have such a disk, and what cannot be done with it.

@@ -158,7 +158,7 @@ struct core_settings {
 	uint32_t sanlock;    /* enum cd_leases_use: nothing that the core decides, like the next two */
 	uint32_t migration_streams, migration_compress;
 	uint32_t multipath;  /* each node keeps multipathd away from the cluster's LUNs */
-	uint32_t balance;    /* this and the next: docs/decisions/balance.md */
+	uint32_t balance;    /* this and the next: docs/design/services.md#balancing */
 	uint32_t balance_threshold, balance_busy, balance_hold_s, balance_gain, balance_rest_s;
 	uint32_t tie_break;
 	uint32_t migration_mbps; /* 10^6 bytes a second; nothing that the core decides */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which processor features a VM's guest is given, and which nodes have them.  docs/decisions/processors.md */
+/* Which processor features a VM's guest is given, and which nodes have them.  docs/design/vmm.md#cpus */
 #ifndef CLUSTERD_CORE_PROCESSOR_H
 #define CLUSTERD_CORE_PROCESSOR_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A running VM that goes to another cluster, or comes from one (transfer.c, docs/decisions/vm-transfer.md). */
+/* A running VM that goes to another cluster, or comes from one (transfer.c, docs/design/migration.md#other-clusters). */
 #ifndef CLUSTERD_CORE_VM_TRANSFER_H
 #define CLUSTERD_CORE_VM_TRANSFER_H
 

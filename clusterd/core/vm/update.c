@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * `vm update`: a running VM goes to a new vmm on its own node (docs/decisions/vm-update.md).
+ * `vm update`: a running VM goes to a new vmm on its own node (docs/design/migration.md#update).
  *
  * For everything else it is a live migration whose source is its target, with one phase.  The two vmms commit between themselves,
  * so that no entry of the log lies in the guest's pause.  Until VM_UPDATE is DONE or FAILED the VM may have either generation,
