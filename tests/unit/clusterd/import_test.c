@@ -48,6 +48,10 @@ void cd_ipc_reply(struct cd_ipc_call *call, json_t *json)
 	reply = json;
 }
 
+void cd_task_user_set(const struct cd *cd, const struct cd_ipc_call *call, struct core_command *cmd)
+{
+}
+
 void cd_ipc_reply_error(struct cd_ipc_call *call, int err, const char *format, ...)
 {
 	va_list ap;
