@@ -151,10 +151,15 @@ static void what_is_refused(void)
 	CU_ASSERT_STRING_EQUAL(ans.text, "vm web has no disk more.img; it has data/web.img");
 	for (char name[] = "a"; name[0] < 'd'; name[0]++)
 		CU_ASSERT_EQUAL(add("web", name, 0), 0);
+	st.level = CORE_LEVEL_R2;
+	CU_ASSERT_EQUAL(add("web", "e", 0), -ENOSPC);
+	st.level = CORE_LEVEL;
+	for (char name[] = "f"; name[0] < 'j'; name[0]++)
+		CU_ASSERT_EQUAL(add("web", name, 0), 0);
 	CU_ASSERT_EQUAL(add("web", "e", 0), -ENOSPC);
 	CU_ASSERT_EQUAL(take("web", "a", false), 0); /* the last slot is free for it */
 	flow_settle(0);
-	CU_ASSERT_EQUAL(flow_web()->config.disk_count, 3);
+	CU_ASSERT_EQUAL(flow_web()->config.disk_count, 7);
 	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(add("web", "e", 0), -ENOTSUP);
 }

@@ -209,9 +209,10 @@ static void devices(void)
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_DEVICE_REMOVE, "a")), 0);
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_DEVICE_REMOVE, "a")), -ENOENT);
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_DEVICE_TEST, "b")), 0);
+	uint64_t job = ans.job;
+
 	tests_answer(1);
-	CU_ASSERT_EQUAL(core_job_find(&st, ans.job ? ans.job : st.jobs[(st.job_next + CORE_JOBS_MAX - 1) % CORE_JOBS_MAX].id)->state,
-			CORE_JOB_DONE);
+	CU_ASSERT_EQUAL(core_job_find(&st, job)->state, CORE_JOB_DONE);
 }
 
 /* Before its level the state's bytes are what they were. */
