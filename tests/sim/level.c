@@ -9,10 +9,15 @@
 
 static uint64_t raise_at;
 
+bool sim_level_is_first_release(void)
+{
+	return sim.seed % EVERY_SEEDS == 5;
+}
+
 uint8_t sim_level_first(void)
 {
 	raise_at = 2000 + sim.seed % 19 * 1000;
-	if (sim.seed % EVERY_SEEDS == 5)
+	if (sim_level_is_first_release())
 		return 0; /* the first release wrote no level */
 	return sim.seed % EVERY_SEEDS == 6 ? CORE_LEVEL_R2 : CORE_LEVEL;
 }

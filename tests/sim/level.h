@@ -3,8 +3,11 @@
 #ifndef SIM_LEVEL_H
 #define SIM_LEVEL_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
+/* True if this seed's cluster is created at level 2. */
+bool sim_level_is_first_release(void);
 /* For the cluster's first entry. */
 uint8_t sim_level_first(void);
 void sim_level_operate(uint8_t node);

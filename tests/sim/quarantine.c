@@ -7,6 +7,7 @@
  * of losses; nothing here asks the core what it counted.  Two counts: what may have been its fault,
  * and what was for sure.
  */
+#include "tests/sim/level.h"
 #include "tests/sim/sim.h"
 
 #include <string.h>
@@ -21,6 +22,7 @@ struct loss {
 	uint64_t at;	/* simulated time */
 	uint64_t ms;	/* cluster time, as late as it can have been */
 	bool may, sure; /* ... have been the node's own fault */
+	bool counted;	/* the first release counts every loss, whoever was at fault */
 	bool there;	/* not lost to corosync, as far as it knew itself */
 };
 
@@ -32,6 +34,7 @@ static struct {
 	bool told[SIM_NODES + 1];	 /* its clusterd knows that it is part of a majority */
 	uint64_t left_at[SIM_NODES + 1]; /* when that ended last */
 	bool found[SIM_NODES + 1];	 /* ... and its log has been open since: there was a majority of disks, too */
+	bool raised;			 /* the functional level */
 	core_nodes group;		 /* who has found it */
 	uint64_t group_at;		 /* since when */
 	uint64_t weak_at;		 /* when half of them may have been without at once */
@@ -96,6 +99,7 @@ static void loss_note(const struct core_state *st, const struct core_node *n,
 	l->at = isolated ? q.left_at[n->id] : sim.now;
 	l->ms = st->now_ms;
 	l->may = own;
+	l->counted = !q.raised && sim_level_is_first_release();
 	l->there = q.told[n->id] && !isolated;
 	/* Its pause is known if the record is of the last entry. */
 	l->sure = own && !n->pause && trace->seq == st->applied_seq;
@@ -124,7 +128,7 @@ static unsigned faults(const struct core_state *st, uint8_t node, bool sure)
 	for (unsigned i = 0; i < q.count[node] && i < LOSSES_MAX; i++) {
 		const struct loss *l = &q.losses[node][i];
 
-		count += (sure ? l->sure && !q.resumed[node] : l->may) &&
+		count += (sure ? l->sure && !q.resumed[node] : l->may || l->counted) &&
 			 st->now_ms - l->ms < (uint64_t)st->quarantine.period_s * 1000;
 	}
 	return count;
@@ -142,6 +146,7 @@ void sim_quarantine_trace(const struct core_state *st, const struct core_trace *
 	unsigned out = 0;
 	bool other = false;
 
+	q.raised |= trace->cause.reason == CORE_WHY_LEVEL_RAISED;
 	/* Forgotten with the node, which may be out already. */
 	if (trace->cause.reason == CORE_WHY_REMOVE_ASKED)
 		forgive((uint8_t)(trace->name[1] - '0'));

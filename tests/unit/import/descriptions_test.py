@@ -127,9 +127,9 @@ class Descriptions(ImportCase):
                          ["bios", False, 1536, "virtio", "00:15:5d:01:02:03"])
 
     def test_cluster_limits_what_is_carried_over(self):
-        self.answer("status", level=7, vms=[{"name": "first", "nets": [{"mac": MAC}]}])
+        self.answer("status", level=2, vms=[{"name": "first", "nets": [{"mac": MAC}]}])
         r = self.imports(write("vm.vmx", VMX), "--net", "br0")
-        self.assertEqual((r["nets"][0]["mac"], r["policy"].get("disk_bus")), ("", None))
+        self.assertEqual((r["nets"][0]["mac"], r.get("policy")), ("", None))
         self.assertRegex(self.said, "(?s)SCSI disk bus.*which VM first has")
 
     def test_other_architectures(self):
