@@ -61,7 +61,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/requests/request_fence.c %D%/requests/request_keys.c %D%/requests/request_meters.c %D%/requests/request_notify.c \
 	%D%/requests/request_plan.c %D%/requests/request_resource.c %D%/requests/request_scratch.c \
 	%D%/requests/scratch.h %D%/requests/request_validate.c %D%/requests/request_clone.c %D%/requests/request_transfer.c %D%/requests/request_firmware.c %D%/requests/machine_changes.c %D%/requests/request_machine.c %D%/requests/request_vm.c \
-	%D%/requests/access.c %D%/requests/access.h \
+	%D%/access/access.c %D%/access/access.h \
 	%D%/requests/import_disks.c %D%/requests/import_disks.h \
 	%D%/requests/audit.c %D%/requests/door.c %D%/requests/verb_class.c %D%/requests/verb_class.h \
 	%D%/requests/request_agent.c %D%/requests/request_run.c %D%/requests/request_unchanged.c %D%/requests/request_wait.c %D%/requests/request_witness.c \

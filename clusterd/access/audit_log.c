@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_log.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"

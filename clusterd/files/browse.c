@@ -13,7 +13,7 @@
 #include "clusterd/files/files.h"
 #include "clusterd/files/location.h"
 #include "clusterd/host/host.h"
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 #include "clusterd/system/field.h"
 
 #define PAGE_FILES 2000u

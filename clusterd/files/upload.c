@@ -19,7 +19,7 @@
 #include "clusterd/files/files.h"
 #include "clusterd/files/location.h"
 #include "clusterd/host/host.h"
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"

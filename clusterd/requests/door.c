@@ -16,7 +16,7 @@
 
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/tokens.h"
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/verb_class.h"
 #include "clusterd/system/exec.h"

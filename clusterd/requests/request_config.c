@@ -16,7 +16,7 @@
 #include "clusterd/config/policy_json.h"
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/vm_mac.h"
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 #include "clusterd/requests/import_disks.h"
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/vms/service.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/pki_gnutls.h"

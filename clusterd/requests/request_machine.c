@@ -3,7 +3,7 @@
  * A VM's machine in a request: memory_mib, cpus, kernel, initrd, append, nets.  `vm-create` has all of them, `vm-set` those that
  * change.  What they name is looked for on this node, by a worker; whether the machine may change now is decided by the core.
  */
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 #include "clusterd/requests/request.h"
 
 #include <errno.h>

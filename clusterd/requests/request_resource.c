@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "clusterd/config/resource_json.h"
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/vms/service.h"
 

@@ -3,7 +3,7 @@
  * `validate` and `luns`: this node looks at itself and asks every other one to do the same, all at once.  Who does not
  * answer in time, or talks nonsense, is not known: that never looks like "well".
  */
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/scratch.h"
 #include "clusterd/requests/view.h"

@@ -10,6 +10,11 @@
  * Types: s string, i integer, n number, b boolean, o any object, x|y one of these words,
  * Name a TYPE above, []T array, {}T map, ~T nullable.
  */
+#ifndef TYPE
+#define TYPE(name, members)
+#define REPLY(verb, members)
+#define MEMBER(name, type)
+#endif
 /* clang-format off */
 TYPE("Policy", "@policy")
 TYPE("Nic", "@nic")

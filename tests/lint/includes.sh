@@ -89,7 +89,9 @@ room_may() {
 	balance) ret='core system daemon.h host vms admission' ;;
 	history) ret='core system daemon.h host vms balance' ;;
 	effects) ret='core replica system corosync daemon.h host vms volumes admission' ;;
-	requests) ret='tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
+	access) ret='system daemon.h' ;;
+	files) ret='core system daemon.h host access' ;;
+	requests) ret='access files tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
 	ctl) ret='tasks core system config vms history requests' ;;
 	*) ret='nothing: it is not in the table' ;;
 	esac

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See access.h. */
-#include "clusterd/requests/access.h"
+#include "clusterd/access/access.h"
 
 #include <stddef.h>
 
