@@ -162,7 +162,7 @@ void sim_maintain_trace(uint8_t node, const struct core_trace *trace)
 	if (r->traced <= m.traces)
 		return;
 	m.traces = r->traced;
-	if (trace->object == CORE_OBJECT_NODE)
+	if (trace->object == CORE_OBJECT_NODE || trace->cause.reason == CORE_WHY_LEVEL_RAISED)
 		sim_quarantine_trace(&r->st, trace);
 	sim_balance_trace(&r->st, trace);
 	sim_policy_trace(&r->st, trace);
