@@ -3,11 +3,15 @@
  * What a local client may send: JSON objects (one a line), each answered exactly once; what is proposed can be encoded, and
  * applying it breaks nothing.
  *
- * fuzz-sources: clusterd/system/node_file.c clusterd/config clusterd/requests/dispatch.c clusterd/requests/audit.c clusterd/requests/verb_class.c clusterd/requests/machine_changes.c clusterd/requests/request.c clusterd/requests/request_[abcfkmnprtuvw]*.c clusterd/validate/judge*.c clusterd/requests/view.c clusterd/notices/deliver.c clusterd/notices/message.c clusterd/notices/urgency.c clusterd/system/field.c clusterd/volumes/csvd_whose.c clusterd/volumes/grants.c clusterd/system/paths.c clusterd/system/power.c quorum/qnetd.c fencing/device.c fencing/secrets.c clusterd/system/check.c clusterd/core clusterd/log clusterd/replica common/cl_log.c common/cl_errno.c common/cl_cpu.c common/cl_types.c common/cl_units.c common/cl_wire.c
+ * fuzz-sources: clusterd/system/node_file.c clusterd/config clusterd/requests/dispatch.c clusterd/requests/audit.c clusterd/requests/verb_class.c clusterd/requests/machine_changes.c clusterd/requests/request.c clusterd/requests/request_[abcfkmnprtuvw]*.c clusterd/validate/judge*.c clusterd/requests/view.c clusterd/notices/deliver.c clusterd/notices/message.c clusterd/notices/urgency.c clusterd/system/field.c clusterd/volumes/csvd_whose.c clusterd/volumes/grants.c clusterd/system/paths.c clusterd/system/power.c quorum/qnetd.c fencing/device.c fencing/secrets.c clusterd/system/check.c clusterd/core clusterd/log clusterd/replica common/cl_log.c common/cl_errno.c common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_units.c common/cl_wire.c
  * fuzz-sources: clusterd/access/access.c clusterd/requests/import_disks.c clusterd/system/layer_scan.c scsi3pr/alua.c scsi3pr/codec.c scsi3pr/device.c scsi3pr/fence.c scsi3pr/path_fence.c scsi3pr/path_choice.c scsi3pr/sense.c scsi3pr/vpd.c
- * fuzz-sources: clusterd/history/series.c
+ * fuzz-sources: clusterd/history/series.c clusterd/requests/task_view.c clusterd/tasks/location.c
  * fuzz-flags: -ljansson
  */
+#include "clusterd/access/audit_log.h"
+#include "clusterd/access/tokens.h"
+#include "clusterd/files/files.h"
+#include "clusterd/tasks/workers.h"
 #include "clusterd/admission/admission.h"
 #include "clusterd/admission/join.h"
 #include "clusterd/admission/keyring.h"
@@ -220,6 +224,31 @@ void cd_cluster_join(struct cd *d, struct cd_ipc_call *call, const json_t *reque
 void cd_cluster_token(struct cd *d, struct cd_ipc_call *call, const json_t *request)
 {
 	cd_ipc_reply(call, json_object());
+}
+
+/* These requests work on the node's files, which the fuzzer must not touch. */
+#define ANSWERED(name) \
+	void name(struct cd *d, struct cd_ipc_call *call, const json_t *request) \
+	{ \
+		cd_ipc_reply(call, json_object()); \
+	}
+ANSWERED(cd_request_token_create)
+ANSWERED(cd_request_token_list)
+ANSWERED(cd_request_token_revoke)
+ANSWERED(cd_request_audit)
+ANSWERED(cd_request_volume_files)
+ANSWERED(cd_request_volume_upload)
+
+void cd_audit_log_add(const char *user, const char *command, const char *name, const char *text)
+{
+}
+
+void cd_workers_expect(void)
+{
+}
+
+void cd_workers_supply(uint64_t id, const json_t *request)
+{
 }
 
 uint64_t cd_pool_key(const char *kind, const char *name)
