@@ -22,6 +22,16 @@ static inline void code_u8(struct coder *c, uint8_t *v)
 		*v = cl_read_u8(c->r);
 }
 
+/* A number that indexes something: out of range makes the input bad. */
+static inline void code_limit8(struct coder *c, uint8_t *v, uint8_t max)
+{
+	code_u8(c, v);
+	if (c->r && *v > max) {
+		c->r->bad = true;
+		*v = 0;
+	}
+}
+
 static inline void code_bool(struct coder *c, bool *v)
 {
 	uint8_t byte = *v;

@@ -18,16 +18,6 @@
 #define SNAPSHOT_MAGIC	 0x53434648u /* "HFCS" */
 #define SNAPSHOT_VERSION 3u
 
-/* A number that indexes something: out of range makes the snapshot bad. */
-static void code_limit8(struct coder *c, uint8_t *v, uint8_t max)
-{
-	code_u8(c, v);
-	if (c->r && *v > max) {
-		c->r->bad = true;
-		*v = 0;
-	}
-}
-
 static void code_limit16(struct coder *c, uint16_t *v, uint16_t max)
 {
 	code_u16(c, v);

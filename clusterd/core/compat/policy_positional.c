@@ -3,28 +3,19 @@
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
 
-static void code_max(struct coder *c, uint8_t *v, uint8_t max)
-{
-	code_u8(c, v);
-	if (c->r && *v > max) {
-		c->r->bad = true;
-		*v = 0;
-	}
-}
-
 void core_policy_code(struct coder *c, struct core_vm_policy *p, uint32_t set)
 {
 	unsigned i;
 
 	if (set & CORE_SET_PRIORITY)
-		code_max(c, &p->priority, CORE_PRIORITY_HIGH);
+		code_limit8(c, &p->priority, CORE_PRIORITY_HIGH);
 	if (set & CORE_SET_FAILBACK) {
-		code_max(c, &p->failback, CORE_FAILBACK_WINDOW);
-		code_max(c, &p->failback_from, 23);
-		code_max(c, &p->failback_to, 23);
+		code_limit8(c, &p->failback, CORE_FAILBACK_WINDOW);
+		code_limit8(c, &p->failback_from, 23);
+		code_limit8(c, &p->failback_to, 23);
 	}
 	if (set & CORE_SET_DRAIN) {
-		code_max(c, &p->drain, CORE_RUNG_SHUTDOWN);
+		code_limit8(c, &p->drain, CORE_RUNG_SHUTDOWN);
 		if (c->r && (p->drain == CORE_RUNG_THROTTLED || p->drain == CORE_RUNG_PAUSE))
 			c->r->bad = true;
 	}
@@ -39,7 +30,7 @@ void core_policy_code(struct coder *c, struct core_vm_policy *p, uint32_t set)
 	if (set & CORE_SET_POSSIBLE)
 		code_u16(c, &p->possible);
 	for (i = 0; (set & CORE_SET_PREFERRED) && i < CL_NODES_MAX; i++)
-		code_max(c, &p->preferred[i], CL_NODES_MAX);
+		code_limit8(c, &p->preferred[i], CL_NODES_MAX);
 	if (set & CORE_SET_RESTART_WAIT)
 		code_u16(c, &p->restart_wait_s);
 	if (set & CORE_SET_MAX_PAUSE)
@@ -47,13 +38,13 @@ void core_policy_code(struct coder *c, struct core_vm_policy *p, uint32_t set)
 	if (set & CORE_SET_ISOLATION)
 		code_u32(c, &p->isolation_s);
 	if (set & CORE_SET_MANAGER)
-		code_max(c, &p->manager, CORE_MANAGER_PACEMAKER);
+		code_limit8(c, &p->manager, CORE_MANAGER_PACEMAKER);
 	if (set & CORE_SET_TOGETHER)
 		CODE_STR(c, p->together);
 	if (set & CORE_SET_AGENT)
 		code_bool(c, &p->agent);
 	if (set & CORE_SET_CPU)
-		code_max(c, &p->cpu, CL_CPU_LEVELS - 1);
+		code_limit8(c, &p->cpu, CL_CPU_LEVELS - 1);
 	if (set & CORE_SET_MEMORY_MIN)
 		code_u32(c, &p->memory_min_mib);
 	if (set & CORE_SET_MEMORY_MAX)
@@ -63,11 +54,11 @@ void core_policy_code(struct coder *c, struct core_vm_policy *p, uint32_t set)
 	if (set & CORE_SET_MEMORY_WEIGHT)
 		code_u8(c, &p->memory_weight);
 	if (set & CORE_SET_PANIC)
-		code_max(c, &p->on_panic, CORE_PANIC_PAUSE);
+		code_limit8(c, &p->on_panic, CORE_PANIC_PAUSE);
 	if (set & CORE_SET_HEARTBEAT)
 		code_u32(c, &p->heartbeat_s);
 	if (set & CORE_SET_NUMA)
-		code_max(c, &p->numa, CORE_NUMA_MAX);
+		code_limit8(c, &p->numa, CORE_NUMA_MAX);
 	if (set & CORE_SET_HYPERV)
 		code_bool(c, &p->hyperv);
 	if (set & CORE_SET_TEMPLATE)

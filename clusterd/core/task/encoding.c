@@ -7,20 +7,11 @@
 
 #define WALL_HAS_USER (1ull << 63)
 
-static void code_at_most(struct coder *c, uint8_t *value, uint8_t max)
-{
-	code_u8(c, value);
-	if (c->r && *value > max) {
-		c->r->bad = true;
-		*value = 0;
-	}
-}
-
 static void code_task(struct coder *c, struct core_job *task, uint32_t level)
 {
 	if (c->r)
 		memset(task, 0, sizeof(*task));
-	code_at_most(c, &task->state, CORE_JOB_FAILED);
+	code_limit8(c, &task->state, CORE_JOB_FAILED);
 	if (task->state == CORE_JOB_NONE)
 		return;
 	code_u64(c, &task->id);
@@ -37,7 +28,7 @@ static void code_task(struct coder *c, struct core_job *task, uint32_t level)
 	code_u32(c, &task->parts);
 	code_bool(c, &task->failed);
 	code_bool(c, &task->cancel);
-	code_at_most(c, &task->work, CORE_WORKS - 1);
+	code_limit8(c, &task->work, CORE_WORKS - 1);
 	if (!task->work)
 		return;
 	code_node(c, &task->node, false);
@@ -66,10 +57,10 @@ void core_tasks_code(struct coder *c, struct core_state *st)
 void core_task_command_code(struct coder *c, struct core_task_command *task)
 {
 	code_u64(c, &task->id);
-	code_at_most(c, &task->action, CORE_TASK_FAILED);
-	code_at_most(c, &task->work, CORE_WORKS - 1);
+	code_limit8(c, &task->action, CORE_TASK_FAILED);
+	code_limit8(c, &task->work, CORE_WORKS - 1);
 	code_node(c, &task->node, true);
-	code_at_most(c, &task->progress, 100);
+	code_limit8(c, &task->progress, 100);
 }
 
 void core_origin_code(struct coder *c, struct core_command *cmd)
