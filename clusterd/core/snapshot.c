@@ -296,8 +296,8 @@ static void code_positional_settings(struct coder *c, struct core_vm *vm, uint32
 	CODE_STR(c, v->kernel);
 	CODE_STR(c, v->initrd);
 	CODE_STR(c, v->append);
-	code_limit8(c, &v->disk_count, CORE_DISKS_MAX);
-	code_limit8(c, &v->net_count, CORE_NETS_MAX);
+	code_limit8(c, &v->disk_count, CORE_DISKS_R2);
+	code_limit8(c, &v->net_count, CORE_NETS_R2);
 	for (i = 0; i < v->disk_count; i++)
 		code_disk(c, &v->disks[i]);
 	for (i = 0; i < v->net_count; i++)
