@@ -149,7 +149,7 @@ static bool is_mine(const struct cd *cd)
 	const struct core_state *st = cd_state(cd);
 	struct cd_host_status status = cd_host_status(cd);
 
-	return st->settings.balance && st->level >= CORE_LEVEL_BALANCE && status.open && status.safe &&
+	return st->settings.balance && st->level >= CORE_LEVEL_R2 && status.open && status.safe &&
 	       whose_turn(st) == cd->self->id;
 }
 

@@ -362,7 +362,7 @@ static uint8_t role_get(struct reading *r, const json_t *disk, const char *at, c
 	for (uint8_t i = 1; i < CL_ARRAY_LEN(names); i++) {
 		const json_t *value = json_object_get(disk, names[i]);
 
-		if (value && (!json_is_boolean(value) || role || (st && st->level < CORE_LEVEL_UEFI)))
+		if (value && (!json_is_boolean(value) || role || (st && st->level < CORE_LEVEL_R2)))
 			wrong(r, at, names[i], value, "true for one use of a disk, from functional level 8 on");
 		if (json_is_true(value))
 			role = i;
@@ -404,7 +404,7 @@ static void disks_read(struct reading *r, const json_t *vm, const char *base,
 			wrong(r, at, "readonly", json_object_get(disk, "readonly"),
 			      "true or false");
 		d->readonly = json_is_true(json_object_get(disk, "readonly"));
-		if (d->readonly && (d->size_bytes || (st && st->level < CORE_LEVEL_CAUSES)))
+		if (d->readonly && (d->size_bytes || (st && st->level < CORE_LEVEL_R2)))
 			wrong(r, at, "readonly", json_object_get(disk, "readonly"),
 			      "true only without a size, from functional level 8 on");
 		d->created = json_is_true(json_object_get(disk, "created"));

@@ -37,7 +37,7 @@ static void reconcile(struct core_state *st)
 		}
 		/* The last VM that a node waits for may have come home just now, and no other entry may come for long. */
 		for (id = 1; id <= CL_NODES_MAX; id++)
-			if (st->nodes[id].failback && st->level >= CORE_LEVEL_SERVICES)
+			if (st->nodes[id].failback && st->level >= CORE_LEVEL_R2)
 				core_drain_reconcile(st, &st->nodes[id]);
 		core_services_reconcile(st);
 		core_keys_reconcile(st);
@@ -234,7 +234,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 static bool retry_near(const struct core_state *st, uint64_t retry_ms)
 {
 	return retry_ms > st->now_ms &&
-	       (st->level < CORE_LEVEL_CALM || retry_ms - st->now_ms < CORE_NEAR_MS);
+	       (st->level < CORE_LEVEL_R2 || retry_ms - st->now_ms < CORE_NEAR_MS);
 }
 
 static bool vm_near(const struct core_state *st, const struct core_vm *vm)
@@ -277,7 +277,7 @@ static bool retry_far(const struct core_state *st)
 /* Something of a node that was given up ends soon: its hold, an operator's word, the wait for the next try. */
 static bool node_near(const struct core_state *st, const struct core_node *n)
 {
-	return st->level < CORE_LEVEL_CALM || n->hold_until_ms > st->now_ms || n->word_ms > st->now_ms ||
+	return st->level < CORE_LEVEL_R2 || n->hold_until_ms > st->now_ms || n->word_ms > st->now_ms ||
 	       retry_near(st, n->retry_ms) || retry_near(st, st->power[n->id].retry_ms);
 }
 
@@ -320,7 +320,7 @@ static bool timer_near(const struct core_state *st)
 	for (i = 0; i < st->volume_count; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED &&
 		    (retry_near(st, st->volumes[i].retry_ms) ||
-		     (st->volumes[i].failed && (st->level < CORE_LEVEL_CALM)) ||
+		     (st->volumes[i].failed && (st->level < CORE_LEVEL_R2)) ||
 		     core_storage_waits(st, &st->volumes[i])))
 			return true;
 	if (retry_near(st, core_services_wait_ms(st)))
@@ -340,7 +340,7 @@ uint32_t core_timer_ms(const struct core_state *st)
 		return CORE_TICK_MS;
 	if (core_pause_timer_ms(st))
 		return core_pause_timer_ms(st);
-	if (st->level >= CORE_LEVEL_CALM && retry_far(st))
+	if (st->level >= CORE_LEVEL_R2 && retry_far(st))
 		return CORE_TICK_SLOW_MS;
 	for (id = 1; id <= CL_NODES_MAX; id++)
 		if (core_quarantine_waits(st, &st->nodes[id]) || core_isolated_waits(st, &st->nodes[id]))

@@ -85,7 +85,7 @@ static void create_check(const struct core_state *st, const struct core_command 
 		REFUSE(ans, ENOSPC, "vm ", cmd->vm.name, ": there are too many VMs");
 	taken->slots--;
 	core_str_copy(coming->vm[coming->vms++], CL_NAME_MAX, cmd->vm.name);
-	if (st->level >= CORE_LEVEL_IDENTITY)
+	if (st->level >= CORE_LEVEL_R2)
 		macs_take(cmd, taken, ans);
 	if (ans->err)
 		return;

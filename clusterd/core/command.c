@@ -46,7 +46,7 @@ const char *core_command_name(uint8_t kind)
 	return !kind ? "none" : verb ? verb->name : "?";
 }
 
-/* Above every size; before CORE_LEVEL_CAUSES, CORE_LEVEL_DISK_LIMIT and CORE_LEVEL_UEFI nobody sets them. */
+/* Above every size; before CORE_LEVEL_R2, CORE_LEVEL_R2 and CORE_LEVEL_R2 nobody sets them. */
 #define DISK_READONLY (1ull << 63)
 #define DISK_LIMITED  (1ull << 62) /* its limits follow */
 #define DISK_ROLE     60
@@ -89,7 +89,7 @@ void core_certs_code(struct coder *c, struct core_certs *certs)
 	code_bool(c, &certs->soon);
 }
 
-/* Above every size of memory; before CORE_LEVEL_DISPLAY nobody sets them. */
+/* Above every size of memory; before CORE_LEVEL_R2 nobody sets them. */
 #define OPTIONS_SHIFT 28
 
 void core_memory_code(struct coder *c, struct core_vm_config *v)
@@ -413,10 +413,10 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_u32(c, &cmd->timing.takeover_ms);
 		code_u32(c, &cmd->timing.silent_ms);
 		code_u32(c, &cmd->timing.retry_ms);
-		/* A release before CORE_LEVEL_GENESIS wrote none. */
+		/* A release before CORE_LEVEL_R2 wrote none. */
 		if (tail_begin(c, cmd->level != 0)) {
 			code_u8(c, &cmd->level);
-			tail_end(c, cmd->level >= CORE_LEVEL_GENESIS && cmd->level <= CORE_LEVEL);
+			tail_end(c, cmd->level >= CORE_LEVEL_R2 && cmd->level <= CORE_LEVEL);
 			if (tail_begin(c, cmd->incarnation != 0)) {
 				code_u32(c, &cmd->incarnation);
 				tail_end(c, cmd->incarnation != 0);
@@ -425,7 +425,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		break;
 	case CORE_CMD_VM_CREATE:
 	case CORE_CMD_VM_CHANGE:
-		/* From CORE_LEVEL_OFFLOAD and CORE_LEVEL_CHECKPOINTS on: nobody sets them before. */
+		/* From CORE_LEVEL_R2 and CORE_LEVEL_R2 on: nobody sets them before. */
 		if (tail_begin(c, nets_mean(cmd) || cmd->layers.count)) {
 			code_nets(c, cmd);
 			if (tail_begin(c, cmd->layers.count != 0)) {
@@ -436,7 +436,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		}
 		break;
 	case CORE_CMD_VOLUME_ADD:
-		/* From CORE_LEVEL_RESTORE and CORE_LEVEL_RAW on: nobody sets them before. */
+		/* From CORE_LEVEL_R2 and CORE_LEVEL_R2 on: nobody sets them before. */
 		if (tail_begin(c, cmd->adopt || cmd->raw)) {
 			code_bool(c, &cmd->adopt);
 			if (tail_begin(c, cmd->raw)) {
@@ -462,7 +462,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		tail_flag(c, &cmd->keep_out);
 		break;
 	case CORE_CMD_NODE_CONFIRM:
-		/* From CORE_LEVEL_MEANT on: nobody sets it before. */
+		/* From CORE_LEVEL_R2 on: nobody sets it before. */
 		if (tail_begin(c, cmd->incarnation != 0)) {
 			code_u32(c, &cmd->incarnation);
 			tail_end(c, cmd->incarnation != 0);
@@ -484,7 +484,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 	case CORE_CMD_BATCH_APPLY:
 		code_u64(c, &cmd->batch);
 		code_u32(c, &cmd->offset);
-		/* From CORE_LEVEL_EDITS on: nobody sets it before. */
+		/* From CORE_LEVEL_R2 on: nobody sets it before. */
 		if (tail_begin(c, cmd->generation != 0)) {
 			code_u64(c, &cmd->generation);
 			tail_end(c, cmd->generation != 0);
@@ -494,7 +494,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_bool(c, &cmd->look);
 		break;
 	case CORE_CMD_VM_DELETE:
-		/* Only where one is set, which nobody does before CORE_LEVEL_CAUSES and CORE_LEVEL_MEANT. */
+		/* Only where one is set, which nobody does before CORE_LEVEL_R2 and CORE_LEVEL_R2. */
 		if (tail_begin(c, delete_means(cmd))) {
 			code_bool(c, &cmd->keep);
 			code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
@@ -502,7 +502,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		}
 		break;
 	case CORE_CMD_VM_MIGRATE:
-		/* From CORE_LEVEL_BALANCE on: nobody sets it before. */
+		/* From CORE_LEVEL_R2 on: nobody sets it before. */
 		if (tail_begin(c, cmd->uneven.what != CORE_LOAD_NONE)) {
 			code_uneven(c, cmd);
 			tail_end(c, cmd->uneven.what != CORE_LOAD_NONE && cmd->uneven.what < CORE_LOADS);
@@ -619,7 +619,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 	case CORE_CMD_MEMBERS:
 		code_u16(c, &cmd->members);
 		code_u16(c, &cmd->alive);
-		/* From CORE_LEVEL_ASK on: nobody proposes it before. */
+		/* From CORE_LEVEL_R2 on: nobody proposes it before. */
 		if (tail_begin(c, cmd->serving != 0)) {
 			code_u16(c, &cmd->serving);
 			tail_end(c, cmd->serving != 0);
@@ -634,7 +634,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_u64(c, &cmd->seen_seq);
 		code_u64(c, &cmd->csvd);
 		code_report(c, cmd);
-		/* From CORE_LEVEL_BLAME on: nobody proposes it before. */
+		/* From CORE_LEVEL_R2 on: nobody proposes it before. */
 		if (tail_begin(c, cmd->epoch != 0)) {
 			code_u64(c, &cmd->epoch);
 			tail_end(c, cmd->epoch != 0);
@@ -642,12 +642,12 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		break;
 	case CORE_CMD_UNVOTE:
 	case CORE_CMD_VOTE:
-		code_voter(c, &cmd->node); /* the witness from CORE_LEVEL_WITNESS on */
+		code_voter(c, &cmd->node); /* the witness from CORE_LEVEL_R2 on */
 		if (cmd->kind == CORE_CMD_VOTE && cmd->node == CORE_WITNESS)
 			code_u64(c, &cmd->generation);
 		break;
 	case CORE_CMD_ANSWERED:
-		code_voter(c, &cmd->node); /* ... from CORE_LEVEL_WITNESS_HOLD on */
+		code_voter(c, &cmd->node); /* ... from CORE_LEVEL_R2 on */
 		code_node(c, &cmd->peer, false);
 		code_u32(c, &cmd->incarnation);
 		code_u32(c, &cmd->delta_ms);
@@ -666,7 +666,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		CODE_STR(c, cmd->name);
 		code_u64(c, &cmd->generation);
 		code_u8(c, &cmd->exit);
-		/* From CORE_LEVEL_CAUSES on: nobody proposes it before. */
+		/* From CORE_LEVEL_R2 on: nobody proposes it before. */
 		if (tail_begin(c, cmd->text[0] != '\0')) {
 			CODE_STR(c, cmd->text);
 			tail_end(c, cmd->text[0] != '\0');

@@ -151,7 +151,7 @@ const char *core_witness_place(const struct core_witness *w);
 uint8_t core_tie_breaker(const struct core_state *st);
 /* The log's votes are not corosync's. */
 bool core_votes_own(const struct core_state *st);
-/* The nodes that have a vote; from CORE_LEVEL_VOTERS on without the one that the tie-break takes it from. */
+/* The nodes that have a vote; from CORE_LEVEL_R2 on without the one that the tie-break takes it from. */
 core_nodes core_voters(const struct core_state *st);
 /* How many votes there are, and how many a side of these nodes would have. */
 void core_votes_count(const struct core_state *st, core_nodes side, unsigned *ret_all, unsigned *ret_here);
@@ -168,7 +168,7 @@ struct core_hold {
 	bool ended;	   /* the node itself has said, on a LUN, that its VMs have ended */
 	bool beats;	   /* answered beats alone renewed it */
 	core_nodes said;   /* nodes that have said when they answered the last one */
-	bool witness;	   /* ... and it was said of the witness; from CORE_LEVEL_WITNESS_HOLD on */
+	bool witness;	   /* ... and it was said of the witness; from CORE_LEVEL_R2 on */
 	uint32_t votes;	   /* all votes of the log that they know of: bit (voter - 1) */
 	uint64_t until_ms; /* by their answers it has ended then, and the VMs have stopped */
 };
@@ -248,13 +248,13 @@ enum core_command_kind {
 	CORE_CMD_NODE_PAUSE,	 /* name; flag drain */
 	CORE_CMD_NODE_RESUME,	 /* name; flag failback */
 	CORE_CMD_NODE_CONFIRM,	 /* name, incarnation: the operator's word that it is dead; text: whose word */
-	CORE_CMD_VOLUME_ADD,	 /* name, lun, uuid; flag force; adopt: it is there, from CORE_LEVEL_RESTORE on */
+	CORE_CMD_VOLUME_ADD,	 /* name, lun, uuid; flag force; adopt: it is there, from CORE_LEVEL_R2 on */
 	CORE_CMD_VOLUME_MOVE,	 /* name, target */
 	CORE_CMD_VM_CREATE,	 /* vm (disk volumes by name in volume_names), policy as far as set */
 	CORE_CMD_VM_START,	 /* name; target optional; flag force: below the spare */
 	CORE_CMD_VM_STOP,	 /* name; flag force */
 	CORE_CMD_VM_DELETE,	 /* name, uuid; keep */
-	CORE_CMD_VM_MIGRATE,	 /* name; target optional; method; uneven, generation: to balance the nodes, from CORE_LEVEL_BALANCE on */
+	CORE_CMD_VM_MIGRATE,	 /* name; target optional; method; uneven, generation: to balance the nodes, from CORE_LEVEL_R2 on */
 	CORE_CMD_VM_CANCEL,	 /* name: cancel its migration */
 	CORE_CMD_CLUSTER_SET,	 /* sets: settings that change */
 	CORE_CMD_CLUSTER_DISARM, /* text: who */
@@ -264,43 +264,43 @@ enum core_command_kind {
 	CORE_CMD_VM_CHANGE,	 /* vm: kernel, memory, networks ... of a VM that is stopped; disks as they are */
 	CORE_CMD_BATCH_PART,	 /* batch, offset, part: more bytes of a batch (batch.c) */
 	CORE_CMD_BATCH_APPLY,	 /* batch, offset (its length): all of it, or nothing; generation: only while that is the digest */
-	CORE_CMD_NODE_REMOVE,	 /* name, incarnation: one that is down is taken out for good; from CORE_LEVEL_REMOVE on */
-	CORE_CMD_CLUSTER_REKEY,	 /* node: who made the new CA; digest: of its certificate; from CORE_LEVEL_REKEY on */
-	CORE_CMD_WITNESS_SET,	 /* text: its place; generation: its id; from CORE_LEVEL_WITNESS on */
+	CORE_CMD_NODE_REMOVE,	 /* name, incarnation: one that is down is taken out for good; from CORE_LEVEL_R2 on */
+	CORE_CMD_CLUSTER_REKEY,	 /* node: who made the new CA; digest: of its certificate; from CORE_LEVEL_R2 on */
+	CORE_CMD_WITNESS_SET,	 /* text: its place; generation: its id; from CORE_LEVEL_R2 on */
 	CORE_CMD_WITNESS_REMOVE,
-	CORE_CMD_DEVICE_ADD,	 /* device; this and the next three from CORE_LEVEL_POWER on */
+	CORE_CMD_DEVICE_ADD,	 /* device; this and the next three from CORE_LEVEL_R2 on */
 	CORE_CMD_DEVICE_REMOVE,	 /* name */
 	CORE_CMD_DEVICE_TEST,	 /* name */
 	CORE_CMD_NODE_FENCE,	 /* name, incarnation: it is given up and powered off */
 	CORE_CMD_QUORUM_FORCED,	 /* node, text: whose word; after log_force() */
-	CORE_CMD_NODE_LEAVE,	 /* name, incarnation: it empties itself and leaves; from CORE_LEVEL_LEAVE on */
-	CORE_CMD_CLUSTER_RENAME, /* name; from CORE_LEVEL_RENAME on */
-	CORE_CMD_NODE_ADDRESS,	 /* name, links: all its addresses from now on; from CORE_LEVEL_LINKS on */
-	CORE_CMD_NODE_CUT,	 /* name, incarnation: it is given up and loses its keys; from CORE_LEVEL_MANAGER on */
-	CORE_CMD_VOLUME_REMOVE,	 /* name; force: its LUN need not answer; from CORE_LEVEL_VOLUME_REMOVE on */
-	CORE_CMD_SERVICE_ADD,	 /* service; flag stopped; this and the next four from CORE_LEVEL_SERVICES on */
+	CORE_CMD_NODE_LEAVE,	 /* name, incarnation: it empties itself and leaves; from CORE_LEVEL_R2 on */
+	CORE_CMD_CLUSTER_RENAME, /* name; from CORE_LEVEL_R2 on */
+	CORE_CMD_NODE_ADDRESS,	 /* name, links: all its addresses from now on; from CORE_LEVEL_R2 on */
+	CORE_CMD_NODE_CUT,	 /* name, incarnation: it is given up and loses its keys; from CORE_LEVEL_R2 on */
+	CORE_CMD_VOLUME_REMOVE,	 /* name; force: its LUN need not answer; from CORE_LEVEL_R2 on */
+	CORE_CMD_SERVICE_ADD,	 /* service; flag stopped; this and the next four from CORE_LEVEL_R2 on */
 	CORE_CMD_SERVICE_REMOVE, /* name */
 	CORE_CMD_SERVICE_START,	 /* name */
 	CORE_CMD_SERVICE_STOP,	 /* name */
 	CORE_CMD_SERVICE_MOVE,	 /* name, target */
-	CORE_CMD_NOTIFY_ADD,	 /* text: whom; level: enum core_urgency; generation: which file has its secret, or 0; from CORE_LEVEL_NOTICES on */
+	CORE_CMD_NOTIFY_ADD,	 /* text: whom; level: enum core_urgency; generation: which file has its secret, or 0; from CORE_LEVEL_R2 on */
 	CORE_CMD_NOTIFY_REMOVE,	 /* generation: the receiver's id */
-	CORE_CMD_VOLUME_GROW,	 /* name; look: only whether it can; from CORE_LEVEL_VOLUME_GROW on */
-	CORE_CMD_DISK_GROW,	 /* name, uuid, disk, size_bytes; from CORE_LEVEL_DISK_GROW on */
-	CORE_CMD_SERVICE_SET,	 /* service: as it is to be, all of it; from CORE_LEVEL_SERVICE_SET on */
-	CORE_CMD_VM_MEMORY,	 /* name, generation, memory_mib: what it may use now; seen_seq: the last grant; from CORE_LEVEL_MEMORY on */
-	CORE_CMD_VM_MACHINE,	 /* vm: its name and what machine names; policy as far as set; from CORE_LEVEL_MACHINE on */
-	CORE_CMD_DISK_ADD,	 /* vm: its name and one disk; this and the next from CORE_LEVEL_MACHINE on */
+	CORE_CMD_VOLUME_GROW,	 /* name; look: only whether it can; from CORE_LEVEL_R2 on */
+	CORE_CMD_DISK_GROW,	 /* name, uuid, disk, size_bytes; from CORE_LEVEL_R2 on */
+	CORE_CMD_SERVICE_SET,	 /* service: as it is to be, all of it; from CORE_LEVEL_R2 on */
+	CORE_CMD_VM_MEMORY,	 /* name, generation, memory_mib: what it may use now; seen_seq: the last grant; from CORE_LEVEL_R2 on */
+	CORE_CMD_VM_MACHINE,	 /* vm: its name and what machine names; policy as far as set; from CORE_LEVEL_R2 on */
+	CORE_CMD_DISK_ADD,	 /* vm: its name and one disk; this and the next from CORE_LEVEL_R2 on */
 	CORE_CMD_DISK_REMOVE,	 /* name, uuid, disk; keep: its file stays */
-	CORE_CMD_VM_CLONE,	 /* name, uuid; vm: the new one; from CORE_LEVEL_MACHINE on */
-	CORE_CMD_VM_RENAME,	 /* name, target; from CORE_LEVEL_MACHINE on */
-	CORE_CMD_DISK_LIMIT,	 /* name, uuid, disk, iops, mbps; from CORE_LEVEL_DISK_LIMIT on */
-	CORE_CMD_CHECKPOINT_CREATE, /* name, target: the checkpoint's; this and the next from CORE_LEVEL_CHECKPOINTS on */
+	CORE_CMD_VM_CLONE,	 /* name, uuid; vm: the new one; from CORE_LEVEL_R2 on */
+	CORE_CMD_VM_RENAME,	 /* name, target; from CORE_LEVEL_R2 on */
+	CORE_CMD_DISK_LIMIT,	 /* name, uuid, disk, iops, mbps; from CORE_LEVEL_R2 on */
+	CORE_CMD_CHECKPOINT_CREATE, /* name, target: the checkpoint's; this and the next from CORE_LEVEL_R2 on */
 	CORE_CMD_CHECKPOINT_APPLY,  /* name, uuid, target */
 	CORE_CMD_CHECKPOINT_DELETE, /* name, uuid, target */
-	CORE_CMD_DISK_MOVE,	 /* name, uuid, disk; volume_names[0], vm.disks[0].path: where to; keep: its old file stays; mbps: at most, or 0; from CORE_LEVEL_MACHINE on */
-	CORE_CMD_VM_UPDATE,	 /* name; from CORE_LEVEL_UPDATE on */
-	CORE_CMD_VM_EXPECT,	 /* vm, policy, guest, cpu, generation; target: the other cluster; this and the next three from CORE_LEVEL_TRANSFER on */
+	CORE_CMD_DISK_MOVE,	 /* name, uuid, disk; volume_names[0], vm.disks[0].path: where to; keep: its old file stays; mbps: at most, or 0; from CORE_LEVEL_R2 on */
+	CORE_CMD_VM_UPDATE,	 /* name; from CORE_LEVEL_R2 on */
+	CORE_CMD_VM_EXPECT,	 /* vm, policy, guest, cpu, generation; target: the other cluster; this and the next three from CORE_LEVEL_R2 on */
 	CORE_CMD_VM_WHOLE,	 /* name, uuid; look: only whether a node can take it */
 	CORE_CMD_VM_LEAVE,	 /* name, uuid, generation; target: the other cluster */
 	CORE_CMD_VM_CLAIM,	 /* name, uuid */
@@ -316,17 +316,17 @@ enum core_command_kind {
 	CORE_CMD_VM_EXIT,	 /* node, vm name, generation, exit */
 	CORE_CMD_KEY_LOST,	 /* node, incarnation, volume name: own key or reservation is gone; "": it was told to end its VMs */
 	CORE_CMD_CSVD_LOST,	 /* node, incarnation: csvd died; everything must be attached again */
-	CORE_CMD_VM_TROUBLE,	 /* node, vm name, generation, trouble, text; from CORE_LEVEL_CAUSES on */
-	CORE_CMD_STORAGE,	 /* node, incarnation, volume name; force: its LUN does not answer; from CORE_LEVEL_STORAGE on */
-	CORE_CMD_SPACE,		 /* node, space, used_percent, free_mib; from CORE_LEVEL_SPACE on */
-	CORE_CMD_UNVOTE,	 /* ... is a voter no more; from CORE_LEVEL_REMOVE on */
-	CORE_CMD_ANSWERED,	 /* node (or CORE_WITNESS) had the last beat of peer (a lost incarnation) delta_ms ago; votes; from CORE_LEVEL_HOLD on */
-	CORE_CMD_CERTS,		 /* node, certs; from CORE_LEVEL_CERTS on */
-	CORE_CMD_SERVICE_FAILED, /* node, incarnation, name, generation, text; from CORE_LEVEL_SERVICES on */
+	CORE_CMD_VM_TROUBLE,	 /* node, vm name, generation, trouble, text; from CORE_LEVEL_R2 on */
+	CORE_CMD_STORAGE,	 /* node, incarnation, volume name; force: its LUN does not answer; from CORE_LEVEL_R2 on */
+	CORE_CMD_SPACE,		 /* node, space, used_percent, free_mib; from CORE_LEVEL_R2 on */
+	CORE_CMD_UNVOTE,	 /* ... is a voter no more; from CORE_LEVEL_R2 on */
+	CORE_CMD_ANSWERED,	 /* node (or CORE_WITNESS) had the last beat of peer (a lost incarnation) delta_ms ago; votes; from CORE_LEVEL_R2 on */
+	CORE_CMD_CERTS,		 /* node, certs; from CORE_LEVEL_R2 on */
+	CORE_CMD_SERVICE_FAILED, /* node, incarnation, name, generation, text; from CORE_LEVEL_R2 on */
 	CORE_CMD_NOTIFIED,	 /* node, generation: the receiver's id, epoch: up to which record; text: why not, delta_ms: how many events */
-	CORE_CMD_PROCESSOR,	 /* node, cpu; from CORE_LEVEL_PROCESSORS on */
-	CORE_CMD_SESSION,	 /* node, session, generation: the witness's id; from CORE_LEVEL_QNETD on */
-	CORE_CMD_WATCHDOG,	 /* node, incarnation, volume name, generation: in its lockspace, or 0; from CORE_LEVEL_WATCHDOG on */
+	CORE_CMD_PROCESSOR,	 /* node, cpu; from CORE_LEVEL_R2 on */
+	CORE_CMD_SESSION,	 /* node, session, generation: the witness's id; from CORE_LEVEL_R2 on */
+	CORE_CMD_WATCHDOG,	 /* node, incarnation, volume name, generation: in its lockspace, or 0; from CORE_LEVEL_R2 on */
 	CORE_CMD_WITNESS_REACH,	 /* node, generation: the witness's id, text: why it is unreachable, or ""; from CORE_LEVEL_R3 on */
 	CORE_CMD_INTERNAL_LAST = CORE_CMD_WITNESS_REACH,
 };
@@ -348,10 +348,10 @@ enum core_trouble {
 	CORE_TROUBLE_NO_SPACE, /* it stands still: a disk's file system is full */
 	CORE_TROUBLE_IO_ERROR, /* its guest was given an I/O error; the first of a series */
 	CORE_TROUBLE_WAITS,    /* it cannot run until something of its node answers; its start says when that is over */
-	CORE_TROUBLE_PANIC,    /* its guest has panicked and stands still, as it is to; this and the next two from CORE_LEVEL_GUEST on */
+	CORE_TROUBLE_PANIC,    /* its guest has panicked and stands still, as it is to; this and the next two from CORE_LEVEL_R2 on */
 	CORE_TROUBLE_HUNG,     /* its guest does nothing any more, and was restarted too often */
 	CORE_TROUBLE_ANSWERS,  /* ... and answers again */
-	CORE_TROUBLE_CHECK,    /* a service in its guest has failed, and it was restarted too often; from CORE_LEVEL_CHECK on */
+	CORE_TROUBLE_CHECK,    /* a service in its guest has failed, and it was restarted too often; from CORE_LEVEL_R2 on */
 	CORE_TROUBLE_STORAGE,  /* paused: a disk does not respond, or the sanlock lease is lost; from CORE_LEVEL_R3 on */
 };
 
@@ -367,10 +367,10 @@ enum core_exit {
 	CORE_EXIT_RESET,	/* the guest asked for a reset */
 	CORE_EXIT_FENCED,	/* its disk answered "fenced" */
 	CORE_EXIT_ERROR,	/* the vmm died */
-	CORE_EXIT_PANIC,	/* the guest's kernel panicked; this and the next two from CORE_LEVEL_GUEST on */
+	CORE_EXIT_PANIC,	/* the guest's kernel panicked; this and the next two from CORE_LEVEL_R2 on */
 	CORE_EXIT_HUNG,		/* its agent was silent and it did nothing: its node ended it */
 	CORE_EXIT_WATCHDOG,	/* it did not feed its watchdog */
-	CORE_EXIT_CHECK,	/* a service in it had failed: its node ended it; from CORE_LEVEL_CHECK on */
+	CORE_EXIT_CHECK,	/* a service in it had failed: its node ended it; from CORE_LEVEL_R2 on */
 };
 
 struct core_seen {
@@ -399,7 +399,7 @@ struct core_command {
 	struct cl_cpu cpu;
 	uint8_t level; /* HELLO; INIT: with which the cluster begins */
 	core_nodes members, alive;
-	core_nodes serving; /* MEMBERS, from CORE_LEVEL_ASK on */
+	core_nodes serving; /* MEMBERS, from CORE_LEVEL_R2 on */
 	uint16_t cpus;
 	uint32_t memory_mib;
 	uint32_t incarnation;
@@ -408,7 +408,7 @@ struct core_command {
 	uint64_t seen_seq;	/* HELLO: the state that the report was made against; TICK: the entry
 				   since when delta_ms was measured; void if a TICK came after it */
 	uint64_t csvd;		/* HELLO: instance of the node's csvd; 0: not known */
-	uint64_t epoch;		/* HELLO: of the log, in which it was with a majority again; from CORE_LEVEL_BLAME on */
+	uint64_t epoch;		/* HELLO: of the log, in which it was with a majority again; from CORE_LEVEL_R2 on */
 	uint64_t wall_ms;	/* set by core_step() */
 	uint8_t uuid[CL_UUID_BYTES]; /* or boot id */
 	uint8_t digest[CORE_DIGEST_BYTES];
@@ -438,7 +438,7 @@ struct core_command {
 	bool raw;   /* VOLUME_ADD: pass-through */
 	bool look;  /* VOLUME_GROW, VM_WHOLE: nothing is changed */
 	bool stopped; /* SERVICE_ADD: it is not started */
-	bool keep;  /* VM_DELETE: its disks stay, as files of nobody; from CORE_LEVEL_CAUSES on.  CHECKPOINT_CREATE: memory is kept, too */
+	bool keep;  /* VM_DELETE: its disks stay, as files of nobody; from CORE_LEVEL_R2 on.  CHECKPOINT_CREATE: memory is kept, too */
 	uint8_t set_count;
 	struct core_set sets[CORE_SETS_MAX];
 	uint32_t set; /* enum core_policy_field */
@@ -447,7 +447,7 @@ struct core_command {
 	bool tagged; /* VM settings are in the tagged encoding; from CORE_LEVEL_R3 on */
 	struct core_vm_policy policy;
 	struct core_vm_config vm;
-	struct core_layers layers; /* VM_CREATE: of disks that are there already; from CORE_LEVEL_CHECKPOINTS on */
+	struct core_layers layers; /* VM_CREATE: of disks that are there already; from CORE_LEVEL_R2 on */
 	char volume_names[CORE_DISKS_MAX][CL_NAME_MAX];
 	uint16_t report_count;
 	struct core_seen report[CORE_REPORT_MAX];

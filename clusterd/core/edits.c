@@ -74,7 +74,7 @@ static uint64_t vm_digest(const struct core_state *st, const struct core_vm *vm)
 
 	hash = cl_hash64(hash, v->uuid, sizeof(v->uuid));
 	hash = number(number(hash, v->memory_mib), v->cpus);
-	if (v->options) /* none below CORE_LEVEL_DISPLAY */
+	if (v->options) /* none below CORE_LEVEL_R2 */
 		hash = number(hash, v->options);
 	hash = text(text(text(hash, v->kernel), v->initrd), v->append);
 	for (uint8_t i = 0; i < v->disk_count; i++) {
@@ -84,7 +84,7 @@ static uint64_t vm_digest(const struct core_state *st, const struct core_vm *vm)
 		hash = number(text(hash, d->path), d->size_bytes << 1 | d->readonly);
 		if (d->iops || d->mbps)
 			hash = number(number(hash, d->iops), d->mbps);
-		if (d->role) /* none below CORE_LEVEL_UEFI */
+		if (d->role) /* none below CORE_LEVEL_R2 */
 			hash = number(hash, d->role);
 	}
 	for (uint8_t i = 0; i < v->net_count; i++) {
@@ -178,7 +178,7 @@ void core_edit_add(struct core_state *st, uint8_t kind, const char *name)
 	struct core_edit *edit = &e->last[e->next];
 	uint64_t digest;
 
-	if (st->level < CORE_LEVEL_EDITS)
+	if (st->level < CORE_LEVEL_R2)
 		return;
 	digest = core_config_digest(st);
 	if (digest == edit_before(e, 1)->digest)

@@ -8,7 +8,6 @@
 
 #include "clusterd/core/objects.h"
 
-#define CORE_LEVEL_EDITS CORE_LEVEL_R2 /* from this level on a change can be made only if nothing was changed */
 #define CORE_EDITS_MAX	 16u
 
 struct core_edit {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * What may be there only once in the cluster: a node's address, a MAC.  Says who has it; the commands
- * refuse the second one with that name.  From CORE_LEVEL_IDENTITY on, so that a rolling upgrade decides alike.
+ * refuse the second one with that name.  From CORE_LEVEL_R2 on, so that a rolling upgrade decides alike.
  */
 #include "clusterd/core/internal.h"
 
@@ -68,7 +68,7 @@ void core_macs_check(const struct core_state *st, const struct core_vm_config *c
 	const struct core_vm *vm;
 	char text[18];
 
-	if (st->level < CORE_LEVEL_IDENTITY)
+	if (st->level < CORE_LEVEL_R2)
 		return;
 	for (uint8_t i = 0; i < c->net_count; i++) {
 		const uint8_t *mac = c->nets[i].mac;

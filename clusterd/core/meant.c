@@ -25,7 +25,7 @@ void core_command_mean(const struct core_state *st, struct core_command *cmd)
 	const struct core_node *n;
 	const struct core_vm *vm;
 
-	if (st->level < CORE_LEVEL_MEANT)
+	if (st->level < CORE_LEVEL_R2)
 		return;
 	switch (cmd->kind) {
 	case CORE_CMD_NODE_CONFIRM:
@@ -60,7 +60,7 @@ void core_meant_check(const struct core_state *st, const struct core_command *cm
 	const struct core_node *n;
 	const struct core_vm *vm;
 
-	if (st->level < CORE_LEVEL_MEANT || CORE_MUTANT(74))
+	if (st->level < CORE_LEVEL_R2 || CORE_MUTANT(74))
 		return;
 	switch (cmd->kind) {
 	case CORE_CMD_NODE_CONFIRM:

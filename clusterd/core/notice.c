@@ -34,7 +34,7 @@ void core_op_notify_add(struct core_state *st, const struct core_command *cmd, s
 {
 	struct core_receiver *free = NULL;
 
-	if (st->level < CORE_LEVEL_NOTICES)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, EOPNOTSUPP, "notify add: the cluster's functional level is too low: clusterctl cluster level --raise");
 	if (!cmd->text[0] || strlen(cmd->text) >= sizeof(free->place))
 		REFUSE(ans, EINVAL, "notify add: an address has 1 to 127 characters");
@@ -111,7 +111,7 @@ void core_margin_reconcile(struct core_state *st)
 	unsigned votes = st->witness.voter, here = votes - witness_lost;
 	bool thin, unasked = witness_lost;
 
-	if (st->level < CORE_LEVEL_NOTICES)
+	if (st->level < CORE_LEVEL_R2)
 		return;
 	st->witness.unreachable &= core_nodes_in(st);
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
@@ -124,7 +124,7 @@ void core_margin_reconcile(struct core_state *st)
 		unasked |= !(st->members & CORE_NODE_BIT(id)) && !n->pause;
 	}
 	/* Two votes never survive a loss, and whoever has paused a node knows that it is away. */
-	thin = (votes > 2 || (st->notices.thin && st->level >= CORE_LEVEL_QNETD)) && unasked && here <= votes / 2 + 1;
+	thin = (votes > 2 || (st->notices.thin && st->level >= CORE_LEVEL_R2)) && unasked && here <= votes / 2 + 1;
 	if (thin == st->notices.thin)
 		return;
 	st->notices.thin = thin;

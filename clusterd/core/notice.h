@@ -9,7 +9,6 @@
 
 #include "clusterd/core/objects.h"
 
-#define CORE_LEVEL_NOTICES   CORE_LEVEL_R2 /* from this level on people are told of events */
 #define CORE_RECEIVERS_MAX   8u
 #define CORE_NOTIFY_TRIES    12u /* of one message, each by the next node; then it is given up */
 

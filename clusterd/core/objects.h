@@ -27,73 +27,7 @@
 #define CORE_LEVEL_RELEASED 8u /* the newest level whose formats and rules are frozen */
 #define CORE_LEVEL_R3	  9u /* gates every rule and field that the third release adds */
 #define CORE_LEVEL_QUARANTINE 2u /* from this level on nodes are put into quarantine */
-#define CORE_LEVEL_DOUBTS     CORE_LEVEL_R2 /* ... a question about a VM that got no answer is asked again */
-#define CORE_LEVEL_IDENTITY   CORE_LEVEL_R2 /* ... an address, a MAC, a disk is of one node or VM */
-#define CORE_LEVEL_CAUSES     CORE_LEVEL_R2 /* ... causes have texts, in snapshots too; so have VMs' ends */
-#define CORE_LEVEL_ROLES      CORE_LEVEL_R2 /* from this level on every certificate has a role */
-#define CORE_LEVEL_HELD	      CORE_LEVEL_R2 /* ... a key that was taken is not registered again by an effect that comes late */
-#define CORE_LEVEL_WORD	      CORE_LEVEL_R2 /* ... a node that was confirmed dead loses its keys first */
-#define CORE_LEVEL_GENESIS    CORE_LEVEL_R2 /* from this level on a new cluster's first entry says which level it begins with */
-#define CORE_LEVEL_CALM	      CORE_LEVEL_R2 /* ... what fails again and again is tried less and less often */
-#define CORE_LEVEL_BLAME      CORE_LEVEL_R2 /* ... what befell the whole site, or an outsider did, is no node's fault */
-#define CORE_LEVEL_SPACE      CORE_LEVEL_R2 /* ... nodes say that the disk with their own state is full */
-#define CORE_LEVEL_PATHS      CORE_LEVEL_R2 /* ... a node that gives up one of several paths has a second key for a moment */
-#define CORE_LEVEL_REMOVE     CORE_LEVEL_R2 /* ... a node can be taken out of the cluster for good */
-#define CORE_LEVEL_MEANT      CORE_LEVEL_R2 /* ... what cannot be undone is done only to the one that the operator saw */
-#define CORE_LEVEL_ADMISSION  CORE_LEVEL_R2 /* ... a node's certificates bear the number of its admission */
-#define CORE_LEVEL_REKEY      CORE_LEVEL_R2 /* ... the cluster can change its keys */
-#define CORE_LEVEL_LATE	      CORE_LEVEL_R2 /* ... a key that was never confirmed is looked for again after a fence took it */
-#define CORE_LEVEL_LEASES     CORE_LEVEL_R2 /* ... VMs hold leases of sanlock's */
-#define CORE_LEVEL_STORAGE    CORE_LEVEL_R2 /* ... nodes say that a LUN does not answer them */
-#define CORE_LEVEL_WITNESS    CORE_LEVEL_R2 /* from this level on the cluster can have a witness */
-#define CORE_LEVEL_HOLD	      CORE_LEVEL_R2 /* ... nodes say when they last answered a lost one: its VMs' hold counts from there */
-#define CORE_LEVEL_MARK	      CORE_LEVEL_R2 /* ... a node without a majority marks its LUNs and runs on by its keys */
-#define CORE_LEVEL_ANEW	      CORE_LEVEL_R2 /* ... what was asked about a VM before it changed says nothing of it after */
-#define CORE_LEVEL_LEAVE      CORE_LEVEL_R2 /* ... a node can leave by its own wish */
-#define CORE_LEVEL_RENAME     CORE_LEVEL_R2 /* ... the cluster can have another name */
-#define CORE_LEVEL_LINKS      CORE_LEVEL_R2 /* ... a node's addresses can change, and it can have several links */
-#define CORE_LEVEL_CERTS      CORE_LEVEL_R2 /* ... nodes say until when their certificates are good */
-#define CORE_LEVEL_MULTIPATH  CORE_LEVEL_R2 /* ... multipathd's list of our LUNs is a setting */
-#define CORE_LEVEL_ASK	      CORE_LEVEL_R2 /* ... a lost node that still writes to its LUNs is asked there to end its VMs */
-#define CORE_LEVEL_MANAGER    CORE_LEVEL_R2 /* ... Pacemaker can decide where a VM runs */
-#define CORE_LEVEL_VOLUME_REMOVE CORE_LEVEL_R2 /* ... a volume can be taken out of the cluster, and one that was comes back with what is on it */
-#define CORE_LEVEL_DISPLAY    CORE_LEVEL_R2 /* ... VMs that boot their disk can have a display */
-#define CORE_LEVEL_UEFI       CORE_LEVEL_R2 /* ... disks have a role: of UEFI's variables, or of a CD */
-#define CORE_LEVEL_VOLUME_GROW CORE_LEVEL_R2 /* ... a volume can grow with its LUN */
-#define CORE_LEVEL_FIRMWARE   CORE_LEVEL_R2 /* ... a VM without a kernel boots from its disk, by a BIOS */
-#define CORE_LEVEL_OFFLOAD    CORE_LEVEL_R2 /* ... VMs leave checksums and segmentation to their host, and a network has an MTU */
-#define CORE_LEVEL_SERVICES   CORE_LEVEL_R2 /* ... the cluster runs generic services */
-#define CORE_LEVEL_SERVICE_SET CORE_LEVEL_R2 /* ... a resource can change */
-#define CORE_LEVEL_FAILBACK   CORE_LEVEL_R2 /* ... a node that is resumed waits for its volumes before its VMs stay away */
-#define CORE_LEVEL_RESTORE    CORE_LEVEL_R2 /* ... a volume that is there already can be taken over as it is */
-#define CORE_LEVEL_GUEST	      CORE_LEVEL_R2 /* ... VMs have devices by which the cluster learns of their guests */
-#define CORE_LEVEL_PROCESSORS CORE_LEVEL_R2 /* ... guests are given what the nodes' processors have in common */
-#define CORE_LEVEL_CPUS	      CORE_LEVEL_R2 /* ... a VM can have more than CORE_CPUS_OLD processors */
 #define CORE_CPUS_OLD	      4u
-#define CORE_LEVEL_MEMORY     CORE_LEVEL_R2 /* ... VMs have a memory balloon from their next boot on, and dynamic memory */
-#define CORE_LEVEL_QNETD      CORE_LEVEL_R2 /* ... corosync-qnetd can be the witness */
-#define CORE_LEVEL_TIE	      CORE_LEVEL_R2 /* ... one node's vote can rest, so that an even split has a winner */
-#define CORE_LEVEL_WATCHDOG   CORE_LEVEL_R2 /* ... sanlock's DEAD is a proof for a node whose watchdog was armed */
-#define CORE_LEVEL_WITNESS_HOLD CORE_LEVEL_R2 /* ... who has the witness says when that last answered a lost node */
-#define CORE_LEVEL_GUARD      CORE_LEVEL_R2 /* ... a witness's LUN is reserved, so that only nodes write there */
-#define CORE_LEVEL_TRIAL      CORE_LEVEL_R2 /* ... a fence removes trial keys, so a path that returns can be registered */
-#define CORE_LEVEL_TOGETHER   CORE_LEVEL_R2 /* ... VMs that are to be together must have a possible owner in common */
-#define CORE_LEVEL_REVERTS    CORE_LEVEL_R2 /* ... a VM that went back to a checkpoint has another generation ID */
-#define CORE_LEVEL_MACHINES   CORE_LEVEL_R2 /* ... vmms are told their machine's type, and migrations can have a cap */
-#define CORE_LEVEL_DISKS_HELD CORE_LEVEL_R2 /* ... a VM's disks are not copied or layered during its hold */
-#define CORE_LEVEL_NETBOOT    CORE_LEVEL_R2 /* ... VMs are of type pc-2 or direct-2, and firmware can boot from the network */
-#define CORE_LEVEL_SCSI	      CORE_LEVEL_R2 /* ... disks can be on virtio-scsi */
-#define CORE_LEVEL_CHECK      CORE_LEVEL_R2 /* ... a VM is restarted when a service in its guest has failed */
-#define CORE_LEVEL_BARS	      CORE_LEVEL_R2 /* ... a volume that is removed keeps its reservation while a fenced node may wake */
-#define CORE_LEVEL_SLOTS      CORE_LEVEL_R2 /* ... a deleted VM's number is remembered, with who may have left a lease in its place */
-#define CORE_LEVEL_STREAMS    CORE_LEVEL_R2 /* ... tunnels speak in frames, over several connections */
-#define CORE_LEVEL_UPDATE     CORE_LEVEL_R2 /* ... a running VM can go to a new vmm on its node */
-#define CORE_LEVEL_PARTIAL    CORE_LEVEL_R2 /* ... a proof on one LUN frees that volume, and the VMs that need no other */
-#define CORE_LEVEL_OUTLINES   CORE_LEVEL_R2 /* ... a saved VM has an outline, so it runs before its memory is read */
-#define CORE_LEVEL_VOTERS     CORE_LEVEL_R2 /* ... the spare and the margin know that the tie-break's vote rests */
-#define CORE_LEVEL_RAW	      CORE_LEVEL_R2 /* ... a LUN can be passed through to a VM */
-#define CORE_LEVEL_READY      CORE_LEVEL_R2 /* ... the target's word alone commits a live migration */
-#define CORE_LEVEL_IMAGE_MOVE CORE_LEVEL_R2 /* ... a VHDX or VHD can move while its VM runs */
 #define CORE_RAW_PATH	  "lun" /* the one disk of such a volume */
 #define CORE_VOLUMES_MAX  16u
 #define CORE_VMS_MAX	  1024u
@@ -222,7 +156,7 @@ struct core_node {
 	bool pause;	/* the operator wants it paused: survives reboots */
 	bool drain;	/* ... and drained */
 	bool failback;	/* resuming: bring home the VMs that the drain moved */
-	bool leave;	/* ... and then it leaves the cluster; from CORE_LEVEL_LEAVE on */
+	bool leave;	/* ... and then it leaves the cluster; from CORE_LEVEL_R2 on */
 	uint8_t shutdown; /* enum core_shutdown; this and the next three from CORE_LEVEL_R3 on */
 	bool resume_at_boot; /* the shutdown paused the node, and the next boot resumes it */
 	bool spared;	/* lost while empty or shutting down: power off only if the LUNs give no proof */
@@ -231,7 +165,7 @@ struct core_node {
 	bool doomed;	/* given up: this incarnation is never adopted again */
 	bool reset;	/* NODE_RESET must be DONE before it is admitted again */
 	bool over;	/* the incarnation has ended, with proof; it holds nothing */
-	bool expired;	/* sanlock's DEAD is a part of its proof; from CORE_LEVEL_WATCHDOG on */
+	bool expired;	/* sanlock's DEAD is a part of its proof; from CORE_LEVEL_R2 on */
 	bool loose;	/* it may believe that the cluster is disarmed, or have a majority that a forced quorum has given
 			   up: then its VMs end after its fencing, not after its loss */
 	uint8_t level;	/* newest functional level that it knows, as it reported */
@@ -254,10 +188,10 @@ struct core_node {
 	uint64_t pr_key_old;  /* of the one before, until every LUN is rid of it */
 	uint32_t memory_mib;  /* what VMs may use, as the node reported */
 	uint16_t cpus;
-	struct cl_cpu cpu; /* what its processors offer a guest, as it said; from CORE_LEVEL_PROCESSORS on */
+	struct cl_cpu cpu; /* what its processors offer a guest, as it said; from CORE_LEVEL_R2 on */
 	uint64_t csvd;	      /* instance of the csvd that its volumes are attached by; 0: not known */
 	uint64_t since_ms;    /* cluster time of the last change of state */
-	uint64_t failback_ms; /* ... of the last `node resume --failback`; from CORE_LEVEL_FAILBACK on */
+	uint64_t failback_ms; /* ... of the last `node resume --failback`; from CORE_LEVEL_R2 on */
 	uint16_t stayed;      /* VMs that could not come home since then */
 	uint64_t word_ms;	 /* its death was confirmed: until then its keys are taken, as far as that can be done; or 0 */
 	uint64_t hold_until_ms;	 /* FENCED: its VMs start elsewhere not before; SILENT: end of the hold */
@@ -298,7 +232,7 @@ struct core_volume {
 	struct core_cause cause; /* of its state */
 	bool force;  /* add: overwrite what is there */
 	bool adopt;  /* add: it is there already, of a cluster that is gone; force: also with that one's keys */
-	bool raw;    /* pass-through: all of its LUN is one disk, and its owner has nothing to do; from CORE_LEVEL_RAW on */
+	bool raw;    /* pass-through: all of its LUN is one disk, and its owner has nothing to do; from CORE_LEVEL_R2 on */
 	bool fresh;  /* the next OWN follows a clean release */
 	bool undo;   /* RELEASING after a failed OWN, to be sure that it is not mounted */
 	bool remove; /* an operator takes it out: nobody owns it again, and no VM gets a disk there */
@@ -312,7 +246,7 @@ struct core_volume {
 	core_nodes registered; /* this incarnation's key was confirmed there */
 	core_nodes maybe;      /* a registration was asked for, its result is not known */
 	core_nodes stale;      /* the incarnation before the present one may still have a key */
-	uint64_t armed[CL_NODES_MAX + 1]; /* each node's generation in the lockspace, if it has a watchdog; from CORE_LEVEL_WATCHDOG on */
+	uint64_t armed[CL_NODES_MAX + 1]; /* each node's generation in the lockspace, if it has a watchdog; from CORE_LEVEL_R2 on */
 	core_nodes gone;       /* the owner has to be told that these are dead */
 	core_nodes fenced;     /* node in FENCING: this LUN is dealt with */
 	core_nodes failed;     /* nodes whose attach or own failed last; tried again at retry_ms */
@@ -393,11 +327,11 @@ struct core_disk {
 	uint16_t volume; /* index, or CORE_NONE: path is a file on every node (read-only use, tests) */
 	char path[CORE_PATH_MAX];
 	uint64_t size_bytes; /* create with this size; 0: it must exist */
-	bool readonly;	     /* from CORE_LEVEL_CAUSES on */
+	bool readonly;	     /* from CORE_LEVEL_R2 on */
 	bool created;	     /* made by us: delete removes it */
-	uint32_t iops, mbps; /* what its guest may ask of it in a second; 0: no limit; from CORE_LEVEL_DISK_LIMIT on */
+	uint32_t iops, mbps; /* what its guest may ask of it in a second; 0: no limit; from CORE_LEVEL_R2 on */
 	uint8_t bay;	     /* 1 to CORE_BAYS: there it came to the VM that runs; 0: it was there before */
-	uint8_t role;	     /* enum core_disk_role; from CORE_LEVEL_UEFI on */
+	uint8_t role;	     /* enum core_disk_role; from CORE_LEVEL_R2 on */
 	uint32_t id;	     /* part of its serial number; 0: its position + 1; from CORE_LEVEL_R3 on (vm/machine_type.h) */
 };
 
@@ -412,7 +346,7 @@ struct core_vm_config {
 	uint8_t uuid[CL_UUID_BYTES];
 	uint32_t memory_mib;
 	uint16_t cpus;
-	uint8_t options;	    /* enum core_vm_option; only without a kernel, from CORE_LEVEL_DISPLAY on */
+	uint8_t options;	    /* enum core_vm_option; only without a kernel, from CORE_LEVEL_R2 on */
 	char kernel[CORE_PATH_MAX]; /* empty: a firmware boots the first disk */
 	char initrd[CORE_PATH_MAX];
 	char append[CORE_APPEND_MAX];
@@ -472,7 +406,7 @@ struct core_vm {
 	uint32_t grant_mib; /* what it may use of its node, while it runs; 0: config.memory_mib */
 	uint64_t grant_seq; /* the entry that granted it */
 	uint32_t map_mib; /* the memory that its guest found when it booted, with a balloon; 0: config.memory_mib, and none */
-	uint8_t sent;	/* enum core_sent; from CORE_LEVEL_BALANCE on */
+	uint8_t sent;	/* enum core_sent; from CORE_LEVEL_R2 on */
 	uint8_t failures; /* of its own, since failures_ms; policy.c */
 	bool restart;  /* its shutdown is for a drain: it boots elsewhere */
 	struct core_cause cause; /* of its state, or what it waits for */
@@ -484,7 +418,7 @@ struct core_vm {
 	uint16_t from; /* CREATING: its disks are copies of those of VM from - 1; 0: they are new */
 	core_nodes copies; /* nodes where a process of this VM may exist.  No start while any is set */
 	core_nodes lapsed; /* nodes whose incarnation ended, by proof, since it ran last: a lease that they left may be
-			      broken; from CORE_LEVEL_LEASES on */
+			      broken; from CORE_LEVEL_R2 on */
 	uint64_t generation; /* of the copy at node */
 	uint64_t generation_last; /* highest given out */
 	uint64_t changed_seq; /* entry that changed state last */
@@ -504,12 +438,12 @@ struct core_vm {
 	struct core_limits limits;
 	struct core_vm_power power; /* from CORE_LEVEL_R3 on */
 	struct core_pause pause; /* from CORE_LEVEL_R3 on */
-	uint8_t devices; /* enum core_guest_device: of the machine that was started last; from CORE_LEVEL_GUEST on */
+	uint8_t devices; /* enum core_guest_device: of the machine that was started last; from CORE_LEVEL_R2 on */
 	uint8_t machine_version; /* of the machine that was started last; 0: `devices` says it; from CORE_LEVEL_R3 on */
 	struct core_vm_op op;
-	struct core_layers layers; /* of its disks; from CORE_LEVEL_CHECKPOINTS on */
-	uint32_t reverts;	   /* how often a checkpoint was applied; from CORE_LEVEL_REVERTS on */
-	struct core_transfer transfer; /* from CORE_LEVEL_TRANSFER on */
+	struct core_layers layers; /* of its disks; from CORE_LEVEL_R2 on */
+	uint32_t reverts;	   /* how often a checkpoint was applied; from CORE_LEVEL_R2 on */
+	struct core_transfer transfer; /* from CORE_LEVEL_R2 on */
 	struct core_vm_policy policy;
 	struct core_vm_config config;
 	struct core_pending pending; /* from CORE_LEVEL_R3 on */

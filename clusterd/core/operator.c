@@ -125,7 +125,7 @@ static void op_level(struct core_state *st, const struct core_command *cmd, stru
 /* For people: what identifies it is its uuid, and its CA. */
 static void op_rename(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
 {
-	if (st->level < CORE_LEVEL_RENAME)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to rename it: "
 		       "clusterctl cluster level --raise");
 	if (!cl_name_valid(cmd->name))
@@ -153,12 +153,12 @@ static void op_node_add(struct core_state *st, const struct core_command *cmd,
 	if (n && n->state == CORE_NODE_REMOVING)
 		REFUSE(ans, EBUSY, "node ", n->name, " is still being removed: join again when `clusterctl node list` "
 		       "no longer shows it; `clusterctl why node ", n->name, "` says what it waits for");
-	if (n && st->level >= CORE_LEVEL_REMOVE)
+	if (n && st->level >= CORE_LEVEL_R2)
 		REFUSE(ans, EEXIST, "node ", n->name, " already exists: if this machine is ", n->name,
 		       " reinstalled, run `clusterctl node remove ", n->name, "` on another node first");
 	if (n)
 		REFUSE(ans, EEXIST, "node ", cmd->name, " already exists");
-	n = st->level >= CORE_LEVEL_IDENTITY ?
+	n = st->level >= CORE_LEVEL_R2 ?
 		    (struct core_node *)core_address_holder(st, cmd->address) :
 		    NULL;
 	if (n)
@@ -181,7 +181,7 @@ static void op_node_add(struct core_state *st, const struct core_command *cmd,
 	memset(n, 0, sizeof(*n));
 	st->removed &= (core_nodes)~CORE_NODE_BIT(id);
 	n->id = id;
-	if (st->level >= CORE_LEVEL_ADMISSION)
+	if (st->level >= CORE_LEVEL_R2)
 		n->admission = st->applied_seq;
 	core_str_copy(n->name, sizeof(n->name), cmd->name);
 	core_str_copy(n->address, sizeof(n->address), cmd->address);
@@ -197,7 +197,7 @@ static void node_drain(struct core_state *st, struct core_node *n, uint8_t comma
 	ans->job = n->job;
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		st->vms[i].migration.rung = CORE_RUNG_LIVE;
-		if (st->level >= CORE_LEVEL_CALM && st->vms[i].state == CORE_VM_RUNNING)
+		if (st->level >= CORE_LEVEL_R2 && st->vms[i].state == CORE_VM_RUNNING)
 			st->vms[i].retry_ms = 0; /* a new request: try at once */
 	}
 	if (core_node_ok(st, n->id))
@@ -280,7 +280,7 @@ static void op_node_confirm(struct core_state *st, struct core_node *n,
 {
 	/* Its keys were proof enough for its VMs, but not that it does not run. */
 	if ((n->state == CORE_NODE_FENCED || n->state == CORE_NODE_DOWN) && core_proof_only_bars(n->proof) &&
-	    st->level >= CORE_LEVEL_VOLUME_REMOVE) {
+	    st->level >= CORE_LEVEL_R2) {
 		n->proof = CORE_PROOF_OPERATOR;
 		core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, core_cause(CORE_WHY_PROOF_OPERATOR, 0, 0, 0));
 		return;
@@ -302,9 +302,9 @@ static void op_volume_add(struct core_state *st, const struct core_command *cmd,
 		REFUSE(ans, EINVAL, "volume: not a valid name: allowed are 1 to 63 of A-Z a-z 0-9 . _ -");
 	if (core_volume_find(st, cmd->name, NULL))
 		REFUSE(ans, EEXIST, "volume ", cmd->name, " already exists");
-	if (cmd->adopt && st->level < CORE_LEVEL_RESTORE)
+	if (cmd->adopt && st->level < CORE_LEVEL_R2)
 		REFUSE(ans, EOPNOTSUPP, "volume ", cmd->name, ": taken over as it is only from functional level 8 on");
-	if (cmd->raw && st->level < CORE_LEVEL_RAW)
+	if (cmd->raw && st->level < CORE_LEVEL_R2)
 		REFUSE(ans, EOPNOTSUPP, "volume ", cmd->name, ": pass-through needs functional level 8: clusterctl cluster level --raise");
 	for (i = 0; i < st->volume_count; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED &&

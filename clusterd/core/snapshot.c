@@ -53,10 +53,10 @@ static void code_cause(struct coder *c, struct core_cause *cause, bool texts)
 
 static void code_the_node(struct coder *c, struct core_node *n, uint32_t level)
 {
-	bool texts = level >= CORE_LEVEL_CAUSES;
+	bool texts = level >= CORE_LEVEL_R2;
 	uint8_t i;
 
-	code_limit8(c, &n->state, level >= CORE_LEVEL_LEAVE ? CORE_NODE_LEAVING : CORE_NODE_REMOVING);
+	code_limit8(c, &n->state, level >= CORE_LEVEL_R2 ? CORE_NODE_LEAVING : CORE_NODE_REMOVING);
 	if (n->state == CORE_NODE_UNUSED)
 		return;
 	code_limit8(c, &n->id, CL_NODES_MAX);
@@ -72,7 +72,7 @@ static void code_the_node(struct coder *c, struct core_node *n, uint32_t level)
 	code_u8(c, &n->level);
 	code_limit8(c, &n->losses, CORE_LOSSES_MAX);
 	code_u8(c, &n->proof);
-	if (level >= CORE_LEVEL_WATCHDOG)
+	if (level >= CORE_LEVEL_R2)
 		code_bool(c, &n->expired);
 	code_u8(c, &n->fence_tries);
 	code_limit8(c, &n->fence_last, CL_NODES_MAX);
@@ -102,7 +102,7 @@ static void code_the_node(struct coder *c, struct core_node *n, uint32_t level)
 		code_u64(c, &n->word_ms);
 		code_u64(c, &n->admission);
 	}
-	if (level >= CORE_LEVEL_LEAVE)
+	if (level >= CORE_LEVEL_R2)
 		code_bool(c, &n->leave);
 	if (level >= CORE_LEVEL_R3) {
 		code_limit8(c, &n->shutdown, CORE_SHUTDOWN_STOP);
@@ -110,15 +110,15 @@ static void code_the_node(struct coder *c, struct core_node *n, uint32_t level)
 		code_bool(c, &n->spared);
 		code_bool(c, &n->keep_out);
 	}
-	if (level >= CORE_LEVEL_CERTS)
+	if (level >= CORE_LEVEL_R2)
 		core_certs_code(c, &n->certs);
-	for (i = 0; i < CORE_LINKS_MAX - 1 && level >= CORE_LEVEL_LINKS; i++)
+	for (i = 0; i < CORE_LINKS_MAX - 1 && level >= CORE_LEVEL_R2; i++)
 		CODE_STR(c, n->links[i]);
-	if (level >= CORE_LEVEL_FAILBACK) {
+	if (level >= CORE_LEVEL_R2) {
 		code_u64(c, &n->failback_ms);
 		code_u16(c, &n->stayed);
 	}
-	if (level >= CORE_LEVEL_PROCESSORS)
+	if (level >= CORE_LEVEL_R2)
 		core_processor_code(c, &n->cpu);
 	for (i = 0; i < n->losses; i++)
 		code_u64(c, &n->lost_ms[i]);
@@ -126,7 +126,7 @@ static void code_the_node(struct coder *c, struct core_node *n, uint32_t level)
 
 static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 {
-	bool texts = level >= CORE_LEVEL_CAUSES;
+	bool texts = level >= CORE_LEVEL_R2;
 
 	code_limit8(c, &v->state, CORE_VOLUME_REMOVING);
 	if (v->state == CORE_VOLUME_UNUSED)
@@ -138,9 +138,9 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 	code_bool(c, &v->force);
 	code_bool(c, &v->fresh);
 	code_bool(c, &v->undo);
-	if (level >= CORE_LEVEL_RESTORE)
+	if (level >= CORE_LEVEL_R2)
 		code_bool(c, &v->adopt);
-	if (level >= CORE_LEVEL_RAW)
+	if (level >= CORE_LEVEL_R2)
 		code_bool(c, &v->raw);
 	CODE_STR(c, v->name);
 	code_bytes(c, v->uuid, sizeof(v->uuid));
@@ -162,18 +162,18 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 	code_u64(c, &v->since_ms);
 	code_u64(c, &v->retry_ms);
 	code_u64(c, &v->job);
-	if (level >= CORE_LEVEL_VOLUME_REMOVE) {
+	if (level >= CORE_LEVEL_R2) {
 		code_bool(c, &v->remove);
 		code_bool(c, &v->forget);
 	}
-	if (level >= CORE_LEVEL_VOLUME_GROW) {
+	if (level >= CORE_LEVEL_R2) {
 		code_limit8(c, &v->grow, CORE_GROW_OTHERS);
 		code_bool(c, &v->look);
 		code_u16(c, &v->grown);
 		code_u64(c, &v->lun_bytes);
 		code_u64(c, &v->grow_job);
 	}
-	for (unsigned id = 1; id <= CL_NODES_MAX && level >= CORE_LEVEL_WATCHDOG; id++)
+	for (unsigned id = 1; id <= CL_NODES_MAX && level >= CORE_LEVEL_R2; id++)
 		code_u64(c, &v->armed[id]);
 	if (level >= CORE_LEVEL_R3)
 		core_outage_code(c, &v->outage);
@@ -201,7 +201,7 @@ static void code_migration(struct coder *c, struct core_migration *m, bool texts
 		memset(&m->first, 0, sizeof(m->first));
 }
 
-/* From CORE_LEVEL_DISK_GROW on. */
+/* From CORE_LEVEL_R2 on. */
 static void code_grow(struct coder *c, struct core_grow *g)
 {
 	code_u64(c, &g->size_bytes);
@@ -214,7 +214,7 @@ static void code_grow(struct coder *c, struct core_grow *g)
 	code_u64(c, &g->wrong_ms);
 }
 
-/* From CORE_LEVEL_DISK_LIMIT on. */
+/* From CORE_LEVEL_R2 on. */
 static void code_limits(struct coder *c, struct core_limits *l)
 {
 	code_u64(c, &l->seq);
@@ -236,13 +236,13 @@ static void code_net(struct coder *c, struct core_net *net, uint32_t level)
 {
 	CODE_STR(c, net->network);
 	code_bytes(c, net->mac, sizeof(net->mac));
-	if (level < CORE_LEVEL_OFFLOAD)
+	if (level < CORE_LEVEL_R2)
 		return;
 	code_limit16(c, &net->mtu, CL_MTU_MAX);
 	code_limit8(c, &net->queues, CL_NET_QUEUES_MAX);
 }
 
-/* From CORE_LEVEL_MACHINE on. */
+/* From CORE_LEVEL_R2 on. */
 static void code_attach(struct coder *c, struct core_vm *vm)
 {
 	struct core_vm_op *a = &vm->op;
@@ -260,7 +260,7 @@ static void code_attach(struct coder *c, struct core_vm *vm)
 	} else if (a->step == CORE_STEP_NETS) {
 		code_limit8(c, &a->nics.net_count, CORE_NETS_MAX);
 		for (uint8_t i = 0; i < a->nics.net_count; i++) {
-			code_net(c, &a->nics.nets[i], CORE_LEVEL_MACHINE);
+			code_net(c, &a->nics.nets[i], CORE_LEVEL_R2);
 			code_bool(c, &a->nics.nets[i].bay);
 		}
 	} else {
@@ -318,12 +318,12 @@ static void code_settings(struct coder *c, struct core_vm *vm)
 static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 {
 	struct core_vm_config *v = &vm->config;
-	bool texts = level >= CORE_LEVEL_CAUSES;
+	bool texts = level >= CORE_LEVEL_R2;
 	uint8_t i;
 
 	code_limit8(c, &vm->state, CORE_VM_DELETING);
 	if (vm->state == CORE_VM_UNUSED) {
-		if (level >= CORE_LEVEL_LEASES)
+		if (level >= CORE_LEVEL_R2)
 			code_u16(c, &vm->lapsed);
 		return;
 	}
@@ -344,11 +344,11 @@ static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 	code_limit8(c, &vm->doubt, CL_NODES_MAX);
 	code_u64(c, &vm->doubt_ms);
 	code_u16(c, &vm->copies);
-	if (level >= CORE_LEVEL_LEASES)
+	if (level >= CORE_LEVEL_R2)
 		code_u16(c, &vm->lapsed);
 	else if (c->r)
 		vm->lapsed = 0;
-	if (level >= CORE_LEVEL_BALANCE)
+	if (level >= CORE_LEVEL_R2)
 		code_limit8(c, &vm->sent, CORE_SENT_IN_VAIN);
 	else if (c->r)
 		vm->sent = CORE_SENT_NOT;
@@ -368,37 +368,37 @@ static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 		code_settings(c, vm);
 	else
 		code_positional_settings(c, vm, level);
-	if (level >= CORE_LEVEL_DISK_GROW)
+	if (level >= CORE_LEVEL_R2)
 		code_grow(c, &vm->grow);
-	if (level >= CORE_LEVEL_GUEST)
+	if (level >= CORE_LEVEL_R2)
 		code_limit8(c, &vm->devices, CORE_GUEST_ALL);
-	if (level >= CORE_LEVEL_PROCESSORS) {
+	if (level >= CORE_LEVEL_R2) {
 		core_processor_code(c, &vm->cpu);
 		code_limit8(c, &vm->numa, CORE_NUMA_MAX);
 		code_bool(c, &vm->hyperv);
 	}
-	if (level >= CORE_LEVEL_MEMORY)
+	if (level >= CORE_LEVEL_R2)
 		code_u32(c, &vm->map_mib), code_u32(c, &vm->grant_mib), code_u64(c, &vm->grant_seq);
-	if (level >= CORE_LEVEL_MACHINE)
+	if (level >= CORE_LEVEL_R2)
 		code_attach(c, vm);
-	if (level >= CORE_LEVEL_MACHINE) {
+	if (level >= CORE_LEVEL_R2) {
 		code_limit16(c, &vm->from, CORE_VMS_MAX);
 		for (i = 0; i < v->disk_count; i++)
 			code_limit8(c, &v->disks[i].bay, CORE_BAYS);
 		for (i = 0; i < v->net_count; i++)
 			code_bool(c, &v->nets[i].bay);
 	}
-	if (level >= CORE_LEVEL_DISK_LIMIT)
+	if (level >= CORE_LEVEL_R2)
 		code_limits(c, &vm->limits);
-	if (level >= CORE_LEVEL_CHECKPOINTS)
+	if (level >= CORE_LEVEL_R2)
 		core_layers_code(c, &vm->layers);
-	if (level >= CORE_LEVEL_REVERTS)
+	if (level >= CORE_LEVEL_R2)
 		code_u32(c, &vm->reverts);
 	if (level >= CORE_LEVEL_R3)
 		core_pause_code(c, &vm->pause);
-	if (level >= CORE_LEVEL_LIVE_MERGE)
+	if (level >= CORE_LEVEL_R2)
 		core_layers_more_code(c, &vm->layers);
-	if (level >= CORE_LEVEL_TRANSFER) {
+	if (level >= CORE_LEVEL_R2) {
 		code_limit8(c, &vm->transfer.step, CORE_TRANSFER_LEFT);
 		CODE_STR(c, vm->transfer.cluster);
 	}
@@ -462,7 +462,7 @@ static void code_witness(struct coder *c, struct core_witness *w, uint32_t level
 	code_bool(c, &w->voter);
 	code_bool(c, &w->leaving);
 	CODE_STR(c, w->place);
-	if (level >= CORE_LEVEL_QNETD) {
+	if (level >= CORE_LEVEL_R2) {
 		code_u16(c, &w->ready);
 		code_limit8(c, &w->owner, CL_NODES_MAX);
 		code_bool(c, &w->spent);
@@ -493,7 +493,7 @@ static void code_device(struct coder *c, struct core_device *d)
 	code_cause(c, &d->cause, true);
 }
 
-/* From CORE_LEVEL_POWER on. */
+/* From CORE_LEVEL_R2 on. */
 static void code_powers(struct coder *c, struct core_state *st)
 {
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
@@ -503,7 +503,7 @@ static void code_powers(struct coder *c, struct core_state *st)
 		code_device(c, &st->devices[i]);
 }
 
-/* From CORE_LEVEL_SERVICES on. */
+/* From CORE_LEVEL_R2 on. */
 static void code_service(struct coder *c, struct core_service *s, uint32_t level)
 {
 	code_limit8(c, &s->state, CORE_SERVICE_UNKNOWN);
@@ -511,7 +511,7 @@ static void code_service(struct coder *c, struct core_service *s, uint32_t level
 		return;
 	code_bool(c, &s->run);
 	code_bool(c, &s->remove);
-	if (level >= CORE_LEVEL_SERVICE_SET)
+	if (level >= CORE_LEVEL_R2)
 		code_bool(c, &s->stale);
 	code_bool(c, &s->held);
 	code_limit8(c, &s->at, CL_NODES_MAX);
@@ -552,7 +552,7 @@ static void code_services(struct coder *c, struct core_state *st)
 	}
 }
 
-/* From CORE_LEVEL_HOLD on. */
+/* From CORE_LEVEL_R2 on. */
 static void code_holds(struct coder *c, struct core_state *st)
 {
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
@@ -563,12 +563,12 @@ static void code_holds(struct coder *c, struct core_state *st)
 		code_u16(c, &h->said);
 		code_u32(c, &h->votes);
 		code_u64(c, &h->until_ms);
-		if (st->level >= CORE_LEVEL_WITNESS_HOLD)
+		if (st->level >= CORE_LEVEL_R2)
 			code_bool(c, &h->witness);
 	}
 }
 
-/* From CORE_LEVEL_BALANCE on. */
+/* From CORE_LEVEL_R2 on. */
 static void code_balance(struct coder *c, struct core_balance *b)
 {
 	code_bool(c, &b->moving);
@@ -606,7 +606,7 @@ static void code_state(struct coder *c, struct core_state *st)
 		core_str_copy(st->name, sizeof(st->name), "sim");
 	code_bytes(c, st->uuid, sizeof(st->uuid));
 	code_u32(c, &st->level);
-	texts = st->level >= CORE_LEVEL_CAUSES;
+	texts = st->level >= CORE_LEVEL_R2;
 	code_u32(c, &st->next_incarnation);
 	code_u64(c, &st->next_effect);
 	code_u16(c, &st->members);
@@ -616,7 +616,7 @@ static void code_state(struct coder *c, struct core_state *st)
 		code_u64(c, &st->outage_epoch);
 		code_keys(c, &st->keys);
 	}
-	if (st->level >= CORE_LEVEL_WITNESS) {
+	if (st->level >= CORE_LEVEL_R2) {
 		code_witness(c, &st->witness, st->level);
 		code_u64(c, &st->forced);
 	}
@@ -668,19 +668,19 @@ static void code_state(struct coder *c, struct core_state *st)
 		st->batch.len_bytes = 0;
 	}
 	code_bytes(c, st->batch.bytes, st->batch.len_bytes);
-	if (st->level >= CORE_LEVEL_POWER)
+	if (st->level >= CORE_LEVEL_R2)
 		code_powers(c, st);
-	if (st->level >= CORE_LEVEL_HOLD)
+	if (st->level >= CORE_LEVEL_R2)
 		code_holds(c, st);
-	if (st->level >= CORE_LEVEL_ASK)
+	if (st->level >= CORE_LEVEL_R2)
 		code_u16(c, &st->serving);
-	if (st->level >= CORE_LEVEL_SERVICES)
+	if (st->level >= CORE_LEVEL_R2)
 		code_services(c, st);
-	if (st->level >= CORE_LEVEL_NOTICES)
+	if (st->level >= CORE_LEVEL_R2)
 		core_notices_code(c, &st->notices);
-	if (st->level >= CORE_LEVEL_EDITS)
+	if (st->level >= CORE_LEVEL_R2)
 		core_edits_code(c, &st->edits);
-	if (st->level >= CORE_LEVEL_BALANCE)
+	if (st->level >= CORE_LEVEL_R2)
 		code_balance(c, &st->balance);
 }
 

@@ -187,7 +187,7 @@ uint64_t core_retry_at(const struct core_state *st, uint64_t since_ms)
 {
 	uint64_t wait_ms = st->now_ms > since_ms ? st->now_ms - since_ms : 0;
 
-	if (st->level < CORE_LEVEL_CALM || wait_ms < st->timing.retry_ms)
+	if (st->level < CORE_LEVEL_R2 || wait_ms < st->timing.retry_ms)
 		wait_ms = st->timing.retry_ms;
 	else if (wait_ms > CORE_RETRY_MAX_MS)
 		wait_ms = CORE_RETRY_MAX_MS;
@@ -196,7 +196,7 @@ uint64_t core_retry_at(const struct core_state *st, uint64_t since_ms)
 
 uint64_t core_retry_wrong(const struct core_state *st, uint64_t *wrong_ms)
 {
-	if (st->level >= CORE_LEVEL_CALM && !*wrong_ms)
+	if (st->level >= CORE_LEVEL_R2 && !*wrong_ms)
 		*wrong_ms = st->now_ms ? st->now_ms : 1;
 	return core_retry_at(st, *wrong_ms);
 }

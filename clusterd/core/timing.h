@@ -28,7 +28,7 @@
  * machine: the first of several clocks, common/cl_moment.h), the survivors' and the majority's cluster time, which
  * never runs ahead of a real clock (each TICK counts only what its proposer saw pass since the last one).
  *
- * Below CORE_LEVEL_HOLD, and until a majority has spoken, the hold is L + takeover_ms; L is always later than P.  There a
+ * Below CORE_LEVEL_R2, and until a majority has spoken, the hold is L + takeover_ms; L is always later than P.  There a
  * clusterd that is cut off had its VMs killed freeze_kill_ms after it was told.  Both sides of a split are told within
  * CORE_SKEW_MS of each other, so that nothing of the VM was left there at the takeover if
  *           freeze_kill_ms + CORE_KILL_EXEC_MS + CORE_SKEW_MS <= takeover_ms
@@ -74,7 +74,7 @@
 #define CORE_DRAIN_AGAIN_MS 60000u /* a VM that no rung could move is tried again */
 
 #define CORE_KILLED_MS(t, level)                                                                   \
-	((uint64_t)(t)->freeze_kill_ms + CORE_KILL_EXEC_MS + ((level) < CORE_LEVEL_HOLD ? CORE_SKEW_MS : 0))
+	((uint64_t)(t)->freeze_kill_ms + CORE_KILL_EXEC_MS + ((level) < CORE_LEVEL_R2 ? CORE_SKEW_MS : 0))
 #define CORE_TIMING_SAFE(t, level) (CORE_KILLED_MS(t, level) <= (t)->takeover_ms)
 
 /* takeover_ms as CORE_TIMING_SAFE() wants it leaves more than a few beats. */

@@ -50,7 +50,7 @@ void core_volume_node_over(struct core_state *st, uint16_t index, const struct c
 	else if (proof != CORE_PROOF_REBOOT)
 		v->stale &= (core_nodes)~bit;
 	/* Where the answer to an order to attach was lost, it may have been a client of the owner's. */
-	if (((v->attached & bit) || (had && st->level >= CORE_LEVEL_HELD)) && v->owner != n->id &&
+	if (((v->attached & bit) || (had && st->level >= CORE_LEVEL_R2)) && v->owner != n->id &&
 	    v->owner)
 		v->gone |= bit;
 	v->attached &= (core_nodes)~bit;
@@ -63,7 +63,7 @@ void core_volume_node_over(struct core_state *st, uint16_t index, const struct c
 	if (v->want == n->id)
 		v->want = 0;
 	/* It was to format it: what it may still do there ends with its hold, as its VMs do. */
-	if (v->state == CORE_VOLUME_ADDING && had && st->level >= CORE_LEVEL_VOLUME_REMOVE) {
+	if (v->state == CORE_VOLUME_ADDING && had && st->level >= CORE_LEVEL_R2) {
 		v->retry_ms = n->hold_until_ms;
 		v->stale = bit;
 	}
@@ -118,7 +118,7 @@ static void others_again(struct core_state *st, const struct core_volume *v)
 {
 	uint8_t id;
 
-	for (id = 1; id <= CL_NODES_MAX && st->level >= CORE_LEVEL_CALM; id++)
+	for (id = 1; id <= CL_NODES_MAX && st->level >= CORE_LEVEL_R2; id++)
 		if (((v->failed & CORE_NODE_BIT(id)) &&
 		     (st->nodes[id].state == CORE_NODE_JOINING || core_node_ok(st, id))) ||
 		    (((v->registered | v->maybe | v->stale) & CORE_NODE_BIT(id)) &&
@@ -158,7 +158,7 @@ static void join_result(struct core_state *st, struct core_volume *v, const stru
 		core_trace_add(st, CORE_OBJECT_VOLUME, v->name, v->state, v->state,
 			       core_cause(CORE_WHY_ATTACH_FAILED, fx->node, result->code, 0));
 	v->failed |= bit;
-	if (st->level < CORE_LEVEL_CALM)
+	if (st->level < CORE_LEVEL_R2)
 		v->retry_ms = st->now_ms + st->timing.retry_ms;
 	else /* of the node, not of the volume: another node may own it meanwhile */
 		n->retry_ms = core_retry_at(st, n->since_ms > v->since_ms ? n->since_ms : v->since_ms);
@@ -388,7 +388,7 @@ static void owner_reconcile(struct core_state *st, uint16_t index)
  */
 static bool held(const struct core_state *st, const struct core_volume *v, core_nodes bit)
 {
-	return st->level >= CORE_LEVEL_HELD && ((v->registered | v->maybe) & bit) && !CORE_MUTANT(62);
+	return st->level >= CORE_LEVEL_R2 && ((v->registered | v->maybe) & bit) && !CORE_MUTANT(62);
 }
 
 /* Its key of the boot before is still there, and it will not remove it itself: it cannot reach the LUN, or is leaving. */
@@ -413,7 +413,7 @@ static void join_reconcile(struct core_state *st, uint16_t index)
 		    (n->state != CORE_NODE_JOINING && !core_node_ok(st, id)))
 			continue;
 		if ((v->failed & bit) &&
-		    st->now_ms < (st->level < CORE_LEVEL_CALM ? v->retry_ms : n->retry_ms))
+		    st->now_ms < (st->level < CORE_LEVEL_R2 ? v->retry_ms : n->retry_ms))
 			continue;
 		if (core_effect_find(st, CORE_FX_VOL_JOIN, id, index, CORE_NONE))
 			continue;
@@ -433,7 +433,7 @@ static void join_reconcile(struct core_state *st, uint16_t index)
 		uint8_t executor;
 
 		if (st->disarmed || !old_key_left(v, n) ||
-		    st->now_ms < (st->level < CORE_LEVEL_CALM ? v->retry_ms : n->retry_ms) ||
+		    st->now_ms < (st->level < CORE_LEVEL_R2 ? v->retry_ms : n->retry_ms) ||
 		    core_effect_find(st, CORE_FX_FENCE, 0, index, CORE_NONE))
 			continue;
 		executor = core_fence_executor(st, v, n);

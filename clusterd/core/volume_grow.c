@@ -23,7 +23,7 @@ void core_op_volume_grow(struct core_state *st, const struct core_command *cmd, 
 
 	if (!v)
 		REFUSE(ans, ENOENT, "volume ", cmd->name, ": there is no such volume");
-	if (st->level < CORE_LEVEL_VOLUME_GROW)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "volume ", v->name, ": the cluster's functional level is too low to let it grow: "
 		       "clusterctl cluster level --raise");
 	if (v->state != CORE_VOLUME_ACTIVE || v->remove)

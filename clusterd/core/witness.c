@@ -58,7 +58,7 @@ bool core_votes_own(const struct core_state *st)
 
 core_nodes core_voters(const struct core_state *st)
 {
-	uint8_t rests = st->level >= CORE_LEVEL_VOTERS ? core_tie_breaker(st) : 0;
+	uint8_t rests = st->level >= CORE_LEVEL_R2 ? core_tie_breaker(st) : 0;
 	core_nodes voters = 0;
 
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
@@ -102,10 +102,10 @@ void core_op_witness_set(struct core_state *st, const struct core_command *cmd, 
 {
 	struct core_witness *w = &st->witness;
 
-	if (st->level < CORE_LEVEL_WITNESS)
+	if (st->level < CORE_LEVEL_R2)
 		CORE_REFUSE(ans, EOPNOTSUPP,
 			    "a witness needs functional level 8: clusterctl cluster level --raise");
-	if (is_qnetd(cmd->text) && st->level < CORE_LEVEL_QNETD)
+	if (is_qnetd(cmd->text) && st->level < CORE_LEVEL_R2)
 		CORE_REFUSE(ans, EOPNOTSUPP, "qnetd as a witness needs functional level 8: clusterctl cluster level --raise");
 	if (w->id)
 		CORE_REFUSE(ans, EEXIST, "there is a witness: ", w->place,

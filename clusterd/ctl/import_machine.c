@@ -71,7 +71,7 @@ static void firmware_set(struct import *im, const json_t *boot_disk)
 		return;
 	if (!strcmp(stated, "uefi")) {
 		im->ctl->firmware = "uefi";
-	} else if (!stated[0] && flag(boot_disk, "boots_uefi") && level(im) >= CORE_LEVEL_UEFI) {
+	} else if (!stated[0] && flag(boot_disk, "boots_uefi") && level(im) >= CORE_LEVEL_R2) {
 		im->ctl->firmware = "uefi";
 		import_line(im, "notes",
 			    "the firmware is not stated; UEFI is used because the disk has an EFI "
@@ -94,7 +94,7 @@ static void bus_set(struct import *im, const json_t *disks)
 	size_t i;
 
 	if (!*bus && flag(json_array_get(disks, 0), "scsi") &&
-	    supported(im, level(im) >= CORE_LEVEL_SCSI, "the SCSI disk bus"))
+	    supported(im, level(im) >= CORE_LEVEL_R2, "the SCSI disk bus"))
 		*bus = "scsi";
 	scsi = *bus && !strcmp(*bus, "scsi");
 	json_array_foreach(disks, i, disk) if (!im->given.policy[bus - im->ctl->policy] &&
@@ -203,7 +203,7 @@ int import_machine_set(struct import *im)
 	size_set(im);
 	firmware_set(im, json_array_get(disks, 0));
 	if (flag(im->vm, "display") && !ctl->display && !ctl->no_display)
-		ctl->display = supported(im, level(im) >= CORE_LEVEL_DISPLAY, "the display");
+		ctl->display = supported(im, level(im) >= CORE_LEVEL_R2, "the display");
 	bus_set(im, disks);
 	windows_set(im);
 	nics_set(im);

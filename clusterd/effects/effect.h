@@ -55,10 +55,10 @@ struct cd_effect {
 	uint32_t map_mib, grant_mib, reverts; /* as in struct core_vm */
 	unsigned machine_version;
 	bool typed;		 /* every vmm knows machine types */
-	bool framed; /* CORE_LEVEL_STREAMS */
-	bool ready_commits; /* CORE_LEVEL_READY */
+	bool framed; /* CORE_LEVEL_R2 */
+	bool ready_commits; /* CORE_LEVEL_R2 */
 	uint64_t round_ms; /* one round of the log, as measured here */
-	bool outlines; /* CORE_LEVEL_OUTLINES */
+	bool outlines; /* CORE_LEVEL_R2 */
 	uint32_t migration_mbps, migration_streams, migration_compress; /* the settings */
 	char disk_volumes[CORE_DISKS_HELD][CL_NAME_MAX];
 	bool disk_raw[CORE_DISKS_HELD];

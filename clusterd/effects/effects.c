@@ -152,7 +152,7 @@ static void lease_copy(const struct core_state *st, const struct core_volume *vo
 	memcpy(fx->lease.volume, volume->name, CL_NAME_MAX);
 	fx->lease.vm = fx->effect.vm;
 	fx->lease.lapsed = core_leases_lapsed(st, fx->effect.vm);
-	fx->lease.use = st->level >= CORE_LEVEL_LEASES ? (uint8_t)st->settings.sanlock : CD_LEASES_OFF;
+	fx->lease.use = st->level >= CORE_LEVEL_R2 ? (uint8_t)st->settings.sanlock : CD_LEASES_OFF;
 }
 
 static void effect_copy(struct cd *cd, struct cd_effect *fx)
@@ -163,9 +163,9 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 
 	memcpy(fx->self, cd->self->name, sizeof(fx->self));
 	memcpy(fx->cluster_uuid, cd->self->uuid, CL_UUID_BYTES);
-	fx->roleless = st->level < CORE_LEVEL_ROLES;
-	fx->offload = st->level >= CORE_LEVEL_OFFLOAD;
-	fx->paths = st->level >= CORE_LEVEL_PATHS;
+	fx->roleless = st->level < CORE_LEVEL_R2;
+	fx->offload = st->level >= CORE_LEVEL_R2;
+	fx->paths = st->level >= CORE_LEVEL_R2;
 	memcpy(fx->own_vm_address, st->nodes[cd->self->id].vm_address, CORE_ADDRESS_MAX);
 	if (!fx->own_vm_address[0])
 		memcpy(fx->own_vm_address, st->nodes[cd->self->id].address, CORE_ADDRESS_MAX);
@@ -219,12 +219,12 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->layers_grow = st->level >= CORE_LEVEL_R3;
 		fx->reverts = st->vms[e->vm].reverts;
 		fx->machine_version = core_machine_version(&st->vms[e->vm]);
-		fx->typed = st->level >= CORE_LEVEL_MACHINES;
+		fx->typed = st->level >= CORE_LEVEL_R2;
 		fx->migration_mbps = st->settings.migration_mbps;
-		fx->outlines = st->level >= CORE_LEVEL_OUTLINES;
-		fx->ready_commits = st->level >= CORE_LEVEL_READY;
+		fx->outlines = st->level >= CORE_LEVEL_R2;
+		fx->ready_commits = st->level >= CORE_LEVEL_R2;
 		fx->round_ms = cd_host_round_ms(cd);
-		fx->framed = st->level >= CORE_LEVEL_STREAMS;
+		fx->framed = st->level >= CORE_LEVEL_R2;
 		fx->migration_streams = st->settings.migration_streams;
 		fx->migration_compress = st->settings.migration_compress;
 		fx->map_mib = st->vms[e->vm].map_mib;
@@ -444,7 +444,7 @@ static void watches_keep(struct cd *cd)
 			watch_end(cd->effects, i);
 		if (want && !cd->effects->watches[i])
 			watch_begin(cd, i, self->pr_key);
-		if (cd->effects->watches[i] && st->level >= CORE_LEVEL_TRIAL)
+		if (cd->effects->watches[i] && st->level >= CORE_LEVEL_R2)
 			cd_watch_admit_paths(cd->effects->watches[i]);
 	}
 }
@@ -456,7 +456,7 @@ static void leases_keep(struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
 	const struct core_node *self = &st->nodes[cd->self->id];
-	bool may = st->level >= CORE_LEVEL_LEASES && st->settings.sanlock && !self->doomed && !self->reset;
+	bool may = st->level >= CORE_LEVEL_R2 && st->settings.sanlock && !self->doomed && !self->reset;
 
 	for (uint16_t i = 0; i < CORE_VOLUMES_MAX; i++) {
 		const struct core_volume *volume = &st->volumes[i];

@@ -153,7 +153,7 @@ void cd_node_configure(struct cd *cd)
 		  json_pack("{s:i s:s s:s s:I s:b s:o}", "node", (int)cd->self->id, "name",
 			    cd->self->name, "address", cd->self->address, "epoch",
 			    (json_int_t)cd_host_status(cd).epoch, "roleless",
-			    st->level < CORE_LEVEL_ROLES, "nodes", nodes));
+			    st->level < CORE_LEVEL_R2, "nodes", nodes));
 }
 
 static void volume_owner(struct cd *cd, const struct replica_task *task)

@@ -169,7 +169,7 @@ static core_nodes nodes_to_poll(const struct core_state *st)
 	core_nodes nodes = 0;
 
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
-		if (st->nodes[id].level >= CORE_LEVEL_BALANCE)
+		if (st->nodes[id].level >= CORE_LEVEL_R2)
 			nodes |= CORE_NODE_BIT(id);
 	return nodes & st->members;
 }

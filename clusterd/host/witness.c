@@ -248,7 +248,7 @@ static void done(struct cd_job *job)
 /* Nodes of a release before that level could not write to a reserved LUN. */
 static uint64_t key_of(const struct cd *cd, const struct cd_witness_place *at)
 {
-	return at->place[0] != '/' && cd_state(cd)->level >= CORE_LEVEL_GUARD ? qrm_disk_key(&at->name, (uint8_t)cd->self->id) : 0;
+	return at->place[0] != '/' && cd_state(cd)->level >= CORE_LEVEL_R2 ? qrm_disk_key(&at->name, (uint8_t)cd->self->id) : 0;
 }
 
 /* out NULL: the log has not asked. */

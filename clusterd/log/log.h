@@ -65,7 +65,7 @@ struct log_mark {
 	uint64_t hash;
 };
 
-#define LOG_VOTER_REMOVE 0x80u /* nobody proposes it before CORE_LEVEL_REMOVE */
+#define LOG_VOTER_REMOVE 0x80u /* nobody proposes it before CORE_LEVEL_R2 */
 #define LOG_VOTER_ALONE	 0x40u /* only in the first entry of an epoch that was forced */
 
 struct log_entry {

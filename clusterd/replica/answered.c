@@ -25,14 +25,14 @@ void replica_answered_anew(struct replica *r)
 void replica_witness_seen(struct replica *r, uint64_t now_ms, uint64_t id, const struct log_slot *slots)
 {
 	/* Nodes of a release before that level take a read for an answer, too. */
-	bool same = id == r->slots_id && r->st.level >= CORE_LEVEL_WITNESS_HOLD;
+	bool same = id == r->slots_id && r->st.level >= CORE_LEVEL_R2;
 
 	replica_witness_slots_note(r, now_ms, id, slots);
 	for (uint8_t node = 1; same && node <= CL_NODES_MAX; node++)
 		same = node == r->self || log_slot_equal(&slots[node], &r->slots[node]);
 	if (same)
 		return;
-	r->slots_id = r->st.level >= CORE_LEVEL_WITNESS_HOLD ? id : 0;
+	r->slots_id = r->st.level >= CORE_LEVEL_R2 ? id : 0;
 	r->slots_ms = now_ms;
 	memcpy(r->slots, slots, sizeof(r->slots));
 }

@@ -81,7 +81,7 @@ bool replica_runs_by_keys(struct replica *r, uint32_t kill_ms)
 	uint64_t alone_ms = r->now_ms - r->alone_since_ms;
 
 	r->by_keys = false;
-	if (r->frozen || r->st.level < CORE_LEVEL_MARK || r->now_ms >= r->lease_last_ms || !replica_keys_proof_ms(r))
+	if (r->frozen || r->st.level < CORE_LEVEL_R2 || r->now_ms >= r->lease_last_ms || !replica_keys_proof_ms(r))
 		return false;
 	/* The wait takes at most half of what was left of the lease: writing the marks needs the rest. */
 	if (alone_ms < FENCED_MS && alone_ms < r->lease_last_ms - r->now_ms)

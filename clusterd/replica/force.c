@@ -31,7 +31,7 @@ void replica_heartbeats(struct replica *r, core_nodes nodes)
 
 int replica_force_check(const struct replica *r)
 {
-	if (r->st.level < CORE_LEVEL_WITNESS)
+	if (r->st.level < CORE_LEVEL_R2)
 		return -EOPNOTSUPP;
 	if (r->safe && log_is_open(&r->log))
 		return 0; /* log_force() decides */

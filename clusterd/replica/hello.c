@@ -64,7 +64,7 @@ void replica_hello(struct replica *r, uint64_t now_ms, const struct replica_inve
 	cmd->csvd = here->csvd;
 	cmd->level = CORE_LEVEL;
 	cmd->seen_seq = r->hello_seq;
-	cmd->epoch = r->st.level >= CORE_LEVEL_BLAME ? r->epoch : 0;
+	cmd->epoch = r->st.level >= CORE_LEVEL_R2 ? r->epoch : 0;
 	cmd->wall_ms = r->wall_ms;
 	cmd->report_count = here->count;
 	for (i = 0; i < here->count; i++) {

@@ -307,7 +307,7 @@ void replica_vm_exit(struct replica *r, uint64_t now_ms, const char *name, uint6
 void replica_service_failed(struct replica *r, uint64_t now_ms, const char *name, uint64_t generation, const char *text);
 /*
  * A VM of this node has trouble, or no longer has. For people: the report may be lost, and there is none below
- * CORE_LEVEL_CAUSES.
+ * CORE_LEVEL_R2.
  */
 void replica_vm_trouble(struct replica *r, uint64_t now_ms, const char *name, uint64_t generation,
 			enum core_trouble trouble, const char *text);

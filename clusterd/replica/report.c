@@ -57,7 +57,7 @@ void replica_space_say(struct replica *r)
 	const struct core_node *n = &r->st.nodes[r->self];
 	struct core_command *cmd;
 
-	if (!r->space_known || r->st.level < CORE_LEVEL_SPACE || n->state == CORE_NODE_UNUSED ||
+	if (!r->space_known || r->st.level < CORE_LEVEL_R2 || n->state == CORE_NODE_UNUSED ||
 	    n->space.reason == reasons[r->space] ||
 	    (r->space_ms && r->now_ms - r->space_ms < REPLICA_AGAIN_MS))
 		return;
@@ -81,7 +81,7 @@ void replica_certs_say(struct replica *r)
 	const struct core_node *n = &r->st.nodes[r->self];
 	struct core_command *cmd;
 
-	if (!r->certs_known || r->st.level < CORE_LEVEL_CERTS || n->state == CORE_NODE_UNUSED ||
+	if (!r->certs_known || r->st.level < CORE_LEVEL_R2 || n->state == CORE_NODE_UNUSED ||
 	    certs_equal(&n->certs, &r->certs) || (r->certs_ms && r->now_ms - r->certs_ms < REPLICA_AGAIN_MS))
 		return;
 	r->certs_ms = r->now_ms;
@@ -104,7 +104,7 @@ void replica_processor_say(struct replica *r)
 	const struct core_node *n = &r->st.nodes[r->self];
 	struct core_command *cmd;
 
-	if (!r->cpu.vendor || r->st.level < CORE_LEVEL_PROCESSORS || n->state == CORE_NODE_UNUSED ||
+	if (!r->cpu.vendor || r->st.level < CORE_LEVEL_R2 || n->state == CORE_NODE_UNUSED ||
 	    cl_cpu_equal(&n->cpu, &r->cpu) || (r->cpu_ms && r->now_ms - r->cpu_ms < REPLICA_AGAIN_MS))
 		return;
 	r->cpu_ms = r->now_ms;
@@ -146,7 +146,7 @@ void replica_vm_exit(struct replica *r, uint64_t now_ms, const char *name, uint6
 	cmd->incarnation = r->st.nodes[r->self].incarnation;
 	cmd->generation = generation;
 	cmd->exit = (uint8_t)exit;
-	if (r->st.level >= CORE_LEVEL_CAUSES)
+	if (r->st.level >= CORE_LEVEL_R2)
 		core_str_copy(cmd->text, CORE_CAUSE_MAX, text);
 	core_str_copy(cmd->name, sizeof(cmd->name), name);
 	note_add(r, cmd);
@@ -184,7 +184,7 @@ void replica_vm_trouble(struct replica *r, uint64_t now_ms, const char *name, ui
 	struct core_command *cmd = replica_fresh(r);
 
 	r->now_ms = now_ms;
-	if (r->st.level < (trouble == CORE_TROUBLE_STORAGE ? CORE_LEVEL_R3 : CORE_LEVEL_CAUSES))
+	if (r->st.level < (trouble == CORE_TROUBLE_STORAGE ? CORE_LEVEL_R3 : CORE_LEVEL_R2))
 		return;
 	cmd->kind = CORE_CMD_VM_TROUBLE;
 	cmd->node = r->self;
@@ -232,7 +232,7 @@ static void storage_say(struct replica *r, const char *volume, bool mute)
 	uint16_t index;
 
 	v = core_volume_find(&r->st, volume, &index);
-	if (!v || r->st.level < CORE_LEVEL_STORAGE ||
+	if (!v || r->st.level < CORE_LEVEL_R2 ||
 	    !((v->attached | v->registered) & CORE_NODE_BIT(r->self)) ||
 	    !!(v->mute & CORE_NODE_BIT(r->self)) == mute || !log_is_open(&r->log) ||
 	    (r->storage_ms[index] && r->now_ms - r->storage_ms[index] < REPLICA_AGAIN_MS))
@@ -275,7 +275,7 @@ void replica_watchdog(struct replica *r, uint64_t now_ms, uint16_t volume, uint6
 	struct core_command *cmd;
 
 	r->now_ms = now_ms;
-	if (r->st.level < CORE_LEVEL_WATCHDOG || v->armed[r->self] == generation || n->doomed || !r->hello_done ||
+	if (r->st.level < CORE_LEVEL_R2 || v->armed[r->self] == generation || n->doomed || !r->hello_done ||
 	    !(v->registered & CORE_NODE_BIT(r->self)) || !log_is_open(&r->log) ||
 	    (r->watchdog_ms[volume] && now_ms - r->watchdog_ms[volume] < REPLICA_AGAIN_MS))
 		return;

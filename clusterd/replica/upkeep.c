@@ -17,7 +17,7 @@ static bool lowest(const struct replica *r)
 /* Those that are lost now, or were and are left alone. */
 static core_nodes serving(const struct replica *r, core_nodes alive)
 {
-	core_nodes set = r->st.level < CORE_LEVEL_ASK ? 0 : (core_nodes)(r->serving & ~alive);
+	core_nodes set = r->st.level < CORE_LEVEL_R2 ? 0 : (core_nodes)(r->serving & ~alive);
 	uint8_t id;
 
 	for (id = 1; id <= CL_NODES_MAX; id++)
@@ -94,7 +94,7 @@ static void unvotes(struct replica *r)
 	uint8_t id;
 
 	/* What is not applied yet may be what brings it in. */
-	if (!lowest(r) || r->vote_cookie || r->st.level < CORE_LEVEL_REMOVE ||
+	if (!lowest(r) || r->vote_cookie || r->st.level < CORE_LEVEL_R2 ||
 	    r->log.commit.seq != r->log.last.seq)
 		return;
 	in = core_nodes_voting(&r->st);
@@ -132,7 +132,7 @@ static void witness_vote(struct replica *r)
 	bool has = r->log.voters & LOG_NODE_BIT(LOG_WITNESS), wanted;
 	struct core_command *cmd;
 
-	if (r->vote_cookie || r->st.level < CORE_LEVEL_WITNESS || r->log.commit.seq != r->log.last.seq)
+	if (r->vote_cookie || r->st.level < CORE_LEVEL_R2 || r->log.commit.seq != r->log.last.seq)
 		return;
 	wanted = core_witness_wanted(&r->st, (unsigned)__builtin_popcount(r->log.voters & UINT16_MAX)) &&
 		 (!r->arbiter.id || arbiter_ready(r));

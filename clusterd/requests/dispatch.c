@@ -72,16 +72,16 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 		       !cd_request_name(call, request, "to")))
 		return;
 	if (json_is_true(json_object_get(request, "keep_disks")) &&
-	    cd_state(cd)->level < CORE_LEVEL_CAUSES) {
+	    cd_state(cd)->level < CORE_LEVEL_R2) {
 		cd_ipc_reply_error(call, EOPNOTSUPP,
 				   "keep_disks: the cluster's functional level is %u, %u is "
 				   "needed; nothing was changed",
-				   cd_state(cd)->level, CORE_LEVEL_CAUSES);
+				   cd_state(cd)->level, CORE_LEVEL_R2);
 		return;
 	}
-	if (json_is_true(json_object_get(request, "with_memory")) && cd_state(cd)->level < CORE_LEVEL_LIVE_MERGE) {
+	if (json_is_true(json_object_get(request, "with_memory")) && cd_state(cd)->level < CORE_LEVEL_R2) {
 		cd_ipc_reply_error(call, EOPNOTSUPP, "with_memory: the cluster's functional level is %u, %u is needed; nothing was changed",
-				   cd_state(cd)->level, CORE_LEVEL_LIVE_MERGE);
+				   cd_state(cd)->level, CORE_LEVEL_R2);
 		return;
 	}
 	if (kind == CORE_CMD_VM_POWER && cd_state(cd)->level < CORE_LEVEL_R3) {
@@ -256,7 +256,7 @@ static void do_volume_add(struct cd *cd, struct cd_ipc_call *call, const json_t 
 	add->cmd->uuid[6] = (add->cmd->uuid[6] & 0x0f) | 0x40;
 	add->cmd->uuid[8] = (add->cmd->uuid[8] & 0x3f) | 0x80;
 	if (json_is_true(json_object_get(request, "import"))) {
-		if (st->level < CORE_LEVEL_VOLUME_REMOVE) {
+		if (st->level < CORE_LEVEL_R2) {
 			cd_ipc_reply_error(call, ENOTSUP, "volume %s: the cluster's functional level is too low to import it: "
 					   "clusterctl cluster level --raise", name);
 			free(add->cmd);

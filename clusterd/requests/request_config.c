@@ -225,7 +225,7 @@ static void vm_create(struct import *im, struct cd_config_vm *vm, const char *pa
 		if (!vm->has_mac[i])
 			cd_vm_mac_make(im->before.uuid, cmd->vm.name, i, cmd->vm.nets[i].mac);
 	if (take(im, cmd, path)) {
-		if (im->before.level >= CORE_LEVEL_IDENTITY)
+		if (im->before.level >= CORE_LEVEL_R2)
 			disks_ask(im, vm, missing, path);
 		im->created++;
 		change(im, "vm %s: created", vm->config.name);

@@ -29,9 +29,9 @@ bool cd_request_digest(const struct cd *cd, struct cd_ipc_call *call, const json
 		cd_ipc_reply_error(call, EINVAL, "digest '%.40s': expected the 16 digits that `clusterctl config export` gives", text);
 		return false;
 	}
-	if (st->level < CORE_LEVEL_EDITS) {
+	if (st->level < CORE_LEVEL_R2) {
 		cd_ipc_reply_error(call, EOPNOTSUPP, "a digest needs functional level %u, the cluster's is %u: clusterctl cluster level --raise",
-				   CORE_LEVEL_EDITS, st->level);
+				   CORE_LEVEL_R2, st->level);
 		return false;
 	}
 	core_unchanged_check(st, *ret_digest, &answer);

@@ -164,7 +164,7 @@ static int vm_disks_read(const struct cd *cd, const json_t *request, struct core
 				  (json_is_true(json_object_get(disk, "first")) ? CORE_DISK_CDROM_FIRST : CORE_DISK_CDROM) :
 									 CORE_DISK_PLAIN;
 		d->readonly = json_is_true(json_object_get(disk, "readonly")) || core_disk_cdrom(d->role);
-		if (d->readonly && (size || cd_state(cd)->level < CORE_LEVEL_CAUSES)) {
+		if (d->readonly && (size || cd_state(cd)->level < CORE_LEVEL_R2)) {
 			snprintf(error, cap_bytes,
 				 size ? "disk %zu: readonly: a disk that is created now is empty; "
 					"allowed without size"
@@ -191,8 +191,8 @@ static int firmware_read(const struct cd *cd, const json_t *request, struct core
 
 	if (cd_field_text(request, "firmware")[0] && cmd->vm.kernel[0])
 		snprintf(error, cap_bytes, "firmware: a VM with a kernel of its own has none");
-	else if (uefi && cd_state(cd)->level < CORE_LEVEL_UEFI)
-		snprintf(error, cap_bytes, "firmware: UEFI needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_UEFI);
+	else if (uefi && cd_state(cd)->level < CORE_LEVEL_R2)
+		snprintf(error, cap_bytes, "firmware: UEFI needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R2);
 	else if (uefi && !core_vm_nvram(&cmd->vm) && cmd->vm.disk_count == CORE_DISKS_MAX)
 		snprintf(error, cap_bytes, "%u disks: the limit is %u disks per VM", CORE_DISKS_MAX, CORE_DATA_DISKS_MAX);
 	else {
@@ -219,7 +219,7 @@ static int vm_config_read(const struct cd *cd, const json_t *request, struct cor
 					    json_array_size(json_object_get(request, "disks")), error, cap_bytes) < 0)
 		return -EINVAL;
 	if (json_is_true(json_object_get(request, "display"))) {
-		if (vm->kernel[0] || cd_state(cd)->level < CORE_LEVEL_DISPLAY) {
+		if (vm->kernel[0] || cd_state(cd)->level < CORE_LEVEL_R2) {
 			snprintf(error, cap_bytes, vm->kernel[0] ? "display: only for a VM that boots from its disk; one with a kernel has the serial console" :
 								   "display: the cluster's functional level is too low");
 			return -EINVAL;
@@ -246,7 +246,7 @@ static struct vm_create *create_new(struct cd *cd, struct cd_ipc_call *call, enu
 	create->cd = cd;
 	create->call = call;
 	create->cmd = cd_request_command(kind);
-	create->whose = cd_state(cd)->level >= CORE_LEVEL_IDENTITY;
+	create->whose = cd_state(cd)->level >= CORE_LEVEL_R2;
 	copy(create->cmd->name, sizeof(create->cmd->name), name);
 	copy(create->cmd->vm.name, sizeof(create->cmd->vm.name), name);
 	return create;

@@ -214,7 +214,7 @@ void cd_request_witness_set(struct cd *cd, struct cd_ipc_call *call, const json_
 		return;
 	}
 	/* Said before anything is made; the core refuses it, too. */
-	if (st->witness.id || st->level < CORE_LEVEL_WITNESS) {
+	if (st->witness.id || st->level < CORE_LEVEL_R2) {
 		cd_ipc_reply_error(call, st->witness.id ? EEXIST : EOPNOTSUPP,
 				   st->witness.id ? "there is a witness: %s; remove it first: clusterctl witness remove" :
 						    "a witness needs functional level 8: clusterctl cluster level --raise",
@@ -222,7 +222,7 @@ void cd_request_witness_set(struct cd *cd, struct cd_ipc_call *call, const json_
 		return;
 	}
 	/* Nodes of an older release would take it for a LUN. */
-	if (kind[0] == 'q' && st->level < CORE_LEVEL_QNETD) {
+	if (kind[0] == 'q' && st->level < CORE_LEVEL_R2) {
 		cd_ipc_reply_error(call, EOPNOTSUPP, "qnetd as a witness needs functional level 8: clusterctl cluster level --raise");
 		return;
 	}

@@ -87,9 +87,9 @@ int cd_check_boot(const char *kernel, bool uefi, char *error, size_t cap_bytes)
 
 int cd_boots_disk(unsigned level, const char *initrd, const char *append, size_t n_disks, char *error, size_t cap_bytes)
 {
-	if (level < CORE_LEVEL_FIRMWARE)
+	if (level < CORE_LEVEL_R2)
 		snprintf(error, cap_bytes, "a VM without a kernel, which boots from its disk, needs functional level %u, the cluster's is %u: "
-			 "clusterctl cluster level --raise", CORE_LEVEL_FIRMWARE, level);
+			 "clusterctl cluster level --raise", CORE_LEVEL_R2, level);
 	else if (initrd[0] || append[0])
 		snprintf(error, cap_bytes, "%s: only beside a kernel; without one the VM boots from its disk", initrd[0] ? "initrd" : "append");
 	else if (!n_disks)

@@ -48,7 +48,7 @@ void cd_facts_ask(const struct cd *cd, bool luns_only, struct cd_facts *ret_ask)
 	ask->key = st->nodes[cd->self->id].pr_key;
 	witness_ask(cd, ask);
 	ask->sanlock_io_s = CORE_SANLOCK_IO_S(st->settings.storage_ms);
-	ask->multipath = st->level >= CORE_LEVEL_MULTIPATH && st->settings.multipath;
+	ask->multipath = st->level >= CORE_LEVEL_R2 && st->settings.multipath;
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
 		if (id == cd->self->id || !(core_nodes_in(st) & CORE_NODE_BIT(id)))
 			continue;

@@ -59,7 +59,7 @@ void cd_multipath_keep(struct cd *cd)
 	uint64_t digest = 1;
 	struct keep *keep;
 
-	if (!st || st->level < CORE_LEVEL_MULTIPATH || !st->settings.multipath || volumes->multipath_ms == UINT64_MAX)
+	if (!st || st->level < CORE_LEVEL_R2 || !st->settings.multipath || volumes->multipath_ms == UINT64_MAX)
 		return;
 	for (uint16_t i = 0; i < st->volume_count; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED)

@@ -104,7 +104,7 @@ static bool command_choose(const struct core_vm *vm, struct core_command *cmd)
 	}
 	if (vm->state == CORE_VM_RUNNING && below(3)) {
 		cmd->kind = vm->layers.count && below(7) < 4 ? CORE_CMD_CHECKPOINT_DELETE : CORE_CMD_CHECKPOINT_CREATE;
-		cmd->keep = cmd->kind == CORE_CMD_CHECKPOINT_CREATE && sim.nodes[vm->node].r->st.level >= CORE_LEVEL_LIVE_MERGE && below(11) < 8;
+		cmd->keep = cmd->kind == CORE_CMD_CHECKPOINT_CREATE && sim.nodes[vm->node].r->st.level >= CORE_LEVEL_R2 && below(11) < 8;
 		cmd->target[0] = (char)('a' + below(53) % 2);
 		return true;
 	}

@@ -139,7 +139,7 @@ void core_cause_tell(const struct core_state *st, struct core_cause *cause)
 {
 	const char *s = reason_text(cause->reason);
 
-	if (!st->told || !st->told[0] || st->level < CORE_LEVEL_CAUSES)
+	if (!st->told || !st->told[0] || st->level < CORE_LEVEL_R2)
 		return;
 	for (; *s; s++)
 		if (*s == '%' && s[1] && strchr("efxtw", s[1]))

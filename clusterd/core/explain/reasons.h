@@ -2,7 +2,7 @@
 /*
  * Why things changed: CORE_WHY(name, text).  In the text %n is the node concerned, %1 and %2 are the record's
  * numbers, %s the name of setting number 1, %v that of volume number 1.  %e and %f are numbers 1 and 2 as an errno, %x number 1 as the end of a vmm: the cause's
- * own text stands in their place where there is one (from level CORE_LEVEL_CAUSES on); %t is that text or nothing, %w that text alone.  %b is what a move balances, and how much
+ * own text stands in their place where there is one (from level CORE_LEVEL_R2 on); %t is that text or nothing, %w that text alone.  %b is what a move balances, and how much
  * both nodes use: number 1 is the VM's node before, number 2 a struct core_uneven (vm/balance.c).  Included several times with different definitions of CORE_WHY.  Append only: the
  * numbers are in snapshots.
  */

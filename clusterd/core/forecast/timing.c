@@ -22,8 +22,8 @@ int core_timing_check(const struct core_timing *timing, uint32_t level, char *te
 	core_text_init(&t, text, cap_bytes);
 	core_text_add(&t, "not safe: ");
 	add(&t, "freeze-kill-ms", timing->freeze_kill_ms, " + ");
-	add(&t, "kill", CORE_KILL_EXEC_MS, level < CORE_LEVEL_HOLD ? " + " : " = ");
-	if (level < CORE_LEVEL_HOLD)
+	add(&t, "kill", CORE_KILL_EXEC_MS, level < CORE_LEVEL_R2 ? " + " : " = ");
+	if (level < CORE_LEVEL_R2)
 		add(&t, "skew", CORE_SKEW_MS, " = ");
 	core_text_u64(&t, CORE_KILLED_MS(timing, level));
 	add(&t, " must not be more than takeover-ms", timing->takeover_ms,
@@ -61,7 +61,7 @@ static void other_rows(struct core_timing_model *m, const struct core_state *st)
 {
 	uint32_t storage_ms = st->settings.storage_ms;
 
-	if (st->level >= CORE_LEVEL_ASK) {
+	if (st->level >= CORE_LEVEL_R2) {
 		row(m, "isolated", "disk heartbeat", CORE_HEARTBEAT_ALIVE_MS,
 		    "a lost node that has written since then lives: it is left alone for its VMs' --isolation");
 		row(m, "isolated", "mail", st->timing.takeover_ms / 4, "its fence waits so long for its word that its VMs have ended");
@@ -71,7 +71,7 @@ static void other_rows(struct core_timing_model *m, const struct core_state *st)
 	if (st->level >= CORE_LEVEL_R3)
 		row(m, "storage", "storage-grace-s", 1000 * st->settings.storage_grace_s,
 		    "after an outage on all nodes, from the first node's recovery until others are evicted");
-	if (st->level < CORE_LEVEL_LEASES || !st->settings.sanlock)
+	if (st->level < CORE_LEVEL_R2 || !st->settings.sanlock)
 		return;
 	row(m, "sanlock", "renewal", CORE_SANLOCK_FAIL_MS(storage_ms), "it pauses the VMs of a node that could not write for so long");
 	row(m, "sanlock", "watchdog", CORE_WATCHDOG_MS, "then a node that still holds leases is reset, and DEAD: a proof where its key is gone already");
@@ -85,7 +85,7 @@ void core_timing_model(const struct core_state *st, const struct core_totem *tot
 	struct core_timing_model *m = ret_model;
 	uint64_t detect = totem->known ? (uint64_t)totem->token_ms + totem->consensus_ms : 0;
 	/* From the last beat that was answered, so from the node's death at worst; before, from its loss. */
-	uint64_t hold = (level < CORE_LEVEL_HOLD ? detect : CORE_RATES_MS(t->takeover_ms)) + t->takeover_ms + CORE_TICK_MS;
+	uint64_t hold = (level < CORE_LEVEL_R2 ? detect : CORE_RATES_MS(t->takeover_ms)) + t->takeover_ms + CORE_TICK_MS;
 	uint64_t fence = CORE_FENCE_TRY_MS, own = pace->ms[CORE_PACE_OWN];
 	uint64_t proof = detect + pace->ms[CORE_PACE_FENCE] + own, proof_worst = detect + fence + own;
 
@@ -107,7 +107,7 @@ void core_timing_model(const struct core_state *st, const struct core_totem *tot
 	    pace->samples[CORE_PACE_FENCE] ? "as measured here" : "assumed, nothing was measured");
 	row(m, "fencing", "one try at most", fence, "a LUN that does not answer; then another node tries");
 	row(m, "restart", "takeover-ms", t->takeover_ms,
-	    level < CORE_LEVEL_HOLD ? "its VMs start elsewhere not sooner after its loss" :
+	    level < CORE_LEVEL_R2 ? "its VMs start elsewhere not sooner after its loss" :
 				      "its VMs start elsewhere not sooner after a majority answered it last");
 	row(m, "the lost node", "beat", CORE_BEAT_OF(CORE_LEASE_MS(t)), "so often it asks whether a majority hears it");
 	row(m, "restart", "tick", CORE_TICK_MS, "grain of the cluster's time");
@@ -124,7 +124,7 @@ void core_timing_model(const struct core_state *st, const struct core_totem *tot
 	rule(m, true, CORE_LEASE_MS(t) + CORE_LEASE_STOP_MS, t->takeover_ms,
 	     "lease + stop <= takeover-ms", "a VM could run on while it starts elsewhere");
 	rule(m, true, CORE_KILLED_MS(t, level), t->takeover_ms,
-	     level < CORE_LEVEL_HOLD ? "freeze-kill-ms + kill + skew <= takeover-ms" : "freeze-kill-ms + kill <= takeover-ms",
+	     level < CORE_LEVEL_R2 ? "freeze-kill-ms + kill + skew <= takeover-ms" : "freeze-kill-ms + kill <= takeover-ms",
 	     "a VM could start elsewhere before the node that lost it has ended it");
 	if (totem->known)
 		rule(m, false, detect + CORE_OPEN_MS + 2 * CORE_BEAT_OF(CORE_LEASE_MS(t)), CORE_LEASE_MS(t),

@@ -77,7 +77,7 @@ void core_op_node_address(struct core_state *st, struct core_node *n, const stru
 	struct core_text t;
 	bool same = true;
 
-	if (st->level < CORE_LEVEL_LINKS)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "node ", n->name, ": the cluster's functional level is too low to change its addresses: "
 		       "clusterctl cluster level --raise");
 	for (unsigned i = 0; i < CORE_LINKS_MAX; i++)

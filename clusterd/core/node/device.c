@@ -80,7 +80,7 @@ void core_op_device_add(struct core_state *st, const struct core_command *cmd, s
 	const struct core_device_config *d = &cmd->device;
 	struct core_device *slot = NULL;
 
-	if (st->level < CORE_LEVEL_POWER)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, EOPNOTSUPP, "fence device ", d->name, ": the cluster's functional level is too low: "
 		       "clusterctl cluster level --raise");
 	if (!cl_name_valid(d->name) || strncmp(d->agent, "fence_", 6) != 0 || !in_range(d))

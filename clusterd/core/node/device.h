@@ -8,7 +8,6 @@
 
 #include "clusterd/core/objects.h"
 
-#define CORE_LEVEL_POWER     CORE_LEVEL_R2 /* from this level on nodes are powered off */
 #define CORE_DEVICES_MAX     32u
 #define CORE_PARAMETERS_MAX  1024u
 #define CORE_PLUG_MAX	     64u

@@ -23,7 +23,7 @@ uint64_t core_hold_from_now(struct core_state *st, uint32_t ms)
 
 void core_hold_begin(struct core_state *st, struct core_node *n)
 {
-	st->holds[n->id] = (struct core_hold){ .beats = st->level >= CORE_LEVEL_HOLD &&
+	st->holds[n->id] = (struct core_hold){ .beats = st->level >= CORE_LEVEL_R2 &&
 							(!n->loose || CORE_MUTANT(98)) };
 	n->hold_until_ms = core_hold_from_now(st, takeover_ms(st, n));
 }
@@ -39,7 +39,7 @@ uint64_t core_hold_until(struct core_state *st, const struct core_node *n, enum 
 /* One that is still a member is told by the log. */
 uint32_t core_hold_ask_ms(const struct core_state *st, const struct core_node *n)
 {
-	if (st->level < CORE_LEVEL_ASK || (st->members & CORE_NODE_BIT(n->id)) || st->holds[n->id].ended)
+	if (st->level < CORE_LEVEL_R2 || (st->members & CORE_NODE_BIT(n->id)) || st->holds[n->id].ended)
 		return 0;
 	return takeover_ms(st, n) / 4; /* its fence waits no longer than its VMs would have been held anyway */
 }
@@ -113,7 +113,7 @@ void core_hold_said(struct core_state *st, const struct core_command *cmd)
 static bool yet_to_speak(const struct core_state *st, const struct core_hold *h, uint8_t voter)
 {
 	if (voter == CORE_WITNESS)
-		return st->level >= CORE_LEVEL_WITNESS_HOLD && st->witness.voter && !h->witness;
+		return st->level >= CORE_LEVEL_R2 && st->witness.voter && !h->witness;
 	return st->nodes[voter].state != CORE_NODE_UNUSED && st->nodes[voter].state != CORE_NODE_REMOVING &&
 	       !(h->said & CORE_NODE_BIT(voter));
 }

@@ -40,7 +40,7 @@ static uint32_t patience_ms(const struct core_state *st, const struct core_node 
 	core_nodes bit = CORE_NODE_BIT(n->id);
 	uint32_t least_s = 0;
 
-	if (st->level < CORE_LEVEL_ASK || !(st->serving & bit) || !volumes_go_on(st, bit) || asked(st, n->id))
+	if (st->level < CORE_LEVEL_R2 || !(st->serving & bit) || !volumes_go_on(st, bit) || asked(st, n->id))
 		return 0;
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];

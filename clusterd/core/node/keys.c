@@ -57,7 +57,7 @@ void core_op_rekey(struct core_state *st, const struct core_command *cmd, struct
 {
 	struct core_keys *k = &st->keys;
 
-	if (st->level < CORE_LEVEL_REKEY)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP,
 		       "the cluster's functional level is too low to change its keys: "
 		       "clusterctl cluster level --raise");

@@ -57,7 +57,7 @@ void core_node_unvote(struct core_state *st, const struct core_command *cmd)
 	 * The log has withdrawn it with the same entry: where the node is in again, it is given one again.  One that is in
 	 * and dead stays a voter for all others: its vote only rests.
 	 */
-	if (st->level < CORE_LEVEL_WITNESS || !(core_nodes_voting(st) & CORE_NODE_BIT(cmd->node)))
+	if (st->level < CORE_LEVEL_R2 || !(core_nodes_voting(st) & CORE_NODE_BIT(cmd->node)))
 		st->nodes[cmd->node].voter = false;
 }
 
@@ -110,7 +110,7 @@ static void volumes_check(const struct core_state *st, const struct core_node *n
 
 void core_leave_check(const struct core_state *st, const struct core_node *n, struct core_answer *ans)
 {
-	if (st->level < CORE_LEVEL_LEAVE)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "node ", n->name, ": the cluster's functional level is too low to leave it: "
 		       "clusterctl cluster level --raise");
 	if (!(core_nodes_in(st) & (core_nodes)~CORE_NODE_BIT(n->id)))

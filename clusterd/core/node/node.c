@@ -76,7 +76,7 @@ static void node_admit(struct core_state *st, struct core_node *n)
 	if (!CORE_MUTANT(54))
 		core_effect_drop(st, core_effect_find(st, CORE_FX_NODE_RESET, n->id, CORE_NONE, CORE_NONE));
 	core_node_set(st, n, CORE_NODE_JOINING,
-		      core_cause(n->booted || st->level < CORE_LEVEL_BLAME
+		      core_cause(n->booted || st->level < CORE_LEVEL_R2
 					 ? CORE_WHY_HELLO_NEW_BOOT
 					 : CORE_WHY_ADMITTED_AGAIN,
 				 0, n->incarnation, 0));
@@ -115,7 +115,7 @@ void core_node_members(struct core_state *st, core_nodes members, core_nodes ali
 	/* Who collected it may be gone; who is there begins anew. */
 	st->batch.id = 0;
 	st->batch.len_bytes = 0;
-	if (st->level >= CORE_LEVEL_REMOVE) {
+	if (st->level >= CORE_LEVEL_R2) {
 		members &= (core_nodes)~core_nodes_out(st);
 		alive &= (core_nodes)~core_nodes_out(st);
 	}
@@ -173,7 +173,7 @@ void core_node_hello(struct core_state *st, const struct core_command *cmd)
 	}
 	if (!same) {
 		memcpy(n->boot_id, cmd->uuid, sizeof(n->boot_id));
-		n->booted = st->level >= CORE_LEVEL_BLAME;
+		n->booted = st->level >= CORE_LEVEL_R2;
 		n->shutdown = CORE_SHUTDOWN_NONE;
 		n->keep_out = false;
 		if (n->state != CORE_NODE_NEW && !n->over)
@@ -212,7 +212,7 @@ void core_node_key_lost(struct core_state *st, const struct core_command *cmd)
 	if (n->state == CORE_NODE_UNUSED || n->incarnation != cmd->incarnation || n->doomed)
 		return;
 	/* It has removed the key itself; a clusterd that has started again may not know of that yet. */
-	if (cmd->name[0] && st->level >= CORE_LEVEL_VOLUME_REMOVE && !CORE_MUTANT(174) &&
+	if (cmd->name[0] && st->level >= CORE_LEVEL_R2 && !CORE_MUTANT(174) &&
 	    (!v || v->state == CORE_VOLUME_REMOVING || !((v->registered | v->maybe) & CORE_NODE_BIT(n->id))))
 		return;
 	core_node_give_up(st, n, cmd->name[0] ? CORE_WHY_KEY_LOST : CORE_WHY_TOLD_TO_END, 0);
@@ -277,7 +277,7 @@ void core_node_word(struct core_state *st, struct core_node *n)
 {
 	bool off = st->power[n->id].off;
 
-	if (st->level < CORE_LEVEL_WORD || st->disarmed || CORE_MUTANT(65) || (off && CORE_MUTANT(104))) {
+	if (st->level < CORE_LEVEL_R2 || st->disarmed || CORE_MUTANT(65) || (off && CORE_MUTANT(104))) {
 		word_over(st, n);
 		return;
 	}
@@ -305,7 +305,7 @@ static void fence_reconcile(struct core_state *st, struct core_node *n)
 		struct core_volume *v = &st->volumes[i];
 		struct core_effect *fx;
 
-		confirmed += st->level >= CORE_LEVEL_PARTIAL && core_partial_released(v, n->id);
+		confirmed += st->level >= CORE_LEVEL_R2 && core_partial_released(v, n->id);
 		if (v->state == CORE_VOLUME_UNUSED || core_volume_idle(st, v) || !((v->registered | v->maybe | v->stale) & bit))
 			continue;
 		if (v->registered & bit)
@@ -352,7 +352,7 @@ static void fence_reconcile(struct core_state *st, struct core_node *n)
 		core_partial_release(st, n, open);
 		if (executor_missing && !core_effect_find(st, CORE_FX_FENCE, 0, CORE_NONE, CORE_NONE))
 			core_node_set(st, n, n->state,
-				      core_cause(st->level >= CORE_LEVEL_BLAME && core_node_alone(st, n->id)
+				      core_cause(st->level >= CORE_LEVEL_R2 && core_node_alone(st, n->id)
 							 ? CORE_WHY_FENCE_NOBODY
 							 : CORE_WHY_FENCE_NO_EXECUTOR,
 						 0, 0, 0));
@@ -401,7 +401,7 @@ static void fence_result(struct core_state *st, const struct core_effect *fx,
 		if (result->outcome == CL_DONE ||
 		    (result->outcome == CL_FAILED && result->code == ENOKEY))
 			v->stale &= (core_nodes)~bit;
-		else if (st->level < CORE_LEVEL_CALM)
+		else if (st->level < CORE_LEVEL_R2)
 			v->retry_ms = st->now_ms + st->timing.retry_ms;
 		else
 			n->retry_ms = core_retry_at(st, n->since_ms);
@@ -414,7 +414,7 @@ static void fence_result(struct core_state *st, const struct core_effect *fx,
 		core_hold_ended(st, n, fx->node);
 	if (result->values[0] && !CORE_MUTANT(140))
 		n->loose = true; /* marked: until then its keys may have renewed its lease */
-	late = st->level >= CORE_LEVEL_LATE && key_may_come(st, n, v) && !CORE_MUTANT(82);
+	late = st->level >= CORE_LEVEL_R2 && key_may_come(st, n, v) && !CORE_MUTANT(82);
 	if ((result->outcome == CL_DONE && !late) || (CORE_MUTANT(2) && result->outcome == CL_UNKNOWN)) {
 		v->fenced |= bit;
 		core_trace_add(
@@ -515,7 +515,7 @@ static void joined_tell(struct core_state *st, struct core_node *n, uint8_t stat
 	const struct core_volume *first;
 	unsigned missing = volumes_missing(st, n, &first);
 
-	if (!missing || st->level < CORE_LEVEL_CALM) {
+	if (!missing || st->level < CORE_LEVEL_R2) {
 		core_node_set(st, n, state, core_cause(CORE_WHY_JOINED, 0, n->incarnation, 0));
 		return;
 	}

@@ -38,7 +38,7 @@ void core_partial_release(struct core_state *st, struct core_node *n, unsigned o
 	core_nodes bit = CORE_NODE_BIT(n->id);
 	bool any = false;
 
-	if (st->level < CORE_LEVEL_PARTIAL || st->now_ms < n->since_ms + AFTER_MS)
+	if (st->level < CORE_LEVEL_R2 || st->now_ms < n->since_ms + AFTER_MS)
 		return;
 	for (uint16_t i = 0; i < st->volume_count; i++) {
 		struct core_volume *v = &st->volumes[i];

@@ -119,7 +119,7 @@ static bool has_keys(const struct core_state *st, const struct core_node *n)
 void core_op_node_cut(struct core_state *st, struct core_node *n, const struct core_command *cmd,
 		      struct core_answer *ans)
 {
-	if (st->level < CORE_LEVEL_MANAGER || (cmd->keep_out && st->level < CORE_LEVEL_R3))
+	if (st->level < CORE_LEVEL_R2 || (cmd->keep_out && st->level < CORE_LEVEL_R3))
 		REFUSE(ans, EOPNOTSUPP, "node ", n->name, ": not before all nodes know it: `clusterctl cluster level`");
 	if (st->disarmed)
 		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster is disarmed, and nobody fences: "

@@ -66,14 +66,14 @@ void core_quarantine_lost(struct core_state *st, struct core_node *n, enum core_
 	 * gone from an incarnation in good standing: the cluster takes keys only of those that it
 	 * has given up.
 	 */
-	if (n->pause || why == CORE_WHY_FENCE_ASKED || why == CORE_WHY_TOLD_TO_END || (why == CORE_WHY_KEY_LOST && st->level >= CORE_LEVEL_BLAME))
+	if (n->pause || why == CORE_WHY_FENCE_ASKED || why == CORE_WHY_TOLD_TO_END || (why == CORE_WHY_KEY_LOST && st->level >= CORE_LEVEL_R2))
 		return;
 	if (n->losses == CORE_LOSSES_MAX) {
 		memmove(n->lost_ms, n->lost_ms + 1, sizeof(n->lost_ms) - sizeof(n->lost_ms[0]));
 		n->losses--;
 	}
 	n->lost_ms[n->losses++] = st->now_ms;
-	if (st->level < CORE_LEVEL_BLAME)
+	if (st->level < CORE_LEVEL_R2)
 		return;
 	n->lost_epoch = n->epoch ? n->epoch : 1;
 	loss_judge(st, n);
@@ -84,7 +84,7 @@ void core_quarantine_hello(struct core_state *st, struct core_node *n, uint64_t 
 	unsigned votes = 0, same = 0;
 	uint8_t id;
 
-	if (st->level < CORE_LEVEL_BLAME || epoch <= n->epoch)
+	if (st->level < CORE_LEVEL_R2 || epoch <= n->epoch)
 		return;
 	if (!n->doomed || n->epoch > n->lost_epoch)
 		n->lost_epoch = 0; /* it was back from that loss already */
@@ -142,7 +142,7 @@ bool core_quarantine_holds(struct core_state *st, struct core_node *n)
 		core_node_set(
 			st, n, CORE_NODE_QUARANTINED,
 			core_cause(CORE_WHY_QUARANTINED, 0,
-				   st->level < CORE_LEVEL_BLAME ? n->losses : losses_recent(st, n),
+				   st->level < CORE_LEVEL_R2 ? n->losses : losses_recent(st, n),
 				   st->quarantine.time_s / 60));
 		return true;
 	}

@@ -177,7 +177,7 @@ void core_remove_decide(struct core_state *st, struct core_node *n)
 void core_op_node_remove(struct core_state *st, struct core_node *n, const struct core_command *cmd,
 			 struct core_answer *ans)
 {
-	if (st->level < CORE_LEVEL_REMOVE)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "node ", n->name, ": the cluster's functional level is too low to take a node out: "
 		       "clusterctl cluster upgrade");
 	if (n->state == CORE_NODE_REMOVING) {

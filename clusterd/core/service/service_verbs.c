@@ -113,7 +113,7 @@ static void config_check(const struct core_state *st, const struct core_service_
 void core_service_add_check(const struct core_state *st, const struct core_service_config *c,
 			    const struct core_coming *coming, struct core_answer *ans)
 {
-	if (st->level < CORE_LEVEL_SERVICES)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low for resources: clusterctl cluster level --raise");
 	if (!cl_name_valid(c->name))
 		REFUSE(ans, EINVAL, "resource: not a valid name: allowed are 1 to 63 of A-Z a-z 0-9 . _ -");
@@ -132,7 +132,7 @@ void core_service_set_check(const struct core_state *st, const struct core_servi
 {
 	const struct core_service *s = core_service_find(st, c->name);
 
-	if (st->level < CORE_LEVEL_SERVICE_SET)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to change a resource: clusterctl cluster level --raise");
 	if (!s)
 		REFUSE(ans, ENOENT, "resource ", c->name, ": there is no such resource");

@@ -51,7 +51,7 @@ static void after_check(const struct core_state *st, const struct core_vm_config
 
 static void may_change(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
 {
-	if (st->level < CORE_LEVEL_MACHINE)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to change a VM's disks: clusterctl cluster level --raise");
 	if (core_vm_runs(st, vm) && !(vm->devices & CORE_GUEST_BAYS))
 		REFUSE(ans, EBUSY, "vm ", vm->config.name, " was started without places for disks that come while it runs: stop it first");

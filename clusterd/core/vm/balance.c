@@ -115,7 +115,7 @@ void core_balance_check(const struct core_state *st, const struct core_vm *vm, u
 	struct core_room room;
 	char why[CORE_TEXT_MAX];
 
-	if (st->level < CORE_LEVEL_BALANCE)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": moved to balance the nodes only from functional level 8 on");
 	if (!to || cmd->method == CORE_METHOD_QUICK)
 		REFUSE(ans, EINVAL, "vm ", name, ": to balance the nodes it moves live, to a node that is named");

@@ -9,8 +9,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CORE_LEVEL_BALANCE CORE_LEVEL_R2 /* from this level on VMs can move to balance the nodes */
-
 /* What nodes have too much or too little of. */
 enum core_load {
 	CORE_LOAD_NONE = 0,

@@ -111,7 +111,7 @@ static void told(struct core_state *st, const struct core_vm *vm, enum core_reas
 /* live: also while it runs. */
 static void may(const struct core_state *st, const struct core_vm *vm, bool live, const char *what, struct core_answer *ans)
 {
-	if (st->level < CORE_LEVEL_CHECKPOINTS)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low for checkpoints: clusterctl cluster level --raise");
 	(live ? core_disks_free : core_disks_rest)(st, vm, what, ans);
 }
@@ -198,7 +198,7 @@ void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const 
 		if (core_disk_layered(&vm->config.disks[i]) && core_disk_format(vm->config.disks[i].path) == CORE_DISK_FORMAT_VHD)
 			REFUSE(ans, EOPNOTSUPP, "vm ", vm->config.name, ": disk ", vm->config.disks[i].path,
 			       " is a VHD; checkpoints need raw or VHDX disks (see hfimg convert)");
-	if (!ans->err && cmd->keep && st->level < CORE_LEVEL_LIVE_MERGE)
+	if (!ans->err && cmd->keep && st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low for checkpoints with memory: clusterctl cluster level --raise");
 	if (!ans->err && cmd->keep && vm->state != CORE_VM_RUNNING)
 		REFUSE(ans, EINVAL, "vm ", vm->config.name, " does not run, so it has no memory to keep");
@@ -258,7 +258,7 @@ void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const 
 {
 	uint8_t at = named(&vm->layers, cmd->target);
 
-	if (st->level < CORE_LEVEL_CHECKPOINTS || vm->op.step || vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING) {
+	if (st->level < CORE_LEVEL_R2 || vm->op.step || vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING) {
 		may(st, vm, false, "a checkpoint can be deleted", ans);
 		if (!ans->err)
 			ans->err = -EBUSY;
@@ -319,7 +319,7 @@ static void made(struct core_state *st, struct core_vm *vm)
 	if (name[0]) {
 		core_str_copy(frozen->name, sizeof(frozen->name), name);
 		frozen->wall_ms = st->wall_ms;
-	} else if (st->level >= CORE_LEVEL_REVERTS) {
+	} else if (st->level >= CORE_LEVEL_R2) {
 		vm->reverts++;
 		l->wake = l->list[below].memory;
 	}
@@ -640,7 +640,7 @@ static bool in_use(const struct core_layers *l, uint8_t layer)
 void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 {
 	const struct core_layers *l = &vm->layers;
-	bool live = st->level >= CORE_LEVEL_LIVE_MERGE && core_vm_runs(st, vm);
+	bool live = st->level >= CORE_LEVEL_R2 && core_vm_runs(st, vm);
 	uint8_t child;
 
 	if (core_vm_conflict(vm, CORE_INTENT_MERGE))

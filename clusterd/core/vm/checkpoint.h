@@ -8,8 +8,6 @@
 
 #include "common/cl_types.h"
 
-#define CORE_LEVEL_CHECKPOINTS CORE_LEVEL_R2  /* from this level on VMs have checkpoints */
-#define CORE_LEVEL_LIVE_MERGE  CORE_LEVEL_R2  /* ... they can have memory, and are merged while the VM runs */
 #define CORE_LAYERS_MAX	       16u /* of a VM: 15 checkpoints, and what it writes to */
 #define CORE_LAYER_END	       ".avhdx" /* of their files' names, and of no disk's */
 
@@ -61,7 +59,7 @@ bool core_layers_end(struct core_state *st, struct core_vm *vm);
 /* Its layers are being merged at this moment: it cannot start.  If not, what was merged so far waits for its next stop. */
 bool core_layers_merging(struct core_state *st, struct core_vm *vm);
 void core_layers_code(struct coder *c, struct core_layers *layers);
-/* What CORE_LEVEL_LIVE_MERGE has added. */
+/* What CORE_LEVEL_R2 has added. */
 void core_layers_more_code(struct coder *c, struct core_layers *layers);
 /* Each stands on one that is there, and none on itself. */
 bool core_layers_sound(const struct core_layers *layers);

@@ -34,7 +34,7 @@ void core_op_vm_clone(struct core_state *st, struct core_vm *vm, const struct co
 	uint16_t number = (uint16_t)(core_vm_index(st, vm) + 1);
 	struct core_vm *new;
 
-	if (st->level < CORE_LEVEL_MACHINE)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to clone a VM: clusterctl cluster level --raise");
 	core_disks_rest(st, vm, "its disks can be copied", ans);
 	core_raw_refuse_any(st, vm, "cannot be cloned", ans);

@@ -21,7 +21,7 @@ void core_vm_query(struct core_state *st, struct core_vm *vm, uint8_t node)
 
 void core_vm_query_anew(struct core_state *st, struct core_vm *vm, uint8_t node)
 {
-	if (st->level >= CORE_LEVEL_ANEW)
+	if (st->level >= CORE_LEVEL_R2)
 		core_effect_drop(st, core_effect_find(st, CORE_FX_VM_QUERY, node, CORE_NONE, core_vm_index(st, vm)));
 	core_vm_query(st, vm, node);
 }

@@ -82,7 +82,7 @@ bool core_disks_step(struct core_state *st, uint16_t index, enum core_effect_kin
 			continue;
 		keep = kind == CORE_FX_DISK_DELETE && !disk->created;
 		if (kind == CORE_FX_DISK_CREATE ? (disk->created || (!disk->size_bytes && !copies)) :
-						  keep && st->level < CORE_LEVEL_IDENTITY)
+						  keep && st->level < CORE_LEVEL_R2)
 			continue;
 		v = &st->volumes[disk->volume];
 		if (st->now_ms < vm->retry_ms || core_effect_find(st, 0, 0, CORE_NONE, index) ||

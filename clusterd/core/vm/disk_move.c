@@ -34,11 +34,11 @@ static void live_check(const struct core_state *st, const struct core_vm *vm, ui
 	if (disk->role || disk->bay)
 		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": disk ", disk->path,
 		       disk->role ? " is a CD or UEFI's: it" : " has come while the VM ran: it", " can move only while the VM is stopped");
-	if (core_disk_format(disk->path) && st->level < CORE_LEVEL_IMAGE_MOVE)
+	if (core_disk_format(disk->path) && st->level < CORE_LEVEL_R2)
 		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": disk ", disk->path, " is an image, which can move only while the VM is stopped");
 	while (vm->config.disks[first].volume == CORE_NONE)
 		first++;
-	if (index == first && volume != disk->volume && st->level >= CORE_LEVEL_LEASES && st->settings.sanlock)
+	if (index == first && volume != disk->volume && st->level >= CORE_LEVEL_R2 && st->settings.sanlock)
 		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": its lease is on volume ", st->volumes[disk->volume].name,
 		       ", with its first disk, which can leave that volume only while the VM is stopped");
 }
@@ -52,7 +52,7 @@ void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct c
 	bool live = core_vm_runs(st, vm);
 	uint16_t volume;
 
-	if (st->level < CORE_LEVEL_MACHINE)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to move a disk: clusterctl cluster level --raise");
 	core_disks_free(st, vm, "its disks can be moved", ans);
 	if (ans->err)

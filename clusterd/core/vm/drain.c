@@ -36,7 +36,7 @@ static uint32_t again_ms(const struct core_state *st, const struct core_node *n)
 {
 	uint64_t lasted_ms = st->now_ms - n->since_ms;
 
-	if (st->level < CORE_LEVEL_CALM || lasted_ms < CORE_DRAIN_AGAIN_MS)
+	if (st->level < CORE_LEVEL_R2 || lasted_ms < CORE_DRAIN_AGAIN_MS)
 		return CORE_DRAIN_AGAIN_MS;
 	return lasted_ms < CORE_DRAIN_AGAIN_MAX_MS ? (uint32_t)lasted_ms : CORE_DRAIN_AGAIN_MAX_MS;
 }

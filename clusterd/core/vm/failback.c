@@ -39,7 +39,7 @@ uint64_t core_failback_until_ms(const struct core_state *st, const struct core_n
 {
 	uint64_t since_ms = n->since_ms > n->failback_ms ? n->since_ms : n->failback_ms;
 
-	return n->failback && core_node_up(st, n->id) && st->level >= CORE_LEVEL_FAILBACK && !CORE_MUTANT(214) ?
+	return n->failback && core_node_up(st, n->id) && st->level >= CORE_LEVEL_R2 && !CORE_MUTANT(214) ?
 		       since_ms + CORE_FAILBACK_WAIT_MS :
 		       0;
 }
@@ -49,7 +49,7 @@ static void home_forget(struct core_state *st, struct core_vm *vm, struct core_c
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, cause);
 	if (vm->cause.reason == CORE_WHY_FAILBACK_WAITS)
 		vm->cause = cause;
-	if (st->nodes[vm->home].failback && st->level >= CORE_LEVEL_FAILBACK)
+	if (st->nodes[vm->home].failback && st->level >= CORE_LEVEL_R2)
 		st->nodes[vm->home].stayed++;
 	vm->home = 0;
 	vm->migration.rung = CORE_RUNG_LIVE;
@@ -71,7 +71,7 @@ static void volume_wait(struct core_state *st, struct core_vm *vm, uint16_t volu
 /* Asked for, and not possible now: for good, but where it is for want of a volume that may still come. */
 static void cannot(struct core_state *st, struct core_vm *vm, const struct core_verdict *verdict)
 {
-	if (verdict->fit != CORE_FIT_VOLUME || st->level < CORE_LEVEL_FAILBACK)
+	if (verdict->fit != CORE_FIT_VOLUME || st->level < CORE_LEVEL_R2)
 		home_forget(st, vm, core_cause(CORE_WHY_FAILBACK_NO_ROOM, vm->home, 0, 0));
 	else if (st->now_ms < core_failback_until_ms(st, &st->nodes[vm->home]))
 		volume_wait(st, vm, verdict->index);

@@ -44,7 +44,7 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 	char now[24];
 	struct core_text t;
 
-	if (st->level < CORE_LEVEL_DISK_GROW)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to grow a disk: clusterctl cluster level --raise");
 	if (index >= vm->config.disk_count) {
 		core_disk_none(st, vm, cmd->disk, ans);

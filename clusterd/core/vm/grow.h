@@ -6,8 +6,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CORE_LEVEL_DISK_GROW CORE_LEVEL_R2 /* from this level on VMs' disks can grow */
-
 #define CORE_DISK_UNIT 4096u	  /* sizes of images are multiples of it */
 #define CORE_DISK_MAX  (1ull << 46)
 

@@ -27,7 +27,7 @@ void core_disk_limit_check(const struct core_state *st, const struct core_vm *vm
 	uint8_t index = core_disk_find(st, &vm->config, cmd->disk);
 	struct core_disk after;
 
-	if (st->level < CORE_LEVEL_DISK_LIMIT)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to limit a disk: clusterctl cluster level --raise");
 	if (index >= vm->config.disk_count) {
 		core_disk_none(st, vm, cmd->disk, ans);

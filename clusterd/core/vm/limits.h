@@ -5,8 +5,6 @@
 
 #include <stdint.h>
 
-#define CORE_LEVEL_DISK_LIMIT CORE_LEVEL_R2 /* from this level on disks have limits */
-
 #define CORE_IOPS_MAX  10000000u
 #define CORE_MBPS_MAX  1000000u
 #define CORE_LIMIT_SAME UINT32_MAX /* in a command: it stays as it is */

@@ -141,7 +141,7 @@ void core_vm_machine_check(const struct core_state *st, const struct core_comman
 	const struct core_vm *vm = core_vm_find(st, cmd->vm.name, NULL);
 	struct core_vm_policy policy;
 
-	if (st->level < (cmd->machine & CORE_SET_OPTIONS ? CORE_LEVEL_R3 : CORE_LEVEL_MACHINE))
+	if (st->level < (cmd->machine & CORE_SET_OPTIONS ? CORE_LEVEL_R3 : CORE_LEVEL_R2))
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to change a VM's machine: clusterctl cluster level --raise");
 	if (deferred(st, vm, cmd))
 		deferred_check(st, vm, cmd, ans);

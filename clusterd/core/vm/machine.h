@@ -3,8 +3,6 @@
 #ifndef CLUSTERD_CORE_MACHINE_H
 #define CLUSTERD_CORE_MACHINE_H
 
-#define CORE_LEVEL_MACHINE CORE_LEVEL_R2 /* from this level on `vm set` changes the machine, field by field */
-
 enum core_machine_field {
 	CORE_SET_MEMORY = 1u << 0,
 	CORE_SET_CPUS = 1u << 1,

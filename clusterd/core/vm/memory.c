@@ -29,7 +29,7 @@ static uint64_t page_ms(const struct core_state *st, const struct core_vm *vm)
 {
 	uint64_t from = vm->wanted_ms > vm->hold_until_ms ? vm->wanted_ms : vm->hold_until_ms;
 
-	if (st->level < CORE_LEVEL_MEMORY || vm->job || vm->policy.manager == CORE_MANAGER_PACEMAKER ||
+	if (st->level < CORE_LEVEL_R2 || vm->job || vm->policy.manager == CORE_MANAGER_PACEMAKER ||
 	    core_memory_min(vm) == vm->config.memory_mib)
 		return 0;
 	return from + CORE_MEMORY_WAIT_MS;
@@ -114,7 +114,7 @@ void core_op_vm_memory(struct core_state *st, struct core_vm *vm, const struct c
 {
 	const char *why;
 
-	if (st->level < CORE_LEVEL_MEMORY)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, EOPNOTSUPP, "vm ", vm->config.name, ": not before all nodes know it: `clusterctl cluster level`");
 	/* One that was given up and comes late could take back what the guest was told since. */
 	if (vm->state != CORE_VM_RUNNING || vm->copies != CORE_NODE_BIT(vm->node) || vm->generation != cmd->generation ||

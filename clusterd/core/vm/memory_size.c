@@ -24,7 +24,7 @@ uint32_t core_memory_mib(const struct core_vm *vm)
 
 void core_memory_boot(const struct core_state *st, struct core_vm *vm, bool paged)
 {
-	vm->map_mib = st->level >= CORE_LEVEL_MEMORY ? core_memory_max(vm) : 0;
-	vm->grant_mib = st->level < CORE_LEVEL_MEMORY ? 0 : paged ? core_memory_min(vm) : vm->config.memory_mib;
-	vm->grant_seq = st->level >= CORE_LEVEL_MEMORY ? st->applied_seq : 0;
+	vm->map_mib = st->level >= CORE_LEVEL_R2 ? core_memory_max(vm) : 0;
+	vm->grant_mib = st->level < CORE_LEVEL_R2 ? 0 : paged ? core_memory_min(vm) : vm->config.memory_mib;
+	vm->grant_seq = st->level >= CORE_LEVEL_R2 ? st->applied_seq : 0;
 }

@@ -11,7 +11,7 @@
  *             +-> UNSAVE -> (runs on the source)
  *
  * The commit is the one entry that says "ready", or "saved".  A target is ready only when it has the stream's end, and a source
- * that has begun to send that stays paused.  Below CORE_LEVEL_READY the source must have said so, too ("switched").
+ * that has begun to send that stays paused.  Below CORE_LEVEL_R2 the source must have said so, too ("switched").
  * Before it only the source may run: the target's copy waits for VM_RESUME, which is
  * issued only after it.  After it only the target may: the source's copy does nothing until it is told
  * to end.  Nobody is ever told by a time-out: a lost answer leads to ABORT before the commit, where
@@ -138,7 +138,7 @@ static void job_end(struct core_state *st, struct core_vm *vm, bool moved, enum 
 static void first_keep(struct core_state *st, struct core_vm *vm, enum core_reason why,
 		       uint8_t node, uint64_t n1)
 {
-	if (vm->migration.first.reason || st->level < CORE_LEVEL_CAUSES)
+	if (vm->migration.first.reason || st->level < CORE_LEVEL_R2)
 		return;
 	vm->migration.first = core_cause(why, node, n1, 0);
 	core_cause_tell(st, &vm->migration.first);
@@ -369,7 +369,7 @@ static void live_result(struct core_state *st, struct core_vm *vm, const struct 
 			core_migrate_abort(st, vm, CORE_WHY_MIG_ABORTED, m->source, result->code);
 			return;
 		}
-		if (!m->switched && (fx->kind == CORE_FX_VM_MIGRATE || st->level >= CORE_LEVEL_READY)) {
+		if (!m->switched && (fx->kind == CORE_FX_VM_MIGRATE || st->level >= CORE_LEVEL_R2)) {
 			m->switched = true;
 			mig_drop(st, vm, CORE_FX_VM_MIGRATE);
 			core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,

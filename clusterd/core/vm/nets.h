@@ -16,7 +16,7 @@
 struct core_net {
 	char network[CL_NAME_MAX];
 	uint8_t mac[6];
-	/* From CORE_LEVEL_OFFLOAD on. */
+	/* From CORE_LEVEL_R2 on. */
 	uint16_t mtu;	/* the guest is told; 0: nothing */
 	uint8_t queues; /* each way; 0: by the VM's processors */
 	bool bay;	/* of a VM that runs: it has come since it was started */

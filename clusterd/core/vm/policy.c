@@ -127,7 +127,7 @@ int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 		return -EINVAL;
 	}
 	/* Only where these change: what a release before has let in must not block other changes. */
-	if (!wrong && st->level >= CORE_LEVEL_TOGETHER &&
+	if (!wrong && st->level >= CORE_LEVEL_R2 &&
 	    (merged.possible != policy->possible || !core_str_equal(merged.together, policy->together)))
 		other = owners_conflict(st, &merged, name);
 	if (other) {

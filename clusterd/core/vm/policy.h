@@ -126,24 +126,24 @@ enum core_policy_field {
 	CORE_SET_PREFERRED = 1 << 6,
 	CORE_SET_RESTART_WAIT = 1 << 7,
 	CORE_SET_MAX_PAUSE = 1 << 8,
-	CORE_SET_ISOLATION = 1 << 9, /* from CORE_LEVEL_ASK on */
-	CORE_SET_MANAGER = 1 << 10, /* from CORE_LEVEL_MANAGER on */
+	CORE_SET_ISOLATION = 1 << 9, /* from CORE_LEVEL_R2 on */
+	CORE_SET_MANAGER = 1 << 10, /* from CORE_LEVEL_R2 on */
 	CORE_SET_TOGETHER = 1 << 11, /* the same */
-	CORE_SET_AGENT = 1 << 12, /* from CORE_LEVEL_GUEST on */
-	CORE_SET_CPU = 1 << 13, /* from CORE_LEVEL_PROCESSORS on */
-	CORE_SET_MEMORY_MIN = 1 << 14, /* this and the next three from CORE_LEVEL_MEMORY on */
+	CORE_SET_AGENT = 1 << 12, /* from CORE_LEVEL_R2 on */
+	CORE_SET_CPU = 1 << 13, /* from CORE_LEVEL_R2 on */
+	CORE_SET_MEMORY_MIN = 1 << 14, /* this and the next three from CORE_LEVEL_R2 on */
 	CORE_SET_MEMORY_MAX = 1 << 15,
 	CORE_SET_MEMORY_BUFFER = 1 << 16,
 	CORE_SET_MEMORY_WEIGHT = 1 << 17,
 	CORE_SET_MEMORY_ALL = 15 << 14,
-	CORE_SET_PANIC = 1 << 18, /* this and the next from CORE_LEVEL_GUEST on */
+	CORE_SET_PANIC = 1 << 18, /* this and the next from CORE_LEVEL_R2 on */
 	CORE_SET_HEARTBEAT = 1 << 19,
-	CORE_SET_NUMA = 1 << 20, /* this and the next from CORE_LEVEL_PROCESSORS on */
+	CORE_SET_NUMA = 1 << 20, /* this and the next from CORE_LEVEL_R2 on */
 	CORE_SET_HYPERV = 1 << 21,
-	CORE_SET_TEMPLATE = 1 << 22, /* from CORE_LEVEL_MACHINE on */
-	CORE_SET_NETBOOT = 1 << 23, /* from CORE_LEVEL_NETBOOT on */
-	CORE_SET_CHECK = 1 << 24, /* from CORE_LEVEL_CHECK on */
-	CORE_SET_SCSI = 1 << 25, /* from CORE_LEVEL_SCSI on */
+	CORE_SET_TEMPLATE = 1 << 22, /* from CORE_LEVEL_R2 on */
+	CORE_SET_NETBOOT = 1 << 23, /* from CORE_LEVEL_R2 on */
+	CORE_SET_CHECK = 1 << 24, /* from CORE_LEVEL_R2 on */
+	CORE_SET_SCSI = 1 << 25, /* from CORE_LEVEL_R2 on */
 	CORE_SET_VM_ALL = (1 << 26) - 1, /* of the positional encoding; settings/fields.h has the later bits */
 };
 

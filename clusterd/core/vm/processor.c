@@ -83,7 +83,7 @@ static uint8_t numa_of(const struct core_vm *vm)
 
 void core_processor_give(const struct core_state *st, struct core_vm *vm, uint8_t node)
 {
-	if (st->level < CORE_LEVEL_PROCESSORS)
+	if (st->level < CORE_LEVEL_R2)
 		return;
 	vm->numa = numa_of(vm);
 	vm->hyperv = vm->policy.hyperv;
@@ -108,7 +108,7 @@ bool core_processor_fits(const struct core_state *st, const struct core_vm *vm, 
 
 	if (vm->cpu.vendor && !boots)
 		return cl_cpu_covers(cpu, &vm->cpu) || CORE_MUTANT(220);
-	return st->level < CORE_LEVEL_PROCESSORS || cl_cpu_is(cpu, vm->policy.cpu);
+	return st->level < CORE_LEVEL_R2 || cl_cpu_is(cpu, vm->policy.cpu);
 }
 
 void core_processor_explain(struct core_text *t, const struct core_state *st, const struct core_vm *vm, uint8_t node)

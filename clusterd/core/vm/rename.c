@@ -19,7 +19,7 @@ void core_op_vm_rename(struct core_state *st, struct core_vm *vm, const struct c
 {
 	const char *name = vm->config.name;
 
-	if (st->level < CORE_LEVEL_MACHINE)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to rename a VM: clusterctl cluster level --raise");
 	if (!cl_name_valid(cmd->target))
 		REFUSE(ans, EINVAL, "vm ", name, ": not a valid name: allowed are 1 to 63 of A-Z a-z 0-9 . _ -");

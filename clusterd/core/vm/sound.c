@@ -42,7 +42,7 @@ _Static_assert(CORE_IOPS_MAX == 10000000 && CORE_MBPS_MAX == 1000000, "the text 
 
 void core_limits_sane(const struct core_state *st, const char *vm, const struct core_disk *disk, struct core_answer *ans)
 {
-	if ((disk->iops || disk->mbps) && st->level < CORE_LEVEL_DISK_LIMIT)
+	if ((disk->iops || disk->mbps) && st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to limit a disk: clusterctl cluster level --raise");
 	if (disk->iops > CORE_IOPS_MAX || disk->mbps > CORE_MBPS_MAX)
 		REFUSE(ans, EINVAL, "vm ", vm, ": disk ", disk->path, ": allowed are up to 10000000 requests and 1000000 MB a second; 0 is no limit");
@@ -63,7 +63,7 @@ static void roles_sane(const struct core_state *st, const struct core_vm_config 
 	for (const struct core_disk *d = c->disks; d < c->disks + c->disk_count; d++) {
 		if (!d->role)
 			continue;
-		if (st->level < CORE_LEVEL_UEFI)
+		if (st->level < CORE_LEVEL_R2)
 			REFUSE(ans, ENOTSUP, "vm ", c->name, ": UEFI and CDs need functional level 8: clusterctl cluster level --raise");
 		if (core_disk_cdrom(d->role) ? cdrom : nvram)
 			REFUSE(ans, EINVAL, "vm ", c->name, core_disk_cdrom(d->role) ? " has a CD already: " : " has UEFI's variables already: ",
@@ -89,7 +89,7 @@ _Static_assert(CL_VM_CPUS_MAX == 64 && CORE_CPUS_OLD == 4, "the texts below name
 
 void core_vm_sane(const struct core_state *st, const struct core_vm_config *c, struct core_answer *ans)
 {
-	bool boots = c->kernel[0] || (st->level >= CORE_LEVEL_FIRMWARE && c->disk_count);
+	bool boots = c->kernel[0] || (st->level >= CORE_LEVEL_R2 && c->disk_count);
 
 	if (!cl_name_valid(c->name))
 		REFUSE(ans, EINVAL, "vm: not a valid name: allowed are 1 to 63 of A-Z a-z 0-9 . _ -");
@@ -99,12 +99,12 @@ void core_vm_sane(const struct core_state *st, const struct core_vm_config *c, s
 	if (!c->memory_mib || !c->cpus || c->cpus > CL_VM_CPUS_MAX || !boots)
 		REFUSE(ans, EINVAL, "vm ", c->name,
 		       ": needed are memory, 1 to 64 CPUs, and a kernel or a disk to boot from");
-	if (st->level < CORE_LEVEL_CPUS && c->cpus > CORE_CPUS_OLD)
+	if (st->level < CORE_LEVEL_R2 && c->cpus > CORE_CPUS_OLD)
 		REFUSE(ans, EINVAL, "vm ", c->name, ": more than 4 CPUs are not known to all nodes yet: `clusterctl cluster level`");
 	for (uint8_t i = 0; i < c->net_count; i++) {
 		uint16_t mtu = c->nets[i].mtu;
 
-		if ((mtu || c->nets[i].queues) && st->level < CORE_LEVEL_OFFLOAD)
+		if ((mtu || c->nets[i].queues) && st->level < CORE_LEVEL_R2)
 			REFUSE(ans, EOPNOTSUPP, "vm ", c->name, ": a network has an MTU or queues only from functional level 8 on");
 		if (c->nets[i].queues > CL_NET_QUEUES_MAX)
 			REFUSE(ans, EINVAL, "vm ", c->name, ": allowed are up to 4 queues of a network");
@@ -115,7 +115,7 @@ void core_vm_sane(const struct core_state *st, const struct core_vm_config *c, s
 		core_limits_sane(st, c->name, &c->disks[i], ans);
 	if (ans->err)
 		return;
-	if (c->options && (c->kernel[0] || st->level < CORE_LEVEL_DISPLAY))
+	if (c->options && (c->kernel[0] || st->level < CORE_LEVEL_R2))
 		REFUSE(ans, EINVAL, "vm ", c->name, ": a display is for VMs that boot their disk, and for functional level 8");
 	roles_sane(st, c, ans);
 }
@@ -141,7 +141,7 @@ uint16_t core_disk_check(const struct core_state *st, const char *vm, const char
 	if (!path_sound(path))
 		return refuse_disk(ans, EINVAL, vm, ": disk ", path,
 				   ": allowed is a path below the volume without parts that begin with a dot", "");
-	if (st->level >= CORE_LEVEL_CHECKPOINTS && of_checkpoint(path))
+	if (st->level >= CORE_LEVEL_R2 && of_checkpoint(path))
 		return refuse_disk(ans, EINVAL, vm, ": disk ", path, ": names that end so are those of checkpoints", "");
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm *other = &st->vms[i];
@@ -246,7 +246,7 @@ void core_disks_busy(const struct core_state *st, const struct core_vm *vm, stru
 
 bool core_vm_held(const struct core_state *st, const struct core_vm *vm)
 {
-	return st->level >= CORE_LEVEL_DISKS_HELD && st->now_ms < vm->hold_until_ms && !CORE_MUTANT(287);
+	return st->level >= CORE_LEVEL_R2 && st->now_ms < vm->hold_until_ms && !CORE_MUTANT(287);
 }
 
 bool core_vm_rests(const struct core_vm *vm)

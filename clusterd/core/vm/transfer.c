@@ -29,7 +29,7 @@ static void step_set(struct core_state *st, struct core_vm *vm, enum core_transf
 
 static void level_check(const struct core_state *st, const char *cluster, struct core_answer *ans)
 {
-	if (st->level < CORE_LEVEL_TRANSFER)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the functional level of cluster ", st->name, " is too low to move VMs between clusters: clusterctl cluster level --raise");
 	if (!cl_name_valid(cluster))
 		REFUSE(ans, EINVAL, "the other cluster's name is not valid");

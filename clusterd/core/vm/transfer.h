@@ -8,8 +8,6 @@
 
 #include "common/cl_types.h"
 
-#define CORE_LEVEL_TRANSFER CORE_LEVEL_R2 /* from this level on VMs move between clusters */
-
 /* With any step but NONE the VM does not start here. */
 enum core_transfer_step {
 	CORE_TRANSFER_NONE = 0,

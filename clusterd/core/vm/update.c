@@ -18,7 +18,7 @@ void core_op_vm_update(struct core_state *st, struct core_vm *vm, const struct c
 	struct core_migration *m = &vm->migration;
 	const char *name = vm->config.name;
 
-	if (st->level < CORE_LEVEL_UPDATE)
+	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to update a VM: clusterctl cluster level --raise");
 	if (vm->state != CORE_VM_RUNNING || !vm->run)
 		REFUSE(ans, EBUSY, "vm ", name, " is ", core_vm_state_name(vm->state), ": only a running VM has a vmm to replace");

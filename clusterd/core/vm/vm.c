@@ -63,14 +63,14 @@ static uint8_t machine_devices(const struct core_state *st, const struct core_vm
 {
 	uint8_t devices = 0;
 
-	if (st->level < CORE_LEVEL_GUEST)
+	if (st->level < CORE_LEVEL_R2)
 		return 0;
 	if (vm->policy.agent)
 		devices |= CORE_GUEST_AGENT | CORE_GUEST_PANIC | CORE_GUEST_WATCHDOG | CORE_GUEST_GENID;
 	/* Its vmm talks to csvd only where it has a disk on a volume. */
 	if (core_vm_savable(vm))
 		devices |= CORE_GUEST_BAYS;
-	if (st->level >= CORE_LEVEL_NETBOOT)
+	if (st->level >= CORE_LEVEL_R2)
 		devices |= CORE_GUEST_TYPE2 | (vm->policy.netboot && !vm->config.kernel[0] ? CORE_GUEST_NETBOOT : 0);
 	if (vm->policy.scsi)
 		devices |= CORE_GUEST_SCSI;
@@ -251,7 +251,7 @@ static void start_result(struct core_state *st, struct core_vm *vm, const struct
 		break;
 	case CL_FAILED:
 		/* Nobody is locked out by a number: the next start is above it. */
-		if (st->level >= CORE_LEVEL_IDENTITY && result->values[1] < CORE_GENERATION_MAX &&
+		if (st->level >= CORE_LEVEL_R2 && result->values[1] < CORE_GENERATION_MAX &&
 		    result->values[1] > vm->generation_last)
 			vm->generation_last = result->values[1];
 		if (vm->job && result->text[0] && vm->run &&
@@ -307,7 +307,7 @@ static void stop_result(struct core_state *st, struct core_vm *vm, const struct 
 		core_vm_set(st, vm, CORE_VM_UNKNOWN,
 			    core_cause(CORE_WHY_VM_STOP_FAILED, fx->node, 0, 0));
 		/* If it runs still, it is asked again: not at once, or it would be asked for ever without a pause. */
-		if (st->level >= CORE_LEVEL_CALM)
+		if (st->level >= CORE_LEVEL_R2)
 			vm->retry_ms = core_retry_wrong(st, &vm->wrong_ms);
 		core_vm_query_anew(st, vm, fx->node);
 		break;
@@ -321,7 +321,7 @@ static void query_result(struct core_state *st, struct core_vm *vm, const struct
 
 	if (result->outcome != CL_DONE) {
 		vm->retry_ms = vm->doubt_ms = core_retry_wrong(st, &vm->wrong_ms);
-		if (st->level >= CORE_LEVEL_DOUBTS && vm->node == fx->node)
+		if (st->level >= CORE_LEVEL_R2 && vm->node == fx->node)
 			vm->doubt = fx->node;
 		if (CORE_MUTANT(30))
 			vm->doubt = 0;
@@ -471,7 +471,7 @@ void core_vm_exit(struct core_state *st, const struct core_command *cmd)
 		    vm->migration.source != cmd->node)
 			return;
 		/* Its effects there find nothing.  Asking settles it, also after the migration's end. */
-		if (st->level >= CORE_LEVEL_DOUBTS)
+		if (st->level >= CORE_LEVEL_R2)
 			vm->doubt = cmd->node;
 		core_vm_query(st, vm, cmd->node);
 		return;
@@ -532,7 +532,7 @@ void core_vm_reported(struct core_state *st, uint8_t node, const struct core_com
 		}
 		/* What it said of a start, or to a question, before it ended everything is still on its way to us. */
 		if ((vm->state == CORE_VM_STARTING ||
-		     (vm->state == CORE_VM_UNKNOWN && st->level >= CORE_LEVEL_DOUBTS)) &&
+		     (vm->state == CORE_VM_UNKNOWN && st->level >= CORE_LEVEL_R2)) &&
 		    vm->node == node && !seen)
 			vm->doubt = node;
 		if (vm->state != CORE_VM_RUNNING || vm->node != node)
@@ -572,7 +572,7 @@ void core_vm_node_over(struct core_state *st, uint16_t index, const struct core_
 	core_nodes bit = CORE_NODE_BIT(n->id);
 
 	/* Also where its copy had ended before, or it was deleted: the node may have been unable to give the lease back. */
-	if (st->level >= CORE_LEVEL_LEASES && !CORE_MUTANT(120))
+	if (st->level >= CORE_LEVEL_R2 && !CORE_MUTANT(120))
 		vm->lapsed |= bit;
 	if (vm->state == CORE_VM_UNUSED || !(vm->copies & bit))
 		return;
@@ -660,7 +660,7 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 			/* A pause that arrived after the power button would keep the guest from shutting down. */
 			if (!vm->force && core_effect_find(st, CORE_FX_VM_PAUSE, 0, CORE_NONE, index))
 				break;
-			if (st->level >= CORE_LEVEL_CALM && st->now_ms < vm->retry_ms)
+			if (st->level >= CORE_LEVEL_R2 && st->now_ms < vm->retry_ms)
 				break;
 			stop_start(st, index);
 			break;
@@ -706,7 +706,7 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 		core_job_end(st, &vm->job, true, "deleted");
 		core_vm_clear(vm);
 		/* Its last node may yet turn out to have kept the lease: core_vm_node_over() must find this place then. */
-		if (st->level >= CORE_LEVEL_SLOTS && !CORE_MUTANT(122))
+		if (st->level >= CORE_LEVEL_R2 && !CORE_MUTANT(122))
 			break;
 		while (st->vm_count && st->vms[st->vm_count - 1].state == CORE_VM_UNUSED && !st->vms[st->vm_count - 1].lapsed)
 			st->vm_count--;

@@ -70,7 +70,7 @@ void core_op_vm_create(struct core_state *st, const struct core_command *cmd,
 	}
 	core_vm_clear(vm);
 	vm->config = *c;
-	if (st->level >= CORE_LEVEL_CHECKPOINTS)
+	if (st->level >= CORE_LEVEL_R2)
 		vm->layers = cmd->layers;
 	core_policy_default(&vm->policy);
 	core_policy_take(st, &vm->policy, cmd, c->name, ans);
@@ -207,7 +207,7 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 	if (vm->state == CORE_VM_FAILED) {
 		vm->retry_ms = vm->wrong_ms = 0;
 		core_vm_set(st, vm, CORE_VM_WAITING, core_cause(CORE_WHY_OPERATOR, 0, 0, 0));
-	} else if (vm->state == CORE_VM_WAITING && st->level >= CORE_LEVEL_CALM) {
+	} else if (vm->state == CORE_VM_WAITING && st->level >= CORE_LEVEL_R2) {
 		vm->retry_ms = vm->wrong_ms = 0; /* the cause may have been fixed */
 	}
 }
@@ -230,7 +230,7 @@ void core_op_vm_stop(struct core_state *st, struct core_vm *vm, const struct cor
 		REFUSE(ans, EALREADY, "vm ", vm->config.name, " is already stopped");
 	vm->run = false;
 	vm->force |= cmd->force;
-	if (st->level >= CORE_LEVEL_CALM)
+	if (st->level >= CORE_LEVEL_R2)
 		vm->retry_ms = vm->wrong_ms = 0; /* stop at once, whatever it waited for */
 	vm_job(st, vm, cmd, ans);
 	if (vm->state == CORE_VM_FAILED) {
@@ -306,7 +306,7 @@ void core_op_vm_migrate(struct core_state *st, struct core_vm *vm, const struct 
 		core_balance_begin(st, vm, &cmd->uneven);
 	else
 		vm->home = 0;
-	if (st->level >= CORE_LEVEL_BALANCE)
+	if (st->level >= CORE_LEVEL_R2)
 		vm->sent = CORE_SENT_THERE;
 	vm->migration.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm),
 					 vm->config.name);

@@ -493,7 +493,7 @@ static void refused(void)
 	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(flow_apply(balance_cmd("web", to)), -EOPNOTSUPP);
 	CU_ASSERT_EQUAL(flow_setting("balance", 1), -EINVAL);
-	st.level = CORE_LEVEL_BALANCE;
+	st.level = CORE_LEVEL_R2;
 	CU_ASSERT_EQUAL(flow_setting("balance", 1), 0);
 	CU_ASSERT_FALSE(st.balance.moving);
 	CU_ASSERT_EQUAL(st.balance.moves + st.balance.failures, 0);

@@ -149,7 +149,7 @@ static void hold_with_a_witness(void)
 {
 	const uint32_t whole_ms = CORE_TAKEOVER_MS + CORE_RATES_MS(CORE_TAKEOVER_MS);
 
-	for (uint32_t level = CORE_LEVEL_WITNESS_HOLD - 1; level <= CORE_LEVEL_WITNESS_HOLD; level++) {
+	for (uint32_t level = CORE_LEVEL_R2 - 1; level <= CORE_LEVEL_R2; level++) {
 		uint32_t votes;
 		uint8_t other;
 
@@ -162,7 +162,7 @@ static void hold_with_a_witness(void)
 		CU_ASSERT_EQUAL(st.nodes[host].hold_until_ms, st.now_ms + CORE_TAKEOVER_MS);
 		says_of(votes, CORE_WITNESS, st.nodes[host].incarnation, 5000);
 		CU_ASSERT_EQUAL(st.nodes[host].hold_until_ms,
-				st.now_ms + (level < CORE_LEVEL_WITNESS_HOLD ? CORE_TAKEOVER_MS : whole_ms - 5000));
+				st.now_ms + (level < CORE_LEVEL_R2 ? CORE_TAKEOVER_MS : whole_ms - 5000));
 	}
 }
 

@@ -115,7 +115,7 @@ static void ready_commits(void)
 		source = flow_web()->node;
 		flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web"));
 		flow_answer(CORE_FX_VM_INCOMING, 0, CL_DONE, 0);
-		st.level = CORE_LEVEL_READY - (unsigned)old;
+		st.level = CORE_LEVEL_R2 - (unsigned)old;
 		flow_answer(CORE_FX_VM_AWAIT, 0, CL_DONE, 0);
 		CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_RESUME, 0) == NULL, old);
 		CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_MIGRATE, source) != NULL, old);
@@ -361,7 +361,7 @@ static void what_boots(void)
 	static const struct {
 		uint16_t level, disks;
 		bool made;
-	} cases[] = { { CORE_LEVEL_FIRMWARE, 1, true }, { CORE_LEVEL_FIRMWARE, 0, false }, { CORE_LEVEL_R1, 1, false } };
+	} cases[] = { { CORE_LEVEL_R2, 1, true }, { CORE_LEVEL_R2, 0, false }, { CORE_LEVEL_R1, 1, false } };
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct core_command *cmd;
@@ -382,7 +382,7 @@ static void mtu(void)
 	static const struct {
 		uint16_t level, mtu;
 		bool made;
-	} cases[] = { { CORE_LEVEL_OFFLOAD, 9000, true }, { CORE_LEVEL_OFFLOAD, 1279, false }, { CORE_LEVEL_OFFLOAD, 65522, false },
+	} cases[] = { { CORE_LEVEL_R2, 9000, true }, { CORE_LEVEL_R2, 1279, false }, { CORE_LEVEL_R2, 65522, false },
 		      { CORE_LEVEL_R1, 9000, false }, { CORE_LEVEL_R1, 0, true } };
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -50,62 +50,62 @@ X(11, max_pause_ms, NUMBER, "max_pause_ms", "max-pause", "TIME", "Migration", "M
   .value = CORE_MAX_PAUSE_MS) \
 X(12, isolation_s, NUMBER, "isolation_s", "isolation", "TIME", "Availability", "Isolation time", \
   "How long the VM stays on an isolated node while clients reach it", \
-  .bit = CORE_SET_ISOLATION, .level = CORE_LEVEL_ASK, .unit = "s", .max = CORE_ISOLATION_MAX_S, \
+  .bit = CORE_SET_ISOLATION, .level = CORE_LEVEL_R2, .unit = "s", .max = CORE_ISOLATION_MAX_S, \
   .value = CORE_ISOLATION_S) \
 X(13, manager, CHOICE, "managed_by", "managed-by", "cluster|pacemaker", "Availability", \
   "Managed by", "What places and restarts the VM", \
-  .bit = CORE_SET_MANAGER, .level = CORE_LEVEL_MANAGER, .choices = "cluster|pacemaker") \
+  .bit = CORE_SET_MANAGER, .level = CORE_LEVEL_R2, .choices = "cluster|pacemaker") \
 X(14, together, NAME, "affinity", "affinity", "GROUP|none", "Placement", "Affinity group", \
   "Prefer one node for the VMs of this group", \
-  .bit = CORE_SET_TOGETHER, .level = CORE_LEVEL_MANAGER, .unset = "none", .nullable = true) \
+  .bit = CORE_SET_TOGETHER, .level = CORE_LEVEL_R2, .unset = "none", .nullable = true) \
 X(15, agent, BOOL, "guest_agent", "guest-agent", "on|off", "Guest", "Guest agent", \
   "Provide a port for the QEMU guest agent", \
-  .bit = CORE_SET_AGENT, .level = CORE_LEVEL_GUEST, .applies = CORE_AT_RESTART) \
+  .bit = CORE_SET_AGENT, .level = CORE_LEVEL_R2, .applies = CORE_AT_RESTART) \
 X(16, cpu, CHOICE, "cpu", "cpu", "cluster|x86-64-v2|x86-64-v3|host", "Hardware", "CPU model", \
-  "CPU features that the guest sees", .bit = CORE_SET_CPU, .level = CORE_LEVEL_PROCESSORS, \
+  "CPU features that the guest sees", .bit = CORE_SET_CPU, .level = CORE_LEVEL_R2, \
   .choices = "cluster|x86-64-v2|x86-64-v3|host", .applies = CORE_AT_RESTART) \
 X(17, memory_min_mib, NUMBER, "memory_min_mib", "memory-min", "SIZE|none", "Dynamic memory", \
   "Minimum memory", "Lower limit of dynamic memory", \
-  .bit = CORE_SET_MEMORY_MIN, .level = CORE_LEVEL_MEMORY, .unit = "MiB", \
+  .bit = CORE_SET_MEMORY_MIN, .level = CORE_LEVEL_R2, .unit = "MiB", \
   .min = CORE_MEMORY_MIB_MIN, .max = CORE_MEMORY_MIB_MAX, .unset = "none", .nullable = true) \
 X(18, memory_max_mib, NUMBER, "memory_max_mib", "memory-max", "SIZE|none", "Dynamic memory", \
   "Maximum memory", "Upper limit of dynamic memory", \
-  .bit = CORE_SET_MEMORY_MAX, .level = CORE_LEVEL_MEMORY, .unit = "MiB", \
+  .bit = CORE_SET_MEMORY_MAX, .level = CORE_LEVEL_R2, .unit = "MiB", \
   .min = CORE_MEMORY_MIB_MIN, .max = CORE_MEMORY_MIB_MAX, .unset = "none", .nullable = true, \
   .applies = CORE_AT_RESTART) \
 X(19, memory_buffer, NUMBER, "memory_buffer", "memory-buffer", "N%", "Dynamic memory", \
   "Memory buffer", "Extra memory granted above the guest's demand", \
-  .bit = CORE_SET_MEMORY_BUFFER, .level = CORE_LEVEL_MEMORY, .unit = "%", \
+  .bit = CORE_SET_MEMORY_BUFFER, .level = CORE_LEVEL_R2, .unit = "%", \
   .max = CORE_MEMORY_BUFFER_MAX, .value = CORE_MEMORY_BUFFER) \
 X(20, memory_weight, NUMBER, "memory_weight", "memory-weight", "N", "Dynamic memory", \
   "Memory weight", "VMs with a higher weight get scarce memory first", \
-  .bit = CORE_SET_MEMORY_WEIGHT, .level = CORE_LEVEL_MEMORY, .max = CORE_MEMORY_WEIGHT_MAX, \
+  .bit = CORE_SET_MEMORY_WEIGHT, .level = CORE_LEVEL_R2, .max = CORE_MEMORY_WEIGHT_MAX, \
   .value = CORE_MEMORY_WEIGHT) \
 X(21, on_panic, CHOICE, "on_panic", "on-panic", "restart|stop|pause", "Guest", "On panic", \
   "Action after a kernel panic in the guest", \
-  .bit = CORE_SET_PANIC, .level = CORE_LEVEL_GUEST, .choices = "restart|stop|pause") \
+  .bit = CORE_SET_PANIC, .level = CORE_LEVEL_R2, .choices = "restart|stop|pause") \
 X(22, heartbeat_s, NUMBER, "heartbeat_s", "heartbeat", "off|TIME", "Guest", "Heartbeat timeout", \
   "Restart the VM after this long without an agent reply or I/O", \
-  .bit = CORE_SET_HEARTBEAT, .level = CORE_LEVEL_GUEST, .unit = "s", \
+  .bit = CORE_SET_HEARTBEAT, .level = CORE_LEVEL_R2, .unit = "s", \
   .min = CORE_HEARTBEAT_MIN_S, .max = CORE_HEARTBEAT_MAX_S, .unset = "off") \
 X(23, numa, NUMBER, "numa", "numa", "N|auto", "Hardware", "NUMA nodes", \
-  "NUMA nodes that the guest sees", .bit = CORE_SET_NUMA, .level = CORE_LEVEL_PROCESSORS, \
+  "NUMA nodes that the guest sees", .bit = CORE_SET_NUMA, .level = CORE_LEVEL_R2, \
   .min = 1, .max = CORE_NUMA_MAX, .unset = "auto", .nullable = true, .applies = CORE_AT_RESTART) \
 X(24, hyperv, CHOICE, "enlightenments", "enlightenments", "hyperv|none", "Hardware", \
   "Enlightenments", "Offer the Hyper-V interface, for Windows guests", .bit = CORE_SET_HYPERV, \
-  .level = CORE_LEVEL_PROCESSORS, .choices = "none|hyperv", .applies = CORE_AT_RESTART) \
+  .level = CORE_LEVEL_R2, .choices = "none|hyperv", .applies = CORE_AT_RESTART) \
 X(25, template, BOOL, "template", "template", "on|off", "General", "Template", \
   "A template can be cloned but not started", \
-  .bit = CORE_SET_TEMPLATE, .level = CORE_LEVEL_MACHINE) \
+  .bit = CORE_SET_TEMPLATE, .level = CORE_LEVEL_R2) \
 X(26, netboot, BOOL, "netboot", "netboot", "on|off", "Boot", "Network boot", \
   "Try PXE on the first NIC before the disks", \
-  .bit = CORE_SET_NETBOOT, .level = CORE_LEVEL_NETBOOT, .applies = CORE_AT_RESTART) \
+  .bit = CORE_SET_NETBOOT, .level = CORE_LEVEL_R2, .applies = CORE_AT_RESTART) \
 X(27, check, UNIT, "service_check", "service-check", "UNIT|none", "Guest", "Service check", \
   "Restart the VM when this systemd unit fails in the guest", \
-  .bit = CORE_SET_CHECK, .level = CORE_LEVEL_CHECK, .unset = "none", .nullable = true) \
+  .bit = CORE_SET_CHECK, .level = CORE_LEVEL_R2, .unset = "none", .nullable = true) \
 X(28, scsi, CHOICE, "disk_bus", "disk-bus", "virtio|scsi", "Hardware", "Disk bus", \
   "Attach the disks by virtio-blk or virtio-scsi", .bit = CORE_SET_SCSI, \
-  .level = CORE_LEVEL_SCSI, .choices = "virtio|scsi", .applies = CORE_AT_RESTART) \
+  .level = CORE_LEVEL_R2, .choices = "virtio|scsi", .applies = CORE_AT_RESTART) \
 X(29, description, PROSE, "description", "description", "TEXT", "General", "Description", \
   "Notes on the VM", .bit = 1u << 26, .level = CORE_LEVEL_R3, .nullable = true) \
 X(30, tags, TAGS, "tags", "tags", "T1,T2|none", "General", "Tags", \
@@ -131,7 +131,7 @@ X(5, append, TEXT, "append", "append", "S|none", "Boot", "Kernel arguments", \
   .bit = CORE_SET_APPEND, .unset = "none", .applies = CORE_AT_RESTART) \
 X(6, options, BOOL, "display", "display", "", "Hardware", "Display", \
   "Provide a graphical display, keyboard and mouse", \
-  .bit = CORE_SET_OPTIONS, .level = CORE_LEVEL_DISPLAY, .applies = CORE_AT_RESTART) \
+  .bit = CORE_SET_OPTIONS, .level = CORE_LEVEL_R2, .applies = CORE_AT_RESTART) \
 
 /* struct core_disk. The role is written as the JSON members nvram, cdrom and first. */
 #define CORE_DISK_FIELDS(X, PART) \
@@ -141,13 +141,13 @@ X(2, size_bytes, NUMBER, "size", "size", "SIZE", "Disks", "Size", \
   "Create the image with this size; 0: the image exists", \
   .unit = "bytes", .max = 1ull << 46, .stored_max = (1ull << 59) - 1, .applies = CORE_AT_CREATE) \
 X(3, readonly, BOOL, "readonly", "readonly", "", "Disks", "Read-only", "Refuse guest writes", \
-  .level = CORE_LEVEL_CAUSES, .applies = CORE_AT_CREATE) \
+  .level = CORE_LEVEL_R2, .applies = CORE_AT_CREATE) \
 X(4, iops, NUMBER, "iops", "iops", "N", "Disks", "IOPS limit", "Requests a second; 0: no limit", \
-  .level = CORE_LEVEL_DISK_LIMIT, .unit = "IOPS", .max = CORE_IOPS_MAX) \
+  .level = CORE_LEVEL_R2, .unit = "IOPS", .max = CORE_IOPS_MAX) \
 X(5, mbps, NUMBER, "mbps", "mbps", "N", "Disks", "Bandwidth limit", "MB a second; 0: no limit", \
-  .level = CORE_LEVEL_DISK_LIMIT, .unit = "MB/s", .max = CORE_MBPS_MAX) \
+  .level = CORE_LEVEL_R2, .unit = "MB/s", .max = CORE_MBPS_MAX) \
 PART(6, role, NUMBER, NULL, "Disks", "Role", "Disk, UEFI variables or CD", \
-  .level = CORE_LEVEL_UEFI, .max = CORE_DISK_ROLES - 1, .applies = CORE_AT_CREATE) \
+  .level = CORE_LEVEL_R2, .max = CORE_DISK_ROLES - 1, .applies = CORE_AT_CREATE) \
 PART(7, id, NUMBER, NULL, "Disks", "Id", "Part of the disk's serial number", \
   .level = CORE_LEVEL_R3, .max = UINT32_MAX, .applies = CORE_AT_CREATE) \
 
@@ -158,10 +158,10 @@ PART(1, network, INTERFACE, "switch", "NICs", "Bridge", "The nodes' bridge to co
 X(2, mac, MAC, "mac", "mac", "M", "NICs", "MAC address", "Generated if left out", \
   .applies = CORE_AT_RESTART) \
 X(3, mtu, NUMBER, "mtu", "mtu", "N", "NICs", "MTU", "MTU announced to the guest", \
-  .level = CORE_LEVEL_OFFLOAD, .min = CL_MTU_MIN, .max = CL_MTU_MAX, .applies = CORE_AT_RESTART) \
+  .level = CORE_LEVEL_R2, .min = CL_MTU_MIN, .max = CL_MTU_MAX, .applies = CORE_AT_RESTART) \
 X(4, queues, NUMBER, "queues", "queues", "N", "NICs", "Queues", \
   "Queue pairs; by default one for each vCPU, up to the maximum", \
-  .level = CORE_LEVEL_OFFLOAD, .min = 1, .max = CL_NET_QUEUES_MAX, .applies = CORE_AT_RESTART)
+  .level = CORE_LEVEL_R2, .min = 1, .max = CL_NET_QUEUES_MAX, .applies = CORE_AT_RESTART)
 
 /* clang-format on */
 
