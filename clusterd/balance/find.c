@@ -137,7 +137,7 @@ void cd_balance_find(struct cd *cd, const struct core_loads *loads, unsigned sec
 		abort();
 	f->job = (struct cd_job){ .run = find_run, .done = find_done };
 	f->cd = cd;
-	f->st = *cd_state(cd);
+	core_state_copy(&f->st, cd_state(cd));
 	f->loads = *loads;
 	f->seconds = seconds;
 	f->all = all;

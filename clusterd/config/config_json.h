@@ -23,12 +23,12 @@ struct cd_config_problem {
 
 struct cd_config_vm {
 	unsigned index; /* in the document */
-	struct core_vm_config config;
+	struct core_vm_spec config;
 	char volume_names[CORE_DISKS_MAX][CL_NAME_MAX];
-	struct core_layers layers;
+	struct core_layers_spec layers;
 	bool has_uuid, has_mac[CORE_NETS_MAX];
 	struct core_vm_policy policy;
-	uint32_t policy_set;
+	uint64_t policy_set;
 };
 
 /* Made by cd_config_read(); cd_config_free(). */

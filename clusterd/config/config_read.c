@@ -417,7 +417,7 @@ static void disks_read(struct reading *r, const json_t *vm, const char *base,
 		d->id = (uint32_t)number_get(r, disk, at, "id", false, 1, UINT32_MAX);
 		if (d->id && r->cluster && r->cluster->level < CORE_LEVEL_R3)
 			wrong(r, at, "id", json_object_get(disk, "id"), "a disk id from functional level 9 on");
-		else if (!core_disk_ids_unique(&out->config))
+		else if (!core_disk_ids_unique(core_spec(&out->config)))
 			wrong(r, at, "id", json_object_get(disk, "id"), "each disk id once in a VM; the default is the disk's position, from 1");
 	}
 }
@@ -494,7 +494,7 @@ static void vm_read(struct reading *r, const json_t *vm, const char *base, struc
 {
 	const struct core_state *st = r->cluster ? r->cluster : r->config->named;
 	const json_t *policy = json_object_get(vm, "policy");
-	struct core_vm_config *c = &out->config;
+	struct core_vm_config *c = core_spec(&out->config);
 	struct core_answer answer = { 0 };
 	char error[400], path[128];
 
@@ -508,7 +508,7 @@ static void vm_read(struct reading *r, const json_t *vm, const char *base, struc
 	if (c->options && c->kernel[0])
 		cd_config_problem(r->config, base, "display: a VM with a kernel of its own has none");
 	disks_read(r, vm, base, out);
-	layers_read(r, vm, base, &out->layers);
+	layers_read(r, vm, base, core_layers_of(&out->layers));
 	nets_read(r, vm, base, out);
 	core_device_count_check(r->cluster ? r->cluster->level : CORE_LEVEL, c, NULL, &answer);
 	if (answer.err)

@@ -14,7 +14,7 @@ json_t *cd_setting_json(const struct core_state *st, const struct core_field *f,
 json_t *cd_setting_default(const struct core_field *f);
 /* An object with the fields in `set`. */
 json_t *cd_fields_json(const struct core_state *st, enum core_scope scope, const void *object,
-		       uint32_t set);
+		       uint64_t set);
 /* 0, or -EINVAL or -ENOENT with a message; the field is then undefined. */
 int cd_setting_read(const struct core_state *st, const struct core_field *f, const json_t *value,
 		    void *object, char *error, size_t cap_bytes);

@@ -79,7 +79,7 @@ json_t *cd_setting_default(const struct core_field *f)
 }
 
 json_t *cd_fields_json(const struct core_state *st, enum core_scope scope, const void *object,
-		       uint32_t set)
+		       uint64_t set)
 {
 	json_t *json = json_object();
 

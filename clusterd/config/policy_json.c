@@ -13,12 +13,12 @@ json_t *cd_policy_json(const struct core_state *st, const struct core_vm_policy 
 }
 
 int cd_policy_read(const struct core_state *st, const json_t *json, struct core_vm_policy *ret_policy,
-		   uint32_t *ret_set, char *error, size_t cap_bytes)
+		   uint64_t *ret_set, char *error, size_t cap_bytes)
 {
 	struct core_vm_policy policy = { 0 };
 	const json_t *value;
 	const char *key;
-	uint32_t set = 0;
+	uint64_t set = 0;
 
 	if (json && !json_is_object(json)) {
 		snprintf(error, cap_bytes, "policy: an object is needed");

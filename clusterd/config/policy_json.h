@@ -15,6 +15,6 @@ json_t *cd_policy_json(const struct core_state *st, const struct core_vm_policy 
  * line of what is wrong and what is allowed; then nothing was taken.  NULL is an empty object.
  */
 int cd_policy_read(const struct core_state *st, const json_t *json, struct core_vm_policy *ret_policy,
-		   uint32_t *ret_set, char *error, size_t cap_bytes);
+		   uint64_t *ret_set, char *error, size_t cap_bytes);
 
 #endif

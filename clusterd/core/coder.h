@@ -6,12 +6,16 @@
 #ifndef CLUSTERD_CORE_CODER_H
 #define CLUSTERD_CORE_CODER_H
 
+#include <string.h>
+
+#include "clusterd/core/objects.h"
 #include "common/cl_types.h"
 #include "common/cl_wire.h"
 
 struct coder {
 	struct cl_writer *w; /* one of the two */
 	struct cl_reader *r;
+	bool short_texts; /* write texts as the first two releases can read them */
 };
 
 static inline void code_u8(struct coder *c, uint8_t *v)
@@ -83,6 +87,32 @@ static inline void code_str(struct coder *c, char *v, size_t cap)
 }
 
 #define CODE_STR(c, field) code_str(c, field, sizeof(field))
+
+/* A message for people. */
+static inline void code_text(struct coder *c, char text[CORE_TEXT_MAX])
+{
+	size_t len = CORE_TEXT_R2 - 1;
+
+	if (!c->w || !c->short_texts || strlen(text) <= len) {
+		code_str(c, text, CORE_TEXT_MAX);
+		return;
+	}
+	while (len && (text[len] & 0xc0) == 0x80)
+		len--;
+	cl_write_u16(c->w, (uint16_t)len);
+	cl_write_bytes(c->w, text, len);
+}
+
+/* The numbers of disks and NICs.  A reader clears that many records, and the spare ones. */
+static inline void code_device_counts(struct coder *c, struct core_vm_config *v, uint8_t disks_max, uint8_t nets_max)
+{
+	code_limit8(c, &v->disk_count, disks_max);
+	code_limit8(c, &v->net_count, nets_max);
+	if (!c->r)
+		return;
+	memset(v->disks, 0, (v->disk_count + 1u) * sizeof(*v->disks));
+	memset(v->nets, 0, (v->net_count + 1u) * sizeof(*v->nets));
+}
 
 static inline void code_node(struct coder *c, uint8_t *node, bool zero_too)
 {

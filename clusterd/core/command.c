@@ -39,7 +39,7 @@ const char *core_command_name(uint8_t kind)
 					       "resource-failed", "notified", "processor" };
 	const struct verb *verb = verb_of(kind);
 
-	if (kind >= CORE_CMD_MEMBERS)
+	if (!verb && kind >= CORE_CMD_MEMBERS)
 		return (size_t)kind - CORE_CMD_MEMBERS < CL_ARRAY_LEN(daemons) ?
 			       daemons[kind - CORE_CMD_MEMBERS] :
 			       "?";
@@ -105,7 +105,7 @@ void core_memory_code(struct coder *c, struct core_vm_config *v)
 
 static void code_vm(struct coder *c, struct core_command *cmd)
 {
-	struct core_vm_config *v = &cmd->vm;
+	struct core_vm_config *v = core_spec(&cmd->vm);
 	uint8_t i;
 
 	if (cmd->tagged) {
@@ -124,13 +124,9 @@ static void code_vm(struct coder *c, struct core_command *cmd)
 	CODE_STR(c, v->kernel);
 	CODE_STR(c, v->initrd);
 	CODE_STR(c, v->append);
-	code_u8(c, &v->disk_count);
-	code_u8(c, &v->net_count);
-	if (c->r && (v->disk_count > CORE_DISKS_R2 || v->net_count > CORE_NETS_R2 ||
-		     v->memory_mib > 1u << 24)) {
+	code_device_counts(c, v, CORE_DISKS_R2, CORE_NETS_R2);
+	if (c->r && v->memory_mib > 1u << 24)
 		c->r->bad = true;
-		v->disk_count = v->net_count = 0;
-	}
 	for (i = 0; i < v->disk_count; i++) {
 		CODE_STR(c, cmd->volume_names[i]);
 		CODE_STR(c, v->disks[i].path);
@@ -146,7 +142,7 @@ static void code_vm(struct coder *c, struct core_command *cmd)
 
 static bool nets_mean(const struct core_command *cmd)
 {
-	const struct core_vm_config *v = &cmd->vm;
+	const struct core_vm_config *v = core_spec(&cmd->vm);
 	bool any = false;
 
 	for (uint8_t i = 0; i < v->net_count; i++)
@@ -156,7 +152,7 @@ static bool nets_mean(const struct core_command *cmd)
 
 static void code_nets(struct coder *c, struct core_command *cmd)
 {
-	struct core_vm_config *v = &cmd->vm;
+	struct core_vm_config *v = core_spec(&cmd->vm);
 
 	for (uint8_t i = 0; !cmd->tagged && i < v->net_count; i++) {
 		code_u16(c, &v->nets[i].mtu);
@@ -167,7 +163,15 @@ static void code_nets(struct coder *c, struct core_command *cmd)
 /* The fields that it sets, and no others. */
 static void code_policy(struct coder *c, struct core_command *cmd)
 {
-	code_u32(c, &cmd->set);
+	uint32_t narrow = (uint32_t)cmd->set;
+
+	if (cmd->tagged) {
+		code_u64(c, &cmd->set);
+	} else {
+		code_u32(c, &narrow);
+		if (c->r)
+			cmd->set = narrow;
+	}
 	if (c->r && (cmd->set & ~core_policy_fields(cmd->tagged ? CORE_LEVEL : CORE_LEVEL_RELEASED)))
 		c->r->bad = true;
 	if (cmd->tagged)
@@ -243,7 +247,7 @@ static void code_result(struct coder *c, struct core_result *r)
 	code_u16(c, &r->code);
 	code_u64(c, &r->values[0]);
 	code_u64(c, &r->values[1]);
-	CODE_STR(c, r->text);
+	code_text(c, r->text);
 	if (c->r && r->outcome > CL_UNKNOWN)
 		c->r->bad = true;
 }
@@ -340,7 +344,7 @@ static void code_fields(struct coder *c, struct core_command *cmd, uint32_t fiel
 	if (fields & CORE_HAS_TARGET)
 		CODE_STR(c, cmd->target);
 	if (fields & CORE_HAS_TEXT)
-		CODE_STR(c, cmd->text);
+		code_text(c, cmd->text);
 	if (fields & CORE_HAS_LUN) {
 		CODE_STR(c, cmd->lun);
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
@@ -429,8 +433,8 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		if (tail_begin(c, nets_mean(cmd) || cmd->layers.count)) {
 			code_nets(c, cmd);
 			if (tail_begin(c, cmd->layers.count != 0)) {
-				core_layers_code(c, &cmd->layers);
-				tail_end(c, cmd->layers.count && core_layers_sound(&cmd->layers));
+				core_layers_code(c, core_layers_of(&cmd->layers));
+				tail_end(c, cmd->layers.count && core_layers_sound(core_layers_of(&cmd->layers)));
 			}
 			tail_end(c, nets_mean(cmd) || cmd->layers.count);
 		}
@@ -614,7 +618,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_u64(c, &cmd->generation);
 		code_u64(c, &cmd->epoch);
 		code_u32(c, &cmd->delta_ms);
-		CODE_STR(c, cmd->text);
+		code_text(c, cmd->text);
 		break;
 	case CORE_CMD_MEMBERS:
 		code_u16(c, &cmd->members);
@@ -668,7 +672,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_u8(c, &cmd->exit);
 		/* From CORE_LEVEL_R2 on: nobody proposes it before. */
 		if (tail_begin(c, cmd->text[0] != '\0')) {
-			CODE_STR(c, cmd->text);
+			code_text(c, cmd->text);
 			tail_end(c, cmd->text[0] != '\0');
 		}
 		break;
@@ -680,14 +684,14 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_u8(c, &cmd->trouble);
 		if (c->r && cmd->trouble > CORE_TROUBLE_STORAGE)
 			c->r->bad = true;
-		CODE_STR(c, cmd->text);
+		code_text(c, cmd->text);
 		break;
 	case CORE_CMD_SERVICE_FAILED:
 		code_node(c, &cmd->node, false);
 		code_u32(c, &cmd->incarnation);
 		CODE_STR(c, cmd->name);
 		code_u64(c, &cmd->generation);
-		CODE_STR(c, cmd->text);
+		code_text(c, cmd->text);
 		break;
 	case CORE_CMD_CERTS:
 		code_node(c, &cmd->node, false);
@@ -703,7 +707,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 	case CORE_CMD_WITNESS_REACH:
 		code_node(c, &cmd->node, false);
 		code_u64(c, &cmd->generation);
-		CODE_STR(c, cmd->text);
+		code_text(c, cmd->text);
 		break;
 	case CORE_CMD_WATCHDOG:
 		code_node(c, &cmd->node, false);
@@ -745,10 +749,10 @@ static void code_command(struct coder *c, struct core_command *cmd)
 long core_command_encode(const struct core_command *cmd, void *data, size_t cap_bytes)
 {
 	struct cl_writer w;
-	struct coder c = { .w = &w };
+	struct coder c = { .w = &w, .short_texts = !cmd->tagged };
 	struct core_command tagged;
 
-	if (!cmd->tagged && (cmd->revert || cmd->set & ~(uint32_t)CORE_SET_VM_ALL || cmd->vm.disk_count > CORE_DISKS_R2 ||
+	if (!cmd->tagged && (cmd->revert || cmd->set & ~(uint64_t)CORE_SET_VM_ALL || cmd->vm.disk_count > CORE_DISKS_R2 ||
 			     cmd->vm.net_count > CORE_NETS_R2)) { /* no positional form */
 		tagged = *cmd;
 		tagged.tagged = true;
@@ -765,7 +769,10 @@ int core_command_decode(struct core_command *ret_cmd, const void *data, size_t l
 	struct coder c = { .r = &r };
 
 	/* The big arrays are filled as far as their counts say. */
-	memset(ret_cmd, 0, offsetof(struct core_command, report));
+	memset(ret_cmd, 0, offsetof(struct core_command, vm.disks[1]));
+	memset(&ret_cmd->layers.view, 0, sizeof(ret_cmd->layers.view));
+	memset(ret_cmd->volume_names[0], 0, sizeof(ret_cmd->volume_names[0]));
+	ret_cmd->report_count = 0;
 	cl_reader_init(&r, data, len_bytes);
 	code_command(&c, ret_cmd);
 	return cl_reader_done(&r) ? -EBADMSG : 0;

@@ -22,6 +22,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "clusterd/core/capacity/maxima.h"
+#include "clusterd/core/capacity/pools.h"
 #include "clusterd/core/edits.h"
 #include "clusterd/core/node/device.h"
 #include "clusterd/core/notice.h"
@@ -226,18 +228,21 @@ struct core_state {
 	uint16_t vm_count;
 	uint16_t effect_count;
 	uint16_t service_count;
+	uint32_t job_count; /* 0 while the table is a ring (task/task.h) */
+	uint32_t job_next;
+	uint32_t trace_next;
+	uint64_t trace_total;
+	const char *told; /* what came with the entry being applied, or NULL; not in snapshots */
+	const char unassignable; /* VMs point into the pools: use core_state_copy() */
+	/* From here on only what is in use is ever touched: see core_state_init() and core_state_copy(). */
 	struct core_volume volumes[CORE_VOLUMES_MAX];
 	struct core_vm vms[CORE_VMS_MAX];
 	struct core_service services[CORE_SERVICES_MAX];
 	struct core_effect effects[CORE_EFFECTS_MAX];
 	struct core_job jobs[CORE_TASKS_MAX];
-	uint32_t job_count; /* high-water mark; 0 while the table is a ring (task/task.h) */
-	uint32_t job_next;
 	struct core_trace trace[CORE_TRACE_MAX]; /* ring */
-	uint32_t trace_next;
-	uint64_t trace_total;
 	struct core_batch batch;
-	const char *told; /* what came with the entry being applied, or NULL; not in snapshots */
+	struct core_pools pools;
 };
 
 /* ---- commands ------------------------------------------------------------------------------- */
@@ -329,7 +334,15 @@ enum core_command_kind {
 	CORE_CMD_WATCHDOG,	 /* node, incarnation, volume name, generation: in its lockspace, or 0; from CORE_LEVEL_R2 on */
 	CORE_CMD_WITNESS_REACH,	 /* node, generation: the witness's id, text: why it is unreachable, or ""; from CORE_LEVEL_R3 on */
 	CORE_CMD_INTERNAL_LAST = CORE_CMD_WITNESS_REACH,
+	/* further commands of operators; from CORE_LEVEL_R3 on */
+	CORE_CMD_SECOND_RANGE = 95,
+	CORE_CMD_KINDS,
 };
+
+static inline bool core_command_of_operator(uint8_t kind)
+{
+	return (kind && kind <= CORE_CMD_LAST) || (kind > CORE_CMD_SECOND_RANGE && kind < CORE_CMD_KINDS);
+}
 
 struct core_set {
 	uint8_t setting; /* number in settings.h, from 0 */
@@ -375,6 +388,11 @@ enum core_exit {
 
 struct core_seen {
 	char name[CL_NAME_MAX]; /* stays at home: the entry carries its hash */
+	uint64_t generation;
+	uint8_t seen; /* enum core_vm_seen */
+};
+
+struct core_reported {
 	uint64_t name_hash;
 	uint64_t generation;
 	uint8_t seen; /* enum core_vm_seen */
@@ -441,16 +459,16 @@ struct core_command {
 	bool keep;  /* VM_DELETE: its disks stay, as files of nobody; from CORE_LEVEL_R2 on.  CHECKPOINT_CREATE: memory is kept, too */
 	uint8_t set_count;
 	struct core_set sets[CORE_SETS_MAX];
-	uint32_t set; /* enum core_policy_field */
+	uint64_t set; /* enum core_policy_field */
 	uint32_t machine; /* VM_MACHINE: enum core_machine_field */
 	bool revert; /* VM_MACHINE: pending changes are discarded first; from CORE_LEVEL_R3 on */
-	bool tagged; /* VM settings are in the tagged encoding; from CORE_LEVEL_R3 on */
+	bool tagged; /* VM settings are in the tagged encoding, and texts may be long; from CORE_LEVEL_R3 on */
 	struct core_vm_policy policy;
-	struct core_vm_config vm;
-	struct core_layers layers; /* VM_CREATE: of disks that are there already; from CORE_LEVEL_R2 on */
+	struct core_vm_spec vm;
+	struct core_layers_spec layers; /* VM_CREATE: of disks that are there already; from CORE_LEVEL_R2 on */
 	char volume_names[CORE_DISKS_MAX][CL_NAME_MAX];
 	uint16_t report_count;
-	struct core_seen report[CORE_REPORT_MAX];
+	struct core_reported report[CORE_REPORT_MAX];
 };
 
 /*
@@ -571,7 +589,7 @@ const char *core_proof_name(uint8_t proof);
 const char *core_errno_text(uint64_t number);
 const char *core_exit_text(uint64_t exit);
 /* enum core_policy_field: those that every node knows at that level. */
-uint32_t core_policy_fields(uint32_t level);
+uint64_t core_policy_fields(uint32_t level);
 const char *core_manager_name(uint8_t manager);
 const char *core_panic_name(uint8_t panic);
 /* If it failed now, the cluster would start it again. */

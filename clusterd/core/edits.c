@@ -97,7 +97,7 @@ static uint64_t vm_digest(const struct core_state *st, const struct core_vm *vm)
 	if (st->level < CORE_LEVEL_R3)
 		return number(hash, policy_digest(st, &vm->policy));
 	if (vm->pending.set)
-		hash = hardware_digest(&vm->pending.config, number(hash, vm->pending.set));
+		hash = hardware_digest(core_pending_hardware(&vm->pending), number(hash, vm->pending.set));
 	return core_fields_hash(CORE_SCOPE_POLICY, &vm->policy, hardware_digest(v, hash));
 }
 

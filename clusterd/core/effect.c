@@ -11,7 +11,7 @@
 struct core_effect *core_effect_new(struct core_state *st, enum core_effect_kind kind, uint8_t node,
 				    uint16_t volume, uint16_t vm)
 {
-	uint16_t cap = vm == CORE_NONE ? CORE_EFFECTS_MAX : CORE_EFFECTS_MAX - CORE_EFFECTS_KEPT;
+	uint16_t cap = vm == CORE_NONE ? (uint16_t)core_maximum(st->level, CORE_MAX_EFFECTS) : CORE_VM_EFFECTS_MAX;
 	struct core_effect *fx = NULL;
 	uint16_t i;
 

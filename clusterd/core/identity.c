@@ -40,8 +40,8 @@ const struct core_vm *core_mac_holder(const struct core_state *st, const uint8_t
 		for (uint8_t k = 0; k < vm->config.net_count; k++)
 			if (memcmp(vm->config.nets[k].mac, mac, 6) == 0)
 				return vm;
-		for (uint8_t k = 0; vm->pending.set & CORE_SET_NETS && k < vm->pending.config.net_count; k++)
-			if (memcmp(vm->pending.config.nets[k].mac, mac, 6) == 0)
+		for (uint8_t k = 0; vm->pending.set & CORE_SET_NETS && k < vm->pending.values->config.net_count; k++)
+			if (memcmp(vm->pending.values->nets[k].mac, mac, 6) == 0)
 				return vm;
 		for (uint8_t k = 0; vm->op.step == CORE_STEP_NETS && k < vm->op.nics.net_count; k++)
 			if (memcmp(vm->op.nics.nets[k].mac, mac, 6) == 0)

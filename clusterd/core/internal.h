@@ -77,7 +77,10 @@ void core_volume_set(struct core_state *st, struct core_volume *v, uint8_t state
 		     struct core_cause cause);
 void core_vm_set(struct core_state *st, struct core_vm *vm, uint8_t state, struct core_cause cause);
 /* For no VM, or for another one. */
-void core_vm_clear(struct core_vm *vm);
+void core_vm_clear(struct core_state *st, struct core_vm *vm);
+/* Refuses if so many more VMs, disks and overlays exceed a limit of the cluster. */
+void core_vms_fit_check(const struct core_state *st, uint32_t vms, uint32_t disks, uint32_t layers, const char *name,
+			struct core_answer *ans);
 /* The cause alone, without a record. */
 void core_vm_why(struct core_vm *vm, enum core_reason why, uint8_t node, uint64_t n1);
 
@@ -427,7 +430,7 @@ int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 		     const struct core_command *cmd, const char *name, struct core_answer *ans);
 void core_op_vm_set(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		    struct core_answer *ans);
-void core_policy_code(struct coder *c, struct core_vm_policy *policy, uint32_t set);
+void core_policy_code(struct coder *c, struct core_vm_policy *policy, uint64_t set);
 
 /* explain.c */
 /* Why node cannot take the VM now, in words; "" if it can. */

@@ -29,14 +29,15 @@
 #define CORE_LEVEL_QUARANTINE 2u /* from this level on nodes are put into quarantine */
 #define CORE_CPUS_OLD	      4u
 #define CORE_RAW_PATH	  "lun" /* the one disk of such a volume */
-#define CORE_VOLUMES_MAX  16u
-#define CORE_VMS_MAX	  1024u
-#define CORE_EFFECTS_MAX  1024u
-#define CORE_EFFECTS_KEPT 128u /* of them never for VMs: fencing and volumes go on whatever starts */
+#define CORE_VOLUMES_MAX  256u
+#define CORE_VMS_MAX	  8000u
+#define CORE_EFFECTS_MAX  8192u
+#define CORE_VM_EFFECTS_MAX 896u /* the others are never for VMs: fencing and volumes go on whatever starts */
 #define CORE_JOBS_MAX	  64u
 #define CORE_TRACE_MAX	  256u
-#define CORE_DATA_DISKS_MAX 8u
-#define CORE_DISKS_MAX	  11u /* with a CD, UEFI variables and a cloud-init seed */
+#define CORE_DATA_DISKS_MAX 64u
+#define CORE_VMM_DISKS_MAX 8u /* data disks that the vmm can attach */
+#define CORE_DISKS_MAX	  67u /* with a CD, UEFI variables and a cloud-init seed */
 #define CORE_DISKS_R2	  4u /* of all kinds, below CORE_LEVEL_R3 */
 #define CORE_BAYS	  2u /* VMM_BAYS */
 #define CORE_DISKS_HELD	  (CORE_DISKS_MAX + 1u) /* ... and one that comes or goes (vm/attach.h) */
@@ -45,17 +46,18 @@
 #define CORE_LUN_MAX	  64u
 #define CORE_PATH_MAX	  256u
 #define CORE_APPEND_MAX	  1024u
-#define CORE_TEXT_MAX	  192u
+#define CORE_TEXT_MAX	  512u
+#define CORE_TEXT_R2	  192u /* below CORE_LEVEL_R3 */
 #define CORE_WITNESS	  (CL_NODES_MAX + 1u) /* id of the voter that is no node */
 #define CORE_CAUSE_MAX	  128u
 #define CORE_DIGEST_BYTES 32u
-#define CORE_REPORT_MAX	  256u /* VMs that one node may hold: its HELLO names them all */
+#define CORE_REPORT_MAX	  1024u /* VMs that one node may hold: its HELLO names them all */
 #define CORE_NONE	  0xffffu /* no such volume or VM */
 #define CORE_GENERATION_MAX (1ull << 62) /* what a disk says beyond it is no generation */
 #define CORE_LOSSES_MAX	  8u
 #define CORE_SETS_MAX	  32u
 #define CORE_PART_MAX	  4096u		 /* bytes of a batch in one entry */
-#define CORE_BATCH_MAX	  (256u << 10) /* bytes of a whole batch */
+#define CORE_BATCH_MAX	  (16u << 20) /* bytes of a whole batch */
 
 typedef uint16_t core_nodes; /* set of node ids: bit (id - 1) */
 #define CORE_NODE_BIT(id) ((core_nodes)((1u << (id)) >> 1)) /* node 0: no bit */
@@ -341,26 +343,80 @@ enum core_vm_option {
 	CORE_VM_OPTIONS = 1,
 };
 
-struct core_vm_config {
-	char name[CL_NAME_MAX];
-	uint8_t uuid[CL_UUID_BYTES];
-	uint32_t memory_mib;
-	uint16_t cpus;
-	uint8_t options;	    /* enum core_vm_option; only without a kernel, from CORE_LEVEL_R2 on */
-	char kernel[CORE_PATH_MAX]; /* empty: a firmware boots the first disk */
-	char initrd[CORE_PATH_MAX];
+/* options: enum core_vm_option, only without a kernel.  An empty kernel: the firmware boots the first disk. */
+#define CORE_VM_MEMBERS               \
+	char name[CL_NAME_MAX];       \
+	uint8_t uuid[CL_UUID_BYTES];  \
+	uint32_t memory_mib;          \
+	uint16_t cpus;                \
+	uint8_t options;              \
+	uint8_t disk_count;           \
+	uint8_t net_count;            \
+	char kernel[CORE_PATH_MAX];   \
+	char initrd[CORE_PATH_MAX];   \
 	char append[CORE_APPEND_MAX];
-	uint8_t disk_count;
-	uint8_t net_count;
-	struct core_disk disks[CORE_DISKS_HELD];
-	struct core_net nets[CORE_NETS_MAX];
+
+/* Does not own its disks and NICs, so never assign one: use core_spec_copy() or core_vm_config_put(). */
+struct core_vm_config {
+	CORE_VM_MEMBERS
+	struct core_disk *disks;
+	struct core_net *nets;
 };
 
-/* vm/settings/pending.h */
-struct core_pending {
-	uint32_t set; /* enum core_machine_field */
-	struct core_vm_config config; /* only the fields in set */
+/* A configuration that owns its disks and NICs, for commands and effects.  It can be assigned and cleared. */
+struct core_vm_spec {
+	union {
+		struct {
+			CORE_VM_MEMBERS
+		};
+		struct core_vm_config view; /* only through core_spec() */
+	};
+	struct core_net nets[CORE_NETS_MAX + 1];
+	struct core_disk disks[CORE_DISKS_HELD];
 };
+
+/* The spec as a configuration.  Refreshes the view's pointers, so the spec must not be in read-only memory. */
+static inline struct core_vm_config *core_spec(const struct core_vm_spec *spec)
+{
+	struct core_vm_spec *s = (struct core_vm_spec *)spec;
+
+	s->view.disks = s->disks;
+	s->view.nets = s->nets;
+	return &s->view;
+}
+
+/* Includes the spare disk record, which holds a disk that is being attached or detached. */
+static inline struct core_vm_config *core_spec_copy(struct core_vm_spec *to, const struct core_vm_config *from)
+{
+	to->view = *from;
+	for (unsigned i = 0; i <= from->disk_count; i++)
+		to->disks[i] = from->disks[i];
+	for (unsigned i = 0; i < from->net_count; i++)
+		to->nets[i] = from->nets[i];
+	return core_spec(to);
+}
+
+/* vm/settings/pending.h */
+struct core_pending_values {
+	struct core_vm_config config; /* only the fields in set; only through core_pending_hardware() */
+	struct core_net nets[CORE_NETS_MAX + 1];
+	uint32_t booted[64]; /* by bit of policy_set: the value that the guest started with */
+};
+
+struct core_pending {
+	uint32_t set;	     /* enum core_machine_field */
+	uint64_t policy_set; /* policy settings that have changed since the guest started, and need a restart */
+	struct core_pending_values *values;
+};
+
+static inline struct core_vm_config *core_pending_hardware(const struct core_pending *pending)
+{
+	pending->values->config.nets = pending->values->nets;
+	return &pending->values->config;
+}
+
+/* capacity/pools.h */
+enum core_pool { CORE_POOL_DISKS, CORE_POOL_NETS, CORE_POOL_LAYERS, CORE_POOL_PENDING, CORE_POOLS };
 
 /* The vmm's number of a disk: those in bays are behind the others. */
 static inline int core_disk_number(const struct core_vm_config *c, uint8_t index)
@@ -394,6 +450,7 @@ enum core_guest_device {
 
 struct core_vm {
 	uint8_t state; /* enum core_vm_state */
+	uint8_t pooled[CORE_POOLS]; /* records in each pool; not in snapshots */
 	bool run;      /* what the operator wants */
 	bool saved;    /* quick migration: the saved image is the VM */
 	bool remove;   /* delete once stopped */

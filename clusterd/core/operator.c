@@ -315,13 +315,13 @@ static void op_volume_add(struct core_state *st, const struct core_command *cmd,
 		up |= core_node_ok(st, (uint8_t)i);
 	if (!up)
 		REFUSE(ans, EHOSTDOWN, "volume ", cmd->name, ": no node is up");
-	for (i = 0; i < CORE_VOLUMES_MAX && !v; i++)
-		if (i == st->volume_count || st->volumes[i].state == CORE_VOLUME_UNUSED)
-			v = &st->volumes[i];
-	if (!v || !cmd->lun[0])
-		REFUSE(ans, v ? EINVAL : ENOSPC, "volume ", cmd->name,
-		       v ? ": --lun is missing" : ": there are 16 volumes already");
-	i = (uint16_t)(v - st->volumes);
+	for (i = 0; i < st->volume_count && st->volumes[i].state != CORE_VOLUME_UNUSED; i++)
+		;
+	if (!core_maximum_check(st->level, CORE_MAX_VOLUMES, i + 1u, "volume", cmd->name, ans))
+		return;
+	if (!cmd->lun[0])
+		REFUSE(ans, EINVAL, "volume ", cmd->name, ": --lun is missing");
+	v = &st->volumes[i];
 	if (i == st->volume_count)
 		st->volume_count++;
 	memset(v, 0, sizeof(*v));
@@ -406,7 +406,7 @@ static const struct verb verbs[] = {
 #include "clusterd/core/command_table.h"
 #undef CORE_VERB
 };
-_Static_assert(CL_ARRAY_LEN(verbs) == CORE_CMD_LAST + 1, "each operator's command has its row");
+_Static_assert(CL_ARRAY_LEN(verbs) == CORE_CMD_LAST + 1 || CL_ARRAY_LEN(verbs) == CORE_CMD_KINDS, "each operator's command has its row");
 
 static void on_node(struct core_state *st, const struct verb *verb, const struct core_command *cmd,
 		    struct core_answer *ans)

@@ -46,7 +46,7 @@ static void code_cause(struct coder *c, struct core_cause *cause, bool texts)
 	code_u64(c, &cause->n1);
 	code_u64(c, &cause->n2);
 	if (texts)
-		CODE_STR(c, cause->text);
+		code_text(c, cause->text);
 	else if (c->r)
 		memset(cause->text, 0, sizeof(cause->text));
 }
@@ -296,8 +296,7 @@ static void code_positional_settings(struct coder *c, struct core_vm *vm, uint32
 	CODE_STR(c, v->kernel);
 	CODE_STR(c, v->initrd);
 	CODE_STR(c, v->append);
-	code_limit8(c, &v->disk_count, CORE_DISKS_R2);
-	code_limit8(c, &v->net_count, CORE_NETS_R2);
+	code_device_counts(c, v, CORE_DISKS_R2, CORE_NETS_R2);
 	for (i = 0; i < v->disk_count; i++)
 		code_disk(c, &v->disks[i]);
 	for (i = 0; i < v->net_count; i++)
@@ -643,7 +642,13 @@ static void code_state(struct coder *c, struct core_state *st)
 	}
 	for (i = 0; i < st->vm_count; i++) {
 		SLOT_BEGIN(c, &st->vms[i]);
+		if (c->r)
+			core_vm_decode_begin(st, &st->vms[i]);
 		code_the_vm(c, &st->vms[i], st->level);
+		if (c->r && (c->r->bad || !core_vm_decode_end(st, &st->vms[i]))) {
+			c->r->bad = true;
+			return;
+		}
 	}
 	for (i = 0; i < st->effect_count; i++) {
 		SLOT_BEGIN(c, &st->effects[i]);
@@ -742,7 +747,7 @@ static bool state_sound(const struct core_state *st)
 long core_snapshot_encode(const struct core_state *st, void *data, size_t cap_bytes)
 {
 	struct cl_writer w;
-	struct coder c = { .w = &w };
+	struct coder c = { .w = &w, .short_texts = st->level < CORE_LEVEL_R3 };
 
 	cl_writer_init(&w, data, cap_bytes);
 	code_state(&c, (struct core_state *)st); /* a writer changes nothing */

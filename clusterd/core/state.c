@@ -9,10 +9,8 @@ void core_state_init(struct core_state *st)
 	/* Slots beyond the counts are cleared when they are taken. */
 	memset(st, 0, offsetof(struct core_state, volumes));
 	memset(st->jobs, 0, CORE_JOBS_MAX * sizeof(st->jobs[0]));
-	st->job_count = st->job_next = st->trace_next = 0;
-	st->trace_total = 0;
+	core_pools_init(&st->pools);
 	st->batch.id = 0;
-	st->told = NULL;
 	st->batch.len_bytes = 0;
 	st->level = CORE_LEVEL;
 	st->next_incarnation = 1;

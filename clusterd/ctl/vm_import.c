@@ -98,7 +98,7 @@ static int values_check(const struct ctl *ctl, const json_t *request)
 	json_t *policy = json_copy(json_object_get(request, "policy"));
 	struct core_vm_policy parsed = { 0 };
 	char error[512];
-	uint32_t set;
+	uint64_t set;
 	int r;
 
 	if (!st)

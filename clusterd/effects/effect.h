@@ -46,7 +46,7 @@ struct cd_effect {
 	struct cd_power *power; /* POWER_OFF, POWER_TEST: its fence devices, ours; or NULL */
 	struct core_service_config service; /* SERVICE_START, SERVICE_STOP */
 	/* VM */
-	struct core_vm_config vm;
+	struct core_vm_spec vm;
 	struct cl_cpu cpu; /* what its guest is given; vendor UNKNOWN: that is not decided */
 	uint8_t numa;
 	bool hyperv;

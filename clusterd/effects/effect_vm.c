@@ -207,7 +207,7 @@ bool cd_effect_vmm_check(struct cd_effect *fx)
 	if (rc == 0)
 		rc = cd_check_uid(CD_VM_UID(fx->effect.vm), "/etc/subgid", error, sizeof(error));
 	if (rc == 0)
-		rc = cd_check_boot(fx->vm.kernel, core_vm_nvram(&fx->vm), error, sizeof(error));
+		rc = cd_check_boot(fx->vm.kernel, core_vm_nvram(core_spec(&fx->vm)), error, sizeof(error));
 
 	if (rc == 0 && fx->vm.initrd[0])
 		rc = cd_check_file(fx->vm.initrd, "initrd", error, sizeof(error));
@@ -447,7 +447,7 @@ void cd_effect_disk_tell(struct cd_effect *fx)
 
 	if (rc == 0)
 		rc = cd_vmproc_call(fx->vm.name, "disk-grow",
-				    json_pack("{s:i s:I}", "disk", core_disk_number(&fx->vm, fx->effect.disk), "size", (json_int_t)fx->effect.term), CALL_MS,
+				    json_pack("{s:i s:I}", "disk", core_disk_number(core_spec(&fx->vm), fx->effect.disk), "size", (json_int_t)fx->effect.term), CALL_MS,
 				    &result, &error);
 	json_decref(result);
 	if (rc == 0)
@@ -470,7 +470,7 @@ void cd_effect_disk_limit(struct cd_effect *fx)
 		json_t *result = NULL;
 
 		rc = cd_vmproc_call(fx->vm.name, "disk-limit",
-				    json_pack("{s:i s:I s:I}", "disk", core_disk_number(&fx->vm, i), "iops", (json_int_t)d->iops, "mbps", (json_int_t)d->mbps), CALL_MS,
+				    json_pack("{s:i s:I s:I}", "disk", core_disk_number(core_spec(&fx->vm), i), "iops", (json_int_t)d->iops, "mbps", (json_int_t)d->mbps), CALL_MS,
 				    &result, &error);
 		json_decref(result);
 	}

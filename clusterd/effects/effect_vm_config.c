@@ -46,7 +46,7 @@ json_t *cd_effect_disk_serial(const struct cd_effect *fx, uint8_t disk)
 
 	if (fx->machine_version < 3)
 		return NULL;
-	core_disk_serial(&fx->vm, disk, serial);
+	core_disk_serial(core_spec(&fx->vm), disk, serial);
 	return json_string(serial);
 }
 
@@ -194,7 +194,7 @@ static void processors_put(const struct cd_effect *fx, json_t *json)
 
 static void boot_put(const struct cd_effect *fx, json_t *json)
 {
-	const bool uefi = core_vm_nvram(&fx->vm), direct = fx->vm.kernel[0];
+	const bool uefi = core_vm_nvram(core_spec(&fx->vm)), direct = fx->vm.kernel[0];
 
 	if (fx->typed)
 		json_object_set_new(json, "machine", json_sprintf("%s-%u", direct ? "direct" : "pc", fx->machine_version));

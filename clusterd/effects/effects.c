@@ -203,7 +203,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 			fx->grants = cd_grants_json(st, e->volume);
 	}
 	if (e->vm < CORE_VMS_MAX) {
-		fx->vm = st->vms[e->vm].config;
+		core_spec_copy(&fx->vm, &st->vms[e->vm].config);
 		fx->cpu = st->vms[e->vm].cpu;
 		fx->numa = st->vms[e->vm].numa;
 		fx->hyperv = st->vms[e->vm].hyperv;
@@ -243,7 +243,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		}
 		if (e->kind == CORE_FX_VM_NETS) {
 			fx->vm.net_count = st->vms[e->vm].op.nics.net_count;
-			memcpy(fx->vm.nets, st->vms[e->vm].op.nics.nets, sizeof(fx->vm.nets));
+			memcpy(fx->vm.nets, st->vms[e->vm].op.nics.nets, fx->vm.net_count * sizeof(fx->vm.nets[0]));
 		}
 		if (e->kind == CORE_FX_DISK_COPY)
 			source_copy(st, e, fx);

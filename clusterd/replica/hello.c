@@ -68,7 +68,8 @@ void replica_hello(struct replica *r, uint64_t now_ms, const struct replica_inve
 	cmd->wall_ms = r->wall_ms;
 	cmd->report_count = here->count;
 	for (i = 0; i < here->count; i++) {
-		cmd->report[i] = here->seen[i];
+		cmd->report[i].generation = here->seen[i].generation;
+		cmd->report[i].seen = here->seen[i].seen;
 		cmd->report[i].name_hash = core_name_hash(here->seen[i].name);
 	}
 	len = core_command_encode(cmd, r->hello, sizeof(r->hello));

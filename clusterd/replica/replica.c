@@ -589,7 +589,7 @@ int replica_command(struct replica *r, uint64_t now_ms, uint64_t cookie,
 
 	r->now_ms = now_ms;
 	/* Who has told people what happened waits for the answer, too. */
-	if (cmd->kind == 0 || (cmd->kind > CORE_CMD_LAST && cmd->kind != CORE_CMD_NOTIFIED))
+	if (!core_command_of_operator(cmd->kind) && cmd->kind != CORE_CMD_NOTIFIED)
 		return -EINVAL;
 	for (i = 0; i < LOG_PENDING_MAX && !client; i++)
 		if (!r->clients[i].log_cookie)

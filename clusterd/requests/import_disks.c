@@ -78,7 +78,7 @@ unsigned cd_import_disks_check(const struct core_state *st, struct cd_config_vm 
 	/* They were merged after the export.  With them the VM could neither start nor lose them.
 	 */
 	if (layers_gone(vm)) {
-		vm->layers = (struct core_layers){ .last = vm->layers.last };
+		vm->layers = (struct core_layers_spec){ .last = vm->layers.last };
 		json_array_append_new(
 			warnings,
 			json_sprintf("vm %s: the files of its checkpoints no longer exist; "

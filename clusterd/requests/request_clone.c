@@ -28,7 +28,7 @@ static void config_make(const struct cd *cd, const struct core_vm *from, const c
 	char name[CL_NAME_MAX];
 
 	memcpy(name, cmd->vm.name, sizeof(name));
-	cmd->vm = from->config;
+	core_spec_copy(&cmd->vm, &from->config);
 	memcpy(cmd->vm.name, name, sizeof(name));
 	cd_pki_random(cmd->vm.uuid, sizeof(cmd->vm.uuid));
 	for (uint8_t i = 0; i < cmd->vm.net_count; i++)

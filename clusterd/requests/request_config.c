@@ -315,7 +315,7 @@ static void vm_change(struct import *im, const struct core_vm *have, struct cd_c
 			memcpy(vm->config.nets[i].mac, have->config.nets[i].mac, 6);
 		else if (!vm->has_mac[i])
 			cd_vm_mac_make(im->before.uuid, vm->config.name, i, vm->config.nets[i].mac);
-	cd_vm_machine_changes(&have->config, &vm->config, text, sizeof(text));
+	cd_vm_machine_changes(&have->config, core_spec(&vm->config), text, sizeof(text));
 	if (text[0] || !disks_same(&im->before, &have->config, vm)) {
 		vm_command(im, CORE_CMD_VM_CHANGE, vm);
 		if (take(im, cmd, path)) {
@@ -444,7 +444,7 @@ static void import_run(struct cd_job *job)
 	struct import *im = (struct import *)job;
 	char path[32];
 
-	im->copy = im->before;
+	core_state_copy(&im->copy, &im->before);
 	im->config = cd_config_read(im->root, &im->before);
 	if (im->config->problem_count)
 		return;
@@ -574,7 +574,7 @@ void cd_request_config_import(struct cd *cd, struct cd_ipc_call *call, const jso
 	im->root = json_incref(json_object_get(request, "config"));
 	im->plan = json_is_true(json_object_get(request, "plan"));
 	im->no_agents = json_array_size(json_object_get(im->root, "resources")) && cd_access_skips(CD_UNCHECKED_AGENT);
-	im->before = *cd_state(cd);
+	core_state_copy(&im->before, cd_state(cd));
 	im->changes = json_array();
 	im->warnings = json_array();
 	im->restore = json_is_true(json_object_get(request, "restore"));

@@ -125,7 +125,7 @@ static void vm_set_run(struct cd_job *job)
 {
 	struct vm_set *set = (struct vm_set *)job;
 
-	set->rc = cd_vm_machine_check(&set->cmd->vm, set->checked, set->error, sizeof(set->error));
+	set->rc = cd_vm_machine_check(core_spec(&set->cmd->vm), set->checked, set->error, sizeof(set->error));
 }
 
 static void vm_set_done(struct cd_job *job)

@@ -39,7 +39,7 @@ static struct ask *ask_new(struct cd *cd, struct cd_ipc_call *call, void (*run)(
 	ask->job = (struct cd_job){ .run = run, .done = done };
 	ask->cd = cd;
 	ask->call = call;
-	ask->before = *cd_state(cd);
+	core_state_copy(&ask->before, cd_state(cd));
 	return ask;
 }
 
@@ -73,7 +73,7 @@ static void plan_run(struct cd_job *job)
 	struct core_totem totem = cd_totem_read();
 
 	question.detect_ms = totem.known ? totem.token_ms + totem.consensus_ms : 0;
-	ask->copy = ask->before;
+	core_state_copy(&ask->copy, &ask->before);
 	core_plan_run(&ask->copy, ask->scratch, &question, &ask->plan);
 }
 
@@ -266,10 +266,10 @@ static json_t *vm_set_json(const struct ask *ask)
 	char text[600];
 
 	if (after->pending.set && ask->cmd.kind == CORE_CMD_VM_MACHINE) {
-		struct core_vm_config wanted;
+		struct core_vm_spec wanted;
 
 		core_pending_config(after, &wanted);
-		cd_vm_machine_changes(&after->config, &wanted, text, sizeof(text));
+		cd_vm_machine_changes(&after->config, core_spec(&wanted), text, sizeof(text));
 		step_add(steps, "at the next cold start: %s", text);
 	}
 	cd_vm_machine_changes(&vm->config, &after->config, text, sizeof(text));

@@ -83,7 +83,7 @@ static int disk_seen(const char *volume, const struct core_disk *disk, char *err
 static void vm_create_run(struct cd_job *job)
 {
 	struct vm_create *create = (struct vm_create *)job;
-	const struct core_vm_config *vm = &create->cmd->vm;
+	const struct core_vm_config *vm = core_spec(&create->cmd->vm);
 
 	create->rc = cd_vm_machine_check(vm, create->cmd->machine, create->error, sizeof(create->error));
 	for (uint8_t i = 0; create->rc == 0 && i < vm->disk_count; i++) {
@@ -193,10 +193,10 @@ static int firmware_read(const struct cd *cd, const json_t *request, struct core
 		snprintf(error, cap_bytes, "firmware: a VM with a kernel of its own has none");
 	else if (uefi && cd_state(cd)->level < CORE_LEVEL_R2)
 		snprintf(error, cap_bytes, "firmware: UEFI needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R2);
-	else if (uefi && !core_vm_nvram(&cmd->vm) && cmd->vm.disk_count == CORE_DISKS_MAX)
+	else if (uefi && !core_vm_nvram(core_spec(&cmd->vm)) && cmd->vm.disk_count == CORE_DISKS_MAX)
 		snprintf(error, cap_bytes, "%u disks: the limit is %u disks per VM", CORE_DISKS_MAX, CORE_DATA_DISKS_MAX);
 	else {
-		if (uefi && !core_vm_nvram(&cmd->vm))
+		if (uefi && !core_vm_nvram(core_spec(&cmd->vm)))
 			cd_nvram_add(cd, cmd->volume_names[0], cmd);
 		return 0;
 	}
@@ -206,7 +206,7 @@ static int firmware_read(const struct cd *cd, const json_t *request, struct core
 static int vm_config_read(const struct cd *cd, const json_t *request, struct core_command *cmd,
 			  char *error, size_t cap_bytes)
 {
-	struct core_vm_config *vm = &cmd->vm;
+	struct core_vm_config *vm = core_spec(&cmd->vm);
 	int rc = cd_vm_machine_read(cd, request, cmd, error, cap_bytes);
 
 	if (rc < 0)
@@ -257,7 +257,7 @@ static void create_go(struct vm_create *create, int rc)
 {
 	struct core_answer answer = { 0 };
 
-	core_device_count_check(cd_state(create->cd)->level, &create->cmd->vm, NULL, &answer);
+	core_device_count_check(cd_state(create->cd)->level, core_spec(&create->cmd->vm), NULL, &answer);
 	if (rc == 0 && answer.err)
 		rc = cd_check_fail(create->error, sizeof(create->error), answer.err, "%s", answer.text);
 	for (uint8_t i = 0; i < create->cmd->vm.disk_count; i++) {

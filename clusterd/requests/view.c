@@ -270,10 +270,10 @@ static bool start_pending(const struct core_vm *vm)
 
 static json_t *vm_pending(const struct core_state *st, const struct core_pending *pending)
 {
-	json_t *json = cd_fields_json(st, CORE_SCOPE_VM, &pending->config, pending->set);
+	json_t *json = cd_fields_json(st, CORE_SCOPE_VM, core_pending_hardware(pending), pending->set);
 
 	if (pending->set & CORE_SET_NETS)
-		json_object_set_new(json, "nets", cd_config_nets(&pending->config));
+		json_object_set_new(json, "nets", cd_config_nets(core_pending_hardware(pending)));
 	return json;
 }
 

@@ -123,7 +123,7 @@ static bool clone(const struct core_state *st, const struct core_vm *vm, struct 
 		return false;
 	cmd->kind = CORE_CMD_VM_CLONE;
 	core_str_copy(cmd->name, sizeof(cmd->name), vm->config.name);
-	cmd->vm = vm->config;
+	core_spec_copy(&cmd->vm, &vm->config);
 	core_str_copy(cmd->vm.name, sizeof(cmd->vm.name), name);
 	memcpy(cmd->vm.uuid, &sim.now, sizeof(sim.now));
 	cmd->volume_names[0][0] = 'd';

@@ -223,7 +223,7 @@ static bool plan_begin(void)
 		ask.fail = node;
 		break;
 	}
-	m.copy = *st;
+	core_state_copy(&m.copy, st);
 	core_plan_run(&m.copy, m.scratch, &ask, &m.plan);
 	if (m.plan.err)
 		return false;

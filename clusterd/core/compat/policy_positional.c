@@ -3,7 +3,7 @@
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
 
-void core_policy_code(struct coder *c, struct core_vm_policy *p, uint32_t set)
+void core_policy_code(struct coder *c, struct core_vm_policy *p, uint64_t set)
 {
 	unsigned i;
 

@@ -9,7 +9,7 @@
 #include "clusterd/core/node/device.h"
 #include "clusterd/core/objects.h"
 
-#define CORE_SERVICES_MAX	64u
+#define CORE_SERVICES_MAX	1024u
 #define CORE_AGENT_MAX		128u
 #define CORE_AFTER_MAX		4u
 #define CORE_SERVICE_MS_MIN	1000u

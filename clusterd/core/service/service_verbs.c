@@ -123,8 +123,8 @@ void core_service_add_check(const struct core_state *st, const struct core_servi
 		REFUSE(ans, EINVAL, "resource ", c->name, ": agent '", c->agent,
 		       "': allowed are ocf:PROVIDER:TYPE and systemd:UNIT");
 	config_check(st, c, coming, ans);
-	if (!ans->err && used(st) + (coming ? coming->added : 0) >= CORE_SERVICES_MAX)
-		REFUSE(ans, ENOSPC, "resource ", c->name, ": there are 64 resources already");
+	if (!ans->err)
+		core_maximum_check(st->level, CORE_MAX_RESOURCES, used(st) + (coming ? coming->added : 0) + 1, "resource", c->name, ans);
 }
 
 void core_service_set_check(const struct core_state *st, const struct core_service_config *c,

@@ -19,7 +19,7 @@ static void code_task(struct coder *c, struct core_job *task, uint32_t level)
 	code_u8(c, &task->object);
 	code_u16(c, &task->index);
 	CODE_STR(c, task->name);
-	CODE_STR(c, task->text);
+	code_text(c, task->text);
 	if (level < CORE_LEVEL_R3)
 		return;
 	CODE_STR(c, task->user);

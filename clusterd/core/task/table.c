@@ -115,7 +115,7 @@ void core_job_end_reason(struct core_state *st, uint64_t *job, bool done, struct
 
 static bool limited(const struct core_command *cmd)
 {
-	static const char *const names[CORE_CMD_LAST + 1] = {
+	static const char *const names[CORE_CMD_KINDS] = {
 #define CORE_VERB(kind, name, ...) [CORE_CMD_##kind] = (name),
 #include "clusterd/core/command_table.h"
 #undef CORE_VERB

@@ -38,15 +38,16 @@ static void over(struct core_vm *vm)
 static void after_check(const struct core_state *st, const struct core_vm_config *c, uint8_t index, const struct core_disk *comes,
 			struct core_answer *ans)
 {
-	struct core_vm_config after = *c;
+	struct core_vm_spec after;
 
+	core_spec_copy(&after, c);
 	if (comes) {
 		after.disks[after.disk_count++] = *comes;
 	} else {
 		after.disk_count--;
 		memmove(&after.disks[index], &after.disks[index + 1], sizeof(*comes) * (size_t)(after.disk_count - index));
 	}
-	core_vm_sane(st, &after, ans);
+	core_vm_sane(st, core_spec(&after), ans);
 }
 
 static void may_change(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
@@ -99,6 +100,7 @@ static void added(struct core_state *st, struct core_vm *vm, uint8_t node)
 	core_job_end(st, &vm->op.job, true,
 		     coming(vm)->bay ? "it has the disk now, and its guest uses it" : "it has the disk now, and its guest sees it when it starts");
 	vm->config.disk_count++;
+	core_vm_resize(st, vm);
 	over(vm);
 	core_edit_add(st, CORE_CMD_DISK_ADD, vm->config.name);
 }
@@ -121,6 +123,8 @@ void core_op_disk_add(struct core_state *st, const struct core_command *cmd, str
 		ans->err = -ENOSPC;
 		return;
 	}
+	if (!core_maximum_check(st->level, CORE_MAX_CLUSTER_DISKS, core_pool_count(st, CORE_POOL_DISKS) + 1, "VM", cmd->vm.name, ans))
+		return;
 	if (core_vm_runs(st, vm) && disk->role)
 		REFUSE(ans, EBUSY, "vm ", cmd->vm.name, ": a CD and UEFI come and go only while the VM is stopped");
 	if (core_vm_runs(st, vm) && !bay_free(vm))
@@ -200,6 +204,7 @@ static void take_out(struct core_state *st, struct core_vm *vm, uint8_t index, b
 	core_disk_ids_pin(st, c);
 	memmove(&c->disks[index], &c->disks[index + 1], sizeof(gone) * (size_t)(c->disk_count - index - 1));
 	c->disk_count--;
+	core_vm_resize(st, vm);
 	*coming(vm) = gone;
 	core_trace_add(st, CORE_OBJECT_VM, c->name, vm->state, vm->state, core_cause(CORE_WHY_DISK_REMOVED, 0, index, 0));
 	next_step(vm, CORE_STEP_DELETE);

@@ -31,8 +31,6 @@
 /* In core_layers.balked, with the VM's last generation: the merge failed while the VM was stopped. */
 #define BALKED_STOPPED (1ull << 63)
 
-_Static_assert(CORE_LAYERS_MAX == 16, "a text below says 15");
-
 bool core_disk_layered(const struct core_disk *disk)
 {
 	return disk->volume != CORE_NONE && !disk->readonly && !disk->role;
@@ -143,7 +141,7 @@ static void none(const struct core_vm *vm, const char *name, struct core_answer 
 }
 
 /* Its disks can have layers, and there is room for one more. */
-static void room(const struct core_vm *vm, struct core_answer *ans)
+static void room(const struct core_state *st, const struct core_vm *vm, bool apply, struct core_answer *ans)
 {
 	const struct core_vm_config *c = &vm->config;
 	char path[CORE_PATH_MAX];
@@ -160,8 +158,9 @@ static void room(const struct core_vm *vm, struct core_answer *ans)
 	}
 	if (!any)
 		REFUSE(ans, EINVAL, "vm ", c->name, " has no disk that it writes to: there is nothing to keep");
-	if (vm->layers.count == CORE_LAYERS_MAX)
-		REFUSE(ans, ENOSPC, "vm ", c->name, " has as many checkpoints as a VM can have, 15: delete one first");
+	/* Applying a checkpoint replaces the active overlay. */
+	if (core_maximum_check(st->level, CORE_MAX_CHECKPOINTS, vm->layers.count - (apply && st->level >= CORE_LEVEL_R3), "VM", c->name, ans))
+		core_maximum_check(st->level, CORE_MAX_CLUSTER_LAYERS, core_pool_count(st, CORE_POOL_LAYERS) + 1, "VM", c->name, ans);
 }
 
 /* A layer more, that stands on `below`; its files are made, and then it becomes the current one. */
@@ -172,10 +171,12 @@ static void layer_new(struct core_state *st, struct core_vm *vm, uint8_t below, 
 
 	if (!l->count)
 		l->count = 1; /* the disks' own files */
+	core_vm_resize(st, vm);
 	memset(&l->list[l->count], 0, sizeof(l->list[0]));
 	l->list[l->count].file = ++l->last;
 	l->list[l->count].below = (uint8_t)(below + 1);
 	begin(vm, CORE_STEP_LAYER, l->count++);
+	core_vm_resize(st, vm);
 	core_str_copy(vm->op.files.name, sizeof(vm->op.files.name), name);
 	vm->op.files.live = vm->state == CORE_VM_RUNNING;
 	vm->op.keep = name[0] && cmd->keep;
@@ -203,7 +204,7 @@ void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const 
 	if (!ans->err && cmd->keep && vm->state != CORE_VM_RUNNING)
 		REFUSE(ans, EINVAL, "vm ", vm->config.name, " does not run, so it has no memory to keep");
 	if (!ans->err)
-		room(vm, ans);
+		room(st, vm, false, ans);
 	if (ans->err)
 		return;
 	core_str_copy(name, sizeof(name), cmd->target);
@@ -230,7 +231,7 @@ void core_op_checkpoint_apply(struct core_state *st, struct core_vm *vm, const s
 		none(vm, cmd->target, ans);
 		return;
 	}
-	room(vm, ans);
+	room(st, vm, true, ans);
 	if (!ans->err)
 		layer_new(st, vm, at, cmd, "", ans);
 }
@@ -399,9 +400,10 @@ static void dropped(struct core_state *st, struct core_vm *vm)
 	if (l->current >= at && l->current) /* the current one goes only with its VM */
 		l->current--;
 	if (l->count == 1 && (!l->list[0].name[0] || vm->state == CORE_VM_DELETING)) {
-		memset(l->list, 0, sizeof(l->list));
+		memset(l->list, 0, sizeof(l->list[0]));
 		l->count = l->current = 0;
 	}
+	core_vm_resize(st, vm);
 	core_job_end(st, &vm->op.job, true, "its disks are as they shall be, and files that nothing needs are deleted");
 	over(vm);
 }
@@ -692,6 +694,8 @@ void core_layers_code(struct coder *c, struct core_layers *l)
 		c->r->bad = true;
 		l->count = l->current = 0;
 	}
+	if (c->r)
+		memset(l->list, 0, (l->count + 1u) * sizeof(*l->list));
 	for (uint8_t i = 0; i < l->count; i++) {
 		code_u32(c, &l->list[i].file);
 		code_u8(c, &l->list[i].below);

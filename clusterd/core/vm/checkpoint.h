@@ -8,7 +8,8 @@
 
 #include "common/cl_types.h"
 
-#define CORE_LAYERS_MAX	       16u /* of a VM: 15 checkpoints, and what it writes to */
+#define CORE_CHECKPOINTS_MAX 64u
+#define CORE_LAYERS_MAX (CORE_CHECKPOINTS_MAX + 2u) /* with the active overlay, and a new one while a checkpoint is applied */
 #define CORE_LAYER_END	       ".avhdx" /* of their files' names, and of no disk's */
 
 /* One file of each disk: what was written since the layer below it. */
@@ -21,15 +22,37 @@ struct core_layer {
 	uint8_t machine_version; /* of that memory, as in struct core_vm */
 };
 
+#define CORE_LAYERS_MEMBERS \
+	uint8_t count;	/* 0: each disk is one file */ \
+	uint8_t current; \
+	uint32_t last;	/* the highest number that a file was given */ \
+	uint32_t wake;	/* the memory that fits its disks, for its next start; 0: it boots */ \
+	uint64_t balked; /* generation of a vmm that could not merge */
+
 /* A tree.  Only the current layer is ever written, while the VM runs; a layer that is no checkpoint's goes when nothing needs it. */
 struct core_layers {
-	uint8_t count;	/* 0: each disk is one file */
-	uint8_t current;
-	uint32_t last;	/* the highest number that a file was given */
-	uint32_t wake;	/* the memory that fits its disks, for its next start; 0: it boots */
-	uint64_t balked; /* generation of a vmm that could not merge */
-	struct core_layer list[CORE_LAYERS_MAX];
+	CORE_LAYERS_MEMBERS
+	struct core_layer *list;
 };
+
+/* Owns its list; see struct core_vm_spec. */
+struct core_layers_spec {
+	union {
+		struct {
+			CORE_LAYERS_MEMBERS
+		};
+		struct core_layers view;
+	};
+	struct core_layer list[CORE_LAYERS_MAX + 1];
+};
+
+static inline struct core_layers *core_layers_of(const struct core_layers_spec *spec)
+{
+	struct core_layers_spec *s = (struct core_layers_spec *)spec;
+
+	s->view.list = s->list;
+	return &s->view;
+}
 
 struct coder;
 struct core_answer;

@@ -18,7 +18,7 @@
 /* Disk by disk the same, but for where it is. */
 static bool like(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd)
 {
-	const struct core_vm_config *have = &vm->config, *want = &cmd->vm;
+	const struct core_vm_config *have = &vm->config, *want = core_spec(&cmd->vm);
 
 	for (uint8_t d = 0; d < have->disk_count && d < want->disk_count; d++)
 		if (have->disks[d].size_bytes != want->disks[d].size_bytes || have->disks[d].readonly != want->disks[d].readonly ||

@@ -30,35 +30,35 @@ static bool deferred(const struct core_state *st, const struct core_vm *vm, cons
 	if (cmd->revert || !nets_live(st, vm, cmd->machine))
 		return cmd->revert || vm->pending.set || vm->saved || (vm->state != CORE_VM_STOPPED && vm->state != CORE_VM_FAILED);
 	core_disks_busy(st, vm, &busy);
-	core_nets_check(st, vm, &cmd->vm, &live);
+	core_nets_check(st, vm, core_spec(&cmd->vm), &live);
 	return live.err && !busy.err;
 }
 
-static void deferred_config(const struct core_vm *vm, const struct core_command *cmd, struct core_vm_config *ret_config)
+static void deferred_config(const struct core_vm *vm, const struct core_command *cmd, struct core_vm_spec *ret_config)
 {
 	if (cmd->revert)
-		*ret_config = vm->config;
+		core_spec_copy(ret_config, &vm->config);
 	else
 		core_pending_config(vm, ret_config);
-	core_hardware_copy(ret_config, &cmd->vm, cmd->machine);
+	core_hardware_copy(core_spec(ret_config), core_spec(&cmd->vm), cmd->machine);
 }
 
 static void deferred_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
 {
-	struct core_vm_config wanted;
+	struct core_vm_spec wanted;
 
 	deferred_config(vm, cmd, &wanted);
-	core_vm_sane(st, &wanted, ans);
+	core_vm_sane(st, core_spec(&wanted), ans);
 	if (!ans->err)
-		core_macs_check(st, &wanted, ans);
+		core_macs_check(st, core_spec(&wanted), ans);
 }
 
 static void defer(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
 {
-	struct core_vm_config wanted;
+	struct core_vm_spec wanted;
 
 	deferred_config(vm, cmd, &wanted);
-	core_pending_set(vm, &wanted);
+	core_pending_set(st, vm, core_spec(&wanted));
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_PENDING_SET, 0, 0, 0));
 	core_text_join(ans->text, sizeof(ans->text), "VM ", vm->config.name,
 		       vm->pending.set ? ": hardware changes are pending until the next cold start" : " has no pending changes", NULL);
@@ -69,32 +69,35 @@ static void machine_check(const struct core_state *st, const struct core_vm_conf
 			  struct core_answer *ans)
 {
 	const struct core_vm *vm = core_vm_find(st, c->name, NULL);
-	struct core_vm_config after;
+	struct core_vm_spec after;
 
 	if (!vm)
 		REFUSE(ans, ENOENT, "vm ", c->name, ": there is no such VM");
-	after = vm->config;
-	core_hardware_copy(&after, c, set);
+	core_spec_copy(&after, &vm->config);
+	core_hardware_copy(core_spec(&after), c, set);
 	if ((vm->op.step == CORE_STEP_CREATE || vm->op.step == CORE_STEP_PLUG) && vm->config.disks[after.disk_count].role)
 		after.disk_count++; /* UEFI is on its way */
-	core_vm_sane(st, &after, ans);
+	core_vm_sane(st, core_spec(&after), ans);
 	if (ans->err)
 		return;
 	if (nets_live(st, vm, set))
-		core_nets_check(st, vm, &after, ans);
+		core_nets_check(st, vm, core_spec(&after), ans);
 	else if (vm->saved && st->level >= CORE_LEVEL_R3)
 		REFUSE(ans, EBUSY, "VM ", c->name, " is saved: change its hardware with `vm set`, or stop the VM first");
 	else if (vm->state != CORE_VM_STOPPED && vm->state != CORE_VM_FAILED && !CORE_MUTANT(230))
 		REFUSE(ans, EBUSY, "vm ", c->name, " is ", core_vm_state_name(vm->state),
 		       ": its machine can be changed only while it is stopped");
 	if (!ans->err)
-		core_macs_check(st, &after, ans);
+		core_macs_check(st, core_spec(&after), ans);
 }
 
 static void machine_change(struct core_state *st, struct core_vm *vm, const struct core_vm_config *c, uint32_t set)
 {
-	core_hardware_copy(&vm->config, c, set);
+	struct core_vm_spec after;
+
+	core_hardware_copy(core_spec_copy(&after, &vm->config), c, set);
 	vm->pending.set &= ~set;
+	core_vm_config_put(st, vm, core_spec(&after));
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_VM_CHANGED, 0, 0, 0));
 }
 
@@ -103,7 +106,7 @@ static void machine_change(struct core_state *st, struct core_vm *vm, const stru
 void core_vm_change_check(const struct core_state *st, const struct core_command *cmd,
 			  struct core_answer *ans)
 {
-	const struct core_vm_config *c = &cmd->vm;
+	const struct core_vm_config *c = core_spec(&cmd->vm);
 	const struct core_vm *vm;
 
 	core_vm_sane(st, c, ans);
@@ -131,7 +134,7 @@ void core_op_vm_change(struct core_state *st, const struct core_command *cmd,
 	if (ans->err)
 		return;
 	vm = (struct core_vm *)core_vm_find(st, cmd->vm.name, NULL);
-	machine_change(st, vm, &cmd->vm, CORE_SET_MACHINE_ALL | CORE_SET_OPTIONS);
+	machine_change(st, vm, core_spec(&cmd->vm), CORE_SET_MACHINE_ALL | CORE_SET_OPTIONS);
 }
 
 /* ---- field by field, together with its policy ----------------------------------------------- */
@@ -146,7 +149,7 @@ void core_vm_machine_check(const struct core_state *st, const struct core_comman
 	if (deferred(st, vm, cmd))
 		deferred_check(st, vm, cmd, ans);
 	else
-		machine_check(st, &cmd->vm, cmd->machine, ans);
+		machine_check(st, core_spec(&cmd->vm), cmd->machine, ans);
 	if (ans->err)
 		return;
 	policy = vm->policy;
@@ -165,9 +168,10 @@ void core_op_vm_machine(struct core_state *st, const struct core_command *cmd, s
 		defer(st, vm, cmd, ans);
 	} else if (nets_live(st, vm, cmd->machine)) {
 		vm->pending.set &= ~(uint32_t)CORE_SET_NETS;
-		core_nets_change(st, vm, &cmd->vm, ans);
+		core_vm_resize(st, vm);
+		core_nets_change(st, vm, core_spec(&cmd->vm), ans);
 	} else {
-		machine_change(st, vm, &cmd->vm, cmd->machine);
+		machine_change(st, vm, core_spec(&cmd->vm), cmd->machine);
 	}
 	if (cmd->set)
 		core_op_vm_set(st, vm, cmd, ans);

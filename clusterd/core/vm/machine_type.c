@@ -41,7 +41,7 @@ void core_machine_type_check(const struct core_state *st, const struct core_comm
 		CORE_REFUSE(ans, ENOTSUP, "vm ", cmd->vm.name,
 			    ": its machine type needs functional level 9 in cluster ", st->name,
 			    ": clusterctl cluster level --raise");
-	if (needs_level && !core_disk_ids_unique(&cmd->vm))
+	if (needs_level && !core_disk_ids_unique(core_spec(&cmd->vm)))
 		CORE_REFUSE(ans, EINVAL, "vm ", cmd->vm.name, ": two disks have the same id");
 }
 

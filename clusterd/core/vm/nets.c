@@ -62,7 +62,8 @@ static void changed(struct core_state *st, struct core_vm *vm, uint8_t node, con
 	struct core_vm_op *a = &vm->op;
 
 	vm->config.net_count = a->nics.net_count;
-	memcpy(vm->config.nets, a->nics.nets, sizeof(vm->config.nets));
+	core_vm_resize(st, vm);
+	memcpy(vm->config.nets, a->nics.nets, a->nics.net_count * sizeof(*vm->config.nets));
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_VM_CHANGED, node, 0, 0));
 	core_job_end(st, &a->job, true, how);
 	memset(a, 0, sizeof(*a));

@@ -8,10 +8,11 @@
 
 #include "common/cl_types.h"
 
-#define CORE_NETS_MAX 4u
+#define CORE_NETS_MAX 16u
+#define CORE_VMM_NETS_MAX 4u /* NICs that the vmm can attach */
 #define CORE_NETS_R2 2u /* below CORE_LEVEL_R3 */
 /* A machine that starts with this many NICs has no hotplug slot for another. */
-#define CORE_NETS_OF_MACHINE(version) ((version) >= 3 ? CORE_NETS_MAX : CORE_NETS_R2)
+#define CORE_NETS_OF_MACHINE(version) ((version) >= 3 ? CORE_VMM_NETS_MAX : CORE_NETS_R2)
 
 struct core_net {
 	char network[CL_NAME_MAX];

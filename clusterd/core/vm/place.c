@@ -151,8 +151,8 @@ bool core_room_judge(const struct core_state *st, const struct core_room *room, 
 	if (cpus_of(st, node) && cpus + vm->config.cpus > cpus_of(st, node))
 		return verdict(out, CORE_FIT_CPUS, CORE_NONE, vm->config.cpus,
 			       cpus_of(st, node) > cpus ? cpus_of(st, node) - cpus : 0);
-	if (room->vms[node] - (self ? 1 : 0) >= (int)CORE_REPORT_MAX)
-		return verdict(out, CORE_FIT_COUNT, CORE_NONE, 0, CORE_REPORT_MAX);
+	if (room->vms[node] - (self ? 1 : 0) >= (int)core_maximum(st->level, CORE_MAX_NODE_VMS))
+		return verdict(out, CORE_FIT_COUNT, CORE_NONE, 0, core_maximum(st->level, CORE_MAX_NODE_VMS));
 	if (!core_processor_fits(st, vm, node, room->boots))
 		return verdict(out, CORE_FIT_PROCESSOR, CORE_NONE, 0, 0);
 	if (mates_at(st, room, vm, node, &mate, &hard) && hard && !CORE_MUTANT(40))

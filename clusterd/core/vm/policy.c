@@ -17,7 +17,7 @@ void core_policy_default(struct core_vm_policy *policy)
 	core_fields_default(CORE_SCOPE_POLICY, policy);
 }
 
-uint32_t core_policy_fields(uint32_t level)
+uint64_t core_policy_fields(uint32_t level)
 {
 	return core_fields_at_level(CORE_SCOPE_POLICY, level);
 }

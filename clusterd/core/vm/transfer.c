@@ -60,7 +60,7 @@ void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, 
 	if (!core_vm_savable(vm))
 		REFUSE(ans, EINVAL, "vm ", vm->config.name, ": its first disk is on no volume");
 	cmd->kind = CORE_CMD_VM_EXPECT;
-	cmd->vm = vm->config;
+	core_spec_copy(&cmd->vm, &vm->config);
 	core_str_copy(cmd->target, sizeof(cmd->target), st->name);
 	cmd->policy = vm->policy;
 	cmd->set = CORE_SET_VM_ALL & ~POLICY_STAYS;

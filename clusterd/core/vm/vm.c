@@ -501,7 +501,7 @@ void core_vm_reported(struct core_state *st, uint8_t node, const struct core_com
 
 	for (i = 0; i < st->vm_count; i++) {
 		struct core_vm *vm = &st->vms[i];
-		const struct core_seen *seen = NULL;
+		const struct core_reported *seen = NULL;
 		uint64_t hash;
 
 		if (vm->state == CORE_VM_UNUSED)
@@ -704,7 +704,7 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 			st, CORE_OBJECT_VM, vm->config.name, vm->state, CORE_VM_UNUSED,
 			core_cause(vm->cause.reason, vm->cause.node, vm->cause.n1, vm->cause.n2));
 		core_job_end(st, &vm->job, true, "deleted");
-		core_vm_clear(vm);
+		core_vm_clear(st, vm);
 		/* Its last node may yet turn out to have kept the lease: core_vm_node_over() must find this place then. */
 		if (st->level >= CORE_LEVEL_R2 && !CORE_MUTANT(122))
 			break;
@@ -715,11 +715,13 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 }
 
 /* The next VM of this number has the same place for its lease on the LUN. */
-void core_vm_clear(struct core_vm *vm)
+void core_vm_clear(struct core_state *st, struct core_vm *vm)
 {
 	core_nodes lapsed = vm->lapsed;
 
+	core_vm_release(st, vm);
 	memset(vm, 0, sizeof(*vm));
+	core_vm_release(st, vm); /* points to the empty records again */
 	vm->lapsed = lapsed;
 }
 

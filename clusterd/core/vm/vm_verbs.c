@@ -10,13 +10,21 @@
 
 #define REFUSE CORE_REFUSE
 
+void core_vms_fit_check(const struct core_state *st, uint32_t vms, uint32_t disks, uint32_t layers, const char *name,
+			struct core_answer *ans)
+{
+	if (core_maximum_check(st->level, CORE_MAX_VMS, st->pools.slices[CORE_POOL_DISKS] + vms, "VM", name, ans) &&
+	    core_maximum_check(st->level, CORE_MAX_CLUSTER_DISKS, core_pool_count(st, CORE_POOL_DISKS) + disks, "VM", name, ans) && layers)
+		core_maximum_check(st->level, CORE_MAX_CLUSTER_LAYERS, core_pool_count(st, CORE_POOL_LAYERS) + layers, "VM", name, ans);
+}
+
 void core_vm_create_check(const struct core_state *st, const struct core_command *cmd,
 			  struct core_answer *ans)
 {
-	const struct core_vm_config *c = &cmd->vm;
+	const struct core_vm_config *c = core_spec(&cmd->vm);
 	struct core_vm_policy policy;
 	uint16_t volumes[CORE_DISKS_MAX];
-	uint16_t i, k, d;
+	uint16_t k, d;
 
 	core_vm_sane(st, c, ans);
 	if (ans->err)
@@ -44,16 +52,13 @@ void core_vm_create_check(const struct core_state *st, const struct core_command
 				REFUSE(ans, EINVAL, "vm ", c->name, ": disk ", c->disks[d].path,
 				       " is named twice");
 	}
-	for (i = 0; i < CORE_VMS_MAX; i++)
-		if (i >= st->vm_count || st->vms[i].state == CORE_VM_UNUSED)
-			return;
-	REFUSE(ans, ENOSPC, "vm ", c->name, ": there are 1024 VMs already");
+	core_vms_fit_check(st, 1, c->disk_count, cmd->layers.count, c->name, ans);
 }
 
 void core_op_vm_create(struct core_state *st, const struct core_command *cmd,
 		       struct core_answer *ans)
 {
-	const struct core_vm_config *c = &cmd->vm;
+	const struct core_vm_config *c = core_spec(&cmd->vm);
 	struct core_vm *vm = NULL;
 	uint16_t i, d;
 
@@ -66,12 +71,12 @@ void core_op_vm_create(struct core_state *st, const struct core_command *cmd,
 	i = (uint16_t)(vm - st->vms);
 	if (i == st->vm_count) {
 		st->vm_count++;
-		vm->lapsed = 0;
+		memset(vm, 0, sizeof(*vm));
 	}
-	core_vm_clear(vm);
-	vm->config = *c;
+	core_vm_clear(st, vm);
+	core_vm_config_put(st, vm, c);
 	if (st->level >= CORE_LEVEL_R2)
-		vm->layers = cmd->layers;
+		core_vm_layers_put(st, vm, core_layers_of(&cmd->layers));
 	core_policy_default(&vm->policy);
 	core_policy_take(st, &vm->policy, cmd, c->name, ans);
 	for (d = 0; d < c->disk_count; d++) {

@@ -30,7 +30,7 @@ static void host_new(void)
 /* After entries were applied. */
 static void take(void)
 {
-	cd.host->replica->st = st;
+	core_state_copy(&cd.host->replica->st, &st);
 	cd_events_take(&cd);
 }
 

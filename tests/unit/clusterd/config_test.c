@@ -215,7 +215,7 @@ static void disks(void)
 	json = cd_config_write(&st);
 	c = cd_config_read(json, NULL);
 	CU_ASSERT_EQUAL_FATAL(c->n_vms, 1);
-	back = &c->vms[0].config;
+	back = core_spec(&c->vms[0].config);
 	CU_ASSERT_EQUAL_FATAL(back->disk_count, 3);
 	CU_ASSERT_EQUAL(back->disks[0].iops, 100);
 	CU_ASSERT_EQUAL(back->disks[0].mbps, 7);

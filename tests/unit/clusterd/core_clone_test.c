@@ -12,7 +12,7 @@ static struct core_command *clone(const char *vm, const char *name)
 	struct core_command *cmd = flow_cmd(CORE_CMD_VM_CLONE, vm);
 
 	if (flow_vm(vm))
-		cmd->vm = flow_vm(vm)->config;
+		core_spec_copy(&cmd->vm, &flow_vm(vm)->config);
 	memset(cmd->vm.name, 0, sizeof(cmd->vm.name));
 	strcpy(cmd->vm.name, name);
 	cmd->vm.uuid[0]++;

@@ -169,7 +169,7 @@ static void goes_on_after_everything(void)
 	flow_answer(CORE_FX_VM_INCOMING, 0, CL_DONE, 0);
 	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
 	CU_ASSERT_EQUAL_FATAL(core_snapshot_decode(&other, bytes, (size_t)len), 0);
-	memcpy(&st, &other, sizeof(st));
+	core_state_copy(&st, &other);
 	CU_ASSERT_PTR_NOT_NULL(flow_effect(CORE_FX_VM_MIGRATE, source));
 	flow_lose(source);
 	CU_ASSERT_EQUAL(core_job_find(&st, job)->state, CORE_JOB_RUNNING);

@@ -110,7 +110,7 @@ static int imported(uint16_t options, const char *kernel)
 {
 	struct core_command *cmd = flow_cmd(CORE_CMD_VM_CHANGE, "");
 
-	cmd->vm = flow_web()->config;
+	core_spec_copy(&cmd->vm, &flow_web()->config);
 	strcpy(cmd->volume_names[0], st.volumes[cmd->vm.disks[0].volume].name);
 	cmd->vm.options = options;
 	memset(cmd->vm.kernel, 0, sizeof(cmd->vm.kernel));

@@ -82,10 +82,11 @@ static void needs_its_proof(void)
 
 static void takes_no_mark(void)
 {
-	static struct replica r = { .self = 1, .key_seen_ms = { 7, 5 } };
+	static struct replica r;
 
+	r.self = 1, r.key_seen_ms[0] = 7, r.key_seen_ms[1] = 5;
 	with_lun();
-	r.st = st;
+	core_state_copy(&r.st, &st);
 	CU_ASSERT_EQUAL(replica_keys_proof_ms(&r), 5);
 	r.st.volumes[0].registered = 0;
 	CU_ASSERT_EQUAL(replica_keys_proof_ms(&r), 0);
@@ -93,10 +94,12 @@ static void takes_no_mark(void)
 
 static void marks_before_a_short_lease_ends(void)
 {
-	static struct replica r = { .self = 1, .key_seen_ms = { 7, 5 }, .alone_since_ms = 10000, .now_ms = 10500 };
+	static struct replica r;
 
+	r.self = 1, r.key_seen_ms[0] = 7, r.key_seen_ms[1] = 5;
+	r.alone_since_ms = 10000, r.now_ms = 10500;
 	with_lun();
-	r.st = st;
+	core_state_copy(&r.st, &st);
 	r.marked_key[0] = st.nodes[1].pr_key;
 	r.lease_last_ms = 12500;
 	CU_ASSERT(replica_runs_by_keys(&r, 5000) && !r.by_keys);

@@ -16,7 +16,7 @@ static void plan_command(const struct core_command *cmd)
 {
 	struct core_plan_ask ask = { .cmd = cmd };
 
-	copy = st;
+	core_state_copy(&copy, &st);
 	core_plan_run(&copy, scratch, &ask, &plan);
 }
 
@@ -24,7 +24,7 @@ static void plan_failure(uint8_t node)
 {
 	struct core_plan_ask ask = { .fail = node, .detect_ms = 5000 };
 
-	copy = st;
+	core_state_copy(&copy, &st);
 	core_plan_run(&copy, scratch, &ask, &plan);
 }
 

@@ -188,6 +188,13 @@ static void snapshot_over_old(void)
 	memset(&used, 0xa5, sizeof(used));
 	CU_ASSERT_EQUAL(core_snapshot_decode(&fresh, a, (size_t)len), 0);
 	CU_ASSERT_EQUAL(core_snapshot_decode(&used, a, (size_t)len), 0);
+	CU_ASSERT_EQUAL(memcmp(fresh.pools.disks, used.pools.disks, (fresh.pools.used[CORE_POOL_DISKS] + 1) * sizeof(struct core_disk)), 0);
+	for (uint16_t i = 0; i < used.vm_count; i++) {
+		used.vms[i].config.disks = fresh.pools.disks + (used.vms[i].config.disks - used.pools.disks);
+		used.vms[i].config.nets = fresh.pools.nets + (used.vms[i].config.nets - used.pools.nets);
+		used.vms[i].layers.list = fresh.pools.layers + (used.vms[i].layers.list - used.pools.layers);
+		used.vms[i].pending.values = fresh.pools.pending + (used.vms[i].pending.values - used.pools.pending);
+	}
 	CU_ASSERT_EQUAL(memcmp(fresh.vms, used.vms, fresh.vm_count * sizeof(fresh.vms[0])), 0);
 	CU_ASSERT_EQUAL(memcmp(fresh.volumes, used.volumes, fresh.volume_count * sizeof(fresh.volumes[0])), 0);
 	CU_ASSERT_EQUAL(memcmp(fresh.services, used.services, fresh.service_count * sizeof(fresh.services[0])), 0);

@@ -11,7 +11,9 @@ static struct core_vm *vm_make(void)
 {
 	struct core_vm *vm = &st.vms[3];
 
-	memset(&st, 0, sizeof(st));
+	core_state_init(&st);
+	memset(vm, 0, sizeof(*vm));
+	st.vm_count = 4;
 	st.applied_seq = 77;
 	st.volume_count = 2;
 	strcpy(st.volumes[1].name, "v1");
@@ -20,6 +22,7 @@ static struct core_vm *vm_make(void)
 	vm->generation = vm->generation_last = 5;
 	strcpy(vm->config.name, "web");
 	vm->config.disk_count = 2;
+	core_vm_resize(&st, vm);
 	vm->config.disks[0].volume = CORE_NONE;
 	strcpy(vm->config.disks[0].path, "/srv/cd.iso");
 	vm->config.disks[1].volume = 1;

@@ -203,7 +203,7 @@ static void problem_is(const char *path, const char *text)
 static void begin(void)
 {
 	flow_cluster();
-	now = st;
+	core_state_copy(&now, &st);
 	csvd_rc = 0;
 	commits = false;
 	bad_agent = NULL;
@@ -322,7 +322,7 @@ static void empty(void)
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_DELETE, "web")), 0);
 	flow_settle(0);
 	nodes_swap();
-	now = st;
+	core_state_copy(&now, &st);
 	commits = true;
 }
 
@@ -377,7 +377,7 @@ static void test_resources_changed(void)
 	json_t *address = resource_of(config, 0), *mount = resource_of(config, 1);
 
 	/* Times that are left out are as they are. */
-	now = st;
+	core_state_copy(&now, &st);
 	commits = true;
 	json_object_del(address, "stop_ms");
 	CU_ASSERT_STRING_EQUAL(import_config(config, false), "done");
@@ -422,7 +422,7 @@ static void test_resource_set(void)
 	const struct core_service_config *c;
 
 	json_decref(with_resources());
-	now = st;
+	core_state_copy(&now, &st);
 	commits = true;
 	c = &core_service_find(&now, "zone")->config;
 	/* What is not named stays. */

@@ -156,20 +156,20 @@ static void forgotten_layer(void)
 /* Checks VM "db" with one disk; returns the bits of the missing disks. */
 static unsigned import(struct cd_config_vm *vm, bool restore, bool checkpoint, const char *warning)
 {
-	static struct core_state st = {
-		.volume_count = 1, .volumes = { { .name = "v", .state = CORE_VOLUME_ACTIVE } }
-	};
+	static struct core_state st;
 	json_t *warnings = json_array();
 	const char *first;
 	unsigned missing;
 
+	st.volume_count = 1;
+	st.volumes[0] = (struct core_volume){ .name = "v", .state = CORE_VOLUME_ACTIVE };
 	*vm = (struct cd_config_vm){ .config = { .name = "db", .disk_count = 1 },
 				     .volume_names = { "v" } };
 	vm->config.disks[0] = (struct core_disk){ .path = "db.img", .size_bytes = SIZE };
 	if (checkpoint)
-		vm->layers = (struct core_layers){ .count = 2,
-						   .current = 1,
-						   .list[1] = { .file = 1, .below = 1 } };
+		vm->layers = (struct core_layers_spec){ .count = 2,
+							.current = 1,
+							.list[1] = { .file = 1, .below = 1 } };
 	missing = cd_import_disks_check(&st, vm, restore, warnings);
 	first = json_string_value(json_array_get(warnings, 0));
 	CU_ASSERT_TRUE(warning ? first && strstr(first, warning) : !first);

@@ -10,12 +10,12 @@
 
 static struct core_state st;
 static struct core_vm_policy policy;
-static uint32_t set;
+static uint64_t set;
 static char error[256];
 
 static void nodes(void)
 {
-	memset(&st, 0, sizeof(st));
+	core_state_init(&st);
 	st.level = CORE_LEVEL;
 	for (uint8_t id = 1; id <= 3; id++) {
 		st.nodes[id].state = CORE_NODE_UP;

@@ -6,7 +6,7 @@
 
 #include "clusterd/core/internal.h"
 
-_Static_assert(CORE_DATA_DISKS_MAX == 8 && CORE_NETS_MAX == 4, "the messages name these limits");
+_Static_assert(CORE_DATA_DISKS_MAX == 64 && CORE_NETS_MAX == 16, "the messages name these limits");
 
 /* A cloud-init seed is a read-only disk, and a clone's seed has another file name. */
 static bool may_be_seed(const struct core_disk *disk)
@@ -31,10 +31,11 @@ void core_device_count_check(uint32_t level, const struct core_vm_config *config
 		seed |= may_be_seed(disk);
 	}
 	if (all > CORE_DISKS_MAX || plain - seed > CORE_DATA_DISKS_MAX)
-		CORE_REFUSE(ans, EINVAL, "VM ", config->name,
-			    ": the limit of 8 disks per VM is exceeded; a CD, UEFI variables and a "
-			    "cloud-init seed do not count");
+		CORE_REFUSE(
+			ans, EINVAL, "VM ", config->name,
+			": the limit of 64 disks per VM is exceeded; a CD, UEFI variables and a "
+			"cloud-init seed do not count");
 	if (config->net_count > CORE_NETS_MAX)
 		CORE_REFUSE(ans, EINVAL, "VM ", config->name,
-			    ": the limit of 4 NICs per VM is exceeded");
+			    ": the limit of 16 NICs per VM is exceeded");
 }

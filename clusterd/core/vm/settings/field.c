@@ -226,25 +226,25 @@ void core_fields_default(enum core_scope scope, void *object)
 	}
 }
 
-void core_fields_copy(enum core_scope scope, void *to, const void *from, uint32_t set)
+void core_fields_copy(enum core_scope scope, void *to, const void *from, uint64_t set)
 {
 	for (const struct core_field *f = core_fields(scope); f->tag; f++)
 		if (set & f->bit)
 			memcpy(core_field_at(f, to), core_field_at(f, from), f->size);
 }
 
-uint32_t core_fields_at_level(enum core_scope scope, uint32_t level)
+uint64_t core_fields_at_level(enum core_scope scope, uint32_t level)
 {
-	uint32_t set = 0;
+	uint64_t set = 0;
 
 	for (const struct core_field *f = core_fields(scope); f->tag; f++)
 		set |= f->level <= level ? f->bit : 0;
 	return set;
 }
 
-uint32_t core_fields_customized(enum core_scope scope, const void *object)
+uint64_t core_fields_customized(enum core_scope scope, const void *object)
 {
-	uint32_t set = 0;
+	uint64_t set = 0;
 
 	for (const struct core_field *f = core_fields(scope); f->tag; f++)
 		set |= core_field_is_default(f, object) ? 0 : f->bit;

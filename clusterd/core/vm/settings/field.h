@@ -42,7 +42,7 @@ struct core_field {
 	uint64_t min, max;
 	uint64_t value;	     /* the default, which is allowed even outside the range */
 	uint64_t stored_max; /* where a release could store more than max */
-	uint32_t bit;	     /* in the set of fields that a command changes */
+	uint64_t bit;	     /* in the set of fields that a command changes */
 	uint16_t offset, size;
 	uint8_t tag;
 	uint8_t type;	 /* enum core_field_type */
@@ -82,11 +82,11 @@ bool core_field_valid(const struct core_field *f, const void *object);
 void core_field_allowed(const struct core_field *f, char *out, size_t cap_bytes);
 
 void core_fields_default(enum core_scope scope, void *object);
-void core_fields_copy(enum core_scope scope, void *to, const void *from, uint32_t set);
+void core_fields_copy(enum core_scope scope, void *to, const void *from, uint64_t set);
 /* The bits of all fields that the functional level has. */
-uint32_t core_fields_at_level(enum core_scope scope, uint32_t level);
+uint64_t core_fields_at_level(enum core_scope scope, uint32_t level);
 /* The bits of the fields that differ from their defaults. */
-uint32_t core_fields_customized(enum core_scope scope, const void *object);
+uint64_t core_fields_customized(enum core_scope scope, const void *object);
 uint64_t core_fields_hash(enum core_scope scope, const void *object, uint64_t hash);
 
 #endif

@@ -107,18 +107,18 @@ X(28, scsi, CHOICE, "disk_bus", "disk-bus", "virtio|scsi", "Hardware", "Disk bus
   "Attach the disks by virtio-blk or virtio-scsi", .bit = CORE_SET_SCSI, \
   .level = CORE_LEVEL_R2, .choices = "virtio|scsi", .applies = CORE_AT_RESTART) \
 X(29, description, PROSE, "description", "description", "TEXT", "General", "Description", \
-  "Notes on the VM", .bit = 1u << 26, .level = CORE_LEVEL_R3, .nullable = true) \
+  "Notes on the VM", .bit = 1ull << 26, .level = CORE_LEVEL_R3, .nullable = true) \
 X(30, tags, TAGS, "tags", "tags", "T1,T2|none", "General", "Tags", \
-  "Labels for selecting VMs", .bit = 1u << 27, .level = CORE_LEVEL_R3, .unset = "none") \
+  "Labels for selecting VMs", .bit = 1ull << 27, .level = CORE_LEVEL_R3, .unset = "none") \
 X(31, display_name, LINE, "display_name", "display-name", "TEXT", "General", "Display name", \
-  "A name for people, in any script", .bit = 1u << 28, .level = CORE_LEVEL_R3, .nullable = true) \
+  "A name for people, in any script", .bit = 1ull << 28, .level = CORE_LEVEL_R3, .nullable = true) \
 
 /* struct core_vm_config */
 #define CORE_VM_FIELDS(X, PART) \
 X(1, memory_mib, NUMBER, "memory_mib", "memory", "SIZE", "Hardware", "Memory", \
   "Memory at startup", .required = true, \
   .bit = CORE_SET_MEMORY, .unit = "MiB", .min = CORE_MEMORY_MIB_MIN, \
-  .max = CORE_MEMORY_MIB_MAX, .stored_max = 1u << 24, .value = 256, .applies = CORE_AT_RESTART) \
+  .max = CORE_MEMORY_MIB_MAX, .stored_max = 1ull << 24, .value = 256, .applies = CORE_AT_RESTART) \
 X(2, cpus, NUMBER, "cpus", "cpus", "N", "Hardware", "vCPUs", "Number of virtual CPUs", .required = true, \
   .bit = CORE_SET_CPUS, .min = 1, .max = CL_VM_CPUS_MAX, .value = 1, .applies = CORE_AT_RESTART) \
 X(3, kernel, PATH, "kernel", "kernel", "K|none", "Boot", "Kernel", \

@@ -12,7 +12,7 @@ void core_hardware_copy(struct core_vm_config *to, const struct core_vm_config *
 	core_fields_copy(CORE_SCOPE_VM, to, from, set);
 	if (set & CORE_SET_NETS) {
 		to->net_count = from->net_count;
-		memcpy(to->nets, from->nets, sizeof(to->nets));
+		memcpy(to->nets, from->nets, from->net_count * sizeof(*to->nets));
 	}
 }
 
@@ -29,17 +29,24 @@ uint32_t core_hardware_differences(const struct core_vm_config *a, const struct 
 	return set;
 }
 
-void core_pending_config(const struct core_vm *vm, struct core_vm_config *ret_config)
+struct core_vm_config *core_pending_config(const struct core_vm *vm, struct core_vm_spec *ret_spec)
 {
-	*ret_config = vm->config;
-	core_hardware_copy(ret_config, &vm->pending.config, vm->pending.set);
+	struct core_vm_config *config = core_spec_copy(ret_spec, &vm->config);
+
+	if (vm->pending.set)
+		core_hardware_copy(config, core_pending_hardware(&vm->pending), vm->pending.set);
+	return config;
 }
 
-void core_pending_set(struct core_vm *vm, const struct core_vm_config *wanted)
+void core_pending_set(struct core_state *st, struct core_vm *vm,
+		      const struct core_vm_config *wanted)
 {
-	memset(&vm->pending, 0, sizeof(vm->pending));
 	vm->pending.set = core_hardware_differences(&vm->config, wanted);
-	core_hardware_copy(&vm->pending.config, wanted, vm->pending.set);
+	core_vm_resize(st, vm);
+	if (!vm->pending.set)
+		return;
+	memset(&vm->pending.values->config, 0, sizeof(vm->pending.values->config));
+	core_hardware_copy(core_pending_hardware(&vm->pending), wanted, vm->pending.set);
 }
 
 static bool is_cold(const struct core_vm *vm)
@@ -51,7 +58,7 @@ static bool is_cold(const struct core_vm *vm)
 
 void core_pending_reconcile(struct core_state *st, struct core_vm *vm)
 {
-	struct core_vm_config before, wanted;
+	struct core_vm_spec before, wanted;
 	struct core_answer answer = { 0 };
 
 	if (!is_cold(vm) && !CORE_MUTANT(530))
@@ -59,19 +66,19 @@ void core_pending_reconcile(struct core_state *st, struct core_vm *vm)
 	core_pending_config(vm, &wanted);
 	core_disks_busy(st, vm, &answer);
 	if (!answer.err)
-		core_vm_sane(st, &wanted, &answer);
+		core_vm_sane(st, core_spec(&wanted), &answer);
 	if (!answer.err)
-		core_macs_check(st, &wanted, &answer);
+		core_macs_check(st, core_spec(&wanted), &answer);
 	if (answer.err)
 		return;
-	before = vm->config;
-	vm->config = wanted;
+	core_spec_copy(&before, &vm->config);
+	core_vm_config_put(st, vm, core_spec(&wanted));
 	/* A failover must not fail because no node has the capacity for the new hardware. */
 	if (vm->state == CORE_VM_WAITING && !core_place(st, vm, 0)) {
-		vm->config = before;
+		core_vm_config_put(st, vm, core_spec(&before));
 		return;
 	}
-	core_pending_set(vm, &wanted);
+	core_pending_set(st, vm, core_spec(&wanted));
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 		       core_cause(CORE_WHY_PENDING_APPLIED, 0, 0, 0));
 	core_edit_add(st, CORE_CMD_VM_MACHINE, vm->config.name);
@@ -79,7 +86,16 @@ void core_pending_reconcile(struct core_state *st, struct core_vm *vm)
 
 void core_pending_code(struct coder *c, struct core_pending *pending)
 {
+	struct core_vm_config *config;
+
 	code_u32(c, &pending->set);
-	if (pending->set)
-		core_tagged_config_code(c, &pending->config);
+	if (!pending->set)
+		return;
+	if (c->r)
+		memset(pending->values, 0, sizeof(*pending->values));
+	config = core_pending_hardware(pending);
+	core_tagged_code(c, CORE_SCOPE_VM, config, CORE_ALL_FIELDS);
+	code_limit8(c, &config->net_count, CORE_NETS_MAX);
+	for (uint8_t i = 0; i < config->net_count; i++)
+		core_tagged_code(c, CORE_SCOPE_NIC, &config->nets[i], CORE_ALL_FIELDS);
 }

@@ -14,9 +14,10 @@ void core_hardware_copy(struct core_vm_config *to, const struct core_vm_config *
 uint32_t core_hardware_differences(const struct core_vm_config *a, const struct core_vm_config *b);
 
 /* The configuration with the pending changes. */
-void core_pending_config(const struct core_vm *vm, struct core_vm_config *ret_config);
+struct core_vm_config *core_pending_config(const struct core_vm *vm, struct core_vm_spec *ret_spec);
 /* Replaces the pending changes by those that lead to `wanted`. */
-void core_pending_set(struct core_vm *vm, const struct core_vm_config *wanted);
+void core_pending_set(struct core_state *st, struct core_vm *vm,
+		      const struct core_vm_config *wanted);
 /* Applies the pending changes if the VM has no guest. Runs before each attempt to start the VM. */
 void core_pending_reconcile(struct core_state *st, struct core_vm *vm);
 void core_pending_code(struct coder *c, struct core_pending *pending);

@@ -32,12 +32,12 @@ static bool storable(const struct core_field *f, const void *object)
 	return (core_field_is_text(f) && f->level < CORE_LEVEL_R3) || core_field_valid(f, object);
 }
 
-static bool selected(const struct core_field *f, uint32_t set)
+static bool selected(const struct core_field *f, uint64_t set)
 {
 	return set == CORE_ALL_FIELDS || set & f->bit;
 }
 
-static void fields_read(struct coder *c, enum core_scope scope, void *object, uint32_t set)
+static void fields_read(struct coder *c, enum core_scope scope, void *object, uint64_t set)
 {
 	uint8_t tag = cl_read_u8(c->r);
 
@@ -56,7 +56,7 @@ static void fields_read(struct coder *c, enum core_scope scope, void *object, ui
 	}
 }
 
-void core_tagged_code(struct coder *c, enum core_scope scope, void *object, uint32_t set)
+void core_tagged_code(struct coder *c, enum core_scope scope, void *object, uint64_t set)
 {
 	if (!c->w) {
 		fields_read(c, scope, object, set);
@@ -76,12 +76,7 @@ void core_tagged_config_code(struct coder *c, struct core_vm_config *config)
 	CODE_STR(c, config->name);
 	code_bytes(c, config->uuid, sizeof(config->uuid));
 	core_tagged_code(c, CORE_SCOPE_VM, config, CORE_ALL_FIELDS);
-	code_u8(c, &config->disk_count);
-	code_u8(c, &config->net_count);
-	if (!c->w && (config->disk_count > CORE_DISKS_MAX || config->net_count > CORE_NETS_MAX)) {
-		c->r->bad = true;
-		config->disk_count = config->net_count = 0;
-	}
+	code_device_counts(c, config, CORE_DISKS_MAX, CORE_NETS_MAX);
 	for (uint8_t i = 0; i < config->disk_count; i++)
 		core_tagged_code(c, CORE_SCOPE_DISK, &config->disks[i], CORE_ALL_FIELDS);
 	for (uint8_t i = 0; i < config->net_count; i++)

@@ -10,10 +10,10 @@
 #include "clusterd/core/objects.h"
 #include "clusterd/core/vm/settings/field.h"
 
-#define CORE_ALL_FIELDS UINT32_MAX
+#define CORE_ALL_FIELDS UINT64_MAX
 
 /* A reader gives the fields outside `set` their defaults. */
-void core_tagged_code(struct coder *c, enum core_scope scope, void *object, uint32_t set);
+void core_tagged_code(struct coder *c, enum core_scope scope, void *object, uint64_t set);
 /* Name, UUID, hardware, disks and NICs. The caller encodes the disks' volumes. */
 void core_tagged_config_code(struct coder *c, struct core_vm_config *config);
 
