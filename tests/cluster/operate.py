@@ -299,9 +299,9 @@ def resource(world):
     expect("its guard dies", True, bool(next(node for node in world.nodes if node.name == at()).signal(signal.SIGKILL, "resource-guard")))
     must(n1, "resource", "set", "ip", "--param", "ip=10.99.0.81")
     expect("the new address is there alone", {(at(), "10.99.0.81")}, addresses())
-    generation = n1.ctl("why", "resource", "ip")[1]["text"].count("it is started")
+    generation = n1.events("SERVICE_PLACED", name="ip")[-1]["id"]
     must(n1, "resource", "set", "ip", "--possible", at())
-    expect("where it may run changes without a stop", generation, n1.ctl("why", "resource", "ip")[1]["text"].count("it is started"))
+    expect("where it may run changes without a stop", generation, n1.events("SERVICE_PLACED", name="ip")[-1]["id"])
     must(n1, "resource", "set", "ip", "--possible", "any", "--with", "vm:v0")
     wait_for("it runs beside its VM", 60, lambda: addresses() == {(homes(world)["v0"], "10.99.0.81")} or str(addresses()))
     other = next(node.name for node in world.nodes if node.name != at())

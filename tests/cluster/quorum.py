@@ -175,7 +175,7 @@ def forced(world):
     refused(n1, "quorum", "force", "nonsense")
     schedule.must(n1, "quorum", "force", "demo")
     schedule.wait_for("n1 runs every VM", 120, lambda: run_at(n1, "n1"))
-    if not any("A QUORUM WAS FORCED" in event["text"] for event in n1.ctl("events")[1]["events"]):
+    if not n1.events("QUORUM_FORCED"):
         raise oracle.Violation("no event tells of the forced quorum")
     print("ok: n1 goes on alone")
     # One after the other: as long as they do not see n1, both together are a majority of their own.

@@ -45,10 +45,6 @@ def all_run(node, kind, names, nodes):
     return (bool(names) and all(seen.get(name) in nodes for name in names)) or str(seen)
 
 
-def events(node):
-    return [event["text"] for event in node.ctl("events")[1]["events"]]
-
-
 class Pair:
     def __init__(self, world):
         self.world = world
@@ -114,8 +110,9 @@ class Pair:
         for kind in ("vms", "resources"):
             wait_for(f"all {kind} run", PATIENCE_S,
                      lambda k=kind: all_run(self.n1, k, places(self.n1, k), ("n1", "n2")))
-        bad = [text for node in self.world.nodes for text in events(node)
-               if "powers it off" in text or (text.startswith("resource") and "failed" in text)]
+        bad = [event for node in self.world.nodes for event in node.events()
+               if event["reason"] == "POWER_STARTED"
+               or (event["object"] == "resource" and event["reason"].endswith("FAILED"))]
         check("everything runs, no power off was ordered, and no resource failed", not bad, bad)
         oracle.writes_check(self.world.writes())
 
@@ -169,7 +166,7 @@ class Pair:
         self.shut_down("reboot", n1)
         wait_for("n2 has a quorum", PATIENCE_S, lambda: n2.ctl("status")[0] == 0)
         check("the guest that could not leave has shut down",
-              any("vm pinned: stopping -> waiting: stopped" in text for text in events(n2)))
+              n2.events("VM_STOPPED", name="pinned", old="stopping", new="waiting"))
         self.boot(n1)
         wait_for("n1 stays paused", PATIENCE_S,
                  lambda: power.node_of(n2, "n1").get("state") == "paused")
@@ -191,7 +188,7 @@ class Pair:
         self.complete()
         for name in schedule.VMS:
             check(f"{name} had shut down before its node",
-                  any(f"vm {name}: stopping -> waiting: stopped" in text for text in events(n1)))
+                  n1.events("VM_STOPPED", name=name, old="stopping", new="waiting"))
         must(n1, "vm", "stop", "deaf", "--force")
         must(n1, "vm", "delete", "deaf")
         for node in (n1, n2):
@@ -219,7 +216,7 @@ class Pair:
         n2.must("systemctl", "kill", "--signal=STOP", "corosync.service")
         wait_for("n2 is powered off by its BMC", PATIENCE_S, n2.gone)
         wait_for("n1 says so", PATIENCE_S, lambda: n1.ctl("status")[0] == 0 and
-                 any("powers it off" in text for text in events(n1)))
+                 bool(n1.events("POWER_STARTED")))
         print("ok: a node that hangs with VMs is powered off")
 
 

@@ -115,7 +115,7 @@ def play(world, watch):
     print("ok: taken away, and there again")
     if not target.signal(signal.SIGKILL, "resource-guard"):
         raise oracle.Violation("there is no guard")
-    schedule.wait_for("its guard was missed", 30, lambda: any("guard has ended" in event["text"] for event in n1.ctl("events", "--since", "0")[1]["events"]))
+    schedule.wait_for("its guard was missed", 30, lambda: any("guard" in event["text"] for event in n1.events("SERVICE_FAILED")))
     schedule.wait_for("it runs again", 30, lambda: runs(world, n1))
     print("ok: its guard was killed, and it was stopped and started")
 

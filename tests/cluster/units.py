@@ -163,8 +163,7 @@ def alone(node):
     check("without another node the guest shuts down", "the guests shut down" in text and f"nothing runs on {node.name} any more" in text, text)
     node.boot()
     schedule.wait_for("it runs again", 60, lambda: vm_at(node, "solo") == ("running", node.name))
-    events = "\n".join(event["text"] for event in node.ctl("events")[1]["events"])
-    check("its guest had ended before its node", "vm solo: stopping -> waiting: stopped on node" in events, events)
+    check("its guest had ended before its node", node.events("VM_STOPPED", name="solo", old="stopping", new="waiting"), node.events())
     node.power_off()
 
 
@@ -322,8 +321,7 @@ def goes_down(world, how):
     text = first.console()[seen:]
     for name in schedule.VMS:
         check(f"VM {name} runs on n2", vm_at(second, name) == ("running", "n2"), vm_at(second, name))
-    events = "\n".join(event["text"] for event in second.ctl("events")[1]["events"])
-    check("each moved live", all(f"vm {name}: running -> live-migrating" in events for name in schedule.VMS), events)
+    check("each moved live", all(second.events(name=name, old="running", new="live-migrating") for name in schedule.VMS), second.events())
     check("the console says what is going on", "moving VMs and volumes away from n1" in text and "still here: " in text and
           "nothing runs on n1 any more" in text, text)
     order = [text.find(f"Stopped {unit}") for unit in ("clusterd-drain", "clusterd.service", "holdfast-vms", "holdfast-csvd", "corosync", "target network-online")]

@@ -173,6 +173,10 @@ class Node:
             return None, ""
         return process.returncode, out
 
+    def events(self, reason=None, **members):
+        """The node's events with this reason code and these members."""
+        return [event for event in self.ctl("events")[1]["events"] if reason in (None, event["reason"]) and members.items() <= event.items()]
+
     def ctl(self, *args, timeout=30):
         """clusterctl --json: (status, object)."""
         status, out = self.run("/hf/clusterd/ctl/clusterctl", "--json", *args, timeout=timeout)

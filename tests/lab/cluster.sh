@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # For lab tests of a cluster, after lib.sh: the programs of this build on the nodes, and clusterctl there.
 
+# A command for a node: clusterd answers, and is in no cluster.
+UNCONFIGURED='clusterctl status --json 2> /dev/null | grep -q not-in-cluster'
+
 ctl() {  # ctl NODE ARGS...
 	local node=$1
 	shift
@@ -44,6 +47,15 @@ fails_with() {  # fails_with WORDS NODE ARGS...: the same for any exit status bu
 	[[ $text == *"$1"* ]] || fail "clusterctl ${*:3}: '$1' is not in: $text"
 	say "ok: $text"
 }
+# events_of NODE 'REASON|...' [NAME [NODE_CONCERNED]]: the node's events with these codes (clusterd/core/explain/reasons.h), as a JSON array
+events_of() {
+	ctl "$1" events --json | jq --arg codes "^($2)\$" --arg name "${3:-}" --arg node "${4:-}" \
+		'.events | map(select((.reason | test($codes)) and ($name == "" or .name == $name) and ($node == "" or .node == $node)))'
+}
+event_count() { events_of "$@" | jq length; }
+has_event() { [[ $(event_count "$@") == [1-9]* ]]; }
+reason() { "$LAB_DIR/reason" "$@"; }  # reason CODE [n=NODE]...: a grep pattern for the text of the code
+why_has() { ctl "$1" why "$2" "$3" | grep -e "$(reason "${@:4}")"; }  # why_has NODE OBJECT NAME CODE [n=NODE]...
 stamper_create() {  # stamper_create NAME ADDRESS [OPTION...]: a VM of the test guest, on $VOLUME or vol1; $STAMPER_APPEND replaces its kernel options
 	ctl n1 vm create "$1" --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk "${VOLUME:-vol1}/$1.img,size=16M" --net vmbr0 \
 		--append "${STAMPER_APPEND:-console=ttyS0 quiet hf.size_mib=16 hf.ram_mib=4 hf.interval_ms=200} hf.ip=$2/24" "${@:3}" || fail "vm create"
@@ -66,7 +78,7 @@ deploy_build() {  # deploy_build NODE...: they run what was built, also after a 
 	if diff -rq "$stage" "${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}/share/stage" > /dev/null 2>&1; then
 		rm -rf "$stage" "$stage.log"
 		for node in "$@"; do
-			wait_for 120 "clusterd runs on $node" on "$node" sh -c "clusterctl status 2>&1 | grep -q 'not in a cluster'"
+			wait_for 120 "clusterd runs on $node" on "$node" sh -c "$UNCONFIGURED"
 		done
 		return
 	fi
@@ -77,7 +89,7 @@ deploy_build() {  # deploy_build NODE...: they run what was built, also after a 
 	rm -rf "$stage" "$stage.log"
 	for node in "$@"; do
 		wait_for 120 "clusterd runs on $node" on "$node" sh -c "[ \"\$(cat /run/holdfast/clusterd.pid)\" != '${was[0]}' ] &&
-			clusterctl status 2>&1 | grep -q 'not in a cluster'"
+			$UNCONFIGURED"
 		was=("${was[@]:1}")
 	done
 }

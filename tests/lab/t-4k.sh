@@ -40,7 +40,7 @@ for bytes in 512 4096; do
 	wait_for 300 "it writes" serial_said n1 $vm "^ack [0-9]* $(generation $vm) "
 	[ $bytes = 512 ] || csvd_away $vm
 	ctl n1 vm migrate $vm --to n2 --live --timeout 600 || fail "vm migrate"
-	[ $bytes = 512 ] || ctl n1 why vm $vm | grep "it stands still on node n2: csvd" || fail "why vm $vm: $(ctl n1 why vm $vm)"
+	[ $bytes = 512 ] || why_has n1 vm $vm VM_WAITS n=n2 w='.*csvd.*' || fail "why vm $vm: $(ctl n1 why vm $vm)"
 	wait_for 240 "$vm runs on n2" vm_is $vm "running n2"
 	wait_for 300 "it writes there" serial_said n2 $vm "^ack [0-9]* $(generation $vm) "
 	serial_said n2 $vm "Linux version" && fail "$vm booted anew"

@@ -29,7 +29,6 @@ guest_wait() { soon 400 guest_ready || fail "the guest does not come up: $(on "$
 guest_do() { on "$at" sh -c "echo '$1' | socat -u - UNIX-CONNECT:/run/holdfast/vm/ga/serial.sock"; }
 wrote() { on "$at" sed -n 's/^guest: wrote \([0-9]*\).*/\1/p' $log | tail -n 1; }
 writes_on() { [ "$(wrote)" -gt "$1" ] 2> /dev/null; }
-happened() { ctl n2 events | grep 'vm ga' | grep -q "$1"; }
 
 ctl n1 vm start ga --to n1 || fail "vm start"
 guest_wait
@@ -67,24 +66,24 @@ guest_do 'printf "#!/bin/sh\\\\necho guest: asked \$* > /dev/console; test -e /f
 ctl n1 vm set ga --service-check shop || fail "vm set"
 asked() { [ "$(on "$at" grep -ac '^guest: asked is-failed -q shop' $log)" -ge "$1" ]; }
 wait_for 200 "its service is checked, again and again" asked 5
-happened 'service that is checked' && fail "it was restarted, and its service is well"
+has_event n2 'VM_CHECK|VM_CHECK_STAYS' ga && fail "it was restarted, and its service is well"
 guest_do 'touch /failed'
-wait_for 200 "a guest whose service has failed is started again" happened 'the service that is checked in its guest on node n2 had failed'
+wait_for 200 "a guest whose service has failed is started again" has_event n2 VM_CHECK ga n2
 guest_wait
 
 ctl n1 vm set ga --heartbeat 30s || fail "vm set"
 guest_do 'touch /still; killall -STOP qemu-ga'
-wait_for 120 "a guest that hangs is started again" happened 'did not answer any more, and did nothing'
+wait_for 120 "a guest that hangs is started again" has_event n2 VM_HUNG ga
 ctl n1 vm set ga --heartbeat off || fail "vm set"
 guest_wait
 guest_do 'watchdog -T 5 -t 600 /dev/watchdog'
-wait_for 120 "so is one that does not feed its watchdog" happened 'did not feed its watchdog'
+wait_for 120 "so is one that does not feed its watchdog" has_event n2 VM_WATCHDOG ga
 ctl n1 vm set ga --on-panic stop || fail "vm set"
 guest_wait
 guest_do 'echo c > /proc/sysrq-trigger'
 is_down() { [[ $(vm_at ga) == stopped* ]]; }
 wait_for 120 "one that panics stays down, if it is to" is_down
-ctl n2 why vm ga | grep -q 'panicked' || fail "why does not know: $(ctl n2 why vm ga)"
+ctl n2 why vm ga | grep -q panic || fail "why does not know: $(ctl n2 why vm ga)"
 
 ctl n1 vm start ga || fail "vm start"
 guest_wait

@@ -156,7 +156,7 @@ wait_for 120 "the writes end without an error" on n1 test -e /root/load.done
 
 say "n2 is fenced although n1's first path is in transition"
 ctl n1 witness set disk "/dev/disk/by-id/wwn-0x${lun3#naa.}" || fail "witness by its udev name"
-wait_for 120 "the witness has a vote" on n1 grep -q "its witness has a vote now" /var/log/clusterd.log
+wait_for 120 "the witness has a vote" has_event n1 WITNESS_VOTES
 alua a $TRANSITIONING
 lab power-off n2
 wait_for 300 "n2's key is gone" registrations 1

@@ -16,7 +16,7 @@ trap 'for node in n1 n2 n3; do on $node umount /proc/stat; done 2> /dev/null; rm
 
 counts() { ctl n1 vm list --json | jq -r '[.vms[] | select(.state == "running") | .node] | group_by(.) | map("\(.[0])=\(length)") | join(" ")'; }
 even() { [ "$(counts)" = "n1=2 n2=2 n3=2" ]; }
-moves() { ctl n1 events --json | jq '[.events[] | select(.object == "vm" and (.text | test("it moves to node .* to balance")))] | length'; }
+moves() { ctl n1 events --json | jq '[.events[] | select(.object == "vm" and .reason == "BALANCE")] | length'; }
 emptied() { # n1 was drained and is back
 	ctl n2 node pause n1 --drain --timeout 900 || fail "drain"
 	ctl n2 node resume n1 --timeout 900 || fail "resume"

@@ -11,10 +11,10 @@ V=/clusterstorage/vol1
 
 cluster_with_volume n1 n2 n3
 
-says() { # says NODE WHAT TEXT: `why vm WHAT` there has it, and no number in place of words
+says() { # says NODE WHAT PATTERN: `why vm WHAT` there has it, and no number in place of words
 	local text
 	text=$(ctl "$1" why vm "$2") || fail "why"
-	case $text in *"$3"*) say "ok: $1 says: $3" ;; *) fail "'$3' is not in: $text" ;; esac
+	grep -m 1 -e "$3" <<< "$text" || fail "'$3' is not in: $text"
 	case $text in *"error "[0-9]* | *"reason "[0-9]*) fail "a number for a cause: $text" ;; esac
 }
 fails() { # fails WORD ARGS...: exit 1, WORD is in its line
@@ -38,7 +38,7 @@ vm odd --disk vol1/odd.img || fail "vm create"
 fails "disk odd.img of volume vol1" vm start odd
 case $(cat "$W/text") in *"ends (error)"*) fail "the farewell for a cause: $(cat "$W/text")" ;; esac
 says n3 odd "disk odd.img of volume vol1"
-ctl n2 events | grep -q 'vm odd: .*starting on node .* failed: .*odd.img' || fail "events: $(ctl n2 events | grep odd)"
+events_of n2 VM_START_FAILED odd | grep -q odd.img || fail "events: $(ctl n2 events | grep odd)"
 ctl n1 vm stop odd --force > /dev/null 2>&1
 ctl n1 vm delete odd || fail "vm delete"
 
@@ -57,9 +57,9 @@ say "a quick migration that finds no room"
 settled() { on n1 sh -c "grep -aq '^ack ' /run/holdfast/vm/a/serial.log"; }
 wait_for 300 "its guest runs" settled
 fails "No space left on device" vm migrate a --quick --to n2
-case $(cat "$W/text") in *"saving on node n1 failed: vol1: No space left on device ("*"needed"*"free)"*"it runs on node n1 again"*) ;; *) fail "$(cat "$W/text")" ;; esac
+grep -q "$(reason SAVE_FAILED n=n1 e='vol1: No space left on device (.*needed.*free).*').*$(reason MIG_RESUMED_SOURCE n=n1)" "$W/text" || fail "$(cat "$W/text")"
 vm_is a "running n1" || fail "a is $(vm_at a)"
-says n3 a "saving on node n1 failed: vol1: No space left on device"
+says n3 a "$(reason SAVE_FAILED n=n1 e='vol1: No space left on device.*')"
 
 say "a sparse image on a full volume: the VM stands still, and goes on"
 on n1 sh -c "truncate -s 16M $V/sparse.img"
@@ -72,10 +72,10 @@ fill 1
 on n1 sh -c "dd if=/dev/zero of=$V/fill0 bs=4k oflag=direct 2>&1" | grep -q "No space left" || fail "vol1 is not full"
 paused() { [ "$(ctl n3 vm list --json | jq -r '.vms[] | select(.name == "s") | .paused')" = "$1" ]; }
 wait_for 400 "s stands still" paused true
-says n3 s "paused on node n2: no space on the file system of disk vol1/sparse.img"
+says n3 s "$(reason VM_NO_SPACE n=n2 w='.*vol1/sparse.img.*')"
 ctl n3 vm list | grep -q '^s .*running, paused' || fail "vm list: $(ctl n3 vm list)"
 vm_is s "running n2" || fail "s is $(vm_at s)"
-[ "$(ctl n1 events | grep -c 'vm s: .*no space on')" = 1 ] || fail "events: $(ctl n1 events | grep 'vm s')"
+[ "$(event_count n1 VM_NO_SPACE s)" = 1 ] || fail "events: $(ctl n1 events | grep 'vm s')"
 on n1 sh -c "rm -f $V/fill*"
 wait_for 240 "s goes on" paused false
 vm_is s "running n2" || fail "s is $(vm_at s)"

@@ -311,7 +311,7 @@ is_state n1 n3 down || fail "a plan removed n3"
 say "a node that comes back without its storage says so"
 lab link n3 storage down && lab link n3 cluster up || fail "link"
 wait_for 400 "n3 is up again" is_state n1 n3 up
-without() { ctl n1 why node n3 | grep -q "takes part without volume vol1"; }
+without() { why_has n1 node n3 JOINED_WITHOUT w=vol1; }
 wait_for 240 "it takes part without volume vol1, and says so" without
 lab link n3 storage up || fail "link"
 

@@ -41,10 +41,10 @@ say "nearly full"
 fill 24
 wait_for 60 "n1 is told" says 'nearly full'
 wait_for 30 "n2 is told" eval "ctl n2 status | grep -F '*** node n3: the disk with its own state'"
-ctl n1 why node n3 | grep -q 'nearly full: [0-9]* per cent used' || fail "why node n3"
+why_has n1 node n3 SPACE_LOW || fail "why node n3"
 on n3 rm /var/lib/filler
 wait_for 60 "it is taken back" quiet
-ctl n1 events --json | grep -q 'there is room again on the disk' || fail "no event of the room"
+has_event n1 SPACE_BACK n3 || fail "no event of the room"
 
 say "full: the first write that fails costs the reserve, and the cluster goes on"
 fill 0
@@ -71,4 +71,4 @@ wait_for 240 "n3 is up by itself" is_state n1 n3 up
 wait_for 60 "the warning is gone" quiet
 wait_for 60 "n3 has a reserve again" on n3 test -s $V/reserve
 say "events, as n1 has them:"
-ctl n1 events | grep -F 'disk with its own state' | cut -c1-160
+events_of n1 'SPACE_LOW|SPACE_NONE|SPACE_BACK' | jq -r '.[].text'

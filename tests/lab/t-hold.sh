@@ -27,6 +27,6 @@ started=$(date +%s%3N)
 wait_for 300 "and answers" guest_answers "$GUEST"
 say "after the power cut: VM started elsewhere $((started - cut)) ms, first stamp $(($(date +%s%3N) - cut)) ms"
 ctl "$b" why node "$a" | tee "$W/why"
-grep -q "its VMs have stopped for certain in" "$W/why" || fail "nobody said when the node was answered last"
+grep -q "$(reason HOLD_KNOWN)" "$W/why" || fail "nobody said when the node was answered last"
 lab power-on "$a" || fail "power-on"
 wait_for 300 "$a is back" is_state "$b" "$a" up

@@ -27,7 +27,7 @@ lab link "$a" cluster down || fail "link"
 # The guest answers all the time: that is how its node sees that clients reach it.
 isolated() { guest_answers "$GUEST"; is_state "$b" "$a" isolated; }
 wait_for 300 "$a is isolated" isolated
-ctl "$b" why node "$a" | grep -q "it is left alone for" || fail "why does not say so"
+why_has "$b" node "$a" LEFT_ALONE || fail "why does not say so"
 ended=$((SECONDS + 40)) # longer than any lease that was given before
 over() { guest_answers "$GUEST" && [ "$SECONDS" -ge "$ended" ]; }
 wait_for 180 "the leases of before have ended, and the VM answers" over
@@ -41,7 +41,7 @@ lab link "$a" cluster down || fail "link"
 elsewhere() { local now; now=$(place "$b"); [ -n "$now" ] && [ "$now" != "$a" ]; }
 wait_for 300 "the VM runs elsewhere" elsewhere
 ctl "$b" why node "$a" | tee "$W/why"
-grep -q "asked it on a LUN to end its VMs, and it has" "$W/why" || fail "$a was not asked, or did not answer"
+grep -q "$(reason ENDED_VMS)" "$W/why" || fail "$a was not asked, or did not answer"
 is "" "$(vmm_pid "$a")" "vmms on $a"
 wait_for 300 "the VM answers" guest_answers "$GUEST"
 lab link "$a" cluster up || fail "link"

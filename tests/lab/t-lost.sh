@@ -85,7 +85,7 @@ b=$(other_than "$a")
 lab link "$a" storage down || fail "link"
 wait_for 600 "the VM runs elsewhere" runs_not_on "$a" "$b"
 wait_for 300 "and answers" guest_answers "$GUEST"
-ctl "$b" why node "$a" | grep "does not answer it" || fail "why node $a: $(ctl "$b" why node "$a")"
+why_has "$b" node "$a" STORAGE_LOST || fail "why node $a: $(ctl "$b" why node "$a")"
 lab link "$a" storage up || fail "link"
 wait_for 600 "all nodes are up" all_up "$b"
 attached() { ctl "$b" volume list --json | jq -e --arg n "$a" '.volumes[0].attached | index($n)' > /dev/null; }

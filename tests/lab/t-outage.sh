@@ -39,7 +39,6 @@ trap finish EXIT
 
 volume_is() { ctl "$owner" volume list --json | jq -e ".volumes[0] | $1" > /dev/null; }
 paused_is() { [ "$(ctl "$owner" vm list --json | jq '.vms[0].paused')" = "$1" ]; }
-events() { ctl "$owner" events --json | grep -o "\"$1\"" | wc -l; }
 vmm_said() { on "$host" sh -c "cat /run/holdfast/vm*/w/vmm.log | grep -c '$1'"; }
 holds_lease() { on "$host" sanlock client status | grep -q '^r .*:vm0:.* p '; }
 lacks_lease() { ! holds_lease; }
@@ -111,7 +110,7 @@ storage_return() {
 outage() { # outage FAULT SECONDS
 	local end=$((SECONDS + $2)) reported resumed
 	say "== $1 for $2 s${leases:+, with sanlock}"
-	reported=$(events LUN_OUTAGE) resumed=$(vmm_said 'acquired again')
+	reported=$(event_count "$owner" LUN_OUTAGE) resumed=$(vmm_said 'acquired again')
 	writer_start
 	case $1 in
 	pause) lab pause san || fail "pause" ;;
@@ -135,7 +134,7 @@ outage() { # outage FAULT SECONDS
 	wait_for 60 "the same boot id" eval '[ "$(guest_boot)" = "$boot" ]'
 	wait_for 60 "0 guest errors" no_errors
 	is "$before" "$(identities)" "0 fences, 0 resets, the same owner and VM generation"
-	is $((reported + 1)) "$(events LUN_OUTAGE)" "one event reports the outage"
+	is $((reported + 1)) "$(event_count "$owner" LUN_OUTAGE)" "one event reports the outage"
 }
 
 sanlock_enable() {

@@ -67,7 +67,7 @@ wait_for 600 "VM two runs on n1" slowly vm_is two "running n1"
 # A fenced Pacemaker stops corosync, and clusterd starts corosync again.
 wait_for 300 "n2 has rejoined" slowly votes_are n2 "3 of 3"
 is "down true true $incarnation" "$(node_field n2 'state + " \(.keep_out) \(.corosync) \(.incarnation)"')" "n2 is a member, and stays out"
-ctl n1 why node n2 | grep -m 1 'kept out' || fail "why node does not say so"
+why_has n1 node n2 KEPT_OUT || fail "why node does not say so"
 on n2 touch /clusterstorage/vol1/late 2> /dev/null
 on n1 test ! -e /clusterstorage/vol1/late || fail "n2 can still write to the volume"
 pacemaker_ended() { ! on n2 pgrep '^pacemaker' > /dev/null; }

@@ -22,8 +22,7 @@ idle c $(($(free n3) - 300)) n3
 wait_for 400 "p gives back what it does not need" has_less p 250
 idle q $(($(free n1) - 250)) n1 # a node uses more than the cluster reserves for it; with what p has, this is still less than 512
 on n1 sh -c 'kill -KILL $(cat /run/holdfast/vm/p/vmm.pid)' || fail "no vmm of p"
-says() { ctl n1 why vm p | grep -q 'lie in a file there until its guest needs less'; }
-wait_for 240 "p starts again with too little memory, and why says so" says
+wait_for 240 "p starts again with too little memory, and why says so" why_has n1 vm p VM_PAGED
 wait_for 240 "it runs" vm_is p "running n1"
 log_has() { on n1 grep -q "$1" /run/holdfast/vm/p/vmm.log; }
 wait_for 600 "its guest has settled, and the file is gone" log_has 'all memory of the VM is memory again'

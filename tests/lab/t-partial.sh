@@ -23,7 +23,7 @@ wait_for 300 "the VM on the proven LUN writes elsewhere" writes_elsewhere moves 
 is fencing "$(node_state n1 n3)" "n3 is not proven dead"
 is n3 "$(owner_of vol1)" "the other volume has no new owner"
 vm_is waits "unknown n3" || fail "the other VM is $(vm_at waits)"
-ctl n1 events | grep "LUNs have no proof yet" || fail "no event says what is missing"
+has_event n1 FENCE_PARTIAL || fail "no event says what is missing"
 
 ctl n1 node confirm-dead n3 || fail "confirm-dead"
 wait_for 300 "after the operator's word the other VM writes, too" writes_elsewhere waits $WAITS

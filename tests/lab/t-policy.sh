@@ -70,7 +70,7 @@ ctl n1 node pause n1 --drain --plan --json > "$W/plan.json" || fail "plan of a d
 ctl n1 node pause n1 --drain --timeout 900 || fail "drain"
 is "$(planned "$W/plan.json")" "$(came "$W/plan.json" n1)" "the drain of n1 did what was planned"
 is paused "$(node_state n2 n1)" "n1 is empty"
-case $(ctl n2 why node n1) in *"an operator paused it"*) ;; *) fail "why node n1: $(ctl n2 why node n1)" ;; esac
+why_has n2 node n1 PAUSED || fail "why node n1: $(ctl n2 why node n1)"
 ctl n1 node resume n1 --failback --timeout 900 || fail "resume"
 wait_for 600 "a is home" at a n1
 
@@ -99,7 +99,7 @@ for try in 1 2; do
 	[ $try = 2 ] || wait_for 240 "it is started again" eval "runs a && [ \$(vm a generation) != $generation ]"
 done
 wait_for 120 "it is given up" eval '[ "$(vm a state)" = failed ]'
-case $(ctl n2 why vm a) in *"failover limit"*) ;; *) fail "why vm a: $(ctl n2 why vm a)" ;; esac
+why_has n2 vm a VM_GAVE_UP || fail "why vm a: $(ctl n2 why vm a)"
 ctl n1 vm start a || fail "vm start a"
 wait_for 240 "an operator starts it again" runs a
 

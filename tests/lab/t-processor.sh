@@ -32,7 +32,7 @@ lab power-off n2
 wait_for 300 "n2 is down" is_state n1 n2 down
 lab power-on n2 --without aes || fail "power-on"
 wait_for 300 "n2 is up" is_state n1 n2 up
-less() { ctl n1 why node n2 | grep -q "lacks what the others have (aes)"; }
+less() { why_has n1 node n2 PROCESSOR_LESS w=aes; }
 wait_for 120 "it says so" less
 vm_is rich "running n1" || fail "rich is $(vm_at rich)"
 refused "$LACKS" n1 vm migrate rich --to n2

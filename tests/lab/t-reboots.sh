@@ -64,9 +64,8 @@ boot_wait() {
 	console "$1" | grep -a 'drain-node'
 }
 nothing_bad_happened() {
-	ctl "$1" events > "$W/events" || fail "events"
-	! grep -e 'powers it off' -e 'resource nap.*\(failed\|not running any more\|guard has\)' "$W/events" || fail "see the events above"
-	say "ok: no power off was ordered, and the resource has not failed"
+	is '[]' "$(events_of "$1" 'POWER_STARTED|SERVICE_FAILED|SERVICE_START_FAILED|SERVICE_STOP_FAILED')" \
+		"no power off was ordered, and the resource has not failed"
 }
 complete() {
 	wait_for 600 "both nodes are up" slowly all_up 2 "$1"
@@ -117,7 +116,7 @@ node_setup() {
 	push "$1" "$(echo "$PACKAGES"/holdfast_*.deb)" /root/holdfast.deb && push "$1" "$LAB_DIR/node/fence_lab" /usr/sbin/fence_lab || fail push
 	on "$1" sh -c 'printf "[Service]\nExecStart=/bin/sleep infinity\n" > /etc/systemd/system/nap.service && modprobe xfs && dpkg -i /root/holdfast.deb 2>&1' \
 		> "$W/dpkg-$1" || fail "dpkg on $1: $(tail -n 5 "$W/dpkg-$1")"
-	wait_for 300 "clusterd runs on $1" slowly on "$1" sh -c "clusterctl status 2>&1 | grep -q 'not in a cluster'"
+	wait_for 300 "clusterd runs on $1" slowly on "$1" sh -c "$UNCONFIGURED"
 }
 
 step_reboot() {
@@ -177,7 +176,7 @@ step_together() {
 	somewhere() { unit_runs n1 || unit_runs n2; }
 	wait_for 300 "the resource runs" slowly somewhere
 	nothing_bad_happened n1
-	grep -q "vm web: stopping -> waiting: stopped" "$W/events" || fail "web did not shut down before its node"
+	events_of n1 VM_STOPPED web | jq 'any(.old == "stopping" and .new == "waiting")' | grep -q true || fail "web did not shut down before its node"
 	vm_discard deaf
 	for node in n1 n2; do on $node rm /etc/default/holdfast; done
 }

@@ -51,7 +51,7 @@ on n3 mkdir $TLS/ca.key.new || fail mkdir
 ctl n1 cluster rekey --no-wait || fail "cluster rekey"
 at_show() { [ "$(step)" = "show n3" ]; }
 wait_for 240 "n3 is awaited in the second step" at_show
-told() { ctl n1 status | grep -q 'step 2 of 4, waiting for n3; node n3 could not change its keys'; }
+told() { ctl n1 status | grep -q "2 of 4.* n3.*$(reason KEYS_FAILED n=n3)"; }
 wait_for 60 "status says why" told
 ctl n1 status
 ctl n1 cluster token > "$W/token" 2>&1 && fail "a token is given while the keys change"

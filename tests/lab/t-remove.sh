@@ -88,7 +88,7 @@ wait_for 240 "n3 is down" is_state n1 n3 down
 lab power-on n3 || fail "power-on"
 on n3 sh -c 'touch /run/lab/no-clusterd; kill "$(cat /run/holdfast/clusterd.pid)"; service corosync stop
 	rm -rf /var/lib/holdfast/* /etc/corosync/corosync.conf /etc/corosync/authkey; rm /run/lab/no-clusterd'
-wait_for 120 "it is in no cluster" on n3 sh -c 'clusterctl status 2>&1 | grep -q "not in a cluster"'
+wait_for 120 "it is in no cluster" on n3 sh -c "$UNCONFIGURED"
 text=$(join_n3 2>&1)
 is 1 $? "join under a name that is there ($text)"
 case $text in *"clusterctl node remove n3"*) ;; *) fail "it does not say what to do: $text" ;; esac

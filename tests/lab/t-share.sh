@@ -19,7 +19,6 @@
 SERVER=10.77.0.2 GUEST=10.77.3.69 NFS=/mnt/nfs SMB=/mnt/smb BMC=${BMC:-0}
 
 whole() { votes_are n1 "3 of 3" && votes_are n2 "3 of 3" && all_up 2 n1; }
-event() { ctl "$1" events --since 0 | grep -q "$2"; }
 metric() { ctl "$1" metrics | sed -n "s/^$2 //p"; }
 mails() { for node in n1 n2; do on $node cat /run/mail 2> /dev/null; done; }
 mailed() { mails | tr '\n' ' ' | grep -q "$1"; }
@@ -67,7 +66,7 @@ split_and_force() {
 	[ $# = 0 ] || "$1" $loser
 	lab link n2 cluster up
 	wait_for 300 "all three vote" whole
-	! event n1 "A QUORUM WAS FORCED" || fail "the refused command took effect"
+	! has_event n1 QUORUM_FORCED || fail "the refused command took effect"
 }
 
 stage_qnetd() {
@@ -97,15 +96,15 @@ stage_nfs() {
 		add rule bridge share through iifname n2-mgmt oifname san-mgmt drop' || fail "nft"
 	wait_for 60 "n2 misses the vote" votes_are n2 "2 of 3"
 	wait_for 60 "n1 knows" says n1 "UNREACHABLE from node n2"
-	event n1 "node n2 cannot reach the witness" || fail "no event"
+	has_event n1 WITNESS_UNREACHABLE '' n2 || fail "no event"
 	is "0 1" "$(metric n1 holdfast_witness_unreachable) $(metric n2 holdfast_witness_unreachable)" "the metric"
 	ctl n1 status | grep "UNREACHABLE from node n2" || fail "status does not show it"
 	ctl n1 validate | grep -i "witness.*does not answer" || fail "validate does not show it"
-	wait_for 180 "the administrator is notified" mailed "node n2 cannot reach the witness"
-	wait_for 180 "of the lost margin, too" mailed "only 2 votes of 3"
+	wait_for 180 "the administrator is notified" mailed "$(reason WITNESS_UNREACHABLE n=n2)"
+	wait_for 180 "of the lost margin, too" mailed "$(reason MARGIN_NONE 1=2 2=3)"
 	ip netns exec "$(lab netns)" nft delete table bridge share || fail "nft"
 	wait_for 300 "all three vote" whole
-	wait_for 60 "the return is an event" event n1 "node n2 reaches the witness again"
+	wait_for 60 "the return is an event" has_event n1 WITNESS_REACHABLE '' n2
 }
 
 stage_smb() {

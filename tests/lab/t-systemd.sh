@@ -43,7 +43,7 @@ for node in n1 n2; do
 	is "" "$(failed $node)" "no unit of $node has failed"
 	is active "$(unit $node multipathd.service ActiveState)" "multipathd runs on $node"
 	install $node old
-	wait_for 120 "clusterd runs on $node" on $node sh -c "clusterctl status 2>&1 | grep -q 'not in a cluster'"
+	wait_for 120 "clusterd runs on $node" on $node sh -c "$UNCONFIGURED"
 done
 guests_push n1 n2
 cluster_make n1 n2

@@ -77,7 +77,7 @@ allow n2 n1 /root/deaf
 fails_with "has left for cluster site1, but is not known to go on" n2 vm migrate w --to-cluster "$one" --timeout 600
 wait_for 60 "it has ended at the source" vm_is w "stopped n2" n2
 fails_with "has left for cluster site1" n2 vm start w
-ctl n1 why vm w | grep "all of it has come from cluster site2" || fail "why: $(ctl n1 why vm w)"
+why_has n1 vm w TRANSFER_WHOLE w=site2 || fail "why: $(ctl n1 why vm w)"
 ctl n1 vm claim w --timeout 600 || fail "vm claim"
 goes_on "at home again"
 ctl n2 vm delete w || fail "vm delete"
@@ -93,4 +93,4 @@ ctl n1 vm create u --memory 128M --firmware uefi --disk vol1/u.img,size=4M && ct
 ctl n1 vm migrate u --to-cluster "$two" --keep --timeout 600 || fail "vm migrate"
 ctl n2 vm stop u --force || fail "vm stop"
 on n2 sh -c 'head -c 44 /clusterstorage/vol2/u-2.nvram | grep -aq _FVH' || fail "its variables are not there"
-ctl n1 why vm u | grep "it has left for cluster site2" || fail "why: $(ctl n1 why vm u)"
+why_has n1 vm u TRANSFER_LEFT w=site2 || fail "why: $(ctl n1 why vm u)"

@@ -27,7 +27,7 @@ sum() { on "$1" sha256sum /clusterstorage/vol1/before; }
 on n2 dd if=/dev/urandom of=/clusterstorage/vol1/before bs=1M count=8 conv=fsync 2> /dev/null || fail "write"
 written=$(sum n2)
 lab grow-lun 1 $((old + 1024))M || fail "grow-lun"
-ctl n1 volume grow vol1 --plan | grep "can grow to the $((old + 1024)) MiB" || fail "the plan"
+ctl n1 volume grow vol1 --plan | grep "$(reason VOLUME_GROW_CAN 2=$((old + 1024)))" || fail "the plan"
 is "$old" "$(size)" "a plan changes nothing"
 ctl n2 volume grow vol1 || fail "volume grow"
 is $((old + 1024)) "$(size)" "its size"

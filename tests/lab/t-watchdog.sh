@@ -9,7 +9,6 @@
 . "$LAB_DIR/cluster.sh"
 GUEST=10.77.3.69
 
-why_says() { ctl n1 why "$1" "$2" | grep "$3"; }
 writes_not_on() { [[ $(vm_place w n1) == n[!$1] ]] && guest_writes $GUEST; }
 
 sanlock_start n1 n2
@@ -24,11 +23,11 @@ wait_for 30 "it is armed" on n3 sh -c '! printf V > /dev/watchdog'
 on n3 sh -c 'mkdir -p /run/wdmd && wdmd -S 1; sleep 3; ! pidof wdmd' || fail "wdmd runs without the watchdog"
 ctl n3 status | grep "sanlock does not run" || fail "status does not say that n3's VMs would have no leases"
 ctl n1 vm start w --to n3 --timeout 300
-[ "$(vm_place w n1)" != n3 ] && ctl n1 events | grep "on node n3 failed: no lease" || fail "n3 did not refuse a VM that must have a lease"
+[ "$(vm_place w n1)" != n3 ] && events_of n1 VM_START_FAILED w n3 | grep "no lease" || fail "n3 did not refuse a VM that must have a lease"
 ctl n1 vm stop w --force || fail "vm stop"
 on n3 sh -c 'rm /run/other; sleep 3'
 sanlock_start n3
-wait_for 240 "the log has it that n3's watchdog is armed" why_says node n3 "its watchdog is armed"
+wait_for 240 "the log has it that n3's watchdog is armed" why_has n1 node n3 WATCHDOG_ARMED
 ctl n3 status | grep "leases, protected by a watchdog" || fail "status does not say what protects"
 sanlock_timing() { ctl n1 validate --json | jq -r '[.lines[] | select(.subject == "sanlock'\''s timing") | .state] | join(" ")'; }
 timing_is_well() { [ "$(sanlock_timing)" = "ok ok ok" ]; }
@@ -42,10 +41,10 @@ wait_for 300 "the VM writes" guest_writes $GUEST
 say "n3 loses its power, and its key is gone before it can be fenced"
 dies_without_key n3
 cut=$SECONDS
-wait_for 120 "that is no proof" why_says node n3 "waits until sanlock declares it dead"
+wait_for 120 "that is no proof" why_has n1 node n3 WATCHDOG_WAIT
 wait_for 400 "the VM writes elsewhere" writes_not_on 3
 is sanlock "$(node_field n3 proof)" "the proof, $((SECONDS - cut)) s after the power cut"
-why_says node n3 "may start elsewhere in 0 ms" || fail "there was a hold: $(ctl n1 why node n3)"
+why_has n1 node n3 PROOF_SANLOCK 2=0 || fail "there was a hold: $(ctl n1 why node n3)"
 ctl n1 vm stop w --force || fail "vm stop"
 
 say "another host has n3's id in the lockspace"
@@ -102,4 +101,4 @@ for from in 0 300; do
 done
 stamper_create last $GUEST
 ctl n1 vm start last --timeout 60 && fail "it was started without a lease"
-why_says vm last "has room for the leases of VMs 0 to" || fail "nobody says why: $(ctl n1 why vm last)"
+ctl n1 why vm last | grep "has room for the leases of VMs 0 to" || fail "nobody says why: $(ctl n1 why vm last)"

@@ -36,7 +36,7 @@ lab power-off n1
 cut=$SECONDS
 wait_for 300 "the VM runs on n2" vm_is w "running n2" n2
 say "after $((SECONDS - cut)) s"
-ctl n2 events --since 0 | grep "its VMs have stopped for certain" || fail "the hold did not count from the last answer"
+has_event n2 HOLD_KNOWN || fail "the hold did not count from the last answer"
 wait_for 120 "n1's vote rests, and then the witness's" votes_are n2 "1 of 1"
 ctl n2 cluster set --retry-ms 2100 || fail "a change by n2 alone"
 
@@ -110,7 +110,7 @@ wait_for 180 "$place reads on the LUN what $other has changed" retry "$place" 25
 wait_for 60 "$place waits for $other" says "$place" "missing: $other"
 ctl "$place" quorum force nonsense && fail "forced by a wrong name"
 ctl "$place" quorum force lab || fail "quorum force"
-ctl "$place" events --since 0 | grep "A QUORUM WAS FORCED" || fail "no record of it"
+has_event "$place" QUORUM_FORCED || fail "no record of it"
 wait_for 300 "the VM runs on $place" vm_is w "running $place" "$place"
 lab power-on $other || fail "power-on"
 for node in n1 n2; do wait_for 300 "$node sees both up" all_up 2 $node; done
