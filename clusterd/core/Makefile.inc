@@ -10,7 +10,7 @@ clusterd_core_sources = \
 	clusterd/core/state.c clusterd/core/timing.h clusterd/core/volume.c clusterd/core/volume_remove.c clusterd/core/volume_grow.c clusterd/core/witness.c \
 	clusterd/core/explain/cause.c clusterd/core/explain/explain.c clusterd/core/explain/reasons.h \
 	clusterd/core/explain/text.c clusterd/core/explain/text.h clusterd/core/explain/why.c \
-	clusterd/core/explain/words.c clusterd/core/compat/policy_positional.c \
+	clusterd/core/explain/words.c clusterd/core/compat/policy_positional.c clusterd/core/compat/vm_positional.c clusterd/core/compat/vm_positional.h \
 	clusterd/core/vm/settings/field.c clusterd/core/vm/settings/field.h clusterd/core/vm/settings/fields.h clusterd/core/vm/settings/device_count.c clusterd/core/vm/settings/device_count.h \
 	clusterd/core/vm/settings/pending.c clusterd/core/vm/settings/pending.h clusterd/core/vm/settings/tagged.c clusterd/core/vm/settings/tagged.h \
 	clusterd/core/forecast/loads.c clusterd/core/forecast/loads.h clusterd/core/forecast/model.h clusterd/core/forecast/pace.c clusterd/core/forecast/pace.h \
@@ -29,6 +29,7 @@ clusterd_core_sources = \
 	clusterd/core/vm/place.h clusterd/core/vm/processor.c clusterd/core/vm/processor.h clusterd/core/vm/policy.c clusterd/core/vm/policy.h clusterd/core/vm/rename.c clusterd/core/vm/restart.c clusterd/core/vm/sound.c \
 	clusterd/core/vm/ops/conflicts.c clusterd/core/vm/ops/conflicts.h clusterd/core/vm/ops/op.h clusterd/core/vm/ops/ops.c clusterd/core/vm/ops/ops.h \
 	clusterd/core/vm/ops/reboot.c clusterd/core/vm/ops/save.c clusterd/core/vm/ops/suspend.c clusterd/core/vm/ops/vm_power.c clusterd/core/vm/ops/vm_power.h \
+	clusterd/core/capacity/idle.c clusterd/core/capacity/idle.h clusterd/core/capacity/lookup.c clusterd/core/capacity/lookup.h \
 	clusterd/core/capacity/maxima.c clusterd/core/capacity/maxima.h clusterd/core/capacity/pools.c clusterd/core/capacity/pools.h \
 	clusterd/core/vm/vm.c clusterd/core/vm/vm_verbs.c \
 	clusterd/core/node/outage.c clusterd/core/node/outage.h clusterd/core/vm/pause.c clusterd/core/vm/pause.h \

@@ -3,8 +3,10 @@
  * One committed entry changes the state; then everything that the change made
  * possible is decided (reconcile), until nothing changes any more.
  */
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/ops/ops.h"
+#include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/processor.h"
 #include "clusterd/core/vm/settings/pending.h"
 #include "clusterd/core/node/hold.h"
@@ -14,6 +16,25 @@
 #include <string.h>
 
 #define ROUNDS_MAX 8
+
+static void vms_reconcile(struct core_state *st)
+{
+	struct core_pass pass;
+
+	core_pass_begin(&pass);
+	CORE_EACH_BUSY_VM(st, i) {
+		struct core_vm *vm = &st->vms[i];
+		uint64_t blocks_ms = core_restart_blocks_ms(vm);
+
+		if (vm->pooled[CORE_POOL_PENDING])
+			core_pending_reconcile(st, vm);
+		core_vm_reconcile(st, &pass, i);
+		if (pass.room_filled)
+			core_room_update(st, &pass.room, i);
+		if (blocks_ms != core_restart_blocks_ms(vm))
+			pass.queues_known = 0;
+	}
+}
 
 static void reconcile(struct core_state *st)
 {
@@ -30,11 +51,7 @@ static void reconcile(struct core_state *st)
 			core_node_reconcile(st, &st->nodes[id]);
 		for (i = 0; i < st->volume_count; i++)
 			core_volume_reconcile(st, i);
-		for (i = 0; i < st->vm_count; i++) {
-			if (st->vms[i].pending.set)
-				core_pending_reconcile(st, &st->vms[i]);
-			core_vm_reconcile(st, i);
-		}
+		vms_reconcile(st);
 		/* The last VM that a node waits for may have come home just now, and no other entry may come for long. */
 		for (id = 1; id <= CL_NODES_MAX; id++)
 			if (st->nodes[id].failback && st->level >= CORE_LEVEL_R2)
@@ -59,6 +76,8 @@ static void effect_result(struct core_state *st, const struct core_result *resul
 	if (i == st->effect_count)
 		return;
 	fx = st->effects[i];
+	if (fx.vm != CORE_NONE)
+		core_vm_wake(st, &st->vms[fx.vm]);
 	core_effect_drop(st, &st->effects[i]);
 	st->told = result->outcome == CL_DONE ? NULL : result->text;
 	switch (fx.kind) {
@@ -141,6 +160,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	if (cmd->wall_ms > st->wall_ms)
 		st->wall_ms = cmd->wall_ms;
 	st->clock_ms = cmd->wall_ms;
+	core_command_wake(st, cmd);
 	switch (cmd->kind) {
 	case CORE_CMD_MEMBERS:
 		core_node_members(st, cmd->members, cmd->alive, cmd->serving);
@@ -223,6 +243,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	}
 	reconcile(st);
 	core_tasks_reconcile(st, cmd);
+	core_idle_update(st);
 	pace = core_timer_ms(st);
 	/* A deadline was set: time that passed before it does not count. */
 	if (pace == CORE_TICK_MS && st->tick_ms != CORE_TICK_MS)
@@ -264,7 +285,7 @@ static bool retry_far(const struct core_state *st)
 			return true;
 	if (core_services_wait_ms(st) > st->now_ms)
 		return true;
-	for (uint16_t i = 0; i < st->vm_count; i++) {
+	CORE_EACH_BUSY_VM(st, i) {
 		const struct core_vm *vm = &st->vms[i];
 
 		if (vm->state != CORE_VM_UNUSED && (vm->retry_ms > st->now_ms || core_ops_retry_ms(st, vm) ||
@@ -284,7 +305,6 @@ static bool node_near(const struct core_state *st, const struct core_node *n)
 /* Something is near. */
 static bool timer_near(const struct core_state *st)
 {
-	uint16_t i;
 	uint8_t id;
 
 	if (retry_near(st, st->keys.retry_ms))
@@ -317,7 +337,7 @@ static bool timer_near(const struct core_state *st)
 				return true;
 		}
 	}
-	for (i = 0; i < st->volume_count; i++)
+	for (uint16_t i = 0; i < st->volume_count; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED &&
 		    (retry_near(st, st->volumes[i].retry_ms) ||
 		     (st->volumes[i].failed && (st->level < CORE_LEVEL_R2)) ||
@@ -325,7 +345,7 @@ static bool timer_near(const struct core_state *st)
 			return true;
 	if (retry_near(st, core_services_wait_ms(st)))
 		return true;
-	for (i = 0; i < st->vm_count; i++)
+	CORE_EACH_BUSY_VM(st, i)
 		if (st->vms[i].state != CORE_VM_UNUSED && vm_near(st, &st->vms[i]))
 			return true;
 	return false;
@@ -333,7 +353,6 @@ static bool timer_near(const struct core_state *st)
 
 uint32_t core_timer_ms(const struct core_state *st)
 {
-	uint16_t i;
 	uint8_t id;
 
 	if (timer_near(st))
@@ -345,7 +364,7 @@ uint32_t core_timer_ms(const struct core_state *st)
 	for (id = 1; id <= CL_NODES_MAX; id++)
 		if (core_quarantine_waits(st, &st->nodes[id]) || core_isolated_waits(st, &st->nodes[id]))
 			return CORE_TICK_SLOW_MS;
-	for (i = 0; i < st->vm_count; i++)
+	CORE_EACH_BUSY_VM(st, i)
 		if (core_failback_waits(st, &st->vms[i]) || core_restart_counts(st, &st->vms[i]))
 			return CORE_TICK_SLOW_MS;
 	return 0;

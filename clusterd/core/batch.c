@@ -26,82 +26,54 @@ void core_batch_part(struct core_state *st, const struct core_command *cmd, stru
 		b->len_bytes = 0;
 	}
 	if (b->id != cmd->batch || b->len_bytes != cmd->offset)
-		REFUSE(ans, ESTALE, "another import came in between; nothing was changed: try again");
-	if (cmd->part_len > sizeof(b->bytes) - b->len_bytes)
-		REFUSE(ans, EFBIG, "that is too much for one import (256 KiB of changes); nothing was changed");
+		REFUSE(ans, ESTALE, "another import started in the meantime; nothing was changed: try again");
+	if (!core_maximum_check(st->level, CORE_MAX_IMPORT_BYTES, b->len_bytes + cmd->part_len, "config", "import", ans)) {
+		ans->err = -EFBIG;
+		return;
+	}
 	memcpy(b->bytes + b->len_bytes, cmd->part, cmd->part_len);
 	b->len_bytes += cmd->part_len;
 }
 
 /* ---- checking ------------------------------------------------------------------------------- */
 
-/* What the commands before this one in the batch take. */
+#define DISKS_R2 1024u /* new disks in one import, below CORE_LEVEL_R3 */
+
+/* What the commands before this one in the batch take, beside their claims in the lookup table. */
 struct taken {
-	struct core_coming coming; /* VMs in the order of their names */
-	char changed[CL_NAME_MAX], grown[CL_NAME_MAX];
-	unsigned slots;
+	char created[CL_NAME_MAX], changed[CL_NAME_MAX], grown[CL_NAME_MAX]; /* VMs come in the order of their names */
 	bool set;
-	unsigned disks;
-	uint64_t disk[CORE_VMS_MAX];
-	unsigned macs;
-	uint64_t mac[CORE_VMS_MAX * CORE_NETS_MAX];
+	unsigned vms, disks, volume_disks, layers;
+	struct core_coming coming;
 };
 
-static unsigned slots_free(const struct core_state *st)
-{
-	unsigned left = CORE_VMS_MAX - st->vm_count;
-
-	for (uint16_t i = 0; i < st->vm_count; i++)
-		left += st->vms[i].state == CORE_VM_UNUSED;
-	return left;
-}
-
-/* Two of one import may not have the same either. */
-static void macs_take(const struct core_command *cmd, struct taken *taken, struct core_answer *ans)
-{
-	for (uint8_t k = 0; k < cmd->vm.net_count; k++) {
-		uint64_t mac = cl_hash64(0, cmd->vm.nets[k].mac, 6);
-
-		for (unsigned i = 0; i < taken->macs; i++)
-			if (taken->mac[i] == mac)
-				REFUSE(ans, EEXIST, "vm ", cmd->vm.name,
-				       ": a MAC of it is that of another VM of this import");
-		if (taken->macs < CL_ARRAY_LEN(taken->mac))
-			taken->mac[taken->macs++] = mac;
-	}
-}
-
-static void create_check(const struct core_state *st, const struct core_command *cmd,
+static void create_check(struct core_state *st, const struct core_command *cmd,
 			 struct taken *taken, struct core_answer *ans)
 {
-	struct core_coming *coming = &taken->coming;
+	const struct core_vm_spec *vm = &cmd->vm;
 
 	core_vm_create_check(st, cmd, ans);
 	if (ans->err)
 		return;
-	if (coming->vms && strcmp(cmd->vm.name, coming->vm[coming->vms - 1]) <= 0)
-		REFUSE(ans, EINVAL, "vm ", cmd->vm.name, " already exists");
-	if (!taken->slots)
-		REFUSE(ans, ENOSPC, "vm ", cmd->vm.name, ": there are too many VMs");
-	taken->slots--;
-	core_str_copy(coming->vm[coming->vms++], CL_NAME_MAX, cmd->vm.name);
-	if (st->level >= CORE_LEVEL_R2)
-		macs_take(cmd, taken, ans);
+	if (strcmp(vm->name, taken->created) <= 0)
+		REFUSE(ans, EINVAL, "VM ", vm->name, " already exists");
+	core_str_copy(taken->created, sizeof(taken->created), vm->name);
+	taken->disks += vm->disk_count;
+	taken->layers += cmd->layers.count;
+	core_vms_fit_check(st, ++taken->vms, taken->disks, taken->layers, vm->name, ans);
 	if (ans->err)
 		return;
-	for (uint8_t d = 0; d < cmd->vm.disk_count; d++) {
-		uint64_t hash = cl_hash64(core_name_hash(cmd->volume_names[d]), cmd->vm.disks[d].path,
-					  strlen(cmd->vm.disks[d].path));
-
+	core_lookup_claim(st, core_key_of(CORE_KEY_VM, vm->name));
+	for (uint8_t k = 0; k < vm->net_count && st->level >= CORE_LEVEL_R2; k++)
+		if (!core_lookup_claim(st, core_key_of_mac(vm->nets[k].mac)))
+			REFUSE(ans, EEXIST, "VM ", vm->name, ": another VM of this import has the same MAC address");
+	for (uint8_t d = 0; d < vm->disk_count; d++) {
 		if (!cmd->volume_names[d][0])
 			continue;
-		for (unsigned i = 0; i < taken->disks; i++)
-			if (taken->disk[i] == hash)
-				REFUSE(ans, EBUSY, "vm ", cmd->vm.name, ": disk ",
-				       cmd->vm.disks[d].path, " belongs to another VM");
-		if (taken->disks == CL_ARRAY_LEN(taken->disk))
-			REFUSE(ans, EFBIG, "too many disks for one import");
-		taken->disk[taken->disks++] = hash;
+		if (!core_lookup_claim(st, core_key_of(CORE_KEY_DISK + core_volume_named(st, cmd->volume_names[d]), vm->disks[d].path)))
+			REFUSE(ans, EBUSY, "VM ", vm->name, ": disk ", vm->disks[d].path, " belongs to another VM");
+		if (++taken->volume_disks > DISKS_R2 && st->level < CORE_LEVEL_R3)
+			REFUSE(ans, EFBIG, "more than 1024 disks in one import need functional level 9: clusterctl cluster level --raise");
 	}
 }
 
@@ -112,9 +84,9 @@ static void set_check(const struct core_state *st, const struct core_command *cm
 	struct core_vm_policy policy;
 
 	if (!vm)
-		REFUSE(ans, ENOENT, "vm ", cmd->name, ": there is no such VM");
+		REFUSE(ans, ENOENT, "VM ", cmd->name, ": there is no such VM");
 	if (vm->state == CORE_VM_DELETING)
-		REFUSE(ans, EBUSY, "vm ", cmd->name, " is being deleted");
+		REFUSE(ans, EBUSY, "VM ", cmd->name, " is being deleted");
 	policy = vm->policy;
 	core_policy_take(st, &policy, cmd, cmd->name, ans);
 }
@@ -125,10 +97,10 @@ static void grow_check(const struct core_state *st, const struct core_command *c
 	const struct core_vm *vm = core_vm_find(st, cmd->name, NULL);
 
 	if (!vm || vm->state == CORE_VM_DELETING)
-		REFUSE(ans, ENOENT, "vm ", cmd->name, ": there is no such VM");
+		REFUSE(ans, ENOENT, "VM ", cmd->name, ": there is no such VM");
 	core_disk_grow_check(st, vm, cmd, ans);
 	if (!ans->err && strcmp(cmd->name, taken->grown) <= 0)
-		REFUSE(ans, EBUSY, "vm ", cmd->name, ": one disk can grow at a time: import again when the first one has");
+		REFUSE(ans, EBUSY, "VM ", cmd->name, ": one disk can grow at a time: import again when the first disk has grown");
 	core_str_copy(taken->grown, sizeof(taken->grown), cmd->name);
 }
 
@@ -137,7 +109,7 @@ static void limit_check(const struct core_state *st, const struct core_command *
 	const struct core_vm *vm = core_vm_find(st, cmd->name, NULL);
 
 	if (!vm || vm->state == CORE_VM_DELETING)
-		REFUSE(ans, ENOENT, "vm ", cmd->name, ": there is no such VM");
+		REFUSE(ans, ENOENT, "VM ", cmd->name, ": there is no such VM");
 	core_disk_limit_check(st, vm, cmd, ans);
 }
 
@@ -150,13 +122,13 @@ static void service_take(const struct core_command *cmd, struct taken *taken)
 	memcpy(coming->after[coming->services++], cmd->service.after, sizeof(cmd->service.after));
 }
 
-static void one_check(const struct core_state *st, const struct core_command *cmd,
+static void one_check(struct core_state *st, const struct core_command *cmd,
 		      struct taken *taken, struct core_answer *ans)
 {
 	switch (cmd->kind) {
 	case CORE_CMD_CLUSTER_SET:
 		if (taken->set)
-			REFUSE(ans, EINVAL, "settings are named twice");
+			REFUSE(ans, EINVAL, "the cluster settings are specified twice");
 		taken->set = true;
 		if (core_settings_check(st, cmd->sets, cmd->set_count, ans->text, sizeof(ans->text)))
 			ans->err = -EINVAL;
@@ -190,11 +162,11 @@ static void one_check(const struct core_state *st, const struct core_command *cm
 	case CORE_CMD_VM_CHANGE:
 		core_vm_change_check(st, cmd, ans);
 		if (!ans->err && strcmp(cmd->vm.name, taken->changed) <= 0)
-			REFUSE(ans, EINVAL, "vm ", cmd->vm.name, " is named twice");
+			REFUSE(ans, EINVAL, "VM ", cmd->vm.name, " is named twice");
 		core_str_copy(taken->changed, sizeof(taken->changed), cmd->vm.name);
 		return;
 	}
-	REFUSE(ans, EINVAL, core_command_name(cmd->kind), ": that cannot be done in an import");
+	REFUSE(ans, EINVAL, core_command_name(cmd->kind), ": this command is not allowed in an import");
 }
 
 /* Takes the command at *at; false at the end or at what is no command (then *ret_bad). */
@@ -220,7 +192,7 @@ static bool next(const struct core_batch *b, uint32_t *at, struct core_command *
 bool core_batch_check(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
 {
 	struct core_batch *b = &st->batch;
-	struct taken taken = { .slots = slots_free(st) };
+	struct taken taken;
 	struct core_command one;
 	uint32_t at = 0;
 	bool bad;
@@ -232,6 +204,9 @@ bool core_batch_check(struct core_state *st, const struct core_command *cmd, str
 		return false;
 	}
 	b->id = 0;
+	memset(&taken, 0, offsetof(struct taken, coming.service));
+	core_lookup_rebuild(st, b->len_bytes / 8); /* no name, NIC or disk takes fewer bytes */
+	st->lookup.complete = true;
 	while (next(b, &at, &one, &bad)) {
 		bad = one.tagged && st->level < CORE_LEVEL_R3;
 		if (bad)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A new state of a node, a volume or a VM: each change leaves a record in the trace and its cause in the object. */
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 
 void core_node_set(struct core_state *st, struct core_node *n, uint8_t state,
@@ -8,6 +9,10 @@ void core_node_set(struct core_state *st, struct core_node *n, uint8_t state,
 	if (n->state == state && n->cause.reason == cause.reason)
 		return;
 	core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, state, cause);
+	if (state == CORE_NODE_REMOVING) /* policies no longer name the node */
+		core_vms_wake(st);
+	if (n->state == CORE_NODE_UP || n->state == CORE_NODE_PAUSED)
+		core_node_vms_wake(st, n->id);
 	if (n->state != state)
 		n->since_ms = st->now_ms;
 	n->state = state;
@@ -30,6 +35,7 @@ void core_volume_set(struct core_state *st, struct core_volume *v, uint8_t state
 
 void core_vm_set(struct core_state *st, struct core_vm *vm, uint8_t state, struct core_cause cause)
 {
+	core_vm_wake(st, vm);
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, state, cause);
 	if (state == CORE_VM_WAITING && vm->state != CORE_VM_WAITING && vm->state != CORE_VM_STARTING)
 		vm->wanted_ms = st->now_ms;

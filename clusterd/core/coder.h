@@ -54,6 +54,16 @@ static inline void code_u16(struct coder *c, uint16_t *v)
 		*v = cl_read_u16(c->r);
 }
 
+/* The same for an index that may be CORE_NONE. */
+static inline void code_limit16(struct coder *c, uint16_t *v, uint16_t max)
+{
+	code_u16(c, v);
+	if (c->r && *v > max && *v != CORE_NONE) {
+		c->r->bad = true;
+		*v = 0;
+	}
+}
+
 static inline void code_u32(struct coder *c, uint32_t *v)
 {
 	if (c->w)

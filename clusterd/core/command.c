@@ -7,6 +7,7 @@
  * writes or reads.
  */
 #include "clusterd/core/coder.h"
+#include "clusterd/core/compat/vm_positional.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/service/services.h"
@@ -46,41 +47,6 @@ const char *core_command_name(uint8_t kind)
 	return !kind ? "none" : verb ? verb->name : "?";
 }
 
-/* Above every size; before CORE_LEVEL_R2, CORE_LEVEL_R2 and CORE_LEVEL_R2 nobody sets them. */
-#define DISK_READONLY (1ull << 63)
-#define DISK_LIMITED  (1ull << 62) /* its limits follow */
-#define DISK_ROLE     60
-#define DISK_HAS_ID   (1ull << 59) /* its id follows; nobody sets it before CORE_LEVEL_R3 */
-#define DISK_BITS     (15ull << DISK_ROLE | DISK_HAS_ID)
-
-void core_disk_code(struct coder *c, struct core_disk *disk)
-{
-	bool limited = disk->iops || disk->mbps;
-	uint64_t v = disk->size_bytes | (disk->readonly ? DISK_READONLY : 0) | (limited ? DISK_LIMITED : 0) | (uint64_t)disk->role << DISK_ROLE;
-
-	v |= disk->id ? DISK_HAS_ID : 0;
-	code_u64(c, &v);
-	if (v & DISK_HAS_ID)
-		code_u32(c, &disk->id);
-	else
-		disk->id = 0;
-	if (c->r && v & DISK_HAS_ID && !disk->id)
-		c->r->bad = true;
-	disk->readonly = (v & DISK_READONLY) != 0;
-	disk->role = (uint8_t)(v >> DISK_ROLE & 3);
-	disk->size_bytes = v & ~DISK_BITS;
-	if (c->r && disk->role >= CORE_DISK_ROLES)
-		c->r->bad = true;
-	if (!(v & DISK_LIMITED)) {
-		disk->iops = disk->mbps = 0;
-		return;
-	}
-	code_u32(c, &disk->iops);
-	code_u32(c, &disk->mbps);
-	if (c->r && ((!disk->iops && !disk->mbps) || disk->iops > CORE_IOPS_MAX || disk->mbps > CORE_MBPS_MAX))
-		c->r->bad = true;
-}
-
 void core_certs_code(struct coder *c, struct core_certs *certs)
 {
 	code_u64(c, &certs->end_s);
@@ -89,54 +55,19 @@ void core_certs_code(struct coder *c, struct core_certs *certs)
 	code_bool(c, &certs->soon);
 }
 
-/* Above every size of memory; before CORE_LEVEL_R2 nobody sets them. */
-#define OPTIONS_SHIFT 28
-
-void core_memory_code(struct coder *c, struct core_vm_config *v)
-{
-	uint32_t n = v->memory_mib | (uint32_t)v->options << OPTIONS_SHIFT;
-
-	code_u32(c, &n);
-	v->options = (uint8_t)(n >> OPTIONS_SHIFT);
-	v->memory_mib = n & ((1u << OPTIONS_SHIFT) - 1);
-	if (c->r && v->options > CORE_VM_OPTIONS)
-		c->r->bad = true;
-}
-
 static void code_vm(struct coder *c, struct core_command *cmd)
 {
 	struct core_vm_config *v = core_spec(&cmd->vm);
-	uint8_t i;
 
-	if (cmd->tagged) {
-		core_tagged_config_code(c, v);
-		for (i = 0; i < v->disk_count; i++) {
-			CODE_STR(c, cmd->volume_names[i]);
-			if (c->r)
-				v->disks[i].volume = CORE_NONE;
-		}
+	if (!cmd->tagged) {
+		core_positional_command_code(c, cmd);
 		return;
 	}
-	CODE_STR(c, v->name);
-	code_bytes(c, v->uuid, sizeof(v->uuid));
-	core_memory_code(c, v);
-	code_u16(c, &v->cpus);
-	CODE_STR(c, v->kernel);
-	CODE_STR(c, v->initrd);
-	CODE_STR(c, v->append);
-	code_device_counts(c, v, CORE_DISKS_R2, CORE_NETS_R2);
-	if (c->r && v->memory_mib > 1u << 24)
-		c->r->bad = true;
-	for (i = 0; i < v->disk_count; i++) {
+	core_tagged_config_code(c, v);
+	for (uint8_t i = 0; i < v->disk_count; i++) {
 		CODE_STR(c, cmd->volume_names[i]);
-		CODE_STR(c, v->disks[i].path);
-		core_disk_code(c, &v->disks[i]);
 		if (c->r)
 			v->disks[i].volume = CORE_NONE;
-	}
-	for (i = 0; i < v->net_count; i++) {
-		CODE_STR(c, v->nets[i].network);
-		code_bytes(c, v->nets[i].mac, sizeof(v->nets[i].mac));
 	}
 }
 
@@ -429,7 +360,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		break;
 	case CORE_CMD_VM_CREATE:
 	case CORE_CMD_VM_CHANGE:
-		/* From CORE_LEVEL_R2 and CORE_LEVEL_R2 on: nobody sets them before. */
+		/* From CORE_LEVEL_R2 on: nobody sets them before. */
 		if (tail_begin(c, nets_mean(cmd) || cmd->layers.count)) {
 			code_nets(c, cmd);
 			if (tail_begin(c, cmd->layers.count != 0)) {
@@ -440,7 +371,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		}
 		break;
 	case CORE_CMD_VOLUME_ADD:
-		/* From CORE_LEVEL_R2 and CORE_LEVEL_R2 on: nobody sets them before. */
+		/* From CORE_LEVEL_R2 on: nobody sets them before. */
 		if (tail_begin(c, cmd->adopt || cmd->raw)) {
 			code_bool(c, &cmd->adopt);
 			if (tail_begin(c, cmd->raw)) {
@@ -498,7 +429,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_bool(c, &cmd->look);
 		break;
 	case CORE_CMD_VM_DELETE:
-		/* Only where one is set, which nobody does before CORE_LEVEL_R2 and CORE_LEVEL_R2. */
+		/* Only where one is set, which nobody does before CORE_LEVEL_R2. */
 		if (tail_begin(c, delete_means(cmd))) {
 			code_bool(c, &cmd->keep);
 			code_bytes(c, cmd->uuid, sizeof(cmd->uuid));

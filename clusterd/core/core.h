@@ -22,6 +22,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "clusterd/core/capacity/lookup.h"
 #include "clusterd/core/capacity/maxima.h"
 #include "clusterd/core/capacity/pools.h"
 #include "clusterd/core/edits.h"
@@ -188,6 +189,16 @@ struct core_batch {
 	uint8_t bytes[CORE_BATCH_MAX];
 };
 
+/* What placement and the digest need of a VM (capacity/idle.h). */
+struct core_vm_summary {
+	uint64_t digest; /* 0: not computed */
+	uint32_t memory_mib;
+	uint32_t cpus;
+	core_nodes at;
+	uint16_t groups[2]; /* hashes of the anti-affinity and the affinity group; 0: none */
+	uint16_t used;	    /* 0: the slot is free */
+};
+
 struct core_state {
 	uint64_t applied_seq;
 	uint64_t now_ms; /* cluster time: the sum of TICKs */
@@ -233,6 +244,9 @@ struct core_state {
 	uint32_t trace_next;
 	uint64_t trace_total;
 	const char *told; /* what came with the entry being applied, or NULL; not in snapshots */
+	uint64_t idle[(CORE_VMS_MAX + 63) / 64]; /* capacity/idle.h; this and the next three are not in snapshots */
+	uint16_t volume_effects[CORE_VOLUMES_MAX]; /* effect.c */
+	uint16_t effect_free, vm_free;		   /* no slot below these is free */
 	const char unassignable; /* VMs point into the pools: use core_state_copy() */
 	/* From here on only what is in use is ever touched: see core_state_init() and core_state_copy(). */
 	struct core_volume volumes[CORE_VOLUMES_MAX];
@@ -243,6 +257,9 @@ struct core_state {
 	struct core_trace trace[CORE_TRACE_MAX]; /* ring */
 	struct core_batch batch;
 	struct core_pools pools;
+	struct core_vm_summary summaries[CORE_VMS_MAX]; /* of idle VMs */
+	uint16_t effect_links[CORE_EFFECTS_MAX][2];
+	struct core_lookup lookup;
 };
 
 /* ---- commands ------------------------------------------------------------------------------- */

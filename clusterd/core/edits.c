@@ -6,6 +6,7 @@
  * in here, behind its level.
  */
 #include "clusterd/core/coder.h"
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/vm/settings/field.h"
@@ -67,11 +68,13 @@ static uint64_t hardware_digest(const struct core_vm_config *v, uint64_t hash)
 	return core_fields_hash(CORE_SCOPE_VM, v, hash);
 }
 
-static uint64_t vm_digest(const struct core_state *st, const struct core_vm *vm)
+uint64_t core_vm_digest(const struct core_state *st, const struct core_vm *vm)
 {
 	const struct core_vm_config *v = &vm->config;
 	uint64_t hash = text(CORE_OBJECT_VM, v->name);
 
+	if (vm->state == CORE_VM_UNUSED || vm->state == CORE_VM_DELETING)
+		return 0;
 	hash = cl_hash64(hash, v->uuid, sizeof(v->uuid));
 	hash = number(number(hash, v->memory_mib), v->cpus);
 	if (v->options) /* none below CORE_LEVEL_R2 */
@@ -138,8 +141,7 @@ uint64_t core_config_digest(const struct core_state *st)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED)
 			sum += volume_digest(&st->volumes[i]);
 	for (uint16_t i = 0; i < st->vm_count; i++)
-		if (st->vms[i].state != CORE_VM_UNUSED && st->vms[i].state != CORE_VM_DELETING)
-			sum += vm_digest(st, &st->vms[i]);
+		sum += core_vm_is_idle(st, i) && st->summaries[i].digest ? st->summaries[i].digest : core_vm_digest(st, &st->vms[i]);
 	for (uint8_t i = 0; i < st->device_count; i++)
 		if (st->devices[i].config.name[0])
 			sum += device_digest(&st->devices[i].config);
@@ -180,6 +182,9 @@ void core_edit_add(struct core_state *st, uint8_t kind, const char *name)
 
 	if (st->level < CORE_LEVEL_R2)
 		return;
+	for (uint16_t i = 0; i < st->vm_count; i++)
+		if (core_vm_is_idle(st, i) && st->summaries[i].used && !st->summaries[i].digest)
+			st->summaries[i].digest = core_vm_digest(st, &st->vms[i]);
 	digest = core_config_digest(st);
 	if (digest == edit_before(e, 1)->digest)
 		return;
@@ -228,7 +233,7 @@ void core_unchanged_check(const struct core_state *st, uint64_t digest, struct c
 		return;
 	ans->err = -ESTALE;
 	core_text_init(&t, ans->text, sizeof(ans->text));
-	core_text_add(&t, "nothing was changed: the configuration is another one by now");
+	core_text_add(&t, "nothing was changed: the configuration was modified in the meantime");
 	since_add(&t, st, digest);
 }
 

@@ -28,6 +28,9 @@ struct core_answer;
 
 /* Of what `config export` shows: the same for the same configuration.  Never 0.  Not for security. */
 uint64_t core_config_digest(const struct core_state *st);
+struct core_vm;
+/* One VM's share of the digest. */
+uint64_t core_vm_digest(const struct core_state *st, const struct core_vm *vm);
 /* ans->err says that the configuration has another digest, and the text what was changed; 0: any will do. */
 void core_unchanged_check(const struct core_state *st, uint64_t digest, struct core_answer *ans);
 

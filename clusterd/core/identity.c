@@ -32,6 +32,8 @@ const struct core_node *core_address_holder(const struct core_state *st, const c
 const struct core_vm *core_mac_holder(const struct core_state *st, const uint8_t mac[6],
 				      const char *but)
 {
+	if (core_lookup_absent(st, core_key_of_mac(mac)))
+		return NULL;
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];
 
@@ -75,15 +77,15 @@ void core_macs_check(const struct core_state *st, const struct core_vm_config *c
 
 		mac_text(mac, text);
 		if (mac[0] & 1 || memcmp(mac, none, 6) == 0)
-			CORE_REFUSE(ans, EINVAL, "vm ", c->name, ": MAC ", text,
-				    " is a group address or none: a single machine's is needed");
+			CORE_REFUSE(ans, EINVAL, "VM ", c->name, ": MAC ", text,
+				    " is a group address or zero; a unicast address is required");
 		for (uint8_t k = 0; k < i; k++)
 			if (memcmp(c->nets[k].mac, mac, 6) == 0)
-				CORE_REFUSE(ans, EINVAL, "vm ", c->name, ": MAC ", text,
-					    " is named for two of its networks");
+				CORE_REFUSE(ans, EINVAL, "VM ", c->name, ": MAC ", text,
+					    " is specified for two NICs");
 		vm = core_mac_holder(st, mac, c->name);
 		if (vm)
-			CORE_REFUSE(ans, EEXIST, "vm ", c->name, ": MAC ", text, " is that of VM ",
+			CORE_REFUSE(ans, EEXIST, "VM ", c->name, ": MAC ", text, " is in use by VM ",
 				    vm->config.name);
 	}
 }

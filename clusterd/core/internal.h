@@ -10,10 +10,6 @@
 
 struct coder;
 
-/* command.c: in one number of commands and snapshots alike: the size of its memory and its options. */
-void core_memory_code(struct coder *c, struct core_vm_config *v);
-/* ... size, readonly and limits. */
-void core_disk_code(struct coder *c, struct core_disk *disk);
 void core_certs_code(struct coder *c, struct core_certs *certs);
 
 #define CORE_REFUSE(ans, code, ...)                                                                \
@@ -85,6 +81,9 @@ void core_vms_fit_check(const struct core_state *st, uint32_t vms, uint32_t disk
 void core_vm_why(struct core_vm *vm, enum core_reason why, uint8_t node, uint64_t n1);
 
 /* effect.c */
+bool core_vm_effects_full(struct core_state *st);
+/* For an effect that was read from a snapshot. */
+void core_effect_link(struct core_state *st, const struct core_effect *fx);
 struct core_effect *core_effect_new(struct core_state *st, enum core_effect_kind kind, uint8_t node,
 				    uint16_t volume, uint16_t vm);
 /* kind 0, node 0, volume or vm CORE_NONE: any. */
@@ -288,7 +287,9 @@ void core_vm_trouble(struct core_state *st, const struct core_command *cmd);
 void core_vm_reported(struct core_state *st, uint8_t node, const struct core_command *hello);
 void core_vm_node_lost(struct core_state *st, uint16_t index, uint8_t node);
 void core_vm_node_over(struct core_state *st, uint16_t index, const struct core_node *n);
-void core_vm_reconcile(struct core_state *st, uint16_t index);
+struct core_pass;
+/* Changes no other VM. */
+void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t index);
 /* A drain's last rung: the guest shuts down, and the VM starts elsewhere. */
 void core_vm_shutdown(struct core_state *st, struct core_vm *vm);
 static inline uint16_t core_vm_index(const struct core_state *st, const struct core_vm *vm)
@@ -361,7 +362,7 @@ void core_drain_reconcile(struct core_state *st, struct core_node *n);
 
 /* failback.c */
 /* A running VM that has a home elsewhere goes there when it may. */
-void core_failback_reconcile(struct core_state *st, struct core_vm *vm);
+void core_failback_reconcile(struct core_state *st, struct core_pass *pass, struct core_vm *vm);
 /* Until when VMs that go home to n wait for their volumes there; 0: none does. */
 uint64_t core_failback_until_ms(const struct core_state *st, const struct core_node *n);
 /* Only an hour of the day keeps it from going home. */
@@ -372,6 +373,8 @@ bool core_failback_waits(const struct core_state *st, const struct core_vm *vm);
 bool core_vm_savable(const struct core_vm *vm);
 /* What a drain said of a running VM does not hold any more when its node is not drained. */
 void core_drain_forget(const struct core_state *st, struct core_vm *vm);
+/* A cause that lasts only as long as a drain or a failback. */
+bool core_drain_cause(uint16_t reason);
 
 /* place.c */
 uint8_t core_place(const struct core_state *st, const struct core_vm *vm, core_nodes except);
@@ -389,8 +392,10 @@ bool core_restart_last(const struct core_state *st, const struct core_vm *vm); /
 /* It ended so, and its priority says that it is not started again. */
 bool core_restart_never(const struct core_vm *vm, enum core_reason why);
 /* Higher classes go first: which one, and how long at most. */
-bool core_restart_queue(const struct core_state *st, const struct core_vm *vm, uint8_t *ret_priority,
+bool core_restart_queue(const struct core_state *st, struct core_pass *pass, const struct core_vm *vm, uint8_t *ret_priority,
 			uint64_t *ret_left_ms);
+/* Until when VMs of lower priority wait for this one; 0: they do not. */
+uint64_t core_restart_blocks_ms(const struct core_vm *vm);
 
 /* vm_verbs.c */
 void core_op_vm_create(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);

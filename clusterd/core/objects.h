@@ -451,6 +451,7 @@ enum core_guest_device {
 struct core_vm {
 	uint8_t state; /* enum core_vm_state */
 	uint8_t pooled[CORE_POOLS]; /* records in each pool; not in snapshots */
+	uint16_t effects; /* effect.c; not in snapshots */
 	bool run;      /* what the operator wants */
 	bool saved;    /* quick migration: the saved image is the VM */
 	bool remove;   /* delete once stopped */

@@ -126,12 +126,12 @@ static void op_level(struct core_state *st, const struct core_command *cmd, stru
 static void op_rename(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
 {
 	if (st->level < CORE_LEVEL_R2)
-		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to rename it: "
+		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to rename the cluster: "
 		       "clusterctl cluster level --raise");
 	if (!cl_name_valid(cmd->name))
 		REFUSE(ans, EINVAL, "cluster: not a valid name: allowed are 1 to 63 of A-Z a-z 0-9 . _ -");
 	if (core_str_equal(st->name, cmd->name))
-		REFUSE(ans, EALREADY, "the cluster's name is ", st->name, " already");
+		REFUSE(ans, EALREADY, "the cluster's name is already ", st->name);
 	st->told = st->name;
 	core_trace_add(st, CORE_OBJECT_CLUSTER, cmd->name, 1, 1, core_cause(CORE_WHY_RENAMED, 0, 0, 0));
 	st->told = NULL;
@@ -152,9 +152,9 @@ static void op_node_add(struct core_state *st, const struct core_command *cmd,
 		return; /* the same join again: it was interrupted */
 	if (n && n->state == CORE_NODE_REMOVING)
 		REFUSE(ans, EBUSY, "node ", n->name, " is still being removed: join again when `clusterctl node list` "
-		       "no longer shows it; `clusterctl why node ", n->name, "` says what it waits for");
+		       "no longer shows the node; `clusterctl why node ", n->name, "` shows what the removal waits for");
 	if (n && st->level >= CORE_LEVEL_R2)
-		REFUSE(ans, EEXIST, "node ", n->name, " already exists: if this machine is ", n->name,
+		REFUSE(ans, EEXIST, "node ", n->name, " already exists: if this host is ", n->name,
 		       " reinstalled, run `clusterctl node remove ", n->name, "` on another node first");
 	if (n)
 		REFUSE(ans, EEXIST, "node ", cmd->name, " already exists");
@@ -162,12 +162,12 @@ static void op_node_add(struct core_state *st, const struct core_command *cmd,
 		    (struct core_node *)core_address_holder(st, cmd->address) :
 		    NULL;
 	if (n)
-		REFUSE(ans, EEXIST, "node ", cmd->name, ": address ", cmd->address, " is that of node ",
+		REFUSE(ans, EEXIST, "node ", cmd->name, ": address ", cmd->address, " is in use by node ",
 		       n->name);
 	if (st->keys.step)
 		REFUSE(ans, EBUSY, "node ", cmd->name,
 		       ": the cluster's keys are being changed: join when "
-		       "`clusterctl status` no longer says so");
+		       "`clusterctl status` no longer shows the key change");
 	/* The id of a removed node is reused last: its old disk still has it. */
 	for (uint8_t i = 1; i <= CL_NODES_MAX && !id; i++)
 		if (st->nodes[i].state == CORE_NODE_UNUSED && !(st->removed & CORE_NODE_BIT(i)))
@@ -176,7 +176,7 @@ static void op_node_add(struct core_state *st, const struct core_command *cmd,
 		if (st->nodes[i].state == CORE_NODE_UNUSED)
 			id = i;
 	if (!id || id > CL_NODES_MAX || st->nodes[id].state != CORE_NODE_UNUSED)
-		REFUSE(ans, ENOSPC, "node ", cmd->name, ": no node id is free (16 at most)");
+		REFUSE(ans, ENOSPC, "node ", cmd->name, ": the limit of 16 nodes per cluster is reached");
 	n = &st->nodes[id];
 	memset(n, 0, sizeof(*n));
 	st->removed &= (core_nodes)~CORE_NODE_BIT(id);
@@ -203,7 +203,7 @@ static void node_drain(struct core_state *st, struct core_node *n, uint8_t comma
 	if (core_node_ok(st, n->id))
 		core_node_set(st, n, CORE_NODE_DRAINING, core_cause(CORE_WHY_PAUSED, 0, 0, 0));
 	else
-		core_job_end(st, &n->job, true, "the node is not up; it will be drained when it is");
+		core_job_end(st, &n->job, true, "the node is not up; the drain starts when the node returns");
 }
 
 static void op_node_pause(struct core_state *st, struct core_node *n, const struct core_command *cmd,
@@ -303,7 +303,7 @@ static void op_volume_add(struct core_state *st, const struct core_command *cmd,
 	if (core_volume_find(st, cmd->name, NULL))
 		REFUSE(ans, EEXIST, "volume ", cmd->name, " already exists");
 	if (cmd->adopt && st->level < CORE_LEVEL_R2)
-		REFUSE(ans, EOPNOTSUPP, "volume ", cmd->name, ": taken over as it is only from functional level 8 on");
+		REFUSE(ans, EOPNOTSUPP, "volume ", cmd->name, ": adopting an existing volume needs functional level 8: clusterctl cluster level --raise");
 	if (cmd->raw && st->level < CORE_LEVEL_R2)
 		REFUSE(ans, EOPNOTSUPP, "volume ", cmd->name, ": pass-through needs functional level 8: clusterctl cluster level --raise");
 	for (i = 0; i < st->volume_count; i++)
@@ -326,6 +326,7 @@ static void op_volume_add(struct core_state *st, const struct core_command *cmd,
 		st->volume_count++;
 	memset(v, 0, sizeof(*v));
 	core_str_copy(v->name, sizeof(v->name), cmd->name);
+	core_lookup_add(st, core_key_of(CORE_KEY_VOLUME, v->name), i);
 	core_str_copy(v->lun, sizeof(v->lun), cmd->lun);
 	memcpy(v->uuid, cmd->uuid, sizeof(v->uuid));
 	v->force = cmd->force;
@@ -350,13 +351,13 @@ static void op_volume_move(struct core_state *st, const struct core_command *cmd
 	/* Before the volume's state, which passes: to wait for that would not help. */
 	if (!core_node_ok(st, n->id))
 		REFUSE(ans, EHOSTDOWN, "node ", n->name, " is ", core_node_state_name(n->state),
-		       ": it cannot own a volume");
+		       " and cannot own a volume");
 	if (v->state != CORE_VOLUME_ACTIVE || v->want)
 		REFUSE(ans, EBUSY, "volume ", v->name, " is ",
 		       v->want ? "being moved" : core_volume_state_name(v->state),
 		       ": only an active volume can be moved");
 	if (v->owner == n->id)
-		REFUSE(ans, EALREADY, "volume ", v->name, ": node ", n->name, " already owns it");
+		REFUSE(ans, EALREADY, "volume ", v->name, ": node ", n->name, " is already the owner");
 	if (!(v->attached & CORE_NODE_BIT(n->id)))
 		REFUSE(ans, EHOSTDOWN, "node ", n->name, " is ", core_node_state_name(n->state),
 		       " and does not have the volume attached");
@@ -379,9 +380,14 @@ static void op_batch_apply(struct core_state *st, const struct core_command *cmd
 		return;
 	core_unchanged_check(st, cmd->generation, ans);
 	while (!ans->err && core_batch_next(b, &at, &one)) {
+		const struct core_vm *changed = one.vm.name[0] ? core_vm_find(st, one.vm.name, NULL) : NULL;
+
 		core_operator(st, &one, ans);
+		if (changed)
+			core_lookup_add_vm(st, changed);
 		count++;
 	}
+	st->lookup.complete = false;
 	b->len_bytes = 0;
 	ans->job = 0;
 	if (!ans->err)
@@ -419,7 +425,7 @@ static void on_node(struct core_state *st, const struct verb *verb, const struct
 		REFUSE(ans, EINVAL, "node ", n->name, " is being removed from the cluster");
 	if (((core_node_left(n) && !CORE_MUTANT(135)) || (n->state == CORE_NODE_LEAVING && cmd->kind != CORE_CMD_NODE_RESUME)) &&
 	    cmd->kind != CORE_CMD_NODE_REMOVE && cmd->kind != CORE_CMD_NODE_LEAVE)
-		REFUSE(ans, EBUSY, "node ", n->name, " is leaving the cluster: it can join again when it has left");
+		REFUSE(ans, EBUSY, "node ", n->name, " is leaving the cluster and can join again afterwards");
 	verb->node(st, n, cmd, ans);
 }
 
@@ -429,10 +435,10 @@ static void on_vm(struct core_state *st, const struct verb *verb, const struct c
 	struct core_vm *vm = (struct core_vm *)core_vm_find(st, cmd->name, NULL);
 
 	if (!vm)
-		REFUSE(ans, ENOENT, "vm ", cmd->name, ": there is no such VM");
+		REFUSE(ans, ENOENT, "VM ", cmd->name, ": there is no such VM");
 	if (vm->state == CORE_VM_DELETING) {
 		if (cmd->kind != CORE_CMD_VM_DELETE || cmd->keep)
-			REFUSE(ans, EBUSY, "vm ", cmd->name, " is being deleted");
+			REFUSE(ans, EBUSY, "VM ", cmd->name, " is being deleted");
 		ans->job = vm->job;
 		return;
 	}

@@ -4,6 +4,7 @@
  * used slots are written.  A reader refuses it whole when anything is out of range.
  */
 #include "clusterd/core/coder.h"
+#include "clusterd/core/compat/vm_positional.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/machine_type.h"
@@ -17,15 +18,6 @@
 
 #define SNAPSHOT_MAGIC	 0x53434648u /* "HFCS" */
 #define SNAPSHOT_VERSION 3u
-
-static void code_limit16(struct coder *c, uint16_t *v, uint16_t max)
-{
-	code_u16(c, v);
-	if (c->r && *v > max && *v != CORE_NONE) {
-		c->r->bad = true;
-		*v = 0;
-	}
-}
 
 /* One byte; from 255 on, the rest is in a second one. */
 static void code_reason(struct coder *c, uint16_t *reason)
@@ -95,15 +87,14 @@ static void code_the_node(struct coder *c, struct core_node *n, uint32_t level)
 	code_u64(c, &n->retry_ms);
 	code_u64(c, &n->quarantine_until_ms);
 	code_u32(c, &n->takeover_ms);
-	if (texts) { /* ... and what befell many at once is told from a fault */
+	if (level >= CORE_LEVEL_R2) {
 		code_bool(c, &n->booted);
 		code_u64(c, &n->epoch);
 		code_u64(c, &n->lost_epoch);
 		code_u64(c, &n->word_ms);
 		code_u64(c, &n->admission);
-	}
-	if (level >= CORE_LEVEL_R2)
 		code_bool(c, &n->leave);
+	}
 	if (level >= CORE_LEVEL_R3) {
 		code_limit8(c, &n->shutdown, CORE_SHUTDOWN_STOP);
 		code_bool(c, &n->resume_at_boot);
@@ -117,9 +108,8 @@ static void code_the_node(struct coder *c, struct core_node *n, uint32_t level)
 	if (level >= CORE_LEVEL_R2) {
 		code_u64(c, &n->failback_ms);
 		code_u16(c, &n->stayed);
-	}
-	if (level >= CORE_LEVEL_R2)
 		core_processor_code(c, &n->cpu);
+	}
 	for (i = 0; i < n->losses; i++)
 		code_u64(c, &n->lost_ms[i]);
 }
@@ -138,10 +128,10 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 	code_bool(c, &v->force);
 	code_bool(c, &v->fresh);
 	code_bool(c, &v->undo);
-	if (level >= CORE_LEVEL_R2)
+	if (level >= CORE_LEVEL_R2) {
 		code_bool(c, &v->adopt);
-	if (level >= CORE_LEVEL_R2)
 		code_bool(c, &v->raw);
+	}
 	CODE_STR(c, v->name);
 	code_bytes(c, v->uuid, sizeof(v->uuid));
 	CODE_STR(c, v->lun);
@@ -165,8 +155,6 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 	if (level >= CORE_LEVEL_R2) {
 		code_bool(c, &v->remove);
 		code_bool(c, &v->forget);
-	}
-	if (level >= CORE_LEVEL_R2) {
 		code_limit8(c, &v->grow, CORE_GROW_OTHERS);
 		code_bool(c, &v->look);
 		code_u16(c, &v->grown);
@@ -201,108 +189,6 @@ static void code_migration(struct coder *c, struct core_migration *m, bool texts
 		memset(&m->first, 0, sizeof(m->first));
 }
 
-/* From CORE_LEVEL_R2 on. */
-static void code_grow(struct coder *c, struct core_grow *g)
-{
-	code_u64(c, &g->size_bytes);
-	if (!g->size_bytes)
-		return;
-	code_limit8(c, &g->disk, CORE_DISKS_MAX - 1);
-	code_bool(c, &g->there);
-	code_u64(c, &g->job);
-	code_u64(c, &g->retry_ms);
-	code_u64(c, &g->wrong_ms);
-}
-
-/* From CORE_LEVEL_R2 on. */
-static void code_limits(struct coder *c, struct core_limits *l)
-{
-	code_u64(c, &l->seq);
-	if (!l->seq)
-		return;
-	code_u64(c, &l->retry_ms);
-	code_u64(c, &l->wrong_ms);
-}
-
-static void code_disk(struct coder *c, struct core_disk *disk)
-{
-	code_limit16(c, &disk->volume, CORE_VOLUMES_MAX - 1);
-	CODE_STR(c, disk->path);
-	core_disk_code(c, disk);
-	code_bool(c, &disk->created);
-}
-
-static void code_net(struct coder *c, struct core_net *net, uint32_t level)
-{
-	CODE_STR(c, net->network);
-	code_bytes(c, net->mac, sizeof(net->mac));
-	if (level < CORE_LEVEL_R2)
-		return;
-	code_limit16(c, &net->mtu, CL_MTU_MAX);
-	code_limit8(c, &net->queues, CL_NET_QUEUES_MAX);
-}
-
-/* From CORE_LEVEL_R2 on. */
-static void code_attach(struct coder *c, struct core_vm *vm)
-{
-	struct core_vm_op *a = &vm->op;
-
-	code_limit8(c, &a->step, CORE_STEP_REMAKE);
-	if (!a->step)
-		return;
-	if (a->step >= CORE_STEP_RENAME || a->step == CORE_STEP_UNPLUG) {
-		code_limit8(c, &a->disk, CORE_DISKS_MAX);
-		code_bool(c, &a->keep);
-		code_limit8(c, &a->files.layer, CORE_LAYERS_MAX);
-		code_bool(c, &a->files.live);
-		code_u64(c, &a->generation);
-		CODE_STR(c, a->files.name);
-	} else if (a->step == CORE_STEP_NETS) {
-		code_limit8(c, &a->nics.net_count, CORE_NETS_MAX);
-		for (uint8_t i = 0; i < a->nics.net_count; i++) {
-			code_net(c, &a->nics.nets[i], CORE_LEVEL_R2);
-			code_bool(c, &a->nics.nets[i].bay);
-		}
-	} else {
-		code_disk(c, &vm->config.disks[vm->config.disk_count]);
-		code_limit8(c, &vm->config.disks[vm->config.disk_count].bay, CORE_BAYS);
-		code_limit8(c, &a->disk, CORE_DISKS_MAX - 1);
-		code_bool(c, &a->keep);
-		code_bool(c, &a->move.cancel);
-		code_bool(c, &a->move.moved);
-		code_limit8(c, &a->move.stage, CORE_MOVE_TELL);
-		code_limit8(c, &a->move.node, CL_NODES_MAX);
-		code_u64(c, &a->generation);
-		code_u32(c, &a->move.mbps);
-	}
-	code_bool(c, &a->again);
-	code_u64(c, &a->job);
-	code_u64(c, &a->retry_ms);
-	code_u64(c, &a->wrong_ms);
-}
-
-static void code_positional_settings(struct coder *c, struct core_vm *vm, uint32_t level)
-{
-	struct core_vm_config *v = &vm->config;
-	uint8_t i;
-
-	if (c->r)
-		core_policy_default(&vm->policy); /* what it does not have yet */
-	core_policy_code(c, &vm->policy, core_policy_fields(level));
-	CODE_STR(c, v->name);
-	code_bytes(c, v->uuid, sizeof(v->uuid));
-	core_memory_code(c, v);
-	code_u16(c, &v->cpus);
-	CODE_STR(c, v->kernel);
-	CODE_STR(c, v->initrd);
-	CODE_STR(c, v->append);
-	code_device_counts(c, v, CORE_DISKS_R2, CORE_NETS_R2);
-	for (i = 0; i < v->disk_count; i++)
-		code_disk(c, &v->disks[i]);
-	for (i = 0; i < v->net_count; i++)
-		code_net(c, &v->nets[i], level);
-}
-
 static void code_settings(struct coder *c, struct core_vm *vm)
 {
 	core_tagged_code(c, CORE_SCOPE_POLICY, &vm->policy, CORE_ALL_FIELDS);
@@ -314,11 +200,37 @@ static void code_settings(struct coder *c, struct core_vm *vm)
 	core_pending_code(c, &vm->pending);
 }
 
+/* The virtual hardware that the guest has, and the operations on it; from CORE_LEVEL_R2 on. */
+static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
+{
+	core_positional_grow_code(c, &vm->grow);
+	code_limit8(c, &vm->devices, CORE_GUEST_ALL);
+	core_processor_code(c, &vm->cpu);
+	code_limit8(c, &vm->numa, CORE_NUMA_MAX);
+	code_bool(c, &vm->hyperv);
+	code_u32(c, &vm->map_mib), code_u32(c, &vm->grant_mib), code_u64(c, &vm->grant_seq);
+	core_positional_op_code(c, vm);
+	code_limit16(c, &vm->from, CORE_VMS_MAX);
+	for (uint8_t i = 0; i < vm->config.disk_count; i++)
+		code_limit8(c, &vm->config.disks[i].bay, CORE_BAYS);
+	for (uint8_t i = 0; i < vm->config.net_count; i++)
+		code_bool(c, &vm->config.nets[i].bay);
+	core_positional_limits_code(c, &vm->limits);
+	core_layers_code(c, &vm->layers);
+	code_u32(c, &vm->reverts);
+	core_layers_more_code(c, &vm->layers);
+	code_limit8(c, &vm->transfer.step, CORE_TRANSFER_LEFT);
+	CODE_STR(c, vm->transfer.cluster);
+	if (level < CORE_LEVEL_R3)
+		return;
+	core_pause_code(c, &vm->pause);
+	core_machine_type_code(c, vm);
+	core_ops_code(c, vm);
+}
+
 static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 {
-	struct core_vm_config *v = &vm->config;
 	bool texts = level >= CORE_LEVEL_R2;
-	uint8_t i;
 
 	code_limit8(c, &vm->state, CORE_VM_DELETING);
 	if (vm->state == CORE_VM_UNUSED) {
@@ -343,14 +255,10 @@ static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 	code_limit8(c, &vm->doubt, CL_NODES_MAX);
 	code_u64(c, &vm->doubt_ms);
 	code_u16(c, &vm->copies);
-	if (level >= CORE_LEVEL_R2)
+	if (level >= CORE_LEVEL_R2) {
 		code_u16(c, &vm->lapsed);
-	else if (c->r)
-		vm->lapsed = 0;
-	if (level >= CORE_LEVEL_R2)
 		code_limit8(c, &vm->sent, CORE_SENT_IN_VAIN);
-	else if (c->r)
-		vm->sent = CORE_SENT_NOT;
+	}
 	code_u64(c, &vm->generation);
 	code_u64(c, &vm->generation_last);
 	code_u64(c, &vm->changed_seq);
@@ -366,45 +274,9 @@ static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
 	if (level >= CORE_LEVEL_R3)
 		code_settings(c, vm);
 	else
-		code_positional_settings(c, vm, level);
+		core_positional_settings_code(c, vm, level);
 	if (level >= CORE_LEVEL_R2)
-		code_grow(c, &vm->grow);
-	if (level >= CORE_LEVEL_R2)
-		code_limit8(c, &vm->devices, CORE_GUEST_ALL);
-	if (level >= CORE_LEVEL_R2) {
-		core_processor_code(c, &vm->cpu);
-		code_limit8(c, &vm->numa, CORE_NUMA_MAX);
-		code_bool(c, &vm->hyperv);
-	}
-	if (level >= CORE_LEVEL_R2)
-		code_u32(c, &vm->map_mib), code_u32(c, &vm->grant_mib), code_u64(c, &vm->grant_seq);
-	if (level >= CORE_LEVEL_R2)
-		code_attach(c, vm);
-	if (level >= CORE_LEVEL_R2) {
-		code_limit16(c, &vm->from, CORE_VMS_MAX);
-		for (i = 0; i < v->disk_count; i++)
-			code_limit8(c, &v->disks[i].bay, CORE_BAYS);
-		for (i = 0; i < v->net_count; i++)
-			code_bool(c, &v->nets[i].bay);
-	}
-	if (level >= CORE_LEVEL_R2)
-		code_limits(c, &vm->limits);
-	if (level >= CORE_LEVEL_R2)
-		core_layers_code(c, &vm->layers);
-	if (level >= CORE_LEVEL_R2)
-		code_u32(c, &vm->reverts);
-	if (level >= CORE_LEVEL_R3)
-		core_pause_code(c, &vm->pause);
-	if (level >= CORE_LEVEL_R2)
-		core_layers_more_code(c, &vm->layers);
-	if (level >= CORE_LEVEL_R2) {
-		code_limit8(c, &vm->transfer.step, CORE_TRANSFER_LEFT);
-		CODE_STR(c, vm->transfer.cluster);
-	}
-	if (level >= CORE_LEVEL_R3)
-		core_machine_type_code(c, vm);
-	if (level >= CORE_LEVEL_R3)
-		core_ops_code(c, vm);
+		code_machine(c, vm, level);
 }
 
 static void code_effect(struct coder *c, struct core_effect *fx)
@@ -461,11 +333,9 @@ static void code_witness(struct coder *c, struct core_witness *w, uint32_t level
 	code_bool(c, &w->voter);
 	code_bool(c, &w->leaving);
 	CODE_STR(c, w->place);
-	if (level >= CORE_LEVEL_R2) {
-		code_u16(c, &w->ready);
-		code_limit8(c, &w->owner, CL_NODES_MAX);
-		code_bool(c, &w->spent);
-	}
+	code_u16(c, &w->ready);
+	code_limit8(c, &w->owner, CL_NODES_MAX);
+	code_bool(c, &w->spent);
 	if (level >= CORE_LEVEL_R3)
 		code_u16(c, &w->unreachable);
 }
@@ -503,15 +373,14 @@ static void code_powers(struct coder *c, struct core_state *st)
 }
 
 /* From CORE_LEVEL_R2 on. */
-static void code_service(struct coder *c, struct core_service *s, uint32_t level)
+static void code_service(struct coder *c, struct core_service *s)
 {
 	code_limit8(c, &s->state, CORE_SERVICE_UNKNOWN);
 	if (s->state == CORE_SERVICE_UNUSED)
 		return;
 	code_bool(c, &s->run);
 	code_bool(c, &s->remove);
-	if (level >= CORE_LEVEL_R2)
-		code_bool(c, &s->stale);
+	code_bool(c, &s->stale);
 	code_bool(c, &s->held);
 	code_limit8(c, &s->at, CL_NODES_MAX);
 	code_limit8(c, &s->node, CL_NODES_MAX);
@@ -547,7 +416,7 @@ static void code_services(struct coder *c, struct core_state *st)
 	}
 	for (uint16_t i = 0; i < st->service_count; i++) {
 		SLOT_BEGIN(c, &st->services[i]);
-		code_service(c, &st->services[i], st->level);
+		code_service(c, &st->services[i]);
 	}
 }
 
@@ -562,8 +431,7 @@ static void code_holds(struct coder *c, struct core_state *st)
 		code_u16(c, &h->said);
 		code_u32(c, &h->votes);
 		code_u64(c, &h->until_ms);
-		if (st->level >= CORE_LEVEL_R2)
-			code_bool(c, &h->witness);
+		code_bool(c, &h->witness);
 	}
 }
 
@@ -610,12 +478,10 @@ static void code_state(struct coder *c, struct core_state *st)
 	code_u64(c, &st->next_effect);
 	code_u16(c, &st->members);
 	code_u16(c, &st->alive);
-	if (texts) { /* ... nodes can be taken out, and keys changed */
+	if (st->level >= CORE_LEVEL_R2) {
 		code_u16(c, &st->removed);
 		code_u64(c, &st->outage_epoch);
 		code_keys(c, &st->keys);
-	}
-	if (st->level >= CORE_LEVEL_R2) {
 		code_witness(c, &st->witness, st->level);
 		code_u64(c, &st->forced);
 	}
@@ -673,20 +539,15 @@ static void code_state(struct coder *c, struct core_state *st)
 		st->batch.len_bytes = 0;
 	}
 	code_bytes(c, st->batch.bytes, st->batch.len_bytes);
-	if (st->level >= CORE_LEVEL_R2)
+	if (st->level >= CORE_LEVEL_R2) {
 		code_powers(c, st);
-	if (st->level >= CORE_LEVEL_R2)
 		code_holds(c, st);
-	if (st->level >= CORE_LEVEL_R2)
 		code_u16(c, &st->serving);
-	if (st->level >= CORE_LEVEL_R2)
 		code_services(c, st);
-	if (st->level >= CORE_LEVEL_R2)
 		core_notices_code(c, &st->notices);
-	if (st->level >= CORE_LEVEL_R2)
 		core_edits_code(c, &st->edits);
-	if (st->level >= CORE_LEVEL_R2)
 		code_balance(c, &st->balance);
+	}
 }
 
 /* What points at other things must point at things that are there. */
@@ -764,6 +625,10 @@ int core_snapshot_decode(struct core_state *st, const void *data, size_t len_byt
 	code_state(&c, st);
 	if (cl_reader_done(&r) || !state_sound(st))
 		return -EBADMSG;
+	for (uint16_t i = 0; i < st->effect_count; i++)
+		if (st->effects[i].kind)
+			core_effect_link(st, &st->effects[i]);
+	core_lookup_rebuild(st, 0);
 	st->tick_ms = core_timer_ms(st);
 	return 0;
 }

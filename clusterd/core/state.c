@@ -9,6 +9,7 @@ void core_state_init(struct core_state *st)
 	/* Slots beyond the counts are cleared when they are taken. */
 	memset(st, 0, offsetof(struct core_state, volumes));
 	memset(st->jobs, 0, CORE_JOBS_MAX * sizeof(st->jobs[0]));
+	memset(&st->lookup, 0, offsetof(struct core_lookup, slots));
 	core_pools_init(&st->pools);
 	st->batch.id = 0;
 	st->batch.len_bytes = 0;
@@ -17,35 +18,44 @@ void core_state_init(struct core_state *st)
 	st->next_effect = 1;
 }
 
+static bool vm_is(const struct core_state *st, uint16_t i, const char *name)
+{
+	return i < st->vm_count && st->vms[i].state != CORE_VM_UNUSED && core_str_equal(st->vms[i].config.name, name);
+}
+
 const struct core_vm *core_vm_find(const struct core_state *st, const char *name, uint16_t *ret_index)
 {
-	uint16_t i;
+	uint64_t key = core_key_of(CORE_KEY_VM, name);
+	uint16_t i = core_lookup_hint(st, key);
 
-	for (i = 0; i < st->vm_count; i++) {
-		if (st->vms[i].state == CORE_VM_UNUSED ||
-		    !core_str_equal(st->vms[i].config.name, name))
-			continue;
-		if (ret_index)
-			*ret_index = i;
-		return &st->vms[i];
-	}
-	return NULL;
+	if (!vm_is(st, i, name))
+		for (i = core_lookup_absent(st, key) ? st->vm_count : 0; i < st->vm_count && !vm_is(st, i, name); i++)
+			;
+	if (i == st->vm_count)
+		return NULL;
+	if (ret_index)
+		*ret_index = i;
+	return &st->vms[i];
+}
+
+static bool volume_is(const struct core_state *st, uint16_t i, const char *name)
+{
+	return i < st->volume_count && st->volumes[i].state != CORE_VOLUME_UNUSED && core_str_equal(st->volumes[i].name, name);
 }
 
 const struct core_volume *core_volume_find(const struct core_state *st, const char *name,
 					   uint16_t *ret_index)
 {
-	uint16_t i;
+	uint16_t i = core_lookup_hint(st, core_key_of(CORE_KEY_VOLUME, name));
 
-	for (i = 0; i < st->volume_count; i++) {
-		if (st->volumes[i].state == CORE_VOLUME_UNUSED ||
-		    !core_str_equal(st->volumes[i].name, name))
-			continue;
-		if (ret_index)
-			*ret_index = i;
-		return &st->volumes[i];
-	}
-	return NULL;
+	if (!volume_is(st, i, name))
+		for (i = 0; i < st->volume_count && !volume_is(st, i, name); i++)
+			;
+	if (i == st->volume_count)
+		return NULL;
+	if (ret_index)
+		*ret_index = i;
+	return &st->volumes[i];
 }
 
 uint16_t core_volume_named(const struct core_state *st, const char *name)

@@ -153,6 +153,10 @@ void core_state_copy(struct core_state *to, const struct core_state *from)
 	memcpy(to, from, offsetof(struct core_state, volumes));
 	COPY(volumes, from->volume_count);
 	COPY(vms, from->vm_count);
+	COPY(summaries, from->vm_count);
+	COPY(effect_links, from->effect_count);
+	memcpy(&to->lookup, &from->lookup, offsetof(struct core_lookup, slots));
+	COPY(lookup.slots, from->lookup.size);
 	COPY(services, from->service_count);
 	COPY(effects, from->effect_count);
 	COPY(jobs, from->job_count ? from->job_count : CORE_JOBS_MAX);

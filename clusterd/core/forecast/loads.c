@@ -11,6 +11,7 @@
  * least memory, for that has to be copied; then to the node that has least to do; then the lowest numbers.
  */
 #include "clusterd/core/forecast/loads.h"
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/place.h"
 
@@ -239,6 +240,7 @@ bool core_balance_choose(const struct core_state *st, const struct core_loads *l
 
 void core_balance_suppose(struct core_state *copy, struct core_loads *loads, const struct core_balance_move *move)
 {
+	core_vm_wake(copy, &copy->vms[move->vm]);
 	copy->vms[move->vm].node = move->to;
 	copy->vms[move->vm].copies = CORE_NODE_BIT(move->to);
 	loads->rests[move->vm] = true;

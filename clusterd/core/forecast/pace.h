@@ -12,12 +12,12 @@ enum core_pace_kind {
 #define CORE_PACE(name, ms, text) CORE_PACE_##name,
 #define CORE_PACES                                                                                 \
 	CORE_PACE(FENCE, 1000, "fencing a node")                                                   \
-	CORE_PACE(OWN, 3000, "a node taking a volume over")                                        \
-	CORE_PACE(RELEASE, 1000, "a node letting a volume go")                                     \
+	CORE_PACE(OWN, 3000, "taking over a volume")                                        \
+	CORE_PACE(RELEASE, 1000, "releasing a volume")                                     \
 	CORE_PACE(START, 3000, "starting a VM")                                                    \
-	CORE_PACE(LIVE, 10000, "live migration, each GiB of memory")                               \
-	CORE_PACE(SAVE, 6000, "saving, each GiB of memory")                                        \
-	CORE_PACE(RESTORE, 6000, "restoring, each GiB of memory")
+	CORE_PACE(LIVE, 10000, "live migration, per GiB of memory")                               \
+	CORE_PACE(SAVE, 6000, "saving, per GiB of memory")                                        \
+	CORE_PACE(RESTORE, 6000, "restoring, per GiB of memory")
 	CORE_PACES
 #undef CORE_PACE
 	CORE_PACE_KINDS

@@ -50,8 +50,8 @@ static struct core_plan_item *item_of(struct core_plan *plan, uint8_t object, ui
 {
 	/* While it runs each has its place: all VMs, all volumes, all resources. */
 	return &plan->items[object == CORE_OBJECT_VM	 ? index :
-			    object == CORE_OBJECT_VOLUME ? CORE_VMS_MAX + index :
-							   CORE_VMS_MAX + CORE_VOLUMES_MAX + index];
+			    object == CORE_OBJECT_VOLUME ? plan->vms + index :
+							   plan->vms + plan->volumes + index];
 }
 
 static void items_begin(struct run *run)
@@ -59,8 +59,12 @@ static void items_begin(struct run *run)
 	struct core_state *st = run->st;
 	uint16_t i;
 
-	memset(run->plan->items, 0, sizeof(run->plan->items));
-	for (i = 0; i < CORE_VMS_MAX; i++) {
+	/* The command may add one object. */
+	run->plan->vms = (uint16_t)(st->vm_count + (st->vm_count < CORE_VMS_MAX));
+	run->plan->volumes = (uint16_t)(st->volume_count + (st->volume_count < CORE_VOLUMES_MAX));
+	run->plan->services = (uint16_t)(st->service_count + (st->service_count < CORE_SERVICES_MAX));
+	memset(run->plan->items, 0, (size_t)(run->plan->vms + run->plan->volumes + run->plan->services) * sizeof(run->plan->items[0]));
+	for (i = 0; i < run->plan->vms; i++) {
 		struct core_plan_item *item = item_of(run->plan, CORE_OBJECT_VM, i);
 
 		item->object = CORE_OBJECT_VM;
@@ -71,7 +75,7 @@ static void items_begin(struct run *run)
 		item->from = st->vms[i].copies ? st->vms[i].node : 0;
 		item->to = item->from;
 	}
-	for (i = 0; i < CORE_VOLUMES_MAX; i++) {
+	for (i = 0; i < run->plan->volumes; i++) {
 		struct core_plan_item *item = item_of(run->plan, CORE_OBJECT_VOLUME, i);
 
 		item->object = CORE_OBJECT_VOLUME;
@@ -81,7 +85,7 @@ static void items_begin(struct run *run)
 		item->before = item->after = st->volumes[i].state;
 		item->from = item->to = st->volumes[i].owner;
 	}
-	for (i = 0; i < CORE_SERVICES_MAX; i++) {
+	for (i = 0; i < run->plan->services; i++) {
 		struct core_plan_item *item = item_of(run->plan, CORE_OBJECT_SERVICE, i);
 
 		item->object = CORE_OBJECT_SERVICE;
@@ -108,7 +112,7 @@ static bool look(struct run *run)
 	bool changed = false;
 	uint16_t i;
 
-	for (i = 0; i < CORE_VMS_MAX; i++) {
+	for (i = 0; i < run->plan->vms; i++) {
 		struct core_plan_item *item = item_of(run->plan, CORE_OBJECT_VM, i);
 		const struct core_vm *vm = &st->vms[i];
 		uint8_t state = i < st->vm_count ? vm->state : CORE_VM_UNUSED;
@@ -133,7 +137,7 @@ static bool look(struct run *run)
 		item->after = state;
 		item->to = node;
 	}
-	for (i = 0; i < CORE_VOLUMES_MAX; i++) {
+	for (i = 0; i < run->plan->volumes; i++) {
 		struct core_plan_item *item = item_of(run->plan, CORE_OBJECT_VOLUME, i);
 		const struct core_volume *v = &st->volumes[i];
 		uint8_t state = i < st->volume_count ? v->state : CORE_VOLUME_UNUSED;
@@ -146,11 +150,11 @@ static bool look(struct run *run)
 		item->to = v->owner;
 		item->method = state && !v->remove ? CORE_PLAN_OWNER : CORE_PLAN_REMOVE;
 	}
-	for (i = 0; i < CORE_SERVICES_MAX; i++) {
+	for (i = 0; i < run->plan->services; i++) {
 		struct core_plan_item *item = item_of(run->plan, CORE_OBJECT_SERVICE, i);
 		const struct core_service *s = &st->services[i];
 
-		if (s->state == item->after && s->at == item->to)
+		if (i >= st->service_count || (s->state == item->after && s->at == item->to))
 			continue;
 		changed = true;
 		touch(item, run->t_ms);
@@ -332,7 +336,7 @@ static void items_end(struct run *run, uint8_t from)
 
 	plan->finished = true;
 	plan->count = 0;
-	for (uint16_t i = 0; i < CORE_VMS_MAX + CORE_VOLUMES_MAX + CORE_SERVICES_MAX; i++) {
+	for (uint16_t i = 0; i < plan->vms + plan->volumes + plan->services; i++) {
 		struct core_plan_item *item = &plan->items[i];
 		const struct core_vm *vm = &st->vms[item->index];
 		bool is_vm = item->object == CORE_OBJECT_VM;
@@ -408,14 +412,14 @@ static void fail(struct run *run, const struct core_plan_ask *ask)
 	if (!(run->st->members & bit)) {
 		run->plan->err = -EALREADY;
 		core_text_join(run->plan->text, sizeof(run->plan->text), "node ", n->name, " is ",
-			       core_node_state_name(n->state), ": it is not a member now", NULL);
+			       core_node_state_name(n->state), " and not a cluster member", NULL);
 		return;
 	}
 	if (!majority_left(run->st, cmd->members)) {
 		run->plan->err = -ENOLINK;
 		core_text_join(run->plan->text, sizeof(run->plan->text), "without node ", n->name,
 			       " no majority of the votes would be left: the other nodes would freeze and"
-			       " end their VMs, nothing would restart",
+			       " stop their VMs, and no VM would restart",
 			       NULL);
 		return;
 	}

@@ -42,7 +42,7 @@ struct core_plan_ask {
 	uint32_t detect_ms;		/* until corosync tells of it */
 };
 
-/* Made by core_plan_run(); big (about 400 KiB), the caller's. */
+/* Made by core_plan_run(); big, the caller's. */
 struct core_plan {
 	int err; /* the command would be refused: text says why */
 	char text[CORE_TEXT_MAX];
@@ -52,6 +52,7 @@ struct core_plan {
 	uint16_t count;
 	struct core_plan_item items[CORE_VMS_MAX + CORE_VOLUMES_MAX + CORE_SERVICES_MAX + 1]; /* those that are concerned */
 	/* work space */
+	uint16_t vms, volumes, services; /* items of each kind */
 	uint64_t due_ms[CORE_EFFECTS_MAX];
 	uint64_t due_id[CORE_EFFECTS_MAX];
 };

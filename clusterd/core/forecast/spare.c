@@ -11,17 +11,18 @@
 /* It is to run, and no node has it that is up: it waits, or its node is lost. */
 static bool homeless(const struct core_room *room, const struct core_vm *vm, uint16_t i)
 {
-	return vm->run && !(room->at[i] & room->up);
+	return !(room->at[i] & room->up) && vm->run;
 }
 
 /* The VMs of lost find places, with none lost those that have no node already; or *ret_vm does not. */
 static bool set_absorbed(const struct core_state *st, const struct core_room *all, core_nodes lost,
 			 uint16_t *ret_vm)
 {
-	struct core_room room = *all;
+	struct core_room room;
 	uint8_t priority, node;
 	uint16_t i;
 
+	core_room_copy(st, &room, all);
 	room.up &= (core_nodes)~lost;
 	room.boots = true;
 	for (priority = CORE_PRIORITY_HIGH; priority >= CORE_PRIORITY_LOW; priority--)

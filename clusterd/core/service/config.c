@@ -32,6 +32,10 @@ bool core_effect_of_service(uint8_t kind)
 
 const struct core_service *core_service_find(const struct core_state *st, const char *name)
 {
+	uint16_t hint = core_lookup_hint(st, core_key_of(CORE_KEY_RESOURCE, name));
+
+	if (hint < st->service_count && st->services[hint].state != CORE_SERVICE_UNUSED && core_str_equal(st->services[hint].config.name, name))
+		return &st->services[hint];
 	for (uint16_t i = 0; i < st->service_count; i++)
 		if (st->services[i].state != CORE_SERVICE_UNUSED && core_str_equal(st->services[i].config.name, name))
 			return &st->services[i];

@@ -16,9 +16,9 @@ static bool possible(const struct core_service *s, uint8_t node)
 	return !s->config.possible || (s->config.possible & CORE_NODE_BIT(node));
 }
 
-static uint8_t nowhere(struct core_cause *why, enum core_reason reason, uint8_t node)
+static uint8_t nowhere(struct core_goal_cause *why, enum core_reason reason, uint8_t node)
 {
-	*why = core_cause(reason, node, 0, 0);
+	*why = (struct core_goal_cause){ (uint16_t)reason, node };
 	return 0;
 }
 
@@ -46,7 +46,7 @@ static uint8_t leader(const struct core_state *st, const struct core_service *s)
 	return 0;
 }
 
-static uint8_t follow(const struct core_state *st, const struct core_service *s, struct core_cause *why)
+static uint8_t follow(const struct core_state *st, const struct core_service *s, struct core_goal_cause *why)
 {
 	uint8_t node = leader(st, s);
 
@@ -59,16 +59,7 @@ static uint8_t follow(const struct core_state *st, const struct core_service *s,
 	return node;
 }
 
-static unsigned count_at(const struct core_state *st, uint8_t node)
-{
-	unsigned count = 0;
-
-	for (uint16_t i = 0; i < st->service_count; i++)
-		count += st->services[i].state != CORE_SERVICE_UNUSED && st->services[i].at == node;
-	return count;
-}
-
-static uint8_t choose(const struct core_state *st, const struct core_service *s)
+static uint8_t choose(const struct core_state *st, const struct core_service *s, const uint16_t *active)
 {
 	core_nodes may = 0;
 	uint8_t best = 0;
@@ -83,12 +74,12 @@ static uint8_t choose(const struct core_state *st, const struct core_service *s)
 	if (s->node && (may & CORE_NODE_BIT(s->node)))
 		return s->node;
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
-		if ((may & CORE_NODE_BIT(id)) && (!best || count_at(st, id) < count_at(st, best)))
+		if ((may & CORE_NODE_BIT(id)) && (!best || active[id] < active[best]))
 			best = id;
 	return best;
 }
 
-static uint8_t place(const struct core_state *st, const struct core_service *s, struct core_cause *why)
+static uint8_t place(const struct core_state *st, const struct core_service *s, const uint16_t *active, struct core_goal_cause *why)
 {
 	const struct core_node *n = &st->nodes[s->at];
 	bool leaves = n->state == CORE_NODE_DRAINING || (n->state == CORE_NODE_PAUSED && n->drain);
@@ -98,7 +89,7 @@ static uint8_t place(const struct core_state *st, const struct core_service *s, 
 		return follow(st, s, why);
 	if (s->state == CORE_SERVICE_RUNNING && !leaves && possible(s, s->at) && (!s->want || !core_node_up(st, s->want)))
 		return s->at;
-	node = choose(st, s);
+	node = choose(st, s, active);
 	if (!node && s->state == CORE_SERVICE_RUNNING && core_shutdown_stops(st, n))
 		return nowhere(why, CORE_WHY_SHUTDOWN_SERVICE, n->id);
 	if (!node && s->state == CORE_SERVICE_RUNNING)
@@ -122,9 +113,9 @@ static bool may_run(const struct core_state *st, const struct core_service *s, c
 }
 
 static uint8_t goal(const struct core_state *st, const struct core_service *s, const struct core_goals *goals,
-		    struct core_cause *why)
+		    struct core_goal_cause *why)
 {
-	*why = core_cause(CORE_WHY_OPERATOR, 0, 0, 0);
+	*why = (struct core_goal_cause){ CORE_WHY_OPERATOR, 0 };
 	if (s->state == CORE_SERVICE_UNUSED)
 		return 0;
 	/* Its clusterd is away for a moment, or for good: that is not known yet. */
@@ -136,7 +127,7 @@ static uint8_t goal(const struct core_state *st, const struct core_service *s, c
 		return nowhere(why, CORE_WHY_SERVICE_CHANGED, 0);
 	if (!may_run(st, s, goals))
 		return nowhere(why, CORE_WHY_SERVICE_WAIT_AFTER, 0);
-	return place(st, s, why);
+	return place(st, s, goals->active, why);
 }
 
 /* Nobody comes after itself, so this ends after as many rounds as there are links. */
@@ -144,8 +135,12 @@ void core_service_goals(const struct core_state *st, struct core_goals *ret)
 {
 	bool changed = true;
 
-	for (uint16_t i = 0; i < st->service_count; i++)
+	for (uint8_t id = 0; id <= CL_NODES_MAX; id++)
+		ret->active[id] = 0;
+	for (uint16_t i = 0; i < st->service_count; i++) {
 		ret->node[i] = 0;
+		ret->active[st->services[i].at] += st->services[i].state != CORE_SERVICE_UNUSED;
+	}
 	for (uint16_t round = 0; round <= st->service_count && changed; round++) {
 		changed = false;
 		for (uint16_t i = 0; i < st->service_count; i++) {

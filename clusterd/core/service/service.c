@@ -288,7 +288,7 @@ void core_services_reconcile(struct core_state *st)
 	core_service_goals(st, &goals);
 	for (uint16_t i = 0; i < st->service_count; i++)
 		if (st->services[i].state != CORE_SERVICE_UNUSED)
-			one_reconcile(st, &st->services[i], goals.node[i], goals.why[i]);
+			one_reconcile(st, &st->services[i], goals.node[i], core_cause(goals.why[i].reason, goals.why[i].node, 0, 0));
 }
 
 uint64_t core_services_wait_ms(const struct core_state *st)

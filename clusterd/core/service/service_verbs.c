@@ -25,12 +25,9 @@ static bool ms_valid(uint32_t ms)
 	return ms >= CORE_SERVICE_MS_MIN && ms <= CORE_SERVICE_MS_MAX;
 }
 
-static bool vm_comes(const struct core_coming *coming, const char *name)
+static bool vm_comes(const struct core_state *st, const struct core_coming *coming, const char *name)
 {
-	for (unsigned i = 0; coming && i < coming->vms; i++)
-		if (core_str_equal(coming->vm[i], name))
-			return true;
-	return false;
+	return coming && core_lookup_claimed(st, core_key_of(CORE_KEY_VM, name));
 }
 
 /* Where name is among those that come or change; CORE_SERVICES_MAX: nowhere. */
@@ -79,7 +76,7 @@ static void after_check(const struct core_state *st, const struct core_service_c
 			REFUSE(ans, EBUSY, "resource ", c->name, ": --after ", c->after[i], ": the resource is being removed");
 	}
 	if (leads_to(st, coming, c->after, c->name, seen))
-		REFUSE(ans, ELOOP, "resource ", c->name, ": it would come after itself");
+		REFUSE(ans, ELOOP, "resource ", c->name, ": --after would create a dependency cycle");
 }
 
 static unsigned used(const struct core_state *st)
@@ -96,8 +93,8 @@ static void config_check(const struct core_state *st, const struct core_service_
 			 struct core_answer *ans)
 {
 	if (!ms_valid(c->start_ms) || !ms_valid(c->stop_ms) || !ms_valid(c->monitor_ms) || !ms_valid(c->every_ms))
-		REFUSE(ans, EINVAL, "resource ", c->name, ": a time-out is out of range: allowed are 1 to 600 seconds");
-	if (c->with == CORE_WITH_VM && !core_vm_find(st, c->with_name, NULL) && !vm_comes(coming, c->with_name))
+		REFUSE(ans, EINVAL, "resource ", c->name, ": a timeout is out of range: allowed are 1 to 600 seconds");
+	if (c->with == CORE_WITH_VM && !core_vm_find(st, c->with_name, NULL) && !vm_comes(st, coming, c->with_name))
 		REFUSE(ans, ENOENT, "resource ", c->name, ": --with vm:", c->with_name, ": there is no such VM");
 	if (c->with == CORE_WITH_VOLUME && !core_volume_find(st, c->with_name, NULL))
 		REFUSE(ans, ENOENT, "resource ", c->name, ": --with volume:", c->with_name, ": there is no such volume");
@@ -141,8 +138,8 @@ void core_service_set_check(const struct core_state *st, const struct core_servi
 	if (coming_at(coming, c->name) < CORE_SERVICES_MAX)
 		REFUSE(ans, EINVAL, "resource ", c->name, " is named twice");
 	if (!core_str_equal(s->config.agent, c->agent))
-		REFUSE(ans, EINVAL, "resource ", c->name, ": its agent is ", s->config.agent,
-		       " and stays so: remove the resource and add it with another one");
+		REFUSE(ans, EINVAL, "resource ", c->name, ": the agent ", s->config.agent,
+		       " cannot be changed; remove the resource and add a new one");
 	config_check(st, c, coming, ans);
 }
 
@@ -161,6 +158,7 @@ void core_op_service_add(struct core_state *st, const struct core_command *cmd, 
 	s = &st->services[i];
 	memset(s, 0, sizeof(*s));
 	s->config = cmd->service;
+	core_lookup_add(st, core_key_of(CORE_KEY_RESOURCE, s->config.name), i);
 	s->run = !cmd->stopped;
 	s->generation = st->applied_seq << 16; /* above all that a resource of that name had before */
 	core_service_set(st, s, CORE_SERVICE_WAITING, core_cause(CORE_WHY_CREATED, 0, 0, 0));
@@ -181,7 +179,7 @@ void core_op_service_remove(struct core_state *st, struct core_service *s, const
 	for (uint16_t i = 0; i < st->service_count; i++)
 		if (core_service_follows(&st->services[i], s))
 			REFUSE(ans, EBUSY, "resource ", s->config.name, ": resource ", st->services[i].config.name,
-			       " comes after it: remove that one first");
+			       " depends on this resource and must be removed first");
 	if (s->remove) {
 		ans->job = s->job; /* asked again */
 		return;
@@ -197,7 +195,7 @@ void core_op_service_start(struct core_state *st, struct core_service *s, const 
 	if (s->remove)
 		REFUSE(ans, EBUSY, "resource ", s->config.name, " is being removed");
 	if (s->run && s->state == CORE_SERVICE_RUNNING)
-		REFUSE(ans, EALREADY, "resource ", s->config.name, " runs already");
+		REFUSE(ans, EALREADY, "resource ", s->config.name, " is already running");
 	s->run = true;
 	s->retry_ms = 0;
 	job_begin(st, s, cmd->kind, ans);
@@ -209,7 +207,7 @@ void core_op_service_stop(struct core_state *st, struct core_service *s, const s
 	if (s->remove)
 		REFUSE(ans, EBUSY, "resource ", s->config.name, " is being removed");
 	if (!s->run && s->state == CORE_SERVICE_STOPPED && !s->at)
-		REFUSE(ans, EALREADY, "resource ", s->config.name, " is stopped already");
+		REFUSE(ans, EALREADY, "resource ", s->config.name, " is already stopped");
 	s->run = false;
 	s->again_ms = 0; /* a new request: at once */
 	job_begin(st, s, cmd->kind, ans);
@@ -223,17 +221,17 @@ void core_op_service_move(struct core_state *st, struct core_service *s, const s
 	if (!n)
 		REFUSE(ans, ENOENT, "node ", cmd->target, ": there is no such node");
 	if (s->config.with)
-		REFUSE(ans, EINVAL, "resource ", s->config.name, " goes where ",
-		       s->config.with == CORE_WITH_VM ? "VM " : "volume ", s->config.with_name, " is: move that");
+		REFUSE(ans, EINVAL, "resource ", s->config.name, " follows ",
+		       s->config.with == CORE_WITH_VM ? "VM " : "volume ", s->config.with_name, " and cannot be moved separately");
 	if (s->state != CORE_SERVICE_RUNNING)
 		REFUSE(ans, EBUSY, "resource ", s->config.name, " is ", core_service_state_name(s->state),
-		       ": only one that runs can be moved");
+		       ": only a running resource can be moved");
 	if (s->at == n->id)
-		REFUSE(ans, EALREADY, "resource ", s->config.name, " is on node ", n->name, " already");
+		REFUSE(ans, EALREADY, "resource ", s->config.name, " is already on node ", n->name);
 	if (s->config.possible && !(s->config.possible & CORE_NODE_BIT(n->id)))
-		REFUSE(ans, EINVAL, "resource ", s->config.name, ": node ", n->name, " is none of its possible nodes");
+		REFUSE(ans, EINVAL, "resource ", s->config.name, ": node ", n->name, " is not a possible node");
 	if (!core_node_up(st, n->id))
-		REFUSE(ans, EHOSTDOWN, "node ", n->name, " is ", core_node_state_name(n->state), ": it takes nothing new");
+		REFUSE(ans, EHOSTDOWN, "node ", n->name, " is ", core_node_state_name(n->state), " and accepts no resources");
 	s->want = n->id;
 	job_begin(st, s, cmd->kind, ans);
 }

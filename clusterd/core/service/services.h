@@ -14,9 +14,14 @@ bool core_services_at(const struct core_state *st, uint8_t node);
 bool core_service_follows(const struct core_service *other, const struct core_service *s);
 
 /* place.c: where each resource should be active now, and if nowhere, why. */
+struct core_goal_cause {
+	uint16_t reason; /* enum core_reason */
+	uint8_t node;
+};
 struct core_goals {
 	uint8_t node[CORE_SERVICES_MAX];
-	struct core_cause why[CORE_SERVICES_MAX];
+	struct core_goal_cause why[CORE_SERVICES_MAX];
+	uint16_t active[CL_NODES_MAX + 1]; /* resources on each node */
 };
 void core_service_goals(const struct core_state *st, struct core_goals *ret);
 
@@ -35,8 +40,7 @@ void core_op_service_add(struct core_state *st, const struct core_command *cmd, 
 void core_op_service_set(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);
 /* What commands before this one in a batch add or change: st does not have it yet. */
 struct core_coming {
-	unsigned vms, services, added; /* added: of the services, the others change */
-	char vm[CORE_VMS_MAX][CL_NAME_MAX];
+	unsigned services, added; /* added: of the services, the others change */
 	char service[CORE_SERVICES_MAX][CL_NAME_MAX];
 	char after[CORE_SERVICES_MAX][CORE_AFTER_MAX][CL_NAME_MAX];
 };

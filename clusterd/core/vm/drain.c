@@ -13,6 +13,7 @@
  * A rung is left when the copy or the save itself failed, or after CORE_RUNG_TRIES other failures.  A VM whose
  * policy allows no further rung stays and says so; the ladder begins anew after CORE_DRAIN_AGAIN_MS.
  */
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/vm/moves.h"
@@ -42,21 +43,18 @@ static uint32_t again_ms(const struct core_state *st, const struct core_node *n)
 }
 
 /* Where it can go by that rung. */
-static uint8_t place(const struct core_state *st, const struct core_vm *vm, core_nodes except, uint8_t rung)
+static uint8_t place(const struct core_state *st, struct core_room *room, const struct core_vm *vm, core_nodes except, uint8_t rung)
 {
-	struct core_room room;
-
-	core_room_fill(st, &room);
-	room.boots = rung == CORE_RUNG_SHUTDOWN;
-	return core_room_place(st, &room, core_vm_index(st, vm), except);
+	room->boots = rung == CORE_RUNG_SHUTDOWN;
+	return core_room_place(st, room, core_vm_index(st, vm), except);
 }
 
 static void vm_leave(struct core_state *st, struct core_node *n, struct core_vm *vm,
-		     struct core_moves *moves)
+		     struct core_moves *moves, struct core_room *room)
 {
 	core_nodes here = CORE_NODE_BIT(n->id);
 	uint8_t rung = core_rung_next(vm), target;
-	char last[CORE_CAUSE_MAX];
+	char last[CORE_TEXT_MAX];
 
 	if (core_rung_last(vm) == CORE_RUNG_SHUTDOWN && core_processor_nowhere(st, vm, here))
 		rung = CORE_RUNG_SHUTDOWN;
@@ -70,9 +68,9 @@ static void vm_leave(struct core_state *st, struct core_node *n, struct core_vm 
 		memcpy(vm->cause.text, last, sizeof(last));
 		return;
 	}
-	target = place(st, vm, here | core_moves_full(st, moves), rung);
+	target = place(st, room, vm, here | core_moves_full(st, moves), rung);
 	if (moves->out[n->id] >= st->settings.migrations_out || !target) {
-		if (!target && !place(st, vm, here, rung))
+		if (!target && !place(st, room, vm, here, rung))
 			why_once(st, vm, CORE_WHY_DRAIN_NO_TARGET, n->id, 0, 0);
 		else
 			why_once(st, vm, CORE_WHY_DRAIN_QUEUED, n->id, st->settings.migrations_out,
@@ -127,13 +125,14 @@ static void drain_step(struct core_state *st, struct core_node *n)
 	core_nodes here = CORE_NODE_BIT(n->id);
 	bool left = false;
 	struct core_moves moves;
+	struct core_room room;
 	int priority;
-	uint16_t i;
 
 	core_pause_drain(st, n);
 	core_moves_count(st, &moves);
+	core_room_fill(st, &room);
 	for (priority = CORE_PRIORITY_HIGH; priority >= CORE_PRIORITY_NONE; priority--)
-		for (i = 0; i < st->vm_count; i++) {
+		CORE_EACH_BUSY_VM(st, i) {
 			struct core_vm *vm = &st->vms[i];
 
 			if (vm->state == CORE_VM_UNUSED || !(vm->copies & here))
@@ -144,8 +143,10 @@ static void drain_step(struct core_state *st, struct core_node *n)
 					why_once(st, vm, CORE_WHY_DRAIN_PACEMAKER, n->id, 0, 0);
 				continue;
 			}
-			if (vm->policy.priority == priority && vm->node == n->id && core_vm_movable(st, vm))
-				vm_leave(st, n, vm, &moves);
+			if (vm->policy.priority == priority && vm->node == n->id && core_vm_movable(st, vm)) {
+				vm_leave(st, n, vm, &moves, &room);
+				core_room_update(st, &room, i);
+			}
 		}
 	left |= volumes_leave(st, n);
 	left |= core_services_at(st, n->id); /* they leave by themselves: service/place.c */
@@ -162,9 +163,7 @@ static void drain_step(struct core_state *st, struct core_node *n)
 /* The job of `node resume --failback` ends when nothing is on its way home any more. */
 static void failback_step(struct core_state *st, struct core_node *n)
 {
-	uint16_t i;
-
-	for (i = 0; i < st->vm_count; i++) {
+	CORE_EACH_BUSY_VM(st, i) {
 		const struct core_vm *vm = &st->vms[i];
 
 		if (vm->state != CORE_VM_UNUSED && vm->home == n->id && vm->run && vm->power.suspend.step != CORE_SUSPEND_PAUSED &&
@@ -175,7 +174,7 @@ static void failback_step(struct core_state *st, struct core_node *n)
 	if (n->stayed)
 		core_job_end_reason(st, &n->job, true, core_cause(CORE_WHY_FAILBACK_STAYED, n->id, n->stayed, 0));
 	else
-		core_job_end(st, &n->job, true, "everything is home");
+		core_job_end(st, &n->job, true, "failback complete");
 }
 
 void core_drain_reconcile(struct core_state *st, struct core_node *n)

@@ -79,13 +79,12 @@ static void cannot(struct core_state *st, struct core_vm *vm, const struct core_
 		home_forget(st, vm, core_cause(CORE_WHY_FAILBACK_NO_VOLUME, vm->home, verdict->index, 0));
 }
 
-void core_failback_reconcile(struct core_state *st, struct core_vm *vm)
+void core_failback_reconcile(struct core_state *st, struct core_pass *pass, struct core_vm *vm)
 {
 	const struct core_node *n = &st->nodes[vm->home];
 	bool asked = n->failback && core_node_up(st, n->id);
 	struct core_verdict verdict;
 	struct core_moves moves;
-	struct core_room room;
 	uint8_t rung, last;
 
 	if (vm->home == vm->node || vm->policy.manager == CORE_MANAGER_PACEMAKER) {
@@ -102,8 +101,7 @@ void core_failback_reconcile(struct core_state *st, struct core_vm *vm)
 		home_forget(st, vm, core_cause(CORE_WHY_FAILBACK_GIVEN_UP, vm->home, 0, 0));
 		return;
 	}
-	core_room_fill(st, &room);
-	if (!core_room_judge(st, &room, core_vm_index(st, vm), n->id, &verdict)) {
+	if (!core_room_judge(st, core_pass_room(st, pass, core_vm_index(st, vm)), core_vm_index(st, vm), n->id, &verdict)) {
 		if (asked)
 			cannot(st, vm, &verdict);
 		return;

@@ -72,7 +72,7 @@ static void machine_check(const struct core_state *st, const struct core_vm_conf
 	struct core_vm_spec after;
 
 	if (!vm)
-		REFUSE(ans, ENOENT, "vm ", c->name, ": there is no such VM");
+		REFUSE(ans, ENOENT, "VM ", c->name, ": there is no such VM");
 	core_spec_copy(&after, &vm->config);
 	core_hardware_copy(core_spec(&after), c, set);
 	if ((vm->op.step == CORE_STEP_CREATE || vm->op.step == CORE_STEP_PLUG) && vm->config.disks[after.disk_count].role)
@@ -85,8 +85,8 @@ static void machine_check(const struct core_state *st, const struct core_vm_conf
 	else if (vm->saved && st->level >= CORE_LEVEL_R3)
 		REFUSE(ans, EBUSY, "VM ", c->name, " is saved: change its hardware with `vm set`, or stop the VM first");
 	else if (vm->state != CORE_VM_STOPPED && vm->state != CORE_VM_FAILED && !CORE_MUTANT(230))
-		REFUSE(ans, EBUSY, "vm ", c->name, " is ", core_vm_state_name(vm->state),
-		       ": its machine can be changed only while it is stopped");
+		REFUSE(ans, EBUSY, "VM ", c->name, " is ", core_vm_state_name(vm->state),
+		       ": the virtual hardware can be changed only while the VM is stopped");
 	if (!ans->err)
 		core_macs_check(st, core_spec(&after), ans);
 }
@@ -116,13 +116,13 @@ void core_vm_change_check(const struct core_state *st, const struct core_command
 		return;
 	vm = core_vm_find(st, c->name, NULL);
 	if (c->disk_count != vm->config.disk_count)
-		REFUSE(ans, EINVAL, "vm ", c->name, ": its disks cannot be changed");
+		REFUSE(ans, EINVAL, "VM ", c->name, ": an import cannot add, remove or replace the disks of an existing VM");
 	for (uint16_t d = 0; d < c->disk_count; d++)
 		if (core_volume_named(st, cmd->volume_names[d]) != vm->config.disks[d].volume ||
 		    c->disks[d].size_bytes != vm->config.disks[d].size_bytes ||
 		    c->disks[d].readonly != vm->config.disks[d].readonly || c->disks[d].role != vm->config.disks[d].role ||
 		    !core_str_equal(c->disks[d].path, vm->config.disks[d].path))
-			REFUSE(ans, EINVAL, "vm ", c->name, ": its disks cannot be changed");
+			REFUSE(ans, EINVAL, "VM ", c->name, ": an import cannot add, remove or replace the disks of an existing VM");
 }
 
 void core_op_vm_change(struct core_state *st, const struct core_command *cmd,
@@ -145,7 +145,7 @@ void core_vm_machine_check(const struct core_state *st, const struct core_comman
 	struct core_vm_policy policy;
 
 	if (st->level < (cmd->machine & CORE_SET_OPTIONS ? CORE_LEVEL_R3 : CORE_LEVEL_R2))
-		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to change a VM's machine: clusterctl cluster level --raise");
+		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to change a VM's virtual hardware: clusterctl cluster level --raise");
 	if (deferred(st, vm, cmd))
 		deferred_check(st, vm, cmd, ans);
 	else
@@ -173,6 +173,6 @@ void core_op_vm_machine(struct core_state *st, const struct core_command *cmd, s
 	} else {
 		machine_change(st, vm, core_spec(&cmd->vm), cmd->machine);
 	}
-	if (cmd->set)
+	if (cmd->set || (cmd->revert && vm->pending.policy_set))
 		core_op_vm_set(st, vm, cmd, ans);
 }

@@ -40,16 +40,14 @@ bool core_memory_waits(const struct core_state *st, const struct core_vm *vm)
 	return vm->state == CORE_VM_WAITING && vm->cause.reason == CORE_WHY_VM_NO_ROOM && page_ms(st, vm) > st->now_ms;
 }
 
-uint8_t core_memory_place(const struct core_state *st, const struct core_vm *vm)
+uint8_t core_memory_place(const struct core_state *st, struct core_room *room, const struct core_vm *vm)
 {
 	uint64_t from = page_ms(st, vm);
-	struct core_room room;
 
 	if (!from || from > st->now_ms)
 		return 0;
-	core_room_fill(st, &room);
-	core_room_size(&room, core_vm_index(st, vm), core_memory_min(vm));
-	return core_room_place(st, &room, core_vm_index(st, vm), 0);
+	core_room_size(room, core_vm_index(st, vm), core_memory_min(vm));
+	return core_room_place(st, room, core_vm_index(st, vm), 0);
 }
 
 /*
@@ -83,9 +81,9 @@ static const char *refusal(const struct core_state *st, const struct core_vm *vm
 	if (mib <= core_memory_mib(vm))
 		return NULL;
 	if (!has_room(st, vm, mib) && !CORE_MUTANT(251))
-		return ": its node has no room for that";
+		return ": the node does not have enough free memory";
 	if (mib > vm->config.memory_mib && !restarts_fit(st, vm, mib) && !CORE_MUTANT(253))
-		return ": that is kept for VMs that start again after the loss of a node";
+		return ": the remaining memory is reserved for failover";
 	return NULL;
 }
 
@@ -115,16 +113,16 @@ void core_op_vm_memory(struct core_state *st, struct core_vm *vm, const struct c
 	const char *why;
 
 	if (st->level < CORE_LEVEL_R2)
-		REFUSE(ans, EOPNOTSUPP, "vm ", vm->config.name, ": not before all nodes know it: `clusterctl cluster level`");
+		REFUSE(ans, EOPNOTSUPP, "VM ", vm->config.name, ": dynamic memory needs functional level 8: clusterctl cluster level --raise");
 	/* One that was given up and comes late could take back what the guest was told since. */
 	if (vm->state != CORE_VM_RUNNING || vm->copies != CORE_NODE_BIT(vm->node) || vm->generation != cmd->generation ||
 	    (vm->grant_seq != cmd->seen_seq && !CORE_MUTANT(252)))
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is not where that was asked for");
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " has moved or changed since the memory request");
 	if (!vm->grant_mib || cmd->memory_mib < CORE_MEMORY_MIB_MIN || cmd->memory_mib > vm->map_mib)
-		REFUSE(ans, EINVAL, "vm ", vm->config.name, ": its guest has no place for so much memory, or no balloon");
+		REFUSE(ans, EINVAL, "VM ", vm->config.name, ": the size is outside the guest's memory range, or the guest has no balloon device");
 	why = refusal(st, vm, cmd->memory_mib);
 	if (why)
-		REFUSE(ans, ENOMEM, "vm ", vm->config.name, why);
+		REFUSE(ans, ENOMEM, "VM ", vm->config.name, why);
 	vm->grant_mib = cmd->memory_mib;
 	vm->grant_seq = st->applied_seq;
 }

@@ -17,6 +17,7 @@
 
 struct core_answer;
 struct core_command;
+struct core_room;
 struct core_state;
 struct core_vm;
 
@@ -28,7 +29,7 @@ uint32_t core_memory_mib(const struct core_vm *vm);
 /* The VM boots: it has its startup memory, or paged, the least; and finds room for the most. */
 void core_memory_boot(const struct core_state *st, struct core_vm *vm, bool paged);
 /* A node for a restart that finds its startup memory nowhere, but the least; 0: none, or it is not time for that yet. */
-uint8_t core_memory_place(const struct core_state *st, const struct core_vm *vm);
+uint8_t core_memory_place(const struct core_state *st, struct core_room *room, const struct core_vm *vm);
 /* That time is near. */
 bool core_memory_waits(const struct core_state *st, const struct core_vm *vm);
 /* The most that it could be granted now, at least what it has. */

@@ -2,6 +2,7 @@
 /* See moves.h. */
 #include "clusterd/core/vm/moves.h"
 
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 
@@ -26,12 +27,11 @@ bool core_vm_movable(const struct core_state *st, const struct core_vm *vm)
 
 void core_moves_count(const struct core_state *st, struct core_moves *moves)
 {
-	uint16_t i;
 	uint8_t id;
 
 	for (id = 0; id <= CL_NODES_MAX; id++)
 		moves->out[id] = moves->in[id] = 0;
-	for (i = 0; i < st->vm_count; i++) {
+	CORE_EACH_BUSY_VM(st, i) {
 		const struct core_vm *vm = &st->vms[i];
 
 		if (vm->state != CORE_VM_LIVE && vm->state != CORE_VM_QUICK)
@@ -68,6 +68,12 @@ uint8_t core_rung_last(const struct core_vm *vm)
 	return vm->policy.drain == CORE_RUNG_LIVE ? CORE_RUNG_PAUSE : vm->policy.drain;
 }
 
+bool core_drain_cause(uint16_t reason)
+{
+	return reason == CORE_WHY_DRAIN_NO_TARGET || reason == CORE_WHY_DRAIN_QUEUED || reason == CORE_WHY_DRAIN_STUCK ||
+	       reason == CORE_WHY_DRAIN_REFUSED || reason == CORE_WHY_DRAIN_PACEMAKER || reason == CORE_WHY_FAILBACK_WAITS;
+}
+
 void core_drain_forget(const struct core_state *st, struct core_vm *vm)
 {
 	if (st->nodes[vm->node].state == CORE_NODE_DRAINING)
@@ -75,14 +81,6 @@ void core_drain_forget(const struct core_state *st, struct core_vm *vm)
 	vm->restart = false;
 	if (vm->cause.reason == CORE_WHY_FAILBACK_WAITS && vm->home && st->nodes[vm->home].failback)
 		return; /* it still does */
-	switch (vm->cause.reason) {
-	case CORE_WHY_DRAIN_NO_TARGET:
-	case CORE_WHY_DRAIN_QUEUED:
-	case CORE_WHY_DRAIN_STUCK:
-	case CORE_WHY_DRAIN_REFUSED:
-	case CORE_WHY_DRAIN_PACEMAKER:
-	case CORE_WHY_FAILBACK_WAITS:
+	if (core_drain_cause(vm->cause.reason))
 		vm->cause = core_cause(CORE_WHY_VM_STARTED, vm->node, vm->generation, 0);
-		break;
-	}
 }

@@ -10,8 +10,13 @@
  * is being saved for.  All nodes' use comes from one pass over the VMs.
  */
 #include "clusterd/core/vm/place.h"
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/processor.h"
+
+#include <string.h>
+
+enum { APART, TOGETHER };
 
 static core_nodes vm_nodes(const struct core_vm *vm)
 {
@@ -22,7 +27,25 @@ static core_nodes vm_nodes(const struct core_vm *vm)
 	return at;
 }
 
-static void count(const struct core_state *st, struct core_room *room, uint16_t vm, core_nodes nodes, bool add)
+static uint16_t group_hash(const char *name)
+{
+	return name[0] ? (uint16_t)(core_name_hash(name) | 0x8000u) : 0;
+}
+
+struct core_vm_summary core_vm_summarize(const struct core_vm *vm)
+{
+	if (vm->state == CORE_VM_UNUSED)
+		return (struct core_vm_summary){ 0 };
+	return (struct core_vm_summary){ .memory_mib = core_memory_mib(vm), .cpus = vm->config.cpus, .at = vm_nodes(vm), .used = 1,
+					 .groups = { group_hash(vm->policy.apart), group_hash(vm->policy.together) } };
+}
+
+static uint16_t group_first(const struct core_room *room, unsigned kind, const char *name)
+{
+	return name[0] ? room->group_first[kind][group_hash(name) & (room->buckets - 1)] : CORE_NONE;
+}
+
+static void count(struct core_room *room, uint16_t vm, core_nodes nodes, bool add)
 {
 	uint32_t sign = add ? 1u : ~0u;
 
@@ -30,7 +53,7 @@ static void count(const struct core_state *st, struct core_room *room, uint16_t 
 		unsigned id = (unsigned)__builtin_ctz(nodes) + 1;
 
 		room->mib[id] += sign * room->need[vm];
-		room->cpus[id] += sign * st->vms[vm].config.cpus;
+		room->cpus[id] += sign * room->vcpus[vm];
 		room->vms[id] = (uint16_t)(room->vms[id] + sign);
 	}
 }
@@ -47,14 +70,53 @@ void core_room_fill(const struct core_state *st, struct core_room *room)
 		if (core_node_up(st, id))
 			room->up |= CORE_NODE_BIT(id);
 	}
-	for (i = 0; i < st->vm_count; i++) {
-		const struct core_vm *vm = &st->vms[i];
+	for (room->buckets = 1; room->buckets < st->vm_count && room->buckets < CORE_GROUP_BUCKETS;)
+		room->buckets *= 2;
+	for (unsigned kind = APART; kind <= TOGETHER; kind++)
+		memset(room->group_first[kind], 0xff, room->buckets * sizeof(uint16_t));
+	for (i = st->vm_count; i--;) {
+		struct core_vm_summary vm = core_vm_is_idle(st, i) ? st->summaries[i] : core_vm_summarize(&st->vms[i]);
 
-		room->at[i] = vm->state == CORE_VM_UNUSED ? 0 : vm_nodes(vm);
-		room->need[i] = core_memory_mib(vm);
-		if (room->at[i])
-			count(st, room, i, room->at[i], true);
+		room->at[i] = vm.at;
+		room->need[i] = vm.memory_mib;
+		room->vcpus[i] = (uint16_t)vm.cpus;
+		count(room, i, vm.at, true);
+		for (unsigned kind = APART; kind <= TOGETHER; kind++) {
+			uint16_t *first = &room->group_first[kind][vm.groups[kind] & (room->buckets - 1)];
+
+			if (!vm.groups[kind])
+				continue;
+			room->group_next[kind][i] = *first;
+			*first = i;
+		}
 	}
+}
+
+void core_room_copy(const struct core_state *st, struct core_room *to, const struct core_room *from)
+{
+	memcpy(to, from, offsetof(struct core_room, at) + st->vm_count * sizeof(to->at[0]));
+	memcpy(to->need, from->need, st->vm_count * sizeof(to->need[0]));
+	memcpy(to->vcpus, from->vcpus, st->vm_count * sizeof(to->vcpus[0]));
+	for (unsigned kind = APART; kind <= TOGETHER; kind++) {
+		memcpy(to->group_first[kind], from->group_first[kind], from->buckets * sizeof(uint16_t));
+		memcpy(to->group_next[kind], from->group_next[kind], st->vm_count * sizeof(uint16_t));
+	}
+}
+
+void core_room_update(const struct core_state *st, struct core_room *room, uint16_t vm)
+{
+	core_room_size(room, vm, core_memory_mib(&st->vms[vm]));
+	core_room_put(st, room, vm, vm_nodes(&st->vms[vm]));
+}
+
+struct core_room *core_pass_room(const struct core_state *st, struct core_pass *pass, uint16_t vm)
+{
+	if (pass->room_filled)
+		core_room_update(st, &pass->room, vm);
+	else
+		core_room_fill(st, &pass->room);
+	pass->room_filled = true;
+	return &pass->room;
 }
 
 void core_room_size(struct core_room *room, uint16_t vm, uint32_t mib)
@@ -69,9 +131,10 @@ void core_room_size(struct core_room *room, uint16_t vm, uint32_t mib)
 void core_room_put(const struct core_state *st, struct core_room *room, uint16_t vm,
 		   core_nodes nodes)
 {
-	count(st, room, vm, room->at[vm], false);
+	count(room, vm, room->at[vm], false);
 	room->at[vm] = nodes;
-	count(st, room, vm, nodes, true);
+	room->vcpus[vm] = st->vms[vm].config.cpus;
+	count(room, vm, nodes, true);
 }
 
 static uint32_t cpus_of(const struct core_state *st, uint8_t node)
@@ -87,9 +150,7 @@ static unsigned mates_at(const struct core_state *st, const struct core_room *ro
 	uint16_t i;
 
 	*ret_hard = false;
-	if (!vm->policy.apart[0])
-		return 0;
-	for (i = 0; i < st->vm_count; i++) {
+	for (i = group_first(room, APART, vm->policy.apart); i != CORE_NONE; i = room->group_next[APART][i]) {
 		const struct core_vm *mate = &st->vms[i];
 
 		if (!(room->at[i] & CORE_NODE_BIT(node)) || mate == vm ||
@@ -108,7 +169,7 @@ static unsigned friends_at(const struct core_state *st, const struct core_room *
 	unsigned friends = 0;
 	uint16_t i;
 
-	for (i = 0; i < st->vm_count && vm->policy.together[0]; i++)
+	for (i = group_first(room, TOGETHER, vm->policy.together); i != CORE_NONE; i = room->group_next[TOGETHER][i])
 		friends += (room->at[i] & CORE_NODE_BIT(node)) && &st->vms[i] != vm &&
 			   core_str_equal(st->vms[i].policy.together, vm->policy.together);
 	return friends;
@@ -242,7 +303,9 @@ uint32_t core_node_used_mib(const struct core_state *st, uint8_t node)
 	for (i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];
 
-		if (vm->state != CORE_VM_UNUSED && (vm_nodes(vm) & CORE_NODE_BIT(node)))
+		if (core_vm_is_idle(st, i))
+			used += st->summaries[i].at & CORE_NODE_BIT(node) ? st->summaries[i].memory_mib : 0;
+		else if (vm->state != CORE_VM_UNUSED && (vm_nodes(vm) & CORE_NODE_BIT(node)))
 			used += core_memory_mib(vm);
 	}
 	return used;

@@ -26,15 +26,47 @@ struct core_verdict {
 	uint32_t need, have;
 };
 
+#define CORE_GROUP_BUCKETS 4096u
+
+/* Copy with core_room_copy(). */
 struct core_room {
 	core_nodes up; /* nodes that take VMs */
 	bool boots;    /* VMs are placed to boot anew, not to go on elsewhere */
 	uint32_t mib[CL_NODES_MAX + 1];
 	uint32_t cpus[CL_NODES_MAX + 1];
 	uint16_t vms[CL_NODES_MAX + 1];
+	uint16_t buckets; /* in use, of group_first; a power of two */
 	core_nodes at[CORE_VMS_MAX]; /* where each VM is, or is about to be */
 	uint32_t need[CORE_VMS_MAX]; /* MiB that it counts there */
+	uint16_t vcpus[CORE_VMS_MAX];
+	/* VMs by the hash of their anti-affinity and their affinity group, in rising order; CORE_NONE ends a list. */
+	uint16_t group_first[2][CORE_GROUP_BUCKETS];
+	uint16_t group_next[2][CORE_VMS_MAX];
 };
+
+/* What one reconciliation of all VMs computes only once. */
+struct core_pass {
+	bool room_filled;
+	uint8_t queues_known; /* a bit for each priority */
+	struct {
+		uint8_t priority;
+		uint64_t left_ms;
+	} queues[CORE_PRIORITY_HIGH + 1];
+	struct core_room room;
+};
+
+static inline void core_pass_begin(struct core_pass *pass)
+{
+	pass->room_filled = false;
+	pass->queues_known = 0;
+}
+
+/* The room as it is now, when only this VM has changed since the room was last updated. */
+struct core_room *core_pass_room(const struct core_state *st, struct core_pass *pass, uint16_t vm);
+struct core_vm_summary core_vm_summarize(const struct core_vm *vm);
+void core_room_copy(const struct core_state *st, struct core_room *to, const struct core_room *from);
+/* Reads the VM's nodes and size from the state again. */
+void core_room_update(const struct core_state *st, struct core_room *room, uint16_t vm);
 
 void core_room_fill(const struct core_state *st, struct core_room *ret_room);
 /* As if the VM were at these nodes. */

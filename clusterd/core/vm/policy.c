@@ -7,6 +7,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/settings/field.h"
+#include "clusterd/core/vm/settings/pending.h"
 
 #include <errno.h>
 #include <string.h>
@@ -36,7 +37,7 @@ static bool fields_valid(const struct core_vm_policy *p, const char *name, struc
 			continue;
 		ans->err = -EINVAL;
 		core_field_allowed(f, allowed, sizeof(allowed));
-		core_text_join(ans->text, sizeof(ans->text), "vm ", name, ": ", f->key, ": allowed ", allowed, NULL);
+		core_text_join(ans->text, sizeof(ans->text), "VM ", name, ": ", f->key, ": allowed ", allowed, NULL);
 		return false;
 	}
 	return true;
@@ -50,18 +51,18 @@ static const char *policy_wrong(const struct core_state *st, const struct core_v
 
 	for (i = 0; i < CL_NODES_MAX; i++)
 		if ((p->possible & CORE_NODE_BIT(i + 1)) && !node_exists(st, i + 1))
-			return ": possible owners: there is no node of one of these ids";
+			return ": possible nodes: a node does not exist";
 	for (i = 0; i < CL_NODES_MAX && p->preferred[i]; i++) {
 		if (!node_exists(st, p->preferred[i]))
-			return ": preferred owners: there is no node of one of these ids";
+			return ": preferred nodes: a node does not exist";
 		if (seen & CORE_NODE_BIT(p->preferred[i]))
-			return ": preferred owners: a node is named twice";
+			return ": preferred nodes: a node is named twice";
 		seen |= CORE_NODE_BIT(p->preferred[i]);
 	}
 	if (p->possible && (seen & ~p->possible))
-		return ": a preferred owner is not among the possible owners";
+		return ": a preferred node is not among the possible nodes";
 	if (p->memory_min_mib && p->memory_max_mib && p->memory_min_mib > p->memory_max_mib)
-		return ": its least memory is more than its most";
+		return ": the minimum memory is larger than the maximum";
 	if (p->check[0] && !p->agent)
 		return ": a service check needs the guest agent: --guest-agent on, or --service-check none";
 	return NULL;
@@ -104,9 +105,11 @@ int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 		     const struct core_command *cmd, const char *name, struct core_answer *ans)
 {
 	struct core_vm_policy merged = *policy;
-	const struct core_vm *other, *vm;
+	const struct core_vm *other, *vm = core_vm_find(st, name, NULL);
 	const char *wrong;
 
+	if (cmd->revert && vm)
+		core_pending_policy_undo(vm, &merged);
 	core_fields_copy(CORE_SCOPE_POLICY, &merged, &cmd->policy, cmd->set);
 	merged.apart_hard &= merged.apart[0] != '\0';
 	if (!fields_valid(&merged, name, ans))
@@ -115,15 +118,14 @@ int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 	if (core_fields_customized(CORE_SCOPE_POLICY, &merged) & cmd->set & ~core_policy_fields(st->level)) /* a snapshot would lose it */
 		wrong = ": a setting needs a higher functional level: clusterctl cluster level --raise";
 	if (!wrong && (cmd->set & CORE_SET_POSSIBLE) && merged.possible && !(merged.possible & core_nodes_staying(st)))
-		wrong = ": possible owners: none of these nodes stays in the cluster";
-	vm = core_vm_find(st, name, NULL);
+		wrong = ": possible nodes: none of these nodes stays in the cluster";
 	if (!wrong && merged.template && !policy->template && vm && vm->run)
-		wrong = ": it runs, or is to: only a VM that is stopped becomes a template";
+		wrong = ": only a stopped VM can become a template";
 	other = wrong ? NULL : policy_conflict(st, &merged, name);
 	if (other) {
 		ans->err = -EINVAL;
-		core_text_join(ans->text, sizeof(ans->text), "vm ", name, ": it is to be apart from VM ", other->config.name,
-			       " (group ", merged.apart, ") and together with it (group ", merged.together, ")", NULL);
+		core_text_join(ans->text, sizeof(ans->text), "VM ", name, ": anti-affinity with VM ", other->config.name,
+			       " (group ", merged.apart, ") conflicts with affinity to the same VM (group ", merged.together, ")", NULL);
 		return -EINVAL;
 	}
 	/* Only where these change: what a release before has let in must not block other changes. */
@@ -132,13 +134,13 @@ int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 		other = owners_conflict(st, &merged, name);
 	if (other) {
 		ans->err = -EINVAL;
-		core_text_join(ans->text, sizeof(ans->text), "vm ", name, ": it is to be together with VM ", other->config.name,
-			       " (group ", merged.together, "), but no node is a possible owner of the whole group", NULL);
+		core_text_join(ans->text, sizeof(ans->text), "VM ", name, " has affinity with VM ", other->config.name,
+			       " (group ", merged.together, "), but the group has no possible node in common", NULL);
 		return -EINVAL;
 	}
 	if (wrong) {
 		ans->err = -EINVAL;
-		core_text_join(ans->text, sizeof(ans->text), "vm ", name, wrong, NULL);
+		core_text_join(ans->text, sizeof(ans->text), "VM ", name, wrong, NULL);
 		return -EINVAL;
 	}
 	*policy = merged;
@@ -148,8 +150,11 @@ int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 void core_op_vm_set(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		    struct core_answer *ans)
 {
+	struct core_vm_policy before = vm->policy;
+
 	if (core_policy_take(st, &vm->policy, cmd, vm->config.name, ans))
 		return;
+	core_pending_policy_note(st, vm, &before);
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 		       core_cause(CORE_WHY_POLICY_SET, 0, cmd->set, 0));
 	if (cmd->set & CORE_SET_LIMIT)

@@ -119,22 +119,22 @@ void core_processor_explain(struct core_text *t, const struct core_state *st, co
 	size_t room;
 
 	if (!cpu->vendor) {
-		core_text_add(t, "it has not said yet what its processor can do");
+		core_text_add(t, "the node has not reported its CPU features yet");
 		return;
 	}
 	if (need.vendor && need.vendor != cpu->vendor) {
-		core_text_add(t, "its processor is of ");
+		core_text_add(t, "the host CPU vendor is ");
 		core_text_add(t, cl_cpu_vendor_name(cpu->vendor));
-		core_text_add(t, ", the guest began on one of ");
+		core_text_add(t, ", but the guest started on ");
 		core_text_add(t, cl_cpu_vendor_name(need.vendor));
 		return;
 	}
 	if (need.vendor) {
-		core_text_add(t, "its processor lacks what the guest was given: ");
+		core_text_add(t, "the host CPU lacks features that the guest uses: ");
 	} else {
-		core_text_add(t, "its processor is no ");
+		core_text_add(t, "the host CPU does not support ");
 		core_text_add(t, cl_cpu_level_name(vm->policy.cpu));
-		core_text_add(t, ": it lacks ");
+		core_text_add(t, "; missing: ");
 		cl_cpu_needs(vm->policy.cpu, &need);
 	}
 	room = t->cap - t->len;

@@ -12,7 +12,9 @@
  * at most as long as that one's restart_wait_s from the moment when it could have
  * started.  An operator's start does not queue.
  */
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/place.h"
 
 static uint8_t limit_of(const struct core_state *st, const struct core_vm *vm)
 {
@@ -76,29 +78,39 @@ bool core_vm_may_restart(const struct core_state *st, const struct core_vm *vm)
 	return !core_restart_never(vm, CORE_WHY_VM_HUNG) && !core_restart_last(st, vm);
 }
 
-bool core_restart_queue(const struct core_state *st, const struct core_vm *vm, uint8_t *ret_priority,
+uint64_t core_restart_blocks_ms(const struct core_vm *vm)
+{
+	if (!vm->run || (vm->state != CORE_VM_WAITING && vm->state != CORE_VM_STARTING))
+		return 0;
+	return (vm->wanted_ms > vm->hold_until_ms ? vm->wanted_ms : vm->hold_until_ms) + (uint64_t)vm->policy.restart_wait_s * 1000;
+}
+
+static void queue_find(const struct core_state *st, struct core_pass *pass, uint8_t own)
+{
+	pass->queues[own].priority = own;
+	pass->queues[own].left_ms = 0;
+	pass->queues_known |= (uint8_t)(1u << own);
+	CORE_EACH_BUSY_VM(st, i) {
+		const struct core_vm *other = &st->vms[i];
+		uint64_t until = core_restart_blocks_ms(other);
+
+		if (until <= st->now_ms + pass->queues[own].left_ms || other->policy.priority <= own)
+			continue;
+		pass->queues[own].left_ms = until - st->now_ms;
+		pass->queues[own].priority = other->policy.priority;
+	}
+}
+
+bool core_restart_queue(const struct core_state *st, struct core_pass *pass, const struct core_vm *vm, uint8_t *ret_priority,
 			uint64_t *ret_left_ms)
 {
-	uint64_t left = 0;
-	uint16_t i;
+	uint8_t own = vm->policy.priority;
 
-	*ret_priority = vm->policy.priority;
-	if (vm->job)
+	if (vm->job || own >= CORE_PRIORITY_HIGH)
 		return false;
-	for (i = 0; i < st->vm_count; i++) {
-		const struct core_vm *other = &st->vms[i];
-		uint64_t until;
-
-		if (other->policy.priority <= vm->policy.priority || !other->run ||
-		    (other->state != CORE_VM_WAITING && other->state != CORE_VM_STARTING))
-			continue;
-		until = other->wanted_ms > other->hold_until_ms ? other->wanted_ms : other->hold_until_ms;
-		until += (uint64_t)other->policy.restart_wait_s * 1000;
-		if (until <= st->now_ms || until - st->now_ms <= left)
-			continue;
-		left = until - st->now_ms;
-		*ret_priority = other->policy.priority;
-	}
-	*ret_left_ms = left;
-	return left != 0;
+	if (!(pass->queues_known & 1u << own))
+		queue_find(st, pass, own);
+	*ret_priority = pass->queues[own].priority;
+	*ret_left_ms = pass->queues[own].left_ms;
+	return *ret_left_ms != 0;
 }

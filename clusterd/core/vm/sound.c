@@ -3,6 +3,7 @@
  * What the commands on VMs and their disks ask first: is what is wanted of a VM possible, whose is a name or a file, and does
  * something happen to its disks already?
  */
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/settings/device_count.h"
@@ -16,6 +17,8 @@
 
 bool core_vm_named(const struct core_state *st, const char *name)
 {
+	if (core_lookup_absent(st, core_key_of(CORE_KEY_VM, name)))
+		return false;
 	for (uint16_t i = 0; i < st->vm_count; i++)
 		if (st->vms[i].state != CORE_VM_UNUSED && (core_str_equal(st->vms[i].config.name, name) ||
 							   (st->vms[i].op.step == CORE_STEP_RENAME &&
@@ -45,7 +48,7 @@ void core_limits_sane(const struct core_state *st, const char *vm, const struct 
 	if ((disk->iops || disk->mbps) && st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to limit a disk: clusterctl cluster level --raise");
 	if (disk->iops > CORE_IOPS_MAX || disk->mbps > CORE_MBPS_MAX)
-		REFUSE(ans, EINVAL, "vm ", vm, ": disk ", disk->path, ": allowed are up to 10000000 requests and 1000000 MB a second; 0 is no limit");
+		REFUSE(ans, EINVAL, "VM ", vm, ": disk ", disk->path, ": allowed are up to 10000000 IOPS and 1000000 MB/s; 0 means no limit");
 }
 
 const struct core_disk *core_vm_nvram(const struct core_vm_config *c)
@@ -64,18 +67,18 @@ static void roles_sane(const struct core_state *st, const struct core_vm_config 
 		if (!d->role)
 			continue;
 		if (st->level < CORE_LEVEL_R2)
-			REFUSE(ans, ENOTSUP, "vm ", c->name, ": UEFI and CDs need functional level 8: clusterctl cluster level --raise");
+			REFUSE(ans, ENOTSUP, "VM ", c->name, ": UEFI and CDs need functional level 8: clusterctl cluster level --raise");
 		if (core_disk_cdrom(d->role) ? cdrom : nvram)
-			REFUSE(ans, EINVAL, "vm ", c->name, core_disk_cdrom(d->role) ? " has a CD already: " : " has UEFI's variables already: ",
+			REFUSE(ans, EINVAL, "VM ", c->name, core_disk_cdrom(d->role) ? " already has a CD: " : " already has UEFI variables: ",
 			       (core_disk_cdrom(d->role) ? cdrom : nvram)->path);
 		if (d->readonly != core_disk_cdrom(d->role) || (d->readonly && d->size_bytes))
-			REFUSE(ans, EINVAL, "vm ", c->name, ": disk ", d->path, ": a CD is read-only and there already, UEFI's variables are written, too");
+			REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", d->path, ": a CD must be an existing read-only image, and UEFI variables must be writable");
 		*(core_disk_cdrom(d->role) ? &cdrom : &nvram) = d;
 	}
 	if (nvram && c->kernel[0])
-		REFUSE(ans, EINVAL, "vm ", c->name, ": UEFI is for VMs that boot their disk; this one has a kernel of its own");
+		REFUSE(ans, EINVAL, "VM ", c->name, ": UEFI cannot be combined with direct kernel boot (--kernel)");
 	if (nvram && c->disk_count < 2)
-		REFUSE(ans, EINVAL, "vm ", c->name, ": beside UEFI's variables it needs a disk to boot from");
+		REFUSE(ans, EINVAL, "VM ", c->name, " needs a disk to boot from in addition to the UEFI variables");
 }
 
 static bool of_checkpoint(const char *path)
@@ -92,31 +95,31 @@ void core_vm_sane(const struct core_state *st, const struct core_vm_config *c, s
 	bool boots = c->kernel[0] || (st->level >= CORE_LEVEL_R2 && c->disk_count);
 
 	if (!cl_name_valid(c->name))
-		REFUSE(ans, EINVAL, "vm: not a valid name: allowed are 1 to 63 of A-Z a-z 0-9 . _ -");
+		REFUSE(ans, EINVAL, "VM: not a valid name: allowed are 1 to 63 of A-Z a-z 0-9 . _ -");
 	core_device_count_check(st->level, c, NULL, ans);
 	if (ans->err)
 		return;
 	if (!c->memory_mib || !c->cpus || c->cpus > CL_VM_CPUS_MAX || !boots)
-		REFUSE(ans, EINVAL, "vm ", c->name,
-		       ": needed are memory, 1 to 64 CPUs, and a kernel or a disk to boot from");
+		REFUSE(ans, EINVAL, "VM ", c->name,
+		       " needs memory, 1 to 64 vCPUs, and a kernel or a disk to boot from");
 	if (st->level < CORE_LEVEL_R2 && c->cpus > CORE_CPUS_OLD)
-		REFUSE(ans, EINVAL, "vm ", c->name, ": more than 4 CPUs are not known to all nodes yet: `clusterctl cluster level`");
+		REFUSE(ans, EINVAL, "VM ", c->name, ": more than 4 vCPUs need functional level 8: clusterctl cluster level --raise");
 	for (uint8_t i = 0; i < c->net_count; i++) {
 		uint16_t mtu = c->nets[i].mtu;
 
 		if ((mtu || c->nets[i].queues) && st->level < CORE_LEVEL_R2)
-			REFUSE(ans, EOPNOTSUPP, "vm ", c->name, ": a network has an MTU or queues only from functional level 8 on");
+			REFUSE(ans, EOPNOTSUPP, "VM ", c->name, ": a NIC's MTU and queues need functional level 8: clusterctl cluster level --raise");
 		if (c->nets[i].queues > CL_NET_QUEUES_MAX)
-			REFUSE(ans, EINVAL, "vm ", c->name, ": allowed are up to 4 queues of a network");
+			REFUSE(ans, EINVAL, "VM ", c->name, ": a NIC can have up to 4 queues");
 		if (mtu && (mtu < CL_MTU_MIN || mtu > CL_MTU_MAX))
-			REFUSE(ans, EINVAL, "vm ", c->name, ": allowed is an MTU from 1280 to 65521");
+			REFUSE(ans, EINVAL, "VM ", c->name, ": the MTU must be from 1280 to 65521");
 	}
 	for (uint8_t i = 0; i < c->disk_count && !ans->err; i++)
 		core_limits_sane(st, c->name, &c->disks[i], ans);
 	if (ans->err)
 		return;
 	if (c->options && (c->kernel[0] || st->level < CORE_LEVEL_R2))
-		REFUSE(ans, EINVAL, "vm ", c->name, ": a display is for VMs that boot their disk, and for functional level 8");
+		REFUSE(ans, EINVAL, "VM ", c->name, ": a display needs firmware boot (no --kernel) and functional level 8");
 	roles_sane(st, c, ans);
 }
 
@@ -124,7 +127,7 @@ static uint16_t refuse_disk(struct core_answer *ans, int err, const char *vm, co
 			    const char *whose)
 {
 	ans->err = -err;
-	core_text_join(ans->text, sizeof(ans->text), "vm ", vm, what, which, why, whose, NULL);
+	core_text_join(ans->text, sizeof(ans->text), "VM ", vm, what, which, why, whose, NULL);
 	return CORE_NONE;
 }
 
@@ -140,9 +143,11 @@ uint16_t core_disk_check(const struct core_state *st, const char *vm, const char
 		return refuse_disk(ans, EBUSY, vm, ": volume ", volume, " is being removed from the cluster", "");
 	if (!path_sound(path))
 		return refuse_disk(ans, EINVAL, vm, ": disk ", path,
-				   ": allowed is a path below the volume without parts that begin with a dot", "");
+				   ": the path must be relative to the volume, and no component may begin with a dot", "");
 	if (st->level >= CORE_LEVEL_R2 && of_checkpoint(path))
-		return refuse_disk(ans, EINVAL, vm, ": disk ", path, ": names that end so are those of checkpoints", "");
+		return refuse_disk(ans, EINVAL, vm, ": disk ", path, ": the extension .avhdx is reserved for checkpoints", "");
+	if (core_lookup_absent(st, core_key_of(CORE_KEY_DISK + index, path)))
+		return index;
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm *other = &st->vms[i];
 
@@ -188,11 +193,11 @@ void core_disk_none(const struct core_state *st, const struct core_vm *vm, const
 
 	ans->err = -ENOENT;
 	core_text_init(&t, ans->text, sizeof(ans->text));
-	core_text_add(&t, "vm ");
+	core_text_add(&t, "VM ");
 	core_text_add(&t, vm->config.name);
 	core_text_add(&t, " has no disk ");
 	core_text_add(&t, name);
-	core_text_add(&t, vm->config.disk_count ? "; it has " : "; it has none");
+	core_text_add(&t, vm->config.disk_count ? "; disks: " : "; the VM has no disks");
 	for (uint8_t i = 0; i < vm->config.disk_count; i++) {
 		name_of(st, &vm->config.disks[i], full, sizeof(full));
 		core_text_add(&t, i ? ", " : "");
@@ -204,7 +209,9 @@ const struct core_vm *core_vm_copied(const struct core_state *st, const struct c
 {
 	uint16_t number = (uint16_t)(core_vm_index(st, vm) + 1);
 
-	for (uint16_t i = 0; i < st->vm_count && !CORE_MUTANT(233); i++)
+	if (CORE_MUTANT(233))
+		return NULL;
+	CORE_EACH_BUSY_VM(st, i)
 		if (st->vms[i].state == CORE_VM_CREATING && st->vms[i].from == number)
 			return &st->vms[i];
 	return NULL;
@@ -225,9 +232,9 @@ void core_transfer_check(const struct core_vm *vm, struct core_answer *ans)
 	const char *name = vm->config.name, *cluster = vm->transfer.cluster;
 
 	if (vm->transfer.step == CORE_TRANSFER_LEFT)
-		REFUSE(ans, EREMOTE, "vm ", name, " has left for cluster ", cluster, ": delete it here; or, if it is not there, `vm claim` it");
+		REFUSE(ans, EREMOTE, "VM ", name, " has migrated to cluster ", cluster, ": delete the VM here, or use `vm claim` if that cluster does not have the VM");
 	if (vm->transfer.step)
-		REFUSE(ans, EBUSY, "vm ", name, " is coming from cluster ", cluster, ": `why vm` says how far it is");
+		REFUSE(ans, EBUSY, "VM ", name, " is migrating from cluster ", cluster, ": `why vm` shows the progress");
 }
 
 void core_disks_busy(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
@@ -241,7 +248,7 @@ void core_disks_busy(const struct core_state *st, const struct core_vm *vm, stru
 	if (ans->err)
 		return;
 	if (copy)
-		REFUSE(ans, EBUSY, "vm ", name, ": its disks are being copied for VM ", copy->config.name, "; try again when that is done");
+		REFUSE(ans, EBUSY, "VM ", name, " is being cloned to VM ", copy->config.name, "; try again when that is done");
 }
 
 bool core_vm_held(const struct core_state *st, const struct core_vm *vm)
@@ -259,9 +266,9 @@ void core_disks_rest(const struct core_state *st, const struct core_vm *vm, cons
 	const char *name = vm->config.name;
 
 	if (vm->state != CORE_VM_STOPPED && vm->state != CORE_VM_FAILED && !CORE_MUTANT(231))
-		REFUSE(ans, EBUSY, "vm ", name, " is ", core_vm_state_name(vm->state), ": ", what, " only while it is stopped");
+		REFUSE(ans, EBUSY, "VM ", name, " is ", core_vm_state_name(vm->state), ": ", what, " only while the VM is stopped");
 	if (!core_vm_rests(vm) && !CORE_MUTANT(231))
-		REFUSE(ans, EBUSY, "vm ", name, ": what is left of its last run is still being removed; try again");
+		REFUSE(ans, EBUSY, "VM ", name, ": the previous vmm process is still being stopped; try again");
 	core_disks_busy(st, vm, ans);
 }
 

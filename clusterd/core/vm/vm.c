@@ -14,6 +14,7 @@
  *                  |          |  failed, lost          +-> UNKNOWN (asked, or its node awaits proof)
  *                  +- FAILED <+  too often
  */
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/machine_type.h"
@@ -37,24 +38,22 @@ static uint8_t pacemaker_place(const struct core_state *st, const struct core_ro
 }
 
 /* Where it starts: what the operator said, else the best, rather not where it failed. */
-static uint8_t start_place(const struct core_state *st, const struct core_vm *vm,
+static uint8_t start_place(const struct core_state *st, const struct core_room *room, const struct core_vm *vm,
 			   enum core_reason *ret_why)
 {
 	uint16_t index = core_vm_index(st, vm);
 	struct core_verdict verdict;
-	struct core_room room;
 	uint8_t node = 0;
 
-	core_room_fill(st, &room);
 	*ret_why = CORE_WHY_VM_PLACED_ASKED;
 	if (vm->policy.manager == CORE_MANAGER_PACEMAKER)
-		return pacemaker_place(st, &room, index);
-	if (vm->prefer && core_room_judge(st, &room, index, vm->prefer, &verdict))
+		return pacemaker_place(st, room, index);
+	if (vm->prefer && core_room_judge(st, room, index, vm->prefer, &verdict))
 		return vm->prefer;
 	if (vm->avoid)
-		node = core_room_place(st, &room, index, CORE_NODE_BIT(vm->avoid));
+		node = core_room_place(st, room, index, CORE_NODE_BIT(vm->avoid));
 	if (!node)
-		node = core_room_place(st, &room, index, 0);
+		node = core_room_place(st, room, index, 0);
 	*ret_why = core_place_preferred(vm, node) ? CORE_WHY_VM_PLACED_PREFERRED : CORE_WHY_VM_PLACED;
 	return node;
 }
@@ -70,14 +69,13 @@ static uint8_t machine_devices(const struct core_state *st, const struct core_vm
 	/* Its vmm talks to csvd only where it has a disk on a volume. */
 	if (core_vm_savable(vm))
 		devices |= CORE_GUEST_BAYS;
-	if (st->level >= CORE_LEVEL_R2)
-		devices |= CORE_GUEST_TYPE2 | (vm->policy.netboot && !vm->config.kernel[0] ? CORE_GUEST_NETBOOT : 0);
+	devices |= CORE_GUEST_TYPE2 | (vm->policy.netboot && !vm->config.kernel[0] ? CORE_GUEST_NETBOOT : 0);
 	if (vm->policy.scsi)
 		devices |= CORE_GUEST_SCSI;
 	return devices;
 }
 
-static void start_reconcile(struct core_state *st, uint16_t index)
+static void start_reconcile(struct core_state *st, struct core_pass *pass, uint16_t index)
 {
 	struct core_vm *vm = &st->vms[index];
 	enum core_reason why;
@@ -103,19 +101,22 @@ static void start_reconcile(struct core_state *st, uint16_t index)
 	}
 	if (st->now_ms < vm->retry_ms)
 		return;
-	if (core_restart_queue(st, vm, &priority, &left_ms)) {
+	if (core_restart_queue(st, pass, vm, &priority, &left_ms)) {
 		if (vm->cause.reason != CORE_WHY_VM_WAIT_CLASS)
 			core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 				       core_cause(CORE_WHY_VM_WAIT_CLASS, 0, left_ms, priority));
 		core_vm_why(vm, CORE_WHY_VM_WAIT_CLASS, 0, left_ms);
 		return;
 	}
+	/* When thousands of VMs start, those that cannot get an effect yet are not placed. */
+	if (st->level >= CORE_LEVEL_R3 && core_vm_effects_full(st))
+		return;
 	why = core_place_volumes(st, vm, &node);
 	if (why) {
 		core_vm_why(vm, why, node, 0);
 		return;
 	}
-	node = start_place(st, vm, &why);
+	node = start_place(st, core_pass_room(st, pass, index), vm, &why);
 	if (!node && vm->policy.manager == CORE_MANAGER_PACEMAKER) {
 		/* Pacemaker hears so, and decides anew. */
 		vm->run = false;
@@ -125,7 +126,7 @@ static void start_reconcile(struct core_state *st, uint16_t index)
 		return;
 	}
 	if (!node) {
-		node = core_memory_place(st, vm);
+		node = core_memory_place(st, &pass->room, vm);
 		why = CORE_WHY_VM_PAGED;
 	}
 	if (!node) {
@@ -168,7 +169,7 @@ static void start_reconcile(struct core_state *st, uint16_t index)
 	core_vm_set(st, vm, CORE_VM_STARTING,
 		    core_cause(why, node, vm->generation,
 			       why == CORE_WHY_VM_PAGED ? vm->config.memory_mib - vm->grant_mib :
-							  st->nodes[node].memory_mib - core_node_used_mib(st, node)));
+							  st->nodes[node].memory_mib - core_pass_room(st, pass, index)->mib[node]));
 }
 
 /* Asks the guest to shut down: for good, or for a drain. */
@@ -548,7 +549,7 @@ void core_vm_node_lost(struct core_state *st, uint16_t index, uint8_t node)
 {
 	struct core_vm *vm = &st->vms[index];
 
-	if (vm->state == CORE_VM_UNUSED)
+	if (core_vm_is_idle(st, index) || vm->state == CORE_VM_UNUSED) /* the lost node has no idle VMs */
 		return;
 	if (vm->state == CORE_VM_LIVE || vm->state == CORE_VM_QUICK) {
 		struct core_migration *m = &vm->migration;
@@ -576,6 +577,7 @@ void core_vm_node_over(struct core_state *st, uint16_t index, const struct core_
 		vm->lapsed |= bit;
 	if (vm->state == CORE_VM_UNUSED || !(vm->copies & bit))
 		return;
+	core_vm_wake(st, vm);
 	vm->copies &= (core_nodes)~bit;
 	/* A target that was never told to run needs no hold. */
 	if (n->hold_until_ms > vm->hold_until_ms &&
@@ -609,9 +611,10 @@ static void leftovers_kill(struct core_state *st, struct core_vm *vm, core_nodes
 			core_vm_kill(st, vm, id, vm->generation_last);
 }
 
-void core_vm_reconcile(struct core_state *st, uint16_t index)
+void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t index)
 {
 	struct core_vm *vm = &st->vms[index];
+	char text[CORE_TEXT_MAX];
 
 	core_pause_reconcile(st, vm);
 	core_ops_reconcile(st, vm);
@@ -640,13 +643,13 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 				core_vm_copy_ended(st, vm, vm->node ? vm->node : 1,
 						   CORE_WHY_OPERATOR, false, 0);
 			else
-				start_reconcile(st, index); /* kills what is left */
+				start_reconcile(st, pass, index); /* kills what is left */
 			break;
 		}
 		if (vm->saved)
 			core_migrate_reconcile(st, vm);
 		else
-			start_reconcile(st, index);
+			start_reconcile(st, pass, index);
 		break;
 	case CORE_VM_RUNNING:
 		/* A start that was asked for while it moved. */
@@ -672,7 +675,7 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 			core_vm_query(st, vm, vm->node);
 		core_drain_forget(st, vm);
 		if (vm->home)
-			core_failback_reconcile(st, vm);
+			core_failback_reconcile(st, pass, vm);
 		break;
 	case CORE_VM_STOPPING:
 		if (!core_node_ok(st, vm->node) || st->now_ms < vm->retry_ms)
@@ -694,7 +697,7 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 	case CORE_VM_DELETING:
 		vm->from = 0;
 		if (vm->copies) {
-			start_reconcile(st, index);
+			start_reconcile(st, pass, index);
 			break;
 		}
 		if (vm->power.save.step == CORE_SAVE_DISCARDING || !core_layers_end(st, vm) || !core_disks_step(st, index, CORE_FX_DISK_DELETE))
@@ -703,7 +706,8 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 		core_trace_add(
 			st, CORE_OBJECT_VM, vm->config.name, vm->state, CORE_VM_UNUSED,
 			core_cause(vm->cause.reason, vm->cause.node, vm->cause.n1, vm->cause.n2));
-		core_job_end(st, &vm->job, true, "deleted");
+		core_text_join(text, sizeof(text), "VM ", vm->config.name, " deleted", NULL);
+		core_job_end(st, &vm->job, true, text);
 		core_vm_clear(st, vm);
 		/* Its last node may yet turn out to have kept the lease: core_vm_node_over() must find this place then. */
 		if (st->level >= CORE_LEVEL_R2 && !CORE_MUTANT(122))
@@ -718,11 +722,15 @@ void core_vm_reconcile(struct core_state *st, uint16_t index)
 void core_vm_clear(struct core_state *st, struct core_vm *vm)
 {
 	core_nodes lapsed = vm->lapsed;
+	uint16_t effects = vm->effects;
 
+	if (core_vm_index(st, vm) < st->vm_free)
+		st->vm_free = core_vm_index(st, vm);
 	core_vm_release(st, vm);
 	memset(vm, 0, sizeof(*vm));
 	core_vm_release(st, vm); /* points to the empty records again */
 	vm->lapsed = lapsed;
+	vm->effects = effects;
 }
 
 /* ---- leases --------------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/place.h"
+#include "clusterd/core/vm/settings/device_count.h"
 
 #include <errno.h>
 #include <string.h>
@@ -33,7 +34,7 @@ void core_vm_create_check(const struct core_state *st, const struct core_command
 	if (core_policy_take(st, &policy, cmd, c->name, ans))
 		return;
 	if (core_vm_named(st, c->name))
-		REFUSE(ans, EEXIST, "vm ", c->name, " already exists");
+		REFUSE(ans, EEXIST, "VM ", c->name, " already exists");
 	core_macs_check(st, c, ans);
 	if (ans->err)
 		return;
@@ -49,7 +50,7 @@ void core_vm_create_check(const struct core_state *st, const struct core_command
 		for (k = 0; k < d; k++)
 			if (volumes[k] == volumes[d] &&
 			    core_str_equal(c->disks[k].path, c->disks[d].path))
-				REFUSE(ans, EINVAL, "vm ", c->name, ": disk ", c->disks[d].path,
+				REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", c->disks[d].path,
 				       " is named twice");
 	}
 	core_vms_fit_check(st, 1, c->disk_count, cmd->layers.count, c->name, ans);
@@ -65,7 +66,7 @@ void core_op_vm_create(struct core_state *st, const struct core_command *cmd,
 	core_vm_create_check(st, cmd, ans);
 	if (ans->err)
 		return;
-	for (i = 0; i < CORE_VMS_MAX && !vm; i++)
+	for (i = st->vm_free < st->vm_count ? st->vm_free : st->vm_count; i < CORE_VMS_MAX && !vm; i++)
 		if (i == st->vm_count || st->vms[i].state == CORE_VM_UNUSED)
 			vm = &st->vms[i];
 	i = (uint16_t)(vm - st->vms);
@@ -83,6 +84,8 @@ void core_op_vm_create(struct core_state *st, const struct core_command *cmd,
 		vm->config.disks[d].volume = core_volume_named(st, cmd->volume_names[d]);
 		vm->config.disks[d].created &= cmd->adopt && !c->disks[d].size_bytes && st->level >= CORE_LEVEL_R3;
 	}
+	st->vm_free = (uint16_t)(i + 1);
+	core_lookup_add_vm(st, vm);
 	vm->adopt = cmd->adopt;
 	/* Higher than any of an earlier VM of this name: a late start of that one must be stale. */
 	vm->generation_last = CORE_MUTANT(27) ? 0 : st->applied_seq + st->forced;
@@ -115,20 +118,20 @@ static bool spare_left(const struct core_state *st, const struct core_vm *vm, st
 		return true; /* quorum does not depend on what runs */
 	ans->err = -ENOMEM;
 	core_text_init(&t, ans->text, sizeof(ans->text));
-	core_text_add(&t, "vm ");
+	core_text_add(&t, "VM ");
 	core_text_add(&t, vm->config.name);
-	core_text_add(&t, ": with it, the loss of");
+	core_text_add(&t, ": after this start, the loss of");
 	for (id = 1; id <= CL_NODES_MAX; id++) {
 		if (!(spare.lost & CORE_NODE_BIT(id)))
 			continue;
 		core_text_add(&t, " ");
 		core_text_add(&t, st->nodes[id].name);
 	}
-	core_text_add(&t, " would leave no room for VM ");
+	core_text_add(&t, " would leave no capacity for VM ");
 	core_text_add(&t, st->vms[spare.vm].config.name);
-	core_text_add(&t, "; the spare to keep is ");
+	core_text_add(&t, "; the number of spare nodes is ");
 	core_text_u64(&t, st->settings.spare);
-	core_text_add(&t, " (`cluster set --spare`); --force starts it anyway");
+	core_text_add(&t, " (`cluster set --spare`); --force starts the VM anyway");
 	return false;
 }
 
@@ -137,9 +140,9 @@ static void start_redirect(struct core_state *st, struct core_vm *vm, const stru
 			   struct core_answer *ans)
 {
 	if (vm->state == CORE_VM_STARTING && vm->node != n->id)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is already starting on node ", st->nodes[vm->node].name);
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " is already starting on node ", st->nodes[vm->node].name);
 	if ((vm->state == CORE_VM_LIVE || vm->state == CORE_VM_QUICK) && vm->migration.target != n->id)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is migrating to node ", st->nodes[vm->migration.target].name);
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " is migrating to node ", st->nodes[vm->migration.target].name);
 	if (vm->state != CORE_VM_WAITING && vm->state != CORE_VM_STOPPING && vm->state != CORE_VM_UNKNOWN)
 		return;
 	if (vm->prefer && vm->prefer != n->id)
@@ -161,36 +164,38 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 			REFUSE(ans, ENOENT, "node ", cmd->target, ": there is no such node");
 		if (!core_node_up(st, n->id))
 			REFUSE(ans, EHOSTDOWN, "node ", n->name, " is ",
-			       core_node_state_name(n->state), ": it takes no VMs");
+			       core_node_state_name(n->state), " and accepts no VMs");
 		core_explain_fit(st, vm, n->id, why, sizeof(why));
 		if (why[0])
-			REFUSE(ans, ENOMEM, "vm ", vm->config.name, " to node ", n->name, ": ", why);
+			REFUSE(ans, ENOMEM, "VM ", vm->config.name, " to node ", n->name, ": ", why);
 	}
 	if (vm->state == CORE_VM_CREATING)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is still being created");
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " is still being created");
 	if (!CORE_MUTANT(302))
 		core_transfer_check(vm, ans);
 	if (ans->err)
 		return;
 	if (vm->policy.template)
-		REFUSE(ans, EINVAL, "vm ", vm->config.name, " is a template, which does not start; clone it, or `vm set ", vm->config.name,
+		REFUSE(ans, EINVAL, "VM ", vm->config.name, " is a template and cannot start; use `vm clone`, or `vm set ", vm->config.name,
 		       " --template off`");
+	if (core_vmm_limit_exceeded(&vm->config))
+		REFUSE(ans, EINVAL, "VM ", vm->config.name, " cannot start: ", core_vmm_limit_exceeded(&vm->config));
 	core_vm_conflict_check(vm, CORE_INTENT_START, ans);
 	if (ans->err)
 		return;
 	if (core_grow_rewrites(st, vm))
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": disk ", vm->config.disks[vm->grow.disk].path,
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, ": disk ", vm->config.disks[vm->grow.disk].path,
 		       " is growing; try again when that is done");
 	if (core_layers_merging(st, vm))
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": a checkpoint of it is being merged; try again when that is done");
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, ": a checkpoint is being merged; try again when that is done");
 	if (copy)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": its disks are being copied for VM ", copy->config.name,
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " is being cloned to VM ", copy->config.name,
 		       "; try again when that is done");
 	if (vm->run && vm->state != CORE_VM_FAILED) {
 		if (vm->power.suspend.step == CORE_SUSPEND_PAUSED)
 			REFUSE(ans, EALREADY, "VM ", vm->config.name, " is paused; `vm resume` continues the guest");
 		if (vm->state == CORE_VM_RUNNING)
-			REFUSE(ans, EALREADY, "vm ", vm->config.name, " is already running on node ",
+			REFUSE(ans, EALREADY, "VM ", vm->config.name, " is already running on node ",
 			       st->nodes[vm->node].name);
 		if (n && st->level >= CORE_LEVEL_R3)
 			start_redirect(st, vm, n, ans);
@@ -223,7 +228,7 @@ void core_op_vm_stop(struct core_state *st, struct core_vm *vm, const struct cor
 	struct core_migration *m = &vm->migration;
 
 	if (vm->state == CORE_VM_CREATING)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is still being created");
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " is still being created");
 	if (vm->state == CORE_VM_STOPPED && core_vm_activities(vm) & CORE_ACTIVITY_SAVED) {
 		if (!cmd->force)
 			REFUSE(ans, EALREADY, "VM ", vm->config.name, " is saved; --force discards the saved state");
@@ -232,7 +237,7 @@ void core_op_vm_stop(struct core_state *st, struct core_vm *vm, const struct cor
 		return;
 	}
 	if (vm->state == CORE_VM_STOPPED)
-		REFUSE(ans, EALREADY, "vm ", vm->config.name, " is already stopped");
+		REFUSE(ans, EALREADY, "VM ", vm->config.name, " is already stopped");
 	vm->run = false;
 	vm->force |= cmd->force;
 	if (st->level >= CORE_LEVEL_R2)
@@ -240,7 +245,7 @@ void core_op_vm_stop(struct core_state *st, struct core_vm *vm, const struct cor
 	vm_job(st, vm, cmd, ans);
 	if (vm->state == CORE_VM_FAILED) {
 		core_vm_set(st, vm, CORE_VM_STOPPED, core_cause(CORE_WHY_OPERATOR, 0, 0, 0));
-		core_job_end(st, &vm->job, true, "it was not running");
+		core_job_end(st, &vm->job, true, "the VM was not running");
 	}
 	if (cmd->force && vm->state == CORE_VM_LIVE &&
 	    (m->phase == CORE_MIG_INCOMING || m->phase == CORE_MIG_COPY))
@@ -257,38 +262,38 @@ void core_op_vm_migrate(struct core_state *st, struct core_vm *vm, const struct 
 	int err;
 
 	if (vm->state != CORE_VM_RUNNING || !vm->run)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is ", core_vm_state_name(vm->state),
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " is ", core_vm_state_name(vm->state),
 		       ": only a running VM can be migrated");
 	if (!core_node_ok(st, vm->node))
-		REFUSE(ans, EHOSTDOWN, "vm ", vm->config.name, ": its node ", st->nodes[vm->node].name,
+		REFUSE(ans, EHOSTDOWN, "VM ", vm->config.name, ": node ", st->nodes[vm->node].name,
 		       " is ", core_node_state_name(st->nodes[vm->node].state));
 	if (vm->copies != CORE_NODE_BIT(vm->node))
-		REFUSE(ans, EBUSY, "vm ", vm->config.name,
-		       ": what is left of its last migration is still being removed");
+		REFUSE(ans, EBUSY, "VM ", vm->config.name,
+		       ": the previous migration is still being cleaned up");
 	core_vm_conflict_check(vm, CORE_INTENT_MIGRATE, ans);
 	if (ans->err)
 		return;
 	if (core_grow_tells(st, vm))
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": its guest is being told that a disk has grown; try again");
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, ": the guest is being notified of a disk's new size; try again");
 	if (cmd->target[0]) {
 		n = core_node_find(st, cmd->target);
 		if (!n)
 			REFUSE(ans, ENOENT, "node ", cmd->target, ": there is no such node");
 		if (n->id == vm->node)
-			REFUSE(ans, EALREADY, "vm ", vm->config.name, " is already on node ", n->name);
+			REFUSE(ans, EALREADY, "VM ", vm->config.name, " is already on node ", n->name);
 		if (!core_node_up(st, n->id))
 			REFUSE(ans, EHOSTDOWN, "node ", n->name, " is ",
-			       core_node_state_name(n->state), ": it takes no VMs");
+			       core_node_state_name(n->state), " and accepts no VMs");
 		core_explain_fit(st, vm, n->id, why, sizeof(why));
 		if (why[0])
-			REFUSE(ans, ENOMEM, "vm ", vm->config.name, " to node ", n->name, ": ", why);
+			REFUSE(ans, ENOMEM, "VM ", vm->config.name, " to node ", n->name, ": ", why);
 		target = n->id;
 	} else {
 		target = core_place(st, vm, CORE_NODE_BIT(vm->node));
 	}
 	if (!target) {
 		core_explain_nowhere(st, vm, CORE_NODE_BIT(vm->node), why, sizeof(why));
-		REFUSE(ans, ENOMEM, "vm ", vm->config.name, ": no other node can take it",
+		REFUSE(ans, ENOMEM, "VM ", vm->config.name, ": no other node can run the VM",
 		       why[0] ? ": " : "", why);
 	}
 	if (cmd->uneven.what) {
@@ -297,8 +302,8 @@ void core_op_vm_migrate(struct core_state *st, struct core_vm *vm, const struct 
 			return;
 	}
 	if (quick && (!vm->config.disk_count || vm->config.disks[0].volume == CORE_NONE))
-		REFUSE(ans, EINVAL, "vm ", vm->config.name,
-		       ": its first disk is on no volume, so there is no place to save it to");
+		REFUSE(ans, EINVAL, "VM ", vm->config.name,
+		       ": quick migration needs the first disk on a volume, to store the saved state");
 	/* For the nodes' balance no guest is held back. */
 	err = core_migrate_start(st, vm, target,
 				 quick		   ? CORE_RUNG_QUICK :
@@ -306,7 +311,7 @@ void core_op_vm_migrate(struct core_state *st, struct core_vm *vm, const struct 
 						     CORE_RUNG_THROTTLED,
 				 false);
 	if (err)
-		REFUSE(ans, -err, "too many operations are under way; try again");
+		REFUSE(ans, -err, "too many operations are in progress; try again");
 	if (cmd->uneven.what)
 		core_balance_begin(st, vm, &cmd->uneven);
 	else
@@ -324,22 +329,22 @@ void core_op_vm_delete(struct core_state *st, struct core_vm *vm, const struct c
 	const struct core_vm *copy = core_vm_copied(st, vm);
 
 	if (copy)
-		REFUSE(ans, EBUSY, "vm ", cmd->name, ": its disks are being copied for VM ", copy->config.name,
+		REFUSE(ans, EBUSY, "VM ", cmd->name, " is being cloned to VM ", copy->config.name,
 		       "; try again when that is done");
 	if (vm->state != CORE_VM_STOPPED && vm->state != CORE_VM_FAILED &&
 	    vm->state != CORE_VM_CREATING)
-		REFUSE(ans, EBUSY, "vm ", cmd->name, " is ", core_vm_state_name(vm->state),
-		       ": stop it first");
+		REFUSE(ans, EBUSY, "VM ", cmd->name, " is ", core_vm_state_name(vm->state),
+		       ": stop the VM first");
 	core_vm_conflict_check(vm, CORE_INTENT_DELETE, ans);
 	if (ans->err)
 		return;
 	if (cmd->keep && (vm->state == CORE_VM_CREATING || vm->op.step == CORE_STEP_CREATE))
-		REFUSE(ans, EBUSY, "vm ", cmd->name, vm->state == CORE_VM_CREATING ? "" : ": a disk of it",
-		       " is being created: its disks cannot be kept yet");
+		REFUSE(ans, EBUSY, "VM ", cmd->name, vm->state == CORE_VM_CREATING ? "" : ": a disk",
+		       " is being created: the disks cannot be kept yet");
 	for (uint8_t i = 0; vm->layers.count && i < vm->config.disk_count; i++)
 		if (core_disk_layered(&vm->config.disks[i]) && (cmd->keep || !vm->config.disks[i].created))
-			REFUSE(ans, EBUSY, "vm ", cmd->name, ": disk ", vm->config.disks[i].path,
-			       " would be kept, and part of it is in checkpoints: delete these first");
+			REFUSE(ans, EBUSY, "VM ", cmd->name, ": disk ", vm->config.disks[i].path,
+			       " would be kept, but has data in checkpoints: delete the checkpoints first");
 	vm->run = false;
 	vm_job(st, vm, cmd, ans);
 	/* Only disks that the cluster created are deleted: from here on it created none. */
@@ -356,7 +361,7 @@ void core_op_vm_cancel(struct core_state *st, struct core_vm *vm, const struct c
 	if (core_ops_cancel(vm, ans))
 		return;
 	if (vm->state != CORE_VM_LIVE || (m->phase != CORE_MIG_INCOMING && m->phase != CORE_MIG_COPY))
-		REFUSE(ans, EINVAL, "vm ", cmd->name, " is ",
+		REFUSE(ans, EINVAL, "VM ", cmd->name, " is ",
 		       vm->state == CORE_VM_LIVE ? core_migration_phase_name(m->phase) :
 						   core_vm_state_name(vm->state),
 		       ": only a live migration that is not committed can be cancelled");

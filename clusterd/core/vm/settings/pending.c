@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/settings/device_count.h"
 #include "clusterd/core/vm/settings/tagged.h"
 
 void core_hardware_copy(struct core_vm_config *to, const struct core_vm_config *from, uint32_t set)
@@ -56,12 +57,48 @@ static bool is_cold(const struct core_vm *vm)
 		vm->state == CORE_VM_WAITING);
 }
 
+static uint32_t *booted_value(const struct core_pending *pending, const struct core_field *f)
+{
+	return &pending->values->booted[__builtin_ctzll(f->bit)];
+}
+
+void core_pending_policy_note(struct core_state *st, struct core_vm *vm,
+			      const struct core_vm_policy *before)
+{
+	if (st->level < CORE_LEVEL_R3 || (!vm->copies && !vm->saved))
+		return;
+	for (const struct core_field *f = core_fields(CORE_SCOPE_POLICY); f->tag; f++) {
+		if (f->applies != CORE_AT_RESTART || !core_field_is_number(f))
+			continue;
+		if (vm->pending.policy_set & f->bit) {
+			if (*booted_value(&vm->pending, f) == core_field_get(f, &vm->policy))
+				vm->pending.policy_set &= ~f->bit;
+		} else if (!core_field_equal(f, before, &vm->policy)) {
+			vm->pending.policy_set |= f->bit;
+			core_vm_resize(st, vm);
+			*booted_value(&vm->pending, f) = (uint32_t)core_field_get(f, before);
+		}
+	}
+	core_vm_resize(st, vm);
+}
+
+void core_pending_policy_undo(const struct core_vm *vm, struct core_vm_policy *policy)
+{
+	for (const struct core_field *f = core_fields(CORE_SCOPE_POLICY); f->tag; f++)
+		if (vm->pending.policy_set & f->bit && core_field_is_number(f))
+			core_field_put(f, policy, *booted_value(&vm->pending, f));
+}
+
 void core_pending_reconcile(struct core_state *st, struct core_vm *vm)
 {
 	struct core_vm_spec before, wanted;
 	struct core_answer answer = { 0 };
 
 	if (!is_cold(vm) && !CORE_MUTANT(530))
+		return;
+	vm->pending.policy_set = 0;
+	core_vm_resize(st, vm);
+	if (!vm->pending.set)
 		return;
 	core_pending_config(vm, &wanted);
 	core_disks_busy(st, vm, &answer);
@@ -74,7 +111,8 @@ void core_pending_reconcile(struct core_state *st, struct core_vm *vm)
 	core_spec_copy(&before, &vm->config);
 	core_vm_config_put(st, vm, core_spec(&wanted));
 	/* A failover must not fail because no node has the capacity for the new hardware. */
-	if (vm->state == CORE_VM_WAITING && !core_place(st, vm, 0)) {
+	if (vm->state == CORE_VM_WAITING &&
+	    (core_vmm_limit_exceeded(&vm->config) || !core_place(st, vm, 0))) {
 		core_vm_config_put(st, vm, core_spec(&before));
 		return;
 	}
@@ -89,10 +127,13 @@ void core_pending_code(struct coder *c, struct core_pending *pending)
 	struct core_vm_config *config;
 
 	code_u32(c, &pending->set);
+	code_u64(c, &pending->policy_set);
+	if (c->r && (pending->set || pending->policy_set))
+		memset(pending->values, 0, sizeof(*pending->values));
+	for (uint64_t bits = pending->policy_set; bits; bits &= bits - 1)
+		code_u32(c, &pending->values->booted[__builtin_ctzll(bits)]);
 	if (!pending->set)
 		return;
-	if (c->r)
-		memset(pending->values, 0, sizeof(*pending->values));
 	config = core_pending_hardware(pending);
 	core_tagged_code(c, CORE_SCOPE_VM, config, CORE_ALL_FIELDS);
 	code_limit8(c, &config->net_count, CORE_NETS_MAX);

@@ -18,6 +18,11 @@ struct core_vm_config *core_pending_config(const struct core_vm *vm, struct core
 /* Replaces the pending changes by those that lead to `wanted`. */
 void core_pending_set(struct core_state *st, struct core_vm *vm,
 		      const struct core_vm_config *wanted);
+/* Call after the policy has changed: notes the settings that the guest gets only at a restart. */
+void core_pending_policy_note(struct core_state *st, struct core_vm *vm,
+			      const struct core_vm_policy *before);
+/* Sets those in `policy` to the values that the guest started with. */
+void core_pending_policy_undo(const struct core_vm *vm, struct core_vm_policy *policy);
 /* Applies the pending changes if the VM has no guest. Runs before each attempt to start the VM. */
 void core_pending_reconcile(struct core_state *st, struct core_vm *vm);
 void core_pending_code(struct coder *c, struct core_pending *pending);
