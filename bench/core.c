@@ -17,12 +17,13 @@
 #include <string.h>
 #include <time.h>
 
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/core.h"
 #include "clusterd/replica/replica.h"
 
-#define NODE_MIB 262144u
+#define NODE_MIB 1048576u
 #define VM_MIB	 512u
-#define LIMIT_US 100000.0 /* a failover of one node among 16 must be decided within */
+#define LIMIT_US 10000.0 /* a failover of one node among 16 must be decided within */
 
 struct figures {
 	double change_us, waiting_us, failover_us, longest_us, encode_us, decode_us;
@@ -33,7 +34,7 @@ struct figures {
 static struct core_state st, copy;
 static struct core_command cmd, scratch;
 static struct core_answer answer;
-static uint8_t bytes[LOG_ENTRY_MAX], snapshot[LOG_SNAPSHOT_MAX];
+static uint8_t bytes[LOG_ENTRY_MAX], snapshot[16u << 20];
 static double apply_us, apply_longest_us;
 static unsigned applied;
 
@@ -49,6 +50,8 @@ static struct core_command *fresh(uint8_t kind, const char *name)
 {
 	memset(&cmd, 0, sizeof(cmd));
 	cmd.kind = kind;
+	cmd.tagged = true;
+	cmd.wall_ms = st.applied_seq * 1000;
 	snprintf(cmd.name, sizeof(cmd.name), "%s", name);
 	return &cmd;
 }
@@ -106,6 +109,13 @@ static void vm_create(unsigned n, uint32_t memory_mib)
 	snprintf(cmd.vm.append, sizeof(cmd.vm.append), "root=/dev/vda1 ro console=ttyS0 quiet");
 	cmd.vm.memory_mib = memory_mib;
 	cmd.vm.cpus = 2;
+	/* Three priorities, and every fourth VM in an anti-affinity pair. */
+	core_policy_default(&cmd.policy);
+	cmd.set = CORE_SET_PRIORITY | CORE_SET_APART | CORE_SET_RESTART_WAIT;
+	cmd.policy.priority = (uint8_t)(CORE_PRIORITY_LOW + n % 3);
+	cmd.policy.restart_wait_s = 0;
+	if (n % 8 < 2)
+		snprintf(cmd.policy.apart, sizeof(cmd.policy.apart), "pair%u", n / 8);
 	cmd.vm.disk_count = 1;
 	snprintf(cmd.volume_names[0], CL_NAME_MAX, "data");
 	snprintf(cmd.vm.disks[0].path, sizeof(cmd.vm.disks[0].path), "vm%04u/disk.img", n);
@@ -142,7 +152,7 @@ static void cluster_make(unsigned nodes, unsigned vms)
 		cmd.node = (uint8_t)id;
 		cmd.uuid[0] = (uint8_t)id;
 		cmd.memory_mib = NODE_MIB;
-		cmd.cpus = 64;
+		cmd.cpus = 512;
 		cmd.seen_seq = st.applied_seq;
 		apply();
 	}
@@ -221,6 +231,7 @@ static void waiting(struct figures *f)
 	for (uint16_t i = st.vm_count; i-- > 0 && n < 64; n++) {
 		struct core_vm *vm = &st.vms[i];
 
+		core_vm_wake(&st, vm);
 		vm->config.memory_mib = 2 * NODE_MIB;
 		vm->state = CORE_VM_WAITING;
 		vm->copies = 0;
@@ -290,8 +301,8 @@ int main(int argc, char **argv)
 	static const struct option options[] = { { "runs", required_argument, NULL, 'r' },
 						 { "json", no_argument, NULL, 'j' },
 						 { 0 } };
-	static const unsigned sizes[][2] = { { 2, 64 },	   { 4, 64 },  { 16, 64 }, { 4, 256 },
-					     { 16, 256 }, { 4, 768 }, { 8, 1024 }, { 16, 1024 } };
+	static const unsigned sizes[][2] = { { 2, 64 }, { 4, 256 }, { 16, 800 }, { 16, 8000 } };
+	struct figures tenth = { 0 };
 	unsigned runs = 5;
 	bool json = false, slow = false;
 	int c;
@@ -307,7 +318,7 @@ int main(int argc, char **argv)
 		}
 	}
 	if (!json)
-		printf("memory per node: state %zu KiB, whole replica %zu KiB\n"
+		printf("address space per node: state %zu KiB, whole replica %zu KiB\n"
 		       "nodes   VMs  change/entry  64 waiting/entry  failover (VMs)     longest entry"
 		       "  snapshot       write     read\n",
 		       sizeof(struct core_state) >> 10, sizeof(struct replica) >> 10);
@@ -335,6 +346,12 @@ int main(int argc, char **argv)
 			       MEDIAN(failover_us) / 1000, all[0].moved, MEDIAN(longest_us) / 1000,
 			       all[0].snapshot_bytes >> 10, MEDIAN(encode_us) / 1000,
 			       MEDIAN(decode_us) / 1000);
+		if (!json && sizes[s][1] == CORE_VMS_MAX)
+			printf("growth from 800 to 8000 VMs: change %.1f, waiting %.1f, failover %.1f, snapshot size %.1f\n",
+			       MEDIAN(change_us) / tenth.change_us, MEDIAN(waiting_us) / tenth.waiting_us,
+			       MEDIAN(failover_us) / tenth.failover_us, (double)all[0].snapshot_bytes / (double)tenth.snapshot_bytes);
+		tenth = (struct figures){ .change_us = MEDIAN(change_us), .waiting_us = MEDIAN(waiting_us),
+					  .failover_us = MEDIAN(failover_us), .snapshot_bytes = all[0].snapshot_bytes };
 		fflush(stdout);
 		free(all);
 	}

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #define ROUNDS_MAX 8
+#define IDLE_FROM_VMS 64 /* smaller clusters gain nothing from skipping idle VMs */
 
 static void vms_reconcile(struct core_state *st)
 {
@@ -243,7 +244,8 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	}
 	reconcile(st);
 	core_tasks_reconcile(st, cmd);
-	core_idle_update(st);
+	if (st->vm_count >= IDLE_FROM_VMS)
+		core_idle_update(st);
 	pace = core_timer_ms(st);
 	/* A deadline was set: time that passed before it does not count. */
 	if (pace == CORE_TICK_MS && st->tick_ms != CORE_TICK_MS)

@@ -9,13 +9,6 @@
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/place.h"
 
-/* Small clusters gain nothing from the cache. The simulator's use it, in order to test it. */
-#ifdef HF_MUTANTS
-#define CACHED_FROM_VMS 1
-#else
-#define CACHED_FROM_VMS 64
-#endif
-
 static bool has_overlay_to_merge(const struct core_layers *layers)
 {
 	for (uint8_t i = 0; i < layers->count; i++)
@@ -52,8 +45,6 @@ static bool has_nothing_to_do(const struct core_state *st, const struct core_vm 
 
 void core_idle_update(struct core_state *st)
 {
-	if (st->vm_count < CACHED_FROM_VMS)
-		return;
 	CORE_EACH_BUSY_VM(st, i)
 	{
 		if (!has_nothing_to_do(st, &st->vms[i]))
