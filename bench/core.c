@@ -7,6 +7,7 @@
  *   waiting   one entry while 64 VMs wait that fit nowhere
  *   failover  a node is lost: every entry from its loss to the last VM_START, all together and the
  *             longest one
+ *   site      all nodes have rebooted and all VMs restart: per entry
  *   snapshot  bytes, and the time to write and to read it
  * Times are CPU time of this thread, medians of N runs (5); they say nothing of the network or the disk.
  */
@@ -26,7 +27,7 @@
 #define LIMIT_US 10000.0 /* a failover of one node among 16 must be decided within */
 
 struct figures {
-	double change_us, waiting_us, failover_us, longest_us, encode_us, decode_us;
+	double change_us, waiting_us, failover_us, longest_us, encode_us, decode_us, site_us;
 	unsigned moved;
 	long snapshot_bytes;
 };
@@ -110,7 +111,6 @@ static void vm_create(unsigned n, uint32_t memory_mib)
 	cmd.vm.memory_mib = memory_mib;
 	cmd.vm.cpus = 2;
 	/* Three priorities, and every fourth VM in an anti-affinity pair. */
-	core_policy_default(&cmd.policy);
 	cmd.set = CORE_SET_PRIORITY | CORE_SET_APART | CORE_SET_RESTART_WAIT;
 	cmd.policy.priority = (uint8_t)(CORE_PRIORITY_LOW + n % 3);
 	cmd.policy.restart_wait_s = 0;
@@ -131,6 +131,18 @@ static void members(core_nodes nodes)
 	apply();
 }
 
+static void hello(unsigned id, uint8_t boot)
+{
+	fresh(CORE_CMD_HELLO, "");
+	cmd.node = (uint8_t)id;
+	cmd.uuid[0] = (uint8_t)id;
+	cmd.uuid[1] = boot;
+	cmd.memory_mib = NODE_MIB;
+	cmd.cpus = 512;
+	cmd.seen_seq = st.applied_seq;
+	apply();
+}
+
 static void cluster_make(unsigned nodes, unsigned vms)
 {
 	char name[CL_NAME_MAX];
@@ -147,15 +159,8 @@ static void cluster_make(unsigned nodes, unsigned vms)
 		apply();
 	}
 	members((core_nodes)((1u << nodes) - 1));
-	for (unsigned id = 1; id <= nodes; id++) {
-		fresh(CORE_CMD_HELLO, "");
-		cmd.node = (uint8_t)id;
-		cmd.uuid[0] = (uint8_t)id;
-		cmd.memory_mib = NODE_MIB;
-		cmd.cpus = 512;
-		cmd.seen_seq = st.applied_seq;
-		apply();
-	}
+	for (unsigned id = 1; id <= nodes; id++)
+		hello(id, 0);
 	fresh(CORE_CMD_VOLUME_ADD, "data");
 	snprintf(cmd.lun, sizeof(cmd.lun), "naa.600140500000000000000000000000001");
 	apply();
@@ -223,6 +228,25 @@ static void failover(struct figures *f, unsigned nodes)
 	settle(0);
 }
 
+static void site_start(struct figures *f, unsigned nodes)
+{
+	members((core_nodes)((1u << nodes) - 1));
+	for (unsigned id = 1; id <= nodes; id++)
+		hello(id, 1);
+	counters_clear();
+	for (unsigned ticks = 0; settle(0), count(CORE_VM_RUNNING, 0) < st.vm_count; ticks++) {
+		if (ticks > 1000) {
+			fprintf(stderr, "core: the VMs do not restart\n");
+			exit(1);
+		}
+		fresh(CORE_CMD_TICK, "");
+		cmd.delta_ms = 500;
+		cmd.seen_seq = st.applied_seq;
+		apply();
+	}
+	f->site_us = apply_us / applied;
+}
+
 static void waiting(struct figures *f)
 {
 	unsigned n = 0;
@@ -270,6 +294,7 @@ static void measure(unsigned nodes, unsigned vms, struct figures *f)
 	f->decode_us = now_us() - begin;
 	change(f, vms);
 	failover(f, nodes);
+	site_start(f, nodes);
 	waiting(f);
 }
 
@@ -320,7 +345,7 @@ int main(int argc, char **argv)
 	if (!json)
 		printf("address space per node: state %zu KiB, whole replica %zu KiB\n"
 		       "nodes   VMs  change/entry  64 waiting/entry  failover (VMs)     longest entry"
-		       "  snapshot       write     read\n",
+		       "  snapshot       write     read  site start/entry\n",
 		       sizeof(struct core_state) >> 10, sizeof(struct replica) >> 10);
 	for (unsigned s = 0; s < CL_ARRAY_LEN(sizes); s++) {
 		struct figures *all = calloc(runs, sizeof(*all));
@@ -341,11 +366,11 @@ int main(int argc, char **argv)
 			       all[0].snapshot_bytes, MEDIAN(encode_us), MEDIAN(decode_us),
 			       sizeof(struct core_state), sizeof(struct replica));
 		else
-			printf("%5u %5u %9.1f us %13.1f us %9.2f ms (%3u) %9.2f ms %9ld KiB %6.2f ms %5.2f ms\n",
+			printf("%5u %5u %9.1f us %13.1f us %9.2f ms (%3u) %9.2f ms %9ld KiB %6.2f ms %5.2f ms %10.1f us\n",
 			       sizes[s][0], sizes[s][1], MEDIAN(change_us), MEDIAN(waiting_us),
 			       MEDIAN(failover_us) / 1000, all[0].moved, MEDIAN(longest_us) / 1000,
 			       all[0].snapshot_bytes >> 10, MEDIAN(encode_us) / 1000,
-			       MEDIAN(decode_us) / 1000);
+			       MEDIAN(decode_us) / 1000, MEDIAN(site_us));
 		if (!json && sizes[s][1] == CORE_VMS_MAX)
 			printf("growth from 800 to 8000 VMs: change %.1f, waiting %.1f, failover %.1f, snapshot size %.1f\n",
 			       MEDIAN(change_us) / tenth.change_us, MEDIAN(waiting_us) / tenth.waiting_us,

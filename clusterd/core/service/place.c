@@ -130,22 +130,29 @@ static uint8_t goal(const struct core_state *st, const struct core_service *s, c
 	return place(st, s, goals->active, why);
 }
 
+static void active_count(const struct core_state *st, uint16_t active[CL_NODES_MAX + 1])
+{
+	for (uint8_t id = 0; id <= CL_NODES_MAX; id++)
+		active[id] = 0;
+	for (uint16_t i = 0; i < st->service_count; i++)
+		active[st->services[i].at] += st->services[i].state != CORE_SERVICE_UNUSED;
+}
+
 /* Nobody comes after itself, so this ends after as many rounds as there are links. */
 void core_service_goals(const struct core_state *st, struct core_goals *ret)
 {
 	bool changed = true;
 
-	for (uint8_t id = 0; id <= CL_NODES_MAX; id++)
-		ret->active[id] = 0;
-	for (uint16_t i = 0; i < st->service_count; i++) {
+	for (uint16_t i = 0; i < st->service_count; i++)
 		ret->node[i] = 0;
-		ret->active[st->services[i].at] += st->services[i].state != CORE_SERVICE_UNUSED;
-	}
 	for (uint16_t round = 0; round <= st->service_count && changed; round++) {
 		changed = false;
+		active_count(st, ret->active);
 		for (uint16_t i = 0; i < st->service_count; i++) {
 			uint8_t node = goal(st, &st->services[i], ret, &ret->why[i]);
 
+			/* Resources that start in the same entry spread over the nodes. */
+			ret->active[node] += st->level >= CORE_LEVEL_R3 && !st->services[i].at;
 			changed |= node != ret->node[i];
 			ret->node[i] = node;
 		}

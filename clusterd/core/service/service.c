@@ -24,22 +24,10 @@ void core_service_set(struct core_state *st, struct core_service *s, uint8_t sta
 	core_cause_tell(st, &s->cause);
 }
 
-static struct core_effect *effect_find(struct core_state *st, const struct core_service *s)
-{
-	uint16_t index = (uint16_t)(s - st->services);
-
-	for (uint16_t i = 0; i < st->effect_count; i++)
-		if (core_effect_of_service(st->effects[i].kind) && st->effects[i].port == index)
-			return &st->effects[i];
-	return NULL;
-}
-
 static void effect_give(struct core_state *st, struct core_service *s, enum core_effect_kind kind)
 {
 	struct core_effect *fx;
 
-	if (effect_find(st, s))
-		return;
 	fx = core_effect_new(st, kind, s->at, CORE_NONE, CORE_NONE);
 	if (!fx)
 		return;
@@ -253,7 +241,7 @@ static void running_reconcile(struct core_state *st, struct core_service *s, uin
 	core_service_set(st, s, CORE_SERVICE_STOPPING, node ? core_cause(CORE_WHY_SERVICE_MOVES, node, 0, 0) : why);
 }
 
-static void one_reconcile(struct core_state *st, struct core_service *s, uint8_t node, struct core_cause why)
+static void one_reconcile(struct core_state *st, struct core_service *s, bool has_effect, uint8_t node, struct core_cause why)
 {
 	if (s->held)
 		hold_reconcile(st, s);
@@ -269,26 +257,34 @@ static void one_reconcile(struct core_state *st, struct core_service *s, uint8_t
 		running_reconcile(st, s, node, why);
 		break;
 	}
-	if (s->state == CORE_SERVICE_STARTING && core_node_ok(st, s->at))
+	if (!has_effect && s->state == CORE_SERVICE_STARTING && core_node_ok(st, s->at))
 		effect_give(st, s, CORE_FX_SERVICE_START);
-	if (s->state == CORE_SERVICE_STOPPING && core_node_ok(st, s->at) && st->now_ms >= s->again_ms)
+	if (!has_effect && s->state == CORE_SERVICE_STOPPING && core_node_ok(st, s->at) && st->now_ms >= s->again_ms)
 		effect_give(st, s, CORE_FX_SERVICE_STOP);
 	if (s->state == CORE_SERVICE_STOPPED && s->remove && !s->at) {
+		char text[CORE_TEXT_MAX];
+
+		core_text_join(text, sizeof(text), "resource ", s->config.name, " removed", NULL);
 		core_service_set(st, s, CORE_SERVICE_UNUSED, core_cause(CORE_WHY_OPERATOR, 0, 0, 0));
-		core_job_end(st, &s->job, true, "removed");
+		core_job_end(st, &s->job, true, text);
 	}
 }
 
 void core_services_reconcile(struct core_state *st)
 {
+	bool has_effect[CORE_SERVICES_MAX];
 	struct core_goals goals;
 
 	if (!st->service_count)
 		return;
+	memset(has_effect, 0, st->service_count);
+	for (uint16_t i = 0; i < st->effect_count; i++)
+		if (core_effect_of_service(st->effects[i].kind))
+			has_effect[st->effects[i].port] = true;
 	core_service_goals(st, &goals);
 	for (uint16_t i = 0; i < st->service_count; i++)
 		if (st->services[i].state != CORE_SERVICE_UNUSED)
-			one_reconcile(st, &st->services[i], goals.node[i], core_cause(goals.why[i].reason, goals.why[i].node, 0, 0));
+			one_reconcile(st, &st->services[i], has_effect[i], goals.node[i], core_cause(goals.why[i].reason, goals.why[i].node, 0, 0));
 }
 
 uint64_t core_services_wait_ms(const struct core_state *st)

@@ -283,3 +283,9 @@ TESTS += clusterd_guest_test
 clusterd_guest_test_SOURCES = %D%/guest_test.c %D%/core_flow.h
 clusterd_guest_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_guest_test_LDADD = libclusterd_io.a $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(CUNIT_LIBS)
+
+check_PROGRAMS += capacity_test
+TESTS += capacity_test
+capacity_test_SOURCES = %D%/capacity_test.c
+capacity_test_CFLAGS = $(clusterd_policy_test_CFLAGS)
+capacity_test_LDADD = $(clusterd_policy_test_LDADD)

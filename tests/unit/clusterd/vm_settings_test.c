@@ -144,6 +144,24 @@ static void pending_until_cold(void)
 	CU_ASSERT_EQUAL(set_memory(0), -EBADMSG); /* as a node of that release answers */
 }
 
+static void policy_pending_until_cold(void)
+{
+	static const struct core_vm_policy scsi = { .scsi = 1, .priority = CORE_PRIORITY_HIGH };
+	static uint8_t bytes[1 << 18];
+
+	flow_cluster();
+	CU_ASSERT(!flow_vm_set("web", CORE_SET_SCSI | CORE_SET_PRIORITY, &scsi));
+	run(CORE_CMD_VM_MIGRATE);
+	CU_ASSERT(!core_snapshot_decode(&st, bytes,
+					(size_t)core_snapshot_encode(&st, bytes, sizeof(bytes))));
+	CU_ASSERT_EQUAL(flow_web()->pending.policy_set, CORE_SET_SCSI);
+	CU_ASSERT(!set_memory(0) && !flow_web()->pending.policy_set && !flow_web()->policy.scsi);
+	CU_ASSERT_EQUAL(flow_web()->policy.priority, CORE_PRIORITY_HIGH);
+	CU_ASSERT(!flow_vm_set("web", CORE_SET_SCSI, &scsi));
+	run(CORE_CMD_VM_STOP);
+	CU_ASSERT(!flow_web()->pending.policy_set && flow_web()->policy.scsi);
+}
+
 static uint32_t memory_after_restart(uint32_t pending_mib)
 {
 	struct core_command *cmd;
@@ -170,4 +188,5 @@ static void restart_comes_first(void)
 UNIT_MAIN("VM settings", { "every row is stored, hashed, and written and read as JSON", every_row },
 	  { "other encodings are refused", one_encoding }, { "text as people type it", typed_text },
 	  { "a change stays pending while the guest exists", pending_until_cold },
+	  { "policy settings are pending too", policy_pending_until_cold },
 	  { "a change that fits no node does not block a restart", restart_comes_first })
