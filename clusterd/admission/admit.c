@@ -159,23 +159,23 @@ void cd_cluster_token(struct cd *cd, struct cd_ipc_call *call, const json_t *req
 	if (cd_state(cd)->keys.step) {
 		cd_ipc_reply_error(
 			call, EBUSY,
-			"the cluster's keys are being changed, and a token is good for one CA:"
-			" ask again when `clusterctl status` does not say so any more");
+			"the cluster's keys are being changed: request a token when "
+			"`clusterctl status` shows that the change is complete");
 		return;
 	}
 	if (node[0] && !cl_name_valid(node)) {
-		cd_ipc_reply_error(call, EINVAL, "node name '%.80s' is not an allowed name", node);
+		cd_ipc_reply_error(call, EINVAL, "node name '%.80s' is not valid", node);
 		return;
 	}
 	if (!record) {
-		cd_ipc_reply_error(call, EBUSY, "%u tokens are open: use them or wait 15 minutes",
+		cd_ipc_reply_error(call, EBUSY, "%u tokens are unused: use them or wait 15 minutes",
 				   CD_TOKENS_MAX);
 		return;
 	}
 	cd_path(path, sizeof(path), CD_DIR_STATE, "tls/ca.key");
 	if (access(path, R_OK) < 0) {
 		cd_ipc_reply_error(call, ENOKEY,
-				   "this node has no copy of the CA's key: ask another member");
+				   "this node has no copy of the CA's key: run the command on another member");
 		return;
 	}
 	cd_path(path, sizeof(path), CD_DIR_STATE, "tls/ca.pem");
@@ -199,7 +199,7 @@ void cd_cluster_token(struct cd *cd, struct cd_ipc_call *call, const json_t *req
 	}
 	if (rc < 0) {
 		record->there = false;
-		cd_ipc_reply_error(call, -rc, "no token: %s: %s", path, strerror(-rc));
+		cd_ipc_reply_error(call, -rc, "cannot create a token: %s: %s", path, strerror(-rc));
 		return;
 	}
 	cd_ipc_reply(call, json_pack("{s:b s:s s:s s:i}", "ok", 1, "token", text, "address",
@@ -291,7 +291,7 @@ static char *member_answer(struct admit *admit)
 		rc = cd_roles_sign(json_object_get(admit->json, "csrs"), ca_key, ca, admit->name,
 				   admit->admission, &certs);
 	if (rc < 0) {
-		snprintf(admit->error, sizeof(admit->error), "the certificates cannot be made (%s: %s)",
+		snprintf(admit->error, sizeof(admit->error), "the certificates cannot be created (%s: %s)",
 			 path, strerror(-rc));
 		return NULL;
 	}
@@ -312,7 +312,7 @@ static char *member_answer(struct admit *admit)
 /* An older release does not say. */
 static bool lists_it(struct admit *admit, const struct cd_conf_node *member)
 {
-	char why[256] = "it has not read the new list of nodes";
+	char why[256] = "the new node list was not loaded";
 	json_t *answer, *listed;
 	bool lists = cd_member_ask(member->address, CD_ASK_MEMBER, &answer, why, sizeof(why)) == 0;
 
@@ -482,7 +482,7 @@ static json_t *keys_answer(const struct cd *cd, const json_t *request)
 
 	if (!keys->step || cd_hex_decode(cd_field_text(request, "ca"), ca, sizeof(ca)) < 0 ||
 	    memcmp(ca, keys->ca, sizeof(ca)) != 0 || cd_keyring_give(ca, &cert, &key) < 0)
-		return json_pack("{s:b s:s}", "ok", 0, "error", "it is not there");
+		return json_pack("{s:b s:s}", "ok", 0, "error", "not found");
 	answer = json_pack("{s:b s:s s:s}", "ok", 1, "ca", cert, "ca_key", key);
 	free(cert);
 	cl_secret_free(key);
@@ -493,10 +493,10 @@ static json_t *keys_answer(const struct cd *cd, const json_t *request)
 static json_t *question_begin(struct admit *admit, const json_t *request)
 {
 	if (admit->cd->admission->questions >= QUESTIONS_MAX)
-		return json_pack("{s:b s:s}", "ok", 0, "error", "it is answering others: ask again");
+		return json_pack("{s:b s:s}", "ok", 0, "error", "the node is busy: try again");
 	admit->question = cd_question_new(admit->cd, request);
 	if (!admit->question)
-		return json_pack("{s:b s:s}", "ok", 0, "error", "the question is not understood");
+		return json_pack("{s:b s:s}", "ok", 0, "error", "invalid request");
 	admit->cd->admission->questions++;
 	return NULL;
 }
@@ -570,22 +570,22 @@ static void accept_done(struct cd_job *job)
 	if (!admit_parse(admit, &version)) {
 		admit_refuse(admit, -EBADMSG,
 			     version == CD_JOIN_VERSION || version <= 0 ?
-				     "the request to join is not understood" :
-				     "the request to join is of version %lld, allowed is %d: install"
-				     " the same release on both nodes",
+				     "invalid join request" :
+				     "the join request has version %lld, expected %d: install the "
+				     "same release on both nodes",
 			     (long long)version, CD_JOIN_VERSION);
 		return;
 	}
 	token = token_find(cd, admit->secret);
 	if (!token || token_over(token)) {
 		admit_refuse(admit, -EACCES,
-			     "the token is %s: a token is good once, for 15 minutes, at the node that"
-			     " gave it",
-			     token ? "too old" : "not known here");
+			     "the token is %s: a token is valid once, for 15 minutes, on the node "
+			     "that issued it",
+			     token ? "expired" : "not known here");
 		return;
 	}
 	if (token->used_by[0] && strcmp(token->used_by, admit->name) != 0) {
-		admit_refuse(admit, -EACCES, "the token was used by node %s: a token is good once",
+		admit_refuse(admit, -EACCES, "the token was used by node %s: a token is valid once",
 			     token->used_by);
 		return;
 	}
@@ -639,7 +639,7 @@ void cd_cluster_admit(struct cd *cd, int fd)
 	admit->knock = admit->door_fd < 0 ? -EAGAIN :
 					    cl_gate_enter(&cd->admission->join_knocks, who, admit->door_fd);
 	if (admit->knock < 0 || cd->admission->joins > JOINS_MAX) {
-		knock_refused(cd, admit->address, "too many that have not said who they are");
+		knock_refused(cd, admit->address, "too many unauthenticated connections");
 		admit_free(admit);
 		close(fd);
 		return;

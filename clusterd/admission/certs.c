@@ -61,7 +61,7 @@ static void look_done(struct cd_job *base)
 	if (look->made < 0)
 		cl_warning("%s", look->error);
 	else if (look->made > 0)
-		cl_notice("%d certificates of this node were made anew", look->made);
+		cl_notice("%d certificates of this node were re-created", look->made);
 	cd_host_certs(look->cd, &look->certs);
 	look->cd->admission->certs_ms = cd_now_ms() + EVERY_MS;
 	free(look);

@@ -113,7 +113,7 @@ static void create_run(struct cd_job *base)
 	conf_self(setup);
 	job->rc = cd_setup_create(setup);
 	if (job->rc < 0)
-		snprintf(job->error, sizeof(job->error), "the cluster's keys cannot be made: %s",
+		snprintf(job->error, sizeof(job->error), "the cluster's keys cannot be created: %s",
 			 strerror(-job->rc));
 	else
 		job->rc = cd_setup_apply(setup, job->error, sizeof(job->error));
@@ -296,7 +296,7 @@ static int join_ask(struct setup_job *job)
 	int rc = cd_roles_ask(setup->roles, setup->self.name, &csrs);
 
 	if (rc < 0) {
-		snprintf(job->error, sizeof(job->error), "the node's keys cannot be made: %s",
+		snprintf(job->error, sizeof(job->error), "the node's keys cannot be created: %s",
 			 strerror(-rc));
 		return rc;
 	}
@@ -314,12 +314,12 @@ static int join_ask(struct setup_job *job)
 		rc = answer_take(job, json);
 		if (rc < 0)
 			snprintf(job->error, sizeof(job->error),
-				 "%s: its answer does not hold what a member needs", job->address);
+				 "%s: the reply to the join request is incomplete", job->address);
 	} else {
 		const char *text = cd_field_text(json, "error");
 
 		rc = -EACCES;
-		snprintf(job->error, sizeof(job->error), "%s refused: %.400s; the token was given by node %s", job->address,
+		snprintf(job->error, sizeof(job->error), "%s refused: %.400s; the token was issued by node %s", job->address,
 			 text[0] ? text : "no reason given", job->token.issuer);
 	}
 	json_decref(json);
@@ -334,7 +334,7 @@ static int csvd_end(struct setup_job *job)
 
 	if (rc < 0)
 		snprintf(job->error, sizeof(job->error),
-			 "an earlier csvd runs here, and it is not known whether it has ended: %s",
+			 "cannot confirm that the previous csvd on this node has exited: %s",
 			 strerror(-rc));
 	return rc;
 }
@@ -376,7 +376,7 @@ static void join_done(struct cd_job *base)
 	cd_ports_listen(cd);
 	cl_notice("joined cluster %s as node %s", cd->self->cluster, cd->self->name);
 	cd_ipc_reply(job->call, json_pack("{s:b s:i s:s s:s}", "ok", 1, "job", 0, "state", "done",
-					  "text", "joined; the cluster's state is on its way"));
+					  "text", "joined the cluster; synchronizing the cluster state"));
 	setup_end(job);
 }
 
@@ -402,7 +402,7 @@ static void leave_done(struct cd_job *base)
 		setup_fail(job);
 		return;
 	}
-	cl_notice("the remains of cluster %s were removed; clusterd restarts", cd->self->cluster);
+	cl_notice("the leftover files of cluster %s were removed; clusterd restarts", cd->self->cluster);
 	cd_ipc_reply(job->call, json_pack("{s:b s:b}", "ok", 1, "restarts", 1));
 	setup_end(job);
 	qb_loop_stop(cd->loop);
@@ -433,8 +433,8 @@ void cd_cluster_join(struct cd *cd, struct cd_ipc_call *call, const json_t *requ
 	if (cd_token_decode(cd_field_text(request, "token"), &job->token) < 0) {
 		job->rc = -EBADMSG;
 		snprintf(job->error, sizeof(job->error),
-			 "the token is damaged or cut: expected the whole text that `clusterctl cluster"
-			 " token` printed");
+			 "the token is damaged or truncated: expected the complete text that "
+			 "`clusterctl cluster token` printed");
 	}
 	if (job->rc == 0)
 		job->rc = cd_setup_node_name(job->setup->self.name, job->error, sizeof(job->error));
@@ -458,12 +458,12 @@ static void self_follow(struct cd *cd)
 	const struct core_node *n = &st->nodes[cd->self->id];
 
 	if (st->name[0] && strcmp(st->name, cd->self->cluster) != 0) {
-		cl_notice("cluster %s is called %s now", cd->self->cluster, st->name);
+		cl_notice("cluster %s renamed to %s", cd->self->cluster, st->name);
 		memcpy(cd->self->cluster, st->name, sizeof(cd->self->cluster));
 		cd->admission->renamed = true;
 	}
 	if (n->state != CORE_NODE_UNUSED && strcmp(n->address, cd->self->address) != 0) {
-		cl_notice("this node's address is %s now, %s before", n->address, cd->self->address);
+		cl_notice("this node's address changed to %s from %s", n->address, cd->self->address);
 		memcpy(cd->self->address, n->address, sizeof(cd->self->address));
 		cd->admission->renamed = true;
 		cd_ports_move(cd);

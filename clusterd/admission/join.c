@@ -175,9 +175,8 @@ int cd_join_ask(const char *address, const struct cd_token *token, const char *r
 	if (rc == -EKEYREJECTED) {
 		free(*ret_error);
 		fail(ret_error, rc,
-		     "%s port %u: its certificate is not of the cluster that the token names, or "
-		     "not for"
-		     " its join port",
+		     "%s port %u: the certificate is not a join certificate of the cluster that "
+		     "issued the token",
 		     address, token->port);
 	}
 	return rc;

@@ -258,7 +258,7 @@ int cd_keyring_step(enum core_keys_step step, const uint8_t ca[CD_FINGERPRINT_BY
 	cl_secret_free(key);
 	if (rc < 0) {
 		snprintf(error, cap_bytes, "%s/tls: %s", cd_path_dir(CD_DIR_STATE),
-			 rc == -ENOKEY ? "the new CA is not there" : strerror(-rc));
+			 rc == -ENOKEY ? "the new CA is missing" : strerror(-rc));
 		return rc;
 	}
 	if (shown && cd_roles_ensure(node, admission, error, cap_bytes) < 0)

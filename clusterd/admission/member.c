@@ -30,7 +30,7 @@ int cd_member_ask(const char *address, const char *request, json_t **ret_answer,
 		return 0;
 	json_decref(*ret_answer);
 	*ret_answer = NULL;
-	snprintf(error, cap_bytes, "its answer is not understood");
+	snprintf(error, cap_bytes, "invalid reply");
 	return -EBADMSG;
 }
 
@@ -45,7 +45,7 @@ json_t *cd_member_says(const char *name, const char *address, const char *questi
 		return NULL;
 	if (!json_is_true(json_object_get(json, "ok")))
 		snprintf(error, cap_bytes, "%.200s",
-			 cd_field_text(json, "error")[0] ? cd_field_text(json, "error") : "its answer is not understood");
+			 cd_field_text(json, "error")[0] ? cd_field_text(json, "error") : "invalid reply");
 	else if (strcmp(cd_field_text(json_object_get(json, part), "node"), name) != 0)
 		snprintf(error, cap_bytes, "another node answers at %s", address);
 	else

@@ -90,7 +90,7 @@ static void turn_done(struct cd_job *base)
 	struct turn *turn = (struct turn *)base;
 
 	if (turn->rc < 0)
-		cl_warning("a node is cut off while the keys change, and corosync cannot be told of the new one: %s",
+		cl_warning("a node is isolated during the key change, and corosync cannot load the new key: %s",
 			   turn->error);
 	free(turn);
 }
@@ -128,7 +128,7 @@ json_t *cd_outside_answer(struct cd *cd, const char *name, uint64_t admission)
 	 * missed the change keeps all the others from settling, and then nobody has a majority.
 	 */
 	if (!status.safe || !status.open) {
-		answer = json_pack("{s:b s:s}", "ok", 0, "error", "this node has no majority");
+		answer = json_pack("{s:b s:s}", "ok", 0, "error", "this node has no quorum");
 	} else if (node && node->state != CORE_NODE_REMOVING && node->admission == admission) {
 		answer = json_pack("{s:b s:b}", "ok", 1, "member", 1);
 		ring_turn(cd);
@@ -228,8 +228,8 @@ static void removed_say(struct cd *cd, json_int_t when_ms)
 	if (when_ms > 0 && gmtime_r(&when, &tm))
 		strftime(date, sizeof(date), " on %Y-%m-%d at %H:%M UTC", &tm);
 	say(cd, true,
-	    "this node was taken out of cluster %s%s: `clusterctl cluster join` brings it back as "
-	    "a new one",
+	    "this node was removed from cluster %s%s: `clusterctl cluster join` adds it as a new "
+	    "node",
 	    cd->self->cluster, date);
 }
 
@@ -248,10 +248,9 @@ static void ask_done(struct cd_job *base)
 		removed_say(ask->cd, ask->removed_ms);
 	else if (ask->strange)
 		say(ask->cd, false,
-		    "%s knows other keys than this node: if the cluster has changed its keys "
-		    "without"
-		    " it, stop clusterd and corosync, empty %s, start clusterd and run `clusterctl"
-		    " cluster join`",
+		    "%s has different keys from this node: if the cluster has changed its keys "
+		    "without this node, stop clusterd and corosync, empty %s, start clusterd and "
+		    "run `clusterctl cluster join`",
 		    ask->address, cd_path_dir(CD_DIR_STATE));
 	if (ask->newer && !ask->out)
 		cd_nodes_take(ask->cd, &ask->conf);

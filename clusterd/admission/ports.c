@@ -25,7 +25,7 @@ static void console_take(struct cd *cd, int fd)
 	int rc = cd_console_serve(fd);
 
 	if (rc < 0 && rc != -EAGAIN)
-		cl_warning("a console for another node: %s", strerror(-rc));
+		cl_warning("console connection from another node: %s", strerror(-rc));
 }
 
 static const struct {

@@ -239,9 +239,9 @@ int cd_roles_ensure(const char *node, uint64_t admission, char *error, size_t ca
 				continue;
 			snprintf(
 				error, cap_bytes,
-				"the certificate for the role '%s' is missing and this node has no"
-				" %s to make it: copy that file from another member (mode 0600) and"
-				" start clusterd again",
+				"the certificate for the role '%s' is missing and this node has no "
+				"%s to create it: copy that file from another member (mode 0600) "
+				"and start clusterd again",
 				cd_role_names[i], path);
 			return -ENOKEY;
 		}

@@ -203,8 +203,7 @@ int cd_setup_address(const char *given, char out[CD_ADDRESS_MAX], char *error, s
 			 given, seen);
 	else
 		snprintf(error, cap_bytes,
-			 "this node has %u addresses that could be the cluster's (%s): choose with"
-			 " --address",
+			 "this node has %u possible cluster addresses (%s): choose with --address",
 			 n, seen);
 	return -EADDRNOTAVAIL;
 }

@@ -71,8 +71,8 @@ void core_meant_check(const struct core_state *st, const struct core_command *cm
 		n = core_node_find(st, cmd->name);
 		if (n && n->incarnation != cmd->incarnation)
 			CORE_REFUSE(ans, ESTALE, "node ", n->name,
-				    " came back after this command was given: nothing was "
-				    "changed; look at it again first");
+				    " rejoined after this command was issued: nothing was "
+				    "changed; check the node's state first");
 		break;
 	case CORE_CMD_VM_DELETE:
 	case CORE_CMD_DISK_GROW:
@@ -87,9 +87,9 @@ void core_meant_check(const struct core_state *st, const struct core_command *cm
 	case CORE_CMD_VM_CLAIM:
 		vm = core_vm_find(st, cmd->name, NULL);
 		if (vm && memcmp(vm->config.uuid, cmd->uuid, sizeof(cmd->uuid)) != 0)
-			CORE_REFUSE(ans, ESTALE, "vm ", cmd->name,
-				    " was made anew after this command was given: nothing was "
-				    "changed; look at it again first");
+			CORE_REFUSE(ans, ESTALE, "VM ", cmd->name,
+				    " was re-created after this command was issued: nothing "
+				    "was changed; check the VM's state first");
 		break;
 	}
 }

@@ -44,10 +44,10 @@ void core_op_notify_add(struct core_state *st, const struct core_command *cmd, s
 		if (!r->id)
 			free = free ? free : r;
 		else if (!r->secret && core_str_equal(r->place, cmd->text))
-			REFUSE(ans, EEXIST, "notify add: ", r->place, " is told already");
+			REFUSE(ans, EEXIST, "notify add: ", r->place, " is already a recipient");
 	}
 	if (!free)
-		REFUSE(ans, ENOSPC, "notify add: 8 are told already, which is the most; remove one first");
+		REFUSE(ans, ENOSPC, "notify add: the limit of 8 recipients is reached; remove one first");
 	say(st, CORE_WHY_NOTIFY_ADDED, 0, 0, cmd->text);
 	memset(free, 0, sizeof(*free));
 	free->id = st->applied_seq;
@@ -70,7 +70,7 @@ void core_op_notify_remove(struct core_state *st, const struct core_command *cmd
 	struct core_receiver *r = receiver_find(st, cmd->generation);
 
 	if (!r)
-		REFUSE(ans, ENOENT, "notify remove: that receiver is there no more");
+		REFUSE(ans, ENOENT, "notify remove: the recipient no longer exists");
 	say(st, CORE_WHY_NOTIFY_REMOVED, 0, 0, r->place);
 	memset(r, 0, sizeof(*r));
 }

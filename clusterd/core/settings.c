@@ -93,7 +93,7 @@ int core_settings_check(const struct core_state *st, const struct core_set *sets
 		if (sets[i].setting >= core_setting_count_at(st->level)) {
 			core_text_add(&t, s->name);
 			core_text_add(&t,
-				      ": not before all nodes know it: `clusterctl cluster level`");
+				      ": the cluster's functional level is too low: see `clusterctl cluster level`");
 			return -EINVAL;
 		}
 		if (at < sizeof(timing))

@@ -239,7 +239,7 @@ static void release_result(struct core_state *st, struct core_volume *v,
 		v->remove = false;
 		v->retry_ms = 0;
 		core_job_end(st, &v->job, false,
-			     result->text[0] ? result->text : "the owner could not release it");
+			     result->text[0] ? result->text : "the owner could not release the volume");
 		core_volume_set(st, v, CORE_VOLUME_OPENING,
 				core_cause(CORE_WHY_OWN_FAILED, fx->node, result->code, 0));
 		break;

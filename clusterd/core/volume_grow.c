@@ -24,8 +24,8 @@ void core_op_volume_grow(struct core_state *st, const struct core_command *cmd, 
 	if (!v)
 		REFUSE(ans, ENOENT, "volume ", cmd->name, ": there is no such volume");
 	if (st->level < CORE_LEVEL_R2)
-		REFUSE(ans, ENOTSUP, "volume ", v->name, ": the cluster's functional level is too low to let it grow: "
-		       "clusterctl cluster level --raise");
+		REFUSE(ans, ENOTSUP, "volume ", v->name, ": the cluster's functional level is too low to grow a "
+		       "volume: clusterctl cluster level --raise");
 	if (v->state != CORE_VOLUME_ACTIVE || v->remove)
 		REFUSE(ans, EBUSY, "volume ", v->name, " is ", v->remove ? "being removed" : core_volume_state_name(v->state),
 		       ": only an active volume can grow");

@@ -28,7 +28,7 @@ static void users_check(const struct core_state *st, uint16_t index, struct core
 		if (st->services[i].state != CORE_SERVICE_UNUSED && c->with == CORE_WITH_VOLUME &&
 		    core_str_equal(c->with_name, st->volumes[index].name))
 			REFUSE(ans, EBUSY, "volume ", st->volumes[index].name, ": resource ", c->name,
-			       " is with it; remove the resource first");
+			       " follows this volume; remove the resource first");
 	}
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm_config *c = &st->vms[i].config;
@@ -50,8 +50,8 @@ void core_op_volume_remove(struct core_state *st, const struct core_command *cmd
 	if (!v)
 		REFUSE(ans, ENOENT, "volume ", cmd->name, ": there is no such volume");
 	if (st->level < CORE_LEVEL_R2)
-		REFUSE(ans, ENOTSUP, "volume ", v->name, ": the cluster's functional level is too low to remove it: "
-		       "clusterctl cluster level --raise");
+		REFUSE(ans, ENOTSUP, "volume ", v->name, ": the cluster's functional level is too low to remove a "
+		       "volume: clusterctl cluster level --raise");
 	if (v->state == CORE_VOLUME_ADDING)
 		REFUSE(ans, EBUSY, "volume ", v->name, " is still being added");
 	users_check(st, index, ans);
@@ -82,7 +82,7 @@ static void out(struct core_state *st, uint16_t index)
 	struct core_volume *v = &st->volumes[index];
 	char text[CORE_TEXT_MAX];
 
-	core_text_join(text, sizeof(text), "volume ", v->name, " is out of the cluster; what is on its LUN is still there", NULL);
+	core_text_join(text, sizeof(text), "volume ", v->name, " removed from the cluster; the data on the LUN was kept", NULL);
 	core_job_end(st, &v->job, true, text);
 	core_trace_add(st, CORE_OBJECT_VOLUME, v->name, v->state, CORE_VOLUME_UNUSED, core_cause(CORE_WHY_VOLUME_OUT, 0, 0, 0));
 	memset(v, 0, sizeof(*v));

@@ -108,11 +108,11 @@ void core_op_witness_set(struct core_state *st, const struct core_command *cmd, 
 	if (is_qnetd(cmd->text) && st->level < CORE_LEVEL_R2)
 		CORE_REFUSE(ans, EOPNOTSUPP, "qnetd as a witness needs functional level 8: clusterctl cluster level --raise");
 	if (w->id)
-		CORE_REFUSE(ans, EEXIST, "there is a witness: ", w->place,
+		CORE_REFUSE(ans, EEXIST, "the cluster already has a witness: ", w->place,
 			    w->leaving ? "; its vote is still being withdrawn" :
 					 "; remove it first: clusterctl witness remove");
 	if (!cmd->generation || !cmd->text[0] || strlen(cmd->text) >= sizeof(w->place))
-		CORE_REFUSE(ans, EINVAL, "a witness's place has 1 to 127 characters");
+		CORE_REFUSE(ans, EINVAL, "a witness's location must have 1 to 127 characters");
 	w->id = cmd->generation;
 	w->leaving = w->voter = false;
 	core_str_copy(w->place, sizeof(w->place), cmd->text);
@@ -133,12 +133,12 @@ void core_op_witness_remove(struct core_state *st, const struct core_command *cm
 	if (!st->witness.id)
 		CORE_REFUSE(ans, ENOENT, "the cluster has no witness");
 	if (st->witness.leaving)
-		CORE_REFUSE(ans, EALREADY, "its vote is being withdrawn already, which a majority must agree to");
+		CORE_REFUSE(ans, EALREADY, "the witness's vote is already being withdrawn, which needs quorum");
 	/* Its vote rests, and corosync would count it again. */
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
 		if (core_witness_relieves(st, id))
 			CORE_REFUSE(ans, EBUSY, "node ", st->nodes[id].name,
-				    " is away: without the witness there would be no majority now; bring the node back, or "
+				    " is absent: without the witness there would be no quorum; bring the node back, or "
 				    "remove it, first");
 	if (!st->witness.voter) {
 		forget(st);
@@ -194,7 +194,7 @@ void core_witness_session(struct core_state *st, const struct core_command *cmd,
 	bool granted = cmd->session == CORE_SESSION_GRANTED;
 
 	if (!is_qnetd(w->place) || cmd->generation != w->id || (cmd->session == CORE_SESSION_OPEN && w->voter))
-		CORE_REFUSE(ans, ESTALE, "the session comes too late");
+		CORE_REFUSE(ans, ESTALE, "the qnetd session is out of date");
 	if (cmd->session == CORE_SESSION_OPEN) {
 		w->ready |= CORE_NODE_BIT(cmd->node);
 	} else if (!w->voter) {

@@ -29,7 +29,7 @@ static int mail_place(const char *address, char place[CORE_CAUSE_MAX], char erro
 	if (!len || len > CORE_CAUSE_MAX - sizeof(MAIL) || !isalnum((unsigned char)address[0]) ||
 	    strspn(address, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@._%+=/-") != len)
 		return cd_check_fail(error, CD_NOTICE_ERROR_MAX, -EINVAL,
-				     "'%.60s' is no mail address: allowed are up to 122 of A-Z a-z 0-9 @ . _ %% + = / -", address);
+				     "'%.60s' is not a mail address: allowed are up to 122 of A-Z a-z 0-9 @ . _ %% + = / -", address);
 	snprintf(place, CORE_CAUSE_MAX, MAIL "%s", address);
 	return 0;
 }
@@ -48,7 +48,7 @@ static int hook_place(const char *url, size_t scheme_len, char place[CORE_CAUSE_
 			len = 0;
 	if (!len || len >= CD_NOTICE_URL_MAX || end == host || end - host > 100)
 		return cd_check_fail(error, CD_NOTICE_ERROR_MAX, -EINVAL,
-				     "the URL is not understood: allowed are up to %u visible ASCII characters but \" and \\, with a host",
+				     "invalid URL: allowed are up to %u visible ASCII characters but \" and \\, with a host",
 				     CD_NOTICE_URL_MAX - 1);
 	snprintf(place, CORE_CAUSE_MAX, "%.*s%.*s/...", (int)scheme_len, url, (int)(end - host), host);
 	return 0;
@@ -85,7 +85,7 @@ static int program_fail(const char *program, int rc, char *out, char error[CD_NO
 		return cd_check_fail(error, CD_NOTICE_ERROR_MAX, rc, "%s: %s", program, strerror(-rc));
 	if (rc == 127)
 		return cd_check_fail(error, CD_NOTICE_ERROR_MAX, -ENOENT, "%s is not installed on this node", program);
-	return cd_check_fail(error, CD_NOTICE_ERROR_MAX, -EIO, "%s: %.110s (exit %d)", program, line[0] ? line : "it failed", rc);
+	return cd_check_fail(error, CD_NOTICE_ERROR_MAX, -EIO, "%s: %.110s (exit %d)", program, line[0] ? line : "failed", rc);
 }
 
 static int mail_send(const char *address, const struct cd_message *message, char error[CD_NOTICE_ERROR_MAX])
@@ -141,7 +141,7 @@ static int hook_send(const char *url, const struct cd_message *message, char err
 	len = strlen(out);
 	if (len >= 3 && out[len - 3] == '2')
 		return 0;
-	return cd_check_fail(error, CD_NOTICE_ERROR_MAX, -EPROTO, "the web hook answered %.3s, expected is 200 to 299",
+	return cd_check_fail(error, CD_NOTICE_ERROR_MAX, -EPROTO, "the webhook returned status %.3s, expected 200 to 299",
 			     len >= 3 ? out + len - 3 : "nothing");
 }
 

@@ -46,7 +46,7 @@ static char *lines_make(const json_t *events, unsigned more)
 		fprintf(out, "%s  %s: %s\n", when, cd_field_text(event, "urgency"), cd_field_text(event, "text"));
 	}
 	if (more)
-		fprintf(out, "... and %u more: `clusterctl events` has them all\n", more);
+		fprintf(out, "... and %u more: `clusterctl events` lists them all\n", more);
 	if (fclose(out))
 		abort();
 	return text;

@@ -121,7 +121,7 @@ static void sending_run(struct cd_job *job)
 		if (rc == 0)
 			text[strcspn(text, "\n")] = '\0';
 		else
-			snprintf(s->error, sizeof(s->error), "no node that is up has its URL: remove it and add it anew");
+			snprintf(s->error, sizeof(s->error), "no node that is up has the recipient's URL: remove the recipient and add it again");
 	}
 	if (rc == 0 && s->message)
 		(void)cd_notice_deliver(s->receiver.place, text ? text + 4 : NULL, s->message, s->error);
@@ -286,7 +286,7 @@ static void sending_done(struct cd_job *job)
 		mine->has_secret = !s->error[0];
 	} else {
 		if (s->error[0])
-			cl_warning("%s could not be told of %u events: %s", s->receiver.place, s->events, s->error);
+			cl_warning("%s could not be notified of %u events: %s", s->receiver.place, s->events, s->error);
 		else
 			mine->sent = s->up_to;
 		told_propose(s->cd, mine, s->up_to, s->events, s->error);
@@ -383,7 +383,7 @@ void cd_notices_test(struct cd *cd, const struct core_receiver *receiver, void (
 	char text[200];
 	json_t *events;
 
-	snprintf(text, sizeof(text), "a test, sent by node %s: so you are told what happens to this cluster", cd->self->name);
+	snprintf(text, sizeof(text), "test notification sent by node %s", cd->self->name);
 	events = json_pack("[{s:I s:s s:s s:s s:s}]", "ts_ms", (json_int_t)cd_wall_ms(), "object", "cluster", "name",
 			   cd_state(cd)->name, "urgency", "info", "text", text);
 	s->message = cd_message_new(cd_state(cd)->name, cd->self->name, events, 0, true);

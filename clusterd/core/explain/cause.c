@@ -76,7 +76,7 @@ static void add_more(struct core_text *t, const struct core_state *st,
 /* "the processors: n1 at 92, n2 at 31 per cent" */
 static void add_uneven(struct core_text *t, const struct core_state *st, const struct core_cause *cause)
 {
-	core_text_add(t, (cause->n2 & 0xff) == CORE_LOAD_CPU ? "the processors: " : "memory: ");
+	core_text_add(t, (cause->n2 & 0xff) == CORE_LOAD_CPU ? "CPU load: " : "memory: ");
 	core_text_node(t, st, (uint8_t)cause->n1);
 	core_text_add(t, " at ");
 	core_text_u64(t, cause->n2 >> 8 & 0xff);
@@ -84,7 +84,7 @@ static void add_uneven(struct core_text *t, const struct core_state *st, const s
 	core_text_node(t, st, cause->node);
 	core_text_add(t, " at ");
 	core_text_u64(t, cause->n2 >> 16 & 0xff);
-	core_text_add(t, " per cent");
+	core_text_add(t, " percent");
 }
 
 void core_text_cause(struct core_text *t, const struct core_state *st,

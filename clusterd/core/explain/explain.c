@@ -21,12 +21,12 @@ static void add_verdict(struct core_text *t, const struct core_state *st, const 
 	case CORE_FIT_OK:
 		break;
 	case CORE_FIT_STATE:
-		core_text_add(t, "it is ");
+		core_text_add(t, "the node is ");
 		core_text_add(t, core_node_state_name(st->nodes[node].state));
-		core_text_add(t, ", so it takes no VMs");
+		core_text_add(t, " and accepts no VMs");
 		break;
 	case CORE_FIT_POSSIBLE:
-		core_text_add(t, "it is not one of the possible owners");
+		core_text_add(t, "not one of the possible owners");
 		break;
 	case CORE_FIT_VOLUME:
 		core_text_add(t, "volume ");
@@ -37,17 +37,17 @@ static void add_verdict(struct core_text *t, const struct core_state *st, const 
 		add_need(t, "", v->need, " MiB are needed, ", v->have, " MiB are free");
 		break;
 	case CORE_FIT_CPUS:
-		add_need(t, "", v->need, " vCPUs are needed, ", v->have, " are free, by ");
+		add_need(t, "", v->need, " vCPUs are needed, ", v->have, " are free at ");
 		core_text_u64(t, st->settings.overcommit);
-		core_text_add(t, " for each CPU");
+		core_text_add(t, " per host CPU");
 		break;
 	case CORE_FIT_COUNT:
-		add_need(t, "it has ", v->have, " VMs, the most for one node is ", v->have, "");
+		add_need(t, "the node has ", v->have, " VMs, the maximum per node is ", v->have, "");
 		break;
 	case CORE_FIT_APART:
 		core_text_add(t, "VM ");
 		core_text_add(t, st->vms[v->index].config.name);
-		core_text_add(t, " of the same anti-affinity group is there");
+		core_text_add(t, " of the same anti-affinity group runs there");
 		break;
 	case CORE_FIT_PROCESSOR:
 		core_processor_explain(t, st, vm, node);
@@ -96,16 +96,16 @@ static void add_home(struct core_text *t, const struct core_state *st, const str
 
 	if (!vm->home || vm->home == vm->node || vm->state == CORE_VM_STOPPED)
 		return;
-	core_text_add(t, "  its home is node ");
+	core_text_add(t, "  home node: ");
 	core_text_add(t, n->name);
 	if (n->state != CORE_NODE_UP) {
 		core_text_add(t, ", which is ");
 		core_text_add(t, core_node_state_name(n->state));
 	}
 	if (vm->policy.failback == CORE_FAILBACK_NEVER) {
-		core_text_add(t, "; it goes back only by `node resume --failback`");
+		core_text_add(t, "; fails back only with `node resume --failback`");
 	} else if (core_failback_waits(st, vm)) {
-		core_text_add(t, "; it goes back between the hours ");
+		core_text_add(t, "; fails back between the hours ");
 		core_text_u64(t, vm->policy.failback_from);
 		core_text_add(t, " and ");
 		core_text_u64(t, vm->policy.failback_to);
@@ -131,7 +131,7 @@ void core_explain_vm(struct core_text *t, const struct core_state *st, const str
 		core_text_add(t, st->nodes[id].name);
 		core_text_add(t, ": ");
 		if (core_room_judge(st, &room, core_vm_index(st, vm), id, &verdict))
-			core_text_add(t, "it has room now");
+			core_text_add(t, "has enough capacity now");
 		else
 			add_verdict(t, st, vm, id, &verdict);
 		core_text_add(t, "\n");
@@ -151,7 +151,7 @@ void core_explain_node(struct core_text *t, const struct core_state *st, const s
 		if (vm->state == CORE_VM_UNUSED || !(vm->copies & CORE_NODE_BIT(n->id)))
 			continue;
 		core_cause_render(st, &vm->cause, text, sizeof(text));
-		core_text_add(t, "  still there: VM ");
+		core_text_add(t, "  remaining: VM ");
 		core_text_add(t, vm->config.name);
 		core_text_add(t, ", ");
 		core_text_add(t, core_vm_state_name(vm->state));
@@ -162,7 +162,7 @@ void core_explain_node(struct core_text *t, const struct core_state *st, const s
 	for (i = 0; i < st->volume_count; i++) {
 		if (st->volumes[i].state == CORE_VOLUME_UNUSED || st->volumes[i].owner != n->id)
 			continue;
-		core_text_add(t, "  still there: volume ");
+		core_text_add(t, "  remaining: volume ");
 		core_text_add(t, st->volumes[i].name);
 		core_text_add(t, ", ");
 		core_text_add(t, core_volume_state_name(st->volumes[i].state));

@@ -67,10 +67,10 @@ static void why_vm(struct core_text *t, const struct core_state *st, const struc
 		if (!core_node_ok(st, vm->node)) {
 			core_text_add(t, ", which is ");
 			core_text_add(t, core_node_state_name(st->nodes[vm->node].state));
-			core_text_add(t, " (so what it does there cannot be seen)");
+			core_text_add(t, " (the VM's actual state is unknown)");
 		}
 	}
-	core_text_add(t, vm->run ? "; it should run" : "; it should not run");
+	core_text_add(t, vm->run ? "; requested state: running" : "; requested state: stopped");
 	core_text_add(t, "; generation ");
 	core_text_u64(t, vm->generation);
 	if (vm->cause.reason) {
@@ -96,7 +96,7 @@ static void why_node(struct core_text *t, const struct core_state *st, const str
 	core_text_add(t, ", key ");
 	core_text_hex(t, n->pr_key);
 	if (n->over) {
-		core_text_add(t, "; proof that it holds nothing: ");
+		core_text_add(t, "; fencing proof: ");
 		core_text_add(t, core_proof_name(n->proof));
 	}
 	core_text_add(t, ".\n");
@@ -128,7 +128,7 @@ static void why_volume(struct core_text *t, const struct core_state *st, const s
 		core_text_add(t, ": ");
 		core_text_cause(t, st, &v->cause);
 	}
-	core_text_add(t, v->owner ? "; owner " : "; without owner");
+	core_text_add(t, v->owner ? "; owner " : "; no owner");
 	if (v->owner)
 		core_text_node(t, st, v->owner);
 	core_text_add(t, ", term ");
@@ -138,7 +138,7 @@ static void why_volume(struct core_text *t, const struct core_state *st, const s
 			continue;
 		core_text_add(t, "; node ");
 		core_text_node(t, st, id);
-		core_text_add(t, " may still write to it");
+		core_text_add(t, " may still write to the volume");
 	}
 	core_text_add(t, ".\n");
 }
@@ -150,10 +150,10 @@ static void why_service(struct core_text *t, const struct core_state *st, const 
 	core_text_add(t, " is ");
 	core_text_add(t, core_service_state_name(s->state));
 	if (s->at) {
-		core_text_add(t, s->held ? "; it was on node " : " on node ");
+		core_text_add(t, s->held ? "; last on node " : " on node ");
 		core_text_node(t, st, s->at);
 	}
-	core_text_add(t, s->run ? "; it should run" : "; it should not run");
+	core_text_add(t, s->run ? "; requested state: running" : "; requested state: stopped");
 	if (s->cause.reason) {
 		core_text_add(t, ": ");
 		core_text_cause(t, st, &s->cause);

@@ -27,7 +27,7 @@ int core_timing_check(const struct core_timing *timing, uint32_t level, char *te
 		add(&t, "skew", CORE_SKEW_MS, " = ");
 	core_text_u64(&t, CORE_KILLED_MS(timing, level));
 	add(&t, " must not be more than takeover-ms", timing->takeover_ms,
-	    ": a VM could start elsewhere before the node that lost it has ended it");
+	    ": a VM could start elsewhere before the lost node has stopped it");
 	return -EINVAL;
 }
 
@@ -63,18 +63,18 @@ static void other_rows(struct core_timing_model *m, const struct core_state *st)
 
 	if (st->level >= CORE_LEVEL_R2) {
 		row(m, "isolated", "disk heartbeat", CORE_HEARTBEAT_ALIVE_MS,
-		    "a lost node that has written since then lives: it is left alone for its VMs' --isolation");
-		row(m, "isolated", "mail", st->timing.takeover_ms / 4, "its fence waits so long for its word that its VMs have ended");
+		    "a lost node with a heartbeat this recent is alive; the --isolation of its VMs applies");
+		row(m, "isolated", "mail", st->timing.takeover_ms / 4, "fencing waits this long for the node to confirm that its VMs have stopped");
 	}
-	row(m, "storage", "storage-ms", storage_ms, "a node says that a LUN does not answer it");
-	row(m, "storage", "settle", CORE_STORAGE_SETTLE_MS, "then it is given up, if the LUN answers others");
+	row(m, "storage", "storage-ms", storage_ms, "a node reports a LUN as unreachable");
+	row(m, "storage", "settle", CORE_STORAGE_SETTLE_MS, "then the node is evicted, if other nodes reach the LUN");
 	if (st->level >= CORE_LEVEL_R3)
 		row(m, "storage", "storage-grace-s", 1000 * st->settings.storage_grace_s,
 		    "after an outage on all nodes, from the first node's recovery until others are evicted");
 	if (st->level < CORE_LEVEL_R2 || !st->settings.sanlock)
 		return;
-	row(m, "sanlock", "renewal", CORE_SANLOCK_FAIL_MS(storage_ms), "it pauses the VMs of a node that could not write for so long");
-	row(m, "sanlock", "watchdog", CORE_WATCHDOG_MS, "then a node that still holds leases is reset, and DEAD: a proof where its key is gone already");
+	row(m, "sanlock", "renewal", CORE_SANLOCK_FAIL_MS(storage_ms), "sanlock pauses the VMs of a node that could not write for this long");
+	row(m, "sanlock", "watchdog", CORE_WATCHDOG_MS, "then a node that still holds leases is reset and DEAD, which proves fencing if its key was already absent");
 }
 
 void core_timing_model(const struct core_state *st, const struct core_totem *totem, const struct core_pace *pace,
@@ -93,28 +93,28 @@ void core_timing_model(const struct core_state *st, const struct core_totem *tot
 	if (totem->known) {
 		row(m, "detection", "token", totem->token_ms, "corosync: a token is missed");
 		row(m, "detection", "consensus", totem->consensus_ms,
-		    "corosync: the others agree that it is gone");
+		    "corosync: the others agree that the node is lost");
 	}
 	row(m, "detection", "silent-ms", t->silent_ms,
-	    "only clusterd is gone: the node is left alone this long");
+	    "only clusterd is down: fencing is deferred this long");
 	row(m, "detection", "unheard", CORE_UNHEARD_MS,
-	    "clusterd stands still: the others take it for gone");
+	    "clusterd hangs: the other nodes consider it down");
 	row(m, "the lost node", "lease", CORE_LEASE_MS(t),
-	    "its VMs freeze by themselves so long after its last proof of a majority");
+	    "VMs pause themselves this long after the node last confirmed quorum");
 	row(m, "the lost node", "freeze-kill-ms", t->freeze_kill_ms,
-	    "its clusterd freezes them at once when it is cut off, and kills them so long after, or when the lease ends");
+	    "an isolated clusterd pauses its VMs at once, and kills them after this time or when the lease expires");
 	row(m, "fencing", "preempt-and-abort", pace->ms[CORE_PACE_FENCE],
 	    pace->samples[CORE_PACE_FENCE] ? "as measured here" : "assumed, nothing was measured");
-	row(m, "fencing", "one try at most", fence, "a LUN that does not answer; then another node tries");
+	row(m, "fencing", "one try at most", fence, "timeout for an unreachable LUN; then another node tries");
 	row(m, "restart", "takeover-ms", t->takeover_ms,
-	    level < CORE_LEVEL_R2 ? "its VMs start elsewhere not sooner after its loss" :
-				      "its VMs start elsewhere not sooner after a majority answered it last");
-	row(m, "the lost node", "beat", CORE_BEAT_OF(CORE_LEASE_MS(t)), "so often it asks whether a majority hears it");
-	row(m, "restart", "tick", CORE_TICK_MS, "grain of the cluster's time");
-	row(m, "restart", "volume", own, "a node takes over a volume that the lost one owned");
+	    level < CORE_LEVEL_R2 ? "minimum delay from the node's loss until its VMs start elsewhere" :
+				      "minimum delay from the node's last contact with a majority until its VMs start elsewhere");
+	row(m, "the lost node", "beat", CORE_BEAT_OF(CORE_LEASE_MS(t)), "interval of the network heartbeat that confirms quorum");
+	row(m, "restart", "tick", CORE_TICK_MS, "resolution of the cluster's clock");
+	row(m, "restart", "volume", own, "a node takes over a volume that the lost node owned");
 	row(m, "restart", "start", pace->ms[CORE_PACE_START], "a VM's process starts");
 	if (st->device_count)
-		row(m, "restart", "power off", 0, "no hold follows a fence device's confirmed power off");
+		row(m, "restart", "power off", 0, "no takeover delay follows a power-off confirmed by a fence device");
 	other_rows(m, st);
 	m->known = totem->known;
 	m->detect_ms = detect;
@@ -122,12 +122,12 @@ void core_timing_model(const struct core_state *st, const struct core_totem *tot
 	m->restart_ms = hold > proof ? hold : proof;
 	m->restart_worst_ms = hold > proof_worst ? hold : proof_worst;
 	rule(m, true, CORE_LEASE_MS(t) + CORE_LEASE_STOP_MS, t->takeover_ms,
-	     "lease + stop <= takeover-ms", "a VM could run on while it starts elsewhere");
+	     "lease + stop <= takeover-ms", "a VM could keep running while it starts elsewhere");
 	rule(m, true, CORE_KILLED_MS(t, level), t->takeover_ms,
 	     level < CORE_LEVEL_R2 ? "freeze-kill-ms + kill + skew <= takeover-ms" : "freeze-kill-ms + kill <= takeover-ms",
-	     "a VM could start elsewhere before the node that lost it has ended it");
+	     "a VM could start elsewhere before the lost node has stopped it");
 	if (totem->known)
 		rule(m, false, detect + CORE_OPEN_MS + 2 * CORE_BEAT_OF(CORE_LEASE_MS(t)), CORE_LEASE_MS(t),
 		     "token + consensus + log + 2 beats <= lease",
-		     "the VMs of nodes that are well would freeze for a moment whenever a node dies");
+		     "the VMs of healthy nodes would pause briefly whenever a node fails");
 }

@@ -32,8 +32,8 @@ static void others_check(const struct core_state *st, const struct core_node *n,
 		if (away & CORE_NODE_BIT(id))
 			REFUSE(ans, EBUSY, "node ", n->name, ": node ", st->nodes[id].name, " is ",
 			       core_node_state_name(st->nodes[id].state),
-			       " and would look for it at its old address: bring it back, or take it out: "
-			       "clusterctl node remove ", st->nodes[id].name);
+			       " and would keep using the old address: bring that node back, or remove "
+			       "it: clusterctl node remove ", st->nodes[id].name);
 }
 
 static void links_check(const struct core_state *st, const struct core_node *n, const struct core_command *cmd,
@@ -49,12 +49,12 @@ static void links_check(const struct core_state *st, const struct core_node *n, 
 		const struct core_node *holder = core_address_holder(st, address);
 
 		if (address[0] && i && !cmd->links[i - 1][0])
-			REFUSE(ans, EINVAL, "node ", n->name, ": links have no gaps");
+			REFUSE(ans, EINVAL, "node ", n->name, ": links must be numbered without gaps");
 		if (holder && holder != n)
-			REFUSE(ans, EEXIST, "node ", n->name, ": address ", address, " is that of node ", holder->name);
+			REFUSE(ans, EEXIST, "node ", n->name, ": address ", address, " is in use by node ", holder->name);
 		for (unsigned k = 0; k < i && address[0]; k++)
 			if (core_str_equal(cmd->links[k], address))
-				REFUSE(ans, EINVAL, "node ", n->name, ": address ", address, " is named for two links");
+				REFUSE(ans, EINVAL, "node ", n->name, ": address ", address, " is specified for two links");
 		if (!old[0] || core_str_equal(old, address))
 			continue;
 		changed++;
@@ -63,11 +63,11 @@ static void links_check(const struct core_state *st, const struct core_node *n, 
 	if (CORE_MUTANT(134))
 		return;
 	if (only)
-		REFUSE(ans, EINVAL, "node ", n->name, ": it has a single link to the others, which cannot change while it is "
-		       "used: give every node a second address first, and take the old one away afterwards");
+		REFUSE(ans, EINVAL, "node ", n->name, ": the only cluster link cannot change while in use: give every node a second "
+		       "address first, then remove the old one");
 	if (changed > 1)
-		REFUSE(ans, EINVAL, "node ", n->name, ": only one of its links can change at a time, so that the others "
-		       "keep it in the cluster: change one, wait until `clusterctl status` shows it connected, then the next");
+		REFUSE(ans, EINVAL, "node ", n->name, ": only one link can change at a time: change one, wait until `clusterctl status` shows it "
+		       "connected, then change the next");
 }
 
 void core_op_node_address(struct core_state *st, struct core_node *n, const struct core_command *cmd,

@@ -84,11 +84,11 @@ void core_op_device_add(struct core_state *st, const struct core_command *cmd, s
 		REFUSE(ans, EOPNOTSUPP, "fence device ", d->name, ": the cluster's functional level is too low: "
 		       "clusterctl cluster level --raise");
 	if (!cl_name_valid(d->name) || strncmp(d->agent, "fence_", 6) != 0 || !in_range(d))
-		REFUSE(ans, EINVAL, "fence device ", d->name, ": its name, its agent or a number is out of range");
+		REFUSE(ans, EINVAL, "fence device ", d->name, ": the name, the agent or a number is out of range");
 	if (core_device_find(st, d->name))
 		REFUSE(ans, EEXIST, "fence device ", d->name, " already exists");
 	if (!d->nodes || !all_there(st, d->nodes))
-		REFUSE(ans, ENOENT, "fence device ", d->name, ": it is for no node, or for one that does not exist");
+		REFUSE(ans, ENOENT, "fence device ", d->name, ": no node, or an unknown node, is specified");
 	if (same_plug(d, d))
 		REFUSE(ans, EINVAL, "fence device ", d->name, ": two nodes have the same plug");
 	for (uint8_t i = 0; i < st->device_count; i++)
@@ -99,7 +99,7 @@ void core_op_device_add(struct core_state *st, const struct core_command *cmd, s
 		if (i >= st->device_count || !st->devices[i].config.name[0])
 			slot = &st->devices[i];
 	if (!slot)
-		REFUSE(ans, ENOSPC, "fence device ", d->name, ": there are 32 fence devices already");
+		REFUSE(ans, ENOSPC, "fence device ", d->name, ": the limit of 32 fence devices is reached");
 	if (slot == &st->devices[st->device_count])
 		st->device_count++;
 	memset(slot, 0, sizeof(*slot));
@@ -223,8 +223,8 @@ static void test_reconcile(struct core_state *st, struct core_device *d)
 	core_effect_drop(st, fx);
 	if (!there || (!blind && !unable)) {
 		core_job_end(st, &d->job, there != 0,
-			     there ? "it answers every node, and says that its nodes have power" :
-				     "none of its nodes is up: nothing can be tested");
+			     there ? "the fence device responds to every node and reports its nodes powered on" :
+				     "cannot test the fence device: none of its nodes is up");
 		return;
 	}
 	if (st->now_ms < d->retry_ms)

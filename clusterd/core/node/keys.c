@@ -67,7 +67,7 @@ void core_op_rekey(struct core_state *st, const struct core_command *cmd, struct
 	}
 	if (!core_node_ok(st, cmd->node))
 		REFUSE(ans, EBUSY, "node ", st->nodes[cmd->node].name, " is ",
-		       core_node_state_name(st->nodes[cmd->node].state), ": ask a node that is up");
+		       core_node_state_name(st->nodes[cmd->node].state), ": run the command on a node that is up");
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
 		if (st->nodes[id].state != CORE_NODE_UNUSED && st->nodes[id].leave)
 			REFUSE(ans, EBUSY, "node ", st->nodes[id].name,
@@ -76,9 +76,9 @@ void core_op_rekey(struct core_state *st, const struct core_command *cmd, struct
 		if ((core_nodes_in(st) & CORE_NODE_BIT(id)) && !core_node_ok(st, id))
 			REFUSE(ans, EBUSY, "node ", st->nodes[id].name, " is ",
 			       core_node_state_name(st->nodes[id].state),
-			       ", and every node must get the new keys: bring it back, or take it out: "
-			       "clusterctl node remove ", st->nodes[id].name);
-	core_job_end(st, &k->job, false, "given up: the node that had made the new keys is away, or has lost them");
+			       ", and every node must get the new keys: bring the node back, or remove "
+			       "it: clusterctl node remove ", st->nodes[id].name);
+	core_job_end(st, &k->job, false, "key change aborted: the node that created the new keys is absent or has lost them");
 	k->seq = st->applied_seq;
 	k->maker = cmd->node;
 	k->leaked = false;
@@ -111,9 +111,9 @@ static void keys_end(struct core_state *st)
 
 	step_set(st, CORE_KEYS_SAME, CORE_WHY_KEYS_DONE, 0);
 	core_job_end(st, &k->job, true,
-		     k->leaked ? "the keys were changed, but a node that was taken out meanwhile may "
+		     k->leaked ? "the keys were changed, but a node that was removed meanwhile may "
 				 "know the new ones: run `clusterctl cluster rekey` again"
-			       : "the keys were changed; certificates from before are refused");
+			       : "the keys were changed; the old certificates are refused");
 }
 
 /* Who has the new CA's key and can give it, or 0. */
@@ -144,8 +144,8 @@ static void maker_out(struct core_state *st)
 		return;
 	step_set(st, CORE_KEYS_SAME, CORE_WHY_KEYS_MAKER_OUT, 0);
 	core_job_end(st, &k->job, false,
-		     "the node that had made the new keys was taken out, and no other has them: run "
-		     "`clusterctl cluster rekey` again");
+		     "the node that created the new keys was removed, and no other node has them: "
+		     "run `clusterctl cluster rekey` again");
 }
 
 void core_keys_reconcile(struct core_state *st)

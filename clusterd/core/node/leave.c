@@ -88,7 +88,7 @@ static void vms_check(const struct core_state *st, const struct core_node *n, st
 		if (!(vm->copies & bit) || core_place(st, vm, bit))
 			continue;
 		core_explain_nowhere(st, vm, bit, text, sizeof(text));
-		REFUSE(ans, EBUSY, "node ", n->name, ": VM ", vm->config.name, " can go nowhere: ", text);
+		REFUSE(ans, EBUSY, "node ", n->name, ": VM ", vm->config.name, " has no destination: ", text);
 	}
 }
 
@@ -104,29 +104,30 @@ static void volumes_check(const struct core_state *st, const struct core_node *n
 			taker |= id != n->id && core_node_up(st, id) && (v->attached & CORE_NODE_BIT(id));
 		if (!taker)
 			REFUSE(ans, EBUSY, "node ", n->name, ": volume ", v->name,
-			       " can go nowhere: no other node that is up has it attached");
+			       " has no destination: no other node that is up has the volume attached");
 	}
 }
 
 void core_leave_check(const struct core_state *st, const struct core_node *n, struct core_answer *ans)
 {
 	if (st->level < CORE_LEVEL_R2)
-		REFUSE(ans, ENOTSUP, "node ", n->name, ": the cluster's functional level is too low to leave it: "
-		       "clusterctl cluster level --raise");
+		REFUSE(ans, ENOTSUP, "node ", n->name, ": the cluster's functional level is too low for `cluster "
+		       "leave`: clusterctl cluster level --raise");
 	if (!(core_nodes_in(st) & (core_nodes)~CORE_NODE_BIT(n->id)))
-		REFUSE(ans, EINVAL, "node ", n->name, " is the only one: a cluster ends when its last machine is emptied");
+		REFUSE(ans, EINVAL, "node ", n->name, " is the only node and cannot leave the cluster");
 	if (st->disarmed)
-		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster is disarmed, and nobody removes keys: "
-		       "clusterctl cluster arm first");
+		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster is disarmed and cannot remove keys: "
+		       "run clusterctl cluster arm first");
 	/* It may have made them, and nobody else has them yet. */
 	if (st->keys.step)
-		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster's keys are being changed: "
-		       "leave when `clusterctl status` no longer says so");
+		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster's keys are being changed: leave "
+		       "when `clusterctl status` shows that the change is "
+		       "complete");
 	if (!core_node_ok(st, n->id))
 		REFUSE(ans, EBUSY, "node ", n->name, " is ", core_node_state_name(n->state),
-		       ": only a node that is up can leave; another one can take it out: clusterctl node remove ", n->name);
+		       ": only a node that is up can leave; remove this node from another one: clusterctl node remove ", n->name);
 	if (core_node_alone(st, n->id))
-		REFUSE(ans, EBUSY, "node ", n->name, " is the only one that is up: bring another one back first");
+		REFUSE(ans, EBUSY, "node ", n->name, " is the only node that is up: bring another node back first");
 	core_remove_votes_check(st, n, ans);
 	if (!ans->err)
 		volumes_check(st, n, ans);
@@ -158,7 +159,7 @@ void core_leave_reconcile(struct core_state *st, struct core_node *n)
 		return;
 	}
 	if ((st->alive | st->members) & CORE_NODE_BIT(n->id)) {
-		core_text_join(text, sizeof(text), "node ", n->name, " is empty and has no vote any more: it goes", NULL);
+		core_text_join(text, sizeof(text), "node ", n->name, " is drained, has no vote and is leaving the cluster", NULL);
 		core_job_end(st, &n->job, true, text);
 		core_node_set(st, n, n->state, core_cause(CORE_WHY_LEAVE_GOES, 0, 0, 0));
 		return;

@@ -108,11 +108,11 @@ void core_power_reconcile(struct core_state *st, struct core_node *n)
 	if (p->asked && !core_power_can(st, n->id)) {
 		/* Its device was removed, or does not mean it any more: the node is not kept out for that. */
 		p->asked = false;
-		core_job_end(st, &p->job, false, "no fence device is left that can power it off");
+		core_job_end(st, &p->job, false, "no remaining fence device can power the node off");
 	} else if (p->asked && n->seen && n->over && core_node_alone(st, n->id)) {
 		/* It has stopped everything, and may be the last one that can run anything (seed 6246139). */
 		p->asked = false;
-		core_job_end(st, &p->job, false, "the node is back, and no other is up that could power it off");
+		core_job_end(st, &p->job, false, "the node is back, and no other node is up to power it off");
 	}
 	spared_proven(st, n, p);
 	if (!st->device_count)

@@ -35,7 +35,7 @@ static void is_off(struct core_state *st, struct core_node *n, uint8_t by, const
 
 	p->off = true;
 	p->asked = false;
-	st->told = evidence[0] ? evidence : "its fence device confirms that";
+	st->told = evidence[0] ? evidence : "power-off confirmed by the fence device";
 	core_job_end_reason(st, &p->job, true, cause);
 	core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, cause);
 	st->told = NULL;
@@ -81,7 +81,7 @@ void core_op_node_fence(struct core_state *st, struct core_node *n, const struct
 	struct core_power *p = &st->power[n->id];
 
 	if (st->disarmed)
-		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster is disarmed, and nobody fences: "
+		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster is disarmed and does not fence: run "
 		       "clusterctl cluster arm first");
 	if (p->asked) {
 		ans->job = p->job; /* asked again */
@@ -89,14 +89,14 @@ void core_op_node_fence(struct core_state *st, struct core_node *n, const struct
 	}
 	if (n->state == CORE_NODE_NEW || (n->over && !((st->members | st->alive) & CORE_NODE_BIT(n->id))))
 		REFUSE(ans, EALREADY, "node ", n->name, " is ", core_node_state_name(n->state),
-		       ": nothing of it runs any more");
+		       ": nothing is running on the node");
 	if (p->off && !n->over && !CORE_MUTANT(108))
-		REFUSE(ans, EALREADY, "node ", n->name, " is powered off already: its keys are being taken from its LUNs");
+		REFUSE(ans, EALREADY, "node ", n->name, " is already powered off; its keys are being removed from the LUNs");
 	if (!core_power_can(st, n->id))
-		REFUSE(ans, ENODEV, "node ", n->name, ": no fence device has said that it has power: "
-		       "look at `clusterctl fence device list`");
+		REFUSE(ans, ENODEV, "node ", n->name, ": no fence device has reported the node powered "
+		       "on: see `clusterctl fence device list`");
 	if (!core_power_executor(st, n->id, 0))
-		REFUSE(ans, EHOSTDOWN, "node ", n->name, ": no other node is up that could power it off");
+		REFUSE(ans, EHOSTDOWN, "node ", n->name, ": no other node is up to perform the power-off");
 	if (n->state != CORE_NODE_LOST && n->state != CORE_NODE_FENCING && !n->over)
 		core_node_lost(st, n, CORE_WHY_FENCE_ASKED, 0);
 	p->asked = true;
@@ -120,16 +120,16 @@ void core_op_node_cut(struct core_state *st, struct core_node *n, const struct c
 		      struct core_answer *ans)
 {
 	if (st->level < CORE_LEVEL_R2 || (cmd->keep_out && st->level < CORE_LEVEL_R3))
-		REFUSE(ans, EOPNOTSUPP, "node ", n->name, ": not before all nodes know it: `clusterctl cluster level`");
+		REFUSE(ans, EOPNOTSUPP, "node ", n->name, ": the cluster's functional level is too low: see `clusterctl cluster level`");
 	if (st->disarmed)
-		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster is disarmed, and nobody fences: "
+		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster is disarmed and does not fence: run "
 		       "clusterctl cluster arm first");
 	/* A node that was evicted already would be admitted again in the same boot, so it is kept out, too. */
 	if (!has_keys(st, n) && !cmd->keep_out)
 		REFUSE(ans, EALREADY, "node ", n->name, " is ", core_node_state_name(n->state),
-		       ": it is given up already, or has no keys");
+		       ": the node is already evicted, or has no keys");
 	if (has_keys(st, n) && core_node_alone(st, n->id))
-		REFUSE(ans, EHOSTDOWN, "node ", n->name, ": no other node is up that could take its keys");
+		REFUSE(ans, EHOSTDOWN, "node ", n->name, ": no other node is up to remove this node's keys");
 	if (cmd->keep_out && !n->keep_out) {
 		n->keep_out = true;
 		core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, core_cause(CORE_WHY_KEPT_OUT, 0, 0, 0));

@@ -27,7 +27,7 @@ bool core_refuse_origin(struct core_state *st, uint64_t seq, uint8_t origin, str
 	st->applied_seq = seq;
 	ret_answer->err = -EPERM;
 	core_str_copy(ret_answer->text, sizeof(ret_answer->text),
-		      "this node was taken out of the cluster: empty /var/lib/holdfast and join it anew");
+		      "this node was removed from the cluster: empty /var/lib/holdfast and join again");
 	return true;
 }
 
@@ -43,21 +43,21 @@ static void state_check(const struct core_state *st, const struct core_node *n, 
 		if (CORE_MUTANT(71))
 			break;
 		REFUSE(ans, EBUSY, "node ", n->name, " is ", core_node_state_name(n->state),
-		       ": its end is not proven; wait for the fencing, or see that its machine is off and run "
-		       "`clusterctl node confirm-dead ", n->name, "` first");
+		       ": fencing is unconfirmed; wait for fencing, or make sure that the host is powered off "
+		       "and run `clusterctl node confirm-dead ", n->name, "` first");
 	case CORE_NODE_FENCED:
-		REFUSE(ans, EBUSY, "node ", n->name, " is fenced: what it held is still being taken over; try again "
-		       "when it is down");
+		REFUSE(ans, EBUSY, "node ", n->name, " is fenced, and the takeover is still in progress; try again "
+		       "when the node is down");
 	case CORE_NODE_NEW:
 	case CORE_NODE_DOWN:
 		break;
 	default:
 		REFUSE(ans, EBUSY, "node ", n->name, " is ", core_node_state_name(n->state),
-		       ": drain it and stop its clusterd and corosync (or its machine) first");
+		       ": drain the node and stop its clusterd and corosync (or power it off) first");
 	}
 	if (there & CORE_NODE_BIT(n->id))
 		REFUSE(ans, EBUSY, "node ", n->name, " is ", core_node_state_name(n->state),
-		       ", but its corosync is there: stop it (or its machine) first");
+		       ", but its corosync is running: stop corosync (or power the node off) first");
 }
 
 /*
@@ -79,7 +79,7 @@ void core_remove_votes_check(const struct core_state *st, const struct core_node
 	}
 	if (here * 2 <= votes)
 		REFUSE(ans, EBUSY, "node ", n->name,
-		       ": without it the nodes that are here have no majority of the votes; bring another node back first");
+		       ": the remaining nodes would have no quorum; bring another node back first");
 }
 
 void core_last_owner_check(const struct core_state *st, const struct core_node *n, const struct core_vm *vm,
@@ -90,7 +90,7 @@ void core_last_owner_check(const struct core_state *st, const struct core_node *
 	if ((possible & bit) && !(possible & core_nodes_staying(st) & (core_nodes)~bit))
 		REFUSE(ans, EBUSY, "node ", n->name, " is the only possible owner of VM ", vm->config.name,
 		       possible == bit ? "" : " that stays in the cluster",
-		       ": name others first: clusterctl vm set ", vm->config.name, " --possible ...");
+		       ": add other owners first: clusterctl vm set ", vm->config.name, " --possible ...");
 }
 
 static void held_check(const struct core_state *st, const struct core_node *n, struct core_answer *ans)
@@ -103,7 +103,7 @@ static void held_check(const struct core_state *st, const struct core_node *n, s
 
 		if (v->state != CORE_VOLUME_UNUSED && (v->owner == n->id || (v->gone & bit)))
 			REFUSE(ans, EBUSY, "node ", n->name, ": volume ", v->name,
-			       " is still being taken over from it; try again later");
+			       " is still being taken over; try again later");
 	}
 	for (i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];
@@ -113,7 +113,7 @@ static void held_check(const struct core_state *st, const struct core_node *n, s
 		if ((vm->copies & bit) || (vm->migration.phase && (vm->migration.source == n->id ||
 								   vm->migration.target == n->id)))
 			REFUSE(ans, EBUSY, "node ", n->name, ": VM ", vm->config.name,
-			       " may still be there; try again later, or look: clusterctl why vm ",
+			       " may still be on the node; try again later, or see clusterctl why vm ",
 			       vm->config.name);
 		core_last_owner_check(st, n, vm, ans);
 		if (ans->err)
@@ -164,7 +164,7 @@ void core_remove_decide(struct core_state *st, struct core_node *n)
 		st->volumes[i].fenced &= (core_nodes)~CORE_NODE_BIT(n->id);
 		st->volumes[i].failed &= (core_nodes)~CORE_NODE_BIT(n->id);
 	}
-	core_job_end(st, &n->job, false, "the node is taken out of the cluster");
+	core_job_end(st, &n->job, false, "the node is being removed from the cluster");
 	st->keys.leaked |= st->keys.step != CORE_KEYS_SAME;
 	n->seen = n->reset = n->pause = n->drain = n->failback = n->leave = false;
 	n->doomed = true; /* none of its incarnations is ever adopted again */
@@ -178,15 +178,15 @@ void core_op_node_remove(struct core_state *st, struct core_node *n, const struc
 			 struct core_answer *ans)
 {
 	if (st->level < CORE_LEVEL_R2)
-		REFUSE(ans, ENOTSUP, "node ", n->name, ": the cluster's functional level is too low to take a node out: "
-		       "clusterctl cluster upgrade");
+		REFUSE(ans, ENOTSUP, "node ", n->name, ": the cluster's functional level is too low to remove a node: "
+		       "clusterctl cluster level --raise");
 	if (n->state == CORE_NODE_REMOVING) {
 		ans->job = n->job; /* asked again */
 		return;
 	}
 	if (st->disarmed)
-		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster is disarmed, and nobody removes keys: "
-		       "clusterctl cluster arm first");
+		REFUSE(ans, EBUSY, "node ", n->name, ": the cluster is disarmed and cannot remove keys: "
+		       "run clusterctl cluster arm first");
 	state_check(st, n, ans);
 	if (!ans->err)
 		core_remove_check(st, n, ans);
@@ -274,7 +274,7 @@ void core_remove_reconcile(struct core_state *st, struct core_node *n)
 						 0, open, 0));
 		return;
 	}
-	core_text_join(text, sizeof(text), "node ", n->name, " is out of the cluster", NULL);
+	core_text_join(text, sizeof(text), "node ", n->name, " removed from the cluster", NULL);
 	core_job_end(st, &n->job, true, text);
 	core_node_set(st, n, CORE_NODE_UNUSED, core_cause(CORE_WHY_REMOVED, 0, 0, 0));
 	for (uint16_t i = 0; i < st->volume_count; i++) {
