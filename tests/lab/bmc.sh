@@ -7,7 +7,7 @@ bmc_need() {
 	command -v ipmi_sim > /dev/null || skip "no ipmi_sim on this machine (package openipmi)"
 	on n1 test -x /usr/sbin/fence_ipmilan || skip "no fence_ipmilan in the nodes' root tree (package fence-agents)"
 }
-bmc_address() { echo "10.77.0.$((100 + ${1#n}))"; }
+bmc_address() { echo "${BMC_ADDRESS:-10.77.0.$((100 + ${1#n}))}"; }
 
 bmc_start() {  # bmc_start NODE FOLDER: user fencer, password s3cret; ends with the lab, or by bmc_stop
 	local node=$1 dir=$2/bmc-$1 ip

@@ -6,9 +6,10 @@
 # shellcheck source=lib.sh
 . "$(dirname "$0")/lib.sh"
 manual=$(realpath "$LAB_DIR/../manual")
+for program in ipmi_sim curl; do command -v $program > /dev/null || skip "$program is missing"; done
 export LAB_NAME=${LAB_NAME:-holdfast}-t
 trap '"$LAB" down' EXIT
 
 make -s -C "$BUILD_DIR" manual-programs || fail "make manual-programs"
 cd "$BUILD_DIR" || fail "no build directory"
-"$manual/walk.py" --backend lab || fail "see $BUILD_DIR/manual-logs"
+"$manual/walk.py" --backend lab --keep-going || fail "see $BUILD_DIR/manual-logs"

@@ -8,21 +8,21 @@ import struct
 from cluster import wait_until
 
 HOME = "/var/lib/manual"
+SESSION = f"{HOME}/session"  # shell definitions that last from one command to the next
 CD_SECTOR = 2048
 # A pattern for each command that the test cannot run, and the reason.
 NOT_RUN = {
     r"^\./quickstart": "quickstart runs this test",
     r"^(apt|apt-get|dpkg-buildpackage|systemctl|adduser) ":
         "needs the packages and systemd; see make package-check and make cluster-units",
-    r"validate --with": "needs SSH logins between the nodes",
-    r"volume grow": "needs a LUN that the array has enlarged",
-    r"--pass-through|sql/lun": "needs a third LUN",
-    r"vm (console|display) ": "interactive",
     r"vm agent ": "the test guest has no agent",
-    r"/api/v1/|\bapi \"": "the test does not start the console's server",
-    r"fence device ": "needs a BMC",
     r"--to-cluster": "needs a second cluster",
-    r"node address ": "needs a second cluster network",
+}
+# How the reader ends an interactive command, or checks a script that has no useful exit status.
+AROUND = {
+    r"vm console ": r"printf '\035' | %s",
+    r"vm display ": "mkfifo port; %s &> port &\nexec < port; grep -m 1 127.0.0.1:; kill $!",
+    r"volume-upload": "set +o pipefail; %s\ncmp debian.iso /clusterstorage/vol1/iso/debian.iso",
 }
 VMX = b"""config.version = "8"
 virtualHW.version = "14"
@@ -72,11 +72,15 @@ def prepare(cluster, boot_sector):
     cluster.await_clusterd()
 
 
+def await_n3(cluster, *states):
+    wait_until(cluster.setup_s, "stuck", lambda: "" if any(
+        node["name"] == "n3" and node["state"] in states
+        for node in cluster.status()["nodes"]) else f"n3 is not {' or '.join(states)}")
+
+
 def lose_node(cluster):
     cluster.power_off("n3")
-    wait_until(cluster.setup_s, "stuck", lambda: "" if any(
-        node["name"] == "n3" and node["state"] in ("fencing", "down")
-        for node in cluster.status()["nodes"]) else "n3 is not reported as lost")
+    await_n3(cluster, "fencing", "fenced", "down")
 
 
 def lose_quorum(cluster):
@@ -88,10 +92,12 @@ def lose_quorum(cluster):
 def lose_last_node(cluster):
     cluster.call("n1", "send_signal", "clusterd", signal.SIGSTOP)
     cluster.shell("n1", "rm -rf /var/lib/holdfast/* /etc/corosync/* /var/lib/corosync/* && "
-                        "sync -f /var/lib /etc/corosync /mnt/backups")
+                        f"cp /mnt/backups/*.backup {HOME} && sync -f /var/lib /etc/corosync")
     cluster.power_off("n1")
     cluster.power_on("n1")
     bridge_add(cluster, "n1")
+    # A lab node's /mnt does not survive a power cut.
+    cluster.shell("n1", f"mkdir -p /mnt/backups && cp {HOME}/*.backup /mnt/backups")
     wait_until(cluster.setup_s, "stuck", lambda: "" if cluster.status().get(
         "state") == "not-in-cluster" else "no unconfigured clusterd on n1")
 
@@ -99,6 +105,7 @@ def lose_last_node(cluster):
 # What has happened when the reader turns to the section with this heading.
 BEFORE_SECTION = {
     "Fencing does not finish": lose_node,
+    "A node will not come back": lambda cluster: await_n3(cluster, "down"),
     "There is no quorum": lose_quorum,
     "All nodes are lost": lose_last_node,
 }

@@ -20,6 +20,9 @@ LIMITS = {
     "Volumes": "CORE_VOLUMES_MAX",
     "VMs per cluster": "CORE_VMS_MAX",
     "VMs per node": "CORE_REPORT_MAX",
+    "Disks of all VMs": "CORE_CLUSTER_DISKS_MAX",
+    "Checkpoint overlays of all VMs": "CORE_CLUSTER_LAYERS_MAX",
+    "MiB of changes in one `config import`": "CORE_BATCH_MAX >> 20",
     "Resources": "CORE_SERVICES_MAX",
     "Fence devices": "CORE_DEVICES_MAX",
     "Notification recipients": "CORE_RECEIVERS_MAX",
@@ -29,15 +32,17 @@ LIMITS = {
     "Memory in GiB": "CORE_MEMORY_MIB_MAX >> 10",
     "NUMA nodes": "CORE_NUMA_MAX",
     "Disks": "CORE_DATA_DISKS_MAX",
+    "Disks of a running VM": "CORE_VMM_DISKS_MAX",
     "Disk hotplug slots": "CORE_BAYS",
     "Disk size in TiB": "CORE_DISK_MAX >> 40",
-    "Checkpoints": "CORE_LAYERS_MAX - 1",
+    "Checkpoints": "CORE_CHECKPOINTS_MAX",
     "NICs": "CORE_NETS_MAX",
+    "NICs of a running VM": "CORE_VMM_NETS_MAX",
     "Queues per NIC": "CL_NET_QUEUES_MAX",
     "MTU": "CL_MTU_MAX",
 }
-README_LIMITS = {"vCPUs": "vCPUs", "disks": "Disks", "NICs": "NICs", "volumes": "Volumes",
-                 "VMs": "VMs per cluster", "Linux nodes": "Nodes"}
+README_LIMITS = {"vCPUs": "vCPUs", "disks": "Disks of a running VM", "NICs": "NICs of a running VM",
+                 "volumes": "Volumes", "VMs": "VMs per cluster", "Linux nodes": "Nodes"}
 HEADERS = ("clusterd/core/core.h", "clusterd/core/vm/grow.h")
 
 

@@ -16,13 +16,14 @@ from pathlib import Path
 import pages
 
 sys.path.insert(0, str(pages.ROOT / "tests/operations"))
+import equipment  # noqa: E402
 import example  # noqa: E402
 from cluster import Cluster  # noqa: E402
 from lab import Lab  # noqa: E402
 from native.backend import Native, unavailable  # noqa: E402
 from run import NAMESPACES, reap_orphans  # noqa: E402
 
-PLACEHOLDER = re.compile(r"\b(ADDRESS\d|LUN\d|WITNESS_LUN|TOKEN|NEW_OWNER)\b")
+PLACEHOLDER = re.compile(r"(?<!\$)\b(ADDRESS\d|LUN\d|WITNESS_LUN|TOKEN|NEW_OWNER)\b")
 PLANTED = "    n1# clusterctl vm start never-created | cat\n"
 
 
@@ -41,6 +42,10 @@ def options_parse():
     options.build, options.stage = os.getcwd(), os.path.abspath(options.stage)
     options.root = os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root")
     return options
+
+
+def matching(table, command):
+    return [value for pattern, value in table.items() if re.search(pattern, command.text)]
 
 
 class Reader:
@@ -62,7 +67,11 @@ class Reader:
         return luns[-1 if word == "WITNESS_LUN" else int(word[-1]) - 1]
 
     def succeeds(self, command):
-        line = f"cd {example.HOME}; {PLACEHOLDER.sub(self.value, command.text)}"
+        line = PLACEHOLDER.sub(self.value, command.text)
+        for around in matching(example.AROUND, command):
+            line = around % line
+        line = (f"cd {example.HOME}; : >> {example.SESSION}; . {example.SESSION}; "
+                f"trap 'declare -f >> {example.SESSION}' EXIT; {line}")
         status, out, err = self.cluster.call(
             command.node, "run", ["bash", "-e", "-o", "pipefail", "-c", line], self.cluster.setup_s)
         self.output = out + err + (f"exit status {status}\n" if status else "")
@@ -75,11 +84,16 @@ def follow(cluster, commands, options):
     for command in commands:
         if event := events.pop(command.section, None):
             event(cluster)
-        reasons = [why for text, why in example.NOT_RUN.items() if re.search(text, command.text)]
+        reasons = matching(example.NOT_RUN, command)
+        preparations = matching(equipment.BEFORE_COMMAND, command)
+        if preparations and options.backend != "lab":
+            reasons.append("needs the lab; see tests/lab/t-manual.sh")
         if reasons:
             print(f"not run {command} ({reasons[0]})")
             yield "not run"
             continue
+        for prepare in filter(None, preparations):
+            prepare(cluster)
         began, passed = time.monotonic(), reader.succeeds(command)
         print(f"{'ok' if passed else 'FAIL'} {command} ({time.monotonic() - began:.1f} s)")
         if options.verbose or not passed:
@@ -97,7 +111,7 @@ def follow(cluster, commands, options):
 def walk(names, options):
     """Follows these pages on new nodes."""
     commands = [command for name in names for command in pages.commands(name, pages.read(name))]
-    backend = (Native if options.backend == "native" else Lab)(options)
+    backend = Native(options) if options.backend == "native" else Lab(options, equipment.LUNS)
     cluster = Cluster(backend, "tests/operations/guest.bzImage")
     try:
         example.prepare(cluster, Path("tests/manual/boot.bin").read_bytes())

@@ -14,9 +14,9 @@ class Lab:
     nodes = ("n1", "n2", "n3")
     patience = 4
 
-    def __init__(self, options):
+    def __init__(self, options, luns=2):
         self.token_ms = options.token_ms or 5000
-        lab("up", "--nodes", str(len(self.nodes)), "--luns", "2")
+        lab("up", "--nodes", str(len(self.nodes)), "--luns", str(luns))
         lab("deploy", options.stage, "--restart")
 
     @staticmethod
