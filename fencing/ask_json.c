@@ -146,11 +146,11 @@ static const char *trouble(int rc)
 {
 	switch (rc) {
 	case -ECANCELED:
-		return "called off";
+		return "cancelled";
 	case -ETIMEDOUT:
-		return "it did not answer in time";
+		return "timed out";
 	case -EBADMSG:
-		return "it ended without an answer";
+		return "exited without a reply";
 	default:
 		return strerror(-rc);
 	}
@@ -249,7 +249,7 @@ void fencing_test(const struct fencing_way *way, const struct fencing_device *de
 	}
 	memset(ret, 0, sizeof(*ret));
 	ret->outcome = CL_FAILED;
-	snprintf(ret->evidence, sizeof(ret->evidence), "fence device '%.63s' is not for node %.63s",
+	snprintf(ret->evidence, sizeof(ret->evidence), "fence device '%.63s' is not configured for node %.63s",
 		 device->name, node);
 }
 

@@ -43,11 +43,11 @@ int fencing_parameter_valid(const struct fencing_parameter *p, char error[FENCIN
 			name_len = 0;
 	if (!name_len || name_len >= CL_NAME_MAX)
 		return refuse(
-			"'%.60s' is no name of a parameter; allowed: 1 to 63 of a-z A-Z 0-9 _ . -",
+			"'%.60s' is not a valid parameter name; allowed: 1 to 63 of a-z A-Z 0-9 _ . -",
 			p->name);
 	if (!len || len == FENCING_VALUE_MAX)
 		return refuse("parameter '%s' has a value of %s; allowed: 1 to %u bytes", p->name,
-			      len ? "too many bytes" : "no byte", FENCING_VALUE_MAX - 1);
+			      len ? "too many bytes" : "0 bytes", FENCING_VALUE_MAX - 1);
 	for (const char *c = p->value; *c; c++)
 		if ((unsigned char)*c < ' ' || *c == 0x7f)
 			return refuse("parameter '%s' has a control character in its value",
@@ -55,8 +55,7 @@ int fencing_parameter_valid(const struct fencing_parameter *p, char error[FENCIN
 	/* agents read lines and tidy them up */
 	if (p->value[len - 1] == ' ' || (len > 1 && p->value[0] == '"' && p->value[len - 1] == '"'))
 		return refuse("parameter '%s' ends with a blank or is in double quotes, which "
-			      "fence agents "
-			      "take away",
+			      "fence agents strip",
 			      p->name);
 	if (strncmp(p->name, "verbose", 7) == 0 || strncmp(p->name, "debug", 5) == 0)
 		return refuse(
@@ -95,9 +94,9 @@ static int nodes_valid(const struct fencing_device *d, char error[FENCING_LINE_M
 		struct fencing_parameter plug = { "plug", p->plug };
 
 		if (!cl_name_valid(p->node))
-			return refuse("'%.60s' is no name of a node", p->node);
+			return refuse("'%.60s' is not a valid node name", p->node);
 		if (fencing_device_plug(d, p->node) != p)
-			return refuse("node '%s' is named twice", p->node);
+			return refuse("node '%s' is specified twice", p->node);
 		if (p->plug && fencing_parameter_valid(&plug, error) < 0)
 			return -EINVAL;
 		if (!p->plug && d->n_nodes > 1)
@@ -114,11 +113,11 @@ static int nodes_valid(const struct fencing_device *d, char error[FENCING_LINE_M
 int fencing_device_valid(const struct fencing_device *d, char error[FENCING_LINE_MAX])
 {
 	if (!cl_name_valid(d->name))
-		return refuse("'%.60s' is no name of a fence device; allowed: 1 to 63 of a-z A-Z "
-			      "0-9 . _ -",
+		return refuse("'%.60s' is not a valid fence device name; allowed: 1 to 63 of a-z "
+			      "A-Z 0-9 . _ -",
 			      d->name);
 	if (!cl_name_valid(d->agent) || strncmp(d->agent, "fence_", 6) != 0)
-		return refuse("'%.60s' is no fence agent; their names begin with fence_", d->agent);
+		return refuse("'%.60s' is not a fence agent; their names begin with fence_", d->agent);
 	if (d->n_parameters > FENCING_PARAMETERS_MAX)
 		return refuse("fence device '%s' has %u parameters; allowed: %u", d->name,
 			      d->n_parameters, FENCING_PARAMETERS_MAX);
@@ -128,7 +127,7 @@ int fencing_device_valid(const struct fencing_device *d, char error[FENCING_LINE
 		if (fencing_parameter_valid(p, error) < 0)
 			return -EINVAL;
 		if (fencing_name_is_secret(p->name))
-			return refuse("parameter '%s' is a secret and does not belong into the "
+			return refuse("parameter '%s' is a secret and does not belong in the "
 				      "configuration",
 				      p->name);
 		for (unsigned k = 0; k < i; k++)

@@ -42,7 +42,7 @@ static bool all_off(struct attempt *a, unsigned level, bool confirm, struct fenc
 		if (!a->hands->wait(a->hands->arg, confirm ? 0 : d->delay_ms)) {
 			a->called_off = true;
 			ret->outcome = CL_UNKNOWN;
-			tell(ret, d->name, "called off");
+			tell(ret, d->name, "cancelled");
 			return false;
 		}
 		(confirm ? a->hands->test : a->hands->off)(a->hands->arg, d, a->node, &one);
@@ -51,7 +51,7 @@ static bool all_off(struct attempt *a, unsigned level, bool confirm, struct fenc
 		ret->power = one.power;
 		if (one.power == FENCING_POWER_OFF && !fencing_device_plug(d, a->node)->seen_on) {
 			ret->outcome = CL_UNKNOWN;
-			tell(ret, d->name, "it has never said 'on' for this node");
+			tell(ret, d->name, "the device has never reported this node powered on");
 			return false;
 		}
 		if (one.outcome != CL_DONE || one.power != FENCING_POWER_OFF) {
@@ -97,6 +97,6 @@ void fencing_levels_off(const struct fencing_hands *hands, const struct fencing_
 	}
 	ret->outcome = unknown ? CL_UNKNOWN : CL_FAILED;
 	if (!*ret->evidence)
-		snprintf(ret->evidence, sizeof(ret->evidence), "no fence device is for node %.63s",
+		snprintf(ret->evidence, sizeof(ret->evidence), "no fence device is configured for node %.63s",
 			 node);
 }

@@ -24,7 +24,7 @@ static int path_make(char path[PATH_MAX], const char *dir, const char *device, c
 {
 	if (!cl_name_valid(device) ||
 	    snprintf(path, PATH_MAX, "%s/%s.secret%s", dir, device, suffix) >= PATH_MAX) {
-		snprintf(error, FENCING_LINE_MAX, "'%.60s' is no name of a fence device", device);
+		snprintf(error, FENCING_LINE_MAX, "'%.60s' is not a valid fence device name", device);
 		return -EINVAL;
 	}
 	return 0;
@@ -48,7 +48,7 @@ static int lines_take(struct fencing_secrets *ret, const char *path, char error[
 		if (!p.value || ret->n == FENCING_PARAMETERS_MAX ||
 		    fencing_parameter_valid(&p, why) < 0) {
 			snprintf(error, FENCING_LINE_MAX,
-				 "%.150s:%u is not understood; allowed: NAME=VALUE", path, number);
+				 "%.150s:%u is invalid; allowed: NAME=VALUE", path, number);
 			return -EBADMSG;
 		}
 		ret->list[ret->n++] = p;

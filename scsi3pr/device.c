@@ -402,7 +402,7 @@ int scsi3pr_guard(struct scsi3pr_dev *dev, uint64_t key, bool lost)
 	if (ret < 0)
 		return ret;
 	if (now.held && now.type != SCSI3PR_WRITE_EXCLUSIVE_AR)
-		return fail(dev, -EBADE, "guard: somebody else has reserved it");
+		return fail(dev, -EBADE, "guard: another initiator has reserved the LUN");
 	if (now.held && !lost && scsi3pr_keys_have(&dev->keys, key))
 		return 0;
 	ret = scsi3pr_register(dev, key, true);

@@ -265,7 +265,7 @@ void scsi3pr_fence(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t victim_ke
 	ret = reset_confirmed(dev);
 	if (ret < 0) {
 		verdict(ret_fence, SCSI3PR_UNKNOWN, ret,
-			"%s: PREEMPT AND ABORT answered GOOD, but writes under way may go on: %s",
+			"%s: PREEMPT AND ABORT answered GOOD, but writes in flight may continue: %s",
 			dev->name, dev->error);
 		return;
 	}
@@ -312,7 +312,7 @@ void scsi3pr_drain(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t absent_ke
 	verdict(ret_fence, SCSI3PR_DRAINED, 0,
 		"%s: key 0x%016" PRIx64
 		" is not registered, the reservation is in place, and a LUN "
-		"reset has ended what was under way",
+		"reset has aborted outstanding commands",
 		dev->name, absent_key);
 }
 

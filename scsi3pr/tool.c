@@ -225,7 +225,7 @@ static int cmd_clear(struct scsi3pr_dev *dev, const struct options *o, json_t *r
 	if (!o->every_key) {
 		json_object_set_new(result, "error",
 				    json_string("clear removes the reservation and every node's "
-						"key; say --every-key if you mean it"));
+						"key; confirm with --every-key"));
 		return EXIT_USAGE;
 	}
 	ret = scsi3pr_clear(dev, o->key);
@@ -279,17 +279,15 @@ static void usage(void)
 	      "  list                                     SCSI disks of this node by LUN id\n"
 	      "  keys DEVICE                              registered keys\n"
 	      "  show DEVICE                              identity, reservation, registrations\n"
-	      "  capabilities DEVICE                      what the target can do\n"
+	      "  capabilities DEVICE                      the target's reservation features\n"
 	      "  register DEVICE --key K [--old-key K] [--no-aptpl]\n"
 	      "  reserve DEVICE --key K [--type N]        8, or 7 where 8 is refused\n"
-	      "  check DEVICE --key K                     key and reservation still in place?\n"
+	      "  check DEVICE --key K                     verify the key and the reservation\n"
 	      "  preempt-abort DEVICE --key K --victim K  fence, and verify\n"
-	      "  drain DEVICE --key K --victim K          end what a victim without a key had "
-	      "under way\n"
+	      "  drain DEVICE --key K --victim K          abort an unregistered victim's I/O\n"
 	      "  unregister DEVICE --key K\n"
 	      "  clear DEVICE --key K --every-key         admin recovery only\n"
-	      "DEVICE is a path device (/dev/sdX) or "
-	      "iscsi://ADDRESS[:PORT]/IQN/LUN[?initiator=IQN]\n"
+	      "DEVICE is a path device (/dev/sdX) or iscsi://ADDRESS[:PORT]/IQN/LUN[?initiator=IQN]\n"
 	      "Exit status: 0 done, 1 failed, 2 usage, 3 reservation conflict, 4 outcome unknown,\n"
 	      "5 not supported, 6 the victim's key was absent (no proof)\n",
 	      stdout);
@@ -371,8 +369,8 @@ static int options_parse(int argc, char **argv, struct options *o, json_t *resul
 			exit(0);
 		default:
 			return usage_error(result,
-					   c == ':' ? "this option lacks its value: " :
-						      "there is no such option: ",
+					   c == ':' ? "missing value for option: " :
+						      "unknown option: ",
 					   argv[optind - 1]);
 		}
 		if (ret < 0)
@@ -414,7 +412,7 @@ static int command_run(const char *name, const char *device, const struct option
 		scsi3pr_close(dev);
 		return ret;
 	}
-	return usage_error(result, "there is no such command: ", name);
+	return usage_error(result, "unknown command: ", name);
 }
 
 static int run(int argc, char **argv, const struct options *o, json_t *result)
@@ -424,7 +422,7 @@ static int run(int argc, char **argv, const struct options *o, json_t *result)
 	if (strcmp(argv[0], "list") == 0 && argc == 1)
 		return list_luns(o, result);
 	if (argc > 2 || strcmp(argv[0], "list") == 0)
-		return usage_error(result, "one word too many: ", argv[argc - 1]);
+		return usage_error(result, "unexpected argument: ", argv[argc - 1]);
 	return command_run(argv[0], argv[1], o, result);
 }
 

@@ -122,7 +122,7 @@ void tool_capabilities_print(const struct scsi3pr_capabilities *caps)
 	       caps->specify_initiators_capable ? "yes" : "no",
 	       caps->compatible_handling ? "yes" : "no");
 	if (!caps->types_valid)
-		printf("types: the target does not say\n");
+		printf("types: not reported by the target\n");
 	for (size_t i = 0; caps->types_valid && i < CL_ARRAY_LEN(types); i++)
 		printf("type %u %s: %s\n", types[i], scsi3pr_type_name(types[i]),
 		       caps->types & 1u << types[i] ? "yes" : "no");

@@ -107,7 +107,7 @@ int service_config_read(const char *path, struct service_config *ret, char *erro
 		if (value)
 			*value++ = '\0';
 		if (!value || !line_take(ret, line, value, &used)) {
-			snprintf(error, cap_bytes, "%s:%u: '%.40s' is not understood", path, n, line);
+			snprintf(error, cap_bytes, "%s:%u: '%.40s' is invalid", path, n, line);
 			return -EBADMSG;
 		}
 	}

@@ -24,7 +24,8 @@ static int table_read(struct source *source, struct foreign_disk *disk, struct f
 		return foreign_fail(vm, -errno, "%s", strerror(errno));
 	r = source_copy(source, fd, 0, img_min(sizeof(head), source->size_bytes));
 	if (r < 0 || pread(fd, head, sizeof(head), 0) != sizeof(head))
-		return r < 0 ? r : foreign_fail(vm, -EIO, "its first sectors cannot be read");
+		return r < 0 ? r
+			     : foreign_fail(vm, -EIO, "the disk's first sectors cannot be read");
 	table = partitions_read(head, source->size_bytes);
 	if (source->sector_bytes)
 		disk->sector_bytes = source->sector_bytes;

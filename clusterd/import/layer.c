@@ -51,8 +51,8 @@ static int qcow_read(struct layer *layer, struct range *range, const uint8_t *h,
 				    "the image is encrypted; decrypt it with qemu-img convert");
 	if (features & QCOW2_DATA_FILE)
 		return foreign_fail(vm, -ENOTSUP,
-				    "it needs another file, an external data file; flatten the "
-				    "image with qemu-img convert");
+				    "the image needs another file, an external data file; "
+				    "flatten the image with qemu-img convert");
 	if (features & QCOW2_CORRUPT)
 		return foreign_fail(
 			vm, -EBADMSG,

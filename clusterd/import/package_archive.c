@@ -37,7 +37,7 @@ static int damaged(const struct walk *w)
 		return -EBADMSG;
 	return foreign_fail(
 		w->package->vm, -EBADMSG,
-		"%s is not a whole OVA, tar, zip or 7z archive; it is damaged or truncated: %s",
+		"%s is not a complete OVA, tar, zip or 7z archive; it is damaged or truncated: %s",
 		w->package->path, why ? why : "unexpected end");
 }
 

@@ -54,13 +54,13 @@ static int parent_open(struct source *s, const struct layer *child)
 	if (!strcmp(format, "raw") && file_name_kind(path) != FILE_DISK &&
 	    !source_path_trusted(s->vm, path))
 		return foreign_fail(s->vm, -EPERM,
-				    "it needs another file, %s, as a raw backing file; allowed is "
-				    "one named .raw or .img",
+				    "the image needs another file, %s, as a raw backing file; "
+				    "allowed is one named .raw or .img",
 				    path);
 	for (unsigned i = 0; i < s->n_layers; i++)
 		if (!strcmp(s->layers[i]->path, path) || s->n_layers == SOURCE_LAYERS_MAX)
 			return foreign_fail(s->vm, -ELOOP,
-					    "its backing files form a loop, or are more than %u",
+					    "the backing files form a loop, or are more than %u",
 					    SOURCE_LAYERS_MAX - 1);
 	parent = layer_add(s, path, format);
 	r = layer_open(s, parent);
@@ -98,7 +98,7 @@ static int microsoft_open(struct source *s, enum img_format format)
 	if (img_facts(s->img)->kind == IMG_DIFFERENCING) {
 		img_close(cl_steal_ptr(s->img));
 		if (s->disk->length_bytes)
-			return foreign_fail(s->vm, -EXDEV, "it needs its parent");
+			return foreign_fail(s->vm, -EXDEV, "the image needs its parent");
 		r = img_chain_open(&s->chain, s->disk->path, format, 0);
 		if (r < 0)
 			return foreign_fail(

@@ -49,7 +49,7 @@ int source_resolve(struct source *source, const struct layer *layer, const char 
 	const char *base = name + strlen(name);
 
 	if (layer->length_bytes)
-		return foreign_fail(source->vm, -EXDEV, "it needs another file, %s", name);
+		return foreign_fail(source->vm, -EXDEV, "the image needs another file, %s", name);
 	while (base > name && base[-1] != '/' && base[-1] != '\\')
 		base--;
 	file_name_directory(layer->path, directory);
@@ -57,8 +57,9 @@ int source_resolve(struct source *source, const struct layer *layer, const char 
 	    !may_read(source, layer, path, out)) {
 		if (!file_name_join(directory, base, path) || !may_read(source, layer, path, out))
 			return foreign_fail(source->vm, -ENOENT,
-					    "it needs another file, %s, which is not in its "
-					    "directory; copy that backing file or extent beside %s",
+					    "the image needs another file, %s, which is not in "
+					    "its directory; copy that backing file or extent "
+					    "beside %s",
 					    name, layer->path);
 		foreign_note(source->vm, "%s refers to %s; using %s", file_name_base(layer->path),
 			     name, out);

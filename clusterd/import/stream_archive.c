@@ -127,10 +127,10 @@ static int filter_open(struct stream *s)
 	if (r < 0)
 		return r;
 	if (!s->range.signature || s->range.signature->content != IMG_CONTENT_COMPRESSED)
-		return foreign_fail(
-			s->vm, -EBADMSG,
-			"%s is said to be compressed, but is not gzip, xz, bzip2, zstd or lz4 data",
-			s->name);
+		return foreign_fail(s->vm, -EBADMSG,
+				    "%s is declared as compressed, but is not gzip, xz, bzip2, "
+				    "zstd or lz4 data",
+				    s->name);
 	s->filter = archive_read_new();
 	if (!s->filter)
 		abort();

@@ -44,7 +44,7 @@ int vbox_hardware_read(const xmlNode *machine, struct foreign_vm *vm)
 	if (tpm[0] && strcmp(tpm, "None") != 0)
 		foreign_left(vm, "the TPM: have BitLocker's recovery key at hand");
 	if (xml_child(xml_child(hardware, NULL, "SharedFolders"), NULL, "SharedFolder"))
-		foreign_left(vm, "shared folders");
+		foreign_left(vm, "shared directories");
 	return adapters_read(hardware, vm);
 }
 

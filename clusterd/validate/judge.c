@@ -64,9 +64,9 @@ static void same(json_t *lines, const json_t *nodes, struct cd_about about, cons
 		cd_seen_add(seen, "%.80s", first);
 	}
 	if (silent[0])
-		cd_seen_add(seen, "%snot known of %s", seen[0] ? "; " : "", silent);
+		cd_seen_add(seen, "%snot known for %s", seen[0] ? "; " : "", silent);
 	if (!differ && !said_why)
-		about.todo = "see why the node does not say it";
+		about.todo = "check why the node does not report this value";
 	cd_line(lines, &about, differ ? otherwise : silent[0] ? CD_VERDICT_UNKNOWN : CD_VERDICT_OK, seen);
 }
 
@@ -91,7 +91,7 @@ static void distinct(json_t *lines, const json_t *nodes, const struct cd_about *
 		cd_line(lines, about, CD_VERDICT_FAILED, seen);
 		return;
 	}
-	cd_seen_add(seen, silent[0] ? "not known of %s" : "no two are the same", silent);
+	cd_seen_add(seen, silent[0] ? "not known for %s" : "all unique", silent);
 	cd_line(lines, about, silent[0] ? CD_VERDICT_UNKNOWN : CD_VERDICT_OK, seen);
 }
 
@@ -111,7 +111,7 @@ static void virtualisation(json_t *lines, const char *node, const json_t *facts)
 {
 	struct cd_about about = {
 		"cpu", node, "virtualisation", "vmx or svm, and /dev/kvm can be opened",
-		"switch virtualisation on in the firmware's setup and load kvm_intel or kvm_amd"
+		"enable virtualisation in the firmware's setup and load kvm_intel or kvm_amd"
 	};
 	const char *flags = cd_said(json_object_get(facts, "cpu"), "flags"), *kvm = cd_said(facts, "kvm");
 	const char *kind = has(flags, "vmx") ? "vmx" : has(flags, "svm") ? "svm" : NULL;
@@ -126,7 +126,7 @@ static void virtualisation(json_t *lines, const char *node, const json_t *facts)
 	if (kvm[0])
 		verdict = CD_VERDICT_FAILED;
 	else if (!kind)
-		about.todo = "this host may be a VM itself: start a VM to see whether it can";
+		about.todo = "this host may be a VM itself: start a VM to test nested virtualisation";
 	cd_line(lines, &about, verdict, seen);
 }
 
@@ -136,7 +136,7 @@ static void virtualisation(json_t *lines, const char *node, const json_t *facts)
 static void clocks(json_t *lines, const json_t *node, const json_t *facts, bool asks)
 {
 	struct cd_about about = { "clock", cd_said(node, "name"), "synchronised", "by NTP",
-				  "run chrony or systemd-timesyncd: the times in events and logs of this node mislead" };
+				  "run chrony or systemd-timesyncd: this node's event and log times may be wrong" };
 	const json_t *synced = json_object_get(facts, "clock_synced");
 	json_int_t there, here;
 	char seen[SEEN_MAX] = "";
@@ -152,14 +152,14 @@ static void clocks(json_t *lines, const json_t *node, const json_t *facts, bool 
 		return;
 	about.subject = "difference";
 	about.allowed = "1000 ms";
-	about.todo = "let all nodes take the time from the same source";
+	about.todo = "synchronize all nodes with the same time source";
 	if (!cd_said_number(facts, "clock_ms", 0, CLOCK_MAX_MS, &there) ||
 	    !cd_said_number(node, "at_ms", 0, CLOCK_MAX_MS, &here)) {
 		cd_line(lines, &about, CD_VERDICT_UNKNOWN, "not known");
 		return;
 	}
 	there -= here;
-	cd_seen_add(seen, "%lld ms from the node that asks", (long long)there);
+	cd_seen_add(seen, "%lld ms from the validating node", (long long)there);
 	cd_line(lines, &about,
 		there > CLOCK_APART_MS || there < -CLOCK_APART_MS ? CD_VERDICT_WARNING : CD_VERDICT_OK, seen);
 }
@@ -169,7 +169,7 @@ static void clocks(json_t *lines, const json_t *node, const json_t *facts, bool 
 static void host_name(json_t *lines, const char *node, const json_t *facts)
 {
 	struct cd_about about = { "name", node, "host name", "the node's name",
-				  "set the host name back: people find a node by it" };
+				  "set the host name to the node's name" };
 	const char *host = cd_said(facts, "host"), *name = cd_said(facts, "node");
 	size_t len = strcspn(host, ".");
 	char first[CL_NAME_MAX] = "";
@@ -180,7 +180,7 @@ static void host_name(json_t *lines, const char *node, const json_t *facts)
 			snprintf(first, sizeof(first), "%.*s", (int)len, host);
 		good = cl_name_valid(first) && strcmp(first, "localhost") != 0;
 		about.allowed = "1 to 63 of A-Z a-z 0-9 . _ - after a letter or digit, not localhost";
-		about.todo = "set the host name: the node gets it in the cluster";
+		about.todo = "set the host name, which becomes the node's name";
 	}
 	cd_line(lines, &about, !host[0] ? CD_VERDICT_UNKNOWN : good ? CD_VERDICT_OK : CD_VERDICT_WARNING,
 		host[0] ? host : "not known");
@@ -189,7 +189,7 @@ static void host_name(json_t *lines, const char *node, const json_t *facts)
 /* Before there is a cluster any address will do; afterwards it must be the one that the others know. */
 static void address(json_t *lines, const char *node, const json_t *facts)
 {
-	struct cd_about about = { "name", node, "address", "one that the other nodes reach",
+	struct cd_about about = { "name", node, "address", "an address that the other nodes reach",
 				  "give the interface of the cluster's network an address" };
 	const json_t *list = json_object_get(facts, "addresses"), *item;
 	const char *own = cd_said(facts, "address");
@@ -234,7 +234,7 @@ static json_int_t lost_of(const json_t *echo, char *seen)
 	cd_seen_add(seen, "; %lld of %lld packets of %lld bytes lost", (long long)(sent - answered),
 		    (long long)sent, (long long)bytes);
 	if (answered)
-		cd_seen_add(seen, ", answers within %lld ms", (long long)(us / 1000 + 1));
+		cd_seen_add(seen, ", round trip within %lld ms", (long long)(us / 1000 + 1));
 	return sent - answered;
 }
 
@@ -253,14 +253,14 @@ static void link_line(json_t *lines, const char *node, const json_t *link, bool 
 	const json_t *connected = json_object_get(link, "connected");
 	char seen[SEEN_MAX] = "", subject[CL_NAME_MAX + 32];
 	const struct cd_about about = { "link", node, subject,
-					"connected; no packet lost, none fragmented, 10 ms there and back", check };
+					"connected; no packet lost, none fragmented, 10 ms round trip", check };
 	json_int_t number, small, large;
 	enum cd_verdict verdict;
 
 	(void)cd_said_number(link, "link", 0, LINKS_MAX - 1, &number);
 	snprintf(subject, sizeof(subject), "link %d to %.63s", (int)number, cd_said(link, "peer"));
 	cd_seen_add(seen, "corosync: %s",
-		    !formed		     ? "does not run yet" :
+		    !formed		     ? "not running yet" :
 		    json_is_true(connected)  ? "connected" :
 		    json_is_false(connected) ? "NOT CONNECTED" :
 					       "not known");
@@ -321,9 +321,9 @@ static void links(json_t *lines, const json_t *nodes, const json_t *node, const 
 static void watchdogs(json_t *lines, const char *node, const json_t *facts)
 {
 	const struct cd_about about = {
-		"watchdog", node, "device", "one, by hardware",
-		"load the driver of the board's watchdog: without one, a host that stands still is ended by its VMs'"
-		" lease and its fence alone"
+		"watchdog", node, "device", "a hardware watchdog",
+		"load the driver of the board's watchdog: without one, only VM leases and fencing protect against a "
+		"host that hangs"
 	};
 	const json_t *list = json_object_get(facts, "watchdog"), *dog;
 	char seen[SEEN_MAX] = "";
@@ -334,7 +334,7 @@ static void watchdogs(json_t *lines, const char *node, const json_t *facts)
 		const char *identity = cd_said(dog, "identity");
 
 		cd_seen_add(seen, "%s%.32s: %.80s%s", i ? ", " : "", cd_said(dog, "name"),
-			    identity[0] ? identity : "it does not say what it is",
+			    identity[0] ? identity : "unidentified device",
 			    json_is_true(json_object_get(dog, "active")) ? " (armed)" : "");
 		hardware |= identity[0] && strcmp(identity, "Software Watchdog") != 0;
 	}
@@ -348,16 +348,16 @@ static void watchdogs(json_t *lines, const char *node, const json_t *facts)
 static void sanlock(json_t *lines, const char *node, const json_t *facts)
 {
 	const struct cd_about about = {
-		"watchdog", node, "sanlock", "it runs, with a watchdog",
-		"install sanlock, load a watchdog's driver and start both: then VMs hold leases on their LUNs, and a node"
-		" that cannot end them is reset"
+		"watchdog", node, "sanlock", "running with a watchdog",
+		"install sanlock, load a watchdog driver and start both: VMs then hold leases on their LUNs, and a node "
+		"that cannot stop its VMs is reset"
 	};
 	const json_t *said = json_object_get(json_object_get(facts, "programs"), "sanlock");
 	const json_t *watchdog = json_object_get(said, "watchdog");
 
 	if (json_is_boolean(watchdog))
 		cd_line(lines, &about, json_is_true(watchdog) ? CD_VERDICT_OK : CD_VERDICT_WARNING,
-			json_is_true(watchdog) ? "it runs, with a watchdog" : "it runs without a watchdog");
+			json_is_true(watchdog) ? "running with a watchdog" : "running without a watchdog");
 	else
 		cd_line(lines, &about, cd_said(said, "error")[0] ? CD_VERDICT_WARNING : CD_VERDICT_UNKNOWN,
 			cd_said(said, "error")[0] ? cd_said(said, "error") : "not known");
@@ -367,8 +367,8 @@ static void sanlock(json_t *lines, const char *node, const json_t *facts)
 static void sanlock_timing(json_t *lines, const char *node, const json_t *facts)
 {
 	const struct cd_about about = {
-		"watchdog", node, "sanlock's timing", "sanlock ends VMs only after the cluster has given up the node's storage",
-		"it has the time of a smaller storage-ms: drain the node and reboot it"
+		"watchdog", node, "sanlock's timing", "sanlock stops VMs only after the cluster has declared the node's storage lost",
+		"sanlock still uses a smaller storage-ms: drain and reboot the node"
 	};
 	const json_t *said = json_object_get(json_object_get(facts, "programs"), "sanlock");
 	long long has = json_integer_value(json_object_get(said, "io_timeout_s"));
@@ -377,7 +377,7 @@ static void sanlock_timing(json_t *lines, const char *node, const json_t *facts)
 
 	if (has <= 0)
 		return;
-	cd_seen_add(seen, "io_timeout %lld s; storage-ms asks for %lld s", has, needs);
+	cd_seen_add(seen, "io_timeout %lld s; storage-ms requires %lld s", has, needs);
 	cd_line(lines, &about, has >= needs ? CD_VERDICT_OK : CD_VERDICT_WARNING, seen);
 }
 
@@ -385,7 +385,7 @@ static void multipath(json_t *lines, const char *node, const json_t *facts)
 {
 	const struct cd_about about = {
 		"lun", node, "multipathd's list", "the LUNs of all volumes, in /etc/multipath/conf.d/holdfast-luns.conf",
-		"clusterd writes it within a minute; if not, its log says why"
+		"clusterd writes the file within a minute; otherwise see clusterd's log"
 	};
 	const char *state = cd_said(facts, "multipath");
 	bool drift = strcmp(state, "missing") == 0 || strcmp(state, "other") == 0;
@@ -394,10 +394,10 @@ static void multipath(json_t *lines, const char *node, const json_t *facts)
 		cd_line(lines, &about, CD_VERDICT_UNKNOWN, "not known");
 	else if (drift)
 		cd_line(lines, &about, CD_VERDICT_WARNING,
-			state[0] == 'm' ? "the file is missing" : "it names other LUNs: somebody has changed it");
+			state[0] == 'm' ? "the file is missing" : "the file was modified and lists other LUNs");
 	else
 		cd_line(lines, &about, CD_VERDICT_OK,
-			strcmp(state, "right") == 0 ? "all are in it" : "nothing to do here");
+			strcmp(state, "right") == 0 ? "all LUNs are listed" : "not needed on this node");
 }
 
 static void programs(json_t *lines, const json_t *nodes)
@@ -413,7 +413,7 @@ static void programs(json_t *lines, const json_t *nodes)
 
 	for (unsigned i = 0; i < CL_ARRAY_LEN(rows); i++) {
 		const struct cd_about about = { "version", "", rows[i][0], "installed, the same on all nodes",
-						"install it, the same release on all nodes" };
+						"install the same release on all nodes" };
 
 		same(lines, nodes, about, rows[i][1], CD_VERDICT_WARNING);
 	}
@@ -425,15 +425,15 @@ json_t *cd_judge(const json_t *nodes, const json_t *volumes)
 {
 	static const struct cd_about vendor = {
 		"cpu", "", "vendor", "the same on all nodes",
-		"a VM moves live only between CPUs of one vendor: name the possible nodes of each VM"
+		"live migration needs CPUs of one vendor: set the possible nodes of each VM"
 	};
 	static const struct cd_about initiator = {
-		"name", "", "iSCSI initiator", "one of its own for each node",
-		"give the node a new one (`iscsi-iname`) in /etc/iscsi/initiatorname.iscsi and restart iscsid: a target"
-		" takes the two for one node, and fencing proves nothing"
+		"name", "", "iSCSI initiator", "unique for each node",
+		"give the node a new initiator name (`iscsi-iname`) in /etc/iscsi/initiatorname.iscsi and restart "
+		"iscsid: a target treats both nodes as one, so fencing does not work"
 	};
 	static const struct cd_about machine = {
-		"name", "", "machine id", "one of its own for each node",
+		"name", "", "machine id", "unique for each node",
 		"the disk was cloned: `rm /etc/machine-id; systemd-machine-id-setup`, and restart the node"
 	};
 	json_t *lines = json_array();

@@ -190,12 +190,12 @@ static void target_judge(struct finding *f, const json_t *path)
 	json_int_t us;
 
 	if (json_is_false(type) || json_is_false(aptpl)) {
-		cd_seen_add(f->seen, "; its target lacks %s%s%s", json_is_false(type) ? "reservation type 8" : "",
+		cd_seen_add(f->seen, "; the target lacks %s%s%s", json_is_false(type) ? "reservation type 8" : "",
 			    json_is_false(type) && json_is_false(aptpl) ? " and " : "",
 			    json_is_false(aptpl) ? "APTPL" : "");
-		find(f, CD_VERDICT_FAILED, "switch persistent reservations on at the array, or use another LUN");
+		find(f, CD_VERDICT_FAILED, "enable persistent reservations on the array, or use another LUN");
 	} else if (!json_is_true(type) || !json_is_true(aptpl)) {
-		cd_seen_add(f->seen, "; its target does not say which reservations it has");
+		cd_seen_add(f->seen, "; the target does not report its reservation types");
 		find(f, CD_VERDICT_UNKNOWN, "try a spare LUN of that array: `clusterctl validate --scratch LUN`");
 	}
 	if (!cd_said_number(path, "us", 0, 1 << 30, &us)) {
@@ -204,7 +204,7 @@ static void target_judge(struct finding *f, const json_t *path)
 	}
 	cd_seen_add(f->seen, "; answers within %lld ms", (long long)(us / 1000 + 1));
 	if (us > US_MAX)
-		find(f, CD_VERDICT_WARNING, "look for load on the array and the storage network");
+		find(f, CD_VERDICT_WARNING, "check the load on the array and the storage network");
 }
 
 static void paths_judge(struct finding *f, const json_t *lun, unsigned most)
@@ -219,11 +219,11 @@ static void paths_judge(struct finding *f, const json_t *lun, unsigned most)
 		{ "transitioning", CD_VERDICT_WARNING, "the array is moving the LUN between controllers: try again" },
 		{ "unavailable", CD_VERDICT_WARNING, "check the array's controller behind that path" },
 		{ "offline", CD_VERDICT_WARNING, "check the array's port behind that path" },
-		{ "other-lun", CD_VERDICT_FAILED, "the LUNs were mapped anew: rescan the disks of that node" },
-		{ "no-reservations", CD_VERDICT_FAILED, "switch persistent reservations on at the array" },
+		{ "other-lun", CD_VERDICT_FAILED, "the LUNs were remapped: rescan the disks of that node" },
+		{ "no-reservations", CD_VERDICT_FAILED, "enable persistent reservations on the array" },
 		{ "lost-nexus", CD_VERDICT_WARNING, "the path came back unregistered: see `clusterctl why volume`" },
 		{ "lost-key", CD_VERDICT_FAILED, "the node was fenced there: see `clusterctl why node`" },
-		{ "lost-reservation", CD_VERDICT_FAILED, "find out who removed it: see `clusterctl why volume`" },
+		{ "lost-reservation", CD_VERDICT_FAILED, "find out who removed the reservation: see `clusterctl why volume`" },
 	};
 	struct paths paths = paths_of(lun);
 	const json_t *path;
@@ -237,9 +237,9 @@ static void paths_judge(struct finding *f, const json_t *lun, unsigned most)
 	if (!paths.active)
 		find(f, CD_VERDICT_UNKNOWN, "the LUN hangs or is gone: see `clusterctl lun list --paths`");
 	else if (paths.all < most)
-		find(f, CD_VERDICT_WARNING, "other nodes have more paths: show the LUN by the same ports");
+		find(f, CD_VERDICT_WARNING, "other nodes have more paths: present the LUN through the same ports");
 	else if (most == 1)
-		find(f, CD_VERDICT_WARNING, "add a second path: the loss of this one costs the node the LUN");
+		find(f, CD_VERDICT_WARNING, "add a second path: if this path fails, the node loses the LUN");
 	json_array_foreach(json_object_get(lun, "paths"), i, path) {
 		const char *state = cd_said(path, "state");
 		unsigned r = 0;
@@ -313,7 +313,7 @@ static void lun_judge(json_t *lines, const json_t *nodes, const json_t *first, c
 		if (!lun) {
 			cd_seen_add(f.seen, "missing");
 			find(&f, volume[0] ? CD_VERDICT_FAILED : CD_VERDICT_WARNING,
-			     "show the LUN to this node, too, and rescan its disks");
+			     "present the LUN to this node, too, and rescan its disks");
 		} else {
 			size_judge(&f, lun, first);
 			paths_judge(&f, lun, most);
@@ -332,7 +332,7 @@ static void lun_judge(json_t *lines, const json_t *nodes, const json_t *first, c
 	if (well && well < json_array_size(nodes))
 		cd_seen_add(seen, " (%u of %u nodes)", well, (unsigned)json_array_size(nodes));
 	if (silent[0])
-		cd_seen_add(seen, "%snot known of %s", seen[0] ? "; " : "", silent);
+		cd_seen_add(seen, "%snot known for %s", seen[0] ? "; " : "", silent);
 	if (well || silent[0])
 		cd_line(lines, &about, silent[0] ? CD_VERDICT_UNKNOWN : CD_VERDICT_OK, seen);
 	cd_judge_array_lines(lines, subject, views, n_views);
@@ -340,7 +340,7 @@ static void lun_judge(json_t *lines, const json_t *nodes, const json_t *first, c
 
 void cd_judge_lun_lines(json_t *lines, const json_t *nodes, const json_t *volumes)
 {
-	struct cd_about about = { "lun", "", "list", "all LUNs can be looked at", "see clusterd's log on that node" };
+	struct cd_about about = { "lun", "", "list", "all LUNs can be checked", "see clusterd's log on that node" };
 	json_t *luns = cd_judge_luns(nodes, false);
 	const json_t *node, *lun, *volume;
 	size_t i;
@@ -359,14 +359,14 @@ void cd_judge_lun_lines(json_t *lines, const json_t *nodes, const json_t *volume
 		if (json_array_size(lines) >= LINES_MAX) {
 			about.node = "";
 			about.todo = "see `clusterctl lun list`";
-			cd_line(lines, &about, CD_VERDICT_UNKNOWN, "there are more LUNs than lines");
+			cd_line(lines, &about, CD_VERDICT_UNKNOWN, "too many LUNs for the report");
 			break;
 		}
 		lun_judge(lines, nodes, lun, name);
 	}
 	/* One that no node sees. */
 	about.allowed = "seen by all nodes";
-	about.todo = "show the LUN to the nodes, and rescan their disks";
+	about.todo = "present the LUN to the nodes, and rescan their disks";
 	json_array_foreach(volumes, i, volume) {
 		bool found = false;
 		size_t k;
@@ -376,7 +376,7 @@ void cd_judge_lun_lines(json_t *lines, const json_t *nodes, const json_t *volume
 		about.node = "";
 		about.subject = cd_said(volume, "name");
 		if (!found)
-			cd_line(lines, &about, CD_VERDICT_UNKNOWN, "no node that answered sees its LUN");
+			cd_line(lines, &about, CD_VERDICT_UNKNOWN, "no node that answered sees the volume's LUN");
 	}
 	json_decref(luns);
 }
@@ -385,12 +385,12 @@ void cd_judge_scratch(json_t *lines, const char *node, const char *lun, int rc, 
 {
 	struct cd_about about = {
 		"scratch", node, lun, "registered, fenced by PREEMPT AND ABORT, then refused by the LUN",
-		"make no volume on this array: a lost node could go on writing; ask its maker about SCSI-3 persistent"
-		" reservations"
+		"do not create a volume on this array: a lost node could keep writing; ask the vendor about SCSI-3 "
+		"persistent reservations"
 	};
 
 	if (!cd_scratch_target(rc))
-		about.todo = "name a LUN that holds nothing and that all nodes see, and try again";
+		about.todo = "specify an empty LUN that all nodes see, and try again";
 	cd_line(lines, &about,
 		rc == 0			? CD_VERDICT_OK :
 		cd_scratch_target(rc) ? CD_VERDICT_FAILED :

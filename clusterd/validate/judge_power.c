@@ -17,11 +17,11 @@ static void device_look(const json_t *device, const char *node, char *seen, enum
 				    cd_said(device, "reason"));
 			*verdict = CD_VERDICT_FAILED;
 		} else if (json_is_true(json_object_get(plug, "seen_on"))) {
-			cd_seen_add(seen, "%s%.63s says that it has power", seen[0] ? "; " : "", cd_said(device, "name"));
+			cd_seen_add(seen, "%s%.63s reports the node powered on", seen[0] ? "; " : "", cd_said(device, "name"));
 			if (*verdict == CD_VERDICT_WARNING)
 				*verdict = CD_VERDICT_OK;
 		} else {
-			cd_seen_add(seen, "%s%.63s has never said that it has power: %.200s", seen[0] ? "; " : "",
+			cd_seen_add(seen, "%s%.63s has never reported the node powered on: %.200s", seen[0] ? "; " : "",
 				    cd_said(device, "name"), cd_said(device, "reason"));
 			*verdict = CD_VERDICT_FAILED;
 		}
@@ -35,9 +35,9 @@ void cd_judge_power(json_t *lines, const json_t *nodes, const json_t *devices)
 
 	json_array_foreach(nodes, i, node) {
 		struct cd_about about = { "fence device", cd_said(node, "name"), "power",
-					  "a fence device that has said that the node has power",
-					  "clusterctl fence device add, or look at `clusterctl fence device list`: without "
-					  "one the node's reservations alone can prove that it is dead" };
+					  "a fence device that has reported the node powered on",
+					  "run `clusterctl fence device add`, or see `clusterctl fence device list`: "
+					  "without a fence device, the node can be fenced only by its reservations" };
 		enum cd_verdict verdict = CD_VERDICT_WARNING;
 		char seen[SEEN_MAX] = "";
 

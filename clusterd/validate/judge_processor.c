@@ -16,9 +16,9 @@ void cd_judge_processor_line(json_t *lines, const json_t *nodes)
 {
 	const struct cd_about about = {
 		"cpu", "", "common baseline", "the same features on all nodes",
-		"guests are given what all their possible nodes have: a node with less costs them features, and one that joins"
-		" later cannot take those that run with more. Use equal processors, microcode and kernels, or name each VM's"
-		" possible nodes (`vm set --possible`)"
+		"guests get only the CPU features common to their possible nodes, and cannot migrate to a node that joins "
+		"later with fewer. Use identical CPUs, microcode and kernels, or set each VM's possible nodes (`vm set "
+		"--possible`)"
 	};
 	struct cl_cpu common = { 0 }, all = { 0 }, cpu;
 	char seen[SEEN_MAX] = "", silent[SEEN_MAX] = "";
@@ -45,9 +45,9 @@ void cd_judge_processor_line(json_t *lines, const json_t *nodes)
 		if (!processor_of(node, &cpu) || !cl_cpu_missing(&cpu, &all, names, sizeof(names)))
 			continue;
 		less = true;
-		cd_seen_add(seen, "; %.63s lowers it: it lacks %s", cd_said(node, "name"), names);
+		cd_seen_add(seen, "; %.63s lowers the baseline: missing %s", cd_said(node, "name"), names);
 	}
 	if (silent[0])
-		cd_seen_add(seen, "%snot known of %s", seen[0] ? "; " : "", silent);
+		cd_seen_add(seen, "%snot known for %s", seen[0] ? "; " : "", silent);
 	cd_line(lines, &about, less ? CD_VERDICT_WARNING : silent[0] ? CD_VERDICT_UNKNOWN : CD_VERDICT_OK, seen);
 }

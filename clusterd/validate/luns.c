@@ -159,7 +159,7 @@ static void path_run(struct cd_errand *errand)
 	} else if (alua > SCSI3PR_ALUA_STANDBY) {
 		look->result = path_json(look, scsi3pr_alua_name(alua), "the target reports this ALUA state");
 	} else if (strcasecmp(seen->id, look->id) != 0) {
-		snprintf(text, sizeof(text), "it leads to LUN %.100s", seen->id[0] ? seen->id : "without an id");
+		snprintf(text, sizeof(text), "the path leads to LUN %.100s", seen->id[0] ? seen->id : "without an id");
 		look->result = path_json(look, "other-lun", text);
 	} else {
 		look->result = answers_look(look, dev, alua);
@@ -231,7 +231,7 @@ static json_t *lun_json(const struct scsi3pr_lun *lun)
 	/* As long as nothing else is known of them. */
 	for (unsigned p = 0; p < lun->n_paths; p++)
 		json_array_append_new(paths, json_pack("{s:s s:s s:s}", "device", lun->path[p], "state",
-						       "silent", "text", "no answer in time"));
+						       "silent", "text", "timed out"));
 	return json_pack("{s:s s:I s:I s:s s:s s:b s:i s:s s:o}", "id", lun->id, "size",
 			 (json_int_t)lun->size_bytes, "block", (json_int_t)lun->block_bytes, "vendor",
 			 lun->vendor, "product", lun->product, "san", from_san(lun->path[0]), "more",

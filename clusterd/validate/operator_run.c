@@ -98,7 +98,7 @@ json_t *cd_operator_run(const char *id, const char *command, bool may_run)
 	int rc;
 
 	if (!cl_name_valid(id))
-		return refuse("the command's id is not a name");
+		return refuse("invalid command id");
 	cd_path(log, sizeof(log), CD_DIR_RUN, "run-%s.log", id);
 	cd_path(status, sizeof(status), CD_DIR_RUN, "run-%s.status", id);
 	if (access(log, F_OK) < 0) {
@@ -106,7 +106,7 @@ json_t *cd_operator_run(const char *id, const char *command, bool may_run)
 			return json_pack("{s:b s:s}", "ok", 1, "state", "none");
 		if (!may_run)
 			return refuse("commands run only on a node that is paused and has no VM and no volume");
-		cl_notice("an operator runs on this node: %.400s", command);
+		cl_notice("running an operator's command on this node: %.400s", command);
 		rc = start(command, log, status);
 		if (rc < 0) {
 			unlink(log);

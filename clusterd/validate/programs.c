@@ -50,7 +50,7 @@ static void sanlock_run(struct cd_errand *errand)
 	fact->result = rc == 0 && strstr(out, "use_watchdog=") ?
 			       json_pack("{s:b s:i}", "watchdog", strstr(out, "use_watchdog=1") != NULL, "io_timeout_s",
 					 io_timeout_s(out)) :
-			       json_pack("{s:s}", "error", rc == 127 ? "it is not installed" : "it does not run");
+			       json_pack("{s:s}", "error", rc == 127 ? "not installed" : "not running");
 }
 
 /* Of the vmm also what guests can have of the processors. */
@@ -85,12 +85,12 @@ static void program_run(struct cd_errand *errand)
 		if (rc == 0 && out[0])
 			fact->result = json_pack("{s:s}", "version", out);
 		else if (rc == 127)
-			fact->result = json_pack("{s:s}", "error", "it is not installed");
+			fact->result = json_pack("{s:s}", "error", "not installed");
 		else
 			fact->result = json_pack("{s:s}", "error",
-						 rc == -ETIMEDOUT ? "it does not answer" :
+						 rc == -ETIMEDOUT ? "not responding" :
 						 rc < 0		  ? strerror(-rc) :
-								    "it does not tell its version");
+								    "no version reported");
 		if (i == 0 && rc == 0)
 			processor_add(fact->result);
 	}

@@ -99,7 +99,7 @@ static json_t *secret_answer(const struct cd_question *q)
 	json_t *answer;
 
 	if (cd_power_secrets_give(q->device, q->key, &text) < 0)
-		return json_pack("{s:b s:s}", "ok", 0, "error", "they are not here");
+		return json_pack("{s:b s:s}", "ok", 0, "error", "the secrets are not on this node");
 	answer = json_pack("{s:b s:s}", "ok", 1, "secret", text);
 	cl_secret_free(text);
 	return answer;

@@ -31,11 +31,11 @@ static int content_check(const char *device, bool mapped, char *error, size_t ca
 		csv_lun_close(open);
 	}
 	if (rc < 0) /* which says nothing of the target's reservations */
-		rc = cd_check_fail(error, cap_bytes, -ENXIO, "it cannot be looked at: %s", text);
+		rc = cd_check_fail(error, cap_bytes, -ENXIO, "the LUN cannot be checked: %s", text);
 	else if (probe->in_use && !mapped)
-		rc = cd_check_fail(error, cap_bytes, -EBUSY, "it is in use on this node: %s", probe->found);
+		rc = cd_check_fail(error, cap_bytes, -EBUSY, "the LUN is in use on this node: %s", probe->found);
 	else if (probe->has_data || probe->is_ours)
-		rc = cd_check_fail(error, cap_bytes, -EEXIST, "it carries data: %s", probe->found);
+		rc = cd_check_fail(error, cap_bytes, -EEXIST, "the LUN contains data: %s", probe->found);
 	free(probe);
 	return rc;
 }
@@ -55,10 +55,10 @@ static int keys_check(struct scsi3pr_dev *dev, uint64_t beside, char *error, siz
 	if (rc < 0)
 		rc = cd_check_fail(error, cap_bytes, rc, "%s", scsi3pr_error(dev));
 	else if (held.held)
-		rc = cd_check_fail(error, cap_bytes, -EBUSY, "it is reserved, type %s", scsi3pr_type_name(held.type));
+		rc = cd_check_fail(error, cap_bytes, -EBUSY, "the LUN is reserved, type %s", scsi3pr_type_name(held.type));
 	else if (keys->n != scsi3pr_keys_count(keys, beside) || (beside && !keys->n))
 		rc = cd_check_fail(error, cap_bytes, -EBUSY,
-			 "somebody uses it: %u registration(s), the first with key 0x%016llx",
+			 "the LUN is in use: %u registration(s), the first with key 0x%016llx",
 			 keys->n, (unsigned long long)(keys->n ? keys->key[0] : 0));
 	free(keys);
 	return rc;
@@ -107,7 +107,7 @@ int cd_scratch_open(const struct cd_facts *self, const char *lun, unsigned path,
 	*ret_dev = NULL;
 	for (unsigned i = 0; i < self->n_luns; i++)
 		if (strcasecmp(self->luns[i].id, lun) == 0)
-			return cd_check_fail(error, cap_bytes, -EBUSY, "it is a volume of this cluster");
+			return cd_check_fail(error, cap_bytes, -EBUSY, "the LUN is a volume of this cluster");
 	rc = path_open(lun, path, ret_dev, device, error, cap_bytes);
 	if (rc < 0)
 		return rc;

@@ -57,7 +57,7 @@ void agent_say_words(char line[FENCING_LINE_MAX], const struct agent *agent,
 	if (!len || (answer->exited && answer->status == 0))
 		len = last_line(answer->out, &begin);
 	if (!len) {
-		agent_say(line, "said nothing");
+		agent_say(line, "printed nothing");
 		return;
 	}
 	memcpy(words, begin, len);
@@ -67,7 +67,7 @@ void agent_say_words(char line[FENCING_LINE_MAX], const struct agent *agent,
 		if (*c < ' ' || *c > '~')
 			*c = '?';
 	text = strstr(words, mark);
-	agent_say(line, "said '%.120s'", text ? text + sizeof(mark) - 1 : words);
+	agent_say(line, "printed '%.120s'", text ? text + sizeof(mark) - 1 : words);
 }
 
 static bool says(const char *text, const char *words)
@@ -90,11 +90,11 @@ enum fencing_power agent_power(const struct agent *agent, const struct agent_ans
 		return FENCING_POWER_UNKNOWN;
 	}
 	if (answer->status == 0 && on && !off) {
-		agent_say(line, "%s said 'Status: ON'", agent->name);
+		agent_say(line, "%s reported 'Status: ON'", agent->name);
 		return FENCING_POWER_ON;
 	}
 	if (answer->status == 2 && off && !on) {
-		agent_say(line, "%s said 'Status: OFF'", agent->name);
+		agent_say(line, "%s reported 'Status: OFF'", agent->name);
 		return FENCING_POWER_OFF;
 	}
 	agent_say(line, "%s: status exited with %d and ", agent->name, answer->status);

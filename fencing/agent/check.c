@@ -80,7 +80,7 @@ static int one_check(const struct metadata *metadata, const struct agent *agent,
 			 parameter->name);
 	else if (is_ours(parameter->name))
 		snprintf(error, FENCING_LINE_MAX,
-			 "parameter '%s' is set in each call; leave it out", parameter->name);
+			 "parameter '%s' is set automatically; omit it", parameter->name);
 	else if (!fits(p, parameter->value, &allowed))
 		snprintf(error, FENCING_LINE_MAX, "parameter '%s' is '%.60s'; allowed: %s",
 			 parameter->name, parameter->secret ? "(secret)" : parameter->value,
@@ -126,11 +126,11 @@ int metadata_check(const struct metadata *metadata, const struct agent *agent, b
 		   char error[FENCING_LINE_MAX])
 {
 	if (!metadata->has_off || !metadata->has_status || metadata->cuts_only) {
-		snprintf(error, FENCING_LINE_MAX, "%s %s; needed is an agent that powers off",
+		snprintf(error, FENCING_LINE_MAX, "%s %s; an agent that powers the node off is required",
 			 agent->name,
 			 metadata->cuts_only ? "cuts storage or network and leaves the node running"
 			 : metadata->has_off
-				 ? "has no status action, so that no off can be confirmed"
+				 ? "has no status action, so a power-off cannot be confirmed"
 				 : "has no off action");
 		return -EINVAL;
 	}

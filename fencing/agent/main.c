@@ -109,7 +109,7 @@ static void check(struct agent *agent, const char *plug, struct fencing_result *
 	ret->outcome = !answer.exited ? CL_UNKNOWN : answer.status ? CL_FAILED : CL_DONE;
 	ret->evidence[0] = '\0';
 	if (ret->outcome == CL_DONE) {
-		agent_say(ret->evidence, "%s takes these parameters", agent->name);
+		agent_say(ret->evidence, "%s accepts these parameters", agent->name);
 		return;
 	}
 	agent_say(ret->evidence, "%s: validate-all ", agent->name);
@@ -127,7 +127,7 @@ static int ask(const char *verb)
 	json_t *request = request_read(&agent, &plug);
 
 	if (!request)
-		return error_tell(EXIT_USAGE, "the request is not understood");
+		return error_tell(EXIT_USAGE, "invalid request");
 	if (strcmp(verb, "check") == 0) {
 		check(&agent, plug, &result);
 	} else {
@@ -165,7 +165,7 @@ static int metadata_tell(const char *agent)
 	json_t *list;
 
 	if (!cl_name_valid(agent))
-		return error_tell(EXIT_USAGE, "that is no name of an agent");
+		return error_tell(EXIT_USAGE, "invalid agent name");
 	/* libstonithd runs any program of that name in the agents' directory, /usr/sbin. */
 	if (strncmp(agent, "fence_", 6) != 0)
 		return error_tell(1, "there is no such agent: the name of a fence agent begins with fence_");

@@ -74,15 +74,15 @@ int metadata_read(const char *agent, unsigned timeout_ms, struct metadata *ret,
 		rc = -ETIMEDOUT;
 	} else if (end != SUPERVISE_OK || !len) {
 		agent_say(error, "%s",
-			  end == SUPERVISE_FLOOD ? "its metadata has no end"
-						 : "libstonithd ended on its metadata");
+			  end == SUPERVISE_FLOOD ? "the agent's metadata is too long"
+						 : "libstonithd crashed on the agent's metadata");
 	} else if (text[0] == '0') {
 		rc = metadata_parse(text + 1, len - 1, ret, line);
 		agent_say(error, "%s", rc < 0 ? line : "");
 	} else {
 		rc = text[0] == 'n' ? -ENOENT : -EBADMSG;
 		agent_say(error, "%s",
-			  rc == -ENOENT ? "there is no such agent" : "it gave no metadata");
+			  rc == -ENOENT ? "there is no such agent" : "the agent returned no metadata");
 	}
 	free(text);
 	return rc;

@@ -61,7 +61,7 @@ static void work(void *arg, int fd)
 	if (!answer.exited)
 		snprintf(answer.trouble, sizeof(answer.trouble), "%s",
 			 op->status == PCMK_EXEC_NOT_INSTALLED ? "cannot be run"
-							       : "ended by a signal");
+							       : "killed by a signal");
 	output_take(answer.out, op->stdout_data);
 	output_take(answer.err, op->stderr_data);
 	if (write(fd, &answer, sizeof(answer)) != (ssize_t)sizeof(answer))
@@ -87,7 +87,7 @@ void agent_run(const struct agent *agent, const char *action, unsigned timeout_m
 		snprintf(ret->trouble, sizeof(ret->trouble), "no answer in %u ms", timeout_ms);
 		break;
 	case SUPERVISE_FLOOD:
-		snprintf(ret->trouble, sizeof(ret->trouble), "ended, for it wrote without end");
+		snprintf(ret->trouble, sizeof(ret->trouble), "killed because of excessive output");
 		break;
 	case SUPERVISE_UNWANTED:
 		exit(1);

@@ -49,27 +49,27 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: n2 }
             exp_annotations:
-              summary: "n2 is not part of a majority"
+              summary: "n2 has no quorum"
               description: "Nothing is started or restarted there. `clusterctl quorum status` on that node says what is missing."
       - eval_time: 4m
         alertname: HoldfastNodeAway
         exp_alerts:
           - exp_labels: { severity: warning, node: n3, state: down }
-            exp_annotations: { summary: "Node n3 is down", description: "`clusterctl why node n3` says why." }
+            exp_annotations: { summary: "Node n3 is down", description: "`clusterctl why node n3` shows the cause." }
       - eval_time: 5m
         alertname: HoldfastVmNotRunning
         exp_alerts:
           - exp_labels: { severity: critical, vm: web }
             exp_annotations:
-              summary: "VM web is to run, and does not"
-              description: "`clusterctl why vm web` says what it waits for."
+              summary: "VM web should be running but is not"
+              description: "`clusterctl why vm web` shows what the VM is waiting for."
       - eval_time: 15m
         alertname: HoldfastVolumeNearlyFull
         exp_alerts:
           - exp_labels: { severity: warning, volume: vol1 }
             exp_annotations:
               summary: "Volume vol1 has 5% left"
-              description: "VMs whose disks grow there will stand still when it is full."
+              description: "VMs whose disks grow there are paused when the volume is full."
       - eval_time: 5m
         alertname: HoldfastVmFailed
   # What nodes measure. n1's disk is fast, n2's is not; one migration of three was long; db waits for processors.
@@ -100,22 +100,22 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: n2 }
             exp_annotations:
-              summary: "The disk with the state of n2 takes 995ms for a write"
+              summary: "The state disk of n2 takes 995ms for a write"
               description: "Every change of the cluster waits for such a write on a majority of the nodes. Put /var/lib/holdfast on a faster disk."
       - eval_time: 10m
         alertname: HoldfastFencingFails
         exp_alerts:
           - exp_labels: { severity: critical, method: power }
             exp_annotations:
-              summary: "Fencing by power gives no proof"
-              description: "VMs of a lost node start elsewhere only after a proof. `clusterctl why node NAME` says what failed; `clusterctl validate` tries the way."
+              summary: "Fencing by power is failing"
+              description: "VMs of a lost node start elsewhere only after fencing is confirmed. `clusterctl why node NAME` says what failed; `clusterctl validate` checks the fencing setup."
       - eval_time: 20m
         alertname: HoldfastLongDowntime
         exp_alerts:
           - exp_labels: { severity: warning, instance: n2 }
             exp_annotations:
-              summary: "A live migration to n2 stopped its guest for more than a second"
-              description: "Look at the network between the nodes, and at `vm set --max-pause`."
+              summary: "A live migration to n2 had a downtime of more than a second"
+              description: "Check the network between the nodes, and `vm set --max-pause`."
       - eval_time: 5m
         alertname: HoldfastVolumeRedirected
       - eval_time: 15m
@@ -124,11 +124,11 @@ tests:
           - exp_labels: { severity: warning, instance: n2, volume: vol1, state: fs-redirected }
             exp_annotations:
               summary: "n2 reaches volume vol1 only through its owner"
-              description: "Its VMs work, but slower. `clusterctl why volume vol1` on that node says why."
+              description: "I/O is redirected and slower. `clusterctl why volume vol1` on that node shows the cause."
       - eval_time: 35m
         alertname: HoldfastVmWaitsForProcessors
         exp_alerts:
           - exp_labels: { severity: warning, instance: n1, vm: db }
             exp_annotations:
-              summary: "VM db waits a quarter of its time for a processor"
-              description: "n1 has too few for its VMs. `clusterctl top` shows who uses them."
+              summary: "VM db waits a quarter of its time for a host CPU"
+              description: "n1 has too few CPUs for its VMs. `clusterctl top` shows which VMs use them."

@@ -8,7 +8,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} is not part of a majority"
+          summary: "{{ $labels.instance }} has no quorum"
           description: "Nothing is started or restarted there. `clusterctl quorum status` on that node says what is missing."
       - alert: HoldfastWitnessUnreachable
         expr: holdfast_witness_unreachable == 1
@@ -37,13 +37,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Node {{ $labels.node }} is {{ $labels.state }}"
-          description: "`clusterctl why node {{ $labels.node }}` says why."
+          description: "`clusterctl why node {{ $labels.node }}` shows the cause."
       - alert: HoldfastVmFailed
         expr: max without (instance) (holdfast_vm_state{state="failed"}) == 1
         labels: { severity: critical }
         annotations:
           summary: "VM {{ $labels.vm }} failed too often and stays down"
-          description: "`clusterctl why vm {{ $labels.vm }}` says why; `clusterctl vm start {{ $labels.vm }}` tries again."
+          description: "`clusterctl why vm {{ $labels.vm }}` shows the cause; `clusterctl vm start {{ $labels.vm }}` tries again."
       - alert: HoldfastVmNotRunning
         expr: >
           max without (instance) (holdfast_vm_wanted) == 1
@@ -51,28 +51,28 @@ groups:
         for: 3m
         labels: { severity: critical }
         annotations:
-          summary: "VM {{ $labels.vm }} is to run, and does not"
-          description: "`clusterctl why vm {{ $labels.vm }}` says what it waits for."
+          summary: "VM {{ $labels.vm }} should be running but is not"
+          description: "`clusterctl why vm {{ $labels.vm }}` shows what the VM is waiting for."
       - alert: HoldfastVmPaused
         expr: max without (instance) (holdfast_vm_paused) == 1 unless max without (instance) (holdfast_vm_paused_by_operator) == 1
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "VM {{ $labels.vm }} stands still"
-          description: "Its volume has no room, or its LUN does not answer. It goes on by itself afterwards."
+          summary: "VM {{ $labels.vm }} is paused for storage"
+          description: "A volume is full, or its LUN is unreachable. The VM resumes automatically when that is resolved."
       - alert: HoldfastVolumeNotActive
         expr: max without (instance) (holdfast_volume_state{state!="active"}) == 1
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "Volume {{ $labels.volume }} is {{ $labels.state }}"
-          description: "`clusterctl why volume {{ $labels.volume }}` says why."
+          description: "`clusterctl why volume {{ $labels.volume }}` shows the cause."
       - alert: HoldfastLunSilent
         expr: max without (instance) (holdfast_volume_silent) == 1
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The LUN of volume {{ $labels.volume }} does not answer node {{ $labels.node }}"
+          summary: "The LUN of volume {{ $labels.volume }} is unreachable from node {{ $labels.node }}"
           description: "`clusterctl lun list --paths` shows which paths are gone."
       - alert: HoldfastVolumeNearlyFull
         expr: min without (instance) (holdfast_volume_free_bytes / holdfast_volume_size_bytes) < 0.1
@@ -80,20 +80,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Volume {{ $labels.volume }} has {{ $value | humanizePercentage }} left"
-          description: "VMs whose disks grow there will stand still when it is full."
+          description: "VMs whose disks grow there are paused when the volume is full."
       - alert: HoldfastNodeDiskFull
         expr: max without (instance) (holdfast_node_disk_full) == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The disk with the state of node {{ $labels.node }} is nearly full"
-          description: "When /var/lib/holdfast has no room the node leaves the cluster."
+          summary: "The state disk of node {{ $labels.node }} is nearly full"
+          description: "When /var/lib/holdfast is full, the node leaves the cluster."
       - alert: HoldfastNoSpare
         expr: max without (instance) (holdfast_spare_losses) < 1
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "The next loss of a node leaves VMs without a place"
+          summary: "There is not enough capacity to restart all VMs after a node failure"
           description: "`clusterctl status` says which node and which VM."
       - alert: HoldfastDisarmed
         expr: max without (instance) (holdfast_disarmed) == 1
@@ -101,46 +101,46 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The cluster has been disarmed for an hour"
-          description: "Nothing is restarted when a node dies. `clusterctl cluster arm` ends it."
+          description: "Nothing is restarted when a node dies. `clusterctl cluster arm` enables failover again."
       - alert: HoldfastCertificateEnds
         expr: min without (instance) (holdfast_node_certificate_end_seconds) - time() < 14 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of node {{ $labels.node }} ends in {{ $value | humanizeDuration }}"
-          description: "It is renewed 30 days before its end; `clusterctl status` says what prevents that."
+          summary: "The certificate of node {{ $labels.node }} expires in {{ $value | humanizeDuration }}"
+          description: "Certificates are renewed 30 days before they expire; `clusterctl status` shows what prevents that."
       # What each node measured itself: here the instance says where.
       - alert: HoldfastSlowStateDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(holdfast_store_fsync_seconds_bucket[10m]))) > 0.25
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The disk with the state of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write"
+          summary: "The state disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write"
           description: "Every change of the cluster waits for such a write on a majority of the nodes. Put /var/lib/holdfast on a faster disk."
       - alert: HoldfastFencingFails
         expr: sum by (method) (increase(holdfast_fence_attempts_total{outcome!="done"}[15m])) > 3
         labels: { severity: critical }
         annotations:
-          summary: "Fencing by {{ $labels.method }} gives no proof"
-          description: "VMs of a lost node start elsewhere only after a proof. `clusterctl why node NAME` says what failed; `clusterctl validate` tries the way."
+          summary: "Fencing by {{ $labels.method }} is failing"
+          description: "VMs of a lost node start elsewhere only after fencing is confirmed. `clusterctl why node NAME` says what failed; `clusterctl validate` checks the fencing setup."
       - alert: HoldfastLongDowntime
         expr: >
           sum without (le) (increase(holdfast_migration_downtime_seconds_bucket{le="+Inf"}[1h]))
           - sum without (le) (increase(holdfast_migration_downtime_seconds_bucket{le="1.0"}[1h])) > 0.5
         labels: { severity: warning }
         annotations:
-          summary: "A live migration to {{ $labels.instance }} stopped its guest for more than a second"
-          description: "Look at the network between the nodes, and at `vm set --max-pause`."
+          summary: "A live migration to {{ $labels.instance }} had a downtime of more than a second"
+          description: "Check the network between the nodes, and `vm set --max-pause`."
       - alert: HoldfastVolumeRedirected
         expr: holdfast_volume_access{state=~"block-redirected|fs-redirected"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} reaches volume {{ $labels.volume }} only through its owner"
-          description: "Its VMs work, but slower. `clusterctl why volume {{ $labels.volume }}` on that node says why."
+          description: "I/O is redirected and slower. `clusterctl why volume {{ $labels.volume }}` on that node shows the cause."
       - alert: HoldfastVmWaitsForProcessors
         expr: rate(holdfast_vm_cpu_steal_seconds_total[10m]) > 0.25 * (rate(holdfast_vm_cpu_seconds_total[10m]) + rate(holdfast_vm_cpu_steal_seconds_total[10m]))
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "VM {{ $labels.vm }} waits a quarter of its time for a processor"
-          description: "{{ $labels.instance }} has too few for its VMs. `clusterctl top` shows who uses them."
+          summary: "VM {{ $labels.vm }} waits a quarter of its time for a host CPU"
+          description: "{{ $labels.instance }} has too few CPUs for its VMs. `clusterctl top` shows which VMs use them."

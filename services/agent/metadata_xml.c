@@ -155,7 +155,7 @@ int service_metadata_check(const char *xml, size_t len_bytes, struct service_con
 	int rc = -EBADMSG;
 
 	if (!root || !is(root, "resource-agent")) {
-		snprintf(error, cap_bytes, "%s does not describe itself as a resource agent does", config->agent);
+		snprintf(error, cap_bytes, "%s has no valid resource agent metadata", config->agent);
 	} else {
 		const xmlNode *actions = child(root, "actions");
 

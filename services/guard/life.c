@@ -53,7 +53,7 @@ enum life_call life_next(struct life *life, uint64_t now_ms, bool stop, bool lea
 		return LIFE_OVER;
 	if ((stop || lease_over) && state != SERVICE_STOPPING) {
 		life->hurry = lease_over;
-		say(life, SERVICE_STOPPING, lease_over ? "its node's lease is over" : "", NULL);
+		say(life, SERVICE_STOPPING, lease_over ? "the node's lease has expired" : "", NULL);
 		life->next_ms = 0;
 		if (life->under_way)
 			return LIFE_ABORT;
@@ -90,7 +90,7 @@ static void started(struct life *life, uint64_t now_ms, enum life_call what, int
 		say(life, SERVICE_RUNNING, "", NULL);
 		life->next_ms = now_ms + life->config->every_ms;
 	} else if ((status != RUNS && what == LIFE_START) || now_ms >= life->phase_end_ms) {
-		say(life, SERVICE_STOPPING, "its start failed", words);
+		say(life, SERVICE_STOPPING, "the start action failed", words);
 		life->next_ms = 0;
 	}
 }
@@ -107,7 +107,7 @@ static void stopping(struct life *life, uint64_t now_ms, enum life_call what, in
 		return;
 	}
 	if (what == LIFE_STOP) {
-		snprintf(life->status.words, sizeof(life->status.words), "its agent's stop failed%s%.100s", words[0] ? ": " : "",
+		snprintf(life->status.words, sizeof(life->status.words), "the stop action failed%s%.100s", words[0] ? ": " : "",
 			 words);
 		life->kill = true;
 		return;
@@ -140,7 +140,7 @@ void life_answer(struct life *life, uint64_t now_ms, int status, const char *wor
 	case SERVICE_RUNNING:
 		life->next_ms = now_ms + life->config->every_ms;
 		if (status != RUNS)
-			say(life, SERVICE_FAILED, status == NOT_RUNNING ? "it is not running any more" : "its monitor failed",
+			say(life, SERVICE_FAILED, status == NOT_RUNNING ? "the resource is no longer running" : "the monitor action failed",
 			    words);
 		break;
 	case SERVICE_STOPPING:

@@ -81,7 +81,7 @@ static void reset(const struct guard *g, const char *why)
 {
 	int fd = open(g->reset, O_WRONLY | O_CLOEXEC);
 
-	cl_error("%s: this node is reset: %s", g->config.name, why);
+	cl_error("%s: resetting this node: %s", g->config.name, why);
 	if (fd < 0 || write(fd, "b", 1) != 1)
 		cl_error("%s: %s", g->reset, strerror(errno));
 	if (fd >= 0)
@@ -195,7 +195,7 @@ static bool step(struct guard *g, const struct cl_moment *now, bool over)
 	case LIFE_ABORT:
 		if (g->agent)
 			processes_end_session(g->agent);
-		answer(g, now_ms, NOT_RUN, "no answer in time");
+		answer(g, now_ms, NOT_RUN, "timed out");
 		break;
 	case LIFE_OVER:
 		tell(g);
@@ -262,7 +262,7 @@ static int prepare(struct guard *g, char **argv)
 	}
 	rc = lock_take(g->dir);
 	if (rc < 0)
-		cl_error("%s: %s", g->dir, rc == -EAGAIN ? "another guard is there" : strerror(-rc));
+		cl_error("%s: %s", g->dir, rc == -EAGAIN ? "another guard is running" : strerror(-rc));
 	else if ((rc = cl_lease_open(argv[2], &g->page)) < 0)
 		cl_error("%s: %s", argv[2], rc == -EBADMSG ? "not a lease page" : strerror(-rc));
 	return rc;
@@ -306,7 +306,7 @@ int main(int argc, char **argv)
 			return 0;
 		}
 		if (over && too_late(&g, &now)) {
-			reset(&g, "its lease is over, and the service has not stopped in time");
+			reset(&g, "the lease has expired, and the resource has not stopped in time");
 			poll(NULL, 0, 1000);
 		}
 		poll(NULL, 0, g.life.under_way ? SOON_MS : LOOK_MS);

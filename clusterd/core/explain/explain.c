@@ -140,7 +140,6 @@ void core_explain_vm(struct core_text *t, const struct core_state *st, const str
 
 void core_explain_node(struct core_text *t, const struct core_state *st, const struct core_node *n)
 {
-	char text[CORE_TEXT_MAX];
 	uint16_t i;
 
 	if (n->state != CORE_NODE_DRAINING)
@@ -150,13 +149,12 @@ void core_explain_node(struct core_text *t, const struct core_state *st, const s
 
 		if (vm->state == CORE_VM_UNUSED || !(vm->copies & CORE_NODE_BIT(n->id)))
 			continue;
-		core_cause_render(st, &vm->cause, text, sizeof(text));
 		core_text_add(t, "  remaining: VM ");
 		core_text_add(t, vm->config.name);
 		core_text_add(t, ", ");
 		core_text_add(t, core_vm_state_name(vm->state));
 		core_text_add(t, ": ");
-		core_text_add(t, text);
+		core_text_cause(t, st, &vm->cause);
 		core_text_add(t, "\n");
 	}
 	for (i = 0; i < st->volume_count; i++) {
