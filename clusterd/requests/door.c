@@ -75,7 +75,7 @@ static void ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg, con
 
 	if (!json_is_object(request) || door.asks >= DOOR_ASKS_MAX) {
 		cl_ctl_reply_error(door.server, req, json_is_object(request) ? EAGAIN : EINVAL,
-				   json_is_object(request) ? "the console has too many requests under way" :
+				   json_is_object(request) ? "the console has too many requests in progress" :
 							     "ask: expected request, an object");
 		return;
 	}
@@ -184,7 +184,7 @@ static void login_done(struct cd_job *job)
 		const char *why = login->status == 1 && login->answer[0] ? login->answer :
 				  login->status == 127			 ? "login-check is not installed on this node" :
 				  login->status == -ETIMEDOUT ? "the password could not be checked in time" :
-								"the password could not be checked; clusterd's log says more";
+								"the password could not be checked; see clusterd's log";
 
 		cl_notice("audit: %s@%s by the web console: login: refused: %s (%d)", login->user, login->from,
 			  login->answer[0] ? login->answer : why, login->status);

@@ -88,7 +88,7 @@ void cd_request_job(struct cd *cd, struct cd_ipc_call *call, const json_t *reque
 	json_int_t id = json_integer_value(json_object_get(request, "id"));
 
 	if (id <= 0)
-		cd_ipc_reply_error(call, EINVAL, "job id %lld is not allowed", (long long)id);
+		cd_ipc_reply_error(call, EINVAL, "task ID %lld: expected a positive number", (long long)id);
 	else
 		waiter_add(cd, call, request, (uint64_t)id, 0, 0);
 	(void)cd_progress_look(cd); /* who gets no end gets the figures */
@@ -148,13 +148,13 @@ static bool job_answer(struct cd *cd, struct waiter *w, bool late)
 	/* This node may not have applied the job's entry yet; its number is the job's id. */
 	if (!job && cd_state(cd)->applied_seq < w->job) {
 		if (late)
-			cd_ipc_reply_error(w->call, EAGAIN, "node %s has not heard of job %llu yet", cd->self->name,
+			cd_ipc_reply_error(w->call, EAGAIN, "node %s has not received task %llu yet", cd->self->name,
 					   (unsigned long long)w->job);
 		return late;
 	}
 	if (!job) {
 		cd_ipc_reply_error(w->call, ETIMEDOUT,
-				   "job %llu is long over, and its outcome is no longer known: `clusterctl events` may have it",
+				   "task %llu does not exist or has expired; see `clusterctl events`",
 				   (unsigned long long)w->job);
 		return true;
 	}

@@ -55,10 +55,10 @@ static void may_change(const struct core_state *st, const struct core_vm *vm, st
 	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to change a VM's disks: clusterctl cluster level --raise");
 	if (core_vm_runs(st, vm) && !(vm->devices & CORE_GUEST_BAYS))
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, " was started without places for disks that come while it runs: stop it first");
-	core_disks_free(st, vm, "its disks can be changed", ans);
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " was started without hotplug slots; stop the VM first");
+	core_disks_free(st, vm, "the disks can be changed", ans);
 	if (!ans->err && vm->layers.count)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, " has checkpoints, which are of all its disks: delete them first");
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " has checkpoints; delete them before changing the disks");
 }
 
 static void job_begin(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, enum core_op_step step,
@@ -98,7 +98,7 @@ static void added(struct core_state *st, struct core_vm *vm, uint8_t node)
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 		       core_cause(CORE_WHY_DISK_ADDED, node, vm->config.disk_count, 0));
 	core_job_end(st, &vm->op.job, true,
-		     coming(vm)->bay ? "it has the disk now, and its guest uses it" : "it has the disk now, and its guest sees it when it starts");
+		     coming(vm)->bay ? "disk attached to the running guest" : "disk attached; the guest sees the disk at the next start");
 	vm->config.disk_count++;
 	core_vm_resize(st, vm);
 	over(vm);
@@ -112,12 +112,12 @@ void core_op_disk_add(struct core_state *st, const struct core_command *cmd, str
 	uint16_t volume;
 
 	if (!vm)
-		REFUSE(ans, ENOENT, "vm ", cmd->vm.name, ": there is no such VM");
+		REFUSE(ans, ENOENT, "VM ", cmd->vm.name, ": there is no such VM");
 	may_change(st, vm, ans);
 	if (ans->err)
 		return;
 	if (cmd->vm.disk_count != 1 || !cmd->volume_names[0][0])
-		REFUSE(ans, EINVAL, "vm ", cmd->vm.name, ": one disk on a volume is needed");
+		REFUSE(ans, EINVAL, "VM ", cmd->vm.name, ": one disk on a volume is needed");
 	core_device_count_check(st->level, &vm->config, disk, ans);
 	if (ans->err) {
 		ans->err = -ENOSPC;
@@ -126,9 +126,9 @@ void core_op_disk_add(struct core_state *st, const struct core_command *cmd, str
 	if (!core_maximum_check(st->level, CORE_MAX_CLUSTER_DISKS, core_pool_count(st, CORE_POOL_DISKS) + 1, "VM", cmd->vm.name, ans))
 		return;
 	if (core_vm_runs(st, vm) && disk->role)
-		REFUSE(ans, EBUSY, "vm ", cmd->vm.name, ": a CD and UEFI come and go only while the VM is stopped");
+		REFUSE(ans, EBUSY, "VM ", cmd->vm.name, ": a CD or UEFI variables can be attached only while the VM is stopped");
 	if (core_vm_runs(st, vm) && !bay_free(vm))
-		REFUSE(ans, ENOSPC, "vm ", cmd->vm.name, ": 2 disks have come since it was started, which is as many as can: stop it first");
+		REFUSE(ans, ENOSPC, "VM ", cmd->vm.name, ": both disk hotplug slots are in use; stop the VM to add another disk");
 	volume = core_disk_check(st, cmd->vm.name, cmd->volume_names[0], disk->path, ans);
 	if (!ans->err)
 		core_raw_disk_check(st, cmd->vm.name, volume, disk, vm->config.disk_count ? vm->config.disks[0].volume : CORE_NONE, ans);
@@ -156,7 +156,7 @@ static void undo(struct core_state *st, struct core_vm *vm, const struct core_ef
 {
 	char text[CORE_TEXT_MAX];
 
-	core_text_join(text, sizeof(text), "disk ", coming(vm)->path, ": ", result->text[0] ? result->text : "it could not be added", NULL);
+	core_text_join(text, sizeof(text), "disk ", coming(vm)->path, ": ", result->text[0] ? result->text : "could not be attached", NULL);
 	core_job_end(st, &vm->op.job, false, text);
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 		       core_cause(CORE_WHY_DISK_FAILED, fx->node, fx->disk, result->code));
@@ -209,7 +209,7 @@ static void take_out(struct core_state *st, struct core_vm *vm, uint8_t index, b
 	core_trace_add(st, CORE_OBJECT_VM, c->name, vm->state, vm->state, core_cause(CORE_WHY_DISK_REMOVED, 0, index, 0));
 	next_step(vm, CORE_STEP_DELETE);
 	if (gone.volume == CORE_NONE) { /* a file of each node */
-		core_job_end(st, &vm->op.job, true, "the disk is none of its any more");
+		core_job_end(st, &vm->op.job, true, "disk detached");
 		over(vm);
 	}
 	core_edit_add(st, CORE_CMD_DISK_REMOVE, c->name);
@@ -229,13 +229,13 @@ void core_op_disk_remove(struct core_state *st, struct core_vm *vm, const struct
 	}
 	after_check(st, c, index, NULL, ans);
 	if (ans->err)
-		REFUSE(ans, EINVAL, "vm ", c->name, ": it boots from disk ", c->disks[index].path, ", its only one; delete the VM instead");
+		REFUSE(ans, EINVAL, "VM ", c->name, " boots from disk ", c->disks[index].path, " and has no other disk; delete the VM instead");
 	if (index == 0)
-		core_raw_refuse_any(st, vm, "needs the VM's first disk: remove it before that one", ans);
+		core_raw_refuse_any(st, vm, "needs the VM's first disk; remove the LUN first", ans);
 	if (ans->err)
 		return;
 	if (core_vm_runs(st, vm) && !c->disks[index].bay)
-		REFUSE(ans, EBUSY, "vm ", c->name, ": disk ", c->disks[index].path, " was there when it was started: it can be removed only while the VM is stopped");
+		REFUSE(ans, EBUSY, "VM ", c->name, ": disk ", c->disks[index].path, " was attached at boot and can be removed only while the VM is stopped");
 	job_begin(st, vm, cmd, CORE_STEP_UNPLUG, ans);
 	vm->op.disk = index;
 	vm->op.keep = cmd->keep;
@@ -249,7 +249,7 @@ static void unplug_result(struct core_state *st, struct core_vm *vm, const struc
 		take_out(st, vm, vm->op.disk, vm->op.keep);
 	} else if (result->outcome == CL_FAILED && !vm->op.again) {
 		core_text_join(text, sizeof(text), "disk ", vm->config.disks[vm->op.disk].path, ": ",
-			       result->text[0] ? result->text : "it could not be removed", NULL);
+			       result->text[0] ? result->text : "could not be detached", NULL);
 		core_job_end(st, &vm->op.job, false, text);
 		over(vm);
 	} else {
@@ -276,10 +276,10 @@ static void delete_result(struct core_state *st, struct core_vm *vm, const struc
 		return;
 	}
 	core_job_end(st, &vm->op.job, true,
-		     vm->op.move.moved ? (keep ? "the disk is in its new place; its old file stays" :
-						"the disk is in its new place, and its old file is deleted") :
-		     keep	      ? "the disk is none of its any more; the file stays" :
-					"the disk is deleted");
+		     vm->op.move.moved ? (keep ? "disk moved; the old file was kept" :
+						"disk moved; the old file was deleted") :
+		     keep	      ? "disk detached; the image file was kept" :
+					"disk detached and deleted");
 	memset(coming(vm), 0, sizeof(*coming(vm)));
 	over(vm);
 }

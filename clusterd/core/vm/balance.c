@@ -42,7 +42,7 @@ void core_balance_waits(const struct core_state *st, char *text, size_t cap_byte
 		const struct core_node *n = &st->nodes[id];
 
 		if (is_unsettled(st, n))
-			core_text_join(text, cap_bytes, "node ", n->name, n->failback ? " gets its VMs back" : " is ",
+			core_text_join(text, cap_bytes, "node ", n->name, n->failback ? " has a failback in progress" : " is ",
 				       n->failback ? "" : core_node_state_name(n->state), NULL);
 	}
 	for (uint16_t i = 0; i < st->vm_count && !text[0]; i++)
@@ -77,21 +77,21 @@ void core_balance_stays(const struct core_state *st, const struct core_vm *vm, c
 	const char *why = "", *whose = "";
 
 	if (core_vm_paused(vm))
-		why = "it stands still";
+		why = "the VM is paused";
 	else if (!core_vm_movable(st, vm))
-		why = vm->state == CORE_VM_RUNNING ? "something of it is still being settled" : "it does not run";
+		why = vm->state == CORE_VM_RUNNING ? "an operation on the VM is in progress" : "the VM is not running";
 	else if (vm->cause.reason == CORE_WHY_VM_NO_SPACE || vm->cause.reason == CORE_WHY_VM_WAITS)
-		why = "it stands still";
+		why = "the VM is paused";
 	else if (!core_node_up(st, vm->node))
-		why = "its node is paused";
+		why = "the VM's node is paused";
 	else if (vm->policy.manager == CORE_MANAGER_PACEMAKER && !CORE_MUTANT(200))
-		why = "Pacemaker decides where it runs";
+		why = "Pacemaker manages the VM";
 	else if (vm->home && vm->home != vm->node && vm->policy.failback != CORE_FAILBACK_NEVER)
-		why = "it goes home by itself";
+		why = "the VM is waiting for failback";
 	else if (has_local_disk(vm))
-		why = "a disk of it is on its node alone";
+		why = "the VM has a node-local disk";
 	else if (s) {
-		why = "it would restart a resource that is with it: ";
+		why = "a migration would restart the colocated resource ";
 		whose = s->config.name;
 	}
 	core_text_join(text, cap_bytes, why, whose, NULL);
@@ -116,24 +116,24 @@ void core_balance_check(const struct core_state *st, const struct core_vm *vm, u
 	char why[CORE_TEXT_MAX];
 
 	if (st->level < CORE_LEVEL_R2)
-		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": moved to balance the nodes only from functional level 8 on");
+		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": load balancing needs functional level 8");
 	if (!to || cmd->method == CORE_METHOD_QUICK)
-		REFUSE(ans, EINVAL, "vm ", name, ": to balance the nodes it moves live, to a node that is named");
+		REFUSE(ans, EINVAL, "VM ", name, ": load balancing needs a live migration to a named node");
 	if (cmd->generation != vm->generation)
-		REFUSE(ans, ESTALE, "vm ", name, " was moved or started meanwhile");
+		REFUSE(ans, ESTALE, "VM ", name, " was moved or started meanwhile");
 	core_balance_waits(st, why, sizeof(why));
 	if (why[0] && !CORE_MUTANT(201))
-		REFUSE(ans, EBUSY, "vm ", name, " is not moved to balance the nodes: ", why);
+		REFUSE(ans, EBUSY, "VM ", name, " is not migrated for load balancing: ", why);
 	core_balance_stays(st, vm, why, sizeof(why));
 	if (why[0])
-		REFUSE(ans, EBUSY, "vm ", name, " is not moved to balance the nodes: ", why);
+		REFUSE(ans, EBUSY, "VM ", name, " is not migrated for load balancing: ", why);
 	core_room_fill(st, &room);
 	if (core_room_worse(st, &room, core_vm_index(st, vm), vm->node, to))
-		REFUSE(ans, EBUSY, "vm ", name, ": node ", st->nodes[to].name, " is a worse place for it by its policy");
+		REFUSE(ans, EBUSY, "VM ", name, ": node ", st->nodes[to].name, " ranks lower in the VM's placement policy");
 	core_room_spare(st, &room, (uint8_t)st->settings.spare, &spare);
 	if (!core_balance_spares(st, &room, core_vm_index(st, vm), to, spare.losses))
-		REFUSE(ans, ENOMEM, "vm ", name, ": on node ", st->nodes[to].name,
-		       " it would leave less room for the loss of nodes than `cluster set --spare` keeps");
+		REFUSE(ans, ENOMEM, "VM ", name, ": on node ", st->nodes[to].name,
+		       " the VM would use failover capacity reserved by `cluster set --spare`");
 }
 
 static struct core_cause cause_of(const struct core_balance *b, enum core_reason why)

@@ -127,14 +127,14 @@ static void none(const struct core_vm *vm, const char *name, struct core_answer 
 
 	ans->err = -ENOENT;
 	core_text_init(&t, ans->text, sizeof(ans->text));
-	core_text_add(&t, "vm ");
+	core_text_add(&t, "VM ");
 	core_text_add(&t, vm->config.name);
 	core_text_add(&t, " has no checkpoint ");
 	core_text_add(&t, name);
 	for (uint8_t i = 0; i < vm->layers.count; i++) {
 		if (!vm->layers.list[i].name[0])
 			continue;
-		core_text_add(&t, any ? ", " : "; it has ");
+		core_text_add(&t, any ? ", " : "; existing checkpoints: ");
 		core_text_add(&t, vm->layers.list[i].name);
 		any = true;
 	}
@@ -149,15 +149,15 @@ static void room(const struct core_state *st, const struct core_vm *vm, bool app
 
 	for (uint8_t i = 0; i < c->disk_count; i++) {
 		if (c->disks[i].volume == CORE_NONE && !c->disks[i].readonly)
-			REFUSE(ans, EINVAL, "vm ", c->name, ": disk ", c->disks[i].path, " is on no volume, so it can have no checkpoint");
+			REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", c->disks[i].path, " is not on a volume and cannot have checkpoints");
 		if (!core_disk_layered(&c->disks[i]))
 			continue;
 		any = true;
 		if (!core_layer_path(c->disks[i].path, 1, path, sizeof(path)))
-			REFUSE(ans, ENAMETOOLONG, "vm ", c->name, ": disk ", c->disks[i].path, ": its name is too long for a checkpoint's");
+			REFUSE(ans, ENAMETOOLONG, "VM ", c->name, ": disk ", c->disks[i].path, ": the path is too long for a checkpoint overlay");
 	}
 	if (!any)
-		REFUSE(ans, EINVAL, "vm ", c->name, " has no disk that it writes to: there is nothing to keep");
+		REFUSE(ans, EINVAL, "VM ", c->name, " has no writable disk to checkpoint");
 	/* Applying a checkpoint replaces the active overlay. */
 	if (core_maximum_check(st->level, CORE_MAX_CHECKPOINTS, vm->layers.count - (apply && st->level >= CORE_LEVEL_R3), "VM", c->name, ans))
 		core_maximum_check(st->level, CORE_MAX_CLUSTER_LAYERS, core_pool_count(st, CORE_POOL_LAYERS) + 1, "VM", c->name, ans);
@@ -189,20 +189,20 @@ void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const 
 	char name[CL_NAME_MAX];
 	struct core_text t;
 
-	may(st, vm, true, "a checkpoint can be taken", ans);
+	may(st, vm, true, "a checkpoint can be created", ans);
 	core_raw_refuse_any(st, vm, "cannot have checkpoints", ans);
 	for (uint8_t i = 0; i < vm->config.disk_count && !ans->err && vm->state == CORE_VM_RUNNING; i++)
 		if (vm->config.disks[i].bay)
-			REFUSE(ans, EBUSY, "vm ", vm->config.name, ": disk ", vm->config.disks[i].path,
-			       " came while it runs: a checkpoint can be taken while it is stopped, or after its next start");
+			REFUSE(ans, EBUSY, "VM ", vm->config.name, ": disk ", vm->config.disks[i].path,
+			       " was hot-plugged; stop or restart the VM before creating a checkpoint");
 	for (uint8_t i = 0; i < vm->config.disk_count && !ans->err && st->level >= CORE_LEVEL_R3; i++)
 		if (core_disk_layered(&vm->config.disks[i]) && core_disk_format(vm->config.disks[i].path) == CORE_DISK_FORMAT_VHD)
-			REFUSE(ans, EOPNOTSUPP, "vm ", vm->config.name, ": disk ", vm->config.disks[i].path,
+			REFUSE(ans, EOPNOTSUPP, "VM ", vm->config.name, ": disk ", vm->config.disks[i].path,
 			       " is a VHD; checkpoints need raw or VHDX disks (see hfimg convert)");
 	if (!ans->err && cmd->keep && st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low for checkpoints with memory: clusterctl cluster level --raise");
 	if (!ans->err && cmd->keep && vm->state != CORE_VM_RUNNING)
-		REFUSE(ans, EINVAL, "vm ", vm->config.name, " does not run, so it has no memory to keep");
+		REFUSE(ans, EINVAL, "VM ", vm->config.name, " is not running; a checkpoint with memory needs a running VM");
 	if (!ans->err)
 		room(st, vm, false, ans);
 	if (ans->err)
@@ -214,9 +214,9 @@ void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const 
 		core_text_u64(&t, vm->layers.last + 1);
 	}
 	if (!cl_name_valid(name))
-		REFUSE(ans, EINVAL, "checkpoint: not a valid name: allowed are 1 to 63 of A-Z a-z 0-9 . _ -");
+		REFUSE(ans, EINVAL, "checkpoint: invalid name: expected 1 to 63 characters of A-Z a-z 0-9 . _ -");
 	if (named(&vm->layers, name) < vm->layers.count)
-		REFUSE(ans, EEXIST, "vm ", vm->config.name, " has a checkpoint ", name, " already");
+		REFUSE(ans, EEXIST, "VM ", vm->config.name, ": checkpoint ", name, " already exists");
 	layer_new(st, vm, vm->layers.current, cmd, name, ans);
 }
 
@@ -273,7 +273,7 @@ void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const 
 	if (at < vm->layers.count)
 		name_delete(st, vm, &vm->layers.list[at]);
 	else if (!merge_waits(&vm->layers))
-		REFUSE(ans, ENOENT, "vm ", vm->config.name, " has no deleted checkpoint that can be merged");
+		REFUSE(ans, ENOENT, "VM ", vm->config.name, " has no deleted checkpoint that can be merged");
 	if (st->level >= CORE_LEVEL_R3)
 		vm->layers.balked = 0;
 	core_layers_tidy(st, vm);
@@ -300,12 +300,12 @@ static void taken(struct core_state *st, struct core_vm *vm)
 	if (vm->op.keep && st->level >= CORE_LEVEL_R3 && below < vm->layers.count) {
 		/* A failed command leaves no checkpoint. The guest has the new layer already, so that layer is merged back. */
 		name_delete(st, vm, &vm->layers.list[below]);
-		core_job_end(st, &vm->op.job, false, "no checkpoint was kept: the VM's memory could not be saved");
+		core_job_end(st, &vm->op.job, false, "checkpoint not created: the VM's memory could not be saved");
 		over(vm);
 		return;
 	}
 	core_job_end(st, &vm->op.job, !vm->op.keep,
-		     vm->op.keep ? "the checkpoint is taken, but of the disks alone: memory could not be saved" : "the checkpoint is taken");
+		     vm->op.keep ? "checkpoint created of the disks only: the memory could not be saved" : "checkpoint created");
 	over(vm);
 }
 
@@ -404,7 +404,7 @@ static void dropped(struct core_state *st, struct core_vm *vm)
 		l->count = l->current = 0;
 	}
 	core_vm_resize(st, vm);
-	core_job_end(st, &vm->op.job, true, "its disks are as they shall be, and files that nothing needs are deleted");
+	core_job_end(st, &vm->op.job, true, "checkpoints updated; unused overlays deleted");
 	over(vm);
 }
 
@@ -420,7 +420,7 @@ static bool merges_live(const struct core_vm_op *a)
 static void merge_leave(struct core_state *st, struct core_vm *vm)
 {
 	core_effect_drop(st, core_effect_find(st, CORE_FX_VM_MERGE, 0, CORE_NONE, core_vm_index(st, vm)));
-	core_job_end(st, &vm->op.job, true, "its name is gone; its files are merged later");
+	core_job_end(st, &vm->op.job, true, "checkpoint deleted; the overlays will be merged later");
 	over(vm);
 }
 
@@ -446,7 +446,7 @@ static void switch_failed(struct core_state *st, struct core_vm *vm, const struc
 
 	if (below >= l->count || (!CORE_MUTANT(440) && (!core_vm_runs(st, vm) || vm->generation != a->generation)))
 		return;
-	core_text_join(text, sizeof(text), "no checkpoint was taken: ", result->text[0] ? result->text : "the vmm cannot switch files", NULL);
+	core_text_join(text, sizeof(text), "checkpoint not created: ", result->text[0] ? result->text : "the vmm cannot switch files", NULL);
 	core_job_end(st, &a->job, false, text);
 	memset(l->list[below].name, 0, sizeof(l->list[below].name));
 	l->list[below].wall_ms = 0;
@@ -493,7 +493,7 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 	}
 	core_text_join(text, sizeof(text), a->step == CORE_STEP_SWITCH ? "" : "disk ",
 		       a->step == CORE_STEP_SWITCH ? "" : vm->config.disks[fx->disk].path, a->step == CORE_STEP_SWITCH ? "" : ": ",
-		       result->text[0] ? result->text : "it could not be done", NULL);
+		       result->text[0] ? result->text : "the checkpoint operation failed", NULL);
 	core_job_end(st, &a->job, false, text);
 	if (a->step == CORE_STEP_DROP) {
 		a->disk++; /* its file stays behind */
@@ -624,7 +624,7 @@ void core_layers_reconcile(struct core_state *st, struct core_vm *vm)
 		core_layers_tidy(st, vm);
 	}
 	if (a->job) { /* applied, and what is left of before waits for its next stop */
-		core_job_end(st, &a->job, true, "its disks are as they were then");
+		core_job_end(st, &a->job, true, "checkpoint applied");
 		over(vm);
 	}
 }
@@ -672,7 +672,7 @@ bool core_layers_end(struct core_state *st, struct core_vm *vm)
 
 	if (vm->op.step == CORE_STEP_SWITCH || (vm->op.step == CORE_STEP_MERGE && !merge_under_way(st, vm))) {
 		core_effect_drop(st, core_effect_find(st, CORE_FX_VM_MERGE, 0, CORE_NONE, core_vm_index(st, vm)));
-		core_job_end(st, &vm->op.job, false, "the VM is deleted");
+		core_job_end(st, &vm->op.job, false, "the VM is being deleted");
 		over(vm);
 	}
 	for (uint8_t i = 0; i < l->count && !vm->op.step; i++)

@@ -36,12 +36,12 @@ void core_op_vm_clone(struct core_state *st, struct core_vm *vm, const struct co
 
 	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to clone a VM: clusterctl cluster level --raise");
-	core_disks_rest(st, vm, "its disks can be copied", ans);
+	core_disks_rest(st, vm, "the disks can be copied", ans);
 	core_raw_refuse_any(st, vm, "cannot be cloned", ans);
 	if (ans->err)
 		return;
 	if (!like(st, vm, cmd))
-		REFUSE(ans, ESTALE, "vm ", vm->config.name, ": its disks have changed after this command was given: nothing was changed; try again");
+		REFUSE(ans, ESTALE, "VM ", vm->config.name, ": the disks changed after the command was issued; nothing was changed, try again");
 	core_op_vm_create(st, cmd, ans);
 	if (ans->err)
 		return;

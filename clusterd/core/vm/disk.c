@@ -27,7 +27,7 @@ void core_disk_result(struct core_state *st, struct core_vm *vm, const struct co
 			core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 				       core_cause(CORE_WHY_DISK_DELETED, fx->node, fx->disk, 0));
 		} else if (core_file_error_final(st, result)) {
-			core_text_join(text, sizeof(text), "the VM is removed, but disk ", disk->path, " could not be deleted: ", result->text, NULL);
+			core_text_join(text, sizeof(text), "the VM was deleted, but disk ", disk->path, " could not be deleted: ", result->text, NULL);
 			core_job_end(st, &vm->job, false, text);
 			disk->created = false;
 		} else {

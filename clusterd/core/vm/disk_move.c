@@ -32,15 +32,15 @@ static void live_check(const struct core_state *st, const struct core_vm *vm, ui
 	uint8_t first = 0;
 
 	if (disk->role || disk->bay)
-		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": disk ", disk->path,
-		       disk->role ? " is a CD or UEFI's: it" : " has come while the VM ran: it", " can move only while the VM is stopped");
+		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": disk ", disk->path,
+		       disk->role ? " is a CD or holds UEFI variables, and" : " was hot-plugged and", " can move only while the VM is stopped");
 	if (core_disk_format(disk->path) && st->level < CORE_LEVEL_R2)
-		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": disk ", disk->path, " is an image, which can move only while the VM is stopped");
+		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": disk ", disk->path, " is an image, which can move only while the VM is stopped");
 	while (vm->config.disks[first].volume == CORE_NONE)
 		first++;
 	if (index == first && volume != disk->volume && st->level >= CORE_LEVEL_R2 && st->settings.sanlock)
-		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": its lease is on volume ", st->volumes[disk->volume].name,
-		       ", with its first disk, which can leave that volume only while the VM is stopped");
+		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": the VM's lease is on volume ", st->volumes[disk->volume].name,
+		       " with the first disk, which can leave that volume only while the VM is stopped");
 }
 
 void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
@@ -54,7 +54,7 @@ void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct c
 
 	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to move a disk: clusterctl cluster level --raise");
-	core_disks_free(st, vm, "its disks can be moved", ans);
+	core_disks_free(st, vm, "the disks can be moved", ans);
 	if (ans->err)
 		return;
 	if (index >= c->disk_count) {
@@ -62,16 +62,16 @@ void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct c
 		return;
 	}
 	if (vm->layers.count)
-		REFUSE(ans, EBUSY, "vm ", c->name, " has checkpoints, which are of all its disks: delete them first");
+		REFUSE(ans, EBUSY, "VM ", c->name, " has checkpoints; delete them before changing the disks");
 	if (c->disks[index].volume == CORE_NONE)
-		REFUSE(ans, EINVAL, "vm ", c->name, ": disk ", c->disks[index].path, " is on no volume: only files on volumes can move");
+		REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", c->disks[index].path, " is not on a volume; only files on volumes can move");
 	volume = core_disk_check(st, c->name, cmd->volume_names[0], path, ans);
 	core_raw_refuse(st, c->name, c->disks[index].volume, "cannot move", ans);
 	core_raw_refuse(st, c->name, volume, "has no files", ans);
 	if (ans->err)
 		return;
 	if (core_disk_format(path) != core_disk_format(c->disks[index].path))
-		REFUSE(ans, EINVAL, "vm ", c->name, ": disk ", path, ": the ending says what is in the file: it must be that of ",
+		REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", path, ": the file extension determines the format and must match that of ",
 		       c->disks[index].path);
 	if (live)
 		live_check(st, vm, index, volume, ans);
@@ -129,8 +129,8 @@ static void failed(struct core_state *st, struct core_vm *vm, uint8_t node, uint
 	struct core_vm_op *a = &vm->op;
 	char text[CORE_TEXT_MAX];
 
-	core_text_join(text, sizeof(text), "disk ", c->disks[a->disk].path, " stays where it is: ",
-		       a->move.cancel ? "the move was cancelled" : why[0] ? why : "it could not be copied", NULL);
+	core_text_join(text, sizeof(text), "disk ", c->disks[a->disk].path, " was not moved: ",
+		       a->move.cancel ? "the move was cancelled" : why[0] ? why : "the copy failed", NULL);
 	core_job_end(st, &a->job, false, text);
 	core_trace_add(st, CORE_OBJECT_VM, c->name, vm->state, vm->state,
 		       core_cause(CORE_WHY_DISK_MOVE_FAILED, node, a->disk, a->move.cancel ? ECANCELED : code));
@@ -179,7 +179,7 @@ static bool live_reconcile(struct core_state *st, struct core_vm *vm)
 	if (a->move.stage == CORE_MOVE_TELL)
 		a->step = CORE_STEP_DELETE;
 	else
-		failed(st, vm, a->move.node, ESRCH, "the VM's process ended meanwhile", true);
+		failed(st, vm, a->move.node, ESRCH, "the vmm exited during the move", true);
 	return false;
 }
 
@@ -217,7 +217,7 @@ bool core_disk_move_cancel(struct core_vm *vm, struct core_answer *ans)
 		return false;
 	if (vm->op.move.stage == CORE_MOVE_TELL) {
 		ans->err = -EBUSY;
-		core_text_join(ans->text, sizeof(ans->text), "vm ", vm->config.name, ": its disk is in its new place already", NULL);
+		core_text_join(ans->text, sizeof(ans->text), "VM ", vm->config.name, ": the disk move is past the switchover and cannot be cancelled", NULL);
 	} else {
 		vm->op.move.cancel = true;
 	}

@@ -51,42 +51,42 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 		return;
 	}
 	if (disk->volume >= st->volume_count)
-		REFUSE(ans, EINVAL, "vm ", name, ": disk ", disk->path, " is on no volume: only images on volumes can grow");
-	core_raw_refuse(st, name, disk->volume, "grows at its array", ans);
+		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, " is not on a volume; only images on volumes can grow");
+	core_raw_refuse(st, name, disk->volume, "must be grown on the storage array", ans);
 	if (ans->err)
 		return;
 	if (disk->readonly)
-		REFUSE(ans, EROFS, "vm ", name, ": disk ", disk->path, " is read-only: it cannot grow");
+		REFUSE(ans, EROFS, "VM ", name, ": disk ", disk->path, " is read-only and cannot grow");
 	if (disk->role == CORE_DISK_NVRAM)
-		REFUSE(ans, EINVAL, "vm ", name, ": disk ", disk->path, " keeps UEFI's variables, which do not become more");
+		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, " holds UEFI variables and cannot grow");
 	if (!cmd->size_bytes || cmd->size_bytes % CORE_DISK_UNIT || cmd->size_bytes > CORE_DISK_MAX)
-		REFUSE(ans, EINVAL, "vm ", name, ": disk ", disk->path, ": allowed are sizes in multiples of 4096 bytes, up to 64T");
+		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, ": the size must be a multiple of 4096 bytes, up to 64T");
 	if (vm->state == CORE_VM_CREATING)
-		REFUSE(ans, EBUSY, "vm ", name, " is still being created");
+		REFUSE(ans, EBUSY, "VM ", name, " is still being created");
 	if (st->level >= CORE_LEVEL_R3 && core_disk_format(disk->path) == CORE_DISK_FORMAT_VHD)
-		REFUSE(ans, EOPNOTSUPP, "vm ", name, ": disk ", disk->path, " is a VHD; only raw and VHDX disks can grow (see hfimg convert)");
+		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": disk ", disk->path, " is a VHD; only raw and VHDX disks can grow (see hfimg convert)");
 	if (st->level >= CORE_LEVEL_R3 && core_disk_format(disk->path) == CORE_DISK_FORMAT_VHDX && !is_stopped(vm))
-		REFUSE(ans, EBUSY, "vm ", name, ": disk ", disk->path, " is a VHDX, which can grow only while the VM is stopped");
+		REFUSE(ans, EBUSY, "VM ", name, ": disk ", disk->path, " is a VHDX, which can grow only while the VM is stopped");
 	if (vm->layers.count)
-		REFUSE(ans, EBUSY, "vm ", name, " has checkpoints: its disks can grow when they are deleted");
+		REFUSE(ans, EBUSY, "VM ", name, " has checkpoints; delete them before growing a disk");
 	core_vm_conflict_check(vm, CORE_INTENT_GROW, ans);
 	if (ans->err)
 		return;
 	if (core_vm_copied(st, vm))
-		REFUSE(ans, EBUSY, "vm ", name, ": its disks are being copied; try again when that is done");
+		REFUSE(ans, EBUSY, "VM ", name, ": its disks are being copied; try again when that is done");
 	if (g->size_bytes && (g->disk != index || g->size_bytes != cmd->size_bytes))
-		REFUSE(ans, EBUSY, "vm ", name, ": disk ", vm->config.disks[g->disk].path,
-		       " is growing: the next one when that is done");
+		REFUSE(ans, EBUSY, "VM ", name, ": disk ", vm->config.disks[g->disk].path,
+		       " is growing; try again later");
 	if (g->size_bytes)
 		return; /* asked again */
 	core_text_init(&t, now, sizeof(now));
 	core_text_u64(&t, disk->size_bytes);
 	if (cmd->size_bytes <= disk->size_bytes)
-		REFUSE(ans, EINVAL, "vm ", name, ": disk ", disk->path, " has ", now, " bytes: it can only become larger");
+		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, " has ", now, " bytes; the new size must be larger");
 	v = &st->volumes[disk->volume];
 	if (v->state != CORE_VOLUME_ACTIVE)
-		REFUSE(ans, EAGAIN, "vm ", name, ": volume ", v->name, " is ", core_volume_state_name(v->state),
-		       ": a disk there can grow when it is active");
+		REFUSE(ans, EAGAIN, "VM ", name, ": volume ", v->name, " is ", core_volume_state_name(v->state),
+		       "; a disk can grow only on an active volume");
 }
 
 void core_op_disk_grow(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
@@ -123,7 +123,7 @@ static void done(struct core_state *st, struct core_vm *vm, const char *how)
 
 	core_text_init(&t, size, sizeof(size));
 	core_text_u64(&t, vm->grow.size_bytes >> 20);
-	core_text_join(text, sizeof(text), "its disk ", disk->path, " has ", size, " MiB now", how, NULL);
+	core_text_join(text, sizeof(text), "disk ", disk->path, " grown to ", size, " MiB", how, NULL);
 	core_job_end(st, &vm->grow.job, true, text);
 	memset(&vm->grow, 0, sizeof(vm->grow));
 }
@@ -137,9 +137,9 @@ static void failed(struct core_state *st, struct core_vm *vm, const struct core_
 		       core_cause(fx->kind == CORE_FX_DISK_TELL ? CORE_WHY_DISK_UNTOLD : CORE_WHY_DISK_GROW_FAILED, fx->node,
 				  fx->disk, result->code));
 	core_text_join(text, sizeof(text), "disk ", vm->config.disks[vm->grow.disk].path,
-		       fx->kind == CORE_FX_DISK_TELL ? " has grown, but its guest sees that only after its next start or move: " :
+		       fx->kind == CORE_FX_DISK_TELL ? " has grown, but the guest sees the new size only after the next start or migration: " :
 						       ": ",
-		       result->text[0] ? result->text : "it could not grow", NULL);
+		       result->text[0] ? result->text : "the resize failed", NULL);
 	core_job_end(st, &vm->grow.job, false, text);
 	memset(&vm->grow, 0, sizeof(vm->grow));
 }
@@ -171,7 +171,7 @@ void core_grow_result(struct core_state *st, struct core_vm *vm, const struct co
 		if (!tell)
 			there(st, vm, fx);
 		else if (vm->state == CORE_VM_RUNNING && vm->node == fx->node && vm->generation == fx->generation)
-			done(st, vm, ", and its guest knows");
+			done(st, vm, "; the guest was notified");
 		/* Else it has moved: it is told where it is. */
 	} else if (result->outcome == CL_FAILED) {
 		failed(st, vm, fx, result);
@@ -217,7 +217,7 @@ void core_grow_reconcile(struct core_state *st, struct core_vm *vm)
 			effect_new(st, vm, CORE_FX_DISK_GROW, v->owner);
 	} else if (vm->state == CORE_VM_STOPPED || vm->state == CORE_VM_WAITING || vm->state == CORE_VM_FAILED ||
 		   (CORE_MUTANT(211) && vm->state != CORE_VM_RUNNING)) {
-		done(st, vm, "; its guest sees it when it starts");
+		done(st, vm, "; the guest sees the new size at the next start");
 	} else if (vm->state == CORE_VM_RUNNING && core_node_ok(st, vm->node)) {
 		effect_new(st, vm, CORE_FX_DISK_TELL, vm->node);
 	}

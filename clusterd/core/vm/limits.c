@@ -34,7 +34,7 @@ void core_disk_limit_check(const struct core_state *st, const struct core_vm *vm
 		return;
 	}
 	if (cmd->iops == CORE_LIMIT_SAME && cmd->mbps == CORE_LIMIT_SAME)
-		REFUSE(ans, EINVAL, "vm ", vm->config.name, ": iops or mbps is needed");
+		REFUSE(ans, EINVAL, "VM ", vm->config.name, ": iops or mbps is needed");
 	after = vm->config.disks[index];
 	limits_take(&after, cmd);
 	core_limits_sane(st, vm->config.name, &after, ans);

@@ -38,11 +38,11 @@ void core_machine_type_check(const struct core_state *st, const struct core_comm
 	for (uint8_t i = 0; i < cmd->vm.disk_count; i++)
 		needs_level |= cmd->vm.disks[i].id != 0;
 	if (needs_level && st->level < CORE_LEVEL_R3)
-		CORE_REFUSE(ans, ENOTSUP, "vm ", cmd->vm.name,
-			    ": its machine type needs functional level 9 in cluster ", st->name,
+		CORE_REFUSE(ans, ENOTSUP, "VM ", cmd->vm.name,
+			    ": the machine type needs functional level 9 in cluster ", st->name,
 			    ": clusterctl cluster level --raise");
 	if (needs_level && !core_disk_ids_unique(core_spec(&cmd->vm)))
-		CORE_REFUSE(ans, EINVAL, "vm ", cmd->vm.name, ": two disks have the same id");
+		CORE_REFUSE(ans, EINVAL, "VM ", cmd->vm.name, ": two disks have the same id");
 }
 
 void core_machine_type_code(struct coder *c, struct core_vm *vm)

@@ -25,19 +25,19 @@ void core_nets_check(const struct core_state *st, const struct core_vm *vm, cons
 
 	for (uint8_t i = 0; i < have->net_count && i < want->net_count; i++)
 		if (!same_device(&have->nets[i], &want->nets[i]))
-			REFUSE(ans, EBUSY, "vm ", name, " runs: of a network that it has only the switch can be changed; stop it first");
+			REFUSE(ans, EBUSY, "VM ", name, " is running, so only the bridge of a NIC can be changed; stop the VM first");
 	if (want->net_count < have->net_count && (want->net_count + 1 < have->net_count || !have->nets[want->net_count].bay))
-		REFUSE(ans, EBUSY, "vm ", name, ": its network ", have->nets[want->net_count].network,
-		       " was there when it was started: it can be removed only while the VM is stopped");
+		REFUSE(ans, EBUSY, "VM ", name, ": the NIC on bridge ", have->nets[want->net_count].network,
+		       " was attached at boot and can be removed only while the VM is stopped");
 	if (want->net_count > have->net_count) {
 		const struct core_net *new = &want->nets[have->net_count];
 
 		if (!(vm->devices & CORE_GUEST_BAYS) || have->net_count >= CORE_NETS_OF_MACHINE(vm->machine_version))
-			REFUSE(ans, EBUSY, "vm ", name, " was started without a place for a network that comes while it runs: stop it first");
+			REFUSE(ans, EBUSY, "VM ", name, " has no free NIC hotplug slot; stop the VM first");
 		if (want->net_count > have->net_count + 1 || (have->net_count && have->nets[have->net_count - 1].bay))
-			REFUSE(ans, EBUSY, "vm ", name, ": one network can come while it runs; stop it first");
+			REFUSE(ans, EBUSY, "VM ", name, ": only one NIC can be hot-plugged; stop the VM first");
 		if (new->queues)
-			REFUSE(ans, EINVAL, "vm ", name, ": a network that comes while it runs has its queues by the VM's processors");
+			REFUSE(ans, EINVAL, "VM ", name, ": the queues of a hot-plugged NIC follow the vCPU count and cannot be set");
 	}
 	core_disks_busy(st, vm, ans);
 }
@@ -75,9 +75,9 @@ void core_nets_result(struct core_state *st, struct core_vm *vm, const struct co
 	struct core_vm_op *a = &vm->op;
 
 	if ((result->outcome == CL_DONE && core_effect_of_now(vm, fx)) || CORE_MUTANT(262)) {
-		changed(st, vm, fx->node, "it has its networks now");
+		changed(st, vm, fx->node, "NICs changed");
 	} else if (result->outcome == CL_FAILED && !a->again) {
-		core_job_end(st, &a->job, false, result->text[0] ? result->text : "its networks could not be changed");
+		core_job_end(st, &a->job, false, result->text[0] ? result->text : "the NICs could not be changed");
 		memset(a, 0, sizeof(*a));
 	} else {
 		a->again = true; /* it may have them: what is said of a later try does not say that it has not */
@@ -95,7 +95,7 @@ void core_nets_reconcile(struct core_state *st, struct core_vm *vm)
 	if (core_vm_away(vm)) {
 		for (uint8_t i = 0; i < vm->op.nics.net_count; i++)
 			vm->op.nics.nets[i].bay = false;
-		changed(st, vm, 0, "it has its networks when it starts");
+		changed(st, vm, 0, "NICs changed; the guest sees the change at the next start");
 		return;
 	}
 	if (!core_vm_runs(st, vm) || st->now_ms < vm->op.retry_ms)

@@ -25,16 +25,16 @@ void core_raw_disk_check(const struct core_state *st, const char *vm, uint16_t v
 		return;
 	name = st->volumes[volume].name;
 	if (!core_str_equal(disk->path, CORE_RAW_PATH) || disk->size_bytes || disk->role)
-		REFUSE(ans, EINVAL, "vm ", vm, ": volume ", name, " is a pass-through LUN and has no files: its disk is ", name, "/" CORE_RAW_PATH
+		REFUSE(ans, EINVAL, "VM ", vm, ": volume ", name, " is a pass-through LUN and has no files; specify the disk as ", name, "/" CORE_RAW_PATH
 		       ", without a size");
 	if (first_volume == CORE_NONE || core_volume_raw(st, first_volume))
-		REFUSE(ans, EINVAL, "vm ", vm, ": beside pass-through LUN ", name, " its first disk must be an image on a volume");
+		REFUSE(ans, EINVAL, "VM ", vm, ": with pass-through LUN ", name, " the first disk must be an image on a volume");
 }
 
 void core_raw_refuse(const struct core_state *st, const char *vm, uint16_t volume, const char *what, struct core_answer *ans)
 {
 	if (!ans->err && core_volume_raw(st, volume))
-		REFUSE(ans, EINVAL, "vm ", vm, ": ", st->volumes[volume].name, " is a pass-through LUN, which ", what);
+		REFUSE(ans, EINVAL, "VM ", vm, ": ", st->volumes[volume].name, " is a pass-through LUN, which ", what);
 }
 
 void core_raw_refuse_any(const struct core_state *st, const struct core_vm *vm, const char *what, struct core_answer *ans)

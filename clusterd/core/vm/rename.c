@@ -22,12 +22,12 @@ void core_op_vm_rename(struct core_state *st, struct core_vm *vm, const struct c
 	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low to rename a VM: clusterctl cluster level --raise");
 	if (!cl_name_valid(cmd->target))
-		REFUSE(ans, EINVAL, "vm ", name, ": not a valid name: allowed are 1 to 63 of A-Z a-z 0-9 . _ -");
-	core_disks_rest(st, vm, "it can be renamed", ans);
+		REFUSE(ans, EINVAL, "VM ", name, ": invalid name: expected 1 to 63 characters of A-Z a-z 0-9 . _ -");
+	core_disks_rest(st, vm, "the name can be changed", ans);
 	if (ans->err)
 		return;
 	if (core_vm_named(st, cmd->target))
-		REFUSE(ans, EEXIST, "vm ", name, ": there is a VM ", cmd->target, " already");
+		REFUSE(ans, EEXIST, "VM ", name, ": VM ", cmd->target, " already exists");
 	memset(&vm->op, 0, sizeof(vm->op));
 	vm->op.step = CORE_STEP_RENAME;
 	core_str_copy(vm->op.files.name, sizeof(vm->op.files.name), cmd->target);
@@ -53,7 +53,7 @@ static void renamed(struct core_state *st, struct core_vm *vm)
 	st->told = old;
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_RENAMED, 0, 0, 0));
 	st->told = NULL;
-	core_job_end(st, &vm->op.job, true, "it has its new name");
+	core_job_end(st, &vm->op.job, true, "renamed");
 	memset(&vm->op, 0, sizeof(vm->op));
 	core_edit_add(st, CORE_CMD_VM_RENAME, vm->config.name);
 }

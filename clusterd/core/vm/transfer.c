@@ -42,11 +42,11 @@ static void may_leave(const struct core_state *st, const struct core_vm *vm, str
 	const char *name = vm->config.name;
 
 	if (vm->state != CORE_VM_RUNNING || !vm->run)
-		REFUSE(ans, EBUSY, "vm ", name, " is ", core_vm_state_name(vm->state), ": only a running VM can be migrated; `vm export` copies a stopped one");
+		REFUSE(ans, EBUSY, "VM ", name, " is ", core_vm_state_name(vm->state), ": only a running VM can be migrated; `vm export` copies a stopped one");
 	if (vm->policy.manager != CORE_MANAGER_CLUSTER)
-		REFUSE(ans, EINVAL, "vm ", name, " is managed by Pacemaker: `vm set ", name, " --managed-by cluster` first");
+		REFUSE(ans, EINVAL, "VM ", name, " is managed by Pacemaker: `vm set ", name, " --managed-by cluster` first");
 	if (vm->layers.count)
-		REFUSE(ans, EBUSY, "vm ", name, " has checkpoints, which cannot go with it: delete them first");
+		REFUSE(ans, EBUSY, "VM ", name, " has checkpoints, which cannot be migrated to another cluster; delete them first");
 	core_disks_busy(st, vm, ans);
 }
 
@@ -58,7 +58,7 @@ void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, 
 	if (ans->err)
 		return;
 	if (!core_vm_savable(vm))
-		REFUSE(ans, EINVAL, "vm ", vm->config.name, ": its first disk is on no volume");
+		REFUSE(ans, EINVAL, "VM ", vm->config.name, ": the first disk is not on a volume");
 	cmd->kind = CORE_CMD_VM_EXPECT;
 	core_spec_copy(&cmd->vm, &vm->config);
 	core_str_copy(cmd->target, sizeof(cmd->target), st->name);
@@ -75,7 +75,7 @@ void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, 
 void core_op_vm_leave(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
 {
 	if (vm->generation != cmd->generation && !CORE_MUTANT(301))
-		REFUSE(ans, ESTALE, "vm ", vm->config.name, " was restarted or moved meanwhile");
+		REFUSE(ans, ESTALE, "VM ", vm->config.name, " was restarted or moved meanwhile");
 	if (vm->transfer.step == CORE_TRANSFER_LEFT)
 		return; /* asked again */
 	level_check(st, cmd->target, ans);
@@ -104,7 +104,7 @@ void core_op_vm_expect(struct core_state *st, const struct core_command *cmd, st
 	if (ans->err)
 		return;
 	if (cmd->set & POLICY_STAYS || !cmd->vm.disk_count || !cmd->volume_names[0][0])
-		REFUSE(ans, EINVAL, "vm ", cmd->vm.name, ": needed is a disk on a volume, and no policy that names nodes or groups");
+		REFUSE(ans, EINVAL, "VM ", cmd->vm.name, ": an incoming VM needs a disk on a volume, and no policy that names nodes or groups");
 	core_op_vm_create(st, cmd, ans);
 	if (ans->err)
 		return;
@@ -131,14 +131,14 @@ void core_op_vm_whole(struct core_state *st, struct core_vm *vm, const struct co
 	uint8_t node;
 
 	if (vm->transfer.step != CORE_TRANSFER_COMING || vm->state != CORE_VM_STOPPED)
-		REFUSE(ans, EINVAL, "vm ", vm->config.name, " is not coming from another cluster");
+		REFUSE(ans, EINVAL, "VM ", vm->config.name, " is not being migrated from another cluster");
 	vm->saved = true; /* so that its grant counts, and not its startup memory */
 	node = core_place(st, vm, 0);
 	if (!node)
 		core_explain_nowhere(st, vm, 0, why, sizeof(why));
 	vm->saved = false;
 	if (!node)
-		REFUSE(ans, ENOMEM, "vm ", vm->config.name, ": no node can take it", why[0] ? ": " : "", why);
+		REFUSE(ans, ENOMEM, "VM ", vm->config.name, ": no node can run the VM", why[0] ? ": " : "", why);
 	if (!cmd->look)
 		step_set(st, vm, CORE_TRANSFER_WHOLE);
 }
@@ -150,11 +150,11 @@ void core_op_vm_claim(struct core_state *st, struct core_vm *vm, const struct co
 	struct core_cause cause = core_cause(CORE_WHY_TRANSFER_CLAIMED, 0, 0, 0);
 
 	if (!vm->transfer.step)
-		REFUSE(ans, EALREADY, "vm ", vm->config.name, " belongs to this cluster already");
+		REFUSE(ans, EALREADY, "VM ", vm->config.name, " already belongs to this cluster");
 	if (vm->transfer.step == CORE_TRANSFER_COMING)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, ": only a part of it has come; if no migration is under way, delete it");
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, ": the transfer is incomplete; if no migration is in progress, delete the VM");
 	if (vm->state != CORE_VM_STOPPED)
-		REFUSE(ans, EBUSY, "vm ", vm->config.name, " is still being stopped; try again");
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " is still being stopped; try again");
 	memcpy(cause.text, vm->transfer.cluster, sizeof(vm->transfer.cluster));
 	memset(&vm->transfer, 0, sizeof(vm->transfer));
 	/* From here on it is a quick migration whose source has saved it. */
