@@ -62,7 +62,7 @@ static int32_t on_signal(int32_t sig, void *arg)
 {
 	struct cd *cd = arg;
 
-	cl_notice("signal %d: clusterd stops; VMs and volumes go on", sig);
+	cl_notice("signal %d: clusterd is stopping; VMs and volumes stay online", sig);
 	qb_loop_stop(cd->loop);
 	return 0;
 }
@@ -192,7 +192,7 @@ static void roles_ensure(const struct cd *cd)
 	if (rc < 0)
 		cl_error("%s", error);
 	else if (rc > 0)
-		cl_notice("%d certificates for the roles of this node were made", rc);
+		cl_notice("%d role certificates created for this node", rc);
 }
 
 /* Also from the timer, where there was no room for its state before. */
@@ -342,7 +342,7 @@ int main(int argc, char **argv)
 	setrlimit(RLIMIT_CORE, &core);
 	/* What a shell that starts us by hand may have lowered; the unit says the same. */
 	if (setrlimit(RLIMIT_NOFILE, &files) < 0)
-		cl_warning("descriptors cannot be raised to %u: %s", FILES_MAX, strerror(errno));
+		cl_warning("cannot raise the open file limit to %u: %s", FILES_MAX, strerror(errno));
 	if (run_dir_make() < 0 || lock_take() < 0) {
 		cl_error("cannot start: %s", cd_path_dir(CD_DIR_RUN));
 		return 1;

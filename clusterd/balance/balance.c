@@ -39,7 +39,7 @@ struct cd_balance {
 	struct {
 		uint64_t seq, since_ms; /* seq: of the change that brought the VM where it is */
 	} vms[CORE_VMS_MAX];
-	char says[320]; /* what it waits for */
+	char says[CORE_TEXT_MAX + 16]; /* what it waits for */
 };
 
 struct cd_balance *cd_balance_new(void)
@@ -156,12 +156,12 @@ static bool is_mine(const struct cd *cd)
 static void on_answer(struct cd *cd, void *arg, int err, const struct core_answer *answer)
 {
 	if (err)
-		cl_info("balancing: nothing was moved: %s", answer ? answer->text : strerror(-err));
+		cl_info("balancing: no VM was migrated: %s", answer ? answer->text : strerror(-err));
 }
 
 static void vain_say(struct cd_balance *b)
 {
-	snprintf(b->says, sizeof(b->says), "nodes are uneven, but no move would help: `clusterctl cluster balance --plan`");
+	snprintf(b->says, sizeof(b->says), "the load is uneven, but no migration would help: `clusterctl cluster balance --plan`");
 }
 
 static void on_found(struct cd *cd, void *arg, struct cd_balance_found *found)
@@ -174,7 +174,7 @@ static void on_found(struct cd *cd, void *arg, struct cd_balance_found *found)
 	if (found->any && is_mine(cd)) {
 		/* Also where it is refused: the log gets no more of them than that. */
 		b->moved_ms = cd_now_ms();
-		cl_notice("balancing: VM %s moves to node %s", cmd->name, cmd->target);
+		cl_notice("balancing: migrating VM %s to node %s", cmd->name, cmd->target);
 		cd_host_command(cd, cmd, 0, on_answer, NULL);
 	}
 	if (!found->any)
@@ -198,7 +198,7 @@ static core_nodes uneven_for(struct cd_balance *b, const struct core_state *st, 
 		if (now - b->uneven_ms[id] >= hold_ms)
 			long_enough |= CORE_NODE_BIT(id);
 		else
-			snprintf(b->says, sizeof(b->says), "node %s has had much more to do than another for %llu of %llu s",
+			snprintf(b->says, sizeof(b->says), "node %s has had a much higher load than another node for %llu of %llu s",
 				 st->nodes[id].name, (unsigned long long)(now - b->uneven_ms[id]) / 1000,
 				 (unsigned long long)hold_ms / 1000);
 	}
@@ -217,14 +217,14 @@ static void consider(struct cd *cd)
 	core_balance_waits(st, why, sizeof(why));
 	if (why[0]) {
 		memset(b->uneven_ms, 0, sizeof(b->uneven_ms));
-		snprintf(b->says, sizeof(b->says), "it waits: %s", why);
+		snprintf(b->says, sizeof(b->says), "waiting: %s", why);
 		return;
 	}
 	cd_rates_loads(b->rates, st, &loads);
 	rests_note(cd, &loads);
 	loads.from = uneven_for(b, st, core_balance_uneven(st, &loads), hold_ms, now);
 	if (b->moved_ms && now - b->moved_ms < wait_ms) {
-		snprintf(b->says, sizeof(b->says), "it waits after %s move, for another %llu s", st->balance.failed ? "a failed" : "its last",
+		snprintf(b->says, sizeof(b->says), "waiting after %s migration, for another %llu s", st->balance.failed ? "a failed" : "the last",
 			 (unsigned long long)(wait_ms - (now - b->moved_ms)) / 1000);
 		return;
 	}

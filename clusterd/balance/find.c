@@ -86,10 +86,10 @@ static json_t *stays_json(const struct find *f, const bool *moved)
 		core_balance_stays(&f->st, vm, why, sizeof(why));
 		if (!why[0])
 			snprintf(why, sizeof(why), "%s",
-				 !f->loads.rests[i]		     ? "no other node may take it, or too little would be gained" :
-				 vm->sent == CORE_SENT_IN_VAIN ? "the last move of it failed" :
-				 vm->sent		     ? "it was moved lately" :
-							       "it has not been measured for long enough");
+				 !f->loads.rests[i]		     ? "no other node is eligible, or the gain is too small" :
+				 vm->sent == CORE_SENT_IN_VAIN ? "the last migration failed" :
+				 vm->sent		     ? "recently migrated" :
+							       "not measured for long enough");
 		json_array_append_new(list, json_pack("{s:s s:s s:s}", "vm", vm->config.name, "node", f->st.nodes[vm->node].name, "why", why));
 	}
 	return list;

@@ -65,8 +65,8 @@ struct cd_others *cd_others_new(const struct cd *cd, core_nodes which, const cha
 			continue;
 		if (!(status.ring_nodes & CORE_NODE_BIT(id)) || cd_now_ms() < quiet_until_ms[id]) {
 			json_object_set_new(others->silent, n->name,
-					    json_string(status.ring_nodes & CORE_NODE_BIT(id) ? "it did not answer lately" :
-												"corosync does not see it"));
+					    json_string(status.ring_nodes & CORE_NODE_BIT(id) ? "the node has not responded recently" :
+												"the node is not a corosync member"));
 			continue;
 		}
 		asked = calloc(1, sizeof(*asked));
@@ -94,7 +94,7 @@ void cd_others_read(struct cd_others *others, unsigned timeout_ms, json_t *answe
 		if (asked && asked->answer)
 			json_array_append(answers, asked->answer);
 		else
-			json_object_set_new(others->silent, others->names[i], json_string(asked ? asked->error : "no answer in time"));
+			json_object_set_new(others->silent, others->names[i], json_string(asked ? asked->error : "the request timed out"));
 		if (asked)
 			asked_free(&asked->errand);
 	}

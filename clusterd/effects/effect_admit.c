@@ -35,7 +35,7 @@ static int majority_wait(struct cd_effect *fx, char *error, size_t cap_bytes)
 	}
 	return cd_check_fail(
 		error, cap_bytes, -ESTALE,
-		"no majority hears this node, or it was given up: it registers no key");
+		"no key registered: this node has no quorum or was evicted");
 }
 
 /* Sends nothing that could change a registration later, so any failure allows skipping the path. */
@@ -45,7 +45,7 @@ static int path_probe(struct cd_effect *fx, struct scsi3pr_dev *dev, enum scsi3p
 	int rc = scsi3pr_alua_read(dev, ret_state);
 
 	if (rc < 0)
-		return cd_path_say(error, cap_bytes, rc, dev, "read its ALUA state");
+		return cd_path_say(error, cap_bytes, rc, dev, "read the ALUA state");
 	if (*ret_state > SCSI3PR_ALUA_STANDBY)
 		return cd_check_fail(error, cap_bytes,
 				     *ret_state == SCSI3PR_ALUA_TRANSITIONING ? -EBUSY : -ENODEV,
@@ -141,7 +141,7 @@ int cd_admit_register(struct cd_effect *fx, struct cd_paths *paths, char *error,
 		return -EBUSY;
 	if (key_lost && rc != -ENOKEY)
 		return cd_check_fail(error, cap_bytes, -ENOKEY,
-				     "LUN %s: this node's key is on no path that answers", fx->lun);
+				     "LUN %s: this node's key is not registered on any working path", fx->lun);
 	return rc;
 }
 

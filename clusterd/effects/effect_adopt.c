@@ -43,11 +43,11 @@ static int heartbeats_listen(const char *device, char *error, size_t cap_bytes)
 	}
 	csv_lun_close(lun);
 	if (rc < 0)
-		return say(error, cap_bytes, rc, "the heartbeats there cannot be read", strerror(-rc));
+		return say(error, cap_bytes, rc, "cannot read the disk heartbeats", strerror(-rc));
 	for (unsigned i = 0; i < CL_NODES_MAX; i++)
 		if (before[i].node != after[i].node ||
 		    (after[i].node && (before[i].key != after[i].key || before[i].count != after[i].count))) {
-			snprintf(error, cap_bytes, "the cluster that has it lives: its node %u writes its heartbeat there", i + 1);
+			snprintf(error, cap_bytes, "the volume is in use by a running cluster: node %u writes a disk heartbeat", i + 1);
 			return -EBUSY;
 		}
 	return 0;
@@ -63,8 +63,8 @@ static int others_end(struct cd_effect *fx, struct scsi3pr_dev *dev, const struc
 			continue;
 		scsi3pr_fence(dev, fx->effect.pr_key, keys->key[i], &fence);
 		if (fence.proof != SCSI3PR_FENCED && fence.proof != SCSI3PR_KEY_ABSENT)
-			return say(error, cap_bytes, fence.error ? fence.error : -EIO, "a key of the cluster before", fence.text);
-		cl_notice("volume %s: key 0x%016llx of the cluster before was removed", fx->volume, (unsigned long long)keys->key[i]);
+			return say(error, cap_bytes, fence.error ? fence.error : -EIO, "a key of the previous cluster", fence.text);
+		cl_notice("volume %s: key 0x%016llx of the previous cluster removed", fx->volume, (unsigned long long)keys->key[i]);
 	}
 	return 0;
 }
@@ -94,11 +94,11 @@ static int registered_end(struct cd_effect *fx, struct scsi3pr_dev *dev, const s
 	int rc;
 
 	if (!(fx->effect.flags & CORE_FLAG_FORCE)) {
-		snprintf(error, cap_bytes, "there are %u keys of somebody else: if nobody uses it any more, --force removes them", keys->n);
+		snprintf(error, cap_bytes, "the LUN has %u foreign keys; if the LUN is no longer in use, --force removes them", keys->n);
 		return -EBUSY;
 	}
 	if (!cd_lease_keys_hold(fx->own_lease))
-		return say(error, cap_bytes, -ESTALE, fx->volume, "no majority hears this node: it registers no key");
+		return say(error, cap_bytes, -ESTALE, fx->volume, "no key registered: this node has no quorum");
 	rc = cd_path_identity(dev, fx->lun, error, cap_bytes);
 	if (rc == 0)
 		rc = is_dead(fx, dev, device, error, cap_bytes);
@@ -122,7 +122,7 @@ int cd_adopt_prepare(struct cd_effect *fx, char *error, size_t cap_bytes)
 	int rc = scsi3pr_lun_find(fx->lun, &lun);
 
 	if (rc < 0 || !lun.n_paths)
-		return say(error, cap_bytes, rc < 0 ? rc : -ENODEV, fx->lun, "this node does not see that LUN");
+		return say(error, cap_bytes, rc < 0 ? rc : -ENODEV, fx->lun, "the LUN is not visible on this node");
 	cd_lun_prefer_active(&lun);
 	rc = scsi3pr_open(lun.path[0], 0, &dev, text);
 	if (rc < 0)
@@ -155,7 +155,7 @@ int cd_adopt_look(struct cd_effect *fx, const char *device, uint64_t lun_bytes, 
 		rc = csv_lun_term_read(lun, &term);
 	csv_lun_close(lun);
 	if (rc == -ENODATA || rc == -EBADMSG)
-		return say(error, cap_bytes, rc, fx->lun, "the volume of the backup is not there; nothing was written");
+		return say(error, cap_bytes, rc, fx->lun, "the LUN does not contain the backup's volume; nothing was written");
 	if (rc < 0)
 		return say(error, cap_bytes, rc, fx->lun, strerror(-rc));
 	/* The LUN may have gained room since. */

@@ -234,8 +234,8 @@ void cd_effect_disk_copy(struct cd_effect *fx)
 	else if (away(rc))
 		cd_effect_unknown(fx, "node %s: %.120s: %s", fx->self, path, strerror(-rc));
 	else if (rc == -ECANCELED)
-		cd_effect_failed(fx, ECANCELED, "it is not wanted any more");
+		cd_effect_failed(fx, ECANCELED, "cancelled");
 	else
 		cd_effect_failed(fx, -rc, "node %s: %.120s: %s", fx->self, path,
-				 rc == -EEXIST ? "there is such a file already" : strerror(-rc));
+				 rc == -EEXIST ? "the file already exists" : strerror(-rc));
 }

@@ -64,7 +64,7 @@ void cd_effect_fence(struct cd_effect *fx)
 		snprintf(fx->result.text, sizeof(fx->result.text), "%.180s", fence.text);
 		break;
 	case SCSI3PR_DRAINED:
-		cd_effect_failed(fx, EOWNERDEAD, "sanlock says DEAD of generation %llu; its key is gone from %s, and the LUN was reset",
+		cd_effect_failed(fx, EOWNERDEAD, "sanlock reports generation %llu as DEAD; the node's key is absent from %s, and the LUN was reset",
 				 (unsigned long long)fx->effect.generation, fx->volume);
 		break;
 	case SCSI3PR_KEY_ABSENT:

@@ -23,7 +23,7 @@ static int lun_look(struct cd_effect *fx, uint64_t *ret_bytes, char *error, size
 		rc = cd_path_size(paths.dev[i], paths.lun.path[i], &bytes, error, cap_bytes);
 		if (rc == 0 && *ret_bytes && *ret_bytes != bytes) {
 			rc = -EAGAIN;
-			snprintf(error, cap_bytes, "%.64s: has another size than the LUN's other paths", paths.lun.path[i]);
+			snprintf(error, cap_bytes, "%.64s: the size differs from the LUN's other paths", paths.lun.path[i]);
 		}
 		*ret_bytes = bytes;
 	}

@@ -29,7 +29,7 @@ static int fetch(struct cd_effect *fx, char *why, size_t cap_bytes)
 	int rc;
 
 	if (!fx->peer[0]) {
-		snprintf(why, cap_bytes, "the new CA is not there, and no other node has it");
+		snprintf(why, cap_bytes, "the new CA is missing on all nodes");
 		return -ENOKEY;
 	}
 	cd_hex_encode(fx->keys_ca, CD_FINGERPRINT_BYTES, hex);
@@ -43,7 +43,7 @@ static int fetch(struct cd_effect *fx, char *why, size_t cap_bytes)
 	else
 		rc = -EACCES;
 	if (rc < 0)
-		snprintf(why, cap_bytes, "node %s gives no new CA: %s", fx->peer,
+		snprintf(why, cap_bytes, "cannot get the new CA from node %s: %s", fx->peer,
 			 rc == -EACCES ? cd_field_text(json, "error") : strerror(-rc));
 	json_decref(json);
 	return rc;

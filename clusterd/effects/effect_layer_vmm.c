@@ -37,7 +37,7 @@ void cd_effect_vm_merge(struct cd_effect *fx)
 			(void)poll(NULL, 0, LOOK_MS);
 	}
 	if (rc == -EOPNOTSUPP || (rc == -EIO && error)) {
-		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, rc == -EIO ? error : "its vmm is of an older release");
+		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, rc == -EIO ? error : "the vmm is from an older release");
 		return;
 	}
 	if (rc == 0)
@@ -145,6 +145,6 @@ void cd_effect_vm_layers(struct cd_effect *fx)
 	else if (is_refusal(rc, error) && switch_abandon(fx))
 		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, error ? error : strerror(-rc));
 	else
-		cd_effect_unknown(fx, "the vmm of VM %s on node %s has no new files yet: %.100s", fx->vm.name, fx->self,
+		cd_effect_unknown(fx, "the vmm of VM %s on node %s has not opened the new overlays yet: %.100s", fx->vm.name, fx->self,
 				  error ? error : strerror(-rc));
 }

@@ -53,15 +53,15 @@ static int earlier_csvd_end(struct cd_effect *fx, char *error, size_t cap_bytes)
 		return rc;
 	if (whose == CD_CSVD_BOTH || rc == -EOVERFLOW || vms) {
 		snprintf(error, cap_bytes,
-			 "csvd has it for an earlier identity of this node, and %s: stop that, then end csvd",
-			 whose == CD_CSVD_BOTH ? "others for this one" : "VMs run here");
+			 "csvd attached the volume under an earlier identity of this node, and %s; stop them, then stop csvd",
+			 whose == CD_CSVD_BOTH ? "other volumes under the current one" : "VMs run here");
 		return -EEXIST;
 	}
-	cl_warning("csvd has volume %s for an earlier identity of this node: it is ended", fx->volume);
+	cl_warning("stopping csvd: volume %s is attached under an earlier identity of this node", fx->volume);
 	rc = cd_csvd_put_down(error, cap_bytes);
 	if (rc < 0)
 		return rc;
-	snprintf(error, cap_bytes, "a csvd of an earlier identity of this node was ended; a new one starts");
+	snprintf(error, cap_bytes, "csvd had an earlier identity of this node and is being restarted");
 	return -EAGAIN;
 }
 
@@ -123,7 +123,7 @@ static int format(struct cd_effect *fx, struct cd_paths *paths, char *error, siz
 		 */
 		rc = csv_lun_super_read(lun, &super);
 		if (rc < 0)
-			snprintf(text, sizeof(text), "its superblock cannot be read: %s", strerror(-rc));
+			snprintf(text, sizeof(text), "cannot read the superblock: %s", strerror(-rc));
 		if (rc == -EBADMSG || rc == -ENODATA ||
 		    (rc == 0 && memcmp(super.volume_uuid, fx->volume_uuid, CL_UUID_BYTES) != 0))
 			rc = csv_lun_format(lun, &params, text);
@@ -139,7 +139,7 @@ static int qualify(struct cd_effect *fx, struct cd_paths *paths, char *error, si
 {
 	int rc = scsi3pr_qualify(paths->dev[0], fx->effect.pr_key);
 
-	return rc < 0 ? cd_path_say(error, cap_bytes, rc, paths->dev[0], "its target cannot fence a node") : 0;
+	return rc < 0 ? cd_path_say(error, cap_bytes, rc, paths->dev[0], "the storage target does not support fencing") : 0;
 }
 
 void cd_effect_vol_format(struct cd_effect *fx)
@@ -199,7 +199,7 @@ static int csvd_leave(struct cd_effect *fx, bool force, char *error, size_t cap_
 		json_t *result = NULL;
 
 		rc = cd_csvd_call(verbs[i],
-				  json_pack("{s:s s:s s:I s:b}", "volume", fx->volume, "reason", "it is being removed",
+				  json_pack("{s:s s:s s:I s:b}", "volume", fx->volume, "reason", "the volume is being removed",
 					    "term", (json_int_t)fx->effect.term, "force", force),
 				  DETACH_MS, &result, &text);
 		json_decref(result);
@@ -254,7 +254,7 @@ void cd_effect_vol_clear(struct cd_effect *fx)
 			if (rc == -EBADE && i > 0)
 				rc = 0;
 			if (rc < 0)
-				cd_path_say(error, sizeof(error), rc, paths.dev[i], "remove its own key");
+				cd_path_say(error, sizeof(error), rc, paths.dev[i], "remove this node's key");
 		}
 		cd_path_keys_unlock();
 	}

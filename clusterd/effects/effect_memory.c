@@ -107,7 +107,7 @@ bool cd_memory_wake(struct cd_effect *fx)
 		return true;
 	}
 	if (rc != -ESRCH || !cd_vmproc_words(fx->vm.name, CD_WORDS_FIRST_ERROR, words, sizeof(words)))
-		snprintf(words, sizeof(words), "%s", rc == -EEXIST ? "it was used for this start already" : strerror(-rc));
+		snprintf(words, sizeof(words), "%s", rc == -EEXIST ? "the memory image was already used for this start" : strerror(-rc));
 	cl_warning("VM %s boots without its checkpoint's memory: %s", fx->vm.name, words);
 	return !cd_effect_vmm_clear(fx);
 }

@@ -190,7 +190,7 @@ void cd_effect_vm_incoming(struct cd_effect *fx)
 	if (!cd_effect_vmm_clear(fx) || !cd_effect_vmm_check(fx) || !cd_effect_vmm_lease(fx, true))
 		return;
 	if (!fx->peer[0]) {
-		cd_effect_failed(fx, EINVAL, "VM %s: it is not known from which node it comes",
+		cd_effect_failed(fx, EINVAL, "VM %s: the source node is unknown",
 			     fx->vm.name);
 		return;
 	}
@@ -285,7 +285,7 @@ void cd_effect_vm_migrate(struct cd_effect *fx)
 	if (rc == 0)
 		switched(fx);
 	else if (rc == -EPIPE || rc == -ETIMEDOUT || rc == -ECANCELED)
-		cd_effect_unknown(fx, "VM %s on node %s: the migration's end was not heard: %s",
+		cd_effect_unknown(fx, "VM %s on node %s: the migration's result is unknown: %s",
 			      fx->vm.name, fx->self, strerror(-rc));
 	else
 		cd_effect_failed(fx, -rc, "VM %s to node %s: %s", fx->vm.name, fx->peer,
@@ -375,7 +375,7 @@ static void finish_aborted(struct cd_effect *fx)
 	else if (cd_vmproc_look(fx->vm.name) == 0)
 		cd_effect_vmm_fail(fx, ESRCH);
 	else
-		cd_effect_unknown(fx, "VM %s on node %s does not go on: %s", fx->vm.name, fx->self,
+		cd_effect_unknown(fx, "VM %s on node %s did not resume: %s", fx->vm.name, fx->self,
 			      strerror(-rc));
 }
 

@@ -82,7 +82,7 @@ void cd_effect_disk_mirror(struct cd_effect *fx)
 	int rc;
 
 	if (fx->effect.flags & CORE_FLAG_FORCE) {
-		stay(fx, ECANCELED, "it is not wanted any more");
+		stay(fx, ECANCELED, "cancelled");
 		return;
 	}
 	rc = cd_effect_disk_permit(fx, fx->volume, to->path, true, &error);
@@ -99,7 +99,7 @@ void cd_effect_disk_mirror(struct cd_effect *fx)
 		json_t *status = NULL;
 
 		if (atomic_load(&fx->cancelled)) {
-			stay(fx, ECANCELED, "it is not wanted any more");
+			stay(fx, ECANCELED, "cancelled");
 			return;
 		}
 		rc = look(fx, &status, &why);
@@ -107,7 +107,7 @@ void cd_effect_disk_mirror(struct cd_effect *fx)
 		if (rc == -ETIMEDOUT && silent < SILENT_N)
 			rc = 0;
 		if (rc == -ECANCELED)
-			stay(fx, EIO, why ? why : "its vmm gave it up");
+			stay(fx, EIO, why ? why : "the vmm aborted the copy");
 		json_decref(status);
 		if (rc == -ECANCELED)
 			return;

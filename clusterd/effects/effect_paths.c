@@ -24,12 +24,12 @@ int cd_paths_open(const char *id, bool any, struct cd_paths *paths, char *error,
 
 	paths->n = 0;
 	if (rc < 0 && rc != -ENODEV) {
-		snprintf(error, cap_bytes, "LUN %.64s: the disks of this node cannot be looked at: %s", id,
+		snprintf(error, cap_bytes, "LUN %.64s: cannot list this node's disks: %s", id,
 			 strerror(-rc));
 		return rc;
 	}
 	if (rc < 0 || !paths->lun.n_paths) {
-		snprintf(error, cap_bytes, "LUN %s is not seen by this node", id);
+		snprintf(error, cap_bytes, "LUN %s is not visible on this node", id);
 		return -ENODEV;
 	}
 	if (paths->lun.n_more)
@@ -67,7 +67,7 @@ int cd_path_size(struct scsi3pr_dev *dev, const char *path, uint64_t *ret_bytes,
 		return rc;
 	rc = scsi3pr_disk_read(path, &disk);
 	if (rc < 0)
-		snprintf(error, cap_bytes, "%.64s: its size: %s", path, strerror(-rc));
+		snprintf(error, cap_bytes, "%.64s: cannot read the size: %s", path, strerror(-rc));
 	*ret_bytes = disk.size_bytes;
 	return rc;
 }
@@ -78,7 +78,7 @@ int cd_path_identity(struct scsi3pr_dev *dev, const char *id, char *error, size_
 	int rc = scsi3pr_identify(dev, &lun);
 
 	if (rc < 0)
-		return cd_path_say(error, cap_bytes, rc, dev, "ask which LUN it is");
+		return cd_path_say(error, cap_bytes, rc, dev, "identify the LUN");
 	if (strcasecmp(lun.id, id) == 0)
 		return 0;
 	snprintf(error, cap_bytes, "%.32s is another LUN now, %.64s: the array's mapping has changed", scsi3pr_name(dev), lun.id);

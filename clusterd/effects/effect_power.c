@@ -21,7 +21,7 @@ static bool secrets_ensure(const struct cd_power *power, char why[FENCING_LINE_M
 		if (cd_secrets_ensure(c, power->addresses, why))
 			continue;
 		snprintf(why, FENCING_LINE_MAX,
-			 "no node that is up has the secrets of fence device %.63s: remove it and add it anew", c->name);
+			 "no online node has the secrets of fence device %.63s; remove the device and add it again", c->name);
 		return false;
 	}
 	return true;
@@ -35,7 +35,7 @@ void cd_effect_power_off(struct cd_effect *fx)
 	/* Where one device's are missing another level may do. */
 	(void)secrets_ensure(fx->power, why);
 	if (atomic_load(&fx->cancelled)) {
-		cd_effect_failed(fx, ECANCELED, "called off");
+		cd_effect_failed(fx, ECANCELED, "cancelled");
 		return;
 	}
 	fencing_off(&fx->power->way, fx->power->devices, fx->power->n, fx->peer, &result);

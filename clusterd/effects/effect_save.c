@@ -74,7 +74,7 @@ static void save_full(struct cd_effect *fx)
 
 static const char *folder_error(int rc)
 {
-	return rc == -ENOTCONN ? "csvd of this node does not show the volume" : strerror(-rc);
+	return rc == -ENOTCONN ? "the volume is not attached on this node" : strerror(-rc);
 }
 
 /* The VM's folder in it, root's: one of a release in which it was the VM's user's becomes root's.
@@ -225,7 +225,7 @@ void cd_effect_vm_save(struct cd_effect *fx)
 	int rc;
 
 	if (root == -ENODEV) {
-		cd_effect_failed(fx, ENODEV, "VM %s has no disk on a volume: it cannot be saved",
+		cd_effect_failed(fx, ENODEV, "VM %s cannot be saved: no disk is on a volume",
 			     fx->vm.name);
 		return;
 	}
@@ -287,12 +287,12 @@ static bool restore_begin(struct cd_effect *fx, int dir, const char *taken, cons
 	int rc = cd_effect_name_there(dir, taken);
 
 	if (rc < 0) {
-		cd_effect_unknown(fx, "VM %s: whether its saved image was used is not known: volume %s: %s",
+		cd_effect_unknown(fx, "VM %s: cannot determine whether the saved state was used: volume %s: %s",
 			      fx->vm.name, fx->save_volume, strerror(-rc));
 		return false;
 	}
 	if (rc) {
-		cd_effect_unknown(fx, "VM %s: its saved image on volume %s was used, and no process is left",
+		cd_effect_unknown(fx, "VM %s: the saved state on volume %s was already used, and no vmm is running",
 			      fx->vm.name, fx->save_volume);
 		return false;
 	}
@@ -350,7 +350,7 @@ void cd_effect_vm_restore(struct cd_effect *fx)
 		rc = image_take(dir, taken);
 	if (rc < 0) {
 		if (cd_effect_vmm_clear(fx))
-			cd_effect_failed(fx, -rc, "volume %s: the saved image of VM %s cannot be taken: %s",
+			cd_effect_failed(fx, -rc, "volume %s: cannot claim the saved state of VM %s: %s",
 				     fx->save_volume, fx->vm.name, strerror(-rc));
 		return;
 	}

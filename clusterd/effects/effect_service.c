@@ -10,9 +10,9 @@ static void tell(struct cd_effect *fx, const struct cd_service *s, enum cl_outco
 	if (outcome == CL_DONE)
 		cd_effect_done(fx);
 	else if (outcome == CL_FAILED)
-		cd_effect_failed(fx, EIO, "%.180s", s->words[0] ? s->words : "it did not start");
+		cd_effect_failed(fx, EIO, "%.180s", s->words[0] ? s->words : "the resource did not start");
 	else
-		cd_effect_unknown(fx, "%.180s", s->words[0] ? s->words : "no answer in time");
+		cd_effect_unknown(fx, "%.180s", s->words[0] ? s->words : "the request timed out");
 }
 
 void cd_effect_service_start(struct cd_effect *fx)

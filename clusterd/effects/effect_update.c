@@ -52,7 +52,7 @@ static int left(struct cd_effect *fx, char *words, size_t cap_bytes)
 	if (rc == -ESRCH)
 		return 0;
 	if (rc < 0) {
-		cd_effect_unknown(fx, "VM %s on node %s: which vmm has it is not known: %s", fx->vm.name, fx->self, strerror(-rc));
+		cd_effect_unknown(fx, "VM %s on node %s: cannot determine which vmm runs the VM: %s", fx->vm.name, fx->self, strerror(-rc));
 		return rc;
 	}
 	fx->result.values[0] = status.downtime_us;
@@ -77,7 +77,7 @@ void cd_effect_vm_update(struct cd_effect *fx)
 	else if (is_new == 0 && rc == -EBUSY) /* perhaps with a hand-over that was asked before */
 		cd_effect_unknown(fx, "node %s: %.140s", fx->self, error ? error : strerror(-rc));
 	else if (is_new == 0 && rc == -EOPNOTSUPP)
-		cd_effect_failed(fx, -rc, "its vmm is of a release that cannot hand a VM over: migrate it instead");
+		cd_effect_failed(fx, -rc, "the running vmm does not support live update; migrate the VM instead");
 	else if (is_new == 0)
 		cd_effect_failed(fx, rc ? -rc : EIO, "%.180s", rc == -EPIPE && words[0] ? words : error ? error : words[0] ? words : strerror(rc ? -rc : ESRCH));
 }

@@ -173,7 +173,7 @@ int cd_effect_vmm_wait(struct cd_effect *fx, const char *const states[], int tim
 
 static void cannot_tell(struct cd_effect *fx, int rc)
 {
-	cd_effect_unknown(fx, "node %s cannot tell whether a vmm of VM %s runs there: %s", fx->self,
+	cd_effect_unknown(fx, "node %s cannot determine whether a vmm of VM %s is running: %s", fx->self,
 		      fx->vm.name, strerror(-rc));
 }
 
@@ -192,7 +192,7 @@ bool cd_effect_vmm_clear(struct cd_effect *fx)
 	int rc = cd_vmproc_kill(fx->vm.name, KILL_MS);
 
 	if (rc == -ETIMEDOUT)
-		cd_effect_unknown(fx, "a process of VM %s does not end on node %s", fx->vm.name,
+		cd_effect_unknown(fx, "a process of VM %s cannot be killed on node %s", fx->vm.name,
 			      fx->self);
 	else if (rc < 0)
 		cannot_tell(fx, rc);
@@ -225,7 +225,7 @@ bool cd_effect_vmm_lease(struct cd_effect *fx, bool later)
 	int rc = cd_lease_ready(&fx->lease, later, &fx->cancelled, fx->lease_arg, error, sizeof(error));
 
 	if (rc > 0 && !later)
-		cl_info("VM %s: its lease is free after %llu ms", fx->vm.name,
+		cl_info("VM %s: lease available after %llu ms", fx->vm.name,
 			(unsigned long long)(cd_now_ms() - begin));
 	if (rc == 0 && error[0])
 		cl_notice("VM %s runs without a lease: %s", fx->vm.name, error);
@@ -260,7 +260,7 @@ void cd_effect_vmm_fail(struct cd_effect *fx, int err)
 	if (err != ESRCH)
 		snprintf(words, sizeof(words), "%s", strerror(err));
 	else if (!cd_vmproc_words(fx->vm.name, CD_WORDS_FIRST_ERROR, words, sizeof(words)))
-		snprintf(words, sizeof(words), "the vmm has ended and logged no error");
+		snprintf(words, sizeof(words), "the vmm exited without logging an error");
 	if (cd_effect_vmm_clear(fx)) {
 		cd_effect_failed(fx, err == ESRCH ? EIO : err, "VM %s on node %s: %s", fx->vm.name,
 			     fx->self, words);
@@ -391,7 +391,7 @@ void cd_effect_vm_resume(struct cd_effect *fx)
 	else if (cd_vmproc_look(fx->vm.name) == 0)
 		cd_effect_vmm_fail(fx, ESRCH);
 	else
-		cd_effect_unknown(fx, "VM %s on node %s does not resume: %s", fx->vm.name, fx->self,
+		cd_effect_unknown(fx, "VM %s on node %s did not resume: %s", fx->vm.name, fx->self,
 			      error ? error : strerror(-rc));
 }
 
@@ -427,7 +427,7 @@ void cd_effect_vm_query(struct cd_effect *fx)
 		fx->result.values[0] = CORE_SEEN_NONE;
 	} else if (cd_vmproc_status(fx->vm.name, CALL_MS, &status) < 0) {
 		if (cd_vmproc_look(fx->vm.name) != 0) {
-			cd_effect_unknown(fx, "VM %s on node %s does not answer", fx->vm.name, fx->self);
+			cd_effect_unknown(fx, "VM %s on node %s does not respond", fx->vm.name, fx->self);
 			return;
 		}
 		fx->result.values[0] = CORE_SEEN_NONE;
@@ -455,7 +455,7 @@ void cd_effect_disk_tell(struct cd_effect *fx)
 	else if (rc == -EOPNOTSUPP) /* a vmm of an older release */
 		cd_effect_error(fx, -rc, error);
 	else
-		cd_effect_unknown(fx, "the guest of VM %s on node %s is not told yet that a disk has grown: %.80s", fx->vm.name,
+		cd_effect_unknown(fx, "the guest of VM %s on node %s has not been notified of the new disk size yet: %.80s", fx->vm.name,
 				  fx->self, error ? error : strerror(-rc));
 }
 
@@ -477,9 +477,9 @@ void cd_effect_disk_limit(struct cd_effect *fx)
 	if (rc == 0)
 		cd_effect_done(fx);
 	else if (rc == -EOPNOTSUPP) /* a vmm of an older release */
-		cd_effect_failed(fx, -rc, "the vmm is of an older release");
+		cd_effect_failed(fx, -rc, "the vmm is from an older release");
 	else
-		cd_effect_unknown(fx, "VM %s on node %s does not go by the limits of its disks yet: %s", fx->vm.name, fx->self, strerror(-rc));
+		cd_effect_unknown(fx, "the I/O limits of VM %s on node %s are not applied yet: %s", fx->vm.name, fx->self, strerror(-rc));
 }
 
 void cd_effect_bay_call(struct cd_effect *fx, const char *verb, json_t *args)

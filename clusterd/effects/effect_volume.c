@@ -240,7 +240,7 @@ void cd_effect_file_grow(struct cd_effect *fx, uint64_t size_bytes)
 	if (rc == 0 && size == size_bytes)
 		cd_effect_done(fx);
 	else if (rc == 0)
-		cd_effect_failed(fx, EINVAL, "it has %llu bytes already: it can only become larger", (unsigned long long)size);
+		cd_effect_failed(fx, EINVAL, "the disk already has %llu bytes and cannot shrink", (unsigned long long)size);
 	else if (rc == -ENOSPC)
 		disk_full(fx, size_bytes - disk->size_bytes, error);
 	else

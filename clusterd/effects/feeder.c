@@ -51,7 +51,7 @@ void cd_feeder_start(struct cd_feeder *feeder, const struct cd_effect *fx, const
 	feeder->runs = !err;
 	if (!err)
 		return;
-	cl_warning("VM %s will boot anew if csvd ends before its saved memory is read: a thread: %s", feeder->vm, strerror(err));
+	cl_warning("VM %s will reboot if csvd exits before the saved memory is read: cannot create a thread: %s", feeder->vm, strerror(err));
 	if (feeder->end_fd >= 0)
 		close(feeder->end_fd);
 }

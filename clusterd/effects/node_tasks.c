@@ -90,8 +90,8 @@ static void kill_run(struct cd_job *base)
 	for (int tries = 0; job->rc < 0 && tries < KILL_TRIES; tries++) {
 		job->rc = cd_vmprocs_kill_all(KILL_MS);
 		if (job->rc < 0)
-			cl_error("it is not known whether every vmm of this node has ended: %s",
-				 job->rc == -ETIMEDOUT ? "one does not end" : strerror(-job->rc));
+			cl_error("cannot confirm that all vmms on this node have exited: %s",
+				 job->rc == -ETIMEDOUT ? "a vmm cannot be killed" : strerror(-job->rc));
 	}
 }
 
@@ -219,7 +219,7 @@ static void list_done(struct cd_job *base)
 	}
 	for (uint16_t i = 0; i < job->n_seen; i++)
 		cd_monitor_add(cd, job->seen[i].name, job->seen[i].generation);
-	cl_info("%u VMs run here; %u MiB and %u cpus for VMs", job->n_seen, job->memory_mib,
+	cl_info("%u VMs run here; %u MiB and %u host CPUs for VMs", job->n_seen, job->memory_mib,
 		job->cpus);
 	cd_host_hello(cd, &(struct replica_inventory){ .seen = job->seen,
 						       .count = job->n_seen,
@@ -250,7 +250,7 @@ void cd_node_task_run(struct cd *cd, const struct replica_task *task)
 	case REPLICA_FREEZE:
 		cd_effects_cut_off(cd);
 		cd_host_event(cd, "local", cd->self->name, "thawed", "frozen",
-			      task->why ? task->why : "this node is cut off");
+			      task->why ? task->why : "this node is isolated");
 		break;
 	case REPLICA_LEASE:
 		cd_lease_give(cd, task->until_ms, task->proof_ms);
@@ -265,7 +265,7 @@ void cd_node_task_run(struct cd *cd, const struct replica_task *task)
 		break;
 	case REPLICA_KILL:
 		cd_host_event(cd, "local", cd->self->name, "frozen", "killed",
-			      task->why ? task->why : "the deadline of a cut-off node is here");
+			      task->why ? task->why : "the isolation deadline has expired");
 		gate_submit(cd, kill_run, task);
 		break;
 	case REPLICA_END:

@@ -30,9 +30,9 @@ static void space_done(struct cd_job *base)
 	if (job->rc == 0) {
 		if (job->space.space != cd->host->space.space)
 			cl_notice("%s: %s: %u %% used, %u MiB free", cd_path_dir(CD_DIR_STATE),
-				  job->space.space == CORE_SPACE_NONE ? "no room left" :
+				  job->space.space == CORE_SPACE_NONE ? "no free space" :
 				  job->space.space == CORE_SPACE_LOW  ? "nearly full" :
-									"there is room again",
+									"free space is available again",
 				  job->space.used_percent, job->space.free_mib);
 		cd->host->space = job->space;
 		if (cd->host->replica)

@@ -37,8 +37,8 @@ int cd_level_check(struct cd *cd, char **ret_error)
 	}
 	if (level <= CORE_LEVEL)
 		return 0;
-	if (asprintf(ret_error, "the cluster works at functional level %lu, and this release knows up to %u: install the release that the "
-				"other nodes have", level, CORE_LEVEL) < 0)
+	if (asprintf(ret_error, "the cluster is at functional level %lu, and this release supports "
+				"up to %u: install the release that the other nodes have", level, CORE_LEVEL) < 0)
 		*ret_error = NULL;
 	return -EPROTONOSUPPORT;
 }
@@ -57,5 +57,5 @@ void cd_level_keep(struct cd *cd)
 	len = snprintf(text, sizeof(text), "%u\n", st->level);
 	rc = cd_file_write(path, 0644, text, (size_t)len);
 	if (rc < 0)
-		cl_warning("%s: %s; an older release's package will not know that it cannot read this node's state", path, strerror(-rc));
+		cl_warning("%s: %s; a downgrade to an incompatible release will not be detected", path, strerror(-rc));
 }

@@ -80,7 +80,7 @@ static void on_up(void *arg, uint32_t local)
 	struct cd *cd = arg;
 
 	if (local != cd->self->id) {
-		cl_error("corosync says that this is node %u, node.json says %u", local,
+		cl_error("node id mismatch: %u in corosync, %u in node.json", local,
 			 cd->self->id);
 		return;
 	}
@@ -227,7 +227,7 @@ static void start_run(struct cd_job *base)
 	job->rc = cd_corosync_start(job->restart, job->error, sizeof(job->error));
 	if (job->rc < 0 && !cl_address_is_local(job->self.address))
 		snprintf(job->error, sizeof(job->error),
-			 "this machine does not have node %s's address %s: its network is down, or its disk is a copy of that node's",
+			 "this host does not have node %s's address %s: the network is down, or the system disk is a copy of that node's",
 			 job->self.name, job->self.address);
 }
 
@@ -282,7 +282,7 @@ void cd_host_corosync_keep(struct cd *cd)
 	job->restart = stuck;
 	cd->host->undelivered = 0;
 	if (stuck)
-		cl_warning("corosync has delivered nothing for more than a minute: it is restarted");
+		cl_warning("restarting corosync: no message was delivered for more than a minute");
 	job->job = (struct cd_job){ .run = start_run,
 				    .done = start_done,
 				    .key = cd_pool_key("corosync", "") };

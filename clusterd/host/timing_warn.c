@@ -34,7 +34,7 @@ static void look_done(struct cd_job *job)
 			const struct core_timing_rule *rule = &model.rules[i];
 
 			if (!rule->holds)
-				cl_warning("timing: %s does not hold: %llu > %llu: %s", rule->formula,
+				cl_warning("timing: %s is violated: %llu > %llu: %s", rule->formula,
 					   (unsigned long long)rule->sum_ms,
 					   (unsigned long long)rule->limit_ms, rule->otherwise);
 		}

@@ -87,6 +87,6 @@ json_t *cd_agent_ask(const char *vm, const char *action, json_int_t time_ms)
 	if (error)
 		text_copy(text, sizeof(text), error);
 	else
-		snprintf(text, sizeof(text), "VM %s: %s", vm, rc == -ENOENT ? "it does not run here" : strerror(-rc));
+		snprintf(text, sizeof(text), "VM %s: %s", vm, rc == -ENOENT ? "the VM is not running on this node" : strerror(-rc));
 	return json_pack("{s:b s:s s:s}", "ok", 0, "code", cl_errno_name(-rc), "error", text);
 }

@@ -207,12 +207,12 @@ static int request_take(struct relay *relay, char vm[CL_NAME_MAX], char *error, 
 	if (version == VERSION_LINE)
 		line = cl_read_u8(&r);
 	if (cl_reader_done(&r) < 0 || !version || version > VERSION_LINE || line >= CD_LINES || !cl_name_valid(vm)) {
-		snprintf(error, cap_bytes, "the request for a console is not understood");
+		snprintf(error, cap_bytes, "invalid console request");
 		return -EBADMSG;
 	}
 	relay->counts = true;
 	if (atomic_fetch_add(&consoles, 1) >= CD_CONSOLES_MAX) {
-		snprintf(error, cap_bytes, "%u consoles are open on that node: allowed are no more",
+		snprintf(error, cap_bytes, "the limit of %u open consoles per node is reached",
 			 CD_CONSOLES_MAX);
 		return -EAGAIN;
 	}
@@ -261,7 +261,7 @@ static int serve_begin(struct relay *relay, int *ret_serial)
 			close(serial);
 		return serial < 0 ? serial : rc;
 	}
-	cl_notice("VM %s: node %s looks at its console", vm, cl_tls_peer_name(relay->tls));
+	cl_notice("VM %s: console opened from node %s", vm, cl_tls_peer_name(relay->tls));
 	*ret_serial = serial;
 	return 0;
 }
@@ -310,8 +310,8 @@ int cd_console_serve(int fd)
 	if (rc == 0)
 		return 0;
 	if (rc == -EAGAIN && cl_gate_say(&knocks, &more))
-		cl_warning("console port: a connection from %s was refused: too many that have not said"
-			   " who they are (%u more since the last line)",
+		cl_warning("console port: a connection from %s was refused: too many unauthenticated "
+			   "connections (%u more since the last line)",
 			   address, more);
 	if (relay)
 		cl_gate_leave(&knocks, relay->knock);

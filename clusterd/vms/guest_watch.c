@@ -58,7 +58,7 @@ static void vmm_order(const struct cd_guest_watch *watch, const char *verb, json
 static void guest_end(struct cd_guest_watch *watch, const char *because)
 {
 	watch->ends_ms = cl_now_ms();
-	cl_warning("VM %s is ended because of its guest: %s", watch->vm, because);
+	cl_warning("killing VM %s after a guest fault: %s", watch->vm, because);
 	vmm_order(watch, "quit", json_pack("{s:s}", "because", because));
 }
 

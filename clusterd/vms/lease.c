@@ -40,13 +40,11 @@ int cd_lease_open(struct cd *cd)
 	if (!here->may_stop)
 		return 0;
 	if (here->rtc_fd < 0 && !here->tsc)
-		cl_warning("this node is a virtual machine without a real-time clock and without a "
-			   "constant TSC: if its hypervisor stops it and lets it go on, its VMs "
-			   "execute until the cluster tells it that it was given up; see "
-			   "clusterd(8), LEASE");
+		cl_warning("this node is a virtual machine without a real-time clock or a constant TSC: after a pause by the "
+			   "hypervisor, VMs keep running until the node learns of its eviction; see clusterd(8), LEASE");
 	else
-		cl_info("this node's clock may stand still (a virtual machine): leases end by "
-			"%s%s%s, too",
+		cl_info("this node is a virtual machine whose clock "
+			"can stop: lease expiry also uses %s%s%s",
 			here->rtc_fd >= 0 ? "the real-time clock" : "",
 			here->rtc_fd >= 0 && here->tsc ? " and " : "", here->tsc ? "the TSC" : "");
 	return 0;

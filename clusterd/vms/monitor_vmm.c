@@ -24,7 +24,7 @@
 #define CONNECT_MS 200
 #define ENDING_MS  10000
 #define RETELL_MS  10000u
-#define ENDED	   "the vmm ended: " /* it said so itself */
+#define ENDED	   "the vmm exited: " /* it said so itself */
 
 /* On the loop's list; the thread has a copy of the name and a pointer that outlives it. */
 struct cd_vm_monitor {
@@ -216,7 +216,7 @@ static void status_take(struct cd_vm_monitor *m, struct cl_ctl_client *client)
 		const char *storage = json_string_value(json_object_get(status, "storage_wait"));
 
 		if (json_is_true(json_object_get(status, "frozen")))
-			lease_post(m, true, "frozen: the node's lease is over");
+			lease_post(m, true, "frozen: the node's lease has expired");
 		if (json_is_true(json_object_get(status, "panicked")))
 			signs_post(m, &(struct cd_guest_signs){ .panicked = true });
 		trouble_post(m,
@@ -343,7 +343,7 @@ static void monitor_start(struct cd_vm_monitor *m)
 
 	m->unwatched = cd_thread_start(monitor_thread, m, 256 * 1024) != 0;
 	if (m->unwatched && !was)
-		cl_error("VM %s cannot be watched: no thread; trying again", m->vm);
+		cl_error("cannot create a thread to monitor VM %s; retrying", m->vm);
 }
 
 void cd_monitor_add(struct cd *cd, const char *vm, uint64_t generation)

@@ -32,7 +32,7 @@ int cd_processor_look(int timeout_ms, struct cl_cpu *ret_cpu, char *error, size_
 	out[strcspn(out, "\n")] = '\0';
 	if (rc == 0 && cl_cpu_parse(out, ret_cpu) == 0)
 		return 0;
-	snprintf(error, cap_bytes, "%s", rc < 0 ? strerror(-rc) : out[0] ? out : "the vmm does not say it");
+	snprintf(error, cap_bytes, "%s", rc < 0 ? strerror(-rc) : out[0] ? out : "not reported by the vmm");
 	return rc < 0 ? rc : -EIO;
 }
 
@@ -61,7 +61,7 @@ static void look_done(struct cd_job *base)
 		cd_host_processor(look->cd, &look->cpu);
 	} else {
 		if (!said)
-			cl_warning("what guests can have of this node's processors is not known: %s", look->error);
+			cl_warning("cannot determine the CPU features available to guests: %s", look->error);
 		said = true;
 		look_ms = cd_now_ms() + AGAIN_MS;
 	}

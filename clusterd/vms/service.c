@@ -182,7 +182,7 @@ enum cl_outcome cd_service_start(struct cd_service *s)
 	if (rc == 0) {
 		rc = start(s, dir);
 		if (rc < 0) {
-			snprintf(s->words, sizeof(s->words), "its guard cannot be started: %s", strerror(-rc));
+			snprintf(s->words, sizeof(s->words), "cannot start the resource guard: %s", strerror(-rc));
 			return rc == -ETIMEDOUT ? CL_UNKNOWN : CL_FAILED; /* failed: nothing was tried */
 		}
 	} else if (rc < 0) {
@@ -195,7 +195,7 @@ enum cl_outcome cd_service_start(struct cd_service *s)
 		bool said = service_status_read(dir, &status) == 0;
 
 		if (said && status.generation != s->generation) {
-			snprintf(s->words, sizeof(s->words), "an earlier start of it is not stopped yet");
+			snprintf(s->words, sizeof(s->words), "the previous instance has not stopped yet");
 			return CL_UNKNOWN;
 		}
 		snprintf(s->words, sizeof(s->words), "%s", said ? status.words : "");
@@ -204,13 +204,13 @@ enum cl_outcome cd_service_start(struct cd_service *s)
 		if (said && status.state == SERVICE_STOPPED)
 			return CL_FAILED;
 		if (guarded < 0 || (guarded == 0 && (said || cd_now_ms() >= born_ms))) {
-			snprintf(s->words, sizeof(s->words), "its guard has died");
+			snprintf(s->words, sizeof(s->words), "the resource guard died");
 			return CL_UNKNOWN;
 		}
 		poll(NULL, 0, LOOK_MS);
 	}
 	if (!s->words[0])
-		snprintf(s->words, sizeof(s->words), "it did not come up in time");
+		snprintf(s->words, sizeof(s->words), "the start timed out");
 	return CL_UNKNOWN;
 }
 
@@ -328,8 +328,8 @@ bool cd_service_runs(const char *name, uint64_t generation, char *words, size_t 
 		return true; /* could not look: the next look says more */
 	snprintf(words, cap_bytes, "%s",
 		 said == 0 && status.words[0] ? status.words :
-		 guarded		      ? "its guard is stopping it" :
-						"its guard has ended");
+		 guarded		      ? "the resource guard is stopping the resource" :
+						"the resource guard exited");
 	return false;
 }
 
@@ -354,6 +354,6 @@ int cd_service_check(struct core_service_config *config, char *error, size_t cap
 	if (rc == 0 && sscanf(out, "%u %u %u %u", &config->start_ms, &config->stop_ms, &config->monitor_ms,
 			      &config->every_ms) == 4)
 		return 0;
-	snprintf(error, cap_bytes, "%.180s", rc < 0 ? strerror(-rc) : out[0] ? out : "its agent cannot be asked");
+	snprintf(error, cap_bytes, "%.180s", rc < 0 ? strerror(-rc) : out[0] ? out : "cannot run the resource agent");
 	return rc < 0 ? rc : -EINVAL;
 }

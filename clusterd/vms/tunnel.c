@@ -103,7 +103,7 @@ static int report_read(int fd, char *error, size_t cap_bytes)
 		ssize_t n = 0;
 
 		if (now >= end) {
-			snprintf(error, cap_bytes, "vmm-tunnel says nothing");
+			snprintf(error, cap_bytes, "vmm-tunnel does not respond");
 			return -ETIMEDOUT;
 		}
 		if (poll(&p, 1, (int)(end - now)) > 0)
@@ -113,7 +113,7 @@ static int report_read(int fd, char *error, size_t cap_bytes)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n <= 0) {
-			snprintf(error, cap_bytes, "vmm-tunnel ended at once");
+			snprintf(error, cap_bytes, "vmm-tunnel exited at startup");
 			return -EIO;
 		}
 		len += (size_t)n;

@@ -92,7 +92,7 @@ static int program_wait(pid_t pid, const sigset_t *signals, struct cd_lease_outa
 		if (killed || sig == SIGCHLD)
 			continue;
 		if (sig == SIGTERM && !cd_lease_outage_begin(outage)) {
-			cl_error("sanlock cannot keep the lease: the VM is ended");
+			cl_error("sanlock cannot renew the lease: the VM is killed");
 			killed = true;
 		} else if (sig != SIGTERM && outage->released && !cd_lease_outage_retry(outage)) {
 			cl_error("another host has held or broken the VM's lease while the VM was paused: the VM is killed");
@@ -124,13 +124,13 @@ int main(int argc, char **argv)
 	if (rv >= 0 && strcmp(argv[1], "-") != 0)
 		rv = lease_take(sock, argv[1]);
 	if (rv < 0) {
-		cl_error("the VM's lease cannot be taken: %s",
-			 rv == -EEXIST ? "another process of this node has it" :
+		cl_error("cannot acquire the VM's lease: %s",
+			 rv == -EEXIST ? "held by another process on this node" :
 			 rv > -200     ? strerror(-rv) :
 					 sanlock_strerror(rv));
 		return 1;
 	}
-	cl_info("%s", strcmp(argv[1], "-") == 0 ? "registered" : "the VM's lease is taken");
+	cl_info("%s", strcmp(argv[1], "-") == 0 ? "registered" : "VM lease acquired");
 	pid = program_start(argv + PROGRAM, sock, &before);
 	if (pid < 0) {
 		cl_error("%s: %s", argv[PROGRAM], strerror(errno));
@@ -143,6 +143,6 @@ int main(int argc, char **argv)
 	/* Before our end, which is what others wait for. */
 	rv = sanlock_release(sock, -1, SANLK_REL_ALL, 0, NULL);
 	if (rv < 0 && rv != -ENOENT)
-		cl_warning("the VM's lease was not given back: %s", rv > -200 ? strerror(-rv) : sanlock_strerror(rv));
+		cl_warning("cannot release the VM's lease: %s", rv > -200 ? strerror(-rv) : sanlock_strerror(rv));
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }

@@ -55,7 +55,7 @@ static int vm_look(void *arg, const char *name)
 	free(error);
 	if (frozen || (rc < 0 && cd_vmproc_own_trouble(rc)))
 		return 0;
-	fprintf(stderr, "the node's lease is over, and VM %s is not frozen: the watchdog resets this node within a minute\n", name);
+	fprintf(stderr, "the node's lease has expired, and VM %s is not frozen: the watchdog resets this node within a minute\n", name);
 	return 1;
 }
 

@@ -259,7 +259,7 @@ static int csvd_start(char *error, size_t cap_bytes)
 		if (other > 0)
 			return other == pid;
 		if (cd_exec_look(pid, "csvd") == 0) {
-			snprintf(error, cap_bytes, "%s ended at once; see %s", argv[0], log);
+			snprintf(error, cap_bytes, "%s exited at startup; see %s", argv[0], log);
 			return -EIO;
 		}
 		poll(NULL, 0, POLL_MS);
@@ -277,7 +277,7 @@ int cd_csvd_ensure(char *error, size_t cap_bytes)
 	pthread_mutex_lock(&start_lock);
 	pid = answers();
 	if (pid < 0)
-		snprintf(error, cap_bytes, "it is not known whether csvd answers: %s", strerror(-pid));
+		snprintf(error, cap_bytes, "cannot determine whether csvd is running: %s", strerror(-pid));
 	rc = pid > 0 ? 0 : pid < 0 ? pid : csvd_start(error, cap_bytes);
 	pthread_mutex_unlock(&start_lock);
 	return rc;

@@ -125,7 +125,7 @@ static void filling_tell(struct cd *cd)
 		snprintf(text, sizeof(text),
 			 cd->volumes->filling[i]
 				 ? "%lld%% full: %lld of %lld MiB are free"
-				 : "there is room again: %lld%% full, %lld of %lld MiB are free",
+				 : "free space is available again: %lld%% full, %lld of %lld MiB are free",
 			 (long long)((total - room) * 100 / total), (long long)(room >> 20),
 			 (long long)(total >> 20));
 		cd_host_event(cd, "local", v->name, cd->volumes->filling[i] ? "" : "filling",

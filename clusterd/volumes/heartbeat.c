@@ -165,7 +165,7 @@ static int lun_open(struct cd_heartbeat *h, char *error)
 	int rc = scsi3pr_lun_find(h->at.lun, &lun);
 
 	if (rc < 0 || !lun.n_paths) {
-		snprintf(error, CSV_LUN_TEXT_MAX, "its LUN is not found: %s", strerror(rc < 0 ? -rc : ENODEV));
+		snprintf(error, CSV_LUN_TEXT_MAX, "LUN not found: %s", strerror(rc < 0 ? -rc : ENODEV));
 		return rc < 0 ? rc : -ENODEV;
 	}
 	return csv_lun_open(lun.path[h->path++ % lun.n_paths], &h->lun, error);
@@ -230,7 +230,7 @@ struct cd_heartbeat *cd_heartbeat_start(struct cd *cd, const struct cd_heartbeat
 	h->cd = cd;
 	h->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (h->wake_fd < 0 || cd_thread_start(heartbeat_thread, h, 0) != 0) {
-		cl_error("volume %s: this node has no heartbeat there: no thread", at->volume);
+		cl_error("volume %s: cannot create the disk heartbeat thread", at->volume);
 		if (h->wake_fd >= 0)
 			close(h->wake_fd);
 		free(h);

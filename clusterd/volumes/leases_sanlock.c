@@ -49,7 +49,7 @@
 #define PATH_BYTES 128u
 #define HOLDER	  "vmm-lease"
 #define WDMD_PID_FILE "/run/wdmd/wdmd.pid"
-#define WDMD_ENDED    "wdmd has ended: the watchdog resets this node within a minute"
+#define WDMD_ENDED    "wdmd has exited: the watchdog resets this node within a minute"
 #define IS_JOINING    "sanlock is joining its lockspace"
 #define NO_SPACE      "the volume's owner has not created its lockspace yet; sanlock must run there"
 
@@ -114,11 +114,11 @@ static const char *words(int rv)
 	case -ENOENT:
 		return "sanlock does not run on this node";
 	case SANLK_HOSTID_BUSY:
-		return "another host has this node's id there: the volume is in use by another cluster, or by a copy of this one";
+		return "another host uses this node's id in the lockspace: the volume is in use by another cluster, or by a copy of this one";
 	case SANLK_WD_ERROR:
 		return "sanlock has no watchdog: wdmd does not answer";
 	case -ENOSPC:
-		return "sanlock has no room for another lockspace";
+		return "sanlock has reached its limit of lockspaces";
 	default:
 		return rv > -200 ? strerror(-rv) : sanlock_strerror(rv);
 	}
@@ -141,9 +141,9 @@ static void state_set(struct cd_leases *l, enum state state, const char *text)
 	if (again)
 		return;
 	if (state == NONE) /* perhaps as the operator wants it */
-		cl_notice("volume %s: VMs take no leases: %s", l->volume, text);
+		cl_notice("volume %s: VMs run without leases: %s", l->volume, text);
 	else if (state == REFUSED)
-		cl_warning("volume %s: no leases of VMs: %s", l->volume, text);
+		cl_warning("volume %s: VM leases are unavailable: %s", l->volume, text);
 	else
 		cl_notice("volume %s: lockspace %s", l->volume, state_names[state]);
 }
@@ -204,7 +204,7 @@ static void joined(struct cd_leases *l)
 	const char *text = "";
 
 	if (watchdog < 0)
-		text = "sanlock has not said whether a watchdog stands behind them";
+		text = "sanlock's watchdog status is unknown";
 	else if (watchdog && wdmd_has_ended())
 		text = WDMD_ENDED;
 	pthread_mutex_lock(&lock);
@@ -218,7 +218,7 @@ static void joined(struct cd_leases *l)
 	if (text[0])
 		cl_error("volume %s: %s", l->volume, text);
 	else if (!watchdog)
-		cl_warning("volume %s: no watchdog stands behind sanlock: a node that hangs is not reset", l->volume);
+		cl_warning("volume %s: sanlock has no watchdog: a node that hangs is not reset", l->volume);
 }
 
 /* By which device csvd reaches the LUN. */
@@ -278,7 +278,7 @@ static int space_ready(const struct cd_leases *l, struct sanlk_lockspace *space,
 	if (rv != SANLK_LEADER_MAGIC)
 		return rv;
 	if (want->owner && l->generation)
-		cl_error("volume %s: its lockspace was overwritten, so its VMs have lost their leases: it is laid out anew", l->volume);
+		cl_error("volume %s: the lockspace was overwritten and the VM leases are lost; re-creating the lockspace", l->volume);
 	return want->owner ? sanlock_write_lockspace(space, 0, 0, want->io_timeout_s) : -EAGAIN;
 }
 
@@ -386,7 +386,7 @@ struct cd_leases *cd_leases_new(const char *volume, const uint8_t uuid[CL_UUID_B
 	l->want = *want;
 	l->state = JOINING;
 	if (cd_thread_start(keeper, l, 0) != 0) {
-		cl_error("volume %s: no leases of VMs: no thread", volume);
+		cl_error("volume %s: VM leases are unavailable: cannot create a thread", volume);
 		free(l);
 		return NULL;
 	}
@@ -490,7 +490,7 @@ static int lease_find(const struct cd_lease *lease, const atomic_bool *cancelled
 	if (!lease->volume[0] || lease->use == CD_LEASES_OFF)
 		return 0;
 	if (!keeper_settled(lease->volume, cancelled, keeper)) {
-		snprintf(error, cap_bytes, "volume %s has no leases here yet", lease->volume);
+		snprintf(error, cap_bytes, "this node has not joined the lockspace of volume %s yet", lease->volume);
 		return -EAGAIN;
 	}
 	if (keeper->state != JOINED) {
@@ -537,7 +537,7 @@ static int lease_look(const struct cd_lease *lease, uint8_t self, struct resourc
 	if (holder == self) {
 		holder = 0; /* sanlock here knows whether one of its processes has it */
 	} else if (holder <= (int)CL_NODES_MAX && (lease->lapsed & CORE_NODE_BIT(holder))) {
-		cl_notice("the lease of VM %u was held by node id %d, which is gone with proof: it is broken",
+		cl_notice("breaking the lease in slot %u: the holder, node id %d, is proven down",
 			  lease->vm, holder);
 		holder = lease_clear(resource);
 	} else if (sanlock_get_hosts(resource->r.lockspace_name, 0, &hosts, &n_hosts, 0) >= 0 &&
@@ -562,10 +562,10 @@ static int lease_wait(const struct cd_lease *lease, const atomic_bool *cancelled
 		pause_ms = 2 * pause_ms < POLL_MS ? 2 * pause_ms : POLL_MS;
 	}
 	if (rv > 0)
-		snprintf(error, cap_bytes, "its lease on volume %s is held by node id %d: it runs there, or that host says so",
+		snprintf(error, cap_bytes, "the VM's lease on volume %s is held by node id %d; the VM may be running there",
 			 lease->volume, rv);
 	else if (rv < 0)
-		snprintf(error, cap_bytes, "its lease on volume %s cannot be read: %s", lease->volume, words(rv));
+		snprintf(error, cap_bytes, "cannot read the VM's lease on volume %s: %s", lease->volume, words(rv));
 	return rv > 0 ? -EBUSY : rv < 0 ? -EIO : 0;
 }
 
@@ -621,7 +621,7 @@ int cd_lease_take(const struct cd_lease *lease, const char *vm, char *error, siz
 	}
 	if (rc >= 0 || rc == -EEXIST)
 		return 0;
-	snprintf(error, cap_bytes, "its lease on volume %s cannot be taken: %s", lease->volume, words(rc));
+	snprintf(error, cap_bytes, "cannot acquire the VM's lease on volume %s: %s", lease->volume, words(rc));
 	return -EIO;
 }
 
@@ -632,6 +632,6 @@ int cd_lease_drop(const struct cd_lease *lease, const char *vm, char *error, siz
 
 	if (rv >= 0 || rv == -ENOENT)
 		return 0;
-	snprintf(error, cap_bytes, "its lease on volume %s cannot be given back: %s", lease->volume, words(rv));
+	snprintf(error, cap_bytes, "cannot release the VM's lease on volume %s: %s", lease->volume, words(rv));
 	return -EIO;
 }

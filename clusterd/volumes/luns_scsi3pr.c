@@ -18,11 +18,11 @@ static int comes_back(const char *id, const struct csv_lun_probe *probe, struct 
 		      size_t cap_bytes)
 {
 	if (!probe->is_ours)
-		return cd_check_fail(error, cap_bytes, -ENODATA, "LUN %s: there is no volume on it that could come back%s%s", id,
+		return cd_check_fail(error, cap_bytes, -ENODATA, "LUN %s contains no volume to import%s%s", id,
 				     probe->found[0] ? ", but " : "", probe->found);
 	if (memcmp(probe->super.cluster_uuid, check->cluster_uuid, CL_UUID_BYTES) != 0)
 		return cd_check_fail(error, cap_bytes, -EXDEV,
-				     "LUN %s: its volume, %s, belongs to another cluster: only that one can bring it back", id,
+				     "LUN %s: volume %s belongs to another cluster and can be imported only there", id,
 				     probe->super.name);
 	memcpy(check->volume_uuid, probe->super.volume_uuid, CL_UUID_BYTES);
 	return 0;
@@ -46,12 +46,12 @@ static int reservations_check(const char *id, const char *path, uint64_t own_key
 			 "LUN %s: no SCSI-3 persistent reservations (%s)", id, scsi3pr_error(dev));
 	else if (caps.types_valid && !(caps.types & 1u << 8))
 		rc = cd_check_fail(error, cap_bytes, -EOPNOTSUPP,
-			 "LUN %s: its target offers reservation types 0x%04x; needed is 8"
-			 " (all registrants)",
+			 "LUN %s: the target supports reservation types "
+			 "0x%04x; type 8 (all registrants) is required",
 			 id, caps.types);
 	else if (!caps.persist_capable)
 		rc = cd_check_fail(error, cap_bytes, -EOPNOTSUPP,
-			 "LUN %s: its target cannot keep reservations through a power loss (PTPL)",
+			 "LUN %s: the target cannot keep reservations through a power loss (PTPL)",
 			 id);
 	if (rc == 0) {
 		rc = scsi3pr_reservation_read(dev, &held);
@@ -64,8 +64,8 @@ static int reservations_check(const char *id, const char *path, uint64_t own_key
 			if (rc == 0 && !scsi3pr_keys_have(&keys, own_key) &&
 			    !(old_key && scsi3pr_keys_have(&keys, old_key)))
 				rc = cd_check_fail(error, cap_bytes, -EBUSY,
-					 "LUN %s is reserved by somebody else: type %s, %u keys, the"
-					 " first is 0x%016llx; `scsi3pr keys %s` lists them",
+					 "LUN %s is reserved by another host: type %s, %u keys, "
+					 "the first is 0x%016llx; `scsi3pr keys %s` lists them",
 					 id, scsi3pr_type_name(held.type), keys.n,
 					 (unsigned long long)(keys.n ? keys.key[0] : 0), path);
 		}
@@ -99,15 +99,15 @@ int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_che
 	int mapped, rc = scsi3pr_lun_find(id, &lun);
 
 	if (rc < 0 && rc != -ENODEV)
-		return cd_check_fail(error, cap_bytes, rc, "LUN %s: the disks of this node cannot be looked at: %s", id,
+		return cd_check_fail(error, cap_bytes, rc, "LUN %s: cannot list this node's disks: %s", id,
 			   strerror(-rc));
 	if (rc < 0 || !lun.n_paths)
 		return cd_check_fail(error, cap_bytes, -ENODEV,
-			   "LUN %s is not seen by this node; `clusterctl lun list` shows those that are",
+			   "LUN %s is not visible on this node; see `clusterctl lun list`",
 			   id);
 	if (lun.n_more)
 		return cd_check_fail(error, cap_bytes, -E2BIG,
-			   "LUN %s has %u paths on this node; allowed are %u: show it through fewer ports",
+			   "LUN %s has %u paths on this node; the limit is %u: map the LUN through fewer ports",
 			   id, lun.n_paths + lun.n_more, SCSI3PR_LUN_PATHS);
 	mapped = cd_multipath_map_check(&lun, text, sizeof(text));
 	if (mapped < 0)
@@ -140,13 +140,13 @@ int cd_lun_check(const char *id, bool force, uint64_t own_key, struct cd_lun_che
 	else if (ret_check->cluster_uuid)
 		rc = comes_back(id, probe, ret_check, error, cap_bytes);
 	else if (ret_check->raw && probe->is_ours && !force)
-		rc = cd_check_fail(error, cap_bytes, -EEXIST, "LUN %s carries volume %s, all of which a guest could read and write; --force allows that",
+		rc = cd_check_fail(error, cap_bytes, -EEXIST, "LUN %s contains volume %s, all of which a guest could read and write; --force allows that",
 				   id, probe->super.name);
 	else if (probe->has_data && !force && !ret_check->raw)
 		rc = cd_check_fail(error, cap_bytes, -EEXIST,
-			 "LUN %s carries data: %s; %s%s", id, probe->found,
-			 ret_check->witness ? "a witness needs an empty one" : "--force overwrites it",
-			 probe->is_ours && !ret_check->witness ? ", --import brings a volume of this cluster back as it was" : "");
+			 "LUN %s contains data: %s; %s%s", id, probe->found,
+			 ret_check->witness ? "a witness needs an empty LUN" : "--force overwrites the data",
+			 probe->is_ours && !ret_check->witness ? ", --import adds a volume of this cluster with its data" : "");
 	free(probe);
 	return rc;
 }
@@ -173,7 +173,7 @@ int cd_lun_id_at(const char *name, char *ret_id, size_t id_bytes, char *error, s
 	if (rc < 0)
 		return cd_check_fail(error, cap_bytes, rc, "%s", text);
 	if (strlen(lun.id) >= id_bytes)
-		return cd_check_fail(error, cap_bytes, -ENAMETOOLONG, "LUN %s: allowed are ids of up to %zu characters", lun.id, id_bytes - 1);
+		return cd_check_fail(error, cap_bytes, -ENAMETOOLONG, "LUN %s: the id is longer than %zu characters", lun.id, id_bytes - 1);
 	snprintf(ret_id, id_bytes, "%s", lun.id);
 	return 0;
 }

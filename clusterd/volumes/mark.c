@@ -46,7 +46,7 @@ static void mark_run(struct cd_job *base)
 
 	job->rc = scsi3pr_lun_find(job->lun, &lun);
 	if (job->rc < 0) {
-		snprintf(job->error, sizeof(job->error), "its LUN is not found: %s", strerror(-job->rc));
+		snprintf(job->error, sizeof(job->error), "LUN not found: %s", strerror(-job->rc));
 		return;
 	}
 	job->rc = -ENODEV;
@@ -61,10 +61,10 @@ static void mark_done(struct cd_job *base)
 
 	if (job->rc == 0) {
 		cd_host_event(job->cd, "local", job->volume, "attached", "marked",
-			      "no side has a majority, and nobody took this node's key: its VMs run on");
+			      "no partition has quorum and this node's key is still registered: VMs keep running");
 		cd_host_marked(job->cd, job->volume, job->mark.key);
 	} else {
-		cl_warning("volume %s: this node has no majority, and cannot leave its mark: %s", job->volume, job->error);
+		cl_warning("volume %s: cannot write this node's no-quorum marker: %s", job->volume, job->error);
 	}
 	free(job);
 }
@@ -95,7 +95,7 @@ bool cd_mark_may_be_there(const char *path, const struct csv_note *mark)
 	int rc = csv_lun_open(path, &lun, error);
 
 	if (rc < 0) {
-		cl_warning("node %u may have run on by its keys: its mark cannot be read: %s", mark->node, error);
+		cl_warning("node %u may be running without quorum: cannot read its no-quorum marker: %s", mark->node, error);
 		return true;
 	}
 	rc = csv_lun_note_read(lun, CSV_NOTE_MARK, mark->node, &found);
@@ -103,7 +103,7 @@ bool cd_mark_may_be_there(const char *path, const struct csv_note *mark)
 	if (rc == -ENODATA)
 		return false;
 	if (rc < 0)
-		cl_warning("node %u may have run on by its keys: its mark on %s cannot be read: %s", mark->node, path,
+		cl_warning("node %u may be running without quorum: cannot read its no-quorum marker on %s: %s", mark->node, path,
 			   strerror(-rc));
 	return rc < 0 || (found.key == mark->key && memcmp(found.volume_uuid, mark->volume_uuid, CL_UUID_BYTES) == 0);
 }

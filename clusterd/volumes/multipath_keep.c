@@ -43,10 +43,10 @@ static void keep_done(struct cd_job *base)
 	const char *path = CD_MULTIPATH_FILE;
 
 	if (keep->rc < 0)
-		cl_warning("%s: %s: multipathd may take a volume's LUN", path, strerror(-keep->rc));
+		cl_warning("%s: %s: multipathd may claim a volume's LUN", path, strerror(-keep->rc));
 	else if (keep->was == CD_MULTIPATH_MISSING || keep->was == CD_MULTIPATH_OTHER)
-		cl_notice("%s was written: %u LUNs that multipathd leaves alone%s", path, keep->n,
-			  volumes->multipath_same ? "; somebody had changed it" : "");
+		cl_notice("%s written: %u LUNs excluded from multipathd%s", path, keep->n,
+			  volumes->multipath_same ? "; external changes were overwritten" : "");
 	volumes->multipath_same = keep->rc == 0;
 	volumes->multipath_ms = cd_now_ms() + EVERY_MS;
 	free(keep);

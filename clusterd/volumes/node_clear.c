@@ -59,13 +59,13 @@ int cd_csvd_put_down(char *error, size_t cap_bytes)
 	maps_down(false, left, sizeof(left));
 	rc = cd_csvd_kill(KILL_MS);
 	if (rc < 0) {
-		snprintf(error, cap_bytes, "it is not known whether csvd has ended: %s",
-			 rc == -ETIMEDOUT ? "it does not end" : strerror(-rc));
+		snprintf(error, cap_bytes, "cannot confirm that csvd has exited: %s",
+			 rc == -ETIMEDOUT ? "the process cannot be killed" : strerror(-rc));
 		return rc;
 	}
 	rc = maps_remove(left, sizeof(left));
 	if (rc < 0)
-		snprintf(error, cap_bytes, "a device is left: %.100s", left[0] ? left : strerror(-rc));
+		snprintf(error, cap_bytes, "cannot remove a device: %.100s", left[0] ? left : strerror(-rc));
 	return rc;
 }
 
@@ -75,8 +75,8 @@ int cd_node_clear(char *error, size_t cap_bytes)
 	int rc = cd_vmprocs_kill_all(KILL_MS);
 
 	if (rc < 0) {
-		snprintf(error, cap_bytes, "it is not known whether every vmm has ended: %s",
-			 rc == -ETIMEDOUT ? "one does not end" : strerror(-rc));
+		snprintf(error, cap_bytes, "cannot confirm that all vmms have exited: %s",
+			 rc == -ETIMEDOUT ? "a vmm cannot be killed" : strerror(-rc));
 		return rc;
 	}
 	/* They may use files of csvd's. */

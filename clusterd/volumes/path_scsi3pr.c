@@ -211,8 +211,8 @@ int cd_path_change(const struct cd_path_data *data, const char *dead, char *ret_
 	}
 	snprintf(ret_path, SCSI3PR_PATH_MAX, "%s", path);
 	snprintf(text, cap_bytes,
-		 back ? "path %.64s answers again: data goes by it" :
-			"path %.64s was given up, its commands are ended: data goes by %.64s (%.120s)",
+		 back ? "path %.64s is restored and carries I/O" :
+			"path %.64s failed and its commands were aborted: I/O uses %.64s (%.120s)",
 		 dead, path, first);
 	return 0;
 }

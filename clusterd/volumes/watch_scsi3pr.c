@@ -194,9 +194,9 @@ static struct scsi3pr_dev *path_open(const char *id, const char *data, unsigned 
 	struct scsi3pr_dev *dev;
 	int rc = scsi3pr_lun_find(id, &lun);
 
-	snprintf(text, SCSI3PR_TEXT_MAX, "LUN %s is not seen by this node any more", id);
+	snprintf(text, SCSI3PR_TEXT_MAX, "LUN %s is no longer visible on this node", id);
 	if (rc < 0 && rc != -ENODEV)
-		snprintf(text, SCSI3PR_TEXT_MAX, "LUN %s: the disks of this node cannot be looked at: %s", id,
+		snprintf(text, SCSI3PR_TEXT_MAX, "LUN %s: cannot list this node's disks: %s", id,
 			 strerror(-rc));
 	if (rc < 0)
 		return NULL;
@@ -234,7 +234,7 @@ static void look(struct scsi3pr_dev *dev, uint64_t key, struct scsi3pr_check *re
 	first = *ret_check;
 	scsi3pr_check(dev, key, ret_check);
 	if (!is_loss(ret_check))
-		cl_warning("%s; a second look found all well: not a loss", first.text);
+		cl_warning("%s; a second check found the reservation intact", first.text);
 }
 
 /*
@@ -254,7 +254,7 @@ static void aptpl_look(struct cd_watch *watch, struct scsi3pr_dev *dev)
 		return;
 	rc = scsi3pr_register_exact(dev, watch->key, watch->key, true);
 	snprintf(text, sizeof(text),
-		 "its target would have forgotten all keys at a power loss (PTPL_A 0); %s%.120s",
+		 "the target would have lost all keys at a power loss (PTPL_A 0); %s%.120s",
 		 rc < 0 ? "turning APTPL on failed: " : "APTPL is on again",
 		 rc < 0 ? scsi3pr_error(dev) : "");
 	notice_post(watch, NOTICE_APTPL, 0, text);
@@ -335,7 +335,7 @@ static bool looked(struct cd_watch *watch, struct watch_state *s, uint64_t looke
 	}
 	if (answer)
 		snprintf(check->text, sizeof(check->text),
-			 "its data goes by %.64s, which does not answer; %.64s does", s->data,
+			 "the active path %.64s does not respond; %.64s does", s->data,
 			 scsi3pr_name(s->dev));
 	if (!s->silent)
 		notice_post(watch, NOTICE_TEXT, 0, check->text);
@@ -387,8 +387,8 @@ static void path_admit(struct cd_watch *watch, struct scsi3pr_admission *admissi
 	    atomic_load(&watch->stop))
 		return;
 	rc = scsi3pr_admission_run(admission, dev, watch->key);
-	snprintf(text, sizeof(text), rc == 0 ? "path %.64s answers, and has this node's key now" :
-					       "path %.64s answers, but could not be registered: %.150s",
+	snprintf(text, sizeof(text), rc == 0 ? "path %.64s is available and this node's key is registered" :
+					       "path %.64s is available but could not be registered: %.150s",
 		 scsi3pr_name(dev), rc == -ENOKEY ? "this node's key is gone" : scsi3pr_error(dev));
 	notice_post(watch, rc == 0 ? NOTICE_ADMITTED : NOTICE_TEXT, 0, text);
 	if (rc == 0 && cd_path_setup(dev, CD_RESCAN_ALWAYS, text, sizeof(text)) < 0)
@@ -482,7 +482,7 @@ struct cd_watch *cd_watch_start(struct cd *cd, const char *volume, const char *l
 	watch->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	atomic_store(&watch->refs, 2);
 	if (watch->wake_fd < 0 || cd_thread_start(watch_thread, watch, 0) != 0) {
-		cl_error("volume %s: its LUN cannot be watched: no thread", volume);
+		cl_error("volume %s: cannot create the thread that monitors the LUN", volume);
 		if (watch->wake_fd >= 0)
 			close(watch->wake_fd);
 		free(watch);
@@ -490,12 +490,12 @@ struct cd_watch *cd_watch_start(struct cd *cd, const char *volume, const char *l
 	}
 	atomic_fetch_add(&watch->refs, 1);
 	if (cd_thread_start(paths_thread, watch, 0) != 0) {
-		cl_warning("volume %s: paths that return are not registered: no thread", volume);
+		cl_warning("volume %s: cannot create the thread that registers restored paths", volume);
 		watch_put(watch);
 	}
 	atomic_fetch_add(&watch->refs, 1);
 	if (cd_thread_start(silence_thread, watch, 0) != 0) {
-		cl_error("volume %s: an unreachable LUN cannot be reported: no thread", volume);
+		cl_error("volume %s: cannot create the thread that reports an unreachable LUN", volume);
 		watch_put(watch);
 		cd_watch_stop(watch); /* the caller tries again */
 		return NULL;

@@ -166,7 +166,7 @@ static void test_refused(void)
 	CU_ASSERT_EQUAL(ask("n1", "mail", error, sizeof(error)), -ENOTCONN);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "VM mail has no console here"));
 	CU_ASSERT_EQUAL(ask("n1", "../../etc", error, sizeof(error)), -ENOTCONN);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "not understood"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "invalid console request"));
 	/* The certificate of n1 is not that of n2. */
 	CU_ASSERT_EQUAL(ask("n2", "web", error, sizeof(error)), -EKEYREJECTED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "node n2"));
