@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Trace records and "why" in words.  Decides nothing. */
+#include "clusterd/core/explain/reason_code.h"
 #include "clusterd/core/internal.h"
 
 #include <errno.h>
@@ -223,4 +224,34 @@ int core_why(const struct core_state *st, enum core_object object, const char *n
 	}
 	add_history(&t, st, object, name);
 	return 0;
+}
+
+const char *core_reason_code(const struct core_cause *cause)
+{
+	static const char *const codes[] = {
+		"",
+#undef CORE_WHY
+#define CORE_WHY(name, text) #name,
+#include "clusterd/core/explain/reasons.h"
+	};
+
+	return cause->reason < CL_ARRAY_LEN(codes) ? codes[cause->reason] : "";
+}
+
+#define CODE_OF(object) ((object) ? core_reason_code(&(object)->cause) : "")
+
+const char *core_why_code(const struct core_state *st, enum core_object object, const char *name)
+{
+	switch (object) {
+	case CORE_OBJECT_VM:
+		return CODE_OF(core_vm_find(st, name, NULL));
+	case CORE_OBJECT_NODE:
+		return CODE_OF(core_node_find(st, name));
+	case CORE_OBJECT_VOLUME:
+		return CODE_OF(core_volume_find(st, name, NULL));
+	case CORE_OBJECT_SERVICE:
+		return CODE_OF(core_service_find(st, name));
+	default:
+		return "";
+	}
 }

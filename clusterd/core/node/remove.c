@@ -42,6 +42,9 @@ static void state_check(const struct core_state *st, const struct core_node *n, 
 	case CORE_NODE_FENCING:
 		if (CORE_MUTANT(71))
 			break;
+		if (n->word_ms)
+			REFUSE(ans, EBUSY, "node ", n->name, " is confirmed dead, and its keys are being removed; "
+			       "try again when the node is down");
 		REFUSE(ans, EBUSY, "node ", n->name, " is ", core_node_state_name(n->state),
 		       ": fencing is unconfirmed; wait for fencing, or make sure that the host is powered off "
 		       "and run `clusterctl node confirm-dead ", n->name, "` first");
