@@ -6,7 +6,7 @@ guide_DATA = $(wildcard $(srcdir)/docs/guide/*.md)
 
 # Man pages are listed by hand: a page that is missing fails the build.
 dist_man_MANS += %D%/man/scsi3pr.8
-dist_man_MANS += %D%/man/clusterd.8 %D%/man/clusterctl.8 %D%/man/vmm-control.7
+dist_man_MANS += %D%/man/clusterd.8 %D%/man/clusterctl.8 %D%/man/clusterctl-vm.8 %D%/man/vmm-control.7
 dist_man_MANS += %D%/man/holdfast-lab.7
 dist_man_MANS += %D%/man/vmm.8 %D%/man/vmm-tunnel.8
 dist_man_MANS += %D%/man/csvd.8 %D%/man/hfimg.1
