@@ -29,6 +29,7 @@ clusterd_core_sources = \
 	clusterd/core/vm/place.h clusterd/core/vm/processor.c clusterd/core/vm/processor.h clusterd/core/vm/policy.c clusterd/core/vm/policy.h clusterd/core/vm/rename.c clusterd/core/vm/restart.c clusterd/core/vm/sound.c \
 	clusterd/core/vm/ops/conflicts.c clusterd/core/vm/ops/conflicts.h clusterd/core/vm/ops/op.h clusterd/core/vm/ops/ops.c clusterd/core/vm/ops/ops.h \
 	clusterd/core/vm/ops/reboot.c clusterd/core/vm/ops/save.c clusterd/core/vm/ops/suspend.c clusterd/core/vm/ops/vm_power.c clusterd/core/vm/ops/vm_power.h \
+	clusterd/core/capacity/lease_slot.c clusterd/core/capacity/lease_slot.h \
 	clusterd/core/capacity/idle.c clusterd/core/capacity/idle.h clusterd/core/capacity/lookup.c clusterd/core/capacity/lookup.h \
 	clusterd/core/capacity/maxima.c clusterd/core/capacity/maxima.h clusterd/core/capacity/pools.c clusterd/core/capacity/pools.h \
 	clusterd/core/vm/vm.c clusterd/core/vm/vm_verbs.c \

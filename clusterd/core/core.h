@@ -218,6 +218,7 @@ struct core_state {
 	core_nodes serving; /* ... those that it has lost, but that still write to their LUNs, with VMs that clients reach */
 	uint64_t outage_epoch; /* of the log: a majority was there again, after an outage of the whole site */
 	core_nodes removed; /* ids of nodes that were taken out, and not given to another since */
+	core_nodes lapsed;  /* nodes that any VM has ever had in its `lapsed`; from CORE_LEVEL_R3 on */
 	bool disarmed;	    /* maintenance: nobody is fenced or given up, nothing restarts by itself */
 	uint64_t disarmed_wall_ms; /* since then, for people */
 	char disarmed_by[CL_NAME_MAX];

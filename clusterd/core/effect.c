@@ -4,6 +4,7 @@
  * decided it to the entry that brings its result; then its object's file goes on.
  * A result for an effect that is not here any more is old news and changes nothing.
  */
+#include "clusterd/core/capacity/lease_slot.h"
 #include "clusterd/core/internal.h"
 
 #include <string.h>
@@ -74,6 +75,7 @@ struct core_effect *core_effect_new(struct core_state *st, enum core_effect_kind
 	fx->incarnation = st->nodes[node].incarnation;
 	fx->since_ms = st->now_ms;
 	core_effect_link(st, fx);
+	core_lease_slot_assign(st, vm, kind);
 	return fx;
 }
 

@@ -477,6 +477,7 @@ struct core_vm {
 	core_nodes copies; /* nodes where a process of this VM may exist.  No start while any is set */
 	core_nodes lapsed; /* nodes whose incarnation ended, by proof, since it ran last: a lease that they left may be
 			      broken; from CORE_LEVEL_R2 on */
+	uint16_t lease_volume, lease_slot; /* capacity/lease_slot.h: the volume's index + 1; 0: no slot is assigned */
 	uint64_t generation; /* of the copy at node */
 	uint64_t generation_last; /* highest given out */
 	uint64_t changed_seq; /* entry that changed state last */

@@ -223,6 +223,8 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 	CODE_STR(c, vm->transfer.cluster);
 	if (level < CORE_LEVEL_R3)
 		return;
+	code_limit16(c, &vm->lease_volume, CORE_VOLUMES_MAX);
+	code_limit16(c, &vm->lease_slot, CORE_VMS_MAX - 1);
 	core_pause_code(c, &vm->pause);
 	core_machine_type_code(c, vm);
 	core_ops_code(c, vm);
@@ -485,6 +487,8 @@ static void code_state(struct coder *c, struct core_state *st)
 		code_witness(c, &st->witness, st->level);
 		code_u64(c, &st->forced);
 	}
+	if (st->level >= CORE_LEVEL_R3)
+		code_u16(c, &st->lapsed);
 	code_bool(c, &st->disarmed);
 	code_u64(c, &st->disarmed_wall_ms);
 	CODE_STR(c, st->disarmed_by);

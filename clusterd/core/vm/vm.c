@@ -575,6 +575,8 @@ void core_vm_node_over(struct core_state *st, uint16_t index, const struct core_
 	/* Also where its copy had ended before, or it was deleted: the node may have been unable to give the lease back. */
 	if (st->level >= CORE_LEVEL_R2 && !CORE_MUTANT(120))
 		vm->lapsed |= bit;
+	if (st->level >= CORE_LEVEL_R3)
+		st->lapsed |= vm->lapsed;
 	if (vm->state == CORE_VM_UNUSED || !(vm->copies & bit))
 		return;
 	core_vm_wake(st, vm);
