@@ -9,7 +9,7 @@ clusterd_core_sources = \
 	clusterd/core/operator.c clusterd/core/settings.c clusterd/core/settings.h clusterd/core/snapshot.c \
 	clusterd/core/state.c clusterd/core/timing.h clusterd/core/volume.c clusterd/core/volume_remove.c clusterd/core/volume_grow.c clusterd/core/witness.c \
 	clusterd/core/explain/cause.c clusterd/core/explain/explain.c clusterd/core/explain/reasons.h \
-	clusterd/core/explain/text.c clusterd/core/explain/text.h clusterd/core/explain/why.c \
+	clusterd/core/explain/text.c clusterd/core/explain/text.h clusterd/core/explain/reason_code.h clusterd/core/explain/why.c \
 	clusterd/core/explain/words.c clusterd/core/compat/policy_positional.c clusterd/core/compat/vm_positional.c clusterd/core/compat/vm_positional.h \
 	clusterd/core/vm/settings/field.c clusterd/core/vm/settings/field.h clusterd/core/vm/settings/fields.h clusterd/core/vm/settings/device_count.c clusterd/core/vm/settings/device_count.h \
 	clusterd/core/vm/settings/pending.c clusterd/core/vm/settings/pending.h clusterd/core/vm/settings/tagged.c clusterd/core/vm/settings/tagged.h \
