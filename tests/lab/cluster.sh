@@ -47,6 +47,11 @@ fails_with() {  # fails_with WORDS NODE ARGS...: the same for any exit status bu
 	[[ $text == *"$1"* ]] || fail "clusterctl ${*:3}: '$1' is not in: $text"
 	say "ok: $text"
 }
+refused_as() {  # refused_as ERRNO_NAME NODE ARGS...
+	local reply
+	reply=$(ctl "$2" --json "${@:3}")
+	is "1 $1" "$? $(jq -r .code <<< "$reply")" "$2: clusterctl ${*:3} ($(jq -r .error <<< "$reply"))"
+}
 # events_of NODE 'REASON|...' [NAME [NODE_CONCERNED]]: the node's events with these codes (clusterd/core/explain/reasons.h), as a JSON array
 events_of() {
 	ctl "$1" events --json | jq --arg codes "^($2)\$" --arg name "${3:-}" --arg node "${4:-}" \

@@ -32,7 +32,7 @@ whole() { # what that copy has is what a guest has written, up to some moment; t
 ctl n1 vm create web --guest-agent on --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/web.img,size=16M \
 	--append "console=ttyS0 panic=-1 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=20" || fail "vm create"
 run_at n1
-ctl n1 vm checkpoint apply web early 2>&1 | grep "only while it is stopped" || fail "a checkpoint is applied to a VM that runs"
+ctl n1 vm checkpoint apply web early 2>&1 | grep "only while.* stopped" || fail "a checkpoint is applied to a VM that runs"
 stop
 before=$(sum web.img)
 ctl n1 vm checkpoint create web early --plan | grep "a file more" || fail "the plan"

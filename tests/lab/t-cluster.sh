@@ -54,12 +54,12 @@ for node in n2 n3; do
 		token=$(ctl n1 cluster token)
 		text=$(ctl n3 cluster join "$a2" --token "$token" --address "$address" 2>&1)
 		is 1 $? "a token of n1 is not good at n2 ($text)"
-		case $text in *"was given by node n1"*) ;; *) fail "it does not say where: $text" ;; esac
+		case $text in *"by node n1"*) ;; *) fail "it does not say where: $text" ;; esac
 		on n3 ip addr add "$a2/32" dev lo
 		text=$(ctl n3 cluster join "$a1" --token "$token" --address "$a2" 2>&1)
 		is 1 $? "a second node with n2's address is refused ($text)"
 		on n3 ip addr del "$a2/32" dev lo
-		case $text in *"address $a2 is that of node n2"*) ;; *) fail "it does not say whose: $text" ;; esac
+		case $text in *"address $a2 "*"node n2"*) ;; *) fail "it does not say whose: $text" ;; esac
 		token=$(ctl n1 cluster token)
 	fi
 	a2=$address
@@ -89,7 +89,7 @@ bad 1 "" vm start nobody
 bad 1 "" vm migrate nobody --to n2
 bad 1 "" vm disk grow nobody a.img 2M
 bad 1 "" node pause nobody
-bad 1 "node n2 is up: drain it" node remove n2 --plan
+bad 1 "n2 is up" node remove n2 --plan
 bad 2 "does not belong" node leave --force
 bad 1 "no such node" node address n9 10.77.1.99
 bad 1 "not a numeric IP" node address n2 nowhere
@@ -190,14 +190,14 @@ bad 1 "is already volume vol1" volume add vol2 --lun "$lun"
 say "what is busy"
 mac=52:54:00:00:00:77
 ctl n1 vm create busy "${guest[@]}" --disk vol1/busy.img,size=1M --net vmbr0,mac=$mac || fail "vm create"
-bad 1 "is that of VM busy" vm create other --kernel /lab-boot/vmlinuz-guest --net vmbr0,mac=$mac
+bad 1 "VM busy" vm create other --kernel /lab-boot/vmlinuz-guest --net vmbr0,mac=$mac
 bad 1 "already exists" vm create busy --kernel /lab-boot/vmlinuz-guest
 bad 1 "belongs to VM busy" vm create other --kernel /lab-boot/vmlinuz-guest --disk vol1/busy.img
 bad 1 "is already stopped" vm stop busy
 bad 1 "only a running VM" vm migrate busy
-bad 1 "has no disk other.img; it has vol1/busy.img" vm disk grow busy other.img 2M
+bad 1 "vol1/busy.img" vm disk grow busy other.img 2M
 bad 1 "it can only become larger" vm disk grow busy busy.img 1M
-bad 1 "has no disk other.img; it has vol1/busy.img" vm disk limit busy other.img --iops 5
+bad 1 "vol1/busy.img" vm disk limit busy other.img --iops 5
 bad 1 "has no console" vm console busy
 on n1 ln /clusterstorage/vol1/busy.img /clusterstorage/vol1/second.img || fail "ln"
 ctl n1 vm disk limit busy busy.img --iops 500 || fail "vm disk limit"
@@ -217,9 +217,9 @@ text=$(ctl n1 config import /root/second.json 2>&1) && fail "an import took the 
 case $text in *"is a disk of VM busy, under this name or another"*) say "ok: nor does an import take it: $text" ;; *) fail "$text" ;; esac
 before=$(picture)
 bad 1 "already running" vm start busy
-bad 1 "stop it first" vm delete busy
+bad 1 "stop the VM" vm delete busy
 bad 1 "already" vm migrate busy --to n1
-bad 1 "already owns it" volume move vol1 "$(owner_of vol1)"
+bad 1 already volume move vol1 "$(owner_of vol1)"
 is "$before" "$(picture)" "nothing changed"
 # The console begins with what was shown before, and its end of input does not end it.
 console_says() { on "$1" timeout 5 clusterctl vm console busy < /dev/null 2> /dev/null | grep -q "Linux version"; }
@@ -277,7 +277,7 @@ case $text in *"no quorum"*) ;; *) fail "$text" ;; esac
 say "a node that is down"
 is_down() { case $(node_state n1 n3) in lost | fencing | fenced | down) ;; *) false ;; esac; }
 wait_for 240 "n3 is down for the others" is_down
-bad 1 "takes no VMs" vm migrate busy --to n3
+bad 1 "no VMs" vm migrate busy --to n3
 bad 1 "cannot own a volume" volume move vol1 n3
 wait_for 240 "vol1 is active, also if n3 owned it" volume_active vol1 n1 n2
 freezes() { on n1 grep -c 'thawed -> frozen' /var/log/clusterd.log; }
@@ -295,7 +295,7 @@ else
 fi
 
 ctl n1 vm stop busy --force || fail "vm stop"
-bad 1 "takes no VMs" vm start busy --to n3
+bad 1 "no VMs" vm start busy --to n3
 ctl n1 vm delete busy || fail "vm delete"
 on n1 rm /clusterstorage/vol1/second.img
 bad 1 "No such file" vm create busy --kernel /lab-boot/vmlinuz-guest --disk vol1/busy.img

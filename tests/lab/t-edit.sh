@@ -22,7 +22,7 @@ ctl n1 vm set edited --memory 192M --cpus 2 --plan | grep "memory_mib 128 -> 192
 is 128 "$(ctl n3 vm show edited --json | jq .vm.memory_mib)" "a plan changes nothing"
 digest=$(ctl n1 config export | jq -r .digest)
 ctl n1 vm set edited --memory 192M --net vmbr0 --priority high --if-unchanged "$digest" || fail "vm set"
-fails_with "the configuration is another one by now" n1 vm set edited --cpus 2 --if-unchanged "$digest"
+refused_as ESTALE n1 vm set edited --cpus 2 --if-unchanged "$digest"
 fails_with "there is no bridge" n1 vm set edited --net nowhere0
 mac=$(ctl n3 vm show edited --json | jq -r '.vm.nets[0].mac')
 ctl n3 vm start edited --to n2 --timeout 600 || fail "vm start"

@@ -14,6 +14,7 @@ cluster_with_volume n1 n2 n3
 wait_for 60 "n3 has its reserve" on n3 test -s $V/reserve
 
 space() { ctl n1 node list --json | jq -r '.nodes[] | select(.name == "n3") | .space // ""'; }
+warns() { ctl "$@" | grep -e "node n3: $(reason SPACE_LOW)" -e "node n3: $(reason SPACE_NONE)"; }
 says() { space | grep -q "$1"; }
 quiet() { [ -z "$(space)" ]; }
 # Leaves $1 MiB that root's programs can use; 0: not a block.
@@ -39,8 +40,8 @@ END
 
 say "nearly full"
 fill 24
-wait_for 60 "n1 is told" says 'nearly full'
-wait_for 30 "n2 is told" eval "ctl n2 status | grep -F '*** node n3: the disk with its own state'"
+wait_for 60 "n1 is told" says "$(reason SPACE_LOW)"
+wait_for 30 "n2 is told" warns n2 status
 why_has n1 node n3 SPACE_LOW || fail "why node n3"
 on n3 rm /var/lib/filler
 wait_for 60 "it is taken back" quiet
@@ -48,7 +49,7 @@ has_event n1 SPACE_BACK n3 || fail "no event of the room"
 
 say "full: the first write that fails costs the reserve, and the cluster goes on"
 fill 0
-write_all() { for _ in 1 2 3 4 5; do ctl n1 vm create "x$RANDOM" --kernel /boot/none --memory 64M > /dev/null 2>&1; done; says 'no room left'; }
+write_all() { for _ in 1 2 3 4 5; do ctl n1 vm create "x$RANDOM" --kernel /boot/none --memory 64M > /dev/null 2>&1; done; says "$(reason SPACE_NONE)"; }
 wait_for 120 "n1 is told" write_all
 is up "$(node_state n1 n3)" "n3 takes part all the same"
 on n3 test ! -e $V/reserve || fail "the reserve is there still"
@@ -57,9 +58,9 @@ say "all of it, and the power goes"
 fill 0
 lab power-off n3 || fail "power-off"
 wait_for 240 "n3 is down" is_state n1 n3 down
-ctl n1 node list | grep -F '*** node n3: the disk' || fail "nothing says why n3 may be in trouble"
+warns n1 node list || fail "nothing says why n3 may be in trouble"
 lab power-on n3 || fail "power-on"
-starts() { on n3 clusterctl status 2>&1 | grep -E 'takes no part: .*no room|no room left'; }
+starts() { ctl n3 status --json | grep -e '"no-room"' -e "$(reason SPACE_NONE)"; }
 wait_for 300 "n3 starts, and says why" starts
 on n3 sh -c 'pidof clusterd' > /dev/null || fail "clusterd ended"
 votes() { [ "$(ctl n1 status --json | jq -r '.votes.total')" = 3 ]; }

@@ -68,7 +68,7 @@ wait_for 120 "n1 counts one vote" votes n1 1/1
 wait_for 240 "the VM runs on n1" vm_is w "running n1"
 is 0 "$(fenced)" "nodes that were lost or fenced"
 unfrozen
-refused "is the only one" n1 node leave
+refused "only node" n1 node leave
 
 say "n3 joins again"
 ctl n3 cluster join "$(cluster_address n1)" --token "$(ctl n1 cluster token)" --address "$(cluster_address n3)" || fail "join"

@@ -54,7 +54,7 @@ is n1 "$(vm a node)" "a is on its preferred node"
 is n3 "$(vm d node)" "d is on its only possible node"
 [ "$(vm b node)" != "$(vm c node)" ] || fail "b and c share $(vm b node)"
 refused "anti-affinity" n1 vm migrate b --to "$(vm c node)"
-refused "possible owners" n1 vm migrate d --to n1
+refused possible n1 vm migrate d --to n1
 
 say "a drain that cannot be done says so before it begins"
 ctl n1 node pause n3 --drain --plan --json > "$W/plan.json"

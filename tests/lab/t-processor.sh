@@ -20,7 +20,7 @@ start() {
 	wait_for 240 "$name is up" on "$node" grep -aq 'guest: ready' "/run/holdfast/vm/$name/serial.log"
 }
 has_aes() { on "$2" grep -aq '^flags.* aes' "/run/holdfast/vm/$1/serial.log"; }
-LACKS="lacks what the guest was given: aes"
+LACKS="guest uses: aes"
 
 known() { [ "$(ctl n1 node list --json | jq '[.nodes[] | select(.processor)] | length')" = 3 ]; }
 wait_for 120 "all nodes have said what their processors can do" known

@@ -49,10 +49,10 @@ ctl n1 status
 say "its machine is back, with its old disk"
 lab power-on n3 || fail "power-on"
 wait_for 240 "its clusterd runs" on n3 sh -c 'clusterctl status 2>&1 | grep -q .'
-told() { on n3 clusterctl status 2>&1 | grep -q 'was taken out of cluster lab on 20'; }
+told() { on n3 clusterctl status 2>&1 | grep -q 'removed from cluster lab on 20'; }
 wait_for 240 "it says why it has no quorum" told
 on n3 clusterctl status
-on n3 clusterctl why node n3 | grep -q 'was taken out of cluster lab' || fail "why node n3 does not say it"
+on n3 clusterctl why node n3 | grep -q 'removed from cluster lab' || fail "why node n3 does not say it"
 is "n1 n2" "$(names)" "it is no node"
 is 0 "$(keys_of_n3)" "keys of n3 on the volume"
 for node in n1 n2; do votes $node 2 || fail "$node counts other votes"; done

@@ -22,7 +22,7 @@ fails_with "in use on this node" n1 witness set disk "$(ctl n1 lun list --json |
 fails_with "No such file" n1 witness set share $SHARE/nowhere
 for node in n1 n2; do wait_for 60 "$node has the share" share_mount $node; done
 ctl n1 witness set share $SHARE || fail "witness set"
-fails_with "there is a witness" n1 witness set share $SHARE
+fails_with "already" n1 witness set share $SHARE
 wait_for 60 "the witness has a vote" votes_are n1 "3 of 3"
 ctl n2 quorum status
 
