@@ -60,7 +60,7 @@ static void sgio_execute(void *ctx, struct scsi3pr_command *command)
 		/* Drivers such as qla2xxx end commands in flight with DID_NO_CONNECT, too. */
 		command->delivery = SCSI3PR_CMD_NO_ANSWER;
 		snprintf(command->note, sizeof(command->note), "host status 0x%02x%s",
-			 io.host_status, io.host_status == 0x03 ? " time-out" : "");
+			 io.host_status, io.host_status == 0x03 ? " timeout" : "");
 		return;
 	}
 	if ((io.driver_status & DRIVER_STATUS_MASK & ~DRIVER_SENSE) != 0 && io.status == 0) {
