@@ -376,7 +376,7 @@ static int options_parse(int argc, char **argv, struct options *o, json_t *resul
 		if (ret < 0)
 			return usage_error(result,
 					   "a key is hexadecimal, a type one of 1 3 5 6 7 8, a"
-					   " time-out up to 3600 s; seen: ",
+					   " timeout up to 3600 s; seen: ",
 					   optarg);
 	}
 	return 0;

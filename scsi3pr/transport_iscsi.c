@@ -77,7 +77,7 @@ static void session_execute(void *ctx, struct scsi3pr_command *command)
 	}
 	if (task->status < 0 || task->status > 0xff) {
 		session->lost = true;
-		note(command, task->status == SCSI_STATUS_TIMEOUT ? "time-out"
+		note(command, task->status == SCSI_STATUS_TIMEOUT ? "timeout"
 								  : "the iSCSI session was lost");
 		scsi_free_scsi_task(task);
 		return;

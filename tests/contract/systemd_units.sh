@@ -94,6 +94,6 @@ check systemd:--all 'not the name of a unit'
 guard runs good
 guard fails nosuch 'Unit nosuch.service not found'
 guard fails bad 'Job for bad.service failed'
-guard fails nothing 'its start failed: unit nothing is failed'
+guard fails nothing 'the start action failed: unit nothing is failed'
 guard runs stubborn
 exit $bad

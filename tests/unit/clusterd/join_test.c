@@ -166,7 +166,7 @@ static void an_answer(void)
 	json_decref(answer);
 	served = (struct served){ .answer_bytes = 7 };
 	CU_ASSERT_EQUAL(member_ask(&served, &answer, error, sizeof(error)), -EBADMSG);
-	CU_ASSERT_STRING_EQUAL(error, "its answer is not understood");
+	CU_ASSERT_STRING_EQUAL(error, "invalid reply");
 	CU_ASSERT_PTR_NULL(answer);
 	/* Nobody listens there. */
 	CU_ASSERT_TRUE(cd_member_ask("127.74.0.4", "hello", &answer, error, sizeof(error)) < 0);

@@ -75,7 +75,7 @@ echo 'DEVICE partitions containers' > "$dir/etc/mdadm/mdadm.conf"
 host check; status=$?
 is "a line of somebody else's that names all devices" 1 "md: mdadm looks"
 host apply; status=$?
-is "apply says what to take out" 1 "take it out"
+is "apply says what to take out" 1 "remove that line"
 rm "$dir/etc/mdadm/mdadm.conf"
 echo mpath-360014050000000000000000000000001 > "$dir/sys/block/sdb/holders/dm-0/dm/uuid"
 host check; status=$?

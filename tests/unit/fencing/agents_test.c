@@ -94,19 +94,19 @@ static const struct {
 	const char *evidence; /* a part of it */
 } kinds[] = {
 	{ "it works", "[ $action = off ] && [ $plug = 7 ] && echo off > power && exit 0\nstatus",
-	  20000, CL_DONE, "dev: fence_test said 'Status: OFF'" },
+	  20000, CL_DONE, "dev: fence_test reported 'Status: OFF'" },
 	{ "off exits with 1 but has worked",
 	  "[ $action = off ] && echo off > power && exit 1\nstatus", 20000, CL_DONE,
 	  "Status: OFF" },
 	{ "off says done and does nothing",
 	  "[ $action = off ] && echo 'Success: Powered OFF' && exit 0\nstatus", 2000, CL_FAILED,
-	  "said 'Status: ON'; off exited with 0 and said 'Success: Powered OFF'" },
+	  "reported 'Status: ON'; off exited with 0 and printed 'Success: Powered OFF'" },
 	{ "status exits with 2 and says nothing, as a broken shell does",
 	  "[ $action = off ] && exit 0\nexit 2", 1000, CL_UNKNOWN,
-	  "status exited with 2 and said nothing" },
+	  "status exited with 2 and printed nothing" },
 	{ "status exits with 2 but says ON",
 	  "[ $action = off ] && exit 0\necho 'Status: ON'; exit 2", 1000, CL_UNKNOWN,
-	  "status exited with 2 and said 'Status: ON'" },
+	  "status exited with 2 and printed 'Status: ON'" },
 	{ "status exits with 0 but says OFF",
 	  "[ $action = off ] && exit 0\necho 'Status: OFF'; exit 0", 1000, CL_UNKNOWN,
 	  "status exited with 0" },
@@ -115,21 +115,21 @@ static const struct {
 	  CL_UNKNOWN, "status exited with 2" },
 	{ "not reachable",
 	  "echo 'ERROR: Failed: Unable to connect/login to fencing device' >&2; exit 1", 20000,
-	  CL_UNKNOWN, "said 'Failed: Unable to connect/login to fencing device'" },
+	  CL_UNKNOWN, "printed 'Failed: Unable to connect/login to fencing device'" },
 	{ "odd exit status", "exit 137", 20000, CL_UNKNOWN, "status exited with 137" },
 	{ "it hangs and ignores SIGTERM", "trap '' TERM; sleep 60; sleep 60", 1000, CL_UNKNOWN,
 	  "no answer in 1000 ms" },
 	{ "off hangs after it has worked",
 	  "[ $action = off ] && echo off > power && sleep 60\nstatus", 1500, CL_DONE,
 	  "Status: OFF" },
-	{ "it floods its output", "yes 'Status: OFF'", 20000, CL_UNKNOWN, "it wrote without end" },
+	{ "it floods its output", "yes 'Status: OFF'", 20000, CL_UNKNOWN, "excessive output" },
 	{ "it floods its errors", "yes 'Status: OFF' >&2", 20000, CL_UNKNOWN,
-	  "it wrote without end" },
-	{ "it dies by a signal", "kill -SEGV $$", 20000, CL_UNKNOWN, "ended by a signal" },
+	  "excessive output" },
+	{ "it dies by a signal", "kill -SEGV $$", 20000, CL_UNKNOWN, "killed by a signal" },
 	{ "it closes what it speaks on", "exec > /dev/null 2>&1 < /dev/null; sleep 60", 1000,
 	  CL_UNKNOWN, "no answer in 1000 ms" },
 	{ "binary junk", "printf '\\001\\377\\033[2J\\n\\200x\\n'; exit 1", 20000, CL_UNKNOWN,
-	  "said '?x'" },
+	  "printed '?x'" },
 };
 
 static void case_kinds(void)
@@ -187,7 +187,7 @@ static void case_called_off(void)
 	}
 	r = off_by("touch hangs; sleep 98.7654", 60000);
 	CU_ASSERT_EQUAL(r.outcome, CL_UNKNOWN);
-	CU_ASSERT_PTR_NOT_NULL(strstr(r.evidence, "called off"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(r.evidence, "cancelled"));
 	CU_ASSERT(cl_now_ms() - begin_ms < 20000);
 	CU_ASSERT(!somebody_sleeps("98.7654"));
 	close(way.cancel_fd);
@@ -248,9 +248,9 @@ static void case_check(void)
 		"<action name='status'/><action name='validate-all'/></actions></resource-agent>";
 
 	/* validate-all refuses 5 tries, which counts only if the metadata lists the action. */
-	check_is(METADATA, "tries", "5", CL_DONE, "fence_test takes these parameters");
-	check_is(validating, "tries", "5", CL_FAILED, "fence_test: validate-all said 'refused'");
-	check_is(validating, "tries", "4", CL_DONE, "fence_test takes these parameters");
+	check_is(METADATA, "tries", "5", CL_DONE, "fence_test accepts these parameters");
+	check_is(validating, "tries", "5", CL_FAILED, "fence_test: validate-all printed 'refused'");
+	check_is(validating, "tries", "4", CL_DONE, "fence_test accepts these parameters");
 	check_is(METADATA, "tries", "many", CL_FAILED,
 		 "parameter 'tries' is 'many'; allowed: a whole number");
 	check_is(METADATA, "how", "softly", CL_FAILED,
@@ -259,10 +259,10 @@ static void case_check(void)
 	check_is("<resource-agent><parameters/><actions><action "
 		 "name=\"off\"/></actions></resource-agent>",
 		 "tries", "5", CL_FAILED,
-		 "fence_test has no status action, so that no off can be confirmed; needed is an "
-		 "agent that powers off");
+		 "fence_test has no status action, so a power-off cannot be confirmed; an "
+		 "agent that powers the node off is required");
 	check_is("\x7f\x45LF junk <<<", "tries", "5", CL_UNKNOWN,
-		 "fence_test: it gave no metadata");
+		 "fence_test: the agent returned no metadata");
 }
 
 static void case_metadata(void)
@@ -280,7 +280,7 @@ static void case_metadata(void)
 	CU_ASSERT_STRING_EQUAL(error, "fence_none: there is no such agent");
 	file_put(SBIN "/fence_flood", 0755, "#!/bin/sh\n", "yes '<parameter>'");
 	CU_ASSERT(fencing_describe(&way, "fence_flood", &json, error) < 0);
-	CU_ASSERT_STRING_EQUAL(error, "fence_flood: its metadata has no end");
+	CU_ASSERT_STRING_EQUAL(error, "fence_flood: the agent's metadata is too long");
 	unlink(SBIN "/fence_flood");
 }
 
@@ -329,7 +329,7 @@ static void case_tidy(void)
 static int suite(void);
 #define main suite
 UNIT_MAIN("agents", { "ready", case_ready }, { "kinds of agents", case_kinds },
-	  { "no process is left", case_nothing_is_left }, { "called off", case_called_off },
+	  { "no process is left", case_nothing_is_left }, { "cancelled", case_called_off },
 	  { "secrets", case_secrets }, { "parameters", case_check }, { "metadata", case_metadata },
 	  { "tidy", case_tidy })
 #undef main

@@ -38,8 +38,8 @@ static void case_parameters(void)
 	CU_ASSERT_STRING_EQUAL(
 		one_parameter("ip", longest),
 		"parameter 'ip' has a value of too many bytes; allowed: 1 to 511 bytes");
-	CU_ASSERT_PTR_NOT_NULL(strstr(one_parameter("a=b", "1"), "is no name of a parameter"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(one_parameter("ip", "x "), "which fence agents take away"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(one_parameter("a=b", "1"), "is not a valid parameter name"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(one_parameter("ip", "x "), "which fence agents strip"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(one_parameter("missing_as_off", "1"), "would count as off"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(one_parameter("debug_file", "/tmp/x"), "secrets too"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(one_parameter("ip", "lrm://"), "libcrmservice replaces"));
@@ -76,7 +76,7 @@ static void case_numbers_and_nodes(void)
 	d.agent = "../bin/sh";
 	CU_ASSERT_EQUAL(fencing_device_valid(&d, error), -EINVAL);
 	CU_ASSERT_STRING_EQUAL(error,
-			       "'../bin/sh' is no fence agent; their names begin with fence_");
+			       "'../bin/sh' is not a fence agent; their names begin with fence_");
 }
 
 /* Of two nodes with one plug, the off of the first would prove the death of the second, which runs.

@@ -185,7 +185,7 @@ static void case_never_said_on(void)
 	fencing_levels_off(&hands, devices, 1, "n1", &r);
 	CU_ASSERT_EQUAL(r.outcome, CL_UNKNOWN);
 	CU_ASSERT_EQUAL(r.power, FENCING_POWER_UNKNOWN);
-	CU_ASSERT_STRING_EQUAL(r.evidence, "a: off; a: it has never said 'on' for this node");
+	CU_ASSERT_STRING_EQUAL(r.evidence, "a: off; a: the device has never reported this node powered on");
 	fencing_levels_off(&hands, devices, 2, "n1", &r);
 	CU_ASSERT_EQUAL(r.outcome, CL_DONE);
 	CU_ASSERT_STRING_EQUAL(r.evidence, "b: off");
@@ -199,12 +199,12 @@ static void case_no_device(void)
 	begin();
 	fencing_levels_off(&hands, devices, 1, "n2", &r);
 	CU_ASSERT_EQUAL(r.outcome, CL_FAILED);
-	CU_ASSERT_STRING_EQUAL(r.evidence, "no fence device is for node n2");
+	CU_ASSERT_STRING_EQUAL(r.evidence, "no fence device is configured for node n2");
 }
 
 UNIT_MAIN("levels", { "the first level is enough", case_first_level_is_enough },
 	  { "the next level when the BMC is dead", case_next_level_when_the_bmc_is_dead },
 	  { "one of two power supplies is not enough", case_one_supply_is_not_enough },
 	  { "a supply that was switched on meanwhile", case_switched_on_meanwhile },
-	  { "called off", case_called_off }, { "never said on", case_never_said_on },
+	  { "cancelled", case_called_off }, { "never said on", case_never_said_on },
 	  { "no device for the node", case_no_device })

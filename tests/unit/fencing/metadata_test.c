@@ -62,7 +62,7 @@ static void case_types(void)
 	CU_ASSERT_STRING_EQUAL(check("c", "a b", false), "");
 	CU_ASSERT_STRING_EQUAL(check("c", "a", false), "parameter 'c' is 'a'; allowed: |a b||");
 	CU_ASSERT_STRING_EQUAL(check("plug", "7", false),
-			       "parameter 'plug' is set in each call; leave it out");
+			       "parameter 'plug' is set automatically; omit it");
 	CU_ASSERT_STRING_EQUAL(check("x", "7", false), "fence_x has no parameter 'x'");
 }
 
@@ -88,10 +88,10 @@ static void case_no_power(void)
 	CU_ASSERT_STRING_EQUAL(
 		check(NULL, NULL, false),
 		"fence_x cuts storage or network and leaves the node running; needed is "
-		"an agent that powers off");
+		"an agent that powers the node off is required");
 	CU_ASSERT_EQUAL(parse(""), 0);
 	CU_ASSERT_STRING_EQUAL(check(NULL, NULL, false),
-			       "fence_x has no off action; needed is an agent that powers off");
+			       "fence_x has no off action; an agent that powers the node off is required");
 }
 
 /* The off of one node must not be taken for another's. */

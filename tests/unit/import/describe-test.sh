@@ -93,7 +93,7 @@ refused "a disk on a network" bad.xml "neither a file nor a device"
 echo '<html/>' > bad.xml
 refused "other XML" bad.xml "virsh dumpxml"
 head -c 700 shop.ova > bad.ova
-refused "half an OVA" bad.ova "not a whole OVA"
+refused "half an OVA" bad.ova "not a complete OVA"
 tar --format=ustar -cf bad.ova disk1.vmdk
 refused "an OVA without a description" bad.ova "no description"
 # whatever is in it, it ends by itself

@@ -94,7 +94,7 @@ static void a_start_that_fails(void)
 	next(false, false);
 	answer(7);
 	CU_ASSERT_EQUAL(life.status.state, SERVICE_STOPPED);
-	CU_ASSERT_STRING_EQUAL(life.status.words, "its start failed: said so");
+	CU_ASSERT_STRING_EQUAL(life.status.words, "the start action failed: said so");
 }
 
 static void the_lease_ends(void)
