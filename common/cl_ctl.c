@@ -11,6 +11,7 @@
  */
 #include "common/cl_ctl.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_ctl_limits.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -23,7 +24,7 @@
 #include <sys/un.h>
 
 #define CONNS_MAX      64
-#define OUT_MAX_BYTES  (4u * CL_CTL_LINE_MAX)
+#define OUT_MAX_LINES  4u
 #define READ_BYTES     65536
 #define EVENTS_A_ROUND 16
 
@@ -50,7 +51,9 @@ struct cl_ctl_server {
 	void *arg;
 	pthread_mutex_t lock; /* guards conns[] against replies from other threads */
 	uint64_t next_id;
-	struct conn conns[CONNS_MAX];
+	size_t line_max_bytes, n_conns;
+	struct conn *conns; /* default_conns, or allocated */
+	struct conn default_conns[CONNS_MAX];
 };
 
 static int buffer_append(struct buffer *b, const void *data, size_t len_bytes, size_t max_bytes)
@@ -82,7 +85,7 @@ static void buffer_drop(struct buffer *b, size_t len_bytes)
 
 static struct conn *conn_find(struct cl_ctl_server *server, uint64_t id)
 {
-	struct conn *conn = &server->conns[id % CONNS_MAX];
+	struct conn *conn = &server->conns[id % server->n_conns];
 
 	return id && conn->id == id ? conn : NULL;
 }
@@ -144,8 +147,8 @@ static void conn_send(struct cl_ctl_server *server, struct conn *conn, const cha
 {
 	if (conn->dead)
 		return;
-	if (buffer_append(&conn->out, text, strlen(text), OUT_MAX_BYTES) ||
-	    buffer_append(&conn->out, "\n", 1, OUT_MAX_BYTES))
+	if (buffer_append(&conn->out, text, strlen(text), OUT_MAX_LINES * server->line_max_bytes) ||
+	    buffer_append(&conn->out, "\n", 1, OUT_MAX_LINES * server->line_max_bytes))
 		conn->dead = true;
 	conn_flush(conn);
 	conn_watch(server, conn, EPOLL_CTL_MOD);
@@ -190,6 +193,9 @@ int cl_ctl_server_listening(int listen_fd, cl_ctl_handler handler, void *arg,
 		free(server);
 		return -err;
 	}
+	server->conns = server->default_conns;
+	server->n_conns = CONNS_MAX;
+	server->line_max_bytes = CL_CTL_LINE_MAX;
 	server->listen_fd = listen_fd;
 	server->epoll_fd = epoll_fd;
 	server->handler = handler;
@@ -215,11 +221,28 @@ int cl_ctl_server_new(const char *path, mode_t mode, cl_ctl_handler handler, voi
 	return 0;
 }
 
+int cl_ctl_server_limits_raise(struct cl_ctl_server *server)
+{
+	struct conn *conns;
+
+	if (listen(server->listen_fd, CL_CTL_LARGE_CONNS_MAX) < 0)
+		return -errno;
+	conns = calloc(CL_CTL_LARGE_CONNS_MAX, sizeof(*conns));
+	if (!conns)
+		return -ENOMEM;
+	pthread_mutex_lock(&server->lock);
+	server->conns = conns;
+	server->n_conns = CL_CTL_LARGE_CONNS_MAX;
+	server->line_max_bytes = CL_CTL_LARGE_LINE_MAX;
+	pthread_mutex_unlock(&server->lock);
+	return 0;
+}
+
 void cl_ctl_server_free(struct cl_ctl_server *server)
 {
 	if (!server)
 		return;
-	for (size_t i = 0; i < CONNS_MAX; i++)
+	for (size_t i = 0; i < server->n_conns; i++)
 		if (server->conns[i].id)
 			conn_close(server, &server->conns[i]);
 	if (server->path[0])
@@ -227,6 +250,8 @@ void cl_ctl_server_free(struct cl_ctl_server *server)
 	close(server->listen_fd);
 	close(server->epoll_fd);
 	pthread_mutex_destroy(&server->lock);
+	if (server->conns != server->default_conns)
+		free(server->conns);
 	free(server);
 }
 
@@ -243,9 +268,9 @@ static void accept_one(struct cl_ctl_server *server)
 
 	if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &len) < 0)
 		return;
-	for (size_t tries = 0; tries < CONNS_MAX; tries++) {
+	for (size_t tries = 0; tries < server->n_conns; tries++) {
 		uint64_t id = ++server->next_id;
-		struct conn *conn = &server->conns[id % CONNS_MAX];
+		struct conn *conn = &server->conns[id % server->n_conns];
 
 		if (conn->id)
 			continue;
@@ -322,7 +347,9 @@ static int conn_input(struct cl_ctl_server *server, struct conn *conn)
 	if (n < 0)
 		return errno == EAGAIN || errno == EINTR ? 0 : -errno;
 	rc = fds_take(conn, &msg);
-	rc = rc ? rc : buffer_append(&conn->in, data, (size_t)n, CL_CTL_LINE_MAX);
+	rc = rc ? rc : buffer_append(&conn->in, data, (size_t)n, server->line_max_bytes);
+	if (!memchr(data, '\n', (size_t)n))
+		return rc;
 	while (!rc && (end = memchr(conn->in.data, '\n', conn->in.len_bytes))) {
 		size_t line = (size_t)(end - conn->in.data);
 
@@ -374,7 +401,7 @@ static void send_to(struct cl_ctl_server *server, uint64_t conn_id, json_t *msg)
 		if (conn)
 			conn_send(server, conn, text);
 	} else {
-		for (size_t i = 0; i < CONNS_MAX; i++)
+		for (size_t i = 0; i < server->n_conns; i++)
 			if (server->conns[i].id)
 				conn_send(server, &server->conns[i], text);
 	}

@@ -5,6 +5,7 @@
  * another call: replies are matched by id and strays are dropped.
  */
 #include "common/cl_ctl.h"
+#include "common/cl_ctl_limits.h"
 #include "common/cl_time.h"
 
 #include <errno.h>
@@ -20,7 +21,7 @@ struct cl_ctl_client {
 	json_int_t next_id;
 	json_t *events; /* array, oldest first */
 	char *buf;	/* bytes after the last whole line */
-	size_t len_bytes, cap_bytes;
+	size_t len_bytes, cap_bytes, line_max_bytes;
 };
 
 int cl_ctl_client_connect(const char *path, struct cl_ctl_client **ret_client)
@@ -48,8 +49,14 @@ int cl_ctl_client_connect(const char *path, struct cl_ctl_client **ret_client)
 		return -ENOMEM;
 	}
 	client->fd = fd;
+	client->line_max_bytes = CL_CTL_LINE_MAX;
 	*ret_client = client;
 	return 0;
+}
+
+void cl_ctl_client_limits_raise(struct cl_ctl_client *client)
+{
+	client->line_max_bytes = CL_CTL_LARGE_LINE_MAX;
 }
 
 void cl_ctl_client_free(struct cl_ctl_client *client)
@@ -136,7 +143,7 @@ static int grow(struct cl_ctl_client *client)
 	size_t cap_bytes = client->cap_bytes ? client->cap_bytes * 2 : 4096;
 	char *buf;
 
-	if (client->cap_bytes >= CL_CTL_LINE_MAX)
+	if (client->cap_bytes >= client->line_max_bytes)
 		return -EMSGSIZE;
 	buf = realloc(client->buf, cap_bytes);
 	if (!buf)

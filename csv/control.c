@@ -518,11 +518,12 @@ static int do_disk_forbid(struct request *r)
 	return disk_may(r, false);
 }
 
-static json_t *vol_status(struct csv_vol *v)
+static json_t *vol_status(struct csv_vol *v, bool brief)
 {
 	struct csv_volume_state s;
 	unsigned opens, layouts;
 	json_t *j, *role = NULL;
+	bool owner;
 
 	pthread_mutex_lock(&v->lock);
 	s = v->state;
@@ -530,15 +531,16 @@ static json_t *vol_status(struct csv_vol *v)
 	layouts = v->n_layouts;
 	pthread_mutex_unlock(&v->lock);
 	pthread_rwlock_rdlock(&v->owner_lock);
-	if (v->owner)
+	owner = v->owner != NULL;
+	if (owner && !brief)
 		role = csv_owner_status(v->owner);
 	pthread_rwlock_unlock(&v->owner_lock);
-	j = json_pack("{s:s,s:s,s:s,s:I,s:i,s:I,s:s,s:i,s:i,s:b,s:s,s:s,s:o}", "name", v->name,
+	j = json_pack("{s:s,s:s,s:s,s:I,s:i,s:I,s:s,s:i,s:i,s:b,s:s,s:s,s:o*}", "name", v->name,
 		      "state", csv_state_name(s.state), "reason", s.reason, "since_ms",
 		      (json_int_t)(cl_now_ms() - s.since_ms), "owner", (int)s.owner, "term",
-		      (json_int_t)s.term, "role", role ? "owner" : "client", "opens", (int)opens,
+		      (json_int_t)s.term, "role", owner ? "owner" : "client", "opens", (int)opens,
 		      "layouts", (int)layouts, "mounted", v->mounted, "path", v->path, "device",
-		      v->device, "disks", csvd_disks_status(v));
+		      v->device, "disks", brief ? NULL : csvd_disks_status(v));
 	csv_paths_status(v, j);
 	if (v->mounted)
 		json_object_set_new(j, "block_bytes", json_integer(csvd_block_bytes(v)));
@@ -554,7 +556,7 @@ static int do_status(struct request *r)
 	json_t *list = json_array();
 
 	for (struct csv_vol *v = csvd_vol_next(r->d, NULL); v; v = csvd_vol_next(r->d, v))
-		json_array_append_new(list, vol_status(v));
+		json_array_append_new(list, vol_status(v, flag_of(r, "brief")));
 	pthread_mutex_lock(&r->d->lock);
 	r->result = json_pack("{s:i,s:s,s:I,s:I,s:o}", "node", (int)r->d->node, "name", r->d->name,
 			      "epoch", (json_int_t)r->d->epoch, "instance",

@@ -7,7 +7,7 @@
  */
 #include "csv/csvd.h"
 
-#include "common/cl_ctl.h"
+#include "common/cl_ctl_limits.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 #include "csv/client/client.h"
@@ -36,6 +36,7 @@
 #include "config.h"
 
 #define TICK_MS 2000
+#define DESCRIPTORS_MAX (1u << 20) /* the default of fs.nr_open */
 
 static int dir_from(char *ret, const char *variable, const char *standard, mode_t mode)
 {
@@ -73,13 +74,23 @@ static int lock_take(struct csvd *d)
 	return -EADDRINUSE;
 }
 
+/* An owner has descriptors for every file that any node has open, and for every connection. */
+static void descriptor_limit_raise(void)
+{
+	struct rlimit files = { DESCRIPTORS_MAX, DESCRIPTORS_MAX };
+
+	if (setrlimit(RLIMIT_NOFILE, &files) == 0 || getrlimit(RLIMIT_NOFILE, &files) < 0)
+		return;
+	files.rlim_cur = files.rlim_max;
+	(void)setrlimit(RLIMIT_NOFILE, &files);
+}
+
 static int start(struct csvd *d, const char **ret_what)
 {
 	char path[CSVD_PATH + 16];
-	struct rlimit files = {65536, 65536};
 	int rc;
 
-	*ret_what = "folders";
+	*ret_what = "directories";
 	rc = dir_from(d->run_dir, "HOLDFAST_RUN_DIR", "/run/holdfast", 0755);
 	if (!rc)
 		rc = dir_from(d->state_dir, "HOLDFAST_STATE_DIR", "/var/lib/holdfast", 0700);
@@ -94,7 +105,7 @@ static int start(struct csvd *d, const char **ret_what)
 	rc = lock_take(d);
 	if (rc)
 		return rc;
-	(void)setrlimit(RLIMIT_NOFILE, &files);
+	descriptor_limit_raise();
 	/*
 	 * csvd is in the writeback path: memory reclaim must not wait for csvd while csvd waits for
 	 * memory.
@@ -116,7 +127,8 @@ static int start(struct csvd *d, const char **ret_what)
 		return rc;
 	*ret_what = "csvd.sock";
 	snprintf(path, sizeof(path), "%s/csvd.sock", d->run_dir);
-	return cl_ctl_server_new(path, 0600, csvd_control, d, &d->ctl);
+	rc = cl_ctl_server_new(path, 0600, csvd_control, d, &d->ctl);
+	return rc ? rc : cl_ctl_server_limits_raise(d->ctl);
 }
 
 static void stop(struct csvd *d)

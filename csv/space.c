@@ -36,7 +36,6 @@ static void *space_thread(void *arg)
 {
 	struct csv_vol *v = arg;
 	struct csv_rpc_msg *m = calloc(1, sizeof(*m)), *r = calloc(1, sizeof(*r));
-	uint64_t next_ms = 0;
 	bool active, stopping;
 
 	while (m && r) {
@@ -46,11 +45,9 @@ static void *space_thread(void *arg)
 		pthread_mutex_unlock(&v->lock);
 		if (stopping)
 			break;
-		if (active && cl_now_ms() >= next_ms) {
+		if (active)
 			space_ask(v, m, r);
-			next_ms = cl_now_ms() + SPACE_EVERY_MS;
-		}
-		usleep(NAP_US);
+		usleep(active ? SPACE_EVERY_MS * 1000 : NAP_US);
 	}
 	free(m);
 	free(r);

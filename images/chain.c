@@ -71,7 +71,7 @@ static int parent_add(struct img_chain *c)
 	int r;
 
 	if (c->n == IMG_CHAIN_MAX)
-		return failed(c, -EBADMSG, c->links[0]->path, "more than 64 parents");
+		return failed(c, -EBADMSG, c->links[0]->path, "the backing chain has more than 128 images");
 	if (!img_chain_parent_path(child, path))
 		return failed(c, -ESTALE, child->path, "it does not say where its parent is");
 	/* A parent is an image by its format, whatever a guest wrote into it. */

@@ -29,7 +29,7 @@
 #define IMG_ERROR_MAX  256u
 #define IMG_NAME_MAX   1024u
 #define IMG_GUID_BYTES 16u
-#define IMG_CHAIN_MAX  64u /* images from a disk down to the one without a parent */
+#define IMG_CHAIN_MAX  128u /* images from a disk down to the one without a parent */
 
 struct img;
 

@@ -11,8 +11,8 @@
 
 #define VMM_DISKS_MAX 13u
 #define VMM_DISK_SERIAL_MAX 20u /* characters; virtio 1.2, 5.2.6 */
-#define VMM_PARENTS_MAX 15u /* of an image on a volume */
-#define VMM_FILES_MAX 256u /* on volumes, of all disks: as many as csvd gives a VM */
+#define VMM_PARENTS_MAX 65u /* of an image on a volume: 64 checkpoints and an unmerged overlay */
+#define VMM_FILES_MAX 4608u /* on volumes, of all disks: as many as csvd gives a VM */
 #define VMM_NETS_MAX 4u
 #define VMM_BAYS 2u	/* slots for disks that come and go while the guest runs */
 #define VMM_BAY_NET 3u	/* the next is for a network */

@@ -143,7 +143,7 @@ static int bool_get(const struct reader *r, const char *field, bool *ret_v)
 
 static int paths_get(const struct reader *r, const char *field, char ***ret_paths, unsigned *ret_n)
 {
-	static const char allowed[] = "at most 15 paths on the volume";
+	static const char allowed[] = "at most 65 paths on the volume";
 	const json_t *list = json_object_get(r->object, field), *v;
 	char **paths;
 	size_t i;

@@ -18,6 +18,7 @@
 typedef void (*csvd_disk_notify)(void *arg, struct csvd_disk *disk, int event, int fd, int mode);
 
 struct csvd_disk {
+	struct csvd_disk *redirect_next; /* under vol->admin: the work list of csvd_disks_redirect() */
 	struct csvd_disk *next; /* this and all below under vol->lock unless said otherwise */
 	struct csv_vol *v;
 	struct csv_inode *inode; /* open while the disk is */

@@ -392,18 +392,22 @@ static void redirect_one(struct csvd_disk *disk, bool on)
 
 void csvd_disks_redirect(struct csv_vol *v, bool on)
 {
-	struct csvd_disk *list[256];
-	unsigned n = 0;
+	struct csvd_disk *first = NULL, **last = &first;
 
 	pthread_mutex_lock(&v->lock);
-	for (struct csvd_disk *k = v->disks; k && n < CL_ARRAY_LEN(list); k = k->next)
+	for (struct csvd_disk *k = v->disks; k; k = k->next)
 		if (k->active && k->held == on) {
 			k->users++;
-			list[n++] = k;
+			*last = k;
+			last = &k->redirect_next;
 		}
+	*last = NULL;
 	pthread_mutex_unlock(&v->lock);
-	for (unsigned i = 0; i < n; i++) {
-		redirect_one(list[i], on);
-		csvd_disk_put(list[i]);
+	while (first) {
+		struct csvd_disk *disk = first;
+
+		first = disk->redirect_next;
+		redirect_one(disk, on);
+		csvd_disk_put(disk);
 	}
 }

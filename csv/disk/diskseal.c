@@ -18,10 +18,15 @@
 
 int csv_seal_disk_add(struct csv_seal *seal, const char *volume, const char *path)
 {
-	struct csv_seal_disk *disk = &seal->disks[seal->n_disks];
+	struct csv_seal_disk *disks, *disk;
 
 	if (seal->n_disks == CSV_SEAL_DISKS)
 		return -EMFILE;
+	disks = reallocarray(seal->disks, seal->n_disks + 1, sizeof(*disks));
+	if (!disks)
+		return -ENOMEM;
+	seal->disks = disks;
+	disk = &disks[seal->n_disks];
 	disk->path = strdup(path);
 	if (!disk->path)
 		return -ENOMEM;
@@ -42,6 +47,7 @@ void csv_seal_clear(struct csv_seal *seal)
 {
 	for (unsigned i = 0; i < seal->n_disks; i++)
 		free(seal->disks[i].path);
+	free(seal->disks);
 	memset(seal, 0, sizeof(*seal));
 }
 
@@ -49,6 +55,7 @@ int csv_seal_write(const struct csvd *d, const struct csv_seal *seal)
 {
 	char path[CSVD_PATH + CL_NAME_MAX + 48], temp[CSVD_PATH + CL_NAME_MAX + 56];
 	CL_CLEANUP_CLOSE int fd = -1;
+	CL_CLEANUP_FREE char *text = NULL;
 	json_t *j, *list = json_array();
 	int rc;
 
@@ -64,10 +71,13 @@ int csv_seal_write(const struct csvd *d, const struct csv_seal *seal)
 	}
 	snprintf(path, sizeof(path), "%s/csvd/%s-%d" SUFFIX, d->run_dir, seal->vm, seal->pid);
 	snprintf(temp, sizeof(temp), "%s.new", path);
+	text = json_dumps(j, JSON_COMPACT);
+	json_decref(j);
+	if (!text)
+		return -ENOMEM;
 	(void)unlink(temp);
 	fd = open(temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-	rc = fd < 0 ? -errno : json_dumpfd(j, fd, JSON_COMPACT) ? -EIO : 0;
-	json_decref(j);
+	rc = fd < 0 ? -errno : write(fd, text, strlen(text)) != (ssize_t)strlen(text) ? -EIO : 0;
 	if (!rc && rename(temp, path))
 		rc = -errno;
 	return rc;
@@ -92,6 +102,12 @@ static int disks_read(const json_t *list, struct csv_seal *s)
 	return json_is_array(list) ? 0 : -EBADMSG;
 }
 
+/* json_loadfd() makes a system call for every byte. */
+static size_t chunk_read(void *buffer, size_t cap_bytes, void *fd)
+{
+	return (size_t)read(*(int *)fd, buffer, cap_bytes);
+}
+
 static int seal_read(const char *path, struct csv_seal *s)
 {
 	CL_CLEANUP_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
@@ -102,7 +118,7 @@ static int seal_read(const char *path, struct csv_seal *s)
 	memset(s, 0, sizeof(*s));
 	if (fd < 0)
 		return -errno;
-	j = json_loadfd(fd, 0, &error);
+	j = json_load_callback(chunk_read, &fd, 0, &error);
 	if (!j)
 		return json_error_code(&error) == json_error_out_of_memory ? -ENOMEM : -EBADMSG;
 	s->generation = (uint64_t)json_integer_value(json_object_get(j, "generation"));
@@ -121,10 +137,10 @@ static int seal_read(const char *path, struct csv_seal *s)
 
 /*
  * Calls fn for each seal until it returns something else than 0, and returns that.  0: fn has seen
- * them all; -errno: it has not.
+ * them all; -errno: it has not.  Only VMs whose names begin with prefix are visited.
  */
-static int each(const struct csvd *d, int (*fn)(void *arg, const char *path, struct csv_seal *s),
-		void *arg)
+static int each(const struct csvd *d, const char *prefix,
+		int (*fn)(void *arg, const char *path, struct csv_seal *s), void *arg)
 {
 	char dir[CSVD_PATH + 8], path[CSVD_PATH + 272];
 	struct csv_seal *s = malloc(sizeof(*s));
@@ -141,7 +157,7 @@ static int each(const struct csvd *d, int (*fn)(void *arg, const char *path, str
 	while (!rc && (errno = 0, de = readdir(dh))) {
 		const char *dot = strrchr(de->d_name, '.');
 
-		if (!dot || strcmp(dot, SUFFIX))
+		if (!dot || strcmp(dot, SUFFIX) || strncmp(de->d_name, prefix, strlen(prefix)))
 			continue;
 		snprintf(path, sizeof(path), "%s/%s", dir, de->d_name);
 		rc = seal_read(path, s);
@@ -187,7 +203,7 @@ int csv_seal_find(const struct csvd *d, const char *vm, const char *secret,
 {
 	struct wanted w = {vm, secret, ret_seal};
 
-	return secret[0] ? each(d, is_wanted, &w) : 0;
+	return secret[0] ? each(d, vm, is_wanted, &w) : 0;
 }
 
 struct change {
@@ -226,7 +242,7 @@ static int disk_change(void *arg, const char *path, struct csv_seal *s)
 int csv_seal_change(struct csvd *d, const char *vm, const char *volume, const char *path, bool may)
 {
 	struct change c = { d, vm, volume, path, may, false };
-	int rc = each(d, disk_change, &c);
+	int rc = each(d, vm, disk_change, &c);
 
 	atomic_fetch_add(&d->seals_changed, 1);
 	return rc ? rc : c.found || !may ? 0 : -ENOENT;
@@ -242,7 +258,7 @@ static int gone_forget(void *arg, const char *path, struct csv_seal *s)
 
 void csv_seals_tidy(const struct csvd *d)
 {
-	int rc = each(d, gone_forget, NULL);
+	int rc = each(d, "", gone_forget, NULL);
 
 	if (rc)
 		cl_warning("%s/csvd: cannot look for VMs that have ended: %s", d->run_dir,

@@ -8,8 +8,9 @@
 #define CSV_DISKSEAL_H
 
 #include "csv/disk/disk.h"
+#include "csv/lib/local.h"
 
-#define CSV_SEAL_DISKS 512u /* open ones, and files that it may get while it runs */
+#define CSV_SEAL_DISKS (2 * CSV_LOCAL_DISKS) /* open ones, and files that it may get while it runs */
 
 struct csv_seal {
 	char vm[CL_NAME_MAX];
@@ -21,7 +22,7 @@ struct csv_seal {
 	struct csv_seal_disk {
 		char volume[CL_NAME_MAX];
 		char *path;
-	} disks[CSV_SEAL_DISKS];
+	} *disks; /* freed by csv_seal_clear() */
 };
 
 /* 0, -EMFILE, -ENOMEM. */

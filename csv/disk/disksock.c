@@ -36,7 +36,7 @@
 
 /* A vmm has one session; it may open a second one before the end of the first is seen. */
 #define SESSIONS_A_UID 4u
-#define SESSIONS       1024u /* 256 VMs on a node */
+#define SESSIONS       (1024u * SESSIONS_A_UID) /* 1,024 VMs on a node */
 #define KNOCKS	       64u
 #define HELLO_MS       10000u
 
@@ -59,6 +59,7 @@ struct session {
 	unsigned seal_seen; /* csvd.seals_changed when it was read */
 	char vm[CL_NAME_MAX];
 	char secret[CSV_SECRET_MAX];
+	atomic_uint disks_end; /* above the highest number that was used */
 	struct csvd_disk *disks[DISKS_MAX]; /* by the client's number */
 };
 
@@ -71,7 +72,7 @@ static void on_event(void *arg, struct csvd_disk *disk, int event, int fd, int m
 	struct session *s = arg;
 	struct csv_local_msg *m = calloc(1, sizeof(*m));
 
-	for (uint32_t i = 0; m && i < DISKS_MAX; i++) {
+	for (uint32_t i = 0; m && i < s->disks_end; i++) {
 		if (s->disks[i] != disk)
 			continue;
 		m->type = CSV_LOCAL_EVENT;
@@ -88,6 +89,8 @@ static void listen_to(struct session *s, uint32_t number, struct csvd_disk *disk
 {
 	pthread_mutex_lock(&disk->v->lock);
 	s->disks[number] = disk;
+	if (number >= s->disks_end)
+		s->disks_end = number + 1;
 	disk->notify = on_event;
 	disk->notify_arg = s;
 	if (disk->pidfd < 0) {
@@ -374,8 +377,12 @@ static struct session *session_new(struct csvd *d, int sock)
 		close(sock);
 		return NULL;
 	}
-	*s = (struct session){.d = d, .sock = sock, .uid = peer.uid, .pid = peer.pid,
-			      .pid_start = csv_proc_start(peer.pid), .knock = -1, .place = -1};
+	s->d = d;
+	s->sock = sock;
+	s->uid = peer.uid;
+	s->pid = peer.pid;
+	s->pid_start = csv_proc_start(peer.pid);
+	s->knock = s->place = -1;
 	if (!peer.uid)
 		return s;
 	hello_wait(sock, HELLO_MS);
@@ -438,7 +445,7 @@ static void *session_thread(void *arg)
 	 * The vmm has ended or dropped the connection.  Disks that nobody has open are closed; the
 	 * others wait for it to come back.
 	 */
-	for (uint32_t i = 0; i < DISKS_MAX; i++) {
+	for (uint32_t i = 0; i < s->disks_end; i++) {
 		struct csvd_disk *disk = s->disks[i];
 
 		if (!disk)
@@ -505,7 +512,7 @@ int csv_disksock_start(struct csvd *d)
 	/* We hold csvd.lock: whatever lies here is a dead csvd's. */
 	(void)unlink(a.sun_path);
 	if (bind(d->disk_fd, (struct sockaddr *)&a, sizeof(a)) || chmod(a.sun_path, 0666) ||
-	    listen(d->disk_fd, 64))
+	    listen(d->disk_fd, SOMAXCONN))
 		return -errno;
 	rc = pthread_create(&t, NULL, accept_main, d);
 	if (rc)

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #define DISKS_MAX    CSV_LOCAL_DISKS
+#define RESUME_WINDOW 16u
 #define RECONNECT_MS 500
 #define CALL_SLACK_MS 10000 /* beyond the timeout that csvd was given */
 
@@ -34,6 +35,7 @@ struct csv_disk {
 	uint64_t generation; /* 0: not active */
 	uint64_t floor;	     /* of the last refusal */
 	char floor_vm[CL_NAME_MAX];
+	bool resume_due;     /* not yet announced on this connection */
 	uint32_t resume_id;  /* request under way, 0 none */
 	uint32_t grow_id;    /* likewise */
 	int grow_rc;	     /* of the last one */
@@ -53,6 +55,7 @@ struct csv_client {
 	void *arg;
 	char vm[CL_NAME_MAX];
 	char secret[CSV_LOCAL_SECRET];
+	uint32_t disks_end; /* above the highest number that was used */
 	struct csv_disk *disks[DISKS_MAX];
 	struct csv_local_msg in;  /* too big for a stack that may be small */
 	struct csv_local_msg out;
@@ -72,10 +75,11 @@ static void lost(struct csv_client *c)
 	close(c->sock);
 	c->sock = -1;
 	c->hello_id = 0;
-	for (unsigned i = 0; i < DISKS_MAX; i++) {
+	for (unsigned i = 0; i < c->disks_end; i++) {
 		if (!c->disks[i])
 			continue;
 		c->disks[i]->resume_id = 0;
+		c->disks[i]->resume_due = false;
 		if (c->disks[i]->grow_id)
 			c->disks[i]->grow_rc = -ECONNRESET;
 		c->disks[i]->grow_id = 0;
@@ -152,29 +156,41 @@ static void on_event(struct csv_client *c, int fd)
 		event(c, d, (enum csv_event)c->in.event);
 }
 
+static void resume_send(struct csv_client *c, struct csv_disk *d)
+{
+	/* A disk that is not active yet is prepared again: the new csvd does not know it. */
+	struct csv_local_msg *m = out_new(c, d->generation ? CSV_LOCAL_RESUME : CSV_LOCAL_PREPARE);
+
+	m->disk = d->number;
+	m->generation = d->generation;
+	m->timeout_ms = CALL_SLACK_MS;
+	snprintf(m->volume, sizeof(m->volume), "%s", d->volume);
+	snprintf(m->path, sizeof(m->path), "%s", d->path);
+	d->resume_due = false;
+	d->resume_id = m->id;
+	if (csv_local_send(c->sock, m, -1, MSG_DONTWAIT))
+		lost(c);
+}
+
+/* The requests for all files of a VM would overflow the socket's buffer. */
+static void resume_continue(struct csv_client *c)
+{
+	unsigned pending = 0;
+
+	for (uint32_t i = 0; i < c->disks_end && pending < RESUME_WINDOW; i++) {
+		struct csv_disk *d = c->disks[i];
+
+		if (d && d->resume_due)
+			resume_send(c, d);
+		pending += d && d->resume_id;
+	}
+}
+
 static void resume_all(struct csv_client *c)
 {
-	for (uint32_t i = 0; i < DISKS_MAX; i++) {
-		struct csv_disk *d = c->disks[i];
-		struct csv_local_msg *m;
-
-		if (!d)
-			continue;
-		/*
-		 * A disk that is not active yet is prepared again: the new csvd does not know it.
-		 */
-		m = out_new(c, d->generation ? CSV_LOCAL_RESUME : CSV_LOCAL_PREPARE);
-		m->disk = i;
-		m->generation = d->generation;
-		m->timeout_ms = CALL_SLACK_MS;
-		snprintf(m->volume, sizeof(m->volume), "%s", d->volume);
-		snprintf(m->path, sizeof(m->path), "%s", d->path);
-		d->resume_id = m->id;
-		if (csv_local_send(c->sock, m, -1, MSG_DONTWAIT)) {
-			lost(c);
-			return;
-		}
-	}
+	for (uint32_t i = 0; i < c->disks_end; i++)
+		if (c->disks[i])
+			c->disks[i]->resume_due = true;
 }
 
 /* A reply that no call waits for belongs to a reconnect, or to csv_disk_grow(). */
@@ -223,6 +239,7 @@ static int take(struct csv_client *c, uint32_t wait_id, int flags, int *ret_fd, 
 		*ret_fd = fd;
 	} else if (c->in.type == CSV_LOCAL_REPLY) {
 		on_reply(c, fd);
+		resume_continue(c);
 	} else if (c->in.type == CSV_LOCAL_EVENT) {
 		on_event(c, fd);
 	} else if (fd >= 0) {
@@ -312,8 +329,8 @@ bool csv_client_settled(const struct csv_client *c)
 {
 	if (c->sock < 0 || c->hello_id)
 		return false;
-	for (unsigned i = 0; i < DISKS_MAX; i++)
-		if (c->disks[i] && c->disks[i]->resume_id)
+	for (unsigned i = 0; i < c->disks_end; i++)
+		if (c->disks[i] && (c->disks[i]->resume_id || c->disks[i]->resume_due))
 			return false;
 	return true;
 }
@@ -376,7 +393,7 @@ void csv_client_free(struct csv_client *client)
 {
 	if (!client)
 		return;
-	for (unsigned i = 0; i < DISKS_MAX; i++)
+	for (unsigned i = 0; i < client->disks_end; i++)
 		csv_disk_close(client->disks[i]);
 	if (client->sock >= 0)
 		close(client->sock);
@@ -440,6 +457,8 @@ int csv_disk_prepare(struct csv_client *c, const char *volume, const char *path,
 	d->volume = strdup(volume);
 	d->path = strdup(path);
 	c->disks[i] = d;
+	if (i >= c->disks_end)
+		c->disks_end = i + 1;
 	if (!d->volume || !d->path) {
 		disk_drop(d);
 		return -ENOMEM;
@@ -551,6 +570,8 @@ void csv_disk_close(struct csv_disk *d)
 	if (d->fd >= 0)
 		close(d->fd);
 	d->fd = -1;
+	if (d->resume_due)
+		resume_send(d->client, d); /* csvd closes only what the session has claimed */
 	m = out_new(d->client, CSV_LOCAL_CLOSE);
 	m->disk = d->number;
 	(void)call(d->client, CALL_SLACK_MS, &fd);

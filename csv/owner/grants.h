@@ -21,7 +21,7 @@
 #include <stdint.h>
 
 #define CSV_GRANTS_DISKS 4u
-#define CSV_GRANTS_VMS	 8192u /* entries: a VM with more files than one takes has several, with the same generations */
+#define CSV_GRANTS_VMS	 262144u /* entries: a VM with more files than one takes has several, with the same generations */
 #define CSV_GRANTS_PATH	 256u
 
 struct csv_grant_vm {
@@ -34,6 +34,7 @@ struct csv_grant_vm {
 struct csv_grants {
 	uint64_t seq; /* 0: no table has come */
 	size_t count;
+	const uint32_t *by_file, *by_vm; /* hash tables of csv_grants_index(): entry + 1, or 0 */
 	struct csv_grant_vm vms[]; /* count */
 };
 
@@ -43,6 +44,11 @@ enum csv_grants_say {
 	CSV_GRANTS_TOO_HIGH, /* a generation that the log did not give */
 	CSV_GRANTS_OTHER_VM, /* the file is another VM's */
 };
+
+/* Bytes of a table of count entries, with space for its index. */
+size_t csv_grants_bytes(size_t count);
+/* Builds the index that the lookups below need, once all file handles are set. */
+void csv_grants_index(struct csv_grants *g);
 
 /* May node open fh exclusively for vm? *ret_vm: whose disk it is, for OTHER_VM. */
 enum csv_grants_say csv_grants_xopen(const struct csv_grants *g, struct csv_fh fh, uint32_t node,

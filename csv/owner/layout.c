@@ -57,6 +57,22 @@ static struct csv_lfile *file_get(struct csv_layouts *t, struct csv_fh fh)
 	return f;
 }
 
+void csv_layouts_move(struct csv_layouts *t, struct csv_lfile *files, size_t capacity)
+{
+	const struct csv_layouts old = *t;
+
+	csv_layouts_init(t, files, capacity);
+	for (size_t i = 0; i < old.capacity; i++) {
+		struct csv_lfile *f;
+
+		if (!old.files[i].used)
+			continue;
+		f = file_get(t, old.files[i].fh);
+		assert(f);
+		*f = old.files[i];
+	}
+}
+
 /* Linear probing: what follows the hole moves up so that searches still meet no gap. */
 static void file_remove(struct csv_layouts *t, struct csv_lfile *f)
 {

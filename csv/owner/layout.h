@@ -64,6 +64,8 @@ static inline uint32_t csv_node_bit(uint32_t node)
 }
 
 void csv_layouts_init(struct csv_layouts *t, struct csv_lfile *files, size_t capacity);
+/* Rehashes all entries into a larger array.  The caller frees the old one. */
+void csv_layouts_move(struct csv_layouts *t, struct csv_lfile *files, size_t capacity);
 /* NULL if it is not open anywhere. Valid until the next open or close. */
 struct csv_lfile *csv_layout_find(const struct csv_layouts *t, struct csv_fh fh);
 

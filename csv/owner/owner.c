@@ -161,7 +161,7 @@ int csv_owner_start(const struct csv_owner_config *config, struct csv_owner **re
 	o->config = *config;
 	if (!o->config.recall_ms)
 		o->config.recall_ms = OWNER_RECALL_MS;
-	o->files = calloc(OWNER_FILES_MAX, sizeof(*o->files));
+	o->files = calloc(OWNER_FILES_MIN, sizeof(*o->files));
 	pthread_mutex_init(&o->lun_lock, NULL);
 	pthread_mutex_init(&o->ns_lock, NULL);
 	pthread_mutex_init(&o->lock, NULL);
@@ -173,7 +173,7 @@ int csv_owner_start(const struct csv_owner_config *config, struct csv_owner **re
 	rc = o->files ? csv_lun_open(config->device, &o->lun, error) : -ENOMEM;
 	if (rc)
 		goto fail;
-	csv_layouts_init(&o->layouts, o->files, OWNER_FILES_MAX);
+	csv_layouts_init(&o->layouts, o->files, OWNER_FILES_MIN);
 	csv_replay_init(&o->replay);
 	rc = record_take(o, error);
 	if (rc)
@@ -424,12 +424,16 @@ void csv_owner_reclaim_done(struct csv_owner *o, uint32_t node)
 	 * Repeats the recalls that it missed while it was away.  Only disks can still hold
 	 * something.
 	 */
-	for (size_t i = 0; i < o->layouts.capacity; i++) {
+	for (size_t i = 0, capacity = OWNER_FILES_MIN; i < capacity; i++) {
 		struct csv_fh fh;
 		uint64_t seq;
 		bool again;
 
 		pthread_mutex_lock(&o->lock);
+		if (capacity != o->layouts.capacity) { /* the entries were rehashed */
+			capacity = o->layouts.capacity;
+			i = 0;
+		}
 		fh = o->files[i].fh;
 		seq = o->files[i].seq;
 		again = o->files[i].used && (o->files[i].recalled & csv_node_bit(node));

@@ -23,7 +23,8 @@
 
 #include <pthread.h>
 
-#define OWNER_FILES_MAX 8192u
+#define OWNER_FILES_MIN 1024u /* half of it holds the entries of all operations in progress */
+#define OWNER_FILES_MAX (1u << 20)
 #define OWNER_RECALL_MS 60000 /* a client that does not return by then: the operation fails */
 #define OWNER_BUCKETS	1024u
 
@@ -164,5 +165,8 @@ int csv_owner_op_xclose(struct csv_op_ctx *c);
 int csv_owner_op_xwhose(struct csv_op_ctx *c);
 int csv_owner_op_xdisown(struct csv_op_ctx *c);
 int csv_owner_op_reclaim(struct csv_op_ctx *c);
+
+/* Under lock, before a file is opened: doubles the table of layouts when it is half full. */
+void csv_owner_files_reserve(struct csv_owner *o);
 
 #endif

@@ -41,10 +41,11 @@ int csv_owner_grants_set(struct csv_owner *o, const struct csv_grants *grants)
 
 	if (!csv_owner_enter(o))
 		return 0; /* it serves nobody any more */
-	copy = malloc(bytes);
+	copy = malloc(csv_grants_bytes(grants->count));
 	if (copy) {
 		memcpy(copy, grants, bytes);
 		table_resolve(o, copy);
+		csv_grants_index(copy);
 		pthread_mutex_lock(&o->lock);
 		old = o->grants;
 		if (old && old->seq > copy->seq) {

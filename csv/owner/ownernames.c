@@ -354,6 +354,7 @@ static int open_locked(struct csv_op_ctx *c, struct csv_fh fh)
 	if (!S_ISREG(c->r->attr.mode))
 		return S_ISDIR(c->r->attr.mode) ? -EISDIR : -EINVAL;
 	pthread_mutex_lock(&c->o->lock);
+	csv_owner_files_reserve(c->o);
 	rc = csv_layout_open(&c->o->layouts, fh, c->peer->node);
 	pthread_mutex_unlock(&c->o->lock);
 	return rc;

@@ -38,6 +38,23 @@ static struct csv_ofile **bucket_of(struct csv_owner *o, struct csv_fh fh)
 	return &o->buckets[(fh.ino * 0x9e3779b97f4a7c15ull >> 40) % OWNER_BUCKETS];
 }
 
+void csv_owner_files_reserve(struct csv_owner *o)
+{
+	size_t capacity = 2 * o->layouts.capacity;
+	struct csv_lfile *files;
+
+	/* A release walks the table by index. */
+	if (o->layouts.count < o->layouts.capacity / 2 || capacity > OWNER_FILES_MAX ||
+	    o->mode == OWNER_CLOSING)
+		return;
+	files = malloc(capacity * sizeof(*files));
+	if (!files)
+		return; /* opens fail once the table is full */
+	csv_layouts_move(&o->layouts, files, capacity);
+	free(o->files);
+	o->files = files;
+}
+
 int csv_owner_file_get(struct csv_owner *o, struct csv_fh fh, struct csv_ofile **ret_file)
 {
 	struct csv_ofile *f, *made = NULL;

@@ -61,15 +61,22 @@ static int new_make(struct image_disk *d, bool *ret_made)
 	return img_create(f, &make);
 }
 
-static int image_open(struct vmm_disk *disk, uint64_t generation, char **ret_error)
+/*
+ * Opens a disk and its nearest `parents` backing files; the files below those must be open and
+ * unchanged.  The pause for a checkpoint or a merge thus does not grow with the chain.
+ */
+static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned parents, char **ret_error)
 {
 	struct image_disk *d = (struct image_disk *)disk;
 	const struct img_facts *f;
 	bool made;
-	int r = disk->file->ops->open(disk->file, generation, ret_error);
+	int r;
 
-	if (r == 0 && disk->parent)
-		r = disk->parent->ops->open(disk->parent, generation, ret_error);
+	if (!disk->file)
+		return disk->ops->open(disk, generation, ret_error);
+	r = disk->file->ops->open(disk->file, generation, ret_error);
+	if (r == 0 && disk->parent && parents)
+		r = chain_open(disk->parent, generation, parents - 1, ret_error);
 	if (r < 0)
 		return r;
 	img_close(d->img);
@@ -103,6 +110,11 @@ static int image_open(struct vmm_disk *disk, uint64_t generation, char **ret_err
 	disk->generation = generation;
 	disk->state = VMM_DISK_OPEN;
 	return 0;
+}
+
+static int image_open(struct vmm_disk *disk, uint64_t generation, char **ret_error)
+{
+	return chain_open(disk, generation, UINT_MAX, ret_error);
 }
 
 static int image_prepare(struct vmm_disk *disk, char **ret_error)
@@ -152,7 +164,6 @@ static void image_free(struct vmm_disk *disk)
 	vmm_io_del(d->ready_item);
 	if (d->ready_fd >= 0)
 		close(d->ready_fd);
-	free(d->zeros);
 	free(d);
 }
 
@@ -179,6 +190,7 @@ bool vmm_disk_image_named(const struct vmm_config_disk *c)
 static int one_new(struct vmm *vm, enum img_format format, struct vmm_disk *file, bool grows,
 		   struct vmm_disk **ret_disk, char **ret_error)
 {
+	static _Alignas(4096) uint8_t zeros[ZERO_BYTES]; /* never written */
 	struct image_disk *d = calloc(1, sizeof(*d));
 	int r;
 
@@ -195,11 +207,9 @@ static int one_new(struct vmm *vm, enum img_format format, struct vmm_disk *file
 	d->disk.may_discard = format == IMG_VHDX && !file->readonly;
 	d->below.grows = grows;
 	d->ready_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	r = d->ready_fd < 0					   ? -errno
-	    : posix_memalign((void **)&d->zeros, 4096, ZERO_BYTES) ? -ENOMEM
-								   : 0;
+	r = d->ready_fd < 0 ? -errno : 0;
 	if (r == 0) {
-		memset(d->zeros, 0, ZERO_BYTES);
+		d->zeros = zeros;
 		for (unsigned i = 0; i < VMM_DISK_ZERO_MAX / ZERO_BYTES; i++)
 			d->zero_iov[i] = (struct iovec){ d->zeros, ZERO_BYTES };
 		r = vmm_io_add(vm->io, d->ready_fd, EPOLLIN, vmm_image_ready, d, &d->ready_item);
@@ -301,7 +311,7 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *
 	disk->parent = below;
 	r = vmm_disk_image_finish(below, ret_error);
 	below->readonly = true;
-	r = r < 0 ? r : disk->ops->open(disk, below->generation, ret_error);
+	r = r < 0 ? r : chain_open(disk, below->generation, 1, ret_error);
 	if (r == 0 && (disk->size_bytes != below->size_bytes || disk->align_bytes != below->align_bytes))
 		r = vmm_error(ret_error, EINVAL, "the new file has a disk of %llu bytes, and it had %llu", (unsigned long long)disk->size_bytes,
 			      (unsigned long long)below->size_bytes);
@@ -360,7 +370,7 @@ static int top_pop(struct vmm *vm, unsigned number, char **ret_error)
 	below->may_discard = top->may_discard;
 	if (below->file)
 		((struct image_disk *)below)->keeps_id = true;
-	r = below->ops->open(below, top->generation, ret_error);
+	r = chain_open(below, top->generation, 0, ret_error);
 	if (r < 0)
 		return r;
 	pthread_mutex_lock(&vm->dev_lock);
@@ -372,21 +382,31 @@ static int top_pop(struct vmm *vm, unsigned number, char **ret_error)
 	return 0;
 }
 
-int vmm_disk_image_pop(struct vmm *vm, unsigned number, struct vmm_disk *upper, char **ret_error)
+/* Unlinks an overlay below the active one, and reads the tables of its two neighbours again. */
+static int middle_pop(struct vmm *vm, struct vmm_disk *top, struct vmm_disk *upper, char **ret_error)
 {
-	struct vmm_disk *top = vm->disks[number], *child = top, *file = upper->file;
+	struct image_disk *grandchild = NULL;
+	struct vmm_disk *child = top;
 	int r;
 
-	if (upper == top) {
-		r = top_pop(vm, number, ret_error);
-	} else {
-		while (child->parent != upper)
-			child = child->parent;
-		pthread_mutex_lock(&vm->dev_lock);
-		child->parent = upper->parent;
-		pthread_mutex_unlock(&vm->dev_lock);
-		r = top->ops->open(top, top->generation, ret_error); /* all tables are read anew */
-	}
+	for (; child->parent != upper; child = child->parent)
+		grandchild = (struct image_disk *)child;
+	pthread_mutex_lock(&vm->dev_lock);
+	child->parent = upper->parent;
+	pthread_mutex_unlock(&vm->dev_lock);
+	r = chain_open(child, top->generation, 1, ret_error);
+	if (r < 0 || !grandchild)
+		return r;
+	r = img_parent_set(grandchild->img, ((struct image_disk *)child)->img);
+	/* A merge that failed at its last step may have changed ids further up. */
+	return r < 0 ? image_open(top, top->generation, ret_error) : 0;
+}
+
+int vmm_disk_image_pop(struct vmm *vm, unsigned number, struct vmm_disk *upper, char **ret_error)
+{
+	struct vmm_disk *top = vm->disks[number], *file = upper->file;
+	int r = upper == top ? top_pop(vm, number, ret_error) : middle_pop(vm, top, upper, ret_error);
+
 	if (r < 0)
 		return r;
 	pthread_mutex_lock(&vm->dev_lock);

@@ -462,7 +462,7 @@ int vmm_disk_csv_new(struct vmm_csv *csv, struct vmm_uring *ring, const struct v
 
 	if (!d)
 		return vmm_error(ret_error, ENOMEM, "disk %s: %s", c->path,
-				 csv->n_disks < VMM_FILES_MAX ? "out of memory" : "the VM has more than 256 files with its checkpoints");
+				 csv->n_disks < VMM_FILES_MAX ? "out of memory" : "the VM has too many disk and checkpoint files");
 	vmm_udisk_init(&d->u, &csv_ops, ring, csv->on_fenced, csv->vm);
 	d->u.disk.readonly = c->readonly;
 	d->u.hold_errors = true;

@@ -199,6 +199,22 @@ static void zeros_give(struct work *w, uint64_t len)
 	}
 }
 
+/* Skips overlays without data at offset: each would cost a round of the event loop.  May shorten *len. */
+static int backing_read(struct work *w, uint64_t *len, uint64_t offset)
+{
+	struct vmm_disk *from = w->d->disk.parent;
+
+	for (; from->parent && ((struct image_disk *)from)->img; from = from->parent) {
+		struct img_extent e;
+
+		img_map(((struct image_disk *)from)->img, offset, *len, &e);
+		if (e.where != IMG_PARENT || offset + e.len_bytes > from->parent->size_bytes)
+			break;
+		*len = e.len_bytes;
+	}
+	return part_send(w, from, *len, offset);
+}
+
 /* Gives to the file, or to the parent, what has a place; the first block without one stops a write.
  */
 static void work_go_on(struct work *w)
@@ -229,7 +245,7 @@ static void work_go_on(struct work *w)
 		if (e.where == IMG_HERE)
 			w->res = part_send(w, d->disk.file, e.len_bytes, e.file_offset_bytes);
 		else if (e.where == IMG_PARENT && offset < below)
-			w->res = part_send(w, d->disk.parent, e.len_bytes, offset);
+			w->res = backing_read(w, &e.len_bytes, offset);
 		else
 			zeros_give(w, e.len_bytes);
 		w->at_bytes += e.len_bytes;

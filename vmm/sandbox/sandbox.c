@@ -20,9 +20,10 @@
 #include <unistd.h>
 
 #include "vmm/error.h"
+#include "vmm/layout.h"
 #include "vmm/sandbox/rundir.h"
 
-#define FILES_MAX    1024
+#define FILES_MAX    (1024 + 2 * VMM_FILES_MAX) /* an image has a device and an eventfd */
 #define CAPS_MAX     63 /* numbers of capabilities that a kernel may have */
 #define ROOT_FLAGS   (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 #define ROOT_OPTIONS "size=64k,nr_inodes=64,mode=0755"

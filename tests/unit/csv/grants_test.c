@@ -3,6 +3,7 @@
 #include "csv/owner/grants.h"
 #include "tests/unit/unit.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +14,7 @@ static const char *whose;
 /* web is at node 1 with generation 5 and moves to node 2 with 6; mail is at node 3. */
 static struct csv_grants *table(void)
 {
-	struct csv_grants *g = calloc(1, sizeof(*g) + 2 * sizeof(g->vms[0]));
+	struct csv_grants *g = calloc(1, csv_grants_bytes(2));
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(g);
 	g->seq = 9;
@@ -25,6 +26,7 @@ static struct csv_grants *table(void)
 	strcpy(g->vms[1].vm, "mail");
 	g->vms[1].fh[0] = mail;
 	g->vms[1].generation[2] = 1;
+	csv_grants_index(g);
 	return g;
 }
 
@@ -79,4 +81,32 @@ static void io(void)
 	free(g);
 }
 
-UNIT_MAIN("grants", {"no table", no_table}, {"xopen", xopen}, {"io", io})
+static void many_vms(void)
+{
+	enum { VMS = 8000 };
+	struct csv_grants *g = calloc(1, csv_grants_bytes(VMS));
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(g);
+	g->seq = 1;
+	g->count = VMS;
+	for (unsigned i = 0; i < VMS; i++) {
+		snprintf(g->vms[i].vm, sizeof(g->vms[i].vm), "vm%u", i);
+		g->vms[i].generation[0] = i + 1;
+		for (unsigned d = 0; d < CSV_GRANTS_DISKS; d++)
+			g->vms[i].fh[d].ino = 1000 + i * CSV_GRANTS_DISKS + d;
+	}
+	csv_grants_index(g);
+	for (unsigned i = 0; i < VMS; i++) {
+		const char *vm = g->vms[i].vm;
+		struct csv_fh fh = g->vms[i].fh[i % CSV_GRANTS_DISKS];
+
+		CU_ASSERT_EQUAL(csv_grants_xopen(g, fh, 1, vm, i + 1, &whose), CSV_GRANTS_YES);
+		CU_ASSERT_EQUAL(csv_grants_xopen(g, fh, 1, vm, i + 2, &whose), CSV_GRANTS_TOO_HIGH);
+		CU_ASSERT_EQUAL(csv_grants_io(g, fh, 2, &whose), CSV_GRANTS_NOT_HERE);
+		CU_ASSERT_STRING_EQUAL(whose, vm);
+	}
+	CU_ASSERT_EQUAL(csv_grants_io(g, iso, 2, &whose), CSV_GRANTS_YES);
+	free(g);
+}
+
+UNIT_MAIN("grants", {"no table", no_table}, {"xopen", xopen}, {"io", io}, {"many VMs", many_vms})
