@@ -35,7 +35,7 @@ static int key_mode_check(const char *path, char **ret_error)
 		return fail(ret_error, errno, "private key", path, strerror(errno));
 	if (!(st.st_mode & 077))
 		return 0;
-	(void)snprintf(why, sizeof(why), "mode is %04o, allowed is 0600 or stricter",
+	(void)snprintf(why, sizeof(why), "mode is %04o; expected 0600 or stricter",
 		       (unsigned)(st.st_mode & 07777));
 	return fail(ret_error, EACCES, "private key", path, why);
 }
@@ -145,7 +145,7 @@ static int keys_load(const char *dir, const char *role, struct cl_tls_keys **ret
 	if (rc < 1) {
 		cl_tls_keys_put(keys);
 		return fail(ret_error, EBADMSG, "CA certificate", ca,
-			    rc ? gnutls_strerror(rc) : "holds no certificate");
+			    rc ? gnutls_strerror(rc) : "contains no certificate");
 	}
 	/* A pair that is being replaced is half new for a moment. */
 	for (int i = 0; i < PAIR_TRIES; i++) {

@@ -41,7 +41,7 @@ static int role_check(const struct cl_tls_creds *creds, const char *peer, gnutls
 					  more, &len_more) == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE)
 		return 0;
 	(void)snprintf(refusal, sizeof(refusal),
-		       "the certificate of %.64s has the role '%.32s', allowed here is '%s'", peer,
+		       "the certificate of %.64s has the role '%.32s'; expected '%s'", peer,
 		       rc >= 0 ? role : "", creds->role);
 	return -EKEYREJECTED;
 }
@@ -76,7 +76,7 @@ static int pin_check(const struct cl_tls_creds *creds, gnutls_x509_crt_t crt,
 	unsigned status = ~0u;
 	gnutls_x509_crt_t ca;
 
-	(void)snprintf(refusal, sizeof(refusal), "the peer's certificate is of another cluster");
+	(void)snprintf(refusal, sizeof(refusal), "the peer's certificate belongs to another cluster");
 	if (gnutls_x509_crt_init(&ca) < 0)
 		return -ENOMEM;
 	if (gnutls_x509_crt_import(ca, last, GNUTLS_X509_FMT_DER) < 0 ||
@@ -171,7 +171,7 @@ static int session_new(struct cl_tls_creds *creds, int fd, unsigned flags, bool 
 	struct cl_tls *tls = calloc(1, sizeof(*tls));
 	int rc;
 
-	(void)snprintf(refusal, sizeof(refusal), "no memory");
+	(void)snprintf(refusal, sizeof(refusal), "out of memory");
 	if (!tls)
 		return -ENOMEM;
 	if (gnutls_init(&tls->session, flags | GNUTLS_NO_SIGNAL) < 0) {
@@ -241,13 +241,13 @@ bool cl_tls_peer_is(const struct cl_tls *tls, const char *name, uint64_t admissi
 			       tls->peer);
 	else if (strcmp(tls->peer, name) != 0)
 		(void)snprintf(refusal, sizeof(refusal),
-			       "the peer is node %.64s, allowed here is node %.64s", tls->peer,
+			       "the peer is node %.64s; expected node %.64s", tls->peer,
 			       name);
 	else
 		(void)snprintf(refusal, sizeof(refusal),
 			       "the certificate of %.64s is of an earlier admission (%" PRIu64
-			       ", now it is %" PRIu64
-			       "): that machine was taken out of the cluster",
+			       ", current: %" PRIu64
+			       "): that node was removed from the cluster",
 			       tls->peer, tls->admission, admission);
 	return false;
 }

@@ -36,7 +36,7 @@ static int backing_find(struct csv_vol *v, char *error)
 	rc = csv_lun_super_read(lun, &super);
 	csv_lun_close(lun);
 	if (rc) {
-		snprintf(error, CSVD_TEXT, "%s: no Holdfast volume there: %s", v->device,
+		snprintf(error, CSVD_TEXT, "%s: no Holdfast volume found: %s", v->device,
 			 strerror(-rc));
 		return rc;
 	}
@@ -183,8 +183,8 @@ int csvd_attach(struct csvd *d, const struct csv_attach *a, char *error)
 		if (!memcmp(v->uuid, uuid, sizeof(uuid)) &&
 		    (v->paths || !strcmp(v->device, a->device)) && v->prkey == a->prkey && !v->state.down)
 			return 0;
-		snprintf(error, CSVD_TEXT, "volume %s is attached already%s", a->volume,
-			 v->state.down ? " and down: detach it first" : " with other arguments");
+		snprintf(error, CSVD_TEXT, "volume %s is already attached%s", a->volume,
+			 v->state.down ? " and down; detach the volume first" : " with other arguments");
 		return -EEXIST;
 	}
 	v = vol_new(d, a);
@@ -297,7 +297,7 @@ int csvd_detach(struct csv_vol *v, bool force, char *error)
 
 	pthread_mutex_lock(&v->admin);
 	if (v->owner) {
-		snprintf(error, CSVD_TEXT, "volume %s is owned by this node: release it first",
+		snprintf(error, CSVD_TEXT, "volume %s is owned by this node; release the volume first",
 			 v->name);
 		rc = -EBUSY;
 	} else if (csvd_disks_users(v, users, sizeof(users)) && !force) {

@@ -236,7 +236,7 @@ static struct csv_grants *grants_parse(struct request *r)
 	}
 	g = calloc(1, sizeof(*g) + count * sizeof(g->vms[0]));
 	if (!g) {
-		snprintf(r->error, sizeof(r->error), "no memory");
+		snprintf(r->error, sizeof(r->error), "out of memory");
 		return NULL;
 	}
 	g->seq = (uint64_t)seq;
@@ -340,7 +340,7 @@ static int do_member_gone(struct request *r)
 			continue;
 		rc = one;
 		snprintf(r->error, sizeof(r->error),
-			 "volume %s: an operation of node %llu is still under way", v->name,
+			 "volume %s: an operation of node %llu is still in progress", v->name,
 			 (unsigned long long)node);
 	}
 	return rc;
@@ -485,7 +485,7 @@ static int do_file_disown(struct request *r)
 	if (!v || r->error[0])
 		return v ? -EINVAL : -ENODEV;
 	if (!cl_name_valid(vm)) {
-		snprintf(r->error, sizeof(r->error), "file-disown: '%.63s' is not a VM's name", vm);
+		snprintf(r->error, sizeof(r->error), "file-disown: '%.63s' is not a valid VM name", vm);
 		return -EINVAL;
 	}
 	return csv_file_disown(v, path, vm, r->error);
@@ -504,7 +504,7 @@ static int disk_may(struct request *r, bool may)
 	}
 	rc = csv_seal_change(r->d, vm, volume, path, may);
 	if (rc == -ENOENT)
-		snprintf(r->error, sizeof(r->error), "%s: VM %s does not run here", r->verb, vm);
+		snprintf(r->error, sizeof(r->error), "%s: VM %s is not running on this node", r->verb, vm);
 	return rc;
 }
 
@@ -614,7 +614,7 @@ void csvd_control(void *arg, struct cl_ctl_request req, const char *verb, const 
 	}
 	r = calloc(1, sizeof(*r));
 	if (!r) {
-		cl_ctl_reply_error(d->ctl, req, ENOMEM, "no memory");
+		cl_ctl_reply_error(d->ctl, req, ENOMEM, "out of memory");
 		return;
 	}
 	r->d = d;
@@ -622,7 +622,7 @@ void csvd_control(void *arg, struct cl_ctl_request req, const char *verb, const 
 	r->msg = json_deep_copy(msg);
 	snprintf(r->verb, sizeof(r->verb), "%s", verb);
 	if (pthread_create(&t, NULL, request_main, r)) {
-		cl_ctl_reply_error(d->ctl, req, EAGAIN, "no thread");
+		cl_ctl_reply_error(d->ctl, req, EAGAIN, "cannot create a thread");
 		json_decref(r->msg);
 		free(r);
 		return;

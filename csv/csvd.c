@@ -115,7 +115,7 @@ static int start(struct csvd *d, const char **ret_what)
 		return -EIO;
 	rc = csv_map_init();
 	if (rc)
-		cl_warning("device-mapper: %s; no volume can be attached without it", strerror(-rc));
+		cl_warning("device-mapper: %s; volumes cannot be attached", strerror(-rc));
 	d->instance = d->instance >> 1 | 1; /* fits a JSON integer, and is never 0 */
 	d->began_ms = cl_now_ms();
 	d->rpc_fd = d->disk_fd = -1;
@@ -215,9 +215,14 @@ int main(int argc, char **argv)
 			printf("csvd %s\n", PACKAGE_VERSION);
 			return 0;
 		}
-		printf("usage: csvd [--help | --version | --disable-devices]\n"
-		       "Cluster shared volumes of this node; started and told what to do by clusterd.\n"
-		       "See csvd(8).\n");
+		printf("usage: csvd [OPTION]\n"
+		"Serves this node's cluster shared volumes under the control of clusterd.\n"
+		"\n"
+		"  --disable-devices  fail all I/O on Holdfast's mapped devices, then exit\n"
+		"  -h, --help         show this help\n"
+		"  -V, --version      show the version\n"
+		"\n"
+		"See csvd(8).\n");
 		return c == 'h' ? 0 : 2;
 	}
 	if (optind < argc) {
@@ -243,7 +248,7 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	if (pthread_create(&ticker, NULL, tick_main, &d)) {
-		cl_error("cannot start: no thread");
+		cl_error("cannot start: cannot create a thread");
 		return 1;
 	}
 	cl_notice("ready");

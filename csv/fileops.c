@@ -203,7 +203,7 @@ int csv_file_disown(struct csv_vol *v, const char *path, const char *vm, char *e
 	if (rc)
 		snprintf(error, CSVD_TEXT, "%s/%.200s: %s", v->name, path,
 			 rc == -ETXTBSY ? "in use by a VM" :
-			 rc == -EPERM	? "it is the disk of another VM" :
+			 rc == -EPERM	? "the file is the disk of another VM" :
 					  strerror(-rc));
 	return rc;
 }
@@ -230,7 +230,7 @@ int csv_file_grow(struct csv_vol *v, const char *path, const char *vm, uint64_t 
 	}
 	if (rc)
 		snprintf(error, CSVD_TEXT, "%s/%.200s: %llu bytes: %s", v->name, path, (unsigned long long)size,
-			 rc == -EPERM ? "it is the disk of another VM" : strerror(-rc));
+			 rc == -EPERM ? "the file is the disk of another VM" : strerror(-rc));
 	*ret_size = now;
 	return rc;
 }

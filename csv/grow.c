@@ -24,7 +24,7 @@ static int records_take(struct csv_vol *v, uint64_t size_bytes, struct csv_super
 		return rc;
 	rc = csv_lun_super_read(lun, ret_super);
 	if (rc)
-		snprintf(error, CSVD_TEXT, "%s: its superblock cannot be read: %s", v->device, strerror(-rc));
+		snprintf(error, CSVD_TEXT, "%s: cannot read the superblock: %s", v->device, strerror(-rc));
 	else if (size_bytes)
 		rc = csv_lun_grow(lun, size_bytes, ret_super, error);
 	csv_lun_close(lun);
@@ -71,10 +71,10 @@ int csvd_grow(struct csv_vol *v, uint64_t term, uint64_t size_bytes, char *error
 	if (!rc && size_bytes) {
 		rc = csv_owner_grow(v->owner);
 		if (rc)
-			snprintf(error, CSVD_TEXT, "volume %s: its XFS cannot grow: %s", v->name, strerror(-rc));
+			snprintf(error, CSVD_TEXT, "volume %s: cannot grow the XFS file system: %s", v->name, strerror(-rc));
 	}
 	pthread_mutex_unlock(&v->admin);
 	if (!rc)
-		cl_notice("volume %s: has %llu MiB", v->name, (unsigned long long)(super.data_bytes >> 20));
+		cl_notice("volume %s: size is now %llu MiB", v->name, (unsigned long long)(super.data_bytes >> 20));
 	return rc;
 }

@@ -148,7 +148,7 @@ static void *hold_main(void *arg)
 	int rc = csv_pathmap_hold(v->name);
 
 	if (rc)
-		cl_warning("volume %s: its I/O cannot be held: %s", v->name, strerror(-rc));
+		cl_warning("volume %s: cannot suspend I/O: %s", v->name, strerror(-rc));
 	thread_end(v, true);
 	return NULL;
 }
@@ -171,8 +171,8 @@ int csv_paths_hold(struct csv_vol *v, char *error)
 		rc = -EAGAIN;
 	if (rc)
 		snprintf(error, CSVD_TEXT, "volume %s: %s", v->name,
-			 rc == -ENXIO  ? "its LUN has one path" :
-			 rc == -EAGAIN ? "I/O is still under way on the path that does not answer" :
+			 rc == -ENXIO  ? "the LUN has only one path" :
+			 rc == -EAGAIN ? "I/O is still in flight on the unresponsive path" :
 					 strerror(-rc));
 	return rc;
 }
@@ -200,7 +200,7 @@ int csv_paths_use(struct csv_vol *v, const char *device, char *error)
 		return 0;
 	if (rc) {
 		snprintf(error, CSVD_TEXT, "volume %s: path %.64s: %s", v->name, device,
-			 rc == -EBUSY ? "its I/O is not held" : strerror(-rc));
+			 rc == -EBUSY ? "I/O is not suspended" : strerror(-rc));
 		return rc;
 	}
 	if (strcmp(before.path_name, device)) {
@@ -223,8 +223,8 @@ int csv_paths_resize(struct csv_vol *v, char *error)
 	rc = hold_begun(v) ? -EAGAIN : csv_pathmap_resize(v->name);
 	pthread_mutex_unlock(&v->map_lock);
 	if (rc)
-		snprintf(error, CSVD_TEXT, "volume %s: the size of its LUN's map: %s", v->name,
-			 rc == -EAGAIN ? "the path in use does not answer" : strerror(-rc));
+		snprintf(error, CSVD_TEXT, "volume %s: cannot resize the multipath map: %s", v->name,
+			 rc == -EAGAIN ? "the active path does not respond" : strerror(-rc));
 	return rc;
 }
 
@@ -272,7 +272,7 @@ static void *retry_main(void *arg)
 		CL_CLEANUP_CLOSE int fd = open(map.path_name, O_RDONLY | O_DIRECT | O_CLOEXEC);
 
 		if (fd >= 0 && path_has_volume(v, fd) && !csv_pathmap_retry(v->name))
-			cl_notice("volume %s: path %s answers again", v->name, map.path_name);
+			cl_notice("volume %s: path %s responds again", v->name, map.path_name);
 	}
 	thread_end(v, false);
 	return NULL;

@@ -27,7 +27,7 @@ static void owner_changed(void *arg, const char *trouble)
 	if (trouble)
 		csvd_down(v, trouble);
 	else
-		cl_notice("volume %s: grace is over", v->name);
+		cl_notice("volume %s: grace period ended", v->name);
 }
 
 static void owner_unanswered(void *arg, uint32_t nodes, struct csv_fh fh)
@@ -147,7 +147,7 @@ int csvd_own(struct csv_vol *v, uint64_t term, uint32_t members, bool fresh, cha
 	if (rc) {
 		(void)csv_owner_release(o, error);
 		csv_owner_free(o);
-		snprintf(error, CSVD_TEXT, "no memory for the table of VMs");
+		snprintf(error, CSVD_TEXT, "out of memory for the grant table");
 		goto out;
 	}
 	pthread_rwlock_wrlock(&v->owner_lock);
@@ -212,7 +212,7 @@ static void *data_down_main(void *arg)
 	rc = rc ? rc : data;
 	if (!rc || rc == -ENXIO)
 		return NULL;
-	cl_error("volume %s: device %s cannot be put down: %s", v->name, v->data_name,
+	cl_error("volume %s: device %s cannot be disabled: %s", v->name, v->data_name,
 		 strerror(-rc));
 	pthread_mutex_lock(&v->lock);
 	v->data_cut_again = true;

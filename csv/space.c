@@ -59,7 +59,7 @@ void csv_space_start(struct csv_vol *v)
 	pthread_t thread;
 
 	if (pthread_create(&thread, NULL, space_thread, v)) {
-		cl_warning("volume %s: no thread: free space will not be shown", v->name);
+		cl_warning("volume %s: cannot create a thread; free space will not be shown", v->name);
 		return;
 	}
 	pthread_detach(thread);

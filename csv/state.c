@@ -40,7 +40,7 @@ static enum csv_state work_out(const struct csv_volume_state *s, const char **re
 		return CSV_STATE_DIRECT;
 	}
 	if (s->releasing) {
-		*ret_reason = "this node gives the volume up";
+		*ret_reason = "this node is releasing the volume";
 		return CSV_STATE_DRAINING;
 	}
 	if (!s->owner) {
@@ -52,11 +52,11 @@ static enum csv_state work_out(const struct csv_volume_state *s, const char **re
 		return CSV_STATE_PAUSED;
 	}
 	if (!s->reclaimed) {
-		*ret_reason = "the owner is told what is open here";
+		*ret_reason = "reclaiming open files from the owner";
 		return CSV_STATE_RECLAIM;
 	}
 	if (s->redirect) {
-		*ret_reason = "redirection was asked for";
+		*ret_reason = "redirected I/O was requested";
 		return CSV_STATE_FS_REDIRECTED;
 	}
 	if (s->path_lost) {

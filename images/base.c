@@ -26,7 +26,7 @@ int img_file_read(struct img_file *file, void *data, size_t len_bytes, uint64_t 
 {
 	if (!within(file, len_bytes, offset_bytes))
 		return img_say(file, EBADMSG,
-			       "%s: bytes %llu to %llu, and the file has %llu; is it cut off?",
+			       "%s: bytes %llu to %llu exceed the file size %llu; the file may be truncated",
 			       what, (unsigned long long)offset_bytes,
 			       (unsigned long long)offset_bytes + len_bytes,
 			       (unsigned long long)file->size_bytes);
@@ -38,7 +38,7 @@ int img_file_write(struct img_file *file, const void *data, size_t len_bytes, ui
 {
 	if (!within(file, len_bytes, offset_bytes))
 		return img_say(file, ENOSPC,
-			       "%s: needs %llu bytes, and the file has %llu and keeps its size",
+			       "%s: needs %llu bytes, but the file has a fixed size of %llu",
 			       what, (unsigned long long)offset_bytes + len_bytes,
 			       (unsigned long long)file->size_bytes);
 	return file->write(file, data, len_bytes, offset_bytes);
@@ -52,7 +52,7 @@ int img_file_flush(struct img_file *file)
 int img_file_resize(struct img_file *file, uint64_t size_bytes)
 {
 	return file->resize ? file->resize(file, size_bytes)
-			    : img_say(file, ENOSPC, "it needs %llu bytes, and the file keeps its %llu",
+			    : img_say(file, ENOSPC, "the image needs %llu bytes, but the file has a fixed size of %llu",
 				      (unsigned long long)size_bytes, (unsigned long long)file->size_bytes);
 }
 

@@ -73,7 +73,7 @@ static int parent_add(struct img_chain *c)
 	if (c->n == IMG_CHAIN_MAX)
 		return failed(c, -EBADMSG, c->links[0]->path, "the backing chain has more than 128 images");
 	if (!img_chain_parent_path(child, path))
-		return failed(c, -ESTALE, child->path, "it does not say where its parent is");
+		return failed(c, -ESTALE, child->path, "the image has no parent locator");
 	/* A parent is an image by its format, whatever a guest wrote into it. */
 	r = link_add(c, path, img_facts(child->img)->format, 0);
 	if (r < 0)
@@ -81,7 +81,7 @@ static int parent_add(struct img_chain *c)
 	parent = c->links[c->n - 1];
 	for (unsigned i = 0; i + 1 < c->n; i++)
 		if (same_file(c->links[i], parent))
-			return failed(c, -EBADMSG, child->path, "its parents lead back to it");
+			return failed(c, -EBADMSG, child->path, "the backing chain contains a loop");
 	r = img_parent_set(child->img, parent->img);
 	return r < 0 ? failed(c, r, child->path, child->file.file.error) : 0;
 }

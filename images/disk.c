@@ -32,20 +32,20 @@ int img_parent_set(struct img *img, struct img *parent)
 	const struct img_facts *f = &img->facts, *p = &parent->facts;
 
 	if (f->kind != IMG_DIFFERENCING)
-		return img_say(img->file, EINVAL, "it has no parent: it is %s",
+		return img_say(img->file, EINVAL, "a %s image has no parent",
 			       img_kind_name(f->kind));
 	if (p->format == IMG_RAW) { /* it says neither */
 		img->parent = parent;
 		return 0;
 	}
 	if (f->sector_bytes != p->sector_bytes)
-		return img_say(img->file, EBADMSG, "sectors of %u bytes, and its parent's have %u",
+		return img_say(img->file, EBADMSG, "sector size %u differs from the parent's sector size %u",
 			       f->sector_bytes, p->sector_bytes);
 	if (memcmp(f->parent_id, p->id, IMG_GUID_BYTES) != 0 &&
 	    memcmp(f->parent_id_next, p->id, IMG_GUID_BYTES) != 0)
 		return img_say(img->file, ESTALE,
-			       "the parent is not as it was when this image was made on it: it was "
-			       "written since, or is another");
+			       "parent mismatch: the parent was modified or replaced after this "
+			       "image was created");
 	img->parent = parent;
 	return 0;
 }
@@ -107,7 +107,7 @@ int img_resize(struct img *img, uint64_t size_bytes)
 int img_parent_note(struct img *img, const struct img_make *make)
 {
 	if (img->facts.kind != IMG_DIFFERENCING)
-		return img_say(img->file, EINVAL, "it has no parent");
+		return img_say(img->file, EINVAL, "the image has no parent");
 	return img->ops->parent_note(img, make);
 }
 
@@ -123,10 +123,10 @@ static int parent_read(struct img *img, void *data, uint64_t len_bytes, uint64_t
 	uint64_t there = offset_bytes < size ? img_min(len_bytes, size - offset_bytes) : 0;
 
 	if (!img->parent)
-		return img_say(img->file, ENOENT, "its parent is not open");
+		return img_say(img->file, ENOENT, "the parent image is not open");
 	memset((uint8_t *)data + there, 0, len_bytes - there);
 	if (there && img_read(img->parent, data, there, offset_bytes) < 0)
-		return img_say(img->file, EIO, "its parent: %.200s", img->parent->file->error);
+		return img_say(img->file, EIO, "parent image: %.200s", img->parent->file->error);
 	return 0;
 }
 

@@ -102,7 +102,7 @@ static int file_resize(struct img_file *file, uint64_t size_bytes)
 	const struct img_posix *f = (struct img_posix *)file;
 
 	if (ftruncate(f->fd, (off_t)size_bytes) < 0)
-		return failed(file, "set its size", size_bytes);
+		return failed(file, "set the file size", size_bytes);
 	file->size_bytes = size_bytes;
 	return 0;
 }
@@ -123,7 +123,7 @@ static int size_get(struct img_posix *f)
 	f->device = S_ISBLK(st.st_mode);
 	if (f->device)
 		return ioctl(f->fd, BLKGETSIZE64, &f->file.size_bytes) < 0
-			       ? failed(&f->file, "ask for its size", 0)
+			       ? failed(&f->file, "get the file size", 0)
 			       : 0;
 	f->file.resize = file_resize;
 	errno = S_ISDIR(st.st_mode) ? EISDIR : ENOTBLK;

@@ -58,7 +58,7 @@ int img_create(struct img_file *file, const struct img_make *make)
 		return file->resize ? file->resize(file, make->size_bytes) : 0;
 	default:
 		return img_say(file, EOPNOTSUPP,
-			       "format %s cannot be made; allowed: raw, vhdx, vhd",
+			       "format %s cannot be created; allowed: raw, vhdx, vhd",
 			       img_format_name(make->format));
 	}
 }

@@ -57,13 +57,13 @@ static int cluster_unpack(struct qcow2 *q, uint64_t cluster)
 	q->unpacked_cluster = 0;
 	if (at >= f->size_bytes)
 		return img_say(f, EBADMSG,
-			       "cluster %llu: at %llu, and the file has %llu bytes; is it cut off?",
+			       "cluster %llu: offset %llu exceeds the file size %llu; the file may be truncated",
 			       (unsigned long long)cluster, (unsigned long long)at,
 			       (unsigned long long)f->size_bytes);
 	len = img_min(len, f->size_bytes - at);
 	r = img_file_read(f, q->packed, len, at, "compressed cluster");
 	if (r == 0 && (!f->inflate || f->inflate(q->unpacked, size, q->packed, len) < 0))
-		r = img_say(f, EBADMSG, "cluster %llu: it cannot be unpacked",
+		r = img_say(f, EBADMSG, "cluster %llu: decompression failed",
 			    (unsigned long long)cluster);
 	if (r == 0)
 		q->unpacked_cluster = cluster + 1;
@@ -107,7 +107,7 @@ static int parent_format_check(struct qcow2 *q, const uint8_t *h)
 		if (r < 0 || !img_be(e, 4))
 			return r;
 		if (img_be(e, 4) == BACKING_FORMAT && (img_be(e + 4, 4) != 5 || memcmp(e + 8, "qcow2", 5) != 0))
-			return img_say(file, EOPNOTSUPP, "its backing file is not qcow2: qemu-img can convert it");
+			return img_say(file, EOPNOTSUPP, "the backing file is not qcow2; convert the image with qemu-img");
 		at += 8 + img_round_up(img_be(e + 4, 4), 8);
 	}
 	return 0;
@@ -134,7 +134,8 @@ static int cluster_check(struct qcow2 *q, uint64_t cluster, uint64_t e)
 	used_extend(q, at ? at + len : 0);
 	if ((!(e & L2_PACKED) && (!at || e & L2_ZERO)) || at + len <= f->size_bytes)
 		return 0;
-	return img_say(f, EBADMSG, "cluster %llu: at %llu, and the file has %llu bytes; is it cut off?",
+	return img_say(f, EBADMSG, "cluster %llu: offset %llu exceeds the file size %llu; the "
+				   "file may be truncated",
 		       (unsigned long long)cluster, (unsigned long long)at, (unsigned long long)f->size_bytes);
 }
 
@@ -163,12 +164,12 @@ static int parent_read(struct qcow2 *q, const uint8_t *h)
 	if (!at)
 		return 0;
 	if (!len || len >= IMG_NAME_MAX)
-		return img_say(file, EBADMSG, "a parent's name of %llu bytes",
+		return img_say(file, EBADMSG, "invalid backing file name of %llu bytes",
 			       (unsigned long long)len);
-	r = img_file_read(file, name, len, at, "the parent's name");
+	r = img_file_read(file, name, len, at, "backing file name");
 	for (uint64_t i = 0; i < len && r == 0; i++)
 		if ((uint8_t)name[i] < 0x20)
-			r = img_say(file, EBADMSG, "the parent's name is no text");
+			r = img_say(file, EBADMSG, "the backing file name is not valid text");
 	if (r == 0 && name[0] == '/') {
 		memcpy(f->parent_path, name, len + 1);
 		name[0] = 0;
@@ -187,17 +188,17 @@ static int clusters_read(struct qcow2 *q, uint64_t l1_offset, uint64_t l1_entrie
 	int r = 0;
 
 	if (l1_entries < tables)
-		return img_say(f, EBADMSG, "a table of %llu entries; it needs %llu",
+		return img_say(f, EBADMSG, "the L1 table has %llu entries; expected %llu",
 			       (unsigned long long)l1_entries, (unsigned long long)tables);
 	for (uint64_t t = 0; t < tables && r == 0; t++) {
 		uint64_t n = img_min(per_table, q->img.facts.blocks - t * per_table), at;
 
-		r = img_file_read(f, entry, 8, l1_offset + t * 8, "first table");
+		r = img_file_read(f, entry, 8, l1_offset + t * 8, "L1 table");
 		at = img_be(entry, 8) & OFFSET_MASK;
 		if (r < 0 || !at)
 			continue;
 		used_extend(q, at + size);
-		r = img_file_read(f, q->unpacked, n * 8, at, "second table");
+		r = img_file_read(f, q->unpacked, n * 8, at, "L2 table");
 		for (uint64_t i = 0; i < n && r == 0; i++) {
 			uint64_t e = img_be(q->unpacked + i * 8, 8);
 
@@ -227,12 +228,12 @@ static int header_read(struct qcow2 *q)
 	f->size_bytes = img_be(h + 24, 8);
 	f->sector_bytes = f->physical_bytes = 512;
 	if (memcmp(h, "QFI\xfb", 4) != 0)
-		return img_say(file, EBADMSG, "it does not begin like a qcow2");
+		return img_say(file, EBADMSG, "no qcow2 signature");
 	if (version < 2 || version > 3 || features & ~(uint64_t)(FEATURE_DIRTY | FEATURE_PACKING) ||
 	    img_be(h + 32, 4) || (features & FEATURE_PACKING && h[104]))
 		return img_say(file, EOPNOTSUPP,
-			       "qcow2 version %llu, features %llx; allowed: 2 or 3, not encrypted, "
-			       "zlib: qemu-img can convert it",
+			       "qcow2 version %llu, features %llx; allowed: 2 or 3, not "
+			       "encrypted, zlib; convert the image with qemu-img",
 			       (unsigned long long)version, (unsigned long long)features);
 	if (q->bits < 9 || q->bits > 21 || !f->size_bytes || f->size_bytes % 512 ||
 	    f->size_bytes >> q->bits >= CLUSTERS_MAX)
@@ -259,7 +260,7 @@ int img_qcow2_open(struct img_file *file, unsigned flags, struct img **ret_img)
 	int r;
 
 	if (flags & IMG_WRITE)
-		return img_say(file, EROFS, "a qcow2 can only be read; convert it to a VHDX");
+		return img_say(file, EROFS, "qcow2 images are read-only; convert the image to VHDX");
 	q = img_alloc(file, 1, sizeof(*q));
 	if (!q)
 		return -ENOMEM;

@@ -28,7 +28,7 @@ static int footer_read(struct vhd *v, bool *ret_at_end)
 	r = img_file_read(file, p, sizeof(p), 0, "footer");
 	if (r == 0 && (!vhd_footer_decode(p, &v->footer) || v->footer.type == 2))
 		r = img_say(file, EBADMSG,
-			    "no valid footer, neither at its end nor at its beginning");
+			    "no valid footer at the start or end of the file");
 	return r;
 }
 
@@ -52,7 +52,8 @@ static int facts_set(struct vhd *v, bool at_end)
 			(unsigned long long)f->size_bytes);
 	if (f->kind == IMG_FIXED && f->size_bytes > v->footer_offset)
 		return img_say(v->img.file, EBADMSG,
-			       "a fixed disk of %llu bytes, and the file has %llu; is it cut off?",
+			       "the fixed disk has %llu bytes, but the file only %llu; the file "
+			       "may be truncated",
 			       (unsigned long long)f->size_bytes,
 			       (unsigned long long)v->img.file->size_bytes);
 	return 0;
@@ -90,10 +91,10 @@ static int parent_read(struct vhd *v, const uint8_t *h)
 		/* Relative to this file's folder, UTF-16 little-endian. */
 		if (memcmp(e, "W2ru", 4) != 0 || len >= sizeof(text))
 			continue;
-		r = img_file_read(file, text, len, img_be(e + 16, 8), "the parent's name");
+		r = img_file_read(file, text, len, img_be(e + 16, 8), "backing file name");
 		if (r == 0 &&
 		    !img_text_read(text, len, false, f->parent_name, sizeof(f->parent_name)))
-			r = img_say(file, EBADMSG, "the parent's name is no text");
+			r = img_say(file, EBADMSG, "the backing file name is not valid text");
 	}
 	return r;
 }
@@ -110,7 +111,7 @@ static int map_read(struct vhd *v, uint64_t block)
 	if (!map)
 		return -ENOMEM;
 	r = img_file_read(v->img.file, map, v->map_bytes, (uint64_t)v->places[block] * VHD_SECTOR,
-			  "map of sectors");
+			  "sector bitmap");
 	while (r == 0 && i < sectors && map[i / 8] >> (7 - i % 8) & 1)
 		i++;
 	v->whole[block] = r == 0 && i == sectors;
@@ -147,7 +148,7 @@ static int blocks_check(struct vhd *v, uint64_t table_bytes)
 		if ((at + len) * VHD_SECTOR > file->size_bytes)
 			r = img_say(
 				file, EBADMSG,
-				"block %llu: at %llu, and the file has %llu bytes; is it cut off?",
+				"block %llu: offset %llu exceeds the file size %llu; the file may be truncated",
 				(unsigned long long)i, (unsigned long long)at * VHD_SECTOR,
 				(unsigned long long)file->size_bytes);
 		else if (!at ||
@@ -157,7 +158,7 @@ static int blocks_check(struct vhd *v, uint64_t table_bytes)
 			 begins[u] || (u && begins[u - 1] && at - begins[u - 1] < len) ||
 			 (begins[u + 1] && begins[u + 1] - at < len))
 			r = img_say(file, EBADMSG,
-				    "block %llu: something else is at its place %llu too",
+				    "block %llu: overlaps other data at offset %llu",
 				    (unsigned long long)i, (unsigned long long)at * VHD_SECTOR);
 		else
 			begins[u] = (uint32_t)at;
@@ -210,7 +211,7 @@ static int header_read(struct vhd *v)
 		return r;
 	if (memcmp(h, "cxsparse", 8) != 0 || img_be(h + 36, 4) != vhd_checksum(h, sizeof(h), 36) ||
 	    img_be(h + 24, 2) != 1)
-		return img_say(file, EBADMSG, "its header is not valid");
+		return img_say(file, EBADMSG, "invalid dynamic disk header");
 	block = img_be(h + 32, 4);
 	v->table_offset = img_be(h + 16, 8);
 	if (block < BLOCK_MIN || block > BLOCK_MAX || block & (block - 1) ||

@@ -92,7 +92,7 @@ int vhd_resize(struct img *img, uint64_t size_bytes)
 	if (f->kind == IMG_FIXED)
 		return fixed_resize(v, size_bytes);
 	if (f->kind == IMG_DIFFERENCING && size_bytes < f->size_bytes)
-		return img_say(img->file, EINVAL, "it has a parent, so it cannot become smaller");
+		return img_say(img->file, EINVAL, "a differencing disk cannot shrink");
 	if (size_bytes > f->size_bytes && in && v->places[last] != VHD_NONE)
 		r = img->file->zero(img->file, f->block_bytes - in,
 				    (uint64_t)v->places[last] * VHD_SECTOR + v->map_bytes + in);

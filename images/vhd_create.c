@@ -17,7 +17,7 @@ static int locator_write(struct img_file *file, uint8_t *header, unsigned i, con
 	size_t len = img_text_write(name, text, sizeof(text), false);
 
 	if (!len)
-		return img_say(file, EINVAL, "the parent's name is no valid UTF-8, or too long");
+		return img_say(file, EINVAL, "the parent's name is too long or not valid UTF-8");
 	memcpy(e, code, 4);
 	img_be_put(e + 4, 4, (VHD_LOCATORS_BYTES / 2));
 	img_be_put(e + 8, 4, len);
@@ -99,8 +99,8 @@ int img_vhd_create(struct img_file *file, const struct img_make *make)
 	    block < (512u << 10) || block > (256u << 20) || block & (block - 1))
 		return img_say(file, EINVAL,
 			       "a VHD of %llu bytes, sectors of %u, blocks of %u; allowed: whole "
-			       "sectors of 512 up to "
-			       "2040 GiB, a power of 2 from 512 KiB to 256 MiB; VHDX can do more",
+			       "sectors of 512 up to 2040 GiB, a power of 2 from 512 KiB to 256 "
+			       "MiB; VHDX has higher limits",
 			       (unsigned long long)make->size_bytes, make->sector_bytes, block);
 	end = fixed ? make->size_bytes
 		    : TABLE_AT + table + (make->kind == IMG_DIFFERENCING ? VHD_LOCATORS_BYTES : 0);

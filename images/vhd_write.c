@@ -226,7 +226,7 @@ int vhd_next(struct img *img, int result, struct img_step *ret_step)
 
 	if (v->failed)
 		return img_say(img->file, EIO,
-			       "an earlier change of its tables failed: open it anew");
+			       "an earlier metadata update failed; reopen the image");
 	if (result < 0) {
 		v->failed = v->phase >= VHD_COMMIT;
 		v->phase = VHD_IDLE;

@@ -109,7 +109,7 @@ static int header_read(struct opening *o, bool *ret_logged)
 		o->v->slot = i;
 	}
 	if (!found)
-		return img_say(o->file, EBADMSG, "neither of its two headers is valid");
+		return img_say(o->file, EBADMSG, "both VHDX headers are invalid");
 	h = o->v->header;
 	*ret_logged = memcmp(h.log, none, 16) != 0;
 	if (h.version != 1 || (*ret_logged && h.log_version))
@@ -131,12 +131,13 @@ static int take(struct opening *o, uint64_t offset_bytes, uint64_t len_bytes, co
 	if (offset_bytes % IMG_MIB || offset_bytes < VHDX_HEADERS_END ||
 	    offset_bytes >= o->file_bytes || len_bytes > o->file_bytes - offset_bytes)
 		return img_say(o->file, EBADMSG,
-			       "%s %llu: %llu bytes at %llu, and the file has %llu; is it cut off?",
+			       "%s %llu: %llu bytes at offset %llu exceed the file size %llu; the"
+			       " file may be truncated",
 			       what, (unsigned long long)index, (unsigned long long)len_bytes,
 			       (unsigned long long)offset_bytes, (unsigned long long)o->file_bytes);
 	if (!img_space_take(&o->v->space, offset_bytes / IMG_MIB,
 			    (len_bytes + IMG_MIB - 1) / IMG_MIB))
-		return img_say(o->file, EBADMSG, "%s %llu: something else is at its place %llu too",
+		return img_say(o->file, EBADMSG, "%s %llu: overlaps other data at offset %llu",
 			       what, (unsigned long long)index, (unsigned long long)offset_bytes);
 	return 0;
 }
@@ -161,7 +162,7 @@ static int regions_read(struct opening *o)
 			      "region table");
 		if (r < 0 || regions_valid(t))
 			break;
-		r = img_say(o->file, EBADMSG, "neither of its two region tables is valid");
+		r = img_say(o->file, EBADMSG, "both region tables are invalid");
 	}
 	for (uint32_t i = 0; r == 0 && i < img_le(t + 8, 4); i++) {
 		const uint8_t *e = t + 16 + (size_t)i * 32;
@@ -171,7 +172,7 @@ static int regions_read(struct opening *o)
 
 		if (!bat && !metadata && img_le(e + 28, 4) & 1)
 			return img_say(o->file, EOPNOTSUPP,
-				       "region %u is required and not known here", i);
+				       "required region %u is not supported", i);
 		r = take(o, offset, len, "region", i);
 		if (bat) {
 			o->v->bat_offset = offset;
@@ -183,7 +184,7 @@ static int regions_read(struct opening *o)
 	}
 	if (r == 0 && (!o->v->bat_bytes || o->v->metadata_bytes < VHDX_TABLE_BYTES))
 		r = img_say(o->file, EBADMSG,
-			    "no region with the block table, or none with the metadata");
+			    "the block table region or the metadata region is missing");
 	return r;
 }
 
@@ -197,7 +198,7 @@ static int items_find(struct opening *o)
 		return r;
 	n = (uint32_t)img_le(t + 10, 2);
 	if (memcmp(t, "metadata", 8) != 0 || n > ENTRIES_MAX)
-		return img_say(o->file, EBADMSG, "the metadata have no valid table");
+		return img_say(o->file, EBADMSG, "invalid metadata table");
 	for (uint32_t i = 0; i < n; i++) {
 		const uint8_t *e = t + 32 + (size_t)i * 32;
 		uint64_t offset = img_le(e + 16, 4), len = img_le(e + 20, 4);
@@ -207,13 +208,14 @@ static int items_find(struct opening *o)
 			k++;
 		if (k == VHDX_ITEMS && img_le(e + 24, 4) & 4)
 			return img_say(o->file, EOPNOTSUPP,
-				       "metadata item %u is required and not known here", i);
+				       "required metadata item %u is not supported", i);
 		if (k == VHDX_ITEMS)
 			continue;
 		if (o->items[k].len || len > ITEM_MAX || offset < VHDX_TABLE_BYTES ||
 		    offset + len > o->v->metadata_bytes)
 			return img_say(o->file, EBADMSG,
-				       "metadata item %u: %llu bytes at %llu, or twice", i,
+				       "metadata item %u (%llu bytes at offset %llu) is out of "
+				       "bounds or duplicated", i,
 				       (unsigned long long)len, (unsigned long long)offset);
 		o->items[k].offset = o->v->metadata_offset + offset;
 		o->items[k].len = (uint32_t)len;
@@ -263,12 +265,12 @@ static int locator_entry(struct opening *o, const uint8_t *item, uint32_t len, c
 
 	if (key + key_len > len || value + value_len > len)
 		return img_say(o->file, EBADMSG,
-			       "metadata: the parent's description reaches beyond its item");
+			       "metadata: the parent locator is out of bounds");
 	if (!img_text_read(item + key, key_len, false, name, sizeof(name)))
 		return 0;
 	if (!img_text_read(item + value, value_len, false, text, sizeof(text)))
 		return img_say(o->file, EBADMSG,
-			       "metadata: the parent's %s is no text, or longer than %u bytes",
+			       "metadata: the parent's %s is not valid text or exceeds %u bytes",
 			       name, IMG_NAME_MAX);
 	if (!strcmp(name, "parent_linkage") && !guid_read(text, f->parent_id))
 		return img_say(o->file, EBADMSG,
@@ -289,14 +291,14 @@ static int locator_read(struct opening *o)
 	int r;
 
 	if (len < 20)
-		return img_say(o->file, EBADMSG, "it has a parent, and does not say which");
+		return img_say(o->file, EBADMSG, "the differencing disk does not identify a parent");
 	item = img_alloc(o->file, len, 1);
 	if (!item)
 		return -ENOMEM;
 	r = item_read(o, VHDX_ITEM_PARENT, item, len);
 	n = (uint32_t)img_le(item + 18, 2);
 	if (r == 0 && (memcmp(item, vhdx_guid_locator, 16) != 0 || 20 + (uint64_t)n * 12 > len))
-		r = img_say(o->file, EOPNOTSUPP, "its parent is no VHDX file");
+		r = img_say(o->file, EOPNOTSUPP, "the parent is not a VHDX file");
 	for (uint32_t i = 0; i < n && r == 0; i++)
 		r = locator_entry(o, item, len, item + 20 + (size_t)i * 12);
 	o->file->free(item);
@@ -349,11 +351,11 @@ static int bitmap_read(struct opening *o, uint64_t chunk)
 	if ((e & 7) != VHDX_PRESENT)
 		return img_say(
 			o->file, EBADMSG,
-			"chunk %llu: blocks that are there in part, and no map of their sectors",
+			"chunk %llu: partially present blocks have no sector bitmap",
 			(unsigned long long)chunk);
 	v->bitmaps[chunk] = img_alloc(o->file, IMG_MIB, 1);
 	return v->bitmaps[chunk]
-		       ? meta_read(o, v->bitmaps[chunk], IMG_MIB, e >> 20 << 20, "sector map")
+		       ? meta_read(o, v->bitmaps[chunk], IMG_MIB, e >> 20 << 20, "sector bitmap")
 		       : -ENOMEM;
 }
 
@@ -418,7 +420,8 @@ static int bat_read(struct opening *o)
 	if (entries * 8 > o->v->bat_bytes || entries * 8 > BAT_MAX)
 		return img_say(
 			o->file, EBADMSG,
-			"a table of %llu bytes for %llu blocks; allowed: enough, and at most %llu",
+			"a table of %llu bytes for %llu blocks; allowed: an entry for each block,"
+			" at most %llu bytes",
 			(unsigned long long)o->v->bat_bytes, (unsigned long long)v->n_blocks,
 			(unsigned long long)BAT_MAX);
 	v->n_pages = (entries * 8 + VHDX_SECTOR - 1) / VHDX_SECTOR;
@@ -434,7 +437,7 @@ static int bat_read(struct opening *o)
 	for (uint64_t i = 0; f->kind == IMG_DIFFERENCING && i < chunks && r == 0; i++) {
 		uint64_t e = v->bat[i * (v->ratio + 1ull) + v->ratio];
 
-		r = (e & 7) == VHDX_PRESENT ? take(o, e >> 20 << 20, IMG_MIB, "sector map", i) : 0;
+		r = (e & 7) == VHDX_PRESENT ? take(o, e >> 20 << 20, IMG_MIB, "sector bitmap", i) : 0;
 	}
 	for (uint64_t i = 0; i < v->n_blocks && r == 0; i++)
 		r = block_check(o, i);

@@ -158,7 +158,7 @@ int vhdx_resize(struct img *img, uint64_t size_bytes)
 			       "a VHDX of %llu bytes; allowed: whole sectors up to 64 TiB",
 			       (unsigned long long)size_bytes);
 	if (f->kind == IMG_DIFFERENCING && size_bytes < f->size_bytes)
-		return img_say(img->file, EINVAL, "it has a parent, so it cannot become smaller");
+		return img_say(img->file, EINVAL, "a differencing disk cannot shrink");
 	r = ends_clear(v, size_bytes);
 	v->n_changed = 0;
 	r = r < 0 ? r : table_grow(v, chunks * (v->ratio + 1ull));
@@ -175,7 +175,7 @@ int vhdx_parent_note(struct img *img, const struct img_make *make)
 	size_t len = vhdx_locator_encode(make, item);
 	uint64_t end = VHDX_TABLE_BYTES;
 	int r = !t     ? -ENOMEM
-		: !len ? img_say(f, EINVAL, "the parent's name is no valid UTF-8, or too long")
+		: !len ? img_say(f, EINVAL, "the parent's name is too long or not valid UTF-8")
 		       : 0;
 
 	r = r < 0 ? r : img_file_read(f, t, VHDX_TABLE_BYTES, v->metadata_offset, "metadata");
@@ -188,15 +188,15 @@ int vhdx_parent_note(struct img *img, const struct img_make *make)
 			end = img_le(p + 16, 4) + img_le(p + 20, 4);
 	}
 	if (r == 0 && !e)
-		r = img_say(f, EINVAL, "it has no parent");
+		r = img_say(f, EINVAL, "the image has no parent");
 	v->n_changed = 0;
 	if (r == 0) {
 		uint64_t at = len <= img_le(e + 20, 4) ? img_le(e + 16, 4) : img_round_up(end, 8);
 
 		if (at + len > v->metadata_bytes)
 			r = img_say(f, ENOSPC,
-				    "its metadata have no room for the parent's name; hfimg "
-				    "compact makes some");
+				    "no space for the parent's name in the metadata region; run "
+				    "hfimg compact first");
 		img_le_put(e + 16, 4, at);
 		img_le_put(e + 20, 4, len);
 		r = r < 0 ? r : put(v, item, len, v->metadata_offset + at);

@@ -103,7 +103,7 @@ static int metadata_write(struct making *m)
 		len[VHDX_ITEM_PARENT] = vhdx_locator_encode(make, items + 40);
 		if (!len[VHDX_ITEM_PARENT])
 			return img_say(m->file, EINVAL,
-				       "the parent's name is missing, no valid UTF-8, or too long");
+				       "the parent's name is missing, too long or not valid UTF-8");
 	}
 	memset(t, 0, VHDX_TABLE_BYTES);
 	memcpy(t, "metadata", 8);

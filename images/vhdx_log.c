@@ -139,11 +139,11 @@ static int active_find(struct img_file *file, struct scan *s, struct vhdx_log *l
 	if (!s->budget_bytes || !log->sequence)
 		return img_say(
 			file, EBADMSG,
-			"the log has no valid entry, but the header names one; if QEMU crashed while writing it, copy it with qemu-img convert");
+			"the header refers to a log that has no valid entry; if QEMU crashed "
+			"while writing the image, copy the image with qemu-img convert");
 	if (file->size_bytes < flushed)
 		return img_say(file, EBADMSG,
-			       "the file has %llu bytes, and had %llu when its log was written: it "
-			       "was cut off",
+			       "the file is truncated: %llu bytes, but the log records %llu",
 			       (unsigned long long)file->size_bytes, (unsigned long long)flushed);
 	if (log->last_offset > VHDX_FILE_MAX)
 		return img_say(file, EBADMSG, "log: a file of %llu bytes; allowed: at most %llu",

@@ -56,7 +56,7 @@ static int change_apply(void *arg, const uint8_t *data, uint64_t len_bytes, uint
 	struct img_file *f = arg;
 
 	if (offset_bytes > f->size_bytes || len_bytes > f->size_bytes - offset_bytes)
-		return img_say(f, EBADMSG, "the log changes bytes at %llu, and the file has %llu",
+		return img_say(f, EBADMSG, "a log entry at offset %llu exceeds the file size %llu",
 			       (unsigned long long)offset_bytes, (unsigned long long)f->size_bytes);
 	return data ? f->write(f, data, len_bytes, offset_bytes)
 		    : f->zero(f, len_bytes, offset_bytes);
@@ -373,7 +373,7 @@ int vhdx_next(struct img *img, int result, struct img_step *ret_step)
 
 	if (v->failed)
 		return img_say(img->file, EIO,
-			       "an earlier change of its tables failed: open it anew");
+			       "an earlier metadata update failed; reopen the image");
 	ret_step->kind = none;
 	while (result == 0 && ret_step->kind == none)
 		result = advance(v, ret_step);

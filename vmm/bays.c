@@ -154,7 +154,7 @@ static int fill(struct vmm *vm, unsigned i, const struct vmm_config_disk *c, cha
 	int r;
 
 	if (vmm_disk_image_named(c))
-		return vmm_error(ret_error, EOPNOTSUPP, "disk %s/%s: only a raw image can come while the VM runs", c->volume, c->path);
+		return vmm_error(ret_error, EOPNOTSUPP, "disk %s/%s: only raw images can be hot-plugged", c->volume, c->path);
 	r = vmm_disk_csv_fill(vm->disks[i], c, vm->generation, ret_error);
 	if (r < 0)
 		return r;
@@ -175,10 +175,10 @@ int vmm_bay_plug(struct vmm *vm, const struct vmm_config_disk *c, char **ret_err
 	int r;
 
 	if (i == vm->n_disks)
-		return vmm_error(ret_error, EOPNOTSUPP, "this VM was started without bays: a disk comes with its next start");
+		return vmm_error(ret_error, EOPNOTSUPP, "the VM was started without hotplug slots; stop the VM to add a disk");
 	now = &vm->bays[c->bay - 1];
 	if (!vm->disks[i]->empty && (strcmp(now->volume, c->volume) != 0 || strcmp(now->path, c->path) != 0))
-		return vmm_error(ret_error, EBUSY, "bay %u has disk %s/%s", c->bay, now->volume, now->path);
+		return vmm_error(ret_error, EBUSY, "hotplug slot %u is in use by disk %s/%s", c->bay, now->volume, now->path);
 	if (!vm->disks[i]->empty && await(vm, c->bay, true, 0))
 		return 0; /* asked again */
 	r = vm->disks[i]->empty ? fill(vm, i, c, ret_error) : 0;
@@ -187,11 +187,12 @@ int vmm_bay_plug(struct vmm *vm, const struct vmm_config_disk *c, char **ret_err
 	(void)vmm_disk_name(vm, i, name, sizeof(name));
 	r = comes(vm, c->bay);
 	if (r == 0)
-		cl_notice("disk %s is in bay %u now, and the guest uses it", name, c->bay);
+		cl_notice("disk %s attached in hotplug slot %u", name, c->bay);
 	if (r == 0 || r == -EAGAIN)
 		return r == 0 ? 0 : in_flight(name, ret_error);
 	empty(vm, i);
-	return vmm_error(ret_error, ENODEV, "its guest did not take disk %s: it needs a system that runs, with ACPI hot-plug and a virtio driver", name);
+	return vmm_error(ret_error, ENODEV, "the guest did not accept disk %s; hotplug needs a "
+					    "running OS with ACPI hotplug and a virtio driver", name);
 }
 
 int vmm_bay_unplug(struct vmm *vm, unsigned bay, char **ret_error)
@@ -205,9 +206,9 @@ int vmm_bay_unplug(struct vmm *vm, unsigned bay, char **ret_error)
 	(void)vmm_disk_name(vm, i, name, sizeof(name));
 	r = leaves(vm, bay);
 	if (r < 0)
-		return r == -EAGAIN ? in_flight(name, ret_error) : vmm_error(ret_error, EBUSY, "its guest does not let go of disk %s", name);
+		return r == -EAGAIN ? in_flight(name, ret_error) : vmm_error(ret_error, EBUSY, "the guest does not let go of disk %s", name);
 	empty(vm, i);
-	cl_notice("disk %s has left bay %u", name, bay);
+	cl_notice("disk %s detached from hotplug slot %u", name, bay);
 	return 0;
 }
 
@@ -234,20 +235,21 @@ int vmm_bay_net_plug(struct vmm *vm, const uint8_t mac[6], uint16_t mtu, char **
 	int r;
 
 	if (!net)
-		return vmm_error(ret_error, EOPNOTSUPP, "this VM was started without a place for a network: it comes with its next start");
+		return vmm_error(ret_error, EOPNOTSUPP, "the VM was started without a NIC hotplug slot; stop the VM to add a NIC");
 	if (vmm_net_is(net) && memcmp(net->mac, mac, 6) != 0)
-		return vmm_error(ret_error, EBUSY, "there is another network in that place");
+		return vmm_error(ret_error, EBUSY, "the NIC hotplug slot is in use by another NIC");
 	if (vmm_net_is(net) && await(vm, VMM_BAY_NET, true, 0))
 		return 0; /* asked again */
 	if (!vmm_net_is(net))
 		net_change(vm, net, mac, mtu);
 	r = comes(vm, VMM_BAY_NET);
 	if (r == 0)
-		cl_notice("a network has come, and the guest uses it");
+		cl_notice("NIC attached");
 	if (r == 0 || r == -EAGAIN)
-		return r == 0 ? 0 : in_flight("the network", ret_error);
+		return r == 0 ? 0 : in_flight("the NIC", ret_error);
 	net_change(vm, net, (const uint8_t[6]){ 0 }, 0);
-	return vmm_error(ret_error, ENODEV, "its guest did not take the network: it needs a system that runs, with ACPI hot-plug and a virtio driver");
+	return vmm_error(ret_error, ENODEV, "the guest did not accept the NIC; hotplug needs a "
+					    "running OS with ACPI hotplug and a virtio driver");
 }
 
 int vmm_bay_net_unplug(struct vmm *vm, char **ret_error)
@@ -259,8 +261,8 @@ int vmm_bay_net_unplug(struct vmm *vm, char **ret_error)
 		return 0; /* asked again */
 	r = leaves(vm, VMM_BAY_NET);
 	if (r < 0)
-		return r == -EAGAIN ? in_flight("the network", ret_error) : vmm_error(ret_error, EBUSY, "its guest does not let go of the network");
+		return r == -EAGAIN ? in_flight("the NIC", ret_error) : vmm_error(ret_error, EBUSY, "the guest does not let go of the NIC");
 	net_change(vm, net, (const uint8_t[6]){ 0 }, 0);
-	cl_notice("a network has left");
+	cl_notice("NIC detached");
 	return 0;
 }

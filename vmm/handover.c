@@ -50,9 +50,9 @@ int vmm_handover_receive(int stream_fd, struct vmm_inherited *ret, char **ret_er
 
 	*ret = (struct vmm_inherited){ 0 };
 	if (n < 0)
-		return vmm_error(ret_error, errno, "the vmm before: %s", strerror(errno));
+		return vmm_error(ret_error, errno, "the previous vmm: %s", strerror(errno));
 	if (!head || head->cmsg_level != SOL_SOCKET || head->cmsg_type != SCM_RIGHTS)
-		return vmm_error(ret_error, EPIPE, "the vmm before has handed nothing over");
+		return vmm_error(ret_error, EPIPE, "the previous vmm handed nothing over");
 	ret->count = (unsigned)((head->cmsg_len - CMSG_LEN(0)) / sizeof(int));
 	memcpy(ret->fds, CMSG_DATA(head), ret->count * sizeof(int));
 	return 0;
@@ -69,9 +69,9 @@ int vmm_inherited_memory(struct vmm_inherited *in, uint64_t size_bytes, char **r
 	struct stat st;
 
 	if (fd < 0 || fcntl(fd, F_GET_SEALS) < 0 || fstat(fd, &st) < 0)
-		return vmm_error(ret_error, EINVAL, "the vmm before has handed no memory over");
+		return vmm_error(ret_error, EINVAL, "the previous vmm did not hand over the guest memory");
 	if ((uint64_t)st.st_size != size_bytes)
-		return vmm_error(ret_error, EINVAL, "the guest has %llu KiB of memory and firmware; configured here are %llu",
+		return vmm_error(ret_error, EINVAL, "the guest has %llu KiB of memory and firmware, but %llu are configured",
 				 (unsigned long long)st.st_size >> 10, (unsigned long long)size_bytes >> 10);
 	return cl_steal_fd(&fd);
 }
@@ -81,7 +81,7 @@ int vmm_inherited_tap(struct vmm_inherited *in, const char *name, char **ret_err
 	CL_CLEANUP_CLOSE int fd = next(in);
 
 	if (fd < 0 || !vmm_tap_is(fd, name))
-		return vmm_error(ret_error, EINVAL, "tap %s: the vmm before has not handed all its queues over", name);
+		return vmm_error(ret_error, EINVAL, "tap %s: the previous vmm did not hand over all queues", name);
 	return cl_steal_fd(&fd);
 }
 

@@ -83,7 +83,7 @@ static void on_fenced(struct vmm_udisk *d)
 {
 	struct vmm *vm = d->arg;
 
-	cl_error("a disk's LUN refused our write: another node has fenced this one; stopping the VM");
+	cl_error("reservation conflict on a disk's LUN: this node was fenced; stopping the VM");
 	vmm_stop(vm, VMM_EXIT_FENCED);
 }
 

@@ -94,7 +94,7 @@ static int memory_check(const struct vmm *vm, char **ret_error)
 				 "addresses of %u bits)",
 				 mib, (unsigned long long)most, bits);
 	if (!available)
-		cl_warning("/proc/meminfo does not say how much memory is left");
+		cl_warning("cannot read the available memory from /proc/meminfo");
 	else if (mib - not_mib > available && !vm->inherited)
 		return vmm_error(ret_error, ENOMEM,
 				 "memory_mib: %u; allowed on this host now: at most %llu (memory "
@@ -118,7 +118,7 @@ static int rom_size(struct vmm *vm, uint64_t *ret_bytes, char **ret_error)
 	if (stat(path, &st) < 0)
 		return vmm_error(ret_error, errno, "firmware %s: %s", path, strerror(errno));
 	if (!S_ISREG(st.st_mode) || !vmm_firmware_size_ok((uint64_t)st.st_size))
-		return vmm_error(ret_error, EINVAL, "firmware %s: its size is not that of a firmware; allowed: SeaBIOS or OVMF",
+		return vmm_error(ret_error, EINVAL, "firmware %s: invalid size; allowed: SeaBIOS or OVMF",
 				 path);
 	*ret_bytes = (uint64_t)st.st_size + vmm_option_roms_bytes(vm->config);
 	if (!vm->config->vars[0])
@@ -126,7 +126,7 @@ static int rom_size(struct vmm *vm, uint64_t *ret_bytes, char **ret_error)
 	if (stat(vm->config->vars, &st) < 0)
 		return vmm_error(ret_error, errno, "vars %s: %s", vm->config->vars, strerror(errno));
 	if (!S_ISREG(st.st_mode) || !vmm_firmware_size_ok((uint64_t)st.st_size))
-		return vmm_error(ret_error, EINVAL, "vars %s: its size is not that of a firmware's variables; allowed: OVMF's", vm->config->vars);
+		return vmm_error(ret_error, EINVAL, "vars %s: invalid size; allowed: an OVMF variable store", vm->config->vars);
 	vm->vars_bytes = (uint32_t)st.st_size;
 	*ret_bytes += vm->vars_bytes;
 	return 0;
@@ -144,11 +144,11 @@ static int video_new(struct vmm *vm, char **ret_error)
 
 	vm->video_fd = memfd_create("display", MFD_CLOEXEC);
 	if (vm->video_fd < 0 || ftruncate(vm->video_fd, VMM_VIDEO_FILE_BYTES) < 0)
-		return vmm_error(ret_error, errno, "display: its memory: %s", strerror(errno));
+		return vmm_error(ret_error, errno, "display memory: %s", strerror(errno));
 	for (unsigned i = 0; i < CL_ARRAY_LEN(parts); i++)
 		if (mmap(parts[i].at, parts[i].len_bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, vm->video_fd,
 			 parts[i].offset) == MAP_FAILED)
-			return vmm_error(ret_error, errno, "display: its memory: %s", strerror(errno));
+			return vmm_error(ret_error, errno, "display memory: %s", strerror(errno));
 	return 0;
 }
 
@@ -241,7 +241,7 @@ static int hyperv_get(struct vmm *vm, bool on, char **ret_error)
 	if (ioctl(vm->kvm_fd, KVM_CHECK_EXTENSION, KVM_CAP_SYS_HYPERV_CPUID) <= 0 ||
 	    ioctl(vm->kvm_fd, KVM_CHECK_EXTENSION, KVM_CAP_HYPERV_SYNIC2) <= 0 ||
 	    ioctl(vm->kvm_fd, KVM_GET_SUPPORTED_HV_CPUID, offer) < 0)
-		return on ? vmm_error(ret_error, ENOTSUP, "enlightenments: this host's KVM has none") : 0;
+		return on ? vmm_error(ret_error, ENOTSUP, "enlightenments: not supported by this host's KVM") : 0;
 	spare = calloc(1, sizeof(*spare) + HYPERV_ENTRIES * sizeof(spare->entries[0]));
 	if (!spare)
 		return vmm_error(ret_error, ENOMEM, "CPUID: out of memory");
@@ -277,7 +277,7 @@ static int cpuid_get(struct vmm *vm, char **ret_error)
 	if (!limit || !limit->vendor)
 		return 0;
 	if (vm->offer.vendor != limit->vendor)
-		return vmm_error(ret_error, EOPNOTSUPP, "processor: %s; this host's is %s", cl_cpu_vendor_name(limit->vendor),
+		return vmm_error(ret_error, EOPNOTSUPP, "processor: %s; the host CPU is %s", cl_cpu_vendor_name(limit->vendor),
 				 cl_cpu_vendor_name(vm->offer.vendor));
 	if (cl_cpu_missing(&vm->offer, limit, missing, sizeof(missing)))
 		return vmm_error(ret_error, EOPNOTSUPP, "processor: this host lacks %s", missing);
@@ -463,11 +463,11 @@ static int disk_fits(struct vmm *vm, unsigned i, char **ret_error)
 	pthread_mutex_unlock(&vm->dev_lock);
 	if (!fits)
 		return vmm_error(ret_error, EINVAL,
-				 "disk %u: needs blocks of %u bytes, but its guest was told %u", i,
+				 "disk %u: needs blocks of %u bytes, but the guest uses %u", i,
 				 d->align_bytes, blk->block_promised);
 	if (blk->size_promised > d->size_bytes)
 		return vmm_error(
-			ret_error, EINVAL, "disk %u: %llu bytes, but its guest was told %llu", i,
+			ret_error, EINVAL, "disk %u: %llu bytes, but the guest expects %llu", i,
 			(unsigned long long)d->size_bytes, (unsigned long long)blk->size_promised);
 	return 0;
 }
@@ -510,12 +510,12 @@ int vmm_disk_grow(struct vmm *vm, unsigned disk, uint64_t size_bytes, char **ret
 
 	(void)vmm_disk_name(vm, disk, name, sizeof(name));
 	if (!d->ops->grow)
-		return vmm_error(ret_error, EOPNOTSUPP, "disk %s is on no volume: it cannot grow", name);
+		return vmm_error(ret_error, EOPNOTSUPP, "disk %s is not on a volume and cannot grow", name);
 	/* It is the file that grows; an image in it keeps its disk, and has room for more blocks. */
 	if (vmm_disk_io(d)->size_bytes < size_bytes)
 		r = d->ops->grow(d, ret_error);
 	if (r == 0 && vmm_disk_io(d)->size_bytes < size_bytes)
-		r = vmm_error(ret_error, EAGAIN, "disk %s has %llu bytes, and not %llu yet", name,
+		r = vmm_error(ret_error, EAGAIN, "disk %s has %llu bytes and has not yet grown to %llu", name,
 			      (unsigned long long)vmm_disk_io(d)->size_bytes, (unsigned long long)size_bytes);
 	return r < 0 ? r : disk_fits(vm, disk, ret_error);
 }

@@ -38,8 +38,19 @@ struct options {
 
 static int usage(FILE *to, int status)
 {
-	(void)fprintf(to, "usage: vmm --config FILE [--incoming | --restore FILE | --take-over FD] [--foreground] [--trace]\n"
-			  "       vmm --processor\n");
+	(void)fprintf(to, "usage: vmm --config FILE [OPTIONS]\n"
+		"       vmm --processor\n"
+		"Runs one VM. Started by clusterd; see vmm(8).\n"
+		"\n"
+		"  --config FILE   the VM's configuration (JSON)\n"
+		"  --incoming      wait for an incoming migration\n"
+		"  --restore FILE  continue from a saved state\n"
+		"  --take-over FD  take a running VM over from another vmm\n"
+		"  --foreground    log to standard error instead of vmm.log\n"
+		"  --trace         log the guest's port and MMIO accesses\n"
+		"  --processor     print the host CPU features that guests can use\n"
+		"  --help          show this help\n"
+		"  --version       show the version\n");
 	return status;
 }
 

@@ -38,7 +38,7 @@ int vmm_paging_new(struct vmm *vm, char **ret_error)
 	vm->paged_from = ((uint64_t)vm->config->memory_mib << 20) - bytes;
 	vm->paged_fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 	if (vm->paged_fd < 0 || fallocate(vm->paged_fd, 0, 0, (off_t)bytes) < 0)
-		return vmm_error(ret_error, errno, "%s: a file of %u MiB for memory that is lacking: %s", dir, vm->config->paged_mib,
+		return vmm_error(ret_error, errno, "%s: cannot create a paging file of %u MiB: %s", dir, vm->config->paged_mib,
 				 strerror(errno));
 	at = mmap(paged_host(vm), bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, vm->paged_fd, 0);
 	if (at == MAP_FAILED)
@@ -85,12 +85,12 @@ int vmm_paging_end(struct vmm *vm, char **ret_error)
 			   (off_t)vm->paged_from) == MAP_FAILED)
 		r = -errno;
 	if (r < 0)
-		return vmm_error(ret_error, -r, "memory from its file: %s", strerror(-r));
+		return vmm_error(ret_error, -r, "cannot read the paging file: %s", strerror(-r));
 	(void)madvise(host, bytes, MADV_HUGEPAGE);
 	(void)madvise(host, bytes, MADV_DONTDUMP);
 	__atomic_store_n(&vm->paged_bytes, 0, __ATOMIC_RELEASE);
 	close(cl_steal_fd(&vm->paged_fd));
-	cl_notice("all memory of the VM is memory again; it stood still for %llu ms",
+	cl_notice("all guest memory is back in RAM; the guest was paused for %llu ms",
 		  (unsigned long long)(cl_now_ns() - begin_ns) / 1000000);
 	return 0;
 }

@@ -199,9 +199,9 @@ static int disk_get(const struct reader *r, struct vmm_config_disk *d)
 	if (!vmm_config_serial_valid(d->serial))
 		return refuse(r, "serial", d->serial, "up to 20 of A-Z a-z 0-9 . _ -");
 	if (d->cdrom && d->nvram)
-		return refuse(r, "cdrom", "true", "one use of a disk");
+		return refuse(r, "cdrom", "true", "only one role per disk");
 	if (d->first && !d->cdrom)
-		return refuse(r, "first", "true", "it beside \"cdrom\": true; else the first disk is booted first");
+		return refuse(r, "first", "true", "only with \"cdrom\": true; otherwise the first disk boots first");
 	d->readonly |= d->cdrom;
 	d->iops = (uint32_t)iops;
 	d->mbps = (uint32_t)mbps;
@@ -228,7 +228,7 @@ static int bays_get(const struct reader *r, struct vmm_config *c)
 
 	if (!array)
 		return 0;
-	(void)snprintf(allowed, sizeof(allowed), "an array of %u objects, beside at most %u disks", VMM_BAYS, VMM_DISKS_MAX - VMM_BAYS);
+	(void)snprintf(allowed, sizeof(allowed), "an array of %u objects, with at most %u other disks", VMM_BAYS, VMM_DISKS_MAX - VMM_BAYS);
 	if (!json_is_array(array) || json_array_size(array) != VMM_BAYS || c->n_disks + VMM_BAYS > VMM_DISKS_MAX)
 		return refuse_value(r, "bays", array, allowed);
 	json_array_foreach(array, i, v) {
@@ -327,7 +327,7 @@ static int net_bay_get(const struct reader *r, struct vmm_config *c)
 	if (!v)
 		return 0;
 	if (!json_is_object(v) || c->n_nets == VMM_NETS_MAX || !json_object_get(r->object, "bays"))
-		return refuse_value(r, "net_bay", v, "an object, beside bays and less than 4 networks");
+		return refuse_value(r, "net_bay", v, "an object, only with bays and fewer than 4 NICs");
 	n->bay = true;
 	c->n_nets++;
 	return net_get(&sub, n);
@@ -420,7 +420,7 @@ static int strings_get(const struct reader *r, struct vmm_config *c)
 	if (e == 0)
 		e = path_get(r, "kernel", !c->firmware[0], c->kernel, sizeof(c->kernel));
 	if (e == 0 && c->firmware[0] && c->kernel[0])
-		return refuse(r, "kernel", c->kernel, "no kernel beside firmware, which boots from a disk");
+		return refuse(r, "kernel", c->kernel, "no kernel together with firmware, which boots from a disk");
 	if (e == 0)
 		e = path_get(r, "vars", false, c->vars, sizeof(c->vars));
 	if (e == 0)
@@ -446,7 +446,7 @@ static int processor_get(const struct reader *r, struct vmm_config *c)
 	int e = str_get(r, "processor", false, text, sizeof(text));
 
 	if (e == 0 && text[0] && cl_cpu_parse(text, &c->processor) < 0)
-		return refuse(r, "processor", text, "what `vmm --processor` prints");
+		return refuse(r, "processor", text, "the output of `vmm --processor`");
 	return e;
 }
 
@@ -505,9 +505,9 @@ static int vars_check(const struct reader *r, const struct vmm_config *c)
 	if (n_cds > 1)
 		return refuse(r, "cdrom", "true", "one CD in a VM");
 	if (n != (c->vars[0] ? 1 : 0))
-		return refuse(r, "vars", c->vars[0] ? c->vars : "missing", "it, with one disk that is \"nvram\": true, or neither");
+		return refuse(r, "vars", c->vars[0] ? c->vars : "missing", "only together with exactly one disk that has \"nvram\": true");
 	if (c->vars[0] && (!c->firmware[0] || c->video_rom[0]))
-		return refuse(r, "vars", c->vars, "beside the firmware that they belong to, and without video_rom");
+		return refuse(r, "vars", c->vars, "only with the matching firmware, and without video_rom");
 	return 0;
 }
 
@@ -516,9 +516,9 @@ static int netboot_get(const struct reader *r, struct vmm_config *c)
 	int e = bool_get(r, "netboot", &c->netboot);
 
 	if (e == 0 && c->netboot && !c->firmware[0])
-		return refuse(r, "netboot", "true", "it beside firmware");
+		return refuse(r, "netboot", "true", "only with firmware");
 	if (e == 0 && c->net_rom[0] && (!c->netboot || c->vars[0]))
-		return refuse(r, "net_rom", c->net_rom, "it beside netboot and a BIOS; a UEFI has its own driver");
+		return refuse(r, "net_rom", c->net_rom, "only with netboot and a BIOS; UEFI has a built-in driver");
 	return e;
 }
 
@@ -592,7 +592,8 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 	if (e == 0)
 		e = bool_get(r, "display", &c->display);
 	if (e == 0 && c->display && !c->firmware[0])
-		e = refuse(r, "display", "true", "a display beside firmware; a kernel that is given has the serial console");
+		e = refuse(r, "display", "true", "a display only with firmware; direct kernel "
+						 "boot uses the serial console");
 	if (e == 0)
 		e = vars_check(r, c);
 	if (e == 0 && c->video_rom[0] && !c->display)

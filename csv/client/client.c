@@ -169,7 +169,7 @@ static int remote_connect(struct csv_vol *v, const struct target *t, uint32_t fl
 		rc = -EPROTO;
 	if (!rc && h.status) {
 		*ret_why = h.status == -EACCES ? "the owner refuses this node"
-					       : "the owner does not own it yet";
+					       : "the new owner has not mounted the volume yet";
 		rc = -EAGAIN;
 	}
 	if (rc)
@@ -425,7 +425,7 @@ static void recall_unanswered(struct csv_vol *v)
 	pthread_mutex_lock(&v->lock);
 	link = v->link;
 	pthread_mutex_unlock(&v->lock);
-	link_fail(v, link, "a device could not be suspended for the owner");
+	link_fail(v, link, "a device could not be suspended for a layout recall");
 }
 
 struct local_recall {
@@ -480,7 +480,7 @@ static int link_connect(struct csv_vol *v, const struct target *t, const char **
 	int rc;
 
 	if (t->owner == v->d->node) {
-		*ret_why = "this node does not own it yet";
+		*ret_why = "this node has not mounted the volume yet";
 		pthread_rwlock_rdlock(&v->owner_lock);
 		if (v->owner)
 			status = csv_owner_hello(v->owner, &self, v->prkey, t->term, &sink,
@@ -553,7 +553,7 @@ static void link_up(struct csv_vol *v, const struct target *t)
 	tell(v);
 	rc = link_reclaim(v);
 	if (rc) {
-		link_fail(v, link, "the owner did not accept what is open here");
+		link_fail(v, link, "the owner rejected the reclaim of this node's open files");
 		return;
 	}
 	pthread_mutex_lock(&v->lock);

@@ -53,7 +53,7 @@ int csv_front_mount(struct csv_vol *v, char *error)
 		 "allow_other,default_permissions,fsname=holdfast:%s,subtype=csv", v->name);
 	v->fuse = fuse_session_new(&args, &csv_front_ops, sizeof(csv_front_ops), v);
 	if (!v->fuse) {
-		snprintf(error, CSVD_TEXT, "no FUSE session");
+		snprintf(error, CSVD_TEXT, "cannot create a FUSE session");
 		return -EIO;
 	}
 	if (fuse_session_mount(v->fuse, v->path)) {

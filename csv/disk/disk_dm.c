@@ -303,8 +303,8 @@ static void refused_ask(struct csvd_disk *disk, const struct csv_rpc_msg *m, str
 		return;
 	disk->refused.generation = r->generation;
 	snprintf(disk->refused.vm, sizeof(disk->refused.vm), "%s", r->vm);
-	cl_notice("volume %s: %s is not given to VM %s, generation %llu: it is the disk of VM %s, "
-		  "generation %llu", disk->v->name, disk->path, disk->vm,
+	cl_notice("volume %s: %s denied to VM %s, generation %llu: the file is the disk of VM %s,"
+		  " generation %llu", disk->v->name, disk->path, disk->vm,
 		  (unsigned long long)m->generation, r->vm, (unsigned long long)r->generation);
 }
 

@@ -155,7 +155,7 @@ static int adopt_one(void *arg, const struct csv_diskjournal *j)
 	disk->next = v->disks;
 	v->disks = disk;
 	pthread_mutex_unlock(&v->lock);
-	cl_notice("volume %s: %s of VM %s is taken over from the previous csvd, %s", v->name, disk->path,
+	cl_notice("volume %s: %s of VM %s taken over from the previous csvd, %s", v->name, disk->path,
 		  disk->vm, direct ? "direct" : "redirected");
 	return 0;
 }
@@ -187,7 +187,7 @@ static int strays_down(const struct adoption *a)
 	for (size_t i = 0; i < n; i++) {
 		if (strncmp(list[i].uuid, prefix, strlen(prefix)) || map_known(v, list[i].name))
 			continue;
-		cl_warning("volume %s: device %s is not in the journal: put down", v->name, list[i].name);
+		cl_warning("volume %s: device %s is not in the journal; removing the device", v->name, list[i].name);
 		rc = csv_map_remove(list[i].name, true);
 		if (rc && rc != -ENXIO)
 			return adopt_fail(a, rc, "device", list[i].name);

@@ -69,7 +69,7 @@ static int cut_off_locked(struct csvd_disk *disk)
 	disk->version = 0;
 	disk->cut = rc != 0;
 	if (rc)
-		cl_error("volume %s: device %s of VM %s cannot be cut off: %s", disk->v->name,
+		cl_error("volume %s: device %s of VM %s cannot be disabled: %s", disk->v->name,
 			 disk->map, disk->vm, strerror(-rc));
 	return rc;
 }
@@ -155,7 +155,7 @@ static int recall_stop(struct csvd_disk *disk)
 		pthread_mutex_unlock(&disk->dm);
 	} while (rc && patience(disk, since_ms));
 	if (rc)
-		cl_error("volume %s: device %s of VM %s can neither be suspended nor put down: %s; the "
+		cl_error("volume %s: device %s of VM %s cannot be suspended or disabled: %s; the "
 			 "owner's recall is not answered", disk->v->name, disk->map, disk->vm,
 			 strerror(-rc));
 	return rc;
@@ -244,7 +244,7 @@ static int reclaim_one(struct csv_vol *v, struct csvd_disk *k, struct csv_rpc_ms
 	pthread_mutex_unlock(&v->lock);
 	if (!rc)
 		return 0;
-	cl_error("volume %s: the owner refused to take back %s of VM %s: %s", v->name, k->path, k->vm,
+	cl_error("volume %s: the owner rejected the reclaim of %s of VM %s: %s", v->name, k->path, k->vm,
 		 strerror(-rc));
 	/* While the device may still write, the owner must not hear that the reclaim is done. */
 	rc = cut_off(k);
@@ -296,7 +296,7 @@ static void *down_thread(void *arg)
 	if (!rc)
 		inactive_set(disk);
 	else
-		cl_error("volume %s: device %s cannot be put down: %s", disk->v->name, disk->map,
+		cl_error("volume %s: device %s cannot be disabled: %s", disk->v->name, disk->map,
 			 strerror(-rc));
 	csvd_disk_put(disk);
 	return NULL;
@@ -343,8 +343,8 @@ void csvd_disks_displaced(struct csv_vol *v, const struct csv_inode *inode, cons
 	if (k) {
 		k->active = false;
 		k->mode = CSV_DISK_NONE;
-		cl_notice("volume %s: %s of VM %s, generation %llu, was given to a higher generation while it "
-			  "was redirected", v->name, k->path, vm, (unsigned long long)generation);
+		cl_notice("volume %s: %s of VM %s, generation %llu, was given to a higher "
+			  "generation during redirected I/O", v->name, k->path, vm, (unsigned long long)generation);
 		if (k->notify)
 			k->notify(k->notify_arg, k, CSV_EVENT_DISPLACED, -1, k->mode);
 	}

@@ -51,7 +51,8 @@ static int table_grow(struct csvd_disk *disk, const struct csvd_extents *x)
 	rc = csv_map_replace(disk->map, &disk->v->backing, x->e, x->n);
 	/* It may be suspended now: with the table that it had it goes on. */
 	if (rc && csv_map_resume(disk->map))
-		cl_error("volume %s: device %s of VM %s stands still: it can get neither a longer table nor go on with its own",
+		cl_error("volume %s: device %s of VM %s remains suspended: neither the new table "
+			 "nor the old one can be activated",
 			 disk->v->name, disk->map, disk->vm);
 	return rc;
 }

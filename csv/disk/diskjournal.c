@@ -138,7 +138,7 @@ int csv_diskjournal_each(struct csvd *d, int (*fn)(void *arg, const struct csv_d
 		snprintf(path, sizeof(path), "%s/%s", dir, de->d_name);
 		rc = entry_read(path, e);
 		if (rc == -EBADMSG) {
-			cl_warning("%s does not parse; skipped", path);
+			cl_warning("cannot parse %s; skipped", path);
 			rc = 0;
 			continue;
 		}

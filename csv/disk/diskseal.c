@@ -166,7 +166,7 @@ static int each(const struct csvd *d, const char *prefix,
 			continue;
 		}
 		if (rc == -EBADMSG) {
-			cl_warning("%s does not parse; skipped", path);
+			cl_warning("cannot parse %s; skipped", path);
 			rc = 0;
 			continue;
 		}
@@ -261,6 +261,6 @@ void csv_seals_tidy(const struct csvd *d)
 	int rc = each(d, "", gone_forget, NULL);
 
 	if (rc)
-		cl_warning("%s/csvd: cannot look for VMs that have ended: %s", d->run_dir,
+		cl_warning("%s/csvd: cannot check for stopped VMs: %s", d->run_dir,
 			   strerror(-rc));
 }

@@ -176,8 +176,8 @@ static int refuse(const struct session *s, const struct csv_local_msg *m, const 
 
 	if (cl_gate_say(&s->d->disk_sessions, &more))
 		cl_warning("csv.sock: VM %s (pid %d) was refused %s: volume '%s', path '%.200s', "
-			   "generation %llu; its session is for its own disks and generation alone"
-			   " (%u more since the last line)",
+			   "generation %llu; the session is restricted to the VM's disks and "
+			   "generation (%u similar messages suppressed)",
 			   s->vm, s->pid, what, m->volume, m->path,
 			   (unsigned long long)m->generation, more);
 	return -EACCES;
@@ -186,7 +186,7 @@ static int refuse(const struct session *s, const struct csv_local_msg *m, const 
 static int do_allow(struct session *s, const struct csv_local_msg *m)
 {
 	if (s->uid != 0 || s->sealed)
-		return refuse(s, m, "to name disks that it may have");
+		return refuse(s, m, "permission to add disks");
 	return csv_seal_disk_add(&s->seal, m->volume, m->path);
 }
 
@@ -195,7 +195,7 @@ static int do_seal(struct session *s, const struct csv_local_msg *m)
 	int rc;
 
 	if (s->uid != 0 || s->sealed)
-		return refuse(s, m, "to name its generation");
+		return refuse(s, m, "permission to set the generation");
 	if (!m->generation || m->generation > INT64_MAX)
 		return -EINVAL;
 	memcpy(s->seal.vm, s->vm, sizeof(s->seal.vm));
@@ -247,7 +247,7 @@ static int do_prepare(struct session *s, const struct csv_local_msg *m, struct c
 	int rc;
 
 	if (s->sealed ? !seal_has(s, m) : s->uid != 0)
-		return refuse(s, m, "to prepare a disk");
+		return refuse(s, m, "access to a disk");
 	if (m->disk >= DISKS_MAX || s->disks[m->disk])
 		return -EINVAL;
 	v = vol_await(s->d, m);
@@ -392,8 +392,8 @@ static struct session *session_new(struct csvd *d, int sock)
 	if (s->place >= 0 && s->knock >= 0)
 		return s;
 	if (cl_gate_say(&d->disk_knocks, &more))
-		cl_warning("csv.sock: uid %u (pid %d) was refused: allowed are %u sessions a uid, %u"
-			   " without a HELLO (%u more since the last line)",
+		cl_warning("csv.sock: uid %u (pid %d) was refused: the limits are %u sessions per"
+			   " uid and %u unauthenticated sessions (%u similar messages suppressed)",
 			   peer.uid, peer.pid, SESSIONS_A_UID, KNOCKS, more);
 	session_free(s);
 	return NULL;

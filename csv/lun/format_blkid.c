@@ -144,7 +144,7 @@ static int found_probe(struct csv_lun *lun, char *out)
 	blkid_probe_enable_partitions(probe, 1);
 	ret = blkid_do_safeprobe(probe);
 	if (ret == -2) {
-		snprintf(out, CSV_LUN_TEXT_MAX, "several signatures that contradict each other");
+		snprintf(out, CSV_LUN_TEXT_MAX, "several conflicting signatures");
 		ret = 1;
 		goto out;
 	}
@@ -193,7 +193,7 @@ int csv_lun_probe(struct csv_lun *lun, struct csv_lun_probe *ret_probe, char *er
 	ret_probe->too_small = lun->size_bytes < CSV_LUN_SIZE_MIN;
 	ret = in_use(lun);
 	if (ret < 0)
-		return fail_io(error, ret, lun, "checking whether it is in use");
+		return fail_io(error, ret, lun, "checking whether the device is in use");
 	ret_probe->in_use = ret;
 	if (lun->size_bytes >= CSV_LUN_DATA_OFF) {
 		ret = csv_lun_super_read(lun, &ret_probe->super);
@@ -209,7 +209,7 @@ int csv_lun_probe(struct csv_lun *lun, struct csv_lun_probe *ret_probe, char *er
 	}
 	ret = found_probe(lun, ret_probe->found);
 	if (ret < 0)
-		return fail_io(error, ret, lun, "looking for data");
+		return fail_io(error, ret, lun, "checking for existing data");
 	ret_probe->has_data = ret == 1;
 	return 0;
 }
@@ -404,7 +404,7 @@ static int format_checks(struct csv_lun *lun, const struct csv_lun_format *forma
 	int ret;
 
 	if (!cl_name_valid(format->name))
-		return fail(error, -EINVAL, "not a volume name");
+		return fail(error, -EINVAL, "invalid volume name");
 	if (!lun->is_block)
 		return fail(error, -ENOTBLK, "%s: not a block device", lun->device);
 	ret = csv_lun_probe(lun, &probe, error);
@@ -418,7 +418,7 @@ static int format_checks(struct csv_lun *lun, const struct csv_lun_format *forma
 		return fail(error, -EBUSY, "%s: is mounted or otherwise in use on this node",
 			    lun->device);
 	if (probe.has_data && !format->force)
-		return fail(error, -EEXIST, "%s: carries data: %s; nothing was changed",
+		return fail(error, -EEXIST, "%s: contains data: %s; nothing was changed",
 			    lun->device, probe.found);
 	return 0;
 }
@@ -472,7 +472,8 @@ int csv_lun_grow(struct csv_lun *lun, uint64_t size_bytes, struct csv_super *sup
 	int ret = csv_lun_layout(size_bytes, &next.data_off, &next.data_bytes);
 
 	if (ret < 0 || size_bytes > lun->size_bytes || next.data_bytes < super->data_bytes)
-		return fail(error, -EINVAL, "%s: has %llu MiB and its volume %llu MiB: it cannot have %llu MiB",
+		return fail(error, -EINVAL, "%s: the LUN has %llu MiB and the volume %llu MiB; "
+					    "cannot resize the volume to %llu MiB",
 			    lun->device, (unsigned long long)(lun->size_bytes >> 20),
 			    (unsigned long long)(super->data_bytes >> 20), (unsigned long long)(size_bytes >> 20));
 	if (next.data_bytes == super->data_bytes)

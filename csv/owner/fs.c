@@ -150,7 +150,7 @@ int csv_fs_mount(const char *device, struct csv_fs **ret_fs, char *error)
 	ctx = fsopen("xfs", FSOPEN_CLOEXEC);
 	if (ctx < 0) {
 		rc = -errno;
-		snprintf(error, CSV_FS_TEXT, "the kernel has no XFS: %s", strerror(-rc));
+		snprintf(error, CSV_FS_TEXT, "the kernel does not support XFS: %s", strerror(-rc));
 		return rc;
 	}
 	for (size_t i = 0; i < CL_ARRAY_LEN(flags); i++)

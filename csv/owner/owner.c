@@ -54,13 +54,13 @@ static int record_take(struct csv_owner *o, char *error)
 	       o->record.owner_key == c->prkey;
 	if (!mine && o->record.term >= c->term) {
 		snprintf(error, CSV_OWNER_TEXT,
-			 "the record of %s has term %llu of node %u; %llu was asked for", c->volume,
+			 "the term record of %s has term %llu of node %u; term %llu was requested", c->volume,
 			 (unsigned long long)o->record.term, o->record.owner,
 			 (unsigned long long)c->term);
 		return -ESTALE;
 	}
 	if (!mine && c->fresh && o->record.state != CSV_TERM_RELEASED) {
-		snprintf(error, CSV_OWNER_TEXT, "the record of %s says %s by node %u, not released",
+		snprintf(error, CSV_OWNER_TEXT, "the term record of %s is %s by node %u, not released",
 			 c->volume, csv_term_state_name(o->record.state), o->record.owner);
 		return -EBUSY;
 	}
@@ -71,8 +71,8 @@ static int record_take(struct csv_owner *o, char *error)
 	next.state = CSV_TERM_GRACE;
 	rc = csv_lun_term_swap(o->lun, &o->record, &next, &seen, &atomic);
 	if (rc) {
-		snprintf(error, CSV_OWNER_TEXT, "term record of %s not taken: %s", c->volume,
-			 rc == -ESTALE ? "another node changed it" : strerror(-rc));
+		snprintf(error, CSV_OWNER_TEXT, "cannot acquire the term record of %s: %s", c->volume,
+			 rc == -ESTALE ? "another node changed the record" : strerror(-rc));
 		return rc;
 	}
 	o->record = next;
@@ -488,7 +488,7 @@ int csv_owner_member_gone(struct csv_owner *o, uint32_t node)
 		grace_end(o);
 	if (rc)
 		cl_warning(
-			"volume %s: an operation of node %u, which was fenced, is still under way",
+			"volume %s: an operation of fenced node %u is still in progress",
 			o->config.volume, node);
 	csv_owner_leave(o);
 	return rc;

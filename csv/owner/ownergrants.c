@@ -135,12 +135,12 @@ int32_t csv_owner_granted(struct csv_op_ctx *c, enum csv_rpc_op op)
 		cl_warning("volume %s: node %u was refused inode %llx of VM %s (%s, generation %llu):"
 			   " %s", o->config.volume, c->peer->node,
 			   (unsigned long long)c->m->fh.ino, whose,
-			   op == CSV_OP_XOPEN || op == CSV_OP_RECLAIM ? "to open its disk" :
-									"to read or change it",
+			   op == CSV_OP_XOPEN || op == CSV_OP_RECLAIM ? "exclusive open" :
+									"read or write",
 			   (unsigned long long)c->m->generation,
-			   say == CSV_GRANTS_TOO_HIGH ? "the log gave no such generation" :
-			   say == CSV_GRANTS_OTHER_VM ? "it asked for another VM" :
-							"the log does not name that node");
+			   say == CSV_GRANTS_TOO_HIGH ? "the cluster has not issued that generation" :
+			   say == CSV_GRANTS_OTHER_VM ? "the request names another VM" :
+							"the VM is not assigned to that node");
 	if (o->mode == OWNER_CLOSING)
 		return CSV_STATUS_MOVED;
 	/*

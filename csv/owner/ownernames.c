@@ -119,7 +119,7 @@ static int disk_guard(struct csv_op_ctx *c, struct csv_fh fh, const char *what, 
 		if (rc || !record.generation)
 			return rc;
 	}
-	cl_notice("volume %s: %s of %s by node %u is refused: it is the disk of %s%s",
+	cl_notice("volume %s: %s of %s by node %u is refused: the file is the disk of %s%s",
 		  c->o->config.volume, what, name, c->peer->node, record.vm[0] ? "VM " : "a VM",
 		  record.vm);
 	return open ? -ETXTBSY : -EBUSY;
@@ -157,8 +157,8 @@ static int tree_entry(struct csv_op_ctx *c, struct tree *t, struct csv_fh dir, c
 	if (!strcmp(entry, ".") || !strcmp(entry, ".."))
 		return 0;
 	if (++t->entries > TREE_MAX) {
-		cl_notice("volume %s: %s of %s by node %u is refused: it holds more than %u files, too many "
-			  "to check whether one is the disk of a VM",
+		cl_notice("volume %s: %s of %s by node %u is refused: the directory contains more"
+			  " than %u files, too many to check for VM disks",
 			  c->o->config.volume, what, name, c->peer->node, TREE_MAX);
 		return -E2BIG;
 	}
@@ -169,7 +169,7 @@ static int tree_entry(struct csv_op_ctx *c, struct tree *t, struct csv_fh dir, c
 		return tree_add(t, a.fh);
 	if (!S_ISREG(a.mode))
 		return 0;
-	snprintf(where, sizeof(where), "%s, in which %s lies,", name, entry);
+	snprintf(where, sizeof(where), "%s, which contains %s,", name, entry);
 	return disk_guard(c, a.fh, what, where);
 }
 

@@ -142,7 +142,7 @@ void csv_owner_file_gone(struct csv_owner *o, struct csv_fh fh, bool orphan)
 	pthread_mutex_unlock(&o->lock);
 	file_free(f);
 	if (orphan && csv_fs_orphan_delete(o->fs, fh))
-		cl_warning("volume %s: hidden file %llx cannot be deleted", o->config.volume,
+		cl_warning("volume %s: cannot delete orphaned inode %llx", o->config.volume,
 			   (unsigned long long)fh.ino);
 	pthread_mutex_unlock(&o->ns_lock);
 }

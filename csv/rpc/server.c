@@ -92,13 +92,12 @@ static int32_t hello(struct conn *c, const struct csv_rpc_hdr *h, const struct c
 		unsigned more;
 
 		if (cl_gate_say(&c->d->rpc_others, &more))
-			cl_warning("refused: a peer with the certificate of %s says that it is "
-				   "node %u: %s"
-				   " (%u more since the last line)",
+			cl_warning("refused: a peer with the certificate of %s claims to be node "
+				   "%u: %s (%u similar messages suppressed)",
 				   cl_tls_peer_name(c->tls), m->node,
 				   m->node >= 1 && m->node <= CL_NODES_MAX
 					   ? cl_tls_refusal()
-					   : "there is no such number",
+					   : "invalid node id",
 				   more);
 		return -EACCES;
 	}
@@ -199,7 +198,7 @@ static void refused(struct cl_gate *gate, const char *address, const char *why)
 	unsigned more;
 
 	if (cl_gate_say(gate, &more))
-		cl_warning("port %u: a connection from %s was refused: %s (%u more since the last line)",
+		cl_warning("port %u: a connection from %s was refused: %s (%u similar messages suppressed)",
 			   CSV_RPC_PORT, address, why, more);
 }
 
@@ -268,7 +267,7 @@ static struct accepted *admit(struct csvd *d, int fd)
 	a->ticket = cl_gate_enter(a->gate, who, fd);
 	if (a->ticket >= 0)
 		return a;
-	refused(a->gate, a->address, "too many that have not said who they are");
+	refused(a->gate, a->address, "too many unauthenticated connections");
 	free(a);
 	return NULL;
 }

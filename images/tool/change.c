@@ -25,13 +25,13 @@ int tool_create(struct tool_options *o)
 	int r = 0;
 
 	if (o->n_args > 1 && tool_size_get(o->args[1], &make.size_bytes) < 0)
-		return tool_fail(o, -EINVAL, "%s: no size; allowed: a number with K, M, G or T",
+		return tool_fail(o, -EINVAL, "%s: invalid size; allowed: a number with K, M, G or T",
 				 o->args[1]);
 	if (o->n_args < 2 && !o->parent)
-		return tool_fail(o, -EINVAL, "no size for %s", o->args[0]);
+		return tool_fail(o, -EINVAL, "no size given for %s", o->args[0]);
 	if (!o->force && access(o->args[0], F_OK) == 0)
 		return tool_fail(o, -EEXIST,
-				 "%s: it is there already; allowed: another name, or --force",
+				 "%s: the file already exists; use another name or --force",
 				 o->args[0]);
 	if (o->parent) {
 		r = img_chain_open(&parents, o->parent, IMG_ANY, 0);
@@ -87,7 +87,7 @@ int tool_resize(struct tool_options *o)
 	int r;
 
 	if (tool_size_get(o->args[1], &size) < 0)
-		return tool_fail(o, -EINVAL, "%s: no size; allowed: a number with K, M, G or T",
+		return tool_fail(o, -EINVAL, "%s: invalid size; allowed: a number with K, M, G or T",
 				 o->args[1]);
 	r = img_chain_open_one(&c, o->args[0], o->from, IMG_WRITE);
 	if (r < 0)
@@ -96,8 +96,8 @@ int tool_resize(struct tool_options *o)
 		img_facts(c.links[0]->img)->block_bytes;
 	if (size < img_facts(c.links[0]->img)->size_bytes && !o->shrink)
 		r = tool_fail(o, -EINVAL,
-			      "%s: it has %llu bytes: what lies behind the new end is lost; say "
-			      "--shrink if you mean it",
+			      "%s: the disk has %llu bytes, and data beyond the new size would be"
+			      " lost; use --shrink to confirm",
 			      o->args[0],
 			      (unsigned long long)img_facts(c.links[0]->img)->size_bytes);
 	else
@@ -165,7 +165,7 @@ int tool_compact(struct tool_options *o)
 	int r;
 
 	if (snprintf(part, sizeof(part), "%s.part", o->args[0]) >= (int)sizeof(part))
-		return tool_fail(o, -EINVAL, "the file's name is too long");
+		return tool_fail(o, -EINVAL, "the file name is too long");
 	r = img_chain_open(&c, o->args[0], o->from, 0);
 	if (r < 0)
 		return tool_fail(o, r, "%s", c.error);
@@ -184,7 +184,7 @@ int tool_compact(struct tool_options *o)
 	if (r < 0 && r != -EBUSY) /* then it is another's */
 		(void)unlink(part);
 	else if (r == 0 && !o->json)
-		printf("%s: %s, before %s\n", o->args[0], tool_size(after, now),
+		printf("%s: compacted to %s from %s\n", o->args[0], tool_size(after, now),
 		       tool_size(before, then));
 	return r;
 }

@@ -52,5 +52,5 @@ int tool_confine(struct tool_options *o)
 #else
 	(void)filter_set;
 #endif
-	return r < 0 ? tool_fail(o, r, "rights cannot be given up: %s", strerror(-r)) : 0;
+	return r < 0 ? tool_fail(o, r, "cannot drop privileges: %s", strerror(-r)) : 0;
 }

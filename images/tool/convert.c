@@ -65,10 +65,10 @@ int tool_convert(struct tool_options *o)
 
 	/* The new file takes its place: a device would be one no more. */
 	if (stat(o->args[1], &st) == 0 && !S_ISREG(st.st_mode))
-		return tool_fail(o, -EINVAL, "%s: it is no regular file", o->args[1]);
+		return tool_fail(o, -EINVAL, "%s: not a regular file", o->args[1]);
 	if (!o->force && access(o->args[1], F_OK) == 0)
 		return tool_fail(o, -EEXIST,
-				 "%s: it is there already; allowed: another name, or --force",
+				 "%s: the file already exists; use another name or --force",
 				 o->args[1]);
 	if (snprintf(part, sizeof(part), "%s.part", o->args[1]) >= (int)sizeof(part))
 		return tool_fail(o, -EINVAL, "the target's name is too long");

@@ -20,7 +20,7 @@ static int grow_open(struct tool_options *o, struct layer *l, enum img_posix_mod
 	int r;
 
 	if (tool_size_get(o->args[1], ret_size) < 0)
-		return tool_fail(o, -EINVAL, "%s: not a size", o->args[1]);
+		return tool_fail(o, -EINVAL, "%s: invalid size", o->args[1]);
 	r = layer_files_open(o, l, mode, NULL);
 	r = r < 0 ? r : layer_blank_check(o, l);
 	if (r != -EEXIST)
@@ -32,7 +32,7 @@ static int grow_open(struct tool_options *o, struct layer *l, enum img_posix_mod
 	if (facts->format != IMG_VHDX || facts->kind == IMG_DIFFERENCING)
 		return tool_fail(o, -EOPNOTSUPP, "%s: allowed: a fixed or dynamic VHDX", l->path);
 	if (facts->size_bytes > *ret_size)
-		return tool_fail(o, -EINVAL, "the disk has %llu bytes already; it can only grow",
+		return tool_fail(o, -EINVAL, "the disk already has %llu bytes and can only grow",
 				 (unsigned long long)facts->size_bytes);
 	return 0;
 }

@@ -37,14 +37,13 @@ static void facts_print(const struct img_link *l)
 	       img_format_name(f->format), img_kind_name(f->kind), tool_size(f->size_bytes, size),
 	       f->sector_bytes, f->physical_bytes);
 	if (f->block_bytes)
-		printf("  blocks of %s: %llu of %llu are here; the file has %s\n",
+		printf("  blocks of %s: %llu of %llu allocated; file size %s\n",
 		       tool_size(f->block_bytes, block), (unsigned long long)f->blocks_here,
 		       (unsigned long long)f->blocks, tool_size(l->file.file.size_bytes, file));
 	if (f->log_pending)
-		printf("  it is in use, or was not closed: its log is applied when it is opened "
-		       "for writing\n");
+		printf("  in use or not closed cleanly; opening for writing replays the log\n");
 	if (f->kind == IMG_DIFFERENCING)
-		printf("  parent: %s\n", img_chain_parent_path(l, path) ? path : "not said");
+		printf("  parent: %s\n", img_chain_parent_path(l, path) ? path : "not recorded");
 }
 
 int tool_info(struct tool_options *o)
@@ -84,10 +83,10 @@ int tool_check(struct tool_options *o)
 	f = img_facts(c.links[0]->img);
 	json_object_update_new(o->result, facts_json(c.links[0]));
 	if (!o->json)
-		printf("%s: whole: %s, %llu of %llu blocks, %s free inside%s\n", o->args[0],
+		printf("%s: consistent: %s, %llu of %llu blocks, %s unused in the file%s\n", o->args[0],
 		       img_format_name(f->format), (unsigned long long)f->blocks_here,
 		       (unsigned long long)f->blocks, tool_size(f->free_bytes, size),
-		       f->log_pending ? "; it was not closed, and its log is whole" : "");
+		       f->log_pending ? "; not closed cleanly, but the log is valid" : "");
 	img_chain_close(&c);
 	return 0;
 }

@@ -61,7 +61,8 @@ int layer_image_open(struct tool_options *o, struct layer *l, unsigned flags)
 
 	/* Into a copy of a VHD a layer can be merged: no other layer has to recognise the result. */
 	if (r == 0 && img_facts(l->img)->format == IMG_VHD && !o->force)
-		return tool_fail(o, -EOPNOTSUPP, "%s: a VHD can have no checkpoints; allowed: raw and VHDX (hfimg convert)", l->path);
+		return tool_fail(o, -EOPNOTSUPP, "%s: a VHD cannot have checkpoints; allowed: raw"
+						 " and VHDX (hfimg convert)", l->path);
 	return r < 0 ? tool_fail(o, r, "%s: %s", l->path, l->file.file.error) : 0;
 }
 
@@ -164,7 +165,7 @@ static int merge(struct tool_options *o, struct layer *layer, struct layer *belo
 		return r;
 	facts = *img_facts(below->img);
 	if (facts.size_bytes < img_facts(layer->img)->size_bytes)
-		return tool_fail(o, -EINVAL, "%s: it is smaller than what stands on it", below->path);
+		return tool_fail(o, -EINVAL, "%s: the backing file is smaller than the overlay", below->path);
 	if (facts.format != IMG_RAW && !o->force)
 		r = id_announce(o, layer, &facts);
 	memcpy(facts.id, img_facts(layer->img)->id, sizeof(facts.id));

@@ -33,23 +33,35 @@ static const struct {
 static void usage(void)
 {
 	fputs("usage: hfimg COMMAND [OPTIONS] FILE...\n"
-	      "  info FILE              format, size, blocks, parents\n"
-	      "  check FILE             is it whole?\n"
-	      "  create FILE SIZE       an empty disk: [--to FORMAT] [--fixed] [--block SIZE] "
-	      "[--sector 512|4096] [--force]\n"
-	      "  create FILE --parent P [SIZE]   what is written goes to FILE, the rest comes from "
-	      "P\n"
-	      "  convert SOURCE TARGET  the same disk in another format, without parents; options "
-	      "as create, and --from FORMAT\n"
-	      "  resize FILE SIZE       [--shrink]\n"
-	      "  compact FILE           without what is zero or free\n"
-	      "  rebase FILE PARENT     another parent for the same disk; --force: it is known to "
-	      "be the same as the old one\n"
-	      "  commit FILE            merges it into its parent, and removes it\n"
-	      "FORMAT is raw, vhdx, vhd, or to read qcow2; without --to the file's name says it.  "
-	      "--json: the result as JSON.\n"
-	      "Exit status: 0 done, 1 failed, 2 usage, 3 the image is damaged, 4 in use, 5 not "
-	      "supported, 6 no parent, or another\n",
+	      "\n"
+	      "Commands:\n"
+	      "  info FILE              show the format, size, allocation and parents\n"
+	      "  check FILE             check an image for consistency\n"
+	      "  create FILE SIZE       create an empty disk\n"
+	      "  create FILE --parent PARENT [SIZE]\n"
+	      "                         create a differencing disk\n"
+	      "  convert SOURCE TARGET  copy a disk and its parents into one new image\n"
+	      "  resize FILE SIZE       change the size of a disk\n"
+	      "  compact FILE           release zeroed and unused blocks\n"
+	      "  rebase FILE PARENT     change the parent and keep the disk's contents\n"
+	      "  commit FILE            merge FILE into its parent, then delete FILE\n"
+	      "\n"
+	      "Options:\n"
+	      "  --from FORMAT      source format: raw, vhdx, vhd or qcow2\n"
+	      "  --to FORMAT        new format: raw, vhdx or vhd (default: by file extension)\n"
+	      "  --fixed            create, convert: allocate all blocks\n"
+	      "  --block SIZE       create, convert: block size\n"
+	      "  --sector 512|4096  create, convert: logical sector size\n"
+	      "  --parent PARENT    create: the backing file\n"
+	      "  --shrink           resize: allow discarding data beyond the new size\n"
+	      "  --force            create, convert: overwrite an existing file\n"
+	      "                     rebase: assume that both parents have the same contents\n"
+	      "  --json             print the result as JSON\n"
+	      "  -h, --help         show this help\n"
+	      "  --version          show the version\n"
+	      "\n"
+	      "Exit status: 0 success, 1 failure, 2 usage error, 3 damaged image, 4 in use,\n"
+	      "5 not supported, 6 missing or wrong parent\n",
 	      stdout);
 }
 
@@ -172,8 +184,8 @@ static int options_parse(int argc, char **argv, struct tool_options *o)
 			exit(0);
 		default:
 			return tool_fail(o, -EINVAL, "%s%s; try hfimg --help",
-					 c == ':' ? "this option lacks its value: "
-						  : "there is no such option: ",
+					 c == ':' ? "option requires a value: "
+						  : "unknown option: ",
 					 argv[optind - 1]);
 		}
 	}
@@ -206,7 +218,7 @@ static int run(int argc, char **argv, struct tool_options *o)
 		return r < 0 ? r : verbs[i].run(o);
 	}
 	return tool_fail(o, -EINVAL, "%s%s; try hfimg --help",
-			 name[0] ? "there is no command " : "no command", name);
+			 name[0] ? "unknown command " : "no command", name);
 }
 
 int main(int argc, char **argv)

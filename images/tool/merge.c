@@ -56,7 +56,7 @@ int tool_parent_set(struct tool_options *o, const struct img_link *parent, const
 		return tool_fail(o, -errno, "%s: %s", path, strerror(errno));
 	relative(child_folder, parent_folder, way);
 	if (snprintf(name, PATH_MAX, "%s%s", way, base) >= (int)IMG_NAME_MAX)
-		return tool_fail(o, -EINVAL, "%s: the way to it is longer than %u bytes",
+		return tool_fail(o, -EINVAL, "%s: the path is longer than %u bytes",
 				 parent->path, IMG_NAME_MAX);
 	make->parent = img_facts(parent->img);
 	make->parent_name = name;
@@ -133,7 +133,7 @@ int tool_rebase(struct tool_options *o)
 	if (r < 0)
 		return tool_fail(
 			o, r, "%s%s", c.error,
-			r == -ESTALE ? "; if you know that the new one is the same: --force" : "");
+			r == -ESTALE ? "; use --force if the new parent has the same contents" : "");
 	r = img_chain_open(&new, o->args[1], IMG_ANY, 0);
 	if (r < 0)
 		(void)tool_fail(o, r, "%s", new.error);
@@ -203,11 +203,12 @@ int tool_commit(struct tool_options *o)
 	if (r < 0)
 		return tool_fail(o, r, "%s", c.error);
 	if (c.n < 2)
-		r = tool_fail(o, -EINVAL, "%s: it has no parent", o->args[0]);
+		r = tool_fail(o, -EINVAL, "%s: the image has no parent", o->args[0]);
 	/* Before the parent gets another id: that ends the use of its other children. */
 	else if (img_facts(c.links[1]->img)->size_bytes < img_facts(c.links[0]->img)->size_bytes)
 		r = tool_fail(o, -EINVAL,
-			      "%s: it is smaller than its child; hfimg resize it to %llu first",
+			      "%s: the parent is smaller than the child; grow the parent to %llu "
+			      "with hfimg resize first",
 			      c.links[1]->path,
 			      (unsigned long long)img_facts(c.links[0]->img)->size_bytes);
 	(void)snprintf(path, sizeof(path), "%s", c.links[c.n > 1]->path);

@@ -340,7 +340,7 @@ static int roles_are_demanded(void)
 		CHECK(hello(wrong[i], &status) != 0);
 	usleep(6000000); /* a line is due again */
 	CHECK(hello("console", &status) != 0);
-	snprintf(text, sizeof(text), "of n2 has the role 'console', allowed here is 'csvd'");
+	snprintf(text, sizeof(text), "of n2 has the role 'console'; expected 'csvd'");
 	CHECK(log_says(text));
 	CHECK(hello("csvd", &status) == 0 && status == CSV_STATUS_MOVED);
 	return 0;
@@ -357,7 +357,7 @@ static int old_admission_is_refused(void)
 	CHECK(cl_ctl_client_connect(run, &client) == 0);
 	CHECK(configure(client, 31, &error) == 0);
 	CHECK(hello("csvd", &status) == 0 && status == -EACCES);
-	CHECK(log_says("of n2 is of an earlier admission (0, now it is 31)"));
+	CHECK(log_says("of n2 is of an earlier admission (0, current: 31)"));
 	CHECK(configure(client, 0, &error) == 0);
 	CHECK(hello("csvd", &status) == 0 && status == CSV_STATUS_MOVED);
 	cl_ctl_client_free(client);

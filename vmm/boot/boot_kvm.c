@@ -58,7 +58,7 @@ static int file_size(const char *what, const char *path, int fd, uint64_t *ret_b
 	struct stat st;
 
 	if (fd < 0 || fstat(fd, &st) < 0 || !st.st_nlink)
-		return vmm_error(ret_error, ESTALE, "%s %s: it is not there any more", what, path);
+		return vmm_error(ret_error, ESTALE, "%s %s: the file no longer exists", what, path);
 	*ret_bytes = (uint64_t)st.st_size;
 	return 0;
 }
@@ -75,7 +75,7 @@ static int file_load(const char *what, const char *path, int fd, uint64_t offset
 	uint8_t *p = to.iov_base;
 
 	if (!p)
-		return vmm_error(ret_error, ENOMEM, "%s %s: does not fit", what, path);
+		return vmm_error(ret_error, ENOMEM, "%s %s: does not fit in guest memory", what, path);
 	while (to.iov_len) {
 		ssize_t n = pread(fd, p, to.iov_len, (off_t)offset);
 
@@ -83,7 +83,7 @@ static int file_load(const char *what, const char *path, int fd, uint64_t offset
 			continue;
 		if (n <= 0)
 			return vmm_error(ret_error, EIO, "%s %s: %s", what, path,
-					 n < 0 ? strerror(errno) : "shrank while it was read");
+					 n < 0 ? strerror(errno) : "the file shrank while being read");
 		p += n;
 		offset += (uint64_t)n;
 		to.iov_len -= (size_t)n;
@@ -115,7 +115,7 @@ static int registers_set(struct vmm *vm, const struct vmm_boot_plan *plan, char 
 	sregs.cr4 = CR4_PAE;
 	sregs.efer = EFER_LM;
 	if (ioctl(fd, KVM_SET_SREGS, &sregs) < 0 || ioctl(fd, KVM_SET_REGS, &regs) < 0)
-		return vmm_error(ret_error, errno, "registers of the boot processor: %s",
+		return vmm_error(ret_error, errno, "registers of the boot vCPU: %s",
 				 strerror(errno));
 	return 0;
 }
@@ -150,7 +150,7 @@ static int tables_load(struct vmm *vm, const struct vmm_bzimage *image,
 				 "append: %zu bytes; this kernel allows at most %u",
 				 strlen(vm->config->append), image->cmdline_max);
 	if (r < 0 || !acpi || vmm_acpi_build(acpi, VMM_ACPI_MAX, VMM_GPA_ACPI, &m) < 0)
-		return vmm_error(ret_error, EIO, "tables: do not fit");
+		return vmm_error(ret_error, EIO, "the boot tables do not fit in guest memory");
 	return 0;
 }
 
@@ -167,7 +167,9 @@ static int option_rom_load(const char *what, const char *path, int fd, struct io
 				 room.iov_len);
 	r = file_load(what, path, fd, 0, (struct iovec){ room.iov_base, bytes }, ret_error);
 	if (r == 0 && (rom[0] != 0x55 || rom[1] != 0xaa))
-		r = vmm_error(ret_error, EINVAL, "%s %s: no option ROM; allowed: vgabios-stdvga.bin of SeaBIOS, pxe-virtio.rom of iPXE",
+		r = vmm_error(ret_error, EINVAL, "%s %s: not an option ROM; allowed: "
+						 "vgabios-stdvga.bin of SeaBIOS, pxe-virtio.rom "
+						 "of iPXE",
 			      what, path);
 	return r;
 }
@@ -218,17 +220,17 @@ static int firmware_load(struct vmm *vm, char **ret_error)
 	if (r < 0)
 		return r;
 	r = code + bytes == rom->host + rom->len_bytes ? file_load("firmware", path, fd, 0, (struct iovec){ code, bytes }, ret_error) :
-				      vmm_error(ret_error, EIO, "firmware %s: changed while it was read", path);
+				      vmm_error(ret_error, EIO, "firmware %s: the file changed while being read", path);
 	if (r < 0)
 		return r;
 	if (!vmm_firmware_starts(code + bytes - VMM_RESET_BYTES))
-		return vmm_error(ret_error, EINVAL, "firmware %s: its end is no reset vector (truncated?); allowed: SeaBIOS or OVMF",
+		return vmm_error(ret_error, EINVAL, "firmware %s: no reset vector at the end of the file (truncated?); allowed: SeaBIOS or OVMF",
 				 path);
 	if (bytes <= VMM_BIOS_MAX_BYTES &&
 	    vmm_mem_write(&vm->mem, VMM_GPA_HIGH_LOAD - bytes, code, bytes) < 0)
 		return vmm_error(ret_error, ENOMEM, "firmware %s: does not fit", path);
 	if (ioctl(vm->vcpus[0].fd, KVM_SET_REGS, &regs) < 0)
-		return vmm_error(ret_error, errno, "registers of the boot processor: %s", strerror(errno));
+		return vmm_error(ret_error, errno, "registers of the boot vCPU: %s", strerror(errno));
 	return 0;
 }
 

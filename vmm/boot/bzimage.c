@@ -71,11 +71,11 @@ int vmm_bzimage_parse(const uint8_t *head, size_t head_bytes, uint64_t file_byte
 	memset(im, 0, sizeof(*im));
 	im->payload_offset = (sectors + 1ull) * 512;
 	if (im->payload_offset + 512 > file_bytes)
-		return refuse(ret_why, "truncated: it ends inside the setup code");
+		return refuse(ret_why, "truncated: the file ends inside the setup code");
 	im->payload_bytes = file_bytes - im->payload_offset;
 	/* syssize counts 16-byte units of the protected-mode part. */
 	if (vmm_le_get(head + 0x1f4, 4) * 16 > im->payload_bytes + 15)
-		return refuse(ret_why, "truncated: shorter than its header says");
+		return refuse(ret_why, "truncated: shorter than the size in the header");
 	im->setup_len = OFF_MAGIC + head[OFF_JUMP_LEN] - OFF_SETUP;
 	if (im->setup_len > sizeof(im->setup))
 		im->setup_len = sizeof(im->setup);
@@ -86,7 +86,7 @@ int vmm_bzimage_parse(const uint8_t *head, size_t head_bytes, uint64_t file_byte
 	im->cmdline_max = (uint32_t)vmm_le_get(head + OFF_CMDLINE_SIZE, 4);
 	if (im->pref_address < MIB || im->pref_address > VMM_GPA_HOLE ||
 	    im->init_size < im->payload_bytes)
-		return refuse(ret_why, "its header asks for an impossible load address or size");
+		return refuse(ret_why, "invalid load address or size in the header");
 	return 0;
 }
 

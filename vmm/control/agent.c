@@ -107,7 +107,7 @@ static void reply_error(struct vmm_agent *a, int err, const char *why)
 
 	vmm_facts_text(text, sizeof(text), why);
 	if (e->has_req)
-		cl_ctl_reply_error(a->server, e->req, err, "VM %s: its guest agent: %s", a->vm->config->name, text);
+		cl_ctl_reply_error(a->server, e->req, err, "VM %s: guest agent: %s", a->vm->config->name, text);
 }
 
 static void errand_over(struct vmm_agent *a)
@@ -196,7 +196,7 @@ static json_t *thaw_reply(struct vmm_agent *a)
 
 	thawed(a);
 	if (!a->errands[0].has_req)
-		cl_warning("VM %s: its file systems were frozen for too long and are thawed now", a->vm->config->name);
+		cl_warning("VM %s: file systems thawed because the freeze timed out", a->vm->config->name);
 	return json_pack("{s:I s:b}", "file_systems", n, "held", held);
 }
 
@@ -274,7 +274,7 @@ static void exchange_late(struct vmm_agent *a, uint64_t now_ms)
 	}
 	if (e->action == DO_FREEZE)
 		a->thaw_ms = now_ms; /* it may have done it */
-	reply_error(a, ETIMEDOUT, a->stands ? "the VM does not run now" : "it does not answer");
+	reply_error(a, ETIMEDOUT, a->stands ? "the VM is not running" : "no response");
 	errand_over(a);
 }
 
@@ -339,7 +339,7 @@ static void port_changed(struct vmm_agent *a, uint64_t now_ms)
 		if (a->errands[0].action == DO_SHUTDOWN && a->errands[0].has_req)
 			cl_ctl_reply(a->server, a->errands[0].req, NULL);
 		else
-			reply_error(a, ENOTCONN, "it has ended");
+			reply_error(a, ENOTCONN, "disconnected");
 		errand_over(a);
 	}
 }
@@ -370,7 +370,8 @@ static void timers_run(struct vmm_agent *a, uint64_t now_ms)
 		a->thaw_ms = now_ms + AGAIN_MS;
 	}
 	if (due(&a->shutdown_ms, now_ms)) {
-		cl_notice("VM %s: its guest does not answer the power button; its agent is asked", a->vm->config->name);
+		cl_notice("VM %s: the guest ignores the power button; requesting shutdown through"
+			  " the guest agent", a->vm->config->name);
 		(void)errand_add(a, &(struct errand){ .action = DO_SHUTDOWN });
 	}
 	if (a->beat_ms <= now_ms)
@@ -477,16 +478,16 @@ void vmm_agent_request(struct vmm_agent *a, struct cl_ctl_request req, const jso
 	}
 	vmm_agent_service(a); /* what is known now */
 	if (!a->open)
-		cl_ctl_reply_error(a->server, req, ENOTCONN, "VM %s: no guest agent runs in it", a->vm->config->name);
+		cl_ctl_reply_error(a->server, req, ENOTCONN, "VM %s: no guest agent is running", a->vm->config->name);
 	else if (a->stands)
-		cl_ctl_reply_error(a->server, req, EAGAIN, "VM %s does not run now", a->vm->config->name);
+		cl_ctl_reply_error(a->server, req, EAGAIN, "VM %s is not running", a->vm->config->name);
 	else if (a->silent && e.action != DO_PING)
-		cl_ctl_reply_error(a->server, req, ETIMEDOUT, "VM %s: its guest agent has not answered for %llu s",
+		cl_ctl_reply_error(a->server, req, ETIMEDOUT, "VM %s: the guest agent has not answered for %llu s",
 				   a->vm->config->name, (unsigned long long)((cl_now_ms() - a->answered_ms) / 1000));
 	else if (e.action == DO_FREEZE && is_frozen(a))
-		cl_ctl_reply_error(a->server, req, EBUSY, "VM %s: its file systems are frozen already", a->vm->config->name);
+		cl_ctl_reply_error(a->server, req, EBUSY, "VM %s: the file systems are already frozen", a->vm->config->name);
 	else if (!errand_add(a, &e))
-		cl_ctl_reply_error(a->server, req, EBUSY, "VM %s: its guest agent has %u other things to do",
+		cl_ctl_reply_error(a->server, req, EBUSY, "VM %s: the guest agent has %u pending requests",
 				   a->vm->config->name, ERRANDS_MAX);
 	else
 		vmm_agent_service(a);

@@ -97,7 +97,7 @@ static void answered(struct vmm_talk *t)
 	if (t->answer)
 		t->state = VMM_TALK_DONE;
 	else
-		failed(t, why ? why : "its answer makes no sense");
+		failed(t, why ? why : "malformed reply");
 	json_decref(line);
 }
 
@@ -116,7 +116,7 @@ static void byte_take(struct vmm_talk *t, uint8_t byte)
 		else if (t->state == VMM_TALK_SYNC)
 			t->skip = true;
 		else
-			failed(t, "its answer is too long");
+			failed(t, "reply too long");
 		return;
 	}
 	if (t->state == VMM_TALK_SYNC)

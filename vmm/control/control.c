@@ -81,7 +81,7 @@ static void guest_news(struct vmm_control *c)
 		reboot_begin(c);
 		return;
 	}
-	cl_notice("VM %s: its guest panicked%s", c->vm->config->name, crashed ? "" : "; its crash kernel takes over");
+	cl_notice("VM %s: the guest panicked%s", c->vm->config->name, crashed ? "" : "; starting the crash kernel");
 	cl_ctl_event(c->server, json_pack("{s:s s:b}", "event", "guest-panic", "dumps", !crashed));
 }
 
@@ -107,7 +107,7 @@ static void on_fault(void *arg, enum vmm_fault fault, unsigned disk, const char 
 	c->no_space = fault == VMM_FAULT_NO_SPACE;
 	cl_ctl_event(c->server,
 		     json_pack("{s:s, s:b, s:s}", "event", "space", "paused", c->no_space, "reason",
-			       c->no_space ? text : "there is room again"));
+			       c->no_space ? text : "free space is available again"));
 }
 
 int vmm_control_new(const struct vmm_control_params *params, struct vmm_control **ret_control,
@@ -269,7 +269,7 @@ int vmm_control_run(struct vmm_control *c)
 		vmm_worker_end(c, code);
 	cl_ctl_event(c->server, json_pack("{s:s, s:s}", "event", "exit", "reason",
 					  vmm_exit_reason_name(reason)));
-	cl_notice("VM %s: ends (%s)", c->vm->config->name, vmm_exit_reason_name(reason));
+	cl_notice("VM %s: exiting (%s)", c->vm->config->name, vmm_exit_reason_name(reason));
 	vmm_worker_end(c, code);
 	return code;
 }

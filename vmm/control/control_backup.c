@@ -43,9 +43,9 @@ int vmm_backup_look(struct vmm_backup *b)
 		b->same &= p.state == VMM_COPIER_SAME;
 	}
 	if (atomic_load(&b->c->cancel))
-		return vmm_error(&b->error, ECANCELED, "it gave way: the VM moves, reboots, is changed or ends");
+		return vmm_error(&b->error, ECANCELED, "interrupted by a migration, reboot, change or stop of the VM");
 	if (b->held_ms && cl_now_ms() - b->held_ms > b->hold_max_ms)
-		return vmm_error(&b->error, ETIMEDOUT, "the guest waited %u s for the last blocks to be taken", b->hold_max_ms / 1000);
+		return vmm_error(&b->error, ETIMEDOUT, "the guest waited %u s for the last blocks to be read", b->hold_max_ms / 1000);
 	return 0;
 }
 
@@ -63,7 +63,7 @@ static int bytes_send(struct vmm_backup *b, const uint8_t *data, size_t len_byte
 			continue;
 		}
 		if (errno != EAGAIN && errno != EINTR)
-			return vmm_error(&b->error, errno, "its reader has gone: %s", strerror(errno));
+			return vmm_error(&b->error, errno, "the backup client disconnected: %s", strerror(errno));
 		(void)poll(&p, 1, LOOK_MS);
 		r = vmm_backup_look(b);
 		if (r < 0)
@@ -125,7 +125,7 @@ static int news_await(struct vmm_backup *b, int wait_ms)
 	if (!p[1].revents)
 		return 0;
 	if (recv(b->fd, &word, 1, MSG_DONTWAIT) != 1 || word != CL_BACKUP_FINISH || !b->ready)
-		return vmm_error(&b->error, EPIPE, "its reader has gone");
+		return vmm_error(&b->error, EPIPE, "the backup client disconnected");
 	for (unsigned i = 0; i < b->n; i++)
 		vmm_copier_finish(b->copiers[i]);
 	return 0;
@@ -183,7 +183,7 @@ static int copiers_begin(struct vmm_backup *b, json_t *disks)
 		json_array_append_new(disks, json_pack("{s:i s:I s:b}", "disk", (int)i, "size", (json_int_t)blk->disk->size_bytes,
 						       "incremental", incremental));
 	}
-	return b->n ? 0 : vmm_error(&b->error, ENODEV, "it has no disk");
+	return b->n ? 0 : vmm_error(&b->error, ENODEV, "the VM has no disk");
 }
 
 /* The guest still waits, so nothing is written between what was sent and what is tracked. */
@@ -255,8 +255,8 @@ void vmm_job_backup(struct vmm_control *c)
 	if (r == 0)
 		r = vmm_backup_record(&b, (struct cl_backup_record){ .kind = CL_BACKUP_END }, NULL);
 	if (r == 0)
-		cl_notice("VM %s: a backup was sent; the guest's disks waited %llu ms", name, (unsigned long long)waited_ms);
+		cl_notice("VM %s: backup sent; disk I/O was paused for %llu ms", name, (unsigned long long)waited_ms);
 	else
-		cl_notice("VM %s: no backup: %s", name, b.error ? b.error : strerror(-r));
+		cl_notice("VM %s: backup failed: %s", name, b.error ? b.error : strerror(-r));
 	vmm_backup_end(&b);
 }

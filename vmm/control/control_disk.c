@@ -39,10 +39,12 @@ static int target_open(struct vmm_control *c, struct vmm_disk **ret_to, char **r
 	grows = c->vm->disks[m->disk]->file != NULL;
 	pthread_mutex_unlock(&c->vm->dev_lock);
 	if (r == 0 && !grows && (*ret_to)->size_bytes != size_bytes)
-		r = vmm_error(ret_error, EINVAL, "disk %s of volume %s: %llu bytes, and the disk has %llu", m->path, m->volume,
+		r = vmm_error(ret_error, EINVAL, "disk %s of volume %s: %llu bytes, but the "
+						 "source disk has %llu", m->path, m->volume,
 			      (unsigned long long)(*ret_to)->size_bytes, (unsigned long long)size_bytes);
 	if (r == 0 && (*ret_to)->align_bytes > blk->block_bytes)
-		r = vmm_error(ret_error, EINVAL, "volume %s: its LUN has blocks of %u bytes, and the guest was told %u", m->volume,
+		r = vmm_error(ret_error, EINVAL, "volume %s: the LUN has blocks of %u bytes, but "
+						 "the guest uses %u", m->volume,
 			      (*ret_to)->align_bytes, blk->block_bytes);
 	return r;
 }
@@ -59,7 +61,7 @@ static enum job_outcome outcome_await(struct vmm_control *c, char **ret_error)
 	for (;;) {
 		vmm_copier_look(c->vm->machine->copiers[c->disk_move.disk], &p);
 		if (p.state == VMM_COPIER_FAILED) {
-			(void)vmm_error(ret_error, p.error, "it cannot be copied: %s", strerror(p.error));
+			(void)vmm_error(ret_error, p.error, "cannot copy the disk: %s", strerror(p.error));
 			return OUTCOME_ABORTED;
 		}
 		pthread_mutex_lock(&c->lock);
@@ -108,8 +110,8 @@ void vmm_job_disk_move(struct vmm_control *c)
 		name_change(c);
 	if (to)
 		vmm_disk_csv_close(to);
-	cl_notice("VM %s: the move of its disk to %s/%s %s%s%s", c->vm->config->name, m->volume, m->path,
-		  outcome == OUTCOME_COMMITTED ? "is done" : "has ended, it stays where it is", error ? ": " : "", error ? error : "");
+	cl_notice("VM %s: disk move to %s/%s %s%s%s", c->vm->config->name, m->volume, m->path,
+		  outcome == OUTCOME_COMMITTED ? "completed" : "aborted", error ? ": " : "", error ? error : "");
 	pthread_mutex_lock(&c->lock);
 	m->state = outcome == OUTCOME_COMMITTED ? DISK_MOVE_DONE : DISK_MOVE_FAILED;
 	m->error = error;

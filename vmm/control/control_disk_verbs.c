@@ -45,12 +45,12 @@ void vmm_do_disk_move(struct vmm_control *c, struct cl_ctl_request req, const js
 		return;
 	}
 	if (running != JOB_NONE || vmm_state_get(c->vm) != VMM_RUNNING) {
-		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: %s%s; disk-move is allowed when it is running", c->vm->config->name,
-				   running ? vmm_job_name(running) : vmm_state_name(vmm_state_get(c->vm)), running ? " is under way" : "");
+		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: %s%s; disk-move requires a running VM", c->vm->config->name,
+				   running ? vmm_job_name(running) : vmm_state_name(vmm_state_get(c->vm)), running ? " is in progress" : "");
 		return;
 	}
 	if (!c->vm->machine->csv || !c->vm->machine->blks[disk] || c->vm->disks[disk]->parent || c->vm->config->disks[disk].file[0]) {
-		cl_ctl_reply_error(c->server, req, EOPNOTSUPP, "VM %s: disk %d is not a single file on a volume: it can move while the VM is stopped",
+		cl_ctl_reply_error(c->server, req, EOPNOTSUPP, "VM %s: disk %d is not a single file on a volume; stop the VM to move the disk",
 				   c->vm->config->name, (int)disk);
 		return;
 	}
@@ -102,7 +102,7 @@ void vmm_do_disk_move_end(struct vmm_control *c, struct cl_ctl_request req, cons
 	if (!early && has_disk(c->vm, volume, path) == committed)
 		cl_ctl_reply(c->server, req, NULL);
 	else
-		cl_ctl_reply_error(c->server, req, early ? EBUSY : ESTALE, "VM %s: its disk %s at %s/%s", c->vm->config->name,
+		cl_ctl_reply_error(c->server, req, early ? EBUSY : ESTALE, "VM %s: the disk %s at %s/%s", c->vm->config->name,
 				   early ? "is not yet" : committed ? "is not" : "is", volume, path);
 }
 
@@ -120,7 +120,7 @@ void vmm_do_merge(struct vmm_control *c, struct cl_ctl_request req, const json_t
 		return;
 	}
 	if (running != JOB_MERGE && (running != JOB_NONE || vmm_state_get(c->vm) != VMM_RUNNING)) {
-		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: merge is allowed when it runs and nothing else is under way", c->vm->config->name);
+		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: merge requires a running VM with no other operation in progress", c->vm->config->name);
 		return;
 	}
 	if (running == JOB_NONE) {

@@ -59,7 +59,7 @@ int vmm_job_hand_over(struct vmm_control *c, char **ret_error)
 	vmm_link_stream(&link, c->job.fd);
 	r = vmm_handover_send(c->vm, c->job.fd);
 	if (r < 0)
-		return vmm_error(ret_error, -r, "the new vmm has ended: %s", strerror(-r));
+		return vmm_error(ret_error, -r, "the new vmm exited: %s", strerror(-r));
 	r = vmm_send_in_place(vmm_migrant_port(c->migrant), &link, &hooks, ret_error);
 	if (r < 0)
 		return r;
@@ -67,7 +67,7 @@ int vmm_job_hand_over(struct vmm_control *c, char **ret_error)
 	if (r == 0)
 		return 0;
 	vmm_migrant_resume(c->migrant);
-	return vmm_error(ret_error, -r, "%s", r == -ECANCELED ? "its guest has stopped" : "the new vmm has ended");
+	return vmm_error(ret_error, -r, "%s", r == -ECANCELED ? "the guest has stopped" : "the new vmm exited");
 }
 
 int vmm_job_take_over(struct vmm_control *c, char **ret_error)
@@ -83,7 +83,7 @@ int vmm_job_take_over(struct vmm_control *c, char **ret_error)
 	if (r < 0)
 		return r;
 	if (link.read(&link, &word, 1) < 0 || word != COMMIT)
-		return vmm_error(ret_error, ECANCELED, "the vmm before keeps the VM");
+		return vmm_error(ret_error, ECANCELED, "the previous vmm keeps the VM");
 	open_ns = cl_now_ns();
 	r = vmm_disks_open(c->vm, c->vm->config->generation, ret_error);
 	if (r < 0)

@@ -106,7 +106,7 @@ static void move_failed(struct vmm_control *c, char *error, bool switched)
 		job_over(c);
 	cl_ctl_event(c->server, json_pack("{s:s, s:s, s:s}", "event", "migration-failed", "error",
 					  error ? error : "out of memory", "state", state));
-	cl_warning("VM %s: migration failed, it is %s: %s", c->vm->config->name, state,
+	cl_warning("VM %s: migration failed, the VM is %s: %s", c->vm->config->name, state,
 		   error ? error : "out of memory");
 	pthread_mutex_lock(&c->lock);
 	if (!switched)
@@ -147,15 +147,15 @@ static void job_do_reboot(struct vmm_control *c)
 	char *error = NULL;
 
 	if (vmm_reboot(c->reboot, &error) < 0) {
-		cl_notice("VM %s: its guest reboots by a new vmm: %s", c->vm->config->name, error ? error : "out of memory");
+		cl_notice("VM %s: rebooting in a new vmm: %s", c->vm->config->name, error ? error : "out of memory");
 		free(error);
 		vmm_stop(c->vm, VMM_EXIT_GUEST_RESET);
 		return;
 	}
-	cl_notice("VM %s: its guest reboots; the machine was as new after %llu ms", c->vm->config->name,
+	cl_notice("VM %s: rebooting; virtual hardware reset in %llu ms", c->vm->config->name,
 		  (unsigned long long)((cl_now_ns() - begin_ns) / 1000000));
 	job_over(c);
-	cl_ctl_event(c->server, json_pack("{s:s, s:s, s:s}", "event", "state", "state", "running", "reason", "its guest reboots"));
+	cl_ctl_event(c->server, json_pack("{s:s, s:s, s:s}", "event", "state", "state", "running", "reason", "the guest is rebooting"));
 }
 
 static void job_do_start(struct vmm_control *c)
@@ -202,7 +202,7 @@ static void job_do_restore(struct vmm_control *c)
 		return;
 	}
 	job_over(c);
-	vmm_state_set(c->vm, VMM_READY, "restored, waits for its generation");
+	vmm_state_set(c->vm, VMM_READY, "restored, waiting for a generation");
 }
 
 /* Waits for the stream from "receive"; -1: the vmm ends. */
@@ -232,7 +232,7 @@ static void job_do_incoming(struct vmm_control *c)
 
 	reboot_keep(c);
 	move_begin(c, false);
-	vmm_state_set(c->vm, VMM_INCOMING, "waits for its memory");
+	vmm_state_set(c->vm, VMM_INCOMING, "waiting for guest memory");
 	/* Done now, while the guest still runs at the source: opening the disks is quicker then. */
 	if (vmm_disks_prepare(c->vm, &error)) {
 		cl_warning("VM %s: %s", c->vm->config->name, error ? error : "disks");
@@ -242,7 +242,7 @@ static void job_do_incoming(struct vmm_control *c)
 	fd = await_stream(c);
 	if (fd < 0)
 		return;
-	cl_notice("VM %s: comes from node %s", c->vm->config->name, c->peer);
+	cl_notice("VM %s: migrating from node %s", c->vm->config->name, c->peer);
 	phase_set(c, MOVE_COPYING);
 	cl_socket_timeout_set(fd, 0); /* if the source is gone, the stream ends */
 	vmm_link_stream(&link, fd);
@@ -259,7 +259,7 @@ static void job_do_incoming(struct vmm_control *c)
 		c->phase = MOVE_READY;
 		pthread_mutex_unlock(&c->lock);
 		job_over(c);
-		vmm_state_set(c->vm, VMM_READY, "received, waits for its generation");
+		vmm_state_set(c->vm, VMM_READY, "received, waiting for a generation");
 		cl_ctl_event(c->server,
 			     json_pack("{s:s, s:I, s:I, s:I, s:I}", "event", "migration-ready",
 				       "received", (json_int_t)c->received.received_bytes,
@@ -280,7 +280,7 @@ static void job_do_pause(struct vmm_control *c)
 		return;
 	}
 	job_over(c);
-	vmm_state_set(c->vm, VMM_PAUSED, "told to pause");
+	vmm_state_set(c->vm, VMM_PAUSED, "paused on request");
 	reply_ok(c, NULL);
 }
 
@@ -415,7 +415,7 @@ static void job_do_save(struct vmm_control *c)
 	move_begin(c, true);
 	phase_set(c, MOVE_COPYING);
 	if (ran)
-		vmm_state_set(c->vm, VMM_SAVING, "passes over memory, then a pause");
+		vmm_state_set(c->vm, VMM_SAVING, "copying memory before the pause");
 	r = save_to(c, ran, &paused_ns, &error);
 	phase_set(c, r ? MOVE_FAILED : MOVE_DONE);
 	if (r) {
@@ -427,8 +427,8 @@ static void job_do_save(struct vmm_control *c)
 		return;
 	}
 	paused_ms = (cl_now_ns() - paused_ns) / 1000000;
-	cl_notice("VM %s: saved %llu bytes in %llu passes, %llu ms; the last %llu ms of it paused: "
-		  "stopping %llu us, rest of memory %llu us (%llu pages)",
+	cl_notice("VM %s: saved %llu bytes in %llu passes, %llu ms; paused for %llu ms: stopping "
+		  "%llu us, rest of memory %llu us (%llu pages)",
 		  c->vm->config->name, (unsigned long long)c->sent.sent_bytes,
 		  (unsigned long long)c->sent.round, (unsigned long long)(c->sent.total_us / 1000),
 		  (unsigned long long)paused_ms, (unsigned long long)c->sent.pause_us,
@@ -467,7 +467,7 @@ static bool hook_may_end(void *arg)
 	}
 	pthread_mutex_unlock(&c->lock);
 	if (ok)
-		vmm_state_set(c->vm, VMM_SWITCHED, "everything is sent, waits for migrate-finish");
+		vmm_state_set(c->vm, VMM_SWITCHED, "transfer complete, waiting for migrate-finish");
 	return ok;
 }
 
@@ -532,7 +532,7 @@ static void job_do_migrate(struct vmm_control *c)
 
 	move_begin(c, true);
 	link_set(c, c->job.fd);
-	vmm_state_set(c->vm, VMM_MIGRATING, "copies memory");
+	vmm_state_set(c->vm, VMM_MIGRATING, "copying memory");
 	reply_ok(c, NULL);
 	phase_set(c, MOVE_COPYING);
 	cl_socket_timeout_set(c->job.fd, STALL_MS);
@@ -573,7 +573,7 @@ static void job_do_hand_over(struct vmm_control *c)
 	int r = vmm_job_hand_over(c, &error);
 
 	if (r) {
-		cl_warning("VM %s: it stays in this vmm: %s", c->vm->config->name, error ? error : strerror(-r));
+		cl_warning("VM %s: hand-over to a new vmm failed: %s", c->vm->config->name, error ? error : strerror(-r));
 		job_answer(c, r, error);
 		return;
 	}
@@ -589,7 +589,7 @@ static void job_do_take_over(struct vmm_control *c)
 	reboot_keep(c);
 	move_begin(c, false);
 	link_set(c, c->job.fd);
-	vmm_state_set(c->vm, VMM_INCOMING, "waits for the vmm before");
+	vmm_state_set(c->vm, VMM_INCOMING, "waiting for the previous vmm");
 	if (vmm_job_take_over(c, &error) < 0) {
 		link_set(c, -1);
 		cl_error("VM %s: %s", c->vm->config->name, error ? error : "out of memory");
@@ -607,7 +607,7 @@ static void job_do_transfer(struct vmm_control *c)
 {
 	if (vmm_job_transfer(c))
 		return;
-	cl_error("VM %s: it was sent to another cluster, and nobody has said what came of it", c->vm->config->name);
+	cl_error("VM %s: the outcome of the transfer to another cluster is unknown", c->vm->config->name);
 	end_failed(c);
 }
 

@@ -72,7 +72,7 @@ static bool memory_write(struct vmm_control *c, struct vmm_link *link, uint64_t 
 
 	r = r ? r : vmm_send_save(vmm_migrant_port(c->migrant), link, true, true, NULL, &stats, &error);
 	if (r)
-		cl_warning("VM %s: its checkpoint has no memory: %s", c->vm->config->name, error ? error : strerror(-r));
+		cl_warning("VM %s: cannot save memory for the checkpoint: %s", c->vm->config->name, error ? error : strerror(-r));
 	free(error);
 	*ret_paused_ns = stats.paused_ns;
 	return r == 0;
@@ -96,7 +96,7 @@ int vmm_job_layers(struct vmm_control *c, bool *ret_memory, char **ret_error)
 	if (r == 0) {
 		r = switched(c, files, ret_error);
 		vmm_migrant_resume(c->migrant);
-		cl_notice("VM %s: %s; its guest stood still for %llu ms", c->vm->config->name, r ? "no checkpoint" : "a checkpoint was taken",
+		cl_notice("VM %s: %s; the guest was paused for %llu ms", c->vm->config->name, r ? "checkpoint failed" : "checkpoint created",
 			  (unsigned long long)((cl_now_ns() - begin_ns) / 1000000));
 	}
 	*ret_memory = *ret_memory && r == 0 && vmm_link_file_sync(&link) == 0;

@@ -34,7 +34,7 @@ void vmm_job_merge(struct vmm_control *c)
 	}
 	vmm_merger_free(merger);
 	if (r == 0)
-		cl_notice("VM %s: %s is merged; its guest stood still for %llu ms", c->vm->config->name, path,
+		cl_notice("VM %s: %s merged; the guest was paused for %llu ms", c->vm->config->name, path,
 			  (unsigned long long)(cl_now_ms() - begin_ms));
 	else
 		cl_warning("VM %s: %s: %s", c->vm->config->name, path, error ? error : strerror(-r));

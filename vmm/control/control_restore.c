@@ -24,7 +24,7 @@ static void on_whole(void *arg)
 	struct vmm_control *c = arg;
 
 	vmm_net_logged(c->vm, false);
-	cl_notice("VM %s: all of its memory is read, %llu ms after the vmm's start", c->vm->config->name,
+	cl_notice("VM %s: all memory restored, %llu ms after the vmm's start", c->vm->config->name,
 		  (unsigned long long)(cl_now_ms() - c->vm->started_ms));
 }
 
@@ -51,7 +51,7 @@ int vmm_restore_open(struct vmm_control *c, const char *path, char **ret_error)
 		r = vmm_outline_read(restore->fd, restore->bytes, &restore->outline);
 	}
 	if (r < 0)
-		return vmm_error(ret_error, -r, "saved VM %s: %s", path, r == -EBADMSG ? "corrupt at its end: the outline is damaged" : strerror(-r));
+		return vmm_error(ret_error, -r, "saved VM %s: %s", path, r == -EBADMSG ? "corrupt at the end of the file: the page index is damaged" : strerror(-r));
 	if (r == 0)
 		return 0;
 	/* Not the first MiB, into which the display's file is mapped; and no huge page in part, since a touch beside it brings all of it. */

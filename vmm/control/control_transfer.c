@@ -101,7 +101,7 @@ static int rest_send(struct transfer *t)
 	r = r ? r : vmm_backup_record(b, (struct cl_backup_record){ .kind = CL_BACKUP_END }, NULL);
 	while (r == 0 && (word = word_take(b)) == 0)
 		r = vmm_backup_look(b);
-	return r || word == CL_BACKUP_COMMIT ? r : vmm_error(&b->error, EPIPE, "its reader has gone");
+	return r || word == CL_BACKUP_COMMIT ? r : vmm_error(&b->error, EPIPE, "the backup client disconnected");
 }
 
 static bool quits(struct vmm_control *c)
@@ -142,9 +142,9 @@ bool vmm_job_transfer(struct vmm_control *c)
 	if (r == 0)
 		stays = aborted(&t.b);
 	if (stays && !t.b.error)
-		(void)vmm_error(&t.b.error, ECANCELED, "%s", error ? error : r ? strerror(-r) : "the cluster keeps it");
+		(void)vmm_error(&t.b.error, ECANCELED, "%s", error ? error : r ? strerror(-r) : "the VM stays in this cluster");
 	if (stays)
-		cl_notice("VM %s: it does not go to another cluster: %s", c->vm->config->name, t.b.error ? t.b.error : "out of memory");
+		cl_notice("VM %s: transfer to another cluster failed: %s", c->vm->config->name, t.b.error ? t.b.error : "out of memory");
 	vmm_backup_end(&t.b);
 	if (stays && paused)
 		vmm_migrant_resume(c->migrant);

@@ -32,7 +32,7 @@ static void job_request(struct vmm_control *c, struct cl_ctl_request req, const 
 	if (running != JOB_NONE) {
 		if (job->fd >= 0)
 			close(job->fd);
-		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: %s is under way",
+		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: %s is in progress",
 				   c->vm->config->name, vmm_job_name(running));
 		return;
 	}
@@ -56,7 +56,7 @@ static bool refuse_no_space(struct vmm_control *c, struct cl_ctl_request req, co
 	if (!vmm_no_space(c->vm, text, sizeof(text)))
 		return false;
 	cl_ctl_reply_error(c->server, req, ENOSPC,
-			   "VM %s is paused: %s; %s is allowed when there is room",
+			   "VM %s is paused: %s; %s is allowed when free space is available",
 			   c->vm->config->name, text, verb);
 	return true;
 }
@@ -67,7 +67,8 @@ static bool refuse_paged(struct vmm_control *c, struct cl_ctl_request req, const
 	if (!vmm_paged_bytes(c->vm))
 		return false;
 	cl_ctl_reply_error(c->server, req, err,
-			   "VM %s booted with too little memory, and a part of it lies in a file; %s is allowed when its guest needs less",
+			   "VM %s has memory in a paging file; %s is allowed when the guest's "
+			   "memory demand drops",
 			   c->vm->config->name, verb);
 	return true;
 }
@@ -75,7 +76,7 @@ static bool refuse_paged(struct vmm_control *c, struct cl_ctl_request req, const
 static void refuse_state(struct vmm_control *c, struct cl_ctl_request req, const char *verb,
 			 const char *allowed)
 {
-	cl_ctl_reply_error(c->server, req, EINVAL, "VM %s is %s; %s is allowed when it is %s",
+	cl_ctl_reply_error(c->server, req, EINVAL, "VM %s is %s; %s is allowed when the VM is %s",
 			   c->vm->config->name, vmm_state_name(vmm_state_get(c->vm)), verb,
 			   allowed);
 }
@@ -106,7 +107,7 @@ static void do_resume(struct vmm_control *c, struct cl_ctl_request req, const js
 	if (state == VMM_READY && (!gen || job.generation <= c->received.generation)) {
 		cl_ctl_reply_error(
 			c->server, req, ESTALE,
-			"VM %s came with generation %llu; resume needs a higher one, seen %llu",
+			"VM %s arrived with generation %llu; resume needs a higher one, seen %llu",
 			c->vm->config->name, (unsigned long long)c->received.generation,
 			(unsigned long long)job.generation);
 		return;
@@ -199,7 +200,7 @@ static void do_receive(struct vmm_control *c, struct cl_ctl_request req, const j
 	}
 	pthread_mutex_unlock(&c->lock);
 	if (had)
-		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s already comes from node %s",
+		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s is already migrating from node %s",
 				   c->vm->config->name, c->peer);
 	else
 		cl_ctl_reply(c->server, req, NULL);
@@ -290,7 +291,7 @@ static void do_cancel(struct vmm_control *c, struct cl_ctl_request req, const js
 	else if (any)
 		cl_ctl_reply_error(
 			c->server, req, EBUSY,
-			"VM %s is at its switch-over, too late to cancel; migrate-finish decides",
+			"VM %s is switching over, too late to cancel; migrate-finish decides",
 			c->vm->config->name);
 	else
 		cl_ctl_reply_error(c->server, req, ENOENT, "VM %s is not migrating",
@@ -390,7 +391,7 @@ static void do_checkpoint(struct vmm_control *c, struct cl_ctl_request req, cons
 	else if (vmm_state_get(c->vm) != VMM_RUNNING)
 		refuse_state(c, req, "checkpoint", "running");
 	else if (vmm_job_running(c) != JOB_NONE)
-		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: %s is under way", c->vm->config->name, vmm_job_name(vmm_job_running(c)));
+		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: %s is in progress", c->vm->config->name, vmm_job_name(vmm_job_running(c)));
 }
 
 static void do_backup(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
@@ -610,7 +611,7 @@ static void do_quit(struct vmm_control *c, struct cl_ctl_request req, const json
 		cl_ctl_reply_error(c->server, req, EINVAL, "quit: \"because\" is panic, hung or service");
 		return;
 	}
-	cl_notice("VM %s: told to quit%s%s", c->vm->config->name, because ? ": its guest: " : "", because ? because : "");
+	cl_notice("VM %s: quit requested%s%s", c->vm->config->name, because ? ": guest fault: " : "", because ? because : "");
 	cl_ctl_reply(c->server, req, NULL);
 	vmm_stop(c->vm, reason);
 }

@@ -53,10 +53,10 @@ const char *vmm_job_name(enum job_kind kind)
 					     "the restore", "an incoming migration",
 					     "a pause",	    "a resume",
 					     "a save",	    "a migration",
-					     "the growth of a disk", "a reboot",
-					     "the return of memory from its file",
-					     "a device that is plugged in", "a device that is unplugged", "a checkpoint", "the move of a disk",
-					     "a backup", "a hand-over", "a take-over", "the merge of a checkpoint",
+					     "a disk resize", "a reboot",
+					     "reading memory from the paging file",
+					     "a device hotplug", "a device removal", "a checkpoint", "a disk move",
+					     "a backup", "a hand-over", "a take-over", "a checkpoint merge",
 					     "a move to another cluster", "closing the disks" };
 
 	return names[kind];
@@ -143,7 +143,7 @@ void vmm_worker_end(struct vmm_control *c, int code)
 		if (poll(&p, 1, 1000) > 0 && read(c->job_fd, &one, sizeof(one)) < 0)
 			cl_debug("eventfd: %s", strerror(errno));
 	if (vmm_job_running(c) != JOB_NONE) {
-		cl_warning("VM %s: a disk or peer blocks %s; ending without waiting for it",
+		cl_warning("VM %s: a disk or peer blocks %s; exiting without waiting",
 			   c->vm->config->name, vmm_job_name(vmm_job_running(c)));
 		_exit(code ? code : 1);
 	}

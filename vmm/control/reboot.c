@@ -63,7 +63,7 @@ struct vmm_reboot *vmm_reboot_keep(struct vmm *vm, struct vmm_migrant *migrant)
 	for (unsigned i = 0; i < vm->n_devs && r == 0; i++)
 		r = piece_keep(port, VMM_SECTION_DEVICE, i, &reboot->state.devices[i]);
 	if (r < 0) {
-		cl_warning("VM %s: a reset will end its vmm: %s", vm->config->name, strerror(-r));
+		cl_warning("VM %s: a reset will restart the vmm: %s", vm->config->name, strerror(-r));
 		vmm_reboot_free(reboot);
 		return NULL;
 	}
@@ -116,7 +116,7 @@ int vmm_reboot(struct vmm_reboot *reboot, char **ret_error)
 	int r = vmm_pause(vm, PAUSE_MS);
 
 	if (r < 0)
-		return vmm_error(ret_error, -r, "a disk does not answer");
+		return vmm_error(ret_error, -r, "a disk does not respond");
 	devices_reset(vm);
 	r = memory_empty(vm);
 	if (r < 0)

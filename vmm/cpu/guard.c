@@ -115,7 +115,7 @@ static void change(struct vmm_guard *g, const struct cl_moment *now, bool frozen
 
 	vmm_freeze(vm, frozen);
 	if (!frozen)
-		snprintf(text, sizeof(text), "the node's lease holds again");
+		snprintf(text, sizeof(text), "the node's lease is valid again");
 	else if (atomic_load(&g->revoked))
 		snprintf(text, sizeof(text), "frozen: the VM's sanlock lease has expired");
 	else if (cl_lease_until_ms(g->lease) > now_ms)
@@ -126,7 +126,7 @@ static void change(struct vmm_guard *g, const struct cl_moment *now, bool frozen
 	else if (!proof_ms || proof_ms > now_ms)
 		snprintf(text, sizeof(text), "frozen: the node has no lease");
 	else
-		snprintf(text, sizeof(text), "frozen: no word from the cluster for %llu.%llu s",
+		snprintf(text, sizeof(text), "frozen: no contact with the cluster for %llu.%llu s",
 			 (unsigned long long)((now_ms - proof_ms) / 1000),
 			 (unsigned long long)((now_ms - proof_ms) / 100 % 10));
 	cl_notice("VM %s: %s", vm->config->name, text);
@@ -184,7 +184,7 @@ static void privileges(struct vmm_guard *g)
 	if (g->stack == MAP_FAILED)
 		g->stack = NULL;
 	if (mlockall(MCL_CURRENT | MCL_ONFAULT) < 0)
-		cl_info("guard: its pages may be swapped out: mlockall: %s", strerror(errno));
+		cl_info("guard: memory may be swapped out: mlockall: %s", strerror(errno));
 	else if (mem->n_regions)
 		(void)munlock(mem->regions[0].host, mem->total_bytes);
 	if (setrlimit(RLIMIT_RTPRIO, &rt) < 0)

@@ -124,11 +124,11 @@ bool vmm_model_compatible(const struct kvm_cpuid2 *guest, const struct kvm_cpuid
 	component = xsave_mismatch(guest, host, need.words[CL_CPU_D_EAX]);
 	if (need.vendor != have.vendor)
 		(void)snprintf(text, cap_bytes,
-			       "the guest began on a processor of %s, this node's is of %s",
+			       "the guest was started on a CPU from %s, but this node's CPU is from %s",
 			       cl_cpu_vendor_name(need.vendor), cl_cpu_vendor_name(have.vendor));
 	else if (cl_cpu_missing(&have, &need, missing, sizeof(missing)))
 		(void)snprintf(text, cap_bytes,
-			       "the guest uses processor features that this node lacks: %s",
+			       "the guest uses CPU features that this node lacks: %s",
 			       missing);
 	else if (component)
 		(void)snprintf(text, cap_bytes,

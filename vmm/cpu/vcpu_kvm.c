@@ -127,7 +127,7 @@ static void exit_handle(struct vmm_vcpu *v)
 			run->hyperv.u.hcall.result = VMM_HYPERV_NO_CALL;
 		break;
 	case KVM_EXIT_SHUTDOWN: /* some guests reboot this way on purpose */
-		cl_notice("vCPU %u: triple fault: the processor resets", v->index);
+		cl_notice("vCPU %u: triple fault, resetting", v->index);
 		log_registers(v);
 		vmm_reset(vm);
 		break;

@@ -353,7 +353,7 @@ static int vcpu_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, 
 	memset(big, 0, XSAVE_BYTES_MAX);
 	if (p->len[TAG_XSAVE] > st->xsave_bytes)
 		return vmm_kvm_fail(ret_error, EOPNOTSUPP,
-			    "XSAVE area of vCPU %u has %u bytes, this node takes %u", index,
+			    "XSAVE area of vCPU %u has %u bytes, this node supports %u", index,
 			    p->len[TAG_XSAVE], st->xsave_bytes);
 	SET(KVM_SET_XSAVE, TAG_XSAVE);
 	if (p->data[TAG_XCRS])

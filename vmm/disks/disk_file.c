@@ -79,7 +79,7 @@ static int file_align_get(int fd, const char *path, struct vmm_udisk *u, char **
 			break;
 	}
 	if (r < 0)
-		return vmm_error(ret_error, -r, "disk %s: its first sectors: %s", path,
+		return vmm_error(ret_error, -r, "disk %s: cannot read the first sectors: %s", path,
 				 strerror(-r));
 	if (r == 0)
 		return vmm_error(ret_error, EINVAL, "disk %s: no direct I/O of %u bytes or less",
@@ -146,7 +146,7 @@ static int fd_open(struct file_disk *f, char **ret_error)
 
 	if (fd < 0 && errno == EINVAL)
 		return vmm_error(ret_error, EINVAL,
-				 "disk %s: its file system has no direct I/O (O_DIRECT)", f->path);
+				 "disk %s: the file system does not support direct I/O (O_DIRECT)", f->path);
 	if (fd < 0)
 		return vmm_error(ret_error, errno, "disk %s: %s", f->path, strerror(errno));
 	r = facts_get(fd, f, ret_error);

@@ -95,15 +95,16 @@ static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned paren
 		return image_failed(d, r, "", ret_error);
 	f = img_facts(d->img);
 	if (f->kind != IMG_DIFFERENCING && disk->parent)
-		return vmm_error(ret_error, EBADMSG, "image: it is %s; allowed for a checkpoint's: differencing", img_kind_name(f->kind));
+		return vmm_error(ret_error, EBADMSG, "image: a checkpoint overlay must be differencing, not %s", img_kind_name(f->kind));
 	if (f->kind == IMG_DIFFERENCING && !disk->parent)
 		return vmm_error(
 			ret_error, EOPNOTSUPP,
-			"image: it has a parent; allowed on a volume: none (hfimg convert)");
+			"image: differencing disks are not supported on a volume; merge the "
+			"parent with hfimg convert");
 	if (disk->file->align_bytes > f->sector_bytes)
 		return vmm_error(ret_error, EINVAL,
-				 "image: a disk with sectors of %u bytes in a file that takes %u; "
-				 "allowed: 4096 in both",
+				 "image: the disk has sectors of %u bytes, but the storage needs "
+				 "%u; allowed: 4096 in both",
 				 f->sector_bytes, disk->file->align_bytes);
 	disk->size_bytes = f->size_bytes;
 	disk->align_bytes = f->sector_bytes;
@@ -139,7 +140,7 @@ static int tables_write(struct vmm_disk *disk, void (*begin)(struct img *img), c
 		begin(d->img);
 		r = img_run(d->img);
 	}
-	return r < 0 ? image_failed(d, r, "its tables cannot be written: ", ret_error) : 0;
+	return r < 0 ? image_failed(d, r, "cannot write the metadata: ", ret_error) : 0;
 }
 
 static int image_settle(struct vmm_disk *disk, char **ret_error)
@@ -313,7 +314,7 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *
 	below->readonly = true;
 	r = r < 0 ? r : chain_open(disk, below->generation, 1, ret_error);
 	if (r == 0 && (disk->size_bytes != below->size_bytes || disk->align_bytes != below->align_bytes))
-		r = vmm_error(ret_error, EINVAL, "the new file has a disk of %llu bytes, and it had %llu", (unsigned long long)disk->size_bytes,
+		r = vmm_error(ret_error, EINVAL, "the new overlay has a disk size of %llu bytes; expected %llu", (unsigned long long)disk->size_bytes,
 			      (unsigned long long)below->size_bytes);
 	if (r == 0) {
 		*ret_disk = disk;
@@ -365,7 +366,7 @@ static int top_pop(struct vmm *vm, unsigned number, char **ret_error)
 	img_finish(d->img);
 	r = img_run(d->img);
 	if (r < 0)
-		return image_failed(d, r, "it cannot be emptied: ", ret_error);
+		return image_failed(d, r, "cannot empty the overlay: ", ret_error);
 	below->readonly = file->readonly = false;
 	below->may_discard = top->may_discard;
 	if (below->file)

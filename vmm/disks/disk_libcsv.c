@@ -102,10 +102,10 @@ static void displaced(struct csv_vdisk *d)
 	bool moved = state == VMM_SWITCHED || state == VMM_SAVED || state == VMM_STOPPED;
 
 	if (moved)
-		cl_notice("disk %s/%s: the VM runs elsewhere with a higher generation; ending",
+		cl_notice("disk %s/%s: the VM runs elsewhere with a higher generation; exiting",
 			  d->volume, d->path);
 	else
-		cl_error("disk %s/%s: a higher generation of this VM has it; stopping", d->volume,
+		cl_error("disk %s/%s: opened by a higher generation of this VM; stopping", d->volume,
 			 d->path);
 	vmm_stop(d->csv->vm, moved ? VMM_EXIT_QUIT : VMM_EXIT_FENCED);
 }
@@ -221,8 +221,8 @@ static void library_give(struct vmm_csv *csv)
 
 static int volume_error(const struct csv_vdisk *d, int r, uint64_t generation, char **ret_error)
 {
-	const char *why = r == -ESTALE	  ? "a higher generation has or had it" :
-			  r == -ETIMEDOUT ? "its former opener could not be cut off in time" :
+	const char *why = r == -ESTALE	  ? "already opened by a higher generation" :
+			  r == -ETIMEDOUT ? "timed out revoking the previous user's access" :
 			  r == -EAGAIN	  ? "the volume has no owner now" :
 			  r == -ENODEV	  ? "the volume is down on this node" :
 			  r == -ECONNREFUSED || r == -ECONNRESET ?
@@ -239,8 +239,8 @@ static int volume_error(const struct csv_vdisk *d, int r, uint64_t generation, c
 	/* clusterd parses the floor from this line and uses a higher generation. */
 	if (r == -ESTALE && floor)
 		return vmm_error(ret_error, -r,
-				 "disk %s of volume %s, generation %llu: a higher generation has or "
-				 "had it: generation_floor=%llu",
+				 "disk %s of volume %s, generation %llu: already opened by a "
+				 "higher generation: generation_floor=%llu",
 				 d->path, d->volume, (unsigned long long)generation,
 				 (unsigned long long)floor);
 	return vmm_error(ret_error, -r, "disk %s of volume %s, generation %llu: %s", d->path,
@@ -265,10 +265,10 @@ static void waits_say(struct csv_vdisk *d, bool on)
 	struct vmm *vm = d->csv->vm;
 	char text[160];
 
-	(void)snprintf(text, sizeof(text), "csvd of this node does not answer; disk %.40s/%.60s needs it",
+	(void)snprintf(text, sizeof(text), "csvd of this node does not answer; disk %.40s/%.60s is unavailable",
 		       d->volume, d->path);
 	if (on)
-		cl_warning("%s: the VM waits for it", text);
+		cl_warning("%s: the VM is waiting", text);
 	else
 		cl_notice("disk %s/%s: csvd answers again", d->volume, d->path);
 	if (vm->on_waits)
@@ -325,7 +325,7 @@ static int geometry_take(struct csv_vdisk *d, char **ret_error)
 
 	if (block != 512 && block != 4096)
 		return vmm_error(ret_error, EINVAL,
-				 "disk %s of volume %s: its LUN has blocks of %u bytes; allowed: "
+				 "disk %s of volume %s: the LUN has blocks of %u bytes; allowed: "
 				 "512 or 4096",
 				 d->path, d->volume, block);
 	if (!size || size % block)
@@ -336,7 +336,7 @@ static int geometry_take(struct csv_vdisk *d, char **ret_error)
 	/* It may have grown since it was prepared, or at the node that it came from. */
 	if (disk->size_bytes > size)
 		return vmm_error(ret_error, EINVAL,
-				 "disk %s of volume %s: %llu bytes, and it had %llu before; allowed: never less",
+				 "disk %s of volume %s: the file shrank to %llu bytes from %llu",
 				 d->path, d->volume, (unsigned long long)size, (unsigned long long)disk->size_bytes);
 	disk->size_bytes = size;
 	disk->align_bytes = block;
@@ -393,7 +393,7 @@ static int csv_grow(struct vmm_disk *disk, char **ret_error)
 	if (r == 0 && csv_disk_size(d->handle) > disk->size_bytes)
 		disk->size_bytes = csv_disk_size(d->handle);
 	pthread_mutex_unlock(lock);
-	return r < 0 ? vmm_error(ret_error, -r, "disk %s of volume %s: its size cannot be asked now: %s", d->path,
+	return r < 0 ? vmm_error(ret_error, -r, "disk %s of volume %s: cannot get the size: %s", d->path,
 				 d->volume, strerror(-r)) :
 		       0;
 }
@@ -547,7 +547,7 @@ static int client_new(struct vmm_csv *csv)
 		if ((r != -ECONNREFUSED && r != -ECONNRESET && r != -ENOENT) || cl_now_ms() >= end)
 			return r;
 		if (!told)
-			cl_notice("csvd of this node does not answer: waiting for it");
+			cl_notice("csvd of this node does not answer: waiting");
 		told = true;
 		(void)usleep(TICK_MS * 1000);
 	}
@@ -607,8 +607,9 @@ int vmm_csv_seal(struct vmm_csv *csv, uint64_t generation, char **ret_error)
 	}
 	if (r == -ECONNRESET)
 		return vmm_error(ret_error, -r,
-				 "csvd of this node does not bind a VM to its disks: it is an older "
-				 "release, or was ended; end it (pkill csvd) and clusterd restarts it");
+				 "cannot bind the VM to its disks: csvd is an older release or "
+				 "has exited; stop csvd (pkill csvd), and clusterd starts a new "
+				 "one");
 	return r < 0 ? vmm_error(ret_error, -r, "bind the VM to its disks at csvd: %s",
 				 strerror(-r)) :
 		       0;

@@ -76,7 +76,7 @@ static void error_text(const struct vmm *vm, unsigned i, char *out, size_t cap_b
 	char name[160];
 
 	(void)snprintf(out, cap_bytes,
-		       "disk %s: %s at sector %llu: %s: given to the guest (%llu so far)",
+		       "disk %s: %s at sector %llu: %s: reported to the guest (%llu so far)",
 		       vmm_disk_name(vm, i, name, sizeof(name)), op_name(d->error_op),
 		       (unsigned long long)(d->error_offset_bytes / 512), strerror(d->error),
 		       (unsigned long long)d->errors);
@@ -165,11 +165,11 @@ static void on_news(void *arg, struct vmm_disk *disk, enum vmm_udisk_news news)
 	f->disks[i].no_space = disk->no_space;
 	vmm_disk_name(vm, i, name, sizeof(name));
 	if (disk->no_space)
-		cl_warning("disk %s: its file system is full: the guest is paused until there is space",
+		cl_warning("disk %s: the file system is full: the guest is paused until there is space",
 			   name);
 	else
-		cl_notice("disk %s: all waiting writes are done%s", name,
-			  any_no_space(vm) ? "" : ": the guest goes on");
+		cl_notice("disk %s: all pending writes completed%s", name,
+			  any_no_space(vm) ? "" : ": the guest resumes");
 	wake(f);
 }
 

@@ -138,7 +138,7 @@ static int file_flush(struct img_file *file)
 static int file_resize(struct img_file *file, uint64_t size_bytes)
 {
 	if (ftruncate(fd_of((struct vmm_image_file *)file), (off_t)size_bytes) < 0)
-		return failed(file, "set its size", size_bytes, errno);
+		return failed(file, "set the file size", size_bytes, errno);
 	file->size_bytes = size_bytes;
 	return 0;
 }

@@ -95,7 +95,7 @@ int vmm_merger_new(struct vmm *vm, unsigned disk, const char *path, const atomic
 		m->facts = *img_facts(vmm_disk_image_img(m->upper));
 	pthread_mutex_unlock(&vm->dev_lock);
 	if (!m->upper || m->facts.format != IMG_VHDX || m->upper->parent->size_bytes < m->facts.size_bytes)
-		return vmm_error(ret_error, EINVAL, "%s is no layer of this disk that fits into the one below", path);
+		return vmm_error(ret_error, EINVAL, "%s is not an overlay of this disk, or is larger than the backing file", path);
 	m->topmost = m->upper == vm->disks[disk];
 	lower = m->upper->parent;
 	vmm_image_file_init(&m->from, m->upper->file, false, &vm->dev_lock);
@@ -155,7 +155,7 @@ static int pass(struct vmm_merger *m, uint64_t *ret_left, char **ret_error)
 		more = rest && !frozen && vmm_blocks_take(&m->blocks, m->facts.block_bytes, &offset, &len);
 		pthread_mutex_unlock(&m->vm->dev_lock);
 		if (atomic_load(m->cancel))
-			return vmm_error(ret_error, ECANCELED, "the merge of a checkpoint gives way");
+			return vmm_error(ret_error, ECANCELED, "checkpoint merge interrupted by another operation");
 		if (frozen) {
 			(void)usleep(FROZEN_US);
 			continue;

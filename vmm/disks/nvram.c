@@ -69,7 +69,7 @@ static void on_stored(struct vmm_disk_req *req, int res)
 
 	n->flash->busy = false;
 	if (res < 0)
-		cl_error("the variables of the firmware are not stored: %s", strerror(-res));
+		cl_error("cannot store the UEFI variables: %s", strerror(-res));
 	if (n->flash->first != n->flash->end)
 		work(n);
 	else
@@ -115,11 +115,11 @@ int vmm_nvram_load(struct vmm *vm, char **ret_error)
 		return 0;
 	len = n->flash->len_bytes;
 	if (n->disk->size_bytes < len)
-		return vmm_error(ret_error, EINVAL, "the file for the firmware's variables has %llu bytes; needed are %u",
+		return vmm_error(ret_error, EINVAL, "the UEFI variables file has %llu bytes; expected %u",
 				 (unsigned long long)n->disk->size_bytes, len);
 	data = aligned_alloc(VMM_PAGE_SIZE, len);
 	if (!data)
-		return vmm_error(ret_error, ENOMEM, "the firmware's variables: out of memory");
+		return vmm_error(ret_error, ENOMEM, "UEFI variables: out of memory");
 	pthread_mutex_lock(&vm->dev_lock);
 	n->loaded = data;
 	n->res = 1;
@@ -135,10 +135,10 @@ int vmm_nvram_load(struct vmm *vm, char **ret_error)
 		n->flash->end = len;
 		work(n);
 	} else if (r == 0) {
-		r = vmm_error(ret_error, EINVAL, "the file for the firmware's variables holds something else; allowed: zeros, or the variables "
-						 "of a firmware with as much room for them (%u bytes)", len);
+		r = vmm_error(ret_error, EINVAL, "the UEFI variables file has unknown contents; "
+						 "allowed: zeros, or a variable store of %u bytes", len);
 	} else {
-		r = vmm_error(ret_error, -r, "the firmware's variables: %s", strerror(-r));
+		r = vmm_error(ret_error, -r, "UEFI variables: %s", strerror(-r));
 	}
 	pthread_mutex_unlock(&vm->dev_lock);
 	return r;
@@ -151,7 +151,7 @@ int vmm_nvram_new(struct vmm *vm, struct vmm_disk *disk, char **ret_error)
 	int r;
 
 	if (!n)
-		return vmm_error(ret_error, ENOMEM, "the firmware's variables: out of memory");
+		return vmm_error(ret_error, ENOMEM, "UEFI variables: out of memory");
 	vm->machine->nvram = n;
 	n->vm = vm;
 	n->disk = disk;
@@ -162,7 +162,7 @@ int vmm_nvram_new(struct vmm *vm, struct vmm_disk *disk, char **ret_error)
 	vmm_flash_init(n->flash, &vm->host, rom->gpa, rom->host, vm->vars_bytes, on_store, n);
 	vm->machine->bus.flash = n->flash;
 	r = vmm_io_add(vm->io, n->work_fd, EPOLLIN, on_work, n, &n->item);
-	return r < 0 ? vmm_error(ret_error, -r, "the firmware's variables: %s", strerror(-r)) : 0;
+	return r < 0 ? vmm_error(ret_error, -r, "UEFI variables: %s", strerror(-r)) : 0;
 }
 
 void vmm_nvram_free(struct vmm_nvram *n)

@@ -439,7 +439,7 @@ static void job_end(struct image_disk *d, int res)
 	from->first = NULL;
 	if (res < 0)
 		cl_warning("image: %s: %s",
-			   commits ? "its tables were not written" : "no new block",
+			   commits ? "cannot write the metadata" : "cannot allocate a block",
 			   d->below.file.error);
 	while ((w = take(&done))) {
 		w->res = w->res ? w->res : res;

@@ -66,7 +66,7 @@ static void on_visitor(int listen_fd, const uint8_t *file, unsigned *children)
 	if (pid > 0)
 		(*children)++;
 	else
-		cl_warning("no process for a viewer: %s", strerror(errno));
+		cl_warning("cannot start a viewer process: %s", strerror(errno));
 }
 
 static void on_child(int signal_fd, unsigned *children)
@@ -78,7 +78,7 @@ static void on_child(int signal_fd, unsigned *children)
 	while (*children && waitpid(-1, &status, WNOHANG) > 0) {
 		(*children)--;
 		if (WIFSIGNALED(status))
-			cl_warning("a viewer's process was ended by signal %d", WTERMSIG(status));
+			cl_warning("a viewer process was killed by signal %d", WTERMSIG(status));
 	}
 }
 
@@ -117,13 +117,16 @@ int main(int argc, char **argv)
 
 	cl_log_init("vmm-display", CL_LOG_INFO);
 	if (!end || *end || uid > UINT32_MAX - 1) {
-		(void)fprintf(stderr, "usage: vmm-display --uid N (started by vmm)\n");
+		(void)fprintf(stderr, "usage: vmm-display --uid N\n"
+		"Serves a VM's display. Started by vmm.\n"
+		"\n"
+		"  --uid N  run as this user\n");
 		return EXIT_USAGE;
 	}
 	(void)signal(SIGPIPE, SIG_IGN);
 	file = mmap(NULL, VMM_VIDEO_FILE_BYTES, PROT_READ, MAP_SHARED, VMM_DISPLAY_MEMORY, 0);
 	if (file == MAP_FAILED) {
-		cl_error("the display's memory: %s", strerror(errno));
+		cl_error("display memory: %s", strerror(errno));
 		return EXIT_FAILURE;
 	}
 	close(VMM_DISPLAY_MEMORY);

@@ -68,7 +68,7 @@ static int watch(struct vmm_demand *d)
 	struct uffdio_register range = { .range = { (uintptr_t)host, watched_bytes(d) }, .mode = UFFDIO_REGISTER_MODE_MISSING };
 
 	if (uffd < 0 || ioctl(uffd, UFFDIO_API, &api) < 0 || ioctl(uffd, UFFDIO_REGISTER, &range) < 0) {
-		cl_notice("userfaultfd: %s; the guest runs when all of its memory is read", strerror(errno));
+		cl_notice("userfaultfd: %s; the guest resumes after all memory is restored", strerror(errno));
 		return -1;
 	}
 	(void)madvise(host, watched_bytes(d), MADV_NOHUGEPAGE);
@@ -176,7 +176,7 @@ static bool file_await(struct vmm_demand *d, int err, const struct timespec *unt
 {
 	bool other;
 
-	cl_warning("the saved VM cannot be read: %s; its file is waited for", strerror(err));
+	cl_warning("the saved VM cannot be read: %s; waiting for the file", strerror(err));
 	pthread_mutex_lock(&d->lock);
 	d->waits = true;
 	while (d->next_fd < 0 && pthread_cond_clockwait(&d->changed, &d->lock, CLOCK_MONOTONIC, until) == 0)
@@ -220,7 +220,7 @@ static int piece_put(struct vmm_demand *d, uint32_t piece, bool patient, char **
 		r = -EBADMSG;
 	if (r)
 		vmm_mig_explain(ret_error, "%s at offset %llu, section RAM: %s", r == -EBADMSG ? "corrupt" : "failed",
-				(unsigned long long)(p->offset - VMM_SECTION_HEADER_BYTES), r == -EBADMSG ? "it is not what was saved" : strerror(-r));
+				(unsigned long long)(p->offset - VMM_SECTION_HEADER_BYTES), r == -EBADMSG ? "checksum mismatch" : strerror(-r));
 	pthread_mutex_lock(&d->lock);
 	d->left_pages -= pages;
 	pthread_mutex_unlock(&d->lock);
@@ -243,7 +243,7 @@ static int fault_serve(struct vmm_demand *d, uint64_t address, char **ret_error)
 	err = errno;
 	if ((err == EEXIST || err == EAGAIN) && ioctl(d->uffd, UFFDIO_WAKE, &zero.range) == 0)
 		return 0;
-	vmm_mig_explain(ret_error, "a page of zeros: %s", strerror(err));
+	vmm_mig_explain(ret_error, "cannot map a zero page: %s", strerror(err));
 	return -err;
 }
 
@@ -312,7 +312,7 @@ int vmm_demand_begin(struct vmm_demand *d, char **ret_error)
 	d->filling = d->threaded = !r;
 	pthread_mutex_unlock(&d->lock);
 	if (r)
-		vmm_mig_explain(ret_error, "a thread: %s", strerror(-r));
+		vmm_mig_explain(ret_error, "cannot create a thread: %s", strerror(-r));
 	return r;
 }
 

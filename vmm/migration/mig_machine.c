@@ -58,22 +58,23 @@ void vmm_mig_config_differs(const struct vmm_stream_config *theirs,
 {
 	ret_text[0] = '\0';
 	if (strcmp(theirs->name, ours->name) != 0)
-		snprintf(ret_text, cap_bytes, "it is VM %s, configured here is %s", theirs->name,
+		snprintf(ret_text, cap_bytes, "the state belongs to VM %s, but %s is configured", theirs->name,
 			 ours->name);
 	else if (memcmp(theirs->uuid, ours->uuid, sizeof(ours->uuid)) != 0)
 		snprintf(ret_text, cap_bytes, "VM %s has another uuid here", ours->name);
 	else if (theirs->machine[0] && ours->machine[0] && strcmp(theirs->machine, ours->machine) != 0)
-		snprintf(ret_text, cap_bytes, "its machine type is %s, configured here is %s", theirs->machine, ours->machine);
+		snprintf(ret_text, cap_bytes, "the machine type is %s, but %s is configured", theirs->machine, ours->machine);
 	else if (theirs->memory_bytes != ours->memory_bytes)
-		snprintf(ret_text, cap_bytes, "it has %llu MiB of memory, configured here are %llu",
+		snprintf(ret_text, cap_bytes, "the VM has %llu MiB of memory, but %llu are configured",
 			 (unsigned long long)(theirs->memory_bytes >> 20),
 			 (unsigned long long)(ours->memory_bytes >> 20));
 	else if (theirs->cpus != ours->cpus)
-		snprintf(ret_text, cap_bytes, "it has %u vCPUs, configured here are %u", theirs->cpus,
+		snprintf(ret_text, cap_bytes, "the VM has %u vCPUs, but %u are configured", theirs->cpus,
 			 ours->cpus);
 	else if (theirs->devices != ours->devices ||
 		 theirs->machine_digest != ours->machine_digest)
 		snprintf(ret_text, cap_bytes,
-			 "its devices (%u) are not those configured here (%u): disks, interfaces or their addresses differ",
+			 "the VM's devices (%u) do not match the configured devices (%u): disks, "
+			 "NICs or their addresses differ",
 			 theirs->devices, ours->devices);
 }

@@ -191,7 +191,7 @@ int vmm_migrant_pause(struct vmm_migrant *migrant, int timeout_ms, char **ret_er
 		vmm_resume(migrant->vm);
 		return vmm_error(ret_error, -r, "the VM cannot be stopped: %s",
 				 vmm_no_space(migrant->vm, space, sizeof(space)) ? space
-				 : r == -ETIMEDOUT ? "a disk does not answer"
+				 : r == -ETIMEDOUT ? "a disk does not respond"
 						   : strerror(-r));
 	}
 	r = vmm_kvm_clock_read(migrant->state, ret_error);
@@ -286,7 +286,8 @@ static int device_load(struct vmm *vm, unsigned i, const struct vmm_mig_blob *bl
 		rc = rc ? rc : cl_reader_done(&r);
 	}
 	if (rc == -EOPNOTSUPP)
-		return vmm_error(ret_error, -rc, "device %s: the guest uses %s, which it does not have here", dev->name,
+		return vmm_error(ret_error, -rc, "device %s: the guest uses %s, which this node "
+						 "does not provide", dev->name,
 				 dev->lacks);
 	return rc ? vmm_error(ret_error, -rc, "state of device %s is malformed", dev->name) : 0;
 }

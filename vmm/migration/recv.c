@@ -147,9 +147,9 @@ static int take_state(struct receiver *rc, const struct vmm_section *sec)
 	else if (sec->type == VMM_SECTION_DEVICE && sec->instance < c->devices)
 		blob = &rc->state.devices[sec->instance];
 	else
-		return bad(rc, "state of something that this VM does not have");
+		return bad(rc, "state of an unknown device or vCPU");
 	if (blob->data)
-		return bad(rc, "the same state a second time");
+		return bad(rc, "duplicate state");
 	if (sec->len_bytes > VMM_MIG_STATE_MAX)
 		return bad(rc, "state is too long");
 	/* One byte more, so that empty state is there too. */
@@ -187,7 +187,7 @@ static int take_end(struct receiver *rc, const struct vmm_section *sec)
 	if (rc->end.sections != sec->seq || rc->end.data_pages != rc->stats->data_pages ||
 	    rc->end.zero_pages != rc->stats->zero_pages || rc->end.vcpus != rc->vcpus ||
 	    rc->end.devices != rc->devices)
-		return bad(rc, "totals differ from what came");
+		return bad(rc, "totals differ from the received data");
 	if (!rc->state.vm.data || rc->vcpus != c->cpus || rc->devices != c->devices)
 		return bad(rc, "some of the state is missing");
 	rc->state.age_ns = rc->end.age_ns;
@@ -223,7 +223,7 @@ static int take(struct receiver *rc, const struct vmm_section *sec, char **ret_e
 	case VMM_SECTION_END:
 		return take_end(rc, sec);
 	default:
-		return bad(rc, "a reply where none is due");
+		return bad(rc, "unexpected reply");
 	}
 }
 
@@ -274,17 +274,17 @@ static int receive(struct receiver *rc, char **ret_error)
 		at = rc->stream.offset;
 		sec.type = 0;
 		if (rc->link->read(rc->link, sh, 1) != -ENODATA)
-			r = bad(rc, "something follows END");
+			r = bad(rc, "data after END");
 	}
 	if (r == -EBADMSG)
 		vmm_mig_explain(ret_error, "corrupt at offset %llu, section %s: %s", (unsigned long long)at,
 			sec.type ? vmm_section_type_name(sec.type) : "header", rc->stream.why);
 	else if (r == -ENODATA)
-		vmm_mig_explain(ret_error, "corrupt at offset %llu, section %s: it ends there",
+		vmm_mig_explain(ret_error, "corrupt at offset %llu, section %s: unexpected end of data",
 			(unsigned long long)at,
 			sec.type ? vmm_section_type_name(sec.type) : "header");
 	else if (r == -EPIPE)
-		vmm_mig_explain(ret_error, "the source closed the connection before everything had come");
+		vmm_mig_explain(ret_error, "the source closed the connection before the transfer was complete");
 	else if (r)
 		vmm_mig_explain(ret_error, "%s", strerror(-r));
 	return r;
@@ -309,7 +309,7 @@ int vmm_recv(const struct vmm_mig_machine *m, struct vmm_link *link,
 	if (!r && params->demand)
 		r = vmm_demand_begin(params->demand, ret_error);
 	if (!r && rc.end.ram_hash && rc.end.ram_hash != vmm_mig_ram_hash(m)) {
-		vmm_mig_explain(ret_error, "memory differs from the source's (hash over all of it)");
+		vmm_mig_explain(ret_error, "memory differs from the source's (checksum mismatch)");
 		r = -EBADMSG;
 	}
 	if (!r) {

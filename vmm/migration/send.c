@@ -424,7 +424,9 @@ static int precopy(struct sender *s, uint32_t *lens, uint64_t rtt_us, struct vmm
 	}
 	if (!r && verdict == VMM_PRECOPY_GIVE_UP) {
 		vmm_mig_explain(ret_error,
-			"it does not converge: after %u passes %llu KiB are still dirty, the guest writes %llu KiB/s, the link carries %llu KiB/s; expected downtime %llu ms, allowed %llu ms",
+			"the migration does not converge: after %u passes %llu KiB are still "
+			"dirty, the guest writes %llu KiB/s, the link carries %llu KiB/s; "
+			"expected downtime %llu ms, allowed %llu ms",
 			p.round, (unsigned long long)(p.pending_bytes >> 10),
 			(unsigned long long)(p.dirty_bps >> 10),
 			(unsigned long long)(p.bandwidth_bps >> 10),
@@ -470,7 +472,7 @@ static int greet(struct sender *s, uint64_t *ret_rtt_us, char **ret_error)
 static const char *failure_text(int r)
 {
 	return r == -EPIPE     ? "the destination closed the connection" :
-	       r == -ETIMEDOUT ? "the destination does not take data" :
+	       r == -ETIMEDOUT ? "the destination does not accept data" :
 	       r == -ECANCELED ? "cancelled" :
 	       r == -EBADMSG   ? "malformed reply from the destination" :
 				 strerror(-r);
@@ -586,7 +588,7 @@ int vmm_send_in_place(const struct vmm_mig_machine *m, struct vmm_link *link, co
 		r = -ECONNREFUSED;
 	}
 	if (r)
-		vmm_mig_explain(ret_error, "%s", r == -ETIMEDOUT ? "the new vmm does not answer" : r == -EPIPE ? "the new vmm has ended" : failure_text(r));
+		vmm_mig_explain(ret_error, "%s", r == -ETIMEDOUT ? "the new vmm does not answer" : r == -EPIPE ? "the new vmm exited" : failure_text(r));
 	if (r && paused)
 		m->resume(m->arg);
 	sender_fini(&s);

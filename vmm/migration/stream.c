@@ -151,14 +151,14 @@ int vmm_stream_header_decode(struct vmm_stream *s, const uint8_t *in)
 	if (memcmp(magic, stream_magic, sizeof(magic)) != 0)
 		return bad(s, "not a saved or migrating VM (magic)");
 	if (cl_read_u32(&r) != VMM_STREAM_VERSION)
-		return bad(s, "stream of another version");
+		return bad(s, "unsupported stream version");
 	if (cl_read_u32(&r) != VMM_STREAM_PAGE_BYTES)
-		return bad(s, "another page size");
+		return bad(s, "unsupported page size");
 	if (cl_read_u64(&r) != 0)
 		return bad(s, "reserved bits in the stream's header");
 	s->chain = vmm_stream_hash(0, in, 24);
 	if (cl_read_u64(&r) != s->chain)
-		return bad(s, "hash of the stream's header");
+		return bad(s, "wrong hash of the stream's header");
 	s->offset = VMM_STREAM_HEADER_BYTES;
 	s->begun = true;
 	return 0;
@@ -197,7 +197,7 @@ int vmm_section_open(struct vmm_stream *s, const uint8_t *in, struct vmm_section
 		return bad(s, "section after END");
 	cl_reader_init(&r, in, VMM_SECTION_HEADER_BYTES);
 	if (cl_read_u32(&r) != SECTION_MAGIC)
-		return bad(s, "no section where one must start");
+		return bad(s, "section header expected");
 	ret->type = cl_read_u16(&r);
 	ret->instance = cl_read_u16(&r);
 	ret->len_bytes = cl_read_u32(&r);
@@ -230,7 +230,7 @@ int vmm_section_open(struct vmm_stream *s, const uint8_t *in, struct vmm_section
 int vmm_section_check(struct vmm_stream *s, const struct vmm_section *sec, const void *payload)
 {
 	if (vmm_stream_hash(sec->type, payload, sec->len_bytes) != sec->payload_hash)
-		return bad(s, "hash of the payload");
+		return bad(s, "wrong hash of the payload");
 	return 0;
 }
 

@@ -161,7 +161,7 @@ static void rx_give(struct vmm_nic_pair *p)
 	r = vmm_vhost_give(p->vhost, &vd->queues[i], &p->nic->vm->mem, vd->driver_features, p->tap_fd,
 			   vd->dev.notify_fd[i]);
 	if (r < 0) {
-		cl_warning("%s: vhost-net: %s: the vmm receives packets by itself", vd->dev.name, strerror(-r));
+		cl_warning("%s: vhost-net: %s: receiving packets in user space", vd->dev.name, strerror(-r));
 		p->refused = true;
 		return;
 	}
@@ -323,7 +323,7 @@ void vmm_nics_start(struct vmm *vm)
 			int r = p->vhost ? vmm_vhost_own(p->vhost, &vm->mem) : 0;
 
 			if (r < 0)
-				cl_warning("%s: vhost-net: %s: the vmm receives packets by itself",
+				cl_warning("%s: vhost-net: %s: receiving packets in user space",
 					   nic->net.virtio.dev.name, strerror(-r));
 			p->refused = r < 0;
 		}
@@ -347,7 +347,7 @@ static int vhost_open(struct vmm_nic_pair *p)
 	if (r == 0)
 		return vmm_io_add(p->nic->vm->io, vmm_vhost_call_fd(p->vhost), EPOLLIN, on_call, p, &p->call_item);
 	if (number(p) == 0)
-		cl_info("/dev/vhost-net: %s: the vmm receives packets by itself", strerror(-r));
+		cl_info("/dev/vhost-net: %s: receiving packets in user space", strerror(-r));
 	return 0;
 }
 
@@ -384,7 +384,7 @@ int vmm_nic_new(struct vmm *vm, unsigned index, char **ret_error)
 	struct vmm_nic *nic = calloc(1, sizeof(*nic));
 
 	if (!nic)
-		return vmm_error(ret_error, ENOMEM, "net %u: out of memory", index);
+		return vmm_error(ret_error, ENOMEM, "NIC %u: out of memory", index);
 	vm->machine->nics[index] = nic;
 	nic->vm = vm;
 	nic->lent = vm->inherited != NULL;

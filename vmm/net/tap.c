@@ -124,7 +124,7 @@ int vmm_tap_open(const char *name, const char *bridge, uint16_t mtu, bool severa
 	if (sock < 0)
 		return vmm_error(ret_error, errno, "socket: %s", strerror(errno));
 	if (ioctl(fd, TUNSETVNETHDRSZ, &header_bytes) < 0)
-		return vmm_error(ret_error, errno, "tap %s: packets' headers: %s", name, strerror(errno));
+		return vmm_error(ret_error, errno, "tap %s: set the virtio-net header: %s", name, strerror(errno));
 	r = bridge[0] ? bridge_add(sock, name, bridge, mtu, ret_error) : mtu_set(sock, name, mtu, ret_error);
 	if (r < 0)
 		return r;

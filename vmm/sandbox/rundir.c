@@ -55,8 +55,8 @@ int vmm_rundir_open(const char *path, struct vmm_rundir *ret_dir, char **ret_err
 		return vmm_error(ret_error, errno, "%s/" LOCK_NAME ": %s", path, strerror(errno));
 	if (flock(lock, LOCK_EX | LOCK_NB) < 0)
 		return errno == EWOULDBLOCK ? vmm_error(ret_error, EBUSY,
-							"run_dir %s: another vmm runs there; "
-							"allowed: one for each folder",
+							"run_dir %s: in use by another vmm; allowed: "
+							"one vmm per directory",
 							path)
 					    : vmm_error(ret_error, errno, "%s/" LOCK_NAME ": %s",
 							path, strerror(errno));

@@ -117,7 +117,7 @@ int vmm_sandbox_namespaces(const char *keep_dir, bool keep_net, char **ret_error
 	if (geteuid() != 0)
 		return 0;
 	if (unshare(flags) < 0)
-		return fail(ret_error, errno, "namespaces of its own");
+		return fail(ret_error, errno, "private namespaces");
 	if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
 		return fail(ret_error, errno, "private mounts");
 	if (keep_dir) {
@@ -133,7 +133,7 @@ int vmm_sandbox_namespaces(const char *keep_dir, bool keep_net, char **ret_error
 	if (keep >= 0)
 		close(keep);
 	if (r < 0)
-		return fail(ret_error, -r, "a root of its own");
+		return fail(ret_error, -r, "private root directory");
 	r = root_change();
 	if (r == 0 &&
 	    mount(NULL, "/", NULL, MS_BIND | MS_REMOUNT | MS_RDONLY | ROOT_FLAGS, NULL) < 0)
@@ -184,7 +184,7 @@ int vmm_sandbox_user(uid_t uid, gid_t gid, char **ret_error)
 
 	if (uid == 0 || gid == 0)
 		return fail(ret_error, EINVAL,
-			    "a VM does not run as root; allowed is a uid above 0");
+			    "a VM does not run as root; allowed: a uid above 0");
 	/* Fails only for a leader, which has a session of its own. */
 	(void)setsid();
 	umask(077);
@@ -212,6 +212,6 @@ int vmm_sandbox_user(uid_t uid, gid_t gid, char **ret_error)
 		return fail(ret_error, EPERM, "not the VM's user");
 	rc = caps_none();
 	if (rc || setuid(0) == 0)
-		return fail(ret_error, EPERM, "privileges are left");
+		return fail(ret_error, EPERM, "privileges were not dropped");
 	return 0;
 }

@@ -94,7 +94,7 @@ static void attempt_new(struct acceptor *acceptor, struct attempt *a)
 	if (pthread_create(&a->thread, NULL, attempt_main, a) == 0)
 		return;
 	acceptor->params->refused(acceptor->params->arg,
-				  "a connection was refused: no thread for it");
+				  "a connection was refused: cannot create a thread");
 	close(fd);
 	a->fd = -1;
 }

@@ -64,9 +64,24 @@ struct tunnel {
 static int usage(FILE *to, int status)
 {
 	(void)fprintf(
-		to, "usage: vmm-tunnel --tls DIR --peer NODE [--admission N] --uid UID --stream FD"
-		    " {--listen FD | --connect ADDRESS:PORT [--report FD]} [--roleless]"
-		    " [--framed [--streams N] [--compress]]\n");
+		to, "usage: vmm-tunnel --tls DIR --peer NODE --uid UID --stream FD\n"
+		"                  {--listen FD | --connect ADDRESS:PORT} [OPTIONS]\n"
+		"Carries a live migration over TLS. Started by clusterd; see vmm-tunnel(8).\n"
+		"\n"
+		"  --tls DIR               directory of the certificates and the key\n"
+		"  --peer NODE             node name required in the peer's certificate\n"
+		"  --admission N           the peer's current admission number\n"
+		"  --uid UID               run as this user\n"
+		"  --stream FD             socket connected to the vmm\n"
+		"  --listen FD             accept the peer on this socket\n"
+		"  --connect ADDRESS:PORT  connect to the peer\n"
+		"  --report FD             with --connect: report the result on FD\n"
+		"  --roleless              accept certificates without a role\n"
+		"  --framed                use the framed protocol\n"
+		"  --streams N             with --framed: number of parallel connections\n"
+		"  --compress              with --framed: compress with LZ4\n"
+		"  --help                  show this help\n"
+		"  --version               show the version\n");
 	return status;
 }
 
@@ -293,7 +308,7 @@ static bool on_accepted(void *arg, struct cl_tls *tls)
 	int r = t->o->framed ? greeting_read(t, tls, &g) : 0;
 
 	if (r) {
-		cl_error("node %s: %s", t->o->peer, r == -EBADMSG ? "its tunnel's greeting is malformed" : strerror(-r));
+		cl_error("node %s: %s", t->o->peer, r == -EBADMSG ? "the peer tunnel's greeting is malformed" : strerror(-r));
 		cl_tls_free(tls);
 		t->stripes.count = 0;
 		return true;
@@ -319,7 +334,7 @@ static bool accept_peer(struct tunnel *t, struct cl_tls_creds *creds)
 	if (!confine(o) || !vmm_accept(&params) || !t->stripes.count)
 		return false;
 	close(o->listen_fd);
-	cl_notice("a migration comes from node %s", o->peer);
+	cl_notice("incoming migration from node %s", o->peer);
 	return true;
 }
 
@@ -401,7 +416,7 @@ static void *down_main(void *arg)
 	else
 		plain_receive(&t->stripes);
 	if (r)
-		cl_error("node %s: %s", t->o->peer, r == -EBADMSG ? "a frame from its tunnel is malformed" : strerror(-r));
+		cl_error("node %s: %s", t->o->peer, r == -EBADMSG ? "a frame from the peer tunnel is malformed" : strerror(-r));
 	(void)shutdown(t->stripes.stream_fd, SHUT_RDWR);
 	over(t);
 	return NULL;
@@ -415,7 +430,7 @@ static void carry(struct tunnel *t)
 	uint64_t n, ended = 0;
 
 	if (pthread_create(&up, NULL, up_main, t) || pthread_create(&down, NULL, down_main, t)) {
-		cl_error("no thread: %s", strerror(EAGAIN));
+		cl_error("cannot create a thread: %s", strerror(EAGAIN));
 		return;
 	}
 	while (poll(p, 2, -1) < 0 && errno == EINTR)

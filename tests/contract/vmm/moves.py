@@ -349,7 +349,7 @@ class Test:
         for options in ([], ["--restore", "/nonexist"]):
             r = subprocess.run([VMM, "--config", a.config, "--foreground", *options], capture_output=True, text=True,
                                timeout=WAIT, check=False)
-            need(r.returncode == 1 and "another vmm runs there" in r.stderr, f"a second vmm is refused: {r.stderr.strip()}")
+            need(r.returncode == 1 and "in use by another vmm" in r.stderr, f"a second vmm is refused: {r.stderr.strip()}")
         need({n: os.lstat(f"{run}/{n}").st_ino for n in os.listdir(run)} == before and
              os.stat(f"{run}/serial.log").st_size >= size, "and the first has its files")
         with open(f"{run}/vmm.pid", encoding="ascii") as f:
@@ -401,19 +401,19 @@ class Test:
         self.dismiss(stranger)
         for tls, role in (("csvd", "csvd"), ("none", "")):
             wrong = self.incoming(f"role-{tls}", tls=tls)
-            self.no_tunnel(a, f"has the role '{role}', allowed here is 'migration'", f"a destination with the role '{role}'")
+            self.no_tunnel(a, f"has the role '{role}'; expected 'migration'", f"a destination with the role '{role}'")
             self.dismiss(wrong)
             wrong = self.incoming(f"from-{tls}")
             self.fails(a, "closed", f"a source with the role '{role}'", tls=tls)
-            wait("the destination says so", lambda: f"has the role '{role}', allowed here is 'migration'" in wrong.text())
+            wait("the destination says so", lambda: f"has the role '{role}'; expected 'migration'" in wrong.text())
             self.dismiss(wrong)
         picky = self.incoming("picky", peer="n9")
         self.fails(a, "closed", "a destination that expects another node")
-        wait("it says so", lambda: "the peer is node n1, allowed here is node n9" in picky.text())
-        self.no_tunnel(a, "the peer is node n2, allowed here is node n7", "a destination that is not the one asked for", peer="n7")
+        wait("it says so", lambda: "the peer is node n1; expected node n9" in picky.text())
+        self.no_tunnel(a, "the peer is node n2; expected node n7", "a destination that is not the one asked for", peer="n7")
         self.dismiss(picky)
         other = self.incoming("other", memory_mib=96)
-        self.fails(a, "64 MiB of memory, configured here are 96", "another machine")
+        self.fails(a, "64 MiB of memory, but 96 are configured", "another machine")
         need(other.ended() == 1, "that destination ends with an error")
         newer = self.incoming("newer")
         self.fails(a, "closed", "a source that knows no frames", framed=False)
@@ -558,10 +558,10 @@ class Test:
         with open(path, "rb") as f:
             data = f.read()
         v = altered(len(data) - 100)
-        need(v.ended() == 1 and "the outline is damaged" in v.text(), "a damaged outline is refused")
+        need(v.ended() == 1 and "the page index is damaged" in v.text(), "a damaged outline is refused")
         stream = len(data) - 24 - struct.unpack("<Q", data[-24:-16])[0]
         v = altered(data.rindex(b"SECT\x02\0", 0, stream) + 100)
-        need(v.ended() == 1 and "section RAM: it is not what was saved" in v.text(), "a damaged page ends the vmm")
+        need(v.ended() == 1 and "section RAM: checksum mismatch" in v.text(), "a damaged page ends the vmm")
 
     def reboot(self, a, what):
         """Inside the same process: the guest counts from the beginning, in memory that is empty again."""
@@ -637,7 +637,7 @@ class Test:
         need(e["frozen"] is False, f"it says so: {e['reason']}")
         lease.set(0.3)
         e = a.control.event("lease")
-        need(e["frozen"] is True and "no word from the cluster for 0." in e["reason"], f"the lease ends: {e['reason']}")
+        need(e["frozen"] is True and "no contact with the cluster for 0." in e["reason"], f"the lease ends: {e['reason']}")
         self.frozen(a, "by the lease's end")
         for what, clock in (("the TSC is beyond", {"tsc": (1, 2)}), ("the TSC went back", {"tsc": (2**63, 2**63 + 1)}),
                             ("the real-time clock is beyond", {"rtc": (1, 2)})):
@@ -702,7 +702,7 @@ class Test:
             f.write(os.urandom(1 << 20))
         need(move("c")["state"] == "failed", "csvd gives it no file that is not its own")
         volume.permit(a, "a.img", "b.img", "c.img")
-        wait("a file that is smaller than the disk is refused", lambda: "bytes, and the disk has" in move("c", disk=0)["error"])
+        wait("a file that is smaller than the disk is refused", lambda: "bytes, but the source disk has" in move("c", disk=0)["error"])
         need(move("c")["state"] == "same" and data("c") == data("b"), "both files are the same")
         a.goes_on("while its disk waits")
         self.refused("EBUSY", "a pause meanwhile", lambda: a.control.call("pause"))
@@ -1026,15 +1026,15 @@ class Test:
             volume.serve()
             a = self.started("old", **machine)
             a.goes_on("in its first vmm")
-            stays("less memory", "configured here are 32768", memory_mib=32)
-            stays("other devices", "are not those configured here", agent=False)
-            stays("a file instead of memory", "no memory", relay=relay(lambda fds: [os.open(a.config, os.O_RDONLY), *fds[1:]]))
+            stays("less memory", "but 32768 are configured", memory_mib=32)
+            stays("other devices", "do not match the configured devices", agent=False)
+            stays("a file instead of memory", "did not hand over the guest memory", relay=relay(lambda fds: [os.open(a.config, os.O_RDONLY), *fds[1:]]))
             stays("a queue too few", "tap hfup0", relay=relay(lambda fds: fds[:2]))
             stays("READY is lost", "keeps the VM", relay=relay(replies=1))
             said = [a]
             for generation in (2, 3):
                 b, refusal = self.successor(a, "new", generation=generation, **machine)
-                need(not refusal and a.ended() == 0 and "ends (replaced)" in a.text(), f"the old vmm has ended: {refusal}")
+                need(not refusal and a.ended() == 0 and "exiting (replaced)" in a.text(), f"the old vmm has ended: {refusal}")
                 b.goes_on("in the new one")
                 status = b.control.call("status")
                 need(status["generation"] == generation, f"paused for {status['migration']['downtime_us']} us")
@@ -1080,7 +1080,7 @@ class Test:
         b = self.incoming("poorer", **without(24, 13))
         self.migrate(a)
         a.control.event("migration-switched")
-        need(b.ended() == 1 and "the guest uses processor features that this node lacks: cx16" in b.text(), "a node that has less refuses it")
+        need(b.ended() == 1 and "the guest uses CPU features that this node lacks: cx16" in b.text(), "a node that has less refuses it")
         a.control.call("migrate-finish", outcome="aborted")
         b = self.incoming("equal", **without(24))
         self.migrate(a)

@@ -243,8 +243,8 @@ static void another_role_is_refused(void)
 
 	CU_ASSERT_NOT_EQUAL(talk("console", "n1", &side), 0);
 	CU_ASSERT_EQUAL(side.rc, -EKEYREJECTED);
-	CU_ASSERT_STRING_EQUAL(side.refusal, "the certificate of console has the role 'console',"
-					     " allowed here is 'csvd'");
+	CU_ASSERT_STRING_EQUAL(side.refusal, "the certificate of console has the role 'console';"
+					     " expected 'csvd'");
 	CU_ASSERT_EQUAL(talk("n1", "console", &side), -EKEYREJECTED);
 	CU_ASSERT_NOT_EQUAL(talk("both", "n1", &side), 0);
 	CU_ASSERT_EQUAL(side.rc, -EKEYREJECTED);
@@ -381,7 +381,7 @@ static void a_readable_key_is_refused(void)
 	CU_ASSERT_EQUAL(chmod(path, 0644), 0);
 	CU_ASSERT_EQUAL(cl_tls_creds_load(dir, "csvd", &creds, &error), -EACCES);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(error);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "allowed is 0600"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "expected 0600"));
 	free(error);
 	CU_ASSERT_EQUAL(chmod(path, 0600), 0);
 }

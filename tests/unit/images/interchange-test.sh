@@ -99,7 +99,7 @@ second 4k.vhdx a.raw || fail "libvhdi: 4k.vhdx"
 "$H" info --json 4k.vhdx | grep -q '"sector_bytes": 4096' || fail "info does not say 4096"
 
 mkfifo other && "$H" convert --force a.raw other 2> out && fail "a file takes the place of what is none"
-grep -q 'no regular file' out && [ -p other ] || fail "convert to what is no file: $(cat out)"
+grep -q 'not a regular file' out && [ -p other ] || fail "convert to what is no file: $(cat out)"
 
 # What was never written needs no room in a compact image either.
 rm -f back.raw && cp a.raw sparse.raw && truncate -s 64M sparse.raw
@@ -136,7 +136,7 @@ for f in vhdx vhd; do
 	# A chain that leads back to itself
 	"$H" create --parent base.$f one.$f && "$H" create --parent one.$f two.$f && cp two.$f one.$f || fail "create"
 	"$H" info one.$f > out 2>&1
-	[ $? = 3 ] && [ "$(wc -l < out)" = 1 ] && grep -q 'lead back' out || [ $f = vhdx ] || fail "a chain that loops: $(cat out)"
+	[ $? = 3 ] && [ "$(wc -l < out)" = 1 ] && grep -q 'contains a loop' out || [ $f = vhdx ] || fail "a chain that loops: $(cat out)"
 done
 # The parent was written since.
 "$H" check vhdx.d/third.vhdx > out 2>&1

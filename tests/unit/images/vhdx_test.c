@@ -54,21 +54,21 @@ static void contradictions(void)
 	fresh(IMG_FIXED);
 	opens(NULL);
 	entry(1, 4 << 20 | 6);
-	opens("something else is at its place");
+	opens("overlaps other data");
 	entry(1, 1 << 20 | 6);
-	opens("something else is at its place");
+	opens("overlaps other data");
 	entry(1, 7ull << 40 | 6);
-	opens("cut off");
+	opens("truncated");
 	entry(1, 5 << 20 | 7);
 	opens("state 7");
 	entry(1, 5 << 20 | 6);
 	opens(NULL);
 	f.file.size_bytes -= 1 << 20;
-	opens("cut off");
+	opens("truncated");
 	f.file.size_bytes = 2 << 20;
-	opens("cut off");
+	opens("truncated");
 	f.file.size_bytes = 70000;
-	opens("cut off");
+	opens("truncated");
 }
 
 static void one_header_is_enough(void)

@@ -75,7 +75,7 @@ static void test_hostile(void)
 	for (unsigned i = 0; i < VMM_TALK_LINE_MAX / 32 + 1; i++)
 		says("0123456789abcdef0123456789abcdef");
 	CU_ASSERT_EQUAL(talk.state, VMM_TALK_FAILED);
-	CU_ASSERT_STRING_EQUAL(talk.error, "its answer is too long");
+	CU_ASSERT_STRING_EQUAL(talk.error, "reply too long");
 }
 
 static void test_facts(void)

@@ -100,7 +100,7 @@ static void one_owner(void)
 		struct vmm_rundir second = VMM_RUNDIR_NONE;
 
 		_exit(vmm_rundir_open(run, &second, &error) == -EBUSY && error &&
-				      strstr(error, "another vmm runs there")
+				      strstr(error, "in use by another vmm")
 			      ? 0
 			      : 1);
 	}

@@ -430,7 +430,7 @@ static void failures_before_end_leave_the_source_running(void)
 	free(error), free(d.error);
 	b->m.config.cpus = 1;
 	CU_ASSERT_EQUAL(move(a, b, &d, &usual, false, &error), VMM_SEND_FAILED);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "it has 2 vCPUs, configured here are 1"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "has 2 vCPUs, but 1 are configured"));
 	CU_ASSERT_FALSE(a->paused);
 	CU_ASSERT_EQUAL(b->loads, 0);
 	free(error), free(d.error);
@@ -590,11 +590,11 @@ static void files(void)
 	}
 	CU_ASSERT_EQUAL(pwrite(fd, "x", 1, size), 1);
 	CU_ASSERT_EQUAL(restore_from(fd, b, &error), -EBADMSG);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "something follows END"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "data after END"));
 	free(error);
 	CU_ASSERT_EQUAL(ftruncate(fd, size / 2), 0);
 	CU_ASSERT_EQUAL(restore_from(fd, b, &error), -ENODATA);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "it ends there"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "unexpected end of data"));
 	free(error);
 	CU_ASSERT_EQUAL(b->loads, 1);
 	close(fd);

@@ -251,7 +251,7 @@ static void machine_types(void)
 	CU_ASSERT_EQUAL(vmm_stream_config_decode(&theirs, bytes, (size_t)named - 1), -EBADMSG);
 	CU_ASSERT_EQUAL(vmm_stream_config_decode(&theirs, bytes, (size_t)named), 0);
 	vmm_mig_config_differs(&theirs, &ours, text, sizeof(text));
-	CU_ASSERT_STRING_EQUAL(text, "its machine type is pc-2, configured here is pc-1");
+	CU_ASSERT_STRING_EQUAL(text, "the machine type is pc-2, but pc-1 is configured");
 }
 
 UNIT_MAIN("migration stream", { "goes through", goes_through }, { "cut anywhere", cut_anywhere },
