@@ -287,13 +287,15 @@ static void job_do_pause(struct vmm_control *c)
 /* From paused, saved or ready.  From ready it first opens the disks with the new generation. */
 static void job_do_resume(struct vmm_control *c)
 {
-	bool came = vmm_state_get(c->vm) == VMM_READY;
+	bool came = vmm_state_get(c->vm) == VMM_READY, paused = c->job.stay_paused;
 	uint64_t start = cl_now_ns(), now;
 	char reason[200] = "resumed", *error = NULL;
 	int r;
 
 	if (came) {
-		r = vmm_disks_open(c->vm, c->job.generation, &error);
+		r = paused ? vmm_migrant_clock(c->migrant) : 0; /* as a pause does, for a later save */
+		if (!r)
+			r = vmm_disks_open(c->vm, c->job.generation, &error);
 		if (r) {
 			reply_error(c, -r, error);
 			free(error);
@@ -301,7 +303,8 @@ static void job_do_resume(struct vmm_control *c)
 		}
 		vmm_migrant_generation(c->migrant, c->job.generation);
 	}
-	vmm_migrant_resume(c->migrant);
+	if (!paused)
+		vmm_migrant_resume(c->migrant);
 	now = cl_now_ns();
 	if (came) {
 		pthread_mutex_lock(&c->lock);
@@ -321,8 +324,8 @@ static void job_do_resume(struct vmm_control *c)
 		pthread_mutex_unlock(&c->lock);
 	}
 	job_over(c);
-	vmm_state_set(c->vm, VMM_RUNNING, reason);
-	reply_ok(c, came ? json_pack("{s:I}", "downtime_us", (json_int_t)c->stopped_us) : NULL);
+	vmm_state_set(c->vm, paused ? VMM_PAUSED : VMM_RUNNING, paused ? "kept paused" : reason);
+	reply_ok(c, came && !paused ? json_pack("{s:I}", "downtime_us", (json_int_t)c->stopped_us) : NULL);
 }
 
 static void job_do_grow(struct vmm_control *c)
