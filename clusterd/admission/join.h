@@ -17,7 +17,7 @@
 #define CD_JOIN_PORT	    7400u
 #define CD_JOIN_VERSION	    2 /* of the request: since 2 it asks for one certificate per role */
 #define CD_JOIN_MESSAGE_MAX 65536u
-#define CD_JOIN_FACTS_MAX   (1u << 20) /* of a member's answer to another member */
+#define CD_JOIN_FACTS_MAX   (8u << 20) /* of a member's answer to another member */
 #define CD_JOIN_TIMEOUT_MS  20000
 /* The member may have to replicate the admission first. */
 #define CD_JOIN_ANSWER_MS 90000

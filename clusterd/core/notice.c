@@ -124,7 +124,7 @@ void core_margin_reconcile(struct core_state *st)
 		unasked |= !(st->members & CORE_NODE_BIT(id)) && !n->pause;
 	}
 	/* Two votes never survive a loss, and whoever has paused a node knows that it is away. */
-	thin = (votes > 2 || (st->notices.thin && st->level >= CORE_LEVEL_R2)) && unasked && here <= votes / 2 + 1;
+	thin = (votes > 2 || st->notices.thin) && unasked && here <= votes / 2 + 1;
 	if (thin == st->notices.thin)
 		return;
 	st->notices.thin = thin;

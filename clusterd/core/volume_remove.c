@@ -106,7 +106,7 @@ static uint8_t barred(const struct core_state *st)
 			continue;
 		if ((n->state == CORE_NODE_FENCED || n->state == CORE_NODE_DOWN) && core_proof_only_bars(n->proof))
 			return id;
-		if (n->state == CORE_NODE_FENCING && st->level >= CORE_LEVEL_R2)
+		if (n->state == CORE_NODE_FENCING)
 			return id;
 	}
 	return 0;
@@ -127,7 +127,7 @@ static void leave_start(struct core_state *st, uint16_t index, uint8_t node)
 	fx->term = st->volumes[index].term;
 	fx->flags = st->volumes[index].forget ? CORE_FLAG_FORCE : 0;
 	/* The reservation ends with the last key (SPC-4 5.13.11.2.3). */
-	if (st->level >= CORE_LEVEL_R2 && barred(st) && !CORE_MUTANT(256))
+	if (barred(st) && !CORE_MUTANT(256))
 		fx->flags |= CORE_FLAG_KEEP;
 }
 
@@ -173,7 +173,7 @@ void core_volume_removing(struct core_state *st, uint16_t index)
 	if (left && !(waits && CORE_MUTANT(171))) /* planted: who does not answer has lost nothing */
 		return;
 	/* Also by force: one that comes late would take the keys of a volume that was brought back. */
-	if (st->level >= CORE_LEVEL_R2 && core_effect_find(st, CORE_FX_VOL_CLEAR, 0, index, CORE_NONE) && !CORE_MUTANT(257))
+	if (core_effect_find(st, CORE_FX_VOL_CLEAR, 0, index, CORE_NONE) && !CORE_MUTANT(257))
 		return;
 	waits = barred(st);
 	if (v->forget)

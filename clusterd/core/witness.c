@@ -105,8 +105,6 @@ void core_op_witness_set(struct core_state *st, const struct core_command *cmd, 
 	if (st->level < CORE_LEVEL_R2)
 		CORE_REFUSE(ans, EOPNOTSUPP,
 			    "a witness needs functional level 8: clusterctl cluster level --raise");
-	if (is_qnetd(cmd->text) && st->level < CORE_LEVEL_R2)
-		CORE_REFUSE(ans, EOPNOTSUPP, "qnetd as a witness needs functional level 8: clusterctl cluster level --raise");
 	if (w->id)
 		CORE_REFUSE(ans, EEXIST, "the cluster already has a witness: ", w->place,
 			    w->leaving ? "; its vote is still being withdrawn" :

@@ -14,7 +14,7 @@
 #include "common/cl_types.h"
 #include "common/cl_units.h"
 
-#define FOREIGN_DISKS_MAX  16u
+#define FOREIGN_DISKS_MAX  64u
 #define FOREIGN_NICS_MAX   32u
 #define FOREIGN_FORMAT_MAX 16u
 #define FOREIGN_TEXT_MAX   (4u << 20) /* bytes of a description */

@@ -10,8 +10,8 @@
 #include "common/cl_types.h"
 
 #define US_MAX	       20000
-#define LUNS_MAX       1024u /* of all nodes together */
-#define NODE_LUNS_MAX  256u  /* of one, and no more paths of a LUN than that: others say nonsense */
+#define LUNS_MAX       2048u /* of all nodes together */
+#define NODE_LUNS_MAX  512u  /* of one, and no more paths of a LUN than that: others say nonsense */
 #define NODE_PATHS_MAX 32u
 #define LINES_MAX      2000u
 

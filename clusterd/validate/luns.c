@@ -17,7 +17,7 @@
 #include "csv/lun/lun.h"
 #include "scsi3pr/scsi3pr.h"
 
-#define LUNS_MAX	256u
+#define LUNS_MAX	512u /* all volumes, and a witness, system disks and spare LUNs */
 #define COMMAND_MS	4000u
 #define FAILOVER_MS	5000u
 #define ANSWERS_TIMED	4u
