@@ -158,7 +158,7 @@ def restore(world):
     n3.boot()
     wait_for("a fresh n3", 60, lambda: n3.ctl("status")[1].get("state") == "not-in-cluster")
     writes = len(world.writes())
-    for force, word in ((), "keys of somebody else"), (("--force",), "the cluster that has it lives"):
+    for force, word in ((), "foreign keys"), (("--force",), "heartbeat"):
         status, answer = n3.ctl("restore", *BACKUP, "--address", "10.99.0.3", *force, timeout=120)
         expect(f"beside the living cluster{' '.join(('', *force))}: no volume is taken", (0, True), (status, refused_for(word, answer)))
     time.sleep(2)

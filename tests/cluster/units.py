@@ -269,8 +269,8 @@ def fields(world):
     check("the journal finds a VM's events by its name", name in started, started)
     other = first.journal("-o", "cat", "HOLDFAST_OBJECT=vm", "HOLDFAST_NAME=nobody")
     check("and no others", name not in other, other)
-    notices = first.journal("-o", "cat", "-u", "clusterd.service", "-t", "clusterd", "-p", "notice..notice", "--grep", "clusterd stops")
-    check("a line has its priority, and neither date nor pid of its own", re.search(r"(?m)^signal 15: clusterd stops", notices), notices)
+    notices = first.journal("-o", "cat", "-u", "clusterd.service", "-t", "clusterd", "-p", "notice..notice", "--grep", "signal 15")
+    check("a line has its priority, and neither date nor pid of its own", re.search(r"(?m)^signal 15: clusterd", notices), notices)
 
 
 def console(world):

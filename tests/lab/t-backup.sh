@@ -66,7 +66,7 @@ is "$second" "$(on n2 stat -c %s /clusterstorage/vol1/back-2.img)" "its second d
 
 say "a folder that lacks a file gets a full one"
 on n2 sh -c "rm \$(ls $B/*-disk1.qcow2 | head -n 1)"
-fails_with "it needs another file" n2 vm import "$(said .file)" --volume vol1 --name broken
+fails_with "another file" n2 vm import "$(said .file)" --volume vol1 --name broken
 backup n2 false $B
 
 say "to NBD"

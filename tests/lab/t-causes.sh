@@ -79,8 +79,8 @@ vm_is s "running n2" || fail "s is $(vm_at s)"
 on n1 sh -c "rm -f $V/fill*"
 wait_for 240 "s goes on" paused false
 vm_is s "running n2" || fail "s is $(vm_at s)"
-roomy() { ctl n3 events | grep -q 'vol1.*there is room again'; }
-wait_for 240 "n3 tells that there is room again" roomy
+roomy() { ctl n3 events | grep -q 'vol1.*available again'; }
+wait_for 240 "n3 tells that available again" roomy
 
 say "a VM goes, its disks stay"
 ctl n1 vm stop a --force && ctl n1 vm stop s --force || fail "vm stop"

@@ -104,7 +104,7 @@ bad 2 "allowed 30 to 86400" cluster set --balance-hold-s 5
 bad 1 "" volume move nothing n2
 bad 1 "there is no VM" vm show nobody
 bad 1 "no vm nobody" why vm nobody
-bad 1 "is not seen by this node" volume add vol1 --lun naa.6000000000000000
+bad 1 "lun list" volume add vol1 --lun naa.6000000000000000
 bad 1 "nothing was changed" validate --scratch naa.6000000000000000
 bad 2 "allowed 3000" timing --takeover-ms 1
 bad 1 "/var/lib/hftest/missing" vm create a --kernel /var/lib/hftest/missing
@@ -140,10 +140,10 @@ say "LUNs"
 path=$(ctl n1 lun list --json | jq -r --arg id "$lun" '.luns[] | select(.id == $id) | .paths[0]')
 lun2=$(ctl n1 lun list --json | jq -r '.luns[1].id')
 on n1 sh -c "mkfs.xfs -q -f $path && wipefs -n $path" > /dev/null || fail "mkfs"
-bad 1 "carries data" volume add vol1 --lun "$lun"
+bad 1 "data: " volume add vol1 --lun "$lun"
 path2=$(ctl n2 lun list --json | jq -r --arg id "$lun2" '.luns[] | select(.id == $id) | .paths[0]')
 on n2 sh -c "scsi3pr register $path2 --key bad1 && scsi3pr reserve $path2 --key bad1" > /dev/null || fail "reserve"
-bad 1 "is reserved by somebody else" volume add vol1 --lun "$lun2" --force
+bad 1 "reserved by" volume add vol1 --lun "$lun2" --force
 on n2 scsi3pr clear "$path2" --key bad1 --every-key > /dev/null || fail "clear"
 # Two that no lab has: n1 is a SAN for itself, with LUNs that are pieces of LUN 2.
 path2=$(ctl n1 lun list --json | jq -r --arg id "$lun2" '.luns[] | select(.id == $id) | .paths[0]')
@@ -196,7 +196,7 @@ bad 1 "belongs to VM busy" vm create other --kernel /lab-boot/vmlinuz-guest --di
 bad 1 "is already stopped" vm stop busy
 bad 1 "only a running VM" vm migrate busy
 bad 1 "vol1/busy.img" vm disk grow busy other.img 2M
-bad 1 "it can only become larger" vm disk grow busy busy.img 1M
+bad 1 larger vm disk grow busy busy.img 1M
 bad 1 "vol1/busy.img" vm disk limit busy other.img --iops 5
 bad 1 "has no console" vm console busy
 on n1 ln /clusterstorage/vol1/busy.img /clusterstorage/vol1/second.img || fail "ln"

@@ -57,9 +57,9 @@ on n1 test ! -e /clusterstorage/vol1/shop.img || fail "a plan copied the disk"
 printf '#cloud-config\nssh_authorized_keys: ["ssh-ed25519 AAAA me"]\n' | on n1 sh -c 'cat > /root/user-data' || fail push
 ctl n1 vm import /root/shop.ova --volume vol1 --net vmbr0 --cloud-init /root/user-data --timeout 600 || fail "vm import"
 on n1 cmp /clusterstorage/vol1/shop.img /clusterstorage/vol1/web.img || fail "the disk is not what it was"
-refused "there is such a file already" n1 vm import /root/shop.ova --volume vol1
+refused already n1 vm import /root/shop.ova --volume vol1
 on n1 qemu-img create -q -f qcow2 -b /etc/hostname -F raw /root/evil.qcow2 || fail "qemu-img create"
-refused "it needs another file, /etc/hostname" n1 vm import /root/evil.qcow2 --volume vol1
+refused "another file, /etc/hostname" n1 vm import /root/evil.qcow2 --volume vol1
 on n1 test ! -e /clusterstorage/vol1/evil.img || fail "something of a refused import is left"
 ctl n1 vm start shop --to n2 --timeout 600 || fail "vm start"
 serial_shop() { on n2 grep -aq 'guest: ready' /run/holdfast/vm/shop/serial.log; }

@@ -58,7 +58,7 @@ wait_for 300 "the VM runs and answers" guest_answers "$GUEST"
 say "a node that its hypervisor stops for a minute"
 a=$(place n1)
 b=$(other_than "$a")
-on "$a" grep -q "leases end by the real-time clock" /var/log/clusterd.log || fail "$a has no real-time clock: $(on "$a" tail -n 3 /var/log/clusterd.log)"
+on "$a" grep -q "uses the real-time clock" /var/log/clusterd.log || fail "$a has no real-time clock: $(on "$a" tail -n 3 /var/log/clusterd.log)"
 watch "$a"
 wait_for 240 "frames of the VM come from $a, where it runs" seen
 unwatch

@@ -26,7 +26,7 @@ wait_for 300 "the VM writes" well
 
 say "the lockspace is overwritten"
 on n1 dd if=/dev/zero of=/dev/hf-vol1-lease bs=1M count=2 oflag=direct 2> /dev/null || fail dd
-wait_for 400 "the owner says so" logged n1 "its lockspace was overwritten"
+wait_for 400 "the owner says so" logged n1 "lockspace was overwritten"
 leased() { local at; at=$(vm_place w n1); [ -n "$at" ] && on "$at" sanlock client status | grep -q '^r hf-.*:vm0:'; }
 anew() { [ "$(ctl n1 events --json | jq '[.events[] | select(.name == "w" and .old == "starting" and .new == "running")] | length')" -gt 1 ]; }
 wait_for 400 "the VM, whose lease was lost, is started anew" anew

@@ -71,7 +71,7 @@ on n2 mkdir -p ${LIST%/*}
 wait_for 120 "the volume's LUN is on n2's list" on n2 grep -q wwid $LIST
 on n2 sed -i /wwid/d $LIST
 wait_for 120 "it is there again" on n2 grep -q wwid $LIST
-on n2 grep "somebody had changed it" /var/log/clusterd.log || fail "the log does not say so"
+on n2 grep "external changes" /var/log/clusterd.log || fail "the log does not say so"
 
 say "the path that $run uses dies"
 old=$(path_of $run) portal=$(portal_of $run "$(path_of $run)")
@@ -116,7 +116,7 @@ is "$before" "$(incarnations)" "no node was lost"
 is "$now" "$(path_of "$own")" "the path is the same"
 
 say "it is registered again, and carries the data when the other one dies"
-admitted() { on "$own" clusterctl events | grep "$old answers, and has this node's key"; }
+admitted() { on "$own" clusterctl events | grep "$old .*key is registered"; }
 wait_for 240 "$old has the key" admitted
 ctl "$own" lun list --paths | grep "$old" || fail "lun list --paths does not name $old"
 cut "$own" "$(portal_of "$own" "$now")"

@@ -27,7 +27,7 @@ wait_for 60 "its guest writes to it there" serial_has n1 "guest: vdb wrote"
 
 say "it leaves, while the guest uses it; the one from which it started stays"
 text=$(ctl n1 vm disk remove hot hot.img 2>&1) && fail "its first disk was taken"
-[[ $text == *"was there when it was started"* ]] || fail "$text"
+[[ $text == *"at boot"* ]] || fail "$text"
 ctl n3 vm disk remove hot more.img --keep --timeout 600 || fail "vm disk remove"
 is '["hot.img"]' "$(disks)" "its disks"
 wait_for 60 "its guest is without it" serial_has n1 "guest: has now:\\."

@@ -38,7 +38,7 @@ vm_is rich "running n1" || fail "rich is $(vm_at rich)"
 refused "$LACKS" n1 vm migrate rich --to n2
 refused "$LACKS" n1 vm migrate rich --to n2 --plan
 ctl n1 validate --json > "$W/v"
-jq -e 'any(.lines[]; .subject == "common baseline" and (.seen | contains("n2 lowers it: it lacks aes")))' "$W/v" > /dev/null ||
+jq -e 'any(.lines[]; .subject == "common baseline" and (.seen | test("n2 lowers.* aes")))' "$W/v" > /dev/null ||
 	fail "validate: $(jq -c '.lines[] | select(.check == "cpu")' "$W/v")"
 
 say "who starts now moves everywhere"

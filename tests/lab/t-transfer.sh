@@ -55,7 +55,7 @@ echo '{"version":1,"name":"x","entry":"00","disks":[]}' | on n2 clusterctl vm re
 on n1 sh -c "clusterctl vm migrate w --to-cluster $two --limit 1M > /dev/null 2>&1 & echo \$! > /run/sender.pid"
 wait_for 120 "it is coming" on n2 test -e /clusterstorage/vol2/.holdfast/save/w/coming.tmp
 fails_with "from cluster site1" n2 vm start w
-fails_with "only a part of it" n2 vm claim w
+fails_with incomplete n2 vm claim w
 on n1 sh -c 'kill -9 $(cat /run/sender.pid)'
 wait_for 120 "the command was killed: nothing is left at the destination" is_empty n2 vol2 '*'
 goes_on "at home"

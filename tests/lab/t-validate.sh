@@ -88,11 +88,11 @@ ctl n1 volume add vol1 --lun "$lun1" || fail "volume add"
 untouched "is a volume" "$lun1"
 path=$(ctl n1 lun list --json | jq -r --arg id "$lun2" '.luns[] | select(.id == $id) | .paths[0]')
 on n1 scsi3pr register "$path" --key bad1 > /dev/null || fail "register"
-untouched "somebody uses it" "$lun2"
+untouched registration "$lun2"
 is 1 "$(keys_on "$lun2")" "the stranger's key is where it was"
 on n1 scsi3pr clear "$path" --key bad1 --every-key > /dev/null || fail "clear"
 on n1 sh -c "mkfs.xfs -q -f $path && wipefs -n $path" > /dev/null || fail "mkfs"
-untouched "carries data" "$lun2"
+untouched "data: " "$lun2"
 untouched "no such LUN" naa.6000000000000000
 
 say "a live volume is not harmed"
@@ -121,7 +121,7 @@ wait_for 60 "it is back" cell_is n1 "$lun2" n2 optimal
 
 say "a program that is missing"
 on n2 sh -c 'mv "$(command -v mkfs.xfs)" /root/mkfs.xfs.away'
-finds version "" unknown "n2: it is not installed" || fail "no mkfs.xfs on n2, and validate does not say so"
+finds version "" unknown "n2: not installed" || fail "no mkfs.xfs on n2, and validate does not say so"
 on n2 mv /root/mkfs.xfs.away /usr/sbin/mkfs.xfs
 
 say "a clusterd that stands still"

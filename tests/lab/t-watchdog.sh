@@ -54,7 +54,7 @@ on n1 sh -c "sanlock direct release_id -s $space -e n3 && sanlock direct acquire
 		sanlock direct release_id -s $space -e stranger' > /dev/null 2>&1 < /dev/null" || fail "sanlock direct"
 lab power-on n3 || fail "power-on"
 sanlock_start n3
-shown() { ctl n3 status 2>&1 | grep "another host has this node's id"; }
+shown() { ctl n3 status 2>&1 | grep "this node's id"; }
 wait_for 400 "n3 says so" shown
 on n1 rm /run/stranger
 joined() { on n3 sanlock client status | grep -q '^s .*:0$'; }
@@ -69,7 +69,7 @@ boot2=$(boot_id n2) boot3=$(boot_id n3)
 on n3 sh -c 'kill -KILL $(cat /run/sanlock/sanlock.pid)' && on n2 sh -c 'kill -KILL $(cat /run/wdmd/wdmd.pid)' || fail "kill"
 shown() { ctl n3 status 2>&1 | grep "sanlock does not run"; }
 wait_for 50 "n3 says so" shown
-shown() { ctl n2 status 2>&1 | grep "wdmd has ended"; }
+shown() { ctl n2 status 2>&1 | grep "wdmd has exited"; }
 wait_for 30 "n2 says so" shown
 wait_for 400 "n2 is reset" was_reset n2 "$boot2"
 wait_for 400 "n3 is reset" was_reset n3 "$boot3"
@@ -93,10 +93,12 @@ wait_for 400 "all are up" all_up 3 n1
 wait_for 400 "the VM writes" guest_writes $GUEST
 ctl n1 vm stop w --force || fail "vm stop"
 
-say "a VM whose number is beyond the lockspace"
+say "more VMs on a volume than its lockspace has leases"
+on n1 sh -c 'head -c 1M /dev/zero > /clusterstorage/vol1/shared.img' || fail "the shared disk"
 for from in 0 300; do
 	ctl n1 config export | jq --argjson from $from '.vms += [.vms[0] as $vm | range($from; $from + 300) as $i |
-		$vm | {name: "f\($i)", memory_mib, cpus, kernel}]' | on n1 sh -c 'cat > /run/many.json'
+		$vm | {name: "f\($i)", memory_mib, cpus, kernel, disks: [{volume: "vol1", path: "shared.img", readonly: true}]}]' |
+		on n1 sh -c 'cat > /run/many.json'
 	ctl n1 config import /run/many.json > /dev/null || fail "config import"
 done
 stamper_create last $GUEST

@@ -22,7 +22,7 @@ fails_with "in use on this node" n1 witness set disk "$(ctl n1 lun list --json |
 fails_with "No such file" n1 witness set share $SHARE/nowhere
 for node in n1 n2; do wait_for 60 "$node has the share" share_mount $node; done
 ctl n1 witness set share $SHARE || fail "witness set"
-fails_with "already" n1 witness set share $SHARE
+refused_as EEXIST n1 witness set share $SHARE
 wait_for 60 "the witness has a vote" votes_are n1 "3 of 3"
 ctl n2 quorum status
 
@@ -82,7 +82,7 @@ lun=$(ctl n1 lun list --json | jq -r '[.luns[] | select(.volume != "vol1") | .id
 device=/dev/disk/by-id/wwn-0x${lun#naa.}
 stranger() { on n2 sg_persist -n -o "$@" "$device" || fail "sg_persist $*"; }
 stranger -G -S c5bad00100000001 && stranger -R -K c5bad00100000001 -T 8
-fails_with "reserved by somebody else" n1 witness set disk "$lun"
+fails_with "reserved by" n1 witness set disk "$lun"
 stranger -C -K c5bad00100000001
 ctl n1 witness set disk "$lun" || fail "witness set"
 wait_for 60 "the LUN has a vote" votes_are n1 "3 of 3"

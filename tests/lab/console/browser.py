@@ -169,7 +169,7 @@ def log_in(p):
 
 def ways_known(p):
     """A busy node may miss the question's time limit. The page says so, and a person would ask again."""
-    if "no answer in time" in p.text() or "did not answer lately" in p.text():
+    if "no answer in time" in p.text() or "not responded recently" in p.text():
         p.press("Refresh")
         time.sleep(5)
     return p.text().count("direct I/O to the LUN") == 3
