@@ -47,7 +47,7 @@
 
 #define TIMER_NS	 (100 * QB_TIME_NS_IN_MSEC)
 #define WORK_THREADS	 48u
-#define FENCE_THREADS	 16u
+#define FENCE_THREADS	 64u
 #define VOLUME_THREADS	 24u
 #define FILES_MAX	 65536u
 #define EXIT_CONFIG	 78 /* EX_CONFIG: do not restart in a loop */

@@ -257,7 +257,7 @@ void cd_memory_keep(struct cd *cd)
 	if (m->busy || cd_now_ms() < m->look_ms || !st || !status.open || !status.safe)
 		return;
 	m->look_ms = cd_now_ms() + LOOK_MS;
-	look = calloc(1, sizeof(*look) + CORE_REPORT_MAX * sizeof(look->vms[0]));
+	look = calloc(1, sizeof(*look) + (st->vm_count < CORE_REPORT_MAX ? st->vm_count : CORE_REPORT_MAX) * sizeof(look->vms[0]));
 	if (!look)
 		abort();
 	look->job = (struct cd_job){ .run = look_run, .done = look_done };

@@ -21,6 +21,7 @@ struct cd_effect {
 	struct core_effect effect;
 	struct core_result result;
 	atomic_bool cancelled; /* no longer wanted */
+	uint64_t submitted_ms; /* cd_now_ms() when it was queued */
 
 	char self[CL_NAME_MAX];
 	uint8_t cluster_uuid[CL_UUID_BYTES];
@@ -77,6 +78,7 @@ struct cd_effect {
 	char save_volume[CL_NAME_MAX]; /* volume of the first disk on one, or "" */
 	struct cd_lease lease;
 	char lease_arg[CD_LEASE_ARG_MAX]; /* for vmm-lease; "": the vmm runs without */
+	char lease_warning[CORE_TEXT_MAX]; /* the VM has no lease although sanlock runs: becomes an event */
 };
 
 /* ---- effect_result.c ---- */

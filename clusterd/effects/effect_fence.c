@@ -6,6 +6,7 @@
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_paths.h"
+#include "clusterd/system/clock.h"
 #include "clusterd/volumes/heartbeat.h"
 #include "clusterd/volumes/leases.h"
 #include "clusterd/volumes/mark.h"
@@ -21,6 +22,16 @@ static bool is_marked(const struct cd_effect *fx, const char *path)
 	return cd_mark_may_be_there(path, &mark);
 }
 
+/* The fences of all LUNs share one deadline, also those that waited for a thread.  Each still checks once. */
+static uint32_t confirmation_ms(const struct cd_effect *fx)
+{
+	uint64_t queued_ms = cd_now_ms() - fx->submitted_ms;
+
+	if (!fx->effect.pause_ms)
+		return 0;
+	return queued_ms < fx->effect.pause_ms ? fx->effect.pause_ms - (uint32_t)queued_ms : 1;
+}
+
 /*
  * The proof is a key that was seen, and that our own PREEMPT AND ABORT removed.  The victim's
  * key of the previous incarnation counts as well, where it is listed.  A key that is gone needs sanlock's DEAD, and a reset.
@@ -33,7 +44,7 @@ void cd_effect_fence(struct cd_effect *fx)
 	int rc, answered = -1;
 
 	/* Only now: without its key it can say nothing there any more. */
-	fx->result.values[1] = cd_heartbeat_ask(fx->volume, fx->effect.peer, fx->effect.pr_key, fx->effect.pause_ms, &fx->cancelled);
+	fx->result.values[1] = cd_heartbeat_ask(fx->volume, fx->effect.peer, fx->effect.pr_key, confirmation_ms(fx), &fx->cancelled);
 	rc = cd_paths_open(fx->lun, true, &paths, error, sizeof(error));
 	cd_path_keys_lock();
 	if (rc == 0 && fx->effect.pr_key_old)

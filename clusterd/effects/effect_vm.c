@@ -227,6 +227,10 @@ bool cd_effect_vmm_lease(struct cd_effect *fx, bool later)
 	if (rc > 0 && !later)
 		cl_info("VM %s: lease available after %llu ms", fx->vm.name,
 			(unsigned long long)(cd_now_ms() - begin));
+	if (rc == -ENOSPC && fx->lease.use != CD_LEASES_ALWAYS) {
+		snprintf(fx->lease_warning, sizeof(fx->lease_warning), "VM %s runs without a lease: %.400s", fx->vm.name, error);
+		return true;
+	}
 	if (rc == 0 && error[0])
 		cl_notice("VM %s runs without a lease: %s", fx->vm.name, error);
 	if (rc < 0)

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/core/capacity/lease_slot.h"
 #include "clusterd/core/timing.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/daemon.h"
@@ -150,7 +151,7 @@ static void source_copy(const struct core_state *st, const struct core_effect *e
 static void lease_copy(const struct core_state *st, const struct core_volume *volume, struct cd_effect *fx)
 {
 	memcpy(fx->lease.volume, volume->name, CL_NAME_MAX);
-	fx->lease.vm = fx->effect.vm;
+	fx->lease.slot = core_lease_slot(st, fx->effect.vm);
 	fx->lease.lapsed = core_leases_lapsed(st, fx->effect.vm);
 	fx->lease.use = st->level >= CORE_LEVEL_R2 ? (uint8_t)st->settings.sanlock : CD_LEASES_OFF;
 }
@@ -276,6 +277,8 @@ static void effect_follow(struct cd *cd, const struct cd_effect *fx)
 {
 	if (fx->result.outcome != CL_DONE)
 		return;
+	if (fx->lease_warning[0])
+		cd_host_event(cd, "local", fx->vm.name, "", "no-lease", fx->lease_warning);
 	switch (fx->effect.kind) {
 	case CORE_FX_VM_START:
 	case CORE_FX_VM_INCOMING:
@@ -367,6 +370,7 @@ void cd_effect_run(struct cd *cd, const struct core_effect *effect)
 	fx = &running->fx;
 	fx->effect = *effect;
 	fx->result.id = effect->id;
+	fx->submitted_ms = cd_now_ms();
 	effect_copy(cd, fx);
 	running->next = cd->effects->running;
 	cd->effects->running = running;
@@ -451,13 +455,27 @@ static void watches_keep(struct cd *cd)
 
 /* ---- leases --------------------------------------------------------------------------------- */
 
+/* For each volume, one more than the highest lease slot of the node's VMs. */
+static void slots_count(const struct core_state *st, uint8_t node, uint16_t slots[CORE_VOLUMES_MAX])
+{
+	for (uint16_t i = 0; i < st->vm_count; i++) {
+		uint16_t volume = st->vms[i].copies & CORE_NODE_BIT(node) ? core_lease_volume(&st->vms[i]) : CORE_NONE;
+
+		if (volume != CORE_NONE && core_lease_slot(st, i) >= slots[volume])
+			slots[volume] = core_lease_slot(st, i) + 1;
+	}
+}
+
 /* Not while this node has to stop everything: sanlock would hold the volumes' devices. */
 static void leases_keep(struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
 	const struct core_node *self = &st->nodes[cd->self->id];
 	bool may = st->level >= CORE_LEVEL_R2 && st->settings.sanlock && !self->doomed && !self->reset;
+	uint16_t slots[CORE_VOLUMES_MAX] = { 0 };
 
+	if (may)
+		slots_count(st, (uint8_t)cd->self->id, slots);
 	for (uint16_t i = 0; i < CORE_VOLUMES_MAX; i++) {
 		const struct core_volume *volume = &st->volumes[i];
 		struct cd_leases **leases = &cd->effects->leases[i];
@@ -467,6 +485,7 @@ static void leases_keep(struct cd *cd)
 			.joined = there && may && volume->attached & CORE_NODE_BIT(cd->self->id),
 			.owner = there && volume->state == CORE_VOLUME_ACTIVE && volume->owner == cd->self->id,
 			.io_timeout_s = CORE_SANLOCK_IO_S(st->settings.storage_ms),
+			.slots = slots[i],
 		};
 
 		if (*leases && !(there && cd_leases_is(*leases, volume->uuid))) {
@@ -491,8 +510,8 @@ static void saves_note(struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
 
-	for (uint16_t i = 0; i < CORE_VMS_MAX; i++) {
-		bool saving = i < st->vm_count && (st->vms[i].state == CORE_VM_QUICK || st->vms[i].saved);
+	for (uint16_t i = 0; i < st->vm_count; i++) {
+		bool saving = st->vms[i].state == CORE_VM_QUICK || st->vms[i].saved;
 
 		if (!saving)
 			cd->effects->saving_ms[i] = 0;
@@ -600,7 +619,7 @@ static void lapsed_keep(struct cd *cd)
 {
 	for (struct running *r = cd->effects->running; r; r = r->next)
 		if (r->fx.lease.volume[0])
-			atomic_store(&r->fx.lease.lapsed, core_leases_lapsed(cd_state(cd), r->fx.lease.vm));
+			atomic_store(&r->fx.lease.lapsed, core_leases_lapsed(cd_state(cd), r->fx.effect.vm));
 }
 
 static bool copy_wanted(const struct core_vm *vm, const struct core_effect *e)

@@ -170,17 +170,19 @@ static void volume_owner(struct cd *cd, const struct replica_task *task)
 
 /* ---- what runs here ------------------------------------------------------------------------- */
 
+_Static_assert(CD_VMPROCS_MAX > CORE_REPORT_MAX, "a full node's vmms can be listed");
+
 static void list_run(struct cd_job *base)
 {
 	struct task_job *job = (struct task_job *)base;
-	CL_CLEANUP_FREE struct cd_vmproc *list = calloc(CD_VMPROCS_MAX, sizeof(*list));
+	CL_CLEANUP_FREE struct cd_vmproc *list = malloc(CD_VMPROCS_MAX * sizeof(*list));
 	size_t n = 0;
 	long pages = sysconf(_SC_PHYS_PAGES), page = sysconf(_SC_PAGESIZE);
 	long mib = (long)((uint64_t)pages * (uint64_t)page >> 20);
 
 	job->rc = list ? cd_vmproc_list(list, CD_VMPROCS_MAX, &n) : -ENOMEM;
 	job->n_found = n;
-	job->seen = calloc(CORE_REPORT_MAX, sizeof(*job->seen));
+	job->seen = calloc(n + 1, sizeof(*job->seen));
 	for (size_t i = 0; job->seen && i < n && job->n_seen < CORE_REPORT_MAX; i++) {
 		struct core_seen *seen = &job->seen[job->n_seen++];
 		struct cd_vm_status status;

@@ -67,7 +67,7 @@ void cd_events_load(void *arg, const struct cd_event *event)
 void cd_host_event(struct cd *cd, const char *object, const char *name, const char *before,
 		   const char *after, const char *text)
 {
-	char line[512];
+	char line[2 * CORE_TEXT_MAX];
 
 	/* Like the core's records, it begins with its subject. */
 	if (strcmp(name, cd->self->name) == 0)
@@ -90,7 +90,7 @@ static const char *reason_name(const struct core_cause *cause)
 
 void cd_event_log(const struct core_state *st, const struct core_trace *trace)
 {
-	char text[512];
+	char text[2 * CORE_TEXT_MAX];
 
 	core_trace_render(st, trace, text, sizeof(text));
 	if (!cl_log_event(core_object_name(trace->object), trace->name, core_object_state_name(trace->object, trace->after),
@@ -101,7 +101,7 @@ void cd_event_log(const struct core_state *st, const struct core_trace *trace)
 static json_t *trace_json(const struct core_state *st, const struct core_trace *trace)
 {
 	const struct core_cause *cause = &trace->cause;
-	char text[512];
+	char text[2 * CORE_TEXT_MAX];
 
 	core_trace_render(st, trace, text, sizeof(text));
 	return json_pack("{s:I s:I s:s s:s s:s s:s s:s s:s s:I s:I s:s}", "ts_ms",

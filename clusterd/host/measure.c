@@ -49,11 +49,11 @@ static void restarts_take(struct cd_measure *m, const struct core_state *st, uin
 {
 	uint64_t now_ms = cl_now_ms();
 
-	for (uint16_t i = 0; i < CORE_VMS_MAX; i++) {
+	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];
 		struct cd_lost_vm *lost = &m->lost[i];
 
-		if (i >= st->vm_count || !vm->run) {
+		if (!vm->run) {
 			lost->since_ms = 0;
 		} else if (vm->state == CORE_VM_UNKNOWN && vm->cause.reason == CORE_WHY_VM_HOST_LOST) {
 			if (!lost->since_ms)

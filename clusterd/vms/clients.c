@@ -55,19 +55,36 @@ static bool frames_in(const char *bridge, uint64_t *ret_frames)
 	return up;
 }
 
+/* NULL: out of memory. */
+static struct cd_bridge *bridge_get(struct cd_vms *vms, const char *name)
+{
+	struct cd_bridge *b;
+
+	for (size_t i = 0; i < vms->bridge_count; i++)
+		if (strcmp(vms->bridges[i].name, name) == 0)
+			return &vms->bridges[i];
+	b = reallocarray(vms->bridges, vms->bridge_count + 1, sizeof(*b));
+	if (!b)
+		return NULL;
+	vms->bridges = b;
+	b += vms->bridge_count++;
+	*b = (struct cd_bridge){ 0 };
+	snprintf(b->name, sizeof(b->name), "%s", name);
+	return b;
+}
+
+/* Reads the bridge's ports once per check, however many NICs it has. */
 static bool bridge_reaches(struct cd_vms *vms, const char *name)
 {
-	struct cd_bridge *b = NULL;
+	struct cd_bridge *b = bridge_get(vms, name);
 	uint64_t frames, now_ms = cd_now_ms();
 
-	for (unsigned i = 0; i < CD_BRIDGES_MAX && !b; i++)
-		if (!vms->bridges[i].name[0] || strcmp(vms->bridges[i].name, name) == 0)
-			b = &vms->bridges[i];
 	if (!b)
 		return false;
-	snprintf(b->name, sizeof(b->name), "%s", name);
-	if (!frames_in(name, &frames))
+	frames = b->frames;
+	if (b->read_ms != vms->clients_ms && !frames_in(name, &frames))
 		return false;
+	b->read_ms = vms->clients_ms;
 	if (frames != b->frames)
 		b->moved_ms = now_ms;
 	b->frames = frames;

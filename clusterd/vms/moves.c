@@ -32,7 +32,7 @@ uint8_t cd_moves_node(const struct core_vm *vm)
 struct cd_moves *cd_moves_ask(const struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
-	struct cd_moves *ask = calloc(1, sizeof(*ask) + CORE_VMS_MAX * sizeof(ask->vms[0]));
+	struct cd_moves *ask = calloc(1, sizeof(*ask) + (st ? st->vm_count : 0) * sizeof(ask->vms[0]));
 
 	if (!ask)
 		abort();

@@ -35,7 +35,7 @@ struct cd_usage {
 struct cd_usage *cd_usage_ask(const struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
-	struct cd_usage *ask = calloc(1, sizeof(*ask) + CORE_VMS_MAX * sizeof(ask->vms[0]));
+	struct cd_usage *ask = calloc(1, sizeof(*ask) + (st ? st->vm_count : 0) * sizeof(ask->vms[0]));
 
 	if (!ask)
 		abort();

@@ -120,6 +120,13 @@ static int name_kill(void *arg, pid_t pid, const char *name)
 	return 0;
 }
 
+/* One process that cannot be killed does not spare the others. */
+static int any_kill(void *arg, pid_t pid, const char *name)
+{
+	(void)name_kill((void *)name, pid, name);
+	return 0;
+}
+
 /* ---- both ways ------------------------------------------------------------------------------ */
 
 int cd_vmproc_look(const char *name)
@@ -148,6 +155,7 @@ static int list_add(void *arg, const char *name)
 			return 0;
 	if (list->n == list->cap)
 		return -EOVERFLOW;
+	list->out[list->n] = (struct cd_vmproc){ 0 };
 	snprintf(list->out[list->n++].name, CL_NAME_MAX, "%s", name);
 	return 0;
 }
@@ -201,7 +209,7 @@ int cd_vmproc_kill(const char *name, int timeout_ms)
 
 int cd_vmprocs_kill_all(int timeout_ms)
 {
-	CL_CLEANUP_FREE struct cd_vmproc *list = calloc(CD_VMPROCS_MAX, sizeof(*list));
+	CL_CLEANUP_FREE struct cd_vmproc *list = malloc(CD_VMPROCS_MAX * sizeof(*list));
 	long end = (long)cl_now_ms() + timeout_ms;
 	size_t n = 0;
 	int rc;
@@ -210,7 +218,8 @@ int cd_vmprocs_kill_all(int timeout_ms)
 		return -ENOMEM;
 	while ((rc = cd_vmproc_list(list, CD_VMPROCS_MAX, &n)) || n) {
 		for (size_t i = 0; i < n; i++)
-			kill_once(list[i].name);
+			(void)cd_presence_kill(list[i].name);
+		(void)processes_each(any_kill, NULL);
 		if ((long)cl_now_ms() >= end)
 			return rc < 0 ? rc : -ETIMEDOUT;
 		poll(NULL, 0, POLL_MS);

@@ -17,7 +17,7 @@
 #include "common/cl_ctl.h"
 #include "common/cl_types.h"
 
-#define CD_VMPROCS_MAX 512u
+#define CD_VMPROCS_MAX 2048u /* twice the VMs that a node may run */
 
 struct cd_vmproc {
 	char name[CL_NAME_MAX];

@@ -14,6 +14,11 @@ uint64_t cd_grants_generation(const struct core_vm *vm, uint8_t node)
 	return generation;
 }
 
+bool cd_grants_any(const struct core_vm *vm)
+{
+	return vm->state != CORE_VM_UNUSED && (vm->copies || vm->migration.phase != CORE_MIG_NONE);
+}
+
 uint8_t cd_grants_disks(const struct core_vm *vm)
 {
 	return (uint8_t)(vm->config.disk_count + (vm->op.step == CORE_STEP_PLUG || vm->op.step == CORE_STEP_MOVE));
@@ -69,12 +74,20 @@ static void vm_add(json_t *list, const struct core_vm *vm, uint16_t volume)
 	json_decref(holders);
 }
 
+static bool uses_volume(const struct core_vm *vm, uint16_t volume)
+{
+	for (uint8_t i = 0; i < cd_grants_disks(vm); i++)
+		if (vm->config.disks[i].volume == volume)
+			return true;
+	return false;
+}
+
 json_t *cd_grants_json(const struct core_state *st, uint16_t volume)
 {
 	json_t *list = json_array();
 
-	for (uint16_t i = 0; i < CORE_VMS_MAX; i++)
-		if (st->vms[i].state != CORE_VM_UNUSED)
+	for (uint16_t i = 0; i < st->vm_count; i++)
+		if (cd_grants_any(&st->vms[i]) && uses_volume(&st->vms[i], volume))
 			vm_add(list, &st->vms[i], volume);
 	return json_pack("{s:I s:o}", "seq", (json_int_t)st->applied_seq, "vms", list);
 }

@@ -17,6 +17,8 @@
  * its own.
  */
 uint64_t cd_grants_generation(const struct core_vm *vm, uint8_t node);
+/* False if that is 0 for every node. */
+bool cd_grants_any(const struct core_vm *vm);
 /*
  * So many of config.disks may be opened where the VM runs: one that comes is behind the VM's own, and so is the file that a disk moves
  * to, or comes from.

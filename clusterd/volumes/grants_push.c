@@ -19,35 +19,38 @@
 #define CALL_MS	 30000
 #define AGAIN_MS 1000u
 
-/* Of what the table would say, its number aside. */
-static uint64_t digest_of(const struct core_state *st, uint16_t volume)
+static uint64_t vm_digest(const struct core_vm *vm)
 {
-	uint64_t digest = cl_hash64(1, st->volumes[volume].name, strlen(st->volumes[volume].name));
+	uint64_t held[] = { vm->copies, vm->generation, vm->migration.target,
+			    vm->migration.phase != CORE_MIG_NONE ? vm->migration.generation : 0 };
+	uint64_t digest = cl_hash64(cl_hash64(1, held, sizeof(held)), vm->config.name, strlen(vm->config.name));
 
-	digest = cl_hash64(digest, &st->volumes[volume].term, sizeof(uint64_t));
-	for (uint16_t i = 0; i < CORE_VMS_MAX; i++) {
+	for (uint8_t k = 0; k < vm->layers.count; k++)
+		digest = cl_hash64(digest, &vm->layers.list[k].file, sizeof(vm->layers.list[k].file));
+	return digest;
+}
+
+/* Of the table of each volume that the node owns, without its number.  One pass over the VMs serves all volumes. */
+static void digests_compute(const struct core_state *st, uint8_t node, uint64_t digests[CORE_VOLUMES_MAX])
+{
+	for (uint16_t i = 0; i < st->volume_count; i++)
+		digests[i] = cl_hash64(cl_hash64(1, st->volumes[i].name, strlen(st->volumes[i].name)), &st->volumes[i].term,
+				       sizeof(uint64_t));
+	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];
-		uint64_t held[CL_NODES_MAX], any = 0;
+		uint64_t digest = 0;
 
-		if (vm->state == CORE_VM_UNUSED)
-			continue;
-		for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
-			any |= held[id - 1] = cd_grants_generation(vm, id);
-		if (!any)
-			continue;
-		digest = cl_hash64(digest, &i, sizeof(i));
-		digest = cl_hash64(digest, held, sizeof(held));
-		digest = cl_hash64(digest, vm->config.name, strlen(vm->config.name));
-		for (uint8_t k = 0; k < vm->layers.count; k++)
-			digest = cl_hash64(digest, &vm->layers.list[k].file, sizeof(vm->layers.list[k].file));
-		for (uint8_t d = 0; d < cd_grants_disks(vm); d++) {
+		for (uint8_t d = 0; cd_grants_any(vm) && d < cd_grants_disks(vm); d++) {
 			const struct core_disk *disk = &vm->config.disks[d];
 
-			digest = cl_hash64(digest, &disk->volume, sizeof(disk->volume));
-			digest = cl_hash64(digest, disk->path, strlen(disk->path));
+			if (disk->volume >= st->volume_count || st->volumes[disk->volume].owner != node)
+				continue;
+			if (!digest)
+				digest = vm_digest(vm);
+			digests[disk->volume] = cl_hash64(cl_hash64(digests[disk->volume], &digest, sizeof(digest)), disk->path,
+							  strlen(disk->path));
 		}
 	}
-	return digest ? digest : 1;
 }
 
 struct tell_job {
@@ -89,7 +92,9 @@ static void tell_done(struct cd_job *base)
 void cd_grants_changed(struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
+	uint64_t digests[CORE_VOLUMES_MAX];
 
+	digests_compute(st, (uint8_t)cd->self->id, digests);
 	cd->volumes->grants_again_ms = 0;
 	for (uint16_t i = 0; i < st->volume_count; i++) {
 		const struct core_volume *v = &st->volumes[i];
@@ -100,7 +105,7 @@ void cd_grants_changed(struct cd *cd)
 			cd->volumes->grants_told[i] = 0;
 			continue;
 		}
-		digest = digest_of(st, i);
+		digest = digests[i] ? digests[i] : 1;
 		if (digest == cd->volumes->grants_told[i])
 			continue;
 		job = calloc(1, sizeof(*job));

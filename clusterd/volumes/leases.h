@@ -5,7 +5,7 @@
  * A keeper for each volume that this node has attached: it joins the volume's lockspace with the node's id as host
  * id, looks after it and leaves it when the volume goes.  It never ends a VM to do so.
  *
- * A VM's lease is on the volume of its first disk, at the place of the VM's number.  The process that runs the vmm
+ * A VM's lease is on the volume of its first disk, in its slot (core_lease_slot()).  The process that runs the vmm
  * holds it (clusterd/vms/vmm_lease_sanlock.c); here it is made ready for that, and changes hands in a migration.
  */
 #ifndef CD_LEASES_H
@@ -31,6 +31,7 @@ struct cd_leases_want {
 	bool joined;
 	bool owner; /* this node owns the volume: it lays the lockspace out where there is none */
 	unsigned io_timeout_s;
+	unsigned slots; /* that this node's VMs need */
 };
 
 /* NULL: no thread.  They stay until clusterd ends, and their lockspaces beyond. */
@@ -53,7 +54,7 @@ bool cd_leases_dead(const uint8_t uuid[CL_UUID_BYTES], uint8_t node, uint64_t ge
 
 struct cd_lease {
 	char volume[CL_NAME_MAX]; /* of the VM's first disk; "": it has no lease */
-	uint16_t vm;		  /* the VM's number */
+	uint16_t slot;
 	_Atomic core_nodes lapsed; /* core_leases_lapsed(), as the log says now: these may be broken */
 	uint8_t use;	 /* enum cd_leases_use */
 };
@@ -62,7 +63,8 @@ struct cd_lease {
 
 /*
  * Makes the lease free to be taken by vmm-lease, now or (later) by cd_lease_take(): 1, and what vmm-lease is to be told
- * in ret_arg; 0: the VM runs without one; -EBUSY: it is held; -errno.  error gets one line, with 0 perhaps too.
+ * in ret_arg; 0: the VM runs without one; -EBUSY: it is held; -ENOSPC: its slot is beyond the lease area; -errno.
+ * error gets one line, with 0 perhaps too.
  */
 int cd_lease_ready(const struct cd_lease *lease, bool later, const atomic_bool *cancelled,
 		   char ret_arg[CD_LEASE_ARG_MAX], char *error, size_t cap_bytes);

@@ -107,6 +107,11 @@ static void space_fill(const struct cd_leases *l, struct sanlk_lockspace *ret)
 		     (block_bytes(ret->host_id_disk.path) == 4096 ? SANLK_LSF_SECTOR4K : SANLK_LSF_SECTOR512);
 }
 
+static unsigned slot_count(const struct sanlk_lockspace *space)
+{
+	return csv_leasemap_count(space->flags & SANLK_LSF_SECTOR4K ? 4096 : 512);
+}
+
 static const char *words(int rv)
 {
 	switch (rv) {
@@ -196,7 +201,7 @@ static bool wdmd_has_ended(void)
 }
 
 /* Only this thread writes what it reads here.  Without wdmd the watchdog is still armed: it is about to fire. */
-static void joined(struct cd_leases *l)
+static void joined(struct cd_leases *l, bool overfull)
 {
 	bool before = l->state == JOINED;
 	uint64_t generation = before && l->generation ? l->generation : generation_in(l->uuid, l->node, SANLK_HOST_LIVE);
@@ -207,6 +212,8 @@ static void joined(struct cd_leases *l)
 		text = "sanlock's watchdog status is unknown";
 	else if (watchdog && wdmd_has_ended())
 		text = WDMD_ENDED;
+	else if (overfull)
+		text = "the lease area is full, and some VMs on this node have no lease; see `clusterctl events`";
 	pthread_mutex_lock(&lock);
 	l->generation = generation;
 	l->watchdog = watchdog > 0;
@@ -296,7 +303,7 @@ static void join(struct cd_leases *l, const struct cd_leases_want *want)
 	space_fill(l, &space);
 	rv = sanlock_inq_lockspace(&space, 0);
 	if (rv == 0) {
-		joined(l);
+		joined(l, want->slots > slot_count(&space));
 		return;
 	}
 	/* After an outage sanlock keeps the old lockspace, and its device, until the held I/O has completed. */
@@ -321,7 +328,7 @@ static void join(struct cd_leases *l, const struct cd_leases_want *want)
 	if (rv >= 0)
 		rv = sanlock_add_lockspace_timeout(&space, 0, want->io_timeout_s);
 	if (rv >= 0 || rv == -EEXIST)
-		joined(l);
+		joined(l, want->slots > slot_count(&space));
 	else if (rv != -EINPROGRESS && rv != -EAGAIN)
 		state_set(l, rv == SANLK_HOSTID_BUSY ? REFUSED : NONE, words(rv));
 }
@@ -400,6 +407,7 @@ struct cd_leases *cd_leases_new(const char *volume, const uint8_t uuid[CL_UUID_B
 void cd_leases_want(struct cd_leases *leases, const struct cd_leases_want *want)
 {
 	pthread_mutex_lock(&lock);
+	leases->want.slots = want->slots; /* for the next periodic check */
 	if (leases->want.joined != want->joined || leases->want.owner != want->owner ||
 	    leases->want.io_timeout_s != want->io_timeout_s) {
 		leases->want = *want;
@@ -470,12 +478,12 @@ static void resource_fill(const struct cd_lease *lease, const struct sanlk_locks
 {
 	memset(ret, 0, sizeof(*ret));
 	memcpy(ret->r.lockspace_name, space->name, SANLK_NAME_LEN);
-	snprintf(ret->r.name, SANLK_NAME_LEN, "vm%u", lease->vm);
+	snprintf(ret->r.name, SANLK_NAME_LEN, "vm%u", lease->slot);
 	ret->r.num_disks = 1;
 	ret->r.flags = SANLK_RES_ALIGN1M |
 		       (space->flags & SANLK_LSF_SECTOR4K ? SANLK_RES_SECTOR4K : SANLK_RES_SECTOR512);
 	memcpy(ret->disk.path, space->host_id_disk.path, SANLK_PATH_LEN);
-	ret->disk.offset = (uint64_t)(lease->vm + 1u) * CSV_LEASE_STEP;
+	ret->disk.offset = (uint64_t)(lease->slot + 1u) * CSV_LEASE_STEP;
 }
 
 /*
@@ -498,11 +506,12 @@ static int lease_find(const struct cd_lease *lease, const atomic_bool *cancelled
 		return keeper->state == NONE && lease->use != CD_LEASES_ALWAYS ? 0 : -ENOLCK;
 	}
 	space_fill(keeper, &space);
-	room = csv_leasemap_count(space.flags & SANLK_LSF_SECTOR4K ? 4096 : 512);
-	if (lease->vm >= room) {
-		snprintf(error, cap_bytes, "volume %s has room for the leases of VMs 0 to %u; this is VM %u",
-			 lease->volume, room - 1, lease->vm);
-		return lease->use == CD_LEASES_ALWAYS ? -ENOSPC : 0;
+	room = slot_count(&space);
+	if (lease->slot >= room) {
+		snprintf(error, cap_bytes,
+			 "the limit of %u leases on volume %s is reached (the VM has slot %u); move the VM's first disk to another volume",
+			 room, lease->volume, lease->slot);
+		return -ENOSPC;
 	}
 	resource_fill(lease, &space, resource);
 	return 1;
@@ -538,7 +547,7 @@ static int lease_look(const struct cd_lease *lease, uint8_t self, struct resourc
 		holder = 0; /* sanlock here knows whether one of its processes has it */
 	} else if (holder <= (int)CL_NODES_MAX && (lease->lapsed & CORE_NODE_BIT(holder))) {
 		cl_notice("breaking the lease in slot %u: the holder, node id %d, is proven down",
-			  lease->vm, holder);
+			  lease->slot, holder);
 		holder = lease_clear(resource);
 	} else if (sanlock_get_hosts(resource->r.lockspace_name, 0, &hosts, &n_hosts, 0) >= 0 &&
 		   sanlock_test_resource_owners(&resource->r, 0, owners, n_owners, hosts, n_hosts, &flags) == 0 &&
@@ -610,7 +619,7 @@ int cd_lease_take(const struct cd_lease *lease, const char *vm, char *error, siz
 		return 0;
 	rc = lease_find(lease, NULL, &resource, &keeper, error, cap_bytes);
 	if (rc <= 0)
-		return rc;
+		return rc == -ENOSPC && lease->use != CD_LEASES_ALWAYS ? 0 : rc;
 	/* At once: a guest may stand still until then. */
 	rc = sanlock_acquire(-1, pid, SANLK_ACQUIRE_OWNER_NOWAIT, 1, list, NULL);
 	if (rc < 0 && rc != -EEXIST) {
