@@ -175,7 +175,18 @@ static int disk_look(const char *disk, struct scsi3pr_lun *lun)
 	return ret < 0 ? ret : 1;
 }
 
-int scsi3pr_disks_visit(int (*visit)(const struct scsi3pr_lun *path, void *arg), void *arg)
+/* One read instead of six for each of a node's other LUNs.  False also if sysfs does not say. */
+static bool is_other_lun(const char *disk, const char *id)
+{
+	uint8_t page[SCSI3PR_VPD_BYTES_MAX];
+	ssize_t n = sys_read(disk, "device/vpd_pg83", page, sizeof(page));
+	struct scsi3pr_lun lun;
+
+	return n > 0 && scsi3pr_vpd_id_decode(page, (size_t)n, lun.id) >= 0 && strcasecmp(lun.id, id) != 0;
+}
+
+/* id: disks of other LUNs may be skipped; or NULL. */
+static int disks_visit(const char *id, int (*visit)(const struct scsi3pr_lun *path, void *arg), void *arg)
 {
 	struct dirent **entries = NULL;
 	int count = scandir(SYS_BLOCK, &entries, NULL, versionsort), ret = 0;
@@ -185,7 +196,7 @@ int scsi3pr_disks_visit(int (*visit)(const struct scsi3pr_lun *path, void *arg),
 	for (int i = 0; i < count; i++) {
 		struct scsi3pr_lun path;
 
-		if (ret == 0) {
+		if (ret == 0 && !(id && is_other_lun(entries[i]->d_name, id))) {
 			ret = disk_look(entries[i]->d_name, &path);
 			if (ret > 0)
 				ret = visit(&path, arg);
@@ -194,6 +205,11 @@ int scsi3pr_disks_visit(int (*visit)(const struct scsi3pr_lun *path, void *arg),
 	}
 	free(entries);
 	return ret;
+}
+
+int scsi3pr_disks_visit(int (*visit)(const struct scsi3pr_lun *path, void *arg), void *arg)
+{
+	return disks_visit(NULL, visit, arg);
 }
 
 struct listing {
@@ -241,7 +257,7 @@ int scsi3pr_luns_list(struct scsi3pr_lun *ret_luns, size_t cap, size_t *ret_n)
 int scsi3pr_lun_find(const char *id, struct scsi3pr_lun *ret_lun)
 {
 	struct listing list = { .id = id, .luns = ret_lun, .cap = 1 };
-	int ret = scsi3pr_disks_visit(lun_add, &list);
+	int ret = disks_visit(id, lun_add, &list);
 
 	return ret < 0 ? ret : list.n ? 0 : -ENODEV;
 }
