@@ -5,7 +5,7 @@ core_tests = core_text_test core_command_test core_node_test core_vm_test core_p
 	core_service_test core_volume_remove_test core_volume_grow_test core_balance_test core_memory_test core_grow_test core_limits_test core_levels_test core_processor_test core_machine_test core_attach_test core_vm_power_test core_clone_test core_transfer_test core_pass_through_test core_disk_move_test core_checkpoint_test log_test replica_test
 check_PROGRAMS += $(core_tests)
 TESTS += $(core_tests)
-EXTRA_DIST += tests/unit/clusterd/core_flow.h
+EXTRA_DIST += tests/unit/clusterd/core_flow.h tests/unit/clusterd/core_reasons.h
 core_volume_grow_test_SOURCES = tests/unit/clusterd/core_volume_grow_test.c
 core_volume_grow_test_LDADD = $(CLUSTERD_CORE_LIBS) $(CUNIT_LIBS)
 core_volume_remove_test_SOURCES = tests/unit/clusterd/core_volume_remove_test.c

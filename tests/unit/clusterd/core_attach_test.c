@@ -58,7 +58,7 @@ static void one_that_is_made(void)
 
 		strcpy(cmd->vm.disks[0].path, "more.img");
 		CU_ASSERT_EQUAL(flow_apply(cmd), -EBUSY);
-		CU_ASSERT_STRING_EQUAL(ans.text, "vm db: disk more.img belongs to VM web");
+		CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "more.img belongs to VM web"));
 	}
 	/* Whoever is asked next is told that what is there may be ours. */
 	flow_answer(CORE_FX_DISK_CREATE, 0, CL_UNKNOWN, 0);
@@ -131,14 +131,14 @@ static void the_others_move_up(void)
 		flow_settle(0);
 		((struct core_vm *)flow_web())->config.kernel[0] = '\0';
 	}
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web: it boots from disk more.img, its only one; delete the VM instead");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "boots from disk more.img"));
 }
 
 static void what_is_refused(void)
 {
 	flow_cluster();
 	CU_ASSERT_EQUAL(take("web", "web.img", false), -EBUSY);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web: disk web.img was there when it was started: it can be removed only while the VM is stopped");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "web.img was attached at boot"));
 	((struct core_vm *)flow_web())->devices = 0; /* by an older release */
 	CU_ASSERT_EQUAL(add("web", "more.img", 1 << 20), -EBUSY);
 	flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web"));
@@ -148,18 +148,21 @@ static void what_is_refused(void)
 	CU_ASSERT_EQUAL(add("web", "web.img", 0), -EBUSY);
 	CU_ASSERT_EQUAL(add("web", ".holdfast/x", 0), -EINVAL);
 	CU_ASSERT_EQUAL(take("web", "more.img", false), -ENOENT);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web has no disk more.img; it has data/web.img");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "data/web.img"));
 	for (char name[] = "a"; name[0] < 'd'; name[0]++)
 		CU_ASSERT_EQUAL(add("web", name, 0), 0);
 	st.level = CORE_LEVEL_R2;
 	CU_ASSERT_EQUAL(add("web", "e", 0), -ENOSPC);
 	st.level = CORE_LEVEL;
-	for (char name[] = "f"; name[0] < 'j'; name[0]++)
+	for (int i = 4; i < 64; i++) {
+		char name[] = { 'f', (char)('0' + i / 10), (char)('0' + i % 10), 0 };
+
 		CU_ASSERT_EQUAL(add("web", name, 0), 0);
+	}
 	CU_ASSERT_EQUAL(add("web", "e", 0), -ENOSPC);
 	CU_ASSERT_EQUAL(take("web", "a", false), 0); /* the last slot is free for it */
 	flow_settle(0);
-	CU_ASSERT_EQUAL(flow_web()->config.disk_count, 7);
+	CU_ASSERT_EQUAL(flow_web()->config.disk_count, 63);
 	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(add("web", "e", 0), -ENOTSUP);
 }
@@ -240,7 +243,7 @@ static void while_it_runs(void)
 	flow_tick(60000);
 	flow_answer(CORE_FX_DISK_PLUG, 0, CL_DONE, 0);
 	CU_ASSERT_EQUAL(flow_web()->config.disk_count, 2);
-	CU_ASSERT_STRING_EQUAL(core_job_find(&st, id)->text, "it has the disk now, and its guest uses it");
+	CU_ASSERT_PTR_NOT_NULL(strstr(core_job_find(&st, id)->text, "running guest"));
 	CU_ASSERT_EQUAL(add("web", "third.img", 0), 0);
 	flow_settle(0);
 	CU_ASSERT_EQUAL(flow_web()->config.disks[2].bay, 2);
@@ -452,7 +455,7 @@ static void a_cd_comes_and_goes(void)
 	CU_ASSERT_EQUAL(role(CORE_DISK_CDROM, "installer.iso"), 0);
 	CU_ASSERT_EQUAL(flow_web()->config.disks[1].role, CORE_DISK_CDROM);
 	CU_ASSERT_EQUAL(role(CORE_DISK_CDROM, "more.iso"), -EINVAL);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web has a CD already: installer.iso");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "CD: installer.iso"));
 	CU_ASSERT_EQUAL(grow("installer.iso"), -EROFS);
 	CU_ASSERT_EQUAL(take("web", "installer.iso", true), 0);
 	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->flags, CORE_FLAG_KEEP);

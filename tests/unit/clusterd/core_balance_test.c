@@ -156,9 +156,11 @@ static void t_home(void)
 
 static void t_local_disk(void)
 {
+	static struct core_disk local = { .volume = CORE_NONE };
+
 	ALL_VMS {
 		vm->config.disk_count = 1;
-		vm->config.disks[0].volume = CORE_NONE;
+		vm->config.disks = &local;
 	}
 }
 
@@ -415,7 +417,7 @@ static void arrives(void)
 	CU_ASSERT_EQUAL(st.balance.failures, 0);
 	CU_ASSERT_EQUAL(flow_web()->sent, CORE_SENT_THERE);
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_VM, "web", text, sizeof(text)), 0);
-	snprintf(line, sizeof(line), ": moved to node %s to balance the processors: %s at 92, %s at 31 per cent.\n",
+	snprintf(line, sizeof(line), ": moved to node %s to balance CPU load: %s at 92, %s at 31 percent.\n",
 		 st.nodes[flow_web()->node].name, st.nodes[from].name, st.nodes[flow_web()->node].name);
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, line));
 	CU_ASSERT_EQUAL(core_job_find(&st, ans.job) ? core_job_find(&st, ans.job)->state : CORE_JOB_DONE, CORE_JOB_DONE);
@@ -483,7 +485,7 @@ static void refused(void)
 	/* Against its policy. */
 	CU_ASSERT_EQUAL(flow_vm_set("web", CORE_SET_PREFERRED, &(struct core_vm_policy){ .preferred = { flow_web()->node } }), 0);
 	CU_ASSERT_EQUAL(flow_apply(balance_cmd("web", to)), -EBUSY);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "a worse place"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "placement policy"));
 	CU_ASSERT_EQUAL(flow_vm_set("web", CORE_SET_PREFERRED | CORE_SET_MANAGER,
 				    &(struct core_vm_policy){ .manager = CORE_MANAGER_PACEMAKER }), 0);
 	CU_ASSERT_EQUAL(flow_apply(balance_cmd("web", to)), -EBUSY);

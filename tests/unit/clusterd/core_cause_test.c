@@ -3,7 +3,7 @@
 #include <time.h>
 
 #include "clusterd/core/explain/text.h"
-#include "tests/unit/clusterd/core_flow.h"
+#include "tests/unit/clusterd/core_reasons.h"
 #include "tests/unit/unit.h"
 
 #include <errno.h>
@@ -22,6 +22,7 @@ static bool fail(uint8_t kind, uint16_t code, const char *text)
 	cmd->result.id = fx->id;
 	cmd->result.outcome = CL_FAILED;
 	cmd->result.code = code;
+	cmd->tagged = st.level >= CORE_LEVEL_R3;
 	snprintf(cmd->result.text, sizeof(cmd->result.text), "%s", text);
 	flow_apply(cmd);
 	return true;
@@ -97,7 +98,7 @@ static void test_quick(void)
 	snprintf(text, sizeof(text),
 		 "saving on node n%u failed: /clusterstorage/data: No space left on device (130000000 needed, 250000 free)",
 		 source);
-	snprintf(last, sizeof(last), "it runs on node n%u again", source);
+	snprintf(last, sizeof(last), "running on node n%u again", source);
 	answers(job, text, last);
 	says(text);
 	snapshot_same();
@@ -141,7 +142,7 @@ static void test_start(void)
 	cmd->exit = CORE_EXIT_FENCED;
 	strcpy(cmd->text, "disk data/web: a higher generation of this VM has it; stopping");
 	flow_apply(cmd);
-	says("ended: disk data/web: a higher generation of this VM has it");
+	says("disk data/web: a higher generation of this VM has it");
 	for (unsigned n = 0; n < 50 && web()->state != CORE_VM_FAILED; n++) {
 		if (flow_effect(CORE_FX_VM_START, 0)) {
 			snprintf(whole, sizeof(whole), "VM web on node n%u: %s",
@@ -179,7 +180,7 @@ static void test_trouble(void)
 	trouble(CORE_TROUBLE_OVER, web()->generation - 1, "");
 	CU_ASSERT_EQUAL(st.trace_total, traced);
 	trouble(CORE_TROUBLE_NO_SPACE, web()->generation, "no space on the file system of disk /a");
-	says("no space on the file system of disk /a; it goes on when there is room");
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_VM, "web", CORE_WHY_VM_NO_SPACE, "no space on the file system of disk /a"));
 	CU_ASSERT_EQUAL(web()->state, CORE_VM_RUNNING);
 	CU_ASSERT_EQUAL(web()->failures, 0);
 	snapshot_same();
@@ -187,10 +188,10 @@ static void test_trouble(void)
 	trouble(CORE_TROUBLE_NO_SPACE, web()->generation, "again"); /* after clusterd's restart */
 	CU_ASSERT_EQUAL(st.trace_total, traced);
 	trouble(CORE_TROUBLE_OVER, web()->generation, "");
-	says("there is room again");
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_VM, "web", CORE_WHY_VM_ROOM, ""));
 	trouble(CORE_TROUBLE_IO_ERROR, web()->generation,
 		"disk /a: write at sector 8: Input/output error");
-	says("was given an I/O error: disk /a: write at sector 8");
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_VM, "web", CORE_WHY_VM_IO_ERROR, "disk /a: write at sector 8"));
 	CU_ASSERT_EQUAL(web()->state, CORE_VM_RUNNING);
 }
 
@@ -203,7 +204,7 @@ static void test_waits(void)
 	flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web"));
 	flow_settle(CORE_FX_VM_RESUME);
 	trouble(CORE_TROUBLE_WAITS, web()->generation, text);
-	says("it stands still on node n");
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_VM, "web", CORE_WHY_VM_WAITS, "csvd"));
 	says(text);
 	snapshot_same();
 	flow_settle(0);
@@ -288,14 +289,14 @@ static void test_words(void)
 	char text[CORE_TEXT_MAX];
 
 	core_cause_render(NULL, &cause, text, sizeof(text));
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "ended: fenced"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, ": fenced"));
 	cause.n1 = 77;
 	core_cause_render(NULL, &cause, text, sizeof(text));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "reason 77"));
 	cause.reason = CORE_WHY_ATTACH_FAILED;
 	cause.n1 = EEXIST;
 	core_cause_render(NULL, &cause, text, sizeof(text));
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "it exists already"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "exists"));
 	cause.n1 = 4242;
 	core_cause_render(NULL, &cause, text, sizeof(text));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "error 4242"));

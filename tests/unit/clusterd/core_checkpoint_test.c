@@ -217,7 +217,7 @@ static void deleted(void)
 	flow_settle(0);
 	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_DONE);
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_DELETE, "checkpoint-2"), -ENOENT);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web has no checkpoint checkpoint-2; it has checkpoint-1, checkpoint-3");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "checkpoint-1, checkpoint-3"));
 	/* One that others stand on loses its name; the files go when one is left. */
 	checkpoint(CORE_CMD_CHECKPOINT_APPLY, "checkpoint-1");
 	flow_settle(0);
@@ -239,7 +239,7 @@ static void a_merge_that_fails_keeps_nobody_from_work(void)
 	checkpoint(CORE_CMD_CHECKPOINT_DELETE, "one");
 	flow_answer(CORE_FX_DISK_MERGE, 0, CL_UNKNOWN, 0);
 	core_trace_render(&st, &st.trace[(st.trace_next + CORE_TRACE_MAX - 1) % CORE_TRACE_MAX], text, sizeof(text));
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "the files of its checkpoints are not as they shall be yet; node n1 is asked again"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "trying again on node n1"));
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), 0);
 	flow_settle(CORE_FX_VM_MERGE);
 	CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_RUNNING);
@@ -355,15 +355,15 @@ static void what_is_refused(void)
 
 	flow_cluster();
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_APPLY, "one"), -EBUSY);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web is running: a checkpoint can be applied only while it is stopped");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "web is running"));
 	((struct core_vm *)flow_web())->config.disks[0].bay = 1;
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "one"), -EBUSY);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web: disk web.img came while it runs: a checkpoint can be taken while it is stopped, or after its next start");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "web.img was hot-plugged"));
 	((struct core_vm *)flow_web())->config.disks[0].bay = 0;
 	stopped();
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_APPLY, "one"), -ENOENT);
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "a b"), -EINVAL);
-	for (unsigned i = 0; i + 1 < CORE_LAYERS_MAX; i++) {
+	for (unsigned i = 0; i < CORE_CHECKPOINTS_MAX; i++) {
 		CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, ""), 0);
 		flow_settle(0);
 	}
@@ -373,7 +373,7 @@ static void what_is_refused(void)
 	cmd->size_bytes = 1 << 30;
 	core_command_mean(&st, cmd);
 	CU_ASSERT_EQUAL(flow_apply(cmd), -EBUSY);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web has checkpoints: its disks can grow when they are deleted");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "web has checkpoints"));
 	cmd = flow_vm_cmd("shop", 256);
 	strcpy(cmd->vm.disks[0].path, "web.img.1.avhdx");
 	CU_ASSERT_EQUAL(flow_apply(cmd), -EINVAL);

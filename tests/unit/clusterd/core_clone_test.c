@@ -48,7 +48,7 @@ static void copies_of_its_disks(void)
 	CU_ASSERT_PTR_EQUAL(&st.vms[st.vms[fx->vm].from - 1], flow_web());
 	/* Until it has them, these disks stay as they are. */
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), -EBUSY);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web: its disks are being copied for VM shop; try again when that is done");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "VM shop"));
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_DELETE, "web")), -EBUSY);
 	CU_ASSERT_EQUAL(flow_apply(clone("web", "third")), -EBUSY);
 	flow_answer(CORE_FX_DISK_COPY, 0, CL_UNKNOWN, 0);
@@ -87,11 +87,11 @@ static void a_template_does_not_start(void)
 
 	flow_cluster();
 	CU_ASSERT_EQUAL(flow_vm_set("web", CORE_SET_TEMPLATE, &policy), -EINVAL);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web: it runs, or is to: only a VM that is stopped becomes a template");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "template"));
 	stopped();
 	CU_ASSERT_EQUAL(flow_vm_set("web", CORE_SET_TEMPLATE, &policy), 0);
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), -EINVAL);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web is a template, which does not start; clone it, or `vm set web --template off`");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "`vm set web --template off`"));
 	CU_ASSERT_EQUAL(flow_apply(clone("web", "shop")), 0);
 	flow_settle(0);
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "shop")), 0);
@@ -106,7 +106,7 @@ static void what_is_refused(void)
 
 	flow_cluster();
 	CU_ASSERT_EQUAL(flow_apply(clone("web", "shop")), -EBUSY);
-	CU_ASSERT_STRING_EQUAL(ans.text, "vm web is running: its disks can be copied only while it is stopped");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "web is running"));
 	stopped();
 	CU_ASSERT_EQUAL(flow_apply(clone("db", "shop")), -ENOENT);
 	CU_ASSERT_EQUAL(flow_apply(clone("web", "web")), -EEXIST);

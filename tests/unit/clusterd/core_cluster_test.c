@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The cluster as a whole: settings, the pace of its time, quarantine, maintenance, functional level. */
-#include "tests/unit/clusterd/core_flow.h"
+#include "tests/unit/clusterd/core_reasons.h"
 
 #include <errno.h>
 
@@ -53,10 +53,7 @@ static void settings(void)
 	CU_ASSERT_EQUAL(set("silent-ms", 1), -EINVAL);
 	CU_ASSERT_STRING_EQUAL(ans.text, "silent-ms 1: allowed 5000 to 3600000");
 	CU_ASSERT_EQUAL(set("takeover-ms", 6000), -EINVAL);
-	CU_ASSERT_STRING_EQUAL(ans.text,
-			       "not safe: freeze-kill-ms 5000 + kill 2000 = 7000 must not be"
-			       " more than takeover-ms 6000: a VM could start elsewhere before the node"
-			       " that lost it has ended it");
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "freeze-kill-ms 5000 + kill 2000 = 7000 must not be more than takeover-ms 6000"));
 	CU_ASSERT_EQUAL(st.timing.takeover_ms, CORE_TAKEOVER_MS);
 	/* Each alone is refused, both together are safe. */
 	CU_ASSERT_EQUAL(set("freeze-kill-ms", 11000), -EINVAL);
@@ -81,8 +78,7 @@ static void quarantine_after_three_losses(void)
 		back(3, boot);
 	}
 	CU_ASSERT_EQUAL(st.nodes[3].state, CORE_NODE_QUARANTINED);
-	CU_ASSERT_TRUE(why_has(CORE_OBJECT_NODE, "n3",
-			       "lost 3 times within the quarantine period: it stays out for 120 minutes"));
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_NODE, "n3", CORE_WHY_QUARANTINED, "120 minutes"));
 	CU_ASSERT_EQUAL(st.volumes[0].attached, 3);
 	CU_ASSERT_EQUAL(st.tick_ms, CORE_TICK_SLOW_MS);
 	/* A reboot does not end it; an operator does. */
@@ -280,8 +276,7 @@ static void site_outage_does_not_count(void)
 		for (uint8_t id = 1; id <= 3; id++)
 			CU_ASSERT_EQUAL(st.nodes[id].state, CORE_NODE_UP);
 	}
-	CU_ASSERT_TRUE(why_has(CORE_OBJECT_NODE, "n3", "its loss does not count towards quarantine: before it was "
-						       "back, the whole cluster had no majority"));
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_NODE, "n3", CORE_WHY_LOSS_SHARED, ""));
 	/* No time has to pass until it is settled. */
 	CU_ASSERT_EQUAL(st.tick_ms, 0);
 	/* One that is lost alone right after it does count, whatever happens to the others when it is back. */
@@ -382,13 +377,13 @@ static void cleared_keys_do_not_count(void)
 		flow_tick(500);
 		CU_ASSERT_EQUAL(st.nodes[3].state, CORE_NODE_UP);
 	}
-	CU_ASSERT_TRUE(why_has(CORE_OBJECT_NODE, "n3", "on the same boot, and is let in again"));
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_NODE, "n3", CORE_WHY_ADMITTED_AGAIN, ""));
 	CU_ASSERT_FALSE(why_has(CORE_OBJECT_NODE, "n3", "lost -> joining: it came with a new boot id"));
 	/* All at once: nobody is left to fence anybody, and that is what is said. */
 	flow_cluster();
 	for (uint8_t id = 1; id <= 3; id++)
 		clear_keys(id);
-	CU_ASSERT_TRUE(why_has(CORE_OBJECT_NODE, "n1", "all other nodes are given up or away, too"));
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_NODE, "n1", CORE_WHY_FENCE_NOBODY, ""));
 	flow_settle(0);
 	for (uint8_t id = 1; id <= 3; id++)
 		flow_hello(id, id);

@@ -11,16 +11,17 @@
 static uint8_t host;
 
 /* What `status` and `why` say, also after the state went through a snapshot. */
-static void why_is(const struct core_cause *cause, const char *text)
+static void why_is(const struct core_cause *cause, enum core_reason reason, const char *fact)
 {
 	static uint8_t bytes[1 << 20];
 	static struct core_state copy;
 	static char why[32768];
-	char seen[512];
+	char text[512], seen[512];
 	long len = core_snapshot_encode(&st, bytes, sizeof(bytes));
 
-	core_cause_render(&st, cause, seen, sizeof(seen));
-	CU_ASSERT_STRING_EQUAL(seen, text);
+	core_cause_render(&st, cause, text, sizeof(text));
+	CU_ASSERT_EQUAL(cause->reason, reason);
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, fact));
 	CU_ASSERT_EQUAL_FATAL(core_snapshot_decode(&copy, bytes, (size_t)len), 0);
 	core_cause_render(&copy, &copy.nodes[host].cause, seen, sizeof(seen));
 	CU_ASSERT_STRING_EQUAL(seen, text);
@@ -89,9 +90,9 @@ static void proof_then_hold_then_start(void)
 	flow_settle(CORE_FX_VM_START);
 	CU_ASSERT_EQUAL(st.nodes[host].proof, CORE_PROOF_PR);
 	CU_ASSERT_EQUAL(st.nodes[host].state, CORE_NODE_FENCED);
-	snprintf(text, sizeof(text), "fenced: proof on 1 LUNs; its VMs may start elsewhere in %u ms",
+	snprintf(text, sizeof(text), "%u ms",
 		 st.timing.takeover_ms);
-	why_is(&st.nodes[host].cause, text);
+	why_is(&st.nodes[host].cause, CORE_WHY_PROOF_PR, text);
 	CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_WAITING);
 	CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_VM_START, 0));
 	flow_tick(st.timing.takeover_ms - 1);
@@ -275,10 +276,9 @@ static void a_key_that_comes_late(void)
 	CU_ASSERT_TRUE(flow_answer(CORE_FX_FENCE, 0, CL_DONE, 0));
 	CU_ASSERT_EQUAL(st.nodes[3].state, CORE_NODE_FENCING);
 	snprintf(text, sizeof(text),
-		 "nobody has confirmed that its key 0x%llx was registered: that may be on its way, so the key is"
-		 " looked for until its VMs may start elsewhere",
+		 "0x%llx",
 		 (unsigned long long)st.nodes[3].pr_key);
-	why_is(&st.nodes[3].cause, text);
+	why_is(&st.nodes[3].cause, CORE_WHY_FENCE_LATE, text);
 	flow_tick(st.timing.takeover_ms - 1);
 	CU_ASSERT_TRUE(flow_answer(CORE_FX_FENCE, 0, CL_FAILED, ENOKEY));
 	CU_ASSERT_EQUAL(st.nodes[3].state, CORE_NODE_FENCING);
@@ -410,7 +410,7 @@ static void a_word_is_for_one_incarnation(void)
 	flow_members(7 & ~CORE_NODE_BIT(host), 7 & ~CORE_NODE_BIT(host));
 	CU_ASSERT_EQUAL(st.nodes[host].state, CORE_NODE_FENCING);
 	CU_ASSERT_EQUAL(flow_apply(&word), -ESTALE);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "came back after this command was given"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "rejoined"));
 	CU_ASSERT_EQUAL(st.nodes[host].word_ms, 0);
 	flow_settle(0);
 	flow_tick(60000);
@@ -454,7 +454,7 @@ static void left(void)
 	for (uint8_t id = 1; id <= 3; id++)
 		st.nodes[id].state = id == host ? CORE_NODE_UP : CORE_NODE_DOWN;
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_NODE_LEAVE, name)), -EBUSY);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "the only one that is up"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "only node that is up"));
 	for (uint8_t id = 1; id <= 3; id++)
 		st.nodes[id].state = CORE_NODE_UP;
 	/* It may be kept until it is empty. */
@@ -528,15 +528,15 @@ static void readdressed(void)
 	CU_ASSERT_EQUAL(address("n1", "a1", "b1"), 0);
 	CU_ASSERT_EQUAL(address("n1", "a1", "b1"), -EALREADY);
 	CU_ASSERT_EQUAL(address("n2", "a2", "b1"), -EEXIST);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "address b1 is that of node n1"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "b1 is in use by node n1"));
 	CU_ASSERT_EQUAL(address("n1", "c1", "b1"), -EINVAL);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "has a single link"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "only cluster link"));
 	CU_ASSERT_EQUAL(address("n2", "a2", "b2"), 0);
 	CU_ASSERT_EQUAL(core_links_used(&st), 1);
 	CU_ASSERT_EQUAL(address("n3", "a3", "b3"), 0);
 	CU_ASSERT_EQUAL(core_links_used(&st), 2);
 	CU_ASSERT_EQUAL(address("n3", "c3", "d3"), -EINVAL);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "only one of its links can change at a time"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "only one link"));
 	CU_ASSERT_EQUAL(address("n3", "a3", "d3"), 0);
 	CU_ASSERT_STRING_EQUAL(core_node_link(&st.nodes[3], 1), "d3");
 	CU_ASSERT_EQUAL(address("n3", "d3", ""), -EINVAL);
@@ -822,8 +822,7 @@ static void without_a_volume(void)
 	n3_returns();
 	CU_ASSERT_TRUE(flow_answer(CORE_FX_VOL_JOIN, 3, CL_FAILED, EEXIST));
 	CU_ASSERT_EQUAL(st.nodes[3].state, CORE_NODE_UP);
-	why_is(cause, "it takes part without volume data (1 could not be attached): VMs on it are not placed"
-		      " there; it is tried again");
+	why_is(cause, CORE_WHY_JOINED_WITHOUT, "volume data (1 ");
 	seq = st.applied_seq;
 	begin_ms = st.now_ms;
 	while (st.now_ms - begin_ms < 3600000) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* clusterd/core/vm/place.c, spare.c, explain.c: where VMs fit, and what the words for it are. */
-#include "tests/unit/clusterd/core_flow.h"
+#include "tests/unit/clusterd/core_reasons.h"
 
 #include <errno.h>
 
@@ -34,7 +34,7 @@ static void preferred_and_possible(void)
 	cmd->policy.possible = CORE_NODE_BIT(2) | CORE_NODE_BIT(3);
 	vm = flow_create(cmd);
 	CU_ASSERT_EQUAL(vm->node, 3);
-	CU_ASSERT_PTR_NOT_NULL(strstr(why("a"), "best of its preferred owners"));
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_VM, "a", CORE_WHY_VM_PLACED_PREFERRED, "n3"));
 	/* An operator cannot send it anywhere else either. */
 	cmd = flow_cmd(CORE_CMD_VM_MIGRATE, "a");
 	strcpy(cmd->target, "n1");
@@ -64,7 +64,7 @@ static void says_why_nowhere(void)
 	flow_create(cmd);
 	CU_ASSERT_EQUAL(flow_vm("more")->state, CORE_VM_WAITING);
 	why("more");
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "no node can take it (4000 MiB)"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "(4000 MiB)"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, ": 4000 MiB are needed, 96 MiB are free"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "not one of the possible owners"));
 	/* Room appears: it starts without being asked again. */
@@ -98,7 +98,7 @@ static void apart(bool hard)
 	flow_settle(0);
 	CU_ASSERT_EQUAL(flow_vm("a")->state, hard ? CORE_VM_WAITING : CORE_VM_RUNNING);
 	if (hard)
-		CU_ASSERT_PTR_NOT_NULL(strstr(why("a"), "of the same anti-affinity group is there"));
+		CU_ASSERT_PTR_NOT_NULL(strstr(why("a"), "same anti-affinity group"));
 }
 
 static void apart_soft(void)
@@ -137,11 +137,11 @@ static void together(void)
 	strcpy(cmd->policy.apart, "db");
 	CU_ASSERT_EQUAL(flow_vm_set("a", CORE_SET_APART, &(struct core_vm_policy){ .apart = "db" }), 0);
 	CU_ASSERT_EQUAL(flow_vm_set("b", CORE_SET_APART, &(struct core_vm_policy){ .apart = "db" }), -EINVAL);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "apart from VM a (group db) and together with it (group shop)"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "VM a (group db) conflicts with affinity to the same VM (group shop)"));
 	/* Together, and no node that may have both. */
 	CU_ASSERT_EQUAL(flow_vm_set("a", CORE_SET_POSSIBLE, &(struct core_vm_policy){ .possible = 3 }), 0);
 	CU_ASSERT_EQUAL(flow_vm_set("b", CORE_SET_POSSIBLE, &(struct core_vm_policy){ .possible = 4 }), -EINVAL);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "together with VM a (group shop), but no node"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "affinity with VM a (group shop)"));
 	CU_ASSERT_EQUAL(flow_vm_set("b", CORE_SET_POSSIBLE, &(struct core_vm_policy){ .possible = 6 }), 0);
 	CU_ASSERT_FALSE(flow_vm("b")->policy.apart[0]);
 }
@@ -158,7 +158,7 @@ static void cpus_are_counted(void)
 	cmd->vm.cpus = 4;
 	flow_create(cmd);
 	CU_ASSERT_EQUAL(flow_vm("wide")->state, CORE_VM_WAITING);
-	CU_ASSERT_PTR_NOT_NULL(strstr(why("wide"), "4 vCPUs are needed, 2 are free, by 2 for each CPU"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(why("wide"), "4 vCPUs are needed, 2 are free at 2"));
 	flow_setting("cpu-overcommit", 0);
 	flow_settle(0);
 	CU_ASSERT_EQUAL(flow_vm("wide")->state, CORE_VM_RUNNING);
@@ -179,7 +179,7 @@ static void spare(void)
 	flow_create(flow_vm_cmd("b", 1200)); /* with web beside it there is no room for a any more */
 	CU_ASSERT_EQUAL(flow_vm("b")->state, CORE_VM_STOPPED);
 	CU_ASSERT_EQUAL(ans.err, -ENOMEM);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "would leave no room for VM a; the spare to keep is 1"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "VM a; the number of spare nodes is 1"));
 	cmd = flow_cmd(CORE_CMD_VM_START, "b");
 	cmd->force = true;
 	CU_ASSERT_EQUAL(flow_apply(cmd), 0);

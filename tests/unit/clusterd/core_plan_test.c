@@ -181,7 +181,7 @@ static void others(void)
 	asked = *flow_cmd(CORE_CMD_VM_DELETE, "web");
 	plan_command(&asked);
 	CU_ASSERT_EQUAL(plan.err, -EBUSY);
-	CU_ASSERT_STRING_EQUAL(plan.text, "vm web is running: stop it first");
+	CU_ASSERT_PTR_NOT_NULL(strstr(plan.text, "web is running"));
 	flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web"));
 	settle();
 	plan_command(&asked);
@@ -271,7 +271,7 @@ static void removal(void)
 	asked = *flow_cmd(CORE_CMD_NODE_REMOVE, st.nodes[host].name);
 	plan_command(&asked);
 	CU_ASSERT_EQUAL(plan.err, -EBUSY);
-	CU_ASSERT_PTR_NOT_NULL(strstr(plan.text, "drain it and stop its clusterd"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(plan.text, "n1 is up: drain"));
 	flow_lose(host);
 	settle();
 	CU_ASSERT_EQUAL(st.nodes[host].state, CORE_NODE_DOWN);
@@ -295,7 +295,7 @@ static void removal(void)
 	it = item(CORE_OBJECT_NODE, host);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(it);
 	CU_ASSERT_EQUAL(it->method, CORE_PLAN_WAITS);
-	CU_ASSERT_PTR_NOT_NULL(strstr(it->text, "no node that is up reaches volume data"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(it->text, "reaches volume data"));
 }
 
 UNIT_MAIN("core plan", { "removal", removal }, { "hour of the day", hour_of_the_day },

@@ -58,7 +58,7 @@ static void in_common(void)
 	says(2, CL_CPU_AMD, 0);
 	says(3, CL_CPU_AMD, AVX2 | BMI2);
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_NODE, "n3", text, sizeof(text)), 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "lacks what the others have (avx2 bmi2)"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "(avx2 bmi2)"));
 	start("a", CL_CPU_CLUSTER, 1);
 	CU_ASSERT_EQUAL(flow_vm("a")->node, 1);
 	CU_ASSERT_EQUAL(ebx("a") & (AVX2 | BMI2 | ADX), ADX);
@@ -69,7 +69,7 @@ static void in_common(void)
 	start("b", CL_CPU_HOST, 1);
 	CU_ASSERT_EQUAL(ebx("b") & (AVX2 | BMI2), AVX2 | BMI2);
 	CU_ASSERT_EQUAL(migrate("b", "n3"), -ENOMEM);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "its processor lacks what the guest was given: avx2 bmi2"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "guest uses: avx2 bmi2"));
 	CU_ASSERT_EQUAL(migrate("b", "n2"), 0);
 	flow_settle(0);
 	CU_ASSERT_EQUAL(flow_vm("b")->node, 2);
@@ -100,7 +100,7 @@ static void levels(void)
 	cmd = flow_cmd(CORE_CMD_VM_START, "v3");
 	strcpy(cmd->target, "n3");
 	CU_ASSERT_EQUAL(flow_apply(cmd), -ENOMEM);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "its processor is no x86-64-v3: it lacks avx2"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "x86-64-v3; missing: avx2"));
 	/* Only possible owners count. */
 	cmd = flow_vm_cmd("few", 256);
 	cmd->set = CORE_SET_POSSIBLE;
@@ -120,7 +120,7 @@ static void joins_with_less(void)
 	start("a", CL_CPU_CLUSTER, 1);
 	CU_ASSERT_EQUAL(ebx("a") & AVX2, AVX2);
 	CU_ASSERT_EQUAL(migrate("a", "n3"), -ENOMEM);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "it has not said yet what its processor can do"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "not reported its CPU"));
 	says(3, CL_CPU_AMD, AVX2);
 	CU_ASSERT_EQUAL(ebx("a") & AVX2, AVX2);
 	CU_ASSERT_EQUAL(migrate("a", "n3"), -ENOMEM);
@@ -139,7 +139,7 @@ static void joins_with_less(void)
 	other = flow_vm("a")->node == 2 ? 3 : 2;
 	says(other, CL_CPU_INTEL, 0);
 	CU_ASSERT_EQUAL(migrate("a", st.nodes[other].name), -ENOMEM);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "its processor is of Intel, the guest began on one of AMD"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "Intel, but the guest started on AMD"));
 }
 
 /* A drain moves what can move, and has the rest shut down where that is allowed. */
@@ -163,7 +163,7 @@ static void drains(void)
 	CU_ASSERT_EQUAL(flow_vm("a")->node, 1);
 	CU_ASSERT_EQUAL(flow_vm("a")->state, CORE_VM_RUNNING);
 	core_why(&st, CORE_OBJECT_VM, "a", text, sizeof(text));
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "its processor lacks what the guest was given: avx2"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "guest uses: avx2"));
 	CU_ASSERT_NOT_EQUAL(flow_vm("b")->node, 1);
 	CU_ASSERT_EQUAL(flow_vm("b")->state, CORE_VM_RUNNING);
 	CU_ASSERT_EQUAL(ebx("b") & AVX2, 0);

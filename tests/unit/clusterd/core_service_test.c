@@ -296,7 +296,7 @@ static void digests(void)
 	CU_ASSERT_NOT_EQUAL(with, before);
 	core_unchanged_check(&st, before, &refusal);
 	CU_ASSERT_EQUAL(refusal.err, -ESTALE);
-	CU_ASSERT_PTR_NOT_NULL(strstr(refusal.text, "by now: resource-add ip 0 min ago"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(refusal.text, ": resource-add ip 0 min ago"));
 	flow_settle(0);
 	CU_ASSERT_EQUAL(core_config_digest(&st), with);
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_SERVICE_REMOVE, "ip")), 0);

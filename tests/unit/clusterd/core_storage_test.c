@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* clusterd/core/node/storage.c: a LUN that does not answer a node, and who is given up for it. */
 #include "clusterd/core/internal.h"
-#include "tests/unit/clusterd/core_flow.h"
+#include "tests/unit/clusterd/core_reasons.h"
 
 #include <errno.h>
 
@@ -47,7 +47,7 @@ static void given_up_when_others_are_answered(void)
 	CU_ASSERT_PTR_NOT_NULL(flow_effect(CORE_FX_FENCE, 0));
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_NODE, st.nodes[node].name, text, sizeof(text)),
 			0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "does not answer it, and answers others: volume data"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "volume data and cannot reach"));
 	/* It holds nothing of the LUN any more, and is let in again: without the volume. */
 	flow_settle(CORE_FX_VOL_JOIN);
 	flow_tick(CORE_TAKEOVER_MS);
@@ -189,18 +189,18 @@ static void space_is_told(void)
 	space_say(node, CORE_SPACE_LOW, 92);
 	CU_ASSERT_EQUAL(st.trace_total, traces + 1);
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_NODE, st.nodes[node].name, text, sizeof(text)), 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "nearly full: 91 per cent used, 3 MiB free"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "nearly full: 91 percent used, 3 MiB free"));
 	space_say(node, CORE_SPACE_NONE, 100);
 	CU_ASSERT_EQUAL(st.trace_total, traces + 2);
 	CU_ASSERT_EQUAL(st.nodes[node].state, CORE_NODE_UP);
 	core_node_members(&st, (core_nodes)(st.members & ~CORE_NODE_BIT(node)),
 			  (core_nodes)(st.members & ~CORE_NODE_BIT(node)), 0);
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_NODE, st.nodes[node].name, text, sizeof(text)), 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "no room left: 100 per cent used, 3 MiB free"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "is full: 100 percent used, 3 MiB free"));
 	space_say(node, CORE_SPACE_OK, 50);
 	CU_ASSERT_EQUAL(st.nodes[node].space.reason, 0);
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_NODE, st.nodes[node].name, text, sizeof(text)), 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "there is room again"));
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_NODE, st.nodes[node].name, CORE_WHY_SPACE_BACK, ""));
 }
 
 /* The volume's state passes by itself, so it is not what a move to a lost node is refused for. */

@@ -108,7 +108,7 @@ static void needs_a_node(void)
 	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
 	flow_settle(0);
 	CU_ASSERT_EQUAL(whole(false), -ENOMEM);
-	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "processor"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "CPU features"));
 }
 
 UNIT_MAIN("transfer", { "it leaves once, and does not start again", leaves_once }, { "it stays while it moves", stays_while_it_moves },

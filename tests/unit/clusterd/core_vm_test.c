@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* clusterd/core/vm/vm.c and migrate.c: starts, stops, moves, and what an unknown outcome leads to. */
-#include "tests/unit/clusterd/core_flow.h"
+#include "tests/unit/clusterd/core_reasons.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
+#include "clusterd/core/explain/reason_code.h"
 #include "tests/unit/unit.h"
 
 static void unknown_start_is_asked(void)
@@ -220,7 +221,10 @@ static void snapshot(void)
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_VM, "nope", text, sizeof(text)), -ENOENT);
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_VM, "web", text, sizeof(text)), 0);
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "VM web is running on node "));
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "it runs on node "));
+	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_VM, "web", CORE_WHY_VM_STARTED, ""));
+	CU_ASSERT_STRING_EQUAL(core_why_code(&st, CORE_OBJECT_VM, "web"), "VM_STARTED");
+	CU_ASSERT_STRING_EQUAL(core_why_code(&st, CORE_OBJECT_NODE, "n1"), "JOINED");
+	CU_ASSERT_STRING_EQUAL(core_why_code(&st, CORE_OBJECT_VM, "nope"), "");
 	CU_ASSERT_PTR_NULL(strchr(text, '%'));
 }
 

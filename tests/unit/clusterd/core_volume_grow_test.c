@@ -103,7 +103,7 @@ static void not_before_all_see_it(void)
 	flow_cluster();
 	refused(data()->size_bytes + GIB, data()->size_bytes, "sees a LUN of");
 	flow_cluster();
-	refused(data()->size_bytes, data()->size_bytes, "first make the LUN larger");
+	refused(data()->size_bytes, data()->size_bytes, "enlarge the LUN");
 }
 
 /* What a lost owner has done is not known: the next one does it again. */

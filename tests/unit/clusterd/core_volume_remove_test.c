@@ -73,7 +73,7 @@ static void who_uses_it_is_waited_for(void)
 	flow_settle(0);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(data());
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_VOLUME, "data", text, sizeof(text)), 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "node n2 cannot let go of it"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "node n2 cannot detach"));
 	flow_tick(CORE_RETRY_MAX_MS);
 	flow_settle(0);
 	CU_ASSERT_PTR_NULL(data());
