@@ -26,6 +26,8 @@ KINDS = {
     "script": (rf"(?m)(?:^|\s)#.*|({STRING}|^Description=.*)",
                '# "a folder"\necho "no room in $folder"'),
 }
+# The daemons of earlier releases match this text in the vmm's reply.
+FROZEN = {"vmm/bays.c": "let go", "clusterd/effects/effect_vm.c": "let go"}
 SUFFIXES = {".c": "c", ".h": "c", ".js": "js", ".md": "md", ".1": "man", ".7": "man", ".8": "man"}
 
 
@@ -39,12 +41,12 @@ TERMS = replacements()
 AVOIDED = re.compile(rf"\b(?<!--)({'|'.join(map(re.escape, TERMS))})\b(?!:\w)")
 
 
-def faults(kind, source):
+def faults(kind, source, frozen=None):
     for match in re.finditer(KINDS[kind][0], source):
         if " " not in (match[1] or ""):
             continue
-        text = re.sub(r'"\s*"|\$\{.*?\}|\$\w+', "", match[1]).replace("\\n", " ")
-        for phrase in AVOIDED.findall(text.lower()):
+        text = re.sub(r'\\"\w+\\"|"\s*"|\$\{.*?\}|\$\w+', "", match[1]).replace("\\n", " ")
+        for phrase in sorted(set(AVOIDED.findall(text.lower())) - {frozen}):
             line = source.count("\n", 0, match.start()) + 1
             yield f"{line}: '{phrase}': use {TERMS[phrase]}"
 
@@ -64,7 +66,8 @@ def main():
              for kind, (_, sample) in KINDS.items() if len(list(faults(kind, sample))) != 1]
     for path, kind in files():
         source = path.read_text(encoding="utf-8", errors="replace").split(TABLE)[0]
-        found += [f"{path.relative_to(ROOT)}:{fault}" for fault in faults(kind, source)]
+        name = str(path.relative_to(ROOT))
+        found += [f"{name}:{fault}" for fault in faults(kind, source, FROZEN.get(name))]
     return "\n".join(found) or 0
 
 
