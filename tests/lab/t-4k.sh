@@ -30,8 +30,8 @@ good() {  # good VM: what lies on its volume
 # Once the VM comes no csvd on n2 lives for longer than a second, until the VM waits for one.
 csvd_away() {
 	on n2 sh -c "cat > /root/away; setsid sh /root/away > /dev/null 2>&1 < /dev/null &" << END
-until grep -q 'comes from node' /run/holdfast/vm/$1/vmm.log; do sleep 0.2; done
-until grep -q 'the VM waits for it' /run/holdfast/vm/$1/vmm.log; do kill -9 \$(pidof csvd); sleep 1; done
+until grep -q 'from node' /run/holdfast/vm/$1/vmm.log; do sleep 0.2; done
+until grep -q 'VM is waiting' /run/holdfast/vm/$1/vmm.log; do kill -9 \$(pidof csvd); sleep 1; done
 END
 }
 for bytes in 512 4096; do

@@ -47,7 +47,7 @@ wait_for 60 "the guest writes" writes_on 0
 ctl n2 vm agent ga fsfreeze --time 60 || fail "fsfreeze"
 before=$(wrote)
 ctl n1 vm agent ga fsfreeze 2> "$W/twice" && fail "it is frozen twice"
-grep -q 'frozen already' "$W/twice" || fail "twice: $(cat "$W/twice")"
+grep -q 'already frozen' "$W/twice" || fail "twice: $(cat "$W/twice")"
 ctl n2 vm agent ga ping || fail "a frozen guest's agent does not answer"
 [ "$(wrote)" -le $((before + 1)) ] || fail "a frozen file system was written: $before, $(wrote)"
 ctl n2 vm agent ga fsthaw || fail "fsthaw"

@@ -36,7 +36,7 @@ say "why a VM does not start"
 on n1 sh -c "head -c 1000 /dev/zero > $V/odd.img"
 vm odd --disk vol1/odd.img || fail "vm create"
 fails "disk odd.img of volume vol1" vm start odd
-case $(cat "$W/text") in *"ends (error)"*) fail "the farewell for a cause: $(cat "$W/text")" ;; esac
+case $(cat "$W/text") in *"(error)"*) fail "the farewell for a cause: $(cat "$W/text")" ;; esac
 says n3 odd "disk odd.img of volume vol1"
 events_of n2 VM_START_FAILED odd | grep -q odd.img || fail "events: $(ctl n2 events | grep odd)"
 ctl n1 vm stop odd --force > /dev/null 2>&1

@@ -97,7 +97,7 @@ stop
 ctl n1 vm checkpoint apply web awake --timeout 600 || fail "vm checkpoint apply"
 run_at n2
 on n2 grep -aq "Linux version" $LOG && fail "it has booted"
-on n2 grep "all of its memory is read" ${LOG%/*}/vmm.log || fail "it was not restored"
+on n2 grep "memory restored" ${LOG%/*}/vmm.log || fail "it was not restored"
 stop
 run_at n2
 on n2 grep -aq "Linux version" $LOG || fail "the same memory was used again"
@@ -114,7 +114,7 @@ for name in one live awake two; do
 done
 is web.img "$(files)" "its files"
 is 0 "$(memories)" "files with memory"
-on n2 grep "is merged" ${LOG%/*}/vmm.log || fail "its vmm has merged nothing"
+on n2 grep "merged;" ${LOG%/*}/vmm.log || fail "its vmm has merged nothing"
 on n2 grep -a '^ack ' $LOG | tail -n 1 | tr -d '\r' > "$W/acks"
 ctl n1 --timeout 600 vm stop web --force || fail "vm stop"
 lab pull n2 $V/web.img "$W/web.img" && "$STAMPCHECK" "$W/web.img" --acks "$W/acks" || fail "stampcheck"

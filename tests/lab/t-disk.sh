@@ -73,7 +73,7 @@ ctl resume > /dev/null || fail "resume"
 goes_on() { ! stalled; }
 wait_for 120 "it goes on when there is room" goes_on
 log_has() { on n1 grep -q "$1" $D/run/vmm.log; }
-log_has 'its file system is full: the guest is paused' && log_has 'all waiting writes are done' || fail "vmm.log: $(on n1 cat $D/run/vmm.log)"
+log_has 'is full.*paused' && log_has 'writes completed' || fail "vmm.log: $(on n1 cat $D/run/vmm.log)"
 wait_for 300 "it writes more" serial_has '^ack [0-9]* 5 '
 ctl shutdown || fail "shutdown"
 wait_for 240 "it ends" ended

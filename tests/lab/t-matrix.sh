@@ -114,7 +114,7 @@ quick_cell() {
 	ctl n1 vm migrate w --to "$target" --quick --timeout 600 || fail "vm migrate --quick"
 	wait $killer || fail "no memory was read on demand"
 	wait_for 600 "one vmm runs it, and it writes" settled
-	on "$target" grep -q 'its file is waited for' /run/holdfast/vm/w/vmm.log || fail "all was read before csvd died"
+	on "$target" grep -q 'waiting for the file' /run/holdfast/vm/w/vmm.log || fail "all was read before csvd died"
 	vm_is w "running $target" && [ "$(boot)" = "$before" ] || fail "the guest was booted anew"
 	say "ok: on the target, same boot"
 }

@@ -173,7 +173,7 @@ ctl $N2 "$S" quit > /dev/null
 wait_for 150 "the stranger ends" gone $N2 "$S"
 incoming wrongname $N2 tls-n2 3 n9
 fails "a destination that expects another node" "closed the connection" to="$(address $N2):$PORT" peer=n2 $T
-refused "a node that is not the one asked for" "the peer is node n2, allowed here is node n7" ctl $N1 "$A" migrate to="$(address $N2):$PORT" peer=n7 $T
+refused "a node that is not the one asked for" "n2; expected node n7" ctl $N1 "$A" migrate to="$(address $N2):$PORT" peer=n7 $T
 ctl $N2 "$S" quit > /dev/null
 wait_for 150 "it ends" gone $N2 "$S"
 

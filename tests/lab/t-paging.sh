@@ -25,5 +25,5 @@ on n1 sh -c 'kill -KILL $(cat /run/holdfast/vm/p/vmm.pid)' || fail "no vmm of p"
 wait_for 240 "p starts again with too little memory, and why says so" why_has n1 vm p VM_PAGED
 wait_for 240 "it runs" vm_is p "running n1"
 log_has() { on n1 grep -q "$1" /run/holdfast/vm/p/vmm.log; }
-wait_for 600 "its guest has settled, and the file is gone" log_has 'all memory of the VM is memory again'
+wait_for 600 "its guest has settled, and the file is gone" log_has 'back in RAM'
 ctl n1 vm stop p || fail "its guest does not obey any more"

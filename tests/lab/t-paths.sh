@@ -85,7 +85,7 @@ is "$before" "$(incarnations)" "no node was lost"
 is "running $run" "$(vm_at w)" "the VM is where it was"
 status | tee "$W/status" | grep "io_errors=0" || fail "the guest had errors: $(cat "$W/status")"
 on $run clusterctl why volume vol1 | grep "$old was given up" || fail "why: $(on $run clusterctl why volume vol1)"
-on $run clusterctl events | grep "$old was given up" || fail "events"
+on $run clusterctl events | grep "$old failed" || fail "events"
 say "keys: $(keys)"
 
 say "the path that the owner uses dies, under a program that writes a file"

@@ -76,7 +76,7 @@ for role in console join node migration; do
 	on n1 test -e $TLS/$role.pem || continue
 	is closed "$(on n1 python3 /root/peer.py "$(cluster_address n2)" $role)" "n2's csvd does not talk with a certificate for $role"
 done # the first of them is told, the others come within the five seconds of its line
-on n2 cat /run/holdfast/csvd.log | grep -q "of n1 has the role 'console', allowed here is 'csvd'" || fail "csvd of n2 does not say why"
+on n2 cat /run/holdfast/csvd.log | grep -q "n1 .*role 'console'.*'csvd'" || fail "csvd of n2 does not say why"
 
 say "a user who fills csv.sock"
 cat > "$W/flood.py" <<'PY'

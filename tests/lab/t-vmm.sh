@@ -59,10 +59,10 @@ BIOS=/usr/share/seabios/bios-256k.bin
 on n1 sh -c "cd $D; head -c 128K $BIOS > half; head -c 100000 $BIOS > odd; truncate -s 512M huge; yes | head -c 1M > nvram" || fail "the firmwares"
 for file in CODE VARS; do push n1 /usr/share/OVMF/OVMF_${file}_4M.fd $D/$file || fail "package ovmf"; done
 UEFI="$C,\"firmware\":\"$D/CODE\",\"vars\""
-refused "half a firmware" "firmware $D/half: its end is no reset vector" "$C,\"firmware\":\"$D/half\""
-for file in odd huge; do refused "a firmware of $file size" "firmware $D/$file: its size" "$C,\"firmware\":\"$D/$file\""; done
-refused "truncated variables" "vars $D/odd: its size" "$UEFI:\"$D/odd\",\"disks\":[{\"file\":\"$D/nvram\",\"nvram\":true}]"
-refused "garbage as NVRAM" "holds something else" "$UEFI:\"$D/VARS\",\"disks\":[{\"file\":\"$D/nvram\",\"nvram\":true}]"
+refused "half a firmware" "firmware $D/half: no reset vector" "$C,\"firmware\":\"$D/half\""
+for file in odd huge; do refused "a firmware of $file size" "firmware $D/$file: invalid size" "$C,\"firmware\":\"$D/$file\""; done
+refused "truncated variables" "vars $D/odd: invalid size" "$UEFI:\"$D/odd\",\"disks\":[{\"file\":\"$D/nvram\",\"nvram\":true}]"
+refused "garbage as NVRAM" "unknown contents" "$UEFI:\"$D/VARS\",\"disks\":[{\"file\":\"$D/nvram\",\"nvram\":true}]"
 refused "a truncated ISO" "$D/odd" "$C,\"firmware\":\"$BIOS\",\"disks\":[{\"file\":\"$D/odd\",\"cdrom\":true,\"readonly\":true}]"
 refused "a host without KVM" "/dev/kvm: No such file" "$C,$K" "unshare -m sh -c 'mount -t tmpfs none /dev && exec \"\$@\"' sh"
 refused "too many processors" "cpus: 65; allowed: an integer from 1 to 64" "\"cpus\":65,\"memory_mib\":128,$K"
@@ -84,7 +84,7 @@ is 0000000000000000 "$(on n1 sh -c "sed -n 's/^CapPrm:[[:space:]]*//p' /proc/\$(
 is 2 "$(on n1 sh -c "sed -n 's/^Seccomp:[[:space:]]*//p' /proc/\$(cat $D/run/vmm.pid)/status")" "with a system call filter"
 is 0:700 "$(on n1 stat -c %u:%a $D/run)" "the run folder is root's"
 second=$(on n1 timeout 60 $D/vmm --foreground --config $D/config.json 2>&1) && fail "a second vmm runs on the folder"
-case $second in *"another vmm runs there"*) say "ok: a second vmm on the folder is refused" ;; *) fail "a second vmm: $second" ;; esac
+case $second in *"another vmm"*) say "ok: a second vmm on the folder is refused" ;; *) fail "a second vmm: $second" ;; esac
 serial_has 'Linux version' && on n1 test -S $D/run/serial.sock -a -S $D/run/console.sock || fail "the second one took something of the first"
 late=$(on n1 sh -c "timeout 20 socat -u -T 5 UNIX-CONNECT:$D/run/serial.sock - | grep -ac 'Linux version'")
 [ "$late" -ge 1 ] || fail "a late reader of serial.sock does not see the boot"

@@ -94,13 +94,13 @@ wait_for 400 "the VM writes" guest_writes $GUEST
 ctl n1 vm stop w --force || fail "vm stop"
 
 say "more VMs on a volume than its lockspace has leases"
-on n1 sh -c 'head -c 1M /dev/zero > /clusterstorage/vol1/shared.img' || fail "the shared disk"
-for from in 0 300; do
-	ctl n1 config export | jq --argjson from $from '.vms += [.vms[0] as $vm | range($from; $from + 300) as $i |
-		$vm | {name: "f\($i)", memory_mib, cpus, kernel, disks: [{volume: "vol1", path: "shared.img", readonly: true}]}]' |
+on n1 sh -c 'cd /clusterstorage/vol1 && seq -f f%g.img 0 599 | xargs truncate -s 1M' || fail "the disks"
+for from in $(seq 0 50 550); do
+	ctl n1 config export | jq --argjson from $from '.vms += [.vms[0] as $vm | range($from; $from + 50) as $i |
+		$vm | {name: "f\($i)", memory_mib, cpus, kernel, disks: [{volume: "vol1", path: "f\($i).img"}]}]' |
 		on n1 sh -c 'cat > /run/many.json'
 	ctl n1 config import /run/many.json > /dev/null || fail "config import"
 done
 stamper_create last $GUEST
 ctl n1 vm start last --timeout 60 && fail "it was started without a lease"
-ctl n1 why vm last | grep "has room for the leases of VMs 0 to" || fail "nobody says why: $(ctl n1 why vm last)"
+ctl n1 why vm last | grep "limit of [0-9]* leases" || fail "nobody says why: $(ctl n1 why vm last)"

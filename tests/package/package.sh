@@ -117,7 +117,7 @@ inside() {  # in the namespaces: $1 is the root tree, then holdfast, holdfast-pa
 	mkdir -p $new/var/lib/holdfast
 	echo 99 > $new/var/lib/holdfast/level
 	node dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 && fail "a release that cannot read the node's state was installed"
-	grep -q "the cluster works at functional level 99, and this release knows up to [0-9]" /mnt/out || fail "that does not say why: $(cat /mnt/out)"
+	grep -q "level 99, .* up to [0-9]" /mnt/out || fail "that does not say why: $(cat /mnt/out)"
 	echo 1 > $new/var/lib/holdfast/level
 	node dpkg -i /tmp/holdfast.deb > /mnt/out 2>&1 || fail "an upgrade without a clusterd to raise the level: $(cat /mnt/out)"
 	grep -q "the cluster stays at functional level 1" /mnt/out || fail "that does not say what is left to do: $(cat /mnt/out)"
