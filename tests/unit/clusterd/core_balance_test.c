@@ -166,8 +166,11 @@ static void t_local_disk(void)
 
 static void t_volume(void)
 {
+	static struct core_disk on_volume;
+
 	st.volume_count = 1;
 	st.volumes[0] = (struct core_volume){ .state = CORE_VOLUME_ACTIVE, .owner = 1, .attached = 1 };
+	ALL_VMS vm->config.disks = &on_volume;
 	ALL_VMS vm->config.disk_count = 1;
 }
 

@@ -37,6 +37,22 @@ static struct core_command *offer(void)
 	return cmd;
 }
 
+static void labels_travel(void)
+{
+	struct core_vm_policy *policy;
+
+	flow_cluster();
+	policy = &st.vms[0].policy;
+	strcpy(policy->description, "shop front");
+	strcpy(policy->tags, "prod");
+	strcpy(policy->display_name, "Shop");
+	CU_ASSERT_EQUAL_FATAL(flow_apply(offer()), 0);
+	policy = &st.vms[1].policy;
+	CU_ASSERT_STRING_EQUAL(policy->description, "shop front");
+	CU_ASSERT_STRING_EQUAL(policy->tags, "prod");
+	CU_ASSERT_STRING_EQUAL(policy->display_name, "Shop");
+}
+
 static void leaves_once(void)
 {
 	uint64_t generation;
@@ -111,5 +127,6 @@ static void needs_a_node(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "CPU features"));
 }
 
-UNIT_MAIN("transfer", { "it leaves once, and does not start again", leaves_once }, { "it stays while it moves", stays_while_it_moves },
+UNIT_MAIN("transfer", { "it leaves once, and does not start again", leaves_once },
+	  { "description, tags and display name travel", labels_travel }, { "it stays while it moves", stays_while_it_moves },
 	  { "it comes with its machine", comes_with_its_machine }, { "it needs a node that can take it", needs_a_node })

@@ -352,10 +352,10 @@ static void test_power(void)
 {
 	power_is("[]", "warning", "none");
 	power_is("[{\"name\": \"b\", \"nodes\": [{\"node\": \"n1\", \"seen_on\": true}]}]", "warning", "none");
-	power_is("[{\"name\": \"b\", \"nodes\": [{\"node\": \"n2\", \"seen_on\": true}]}]", "ok", "b says");
+	power_is("[{\"name\": \"b\", \"nodes\": [{\"node\": \"n2\", \"seen_on\": true}]}]", "ok", "b reports");
 	power_is("[{\"name\": \"b\", \"nodes\": [{\"node\": \"n2\", \"seen_on\": false}]},"
 		 " {\"name\": \"c\", \"nodes\": [{\"node\": \"n2\", \"seen_on\": true}]}]",
-		 "failed", "b has never said");
+		 "failed", "b has never reported");
 	power_is("[{\"name\": \"b\", \"failing\": true, \"reason\": \"no route\", \"nodes\": [{\"node\": \"n2\", \"seen_on\": true}]}]",
 		 "failed", "b has failed its last test: no route");
 }

@@ -182,7 +182,7 @@ static void hook(void)
 	CU_ASSERT_STRING_EQUAL(strstr(got, "\r\n\r\n") + 4, m->hook); /* byte for byte */
 	CU_ASSERT_EQUAL(cd_notice_deliver("", url, m, error), -EPROTO); /* nothing is followed */
 	CU_ASSERT_EQUAL(cd_notice_deliver("", url, m, error), -EPROTO);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "answered 500"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "status 500"));
 	pthread_join(thread, NULL);
 	close(fd);
 	CU_ASSERT_EQUAL(cd_notice_deliver("", url, m, error), -EIO); /* nobody listens any more */

@@ -34,7 +34,7 @@ static void case_parameters(void)
 	CU_ASSERT_STRING_EQUAL(one_parameter("ip", "a\naction=on"),
 			       "parameter 'ip' has a control character in its value");
 	CU_ASSERT_STRING_EQUAL(one_parameter("ip", ""),
-			       "parameter 'ip' has a value of no byte; allowed: 1 to 511 bytes");
+			       "parameter 'ip' has a value of 0 bytes; allowed: 1 to 511 bytes");
 	CU_ASSERT_STRING_EQUAL(
 		one_parameter("ip", longest),
 		"parameter 'ip' has a value of too many bytes; allowed: 1 to 511 bytes");
@@ -63,7 +63,7 @@ static void case_numbers_and_nodes(void)
 	CU_ASSERT_PTR_NULL(fencing_device_plug(&d, "n3"));
 	d.n_nodes = 3;
 	CU_ASSERT_EQUAL(fencing_device_valid(&d, error), -EINVAL);
-	CU_ASSERT_STRING_EQUAL(error, "node 'n1' is named twice");
+	CU_ASSERT_STRING_EQUAL(error, "node 'n1' is specified twice");
 	d = good;
 	d.level = 0;
 	CU_ASSERT_EQUAL(fencing_device_valid(&d, error), -EINVAL);
@@ -143,7 +143,7 @@ static void case_secrets(void)
 	CU_ASSERT_EQUAL(write(fd, "a=b\nhunter2\n", 12), 12);
 	close(fd);
 	CU_ASSERT_EQUAL(fencing_secrets_read(dir, "bmc", &s, error), -EBADMSG);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "bmc.secret:2 is not understood"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "bmc.secret:2 is invalid"));
 	CU_ASSERT_PTR_NULL(strstr(error, "hunter2"));
 	CU_ASSERT_EQUAL(fencing_secrets_read(dir, "../bmc", &s, error), -EINVAL);
 	unlink(path);

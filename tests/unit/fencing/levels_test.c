@@ -168,7 +168,7 @@ static void case_called_off(void)
 	waits_left = 0;
 	fencing_levels_off(&hands, devices, 2, "n1", &r);
 	CU_ASSERT_EQUAL(r.outcome, CL_UNKNOWN);
-	CU_ASSERT_STRING_EQUAL(r.evidence, "a: called off");
+	CU_ASSERT_STRING_EQUAL(r.evidence, "a: cancelled");
 	CU_ASSERT_STRING_EQUAL(calls, "");
 }
 

@@ -87,7 +87,7 @@ static void case_no_power(void)
 			0);
 	CU_ASSERT_STRING_EQUAL(
 		check(NULL, NULL, false),
-		"fence_x cuts storage or network and leaves the node running; needed is "
+		"fence_x cuts storage or network and leaves the node running; "
 		"an agent that powers the node off is required");
 	CU_ASSERT_EQUAL(parse(""), 0);
 	CU_ASSERT_STRING_EQUAL(check(NULL, NULL, false),
