@@ -36,7 +36,7 @@ static int earlier_csvd_end(struct cd_effect *fx, char *error, size_t cap_bytes)
 	enum cd_csvd_whose whose;
 	json_t *status = NULL;
 	size_t vms = 0;
-	int rc = cd_csvd_call("status", NULL, STATUS_MS, &status, &text);
+	int rc = cd_csvd_call("status", json_pack("{s:b}", "brief", 1), STATUS_MS, &status, &text);
 
 	if (rc == -ENOTCONN && cd_csvd_look() == 0)
 		return 0;

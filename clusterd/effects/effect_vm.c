@@ -328,7 +328,10 @@ void cd_effect_vm_stop(struct cd_effect *fx)
 		json_decref(result);
 		free(error);
 		if (cd_vmproc_wait(fx->vm.name, force ? CALL_MS : SHUTDOWN_MS) < 0) {
-			cd_effect_vm_kill(fx); /* spares a later generation, which a reset may have started meanwhile */
+			if (fx->effect.flags & CORE_FLAG_KEEP) /* the cluster keeps the deadline */
+				cd_effect_failed(fx, ETIMEDOUT, "VM %s has not shut down yet", fx->vm.name);
+			else
+				cd_effect_vm_kill(fx); /* spares a later generation, which a reset may have started meanwhile */
 			return;
 		}
 	}
@@ -368,7 +371,8 @@ static void downtime_note(const json_t *resumed)
 /* What stays in the status of a vmm that may go on. */
 void cd_effect_vm_resume(struct cd_effect *fx)
 {
-	static const char *const up[] = { "running", NULL };
+	const bool paused = fx->effect.flags & CORE_FLAG_KEEP;
+	const char *const up[] = { "running", paused ? "paused" : NULL, NULL };
 	struct cd_vm_status status;
 	CL_CLEANUP_FREE char *error = NULL;
 	json_t *result;
@@ -378,11 +382,11 @@ void cd_effect_vm_resume(struct cd_effect *fx)
 		return;
 	/* At once: a guest stands still until then.  It is refused to one that runs already. */
 	rc = cd_vmproc_call(fx->vm.name, "resume",
-				json_pack("{s:I}", "generation",
-					  (json_int_t)fx->effect.generation),
+				json_pack("{s:I s:o*}", "generation",
+					  (json_int_t)fx->effect.generation, "paused", paused ? json_true() : NULL),
 				START_MS, &result, &error);
 
-	if (rc == 0)
+	if (rc == 0 && !paused)
 		downtime_note(result);
 	json_decref(result);
 	if (cd_vmproc_status(fx->vm.name, CALL_MS, &status) == 0 &&

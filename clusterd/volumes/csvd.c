@@ -22,6 +22,7 @@
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
+#include "common/cl_ctl_limits.h"
 #include "common/cl_log.h"
 #include "csv/lun/map.h"
 
@@ -62,6 +63,7 @@ int cd_csvd_call(const char *verb, json_t *args, int timeout_ms, json_t **ret_re
 			*ret_error = NULL;
 		return -ENOTCONN;
 	}
+	cl_ctl_client_limits_raise(client);
 	rc = cl_ctl_client_call(client, verb, args, timeout_ms, ret_result, ret_error);
 	cl_ctl_client_free(client);
 	return rc;
@@ -97,7 +99,7 @@ uint64_t cd_csvd_instance(int timeout_ms)
 	socket_path(path);
 	if (cl_ctl_client_connect(path, &client) < 0)
 		return 0;
-	if (cl_ctl_client_call(client, "status", NULL, timeout_ms, &status, &error) == 0)
+	if (cl_ctl_client_call(client, "status", json_pack("{s:b}", "brief", 1), timeout_ms, &status, &error) == 0)
 		instance = (uint64_t)json_integer_value(json_object_get(status, "instance"));
 	json_decref(status);
 	free(error);
@@ -291,7 +293,7 @@ static bool space_get(const char *volume, uint64_t *ret_free)
 	bool found = false;
 	size_t i;
 
-	(void)cd_csvd_call("status", NULL, STATUS_MS, &status, &error);
+	(void)cd_csvd_call("status", json_pack("{s:b}", "brief", 1), STATUS_MS, &status, &error);
 	json_array_foreach(json_object_get(status, "volumes"), i, item)
 	{
 		const char *name = json_string_value(json_object_get(item, "name"));

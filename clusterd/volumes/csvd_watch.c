@@ -186,7 +186,7 @@ static void status_ask(struct cd *cd, struct cl_ctl_client *client)
 	json_t *status = NULL;
 	char *error = NULL;
 
-	if (cl_ctl_client_call(client, "status", NULL, STATUS_MS, &status, &error) == 0 && status)
+	if (cl_ctl_client_call(client, "status", json_pack("{s:b}", "brief", 1), STATUS_MS, &status, &error) == 0 && status)
 		notice_post(cd, false, NULL, status, NULL);
 	free(error);
 }

@@ -242,7 +242,7 @@ static int lun_path(const char *volume, char out[PATH_BYTES])
 		return 0;
 	}
 	out[0] = '\0';
-	rc = cd_csvd_call("status", NULL, ASK_MS, &status, &error);
+	rc = cd_csvd_call("status", json_pack("{s:b}", "brief", 1), ASK_MS, &status, &error);
 	json_array_foreach(json_object_get(status, "volumes"), i, v)
 	{
 		const char *name = json_string_value(json_object_get(v, "name")),

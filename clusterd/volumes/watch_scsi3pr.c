@@ -167,7 +167,7 @@ static void data_path_ask(const struct cd_watch *watch, struct watch_state *s)
 
 	if (scsi3pr_lun_find(watch->lun, &lun) < 0)
 		return;
-	if (cd_csvd_call("status", NULL, DOWN_MS, &status, &error) == 0)
+	if (cd_csvd_call("status", json_pack("{s:b}", "brief", 1), DOWN_MS, &status, &error) == 0)
 		json_array_foreach(json_object_get(status, "volumes"), i, v)
 		{
 			const json_t *paths = json_object_get(v, "paths"), *map = json_object_get(v, "path_map");
