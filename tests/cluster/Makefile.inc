@@ -47,7 +47,7 @@ cluster-resources: cluster-programs cluster-services
 	$(srcdir)/tests/cluster/resources.py
 cluster-operate: cluster-programs cluster-services
 	$(srcdir)/tests/cluster/operate.py
-dist_check_SCRIPTS += %D%/bulk.py
+dist_check_SCRIPTS += %D%/bulk.py %D%/scale.py
 .PHONY: cluster-bulk
 cluster-bulk: cluster-programs cluster-services
 	$(srcdir)/tests/cluster/bulk.py

@@ -21,11 +21,12 @@
 #include "tests/cluster/fake.h"
 #include "tests/cluster/target.h"
 
-#define VOLUMES_MAX 4
+#define VOLUMES_MAX TARGET_LUNS
 #define WRITE_MS    100
 
 struct volume {
 	char name[64];
+	char device[32]; /* of a LUN other than the first; its owner writes only once */
 	bool attached, owned, down;
 	uint64_t term;
 	struct scsi3pr_dev *dev;
@@ -148,10 +149,11 @@ static void do_status(struct cl_ctl_request req)
 	for (unsigned i = 0; i < VOLUMES_MAX; i++)
 		if (volumes[i].name[0])
 			json_array_append_new(
-				list, json_pack("{s:s s:s s:s s:I s:s}", "name", volumes[i].name,
+				list, json_pack("{s:s s:s s:s s:I s:s s:s*}", "name", volumes[i].name,
 						"state", state_of(&volumes[i]), "reason", "", "since_ms",
 						(json_int_t)0, "role",
-						volumes[i].owned ? "owner" : "client"));
+						volumes[i].owned ? "owner" : "client", "device",
+						volumes[i].device[0] ? volumes[i].device : NULL));
 	cl_ctl_reply(server, req, json_pack("{s:I s:o}", "instance", instance(), "volumes", list));
 }
 
@@ -176,6 +178,10 @@ static void handle(void *arg, struct cl_ctl_request req, const char *verb, const
 		return;
 	}
 	if (strcmp(verb, "attach") == 0) {
+		const char *device = json_string_value(json_object_get(msg, "device"));
+
+		if (device && strstr(device, TARGET_MORE_LUNS))
+			snprintf(v->device, sizeof(v->device), "%s", device);
 		mount_make(v);
 		v->attached = true;
 		v->down = false;
@@ -214,7 +220,7 @@ static void owners_write(uint64_t *last_ms)
 	for (unsigned i = 0; i < VOLUMES_MAX; i++) {
 		struct volume *v = &volumes[i];
 
-		if (!v->owned || owner_write(v) != -EBADE)
+		if (!v->owned || v->device[0] || owner_write(v) != -EBADE)
 			continue;
 		v->owned = false;
 		v->down = true;

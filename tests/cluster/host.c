@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "clusterd/system/paths.h"
 #include "csv/lun/lun.h"
@@ -15,13 +16,32 @@
 #include "scsi3pr/transport.h"
 #include "tests/cluster/target.h"
 
-#define SUPER_PATH "/shared/super"
 #define LUN_BYTES  (64ull << 30)
 #define PERSISTENT_RESERVE_OUT 0x5f
 
 struct csv_lun {
 	struct scsi3pr_dev *dev; /* opened with the first note */
+	char device[32];
+	char prefix[32]; /* of its files */
+	char super[48];
 };
+
+long __sysconf(int name); /* glibc's other name for the real one */
+
+/* With /shared/large-hosts a node has 1 TiB of memory. */
+__attribute__((no_sanitize("address"))) long sysconf(int name)
+{
+	if (name == _SC_PHYS_PAGES && access("/shared/large-hosts", F_OK) == 0)
+		return (1L << 40) / __sysconf(_SC_PAGESIZE);
+	return __sysconf(name);
+}
+
+static unsigned lun_number(const char *device)
+{
+	size_t len = strlen(TARGET_MORE_LUNS);
+
+	return strncmp(device, TARGET_MORE_LUNS, len) ? 0 : (unsigned)strtoul(device + len, NULL, 10);
+}
 
 static const struct scsi3pr_transport *target;
 
@@ -44,7 +64,7 @@ int scsi3pr_sgio_open(const char *path, const struct scsi3pr_transport **ret_tra
 		      void **ret_ctx, char *error)
 {
 	static struct scsi3pr_transport second;
-	int rc = target_open(target_node(), ret_transport, ret_ctx, error);
+	int rc = target_open(target_node() | lun_number(path) << TARGET_LUN_SHIFT, ret_transport, ret_ctx, error);
 
 	if (rc < 0 || strcmp(path, "/dev/sdb") != 0)
 		return rc;
@@ -56,8 +76,18 @@ int scsi3pr_sgio_open(const char *path, const struct scsi3pr_transport **ret_tra
 
 int csv_lun_open(const char *device, struct csv_lun **ret_lun, char *error)
 {
-	*ret_lun = calloc(1, sizeof(**ret_lun));
-	return *ret_lun ? 0 : -ENOMEM;
+	struct csv_lun *lun = *ret_lun = malloc(sizeof(*lun));
+	unsigned number = lun_number(device);
+
+	if (!lun)
+		return -ENOMEM;
+	*lun = (struct csv_lun){ .device = "/dev/sda", .prefix = "/shared/", .super = "/shared/super" };
+	if (number) {
+		snprintf(lun->device, sizeof(lun->device), TARGET_MORE_LUNS "%u", number);
+		snprintf(lun->prefix, sizeof(lun->prefix), "/shared/lun%u/", number);
+		snprintf(lun->super, sizeof(lun->super), "/shared/lun%u/super", number);
+	}
+	return 0;
 }
 
 void csv_lun_close(struct csv_lun *lun)
@@ -71,7 +101,7 @@ int csv_lun_super_read(struct csv_lun *lun, struct csv_super *ret_super)
 {
 	char *data;
 	size_t len;
-	int rc = cd_file_read(SUPER_PATH, CL_UUID_BYTES, &data, &len);
+	int rc = cd_file_read(lun->super, CL_UUID_BYTES, &data, &len);
 
 	memset(ret_super, 0, sizeof(*ret_super));
 	if (rc < 0)
@@ -98,25 +128,25 @@ int csv_lun_probe(struct csv_lun *lun, struct csv_lun_probe *ret_probe, char *er
 
 int csv_lun_format(struct csv_lun *lun, const struct csv_lun_format *format, char *error)
 {
-	int rc = cd_file_write(SUPER_PATH, 0600, format->volume_uuid, CL_UUID_BYTES);
+	int rc = cd_file_write(lun->super, 0600, format->volume_uuid, CL_UUID_BYTES);
 
 	if (rc < 0 && error)
-		snprintf(error, CSV_LUN_TEXT_MAX, SUPER_PATH ": %s", strerror(-rc));
+		snprintf(error, CSV_LUN_TEXT_MAX, "%s: %s", lun->super, strerror(-rc));
 	return rc;
 }
 
 static const char *const note_names[CSV_NOTE_KINDS] = { "mark", "mail", "beat" };
 
-static void note_path(enum csv_note_kind kind, uint32_t node, char *ret_path, size_t cap_bytes)
+static void note_path(const struct csv_lun *lun, enum csv_note_kind kind, uint32_t node, char *ret_path, size_t cap_bytes)
 {
-	snprintf(ret_path, cap_bytes, "/shared/%s-%u", note_names[kind], node);
+	snprintf(ret_path, cap_bytes, "%s%s-%u", lun->prefix, note_names[kind], node);
 }
 
 /* The target answers this node and lets it in. */
 static int admitted(struct csv_lun *lun)
 {
 	char error[SCSI3PR_TEXT_MAX];
-	int rc = lun->dev ? 0 : scsi3pr_open("/dev/sda", 5000, &lun->dev, error);
+	int rc = lun->dev ? 0 : scsi3pr_open(lun->device, 5000, &lun->dev, error);
 
 	return rc < 0 ? rc : scsi3pr_dev_read_block0(lun->dev);
 }
@@ -131,7 +161,7 @@ int csv_lun_note_write(struct csv_lun *lun, enum csv_note_kind kind, const struc
 	char path[64];
 	int rc = kind == CSV_NOTE_MARK ? 0 : admitted(lun);
 
-	note_path(kind, note->node, path, sizeof(path));
+	note_path(lun, kind, note->node, path, sizeof(path));
 	if (rc == 0)
 		rc = cd_file_write(path, 0600, note, sizeof(*note));
 	if (rc == 0 && kind == CSV_NOTE_MARK)
@@ -140,13 +170,13 @@ int csv_lun_note_write(struct csv_lun *lun, enum csv_note_kind kind, const struc
 	return rc;
 }
 
-static int note_file_read(enum csv_note_kind kind, uint32_t node, struct csv_note *ret_note)
+static int note_file_read(const struct csv_lun *lun, enum csv_note_kind kind, uint32_t node, struct csv_note *ret_note)
 {
 	char path[64], *data;
 	size_t len;
 	int rc;
 
-	note_path(kind, node, path, sizeof(path));
+	note_path(lun, kind, node, path, sizeof(path));
 	rc = cd_file_read(path, sizeof(*ret_note), &data, &len);
 	if (rc < 0)
 		return rc == -ENOENT ? -ENODATA : rc;
@@ -161,7 +191,7 @@ int csv_lun_note_read(struct csv_lun *lun, enum csv_note_kind kind, uint32_t nod
 {
 	int rc = kind == CSV_NOTE_MARK ? 0 : admitted(lun);
 
-	return rc < 0 ? rc : note_file_read(kind, node, ret_note);
+	return rc < 0 ? rc : note_file_read(lun, kind, node, ret_note);
 }
 
 /* The owner here (csvd.c) keeps none. */
@@ -176,7 +206,7 @@ int csv_lun_notes_read(struct csv_lun *lun, enum csv_note_kind kind, struct csv_
 	int rc = admitted(lun);
 
 	for (uint32_t node = 1; rc == 0 && node <= CL_NODES_MAX; node++)
-		if (note_file_read(kind, node, &ret_notes[node - 1]) < 0)
+		if (note_file_read(lun, kind, node, &ret_notes[node - 1]) < 0)
 			ret_notes[node - 1].node = 0;
 	return rc;
 }

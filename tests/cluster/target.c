@@ -3,11 +3,11 @@
 #include "tests/cluster/target.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <time.h>
@@ -15,12 +15,16 @@
 
 #include "tests/contract/pr_model.h"
 
-#define CLIENTS_MAX 512
-
-struct served {
+struct unit {
+	unsigned number;
 	struct model_lun lun;
 	struct pr_model_nexus nexus[MODEL_LUN_NEXUSES];
 	struct scsi3pr_dev dev[MODEL_LUN_NEXUSES];
+};
+
+struct served {
+	struct unit *units[TARGET_LUNS]; /* created on first use */
+	struct unit *unit;		 /* of the current request */
 	uint32_t drop, silent;
 	FILE *log;
 };
@@ -40,6 +44,18 @@ static void write_note(struct served *s, const struct target_request *q, uint8_t
 						    : "attention",
 		text);
 	fflush(s->log);
+}
+
+/* The model has one NAA id; LUN n gets naa.60014051...n. */
+static void identity_set(struct target_answer *a, unsigned number)
+{
+	uint8_t *naa = memmem(a->data, a->data_bytes, "\x60\x01\x40\x50", 4);
+
+	if (!naa || !number)
+		return;
+	naa[3] = 0x51;
+	naa[14] = (uint8_t)(number >> 8);
+	naa[15] = (uint8_t)number;
 }
 
 /* True if an answer is to be sent. */
@@ -63,13 +79,15 @@ static bool command_run(struct served *s, struct target_request *q, struct targe
 	if (s->drop & bit)
 		return false;
 	memcpy(c.cdb, q->cdb, sizeof(c.cdb));
-	s->dev[q->nexus].transport->execute(s->dev[q->nexus].ctx, &c);
+	s->unit->dev[q->nexus].transport->execute(s->unit->dev[q->nexus].ctx, &c);
 	if (q->cdb[0] == 0x2a)
 		write_note(s, q, c.status);
 	a->status = c.status;
 	a->sense_bytes = (uint32_t)c.sense_bytes;
 	memcpy(a->sense, c.sense, sizeof(a->sense));
 	a->data_bytes = q->to_target ? 0 : (uint32_t)c.transferred;
+	if (q->cdb[0] == 0x12) /* INQUIRY */
+		identity_set(a, s->unit->number);
 	return !(s->silent & bit);
 }
 
@@ -79,70 +97,85 @@ static bool reset_run(struct served *s, const struct target_request *q, struct t
 	memset(a, 0, TARGET_HEAD(target_answer));
 	if (q->nexus >= MODEL_LUN_NEXUSES || s->drop & 1u << q->nexus)
 		return false;
-	s->dev[q->nexus].transport->reset(s->dev[q->nexus].ctx, 0);
+	s->unit->dev[q->nexus].transport->reset(s->unit->dev[q->nexus].ctx, 0);
 	return !(s->silent & 1u << q->nexus);
 }
 
-static void client_serve(struct served *s, struct pollfd *pfd)
+static struct unit *unit_get(struct served *s, unsigned lun)
+{
+	struct unit *u = s->units[lun];
+
+	if (u)
+		return u;
+	u = s->units[lun] = calloc(1, sizeof(*u));
+	if (!u)
+		abort();
+	u->number = lun;
+	model_lun_init(&u->lun);
+	for (unsigned i = 0; i < MODEL_LUN_NEXUSES; i++) {
+		u->nexus[i] = (struct pr_model_nexus){ .lun = &u->lun, .nexus = i };
+		pr_model_open(&u->dev[i], &u->nexus[i], "model");
+	}
+	return u;
+}
+
+static void client_serve(struct served *s, int fd)
 {
 	static struct target_request q;
 	static struct target_answer a;
-	ssize_t n = recv(pfd->fd, &q, sizeof(q), 0);
+	ssize_t n = recv(fd, &q, sizeof(q), 0);
 	bool answer;
 
 	if (n <= 0) {
-		close(pfd->fd);
-		pfd->fd = -1;
+		close(fd);
 		return;
 	}
 	if ((size_t)n < TARGET_HEAD(target_request) || q.data_bytes > TARGET_DATA_MAX ||
 	    (q.to_target && (size_t)n < TARGET_HEAD(target_request) + q.data_bytes))
 		return;
+	if (q.nexus >> TARGET_LUN_SHIFT < TARGET_LUNS) {
+		s->unit = unit_get(s, q.nexus >> TARGET_LUN_SHIFT);
+		q.nexus &= (1u << TARGET_LUN_SHIFT) - 1;
+	}
 	answer = q.cdb[0] == 0xff ? reset_run(s, &q, &a) : command_run(s, &q, &a);
 	/* One who does not take his answers loses them: nobody else waits for him. */
-	if (answer && send(pfd->fd, &a, TARGET_HEAD(target_answer) + a.data_bytes,
+	if (answer && send(fd, &a, TARGET_HEAD(target_answer) + a.data_bytes,
 			   MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
 		return;
 }
 
+static int watch(int epoll, int fd)
+{
+	return epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &(struct epoll_event){ .events = EPOLLIN, .data.fd = fd });
+}
+
 int target_serve(const char *socket_path, const char *log_path)
 {
-	static struct pollfd fds[CLIENTS_MAX + 1];
 	struct sockaddr_un address = { .sun_family = AF_UNIX };
 	struct served *s = calloc(1, sizeof(*s));
-	nfds_t n = 1;
+	int listener, epoll = epoll_create1(EPOLL_CLOEXEC);
 
 	if (!s || strlen(socket_path) >= sizeof(address.sun_path))
 		return -ENAMETOOLONG;
 	s->log = fopen(log_path, "ae");
 	if (!s->log)
 		return -errno;
-	model_lun_init(&s->lun);
-	for (unsigned i = 0; i < MODEL_LUN_NEXUSES; i++) {
-		s->nexus[i] = (struct pr_model_nexus){ .lun = &s->lun, .nexus = i };
-		pr_model_open(&s->dev[i], &s->nexus[i], "model");
-	}
 	strcpy(address.sun_path, socket_path);
 	unlink(socket_path);
-	fds[0] = (struct pollfd){ .fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0),
-				  .events = POLLIN };
-	if (fds[0].fd < 0 || bind(fds[0].fd, (struct sockaddr *)&address, sizeof(address)) < 0 ||
-	    listen(fds[0].fd, 128) < 0)
+	listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+	if (listener < 0 || bind(listener, (struct sockaddr *)&address, sizeof(address)) < 0 ||
+	    listen(listener, SOMAXCONN) < 0 || watch(epoll, listener) < 0)
 		return -errno;
 	for (;;) {
-		if (poll(fds, n, -1) < 0)
-			return -errno;
-		for (nfds_t i = n; i-- > 1;) {
-			if (fds[i].revents)
-				client_serve(s, &fds[i]);
-			if (fds[i].fd < 0)
-				fds[i] = fds[--n];
-		}
-		if (fds[0].revents && n <= CLIENTS_MAX) {
-			int fd = accept4(fds[0].fd, NULL, NULL, SOCK_CLOEXEC);
+		struct epoll_event events[64];
+		int n = epoll_wait(epoll, events, 64, -1);
 
-			if (fd >= 0)
-				fds[n++] = (struct pollfd){ .fd = fd, .events = POLLIN };
-		}
+		if (n < 0 && errno != EINTR)
+			return -errno;
+		for (int i = 0; i < n; i++)
+			if (events[i].data.fd != listener)
+				client_serve(s, events[i].data.fd);
+			else if (watch(epoll, accept4(listener, NULL, NULL, SOCK_CLOEXEC)) < 0)
+				return -errno;
 	}
 }
