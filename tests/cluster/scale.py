@@ -118,7 +118,8 @@ def vms(world):
         runs = number >= VMS - RUNNING
         return {"name": f"idle{number}", "memory_mib": 64, "cpus": 1, "kernel": "/shared/kernel",
                 "disks": [disk] if runs else [],
-                "policy": {"possible": ["n2", "n3"], "preferred": ["n3"]}}
+                "policy": {"possible": ["n2", "n3"], "preferred": ["n3"],
+                           "tags": ["runs"] if runs else []}}
     n1 = world.nodes[0]
     config_import(world, vms=[vm(number) for number in range(VMS)])
     settle(n1, "vm", {"stopped": VMS})
@@ -129,8 +130,7 @@ def vms(world):
 
 def full_node(world):
     n1 = world.nodes[0]
-    for number in range(VMS - RUNNING, VMS):
-        call(n1, "vm", "start", f"idle{number}", "--no-wait")
+    call(n1, "vm", "start", "--tag", "runs", "--no-wait")
     settle(n1, "vm", {"n3": RUNNING, "stopped": VMS - RUNNING})
     if "node" in PARTS:
         refused(n1, "per node", "vm", "start", "idle0", "--to", "n3")
