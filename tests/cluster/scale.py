@@ -72,7 +72,8 @@ def settle(node, kind, wanted):
 
 
 def config_import(world, **objects):
-    config = {"format": "holdfast-config", "version": 1, **objects}
+    exported = world.nodes[0].run("/hf/clusterd/ctl/clusterctl", "config", "export", timeout=WAIT_S)
+    config = {**json.loads(exported[1]), "vms": [], **objects}
     Path(world.shared, "import.json").write_text(json.dumps(config), encoding="ascii")
     call(world.nodes[0], "config", "import", "/shared/import.json")
 
