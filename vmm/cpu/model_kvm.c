@@ -123,13 +123,13 @@ bool vmm_model_compatible(const struct kvm_cpuid2 *guest, const struct kvm_cpuid
 	vmm_cpuid_read(host, 0, &have);
 	component = xsave_mismatch(guest, host, need.words[CL_CPU_D_EAX]);
 	if (need.vendor != have.vendor)
-		(void)snprintf(text, cap_bytes,
-			       "the guest was started on a CPU from %s, but this node's CPU is from %s",
-			       cl_cpu_vendor_name(need.vendor), cl_cpu_vendor_name(have.vendor));
+		(void)snprintf(
+			text, cap_bytes,
+			"the guest was started on a CPU from %s, but this node's CPU is from %s",
+			cl_cpu_vendor_name(need.vendor), cl_cpu_vendor_name(have.vendor));
 	else if (cl_cpu_missing(&have, &need, missing, sizeof(missing)))
 		(void)snprintf(text, cap_bytes,
-			       "the guest uses CPU features that this node lacks: %s",
-			       missing);
+			       "the guest uses CPU features that this node lacks: %s", missing);
 	else if (component)
 		(void)snprintf(text, cap_bytes,
 			       "this node's CPU stores XSAVE component %u at another offset than "
