@@ -327,7 +327,7 @@ static int net_bay_get(const struct reader *r, struct vmm_config *c)
 	if (!v)
 		return 0;
 	if (!json_is_object(v) || c->n_nets == VMM_NETS_MAX || !json_object_get(r->object, "bays"))
-		return refuse_value(r, "net_bay", v, "an object, only with bays and fewer than 4 NICs");
+		return refuse_value(r, "net_bay", v, "an object, only with \"bays\" and fewer than 4 NICs");
 	n->bay = true;
 	c->n_nets++;
 	return net_get(&sub, n);
