@@ -26,6 +26,7 @@
 #include "vmm/migration/explain.h"
 
 #define CLEAR_PAGES	   262144u /* pages whose log is cleared at once: each clear stops all vCPUs for a moment */
+#define RTT_US_MAX 100000u
 #define FIXED_US_MIN	   5000u  /* scheduling and the peer's bookkeeping */
 #define PROGRESS_PERIOD_NS 500000000ull
 #define SAVE_PASSES	   4u
@@ -466,6 +467,9 @@ static int greet(struct sender *s, uint64_t *ret_rtt_us, char **ret_error)
 
 	r = r ? r : accept_read(s, ret_error);
 	*ret_rtt_us = (cl_now_ns() - start) / 1000;
+	/* The destination answers only after preparing its disks, which is not part of the downtime. */
+	if (*ret_rtt_us > RTT_US_MAX)
+		*ret_rtt_us = RTT_US_MAX;
 	return r;
 }
 
