@@ -132,7 +132,7 @@ void sim_process_set(uint8_t node, uint32_t vm, uint8_t state, uint64_t generati
 	else if (p->generation != generation ||
 		 (p->state != SIM_VM_RUNNING && p->state != SIM_VM_SENDING))
 		sim_push(sim.now + sim_below(1000), SIM_EV_WRITE, node, vm, (uint32_t)generation);
-	if (state == SIM_VM_RUNNING && (p->state == SIM_VM_NONE || p->state == SIM_VM_INCOMING || p->state == SIM_VM_READY)) {
+	if ((state == SIM_VM_RUNNING || state == SIM_VM_PAUSED) && (p->state == SIM_VM_NONE || p->state == SIM_VM_INCOMING || p->state == SIM_VM_READY)) {
 		sim_disk_opened(node, vm);
 		sim_checkpoint_runs(node, vm);
 	}

@@ -26,6 +26,7 @@
  *   I33 a checkpoint stays as it was taken; its files are merged only while the VM does not run (I34; checkpoint.c)
  *   I7  a migration's target runs only when it has all, and the source is paused for good; an image is used once
  */
+#include "clusterd/core/capacity/idle.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
@@ -462,11 +463,33 @@ static void hold_over(uint8_t node)
 	}
 }
 
+/* Scenarios match the reason code and its values, which do not depend on the wording. */
+static void trace_say(uint8_t node, const struct core_trace *trace)
+{
+	static const char *const codes[] = {
+		"NONE",
+#define CORE_WHY(name, text) #name,
+#include "clusterd/core/explain/reasons.h"
+#undef CORE_WHY
+	};
+	const struct core_cause *cause = &trace->cause;
+	bool changed = trace->before != trace->after;
+	char text[512];
+
+	core_trace_render(&sim.nodes[node].r->st, trace, text, sizeof(text));
+	sim_say("entry %llu (node %u): %s %s: %s%s%s: %s node=%u n1=%llu n2=%llu %s",
+		(unsigned long long)trace->seq, node, core_object_name(trace->object), trace->name,
+		changed ? core_object_state_name(trace->object, trace->before) : "",
+		changed ? " -> " : "", core_object_state_name(trace->object, trace->after),
+		codes[cause->reason], cause->node, (unsigned long long)cause->n1,
+		(unsigned long long)cause->n2, cause->text);
+	if (sim.opt.trace)
+		printf("%16s%s\n", "", text);
+}
+
 /* A line of what the cluster decided, once: the first node that knows it. */
 static void decided(uint8_t node, const struct core_trace *trace)
 {
-	char text[400];
-
 	digest(&trace->seq, sizeof(trace->seq));
 	digest(&trace->object, 3);
 	digest(&trace->cause.reason, 1);
@@ -496,8 +519,7 @@ static void decided(uint8_t node, const struct core_trace *trace)
 	}
 	if (!sim.opt.trace && !sim.plan.expect_count)
 		return;
-	core_trace_render(&sim.nodes[node].r->st, trace, text, sizeof(text));
-	sim_say("entry %llu (node %u): %s", (unsigned long long)trace->seq, node, text);
+	trace_say(node, trace);
 }
 
 /* corosync had no majority when they were parted; it has one since another clusterd has started (seed 10183574). */
@@ -645,6 +667,10 @@ bool sim_oracle_converged(bool say, bool all)
 		WAITS("the witness %s a vote", st->witness.voter ? "still has" : "has not got");
 	if (st->keys.step)
 		WAITS("the keys are still being changed, step %u: %s", st->keys.step, cause_text(&st->keys.cause));
+	for (const struct core_job *task = st->jobs; all && task < st->jobs + st->job_count; task++)
+		if (task->state == CORE_JOB_RUNNING &&
+		    !(task->object == CORE_OBJECT_VM && st->vms[task->index].cause.reason == CORE_WHY_VM_NO_ROOM))
+			WAITS("task %llu (%s %s) has not ended", (unsigned long long)task->id, core_task_command_name(task), task->name);
 	if (all && st->effect_count)
 		WAITS("effect %s of node %u is out", core_effect_name(st->effects[0].kind),
 		      st->effects[0].node);
@@ -662,6 +688,22 @@ static void readable(const uint8_t *bytes, long len_bytes, uint64_t seq)
 		sim_fail("I3: the snapshot of entry %llu cannot be read", (unsigned long long)seq);
 }
 
+/* Odd nodes skip idle VMs as a large cluster does, and must reach the same state as the even ones. */
+static void idle_vms_check(uint8_t node)
+{
+	static uint64_t checked_seq[CL_NODES_MAX + 1];
+	struct core_state *st = &sim.nodes[node].r->st;
+	const struct core_vm *stale;
+
+	if (node % 2 == 0 || checked_seq[node] == st->applied_seq)
+		return;
+	checked_seq[node] = st->applied_seq;
+	stale = core_idle_stale(st);
+	if (stale)
+		sim_fail("I2: VM %s changed on node %u while it was marked idle", stale->config.name, node);
+	core_idle_update(st);
+}
+
 /* Nodes that applied the same entries have the same state, or they decide differently from then on: looked at now and then. */
 void sim_oracle_state(uint8_t node)
 {
@@ -671,6 +713,7 @@ void sim_oracle_state(uint8_t node)
 	unsigned objects = st->vm_count + st->volume_count + st->service_count + st->device_count;
 	long len;
 
+	idle_vms_check(node);
 	if (st->applied_seq % STATE_EVERY || sim.state_seq[node] == st->applied_seq || st->applied_seq > sim.commit_max)
 		return;
 	sim.state_seq[node] = st->applied_seq;
