@@ -111,7 +111,7 @@ static void do_resume(struct cl_ctl_request req, const json_t *msg)
 	if (wanted)
 		generation = wanted;
 	cl_ctl_reply(server, req, is("ready") ? json_pack("{s:I}", "downtime_us", (json_int_t)((cl_now_ns() - ready_ns) / 1000)) : NULL);
-	state_set("running", "told to resume");
+	state_set(json_is_true(json_object_get(msg, "paused")) ? "paused" : "running", "told to resume");
 }
 
 static void do_save(struct cl_ctl_request req)

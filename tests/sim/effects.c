@@ -279,6 +279,8 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		return 0;
 	case CORE_FX_VM_STOP:
 	case CORE_FX_VM_KILL:
+		if (fx->flags & CORE_FLAG_KEEP && p->state && p->generation % 2)
+			return ETIMEDOUT; /* this guest ignores the power button */
 		if (fx->generation > n->killed_up_to[vm])
 			n->killed_up_to[vm] = fx->generation;
 		if (p->state && p->generation <= fx->generation)
@@ -296,7 +298,9 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		if (p->state == SIM_VM_READY)
 			sim_oracle_start(node, (uint32_t)vm, fx->generation, true);
 		sim_processor_goes_on(node, (uint32_t)vm);
-		if (p->state != SIM_VM_SENDING)
+		if (fx->flags & CORE_FLAG_KEEP && p->state != SIM_VM_RUNNING && p->state != SIM_VM_SENDING)
+			sim_process_set(node, (uint32_t)vm, SIM_VM_PAUSED, fx->generation);
+		else if (p->state != SIM_VM_SENDING)
 			sim_process_set(node, (uint32_t)vm, SIM_VM_RUNNING, fx->generation);
 		sim_lun_check();
 		return 0;
@@ -349,7 +353,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		sim.image_taken[vm] = fx->generation;
 		sim_processor_goes_on(node, (uint32_t)vm);
 		sim_oracle_start(node, (uint32_t)vm, fx->generation, false);
-		sim_process_set(node, (uint32_t)vm, SIM_VM_RUNNING, fx->generation);
+		sim_process_set(node, (uint32_t)vm, fx->flags & CORE_FLAG_KEEP ? SIM_VM_PAUSED : SIM_VM_RUNNING, fx->generation);
 		sim_machine_restored((uint32_t)vm, node);
 		sim_lun_check();
 		return 0;

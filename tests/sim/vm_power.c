@@ -31,6 +31,16 @@ static uint32_t below(uint32_t n)
 	return (uint32_t)(g.rng >> 33) % n;
 }
 
+/* The oracle expects an acknowledged VM to exist, so creations are left alone. */
+static uint64_t task_to_cancel(const struct core_state *st)
+{
+	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++)
+		if (core_task_cancellable(st, task) && task->command != CORE_CMD_VM_CREATE &&
+		    task->command != CORE_CMD_VM_CLONE)
+			return task->id;
+	return 0;
+}
+
 void sim_vm_power_operate(uint8_t node)
 {
 	const struct core_state *st = &sim.nodes[node].r->st;
@@ -51,6 +61,14 @@ void sim_vm_power_operate(uint8_t node)
 	if (!below(8)) {
 		cmd.kind = CORE_CMD_VM_STOP;
 		cmd.force = below(2);
+	} else if (!below(8)) {
+		cmd.kind = CORE_CMD_VM_STOP_TIMED;
+		cmd.timeout_s = 1 + below(5);
+	} else if (vm->power.suspend.step && below(2)) {
+		cmd.kind = CORE_CMD_VM_MIGRATE;
+	} else if (!below(4) && task_to_cancel(st)) {
+		cmd.kind = CORE_CMD_TASK;
+		cmd.task.id = task_to_cancel(st);
 	} else if (vm->state == CORE_VM_STOPPED) {
 		cmd.kind = CORE_CMD_VM_START;
 	}

@@ -28,6 +28,7 @@ static void code_task(struct coder *c, struct core_job *task, uint32_t level)
 	code_u32(c, &task->parts);
 	code_bool(c, &task->failed);
 	code_bool(c, &task->cancel);
+	code_limit8(c, &task->action, CORE_ACTIONS - 1);
 	code_limit8(c, &task->work, CORE_WORKS - 1);
 	if (!task->work)
 		return;
@@ -52,6 +53,12 @@ void core_tasks_code(struct coder *c, struct core_state *st)
 	}
 	for (uint32_t i = 0; i < slots; i++)
 		code_task(c, &st->jobs[i], st->level);
+	if (!c->r)
+		return;
+	for (uint32_t i = 1; i < st->job_count; i++)
+		c->r->bad |= st->jobs[i].id < st->jobs[i - 1].id;
+	if (!c->r->bad)
+		core_tasks_recount(st);
 }
 
 void core_task_command_code(struct coder *c, struct core_task_command *task)

@@ -5,17 +5,54 @@
 
 #include "clusterd/core/internal.h"
 
+#define EXPIRE_GROUP 32u
+
 uint32_t core_task_slots(const struct core_state *st)
 {
 	return st->job_count ? st->job_count : CORE_JOBS_MAX;
 }
 
-const struct core_job *core_job_find(const struct core_state *st, uint64_t id)
+static const struct core_job *ring_find(const struct core_state *st, uint64_t id)
 {
-	for (uint32_t i = 0, slots = core_task_slots(st); id && i < slots; i++)
+	for (uint32_t i = 0; i < CORE_JOBS_MAX; i++)
 		if (st->jobs[i].id == id)
 			return &st->jobs[i];
 	return NULL;
+}
+
+const struct core_job *core_job_find(const struct core_state *st, uint64_t id)
+{
+	uint32_t low = 0, high = st->job_count;
+
+	if (!id)
+		return NULL;
+	if (st->level < CORE_LEVEL_R3 || !st->job_count)
+		return ring_find(st, id);
+	while (high - low > 1) {
+		uint32_t middle = (low + high) / 2;
+
+		if (st->jobs[middle].id > id)
+			high = middle;
+		else
+			low = middle;
+	}
+	return st->jobs[low].id == id ? &st->jobs[low] : NULL;
+}
+
+void core_tasks_recount(struct core_state *st)
+{
+	struct core_task_totals *totals = &st->job_totals;
+
+	memset(totals, 0, sizeof(*totals));
+	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++) {
+		if (task->state != CORE_JOB_RUNNING)
+			continue;
+		totals->running++;
+		if (!task->work)
+			continue;
+		totals->worker_nodes |= CORE_NODE_BIT(task->node);
+		totals->incarnations[task->node] = task->incarnation;
+	}
 }
 
 /* The ring has a slot for each command of a batch, but only the first of them ever ends. */
@@ -24,46 +61,76 @@ static void ring_convert(struct core_state *st)
 	if (st->job_count)
 		return;
 	st->job_count = CORE_JOBS_MAX;
-	for (uint32_t i = 0; i < CORE_JOBS_MAX; i++)
-		if (core_job_find(st, st->jobs[i].id) != &st->jobs[i])
-			memset(&st->jobs[i], 0, sizeof(st->jobs[i]));
+	for (uint32_t i = 0; i < CORE_JOBS_MAX; i++) {
+		struct core_job task = st->jobs[i];
+		uint32_t at = i;
+
+		if (ring_find(st, task.id) != &st->jobs[i])
+			memset(&task, 0, sizeof(task));
+		for (; at && st->jobs[at - 1].id > task.id; at--)
+			st->jobs[at] = st->jobs[at - 1];
+		st->jobs[at] = task;
+	}
+	core_tasks_recount(st);
+}
+
+static bool expired(const struct core_state *st, const struct core_job *task, uint64_t age_ms)
+{
+	return task->state != CORE_JOB_RUNNING && st->wall_ms - task->ended_ms >= age_ms;
+}
+
+/* Removes up to `most` tasks that ended age_ms ago or earlier, if there are enough for a group. */
+static void expire(struct core_state *st, uint64_t age_ms, uint32_t most)
+{
+	uint32_t count = 0, kept = 0;
+
+	for (uint32_t i = 0; i < st->job_count && count < most; i++)
+		count += expired(st, &st->jobs[i], age_ms);
+	if (count < EXPIRE_GROUP && age_ms)
+		return;
+	for (uint32_t i = 0; i < st->job_count; i++) {
+		if (count && expired(st, &st->jobs[i], age_ms))
+			count--;
+		else if (kept++ != i)
+			st->jobs[kept - 1] = st->jobs[i];
+	}
+	st->job_count = kept;
 }
 
 /* NULL: every slot has a running task, which core_task_admit() prevents. */
 static struct core_job *slot_take(struct core_state *st)
 {
-	struct core_job *oldest = NULL;
-	uint32_t finished = 0;
+	struct core_job *slot = &st->jobs[st->job_next];
+	uint32_t finished, unused = 0;
 
 	if (st->level < CORE_LEVEL_R3) {
-		oldest = &st->jobs[st->job_next];
 		st->job_next = (st->job_next + 1) % CORE_JOBS_MAX;
-		return oldest;
+		return slot;
 	}
-	ring_convert(st);
-	for (struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++) {
-		if (task->state == CORE_JOB_NONE)
-			return task;
-		if (task->state == CORE_JOB_RUNNING)
-			continue;
-		finished++;
-		if (!oldest || task->ended_ms < oldest->ended_ms ||
-		    (task->ended_ms == oldest->ended_ms && task->id < oldest->id))
-			oldest = task;
+	while (unused < st->job_count && st->jobs[unused].state == CORE_JOB_NONE)
+		unused++;
+	if (unused) /* left from the ring */
+		expire(st, 0, unused);
+	finished = st->job_count - st->job_totals.running;
+	if (st->job_count % EXPIRE_GROUP == 0 && finished > CORE_TASKS_KEPT)
+		expire(st, CORE_TASK_KEEP_MS, finished - CORE_TASKS_KEPT);
+	for (uint64_t age_ms = CORE_TASK_KEEP_MS; age_ms && st->job_count == CORE_TASKS_MAX;) {
+		age_ms /= 4;
+		expire(st, age_ms, finished / 4 + 1);
 	}
-	if (st->job_count == CORE_TASKS_MAX ||
-	    (finished > CORE_TASKS_KEPT && st->wall_ms - oldest->ended_ms >= CORE_TASK_KEEP_MS))
-		return oldest;
-	return &st->jobs[st->job_count++];
+	return st->job_count < CORE_TASKS_MAX ? &st->jobs[st->job_count++] : NULL;
 }
 
 uint64_t core_job_new(struct core_state *st, uint8_t command, enum core_object object,
 		      uint16_t index, const char *name)
 {
 	bool table = st->level >= CORE_LEVEL_R3;
-	struct core_job *task =
-		table ? (struct core_job *)core_job_find(st, st->applied_seq) : NULL;
+	struct core_job *task = NULL;
 
+	if (table) {
+		ring_convert(st);
+		task = (struct core_job *)core_job_find(st, st->applied_seq);
+	}
 	if (!task) {
 		task = slot_take(st);
 		if (!task)
@@ -75,12 +142,13 @@ uint64_t core_job_new(struct core_state *st, uint8_t command, enum core_object o
 		task->index = index;
 		core_str_copy(task->name, sizeof(task->name), name);
 	}
-	task->state = CORE_JOB_RUNNING;
 	if (table) {
+		st->job_totals.running += task->state != CORE_JOB_RUNNING;
 		task->parts++;
 		task->started_ms = st->wall_ms;
 		task->ended_ms = 0;
 	}
+	task->state = CORE_JOB_RUNNING;
 	return task->id;
 }
 
@@ -98,6 +166,7 @@ void core_job_end(struct core_state *st, uint64_t *job, bool done, const char *t
 		if (task->parts && --task->parts)
 			return;
 		task->ended_ms = st->wall_ms;
+		st->job_totals.running -= st->job_count != 0;
 	}
 	task->state = done && !task->failed ? CORE_JOB_DONE : CORE_JOB_FAILED;
 }
@@ -131,14 +200,9 @@ static bool limited(const struct core_command *cmd)
 bool core_task_admit(const struct core_state *st, const struct core_command *cmd,
 		     struct core_answer *ans)
 {
-	uint32_t running = 0;
 	struct core_text text;
 
-	if (st->job_count < CORE_TASKS_RUNNING_MAX || !limited(cmd))
-		return true;
-	for (uint32_t i = 0; i < st->job_count; i++)
-		running += st->jobs[i].state == CORE_JOB_RUNNING;
-	if (running < CORE_TASKS_RUNNING_MAX)
+	if (st->job_totals.running < CORE_TASKS_RUNNING_MAX || !limited(cmd))
 		return true;
 	ans->err = -EBUSY;
 	core_text_init(&text, ans->text, sizeof(ans->text));
@@ -148,28 +212,40 @@ bool core_task_admit(const struct core_state *st, const struct core_command *cmd
 	return false;
 }
 
-static bool worker_lost(const struct core_state *st, const struct core_job *task)
+static bool node_lost(const struct core_state *st, uint8_t node)
 {
-	const struct core_node *n = &st->nodes[task->node];
+	const struct core_node *n = &st->nodes[node];
 
-	return n->incarnation != task->incarnation || n->state == CORE_NODE_UNUSED ||
-	       n->state == CORE_NODE_FENCED || n->state == CORE_NODE_DOWN ||
-	       n->state == CORE_NODE_QUARANTINED || n->state == CORE_NODE_REMOVING;
+	return n->incarnation != st->job_totals.incarnations[node] ||
+	       n->state == CORE_NODE_UNUSED || n->state == CORE_NODE_FENCED ||
+	       n->state == CORE_NODE_DOWN || n->state == CORE_NODE_QUARANTINED ||
+	       n->state == CORE_NODE_REMOVING;
 }
 
-void core_tasks_reconcile(struct core_state *st, const struct core_command *cmd)
+static void workers_fail(struct core_state *st, uint8_t node)
 {
-	if (st->level < CORE_LEVEL_R3 || !st->name[0])
-		return;
-	ring_convert(st);
-	for (struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++) {
+	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++) {
 		uint64_t id = task->id;
 
-		if (id == st->applied_seq)
-			core_str_copy(task->user, sizeof(task->user), cmd->user);
-		if (task->state == CORE_JOB_RUNNING && task->work && worker_lost(st, task))
+		if (task->work && task->node == node)
 			core_job_end(st, &id, false,
 				     "the node that ran the task failed or restarted; partial "
 				     "files may remain");
 	}
+	st->job_totals.worker_nodes &= (core_nodes)~CORE_NODE_BIT(node);
+}
+
+void core_tasks_reconcile(struct core_state *st, const struct core_command *cmd)
+{
+	struct core_job *newest;
+
+	if (st->level < CORE_LEVEL_R3 || !st->name[0])
+		return;
+	ring_convert(st);
+	newest = &st->jobs[st->job_count - 1];
+	if (newest->id == st->applied_seq)
+		core_str_copy(newest->user, sizeof(newest->user), cmd->user);
+	for (uint8_t node = 1; st->job_totals.worker_nodes && node <= CL_NODES_MAX; node++)
+		if (st->job_totals.worker_nodes & CORE_NODE_BIT(node) && node_lost(st, node))
+			workers_fail(st, node);
 }

@@ -3,7 +3,8 @@
  * Tasks: the record of each command that takes time.  The protocol calls a task a "job".
  *
  * Below CORE_LEVEL_R3 the table is a ring of CORE_JOBS_MAX slots.  From that level on the table
- * grows, and only the slot of a finished task is reused.
+ * is sorted by id: new tasks are appended, and expired ones are removed in groups.  Creating a task
+ * can therefore move the others.
  */
 #ifndef CORE_TASK_H
 #define CORE_TASK_H
@@ -33,6 +34,7 @@ enum core_work {
 	CORE_WORK_EXPORT,
 	CORE_WORK_BACKUP,
 	CORE_WORK_BACKUP_FULL,
+	CORE_WORK_CLOUD_INIT,
 	CORE_WORKS,
 };
 
@@ -50,10 +52,18 @@ struct core_job {
 	uint32_t parts;		       /* the commands of a batch share one task */
 	bool failed;		       /* a part has failed */
 	bool cancel;		       /* cancellation was requested */
+	uint8_t action;		       /* of CORE_CMD_VM_POWER: enum core_vm_action */
 	uint8_t work;		       /* enum core_work */
 	uint8_t node;		       /* of the worker */
 	uint8_t progress;	       /* of the worker, in percent */
 	uint32_t incarnation;	       /* of that node */
+};
+
+/* Derived from the table; not in snapshots. */
+struct core_task_totals {
+	uint32_t running;
+	core_nodes worker_nodes;		 /* may have running workers */
+	uint32_t incarnations[CL_NODES_MAX + 1]; /* of those workers */
 };
 
 enum core_task_action {
@@ -78,6 +88,8 @@ struct core_state;
 /* table.c */
 /* How many slots of st->jobs are valid. */
 uint32_t core_task_slots(const struct core_state *st);
+/* After the table was decoded, or a task got a worker. */
+void core_tasks_recount(struct core_state *st);
 /* Whether the table has room for cmd; otherwise ans has the refusal. */
 bool core_task_admit(const struct core_state *st, const struct core_command *cmd,
 		     struct core_answer *ans);

@@ -6,42 +6,116 @@
 
 const char *core_task_command_name(const struct core_job *task)
 {
-	static const char *const names[CORE_WORKS] = { "", "vm-import", "vm-export", "vm-backup",
-						       "vm-backup" };
+	static const char *const names[CORE_WORKS] = { "",	    "vm-import", "vm-export",
+						       "vm-backup", "vm-backup", "vm-cloud-init" };
 
+	if (task->command == CORE_CMD_VM_POWER)
+		return core_vm_action_name(task->action);
 	return task->work ? names[task->work] : core_command_name(task->command);
+}
+
+enum cancel_method {
+	CANCEL_IMPOSSIBLE,
+	CANCEL_WORKER, /* the worker's node sees the task's flag */
+	CANCEL_MOVE,
+	CANCEL_CREATION,
+	CANCEL_START,
+	CANCEL_DRAIN,
+};
+
+static enum cancel_method vm_cancel_method(const struct core_vm *vm, const struct core_job *task)
+{
+	uint8_t phase = vm->migration.phase;
+
+	if (vm->op.job == task->id && vm->op.step == CORE_STEP_MOVE)
+		return vm->op.move.stage == CORE_MOVE_TELL ? CANCEL_IMPOSSIBLE : CANCEL_MOVE;
+	if (vm->migration.job == task->id && (phase == CORE_MIG_INCOMING || phase == CORE_MIG_COPY))
+		return CANCEL_MOVE;
+	if (vm->job != task->id)
+		return CANCEL_IMPOSSIBLE;
+	if (vm->state == CORE_VM_CREATING && !vm->transfer.step && !vm->adopt)
+		return CANCEL_CREATION;
+	return vm->state == CORE_VM_WAITING && vm->run && !vm->saved ? CANCEL_START
+								     : CANCEL_IMPOSSIBLE;
+}
+
+static enum cancel_method cancel_method(const struct core_state *st, const struct core_job *task)
+{
+	const struct core_node *n;
+
+	if (st->level < CORE_LEVEL_R3 || task->state != CORE_JOB_RUNNING || task->parts > 1)
+		return CANCEL_IMPOSSIBLE;
+	if (task->work)
+		return CANCEL_WORKER;
+	if (task->object == CORE_OBJECT_VM && task->index < st->vm_count)
+		return vm_cancel_method(&st->vms[task->index], task);
+	if (task->command != CORE_CMD_NODE_PAUSE || task->index > CL_NODES_MAX)
+		return CANCEL_IMPOSSIBLE;
+	n = &st->nodes[task->index];
+	return n->job == task->id && !n->shutdown && !n->leave ? CANCEL_DRAIN : CANCEL_IMPOSSIBLE;
 }
 
 bool core_task_cancellable(const struct core_state *st, const struct core_job *task)
 {
-	const struct core_vm *vm;
+	return cancel_method(st, task) != CANCEL_IMPOSSIBLE;
+}
 
-	if (st->level < CORE_LEVEL_R3 || task->state != CORE_JOB_RUNNING)
-		return false;
-	if (task->work)
-		return true;
-	if (task->object != CORE_OBJECT_VM || task->index >= st->vm_count)
-		return false;
-	vm = &st->vms[task->index];
-	return task->command == CORE_CMD_DISK_MOVE ||
-	       (vm->migration.job == task->id && vm->state == CORE_VM_LIVE &&
-		(vm->migration.phase == CORE_MIG_INCOMING || vm->migration.phase == CORE_MIG_COPY));
+/* As with `vm delete`, only the files that the cluster created are deleted. */
+static void creation_cancel(struct core_state *st, struct core_vm *vm)
+{
+	core_job_end(st, &vm->job, false, "creation cancelled; the incomplete VM is deleted");
+	core_vm_set(st, vm, CORE_VM_DELETING, core_cause(CORE_WHY_OPERATOR, 0, 0, 0));
+	core_edit_add(st, CORE_CMD_VM_DELETE, vm->config.name);
+}
+
+static void start_cancel(struct core_state *st, struct core_vm *vm)
+{
+	core_job_end(st, &vm->job, false, "start cancelled");
+	vm->run = false;
+	vm->retry_ms = vm->wrong_ms = 0;
+}
+
+/* Migrations in progress complete. */
+static void drain_cancel(struct core_state *st, struct core_node *n)
+{
+	core_job_end(st, &n->job, false, "drain cancelled; the node stays paused");
+	n->drain = false;
+	if (n->state == CORE_NODE_DRAINING)
+		core_node_set(st, n, CORE_NODE_PAUSED, core_cause(CORE_WHY_PAUSED, 0, 0, 0));
 }
 
 static void cancel(struct core_state *st, struct core_job *task, const struct core_command *cmd,
 		   struct core_answer *ans)
 {
-	if (!core_task_cancellable(st, task))
+	switch (cancel_method(st, task)) {
+	case CANCEL_IMPOSSIBLE:
 		CORE_REFUSE(ans, EBUSY, core_task_command_name(task), " ", task->name,
-			    " cannot be cancelled; only imports, exports, backups, disk moves and "
-			    "live migrations before the switchover can");
-	if (!task->work)
+			    " cannot be cancelled at this stage");
+	case CANCEL_WORKER:
+		break;
+	case CANCEL_MOVE:
 		core_op_vm_cancel(st, &st->vms[task->index], cmd, ans);
+		break;
+	case CANCEL_CREATION:
+		creation_cancel(st, &st->vms[task->index]);
+		break;
+	case CANCEL_START:
+		start_cancel(st, &st->vms[task->index]);
+		break;
+	case CANCEL_DRAIN:
+		drain_cancel(st, &st->nodes[task->index]);
+		break;
+	}
 	if (ans->err)
 		return;
 	task->cancel = true;
 	core_text_join(ans->text, sizeof(ans->text), "Cancellation of ",
 		       core_task_command_name(task), " ", task->name, " requested", NULL);
+}
+
+static bool is_backup(uint8_t work)
+{
+	return work == CORE_WORK_BACKUP || work == CORE_WORK_BACKUP_FULL;
 }
 
 static void start_check(const struct core_state *st, const struct core_vm *vm,
@@ -55,9 +129,10 @@ static void start_check(const struct core_state *st, const struct core_vm *vm,
 		CORE_REFUSE(ans, EEXIST, "VM ", cmd->name, " already exists");
 	if (work != CORE_WORK_IMPORT && !vm)
 		CORE_REFUSE(ans, ENOENT, "VM ", cmd->name, " does not exist");
-	if (vm && vm->state != (work == CORE_WORK_EXPORT ? CORE_VM_STOPPED : CORE_VM_RUNNING))
+	if (vm && vm->state != (is_backup(work) ? CORE_VM_RUNNING : CORE_VM_STOPPED))
 		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " is ", core_vm_state_name(vm->state),
-			    "; a backup needs a running VM, an export a stopped VM");
+			    is_backup(work) ? "; a backup needs a running VM"
+					    : "; stop the VM first");
 	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++)
 		if (task->state == CORE_JOB_RUNNING && task->work &&
 		    core_str_equal(task->name, cmd->name))
@@ -70,7 +145,7 @@ static void start(struct core_state *st, const struct core_command *cmd, struct 
 {
 	uint16_t index = CORE_NONE;
 	const struct core_vm *vm = core_vm_find(st, cmd->name, &index);
-	uint8_t node = vm && cmd->task.work >= CORE_WORK_BACKUP ? vm->node : cmd->task.node;
+	uint8_t node = vm && is_backup(cmd->task.work) ? vm->node : cmd->task.node;
 	struct core_job *task;
 
 	start_check(st, vm, cmd, ans);
@@ -88,6 +163,7 @@ static void start(struct core_state *st, const struct core_command *cmd, struct 
 	task->incarnation = st->nodes[node].incarnation;
 	task->progress = CORE_PROGRESS_UNKNOWN;
 	core_str_copy(task->text, sizeof(task->text), cmd->text);
+	core_tasks_recount(st);
 }
 
 void core_op_task(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)

@@ -15,6 +15,7 @@
  * of its new disk is there.  An outcome that is not known leads to the same effect again, as for the disks of a new VM (disk.c).
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/kinds.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/file_error.h"
 #include "clusterd/core/vm/settings/device_count.h"
@@ -35,12 +36,12 @@ static void over(struct core_vm *vm)
 }
 
 /* Whether the VM is possible with the disk that comes, or without the one at index. */
-static void after_check(const struct core_state *st, const struct core_vm_config *c, uint8_t index, const struct core_disk *comes,
+static void after_check(const struct core_state *st, const struct core_vm *vm, uint8_t index, const struct core_disk *comes,
 			struct core_answer *ans)
 {
 	struct core_vm_spec after;
 
-	core_spec_copy(&after, c);
+	core_spec_copy(&after, &vm->config);
 	if (comes) {
 		after.disks[after.disk_count++] = *comes;
 	} else {
@@ -48,6 +49,8 @@ static void after_check(const struct core_state *st, const struct core_vm_config
 		memmove(&after.disks[index], &after.disks[index + 1], sizeof(*comes) * (size_t)(after.disk_count - index));
 	}
 	core_vm_sane(st, core_spec(&after), ans);
+	if (!ans->err && comes && core_vm_runs(st, vm) && core_vmm_limit_exceeded(core_spec(&after)))
+		REFUSE(ans, ENOSPC, "VM ", after.name, ": ", core_vmm_limit_exceeded(core_spec(&after)));
 }
 
 static void may_change(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
@@ -105,9 +108,9 @@ static void added(struct core_state *st, struct core_vm *vm, uint8_t node)
 	core_edit_add(st, CORE_CMD_DISK_ADD, vm->config.name);
 }
 
-void core_op_disk_add(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
+static void add_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
+		struct core_answer *ans)
 {
-	struct core_vm *vm = (struct core_vm *)core_vm_find(st, cmd->vm.name, NULL);
 	const struct core_disk *disk = &cmd->vm.disks[0];
 	uint16_t volume;
 
@@ -137,11 +140,16 @@ void core_op_disk_add(struct core_state *st, const struct core_command *cmd, str
 	if (!ans->err)
 		core_limits_sane(st, cmd->vm.name, disk, ans);
 	if (!ans->err)
-		after_check(st, &vm->config, 0, disk, ans);
-	if (ans->err)
-		return;
+		after_check(st, vm, 0, disk, ans);
+}
+
+void core_op_disk_add(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
+{
+	struct core_vm *vm = (struct core_vm *)core_vm_find(st, cmd->vm.name, NULL);
+	const struct core_disk *disk = &cmd->vm.disks[0];
+
 	*coming(vm) = *disk;
-	coming(vm)->volume = volume;
+	coming(vm)->volume = core_volume_named(st, cmd->volume_names[0]);
 	coming(vm)->id = core_disk_id_new(st, &vm->config, disk->path);
 	coming(vm)->created = false;
 	coming(vm)->bay = 0;
@@ -215,9 +223,10 @@ static void take_out(struct core_state *st, struct core_vm *vm, uint8_t index, b
 	core_edit_add(st, CORE_CMD_DISK_REMOVE, c->name);
 }
 
-void core_op_disk_remove(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+static void remove_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
+		struct core_answer *ans)
 {
-	struct core_vm_config *c = &vm->config;
+	const struct core_vm_config *c = &vm->config;
 	uint8_t index = core_disk_find(st, c, cmd->disk);
 
 	may_change(st, vm, ans);
@@ -227,7 +236,7 @@ void core_op_disk_remove(struct core_state *st, struct core_vm *vm, const struct
 		core_disk_none(st, vm, cmd->disk, ans);
 		return;
 	}
-	after_check(st, c, index, NULL, ans);
+	after_check(st, vm, index, NULL, ans);
 	if (ans->err)
 		REFUSE(ans, EINVAL, "VM ", c->name, " boots from disk ", c->disks[index].path, " and has no other disk; delete the VM instead");
 	if (index == 0)
@@ -236,8 +245,12 @@ void core_op_disk_remove(struct core_state *st, struct core_vm *vm, const struct
 		return;
 	if (core_vm_runs(st, vm) && !c->disks[index].bay)
 		REFUSE(ans, EBUSY, "VM ", c->name, ": disk ", c->disks[index].path, " was attached at boot and can be removed only while the VM is stopped");
+}
+
+void core_op_disk_remove(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
 	job_begin(st, vm, cmd, CORE_STEP_UNPLUG, ans);
-	vm->op.disk = index;
+	vm->op.disk = core_disk_find(st, &vm->config, cmd->disk);
 	vm->op.keep = cmd->keep;
 }
 
@@ -285,6 +298,15 @@ static void delete_result(struct core_state *st, struct core_vm *vm, const struc
 }
 
 /* ---- both ----------------------------------------------------------------------------------- */
+
+void core_attach_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
+		struct core_answer *ans)
+{
+	if (cmd->kind == CORE_CMD_DISK_ADD)
+		add_check(st, core_vm_find(st, cmd->vm.name, NULL), cmd, ans);
+	else
+		remove_check(st, vm, cmd, ans);
+}
 
 void core_attach_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {

@@ -99,9 +99,10 @@ void core_balance_stays(const struct core_state *st, const struct core_vm *vm, c
 
 bool core_balance_spares(const struct core_state *st, const struct core_room *room, uint16_t vm, uint8_t to, uint8_t losses)
 {
-	struct core_room moved = *room;
+	struct core_room moved;
 	struct core_spare spare;
 
+	core_room_copy(st, &moved, room);
 	core_room_put(st, &moved, vm, CORE_NODE_BIT(to));
 	core_room_spare(st, &moved, losses, &spare);
 	return spare.losses >= losses;

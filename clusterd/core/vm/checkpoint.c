@@ -19,6 +19,7 @@
  */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/kinds.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/file_error.h"
 #include "clusterd/core/vm/disk_format.h"
@@ -184,10 +185,22 @@ static void layer_new(struct core_state *st, struct core_vm *vm, uint8_t below, 
 	ans->job = vm->op.job;
 }
 
-void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+static void name_choose(const struct core_vm *vm, const struct core_command *cmd, char name[CL_NAME_MAX])
+{
+	struct core_text t;
+
+	core_str_copy(name, CL_NAME_MAX, cmd->target);
+	if (!name[0]) {
+		core_text_init(&t, name, CL_NAME_MAX);
+		core_text_add(&t, "checkpoint-");
+		core_text_u64(&t, vm->layers.last + 1);
+	}
+}
+
+static void create_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
+		struct core_answer *ans)
 {
 	char name[CL_NAME_MAX];
-	struct core_text t;
 
 	may(st, vm, true, "a checkpoint can be created", ans);
 	core_raw_refuse_any(st, vm, "cannot have checkpoints", ans);
@@ -199,28 +212,29 @@ void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const 
 		if (core_disk_layered(&vm->config.disks[i]) && core_disk_format(vm->config.disks[i].path) == CORE_DISK_FORMAT_VHD)
 			REFUSE(ans, EOPNOTSUPP, "VM ", vm->config.name, ": disk ", vm->config.disks[i].path,
 			       " is a VHD; checkpoints need raw or VHDX disks (see hfimg convert)");
-	if (!ans->err && cmd->keep && st->level < CORE_LEVEL_R2)
-		REFUSE(ans, ENOTSUP, "the cluster's functional level is too low for checkpoints with memory: clusterctl cluster level --raise");
 	if (!ans->err && cmd->keep && vm->state != CORE_VM_RUNNING)
 		REFUSE(ans, EINVAL, "VM ", vm->config.name, " is not running; a checkpoint with memory needs a running VM");
 	if (!ans->err)
 		room(st, vm, false, ans);
 	if (ans->err)
 		return;
-	core_str_copy(name, sizeof(name), cmd->target);
-	if (!name[0]) {
-		core_text_init(&t, name, sizeof(name));
-		core_text_add(&t, "checkpoint-");
-		core_text_u64(&t, vm->layers.last + 1);
-	}
+	name_choose(vm, cmd, name);
 	if (!cl_name_valid(name))
 		REFUSE(ans, EINVAL, "checkpoint: invalid name: expected 1 to 63 characters of A-Z a-z 0-9 . _ -");
 	if (named(&vm->layers, name) < vm->layers.count)
 		REFUSE(ans, EEXIST, "VM ", vm->config.name, ": checkpoint ", name, " already exists");
+}
+
+void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	char name[CL_NAME_MAX];
+
+	name_choose(vm, cmd, name);
 	layer_new(st, vm, vm->layers.current, cmd, name, ans);
 }
 
-void core_op_checkpoint_apply(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+static void apply_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
+		struct core_answer *ans)
 {
 	uint8_t at = named(&vm->layers, cmd->target);
 
@@ -232,8 +246,11 @@ void core_op_checkpoint_apply(struct core_state *st, struct core_vm *vm, const s
 		return;
 	}
 	room(st, vm, true, ans);
-	if (!ans->err)
-		layer_new(st, vm, at, cmd, "", ans);
+}
+
+void core_op_checkpoint_apply(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	layer_new(st, vm, named(&vm->layers, cmd->target), cmd, "", ans);
 }
 
 static bool merge_waits(const struct core_layers *l)
@@ -255,11 +272,12 @@ static void name_delete(struct core_state *st, struct core_vm *vm, struct core_l
 	layer->memory = 0;
 }
 
-void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+static void delete_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
+		struct core_answer *ans)
 {
 	uint8_t at = named(&vm->layers, cmd->target);
 
-	if (st->level < CORE_LEVEL_R2 || vm->op.step || vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING) {
+	if (st->level < CORE_LEVEL_R2 || core_vm_conflict(st, vm, CORE_INTENT_CHECKPOINT_DELETE) || vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING) {
 		may(st, vm, false, "a checkpoint can be deleted", ans);
 		if (!ans->err)
 			ans->err = -EBUSY;
@@ -270,10 +288,27 @@ void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const 
 		none(vm, cmd->target, ans);
 		return;
 	}
+	if (at >= vm->layers.count && !merge_waits(&vm->layers))
+		REFUSE(ans, ENOENT, "VM ", vm->config.name, " has no deleted checkpoint that can be merged");
+}
+
+void core_checkpoint_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
+		struct core_answer *ans)
+{
+	if (cmd->kind == CORE_CMD_CHECKPOINT_CREATE)
+		create_check(st, vm, cmd, ans);
+	else if (cmd->kind == CORE_CMD_CHECKPOINT_APPLY)
+		apply_check(st, vm, cmd, ans);
+	else
+		delete_check(st, vm, cmd, ans);
+}
+
+void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	uint8_t at = named(&vm->layers, cmd->target);
+
 	if (at < vm->layers.count)
 		name_delete(st, vm, &vm->layers.list[at]);
-	else if (!merge_waits(&vm->layers))
-		REFUSE(ans, ENOENT, "VM ", vm->config.name, " has no deleted checkpoint that can be merged");
 	if (st->level >= CORE_LEVEL_R3)
 		vm->layers.balked = 0;
 	core_layers_tidy(st, vm);
@@ -525,14 +560,10 @@ static bool merge_under_way(struct core_state *st, const struct core_vm *vm)
 	return core_effect_find(st, CORE_FX_DISK_MERGE, 0, CORE_NONE, core_vm_index(st, vm)) != NULL;
 }
 
-bool core_layers_merging(struct core_state *st, struct core_vm *vm)
+void core_layers_yield(struct core_state *st, struct core_vm *vm)
 {
-	if (vm->op.step != CORE_STEP_MERGE || vm->op.files.live || CORE_MUTANT(274))
-		return false;
-	if (merge_under_way(st, vm))
-		return true;
-	merge_leave(st, vm);
-	return false;
+	if (vm->op.step == CORE_STEP_MERGE && !vm->op.files.live && !CORE_MUTANT(274))
+		merge_leave(st, vm);
 }
 
 static void vmm_merge_order(struct core_state *st, struct core_vm *vm)
@@ -642,12 +673,12 @@ static bool in_use(const struct core_layers *l, uint8_t layer)
 void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 {
 	const struct core_layers *l = &vm->layers;
-	bool live = st->level >= CORE_LEVEL_R2 && core_vm_runs(st, vm);
+	bool live = core_vm_runs(st, vm);
 	uint8_t child;
 
-	if (core_vm_conflict(vm, CORE_INTENT_MERGE))
+	if (core_vm_conflict(st, vm, CORE_INTENT_MERGE))
 		return;
-	if (vm->op.step || (!live && (vm->state != CORE_VM_STOPPED || vm->run || vm->copies)) || core_vm_copied(st, vm) ||
+	if ((!live && (vm->state != CORE_VM_STOPPED || vm->run || vm->copies)) ||
 	    st->now_ms < vm->hold_until_ms) /* a node that was fenced may still be ending it, and its guest reads */
 		return;
 	for (uint8_t i = 0; i < l->count; i++) {

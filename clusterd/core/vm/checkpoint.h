@@ -79,8 +79,8 @@ void core_layers_reconcile(struct core_state *st, struct core_vm *vm);
 void core_layers_tidy(struct core_state *st, struct core_vm *vm);
 /* For a VM that is deleted: true when only the disks' own files are left. */
 bool core_layers_end(struct core_state *st, struct core_vm *vm);
-/* Its layers are being merged at this moment: it cannot start.  If not, what was merged so far waits for its next stop. */
-bool core_layers_merging(struct core_state *st, struct core_vm *vm);
+/* Before a start: postpones an offline merge that has no effect in progress. */
+void core_layers_yield(struct core_state *st, struct core_vm *vm);
 void core_layers_code(struct coder *c, struct core_layers *layers);
 /* What CORE_LEVEL_R2 has added. */
 void core_layers_more_code(struct coder *c, struct core_layers *layers);

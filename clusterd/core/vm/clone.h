@@ -13,7 +13,5 @@ struct core_vm;
 
 void core_op_vm_clone(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		      struct core_answer *ans);
-/* A VM that is being made with copies of its disks; NULL: none.  Until then they stay as they are. */
-const struct core_vm *core_vm_copied(const struct core_state *st, const struct core_vm *vm);
 
 #endif

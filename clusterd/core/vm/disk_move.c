@@ -17,6 +17,7 @@
  * nobody is left to be told.  A stopped VM does not start before the copying is over, or has been ended by `vm cancel`.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/kinds.h"
 #include "clusterd/core/vm/disk_format.h"
 
 #include <errno.h>
@@ -34,20 +35,18 @@ static void live_check(const struct core_state *st, const struct core_vm *vm, ui
 	if (disk->role || disk->bay)
 		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": disk ", disk->path,
 		       disk->role ? " is a CD or holds UEFI variables, and" : " was hot-plugged and", " can move only while the VM is stopped");
-	if (core_disk_format(disk->path) && st->level < CORE_LEVEL_R2)
-		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": disk ", disk->path, " is an image, which can move only while the VM is stopped");
 	while (vm->config.disks[first].volume == CORE_NONE)
 		first++;
-	if (index == first && volume != disk->volume && st->level >= CORE_LEVEL_R2 && st->settings.sanlock)
+	if (index == first && volume != disk->volume && st->settings.sanlock)
 		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": the VM's lease is on volume ", st->volumes[disk->volume].name,
 		       " with the first disk, which can leave that volume only while the VM is stopped");
 }
 
-void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+void core_disk_move_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
+		struct core_answer *ans)
 {
-	struct core_vm_config *c = &vm->config;
+	const struct core_vm_config *c = &vm->config;
 	uint8_t index = core_disk_find(st, c, cmd->disk);
-	struct core_disk *to = &c->disks[c->disk_count];
 	const char *path = cmd->vm.disks[0].path;
 	bool live = core_vm_runs(st, vm);
 	uint16_t volume;
@@ -75,16 +74,22 @@ void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct c
 		       c->disks[index].path);
 	if (live)
 		live_check(st, vm, index, volume, ans);
-	if (ans->err)
-		return;
+}
+
+void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	struct core_vm_config *c = &vm->config;
+	uint8_t index = core_disk_find(st, c, cmd->disk);
+	struct core_disk *to = &c->disks[c->disk_count];
+
 	*to = c->disks[index];
-	to->volume = volume;
-	core_str_copy(to->path, sizeof(to->path), path);
+	to->volume = core_volume_named(st, cmd->volume_names[0]);
+	core_str_copy(to->path, sizeof(to->path), cmd->vm.disks[0].path);
 	memset(&vm->op, 0, sizeof(vm->op));
 	vm->op.step = CORE_STEP_MOVE;
 	vm->op.disk = index;
 	vm->op.keep = cmd->keep;
-	if (live) {
+	if (core_vm_runs(st, vm)) {
 		vm->op.move.stage = CORE_MOVE_MAKE;
 		vm->op.move.node = vm->node;
 		vm->op.generation = vm->generation;

@@ -27,12 +27,6 @@ static bool is_stopped(const struct core_vm *vm)
 	return core_vm_rests(vm) && (vm->state == CORE_VM_FAILED || !vm->run);
 }
 
-bool core_grow_rewrites(const struct core_state *st, const struct core_vm *vm)
-{
-	return st->level >= CORE_LEVEL_R3 && vm->grow.size_bytes && !vm->grow.there &&
-	       core_disk_format(vm->config.disks[vm->grow.disk].path) == CORE_DISK_FORMAT_VHDX;
-}
-
 void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
 			  struct core_answer *ans)
 {
@@ -69,11 +63,9 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 		REFUSE(ans, EBUSY, "VM ", name, ": disk ", disk->path, " is a VHDX, which can grow only while the VM is stopped");
 	if (vm->layers.count)
 		REFUSE(ans, EBUSY, "VM ", name, " has checkpoints; delete them before growing a disk");
-	core_vm_conflict_check(vm, CORE_INTENT_GROW, ans);
+	core_vm_conflict_check(st, vm, CORE_INTENT_GROW, ans);
 	if (ans->err)
 		return;
-	if (core_vm_copied(st, vm))
-		REFUSE(ans, EBUSY, "VM ", name, ": its disks are being copied; try again when that is done");
 	if (g->size_bytes && (g->disk != index || g->size_bytes != cmd->size_bytes))
 		REFUSE(ans, EBUSY, "VM ", name, ": disk ", vm->config.disks[g->disk].path,
 		       " is growing; try again later");
@@ -94,9 +86,6 @@ void core_op_disk_grow(struct core_state *st, struct core_vm *vm, const struct c
 {
 	struct core_grow *g = &vm->grow;
 
-	core_disk_grow_check(st, vm, cmd, ans);
-	if (ans->err)
-		return;
 	if (!g->size_bytes) {
 		memset(g, 0, sizeof(*g));
 		g->disk = core_disk_find(st, &vm->config, cmd->disk);
@@ -104,14 +93,6 @@ void core_op_disk_grow(struct core_state *st, struct core_vm *vm, const struct c
 		g->job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	}
 	ans->job = g->job;
-}
-
-bool core_grow_tells(const struct core_state *st, const struct core_vm *vm)
-{
-	for (uint16_t i = 0; i < st->effect_count && vm->grow.there; i++)
-		if (st->effects[i].kind == CORE_FX_DISK_TELL && st->effects[i].vm == core_vm_index(st, vm))
-			return true;
-	return false;
 }
 
 /* The last word of the job: what the disk has now, and who knows. */

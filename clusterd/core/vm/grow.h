@@ -40,9 +40,5 @@ void core_op_disk_grow(struct core_state *st, struct core_vm *vm, const struct c
 void core_grow_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,
 		      const struct core_result *result);
 void core_grow_reconcile(struct core_state *st, struct core_vm *vm);
-/* The metadata of a VHDX are being rewritten: the VM must not start. */
-bool core_grow_rewrites(const struct core_state *st, const struct core_vm *vm);
-/* Its guest is being told of a size: for that moment it cannot move. */
-bool core_grow_tells(const struct core_state *st, const struct core_vm *vm);
 
 #endif

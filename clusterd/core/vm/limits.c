@@ -45,9 +45,6 @@ void core_op_disk_limit(struct core_state *st, struct core_vm *vm, const struct 
 	uint8_t index = core_disk_find(st, &vm->config, cmd->disk);
 	struct core_disk before;
 
-	core_disk_limit_check(st, vm, cmd, ans);
-	if (ans->err)
-		return;
 	before = vm->config.disks[index];
 	limits_take(&vm->config.disks[index], cmd);
 	if (before.iops == vm->config.disks[index].iops && before.mbps == vm->config.disks[index].mbps)

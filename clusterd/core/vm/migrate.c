@@ -45,8 +45,11 @@ static struct core_effect *mig_effect(struct core_state *st, struct core_vm *vm,
 
 	if (!fx)
 		fx = core_effect_new(st, kind, node, CORE_NONE, index);
-	if (fx)
-		fx->generation = generation;
+	if (!fx)
+		return NULL;
+	fx->generation = generation;
+	if ((kind == CORE_FX_VM_RESTORE || kind == CORE_FX_VM_RESUME) && vm->power.suspend.step && !CORE_MUTANT(540))
+		fx->flags = CORE_FLAG_KEEP;
 	return fx;
 }
 
@@ -87,6 +90,9 @@ int core_migrate_start(struct core_state *st, struct core_vm *vm, uint8_t target
 	struct core_migration *m = &vm->migration;
 	uint8_t tries = m->tries;
 
+	/* A live migration would run a paused guest. */
+	if (vm->power.suspend.step && !CORE_MUTANT(502))
+		rung = CORE_RUNG_QUICK;
 	memset(m, 0, offsetof(struct core_migration, job));
 	m->source = vm->node;
 	m->target = target;
@@ -316,6 +322,7 @@ static void quick_restore(struct core_state *st, struct core_vm *vm)
 	vm->node = node;
 	m->target = node;
 	m->generation = vm->generation;
+	m->ready = false;
 	copy_begins(st, vm, node);
 	mig_phase(st, vm, CORE_MIG_RESTORE, CORE_WHY_MIG_COMMITTED, node, vm->generation);
 }
@@ -525,6 +532,9 @@ void core_migrate_seen(struct core_state *st, struct core_vm *vm, uint8_t node, 
 				m->phase == CORE_MIG_COMMIT ? CORE_WHY_MIG_MOVED
 							    : CORE_WHY_RESTORED,
 				vm->generation);
+		} else if (seen == CORE_SEEN_PAUSED && m->phase == CORE_MIG_RESTORE && vm->power.suspend.step) {
+			m->ready = true; /* only the restore's own result says whether the disks are open */
+			vm->retry_ms = core_retry_wrong(st, &vm->wrong_ms);
 		} else if (none && m->phase == CORE_MIG_RESTORE) {
 			quick_drop(st, vm, node);
 		} else if (none) {
@@ -636,8 +646,13 @@ void core_migrate_reconcile(struct core_state *st, struct core_vm *vm)
 				     vm->generation_last);
 		break;
 	case CORE_MIG_RESTORE:
-		if (core_node_ok(st, vm->node) && !core_effect_steps(st, vm->node, index))
+		if (!core_node_ok(st, vm->node) || core_effect_steps(st, vm->node, index))
+			break;
+		if (m->ready)
+			mig_effect(st, vm, CORE_FX_VM_RESTORE, vm->node, vm->generation);
+		else
 			core_vm_query(st, vm, vm->node);
+		m->ready = false;
 		break;
 	case CORE_MIG_UPDATE:
 		core_update_reconcile(st, vm);

@@ -21,8 +21,8 @@ uint8_t core_vm_paused(const struct core_vm *vm)
 bool core_vm_movable(const struct core_state *st, const struct core_vm *vm)
 {
 	return vm->state == CORE_VM_RUNNING && vm->run && vm->copies == CORE_NODE_BIT(vm->node) &&
-	       st->now_ms >= vm->retry_ms && !core_grow_tells(st, vm) &&
-	       !core_vm_paused(vm) && !core_vm_conflict(vm, CORE_INTENT_MIGRATE);
+	       st->now_ms >= vm->retry_ms && (!vm->power.suspend.step || st->nodes[vm->node].state == CORE_NODE_DRAINING) &&
+	       !core_vm_paused(vm) && !core_vm_conflict(st, vm, CORE_INTENT_MIGRATE);
 }
 
 void core_moves_count(const struct core_state *st, struct core_moves *moves)
@@ -56,6 +56,8 @@ uint8_t core_rung_next(const struct core_vm *vm)
 {
 	uint8_t rung = vm->migration.rung;
 
+	if (vm->power.suspend.step && rung < CORE_RUNG_QUICK)
+		rung = CORE_RUNG_QUICK;
 	if (rung == CORE_RUNG_PAUSE && vm->policy.max_pause_ms <= CORE_PAUSE_MS)
 		rung++;
 	if (rung == CORE_RUNG_QUICK && !core_vm_savable(vm))
@@ -65,6 +67,9 @@ uint8_t core_rung_next(const struct core_vm *vm)
 
 uint8_t core_rung_last(const struct core_vm *vm)
 {
+	/* A paused guest has no downtime to avoid. */
+	if (vm->power.suspend.step && vm->policy.drain < CORE_RUNG_QUICK)
+		return CORE_RUNG_QUICK;
 	return vm->policy.drain == CORE_RUNG_LIVE ? CORE_RUNG_PAUSE : vm->policy.drain;
 }
 

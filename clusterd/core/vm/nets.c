@@ -6,6 +6,7 @@
  * its node is lost, the next start has them.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/settings/device_count.h"
 
 #include <errno.h>
 #include <string.h>
@@ -32,6 +33,8 @@ void core_nets_check(const struct core_state *st, const struct core_vm *vm, cons
 	if (want->net_count > have->net_count) {
 		const struct core_net *new = &want->nets[have->net_count];
 
+		if (core_vmm_limit_exceeded(want))
+			REFUSE(ans, ENOSPC, "VM ", name, ": ", core_vmm_limit_exceeded(want));
 		if (!(vm->devices & CORE_GUEST_BAYS) || have->net_count >= CORE_NETS_OF_MACHINE(vm->machine_version))
 			REFUSE(ans, EBUSY, "VM ", name, " has no free NIC hotplug slot; stop the VM first");
 		if (want->net_count > have->net_count + 1 || (have->net_count && have->nets[have->net_count - 1].bay))

@@ -7,6 +7,7 @@
  * it has its old name, and nobody else gets either.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/kinds.h"
 #include "clusterd/core/service/services.h"
 
 #include <errno.h>
@@ -14,8 +15,8 @@
 
 #define REFUSE CORE_REFUSE
 
-void core_op_vm_rename(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
-		       struct core_answer *ans)
+void core_rename_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
+		struct core_answer *ans)
 {
 	const char *name = vm->config.name;
 
@@ -28,10 +29,14 @@ void core_op_vm_rename(struct core_state *st, struct core_vm *vm, const struct c
 		return;
 	if (core_vm_named(st, cmd->target))
 		REFUSE(ans, EEXIST, "VM ", name, ": VM ", cmd->target, " already exists");
+}
+
+void core_op_vm_rename(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
 	memset(&vm->op, 0, sizeof(vm->op));
 	vm->op.step = CORE_STEP_RENAME;
 	core_str_copy(vm->op.files.name, sizeof(vm->op.files.name), cmd->target);
-	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), name);
+	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	ans->job = vm->op.job;
 }
 
@@ -47,6 +52,7 @@ static void renamed(struct core_state *st, struct core_vm *vm)
 			core_str_copy(c->with_name, sizeof(c->with_name), vm->op.files.name);
 	}
 	core_str_copy(vm->config.name, sizeof(vm->config.name), vm->op.files.name);
+	core_lookup_add_vm(st, vm);
 	/* As of a new VM: higher than any of an earlier one of this name. */
 	if (vm->generation_last < st->applied_seq + st->forced)
 		vm->generation_last = st->applied_seq + st->forced;

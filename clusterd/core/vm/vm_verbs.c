@@ -99,8 +99,9 @@ void core_op_vm_create(struct core_state *st, const struct core_command *cmd,
 static void vm_job(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		   struct core_answer *ans)
 {
-	core_job_end(st, &vm->job, false, "replaced by a later command");
-	vm->job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
+	if (!CORE_MUTANT(541))
+		core_job_end(st, &vm->job, false, "replaced by a later command");
+	vm->job = core_job_new(st, cmd->timeout_s ? CORE_CMD_VM_STOP : cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	ans->job = vm->job;
 }
 
@@ -154,7 +155,6 @@ static void start_redirect(struct core_state *st, struct core_vm *vm, const stru
 void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		      struct core_answer *ans)
 {
-	const struct core_vm *copy = core_vm_copied(st, vm);
 	const struct core_node *n = NULL;
 	char why[CORE_TEXT_MAX];
 
@@ -180,17 +180,10 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 		       " --template off`");
 	if (core_vmm_limit_exceeded(&vm->config))
 		REFUSE(ans, EINVAL, "VM ", vm->config.name, " cannot start: ", core_vmm_limit_exceeded(&vm->config));
-	core_vm_conflict_check(vm, CORE_INTENT_START, ans);
+	core_vm_conflict_check(st, vm, CORE_INTENT_START, ans);
 	if (ans->err)
 		return;
-	if (core_grow_rewrites(st, vm))
-		REFUSE(ans, EBUSY, "VM ", vm->config.name, ": disk ", vm->config.disks[vm->grow.disk].path,
-		       " is growing; try again when that is done");
-	if (core_layers_merging(st, vm))
-		REFUSE(ans, EBUSY, "VM ", vm->config.name, ": a checkpoint is being merged; try again when that is done");
-	if (copy)
-		REFUSE(ans, EBUSY, "VM ", vm->config.name, " is being cloned to VM ", copy->config.name,
-		       "; try again when that is done");
+	core_layers_yield(st, vm);
 	if (vm->run && vm->state != CORE_VM_FAILED) {
 		if (vm->power.suspend.step == CORE_SUSPEND_PAUSED)
 			REFUSE(ans, EALREADY, "VM ", vm->config.name, " is paused; `vm resume` continues the guest");
@@ -240,6 +233,8 @@ void core_op_vm_stop(struct core_state *st, struct core_vm *vm, const struct cor
 		REFUSE(ans, EALREADY, "VM ", vm->config.name, " is already stopped");
 	vm->run = false;
 	vm->force |= cmd->force;
+	if (cmd->timeout_s)
+		vm->power.off_ms = st->now_ms + 1000ull * cmd->timeout_s;
 	if (st->level >= CORE_LEVEL_R2)
 		vm->retry_ms = vm->wrong_ms = 0; /* stop at once, whatever it waited for */
 	vm_job(st, vm, cmd, ans);
@@ -270,11 +265,9 @@ void core_op_vm_migrate(struct core_state *st, struct core_vm *vm, const struct 
 	if (vm->copies != CORE_NODE_BIT(vm->node))
 		REFUSE(ans, EBUSY, "VM ", vm->config.name,
 		       ": the previous migration is still being cleaned up");
-	core_vm_conflict_check(vm, CORE_INTENT_MIGRATE, ans);
+	core_vm_conflict_check(st, vm, CORE_INTENT_MIGRATE, ans);
 	if (ans->err)
 		return;
-	if (core_grow_tells(st, vm))
-		REFUSE(ans, EBUSY, "VM ", vm->config.name, ": the guest is being notified of a disk's new size; try again");
 	if (cmd->target[0]) {
 		n = core_node_find(st, cmd->target);
 		if (!n)
@@ -326,21 +319,15 @@ void core_op_vm_migrate(struct core_state *st, struct core_vm *vm, const struct 
 void core_op_vm_delete(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		       struct core_answer *ans)
 {
-	const struct core_vm *copy = core_vm_copied(st, vm);
-
-	if (copy)
-		REFUSE(ans, EBUSY, "VM ", cmd->name, " is being cloned to VM ", copy->config.name,
-		       "; try again when that is done");
 	if (vm->state != CORE_VM_STOPPED && vm->state != CORE_VM_FAILED &&
 	    vm->state != CORE_VM_CREATING)
 		REFUSE(ans, EBUSY, "VM ", cmd->name, " is ", core_vm_state_name(vm->state),
 		       ": stop the VM first");
-	core_vm_conflict_check(vm, CORE_INTENT_DELETE, ans);
+	core_vm_conflict_check(st, vm, CORE_INTENT_DELETE | (cmd->keep ? CORE_INTENT_KEEP_DISKS : 0), ans);
 	if (ans->err)
 		return;
-	if (cmd->keep && (vm->state == CORE_VM_CREATING || vm->op.step == CORE_STEP_CREATE))
-		REFUSE(ans, EBUSY, "VM ", cmd->name, vm->state == CORE_VM_CREATING ? "" : ": a disk",
-		       " is being created: the disks cannot be kept yet");
+	if (cmd->keep && vm->state == CORE_VM_CREATING)
+		REFUSE(ans, EBUSY, "VM ", cmd->name, " is being created: the disks cannot be kept yet");
 	for (uint8_t i = 0; vm->layers.count && i < vm->config.disk_count; i++)
 		if (core_disk_layered(&vm->config.disks[i]) && (cmd->keep || !vm->config.disks[i].created))
 			REFUSE(ans, EBUSY, "VM ", cmd->name, ": disk ", vm->config.disks[i].path,

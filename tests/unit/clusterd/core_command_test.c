@@ -69,7 +69,7 @@ static void round_trip(void)
 		bytes[len] = 0;
 		CU_ASSERT_EQUAL(core_command_decode(&back, bytes, (size_t)len + 1), -EBADMSG);
 	}
-	CU_ASSERT_EQUAL(known, CORE_CMD_LAST + CORE_CMD_INTERNAL_LAST - CORE_CMD_MEMBERS + 1);
+	CU_ASSERT_EQUAL(known, CORE_CMD_LAST + CORE_CMD_INTERNAL_LAST - CORE_CMD_MEMBERS + CORE_CMD_KINDS - CORE_CMD_SECOND_RANGE);
 }
 
 /* What may be left out at the end is refused where it says nothing: an entry has one form. */

@@ -70,7 +70,7 @@ static void history_is_bounded(void)
 		core_job_end(&st, &id, true, "");
 		st.wall_ms += 60000;
 	}
-	CU_ASSERT_EQUAL(st.job_count, CORE_TASKS_KEPT + 2);
+	CU_ASSERT(st.job_count <= CORE_TASKS_KEPT + 64); /* tasks expire in groups */
 	CU_ASSERT_EQUAL(state_of(first), CORE_JOB_RUNNING);
 	CU_ASSERT_EQUAL(state_of(first + 1), CORE_JOB_NONE);
 	CU_ASSERT_EQUAL(state_of(st.applied_seq - CORE_TASKS_KEPT), CORE_JOB_DONE);
@@ -120,6 +120,48 @@ static void cancel(void)
 	CU_ASSERT_EQUAL(act(CORE_TASK_CANCEL, ans.job, 1), -EBUSY);
 }
 
+static void full_table_drops_finished_tasks(void)
+{
+	uint64_t first;
+
+	flow_cluster();
+	first = job_add();
+	for (unsigned i = 0; i < 2 * CORE_TASKS_MAX; i++) {
+		uint64_t id = job_add();
+
+		CU_ASSERT_FATAL(id != 0);
+		core_job_end(&st, &id, true, "");
+	}
+	CU_ASSERT_EQUAL(state_of(first), CORE_JOB_RUNNING);
+	CU_ASSERT_EQUAL(state_of(st.applied_seq - CORE_VMS_MAX), CORE_JOB_DONE);
+}
+
+static void cancel_drain_and_clone(void)
+{
+	struct core_command *cmd;
+	uint8_t node;
+
+	flow_cluster();
+	node = flow_web()->node;
+	cmd = flow_cmd(CORE_CMD_NODE_PAUSE, st.nodes[node].name);
+	cmd->drain = true;
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	CU_ASSERT_EQUAL(act(CORE_TASK_CANCEL, ans.job, 1), 0);
+	CU_ASSERT_EQUAL(st.nodes[node].state, CORE_NODE_PAUSED);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web")), 0);
+	flow_settle(0);
+	cmd = flow_cmd(CORE_CMD_VM_CLONE, "web");
+	core_spec_copy(&cmd->vm, &flow_web()->config);
+	cmd->vm.name[0] = cmd->vm.disks[0].path[0] = 'x';
+	cmd->vm.uuid[0] ^= 1;
+	core_str_copy(cmd->volume_names[0], CL_NAME_MAX, st.volumes[0].name);
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	CU_ASSERT_EQUAL(act(CORE_TASK_CANCEL, ans.job, 1), 0);
+	flow_settle(0);
+	CU_ASSERT_PTR_NULL(core_vm_find(&st, "xeb", NULL));
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), 0);
+}
+
 static void worker(void)
 {
 	static uint8_t bytes[1 << 18];
@@ -151,4 +193,5 @@ UNIT_MAIN("core task", { "running tasks stay", running_tasks_stay },
 	  { "history is bounded", history_is_bounded },
 	  { "the released level keeps the ring", released_level_keeps_the_ring },
 	  { "a batch ends with its last part", batch_ends_with_its_last_part },
-	  { "cancel", cancel }, { "worker", worker })
+	  { "a full table", full_table_drops_finished_tasks }, { "cancel", cancel },
+	  { "cancel a drain and a clone", cancel_drain_and_clone }, { "worker", worker })

@@ -45,6 +45,8 @@ static void complete(uint8_t action)
 	flow_settle(0);
 	reload();
 	CU_ASSERT_EQUAL(core_job_find(&st, job)->state, CORE_JOB_DONE);
+	CU_ASSERT_EQUAL(core_vm_action_find(core_task_command_name(core_job_find(&st, job))),
+			action);
 }
 
 static bool is_saved(void)
@@ -59,7 +61,8 @@ static void pause_and_resume(void)
 	CU_ASSERT_EQUAL(act(CORE_ACTION_RESUME), -EALREADY);
 	complete(CORE_ACTION_PAUSE);
 	CU_ASSERT_EQUAL(act(CORE_ACTION_PAUSE), -EALREADY);
-	CU_ASSERT_EQUAL(command(CORE_CMD_VM_MIGRATE, "", false), -EBUSY);
+	CU_ASSERT_EQUAL(command(CORE_CMD_VM_MIGRATE, "", false), 0);
+	flow_settle(0);
 	CU_ASSERT_EQUAL(command(CORE_CMD_VM_UPDATE, "", false), -EBUSY);
 	complete(CORE_ACTION_RESUME);
 	CU_ASSERT_EQUAL(command(CORE_CMD_VM_MIGRATE, "", false), 0);
@@ -79,8 +82,8 @@ static void paused_vm_loses_its_node(void)
 	cmd->drain = true;
 	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
 	flow_settle(0);
-	CU_ASSERT_TRUE(is_saved());
-	CU_ASSERT_EQUAL(st.nodes[flow_web()->node].state, CORE_NODE_PAUSED);
+	CU_ASSERT_EQUAL(flow_web()->power.suspend.step, CORE_SUSPEND_PAUSED);
+	CU_ASSERT_EQUAL(st.nodes[flow_web()->node].state, CORE_NODE_UP);
 }
 
 static void saved_disks_do_not_change(void)
@@ -146,7 +149,41 @@ static void reboot_and_reset(void)
 	CU_ASSERT_EQUAL(flow_web()->failures, 0);
 }
 
-UNIT_MAIN("core VM power", { "pause and resume", pause_and_resume },
+static void stop_deadline(void)
+{
+	struct core_command *cmd;
+
+	flow_cluster();
+	cmd = flow_cmd(CORE_CMD_VM_STOP_TIMED, "web");
+	cmd->timeout_s = 600;
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	for (unsigned minute = 0; minute < 10; minute++) {
+		CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_VM_KILL, 0));
+		CU_ASSERT_TRUE(flow_answer(CORE_FX_VM_STOP, 0, CL_FAILED, ETIMEDOUT));
+		reload();
+		flow_tick(60000);
+	}
+	CU_ASSERT_TRUE(flow_answer(CORE_FX_VM_KILL, 0, CL_DONE, 0));
+	CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_STOPPED);
+}
+
+static void checkpoint_limit(void)
+{
+	flow_cluster();
+	for (unsigned i = 0; i < 64; i++) {
+		CU_ASSERT_EQUAL_FATAL(command(CORE_CMD_CHECKPOINT_CREATE, "", false), 0);
+		reload();
+		flow_settle(0);
+	}
+	CU_ASSERT_EQUAL(command(CORE_CMD_CHECKPOINT_CREATE, "", false), -ENOSPC);
+	CU_ASSERT_EQUAL(command(CORE_CMD_VM_STOP, "", true), 0);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(command(CORE_CMD_CHECKPOINT_APPLY, "checkpoint-1", false), 0);
+	reload();
+}
+
+UNIT_MAIN("core VM power", { "stop with a deadline", stop_deadline },
+	  { "64 checkpoints", checkpoint_limit }, { "pause and resume", pause_and_resume },
 	  { "failover and drain while paused", paused_vm_loses_its_node },
 	  { "saved disks do not change", saved_disks_do_not_change },
 	  { "the image is kept until used", image_is_kept_until_used },

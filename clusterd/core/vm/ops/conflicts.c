@@ -1,21 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * Which operations each activity blocks.  Nothing blocks `vm stop`.  Rules that depend on another
- * VM, a disk format or a pending effect are in the operation's own check.
- */
+/* Which operations each activity blocks.  Nothing blocks `vm stop`. */
 #include "clusterd/core/vm/ops/conflicts.h"
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/capacity/idle.h"
+#include "clusterd/core/vm/disk_format.h"
 
 #include <errno.h>
 
 #define ORDERLY_POWER  (CORE_INTENT_PAUSE | CORE_INTENT_SAVE | CORE_INTENT_REBOOT)
 #define DISK_CHANGES   (CORE_INTENT_CHANGE | CORE_INTENT_GROW | CORE_INTENT_MERGE)
 #define CHANGE_OR_MOVE (DISK_CHANGES | CORE_INTENT_MIGRATE)
-#define EXCLUSIVE      (CORE_INTENT_CHANGE | CORE_INTENT_MERGE | ORDERLY_POWER | CORE_INTENT_RESET)
-#define ANYTHING       (~0u)
+#define EXCLUSIVE                                                                                  \
+	(CORE_INTENT_CHANGE | CORE_INTENT_MERGE | ORDERLY_POWER | CORE_INTENT_RESET |              \
+	 CORE_INTENT_CHECKPOINT_DELETE)
+#define ANYTHING (~0u)
+#define GROWING	 (CORE_ACTIVITY_GROW | CORE_ACTIVITY_GROW_VHDX | CORE_ACTIVITY_GROW_NOTIFY)
 #define ON_ONE_DISK                                                                                \
-	(CORE_ACTIVITY_GROW | CORE_ACTIVITY_DISK_CREATE | CORE_ACTIVITY_DISK_PLUG |                \
+	(GROWING | CORE_ACTIVITY_DISK_CREATE | CORE_ACTIVITY_DISK_PLUG |                           \
 	 CORE_ACTIVITY_DISK_DELETE | CORE_ACTIVITY_DISK_MOVE)
 #define LATER "; try again later"
 
@@ -25,7 +27,8 @@ static const struct conflict {
 	const char *text; /* follows the name of the VM or disk */
 } conflicts[] = {
 	{ CORE_ACTIVITY_GROW, CORE_INTENT_CHANGE | ORDERLY_POWER, " is growing" LATER },
-	{ CORE_ACTIVITY_DISK_CREATE, EXCLUSIVE | CORE_INTENT_START, " is being created" LATER },
+	{ CORE_ACTIVITY_DISK_CREATE, EXCLUSIVE | CORE_INTENT_START | CORE_INTENT_KEEP_DISKS,
+	  " is being created" LATER },
 	{ CORE_ACTIVITY_DISK_PLUG, EXCLUSIVE | CORE_INTENT_MIGRATE,
 	  " is being attached or detached" LATER },
 	{ CORE_ACTIVITY_DISK_DELETE, EXCLUSIVE, " is being removed" LATER },
@@ -41,13 +44,20 @@ static const struct conflict {
 	  ": a checkpoint is being merged or deleted" LATER },
 	{ CORE_ACTIVITY_PAUSING, CHANGE_OR_MOVE | ORDERLY_POWER,
 	  " is being paused or resumed" LATER },
-	{ CORE_ACTIVITY_PAUSED, CHANGE_OR_MOVE, " is paused; run `vm resume` first" },
+	{ CORE_ACTIVITY_PAUSED, DISK_CHANGES, " is paused; run `vm resume` first" },
 	{ CORE_ACTIVITY_REBOOT, CHANGE_OR_MOVE | ORDERLY_POWER, " is rebooting" LATER },
 	{ CORE_ACTIVITY_SAVING, ANYTHING, " is being saved" LATER },
 	{ CORE_ACTIVITY_SAVED, DISK_CHANGES,
 	  " is saved; run `vm start`, or discard the saved state with `vm stop --force`" },
 	{ CORE_ACTIVITY_DISCARD, DISK_CHANGES | CORE_INTENT_START,
 	  ": the saved state is being deleted" LATER },
+	{ CORE_ACTIVITY_GROW_VHDX, CORE_INTENT_START, " is growing" LATER },
+	{ CORE_ACTIVITY_GROW_NOTIFY, CORE_INTENT_MIGRATE, " is growing" LATER },
+	{ CORE_ACTIVITY_OFFLINE_MERGE, CORE_INTENT_START, ": a checkpoint is being merged" LATER },
+	{ CORE_ACTIVITY_CLONE_SOURCE, DISK_CHANGES | CORE_INTENT_START | CORE_INTENT_DELETE,
+	  " is being cloned" LATER },
+	{ CORE_ACTIVITY_PAUSED_LOCAL, CORE_INTENT_MIGRATE,
+	  " is paused and has no disk on a volume; run `vm resume` first" },
 };
 
 static const unsigned step_activities[] = {
@@ -68,7 +78,7 @@ static const unsigned step_activities[] = {
 static unsigned power_activities(const struct core_vm *vm)
 {
 	const struct core_vm_power *p = &vm->power;
-	unsigned set = 0;
+	unsigned set = p->off_ms ? CORE_ACTIVITY_DEADLINE : 0;
 
 	if (p->suspend.step)
 		set |= p->suspend.step == CORE_SUSPEND_PAUSED ? CORE_ACTIVITY_PAUSED
@@ -92,12 +102,58 @@ unsigned core_vm_activities(const struct core_vm *vm)
 	       power_activities(vm);
 }
 
-static const struct conflict *conflict_find(const struct core_vm *vm, enum core_intent intent)
+bool core_grow_rewrites(const struct core_state *st, const struct core_vm *vm)
+{
+	return st->level >= CORE_LEVEL_R3 && vm->grow.size_bytes && !vm->grow.there &&
+	       core_disk_format(vm->config.disks[vm->grow.disk].path) == CORE_DISK_FORMAT_VHDX;
+}
+
+static bool is_clone_source(const struct core_state *st, const struct core_vm *vm)
+{
+	CORE_EACH_BUSY_VM(st, i)
+	{
+		if (st->vms[i].state == CORE_VM_CREATING &&
+		    st->vms[i].from == core_vm_index(st, vm) + 1)
+			return true;
+	}
+	return false;
+}
+
+static bool has_effect(const struct core_state *st, const struct core_vm *vm,
+		       enum core_effect_kind kind)
+{
+	return core_effect_find((struct core_state *)st, kind, 0, CORE_NONE, core_vm_index(st, vm));
+}
+
+/* Evaluated only for the rows that block the intent, because some need a search. */
+static bool derived(const struct core_state *st, const struct core_vm *vm,
+		    enum core_activity activity)
+{
+	switch (activity) {
+	case CORE_ACTIVITY_GROW_VHDX:
+		return core_grow_rewrites(st, vm);
+	case CORE_ACTIVITY_GROW_NOTIFY:
+		return vm->grow.there && has_effect(st, vm, CORE_FX_DISK_TELL);
+	case CORE_ACTIVITY_OFFLINE_MERGE:
+		return vm->op.step == CORE_STEP_MERGE && !vm->op.files.live &&
+		       has_effect(st, vm, CORE_FX_DISK_MERGE) && !CORE_MUTANT(274);
+	case CORE_ACTIVITY_CLONE_SOURCE:
+		return is_clone_source(st, vm) && !CORE_MUTANT(233);
+	case CORE_ACTIVITY_PAUSED_LOCAL:
+		return vm->power.suspend.step &&
+		       (!vm->config.disk_count || vm->config.disks[0].volume == CORE_NONE);
+	default:
+		return false;
+	}
+}
+
+static const struct conflict *conflict_find(const struct core_state *st, const struct core_vm *vm,
+					    enum core_intent intent)
 {
 	unsigned active = core_vm_activities(vm);
 
 	/* A pause ends with the vmm, even before the next reconciliation. */
-	if (!vm->copies || CORE_MUTANT(502))
+	if (!vm->copies && !vm->saved)
 		active &= ~(unsigned)(CORE_ACTIVITY_PAUSED | CORE_ACTIVITY_PAUSING);
 	if (CORE_MUTANT(261) && intent == CORE_INTENT_MIGRATE)
 		active &= ~(unsigned)(CORE_ACTIVITY_DISK_PLUG | CORE_ACTIVITY_NICS);
@@ -106,29 +162,31 @@ static const struct conflict *conflict_find(const struct core_vm *vm, enum core_
 	if (CORE_MUTANT(501))
 		active &= ~(unsigned)CORE_ACTIVITY_SAVED;
 	for (size_t i = 0; i < CL_ARRAY_LEN(conflicts); i++)
-		if (active & conflicts[i].activity && conflicts[i].blocks & intent)
+		if (conflicts[i].blocks & intent &&
+		    (active & conflicts[i].activity || derived(st, vm, conflicts[i].activity)))
 			return &conflicts[i];
 	return NULL;
 }
 
-bool core_vm_conflict(const struct core_vm *vm, enum core_intent intent)
+bool core_vm_conflict(const struct core_state *st, const struct core_vm *vm,
+		      enum core_intent intent)
 {
-	return conflict_find(vm, intent) != NULL;
+	return conflict_find(st, vm, intent) != NULL;
 }
 
 static uint8_t busy_disk(const struct core_vm *vm, enum core_activity activity)
 {
-	if (activity == CORE_ACTIVITY_GROW)
+	if (activity & GROWING)
 		return vm->grow.disk;
 	if (vm->op.step == CORE_STEP_MOVE || vm->op.step == CORE_STEP_UNPLUG)
 		return vm->op.disk;
 	return vm->config.disk_count;
 }
 
-void core_vm_conflict_check(const struct core_vm *vm, enum core_intent intent,
-			    struct core_answer *ans)
+void core_vm_conflict_check(const struct core_state *st, const struct core_vm *vm,
+			    enum core_intent intent, struct core_answer *ans)
 {
-	const struct conflict *c = conflict_find(vm, intent);
+	const struct conflict *c = conflict_find(st, vm, intent);
 
 	if (c && c->activity & ON_ONE_DISK)
 		CORE_REFUSE(ans, EBUSY, "VM ", vm->config.name, ": disk ",

@@ -25,6 +25,19 @@ enum core_activity {
 	CORE_ACTIVITY_SAVING = 1u << 16,
 	CORE_ACTIVITY_SAVED = 1u << 17,
 	CORE_ACTIVITY_DISCARD = 1u << 18,
+	CORE_ACTIVITY_DEADLINE = 1u << 19, /* a stop becomes a power-off at a set time */
+	/* These depend on effects or other VMs, and are not in core_vm_activities(). */
+	CORE_ACTIVITY_GROW_VHDX = 1u << 20,
+	CORE_ACTIVITY_GROW_NOTIFY = 1u << 21,
+	CORE_ACTIVITY_OFFLINE_MERGE = 1u << 22,
+	CORE_ACTIVITY_CLONE_SOURCE = 1u << 23,
+	CORE_ACTIVITY_PAUSED_LOCAL = 1u << 24, /* paused, with no volume for the saved state */
+	/* The activities of struct core_vm_op, which exclude each other. */
+	CORE_ACTIVITY_STEPS = CORE_ACTIVITY_DISK_CREATE | CORE_ACTIVITY_DISK_PLUG |
+			      CORE_ACTIVITY_DISK_DELETE | CORE_ACTIVITY_DISK_MOVE |
+			      CORE_ACTIVITY_NICS | CORE_ACTIVITY_RENAME |
+			      CORE_ACTIVITY_LAYER_CREATE | CORE_ACTIVITY_LAYER_SWITCH |
+			      CORE_ACTIVITY_LAYER_REMOVE,
 };
 
 enum core_intent {
@@ -38,13 +51,18 @@ enum core_intent {
 	CORE_INTENT_GROW = 1u << 7,
 	CORE_INTENT_MERGE = 1u << 8, /* of unnamed layers, in the background */
 	CORE_INTENT_DELETE = 1u << 9,
+	CORE_INTENT_KEEP_DISKS = 1u << 10, /* of a VM that is deleted */
+	CORE_INTENT_CHECKPOINT_DELETE = 1u << 11,
 };
 
 /* A set of enum core_activity. */
 unsigned core_vm_activities(const struct core_vm *vm);
-bool core_vm_conflict(const struct core_vm *vm, enum core_intent intent);
+/* The metadata of a growing VHDX are being rewritten. */
+bool core_grow_rewrites(const struct core_state *st, const struct core_vm *vm);
+bool core_vm_conflict(const struct core_state *st, const struct core_vm *vm,
+		      enum core_intent intent);
 /* Refuses with EBUSY if there is a conflict. */
-void core_vm_conflict_check(const struct core_vm *vm, enum core_intent intent,
-			    struct core_answer *ans);
+void core_vm_conflict_check(const struct core_state *st, const struct core_vm *vm,
+			    enum core_intent intent, struct core_answer *ans);
 
 #endif

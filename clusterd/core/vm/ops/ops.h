@@ -6,6 +6,10 @@
 #include "clusterd/core/coder.h"
 #include "clusterd/core/core.h"
 
+/* False: cmd would begin an operation and is refused in ans.  vm is NULL unless cmd->name is a VM.
+ */
+bool core_ops_check(const struct core_state *st, const struct core_vm *vm,
+		    const struct core_command *cmd, struct core_answer *ans);
 void core_ops_reconcile(struct core_state *st, struct core_vm *vm);
 /* False: the effect belongs to no active operation. */
 bool core_ops_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,

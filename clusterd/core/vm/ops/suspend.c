@@ -6,7 +6,7 @@
  *              +------ failed ------^
  *
  * In PAUSED the guest does not execute.  In PAUSING and RESUMING it may, and the effect is repeated
- * until the vmm confirms.  A migration would run the guest, so a drain saves a paused VM instead.
+ * until the vmm confirms.  A paused VM migrates by save and restore, and stays PAUSED throughout.
  */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
@@ -16,15 +16,11 @@ static void step_set(struct core_vm *vm, enum core_suspend_step step)
 	vm->power.suspend = (struct core_suspend){ .step = (uint8_t)step };
 }
 
+/* Without a volume for the saved state, only a live migration can empty the node. */
 static void drain(struct core_state *st, struct core_vm *vm)
 {
-	if (st->nodes[vm->node].state != CORE_NODE_DRAINING || !core_vm_runs(st, vm) ||
-	    vm->power.reboot.active)
-		return;
-	if (!core_vm_savable(vm))
+	if (st->nodes[vm->node].state == CORE_NODE_DRAINING && !core_vm_savable(vm))
 		step_set(vm, CORE_SUSPEND_RESUMING);
-	else if (core_migrate_start(st, vm, 0, CORE_RUNG_QUICK, false) == 0)
-		step_set(vm, CORE_SUSPEND_NONE);
 }
 
 void core_suspend_reconcile(struct core_state *st, struct core_vm *vm)
@@ -33,6 +29,8 @@ void core_suspend_reconcile(struct core_state *st, struct core_vm *vm)
 	uint16_t index = core_vm_index(st, vm);
 	struct core_effect *fx;
 
+	if (vm->state == CORE_VM_QUICK && !vm->power.save.step)
+		return;
 	if (!(vm->copies & CORE_NODE_BIT(vm->node)) || vm->state == CORE_VM_QUICK) {
 		core_effects_drop(st, CORE_FX_VM_PAUSE, 0, CORE_NONE, index);
 		core_job_end(st, &s->job, false, "the VM stopped running");

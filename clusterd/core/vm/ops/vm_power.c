@@ -3,6 +3,7 @@
 #include "clusterd/core/vm/ops/vm_power.h"
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/kinds.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 
 #include <errno.h>
@@ -18,9 +19,6 @@ static void pause_begin(struct core_state *st, struct core_vm *vm, struct core_a
 {
 	if (vm->power.suspend.step)
 		CORE_REFUSE(ans, EALREADY, "VM ", vm->config.name, " is already paused");
-	if (st->nodes[vm->node].state == CORE_NODE_DRAINING)
-		CORE_REFUSE(ans, EBUSY, "VM ", vm->config.name, " cannot be paused while node ",
-			    st->nodes[vm->node].name, " is draining");
 	vm->power.suspend =
 		(struct core_suspend){ .step = CORE_SUSPEND_PAUSING, .job = job_new(st, vm, ans) };
 }
@@ -77,6 +75,11 @@ uint8_t core_vm_action_find(const char *request)
 	return action;
 }
 
+const char *core_vm_action_name(uint8_t action)
+{
+	return actions[action].request;
+}
+
 static void state_check(const struct core_state *st, const struct core_vm *vm, uint8_t action,
 			struct core_answer *ans)
 {
@@ -102,16 +105,25 @@ static void state_check(const struct core_state *st, const struct core_vm *vm, u
 			    " is paused until its storage is reachable and has free space");
 }
 
-void core_op_vm_power(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
-		      struct core_answer *ans)
+void core_vm_power_check(const struct core_state *st, const struct core_vm *vm,
+			 const struct core_command *cmd, struct core_answer *ans)
 {
 	if (st->level < CORE_LEVEL_R3)
 		CORE_REFUSE(ans, ENOTSUP,
 			    "the cluster's functional level is too low: clusterctl cluster level "
 			    "--raise");
-	core_vm_conflict_check(vm, actions[cmd->vm_action].intent, ans);
+	core_vm_conflict_check(st, vm, actions[cmd->vm_action].intent, ans);
 	if (!ans->err)
 		state_check(st, vm, cmd->vm_action, ans);
-	if (!ans->err)
-		actions[cmd->vm_action].begin(st, vm, ans);
+}
+
+void core_op_vm_power(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
+		      struct core_answer *ans)
+{
+	struct core_job *task;
+
+	actions[cmd->vm_action].begin(st, vm, ans);
+	task = (struct core_job *)core_job_find(st, ans->job);
+	if (task)
+		task->action = cmd->vm_action;
 }

@@ -50,6 +50,7 @@ struct core_vm_power {
 	struct core_suspend suspend;
 	struct core_reboot reboot;
 	struct core_save save;
+	uint64_t off_ms; /* cluster time at which a stop becomes a power-off; 0: none */
 };
 
 struct coder;
@@ -64,6 +65,7 @@ struct core_vm;
 /* vm_power.c */
 /* The action of a request such as "vm-pause"; CORE_ACTIONS: none. */
 uint8_t core_vm_action_find(const char *request);
+const char *core_vm_action_name(uint8_t action);
 void core_op_vm_power(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		      struct core_answer *ans);
 
