@@ -17,11 +17,15 @@ int ctl_task_id(const struct ctl *ctl, json_int_t *ret_id);
 
 /* task_submit.c */
 int ctl_task_submit_import(struct ctl *ctl);
+int ctl_vm_cloud_init(struct ctl *ctl);
 /* verb is "vm-export" or "vm-backup". */
 int ctl_task_submit_copy(struct ctl *ctl, const char *verb);
 
 /* task_worker.c, task_run.c */
 int ctl_task_worker(struct ctl *ctl);
 int ctl_task_run(struct ctl *ctl, const json_t *request);
+
+/* task_seed.c */
+int ctl_task_seed_replace(struct ctl *ctl, const json_t *request);
 
 #endif

@@ -202,6 +202,15 @@ int ctl_task_run(struct ctl *ctl, const json_t *request)
 	const char *verb = ctl_text(request, "do");
 	int rc;
 
+	rc = cd_task_sockets_hide(strcmp(verb, "vm-backup") == 0 ? ctl_text(request, "name")
+								 : NULL);
+	if (rc < 0)
+		return ctl_error(ctl, CTL_FAILED, "EIO",
+				 "cannot create the worker's mount namespace: %s", strerror(-rc));
+	if (strcmp(verb, "vm-cloud-init") == 0) {
+		rc = confine(ctl, NULL, cd_path_dir(CD_DIR_STORAGE));
+		return rc == CTL_OK ? ctl_task_seed_replace(ctl, request) : rc;
+	}
 	if (strcmp(verb, "vm-import") == 0)
 		return import_run(ctl, request);
 	rc = locate(ctl, ctl_text(request, "to"), &to);

@@ -84,3 +84,17 @@ int ctl_task_submit_import(struct ctl *ctl)
 		return submit(ctl, NULL);
 	return submit(ctl, json_incref(request));
 }
+
+int ctl_vm_cloud_init(struct ctl *ctl)
+{
+	const char *name = ctl_name_arg(ctl, 0);
+	json_auto_t *request = NULL;
+	int rc;
+
+	if (!name)
+		return CTL_USAGE;
+	request = json_pack("{s:s s:s}", "do", "vm-cloud-init", "name", name);
+	rc = file_add(ctl, request, "user_data", ctl->argv[1]);
+	rc = rc != CTL_OK ? rc : file_add(ctl, request, "network_config", ctl->network_config);
+	return rc != CTL_OK ? rc : submit(ctl, json_incref(request));
+}

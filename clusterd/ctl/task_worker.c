@@ -16,6 +16,7 @@
 
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/tasks/record.h"
+#include "clusterd/tasks/relay.h"
 
 #define POLL_MS	       200
 #define INTERRUPT_MS   2000
@@ -126,6 +127,8 @@ static int child_run(struct ctl *ctl, const json_t *request, int fd)
 	    dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0)
 		return CTL_FAILED;
 	close(CD_TASK_FD);
+	if (cd_task_relay_start(request) < 0)
+		return ctl_error(ctl, CTL_FAILED, "EIO", "cannot start the relay to clusterd");
 	setlinebuf(stdout);
 	ctl->tty = true;
 	return ctl_task_run(ctl, request);

@@ -26,6 +26,7 @@ void cd_request_task_cancel(struct cd *cd, struct cd_ipc_call *call, const json_
 /* request_task_start.c */
 void cd_request_vm_import(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_export(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_vm_cloud_init(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_backup(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
 #endif

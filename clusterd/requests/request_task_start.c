@@ -99,35 +99,55 @@ static bool import_check(struct cd *cd, struct cd_ipc_call *call, const json_t *
 	return true;
 }
 
-struct import {
+struct private_start {
 	struct cd_ipc_call *call;
 	json_t *request;
 };
 
-static void import_answered(struct cd *cd, void *arg, int err, const struct core_answer *answer)
+static void private_answered(struct cd *cd, void *arg, int err, const struct core_answer *answer)
 {
-	struct import *import = arg;
+	struct private_start *start = arg;
 
-	cd_workers_supply(!err && answer ? answer->job : 0, import->request);
-	cd_request_answer(cd, import->call, err, answer);
-	json_decref(import->request);
-	free(import);
+	cd_workers_supply(!err && answer ? answer->job : 0, start->request);
+	cd_request_answer(cd, start->call, err, answer);
+	json_decref(start->request);
+	free(start);
+}
+
+/* The request may hold secrets, so it reaches the worker without passing through the log. */
+static void private_start(struct cd *cd, struct cd_ipc_call *call, const json_t *request,
+			  struct core_command *cmd)
+{
+	struct private_start *start;
+
+	if (!cd_request_quorate(cd, call))
+		return;
+	start = calloc(1, sizeof(*start));
+	if (!start)
+		abort();
+	*start = (struct private_start){ call, json_deep_copy(request) };
+	(void)snprintf(cmd->text, sizeof(cmd->text), "%s", cd_field_text(request, "volume"));
+	cd_task_user_set(cd, call, cmd);
+	cd_workers_expect();
+	cd_host_command(cd, cmd, 0, private_answered, start);
 }
 
 void cd_request_vm_import(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	CL_CLEANUP_FREE struct core_command *cmd =
 		start_command(cd, call, request, CORE_WORK_IMPORT);
-	struct import *import;
 
-	if (!cmd || !import_check(cd, call, request) || !cd_request_quorate(cd, call))
-		return;
-	import = calloc(1, sizeof(*import));
-	if (!import)
-		abort();
-	*import = (struct import){ call, json_deep_copy(request) };
-	(void)snprintf(cmd->text, sizeof(cmd->text), "%s", cd_field_text(request, "volume"));
-	cd_task_user_set(cd, call, cmd);
-	cd_workers_expect();
-	cd_host_command(cd, cmd, 0, import_answered, import);
+	if (cmd && import_check(cd, call, request))
+		private_start(cd, call, request, cmd);
+}
+
+void cd_request_vm_cloud_init(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	CL_CLEANUP_FREE struct core_command *cmd =
+		start_command(cd, call, request, CORE_WORK_CLOUD_INIT);
+
+	if (cmd && !cd_field_text(request, "user_data")[0])
+		cd_ipc_reply_error(call, EINVAL, "user_data is required");
+	else if (cmd)
+		private_start(cd, call, request, cmd);
 }

@@ -14,11 +14,10 @@
 
 #define WAIT_MAX_MS 60000u
 #define EVENTS_MAX  200u
-#define WAITERS_MAX 64u
 
 /* A client that waits: for events after `since`, for a job's end, or to see the status. */
 struct waiter {
-	struct cd_ipc_call *call; /* NULL: free */
+	struct cd_ipc_call *call;
 	uint64_t deadline_ms;
 	uint64_t job;	/* or 0 */
 	bool status;
@@ -27,7 +26,8 @@ struct waiter {
 };
 
 struct cd_requests {
-	struct waiter waiters[WAITERS_MAX];
+	struct waiter *waiters;
+	unsigned count;
 };
 
 struct cd_requests *cd_requests_new(void)
@@ -37,23 +37,25 @@ struct cd_requests *cd_requests_new(void)
 
 unsigned cd_requests_waiting(const struct cd *cd)
 {
-	unsigned n = 0;
-
-	for (unsigned i = 0; i < WAITERS_MAX; i++)
-		n += cd->requests->waiters[i].call != NULL;
-	return n;
+	return cd->requests->count;
 }
 
-static bool waiter_put(struct cd *cd, const struct waiter *waiter)
+static bool waiter_answer(struct cd *cd, struct waiter *w);
+
+/* False: out of memory. */
+static bool waiter_put(struct cd *cd, struct waiter *waiter)
 {
-	for (unsigned i = 0; i < WAITERS_MAX; i++) {
-		if (cd->requests->waiters[i].call)
-			continue;
-		cd->requests->waiters[i] = *waiter;
-		cd_request_wake(cd);
+	struct cd_requests *r = cd->requests;
+	struct waiter *more;
+
+	if (waiter_answer(cd, waiter))
 		return true;
-	}
-	return false;
+	more = reallocarray(r->waiters, r->count + 1, sizeof(*more));
+	if (!more)
+		return false;
+	r->waiters = more;
+	r->waiters[r->count++] = *waiter;
+	return true;
 }
 
 static void waiter_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request, uint64_t job,
@@ -71,7 +73,7 @@ static void waiter_add(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 	};
 
 	if (!waiter_put(cd, &waiter))
-		cd_ipc_reply_error(call, EAGAIN, "%u clients are already waiting", WAITERS_MAX);
+		cd_ipc_reply_error(call, EAGAIN, "clusterd is out of memory");
 }
 
 /* While VMs move it waits a moment for the nodes' figures; without them it has none. */
@@ -183,23 +185,26 @@ static bool job_answer(struct cd *cd, struct waiter *w, bool late)
 	return true;
 }
 
+static bool waiter_answer(struct cd *cd, struct waiter *w)
+{
+	bool late = cd_now_ms() >= w->deadline_ms;
+
+	if (!cd_ipc_call_alive(w->call)) {
+		cd_ipc_reply(w->call, NULL);
+		return true;
+	}
+	return w->status ? status_answer(cd, w, late) : w->job ? job_answer(cd, w, late) : events_answer(cd, w, late);
+}
+
 void cd_request_wake(struct cd *cd)
 {
-	uint64_t now = cd_now_ms();
+	struct cd_requests *r = cd->requests;
 
-	for (unsigned i = 0; i < WAITERS_MAX; i++) {
-		struct waiter *w = &cd->requests->waiters[i];
-		bool late = now >= w->deadline_ms;
-
-		if (!w->call)
-			continue;
-		if (!cd_ipc_call_alive(w->call)) {
-			cd_ipc_reply(w->call, NULL);
-			w->call = NULL;
-		} else if (w->status ? status_answer(cd, w, late) :
-			   w->job    ? job_answer(cd, w, late) :
-				       events_answer(cd, w, late)) {
-			w->call = NULL;
-		}
+	for (unsigned i = r->count; i-- > 0;)
+		if (waiter_answer(cd, &r->waiters[i]))
+			r->waiters[i] = r->waiters[--r->count];
+	if (!r->count) {
+		free(r->waiters);
+		r->waiters = NULL;
 	}
 }

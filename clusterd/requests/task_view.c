@@ -6,6 +6,7 @@
 #include "clusterd/balance/progress.h"
 #include "clusterd/host/host.h"
 #include "clusterd/requests/request_task.h"
+#include "clusterd/tasks/disk_progress.h"
 
 /* The core cuts texts at a byte count, possibly within a UTF-8 sequence. */
 static json_t *text_json(const char *text)
@@ -33,13 +34,17 @@ static json_t *progress_json(struct cd *cd, const struct core_job *task)
 {
 	double sent, left;
 	json_t *moved;
+	int percent;
 
 	if (task->state == CORE_JOB_DONE)
 		return json_integer(100);
 	if (task->work)
 		return task->progress <= 100 ? json_integer(task->progress) : json_null();
-	if (task->command != CORE_CMD_VM_MIGRATE || !runs_on_vm(cd_state(cd), task))
+	if (!runs_on_vm(cd_state(cd), task))
 		return json_null();
+	percent = cd_disk_progress(cd, task);
+	if (percent >= 0)
+		return json_integer(percent);
 	moved = cd_progress_json(cd, task->index);
 	sent = json_number_value(json_object_get(moved, "sent"));
 	left = json_number_value(json_object_get(moved, "left"));

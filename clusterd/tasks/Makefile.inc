@@ -13,6 +13,14 @@ core_task_test_LDADD = $(CLUSTERD_CORE_LIBS) $(CUNIT_LIBS)
 libclusterd_io_a_SOURCES += %D%/confine.c %D%/confine.h %D%/location.c %D%/location.h \
 	%D%/record.h %D%/workers.c %D%/workers.h clusterd/requests/request_task_start.c
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/task_run.c clusterd/ctl/task_submit.c \
-	clusterd/ctl/task_worker.c
+	clusterd/ctl/task_seed.c clusterd/ctl/task_worker.c
+libclusterd_io_a_SOURCES += %D%/disk_progress.c %D%/disk_progress.h %D%/relay.c %D%/relay.h \
+	%D%/scope.c %D%/scope.h clusterd/system/ipc_redirect.h
+
+check_PROGRAMS += task_scope_test
+TESTS += task_scope_test
+task_scope_test_SOURCES = tests/unit/clusterd/task_scope_test.c
+task_scope_test_LDADD = libclusterd_io.a $(COMMON_LIBS) $(CUNIT_LIBS)
+
 EXTRA_DIST += %D%/README.md
 dist_check_SCRIPTS += tests/operations/tasks.py

@@ -9,5 +9,10 @@
  * (or NULL), and write below `writable`.  Sockets are not restricted.  0 or -errno.
  */
 int cd_task_confine(const char *readable, const char *writable);
+/*
+ * Call first.  Hides the sockets of the node's services, which Landlock does not cover, except that
+ * of the vmm of `vm` (or NULL).  0 or -errno.
+ */
+int cd_task_sockets_hide(const char *vm);
 
 #endif

@@ -15,6 +15,7 @@
 #include "clusterd/system/exec.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/tasks/disk_progress.h"
 #include "clusterd/tasks/record.h"
 #include "common/cl_cleanup.h"
 
@@ -135,10 +136,11 @@ static void task_enqueue(struct cd *cd, const struct core_job *task)
 	json_auto_t *request = json_pack("{s:s s:s s:s s:b}", "do", core_task_command_name(task),
 					 "name", task->name, "to", task->text, "full",
 					 task->work == CORE_WORK_BACKUP_FULL);
+	bool supplied = task->work == CORE_WORK_IMPORT || task->work == CORE_WORK_CLOUD_INIT;
 
-	if (task->work == CORE_WORK_IMPORT && workers.expected)
+	if (supplied && workers.expected)
 		return;
-	if (task->work == CORE_WORK_IMPORT || task->progress != CORE_PROGRESS_UNKNOWN ||
+	if (supplied || task->progress != CORE_PROGRESS_UNKNOWN ||
 	    !record_create(task->id, request))
 		report(cd, task, CORE_TASK_FAILED, 0,
 		       "the node lost the task's request or could not store it; start the task "
@@ -226,4 +228,5 @@ void cd_workers_keep(struct cd *cd)
 	if (next && alive < WORKERS_MAX)
 		launch(cd, next);
 	records_sweep(st);
+	cd_disk_progress_keep(cd);
 }

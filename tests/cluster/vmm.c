@@ -29,6 +29,7 @@
 #include "tests/cluster/fake.h"
 #include "tests/cluster/target.h"
 
+#define IDLE_MS	  5000	 /* between the writes of a guest whose name begins with "idle" */
 #define COPY_BPMS 10000u /* bytes that it seems to send in a ms */
 
 static char name[64], state[16] = "starting";
@@ -346,7 +347,7 @@ int main(int argc, char **argv)
 	while (!stopping) {
 		struct pollfd pfd = { .fd = cl_ctl_server_fd(server), .events = POLLIN };
 
-		poll(&pfd, 1, FAKE_TICK_MS);
+		poll(&pfd, 1, is("running") && !strncmp(name, "idle", 4) ? IDLE_MS : FAKE_TICK_MS);
 		cl_ctl_server_service(server);
 		if (is("migrating"))
 			source_step();

@@ -10,6 +10,7 @@
  * VM_CLAIM is the word of whoever has seen the other log: clusterctl, or an operator.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/settings/field.h"
 #include "clusterd/core/vm/machine_type.h"
 
 #include <errno.h>
@@ -63,7 +64,8 @@ void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, 
 	core_spec_copy(&cmd->vm, &vm->config);
 	core_str_copy(cmd->target, sizeof(cmd->target), st->name);
 	cmd->policy = vm->policy;
-	cmd->set = CORE_SET_VM_ALL & ~POLICY_STAYS;
+	/* Newer settings only where they are used: the other cluster may not know them. */
+	cmd->set = (CORE_SET_VM_ALL | core_fields_customized(CORE_SCOPE_POLICY, &vm->policy)) & ~(uint64_t)POLICY_STAYS;
 	cmd->generation = vm->generation;
 	cmd->cpu = vm->cpu;
 	cmd->guest = (struct core_guest){ vm->devices, vm->numa, vm->hyperv, vm->map_mib, vm->grant_mib, vm->reverts, vm->machine_version };

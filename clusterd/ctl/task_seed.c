@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The work of `vm cloud-init`: attaches a new seed disk to a stopped VM, then detaches the old
+ * ones. The file name and the instance ID follow from the data, so a repeated task completes a
+ * failed one.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "clusterd/core/objects.h"
+#include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/seed.h"
+#include "clusterd/system/paths.h"
+#include "common/cl_cleanup.h"
+
+#define FAT_LABEL_OFFSET 43
+#define SEED_LABEL	 "CIDATA     "
+
+struct seed {
+	const char *vm, *volume;
+	char file[CL_NAME_MAX + 32];
+	uint8_t image[CTL_SEED_BYTES];
+};
+
+static int seed_build(const struct ctl *ctl, const json_t *request, struct seed *seed)
+{
+	const char *user = ctl_text(request, "user_data"),
+		   *network = ctl_text(request, "network_config");
+	unsigned long long hash =
+		cl_hash64(cl_hash64(0, user, strlen(user)), network, strlen(network));
+	char meta[2 * CL_NAME_MAX + 64];
+	int len = snprintf(meta, sizeof(meta), "instance-id: %s-%016llx\nlocal-hostname: %s\n",
+			   seed->vm, hash, seed->vm);
+	const struct ctl_seed_file files[] = {
+		{ "user-data", user, strlen(user) },
+		{ "meta-data", meta, (size_t)len },
+		{ "network-config", network, strlen(network) },
+	};
+
+	(void)snprintf(seed->file, sizeof(seed->file), "%s-seed-%016llx.img", seed->vm, hash);
+	if (ctl_seed_build(seed->image, files, network[0] ? 3 : 2) < 0)
+		return ctl_error(ctl, CTL_FAILED, "EFBIG",
+				 "the cloud-init data exceeds the limit of 1000 KiB");
+	return CTL_OK;
+}
+
+static int seed_attach(struct ctl *ctl, const struct seed *seed)
+{
+	CL_CLEANUP_CLOSE int volume = cd_volume_open(seed->volume);
+	char path[CD_PATH_MAX];
+	bool existed;
+	int rc = volume;
+
+	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s/%s", seed->volume, seed->file);
+	existed = access(path, F_OK) == 0; /* with the same data, possibly as another VM's disk */
+	if (rc >= 0 && !existed)
+		rc = cd_file_write(path, 0600, seed->image, sizeof(seed->image));
+	if (rc < 0)
+		return ctl_error(ctl, CTL_FAILED, "EIO", "cannot write %s: %s", path,
+				 strerror(-rc));
+	rc = ctl_change(ctl,
+			json_pack("{s:s s:s s:s s:s s:b}", "do", "vm-disk-add", "name", seed->vm,
+				  "volume", seed->volume, "path", seed->file, "readonly", 1));
+	if (rc == CTL_FAILED && !existed)
+		(void)unlink(path);
+	return rc;
+}
+
+/* Leaves a disk that is not a seed alone.  Deletes the file only if Holdfast named it. */
+static int old_seed_detach(struct ctl *ctl, const char *vm, const json_t *disk)
+{
+	char name[CL_NAME_MAX + CORE_PATH_MAX], path[CD_PATH_MAX], label[sizeof(SEED_LABEL)] = "";
+	const char *file = ctl_text(disk, "path");
+	CL_CLEANUP_CLOSE int fd = -1;
+	int rc;
+
+	if (!json_is_true(json_object_get(disk, "readonly")) || !ctl_text(disk, "volume")[0])
+		return CTL_OK;
+	(void)snprintf(name, sizeof(name), "%s/%s", ctl_text(disk, "volume"), file);
+	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s", name);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0 || pread(fd, label, sizeof(label) - 1, FAT_LABEL_OFFSET) < 0)
+		return ctl_error(ctl, CTL_FAILED, "EIO",
+				 "cannot check whether disk %s is an old seed: %s", name,
+				 strerror(errno));
+	close(cl_steal_fd(&fd));
+	if (strcmp(label, SEED_LABEL) != 0)
+		return CTL_OK;
+	rc = ctl_change(
+		ctl, json_pack("{s:s s:s s:s}", "do", "vm-disk-remove", "name", vm, "disk", name));
+	if (rc == CTL_OK && strncmp(file, vm, strlen(vm)) == 0 &&
+	    strncmp(file + strlen(vm), "-seed", 5) == 0)
+		(void)unlink(path);
+	return rc;
+}
+
+static bool is_new_seed(const struct seed *seed, const json_t *disk)
+{
+	return strcmp(ctl_text(disk, "path"), seed->file) == 0;
+}
+
+static int disks_change(struct ctl *ctl, struct seed *seed, const json_t *disks)
+{
+	bool attached = false;
+	int rc;
+
+	seed->volume = ctl_text(json_array_get(disks, 0), "volume");
+	if (!seed->volume[0])
+		return ctl_error(ctl, CTL_FAILED, "EINVAL",
+				 "VM %s: cloud-init needs the first disk on a volume", seed->vm);
+	for (size_t i = 0; i < json_array_size(disks); i++)
+		attached |= is_new_seed(seed, json_array_get(disks, i));
+	rc = attached ? CTL_OK : seed_attach(ctl, seed);
+	for (size_t i = 0; rc == CTL_OK && i < json_array_size(disks); i++)
+		if (!is_new_seed(seed, json_array_get(disks, i)))
+			rc = old_seed_detach(ctl, seed->vm, json_array_get(disks, i));
+	return rc;
+}
+
+int ctl_task_seed_replace(struct ctl *ctl, const json_t *request)
+{
+	static struct seed seed;
+	json_t *status, *vm;
+	int rc;
+
+	seed.vm = ctl_text(request, "name");
+	rc = seed_build(ctl, request, &seed);
+	if (rc == CTL_OK)
+		rc = ctl_vm_get(ctl, seed.vm, &status, &vm);
+	if (rc != CTL_OK)
+		return rc;
+	rc = disks_change(ctl, &seed, json_object_get(vm, "disks"));
+	json_decref(status);
+	if (rc == CTL_OK)
+		printf("VM %s: cloud-init data set for the next start\n", seed.vm);
+	return rc;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See scope.h.  A worker may read the cluster's status, and change only the VM of its task. */
+#include "clusterd/tasks/scope.h"
+
+#include <string.h>
+
+#include "clusterd/system/field.h"
+
+static bool has(const json_t *object, const char *key, const char *value)
+{
+	return strcmp(cd_field_text(object, key), value) == 0;
+}
+
+/* A kernel, an initrd or a disk outside the volumes would be any file of the node. */
+static bool stays_on_volume(const json_t *request, const char *volume)
+{
+	const json_t *disks = json_object_get(request, "disks");
+
+	for (size_t i = 0; i < json_array_size(disks); i++)
+		if (!has(json_array_get(disks, i), "volume", volume))
+			return false;
+	return has(request, "kernel", "") && has(request, "initrd", "");
+}
+
+bool cd_task_scope_allows(const json_t *task, const json_t *request)
+{
+	if (has(request, "do", "status") || has(request, "do", "volume-state") ||
+	    has(request, "do", "job"))
+		return true;
+	if (!has(request, "name", cd_field_text(task, "name")))
+		return false;
+	if (has(task, "do", "vm-import"))
+		return (has(request, "do", "vm-check") || has(request, "do", "vm-create")) &&
+		       stays_on_volume(request, cd_field_text(task, "volume"));
+	if (has(task, "do", "vm-backup"))
+		return has(request, "do", "vm-agent") &&
+		       (has(request, "action", "fsfreeze") || has(request, "action", "fsthaw"));
+	return has(task, "do", "vm-cloud-init") &&
+	       (has(request, "do", "vm-disk-add") || has(request, "do", "vm-disk-remove"));
+}

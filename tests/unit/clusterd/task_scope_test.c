@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* clusterd/tasks/scope.c */
+#include "clusterd/tasks/scope.h"
+#include "tests/unit/unit.h"
+
+/* Takes over `members`. */
+static bool allows(const char *work, const char *verb, const char *vm, json_t *members)
+{
+	json_auto_t *task = json_pack("{s:s s:s s:s}", "do", work, "name", "web", "volume", "vol1");
+	json_auto_t *request = json_pack("{s:s s:s}", "do", verb, "name", vm);
+
+	json_object_update_new(request, members);
+	return cd_task_scope_allows(task, request);
+}
+
+static json_t *disk_on(const char *volume)
+{
+	return json_pack("{s:[{s:s*}]}", "disks", "volume", volume);
+}
+
+static void imports(void)
+{
+	CU_ASSERT_TRUE(allows("vm-import", "vm-create", "web", disk_on("vol1")));
+	CU_ASSERT_FALSE(allows("vm-import", "vm-create", "db", disk_on("vol1")));
+	CU_ASSERT_FALSE(allows("vm-import", "vm-create", "web", disk_on("vol2")));
+	CU_ASSERT_FALSE(allows("vm-import", "vm-create", "web", disk_on(NULL)));
+	CU_ASSERT_FALSE(
+		allows("vm-import", "vm-create", "web", json_pack("{s:s}", "initrd", "/x")));
+	CU_ASSERT_FALSE(allows("vm-import", "node-run", "web", NULL));
+}
+
+static void copies(void)
+{
+	CU_ASSERT_TRUE(allows("vm-export", "status", "", NULL));
+	CU_ASSERT_FALSE(allows("vm-export", "vm-disk-remove", "web", NULL));
+	CU_ASSERT_TRUE(
+		allows("vm-backup", "vm-agent", "web", json_pack("{s:s}", "action", "fsthaw")));
+	CU_ASSERT_FALSE(
+		allows("vm-backup", "vm-agent", "web", json_pack("{s:s}", "action", "exec")));
+}
+
+UNIT_MAIN("task scope", { "imports", imports }, { "exports and backups", copies })
