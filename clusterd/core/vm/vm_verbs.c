@@ -99,6 +99,10 @@ void core_op_vm_create(struct core_state *st, const struct core_command *cmd,
 static void vm_job(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		   struct core_answer *ans)
 {
+	struct core_job *replaced = (struct core_job *)core_job_find(st, vm->job);
+
+	if (replaced && st->level >= CORE_LEVEL_R3)
+		replaced->cancel = true; /* not counted as a failure */
 	if (!CORE_MUTANT(541))
 		core_job_end(st, &vm->job, false, "replaced by a later command");
 	vm->job = core_job_new(st, cmd->timeout_s ? CORE_CMD_VM_STOP : cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
