@@ -15,9 +15,10 @@ from run import NAMESPACES, reap_orphans
 
 IMAGE = "/clusterstorage/vol1/source.raw"
 URL = "http://127.0.0.1:8099"
+TRUSTED = "/etc/ssl/certs/ca-certificates.crt"
 # Sends half of the image, and the rest once the file /run/NAME exists.
 SERVER = f"""
-import http.server, os, time
+import http.server, os, ssl, time
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         if "missing" in self.path:
@@ -31,6 +32,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
             time.sleep(0.05)
         self.wfile.write(data[len(data) // 2:])
 server = http.server.ThreadingHTTPServer(("127.0.0.1", 8099), Handler)
+if not os.fork():
+    server.serve_forever()
+server = http.server.ThreadingHTTPServer(("127.0.0.1", 8443), Handler)
+tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+tls.load_cert_chain("/shared/tls.crt", "/shared/tls.key")
+server.socket = tls.wrap_socket(server.socket, server_side=True)
 if not os.fork():
     server.serve_forever()
 """
@@ -87,8 +94,46 @@ def backup_from_another_node(c):
     c.shell(c.nodes[1], f"test -s {done(c, start(c, 'backup', 'web', '/srv/web'))['text']}")
 
 
+def cloud_init_of_a_clone(c):
+    c.must(c.nodes[0], "vm", "clone", "a", "copy")
+    for word in "first", "second", "second":
+        c.shell(c.nodes[0], f"echo 'fqdn: {word}' > /run/user-data")
+        done(c, start(c, "cloud-init", "copy", "/run/user-data"))
+        _, seed = imported(c, "copy")["disks"]
+        c.shell(c.nodes[0], f"grep -q 'fqdn: {word}' /clusterstorage/vol2/{seed['path']}")
+    assert c.shell(c.nodes[0], "ls /clusterstorage/vol2").count("copy-seed") == 1
+    c.shell(c.nodes[0], "grep -q 'hostname: seeded' /clusterstorage/vol2/a-seed.img")
+    assert c.ctl(c.nodes[0], "vm", "cloud-init", "web", "/run/user-data").body["code"] == "EBUSY"
+
+
+def paused_migration_and_deadline(c):
+    c.call(c.nodes[1], "guest", "web", [4, 77, 0, 8, 1], 30)  # leaves a stamp in memory
+    c.must(c.nodes[0], "vm", "pause", "web")
+    for node in c.nodes[2], c.nodes[1]:
+        c.must(c.nodes[0], "vm", "migrate", "web", "--to", node)
+        c.shell(node, "grep -q 'kept paused' /run/holdfast/vm/web/vmm.log")
+    c.must(c.nodes[0], "vm", "resume", "web")
+    assert c.call(c.nodes[1], "guest", "web", [5], 30)[0] == 77
+    stop = c.must(c.nodes[0], "vm", "stop", "web", "--timeout", "1", "--force", "--no-wait")
+    assert done(c, str(stop["job"]))["command"] == "vm-stop"
+
+
+def https(c):
+    url = "https://localhost:8443/tls.raw"
+    assert "(60)" in failed(c, start_import(c, url, "tls"))["error"]  # curl: unknown issuer
+    c.shell(c.nodes[0], f"touch /run/tls.raw && cp /shared/tls.crt {TRUSTED}")
+    done(c, start_import(c, url, "tls"))
+    imported(c, "tls")
+
+
+def certificate_create(stem):
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj",
+                    "/CN=localhost", "-keyout", f"{stem}.key", "-out", f"{stem}.crt"],
+                   check=True, capture_output=True)
+
+
 def bad_input(c):
-    for to in "/run/x", "vol1/../x", "vol1", "nowhere/x", "/srv/" + "x" * 200, URL:
+    for to in "/run/x", "vol1/../x", "vol1", "nowhere/x", "/srv/" + "x" * 600, URL:
         assert c.ctl(c.nodes[0], "vm", "export", "a", to, "--background").status == 1, to
     assert c.ctl(c.nodes[0], "task", "cancel", "999999").body["code"] == "ENOENT"
     failed(c, start_import(c, "vol1/missing.raw", "x"))
@@ -127,10 +172,14 @@ def main():
     c = Cluster(backend, f"{options.build}/tests/operations/guest.bzImage")
     try:
         c.create()
+        for name in "tls", "other":
+            certificate_create(f"{backend.base}/shared/{name}")
+        c.shell(c.nodes[0], f"install -D /shared/other.crt {TRUSTED}")
         shutil.copy("/usr/bin/curl", f"{backend.base}/shared")  # the nodes have only libcurl
         c.shell(c.nodes[0], f"cp /shared/curl /usr/bin && head -c 2M /dev/urandom > {IMAGE} && "
                             f"python3 -c '{SERVER}' > /dev/null 2>&1 < /dev/null")
-        for check in import_and_export, backup_from_another_node, bad_input, cancel_and_restart:
+        for check in (import_and_export, backup_from_another_node, cloud_init_of_a_clone,
+                      paused_migration_and_deadline, https, bad_input, cancel_and_restart):
             check(c)
             print(f"ok {check.__name__}")
         print(c.shell(c.nodes[0], "clusterctl task list"))
