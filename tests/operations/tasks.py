@@ -8,7 +8,7 @@ import subprocess
 import sys
 from types import SimpleNamespace
 
-from cluster import Cluster, wait_until
+from cluster import Cluster, NodeError, wait_until
 from native.backend import Native, unavailable
 from operations import MACHINE
 from run import NAMESPACES, reap_orphans
@@ -106,12 +106,20 @@ def cloud_init_of_a_clone(c):
     assert c.ctl(c.nodes[0], "vm", "cloud-init", "web", "/run/user-data").body["code"] == "EBUSY"
 
 
+def answers(c, node, vm):
+    try:
+        c.call(node, "guest", vm, [5], 0.5)
+    except NodeError:
+        return False
+    return True
+
+
 def paused_migration_and_deadline(c):
     c.call(c.nodes[1], "guest", "web", [4, 77, 0, 8, 1], 30)  # leaves a stamp in memory
     c.must(c.nodes[0], "vm", "pause", "web")
     for node in c.nodes[2], c.nodes[1]:
         c.must(c.nodes[0], "vm", "migrate", "web", "--to", node)
-        c.shell(node, "grep -q 'kept paused' /run/holdfast/vm/web/vmm.log")
+        assert not answers(c, node, "web")
     c.must(c.nodes[0], "vm", "resume", "web")
     assert c.call(c.nodes[1], "guest", "web", [5], 30)[0] == 77
     stop = c.must(c.nodes[0], "vm", "stop", "web", "--timeout", "1", "--force", "--no-wait")

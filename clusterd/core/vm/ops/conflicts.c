@@ -52,10 +52,11 @@ static const struct conflict {
 	{ CORE_ACTIVITY_DISCARD, DISK_CHANGES | CORE_INTENT_START,
 	  ": the saved state is being deleted" LATER },
 	{ CORE_ACTIVITY_GROW_VHDX, CORE_INTENT_START, " is growing" LATER },
-	{ CORE_ACTIVITY_GROW_NOTIFY, CORE_INTENT_MIGRATE, " is growing" LATER },
+	{ CORE_ACTIVITY_GROW_NOTIFY, CORE_INTENT_MIGRATE,
+	  ": the guest is being notified of the new size" LATER },
 	{ CORE_ACTIVITY_OFFLINE_MERGE, CORE_INTENT_START, ": a checkpoint is being merged" LATER },
 	{ CORE_ACTIVITY_CLONE_SOURCE, DISK_CHANGES | CORE_INTENT_START | CORE_INTENT_DELETE,
-	  " is being cloned" LATER },
+	  " is being cloned to VM " },
 	{ CORE_ACTIVITY_PAUSED_LOCAL, CORE_INTENT_MIGRATE,
 	  " is paused and has no disk on a volume; run `vm resume` first" },
 };
@@ -108,15 +109,16 @@ bool core_grow_rewrites(const struct core_state *st, const struct core_vm *vm)
 	       core_disk_format(vm->config.disks[vm->grow.disk].path) == CORE_DISK_FORMAT_VHDX;
 }
 
-static bool is_clone_source(const struct core_state *st, const struct core_vm *vm)
+/* The VM that is being created from vm, or NULL. */
+static const struct core_vm *clone_of(const struct core_state *st, const struct core_vm *vm)
 {
 	CORE_EACH_BUSY_VM(st, i)
 	{
 		if (st->vms[i].state == CORE_VM_CREATING &&
 		    st->vms[i].from == core_vm_index(st, vm) + 1)
-			return true;
+			return &st->vms[i];
 	}
-	return false;
+	return NULL;
 }
 
 static bool has_effect(const struct core_state *st, const struct core_vm *vm,
@@ -138,7 +140,7 @@ static bool derived(const struct core_state *st, const struct core_vm *vm,
 		return vm->op.step == CORE_STEP_MERGE && !vm->op.files.live &&
 		       has_effect(st, vm, CORE_FX_DISK_MERGE) && !CORE_MUTANT(274);
 	case CORE_ACTIVITY_CLONE_SOURCE:
-		return is_clone_source(st, vm) && !CORE_MUTANT(233);
+		return clone_of(st, vm) && !CORE_MUTANT(233);
 	case CORE_ACTIVITY_PAUSED_LOCAL:
 		return vm->power.suspend.step &&
 		       (!vm->config.disk_count || vm->config.disks[0].volume == CORE_NONE);
@@ -191,6 +193,9 @@ void core_vm_conflict_check(const struct core_state *st, const struct core_vm *v
 	if (c && c->activity & ON_ONE_DISK)
 		CORE_REFUSE(ans, EBUSY, "VM ", vm->config.name, ": disk ",
 			    vm->config.disks[busy_disk(vm, c->activity)].path, c->text);
+	if (c && c->activity == CORE_ACTIVITY_CLONE_SOURCE)
+		CORE_REFUSE(ans, EBUSY, "VM ", vm->config.name, c->text,
+			    clone_of(st, vm)->config.name, LATER);
 	if (c)
 		CORE_REFUSE(ans, EBUSY, "VM ", vm->config.name, c->text);
 }
