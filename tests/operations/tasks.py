@@ -121,7 +121,7 @@ def paused_migration_and_deadline(c):
         c.must(c.nodes[0], "vm", "migrate", "web", "--to", node)
         assert not answers(c, node, "web")
     c.must(c.nodes[0], "vm", "resume", "web")
-    assert c.call(c.nodes[1], "guest", "web", [5], 30)[0] == 77
+    assert c.call(c.nodes[1], "guest", "web", [5], 30)[:2] == [0, 77]  # errors, stamp
     stop = c.must(c.nodes[0], "vm", "stop", "web", "--timeout", "1", "--force", "--no-wait")
     assert done(c, str(stop["job"]))["command"] == "vm-stop"
 
