@@ -12,6 +12,7 @@ clusterd_core_sources = \
 	clusterd/core/explain/text.c clusterd/core/explain/text.h clusterd/core/explain/reason_code.h clusterd/core/explain/why.c \
 	clusterd/core/explain/words.c clusterd/core/compat/policy_positional.c clusterd/core/compat/vm_positional.c clusterd/core/compat/vm_positional.h \
 	clusterd/core/vm/settings/field.c clusterd/core/vm/settings/field.h clusterd/core/vm/settings/fields.h clusterd/core/vm/settings/device_count.c clusterd/core/vm/settings/device_count.h \
+	clusterd/core/vm/settings/pending_policy.c \
 	clusterd/core/vm/settings/pending.c clusterd/core/vm/settings/pending.h clusterd/core/vm/settings/tagged.c clusterd/core/vm/settings/tagged.h \
 	clusterd/core/forecast/loads.c clusterd/core/forecast/loads.h clusterd/core/forecast/model.h clusterd/core/forecast/pace.c clusterd/core/forecast/pace.h \
 	clusterd/core/forecast/plan.c clusterd/core/forecast/plan.h clusterd/core/forecast/spare.c \
@@ -28,6 +29,7 @@ clusterd_core_sources = \
 	clusterd/core/vm/migrate.c clusterd/core/vm/update.c clusterd/core/vm/pass_through.c clusterd/core/vm/transfer.c clusterd/core/vm/transfer.h clusterd/core/vm/moves.c clusterd/core/vm/moves.h clusterd/core/vm/nets.c clusterd/core/vm/nets.h clusterd/core/vm/place.c \
 	clusterd/core/vm/place.h clusterd/core/vm/processor.c clusterd/core/vm/processor.h clusterd/core/vm/policy.c clusterd/core/vm/policy.h clusterd/core/vm/rename.c clusterd/core/vm/restart.c clusterd/core/vm/sound.c \
 	clusterd/core/vm/ops/conflicts.c clusterd/core/vm/ops/conflicts.h clusterd/core/vm/ops/op.h clusterd/core/vm/ops/ops.c clusterd/core/vm/ops/ops.h \
+	clusterd/core/vm/ops/deadline.c clusterd/core/vm/ops/encoding.c clusterd/core/vm/ops/kinds.h \
 	clusterd/core/vm/ops/reboot.c clusterd/core/vm/ops/save.c clusterd/core/vm/ops/suspend.c clusterd/core/vm/ops/vm_power.c clusterd/core/vm/ops/vm_power.h \
 	clusterd/core/capacity/lease_slot.c clusterd/core/capacity/lease_slot.h \
 	clusterd/core/capacity/idle.c clusterd/core/capacity/idle.h clusterd/core/capacity/lookup.c clusterd/core/capacity/lookup.h \

@@ -478,6 +478,9 @@ static void code_command(struct coder *c, struct core_command *cmd)
 			tail_end(c, cmd->guest.machine_version == CORE_MACHINE_VERSION);
 		}
 		break;
+	case CORE_CMD_VM_STOP_TIMED:
+		code_u32(c, &cmd->timeout_s);
+		break;
 	case CORE_CMD_VM_POWER:
 		code_u8(c, &cmd->vm_action);
 		if (c->r && cmd->vm_action >= CORE_ACTIONS)

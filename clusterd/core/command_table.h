@@ -53,6 +53,7 @@ CORE_VERB(VM_SET, "vm-set", CORE_HAS_NAME | CORE_HAS_POLICY, .vm = core_op_vm_se
 CORE_VERB(VM_START, "vm-start", CORE_HAS_NAME | CORE_HAS_TARGET | CORE_HAS_FORCE,
 	  .vm = core_op_vm_start)
 CORE_VERB(VM_STOP, "vm-stop", CORE_HAS_NAME | CORE_HAS_FORCE, .vm = core_op_vm_stop)
+CORE_VERB(VM_STOP_TIMED, "vm-stop-timed", CORE_HAS_NAME, .vm = core_op_vm_stop)
 CORE_VERB(VM_POWER, "vm-power", CORE_HAS_NAME, .vm = core_op_vm_power)
 CORE_VERB(VM_DELETE, "vm-delete", CORE_HAS_NAME, .vm = core_op_vm_delete)
 CORE_VERB(VM_MIGRATE, "vm-migrate", CORE_HAS_NAME | CORE_HAS_TARGET | CORE_HAS_METHOD,

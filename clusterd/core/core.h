@@ -242,6 +242,7 @@ struct core_state {
 	uint16_t service_count;
 	uint32_t job_count; /* 0 while the table is a ring (task/task.h) */
 	uint32_t job_next;
+	struct core_task_totals job_totals;
 	uint32_t trace_next;
 	uint64_t trace_total;
 	const char *told; /* what came with the entry being applied, or NULL; not in snapshots */
@@ -354,6 +355,7 @@ enum core_command_kind {
 	CORE_CMD_INTERNAL_LAST = CORE_CMD_WITNESS_REACH,
 	/* further commands of operators; from CORE_LEVEL_R3 on */
 	CORE_CMD_SECOND_RANGE = 95,
+	CORE_CMD_VM_STOP_TIMED, /* name, timeout_s */
 	CORE_CMD_KINDS,
 };
 
@@ -423,6 +425,7 @@ struct core_command {
 	bool shutdown, keep_out, unfence; /* NODE_PAUSE, NODE_CUT, NODE_RESUME; from CORE_LEVEL_R3 on */
 	uint8_t method;
 	uint8_t vm_action; /* enum core_vm_action */
+	uint32_t timeout_s; /* VM_STOP_TIMED: until the power-off */
 	uint8_t exit;
 	uint8_t trouble; /* enum core_trouble */
 	uint8_t space; /* enum core_space */

@@ -162,6 +162,7 @@ static const struct core_edit *edit_before(const struct core_edits *e, uint32_t 
 static bool is_edit(uint8_t kind)
 {
 	return kind != CORE_CMD_BATCH_PART && kind != CORE_CMD_VM_START && kind != CORE_CMD_VM_STOP && kind != CORE_CMD_VM_POWER &&
+	       kind != CORE_CMD_VM_STOP_TIMED &&
 	       kind != CORE_CMD_VM_MIGRATE && kind != CORE_CMD_VM_MEMORY;
 }
 

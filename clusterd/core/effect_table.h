@@ -53,7 +53,7 @@ CORE_EFFECT(DISK_DELETE, "disk-delete")
  * generation that a disk has had, or 0: a start needs a higher one
  */
 CORE_EFFECT(VM_START, "vm-start")
-/* vm, generation: ACPI shutdown, bounded; flags FORCE: quit. DONE: no process */
+/* vm, generation: ACPI shutdown, bounded; flags FORCE: quit; KEEP: FAILED instead of a power-off at the bound. DONE: no process */
 CORE_EFFECT(VM_STOP, "vm-stop")
 /* vm, generation: no process with a generation <= this remains */
 CORE_EFFECT(VM_KILL, "vm-kill")
@@ -68,7 +68,7 @@ CORE_EFFECT(VM_MIGRATE, "vm-migrate")
 CORE_EFFECT(VM_AWAIT, "vm-await")
 /* vm, flags COMMITTED or not: COMMITTED DONE: no process here; else DONE: running here again */
 CORE_EFFECT(VM_FINISH, "vm-finish")
-/* vm, generation: DONE: running here */
+/* vm, generation: DONE: running here.  Flag KEEP, also for VM_RESTORE: the guest stays paused */
 CORE_EFFECT(VM_RESUME, "vm-resume")
 /* vm, generation: DONE: saved on the volume, paused; values[0] = bytes */
 CORE_EFFECT(VM_SAVE, "vm-save")

@@ -5,6 +5,7 @@
  * was seen and what is allowed.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/node/shutdown.h"
 #include "clusterd/core/service/services.h"
 
@@ -442,7 +443,8 @@ static void on_vm(struct core_state *st, const struct verb *verb, const struct c
 		ans->job = vm->job;
 		return;
 	}
-	verb->vm(st, vm, cmd, ans);
+	if (core_ops_check(st, vm, cmd, ans))
+		verb->vm(st, vm, cmd, ans);
 }
 
 static void on_service(struct core_state *st, const struct verb *verb, const struct core_command *cmd,
@@ -463,7 +465,7 @@ void core_operator(struct core_state *st, const struct core_command *cmd,
 	if (cmd->kind != CORE_CMD_INIT && !st->name[0])
 		REFUSE(ret_answer, EINVAL, "there is no cluster yet");
 	core_meant_check(st, cmd, ret_answer);
-	if (ret_answer->err)
+	if (ret_answer->err || (verb->run && !core_ops_check(st, NULL, cmd, ret_answer)))
 		return;
 	if (verb->run)
 		verb->run(st, cmd, ret_answer);

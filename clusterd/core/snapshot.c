@@ -203,19 +203,22 @@ static void code_settings(struct coder *c, struct core_vm *vm)
 /* The virtual hardware that the guest has, and the operations on it; from CORE_LEVEL_R2 on. */
 static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 {
-	core_positional_grow_code(c, &vm->grow);
+	if (level < CORE_LEVEL_R3)
+		core_positional_grow_code(c, &vm->grow);
 	code_limit8(c, &vm->devices, CORE_GUEST_ALL);
 	core_processor_code(c, &vm->cpu);
 	code_limit8(c, &vm->numa, CORE_NUMA_MAX);
 	code_bool(c, &vm->hyperv);
 	code_u32(c, &vm->map_mib), code_u32(c, &vm->grant_mib), code_u64(c, &vm->grant_seq);
-	core_positional_op_code(c, vm);
+	if (level < CORE_LEVEL_R3)
+		core_positional_op_code(c, vm);
 	code_limit16(c, &vm->from, CORE_VMS_MAX);
 	for (uint8_t i = 0; i < vm->config.disk_count; i++)
 		code_limit8(c, &vm->config.disks[i].bay, CORE_BAYS);
 	for (uint8_t i = 0; i < vm->config.net_count; i++)
 		code_bool(c, &vm->config.nets[i].bay);
-	core_positional_limits_code(c, &vm->limits);
+	if (level < CORE_LEVEL_R3)
+		core_positional_limits_code(c, &vm->limits);
 	core_layers_code(c, &vm->layers);
 	code_u32(c, &vm->reverts);
 	core_layers_more_code(c, &vm->layers);

@@ -205,18 +205,6 @@ void core_disk_none(const struct core_state *st, const struct core_vm *vm, const
 	}
 }
 
-const struct core_vm *core_vm_copied(const struct core_state *st, const struct core_vm *vm)
-{
-	uint16_t number = (uint16_t)(core_vm_index(st, vm) + 1);
-
-	if (CORE_MUTANT(233))
-		return NULL;
-	CORE_EACH_BUSY_VM(st, i)
-		if (st->vms[i].state == CORE_VM_CREATING && st->vms[i].from == number)
-			return &st->vms[i];
-	return NULL;
-}
-
 struct core_cause core_transfer_cause(const struct core_vm *vm)
 {
 	static const uint16_t whys[] = { [CORE_TRANSFER_COMING] = CORE_WHY_TRANSFER_COMING, [CORE_TRANSFER_WHOLE] = CORE_WHY_TRANSFER_WHOLE,
@@ -239,16 +227,9 @@ void core_transfer_check(const struct core_vm *vm, struct core_answer *ans)
 
 void core_disks_busy(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
 {
-	const struct core_vm *copy = core_vm_copied(st, vm);
-	const char *name = vm->config.name;
-
-	core_vm_conflict_check(vm, CORE_INTENT_CHANGE, ans);
+	core_vm_conflict_check(st, vm, CORE_INTENT_CHANGE, ans);
 	if (!ans->err)
 		core_transfer_check(vm, ans);
-	if (ans->err)
-		return;
-	if (copy)
-		REFUSE(ans, EBUSY, "VM ", name, " is being cloned to VM ", copy->config.name, "; try again when that is done");
 }
 
 bool core_vm_held(const struct core_state *st, const struct core_vm *vm)

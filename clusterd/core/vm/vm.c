@@ -182,7 +182,7 @@ static void stop_start(struct core_state *st, uint16_t index)
 	if (!fx)
 		return;
 	fx->generation = vm->generation;
-	fx->flags = vm->force ? CORE_FLAG_FORCE : 0;
+	fx->flags = vm->force ? CORE_FLAG_FORCE : vm->power.off_ms ? CORE_FLAG_KEEP : 0;
 	if (vm->power.reboot.active && vm->state == CORE_VM_STOPPING)
 		return; /* the reboot remains the cause */
 	if (vm->restart && vm->run)
@@ -282,6 +282,10 @@ static void stop_result(struct core_state *st, struct core_vm *vm, const struct 
 		core_vm_copy_ended(st, vm, fx->node, CORE_WHY_VM_STOPPED, false, 0);
 		break;
 	case CL_FAILED:
+		if (fx->flags & CORE_FLAG_KEEP) { /* the guest is asked again */
+			vm->retry_ms = st->now_ms + st->timing.retry_ms;
+			break;
+		}
 		if (vm->force || vm->power.reboot.active) {
 			vm->retry_ms = core_retry_wrong(st, &vm->wrong_ms);
 			core_trace_add(
