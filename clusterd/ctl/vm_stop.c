@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "clusterd/core/level.h"
 #include "clusterd/ctl/result.h"
 
 #define REPLY_MS	 30000
@@ -33,7 +34,8 @@ static int power_off(struct ctl *ctl, const char *name, json_int_t *job)
 	return CTL_OK;
 }
 
-int ctl_vm_stop(struct ctl *ctl)
+/* Below functional level 9 this process keeps the deadline. */
+static int stop_and_wait(struct ctl *ctl)
 {
 	const char *name = ctl->argv[0];
 	json_auto_t *reply = NULL;
@@ -41,10 +43,8 @@ int ctl_vm_stop(struct ctl *ctl)
 	json_int_t job;
 	int rc;
 
-	if (!ctl->force || !ctl->command_timeout || ctl->plan || ctl->no_wait)
+	if (ctl->no_wait)
 		return ctl_change_named(ctl);
-	if (!ctl_name_arg(ctl, 0))
-		return CTL_USAGE;
 	/* The forced request reports any refusal, and also stops a VM that cannot shut down. */
 	if (ctl_ask(ctl, stop_request(name, false), REPLY_MS, &reply) < 0 ||
 	    !ctl_number(reply, "job"))
@@ -56,4 +56,28 @@ int ctl_vm_stop(struct ctl *ctl)
 	if (ctl->timeout_s < POWER_OFF_WAIT_S)
 		ctl->timeout_s = POWER_OFF_WAIT_S;
 	return rc == CTL_OK ? ctl_result_wait(ctl, job, "vm-stop", name) : rc;
+}
+
+int ctl_vm_stop(struct ctl *ctl)
+{
+	json_t *status, *vm, *request;
+	bool by_cluster;
+	int rc;
+
+	if (!ctl->force || !ctl->command_timeout || ctl->plan)
+		return ctl_change_named(ctl);
+	if (!ctl_name_arg(ctl, 0))
+		return CTL_USAGE;
+	rc = ctl_vm_get(ctl, ctl->argv[0], &status, &vm);
+	if (rc != CTL_OK)
+		return rc;
+	by_cluster = ctl_number(status, "level") >= CORE_LEVEL_R3 &&
+		     strcmp(ctl_text(vm, "state"), "stopped") != 0;
+	json_decref(status);
+	if (!by_cluster)
+		return stop_and_wait(ctl);
+	request = stop_request(ctl->argv[0], true);
+	json_object_set_new(request, "timeout_s", json_integer(ctl->timeout_s));
+	ctl->timeout_s += POWER_OFF_WAIT_S;
+	return ctl_change(ctl, request);
 }

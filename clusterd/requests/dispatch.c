@@ -65,6 +65,7 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 {
 	const char *name = named ? cd_request_name(call, request, "name") : "";
 	const char *target = cd_field_text(request, "to"), *method = cd_field_text(request, "method");
+	const json_t *timeout = json_object_get(request, "timeout_s");
 	struct core_command *cmd;
 
 	/* For a VM the cluster can choose the node; a volume's new owner must be named. */
@@ -84,7 +85,14 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 				   cd_state(cd)->level, CORE_LEVEL_R2);
 		return;
 	}
-	if (kind == CORE_CMD_VM_POWER && cd_state(cd)->level < CORE_LEVEL_R3) {
+	if (kind == CORE_CMD_VM_STOP && timeout) {
+		if (json_integer_value(timeout) < 1 || json_integer_value(timeout) > UINT32_MAX) {
+			cd_ipc_reply_error(call, EINVAL, "timeout_s: expected 1 to %u seconds", UINT32_MAX);
+			return;
+		}
+		kind = CORE_CMD_VM_STOP_TIMED;
+	}
+	if ((kind == CORE_CMD_VM_POWER || kind == CORE_CMD_VM_STOP_TIMED) && cd_state(cd)->level < CORE_LEVEL_R3) {
 		cd_ipc_reply_error(call, EOPNOTSUPP, "%s: the cluster's functional level is %u, %u is needed; nothing was changed",
 				   cd_field_text(request, "do"), cd_state(cd)->level, CORE_LEVEL_R3);
 		return;
@@ -110,6 +118,7 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	cmd->keep_out = json_is_true(json_object_get(request, "keep_out"));
 	cmd->unfence = json_is_true(json_object_get(request, "unfence"));
 	cmd->keep = json_is_true(json_object_get(request, "keep_disks")) || json_is_true(json_object_get(request, "with_memory"));
+	cmd->timeout_s = (uint32_t)json_integer_value(timeout);
 	cmd->vm_action = core_vm_action_find(cd_field_text(request, "do"));
 	cmd->method = strcmp(method, "live") == 0    ? CORE_METHOD_LIVE
 		      : strcmp(method, "quick") == 0 ? CORE_METHOD_QUICK

@@ -38,8 +38,6 @@ void cd_request_vm_offer(struct cd *cd, struct cd_ipc_call *call, const json_t *
 		return;
 	}
 	core_transfer_offer(cd_state(cd), vm, cmd, &answer);
-	/* Newer settings only where they are used: the other cluster may not know them. */
-	cmd->set |= core_fields_customized(CORE_SCOPE_POLICY, &vm->policy) & ~(uint32_t)CORE_SET_VM_ALL;
 	len = answer.err ? answer.err : core_command_encode(cmd, entry, sizeof(entry));
 	if (len < 0) {
 		cd_ipc_reply_error(call, (int)-len, "%s", answer.err ? answer.text : strerror((int)-len));
@@ -95,7 +93,10 @@ void cd_request_vm_expect(struct cd *cd, struct cd_ipc_call *call, const json_t 
 	}
 	/* Before it is proposed: a node of an older release could not decode the entry. */
 	core_machine_type_check(cd_state(cd), cmd, &answer);
-	if (answer.err)
+	if (!answer.err && cmd->tagged && cd_state(cd)->level < CORE_LEVEL_R3)
+		cd_ipc_reply_error(call, ENOTSUP, "VM %s has settings, such as tags or a description, that need functional level 9 in cluster %s",
+				   name, cd_state(cd)->name);
+	else if (answer.err)
 		cd_ipc_reply_error(call, -answer.err, "%s", answer.text);
 	else
 		cd_request_vm_propose(cd, call, cmd);

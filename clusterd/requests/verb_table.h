@@ -155,11 +155,13 @@ CTL_COMMAND(ctl_vm_set,
 	    CORE_POLICY_USAGE " [--revert]"
 	    " [--if-unchanged DIGEST] [--plan]")
 CD_CHANGE("vm-rename", CORE_CMD_VM_RENAME, "name:s to:s", ctl_change_named, "vm rename NAME NEW")
+CD_REQUEST("vm-cloud-init", false, "name:s user_data:s network_config:s", cd_request_vm_cloud_init)
+CTL_COMMAND(ctl_vm_cloud_init, "vm cloud-init NAME FILE [--network-config FILE] [--background]")
 CD_REQUEST("vm-clone", false, "name:s to:s volume:s plan:b", cd_request_vm_clone)
 CTL_COMMAND(ctl_vm_clone, "vm clone NAME NEW [--volume VOLUME] [--plan]")
 CD_CHANGE("vm-start", CORE_CMD_VM_START, "name:s to:s force:b", ctl_change_named,
 	  "vm start NAME [--to NODE] [--force]")
-CD_CHANGE("vm-stop", CORE_CMD_VM_STOP, "name:s force:b plan:b", ctl_vm_stop, "vm stop NAME [--force] [--plan]")
+CD_CHANGE("vm-stop", CORE_CMD_VM_STOP, "name:s force:b timeout_s:i plan:b", ctl_vm_stop, "vm stop NAME [--force] [--plan]")
 CD_CHANGE("vm-migrate", CORE_CMD_VM_MIGRATE, "name:s to:s method:live|quick|auto plan:b",
 	  ctl_vm_migrate, "vm migrate NAME [--to NODE] [--live|--quick] [--plan] [--to-cluster ADDRESS] [--volume VOLUME] [--limit 100M] [--keep]")
 CD_REQUEST("vm-offer", false, "name:s", cd_request_vm_offer)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "clusterd/system/ipc_qb.h"
+#include "clusterd/system/ipc_redirect.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
 
@@ -16,6 +17,13 @@ struct cd_ipc_client {
 	char *buf;
 };
 
+static cd_ipc_transport redirected;
+
+void cd_ipc_client_redirect(cd_ipc_transport transport)
+{
+	redirected = transport;
+}
+
 int cd_ipc_client_connect(const char *service, int timeout_ms, struct cd_ipc_client **ret_client)
 {
 	struct cd_ipc_client *client = calloc(1, sizeof(*client));
@@ -24,6 +32,10 @@ int cd_ipc_client_connect(const char *service, int timeout_ms, struct cd_ipc_cli
 
 	if (!client)
 		return -ENOMEM;
+	if (redirected) {
+		*ret_client = client;
+		return 0;
+	}
 	client->buf = malloc(CD_IPC_MSG_MAX);
 	if (!client->buf) {
 		free(client);
@@ -93,6 +105,8 @@ int cd_ipc_client_call(struct cd_ipc_client *client, const json_t *request, int 
 	ssize_t n;
 	int rc;
 
+	if (redirected)
+		return redirected(request, timeout_ms, ret_reply);
 	if (!text)
 		return -ENOMEM;
 	if (strlen(text) > CD_IPC_REQUEST_MAX)
