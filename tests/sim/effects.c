@@ -107,12 +107,6 @@ static bool must_be_heard(uint8_t node, struct sim_run *run)
 	return registers && !sim_may_register(node) && run->waits++ < HEARD_TRIES;
 }
 
-/* Whose leases it may break, as the node knows now. */
-static core_nodes lapsed_now(const struct sim_node *n, const struct sim_run *run)
-{
-	return core_leases_lapsed(&n->r->st, run->fx.vm);
-}
-
 /* The change in the world; 0, or the errno of a failure that changed nothing. */
 static uint16_t run_do(uint8_t node, struct sim_run *run)
 {
@@ -263,7 +257,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		if (fx->kind == CORE_FX_VM_START && sim_policy_sick((unsigned)vm, fx->generation))
 			return EIO;
 		if (fx->kind == CORE_FX_VM_START &&
-		    sim_lease_start(node, (uint32_t)vm, fx->generation, lapsed_now(n, run)))
+		    sim_lease_start(node, (uint32_t)vm, fx->generation, run->fx.vm))
 			return EBUSY;
 		if (fx->kind == CORE_FX_VM_START) {
 			sim_oracle_start(node, (uint32_t)vm, fx->generation, false);
@@ -291,7 +285,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 	case CORE_FX_VM_RESUME:
 		if (!p->state || p->generation != fx->generation || n->killed)
 			return ESRCH;
-		if (sim_lease_take(node, (uint32_t)vm, lapsed_now(n, run)))
+		if (sim_lease_take(node, (uint32_t)vm, run->fx.vm))
 			return EBUSY;
 		if (p->state == SIM_VM_INCOMING)
 			sim_fail("I7: v%d is told to run on node %u before all of it has arrived", vm, node);
@@ -316,7 +310,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		}
 		if (!p->state || p->generation != fx->generation)
 			return ESRCH;
-		if (sim_lease_take(node, (uint32_t)vm, lapsed_now(n, run)))
+		if (sim_lease_take(node, (uint32_t)vm, run->fx.vm))
 			return EBUSY;
 		sim_process_set(node, (uint32_t)vm, SIM_VM_RUNNING, p->generation);
 		return 0;
@@ -345,7 +339,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 			return 0;
 		if (p->state || !sim.image_there[vm])
 			return ENOENT;
-		if (sim_lease_take(node, (uint32_t)vm, lapsed_now(n, run)))
+		if (sim_lease_take(node, (uint32_t)vm, run->fx.vm))
 			return EBUSY;
 		sim_vm_power_restored(node, (uint32_t)vm, fx);
 		/* Taken away before anything runs: no other restore finds it. */

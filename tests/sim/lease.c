@@ -13,6 +13,8 @@
 
 #include <errno.h>
 
+#include "clusterd/core/capacity/lease_slot.h"
+
 #define SETTLED_MS    12000u /* all nodes are in by then */
 #define DEAD_MS	      15000u /* sanlock needs minutes, and a run is over by then: nothing may depend on the number */
 #define RESET_MS      10000u /* before DEAD_MS, as sanlock has it */
@@ -64,22 +66,51 @@ static bool off(void)
 	return sim_mutant_now() && sim_mutant_now() < 120;
 }
 
-uint16_t sim_lease_start(uint8_t node, uint32_t vm, uint64_t generation, core_nodes lapsed)
+uint16_t sim_lease_start(uint8_t node, uint32_t vm, uint64_t generation, uint16_t index)
 {
+	core_nodes lapsed = core_leases_lapsed(&sim.nodes[node].r->st, index);
 	uint8_t other = off() ? 0 : stranger(node, vm, generation);
 
 	if (!other)
-		return sim_lease_take(node, vm, lapsed);
+		return sim_lease_take(node, vm, index);
 	if (lapsed & CORE_NODE_BIT(other))
 		sim_fail("I17: node %u breaks the lease of v%u, which a stranger runs on node %u", node, vm, other);
 	SIM_SAY("node %u: the lease of v%u is held on node %u", node, vm, other);
 	return EBUSY;
 }
 
-uint16_t sim_lease_take(uint8_t node, uint32_t vm, core_nodes lapsed)
+static uint32_t slot_of(const struct core_state *st, uint16_t index)
 {
+	uint16_t volume = core_lease_volume(&st->vms[index]);
+
+	return volume == CORE_NONE ? 0 : (volume + 1u) << 16 | core_lease_slot(st, index);
+}
+
+/* False: the slot still has another VM's lease, which may not be broken. */
+static bool slot_claim(uint8_t node, uint32_t vm, uint32_t slot, core_nodes lapsed)
+{
+	for (uint32_t other = 0; slot && other < SIM_VMS; other++) {
+		struct sim_lease *lease = &sim.leases[other];
+
+		if (other == vm || lease->slot != slot)
+			continue;
+		if (runs_it(lease->node, other) && sim_executes(lease->node, other) && !sim_power_lied(lease->node) &&
+		    sim_lease_holds(node))
+			sim_fail("I17: v%u on node %u gets the lease slot of v%u, which runs on node %u", vm, node, other,
+				 lease->node);
+		if (lease->node != node && held(lease, other) && !(lapsed & CORE_NODE_BIT(lease->node)))
+			return false;
+		lease->slot = 0;
+	}
+	return true;
+}
+
+uint16_t sim_lease_take(uint8_t node, uint32_t vm, uint16_t index)
+{
+	core_nodes lapsed = core_leases_lapsed(&sim.nodes[node].r->st, index);
 	struct sim_lease *lease = &sim.leases[vm];
 	uint32_t volume = sim_volume_of(vm);
+	uint32_t slot = slot_of(&sim.nodes[node].r->st, index);
 	uint8_t holder = lease->node;
 
 	if (off())
@@ -92,7 +123,9 @@ uint16_t sim_lease_take(uint8_t node, uint32_t vm, core_nodes lapsed)
 		if (runs_it(holder, vm) && sim_executes(holder, vm) && !sim_power_lied(holder))
 			sim_fail("I17: node %u breaks the lease of v%u, which runs on node %u", node, vm, holder);
 	}
-	*lease = (struct sim_lease){ node, sim.nodes[node].joined[volume] };
+	if (!slot_claim(node, vm, slot, lapsed))
+		return EBUSY;
+	*lease = (struct sim_lease){ node, sim.nodes[node].joined[volume], slot };
 	return 0;
 }
 

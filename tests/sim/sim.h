@@ -124,6 +124,7 @@ struct sim_service { /* on one node */
 struct sim_lease { /* of a VM, on its volume's LUN: the last that took it */
 	uint8_t node; /* 0: nobody ever did */
 	uint32_t session;
+	uint32_t slot; /* with its volume; 0: none, or another VM has taken it since */
 };
 
 struct sim_run { /* an effect in progress */
@@ -560,9 +561,9 @@ void sim_land(uint32_t index);
 void sim_writes_end(uint8_t node, uint32_t vm, bool lost);
 
 /* lease.c */
-/* Who starts or resumes a VM takes its lease: 0, or EBUSY: somebody holds it. */
-uint16_t sim_lease_start(uint8_t node, uint32_t vm, uint64_t generation, core_nodes lapsed);
-uint16_t sim_lease_take(uint8_t node, uint32_t vm, core_nodes lapsed);
+/* Who starts or resumes a VM takes its lease: 0, or EBUSY: somebody holds it.  index: the VM's in the core. */
+uint16_t sim_lease_start(uint8_t node, uint32_t vm, uint64_t generation, uint16_t index);
+uint16_t sim_lease_take(uint8_t node, uint32_t vm, uint16_t index);
 void sim_lease_join(uint8_t node, uint32_t volume);
 void sim_lease_watch(uint8_t node, uint16_t index, uint32_t volume);
 bool sim_lease_dead(uint8_t node, uint32_t volume, uint64_t generation);
