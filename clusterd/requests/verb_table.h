@@ -50,7 +50,7 @@ CTL_COMMAND(ctl_quorum_status, "quorum status")
 CD_REQUEST("quorum-force", false, "cluster:s who:s", cd_request_quorum_force)
 CTL_COMMAND(ctl_quorum_force, "quorum force CLUSTER")
 CD_REQUEST("witness-set", false, "kind:s place:s", cd_request_witness_set)
-CTL_COMMAND(ctl_witness_set, "witness set KIND PLACE")
+CTL_COMMAND(ctl_witness_set, "witness set KIND LOCATION")
 CD_CHANGE("witness-remove", CORE_CMD_WITNESS_REMOVE, "who:s", ctl_change_named, "witness remove")
 
 CD_REQUEST("notify-list", false, "", cd_request_notify_list)
@@ -131,7 +131,7 @@ CD_REQUEST("vm-create", false,
 	   cd_request_vm_create)
 CTL_COMMAND(ctl_vm_create,
 	    "vm create NAME [--kernel K] [--initrd I] [--append S] [--memory 256M] [--cpus 1]"
-	    " [--disk VOLUME/PATH[,size=1G|,readonly|,nvram][,iops=N][,mbps=N]]... [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE] [--display] [--firmware bios|uefi] [--cdrom VOLUME/PATH] [--boot disk|cdrom]"
+	    " [--disk VOLUME/PATH[,size=1G|,readonly|,nvram][,iops=N][,mbps=N]]... [--net BRIDGE[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE] [--display] [--firmware bios|uefi] [--cdrom VOLUME/PATH] [--boot disk|cdrom]"
 	    " [what `vm set` takes]")
 CD_REQUEST("vm-check", false,
 	   "name:s memory_mib:i cpus:i kernel:s initrd:s append:s disks:a nets:a policy:o display:b firmware:bios|uefi",
@@ -142,16 +142,16 @@ CD_REQUEST("vm-import", false,
 CD_REQUEST("vm-export", false, "name:s to:s", cd_request_vm_export)
 CD_REQUEST("vm-backup", false, "name:s to:s full:b", cd_request_vm_backup)
 CTL_COMMAND(ctl_vm_import,
-	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net SWITCH[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE]"
+	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net BRIDGE[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE]"
 	    " [--format FORMAT] [--firmware bios|uefi] [--display|--no-display] [--cdrom VOLUME/PATH] [--boot disk|cdrom] [--scratch DIRECTORY] [--background] [--force] [--plan]"
 	    " [what `vm set` takes]")
-CTL_COMMAND(ctl_vm_export, "vm export NAME FOLDER [--background]")
-CTL_COMMAND(ctl_vm_backup, "vm backup NAME FOLDER|URI [--full] [--since ID] [--limit 100M] [--background]")
+CTL_COMMAND(ctl_vm_export, "vm export NAME DIRECTORY [--background]")
+CTL_COMMAND(ctl_vm_backup, "vm backup NAME DIRECTORY|URI [--full] [--since ID] [--limit 100M] [--background]")
 CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s nets:a display:b firmware:bios|uefi policy:o revert:b digest:s plan:b", cd_request_vm_set)
 CD_REQUEST("vm-settings", false, "", cd_request_vm_settings)
 CTL_COMMAND(ctl_vm_set,
 	    "vm set NAME [--memory 1G] [--cpus 2] [--kernel K|none] [--initrd I|none] [--append S|none]"
-	    " [--net SWITCH[,mac=M][,mtu=N][,queues=N]|none]... [--display|--no-display] [--firmware bios|uefi] [--cdrom VOLUME/PATH|none] [--boot disk|cdrom]"
+	    " [--net BRIDGE[,mac=M][,mtu=N][,queues=N]|none]... [--display|--no-display] [--firmware bios|uefi] [--cdrom VOLUME/PATH|none] [--boot disk|cdrom]"
 	    CORE_POLICY_USAGE " [--revert]"
 	    " [--if-unchanged DIGEST] [--plan]")
 CD_CHANGE("vm-rename", CORE_CMD_VM_RENAME, "name:s to:s", ctl_change_named, "vm rename NAME NEW")

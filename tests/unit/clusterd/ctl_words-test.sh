@@ -19,7 +19,7 @@ commands() {
 }
 for program in clusterctl scsi3pr; do
 	[ "$program" = clusterctl ] && path=$build/clusterd/ctl/clusterctl || path=$build/scsi3pr/scsi3pr
-	page=$(sed 's/\\-/-/g; s/\\f[RPIB]//g; s/"//g' "$src/docs/man/$program.8")
+	page=$(sed 's/\\-/-/g; s/\\f[RPIB]//g; s/"//g' "$src/docs/man/$program"*.8)
 	completion=$src/conf/completion/$program
 	n=$(commands "$program" | wc -l)
 	[ "$n" -ge 10 ] || say "$program --help names $n commands"
@@ -119,8 +119,10 @@ holds() {
 	rm -f planted.$$
 }
 [ "$(usages | wc -l)" -ge 30 ] || say "clusterctl --help names $(usages | wc -l) commands"
-holds page_lacks "$src/docs/man/clusterctl.8" '/^\.BI "vm migrate /s/quick/slow/'
-holds page_lacks "$src/docs/man/clusterctl.8" '/^\.BI.*max.-pause/d'
+cat "$src"/docs/man/clusterctl*.8 > pages.$$
+holds page_lacks pages.$$ '/^\.BI "vm migrate /s/quick/slow/'
+holds page_lacks pages.$$ '/^\.BI.*max.-pause/d'
+rm -f pages.$$
 holds completion_lacks "$src/conf/completion/clusterctl" 's/\[a-z-\]\*/[a-z]*/'
 holds requests_lack "$src/docs/formats/ipc.md" '/^| `vm-migrate`/s/`method?`//'
 
