@@ -5,6 +5,10 @@ libclusterd_io_a_SOURCES += \
 	%D%/role.c \
 	%D%/role.h \
 	%D%/tokens.c \
-	%D%/tokens.h
+	%D%/tokens.h \
+	clusterd/requests/request_audit.c \
+	clusterd/requests/request_listing.c \
+	clusterd/requests/request_listing.h \
+	clusterd/requests/request_token.c
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/access.c clusterd/ctl/access.h
 EXTRA_DIST += %D%/README.md

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* See audit_log.h. Appends and reads share one pool key, so a read sees every earlier entry. */
+/* See audit_log.h. */
 #include "clusterd/access/audit_log.h"
 
 #include <errno.h>
@@ -10,16 +10,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "clusterd/access/access.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 
-#define CURRENT		"audit.log"
-#define PREVIOUS	"audit.log.1"
-#define ROTATE_BYTES	400000 /* both files fit into one reply */
-#define ENTRIES_DEFAULT 200
+#define CURRENT	     "audit.log"
+#define PREVIOUS     "audit.log.1"
+#define ROTATE_BYTES 400000 /* both files fit into one reply */
 
 struct append {
 	struct cd_job job;
@@ -27,19 +25,16 @@ struct append {
 	int rc;
 };
 
-struct query {
-	struct cd_job job;
-	struct cd_ipc_call *call;
-	json_t *entries;
-	size_t max;
-	int damaged, rc;
-};
-
 static struct cd *daemon_state;
 
 void cd_audit_log_start(struct cd *cd)
 {
 	daemon_state = cd;
+}
+
+uint64_t cd_audit_log_key(void)
+{
+	return cd_pool_key("file", CURRENT);
 }
 
 static void append_run(struct cd_job *job)
@@ -105,11 +100,11 @@ void cd_audit_log_add(const char *user, const char *command, const char *name, c
 		abort();
 	a->job = (struct cd_job){ .run = append_run,
 				  .done = append_done,
-				  .key = cd_pool_key("file", CURRENT) };
+				  .key = cd_audit_log_key() };
 	cd_pool_submit(cd->work, &a->job);
 }
 
-static int read_backwards(struct query *q, const char *file)
+static int read_backwards(const char *file, json_t *entries, int *damaged)
 {
 	char path[CD_PATH_MAX], *text = NULL;
 	size_t end = 0;
@@ -119,15 +114,15 @@ static int read_backwards(struct query *q, const char *file)
 	rc = cd_file_read(path, (size_t)2 * ROTATE_BYTES, &text, &end);
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
-	while (end && json_array_size(q->entries) < q->max) {
+	while (end) {
 		const char *feed = memrchr(text, '\n', end);
 		size_t start = feed ? (size_t)(feed - text) : 0;
 		json_t *entry = json_loadb(text + start, end - start, 0, NULL);
 
 		if (json_is_object(entry))
-			json_array_append(q->entries, entry);
+			json_array_append(entries, entry);
 		else
-			q->damaged++;
+			++*damaged;
 		json_decref(entry);
 		end = start;
 	}
@@ -135,48 +130,16 @@ static int read_backwards(struct query *q, const char *file)
 	return 0;
 }
 
-static void query_run(struct cd_job *job)
+json_t *cd_audit_log_read(const char *node)
 {
-	struct query *q = (struct query *)job;
+	json_auto_t *entries = json_array();
+	int damaged = 0, rc = read_backwards(CURRENT, entries, &damaged);
 
-	q->rc = read_backwards(q, CURRENT);
-	if (q->rc == 0)
-		q->rc = read_backwards(q, PREVIOUS);
-}
-
-static void query_done(struct cd_job *job)
-{
-	struct query *q = (struct query *)job;
-
-	if (q->rc < 0)
-		cd_ipc_reply_error(q->call, EIO, "cannot read the audit log: %s", strerror(-q->rc));
-	else
-		cd_ipc_reply(q->call, json_pack("{s:b s:O s:i}", "ok", 1, "entries", q->entries,
-						"damaged", q->damaged));
-	json_decref(q->entries);
-	free(q);
-}
-
-void cd_request_audit(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
-{
-	const json_t *given = json_object_get(request, "max");
-	json_int_t max = given ? json_integer_value(given) : ENTRIES_DEFAULT;
-	struct query *q;
-
-	if (cd_access_restricted()) {
-		cd_ipc_reply_error(call, EACCES, "reading the audit log requires the admin role");
-		return;
-	}
-	if (max < 1) {
-		cd_ipc_reply_error(call, EINVAL, "max %lld: expected 1 or more", (long long)max);
-		return;
-	}
-	q = malloc(sizeof(*q));
-	if (!q)
-		abort();
-	*q = (struct query){ .call = call, .entries = json_array(), .max = (size_t)max };
-	q->job = (struct cd_job){ .run = query_run,
-				  .done = query_done,
-				  .key = cd_pool_key("file", CURRENT) };
-	cd_pool_submit(cd->work, &q->job);
+	if (rc == 0)
+		rc = read_backwards(PREVIOUS, entries, &damaged);
+	if (rc < 0)
+		return json_pack("{s:b s:s s:s+}", "ok", 0, "code", "EIO", "error",
+				 "cannot read the audit log: ", strerror(-rc));
+	return json_pack("{s:b s:{s:s s:O s:i}}", "ok", 1, "audit", "node", node, "entries",
+			 entries, "damaged", damaged);
 }

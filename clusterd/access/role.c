@@ -28,10 +28,15 @@ static const char *const operator_verbs[] = {
 	"vm-checkpoint-merge",
 };
 
+static const char *const names[] = { "viewer", "operator", "admin" };
+
+const char *cd_role_name(enum cd_role role)
+{
+	return names[role];
+}
+
 int cd_role_parse(const char *name, enum cd_role *ret_role)
 {
-	static const char *const names[] = { "viewer", "operator", "admin" };
-
 	for (unsigned i = 0; i < CL_ARRAY_LEN(names); i++)
 		if (strcmp(names[i], name) == 0) {
 			*ret_role = (enum cd_role)i;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 libclusterd_io_a_SOURCES += \
 	%D%/browse.c \
+	%D%/edit.c \
 	%D%/files.h \
 	%D%/location.c \
 	%D%/location.h \

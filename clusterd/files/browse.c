@@ -23,7 +23,7 @@ struct listing {
 	struct cd_ipc_call *call;
 	struct cd_location at;
 	char after[NAME_MAX + 1];
-	json_t *disks, *files;
+	json_t *users, *files;
 	bool more;
 	int rc;
 };
@@ -49,7 +49,7 @@ static int entry_add(struct listing *l, int dir, const char *name)
 						  "directory", S_ISDIR(st.st_mode), "size",
 						  (json_int_t)st.st_size, "modified_ms",
 						  (json_int_t)st.st_mtime * 1000, "vm",
-						  json_object_get(l->disks, path)));
+						  cd_location_user(l->users, path)));
 	return 0;
 }
 
@@ -84,7 +84,7 @@ static void listing_done(struct cd_job *job)
 		cd_ipc_reply(l->call, json_pack("{s:b s:O s:b}", "ok", 1, "files", l->files, "more",
 						l->more));
 	json_decref(l->files);
-	json_decref(l->disks);
+	json_decref(l->users);
 	free(l);
 }
 
@@ -103,7 +103,7 @@ void cd_request_volume_files(struct cd *cd, struct cd_ipc_call *call, const json
 	if (!l)
 		abort();
 	*l = (struct listing){ .call = call, .at = at, .files = json_array() };
-	l->disks = cd_location_disks(cd_state(cd), at.volume);
+	l->users = cd_location_users(cd_state(cd), at.volume);
 	snprintf(l->after, sizeof(l->after), "%s", cd_field_text(request, "after"));
 	/* A volume that hangs occupies one worker. */
 	l->job = (struct cd_job){ .run = listing_run,

@@ -8,5 +8,7 @@
 
 void cd_request_volume_files(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_volume_upload(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_volume_mkdir(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_volume_file_delete(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
 #endif

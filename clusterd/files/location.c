@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "clusterd/core/internal.h"
 #include "clusterd/system/check.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/paths.h"
@@ -40,22 +41,44 @@ bool cd_location_read(const struct core_state *st, struct cd_ipc_call *call, con
 	return false;
 }
 
-json_t *cd_location_disks(const struct core_state *st, const char *volume)
+static void boot_file_add(json_t *users, const char *mount, const char *path, const char *vm)
 {
-	json_t *disks = json_object();
+	if (strncmp(path, mount, strlen(mount)) == 0)
+		json_object_set_new(users, path + strlen(mount), json_string(vm));
+}
+
+json_t *cd_location_users(const struct core_state *st, const char *volume)
+{
+	json_t *users = json_object();
+	char mount[CD_PATH_MAX];
 	uint16_t index;
 
 	if (!core_volume_find(st, volume, &index))
-		return disks;
-	for (unsigned i = 0; i < st->vm_count; i++) {
-		const struct core_vm_config *vm = &st->vms[i].config;
+		return users;
+	cd_path(mount, sizeof(mount), CD_DIR_STORAGE, "%s/", volume);
+	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++) {
+		const struct core_vm_config *c = &vm->config;
 
-		for (unsigned d = 0; st->vms[i].state != CORE_VM_UNUSED && d < vm->disk_count; d++)
-			if (vm->disks[d].volume == index)
-				json_object_set_new(disks, vm->disks[d].path,
-						    json_string(vm->name));
+		if (vm->state == CORE_VM_UNUSED)
+			continue;
+		for (unsigned d = 0; d < core_disks_held(vm); d++)
+			if (c->disks[d].volume == index)
+				json_object_set_new(users, c->disks[d].path, json_string(c->name));
+		boot_file_add(users, mount, c->kernel, c->name);
+		boot_file_add(users, mount, c->initrd, c->name);
 	}
-	return disks;
+	return users;
+}
+
+json_t *cd_location_user(const json_t *users, const char *path)
+{
+	json_t *vm = json_object_get(users, path);
+
+	/* The files of checkpoints are named DISK.NUMBER.EXTENSION. */
+	for (const char *dot = strchr(path, '.'); !vm && dot; dot = strchr(dot + 1, '.'))
+		if (dot[1 + strspn(dot + 1, "0123456789")] == '.')
+			vm = json_object_getn(users, path, (size_t)(dot - path));
+	return vm;
 }
 
 static int child_open(int parent, const char *name, bool create)
@@ -81,6 +104,16 @@ int cd_location_open(const struct cd_location *directory, bool create)
 		close(parent);
 	}
 	return fd;
+}
+
+int cd_location_open_parent(const struct cd_location *file, bool create, const char **ret_name)
+{
+	const char *slash = strrchr(file->path, '/');
+	struct cd_location parent = *file;
+
+	parent.path[slash ? slash - file->path : 0] = '\0';
+	*ret_name = slash ? slash + 1 : file->path;
+	return cd_location_open(&parent, create);
 }
 
 void cd_location_reply_error(struct cd_ipc_call *call, const struct cd_location *at, int rc)

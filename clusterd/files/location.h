@@ -14,10 +14,14 @@ struct cd_location {
 /* Reads the members `volume` and `path`. False: the error was sent. */
 bool cd_location_read(const struct core_state *st, struct cd_ipc_call *call, const json_t *request,
 		      struct cd_location *ret_location);
-/* A new object that maps the path of each disk on the volume to the name of its VM. */
-json_t *cd_location_disks(const struct core_state *st, const char *volume);
+/* A new object that maps the path of each disk, kernel and initrd on the volume to its VM. */
+json_t *cd_location_users(const struct core_state *st, const char *volume);
+/* The name of the VM that uses the file, also as an overlay of a disk; borrowed, or NULL. */
+json_t *cd_location_user(const json_t *users, const char *path);
 /* Opens a directory, optionally creating it and its parents durably. Blocks. fd or -errno. */
 int cd_location_open(const struct cd_location *directory, bool create);
+/* The same for the directory that contains `file`. *ret_name points into file->path. */
+int cd_location_open_parent(const struct cd_location *file, bool create, const char **ret_name);
 void cd_location_reply_error(struct cd_ipc_call *call, const struct cd_location *at, int rc);
 
 #endif

@@ -109,16 +109,12 @@ static int part_store(const struct part *p, int root)
 
 static int upload_publish(const struct part *p, int root)
 {
-	const char *slash = strrchr(p->at.path, '/');
-	struct cd_location parent = p->at;
-	int dir, rc = 0;
+	const char *name;
+	int dir = cd_location_open_parent(&p->at, true, &name), rc = 0;
 
-	parent.path[slash ? slash - p->at.path : 0] = '\0';
-	dir = cd_location_open(&parent, true);
 	if (dir < 0)
 		return dir;
-	if (renameat2(root, p->temp, dir, slash ? slash + 1 : p->at.path, RENAME_NOREPLACE) < 0 ||
-	    fsync(dir) < 0)
+	if (renameat2(root, p->temp, dir, name, RENAME_NOREPLACE) < 0 || fsync(dir) < 0)
 		rc = -errno;
 	close(dir);
 	return rc;

@@ -27,7 +27,7 @@
 
 #define DOOR_USER     "holdfast-console"
 #define DOOR_LOOK_MS  10000u /* until the user is there: its package may come later */
-#define DOOR_ASKS_MAX 32u    /* half of what may wait; clusterctl has the rest */
+#define DOOR_ASKS_MAX 64u
 #define LOGINS_MAX    4u
 #define LOGIN_MS      20000
 
@@ -127,19 +127,23 @@ static void do_ask_token(struct cd *cd, struct cl_ctl_request req, const json_t 
 {
 	json_t *request = json_object_get(msg, "request");
 	struct caller caller = { .token = true };
-	char name[CL_NAME_MAX];
-	int rc = cd_api_token_check(cd, cd_field_text(msg, "token"), name, &caller.role);
+	const struct core_token *token = cd_api_token_find(cd, cd_field_text(msg, "token"));
+	const struct cd_verb *verb = cd_verb_find(cd_field_text(request, "do"));
+	bool current = cd_api_tokens_current(cd);
 
-	if (rc == -ENOKEY) {
+	/* Without quorum a known token may only view, so that monitoring can report the outage. */
+	if (!current && (!token || (verb && cd_verb_changes(verb, request)))) {
+		cl_ctl_reply(door.server, req, json_pack("{s:b s:s s:s}", "ok", 0, "code", "ENOLINK", "error",
+							 "no quorum: this node cannot verify the API token; try another node"));
+		return;
+	}
+	if (!token) {
 		cl_ctl_reply(door.server, req, json_pack("{s:b s:s s:s}", "ok", 0, "code", "ENOKEY", "error",
-							 "the API token is revoked, expired or not known on this node"));
+							 "the API token is unknown, revoked or expired"));
 		return;
 	}
-	if (rc < 0) {
-		cl_ctl_reply_error(door.server, req, EIO, "cannot read this node's API tokens: %s", strerror(-rc));
-		return;
-	}
-	snprintf(caller.by, sizeof(caller.by), "token:%s@%.64s", name, cd_field_text(msg, "by"));
+	caller.role = current ? (enum cd_role)token->grant.role : CD_ROLE_VIEWER;
+	snprintf(caller.by, sizeof(caller.by), "token:%s@%.64s", token->name, cd_field_text(msg, "by"));
 	if (json_object_get(request, "who"))
 		json_object_set_new(request, "who", json_string(caller.by));
 	ask(cd, req, msg, &caller);
@@ -200,7 +204,7 @@ static void do_login(struct cd *cd, struct cl_ctl_request req, const json_t *msg
 	struct login *login;
 
 	if (!user[0] || strlen(user) >= sizeof(login->user) || strlen(password) > 1000 || strlen(from) >= sizeof(login->from)) {
-		cl_ctl_reply_error(door.server, req, EACCES, "the name or the password is wrong");
+		cl_ctl_reply_error(door.server, req, EACCES, "incorrect user name or password");
 		return;
 	}
 	if (door.logins >= LOGINS_MAX) {

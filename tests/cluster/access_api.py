@@ -2,7 +2,6 @@
 """The parts of access.py for API tokens, uploads, browsing and the audit log."""
 import copy
 import glob
-import json
 import os
 import urllib.parse
 
@@ -10,7 +9,6 @@ import schedule
 from oracle import Violation
 
 PART = 8 << 20
-TOKENS = "/var/lib/holdfast/api-tokens.json"
 
 
 def check(what, holds, seen=""):
@@ -48,18 +46,13 @@ def tokens(world, admin):
     expect(403, root, "token-create", name="child")
     listed = expect(200, root, "token-list")["tokens"]
     check("all tokens are listed", [t["name"] for t in listed] == list(secrets), listed)
-    status, stored = n1.run("cat", TOKENS, "/var/lib/holdfast/audit.log",
+    status, stored = n1.run("cat", "/var/lib/holdfast/audit.log",
                             "/shared/logs/n1.clusterd.log", "/shared/logs/console.log")
     check("no secret is stored", status == 0 and all(s[3:] not in stored for s in secrets.values()))
 
-    # The revocation makes clusterd read the edited file.
-    aged = json.loads(n1.run("cat", TOKENS)[1])
-    aged["viewer"]["expires_ms"] -= 86400 * 1000
-    n1.run("sh", "-c", f'printf %s "$0" > {TOKENS}', json.dumps(aged))
     expect(200, admin, "token-revoke", name="operator")
     expect(404, admin, "token-revoke", name="operator")
     expect(401, operator, "status")
-    expect(401, viewer, "status")
     entries = expect(200, root, "audit")["entries"]
     check("the latest entry comes first", entries[0]["command"] == "token-revoke", entries[0])
     check("the audit log names the token", any(
@@ -70,7 +63,7 @@ def tokens(world, admin):
     schedule.must(n1, "token", "revoke", "nightly")
     expect(401, client, "status")
     check("clusterctl is audited", n1.ctl("audit")[1]["entries"][0]["name"] == "nightly")
-    print("ok: tokens have their role, are stored hashed, expire and can be revoked")
+    print("ok: tokens have their role, are not logged and can be revoked")
     return root
 
 
@@ -137,3 +130,49 @@ def browsing(world, admin):
           and [f["name"] for f in first["files"] + rest["files"]] == names)
     expect(404, admin, "volume-files", volume="data", path="absent")
     print("ok: a volume is listed in pages, with the VM of each disk")
+
+
+def editing(world, admin):
+    """Follows browsing()."""
+    top = f"{world.shared}/volumes/data"
+    expect(200, admin, "volume-mkdir", volume="data", path="a/b")
+    for path in ("a/b/old.iso", "iso/cd.iso.1.avhdx"):
+        part(200, admin, b"x", path=path)
+    for path in ("iso/cd.iso", "iso/cd.iso.1.avhdx", "a/b", "link/kernel"):
+        expect(409, admin, "volume-file-delete", volume="data", path=path)
+    for verb in ("volume-mkdir", "volume-file-delete"):
+        for path in ("", "../x", ".holdfast"):
+            expect(400, admin, verb, volume="data", path=path)
+    for path in ("a/b/old.iso", "a/b"):
+        expect(200, admin, "volume-file-delete", volume="data", path=path)
+    expect(404, admin, "volume-file-delete", volume="data", path="a/b")
+    check("only the unused file is gone",
+          not os.listdir(f"{top}/a") and content(f"{top}/iso/cd.iso") == b"cd")
+    print("ok: an unused file and an empty directory are deleted, a VM's files are not")
+
+
+def two_nodes(world, admin):
+    """Leaves n1 without quorum."""
+    n1, n2 = world.nodes
+
+    def answers(client, status):
+        schedule.wait_for(f"n1 answers the token with {status}", 60,
+                          lambda: client.send("summary", {})[0].status == status or "not yet")
+
+    kept, revoked = (bearer(admin, n2.ctl("token", "create", name, "admin")[1]["token"])
+                     for name in ("kept", "revoked"))
+    answers(revoked, 200)
+    schedule.must(n2, "token", "revoke", "revoked")
+    answers(revoked, 401)
+    entries = expect(200, kept, "audit")["entries"]
+    times = [entry["time_ms"] for entry in entries]
+    check("the audit logs are merged", {entry["node"] for entry in entries} == {"n1", "n2"}
+          and times == sorted(times, reverse=True), entries)
+    n2.power_off()
+    schedule.wait_for("n1 loses quorum", 60,
+                      lambda: not n1.ctl("status")[1]["quorate"] or "not yet")
+    expect(200, kept, "summary")
+    expect(503, kept, "volume-mkdir", volume="data", path="late")
+    expect(403, kept, "audit")
+    check("the missing node is named", list(expect(200, admin, "audit")["silent"]) == ["n2"])
+    print("ok: a token and its revocation apply on another node; without quorum it is read-only")

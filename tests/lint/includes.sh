@@ -83,13 +83,13 @@ room_may() {
 	host) ret='core replica system store corosync daemon.h' ;;
 	vms | tasks) ret='core system daemon.h host' ;;
 	volumes) ret='core system daemon.h host vms' ;;
-	validate) ret='core system corosync daemon.h host vms' ;;
+	validate) ret='access core system corosync daemon.h host vms' ;;
 	admission) ret='core system corosync daemon.h host vms volumes validate' ;;
 	notices) ret='core system daemon.h host admission' ;;
 	balance) ret='core system daemon.h host vms admission' ;;
 	history) ret='core system daemon.h host vms balance' ;;
 	effects) ret='core replica system corosync daemon.h host vms volumes admission' ;;
-	access) ret='system daemon.h' ;;
+	access) ret='core system daemon.h host' ;;
 	files) ret='core system daemon.h host access' ;;
 	requests) ret='access files tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
 	ctl) ret='tasks core system config vms history requests' ;;
@@ -143,7 +143,7 @@ for f in $(sources); do
 		case $inc in tests/*) say "$f: includes $inc; the product never includes tests" ;; esac
 		case $me/$inc in ?*/clusterd/*) say "$f: includes $inc; a leaf never includes clusterd" ;; esac
 		case $f/$inc in
-		console/schema/schema.c/clusterd/config/field_json.h) ;; # not part of the server
+		console/schema/schema.c/clusterd/config/field_json.h | console/schema/schema.c/clusterd/core/*) ;; # not part of the server
 		console/*/clusterd/requests/verb_class.h | console/*/clusterd/vms/console.h) ;;
 		console/*.[ch]/clusterd/*) say "$f: includes $inc; of clusterd the console may include verb_class.h and vms/console.h" ;;
 		console/*.[ch]/?*/*) [ -z "$other" ] || say "$f: includes $inc; the console includes no leaf module" ;;

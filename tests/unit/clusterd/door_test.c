@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The web console's socket: who may come in, on whose behalf it asks, how a password is checked, and what the log says then. */
+#include "clusterd/access/tokens.h"
 #include "clusterd/requests/request.h"
 #include "common/cl_ctl.h"
 #include "common/cl_log.h"
@@ -18,6 +19,16 @@
 
 static struct cd cd;
 static char dir[] = "/tmp/holdfast-door-XXXXXX", sock[64];
+
+const struct core_token *cd_api_token_find(const struct cd *daemon, const char *secret)
+{
+	return NULL;
+}
+
+bool cd_api_tokens_current(const struct cd *daemon)
+{
+	return true;
+}
 
 /* In the place of the real one. */
 void cd_request(void *arg, struct cd_ipc_call *call, const json_t *request)
