@@ -31,6 +31,13 @@ console_openapi_LDADD = libconsole.a libclusterd_io.a libclusterd_core.a $(COMMO
 openapi: console/openapi
 	console/openapi > $(srcdir)/console/pages/openapi.json
 
+# The wizards and forms in Chromium, on real volumes and VMs.
+.PHONY: operations-console
+operations-console: all operations-programs
+	$(MAKE) -s install DESTDIR=$(abs_builddir)/tests/operations/stage > /dev/null
+	$(srcdir)/tests/operations/web_console.py tests/operations/stage
+EXTRA_DIST += bench/console tests/cluster/console_scale.py tests/cluster/console_setup.py tests/lab/console/browser_storage.py tests/operations/web_console.py
+
 pagesdir = $(pkgdatadir)/console
 dist_pages_DATA = $(wildcard $(srcdir)/console/pages/*)
 pamdir = $(sysconfdir)/pam.d

@@ -80,8 +80,8 @@ static json_t *call_once(const char *socket, struct cl_ctl_client **client, cons
 	rc = *client ? 0 : cl_ctl_client_connect(socket, client);
 	if (rc < 0) {
 		json_decref(call->args);
-		return rc == -EACCES ? trouble("EACCES", "clusterd does not let the console's user in: see its log") :
-				       trouble("ENOTCONN", "clusterd does not run on this node, or is from a release without a console");
+		return rc == -EACCES ? trouble("EACCES", "clusterd denied access to the console's user; see clusterd's log") :
+				       trouble("ENOTCONN", "clusterd is not running on this node, or its release has no console");
 	}
 	rc = cl_ctl_client_call_fd(*client, call, &result, &error);
 	if (rc == 0 && json_is_object(result))

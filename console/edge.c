@@ -124,11 +124,11 @@ static bool session_need(struct con_edge *edge, const struct con_head *head, uin
 		snprintf(order->by, sizeof(order->by), "%s@%s", (*ret_session)->user, (*ret_session)->address);
 		return true;
 	case CON_OVER:
-		con_order_refuse(order, 401, "EKEYEXPIRED", "the session is over: log in again");
+		con_order_refuse(order, 401, "EKEYEXPIRED", "the session has expired: log in again");
 		break;
 	case CON_ELSEWHERE:
 		con_order_refuse(order, 401, "EKEYREVOKED",
-				 "the session began at another address and was ended: log in again");
+				 "the session was closed because the client address changed: log in again");
 		break;
 	case CON_NONE:
 		con_order_refuse(order, 401, "ENOKEY", "log in first");
@@ -141,13 +141,13 @@ static bool session_need(struct con_edge *edge, const struct con_head *head, uin
 static bool post_good(const struct con_head *head, const char *type, size_t max_bytes, struct con_order *order)
 {
 	if (head->origin[0] && !own_origin(head))
-		con_order_refuse(order, 403, "EPERM", "the request comes from a page of %.80s", head->origin);
+		con_order_refuse(order, 403, "EPERM", "cross-origin request from %.80s", head->origin);
 	else if (strncmp(head->type, type, strlen(type)) != 0 || (head->type[strlen(type)] && head->type[strlen(type)] != ';'))
-		con_order_refuse(order, 415, "EINVAL", "content type '%.60s': allowed is %s", head->type, type);
+		con_order_refuse(order, 415, "EINVAL", "content type '%.60s': expected %s", head->type, type);
 	else if (head->length < 0)
-		con_order_refuse(order, 411, "EINVAL", "the request does not say how long it is (Content-Length)");
+		con_order_refuse(order, 411, "EINVAL", "the Content-Length header is missing");
 	else if ((uint64_t)head->length > max_bytes)
-		con_order_refuse(order, 413, "EMSGSIZE", "a request of %lld bytes: allowed are up to %zu",
+		con_order_refuse(order, 413, "EMSGSIZE", "the request has %lld bytes; the limit is %zu",
 				 (long long)head->length, max_bytes);
 	else
 		return true;
@@ -156,7 +156,7 @@ static bool post_good(const struct con_head *head, const char *type, size_t max_
 
 static void method_wrong(struct con_order *order, const char *path, const char *allowed)
 {
-	con_order_refuse(order, 405, "EINVAL", "%.80s: allowed is %s", path, allowed);
+	con_order_refuse(order, 405, "EINVAL", "%.80s: use %s", path, allowed);
 }
 
 static void login_head(struct con_edge *edge, const struct con_head *head, uint64_t now_ms, struct con_order *order)
@@ -168,7 +168,7 @@ static void login_head(struct con_edge *edge, const struct con_head *head, uint6
 	if (!post_good(head, TYPE_JSON, CON_LOGIN_MAX, order))
 		return;
 	if (!con_limit_take(&edge->logins, head->who, now_ms) || !con_limit_take(&edge->all, 1, now_ms)) {
-		con_order_refuse(order, 429, "EAGAIN", "too many tries to log in: wait ten seconds");
+		con_order_refuse(order, 429, "EAGAIN", "too many login attempts: wait ten seconds");
 		return;
 	}
 	order->kind = CON_LOGIN;
@@ -194,7 +194,7 @@ static void call_head(struct con_edge *edge, const struct con_head *head, struct
 	const struct cd_verb *verb = cd_verb_find(head->path + strlen(API));
 
 	if (!verb || verb->class == CD_ROOTS) {
-		con_order_refuse(order, 404, "ENOSYS", "%.80s: there is no such verb; " API "openapi.json has all", head->path);
+		con_order_refuse(order, 404, "ENOSYS", "%.80s: unknown verb; see " API "openapi.json", head->path);
 		return;
 	}
 	order->kind = CON_CALL;
@@ -215,7 +215,7 @@ static void call_head(struct con_edge *edge, const struct con_head *head, struct
 	if (!order->request)
 		con_order_refuse(order, 400, "EINVAL", "%s", strdupa(order->error));
 	else if (cd_verb_changes(verb, order->request))
-		method_wrong(order, head->path, "POST with what changes something");
+		method_wrong(order, head->path, "POST for changes");
 }
 
 /* A token reaches only clusterd's verbs: clusterd checks it with each request, so revocation is immediate. */
@@ -241,9 +241,9 @@ static void line_head(const struct con_head *head, bool display, struct con_orde
 	const char *vm = head->n_args == 1 && strncmp(head->args[0], "name=", 5) == 0 ? head->args[0] + 5 : "";
 
 	if (!own_origin(head))
-		con_order_refuse(order, 403, "EPERM", "the request comes from a page of '%.80s'", head->origin);
+		con_order_refuse(order, 403, "EPERM", "cross-origin request from '%.80s'", head->origin);
 	else if (!order->admin && !order->operator)
-		con_order_refuse(order, 403, "EACCES", "%s is for members of holdfast-admin and holdfast-operator", it);
+		con_order_refuse(order, 403, "EACCES", "%s requires the operator or admin role", it);
 	else if (!head->upgrade)
 		con_order_refuse(order, 426, "EINVAL", "%s is a WebSocket", it);
 	else if (!cl_name_valid(vm))
@@ -260,7 +260,7 @@ static bool token_good(const struct con_head *head, const struct con_session *se
 {
 	if (head->method != CON_POST || con_secret_same(session->csrf, head->csrf))
 		return true;
-	con_order_refuse(order, 403, "EPERM", "the header X-CSRF-Token is missing or wrong: load the page again");
+	con_order_refuse(order, 403, "EPERM", "the header X-CSRF-Token is missing or wrong: reload the page");
 	return false;
 }
 
@@ -361,9 +361,16 @@ static void login_body(struct con_order *order, json_t *members)
 
 	order->request = members;
 	if (json_object_size(members) != 2 || !user || !password)
-		con_order_refuse(order, 400, "EINVAL", "expected user and password, both texts");
+		con_order_refuse(order, 400, "EINVAL", "expected user and password, both strings");
 	else if (!user[0] || strlen(user) >= CON_USER_MAX || strpbrk(user, "@:/ \n") || !password[0])
-		con_order_refuse(order, 403, "EACCES", "the name or the password is wrong");
+		con_order_refuse(order, 403, "EACCES", "incorrect user name or password");
+}
+
+static bool marks_shutdown(const struct cd_verb *verb, const json_t *members)
+{
+	const char *who = json_string_value(json_object_get(members, "who"));
+
+	return who && strcmp(who, "cluster-shutdown") == 0 && strcmp(verb->name, "cluster-disarm") == 0;
 }
 
 void con_edge_body(struct con_edge *edge, struct con_order *order, const char *body, size_t len_bytes, uint64_t now_ms)
@@ -379,15 +386,15 @@ void con_edge_body(struct con_edge *edge, struct con_order *order, const char *b
 	}
 	order->request = members;
 	if (!order->token[0] && !con_session_get(&edge->sessions, order->session, now_ms)) {
-		con_order_refuse(order, 401, "EKEYEXPIRED", "the session is over: log in again");
+		con_order_refuse(order, 401, "EKEYEXPIRED", "the session has expired: log in again");
 		return;
 	}
 	if (json_object_get(members, "do")) {
-		con_order_refuse(order, 400, "EINVAL", "'do' is in the address: " API "%s", order->verb->name);
+		con_order_refuse(order, 400, "EINVAL", "'do' belongs in the URL: " API "%s", order->verb->name);
 		return;
 	}
 	if (!order->admin && !order->operator && !order->token[0] && cd_verb_changes(order->verb, members)) {
-		con_order_refuse(order, 403, "EACCES", "%s changes something: you may only look (group holdfast-view)",
+		con_order_refuse(order, 403, "EACCES", "%s is not allowed: the viewer role is read-only",
 				 order->verb->name);
 		return;
 	}
@@ -395,7 +402,7 @@ void con_edge_body(struct con_edge *edge, struct con_order *order, const char *b
 	if (json_integer_value(wait) > CON_WAIT_MAX_MS)
 		json_integer_set(wait, CON_WAIT_MAX_MS);
 	json_object_set_new(members, "do", json_string(order->verb->name));
-	/* Who gave the command is not for the client to say. */
-	if (strstr(order->verb->members, "who:s"))
+	/* A client cannot name another user. It can mark a cluster shutdown; the audit log has the user. */
+	if (strstr(order->verb->members, "who:s") && !marks_shutdown(order->verb, members))
 		json_object_set_new(members, "who", json_string(order->by));
 }

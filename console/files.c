@@ -99,7 +99,7 @@ int con_files_add(struct con_files *files, const char *folder, const char *prefi
 	if (dir)
 		closedir(dir);
 	if (rc == 0 && files->count == before) {
-		snprintf(error, cap_bytes, "%s: no file for a browser is there", folder);
+		snprintf(error, cap_bytes, "%s: no web pages found", folder);
 		rc = -ENOENT;
 	}
 	return rc;

@@ -106,7 +106,7 @@ int main(void)
 	if (rc == PAM_SUCCESS)
 		rc = pam_set_item(pam, PAM_RHOST, asked.from);
 	if (rc != PAM_SUCCESS) {
-		printf("PAM does not start: %s\n", pam_strerror(pam, rc));
+		printf("cannot initialize PAM: %s\n", pam_strerror(pam, rc));
 		return 2;
 	}
 	(void)pam_fail_delay(pam, DELAY_US);
@@ -119,6 +119,6 @@ int main(void)
 		return role_say(asked.user);
 	/* The same words whether there is such a user or not. */
 	puts(rc == PAM_ACCT_EXPIRED || rc == PAM_NEW_AUTHTOK_REQD ? "the account or its password has expired" :
-								    "the name or the password is wrong");
+								    "incorrect user name or password");
 	return 1;
 }

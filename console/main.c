@@ -78,9 +78,9 @@ static int options_read(int argc, char **argv, struct con_options *o)
 	}
 	if (optind != argc || *end || o->port < 1 || o->port > 65535 || !o->certificate != !o->key) {
 		fprintf(stderr, "holdfast-console: %s\n",
-			optind != argc		       ? "it takes options only"
-			: !o->certificate != !o->key ? "--certificate and --key go together"
-						       : "--port: allowed are 1 to 65535");
+			optind != argc		       ? "unexpected argument"
+			: !o->certificate != !o->key ? "--certificate and --key must be given together"
+						       : "--port: expected 1 to 65535");
 		return 2;
 	}
 	return 0;

@@ -84,7 +84,7 @@ static int page_send(struct con_server *server, struct con_http *http)
 
 	file = con_file_find(&server->files, strcmp(path, "/api/v1/openapi.json") == 0 ? "/openapi.json" : path);
 	if (!file) {
-		con_order_refuse(&http->order, 404, "ENOENT", "%.120s: there is no such page", strdupa(path));
+		con_order_refuse(&http->order, 404, "ENOENT", "%.120s: page not found", strdupa(path));
 		return con_reply_refusal(http);
 	}
 	(void)header(http->wsi, WSI_TOKEN_HTTP_IF_NONE_MATCH, seen, sizeof(seen));
@@ -120,7 +120,7 @@ static int submit(struct con_server *server, struct con_http *http)
 	http->order.request = NULL;
 	if (session && session->asks >= CON_ASKS_MAX) {
 		json_decref(request);
-		con_order_refuse(&http->order, 429, "EAGAIN", "%u requests of this session are being worked on: wait for one",
+		con_order_refuse(&http->order, 429, "EAGAIN", "this session has %u requests in progress: try again",
 				 CON_ASKS_MAX);
 		return con_reply_refusal(http);
 	}
@@ -217,7 +217,7 @@ int con_request_begin(struct lws *wsi, struct con_slot *slot)
 	if (con_head_read(wsi, &text, &head))
 		con_edge_head(server->edge, &head, cl_now_ms(), &http->order);
 	else
-		con_order_refuse(&http->order, 400, "EINVAL", "the request's head is not understood, or too long");
+		con_order_refuse(&http->order, 400, "EINVAL", "the request headers are malformed or too long");
 	body_admit(server, http, head.length);
 	if (head.method == CON_POST && head.length >= 0 &&
 	    head.length <= (int64_t)(head.n_args ? CON_PART_MAX : CON_BODY_MAX))

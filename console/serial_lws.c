@@ -53,7 +53,7 @@ static int more(struct con_server *server, struct lws *wsi, struct con_serial *s
 	long n;
 
 	if (!con_session_get(&server->edge->sessions, serial->session, cl_now_ms()))
-		return hang_up(wsi, "the session is over: log in again");
+		return hang_up(wsi, "the session has expired: log in again");
 	if (!serial->terminal)
 		return hang_up(wsi, "too many consoles are open");
 	n = con_terminal_read(serial->terminal, (char *)piece + LWS_PRE, 4096);
@@ -86,7 +86,7 @@ int con_serial_callback(struct lws *wsi, enum lws_callback_reasons reason, void 
 	case LWS_CALLBACK_FILTER_PROTOCOL_CONNECTION:
 		return admit(server, wsi, serial);
 	case LWS_CALLBACK_ESTABLISHED:
-		cl_notice("VM %s: %s looks at its %s", serial->vm, serial->by, serial->display ? "display" : "console");
+		cl_notice("VM %s: %s opened the %s", serial->vm, serial->by, serial->display ? "display" : "console");
 		serial->terminal = con_terminal_open(&(struct con_terminal_ask){
 			.socket = server->socket, .vm = serial->vm, .display = serial->display, .by = serial->by, .ready = wake, .arg = server->context });
 		lws_callback_on_writable(wsi);

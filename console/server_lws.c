@@ -174,7 +174,7 @@ static void library_load(struct con_files *files, const char *name, const char *
 		snprintf(folder, sizeof(folder), "%s%s", top, *folders);
 		snprintf(prefix, sizeof(prefix), "/%s%s", name, *folders);
 		if (con_files_add(files, folder, prefix, error, sizeof(error)) < 0) {
-			cl_info("pages go without %s: %s", name, error);
+			cl_info("%s is unavailable in the console: %s", name, error);
 			return;
 		}
 	}

@@ -9,7 +9,7 @@
 int con_stream_begin(struct con_server *server, struct con_http *http)
 {
 	if (server->streams >= CON_STREAMS_MAX) {
-		con_order_refuse(&http->order, 503, "EAGAIN", "%u pages are open already: allowed are no more", CON_STREAMS_MAX);
+		con_order_refuse(&http->order, 503, "EAGAIN", "the limit of %u open pages is reached", CON_STREAMS_MAX);
 		return con_reply_refusal(http);
 	}
 	http->stream = true;

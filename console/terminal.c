@@ -71,8 +71,10 @@ static int reach(struct con_terminal *t)
 {
 	struct cl_ctl_client *client = NULL;
 	json_t *status = con_ask_once(t->socket, &client, "ask",
-				      json_pack("{s:s s:{s:s}}", "by", t->by, "request", "do", "status"), ANSWER_MS);
-	const json_t *vm = named(json_object_get(status, "vms"), t->vm);
+				      json_pack("{s:s s:{s:s}}", "by", t->by, "request", "do", "summary"), ANSWER_MS);
+	json_auto_t *shown = con_ask_once(t->socket, &client, "ask",
+					  json_pack("{s:s s:{s:s s:s}}", "by", t->by, "request", "do", "vm-show", "name", t->vm), ANSWER_MS);
+	const json_t *vm = json_object_get(shown, "vm");
 	const json_t *node = named(json_object_get(status, "nodes"), text_of(vm, "node"));
 	struct cd_peer peer = { .admission = (uint64_t)json_integer_value(json_object_get(node, "admission")) };
 	int fd = -ENOTCONN;
@@ -80,9 +82,9 @@ static int reach(struct con_terminal *t)
 	if (!json_is_true(json_object_get(status, "ok"))) {
 		snprintf(t->error, sizeof(t->error), "%s", text_of(status, "error"));
 	} else if (!vm) {
-		snprintf(t->error, sizeof(t->error), "there is no VM %s", t->vm);
+		snprintf(t->error, sizeof(t->error), "%s", text_of(shown, "error"));
 	} else if (!node) {
-		snprintf(t->error, sizeof(t->error), "VM %s is %s: it has no console", t->vm, text_of(vm, "state"));
+		snprintf(t->error, sizeof(t->error), "VM %s is %s and has no console", t->vm, text_of(vm, "state"));
 	} else {
 		snprintf(peer.name, sizeof(peer.name), "%s", text_of(node, "name"));
 		fd = cd_console_remote(text_of(node, "address"), &peer, t->vm, t->display ? CD_LINE_DISPLAY : CD_LINE_SERIAL, t->error, sizeof(t->error));
@@ -136,7 +138,7 @@ static void *carry(void *arg)
 			break;
 	pthread_mutex_lock(&t->lock);
 	if (fd >= 0)
-		snprintf(t->error, sizeof(t->error), "the %s of %s has ended: the VM stopped or moved", t->display ? "display" : "console", t->vm);
+		snprintf(t->error, sizeof(t->error), "the %s of VM %s was closed: the VM stopped or migrated", t->display ? "display" : "console", t->vm);
 	t->ended = true;
 	if (!t->closed)
 		t->ready(t->arg);

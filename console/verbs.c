@@ -63,7 +63,7 @@ static bool arg_add(const struct cd_verb *verb, json_t *request, const char *arg
 		json = json_object_get(request, name) ? NULL : value_read(type, value + 1);
 		if (json && json_object_set_new(request, name, json) == 0)
 			return true;
-		snprintf(error, cap_bytes, "%s: %s '%.60s': allowed is %s, once", verb->name, name, value + 1,
+		snprintf(error, cap_bytes, "%s: %s '%.60s': expected %s, once", verb->name, name, value + 1,
 			 value_allowed(type));
 		return false;
 	}
@@ -109,18 +109,18 @@ static json_t *schema_of(const char *type)
 static json_t *answers(void)
 {
 	return json_pack("{s:{s:s s:{s:{s:{s:s}}}} s:{s:s s:{s:{s:{s:s}}}}}", "200", "description",
-			 "What clusterd replies: docs/formats/ipc.md", "content", "application/json", "schema", "$ref",
-			 "#/components/schemas/Reply", "default", "description", "Refused, with a sentence", "content",
+			 "Success; see docs/formats/ipc.md", "content", "application/json", "schema", "$ref",
+			 "#/components/schemas/Reply", "default", "description", "An error, with a code and a message", "content",
 			 "application/json", "schema", "$ref", "#/components/schemas/Error");
 }
 
 static json_t *operation(const struct cd_verb *verb, bool get)
 {
 	json_t *op = json_pack("{s:s+ s:s s:o}", "operationId", get ? "get-" : "", verb->name, "summary",
-			       verb->class == CD_LOOKS	   ? "Only looks"
-			       : verb->class == CD_PROBES  ? "Only looks, unless it is given a LUN to fence on"
-			       : strstr(verb->members, "plan:b") ? "Changes something; with plan: true only tells what it would do"
-								 : "Changes something",
+			       verb->class == CD_LOOKS	   ? "Read-only"
+			       : verb->class == CD_PROBES  ? "Read-only, unless a scratch LUN is given"
+			       : strstr(verb->members, "plan:b") ? "Changes the cluster; plan: true makes a dry run"
+								 : "Changes the cluster",
 			       "responses", answers());
 	json_t *parameters = json_array(), *properties = json_object();
 	const char *members = verb->members;
@@ -157,7 +157,7 @@ static void own_paths(json_t *paths)
 		{ "/login", "post", "Begins a session: user and password; sets the cookie, replies with user, role and csrf" },
 		{ "/logout", "post", "Ends the session" },
 		{ "/session", "get", "Who is logged in: user, role and csrf" },
-		{ "/stream", "get", "Server-sent events: `status` when it has changed, `happened` for each event of the cluster" },
+		{ "/stream", "get", "Server-sent events: `status` (summary with the rows of vm-list) when it has changed, `happened` for each event of the cluster" },
 		{ "/serial", "get", "A VM's serial console as a WebSocket: ?name=VM" },
 		{ "/display", "get", "A VM's display as a WebSocket that speaks VNC: ?name=VM" },
 	};

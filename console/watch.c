@@ -17,6 +17,7 @@
 
 #define WAIT_MS	  1000 /* for events; then the status is asked again */
 #define PAUSE_MS  250  /* at least, between two questions for the status */
+#define PAUSE_MAX_MS 3000
 #define ANSWER_MS 20000
 #define FRESH_MS  30000 /* so old may be what the digest leaves out */
 
@@ -33,6 +34,9 @@ struct con_watch {
 	/* The thread's own. */
 	struct cl_ctl_client *client;
 	json_int_t since;
+	json_t *vms; /* the listing as of the entry vms_commit; NULL: read it again */
+	json_int_t vms_commit;
+	uint64_t vms_digest;
 	uint64_t digest, sent_ms;
 };
 
@@ -134,13 +138,60 @@ static uint64_t digest_of(uint64_t seed, const json_t *json)
 	}
 }
 
-static void status_take(struct con_watch *watch, const json_t *status)
+static bool any_migrating(const json_t *vms)
 {
-	uint64_t digest = digest_of(1, status), now = cl_now_ms();
+	for (size_t i = 0; i < json_array_size(vms); i++)
+		if (json_is_object(json_object_get(json_array_get(vms, i), "migration")))
+			return true;
+	return false;
+}
+
+/* Reads all pages of the VM list. Returns NULL, or the error reply. */
+static json_t *vms_read(struct con_watch *watch)
+{
+	json_auto_t *vms = json_array();
+	json_int_t from = 0;
+
+	do {
+		json_t *page = ask(watch, json_pack("{s:s s:I}", "do", "vm-list", "from", from));
+
+		if (!json_is_true(json_object_get(page, "ok")))
+			return page;
+		json_array_extend(vms, json_object_get(page, "vms"));
+		from = json_integer_value(json_object_get(page, "next"));
+		json_decref(page);
+	} while (from);
+	watch->vms = json_incref(vms);
+	watch->vms_digest = digest_of(1, vms);
+	return NULL;
+}
+
+/* The summary or an error reply. The VMs are listed again only if they can have changed. */
+static json_t *summary_read(struct con_watch *watch)
+{
+	json_t *summary = ask(watch, json_pack("{s:s}", "do", "summary")), *error;
+	const json_t *commit = json_object_get(json_object_get(summary, "log"), "commit");
+
+	if (commit && watch->vms && json_integer_value(commit) == watch->vms_commit && !any_migrating(watch->vms))
+		return summary;
+	json_decref(watch->vms);
+	watch->vms = NULL;
+	watch->vms_commit = json_integer_value(commit);
+	error = commit ? vms_read(watch) : NULL;
+	if (error)
+		json_decref(summary);
+	return error ? error : summary;
+}
+
+static void status_take(struct con_watch *watch, json_t *status)
+{
+	uint64_t digest = digest_of(watch->vms_digest, status), now = cl_now_ms();
 	struct con_news *news;
 
 	if (watch->status && digest == watch->digest && now - watch->sent_ms < FRESH_MS)
 		return;
+	if (watch->vms)
+		json_object_set(status, "vms", watch->vms);
 	news = news_new("status", status);
 	if (!news)
 		return;
@@ -180,7 +231,7 @@ static void events_take(struct con_watch *watch, const json_t *reply)
 static void *run(void *arg)
 {
 	struct con_watch *watch = arg;
-	uint64_t asked_ms, passed_ms;
+	uint64_t asked_ms, passed_ms, pause_ms;
 
 	for (;;) {
 		json_t *reply;
@@ -191,18 +242,21 @@ static void *run(void *arg)
 		pthread_mutex_unlock(&watch->lock);
 
 		asked_ms = cl_now_ms();
-		reply = ask(watch, json_pack("{s:s}", "do", "status"));
+		reply = summary_read(watch);
 		status_take(watch, reply);
 		json_decref(reply);
 		watch->changed(watch->arg);
+		/* With thousands of VMs, listing them takes at most a quarter of the time. */
+		pause_ms = PAUSE_MS + 4 * (cl_now_ms() - asked_ms);
+		pause_ms = pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS;
 		reply = ask(watch, json_pack("{s:s s:I s:i}", "do", "events", "since", watch->since, "wait_ms", WAIT_MS));
 		events_take(watch, reply);
 		/* The first event after a quiet time is shown at once; without clusterd, or in no cluster, there is nothing to wait for. */
 		passed_ms = cl_now_ms() - asked_ms;
 		if (!json_is_true(json_object_get(reply, "ok")))
 			poll(NULL, 0, WAIT_MS);
-		else if (passed_ms < PAUSE_MS)
-			poll(NULL, 0, (int)(PAUSE_MS - passed_ms));
+		else if (passed_ms < pause_ms)
+			poll(NULL, 0, (int)(pause_ms - passed_ms));
 		json_decref(reply);
 	}
 	return NULL;

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // Cluster-wide configuration: settings, witness, fence devices, notifications and validation.
 import { ask, mayChange } from "/api.js";
+import { clusterSettings } from "/cluster-settings.js";
 import { h } from "/dom.js";
-import { formDialog, pick } from "/form.js";
+import { formDialog } from "/form.js";
 import { clock, list } from "/format.js";
 import { grid } from "/grid.js";
 import { change, confirm, submit } from "/plan.js";
 import { loaded, query, redraw } from "/query.js";
+import { isShutDown, siteActions } from "/site.js";
 import { tokens } from "/tokens.js";
 import { adminActions, badge, button, facts, heading, notice, table, tabs } from "/widgets.js";
 
@@ -16,15 +18,13 @@ const confirmButton = (does, options) => button(`${does}…`, () => confirm({ ti
 const formButton = (does, options) => button(`${does}…`, () => formDialog({ title: does, does, ...options }));
 
 function settings(s) {
-  const entries = Object.entries(s.settings);
   return [adminActions(
-    formButton("Edit settings", { does: "Save", words: "clusterctl(8) describes each setting.", fields: entries.map(([key, value]) => ({ key, label: key, type: "integer", value })),
-      submit: (values, changed) => changed.length && submit("Cluster settings", "cluster-set", { sets: pick(values, changed) }) }),
-    s.disarmed ? confirmButton("Arm", { verb: "cluster-arm", gentle: true, words: "Automatic failover and fencing resume." })
+    siteActions(s),
+    s.disarmed ? !isShutDown(s) && confirmButton("Arm", { verb: "cluster-arm", gentle: true, words: "Automatic failover and fencing resume." })
       : confirmButton("Disarm", { verb: "cluster-disarm", words: "A disarmed cluster does not start, migrate or fence anything." }),
     s.level < s.level_here && confirmButton("Raise functional level", { verb: "cluster-level", words: "Nodes with an older release can no longer join. This cannot be undone." })),
-  h("div", { class: "columns" }, h("div", { class: "card" }, facts(entries)),
-    facts([["Name", s.cluster], ["UUID", h("code", null, s.uuid)], ["Functional level", s.level], ["Failover", s.disarmed ? "disarmed" : "armed"]]))];
+  facts([["Name", s.cluster], ["UUID", h("code", null, s.uuid)], ["Functional level", s.level], ["Failover", s.disarmed ? "disarmed" : "armed"]]),
+  clusterSettings(s)];
 }
 
 const WITNESS_FIELDS = [

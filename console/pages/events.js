@@ -18,17 +18,19 @@ export function eventList(events, empty) {
   return h("ol", { class: "events" }, events.map((e) => h("li", { "data-key": `event-${e.id}-${e.ts_ms}` },
     h("time", { datetime: new Date(e.ts_ms).toISOString() }, clock(e.ts_ms)),
     known.includes(e.object) && e.name ? link(e.object, e.name) : h("span", null, e.name || e.object),
-    h("span", null, e.text))));
+    h("span", null, e.text.replace(`${e.object} ${e.name}: `, "")))));
 }
 
 export const eventsOf = (events, object, name) => events.filter((e) => e.name === name && (e.object === object || e.object === "local")
   || (object === "node" && e.node === name)).slice(0, 30);
 
-const audit = ({ status: s }) => loaded(query("audit", { max: 1000 }), ({ entries }) => grid({
-  label: "Audit log", rows: entries.map((entry, id) => ({ ...entry, id })), empty: "The audit log is empty.", text: (e) => [e.user, e.command, e.name, e.text].join(" "),
-  tools: () => [h("span", { class: "quiet" }, `The latest requests made on node ${s.node}`), button("Refresh", refresh)],
-  columns: [["Time", (e) => clock(e.time_ms), null, (e) => e.time_ms], ["User", (e) => e.user, null, (e) => e.user], ["Request", (e) => e.command, null, (e) => e.command],
-    ["Object", (e) => e.name], ["Result", (e) => e.text, "why"]] }));
+const missing = (silent) => Object.entries(silent).map(([node, why]) => h("p", { class: "error" }, `The entries of node ${node} are missing: ${why}`));
+
+const audit = () => loaded(query("audit", { max: 1000 }), ({ entries, silent }) => [missing(silent), grid({
+  label: "Audit log", rows: entries.map((entry, id) => ({ ...entry, id })), empty: "The audit log is empty.", text: (e) => [e.node, e.user, e.command, e.name, e.text].join(" "),
+  tools: () => [h("span", { class: "quiet" }, "The latest changes and logins on all nodes"), button("Refresh", refresh)],
+  columns: [["Time", (e) => clock(e.time_ms), null, (e) => e.time_ms], ["Node", (e) => e.node, null, (e) => e.node], ["User", (e) => e.user.replace(" by the web console", ""), null, (e) => e.user], ["Request", (e) => e.command, null, (e) => e.command],
+    ["Object", (e) => e.name], ["Result", (e) => e.text, "why"]] })]);
 
 export const view = (page) => [heading(title()), tabs("#/events", page.name, [["", "Events", recent], mayChange() && ["audit", "Audit log", audit]], page)];
 

@@ -51,7 +51,7 @@ function drainProgress(n, vms) {
 
 export function view({ status: s, name, tab, live, redraw }) {
   const n = s.nodes.find((x) => x.name === name);
-  if (!n) return [h("h1", { tabindex: -1 }, `There is no node ${name}`), h("p", null, h("a", { href: "#/" }, "Back to the overview"))];
+  if (!n) return [h("h1", { tabindex: -1 }, `Node ${name} does not exist`), h("p", null, h("a", { href: "#/" }, "Back to the overview"))];
   const vms = s.vms.filter((v) => v.node === name && v.state !== "stopped");
 
   return [

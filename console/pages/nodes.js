@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The node list.
+import { ask } from "/api.js";
 import { h } from "/dom.js";
-import { mib } from "/format.js";
-import { heading, link, meter, state, table } from "/widgets.js";
+import { formDialog, infoDialog } from "/form.js";
+import { mib, span } from "/format.js";
+import { adminActions, button, heading, link, meter, state, table } from "/widgets.js";
 
 export const title = () => "Nodes";
 
@@ -13,5 +15,13 @@ export const nodeTable = (s) => table("Nodes", [
   ["Reason", (n) => n.reason, "why"],
 ], s.nodes, "The cluster has no nodes.");
 
-export const view = ({ status: s }) => [heading(title()), nodeTable(s),
-  h("p", { class: "quiet pager" }, "To add a node, run ", h("code", null, "clusterctl cluster token"), " on a member and ", h("code", null, "clusterctl cluster join"), " on the new node.")];
+const joinSteps = (name, { token, address, expires_s }) => infoDialog(`Add node ${name}`, h("ol", { class: "instructions" },
+  h("li", null, `Install Holdfast on ${name}. Connect the node to the same LUNs and create the same bridges as on the other nodes.`),
+  h("li", null, `Within ${span(expires_s * 1000)}, run this command as root on ${name}:`, h("code", { class: "copy" }, `clusterctl cluster join ${address} --token ${token}`)),
+  h("li", null, "When the node is listed as up, run Cluster > Validation.")));
+
+const add = () => formDialog({ title: "Add node", does: "Create join command",
+  fields: [{ key: "name", label: "Host name", required: true, help: "The new node's short host name. Only that node can use the join command" }],
+  submit: async ({ name }) => joinSteps(name, await ask("cluster-token", { name })) });
+
+export const view = ({ status: s }) => [heading(title(), adminActions(button("Add node…", add, { class: "primary" }))), nodeTable(s)];

@@ -3,6 +3,7 @@
 import { h } from "/dom.js";
 import { bytes, count, list, tone, unreachableSince } from "/format.js";
 import { nodeTable } from "/nodes.js";
+import { isShutDown } from "/site.js";
 import { volumeTable } from "/storage.js";
 import { newVmButton } from "/vms.js";
 import { facts, link, section } from "/widgets.js";
@@ -25,7 +26,8 @@ export function concerns(s) {
   }
   if (s.outside) add("bad", `Node ${s.node}`, s.outside.text);
   if (s.trouble) add("bad", `Node ${s.node}`, s.trouble);
-  if (s.disarmed) add("warn", "Disarmed", `${s.disarmed.by} disabled automatic starts, migrations and fencing`);
+  if (isShutDown(s)) add("warn", h("a", { href: "#/cluster" }, "Cluster"), "shut down; choose Start cluster when the nodes and the storage are on");
+  else if (s.disarmed) add("warn", "Disarmed", `${s.disarmed.by} disabled automatic starts, migrations and fencing`);
   if (s.rekey) add("busy", "Keys", `key rotation is waiting for ${list(s.rekey.awaited)}`);
   for (const n of s.nodes) {
     if (tone("node", n) !== "good") add(tone("node", n) === "off" ? "warn" : tone("node", n), link("node", n.name), `${n.state}: ${n.reason}`);

@@ -8,11 +8,11 @@ import { button, notice } from "/widgets.js";
 
 const METHODS = {
   live: "migrates live", quick: "is saved, moved and restored", restart: "restarts on another node", stop: "stops", delete: "is deleted",
-  owner: "gets another owner", remove: "is removed", grow: "gets a larger disk", set: "changes", stays: "STAYS", waits: "WAITS",
+  owner: "gets another owner", remove: "is removed", grow: "gets a larger disk", set: "changes", stays: "cannot move", waits: "must wait",
 };
 
 // Resolves to the result text of the task that `reply` names, and throws if the task fails.
-async function finished(reply) {
+export async function finished(reply) {
   while (reply.job) {
     const answer = await ask("job", { id: reply.job, wait_ms: 10000 }).catch((e) => {
       if (!["EAGAIN", "ENOTCONN", "EPIPE"].includes(e.code)) throw e;
@@ -27,15 +27,17 @@ async function finished(reply) {
 
 export const complete = async (verb, members) => finished(await ask(verb, members));
 
+const about = (title, text) => (text.toLowerCase().startsWith(title.toLowerCase()) ? text : `${title}: ${text}`);
+
 // Throws if the cluster refuses the request. The task's result follows as a notice.
 export async function submit(title, verb, members) {
   const reply = await ask(verb, members);
-  finished(reply).then((text) => notice(`${title}: ${text || "done"}`), (e) => notice(`${title}: ${e.message}`, "bad")).then(refresh);
+  finished(reply).then((text) => notice(about(title, text || "done")), (e) => notice(about(title, e.message), "bad")).then(refresh);
   return reply;
 }
 
 // Like submit(), but a refusal is a notice too.
-export const change = (title, verb, members) => submit(title, verb, members).catch((e) => notice(`${title}: ${e.message}`, "bad"));
+export const change = (title, verb, members) => submit(title, verb, members).catch((e) => notice(about(title, e.message), "bad"));
 
 function step(item) {
   const way = item.from && item.to && item.from !== item.to ? `${item.from} → ${item.to}` : item.to || item.from || "";

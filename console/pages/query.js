@@ -14,14 +14,14 @@ export function refresh() {
   redraw();
 }
 
-// Returns { reply, error }. A new `version` repeats the request; the previous reply stays visible meanwhile.
+// Returns { reply, error, previous }. A new `version` repeats the request; the previous reply stays visible meanwhile.
 export function query(verb, members = {}, version = "", send = ask) {
   const key = JSON.stringify([verb, members]);
   if (!cache.has(key)) cache.set(key, { version: null });
   const entry = cache.get(key);
 
   if (entry.version !== version && !entry.loading) {
-    Object.assign(entry, { version, loading: true });
+    Object.assign(entry, { version, loading: true, previous: entry.reply || entry.previous });
     send(verb, members).then((reply) => ({ reply, error: "" }), (e) => ({ reply: null, error: e.message })).then((result) => {
       Object.assign(entry, result, { loading: false });
       redraw();

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // What a new VM can be made from. A source has a label, steps(status) => [[title, fields]],
 // and create(values), which resolves once the VM exists.
+import { ask } from "/api.js";
 import { complete } from "/plan.js";
 import { volumeField } from "/storage.js";
+import { notice } from "/widgets.js";
 
 const MEMORY = { key: "memory_mib", label: "Memory", unit: "MiB", type: "integer", value: 2048 };
 const CPUS = { key: "cpus", label: "vCPUs", type: "integer", value: 2 };
@@ -11,7 +13,7 @@ const PRIORITY = { key: "priority", label: "Restart priority", type: "choice", c
 const SIZE = { key: "size", label: "Disk size", type: "gib", value: 20 * 2 ** 30, help: "The space is reserved immediately" };
 
 function bridge(s) {
-  const used = [...new Set(s.vms.flatMap((vm) => vm.nets.map((nic) => nic.switch)))];
+  const used = Object.keys(s.bridges);
   return { key: "bridge", label: "Bridge", value: used[0] || "vmbr0", suggestions: used, help: "A bridge that exists on every node; empty for no NIC" };
 }
 
@@ -35,17 +37,27 @@ function userData(v) {
   return v.user_data || `#cloud-config\n${JSON.stringify(keys.length ? { ssh_authorized_keys: keys } : {})}\n`;
 }
 
+async function growFirstDisk(name, size) {
+  const [disk] = (await ask("vm-show", { name })).vm.disks;
+  await complete("vm-disk-grow", { name, disk: `${disk.volume}/${disk.path}`, size });
+}
+
+async function fromCloudImage(v) {
+  await complete("vm-import", { ...machine(v), source: importSource(v), volume: v.volume, user_data: userData(v), network_config: v.network_config });
+  if (v.size) await growFirstDisk(v.name, v.size).catch((e) => notice(`The disk of VM ${v.name} keeps the size of the image: ${e.message}`, "bad"));
+}
+
 export const SOURCES = {
   iso: {
     label: "An installation ISO",
-    steps: (s) => [["ISO", fileFields(s, "ISO file")], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), SIZE, bridge(s), PRIORITY]]],
+    steps: (s) => [["ISO", fileFields(s, "ISO file", "Type a path, or choose or upload a file below. An ISO can be in one VM at a time")], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), SIZE, bridge(s), PRIORITY]]],
     // The empty disk does not boot, so the CD does until the system is installed.
     create: (v) => complete("vm-create", { ...machine(v), display: true, disks: [newDisk(v), { ...sourceFile(v), cdrom: true }] }),
   },
   cloud: {
     label: "A cloud image",
-    steps: (s) => [["Image", fileFields(s, "Cloud image", IMPORT_HELP)], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), bridge(s), PRIORITY]], ["Cloud-init", CLOUD_INIT]],
-    create: async (v) => complete("vm-import", { ...machine(v), source: importSource(v), volume: v.volume, user_data: userData(v), network_config: v.network_config }),
+    steps: (s) => [["Image", fileFields(s, "Cloud image", IMPORT_HELP)], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), inherited(SIZE), bridge(s), PRIORITY]], ["Cloud-init", CLOUD_INIT]],
+    create: fromCloudImage,
   },
   import: {
     label: "A VM or disk from another hypervisor",

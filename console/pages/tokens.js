@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-// API tokens of the node that serves the console.
+// The cluster's API tokens.
 import { ask } from "/api.js";
 import { h } from "/dom.js";
 import { formDialog, infoDialog } from "/form.js";
@@ -13,13 +13,13 @@ const date = (ms) => (ms ? new Date(ms).toLocaleDateString() : "never");
 
 const create = () => formDialog({ title: "Create API token", does: "Create", fields: FIELDS, submit: async (values) => {
   const { token } = await ask("token-create", values);
-  infoDialog(`API token ${values.name}`, h("p", null, "Copy the token now. It is shown only once."), h("code", null, token));
+  infoDialog(`API token ${values.name}`, h("p", null, "Copy the token now. It is shown only once."), h("code", { class: "copy" }, token));
   refresh();
 } });
 
 const revoke = (name) => confirm({ title: `Revoke token ${name}?`, verb: "token-revoke", members: { name }, does: "Revoke", words: "Programs that use this token lose access." });
 
-export const tokens = (s) => [
-  h("div", { class: "actions" }, button("Create token…", create), h("span", { class: "quiet" }, `These tokens are valid on node ${s.node} only.`)),
+export const tokens = () => [
+  h("div", { class: "actions" }, button("Create token…", create), h("span", { class: "quiet" }, "A token is valid on every node.")),
   loaded(query("token-list"), (reply) => table("API tokens", [["Token", (t) => t.name], ["Role", (t) => t.role], ["Created by", (t) => t.user], ["Created", (t) => date(t.created_ms)],
-    ["Expires", (t) => date(t.expires_ms)], ["", (t) => button("Revoke…", () => revoke(t.name)), "controls"]], reply.tokens, "This node has no API tokens."))];
+    ["Expires", (t) => date(t.expires_ms)], ["", (t) => button("Revoke…", () => revoke(t.name)), "controls"]], reply.tokens, "The cluster has no API tokens."))];

@@ -10,6 +10,7 @@ import { age, bytes, list, mib, stateFor } from "/format.js";
 import { guestFacts } from "/guest.js";
 import { change, complete, confirm } from "/plan.js";
 import { POWER } from "/power.js";
+import { query } from "/query.js";
 import { screen } from "/screen.js";
 import { pendingBanner, settings } from "/settings.js";
 import { volumeField } from "/storage.js";
@@ -20,7 +21,7 @@ import { why } from "/why.js";
 
 export const title = ({ name }) => `VM ${name}`;
 
-const LIVE = [["incoming", "preparing the target"], ["copying", "copying memory"], ["committed", "switching over"], ["resuming", "resuming"]];
+const LIVE = [["incoming", "preparing the destination"], ["copying", "copying memory"], ["committed", "switching over"], ["resuming", "resuming"]];
 const QUICK = [["saving", "saving memory"], ["saved", "switching over"], ["restoring", "restoring memory"], ["resuming", "resuming"]];
 const RUNGS = { throttled: "The guest is throttled if memory changes faster than it can be copied.", "longer-pause": "The downtime may be longer.", quick: "The VM is saved and restored instead." };
 
@@ -55,8 +56,8 @@ function manage(s, vm) {
 
   return menu("More",
     vmForm(vm, "Clone", { verb: "vm-clone", fields: [to, { ...volumeField(s), value: vm.disks[0]?.volume }] }),
-    vmForm(vm, "Back up", { verb: "vm-backup", fields: [DESTINATION, { key: "full", label: "Force a full backup", type: "boolean" }] }),
-    vmForm(vm, "Export", { verb: "vm-export", fields: [DESTINATION] }),
+    vm.state === "running" && vmForm(vm, "Back up", { verb: "vm-backup", fields: [DESTINATION, { key: "full", label: "Force a full backup", type: "boolean" }] }),
+    vm.state === "stopped" && vmForm(vm, "Export", { verb: "vm-export", fields: [DESTINATION] }),
     button("Rename…", () => formDialog({ title: `Rename VM ${name}`, does: "Rename", fields: [to], submit: async (values) => {
       await complete("vm-rename", { name, ...values });
       location.hash = `#/vm/${encodeURIComponent(values.to)}`;
@@ -86,10 +87,18 @@ function policyWords(p) {
     p.anti_affinity ? `anti-affinity group ${p.anti_affinity}` : "", p.failback !== "never" ? `failback ${p.failback}` : ""].filter(Boolean).join(", ");
 }
 
-export function view({ status: s, name, tab, live, redraw }) {
-  const vm = s.vms.find((x) => x.name === name);
-  if (!vm) return [h("h1", { tabindex: -1 }, `There is no VM ${name}`), h("p", null, h("a", { href: "#/" }, "Back to the overview"))];
+// The status stream has a brief row for each VM. The full record is read again when something happens to the VM.
+export function view(page) {
+  const { status: s, name, live } = page, row = s.vms.find((x) => x.name === name);
+  if (!row) return [h("h1", { tabindex: -1 }, `VM ${name} does not exist`), h("p", null, h("a", { href: "#/vms" }, "All VMs"))];
+  const version = JSON.stringify([row, eventsOf(live.events, "vm", name)[0]?.id, s.jobs.filter((job) => job.name === name)]);
+  const { reply, error, previous } = query("vm-show", { name }, version);
+  // A failed refresh must not close the VM's console.
+  return [error && h("p", { class: "error", role: "alert", "data-key": "error" }, error),
+    (reply || previous) ? details(page, (reply || previous).vm) : !error && h("p", { class: "empty" }, "Loading…")];
+}
 
+function details({ status: s, name, tab, live, redraw }, vm) {
   return [
     h("div", { class: "title" }, h("h1", { tabindex: -1 }, `VM ${name}`), state("vm", vm), actions(s, vm)),
     migration(vm),

@@ -44,7 +44,7 @@ async function runBatch(action, names, members) {
 
 function batchButton(s, action, chosen) {
   const names = chosen.filter(action.applies).map((vm) => vm.name), skipped = chosen.length - names.length;
-  const target = { key: "to", label: "Target node", type: "choice", optional: true,
+  const target = { key: "to", label: "Destination node", type: "choice", optional: true,
     choices: [["", "Best node for each VM"], ...s.nodes.filter((n) => n.state === "up").map((n) => n.name)] };
 
   return button(`${action.label}…`, () => formDialog({

@@ -58,7 +58,7 @@ function detail(v, n) {
 
 export function view({ status: s, name, tab, live, redraw }) {
   const v = s.volumes.find((x) => x.name === name);
-  if (!v) return [h("h1", { tabindex: -1 }, `There is no volume ${name}`), h("p", null, h("a", { href: "#/" }, "Back to the overview"))];
+  if (!v) return [h("h1", { tabindex: -1 }, `Volume ${name} does not exist`), h("p", null, h("a", { href: "#/" }, "Back to the overview"))];
 
   return [
     h("div", { class: "title" }, h("h1", { tabindex: -1 }, `Volume ${name}`), state("volume", v), actions(s, v)),
@@ -67,7 +67,7 @@ export function view({ status: s, name, tab, live, redraw }) {
 }
 
 function summary(s, v, live, redraw) {
-  const name = v.name, disks = s.vms.filter((vm) => vm.disks.some((d) => d.volume === name));
+  const name = v.name, disks = s.vms.filter((vm) => vm.volumes.includes(name));
   const key = JSON.stringify([name, v.state, v.term, v.attached, v.mute, v.local?.state]);
   if (key !== asked) statesAsk(redraw);
   asked = key;

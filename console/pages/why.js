@@ -2,11 +2,17 @@
 // The answer to `clusterctl why`, asked anew when its object has changed.
 import { look } from "/api.js";
 import { h } from "/dom.js";
+import { clock } from "/format.js";
 import { section } from "/widgets.js";
 
 const SHOWN = 5;
 
 let asked = "", text = "", failed = false;
+
+function localTime(line) {
+  const [, day, time, rest] = line.match(/^(\S+) (\S+) UTC (.*)/) || [];
+  return rest ? [h("span", { class: "quiet" }, clock(Date.parse(`${day}T${time}Z`))), " ", rest] : line;
+}
 
 export function why(object, thing, redraw) {
   const key = [object, thing.name, thing.state, thing.reason, thing.node, thing.owner].join("\n");
@@ -27,7 +33,7 @@ export function why(object, thing, redraw) {
   }
   // What is indented is how it came to that, the latest first.
   const lines = text.split("\n"), now = lines.filter((l) => !l.startsWith(" ")), before = lines.filter((l) => l.startsWith(" "));
-  const steps = (list) => h("ul", { class: "before" }, list.map((l) => h("li", null, l.trim())));
+  const steps = (list) => h("ul", { class: "before" }, list.map((l) => h("li", null, localTime(l.trim()))));
 
   return section("Reason for the current state", "why",
     h("p", { class: failed ? "error" : "reason" }, text ? now.join("\n") : "Loading…"),

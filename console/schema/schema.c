@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "clusterd/config/field_json.h"
+#include "clusterd/core/core.h"
+#include "clusterd/core/timing.h"
 #include "clusterd/requests/verb_class.h"
 
 enum kind { KIND_TYPE, KIND_MEMBER, KIND_REPLY };
@@ -66,7 +68,8 @@ static json_t *type_schema(json_t *schemas, const char *type)
 	json_t *schema;
 
 	if (type[0] == '[')
-		return json_pack("{s:s s:o}", "type", "array", "items", simple_type(type + 2));
+		return json_pack("{s:s s:o}", "type", "array", "items",
+				 type_schema(schemas, type + 2));
 	if (type[0] == '{')
 		return json_pack("{s:s s:o}", "type", "object", "additionalProperties",
 				 simple_type(type + 2));
@@ -99,6 +102,20 @@ static json_t *setting_schema(json_t *row)
 	return schema;
 }
 
+static json_t *cluster_settings(void)
+{
+	json_t *properties = json_object();
+
+#define CORE_SETTING(name, field, min, max, value, unit, text)                                     \
+	json_object_set_new(properties, name,                                                      \
+			    json_pack("{s:s s:s s:i s:i s:i s:s}", "type", "integer",              \
+				      "description", text, "minimum", (int)(min), "maximum",       \
+				      (int)(max), "x-default", (int)(value), "x-unit", unit));
+#include "clusterd/core/settings.h"
+#undef CORE_SETTING
+	return properties;
+}
+
 static json_t *settings(const char *scope)
 {
 	json_t *table = cd_fields_describe(CORE_LEVEL), *properties = json_object(), *row;
@@ -122,7 +139,9 @@ static json_t *object_schema(json_t *schemas, const char *members)
 		char *type = strsep(&rest, " "), *key = strsep(&type, ":");
 
 		if (key[0] == '@') {
-			json_object_update_new(properties, settings(key + 1));
+			json_object_update_new(properties, strcmp(key, "@cluster") == 0
+								   ? cluster_settings()
+								   : settings(key + 1));
 			continue;
 		}
 		assert(type);

@@ -6,7 +6,7 @@
  *   REPLY(verb, members)    a verb's reply, besides `ok`; a change without a row replies Change
  *   MEMBER(name, type)      a request member that verb_table.h only calls an object or an array
  *
- * A member is KEY:TYPE, or KEY?:TYPE if optional; @SCOPE adds the VM settings of that scope.
+ * A member is KEY:TYPE, or KEY?:TYPE if optional; @SCOPE adds the settings of that scope.
  * Types: s string, i integer, n number, b boolean, o any object, x|y one of these words,
  * Name a TYPE above, []T array, {}T map, ~T nullable.
  */
@@ -17,6 +17,7 @@
 #endif
 /* clang-format off */
 TYPE("Policy", "@policy")
+TYPE("ClusterSettings", "@cluster")
 TYPE("Nic", "@nic")
 TYPE("Location", "volume:s path:s")
 TYPE("Disk", "@disk volume?:~s nvram?:b cdrom?:b first?:b serial?:s grows_to?:i moves_to?:Location")
@@ -29,6 +30,8 @@ TYPE("Vm", "name:s uuid:s state:s run:b paused:b saved:b node:~s start_on:~s hom
      " @vm disks:[]Disk nets:[]Nic policy:Policy pending:Pending reason:~s migration:~Migration"
      " since_ms:i failures:i processor:~s granted_mib:i firmware:s checkpoints:[]Checkpoint"
      " checkpoint:s layers:~Layers")
+TYPE("VmRow", "name:s uuid:s state:s node?:s cpus:i memory_mib:i reason:~s volumes:[]s"
+     " policy:Policy run?:b saved?:b paused?:b paused_by_operator?:b migration?:Migration")
 TYPE("Link", "address:s connected:~b used:b latency_us:i")
 TYPE("Certificates", "end_s:i ca_end_s:i ca_key:b soon:b")
 TYPE("Node", "id:i name:s address:s state:s self:b voter:b incarnation:i pr_key:s proof:s"
@@ -36,8 +39,10 @@ TYPE("Node", "id:i name:s address:s state:s self:b voter:b incarnation:i pr_key:
      " losses:i space:~s admission:i links:[]Link certificates:~Certificates processor:~s"
      " shutdown:b keep_out:b")
 TYPE("Unreachable", "node:s since_s:~i")
+TYPE("VolumeAccess", "name?:s state:s reason?:~s since_ms?:i role?:s")
+TYPE("NodeVolumes", "node:s volumes:[]VolumeAccess")
 TYPE("Volume", "name:s uuid:s lun:s size:i used:~i free:~i state:s owner:~s term:i attached:[]s"
-     " registered:[]s mute:[]s reason:~s since_ms:i local:~o pass_through:b"
+     " registered:[]s mute:[]s reason:~s since_ms:i local:~VolumeAccess pass_through:b"
      " unreachable:[]Unreachable outage:b reconnecting:b")
 TYPE("Resource", "name:s agent:s parameters:{}s with:s after:[]s possible:[]s start_ms?:i"
      " stop_ms?:i monitor_ms?:i every_ms?:i state:s run:b node:s reason:~s")
@@ -64,7 +69,8 @@ TYPE("AuditEntry", "time_ms:i user:s node:s command:s name:s text:s")
 TYPE("File", "name:s directory:b size:i modified_ms:i vm:~s")
 TYPE("Setting", "scope:vm|policy|disk|nic key:s option:~s label:s group:s type:s unit:s"
      " nullable:b level:i applies:now|restart|create help:s min?:i max?:i choices?:[]s")
-TYPE("LunAccess", "state:s answering?:i of?:i paths?:[]o")
+TYPE("LunPath", "device:s state:s alua?:~s text?:~s")
+TYPE("LunAccess", "state:s answering?:i of?:i paths?:[]LunPath")
 TYPE("Lun", "id:s size?:~i block?:~i vendor?:~s product?:~s volume?:~s nodes:{}LunAccess")
 TYPE("Finding", "check:s node:s subject:s state:s seen:s allowed:s todo:s")
 TYPE("Term", "term:s ms:i text:s")
@@ -75,9 +81,24 @@ TYPE("Sample", "t:i cpu:~n memory:~n disk_read:~n disk_write:~n net_in:~n net_ou
 TYPE("Totals", "measured_s:~i cpu_seconds:~n cpu_average:~n memory_average:~n disk_read_bytes:~i"
      " disk_write_bytes:~i net_in_bytes:~i net_out_bytes:~i")
 TYPE("VmTotals", "name:s totals:~Totals")
+TYPE("Rekey", "state:s awaited:[]s reason:~s")
+TYPE("Exclusion", "text:s sure:b")
+TYPE("Balancer", "on:b node:~s moves:i failures:i failed:b text:s")
+TYPE("Lease", "volume:s state:s text:s watchdog:b")
+TYPE("NodeLoad", "node:s processors:~n memory:~n")
+TYPE("AgentParameter", "name:s type:s required:b default:~s about:s")
+TYPE("AgentResult", "round_trip_us?:i file_systems?:i time_ms?:i held?:b")
+TYPE("TimingRow", "phase:s what:s ms:i text:s")
+TYPE("TimingRule", "formula:s sum_ms:i limit_ms:i holds:b safety:b otherwise:s")
+TYPE("Histogram", "count:i sum_us:i buckets:[][]i")
+TYPE("Attempts", "what:s outcome:s count:i")
+TYPE("Measurements", "histograms:{}Histogram tries:[]Attempts")
+TYPE("VmMetrics", "name:s generation:~i cpus:~i memory:~i resident?:~i cpu_us?:~i steal_us?:~i")
+TYPE("NodeMetrics", "node:s at_us:i cpus:~i busy_us:~i vms:[]VmMetrics")
 TYPE("Login", "user:s password:s")
 
 MEMBER("policy", "Policy")
+MEMBER("sets", "ClusterSettings")
 MEMBER("disks", "[]Disk")
 MEMBER("nets", "[]Nic")
 MEMBER("nodes", "[]Plug")
@@ -88,38 +109,44 @@ MEMBER("secrets", "{}s")
 
 REPLY("login", "user:s role:admin|operator|view csrf:s")
 REPLY("session", "user:s role:admin|operator|view csrf:s")
-REPLY("status", "state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s"
-      " node?:s node_id?:i quorate?:b votes?:Votes log?:{}i store?:{}i frozen?:b trouble?:s"
-      " level?:i level_here?:i disarmed?:~Disarmed rekey?:~o witness?:~Witness tie_breaker?:s"
-      " by_keys?:b missing?:s voters?:[]s present?:[]s outside?:~o fence_devices?:[]FenceDevice"
-      " resources?:[]Resource settings?:o spare?:Spare balance?:~o")
+#define STATUS "state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s" \
+      " node?:s node_id?:i quorate?:b votes?:Votes log?:{}i store?:{}i frozen?:b trouble?:s" \
+      " level?:i level_here?:i disarmed?:~Disarmed rekey?:~Rekey witness?:~Witness" \
+      " tie_breaker?:s by_keys?:b missing?:s voters?:[]s present?:[]s outside?:~Exclusion" \
+      " fence_devices?:[]FenceDevice resources?:[]Resource settings?:ClusterSettings" \
+      " spare?:Spare balance?:~Balancer leases?:[]Lease"
+REPLY("status", STATUS)
+REPLY("summary", STATUS " bridges:{}b")
+REPLY("vm-list", "vms:[]VmRow next:~i")
+REPLY("vm-show", "vm:Vm")
 REPLY("cluster-join", "job?:i state?:s text?:s restarts?:b")
 REPLY("cluster-token", "token:s address:s expires_s:i")
-REPLY("cluster-balance", "seconds:i waits:s nodes:[]o moves:[]Move more:b job?:i")
+REPLY("cluster-balance", "seconds:i waits:s nodes:[]NodeLoad moves:[]Move more:b job?:i")
 REPLY("notify-list", "receivers:[]Recipient")
 REPLY("notify-test", "results:[]Recipient")
 REPLY("token-create", "name:s role:viewer|operator|admin token:s")
 REPLY("token-list", "tokens:[]Token")
-REPLY("audit", "entries:[]AuditEntry damaged:i")
+REPLY("audit", "entries:[]AuditEntry damaged:i silent:{}s")
 REPLY("config-export", "config:o")
 REPLY("config-import", "state:done|plan|refused text:s changes:[]s warnings:[]s problems:[]Problem"
       " unchecked?:s")
 REPLY("node-fail", "plan:b finished:b end_ms:i text:s items:[]PlanItem paces:[]Pace")
-REPLY("fence-agents", "agents?:[]s about?:s power?:b parameters?:[]o")
+REPLY("fence-agents", "agents?:[]s about?:s power?:b parameters?:[]AgentParameter")
 REPLY("luns", "nodes:[]s luns:[]Lun silent:{}s keys:{}s")
 REPLY("volume-files", "files:[]File more:b")
 REPLY("volume-upload", "id:s offset:i complete:b")
-REPLY("volume-state", "nodes:[]o silent:{}s")
+REPLY("volume-state", "nodes:[]NodeVolumes silent:{}s")
 REPLY("vm-settings", "settings:[]Setting")
-REPLY("vm-agent", "guest:o")
+REPLY("vm-agent", "guest:AgentResult")
 REPLY("vm-guest", "guest:Guest")
 REPLY("job", "job:Task object:~o")
 REPLY("task-list", "tasks:[]Task more:b")
 REPLY("events", "newest:i events:[]Event")
 REPLY("why", "object:s name:s here?:s text:s missing:s")
-REPLY("timing", "corosync:b detect_ms:i fence_ms:i restart_ms:i restart_worst_ms:i rows:[]o"
-      " rules:[]o terms:[]Term refused:~s")
-REPLY("meters", "node?:s lease_ms?:~i proofs?:{}i measured?:o")
+REPLY("timing", "corosync:b detect_ms:i fence_ms:i restart_ms:i restart_worst_ms:i"
+      " rows:[]TimingRow rules:[]TimingRule terms:[]Term refused:~s")
+REPLY("meters", "node?:s lease_ms?:~i proofs?:{}i measured?:Measurements"
+      " nodes?:[]NodeMetrics silent?:{}s")
 REPLY("validate", "ts_ms?:i nodes?:[]s counts?:{}i lines?:[]Finding facts?:~o")
 REPLY("usage", "period:s step_s:i from_s:i to_s:i points:[]Sample totals:Totals"
       " recording_error?:~s")

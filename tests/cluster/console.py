@@ -7,12 +7,8 @@ usage: console.py [--shots DIR] [PART...]      in the build folder
 Only the guests are invented: a small server stands for the serial line of each. Exit 77 names what is missing.
 """
 import argparse
-import base64
-import glob
-import hashlib
 import os
 import shutil
-import ssl
 import subprocess
 import sys
 
@@ -23,37 +19,10 @@ import cluster  # noqa: E402
 import oracle  # noqa: E402
 import schedule  # noqa: E402
 import world as worlds  # noqa: E402
+from console_setup import BROWSER, LISTENS, NOVNC, USERS, library, share, spki  # noqa: E402
 
-BROWSER = f"{HERE}/../lab/console/browser.py"
-PYTHON = "/usr/bin/python3"  # the one that has Debian's selenium
-NOVNC = os.environ.get("HF_NOVNC", "/usr/share/novnc")
 PARTS = ["wrong_password", "log_in", "create", "settings", "devices", "several", "cluster", "resources", "install", "display", "records", "power", "charts",
-         "many", "look", "keyboard", "serial", "migrate", "drain", "cut", "viewer", "stale"]
-
-USERS = """set -e
-useradd --system --no-create-home holdfast-console
-groupadd --system holdfast-admin
-groupadd --system holdfast-view
-useradd --no-create-home --groups holdfast-admin alice
-useradd --no-create-home --groups holdfast-view victor
-printf 'alice:ecila\\nvictor:ecila\\n' | chpasswd
-cp /shared/console/pam /etc/pam.d/holdfast
-mkdir /run/keys
-for file in ca.pem console.pem console.key; do cp /var/lib/holdfast/tls/$file /run/keys; done
-chmod 400 /run/keys/*
-chown -R holdfast-console /run/keys
-"""
-
-# As its unit does: its own user, no rights.
-START = """#!/bin/sh
-[ ! -f /run/console.pid ] || kill "$(cat /run/console.pid)"
-sleep 1
-export LD_LIBRARY_PATH=/shared/console
-setsid setpriv --reuid holdfast-console --regid holdfast-console --clear-groups --inh-caps=-all --no-new-privs sh -c \\
-	'echo $$ && exec /hf/console/holdfast-console --keys /run/keys --pages /shared/console/pages --xterm /shared/console/xterm --chart /shared/console/chart --novnc /shared/console/novnc' \\
-	> /run/console.pid 2>> /shared/logs/console.log < /dev/null &
-"""
-
+         "many", "look", "keyboard", "serial", "migrate", "drain", "site", "cut", "viewer", "stale"]
 
 # The serial line that a vmm would offer: says hello, and what it is told.
 SERIAL = """import os, socket, sys, threading, time
@@ -73,51 +42,30 @@ while True:
 """
 
 
-def library():
-    found = glob.glob("/usr/lib/*/libwebsockets.so.17") + glob.glob("/lib/*/libwebsockets.so.17")
-    return found[0] if found else None
-
-
-def spki(pem):
-    """What Chromium is told to trust: the hash of the certificate's key."""
-    der = subprocess.run(["openssl", "pkey", "-pubin", "-outform", "der"], check=True, stdout=subprocess.PIPE, input=subprocess.run(
-        ["openssl", "x509", "-noout", "-pubkey"], input=ssl.DER_cert_to_PEM_cert(ssl.PEM_cert_to_DER_cert(pem)).encode(), check=True,
-        stdout=subprocess.PIPE).stdout).stdout
-    return base64.b64encode(hashlib.sha256(der).digest()).decode()
-
-
 def console_start(world, node):
-    share = f"{world.shared}/console"
-    shutil.copytree(f"{HERE}/../../console/pages", f"{share}/pages")
-    shutil.copytree("/usr/share/nodejs/xterm/lib", f"{share}/xterm")
-    shutil.copy(f"{HERE}/../../console/pam/holdfast", f"{share}/pam")
-    shutil.copytree("/usr/share/javascript/chart.js", f"{share}/chart")
-    shutil.copy(f"{HERE}/console_display.py", share)
-    if os.path.isdir(NOVNC):
-        shutil.copytree(NOVNC, f"{share}/novnc", ignore_dangling_symlinks=True)
-    else:
+    share(world.shared)
+    shutil.copy(f"{HERE}/console_display.py", f"{world.shared}/console")
+    if not os.path.isdir(NOVNC):
         print("skipped: the display, which needs the package novnc")
         PARTS.remove("display")
-    shutil.copy(library(), share)
-    with open(f"{share}/start", "w", encoding="ascii") as file:
-        file.write(START)
-    with open(f"{share}/serial.py", "w", encoding="ascii") as file:
+    with open(f"{world.shared}/console/serial.py", "w", encoding="ascii") as file:
         file.write(SERIAL)
     for each in world.nodes:
         each.run("touch", "/run/holdfast/slow-copies")
         each.run("mkdir", "-p", "/sys/class/net/vmbr0/bridge")
         for server in ("serial", "console_display"):
             each.run("sh", "-c", f"setsid python3 /shared/console/{server}.py > /dev/null 2>&1 < /dev/null &")
-    with open(f"{world.shared}/logs/console.log", "w", encoding="ascii"):
-        pass
-    for path, mode in ((f"{share}/start", 0o755), (f"{world.shared}/logs/console.log", 0o666), (world.shared, 0o755), (f"{world.shared}/logs", 0o755)):
-        os.chmod(path, mode)
+    serve(node)
+
+
+def serve(node):
     status, out = node.run("sh", "-c", USERS + "exit 0", timeout=60)
     if status != 0:
         raise oracle.Violation(f"users on {node.name}: {status} {out}")
     schedule.wait_for("clusterd lets the console's user in", 30,
                       lambda: node.run("stat", "-c", "%U %a", "/run/holdfast/console.sock")[1].strip() == "holdfast-console 600" or "not yet")
     node.run("/shared/console/start")
+    schedule.wait_for("the console listens", 60, lambda: node.run("sh", "-c", LISTENS)[0] == 0 or "not yet")
 
 
 def who(log):
@@ -145,8 +93,7 @@ def inside(root, build, base, shots, parts):
             file.write("#!/bin/sh\ncase $1 in\n" + "".join(f"{n.name}) kill -KILL {n.pid} ;;\n" for n in world.nodes) + "esac\n")
         os.chmod(f"{base}/cut", 0o755)
         restart = f"nsenter -t {first.pid} -m -u -i -n -p -r -w /shared/console/start"
-        schedule.wait_for("the console listens", 30, lambda: first.run("sh", "-c", "grep -q ':1CEB ' /proc/net/tcp /proc/net/tcp6")[0] == 0 or "not yet")
-        status = subprocess.run([PYTHON, BROWSER, "--url", "https://n1:7403", "--map", "n1=10.99.0.1", "--spki",
+        status = subprocess.run([*BROWSER, "--url", "https://n1:7403", "--map", "n1=10.99.0.1", "--spki",
                                  spki(first.run("cat", "/run/keys/console.pem")[1]), "--shots", shots, "--volume", "data", "--kernel", "/shared/kernel",
                                  "--network", "", "--quick", "--cut", f"{base}/cut", "--restart", restart, *(parts or PARTS)], check=False).returncode
         if status:

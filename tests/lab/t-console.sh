@@ -31,7 +31,7 @@ wait_for 60 "another node serves it, too" on_n3
 
 spki=$(on n1 cat /run/console-keys/console.pem | openssl x509 -pubkey -noout | openssl pkey -pubin -outform der | openssl dgst -sha256 -binary | base64)
 ip netns exec "$ns" ip link set lo up
-read -ra parts <<< "${PARTS:-wrong_password log_in create look keyboard serial migrate drain cut viewer stale}"
+read -ra parts <<< "${PARTS:-wrong_password log_in create settings records look keyboard serial migrate drain cut viewer stale}"
 ip netns exec "$ns" "$LAB_DIR/console/browser.py" --url https://n1:7403 --map n1=10.77.0.11 --spki "$spki" --shots "$BUILD_DIR/console-shots" \
 	--kernel "$H/vmlinuz" --initrd "$H/initrd" --append hf.idle=1 --says 'guest: ready' --cut "$LAB power-off" --restart "$LAB exec n1 -- /run/console" "${parts[@]}" || {
 	on n1 tail -n 20 /var/log/console.log

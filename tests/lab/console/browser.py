@@ -19,8 +19,9 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
 import browser_manage
+import browser_storage
 
-SLOW = int(os.environ.get("HF_SLOW", "1"))
+SLOW = float(os.environ.get("HF_SLOW", "1"))
 EVIL = "<img src=x onerror=document.title='owned'>"
 
 
@@ -146,7 +147,7 @@ class Page:
 def wrong_password(p):
     p.go("")
     p.login("alice", "guess")
-    p.says("the name or the password is wrong")
+    p.says("incorrect user name or password")
     p.shots("login")
 
 
@@ -169,7 +170,7 @@ def log_in(p):
 
 def ways_known(p):
     """A busy node may miss the question's time limit. The page says so, and a person would ask again."""
-    if "no answer in time" in p.text() or "not responded recently" in p.text():
+    if "timed out" in p.text() or "not responded recently" in p.text():
         p.press("Refresh")
         time.sleep(5)
     return p.text().count("direct I/O to the LUN") == 3
@@ -306,7 +307,7 @@ def viewer(p):
     if p.texts("main button, main select"):
         raise Failed("a viewer is offered changes")
     answer = ask(p, "vm-stop", {"name": p.o.vm})
-    if "you may only look" not in answer:
+    if "read-only" not in answer:
         raise Failed(f"a viewer's change: {answer}")
     print(f"       ok: a viewer's change is refused: {answer}", flush=True)
 
@@ -316,13 +317,27 @@ def stale(p):
     p.says("The session has expired. Log in again.", 60)
 
 
-PARTS = [wrong_password, log_in, look, keyboard, create, migrate, drain, serial, cut, viewer, stale, *browser_manage.PARTS]
+PARTS = [wrong_password, log_in, look, keyboard, create, migrate, drain, serial, cut, viewer, stale, *browser_manage.PARTS, *browser_storage.PARTS]
+
+
+def play(p, part):
+    """With HF_KEEP_GOING set, the following parts run after a failure."""
+    print(f"       -- {part}", flush=True)
+    try:
+        next(f for f in PARTS if f.__name__ == part)(p)
+        return True
+    except Failed as e:
+        if not os.environ.get("HF_KEEP_GOING"):
+            raise
+        print(f"FAIL: {e}", flush=True)
+        p.d.refresh()
+        return False
 
 
 def main():
     a = argparse.ArgumentParser()
     for name, default in (("url", ""), ("map", ""), ("spki", ""), ("shots", "console-shots"), ("password", "ecila"), ("vm", "web1"), ("volume", "vol1"),
-                          ("kernel", "/boot/vmlinuz"), ("initrd", ""), ("append", ""), ("network", "vmbr0"), ("cut", ""), ("restart", "true")):
+                          ("kernel", "/boot/vmlinuz"), ("initrd", ""), ("append", ""), ("network", "vmbr0"), ("cut", ""), ("image", ""), ("restart", "true")):
         a.add_argument(f"--{name}", default=default)
     a.add_argument("--quick", action="store_true")
     a.add_argument("--says", default="holdfast")
@@ -330,10 +345,10 @@ def main():
     o = a.parse_args()
     p = Page(o)
     try:
-        for part in o.parts:
-            print(f"       -- {part}", flush=True)
-            next(f for f in PARTS if f.__name__ == part)(p)
+        failed = [part for part in o.parts if not play(p, part)]
         p.clean()
+        if failed:
+            raise Failed(", ".join(failed))
     except Failed as e:
         print(f"FAIL: {e}", flush=True)
         return 1

@@ -110,7 +110,9 @@ def several(p):
 
 def cluster(p):
     p.go("cluster")
-    fill(p, "Edit settings…", "Save", **{"migrations-in": "3"})
+    p.says("Takeover delay")
+    p.until("every setting has a label", lambda: not p.texts("[data-key=Other]"))
+    fill(p, "Edit…", "Save", "[data-key=Migration]", **{"migrations-in": "3"})
     p.until("the setting is stored", lambda: p.api("status")["settings"]["migrations-in"] == 3)
     p.go("cluster/notifications")
     fill(p, "Add recipient…", "Add recipient", to="mail:root@localhost")
@@ -193,7 +195,7 @@ def records(p):
     p.says("Created by")
     p.shots("tokens")
     fill(p, "Revoke…", "Revoke")
-    p.says("This node has no API tokens")
+    p.says("The cluster has no API tokens")
     for page, request in (("events/audit", "token-revoke"), ("tasks", p.o.vm)):
         p.go(page)
         p.until(f"{page} names the user",
@@ -207,6 +209,25 @@ def power(p):
         p.press(action)
         p.until(f"the VM is {state}", lambda: p.texts(".title .state") == [state])
         idle(p)
+
+
+def site(p):
+    def running():
+        return {v["name"]: v["policy"]["tags"] for v in p.api("status")["vms"]
+                if v["state"] == "running"}
+
+    before = p.until("VMs run", running)
+    p.go("cluster")
+    fill(p, "Shut down cluster…", "Shut down cluster")
+    p.says("Power off the nodes, then the storage", 300)
+    p.until("the nodes may be powered off", lambda: not running()
+            and all(n["shutdown"] for n in p.api("summary")["nodes"])
+            and p.api("summary")["disarmed"]["by"] == "cluster-shutdown")
+    p.press("Close", "dialog")
+    fill(p, "Start cluster…", "Start cluster")
+    p.until("the same VMs run, with their own tags", lambda: running() == before, 300)
+    p.until("the cluster is armed", lambda: not p.api("summary")["disarmed"])
+    idle(p)
 
 
 def charts(p):
@@ -251,4 +272,4 @@ def many(p):
 
 
 PARTS = [settings, devices, several, cluster, resources, install, display, records, power,
-         charts, many]
+         site, charts, many]

@@ -140,7 +140,7 @@ def huge(alice):
     except OSError:
         pass
     s.close()
-    check("100 MB", b" 413 " in answer.split(b"\r\n")[0] and b"allowed are up to" in answer, answer)
+    check("100 MB", b" 413 " in answer.split(b"\r\n")[0] and b"the limit is" in answer, answer)
 
 
 def who(alice, asked):

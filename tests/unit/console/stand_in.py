@@ -185,6 +185,14 @@ def answer(r):
     if verb == "status":
         time.sleep(delays["status"])
         return status()
+    if verb == "summary":
+        return {**answer({"do": "status"}), "vms": [], "bridges": {}, "log": {"commit": len(events)}}
+    if verb == "vm-list":
+        at = r.get("from", 0)
+        return {"ok": True, "next": at + 2 if at + 2 < len(vms) else None,
+                "vms": [{**v, "volumes": [d["volume"] for d in v["disks"]]} for v in status()["vms"][at:at + 2]]}
+    if verb == "vm-show" and find(vms, name):
+        return {"ok": True, "vm": find(status()["vms"], name)}
     if verb == "events":
         end = time.time() + r.get("wait_ms", 0) / 1000
         while len(events) <= r.get("since", 0) and time.time() < end:
@@ -230,10 +238,10 @@ class Client(socketserver.StreamRequestHandler):
             if m["do"] == "login":
                 good = m["password"] == m["user"][::-1] and m["user"] in ("alice", "victor")
                 out = {"ok": good, "result": {"ok": True, "admin": m["user"] == "alice"}} if good else \
-                    {"ok": False, "code": "EACCES", "error": "the name or the password is wrong"}
+                    {"ok": False, "code": "EACCES", "error": "incorrect user name or password"}
             else:
                 with lock:
-                    if m["request"]["do"] not in ("status", "events"):
+                    if m["request"]["do"] not in ("status", "summary", "vm-list", "events"):
                         asked.append({"by": m.get("by"), **m["request"]})
                         print(json.dumps(asked[-1]), flush=True)
                     out = {"ok": True, "result": answer(m["request"])}

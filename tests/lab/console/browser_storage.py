@@ -1,0 +1,199 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Parts of browser.py that need real volumes, vol1 and vol2. Each builds on the ones before."""
+import os
+import shutil
+
+from browser_manage import fill, idle, vm, wizard
+
+SMALL = {"memory_mib": "128", "cpus": "1", "bridge": ""}
+
+
+def files(p, path=""):
+    reply = p.api("volume-files", volume="vol1", path=path)
+    return {f["name"]: f["size"] for f in reply.get("files", [])}
+
+
+def upload(p, name):
+    local = shutil.copy(p.o.image, os.path.join(p.data.name, name))
+    p.until("files are listed", lambda: p.d.find_element("name", "upload")).send_keys(local)
+    p.says(f"{name} uploaded")
+
+
+def in_state(p, state):
+    p.until(f"the state is {state}", lambda: p.texts(".title .state") == [state])
+    idle(p)
+
+
+def done(p, what, test):
+    p.until(what, test)
+    idle(p)
+
+
+def from_iso(p):
+    p.go("volume/vol1/files")
+    upload(p, "jammy.raw")
+    fill(p, "New directory…", "Create", directory="iso")
+    p.press("iso/")
+    p.says("The directory is empty")
+    upload(p, "debian.iso")
+    p.press("vol1/")
+    wizard(p, "installer", "iso", {"file": "iso/debian.iso"}, {**SMALL, "size": "0.0078125"})
+    p.press("Start")
+    in_state(p, "running")
+    fill(p, "Back up…", "Back up", to="vol1/backups")
+    done(p, "the backup has files", lambda: files(p, "backups"))
+    fill(p, "Power off…", "Power off")
+    in_state(p, "stopped")
+
+
+def from_cloud_image(p):
+    wizard(p, "cloud", "cloud", {"file": "jammy.raw"}, {**SMALL, "size": "0.015625"},
+           {"ssh_keys": "ssh-ed25519 AAAA alice"})
+    done(p, "the disk has grown", lambda: files(p)["cloud.img"] == 16 << 20)
+
+
+def disk_forms(p):
+    def disks():
+        return vm(p, "inplace")["disks"]
+
+    p.go("volume/vol1/files")
+    upload(p, "own.raw")
+    upload(p, "tools.iso")
+    wizard(p, "inplace", "disk", {"file": "own.raw"}, SMALL)
+    p.go("vm/inplace/devices")
+    fill(p, "Grow…", "Grow", size="0.015625")
+    done(p, "the file has grown", lambda: files(p)["own.raw"] == 16 << 20)
+    fill(p, "Move…", "Move", path="moved.raw")
+    done(p, "the disk has moved", lambda: disks()[0]["path"] == "moved.raw")
+    fill(p, "Insert CD…", "Insert CD", path="tools.iso")
+    done(p, "the CD is inserted", lambda: disks()[-1].get("cdrom"))
+    fill(p, "Eject…", "Eject")
+    done(p, "the ISO is kept", lambda: len(disks()) == 1 and "tools.iso" in files(p))
+    p.press("Change firmware…")
+    p.pick("[name=firmware]", "uefi")
+    p.press("Change firmware", "dialog")
+    done(p, "the firmware is UEFI", lambda: vm(p, "inplace")["firmware"] == "uefi")
+    fill(p, "Detach…", "Detach")
+    done(p, "the image is kept", lambda: len(disks()) == 1 and "moved.raw" in files(p))
+
+
+def checkpoint_forms(p):
+    p.go("vm/cloud/checkpoints")
+    for name in ("first", "second"):
+        fill(p, "Create checkpoint…", "Create checkpoint", checkpoint=name)
+        done(p, f"{name} is listed", lambda: p.texts(f"[data-key=checkpoint-{name}]"))
+    p.shots("checkpoint-tree")
+    p.until("overlays count as used", lambda: {"cloud"} == {
+        f["vm"] for f in p.api("volume-files", volume="vol1")["files"] if "avhdx" in f["name"]})
+    fill(p, "Apply…", "Apply", "[data-key=checkpoint-first]")
+    done(p, "first is applied", lambda: vm(p, "cloud")["checkpoint"] == "first")
+    for name in ("second", "first"):
+        fill(p, "Delete…", "Delete", f"[data-key=checkpoint-{name}]")
+        done(p, f"{name} is deleted", lambda: not p.texts(f"[data-key=checkpoint-{name}]"))
+
+
+def vm_forms(p):
+    p.go("vm/cloud")
+    fill(p, "Export…", "Export", to="vol1/export")
+    done(p, "the export has files", lambda: files(p, "export"))
+    fill(p, "Clone…", "Clone", to="copy")
+    done(p, "the clone exists", lambda: vm(p, "copy"))
+    p.go("vm/copy")
+    fill(p, "Rename…", "Rename", to="renamed")
+    p.until("the page follows the VM", lambda: p.texts("h1") == ["VM renamed"])
+    ovf = next(name for name in files(p, "export") if name.endswith(".ovf"))
+    wizard(p, "imported", "import", {"file": f"export/{ovf}"}, {"bridge": ""})
+    p.until("the memory is the source's", lambda: vm(p, "imported")["memory_mib"] == 128)
+    p.until("no task has failed", lambda: {t["state"] for t in p.api("task-list")["tasks"]}
+            == {"done"})
+
+
+def file_forms(p):
+    p.go("volume/vol1/files")
+    p.says("jammy.raw")
+    p.shots("volume-files")
+    fill(p, "Delete…", "Delete", "[data-key='row-jammy.raw']")
+    p.until("the file is deleted", lambda: "iso" in files(p) and "jammy.raw" not in files(p))
+    p.until("an inserted ISO is kept", lambda: "installer" in p.api(
+        "volume-file-delete", volume="vol1", path="iso/debian.iso")["error"])
+
+
+def volume_forms(p):
+    def owners():
+        return {v["name"]: v["owner"] for v in p.api("summary")["volumes"]}
+
+    p.go("volume/vol2")
+    to = "n1" if owners()["vol2"] == "n3" else "n3"
+    fill(p, f"{to}…", "Move the ownership")
+    done(p, f"{to} owns the volume", lambda: owners()["vol2"] == to)
+    fill(p, "Remove…", "Remove")
+    done(p, "the volume is removed", lambda: "vol2" not in owners())
+    p.go("storage")
+    p.press("Add volume…", "[data-key=luns]")
+    p.write("name", "vol3")
+    p.pick("[name=mode]", "force")
+    p.shots("add-volume")
+    p.press("Add volume", "dialog")
+    done(p, "the volume is added", lambda: owners().get("vol3"))
+
+
+def cluster_forms(p):
+    p.go("nodes")
+    fill(p, "Add node…", "Create join command", name="n4")
+    p.says("clusterctl cluster join 10.99.0.1 --token ")
+    p.shots("add-node")
+    p.press("Close", "dialog")
+    p.go("cluster")
+    for action in ("Disarm", "Arm"):
+        fill(p, f"{action}…", action)
+        done(p, f"{action}ed", lambda: bool(p.api("summary")["disarmed"]) == (action == "Disarm"))
+    p.press("Edit…", "[data-key=Migration]")
+    p.click("[name=migration-compress]")
+    p.shots("cluster-dialog")
+    p.press("Save", "dialog")
+    done(p, "the switch is on", lambda: p.api("summary")["settings"]["migration-compress"] == 1)
+    p.go("cluster/fencing")
+    fill(p, "Add fence device…", "Add fence device", name="pdu", agent="fence_dummy", nodes="n3=3")
+    p.says("n3 (plug 3)")
+    p.shots("fence-devices")
+    fill(p, "Remove…", "Remove")
+    p.says("No fence devices are configured")
+
+
+def witness_forms(p):
+    p.go("cluster/witness")
+    p.press("Set witness…")
+    p.pick("[name=kind]", "disk")
+    p.write("place", next(lun["id"] for lun in p.api("luns")["luns"] if not lun.get("volume")))
+    p.press("Set witness", "dialog")
+    done(p, "the witness is set", lambda: p.api("summary")["witness"])
+    fill(p, "Remove witness…", "Remove witness")
+    p.says("No witness is configured")
+
+
+def operator(p):
+    p.press("Log out")
+    p.login("otto", p.o.password)
+    p.says("(operator)")
+    for page, words in (("cluster", "Takeover delay"), ("nodes", "Address"),
+                        ("vm/installer/devices", "I/O limits"), ("vm/installer/settings", "Tags")):
+        p.go(page)
+        p.says(words)
+        p.until(f"{page} offers no change", lambda: set(p.texts("main button")) <= {"Start"})
+    p.go("vm/installer")
+    p.press("Start")
+    in_state(p, "running")
+    p.shots("operator")
+    for action, state in (("Reset", "running"), ("Save", "stopped, saved")):
+        latest = max(t["id"] for t in p.api("task-list")["tasks"])
+        fill(p, f"{action}…", action)
+        p.until(f"{action} is done", lambda: any(
+            t["id"] > latest and t["state"] == "done" and "otto" in t["user"]
+            for t in p.api("task-list")["tasks"]))
+        in_state(p, state)
+    p.until("an export is refused", lambda: "admin role" in p.api(
+        "vm-export", name="cloud", to="vol1/mine")["error"])
+
+
+PARTS = [from_iso, from_cloud_image, disk_forms, checkpoint_forms, vm_forms, file_forms,
+         volume_forms, cluster_forms, witness_forms, operator]

@@ -1,0 +1,73 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The console's wizards and forms in Chromium, with real clusterd, csvd and vmm.
+
+usage: web_console.py STAGE      in the build directory; screenshots go to console-shots
+"""
+import hashlib
+import os
+import random
+import shutil
+import subprocess
+import sys
+from types import SimpleNamespace
+
+import native.backend
+from cluster import Cluster, wait_until
+from native.backend import Native, ip, unavailable
+from run import NAMESPACES, reap_orphans
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../cluster"))
+import console_setup  # noqa: E402
+
+PARTS = ("log_in", "from_iso", "from_cloud_image", "disk_forms", "checkpoint_forms", "vm_forms",
+         "file_forms", "volume_forms", "cluster_forms", "witness_forms", "operator")
+IMAGE_BYTES = 9 << 20
+
+
+def console_start(c):
+    console_setup.share(f"{c.backend.base}/shared")
+    ip("link set lo up", "addr add 10.99.0.200/24 dev br0")
+    c.shell("n1", f"{console_setup.USERS}\n/shared/console/start")
+    ready = (f"{console_setup.LISTENS} && "
+             '[ "$(stat -c %U /run/holdfast/console.sock)" = holdfast-console ] || echo no console')
+    wait_until(c.setup_s, "stuck", lambda: c.shell("n1", ready))
+    return console_setup.spki(c.shell("n1", "cat /run/keys/console.pem"))
+
+
+def play(c):
+    image, data = f"{c.backend.base}/image", random.Random(1).randbytes(IMAGE_BYTES)
+    with open(image, "wb") as file:
+        file.write(data)
+    subprocess.run([*console_setup.BROWSER, "--url", "https://n1:7403", "--map", "n1=10.99.0.1",
+                    "--spki", console_start(c), "--image", image, *PARTS], check=True)
+    for name, disk in (("installer", 1), ("cloud", 0), ("imported", 0), ("renamed", 0)):
+        path = "{volume}/{path}".format(**c.must("n2", "vm", "show", name)["vm"]["disks"][disk])
+        seen = c.shell("n2", f"head -c {IMAGE_BYTES} /clusterstorage/{path} | sha256sum")
+        assert seen.split()[0] == hashlib.sha256(data).hexdigest(), path
+    c.shell("n2", "grep -q 'ssh-ed25519 AAAA alice' /clusterstorage/vol1/cloud-seed.img")
+    print("ok: another node reads the uploaded bytes in the disks of four VMs, and the SSH key")
+
+
+def main():
+    options = SimpleNamespace(build=os.getcwd(), stage=os.path.abspath(sys.argv[1]), token_ms=10000,
+                              root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
+    if "--inside" not in sys.argv:
+        if reason := unavailable(options) or (not shutil.which("chromedriver") and "no Chromium"):
+            print(f"skipped: {reason}")
+            return 77
+        return subprocess.call([*NAMESPACES, sys.executable, "-Bu", *sys.argv, "--inside"])
+    reap_orphans()
+    native.backend.LUNS = 3  # two volumes and a witness
+    c = Cluster(Native(options), f"{options.build}/tests/operations/guest.bzImage")
+    try:
+        c.create()
+        play(c)
+    finally:
+        c.logs("operations-logs/console")
+        c.close()
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
