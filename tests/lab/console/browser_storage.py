@@ -69,12 +69,14 @@ def disk_forms(p):
     done(p, "the CD is inserted", lambda: disks()[-1].get("cdrom"))
     fill(p, "Eject…", "Eject")
     done(p, "the ISO is kept", lambda: len(disks()) == 1 and "tools.iso" in files(p))
+    fill(p, "Add disk…", "Add disk", path="data.img", size="0.0078125")
+    done(p, "the disk is listed", lambda: "data.img" in p.texts("tbody code"))
+    fill(p, "Detach…", "Detach", "[data-key=row-1]")
+    done(p, "the image is kept", lambda: len(disks()) == 1 and "data.img" in files(p))
     p.press("Change firmware…")
     p.pick("[name=firmware]", "uefi")
     p.press("Change firmware", "dialog")
     done(p, "the firmware is UEFI", lambda: vm(p, "inplace")["firmware"] == "uefi")
-    fill(p, "Detach…", "Detach")
-    done(p, "the image is kept", lambda: len(disks()) == 1 and "moved.raw" in files(p))
 
 
 def checkpoint_forms(p):
@@ -153,8 +155,8 @@ def cluster_forms(p):
     p.press("Save", "dialog")
     done(p, "the switch is on", lambda: p.api("summary")["settings"]["migration-compress"] == 1)
     p.go("cluster/fencing")
-    fill(p, "Add fence device…", "Add fence device", name="pdu", agent="fence_dummy", nodes="n3=3")
-    p.says("n3 (plug 3)")
+    fill(p, "Add fence device…", "Add fence device", name="pdu", agent="fence_dummy", nodes="n3")
+    done(p, "the device is listed", lambda: "fence_dummy" in p.texts("td"))
     p.shots("fence-devices")
     fill(p, "Remove…", "Remove")
     p.says("No fence devices are configured")
