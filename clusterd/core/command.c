@@ -539,6 +539,9 @@ static void code_command(struct coder *c, struct core_command *cmd)
 	case CORE_CMD_WITNESS_SET:
 		code_u64(c, &cmd->generation);
 		break;
+	case CORE_CMD_TOKEN_CREATE:
+		core_token_grant_code(c, &cmd->token);
+		break;
 	case CORE_CMD_NOTIFY_ADD:
 		code_u8(c, &cmd->level);
 		if (c->r && (!cmd->level || cmd->level > CORE_URGENCY_ERROR))

@@ -30,6 +30,7 @@
 #include "clusterd/core/notice.h"
 #include "clusterd/core/objects.h"
 #include "clusterd/core/task/task.h"
+#include "clusterd/core/token/token.h"
 #include "clusterd/core/service/service.h"
 #include "clusterd/core/vm/balance.h"
 #include "common/cl_types.h"
@@ -239,6 +240,7 @@ struct core_state {
 	uint16_t volume_count; /* high-water marks of the arrays below */
 	uint16_t vm_count;
 	uint16_t effect_count;
+	uint16_t token_count;
 	uint16_t service_count;
 	uint32_t job_count; /* 0 while the table is a ring (task/task.h) */
 	uint32_t job_next;
@@ -257,6 +259,7 @@ struct core_state {
 	struct core_effect effects[CORE_EFFECTS_MAX];
 	struct core_job jobs[CORE_TASKS_MAX];
 	struct core_trace trace[CORE_TRACE_MAX]; /* ring */
+	struct core_token tokens[CORE_TOKENS_MAX];
 	struct core_batch batch;
 	struct core_pools pools;
 	struct core_vm_summary summaries[CORE_VMS_MAX]; /* of idle VMs */
@@ -356,6 +359,8 @@ enum core_command_kind {
 	/* further commands of operators; from CORE_LEVEL_R3 on */
 	CORE_CMD_SECOND_RANGE = 95,
 	CORE_CMD_VM_STOP_TIMED, /* name, timeout_s */
+	CORE_CMD_TOKEN_CREATE, /* name, token */
+	CORE_CMD_TOKEN_REVOKE, /* name */
 	CORE_CMD_KINDS,
 };
 
@@ -461,6 +466,7 @@ struct core_command {
 	char text[CORE_TEXT_MAX];
 	char user[CORE_USER_MAX]; /* who asked; from CORE_LEVEL_R3 on */
 	struct core_task_command task;
+	struct core_token_grant token;
 	struct core_result result;
 	uint64_t batch;
 	uint32_t offset;

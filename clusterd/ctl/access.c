@@ -11,7 +11,6 @@
 #include "clusterd/ctl/table.h"
 
 #define REQUEST_MS 30000
-#define COLUMNS	   5u
 
 int ctl_token_create(struct ctl *ctl)
 {
@@ -56,10 +55,11 @@ static void cell_add(struct ctl_table *table, const json_t *row, const char *key
 }
 
 static int list_show(struct ctl *ctl, const char *verb, const char *list, const char *const *heads,
-		     const char *const *keys)
+		     const char *const *keys, unsigned columns)
 {
-	struct ctl_table table = { .heads = heads, .columns = COLUMNS };
+	struct ctl_table table = { .heads = heads, .columns = columns };
 	json_t *reply = NULL, *row;
+	const char *node;
 	size_t i;
 	int rc = ctl_call(ctl, ctl_request_new(verb), REQUEST_MS, &reply);
 
@@ -69,10 +69,14 @@ static int list_show(struct ctl *ctl, const char *verb, const char *list, const 
 		return ctl_json(reply);
 	json_array_foreach(json_object_get(reply, list), i, row)
 	{
-		for (unsigned c = 0; c < COLUMNS; c++)
+		for (unsigned c = 0; c < columns; c++)
 			cell_add(&table, row, keys[c]);
 	}
 	ctl_table_print(&table, stdout);
+	json_object_foreach(json_object_get(reply, "silent"), node, row)
+	{
+		printf("The entries of node %s are missing: %s\n", node, json_string_value(row));
+	}
 	if (ctl_number(reply, "damaged"))
 		printf("Unreadable entries: %lld\n", (long long)ctl_number(reply, "damaged"));
 	json_decref(reply);
@@ -84,13 +88,15 @@ int ctl_token_list(struct ctl *ctl)
 	static const char *const heads[] = { "NAME", "ROLE", "CREATED", "EXPIRES", "CREATED BY" };
 	static const char *const keys[] = { "name", "role", "created_ms", "expires_ms", "user" };
 
-	return list_show(ctl, "token-list", "tokens", heads, keys);
+	return list_show(ctl, "token-list", "tokens", heads, keys, CL_ARRAY_LEN(keys));
 }
 
 int ctl_audit(struct ctl *ctl)
 {
-	static const char *const heads[] = { "TIME", "USER", "COMMAND", "OBJECT", "RESULT" };
-	static const char *const keys[] = { "time_ms", "user", "command", "name", "text" };
+	static const char *const heads[] = {
+		"TIME", "NODE", "USER", "COMMAND", "OBJECT", "RESULT"
+	};
+	static const char *const keys[] = { "time_ms", "node", "user", "command", "name", "text" };
 
-	return list_show(ctl, "audit", "entries", heads, keys);
+	return list_show(ctl, "audit", "entries", heads, keys, CL_ARRAY_LEN(keys));
 }

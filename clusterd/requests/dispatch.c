@@ -14,6 +14,7 @@
 #include "clusterd/admission/admission.h"
 #include "clusterd/config/settings_json.h"
 #include "clusterd/files/files.h"
+#include "clusterd/requests/request_listing.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/view.h"
 #include "clusterd/system/node_file.h"

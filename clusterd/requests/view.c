@@ -277,6 +277,12 @@ static json_t *vm_pending(const struct core_state *st, const struct core_pending
 	return json;
 }
 
+bool cd_view_vm_paused(const struct core_vm *vm)
+{
+	return core_vm_paused(vm) || vm->power.suspend.step == CORE_SUSPEND_PAUSED ||
+	       vm->cause.reason == CORE_WHY_VM_NO_SPACE || vm->cause.reason == CORE_WHY_VM_WAITS;
+}
+
 json_t *cd_view_vm(struct cd *cd, uint16_t index)
 {
 	const struct core_state *st = cd_state(cd);
@@ -290,8 +296,7 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 			 "s:I s:i s:o s:o s:I s:b s:s s:o s:s s:o s:o}",
 			 "name", c->name, "uuid", uuid, "state", core_vm_state_name(vm->state),
 			 "run", vm->run, "paused_by_operator", vm->power.suspend.step == CORE_SUSPEND_PAUSED, "paused",
-			 core_vm_paused(vm) || vm->power.suspend.step == CORE_SUSPEND_PAUSED || vm->cause.reason == CORE_WHY_VM_NO_SPACE ||
-				 vm->cause.reason == CORE_WHY_VM_WAITS,
+			 cd_view_vm_paused(vm),
 			 "node",
 			 text_or_null(node_name(st, vm->node)), "start_on",
 			 text_or_null(node_name(st, start_pending(vm) ? vm->prefer : 0)), "home",
@@ -399,7 +404,7 @@ static json_t *view_resources(const struct core_state *st)
 	return list;
 }
 
-json_t *cd_view_status(struct cd *cd)
+json_t *cd_view_cluster(struct cd *cd)
 {
 	struct cd_host_status here = cd_host_status(cd);
 	const struct core_state *st = cd_state(cd);
@@ -424,9 +429,6 @@ json_t *cd_view_status(struct cd *cd)
 	for (uint16_t i = 0; i < st->volume_count; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED)
 			json_array_append_new(volumes, cd_view_volume(cd, i));
-	for (uint16_t i = 0; i < st->vm_count; i++)
-		if (st->vms[i].state != CORE_VM_UNUSED)
-			json_array_append_new(vms, cd_view_vm(cd, i));
 	for (unsigned i = 0; i < core_task_slots(st); i++)
 		if (st->jobs[i].state == CORE_JOB_RUNNING)
 			json_array_append_new(jobs, cd_view_job(cd, &st->jobs[i]));
@@ -473,5 +475,16 @@ json_t *cd_view_status(struct cd *cd)
 	json_object_set_new(status, "spare", view_spare(st));
 	json_object_set_new(status, "balance", cd_balance_json(cd));
 	json_object_set_new(status, "leases", cd_leases_json());
+	return status;
+}
+
+json_t *cd_view_status(struct cd *cd)
+{
+	const struct core_state *st = cd_host_status(cd).no_room ? NULL : cd_state(cd);
+	json_t *status = cd_view_cluster(cd), *vms = json_object_get(status, "vms");
+
+	for (uint16_t i = 0; st && i < st->vm_count; i++)
+		if (st->vms[i].state != CORE_VM_UNUSED)
+			json_array_append_new(vms, cd_view_vm(cd, i));
 	return status;
 }

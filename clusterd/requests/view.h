@@ -11,6 +11,9 @@
 struct cd;
 
 json_t *cd_view_status(struct cd *cd);
+/* The same with an empty list of VMs. */
+json_t *cd_view_cluster(struct cd *cd);
+bool cd_view_vm_paused(const struct core_vm *vm);
 /* {state, awaited[], reason} of a change of keys, or null. */
 json_t *cd_view_rekey(const struct cd *cd);
 json_t *cd_view_fence_devices(const struct core_state *st);

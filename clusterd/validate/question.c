@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/access/audit_log.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/field.h"
@@ -20,10 +21,11 @@
 #include "common/cl_cleanup.h"
 
 struct cd_question {
-	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS } what;
+	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS } what;
 	struct cd_facts facts;
 	struct cd_usage *usage;
 	struct cd_moves *moves;
+	char node[CL_NAME_MAX];
 	char lun[CORE_LUN_MAX];
 	char device[CL_NAME_MAX];
 	uint64_t key, with; /* 0: not a key */
@@ -63,7 +65,7 @@ static bool is_empty(const struct cd *cd)
 struct cd_question *cd_question_new(const struct cd *cd, const json_t *request)
 {
 	static const char *const names[ASKS] = { "facts", "luns", "scratch-enter", "scratch-leave",
-						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves" };
+						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves", "audit" };
 	struct cd_question *q;
 	unsigned what = 0;
 
@@ -75,6 +77,7 @@ struct cd_question *cd_question_new(const struct cd *cd, const json_t *request)
 	if (!q)
 		abort();
 	q->what = what;
+	snprintf(q->node, sizeof(q->node), "%s", cd->self->name);
 	cd_facts_ask(cd, what == ASKS_LUNS, &q->facts);
 	q->usage = what == ASKS_USAGE ? cd_usage_ask(cd) : NULL;
 	q->moves = what == ASKS_MOVES ? cd_moves_ask(cd) : NULL;
@@ -118,6 +121,8 @@ json_t *cd_question_answer(const struct cd_question *q)
 		return json_pack("{s:b s:o}", "ok", 1, "usage", cd_usage_read(q->usage, true));
 	if (q->what == ASKS_MOVES)
 		return json_pack("{s:b s:o}", "ok", 1, "moves", cd_moves_read(q->moves));
+	if (q->what == ASKS_AUDIT)
+		return cd_audit_log_read(q->node);
 	if (q->what == ASKS_RUN)
 		return cd_operator_run(q->id, q->command, q->may_run);
 	if (q->what == ASKS_AGENT)

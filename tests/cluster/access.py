@@ -132,8 +132,6 @@ def prepare(world):
         json.dump({**access_requests.HEADER, "resources": [resource]}, file)
     schedule.must(n1, "config", "import", "/shared/config.json")
     console.console_start(world, n1)
-    n1.run("sh", "-c", "groupadd -f holdfast-operator; useradd -M -G holdfast-operator otto; "
-           "echo otto:ecila | chpasswd")
     worlds.sh("ip", "addr", "add", "10.99.0.200/24", "dev", "br0")
     schedule.wait_for("the console listens", 60, lambda: n1.run(
         "grep", "-q", ":1CEB ", "/proc/net/tcp", "/proc/net/tcp6")[0] == 0)
@@ -229,6 +227,8 @@ def story(world):
     operate(world, operator)
     access_api.uploads(world, admin, access_api.tokens(world, admin), operator)
     access_api.browsing(world, admin)
+    access_api.editing(world, admin)
+    access_api.two_nodes(world, admin)
     access_schema.check(EXCHANGES)
 
 

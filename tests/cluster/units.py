@@ -288,7 +288,7 @@ def console(world):
     said = login("secret")
     check("alice may log in to it", '"role":"admin"' in said, said)
     said = login("other")
-    check("not with another password", "the password is wrong" in said, said)
+    check("not with another password", "incorrect user name or password" in said, said)
     first.must("dpkg", "--purge", "holdfast-console")
 
 

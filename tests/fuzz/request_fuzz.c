@@ -6,6 +6,7 @@
  * fuzz-sources: clusterd/system/node_file.c clusterd/config clusterd/requests/dispatch.c clusterd/requests/audit.c clusterd/requests/verb_class.c clusterd/requests/machine_changes.c clusterd/requests/request.c clusterd/requests/request_[abcfkmnprtuvw]*.c clusterd/validate/judge*.c clusterd/requests/view.c clusterd/notices/deliver.c clusterd/notices/message.c clusterd/notices/urgency.c clusterd/system/field.c clusterd/volumes/csvd_whose.c clusterd/volumes/grants.c clusterd/system/paths.c clusterd/system/power.c quorum/qnetd.c fencing/device.c fencing/secrets.c clusterd/system/check.c clusterd/core clusterd/log clusterd/replica common/cl_log.c common/cl_errno.c common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_units.c common/cl_wire.c
  * fuzz-sources: clusterd/access/access.c clusterd/requests/import_disks.c clusterd/system/layer_scan.c scsi3pr/alua.c scsi3pr/codec.c scsi3pr/device.c scsi3pr/fence.c scsi3pr/path_fence.c scsi3pr/path_choice.c scsi3pr/sense.c scsi3pr/vpd.c
  * fuzz-sources: clusterd/history/series.c clusterd/requests/task_view.c clusterd/tasks/location.c clusterd/tasks/disk_progress.c
+ * fuzz-sources: clusterd/access/role.c clusterd/requests/request_listing.c
  * fuzz-flags: -ljansson
  */
 #include "clusterd/access/audit_log.h"
@@ -232,12 +233,26 @@ void cd_cluster_token(struct cd *d, struct cd_ipc_call *call, const json_t *requ
 	{ \
 		cd_ipc_reply(call, json_object()); \
 	}
-ANSWERED(cd_request_token_create)
-ANSWERED(cd_request_token_list)
-ANSWERED(cd_request_token_revoke)
-ANSWERED(cd_request_audit)
+ANSWERED(cd_request_volume_mkdir)
+ANSWERED(cd_request_volume_file_delete)
 ANSWERED(cd_request_volume_files)
 ANSWERED(cd_request_volume_upload)
+
+void cd_api_token_new(char ret_secret[CD_API_TOKEN_TEXT], uint8_t ret_hash[CORE_TOKEN_HASH_BYTES])
+{
+	ret_secret[0] = '\0';
+	memset(ret_hash, 1, CORE_TOKEN_HASH_BYTES);
+}
+
+json_t *cd_audit_log_read(const char *node)
+{
+	return json_pack("{s:{s:[{s:i}]}}", "audit", "entries", "time_ms", 1);
+}
+
+uint64_t cd_audit_log_key(void)
+{
+	return 1;
+}
 
 void cd_audit_log_add(const char *user, const char *command, const char *name, const char *text)
 {

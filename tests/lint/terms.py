@@ -38,7 +38,7 @@ def replacements():
 
 
 TERMS = replacements()
-AVOIDED = re.compile(rf"\b(?<!--)({'|'.join(map(re.escape, TERMS))})\b(?!:\w)")
+AVOIDED = re.compile(rf"\b(?<!--)({'|'.join(map(re.escape, TERMS))})\b(?!:~?\w)")
 
 
 def faults(kind, source, frozen=None):

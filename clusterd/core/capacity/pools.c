@@ -157,6 +157,7 @@ void core_state_copy(struct core_state *to, const struct core_state *from)
 	COPY(effect_links, from->effect_count);
 	memcpy(&to->lookup, &from->lookup, offsetof(struct core_lookup, slots));
 	COPY(lookup.slots, from->lookup.size);
+	COPY(tokens, from->token_count);
 	COPY(services, from->service_count);
 	COPY(effects, from->effect_count);
 	COPY(jobs, from->job_count ? from->job_count : CORE_JOBS_MAX);

@@ -27,7 +27,7 @@ static const struct {
 	{ "witness set", "Set the witness; KIND is share, disk or qnetd" },
 	{ "witness remove", "Remove the witness" },
 	{ "token create", "Create an API token: viewer, operator or admin" },
-	{ "token list", "List this node's API tokens" },
+	{ "token list", "List the API tokens" },
 	{ "token revoke", "Revoke an API token" },
 	{ "audit", "Show the latest changes and logins on this node" },
 	{ "notify list", "List the notification recipients" },

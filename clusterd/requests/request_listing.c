@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See request_listing.h. A page starts at a slot, so no VM is missed when others are deleted. */
+#include "clusterd/requests/request_listing.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "clusterd/balance/progress.h"
+#include "clusterd/requests/request.h"
+#include "clusterd/requests/view.h"
+#include "clusterd/system/node_file.h"
+#include "clusterd/vms/moves.h"
+
+#define PAGE_BYTES 900000u
+#define ROW_BYTES  800u /* at most, besides the reason, the policy and the volumes */
+
+static void set_add(json_t *list, const char *text)
+{
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (strcmp(json_string_value(json_array_get(list, i)), text) == 0)
+			return;
+	json_array_append_new(list, json_string(text));
+}
+
+void cd_request_summary(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const struct core_state *st = cd_state(cd);
+	json_t *summary = cd_view_cluster(cd), *bridges = json_object();
+
+	for (unsigned i = 0; st && i < st->vm_count; i++) {
+		const struct core_vm *vm = &st->vms[i];
+
+		for (unsigned n = 0; vm->state != CORE_VM_UNUSED && n < vm->config.net_count; n++)
+			json_object_set_new(bridges, vm->config.nets[n].network, json_true());
+	}
+	json_object_set_new(summary, "bridges", bridges);
+	cd_ipc_reply(call, summary);
+}
+
+static json_t *flag(bool value)
+{
+	return value ? json_true() : NULL;
+}
+
+static json_t *policy_brief(const struct core_vm_policy *policy)
+{
+	char text[sizeof(policy->tags)];
+	json_t *tags = policy->tags[0] ? json_array() : NULL;
+
+	memcpy(text, policy->tags, sizeof(text));
+	for (char *rest = text; tags && rest;)
+		json_array_append_new(tags, json_string(strsep(&rest, ",")));
+	return json_pack("{s:o* s:o* s:s*}", "template", flag(policy->template), "tags", tags,
+			 "display_name", policy->display_name[0] ? policy->display_name : NULL);
+}
+
+/* Adds an upper bound of the row's length as JSON to *bytes. */
+static json_t *vm_brief(struct cd *cd, uint16_t index, size_t *bytes)
+{
+	const struct core_state *st = cd_state(cd);
+	const struct core_vm *vm = &st->vms[index];
+	const struct core_vm_config *c = &vm->config;
+	json_auto_t *full = vm->migration.phase || cd_moves_node(vm) ? cd_view_vm(cd, index) : NULL;
+	json_t *volumes = json_array();
+	char uuid[CD_UUID_TEXT], reason[512];
+
+	for (unsigned d = 0; d < c->disk_count; d++)
+		if (c->disks[d].volume != CORE_NONE)
+			set_add(volumes, st->volumes[c->disks[d].volume].name);
+	cd_uuid_text(c->uuid, uuid);
+	core_cause_render(st, &vm->cause, reason, sizeof(reason));
+	*bytes += ROW_BYTES + json_array_size(volumes) * (CL_NAME_MAX + 3) +
+		  6 * (strlen(reason) + strlen(vm->policy.tags) + strlen(vm->policy.display_name));
+	return json_pack("{s:s s:s s:s s:s* s:i s:I s:o? s:o s:o s:o* s:o* s:o* s:o* s:O*}", "name",
+			 c->name, "uuid", uuid, "state", core_vm_state_name(vm->state), "node",
+			 vm->node ? st->nodes[vm->node].name : NULL, "cpus", c->cpus, "memory_mib",
+			 (json_int_t)c->memory_mib, "reason", json_string(reason), "volumes",
+			 volumes, "policy", policy_brief(&vm->policy), "run", flag(vm->run),
+			 "saved", flag(vm->saved), "paused", flag(cd_view_vm_paused(vm)),
+			 "paused_by_operator", flag(vm->power.suspend.step == CORE_SUSPEND_PAUSED),
+			 "migration", json_object_get(full, "migration"));
+}
+
+void cd_request_vm_list(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const struct core_state *st = cd_state(cd);
+	json_int_t slot = json_integer_value(json_object_get(request, "from"));
+	size_t bytes = 0;
+	json_t *vms;
+
+	if (slot < 0) {
+		cd_ipc_reply_error(call, EINVAL,
+				   "from %lld: expected 0, or `next` of the previous page",
+				   (long long)slot);
+		return;
+	}
+	/* Does not wait: the progress of migrations is in the following listing. */
+	cd_progress_look(cd);
+	for (vms = json_array(); slot < st->vm_count && bytes < PAGE_BYTES; slot++)
+		if (st->vms[slot].state != CORE_VM_UNUSED)
+			json_array_append_new(vms, vm_brief(cd, (uint16_t)slot, &bytes));
+	cd_ipc_reply(call, json_pack("{s:b s:o s:o?}", "ok", 1, "vms", vms, "next",
+				     slot < st->vm_count ? json_integer(slot) : NULL));
+}
+
+void cd_request_vm_show(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const char *name = cd_request_name(call, request, "name");
+	uint16_t index;
+
+	if (!name)
+		return;
+	if (core_vm_find(cd_state(cd), name, &index))
+		cd_ipc_reply(call, json_pack("{s:b s:o}", "ok", 1, "vm", cd_view_vm(cd, index)));
+	else
+		cd_ipc_reply_error(call, ENOENT, "VM %s does not exist", name);
+}
