@@ -14,7 +14,7 @@
 #define CD_CONFIG_FORMAT       "holdfast-config"
 #define CD_CONFIG_VERSION      1
 #define CD_CONFIG_PROBLEMS_MAX 20u
-#define CD_CONFIG_FILE_MAX     (900u << 10) /* bytes; a request to clusterd must hold it */
+#define CD_CONFIG_FILE_MAX     (64u << 20) /* bytes; a request to clusterd must hold it */
 
 struct cd_config_problem {
 	char path[128]; /* "vms[3].memory_mib": for cd_config_at() */

@@ -530,6 +530,7 @@ static int by_name(const void *a, const void *b)
 /* After sorting: names and disks that occur twice. */
 static void vms_compare(struct reading *r)
 {
+	json_auto_t *owners = json_object();
 	struct cd_config *c = r->config;
 	char base[128];
 
@@ -540,21 +541,19 @@ static void vms_compare(struct reading *r)
 		if (vm->config.name[0] && strcmp(c->vms[i - 1].config.name, vm->config.name) == 0)
 			cd_config_problem(c, base, "VM %s is named twice", vm->config.name);
 	}
-	for (unsigned i = 0; i < c->n_vms; i++)
-		for (unsigned d = 0; d < c->vms[i].config.disk_count; d++)
-			for (unsigned k = 0; k <= i; k++)
-				for (unsigned e = 0; e < (k == i ? d : c->vms[k].config.disk_count); e++) {
-					const struct cd_config_vm *a = &c->vms[i], *b = &c->vms[k];
+	for (const struct cd_config_vm *vm = c->vms; vm < c->vms + c->n_vms; vm++)
+		for (unsigned d = 0; d < vm->config.disk_count; d++) {
+			char disk[CL_NAME_MAX + CORE_PATH_MAX];
+			const char *owner;
 
-					if (!a->config.disks[d].path[0] ||
-					    strcmp(a->config.disks[d].path, b->config.disks[e].path) ||
-					    strcmp(a->volume_names[d], b->volume_names[e]))
-						continue;
-					snprintf(base, sizeof(base), "vms[%u].disks[%u]", a->index, d);
-					cd_config_problem(c, base, "disk %s/%.200s also belongs to VM %s",
-							  a->volume_names[d], a->config.disks[d].path,
-							  b->config.name);
-				}
+			snprintf(disk, sizeof(disk), "%s/%s", vm->volume_names[d], vm->config.disks[d].path);
+			snprintf(base, sizeof(base), "vms[%u].disks[%u]", vm->index, d);
+			owner = json_string_value(json_object_get(owners, disk));
+			if (owner)
+				cd_config_problem(c, base, "disk %.264s also belongs to VM %s", disk, owner);
+			else if (vm->config.disks[d].path[0])
+				json_object_set_new(owners, disk, json_string(vm->config.name));
+		}
 }
 
 static void vms_read(struct reading *r, const json_t *vms)

@@ -152,7 +152,8 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 
 	memset(ret_answer, 0, sizeof(*ret_answer));
 	st->applied_seq = seq;
-	if (core_command_decode(cmd, data, len_bytes) || ((cmd->tagged || cmd->user[0] || cmd->kind > CORE_CMD_SECOND_RANGE) && st->level < CORE_LEVEL_R3)) {
+	if (core_command_decode(cmd, data, len_bytes) || ((cmd->tagged || cmd->user[0] || cmd->kind > CORE_CMD_SECOND_RANGE ||
+							   cmd->report_count > core_maximum(st->level, CORE_MAX_NODE_VMS)) && st->level < CORE_LEVEL_R3)) {
 		/* Every node refuses it alike. */
 		ret_answer->err = -EBADMSG;
 		core_str_copy(ret_answer->text, sizeof(ret_answer->text), "malformed entry");

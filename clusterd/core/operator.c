@@ -4,7 +4,9 @@
  * that every node gives the same answer.  A refusal changes nothing and says what, where, what
  * was seen and what is allowed.
  */
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/preview.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/node/shutdown.h"
 #include "clusterd/core/service/services.h"
@@ -368,6 +370,33 @@ static void op_volume_move(struct core_state *st, const struct core_command *cmd
 	ans->job = v->job;
 }
 
+static void batch_step(struct core_state *st, const struct core_command *one, struct core_answer *ans)
+{
+	const struct core_vm *changed = one->vm.name[0] ? core_vm_find(st, one->vm.name, NULL) : NULL;
+
+	core_operator(st, one, ans);
+	if (changed)
+		core_lookup_add_vm(st, changed);
+}
+
+void core_preview_begin(struct core_state *copy)
+{
+	copy->applied_seq++;
+	core_vms_wake(copy);
+	core_lookup_rebuild(copy, 0);
+	copy->lookup.complete = true;
+}
+
+void core_preview(struct core_state *copy, const void *data, size_t len_bytes, struct core_command *scratch, struct core_answer *ans)
+{
+	memset(ans, 0, sizeof(*ans));
+	if (core_command_decode(scratch, data, len_bytes) || !core_command_of_operator(scratch->kind))
+		REFUSE(ans, EBADMSG, "malformed entry");
+	if (scratch->tagged && copy->level < CORE_LEVEL_R3)
+		REFUSE(ans, ENOTSUP, "these settings need functional level 9: clusterctl cluster level --raise");
+	batch_step(copy, scratch, ans);
+}
+
 /* All of what was collected, or nothing: see batch.c. */
 static void op_batch_apply(struct core_state *st, const struct core_command *cmd,
 			   struct core_answer *ans)
@@ -381,11 +410,7 @@ static void op_batch_apply(struct core_state *st, const struct core_command *cmd
 		return;
 	core_unchanged_check(st, cmd->generation, ans);
 	while (!ans->err && core_batch_next(b, &at, &one)) {
-		const struct core_vm *changed = one.vm.name[0] ? core_vm_find(st, one.vm.name, NULL) : NULL;
-
-		core_operator(st, &one, ans);
-		if (changed)
-			core_lookup_add_vm(st, changed);
+		batch_step(st, &one, ans);
 		count++;
 	}
 	st->lookup.complete = false;

@@ -61,7 +61,7 @@ void core_volume_node_over(struct core_state *st, uint16_t index, const struct c
 	v->mute &= (core_nodes)~bit;
 	v->armed[n->id] = 0;
 	if (v->want == n->id && st->level >= CORE_LEVEL_R3)
-		core_job_end(st, &v->job, false, "the volume was not moved: the target node was lost");
+		core_job_end(st, &v->job, false, "the volume was not moved: the new owner was lost");
 	if (v->want == n->id)
 		v->want = 0;
 	/* It was to format it: what it may still do there ends with its hold, as its VMs do. */

@@ -307,10 +307,16 @@ static enum cl_outcome leave(struct send *s)
 static void remains_delete(struct send *s, char *error, size_t cap_bytes)
 {
 	long end_ms = ctl_now_ms() + ASK_MS;
+	json_auto_t *reply = NULL;
+	int rc;
 
-	do
-		ctl_change_quiet(s->ctl, json_pack("{s:s s:s}", "do", "vm-delete", "name", s->name), error, cap_bytes);
-	while (strstr(error, "stop it first") && ctl_now_ms() < end_ms && poll(NULL, 0, 200) == 0);
+	do {
+		json_decref(reply);
+		rc = ctl_ask(s->ctl, json_pack("{s:s s:s}", "do", "vm-delete", "name", s->name), ASK_MS, &reply);
+	} while (strcmp(ctl_text(reply, "code"), "EBUSY") == 0 && ctl_now_ms() < end_ms && poll(NULL, 0, 200) == 0);
+	snprintf(error, cap_bytes, "%s", rc < 0 ? "clusterd does not answer" : ctl_text(reply, "error"));
+	if (!error[0])
+		ctl_job_quiet(s->ctl, ctl_number(reply, "job"), error, cap_bytes);
 }
 
 static int result_show(struct send *s)

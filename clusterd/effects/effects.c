@@ -570,7 +570,7 @@ static void services_look(struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
 	uint64_t now_ms = cd_now_ms();
-	char words[CORE_CAUSE_MAX];
+	char words[CORE_TEXT_MAX];
 
 	if (now_ms - cd->effects->looked_ms < SERVICES_EVERY_MS)
 		return;

@@ -6,10 +6,11 @@
  * that node again.  One of them that is back, and finds that the witness knows of newer entries, takes the copy
  * over, as if that node had sent it (transfer.c), and has the witness's vote from then on.
  *
- * Decides: whether a copy is the log that the witness knows of.  The end must be in it, with the same hash: so it does not matter
+ * Decides: whether a copy is the log that the witness knows of.  The end must be in it, with the same hash, or before its snapshot in the same epoch: so it does not matter
  * who wrote it, when, or whether two wrote at once.
  */
 #include "clusterd/log/internal.h"
+#include "clusterd/log/mutant.h"
 
 #include <errno.h>
 
@@ -74,7 +75,9 @@ static bool fits(const struct log *log, const struct copy *c, const struct log_m
 {
 	struct cl_reader tail = c->tail;
 	struct log_mark at = c->mark;
-	bool joins = log->commit.seq < at.seq, ends = false;
+	bool joins = log->commit.seq < at.seq;
+	/* The witness gets a mark only once in an epoch that does not need its vote.  An epoch has one history. */
+	bool ends = at.epoch == end->epoch && at.seq > end->seq && !LOG_MUTANT(561);
 
 	do {
 		joins = joins || log_mark_equal(&at, &log->commit);

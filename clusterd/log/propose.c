@@ -13,8 +13,8 @@
 
 void log_pending_remove(struct log *log, uint32_t i)
 {
-	memmove(&log->pending[i], &log->pending[i + 1],
-		(log->pending_count - i - 1) * sizeof(log->pending[0]));
+	for (; i + 1u < log->pending_count; i++)
+		memcpy(&log->pending[i], &log->pending[i + 1], offsetof(struct log_pending, bytes) + log->pending[i + 1].len_bytes);
 	log->pending_count--;
 }
 

@@ -102,7 +102,7 @@ static void tail_send(struct log *log, uint8_t to, struct log_mark from)
 		msg.to = LOG_NODE_BIT(to);
 		msg.mark = from;
 		while (seq <= log->last.seq &&
-		       w.pos + sizeof(struct log_entry) <= sizeof(data) && msg.count < 64) {
+		       w.pos + offsetof(struct log_entry, bytes) + log_entry_at(log, seq)->len_bytes <= sizeof(data) && msg.count < 64) {
 			const struct log_entry *entry = log_entry_at(log, seq);
 
 			log_entry_write(&w, entry);

@@ -169,7 +169,7 @@ static void on_log(void *arg, const struct log_out *lo)
 		on_commit(r, lo->entry);
 		break;
 	case LOG_OUT_SNAPSHOT_TAKE:
-		len = core_snapshot_encode(&r->st, r->snapshot, sizeof(r->snapshot));
+		len = core_snapshot_encode(&r->st, r->snapshot, r->st.level < CORE_LEVEL_R3 ? LOG_SNAPSHOT_R2 : sizeof(r->snapshot));
 		r->snapshot_failed = len < 0;
 		if (len > 0)
 			log_snapshot_give(&r->log, r->snapshot, (size_t)len);
@@ -204,6 +204,7 @@ uint64_t replica_propose(struct replica *r, struct core_command *cmd, uint8_t vo
 	long len;
 
 	cmd->wall_ms = r->wall_ms;
+	cmd->tagged = r->st.level >= CORE_LEVEL_R3;
 	len = core_command_encode(cmd, bytes, sizeof(bytes));
 	if (len < 0 || log_propose(&r->log, r->now_ms, cookie, voter_add, bytes, (size_t)len))
 		return 0;
@@ -602,7 +603,7 @@ int replica_command(struct replica *r, uint64_t now_ms, uint64_t cookie,
 	memcpy(&r->scratch, cmd, offsetof(struct core_command, report));
 	r->scratch.wall_ms = r->wall_ms;
 	r->scratch.tagged = r->st.level >= CORE_LEVEL_R3;
-	len = core_command_encode(&r->scratch, bytes, sizeof(bytes));
+	len = core_command_encode(&r->scratch, bytes, r->scratch.tagged ? sizeof(bytes) : LOG_ENTRY_R2);
 	if (len < 0)
 		return -EMSGSIZE;
 	client->log_cookie = r->next_cookie;

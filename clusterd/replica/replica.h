@@ -121,7 +121,7 @@ struct replica_note {
 	uint64_t vm;	/* hash of that VM's name */
 	uint64_t cookie;
 	uint32_t len_bytes;
-	uint8_t bytes[320];
+	uint8_t bytes[CORE_TEXT_MAX + 128];
 };
 
 struct replica_client {

@@ -36,6 +36,7 @@ static void note_add(struct replica *r, struct core_command *cmd)
 		if (note->used)
 			continue;
 		cmd->wall_ms = r->wall_ms;
+		cmd->tagged = r->st.level >= CORE_LEVEL_R3;
 		len = core_command_encode(cmd, note->bytes, sizeof(note->bytes));
 		if (len <= 0)
 			return;
@@ -147,7 +148,7 @@ void replica_vm_exit(struct replica *r, uint64_t now_ms, const char *name, uint6
 	cmd->generation = generation;
 	cmd->exit = (uint8_t)exit;
 	if (r->st.level >= CORE_LEVEL_R2)
-		core_str_copy(cmd->text, CORE_CAUSE_MAX, text);
+		core_str_copy(cmd->text, sizeof(cmd->text), text);
 	core_str_copy(cmd->name, sizeof(cmd->name), name);
 	note_add(r, cmd);
 	if (log_is_open(&r->log))
@@ -173,7 +174,7 @@ void replica_service_failed(struct replica *r, uint64_t now_ms, const char *name
 	cmd->incarnation = r->st.nodes[r->self].incarnation;
 	cmd->generation = generation;
 	core_str_copy(cmd->name, sizeof(cmd->name), name);
-	core_str_copy(cmd->text, CORE_CAUSE_MAX, text);
+	core_str_copy(cmd->text, sizeof(cmd->text), text);
 	note_add(r, cmd);
 	replica_notes_propose(r);
 }
@@ -192,7 +193,7 @@ void replica_vm_trouble(struct replica *r, uint64_t now_ms, const char *name, ui
 	cmd->generation = generation;
 	cmd->trouble = (uint8_t)trouble;
 	core_str_copy(cmd->name, sizeof(cmd->name), name);
-	core_str_copy(cmd->text, CORE_CAUSE_MAX, text);
+	core_str_copy(cmd->text, sizeof(cmd->text), text);
 	note_add(r, cmd);
 	if (log_is_open(&r->log))
 		replica_notes_propose(r);

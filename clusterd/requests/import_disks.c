@@ -69,11 +69,10 @@ static bool layers_gone(const struct cd_config_vm *vm)
 	return vm->layers.count > 0;
 }
 
-unsigned cd_import_disks_check(const struct core_state *st, struct cd_config_vm *vm, bool restore,
-			       json_t *warnings)
+void cd_import_disks_check(const struct core_state *st, struct cd_config_vm *vm, bool restore,
+			   json_t *warnings, bool missing[CORE_DISKS_MAX])
 {
 	bool must_exist = restore || vm->layers.count;
-	unsigned missing = 0;
 
 	/* They were merged after the export.  With them the VM could neither start nor lose them.
 	 */
@@ -96,8 +95,7 @@ unsigned cd_import_disks_check(const struct core_state *st, struct cd_config_vm 
 		if (must_exist && report_missing(vm, i, 0, warnings)) {
 			disk->size_bytes = 0;
 			disk->created = false;
-			missing |= 1u << i;
+			missing[i] = true;
 		}
 	}
-	return missing;
 }

@@ -10,10 +10,10 @@
 /*
  * Appends a line to warnings for each unknown checkpoint file and each missing file.  An empty disk
  * must not replace a missing one in a restore or below checkpoints: such a disk loses its size, so
- * that it is not created, and its bit is set in the result.  Checkpoints whose files are all
+ * that it is not created, and is marked in missing.  Checkpoints whose files are all
  * gone are removed from vm.  Blocking.
  */
-unsigned cd_import_disks_check(const struct core_state *st, struct cd_config_vm *vm, bool restore,
-			       json_t *warnings);
+void cd_import_disks_check(const struct core_state *st, struct cd_config_vm *vm, bool restore,
+			   json_t *warnings, bool missing[CORE_DISKS_MAX]);
 
 #endif

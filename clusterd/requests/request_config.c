@@ -17,6 +17,7 @@
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/vm_mac.h"
 #include "clusterd/access/access.h"
+#include "clusterd/core/preview.h"
 #include "clusterd/requests/import_disks.h"
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/vms/service.h"
@@ -71,19 +72,20 @@ static void change(struct import *im, const char *format, ...)
 /* Tries it on the copy and puts it into the batch; a refusal is a problem at path. */
 static bool take(struct import *im, const struct core_command *cmd, const char *path)
 {
-	uint8_t bytes[6144];
+	size_t limit = core_maximum(im->before.level, CORE_MAX_IMPORT_BYTES);
+	uint8_t bytes[UINT16_MAX];
 	struct core_answer answer;
 	long len = core_command_encode(cmd, bytes, sizeof(bytes));
 
-	if (len < 0 || im->len_bytes + 2 + (uint32_t)len > sizeof(im->bytes)) {
+	if (len < 0 || im->len_bytes + 2 + (uint32_t)len > limit) {
 		if (!im->too_big)
 			cd_config_problem(im->config, path,
 					  "too much for one import: the changes are bigger than %zu KiB",
-					  sizeof(im->bytes) >> 10);
+					  limit >> 10);
 		im->too_big = true;
 		return false;
 	}
-	core_apply(&im->copy, im->copy.applied_seq + 1, bytes, (size_t)len, &im->scratch, &answer);
+	core_preview(&im->copy, bytes, (size_t)len, &im->scratch, &answer);
 	if (answer.err) {
 		cd_config_problem(im->config, path, "%s", answer.text);
 		return false;
@@ -193,7 +195,7 @@ static void vm_command(struct import *im, uint8_t kind, const struct cd_config_v
 }
 
 /* An existing image is used as it is: as for `vm-create`, it must not be another VM's. */
-static void disks_ask(struct import *im, const struct cd_config_vm *vm, unsigned missing, const char *path)
+static void disks_ask(struct import *im, const struct cd_config_vm *vm, const bool *missing, const char *path)
 {
 	char error[512], at[64];
 
@@ -201,7 +203,7 @@ static void disks_ask(struct import *im, const struct cd_config_vm *vm, unsigned
 		const struct core_disk *disk = &vm->config.disks[i];
 		int rc = cd_disk_unclaimed(vm->volume_names[i], disk, vm->config.name, error, sizeof(error));
 
-		if (rc == 0 || (rc == -ENOENT && (disk->size_bytes || missing & 1u << i))) /* will be created, or was reported */
+		if (rc == 0 || (rc == -ENOENT && (disk->size_bytes || missing[i]))) /* will be created, or was reported */
 			continue;
 		im->unasked = rc != -EBUSY && rc != -ENOENT;
 		snprintf(at, sizeof(at), "%s.disks[%u]", path, i);
@@ -211,9 +213,10 @@ static void disks_ask(struct import *im, const struct cd_config_vm *vm, unsigned
 
 static void vm_create(struct import *im, struct cd_config_vm *vm, const char *path)
 {
-	unsigned missing = cd_import_disks_check(&im->before, vm, im->restore, im->warnings);
+	bool missing[CORE_DISKS_MAX] = { false };
 	struct core_command *cmd = &im->one;
 
+	cd_import_disks_check(&im->before, vm, im->restore, im->warnings, missing);
 	vm_command(im, CORE_CMD_VM_CREATE, vm);
 	cmd->adopt = true;
 	cmd->layers = vm->layers;
@@ -444,6 +447,7 @@ static void import_run(struct cd_job *job)
 	struct import *im = (struct import *)job;
 	char path[32];
 
+	core_preview_begin(&im->before);
 	core_state_copy(&im->copy, &im->before);
 	im->config = cd_config_read(im->root, &im->before);
 	if (im->config->problem_count)

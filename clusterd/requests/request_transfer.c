@@ -14,7 +14,7 @@
 #include "clusterd/system/node_file.h"
 #include "common/cl_cleanup.h"
 
-#define ENTRY_BYTES 6144u
+#define ENTRY_BYTES 16384u
 
 void cd_request_vm_offer(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {

@@ -49,7 +49,7 @@ static json_t *node_set(const struct core_state *st, core_nodes set)
 
 static json_t *cause_text(const struct core_state *st, const struct core_cause *cause)
 {
-	char text[512];
+	char text[2 * CORE_TEXT_MAX];
 
 	core_cause_render(st, cause, text, sizeof(text));
 	return json_string(text);
@@ -268,10 +268,13 @@ static bool start_pending(const struct core_vm *vm)
 	return vm->run && (vm->state == CORE_VM_WAITING || vm->state == CORE_VM_STOPPING || vm->state == CORE_VM_UNKNOWN);
 }
 
-static json_t *vm_pending(const struct core_state *st, const struct core_pending *pending)
+static json_t *vm_pending(const struct core_state *st, const struct core_vm *vm)
 {
+	const struct core_pending *pending = &vm->pending;
 	json_t *json = cd_fields_json(st, CORE_SCOPE_VM, core_pending_hardware(pending), pending->set);
 
+	if (pending->policy_set)
+		json_object_update_new(json, cd_fields_json(st, CORE_SCOPE_POLICY, &vm->policy, pending->policy_set));
 	if (pending->set & CORE_SET_NETS)
 		json_object_set_new(json, "nets", cd_config_nets(core_pending_hardware(pending)));
 	return json;
@@ -311,7 +314,7 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 			 (c->options & CORE_VM_DISPLAY) != 0, "firmware",
 			 c->kernel[0] ? "" : core_vm_nvram(c) ? "uefi" : "bios", "checkpoints", vm_checkpoints(&vm->layers), "checkpoint",
 			 vm->layers.count ? checkpoint_below(&vm->layers, vm->layers.current) : "", "layers", vm_layers(st, vm),
-			 "pending", vm_pending(st, &vm->pending));
+			 "pending", vm_pending(st, vm));
 }
 
 /* How many node losses the cluster can absorb, and what prevents more. */

@@ -94,37 +94,70 @@ static int reply_wait(struct cd_ipc_client *client, int timeout_ms, ssize_t *ret
 	}
 }
 
-int cd_ipc_client_call(struct cd_ipc_client *client, const json_t *request, int timeout_ms,
-		       json_t **ret_reply)
+/* One message each way.  The length of the reply's text, which follows its header in client->buf, or -errno. */
+static ssize_t exchange(struct cd_ipc_client *client, int32_t id, char *text, size_t len, int timeout_ms)
 {
-	CL_CLEANUP_FREE char *text = json_dumps(request, JSON_COMPACT);
-	struct cd_ipc_head head = { .qb = { .id = CD_IPC_ID } };
-	const struct qb_ipc_response_header *reply;
-	struct iovec iov[2];
-	json_error_t jerr;
-	ssize_t n;
+	const struct qb_ipc_response_header *reply = (const struct qb_ipc_response_header *)client->buf;
+	struct cd_ipc_head head = { .qb = { .id = id, .size = (int32_t)(sizeof(head) + len) } };
+	struct iovec iov[2] = { { &head, sizeof(head) }, { text, len } };
+	ssize_t n = qb_ipcc_sendv(client->conn, iov, 2);
 	int rc;
 
-	if (redirected)
-		return redirected(request, timeout_ms, ret_reply);
-	if (!text)
-		return -ENOMEM;
-	if (strlen(text) > CD_IPC_REQUEST_MAX)
-		return -EMSGSIZE;
-	head.qb.size = (int32_t)(sizeof(head) + strlen(text));
-	iov[0] = (struct iovec){ &head, sizeof(head) };
-	iov[1] = (struct iovec){ text, strlen(text) };
-	n = qb_ipcc_sendv(client->conn, iov, 2);
 	if (n < 0)
 		return n == -EAGAIN ? -EAGAIN : -EPIPE;
 	rc = reply_wait(client, timeout_ms, &n);
 	if (rc < 0)
 		return rc;
-	reply = (const struct qb_ipc_response_header *)client->buf;
 	if (n < (ssize_t)sizeof(struct cd_ipc_reply_head) || reply->size > n ||
 	    reply->size < (int32_t)sizeof(struct cd_ipc_reply_head))
 		return -EBADMSG;
-	*ret_reply = json_loadb(client->buf + sizeof(struct cd_ipc_reply_head),
-				(size_t)reply->size - sizeof(struct cd_ipc_reply_head), 0, &jerr);
+	return reply->size - (ssize_t)sizeof(struct cd_ipc_reply_head);
+}
+
+static int long_reply_fetch(struct cd_ipc_client *client, size_t len, int timeout_ms, json_t **ret_reply)
+{
+	CL_CLEANUP_FREE char *text = calloc(1, len);
+
+	if (!text)
+		return -ENOMEM;
+	for (size_t at = 0; at < len;) {
+		ssize_t n = exchange(client, CD_IPC_ID_FETCH, text, 0, timeout_ms);
+
+		if (n <= 0 || (size_t)n > len - at)
+			return n < 0 ? (int)n : -EBADMSG;
+		memcpy(text + at, client->buf + sizeof(struct cd_ipc_reply_head), (size_t)n);
+		at += (size_t)n;
+	}
+	*ret_reply = json_loadb(text, len, 0, NULL);
 	return json_is_object(*ret_reply) ? 0 : -EBADMSG;
+}
+
+int cd_ipc_client_call(struct cd_ipc_client *client, const json_t *request, int timeout_ms,
+		       json_t **ret_reply)
+{
+	CL_CLEANUP_FREE char *text = json_dumps(request, JSON_COMPACT);
+	size_t len = text ? strlen(text) : 0, at = 0;
+	json_auto_t *reply = NULL;
+
+	if (redirected)
+		return redirected(request, timeout_ms, ret_reply);
+	if (!text)
+		return -ENOMEM;
+	if (len > CD_IPC_TEXT_MAX)
+		return -EMSGSIZE;
+	do {
+		size_t part = len - at < CD_IPC_REQUEST_MAX ? len - at : CD_IPC_REQUEST_MAX;
+		ssize_t n = exchange(client, at + part < len ? CD_IPC_ID_PART : CD_IPC_ID, text + at, part, timeout_ms);
+
+		if (n < 0)
+			return (int)n;
+		at += part;
+		json_decref(reply);
+		reply = json_loadb(client->buf + sizeof(struct cd_ipc_reply_head), (size_t)n, 0, NULL);
+	} while (at < len && json_is_true(json_object_get(reply, "ok")));
+	len = (size_t)json_integer_value(json_object_get(reply, "reply_bytes"));
+	if (len)
+		return long_reply_fetch(client, len, timeout_ms, ret_reply);
+	*ret_reply = json_incref(reply);
+	return json_is_object(reply) ? 0 : -EBADMSG;
 }

@@ -33,6 +33,8 @@ struct cd_ipc_call {
 /* libqb's context of a connection: alive until connection_destroyed. */
 struct ipc_conn {
 	bool closed;
+	char *request, *reply; /* the parts received, and a long reply that is being fetched */
+	size_t request_bytes, reply_bytes, reply_sent;
 };
 
 /* libqb's poll handlers carry no context of ours, so the one loop is known here. */
@@ -95,36 +97,94 @@ static int32_t on_closed(qb_ipcs_connection_t *conn)
 
 static void on_destroyed(qb_ipcs_connection_t *conn)
 {
-	free(qb_ipcs_context_get(conn));
+	struct ipc_conn *ctx = qb_ipcs_context_get(conn);
+
+	if (!ctx)
+		return;
+	free(ctx->request);
+	free(ctx->reply);
+	free(ctx);
+}
+
+static void text_send(qb_ipcs_connection_t *conn, char *text, size_t len)
+{
+	struct cd_ipc_reply_head head = { .qb = { .id = CD_IPC_ID, .size = (int32_t)(sizeof(head) + len) } };
+	struct iovec iov[2] = { { &head, sizeof(head) }, { text, len } };
+
+	if (qb_ipcs_response_sendv(conn, iov, 2) < 0)
+		qb_ipcs_disconnect(conn);
+}
+
+static void reply_part_send(qb_ipcs_connection_t *conn, struct ipc_conn *ctx)
+{
+	size_t left = ctx->reply_bytes - ctx->reply_sent, len = left < CD_IPC_REQUEST_MAX ? left : CD_IPC_REQUEST_MAX;
+	char *part = ctx->reply + ctx->reply_sent, *finished = len == left ? ctx->reply : NULL;
+
+	ctx->reply_sent += len;
+	if (finished)
+		ctx->reply = NULL;
+	text_send(conn, part, len);
+	free(finished);
+}
+
+static bool request_append(struct ipc_conn *ctx, const char *part, size_t len)
+{
+	char *longer = ctx->request_bytes + len <= CD_IPC_TEXT_MAX ? realloc(ctx->request, ctx->request_bytes + len + 1) : NULL;
+
+	if (!longer)
+		return false;
+	memcpy(longer + ctx->request_bytes, part, len);
+	ctx->request = longer;
+	ctx->request_bytes += len;
+	return true;
+}
+
+static void request_drop(struct ipc_conn *ctx)
+{
+	free(ctx->request);
+	ctx->request = NULL;
+	ctx->request_bytes = 0;
 }
 
 static int32_t on_message(qb_ipcs_connection_t *conn, void *data, size_t size)
 {
 	struct cd_ipc *ipc = qb_ipcs_connection_service_context_get(conn);
+	struct ipc_conn *ctx = qb_ipcs_context_get(conn);
 	struct qb_ipc_request_header head;
 	struct cd_ipc_call *call;
 	json_error_t jerr;
 	json_t *request;
 	size_t len;
 
-	if (size < sizeof(struct cd_ipc_head))
+	if (!ctx || size < sizeof(struct cd_ipc_head))
 		return -EBADMSG;
 	memcpy(&head, data, sizeof(head)); /* the ring does not align what it hands out */
 	if (head.size < (int32_t)sizeof(struct cd_ipc_head) || (size_t)head.size > size)
 		return -EBADMSG;
 	len = (size_t)head.size - sizeof(struct cd_ipc_head);
+	if (head.id == CD_IPC_ID_FETCH && ctx->reply) {
+		reply_part_send(conn, ctx);
+		return 0;
+	}
 	call = calloc(1, sizeof(*call));
 	if (!call)
 		return -ENOMEM;
 	qb_ipcs_connection_ref(conn);
 	call->conn = conn;
-	if (head.id != CD_IPC_ID || len > CD_IPC_REQUEST_MAX) {
-		cd_ipc_reply_error(call, EMSGSIZE, "request of %zu bytes: allowed up to %u", len,
-				   CD_IPC_REQUEST_MAX);
+	if ((head.id != CD_IPC_ID && head.id != CD_IPC_ID_PART) || len > CD_IPC_REQUEST_MAX ||
+	    !request_append(ctx, (const char *)data + sizeof(struct cd_ipc_head), len)) {
+		len += ctx->request_bytes;
+		request_drop(ctx);
+		cd_ipc_reply_error(call, EMSGSIZE, "request of %zu bytes: allowed up to %u, or %u in parts", len,
+				   CD_IPC_REQUEST_MAX, CD_IPC_TEXT_MAX);
 		return 0;
 	}
-	request = json_loadb((const char *)data + sizeof(struct cd_ipc_head), len,
-			     JSON_REJECT_DUPLICATES, &jerr);
+	if (head.id == CD_IPC_ID_PART) {
+		cd_ipc_reply(call, json_pack("{s:b}", "ok", 1));
+		return 0;
+	}
+	request = json_loadb(ctx->request, ctx->request_bytes, JSON_REJECT_DUPLICATES, &jerr);
+	request_drop(ctx);
 	if (!json_is_object(request))
 		cd_ipc_reply_error(call, EBADMSG, "request is not a JSON object: %.80s",
 				   request ? "another JSON value" : jerr.text);
@@ -247,9 +307,7 @@ void cd_ipc_call_watch(struct cd_ipc_call *call, void (*replied)(void *arg, cons
 void cd_ipc_reply(struct cd_ipc_call *call, json_t *reply)
 {
 	CL_CLEANUP_FREE char *text = NULL;
-	struct cd_ipc_reply_head head = { .qb = { .id = CD_IPC_ID } };
-	struct iovec iov[2];
-	size_t len;
+	char refusal[128];
 
 	if (call->replied)
 		call->replied(call->replied_arg, reply);
@@ -261,17 +319,20 @@ void cd_ipc_reply(struct cd_ipc_call *call, json_t *reply)
 	text = reply ? json_dumps(reply, JSON_COMPACT) : NULL;
 	json_decref(reply);
 	if (cd_ipc_call_alive(call)) {
-		if (!text || strlen(text) > CD_IPC_MSG_MAX - 4096) {
-			free(text);
-			text = strdup("{\"ok\":false,\"code\":\"EMSGSIZE\","
-				      "\"error\":\"the reply is too long\"}");
+		struct ipc_conn *ctx = qb_ipcs_context_get(call->conn);
+
+		if (text && strlen(text) <= CD_IPC_REQUEST_MAX) {
+			text_send(call->conn, text, strlen(text));
+		} else {
+			free(ctx->reply);
+			ctx->reply = text;
+			ctx->reply_bytes = text ? strlen(text) : 0;
+			ctx->reply_sent = 0;
+			text = NULL;
+			snprintf(refusal, sizeof(refusal), "{\"ok\":false,\"code\":\"EMSGSIZE\",\"error\":\"the reply is too long\",\"reply_bytes\":%zu}",
+				 ctx->reply_bytes);
+			text_send(call->conn, refusal, strlen(refusal));
 		}
-		len = text ? strlen(text) : 0;
-		head.qb.size = (int32_t)(sizeof(head) + len);
-		iov[0] = (struct iovec){ &head, sizeof(head) };
-		iov[1] = (struct iovec){ text, len };
-		if (qb_ipcs_response_sendv(call->conn, iov, 2) < 0)
-			qb_ipcs_disconnect(call->conn);
 	}
 	qb_ipcs_connection_unref(call->conn);
 	free(call);

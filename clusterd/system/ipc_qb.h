@@ -19,6 +19,10 @@
 #define CD_IPC_MSG_MAX	 (1u << 20) /* header and text, both directions */
 #define CD_IPC_REQUEST_MAX (CD_IPC_MSG_MAX - 4096u)
 #define CD_IPC_ID	 (QB_IPC_MSG_USER_START + 1)
+/* Longer texts go in parts: docs/formats/ipc.md */
+#define CD_IPC_ID_PART	 (CD_IPC_ID + 1)
+#define CD_IPC_ID_FETCH	 (CD_IPC_ID + 2)
+#define CD_IPC_TEXT_MAX	 (64u << 20)
 
 /* A message is this header and then size - sizeof(header) bytes of JSON without a NUL. */
 struct cd_ipc_head {

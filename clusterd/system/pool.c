@@ -102,7 +102,7 @@ int cd_pool_new(struct cd_loop_calls *calls, unsigned threads_max, struct cd_poo
 
 static int thread_start(struct cd_pool *pool)
 {
-	return cd_thread_start(pool_thread, pool, 512 * 1024);
+	return cd_thread_start(pool_thread, pool, 4u << 20);
 }
 
 void cd_pool_submit(struct cd_pool *pool, struct cd_job *job)

@@ -53,7 +53,7 @@ struct monitor_notice {
 	bool trouble; /* text says more */
 	enum core_trouble what;
 	char state[32], text[192];
-	char words[CORE_CAUSE_MAX]; /* an end's cause, of the vmm's own log; may be "" */
+	char words[CORE_TEXT_MAX]; /* an end's cause, of the vmm's own log; may be "" */
 };
 
 static struct cd_vm_monitor *monitor_find(struct cd *cd, const char *vm)

@@ -93,12 +93,23 @@ static void land(uint8_t node, const struct sim_witness_op *op)
 		slots_of(op->id)[node] = op->slot;
 }
 
+/* The node is behind the witness, and the copy's snapshot continues the witness's epoch. */
+static bool must_take(const struct log *log, const struct sim_log_copy *copy, uint32_t number)
+{
+	const struct log_mark *end = &log->witness.slots[log_witness_misses(log)].mark;
+
+	return log_witness_misses(log) && log->witness.busy && log->witness.op == number && log->sync_leader == log->self &&
+	       log->sync_instance == log->instance && !log->halted && !log_witness_forced(log, &log->last) && copy->count &&
+	       copy->mark.epoch == end->epoch && copy->mark.seq > end->seq && copy->mark.seq > log->commit.seq;
+}
+
 static void log_take(uint8_t node, uint32_t number)
 {
 	static uint8_t bytes[LOG_COPY_MAX];
 	const struct sim_log_copy *copy = log_of(sim.witness.ops[node].id);
 	struct replica *r = sim.nodes[node].r;
 	uint64_t was = r->log.last.seq;
+	bool must = must_take(&r->log, copy, number);
 	struct cl_writer w;
 
 	cl_writer_init(&w, bytes, sizeof(bytes));
@@ -106,6 +117,8 @@ static void log_take(uint8_t node, uint32_t number)
 	for (uint32_t i = 0; i < copy->count; i++)
 		log_copy_add(&w, copy->entry[i]);
 	replica_witness_copy(r, sim_now(node), number, copy->count ? bytes : NULL, w.pos);
+	if (must && r->log.commit.seq < copy->mark.seq)
+		sim_fail("I3: node %u refuses the committed entries in the witness's copy", node);
 	SIM_SAY("node %u: %s", node, r->log.last.seq != was ? "takes the log over from the witness" : "has no use for the witness's log");
 }
 

@@ -35,7 +35,7 @@ static void is_off(struct core_state *st, struct core_node *n, uint8_t by, const
 
 	p->off = true;
 	p->asked = false;
-	st->told = evidence[0] ? evidence : "power-off confirmed by the fence device";
+	st->told = evidence[0] ? evidence : st->level < CORE_LEVEL_R3 ? "its fence device confirms that" : "power-off confirmed by the fence device";
 	core_job_end_reason(st, &p->job, true, cause);
 	core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, cause);
 	st->told = NULL;

@@ -153,13 +153,13 @@ static void forgotten_layer(void)
 	CU_ASSERT_FALSE(exists("web.img.2.avhdx"));
 }
 
-/* Checks VM "db" with one disk; returns the bits of the missing disks. */
+/* Checks VM "db" with one disk; returns 1 if the disk is missing. */
 static unsigned import(struct cd_config_vm *vm, bool restore, bool checkpoint, const char *warning)
 {
 	static struct core_state st;
 	json_t *warnings = json_array();
 	const char *first;
-	unsigned missing;
+	bool missing[CORE_DISKS_MAX] = { false };
 
 	st.volume_count = 1;
 	st.volumes[0] = (struct core_volume){ .name = "v", .state = CORE_VOLUME_ACTIVE };
@@ -170,11 +170,11 @@ static unsigned import(struct cd_config_vm *vm, bool restore, bool checkpoint, c
 		vm->layers = (struct core_layers_spec){ .count = 2,
 							.current = 1,
 							.list[1] = { .file = 1, .below = 1 } };
-	missing = cd_import_disks_check(&st, vm, restore, warnings);
+	cd_import_disks_check(&st, vm, restore, warnings, missing);
 	first = json_string_value(json_array_get(warnings, 0));
 	CU_ASSERT_TRUE(warning ? first && strstr(first, warning) : !first);
 	json_decref(warnings);
-	return missing;
+	return missing[0];
 }
 
 static void restore_creates_no_disk(void)

@@ -126,18 +126,11 @@ static void cluster_time_keeps_up_with_slow_commits(void)
 static void a_failed_snapshot_is_reported(void)
 {
 	cluster_of_one();
-	for (r->st.vm_count = 0; r->st.vm_count < CORE_VMS_MAX; r->st.vm_count++) {
-		struct core_vm *vm = &r->st.vms[r->st.vm_count];
-
-		vm->state = CORE_VM_STOPPED;
-		memset(vm->policy.description, 'x', sizeof(vm->policy.description) - 1);
-		memset(vm->config.append, 'x', sizeof(vm->config.append) - 1);
-		for (; vm->config.disk_count < CORE_DISKS_MAX; vm->config.disk_count++)
-			memset(vm->config.disks[vm->config.disk_count].path, 'x', CORE_PATH_MAX - 1);
-		vm->pending = (struct core_pending){ CORE_SET_APPEND, vm->config };
-	}
+	r->st.batch.len_bytes = LOG_SNAPSHOT_R2;
+	CU_ASSERT(log_snapshot_take(&r->log) && !r->snapshot_failed);
+	r->st.level = CORE_LEVEL_R2; /* a node of that release could not receive the snapshot */
 	CU_ASSERT(!log_snapshot_take(&r->log) && r->snapshot_failed);
-	r->st.vm_count = 10;
+	r->st.batch.len_bytes = 0;
 	CU_ASSERT(log_snapshot_take(&r->log) && !r->snapshot_failed);
 	free(r);
 }
