@@ -86,7 +86,7 @@ static int shared_check(const char *folder, char *error, size_t cap_bytes)
 		if (fs.f_type != local[i].type)
 			continue;
 		snprintf(error, cap_bytes,
-			 "%s: this is %s, which this node has for itself; expected a folder on a share (NFS, SMB) that "
+			 "%s: this is %s, a local file system; expected a directory on a share (NFS, SMB) that "
 			 "every node has mounted there", folder, local[i].name);
 		return -EXDEV;
 	}

@@ -73,7 +73,7 @@ static void message_end(struct qrm_qnetd *q, struct cl_writer *w)
 	long len = cl_writer_done(w);
 
 	if (len < 0) {
-		qrm_qnetd_end(q, "it does not read what it is sent");
+		qrm_qnetd_end(q, "qnetd does not read requests");
 		return;
 	}
 	w->pos = 2;
@@ -177,14 +177,14 @@ static void message_take(struct qrm_qnetd *q, uint64_t message, struct cl_reader
 			values[option] = value;
 	}
 	if (cl_reader_done(r)) {
-		qrm_qnetd_end(q, "its answer is malformed");
+		qrm_qnetd_end(q, "qnetd's answer is malformed");
 	} else if (values[ERROR] == ERROR_TWICE) {
 		q->duplicate = true;
-		qrm_qnetd_end(q, "it has a session with this node's id already");
+		qrm_qnetd_end(q, "qnetd has a session with this node's id already");
 	} else if (values[ERROR] || message == SERVER_ERROR) {
-		qrm_qnetd_end(q, "it refuses the session; its own log says why");
+		qrm_qnetd_end(q, "qnetd refuses the session; see the qnetd log");
 	} else if (values[TLS] == TLS_REQUIRED) {
-		qrm_qnetd_end(q, "it requires TLS: start it with -s on, its default, or -s off");
+		qrm_qnetd_end(q, "qnetd requires TLS: start qnetd with -s on, the default, or -s off");
 	} else if (message == PREINIT_REPLY && q->state == QRM_QNETD_GREETING) {
 		join(q);
 	} else if (message == LIST_REPLY && values[NUMBER] == RING_ALL && q->state == QRM_QNETD_JOINING) {
@@ -196,7 +196,7 @@ static void message_take(struct qrm_qnetd *q, uint64_t message, struct cl_reader
 		if (values[VERDICT] == VERDICT_YES)
 			q->state = QRM_QNETD_GRANTED;
 		else
-			qrm_qnetd_end(q, "it has chosen another node");
+			qrm_qnetd_end(q, "qnetd has chosen another node");
 	}
 }
 
@@ -220,7 +220,7 @@ void qrm_qnetd_step(struct qrm_qnetd *q, uint64_t now_ms)
 		memmove(q->in, q->in + len, q->in_bytes);
 	}
 	if (now_ms - q->heard_ms >= SILENT_MS)
-		qrm_qnetd_end(q, "it does not answer");
+		qrm_qnetd_end(q, "qnetd does not answer");
 	if (q->state >= QRM_QNETD_OPEN && now_ms - q->echo_ms >= ECHO_MS) {
 		q->echo_ms = now_ms;
 		empty_send(q, ECHO, 0);

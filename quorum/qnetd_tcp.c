@@ -84,7 +84,7 @@ void qrm_qnetd_serve(struct qrm_qnetd *q, int fd, uint64_t now_ms)
 	if (n > 0)
 		q->in_bytes += (size_t)n;
 	else if (n == 0 || errno != EAGAIN)
-		qrm_qnetd_end(q, n ? strerrordesc_np(errno) : "it has closed the connection");
+		qrm_qnetd_end(q, n ? strerrordesc_np(errno) : "qnetd has closed the connection");
 	qrm_qnetd_step(q, now_ms);
 	if (!q->out_bytes)
 		return;

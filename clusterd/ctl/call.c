@@ -118,7 +118,7 @@ static int connect_once(struct ctl *ctl)
 	if (rc < 0)
 		return ctl_error(ctl, CTL_NO_CLUSTER, "ENOENT",
 				 "clusterd does not run on this node: `service clusterd start`;"
-				 " if it stopped by itself, its log says why");
+				 " if clusterd stopped by itself, the journal shows why");
 	return CTL_OK;
 }
 

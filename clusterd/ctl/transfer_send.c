@@ -85,7 +85,7 @@ static bool ssh_start(struct send *s)
 	close(pair[1]);
 	if (rc)
 		s->ssh = 0;
-	return !rc || fail(s, "ssh", rc == ENOENT ? "it is not installed here (package openssh-client)" : strerror(rc));
+	return !rc || fail(s, "ssh", rc == ENOENT ? "not installed on this node (package openssh-client)" : strerror(rc));
 }
 
 static bool ssh_fail(struct send *s, int rc)
@@ -96,7 +96,7 @@ static bool ssh_fail(struct send *s, int rc)
 	while (len > 0 && strchr("\r\n", said[len - 1]))
 		said[--len] = '\0';
 	line = strrchr(said, '\n') ? strrchr(said, '\n') + 1 : said;
-	return fail(s, s->ctl->to_cluster, line[0] ? line : rc == -EBADMSG ? "its answer is not understood" : "the connection has ended");
+	return fail(s, s->ctl->to_cluster, line[0] ? line : rc == -EBADMSG ? "the reply is malformed" : "the connection was closed");
 }
 
 /* False: an error, or none.  ssh notices a peer that is gone. */
@@ -130,7 +130,7 @@ static bool record_pass(struct send *s, const struct cl_backup_record *record)
 	sent = (double)s->sent_bytes;
 	if (ctl_now_ms() - s->shown_ms > PROGRESS_MS) {
 		s->shown_ms = ctl_now_ms();
-		ctl_progress(s->ctl, "VM %s goes to cluster %s: %.0f MiB, %s", s->name, s->cluster, sent / (1 << 20),
+		ctl_progress(s->ctl, "VM %s is migrating to cluster %s: %.0f MiB, %s", s->name, s->cluster, sent / (1 << 20),
 			     cl_progress_text(text, sent, sent + (double)record->left_bytes, (uint64_t)(s->shown_ms - s->began_ms)));
 	}
 	return true;
@@ -175,12 +175,12 @@ static bool sizes_take(struct send *s, const json_t *sent)
 				s->index[k] = (uint8_t)i;
 			}
 		if (!s->sizes[i])
-			return fail(s, "", "its disks have changed meanwhile");
+			return fail(s, "", "the VM's disks changed during the migration");
 		s->n_sent++;
 	}
 	s->sent_sizes[s->n_sent] = ctl_transfer_saved_max(s->vm);
 	s->index[s->n_sent] = (uint8_t)s->n_disks;
-	return s->n_sent == json_array_size(sent) || fail(s, "", "its disks have changed meanwhile");
+	return s->n_sent == json_array_size(sent) || fail(s, "", "the VM's disks changed during the migration");
 }
 
 static bool files_send(struct send *s, const char *role)
@@ -219,7 +219,7 @@ static bool vmm_ask(struct send *s, uint32_t mbps)
 	bool ok;
 
 	if (fd < 0)
-		return fail(s, "", fd == -EOPNOTSUPP ? "its vmm is of an older release: `vm update` first" : error ? error : strerror(-fd));
+		return fail(s, "", fd == -EOPNOTSUPP ? "the vmm is from an older release: `vm update` first" : error ? error : strerror(-fd));
 	s->vmm_fd = fd;
 	ok = sizes_take(s, json_object_get(reply, "disks"));
 	json_decref(reply);
@@ -234,7 +234,7 @@ static bool vmm_follow(struct send *s, enum cl_backup_kind until)
 		int rc = ctl_transfer_record_read(s->vmm_fd, (int)s->ctl->timeout_s * 1000, s->sent_sizes, s->n_sent + 1, &record, s->data);
 
 		if (rc < 0)
-			return fail(s, "its vmm", rc == -EPIPE ? "the peer cancelled the move or exited" : strerror(-rc));
+			return fail(s, "vmm", rc == -EPIPE ? "the peer cancelled the move or exited" : strerror(-rc));
 		if (record.kind == until)
 			return true;
 		if (record.kind == CL_BACKUP_ERROR) {
@@ -242,7 +242,7 @@ static bool vmm_follow(struct send *s, enum cl_backup_kind until)
 			return fail(s, "", (const char *)s->data);
 		}
 		if (until != CL_BACKUP_END || record.kind == CL_BACKUP_READY)
-			return fail(s, "its vmm", strerror(EBADMSG));
+			return fail(s, "vmm", strerror(EBADMSG));
 		record.disk = s->index[record.disk];
 		if (!record_pass(s, &record))
 			return false;
@@ -263,7 +263,7 @@ static bool offer_make(struct send *s)
 	for (unsigned i = 0; i < s->n_disks; i++)
 		json_array_append_new(disks, json_pack("{s:I s:b s:b s:b}", "size", (json_int_t)s->sizes[i], "readonly", disk_is(s, i, "readonly"),
 						       "cdrom", disk_is(s, i, "cdrom"), "nvram", disk_is(s, i, "nvram")));
-	ctl_progress(s->ctl, "VM %s: %s makes its disks ...", s->name, s->ctl->to_cluster);
+	ctl_progress(s->ctl, "VM %s: %s is creating the disks ...", s->name, s->ctl->to_cluster);
 	(void)ctl_transfer_say(s->ssh_fd, json_pack("{s:i s:s s:s s:s* s:o}", "version", CTL_TRANSFER_VERSION, "name", s->name, "entry",
 						    ctl_text(s->offer, "entry"), "volume", s->ctl->volume, "disks", disks));
 	return answer_take(s);
@@ -331,7 +331,7 @@ static int result_show(struct send *s)
 	ctl_size_text(s->sent_bytes, size, sizeof(size));
 	printf("VM %s runs on node %s of cluster %s; %s were sent\n", s->name, s->node, s->cluster, size);
 	if (s->ctl->keep_disks || left[0])
-		printf("its old copy stays here, and does not start%s%s\n", left[0] ? ": " : "", left);
+		printf("the old copy of the VM remains in this cluster and cannot start%s%s\n", left[0] ? ": " : "", left);
 	return CTL_OK;
 }
 
@@ -349,8 +349,8 @@ static int send_run(struct send *s, uint32_t mbps)
 	if (whole && vmm_follow(s, CL_BACKUP_READY))
 		outcome = leave(s);
 	if (outcome == CL_UNKNOWN)
-		return ctl_error(s->ctl, CTL_TIMEOUT, "ETIMEDOUT", "VM %s: this cluster does not say whether it has left; if `why vm %s` says so "
-				 "later, `vm claim %s` in cluster %s; else delete it there", s->name, s->name, s->name, s->cluster);
+		return ctl_error(s->ctl, CTL_TIMEOUT, "ETIMEDOUT", "VM %s: the result of the migration is unknown; if `why vm %s` shows the VM as migrated "
+				 "later, `vm claim %s` in cluster %s; otherwise delete the VM there", s->name, s->name, s->name, s->cluster);
 	if (outcome == CL_FAILED) {
 		word_say(s->vmm_fd, CL_BACKUP_ABORT);
 		if (whole)
@@ -359,7 +359,7 @@ static int send_run(struct send *s, uint32_t mbps)
 	}
 	word_say(s->ssh_fd, CL_BACKUP_COMMIT);
 	if (!answer_take(s))
-		return ctl_error(s->ctl, CTL_TIMEOUT, "EIO", "VM %s has left for cluster %s, but is not known to go on there (%s); `why vm %s` there "
+		return ctl_error(s->ctl, CTL_TIMEOUT, "EIO", "VM %s has migrated to cluster %s, but is not known to have resumed there (%s); `why vm %s` there "
 				 "says what to do", s->name, s->cluster, s->error, s->name);
 	return result_show(s);
 }
@@ -397,7 +397,7 @@ static int transfer(struct ctl *ctl, const char *name, uint32_t mbps)
 	signal(SIGPIPE, SIG_IGN);
 	rc = ctl_call(ctl, json_pack("{s:s s:s}", "do", "vm-offer", "name", name), ASK_MS, &s->offer);
 	if (rc == CTL_OK && strcmp(ctl_text(s->vm, "node"), ctl_text(status, "node")) != 0)
-		rc = ctl_error(ctl, CTL_FAILED, "EREMOTE", "VM %s runs on node %s: give this command there", name, ctl_text(s->vm, "node"));
+		rc = ctl_error(ctl, CTL_FAILED, "EREMOTE", "VM %s runs on node %s: run this command there", name, ctl_text(s->vm, "node"));
 	if (rc == CTL_OK)
 		rc = send_run(s, mbps);
 	send_close(s);

@@ -52,7 +52,7 @@ static void on_over(void *arg, const char *text)
 {
 	struct cd *cd = arg;
 
-	cl_error("%s: it is not known any more what is on disk; clusterd ends, VMs and volumes go on", text);
+	cl_error("%s: the state on disk is unknown; clusterd exits, VMs and volumes keep running", text);
 	cd->exit_status = CD_EXIT_DISK;
 	qb_loop_stop(cd->loop);
 }
@@ -133,7 +133,7 @@ int cd_host_open(struct cd *cd)
 
 	if (rc == -ENOSPC) {
 		if (!cd->host->no_room)
-			cl_error("%s; this node takes no part until there is room", error ? error : "");
+			cl_error("%s; this node takes no part until disk space is freed", error ? error : "");
 		cd->host->no_room = true;
 		cd->host->no_room_ms = cd_now_ms() + NO_ROOM_MS;
 		snprintf(cd->host->trouble, sizeof(cd->host->trouble), "%s", error ? error : strerror(ENOSPC));
@@ -144,7 +144,7 @@ int cd_host_open(struct cd *cd)
 		return rc;
 	}
 	if (cd->host->no_room)
-		cl_notice("there is room for the state again: this node takes part");
+		cl_notice("the state disk has free space again: this node takes part");
 	cd->host->no_room = false;
 	cd->host->trouble[0] = '\0';
 	cl_notice("node %s (%u) of cluster %s", cd->self->name, cd->self->id, cd->self->cluster);

@@ -120,7 +120,7 @@ static void disk_run(struct question *q)
 	rc = scsi3pr_lun_find(q->at.place, &lun);
 	if (rc < 0) {
 		snprintf(q->error, sizeof(q->error), "LUN %s: %s", q->at.place,
-			 rc == -ENODEV ? "this node does not see it" : strerror(-rc));
+			 rc == -ENODEV ? "this node does not see the LUN" : strerror(-rc));
 		q->rc = rc;
 		return;
 	}
@@ -200,7 +200,7 @@ static void copy_done(struct cd *cd, struct question *q)
 		replica_witness_copy(cd->host->replica, cd_now_ms(), q->op, q->copy, q->copy_bytes);
 		if (last->hash != hash)
 			cd_host_event(cd, "local", cd->self->name, "behind", "up to date",
-				      "it has read on the witness what the others changed while it was away");
+				      "the node has read the missed changes from the witness");
 		cd_host_notify(cd);
 	}
 	free(q->copy);

@@ -57,7 +57,7 @@ static bool marked(struct replica *r)
 	uint16_t i;
 
 	for (i = 0; i < r->st.volume_count; i++) {
-		struct replica_task task = { .kind = REPLICA_MARK, .volume = i, .why = "it runs on by its keys" };
+		struct replica_task task = { .kind = REPLICA_MARK, .volume = i, .why = "running without quorum, on the node's reservations" };
 
 		if (!has_key(r, &r->st.volumes[i]) || r->st.volumes[i].raw || r->marked_key[i] == key)
 			continue;

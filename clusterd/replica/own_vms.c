@@ -145,7 +145,7 @@ void replica_own_vms_rules(struct replica *r)
 			/* Its deadlines count from the moment in which the cluster is armed again. */
 			r->cut_since_ms = r->alone_since_ms = r->now_ms;
 			lease_renew(r, n, replica_keys_proof_ms(r),
-				    "cut off, but the cluster is disarmed and nobody took its keys");
+				    "cut off, but the cluster is disarmed and the node's reservation keys are intact");
 			return;
 		}
 		if (runs_on(r, kill_ms))
@@ -171,8 +171,8 @@ void replica_own_vms_rules(struct replica *r)
 		return;
 	/* Nobody resets it: it stood still, or its clusterd was gone, while it was taken out. */
 	if (core_nodes_out(&r->st) & CORE_NODE_BIT(r->self)) {
-		replica_freeze(r, "this node was taken out of the cluster");
-		kill_all(r, "this node was taken out of the cluster");
+		replica_freeze(r, "this node was removed from the cluster");
+		kill_all(r, "this node was removed from the cluster");
 		return;
 	}
 	/* Also when it is over already: its VMs may be elsewhere. */
@@ -199,7 +199,7 @@ void replica_own_vms_rules(struct replica *r)
  */
 void replica_end_asked(struct replica *r, uint64_t now_ms, uint64_t key)
 {
-	const char *why = "the other nodes have given this node up, and ask it on its LUNs to end its VMs";
+	const char *why = "the other nodes have evicted this node and requested, through the LUNs, that the VMs stop";
 	struct replica_task task = { .kind = REPLICA_END, .volume = CORE_NONE, .key = key, .why = why };
 
 	r->now_ms = now_ms;

@@ -146,7 +146,7 @@ static void on_lost(struct replica *r, uint64_t cookie)
 		return;
 	client->log_cookie = 0;
 	core_str_copy(answer.text, sizeof(answer.text),
-		      "this node was cut off meanwhile: it is not known whether this was done; look");
+		      "this node was cut off meanwhile: the result of the command is unknown; check the status");
 	emit_answer(r, client->cookie, &answer);
 }
 

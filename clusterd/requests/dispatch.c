@@ -267,7 +267,7 @@ static void do_volume_add(struct cd *cd, struct cd_ipc_call *call, const json_t 
 	add->cmd->uuid[8] = (add->cmd->uuid[8] & 0x3f) | 0x80;
 	if (json_is_true(json_object_get(request, "import"))) {
 		if (st->level < CORE_LEVEL_R2) {
-			cd_ipc_reply_error(call, ENOTSUP, "volume %s: the cluster's functional level is too low to import it: "
+			cd_ipc_reply_error(call, ENOTSUP, "volume %s: the cluster's functional level is too low to import a volume: "
 					   "clusterctl cluster level --raise", name);
 			free(add->cmd);
 			free(add);
@@ -305,12 +305,12 @@ static const char *path_text(struct cd *cd, const char *volume, char *out, size_
 		return NULL;
 	if (json_is_true(json_object_get(paths, "held")) ||
 	    json_is_true(json_object_get(paths, "failed")))
-		snprintf(out, cap_bytes, "its I/O waits: path %s does not answer", device);
+		snprintf(out, cap_bytes, "I/O waits: path %s does not answer", device);
 	else if (before[0])
-		snprintf(out, cap_bytes, "its I/O uses path %s; path %s was given up %lld %s ago", device,
+		snprintf(out, cap_bytes, "I/O uses path %s; path %s failed %lld %s ago", device,
 			 before, s < 120 ? s : s / 60, s < 120 ? "s" : "min");
 	else
-		snprintf(out, cap_bytes, "its I/O uses path %s", device);
+		snprintf(out, cap_bytes, "I/O uses path %s", device);
 	return out;
 }
 
@@ -377,7 +377,7 @@ void cd_request(void *arg, struct cd_ipc_call *call, const json_t *request)
 		if (!cd_members_check(request, verbs[i].members, error, sizeof(error)))
 			cd_ipc_reply_error(call, EINVAL, "%s", error);
 		else if (!verbs[i].anywhere && status.no_room)
-			cd_ipc_reply_error(call, ENOSPC, "this node takes no part until there is room: %s",
+			cd_ipc_reply_error(call, ENOSPC, "this node takes no part until disk space is freed: %s",
 					   status.trouble);
 		else if (!verbs[i].anywhere && !status.member)
 			cd_ipc_reply_error(

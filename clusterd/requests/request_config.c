@@ -396,12 +396,12 @@ static void resource_change(struct import *im, const struct core_service *have, 
 			asks = asks || json_is_integer(value) || strcmp(key, "parameters") == 0;
 		}
 	if (have->remove)
-		cd_config_problem(im->config, path, "resource %s is being removed: import again when it is gone", have->config.name);
+		cd_config_problem(im->config, path, "resource %s is being removed: import again after the removal", have->config.name);
 	else if (len && (!asks || agent_takes(im, &cmd->service, path))) {
 		cmd->kind = CORE_CMD_SERVICE_SET;
 		if (take(im, cmd, path)) {
 			im->resources_changed++;
-			change(im, "resource %s: %s%s", have->config.name, text, asks && have->at ? "; it is stopped and starts again" : "");
+			change(im, "resource %s: %s%s", have->config.name, text, asks && have->at ? "; the resource restarts" : "");
 		}
 	}
 	json_decref(a);
@@ -508,7 +508,7 @@ static void import_answer(struct cd *cd, void *arg, int err, const struct core_a
 		cd_ipc_reply_error(im->call, code, "%s%s",
 				   answer && answer->text[0] ? answer->text : strerror(code),
 				   im->sent_bytes > im->len_bytes && code == ETIMEDOUT ?
-					   "; whether it took effect is not known" :
+					   "; whether the import took effect is not known" :
 					   "");
 		import_free(im);
 		return;

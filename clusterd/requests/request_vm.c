@@ -50,7 +50,7 @@ int cd_disk_unclaimed(const char *volume, const struct core_disk *disk, const ch
 	const char *of = cd_field_text(result, "vm");
 
 	if (rc < 0)
-		snprintf(error, cap_bytes, "disk %s/%s: cannot check whether another VM has it: %s", volume,
+		snprintf(error, cap_bytes, "disk %s/%s: cannot check whether another VM uses the file: %s", volume,
 			 disk->path, text ? text : strerror(-rc));
 	else if (of[0] && strcmp(of, vm) != 0) {
 		snprintf(error, cap_bytes,
@@ -190,7 +190,7 @@ static int firmware_read(const struct cd *cd, const json_t *request, struct core
 	bool uefi = strcmp(cd_field_text(request, "firmware"), "uefi") == 0;
 
 	if (cd_field_text(request, "firmware")[0] && cmd->vm.kernel[0])
-		snprintf(error, cap_bytes, "firmware: a VM with a kernel of its own has none");
+		snprintf(error, cap_bytes, "firmware: not available with direct kernel boot (--kernel)");
 	else if (uefi && cd_state(cd)->level < CORE_LEVEL_R2)
 		snprintf(error, cap_bytes, "firmware: UEFI needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R2);
 	else if (uefi && !core_vm_nvram(core_spec(&cmd->vm)) && cmd->vm.disk_count == CORE_DISKS_MAX)

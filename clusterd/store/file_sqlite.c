@@ -141,7 +141,7 @@ static int store_create(const char *path, const char *uuid, uint32_t node, char 
 
 static int fail_full(struct cd_store *store, char **ret_error)
 {
-	return fail(ret_error, -ENOSPC, "%s: no room on the disk: %s", store->path,
+	return fail(ret_error, -ENOSPC, "%s: no free space on the disk: %s", store->path,
 		    sqlite3_errmsg(store->db));
 }
 
@@ -207,7 +207,7 @@ static int store_open(const char *path, const uint8_t uuid[CL_UUID_BYTES], uint3
 	fresh = stat(path, &st) < 0;
 	/* An empty file is a database to SQLite; to us it is a state file that was cut off. */
 	if (!fresh && st.st_size == 0) {
-		rc = fail(ret_error, -EBADMSG, "%s: damaged state file: it is empty", path);
+		rc = fail(ret_error, -EBADMSG, "%s: damaged state file: the file is empty", path);
 		goto out;
 	}
 	if (fresh && create && (rc = store_create(path, hex, node, ret_error)) < 0)

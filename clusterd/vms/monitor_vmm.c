@@ -292,7 +292,7 @@ static void end_words(struct cd_vm_monitor *m, struct monitor_notice *end)
 			     sizeof(end->words)))
 		return;
 	snprintf(was, sizeof(was), "%s", end->text);
-	snprintf(end->text, sizeof(end->text), "%.40s: %s", was, end->words);
+	snprintf(end->text, sizeof(end->text), "%.40s: %.148s", was, end->words);
 }
 
 static void *monitor_thread(void *arg)

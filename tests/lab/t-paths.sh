@@ -84,7 +84,7 @@ say "after $((SECONDS - start)) s"
 is "$before" "$(incarnations)" "no node was lost"
 is "running $run" "$(vm_at w)" "the VM is where it was"
 status | tee "$W/status" | grep "io_errors=0" || fail "the guest had errors: $(cat "$W/status")"
-on $run clusterctl why volume vol1 | grep "$old was given up" || fail "why: $(on $run clusterctl why volume vol1)"
+on $run clusterctl why volume vol1 | grep "path $old failed" || fail "why: $(on $run clusterctl why volume vol1)"
 on $run clusterctl events | grep "$old failed" || fail "events"
 say "keys: $(keys)"
 

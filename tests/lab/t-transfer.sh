@@ -74,7 +74,7 @@ on n1 sh -c 'cat > /root/deaf && chmod +x /root/deaf' << 'END'
 sh -c 'echo $$ > /run/receiver.pid; exec clusterctl vm receive' | { read -r a; echo "$a"; read -r a; kill -9 "$(cat /run/receiver.pid)"; echo "$a"; }
 END
 allow n2 n1 /root/deaf
-fails_with "has left for cluster site1, but is not known to go on" n2 vm migrate w --to-cluster "$one" --timeout 600
+fails_with "cluster site1, but is not known" n2 vm migrate w --to-cluster "$one" --timeout 600
 wait_for 60 "it has ended at the source" vm_is w "stopped n2" n2
 fails_with "to cluster site1" n2 vm start w
 why_has n1 vm w TRANSFER_WHOLE w=site2 || fail "why: $(ctl n1 why vm w)"

@@ -15,7 +15,7 @@ vm_runs() { vm_at w n1 | grep -q ^running; }
 cluster_with_volume n1 n2
 ctl n1 cluster set --quarantine-losses 0 || fail "cluster set" # each node is lost several times here
 share_serve
-fails_with "for itself" n1 witness set share /tmp
+fails_with "local file system" n1 witness set share /tmp
 fails_with "on a volume" n1 witness set share /clusterstorage/vol1
 fails_with "expected share" n1 witness set floppy /mnt
 fails_with "in use on this node" n1 witness set disk "$(ctl n1 lun list --json | jq -r '.luns[] | select(.volume == "vol1") | .id')"

@@ -387,7 +387,7 @@ static void test_resources_changed(void)
 	json_object_set_new(mount, "every_ms", json_integer(6000));
 	json_object_set_new(address, "possible", json_pack("[s]", "n2"));
 	CU_ASSERT_STRING_EQUAL(import_config(config, true), "plan");
-	CU_ASSERT_TRUE(changes_have("resource mount: every_ms; it is stopped and starts again"));
+	CU_ASSERT_TRUE(changes_have("resource mount: every_ms; the resource restarts"));
 	CU_ASSERT_TRUE(changes_have("resource address: possible"));
 	CU_ASSERT_EQUAL(agents_asked, 1);
 	CU_ASSERT_STRING_EQUAL(import_config(config, false), "done");

@@ -162,11 +162,16 @@ static void test_all(void)
 	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(reply, "code")), "ENOSYS");
 	json_decref(reply);
 	reply = ask(second, json_pack("{s:s}", "do", "big"));
-	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(reply, "code")), "EMSGSIZE");
+	CU_ASSERT_EQUAL(json_string_length(json_object_get(reply, "text")), 2 * CD_IPC_MSG_MAX - 1);
+	json_decref(reply);
+	text = calloc(1, CD_IPC_TEXT_MAX + 2);
+	for (unsigned i = 0; i < 3 * CD_IPC_MSG_MAX; i++)
+		text[i] = (char)('a' + i % 23);
+	reply = ask(second, json_pack("{s:s s:s}", "do", "echo", "say", text));
+	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(reply, "say")), text);
 	json_decref(reply);
 	/* Too long a request never leaves the client. */
-	text = calloc(1, CD_IPC_REQUEST_MAX + 2);
-	memset(text, 'y', CD_IPC_REQUEST_MAX + 1);
+	memset(text, 'y', CD_IPC_TEXT_MAX + 1);
 	request = json_pack("{s:s s:s}", "do", "echo", "say", text);
 	CU_ASSERT_EQUAL(cd_ipc_client_call(client, request, 1000, &reply), -EMSGSIZE);
 	json_decref(request);
