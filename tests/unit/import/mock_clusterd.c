@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "clusterd/system/ipc_qb.h"
+#include "clusterd/system/ipc_redirect.h"
 
 struct cd_ipc_client {
 	const char *directory;
@@ -46,4 +47,10 @@ int cd_ipc_client_call(struct cd_ipc_client *client, const json_t *request, int 
 	if (!*ret_reply)
 		*ret_reply = json_pack("{s:b}", "ok", 1);
 	return 0;
+}
+
+/* Only a task worker redirects its requests. */
+void cd_ipc_client_redirect(cd_ipc_transport transport)
+{
+	abort();
 }
