@@ -21,26 +21,28 @@ static json_t *uuid_json(const uint8_t *uuid)
 	return json_string(text);
 }
 
+/* The settings of a disk or a NIC.  Those that the first release lacks are left out at their defaults. */
+static json_t *device_json(enum core_scope scope, const void *device, json_t *json)
+{
+	for (const struct core_field *f = core_fields(scope); f->tag; f++)
+		if (f->key && (!f->level || !core_field_is_default(f, device)))
+			json_object_set_new(json, f->key, cd_setting_json(NULL, f, device));
+	return json;
+}
+
 static json_t *disks_json(const struct core_state *st, const struct core_vm_config *c)
 {
 	json_t *list = json_array();
 
-	for (uint8_t i = 0; i < c->disk_count; i++)
-		json_array_append_new(list,
-				      json_pack("{s:s s:s s:I s:o* s:o* s:o* s:o* s:o* s:o* s:o* s:o*}", "volume",
-						c->disks[i].volume < st->volume_count
-							? st->volumes[c->disks[i].volume].name
-							: "",
-						"path", c->disks[i].path, "size",
-						(json_int_t)c->disks[i].size_bytes, "readonly",
-						c->disks[i].readonly ? json_true() : NULL, "iops",
-						c->disks[i].iops ? json_integer(c->disks[i].iops) : NULL, "mbps",
-						c->disks[i].mbps ? json_integer(c->disks[i].mbps) : NULL, "nvram",
-						c->disks[i].role == CORE_DISK_NVRAM ? json_true() : NULL, "cdrom",
-						core_disk_cdrom(c->disks[i].role) ? json_true() : NULL, "first",
-						c->disks[i].role == CORE_DISK_CDROM_FIRST ? json_true() : NULL, "id",
-						c->disks[i].id ? json_integer(c->disks[i].id) : NULL, "created",
-						c->disks[i].created && !c->disks[i].size_bytes && st->level >= CORE_LEVEL_R3 ? json_true() : NULL));
+	for (const struct core_disk *d = c->disks; d < c->disks + c->disk_count; d++) {
+		json_t *disk = json_pack("{s:s s:o* s:o* s:o* s:o* s:o*}", "volume", d->volume < st->volume_count ? st->volumes[d->volume].name : "",
+					 "nvram", d->role == CORE_DISK_NVRAM ? json_true() : NULL, "cdrom",
+					 core_disk_cdrom(d->role) ? json_true() : NULL, "first", d->role == CORE_DISK_CDROM_FIRST ? json_true() : NULL,
+					 "id", d->id ? json_integer(d->id) : NULL, "created",
+					 d->created && !d->size_bytes && st->level >= CORE_LEVEL_R3 ? json_true() : NULL);
+
+		json_array_append_new(list, device_json(CORE_SCOPE_DISK, d, disk));
+	}
 	return list;
 }
 
@@ -48,14 +50,8 @@ json_t *cd_config_nets(const struct core_vm_config *config)
 {
 	json_t *list = json_array();
 
-	for (uint8_t i = 0; i < config->net_count; i++) {
-		json_t *nic = json_object();
-
-		for (const struct core_field *f = core_fields(CORE_SCOPE_NIC); f->tag; f++)
-			if (!f->level || !core_field_is_default(f, &config->nets[i]))
-				json_object_set_new(nic, f->key, cd_setting_json(NULL, f, &config->nets[i]));
-		json_array_append_new(list, nic);
-	}
+	for (uint8_t i = 0; i < config->net_count; i++)
+		json_array_append_new(list, device_json(CORE_SCOPE_NIC, &config->nets[i], json_object()));
 	return list;
 }
 

@@ -22,8 +22,8 @@ enum ctl_exit {
 	CTL_NO_QUORUM = 5,
 };
 
-#define CTL_DISKS_MAX 16u
-#define CTL_NETS_MAX  8u
+#define CTL_DISKS_MAX 128u
+#define CTL_NETS_MAX  32u
 #define CTL_CHAIN_MAX 64 /* backups that stand on each other */
 #define CTL_TAGS_MAX 32u
 #define CTL_PARAMETERS_MAX 64u

@@ -17,6 +17,9 @@ int ctl_task_id(const struct ctl *ctl, json_int_t *ret_id);
 
 /* task_submit.c */
 int ctl_task_submit_import(struct ctl *ctl);
+/* The caller frees the request, also after an error. */
+int ctl_cloud_init_request(const struct ctl *ctl, const char *name, const char *file,
+			   json_t **ret_request);
 int ctl_vm_cloud_init(struct ctl *ctl);
 /* verb is "vm-export" or "vm-backup". */
 int ctl_task_submit_copy(struct ctl *ctl, const char *verb);

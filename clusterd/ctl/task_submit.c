@@ -85,6 +85,17 @@ int ctl_task_submit_import(struct ctl *ctl)
 	return submit(ctl, json_incref(request));
 }
 
+int ctl_cloud_init_request(const struct ctl *ctl, const char *name, const char *file,
+			   json_t **ret_request)
+{
+	int rc;
+
+	*ret_request = json_pack("{s:s s:s}", "do", "vm-cloud-init", "name", name);
+	rc = file_add(ctl, *ret_request, "user_data", file);
+	return rc != CTL_OK ? rc
+			    : file_add(ctl, *ret_request, "network_config", ctl->network_config);
+}
+
 int ctl_vm_cloud_init(struct ctl *ctl)
 {
 	const char *name = ctl_name_arg(ctl, 0);
@@ -93,8 +104,6 @@ int ctl_vm_cloud_init(struct ctl *ctl)
 
 	if (!name)
 		return CTL_USAGE;
-	request = json_pack("{s:s s:s}", "do", "vm-cloud-init", "name", name);
-	rc = file_add(ctl, request, "user_data", ctl->argv[1]);
-	rc = rc != CTL_OK ? rc : file_add(ctl, request, "network_config", ctl->network_config);
+	rc = ctl_cloud_init_request(ctl, name, ctl->argv[1], &request);
 	return rc != CTL_OK ? rc : submit(ctl, json_incref(request));
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/task.h"
 #include "common/cl_units.h"
 
 /* A disk as a request has it, with what comes besides; NULL: the user knows why. */
@@ -129,60 +130,102 @@ static int disk_change(struct ctl *ctl, json_t *request)
 	return ctl->plan ? ctl_plan(ctl, request) : ctl_change(ctl, request);
 }
 
-/* A CD is a disk that comes or goes. */
-static int cdrom_set(struct ctl *ctl, const char *name)
+/* One request of `vm set`, with the option that asked for it.  Takes the request; NULL: the user knows why. */
+static int step_add(json_t *steps, const char *option, const char *verb, const char *name, json_t *request)
+{
+	if (!request)
+		return CTL_USAGE;
+	ctl_request_set(request, "do", verb);
+	ctl_request_set(request, "name", name);
+	json_array_append_new(steps, json_pack("{s:s s:o}", "option", option, "request", request));
+	return CTL_OK;
+}
+
+static int cdrom_step(struct ctl *ctl, const char *name, json_t *steps)
 {
 	json_t *status, *vm, *disk, *request = NULL;
 	size_t i;
 	int rc;
 
-	if (strcmp(ctl->cdrom, "none") != 0) {
-		request = disk_json(ctl, "--cdrom", ctl->cdrom, true);
-		if (!request)
-			return CTL_USAGE;
-		ctl_request_set(request, "do", "vm-disk-add");
-		ctl_request_set(request, "name", name);
-		return disk_change(ctl, request);
-	}
+	if (strcmp(ctl->cdrom, "none") != 0)
+		return step_add(steps, "--cdrom", "vm-disk-add", name, disk_json(ctl, "--cdrom", ctl->cdrom, true));
 	rc = ctl_vm_get(ctl, name, &status, &vm);
 	if (rc != CTL_OK)
 		return rc;
 	json_array_foreach(json_object_get(vm, "disks"), i, disk)
 		if (json_is_true(json_object_get(disk, "cdrom")))
-			request = json_pack("{s:s s:s s:o s:b}", "do", "vm-disk-remove", "name", name, "disk",
-					    json_sprintf("%s/%s", ctl_text(disk, "volume"), ctl_text(disk, "path")), "keep_disks", 1);
+			request = json_pack("{s:o s:b}", "disk", json_sprintf("%s/%s", ctl_text(disk, "volume"), ctl_text(disk, "path")), "keep_disks", 1);
 	json_decref(status);
-	return request ? disk_change(ctl, request) : ctl_error(ctl, CTL_FAILED, "ENOENT", "VM %s has no CD", name);
+	return request ? step_add(steps, "--cdrom", "vm-disk-remove", name, request) : ctl_error(ctl, CTL_FAILED, "ENOENT", "VM %s has no CD", name);
+}
+
+static int steps_build(struct ctl *ctl, const char *name, json_t *steps)
+{
+	json_auto_t *settings = json_pack("{s:o*}", "revert", ctl->revert ? json_true() : NULL);
+	json_auto_t *seed = NULL;
+	int rc = machine_request(ctl, settings);
+
+	if (rc == CTL_OK)
+		rc = ctl_policy_request(ctl, settings);
+	if (rc != CTL_OK)
+		return rc;
+	json_object_del(settings, "firmware");
+	if (json_object_size(settings)) {
+		ctl_request_set(settings, "digest", ctl->if_unchanged);
+		step_add(steps, "the settings", "vm-set", name, json_incref(settings));
+	} else if (ctl->if_unchanged && (ctl->n_disks || ctl->cloud_init)) {
+		return ctl_usage_error(ctl, "--if-unchanged does not apply to --disk or --cloud-init alone");
+	}
+	if (ctl->firmware)
+		step_add(steps, "--firmware", "vm-set", name,
+			 json_pack("{s:s s:s*}", "firmware", ctl->firmware, "digest", json_array_size(steps) ? NULL : ctl->if_unchanged));
+	for (unsigned i = 0; rc == CTL_OK && i < ctl->n_disks; i++)
+		rc = step_add(steps, ctl->disks[i], "vm-disk-add", name, disk_json(ctl, "--disk", ctl->disks[i], false));
+	if (rc == CTL_OK && ctl->cdrom)
+		rc = cdrom_step(ctl, name, steps);
+	if (rc != CTL_OK || (!ctl->cloud_init && !ctl->network_config))
+		return rc;
+	if (!ctl->cloud_init)
+		return ctl_usage_error(ctl, "--network-config needs --cloud-init");
+	rc = ctl_cloud_init_request(ctl, name, ctl->cloud_init, &seed);
+	return rc == CTL_OK ? step_add(steps, "--cloud-init", "vm-cloud-init", name, json_incref(seed)) : rc;
+}
+
+static int steps_run(struct ctl *ctl, const char *name, const json_t *steps)
+{
+	char error[512], applied[400] = "";
+	const json_t *step;
+	size_t i;
+
+	json_array_foreach(steps, i, step) {
+		size_t len = strlen(applied);
+
+		ctl_change_quiet(ctl, json_incref(json_object_get(step, "request")), error, sizeof(error));
+		if (error[0])
+			return ctl_error(ctl, CTL_FAILED, "EIO", "%s: %s; already applied: %s", ctl_text(step, "option"), error, i ? applied : "nothing");
+		snprintf(applied + len, sizeof(applied) - len, "%s%s", i ? ", " : "", ctl_text(step, "option"));
+	}
+	if (ctl->json)
+		return ctl_json(json_pack("{s:b s:i s:s s:s}", "ok", 1, "job", 0, "state", "done", "text", ""));
+	printf("VM %s changed\n", name);
+	return CTL_OK;
 }
 
 int ctl_vm_set(struct ctl *ctl)
 {
 	const char *name = ctl_name_arg(ctl, 0);
-	json_t *request;
-	int rc;
+	json_auto_t *steps = json_array();
+	int rc = name ? steps_build(ctl, name, steps) : CTL_USAGE;
 
-	if (!name)
-		return CTL_USAGE;
-	request = ctl_request_new("vm-set");
-	ctl_request_set(request, "name", name);
-	if (ctl->revert)
-		json_object_set_new(request, "revert", json_true());
-	rc = machine_request(ctl, request);
-	if (rc == CTL_OK)
-		rc = ctl_policy_request(ctl, request);
-	if (rc == CTL_OK && ctl->cdrom) {
-		size_t n = json_object_size(request);
-
-		json_decref(request);
-		return n == 2 ? cdrom_set(ctl, name) : ctl_usage_error(ctl, "--cdrom is given alone: set the rest by a second command");
-	}
-	if (rc == CTL_OK && json_object_size(request) == 2) /* the verb and the name */
-		rc = ctl_usage_error(ctl, "nothing to set");
-	ctl_request_set(request, "digest", ctl->if_unchanged);
-	if (rc == CTL_OK)
-		return ctl->plan ? ctl_plan(ctl, request) : ctl_change(ctl, request);
-	json_decref(request);
-	return rc;
+	if (rc != CTL_OK)
+		return rc;
+	if (!json_array_size(steps))
+		return ctl_usage_error(ctl, "nothing to set");
+	if (ctl->plan && (json_array_size(steps) > 1 || ctl->cloud_init))
+		return ctl_usage_error(ctl, "--plan takes either the settings, or one of --firmware, --disk and --cdrom");
+	if (json_array_size(steps) > 1)
+		return steps_run(ctl, name, steps);
+	return disk_change(ctl, json_incref(json_object_get(json_array_get(steps, 0), "request")));
 }
 
 int ctl_vm_clone(struct ctl *ctl)

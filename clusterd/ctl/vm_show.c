@@ -185,6 +185,7 @@ static void pending_rows(struct sheet *s)
 		     *nics = json_object_get(pending, "nets");
 
 	settings_rows(s, CORE_SCOPE_VM, pending, NULL);
+	settings_rows(s, CORE_SCOPE_POLICY, pending, NULL);
 	nic_rows(s, nics);
 	if (nics && !json_array_size(nics))
 		add(s, "none");

@@ -155,6 +155,7 @@ CD_REQUEST("vm-settings", false, "", cd_request_vm_settings)
 CTL_COMMAND(ctl_vm_set,
 	    "vm set NAME [--memory 1G] [--cpus 2] [--kernel K|none] [--initrd I|none] [--append S|none]"
 	    " [--net BRIDGE[,mac=M][,mtu=N][,queues=N]|none]... [--display|--no-display] [--firmware bios|uefi] [--cdrom VOLUME/PATH|none] [--boot disk|cdrom]"
+	    " [--disk VOLUME/PATH[,size=1G|,readonly|,nvram][,iops=N][,mbps=N]]... [--cloud-init FILE] [--network-config FILE]"
 	    CORE_POLICY_USAGE " [--revert]"
 	    " [--if-unchanged DIGEST] [--plan]")
 CD_CHANGE("vm-rename", CORE_CMD_VM_RENAME, "name:s to:s", ctl_change_named, "vm rename NAME NEW")

@@ -179,14 +179,15 @@ static json_t *vm_disks(const struct core_state *st, const struct core_vm *vm)
 		char serial[CORE_DISK_SERIAL_BYTES];
 
 		json_array_append_new(list,
-				      json_pack("{s:o s:s s:I s:b s:I s:I s:b s:b s:b}", "volume",
+				      json_pack("{s:o s:b s:b s:b}", "volume",
 						d->volume < CORE_VOLUMES_MAX
 							? json_string(st->volumes[d->volume].name)
 							: json_null(),
-						"path", d->path, "size", (json_int_t)d->size_bytes,
-						"readonly", d->readonly, "iops", (json_int_t)d->iops, "mbps",
-						(json_int_t)d->mbps, "nvram", d->role == CORE_DISK_NVRAM, "cdrom",
+						"nvram", d->role == CORE_DISK_NVRAM, "cdrom",
 						core_disk_cdrom(d->role), "first", d->role == CORE_DISK_CDROM_FIRST));
+		for (const struct core_field *f = core_fields(CORE_SCOPE_DISK); f->tag; f++)
+			if (f->key)
+				json_object_set_new(json_array_get(list, i), f->key, cd_setting_json(st, f, d));
 		core_disk_serial(config, i, serial);
 		if (vm->machine_version && !d->role)
 			json_object_set_new(json_array_get(list, i), "serial", json_string(serial));

@@ -106,6 +106,19 @@ def cloud_init_of_a_clone(c):
     assert c.ctl(c.nodes[0], "vm", "cloud-init", "web", "/run/user-data").body["code"] == "EBUSY"
 
 
+def set_takes_devices(c):
+    node = c.nodes[0]
+    c.shell(node, "echo 'fqdn: third' > /run/user-data")
+    c.must(node, "vm", "set", "copy", "--cpus", "2", "--disk", "vol2/extra.img,size=1M",
+           "--cloud-init", "/run/user-data")
+    assert "extra.img" in [disk["path"] for disk in imported(c, "copy")["disks"]]
+    c.shell(node, "grep -q 'fqdn: third' /clusterstorage/vol2/copy-seed*")
+    assert not c.ctl(node, "vm", "set", "copy", "--cpus", "3", "--disk", "nonsense").body["ok"]
+    assert imported(c, "copy")["cpus"] == 2
+    error = c.ctl(node, "vm", "set", "copy", "--cpus", "3", "--disk", "vol2/no.img").body["error"]
+    assert "no.img" in error and "applied: the settings" in error, error
+
+
 def answers(c, node, vm):
     try:
         c.call(node, "guest", vm, [5], 0.5)
@@ -187,6 +200,7 @@ def main():
         c.shell(c.nodes[0], f"cp /shared/curl /usr/bin && head -c 2M /dev/urandom > {IMAGE} && "
                             f"python3 -c '{SERVER}' > /dev/null 2>&1 < /dev/null")
         for check in (import_and_export, backup_from_another_node, cloud_init_of_a_clone,
+                      set_takes_devices,
                       paused_migration_and_deadline, https, bad_input, cancel_and_restart):
             check(c)
             print(f"ok {check.__name__}")
