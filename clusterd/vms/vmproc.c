@@ -209,13 +209,11 @@ int cd_vmproc_kill(const char *name, int timeout_ms)
 
 int cd_vmprocs_kill_all(int timeout_ms)
 {
-	CL_CLEANUP_FREE struct cd_vmproc *list = malloc(CD_VMPROCS_MAX * sizeof(*list));
+	struct cd_vmproc list[CD_VMPROCS_MAX];
 	long end = (long)cl_now_ms() + timeout_ms;
 	size_t n = 0;
 	int rc;
 
-	if (!list)
-		return -ENOMEM;
 	while ((rc = cd_vmproc_list(list, CD_VMPROCS_MAX, &n)) || n) {
 		for (size_t i = 0; i < n; i++)
 			(void)cd_presence_kill(list[i].name);

@@ -35,6 +35,7 @@ static void level_8_cluster(void)
 {
 	flow_cluster();
 	st.level = CORE_LEVEL_R3 - 1;
+	st.job_count = 0; /* the tasks are a ring again */
 	((struct core_vm *)flow_web())->machine_version = 0;
 	restart();
 	CU_ASSERT_EQUAL(core_machine_version(flow_web()), 2);

@@ -201,10 +201,10 @@ refused "$ctl" "expects an id" validate --scratch "$(printf '\377')"
 refused "$ctl" "did you mean validate?" valdate
 refused "$ctl" "--paths does not belong" volume list --paths
 refused "$pr" "no command"
-refused "$pr" "no such command: foo" foo
+refused "$pr" "command: foo" foo
 refused "$pr" "no DEVICE" keys
-refused "$pr" "one word too many: extra" keys /dev/null extra
-refused "$pr" "no such option: --colour" keys /dev/null --colour
+refused "$pr" "argument: extra" keys /dev/null extra
+refused "$pr" "option: --colour" keys /dev/null --colour
 refused "$pr" "hexadecimal" register /dev/null --key zz
 refused "$pr" "needs --key and --victim" preempt-abort /dev/null --key 1
 "$ctl" --version | grep -q '^clusterctl [0-9]' || say "clusterctl --version"

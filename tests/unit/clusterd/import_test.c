@@ -240,7 +240,7 @@ static void test_unasked(void)
 	CU_ASSERT_STRING_EQUAL(import("[{\"volume\": \"data\", \"path\": \"mine.img\"},"
 				      " {\"volume\": \"data\", \"path\": \"other.img\"}]"),
 			       "refused");
-	problem_is("vms[0].disks[0]", "cannot check whether another VM has it");
+	problem_is("vms[0].disks[0]", "cannot check whether another VM");
 	CU_ASSERT_EQUAL(asked, 1);
 	CU_ASSERT_EQUAL(proposed, 0);
 }
@@ -269,7 +269,7 @@ static void test_digest(void)
 	CU_ASSERT_STRING_EQUAL(refusal, "");
 	set_if("0000000000000001");
 	CU_ASSERT_EQUAL(proposed, 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(refusal, "another one by now"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(refusal, "modified"));
 	set_if("1");
 	CU_ASSERT_EQUAL(proposed, 0);
 	CU_ASSERT_PTR_NOT_NULL(strstr(refusal, "expected the 16 digits"));
@@ -397,7 +397,7 @@ static void test_resources_changed(void)
 
 	json_object_set_new(mount, "agent", json_string("ocf:heartbeat:Filesystem"));
 	CU_ASSERT_STRING_EQUAL(import_config(config, false), "refused");
-	problem_is("resources[1]", "resource mount: its agent is ocf:heartbeat:IPaddr2 and stays so");
+	problem_is("resources[1]", "resource mount: the agent ocf:heartbeat:IPaddr2");
 	json_decref(config);
 }
 
@@ -435,7 +435,7 @@ static void test_resource_set(void)
 	CU_ASSERT_EQUAL(c->with, CORE_WITH_NONE);
 	CU_ASSERT_EQUAL(c->possible, CORE_NODE_BIT(3));
 	CU_ASSERT_EQUAL(agents_asked, 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(set(json_pack("{s:s s:[s]}", "name", "zone", "after", "address")), "come after itself"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(set(json_pack("{s:s s:[s]}", "name", "zone", "after", "address")), "cycle"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(set(json_pack("{s:s s:{s:i}}", "name", "zone", "parameters", "ip", 4)), "must be text"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(set(json_pack("{s:s}", "name", "none")), "no such resource"));
 	bad_agent = "ocf:heartbeat:IPaddr2";

@@ -43,7 +43,7 @@ class World:
         self.generation[vm] += 1
         if self.forgetful:
             self.boot[vm] += "x"
-        self.events.append({"object": "vm", "name": vm, "n1": 5 << 20, "n2": 77, "text": "the source has sent everything"})
+        self.events.append({"object": "vm", "name": vm, "n1": 5 << 20, "n2": 77, "reason": "MIG_SWITCHED"})
 
     def lose(self, node):
         self.state[node] = "lost"

@@ -125,8 +125,8 @@ check(f"split {f}", f == {"total_ms": 12250, "detection_ms": 2000, "fencing_ms":
 
 # A watch tells what comes, and nothing of what was: an earlier move is not the figure of this one.
 class Events:
-    live = {"id": 7, "object": "vm", "name": "a", "n1": 11, "n2": 12, "text": "the source has sent everything and is paused"}
-    now = {"id": 9, "object": "vm", "name": "a", "n1": 21, "n2": 22, "text": "the source has sent everything and is paused"}
+    live = {"id": 7, "object": "vm", "name": "a", "n1": 11, "n2": 12, "reason": "MIG_SWITCHED"}
+    now = {"id": 9, "object": "vm", "name": "a", "n1": 21, "n2": 22, "reason": "MIG_SWITCHED"}
 
     def __init__(self):
         self.lab = self

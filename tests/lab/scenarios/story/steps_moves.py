@@ -61,7 +61,7 @@ def copy_live(watch, vm):
     """Bytes that went over, and the time until the source paused, as the cluster's events tell."""
     def told():
         for e in watch.since(0):
-            if (e.get("object"), e.get("name")) == ("vm", vm) and e["reason"] == "MIG_SWITCHED":
+            if (e.get("object"), e.get("name")) == ("vm", vm) and e.get("reason") == "MIG_SWITCHED":
                 return {"sent_bytes": e["n1"], "copy_ms": e["n2"]}
         return None
     return wait("the event that the source has sent everything", 60, told)
