@@ -22,7 +22,7 @@ static json_t *uuid_json(const uint8_t *uuid)
 }
 
 /* The settings of a disk or a NIC.  Those that the first release lacks are left out at their defaults. */
-static json_t *device_json(enum core_scope scope, const void *device, json_t *json)
+static json_t *settings_add(enum core_scope scope, const void *device, json_t *json)
 {
 	for (const struct core_field *f = core_fields(scope); f->tag; f++)
 		if (f->key && (!f->level || !core_field_is_default(f, device)))
@@ -41,7 +41,7 @@ static json_t *disks_json(const struct core_state *st, const struct core_vm_conf
 					 "id", d->id ? json_integer(d->id) : NULL, "created",
 					 d->created && !d->size_bytes && st->level >= CORE_LEVEL_R3 ? json_true() : NULL);
 
-		json_array_append_new(list, device_json(CORE_SCOPE_DISK, d, disk));
+		json_array_append_new(list, settings_add(CORE_SCOPE_DISK, d, disk));
 	}
 	return list;
 }
@@ -51,7 +51,7 @@ json_t *cd_config_nets(const struct core_vm_config *config)
 	json_t *list = json_array();
 
 	for (uint8_t i = 0; i < config->net_count; i++)
-		json_array_append_new(list, device_json(CORE_SCOPE_NIC, &config->nets[i], json_object()));
+		json_array_append_new(list, settings_add(CORE_SCOPE_NIC, &config->nets[i], json_object()));
 	return list;
 }
 

@@ -227,6 +227,11 @@ static void running_reconcile(struct core_state *st, struct core_service *s, uin
 		s->failures = 0;
 		s->wrong_ms = s->retry_ms = 0;
 	}
+	/* A start that overtook a stop which was still waiting for dependent resources. */
+	if (node == s->at && s->job && s->run && !s->remove && !s->stale && !s->want && st->level >= CORE_LEVEL_R3) {
+		core_service_set(st, s, CORE_SERVICE_RUNNING, core_cause(CORE_WHY_SERVICE_STARTED, s->at, 0, 0));
+		core_job_end_reason(st, &s->job, true, s->cause);
+	}
 	if (node == s->at)
 		return;
 	if (others_first(st, s)) {

@@ -216,7 +216,7 @@ static void failed(void)
 			strcpy(first, st.vms[i].config.name);
 	pass(60);
 	json = cd_balance_json(&cd);
-	CU_ASSERT_PTR_NOT_NULL(strstr(json_string_value(json_object_get(json, "text")), "fail"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(json_string_value(json_object_get(json, "text")), "after a failed"));
 	json_decref(json);
 	/* All wait an hour, and that VM a day. */
 	failing = 0;
