@@ -302,7 +302,7 @@ static void resources_order(struct reading *r)
 	if (circle == CORE_NONE)
 		return;
 	snprintf(base, sizeof(base), "resources[%u].after", circle);
-	cd_config_problem(c, base, "resource %s would run after itself: allowed are resources that do not, in turn, run after it",
+	cd_config_problem(c, base, "resource %s would run after itself: dependency cycles are not allowed",
 			  c->named->services[circle].config.name);
 }
 
@@ -368,7 +368,7 @@ static uint8_t role_get(struct reading *r, const json_t *disk, const char *at, c
 			role = i;
 	}
 	if (first && (!json_is_boolean(first) || role != CORE_DISK_CDROM))
-		wrong(r, at, "first", first, "true or false beside cdrom");
+		wrong(r, at, "first", first, "true or false with cdrom");
 	else if (json_is_true(first))
 		role = CORE_DISK_CDROM_FIRST;
 	return role;
@@ -487,7 +487,7 @@ static void layers_read(struct reading *r, const json_t *vm, const char *base, s
 		l->count = (uint8_t)(i + 1);
 	}
 	if (!core_layers_sound(l))
-		wrong(r, base, "layers", json_object_get(vm, "layers"), "a tree: `below` is the number of another one, from 1 on, or 0");
+		wrong(r, base, "layers", json_object_get(vm, "layers"), "a tree: `below` is the number of another entry, from 1, or 0");
 }
 
 static void vm_read(struct reading *r, const json_t *vm, const char *base, struct cd_config_vm *out)
@@ -506,7 +506,7 @@ static void vm_read(struct reading *r, const json_t *vm, const char *base, struc
 					   json_array_size(json_object_get(vm, "disks")), error, sizeof(error)) < 0)
 		cd_config_problem(r->config, base, "%s", error);
 	if (c->options && c->kernel[0])
-		cd_config_problem(r->config, base, "display: a VM with a kernel of its own has none");
+		cd_config_problem(r->config, base, "display: not available with a direct-boot kernel");
 	disks_read(r, vm, base, out);
 	layers_read(r, vm, base, core_layers_of(&out->layers));
 	nets_read(r, vm, base, out);

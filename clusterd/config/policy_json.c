@@ -21,7 +21,7 @@ int cd_policy_read(const struct core_state *st, const json_t *json, struct core_
 	uint64_t set = 0;
 
 	if (json && !json_is_object(json)) {
-		snprintf(error, cap_bytes, "policy: an object is needed");
+		snprintf(error, cap_bytes, "policy: expected an object");
 		return -EINVAL;
 	}
 	core_fields_default(CORE_SCOPE_POLICY, &policy);

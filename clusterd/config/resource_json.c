@@ -96,16 +96,16 @@ static int parameters_read(const struct reading *r, const json_t *object)
 	json_t *value;
 
 	if (object && !json_is_object(object))
-		return wrong(r, "parameters", "", "expected an object of texts");
+		return wrong(r, "parameters", "", "expected an object of strings");
 	json_object_foreach((json_t *)object, name, value) {
 		const char *text = json_string_value(value);
 
 		if (!text || !plain(text))
-			return wrong(r, "parameter", name, "its value must be text on one line");
+			return wrong(r, "parameter", name, "the value must be text on one line");
 		if (!name[0] || !plain(name) || strpbrk(name, "= "))
 			return wrong(r, "parameter", name, "not a valid name");
 		if (n == CL_ARRAY_LEN(names))
-			return wrong(r, "parameter", name, "there are too many");
+			return wrong(r, "parameter", name, "too many parameters");
 		names[n++] = name;
 	}
 	qsort(names, n, sizeof(names[0]), by_name);
@@ -113,7 +113,7 @@ static int parameters_read(const struct reading *r, const json_t *object)
 		len += (size_t)snprintf(r->c->parameters + len, cap - len, "%s=%s\n", names[i],
 					cd_field_text(object, names[i]));
 	if (len >= cap)
-		return wrong(r, "parameters", "", "together they may have 1023 bytes");
+		return wrong(r, "parameters", "", "the total size limit is 1023 bytes");
 	return 0;
 }
 

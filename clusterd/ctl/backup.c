@@ -86,14 +86,14 @@ static int passphrase_get(const struct ctl *ctl, bool twice, char out[PASSPHRASE
 		rc = passphrase_file_read(ctl->passphrase_file, out, verbatim);
 		if (rc < 0)
 			return ctl_error(ctl, CTL_USAGE, "EINVAL", "%s: %s", ctl->passphrase_file, strerror(-rc));
-	} else if (!line_ask("passphrase: ", out) || (twice && !line_ask("once more: ", again))) {
+	} else if (!line_ask("passphrase: ", out) || (twice && !line_ask("repeat passphrase: ", again))) {
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "there is no terminal to ask for the passphrase: --passphrase-file FILE");
 	} else if (twice && strcmp(out, again) != 0) {
-		return ctl_error(ctl, CTL_USAGE, "EINVAL", "these were two passphrases; nothing was written");
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "the passphrases do not match; nothing was written");
 	}
 	explicit_bzero(again, sizeof(again));
 	if (twice && strlen(out) < PASSPHRASE_MIN)
-		return ctl_error(ctl, CTL_USAGE, "EINVAL", "the passphrase has %zu characters; allowed are %u and more", strlen(out),
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "the passphrase has %zu characters; the minimum is %u", strlen(out),
 				 PASSPHRASE_MIN);
 	return CTL_OK;
 }
@@ -208,7 +208,7 @@ static int backup_read(const struct ctl *ctl, json_t **ret_backup)
 			rc = cd_unseal(verbatim, data, len, &text);
 		if (rc < 0)
 			rc = ctl_error(ctl, CTL_FAILED, "EBADMSG", "%s: %s", ctl->argv[0],
-				       rc == -EACCES	 ? "the passphrase is another one, or the file is damaged" :
+				       rc == -EACCES	 ? "wrong passphrase, or the file is damaged" :
 				       rc == -EOPNOTSUPP ? "written by a later release" :
 							   "not a backup file");
 	}
@@ -262,7 +262,7 @@ static int cluster_make(struct ctl *ctl, const json_t *backup, json_t **ret_stat
 					"ca", json_object_get(backup, "ca"), "ca_key", json_object_get(backup, "ca_key")),
 			      (int)(ctl->timeout_s * 1000), &reply);
 	} else if (strcmp(ctl_text(status, "uuid"), uuid) != 0) {
-		rc = ctl_error(ctl, CTL_FAILED, "EEXIST", "this node is in cluster %s, the backup is of another one: restore on a fresh node",
+		rc = ctl_error(ctl, CTL_FAILED, "EEXIST", "this node is in cluster %s, but the backup is of another cluster: restore on a fresh node",
 			       ctl_text(status, "cluster"));
 	}
 	json_decref(reply);
@@ -350,7 +350,7 @@ static void by_hand(const json_t *config, const json_t *nodes, json_t *missing)
 		if (!has_name(nodes, ctl_text(item, "name")))
 			json_array_append_new(missing, json_sprintf("node %s: add the node with `cluster join`", ctl_text(item, "name")));
 	json_array_foreach(json_object_get(config, "fence_devices"), i, item)
-		json_array_append_new(missing, json_sprintf("fence device %s: `fence device add` takes its secrets", ctl_text(item, "name")));
+		json_array_append_new(missing, json_sprintf("fence device %s: add the device and its secrets with `fence device add`", ctl_text(item, "name")));
 }
 
 /* What rest_add() has noted, unless the cluster has such a thing by now. */

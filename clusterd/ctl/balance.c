@@ -65,7 +65,7 @@ static int plan(struct ctl *ctl)
 		return rc;
 	if (ctl->json)
 		return ctl_json(reply);
-	printf("in use, over the last %lld s:\n\n", (long long)ctl_number(reply, "seconds"));
+	printf("usage over the last %lld s:\n\n", (long long)ctl_number(reply, "seconds"));
 	nodes_show(reply);
 	printf("\nplan, nothing is changed:\n");
 	moves = json_object_get(reply, "moves");
@@ -74,7 +74,7 @@ static int plan(struct ctl *ctl)
 	if (!i)
 		printf("no VM would be moved\n");
 	else if (json_is_true(json_object_get(reply, "more")))
-		printf("and others after these\n");
+		printf("further moves would follow\n");
 	rest_show(reply);
 	json_decref(reply);
 	return CTL_OK;

@@ -177,7 +177,7 @@ static void terms_show(const json_t *reply)
 	const json_t *term;
 	size_t i;
 
-	printf("\na node loses power, and as things go here:\n");
+	printf("\nexpected times after a node loses power:\n");
 	json_array_foreach(json_object_get(reply, "terms"), i, term) {
 		total += ctl_number(term, "ms");
 		printf("  %-17s %8lld ms  %s\n", ctl_text(term, "term"), (long long)ctl_number(term, "ms"),
@@ -185,8 +185,8 @@ static void terms_show(const json_t *reply)
 	}
 	printf("  %-17s %8lld ms\n", "sum", (long long)total);
 	printf("\nworst case, from the moment a node dies:\n"
-	       "  its loss is known %8lld ms\n  fenced            %8lld ms\n"
-	       "  its VMs start     %8lld ms (%lld ms if one try of the fence gets no answer)\n\n",
+	       "  loss is detected  %8lld ms\n  fenced            %8lld ms\n"
+	       "  its VMs start     %8lld ms (%lld ms if one fence attempt gets no answer)\n\n",
 	       (long long)ctl_number(reply, "detect_ms"), (long long)ctl_number(reply, "fence_ms"),
 	       (long long)ctl_number(reply, "restart_ms"), (long long)ctl_number(reply, "restart_worst_ms"));
 }
@@ -253,7 +253,7 @@ int ctl_timing(struct ctl *ctl)
 		printf("%-14s %-18s %8lld ms  %s\n", ctl_text(item, "phase"), ctl_text(item, "what"),
 		       (long long)ctl_number(item, "ms"), ctl_text(item, "text"));
 	if (!json_is_true(json_object_get(reply, "corosync")))
-		printf("\ncorosync's timeouts are not known: the times below leave them out\n");
+		printf("\ncorosync's timeouts are not known: the times below exclude them\n");
 	terms_show(reply);
 	rules_show(reply);
 	json_decref(reply);

@@ -68,7 +68,7 @@ static void progress_follow(const struct ctl *ctl, int fd)
 		abort();
 	while (getdelim(&line, &cap_bytes, '\r', said) > 0)
 		if (strchr(line, '('))
-			ctl_progress(ctl, "a disk is copied: %s",
+			ctl_progress(ctl, "copying disk: %s",
 				     cl_progress_text(text, strtod(strchr(line, '(') + 1, NULL), 100, cl_now_ms() - begin_ms));
 	ctl_progress_end(ctl);
 	fclose(said);

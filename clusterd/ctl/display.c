@@ -163,7 +163,7 @@ int ctl_vm_display(struct ctl *ctl)
 	if (ctl->json)
 		printf("{\"address\": \"127.0.0.1:%u\"}\n", port);
 	else
-		printf("VM %s: a VNC viewer finds its display at 127.0.0.1:%u until this command ends (Ctrl-C)\n", ctl->argv[0],
+		printf("VM %s: VNC display available at 127.0.0.1:%u until this command ends (Ctrl-C)\n", ctl->argv[0],
 		       port);
 	fflush(stdout);
 	for (;;) {
@@ -204,7 +204,7 @@ static int picture_take(struct ctl *ctl, const struct ctl_place *place)
 	if (fd < 0)
 		return -fd;
 	if (cl_socket_send(fd, text ? "text\n" : "png\n", text ? 5 : 4) < 0)
-		return ctl_error(ctl, CTL_FAILED, "ENOTCONN", "VM %s: its display does not answer", place->vm);
+		return ctl_error(ctl, CTL_FAILED, "ENOTCONN", "VM %s: the display does not answer", place->vm);
 	while ((n = read(fd, buf, sizeof(buf))) > 0) {
 		if (file < 0)
 			file = strcmp(path, "-") == 0 ? dup(1) : open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -214,13 +214,13 @@ static int picture_take(struct ctl *ctl, const struct ctl_place *place)
 	}
 	if (total)
 		return CTL_OK;
-	return text ? ctl_error(ctl, CTL_FAILED, "ENODATA", "VM %s shows no text but graphics: take a FILE.png", place->vm) :
-		      ctl_error(ctl, CTL_FAILED, "ENODATA", "VM %s: no picture came", place->vm);
+	return text ? ctl_error(ctl, CTL_FAILED, "ENODATA", "VM %s is in graphics mode: use FILE.png", place->vm) :
+		      ctl_error(ctl, CTL_FAILED, "ENODATA", "VM %s: no screen image was received", place->vm);
 }
 
 int ctl_vm_screenshot(struct ctl *ctl)
 {
 	if (strcmp(ctl->argv[1], "-") != 0 && !ends_with(ctl->argv[1], ".txt") && !ends_with(ctl->argv[1], ".png"))
-		return ctl_usage_error(ctl, "FILE: expected NAME.png, NAME.txt for the text on the screen, or - to see that here");
+		return ctl_usage_error(ctl, "FILE: expected NAME.png, NAME.txt for the text on the screen, or - to print that text");
 	return ctl_at_vm(ctl, "display", picture_take);
 }

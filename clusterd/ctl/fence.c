@@ -104,7 +104,7 @@ int ctl_fence_device_add(struct ctl *ctl)
 		return ctl_usage_error(ctl, ctl->agent ? "--node is needed" : "--agent is needed");
 	request = json_pack("{s:s s:s s:s}", "do", "fence-device-add", "name", ctl->argv[0], "agent", ctl->agent);
 	if (!request)
-		return ctl_usage_error(ctl, "a name is not text");
+		return ctl_usage_error(ctl, "a name is not valid UTF-8");
 	rc = add_request(ctl, request);
 	if (rc == CTL_OK)
 		return ctl_change(ctl, request);

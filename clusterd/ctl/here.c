@@ -20,7 +20,7 @@ int ctl_vm_here(struct ctl *ctl)
 	int here, rc;
 
 	if (!cl_name_valid(name))
-		return ctl_usage_error(ctl, "that is no name of a VM");
+		return ctl_usage_error(ctl, "invalid VM name");
 	here = cd_presence_look(name);
 	rc = here == 1 && ctl->kill ? cd_presence_kill(name) : 0;
 	while (rc == 0 && ctl->kill && here == 1 && cl_now_ms() < end) {
@@ -31,10 +31,10 @@ int ctl_vm_here(struct ctl *ctl)
 		return ctl_error(ctl, CTL_TIMEOUT, "EIO", "VM %s: cannot check for a process on this node: %s", name,
 				 strerror(here < 0 ? -here : -rc));
 	if (ctl->kill && here)
-		return ctl_error(ctl, CTL_TIMEOUT, "ETIMEDOUT", "VM %s: its process on this node has not ended yet", name);
+		return ctl_error(ctl, CTL_TIMEOUT, "ETIMEDOUT", "VM %s: the process on this node has not exited yet", name);
 	if (ctl->json)
 		(void)ctl_json(json_pack("{s:b}", "here", here));
 	else
-		printf("VM %s: %s process of it is on this node\n", name, here ? "a" : "no");
+		printf("VM %s: %s process is running on this node\n", name, here ? "a" : "no");
 	return here || ctl->kill ? CTL_OK : CTL_FAILED;
 }

@@ -82,8 +82,7 @@ static int disk_plan(struct import *im, struct import_disk *d, size_t index)
 	cd_path(d->target, sizeof(d->target), CD_DIR_STORAGE, "%s", d->name);
 	if (lstat(d->target, &st) == 0)
 		return ctl_error(im->ctl, CTL_FAILED, "EEXIST",
-				 "disk %s: there is such a file already; allowed is another --name",
-				 d->name);
+				 "disk %s: the file already exists; use another --name", d->name);
 	return errno == ENOENT ? CTL_OK
 			       : ctl_error(im->ctl, CTL_FAILED, "EIO", "%s: %s", d->target,
 					   strerror(errno));

@@ -170,8 +170,7 @@ static void nics_set(struct import *im)
 	const json_t *nics = json_object_get(im->vm, "nics"), *nic;
 
 	if (json_array_size(nics) > connected)
-		import_line(im, "left_out",
-			    "%zu of %zu networks: --net names a bridge for each NIC",
+		import_line(im, "left_out", "%zu of %zu NICs: --net names a bridge for each NIC",
 			    json_array_size(nics) - connected, json_array_size(nics));
 	json_array_foreach(nics, i, nic)
 	{
@@ -212,7 +211,7 @@ int import_machine_set(struct import *im)
 	allowed = level(im) >= CORE_LEVEL_R3 ? CORE_DATA_DISKS_MAX : CORE_DISKS_R2 - extras;
 	if (json_array_size(disks) <= allowed)
 		return CTL_OK;
-	return ctl_error(ctl, CTL_FAILED, "E2BIG", "VM %s has %zu disks: allowed are %zu%s",
+	return ctl_error(ctl, CTL_FAILED, "E2BIG", "VM %s has %zu disks: the maximum is %zu%s",
 			 im->name, json_array_size(disks), allowed,
 			 level(im) >= CORE_LEVEL_R3 ? "" : " at this functional level");
 }

@@ -280,7 +280,7 @@ static int no_command(struct ctl *ctl, int argc, char **argv)
 	if (argc > 1) {
 		verbs_text(argv[0], argv[1], verbs, sizeof(verbs));
 		if (verbs[0]) {
-			snprintf(what, sizeof(what), "%.40s %.40s needs another word: %s", argv[0], argv[1], verbs);
+			snprintf(what, sizeof(what), "%.40s %.40s needs a subcommand: %s", argv[0], argv[1], verbs);
 			return ctl_usage_error(ctl, what);
 		}
 	}
@@ -293,7 +293,7 @@ static int no_command(struct ctl *ctl, int argc, char **argv)
 		snprintf(what, sizeof(what), "%s: which of %s?", argv[0], verbs);
 	else
 		snprintf(what, sizeof(what),
-			 "there is no such command: %.40s %.40s; %s%.40s%sthere is %s", argv[0], argv[1],
+			 "there is no such command: %.40s %.40s; %s%.40s%sexpected %s", argv[0], argv[1],
 			 meant ? "did you mean " : "", meant ? meant : "", meant ? "? " : "",
 			 verbs);
 	return ctl_usage_error(ctl, what);

@@ -28,7 +28,7 @@ static const struct {
 	{ "commit", "holdfast_log_commit_seconds",
 	  "Time from the local write of a log entry to its commit." },
 	{ "fsync", "holdfast_store_fsync_seconds", "Time to make a transaction of the state file durable." },
-	{ "downtime", "holdfast_migration_downtime_seconds", "Time for which guests that came by live migration stood still." },
+	{ "downtime", "holdfast_migration_downtime_seconds", "Guest downtime of incoming live migrations." },
 	{ "restart", "holdfast_vm_restart_seconds", "Time from a node's loss until one of its VMs ran on this node." },
 };
 
@@ -62,7 +62,7 @@ static void histogram_print(FILE *out, const char *name, const json_t *h)
 static const struct {
 	const char *name, *help, *what, *method;
 } tries[] = {
-	{ "holdfast_fence_attempts_total", "Fences that this node carried out, by LUN or fence device, and how they ended.",
+	{ "holdfast_fence_attempts_total", "Fence operations run by this node, by method and outcome.",
 	  "fence-keys", "reservation" },
 	{ "holdfast_fence_attempts_total", NULL, "fence-power", "power" },
 	{ "holdfast_migrations_total", "Outgoing migrations, by result.", "migrate-live",
@@ -90,7 +90,7 @@ static void proofs_print(FILE *out, const json_t *proofs)
 	const json_t *count;
 	const char *proof;
 
-	family(out, "holdfast_node_proofs_total", "Evicted nodes, by what proved that they had stopped; every node counts all.",
+	family(out, "holdfast_node_proofs_total", "Evicted nodes, by proof of fencing; every node reports the cluster total.",
 	       "counter");
 	json_object_foreach((json_t *)(uintptr_t)proofs, proof, count)
 		fprintf(out, "holdfast_node_proofs_total{proof=\"%.32s\"} %lld\n", proof, (long long)json_integer_value(count));
@@ -106,21 +106,21 @@ static const struct use {
 	double unit;
 	bool gauge;
 } uses[] = {
-	{ "holdfast_vm_cpu_seconds_total", "Processor time of a VM, with that of its devices.", NULL, NULL, "cpu_us", "", US, false },
+	{ "holdfast_vm_cpu_seconds_total", "Host CPU time used by a VM, including device emulation.", NULL, NULL, "cpu_us", "", US, false },
 	{ "holdfast_vm_cpu_steal_seconds_total", "Time that a VM's vCPUs waited for a host CPU.", NULL, NULL,
 	  "steal_us", "", US, false },
-	{ "holdfast_vm_memory_resident_bytes", "Memory that a VM uses: touched, and not given back.", NULL, NULL, "resident", "", 1, true },
+	{ "holdfast_vm_memory_resident_bytes", "Memory that a VM uses: touched, and not returned to the host.", NULL, NULL, "resident", "", 1, true },
 	{ "holdfast_vm_memory_needed_bytes", "Memory in use, as reported by the guest.", NULL, NULL, "needed", "", 1, true },
-	{ "holdfast_vm_memory_returned_bytes", "Memory that a VM's guest has given back.", NULL, NULL, "returned", "", 1, true },
+	{ "holdfast_vm_memory_returned_bytes", "Memory that a VM's guest has returned to the host.", NULL, NULL, "returned", "", 1, true },
 	{ "holdfast_vm_memory_untouched_bytes", "Memory that a VM's guest has never touched.", NULL, NULL, "untouched", "", 1, true },
-	{ "holdfast_vm_disk_operations_total", "Requests of a VM to its disks that succeeded.", "disks", "disk", "reads", ",op=\"read\"",
+	{ "holdfast_vm_disk_operations_total", "Successful disk requests of a VM.", "disks", "disk", "reads", ",op=\"read\"",
 	  1, false },
 	{ "holdfast_vm_disk_operations_total", NULL, "disks", "disk", "writes", ",op=\"write\"", 1, false },
 	{ "holdfast_vm_disk_operations_total", NULL, "disks", "disk", "flushes", ",op=\"flush\"", 1, false },
 	{ "holdfast_vm_disk_bytes_total", "Bytes that a VM read from its disks and wrote to them.", "disks", "disk", "read_bytes",
 	  ",op=\"read\"", 1, false },
 	{ "holdfast_vm_disk_bytes_total", NULL, "disks", "disk", "write_bytes", ",op=\"write\"", 1, false },
-	{ "holdfast_vm_disk_seconds_total", "Time that a VM's requests to its disks took, all added up.", "disks", "disk", "read_us",
+	{ "holdfast_vm_disk_seconds_total", "Total duration of a VM's disk requests.", "disks", "disk", "read_us",
 	  ",op=\"read\"", US, false },
 	{ "holdfast_vm_disk_seconds_total", NULL, "disks", "disk", "write_us", ",op=\"write\"", US, false },
 	{ "holdfast_vm_disk_seconds_total", NULL, "disks", "disk", "flush_us", ",op=\"flush\"", US, false },
@@ -171,7 +171,7 @@ void ctl_metrics_meters_print(FILE *out, const json_t *meters)
 	}
 	tries_print(out, json_object_get(measured, "tries"));
 	proofs_print(out, json_object_get(meters, "proofs"));
-	family(out, "holdfast_lease_left_seconds", "For how long this node's VMs may run without another word from the cluster.",
+	family(out, "holdfast_lease_left_seconds", "Time this node's VMs may keep running without a lease renewal.",
 	       "gauge");
 	fprintf(out, "holdfast_lease_left_seconds %.15g\n", json_number_value(json_object_get(meters, "lease_ms")) / 1000);
 	uses_print(out, json_object_get(json_array_get(json_object_get(meters, "nodes"), 0), "vms"));

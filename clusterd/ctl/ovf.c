@@ -102,8 +102,8 @@ void ctl_ovf_left_out(const json_t *vm)
 		if (json_is_true(json_object_get(disk, "nvram")))
 			printf("left out: the UEFI variables; the exported VM boots \\EFI\\BOOT\\BOOTX64.EFI\n");
 		else if (json_is_true(json_object_get(disk, "cdrom")))
-			printf("left out: its CD\n");
+			printf("left out: the CD\n");
 		else if (json_is_true(json_object_get(disk, "readonly")))
-			printf("left out: that disk %s is read-only\n", ctl_text(disk, "path"));
+			printf("left out: the read-only flag of disk %s\n", ctl_text(disk, "path"));
 	}
 }

@@ -62,10 +62,10 @@ static bool disk_option(const char *text, struct ctl_disk *disk, const char **re
 		disk->nvram = true;
 	} else if (strncmp(text, "iops=", 5) == 0) {
 		if (ctl_quantity_parse(text + 5, "IOPS", 1, CTL_IOPS_MAX, &disk->iops) < 0)
-			*ret_why = "iops: expected requests a second, 1 to 10000000";
+			*ret_why = "iops: expected requests per second, 1 to 10000000";
 	} else if (strncmp(text, "mbps=", 5) == 0) {
 		if (ctl_quantity_parse(text + 5, "MB/s", 1, CTL_MBPS_MAX, &disk->mbps) < 0)
-			*ret_why = "mbps: expected 10^6 bytes a second, 1 to 1000000";
+			*ret_why = "mbps: expected 10^6 bytes per second, 1 to 1000000";
 	} else {
 		return false;
 	}
@@ -93,13 +93,13 @@ int ctl_disk_parse(const char *text, struct ctl_disk *ret_disk, const char **ret
 		*comma = '\0';
 	}
 	if (!wrong && disk.readonly && disk.size_bytes)
-		wrong = "readonly: a disk that is created now is empty; allowed without size";
+		wrong = "readonly: not allowed with size, because a new disk is empty";
 	if (wrong)
 		*ret_why = wrong;
 	if (wrong || !slash)
 		return -EINVAL;
 	if (part(disk.volume, sizeof(disk.volume), rest, slash) < 0 || !cl_name_valid(disk.volume)) {
-		*ret_why = "the volume's name is not a valid name";
+		*ret_why = "invalid volume name";
 		return -EINVAL;
 	}
 	if (part(disk.path, sizeof(disk.path), slash + 1, rest + strlen(rest)) < 0 || !disk.path[0]) {
@@ -146,14 +146,14 @@ int ctl_net_parse(const char *text, struct ctl_net *ret_net, const char **ret_wh
 	struct ctl_net net = { 0 };
 
 	if (part(net.name, sizeof(net.name), text, end) < 0 || !cl_name_valid(net.name)) {
-		*ret_why = "the switch's name is not a valid name";
+		*ret_why = "invalid bridge name";
 		return -EINVAL;
 	}
 	while (*end) {
 		const char *option = end + 1;
 
 		end = option + strcspn(option, ",");
-		*ret_why = "expected SWITCH[,mac=52:54:00:12:34:56][,mtu=9000][,queues=2]";
+		*ret_why = "expected BRIDGE[,mac=52:54:00:12:34:56][,mtu=9000][,queues=2]";
 		if (net_option(option, end, &net, ret_why) < 0)
 			return -EINVAL;
 	}

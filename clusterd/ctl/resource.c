@@ -67,7 +67,7 @@ int ctl_resource_add(struct ctl *ctl)
 	request = json_pack("{s:s s:s s:s s:o s:o s:s*}", "do", "resource-add", "name", ctl->argv[0], "agent", ctl->agent,
 			    "parameters", object, "after", after, "with", ctl->with);
 	if (!request)
-		return ctl_usage_error(ctl, "a name is not text");
+		return ctl_usage_error(ctl, "a name is not valid UTF-8");
 	if (ctl->possible)
 		json_object_set_new(request, "possible", ctl_list(ctl->possible));
 	rc = times_add(ctl, request);
@@ -97,7 +97,7 @@ int ctl_resource_set(struct ctl *ctl)
 			json_object_set_new(object, name, json_null());
 	request = json_pack("{s:s s:s s:s*}", "do", "resource-set", "name", ctl->argv[0], "digest", ctl->if_unchanged);
 	if (!request)
-		return json_decref(object), ctl_usage_error(ctl, "a name is not text");
+		return json_decref(object), ctl_usage_error(ctl, "a name is not valid UTF-8");
 	if (json_object_size(object))
 		json_object_set(request, "parameters", object);
 	json_decref(object);
@@ -111,7 +111,7 @@ int ctl_resource_set(struct ctl *ctl)
 		json_object_set_new(request, "possible", takes_back(ctl->possible, "any") ? json_array() : ctl_list(ctl->possible));
 	rc = times_add(ctl, request);
 	if (rc == CTL_OK && json_object_size(request) < (ctl->if_unchanged ? 4u : 3u))
-		rc = ctl_usage_error(ctl, "nothing to change is named");
+		rc = ctl_usage_error(ctl, "nothing to change");
 	if (rc == CTL_OK)
 		return ctl->plan ? ctl_plan(ctl, request) : ctl_change(ctl, request);
 	json_decref(request);

@@ -189,7 +189,7 @@ static void spare_print(const json_t *spare)
 	else
 		printf(", or more");
 	if (losses < wanted)
-		printf("; the spare to keep is %lld ***", (long long)wanted);
+		printf("; the required spare is %lld ***", (long long)wanted);
 	printf("\n");
 }
 
@@ -256,7 +256,7 @@ static void witness_print(const json_t *witness)
 		return;
 	printf("witness: %s %s: %s; %s%s%s%s\n", ctl_text(witness, "kind"), ctl_text(witness, "place"),
 	       strcmp(vote, "yes") == 0	    ? "has a vote" :
-	       strcmp(vote, "leaving") == 0 ? "its vote is being withdrawn" :
+	       strcmp(vote, "leaving") == 0 ? "vote is being withdrawn" :
 	       strcmp(ctl_text(witness, "kind"), "qnetd") == 0 ?
 					      "has no vote: that needs an even number of nodes, each with a session" :
 					      "has no vote, because the number of node votes is odd",
@@ -317,7 +317,7 @@ void ctl_show_quorum(const json_t *status)
 	const char *missing = ctl_text(status, "missing");
 	size_t i;
 
-	printf("%s: %lld of %lld votes are here, %lld are needed\n",
+	printf("%s: %lld of %lld votes are present, %lld are needed\n",
 	       json_is_true(json_object_get(status, "quorate")) ? "quorate" : "NO QUORUM",
 	       (long long)ctl_number(votes, "total"), (long long)ctl_number(votes, "expected"),
 	       (long long)ctl_number(votes, "needed"));
@@ -325,7 +325,7 @@ void ctl_show_quorum(const json_t *status)
 		printf("%s\n", missing);
 	json_array_foreach(json_object_get(status, "nodes"), i, node)
 		printf("node %s: %s, %s\n", ctl_text(node, "name"),
-		       listed(status, "present", ctl_text(node, "name")) ? "here" : "not here",
+		       listed(status, "present", ctl_text(node, "name")) ? "here" : "absent",
 		       listed(status, "voters", ctl_text(node, "name"))	    ? "has a vote" :
 		       strcmp(ctl_text(status, "tie_breaker"), ctl_text(node, "name")) == 0 ?
 								      "vote suspended to break a tie" :
@@ -379,7 +379,7 @@ static void certificates_print(const json_t *nodes)
 	gmtime_r(&when, &tm);
 	strftime(date, sizeof(date), "%Y-%m-%d", &tm);
 	if (soon[0])
-		printf("*** certificates of %s expire on %s: `clusterctl cluster rekey` makes new ones ***\n", soon, date);
+		printf("*** certificates of %s expire on %s: `clusterctl cluster rekey` renews them ***\n", soon, date);
 	printf("certificates are valid until %s; the CA's key is on %s%s\n", date, with[0] ? with : "no node",
 	       holders > 1 || json_array_size(nodes) < 2 ? "" : ": `clusterctl cluster rekey` gives one to every node");
 }
@@ -435,7 +435,7 @@ void ctl_show_status(const json_t *status)
 	certificates_print(json_object_get(status, "nodes"));
 	rekey_print(json_object_get(status, "rekey"));
 	if (json_is_true(json_object_get(status, "by_keys")))
-		printf("no side has a majority: this node's VMs run on, and nothing is started or moved\n");
+		printf("no side has a majority: this node's VMs keep running, and nothing is started or moved\n");
 	if (json_is_true(json_object_get(status, "frozen")))
 		printf("this node is cut off: its VMs are frozen\n");
 	if (trouble[0])

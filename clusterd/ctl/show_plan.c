@@ -22,9 +22,9 @@ static const char *method_words(const char *method, const json_t *item)
 	if (strcmp(method, "owner") == 0)
 		return "owner";
 	if (strcmp(method, "remove") == 0)
-		return "taken out";
+		return "removed";
 	if (strcmp(method, "grow") == 0)
-		return "a disk grows";
+		return "disk grows";
 	if (strcmp(method, "set") == 0)
 		return "changes";
 	return ctl_text(item, "from")[0] ? "BLOCKED" : "WAITS";
@@ -56,7 +56,7 @@ static void item_show(const json_t *item)
 		       json_is_true(json_object_get(item, "measured")) ? "as measured before" :
 									 "assumed");
 	json_array_foreach(json_object_get(item, "disks"), i, disk)
-		printf("         its disk %s/%s is deleted\n", ctl_text(disk, "volume"),
+		printf("         disk %s/%s is deleted\n", ctl_text(disk, "volume"),
 		       ctl_text(disk, "path"));
 	json_array_foreach(json_object_get(item, "steps"), i, disk)
 		printf("         %s\n", json_string_value(disk));
@@ -85,7 +85,7 @@ int ctl_plan(struct ctl *ctl, json_t *request)
 	if (!json_array_size(json_object_get(reply, "items")))
 		printf("  nothing would change\n");
 	seconds(ctl_number(reply, "end_ms"), text, sizeof(text));
-	printf("%s after about %s\n", finished ? "done" : "NOT done: what is marked BLOCKED or WAITS stays, the rest is done",
+	printf("%s after about %s\n", finished ? "done" : "NOT done: items marked BLOCKED or WAITS remain; the rest is done",
 	       text);
 	json_array_foreach(json_object_get(reply, "paces"), i, item) {
 		seconds(ctl_number(item, "ms"), text, sizeof(text));

@@ -56,7 +56,7 @@ int ctl_line_open(struct ctl *ctl, const struct ctl_place *place, enum cd_line l
 		fd = cd_console_remote(ctl_text(place->peer, "address"), &who, place->vm, line, error, sizeof(error));
 	} else {
 		fd = cd_console_local(place->vm, line);
-		snprintf(error, sizeof(error), fd == -ENOENT && line ? "VM %s has no display: %s" : "VM %s: its console: %s", place->vm,
+		snprintf(error, sizeof(error), fd == -ENOENT && line ? "VM %s has no display: %s" : "VM %s: console: %s", place->vm,
 			 fd < 0 ? strerror(-fd) : "");
 	}
 	return fd < 0 ? -ctl_error(ctl, CTL_FAILED, "ENOTCONN", "%s", error) : fd;

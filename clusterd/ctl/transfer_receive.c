@@ -85,7 +85,7 @@ static bool vm_look(struct receive *r)
 		r->sizes[r->n_disks] = ctl_transfer_saved_max(vm);
 	}
 	json_decref(status);
-	return found || fail(r, "VM %s cannot be seen in this cluster", r->name);
+	return found || fail(r, "VM %s was not found in this cluster", r->name);
 }
 
 /* ---- the offer ------------------------------------------------------------------------------ */
@@ -104,13 +104,13 @@ static bool volume_choose(struct receive *r)
 	snprintf(r->volume, sizeof(r->volume), "%s", !name[0] && count == 1 ? ctl_text(json_array_get(volumes, 0), "name") : name);
 	json_decref(status);
 	if (!r->cluster[0])
-		return fail(r, "that host is in no cluster");
+		return fail(r, "the destination host is not in a cluster");
 	if (!cl_name_valid(r->volume))
-		return fail(r, "cluster %s has %zu volumes: --volume names one", r->cluster, count);
+		return fail(r, "cluster %s has %zu volumes: select one with --volume", r->cluster, count);
 	if (asked[0] && strcmp(asked, r->volume) != 0)
 		return fail(r, "cluster %s takes VMs only on volume %s", r->cluster, r->volume);
 	r->top = cd_volume_open(r->volume);
-	return r->top >= 0 || fail(r, "volume %s: not available on the target node", r->volume);
+	return r->top >= 0 || fail(r, "volume %s: not available on the destination node", r->volume);
 }
 
 static const char *path_of(const struct receive *r, unsigned disk)
@@ -129,7 +129,7 @@ static bool disks_name(struct receive *r)
 	const json_t *offered = json_object_get(r->offer, "disks");
 
 	if (json_array_size(offered) > CORE_DISKS_MAX)
-		return fail(r, "%zu disks: allowed are %u", json_array_size(offered), CORE_DISKS_MAX);
+		return fail(r, "%zu disks: the maximum is %u", json_array_size(offered), CORE_DISKS_MAX);
 	r->n_disks = (unsigned)json_array_size(offered);
 	for (unsigned i = 0; i < r->n_disks; i++) {
 		const json_t *disk = json_array_get(offered, i);
@@ -178,7 +178,7 @@ static bool offer_take(struct receive *r)
 
 	if (ctl_transfer_hear(STDIN_FILENO, timeout_ms(r), &r->offer) < 0 || ctl_number(r->offer, "version") != CTL_TRANSFER_VERSION ||
 	    !cl_name_valid(ctl_text(r->offer, "name")))
-		return fail(r, "`vm receive` expects what `vm migrate --to-cluster` sends, in version %d", CTL_TRANSFER_VERSION);
+		return fail(r, "`vm receive` expects input from `vm migrate --to-cluster`, protocol version %d", CTL_TRANSFER_VERSION);
 	r->name = ctl_text(r->offer, "name");
 	if (!volume_choose(r) || !disks_name(r))
 		return false;
@@ -216,7 +216,7 @@ static bool records_take(struct receive *r)
 		if (!record_write(r, &record))
 			return false;
 	if (rc < 0 || record.kind != CL_BACKUP_END)
-		return fail(r, "VM %s: its stream: %s", r->name, strerror(rc < 0 ? -rc : EBADMSG));
+		return fail(r, "VM %s: migration stream: %s", r->name, strerror(rc < 0 ? -rc : EBADMSG));
 	for (unsigned i = 0; i <= r->n_disks; i++)
 		if (fsync(r->fds[i]) < 0 || close(cl_steal_fd(&r->fds[i])) < 0)
 			return file_fail(r, i);

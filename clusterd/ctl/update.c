@@ -120,7 +120,7 @@ static bool may_go(struct update *u, const json_t *status, const char *name, boo
 
 	refusal(status, name, boots, why, sizeof(why));
 	if (why[0])
-		snprintf(u->error, sizeof(u->error), "node %s is left as it is: %s", name, why);
+		snprintf(u->error, sizeof(u->error), "node %s was not updated: %s", name, why);
 	return !why[0];
 }
 
@@ -172,7 +172,7 @@ static bool boot_wait(struct update *u, const char *name)
 		const char *state = ctl_text(node, "state");
 		bool back = ctl_number(node, "incarnation") != before && (strcmp(state, "paused") == 0 || strcmp(state, "up") == 0);
 
-		ctl_progress(u->ctl, "node %s boots: %s (%ld s)", name, state, (ctl_now_ms() - start) / 1000);
+		ctl_progress(u->ctl, "node %s is rebooting: %s (%ld s)", name, state, (ctl_now_ms() - start) / 1000);
 		json_decref(status);
 		if (back)
 			return true;
@@ -180,7 +180,7 @@ static bool boot_wait(struct update *u, const char *name)
 			return false;
 		poll(NULL, 0, 1000);
 	}
-	snprintf(u->error, sizeof(u->error), "node %s is not back %ld s after its boot was asked for", name, u->ctl->timeout_s);
+	snprintf(u->error, sizeof(u->error), "node %s has not rejoined %ld s after the reboot request", name, u->ctl->timeout_s);
 	return false;
 }
 
@@ -203,16 +203,16 @@ static int node_update(struct update *u, const char *name, bool self)
 	snprintf(run, sizeof(run), "%s", ctl_text(u->state, "run"));
 	snprintf(boot, sizeof(boot), "%.50s-boot", run);
 	if (strcmp(step, "boot") != 0) {
-		ctl_progress(u->ctl, "node %s is emptied ...", name);
+		ctl_progress(u->ctl, "draining node %s ...", name);
 		ctl_change_quiet(u->ctl, json_pack("{s:s s:s s:b}", "do", "node-pause", "name", name, "drain", 1), text, sizeof(text));
 		if (text[0]) {
-			snprintf(u->error, sizeof(u->error), "node %s is not empty: %s", name, text);
+			snprintf(u->error, sizeof(u->error), "node %s was not drained: %s", name, text);
 			return -1;
 		}
 		rc = command_run(u, name, run, ctl_text(u->state, "command"), &needed);
 		/* Only then is it run again: one whose end is not known is waited for, under its id. */
 		if (rc > 0) {
-			snprintf(u->error, sizeof(u->error), "node %s: the command ended with %d", name, rc);
+			snprintf(u->error, sizeof(u->error), "node %s: the command exited with status %d", name, rc);
 			state_set(u, "failed");
 		}
 		if (rc != 0)
@@ -241,10 +241,10 @@ static int node_update(struct update *u, const char *name, bool self)
 	}
 	if (strcmp(ctl_text(u->state, "step"), "boot") == 0 && !boot_wait(u, name))
 		return -1;
-	ctl_progress(u->ctl, "node %s gets its VMs back ...", name);
+	ctl_progress(u->ctl, "moving VMs back to node %s ...", name);
 	ctl_change_quiet(u->ctl, json_pack("{s:s s:s s:b}", "do", "node-resume", "name", name, "failback", 1), text, sizeof(text));
 	if (text[0])
-		snprintf(u->error, sizeof(u->error), "node %s did not get its VMs back: %s", name, text);
+		snprintf(u->error, sizeof(u->error), "failback to node %s failed: %s", name, text);
 	return text[0] ? -1 : 0;
 }
 
@@ -347,7 +347,7 @@ static int plan_show(struct update *u)
 		bad |= why[0] != '\0';
 		json_array_append_new(plan, json_pack("{s:s s:s}", "node", name, "refused", why));
 		if (!u->ctl->json)
-			printf("node %s: %s\n", name, why[0] ? why : "is emptied, runs the command, boots if that is wanted, gets its VMs back");
+			printf("node %s: %s\n", name, why[0] ? why : "drain, run the command, reboot if required, move the VMs back");
 		json_array_append_new(json_object_get(u->state, "done"), json_string(name));
 	}
 	json_decref(status);
@@ -368,7 +368,7 @@ static int update_begin(struct update *u)
 	if (cd_file_read(path, STATE_MAX, &text, NULL) == 0)
 		u->state = json_loads(text, JSON_REJECT_DUPLICATES, NULL);
 	if (u->ctl->resume)
-		return u->state ? CTL_OK : ctl_error(u->ctl, CTL_FAILED, "ENOENT", "no update has stopped that began on this node");
+		return u->state ? CTL_OK : ctl_error(u->ctl, CTL_FAILED, "ENOENT", "no interrupted update was started on this node");
 	if (!u->ctl->command)
 		return ctl_usage_error(u->ctl, "--command is needed");
 	if (strcmp(reboot, "always") != 0 && strcmp(reboot, "needed") != 0 && strcmp(reboot, "never") != 0)
@@ -395,7 +395,7 @@ static int result_show(struct update *u, int rc)
 		unlink(path);
 	if (u->ctl->json)
 		return ctl_json(json_pack("{s:b s:b s:O}", "ok", 1, "finished", rc == 0, "nodes", u->results));
-	printf(rc == 0 ? "all nodes are updated\n" : "this node boots: run `clusterctl cluster update --resume` on it afterwards\n");
+	printf(rc == 0 ? "all nodes are updated\n" : "this node is rebooting: run `clusterctl cluster update --resume` here afterwards\n");
 	return CTL_OK;
 }
 

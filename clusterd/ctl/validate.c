@@ -91,7 +91,7 @@ static void devices_test(struct ctl *ctl)
 		json_decref(reply);
 	}
 	json_array_foreach(jobs, i, item) {
-		ctl_progress(ctl, "fence device %zu of %zu is tested ...", i + 1, json_array_size(jobs));
+		ctl_progress(ctl, "testing fence device %zu of %zu ...", i + 1, json_array_size(jobs));
 		ctl_job_quiet(ctl, json_integer_value(item), error, sizeof(error));
 	}
 	ctl_progress_end(ctl);
@@ -115,7 +115,7 @@ int ctl_validate(struct ctl *ctl)
 	/* What is no text must not count as "no LUN was named". */
 	if (ctl->scratch && json_object_set_new(request, "scratch", json_string(ctl->scratch)) < 0) {
 		json_decref(request);
-		return ctl_usage_error(ctl, "--scratch expects an id as `clusterctl lun list` shows it");
+		return ctl_usage_error(ctl, "--scratch expects an ID from `clusterctl lun list`");
 	}
 	devices_test(ctl);
 	rc = ctl_call(ctl, request, ctl->scratch ? SCRATCH_MS : VALIDATE_MS, &reply);

@@ -87,7 +87,7 @@ int ctl_validate_others(struct ctl *ctl, json_t **ret_others)
 			return ctl_usage_error(ctl, "--with expects up to 15 host names or addresses, separated by commas");
 	*ret_others = json_object();
 	for (unsigned i = 0; i < n; i++) {
-		ctl_progress(ctl, "host %u of %u is asked: %s ...", i + 1, n, hosts[i]);
+		ctl_progress(ctl, "querying host %u of %u: %s ...", i + 1, n, hosts[i]);
 		json_object_set_new(*ret_others, hosts[i], host_ask(hosts[i]));
 	}
 	ctl_progress_end(ctl);

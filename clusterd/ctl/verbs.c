@@ -106,7 +106,7 @@ static int anew_wait(struct ctl *ctl, const char *then)
 		}
 		if (alone)
 			return CTL_OK;
-		ctl_progress(ctl, "clusterd restarts (%ld s)", (ctl_now_ms() - start) / 1000);
+		ctl_progress(ctl, "clusterd is restarting (%ld s)", (ctl_now_ms() - start) / 1000);
 		poll(NULL, 0, 200);
 	}
 	return ctl_error(ctl, CTL_TIMEOUT, "ETIMEDOUT",
@@ -495,7 +495,7 @@ int ctl_at_vm(struct ctl *ctl, const char *lacks, int (*run)(struct ctl *ctl, co
 	if (strcmp(place.node, ctl_text(status, "node")) != 0)
 		place.peer = find(status, "nodes", place.node);
 	if (!place.node[0])
-		rc = ctl_error(ctl, CTL_FAILED, "ENOTCONN", "VM %s is %s: it has no %s", name,
+		rc = ctl_error(ctl, CTL_FAILED, "ENOTCONN", "VM %s is %s and has no %s", name,
 			       ctl_text(vm, "state"), lacks);
 	else
 		rc = run(ctl, &place);

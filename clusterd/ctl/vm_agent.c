@@ -54,16 +54,16 @@ static int shown(struct ctl *ctl, const char *name, const char *action, const js
 	json_int_t n = ctl_number(guest, "file_systems");
 
 	if (strcmp(action, "ping") == 0)
-		printf("VM %s: its guest agent answered in %.1f ms\n", name, (double)ctl_number(guest, "round_trip_us") / 1000);
+		printf("VM %s: guest agent answered in %.1f ms\n", name, (double)ctl_number(guest, "round_trip_us") / 1000);
 	else if (strcmp(action, "shutdown") == 0)
-		printf("VM %s: its guest shuts down\n", name);
+		printf("VM %s: guest shutdown requested\n", name);
 	else if (strcmp(action, "fsfreeze") == 0)
 		printf("VM %s: %lld file systems are frozen, for %lld s at most\n", name, (long long)n,
 		       (long long)(ctl_number(guest, "time_ms") / 1000));
 	else if (strcmp(action, "addresses") == 0)
 		ctl_show_guest(guest);
 	else if (json_is_true(json_object_get(guest, "held")))
-		printf("VM %s: %lld file systems were frozen until now\n", name, (long long)n);
+		printf("VM %s: %lld file systems thawed\n", name, (long long)n);
 	else
 		return ctl_error(ctl, CTL_FAILED, "ESTALE",
 				 "VM %s: the file systems were already thawed; a copy made meanwhile may be inconsistent", name);
@@ -84,9 +84,9 @@ int ctl_vm_agent(struct ctl *ctl)
 	if (!known)
 		return ctl_usage_error(ctl, "expected ping, shutdown, fsfreeze, fsthaw or addresses");
 	if (!cl_name_valid(name))
-		return ctl_usage_error(ctl, "NAME is not a name");
+		return ctl_usage_error(ctl, "invalid VM name");
 	if (ctl->time && (strcmp(action, "fsfreeze") != 0 || ctl_period_parse(ctl->time, 1000, &ms) < 0 || !ms))
-		return ctl_usage_error(ctl, "--time: how long `fsfreeze` may last, as 10s");
+		return ctl_usage_error(ctl, "--time: expected the maximum `fsfreeze` duration, such as 10s");
 	if (strcmp(action, "addresses") == 0)
 		request = json_pack("{s:s s:s}", "do", "vm-guest", "name", name);
 	else

@@ -102,14 +102,14 @@ static int vmm_ask(struct run *run, uint32_t mbps)
 	bool ok;
 
 	if (fd == -EOPNOTSUPP)
-		return fail(run, "EOPNOTSUPP", "its vmm is of an older release; it gets a new one when it moves or starts");
+		return fail(run, "EOPNOTSUPP", "the vmm is from an older release; migrate or restart the VM to update the vmm");
 	if (fd < 0)
 		return fail(run, cl_errno_name(-fd), error ? error : strerror(-fd));
 	run->fd = fd;
 	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof(silence));
 	ok = disks_take(run, json_object_get(reply, "disks"));
 	json_decref(reply);
-	return ok ? CTL_OK : fail(run, "EBADMSG", "what its vmm says of its disks is not understood");
+	return ok ? CTL_OK : fail(run, "EBADMSG", "invalid disk list from the vmm");
 }
 
 static int exports_name(struct run *run)
@@ -117,7 +117,7 @@ static int exports_name(struct run *run)
 	const char *at = strstr(run->uri, DISK_TOKEN);
 
 	if (!at && run->b.n_disks > 1)
-		return fail(run, "EINVAL", "it has several disks: the URI needs " DISK_TOKEN " where the number of each goes");
+		return fail(run, "EINVAL", "the VM has several disks: the URI needs " DISK_TOKEN " as a placeholder for the disk number");
 	for (struct ctl_backup_disk *d = run->b.disks; d < run->b.disks + run->b.n_disks; d++)
 		if (at)
 			snprintf(d->place, sizeof(d->place), "%.*s%u%s", (int)(at - run->uri), run->uri, d->number, at + strlen(DISK_TOKEN));
@@ -150,9 +150,9 @@ static int bytes_take(const struct run *run, uint8_t *out, size_t len_bytes)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0 && errno == EAGAIN)
-			return fail(run, "ETIMEDOUT", "its vmm sends nothing any more (--timeout)");
+			return fail(run, "ETIMEDOUT", "the vmm stopped sending data (--timeout)");
 		if (n <= 0)
-			return fail(run, "EPIPE", "its vmm has given it up: the VM has moved or ended, or the target is too slow");
+			return fail(run, "EPIPE", "the vmm aborted the backup: the VM has moved or stopped, or the target is too slow");
 		out += n;
 		len_bytes -= (size_t)n;
 	}
@@ -179,7 +179,7 @@ static int finish_ask(struct run *run)
 	const char word = CL_BACKUP_FINISH;
 
 	if (run->ready)
-		return fail(run, "EBADMSG", "what its vmm sends is not understood");
+		return fail(run, "EBADMSG", "invalid data from the vmm");
 	run->ready = true;
 	run->frozen = json_is_true(json_object_get(json_object_get(run->b.vm, "policy"), "guest_agent")) && agent_ask(run, true);
 	/* If the vmm has gone, the stream says why. */
@@ -211,7 +211,7 @@ static void progress_show(const struct run *run, uint64_t left_bytes, long took_
 	char text[CL_PROGRESS_MAX];
 
 	if (run->taken_bytes)
-		ctl_progress(run->b.ctl, "VM %s: backup, %.0f MiB of its disks, %s", run->name, taken / (1 << 20),
+		ctl_progress(run->b.ctl, "VM %s: backup, %.0f MiB of disk data, %s", run->name, taken / (1 << 20),
 			     cl_progress_text(text, taken, taken + (double)left_bytes, (uint64_t)took_ms));
 }
 
@@ -225,7 +225,7 @@ static int stream_take(struct run *run)
 	while (rc == CTL_OK && record.kind != CL_BACKUP_END) {
 		rc = bytes_take(run, head, sizeof(head));
 		if (rc == CTL_OK && cl_backup_decode(head, run->sizes, run->b.n_disks, &record) < 0)
-			rc = fail(run, "EBADMSG", "what its vmm sends is not understood");
+			rc = fail(run, "EBADMSG", "invalid data from the vmm");
 		if (rc == CTL_OK)
 			rc = record_take(run, &record);
 		if (rc == CTL_OK && ctl_now_ms() - shown_ms > PROGRESS_MS) {
@@ -253,7 +253,7 @@ static int result_show(struct run *run)
 		json_array_append_new(disks, json_pack("{s:s s:I s:b}", "to", d->place, "size", (json_int_t)d->size_bytes, "incremental",
 						       d->incremental));
 		if (!b->ctl->json)
-			printf("%s: %s\n", d->place, d->incremental ? "what has changed since the last backup" : "the whole disk");
+			printf("%s: %s\n", d->place, d->incremental ? "changes since the last backup" : "the whole disk");
 	}
 	if (b->ctl->json)
 		return ctl_json(json_pack("{s:b s:I s:s* s:I s:b s:o}", "ok", 1, "id", (json_int_t)b->id, "file", run->uri ? NULL : b->description,
@@ -262,13 +262,13 @@ static int result_show(struct run *run)
 	ctl_ovf_left_out(b->vm);
 	ctl_size_text(run->taken_bytes, size, sizeof(size));
 	printf("%s were read; %s\n", size,
-	       run->frozen ? "the guest's file systems were frozen" : "no guest agent froze the file systems: they are as after a power cut");
+	       run->frozen ? "the guest's file systems were frozen" : "no guest agent froze the file systems: the backup is crash-consistent");
 	if (run->uri)
 		printf("next time: --since %llu\n", (unsigned long long)b->id);
 	else if (b->ctl->cmd->run == ctl_task_worker) /* the last line is the task's result */
 		printf("%s\n", b->description);
 	else
-		printf("to restore it: clusterctl vm import %s --volume VOLUME\n", b->description);
+		printf("to restore: clusterctl vm import %s --volume VOLUME\n", b->description);
 	return CTL_OK;
 }
 
@@ -305,9 +305,9 @@ static int options_take(struct run *run, uint32_t *ret_mbps)
 	if (strncmp(ctl->argv[1], "nbd", 3) == 0 && strstr(ctl->argv[1], "://"))
 		run->uri = ctl->argv[1];
 	if (ctl->since && (!run->uri || ctl->full))
-		return ctl_usage_error(ctl, "--since goes with an NBD URI, and not with --full; a folder knows its last backup");
+		return ctl_usage_error(ctl, "--since requires an NBD URI and excludes --full; a directory records its last backup");
 	if (ctl->since && ctl_number_parse(ctl->since, 1, ID_MASK, &run->b.since) < 0)
-		return ctl_usage_error(ctl, "--since: expected the number that the last backup has printed");
+		return ctl_usage_error(ctl, "--since: expected the number printed by the last backup");
 	return ctl_limit_get(ctl, ret_mbps);
 }
 
@@ -335,7 +335,7 @@ static int backup_here(struct ctl *ctl)
 		rc = ctl_error(ctl, CTL_FAILED, "EBUSY", "VM %s is %s: `vm backup` is for a running VM, `vm export` for a stopped one", run->name,
 			       state);
 	else if (strcmp(node, ctl_text(status, "node")) != 0)
-		rc = ctl_error(ctl, CTL_FAILED, "EREMOTE", "VM %s runs on node %s: its backup is made there", run->name, node);
+		rc = ctl_error(ctl, CTL_FAILED, "EREMOTE", "VM %s runs on node %s: run the backup there", run->name, node);
 	else
 		rc = backup_run(run, mbps);
 	json_decref(status);

@@ -150,7 +150,7 @@ int ctl_backup_folder_keep(struct ctl_backup *b)
 	b->n_made = 0;
 	rc = last_write(b, disks);
 	if (rc < 0)
-		return ctl_error(b->ctl, CTL_FAILED, "EIO", "%.300s: %s; %s is whole, and the next backup will be a full one", b->folder,
+		return ctl_error(b->ctl, CTL_FAILED, "EIO", "%.300s: %s; %s is complete, and the next backup will be a full one", b->folder,
 				 strerror(-rc), b->stem);
 	return CTL_OK;
 }

@@ -72,7 +72,7 @@ static int machine_request(struct ctl *ctl, json_t *request)
 	uint64_t memory, cpus;
 
 	if (ctl->boot && (!ctl->cdrom || (strcmp(ctl->boot, "cdrom") != 0 && strcmp(ctl->boot, "disk") != 0)))
-		return ctl_usage_error(ctl, "--boot: expected disk or cdrom, which is tried first, beside --cdrom");
+		return ctl_usage_error(ctl, "--boot: expected disk or cdrom, together with --cdrom");
 	if (ctl->memory && (ctl_size_parse(ctl->memory, &memory) < 0 || memory % (1 << 20)))
 		return ctl_error(ctl, CTL_USAGE, "EINVAL",
 				 "--memory '%.40s': expected whole MiB with a unit, as 256M or 1.5G", ctl->memory);
@@ -257,7 +257,7 @@ int ctl_vm_disk_grow(struct ctl *ctl)
 	if (!name)
 		return CTL_USAGE;
 	if (ctl_size_parse(ctl->argv[2], &size) < 0 || !size || size % 4096 || size > (uint64_t)INT64_MAX)
-		return ctl_error(ctl, CTL_USAGE, "EINVAL", "SIZE '%.40s': expected what the disk is to have then, as 20G, in multiples of 4k",
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "SIZE '%.40s': expected the new disk size, such as 20G, in multiples of 4k",
 				 ctl->argv[2]);
 	return disk_change(ctl, json_pack("{s:s s:s s:s s:I}", "do", "vm-disk-grow", "name", name, "disk", disk_arg(ctl), "size",
 					  (json_int_t)size));
@@ -295,7 +295,7 @@ int ctl_vm_disk_limit(struct ctl *ctl)
 			continue;
 		if (ctl_quantity_parse(limits[i].text, limits[i].unit, 0, limits[i].max, &n) < 0) {
 			json_decref(request);
-			return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.40s': allowed are 0, which is no limit, to %llu %s", limits[i].key,
+			return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.40s': expected 0 (no limit) to %llu %s", limits[i].key,
 					 limits[i].text, (unsigned long long)limits[i].max, limits[i].unit);
 		}
 		json_object_set_new(request, limits[i].key, json_integer((json_int_t)n));
@@ -319,7 +319,7 @@ int ctl_limit_get(const struct ctl *ctl, uint32_t *ret_mbps)
 
 	*ret_mbps = 0;
 	if (ctl->limit && (cl_rate_parse(ctl->limit, 1, &limit) < 0 || limit < 1000000 || limit / 1000000 > UINT32_MAX))
-		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--limit '%.40s': expected bytes a second, as 100M or 1Gbit/s; the minimum is 1M", ctl->limit);
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--limit '%.40s': expected bytes per second, as 100M or 1Gbit/s; the minimum is 1M", ctl->limit);
 	*ret_mbps = (uint32_t)(limit / 1000000);
 	return CTL_OK;
 }

@@ -63,7 +63,7 @@ static int disk_export(struct export *ex, const json_t *disk)
 	cd_path(from, sizeof(from), CD_DIR_STORAGE, "%s/%s", ctl_text(disk, "volume"), ctl_text(disk, "path"));
 	path_of(ex, ex->made + 1, to);
 	if (access(to, F_OK) == 0)
-		return ctl_error(ex->ctl, CTL_FAILED, "EEXIST", "%.300s: there is such a file already", to);
+		return ctl_error(ex->ctl, CTL_FAILED, "EEXIST", "%.300s: the file already exists", to);
 	if (layers_check(ex->vm, disk, why, sizeof(why)) < 0)
 		return ctl_error(ex->ctl, CTL_FAILED, "EIO", "%s", why);
 	if (!ex->ctl->json)
@@ -71,9 +71,9 @@ static int disk_export(struct export *ex, const json_t *disk)
 	fflush(stdout);
 	ex->made++;
 	if (ctl_export_disk(ex->ctl, from, layered ? layers_of(ex->vm, "chain") : NULL, to, why, sizeof(why)) < 0)
-		return ctl_error(ex->ctl, CTL_FAILED, "EIO", "disk %s/%s: it was not copied; nothing of the export is left: %s",
+		return ctl_error(ex->ctl, CTL_FAILED, "EIO", "disk %s/%s was not copied; the export was discarded: %s",
 				 ctl_text(disk, "volume"), ctl_text(disk, "path"), why);
-	snprintf(why, sizeof(why), "it is empty");
+	snprintf(why, sizeof(why), "the image is empty");
 	made->format = CTL_OVF_VMDK;
 	snprintf(made->file, sizeof(made->file), "%s", strrchr(to, '/') + 1);
 	info = ctl_image_info(to, "vmdk", why, sizeof(why));
@@ -95,7 +95,7 @@ static int still_check(const struct export *ex)
 	if (rc != CTL_OK)
 		return rc;
 	if (ctl_number(vm, "generation") != ctl_number(ex->vm, "generation") || strcmp(ctl_text(vm, "state"), ctl_text(ex->vm, "state")) != 0)
-		rc = ctl_error(ex->ctl, CTL_FAILED, "EBUSY", "VM %s was started meanwhile: its disks do not belong together; nothing of the export is left",
+		rc = ctl_error(ex->ctl, CTL_FAILED, "EBUSY", "VM %s was started meanwhile: the copies are inconsistent, and the export was discarded",
 			       name);
 	else if (!json_equal(json_object_get(vm, "layers"), json_object_get(ex->vm, "layers")) ||
 		 !json_equal(json_object_get(vm, "disks"), json_object_get(ex->vm, "disks")))
@@ -168,9 +168,9 @@ static int export_here(struct ctl *ctl)
 		return rc;
 	ex.vm = vm;
 	if (strcmp(ctl_text(vm, "state"), "stopped") != 0)
-		rc = ctl_error(ctl, CTL_FAILED, "EBUSY", "VM %s is %s: it can be exported only while it is stopped", ctl->argv[0], ctl_text(vm, "state"));
+		rc = ctl_error(ctl, CTL_FAILED, "EBUSY", "VM %s is %s: only a stopped VM can be exported", ctl->argv[0], ctl_text(vm, "state"));
 	else if (!json_is_object(json_object_get(vm, "layers")))
-		rc = ctl_error(ctl, CTL_FAILED, "EOPNOTSUPP", "clusterd on this node is of an older release and does not report the disks' files; restart it");
+		rc = ctl_error(ctl, CTL_FAILED, "EOPNOTSUPP", "clusterd on this node is of an older release and does not report the disks' files; restart clusterd");
 	else if (json_is_true(layers_of(vm, "busy")))
 		rc = ctl_error(ctl, CTL_FAILED, "EBUSY", "VM %s: a merge or another operation is changing its disks; try again when that is done",
 			       ctl->argv[0]);

@@ -119,7 +119,7 @@ static int values_check(const struct ctl *ctl, const json_t *request)
 		return ctl_error(ctl, CTL_USAGE, "EINVAL",
 				 "--firmware '%.40s': expected bios or uefi", ctl->firmware);
 	if (json_array_size(json_object_get(request, "nets")) > CORE_NETS_MAX)
-		return ctl_error(ctl, CTL_FAILED, "EINVAL", "%u NICs (--net): allowed are up to %u",
+		return ctl_error(ctl, CTL_FAILED, "EINVAL", "%u NICs (--net): the maximum is %u",
 				 ctl->n_nets, CORE_NETS_MAX);
 	return CTL_OK;
 }
@@ -207,7 +207,7 @@ static void disk_show(struct import *im, const struct import_disk *d)
 		show(im, json_sprintf("disk %s: %llu MiB, new and empty", d->name, mib));
 	else if (json_is_true(json_object_get(d->source, "packed")))
 		show(im,
-		     json_sprintf("disk %s: from %s, which is checked when it has been unpacked",
+		     json_sprintf("disk %s: from %s, which is checked after unpacking",
 				  d->name, file));
 	else
 		show(im, json_sprintf("disk %s: %llu MiB, %s, from %s", d->name, mib,
@@ -223,7 +223,7 @@ static void plan_show(struct import *im)
 	size_t i;
 
 	if (!ctl->json) {
-		show(im, json_sprintf("VM %s: %s memory, %s processors, %s%s", im->name,
+		show(im, json_sprintf("VM %s: %s memory, %s vCPUs, %s%s", im->name,
 				      ctl->memory, ctl->cpus,
 				      ctl->firmware && strcmp(ctl->firmware, "uefi") == 0 ? "UEFI"
 											  : "BIOS",

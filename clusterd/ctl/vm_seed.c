@@ -51,11 +51,11 @@ static int seed_build(const struct ctl *ctl, struct seed *seed)
 
 	seed->target[0] = '\0';
 	if (ctl->network_config && !ctl->cloud_init)
-		return ctl_usage_error(ctl, "--network-config goes with --cloud-init");
+		return ctl_usage_error(ctl, "--network-config requires --cloud-init");
 	if (!ctl->cloud_init || !ctl->argc || !cl_name_valid(ctl->argv[0]))
 		return CTL_OK; /* the request says what is wrong with the name */
 	if (!ctl->n_disks || ctl_disk_parse(ctl->disks[0], &first, &why) < 0 || ctl->n_disks == CTL_DISKS_MAX)
-		return ctl_usage_error(ctl, "--cloud-init needs a --disk with the system that reads it");
+		return ctl_usage_error(ctl, "--cloud-init needs a --disk with an operating system");
 	rc = file_take(ctl, "cloud-init", ctl->cloud_init, &files[0], &data);
 	if (rc == CTL_OK && ctl->network_config)
 		rc = file_take(ctl, "network-config", ctl->network_config, &files[2], &network);

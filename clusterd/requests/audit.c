@@ -47,7 +47,7 @@ static void replied(void *arg, const json_t *reply)
 	char outcome[1200] = "done";
 
 	if (!reply)
-		snprintf(outcome, sizeof(outcome), "the asker left before the answer");
+		snprintf(outcome, sizeof(outcome), "the client disconnected before the reply");
 	else if (!json_is_true(json_object_get(reply, "ok")))
 		snprintf(outcome, sizeof(outcome), "not done (%s): %s", cd_field_text(reply, "code"),
 			 cd_field_text(reply, "error"));

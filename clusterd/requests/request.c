@@ -37,7 +37,7 @@ static void witness_text(const struct cd *cd, const struct cd_host_status *statu
 			 status->witness_error && status->witness_error[0] ? status->witness_error :
 			 core_witness_kind(&st->witness) == CORE_WITNESS_QNETD ?
 				 "qnetd votes only for a node that has kept its session since the nodes were together" :
-				 "another node has it");
+				 "another node holds the witness");
 }
 
 /* Why the log takes no command now, in a sentence that ends with outcome. */
@@ -60,8 +60,8 @@ void cd_request_quorum_text(const struct cd *cd, const char *outcome, char *out,
 	}
 	witness_text(cd, &status, witness, sizeof(witness));
 	if (status.halted)
-		snprintf(out, cap_bytes, "this node has changes that the cluster has not, and takes no part; remove it from the "
-			 "cluster, empty /var/lib/holdfast on it and join it anew%s", outcome);
+		snprintf(out, cap_bytes, "this node's state has diverged from the cluster's; remove the node from the cluster, "
+			 "empty its /var/lib/holdfast and join again%s", outcome);
 	else if (!status.link_up)
 		snprintf(out, cap_bytes, "no quorum: corosync does not run on this node%s%s",
 			 status.link_trouble[0] ? ": " : "", status.link_trouble);
@@ -100,7 +100,7 @@ void cd_request_answer(struct cd *cd, struct cd_ipc_call *call, int err, const s
 		return;
 	}
 	cd_ipc_reply_error(call, -err, "the command was not accepted: %s%s", strerror(-err),
-			   err == -ETIMEDOUT ? "; it may still take effect" : "");
+			   err == -ETIMEDOUT ? "; the command may still take effect" : "");
 }
 
 static void command_answer(struct cd *cd, void *arg, int err, const struct core_answer *answer)

@@ -38,7 +38,7 @@ static int node_ask(struct address_ask *ask, json_t **ret_list)
 	snprintf(request, sizeof(request), CD_ASK_QUESTION, "addresses", "");
 	rc = cd_member_ask(ask->address, request, &json, error, sizeof(error));
 	if (rc < 0) {
-		snprintf(ask->error, sizeof(ask->error), "node %s cannot be asked whether it has that address: %s",
+		snprintf(ask->error, sizeof(ask->error), "cannot check the address on node %s: %s",
 			 ask->cmd->name, error);
 		return rc;
 	}
@@ -69,7 +69,7 @@ static void ask_run(struct cd_job *job)
 			continue;
 		ask->rc = -EADDRNOTAVAIL;
 		snprintf(ask->error, sizeof(ask->error),
-			 "node %s has no address %s: give it to an interface there first; nothing was changed", ask->cmd->name,
+			 "node %s has no address %s: assign the address to an interface there first; nothing was changed", ask->cmd->name,
 			 ask->cmd->links[i]);
 	}
 	json_decref(list);

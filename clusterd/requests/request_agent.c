@@ -20,7 +20,7 @@ static void ask(struct cd *cd, struct cd_ipc_call *call, const json_t *request, 
 	if (!vm)
 		cd_ipc_reply_error(call, ENOENT, "there is no VM %s", name);
 	else if (!vm->node || !(vm->copies & CORE_NODE_BIT(vm->node)))
-		cd_ipc_reply_error(call, ENOTCONN, "VM %s is %s: its guest can be asked while it runs", name,
+		cd_ipc_reply_error(call, ENOTCONN, "VM %s is %s: the guest agent requires a running VM", name,
 				   core_vm_state_name(vm->state));
 	else
 		cd_request_ask(cd, call, &st->nodes[vm->node],

@@ -63,7 +63,7 @@ static int parameters_read(const json_t *object, struct fencing_parameter list[F
 
 	json_object_foreach((json_t *)object, name, value) {
 		if (n == (int)FENCING_PARAMETERS_MAX || !json_is_string(value)) {
-			snprintf(error, FENCING_LINE_MAX, "parameter '%.60s': up to %u texts are allowed", name,
+			snprintf(error, FENCING_LINE_MAX, "parameter '%.60s': up to %u strings are allowed", name,
 				 FENCING_PARAMETERS_MAX);
 			return -EINVAL;
 		}
@@ -93,7 +93,7 @@ static int lines_make(const json_t *object, char out[CORE_PARAMETERS_MAX], char 
 					list[i].value);
 	if (len < CORE_PARAMETERS_MAX)
 		return 0;
-	snprintf(error, FENCING_LINE_MAX, "the parameters have more than %u bytes", CORE_PARAMETERS_MAX - 1);
+	snprintf(error, FENCING_LINE_MAX, "the parameters exceed %u bytes", CORE_PARAMETERS_MAX - 1);
 	return -EINVAL;
 }
 
@@ -110,8 +110,8 @@ static int nodes_read(const struct core_state *st, const json_t *nodes, struct c
 		if (!n || (d->nodes & CORE_NODE_BIT(n->id)) || strlen(plug) >= CORE_PLUG_MAX) {
 			snprintf(error, FENCING_LINE_MAX, "node '%.60s': %s", name,
 				 !n			     ? "there is no such node" :
-				 strlen(plug) >= CORE_PLUG_MAX ? "its plug has more than 63 bytes" :
-								 "it is named twice");
+				 strlen(plug) >= CORE_PLUG_MAX ? "the plug exceeds 63 bytes" :
+								 "the node is named twice");
 			return -EINVAL;
 		}
 		d->nodes |= CORE_NODE_BIT(n->id);
@@ -221,7 +221,7 @@ static void agents_done(struct cd_job *job)
 	if (f->rc < 0 || !f->agents) {
 		json_decref(f->agents);
 		cd_ipc_reply_error(f->call, f->rc < 0 ? -f->rc : EBADMSG, "%s",
-				   f->rc < 0 ? f->error : "the agent's answer is not understood");
+				   f->rc < 0 ? f->error : "invalid reply from the agent");
 	} else {
 		json_object_set_new(f->agents, "ok", json_true());
 		cd_ipc_reply(f->call, f->agents);
@@ -243,7 +243,7 @@ void cd_request_fence_agents(struct cd *cd, struct cd_ipc_call *call, const json
 	struct fence *f;
 
 	if (agent[0] && !cl_name_valid(agent)) {
-		cd_ipc_reply_error(call, EINVAL, "'%.60s' is no name of a fence agent", agent);
+		cd_ipc_reply_error(call, EINVAL, "'%.60s' is not a valid fence agent name", agent);
 		return;
 	}
 	if (agent[0] && cd_access_restricted() && !agent_configured(cd_state(cd), agent)) {

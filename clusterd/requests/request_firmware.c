@@ -48,15 +48,15 @@ void cd_request_vm_firmware(struct cd *cd, struct cd_ipc_call *call, const json_
 		return;
 	if (!vm || vm->config.kernel[0] || !vm->config.disk_count || vm->config.disks[0].volume >= st->volume_count) {
 		cd_ipc_reply_error(call, vm ? EINVAL : ENOENT, "vm %s%s", name,
-				   !vm ? ": there is no such VM" : ": a firmware is for VMs that boot a disk on a volume");
+				   !vm ? ": there is no such VM" : ": firmware applies only to VMs that boot a disk on a volume");
 		return;
 	}
 	if (json_object_size(request) != 3u + (json_object_get(request, "plan") != NULL)) {
-		cd_ipc_reply_error(call, EINVAL, "vm %s: firmware: it is set alone; set the rest by a second command", name);
+		cd_ipc_reply_error(call, EINVAL, "vm %s: firmware must be set alone; change other settings in a second command", name);
 		return;
 	}
 	if (uefi == (nvram != NULL)) {
-		cd_ipc_reply(call, json_pack("{s:b s:i s:s s:s}", "ok", 1, "job", 0, "state", "done", "text", "it is so already"));
+		cd_ipc_reply(call, json_pack("{s:b s:i s:s s:s}", "ok", 1, "job", 0, "state", "done", "text", "nothing to change"));
 		return;
 	}
 	cmd = cd_request_command(uefi ? CORE_CMD_DISK_ADD : CORE_CMD_DISK_REMOVE);

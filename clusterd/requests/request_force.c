@@ -31,9 +31,9 @@ static const char *refusal(int rc)
 {
 	switch (rc) {
 	case -EALREADY:
-		return "there is a quorum here";
+		return "this node already has quorum";
 	case -EBUSY:
-		return "another node has the witness, and the cluster goes on there";
+		return "another node has the witness, and the cluster is running there";
 	case -EADDRINUSE:
 		return "a missing node still writes its disk heartbeat, and may be running VMs: "
 		       "power that node off first";
@@ -47,7 +47,7 @@ static const char *refusal(int rc)
 	case -EOPNOTSUPP:
 		return "this needs functional level 8";
 	default:
-		return "this node has no state of the cluster to go on with";
+		return "this node has no cluster state to continue from";
 	}
 }
 

@@ -29,7 +29,7 @@ static void rekey_done(struct cd_job *base)
 	struct core_command *cmd;
 
 	if (rekey->rc < 0) {
-		cd_ipc_reply_error(rekey->call, -rekey->rc, "the new CA cannot be made: %s",
+		cd_ipc_reply_error(rekey->call, -rekey->rc, "cannot create the new CA: %s",
 				   strerror(-rekey->rc));
 	} else {
 		cmd = cd_request_command(CORE_CMD_CLUSTER_REKEY);

@@ -59,7 +59,7 @@ static const struct core_receiver *receiver_named(const struct core_state *st, c
 /* Without what was asked for: the audit record has this text, and that may be a web hook's secret address. */
 static void refuse_unknown(struct cd_ipc_call *call)
 {
-	cd_ipc_reply_error(call, ENOENT, "nobody who is told has that number or address, or more than one; `clusterctl notify list` shows them");
+	cd_ipc_reply_error(call, ENOENT, "no single recipient has that number or address; see `clusterctl notify list`");
 }
 
 /* ---- add ------------------------------------------------------------------------------------ */

@@ -108,10 +108,10 @@ static json_t *removal_steps(const struct core_state *st, const struct core_node
 	json_t *steps = json_array();
 
 	if (n->voter)
-		step_add(steps, "its vote is withdrawn%s", "");
+		step_add(steps, "the node's vote is withdrawn%s", "");
 	for (uint16_t i = 0; i < st->volume_count && n->pr_key; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED && !(st->volumes[i].fenced & bit))
-			step_add(steps, "its key is removed from volume %s, if it is there",
+			step_add(steps, "the node's key is removed from volume %s, if registered",
 				 st->volumes[i].name);
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];
@@ -120,7 +120,7 @@ static json_t *removal_steps(const struct core_state *st, const struct core_node
 		for (uint8_t k = 0; k < CL_NODES_MAX; k++)
 			named |= vm->policy.preferred[k] == n->id;
 		if (vm->state != CORE_VM_UNUSED && named)
-			step_add(steps, "VM %s loses it as an owner or home", vm->config.name);
+			step_add(steps, "VM %s loses the node as an owner or home", vm->config.name);
 	}
 	return steps;
 }
@@ -160,7 +160,7 @@ static json_t *item_json(const struct ask *ask, const struct core_plan_item *ite
 
 	if (item->object == CORE_OBJECT_SERVICE && ask->command && ask->cmd.kind == CORE_CMD_SERVICE_SET &&
 	    strcmp(ask->copy.services[item->index].config.name, ask->cmd.service.name) == 0)
-		json_object_set_new(json, "steps", json_pack("[s]", "it is stopped, and starts with what was changed"));
+		json_object_set_new(json, "steps", json_pack("[s]", "the resource is restarted with the new settings"));
 	if (vm && item->method == CORE_PLAN_DELETE)
 		json_object_set_new(json, "disks",
 				    ask->cmd.keep ? json_array()
@@ -176,7 +176,7 @@ static void room_warn(const struct ask *ask, json_t *steps, const char *volume, 
 
 	if (!json_is_object(space) || more <= room)
 		return;
-	snprintf(text, sizeof(text), "WARNING: volume %s has %llu MiB free, and %llu are needed: it would fail", volume,
+	snprintf(text, sizeof(text), "WARNING: volume %s has %llu MiB free, and %llu are needed: the operation would fail", volume,
 		 (unsigned long long)(room >> 20), (unsigned long long)(more >> 20));
 	json_array_append_new(steps, json_string(text));
 }
@@ -191,10 +191,10 @@ static json_t *grow_json(const struct ask *ask)
 	json_t *steps = json_array();
 	char text[600];
 
-	snprintf(text, sizeof(text), "its disk %s/%s grows to %llu MiB", volume, disk->path,
+	snprintf(text, sizeof(text), "disk %s/%s grows to %llu MiB", volume, disk->path,
 		 (unsigned long long)(ask->cmd.size_bytes >> 20));
 	json_array_append_new(steps, json_string(text));
-	step_add(steps, "its guest %s", vm->state == CORE_VM_RUNNING ? "is told at once" : "sees it when it starts");
+	step_add(steps, "the guest %s", vm->state == CORE_VM_RUNNING ? "is notified immediately" : "sees the new size at the next start");
 	if (disk->size_bytes)
 		room_warn(ask, steps, volume, ask->cmd.size_bytes - disk->size_bytes);
 	return json_pack("{s:s s:s s:s s:o s:o s:s s:s s:i s:I s:b s:n s:o}", "object", "vm", "name", vm->config.name, "method",
@@ -212,7 +212,7 @@ static json_t *set_json(const struct ask *ask)
 	return json_pack("{s:s s:s s:s s:o s:o s:s s:s s:i s:i s:b s:n s:[s]}", "object", "resource", "name", s->config.name, "method",
 			 "set", "from", name_or_null(node), "to", name_or_null(node), "before", state, "after", state, "begin_ms", 0,
 			 "end_ms", 0, "measured", 0, "blocker", "steps",
-			 node[0] ? "it runs on meanwhile" : "it has what was changed when it starts");
+			 node[0] ? "the resource keeps running" : "the changes apply at the next start");
 }
 
 /* Other items may be there only because their objects are in motion. */
@@ -239,7 +239,7 @@ static void limits_step(const struct core_disk *have, const struct core_disk *wa
 
 	if (have->iops == want->iops && have->mbps == want->mbps)
 		return;
-	snprintf(text, sizeof(text), "what its guest may ask of the disk in a second: iops %u -> %u, mbps %u -> %u (0: no limit); at once, if it runs",
+	snprintf(text, sizeof(text), "disk I/O limits: iops %u -> %u, mbps %u -> %u (0: no limit); applied immediately if the VM is running",
 		 have->iops, want->iops, have->mbps, want->mbps);
 	step_add(steps, "%s", text);
 }
@@ -248,7 +248,7 @@ static void move_steps(const struct ask *ask, const struct core_disk *disk, json
 {
 	char text[700];
 
-	snprintf(text, sizeof(text), "its disk %s/%s is copied to %s/%s, and is there from then on; the old file %s",
+	snprintf(text, sizeof(text), "disk %s/%s is copied to %s/%s, which the VM then uses; the old file %s",
 		 ask->before.volumes[disk->volume].name, disk->path, ask->cmd.volume_names[0], ask->cmd.vm.disks[0].path,
 		 ask->cmd.keep ? "stays" : "is deleted");
 	json_array_append_new(steps, json_string(text));
@@ -274,31 +274,31 @@ static json_t *vm_set_json(const struct ask *ask)
 	}
 	cd_vm_machine_changes(&vm->config, &after->config, text, sizeof(text));
 	if (ask->cmd.kind == CORE_CMD_DISK_ADD)
-		step_add(steps, ask->cmd.vm.disks[0].size_bytes ? "its disk %s is made" : "%s becomes a disk of it", ask->cmd.vm.disks[0].path);
+		step_add(steps, ask->cmd.vm.disks[0].size_bytes ? "disk %s is created" : "disk %s is attached", ask->cmd.vm.disks[0].path);
 	else if (ask->cmd.kind == CORE_CMD_DISK_MOVE && gone < vm->config.disk_count)
 		move_steps(ask, &vm->config.disks[gone], steps);
 	else if (ask->cmd.kind == CORE_CMD_DISK_REMOVE && gone < vm->config.disk_count)
-		step_add(steps, vm->config.disks[gone].created && !ask->cmd.keep ? "its disk %s is deleted" : "%s is no disk of it any more; the file stays",
+		step_add(steps, vm->config.disks[gone].created && !ask->cmd.keep ? "disk %s is deleted" : "disk %s is detached; the image file is kept",
 			 vm->config.disks[gone].path);
 	else if (ask->cmd.kind == CORE_CMD_DISK_LIMIT)
 		limits_step(&vm->config.disks[gone], &after->config.disks[gone], steps);
 	else if (ask->cmd.kind == CORE_CMD_CHECKPOINT_CREATE)
-		step_add(steps, "%s", "each of its disks gets a file more, as large as the disk");
+		step_add(steps, "%s", "each disk gets an overlay as large as the disk");
 	else if (ask->cmd.kind == CORE_CMD_CHECKPOINT_APPLY)
-		step_add(steps, "its disks are as they were at checkpoint %s; what was written since the last checkpoint is LOST", ask->cmd.target);
+		step_add(steps, "the disks revert to checkpoint %s; data written since the last checkpoint is LOST", ask->cmd.target);
 	else if (ask->cmd.kind == CORE_CMD_CHECKPOINT_DELETE)
-		step_add(steps, "checkpoint %s is deleted; its disks stay as they are", ask->cmd.target);
+		step_add(steps, "checkpoint %s is deleted; the disk contents are unchanged", ask->cmd.target);
 	else if (text[0])
 		step_add(steps, "%s", text);
 	if (memcmp(&vm->policy, &after->policy, sizeof(vm->policy)) != 0)
-		step_add(steps, "%s", "its policy, which counts from then on");
+		step_add(steps, "%s", "the new policy applies immediately");
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
 		if (ask->before.nodes[id].state != CORE_NODE_UNUSED && ask->before.nodes[id].memory_mib > room_mib)
 			room_mib = ask->before.nodes[id].memory_mib;
 	if (after->config.memory_mib > room_mib)
-		step_add(steps, "%s", "WARNING: no node has so much memory for VMs: it would not start");
+		step_add(steps, "%s", "WARNING: no node has enough memory: the VM would not start");
 	if (!json_array_size(steps))
-		step_add(steps, "%s", "it is so already");
+		step_add(steps, "%s", "nothing to change");
 	return json_pack("{s:s s:s s:s s:o s:o s:s s:s s:i s:i s:b s:n s:o}", "object", "vm", "name", vm->config.name, "method", "set",
 			 "from", name_or_null(node), "to", name_or_null(node), "before", core_vm_state_name(vm->state), "after",
 			 core_vm_state_name(vm->state), "begin_ms", 0, "end_ms", 0, "measured", 0, "blocker", "steps", steps);
@@ -355,7 +355,7 @@ void cd_request_node_fail(struct cd *cd, struct cd_ipc_call *call, const json_t 
 		return;
 	}
 	if (!json_is_true(json_object_get(request, "plan"))) {
-		cd_ipc_reply_error(call, EINVAL, "node-fail needs plan: true; it never changes anything");
+		cd_ipc_reply_error(call, EINVAL, "node-fail needs plan: true and never changes anything");
 		return;
 	}
 	ask = ask_new(cd, call, plan_run, plan_done);

@@ -47,7 +47,7 @@ static void ask_done(struct cd_job *job)
 	if (ask->rc < 0)
 		cd_ipc_reply_error(ask->call, -ask->rc, "resource %s: %s", name, ask->error);
 	else if (ask->was.name[0] && (!s || memcmp(&s->config, &ask->was, sizeof(ask->was)) != 0))
-		cd_ipc_reply_error(ask->call, ESTALE, "resource %s: somebody else changed it at the same time; nothing was changed: look, and try again",
+		cd_ipc_reply_error(ask->call, ESTALE, "resource %s was modified concurrently; nothing was changed: check the settings and try again",
 				   name);
 	else if (json_is_true(json_object_get(ask->request, "plan")))
 		cd_request_plan(ask->cd, ask->call, ask->cmd);

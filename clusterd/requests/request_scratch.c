@@ -54,7 +54,7 @@ static int member_ask(struct round *round, const char *what)
 	if (!json_is_true(json_object_get(json, "ok"))) {
 		snprintf(round->text, sizeof(round->text), "%.300s",
 			 cd_field_text(json, "error")[0] ? cd_field_text(json, "error") :
-							   "its answer is not understood");
+							   "invalid reply");
 		rc = json_is_true(json_object_get(json, "target")) ? -EBADE : -ETIMEDOUT;
 	}
 	json_decref(json);

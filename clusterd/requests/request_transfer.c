@@ -88,7 +88,7 @@ void cd_request_vm_expect(struct cd *cd, struct cd_ipc_call *call, const json_t 
 		return;
 	if (!entry_read(cd_field_text(request, "entry"), cmd) || strcmp(cmd->vm.name, name) != 0 ||
 	    !disks_place(cmd, volume, json_object_get(request, "disks"))) {
-		cd_ipc_reply_error(call, EBADMSG, "vm %s: its description is not understood: is the other cluster of a newer release?", name);
+		cd_ipc_reply_error(call, EBADMSG, "vm %s: the VM definition is not understood: is the other cluster of a newer release?", name);
 		return;
 	}
 	/* Before it is proposed: a node of an older release could not decode the entry. */

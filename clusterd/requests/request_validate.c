@@ -113,8 +113,8 @@ static json_t *spare_refusal(struct cd_scratch *scratch)
 		spare_free(errand);
 		return NULL;
 	}
-	snprintf(text, sizeof(text), "LUN %.160s is not tried: %s; nothing was changed", scratch->lun,
-		 spare ? spare->error : "it does not answer");
+	snprintf(text, sizeof(text), "LUN %.160s was not tested: %s; nothing was changed", scratch->lun,
+		 spare ? spare->error : "the LUN does not answer");
 	refusal = json_pack("{s:b s:s s:s}", "ok", 0, "code", "EBUSY", "error", text);
 	if (errand)
 		spare_free(errand);
@@ -131,7 +131,7 @@ static void spare_try(const struct cd_scratch *scratch, json_t *lines)
 		spare_free(errand);
 	} else {
 		cd_judge_scratch(lines, "", scratch->lun, -ETIMEDOUT,
-				 "the LUN, or a node, does not answer: keys of this try may be left on the LUN");
+				 "the LUN, or a node, does not answer: keys of this test may be left on the LUN");
 	}
 }
 
@@ -172,7 +172,7 @@ static json_t *answers_take(struct gather *g)
 			asked->errand.free(&asked->errand);
 		} else {
 			json_object_set_new(node, "error",
-					    json_string(g->away[i] ? "corosync does not see it" :
+					    json_string(g->away[i] ? "not a corosync member" :
 								     "no answer in time"));
 		}
 		json_array_append_new(nodes, node);
@@ -449,9 +449,9 @@ static const char *others_refusal(const struct cd *cd, const json_t *request)
 	if (!others)
 		return NULL;
 	if (cd_state(cd))
-		return "--with is for hosts in no cluster; this node is in one, and validate asks all its nodes";
+		return "--with is for hosts in no cluster; on a cluster member, validate checks all nodes";
 	if (json_object_get(request, "scratch"))
-		return "--with and --scratch exclude each other: only the nodes of a cluster can try a fence together";
+		return "--with and --scratch exclude each other: only the nodes of a cluster can test fencing";
 	if (json_object_size(others) >= CL_NODES_MAX)
 		return "others: a cluster has at most 16 nodes";
 	json_object_foreach(others, host, other)
@@ -469,7 +469,7 @@ void cd_request_validate(struct cd *cd, struct cd_ipc_call *call, const json_t *
 	for (const char *p = scratch; *p; p++)
 		good &= *p > 0x20 && *p < 0x7f && *p != '"' && *p != '\\';
 	if (!good || (!scratch[0] && json_object_get(request, "scratch")))
-		cd_ipc_reply_error(call, EINVAL, "scratch '%.80s': expected an id as `clusterctl lun list` shows it",
+		cd_ipc_reply_error(call, EINVAL, "scratch '%.80s': expected an ID from `clusterctl lun list`",
 				   scratch);
 	else if (json_object_get(request, "others") && cd_access_restricted())
 		cd_ipc_reply_error(call, EACCES, "validating other hosts requires membership of the group holdfast-admin");

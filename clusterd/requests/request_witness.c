@@ -61,7 +61,7 @@ static void qnetd_try(struct witness_set *set)
 	snprintf(name, sizeof(name), "holdfast-test-%016llx", (unsigned long long)set->name.id);
 	qrm_qnetd_begin(&q, name, 1, cd_now_ms());
 	if (qrm_qnetd_is_local(set->place))
-		qrm_qnetd_end(&q, "this is the node's own address; a witness must be where no node of the cluster is needed");
+		qrm_qnetd_end(&q, "this is the node's own address; a witness must not depend on any cluster node");
 	if (fd < 0)
 		qrm_qnetd_end(&q, fd == -EINVAL ? "expected a numeric address: A, A:PORT or [A]:PORT" : strerrordesc_np(-fd));
 	for (unsigned i = 0; q.state != QRM_QNETD_ENDED && q.state != QRM_QNETD_GRANTED; i++) {
@@ -69,7 +69,7 @@ static void qnetd_try(struct witness_set *set)
 		qrm_qnetd_claim(&q);
 		qrm_qnetd_serve(&q, fd, cd_now_ms());
 		if (i * QRM_QNETD_LOOK_MS > QNETD_TRY_MS)
-			qrm_qnetd_end(&q, "it does not decide");
+			qrm_qnetd_end(&q, "no vote decision received");
 	}
 	if (fd >= 0)
 		close(fd);
@@ -91,7 +91,7 @@ static void share_run(struct cd_errand *errand)
 	if (on_volume(set->place)) {
 		set->rc = -EINVAL;
 		snprintf(set->error, sizeof(set->error),
-			 "%s: this is on a volume of the cluster; a witness must be where no node of it is needed", set->place);
+			 "%s: this is on a volume of the cluster; a witness must not depend on any cluster node", set->place);
 	} else {
 		set->rc = qrm_share_make(&set->name, set->place, false, set->error, sizeof(set->error));
 	}
@@ -190,13 +190,13 @@ static bool place_check(const char *kind, const char *place, char *error, size_t
 	if (strcmp(kind, "qnetd") == 0)
 		return true; /* its address is tried */
 	if (strcmp(kind, "share") != 0 && strcmp(kind, "disk") != 0)
-		snprintf(error, cap_bytes, "witness '%.40s': expected share, with a folder that every node has mounted; disk, "
-			 "with a LUN that every node sees; or qnetd, with its address", kind);
+		snprintf(error, cap_bytes, "witness '%.40s': expected share, with a directory that every node has mounted; "
+			 "disk, with a LUN that every node sees; or qnetd, with its address", kind);
 	else if (strlen(place) >= CORE_CAUSE_MAX || !place[0] ||
 		 ((kind[0] == 's') != (place[0] == '/') && strncmp(place, "/dev/", 5) != 0))
 		snprintf(error, cap_bytes, kind[0] == 's' ?
 			 "'%.100s': expected a path that begins with / and has at most 127 characters" :
-			 "LUN '%.100s': expected an id as `clusterctl lun list` shows it", place);
+			 "LUN '%.100s': expected an ID from `clusterctl lun list`", place);
 	else
 		return true;
 	return false;
@@ -216,7 +216,7 @@ void cd_request_witness_set(struct cd *cd, struct cd_ipc_call *call, const json_
 	/* Said before anything is made; the core refuses it, too. */
 	if (st->witness.id || st->level < CORE_LEVEL_R2) {
 		cd_ipc_reply_error(call, st->witness.id ? EEXIST : EOPNOTSUPP,
-				   st->witness.id ? "there is a witness: %s; remove it first: clusterctl witness remove" :
+				   st->witness.id ? "a witness is already set: %s; run `clusterctl witness remove` first" :
 						    "a witness needs functional level 8: clusterctl cluster level --raise",
 				   st->witness.place);
 		return;

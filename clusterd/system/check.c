@@ -40,7 +40,7 @@ int cd_check_file(const char *path, const char *what, char *error, size_t cap_by
 	if (rc < 0)
 		snprintf(error, cap_bytes, "%s %.200s: %s on this node", what, path, strerror(-rc));
 	else if (!S_ISREG(st.st_mode) || st.st_size == 0) {
-		snprintf(error, cap_bytes, "%s %.200s: not a file with content", what, path);
+		snprintf(error, cap_bytes, "%s %.200s: empty or not a regular file", what, path);
 		rc = -EINVAL;
 	}
 	return rc;
@@ -69,8 +69,8 @@ int cd_check_kernel(const char *path, char *error, size_t cap_bytes)
 	}
 	if (version < VERSION_MIN || !(head[XLOADFLAGS] & XLF_KERNEL_64)) {
 		snprintf(error, cap_bytes,
-			 "kernel %.200s: boot protocol %u.%02u without a 64-bit entry: needed is a"
-			 " 64-bit kernel of protocol 2.12 or later",
+			 "kernel %.200s: boot protocol %u.%02u without a 64-bit entry: expected a "
+			 "64-bit kernel of protocol 2.12 or later",
 			 path, version >> 8, version & 0xff);
 		return -EINVAL;
 	}
@@ -91,7 +91,7 @@ int cd_boots_disk(unsigned level, const char *initrd, const char *append, size_t
 		snprintf(error, cap_bytes, "a VM without a kernel, which boots from its disk, needs functional level %u, the cluster's is %u: "
 			 "clusterctl cluster level --raise", CORE_LEVEL_R2, level);
 	else if (initrd[0] || append[0])
-		snprintf(error, cap_bytes, "%s: only beside a kernel; without one the VM boots from its disk", initrd[0] ? "initrd" : "append");
+		snprintf(error, cap_bytes, "%s: only with a kernel; without one the VM boots from its disk", initrd[0] ? "initrd" : "append");
 	else if (!n_disks)
 		snprintf(error, cap_bytes, "neither a kernel nor a disk: there is nothing to boot from");
 	else
@@ -109,12 +109,12 @@ static int mtu_check(const char *name, unsigned mtu, char *error, size_t cap_byt
 	snprintf(path, sizeof(path), "/sys/class/net/%.64s/mtu", name);
 	f = fopen(path, "re");
 	if (!f || fscanf(f, "%u", &carries) != 1)
-		snprintf(error, cap_bytes, "switch %.64s: its MTU cannot be read from %s", name, path);
+		snprintf(error, cap_bytes, "bridge %.64s: cannot read the MTU from %s", name, path);
 	if (f)
 		(void)fclose(f);
 	if (carries && carries < mtu)
 		snprintf(error, cap_bytes,
-			 "switch %.64s carries packets of %u bytes on this node, not of %u: it and its ports need a larger MTU, or the VM's network a smaller one",
+			 "bridge %.64s has MTU %u on this node, below %u: raise the MTU of the bridge and its ports, or lower the NIC's MTU",
 			 name, carries, mtu);
 	return !carries ? -EIO : carries < mtu ? -EMSGSIZE : 0;
 }
@@ -130,11 +130,11 @@ int cd_check_bridge(const char *name, unsigned mtu, char *error, size_t cap_byte
 	if (errno != ENOENT && errno != ENOTDIR) {
 		int rc = -errno;
 
-		snprintf(error, cap_bytes, "switch %.64s: %s cannot be looked at: %s", name, path,
+		snprintf(error, cap_bytes, "bridge %.64s: cannot access %s: %s", name, path,
 			 strerror(-rc));
 		return rc;
 	}
-	snprintf(error, cap_bytes, "switch %.64s: there is no bridge of that name on this node",
+	snprintf(error, cap_bytes, "bridge %.64s: there is no bridge of that name on this node",
 		 name);
 	return -ENODEV;
 }

@@ -180,7 +180,7 @@ int cd_exec_unit(const char *verb, const char *unit, char *error, size_t cap_byt
 		return 0;
 	out[strcspn(out, "\n")] = '\0';
 	snprintf(error, cap_bytes, "`systemctl %s %s`: %.200s", verb, unit,
-		 rc == -ETIMEDOUT ? "no answer" : rc < 0 ? strerror(-rc) : out[0] ? out : "it failed");
+		 rc == -ETIMEDOUT ? "no answer" : rc < 0 ? strerror(-rc) : out[0] ? out : "failed");
 	return rc == -ETIMEDOUT ? rc : -EIO;
 }
 

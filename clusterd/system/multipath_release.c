@@ -121,6 +121,6 @@ int cd_multipath_release(const struct scsi3pr_lun *lun, char *error, size_t cap_
 				     "`multipath -f %s` did not remove the map (open, or in "
 				     "blacklist_exceptions): %.*s",
 				     map.name, (int)strcspn(output, "\n"), output);
-	cl_notice("LUN %s: took it over from multipathd, map %s was removed", lun->id, map.name);
+	cl_notice("LUN %s: taken over from multipathd, map %s was removed", lun->id, map.name);
 	return 0;
 }

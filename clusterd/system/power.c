@@ -139,7 +139,7 @@ int cd_power_secrets_write(const struct core_device_config *config, const struct
 	cd_path(dir, sizeof(dir), CD_DIR_STATE, "fence");
 	rc = cd_path_mkdirs(dir, 0700);
 	if (rc < 0) {
-		snprintf(error, FENCING_LINE_MAX, "cannot make %.150s: %s", dir, strerror(-rc));
+		snprintf(error, FENCING_LINE_MAX, "cannot create %.150s: %s", dir, strerror(-rc));
 		return rc;
 	}
 	cd_power_secrets_remove(config->name);

@@ -64,6 +64,6 @@ int cd_tap_join(const char *tap, const char *bridge, char *error, size_t cap_byt
 	if (rc == 0 && bridge[0])
 		rc = port_ioctl(sock, SIOCBRADDIF, bridge, port);
 	if (rc < 0)
-		snprintf(error, cap_bytes, "%.15s cannot become a port of %.15s: %s", tap, bridge[0] ? bridge : "no bridge", strerror(-rc));
+		snprintf(error, cap_bytes, "cannot add %.15s to bridge %.15s: %s", tap, bridge[0] ? bridge : "no bridge", strerror(-rc));
 	return rc;
 }

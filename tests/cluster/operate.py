@@ -294,7 +294,7 @@ def resource(world):
     must(n1, "resource", "add", "ip", "--agent", "ocf:heartbeat:IPaddr2", "--param", "ip=10.99.0.80", "--param", "cidr_netmask=24", "--param", "nic=eth0")
     expect("a resource runs", {(at(), "10.99.0.80")}, addresses())
     plan = n1.ctl("resource", "set", "ip", "--param", "ip=10.99.0.81", "--plan")[1]
-    expect("the plan says that it starts again", ["it is stopped, and starts with what was changed"], plan["items"][0]["steps"])
+    expect("the plan says that it starts again", ["the resource is restarted with the new settings"], plan["items"][0]["steps"])
     expect("and changes nothing", {(at(), "10.99.0.80")}, addresses())
     expect("its guard dies", True, bool(next(node for node in world.nodes if node.name == at()).signal(signal.SIGKILL, "resource-guard")))
     must(n1, "resource", "set", "ip", "--param", "ip=10.99.0.81")

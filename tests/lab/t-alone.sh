@@ -30,7 +30,7 @@ over() { [ "$SECONDS" -ge "$ended" ]; }
 wait_for 120 "the leases of before have ended" over
 guest_answers "$GUEST" || wait_for 20 "the VM answers" guest_answers "$GUEST"
 is "$vmm" "$(vmm_pid "$a")" "its vmm is the one of before"
-ctl "$a" status | grep -q "VMs run on, and nothing is started or moved" || fail "status does not say so"
+ctl "$a" status | grep -q "VMs keep running, and nothing is started or moved" || fail "status does not say so"
 ctl "$a" events --json | jq -r '.events[].text' | grep -q "key is still registered" || fail "no event says why it runs on"
 
 for node in "${others[@]}"; do lab link "$node" cluster up || fail "link"; done

@@ -16,7 +16,7 @@ fails_with "is stopped" n1 vm backup w $B
 ctl n1 vm start w --to n1 --timeout 600 || fail "vm start"
 wait_for 300 "the VM writes" guest_writes $GUEST
 fails_with "runs on node n1" n2 vm backup w $B
-fails_with "--since goes with an NBD URI" n1 vm backup w $B --since 5
+fails_with "--since requires an NBD URI" n1 vm backup w $B --since 5
 fails_with "needs {disk}" n1 vm backup w nbd://127.0.0.1/x
 fails_with "Connection refused" n1 vm backup w 'nbd://127.0.0.1/{disk}'
 

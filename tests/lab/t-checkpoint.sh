@@ -35,7 +35,7 @@ run_at n1
 ctl n1 vm checkpoint apply web early 2>&1 | grep "only while.* stopped" || fail "a checkpoint is applied to a VM that runs"
 stop
 before=$(sum web.img)
-ctl n1 vm checkpoint create web early --plan | grep "a file more" || fail "the plan"
+ctl n1 vm checkpoint create web early --plan | grep "gets an overlay" || fail "the plan"
 ctl n1 vm checkpoint create web early --timeout 600 || fail "vm checkpoint create"
 is "web.img web.img.1.avhdx" "$(files)" "its files"
 

@@ -109,7 +109,7 @@ bad 1 "nothing was changed" validate --scratch naa.6000000000000000
 bad 2 "allowed 3000" timing --takeover-ms 1
 bad 1 "/var/lib/hftest/missing" vm create a --kernel /var/lib/hftest/missing
 bad 1 "not a Linux kernel" vm create a --kernel /var/lib/hftest/text
-bad 1 "not a file with content" vm create a --kernel /var/lib/hftest/empty
+bad 1 "empty or not a regular file" vm create a --kernel /var/lib/hftest/empty
 bad 1 "there is no bridge" vm create a --kernel /lab-boot/vmlinuz-guest --net nobridge0
 bad 1 "there is no volume" vm create a --kernel /lab-boot/vmlinuz-guest --disk vol9/a.img
 bad 2 "whole MiB" vm create a --kernel /lab-boot/vmlinuz-guest --memory lots
@@ -117,7 +117,7 @@ bad 2 "allowed 1 to 64" vm create a --kernel /lab-boot/vmlinuz-guest --cpus 65
 bad 1 "allowed 64 to 1048576 MiB" vm create a --kernel /lab-boot/vmlinuz-guest --memory 1M
 bad 2 "size=" vm create a --kernel /lab-boot/vmlinuz-guest --disk vol1/a.img,size=
 bad 2 "mac" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,mac=zz
-bad 1 "carries packets of 1500 bytes on this node, not of 9000" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,mtu=9000
+bad 1 "has MTU 1500 on this node, below 9000" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,mtu=9000
 bad 2 "queues: allowed 1 to 4" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,queues=9
 cat > "$W/ask.py" << 'END'
 import ctypes, json, struct, sys
@@ -305,7 +305,7 @@ ctl n1 vm create heir --kernel /lab-boot/vmlinuz-guest --disk vol1/kept.img || f
 ctl n1 vm delete heir || fail "vm delete"
 wait_for 240 "n3 is down, and nothing of it is left to take over" is_state n1 n3 down
 ctl n1 node remove n3 --plan > "$W/plan" || fail "node remove --plan: $(cat "$W/plan")"
-grep -q "n3 .* taken out " "$W/plan" && grep -q "its key is removed from volume vol1" "$W/plan" || fail "node remove --plan: $(cat "$W/plan")"
+grep -q "n3 .* removed " "$W/plan" && grep -q "the node's key is removed from volume vol1" "$W/plan" || fail "node remove --plan: $(cat "$W/plan")"
 is_state n1 n3 down || fail "a plan removed n3"
 
 say "a node that comes back without its storage says so"

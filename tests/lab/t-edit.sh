@@ -41,7 +41,7 @@ ctl n1 vm create fresh --memory 256M --disk vol1/setup.iso,readonly --disk vol1/
 ctl n1 vm start fresh --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "its BIOS boots the installer" on n2 grep -aq GRUB /run/holdfast/vm/fresh/serial.log
 ctl n1 --timeout 600 vm stop fresh --force || fail "vm stop"
-ctl n1 vm disk remove fresh setup.iso --plan | grep "setup.iso is no disk of it any more; the file stays" || fail "the plan"
+ctl n1 vm disk remove fresh setup.iso --plan | grep "setup.iso is detached; the image file is kept" || fail "the plan"
 ctl n1 vm disk remove fresh setup.iso --timeout 600 || fail "vm disk remove"
 is '["fresh.img"]' "$(disks fresh)" "its disks"
 ctl n1 vm disk add edited vol1/setup.iso,readonly || fail "the ISO is free for another VM"

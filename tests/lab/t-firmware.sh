@@ -20,7 +20,7 @@ push n1 "$W/web.img" /clusterstorage/vol1/web.img || fail push
 
 say "what cannot boot"
 refused "nothing to boot from" n1 vm create none
-refused "only beside a kernel" n1 vm create web --disk vol1/web.img --append quiet
+refused "only with a kernel" n1 vm create web --disk vol1/web.img --append quiet
 
 say "SeaBIOS, GRUB, Linux"
 ctl n1 vm create web --memory 256M --disk vol1/web.img --possible n1,n2 || fail "vm create"
@@ -52,7 +52,7 @@ cat > "$W/shop.ovf" << 'END'
 END
 tar --format=ustar -C "$W" -cf "$W/shop.ova" shop.ovf shop-disk1.vmdk && push n1 "$W/shop.ova" /root/shop.ova || fail push
 ctl n1 vm import /root/shop.ova --volume vol1 --plan > "$W/plan" || fail "vm import --plan: $(cat "$W/plan")"
-grep -q "^VM shop: 256M memory, 2 processors" "$W/plan" && grep -q "left out: 1 of 1 networks" "$W/plan" || fail "the plan: $(cat "$W/plan")"
+grep -q "^VM shop: 256M memory, 2 vCPUs" "$W/plan" && grep -q "left out: 1 of 1 NICs" "$W/plan" || fail "the plan: $(cat "$W/plan")"
 on n1 test ! -e /clusterstorage/vol1/shop.img || fail "a plan copied the disk"
 printf '#cloud-config\nssh_authorized_keys: ["ssh-ed25519 AAAA me"]\n' | on n1 sh -c 'cat > /root/user-data' || fail push
 ctl n1 vm import /root/shop.ova --volume vol1 --net vmbr0 --cloud-init /root/user-data --timeout 600 || fail "vm import"

@@ -46,7 +46,7 @@ ctl n1 vm set w --possible any || fail "vm set"
 say "n3 leaves"
 ctl n3 node leave --plan > /tmp/plan-$$ || fail "node leave --plan: $(cat /tmp/plan-$$)"
 cat /tmp/plan-$$
-grep -q "n3 .* taken out" /tmp/plan-$$ || fail "the plan does not say that n3 is taken out"
+grep -q "n3 .* removed" /tmp/plan-$$ || fail "the plan does not say that n3 is taken out"
 rm -f /tmp/plan-$$
 is up "$(node_state n1 n3)" "a plan changes nothing: n3"
 before=$(on n1 sh -c 'grep -c "thawed -> frozen" /var/log/clusterd.log')

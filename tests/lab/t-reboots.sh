@@ -186,7 +186,7 @@ step_update() {
 	mark n2
 	# The connection ends with n1's own reboot.
 	timeout 1500 "$LAB" exec n1 -- clusterctl cluster update --reboot always --command true --timeout 900 | tee "$W/update"
-	grep -q "this node boots" "$W/update" || fail "cluster update did not reach its own node"
+	grep -q "this node is rebooting" "$W/update" || fail "cluster update did not reach its own node"
 	boot_wait n2
 	boot_wait n1
 	ctl n1 cluster update --resume --timeout 900 || fail "cluster update --resume"

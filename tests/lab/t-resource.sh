@@ -101,13 +101,13 @@ say "ok: looked $(wc -l < "$W/seen") times, never on two nodes"
 at=$(runs ip) other=${IP%.*}.91
 has() { on "$at" sh -c "ip -o addr show | grep -q ' $1/'"; }
 ctl n1 resource set ip --param ip=$other --plan | tee "$W/plan"
-grep -q 'it is stopped, and starts with' "$W/plan" || fail "the plan does not say that it starts again"
+grep -q 'the resource is restarted with' "$W/plan" || fail "the plan does not say that it starts again"
 has $IP || fail "a plan has changed the address"
 ctl n1 resource set ip --param ip=$other || fail "resource set: $(ctl n1 why resource ip)"
 ! has $IP || fail "$at still has the old address"
 at=$(runs ip) # a restart places the resource anew
 { has $other && ! has $IP; } || fail "the new address is not there alone: $(on "$at" ip -o addr show)"
-ctl n1 resource set ip --possible "$at" --plan | grep 'it runs on meanwhile' || fail "a plan of where it may run"
+ctl n1 resource set ip --possible "$at" --plan | grep 'the resource keeps running' || fail "a plan of where it may run"
 wait_for 300 "the one that comes after it runs again" is_at dummy "$(owner_of vol1)"
 say "ok: it has another address"
 

@@ -62,7 +62,7 @@ split_and_force() {
 	quorate n1 true || winner=n2 loser=n1
 	wait_for 240 "$winner is the only voter" votes_are $winner "1 of 1"
 	sleep 10 # longer than the last write of a witness with a vote counts as recent
-	fails_with "the cluster goes on there" $loser quorum force lab
+	fails_with "the cluster is running there" $loser quorum force lab
 	[ $# = 0 ] || "$1" $loser
 	lab link n2 cluster up
 	wait_for 300 "all three vote" whole

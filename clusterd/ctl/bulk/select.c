@@ -26,7 +26,7 @@ static const char *skip_stopped(const struct ctl *ctl, const json_t *vm)
 static const char *skip_migrate(const struct ctl *ctl, const json_t *vm)
 {
 	if (ctl->to && strcmp(ctl_text(vm, "node"), ctl->to) == 0)
-		return "already on the target node";
+		return "already on the destination node";
 	return skip_stopped(ctl, vm);
 }
 

@@ -124,7 +124,7 @@ static void mistakes(void)
 		{ "512", "5", "vms[0].memory_mib", "memory_mib: 5: allowed 64 to 1048576" },
 		{ "\"memory_mib\": 512, ", "", "vms[0]", "memory_mib: nothing: allowed 64 to 1048576" },
 		{ "\"cpus\": 1", "\"cpus\": \"1\"", "vms[0].cpus", "cpus: \"1\": allowed 1 to 64" },
-		{ "\"/k\"", "\"\", \"append\": \"quiet\"", "vms[0]", "append: only beside a kernel" },
+		{ "\"/k\"", "\"\", \"append\": \"quiet\"", "vms[0]", "append: only with a kernel" },
 		{ "\"/k\"", "\"k\"", "vms[0].kernel", "kernel: \"k\": allowed an absolute path" },
 		{ "\"volume\": \"data\"", "\"volume\": \"date\"", "vms[0].disks[0].volume",
 		  "volume: \"date\": allowed the name of a volume" },

@@ -165,7 +165,7 @@ static void test_limits(void)
 	for (unsigned i = 0; i < CL_ARRAY_LEN(bad); i++)
 		CU_ASSERT_EQUAL(ctl_disk_parse(bad[i], &disk, &why), -EINVAL);
 	CU_ASSERT_EQUAL(ctl_disk_parse("v/a,mbps=0", &disk, &why), -EINVAL);
-	CU_ASSERT_STRING_EQUAL(why, "mbps: expected 10^6 bytes a second, 1 to 1000000");
+	CU_ASSERT_STRING_EQUAL(why, "mbps: expected 10^6 bytes per second, 1 to 1000000");
 }
 
 static void test_near(void)

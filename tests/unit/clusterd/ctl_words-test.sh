@@ -163,14 +163,14 @@ refused "$ctl" "no command"
 refused "$ctl" "there is no such command: foo" foo
 refused "$ctl" "which of create, import" vm
 refused "$ctl" "there is no such command: vm shrink" vm shrink a
-refused "$ctl" "vm disk needs another word: add, remove, grow or limit" vm disk a
+refused "$ctl" "vm disk needs a subcommand: add, remove, grow or limit" vm disk a
 refused "$ctl" "an argument is missing" vm disk grow a a.img
-refused "$ctl" "SIZE 'big': expected what the disk is to have" vm disk grow a a.img big
+refused "$ctl" "SIZE 'big': expected the new disk size" vm disk grow a a.img big
 refused "$ctl" "--iops or --mbps is needed" vm disk limit a a.img
-refused "$ctl" "--iops 'many': allowed are 0, which is no limit, to 10000000" vm disk limit a a.img --iops many
+refused "$ctl" "--iops 'many': expected 0 (no limit) to 10000000" vm disk limit a a.img --iops many
 refused "$ctl" "did you mean status?" statsu
 refused "$ctl" "did you mean volume?" volum list
-refused "$ctl" "vm strat; did you mean start? there is create" vm strat a
+refused "$ctl" "vm strat; did you mean start? expected create" vm strat a
 refused "$ctl" "option --forse is not known; did you mean --force?" vm start a --forse
 refused "$ctl" "option --memroy=1G is not known; did you mean --memory?" vm create a --memroy=1G
 refused "$ctl" "--keep-disks does not belong" vm stop a --keep-disks
@@ -197,14 +197,14 @@ refused "$ctl" "an event's id" events --since yesterday
 refused "$ctl" "--takeover-ms '1': allowed 3000" timing --takeover-ms 1
 refused "$ctl" "--token-ms '1e3': allowed 1000" timing --token-ms 1e3
 refused "$ctl" "--scratch needs a value" validate --scratch
-refused "$ctl" "expects an id" validate --scratch "$(printf '\377')"
+refused "$ctl" "expects an ID" validate --scratch "$(printf '\377')"
 refused "$ctl" "did you mean validate?" valdate
 refused "$ctl" "--paths does not belong" volume list --paths
 refused "$pr" "no command"
-refused "$pr" "command: foo" foo
+refused "$pr" "unknown command: foo" foo
 refused "$pr" "no DEVICE" keys
-refused "$pr" "argument: extra" keys /dev/null extra
-refused "$pr" "option: --colour" keys /dev/null --colour
+refused "$pr" "unexpected argument: extra" keys /dev/null extra
+refused "$pr" "unknown option: --colour" keys /dev/null --colour
 refused "$pr" "hexadecimal" register /dev/null --key zz
 refused "$pr" "needs --key and --victim" preempt-abort /dev/null --key 1
 "$ctl" --version | grep -q '^clusterctl [0-9]' || say "clusterctl --version"

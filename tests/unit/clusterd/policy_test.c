@@ -76,7 +76,7 @@ static void there_and_back(void)
 static void refused(void)
 {
 	static const char *const bad[][2] = {
-		{ "[]", "an object is needed" },
+		{ "[]", "expected an object" },
 		{ "{\"prio\":1}", "'prio' is not known" },
 		{ "{\"priority\":\"urgent\"}", "priority \"urgent\": allowed high, medium, low, none" },
 		{ "{\"priority\":3}", "allowed high" },

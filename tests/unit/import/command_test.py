@@ -28,7 +28,7 @@ class Steps(ImportCase):
                                   ("cpus", "--cpus", "0"), ("priority", "--priority", "top"),
                                   ("firmware", "--firmware", "efi"), ("name", "--name", "a b"),
                                   ("No such file", "--cloud-init", "missing"),
-                                  ("goes with", "--network-config", "a.raw"),
+                                  ("requires --cloud-init", "--network-config", "a.raw"),
                                   ("scratch", "--scratch", "missing")):
             self.refuses(pattern, "a.raw", *options)
             self.refuses(pattern, "a.raw", *options, "--plan")
