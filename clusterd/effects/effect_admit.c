@@ -33,9 +33,8 @@ static int majority_wait(struct cd_effect *fx, char *error, size_t cap_bytes)
 			return 0;
 		usleep(MAJORITY_POLL_US);
 	}
-	return cd_check_fail(
-		error, cap_bytes, -ESTALE,
-		"no key registered: this node has no quorum or was evicted");
+	return cd_check_fail(error, cap_bytes, -ESTALE,
+			     "no key registered: this node has no quorum or was evicted");
 }
 
 /* Sends nothing that could change a registration later, so any failure allows skipping the path. */
@@ -140,8 +139,9 @@ int cd_admit_register(struct cd_effect *fx, struct cd_paths *paths, char *error,
 	if (busy)
 		return -EBUSY;
 	if (key_lost && rc != -ENOKEY)
-		return cd_check_fail(error, cap_bytes, -ENOKEY,
-				     "LUN %s: this node's key is not registered on any working path", fx->lun);
+		return cd_check_fail(
+			error, cap_bytes, -ENOKEY,
+			"LUN %s: this node's key is not registered on any working path", fx->lun);
 	return rc;
 }
 
