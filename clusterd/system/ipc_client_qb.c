@@ -11,6 +11,8 @@
 #include "common/cl_time.h"
 
 #define SLICE_MS 500
+/* Two parts must fit into the ring: clusterd acknowledges a part before libqb releases its space. */
+#define PART_BYTES (CD_IPC_MSG_MAX / 4)
 
 struct cd_ipc_client {
 	qb_ipcc_connection_t *conn;
@@ -146,7 +148,7 @@ int cd_ipc_client_call(struct cd_ipc_client *client, const json_t *request, int 
 	if (len > CD_IPC_TEXT_MAX)
 		return -EMSGSIZE;
 	do {
-		size_t part = len - at < CD_IPC_REQUEST_MAX ? len - at : CD_IPC_REQUEST_MAX;
+		size_t part = len <= CD_IPC_REQUEST_MAX || len - at < PART_BYTES ? len - at : PART_BYTES;
 		ssize_t n = exchange(client, at + part < len ? CD_IPC_ID_PART : CD_IPC_ID, text + at, part, timeout_ms);
 
 		if (n < 0)

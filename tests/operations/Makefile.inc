@@ -30,3 +30,9 @@ operations: all operations-programs
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
 	$(srcdir)/%D%/run.py --stage %D%/stage --seeds $(OPERATIONS_SEEDS) $(OPERATIONS_FLAGS)
 	$(srcdir)/%D%/tasks.py %D%/stage
+
+EXTRA_DIST += %D%/many_checkpoints.py
+.PHONY: operations-checkpoints
+operations-checkpoints: all operations-programs
+	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
+	$(srcdir)/%D%/many_checkpoints.py %D%/stage 2

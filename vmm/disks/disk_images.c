@@ -63,7 +63,7 @@ static int new_make(struct image_disk *d, bool *ret_made)
 
 /*
  * Opens a disk and its nearest `parents` backing files; the files below those must be open and
- * unchanged.  The pause for a checkpoint or a merge thus does not grow with the chain.
+ * unchanged.
  */
 static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned parents, char **ret_error)
 {

@@ -55,6 +55,9 @@ static int lun_io(int fd, enum action action, uint64_t offset, uint64_t len_byte
 {
 	ssize_t n = (ssize_t)len_bytes;
 
+	/* The LUN files are in memory, and most of what is written to them is zeros. */
+	if (action == WRITE && len_bytes && !data[0] && memcmp(data, data + 1, len_bytes - 1) == 0)
+		action = ZERO;
 	if (action == READ)
 		n = pread(fd, data, len_bytes, (off_t)offset);
 	else if (action == WRITE)
