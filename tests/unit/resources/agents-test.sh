@@ -51,7 +51,7 @@ case "$1 $2" in
 	printf '"volumes":[{"name":"vol1","state":"active","attached":["n1","n2"],"mute":%s}],' "$(cat "$DIR/mute")"
 	printf '"vms":[{"name":"web",%s"state":"%s","node":"%s","paused":%s,"reason":"no space on vol1","policy":{"managed_by":"%s"}}]}\n' \
 		"${start_on:+\"run\":true,\"start_on\":\"$start_on\",}" "$state" "$node" "$paused" "$manager" ;;
-"vm start") echo "running ${start_on:-n1} false $manager" > "$DIR/vm" ;;
+"vm start") echo "running ${start_on:-n1} false $manager" > "$DIR/vm.$$" && mv "$DIR/vm.$$" "$DIR/vm" ;;
 "vm stop") [ -e "$DIR/deaf" ] && [ "$4" != --force ] && { echo "the guest did not shut down" >&2; exit 1; }
 	echo "stopped n1 false $manager" > "$DIR/vm" ;;
 "vm migrate") echo "running $5 false $manager" > "$DIR/vm" ;;
