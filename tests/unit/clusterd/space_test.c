@@ -221,7 +221,7 @@ static void opened_when_full(void)
 	CU_ASSERT_EQUAL(cd_store_open(path, uuid, 1, false, &again, &error), -ENOSPC);
 	CU_ASSERT_PTR_NULL(again);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(error);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "no room"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "no free space"));
 	CU_ASSERT_PTR_NULL(strstr(error, "damaged"));
 	free(error);
 	unlink(filler);
