@@ -216,7 +216,7 @@ static void opened_when_full(void)
 	CU_ASSERT_NOT_EQUAL(stat(reserve, &st), 0);
 	cd_store_close(again);
 	again = NULL;
-	/* Without a reserve: no damage, no end, but "no free space". */
+	/* Without a reserve: no damage, no end, but "no room". */
 	fill(0);
 	CU_ASSERT_EQUAL(cd_store_open(path, uuid, 1, false, &again, &error), -ENOSPC);
 	CU_ASSERT_PTR_NULL(again);
