@@ -98,7 +98,7 @@ bad 1 "has no address 192.0.2.1" node address n2 192.0.2.1
 bad 1 "has no address $a1" node address n2 "$a1"
 bad 1 "has these addresses already" node address n2 "$(cluster_address n2)"
 bad 2 "not a name" cluster rename 'no name'
-bad 1 "name is lab already" cluster rename lab
+bad 1 "already lab" cluster rename lab
 bad 2 "allowed 0 to 1" cluster set --multipath 2
 bad 2 "allowed 30 to 86400" cluster set --balance-hold-s 5
 bad 1 "" volume move nothing n2
