@@ -35,7 +35,7 @@ struct figures {
 static struct core_state st, copy;
 static struct core_command cmd, scratch;
 static struct core_answer answer;
-static uint8_t bytes[LOG_ENTRY_MAX], snapshot[16u << 20];
+static uint8_t bytes[LOG_ENTRY_MAX], snapshot[LOG_SNAPSHOT_MAX];
 static double apply_us, apply_longest_us;
 static unsigned applied;
 
@@ -131,6 +131,14 @@ static void members(core_nodes nodes)
 	apply();
 }
 
+static void tick(uint32_t ms)
+{
+	fresh(CORE_CMD_TICK, "");
+	cmd.delta_ms = ms;
+	cmd.seen_seq = st.applied_seq;
+	apply();
+}
+
 static void hello(unsigned id, uint8_t boot)
 {
 	fresh(CORE_CMD_HELLO, "");
@@ -216,10 +224,7 @@ static void failover(struct figures *f, unsigned nodes)
 			fprintf(stderr, "core: the failover does not end\n");
 			exit(1);
 		}
-		fresh(CORE_CMD_TICK, "");
-		cmd.delta_ms = 500;
-		cmd.seen_seq = st.applied_seq;
-		apply();
+		tick(500);
 		settle(CORE_FX_VM_START);
 	}
 	f->moved = before;
@@ -239,10 +244,7 @@ static void site_start(struct figures *f, unsigned nodes)
 			fprintf(stderr, "core: the VMs do not restart\n");
 			exit(1);
 		}
-		fresh(CORE_CMD_TICK, "");
-		cmd.delta_ms = 500;
-		cmd.seen_seq = st.applied_seq;
-		apply();
+		tick(500);
 	}
 	f->site_us = apply_us / applied;
 }
@@ -265,12 +267,8 @@ static void waiting(struct figures *f)
 	cmd.delta_ms = 1;
 	apply();
 	counters_clear();
-	for (n = 0; n < 20; n++) {
-		fresh(CORE_CMD_TICK, "");
-		cmd.delta_ms = 1;
-		cmd.seen_seq = st.applied_seq;
-		apply();
-	}
+	for (n = 0; n < 20; n++)
+		tick(1);
 	f->waiting_us = apply_us / applied;
 }
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "clusterd/core/core.h"
 #include "common/cl_types.h"
 #include "common/cl_units.h"
 
@@ -23,6 +24,17 @@ static inline void cd_vm_mac_make(const uint8_t cluster[CL_UUID_BYTES], const ch
 	out[3] = (uint8_t)(hash >> 16);
 	out[4] = (uint8_t)(hash >> 8);
 	out[5] = (uint8_t)hash;
+}
+
+/* An address that no other VM of st has: the 24 generated bits may collide. */
+static inline void cd_vm_mac_unused(const struct core_state *st, const uint8_t cluster[CL_UUID_BYTES], const char *vm,
+				    unsigned index, uint8_t out[6])
+{
+	for (unsigned try = 0; try < 16; try++) {
+		cd_vm_mac_make(cluster, vm, index + CORE_NETS_MAX * try, out);
+		if (!core_mac_holder(st, out, vm))
+			return;
+	}
 }
 
 /* As cl_mac_parse(); false for anything else, and for a group address. */

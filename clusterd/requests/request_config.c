@@ -211,16 +211,6 @@ static void disks_ask(struct import *im, const struct cd_config_vm *vm, const bo
 	}
 }
 
-/* Generated addresses have 24 bits, so among thousands of VMs some collide. */
-static void mac_generate(const struct import *im, const char *vm, unsigned index, uint8_t out[6])
-{
-	for (unsigned try = 0; try < 16; try++) {
-		cd_vm_mac_make(im->before.uuid, vm, index + CORE_NETS_MAX * try, out);
-		if (!core_mac_holder(&im->copy, out, vm))
-			return;
-	}
-}
-
 static void vm_create(struct import *im, struct cd_config_vm *vm, const char *path)
 {
 	bool missing[CORE_DISKS_MAX] = { false };
@@ -236,7 +226,7 @@ static void vm_create(struct import *im, struct cd_config_vm *vm, const char *pa
 		cd_pki_random(cmd->vm.uuid, sizeof(cmd->vm.uuid));
 	for (uint8_t i = 0; i < cmd->vm.net_count; i++)
 		if (!vm->has_mac[i])
-			mac_generate(im, cmd->vm.name, i, cmd->vm.nets[i].mac);
+			cd_vm_mac_unused(&im->copy, im->copy.uuid, cmd->vm.name, i, cmd->vm.nets[i].mac);
 	if (take(im, cmd, path)) {
 		if (im->before.level >= CORE_LEVEL_R2)
 			disks_ask(im, vm, missing, path);
@@ -327,7 +317,7 @@ static void vm_change(struct import *im, const struct core_vm *have, struct cd_c
 		if (!vm->has_mac[i] && i < have->config.net_count)
 			memcpy(vm->config.nets[i].mac, have->config.nets[i].mac, 6);
 		else if (!vm->has_mac[i])
-			mac_generate(im, vm->config.name, i, vm->config.nets[i].mac);
+			cd_vm_mac_unused(&im->copy, im->copy.uuid, vm->config.name, i, vm->config.nets[i].mac);
 	cd_vm_machine_changes(&have->config, core_spec(&vm->config), text, sizeof(text));
 	if (text[0] || !disks_same(&im->before, &have->config, vm)) {
 		vm_command(im, CORE_CMD_VM_CHANGE, vm);

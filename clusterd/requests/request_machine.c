@@ -25,11 +25,7 @@ void cd_vm_mac_free(const struct cd *cd, const char *vm, unsigned index, uint8_t
 		memcpy(out, have->config.nets[index].mac, 6);
 		return;
 	}
-	for (unsigned try = 0; try < 16; try++) {
-		cd_vm_mac_make(cd->self->uuid, vm, index + CORE_NETS_MAX * try, out);
-		if (!core_mac_holder(cd_state(cd), out, vm))
-			return;
-	}
+	cd_vm_mac_unused(cd_state(cd), cd->self->uuid, vm, index, out);
 }
 
 static int setting_read(const struct cd *cd, const struct core_field *f, const json_t *value, void *object, char *error, size_t cap_bytes)
