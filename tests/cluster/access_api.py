@@ -49,6 +49,9 @@ def tokens(world, admin):
     status, stored = n1.run("cat", "/var/lib/holdfast/audit.log",
                             "/shared/logs/n1.clusterd.log", "/shared/logs/console.log")
     check("no secret is stored", status == 0 and all(s[3:] not in stored for s in secrets.values()))
+    for secret in secrets.values():
+        check("no secret is in the cluster state",
+              n1.run("grep", "-rqF", "-e", secret[3:], "/var/lib/holdfast")[0] == 1)
 
     expect(200, admin, "token-revoke", name="operator")
     expect(404, admin, "token-revoke", name="operator")

@@ -376,7 +376,7 @@ def balance(world):
     expect("they are where the plan said", {move["vm"]: move["to"] for move in plan["moves"]}, {vm: node for vm, node in after.items() if node != before[vm]})
     one = plan["moves"][0]
     text = n1.ctl("why", "vm", one["vm"])[1]["text"]
-    expect("why says so", True, f"memory: n1 at {one['before'][0]}, {one['to']} at {one['before'][1]} " in text)
+    expect("why says so", True, f"moved to node {one['to']} to balance memory: n1 at {one['before'][0]}, {one['to']} at {one['before'][1]} percent" in text)
     # By itself: of the VMs that have not been moved.
     big_vms(world, ("b3", "b4"))
     moves = moved_by_it(n1)
