@@ -17,12 +17,26 @@
 
 #define ROUNDS_MAX 8
 #define IDLE_FROM_VMS 64 /* smaller clusters gain nothing from skipping idle VMs */
+#define START_GROUP   64
+
+/* Placement reads all VMs, so a long queue of starts advances in groups. */
+static bool starts_deferred(const struct core_state *st)
+{
+	unsigned used = 0;
+
+	if (st->level < CORE_LEVEL_R3 || st->effect_count <= CORE_VM_EFFECTS_MAX - START_GROUP)
+		return false;
+	for (uint16_t i = 0; i < st->effect_count; i++)
+		used += st->effects[i].kind == CORE_FX_VM_START;
+	return used > CORE_VM_EFFECTS_MAX - START_GROUP;
+}
 
 static void vms_reconcile(struct core_state *st)
 {
 	struct core_pass pass;
 
 	core_pass_begin(&pass);
+	pass.starts_deferred = starts_deferred(st);
 	CORE_EACH_BUSY_VM(st, i) {
 		struct core_vm *vm = &st->vms[i];
 		uint64_t blocks_ms = core_restart_blocks_ms(vm);

@@ -10,6 +10,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/vm/settings/field.h"
+#include "clusterd/core/vm/settings/media.h"
 
 #include <errno.h>
 #include <string.h>
@@ -101,7 +102,7 @@ uint64_t core_vm_digest(const struct core_state *st, const struct core_vm *vm)
 		return number(hash, policy_digest(st, &vm->policy));
 	if (vm->pending.set)
 		hash = hardware_digest(core_pending_hardware(&vm->pending), number(hash, vm->pending.set));
-	return core_fields_hash(CORE_SCOPE_POLICY, &vm->policy, hardware_digest(v, hash));
+	return core_fields_hash(CORE_SCOPE_POLICY, &vm->policy, hardware_digest(v, core_media_hash(vm, hash)));
 }
 
 static uint64_t device_digest(const struct core_device_config *d)

@@ -322,6 +322,9 @@ void core_migrate_result(struct core_state *st, struct core_vm *vm, const struct
 			 const struct core_result *result);
 void core_migrate_seen(struct core_state *st, struct core_vm *vm, uint8_t node, uint8_t seen);
 void core_migrate_reconcile(struct core_state *st, struct core_vm *vm);
+/* vm/cleanup.c.  Call the first before ending a migration's task, and the second while vm->cleanup_job is set. */
+void core_cleanup_begin(struct core_state *st, struct core_vm *vm);
+void core_cleanup_reconcile(struct core_state *st, struct core_vm *vm);
 void core_migrate_node_over(struct core_state *st, struct core_vm *vm, const struct core_node *n);
 
 /* update.c */

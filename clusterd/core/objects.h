@@ -396,15 +396,30 @@ static inline struct core_vm_config *core_spec_copy(struct core_vm_spec *to, con
 	return core_spec(to);
 }
 
+/* vm/settings/media.h */
+enum core_media_slot { CORE_MEDIA_CD, CORE_MEDIA_FIRMWARE, CORE_MEDIA_SLOTS };
+
+struct core_medium {
+	char volume[CL_NAME_MAX];
+	struct core_disk disk; /* with an empty path: no CD, or BIOS */
+};
+
+static inline uint8_t core_media_bit(uint8_t role)
+{
+	return !role ? 0 : 1u << (core_disk_cdrom(role) ? CORE_MEDIA_CD : CORE_MEDIA_FIRMWARE);
+}
+
 /* vm/settings/pending.h */
 struct core_pending_values {
 	struct core_vm_config config; /* only the fields in set; only through core_pending_hardware() */
 	struct core_net nets[CORE_NETS_MAX + 1];
 	uint32_t booted[64]; /* by bit of policy_set: the value that the guest started with */
+	struct core_medium media[CORE_MEDIA_SLOTS];
 };
 
 struct core_pending {
 	uint32_t set;	     /* enum core_machine_field */
+	uint8_t media;	     /* a bit for each enum core_media_slot */
 	uint64_t policy_set; /* policy settings that have changed since the guest started, and need a restart */
 	struct core_pending_values *values;
 };
@@ -488,6 +503,7 @@ struct core_vm {
 	uint64_t wanted_ms; /* since when it waits for a start */
 	uint64_t failures_ms; /* cluster time of the first failure that counts */
 	uint64_t job;
+	uint64_t cleanup_job; /* vm/cleanup.c; from CORE_LEVEL_R3 on */
 	/* What its guest was given when it booted; none is in memory: nothing. */
 	struct cl_cpu cpu; /* vendor UNKNOWN: it is not known */
 	uint8_t numa;	   /* nodes that it sees; 0: it was not asked */

@@ -6,6 +6,7 @@
  */
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/settings/media.h"
 #include "clusterd/core/preview.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/node/shutdown.h"

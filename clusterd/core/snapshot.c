@@ -230,6 +230,7 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 	code_limit16(c, &vm->lease_slot, CORE_VMS_MAX - 1);
 	if (c->r && vm->lease_slot == CORE_NONE)
 		c->r->bad = true;
+	code_u64(c, &vm->cleanup_job);
 	core_pause_code(c, &vm->pause);
 	core_machine_type_code(c, vm);
 	core_ops_code(c, vm);

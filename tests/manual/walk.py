@@ -95,10 +95,6 @@ def follow(cluster, commands, options):
         for prepare in filter(None, preparations):
             prepare(cluster)
         began, passed = time.monotonic(), reader.succeeds(command)
-        # A migration's task ends just before the source's vmm has exited.
-        while (not passed and "being cleaned up; try again" in reader.output and
-               time.monotonic() - began < cluster.setup_s):
-            passed = reader.succeeds(command)
         print(f"{'ok' if passed else 'FAIL'} {command} ({time.monotonic() - began:.1f} s)")
         if options.verbose or not passed:
             print(reader.output, end="")

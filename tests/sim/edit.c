@@ -9,6 +9,7 @@
  *   I30  the file that the configuration names as a VM's disk is there, and is that VM's
  *   I31  ... and has all that its guest was told is written
  *   I32  the process that runs a VM goes by the limits of its disks, unless somebody is about to tell it
+ *   I27  ... and UEFI variables are never attached to a running guest
  *   I36  the process that runs a VM has the generation that the log names
  */
 #include "tests/sim/sim.h"
@@ -112,6 +113,26 @@ static void nets_edit(const struct core_vm *vm, struct core_command *cmd)
 	cmd->vm.nets[0] = (struct core_net){ .network = { 'b', (char)('0' + below(2)) }, .mac = { 82, 84, 0, 0, 0, (uint8_t)vm->config.name[1] } };
 }
 
+/* Firmware boot first, then BIOS or UEFI, then the reset that applies the change. */
+static void firmware_edit(const struct core_vm *vm, struct core_command *cmd)
+{
+	core_str_copy(cmd->name, sizeof(cmd->name), vm->config.name);
+	core_str_copy(cmd->vm.name, sizeof(cmd->vm.name), vm->config.name);
+	if (vm->pending.media) {
+		cmd->kind = CORE_CMD_VM_POWER;
+		cmd->vm_action = CORE_ACTION_RESET;
+	} else if (vm->config.kernel[0] && !(vm->pending.set & CORE_SET_KERNEL)) {
+		cmd->kind = CORE_CMD_VM_MACHINE;
+		cmd->machine = CORE_SET_KERNEL;
+	} else {
+		cmd->kind = CORE_CMD_VM_MEDIA;
+		cmd->vm.disk_count = 1;
+		core_str_copy(cmd->volume_names[0], CL_NAME_MAX, "d0");
+		cmd->vm.disks[0] = (struct core_disk){ .role = CORE_DISK_NVRAM, .size_bytes = 1 << 20,
+						       .path = { core_vm_nvram(&vm->config) ? 0 : 'x', (char)('0' + below(FILES)) } };
+	}
+}
+
 /* A VM that is not there yet, as act.c would make it. */
 static bool clone(const struct core_state *st, const struct core_vm *vm, struct core_command *cmd)
 {
@@ -159,6 +180,8 @@ void sim_edit_operate(uint8_t node)
 	} else if (vm->op.step == CORE_STEP_MOVE && below(5) < 3) {
 		cmd.kind = below(5) ? CORE_CMD_VM_START : CORE_CMD_VM_CANCEL;
 		core_str_copy(cmd.name, sizeof(cmd.name), vm->config.name);
+	} else if (st->level >= CORE_LEVEL_R3 && sim.plan.world_seed % 5 == 0 && below(23) < 9) {
+		firmware_edit(vm, &cmd);
 	} else if (below(19) < 4) {
 		cmd.kind = CORE_CMD_VM_UPDATE;
 		core_str_copy(cmd.name, sizeof(cmd.name), vm->config.name);
@@ -419,6 +442,8 @@ uint16_t sim_machine_plug(uint8_t node, const struct sim_run *run)
 		return ESRCH;
 	if (fx->kind == CORE_FX_DISK_PLUG && !(g.machine[vm][node] & bit) && !reaches(node, st, &st->vms[fx->vm].config.disks[fx->disk]))
 		return ENODEV;
+	if (fx->kind == CORE_FX_DISK_PLUG && st->vms[fx->vm].config.disks[fx->disk].role)
+		sim_fail("I27: the running guest of v%d gets UEFI variables", vm);
 	if (fx->kind != CORE_FX_VM_NETS)
 		file_plug(&g.uses[vm][node], file_of(st, &st->vms[fx->vm].config.disks[fx->disk]) + 1, fx->kind == CORE_FX_DISK_PLUG);
 	if (fx->kind == CORE_FX_DISK_PLUG || (fx->kind == CORE_FX_VM_NETS && st->vms[fx->vm].op.nics.net_count))

@@ -55,6 +55,7 @@ static const struct {
 	{ 120, "the proof of a node's end does not break its leases" },
 	{ 121, "a lease is broken without any proof" },
 	{ 561, "a copy on the witness is refused once its snapshot has passed the witness's mark" },
+	{ 562, "a VM starts before its pending UEFI variables exist" },
 	{ 560, "a VM gets a lease slot that another VM has" },
 	{ 122, "a deleted VM's place is forgotten, and with it who may have left a lease there" },
 	{ 40, "hard anti-affinity is taken for soft" },

@@ -51,7 +51,7 @@ static uint8_t records_needed(const struct core_vm *vm, unsigned pool)
 	case CORE_POOL_LAYERS:
 		return (uint8_t)(vm->layers.count + 1);
 	default:
-		return vm->pending.set || vm->pending.policy_set;
+		return vm->pending.set || vm->pending.policy_set || vm->pending.media;
 	}
 }
 

@@ -73,7 +73,7 @@ static void links_check(const struct core_state *st, const struct core_node *n, 
 void core_op_node_address(struct core_state *st, struct core_node *n, const struct core_command *cmd,
 			  struct core_answer *ans)
 {
-	char text[CORE_CAUSE_MAX];
+	char text[CORE_TEXT_MAX];
 	struct core_text t;
 	bool same = true;
 

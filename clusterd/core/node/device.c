@@ -253,7 +253,7 @@ void core_devices_reconcile(struct core_state *st)
 static void test_tell(struct core_state *st, struct core_device *d, bool news, struct core_cause cause,
 		      const char *more)
 {
-	char text[CORE_CAUSE_MAX];
+	char text[CORE_TEXT_MAX];
 
 	core_text_join(text, sizeof(text), d->config.name, more && more[0] ? ": " : "", more ? more : "", NULL);
 	st->told = text;

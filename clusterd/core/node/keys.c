@@ -163,7 +163,7 @@ void core_keys_reconcile(struct core_state *st)
 		else
 			keys_end(st);
 	}
-	if (k->step == CORE_KEYS_RING && ring_asked(st))
+	if (!k->step || (k->step == CORE_KEYS_RING && ring_asked(st)))
 		return;
 	for (uint8_t id = 1; id <= CL_NODES_MAX && st->now_ms >= k->retry_ms; id++) {
 		uint8_t from = holder(st, id);

@@ -83,7 +83,7 @@ static void add_since(struct core_text *t, uint64_t wall_ms)
 static void notify(struct core_state *st, struct core_volume *v, enum core_reason why)
 {
 	const char *told = st->told;
-	char text[CORE_CAUSE_MAX];
+	char text[CORE_TEXT_MAX];
 	uint64_t since_ms = 0;
 	unsigned omitted = 0;
 	struct core_text t;

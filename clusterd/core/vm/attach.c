@@ -64,13 +64,17 @@ static void may_change(const struct core_state *st, const struct core_vm *vm, st
 		REFUSE(ans, EBUSY, "VM ", vm->config.name, " has checkpoints; delete them before changing the disks");
 }
 
-static void job_begin(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, enum core_op_step step,
-		      struct core_answer *ans)
+static void job_begin(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
 {
-	over(vm);
-	vm->op.step = (uint8_t)step;
 	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	ans->job = vm->op.job;
+}
+
+/* A command for the CD or the UEFI variables replaces their pending change. */
+static void pending_drop(struct core_state *st, struct core_vm *vm, uint8_t role)
+{
+	vm->pending.media &= (uint8_t)~core_media_bit(role);
+	core_vm_resize(st, vm);
 }
 
 static void next_step(struct core_vm *vm, enum core_op_step step)
@@ -143,18 +147,26 @@ static void add_check(const struct core_state *st, const struct core_vm *vm, con
 		after_check(st, vm, 0, disk, ans);
 }
 
+void core_attach_begin(struct core_state *st, struct core_vm *vm, const char *volume, const struct core_disk *disk)
+{
+	*coming(vm) = *disk;
+	coming(vm)->volume = core_volume_named(st, volume);
+	coming(vm)->id = core_disk_id_new(st, &vm->config, disk->path);
+	coming(vm)->created = false;
+	coming(vm)->bay = 0;
+	over(vm);
+	vm->op.step = disk->size_bytes ? CORE_STEP_CREATE : CORE_STEP_PLUG;
+}
+
 void core_op_disk_add(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
 {
 	struct core_vm *vm = (struct core_vm *)core_vm_find(st, cmd->vm.name, NULL);
 	const struct core_disk *disk = &cmd->vm.disks[0];
 
-	*coming(vm) = *disk;
-	coming(vm)->volume = core_volume_named(st, cmd->volume_names[0]);
-	coming(vm)->id = core_disk_id_new(st, &vm->config, disk->path);
-	coming(vm)->created = false;
-	coming(vm)->bay = 0;
+	pending_drop(st, vm, disk->role);
+	core_attach_begin(st, vm, cmd->volume_names[0], disk);
 	if (disk->size_bytes || core_vm_runs(st, vm))
-		job_begin(st, vm, cmd, disk->size_bytes ? CORE_STEP_CREATE : CORE_STEP_PLUG, ans);
+		job_begin(st, vm, cmd, ans);
 	else
 		added(st, vm, 0);
 }
@@ -247,11 +259,19 @@ static void remove_check(const struct core_state *st, const struct core_vm *vm, 
 		REFUSE(ans, EBUSY, "VM ", c->name, ": disk ", c->disks[index].path, " was attached at boot and can be removed only while the VM is stopped");
 }
 
+void core_detach_begin(struct core_vm *vm, uint8_t index, bool keep)
+{
+	over(vm);
+	vm->op.step = CORE_STEP_UNPLUG;
+	vm->op.disk = index;
+	vm->op.keep = keep;
+}
+
 void core_op_disk_remove(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
 {
-	job_begin(st, vm, cmd, CORE_STEP_UNPLUG, ans);
-	vm->op.disk = core_disk_find(st, &vm->config, cmd->disk);
-	vm->op.keep = cmd->keep;
+	core_detach_begin(vm, core_disk_find(st, &vm->config, cmd->disk), cmd->keep);
+	pending_drop(st, vm, vm->config.disks[vm->op.disk].role);
+	job_begin(st, vm, cmd, ans);
 }
 
 static void unplug_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)

@@ -11,6 +11,7 @@
 
 struct core_answer;
 struct core_command;
+struct core_disk;
 struct core_effect;
 struct core_result;
 struct core_state;
@@ -50,6 +51,9 @@ void core_disk_move_reconcile(struct core_state *st, struct core_vm *vm);
 /* A VM has that name, or is about to. */
 bool core_vm_named(const struct core_state *st, const char *name);
 
+/* These begin the operation without a check and without a task. */
+void core_attach_begin(struct core_state *st, struct core_vm *vm, const char *volume, const struct core_disk *disk);
+void core_detach_begin(struct core_vm *vm, uint8_t index, bool keep);
 void core_op_disk_add(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);
 void core_op_disk_remove(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 			 struct core_answer *ans);

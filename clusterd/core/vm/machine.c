@@ -58,10 +58,12 @@ static void defer(struct core_state *st, struct core_vm *vm, const struct core_c
 	struct core_vm_spec wanted;
 
 	deferred_config(vm, cmd, &wanted);
+	if (cmd->revert)
+		vm->pending.media = 0;
 	core_pending_set(st, vm, core_spec(&wanted));
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, core_cause(CORE_WHY_PENDING_SET, 0, 0, 0));
 	core_text_join(ans->text, sizeof(ans->text), "VM ", vm->config.name,
-		       vm->pending.set ? ": hardware changes are pending until the next cold start" : " has no pending changes", NULL);
+		       vm->pending.set || vm->pending.media ? ": hardware changes are pending until the next cold start" : " has no pending changes", NULL);
 }
 
 /* ans->err says why its machine cannot be that one. */

@@ -159,6 +159,7 @@ static void mig_end(struct core_state *st, struct core_vm *vm, bool moved, enum 
 	bool drain = m->drain, spent = m->spent;
 	struct core_cause first = m->first;
 
+	core_cleanup_begin(st, vm);
 	job_end(st, vm, moved, why, n1);
 	memset(m, 0, sizeof(*m));
 	if (!moved && drain) {

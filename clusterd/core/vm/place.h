@@ -46,6 +46,7 @@ struct core_room {
 
 /* What one reconciliation of all VMs computes only once. */
 struct core_pass {
+	bool starts_deferred; /* too few effects are free for a group of starts */
 	bool room_filled;
 	uint8_t queues_known; /* a bit for each priority */
 	struct {
@@ -57,7 +58,7 @@ struct core_pass {
 
 static inline void core_pass_begin(struct core_pass *pass)
 {
-	pass->room_filled = false;
+	pass->starts_deferred = pass->room_filled = false;
 	pass->queues_known = 0;
 }
 

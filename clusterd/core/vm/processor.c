@@ -50,14 +50,14 @@ static struct cl_cpu others_common(const struct core_state *st, const struct cor
 void core_processor_said(struct core_state *st, const struct core_command *cmd)
 {
 	struct core_node *n = &st->nodes[cmd->node];
-	char less[CORE_CAUSE_MAX];
+	char less[CORE_TEXT_MAX];
 	struct cl_cpu common;
 
 	if (n->state == CORE_NODE_UNUSED || cl_cpu_equal(&n->cpu, &cmd->cpu))
 		return;
 	n->cpu = cmd->cpu;
 	common = others_common(st, n);
-	if (!common.vendor || !cl_cpu_missing(&n->cpu, &common, less, sizeof(less)))
+	if (!common.vendor || !cl_cpu_missing(&n->cpu, &common, less, st->level >= CORE_LEVEL_R3 ? sizeof(less) : CORE_CAUSE_MAX))
 		return;
 	st->told = less;
 	core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state, core_cause(CORE_WHY_PROCESSOR_LESS, 0, 0, 0));

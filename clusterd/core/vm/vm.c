@@ -20,6 +20,7 @@
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/processor.h"
+#include "clusterd/core/vm/settings/media.h"
 
 #include <string.h>
 
@@ -99,7 +100,7 @@ static void start_reconcile(struct core_state *st, struct core_pass *pass, uint1
 		core_vm_why(vm, CORE_WHY_VM_WAIT_HOLD, vm->node, vm->hold_until_ms - st->now_ms);
 		return;
 	}
-	if (st->now_ms < vm->retry_ms)
+	if (st->now_ms < vm->retry_ms || pass->starts_deferred || core_media_apply(st, vm))
 		return;
 	if (core_restart_queue(st, pass, vm, &priority, &left_ms)) {
 		if (vm->cause.reason != CORE_WHY_VM_WAIT_CLASS)
@@ -622,6 +623,8 @@ void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t i
 	struct core_vm *vm = &st->vms[index];
 	char text[CORE_TEXT_MAX];
 
+	if (vm->cleanup_job)
+		core_cleanup_reconcile(st, vm);
 	core_pause_reconcile(st, vm);
 	core_ops_reconcile(st, vm);
 	switch (vm->state) {

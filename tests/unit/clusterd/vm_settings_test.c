@@ -162,18 +162,22 @@ static void policy_pending_until_cold(void)
 	CU_ASSERT(!flow_web()->pending.policy_set && flow_web()->policy.scsi);
 }
 
-static uint32_t memory_after_restart(uint32_t pending_mib)
+static void guest_resets(void)
 {
-	struct core_command *cmd;
+	struct core_command *cmd = flow_cmd(CORE_CMD_VM_EXIT, "web");
 
-	flow_cluster();
-	CU_ASSERT(!set_memory(pending_mib));
-	cmd = flow_cmd(CORE_CMD_VM_EXIT, "web");
 	cmd->node = flow_web()->node;
 	cmd->incarnation = st.nodes[cmd->node].incarnation;
 	cmd->generation = flow_web()->generation;
 	cmd->exit = CORE_EXIT_RESET;
 	flow_apply(cmd);
+}
+
+static uint32_t memory_after_restart(uint32_t pending_mib)
+{
+	flow_cluster();
+	CU_ASSERT(!set_memory(pending_mib));
+	guest_resets();
 	CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_STARTING);
 	return flow_web()->config.memory_mib;
 }
@@ -185,7 +189,111 @@ static void restart_comes_first(void)
 	CU_ASSERT_EQUAL(flow_web()->pending.set, CORE_SET_MEMORY);
 }
 
-UNIT_MAIN("VM settings", { "every row is stored, hashed, and written and read as JSON", every_row },
+static int set_medium(uint8_t role, const char *path)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_VM_MEDIA, "web");
+
+	cmd->tagged = true;
+	cmd->vm.disk_count = 1;
+	memcpy(cmd->volume_names[0], "data", 5);
+	cmd->vm.disks[0] =
+		(struct core_disk){ .role = role,
+				    .readonly = role != CORE_DISK_NVRAM,
+				    .size_bytes = role == CORE_DISK_NVRAM ? 1 << 20 : 0 };
+	memcpy(cmd->vm.disks[0].path, path, strlen(path) + 1);
+	return flow_apply(cmd);
+}
+
+static void cd_waits_for_a_planned_start(void)
+{
+	static uint8_t bytes[1 << 18];
+	uint64_t digest;
+
+	flow_cluster();
+	digest = core_config_digest(&st);
+	CU_ASSERT(!set_medium(CORE_DISK_CDROM, "a.iso") && core_config_digest(&st) != digest);
+	CU_ASSERT(!set_memory(0) && core_config_digest(&st) == digest);
+	CU_ASSERT_EQUAL(set_medium(CORE_DISK_CDROM, "web.img"), -EBUSY);
+	CU_ASSERT(!set_medium(CORE_DISK_CDROM, "a.iso"));
+	run(CORE_CMD_VM_MIGRATE);
+	flow_lose(flow_web()->node);
+	flow_settle(0);
+	CU_ASSERT(!core_snapshot_decode(&st, bytes,
+					(size_t)core_snapshot_encode(&st, bytes, sizeof(bytes))));
+	CU_ASSERT(flow_web()->state == CORE_VM_RUNNING && flow_web()->config.disk_count == 1);
+	guest_resets();
+	flow_settle(0);
+	CU_ASSERT_STRING_EQUAL(flow_web()->config.disks[1].path, "a.iso");
+	CU_ASSERT(!set_medium(CORE_DISK_CDROM, "b.iso"));
+	guest_resets();
+	CU_ASSERT_FATAL(flow_effect(CORE_FX_DISK_DELETE, 0) && !flow_effect(CORE_FX_VM_START, 0));
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->flags, CORE_FLAG_KEEP);
+	flow_settle(0);
+	CU_ASSERT(flow_web()->state == CORE_VM_RUNNING && flow_web()->config.disk_count == 2);
+	CU_ASSERT_STRING_EQUAL(flow_web()->config.disks[1].path, "b.iso");
+	CU_ASSERT(!set_medium(CORE_DISK_CDROM, "") && flow_web()->pending.media);
+	CU_ASSERT(!set_medium(CORE_DISK_CDROM, "b.iso") && !flow_web()->pending.media);
+}
+
+static void taken_cd_is_discarded(void)
+{
+	static char why[32768];
+
+	flow_cluster();
+	CU_ASSERT(!set_medium(CORE_DISK_CDROM, "other"));
+	CU_ASSERT_PTR_NOT_NULL(flow_create(flow_vm_cmd("other", 256)));
+	guest_resets();
+	CU_ASSERT(flow_web()->state == CORE_VM_STARTING && flow_web()->config.disk_count == 1);
+	core_why(&st, CORE_OBJECT_VM, "web", why, sizeof(why));
+	CU_ASSERT(!flow_web()->pending.media && strstr(why, "other"));
+}
+
+static void start_waits_for_uefi(void)
+{
+	struct core_command *cmd;
+
+	flow_cluster();
+	CU_ASSERT_EQUAL(set_medium(CORE_DISK_NVRAM, "web.nvram"), -EINVAL);
+	cmd = flow_cmd(CORE_CMD_VM_MACHINE, "");
+	memcpy(cmd->vm.name, "web", 4);
+	cmd->machine = CORE_SET_KERNEL;
+	CU_ASSERT(!flow_apply(cmd) && !set_medium(CORE_DISK_NVRAM, "web.nvram"));
+	run(CORE_CMD_VM_STOP);
+	CU_ASSERT(!flow_apply(flow_cmd(CORE_CMD_VM_START, "web")) &&
+		  !flow_effect(CORE_FX_VM_START, 0));
+	flow_settle(0);
+	CU_ASSERT(flow_web()->state == CORE_VM_RUNNING && core_vm_nvram(&flow_web()->config));
+}
+
+static void migration_task_covers_cleanup(void)
+{
+	for (unsigned source_lost = 0; source_lost < 2; source_lost++) {
+		uint8_t source;
+		uint64_t task;
+
+		flow_cluster();
+		source = flow_web()->node;
+		CU_ASSERT(!flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web")));
+		task = ans.job;
+		flow_answer(CORE_FX_VM_INCOMING, 0, CL_DONE, 0);
+		flow_answer(CORE_FX_VM_AWAIT, 0, CL_DONE, 0);
+		flow_answer(CORE_FX_VM_RESUME, 0, CL_DONE, 0);
+		CU_ASSERT(flow_web()->state == CORE_VM_RUNNING && flow_web()->node != source);
+		CU_ASSERT_EQUAL(core_job_find(&st, task)->state, CORE_JOB_RUNNING);
+		if (source_lost)
+			flow_members(7 & ~CORE_NODE_BIT(source), 7);
+		else
+			flow_settle(0);
+		CU_ASSERT_EQUAL(core_job_find(&st, task)->state, CORE_JOB_DONE);
+	}
+}
+
+UNIT_MAIN("VM settings", { "a CD change waits for a planned start", cd_waits_for_a_planned_start },
+	  { "a CD that another VM has taken is discarded", taken_cd_is_discarded },
+	  { "the start waits for the UEFI variables", start_waits_for_uefi },
+	  { "settings can be changed once a migration's task has ended",
+	    migration_task_covers_cleanup },
+	  { "every row is stored, hashed, and written and read as JSON", every_row },
 	  { "other encodings are refused", one_encoding }, { "text as people type it", typed_text },
 	  { "a change stays pending while the guest exists", pending_until_cold },
 	  { "policy settings are pending too", policy_pending_until_cold },

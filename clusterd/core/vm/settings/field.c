@@ -102,6 +102,20 @@ size_t core_field_choice(const struct core_field *f, uint64_t value, const char 
 	return end ? (size_t)(end - name) : strlen(name);
 }
 
+bool core_field_choose(const struct core_field *f, const char *text, void *object)
+{
+	for (size_t i = 0; i < strlen(f->choices); i++) {
+		const char *name;
+		size_t len = core_field_choice(f, i, &name);
+
+		if (len && len == strlen(text) && !strncmp(name, text, len)) {
+			core_field_put(f, object, i);
+			return true;
+		}
+	}
+	return false;
+}
+
 bool core_field_is_default(const struct core_field *f, const void *object)
 {
 	const uint8_t *bytes = core_field_at(f, object);

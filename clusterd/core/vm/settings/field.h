@@ -75,6 +75,8 @@ uint64_t core_field_get(const struct core_field *f, const void *object);
 void core_field_put(const struct core_field *f, void *object, uint64_t value);
 /* The length of the value's name, which is not terminated; 0 if the value is not a choice. */
 size_t core_field_choice(const struct core_field *f, uint64_t value, const char **ret_name);
+/* Sets a choice by its name. False: there is no such choice. */
+bool core_field_choose(const struct core_field *f, const char *text, void *object);
 bool core_field_is_default(const struct core_field *f, const void *object);
 bool core_field_equal(const struct core_field *f, const void *a, const void *b);
 bool core_field_valid(const struct core_field *f, const void *object);

@@ -173,4 +173,22 @@ X(4, queues, NUMBER, "queues", "queues", "N", "NICs", "Queues", \
 #define CORE_POLICY_USAGE CORE_POLICY_FIELDS(CORE_FIELD_USAGE, CORE_FIELD_SKIP)
 enum { CORE_POLICY_FIELDS(CORE_FIELD_COUNTER, CORE_FIELD_SKIP) CORE_POLICY_OPTIONS };
 
+/* Outside the policy a BOOL is a flag. These expand their arguments only for a type with a value.
+ */
+#define CORE_IF_VALUE_BOOL(...)
+#define CORE_IF_VALUE_NUMBER(...) __VA_ARGS__
+#define CORE_IF_VALUE_CHOICE(...) __VA_ARGS__
+#define CORE_IF_VALUE_MAC(...)	  __VA_ARGS__
+#define CORE_IF_VALUE_TEXT(...)	  __VA_ARGS__
+#define CORE_IF_VALUE_PATH(...)	  __VA_ARGS__
+
+#define CORE_FIELD_VALUE_USAGE(tag, member, type, key, option, syntax, ...)                        \
+	CORE_IF_VALUE_##type(" [--" option " " syntax "]")
+#define CORE_FIELD_SUBOPTION(tag, member, type, key, option, syntax, ...)                          \
+	"[," option CORE_IF_VALUE_##type("=" syntax) "]"
+#define CORE_HARDWARE_USAGE CORE_VM_FIELDS(CORE_FIELD_VALUE_USAGE, CORE_FIELD_SKIP)
+#define CORE_DISK_USAGE                                                                            \
+	"VOLUME/PATH" CORE_DISK_FIELDS(CORE_FIELD_SUBOPTION, CORE_FIELD_SKIP) "[,nvram]"
+#define CORE_NIC_USAGE "BRIDGE" CORE_NIC_FIELDS(CORE_FIELD_SUBOPTION, CORE_FIELD_SKIP)
+
 #endif

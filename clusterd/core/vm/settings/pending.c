@@ -6,6 +6,7 @@
 
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/settings/device_count.h"
+#include "clusterd/core/vm/settings/media.h"
 #include "clusterd/core/vm/settings/tagged.h"
 
 void core_hardware_copy(struct core_vm_config *to, const struct core_vm_config *from, uint32_t set)
@@ -96,8 +97,10 @@ void core_pending_code(struct coder *c, struct core_pending *pending)
 
 	code_u32(c, &pending->set);
 	code_u64(c, &pending->policy_set);
-	if (c->r && (pending->set || pending->policy_set))
+	code_limit8(c, &pending->media, (1u << CORE_MEDIA_SLOTS) - 1);
+	if (c->r && (pending->set || pending->policy_set || pending->media))
 		memset(pending->values, 0, sizeof(*pending->values));
+	core_media_code(c, pending);
 	for (uint64_t bits = pending->policy_set; bits; bits &= bits - 1)
 		code_u32(c, &pending->values->booted[__builtin_ctzll(bits)]);
 	if (!pending->set)

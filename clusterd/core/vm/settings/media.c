@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See media.h. The steps are those of attach.c. */
+#include "clusterd/core/vm/settings/media.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "clusterd/core/internal.h"
+#include "clusterd/core/vm/settings/pending.h"
+#include "clusterd/core/vm/settings/tagged.h"
+
+const struct core_medium *core_media_pending(const struct core_vm *vm, enum core_media_slot slot)
+{
+	return vm->pending.media & 1u << slot ? &vm->pending.values->media[slot] : NULL;
+}
+
+/* The index of the disk that `wanted` replaces; disk_count if there is none. */
+static uint8_t replaced(const struct core_vm_config *c, const struct core_medium *wanted)
+{
+	uint8_t i = 0;
+
+	while (i < c->disk_count &&
+	       core_media_bit(c->disks[i].role) != core_media_bit(wanted->disk.role))
+		i++;
+	return i;
+}
+
+static bool same_file(const struct core_state *st, const struct core_vm_config *c,
+		      const struct core_medium *wanted)
+{
+	uint8_t old = replaced(c, wanted);
+
+	return old < c->disk_count && core_str_equal(c->disks[old].path, wanted->disk.path) &&
+	       c->disks[old].volume == core_volume_named(st, wanted->volume);
+}
+
+static bool unchanged(const struct core_state *st, const struct core_vm_config *c,
+		      const struct core_medium *wanted)
+{
+	uint8_t old = replaced(c, wanted);
+
+	if (old == c->disk_count || !wanted->disk.path[0])
+		return old == c->disk_count && !wanted->disk.path[0];
+	return wanted->disk.role == CORE_DISK_NVRAM ||
+	       (same_file(st, c, wanted) && c->disks[old].role == wanted->disk.role);
+}
+
+/* `c` is a copy of the configuration. The VM must be valid after each of the two steps. */
+static void change_check(const struct core_state *st, const struct core_vm *vm,
+			 struct core_vm_config *c, const struct core_medium *wanted,
+			 struct core_answer *ans)
+{
+	uint16_t volume = core_volume_named(st, wanted->volume);
+	uint8_t old = replaced(c, wanted);
+
+	if (old < c->disk_count) {
+		c->disks[old] = c->disks[--c->disk_count];
+		core_vm_sane(st, c, ans);
+		if (!old && !ans->err)
+			core_raw_refuse_any(st, vm, "needs the VM's first disk", ans);
+	}
+	if (ans->err || !wanted->disk.path[0])
+		return;
+	if (!same_file(st, &vm->config, wanted))
+		core_disk_check(st, c->name, wanted->volume, wanted->disk.path, ans);
+	if (!ans->err)
+		core_raw_refuse(st, c->name, volume, "cannot hold a CD or UEFI variables", ans);
+	c->disks[c->disk_count++] = wanted->disk;
+	if (!ans->err &&
+	    core_maximum_check(st->level, CORE_MAX_CLUSTER_DISKS,
+			       core_pool_count(st, CORE_POOL_DISKS) + 1, "VM", c->name, ans))
+		core_vm_sane(st, c, ans);
+}
+
+static void forget(struct core_state *st, struct core_vm *vm, const struct core_medium *medium)
+{
+	vm->pending.media &= (uint8_t)~core_media_bit(medium->disk.role);
+	core_vm_resize(st, vm);
+}
+
+/* Detaches the old disk, or else attaches the new one. */
+static void step_begin(struct core_state *st, struct core_vm *vm, const struct core_medium *wanted,
+		       uint64_t job)
+{
+	uint8_t old = replaced(&vm->config, wanted);
+
+	if (old == vm->config.disk_count || !wanted->disk.path[0])
+		forget(st, vm, wanted);
+	if (old < vm->config.disk_count)
+		core_detach_begin(vm, old, core_disk_cdrom(wanted->disk.role));
+	else
+		core_attach_begin(st, vm, wanted->volume, &wanted->disk);
+	vm->op.job = job;
+	core_attach_reconcile(st, vm);
+}
+
+static void command_check(const struct core_vm *vm, const struct core_command *cmd,
+			  struct core_answer *ans)
+{
+	if (cmd->vm.disk_count != 1 || !cmd->vm.disks[0].role)
+		CORE_REFUSE(ans, EINVAL, "VM ", cmd->name, ": expected one CD or UEFI variables");
+	if (vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING)
+		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " is ", core_vm_state_name(vm->state));
+	if (vm->layers.count)
+		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name,
+			    " has checkpoints; delete them before changing the CD or the firmware");
+}
+
+void core_op_vm_media(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
+		      struct core_answer *ans)
+{
+	struct core_medium wanted = { .disk = cmd->vm.disks[0] };
+	bool cd = core_disk_cdrom(wanted.disk.role), attach = wanted.disk.path[0], now;
+	struct core_vm_spec copy;
+
+	core_str_copy(wanted.volume, sizeof(wanted.volume), cmd->volume_names[0]);
+	wanted.disk.volume = 0;
+	now = core_vm_rests(vm) && !vm->saved &&
+	      !(attach && replaced(&vm->config, &wanted) < vm->config.disk_count);
+	command_check(vm, cmd, ans);
+	if (!ans->err && (now || vm->op.step || vm->transfer.step))
+		core_disks_busy(st, vm, ans);
+	if (ans->err)
+		return;
+	if (unchanged(st, &vm->config, &wanted)) {
+		forget(st, vm, &wanted);
+		core_text_join(ans->text, sizeof(ans->text), "VM ", cmd->name, " keeps its ",
+			       cd ? "CD setting" : "firmware", NULL);
+		return;
+	}
+	change_check(st, vm,
+		     now ? core_spec_copy(&copy, &vm->config) : core_pending_config(vm, &copy),
+		     &wanted, ans);
+	if (ans->err)
+		return;
+	if (now) {
+		ans->job = core_job_new(st, attach ? CORE_CMD_DISK_ADD : CORE_CMD_DISK_REMOVE,
+					CORE_OBJECT_VM, core_vm_index(st, vm), cmd->name);
+		step_begin(st, vm, &wanted, ans->job);
+		return;
+	}
+	vm->pending.media |= core_media_bit(wanted.disk.role);
+	core_vm_resize(st, vm);
+	vm->pending.values->media[cd ? CORE_MEDIA_CD : CORE_MEDIA_FIRMWARE] = wanted;
+	core_trace_add(st, CORE_OBJECT_VM, cmd->name, vm->state, vm->state,
+		       core_cause(CORE_WHY_PENDING_SET, 0, 0, 0));
+	core_text_join(ans->text, sizeof(ans->text), "VM ", cmd->name,
+		       cd ? ": the CD" : ": the firmware",
+		       " change is pending until the next cold start", NULL);
+}
+
+static void next_apply(struct core_state *st, struct core_vm *vm)
+{
+	struct core_medium wanted = vm->pending.values->media[__builtin_ctz(vm->pending.media)];
+	struct core_cause cause = core_cause(CORE_WHY_PENDING_DISCARDED, 0, 0, 0);
+	struct core_answer answer = { 0 };
+	struct core_vm_spec copy;
+
+	if (unchanged(st, &vm->config, &wanted)) {
+		forget(st, vm, &wanted);
+		return;
+	}
+	change_check(st, vm, core_spec_copy(&copy, &vm->config), &wanted, &answer);
+	if (!answer.err) {
+		step_begin(st, vm, &wanted, 0);
+		return;
+	}
+	forget(st, vm, &wanted);
+	core_str_copy(cause.text, sizeof(cause.text), answer.text);
+	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state, cause);
+}
+
+static bool start_is_planned(const struct core_vm *vm)
+{
+	return vm->job || vm->cause.reason == CORE_WHY_VM_RESET ||
+	       vm->cause.reason == CORE_WHY_PENDING_WAIT;
+}
+
+bool core_media_apply(struct core_state *st, struct core_vm *vm)
+{
+	bool due = vm->pending.media && start_is_planned(vm) && !vm->layers.count &&
+		   !vm->grow.size_bytes && !vm->transfer.step;
+
+	while (due && vm->pending.media && !vm->op.step)
+		next_apply(st, vm);
+	if (!core_op_holds_disk(vm->op.step) || !vm->config.disks[vm->config.disk_count].role ||
+	    st->level < CORE_LEVEL_R3 || CORE_MUTANT(562))
+		return false;
+	if (vm->op.step != CORE_STEP_CREATE && !(due && vm->pending.media))
+		return false;
+	core_vm_why(vm, CORE_WHY_PENDING_WAIT, 0, 0);
+	return true;
+}
+
+uint64_t core_media_hash(const struct core_vm *vm, uint64_t hash)
+{
+	for (enum core_media_slot slot = 0; slot < CORE_MEDIA_SLOTS; slot++) {
+		const struct core_medium *m = core_media_pending(vm, slot);
+
+		if (m)
+			hash = core_fields_hash(CORE_SCOPE_DISK, &m->disk,
+						cl_hash64(hash, m->volume, strlen(m->volume)));
+	}
+	return hash;
+}
+
+void core_media_code(struct coder *c, struct core_pending *pending)
+{
+	for (unsigned slot = 0; slot < CORE_MEDIA_SLOTS; slot++) {
+		struct core_medium *m = &pending->values->media[slot];
+
+		if (!(pending->media & 1u << slot))
+			continue;
+		CODE_STR(c, m->volume);
+		core_tagged_code(c, CORE_SCOPE_DISK, &m->disk, CORE_ALL_FIELDS);
+		if (c->r && core_media_bit(m->disk.role) != 1u << slot)
+			c->r->bad = true;
+	}
+}
