@@ -110,7 +110,7 @@ clusterd_import_vm_disk_copy_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_import_vm_disk_copy_LDADD = $(FOREIGN_LIBS)
 
 libclusterctl_a_SOURCES = %D%/ctl/metrics.h %D%/ctl/metrics.c %D%/ctl/moved.c %D%/ctl/moved.h %D%/ctl/page.h %D%/ctl/page.c %D%/ctl/parse.h %D%/ctl/parse.c %D%/ctl/table.h %D%/ctl/table.c \
-	%D%/ctl/seed.h %D%/ctl/seed.c %D%/ctl/metrics_meters.c %D%/ctl/top_view.h %D%/ctl/top_view.c
+	%D%/ctl/settings/device.c %D%/ctl/settings/device.h %D%/ctl/seed.h %D%/ctl/seed.c %D%/ctl/metrics_meters.c %D%/ctl/top_view.h %D%/ctl/top_view.c
 libclusterctl_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/ctl.h %D%/ctl/main.c %D%/ctl/verbs.c %D%/ctl/vm_change.c %D%/ctl/cluster_verbs.c %D%/ctl/config.c \

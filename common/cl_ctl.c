@@ -51,7 +51,7 @@ struct cl_ctl_server {
 	void *arg;
 	pthread_mutex_t lock; /* guards conns[] against replies from other threads */
 	uint64_t next_id;
-	size_t line_max_bytes, n_conns;
+	size_t line_max_bytes, out_max_bytes, n_conns;
 	struct conn *conns; /* default_conns, or allocated */
 	struct conn default_conns[CONNS_MAX];
 };
@@ -147,8 +147,8 @@ static void conn_send(struct cl_ctl_server *server, struct conn *conn, const cha
 {
 	if (conn->dead)
 		return;
-	if (buffer_append(&conn->out, text, strlen(text), OUT_MAX_LINES * server->line_max_bytes) ||
-	    buffer_append(&conn->out, "\n", 1, OUT_MAX_LINES * server->line_max_bytes))
+	if (buffer_append(&conn->out, text, strlen(text), server->out_max_bytes) ||
+	    buffer_append(&conn->out, "\n", 1, server->out_max_bytes))
 		conn->dead = true;
 	conn_flush(conn);
 	conn_watch(server, conn, EPOLL_CTL_MOD);
@@ -196,6 +196,7 @@ int cl_ctl_server_listening(int listen_fd, cl_ctl_handler handler, void *arg,
 	server->conns = server->default_conns;
 	server->n_conns = CONNS_MAX;
 	server->line_max_bytes = CL_CTL_LINE_MAX;
+	server->out_max_bytes = OUT_MAX_LINES * server->line_max_bytes;
 	server->listen_fd = listen_fd;
 	server->epoll_fd = epoll_fd;
 	server->handler = handler;
@@ -234,8 +235,14 @@ int cl_ctl_server_limits_raise(struct cl_ctl_server *server)
 	server->conns = conns;
 	server->n_conns = CL_CTL_LARGE_CONNS_MAX;
 	server->line_max_bytes = CL_CTL_LARGE_LINE_MAX;
+	server->out_max_bytes = OUT_MAX_LINES * server->line_max_bytes;
 	pthread_mutex_unlock(&server->lock);
 	return 0;
+}
+
+void cl_ctl_server_replies_raise(struct cl_ctl_server *server)
+{
+	server->out_max_bytes = CL_CTL_LARGE_REPLY_MAX;
 }
 
 void cl_ctl_server_free(struct cl_ctl_server *server)

@@ -9,10 +9,13 @@
 #include "common/cl_ctl.h"
 
 #define CL_CTL_LARGE_LINE_MAX  (256u << 20)
+#define CL_CTL_LARGE_REPLY_MAX (64u << 20)
 #define CL_CTL_LARGE_CONNS_MAX 1024u
 
 /* Call before the first cl_ctl_server_service().  0 or -errno. */
 int cl_ctl_server_limits_raise(struct cl_ctl_server *server);
 void cl_ctl_client_limits_raise(struct cl_ctl_client *client);
+/* For unprivileged clients: allows large replies, but no large requests. */
+void cl_ctl_server_replies_raise(struct cl_ctl_server *server);
 
 #endif

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/cl_ctl.h"
+#include "common/cl_ctl_limits.h"
 
 /* Longer than clusterd itself waits for anything: validate, and a change that waits for the log. */
 #define ANSWER_MS 130000
@@ -83,6 +84,7 @@ static json_t *call_once(const char *socket, struct cl_ctl_client **client, cons
 		return rc == -EACCES ? trouble("EACCES", "clusterd denied access to the console's user; see clusterd's log") :
 				       trouble("ENOTCONN", "clusterd is not running on this node, or its release has no console");
 	}
+	cl_ctl_client_limits_raise(*client);
 	rc = cl_ctl_client_call_fd(*client, call, &result, &error);
 	if (rc == 0 && json_is_object(result))
 		return result;

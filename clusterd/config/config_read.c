@@ -353,6 +353,33 @@ static void resources_read(struct reading *r, const json_t *resources)
 
 /* ---- VMs ------------------------------------------------------------------------------------ */
 
+/* Reads the members that the table has for the scope.  others: the object's remaining members, with a space around each name. */
+static bool fields_read(struct reading *r, enum core_scope scope, const json_t *json, const char *base, const char *others, void *object)
+{
+	const struct core_field *f;
+	char names[512], text[256];
+
+	snprintf(names, sizeof(names), "%s", others);
+	for (f = core_fields(scope); f->tag; f++)
+		if (f->key)
+			snprintf(names + strlen(names), sizeof(names) - strlen(names), "%s ", f->key);
+	if (!members_known(r, json, base, names))
+		return false;
+	core_fields_default(scope, object);
+	for (f = core_fields(scope); f->tag; f++) {
+		const json_t *value = f->key ? json_object_get(json, f->key) : NULL;
+
+		if (value ? cd_setting_read(r->cluster, f, value, object, text, sizeof(text)) < 0 : f->required) {
+			core_field_allowed(f, text, sizeof(text));
+			wrong(r, base, f->key, value, text);
+		} else if (r->cluster && r->cluster->level < f->level && !core_field_is_default(f, object)) {
+			snprintf(text, sizeof(text), "none before functional level %u", f->level);
+			wrong(r, base, f->key, value, text);
+		}
+	}
+	return true;
+}
+
 static uint8_t role_get(struct reading *r, const json_t *disk, const char *at, const struct core_state *st)
 {
 	static const char *const names[] = { [CORE_DISK_NVRAM] = "nvram", [CORE_DISK_CDROM] = "cdrom" };
@@ -386,32 +413,21 @@ static void disks_read(struct reading *r, const json_t *vm, const char *base,
 		char at[128];
 
 		snprintf(at, sizeof(at), "%.90s.disks[%zu]", base, i);
-		if (!members_known(r, disk, at, " volume path size readonly iops mbps nvram cdrom first id created "))
+		if (!fields_read(r, CORE_SCOPE_DISK, disk, at, " volume nvram cdrom first id created ", d))
 			continue;
 		snprintf(out->volume_names[i], CL_NAME_MAX, "%s", name_get(r, disk, at, "volume"));
 		if (out->volume_names[i][0] && st && !core_volume_find(st, out->volume_names[i], NULL))
 			wrong(r, at, "volume", json_object_get(disk, "volume"), "the name of a volume");
-		snprintf(d->path, sizeof(d->path), "%s",
-			 text_get(r, disk, at, "path", true, sizeof(d->path)));
-		if (d->path[0] && !cd_check_path_valid(d->path))
+		if (!d->path[0] || !cd_check_path_valid(d->path))
 			wrong(r, at, "path", json_object_get(disk, "path"),
 			      "a path below the volume without '..', not below .holdfast");
-		d->size_bytes = (uint64_t)number_get(r, disk, at, "size", false, 0, (json_int_t)1 << 46);
 		if (d->size_bytes % 4096)
 			wrong(r, at, "size", json_object_get(disk, "size"), "multiples of 4096");
-		if (json_object_get(disk, "readonly") &&
-		    !json_is_boolean(json_object_get(disk, "readonly")))
-			wrong(r, at, "readonly", json_object_get(disk, "readonly"),
-			      "true or false");
-		d->readonly = json_is_true(json_object_get(disk, "readonly"));
-		if (d->readonly && (d->size_bytes || (st && st->level < CORE_LEVEL_R2)))
-			wrong(r, at, "readonly", json_object_get(disk, "readonly"),
-			      "true only without a size, from functional level 8 on");
+		if (d->readonly && d->size_bytes)
+			wrong(r, at, "readonly", json_object_get(disk, "readonly"), "true only without a size");
 		d->created = json_is_true(json_object_get(disk, "created"));
 		if (json_object_get(disk, "created") && (!d->created || d->size_bytes || (r->cluster && r->cluster->level < CORE_LEVEL_R3)))
 			wrong(r, at, "created", json_object_get(disk, "created"), "true, only without a size, from functional level 9 on");
-		d->iops = (uint32_t)number_get(r, disk, at, "iops", false, 0, CORE_IOPS_MAX);
-		d->mbps = (uint32_t)number_get(r, disk, at, "mbps", false, 0, CORE_MBPS_MAX);
 		d->role = role_get(r, disk, at, st);
 		out->config.disk_count = (uint8_t)(i + 1);
 		d->id = (uint32_t)number_get(r, disk, at, "id", false, 1, UINT32_MAX);
@@ -420,31 +436,6 @@ static void disks_read(struct reading *r, const json_t *vm, const char *base,
 		else if (!core_disk_ids_unique(core_spec(&out->config)))
 			wrong(r, at, "id", json_object_get(disk, "id"), "each disk id once in a VM; the default is the disk's position, from 1");
 	}
-}
-
-/* Reads the members that the table has for the scope.  others: the object's remaining members, with a space around each name. */
-static bool fields_read(struct reading *r, enum core_scope scope, const json_t *json, const char *base, const char *others, void *object)
-{
-	const struct core_field *f;
-	char names[512], text[256];
-
-	snprintf(names, sizeof(names), "%s", others);
-	for (f = core_fields(scope); f->tag; f++)
-		snprintf(names + strlen(names), sizeof(names) - strlen(names), "%s ", f->key);
-	if (!members_known(r, json, base, names))
-		return false;
-	for (f = core_fields(scope); f->tag; f++) {
-		const json_t *value = json_object_get(json, f->key);
-
-		if (value ? cd_setting_read(r->cluster, f, value, object, text, sizeof(text)) < 0 : f->required) {
-			core_field_allowed(f, text, sizeof(text));
-			wrong(r, base, f->key, value, text);
-		} else if (r->cluster && r->cluster->level < f->level && !core_field_is_default(f, object)) {
-			snprintf(text, sizeof(text), "none before functional level %u", f->level);
-			wrong(r, base, f->key, value, text);
-		}
-	}
-	return true;
 }
 
 static void nets_read(struct reading *r, const json_t *vm, const char *base,

@@ -21,7 +21,7 @@ static json_t *uuid_json(const uint8_t *uuid)
 	return json_string(text);
 }
 
-/* The settings of a disk or a NIC.  Those that the first release lacks are left out at their defaults. */
+/* The settings of a VM, a disk or a NIC.  Those that the first release lacks are left out at their defaults. */
 static json_t *settings_add(enum core_scope scope, const void *device, json_t *json)
 {
 	for (const struct core_field *f = core_fields(scope); f->tag; f++)
@@ -70,13 +70,11 @@ static json_t *layers_json(const struct core_layers *l)
 static json_t *vm_json(const struct core_state *st, const struct core_vm *vm)
 {
 	const struct core_vm_config *c = &vm->config;
+	json_t *json = settings_add(CORE_SCOPE_VM, c, json_pack("{s:s s:o}", "name", c->name, "uuid", uuid_json(c->uuid)));
 
-	return json_pack("{s:s s:o s:I s:i s:s s:s s:s s:o s:o s:o s:o* s:o*}", "name", c->name, "uuid",
-			 uuid_json(c->uuid), "memory_mib", (json_int_t)c->memory_mib, "cpus", c->cpus,
-			 "kernel", c->kernel, "initrd", c->initrd, "append", c->append, "disks",
-			 disks_json(st, c), "nets", cd_config_nets(c), "policy",
-			 cd_policy_json(st, &vm->policy), "display", c->options & CORE_VM_DISPLAY ? json_true() : NULL, "layers",
-			 layers_json(&vm->layers));
+	json_object_update_new(json, json_pack("{s:o s:o s:o s:o*}", "disks", disks_json(st, c), "nets", cd_config_nets(c), "policy",
+					       cd_policy_json(st, &vm->policy), "layers", layers_json(&vm->layers)));
+	return json;
 }
 
 /* Only what is no secret: those are in files of the nodes. */

@@ -21,20 +21,6 @@ static bool number_read(const struct core_field *f, const json_t *value, void *o
 	return true;
 }
 
-static bool choice_read(const struct core_field *f, const char *text, void *object)
-{
-	for (size_t i = 0; i < strlen(f->choices); i++) {
-		const char *name;
-		size_t len = core_field_choice(f, i, &name);
-
-		if (len && len == strlen(text) && !strncmp(name, text, len)) {
-			core_field_put(f, object, i);
-			return true;
-		}
-	}
-	return false;
-}
-
 static bool nodes_read(const struct core_state *st, const struct core_field *f, const json_t *list,
 		       void *object, const char **ret_unknown)
 {
@@ -136,7 +122,7 @@ static bool value_read(const struct core_state *st, const struct core_field *f, 
 		core_field_put(f, object, json_is_true(value));
 		return json_is_boolean(value);
 	case CORE_FIELD_CHOICE:
-		return text && choice_read(f, text, object);
+		return text && core_field_choose(f, text, object);
 	case CORE_FIELD_NODE_SET:
 	case CORE_FIELD_NODE_LIST:
 		return nodes_read(st, f, value, object, ret_unknown);

@@ -332,7 +332,7 @@ static json_t *rest_make(const json_t *config, const json_t *volumes, const json
 		owners_cut(json_object_get(copy, "policy"), "preferred", nodes);
 		owners_cut(json_object_get(copy, "policy"), "possible", nodes);
 		if (lacks)
-			json_array_append_new(missing, json_sprintf("vm %s: needs volume %s", ctl_text(vm, "name"), lacks));
+			json_array_append_new(missing, json_sprintf("VM %s: needs volume %s", ctl_text(vm, "name"), lacks));
 		else
 			json_array_append(vms, copy);
 		json_decref(copy);

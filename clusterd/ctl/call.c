@@ -106,7 +106,7 @@ int ctl_reply_error(const struct ctl *ctl, const json_t *reply)
 	return ctl_error(ctl, code_of(code), code, "%s", ctl_text(reply, "error"));
 }
 
-static int connect_once(struct ctl *ctl)
+int ctl_connect(struct ctl *ctl)
 {
 	int rc = ctl->client ? 0 : cd_ipc_client_connect(NULL, CONNECT_MS, &ctl->client);
 
@@ -125,7 +125,7 @@ static int connect_once(struct ctl *ctl)
 int ctl_call(struct ctl *ctl, json_t *request, int timeout_ms, json_t **ret_reply)
 {
 	json_t *reply = NULL;
-	int rc = connect_once(ctl);
+	int rc = ctl_connect(ctl);
 
 	if (rc != CTL_OK) {
 		json_decref(request);

@@ -9,6 +9,7 @@
 #include "clusterd/core/core.h"
 #include "clusterd/core/vm/settings/fields.h"
 #include "clusterd/ctl/parse.h"
+#include "clusterd/ctl/settings/device.h"
 #include "clusterd/ctl/task.h"
 #include "clusterd/vms/console.h"
 
@@ -38,6 +39,12 @@ struct ctl_command {
 	const char *request, *members; /* for ctl_change_named(); else NULL and "" */
 };
 
+#define CTL_HARDWARE_MEMBER(tag, member, ...) const char *member;
+/* The values of the hardware options; NULL: not given. */
+struct ctl_hardware {
+	CORE_VM_FIELDS(CTL_HARDWARE_MEMBER, CORE_FIELD_SKIP)
+};
+
 /* The command line.  Strings are borrowed from argv. */
 struct ctl {
 	bool json, no_wait, force, drain, failback, live, quick, follow, tty, plan, raise;
@@ -52,7 +59,8 @@ struct ctl {
 	unsigned n_tags;
 	bool background;
 	json_t *task_policy; /* of an import task; takes the place of the policy options */
-	const char *address, *token, *name, *lun, *memory, *cpus, *kernel, *initrd, *append, *firmware, *cdrom, *boot, *to;
+	const char *address, *token, *name, *lun, *firmware, *cdrom, *boot, *to;
+	struct ctl_hardware hardware;
 	const char *token_ms, *since, *report, *scratch, *if_unchanged, *iops, *mbps, *passphrase_file, *command, *reboot;
 	const char *agent, *secret_file, *level, *off_time, *delay;
 	const char *with, *possible, *start_time, *stop_time, *monitor_time, *every, *after[CORE_AFTER_MAX];
@@ -70,6 +78,8 @@ struct ctl {
 };
 
 /* ---- call.c ---- */
+/* Unless connected already.  An exit code; an error is shown. */
+int ctl_connect(struct ctl *ctl);
 /*
  * Sends request (taken over) and waits for the reply.  CTL_OK with *ret_reply, else an exit code after the
  * error was shown.
@@ -260,6 +270,8 @@ json_t *ctl_list(const char *text);
 extern const char *const ctl_policy_options[CTL_POLICY_OPTIONS];
 /* Adds "policy" to the request if one was named; an exit code, after the error was shown. */
 int ctl_policy_request(const struct ctl *ctl, json_t *request);
+/* The same for the hardware options that take a value. */
+int ctl_hardware_request(const struct ctl *ctl, json_t *request);
 
 /* ---- show.c ---- */
 void ctl_show_status(const json_t *status);

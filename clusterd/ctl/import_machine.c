@@ -51,7 +51,7 @@ static void size_set(struct import *im)
 	json_int_t memory = ctl_number(im->vm, "memory_mib"), cpus = ctl_number(im->vm, "cpus");
 	struct ctl *ctl = im->ctl;
 
-	if (cpus > CL_VM_CPUS_MAX && !ctl->cpus) {
+	if (cpus > CL_VM_CPUS_MAX && !ctl->hardware.cpus) {
 		import_line(im, "left_out", "%lld of %lld vCPUs: the maximum is %u",
 			    cpus - CL_VM_CPUS_MAX, cpus, CL_VM_CPUS_MAX);
 		cpus = CL_VM_CPUS_MAX;
@@ -59,8 +59,8 @@ static void size_set(struct import *im)
 	(void)snprintf(im->memory, sizeof(im->memory), "%lldM",
 		       memory ? memory : MEMORY_DEFAULT_MIB);
 	(void)snprintf(im->cpus, sizeof(im->cpus), "%lld", cpus ? cpus : 1);
-	ctl->memory = ctl->memory ? ctl->memory : im->memory;
-	ctl->cpus = ctl->cpus ? ctl->cpus : im->cpus;
+	ctl->hardware.memory_mib = ctl->hardware.memory_mib ? ctl->hardware.memory_mib : im->memory;
+	ctl->hardware.cpus = ctl->hardware.cpus ? ctl->hardware.cpus : im->cpus;
 }
 
 static void firmware_set(struct import *im, const json_t *boot_disk)
@@ -135,21 +135,22 @@ static const char *mac_holder(const struct import *im, const char *mac)
 /* The n-th --net is the n-th NIC of the description. */
 static void nic_connect(struct import *im, size_t index, const json_t *nic)
 {
-	const char *mac = ctl_text(nic, "mac"), *holder = mac_holder(im, mac), *why;
+	const char *mac = ctl_text(nic, "mac"), *holder = mac_holder(im, mac);
+	char why[CTL_WHY_MAX];
 	json_int_t mtu = ctl_number(nic, "mtu");
-	struct ctl_net net;
+	struct core_net net;
 
-	if (ctl_net_parse(im->ctl->nets[index], &net, &why) < 0)
+	if (ctl_net_parse(im->ctl->nets[index], &net, why) < 0)
 		return; /* reported with the other options */
 	if (ctl_text(nic, "vlan")[0])
 		import_line(im, "left_out",
 			    "VLAN %s of NIC %zu: its frames are untagged on bridge %s, so that "
 			    "bridge must carry this VLAN",
-			    ctl_text(nic, "vlan"), index + 1, net.name);
+			    ctl_text(nic, "vlan"), index + 1, net.network);
 	if (mtu >= CL_MTU_MIN && mtu != 1500 && !net.mtu)
 		import_line(im, "left_out", "the MTU %lld of NIC %zu: see mtu= of --net", mtu,
 			    index + 1);
-	if (!mac[0] || net.mac[0])
+	if (!mac[0] || strstr(im->ctl->nets[index], ",mac="))
 		return;
 	if (holder) {
 		import_line(

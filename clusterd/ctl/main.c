@@ -58,6 +58,7 @@ static int usage(int argc, char **argv)
 /* A text or a flag of struct ctl. */
 #define TEXT(name, field) { name, required_argument, offsetof(struct ctl, field) }
 #define FLAG(name, field) { name, no_argument, offsetof(struct ctl, field) }
+#define HARDWARE(tag, member, type, key, option, ...) CORE_IF_VALUE_##type(TEXT(option, hardware.member), )
 
 static const struct {
 	const char *name;
@@ -68,9 +69,9 @@ static const struct {
 	TEXT("address", address), TEXT("token", token),	      TEXT("token-ms", token_ms),
 	TEXT("name", name),	  FLAG("drain", drain),	      FLAG("failback", failback),
 	FLAG("shutdown", shutdown), FLAG("keep-out", keep_out), FLAG("unfence", unfence),
-	TEXT("lun", lun),	  FLAG("import", import),     FLAG("force", force),	      TEXT("memory", memory),
-	TEXT("cpus", cpus),	  TEXT("kernel", kernel),     TEXT("initrd", initrd),
-	TEXT("append", append),	  TEXT("to", to),	      FLAG("live", live),
+	TEXT("lun", lun),	  FLAG("import", import),     FLAG("force", force),
+	CORE_VM_FIELDS(HARDWARE, CORE_FIELD_SKIP)
+	TEXT("to", to),	      FLAG("live", live),
 	FLAG("quick", quick),	  FLAG("follow", follow),     TEXT("since", since),
 	FLAG("plan", plan),	  FLAG("raise", raise),	      FLAG("keep-disks", keep_disks), FLAG("keep", keep_disks),
 	FLAG("paths", paths),	  TEXT("report", report),	      TEXT("scratch", scratch),

@@ -9,7 +9,6 @@
 
 #include "common/cl_types.h"
 
-#define CTL_PATH_MAX 256u
 #define CTL_WORD_MAX 40u
 
 /* cl_size_parse() in bytes. */
@@ -21,31 +20,6 @@ int ctl_number_parse(const char *text, uint64_t min, uint64_t max, uint64_t *ret
 int ctl_quantity_parse(const char *text, const char *unit, uint64_t min, uint64_t max, uint64_t *ret_value);
 /* cl_duration_parse() */
 int ctl_period_parse(const char *text, uint64_t default_ms, uint64_t *ret_ms);
-
-struct ctl_disk {
-	char volume[CL_NAME_MAX];
-	char path[CTL_PATH_MAX];
-	uint64_t size_bytes; /* 0: not given */
-	bool readonly;
-	uint64_t iops, mbps; /* 0: not given */
-	bool nvram; /* UEFI's variables */
-};
-
-#define CTL_IOPS_MAX 10000000u
-#define CTL_MBPS_MAX 1000000u
-
-/* "VOLUME/PATH[,size=SIZE|,readonly|,nvram][,iops=N][,mbps=N]"; a leading /clusterstorage/ is allowed. 0 or -EINVAL with
- * what is wrong. */
-int ctl_disk_parse(const char *text, struct ctl_disk *ret_disk, const char **ret_why);
-
-struct ctl_net {
-	char name[CL_NAME_MAX];
-	char mac[18]; /* "" if not given */
-	uint64_t mtu, queues; /* 0 if not given */
-};
-
-/* "SWITCH[,mac=52:54:00:12:34:56][,mtu=9000][,queues=2]", in any order */
-int ctl_net_parse(const char *text, struct ctl_net *ret_net, const char **ret_why);
 
 /*
  * The number of letters to insert, delete, change or swap with their neighbour that turns a into b.  Words of more

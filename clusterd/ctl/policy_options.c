@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A VM's policy on the command line, for `vm create` and `vm set`.  Spelling only:
+ * A VM's policy and hardware on the command line, for `vm create` and `vm set`.  Spelling only:
  * clusterd decides what is allowed.
  */
 #include <stdio.h>
@@ -78,8 +78,8 @@ static json_t *number(const struct core_field *f, const char *text)
 
 	/* A size without a unit counts bytes. */
 	if (f->unit && strcmp(f->unit, "MiB") == 0)
-		return ctl_size_parse(text, &n) == 0 && n >> 20 && n % (1u << 20) == 0 ? json_integer((json_int_t)(n >> 20)) : NULL;
-	if (ctl_quantity_parse(text, f->unit ? f->unit : "", f->nullable && f->min, INT64_MAX, &n) < 0)
+		return ctl_size_parse(text, &n) == 0 && (n >> 20 || f->required) && n % (1u << 20) == 0 ? json_integer((json_int_t)(n >> 20)) : NULL;
+	if (ctl_quantity_parse(text, f->unit ? f->unit : "", (f->nullable || f->required) && f->min, f->required ? f->max : INT64_MAX, &n) < 0)
 		return NULL;
 	return json_integer((json_int_t)n);
 }
@@ -112,6 +112,30 @@ static bool take(json_t *json, const struct core_field *f, const char *text)
 	return json_object_set_new(json, f->key, value(f, text)) == 0;
 }
 
+static int refuse(const struct ctl *ctl, const struct core_field *f, const char *text)
+{
+	if (f->required && !f->unit)
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.40s': allowed %llu to %llu", f->option, text, (unsigned long long)f->min,
+				 (unsigned long long)f->max);
+	return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.80s': expected %s%s", f->option, text, f->syntax,
+			 !cl_utf8_valid(text)	   ? " in UTF-8" :
+			 f->bit == CORE_SET_LIMIT  ? ", as 3/6h" :
+			 strstr(f->syntax, "TIME") ? (strcmp(f->unit, "ms") ? ", as 30s or 5m" : ", as 500ms or 10s") :
+			 strstr(f->syntax, "SIZE") ? ", a size as 512M or 1.5G, in whole MiB with a unit" : "");
+}
+
+#define GIVEN(tag, member, ...) [tag] = ctl->hardware.member,
+
+int ctl_hardware_request(const struct ctl *ctl, json_t *request)
+{
+	const char *const given[] = { CORE_VM_FIELDS(GIVEN, CORE_FIELD_SKIP) };
+
+	for (const struct core_field *f = core_fields(CORE_SCOPE_VM); f->tag; f++)
+		if (f->option && given[f->tag] && json_object_set_new(request, f->key, value(f, given[f->tag])) < 0)
+			return refuse(ctl, f, given[f->tag]);
+	return CTL_OK;
+}
+
 int ctl_policy_request(const struct ctl *ctl, json_t *request)
 {
 	json_t *policy = json_object();
@@ -123,11 +147,7 @@ int ctl_policy_request(const struct ctl *ctl, json_t *request)
 		if (!text || take(policy, f, text))
 			continue;
 		json_decref(policy);
-		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.80s': expected %s%s", f->option, text, f->syntax,
-				 !cl_utf8_valid(text)	   ? " in UTF-8" :
-				 f->bit == CORE_SET_LIMIT  ? ", as 3/6h" :
-				 strstr(f->syntax, "TIME") ? (strcmp(f->unit, "ms") ? ", as 30s or 5m" : ", as 500ms or 10s") :
-				 strstr(f->syntax, "SIZE") ? ", a size as 512M" : "");
+		return refuse(ctl, f, text);
 	}
 	if (ctl->task_policy)
 		json_object_update(policy, ctl->task_policy);

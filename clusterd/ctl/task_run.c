@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "clusterd/core/vm/settings/field.h"
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/tasks/confine.h"
@@ -80,9 +81,21 @@ static const char *word_add(char word[WORD_MAX], const json_t *object, const cha
 	if (ctl_number(object, key))
 		(void)snprintf(word + len, WORD_MAX - len, "%s%lld%s", prefix,
 			       (long long)ctl_number(object, key), unit);
-	else if (ctl_text(object, key)[0])
+	else if (ctl_text(object, key)[0] || json_is_true(json_object_get(object, key)))
 		(void)snprintf(word + len, WORD_MAX - len, "%s%s", prefix, ctl_text(object, key));
 	return word[len] ? word : NULL;
+}
+
+static void nic_spell(char word[WORD_MAX], const json_t *nic)
+{
+	for (const struct core_field *f = core_fields(CORE_SCOPE_NIC); f->tag; f++) {
+		char prefix[CTL_WORD_MAX] = "";
+
+		if (f->option)
+			(void)snprintf(prefix, sizeof(prefix), ",%s%s", f->option,
+				       f->type == CORE_FIELD_BOOL ? "" : "=");
+		word_add(word, nic, f->key, prefix, "");
+	}
 }
 
 static void options_take(struct ctl *ctl, const json_t *request, struct options *options)
@@ -97,18 +110,13 @@ static void options_take(struct ctl *ctl, const json_t *request, struct options 
 	ctl->display = json_is_true(json_object_get(request, "display"));
 	ctl->no_display = json_is_false(json_object_get(request, "display"));
 	ctl->task_policy = json_object_get(request, "policy");
-	ctl->memory = word_add(options->memory, request, "memory_mib", "", "M");
-	ctl->cpus = word_add(options->cpus, request, "cpus", "", "");
+	ctl->hardware.memory_mib = word_add(options->memory, request, "memory_mib", "", "M");
+	ctl->hardware.cpus = word_add(options->cpus, request, "cpus", "", "");
 	ctl->cloud_init = memory_file(ctl_text(request, "user_data"), options->user_data);
 	ctl->network_config =
 		memory_file(ctl_text(request, "network_config"), options->network_config);
 	for (size_t i = 0; i < json_array_size(nets) && i < CTL_NETS_MAX; i++) {
-		const json_t *net = json_array_get(nets, i);
-
-		word_add(options->nets[i], net, "switch", "", "");
-		word_add(options->nets[i], net, "mac", ",mac=", "");
-		word_add(options->nets[i], net, "mtu", ",mtu=", "");
-		word_add(options->nets[i], net, "queues", ",queues=", "");
+		nic_spell(options->nets[i], json_array_get(nets, i));
 		ctl->nets[ctl->n_nets++] = options->nets[i];
 	}
 	if (nets && !ctl->n_nets)

@@ -61,7 +61,7 @@ int ctl_task_submit_import(struct ctl *ctl)
 
 	if (!ctl->name || !ctl->volume)
 		return ctl_usage_error(ctl, "an import task needs --name and --volume");
-	if (ctl->plan || ctl->scratch || ctl->cdrom || ctl->kernel || ctl->n_disks)
+	if (ctl->plan || ctl->scratch || ctl->cdrom || ctl->hardware.kernel || ctl->n_disks)
 		return ctl_usage_error(ctl, "an import task does not take --plan, --scratch, "
 					    "--cdrom, --kernel or --disk");
 	create.argv[0] = ctl->name;
@@ -73,9 +73,9 @@ int ctl_task_submit_import(struct ctl *ctl)
 	/* The source's description takes the place of the defaults of `vm create`. */
 	json_object_del(request, "kernel");
 	json_object_del(request, "disks");
-	if (!ctl->memory)
+	if (!ctl->hardware.memory_mib)
 		json_object_del(request, "memory_mib");
-	if (!ctl->cpus)
+	if (!ctl->hardware.cpus)
 		json_object_del(request, "cpus");
 	if (json_object_update_new(request, json_pack("{s:s s:s s:s s:s* s:b}", "do", "vm-import",
 						      "source", ctl->argv[0], "volume", ctl->volume,

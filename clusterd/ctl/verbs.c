@@ -3,6 +3,7 @@
  * The commands.  Each turns its arguments and options into a request and shows the reply.
  * Only the spelling is checked here; clusterd decides what is allowed.
  */
+#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -426,8 +427,17 @@ static json_t *find(const json_t *status, const char *list, const char *name)
 
 int ctl_vm_get(struct ctl *ctl, const char *name, json_t **ret_status, json_t **ret_vm)
 {
-	int rc = member_status_get(ctl, ret_status);
+	int rc = ctl_connect(ctl);
 
+	if (rc != CTL_OK)
+		return rc;
+	/* An older clusterd refuses `vm`.  The full request also reports every error. */
+	if (ctl_ask(ctl, json_pack("{s:s s:s*}", "do", "status", "vm", name), QUESTION_MS, ret_status) == -ETIMEDOUT)
+		return ctl_error(ctl, CTL_TIMEOUT, "ETIMEDOUT", "clusterd did not answer within %d s", QUESTION_MS / 1000);
+	if (!json_object_get(*ret_status, "level")) {
+		json_decref(*ret_status);
+		rc = member_status_get(ctl, ret_status);
+	}
 	if (rc != CTL_OK)
 		return rc;
 	*ret_vm = find(*ret_status, "vms", name);

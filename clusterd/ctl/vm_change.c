@@ -3,29 +3,38 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "clusterd/config/field_json.h"
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/task.h"
+#include "common/cl_text.h"
 #include "common/cl_units.h"
+
+/* Defaults are left out, because an older clusterd refuses members that it does not know. */
+static json_t *given_add(enum core_scope scope, const void *device, json_t *json)
+{
+	for (const struct core_field *f = core_fields(scope); f->tag; f++)
+		if (f->key && !core_field_is_default(f, device))
+			json_object_set_new(json, f->key, cd_setting_json(NULL, f, device));
+	return json;
+}
 
 /* A disk as a request has it, with what comes besides; NULL: the user knows why. */
 static json_t *disk_json(const struct ctl *ctl, const char *option, const char *text, bool cdrom)
 {
-	struct ctl_disk disk;
-	const char *why;
-	json_t *json;
+	char volume[CL_NAME_MAX], why[CTL_WHY_MAX];
+	struct core_disk disk;
 
-	if (ctl_disk_parse(text, &disk, &why) < 0 || (cdrom && (disk.size_bytes || disk.nvram))) {
+	if (ctl_disk_parse(text, volume, &disk, why) < 0 || (cdrom && (disk.size_bytes || disk.role))) {
 		(void)ctl_error(ctl, CTL_USAGE, "EINVAL", "%s '%.120s': %s", option, text, cdrom ? "expected VOLUME/PATH of an ISO" : why);
 		return NULL;
 	}
-	json = json_pack("{s:s s:s s:I s:o* s:o* s:o* s:o* s:o* s:o*}", "volume", disk.volume, "path", disk.path, "size",
-			 (json_int_t)disk.size_bytes, "readonly", disk.readonly ? json_true() : NULL, "iops",
-			 disk.iops ? json_integer((json_int_t)disk.iops) : NULL, "mbps",
-			 disk.mbps ? json_integer((json_int_t)disk.mbps) : NULL, "nvram", disk.nvram ? json_true() : NULL, "cdrom",
-			 cdrom ? json_true() : NULL, "first", cdrom && ctl->boot && strcmp(ctl->boot, "cdrom") == 0 ? json_true() : NULL);
-	if (!json)
+	if (!cl_utf8_valid(disk.path)) {
 		(void)ctl_usage_error(ctl, "a disk's path is not UTF-8 text");
-	return json;
+		return NULL;
+	}
+	return given_add(CORE_SCOPE_DISK, &disk,
+			 json_pack("{s:s s:o* s:o* s:o*}", "volume", volume, "nvram", disk.role ? json_true() : NULL, "cdrom",
+				   cdrom ? json_true() : NULL, "first", cdrom && ctl->boot && strcmp(ctl->boot, "cdrom") == 0 ? json_true() : NULL));
 }
 
 static int disks_request(struct ctl *ctl, json_t *request)
@@ -45,20 +54,18 @@ static int disks_request(struct ctl *ctl, json_t *request)
 static int nets_request(struct ctl *ctl, json_t *request)
 {
 	json_t *nets = json_array();
-	const char *why;
+	char why[CTL_WHY_MAX];
 
 	json_object_set_new(request, "nets", nets);
 	if (ctl->n_nets == 1 && strcmp(ctl->nets[0], "none") == 0)
 		return CTL_OK;
 	for (unsigned i = 0; i < ctl->n_nets; i++) {
-		struct ctl_net net;
+		struct core_net net;
 
-		if (ctl_net_parse(ctl->nets[i], &net, &why) < 0)
+		if (ctl_net_parse(ctl->nets[i], &net, why) < 0)
 			return ctl_error(ctl, CTL_USAGE, "EINVAL", "--net '%.120s': %s",
 					 ctl->nets[i], why);
-		json_array_append_new(nets, json_pack("{s:s s:s s:o* s:o*}", "switch", net.name, "mac", net.mac, "mtu",
-						      net.mtu ? json_integer((json_int_t)net.mtu) : NULL, "queues",
-						      net.queues ? json_integer((json_int_t)net.queues) : NULL));
+		json_array_append_new(nets, given_add(CORE_SCOPE_NIC, &net, json_object()));
 	}
 	return CTL_OK;
 }
@@ -66,27 +73,12 @@ static int nets_request(struct ctl *ctl, json_t *request)
 /* The machine as far as options name it. */
 static int machine_request(struct ctl *ctl, json_t *request)
 {
-	const struct {
-		const char *key, *value;
-	} texts[] = { { "kernel", ctl->kernel }, { "initrd", ctl->initrd }, { "append", ctl->append }, { "firmware", ctl->firmware } };
-	uint64_t memory, cpus;
-
 	if (ctl->boot && (!ctl->cdrom || (strcmp(ctl->boot, "cdrom") != 0 && strcmp(ctl->boot, "disk") != 0)))
 		return ctl_usage_error(ctl, "--boot: expected disk or cdrom, together with --cdrom");
-	if (ctl->memory && (ctl_size_parse(ctl->memory, &memory) < 0 || memory % (1 << 20)))
-		return ctl_error(ctl, CTL_USAGE, "EINVAL",
-				 "--memory '%.40s': expected whole MiB with a unit, as 256M or 1.5G", ctl->memory);
-	if (ctl->memory)
-		json_object_set_new(request, "memory_mib", json_integer((json_int_t)(memory >> 20)));
-	if (ctl->cpus && ctl_number_parse(ctl->cpus, 1, CL_VM_CPUS_MAX, &cpus) < 0)
-		return ctl_error(ctl, CTL_USAGE, "EINVAL", "--cpus '%.40s': allowed 1 to %u",
-				 ctl->cpus, CL_VM_CPUS_MAX);
-	if (ctl->cpus)
-		json_object_set_new(request, "cpus", json_integer((json_int_t)cpus));
-	for (unsigned i = 0; i < CL_ARRAY_LEN(texts); i++)
-		if (texts[i].value && json_object_set_new(request, texts[i].key,
-							  json_string(strcmp(texts[i].value, "none") ? texts[i].value : "")) < 0)
-			return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s is not UTF-8 text", texts[i].key);
+	if (ctl_hardware_request(ctl, request) != CTL_OK)
+		return CTL_USAGE;
+	if (ctl->firmware && json_object_set_new(request, "firmware", json_string(ctl->firmware)) < 0)
+		return ctl_usage_error(ctl, "--firmware is not UTF-8 text");
 	if (ctl->display && ctl->no_display)
 		return ctl_usage_error(ctl, "--display and --no-display exclude each other");
 	if (ctl->display || ctl->no_display)
@@ -143,20 +135,29 @@ static int step_add(json_t *steps, const char *option, const char *verb, const c
 
 static int cdrom_step(struct ctl *ctl, const char *name, json_t *steps)
 {
-	json_t *status, *vm, *disk, *request = NULL;
+	bool eject = strcmp(ctl->cdrom, "none") == 0, pending;
+	json_auto_t *iso = eject ? json_object() : disk_json(ctl, "--cdrom", ctl->cdrom, true);
+	json_auto_t *old = NULL;
+	json_t *status, *vm, *disk;
+	int rc = iso ? ctl_vm_get(ctl, name, &status, &vm) : CTL_USAGE;
 	size_t i;
-	int rc;
 
-	if (strcmp(ctl->cdrom, "none") != 0)
-		return step_add(steps, "--cdrom", "vm-disk-add", name, disk_json(ctl, "--cdrom", ctl->cdrom, true));
-	rc = ctl_vm_get(ctl, name, &status, &vm);
 	if (rc != CTL_OK)
 		return rc;
 	json_array_foreach(json_object_get(vm, "disks"), i, disk)
 		if (json_is_true(json_object_get(disk, "cdrom")))
-			request = json_pack("{s:o s:b}", "disk", json_sprintf("%s/%s", ctl_text(disk, "volume"), ctl_text(disk, "path")), "keep_disks", 1);
+			old = json_pack("{s:o s:b}", "disk", json_sprintf("%s/%s", ctl_text(disk, "volume"), ctl_text(disk, "path")), "keep_disks", 1);
+	pending = json_object_get(json_object_get(vm, "pending"), "cdrom");
+	if (eject && !old && !pending)
+		rc = ctl_error(ctl, CTL_FAILED, "ENOENT", "VM %s has no CD", name);
+	else if (ctl_number(status, "level") < CORE_LEVEL_R3 || strchr(ctl->cdrom, ','))
+		rc = step_add(steps, "--cdrom", eject ? "vm-disk-remove" : "vm-disk-add", name, json_incref(eject ? old : iso));
+	else {
+		json_object_del(iso, "cdrom");
+		rc = step_add(steps, "--cdrom", "vm-cdrom", name, json_incref(iso));
+	}
 	json_decref(status);
-	return request ? step_add(steps, "--cdrom", "vm-disk-remove", name, request) : ctl_error(ctl, CTL_FAILED, "ENOENT", "VM %s has no CD", name);
+	return rc;
 }
 
 static int steps_build(struct ctl *ctl, const char *name, json_t *steps)
@@ -194,6 +195,7 @@ static int steps_build(struct ctl *ctl, const char *name, json_t *steps)
 static int steps_run(struct ctl *ctl, const char *name, const json_t *steps)
 {
 	char error[512], applied[400] = "";
+	json_t *status, *vm;
 	const json_t *step;
 	size_t i;
 
@@ -207,7 +209,10 @@ static int steps_run(struct ctl *ctl, const char *name, const json_t *steps)
 	}
 	if (ctl->json)
 		return ctl_json(json_pack("{s:b s:i s:s s:s}", "ok", 1, "job", 0, "state", "done", "text", ""));
-	printf("VM %s changed\n", name);
+	if (ctl_vm_get(ctl, name, &status, &vm) != CTL_OK)
+		return CTL_FAILED;
+	printf("VM %s changed%s\n", name, json_object_size(json_object_get(vm, "pending")) ? "; changes are pending until the next cold start" : "");
+	json_decref(status);
 	return CTL_OK;
 }
 
@@ -280,7 +285,7 @@ int ctl_vm_disk_limit(struct ctl *ctl)
 	const struct {
 		const char *key, *text, *unit;
 		uint64_t max;
-	} limits[] = { { "iops", ctl->iops, "IOPS", CTL_IOPS_MAX }, { "mbps", ctl->mbps, "MB/s", CTL_MBPS_MAX } };
+	} limits[] = { { "iops", ctl->iops, "IOPS", CORE_IOPS_MAX }, { "mbps", ctl->mbps, "MB/s", CORE_MBPS_MAX } };
 	const char *name = ctl_name_arg(ctl, 0);
 	json_t *request;
 	uint64_t n;
@@ -326,19 +331,20 @@ int ctl_limit_get(const struct ctl *ctl, uint32_t *ret_mbps)
 
 int ctl_vm_move_disk(struct ctl *ctl)
 {
-	const char *name = ctl_name_arg(ctl, 0), *why;
+	const char *name = ctl_name_arg(ctl, 0);
+	char volume[CL_NAME_MAX], why[CTL_WHY_MAX];
 	uint32_t mbps;
-	struct ctl_disk to;
+	struct core_disk to;
 
 	if (!name)
 		return CTL_USAGE;
 	if (ctl_limit_get(ctl, &mbps) != CTL_OK)
 		return CTL_USAGE;
-	if (ctl_disk_parse(ctl->argv[2], &to, &why) < 0)
+	if (ctl_disk_parse(ctl->argv[2], volume, &to, why) < 0)
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "'%.120s': %s", ctl->argv[2], why);
-	if (to.size_bytes || to.readonly || to.nvram || to.iops || to.mbps)
+	if (strchr(ctl->argv[2], ','))
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "'%.120s': expected VOLUME/PATH alone", ctl->argv[2]);
 	return disk_change(ctl, json_pack("{s:s s:s s:s s:s s:s s:b s:I}", "do", "vm-move-disk", "name", name, "disk", disk_arg(ctl),
-					  "volume", to.volume, "path", to.path, "keep_disks", ctl->keep_disks, "mbps",
+					  "volume", volume, "path", to.path, "keep_disks", ctl->keep_disks, "mbps",
 					  (json_int_t)mbps));
 }

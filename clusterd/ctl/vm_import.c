@@ -224,7 +224,7 @@ static void plan_show(struct import *im)
 
 	if (!ctl->json) {
 		show(im, json_sprintf("VM %s: %s memory, %s vCPUs, %s%s", im->name,
-				      ctl->memory, ctl->cpus,
+				      ctl->hardware.memory_mib, ctl->hardware.cpus,
 				      ctl->firmware && strcmp(ctl->firmware, "uefi") == 0 ? "UEFI"
 											  : "BIOS",
 				      ctl->display ? ", display" : ""));

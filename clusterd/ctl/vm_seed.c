@@ -45,8 +45,8 @@ static int seed_build(const struct ctl *ctl, struct seed *seed)
 	CL_CLEANUP_FREE char *data = NULL, *network = NULL;
 	char meta[2 * CL_NAME_MAX + 64];
 	struct ctl_seed_file files[] = { { "user-data", NULL, 0 }, { "meta-data", meta, 0 }, { "network-config", NULL, 0 } };
-	struct ctl_disk first;
-	const char *why;
+	struct core_disk first;
+	char volume[CL_NAME_MAX], why[CTL_WHY_MAX];
 	int rc;
 
 	seed->target[0] = '\0';
@@ -54,7 +54,7 @@ static int seed_build(const struct ctl *ctl, struct seed *seed)
 		return ctl_usage_error(ctl, "--network-config requires --cloud-init");
 	if (!ctl->cloud_init || !ctl->argc || !cl_name_valid(ctl->argv[0]))
 		return CTL_OK; /* the request says what is wrong with the name */
-	if (!ctl->n_disks || ctl_disk_parse(ctl->disks[0], &first, &why) < 0 || ctl->n_disks == CTL_DISKS_MAX)
+	if (!ctl->n_disks || ctl_disk_parse(ctl->disks[0], volume, &first, why) < 0 || ctl->n_disks == CTL_DISKS_MAX)
 		return ctl_usage_error(ctl, "--cloud-init needs a --disk with an operating system");
 	rc = file_take(ctl, "cloud-init", ctl->cloud_init, &files[0], &data);
 	if (rc == CTL_OK && ctl->network_config)
@@ -65,8 +65,8 @@ static int seed_build(const struct ctl *ctl, struct seed *seed)
 	if (ctl_seed_build(seed->image, files, network ? 3 : 2) < 0)
 		return ctl_error(ctl, CTL_FAILED, "EFBIG", "--cloud-init %.300s%s: too large; allowed: 1000 KiB in all", ctl->cloud_init,
 				 network ? " and --network-config" : "");
-	snprintf(seed->disk, sizeof(seed->disk), "%s/%s-seed.img,readonly", first.volume, ctl->argv[0]);
-	cd_path(seed->target, PATH_MAX, CD_DIR_STORAGE, "%s/%s-seed.img", first.volume, ctl->argv[0]);
+	snprintf(seed->disk, sizeof(seed->disk), "%s/%s-seed.img,readonly", volume, ctl->argv[0]);
+	cd_path(seed->target, PATH_MAX, CD_DIR_STORAGE, "%s/%s-seed.img", volume, ctl->argv[0]);
 	if (access(seed->target, F_OK) == 0)
 		return ctl_error(ctl, CTL_FAILED, "EIO", "%s: %s", seed->target, strerror(EEXIST));
 	return CTL_OK;

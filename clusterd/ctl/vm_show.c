@@ -186,6 +186,8 @@ static void pending_rows(struct sheet *s)
 
 	settings_rows(s, CORE_SCOPE_VM, pending, NULL);
 	settings_rows(s, CORE_SCOPE_POLICY, pending, NULL);
+	text_row(s, "Firmware", pending, "firmware");
+	text_row(s, "CD", pending, "cdrom");
 	nic_rows(s, nics);
 	if (nics && !json_array_size(nics))
 		add(s, "none");

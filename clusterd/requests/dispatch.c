@@ -9,6 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "clusterd/core/explain/reason_code.h"
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/tokens.h"
 #include "clusterd/admission/admission.h"
@@ -339,12 +340,12 @@ static void do_why(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	if (core_why(cd_state(cd), kind, name, text, 32768) < 0)
 		cd_ipc_reply_error(call, ENOENT, "there is no %s %s", object, name);
 	else
-		cd_ipc_reply(call, json_pack("{s:b s:s s:s s:s* s:s s:s}", "ok", 1, "object", object,
+		cd_ipc_reply(call, json_pack("{s:b s:s s:s s:s* s:s s:s s:s}", "ok", 1, "object", object,
 					     "name", name, "here",
 					     kind == CORE_OBJECT_VOLUME ?
 						     path_text(cd, name, path, sizeof(path)) :
 						     here_text(cd, kind, name),
-					     "text", text, "missing", missing));
+					     "text", text, "missing", missing, "reason_code", core_why_code(cd_state(cd), kind, name)));
 	free(text);
 }
 

@@ -23,6 +23,7 @@
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
+#include "common/cl_ctl_limits.h"
 #include "common/cl_log.h"
 
 #define DOOR_USER     "holdfast-console"
@@ -274,8 +275,10 @@ void cd_door_keep(struct cd *cd)
 	if (!door.server) {
 		cd_audit_log_start(cd);
 		rc = cl_ctl_server_new(path, 0600, on_request, cd, &door.server);
-		if (rc == 0)
+		if (rc == 0) {
+			cl_ctl_server_replies_raise(door.server);
 			rc = qb_loop_poll_add(cd->loop, QB_LOOP_MED, cl_ctl_server_fd(door.server), POLLIN, cd, on_readable);
+		}
 	}
 	if (rc == 0)
 		door.uid = user_find(DOOR_USER);

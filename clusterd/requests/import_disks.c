@@ -21,7 +21,7 @@ static bool report_missing(const struct cd_config_vm *vm, uint8_t disk, uint32_t
 	if (top >= 0 && faccessat(top, path, F_OK, 0) == 0)
 		return false;
 	json_array_append_new(warnings,
-			      json_sprintf("vm %s: disk file %s/%s %s", vm->config.name,
+			      json_sprintf("VM %s: disk file %s/%s %s", vm->config.name,
 					   vm->volume_names[disk], path,
 					   top >= 0 && errno == ENOENT
 						   ? "is missing, and is not created"
@@ -41,7 +41,7 @@ static void layers_report(const struct cd_config_vm *vm, uint8_t disk, json_t *w
 	}
 	if (cd_layers_check(vm->volume_names[disk], vm->config.disks[disk].path, known,
 			    vm->layers.count, error, sizeof(error)) == -EEXIST)
-		json_array_append_new(warnings, json_sprintf("vm %s: %s", vm->config.name, error));
+		json_array_append_new(warnings, json_sprintf("VM %s: %s", vm->config.name, error));
 }
 
 static bool is_layered(const struct core_disk *disk)
@@ -80,7 +80,7 @@ void cd_import_disks_check(const struct core_state *st, struct cd_config_vm *vm,
 		vm->layers = (struct core_layers_spec){ .last = vm->layers.last };
 		json_array_append_new(
 			warnings,
-			json_sprintf("vm %s: the files of its checkpoints no longer exist; "
+			json_sprintf("VM %s: the files of its checkpoints no longer exist; "
 				     "the VM is defined without checkpoints",
 				     vm->config.name));
 	}

@@ -3,6 +3,7 @@
 #ifndef CD_REQUEST_H
 #define CD_REQUEST_H
 
+#include "clusterd/core/vm/settings/field.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/requests/request_task.h"
@@ -49,6 +50,8 @@ void cd_vm_mac_free(const struct cd *cd, const char *vm, unsigned index, uint8_t
 int cd_vm_machine_read(const struct cd *cd, const json_t *request, struct core_command *cmd, char *error, size_t cap_bytes);
 /* Whether this node has what these fields (enum core_machine_field) name.  Blocks: for workers only. */
 int cd_vm_machine_check(const struct core_vm_config *vm, uint8_t set, char *error, size_t cap_bytes);
+/* A disk or a NIC from an object that has only settings of the table.  0 or -errno. */
+int cd_vm_device_read(const struct cd *cd, enum core_scope scope, json_t *json, void *device, char *error, size_t cap_bytes);
 void cd_request_vm_settings(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
@@ -64,6 +67,7 @@ void cd_request_vm_create(struct cd *cd, struct cd_ipc_call *call, const json_t 
 void cd_request_vm_check(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 /* Proposes cmd (borrowed), which makes a VM, if this node has the files and bridges that it names. */
 void cd_request_vm_propose(struct cd *cd, struct cd_ipc_call *call, const struct core_command *cmd);
+void cd_request_vm_cdrom(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_disk_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 /*
  * Asks the volume's owner whether the file may become a disk of the new VM vm.  0: yes; -EBUSY: it is another VM's disk,

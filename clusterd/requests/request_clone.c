@@ -52,7 +52,7 @@ void cd_request_vm_clone(struct cd *cd, struct cd_ipc_call *call, const json_t *
 	if (!to)
 		return;
 	if (!from) {
-		cd_ipc_reply_error(call, ENOENT, "vm %s: there is no such VM", name);
+		cd_ipc_reply_error(call, ENOENT, "VM %s: there is no such VM", name);
 		return;
 	}
 	cmd = cd_request_command(CORE_CMD_VM_CLONE);

@@ -537,6 +537,7 @@ static void import_next(struct import *im)
 		cmd->batch = im->id;
 		cmd->offset = im->len_bytes;
 		cmd->generation = im->digest;
+		cd_task_user_set(im->cd, im->call, cmd);
 		im->sent_bytes = im->len_bytes + 1;
 	}
 	cd_host_command(im->cd, cmd, PART_MS, import_answer, im);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/core/vm/settings/pending.h"
 #include "clusterd/requests/request.h"
 
 #define NVRAM_BYTES (1u << 20) /* OVMF needs 528 KiB */
@@ -42,28 +43,31 @@ void cd_request_vm_firmware(struct cd *cd, struct cd_ipc_call *call, const json_
 	const struct core_vm *vm = name ? core_vm_find(st, name, NULL) : NULL;
 	const struct core_disk *nvram = vm ? core_vm_nvram(&vm->config) : NULL;
 	bool uefi = strcmp(cd_field_text(request, "firmware"), "uefi") == 0, plan = json_is_true(json_object_get(request, "plan"));
+	struct core_vm_spec wanted;
 	struct core_command *cmd;
 
 	if (!name)
 		return;
-	if (!vm || vm->config.kernel[0] || !vm->config.disk_count || vm->config.disks[0].volume >= st->volume_count) {
-		cd_ipc_reply_error(call, vm ? EINVAL : ENOENT, "vm %s%s", name,
+	if (!vm || core_pending_config(vm, &wanted)->kernel[0] || !vm->config.disk_count || vm->config.disks[0].volume >= st->volume_count) {
+		cd_ipc_reply_error(call, vm ? EINVAL : ENOENT, "VM %s%s", name,
 				   !vm ? ": there is no such VM" : ": firmware applies only to VMs that boot a disk on a volume");
 		return;
 	}
 	if (json_object_size(request) != 3u + (json_object_get(request, "plan") != NULL)) {
-		cd_ipc_reply_error(call, EINVAL, "vm %s: firmware must be set alone; change other settings in a second command", name);
+		cd_ipc_reply_error(call, EINVAL, "VM %s: firmware must be set alone; change other settings in a second command", name);
 		return;
 	}
-	if (uefi == (nvram != NULL)) {
+	if (uefi == (nvram != NULL) && !vm->pending.media) {
 		cd_ipc_reply(call, json_pack("{s:b s:i s:s s:s}", "ok", 1, "job", 0, "state", "done", "text", "nothing to change"));
 		return;
 	}
-	cmd = cd_request_command(uefi ? CORE_CMD_DISK_ADD : CORE_CMD_DISK_REMOVE);
+	cmd = cd_request_command(st->level >= CORE_LEVEL_R3 ? CORE_CMD_VM_MEDIA : uefi ? CORE_CMD_DISK_ADD : CORE_CMD_DISK_REMOVE);
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
 	snprintf(cmd->vm.name, sizeof(cmd->vm.name), "%s", name);
 	if (uefi)
 		cd_nvram_add(cd, st->volumes[vm->config.disks[0].volume].name, cmd);
+	else if (cmd->kind == CORE_CMD_VM_MEDIA)
+		cmd->vm.disks[cmd->vm.disk_count++].role = CORE_DISK_NVRAM;
 	else
 		snprintf(cmd->disk, sizeof(cmd->disk), "%s/%s", st->volumes[nvram->volume].name, nvram->path);
 	core_command_mean(st, cmd);

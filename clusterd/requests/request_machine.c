@@ -37,16 +37,18 @@ static int setting_read(const struct cd *cd, const struct core_field *f, const j
 	return rc;
 }
 
-static int nic_read(const struct cd *cd, json_t *json, struct core_net *nic, char *error, size_t cap_bytes)
+int cd_vm_device_read(const struct cd *cd, enum core_scope scope, json_t *json, void *device, char *error, size_t cap_bytes)
 {
 	const json_t *value;
 	const char *key;
 
-	if (!json_object_get(json, "switch"))
-		return cd_check_fail(error, cap_bytes, -EINVAL, "expected an object with `switch`, the name of a bridge");
+	core_fields_default(scope, device);
+	for (const struct core_field *f = core_fields(scope); f->tag; f++)
+		if (f->required && !json_object_get(json, f->key))
+			return cd_check_fail(error, cap_bytes, -EINVAL, "expected an object with `%s`", f->key);
 	json_object_foreach(json, key, value) {
-		const struct core_field *f = core_field_find(CORE_SCOPE_NIC, key);
-		int rc = f ? setting_read(cd, f, value, nic, error, cap_bytes) :
+		const struct core_field *f = core_field_find(scope, key);
+		int rc = f ? setting_read(cd, f, value, device, error, cap_bytes) :
 			     cd_check_fail(error, cap_bytes, -EINVAL, "'%.40s' is not known; `vm-settings` lists the members", key);
 
 		if (rc < 0)
@@ -66,7 +68,7 @@ static int nets_read(const struct cd *cd, const json_t *nets, struct core_comman
 		return cd_check_fail(error, cap_bytes, -EINVAL, "more than %u NICs need functional level 9: clusterctl cluster level --raise", CORE_NETS_R2);
 	json_array_foreach(nets, i, net) {
 		char wrong[256];
-		int rc = nic_read(cd, net, &cmd->vm.nets[i], wrong, sizeof(wrong));
+		int rc = cd_vm_device_read(cd, CORE_SCOPE_NIC, net, &cmd->vm.nets[i], wrong, sizeof(wrong));
 
 		if (rc < 0)
 			return cd_check_fail(error, cap_bytes, rc, "NIC %zu: %s", i, wrong);
@@ -129,7 +131,7 @@ static void vm_set_done(struct cd_job *job)
 	struct vm_set *set = (struct vm_set *)job;
 
 	if (set->rc < 0)
-		cd_ipc_reply_error(set->call, -set->rc, "vm %s: %s", set->cmd->name, set->error);
+		cd_ipc_reply_error(set->call, -set->rc, "VM %s: %s", set->cmd->name, set->error);
 	else if (json_is_true(json_object_get(set->request, "plan")))
 		cd_request_plan(set->cd, set->call, set->cmd);
 	else

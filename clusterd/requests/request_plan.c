@@ -230,7 +230,7 @@ static bool sets(uint8_t kind)
 {
 	return kind == CORE_CMD_VM_SET || kind == CORE_CMD_VM_MACHINE || kind == CORE_CMD_DISK_ADD || kind == CORE_CMD_DISK_REMOVE ||
 	       kind == CORE_CMD_DISK_LIMIT || kind == CORE_CMD_CHECKPOINT_CREATE || kind == CORE_CMD_CHECKPOINT_APPLY ||
-	       kind == CORE_CMD_CHECKPOINT_DELETE || kind == CORE_CMD_DISK_MOVE;
+	       kind == CORE_CMD_CHECKPOINT_DELETE || kind == CORE_CMD_DISK_MOVE || kind == CORE_CMD_VM_MEDIA;
 }
 
 static void limits_step(const struct core_disk *have, const struct core_disk *want, json_t *steps)
@@ -255,6 +255,19 @@ static void move_steps(const struct ask *ask, const struct core_disk *disk, json
 	room_warn(ask, steps, ask->cmd.volume_names[0], disk->size_bytes);
 }
 
+static void medium_step(const struct core_vm *before, const struct core_vm *after, const struct core_disk *disk, json_t *steps)
+{
+	uint8_t bit = core_media_bit(disk->role);
+	const char *when = after->pending.media & bit ? "at the next cold start: " : "";
+
+	if (!when[0] && before->config.disk_count == after->config.disk_count && !after->op.step)
+		step_add(steps, "%s", before->pending.media & bit ? "the pending change is discarded" : "nothing to change");
+	else if (disk->path[0])
+		json_array_append_new(steps, json_sprintf("%sdisk %s is %s", when, disk->path, disk->size_bytes ? "created" : "attached"));
+	else
+		step_add(steps, core_disk_cdrom(disk->role) ? "%sthe CD is ejected; the ISO is kept" : "%sthe UEFI variables are deleted", when);
+}
+
 /* A machine, a disk or a policy that changes: nothing moves by it. */
 static json_t *vm_set_json(const struct ask *ask)
 {
@@ -275,6 +288,8 @@ static json_t *vm_set_json(const struct ask *ask)
 	cd_vm_machine_changes(&vm->config, &after->config, text, sizeof(text));
 	if (ask->cmd.kind == CORE_CMD_DISK_ADD)
 		step_add(steps, ask->cmd.vm.disks[0].size_bytes ? "disk %s is created" : "disk %s is attached", ask->cmd.vm.disks[0].path);
+	else if (ask->cmd.kind == CORE_CMD_VM_MEDIA)
+		medium_step(vm, after, &ask->cmd.vm.disks[0], steps);
 	else if (ask->cmd.kind == CORE_CMD_DISK_MOVE && gone < vm->config.disk_count)
 		move_steps(ask, &vm->config.disks[gone], steps);
 	else if (ask->cmd.kind == CORE_CMD_DISK_REMOVE && gone < vm->config.disk_count)

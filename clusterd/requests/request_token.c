@@ -59,6 +59,7 @@ void cd_request_token_create(struct cd *cd, struct cd_ipc_call *call, const json
 	CL_CLEANUP_FREE struct core_command *cmd =
 		command_new(cd, call, request, CORE_CMD_TOKEN_CREATE);
 	json_int_t days = json_integer_value(json_object_get(request, "days"));
+	json_int_t expires_ms = json_integer_value(json_object_get(request, "expires_ms"));
 	struct creation *c;
 
 	if (!cmd || !cd_request_quorate(cd, call))
@@ -66,6 +67,14 @@ void cd_request_token_create(struct cd *cd, struct cd_ipc_call *call, const json
 	if (json_object_get(request, "days") && (days < 1 || days > DAYS_MAX)) {
 		cd_ipc_reply_error(call, EINVAL, "days %lld: expected 1 to %d", (long long)days,
 				   DAYS_MAX);
+		return;
+	}
+	if (json_object_get(request, "expires_ms") &&
+	    (days || expires_ms <= (json_int_t)cl_clock_ms(CLOCK_REALTIME))) {
+		cd_ipc_reply_error(
+			call, EINVAL,
+			"expires_ms %lld: expected a future Unix time in ms, and no days",
+			(long long)expires_ms);
 		return;
 	}
 	c = calloc(1, sizeof(*c));
@@ -77,7 +86,8 @@ void cd_request_token_create(struct cd *cd, struct cd_ipc_call *call, const json
 		c->role = CD_ROLE_VIEWER;
 	cd_api_token_new(c->secret, cmd->token.hash);
 	cmd->token.role = (uint8_t)c->role;
-	cmd->token.expires_ms = days ? cl_clock_ms(CLOCK_REALTIME) + (uint64_t)days * DAY_MS : 0;
+	cmd->token.expires_ms =
+		days ? cl_clock_ms(CLOCK_REALTIME) + (uint64_t)days * DAY_MS : (uint64_t)expires_ms;
 	cd_task_user_set(cd, call, cmd);
 	cd_host_command(cd, cmd, 0, creation_done, c);
 }

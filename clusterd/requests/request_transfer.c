@@ -30,10 +30,10 @@ void cd_request_vm_offer(struct cd *cd, struct cd_ipc_call *call, const json_t *
 	if (!name)
 		return;
 	if (!vm) {
-		cd_ipc_reply_error(call, ENOENT, "vm %s: there is no such VM", name);
+		cd_ipc_reply_error(call, ENOENT, "VM %s: there is no such VM", name);
 		return;
 	}
-	if (vm->pending.set) {
+	if (vm->pending.set || vm->pending.media) {
 		cd_ipc_reply_error(call, EBUSY, "VM %s has pending settings: restart the VM, or discard them with `vm set --revert`", name);
 		return;
 	}
@@ -88,7 +88,7 @@ void cd_request_vm_expect(struct cd *cd, struct cd_ipc_call *call, const json_t 
 		return;
 	if (!entry_read(cd_field_text(request, "entry"), cmd) || strcmp(cmd->vm.name, name) != 0 ||
 	    !disks_place(cmd, volume, json_object_get(request, "disks"))) {
-		cd_ipc_reply_error(call, EBADMSG, "vm %s: the VM definition is not understood: is the other cluster of a newer release?", name);
+		cd_ipc_reply_error(call, EBADMSG, "VM %s: the VM definition is not understood: is the other cluster of a newer release?", name);
 		return;
 	}
 	/* Before it is proposed: a node of an older release could not decode the entry. */

@@ -94,6 +94,7 @@ void cd_request_propose_unchanged(struct cd *cd, struct cd_ipc_call *call, const
 	apply->batch = part->batch |= 1;
 	apply->offset = part->part_len;
 	apply->generation = digest;
+	cd_task_user_set(cd, call, apply);
 	batch = calloc(1, sizeof(*batch));
 	if (!batch)
 		abort();

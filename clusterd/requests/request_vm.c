@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * `vm-create` and `vm-disk-add`.  A new VM's configuration is checked field by field; a worker then checks what it names on
+ * `vm-create`, `vm-disk-add` and `vm-cdrom`.  A new VM's configuration is checked field by field; a worker then checks what it names on
  * this node (kernel, initrd, existing disks, bridges).  Whether the cluster accepts the VM is decided by the core.
  */
 #include "clusterd/requests/request.h"
@@ -87,7 +87,7 @@ static void vm_create_run(struct cd_job *job)
 
 	create->rc = cd_vm_machine_check(vm, create->cmd->machine, create->error, sizeof(create->error));
 	for (uint8_t i = 0; create->rc == 0 && i < vm->disk_count; i++) {
-		if (vm->disks[i].size_bytes || create->raw[i])
+		if (vm->disks[i].size_bytes || create->raw[i] || !vm->disks[i].path[0])
 			continue; /* will be created, or is no file */
 		create->rc = disk_seen(create->cmd->volume_names[i], &vm->disks[i], create->error,
 				       sizeof(create->error));
@@ -112,12 +112,38 @@ static void vm_create_done(struct cd_job *job)
 	free(create);
 }
 
-static bool limit_read(const json_t *disk, const char *key, uint32_t max, uint32_t *ret_value)
+/* Appends the disk to cmd->vm. */
+static int disk_read(const struct cd *cd, const json_t *disk, struct core_command *cmd, char *error, size_t cap_bytes)
 {
-	json_int_t n = json_integer_value(json_object_get(disk, key));
+	static const char *const others[] = { "volume", "nvram", "cdrom", "first" };
+	json_auto_t *settings = json_deep_copy(disk);
+	json_auto_t *rest = json_object();
+	const char *volume = cd_field_text(disk, "volume");
+	struct core_disk *d = &cmd->vm.disks[cmd->vm.disk_count];
 
-	*ret_value = (uint32_t)n;
-	return n >= 0 && n <= max;
+	for (size_t i = 0; i < CL_ARRAY_LEN(others); i++)
+		if (json_object_del(settings, others[i]) == 0)
+			json_object_set(rest, others[i], json_object_get(disk, others[i]));
+	if (!cd_members_check(rest, "volume:s nvram:b cdrom:b first:b", error, cap_bytes) ||
+	    cd_vm_device_read(cd, CORE_SCOPE_DISK, settings, d, error, cap_bytes) < 0)
+		return -EINVAL;
+	if (!cl_name_valid(volume) || !core_volume_find(cd_state(cd), volume, NULL))
+		return cd_check_fail(error, cap_bytes, -ENOENT, "there is no volume '%.64s'", volume);
+	if (!cd_check_path_valid(d->path))
+		return cd_check_fail(error, cap_bytes, -EINVAL, "path '%.80s': allowed is a path below the volume without '..', up to %u bytes",
+				     d->path, CORE_PATH_MAX - 1);
+	if (d->size_bytes % 4096)
+		return cd_check_fail(error, cap_bytes, -EINVAL, "size %llu: allowed are multiples of 4096 up to 64T", (unsigned long long)d->size_bytes);
+	if (json_is_true(json_object_get(disk, "nvram")))
+		d->role = CORE_DISK_NVRAM;
+	else if (json_is_true(json_object_get(disk, "cdrom")))
+		d->role = json_is_true(json_object_get(disk, "first")) ? CORE_DISK_CDROM_FIRST : CORE_DISK_CDROM;
+	d->readonly |= core_disk_cdrom(d->role);
+	if (d->readonly && (d->size_bytes || cd_state(cd)->level < CORE_LEVEL_R2))
+		return cd_check_fail(error, cap_bytes, -EINVAL, "readonly: %s",
+				     d->size_bytes ? "a disk that is created now is empty; allowed without size" : "the cluster's functional level is too low");
+	copy(cmd->volume_names[cmd->vm.disk_count++], CL_NAME_MAX, volume);
+	return 0;
 }
 
 static int vm_disks_read(const struct cd *cd, const json_t *request, struct core_command *cmd,
@@ -132,55 +158,11 @@ static int vm_disks_read(const struct cd *cd, const json_t *request, struct core
 		return -EINVAL;
 	}
 	json_array_foreach(disks, i, disk) {
-		const char *volume = cd_field_text(disk, "volume"), *path = cd_field_text(disk, "path");
-		json_int_t size = json_integer_value(json_object_get(disk, "size"));
-		struct core_disk *d = &cmd->vm.disks[i];
 		char wrong[256];
+		int rc = disk_read(cd, disk, cmd, wrong, sizeof(wrong));
 
-		if (!cd_members_check(disk, "volume:s path:s size:i readonly:b iops:i mbps:i nvram:b cdrom:b first:b", wrong,
-				      sizeof(wrong))) {
-			snprintf(error, cap_bytes, "disk %zu: %s", i, wrong);
-			return -EINVAL;
-		}
-		if (!cl_name_valid(volume) || !core_volume_find(cd_state(cd), volume, NULL)) {
-			snprintf(error, cap_bytes, "disk %zu: there is no volume '%.64s'", i, volume);
-			return -ENOENT;
-		}
-		if (!cd_check_path_valid(path)) {
-			snprintf(error, cap_bytes,
-				 "disk %zu: path '%.80s': allowed is a path below the volume without"
-				 " '..', up to %u bytes",
-				 i, path, CORE_PATH_MAX - 1);
-			return -EINVAL;
-		}
-		if (size < 0 || size % 4096 || size > (json_int_t)1 << 46) {
-			snprintf(error, cap_bytes,
-				 "disk %zu: size %lld: allowed are multiples of 4096 up to 64T", i,
-				 (long long)size);
-			return -EINVAL;
-		}
-		d->role = json_is_true(json_object_get(disk, "nvram")) ? CORE_DISK_NVRAM :
-			  json_is_true(json_object_get(disk, "cdrom")) ?
-				  (json_is_true(json_object_get(disk, "first")) ? CORE_DISK_CDROM_FIRST : CORE_DISK_CDROM) :
-									 CORE_DISK_PLAIN;
-		d->readonly = json_is_true(json_object_get(disk, "readonly")) || core_disk_cdrom(d->role);
-		if (d->readonly && (size || cd_state(cd)->level < CORE_LEVEL_R2)) {
-			snprintf(error, cap_bytes,
-				 size ? "disk %zu: readonly: a disk that is created now is empty; "
-					"allowed without size"
-				      : "disk %zu: readonly: the cluster's functional level is too "
-					"low",
-				 i);
-			return -EINVAL;
-		}
-		if (!limit_read(disk, "iops", CORE_IOPS_MAX, &d->iops) || !limit_read(disk, "mbps", CORE_MBPS_MAX, &d->mbps)) {
-			snprintf(error, cap_bytes, "disk %zu: allowed are up to %u iops and %u mbps", i, CORE_IOPS_MAX, CORE_MBPS_MAX);
-			return -EINVAL;
-		}
-		copy(d->path, sizeof(d->path), path);
-		d->size_bytes = (uint64_t)size;
-		copy(cmd->volume_names[i], CL_NAME_MAX, volume);
-		cmd->vm.disk_count++;
+		if (rc < 0)
+			return cd_check_fail(error, cap_bytes, rc, "disk %zu: %s", i, wrong);
 	}
 	return 0;
 }
@@ -306,21 +288,38 @@ void cd_request_vm_propose(struct cd *cd, struct cd_ipc_call *call, const struct
 	create_go(create, 0);
 }
 
-void cd_request_vm_disk_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+static void disk_request(struct cd *cd, struct cd_ipc_call *call, const json_t *request, enum core_command_kind kind)
 {
 	const char *name = cd_request_name(call, request, "name");
+	json_auto_t *disk = json_deep_copy(request);
 	struct vm_create *create;
-	json_t *disks;
 
 	if (!name)
 		return;
-	create = create_new(cd, call, CORE_CMD_DISK_ADD, name);
+	create = create_new(cd, call, kind, name);
 	create->plan = json_is_true(json_object_get(request, "plan"));
-	disks = json_pack("{s:[{s:O* s:O* s:O* s:O* s:O* s:O* s:O* s:O* s:O*}]}", "disks", "volume", json_object_get(request, "volume"), "path",
-			  json_object_get(request, "path"), "size", json_object_get(request, "size"), "readonly",
-			  json_object_get(request, "readonly"), "iops", json_object_get(request, "iops"), "mbps",
-			  json_object_get(request, "mbps"), "nvram", json_object_get(request, "nvram"), "cdrom",
-			  json_object_get(request, "cdrom"), "first", json_object_get(request, "first"));
-	create_go(create, vm_disks_read(cd, disks, create->cmd, create->error, sizeof(create->error)));
-	json_decref(disks);
+	json_object_del(disk, "do");
+	json_object_del(disk, "name");
+	json_object_del(disk, "plan");
+	if (kind == CORE_CMD_VM_MEDIA && !json_object_size(disk)) { /* eject */
+		create->cmd->vm.disks[create->cmd->vm.disk_count++].role = CORE_DISK_CDROM;
+		create_go(create, 0);
+		return;
+	}
+	if (kind == CORE_CMD_VM_MEDIA)
+		json_object_set_new(disk, "cdrom", json_true());
+	create_go(create, disk_read(cd, disk, create->cmd, create->error, sizeof(create->error)));
+}
+
+void cd_request_vm_disk_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	disk_request(cd, call, request, CORE_CMD_DISK_ADD);
+}
+
+void cd_request_vm_cdrom(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	if (cd_state(cd)->level < CORE_LEVEL_R3)
+		cd_ipc_reply_error(call, ENOTSUP, "vm-cdrom needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R3);
+	else
+		disk_request(cd, call, request, CORE_CMD_VM_MEDIA);
 }

@@ -21,6 +21,7 @@ struct waiter {
 	uint64_t deadline_ms;
 	uint64_t job;	/* or 0 */
 	bool status;
+	char vm[CL_NAME_MAX + 1]; /* status */
 	uint64_t since; /* events */
 	unsigned max;
 };
@@ -77,12 +78,13 @@ static void waiter_add(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 }
 
 /* While VMs move it waits a moment for the nodes' figures; without them it has none. */
-void cd_request_status(struct cd *cd, struct cd_ipc_call *call, const json_t *request __attribute__((unused)))
+void cd_request_status(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	struct waiter waiter = { .call = call, .deadline_ms = cd_now_ms() + CD_PROGRESS_MS, .status = true };
 
+	snprintf(waiter.vm, sizeof(waiter.vm), "%s", cd_field_text(request, "vm"));
 	if (!cd_progress_look(cd) || !waiter_put(cd, &waiter))
-		cd_ipc_reply(call, cd_view_status(cd));
+		cd_ipc_reply(call, cd_view_status(cd, waiter.vm));
 }
 
 void cd_request_job(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
@@ -138,7 +140,7 @@ static bool status_answer(struct cd *cd, struct waiter *w, bool late)
 {
 	if (!late && cd_progress_look(cd))
 		return false;
-	cd_ipc_reply(w->call, cd_view_status(cd));
+	cd_ipc_reply(w->call, cd_view_status(cd, w->vm));
 	return true;
 }
 

@@ -29,7 +29,7 @@ CTL_COMMAND(ctl_cluster_token, "cluster token [--name NODE]")
 CD_REQUEST("cluster-join", true, "address:s token:s own_address:s", cd_cluster_join)
 CTL_COMMAND(ctl_cluster_join, "cluster join ADDRESS --token T [--address OWN]")
 CD_REQUEST("summary", true, "", cd_request_summary)
-CD_REQUEST("status", true, "", cd_request_status)
+CD_REQUEST("status", true, "vm:s", cd_request_status)
 CTL_COMMAND(ctl_cluster_status, "cluster status [--watch]")
 CD_REQUEST("cluster-set", false, "sets:o digest:s", do_cluster_set)
 CTL_COMMAND(ctl_cluster_set, "cluster set [--SETTING VALUE]... [--if-unchanged DIGEST]")
@@ -63,7 +63,7 @@ CTL_COMMAND(ctl_notify_remove, "notify remove TO")
 CD_REQUEST("notify-test", false, "to:s", cd_request_notify_test)
 CTL_COMMAND(ctl_notify_test, "notify test [--to TO]")
 
-CD_REQUEST("token-create", false, "name:s role:viewer|operator|admin days:i", cd_request_token_create)
+CD_REQUEST("token-create", false, "name:s role:viewer|operator|admin days:i expires_ms:i", cd_request_token_create)
 CTL_COMMAND(ctl_token_create, "token create NAME ROLE [DAYS]")
 CD_REQUEST("token-list", false, "", cd_request_token_list)
 CTL_COMMAND(ctl_token_list, "token list")
@@ -133,8 +133,8 @@ CD_REQUEST("vm-create", false,
 	   "name:s memory_mib:i cpus:i kernel:s initrd:s append:s disks:a nets:a policy:o display:b firmware:bios|uefi",
 	   cd_request_vm_create)
 CTL_COMMAND(ctl_vm_create,
-	    "vm create NAME [--kernel K] [--initrd I] [--append S] [--memory 256M] [--cpus 1]"
-	    " [--disk VOLUME/PATH[,size=1G|,readonly|,nvram][,iops=N][,mbps=N]]... [--net BRIDGE[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE] [--display] [--firmware bios|uefi] [--cdrom VOLUME/PATH] [--boot disk|cdrom]"
+	    "vm create NAME" CORE_HARDWARE_USAGE
+	    " [--disk " CORE_DISK_USAGE "]... [--net " CORE_NIC_USAGE "]... [--cloud-init FILE] [--network-config FILE] [--display] [--firmware bios|uefi] [--cdrom VOLUME/PATH] [--boot disk|cdrom]"
 	    " [what `vm set` takes]")
 CD_REQUEST("vm-check", false,
 	   "name:s memory_mib:i cpus:i kernel:s initrd:s append:s disks:a nets:a policy:o display:b firmware:bios|uefi",
@@ -145,17 +145,18 @@ CD_REQUEST("vm-import", false,
 CD_REQUEST("vm-export", false, "name:s to:s", cd_request_vm_export)
 CD_REQUEST("vm-backup", false, "name:s to:s full:b", cd_request_vm_backup)
 CTL_COMMAND(ctl_vm_import,
-	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net BRIDGE[,mac=M][,mtu=N][,queues=N]]... [--cloud-init FILE] [--network-config FILE]"
+	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net " CORE_NIC_USAGE "]... [--cloud-init FILE] [--network-config FILE]"
 	    " [--format FORMAT] [--firmware bios|uefi] [--display|--no-display] [--cdrom VOLUME/PATH] [--boot disk|cdrom] [--scratch DIRECTORY] [--background] [--force] [--plan]"
 	    " [what `vm set` takes]")
 CTL_COMMAND(ctl_vm_export, "vm export NAME DIRECTORY [--background]")
 CTL_COMMAND(ctl_vm_backup, "vm backup NAME DIRECTORY|URI [--full] [--since ID] [--limit 100M] [--background]")
 CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s nets:a display:b firmware:bios|uefi policy:o revert:b digest:s plan:b", cd_request_vm_set)
+CD_REQUEST("vm-cdrom", false, "name:s volume:s path:s first:b plan:b", cd_request_vm_cdrom)
 CD_REQUEST("vm-settings", false, "", cd_request_vm_settings)
 CTL_COMMAND(ctl_vm_set,
-	    "vm set NAME [--memory 1G] [--cpus 2] [--kernel K|none] [--initrd I|none] [--append S|none]"
-	    " [--net BRIDGE[,mac=M][,mtu=N][,queues=N]|none]... [--display|--no-display] [--firmware bios|uefi] [--cdrom VOLUME/PATH|none] [--boot disk|cdrom]"
-	    " [--disk VOLUME/PATH[,size=1G|,readonly|,nvram][,iops=N][,mbps=N]]... [--cloud-init FILE] [--network-config FILE]"
+	    "vm set NAME" CORE_HARDWARE_USAGE
+	    " [--net " CORE_NIC_USAGE "|none]... [--display|--no-display] [--firmware bios|uefi] [--cdrom VOLUME/PATH|none] [--boot disk|cdrom]"
+	    " [--disk " CORE_DISK_USAGE "]... [--cloud-init FILE] [--network-config FILE]"
 	    CORE_POLICY_USAGE " [--revert]"
 	    " [--if-unchanged DIGEST] [--plan]")
 CD_CHANGE("vm-rename", CORE_CMD_VM_RENAME, "name:s to:s", ctl_change_named, "vm rename NAME NEW")
@@ -175,7 +176,7 @@ CD_REQUEST("vm-leave", false, "name:s uuid:s generation:i cluster:s", cd_request
 CTL_COMMAND(ctl_vm_receive, "vm receive [--volume VOLUME]")
 CD_CHANGE("vm-claim", CORE_CMD_VM_CLAIM, "name:s", ctl_change_named, "vm claim NAME")
 CD_REQUEST("vm-disk-add", false, "name:s volume:s path:s size:i readonly:b iops:i mbps:i nvram:b cdrom:b first:b plan:b", cd_request_vm_disk_add)
-CTL_COMMAND(ctl_vm_disk_add, "vm disk add NAME VOLUME/PATH[,size=1G|,readonly|,nvram][,iops=N][,mbps=N] [--plan]")
+CTL_COMMAND(ctl_vm_disk_add, "vm disk add NAME " CORE_DISK_USAGE " [--plan]")
 CD_CHANGE("vm-disk-remove", CORE_CMD_DISK_REMOVE, "name:s disk:s keep_disks:b plan:b", ctl_vm_disk_remove,
 	  "vm disk remove NAME DISK [--keep] [--plan]")
 CD_CHANGE("vm-move-disk", CORE_CMD_DISK_MOVE, "name:s disk:s volume:s path:s keep_disks:b mbps:i plan:b", ctl_vm_move_disk,

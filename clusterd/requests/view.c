@@ -17,8 +17,10 @@
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/policy_json.h"
 #include "clusterd/config/settings_json.h"
+#include "clusterd/core/explain/reason_code.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/place.h"
+#include "clusterd/core/vm/settings/media.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/requests/request.h"
@@ -100,7 +102,7 @@ json_t *cd_view_node(struct cd *cd, uint8_t id)
 	const struct core_state *st = cd_state(cd);
 	const struct core_node *n = &st->nodes[id];
 
-	return json_pack("{s:i s:s s:s s:s s:b s:b s:I s:o s:s s:I s:I s:i s:o s:I s:b s:b s:b s:i s:i s:o s:I s:o s:o s:o s:b s:b}",
+	return json_pack("{s:i s:s s:s s:s s:b s:b s:I s:o s:s s:I s:I s:i s:o s:I s:b s:b s:b s:i s:i s:o s:I s:o s:o s:o s:b s:b s:s}",
 			 "id", id, "name", n->name, "address", n->address, "state",
 			 core_node_state_name(n->state), "self", id == cd->self->id, "voter",
 			 n->voter, "incarnation", (json_int_t)n->incarnation, "pr_key",
@@ -113,7 +115,7 @@ json_t *cd_view_node(struct cd *cd, uint8_t id)
 			 (int)n->losses, "space", n->space.reason ? cause_text(st, &n->space) : json_null(),
 			 "admission", (json_int_t)n->admission, "links", node_links(cd, id),
 			 "certificates", node_certs(&n->certs), "processor", view_processor(&n->cpu),
-			 "shutdown", n->shutdown != CORE_SHUTDOWN_NONE, "keep_out", n->keep_out);
+			 "shutdown", n->shutdown != CORE_SHUTDOWN_NONE, "keep_out", n->keep_out, "reason_code", core_reason_code(&n->cause));
 }
 
 static json_t *volume_local(const struct cd *cd, const char *name)
@@ -158,7 +160,7 @@ json_t *cd_view_volume(struct cd *cd, uint16_t index)
 
 	cd_uuid_text(v->uuid, uuid);
 	return json_pack(
-		"{s:s s:s s:s s:I s:o s:o s:s s:o s:I s:o s:o s:o s:o s:I s:o s:b s:o s:b s:b}", "name", v->name,
+		"{s:s s:s s:s s:I s:o s:o s:s s:o s:I s:o s:o s:o s:o s:I s:o s:b s:o s:b s:b s:s}", "name", v->name,
 		"uuid", uuid, "lun", v->lun, "size", (json_int_t)v->size_bytes, "used",
 		space_of(cd, v->name, true), "free", space_of(cd, v->name, false), "state",
 		core_volume_state_name(v->state), "owner", text_or_null(node_name(st, v->owner)),
@@ -166,7 +168,7 @@ json_t *cd_view_volume(struct cd *cd, uint16_t index)
 		node_set(st, v->registered), "mute", node_set(st, v->mute), "reason", cause_text(st, &v->cause), "since_ms",
 		(json_int_t)cd_host_volume_age_ms(cd, index), "local", volume_local(cd, v->name), "pass_through", v->raw,
 		"unreachable", volume_unreachable(st, v), "outage", v->outage.total,
-		"reconnecting", st->level >= CORE_LEVEL_R3 && core_outage_waits(st, v));
+		"reconnecting", st->level >= CORE_LEVEL_R3 && core_outage_waits(st, v), "reason_code", core_reason_code(&v->cause));
 }
 
 static json_t *vm_disks(const struct core_state *st, const struct core_vm *vm)
@@ -273,7 +275,12 @@ static json_t *vm_pending(const struct core_state *st, const struct core_vm *vm)
 {
 	const struct core_pending *pending = &vm->pending;
 	json_t *json = cd_fields_json(st, CORE_SCOPE_VM, core_pending_hardware(pending), pending->set);
+	const struct core_medium *iso = core_media_pending(vm, CORE_MEDIA_CD), *nvram = core_media_pending(vm, CORE_MEDIA_FIRMWARE);
 
+	if (iso)
+		json_object_set_new(json, "cdrom", iso->disk.path[0] ? json_sprintf("%s/%s", iso->volume, iso->disk.path) : json_string("none"));
+	if (nvram)
+		json_object_set_new(json, "firmware", json_string(nvram->disk.path[0] ? "uefi" : "bios"));
 	if (pending->policy_set)
 		json_object_update_new(json, cd_fields_json(st, CORE_SCOPE_POLICY, &vm->policy, pending->policy_set));
 	if (pending->set & CORE_SET_NETS)
@@ -293,11 +300,11 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 	const struct core_vm *vm = &st->vms[index];
 	const struct core_vm_config *c = &vm->config;
 	char uuid[CD_UUID_TEXT];
-	json_t *migration = view_migration(cd, index);
+	json_t *migration = view_migration(cd, index), *json;
 
 	cd_uuid_text(c->uuid, uuid);
-	return json_pack("{s:s s:s s:s s:b s:b s:b s:o s:o s:o s:I s:I s:i s:s s:s s:s s:o s:o s:o s:b s:o "
-			 "s:I s:i s:o s:o s:I s:b s:s s:o s:s s:o s:o}",
+	json = json_pack("{s:s s:s s:s s:b s:b s:b s:o s:o s:o s:I s:o s:o s:o s:b s:o "
+			 "s:I s:i s:o s:o s:I s:s s:o s:s s:o s:o s:s}",
 			 "name", c->name, "uuid", uuid, "state", core_vm_state_name(vm->state),
 			 "run", vm->run, "paused_by_operator", vm->power.suspend.step == CORE_SUSPEND_PAUSED, "paused",
 			 cd_view_vm_paused(vm),
@@ -305,17 +312,16 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 			 text_or_null(node_name(st, vm->node)), "start_on",
 			 text_or_null(node_name(st, start_pending(vm) ? vm->prefer : 0)), "home",
 			 text_or_null(node_name(st, vm->home)), "generation",
-			 (json_int_t)vm->generation, "memory_mib", (json_int_t)c->memory_mib,
-			 "cpus", c->cpus, "kernel", c->kernel, "initrd", c->initrd, "append",
-			 c->append, "disks", vm_disks(st, vm), "nets", cd_config_nets(c), "reason",
+			 (json_int_t)vm->generation, "disks", vm_disks(st, vm), "nets", cd_config_nets(c), "reason",
 			 cause_text(st, &vm->cause), "saved", vm->saved, "migration", migration,
 			 "since_ms", (json_int_t)cd_host_vm_age_ms(cd, index), "failures",
 			 (int)vm->failures, "policy", cd_policy_json(st, &vm->policy), "processor",
-			 view_processor(&vm->cpu), "granted_mib", (json_int_t)core_memory_mib(vm), "display",
-			 (c->options & CORE_VM_DISPLAY) != 0, "firmware",
+			 view_processor(&vm->cpu), "granted_mib", (json_int_t)core_memory_mib(vm), "firmware",
 			 c->kernel[0] ? "" : core_vm_nvram(c) ? "uefi" : "bios", "checkpoints", vm_checkpoints(&vm->layers), "checkpoint",
 			 vm->layers.count ? checkpoint_below(&vm->layers, vm->layers.current) : "", "layers", vm_layers(st, vm),
-			 "pending", vm_pending(st, vm));
+			 "pending", vm_pending(st, vm), "reason_code", core_reason_code(&vm->cause));
+	json_object_update_new(json, cd_fields_json(st, CORE_SCOPE_VM, c, UINT64_MAX));
+	return json;
 }
 
 /* How many node losses the cluster can absorb, and what prevents more. */
@@ -403,12 +409,13 @@ static json_t *view_resources(const struct core_state *st)
 		json_object_set_new(json, "run", json_boolean(s->run));
 		json_object_set_new(json, "node", json_string(s->at && !s->held ? st->nodes[s->at].name : ""));
 		json_object_set_new(json, "reason", cause_text(st, &s->cause));
+		json_object_set_new(json, "reason_code", json_string(core_reason_code(&s->cause)));
 		json_array_append_new(list, json);
 	}
 	return list;
 }
 
-json_t *cd_view_cluster(struct cd *cd)
+static json_t *view_cluster(struct cd *cd, bool spare)
 {
 	struct cd_host_status here = cd_host_status(cd);
 	const struct core_state *st = cd_state(cd);
@@ -476,19 +483,25 @@ json_t *cd_view_cluster(struct cd *cd)
 	json_object_set_new(status, "fence_devices", cd_view_fence_devices(st));
 	json_object_set_new(status, "resources", view_resources(st));
 	json_object_set_new(status, "settings", cd_settings_json(st));
-	json_object_set_new(status, "spare", view_spare(st));
+	if (spare)
+		json_object_set_new(status, "spare", view_spare(st));
 	json_object_set_new(status, "balance", cd_balance_json(cd));
 	json_object_set_new(status, "leases", cd_leases_json());
 	return status;
 }
 
-json_t *cd_view_status(struct cd *cd)
+json_t *cd_view_cluster(struct cd *cd)
+{
+	return view_cluster(cd, true);
+}
+
+json_t *cd_view_status(struct cd *cd, const char *vm)
 {
 	const struct core_state *st = cd_host_status(cd).no_room ? NULL : cd_state(cd);
-	json_t *status = cd_view_cluster(cd), *vms = json_object_get(status, "vms");
+	json_t *status = view_cluster(cd, !vm[0]), *vms = json_object_get(status, "vms");
 
 	for (uint16_t i = 0; st && i < st->vm_count; i++)
-		if (st->vms[i].state != CORE_VM_UNUSED)
+		if (st->vms[i].state != CORE_VM_UNUSED && (!vm[0] || strcmp(st->vms[i].config.name, vm) == 0))
 			json_array_append_new(vms, cd_view_vm(cd, i));
 	return status;
 }

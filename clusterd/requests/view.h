@@ -10,7 +10,7 @@
 
 struct cd;
 
-json_t *cd_view_status(struct cd *cd);
+json_t *cd_view_status(struct cd *cd, const char *vm); /* vm "": all VMs */
 /* The same with an empty list of VMs. */
 json_t *cd_view_cluster(struct cd *cd);
 bool cd_view_vm_paused(const struct core_vm *vm);

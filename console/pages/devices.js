@@ -9,6 +9,7 @@ import { loaded, query } from "/query.js";
 import { volumeField } from "/storage.js";
 import { adminActions, button, link, menu, section, table } from "/widgets.js";
 
+const PENDING = "On a running VM, the change applies at the next cold start.";
 const PATH = { key: "path", label: "Path", required: true, help: "Relative to the volume" };
 
 // A button whose form becomes one request about the VM.
@@ -22,6 +23,7 @@ function diskActions(s, vm, d, rows) {
   const remove = (does, keep, words) => button(`${does}…`, () => confirm({ title: `${does} ${disk}?`, verb: "vm-disk-remove",
     members: { name: vm.name, disk, keep_disks: keep }, planned: true, does, words }));
 
+  if (d.cdrom && s.level >= 9) return vmForm(vm, "Eject", { verb: "vm-cdrom", words: `The ISO file is kept. ${PENDING}` });
   if (d.cdrom) return remove("Eject", true, "The ISO file is kept.");
   return menu("Actions", !d.nvram && [
     vmForm(vm, "Grow", { ...common, verb: "vm-disk-grow", fields: [{ key: "size", label: "New size", type: "gib", value: d.size || null }] }),
@@ -32,11 +34,15 @@ function diskActions(s, vm, d, rows) {
 
 function disks(s, vm, rows) {
   const size = { key: "size", label: "Size", type: "gib", optional: true, help: "Leave empty to attach an existing image" };
+  const cd = s.level >= 9 ? { verb: "vm-cdrom", words: PENDING } : { verb: "vm-disk-add", members: (values) => ({ ...values, cdrom: true }) };
 
   return section("Disks", "disks", adminActions(
     vmForm(vm, "Add disk", { verb: "vm-disk-add", fields: [volumeField(s), PATH, size, ...rows.filter((row) => !["path", "size"].includes(row.key)).map((row) => ({ ...row, optional: true }))] }),
-    vmForm(vm, "Insert CD", { verb: "vm-disk-add", members: (values) => ({ ...values, cdrom: true }), fields: [volumeField(s), PATH, { key: "first", label: "Boot from the CD first", type: "boolean" }] }),
-    vm.firmware && vmForm(vm, "Change firmware", { verb: "vm-set", fields: [{ key: "firmware", label: "Firmware", type: "choice", choices: [["bios", "BIOS"], ["uefi", "UEFI"]], value: vm.firmware }] })),
+    vmForm(vm, "Insert CD", { ...cd, fields: [volumeField(s), PATH, { key: "first", label: "Boot from the CD first", type: "boolean" }] }),
+    vm.firmware && vmForm(vm, "Change firmware", { verb: "vm-set", fields: [{ key: "firmware", label: "Firmware", type: "choice", choices: [["bios", "BIOS"], ["uefi", "UEFI"]], value: vm.pending.firmware || vm.firmware }] }),
+    vm.state === "stopped" && vmForm(vm, "Set cloud-init data", { verb: "vm-cloud-init", words: "Replaces the VM's seed disk.", fields: [
+      { key: "user_data", label: "User data", type: "prose", required: true }, { key: "network_config", label: "Network configuration", type: "prose", optional: true }] })),
+  [["CD", vm.pending.cdrom], ["firmware", vm.pending.firmware]].map(([label, value]) => value && h("p", null, h("span", { class: "tag pending" }, `pending ${label}: ${value}`))),
   table("Disks", [
     ["Image", (d) => h("code", null, d.path)], ["Volume", (d) => link("volume", d.volume)],
     ["Type", (d) => (d.cdrom ? "CD" : d.nvram ? "UEFI variables" : d.readonly ? "Read-only disk" : "Disk")],

@@ -76,8 +76,9 @@ export function confirm({ title, verb, members, words, planned, does, gentle }) 
     if (!planned) return;
     const waits = h("p", { class: "quiet" }, "Calculating the plan…");
     body.append(waits);
-    ask(verb, { ...members, plan: true }).then((plan) => {
-      waits.replaceWith(...planShow(plan));
+    // The plan of volume-grow is a task, because the nodes must read the LUN.
+    ask(verb, { ...members, plan: true }).then(async (plan) => (plan.items ? planShow(plan) : [h("p", null, await finished(plan))])).then((shown) => {
+      waits.replaceWith(...shown);
       go.disabled = false;
     }, (e) => waits.replaceWith(h("p", { class: "error", role: "alert" }, e.message)));
   });

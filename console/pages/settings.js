@@ -9,7 +9,7 @@ import { button, facts } from "/widgets.js";
 
 const FIRST_GROUPS = ["General", "Hardware", "Boot"];
 const current = (vm, row) => (row.scope === "policy" ? vm.policy : vm)[row.key];
-const isPending = (vm, row) => row.scope === "vm" && row.key in (vm.pending || {});
+const isPending = (vm, row) => row.key in (vm.pending || {});
 
 function show(row, value) {
   if (row.type === "boolean") return value ? "on" : "off";
@@ -40,7 +40,7 @@ function card(vm, group, rows) {
 
   return rows.length > 0 && h("section", { class: "card", "data-key": group },
     h("div", { class: "tools" }, h("h2", null, group), mayChange() && button("Edit…", edit, { "aria-label": `Edit ${group} settings` })),
-    facts(rows.map((row) => [row.label, show(row, current(vm, row)), isPending(vm, row) && h("span", { class: "tag pending" }, "pending: ", show(row, vm.pending[row.key]))])));
+    facts(rows.map((row) => [row.label, !(row.scope === "policy" && isPending(vm, row)) && show(row, current(vm, row)), isPending(vm, row) && h("span", { class: "tag pending" }, "pending: ", show(row, vm.pending[row.key]))])));
 }
 
 export function pendingBanner(vm) {

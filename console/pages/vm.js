@@ -78,7 +78,9 @@ function actions(s, vm) {
       e.target.value = "";
       confirm({ title: `Migrate VM ${name}?`, verb: "vm-migrate", members: to === "*" ? { name } : { name, to }, planned: true, gentle: true, does: "Migrate", words: "The VM keeps running during a live migration." });
     } }, h("option", { value: "" }, "a node…"), others.length ? h("option", { value: "*" }, "the best node") : null, others.map((n) => h("option", { value: n.name }, n.name)))) : null,
-    power(false).length > 0 && menu("Power", power(false)),
+    power(false).length > 0 && menu("Power", power(false), vm.state === "running" && vmForm(vm, "Stop with timeout", { verb: "vm-stop", danger: true,
+      words: "The guest is asked to shut down, and is powered off after the timeout.", members: (values) => ({ ...values, force: true }),
+      fields: [{ key: "timeout_s", label: "Timeout", type: "integer", unit: "s", value: 120, required: true }] })),
     mayChange() && manage(s, vm));
 }
 

@@ -67,6 +67,12 @@ static json_t *type_schema(json_t *schemas, const char *type)
 {
 	json_t *schema;
 
+	if (strchr(type, '/')) {
+		schema = json_array();
+		for (char *rest = strdupa(type); rest;)
+			json_array_append_new(schema, type_schema(schemas, strsep(&rest, "/")));
+		return json_pack("{s:o}", "anyOf", schema);
+	}
 	if (type[0] == '[')
 		return json_pack("{s:s s:o}", "type", "array", "items",
 				 type_schema(schemas, type + 2));

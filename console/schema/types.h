@@ -8,7 +8,7 @@
  *
  * A member is KEY:TYPE, or KEY?:TYPE if optional; @SCOPE adds the settings of that scope.
  * Types: s string, i integer, n number, b boolean, o any object, x|y one of these words,
- * Name a TYPE above, []T array, {}T map, ~T nullable.
+ * Name a TYPE above, []T array, {}T map, ~T nullable, T/U either.
  */
 #ifndef TYPE
 #define TYPE(name, members)
@@ -21,7 +21,7 @@ TYPE("ClusterSettings", "@cluster")
 TYPE("Nic", "@nic")
 TYPE("Location", "volume:s path:s")
 TYPE("Disk", "@disk volume?:~s nvram?:b cdrom?:b first?:b serial?:s grows_to?:i moves_to?:Location")
-TYPE("Pending", "@vm @policy nets?:[]Nic")
+TYPE("Pending", "@vm @policy nets?:[]Nic cdrom?:s firmware?:bios|uefi")
 TYPE("Checkpoint", "name:s on:s ts_ms:i memory:b")
 TYPE("Layers", "files:[]i chain:[]i busy:b")
 TYPE("Progress", "pass?:i sent?:i left?:i rate?:i")
@@ -29,7 +29,7 @@ TYPE("Migration", "phase:s quick:b rung:s source:s target:s progress:~Progress")
 TYPE("Vm", "name:s uuid:s state:s run:b paused:b saved:b node:~s start_on:~s home:~s generation:i"
      " @vm disks:[]Disk nets:[]Nic policy:Policy pending:Pending reason:~s migration:~Migration"
      " since_ms:i failures:i processor:~s granted_mib:i firmware:s checkpoints:[]Checkpoint"
-     " checkpoint:s layers:~Layers")
+     " checkpoint:s layers:~Layers paused_by_operator:b reason_code:s")
 TYPE("VmRow", "name:s uuid:s state:s node?:s cpus:i memory_mib:i reason:~s volumes:[]s"
      " policy:Policy run?:b saved?:b paused?:b paused_by_operator?:b migration?:Migration")
 TYPE("Link", "address:s connected:~b used:b latency_us:i")
@@ -37,15 +37,15 @@ TYPE("Certificates", "end_s:i ca_end_s:i ca_key:b soon:b")
 TYPE("Node", "id:i name:s address:s state:s self:b voter:b incarnation:i pr_key:s proof:s"
      " memory_mib:i used_mib:i cpus:i reason:~s since_ms:i pause:b drain:b corosync:b level:i"
      " losses:i space:~s admission:i links:[]Link certificates:~Certificates processor:~s"
-     " shutdown:b keep_out:b")
+     " shutdown:b keep_out:b reason_code:s")
 TYPE("Unreachable", "node:s since_s:~i")
 TYPE("VolumeAccess", "name?:s state:s reason?:~s since_ms?:i role?:s")
 TYPE("NodeVolumes", "node:s volumes:[]VolumeAccess")
 TYPE("Volume", "name:s uuid:s lun:s size:i used:~i free:~i state:s owner:~s term:i attached:[]s"
      " registered:[]s mute:[]s reason:~s since_ms:i local:~VolumeAccess pass_through:b"
-     " unreachable:[]Unreachable outage:b reconnecting:b")
+     " unreachable:[]Unreachable outage:b reconnecting:b reason_code:s")
 TYPE("Resource", "name:s agent:s parameters:{}s with:s after:[]s possible:[]s start_ms?:i"
-     " stop_ms?:i monitor_ms?:i every_ms?:i state:s run:b node:s reason:~s")
+     " stop_ms?:i monitor_ms?:i every_ms?:i state:s run:b node:s reason:~s reason_code:s")
 TYPE("Plug", "node:s plug?:s seen_on?:b")
 TYPE("FenceDevice", "name:s agent:s parameters:s secrets:b level:i off_ms:i delay_ms:i"
      " nodes:[]Plug able:[]s reason:~s failing:b")
@@ -95,8 +95,24 @@ TYPE("Attempts", "what:s outcome:s count:i")
 TYPE("Measurements", "histograms:{}Histogram tries:[]Attempts")
 TYPE("VmMetrics", "name:s generation:~i cpus:~i memory:~i resident?:~i cpu_us?:~i steal_us?:~i")
 TYPE("NodeMetrics", "node:s at_us:i cpus:~i busy_us:~i vms:[]VmMetrics")
+TYPE("Facts", "node:s version:s level:i clock_ms:i multipath?:s sanlock_io_s?:i luns_error?:s")
+TYPE("ConfigCluster", "name?:s uuid?:s level?:i settings?:ClusterSettings")
+TYPE("ConfigNode", "name:s id?:i address?:s vm_address?:s")
+TYPE("ConfigVolume", "name:s lun:s uuid?:s size?:i pass_through?:b")
+TYPE("ConfigDisk", "@disk volume:s nvram?:b cdrom?:b first?:b id?:i created?:b")
+TYPE("ConfigLayer", "file:i below:i checkpoint?:s ts_ms?:i current?:b")
+TYPE("ConfigVm", "name:s uuid?:s @vm disks?:[]ConfigDisk nets?:[]Nic policy?:Policy"
+     " layers?:[]ConfigLayer")
+TYPE("ConfigFenceDevice", "name:s agent:s parameters?:s level?:i off_ms?:i delay_ms?:i"
+     " nodes?:[]Plug")
+TYPE("ConfigResource", "name:s agent:s parameters?:{}s with?:s after?:[]s possible?:[]s"
+     " start_ms?:i stop_ms?:i monitor_ms?:i every_ms?:i")
+TYPE("Config", "format:s version:i digest?:s cluster?:ConfigCluster nodes?:[]ConfigNode"
+     " volumes?:[]ConfigVolume vms?:[]ConfigVm fence_devices?:[]ConfigFenceDevice"
+     " resources?:[]ConfigResource")
 TYPE("Login", "user:s password:s")
 
+MEMBER("config", "Config")
 MEMBER("policy", "Policy")
 MEMBER("sets", "ClusterSettings")
 MEMBER("disks", "[]Disk")
@@ -127,7 +143,7 @@ REPLY("notify-test", "results:[]Recipient")
 REPLY("token-create", "name:s role:viewer|operator|admin token:s")
 REPLY("token-list", "tokens:[]Token")
 REPLY("audit", "entries:[]AuditEntry damaged:i silent:{}s")
-REPLY("config-export", "config:o")
+REPLY("config-export", "config:Config")
 REPLY("config-import", "state:done|plan|refused text:s changes:[]s warnings:[]s problems:[]Problem"
       " unchecked?:s")
 REPLY("node-fail", "plan:b finished:b end_ms:i text:s items:[]PlanItem paces:[]Pace")
@@ -139,15 +155,15 @@ REPLY("volume-state", "nodes:[]NodeVolumes silent:{}s")
 REPLY("vm-settings", "settings:[]Setting")
 REPLY("vm-agent", "guest:AgentResult")
 REPLY("vm-guest", "guest:Guest")
-REPLY("job", "job:Task object:~o")
+REPLY("job", "job:Task object:Vm/Volume/Node/~Rekey")
 REPLY("task-list", "tasks:[]Task more:b")
 REPLY("events", "newest:i events:[]Event")
-REPLY("why", "object:s name:s here?:s text:s missing:s")
+REPLY("why", "object:s name:s here?:s text:s missing:s reason_code:s")
 REPLY("timing", "corosync:b detect_ms:i fence_ms:i restart_ms:i restart_worst_ms:i"
       " rows:[]TimingRow rules:[]TimingRule terms:[]Term refused:~s")
 REPLY("meters", "node?:s lease_ms?:~i proofs?:{}i measured?:Measurements"
       " nodes?:[]NodeMetrics silent?:{}s")
-REPLY("validate", "ts_ms?:i nodes?:[]s counts?:{}i lines?:[]Finding facts?:~o")
+REPLY("validate", "ts_ms?:i nodes?:[]s counts?:{}i lines?:[]Finding facts?:~Facts")
 REPLY("usage", "period:s step_s:i from_s:i to_s:i points:[]Sample totals:Totals"
       " recording_error?:~s")
 REPLY("vm-usage", "period:s step_s:i from_s:i to_s:i vms:[]VmTotals next:~s recording_error?:~s")

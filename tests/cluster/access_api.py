@@ -3,6 +3,7 @@
 import copy
 import glob
 import os
+import time
 import urllib.parse
 
 import schedule
@@ -66,6 +67,13 @@ def tokens(world, admin):
     schedule.must(n1, "token", "revoke", "nightly")
     expect(401, client, "status")
     check("clusterctl is audited", n1.ctl("audit")[1]["entries"][0]["name"] == "nightly")
+    expect(400, admin, "token-create", name="brief", expires_ms=1)
+    end_s = int(time.time()) + 8
+    brief = bearer(admin, expect(200, admin, "token-create", name="brief",
+                                 expires_ms=end_s * 1000)["token"])
+    schedule.wait_for("the token expires", 60, lambda: brief.send("summary", {})[0].status == 401)
+    check("the token was valid until its expiry", time.time() >= end_s)
+    expect(200, admin, "token-revoke", name="brief")
     print("ok: tokens have their role, are not logged and can be revoked")
     return root
 

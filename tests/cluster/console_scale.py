@@ -84,6 +84,8 @@ def story(world: worlds.World) -> None:
     try:
         if measure(page, node.pids("clusterd") + node.pids("holdfast-consol")) > LIMIT_MS:
             raise oracle.Violation(f"the first paint takes more than {LIMIT_MS} ms")
+        if len(page.api("status").get("vms", ())) != VMS:
+            raise oracle.Violation("the API's status does not list all VMs")
     finally:
         page.d.quit()
 

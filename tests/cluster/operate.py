@@ -275,7 +275,7 @@ def moves(world):
     now = far()["migration"]["progress"]
     expect("all figures", {"pass": 1, "rate": 10000000, "sum": 100000000}, {"pass": now["pass"], "rate": now["rate"], "sum": now["sent"] + now["left"]})
     text = n3.run("/hf/clusterd/ctl/clusterctl", "vm", "show", "far")[1]
-    expect("people see them", True, "moved " in text and " sent, " in text and "9.5 MiB/s" in text)
+    expect("people see them", True, bool(re.search(r"\d+%.* 9\.5 MiB/s", text)))
     wait_for("it is there", 60, lambda: (far()["node"], far()["state"], far()["migration"]) == ("n2", "running", None))
     for node in world.nodes:
         node.run("rm", "/run/holdfast/slow-copies")

@@ -88,6 +88,13 @@ on n1 findmnt /clusterstorage/vol1 > /dev/null || fail "the host does not see th
 on n1 nsenter -t "$(unit n1 clusterd.service MainPID)" -m findmnt /clusterstorage/vol1 > /dev/null || fail "clusterd does not see the volume"
 say "ok: csvd's mounts are seen by all"
 
+say "task workers run inside clusterd's unit"
+task=$(ctl n2 vm backup web /srv/web --background --json | jq -er .job) || fail "vm backup"
+backup=$(ctl n2 task wait "$task" --json | jq -er .task.text) || fail "the backup task: $(ctl n2 task show "$task")"
+task=$(ctl n1 vm import "$backup" --volume vol1 --name restored --background --json | jq -er .job) || fail "vm import"
+ctl n2 task wait "$task" || fail "the import task"
+ctl n1 vm delete restored || fail "vm delete"
+
 say "clusterd is restarted"
 vmm=$(vmm_pid n1) csvd=$(unit n1 holdfast-csvd.service MainPID)
 on n1 systemctl restart clusterd.service || fail "systemctl restart clusterd"

@@ -119,6 +119,33 @@ def set_takes_devices(c):
     assert "no.img" in error and "applied: the settings" in error, error
 
 
+def pending_cd(c):
+    def check(inserted, pending):
+        vm = c.must(node, "vm", "show", "b")["vm"]
+        assert [d["path"] for d in vm["disks"] if d["cdrom"]] == inserted, vm
+        assert vm["pending"].get("cdrom") == pending and vm["state"] == "running", vm
+
+    node = c.nodes[0]
+    c.shell(node, f"cd /clusterstorage/vol1 && cp {IMAGE} 1.iso && cp {IMAGE} 2.iso")
+    c.must(node, "vm", "set", "b", "--cdrom", "vol1/1.iso")
+    c.must(node, "vm", "start", "b")
+    assert c.must(node, "why", "vm", "b")["reason_code"] == "VM_STARTED"
+    assert c.ctl(node, "vm", "set", "b", "--cdrom", "vol1/3.iso").status == 1
+    c.must(node, "vm", "set", "b", "--cdrom", "vol1/2.iso")
+    c.must(node, "vm", "migrate", "b")
+    check(["1.iso"], "vol1/2.iso")
+    c.must(node, "vm", "reset", "b")
+    check(["2.iso"], None)
+    c.must(node, "vm", "set", "b", "--cdrom", "none")
+    c.must(node, "vm", "save", "b")
+    c.must(node, "vm", "start", "b")
+    check(["2.iso"], "none")
+    c.must(node, "vm", "reset", "b")
+    check([], None)
+    c.must(node, "vm", "stop", "b", "--force")
+    c.shell(node, f"cd /clusterstorage/vol1 && cmp {IMAGE} 1.iso && cmp {IMAGE} 2.iso")
+
+
 def answers(c, node, vm):
     try:
         c.call(node, "guest", vm, [5], 0.5)
@@ -200,7 +227,7 @@ def main():
         c.shell(c.nodes[0], f"cp /shared/curl /usr/bin && head -c 2M /dev/urandom > {IMAGE} && "
                             f"python3 -c '{SERVER}' > /dev/null 2>&1 < /dev/null")
         for check in (import_and_export, backup_from_another_node, cloud_init_of_a_clone,
-                      set_takes_devices,
+                      set_takes_devices, pending_cd,
                       paused_migration_and_deadline, https, bad_input, cancel_and_restart):
             check(c)
             print(f"ok {check.__name__}")

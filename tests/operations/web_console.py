@@ -20,8 +20,9 @@ from run import NAMESPACES, reap_orphans
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../cluster"))
 import console_setup  # noqa: E402
 
-PARTS = ("log_in", "from_iso", "from_cloud_image", "disk_forms", "checkpoint_forms", "vm_forms",
-         "file_forms", "volume_forms", "cluster_forms", "witness_forms", "operator")
+PARTS = ("log_in", "from_iso", "from_cloud_image", "disk_forms", "pending_forms",
+         "checkpoint_forms", "vm_forms", "task_forms", "file_forms", "volume_forms",
+         "cluster_forms", "witness_forms", "operator")
 IMAGE_BYTES = 9 << 20
 
 

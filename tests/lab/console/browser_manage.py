@@ -83,6 +83,8 @@ def devices(p):
     fill(p, "Add NIC…", "Add NIC", switch=p.o.network or "vmbr0", mac="52:54:00:00:28:01")
     p.says("52:54:00:00:28:01")
     p.shots("devices")
+    fill(p, "Edit NIC…", "Edit NIC", mac="52-54-00-00-28-0A")
+    p.says("52:54:00:00:28:0a")
     fill(p, "Remove NIC…", "Remove NIC")
     p.says("The VM has no NICs")
     fill(p, "Delete…", "Delete", "[data-key=disks]")
@@ -127,6 +129,9 @@ def cluster(p):
 
 
 def resources(p):
+    def resource_node():
+        return p.api("status")["resources"][0]["node"]
+
     p.go("resources")
     fill(p, "Add resource…", "Add resource", name="dummy", agent="ocf:heartbeat:Dummy",
          parameters="fake=a=b")
@@ -136,6 +141,13 @@ def resources(p):
     p.shots("resource-list")
     fill(p, "Edit…", "Save", parameters="")
     p.until("the parameter is removed", lambda: not p.api("status")["resources"][0]["parameters"])
+    idle(p)
+    to = "n1" if p.until("the resource runs", resource_node) == "n2" else "n2"
+    fill(p, f"Move to {to}…", f"Move to {to}")
+    p.until("the resource has moved", lambda: resource_node() == to)
+    idle(p)
+    fill(p, "Stop…", "Stop")
+    p.until("the resource has stopped", lambda: not resource_node())
     idle(p)
     fill(p, "Remove…", "Remove")
     p.says("The cluster has no resources")

@@ -79,6 +79,43 @@ def disk_forms(p):
     done(p, "the firmware is UEFI", lambda: vm(p, "inplace")["firmware"] == "uefi")
 
 
+def pending_forms(p):
+    """The CD and the firmware of a running VM change at its reset."""
+    def hardware():
+        now = vm(p, "inplace")
+        return now["firmware"], [d["path"] for d in now["disks"] if d["cdrom"]], now["pending"]
+
+    fill(p, "Set cloud-init data…", "Set cloud-init data", user_data="#cloud-config\nntp: {}")
+    done(p, "the seed is attached", lambda: "seed" in vm(p, "inplace")["disks"][-1]["path"])
+    p.press("Start")
+    in_state(p, "running")
+    fill(p, "Insert CD…", "Insert CD", path="tools.iso")
+    p.says("pending CD: vol1/tools.iso")
+    p.press("Change firmware…")
+    p.pick("[name=firmware]", "bios")
+    p.press("Change firmware", "dialog")
+    done(p, "both are pending", lambda: hardware() == (
+        "uefi", [], {"cdrom": "vol1/tools.iso", "firmware": "bios"}))
+    p.says("pending firmware: bios")
+    p.shots("pending-media")
+    fill(p, "Reset…", "Reset")
+    done(p, "both are applied", lambda: hardware() == ("bios", ["tools.iso"], {}))
+    in_state(p, "running")
+    fill(p, "Stop with timeout…", "Stop with timeout", timeout_s="2")
+    in_state(p, "stopped")
+    p.until("the UEFI variables are deleted", lambda: "inplace.nvram" not in files(p))
+
+
+def task_forms(p):
+    """Cancels a start that waits for memory."""
+    p.api("vm-set", name="inplace", memory_mib=1 << 19)
+    task = p.api("vm-start", name="inplace", force=True)["job"]
+    p.go("tasks")
+    fill(p, "Cancel…", "Stop the task")
+    done(p, "the task is cancelled", lambda: p.api("job", id=task)["job"]["cancelled"])
+    p.until("the VM is stopped", lambda: vm(p, "inplace")["state"] == "stopped")
+
+
 def checkpoint_forms(p):
     p.go("vm/cloud/checkpoints")
     for name in ("first", "second"):
@@ -125,6 +162,13 @@ def volume_forms(p):
         return {v["name"]: v["owner"] for v in p.api("summary")["volumes"]}
 
     p.go("volume/vol2")
+    p.press("Grow…")
+    p.until("the dialog shows the result of the check", lambda: any(
+        t["command"] == "volume-grow" and t["text"] in p.texts("dialog p")
+        for t in p.api("task-list")["tasks"]))
+    p.shots("grow-volume")
+    p.press("Cancel", "dialog")
+    idle(p)
     to = "n1" if owners()["vol2"] == "n3" else "n3"
     fill(p, f"{to}…", "Move the ownership")
     done(p, f"{to} owns the volume", lambda: owners()["vol2"] == to)
@@ -198,4 +242,4 @@ def operator(p):
 
 
 PARTS = [from_iso, from_cloud_image, disk_forms, checkpoint_forms, vm_forms, file_forms,
-         volume_forms, cluster_forms, witness_forms, operator]
+         volume_forms, cluster_forms, witness_forms, operator, pending_forms, task_forms]

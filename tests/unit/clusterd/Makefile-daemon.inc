@@ -20,7 +20,7 @@ clusterd_pki_test_LDADD = libclusterd_io.a $(GNUTLS_LIBS) $(CUNIT_LIBS)
 
 clusterd_parse_test_SOURCES = %D%/ctl_parse_test.c
 clusterd_parse_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
-clusterd_parse_test_LDADD = libclusterctl.a libcommon.a $(CUNIT_LIBS)
+clusterd_parse_test_LDADD = libclusterctl.a libclusterd_core.a libcommon.a $(CUNIT_LIBS)
 
 check_PROGRAMS += clusterd_moved_test
 TESTS += clusterd_moved_test

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Sizes, numbers, disks and nets of the command line, as tables. */
 #include "clusterd/ctl/parse.h"
+#include "clusterd/ctl/settings/device.h"
 #include "tests/unit/unit.h"
 
 #include <errno.h>
@@ -90,19 +91,19 @@ static void test_disks(void)
 					   "../x/y",  "v l/x",	     "vol1/x,size=", "vol1/x,size=0",
 					   "vol1/x,size=100", "vol1/x,cache=none",
 					   "vol1,size=1G/x" };
-	struct ctl_disk disk;
-	const char *why;
+	struct core_disk disk;
+	char volume[CL_NAME_MAX], why[CTL_WHY_MAX];
 
 	for (unsigned i = 0; i < CL_ARRAY_LEN(good); i++) {
-		CU_ASSERT_EQUAL_FATAL(ctl_disk_parse(good[i].text, &disk, &why), 0);
-		CU_ASSERT_STRING_EQUAL(disk.volume, good[i].volume);
+		CU_ASSERT_EQUAL_FATAL(ctl_disk_parse(good[i].text, volume, &disk, why), 0);
+		CU_ASSERT_STRING_EQUAL(volume, good[i].volume);
 		CU_ASSERT_STRING_EQUAL(disk.path, good[i].path);
 		CU_ASSERT_EQUAL(disk.size_bytes, good[i].size);
 	}
 	for (unsigned i = 0; i < CL_ARRAY_LEN(bad); i++) {
-		why = NULL;
-		CU_ASSERT_EQUAL(ctl_disk_parse(bad[i], &disk, &why), -EINVAL);
-		CU_ASSERT_PTR_NOT_NULL(why);
+		why[0] = '\0';
+		CU_ASSERT_EQUAL(ctl_disk_parse(bad[i], volume, &disk, why), -EINVAL);
+		CU_ASSERT(why[0]);
 	}
 }
 
@@ -112,19 +113,19 @@ static void test_nets(void)
 					   "vmbr0,mac=53:54:00:12:34:56", "vmbr0,mac=52-54-00:12-34-56",
 					   "vmbr0,vlan=3", "vm br0", "vmbr0,", "vmbr0,mtu=", "vmbr0,mtu=1279", "vmbr0,mtu=65522",
 					   "vmbr0,mtu=9000,mtu=9000", "vmbr0,queues=0", "vmbr0,queues=5", "vmbr0,mac=52:54:00:12:34:56,mac=52:54:00:12:34:56" };
-	struct ctl_net net;
-	const char *why;
+	struct core_net net;
+	char why[CTL_WHY_MAX];
 
-	CU_ASSERT_EQUAL(ctl_net_parse("vmbr0", &net, &why), 0);
-	CU_ASSERT_STRING_EQUAL(net.name, "vmbr0");
-	CU_ASSERT_STRING_EQUAL(net.mac, "");
-	CU_ASSERT_EQUAL(ctl_net_parse("vmbr0,mac=52:54:00:12:34:56", &net, &why), 0);
-	CU_ASSERT_STRING_EQUAL(net.mac, "52:54:00:12:34:56");
+	CU_ASSERT_EQUAL(ctl_net_parse("vmbr0", &net, why), 0);
+	CU_ASSERT_STRING_EQUAL(net.network, "vmbr0");
+	CU_ASSERT(!memcmp(net.mac, "\0\0\0\0\0", 6));
+	CU_ASSERT_EQUAL(ctl_net_parse("vmbr0,mac=52:54:00:12:34:56", &net, why), 0);
+	CU_ASSERT(!memcmp(net.mac, "\x52\x54\x00\x12\x34\x56", 6));
 	CU_ASSERT_EQUAL(net.mtu, 0);
-	CU_ASSERT_EQUAL(ctl_net_parse("vmbr0,mtu=9000,queues=3,mac=52:54:00:12:34:56", &net, &why), 0);
-	CU_ASSERT(net.mtu == 9000 && net.queues == 3 && !strcmp(net.mac, "52:54:00:12:34:56") && !strcmp(net.name, "vmbr0"));
+	CU_ASSERT_EQUAL(ctl_net_parse("vmbr0,mtu=9000,queues=3,mac=52:54:00:12:34:56", &net, why), 0);
+	CU_ASSERT(net.mtu == 9000 && net.queues == 3 && !memcmp(net.mac, "\x52\x54\x00\x12\x34\x56", 6) && !strcmp(net.network, "vmbr0"));
 	for (unsigned i = 0; i < CL_ARRAY_LEN(bad); i++)
-		CU_ASSERT_EQUAL(ctl_net_parse(bad[i], &net, &why), -EINVAL);
+		CU_ASSERT_EQUAL(ctl_net_parse(bad[i], &net, why), -EINVAL);
 }
 
 static void test_size_text(void)
@@ -139,33 +140,33 @@ static void test_size_text(void)
 
 static void test_readonly(void)
 {
-	struct ctl_disk disk;
-	const char *why;
+	struct core_disk disk;
+	char volume[CL_NAME_MAX], why[CTL_WHY_MAX];
 
-	CU_ASSERT_EQUAL(ctl_disk_parse("vol1/iso/a.iso,readonly", &disk, &why), 0);
+	CU_ASSERT_EQUAL(ctl_disk_parse("vol1/iso/a.iso,readonly", volume, &disk, why), 0);
 	CU_ASSERT_TRUE(disk.readonly);
 	CU_ASSERT_STRING_EQUAL(disk.path, "iso/a.iso");
-	CU_ASSERT_EQUAL(ctl_disk_parse("vol1/a.img,size=1G", &disk, &why), 0);
+	CU_ASSERT_EQUAL(ctl_disk_parse("vol1/a.img,size=1G", volume, &disk, why), 0);
 	CU_ASSERT_FALSE(disk.readonly);
-	CU_ASSERT_TRUE(ctl_disk_parse("vol1/a.img,readonl", &disk, &why) < 0);
+	CU_ASSERT_TRUE(ctl_disk_parse("vol1/a.img,readonl", volume, &disk, why) < 0);
 }
 
 static void test_limits(void)
 {
 	static const char *const bad[] = { "v/a,iops=0", "v/a,mbps=x,readonly", "v/a,mbps=1000001", "v/a,iops=10000001", "v/a,size=1G,readonly",
 					   "v/a,iops=5,b", "v/,iops=5", "va,iops=5" };
-	struct ctl_disk disk;
-	const char *why;
+	struct core_disk disk;
+	char volume[CL_NAME_MAX], why[CTL_WHY_MAX];
 
-	CU_ASSERT_EQUAL(ctl_disk_parse("vol1/a.img,iops=500,size=1G,mbps=20", &disk, &why), 0);
+	CU_ASSERT_EQUAL(ctl_disk_parse("vol1/a.img,iops=500,size=1G,mbps=20", volume, &disk, why), 0);
 	CU_ASSERT_STRING_EQUAL(disk.path, "a.img");
 	CU_ASSERT_EQUAL(disk.size_bytes, 1ull << 30);
 	CU_ASSERT_EQUAL(disk.iops, 500);
 	CU_ASSERT_EQUAL(disk.mbps, 20);
 	for (unsigned i = 0; i < CL_ARRAY_LEN(bad); i++)
-		CU_ASSERT_EQUAL(ctl_disk_parse(bad[i], &disk, &why), -EINVAL);
-	CU_ASSERT_EQUAL(ctl_disk_parse("v/a,mbps=0", &disk, &why), -EINVAL);
-	CU_ASSERT_STRING_EQUAL(why, "mbps: expected 10^6 bytes per second, 1 to 1000000");
+		CU_ASSERT_EQUAL(ctl_disk_parse(bad[i], volume, &disk, why), -EINVAL);
+	CU_ASSERT_EQUAL(ctl_disk_parse("v/a,mbps=0", volume, &disk, why), -EINVAL);
+	CU_ASSERT_STRING_EQUAL(why, "mbps: expected 1 to 1000000 MB/s");
 }
 
 static void test_near(void)
