@@ -246,12 +246,12 @@ static void volumes_tell(struct replica *r)
 {
 	uint16_t i;
 
-	for (i = 0; i < CORE_VOLUMES_MAX; i++) {
+	memset(r->told + r->st.volume_count, 0, (CORE_VOLUMES_MAX - r->st.volume_count) * sizeof(r->told[0]));
+	for (i = 0; i < r->st.volume_count; i++) {
 		const struct core_volume *v = &r->st.volumes[i];
 		uint8_t owner;
 
-		if (i >= r->st.volume_count || v->state == CORE_VOLUME_UNUSED ||
-		    !(v->attached & CORE_NODE_BIT(r->self))) {
+		if (v->state == CORE_VOLUME_UNUSED || !(v->attached & CORE_NODE_BIT(r->self))) {
 			r->told[i] = false;
 			continue;
 		}

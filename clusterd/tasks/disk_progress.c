@@ -104,7 +104,8 @@ int cd_disk_progress(const struct cd *cd, const struct core_job *task)
 	const struct core_vm *vm = &cd_state(cd)->vms[task->index];
 	int disks = vm->config.disk_count;
 
-	if (disks && vm->op.job == task->id && vm->op.step == CORE_STEP_MERGE)
+	if (disks && vm->op.job == task->id &&
+	    (vm->op.step == CORE_STEP_MERGE || vm->op.step == CORE_STEP_LAYER))
 		return 100 * vm->op.disk / disks;
 	for (unsigned i = 0; disks && latest && i < latest->count; i++) {
 		const struct copy *copy = &latest->copies[i];

@@ -146,6 +146,20 @@ def pending_cd(c):
     c.shell(node, f"cd /clusterstorage/vol1 && cmp {IMAGE} 1.iso && cmp {IMAGE} 2.iso")
 
 
+def cancel_new_files(c):
+    """The owner's csvd is suspended, so that the cancellation arrives before the file exists."""
+    node = c.nodes[0]
+    owner = next(v["owner"] for v in c.status()["volumes"] if v["name"] == "vol1")
+    before = c.call(node, "files")
+    for words in "disk add web vol1/new.img,size=8M", "checkpoint create web":
+        c.call(owner, "send_signal", "csvd", signal.SIGSTOP)
+        task = str(c.must(node, "vm", *words.split(), "--no-wait")["job"])
+        c.must(node, "task", "cancel", task)
+        c.call(owner, "send_signal", "csvd", signal.SIGCONT)
+        assert failed(c, task)["code"] == "ECANCELED"
+        assert c.call(node, "files") == before
+
+
 def answers(c, node, vm):
     try:
         c.call(node, "guest", vm, [5], 0.5)
@@ -227,7 +241,7 @@ def main():
         c.shell(c.nodes[0], f"cp /shared/curl /usr/bin && head -c 2M /dev/urandom > {IMAGE} && "
                             f"python3 -c '{SERVER}' > /dev/null 2>&1 < /dev/null")
         for check in (import_and_export, backup_from_another_node, cloud_init_of_a_clone,
-                      set_takes_devices, pending_cd,
+                      set_takes_devices, pending_cd, cancel_new_files,
                       paused_migration_and_deadline, https, bad_input, cancel_and_restart):
             check(c)
             print(f"ok {check.__name__}")

@@ -145,6 +145,10 @@ void sim_checkpoint_operate(uint8_t node)
 		return;
 	if (vm->policy.manager == CORE_MANAGER_PACEMAKER && (cmd.kind == CORE_CMD_VM_START || cmd.kind == CORE_CMD_VM_STOP || cmd.kind == CORE_CMD_VM_MIGRATE))
 		return; /* policy.c decides that */
+	if (st->level >= CORE_LEVEL_R3 && vm->op.step == CORE_STEP_LAYER && sim.plan.world_seed % 5 == 0) {
+		cmd.kind = CORE_CMD_TASK;
+		cmd.task.id = vm->op.job;
+	}
 	core_str_copy(cmd.name, sizeof(cmd.name), vm->config.name);
 	core_command_mean(st, &cmd);
 	sim_command(node, PLAN_ACT_NONE, 0, false, &cmd);

@@ -180,6 +180,9 @@ void sim_edit_operate(uint8_t node)
 	} else if (vm->op.step == CORE_STEP_MOVE && below(5) < 3) {
 		cmd.kind = below(5) ? CORE_CMD_VM_START : CORE_CMD_VM_CANCEL;
 		core_str_copy(cmd.name, sizeof(cmd.name), vm->config.name);
+	} else if (st->level >= CORE_LEVEL_R3 && sim.plan.world_seed % 5 == 0 && vm->op.step == CORE_STEP_CREATE) {
+		cmd.kind = CORE_CMD_TASK;
+		cmd.task.id = vm->op.job;
 	} else if (st->level >= CORE_LEVEL_R3 && sim.plan.world_seed % 5 == 0 && below(23) < 9) {
 		firmware_edit(vm, &cmd);
 	} else if (below(19) < 4) {

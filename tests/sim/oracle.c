@@ -704,6 +704,19 @@ static void idle_vms_check(uint8_t node)
 	core_idle_update(st);
 }
 
+/* Eight bytes a step: hashing states is a tenth of a run with cl_hash64() alone. */
+static uint64_t state_hash(const uint8_t *bytes, size_t len_bytes)
+{
+	uint64_t hash = len_bytes, word;
+
+	for (; len_bytes >= sizeof(word); bytes += sizeof(word), len_bytes -= sizeof(word)) {
+		memcpy(&word, bytes, sizeof(word));
+		hash = (hash ^ word) * 0x9e3779b97f4a7c15u;
+		hash ^= hash >> 32;
+	}
+	return cl_hash64(hash, bytes, len_bytes);
+}
+
 /* Nodes that applied the same entries have the same state, or they decide differently from then on: looked at now and then. */
 void sim_oracle_state(uint8_t node)
 {
@@ -718,7 +731,7 @@ void sim_oracle_state(uint8_t node)
 		return;
 	sim.state_seq[node] = st->applied_seq;
 	len = core_snapshot_encode(st, state, sizeof(state));
-	mine = cl_hash64(0, state, (size_t)len) | 1;
+	mine = state_hash(state, (size_t)len) | 1;
 	/* Reading is slow: only when something is gone, which others may still point at. */
 	if (!*hash && objects < sim.state_objects)
 		readable(state, len, st->applied_seq);

@@ -32,6 +32,10 @@ const char *core_object_state_name(uint8_t object, uint8_t state)
 static void add_change(struct core_text *t, const struct core_state *st,
 		       const struct core_trace *trace)
 {
+	if (trace->object == CORE_OBJECT_CLUSTER) { /* has no states */
+		core_text_cause(t, st, &trace->cause);
+		return;
+	}
 	if (trace->before != trace->after) {
 		core_text_add(t, core_object_state_name(trace->object, trace->before));
 		core_text_add(t, " -> ");

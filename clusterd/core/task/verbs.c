@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/ops/ops.h"
 
 const char *core_task_command_name(const struct core_job *task)
 {
@@ -16,7 +17,7 @@ const char *core_task_command_name(const struct core_job *task)
 
 enum cancel_method {
 	CANCEL_IMPOSSIBLE,
-	CANCEL_WORKER, /* the worker's node sees the task's flag */
+	CANCEL_FLAG, /* the worker's node or the operation sees the task's flag */
 	CANCEL_MOVE,
 	CANCEL_CREATION,
 	CANCEL_START,
@@ -29,6 +30,8 @@ static enum cancel_method vm_cancel_method(const struct core_vm *vm, const struc
 
 	if (vm->op.job == task->id && vm->op.step == CORE_STEP_MOVE)
 		return vm->op.move.stage == CORE_MOVE_TELL ? CANCEL_IMPOSSIBLE : CANCEL_MOVE;
+	if (vm->op.job == task->id && core_ops_undoable(vm))
+		return CANCEL_FLAG;
 	if (vm->migration.job == task->id && (phase == CORE_MIG_INCOMING || phase == CORE_MIG_COPY))
 		return CANCEL_MOVE;
 	if (vm->job != task->id)
@@ -46,7 +49,7 @@ static enum cancel_method cancel_method(const struct core_state *st, const struc
 	if (st->level < CORE_LEVEL_R3 || task->state != CORE_JOB_RUNNING || task->parts > 1)
 		return CANCEL_IMPOSSIBLE;
 	if (task->work)
-		return CANCEL_WORKER;
+		return CANCEL_FLAG;
 	if (task->object == CORE_OBJECT_VM && task->index < st->vm_count)
 		return vm_cancel_method(&st->vms[task->index], task);
 	if (task->command != CORE_CMD_NODE_PAUSE || task->index > CL_NODES_MAX)
@@ -91,7 +94,7 @@ static void cancel(struct core_state *st, struct core_job *task, const struct co
 	case CANCEL_IMPOSSIBLE:
 		CORE_REFUSE(ans, EBUSY, core_task_command_name(task), " ", task->name,
 			    " cannot be cancelled at this stage");
-	case CANCEL_WORKER:
+	case CANCEL_FLAG:
 		break;
 	case CANCEL_MOVE:
 		core_op_vm_cancel(st, &st->vms[task->index], cmd, ans);

@@ -182,6 +182,12 @@ static void undo(struct core_state *st, struct core_vm *vm, const struct core_ef
 		       core_cause(CORE_WHY_DISK_FAILED, fx->node, fx->disk, result->code));
 }
 
+void core_attach_undo(struct core_vm *vm)
+{
+	coming(vm)->created = true;
+	next_step(vm, CORE_STEP_DELETE);
+}
+
 static void create_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {
 	if (result->outcome == CL_DONE) {

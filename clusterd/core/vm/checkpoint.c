@@ -489,6 +489,14 @@ static void switch_failed(struct core_state *st, struct core_vm *vm, const struc
 	begin(vm, CORE_STEP_DROP, a->files.layer);
 }
 
+void core_layers_undo(struct core_vm *vm)
+{
+	uint64_t file_tag = core_op_file_tag(&vm->op);
+
+	begin(vm, CORE_STEP_DROP, vm->op.files.layer);
+	vm->op.generation = file_tag;
+}
+
 void core_layers_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result)
 {
 	struct core_layers *l = &vm->layers;

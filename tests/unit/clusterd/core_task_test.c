@@ -162,6 +162,32 @@ static void cancel_drain_and_clone(void)
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), 0);
 }
 
+static void cancel_deletes_new_files(struct core_command *cmd)
+{
+	uint64_t id;
+
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	id = ans.job;
+	CU_ASSERT_EQUAL(act(CORE_TASK_CANCEL, id, 1), 0);
+	flow_settle(CORE_FX_DISK_DELETE);
+	CU_ASSERT(flow_effect(CORE_FX_DISK_DELETE, 0) && state_of(id) == CORE_JOB_RUNNING);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(state_of(id), CORE_JOB_FAILED);
+	CU_ASSERT(flow_web()->config.disk_count == 1 && !flow_web()->layers.count &&
+		  !flow_web()->op.step);
+}
+
+static void cancel_disk_and_checkpoint(void)
+{
+	struct core_command *cmd;
+
+	flow_cluster();
+	cmd = flow_vm_cmd("web", 0);
+	cmd->kind = CORE_CMD_DISK_ADD;
+	cancel_deletes_new_files(cmd);
+	cancel_deletes_new_files(flow_cmd(CORE_CMD_CHECKPOINT_CREATE, "web"));
+}
+
 static void worker(void)
 {
 	static uint8_t bytes[1 << 18];
@@ -194,4 +220,6 @@ UNIT_MAIN("core task", { "running tasks stay", running_tasks_stay },
 	  { "the released level keeps the ring", released_level_keeps_the_ring },
 	  { "a batch ends with its last part", batch_ends_with_its_last_part },
 	  { "a full table", full_table_drops_finished_tasks }, { "cancel", cancel },
-	  { "cancel a drain and a clone", cancel_drain_and_clone }, { "worker", worker })
+	  { "cancel a drain and a clone", cancel_drain_and_clone },
+	  { "cancel a new disk and a checkpoint", cancel_disk_and_checkpoint },
+	  { "worker", worker })

@@ -17,6 +17,9 @@ core_op_check_fn core_disk_move_check;
 core_op_check_fn core_rename_check;
 core_op_check_fn core_vm_power_check;
 
+void core_attach_undo(struct core_vm *vm);
+void core_layers_undo(struct core_vm *vm);
+
 /* encoding.c */
 void core_grow_code(struct coder *c, struct core_vm *vm);
 void core_limits_code(struct coder *c, struct core_vm *vm);

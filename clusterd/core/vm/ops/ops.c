@@ -24,8 +24,11 @@ struct kind {
 	void (*reconcile)(struct core_state *st, struct core_vm *vm);
 	void (*result)(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,
 		       const struct core_result *result);
-	/* NULL: an effect cannot be undone once it is issued. */
+	/* Interrupts the effect in progress; NULL: that is not possible. */
 	bool (*cancel)(struct core_vm *vm, struct core_answer *ans);
+	/* In place of `result`, once a cancelled task's undo_effect has succeeded in undo_step. */
+	void (*undo)(struct core_vm *vm);
+	uint8_t undo_step, undo_effect;
 	void (*code)(struct coder *c, struct core_vm *vm);
 };
 
@@ -65,6 +68,9 @@ static const struct kind kinds[] = {
 		.check = core_checkpoint_check,
 		.reconcile = core_layers_reconcile,
 		.result = core_layers_result,
+		.undo = core_layers_undo,
+		.undo_step = CORE_STEP_LAYER,
+		.undo_effect = CORE_FX_DISK_LAYER,
 		.code = core_step_files_code,
 	},
 	{
@@ -111,6 +117,9 @@ static const struct kind kinds[] = {
 		.check = core_attach_check,
 		.reconcile = core_attach_reconcile,
 		.result = core_attach_result,
+		.undo = core_attach_undo,
+		.undo_step = CORE_STEP_CREATE,
+		.undo_effect = CORE_FX_DISK_CREATE,
 		.code = core_step_disk_code,
 	},
 	{
@@ -174,6 +183,32 @@ void core_ops_reconcile(struct core_state *st, struct core_vm *vm)
 	}
 }
 
+bool core_ops_undoable(const struct core_vm *vm)
+{
+	if (vm->op.step == CORE_STEP_LAYER && vm->op.disk >= vm->config.disk_count)
+		return false; /* no result will follow */
+	for (size_t i = 0; i < CL_ARRAY_LEN(kinds); i++)
+		if (kinds[i].undo && kinds[i].undo_step == vm->op.step)
+			return true;
+	return false;
+}
+
+static void result_take(const struct kind *kind, struct core_state *st, struct core_vm *vm,
+			const struct core_effect *fx, const struct core_result *result)
+{
+	struct core_job *task = (struct core_job *)core_job_find(st, vm->op.job);
+
+	if (task && task->cancel && result->outcome == CL_DONE && fx->kind == kind->undo_effect &&
+	    vm->op.step == kind->undo_step) {
+		kind->undo(vm);
+		/* The task ends when the files are deleted, and keeps this result. */
+		task->failed = true;
+		core_str_copy(task->text, sizeof(task->text), "cancelled; the VM is unchanged");
+	} else {
+		kind->result(st, vm, fx, result);
+	}
+}
+
 bool core_ops_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,
 		     const struct core_result *result)
 {
@@ -182,7 +217,7 @@ bool core_ops_result(struct core_state *st, struct core_vm *vm, const struct cor
 	for (size_t i = 0; i < CL_ARRAY_LEN(kinds); i++)
 		for (size_t k = 0; k < KIND_EFFECTS_MAX && kinds[i].effects[k]; k++)
 			if (active & kinds[i].activities && kinds[i].effects[k] == fx->kind) {
-				kinds[i].result(st, vm, fx, result);
+				result_take(&kinds[i], st, vm, fx, result);
 				return true;
 			}
 	return false;

@@ -16,6 +16,8 @@ bool core_ops_result(struct core_state *st, struct core_vm *vm, const struct cor
 		     const struct core_result *result);
 /* False: no active operation supports cancellation.  Otherwise ans has the outcome. */
 bool core_ops_cancel(struct core_vm *vm, struct core_answer *ans);
+/* Whether the operation in vm->op will be undone if its task is marked as cancelled now. */
+bool core_ops_undoable(const struct core_vm *vm);
 /* The cluster time of the earliest future retry; 0: none. */
 uint64_t core_ops_retry_ms(const struct core_state *st, const struct core_vm *vm);
 /* The operations' part of a snapshot, from CORE_LEVEL_R3 on. */
