@@ -15,6 +15,7 @@
 #include "clusterd/core/internal.h"
 
 #define REFUSE CORE_REFUSE
+#define TASK_PATIENCE_MS 30000u /* for a node that cannot read the new size */
 
 void core_op_volume_grow(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
 {
@@ -36,8 +37,9 @@ void core_op_volume_grow(struct core_state *st, const struct core_command *cmd, 
 		v->grown = 0;
 		v->lun_bytes = v->retry_ms = v->wrong_ms = 0;
 		v->look = true;
-		v->grow_job = core_job_new(st, cmd->kind, CORE_OBJECT_VOLUME, index, v->name);
 	}
+	if (!v->grow_job)
+		v->grow_job = core_job_new(st, cmd->kind, CORE_OBJECT_VOLUME, index, v->name);
 	v->look &= cmd->look;
 	ans->job = v->grow_job;
 }
@@ -146,5 +148,8 @@ void core_volume_grow_result(struct core_state *st, const struct core_effect *fx
 	if (!v->wrong_ms)
 		core_trace_add(st, CORE_OBJECT_VOLUME, v->name, v->state, v->state,
 			       core_cause(CORE_WHY_VOLUME_GROW_AGAIN, fx->node, result->code, 0));
+	else if (st->level >= CORE_LEVEL_R3 && v->grow == CORE_GROW_OTHERS && !CORE_MUTANT(564) &&
+		 (v->mute & CORE_NODE_BIT(fx->node) || st->now_ms >= v->wrong_ms + TASK_PATIENCE_MS))
+		core_job_end_reason(st, &v->grow_job, false, core_cause(CORE_WHY_VOLUME_GROW_BEHIND, fx->node, result->code, 0));
 	v->retry_ms = core_retry_wrong(st, &v->wrong_ms);
 }

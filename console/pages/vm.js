@@ -66,7 +66,7 @@ function manage(s, vm) {
 }
 
 function actions(s, vm) {
-  const name = vm.name, on = Boolean(vm.node) && vm.state !== "stopped", busy = Boolean(vm.migration);
+  const name = vm.name, on = vm.state === "running", busy = Boolean(vm.migration);
   if (!mayOperate()) return null;
   const others = s.nodes.filter((n) => n.state === "up" && n.name !== vm.node);
   const power = (primary) => POWER.filter((a) => a.applies(vm) && Boolean(a.primary) === primary).map((a) => powerButton(vm, a));

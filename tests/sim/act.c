@@ -678,6 +678,15 @@ static bool goes_home(void)
 	return false;
 }
 
+/* A node that rejoins late, after a storage fence, begins its failback's wait for volumes anew. */
+static uint64_t heal_bound_ms(void)
+{
+	for (uint8_t id = 1; id <= sim.count; id++)
+		if (sim.nodes[1].r->st.nodes[id].failback_ms && sim.nodes[1].r->st.nodes[id].cause.reason == CORE_WHY_JOINED_WITHOUT)
+			return HEAL_BOUND_MS + CORE_FAILBACK_WAIT_MS + SIM_QUIET_MS;
+	return HEAL_BOUND_MS;
+}
+
 void sim_check(void)
 {
 	bool well = sim_oracle_converged(false, !sim.well), quiet;
@@ -710,7 +719,7 @@ void sim_check(void)
 		sim.converged = true;
 		return;
 	}
-	if (sim.now > sim.heal_at + HEAL_BOUND_MS) {
+	if (sim.now > sim.heal_at + heal_bound_ms()) {
 		sim_oracle_converged(true, true);
 		return;
 	}

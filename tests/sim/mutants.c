@@ -56,6 +56,8 @@ static const struct {
 	{ 121, "a lease is broken without any proof" },
 	{ 561, "a copy on the witness is refused once its snapshot has passed the witness's mark" },
 	{ 562, "a VM starts before its pending UEFI variables exist" },
+	{ 563, "the power-off task of a removed node never ends" },
+	{ 564, "a volume's growth task waits for a node that has lost its paths" },
 	{ 560, "a VM gets a lease slot that another VM has" },
 	{ 122, "a deleted VM's place is forgotten, and with it who may have left a lease there" },
 	{ 40, "hard anti-affinity is taken for soft" },

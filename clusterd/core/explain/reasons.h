@@ -305,3 +305,4 @@ CORE_WHY(POWER_NO_CPU, "still saved; no available node has the CPU features that
 CORE_WHY(POWER_DISCARDED, "saved state discarded by an operator")
 CORE_WHY(PENDING_WAIT, "applying the pending CD or firmware change")
 CORE_WHY(PENDING_DISCARDED, "pending CD or firmware change discarded: %w")
+CORE_WHY(VOLUME_GROW_BEHIND, "the volume has grown, but node %n cannot read the new size and keeps trying: %e")

@@ -289,6 +289,8 @@ void core_remove_reconcile(struct core_state *st, struct core_node *n)
 	}
 	st->removed |= CORE_NODE_BIT(n->id);
 	core_devices_node_out(st, n);
+	if (st->level >= CORE_LEVEL_R3 && !CORE_MUTANT(563))
+		core_job_end(st, &st->power[n->id].job, false, "the node was removed before its power-off was confirmed");
 	memset(&st->power[n->id], 0, sizeof(st->power[n->id]));
 	memset(n, 0, sizeof(*n));
 }

@@ -55,6 +55,16 @@ void core_tasks_recount(struct core_state *st)
 	}
 }
 
+/* The released levels can leave a task running that no node or resource will ever end. */
+static bool orphaned(const struct core_state *st, const struct core_job *task)
+{
+	if (task->object == CORE_OBJECT_NODE && task->index <= CL_NODES_MAX)
+		return st->nodes[task->index].job != task->id &&
+		       st->power[task->index].job != task->id;
+	return task->object == CORE_OBJECT_SERVICE &&
+	       (task->index >= st->service_count || st->services[task->index].job != task->id);
+}
+
 /* The ring has a slot for each command of a batch, but only the first of them ever ends. */
 static void ring_convert(struct core_state *st)
 {
@@ -65,7 +75,8 @@ static void ring_convert(struct core_state *st)
 		struct core_job task = st->jobs[i];
 		uint32_t at = i;
 
-		if (ring_find(st, task.id) != &st->jobs[i])
+		if (ring_find(st, task.id) != &st->jobs[i] ||
+		    (task.state == CORE_JOB_RUNNING && orphaned(st, &task)))
 			memset(&task, 0, sizeof(task));
 		for (; at && st->jobs[at - 1].id > task.id; at--)
 			st->jobs[at] = st->jobs[at - 1];
