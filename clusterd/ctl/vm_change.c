@@ -9,12 +9,14 @@
 #include "common/cl_text.h"
 #include "common/cl_units.h"
 
-/* Defaults are left out, because an older clusterd refuses members that it does not know. */
+/* Later settings are left out at their defaults, because an older clusterd refuses members that it does not know. */
 static json_t *given_add(enum core_scope scope, const void *device, json_t *json)
 {
 	for (const struct core_field *f = core_fields(scope); f->tag; f++)
 		if (f->key && !core_field_is_default(f, device))
 			json_object_set_new(json, f->key, cd_setting_json(NULL, f, device));
+		else if (f->key && !f->level)
+			json_object_set_new(json, f->key, cd_setting_default(f));
 	return json;
 }
 
@@ -154,6 +156,7 @@ static int cdrom_step(struct ctl *ctl, const char *name, json_t *steps)
 		rc = step_add(steps, "--cdrom", eject ? "vm-disk-remove" : "vm-disk-add", name, json_incref(eject ? old : iso));
 	else {
 		json_object_del(iso, "cdrom");
+		json_object_del(iso, "size");
 		rc = step_add(steps, "--cdrom", "vm-cdrom", name, json_incref(iso));
 	}
 	json_decref(status);

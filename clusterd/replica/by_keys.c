@@ -73,20 +73,27 @@ static bool marked(struct replica *r)
 void replica_alone(struct replica *r)
 {
 	r->alone_since_ms = r->now_ms;
+	r->by_keys = false;
 	memset(r->marked_key, 0, sizeof(r->marked_key));
 }
 
 bool replica_runs_by_keys(struct replica *r, uint32_t kill_ms)
 {
 	uint64_t alone_ms = r->now_ms - r->alone_since_ms;
+	bool before = r->by_keys && !CORE_MUTANT(565);
 
-	r->by_keys = false;
-	if (r->frozen || r->st.level < CORE_LEVEL_R2 || r->now_ms >= r->lease_last_ms || !replica_keys_proof_ms(r))
+	r->by_keys = r->keys_marked = false;
+	if (r->frozen || r->st.level < CORE_LEVEL_R2 || r->now_ms >= r->lease_last_ms)
 		return false;
+	/* A late entry can attach another volume.  Until that one is checked and marked too, the lease runs on without renewal. */
+	r->by_keys = before;
+	if (!replica_keys_proof_ms(r))
+		return before;
 	/* The wait takes at most half of what was left of the lease: writing the marks needs the rest. */
 	if (alone_ms < FENCED_MS && alone_ms < r->lease_last_ms - r->now_ms)
 		return true;
-	r->by_keys = marked(r);
+	r->keys_marked = marked(r);
+	r->by_keys |= r->keys_marked;
 	return r->by_keys || alone_ms < kill_ms;
 }
 

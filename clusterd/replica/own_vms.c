@@ -126,7 +126,7 @@ static bool runs_on(struct replica *r, uint32_t kill_ms)
 {
 	bool on = replica_runs_by_keys(r, kill_ms);
 
-	if (r->by_keys)
+	if (r->keys_marked)
 		lease_renew(r, &r->st.nodes[r->self], replica_keys_proof_ms(r),
 			    "no side has a majority, and nobody took this node's keys");
 	return on;

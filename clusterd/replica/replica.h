@@ -183,6 +183,7 @@ struct replica {
 
 	/* by_keys.c */
 	bool by_keys; /* there is no majority; the keys renew the VMs' lease */
+	bool keys_marked; /* every LUN has the mark, so the keys renew the lease */
 	uint64_t marked_key[CORE_VOLUMES_MAX]; /* the key of the mark that is on the LUN */
 	uint64_t mark_asked_ms, alone_since_ms;
 

@@ -163,13 +163,20 @@ static void drain_step(struct core_state *st, struct core_node *n)
 /* The job of `node resume --failback` ends when nothing is on its way home any more. */
 static void failback_step(struct core_state *st, struct core_node *n)
 {
+	bool overdue = st->level >= CORE_LEVEL_R3 && st->now_ms >= core_failback_until_ms(st, n);
+	uint16_t unplaced = 0;
+
 	CORE_EACH_BUSY_VM(st, i) {
 		const struct core_vm *vm = &st->vms[i];
 
-		if (vm->state != CORE_VM_UNUSED && vm->home == n->id && vm->run && vm->power.suspend.step != CORE_SUSPEND_PAUSED &&
-		    vm->state != CORE_VM_FAILED)
+		if (vm->state == CORE_VM_UNUSED || vm->home != n->id || !vm->run || vm->power.suspend.step == CORE_SUSPEND_PAUSED ||
+		    vm->state == CORE_VM_FAILED)
+			continue;
+		if (!overdue || vm->cause.reason != CORE_WHY_VM_NO_ROOM)
 			return;
+		unplaced++;
 	}
+	n->stayed += unplaced;
 	n->failback = false;
 	if (n->stayed)
 		core_job_end_reason(st, &n->job, true, core_cause(CORE_WHY_FAILBACK_STAYED, n->id, n->stayed, 0));
