@@ -37,9 +37,6 @@ def console_start(c):
 
 
 def play(c):
-    shutil.copytree("/usr/share/OVMF", f"{c.backend.base}/shared/OVMF")
-    for node in c.nodes:
-        c.shell(node, "cp -r /shared/OVMF /usr/share")
     image, data = f"{c.backend.base}/image", random.Random(1).randbytes(IMAGE_BYTES)
     with open(image, "wb") as file:
         file.write(data)

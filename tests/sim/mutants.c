@@ -59,6 +59,7 @@ static const struct {
 	{ 563, "the power-off task of a removed node never ends" },
 	{ 564, "a volume's growth task waits for a node that has lost its paths" },
 	{ 565, "a node without a majority stops its VMs because a new volume has no mark yet" },
+	{ 566, "a VM gets the level-8 lease slot of a VM that a fenced node still runs" },
 	{ 560, "a VM gets a lease slot that another VM has" },
 	{ 122, "a deleted VM's place is forgotten, and with it who may have left a lease there" },
 	{ 40, "hard anti-affinity is taken for soft" },

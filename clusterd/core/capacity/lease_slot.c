@@ -37,7 +37,8 @@ static void occupancy_read(const struct core_state *st, uint16_t index, uint16_t
 		here = core_lease_volume(vm) == volume;
 		if (vm->lease_volume == volume + 1)
 			out->taken[vm->lease_slot] = !CORE_MUTANT(560);
-		else if (here && !vm->lease_volume && vm->copies)
+		else if (here && !vm->lease_volume &&
+			 (vm->copies || (vm->hold_until_ms > st->now_ms && !CORE_MUTANT(566))))
 			out->taken[i] = true; /* started before the level was raised */
 		else if (here && i < index)
 			out->waiting++;

@@ -52,6 +52,13 @@ def from_cloud_image(p):
     done(p, "the disk has grown", lambda: files(p)["cloud.img"] == 16 << 20)
 
 
+def firmware_set(p, firmware):
+    p.press("Change firmware…")
+    p.pick("[name=firmware]", firmware)
+    p.press("Change firmware", "dialog")
+    idle(p)
+
+
 def disk_forms(p):
     def disks():
         return vm(p, "inplace")["disks"]
@@ -73,37 +80,35 @@ def disk_forms(p):
     done(p, "the disk is listed", lambda: "data.img" in p.texts("tbody code"))
     fill(p, "Detach…", "Detach", "[data-key=row-1]")
     done(p, "the image is kept", lambda: len(disks()) == 1 and "data.img" in files(p))
-    p.press("Change firmware…")
-    p.pick("[name=firmware]", "uefi")
-    p.press("Change firmware", "dialog")
+    firmware_set(p, "uefi")
     done(p, "the firmware is UEFI", lambda: vm(p, "inplace")["firmware"] == "uefi")
 
 
 def pending_forms(p):
-    """The CD and the firmware of a running VM change at its reset."""
+    """A running VM's CD changes at its reset; its firmware change is withdrawn."""
     def hardware():
         now = vm(p, "inplace")
         return now["firmware"], [d["path"] for d in now["disks"] if d["cdrom"]], now["pending"]
 
+    firmware_set(p, "bios")
+    p.until("the UEFI variables are deleted", lambda: "inplace.nvram" not in files(p))
     fill(p, "Set cloud-init data…", "Set cloud-init data", user_data="#cloud-config\nntp: {}")
     done(p, "the seed is attached", lambda: "seed" in vm(p, "inplace")["disks"][-1]["path"])
     p.press("Start")
     in_state(p, "running")
     fill(p, "Insert CD…", "Insert CD", path="tools.iso")
     p.says("pending CD: vol1/tools.iso")
-    p.press("Change firmware…")
-    p.pick("[name=firmware]", "bios")
-    p.press("Change firmware", "dialog")
+    firmware_set(p, "uefi")
     done(p, "both are pending", lambda: hardware() == (
-        "uefi", [], {"cdrom": "vol1/tools.iso", "firmware": "bios"}))
-    p.says("pending firmware: bios")
+        "bios", [], {"cdrom": "vol1/tools.iso", "firmware": "uefi"}))
+    p.says("pending firmware: uefi")
     p.shots("pending-media")
+    firmware_set(p, "bios")
     fill(p, "Reset…", "Reset")
-    done(p, "both are applied", lambda: hardware() == ("bios", ["tools.iso"], {}))
+    done(p, "the CD is inserted", lambda: hardware() == ("bios", ["tools.iso"], {}))
     in_state(p, "running")
     fill(p, "Stop with timeout…", "Stop with timeout", timeout_s="2")
     in_state(p, "stopped")
-    p.until("the UEFI variables are deleted", lambda: "inplace.nvram" not in files(p))
 
 
 def task_forms(p):
