@@ -107,6 +107,7 @@ bool core_storage_waits(const struct core_state *st, const struct core_volume *v
 void core_node_key_lost(struct core_state *st, const struct core_command *cmd);
 void core_node_space(struct core_state *st, const struct core_command *cmd);
 void core_node_certs(struct core_state *st, const struct core_command *cmd);
+bool core_fence_premature(const struct core_state *st, const struct core_effect *fx);
 void core_node_result(struct core_state *st, const struct core_effect *fx,
 		      const struct core_result *result);
 /* The present incarnation can neither write nor run: everything it held is free. */

@@ -267,7 +267,7 @@ static void op_node_resume(struct core_state *st, struct core_node *n,
 		core_node_set(st, n, CORE_NODE_UP, core_cause(CORE_WHY_RESUMED, 0, 0, 0));
 	if (cmd->failback) {
 		n->failback = true;
-		n->failback_ms = st->now_ms;
+		n->failback_ms = st->level >= CORE_LEVEL_R2 || CORE_MUTANT(567) ? st->now_ms : 0;
 		n->stayed = 0;
 		n->job = core_job_new(st, cmd->kind, CORE_OBJECT_NODE, n->id, n->name);
 		ans->job = n->job;

@@ -107,6 +107,8 @@ void replica_effects_issue(struct replica *r)
 		    ((fx->kind == CORE_FX_FENCE && !CORE_MUTANT(52)) ||
 		     (fx->kind == CORE_FX_POWER_OFF && !CORE_MUTANT(107))))
 			continue; /* asked for before somebody disarmed the cluster: not now */
+		if (core_fence_premature(&r->st, fx))
+			continue;
 		if (start_must_wait(r, fx))
 			continue; /* until the log has that end */
 		for (k = 0; k < r->issue_count && r->issues[k].id; k++)

@@ -43,5 +43,10 @@ for firmware in bios uefi; do
 		ctl n1 vm start cd --to n2 --timeout 300 || fail "VM cd"
 	on n2 grep -q scsi_cdrom /run/holdfast/vm/cd/config.json || fail "its CD is not on virtio-scsi"
 	wait_for 400 "GRUB was started from the CD by $firmware" serial_said n2 cd 'grub>'
+	if [ $firmware = bios ]; then
+		ctl n1 vm set cd --firmware uefi && ctl n1 vm reset cd --timeout 300 || fail "a pending firmware change"
+		is uefi "$(ctl n1 vm show cd --json | jq -r .vm.firmware)" "the reset has applied the change"
+		wait_for 400 "UEFI boots the CD" serial_said n2 cd 'BdsDxe: starting'
+	fi
 	vm_discard cd
 done

@@ -2,24 +2,25 @@
 /* See level.h. */
 #include "tests/sim/level.h"
 
+#include <string.h>
+
 #include "tests/sim/sim.h"
 
-#define EVERY_SEEDS 23u
-#define RETRY_MS    1000u
+#define RETRY_MS 1000u
 
 static uint64_t raise_at;
 
 bool sim_level_is_first_release(void)
 {
-	return sim.seed % EVERY_SEEDS == 5;
+	return sim.plan.level == 2;
 }
 
 uint8_t sim_level_first(void)
 {
-	raise_at = 2000 + sim.seed % 19 * 1000;
+	raise_at = sim.plan.raise_ms;
 	if (sim_level_is_first_release())
 		return 0; /* the first release wrote no level */
-	return sim.seed % EVERY_SEEDS == 6 ? CORE_LEVEL_R2 : CORE_LEVEL;
+	return sim.plan.level ? sim.plan.level : CORE_LEVEL;
 }
 
 void sim_level_operate(uint8_t node)
@@ -30,4 +31,24 @@ void sim_level_operate(uint8_t node)
 		return;
 	raise_at = sim.now + RETRY_MS;
 	sim_command(node, PLAN_ACT_NONE, 0, false, &raise);
+}
+
+void sim_level_snapshot_check(const struct core_state *st, const void *snapshot, size_t len_bytes)
+{
+	static uint8_t kept[LOG_SNAPSHOT_R2], restored[LOG_SNAPSHOT_R2];
+	static struct core_state copy;
+	long len;
+
+	core_state_copy(&copy, st);
+	copy.level = CORE_LEVEL;
+	len = core_snapshot_encode(&copy, kept, sizeof(kept));
+	if (len < 0 || core_snapshot_decode(&copy, snapshot, len_bytes)) {
+		sim_fail("I3: the snapshot of level %u cannot be read", st->level);
+		return;
+	}
+	copy.level = CORE_LEVEL;
+	if (core_snapshot_encode(&copy, restored, sizeof(restored)) != len ||
+	    memcmp(kept, restored, (size_t)len) != 0)
+		sim_fail("I2: entry %llu: the snapshot of level %u lacks a part of the state",
+			 (unsigned long long)st->applied_seq, st->level);
 }

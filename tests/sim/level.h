@@ -4,12 +4,18 @@
 #define SIM_LEVEL_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
+
+struct core_state;
 
 /* True if this seed's cluster is created at level 2. */
 bool sim_level_is_first_release(void);
 /* For the cluster's first entry. */
 uint8_t sim_level_first(void);
 void sim_level_operate(uint8_t node);
+/* A node that restarts from this snapshot must have the same state as st once the level is raised.
+ */
+void sim_level_snapshot_check(const struct core_state *st, const void *snapshot, size_t len_bytes);
 
 #endif

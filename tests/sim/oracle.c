@@ -29,6 +29,7 @@
 #include "clusterd/core/capacity/idle.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/vm_power.h"
+#include "tests/sim/level.h"
 #include "tests/sim/outage.h"
 
 #include <string.h>
@@ -735,6 +736,8 @@ void sim_oracle_state(uint8_t node)
 	/* Reading is slow: only when something is gone, which others may still point at. */
 	if (!*hash && objects < sim.state_objects)
 		readable(state, len, st->applied_seq);
+	if (!*hash && st->level < CORE_LEVEL)
+		sim_level_snapshot_check(st, state, (size_t)len);
 	if (!*hash)
 		sim.state_objects = objects;
 	if (*hash && *hash != mine)

@@ -164,6 +164,8 @@ void plan_print(const struct plan *plan, FILE *file)
 		fprintf(file, "world services=%u\n", plan->services);
 	if (plan->plays)
 		fprintf(file, "world plays=%u\n", plan->plays);
+	if (plan->level)
+		fprintf(file, "world level=%u raise=%u\n", plan->level, plan->raise_ms);
 	if (plan->no_mail)
 		fprintf(file, "world mail=0\n");
 	for (i = 1; i <= plan->nodes; i++)
@@ -265,10 +267,14 @@ static int world_read(struct reading *rd, struct plan *plan, char **save)
 			plan->services = (uint8_t)v;
 		else if (strcmp(key, "plays") == 0 && v <= PLAN_PLAYS_ALL)
 			plan->plays = (uint8_t)v;
+		else if (strcmp(key, "level") == 0 && (v == 2 || v == 8))
+			plan->level = (uint8_t)v;
+		else if (strcmp(key, "raise") == 0)
+			plan->raise_ms = (uint32_t)v;
 		else if (strcmp(key, "mail") == 0 && v <= 1)
 			plan->no_mail = !v;
 		else
-			return bad(rd, copy, "seed nodes vms volumes lost fail slow store lazy-abort stop heal notice mail witness watchdogs managed services plays");
+			return bad(rd, copy, "seed nodes vms volumes lost fail slow store lazy-abort stop heal notice mail witness watchdogs managed services plays level raise");
 	}
 	return 0;
 }

@@ -147,6 +147,8 @@ struct plan {
 	uint8_t services;     /* resources */
 	bool no_mail;		/* nodes read no mail on their LUNs: one that is lost is not heard of until it is fenced */
 	uint8_t plays;		/* enum plan_play */
+	uint8_t level;		/* the released functional level at which the cluster is created; 0: the current one */
+	uint32_t raise_ms;	/* when an operator raises that level */
 	uint32_t heal_ms;
 	uint32_t slow_ms;     /* corosync takes so much longer to notice a loss */
 	uint32_t stop_ms;     /* from a lease's end to a vmm's last instruction */

@@ -382,6 +382,15 @@ static bool key_may_come(const struct core_state *st, const struct core_node *n,
 	       st->now_ms - n->since_ms < takeover_ms(st, n);
 }
 
+/* Level 2 accepts the first successful fence as proof, and that rule is frozen.  So the executor waits instead. */
+bool core_fence_premature(const struct core_state *st, const struct core_effect *fx)
+{
+	const struct core_node *n = &st->nodes[fx->peer];
+
+	return st->level < CORE_LEVEL_R2 && fx->kind == CORE_FX_FENCE && n->state == CORE_NODE_FENCING &&
+	       key_may_come(st, n, &st->volumes[fx->volume]) && !CORE_MUTANT(568);
+}
+
 /* Result of a FENCE effect: one LUN, one try. */
 static void fence_result(struct core_state *st, const struct core_effect *fx,
 			 const struct core_result *result)
