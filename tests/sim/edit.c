@@ -474,7 +474,9 @@ uint16_t sim_machine_update(uint8_t node, const struct sim_run *run)
 		return 0;
 	if (p->state != SIM_VM_RUNNING || p->generation != fx->term || n->killed || fx->generation <= n->killed_up_to[vm])
 		return ESRCH;
-	sim_machine_made(node, vm);
+	/* clusterd copies the configuration when the effect begins.  After a fence, the state may have the next start's. */
+	if (!n->r->st.nodes[node].over)
+		sim_machine_made(node, vm);
 	same(vm, machine, g.machine[vm][node], node);
 	sim_writes_end(node, vm, false);
 	sim_process_set(node, vm, SIM_VM_RUNNING, fx->generation);

@@ -113,7 +113,7 @@ uint16_t sim_lease_take(uint8_t node, uint32_t vm, uint16_t index)
 	uint32_t slot = slot_of(&sim.nodes[node].r->st, index);
 	uint8_t holder = lease->node;
 
-	if (off())
+	if (off() || sim.nodes[node].r->st.level < CORE_LEVEL_R2) /* as in effects.c */
 		return 0;
 	if (!sim_may_write(node, volume))
 		return EIO; /* sanlock cannot write it either */
