@@ -207,6 +207,11 @@ int import_machine_set(struct import *im)
 	bus_set(im, disks);
 	windows_set(im);
 	nics_set(im);
+	if (json_array_size(disks) > CORE_VMM_DISKS_MAX || ctl->n_nets > CORE_VMM_NETS_MAX)
+		import_line(im, "notes",
+			    "The VM cannot start with more than %u disks or %u NICs; remove the "
+			    "others first",
+			    CORE_VMM_DISKS_MAX, CORE_VMM_NETS_MAX);
 	extras = (size_t)(ctl->firmware && !strcmp(ctl->firmware, "uefi")) +
 		 (ctl->cloud_init != NULL) + (ctl->cdrom != NULL);
 	allowed = level(im) >= CORE_LEVEL_R3 ? CORE_DATA_DISKS_MAX : CORE_DISKS_R2 - extras;

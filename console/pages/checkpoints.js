@@ -7,7 +7,9 @@ import { clock } from "/format.js";
 import { confirm } from "/plan.js";
 import { button, section } from "/widgets.js";
 
-function one(vm, c) {
+const children = (vm, on) => vm.checkpoints.filter((c) => c.on === on);
+
+function one(vm, c, below) {
   const members = { name: vm.name, checkpoint: c.name };
 
   return h("li", { "data-key": `checkpoint-${c.name}` },
@@ -15,13 +17,17 @@ function one(vm, c) {
       mayOperate() && [
         button("Apply…", () => confirm({ title: `Apply checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members, planned: true, does: "Apply", words: "Changes that are in no checkpoint are lost." })),
         button("Delete…", () => confirm({ title: `Delete checkpoint ${c.name}?`, verb: "vm-checkpoint-delete", members, planned: true, gentle: true, does: "Delete" }))]),
-    tree(vm, c.name));
+    below);
 }
 
-function tree(vm, on) {
-  const list = (vm.checkpoints || []).filter((c) => c.on === on);
-  return list.length ? h("ul", { class: "before" }, list.map((c) => one(vm, c))) : null;
+// Only a branch indents, so that a chain of 64 checkpoints fits the page.
+function items(vm, on) {
+  const list = children(vm, on);
+  if (list.length === 1 && children(vm, list[0].name).length === 1) return [one(vm, list[0]), ...items(vm, list[0].name)];
+  return list.map((c) => one(vm, c, tree(vm, c.name)));
 }
+
+const tree = (vm, on) => children(vm, on).length > 0 && h("ul", { class: "before" }, items(vm, on));
 
 export function checkpoints(s, vm) {
   const fields = [{ key: "checkpoint", label: "Name", optional: true, help: "Leave empty for a generated name" }];

@@ -42,7 +42,7 @@ export const change = (title, verb, members) => submit(title, verb, members).cat
 function step(item) {
   const way = item.from && item.to && item.from !== item.to ? `${item.from} → ${item.to}` : item.to || item.from || "";
   return h("li", { class: item.blocker ? "blocked" : null },
-    h("strong", null, `${item.object} ${item.name}`), ` ${METHODS[item.method] || item.method}`, way ? h("span", { class: "way" }, way) : null,
+    h("strong", null, `${item.object === "vm" ? "VM" : item.object} ${item.name}`), ` ${METHODS[item.method] || item.method}`, way ? h("span", { class: "way" }, way) : null,
     h("span", { class: "quiet" }, item.blocker || (item.end_ms ? `${span(item.begin_ms)} to ${span(item.end_ms)}, ${item.measured ? "as measured" : "assumed"}` : "")),
     (item.disks || []).map((d) => h("span", { class: "loss" }, `disk ${d.volume}/${d.path} is deleted`)),
     (item.steps || []).map((s) => h("span", { class: "quiet" }, s)));

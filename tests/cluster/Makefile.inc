@@ -32,6 +32,7 @@ dist_check_SCRIPTS += %D%/cluster.py %D%/console.py %D%/console_display.py %D%/m
 	%D%/power.py %D%/quorum.py %D%/resources.py %D%/units.py
 EXTRA_DIST += %D%/README.md
 CLUSTER_SEEDS = 20
+CLUSTER_FIRST = 1
 .PHONY: cluster cluster-console cluster-members cluster-network cluster-operate cluster-power cluster-quorum cluster-resources cluster-programs cluster-services cluster-units
 cluster-programs: tests/cluster/target tests/cluster/clusterd tests/cluster/libexec/vmm \
 		tests/cluster/libexec/csvd tests/cluster/libexec/vmm-tunnel clusterd/ctl/clusterctl fencing/agent/fence-agent
@@ -72,7 +73,7 @@ cluster-pacemaker: cluster-package
 cluster-console: cluster-programs cluster-services console/holdfast-console console/login-check
 	$(srcdir)/tests/cluster/console.py
 cluster: cluster-programs
-	$(srcdir)/tests/cluster/cluster.py --seeds $(CLUSTER_SEEDS)
+	$(srcdir)/tests/cluster/cluster.py --seeds $(CLUSTER_SEEDS) --first $(CLUSTER_FIRST)
 CLUSTER_MEMBERS = 16
 cluster-members: cluster-programs
 	$(srcdir)/tests/cluster/cluster.py --members $(CLUSTER_MEMBERS)
