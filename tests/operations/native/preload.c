@@ -113,7 +113,8 @@ static int dm_ioctl(unsigned command, struct dm_ioctl *io)
 	if (dm_call(command, io) < 0)
 		return -1;
 	snprintf(device, sizeof(device), "/dev/dm-%u", minor(io->dev));
-	if (command == DM_TABLE_STATUS_CMD)
+	/* Counting is slow, and csvd reads the count only of a VM's disks. */
+	if (command == DM_TABLE_STATUS_CMD && strstr(io->uuid, "disk-"))
 		io->open_count = open_count(device);
 	if (command != DM_DEV_CREATE_CMD)
 		return 0;
