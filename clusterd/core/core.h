@@ -579,6 +579,8 @@ int core_settings_check(const struct core_state *st, const struct core_set *sets
 const struct core_vm *core_vm_find(const struct core_state *st, const char *name, uint16_t *ret_index);
 const struct core_volume *core_volume_find(const struct core_state *st, const char *name,
 					   uint16_t *ret_index);
+/* The nodes remove their own keys from this LUN, so a missing key is no fence. */
+bool core_volume_unregisters(const struct core_state *st, const struct core_volume *v);
 const struct core_node *core_node_find(const struct core_state *st, const char *name);
 /* Of corosync's link of that number; "": it has none. */
 const char *core_node_link(const struct core_node *n, unsigned number);

@@ -81,6 +81,13 @@ uint64_t core_name_hash(const char *name)
 	return cl_hash64(0x686f6c6466617374u, name, strlen(name));
 }
 
+/* A forced removal leaves REMOVING while a lost owner is fenced, and the other nodes may have unregistered by then. */
+bool core_volume_unregisters(const struct core_state *st, const struct core_volume *v)
+{
+	return v->state == CORE_VOLUME_REMOVING ||
+	       (st->level >= CORE_LEVEL_R3 && v->state == CORE_VOLUME_RECOVERING && v->remove && v->forget && !CORE_MUTANT(569));
+}
+
 bool core_node_ok(const struct core_state *st, uint8_t id)
 {
 	const struct core_node *n;

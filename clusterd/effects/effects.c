@@ -441,7 +441,7 @@ static void watches_keep(struct cd *cd)
 	for (uint16_t i = 0; i < CORE_VOLUMES_MAX; i++) {
 		const struct core_volume *volume = &st->volumes[i];
 		bool want = i < st->volume_count && volume->state != CORE_VOLUME_UNUSED &&
-			    volume->state != CORE_VOLUME_REMOVING && volume->registered & CORE_NODE_BIT(cd->self->id) &&
+			    !core_volume_unregisters(st, volume) && volume->registered & CORE_NODE_BIT(cd->self->id) &&
 			    volume->attached & CORE_NODE_BIT(cd->self->id) && self->pr_key;
 
 		if (cd->effects->watches[i] && (!want || cd_watch_key(cd->effects->watches[i]) != self->pr_key))

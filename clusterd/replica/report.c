@@ -219,7 +219,7 @@ void replica_key_lost(struct replica *r, uint64_t now_ms, const char *volume)
 
 	r->now_ms = now_ms;
 	/* This node has removed it itself, to let go of the volume. */
-	if ((!v || v->state == CORE_VOLUME_REMOVING) && !CORE_MUTANT(174))
+	if ((!v || core_volume_unregisters(&r->st, v)) && !CORE_MUTANT(174))
 		return;
 	replica_freeze(r, "this node's registration or the reservation is gone");
 	replica_over_say(r, volume);

@@ -31,8 +31,9 @@ operations: all operations-programs
 	$(srcdir)/%D%/run.py --stage %D%/stage --seeds $(OPERATIONS_SEEDS) $(OPERATIONS_FLAGS)
 	$(srcdir)/%D%/tasks.py %D%/stage
 
-EXTRA_DIST += %D%/many_checkpoints.py
-.PHONY: operations-checkpoints
-operations-checkpoints: all operations-programs
+EXTRA_DIST += %D%/limits.py %D%/many_volumes.py
+.PHONY: operations-limits
+operations-limits: all operations-programs csvtool
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
-	$(srcdir)/%D%/many_checkpoints.py %D%/stage 2
+	$(srcdir)/%D%/limits.py %D%/stage checkpoints 2
+	$(srcdir)/%D%/limits.py %D%/stage volumes 256

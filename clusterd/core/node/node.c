@@ -213,7 +213,7 @@ void core_node_key_lost(struct core_state *st, const struct core_command *cmd)
 		return;
 	/* It has removed the key itself; a clusterd that has started again may not know of that yet. */
 	if (cmd->name[0] && st->level >= CORE_LEVEL_R2 && !CORE_MUTANT(174) &&
-	    (!v || v->state == CORE_VOLUME_REMOVING || !((v->registered | v->maybe) & CORE_NODE_BIT(n->id))))
+	    (!v || core_volume_unregisters(st, v) || !((v->registered | v->maybe) & CORE_NODE_BIT(n->id))))
 		return;
 	core_node_give_up(st, n, cmd->name[0] ? CORE_WHY_KEY_LOST : CORE_WHY_TOLD_TO_END, 0);
 }

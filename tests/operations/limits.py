@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""64 checkpoints of a running VM on native nodes. Run it in the build directory, as root.
+"""The storage limits on native nodes. Run it in the build directory, as root.
 
-usage: many_checkpoints.py STAGE DISKS
+usage: limits.py STAGE checkpoints DISKS    64 checkpoints of a running VM
+       limits.py STAGE volumes COUNT        csvd alone on two nodes (many_volumes.py)
 """
 import os
 import resource
@@ -12,6 +13,7 @@ import sys
 import time
 from types import SimpleNamespace
 
+import many_volumes
 from cluster import Cluster
 from native import backend
 from run import NAMESPACES, reap_orphans
@@ -62,7 +64,7 @@ def checkpoints(cluster, disks):
           f"{runner.counts['sectors compared']} sectors compared")
 
 
-def main(stage, count, inside=False):
+def main(stage, test, count, inside=False):
     options = SimpleNamespace(build=os.getcwd(), stage=os.path.abspath(stage), token_ms=10000,
                               root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
     if not inside:
@@ -72,12 +74,12 @@ def main(stage, count, inside=False):
         return subprocess.call([*NAMESPACES, sys.executable, "-Bu", *sys.argv, "--inside"])
     reap_orphans()
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    backend.LUN_BYTES = 16 << 30
+    backend.LUN_BYTES = 256 << 30 if test == "volumes" else 16 << 30
     cluster = Cluster(backend.Native(options), f"{options.build}/tests/operations/guest.bzImage")
     try:
-        checkpoints(cluster, int(count))
+        {"checkpoints": checkpoints, "volumes": many_volumes.check}[test](cluster, int(count))
     finally:
-        cluster.logs("operations-logs/many-checkpoints")
+        cluster.logs(f"operations-logs/limits-{test}")
         cluster.close()
     return 0
 
