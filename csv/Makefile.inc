@@ -24,7 +24,7 @@ libcsvd_a_SOURCES = \
 	%D%/csvd.h %D%/fairlock.h \
 	%D%/vol.c %D%/vol.h %D%/vol_ops.c %D%/vol_ops.h %D%/rpc/buf.c %D%/rpc/buf.h %D%/rpc/rpc.c %D%/rpc/rpc.h \
 	%D%/control.c %D%/control.h %D%/attach.c %D%/attach.h %D%/role.c %D%/role.h %D%/rpc/server.c %D%/rpc/server.h \
-	%D%/space.c %D%/space.h %D%/grow.c %D%/grow.h %D%/multipath.c %D%/multipath.h %D%/fileops.c %D%/fileops.h \
+	%D%/space.c %D%/space.h %D%/grow.c %D%/grow.h %D%/multipath.c %D%/multipath.h %D%/file_work.c %D%/file_work.h %D%/fileops.c %D%/fileops.h \
 	%D%/client/client.c %D%/client/client.h %D%/client/inode.c %D%/client/inode.h \
 	%D%/client/front_fuse.c %D%/client/front_fuse.h %D%/client/mount_fuse.c %D%/client/front.h \
 	%D%/owner/owner.c %D%/owner/ownerrecall.c %D%/owner/ownerops.c %D%/owner/ownernames.c \

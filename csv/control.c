@@ -13,6 +13,7 @@
 #include "csv/client/inode.h"
 #include "csv/disk/disk.h"
 #include "csv/disk/diskseal.h"
+#include "csv/file_work.h"
 #include "csv/fileops.h"
 #include "csv/grow.h"
 #include "csv/multipath.h"
@@ -33,6 +34,7 @@ struct request {
 	char verb[32];
 	char error[CSVD_TEXT];
 	json_t *result;
+	struct csv_file_work work;
 };
 
 static const char *text_of(struct request *r, const char *key)
@@ -399,7 +401,7 @@ struct progress {
 	uint64_t size;
 };
 
-static void on_progress(void *arg, uint64_t done)
+static bool on_progress(void *arg, uint64_t done)
 {
 	struct progress *p = arg;
 
@@ -407,6 +409,18 @@ static void on_progress(void *arg, uint64_t done)
 		     json_pack("{s:s,s:s,s:s,s:I,s:I}", "event", "file-progress", "volume",
 			       p->volume, "path", p->path, "done", (json_int_t)done, "size",
 			       (json_int_t)p->size));
+	return csv_file_work_report(&p->r->work, done);
+}
+
+static uint64_t tag_of(const struct request *r)
+{
+	return (uint64_t)json_integer_value(json_object_get(r->msg, "tag"));
+}
+
+static int do_file_poll(struct request *r)
+{
+	r->result = json_pack("{s:i}", "percent", (int)csv_file_work_poll(tag_of(r), flag_of(r, "cancel")));
+	return 0;
 }
 
 static int do_file_create(struct request *r)
@@ -421,7 +435,9 @@ static int do_file_create(struct request *r)
 		snprintf(r->error, sizeof(r->error), "file-create: size is 0");
 		return -EINVAL;
 	}
+	csv_file_work_begin(&r->work, tag_of(r), p.size);
 	rc = csv_file_create(v, p.path, p.size, on_progress, &p, r->error);
+	csv_file_work_end(&r->work);
 	if (!rc)
 		r->result = json_pack("{s:i}", "block", (int)csvd_block_bytes(v));
 	return rc;
@@ -453,7 +469,9 @@ static int do_file_grow(struct request *r)
 			 (unsigned long long)p.size, vm);
 		return -EINVAL;
 	}
+	csv_file_work_begin(&r->work, tag_of(r), p.size);
 	rc = csv_file_grow(v, p.path, vm, p.size, on_progress, &p, &size, r->error);
+	csv_file_work_end(&r->work);
 	if (!rc)
 		r->result = json_pack("{s:I}", "size", (json_int_t)size);
 	return rc;
@@ -571,7 +589,7 @@ static const struct {
 } verbs[] = {
 	{"configure", do_configure},	 {"attach", do_attach},	    {"own", do_own},
 	{"owner", do_owner},		 {"release", do_release},   {"detach", do_detach},
-	{"vms", do_vms},		 {"keys", do_keys},
+	{"vms", do_vms},		 {"keys", do_keys},	    {"file-poll", do_file_poll},
 	{"member-gone", do_member_gone}, {"down", do_down},	    {"redirect", do_redirect},
 	{"file-create", do_file_create}, {"file-delete", do_file_delete}, {"file-disown", do_file_disown},
 	{"file-grow", do_file_grow}, {"file-whose", do_file_whose}, {"disk-allow", do_disk_allow}, {"disk-forbid", do_disk_forbid}, {"path", do_path}, {"grow", do_grow}, {"status", do_status},

@@ -80,8 +80,8 @@ static int image_fill(struct csv_vol *v, struct msgs *p, struct csv_fh fh, uint6
 		p->m.off = off;
 		p->m.len = size - off < CHUNK ? size - off : CHUNK;
 		rc = csv_call(v, CSV_OP_ZEROFILL, &p->m, &p->r);
-		if (!rc && fn)
-			fn(arg, off + p->m.len);
+		if (!rc && fn && !fn(arg, off + p->m.len))
+			rc = -ECANCELED;
 	}
 	return rc ? rc : csv_call(v, CSV_OP_FSYNC, &p->m, &p->r);
 }
@@ -225,8 +225,14 @@ int csv_file_grow(struct csv_vol *v, const char *path, const char *vm, uint64_t 
 		rc = csv_call(v, CSV_OP_GROW, &p->m, &p->r);
 		p->m.flags = 0;
 		now = p->r.len;
-		if (!rc && fn)
-			fn(arg, now);
+		if (!rc && fn && !fn(arg, now) && now < size) {
+			/* Makes this size durable, and frees the rest of the reservation. */
+			p->m.len = now;
+			p->m.flags = CSV_GROW_RESERVE;
+			rc = csv_call(v, CSV_OP_GROW, &p->m, &p->r);
+			now = p->r.len;
+			break;
+		}
 	}
 	if (rc)
 		snprintf(error, CSVD_TEXT, "%s/%.200s: %llu bytes: %s", v->name, path, (unsigned long long)size,

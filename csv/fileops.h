@@ -6,7 +6,8 @@
 #include "csv/owner/layout.h"
 #include "csv/vol.h"
 
-typedef void (*csv_progress)(void *arg, uint64_t done_bytes);
+/* False cancels: a new file is deleted (-ECANCELED), and a growth ends at the size reached. */
+typedef bool (*csv_progress)(void *arg, uint64_t done_bytes);
 
 int csv_file_create(struct csv_vol *v, const char *path, uint64_t size, csv_progress fn, void *arg,
 		    char *error);

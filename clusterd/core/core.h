@@ -361,7 +361,7 @@ enum core_command_kind {
 	CORE_CMD_VM_STOP_TIMED, /* name, timeout_s */
 	CORE_CMD_TOKEN_CREATE, /* name, token */
 	CORE_CMD_TOKEN_REVOKE, /* name */
-	CORE_CMD_VM_MEDIA, /* name, vm */
+	CORE_CMD_VM_MEDIA, /* name, vm; text: the path of the old seed */
 	CORE_CMD_KINDS,
 };
 

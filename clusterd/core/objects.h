@@ -397,12 +397,18 @@ static inline struct core_vm_config *core_spec_copy(struct core_vm_spec *to, con
 }
 
 /* vm/settings/media.h */
-enum core_media_slot { CORE_MEDIA_CD, CORE_MEDIA_FIRMWARE, CORE_MEDIA_SLOTS };
+enum core_media_slot { CORE_MEDIA_CD, CORE_MEDIA_FIRMWARE, CORE_MEDIA_SEED, CORE_MEDIA_SLOTS };
 
 struct core_medium {
 	char volume[CL_NAME_MAX];
 	struct core_disk disk; /* with an empty path: no CD, or BIOS */
+	char replaces[CORE_PATH_MAX]; /* the path of the old seed, which has no role to identify it */
 };
+
+static inline enum core_media_slot core_medium_slot(const struct core_medium *m)
+{
+	return !m->disk.role ? CORE_MEDIA_SEED : core_disk_cdrom(m->disk.role) ? CORE_MEDIA_CD : CORE_MEDIA_FIRMWARE;
+}
 
 static inline uint8_t core_media_bit(uint8_t role)
 {

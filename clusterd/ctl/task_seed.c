@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The work of `vm cloud-init`: attaches a new seed disk to a stopped VM, then detaches the old
- * ones. The file name and the instance ID follow from the data, so a repeated task completes a
- * failed one.
+ * ones. For a running or saved VM the replacement is pending. The file name and the instance ID
+ * follow from the data, so a repeated task completes a failed one.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -46,7 +46,15 @@ static int seed_build(const struct ctl *ctl, const json_t *request, struct seed 
 	return CTL_OK;
 }
 
-static int seed_attach(struct ctl *ctl, const struct seed *seed)
+/* With `replaces` (the old seed's path, or "") the change may be pending. */
+static json_t *seed_request(const struct seed *seed, const char *replaces)
+{
+	return json_pack("{s:s s:s s:s s:s s:s* s:o*}", "do", replaces ? "vm-seed" : "vm-disk-add",
+			 "name", seed->vm, "volume", seed->volume, "path", seed->file, "replaces",
+			 replaces, "readonly", replaces ? NULL : json_true());
+}
+
+static int seed_attach(struct ctl *ctl, const struct seed *seed, const char *replaces)
 {
 	CL_CLEANUP_CLOSE int volume = cd_volume_open(seed->volume);
 	char path[CD_PATH_MAX];
@@ -60,40 +68,42 @@ static int seed_attach(struct ctl *ctl, const struct seed *seed)
 	if (rc < 0)
 		return ctl_error(ctl, CTL_FAILED, "EIO", "cannot write %s: %s", path,
 				 strerror(-rc));
-	rc = ctl_change(ctl,
-			json_pack("{s:s s:s s:s s:s s:b}", "do", "vm-disk-add", "name", seed->vm,
-				  "volume", seed->volume, "path", seed->file, "readonly", 1));
+	rc = ctl_change(ctl, seed_request(seed, replaces));
 	if (rc == CTL_FAILED && !existed)
 		(void)unlink(path);
 	return rc;
 }
 
-/* Leaves a disk that is not a seed alone.  Deletes the file only if Holdfast named it. */
-static int old_seed_detach(struct ctl *ctl, const char *vm, const json_t *disk)
+static int seed_detect(struct ctl *ctl, const json_t *disk, bool *ret_seed)
 {
-	char name[CL_NAME_MAX + CORE_PATH_MAX], path[CD_PATH_MAX], label[sizeof(SEED_LABEL)] = "";
-	const char *file = ctl_text(disk, "path");
+	char path[CD_PATH_MAX], label[sizeof(SEED_LABEL)] = "";
 	CL_CLEANUP_CLOSE int fd = -1;
-	int rc;
 
+	*ret_seed = false;
 	if (!json_is_true(json_object_get(disk, "readonly")) || !ctl_text(disk, "volume")[0])
 		return CTL_OK;
-	(void)snprintf(name, sizeof(name), "%s/%s", ctl_text(disk, "volume"), file);
-	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s", name);
+	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s/%s", ctl_text(disk, "volume"),
+		ctl_text(disk, "path"));
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 || pread(fd, label, sizeof(label) - 1, FAT_LABEL_OFFSET) < 0)
 		return ctl_error(ctl, CTL_FAILED, "EIO",
-				 "cannot check whether disk %s is an old seed: %s", name,
+				 "cannot check whether disk %s is an old seed: %s", path,
 				 strerror(errno));
-	close(cl_steal_fd(&fd));
-	if (strcmp(label, SEED_LABEL) != 0)
-		return CTL_OK;
-	rc = ctl_change(
-		ctl, json_pack("{s:s s:s s:s}", "do", "vm-disk-remove", "name", vm, "disk", name));
-	if (rc == CTL_OK && strncmp(file, vm, strlen(vm)) == 0 &&
-	    strncmp(file + strlen(vm), "-seed", 5) == 0)
+	*ret_seed = strcmp(label, SEED_LABEL) == 0;
+	return CTL_OK;
+}
+
+/* Deletes the file VOLUME/PATH only if Holdfast named it. */
+static void old_file_delete(const struct seed *seed, const char *name)
+{
+	const char *slash = strchr(name, '/'), *file = slash ? slash + 1 : "";
+	size_t len = strlen(seed->vm);
+	char path[CD_PATH_MAX];
+
+	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s", name);
+	if (strcmp(file, seed->file) != 0 && strncmp(file, seed->vm, len) == 0 &&
+	    strncmp(file + len, "-seed", 5) == 0)
 		(void)unlink(path);
-	return rc;
 }
 
 static bool is_new_seed(const struct seed *seed, const json_t *disk)
@@ -101,21 +111,67 @@ static bool is_new_seed(const struct seed *seed, const json_t *disk)
 	return strcmp(ctl_text(disk, "path"), seed->file) == 0;
 }
 
-static int disks_change(struct ctl *ctl, struct seed *seed, const json_t *disks)
+static int old_seed_detach(struct ctl *ctl, const struct seed *seed, const json_t *disk)
+{
+	char name[CL_NAME_MAX + CORE_PATH_MAX];
+	bool is_seed;
+	int rc = seed_detect(ctl, disk, &is_seed);
+
+	if (!is_seed || is_new_seed(seed, disk))
+		return rc;
+	(void)snprintf(name, sizeof(name), "%s/%s", ctl_text(disk, "volume"),
+		       ctl_text(disk, "path"));
+	rc = ctl_change(ctl, json_pack("{s:s s:s s:s}", "do", "vm-disk-remove", "name", seed->vm,
+				       "disk", name));
+	if (rc == CTL_OK)
+		old_file_delete(seed, name);
+	return rc;
+}
+
+static int replace_now(struct ctl *ctl, const struct seed *seed, const json_t *disks)
 {
 	bool attached = false;
+	int rc;
+
+	for (size_t i = 0; i < json_array_size(disks); i++)
+		attached |= is_new_seed(seed, json_array_get(disks, i));
+	rc = attached ? CTL_OK : seed_attach(ctl, seed, NULL);
+	for (size_t i = 0; rc == CTL_OK && i < json_array_size(disks); i++)
+		rc = old_seed_detach(ctl, seed, json_array_get(disks, i));
+	return rc;
+}
+
+static int replace_at_start(struct ctl *ctl, const struct seed *seed, const json_t *disks)
+{
+	for (size_t i = 0; i < json_array_size(disks); i++) {
+		const json_t *disk = json_array_get(disks, i);
+		bool is_seed;
+		int rc = seed_detect(ctl, disk, &is_seed);
+
+		if (rc != CTL_OK)
+			return rc;
+		if (is_seed)
+			return seed_attach(ctl, seed, ctl_text(disk, "path"));
+	}
+	return seed_attach(ctl, seed, "");
+}
+
+static int disks_change(struct ctl *ctl, struct seed *seed, const json_t *vm)
+{
+	const char *pending = ctl_text(json_object_get(vm, "pending"), "seed");
+	const json_t *disks = json_object_get(vm, "disks");
 	int rc;
 
 	seed->volume = ctl_text(json_array_get(disks, 0), "volume");
 	if (!seed->volume[0])
 		return ctl_error(ctl, CTL_FAILED, "EINVAL",
 				 "VM %s: cloud-init needs the first disk on a volume", seed->vm);
-	for (size_t i = 0; i < json_array_size(disks); i++)
-		attached |= is_new_seed(seed, json_array_get(disks, i));
-	rc = attached ? CTL_OK : seed_attach(ctl, seed);
-	for (size_t i = 0; rc == CTL_OK && i < json_array_size(disks); i++)
-		if (!is_new_seed(seed, json_array_get(disks, i)))
-			rc = old_seed_detach(ctl, seed->vm, json_array_get(disks, i));
+	if (strcmp(ctl_text(vm, "state"), "stopped") == 0 &&
+	    !json_is_true(json_object_get(vm, "saved")) && !pending[0])
+		return replace_now(ctl, seed, disks);
+	rc = replace_at_start(ctl, seed, disks);
+	if (rc == CTL_OK)
+		old_file_delete(seed, pending);
 	return rc;
 }
 
@@ -131,9 +187,9 @@ int ctl_task_seed_replace(struct ctl *ctl, const json_t *request)
 		rc = ctl_vm_get(ctl, seed.vm, &status, &vm);
 	if (rc != CTL_OK)
 		return rc;
-	rc = disks_change(ctl, &seed, json_object_get(vm, "disks"));
+	rc = disks_change(ctl, &seed, vm);
 	json_decref(status);
 	if (rc == CTL_OK)
-		printf("VM %s: cloud-init data set for the next start\n", seed.vm);
+		printf("VM %s: cloud-init data set for the next cold start\n", seed.vm);
 	return rc;
 }

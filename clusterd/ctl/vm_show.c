@@ -188,6 +188,7 @@ static void pending_rows(struct sheet *s)
 	settings_rows(s, CORE_SCOPE_POLICY, pending, NULL);
 	text_row(s, "Firmware", pending, "firmware");
 	text_row(s, "CD", pending, "cdrom");
+	text_row(s, "cloud-init seed", pending, "seed");
 	nic_rows(s, nics);
 	if (nics && !json_array_size(nics))
 		add(s, "none");

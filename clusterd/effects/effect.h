@@ -21,6 +21,7 @@ struct cd_effect {
 	struct core_effect effect;
 	struct core_result result;
 	atomic_bool cancelled; /* no longer wanted */
+	atomic_bool interrupted; /* the task is cancelled; the result is still needed */
 	uint64_t submitted_ms; /* cd_now_ms() when it was queued */
 
 	char self[CL_NAME_MAX];
@@ -83,6 +84,8 @@ struct cd_effect {
 
 /* ---- effect_result.c ---- */
 /* Result of a worker; text may be NULL. */
+/* The time limit for writing that many bytes to a volume. */
+int cd_effect_write_ms(uint64_t bytes);
 void cd_effect_done(struct cd_effect *fx);
 void cd_effect_failed(struct cd_effect *fx, int err, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
@@ -122,6 +125,7 @@ void cd_effect_disk_grow(struct cd_effect *fx);
 /* Runs hfimg: 0, or its exit status as -errno.  out gets its first line. */
 int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes);
 void cd_effect_disk_layer(struct cd_effect *fx);
+#define CD_MERGE_CANCELLED "merge cancelled; `vm checkpoint merge` starts the merge again"
 void cd_effect_disk_merge(struct cd_effect *fx);
 /* False, and the result is set, if the disk has a checkpoint file that the log does not know, or that cannot be checked. */
 bool cd_effect_layers_known(struct cd_effect *fx, const char *volume, const char *path);
@@ -130,7 +134,7 @@ bool cd_effect_file_missing(struct cd_effect *fx, uint32_t file);
 /* The file of a disk's layer, absolute. */
 void cd_layer_path(const char *volume, const char *path, uint32_t file, char out[CD_PATH_MAX]);
 /* copy_of: the disk that below is a copy of, and the layer is only read; NULL: it is none.  0, or -errno and a line in error. */
-int cd_layer_merge(const char *layer, const char *below, const char *copy_of, char *error, size_t cap_bytes);
+int cd_layer_merge(const char *layer, const char *below, const char *copy_of, const atomic_bool *stop, char *error, size_t cap_bytes);
 /* effect_layer_vmm.c */
 void cd_effect_vm_layers(struct cd_effect *fx);
 void cd_effect_vm_merge(struct cd_effect *fx);

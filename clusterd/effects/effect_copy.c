@@ -163,7 +163,7 @@ static int layers_add(const struct cd_effect *fx, const char *part)
 	cd_path(to, sizeof(to), CD_DIR_STORAGE, "%s/%.*s%s", fx->volume, slash ? (int)(slash - disk) + 1 : 0, disk, part);
 	for (uint8_t i = fx->layer_count; i && rc == 0; i--) {
 		cd_layer_path(fx->copy_volume, fx->copy_path, fx->layers[i - 1], layer);
-		rc = fx->layers[i - 1] ? cd_layer_merge(layer, to, fx->copy_path, error, sizeof(error)) : 0;
+		rc = fx->layers[i - 1] ? cd_layer_merge(layer, to, fx->copy_path, &fx->cancelled, error, sizeof(error)) : 0;
 		if (rc < 0)
 			cl_warning("copy of %s: %s", layer, error);
 	}

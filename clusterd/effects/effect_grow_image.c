@@ -42,6 +42,7 @@ static void vhdx_grow(struct cd_effect *fx)
 	/* csvd reserves all of the space first, so a full volume changes nothing. */
 	if (file_bytes) {
 		cd_effect_file_grow(fx, file_bytes);
+		fx->result.values[0] = 0; /* a cancellation leaves the virtual size unchanged */
 		if (fx->result.outcome != CL_DONE)
 			return;
 	}

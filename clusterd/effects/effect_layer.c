@@ -60,23 +60,28 @@ bool cd_effect_layers_known(struct cd_effect *fx, const char *volume, const char
 	return rc == 0;
 }
 
-int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes)
+static int hfimg_run(const char *const argv[], int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
 {
 	/* By its exit status. */
 	static const int codes[] = { 0, EIO, EINVAL, EBADMSG, EBUSY, EOPNOTSUPP, EBADMSG, ENOSPC };
-	int rc = cd_exec_run(argv, timeout_ms, out, cap_bytes);
+	int rc = cd_exec_run_until(argv, timeout_ms, stop, out, cap_bytes);
 
 	out[strcspn(out, "\n")] = '\0';
 	return rc < 0 ? rc : (size_t)rc < CL_ARRAY_LEN(codes) ? -codes[rc] : -EIO;
 }
 
-int cd_layer_merge(const char *layer, const char *below, const char *copy_of, char *error, size_t cap_bytes)
+int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes)
+{
+	return hfimg_run(argv, timeout_ms, NULL, out, cap_bytes);
+}
+
+int cd_layer_merge(const char *layer, const char *below, const char *copy_of, const atomic_bool *stop, char *error, size_t cap_bytes)
 {
 	enum img_format format = img_format_named(copy_of ? copy_of : below);
 	const char *argv[] = { HFIMG, "layer-merge", layer, below, copy_of ? "--force" : NULL, "--to",
 			       format == IMG_VHDX ? "vhdx" : format == IMG_VHD ? "vhd" : "raw", NULL };
 
-	return cd_hfimg(argv, MERGE_MS, error, cap_bytes);
+	return hfimg_run(argv, MERGE_MS, stop, error, cap_bytes);
 }
 
 static void not_made(struct cd_effect *fx, int rc, const char *error)
@@ -96,14 +101,14 @@ static void not_made(struct cd_effect *fx, int rc, const char *error)
  * All of its room at once, as for any new disk: the guest writes there without asking anybody.  size 0: it is there already.  sector:
  * the volume's, of which a raw disk says nothing.
  */
-static int file_make(const char *volume, const char *path, uint64_t size, char sector[16], char **ret_error)
+static int file_make(uint64_t tag, const char *volume, const char *path, uint64_t size, char sector[16], char **ret_error)
 {
-	json_t *result = NULL, *args = json_pack("{s:s s:s}", "volume", volume, "path", path);
+	json_t *result = NULL, *args = json_pack("{s:s s:s s:I}", "volume", volume, "path", path, "tag", (json_int_t)tag);
 	int rc;
 
 	if (size)
 		json_object_set_new(args, "size", json_integer((json_int_t)size));
-	rc = cd_csvd_call(size ? "file-create" : "file-whose", args, FILE_MS, &result, ret_error);
+	rc = cd_csvd_call(size ? "file-create" : "file-whose", args, cd_effect_write_ms(size), &result, ret_error);
 
 	snprintf(sector, 16, "%lld", (long long)json_integer_value(json_object_get(result, "block")));
 	json_decref(result);
@@ -182,7 +187,7 @@ void cd_effect_disk_layer(struct cd_effect *fx)
 	}
 	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s/%s", volume, file);
 	if (rc == 0)
-		rc = file_make(volume, file, size, sector, &error);
+		rc = file_make(fx->effect.id, volume, file, size, sector, &error);
 	if (rc == 0 && !fresh) {
 		const char *argv[] = { HFIMG, "layer-make", "--sector", sector, below, path, NULL };
 
@@ -206,9 +211,11 @@ void cd_effect_disk_merge(struct cd_effect *fx)
 	cd_layer_path(volume, disk, (uint32_t)fx->effect.generation, below);
 	if (cd_effect_file_missing(fx, (uint32_t)fx->effect.term) || cd_effect_file_missing(fx, (uint32_t)fx->effect.generation))
 		return;
-	rc = cd_layer_merge(layer, below, NULL, error, sizeof(error));
+	rc = cd_layer_merge(layer, below, NULL, &fx->interrupted, error, sizeof(error));
 	if (rc == 0)
 		cd_effect_done(fx);
+	else if (rc == -ECANCELED)
+		cd_effect_failed(fx, ECANCELED, CD_MERGE_CANCELLED);
 	else if (rc == -EBADMSG || rc == -EINVAL || rc == -EOPNOTSUPP || rc == -ENOSPC)
 		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, error);
 	else /* the volume may be away for a moment; whatever it was, both files together are as before */

@@ -29,12 +29,17 @@ void cd_effect_vm_merge(struct cd_effect *fx)
 
 		rc = atomic_load(&fx->cancelled) ? -ECANCELED : cd_vmproc_same(fx->vm.name, fx->effect.generation, CALL_MS);
 		if (rc == 0)
-			rc = cd_vmproc_call(fx->vm.name, "merge", json_pack("{s:i s:s}", "disk", fx->effect.disk, "file", path), CALL_MS, &result,
-					    &error);
+			rc = cd_vmproc_call(fx->vm.name, "merge",
+					    json_pack("{s:i s:s s:b}", "disk", fx->effect.disk, "file", path, "cancel", atomic_load(&fx->interrupted)),
+					    CALL_MS, &result, &error);
 		done = json_is_true(json_object_get(result, "done"));
 		json_decref(result);
 		if (rc == 0 && !done)
 			(void)poll(NULL, 0, LOOK_MS);
+	}
+	if (rc == -ECANCELED && error) { /* the vmm's answer */
+		cd_effect_failed(fx, ECANCELED, CD_MERGE_CANCELLED);
+		return;
 	}
 	if (rc == -EOPNOTSUPP || (rc == -EIO && error)) {
 		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, rc == -EIO ? error : "the vmm is from an older release");

@@ -173,8 +173,9 @@ void cd_effect_disk_create(struct cd_effect *fx)
 		return;
 	}
 	cd_new_file_reset(fx, volume, disk->path, temp);
-	file_result(fx, "file-create", json_pack("{s:s s:s s:I}", "volume", volume, "path", temp, "size", (json_int_t)disk->size_bytes),
-		    FILE_MS, 0);
+	file_result(fx, "file-create", json_pack("{s:s s:s s:I s:I}", "volume", volume, "path", temp, "size", (json_int_t)disk->size_bytes,
+						 "tag", (json_int_t)fx->effect.id),
+		    cd_effect_write_ms(disk->size_bytes), 0);
 	if (fx->result.outcome == CL_DONE && cd_effect_disk_format(fx, temp))
 		created_result(fx, cd_new_file_publish(fx, volume, disk->path));
 	else if (fx->result.code == EEXIST) /* an earlier attempt still holds the temporary name */
@@ -231,12 +232,17 @@ void cd_effect_file_grow(struct cd_effect *fx, uint64_t size_bytes)
 	CL_CLEANUP_FREE char *error = NULL;
 	json_t *result = NULL;
 	int rc = cd_csvd_call("file-grow",
-			      json_pack("{s:s s:s s:s s:I}", "volume", fx->disk_volumes[fx->effect.disk], "path", disk->path, "vm",
-					fx->vm.name, "size", (json_int_t)size_bytes),
-			      FILE_MS, &result, &error);
+			      json_pack("{s:s s:s s:s s:I s:I}", "volume", fx->disk_volumes[fx->effect.disk], "path", disk->path, "vm",
+					fx->vm.name, "size", (json_int_t)size_bytes, "tag", (json_int_t)fx->effect.id),
+			      cd_effect_write_ms(size_bytes), &result, &error);
 	uint64_t size = (uint64_t)json_integer_value(json_object_get(result, "size"));
 
 	json_decref(result);
+	if (rc == 0 && size < size_bytes) {
+		fx->result.values[0] = size;
+		cd_effect_failed(fx, ECANCELED, "growth cancelled");
+		return;
+	}
 	if (rc == 0 && size == size_bytes)
 		cd_effect_done(fx);
 	else if (rc == 0)

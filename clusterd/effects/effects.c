@@ -18,6 +18,7 @@
 #include "clusterd/host/host.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/power.h"
+#include "clusterd/tasks/effect_watch.h"
 #include "clusterd/vms/lease.h"
 #include "clusterd/vms/monitor_vmm.h"
 #include "clusterd/vms/service.h"
@@ -591,6 +592,8 @@ void cd_effects_timer(struct cd *cd)
 	struct core_command *cmd;
 
 	services_look(cd);
+	for (struct running *r = cd_effect_watch_due() ? cd->effects->running : NULL; r; r = r->next)
+		cd_effect_watch(cd, &r->fx);
 	for (uint16_t i = 0; i < st->volume_count; i++)
 		if (cd->effects->leases[i])
 			cd_host_watchdog(cd, i, cd_leases_armed(cd->effects->leases[i]));

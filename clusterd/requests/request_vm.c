@@ -316,6 +316,23 @@ void cd_request_vm_disk_add(struct cd *cd, struct cd_ipc_call *call, const json_
 	disk_request(cd, call, request, CORE_CMD_DISK_ADD);
 }
 
+void cd_request_vm_seed(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	json_auto_t *disk = json_pack("{s:s s:s s:b}", "volume", cd_field_text(request, "volume"), "path", cd_field_text(request, "path"), "readonly", 1);
+	const char *name = cd_request_name(call, request, "name");
+	struct vm_create *create;
+
+	if (!name)
+		return;
+	if (cd_state(cd)->level < CORE_LEVEL_R3) {
+		cd_ipc_reply_error(call, ENOTSUP, "vm-seed needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R3);
+		return;
+	}
+	create = create_new(cd, call, CORE_CMD_VM_MEDIA, name);
+	copy(create->cmd->text, sizeof(create->cmd->text), cd_field_text(request, "replaces"));
+	create_go(create, disk_read(cd, disk, create->cmd, create->error, sizeof(create->error)));
+}
+
 void cd_request_vm_cdrom(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	if (cd_state(cd)->level < CORE_LEVEL_R3)

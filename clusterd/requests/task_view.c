@@ -43,6 +43,8 @@ static json_t *progress_json(struct cd *cd, const struct core_job *task)
 	if (!runs_on_vm(cd_state(cd), task))
 		return json_null();
 	percent = cd_disk_progress(cd, task);
+	if (task->progress && task->progress > percent)
+		percent = task->progress;
 	if (percent >= 0)
 		return json_integer(percent);
 	moved = cd_progress_json(cd, task->index);

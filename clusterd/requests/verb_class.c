@@ -47,6 +47,7 @@ enum {
 	CLASS(do_volume_add, CD_CHANGES),
 	CLASS(cd_request_vm_create, CD_CHANGES),
 	CLASS(cd_request_vm_set, CD_CHANGES),
+	CLASS(cd_request_vm_seed, CD_CHANGES),
 	CLASS(cd_request_vm_cdrom, CD_CHANGES),
 	CLASS(cd_request_vm_settings, CD_LOOKS),
 	CLASS(cd_request_vm_agent, CD_CHANGES),

@@ -151,6 +151,7 @@ CTL_COMMAND(ctl_vm_import,
 CTL_COMMAND(ctl_vm_export, "vm export NAME DIRECTORY [--background]")
 CTL_COMMAND(ctl_vm_backup, "vm backup NAME DIRECTORY|URI [--full] [--since ID] [--limit 100M] [--background]")
 CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s nets:a display:b firmware:bios|uefi policy:o revert:b digest:s plan:b", cd_request_vm_set)
+CD_REQUEST("vm-seed", false, "name:s volume:s path:s replaces:s", cd_request_vm_seed)
 CD_REQUEST("vm-cdrom", false, "name:s volume:s path:s first:b plan:b", cd_request_vm_cdrom)
 CD_REQUEST("vm-settings", false, "", cd_request_vm_settings)
 CTL_COMMAND(ctl_vm_set,

@@ -276,7 +276,10 @@ static json_t *vm_pending(const struct core_state *st, const struct core_vm *vm)
 	const struct core_pending *pending = &vm->pending;
 	json_t *json = cd_fields_json(st, CORE_SCOPE_VM, core_pending_hardware(pending), pending->set);
 	const struct core_medium *iso = core_media_pending(vm, CORE_MEDIA_CD), *nvram = core_media_pending(vm, CORE_MEDIA_FIRMWARE);
+	const struct core_medium *seed = core_media_pending(vm, CORE_MEDIA_SEED);
 
+	if (seed)
+		json_object_set_new(json, "seed", json_sprintf("%s/%s", seed->volume, seed->disk.path));
 	if (iso)
 		json_object_set_new(json, "cdrom", iso->disk.path[0] ? json_sprintf("%s/%s", iso->volume, iso->disk.path) : json_string("none"));
 	if (nvram)

@@ -76,17 +76,21 @@ static void output_drain(int fd, char *out, size_t cap_bytes, size_t *len)
 			out[(*len)++] = buf[i];
 }
 
+#define STOP_POLL_MS 200
+
 /* Reads until the end of the output or the time; true if in time. */
-static bool output_read(int fd, long end_ms, char *out, size_t cap_bytes)
+static bool output_read(int fd, long end_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
 {
 	size_t len = 0;
 
 	for (;;) {
 		struct pollfd pfd = { .fd = fd, .events = POLLIN };
 		long left = end_ms - (long)cl_now_ms();
-		int n = left > 0 ? poll(&pfd, 1, (int)left) : 0;
+		int n = left > 0 ? poll(&pfd, 1, stop && left > STOP_POLL_MS ? STOP_POLL_MS : (int)left) : 0;
 
-		if (n < 0 && errno == EINTR)
+		if (stop && atomic_load(stop))
+			return false;
+		if ((n < 0 && errno == EINTR) || (n == 0 && left > 0))
 			continue;
 		if (n <= 0)
 			return false;
@@ -99,7 +103,7 @@ static bool output_read(int fd, long end_ms, char *out, size_t cap_bytes)
 }
 
 /* in_fd is its standard input; borrowed. */
-static int run(const char *const argv[], int in_fd, int timeout_ms, char *out, size_t cap_bytes)
+static int run(const char *const argv[], int in_fd, int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
 {
 	CL_CLEANUP_CLOSE int read_fd = -1;
 	long end = (long)cl_now_ms() + timeout_ms;
@@ -125,7 +129,7 @@ static int run(const char *const argv[], int in_fd, int timeout_ms, char *out, s
 		_exit(127);
 	}
 	close(fds[1]);
-	timely = output_read(read_fd, end, out, cap_bytes);
+	timely = output_read(read_fd, end, stop, out, cap_bytes);
 	/* A daemon that it started may keep the pipe open: then its own exit decides. */
 	for (;;) {
 		pid_t got = waitpid(pid, &status, timely ? 0 : WNOHANG);
@@ -136,7 +140,7 @@ static int run(const char *const argv[], int in_fd, int timeout_ms, char *out, s
 			kill(-pid, SIGKILL);
 			kill(pid, SIGKILL);
 			waitpid(pid, &status, 0);
-			return -ETIMEDOUT;
+			return stop && atomic_load(stop) ? -ECANCELED : -ETIMEDOUT;
 		}
 		if (got < 0)
 			return -errno;
@@ -147,9 +151,14 @@ static int run(const char *const argv[], int in_fd, int timeout_ms, char *out, s
 
 int cd_exec_run(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes)
 {
+	return cd_exec_run_until(argv, timeout_ms, NULL, out, cap_bytes);
+}
+
+int cd_exec_run_until(const char *const argv[], int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
+{
 	CL_CLEANUP_CLOSE int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
 
-	return null_fd < 0 ? -errno : run(argv, null_fd, timeout_ms, out, cap_bytes);
+	return null_fd < 0 ? -errno : run(argv, null_fd, timeout_ms, stop, out, cap_bytes);
 }
 
 int cd_exec_feed(const char *const argv[], const void *input, size_t len_bytes, int timeout_ms, char *out,
@@ -160,7 +169,7 @@ int cd_exec_feed(const char *const argv[], const void *input, size_t len_bytes, 
 
 	if (rc == 0 && lseek(fd, 0, SEEK_SET) < 0)
 		rc = -errno;
-	return rc < 0 ? rc : run(argv, fd, timeout_ms, out, cap_bytes);
+	return rc < 0 ? rc : run(argv, fd, timeout_ms, NULL, out, cap_bytes);
 }
 
 bool cd_exec_has_units(void)

@@ -6,6 +6,7 @@
 #ifndef CD_EXEC_H
 #define CD_EXEC_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -16,6 +17,8 @@
  * wrote to both outputs.  Its exit status (0..255), or -errno: -ETIMEDOUT after killing it.
  */
 int cd_exec_run(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes);
+/* The same; -ECANCELED after killing the program because *stop was set.  stop may be NULL. */
+int cd_exec_run_until(const char *const argv[], int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes);
 /* The same with these bytes as its standard input, which no other process sees. */
 int cd_exec_feed(const char *const argv[], const void *input, size_t len_bytes, int timeout_ms, char *out,
 		 size_t cap_bytes);

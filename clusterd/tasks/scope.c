@@ -36,5 +36,6 @@ bool cd_task_scope_allows(const json_t *task, const json_t *request)
 		return has(request, "do", "vm-agent") &&
 		       (has(request, "action", "fsfreeze") || has(request, "action", "fsthaw"));
 	return has(task, "do", "vm-cloud-init") &&
-	       (has(request, "do", "vm-disk-add") || has(request, "do", "vm-disk-remove"));
+	       (has(request, "do", "vm-seed") || has(request, "do", "vm-disk-add") ||
+		has(request, "do", "vm-disk-remove"));
 }

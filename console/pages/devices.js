@@ -40,9 +40,9 @@ function disks(s, vm, rows) {
     vmForm(vm, "Add disk", { verb: "vm-disk-add", fields: [volumeField(s), PATH, size, ...rows.filter((row) => !["path", "size"].includes(row.key)).map((row) => ({ ...row, optional: true }))] }),
     vmForm(vm, "Insert CD", { ...cd, fields: [volumeField(s), PATH, { key: "first", label: "Boot from the CD first", type: "boolean" }] }),
     vm.firmware && vmForm(vm, "Change firmware", { verb: "vm-set", fields: [{ key: "firmware", label: "Firmware", type: "choice", choices: [["bios", "BIOS"], ["uefi", "UEFI"]], value: vm.pending.firmware || vm.firmware }] }),
-    vm.state === "stopped" && vmForm(vm, "Set cloud-init data", { verb: "vm-cloud-init", words: "Replaces the VM's seed disk.", fields: [
+    vmForm(vm, "Set cloud-init data", { verb: "vm-cloud-init", words: `Replaces the VM's seed disk. ${PENDING}`, fields: [
       { key: "user_data", label: "User data", type: "prose", required: true }, { key: "network_config", label: "Network configuration", type: "prose", optional: true }] })),
-  [["CD", vm.pending.cdrom], ["firmware", vm.pending.firmware]].map(([label, value]) => value && h("p", null, h("span", { class: "tag pending" }, `pending ${label}: ${value}`))),
+  [["CD", vm.pending.cdrom], ["firmware", vm.pending.firmware], ["cloud-init seed", vm.pending.seed]].map(([label, value]) => value && h("p", null, h("span", { class: "tag pending" }, `pending ${label}: ${value}`))),
   table("Disks", [
     ["Image", (d) => h("code", null, d.path)], ["Volume", (d) => link("volume", d.volume)],
     ["Type", (d) => (d.cdrom ? "CD" : d.nvram ? "UEFI variables" : d.readonly ? "Read-only disk" : "Disk")],

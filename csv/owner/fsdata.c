@@ -282,8 +282,10 @@ int csv_fs_reserve(struct csv_fs_file *file, uint64_t size)
 	uint64_t now;
 	int rc = csv_fs_size(file, &now);
 
-	if (rc || now >= size)
+	if (rc || now > size)
 		return rc;
+	if (now == size) /* frees a larger reservation */
+		return csv_fs_truncate(file, now);
 	rc = csv_fs_fallocate(file, FALLOC_FL_KEEP_SIZE, now, size - now);
 	/* What it got before there was no more lies behind the end: a truncate to the same size frees that. */
 	if (rc)

@@ -31,7 +31,7 @@ operations: all operations-programs
 	$(srcdir)/%D%/run.py --stage %D%/stage --seeds $(OPERATIONS_SEEDS) $(OPERATIONS_FLAGS)
 	$(srcdir)/%D%/tasks.py %D%/stage
 
-EXTRA_DIST += %D%/limits.py %D%/many_volumes.py
+EXTRA_DIST += %D%/interrupts.py %D%/limits.py %D%/many_volumes.py
 .PHONY: operations-limits
 operations-limits: all operations-programs csvtool
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null

@@ -8,6 +8,7 @@ import subprocess
 import sys
 from types import SimpleNamespace
 
+import interrupts
 from cluster import Cluster, NodeError, wait_until
 from native.backend import Native, unavailable
 from operations import MACHINE
@@ -103,7 +104,24 @@ def cloud_init_of_a_clone(c):
         c.shell(c.nodes[0], f"grep -q 'fqdn: {word}' /clusterstorage/vol2/{seed['path']}")
     assert c.shell(c.nodes[0], "ls /clusterstorage/vol2").count("copy-seed") == 1
     c.shell(c.nodes[0], "grep -q 'hostname: seeded' /clusterstorage/vol2/a-seed.img")
-    assert c.ctl(c.nodes[0], "vm", "cloud-init", "web", "/run/user-data").body["code"] == "EBUSY"
+
+
+def pending_seed(c):
+    def attached():
+        _, seed = c.must(node, "vm", "show", "a")["vm"]["disks"]
+        return c.shell(node, f"grep -ao 'seeded[0-9]*' /clusterstorage/vol2/{seed['path']}").strip()
+
+    node = c.nodes[0]
+    c.must(node, "vm", "start", "a")
+    for word in "seeded1", "seeded2":
+        c.shell(node, f"echo 'hostname: {word}' > /run/user-data")
+        c.must(node, "vm", "set", "a", "--cloud-init", "/run/user-data")
+    c.must(node, "vm", "migrate", "a")
+    assert attached() == "seeded" and "seed" in c.must(node, "vm", "show", "a")["vm"]["pending"]
+    c.must(node, "vm", "reset", "a")
+    assert attached() == "seeded2"
+    assert c.shell(node, "ls /clusterstorage/vol2").count("a-seed") == 1
+    c.must(node, "vm", "stop", "a", "--force")
 
 
 def set_takes_devices(c):
@@ -241,8 +259,9 @@ def main():
         c.shell(c.nodes[0], f"cp /shared/curl /usr/bin && head -c 2M /dev/urandom > {IMAGE} && "
                             f"python3 -c '{SERVER}' > /dev/null 2>&1 < /dev/null")
         for check in (import_and_export, backup_from_another_node, cloud_init_of_a_clone,
-                      set_takes_devices, pending_cd, cancel_new_files,
-                      paused_migration_and_deadline, https, bad_input, cancel_and_restart):
+                      set_takes_devices, pending_cd, pending_seed, cancel_new_files,
+                      paused_migration_and_deadline, https, bad_input, cancel_and_restart,
+                      *interrupts.CHECKS):
             check(c)
             print(f"ok {check.__name__}")
         print(c.shell(c.nodes[0], "clusterctl task list"))

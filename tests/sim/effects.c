@@ -563,6 +563,13 @@ void sim_run_step(uint8_t node, uint32_t index)
 		run_answer(node, run, CL_UNKNOWN, ENOENT, 0, 0);
 		return;
 	}
+	if (run->stage == 1 && run->fate == SIM_FATE_DONE && core_effect_interrupted(&n->r->st, &run->fx) && sim_chance(50)) {
+		if (run->fx.kind == CORE_FX_DISK_GROW && !sim_disk_there(run)) {
+			run_answer(node, run, CL_FAILED, ECANCELED, sim_disk_grow_partly(run), 0);
+			return;
+		}
+		run->fate = SIM_FATE_FAIL;
+	}
 	/* Asked again, and it is there from the first time: that is no failure (enum core_effect_kind). */
 	if (run->fate == SIM_FATE_FAIL && vm >= 0 && n->vms[vm].state &&
 	    n->vms[vm].generation == run->fx.generation &&

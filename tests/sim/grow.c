@@ -72,6 +72,15 @@ bool sim_disk_there(const struct sim_run *run)
 	return run->fx.kind == CORE_FX_DISK_GROW && g.image[sim_vm_of(run->name)] >= run->fx.term;
 }
 
+uint64_t sim_disk_grow_partly(const struct sim_run *run)
+{
+	uint64_t *image = &g.image[sim_vm_of(run->name)];
+
+	if (*image && *image + STEP / 2 < run->fx.term)
+		*image += STEP / 2;
+	return *image;
+}
+
 /* A copy is as large as what it is of. */
 static uint64_t copied_bytes(uint8_t node, const struct core_effect *fx)
 {

@@ -666,6 +666,8 @@ void sim_grow_reset(void);
 void sim_grow_operate(uint8_t node);
 void sim_grow_commit(uint8_t node);
 uint16_t sim_disk_do(uint8_t node, const struct sim_run *run);
+/* Returns the size that the image has reached. */
+uint64_t sim_disk_grow_partly(const struct sim_run *run);
 bool sim_disk_there(const struct sim_run *run);
 void sim_disk_untold(uint8_t node, const struct sim_run *run);
 void sim_disk_opened(uint8_t node, uint32_t vm);

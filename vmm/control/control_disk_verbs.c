@@ -113,7 +113,7 @@ void vmm_do_merge(struct vmm_control *c, struct cl_ctl_request req, const json_t
 	json_int_t disk = json_integer_value(json_object_get(msg, "disk"));
 	enum job_kind running = vmm_job_running(c);
 	CL_CLEANUP_FREE char *error = NULL;
-	bool there = true;
+	bool there = true, cancel = json_is_true(json_object_get(msg, "cancel"));
 
 	if (!path || disk < 0 || disk >= (json_int_t)c->vm->n_disks) {
 		cl_ctl_reply_error(c->server, req, EINVAL, "merge needs \"disk\" (0 to %d) and \"file\"", (int)c->vm->n_disks - 1);
@@ -132,6 +132,12 @@ void vmm_do_merge(struct vmm_control *c, struct cl_ctl_request req, const json_t
 	}
 	if (there && error) {
 		cl_ctl_reply_error(c->server, req, EIO, "VM %s: %s", c->vm->config->name, error);
+		return;
+	}
+	if (cancel && running == JOB_MERGE)
+		atomic_store(&c->cancel, true);
+	if (cancel && there && running == JOB_NONE) {
+		cl_ctl_reply_error(c->server, req, ECANCELED, "VM %s: merge cancelled", c->vm->config->name);
 		return;
 	}
 	if (there && running == JOB_NONE) {

@@ -299,6 +299,14 @@ static void do_cancel(struct vmm_control *c, struct cl_ctl_request req, const js
 				   c->vm->config->name);
 }
 
+/* The reply to the save request tells whether the cancellation came in time. */
+static void do_save_cancel(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
+{
+	if (vmm_job_running(c) == JOB_SAVE)
+		atomic_store(&c->cancel, true);
+	cl_ctl_reply(c->server, req, NULL);
+}
+
 static void do_finish(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
 {
 	const char *text = json_string_value(json_object_get(msg, "outcome"));
@@ -629,6 +637,7 @@ static const struct {
 	{ "migrate", do_migrate },
 	{ "receive", do_receive },
 	{ "migrate-cancel", do_cancel },
+	{ "save-cancel", do_save_cancel },
 	{ "migrate-finish", do_finish },
 	{ "hand-over", do_hand_over },
 	{ "disk-grow", do_disk_grow },

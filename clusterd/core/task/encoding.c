@@ -30,10 +30,10 @@ static void code_task(struct coder *c, struct core_job *task, uint32_t level)
 	code_bool(c, &task->cancel);
 	code_limit8(c, &task->action, CORE_ACTIONS - 1);
 	code_limit8(c, &task->work, CORE_WORKS - 1);
+	code_u8(c, &task->progress);
 	if (!task->work)
 		return;
 	code_node(c, &task->node, false);
-	code_u8(c, &task->progress);
 	code_u32(c, &task->incarnation);
 }
 

@@ -55,7 +55,7 @@ struct core_job {
 	uint8_t action;		       /* of CORE_CMD_VM_POWER: enum core_vm_action */
 	uint8_t work;		       /* enum core_work */
 	uint8_t node;		       /* of the worker */
-	uint8_t progress;	       /* of the worker, in percent */
+	uint8_t progress;	       /* in percent; without a worker, 0 is unknown */
 	uint32_t incarnation;	       /* of that node */
 };
 
@@ -83,6 +83,7 @@ struct core_task_command {
 struct coder;
 struct core_answer;
 struct core_command;
+struct core_effect;
 struct core_state;
 
 /* table.c */
@@ -100,6 +101,13 @@ void core_tasks_reconcile(struct core_state *st, const struct core_command *cmd)
 const char *core_task_command_name(const struct core_job *task);
 bool core_task_cancellable(const struct core_state *st, const struct core_job *task);
 void core_op_task(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);
+
+/* interrupt.c */
+/* The task that waits for a long effect, while the effect may be interrupted; else NULL. */
+const struct core_job *core_effect_task(const struct core_state *st, const struct core_effect *fx);
+/* Whether the executor should end the effect early, with CL_FAILED and ECANCELED. */
+bool core_effect_interrupted(const struct core_state *st, const struct core_effect *fx);
+bool core_task_is_interruptible(const struct core_vm *vm, uint64_t id);
 
 /* encoding.c */
 void core_tasks_code(struct coder *c, struct core_state *st);

@@ -30,7 +30,8 @@ static enum cancel_method vm_cancel_method(const struct core_vm *vm, const struc
 
 	if (vm->op.job == task->id && vm->op.step == CORE_STEP_MOVE)
 		return vm->op.move.stage == CORE_MOVE_TELL ? CANCEL_IMPOSSIBLE : CANCEL_MOVE;
-	if (vm->op.job == task->id && core_ops_undoable(vm))
+	if (core_task_is_interruptible(vm, task->id) ||
+	    (vm->op.job == task->id && core_ops_undoable(vm)))
 		return CANCEL_FLAG;
 	if (vm->migration.job == task->id && (phase == CORE_MIG_INCOMING || phase == CORE_MIG_COPY))
 		return CANCEL_MOVE;
@@ -132,7 +133,8 @@ static void start_check(const struct core_state *st, const struct core_vm *vm,
 		CORE_REFUSE(ans, EEXIST, "VM ", cmd->name, " already exists");
 	if (work != CORE_WORK_IMPORT && !vm)
 		CORE_REFUSE(ans, ENOENT, "VM ", cmd->name, " does not exist");
-	if (vm && vm->state != (is_backup(work) ? CORE_VM_RUNNING : CORE_VM_STOPPED))
+	if (vm && vm->state != (is_backup(work) ? CORE_VM_RUNNING : CORE_VM_STOPPED) &&
+	    !(work == CORE_WORK_CLOUD_INIT && vm->state == CORE_VM_RUNNING))
 		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " is ", core_vm_state_name(vm->state),
 			    is_backup(work) ? "; a backup needs a running VM"
 					    : "; stop the VM first");
@@ -185,6 +187,9 @@ void core_op_task(struct core_state *st, const struct core_command *cmd, struct 
 			    " has already finished");
 	else if (cmd->task.action == CORE_TASK_CANCEL)
 		cancel(st, task, cmd, ans);
+	else if (!task->work && cmd->task.action == CORE_TASK_PROGRESS)
+		task->progress =
+			cmd->task.progress > task->progress ? cmd->task.progress : task->progress;
 	else if (!task->work || task->node != cmd->task.node)
 		CORE_REFUSE(ans, EPERM, "the task has no worker on the reporting node");
 	else if (cmd->task.action == CORE_TASK_PROGRESS)

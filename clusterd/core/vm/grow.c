@@ -140,6 +140,24 @@ static void there(struct core_state *st, struct core_vm *vm, const struct core_e
 		       core_cause(CORE_WHY_DISK_GROWN, fx->node, fx->disk, g->size_bytes >> 20));
 }
 
+/* A guest may already use the added blocks, so a cancelled growth keeps them and ends at that size. */
+static void interrupted(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, uint64_t size_bytes)
+{
+	struct core_job *task = (struct core_job *)core_job_find(st, vm->grow.job);
+	struct core_text t;
+
+	if (!CORE_MUTANT(570))
+		vm->grow.size_bytes = size_bytes;
+	there(st, vm, fx);
+	if (!task)
+		return;
+	task->failed = true;
+	core_text_init(&t, task->text, sizeof(task->text));
+	core_text_add(&t, "cancelled; the disk has grown to ");
+	core_text_u64(&t, size_bytes >> 20);
+	core_text_add(&t, " MiB");
+}
+
 void core_grow_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx,
 		      const struct core_result *result)
 {
@@ -154,6 +172,9 @@ void core_grow_result(struct core_state *st, struct core_vm *vm, const struct co
 		else if (vm->state == CORE_VM_RUNNING && vm->node == fx->node && vm->generation == fx->generation)
 			done(st, vm, "; the guest was notified");
 		/* Else it has moved: it is told where it is. */
+	} else if (result->outcome == CL_FAILED && result->code == ECANCELED && !tell && result->values[0] % CORE_DISK_UNIT == 0 &&
+		   result->values[0] > vm->config.disks[g->disk].size_bytes && result->values[0] < g->size_bytes) {
+		interrupted(st, vm, fx, result->values[0]);
 	} else if (result->outcome == CL_FAILED) {
 		failed(st, vm, fx, result);
 	} else {

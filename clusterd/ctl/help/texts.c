@@ -69,7 +69,7 @@ static const struct {
 	{ "vm backup", "Back up the disks of a running VM" },
 	{ "vm set", "Change the settings of VMs" },
 	{ "vm rename", "Rename a VM" },
-	{ "vm cloud-init", "Set the cloud-init data of a stopped VM" },
+	{ "vm cloud-init", "Set the cloud-init data of a VM" },
 	{ "vm clone", "Copy a VM or a template" },
 	{ "vm start", "Start VMs" },
 	{ "vm stop", "Shut down or power off VMs" },

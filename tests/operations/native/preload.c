@@ -13,6 +13,7 @@
 #include <linux/fs.h>
 #include <scsi/sg.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,40 +49,62 @@ static ssize_t exchange(const char *path, const void *request, size_t len_bytes,
 	return n;
 }
 
-static int process_opens(const char *pid, const char *device)
+/* By minor number: a descriptor of the device at the last scan, as pid << 32 | fd. */
+static _Atomic uint64_t holders[1 << 16];
+
+/* The minor number of the mapped device behind that descriptor, or -1. */
+static long minor_behind(uint64_t holder)
 {
-	const struct dirent *entry;
-	char path[300];
-	int count = 0;
-	DIR *fds;
+	char path[64], target[32] = "";
 
-	snprintf(path, sizeof(path), "/proc/%s/fd", pid);
-	fds = opendir(path);
-	if (!fds)
-		return 0;
-	while ((entry = readdir(fds))) {
-		ssize_t n = readlinkat(dirfd(fds), entry->d_name, path, sizeof(path));
-
-		count += n == (ssize_t)strlen(device) && memcmp(path, device, (size_t)n) == 0;
-	}
-	closedir(fds);
-	return count;
+	(void)snprintf(path, sizeof(path), "/proc/%u/fd/%u", (unsigned)(holder >> 32),
+		       (unsigned)holder);
+	if (readlink(path, target, sizeof(target) - 1) < 0 || strncmp(target, "/dev/dm-", 8) != 0 ||
+	    strchr(target, ' '))
+		return -1;
+	return strtol(target + 8, NULL, 10);
 }
 
-/* The loop driver does not report its openers, so this node's descriptors are counted. */
-static int open_count(const char *device)
+static bool process_opens(unsigned long pid, long wanted)
 {
-	DIR *processes = opendir("/proc");
 	const struct dirent *entry;
-	int count = 0;
+	bool found = false;
+	char path[64];
+	DIR *fds;
 
+	(void)snprintf(path, sizeof(path), "/proc/%lu/fd", pid);
+	fds = opendir(path);
+	if (!fds)
+		return false;
+	while ((entry = readdir(fds))) {
+		uint64_t holder = pid << 32 | strtoul(entry->d_name, NULL, 10);
+		long number = minor_behind(holder);
+
+		if (number >= 0)
+			holders[(uint16_t)number] = holder;
+		found |= number == wanted;
+	}
+	closedir(fds);
+	return found;
+}
+
+/* The loop driver does not report its openers, so this node's descriptors are searched. */
+static bool is_open(dev_t device)
+{
+	const struct dirent *entry;
+	bool found = false;
+	DIR *processes;
+
+	if (minor_behind(holders[(uint16_t)minor(device)]) == minor(device))
+		return true;
+	processes = opendir("/proc");
 	if (!processes)
 		abort();
-	while ((entry = readdir(processes)))
+	while (!found && (entry = readdir(processes)))
 		if (entry->d_name[0] >= '1' && entry->d_name[0] <= '9')
-			count += process_opens(entry->d_name, device);
+			found = process_opens(strtoul(entry->d_name, NULL, 10), minor(device));
 	closedir(processes);
-	return count;
+	return found;
 }
 
 /* The command goes out in io->padding, and the errno comes back in it. */
@@ -107,15 +130,14 @@ static int dm_ioctl(unsigned command, struct dm_ioctl *io)
 
 		if (dm_call(DM_DEV_STATUS_CMD, &status) < 0)
 			return -1;
-		snprintf(device, sizeof(device), "/dev/dm-%u", minor(status.dev));
-		io->open_count = open_count(device);
+		io->open_count = is_open(status.dev);
 	}
 	if (dm_call(command, io) < 0)
 		return -1;
 	snprintf(device, sizeof(device), "/dev/dm-%u", minor(io->dev));
-	/* Counting is slow, and csvd reads the count only of a VM's disks. */
+	/* Searching is slow, and csvd reads the count only of a VM's disks. */
 	if (command == DM_TABLE_STATUS_CMD && strstr(io->uuid, "disk-"))
-		io->open_count = open_count(device);
+		io->open_count = is_open(io->dev);
 	if (command != DM_DEV_CREATE_CMD)
 		return 0;
 	(void)unlink(device);

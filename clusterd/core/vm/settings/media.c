@@ -3,17 +3,34 @@
 #include "clusterd/core/vm/settings/media.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/settings/device_count.h"
 #include "clusterd/core/vm/settings/pending.h"
+
+static bool replaces(const struct core_medium *wanted, const struct core_disk *disk)
+{
+	return core_media_bit(disk->role) == core_media_bit(wanted->disk.role) &&
+	       (disk->role || (disk->readonly && disk->volume != CORE_NONE &&
+			       core_str_equal(disk->path, wanted->replaces)));
+}
+
+/* A seed that Holdfast wrote is named NAME-seed*, and is deleted when it is replaced. */
+static bool is_own_seed(const struct core_vm_config *c, const struct core_disk *disk)
+{
+	size_t len = strlen(c->name);
+
+	return !disk->role && memcmp(disk->path, c->name, len) == 0 &&
+	       memcmp(disk->path + len, "-seed", 5) == 0;
+}
 
 /* The index of the disk that `wanted` replaces; disk_count if there is none. */
 static uint8_t replaced(const struct core_vm_config *c, const struct core_medium *wanted)
 {
 	uint8_t i = 0;
 
-	while (i < c->disk_count &&
-	       core_media_bit(c->disks[i].role) != core_media_bit(wanted->disk.role))
+	while (i < c->disk_count && !replaces(wanted, &c->disks[i]))
 		i++;
 	return i;
 }
@@ -57,17 +74,21 @@ static void change_check(const struct core_state *st, const struct core_vm *vm,
 	if (!same_file(st, &vm->config, wanted))
 		core_disk_check(st, c->name, wanted->volume, wanted->disk.path, ans);
 	if (!ans->err)
-		core_raw_refuse(st, c->name, volume, "cannot hold a CD or UEFI variables", ans);
+		core_raw_refuse(st, c->name, volume, "cannot hold a CD, a seed or UEFI variables",
+				ans);
+	if (!ans->err)
+		core_device_count_check(st->level, c, &wanted->disk, ans);
+	if (ans->err)
+		return;
 	c->disks[c->disk_count++] = wanted->disk;
-	if (!ans->err &&
-	    core_maximum_check(st->level, CORE_MAX_CLUSTER_DISKS,
+	if (core_maximum_check(st->level, CORE_MAX_CLUSTER_DISKS,
 			       core_pool_count(st, CORE_POOL_DISKS) + 1, "VM", c->name, ans))
 		core_vm_sane(st, c, ans);
 }
 
 static void forget(struct core_state *st, struct core_vm *vm, const struct core_medium *medium)
 {
-	vm->pending.media &= (uint8_t)~core_media_bit(medium->disk.role);
+	vm->pending.media &= (uint8_t) ~(1u << core_medium_slot(medium));
 	core_vm_resize(st, vm);
 }
 
@@ -79,6 +100,8 @@ static void step_begin(struct core_state *st, struct core_vm *vm, const struct c
 
 	if (old == vm->config.disk_count || !wanted->disk.path[0])
 		forget(st, vm, wanted);
+	if (old < vm->config.disk_count && !wanted->disk.role)
+		vm->config.disks[old].created = is_own_seed(&vm->config, &vm->config.disks[old]);
 	if (old < vm->config.disk_count)
 		core_detach_begin(vm, old, core_disk_cdrom(wanted->disk.role));
 	else
@@ -90,23 +113,28 @@ static void step_begin(struct core_state *st, struct core_vm *vm, const struct c
 static void command_check(const struct core_vm *vm, const struct core_command *cmd,
 			  struct core_answer *ans)
 {
-	if (cmd->vm.disk_count != 1 || !cmd->vm.disks[0].role)
-		CORE_REFUSE(ans, EINVAL, "VM ", cmd->name, ": expected one CD or UEFI variables");
+	if (cmd->vm.disk_count != 1 || !(cmd->vm.disks[0].role || cmd->vm.disks[0].readonly))
+		CORE_REFUSE(ans, EINVAL, "VM ", cmd->name,
+			    ": expected a CD, a seed or UEFI variables");
 	if (vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING)
 		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " is ", core_vm_state_name(vm->state));
 	if (vm->layers.count)
-		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name,
-			    " has checkpoints; delete them before changing the CD or the firmware");
+		CORE_REFUSE(
+			ans, EBUSY, "VM ", cmd->name,
+			" has checkpoints; delete them before changing the CD, seed or firmware");
 }
 
 void core_op_vm_media(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		      struct core_answer *ans)
 {
 	struct core_medium wanted = { .disk = cmd->vm.disks[0] };
-	bool cd = core_disk_cdrom(wanted.disk.role), attach = wanted.disk.path[0], now;
+	static const char *const names[] = { "CD", "firmware", "cloud-init" };
+	enum core_media_slot slot = core_medium_slot(&wanted);
+	bool attach = wanted.disk.path[0], now;
 	struct core_vm_spec copy;
 
 	core_str_copy(wanted.volume, sizeof(wanted.volume), cmd->volume_names[0]);
+	core_str_copy(wanted.replaces, sizeof(wanted.replaces), cmd->text);
 	wanted.disk.volume = 0;
 	now = core_vm_rests(vm) && !vm->saved &&
 	      !(attach && replaced(&vm->config, &wanted) < vm->config.disk_count);
@@ -118,7 +146,7 @@ void core_op_vm_media(struct core_state *st, struct core_vm *vm, const struct co
 	if (unchanged(st, &vm->config, &wanted)) {
 		forget(st, vm, &wanted);
 		core_text_join(ans->text, sizeof(ans->text), "VM ", cmd->name, " keeps its ",
-			       cd ? "CD setting" : "firmware", NULL);
+			       names[slot], " setting", NULL);
 		return;
 	}
 	change_check(st, vm,
@@ -132,13 +160,12 @@ void core_op_vm_media(struct core_state *st, struct core_vm *vm, const struct co
 		step_begin(st, vm, &wanted, ans->job);
 		return;
 	}
-	vm->pending.media |= core_media_bit(wanted.disk.role);
+	vm->pending.media |= (uint8_t)(1u << slot);
 	core_vm_resize(st, vm);
-	vm->pending.values->media[cd ? CORE_MEDIA_CD : CORE_MEDIA_FIRMWARE] = wanted;
+	vm->pending.values->media[slot] = wanted;
 	core_trace_add(st, CORE_OBJECT_VM, cmd->name, vm->state, vm->state,
 		       core_cause(CORE_WHY_PENDING_SET, 0, 0, 0));
-	core_text_join(ans->text, sizeof(ans->text), "VM ", cmd->name,
-		       cd ? ": the CD" : ": the firmware",
+	core_text_join(ans->text, sizeof(ans->text), "VM ", cmd->name, ": the ", names[slot],
 		       " change is pending until the next cold start", NULL);
 }
 
@@ -176,10 +203,10 @@ bool core_media_apply(struct core_state *st, struct core_vm *vm)
 
 	while (due && vm->pending.media && !vm->op.step)
 		next_apply(st, vm);
-	if (!core_op_holds_disk(vm->op.step) || !vm->config.disks[vm->config.disk_count].role ||
-	    st->level < CORE_LEVEL_R3 || CORE_MUTANT(562))
+	if (!core_op_holds_disk(vm->op.step) || st->level < CORE_LEVEL_R3 || CORE_MUTANT(562))
 		return false;
-	if (vm->op.step != CORE_STEP_CREATE && !(due && vm->pending.media))
+	if (!(vm->op.step == CORE_STEP_CREATE && vm->config.disks[vm->config.disk_count].role) &&
+	    !(vm->op.step == CORE_STEP_DELETE && due && vm->pending.media))
 		return false;
 	core_vm_why(vm, CORE_WHY_PENDING_WAIT, 0, 0);
 	return true;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Changes of a VM's CD and firmware. Both are disks that cannot be hot-plugged, so a change stays
- * pending until a planned cold start. A failover starts the VM unchanged: the new file may be
+ * Changes of a VM's CD, firmware and cloud-init seed. These disks are not hot-plugged, so a change
+ * stays pending until a planned cold start. A failover starts the VM unchanged: the new file may be
  * missing by then.
  */
 #ifndef CLUSTERD_CORE_VM_SETTINGS_MEDIA_H

@@ -31,7 +31,8 @@ void core_media_code(struct coder *c, struct core_pending *pending)
 			continue;
 		CODE_STR(c, m->volume);
 		core_tagged_code(c, CORE_SCOPE_DISK, &m->disk, CORE_ALL_FIELDS);
-		if (c->r && core_media_bit(m->disk.role) != 1u << slot)
+		CODE_STR(c, m->replaces);
+		if (c->r && core_medium_slot(m) != slot)
 			c->r->bad = true;
 	}
 }
