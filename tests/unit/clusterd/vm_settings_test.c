@@ -195,6 +195,8 @@ static int set_medium(uint8_t role, const char *path)
 
 	cmd->tagged = true;
 	cmd->vm.disk_count = 1;
+	if (!role && flow_web()->config.disk_count > 1)
+		memcpy(cmd->text, flow_web()->config.disks[1].path, CORE_PATH_MAX);
 	memcpy(cmd->volume_names[0], "data", 5);
 	cmd->vm.disks[0] =
 		(struct core_disk){ .role = role,
@@ -233,6 +235,32 @@ static void cd_waits_for_a_planned_start(void)
 	CU_ASSERT_STRING_EQUAL(flow_web()->config.disks[1].path, "b.iso");
 	CU_ASSERT(!set_medium(CORE_DISK_CDROM, "") && flow_web()->pending.media);
 	CU_ASSERT(!set_medium(CORE_DISK_CDROM, "b.iso") && !flow_web()->pending.media);
+}
+
+static void seed_replace(const char *path, bool old_file_kept)
+{
+	static uint8_t bytes[1 << 18];
+
+	CU_ASSERT(!set_medium(CORE_DISK_PLAIN, path));
+	CU_ASSERT(!core_snapshot_decode(&st, bytes,
+					(size_t)core_snapshot_encode(&st, bytes, sizeof(bytes))));
+	guest_resets();
+	CU_ASSERT_FATAL(flow_effect(CORE_FX_DISK_DELETE, 0) && !flow_effect(CORE_FX_VM_START, 0));
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->flags == CORE_FLAG_KEEP,
+			old_file_kept);
+	flow_settle(0);
+	CU_ASSERT(flow_web()->state == CORE_VM_RUNNING && flow_web()->config.disk_count == 2);
+	CU_ASSERT_STRING_EQUAL(flow_web()->config.disks[1].path, path);
+}
+
+static void only_own_seeds_are_deleted(void)
+{
+	flow_cluster();
+	CU_ASSERT(!set_medium(CORE_DISK_PLAIN, "mine.img"));
+	guest_resets();
+	flow_settle(0);
+	seed_replace("web-seed-1.img", true);
+	seed_replace("web-seed-2.img", false);
 }
 
 static void taken_cd_is_discarded(void)
@@ -289,6 +317,7 @@ static void migration_task_covers_cleanup(void)
 }
 
 UNIT_MAIN("VM settings", { "a CD change waits for a planned start", cd_waits_for_a_planned_start },
+	  { "a replaced seed is deleted only if Holdfast wrote it", only_own_seeds_are_deleted },
 	  { "a CD that another VM has taken is discarded", taken_cd_is_discarded },
 	  { "the start waits for the UEFI variables", start_waits_for_uefi },
 	  { "settings can be changed once a migration's task has ended",
