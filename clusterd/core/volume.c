@@ -538,6 +538,10 @@ void core_volume_reconcile(struct core_state *st, uint16_t index)
 	case CORE_VOLUME_ACTIVE:
 		if (v->want == v->owner)
 			v->want = 0;
+		if (v->want && !(v->attached & CORE_NODE_BIT(v->want)) && st->level >= CORE_LEVEL_R3 && !CORE_MUTANT(571)) {
+			core_job_end(st, &v->job, false, "the volume was not moved: the new owner no longer has the volume attached");
+			v->want = 0;
+		}
 		if (v->remove && core_node_ok(st, v->owner)) {
 			core_volume_set(st, v, CORE_VOLUME_RELEASING, core_cause(CORE_WHY_VOLUME_LEAVES, 0, 0, 0));
 			core_volume_reconcile(st, index);

@@ -36,6 +36,7 @@ static struct {
 	bool stuck;				  /* calm.c: what stays wrong was asked for */
 	uint64_t file[SIM_VOLUMES * FILES];		  /* what is in it: a number that no other has, and whose disk it was made as; 0: no file */
 	uint64_t files;
+	uint64_t stamp[SIM_VOLUMES * FILES]; /* of the operation that created the file (effects/new_file.h) */
 	uint64_t wrote[SIM_VOLUMES * FILES]; /* the last write that it has; ZEROS: nothing was ever written */
 	uint64_t told[WRITES];		     /* by g.file: the last write that a guest was told is done */
 	unsigned uses[SIM_VMS][SIM_NODES + 1][CORE_DISKS_MAX]; /* the files + 1 that the process there has open */
@@ -312,13 +313,14 @@ uint16_t sim_file_do(uint8_t node, const struct sim_run *run)
 	switch (fx->kind) {
 	case CORE_FX_DISK_CREATE:
 		if (g.file[file])
-			return fx->flags & CORE_FLAG_AGAIN ? 0 : EEXIST;
+			return fx->flags & CORE_FLAG_AGAIN && g.stamp[file] == core_op_file_tag(&vm->op) ? 0 : EEXIST;
 		file_new(file, run->name, 0);
+		g.stamp[file] = core_op_file_tag(&vm->op);
 		return 0;
 	case CORE_FX_DISK_COPY:
 		return copy(node, run, file_of(st, &vm->config.disks[vm->op.disk]), file);
 	case CORE_FX_DISK_DELETE: /* somebody clears away what was kept */
-		g.file[file] = 0;
+		g.file[file] = g.stamp[file] = 0;
 		return 0;
 	}
 	return 0;

@@ -62,6 +62,7 @@ static const struct {
 	{ 566, "a VM gets the level-8 lease slot of a VM that a fenced node still runs" },
 	{ 567, "a level-2 cluster sets a field that its snapshots lack" },
 	{ 568, "at level 2, a fence is accepted while the node's registration may still arrive" },
+	{ 571, "a volume waits forever for a new owner that cannot attach the volume" },
 	{ 570, "a cancelled growth records the requested size" },
 	{ 569, "a node is fenced for unregistering from a volume whose forced removal has lost its owner" },
 	{ 560, "a VM gets a lease slot that another VM has" },
