@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* How an effect ended; see effect.h. */
 #include <errno.h>
-#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,14 +13,6 @@ static void set(struct cd_effect *fx, enum cl_outcome outcome, int err, const ch
 	fx->result.outcome = (uint8_t)outcome;
 	fx->result.code = (uint16_t)err;
 	vsnprintf(fx->result.text, sizeof(fx->result.text), format, ap);
-}
-
-/* One hour, and one second for each MiB. */
-int cd_effect_write_ms(uint64_t bytes)
-{
-	uint64_t ms = (3600 + (bytes >> 20)) * 1000;
-
-	return ms < INT_MAX ? (int)ms : INT_MAX;
 }
 
 void cd_effect_done(struct cd_effect *fx)
