@@ -83,7 +83,6 @@ struct cd_effect {
 };
 
 /* ---- effect_result.c ---- */
-/* Result of a worker; text may be NULL. */
 /* The time limit for writing that many bytes to a volume: one hour, and one second for each MiB. */
 static inline int cd_effect_write_ms(uint64_t bytes)
 {
@@ -92,6 +91,7 @@ static inline int cd_effect_write_ms(uint64_t bytes)
 	return ms < INT32_MAX ? (int)ms : INT32_MAX;
 }
 
+/* Result of a worker; text may be NULL. */
 void cd_effect_done(struct cd_effect *fx);
 void cd_effect_failed(struct cd_effect *fx, int err, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));

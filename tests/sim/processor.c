@@ -54,6 +54,24 @@ void sim_processor_boots(uint8_t node, uint32_t vm, uint16_t index)
 	given[vm] = sim.nodes[node].r->st.vms[index].cpu;
 }
 
+bool sim_processor_strands(const struct core_state *st, const struct core_vm *vm)
+{
+	core_nodes excluded = vm->policy.possible ? (core_nodes)~vm->policy.possible : 0;
+
+	if (!here() || vm->power.save.step != CORE_SAVE_KEPT || !vm->policy.apart[0])
+		return false;
+	for (const struct core_vm *other = st->vms; other < st->vms + st->vm_count; other++)
+		if (strcmp(other->policy.apart, vm->policy.apart) == 0)
+			excluded |= other->copies;
+	for (uint8_t node = 1; node <= sim.count; node++) {
+		struct cl_cpu cpu = processor_of(node);
+
+		if (!(excluded & CORE_NODE_BIT(node)) && cl_cpu_covers(&cpu, &vm->cpu))
+			return false;
+	}
+	return true;
+}
+
 void sim_processor_goes_on(uint8_t node, uint32_t vm)
 {
 	struct cl_cpu cpu = processor_of(node);

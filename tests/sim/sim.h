@@ -626,6 +626,8 @@ void sim_processor_reset(void);
 void sim_processor_say(uint8_t node);
 void sim_processor_create(struct core_command *cmd, unsigned vm);
 void sim_processor_boots(uint8_t node, uint32_t vm, uint16_t index);
+/* An operator has saved the VM, and anti-affinity now excludes every possible owner that has its CPU features. */
+bool sim_processor_strands(const struct core_state *st, const struct core_vm *vm);
 void sim_processor_goes_on(uint8_t node, uint32_t vm);
 
 /* edit.c: operators change VMs */

@@ -44,7 +44,9 @@ static void copy(const struct core_state *st, const struct core_vm *vm)
 	g.leave.kind = CORE_CMD_VM_LEAVE;
 	strcpy(g.leave.name, vm->config.name);
 	strcpy(g.leave.target, "other");
-	g.left[id] = g.leave.generation = p->generation;
+	g.leave.generation = p->generation;
+	if (p->generation > g.left[id]) /* an isolated node can copy an older one */
+		g.left[id] = p->generation;
 	core_command_mean(st, &g.leave);
 	g.leave_at = sim.now + 1 + below(below(2) ? 100 : 6000);
 	if (below(2))
