@@ -58,7 +58,7 @@ bool sim_processor_strands(const struct core_state *st, const struct core_vm *vm
 {
 	core_nodes excluded = vm->policy.possible ? (core_nodes)~vm->policy.possible : 0;
 
-	if (!here() || vm->power.save.step != CORE_SAVE_KEPT || !vm->policy.apart[0])
+	if (!here() || vm->power.save.step != CORE_SAVE_KEPT || !vm->policy.apart[0] || !vm->policy.apart_hard)
 		return false;
 	for (const struct core_vm *other = st->vms; other < st->vms + st->vm_count; other++)
 		if (strcmp(other->policy.apart, vm->policy.apart) == 0)

@@ -235,6 +235,8 @@ uint64_t core_ops_retry_ms(const struct core_state *st, const struct core_vm *vm
 {
 	uint64_t first_ms = 0;
 
+	/* Runs for each waiting VM after each entry.  Unrolled, the offsets are constants. */
+#pragma GCC unroll 32
 	for (size_t i = 0; i < CL_ARRAY_LEN(kinds); i++) {
 		uint64_t retry_ms;
 
