@@ -15,7 +15,7 @@ libclusterd_io_a_SOURCES += %D%/confine.c %D%/confine.h %D%/location.c %D%/locat
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/task_run.c clusterd/ctl/task_submit.c \
 	clusterd/ctl/task_seed.c clusterd/ctl/task_worker.c
 libclusterd_io_a_SOURCES += %D%/disk_progress.c %D%/disk_progress.h %D%/relay.c %D%/relay.h \
-	%D%/effect_watch.c %D%/effect_watch.h %D%/scope.c %D%/scope.h clusterd/system/ipc_redirect.h
+	%D%/scope.c %D%/scope.h clusterd/system/ipc_redirect.h
 
 check_PROGRAMS += task_scope_test
 TESTS += task_scope_test

@@ -198,7 +198,8 @@ uint16_t sim_layer_do(uint8_t node, const struct sim_run *run)
 		for (unsigned b = 0; b < BLOCKS; b++)
 			if (g.vms[vm].files[file].stamp[b])
 				g.vms[vm].files[under].stamp[b] = g.vms[vm].files[file].stamp[b];
-	} else if (!g.vms[vm].there[0]) {
+	} else if (!g.vms[vm].there[0] || st->vms[fx->vm].state == CORE_VM_CREATING) {
+		/* An operator has removed what a failed deletion left under this name. */
 		for (unsigned b = 0; b < BLOCKS; b++)
 			empty.stamp[b] = ++g.stamp;
 		new_disk(vm, from ? &g.vms[sim_vm_of(st->vms[from - 1].config.name)].disk : &empty);

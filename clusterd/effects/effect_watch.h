@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Progress and cancellation of an effect whose thread waits for csvd or a vmm. */
-#ifndef CD_TASKS_EFFECT_WATCH_H
-#define CD_TASKS_EFFECT_WATCH_H
+#ifndef CD_EFFECT_WATCH_H
+#define CD_EFFECT_WATCH_H
 
 #include <stdbool.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See effect_watch.h.  A cancellation is repeated, because it can overtake the effect's request. */
-#include "clusterd/tasks/effect_watch.h"
+#include "clusterd/effects/effect_watch.h"
 
 #include <stdlib.h>
 #include <string.h>
