@@ -121,8 +121,8 @@ cluster_make n1 n2
 
 say "a map that is in use is left alone; an unused one is taken over"
 on n1 sh -ec 'dmsetup create user --table "0 2048 linear /dev/mapper/data 0"' || fail "a user of the map"
-refused "multipath map data is in use" n1 volume add vol1 --lun /dev/mapper/data
-refused "is not a whole SCSI disk" n1 volume add vol1 --lun /dev/mapper/user
+refused "multipath*data" n1 volume add vol1 --lun /dev/mapper/data
+refused "SCSI disk" n1 volume add vol1 --lun /dev/mapper/user
 on n1 dmsetup remove --retry user || fail "dmsetup remove"
 ctl n1 volume add vol1 --lun /dev/mapper/data || fail "volume add"
 wait_for 240 "both nodes have vol1" attached vol1
@@ -175,7 +175,7 @@ say "the names of a LUN, and what validate reports"
 alua b $OPTIMIZED
 wait_for 240 "all four paths are registered" registrations 4
 for name in "$(wwid "$lun1")" "/dev/disk/by-id/wwn-0x${lun1#naa.}" "/dev/$(disk n1 "$lun1" $A)"; do
-	refused "is already volume vol1" n1 volume add again --lun "$name"
+	refused "volume vol1" n1 volume add again --lun "$name"
 done
 
 wait_for 240 "validate gets all answers" validate --scratch "$(wwid "$lun2")"

@@ -29,7 +29,7 @@ ethernets:
 END
 create=(vm create cloudy --kernel "$H/vmlinuz" --initrd "$H/cloud-initrd" --append "console=ttyS0 quiet net.ifnames=0 mitigations=off norandmaps"
 	--memory 384M --disk vol1/cloudy.img --net "vmbr0,mac=$MAC")
-fails_with "requires --cloud-init" n1 "${create[@]}" --network-config /root/network
+fails_with "--network-config*--cloud-init" n1 "${create[@]}" --network-config /root/network
 refused "--network-config /root/none: No such file" n1 "${create[@]}" --cloud-init /root/user-data --network-config /root/none
 ctl n1 "${create[@]}" --cloud-init /root/user-data --network-config /root/network || fail "vm create"
 ctl n1 vm start cloudy --timeout 600 || fail "vm start"

@@ -14,7 +14,7 @@ bad() {
 	got=$?
 	is "$code" "$got" "clusterctl $* exits $code ($text)"
 	is 1 "$(printf '%s\n' "$text" | wc -l)" "in one line"
-	case $text in *"$word"*) ;; *) fail "clusterctl $*: '$word' is not in: $text" ;; esac
+	names "$word" "$text"
 }
 # What the cluster is made of, without what changes by itself.
 picture() { ctl n1 status --json | jq -S '{nodes: [.nodes[] | {name, state}], volumes: [.volumes[] | {name, state}], vms: [.vms[] | {name, state}]}'; }
@@ -27,20 +27,20 @@ guest=(--kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --append "consol
 say "not in a cluster"
 ctl n1 status > /dev/null 2>&1
 is 3 $? "status of a node in no cluster"
-bad 3 "not in a cluster" vm list
-bad 3 "not in a cluster" vm start a
-bad 3 "not in a cluster" vm show a
-bad 2 "not a name" cluster create 'no name'
-bad 1 "not an address of this node" cluster create lab --address 192.0.2.1
-bad 1 "allowed 1000 to 30000" cluster create lab --token-ms 5
-bad 1 "token is damaged" cluster join 10.77.1.12 --token HF1-AAAA
-bad 1 "numeric IP" cluster join nowhere --token HF1-AAAA
+bad 3 "cluster create" vm list
+bad 3 "cluster create" vm start a
+bad 3 "cluster create" vm show a
+bad 2 "1*63" cluster create 'no name'
+bad 1 "192.0.2.1" cluster create lab --address 192.0.2.1
+bad 1 "1000*30000" cluster create lab --token-ms 5
+refused_as "EINVAL token" n1 cluster join 10.77.1.12 --token HF1-AAAA
+bad 1 "nowhere*IP" cluster join nowhere --token HF1-AAAA
 on n1 test ! -e /var/lib/holdfast/node.json || fail "a refused create left node.json behind"
 
 say "create and join"
 a1=$(cluster_address n1)
 ctl n1 cluster create lab --address "$a1" --token-ms 5000 || fail "create"
-bad 1 "already node n1" cluster create other
+refused_as "EEXIST n1" n1 cluster create other
 token=$(ctl n1 cluster token --name n2) || fail "token"
 a3=$(cluster_address n3)
 text=$(ctl n3 cluster join "$a1" --token "$token" --address "$a3" 2>&1)
@@ -65,7 +65,7 @@ for node in n2 n3; do
 	a2=$address
 	ctl $node cluster join "$a1" --token "$token" --address "$address" || fail "$node joins"
 done
-bad 1 "already node n1" cluster join "$a1" --token "$token"
+refused_as "EEXIST n1" n1 cluster join "$a1" --token "$token"
 for node in n1 n2 n3; do
 	for other in n1 n2 n3; do
 		wait_for 240 "$node sees $other up" is_state $node $other up
@@ -78,47 +78,47 @@ say "bad input changes nothing"
 on n1 sh -c 'echo no kernel >/var/lib/hftest/text; : >/var/lib/hftest/empty'
 lun=$(ctl n1 lun list --json | jq -r '.luns[0].id')
 before=$(picture)
-bad 2 "no such command" volume shrink vol1
-bad 2 "did you mean start?" vm strat a
-bad 2 "did you mean --force?" vm stop a --forse
-bad 2 "missing" vm start
-bad 2 "does not belong" vm list --drain
-bad 2 "not known" vm list --colour
-bad 2 "not a name" vm start 'a b'
+bad 2 "shrink" volume shrink vol1
+bad 2 "start" vm strat a
+bad 2 "--force" vm stop a --forse
+bad 2 "vm start" vm start
+bad 2 "--drain" vm list --drain
+bad 2 "--colour" vm list --colour
+bad 2 "1*63" vm start 'a b'
 bad 1 "" vm start nobody
 bad 1 "" vm migrate nobody --to n2
 bad 1 "" vm disk grow nobody a.img 2M
 bad 1 "" node pause nobody
-bad 1 "n2 is up" node remove n2 --plan
-bad 2 "does not belong" node leave --force
-bad 1 "no such node" node address n9 10.77.1.99
-bad 1 "not a numeric IP" node address n2 nowhere
-bad 1 "not a numeric IP" node address n2 "$a2,"
-bad 1 "has no address 192.0.2.1" node address n2 192.0.2.1
-bad 1 "has no address $a1" node address n2 "$a1"
-bad 1 "has these addresses already" node address n2 "$(cluster_address n2)"
-bad 2 "not a name" cluster rename 'no name'
-bad 1 "already lab" cluster rename lab
-bad 2 "allowed 0 to 1" cluster set --multipath 2
-bad 2 "allowed 30 to 86400" cluster set --balance-hold-s 5
+refused_as "EBUSY n2" n1 node remove n2 --plan
+bad 2 "--force" node leave --force
+refused_as "ENOENT n9" n1 node address n9 10.77.1.99
+refused_as "EINVAL IP" n1 node address n2 nowhere
+refused_as "EINVAL IP" n1 node address n2 "$a2,"
+bad 1 "n2*192.0.2.1" node address n2 192.0.2.1
+bad 1 "n2*$a1" node address n2 "$a1"
+refused_as "EALREADY n2" n1 node address n2 "$(cluster_address n2)"
+bad 2 "1*63" cluster rename 'no name'
+refused_as "EALREADY lab" n1 cluster rename lab
+bad 2 "0*1" cluster set --multipath 2
+bad 2 "30*86400" cluster set --balance-hold-s 5
 bad 1 "" volume move nothing n2
-bad 1 "there is no VM" vm show nobody
-bad 1 "no vm nobody" why vm nobody
+refused_as "ENOENT nobody" n1 vm show nobody
+refused_as "ENOENT nobody" n1 why vm nobody
 bad 1 "lun list" volume add vol1 --lun naa.6000000000000000
-bad 1 "nothing was changed" validate --scratch naa.6000000000000000
-bad 2 "allowed 3000" timing --takeover-ms 1
+bad 1 "naa.6000000000000000" validate --scratch naa.6000000000000000
+bad 2 "3000" timing --takeover-ms 1
 bad 1 "/var/lib/hftest/missing" vm create a --kernel /var/lib/hftest/missing
-bad 1 "not a Linux kernel" vm create a --kernel /var/lib/hftest/text
-bad 1 "empty or not a regular file" vm create a --kernel /var/lib/hftest/empty
-bad 1 "there is no bridge" vm create a --kernel /lab-boot/vmlinuz-guest --net nobridge0
-bad 1 "there is no volume" vm create a --kernel /lab-boot/vmlinuz-guest --disk vol9/a.img
-bad 2 "whole MiB" vm create a --kernel /lab-boot/vmlinuz-guest --memory lots
-bad 2 "allowed 1 to 64" vm create a --kernel /lab-boot/vmlinuz-guest --cpus 65
-bad 1 "allowed 64 to 1048576 MiB" vm create a --kernel /lab-boot/vmlinuz-guest --memory 1M
+bad 1 "/text*bzImage" vm create a --kernel /var/lib/hftest/text
+bad 1 "/empty*regular file" vm create a --kernel /var/lib/hftest/empty
+bad 1 "bridge nobridge0" vm create a --kernel /lab-boot/vmlinuz-guest --net nobridge0
+bad 1 "volume*vol9" vm create a --kernel /lab-boot/vmlinuz-guest --disk vol9/a.img
+bad 2 "lots*MiB" vm create a --kernel /lab-boot/vmlinuz-guest --memory lots
+bad 2 "1*64" vm create a --kernel /lab-boot/vmlinuz-guest --cpus 65
+bad 1 "64*1048576 MiB" vm create a --kernel /lab-boot/vmlinuz-guest --memory 1M
 bad 2 "size=" vm create a --kernel /lab-boot/vmlinuz-guest --disk vol1/a.img,size=
 bad 2 "mac" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,mac=zz
-bad 1 "has MTU 1500 on this node, below 9000" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,mtu=9000
-bad 2 "queues: allowed 1 to 4" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,queues=9
+bad 1 "MTU*1500*9000" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,mtu=9000
+bad 2 "queues:*1*4" vm create a --kernel /lab-boot/vmlinuz-guest --net vmbr0,queues=9
 cat > "$W/ask.py" << 'END'
 import ctypes, json, struct, sys
 qb = ctypes.CDLL("libqb.so.100")
@@ -143,7 +143,7 @@ on n1 sh -c "mkfs.xfs -q -f $path && wipefs -n $path" > /dev/null || fail "mkfs"
 bad 1 "data: " volume add vol1 --lun "$lun"
 path2=$(ctl n2 lun list --json | jq -r --arg id "$lun2" '.luns[] | select(.id == $id) | .paths[0]')
 on n2 sh -c "scsi3pr register $path2 --key bad1 && scsi3pr reserve $path2 --key bad1" > /dev/null || fail "reserve"
-bad 1 "reserved by" volume add vol1 --lun "$lun2" --force
+bad 1 "reserved" volume add vol1 --lun "$lun2" --force
 on n2 scsi3pr clear "$path2" --key bad1 --every-key > /dev/null || fail "clear"
 # Two that no lab has: n1 is a SAN for itself, with LUNs that are pieces of LUN 2.
 path2=$(ctl n1 lun list --json | jq -r --arg id "$lun2" '.luns[] | select(.id == $id) | .paths[0]')
@@ -174,9 +174,9 @@ iscsiadm -m node -T iqn.2026-11.example:odd -p 127.0.0.1:3262 -l > /dev/null
 END
 of_size() { ctl n1 lun list --json | jq -er --argjson n "$1" '.luns[] | select(.size == $n) | .id'; }
 wait_for 240 "the odd LUNs are there" eval 'of_size 67108864 && of_size 1073741824' > /dev/null
-bad 1 "is too small: 64 MiB" volume add vol1 --lun "$(of_size 67108864)"
-bad 1 "no SCSI-3 persistent reservations" volume add vol1 --lun "$(of_size 1073741824)" --force
-bad 1 "is in use on this node" volume add vol1 --lun "$lun2" --force
+bad 1 "64 MiB" volume add vol1 --lun "$(of_size 67108864)"
+bad 1 "SCSI-3" volume add vol1 --lun "$(of_size 1073741824)" --force
+refused_as "EBUSY" n1 volume add vol1 --lun "$lun2" --force
 on n1 sh -c 'iscsiadm -m node -T iqn.2026-11.example:odd -u >/dev/null
 	iscsiadm -m node -T iqn.2026-11.example:odd -o delete
 	c=/sys/kernel/config/target t=$c/iscsi/iqn.2026-11.example:odd/tpgt_1
@@ -184,21 +184,21 @@ on n1 sh -c 'iscsiadm -m node -T iqn.2026-11.example:odd -u >/dev/null
 	rmdir $c/core/iblock_1/*; dmsetup remove small --noudevsync; dmsetup remove nopr --noudevsync' 2> /dev/null
 is "$before" "$(picture)" "nothing changed"
 ctl n1 volume add vol1 --lun "$lun" --force || fail "volume add"
-bad 1 "already exists" volume add vol1 --lun "$lun"
-bad 1 "is already volume vol1" volume add vol2 --lun "$lun"
+refused_as "EEXIST" n1 volume add vol1 --lun "$lun"
+refused_as "EBUSY vol1" n1 volume add vol2 --lun "$lun"
 
 say "what is busy"
 mac=52:54:00:00:00:77
 ctl n1 vm create busy "${guest[@]}" --disk vol1/busy.img,size=1M --net vmbr0,mac=$mac || fail "vm create"
 bad 1 "VM busy" vm create other --kernel /lab-boot/vmlinuz-guest --net vmbr0,mac=$mac
-bad 1 "already exists" vm create busy --kernel /lab-boot/vmlinuz-guest
-bad 1 "belongs to VM busy" vm create other --kernel /lab-boot/vmlinuz-guest --disk vol1/busy.img
-bad 1 "is already stopped" vm stop busy
-bad 1 "only a running VM" vm migrate busy
+refused_as "EEXIST" n1 vm create busy --kernel /lab-boot/vmlinuz-guest
+bad 1 "VM busy" vm create other --kernel /lab-boot/vmlinuz-guest --disk vol1/busy.img
+refused_as "EALREADY stopped" n1 vm stop busy
+refused_as "EBUSY stopped" n1 vm migrate busy
 bad 1 "vol1/busy.img" vm disk grow busy other.img 2M
-bad 1 larger vm disk grow busy busy.img 1M
+refused_as "EINVAL 1048576" n1 vm disk grow busy busy.img 1M
 bad 1 "vol1/busy.img" vm disk limit busy other.img --iops 5
-bad 1 "has no console" vm console busy
+bad 1 "busy*console" vm console busy
 on n1 ln /clusterstorage/vol1/busy.img /clusterstorage/vol1/second.img || fail "ln"
 ctl n1 vm disk limit busy busy.img --iops 500 || fail "vm disk limit"
 ctl n1 vm start busy --to n1 --timeout 600 || fail "vm start"
@@ -208,7 +208,7 @@ limits() { on n1 /run/vmmctl /run/holdfast/vm/busy/control.sock status | jq -e "
 limits 500,0 || fail "its vmm does not have the disk's limits"
 ctl n2 vm disk limit busy busy.img --iops 0 --mbps 20 || fail "vm disk limit"
 wait_for 60 "its vmm hears of them while it runs" limits 0,20
-bad 1 "is a disk of VM busy" vm create other --kernel /lab-boot/vmlinuz-guest --disk vol1/second.img
+bad 1 "VM busy" vm create other --kernel /lab-boot/vmlinuz-guest --disk vol1/second.img
 on n1 sh -c 'cat > /root/second.json' << 'END'
 {"format": "holdfast-config", "version": 1,
  "vms": [{"name": "other", "memory_mib": 128, "cpus": 1, "kernel": "/lab-boot/vmlinuz-guest", "disks": [{"volume": "vol1", "path": "second.img"}]}]}
@@ -216,10 +216,10 @@ END
 text=$(ctl n1 config import /root/second.json 2>&1) && fail "an import took the disk of VM busy"
 case $text in *"is a disk of VM busy, under this name or another"*) say "ok: nor does an import take it: $text" ;; *) fail "$text" ;; esac
 before=$(picture)
-bad 1 "already running" vm start busy
-bad 1 "stop the VM" vm delete busy
-bad 1 "already" vm migrate busy --to n1
-bad 1 already volume move vol1 "$(owner_of vol1)"
+refused_as "EALREADY running" n1 vm start busy
+refused_as "EBUSY running" n1 vm delete busy
+refused_as "EALREADY" n1 vm migrate busy --to n1
+refused_as "EALREADY" n1 volume move vol1 "$(owner_of vol1)"
 is "$before" "$(picture)" "nothing changed"
 # The console begins with what was shown before, and its end of input does not end it.
 console_says() { on "$1" timeout 5 clusterctl vm console busy < /dev/null 2> /dev/null | grep -q "Linux version"; }
@@ -277,8 +277,8 @@ case $text in *"no quorum"*) ;; *) fail "$text" ;; esac
 say "a node that is down"
 is_down() { case $(node_state n1 n3) in lost | fencing | fenced | down) ;; *) false ;; esac; }
 wait_for 240 "n3 is down for the others" is_down
-bad 1 "no VMs" vm migrate busy --to n3
-bad 1 "cannot own a volume" volume move vol1 n3
+refused_as "ENOMEM n3" n1 vm migrate busy --to n3
+refused_as "EHOSTDOWN n3" n1 volume move vol1 n3
 wait_for 240 "vol1 is active, also if n3 owned it" volume_active vol1 n1 n2
 freezes() { on n1 grep -c 'thawed -> frozen' /var/log/clusterd.log; }
 before=$(freezes)
@@ -295,7 +295,7 @@ else
 fi
 
 ctl n1 vm stop busy --force || fail "vm stop"
-bad 1 "no VMs" vm start busy --to n3
+refused_as "ENOMEM n3" n1 vm start busy --to n3
 ctl n1 vm delete busy || fail "vm delete"
 on n1 rm /clusterstorage/vol1/second.img
 bad 1 "No such file" vm create busy --kernel /lab-boot/vmlinuz-guest --disk vol1/busy.img

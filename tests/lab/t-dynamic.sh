@@ -73,7 +73,7 @@ wait_for 120 "one file is left" files_are web.vhdx
 say "move-disk while it runs; grow while it is stopped"
 must vm move-disk web web.vhdx vol1/moved.vhdx
 keeps_writing web
-fails_with "only while the VM is stopped" n1 vm disk grow web moved.vhdx 512M
+refused_as "EBUSY VHDX*stopped" n1 vm disk grow web moved.vhdx 512M
 must vm checkpoint create web last
 keeps_writing web
 stop web

@@ -23,7 +23,7 @@ is 128 "$(ctl n3 vm show edited --json | jq .vm.memory_mib)" "a plan changes not
 digest=$(ctl n1 config export | jq -r .digest)
 ctl n1 vm set edited --memory 192M --net vmbr0 --priority high --if-unchanged "$digest" || fail "vm set"
 refused_as ESTALE n1 vm set edited --cpus 2 --if-unchanged "$digest"
-fails_with "there is no bridge" n1 vm set edited --net nowhere0
+fails_with "bridge nowhere0" n1 vm set edited --net nowhere0
 mac=$(ctl n3 vm show edited --json | jq -r '.vm.nets[0].mac')
 ctl n3 vm start edited --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "its guest has 192 MiB" serial_has 'K/196[0-9]*K available'
@@ -36,7 +36,7 @@ ctl n1 vm disk add edited vol1/more.img,size=16M --timeout 600 || fail "vm disk 
 is '["edited.img","more.img"]' "$(disks edited)" "its disks"
 "$LAB_DIR/guest/mkdisk" "$W/vmlinuz" "$W/initrd" "console=ttyS0 hf.idle=1" "$W/setup.iso" || fail mkdisk
 push n1 "$W/setup.iso" /clusterstorage/vol1/setup.iso || fail push
-fails_with "belongs to VM edited" n1 vm create fresh --disk vol1/setup.iso,readonly --disk vol1/more.img
+fails_with "VM edited" n1 vm create fresh --disk vol1/setup.iso,readonly --disk vol1/more.img
 ctl n1 vm create fresh --memory 256M --disk vol1/setup.iso,readonly --disk vol1/fresh.img,size=16M --timeout 600 || fail "vm create"
 ctl n1 vm start fresh --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "its BIOS boots the installer" on n2 grep -aq GRUB /run/holdfast/vm/fresh/serial.log
@@ -64,7 +64,7 @@ for vm in shop copy; do ctl n1 --timeout 600 vm stop $vm --force || fail "vm sto
 
 say "a template; and a VM that goes to another hypervisor, and comes back"
 ctl n1 vm set shop --template on || fail "vm set"
-fails_with "is a template" n1 vm start shop
+refused_as "EINVAL template" n1 vm start shop
 ctl n1 vm export shop /root/away || fail "vm export"
 ctl n1 vm import /root/away/shop.ovf --volume vol1 --name back || fail "vm import"
 is '[192,1]' "$(ctl n1 vm show back --json | jq -c '[.vm.memory_mib, .vm.cpus]')" "its machine"

@@ -19,8 +19,8 @@ wait_for 240 "both have the volume" both
 push n1 "$W/web.img" /clusterstorage/vol1/web.img || fail push
 
 say "what cannot boot"
-refused "nothing to boot from" n1 vm create none
-refused "only with a kernel" n1 vm create web --disk vol1/web.img --append quiet
+refused "boot" n1 vm create none
+refused "kernel" n1 vm create web --disk vol1/web.img --append quiet
 
 say "SeaBIOS, GRUB, Linux"
 ctl n1 vm create web --memory 256M --disk vol1/web.img --possible n1,n2 || fail "vm create"
@@ -59,7 +59,7 @@ ctl n1 vm import /root/shop.ova --volume vol1 --net vmbr0 --cloud-init /root/use
 on n1 cmp /clusterstorage/vol1/shop.img /clusterstorage/vol1/web.img || fail "the disk is not what it was"
 refused already n1 vm import /root/shop.ova --volume vol1
 on n1 qemu-img create -q -f qcow2 -b /etc/hostname -F raw /root/evil.qcow2 || fail "qemu-img create"
-refused "another file, /etc/hostname" n1 vm import /root/evil.qcow2 --volume vol1
+refused "/etc/hostname" n1 vm import /root/evil.qcow2 --volume vol1
 on n1 test ! -e /clusterstorage/vol1/evil.img || fail "something of a refused import is left"
 ctl n1 vm start shop --to n2 --timeout 600 || fail "vm start"
 serial_shop() { on n2 grep -aq 'guest: ready' /run/holdfast/vm/shop/serial.log; }

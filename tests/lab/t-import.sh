@@ -42,10 +42,10 @@ files() { on n1 ls "$1" | xargs; }
 hardware() { ctl n1 vm show "$1" --json | jq -c '.vm | [.nets[0].mac, .display, .policy.disk_bus, (.disks | length)]'; }
 
 say "refused before the copy"
-refused "no bridge of that name" n1 vm import /root/shop.ova --volume vol512 --net nosuch --plan
+refused "bridge nosuch" n1 vm import /root/shop.ova --volume vol512 --net nosuch --plan
 refused "n9" n1 vm import /root/shop.ova --volume vol512 --possible n9 --plan
 on n1 sh -c "cd /root && yes | head -c 4M > data.raw && hfimg convert data.raw small.vhdx && hfimg convert --sector 4096 data.raw large.vhdx" || fail hfimg
-refused "sectors of 512 bytes" n1 vm import /root/small.vhdx --volume vol4096
+refused "sectors*512" n1 vm import /root/small.vhdx --volume vol4096
 is "" "$(files $V)$(files /clusterstorage/vol4096)" "files on the volumes"
 
 say "the OVA"

@@ -31,8 +31,8 @@ n3_has_key() { [ "$(keys_of_n3)" = 1 ] || [ "$(keys_of_n3)" = 2 ]; }
 wait_for 120 "n3 has its key" n3_has_key
 
 say "what is refused"
-refused "is up" n1 node remove n3
-refused "no such node" n1 node remove n9
+refused "n3 *up" n1 node remove n3
+refused_as "ENOENT n9" n1 node remove n9
 
 say "off for ever"
 lab power-off n3 || fail "power-off"

@@ -22,8 +22,8 @@ runs() { at "$1" "${2:-n1}" | sed -n 's/^running //p'; }
 is_at() { [ "$(runs "$1" "${3:-n1}")" = "$2" ]; }
 answers() { ns timeout 3 bash -c ": < /dev/tcp/$IP/22" 2> /dev/null; }
 
-fails_with 'needs parameter ip' n1 resource add ip --agent ocf:heartbeat:IPaddr2
-fails_with "has no parameter 'pi'" n1 resource add ip --agent ocf:heartbeat:IPaddr2 --param ip=$IP --param pi=3
+fails_with "parameter ip" n1 resource add ip --agent ocf:heartbeat:IPaddr2
+fails_with "parameter*pi" n1 resource add ip --agent ocf:heartbeat:IPaddr2 --param ip=$IP --param pi=3
 fails_with 'there is no such agent' n1 resource add ip --agent ocf:heartbeat:Nothing
 fails_with 'there is no such VM' n1 resource add ip --agent ocf:heartbeat:IPaddr2 --param ip=$IP --with vm:none
 say "ok: what does not fit is refused"

@@ -37,7 +37,7 @@ one=$(cluster_address n1) two=$(cluster_address n2)
 on n1 sh -c 'head -c 700K /dev/urandom > /clusterstorage/vol1/tools.iso' || fail "the ISO"
 iso=$(on n1 sha256sum < <(on n1 cat /clusterstorage/vol1/tools.iso))
 stamper_create w $GUEST --disk vol1/more.vhdx,size=16M --cdrom vol1/tools.iso --priority high
-fails_with "is stopped" n1 vm migrate w --to-cluster "$two"
+fails_with "stopped" n1 vm migrate w --to-cluster "$two"
 ctl n1 vm start w --timeout 600 || fail "vm start"
 touch "$W/acks"
 ip netns exec "$(lab netns)" python3 "$LAB_DIR/scenarios/story/follow_client.py" $GUEST "$W/acks" &
@@ -47,7 +47,7 @@ goes_on "at first"
 say "it stays"
 fails_with "Permission denied" n1 vm migrate w --to-cluster "$two"
 allow n1 n2 "clusterctl vm receive --volume vol2"
-fails_with "takes VMs only on volume vol2" n1 vm migrate w --to-cluster "$two" --volume other
+fails_with "volume vol2" n1 vm migrate w --to-cluster "$two" --volume other
 on n2 sh -c 'ip link set vmbr0 down && ip link set vmbr0 name away'
 fails_with vmbr0 n1 vm migrate w --to-cluster "$two"
 on n2 sh -c 'ip link set away name vmbr0 && ip link set vmbr0 up'

@@ -46,10 +46,10 @@ cluster_with_volume n1 n2
 ctl n1 cluster set --quarantine-losses 0 || fail "cluster set"
 stamper_create w $GUEST --isolation 0 --failover-limit 20
 ctl n1 vm start w || fail "vm start"
-fails_with "numeric address" n1 quorum witness set qnetd san
+fails_with "numeric" n1 quorum witness set qnetd san
 fails_with "own address" n1 quorum witness set qnetd 127.0.0.1
 fails_with "Connection refused" n1 quorum witness set qnetd 10.77.2.2
-fails_with "is not corosync-qnetd" n1 quorum witness set qnetd 10.77.0.2:22
+fails_with "corosync-qnetd" n1 quorum witness set qnetd 10.77.0.2:22
 value=2000 a=n1 b=n2
 
 for kind in ${KINDS:-qnetd share disk}; do

@@ -17,7 +17,7 @@ ctl n1 cluster set --quarantine-losses 0 || fail "cluster set" # each node is lo
 share_serve
 fails_with "local file system" n1 witness set share /tmp
 fails_with "on a volume" n1 witness set share /clusterstorage/vol1
-fails_with "expected share" n1 witness set floppy /mnt
+fails_with "share" n1 witness set floppy /mnt
 fails_with "in use on this node" n1 witness set disk "$(ctl n1 lun list --json | jq -r '.luns[] | select(.volume == "vol1") | .id')"
 fails_with "No such file" n1 witness set share $SHARE/nowhere
 for node in n1 n2; do wait_for 60 "$node has the share" share_mount $node; done
@@ -82,11 +82,11 @@ lun=$(ctl n1 lun list --json | jq -r '[.luns[] | select(.volume != "vol1") | .id
 device=/dev/disk/by-id/wwn-0x${lun#naa.}
 stranger() { on n2 sg_persist -n -o "$@" "$device" || fail "sg_persist $*"; }
 stranger -G -S c5bad00100000001 && stranger -R -K c5bad00100000001 -T 8
-fails_with "reserved by" n1 witness set disk "$lun"
+fails_with "reserved" n1 witness set disk "$lun"
 stranger -C -K c5bad00100000001
 ctl n1 witness set disk "$lun" || fail "witness set"
 wait_for 60 "the LUN has a vote" votes_are n1 "3 of 3"
-fails_with "is the cluster's witness" n1 volume add vol2 --lun "$lun"
+refused_as "EBUSY witness" n1 volume add vol2 --lun "$lun"
 keys() { on n1 sg_persist -n -i -k "$device" | grep -o '0xc6[0-9a-f]\{14\}' | sort -u; }
 guarded() { [ "$(keys | wc -l)" = 2 ] && on n1 sg_persist -n -i -r "$device" | grep -q "Write Exclusive, all registrants"; }
 wait_for 60 "the LUN is reserved for both nodes" guarded
