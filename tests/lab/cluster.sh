@@ -35,19 +35,19 @@ guest_writes() {  # the stamper at address $1 has a newer stamp on its disk than
 	local was now
 	was=$(guest_says "$1" stamp) && sleep 1 && now=$(guest_says "$1" stamp) && [[ $was == stamp* && $now == stamp* && $now != "$was" ]]
 }
-# names FACTS TEXT: the message has these names and values; * stands for the wording between them
+# mentions FACTS TEXT: the message has these names and values; * stands for the wording between them
 # shellcheck disable=SC2053
-names() { [[ $2 == *$1* ]] || fail "'$1' is not in: $2"; }
+mentions() { [[ $2 == *$1* ]] || fail "'$1' is not in: $2"; }
 refused() {  # refused FACTS NODE ARGS...: clusterctl exits with 1, and its stderr names the FACTS
 	local text
 	text=$(ctl "${@:2}" 2>&1 > /dev/null)
 	is 1 $? "$2: clusterctl ${*:3} ($text)"
-	names "$1" "$text"
+	mentions "$1" "$text"
 }
 fails_with() {  # fails_with FACTS NODE ARGS...: the same for any exit status but 0, and either stream
 	local text
 	text=$(ctl "${@:2}" 2>&1) && fail "clusterctl ${*:3} has not failed"
-	names "$1" "$text"
+	mentions "$1" "$text"
 	say "ok: $text"
 }
 refused_as() {  # refused_as "ERRNO_NAME [FACTS]" NODE ARGS...
@@ -55,7 +55,7 @@ refused_as() {  # refused_as "ERRNO_NAME [FACTS]" NODE ARGS...
 	read -r code facts <<< "$1"
 	reply=$(ctl "$2" --json "${@:3}")
 	is "1 $code" "$? $(jq -r .code <<< "$reply")" "$2: clusterctl ${*:3} ($(jq -r .error <<< "$reply"))"
-	names "$facts" "$(jq -r .error <<< "$reply")"
+	mentions "$facts" "$(jq -r .error <<< "$reply")"
 }
 # events_of NODE 'REASON|...' [NAME [NODE_CONCERNED]]: the node's events with these codes (clusterd/core/explain/reasons.h), as a JSON array
 events_of() {

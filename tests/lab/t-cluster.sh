@@ -14,7 +14,7 @@ bad() {
 	got=$?
 	is "$code" "$got" "clusterctl $* exits $code ($text)"
 	is 1 "$(printf '%s\n' "$text" | wc -l)" "in one line"
-	names "$word" "$text"
+	mentions "$word" "$text"
 }
 # What the cluster is made of, without what changes by itself.
 picture() { ctl n1 status --json | jq -S '{nodes: [.nodes[] | {name, state}], volumes: [.volumes[] | {name, state}], vms: [.vms[] | {name, state}]}'; }
@@ -27,13 +27,13 @@ guest=(--kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --append "consol
 say "not in a cluster"
 ctl n1 status > /dev/null 2>&1
 is 3 $? "status of a node in no cluster"
-bad 3 "cluster create" vm list
-bad 3 "cluster create" vm start a
-bad 3 "cluster create" vm show a
+bad 3 "node*cluster" vm list
+bad 3 "node*cluster" vm start a
+bad 3 "node*cluster" vm show a
 bad 2 "1*63" cluster create 'no name'
 bad 1 "192.0.2.1" cluster create lab --address 192.0.2.1
 bad 1 "1000*30000" cluster create lab --token-ms 5
-refused_as "EINVAL token" n1 cluster join 10.77.1.12 --token HF1-AAAA
+refused_as "EBADMSG token" n1 cluster join 10.77.1.12 --token HF1-AAAA
 bad 1 "nowhere*IP" cluster join nowhere --token HF1-AAAA
 on n1 test ! -e /var/lib/holdfast/node.json || fail "a refused create left node.json behind"
 
@@ -277,7 +277,7 @@ case $text in *"no quorum"*) ;; *) fail "$text" ;; esac
 say "a node that is down"
 is_down() { case $(node_state n1 n3) in lost | fencing | fenced | down) ;; *) false ;; esac; }
 wait_for 240 "n3 is down for the others" is_down
-refused_as "ENOMEM n3" n1 vm migrate busy --to n3
+refused_as "EHOSTDOWN n3" n1 vm migrate busy --to n3
 refused_as "EHOSTDOWN n3" n1 volume move vol1 n3
 wait_for 240 "vol1 is active, also if n3 owned it" volume_active vol1 n1 n2
 freezes() { on n1 grep -c 'thawed -> frozen' /var/log/clusterd.log; }
@@ -295,7 +295,7 @@ else
 fi
 
 ctl n1 vm stop busy --force || fail "vm stop"
-refused_as "ENOMEM n3" n1 vm start busy --to n3
+refused_as "EHOSTDOWN n3" n1 vm start busy --to n3
 ctl n1 vm delete busy || fail "vm delete"
 on n1 rm /clusterstorage/vol1/second.img
 bad 1 "No such file" vm create busy --kernel /lab-boot/vmlinuz-guest --disk vol1/busy.img
