@@ -74,22 +74,42 @@ static int seed_attach(struct ctl *ctl, const struct seed *seed, const char *rep
 	return rc;
 }
 
-static int seed_detect(struct ctl *ctl, const json_t *disk, bool *ret_seed)
+static bool has_seed_name(const struct seed *seed, const char *file)
+{
+	size_t len = strlen(seed->vm);
+
+	return strncmp(file, seed->vm, len) == 0 && strncmp(file + len, "-seed", 5) == 0;
+}
+
+/* Only the VM's node and the volume's owner may read a running VM's disks; elsewhere name and size
+ * decide. */
+static int seed_detect(struct ctl *ctl, const struct seed *seed, const json_t *disk, bool *ret_seed)
 {
 	char path[CD_PATH_MAX], label[sizeof(SEED_LABEL)] = "";
 	CL_CLEANUP_CLOSE int fd = -1;
 
 	*ret_seed = false;
-	if (!json_is_true(json_object_get(disk, "readonly")) || !ctl_text(disk, "volume")[0])
+	if (!json_is_true(json_object_get(disk, "readonly")) ||
+	    json_is_true(json_object_get(disk, "cdrom")) || !ctl_text(disk, "volume")[0])
 		return CTL_OK;
 	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s/%s", ctl_text(disk, "volume"),
 		ctl_text(disk, "path"));
 	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 || pread(fd, label, sizeof(label) - 1, FAT_LABEL_OFFSET) < 0)
+	if (fd >= 0 && pread(fd, label, sizeof(label) - 1, FAT_LABEL_OFFSET) >= 0) {
+		*ret_seed = strcmp(label, SEED_LABEL) == 0;
+		return CTL_OK;
+	}
+	if (errno != EACCES)
 		return ctl_error(ctl, CTL_FAILED, "EIO",
 				 "cannot check whether disk %s is an old seed: %s", path,
 				 strerror(errno));
-	*ret_seed = strcmp(label, SEED_LABEL) == 0;
+	*ret_seed = has_seed_name(seed, ctl_text(disk, "path")) &&
+		    lseek(fd, 0, SEEK_END) == CTL_SEED_BYTES;
+	if (!*ret_seed)
+		return ctl_error(ctl, CTL_FAILED, "EREMOTE",
+				 "cannot check on this node whether disk %s is an old seed; stop "
+				 "VM %s, or run the command on the VM's node",
+				 path, seed->vm);
 	return CTL_OK;
 }
 
@@ -97,12 +117,10 @@ static int seed_detect(struct ctl *ctl, const json_t *disk, bool *ret_seed)
 static void old_file_delete(const struct seed *seed, const char *name)
 {
 	const char *slash = strchr(name, '/'), *file = slash ? slash + 1 : "";
-	size_t len = strlen(seed->vm);
 	char path[CD_PATH_MAX];
 
 	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s", name);
-	if (strcmp(file, seed->file) != 0 && strncmp(file, seed->vm, len) == 0 &&
-	    strncmp(file + len, "-seed", 5) == 0)
+	if (strcmp(file, seed->file) != 0 && has_seed_name(seed, file))
 		(void)unlink(path);
 }
 
@@ -115,7 +133,7 @@ static int old_seed_detach(struct ctl *ctl, const struct seed *seed, const json_
 {
 	char name[CL_NAME_MAX + CORE_PATH_MAX];
 	bool is_seed;
-	int rc = seed_detect(ctl, disk, &is_seed);
+	int rc = seed_detect(ctl, seed, disk, &is_seed);
 
 	if (!is_seed || is_new_seed(seed, disk))
 		return rc;
@@ -146,7 +164,7 @@ static int replace_at_start(struct ctl *ctl, const struct seed *seed, const json
 	for (size_t i = 0; i < json_array_size(disks); i++) {
 		const json_t *disk = json_array_get(disks, i);
 		bool is_seed;
-		int rc = seed_detect(ctl, disk, &is_seed);
+		int rc = seed_detect(ctl, seed, disk, &is_seed);
 
 		if (rc != CTL_OK)
 			return rc;

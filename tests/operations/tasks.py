@@ -108,11 +108,14 @@ def cloud_init_of_a_clone(c):
 
 def pending_seed(c):
     def attached():
-        _, seed = c.must(node, "vm", "show", "a")["vm"]["disks"]
-        return c.shell(node, f"grep -ao 'seeded[0-9]*' /clusterstorage/vol2/{seed['path']}").strip()
+        vm = c.must(node, "vm", "show", "a")["vm"]
+        _, seed = vm["disks"]
+        path = f"/clusterstorage/vol2/{seed['path']}"
+        return c.shell(vm["node"], f"grep -ao 'seeded[0-9]*' {path}").strip()
 
-    node = c.nodes[0]
-    c.must(node, "vm", "start", "a")
+    owner = next(v["owner"] for v in c.status()["volumes"] if v["name"] == "vol2")
+    node, host = (name for name in c.nodes if name != owner)  # `node` may not read the VM's disks
+    c.must(node, "vm", "start", "a", "--to", host)
     for word in "seeded1", "seeded2":
         c.shell(node, f"echo 'hostname: {word}' > /run/user-data")
         c.must(node, "vm", "set", "a", "--cloud-init", "/run/user-data")
