@@ -37,6 +37,8 @@ def problems(document, verb, request, status, reply):
         return list(errors(document, responses["default"], reply))
     if not list(errors(document, responses["200"], dict.fromkeys(reply, 0.5) | {"ok": True})):
         return ["the reply has no type: add a row to console/schema/types.h"]
+    if reply.get("state") == "refused":  # config-import lists the problems of an invalid request
+        return list(errors(document, responses["200"], reply))
     return [*errors(document, responses["200"], reply),
             *errors(document, operation["requestBody"], request)]
 
