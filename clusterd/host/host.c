@@ -79,6 +79,7 @@ struct cd_host_status cd_host_status(const struct cd *cd)
 				 " cannot rejoin: delete VMs or shorten their descriptions";
 	status.log_state = host->replica->log.state;
 	status.open = log_is_open(&host->replica->log);
+	status.members_stale = host->replica->st.alive & ~(host->replica->alive | host->replica->members);
 	status.safe = host->replica->safe;
 	status.may_go = replica_may_go(host->replica);
 	status.frozen = host->replica->frozen;

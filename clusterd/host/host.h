@@ -82,6 +82,7 @@ void cd_host_watchdog(struct cd *cd, uint16_t volume, uint64_t generation);
 
 /* How this node stands, as a copy. */
 struct cd_host_status {
+	bool members_stale; /* the state has a node as a member that corosync has lost */
 	bool member;	     /* it takes part */
 	bool no_room;	     /* it would, but its state file cannot be opened: trouble says more */
 	const char *trouble; /* of the store, borrowed; "" if well */

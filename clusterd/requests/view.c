@@ -463,6 +463,7 @@ static json_t *view_cluster(struct cd *cd, bool spare)
 			 "trouble", here.trouble, "nodes", nodes, "volumes", volumes, "vms", vms,
 			 "jobs", jobs);
 	json_object_set_new(status, "level", json_integer(st->level));
+	json_object_set_new(status, "members_stale", json_boolean(here.members_stale));
 	json_object_set_new(status, "level_here", json_integer(CORE_LEVEL));
 	json_object_set_new(status, "disarmed",
 			    st->disarmed ? json_pack("{s:s s:I}", "by", st->disarmed_by, "ts_ms",

@@ -69,6 +69,7 @@ async function shutDown() {
 async function start() {
   const s = await send("summary"), absent = s.nodes.find((n) => ["isolated", "silent", "lost", "joining"].includes(n.state));
   if (!s.quorate || s.state !== "open") throw new Error("No quorum; power on more nodes");
+  if (s.members_stale) throw new Error("The cluster membership is changing");
   if (absent) throw new Error(`Node ${absent.name} is ${absent.state}; clusterctl cluster start --force starts without that node`);
   for (const n of s.nodes) if (s.disarmed && n.shutdown && n.corosync) await step("node-resume", { name: n.name });
   if (isShutDown(s)) await step("cluster-arm");

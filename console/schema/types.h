@@ -126,7 +126,7 @@ MEMBER("secrets", "{}s")
 REPLY("login", "user:s role:admin|operator|view csrf:s")
 REPLY("session", "user:s role:admin|operator|view csrf:s")
 #define STATUS "state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s" \
-      " node?:s node_id?:i quorate?:b votes?:Votes log?:{}i store?:{}i frozen?:b trouble?:s" \
+      " node?:s node_id?:i quorate?:b members_stale?:b votes?:Votes log?:{}i store?:{}i frozen?:b trouble?:s" \
       " level?:i level_here?:i disarmed?:~Disarmed rekey?:~Rekey witness?:~Witness" \
       " tie_breaker?:s by_keys?:b missing?:s voters?:[]s present?:[]s outside?:~Exclusion" \
       " fence_devices?:[]FenceDevice resources?:[]Resource settings?:ClusterSettings" \

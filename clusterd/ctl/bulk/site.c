@@ -192,9 +192,9 @@ static int nodes_wait(struct ctl *ctl, json_t **status)
 
 	while ((rc = status_refresh(ctl, status)) == CTL_OK) {
 		const json_t *node = ctl->force ? NULL : node_awaited(*status);
-		/* Until the log is open, the nodes' states are those from before the power-off.
-		 */
-		bool current = is_set(*status, "quorate") && in_state(*status, "open");
+		/* At first the nodes' states are those from before the power-off. */
+		bool current = is_set(*status, "quorate") && in_state(*status, "open") &&
+			       !is_set(*status, "members_stale");
 
 		if (current && !node)
 			break;
