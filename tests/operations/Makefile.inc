@@ -35,5 +35,5 @@ EXTRA_DIST += %D%/interrupts.py %D%/limits.py %D%/many_volumes.py
 .PHONY: operations-limits
 operations-limits: all operations-programs csvtool
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
-	$(srcdir)/%D%/limits.py %D%/stage checkpoints 2
+	$(srcdir)/%D%/limits.py %D%/stage checkpoints 8
 	$(srcdir)/%D%/limits.py %D%/stage volumes 256
