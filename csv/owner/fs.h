@@ -77,6 +77,15 @@ int csv_fs_orphan_delete(struct csv_fs *fs, struct csv_fh fh);
 /* Calls fn for each; fn may delete it. */
 int csv_fs_orphan_each(struct csv_fs *fs, void (*fn)(void *arg, struct csv_fh fh), void *arg);
 
+/* ---- extended attributes (fsxattr.c) ---- */
+/* The value, or without a name the list of names; buf has 64 KiB. Bytes or -errno. */
+long csv_fs_xattr_get(struct csv_fs *fs, struct csv_fh fh, const char *name, void *buf);
+/* value NULL removes the attribute. */
+int csv_fs_xattr_set(struct csv_fs *fs, struct csv_fh fh, const char *name, const void *value,
+		     size_t len_bytes, int flags);
+/* 1 if the inode has CSV_XATTR_CACHED, 0 or -errno. */
+int csv_fs_cached(struct csv_fs *fs, struct csv_fh fh);
+
 /* ---- data (fsdata.c) ---- */
 int csv_fs_file_open(struct csv_fs *fs, struct csv_fh fh, struct csv_fs_file **ret_file);
 void csv_fs_file_close(struct csv_fs_file *file);
@@ -98,6 +107,8 @@ int csv_fs_reserve(struct csv_fs_file *file, uint64_t size);
  * what it is now, which is durable once it is size.
  */
 int csv_fs_grow(struct csv_fs_file *file, uint64_t size, uint64_t step_bytes, uint64_t *ret_size);
+/* whence: SEEK_DATA or SEEK_HOLE. */
+int csv_fs_seek(struct csv_fs_file *file, uint64_t off, int whence, uint64_t *ret_off);
 int csv_fs_fsync(struct csv_fs_file *file);
 int csv_fs_touch(struct csv_fs_file *file);
 int csv_fs_size(struct csv_fs_file *file, uint64_t *ret_size);

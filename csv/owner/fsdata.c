@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <sys/xattr.h>
@@ -123,22 +124,26 @@ static int write_full(int fd, const void *buf, size_t len, uint64_t off)
 	return 0;
 }
 
-/* Drops cached pages of the range and makes sure that they are gone (the advice alone does not). */
-static int cache_drop(struct csv_fs_file *f, uint64_t off, uint64_t len)
+/*
+ * Drops the file's cached pages and makes sure that the block at off is gone (the advice alone does
+ * not).  A read with RWF_NOWAIT cannot tell: it starts readahead, which fills a hole at once.
+ */
+static int cache_drop(struct csv_fs_file *f, uint64_t off)
 {
-	char byte;
-	struct iovec v = { &byte, 1 };
+	void *page = mmap(NULL, CSV_FS_BLOCK, PROT_READ, MAP_SHARED, f->buffered, (off_t)off);
+	unsigned char resident = 1;
+	int rc = 0;
 
-	for (int i = 0; i < 100; i++) {
-		ssize_t n;
-
-		(void)posix_fadvise(f->buffered, (off_t)off, (off_t)len, POSIX_FADV_DONTNEED);
-		n = preadv2(f->buffered, &v, 1, (off_t)block_down(off), RWF_NOWAIT);
-		if (n <= 0)
-			return 0; /* EAGAIN: not in the cache; 0: beyond the end */
-		usleep(1000);
+	if (page == MAP_FAILED)
+		return -errno;
+	for (int i = 0; i < 100 && !rc && resident & 1; i++) {
+		if (i)
+			usleep(1000);
+		(void)posix_fadvise(f->buffered, 0, 0, POSIX_FADV_DONTNEED);
+		rc = mincore(page, CSV_FS_BLOCK, &resident) ? -errno : 0;
 	}
-	return -EBUSY;
+	munmap(page, CSV_FS_BLOCK);
+	return !rc && resident & 1 ? -EBUSY : rc;
 }
 
 int csv_fs_read(struct csv_fs_file *file, uint64_t off, size_t len, void *buf,
@@ -169,10 +174,10 @@ static int write_partial(struct csv_fs_file *f, uint64_t off, const void *data, 
 	int rc;
 
 	if (start + CSV_FS_BLOCK > size) {
-		rc = cache_drop(f, start, CSV_FS_BLOCK);
+		rc = cache_drop(f, start);
 		if (!rc)
 			rc = write_full(f->buffered, data, len, off);
-		return rc ? rc : cache_drop(f, start, CSV_FS_BLOCK);
+		return rc ? rc : cache_drop(f, start);
 	}
 	if (posix_memalign(&block, CSV_FS_BLOCK, CSV_FS_BLOCK))
 		return -ENOMEM;
@@ -237,12 +242,12 @@ int csv_fs_truncate(struct csv_fs_file *file, uint64_t size)
 
 	if (fsync(file->buffered))
 		return -errno;
-	rc = cache_drop(file, block_down(size), CSV_FS_BLOCK);
+	rc = cache_drop(file, block_down(size));
 	if (rc)
 		return rc;
 	if (ftruncate(file->buffered, (off_t)size) || fsync(file->buffered))
 		return -errno;
-	return cache_drop(file, block_down(size), CSV_FS_BLOCK);
+	return cache_drop(file, block_down(size));
 }
 
 int csv_fs_fallocate(struct csv_fs_file *file, int mode, uint64_t off, uint64_t len)
@@ -312,6 +317,14 @@ int csv_fs_grow(struct csv_fs_file *file, uint64_t size, uint64_t step_bytes, ui
 		rc = csv_fs_fsync(file);
 	*ret_size = now;
 	return rc;
+}
+
+int csv_fs_seek(struct csv_fs_file *file, uint64_t off, int whence, uint64_t *ret_off)
+{
+	off_t found = lseek(file->direct, (off_t)off, whence);
+
+	*ret_off = (uint64_t)found;
+	return found < 0 ? -errno : 0;
 }
 
 int csv_fs_fsync(struct csv_fs_file *file)
