@@ -18,15 +18,20 @@ libcsv_client_a_SOURCES = \
 	%D%/lib/localio.c %D%/lib/localio.h
 LIBCSV_LIBS = libcsv_client.a libcsv_core.a libcommon.a
 
+csv_lock_sources = %D%/locks/lock.h %D%/locks/ranges.c %D%/locks/ranges.h %D%/locks/table.c %D%/locks/table.h
+
 # csvd but main(): its unit tests link it.
 noinst_LIBRARIES += libcsvd.a
 libcsvd_a_SOURCES = \
-	%D%/csvd.h %D%/fairlock.h \
+	%D%/csvd.h %D%/fairlock.h $(csv_lock_sources) \
 	%D%/vol.c %D%/vol.h %D%/vol_ops.c %D%/vol_ops.h %D%/rpc/buf.c %D%/rpc/buf.h %D%/rpc/rpc.c %D%/rpc/rpc.h \
 	%D%/control.c %D%/control.h %D%/attach.c %D%/attach.h %D%/role.c %D%/role.h %D%/rpc/server.c %D%/rpc/server.h \
-	%D%/space.c %D%/space.h %D%/grow.c %D%/grow.h %D%/multipath.c %D%/multipath.h %D%/file_work.c %D%/file_work.h %D%/fileops.c %D%/fileops.h \
+	%D%/lock_report.c %D%/lock_report.h %D%/space.c %D%/space.h %D%/grow.c %D%/grow.h %D%/multipath.c %D%/multipath.h %D%/file_work.c %D%/file_work.h %D%/fileops.c %D%/fileops.h \
 	%D%/client/client.c %D%/client/client.h %D%/client/inode.c %D%/client/inode.h \
 	%D%/client/front_fuse.c %D%/client/front_fuse.h %D%/client/mount_fuse.c %D%/client/front.h \
+	%D%/client/request_fuse.h %D%/client/locks_fuse.c %D%/client/xattr_fuse.c %D%/client/range_fuse.c \
+	%D%/client/locks.c %D%/client/locks.h %D%/client/held_locks.c %D%/client/held_locks.h \
+	%D%/owner/ownerlocks.c %D%/owner/ownerxattr.c %D%/owner/ownerrange.c %D%/owner/fsxattr.c %D%/rpc/xattr.h \
 	%D%/owner/owner.c %D%/owner/ownerrecall.c %D%/owner/ownerops.c %D%/owner/ownernames.c \
 	%D%/owner/ownerdata.c %D%/owner/ownerlayout.c %D%/owner/ownergrants.c %D%/owner/owner.h %D%/owner/owner_priv.h \
 	%D%/owner/fs.c %D%/owner/fsdata.c %D%/owner/fsgrow_xfs.c %D%/owner/fs.h %D%/owner/fs_priv.h \

@@ -16,6 +16,7 @@
 #include "csv/file_work.h"
 #include "csv/fileops.h"
 #include "csv/grow.h"
+#include "csv/lock_report.h"
 #include "csv/multipath.h"
 #include "csv/owner/owner.h"
 #include "csv/role.h"
@@ -135,6 +136,9 @@ static int do_configure(struct request *r)
 		rc = csv_server_move(d, r->error);
 	if (rc && moved)
 		d->address[0] = '\0'; /* the next configure tries again */
+	if (atomic_exchange(&d->posix, flag_of(r, "posix")) != flag_of(r, "posix"))
+		for (struct csv_vol *v = csvd_vol_next(d, NULL); v; v = csvd_vol_next(d, v))
+			csv_link_renew(v, "the functional level has changed");
 	/* Last: no volume may be attached before csvd can talk to the other nodes. */
 	pthread_mutex_lock(&d->lock);
 	if (!rc)
@@ -560,6 +564,7 @@ static json_t *vol_status(struct csv_vol *v, bool brief)
 		      "layouts", (int)layouts, "mounted", v->mounted, "path", v->path, "device",
 		      v->device, "disks", brief ? NULL : csvd_disks_status(v));
 	csv_paths_status(v, j);
+	csv_lock_status(v, j);
 	if (v->mounted)
 		json_object_set_new(j, "block_bytes", json_integer(csvd_block_bytes(v)));
 	json_object_set_new(j, "space", csv_space_status(v));
@@ -567,6 +572,12 @@ static json_t *vol_status(struct csv_vol *v, bool brief)
 	if (role)
 		json_object_set_new(j, "serving", role);
 	return j;
+}
+
+static int do_locks(struct request *r)
+{
+	r->result = csv_lock_report(r->d);
+	return r->result ? 0 : -ENOMEM;
 }
 
 static int do_status(struct request *r)
@@ -589,7 +600,7 @@ static const struct {
 } verbs[] = {
 	{"configure", do_configure},	 {"attach", do_attach},	    {"own", do_own},
 	{"owner", do_owner},		 {"release", do_release},   {"detach", do_detach},
-	{"vms", do_vms},		 {"keys", do_keys},	    {"file-poll", do_file_poll},
+	{"vms", do_vms},		 {"keys", do_keys},	    {"file-poll", do_file_poll}, {"locks", do_locks},
 	{"member-gone", do_member_gone}, {"down", do_down},	    {"redirect", do_redirect},
 	{"file-create", do_file_create}, {"file-delete", do_file_delete}, {"file-disown", do_file_disown},
 	{"file-grow", do_file_grow}, {"file-whose", do_file_whose}, {"disk-allow", do_disk_allow}, {"disk-forbid", do_disk_forbid}, {"path", do_path}, {"grow", do_grow}, {"status", do_status},

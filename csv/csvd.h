@@ -38,6 +38,7 @@ struct csvd {
 	struct csv_vol *changing; /* being attached or detached */
 	uint64_t instance;    /* a random number: another csvd on this node has another one */
 	uint64_t began_ms;
+	atomic_bool posix; /* the functional level allows the operations from CSV_OP_LOCK on */
 	char run_dir[CSVD_PATH];
 	char state_dir[CSVD_PATH];
 	char storage_dir[CSVD_PATH];

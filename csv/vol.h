@@ -7,7 +7,7 @@
  *
  *   csvd->configuring  held during a whole configure or keys
  *   vol->admin         one own, release, redirect or detach at a time; down does not wait
- *   inode->open_lock   one OPEN or CLOSE of a file at a time
+ *   inode->open_lock   one OPEN or CLOSE of a file at a time; or inode->locking, one lock request
  *   vol->owner_lock    write: the owner role begins or ends; read: a call of csv_owner_*()
  *   inode->io          write: the file's layout changes; read: direct I/O is in flight
  *   disk->dm           one change of a disk's device at a time
@@ -22,6 +22,7 @@
 #define CSV_VOL_H
 
 #include "csv/csvd.h"
+#include "csv/locks/table.h"
 #include "csv/lun/map.h"
 #include "csv/rpc/proto.h"
 #include "csv/state.h"
@@ -56,6 +57,8 @@ struct csv_vol_ops {
 	int (*recall)(struct csv_vol *v, struct csv_fh fh, uint64_t seq);
 	/* The link has a new connection to an owner: tells it, by call, what is open here. */
 	int (*reclaim)(struct csv_vol *v, csv_caller call);
+	/* A lock that this holder waits for may be free. */
+	void (*wake)(struct csv_vol *v, struct csv_fh fh, uint64_t holder);
 	/* State or reason changed. */
 	void (*changed)(struct csv_vol *v, const struct csv_volume_state *state);
 	/* The LUN reported a reservation conflict: this node was fenced. */
@@ -70,7 +73,7 @@ struct csv_slot {
 	bool busy;
 	uint64_t seq;
 	struct cl_tls *tls; /* set under vol->lock, used by who has the slot */
-	bool xwrite;	    /* the owner at the other end knows XWRITE */
+	uint32_t knows;	    /* CSV_HELLO_* of the owner at the other end */
 	uint64_t link;	    /* that tls belongs to */
 };
 
@@ -114,6 +117,7 @@ struct csv_vol {
 	/* The link to the owner (client/client.c). */
 	char owner_address[CSVD_ADDRESS];
 	uint64_t link; /* number of the connection: one up at each change */
+	bool posix;    /* this connection may use the operations from CSV_OP_LOCK on */
 	struct cl_tls *recall_tls;
 	struct csv_slot slots[CSV_RPC_SLOTS];
 	pthread_t link_thread;
@@ -124,6 +128,11 @@ struct csv_vol {
 	unsigned n_opens, n_layouts;
 	struct csvd_disk *disks;
 	struct csv_opener *opening;
+
+	/* This node's file locks (client/locks.c). Without posix this table alone decides. */
+	struct csv_locks locks;
+	struct csv_lock_call *lock_calls; /* those that wait */
+	atomic_uint lock_threads;	  /* each has a FUSE request to answer */
 
 	/* Several paths to the LUN (multipath.c). */
 	pthread_mutex_t map_lock;

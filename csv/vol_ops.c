@@ -4,7 +4,9 @@
 
 #include "common/cl_ctl.h"
 #include "common/cl_log.h"
+#include "csv/client/held_locks.h"
 #include "csv/client/inode.h"
+#include "csv/client/locks.h"
 #include "csv/disk/disk.h"
 #include "csv/role.h"
 
@@ -22,7 +24,9 @@ static int on_reclaim(struct csv_vol *v, csv_caller call)
 
 	csv_inodes_layouts_drop(v, true);
 	rc = csvd_disks_reclaim(v, call);
-	return rc ? rc : csv_inodes_reclaim(v, call);
+	if (!rc)
+		rc = csv_inodes_reclaim(v, call);
+	return rc ? rc : csv_held_locks_reclaim(v, call);
 }
 
 static void on_changed(struct csv_vol *v, const struct csv_volume_state *s)
@@ -38,6 +42,7 @@ static void on_changed(struct csv_vol *v, const struct csv_volume_state *s)
 const struct csv_vol_ops csvd_vol_ops = {
 	.recall = on_recall,
 	.reclaim = on_reclaim,
+	.wake = csv_lock_wake,
 	.changed = on_changed,
 	.fenced = csvd_down_start,
 	.displaced = csvd_disks_displaced,

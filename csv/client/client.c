@@ -109,12 +109,23 @@ static void link_fail(struct csv_vol *v, uint64_t link, const char *why)
 		tell(v);
 }
 
+void csv_link_renew(struct csv_vol *v, const char *why)
+{
+	uint64_t link;
+
+	pthread_mutex_lock(&v->lock);
+	link = v->link;
+	pthread_mutex_unlock(&v->lock);
+	link_fail(v, link, why);
+}
+
 /* ---- connections ---- */
 
 struct target {
 	uint32_t owner;
 	uint64_t term;
 	uint64_t link;
+	bool posix;
 	char address[CSVD_ADDRESS];
 	char name[CL_NAME_MAX];
 };
@@ -124,11 +135,12 @@ static void target_get(struct csv_vol *v, struct target *t)
 	t->owner = v->state.owner;
 	t->term = v->state.term;
 	t->link = v->link;
+	t->posix = v->posix;
 	memcpy(t->address, v->owner_address, sizeof(t->address));
 }
 
 static int remote_connect(struct csv_vol *v, const struct target *t, uint32_t flags,
-			  struct cl_tls **ret_tls, bool *ret_xwrite, const char **ret_why)
+			  struct cl_tls **ret_tls, uint32_t *ret_knows, const char **ret_why)
 {
 	struct csv_rpc_hdr h = {.kind = CSV_RPC_REQUEST, .op = CSV_OP_HELLO, .key = v->prkey,
 				.term = t->term};
@@ -175,7 +187,7 @@ static int remote_connect(struct csv_vol *v, const struct target *t, uint32_t fl
 	if (rc)
 		goto fail;
 	cl_tls_timeout_set(tls, 0);
-	*ret_xwrite = m->flags & CSV_HELLO_XWRITE;
+	*ret_knows = m->flags;
 	*ret_tls = tls;
 	return 0;
 fail:
@@ -208,7 +220,7 @@ static int slot_call_remote(struct csv_vol *v, struct csv_slot *s, const struct 
 		s->tls = NULL;
 		pthread_mutex_unlock(&v->lock);
 		cl_tls_free(old);
-		rc = remote_connect(v, t, 0, &tls, &s->xwrite, &why);
+		rc = remote_connect(v, t, 0, &tls, &s->knows, &why);
 		if (rc)
 			return rc;
 		pthread_mutex_lock(&v->lock);
@@ -222,7 +234,7 @@ static int slot_call_remote(struct csv_vol *v, struct csv_slot *s, const struct 
 	 * An owner of the previous release does not know XWRITE: it can tell writers apart by node
 	 * only.
 	 */
-	if (op == CSV_OP_XWRITE && !s->xwrite)
+	if (op == CSV_OP_XWRITE && !(s->knows & CSV_HELLO_XWRITE))
 		h->op = op = CSV_OP_WRITE;
 	rc = csv_rpc_send(s->tls, h, x->msg);
 	if (!rc)
@@ -245,6 +257,10 @@ static int slot_call(struct csv_vol *v, unsigned slot, const struct target *t, s
 				.seq = s->seq};
 	struct csv_peer self = {v->d->node, v->d->instance, true};
 
+	if (x->op >= CSV_OP_LOCK && !t->posix) {
+		x->status = -EOPNOTSUPP;
+		return 0;
+	}
 	if (t->owner != v->d->node)
 		return slot_call_remote(v, s, t, &h, x);
 	x->status = CSV_STATUS_MOVED;
@@ -354,7 +370,7 @@ int csv_call_timeout(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc
 		 */
 		x.flags = first_term && first_term != t.term ? CSV_HDR_RETRY : 0;
 		rc = slot_call(v, (unsigned)slot, &t, &x);
-		if (!first_term)
+		if (rc && !first_term) /* MOVED and GRACE say that nothing was done */
 			first_term = t.term;
 		if (rc == -EMSGSIZE || rc == -EINVAL)
 			break; /* never left this node */
@@ -420,12 +436,7 @@ static int recall_handle(struct csv_vol *v, struct csv_fh fh, uint64_t seq, uint
  */
 static void recall_unanswered(struct csv_vol *v)
 {
-	uint64_t link;
-
-	pthread_mutex_lock(&v->lock);
-	link = v->link;
-	pthread_mutex_unlock(&v->lock);
-	link_fail(v, link, "a device could not be suspended for a layout recall");
+	csv_link_renew(v, "a device could not be suspended for a layout recall");
 }
 
 struct local_recall {
@@ -454,9 +465,15 @@ static void *local_recall_thread(void *arg)
 
 static int local_recall(void *arg, struct csv_fh fh, uint64_t seq, uint32_t flags)
 {
-	struct local_recall *l = malloc(sizeof(*l));
+	struct csv_vol *v = arg;
+	struct local_recall *l;
 	pthread_t t;
 
+	if (flags & CSV_RECALL_WAKE) {
+		v->ops->wake(v, fh, seq);
+		return 0;
+	}
+	l = malloc(sizeof(*l));
 	if (l) {
 		*l = (struct local_recall){arg, fh, seq};
 		if (!pthread_create(&t, NULL, local_recall_thread, l)) {
@@ -470,16 +487,19 @@ static int local_recall(void *arg, struct csv_fh fh, uint64_t seq, uint32_t flag
 	return -ENOMEM;
 }
 
-static int link_connect(struct csv_vol *v, const struct target *t, const char **ret_why)
+/* Sets t->posix to what the owner knows. */
+static int link_connect(struct csv_vol *v, struct target *t, const char **ret_why)
 {
 	const struct csv_peer self = {v->d->node, v->d->instance, true};
 	struct csv_recall_sink sink = {local_recall, v};
 	int32_t status = CSV_STATUS_MOVED;
 	struct cl_tls *tls, *old;
-	bool active, xwrite;
+	uint32_t knows;
+	bool active;
 	int rc;
 
 	if (t->owner == v->d->node) {
+		t->posix = true;
 		*ret_why = "this node has not mounted the volume yet";
 		pthread_rwlock_rdlock(&v->owner_lock);
 		if (v->owner)
@@ -488,9 +508,10 @@ static int link_connect(struct csv_vol *v, const struct target *t, const char **
 		pthread_rwlock_unlock(&v->owner_lock);
 		return status ? -EAGAIN : 0;
 	}
-	rc = remote_connect(v, t, CSV_HELLO_RECALL, &tls, &xwrite, ret_why);
+	rc = remote_connect(v, t, CSV_HELLO_RECALL, &tls, &knows, ret_why);
 	if (rc)
 		return rc;
+	t->posix = knows & CSV_HELLO_POSIX;
 	pthread_mutex_lock(&v->lock);
 	old = v->recall_tls;
 	v->recall_tls = tls;
@@ -525,6 +546,10 @@ static void recalls_serve(struct csv_vol *v)
 	while (m && !csv_rpc_recv(v->recall_tls, &h, m)) {
 		if (h.kind != CSV_RPC_REQUEST || h.op != CSV_OP_RECALL)
 			return;
+		if (m->flags & CSV_RECALL_WAKE) {
+			v->ops->wake(v, m->fh, m->seq);
+			continue;
+		}
 		if (recall_handle(v, m->fh, m->seq, &m->flags) < 0)
 			return; /* ends the connection: on the next one the owner asks again */
 		h.kind = CSV_RPC_REPLY;
@@ -548,6 +573,7 @@ static void link_up(struct csv_vol *v, const struct target *t)
 		return;
 	}
 	link = ++v->link;
+	v->posix = t->posix && v->d->posix;
 	(void)input_locked(v, CSV_IN_CONNECTED, 0, 0, NULL);
 	pthread_mutex_unlock(&v->lock);
 	tell(v);
@@ -612,6 +638,10 @@ static void *link_main(void *arg)
 
 int csv_link_start(struct csv_vol *v)
 {
+	/* The owner may remember the numbers of this csvd's previous attach. */
+	v->link = cl_now_ns();
+	for (unsigned i = 0; i < CSV_RPC_SLOTS; i++)
+		v->slots[i].seq = v->link;
 	return -pthread_create(&v->link_thread, NULL, link_main, v);
 }
 

@@ -11,6 +11,8 @@
 /* Starts and stops the thread that keeps the connection. */
 int csv_link_start(struct csv_vol *v);
 void csv_link_stop(struct csv_vol *v);
+/* Ends the connection, if there is one; the next one reclaims everything. */
+void csv_link_renew(struct csv_vol *v, const char *why);
 /* Takes in a fact about the volume.  Wakes who waits; ops->changed() hears of a change. */
 void csv_vol_input(struct csv_vol *v, enum csv_input in, uint64_t n, uint64_t term,
 		   const char *text);

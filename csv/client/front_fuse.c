@@ -4,14 +4,15 @@
  * timeouts 0, direct_io), so that every node sees what the others did, and checks permissions
  * (default_permissions).  The front decides nothing: it translates to csv_call() and csv_inode_*().
  *
- * Locks (fcntl, flock) hold on this node only, not in the cluster.
+ * Only a file that is marked as cached uses the page cache, under a lock that excludes other nodes.
  */
 #include "csv/client/front_fuse.h"
 
 #include "common/cl_cleanup.h"
 #include "common/cl_wire.h"
 #include "csv/client/client.h"
-#include "csv/client/inode.h"
+#include "csv/client/locks.h"
+#include "csv/client/request_fuse.h"
 
 #include "config.h"
 
@@ -32,38 +33,11 @@ struct msgs {
 	struct csv_rpc_msg m, r;
 };
 
-static bool interrupted(void *arg)
-{
-	return fuse_req_interrupted(arg);
-}
-
-static struct csv_vol *vol_of(fuse_req_t req)
-{
-	csv_call_interrupt_set(interrupted, req);
-	return fuse_req_userdata(req);
-}
-
-static struct csv_inode *inode_of(struct csv_vol *v, fuse_ino_t ino)
-{
-	return ino == FUSE_ROOT_ID ? v->root : (struct csv_inode *)(uintptr_t)ino;
-}
-
-static struct timespec ts_of(int64_t ns)
-{
-	struct timespec t = {ns / 1000000000, ns % 1000000000};
-
-	if (t.tv_nsec < 0) {
-		t.tv_sec--;
-		t.tv_nsec += 1000000000;
-	}
-	return t;
-}
-
 static void stat_of(const struct csv_attr *a, struct stat *st)
 {
 	memset(st, 0, sizeof(*st));
 	st->st_ino = a->fh.ino;
-	st->st_mode = a->mode;
+	st->st_mode = a->mode & ~CSV_MODE_CACHED;
 	st->st_nlink = a->nlink;
 	st->st_uid = a->uid;
 	st->st_gid = a->gid;
@@ -71,9 +45,9 @@ static void stat_of(const struct csv_attr *a, struct stat *st)
 	st->st_size = (off_t)a->size;
 	st->st_blksize = 1u << 20;
 	st->st_blocks = (blkcnt_t)a->blocks;
-	st->st_atim = ts_of(a->atime_ns);
-	st->st_mtim = ts_of(a->mtime_ns);
-	st->st_ctim = ts_of(a->ctime_ns);
+	st->st_atim = csv_timespec(a->atime_ns);
+	st->st_mtim = csv_timespec(a->mtime_ns);
+	st->st_ctim = csv_timespec(a->ctime_ns);
 }
 
 /* The request and the reply of one operation.  NULL: no memory, and the kernel has its answer. */
@@ -99,7 +73,7 @@ static bool name_set(fuse_req_t req, struct msgs *p, char *to, const char *name)
 
 static void done(fuse_req_t req, struct msgs *p, int rc)
 {
-	fuse_reply_err(req, rc < 0 ? -rc : rc > 0 ? EIO : 0);
+	reply_status(req, rc);
 	free(p);
 }
 
@@ -179,12 +153,6 @@ static void front_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info 
 	reply_attr(req, p, csv_call(v, CSV_OP_GETATTR, &p->m, &p->r));
 }
 
-/* A redirected disk of a VM, or NULL. */
-static struct csv_opener *by_of(const struct fuse_file_info *fi)
-{
-	return fi ? (struct csv_opener *)(uintptr_t)fi->fh : NULL;
-}
-
 static void front_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 			  struct fuse_file_info *fi)
 {
@@ -199,11 +167,12 @@ static void front_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int t
 		{FUSE_SET_ATTR_MTIME_NOW, CSV_SET_MTIME_NOW},
 	};
 	struct csv_vol *v = vol_of(req);
+	int rc = handle_check(inode_of(v, ino), fi);
 	struct msgs *p;
 
 	/* A VM's disk keeps its size, and a VM that was displaced must not change the file. */
-	if (by_of(fi) && to_set & FUSE_SET_ATTR_SIZE) {
-		fuse_reply_err(req, ETXTBSY);
+	if (rc && to_set & FUSE_SET_ATTR_SIZE) {
+		reply_status(req, rc);
 		return;
 	}
 	p = msgs_new(req);
@@ -344,17 +313,16 @@ static void front_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fu
  * have the flag since 6.2 (Debian 12 in its 6.1), libfuse only since 3.15: with an older one
  * reply_open() builds the answer itself.
  */
-static void file_info_set(struct fuse_file_info *fi)
+static void file_info_set(struct fuse_file_info *fi, bool direct)
 {
-	fi->direct_io = 1;
+	fi->direct_io = direct;
 #ifdef HAVE_STRUCT_FUSE_FILE_INFO_PARALLEL_DIRECT_WRITES
-	fi->parallel_direct_writes = 1;
+	fi->parallel_direct_writes = direct;
 #endif
 }
 
 static int reply_open(fuse_req_t req, struct fuse_file_info *fi)
 {
-	file_info_set(fi);
 #ifdef HAVE_STRUCT_FUSE_FILE_INFO_PARALLEL_DIRECT_WRITES
 	return fuse_reply_open(req, fi);
 #else
@@ -366,31 +334,42 @@ static int reply_open(fuse_req_t req, struct fuse_file_info *fi)
 		uint64_t fh;
 		uint32_t open_flags;
 		uint32_t padding;
-	} out = {.fh = fi->fh, .open_flags = FOPEN_DIRECT_IO | FOPEN_PARALLEL_DIRECT_WRITES};
+	} out = {.fh = fi->fh, .open_flags = fi->direct_io ? FOPEN_DIRECT_IO | FOPEN_PARALLEL_DIRECT_WRITES : 0};
 	struct iovec v = {&out, sizeof(out)};
 
 	return fuse_reply_iov(req, &v, 1);
 #endif
 }
 
-/*
- * *ret_by: the VM for which csvd itself opens a redirected disk (csvd_disk_redirected_open());
- * NULL: any other opener.  0 or -ENOMEM.
- */
-static int opener_of(struct csv_vol *v, pid_t tid, struct csv_opener **ret_by)
+static void handle_close(struct csv_vol *v, struct csv_inode *n, const struct fuse_file_info *fi)
 {
-	const struct csv_opener *by;
-	int rc = 0;
+	/* No process waits for a release, so nothing can interrupt it. */
+	csv_call_interrupt_set(NULL, NULL);
+	csv_lock_handle_closed(v, n, fi->fh);
+	csv_inode_close(v, n);
+	free((struct csv_handle *)(uintptr_t)fi->fh);
+}
 
-	*ret_by = NULL;
+static int handle_open(fuse_req_t req, struct csv_inode *n, struct fuse_file_info *fi, bool created)
+{
+	struct csv_handle *handle = calloc(1, sizeof(*handle));
+	struct csv_vol *v = vol_of(req);
+	int rc = handle ? csv_inode_open(v, n, created) : -ENOMEM;
+
+	if (rc) {
+		free(handle);
+		return rc;
+	}
+	/* csvd itself opens a VM's redirected disk (csvd_disk_redirected_open()). */
 	pthread_mutex_lock(&v->lock);
-	for (by = v->opening; by && by->tid != tid; by = by->next)
-		;
-	if (by && (*ret_by = malloc(sizeof(*by))))
-		**ret_by = *by;
-	else if (by)
-		rc = -ENOMEM;
+	for (const struct csv_opener *by = v->opening; by; by = by->next)
+		if (by->tid == fuse_req_ctx(req)->pid)
+			handle->by = *by;
 	pthread_mutex_unlock(&v->lock);
+	fi->fh = (uint64_t)(uintptr_t)handle;
+	file_info_set(fi, !n->cached || by_of(fi));
+	if (!fi->direct_io && (rc = csv_front_cache_lock(req, n, fi)))
+		handle_close(v, n, fi);
 	return rc;
 }
 
@@ -398,21 +377,12 @@ static void front_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
 {
 	struct csv_vol *v = vol_of(req);
 	struct csv_inode *n = inode_of(v, ino);
-	struct csv_opener *by;
-	int rc = opener_of(v, fuse_req_ctx(req)->pid, &by);
+	int rc = handle_open(req, n, fi, false);
 
-	if (!rc)
-		rc = csv_inode_open(v, n, false);
-	if (rc) {
-		free(by);
-		fuse_reply_err(req, rc < 0 ? -rc : EIO);
-		return;
-	}
-	fi->fh = (uint64_t)(uintptr_t)by;
-	if (reply_open(req, fi) == -ENOENT) {
-		csv_inode_close(v, n);
-		free(by);
-	}
+	if (rc)
+		reply_status(req, rc);
+	else if (reply_open(req, fi) == -ENOENT)
+		handle_close(v, n, fi);
 }
 
 static void front_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
@@ -428,21 +398,24 @@ static void front_create(fuse_req_t req, fuse_ino_t parent, const char *name, mo
 		return;
 	p->m.fh = inode_of(v, parent)->fh;
 	who_set(req, p, S_IFREG | (mode & 07777), 0);
-	p->m.flags = (uint32_t)fi->flags & O_EXCL;
+	p->m.flags = ((uint32_t)fi->flags & (O_EXCL | O_TRUNC)) | CSV_OPEN_CACHE;
 	rc = csv_call(v, CSV_OP_CREATE, &p->m, &p->r);
 	n = rc ? NULL : csv_inode_get(v, p->r.attr.fh, 1);
+	if (n)
+		n->cached = p->r.attr.mode & CSV_MODE_CACHED;
 	if (!rc)
-		rc = n ? csv_inode_open(v, n, true) : -ENOMEM;
+		rc = n ? handle_open(req, n, fi, true) : -ENOMEM;
 	if (rc) {
+		if (n)
+			csv_inode_forget(v, n, 1);
 		done(req, p, rc);
 		return;
 	}
 	e.ino = (fuse_ino_t)(uintptr_t)n;
 	e.generation = p->r.attr.fh.gen;
 	stat_of(&p->r.attr, &e.attr);
-	file_info_set(fi);
 	if (fuse_reply_create(req, &e, fi) == -ENOENT) {
-		csv_inode_close(v, n);
+		handle_close(v, n, fi);
 		csv_inode_forget(v, n, 1);
 	}
 	free(p);
@@ -452,10 +425,7 @@ static void front_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info 
 {
 	struct csv_vol *v = fuse_req_userdata(req);
 
-	/* No process waits for a release, so nothing can interrupt it. */
-	csv_call_interrupt_set(NULL, NULL);
-	csv_inode_close(v, inode_of(v, ino));
-	free(by_of(fi));
+	handle_close(v, inode_of(v, ino), fi);
 	fuse_reply_err(req, 0);
 }
 
@@ -506,6 +476,9 @@ static void front_fsyncdir(fuse_req_t req, fuse_ino_t ino, int datasync, struct 
 
 static void front_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
+	struct csv_vol *v = vol_of(req);
+
+	csv_lock_descriptor_closed(v, inode_of(v, ino), fi->fh, fi->lock_owner);
 	fuse_reply_err(req, 0);
 }
 
@@ -579,10 +552,11 @@ static void front_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t off,
 			    struct fuse_file_info *fi)
 {
 	struct csv_vol *v = vol_of(req);
+	int rc = handle_check(inode_of(v, ino), fi);
 	struct msgs *p;
 
-	if (by_of(fi)) {
-		fuse_reply_err(req, ETXTBSY);
+	if (rc) {
+		reply_status(req, rc);
 		return;
 	}
 	p = msgs_new(req);
@@ -603,8 +577,7 @@ static void front_init(void *userdata, struct fuse_conn_info *conn)
 	 */
 	conn->want &= ~(unsigned)(FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_WRITEBACK_CACHE |
 				  FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_READDIRPLUS |
-				  FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_FLOCK_LOCKS |
-				  FUSE_CAP_POSIX_LOCKS);
+				  FUSE_CAP_READDIRPLUS_AUTO);
 	conn->max_write = CSV_RPC_DATA_MAX;
 	conn->max_read = 0;
 }
@@ -635,4 +608,13 @@ const struct fuse_lowlevel_ops csv_front_ops = {
 	.readdir = front_readdir,
 	.statfs = front_statfs,
 	.fallocate = front_fallocate,
+	.getlk = csv_front_getlk,
+	.setlk = csv_front_setlk,
+	.flock = csv_front_flock,
+	.getxattr = csv_front_getxattr,
+	.listxattr = csv_front_listxattr,
+	.setxattr = csv_front_setxattr,
+	.removexattr = csv_front_removexattr,
+	.lseek = csv_front_lseek,
+	.copy_file_range = csv_front_copy,
 };

@@ -51,6 +51,7 @@ struct csv_inode *csv_inode_get(struct csv_vol *v, struct csv_fh fh, uint64_t lo
 		if (n) {
 			n->fh = fh;
 			pthread_mutex_init(&n->open_lock, NULL);
+			pthread_mutex_init(&n->locking, NULL);
 			csv_fairlock_init(&n->io);
 			n->next = *bucket_of(v, fh);
 			*bucket_of(v, fh) = n;
@@ -66,6 +67,7 @@ static void inode_free(struct csv_inode *n)
 {
 	free(n->extents);
 	pthread_mutex_destroy(&n->open_lock);
+	pthread_mutex_destroy(&n->locking);
 	pthread_rwlock_destroy(&n->io);
 	free(n);
 }
@@ -122,7 +124,9 @@ int csv_inode_open(struct csv_vol *v, struct csv_inode *n, bool opened)
 	pthread_mutex_lock(&n->open_lock);
 	if (!opened && !n->opened) {
 		m->fh = n->fh;
+		m->flags = CSV_OPEN_CACHE;
 		rc = csv_call(v, CSV_OP_OPEN, m, r);
+		n->cached = !rc && r->attr.mode & CSV_MODE_CACHED;
 	}
 	if (!rc)
 		n->opened = true;
@@ -174,7 +178,8 @@ void csv_inode_close(struct csv_vol *v, struct csv_inode *n)
 	}
 	/* Uncounted after the owner has heard of it: until then a reclaim must name it. */
 	pthread_mutex_lock(&v->lock);
-	n->opens--;
+	if (!--n->opens)
+		n->lock_lost = false;
 	v->n_opens--;
 	pthread_mutex_unlock(&v->lock);
 	pthread_mutex_unlock(&n->open_lock);
@@ -261,7 +266,7 @@ void csv_inodes_layouts_drop(struct csv_vol *v, bool renumber)
 		if (!n)
 			continue;
 		pthread_rwlock_wrlock(&n->io);
-		(void)layout_drop(v, n);
+		n->wrote = layout_drop(v, n); /* the close will report it */
 		if (renumber)
 			n->recall_seq = 0;
 		n->next_try_ms = 0;
@@ -413,7 +418,10 @@ static void direct_failed(struct csv_vol *v, int rc)
 		csv_vol_input(v, CSV_IN_DOWN, 0, 0, "reservation conflict: this node was fenced");
 		v->ops->fenced(v, "reservation conflict: this node was fenced");
 	} else {
-		csv_vol_input(v, CSV_IN_PATH, 0, 0, "I/O error on the LUN from this node");
+		char reason[CSV_REASON_MAX];
+
+		snprintf(reason, sizeof(reason), "I/O error on the LUN from this node: %s", strerror(-rc));
+		csv_vol_input(v, CSV_IN_PATH, 0, 0, reason);
 	}
 	csv_inodes_layouts_drop(v, false);
 }
@@ -431,6 +439,8 @@ ssize_t csv_inode_read(struct csv_vol *v, struct csv_inode *n, uint64_t off, siz
 
 	if (len > CSV_RPC_DATA_MAX || off + len < off)
 		return -EINVAL;
+	if (n->lock_lost)
+		return -EIO;
 	rc = direct_io(v, n, false, start, csv_thread_buf(CSV_BUF_DATA), span);
 	if (rc == 1 && direct_wanted(v, n, false))
 		rc = direct_io(v, n, false, start, csv_thread_buf(CSV_BUF_DATA), span);
@@ -497,6 +507,8 @@ ssize_t csv_inode_write(struct csv_vol *v, struct csv_inode *n, const struct csv
 		return -EINVAL;
 	if (w->by)
 		return disk_write(v, n, w);
+	if (n->lock_lost)
+		return -EIO;
 	if (!w->append && w->len && !((w->off | w->len) % BLOCK)) {
 		memcpy(buf, w->data, w->len);
 		rc = direct_io(v, n, true, w->off, buf, w->len);
@@ -509,7 +521,8 @@ ssize_t csv_inode_write(struct csv_vol *v, struct csv_inode *n, const struct csv
 		rc = -errno;
 	if (!rc)
 		return (ssize_t)w->len;
-	if (rc < 0) {
+	/* -EBUSY: the kernel allows no write to a device that this node has mounted, and has sent nothing. */
+	if (rc < 0 && rc != -EBUSY) {
 		direct_failed(v, rc);
 		/*
 		 * Not redirected: the target may still carry out the write that failed here, after

@@ -18,6 +18,10 @@ struct csv_inode {
 	unsigned opens;
 	pthread_mutex_t open_lock; /* one OPEN or CLOSE at a time */
 	bool opened;		   /* the owner knows; under open_lock */
+	atomic_bool cached;	   /* as the owner said at the open */
+	atomic_bool lock_lost;	   /* a reclaim was refused: I/O fails until the last close */
+	pthread_mutex_t locking;   /* one lock request at a time; holders */
+	struct csv_lock_holder *holders;
 	pthread_rwlock_t io;	   /* all below; read: direct I/O in flight */
 	bool has_layout;
 	bool rw;

@@ -92,6 +92,9 @@ int csv_front_umount(struct csv_vol *v, bool force)
 	} else {
 		if (!force)
 			pthread_join(v->fuse_thread, NULL);
+		/* Either no file is open, or the volume is down and each waiter fails within a second. */
+		while (v->lock_threads)
+			usleep(10000);
 		fuse_session_unmount(v->fuse);
 		fuse_session_destroy(v->fuse);
 	}

@@ -266,11 +266,11 @@ int csv_fs_setattr(struct csv_fs *fs, struct csv_fh fh, const struct csv_attr *a
 	if (valid & CSV_SET_ATIME_NOW)
 		times[0].tv_nsec = UTIME_NOW;
 	else if (valid & CSV_SET_ATIME)
-		times[0] = (struct timespec){a->atime_ns / 1000000000, a->atime_ns % 1000000000};
+		times[0] = csv_timespec(a->atime_ns);
 	if (valid & CSV_SET_MTIME_NOW)
 		times[1].tv_nsec = UTIME_NOW;
 	else if (valid & CSV_SET_MTIME)
-		times[1] = (struct timespec){a->mtime_ns / 1000000000, a->mtime_ns % 1000000000};
+		times[1] = csv_timespec(a->mtime_ns);
 	if ((times[0].tv_nsec != UTIME_OMIT || times[1].tv_nsec != UTIME_OMIT) &&
 	    utimensat(AT_FDCWD, path, times, 0))
 		return -errno;
@@ -346,11 +346,19 @@ static int entry_give(int dfd, const char *name, const struct csv_attr *a,
 		      struct csv_attr *ret_attr)
 {
 	CL_CLEANUP_CLOSE int fd = openat(dfd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	struct stat st;
+	struct stat st, made;
+	gid_t gid;
 
-	if (fd < 0 || fstat(dfd, &st))
+	if (fd < 0 || fstat(dfd, &st) || fstat(fd, &made))
 		return -errno;
-	if (fchownat(fd, "", a->uid, st.st_mode & S_ISGID ? (gid_t)-1 : a->gid, AT_EMPTY_PATH))
+	gid = st.st_mode & S_ISGID ? made.st_gid : a->gid;
+	/* Each change is a synchronous write to the journal. */
+	if (made.st_uid == a->uid && made.st_gid == gid)
+		return attr_of(fd, ret_attr);
+	if (fchownat(fd, "", a->uid, gid, AT_EMPTY_PATH))
+		return -errno;
+	/* chown() has cleared these bits. */
+	if (!S_ISDIR(made.st_mode) && made.st_mode & (S_ISUID | S_ISGID) && fchmodat(dfd, name, made.st_mode & 07777, 0))
 		return -errno;
 	return attr_of(fd, ret_attr);
 }

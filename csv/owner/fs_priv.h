@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Shared by fs.c and fsdata.c only.
+ * Shared by the fs*.c files only.
  */
 #ifndef CSV_FS_PRIV_H
 #define CSV_FS_PRIV_H

@@ -487,7 +487,7 @@ uint32_t csv_layout_users(const struct csv_layouts *t)
 		const struct csv_lfile *f = &t->files[i];
 
 		if (f->used)
-			users |= f->opens | (f->x_node ? csv_node_bit(f->x_node) : 0);
+			users |= f->opens | holders(f) | (f->x_node ? csv_node_bit(f->x_node) : 0);
 	}
 	return users;
 }

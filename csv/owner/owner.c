@@ -102,6 +102,7 @@ void csv_owner_free(struct csv_owner *o)
 	pthread_mutex_destroy(&o->lock);
 	pthread_cond_destroy(&o->cond);
 	csv_lun_close(o->lun);
+	csv_locks_free(&o->locks);
 	free(o->grants);
 	free(o->files);
 	free(o);
@@ -222,27 +223,6 @@ static void files_forget(struct csv_owner *o)
 	}
 }
 
-/*
- * Recalls all layouts but those of disks, whose VMs run on and reclaim them from the next owner
- * (M3).
- */
-static void layouts_recall(struct csv_owner *o)
-{
-	for (size_t i = 0; i < o->layouts.capacity; i++) {
-		struct csv_fh fh;
-		bool ordinary;
-
-		pthread_mutex_lock(&o->lock);
-		fh = o->files[i].fh;
-		ordinary = o->files[i].used && !o->files[i].x_node &&
-			   (o->files[i].readers || o->files[i].writer);
-		pthread_mutex_unlock(&o->lock);
-		if (!ordinary)
-			continue;
-		(void)csv_owner_recall(o, fh, CSV_RECALL_ALL, 0, 0);
-	}
-}
-
 void csv_owner_abandon(struct csv_owner *o)
 {
 	pthread_mutex_lock(&o->lock);
@@ -265,14 +245,9 @@ int csv_owner_release(struct csv_owner *o, char *error)
 	pthread_cond_broadcast(&o->cond);
 	while (o->inside)
 		pthread_cond_wait(&o->cond, &o->lock);
-	pthread_mutex_unlock(&o->lock);
-	if (!abandoned)
-		layouts_recall(o);
-	pthread_mutex_lock(&o->lock);
 	o->unmounting = true;
-	while (o->inside)
-		pthread_cond_wait(&o->cond, &o->lock);
-	users = csv_layout_users(&o->layouts);
+	/* A node that has not reclaimed yet may still hold what an earlier owner granted. */
+	users = csv_layout_users(&o->layouts) | csv_locks_nodes(&o->locks) | o->awaited;
 	pthread_mutex_unlock(&o->lock);
 	drained_ms = cl_now_ms();
 	files_forget(o);
@@ -293,7 +268,7 @@ int csv_owner_release(struct csv_owner *o, char *error)
 			snprintf(error, CSV_OWNER_TEXT, "term record of %s: %s", o->config.volume,
 				 strerror(-rc));
 	}
-	cl_notice("volume %s: released in %llu ms: drain and recall %llu, sync and unmount %llu",
+	cl_notice("volume %s: released in %llu ms: drain %llu, sync and unmount %llu",
 		  o->config.volume, (unsigned long long)(cl_now_ms() - start_ms),
 		  (unsigned long long)(drained_ms - start_ms),
 		  (unsigned long long)(unmounted_ms - drained_ms));
@@ -348,7 +323,7 @@ static int32_t session_begin(struct csv_owner *o, const struct csv_peer *peer, u
 	 * An operation of the node's previous csvd may be under way: it could overwrite what the
 	 * new one writes.
 	 */
-	if (s->up && s->instance != peer->instance) {
+	if (s->instance != peer->instance) {
 		s->up = false;
 		if (session_drain(o, s))
 			return CSV_STATUS_MOVED;
@@ -357,6 +332,8 @@ static int32_t session_begin(struct csv_owner *o, const struct csv_peer *peer, u
 		return CSV_STATUS_MOVED;
 	if (s->gone && key == s->key)
 		return -EACCES;
+	if (s->instance != peer->instance)
+		csv_locks_node_gone(&o->locks, peer->node);
 	s->instance = peer->instance;
 	s->key = key;
 	s->gone = false;
@@ -477,8 +454,11 @@ int csv_owner_member_gone(struct csv_owner *o, uint32_t node)
 	 */
 	node_sweep(o, node, &end);
 	rc = session_drain(o, s);
-	if (!rc)
+	if (!rc) {
+		/* Not before: a write of the node could land under the next holder's lock. */
+		csv_locks_node_gone(&o->locks, node);
 		node_sweep(o, node, &late_end);
+	}
 	pthread_mutex_unlock(&o->lock);
 	pthread_mutex_lock(&o->lun_lock);
 	if (!rc && o->record.clients & csv_node_bit(node))

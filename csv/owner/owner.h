@@ -6,8 +6,8 @@
  *   start: compare and write of the term record (GRACE), mount, [grace] -> ACTIVE
  *   grace: only reclaims are served, until every client of the former owner that is still a member
  *          has said what it has open; nothing that is mapped changes meanwhile
- *   release: no new operation, those inside end, ordinary layouts are recalled (disks keep theirs:
- *          no block can be freed while nobody owns), sync, umount, record RELEASED
+ *   release: no new operation, those inside end, sync, umount, record RELEASED.  No recall is awaited,
+ *          since clients disconnect: no block can be freed before they reclaim at the next owner
  *
  * Threads: any may call serve, hello, returned and member_gone at once; start and release are
  * serialised by the caller.

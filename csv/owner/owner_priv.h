@@ -3,6 +3,7 @@
  * The inside of struct csv_owner, for csv/owner/owner*.c only.  Calls go down this list:
  *
  *   ownerops.c                                serves one operation
+ *   ownerlocks.c, ownerxattr.c, ownerrange.c  file locks; extended attributes; seek and copy
  *   ownerlayout.c, ownerdata.c, ownergrants.c layouts and exclusive opens; data; whom the log names
  *   ownernames.c                              names and opens
  *   owner.c                                   start, grace, sessions, release
@@ -15,6 +16,7 @@
 #define CSV_OWNER_PRIV_H
 
 #include "common/cl_time.h"
+#include "csv/locks/table.h"
 #include "csv/owner/fs.h"
 #include "csv/owner/grants.h"
 #include "csv/owner/layout.h"
@@ -71,6 +73,7 @@ struct csv_owner {
 	uint32_t awaited; /* grace: nodes that have not reclaimed */
 	struct csv_layouts layouts;
 	struct csv_lfile *files;
+	struct csv_locks locks;
 	struct csv_replay_cache replay;
 	struct csv_osession sessions[CL_NODES_MAX];
 	struct csv_ofile *buckets[OWNER_BUCKETS];
@@ -154,6 +157,15 @@ int csv_owner_op_fsync(struct csv_op_ctx *c);
 /* zero: it is a ZEROFILL. */
 int csv_owner_op_fallocate(struct csv_op_ctx *c, bool zero);
 int csv_owner_op_grow(struct csv_op_ctx *c);
+
+/* ---- ownerlocks.c, ownerxattr.c, ownerrange.c ---- */
+
+int csv_owner_op_lock(struct csv_op_ctx *c, bool reclaim);
+int csv_owner_op_getxattr(struct csv_op_ctx *c);
+int csv_owner_op_listxattr(struct csv_op_ctx *c);
+int csv_owner_op_setxattr(struct csv_op_ctx *c, bool remove);
+int csv_owner_op_seek(struct csv_op_ctx *c);
+int csv_owner_op_copy(struct csv_op_ctx *c);
 
 /* ---- ownerlayout.c ---- */
 

@@ -22,6 +22,30 @@ static void map_changed(struct csv_owner *o, struct csv_fh fh)
 	pthread_mutex_unlock(&o->lock);
 }
 
+/* truncate() is the only change of a file's contents that needs no open. */
+static bool cached_elsewhere(struct csv_op_ctx *c)
+{
+	const struct csv_lock writer = {.node = (uint8_t)c->peer->node, .space = CSV_LOCK_CACHE, .write = true};
+	bool cached;
+
+	pthread_mutex_lock(&c->o->lock);
+	cached = csv_locks_conflict(&c->o->locks, c->m->fh, &writer);
+	pthread_mutex_unlock(&c->o->lock);
+	return cached;
+}
+
+static bool open_elsewhere(struct csv_op_ctx *c)
+{
+	const struct csv_lfile *f;
+	bool open;
+
+	pthread_mutex_lock(&c->o->lock);
+	f = csv_layout_find(&c->o->layouts, c->m->fh);
+	open = f && f->opens & ~csv_node_bit(c->peer->node);
+	pthread_mutex_unlock(&c->o->lock);
+	return open;
+}
+
 static int size_set(struct csv_op_ctx *c, uint64_t size)
 {
 	struct csv_ofile *f;
@@ -33,7 +57,7 @@ static int size_set(struct csv_op_ctx *c, uint64_t size)
 	rc = csv_owner_change_begin(c, c->m->fh, NULL);
 	if (!rc) {
 		pthread_rwlock_wrlock(&f->io);
-		rc = csv_fs_truncate(f->file, size);
+		rc = cached_elsewhere(c) ? -EBUSY : csv_fs_truncate(f->file, size);
 		map_changed(c->o, c->m->fh);
 		pthread_rwlock_unlock(&f->io);
 		csv_owner_change_end(c->o, c->m->fh, false);
@@ -142,7 +166,8 @@ int csv_owner_op_write(struct csv_op_ctx *c, bool x)
 	pthread_rwlock_unlock(&f->io);
 	c->r->off = off;
 	c->r->len = m->data_bytes;
-	csv_owner_change_end(c->o, m->fh, true);
+	/* A sole user must get its layout, or each write through the owner would cause the next. */
+	csv_owner_change_end(c->o, m->fh, open_elsewhere(c));
 out:
 	csv_owner_file_put(c->o, f);
 	return rc;

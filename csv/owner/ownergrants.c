@@ -65,6 +65,7 @@ static enum csv_grants_say ask(struct csv_op_ctx *c, enum csv_rpc_op op, const c
 {
 	const struct csv_rpc_msg *m = c->m;
 	uint32_t node = c->peer->node;
+	enum csv_grants_say say;
 
 	switch (op) {
 	case CSV_OP_XOPEN:
@@ -73,6 +74,10 @@ static enum csv_grants_say ask(struct csv_op_ctx *c, enum csv_rpc_op op, const c
 		return m->flags & CSV_RECLAIM_X ? csv_grants_xopen(c->o->grants, m->fh, node, m->vm,
 								   m->generation, ret_vm) :
 						  CSV_GRANTS_YES;
+	case CSV_OP_COPY:
+		if (node != c->o->config.node && (say = csv_grants_io(c->o->grants, m->fh2, node, ret_vm)))
+			return say;
+		/* fall through */
 	case CSV_OP_READ:
 	case CSV_OP_WRITE:
 	case CSV_OP_XWRITE:

@@ -8,6 +8,7 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "common/cl_wire.h"
+#include "csv/rpc/xattr.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -63,6 +64,16 @@ static struct csv_attr new_attr(const struct csv_rpc_msg *m)
 	return (struct csv_attr){.mode = m->mode, .uid = m->uid, .gid = m->gid, .rdev = m->rdev};
 }
 
+/* Under ns_lock. */
+static int entry_make(struct csv_op_ctx *c, const struct csv_attr *a)
+{
+	int rc = csv_fs_make(c->o->fs, c->m->fh, c->m->name, a, &c->r->attr);
+
+	if (!rc && (S_ISREG(a->mode) || S_ISDIR(a->mode)))
+		rc = csv_fs_cached(c->o->fs, c->m->fh);
+	return rc > 0 ? csv_fs_xattr_set(c->o->fs, c->r->attr.fh, CSV_XATTR_CACHED, "", 0, 0) : rc;
+}
+
 int csv_owner_op_make(struct csv_op_ctx *c, bool directory)
 {
 	const struct csv_rpc_msg *m = c->m;
@@ -74,7 +85,7 @@ int csv_owner_op_make(struct csv_op_ctx *c, bool directory)
 	else if (S_ISDIR(a.mode))
 		return -EINVAL;
 	pthread_mutex_lock(&c->o->ns_lock);
-	rc = csv_fs_make(c->o->fs, m->fh, m->name, &a, &c->r->attr);
+	rc = entry_make(c, &a);
 	pthread_mutex_unlock(&c->o->ns_lock);
 	return rc;
 }
@@ -233,7 +244,9 @@ int csv_owner_op_link(struct csv_op_ctx *c)
 	f = csv_layout_find(&c->o->layouts, c->m->fh);
 	orphan = f && f->orphan;
 	pthread_mutex_unlock(&c->o->lock);
-	rc = orphan ? -ENOENT : disk_guard(c, c->m->fh, "a link", c->m->name2);
+	rc = orphan ? -ENOENT : csv_fs_getattr(c->o->fs, c->m->fh, &c->r->attr);
+	if (!rc && S_ISREG(c->r->attr.mode))
+		rc = disk_guard(c, c->m->fh, "a link", c->m->name2);
 	if (!rc)
 		rc = csv_fs_link(c->o->fs, c->m->fh, c->m->fh2, c->m->name2, &c->r->attr);
 	pthread_mutex_unlock(&c->o->ns_lock);
@@ -381,12 +394,18 @@ int csv_owner_op_create(struct csv_op_ctx *c)
 	if (!S_ISREG(m->mode))
 		return -EINVAL;
 	pthread_mutex_lock(&c->o->ns_lock);
-	rc = csv_fs_make(c->o->fs, m->fh, m->name, &a, &c->r->attr);
+	rc = entry_make(c, &a);
 	if (rc == -EEXIST && (!(m->flags & O_EXCL) || c->retry)) {
 		rc = csv_fs_lookup(c->o->fs, m->fh, m->name, &c->r->attr);
 		/* The file that an unanswered exclusive create has made is still empty. */
 		if (!rc && m->flags & O_EXCL && c->r->attr.size)
 			rc = -EEXIST;
+		/*
+		 * Another node was first. The client's kernel takes the file for new, so it neither
+		 * checks permissions nor truncates; after -ESTALE it looks the name up again.
+		 */
+		else if (!rc && ((m->flags & O_TRUNC && c->r->attr.size) || (m->uid && m->uid != c->r->attr.uid)))
+			rc = -ESTALE;
 	}
 	if (!rc)
 		rc = open_locked(c, c->r->attr.fh);

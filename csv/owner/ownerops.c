@@ -39,6 +39,17 @@ static int op_statfs(struct csv_op_ctx *c)
 	return csv_fs_statfs(c->o->fs, &c->r->statfs);
 }
 
+/* After an open that returned rc. The mark cannot change while the file is open. */
+static int cache_report(struct csv_op_ctx *c, int rc)
+{
+	if (rc || !(c->m->flags & CSV_OPEN_CACHE))
+		return rc;
+	rc = csv_fs_cached(c->o->fs, c->r->attr.fh);
+	if (rc > 0)
+		c->r->attr.mode |= CSV_MODE_CACHED;
+	return rc < 0 ? rc : 0;
+}
+
 static int op_do(struct csv_op_ctx *c, enum csv_rpc_op op)
 {
 	switch (op) {
@@ -69,9 +80,9 @@ static int op_do(struct csv_op_ctx *c, enum csv_rpc_op op)
 	case CSV_OP_RENAME:
 		return csv_owner_op_rename(c);
 	case CSV_OP_CREATE:
-		return csv_owner_op_create(c);
+		return cache_report(c, csv_owner_op_create(c));
 	case CSV_OP_OPEN:
-		return csv_owner_op_open(c);
+		return cache_report(c, csv_owner_op_open(c));
 	case CSV_OP_CLOSE:
 		return csv_owner_op_close(c);
 	case CSV_OP_READ:
@@ -104,6 +115,20 @@ static int op_do(struct csv_op_ctx *c, enum csv_rpc_op op)
 		return csv_owner_op_xwhose(c);
 	case CSV_OP_XDISOWN:
 		return csv_owner_op_xdisown(c);
+	case CSV_OP_LOCK:
+	case CSV_OP_LOCK_RECLAIM:
+		return csv_owner_op_lock(c, op == CSV_OP_LOCK_RECLAIM);
+	case CSV_OP_GETXATTR:
+		return csv_owner_op_getxattr(c);
+	case CSV_OP_LISTXATTR:
+		return csv_owner_op_listxattr(c);
+	case CSV_OP_SETXATTR:
+	case CSV_OP_REMOVEXATTR:
+		return csv_owner_op_setxattr(c, op == CSV_OP_REMOVEXATTR);
+	case CSV_OP_SEEK:
+		return csv_owner_op_seek(c);
+	case CSV_OP_COPY:
+		return csv_owner_op_copy(c);
 	case CSV_OP_RECLAIM:
 		return csv_owner_op_reclaim(c);
 	case CSV_OP_RECLAIM_DONE:
@@ -222,6 +247,9 @@ int32_t csv_owner_serve(struct csv_owner *o, const struct csv_peer *peer,
 		}
 	}
 	status = op_do(&c, hdr->op);
+	/* The operation was still waiting, and has changed nothing. */
+	if (status == -ESHUTDOWN && o->mode == OWNER_CLOSING)
+		status = CSV_STATUS_MOVED;
 	if (c.retry && csv_replay_means_done(hdr->op, status))
 		status = done_already(&c, hdr->op);
 	if (once)

@@ -43,9 +43,7 @@ void csv_owner_files_reserve(struct csv_owner *o)
 	size_t capacity = 2 * o->layouts.capacity;
 	struct csv_lfile *files;
 
-	/* A release walks the table by index. */
-	if (o->layouts.count < o->layouts.capacity / 2 || capacity > OWNER_FILES_MAX ||
-	    o->mode == OWNER_CLOSING)
+	if (o->layouts.count < o->layouts.capacity / 2 || capacity > OWNER_FILES_MAX)
 		return;
 	files = malloc(capacity * sizeof(*files));
 	if (!files)
@@ -176,7 +174,7 @@ void csv_owner_recall_send(struct csv_owner *o, uint32_t nodes, struct csv_fh fh
 
 int csv_owner_wait(struct csv_owner *o, const struct timespec *until)
 {
-	if (o->abandoned)
+	if (o->mode == OWNER_CLOSING)
 		return -ESHUTDOWN;
 	return -pthread_cond_timedwait(&o->cond, &o->lock, until);
 }

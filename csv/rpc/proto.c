@@ -27,7 +27,9 @@ enum {
 	F_GEN = 1u << 13,
 	F_SEQ = 1u << 14,
 	F_VER = 1u << 15,
-	F_DATA = 1u << 16,
+	F_OFF2 = 1u << 16,
+	F_LOCK = 1u << 17,
+	F_DATA = 1u << 18,
 };
 
 enum {
@@ -81,6 +83,14 @@ static const struct op_desc ops[CSV_OP_COUNT] = {
 	[CSV_OP_XWRITE] = {"xwrite", F_FH | F_VM | F_FLAGS | F_OFF | F_GEN | F_DATA,
 			   F_OFF | F_LEN, P_ONCE},
 	[CSV_OP_GROW] = {"grow", F_FH | F_VM | F_FLAGS | F_LEN, F_LEN, 0},
+	[CSV_OP_LOCK] = {"lock", F_FH | F_FLAGS | F_SEQ | F_LOCK, F_LOCK, 0},
+	[CSV_OP_LOCK_RECLAIM] = {"lock-reclaim", F_FH | F_FLAGS | F_SEQ | F_LOCK, 0, P_GRACE},
+	[CSV_OP_GETXATTR] = {"getxattr", F_FH | F_TEXT, F_DATA, 0},
+	[CSV_OP_LISTXATTR] = {"listxattr", F_FH | F_FLAGS, F_DATA, 0},
+	[CSV_OP_SETXATTR] = {"setxattr", F_FH | F_TEXT | F_FLAGS | F_DATA, 0, P_ONCE},
+	[CSV_OP_REMOVEXATTR] = {"removexattr", F_FH | F_TEXT, 0, P_ONCE},
+	[CSV_OP_SEEK] = {"seek", F_FH | F_FLAGS | F_OFF, F_OFF, 0},
+	[CSV_OP_COPY] = {"copy", F_FH | F_FH2 | F_OFF | F_LEN | F_OFF2, F_LEN, P_ONCE},
 	[CSV_OP_RECALL] = {"recall", F_FH | F_FLAGS | F_SEQ, F_FH | F_FLAGS | F_SEQ, P_GRACE},
 };
 
@@ -166,6 +176,34 @@ static void attr_read(struct cl_reader *r, struct csv_attr *a)
 	a->ctime_ns = (int64_t)cl_read_u64(r);
 }
 
+static void lock_write(struct cl_writer *w, const struct csv_lock *lock)
+{
+	cl_write_u64(w, lock->holder);
+	cl_write_u64(w, lock->first);
+	cl_write_u64(w, lock->last);
+	cl_write_u32(w, lock->pid);
+	cl_write_u8(w, lock->node);
+	cl_write_u8(w, lock->space);
+	cl_write_u8(w, lock->write);
+}
+
+static void lock_read(struct cl_reader *r, struct csv_lock *lock)
+{
+	uint8_t write;
+
+	lock->holder = cl_read_u64(r);
+	lock->first = cl_read_u64(r);
+	lock->last = cl_read_u64(r);
+	lock->pid = cl_read_u32(r);
+	lock->node = cl_read_u8(r);
+	lock->space = cl_read_u8(r);
+	write = cl_read_u8(r);
+	lock->write = write;
+	if (lock->first > lock->last || lock->last > CSV_LOCK_END || lock->node > CL_NODES_MAX ||
+	    lock->space >= CSV_LOCK_SPACES || write > 1)
+		r->bad = true;
+}
+
 static void body_write(struct cl_writer *w, uint32_t f, const struct csv_rpc_msg *m)
 {
 	if (f & F_FH)
@@ -210,6 +248,10 @@ static void body_write(struct cl_writer *w, uint32_t f, const struct csv_rpc_msg
 		cl_write_u64(w, m->seq);
 	if (f & F_VER)
 		cl_write_u64(w, m->version);
+	if (f & F_OFF2)
+		cl_write_u64(w, m->off2);
+	if (f & F_LOCK)
+		lock_write(w, &m->lock);
 	if (f & F_DATA) {
 		cl_write_u32(w, m->data_bytes);
 		if (m->data_bytes)
@@ -261,6 +303,10 @@ static void body_read(struct cl_reader *r, uint32_t f, struct csv_rpc_msg *m)
 		m->seq = cl_read_u64(r);
 	if (f & F_VER)
 		m->version = cl_read_u64(r);
+	if (f & F_OFF2)
+		m->off2 = cl_read_u64(r);
+	if (f & F_LOCK)
+		lock_read(r, &m->lock);
 	if (f & F_DATA) {
 		m->data_bytes = cl_read_u32(r);
 		if (m->data_bytes)

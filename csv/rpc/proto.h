@@ -11,10 +11,12 @@
 #define CSV_PROTO_H
 
 #include "common/cl_types.h"
+#include "csv/locks/lock.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <time.h>
 
 #define CSV_RPC_PORT	     7401u
 #define CSV_RPC_MAGIC	     0x43535646u /* "FVSC" on the wire */
@@ -79,6 +81,15 @@ enum csv_rpc_op {
 	CSV_OP_XDISOWN, /* it is no longer that VM's disk */
 	CSV_OP_XWRITE,	/* to a redirected disk: -ESTALE unless that VM and generation has it */
 	CSV_OP_GROW,	/* a VM's disk: blocks are added behind its end, also while that VM has it */
+	/* From here on only after CSV_HELLO_POSIX. */
+	CSV_OP_LOCK,	     /* flags: enum csv_lock_verb */
+	CSV_OP_LOCK_RECLAIM, /* the same, for the verbs of a reclaim */
+	CSV_OP_GETXATTR,
+	CSV_OP_LISTXATTR,
+	CSV_OP_SETXATTR,
+	CSV_OP_REMOVEXATTR,
+	CSV_OP_SEEK,
+	CSV_OP_COPY,
 	CSV_OP_COUNT,
 };
 
@@ -120,6 +131,17 @@ struct csv_attr {
 	int64_t ctime_ns;
 };
 
+static inline struct timespec csv_timespec(int64_t ns)
+{
+	struct timespec t = {ns / 1000000000, ns % 1000000000};
+
+	if (t.tv_nsec < 0) {
+		t.tv_sec--;
+		t.tv_nsec += 1000000000;
+	}
+	return t;
+}
+
 /* Which members of attr a SETATTR sets, in msg.flags. */
 #define CSV_SET_MODE	  (1u << 0)
 #define CSV_SET_UID	  (1u << 1)
@@ -133,6 +155,10 @@ struct csv_attr {
 /* msg.flags of the other operations */
 #define CSV_HELLO_RECALL  (1u << 0) /* this connection is for recalls; it starts the session */
 #define CSV_HELLO_XWRITE  (1u << 1) /* request and reply: the sender knows XWRITE */
+#define CSV_HELLO_POSIX	  (1u << 2) /* reply: the owner knows the operations from CSV_OP_LOCK on */
+#define CSV_OPEN_CACHE	  (1u << 0) /* OPEN, CREATE: the reply may have CSV_MODE_CACHED */
+#define CSV_SEEK_HOLE	  (1u << 0) /* otherwise data */
+#define CSV_XATTR_TRUSTED (1u << 0) /* LISTXATTR: include trusted.* */
 #define CSV_WRITE_APPEND  (1u << 0)
 #define CSV_IO_WROTE	  (1u << 0) /* CLOSE, LAYOUTRETURN, RECALL reply: wrote directly */
 #define CSV_READDIR_EOF	  (1u << 0)
@@ -144,6 +170,9 @@ struct csv_attr {
 #define CSV_RECLAIM_X	  (1u << 1) /* exclusive open, with generation and vm */
 #define CSV_RECLAIM_HELD  (1u << 2) /* and its layout is in use */
 #define CSV_RECALL_DISPLACED (1u << 0) /* a higher generation has the file now */
+#define CSV_RECALL_WAKE	  (1u << 1) /* no recall and no reply: lock holder `seq` should ask again */
+
+#define CSV_MODE_CACHED (1u << 16) /* in attr.mode: the file uses the page cache */
 
 struct csv_statfs {
 	uint64_t bsize, blocks, bfree, bavail, files, ffree;
@@ -167,6 +196,8 @@ struct csv_rpc_msg {
 	uint64_t generation;
 	uint64_t seq;	  /* of the layout or the recall */
 	uint64_t version; /* of the file's map */
+	uint64_t off2;	  /* in fh2 */
+	struct csv_lock lock;
 	const void *data; /* borrowed */
 	uint32_t data_bytes;
 };

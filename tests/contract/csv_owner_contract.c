@@ -126,6 +126,17 @@ static int start(bool fresh)
 	return rc;
 }
 
+int owner_move(void)
+{
+	char error[CSV_OWNER_TEXT] = "";
+
+	CHECK(csv_owner_release(owner, error) == 0);
+	csv_owner_free(owner);
+	term++;
+	config.members = 3;
+	return start(true);
+}
+
 static int name_space(void)
 {
 	const struct csv_fh root = {0};
@@ -405,6 +416,7 @@ static int takeover(struct csv_fh fh)
 	CHECK(ask(1, CSV_OP_XOPEN) == -ESTALE); /* the file itself remembers 6 */
 	m.generation = 7;
 	CHECK(ask(1, CSV_OP_XOPEN) == 0);
+	CHECK(locks(fh) == 0);
 	/* A client that does not return is waited for until it is fenced. */
 	CHECK(csv_owner_release(owner, error) == 0);
 	csv_owner_free(owner);

@@ -15,10 +15,14 @@ extern unsigned recalls[3]; /* that a node was sent */
 int32_t ask(uint32_t node, enum csv_rpc_op op);
 void msg(struct csv_fh fh, const char *name);
 int32_t greet(uint32_t node);
+/* A planned move to the next term, with both nodes as members. */
+int owner_move(void);
 
 /* csv_owner_beside.c: operations beside others that are under way.  0, or 1 and a line that says what was wrong. */
 int under_way(struct csv_fh img);
 /* csv_owner_grow.c: as that; VM "vm" has img at node 2, generation 6. */
 int grows(struct csv_fh img);
+/* csv_owner_locks.c: as that; it changes the term. */
+int locks(struct csv_fh img);
 
 #endif

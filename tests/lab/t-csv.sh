@@ -33,6 +33,12 @@ is "$sum" "$(on n2 sh -c "md5sum < $MNT/fsx1 | cut -d' ' -f1")" "n2 reads what n
 sum=$(on n2 timeout 600 /root/csv/fsx.py $MNT/fsx2 2 100) || fail "fsx on the client: $sum"
 is "$sum" "$(on n1 sh -c "md5sum < $MNT/fsx2 | cut -d' ' -f1")" "n1 reads what n2 wrote at random"
 
+step "the same csvd attaches again, under the same owner"
+ctl n2 detach volume=v1 > /dev/null || fail "detach: $(cat "$tmp/err")"
+attach n2 1
+tell_owner n2 n1
+on n2 mkdir $MNT/again || fail "the owner takes a new operation for an old one"
+
 step "disks"
 ctl n2 file-create volume=v1 path=images/d1.img size=33554432 > /dev/null || fail "file-create: $(cat "$tmp/err")"
 ctl n1 file-create volume=v1 path=images/d1.img size=33554432 > /dev/null
