@@ -113,6 +113,7 @@ int ctl_node_list(struct ctl *ctl);
 int ctl_volume_add(struct ctl *ctl);
 int ctl_volume_list(struct ctl *ctl);
 int ctl_volume_state(struct ctl *ctl);
+int ctl_volume_locks(struct ctl *ctl);
 /* (vm_seed.c) */
 int ctl_vm_create(struct ctl *ctl);
 /* Everything of --cloud-init that can fail before its disk is written. */

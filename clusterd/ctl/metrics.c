@@ -63,6 +63,8 @@ static const struct metric metrics[] = {
 	  "unreachable", SINCE, 1, false },
 	{ "volumes", "volume", "holdfast_volume_access",
 	  "How this node reaches each volume: direct, redirected through its owner, or unavailable.", "local.state", STATE, 1, false },
+	{ "volumes", "volume", "holdfast_volume_locks", "File locks that this node holds on a volume.", "local.locks", NUMBER, 1, false },
+	{ "volumes", "volume", "holdfast_volume_lock_waiters", "Requests on this node that wait for a file lock.", "local.lock_waiters", NUMBER, 1, false },
 	{ "leases", "volume", "holdfast_lockspace_state", "Whether this node can hold leases of VMs (sanlock) on each volume.", "state",
 	  STATE, 1, false },
 	{ "vms", "vm", "holdfast_vm_state", "The state that each VM is in, and its node.", "state", STATE, 1, false },

@@ -33,6 +33,7 @@ enum {
 	CLASS(cd_request_token_revoke, CD_CHANGES),
 	CLASS(cd_request_audit, CD_LOOKS),
 	CLASS(cd_request_volume_files, CD_LOOKS),
+	CLASS(cd_request_volume_locks, CD_LOOKS),
 	CLASS(cd_request_volume_upload, CD_CHANGES),
 	CLASS(cd_request_volume_mkdir, CD_CHANGES),
 	CLASS(cd_request_volume_file_delete, CD_CHANGES),

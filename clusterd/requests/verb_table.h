@@ -123,6 +123,8 @@ CD_REQUEST("volume-mkdir", false, "volume:s path:s", cd_request_volume_mkdir)
 CD_REQUEST("volume-file-delete", false, "volume:s path:s", cd_request_volume_file_delete)
 CD_REQUEST("volume-state", false, "", cd_request_volume_state)
 CTL_COMMAND(ctl_volume_state, "volume state")
+CD_REQUEST("volume-locks", false, "", cd_request_volume_locks)
+CTL_COMMAND(ctl_volume_locks, "volume locks")
 CD_CHANGE("volume-move", CORE_CMD_VOLUME_MOVE, "name:s to:s plan:b", ctl_change_named,
 	  "volume move NAME NODE [--plan]")
 CD_CHANGE("volume-remove", CORE_CMD_VOLUME_REMOVE, "name:s force:b plan:b", ctl_change_named,

@@ -5,6 +5,7 @@ import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
 import { fileBrowser } from "/files.js";
 import { bytes, span, stateFor, unreachableSince } from "/format.js";
+import { lockList } from "/locks.js";
 import { confirm } from "/plan.js";
 import { vmList } from "/vms.js";
 import { button, facts, link, menu, meter, section, state, table, tabs } from "/widgets.js";
@@ -62,7 +63,8 @@ export function view({ status: s, name, tab, live, redraw }) {
 
   return [
     h("div", { class: "title" }, h("h1", { tabindex: -1 }, `Volume ${name}`), state("volume", v), actions(s, v)),
-    tabs(`#/volume/${encodeURIComponent(name)}`, tab, [["", "Summary", summary], mayChange() && !v.pass_through && ["files", "Files", () => fileBrowser(name)]], s, v, live, redraw),
+    tabs(`#/volume/${encodeURIComponent(name)}`, tab, [["", "Summary", summary], mayChange() && !v.pass_through && ["files", "Files", () => fileBrowser(name)],
+      mayChange() && !v.pass_through && ["locks", "Locks", () => lockList(name)]], s, v, live, redraw),
   ];
 }
 

@@ -39,7 +39,10 @@ TYPE("Node", "id:i name:s address:s state:s self:b voter:b incarnation:i pr_key:
      " losses:i space:~s admission:i links:[]Link certificates:~Certificates processor:~s"
      " shutdown:b keep_out:b reason_code:s")
 TYPE("Unreachable", "node:s since_s:~i")
-TYPE("VolumeAccess", "name?:s state:s reason?:~s since_ms?:i role?:s")
+TYPE("VolumeAccess", "name?:s state:s reason?:~s since_ms?:i role?:s locks?:i lock_waiters?:i"
+     " cluster_locks?:b")
+TYPE("FileLock", "volume:s inode:i path:~s pid:i command:~s type:s mode:s start:i end:~i waiting:b")
+TYPE("NodeLocks", "node:s locks:[]FileLock more:i")
 TYPE("NodeVolumes", "node:s volumes:[]VolumeAccess")
 TYPE("Volume", "name:s uuid:s lun:s size:i used:~i free:~i state:s owner:~s term:i attached:[]s"
      " registered:[]s mute:[]s reason:~s since_ms:i local:~VolumeAccess pass_through:b"
@@ -151,6 +154,7 @@ REPLY("fence-agents", "agents?:[]s about?:s power?:b parameters?:[]AgentParamete
 REPLY("luns", "nodes:[]s luns:[]Lun silent:{}s keys:{}s")
 REPLY("volume-files", "files:[]File more:b")
 REPLY("volume-upload", "id:s offset:i complete:b")
+REPLY("volume-locks", "nodes:[]NodeLocks silent:{}s")
 REPLY("volume-state", "nodes:[]NodeVolumes silent:{}s")
 REPLY("vm-settings", "settings:[]Setting")
 REPLY("vm-agent", "guest:AgentResult")

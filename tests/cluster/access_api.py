@@ -42,7 +42,8 @@ def tokens(world, admin):
     expect(200, viewer, "status")
     expect(403, viewer, "vm-stop", name="v1")
     expect(200, operator, "vm-stop", name="v1", force=True)
-    for verb in ("vm-delete", "token-list", "audit", "volume-files", "token-revoke"):
+    for verb in ("vm-delete", "token-list", "audit", "volume-files", "volume-locks",
+                 "token-revoke"):
         expect(403, operator, verb)
     expect(403, root, "token-create", name="child")
     listed = expect(200, root, "token-list")["tokens"]
@@ -140,6 +141,7 @@ def browsing(world, admin):
     check("two pages have all files", first["more"] and not rest["more"]
           and [f["name"] for f in first["files"] + rest["files"]] == names)
     expect(404, admin, "volume-files", volume="data", path="absent")
+    expect(200, admin, "volume-locks")
     print("ok: a volume is listed in pages, with the VM of each disk")
 
 

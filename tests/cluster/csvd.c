@@ -168,6 +168,10 @@ static void handle(void *arg, struct cl_ctl_request req, const char *verb, const
 		do_status(req);
 		return;
 	}
+	if (strcmp(verb, "locks") == 0) {
+		cl_ctl_reply(server, req, json_pack("{s:[] s:i}", "locks", "more", 0));
+		return;
+	}
 	if (strcmp(verb, "configure") == 0 || strcmp(verb, "member-gone") == 0 ||
 	    strcmp(verb, "keys") == 0) {
 		cl_ctl_reply(server, req, NULL);

@@ -236,6 +236,7 @@ void cd_cluster_token(struct cd *d, struct cd_ipc_call *call, const json_t *requ
 ANSWERED(cd_request_volume_mkdir)
 ANSWERED(cd_request_volume_file_delete)
 ANSWERED(cd_request_volume_files)
+ANSWERED(cd_request_volume_locks)
 ANSWERED(cd_request_volume_upload)
 
 void cd_api_token_new(char ret_secret[CD_API_TOKEN_TEXT], uint8_t ret_hash[CORE_TOKEN_HASH_BYTES])

@@ -59,6 +59,7 @@ static const struct {
 	{ "volume add", "Create a shared volume on a LUN" },
 	{ "volume list", "List the volumes and their free space" },
 	{ "volume state", "Show how each node reaches each volume" },
+	{ "volume locks", "List the file locks and waiters on all nodes" },
 	{ "volume files", "List the files in a directory of a volume" },
 	{ "volume move", "Make another node a volume's owner" },
 	{ "volume remove", "Remove a volume; the data stays on the LUN" },
