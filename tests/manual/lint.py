@@ -18,6 +18,8 @@ LIMITS = {
     "Nodes": "CL_NODES_MAX",
     "Cluster network links": "CORE_LINKS_MAX",
     "Volumes": "CORE_VOLUMES_MAX",
+    "File locks per volume": "CSV_LOCKS_MAX",
+    "Lock waiters per volume": "CSV_LOCK_WAITERS_MAX",
     "VMs per cluster": "CORE_VMS_MAX",
     "VMs per node": "CORE_REPORT_MAX",
     "Disks of all VMs": "CORE_CLUSTER_DISKS_MAX",
@@ -43,7 +45,7 @@ LIMITS = {
 }
 README_LIMITS = {"vCPUs": "vCPUs", "disks": "Disks of a running VM", "NICs": "NICs of a running VM",
                  "volumes": "Volumes", "VMs": "VMs per cluster", "Linux nodes": "Nodes"}
-HEADERS = ("clusterd/core/core.h", "clusterd/core/vm/grow.h")
+HEADERS = ("clusterd/core/core.h", "clusterd/core/vm/grow.h", "csv/locks/table.h")
 
 
 def differences(page, documented, actual):
