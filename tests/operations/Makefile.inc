@@ -30,6 +30,7 @@ operations: all operations-programs
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
 	$(srcdir)/%D%/run.py --stage %D%/stage --seeds $(OPERATIONS_SEEDS) $(OPERATIONS_FLAGS)
 	$(srcdir)/%D%/tasks.py %D%/stage
+	$(srcdir)/%D%/filesystem.py %D%/stage
 
 EXTRA_DIST += %D%/interrupts.py %D%/limits.py %D%/many_volumes.py
 .PHONY: operations-limits
@@ -37,3 +38,10 @@ operations-limits: all operations-programs csvtool
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
 	$(srcdir)/%D%/limits.py %D%/stage checkpoints 8
 	$(srcdir)/%D%/limits.py %D%/stage volumes 256
+
+# Needs Debian's ctdb and stress-ng on the host.
+EXTRA_DIST += %D%/filesystem.py %D%/files
+.PHONY: operations-judges
+operations-judges: all operations-programs
+	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
+	$(srcdir)/%D%/filesystem.py %D%/stage ping_pong stress_ng large_directory

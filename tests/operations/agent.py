@@ -102,6 +102,15 @@ class Agent:
                     signalled.append(pid)
         return [vm_of[pid] for pid in signalled if pid in vm_of]
 
+    def csvd(self, request):
+        with socket.socket(socket.AF_UNIX) as control:
+            control.connect("/run/holdfast/csvd.sock")
+            control.sendall(json.dumps(request).encode() + b"\n")
+            reply = next(line for line in map(json.loads, control.makefile()) if "id" in line)
+        if not reply["ok"]:
+            raise OSError(str(reply))
+        return reply["result"]
+
     def files(self):
         return sorted(os.path.relpath(f"{directory}/{name}", STORAGE)
                       for directory, _, names in os.walk(STORAGE) for name in names)

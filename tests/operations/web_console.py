@@ -40,6 +40,7 @@ def play(c):
     image, data = f"{c.backend.base}/image", random.Random(1).randbytes(IMAGE_BYTES)
     with open(image, "wb") as file:
         file.write(data)
+    c.call("n2", "spawn", ["flock", "/clusterstorage/vol1/<i>nightly.lock", "sleep", "infinity"])
     subprocess.run([*console_setup.BROWSER, "--url", "https://n1:7403", "--map", "n1=10.99.0.1",
                     "--spki", console_start(c), "--image", image, *PARTS], check=True)
     for name, disk in (("installer", 1), ("cloud", 0), ("imported", 0), ("renamed", 0)):

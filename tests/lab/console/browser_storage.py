@@ -153,6 +153,9 @@ def vm_forms(p):
 
 
 def file_forms(p):
+    p.go("volume/vol1/locks")
+    p.says("<i>nightly.lock")
+    p.shots("volume-locks")
     p.go("volume/vol1/files")
     p.says("jammy.raw")
     p.shots("volume-files")

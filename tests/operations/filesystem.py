@@ -1,0 +1,57 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What programs can rely on in a volume's mount, on three nodes (files/).
+
+Run it in the build directory, as root. Without names, all tests but the long ones run.
+"""
+import argparse
+import os
+import subprocess
+import sys
+import time
+
+from cluster import Cluster
+from files import calls, judges, locks, recovery
+from files.program import Directory
+from lab import Lab
+from native.backend import Native, unavailable
+from run import NAMESPACES, reap_orphans
+
+SHORT = locks.TESTS + calls.TESTS + recovery.TESTS
+BY_NAME = {test.__name__: test for test in SHORT + judges.TESTS}
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("stage", type=os.path.abspath)
+    parser.add_argument("names", nargs="*", help=" ".join(BY_NAME))
+    parser.add_argument("--lab", action="store_true", help="use the nodes of tests/lab")
+    parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
+    parser.set_defaults(build=os.getcwd(), token_ms=None,
+                        root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
+    options = parser.parse_args()
+    if options.inside:
+        reap_orphans()
+    elif not options.lab:
+        if reason := unavailable(options):
+            print(f"skipped: {reason}")
+            return 77
+        return subprocess.call([*NAMESPACES, sys.executable, "-B", *sys.argv, "--inside"])
+    sys.stdout.reconfigure(line_buffering=True)
+    cluster = Cluster((Lab if options.lab else Native)(options),
+                      f"{options.build}/tests/operations/guest.bzImage")
+    try:
+        cluster.create()
+        for test in [BY_NAME[name] for name in options.names] or SHORT:
+            began, directory = time.monotonic(), Directory(cluster, test.__name__)
+            test(directory)
+            directory.close()
+            print(f"ok {test.__name__}, {time.monotonic() - began:.0f} s")
+    finally:
+        cluster.logs("operations-logs/filesystem")
+        cluster.close()
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
