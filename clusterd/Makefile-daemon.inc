@@ -54,7 +54,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/notices/deliver.c %D%/notices/message.c %D%/notices/notices.c %D%/notices/notices.h %D%/notices/urgency.c \
 	%D%/effects/effect_watch.c %D%/effects/effect_watch.h \
 	%D%/effects/effect.h %D%/effects/effect_adopt.c %D%/effects/effect_adopt.h %D%/effects/feeder.h %D%/effects/feeder.c %D%/effects/effect_fence.c %D%/effects/effect_copy.c %D%/effects/effect_mirror.c %D%/effects/effect_layer.c %D%/effects/effect_layer_vmm.c %D%/effects/effect_start.c %D%/effects/effect_memory.c %D%/effects/effect_memory_files.c %D%/effects/effect_grow.c %D%/effects/effect_keys.c %D%/effects/effect_nets.c \
-	%D%/effects/effect_format.c %D%/effects/effect_grow_image.c %D%/effects/new_file.c %D%/effects/new_file.h \
+	%D%/effects/effect_format.c %D%/effects/thin.h %D%/effects/effect_grow_image.c %D%/effects/new_file.c %D%/effects/new_file.h \
 	%D%/effects/effect_lun.c %D%/effects/effect_migrate.c %D%/effects/effect_node.c %D%/effects/effect_paths.c %D%/effects/effect_paths.h \
 	%D%/effects/effect_power.c %D%/effects/effect_result.c %D%/effects/effect_save.c %D%/effects/effect_service.c %D%/effects/effect_update.c %D%/effects/effect_vm.c %D%/effects/effect_vm_config.c \
 	%D%/effects/effect_vm.h %D%/effects/effect_volume.c %D%/effects/effects.c %D%/effects/effects.h %D%/effects/node_tasks.c \
@@ -106,9 +106,9 @@ pkglibexec_PROGRAMS += clusterd/import/vm-describe clusterd/import/vm-disk-copy
 clusterd_import_vm_describe_SOURCES = %D%/import/main.c
 clusterd_import_vm_describe_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_import_vm_describe_LDADD = $(FOREIGN_LIBS)
-clusterd_import_vm_disk_copy_SOURCES = %D%/import/copy_main.c
-clusterd_import_vm_disk_copy_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
-clusterd_import_vm_disk_copy_LDADD = $(FOREIGN_LIBS)
+clusterd_import_vm_disk_copy_SOURCES = %D%/import/copy_main.c %D%/import/reader.h %D%/import/reader_nbd.c %D%/import/thin.c %D%/import/thin.h
+clusterd_import_vm_disk_copy_CFLAGS = $(AM_CFLAGS) $(NBD_CFLAGS) $(JANSSON_CFLAGS)
+clusterd_import_vm_disk_copy_LDADD = $(FOREIGN_LIBS) $(NBD_LIBS)
 
 libclusterctl_a_SOURCES = %D%/ctl/metrics.h %D%/ctl/metrics.c %D%/ctl/moved.c %D%/ctl/moved.h %D%/ctl/page.h %D%/ctl/page.c %D%/ctl/parse.h %D%/ctl/parse.c %D%/ctl/table.h %D%/ctl/table.c \
 	%D%/ctl/settings/device.c %D%/ctl/settings/device.h %D%/ctl/seed.h %D%/ctl/seed.c %D%/ctl/metrics_meters.c %D%/ctl/top_view.h %D%/ctl/top_view.c

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/cl_growth.h"
 #include "images/inflate_zlib.h"
 
 #define ZEROS_BYTES (1u << 20)
@@ -169,6 +170,17 @@ int img_posix_open(struct img_posix *f, const char *path, enum img_posix_mode mo
 	if (r < 0)
 		img_posix_close(f);
 	return r;
+}
+
+void img_posix_allocate_ahead(struct img_file *file, uint64_t size_bytes)
+{
+	uint64_t end = cl_growth_allocation(size_bytes);
+	struct img_posix *f = (struct img_posix *)file;
+
+	if (size_bytes <= file->size_bytes || size_bytes <= f->allocated_bytes)
+		return;
+	(void)fallocate(f->fd, FALLOC_FL_KEEP_SIZE, (off_t)file->size_bytes, (off_t)(end - file->size_bytes));
+	f->allocated_bytes = end;
 }
 
 void img_posix_close(struct img_posix *f)

@@ -8,6 +8,7 @@
 struct img_posix {
 	struct img_file file; /* first */
 	int fd;
+	uint64_t allocated_bytes; /* by img_posix_allocate_ahead() */
 	bool device;
 };
 
@@ -21,6 +22,8 @@ enum img_posix_mode {
 int img_posix_open(struct img_posix *f, const char *path, enum img_posix_mode mode);
 /* A file that is open for reading: nobody else of this library has it from now on.  0 or -EBUSY. */
 int img_posix_claim(struct img_posix *f);
+/* Before writes extend the file to size_bytes: keeps its extents few.  A failure is left to the writes. */
+void img_posix_allocate_ahead(struct img_file *file, uint64_t size_bytes);
 void img_posix_close(struct img_posix *f);
 
 #endif

@@ -138,6 +138,7 @@ struct img_make {
 	uint32_t parent_time_s;
 	uint32_t time_s;   /* since 1970 */
 	const uint8_t *id; /* NULL: a new one */
+	bool zeroed;	   /* the file reads as zeros, so the empty table of a VHDX need not be written */
 };
 /* Writes an empty image into a file of 0 bytes (or, without resize(), over what is there).
  * Blocking. */

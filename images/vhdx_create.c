@@ -231,7 +231,8 @@ int img_vhdx_create(struct img_file *file, const struct img_make *make)
 		return r < 0 ? r : -ENOMEM;
 	r = metadata_write(&m);
 	r = r < 0 ? r : regions_write(&m);
-	r = r < 0 ? r : bat_write(&m);
+	if (r == 0 && (make->kind == IMG_FIXED || !make->zeroed))
+		r = bat_write(&m);
 	r = r < 0 ? r : headers_write(&m);
 	file->free(m.buf);
 	return r;

@@ -407,7 +407,10 @@ void vhdx_forget(struct img *img)
 {
 	struct vhdx *v = (struct vhdx *)img;
 
-	(void)vhdx_discard(img, 0, img->facts.size_bytes);
-	for (uint64_t block = 0; block < img->facts.blocks; block++)
+	for (uint64_t block = 0; block < img->facts.blocks; block++) {
+		if (v->bat[vhdx_index(v, block)] == VHDX_ABSENT)
+			continue; /* its page of the table need not be written */
+		(void)vhdx_discard(img, block * img->facts.block_bytes, vhdx_block_bytes(v, block));
 		entry_set(v, block, VHDX_ABSENT);
+	}
 }

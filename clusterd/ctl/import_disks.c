@@ -46,7 +46,7 @@ static int sectors_plan(struct import *im, struct import_disk *d)
 
 static void name_choose(struct import *im, struct import_disk *d, size_t index)
 {
-	const char *extension = d->vhdx ? "vhdx" : "img";
+	const char *extension = d->vhdx || im->ctl->thin ? "vhdx" : "img";
 	char number[24] = "";
 
 	if (index)
@@ -72,8 +72,8 @@ static int disk_plan(struct import *im, struct import_disk *d, size_t index)
 		unit = SECTOR_LARGE;
 	d->size_bytes = ((uint64_t)ctl_number(d->source, "size") + unit - 1) / unit * unit;
 	if (d->empty)
-		(void)snprintf(suffix, sizeof(suffix), ",size=%llu",
-			       (unsigned long long)d->size_bytes);
+		(void)snprintf(suffix, sizeof(suffix), ",size=%llu%s",
+			       (unsigned long long)d->size_bytes, im->ctl->thin ? ",thin" : "");
 	else if (json_is_true(json_object_get(d->source, "readonly")))
 		(void)snprintf(suffix, sizeof(suffix), ",readonly");
 	(void)snprintf(option, sizeof(option), "%s%s", d->name, suffix);
@@ -117,7 +117,7 @@ int import_disks_plan(struct import *im)
 	}
 	ctl->n_disks = im->n_disks;
 	free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
-	if (needed_bytes <= free_bytes)
+	if (needed_bytes <= free_bytes || ctl->thin) /* only the copy shows how much is not zeros */
 		return CTL_OK;
 	return ctl_error(ctl, CTL_FAILED, "ENOSPC",
 			 "volume %s: the disks need %llu MiB, %llu are free%s", ctl->volume,
@@ -142,11 +142,17 @@ int import_scratch_create(struct import *im)
 			 name, strerror(errno));
 }
 
+static const char *copy_format(const struct import *im, const struct import_disk *d)
+{
+	if (im->ctl->thin)
+		return d->vhdx || im->block_bytes == SECTOR_LARGE ? "thin-4096" : "thin-512";
+	return d->vhdx ? "vhdx" : "raw";
+}
+
 static int disk_copy(struct import *im, struct import_disk *d)
 {
 	char size[24], activity[sizeof(d->name) + 16];
-	const char *const argv[] = { "vm-disk-copy", d->vhdx ? "vhdx" : "raw", d->partial, size,
-				     NULL };
+	const char *const argv[] = { "vm-disk-copy", copy_format(im, d), d->partial, size, NULL };
 	int fd;
 
 	cd_path(d->partial, sizeof(d->partial), CD_DIR_STORAGE, "%s.import-XXXXXX", d->name);

@@ -138,6 +138,8 @@ static int cluster_check(struct import *im, json_t *request)
 		if (i < im->n_disks && !im->disks[i].empty) {
 			json_object_set_new(disk, "size", json_integer(1 << 20));
 			json_object_del(disk, "readonly");
+			if (im->ctl->thin) /* for the check of the functional level */
+				json_object_set_new(disk, "thin", json_true());
 		}
 	}
 	ctl_request_set(request, "do", "vm-check");

@@ -68,7 +68,7 @@ struct cd_effect {
 	uint32_t layers[CORE_LAYERS_MAX]; /* numbers of the files that a disk is made of, from the one that is written; DISK_COPY: of that one */
 	uint32_t layer_files[CORE_LAYERS_MAX]; /* numbers of all files that the log knows, of other branches too */
 	uint32_t layer_last;		  /* the highest number that a file of them was given */
-	bool layers_grow;		  /* the vmms of all nodes extend a layer's file when it is full */
+	bool layers_grow;		  /* the VM's vmm extends a layer's file, so a new layer is thin */
 	uint8_t layer_count;		  /* 0: the disk's own, alone */
 	uint32_t memories[CORE_LAYERS_MAX]; /* numbers of its checkpoints' memory; 0: none */
 	uint64_t generation_now;	    /* the VM's */

@@ -18,9 +18,12 @@
 bool cd_effect_disk_format(struct cd_effect *fx, const char *temp)
 {
 	const char *volume = fx->disk_volumes[fx->effect.disk];
-	const char *name = fx->vm.disks[fx->effect.disk].path;
-	char path[CD_PATH_MAX], sector[24], out[256] = "";
-	const char *const argv[] = { "hfimg", "format", "--sector", sector, path, NULL };
+	const struct core_disk *disk = &fx->vm.disks[fx->effect.disk];
+	const char *name = disk->path;
+	char path[CD_PATH_MAX], sector[24], size[24], out[256] = "";
+	const char *const argv[] = { "hfimg", "format", "--sector",
+				     sector,  path,	disk->thin ? size : NULL,
+				     NULL };
 	CL_CLEANUP_FREE char *error = NULL;
 	json_t *whose = NULL;
 	int rc;
@@ -32,6 +35,7 @@ bool cd_effect_disk_format(struct cd_effect *fx, const char *temp)
 			  WHOSE_MS, &whose, &error);
 	(void)snprintf(sector, sizeof(sector), "%lld",
 		       (long long)json_integer_value(json_object_get(whose, "block")));
+	(void)snprintf(size, sizeof(size), "%llu", (unsigned long long)disk->size_bytes);
 	json_decref(whose);
 	if (rc == 0)
 		rc = cd_hfimg(argv, FORMAT_MS, out, sizeof(out));

@@ -13,6 +13,7 @@
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/new_file.h"
+#include "clusterd/effects/thin.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/layer_scan.h"
 #include "clusterd/system/paths.h"
@@ -98,7 +99,7 @@ static void not_made(struct cd_effect *fx, int rc, const char *error)
 }
 
 /*
- * All of its room at once, as for any new disk: the guest writes there without asking anybody.  size 0: it is there already.  sector:
+ * A file of written zeros: the guest writes there without asking anybody.  size 0: it is there already.  sector:
  * the volume's, of which a raw disk says nothing.
  */
 static int file_make(uint64_t tag, const char *volume, const char *path, uint64_t size, char sector[16], char **ret_error)
@@ -131,7 +132,6 @@ static int room_look(const char *below, bool layer, uint64_t *ret_size)
 /* The size of a new layer's file.  0, or -errno and perhaps a line in out. */
 static int layer_size(const struct cd_effect *fx, const char *below, uint64_t *ret_size, char *out, size_t cap_bytes)
 {
-	uint64_t full, tables;
 	int rc;
 
 	if (img_format_named(below) == IMG_VHD) {
@@ -139,12 +139,12 @@ static int layer_size(const struct cd_effect *fx, const char *below, uint64_t *r
 		return -EOPNOTSUPP;
 	}
 	rc = room_look(below, fx->effect.generation != 0, ret_size);
-	if (rc < 0 || fx->effect.flags & CORE_FLAG_FRESH)
+	if (fx->layers_grow && *ret_size > CD_THIN_FIRST_BYTES)
+		*ret_size = CD_THIN_FIRST_BYTES;
+	if (rc < 0 || fx->layers_grow || fx->effect.flags & CORE_FLAG_FRESH)
 		return rc;
 	rc = cd_hfimg((const char *const[]){ HFIMG, "layer-room", below, NULL }, FILE_MS, out, cap_bytes);
-	full = rc == 0 ? strtoull(out, NULL, 10) : 0;
-	tables = full / BLOCK_BYTES * 9 / MIB * MIB;
-	*ret_size = fx->layers_grow && *ret_size + tables < full ? *ret_size + tables : full;
+	*ret_size = rc == 0 ? strtoull(out, NULL, 10) : 0;
 	if (rc == 0)
 		out[0] = '\0';
 	return rc;

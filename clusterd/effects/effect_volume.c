@@ -8,6 +8,7 @@
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/new_file.h"
+#include "clusterd/effects/thin.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/volumes/csvd.h"
@@ -21,6 +22,11 @@
 #define AWAY_POLL_MS 500
 #define CONFIGURE_TRIES	  100
 #define CONFIGURE_POLL_MS 200
+
+static uint64_t new_file_bytes(const struct core_disk *disk)
+{
+	return disk->thin ? cd_thin_first_bytes(disk->size_bytes) : disk->size_bytes;
+}
 
 static void disk_full(struct cd_effect *fx, uint64_t needed_bytes, const char *error)
 {
@@ -41,7 +47,7 @@ void cd_csvd_result(struct cd_effect *fx, const char *verb, json_t *args, int ti
 	if (rc == 0 || (err_done && rc == -err_done))
 		cd_effect_done(fx);
 	else if (rc == -ENOSPC && fx->effect.kind == CORE_FX_DISK_CREATE)
-		disk_full(fx, fx->vm.disks[fx->effect.disk].size_bytes, error);
+		disk_full(fx, new_file_bytes(&fx->vm.disks[fx->effect.disk]), error);
 	else
 		cd_effect_error(fx, -rc, error);
 }
@@ -173,9 +179,9 @@ void cd_effect_disk_create(struct cd_effect *fx)
 		return;
 	}
 	cd_new_file_reset(fx, volume, disk->path, temp);
-	file_result(fx, "file-create", json_pack("{s:s s:s s:I s:I}", "volume", volume, "path", temp, "size", (json_int_t)disk->size_bytes,
+	file_result(fx, "file-create", json_pack("{s:s s:s s:I s:I}", "volume", volume, "path", temp, "size", (json_int_t)new_file_bytes(disk),
 						 "tag", (json_int_t)fx->effect.id),
-		    cd_effect_write_ms(disk->size_bytes), 0);
+		    cd_effect_write_ms(new_file_bytes(disk)), 0);
 	if (fx->result.outcome == CL_DONE && cd_effect_disk_format(fx, temp))
 		created_result(fx, cd_new_file_publish(fx, volume, disk->path));
 	else if (fx->result.code == EEXIST) /* an earlier attempt still holds the temporary name */

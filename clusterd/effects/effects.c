@@ -218,7 +218,8 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 			fx->memories[i] = st->vms[e->vm].layers.list[i].memory;
 		fx->priority = st->vms[e->vm].policy.priority;
 		fx->devices = st->vms[e->vm].devices;
-		fx->layers_grow = st->level >= CORE_LEVEL_R3;
+		/* A VM that was started below that level may still run in a vmm that cannot extend a file. */
+		fx->layers_grow = st->level >= CORE_LEVEL_R3 && (st->vms[e->vm].machine_version || !st->vms[e->vm].copies);
 		fx->reverts = st->vms[e->vm].reverts;
 		fx->machine_version = core_machine_version(&st->vms[e->vm]);
 		fx->typed = st->level >= CORE_LEVEL_R2;

@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * vm-disk-copy raw|vhdx TARGET SIZE < DISK
+ * vm-disk-copy raw|vhdx|thin-512|thin-4096 TARGET SIZE < DISK
  *
  * DISK is one disk of vm-describe's JSON.  Copies it to TARGET, an existing empty file, as a disk
- * of SIZE bytes, and syncs the file.  "vhdx" is a fixed VHDX with 4096-byte sectors.  Prints
- * progress lines, then {} or {"error": LINE}.
+ * of SIZE bytes, and syncs the file.  "vhdx" is a fixed VHDX with 4096-byte sectors, and "thin" a
+ * dynamic one.  Prints progress lines, then {} or {"error": LINE}.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "clusterd/import/source.h"
+#include "clusterd/import/thin.h"
 
 static const char *text_of(const json_t *json, const char *key)
 {
@@ -86,26 +87,42 @@ static int holes_fill(struct img_file *file, uint64_t from, uint64_t to)
 	return r;
 }
 
+static int preallocated_write(struct source *source, struct img_posix *target, const char *path,
+			      uint64_t size_bytes, bool vhdx)
+{
+	uint64_t offset = 0;
+	int r = vhdx ? vhdx_create(&target->file, size_bytes, &offset)
+		     : target->file.resize(&target->file, size_bytes);
+
+	/* Concurrent imports would interleave their extents.  If this fails, a write will say why.
+	 */
+	if (r == 0)
+		(void)fallocate(target->fd, 0, 0, (off_t)target->file.size_bytes);
+	r = r < 0 ? r : holes_fill(&target->file, 0, offset);
+	r = r < 0 ? r
+		  : holes_fill(&target->file, offset + source->size_bytes, target->file.size_bytes);
+	if (r < 0)
+		return foreign_fail(source->vm, r, "%s: %s", path, target->file.error);
+	return source_copy(source, target->fd, offset, source->size_bytes);
+}
+
 static int target_write(struct source *source, const char *format, const char *path,
 			uint64_t size_bytes)
 {
 	struct img_posix target;
-	uint64_t offset = 0;
 	int r = img_posix_open(&target, path, IMG_POSIX_WRITE);
 
 	if (r == 0 && (target.device || target.file.size_bytes)) {
 		FOREIGN_COPY(target.file.error, "not an empty file");
 		r = -EEXIST;
 	}
-	if (r == 0)
-		r = !strcmp(format, "vhdx") ? vhdx_create(&target.file, size_bytes, &offset)
-					    : target.file.resize(&target.file, size_bytes);
-	r = r < 0 ? r : holes_fill(&target.file, 0, offset);
-	r = r < 0 ? r
-		  : holes_fill(&target.file, offset + source->size_bytes, target.file.size_bytes);
 	if (r < 0)
 		foreign_fail(source->vm, r, "%s: %s", path, target.file.error);
-	r = r < 0 ? r : source_copy(source, target.fd, offset, source->size_bytes);
+	else if (!strncmp(format, "thin-", strlen("thin-")))
+		r = thin_write(source, &target, size_bytes,
+			       !strcmp(format, "thin-4096") ? 4096 : 512);
+	else
+		r = preallocated_write(source, &target, path, size_bytes, !strcmp(format, "vhdx"));
 	if (r == 0 && fsync(target.fd) < 0)
 		r = foreign_fail(source->vm, -errno, "%s: sync: %s", path, strerror(errno));
 	img_posix_close(&target);
@@ -122,7 +139,8 @@ int main(int argc, char **argv)
 	int r;
 
 	if (argc != 4 || cl_size_parse(argv[3], 1, &size_bytes) < 0) {
-		(void)fputs("usage: vm-disk-copy raw|vhdx TARGET SIZE < DISK\n", stderr);
+		(void)fputs("usage: vm-disk-copy raw|vhdx|thin-512|thin-4096 TARGET SIZE < DISK\n",
+			    stderr);
 		return 2;
 	}
 	json = json_loadf(stdin, 0, NULL);

@@ -160,21 +160,29 @@ void source_free(struct source *source)
 	free(source);
 }
 
-int source_copy(struct source *source, int fd, uint64_t offset, uint64_t len_bytes)
+int source_read(struct source *source, void *data, size_t len_bytes, uint64_t offset)
 {
 	struct img_file *file = source->img ? img_file(source->img) : &source->range.file;
+	int r = source->img ? img_read(source->img, data, len_bytes, offset)
+			    : range_read(&source->range, data, len_bytes, offset);
+
+	return r < 0 ? foreign_fail(source->vm, r, "read at %llu: %s", (unsigned long long)offset,
+				    file->error)
+		     : 0;
+}
+
+int source_copy(struct source *source, int fd, uint64_t offset, uint64_t len_bytes)
+{
 	static uint8_t block[COPY_BYTES];
 
 	if (source->n_layers)
 		return source_qemu_copy(source, fd, offset, len_bytes);
 	for (uint64_t at = 0; at < len_bytes;) {
 		size_t len = (size_t)img_min(COPY_BYTES, len_bytes - at);
-		int r = source->img ? img_read(source->img, block, len, at)
-				    : range_read(&source->range, block, len, at);
+		int r = source_read(source, block, len, at);
 
 		if (r < 0)
-			return foreign_fail(source->vm, r, "read at %llu: %s",
-					    (unsigned long long)at, file->error);
+			return r;
 		for (size_t done = 0; done < len;) {
 			ssize_t n =
 				pwrite(fd, block + done, len - done, (off_t)(offset + at + done));

@@ -39,6 +39,8 @@ struct source {
 /* -EXDEV: the disk is within an archive, and needs other files of the archive. */
 int source_open(struct foreign_disk *disk, struct foreign_vm *vm, struct source **ret_source);
 void source_free(struct source *source);
+/* Only without layers. */
+int source_read(struct source *source, void *data, size_t len_bytes, uint64_t offset);
 /* Writes the first len_bytes of the disk, zeros too, to an open file at that offset.  No fsync. */
 int source_copy(struct source *source, int fd, uint64_t offset, uint64_t len_bytes);
 
@@ -56,6 +58,8 @@ int layer_header_read(struct layer *layer, struct range *range, struct foreign_v
 int layer_verify(struct source *source, struct layer *layer, struct range *range);
 
 /* ---- source_qemu.c ---- */
+/* The whole chain as an argument of QEMU's tools.  The caller frees *ret_argument. */
+int source_qemu_argument(const struct source *source, char **ret_argument);
 int source_qemu_size(struct source *source);
 int source_qemu_copy(struct source *source, int fd, uint64_t offset, uint64_t len_bytes);
 /* `qemu-img check` of the image without its parent.  *ret_end_bytes: the end of its data, or 0. */

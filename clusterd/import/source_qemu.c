@@ -164,6 +164,12 @@ int layer_qemu_data_end(const struct layer *layer, struct foreign_vm *vm, uint64
 	return status ? qemu_failed(vm, status, "the image is truncated or damaged", &output) : 0;
 }
 
+int source_qemu_argument(const struct source *source, char **ret_argument)
+{
+	*ret_argument = node_argument(chain_node(source));
+	return *ret_argument ? 0 : not_utf8(source->vm);
+}
+
 int source_qemu_size(struct source *source)
 {
 	CL_CLEANUP_FREE char *image = node_argument(layer_node(source->layers[0], json_null()));

@@ -195,7 +195,7 @@ static json_t *grow_json(const struct ask *ask)
 		 (unsigned long long)(ask->cmd.size_bytes >> 20));
 	json_array_append_new(steps, json_string(text));
 	step_add(steps, "the guest %s", vm->state == CORE_VM_RUNNING ? "is notified immediately" : "sees the new size at the next start");
-	if (disk->size_bytes)
+	if (disk->size_bytes && !disk->thin)
 		room_warn(ask, steps, volume, ask->cmd.size_bytes - disk->size_bytes);
 	return json_pack("{s:s s:s s:s s:o s:o s:s s:s s:i s:I s:b s:n s:o}", "object", "vm", "name", vm->config.name, "method",
 			 "grow", "from", name_or_null(node), "to", name_or_null(node), "before", core_vm_state_name(vm->state),
@@ -252,7 +252,8 @@ static void move_steps(const struct ask *ask, const struct core_disk *disk, json
 		 ask->before.volumes[disk->volume].name, disk->path, ask->cmd.volume_names[0], ask->cmd.vm.disks[0].path,
 		 ask->cmd.keep ? "stays" : "is deleted");
 	json_array_append_new(steps, json_string(text));
-	room_warn(ask, steps, ask->cmd.volume_names[0], disk->size_bytes);
+	if (!disk->thin)
+		room_warn(ask, steps, ask->cmd.volume_names[0], disk->size_bytes);
 }
 
 static void medium_step(const struct core_vm *before, const struct core_vm *after, const struct core_disk *disk, json_t *steps)

@@ -134,6 +134,8 @@ static int disk_read(const struct cd *cd, const json_t *disk, struct core_comman
 				     d->path, CORE_PATH_MAX - 1);
 	if (d->size_bytes % 4096)
 		return cd_check_fail(error, cap_bytes, -EINVAL, "size %llu: allowed are multiples of 4096 up to 64T", (unsigned long long)d->size_bytes);
+	if (d->thin && !d->size_bytes)
+		return cd_check_fail(error, cap_bytes, -EINVAL, "thin: needs a size; an existing image keeps its allocation");
 	if (json_is_true(json_object_get(disk, "nvram")))
 		d->role = CORE_DISK_NVRAM;
 	else if (json_is_true(json_object_get(disk, "cdrom")))

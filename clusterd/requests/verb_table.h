@@ -142,13 +142,13 @@ CD_REQUEST("vm-check", false,
 	   "name:s memory_mib:i cpus:i kernel:s initrd:s append:s disks:a nets:a policy:o display:b firmware:bios|uefi",
 	   cd_request_vm_check)
 CD_REQUEST("vm-import", false,
-	   "name:s source:s volume:s format:s force:b memory_mib:i cpus:i nets:a policy:o display:b firmware:bios|uefi user_data:s network_config:s",
+	   "name:s source:s volume:s format:s thin:b force:b memory_mib:i cpus:i nets:a policy:o display:b firmware:bios|uefi user_data:s network_config:s",
 	   cd_request_vm_import)
 CD_REQUEST("vm-export", false, "name:s to:s", cd_request_vm_export)
 CD_REQUEST("vm-backup", false, "name:s to:s full:b", cd_request_vm_backup)
 CTL_COMMAND(ctl_vm_import,
 	    "vm import FILE --volume VOLUME [--name NAME] [--memory 1G] [--cpus 1] [--net " CORE_NIC_USAGE "]... [--cloud-init FILE] [--network-config FILE]"
-	    " [--format FORMAT] [--firmware bios|uefi] [--display|--no-display] [--cdrom VOLUME/PATH] [--boot disk|cdrom] [--scratch DIRECTORY] [--background] [--force] [--plan]"
+	    " [--format FORMAT] [--firmware bios|uefi] [--display|--no-display] [--cdrom VOLUME/PATH] [--boot disk|cdrom] [--scratch DIRECTORY] [--thin] [--background] [--force] [--plan]"
 	    " [what `vm set` takes]")
 CTL_COMMAND(ctl_vm_export, "vm export NAME DIRECTORY [--background]")
 CTL_COMMAND(ctl_vm_backup, "vm backup NAME DIRECTORY|URI [--full] [--since ID] [--limit 100M] [--background]")
@@ -178,7 +178,7 @@ CD_REQUEST("vm-whole", false, "name:s uuid:s look:b", cd_request_vm_whole)
 CD_REQUEST("vm-leave", false, "name:s uuid:s generation:i cluster:s", cd_request_vm_leave)
 CTL_COMMAND(ctl_vm_receive, "vm receive [--volume VOLUME]")
 CD_CHANGE("vm-claim", CORE_CMD_VM_CLAIM, "name:s", ctl_change_named, "vm claim NAME")
-CD_REQUEST("vm-disk-add", false, "name:s volume:s path:s size:i readonly:b iops:i mbps:i nvram:b cdrom:b first:b plan:b", cd_request_vm_disk_add)
+CD_REQUEST("vm-disk-add", false, "name:s volume:s path:s size:i thin:b readonly:b iops:i mbps:i nvram:b cdrom:b first:b plan:b", cd_request_vm_disk_add)
 CTL_COMMAND(ctl_vm_disk_add, "vm disk add NAME " CORE_DISK_USAGE " [--plan]")
 CD_CHANGE("vm-disk-remove", CORE_CMD_DISK_REMOVE, "name:s disk:s keep_disks:b plan:b", ctl_vm_disk_remove,
 	  "vm disk remove NAME DISK [--keep] [--plan]")

@@ -10,7 +10,8 @@ const MEMORY = { key: "memory_mib", label: "Memory", unit: "MiB", type: "integer
 const CPUS = { key: "cpus", label: "vCPUs", type: "integer", value: 2 };
 const FIRMWARE = { key: "firmware", label: "Firmware", type: "choice", choices: [["bios", "BIOS"], ["uefi", "UEFI"]] };
 const PRIORITY = { key: "priority", label: "Restart priority", type: "choice", choices: ["high", "medium", "low", "none"], value: "medium" };
-const SIZE = { key: "size", label: "Disk size", type: "gib", value: 20 * 2 ** 30, help: "The space is reserved immediately" };
+const SIZE = { key: "size", label: "Disk size", type: "gib", value: 20 * 2 ** 30 };
+const thin = (s) => (s.level >= 9 ? [{ key: "thin", label: "Thin disk", type: "boolean", help: "Takes space as the guest writes. A thin disk can be enlarged only while the VM is stopped" }] : []);
 
 function bridge(s) {
   const used = Object.keys(s.bridges);
@@ -20,7 +21,7 @@ function bridge(s) {
 const fileFields = (s, label, help = "Type a path on the volume, or choose or upload a file below") => [
   { ...volumeField(s), key: "file_volume", label: "Source volume" }, { key: "file", label, required: true, help }];
 const machine = (v) => ({ name: v.name, memory_mib: v.memory_mib, cpus: v.cpus, firmware: v.firmware, nets: v.bridge ? [{ switch: v.bridge }] : [], policy: { priority: v.priority } });
-const newDisk = (v) => ({ volume: v.volume, path: `${v.name}.img`, size: v.size });
+const newDisk = (v) => ({ volume: v.volume, path: `${v.name}.${v.thin ? "vhdx" : "img"}`, size: v.size, thin: v.thin });
 const sourceFile = (v) => ({ volume: v.file_volume, path: v.file });
 const importSource = (v) => (/^https?:/.test(v.file) ? v.file : `${v.file_volume}/${v.file}`);
 const IMPORT_HELP = "Type an HTTP(S) URL or a path on the volume, or choose or upload a file below";
@@ -43,27 +44,27 @@ async function growFirstDisk(name, size) {
 }
 
 async function fromCloudImage(v) {
-  await complete("vm-import", { ...machine(v), source: importSource(v), volume: v.volume, user_data: userData(v), network_config: v.network_config });
+  await complete("vm-import", { ...machine(v), source: importSource(v), volume: v.volume, thin: v.thin, user_data: userData(v), network_config: v.network_config });
   if (v.size) await growFirstDisk(v.name, v.size).catch((e) => notice(`The disk of VM ${v.name} keeps the size of the image: ${e.message}`, "bad"));
 }
 
 export const SOURCES = {
   iso: {
     label: "An installation ISO",
-    steps: (s) => [["ISO", fileFields(s, "ISO file", "Type a path, or choose or upload a file below. An ISO can be in one VM at a time")], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), SIZE, bridge(s), PRIORITY]]],
+    steps: (s) => [["ISO", fileFields(s, "ISO file", "Type a path, or choose or upload a file below. An ISO can be in one VM at a time")], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), SIZE, ...thin(s), bridge(s), PRIORITY]]],
     // The empty disk does not boot, so the CD does until the system is installed.
     create: (v) => complete("vm-create", { ...machine(v), display: true, disks: [newDisk(v), { ...sourceFile(v), cdrom: true }] }),
   },
   cloud: {
     label: "A cloud image",
-    steps: (s) => [["Image", fileFields(s, "Cloud image", IMPORT_HELP)], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), inherited(SIZE), bridge(s), PRIORITY]], ["Cloud-init", CLOUD_INIT]],
+    steps: (s) => [["Image", fileFields(s, "Cloud image", IMPORT_HELP)], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), inherited(SIZE), ...thin(s), bridge(s), PRIORITY]], ["Cloud-init", CLOUD_INIT]],
     create: fromCloudImage,
   },
   import: {
     label: "A VM or disk from another hypervisor",
     steps: (s) => [["File", fileFields(s, "OVA, OVF or disk image", IMPORT_HELP)],
-      ["Hardware", [inherited(MEMORY), inherited(CPUS), { ...FIRMWARE, optional: true, choices: [["", "Same as the source"], ...FIRMWARE.choices] }, volumeField(s), bridge(s), PRIORITY]]],
-    create: (v) => complete("vm-import", { ...machine(v), source: importSource(v), volume: v.volume }),
+      ["Hardware", [inherited(MEMORY), inherited(CPUS), { ...FIRMWARE, optional: true, choices: [["", "Same as the source"], ...FIRMWARE.choices] }, volumeField(s), ...thin(s), bridge(s), PRIORITY]]],
+    create: (v) => complete("vm-import", { ...machine(v), source: importSource(v), volume: v.volume, thin: v.thin }),
   },
   template: {
     label: "A template",
@@ -81,7 +82,7 @@ export const SOURCES = {
     steps: (s) => [
       ["Kernel", [{ key: "kernel", label: "Kernel", required: true, help: "A file that exists on every node" }, { key: "initrd", label: "Initrd", optional: true },
         { key: "append", label: "Kernel arguments", value: "console=ttyS0 root=/dev/vda" }]],
-      ["Hardware", [MEMORY, CPUS, { ...volumeField(s), required: false }, { ...SIZE, optional: true, help: "Empty for no disk" }, bridge(s), PRIORITY]]],
+      ["Hardware", [MEMORY, CPUS, { ...volumeField(s), required: false }, { ...SIZE, optional: true, help: "Empty for no disk" }, ...thin(s), bridge(s), PRIORITY]]],
     create: (v) => complete("vm-create", { ...machine(v), kernel: v.kernel, initrd: v.initrd, append: v.append, disks: v.size ? [newDisk(v)] : [] }),
   },
 };

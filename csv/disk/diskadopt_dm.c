@@ -45,11 +45,11 @@ json_t *csvd_disks_status(struct csv_vol *v)
 
 	pthread_mutex_lock(&v->lock);
 	for (const struct csvd_disk *k = v->disks; k; k = k->next)
-		json_array_append_new(list, json_pack("{s:s,s:s,s:I,s:s,s:b,s:s}", "path", k->path,
+		json_array_append_new(list, json_pack("{s:s,s:s,s:I,s:s,s:b,s:s,s:I}", "path", k->path,
 						      "vm", k->vm, "generation",
 						      (json_int_t)k->generation, "mode",
 						      modes[k->mode], "active", k->active, "map",
-						      k->map));
+						      k->map, "size", (json_int_t)k->size));
 	pthread_mutex_unlock(&v->lock);
 	return list;
 }

@@ -10,13 +10,12 @@
 #include <strings.h>
 
 #include "common/cl_cleanup.h"
+#include "common/cl_growth.h"
 #include "csv/client/client.h"
 #include "csv/client/inode.h"
 #include "csv/disk/disk_priv.h"
 
 #define MIB	       (1ull << 20)
-#define STEP_MIN_BYTES (16 * MIB)
-#define STEP_MAX_BYTES (256 * MIB)
 #define FILE_MAX_BYTES (65ull << 40) /* the largest VHDX, with its metadata */
 
 /* A raw disk never needs more than its file, so its vmm may not allocate space. */
@@ -36,17 +35,8 @@ static uint64_t round_up(uint64_t value, uint64_t unit)
 	return (value + unit - 1) / unit * unit;
 }
 
-/* Larger files grow in larger steps, which bounds the number of requests and of extents. */
-static uint64_t step_for(uint64_t size_bytes)
-{
-	uint64_t step = STEP_MIN_BYTES;
-
-	while (step < STEP_MAX_BYTES && step * 32 <= size_bytes)
-		step *= 2;
-	return step;
-}
-
-static int owner_extend(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms)
+static int owner_extend(struct csvd_disk *disk, uint64_t allocated_bytes, uint64_t size_bytes,
+			int timeout_ms)
 {
 	CL_CLEANUP_FREE struct csv_rpc_msg *request = calloc(2, sizeof(*request));
 	struct csv_rpc_msg *reply;
@@ -56,12 +46,13 @@ static int owner_extend(struct csvd_disk *disk, uint64_t size_bytes, int timeout
 		return -ENOMEM;
 	reply = request + 1;
 	request->fh = disk->inode->fh;
-	request->len = size_bytes;
+	request->len = allocated_bytes;
 	request->flags = CSV_GROW_RESERVE;
 	(void)snprintf(request->vm, sizeof(request->vm), "%s", disk->vm);
 	do {
 		rc = csv_call_timeout(disk->v, CSV_OP_GROW, request, reply, timeout_ms);
 		request->flags = 0;
+		request->len = size_bytes;
 	} while (rc == 0 && reply->len < size_bytes);
 	return rc;
 }
@@ -82,8 +73,10 @@ int csvd_disk_extend(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms
 		return -EAGAIN;
 	if (size_bytes <= disk->size)
 		return 0;
-	rc = owner_extend(disk, round_up(size_bytes, step_for(size_bytes)), timeout_ms);
+	rc = owner_extend(disk, cl_growth_allocation(size_bytes),
+			  round_up(size_bytes, cl_growth_step(size_bytes)), timeout_ms);
 	if (rc == -ENOSPC || rc == -EDQUOT)
-		rc = owner_extend(disk, round_up(size_bytes, MIB), timeout_ms);
+		rc = owner_extend(disk, round_up(size_bytes, MIB), round_up(size_bytes, MIB),
+				  timeout_ms);
 	return rc ? rc : csvd_disk_grow(disk, timeout_ms);
 }

@@ -23,6 +23,7 @@
 
 #define CSV_FS_BLOCK 4096u
 #define CSV_FS_TEXT  256u
+#define CSV_FS_EXTENTS_MAX 16000u /* below CSV_RPC_EXTENTS_MAX */
 
 struct csv_fs;
 struct csv_fs_file; /* an open regular file of the owner */
@@ -100,6 +101,7 @@ int csv_fs_fallocate(struct csv_fs_file *file, int mode, uint64_t off, uint64_t 
 int csv_fs_zero(struct csv_fs_file *file, uint64_t off, uint64_t len);
 /*
  * Reserves the blocks from the file's end up to size, which stays as it is.  -ENOSPC: they are not there, and nothing is reserved.
+ * -EFBIG: likewise, because the file would have more than CSV_FS_EXTENTS_MAX extents.
  */
 int csv_fs_reserve(struct csv_fs_file *file, uint64_t size);
 /*

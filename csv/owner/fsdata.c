@@ -284,7 +284,8 @@ int csv_fs_zero(struct csv_fs_file *file, uint64_t off, uint64_t len)
 
 int csv_fs_reserve(struct csv_fs_file *file, uint64_t size)
 {
-	uint64_t now;
+	struct fsxattr fsx;
+	uint64_t now = 0;
 	int rc = csv_fs_size(file, &now);
 
 	if (rc || now > size)
@@ -292,6 +293,9 @@ int csv_fs_reserve(struct csv_fs_file *file, uint64_t size)
 	if (now == size) /* frees a larger reservation */
 		return csv_fs_truncate(file, now);
 	rc = csv_fs_fallocate(file, FALLOC_FL_KEEP_SIZE, now, size - now);
+	/* A disk with more extents than a layout holds could not be opened again. */
+	if (!rc)
+		rc = ioctl(file->direct, FS_IOC_FSGETXATTR, &fsx) ? -errno : fsx.fsx_nextents > CSV_FS_EXTENTS_MAX ? -EFBIG : 0;
 	/* What it got before there was no more lies behind the end: a truncate to the same size frees that. */
 	if (rc)
 		(void)csv_fs_truncate(file, now);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * `hfimg format`: writes a fixed VHDX into a file of zeros that clusterd has just created.  The
- * disk has the size that a vmm gives a blank file (vmm/disks/disk_images.c).
+ * disk has the size that a vmm gives a blank file (vmm/disks/disk_images.c).  With a size, the VHDX
+ * is dynamic, and the rest of the file is its reserve.
  */
 #include <errno.h>
 
@@ -22,7 +23,7 @@ static int format(struct tool_options *o, struct layer *l)
 				 .sector_bytes = (uint32_t)o->sector_bytes };
 	int r;
 
-	if (file_bytes < FILE_BYTES_MIN)
+	if (o->n_args == 1 && file_bytes < FILE_BYTES_MIN)
 		return tool_fail(o, -EINVAL, "a new VHDX needs at least 10 MiB, not %llu bytes",
 				 (unsigned long long)file_bytes);
 	r = layer_blank_check(o, l);
@@ -31,6 +32,13 @@ static int format(struct tool_options *o, struct layer *l)
 	if (r < 0)
 		return r;
 	make.size_bytes = (file_bytes - HEAD_BYTES - table_bytes) / BLOCK_BYTES * BLOCK_BYTES;
+	if (o->n_args > 1) {
+		make.kind = IMG_DYNAMIC;
+		make.block_bytes = 0;
+		make.zeroed = true;
+		if (tool_size_get(o->args[1], &make.size_bytes) < 0)
+			return tool_fail(o, -EINVAL, "%s: invalid size", o->args[1]);
+	}
 	r = img_create(&l->file.file, &make);
 	return r < 0 ? tool_fail(o, r, "%s: %s", l->path, l->file.file.error) : 0;
 }

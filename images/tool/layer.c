@@ -20,7 +20,7 @@
 /* Written, not punched: a node writes to the blocks of a volume's file directly, so they must stay. */
 static int zeros_write(struct img_file *file, uint64_t len_bytes, uint64_t offset_bytes)
 {
-	static const uint8_t zeros[64u << 10];
+	static uint8_t zeros[MIB]; /* never written */
 	int r = 0;
 
 	while (len_bytes && r == 0) {
@@ -37,8 +37,10 @@ static int zeros_write(struct img_file *file, uint64_t len_bytes, uint64_t offse
 static int file_extend(struct img_file *file, uint64_t size_bytes)
 {
 	uint64_t old_bytes = file->size_bytes;
-	int r = size_bytes > old_bytes ? zeros_write(file, size_bytes - old_bytes, old_bytes) : 0;
+	int r;
 
+	img_posix_allocate_ahead(file, size_bytes);
+	r = size_bytes > old_bytes ? zeros_write(file, size_bytes - old_bytes, old_bytes) : 0;
 	if (r == 0 && size_bytes > old_bytes)
 		file->size_bytes = size_bytes;
 	return r;

@@ -27,7 +27,7 @@ static const struct {
 	{ "rebase", tool_rebase, 2, 2 }, { "commit", tool_commit, 1, 1 },
 	{ "layer-room", tool_layer_room, 1, 1 }, { "layer-make", tool_layer_make, 2, 2 },
 	{ "layer-merge", tool_layer_merge, 2, 2 }, { "grow-room", tool_grow_room, 2, 2 },
-	{ "grow", tool_grow, 2, 2 }, { "format", tool_format, 1, 1 },
+	{ "grow", tool_grow, 2, 2 }, { "format", tool_format, 1, 2 },
 };
 
 static void usage(void)

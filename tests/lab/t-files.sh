@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own seconds=2400
 # lab-long: 10 minutes
-# File locks, extended attributes, holes and mappings (tests/operations/filesystem.py) on lab nodes,
-# with Debian's kernel and real fencing.
+# File locks, extended attributes, mappings and thin disks (tests/operations/filesystem.py) on lab
+# nodes, with Debian's kernel and real fencing.
 # shellcheck source=lib.sh
 . "$(dirname "$0")/lib.sh"
 operations=$(realpath "$LAB_DIR/../operations")

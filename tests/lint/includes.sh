@@ -54,7 +54,7 @@ third_party() {
 	libwebsockets.h) ret='console/*_lws.c console/*_lws.h' ;;
 	security/pam*.h) ret='console/*_pam.c' ;;
 	rfb/*) ret='vmm/display/*_vnc.c' ;;
-	libnbd.h) ret='clusterd/ctl/*_nbd.c' ;;
+	libnbd.h) ret='clusterd/ctl/*_nbd.c clusterd/import/*_nbd.c' ;;
 	png.h) ret='vmm/display/*_png.c' ;;
 	lz4.h) ret='vmm/tunnel/*_lz4.c' ;;
 	libxml/*) ret='fencing/agent/*_xml.c services/agent/*_xml.c clusterd/import/*_xml.[ch]' ;;

@@ -156,13 +156,16 @@ class Agent:
             disks.append([len(data) // 512, runs_add([], data, 0)])
         return disks
 
-    def image_make(self, path, disk, options, sparse):
-        """An image from another hypervisor: written by qemu-img, then copied to the path."""
+    def raw_make(self, disk):
         with open("/run/image.raw", "wb") as file:
             file.truncate(disk[0] * 512)
             for first, end, stamp in disk[1]:
                 file.seek(first * 512)
                 file.writelines(pattern(sector, stamp) for sector in range(first, end))
+
+    def image_make(self, path, disk, options, sparse):
+        """An image from another hypervisor: written by qemu-img, then copied to the path."""
+        self.raw_make(disk)
         tool("qemu-img", "convert", "-f", "raw", *options, "/run/image.raw", "/run/image.made")
         tool("cp", f"--sparse={sparse}", "/run/image.made", path)
         tool("sync", path)

@@ -18,6 +18,7 @@ VHDX_OVERHEAD_MIB = 5  # size= is the size of the file, which includes the table
 FORMATS = {
     "raw": ("img", None),
     "vhdx": ("vhdx", None),
+    "thin": ("vhdx", None),
     "raw-copied": ("img", "-O raw"),
     "vhd-fixed": ("vhd", "-O vpc -o subformat=fixed,force_size=on"),
     "vhd-dynamic": ("vhd", "-O vpc -o subformat=dynamic,force_size=on"),
@@ -79,8 +80,9 @@ def create_prepare(c):
 
 
 def create_command(c):
-    sizes = {"raw": c.step.mib, "vhdx": c.step.mib + VHDX_OVERHEAD_MIB}
-    disks = (f"{path},size={sizes[name]}M" if name in sizes else path
+    sizes = {"raw": f"{c.step.mib}M", "vhdx": f"{c.step.mib + VHDX_OVERHEAD_MIB}M",
+             "thin": f"{c.step.mib}M,thin"}
+    disks = (f"{path},size={sizes[name]}" if name in sizes else path
              for path, name in create_disks(c.step))
     return ["vm", "create", c.step.new, *MACHINE, *(w for disk in disks for w in ("--disk", disk))]
 
@@ -172,11 +174,13 @@ def archive_verify(c, image_format):
 
 
 def import_command(c, file):
-    return ["vm", "import", file, "--volume", c.step.volume, "--name", c.step.new]
+    return ["vm", "import", file, "--volume", c.step.volume, "--name", c.step.new,
+            *["--thin"] * bool(c.step.thin)]
 
 
 def import_effect(c, contents):
-    c.model.vms[c.step.new] = Vm(contents, ("raw",) * len(next(iter(contents))))
+    image_format = "thin" if c.step.thin else "raw"
+    c.model.vms[c.step.new] = Vm(contents, (image_format,) * len(next(iter(contents))))
 
 
 def image_path(c):
@@ -265,7 +269,7 @@ OPERATIONS = {
     "import-image": Operation(
         1, "", lambda dice, _: dice.new_vm(
             format=dice.choice([name for name, row in FORMATS.items() if row[1]]), mib=6,
-            stamp=dice.stamp()),
+            stamp=dice.stamp(), **dice.choice(({}, {"thin": 1}))),
         lambda c: import_command(c, image_path(c)),
         lambda c: import_effect(c, frozenset([(first_contents(c.step, 0, c.step.format),)])),
         lambda c: image_make(c, image_path(c), 0, c.step.format)),

@@ -80,6 +80,8 @@ struct vmm_disk_ops {
 	 * A refused request is repeated until the next call; size 0 withdraws it.  NULL: a write extends the file.  dev_lock held.
 	 */
 	int (*extend)(struct vmm_disk *disk, uint64_t size_bytes, struct vmm_disk_waiter *waiter);
+	/* The same in the background, in steps, until one is refused; size 0 ends it.  May be NULL.  dev_lock held. */
+	void (*extend_ahead)(struct vmm_disk *disk, uint64_t size_bytes);
 	/*
 	 * The VM was paused and may go on elsewhere: what the back end has in memory alone goes to the disk.  NULL: nothing.
 	 * Blocking, as open; the disk stays open.

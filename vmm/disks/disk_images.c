@@ -106,6 +106,7 @@ static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned paren
 				 "image: the disk has sectors of %u bytes, but the storage needs "
 				 "%u; allowed: 4096 in both",
 				 f->sector_bytes, disk->file->align_bytes);
+	d->tables_bytes = f->used_bytes - f->free_bytes - f->blocks_here * f->block_bytes;
 	disk->size_bytes = f->size_bytes;
 	disk->align_bytes = f->sector_bytes;
 	disk->generation = generation;
@@ -137,6 +138,10 @@ static int tables_write(struct vmm_disk *disk, void (*begin)(struct img *img), c
 
 	if (d->img && !disk->readonly) {
 		assert(!d->job);
+		pthread_mutex_lock(&d->vm->dev_lock);
+		if (disk->file->ops->extend_ahead)
+			disk->file->ops->extend_ahead(disk->file, 0);
+		pthread_mutex_unlock(&d->vm->dev_lock);
 		begin(d->img);
 		r = img_run(d->img);
 	}

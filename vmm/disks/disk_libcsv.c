@@ -173,7 +173,7 @@ static void on_tick(void *arg, uint32_t events)
 				   d->path);
 			vmm_udisk_fail(&d->u, -EIO);
 		}
-		held = held || d->u.held || d->extender.wanted_bytes;
+		held = held || d->u.held || vmm_extender_busy(&d->extender);
 	}
 	tick_set(csv, held);
 }
@@ -398,17 +398,30 @@ static int csv_grow(struct vmm_disk *disk, char **ret_error)
 		       0;
 }
 
+static void tick_now(struct vmm_csv *csv)
+{
+	const struct itimerspec at_once = { .it_value.tv_nsec = 1, .it_interval.tv_nsec = TICK_MS * 1000000L };
+
+	csv->ticking = true;
+	(void)timerfd_settime(csv->tick_fd, 0, &at_once, NULL);
+}
+
 static int csv_extend(struct vmm_disk *disk, uint64_t size_bytes, struct vmm_disk_waiter *waiter)
 {
 	struct csv_vdisk *d = (struct csv_vdisk *)disk;
-	const struct itimerspec at_once = { .it_value.tv_nsec = 1, .it_interval.tv_nsec = TICK_MS * 1000000L };
 	int r = vmm_extender_set(&d->extender, disk, d->handle, size_bytes, waiter);
 
-	if (r == -EINPROGRESS) {
-		d->csv->ticking = true;
-		(void)timerfd_settime(d->csv->tick_fd, 0, &at_once, NULL);
-	}
+	if (r == -EINPROGRESS)
+		tick_now(d->csv);
 	return r;
+}
+
+static void csv_extend_ahead(struct vmm_disk *disk, uint64_t size_bytes)
+{
+	struct csv_vdisk *d = (struct csv_vdisk *)disk;
+
+	if (vmm_extender_ahead(&d->extender, disk, d->handle, size_bytes))
+		tick_now(d->csv);
 }
 
 static void csv_free(struct vmm_disk *disk)
@@ -441,6 +454,7 @@ static const struct vmm_disk_ops csv_ops = {
 	.prepare = csv_prepare,
 	.grow = csv_grow,
 	.extend = csv_extend,
+	.extend_ahead = csv_extend_ahead,
 	.submit = vmm_udisk_submit,
 	.free = csv_free,
 };

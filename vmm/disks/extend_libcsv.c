@@ -8,12 +8,14 @@
 #include "csv/lib/libcsv.h"
 
 #define RETRY_MS 1000u
+/* csvd serves one request of a vmm at a time, and new space is usable only after the reply. */
+#define AHEAD_STEP_BYTES (32ull << 20)
 
 int vmm_extender_set(struct vmm_extender *e, const struct vmm_disk *disk,
 		     const struct csv_disk *handle, uint64_t size_bytes,
 		     struct vmm_disk_waiter *waiter)
 {
-	*e = (struct vmm_extender){ 0 };
+	*e = (struct vmm_extender){ .ahead_bytes = e->ahead_bytes, .asked_bytes = e->asked_bytes };
 	if (size_bytes <= disk->size_bytes)
 		return 0;
 	if (!handle)
@@ -33,39 +35,61 @@ static bool is_refusal(int rc)
 	       rc == -EINVAL || rc == -EOPNOTSUPP;
 }
 
-static void finish(struct vmm_extender *e, int rc)
+static void reply_take(struct vmm_extender *e, struct vmm_disk *disk, const struct csv_disk *handle)
 {
 	struct vmm_disk_waiter *waiter = e->waiter;
+	uint64_t asked_bytes = e->asked_bytes;
+	int rc = csv_disk_grown(handle);
 
-	e->asked = false;
-	e->retry_ms = cl_now_ms() + RETRY_MS;
-	if (rc < 0 && !is_refusal(rc))
+	if (rc == -EINPROGRESS)
 		return;
-	if (rc == 0)
+	e->asked_bytes = 0;
+	if (csv_disk_size(handle) > disk->size_bytes)
+		disk->size_bytes = csv_disk_size(handle);
+	/* A csvd of an older release only reports the current size. */
+	if (rc == 0 && disk->size_bytes < asked_bytes)
+		rc = -EOPNOTSUPP;
+	if (is_refusal(rc))
+		e->ahead_bytes = 0;
+	/* A waiter that came during a step ahead asks for itself: it may need less. */
+	if (e->wanted_bytes > disk->size_bytes && e->wanted_bytes != asked_bytes)
+		return;
+	if (rc < 0)
+		e->retry_ms = cl_now_ms() + RETRY_MS;
+	if (e->wanted_bytes <= disk->size_bytes)
 		e->wanted_bytes = 0;
+	else if (!is_refusal(rc))
+		return;
 	e->waiter = NULL;
 	if (waiter)
-		waiter->done(waiter, rc);
+		waiter->done(waiter, e->wanted_bytes ? rc : 0);
+}
+
+bool vmm_extender_ahead(struct vmm_extender *e, const struct vmm_disk *disk,
+			const struct csv_disk *handle, uint64_t size_bytes)
+{
+	bool direct = handle && csv_disk_mode_get(handle) == CSV_DISK_DIRECT;
+
+	e->ahead_bytes = direct && size_bytes > disk->size_bytes ? size_bytes : 0;
+	return e->ahead_bytes && !e->asked_bytes;
 }
 
 void vmm_extender_poll(struct vmm_extender *e, struct vmm_disk *disk, struct csv_disk *handle)
 {
-	int rc;
+	uint64_t size_bytes;
 
-	if (!e->wanted_bytes || !handle)
+	if (!handle)
 		return;
-	if (!e->asked) {
-		if (cl_now_ms() >= e->retry_ms)
-			e->asked = csv_disk_extend(handle, e->wanted_bytes) == 0;
-		return;
-	}
-	rc = csv_disk_grown(handle);
-	if (rc == -EINPROGRESS)
-		return;
-	if (csv_disk_size(handle) > disk->size_bytes)
-		disk->size_bytes = csv_disk_size(handle);
-	/* A csvd of an older release only reports the current size. */
-	if (rc == 0 && disk->size_bytes < e->wanted_bytes)
-		rc = -EOPNOTSUPP;
-	finish(e, rc);
+	if (e->asked_bytes)
+		reply_take(e, disk, handle);
+	if (e->ahead_bytes <= disk->size_bytes)
+		e->ahead_bytes = 0;
+	size_bytes = disk->size_bytes + AHEAD_STEP_BYTES;
+	if (size_bytes > e->ahead_bytes)
+		size_bytes = e->ahead_bytes;
+	if (e->wanted_bytes)
+		size_bytes = e->wanted_bytes;
+	if (size_bytes && !e->asked_bytes && cl_now_ms() >= e->retry_ms &&
+	    csv_disk_extend(handle, size_bytes) == 0)
+		e->asked_bytes = size_bytes;
 }

@@ -428,6 +428,17 @@ static bool step_begin(struct image_disk *d)
 	}
 }
 
+/* Not for a VHD, whose footer must stay at the end of the file. */
+static void reserve_keep(struct image_disk *d)
+{
+	const struct img_facts *f = img_facts(d->img);
+	struct vmm_disk *file = d->disk.file;
+
+	if (d->format == IMG_VHDX && file->ops->extend_ahead)
+		file->ops->extend_ahead(file, d->tables_bytes + f->blocks_here * f->block_bytes +
+			vmm_reserve_next(&d->reserve, f->block_bytes, (f->blocks - f->blocks_here) * f->block_bytes, cl_now_ms()));
+}
+
 static void job_end(struct image_disk *d, int res)
 {
 	/* The next job may begin below. */
@@ -437,6 +448,8 @@ static void job_end(struct image_disk *d, int res)
 
 	d->job = false;
 	from->first = NULL;
+	if (res == 0 && !commits)
+		reserve_keep(d);
 	if (res < 0)
 		cl_warning("image: %s: %s",
 			   commits ? "cannot write the metadata" : "cannot allocate a block",

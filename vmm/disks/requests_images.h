@@ -7,6 +7,7 @@
 
 #include "images/image.h"
 #include "vmm/disks/image_file.h"
+#include "vmm/disks/reserve.h"
 
 #define ZERO_BYTES (64u << 10)
 #define ZERO_IOVS  32u
@@ -34,6 +35,8 @@ struct image_disk {
 	struct iovec step_iov[ZERO_IOVS];
 	struct img_step what;
 	struct vmm_disk_waiter extension; /* of the file, before a step that resizes it */
+	struct vmm_reserve reserve;
+	uint64_t tables_bytes; /* of the file, what is neither a block nor free */
 	uint64_t zeroed_bytes;
 	int result;
 	int ready_fd;

@@ -5,6 +5,7 @@
  */
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/disk_format.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/settings/device_count.h"
 
@@ -64,6 +65,8 @@ static void roles_sane(const struct core_state *st, const struct core_vm_config 
 	const struct core_disk *nvram = NULL, *cdrom = NULL;
 
 	for (const struct core_disk *d = c->disks; d < c->disks + c->disk_count; d++) {
+		if (d->thin && (d->role || core_disk_format(d->path) != CORE_DISK_FORMAT_VHDX))
+			REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", d->path, ": a thin disk is a data disk whose name ends in .vhdx");
 		if (!d->role)
 			continue;
 		if (st->level < CORE_LEVEL_R2)

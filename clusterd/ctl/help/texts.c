@@ -204,6 +204,7 @@ static const struct {
 		{ "resume", "", "Continue an interrupted update" },
 		{ "revert", "", "Discard the pending settings" },
 		{ "scratch", "validate", "Test fencing on this empty LUN" },
+		{ "thin", "", "Create dynamic VHDX files, without the blocks of zeros" },
 		{ "scratch", "vm", "Directory for unpacking compressed files" },
 		{ "secret-file", "", "Secret parameters, as NAME=VALUE lines" },
 		{ "shutdown", "", "Announce that the host is going down" },

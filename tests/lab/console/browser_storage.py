@@ -37,7 +37,9 @@ def from_iso(p):
     p.says("The directory is empty")
     upload(p, "debian.iso")
     p.press("vol1/")
-    wizard(p, "installer", "iso", {"file": "iso/debian.iso"}, {**SMALL, "size": "0.0078125"})
+    wizard(p, "installer", "iso", {"file": "iso/debian.iso"},
+           {**SMALL, "size": "0.0078125", "thin": True})
+    p.until("the disk is thin", lambda: vm(p, "installer")["disks"][0]["thin"])
     p.press("Start")
     in_state(p, "running")
     fill(p, "Back up…", "Back up", to="vol1/backups")

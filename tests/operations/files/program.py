@@ -89,8 +89,8 @@ class Directory:
         """A request to the control socket of a node's csvd."""
         return self.cluster.call(self.nodes[index], "csvd", {"id": 1, "do": verb, **arguments})
 
-    def access(self, index):
-        return next(volume for volume in self.csvd(index, "status", brief=True)["volumes"]
+    def access(self, index, brief=True):
+        return next(volume for volume in self.csvd(index, "status", brief=brief)["volumes"]
                     if volume["name"] == VOLUME)
 
     def close(self):

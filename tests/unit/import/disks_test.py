@@ -42,6 +42,24 @@ class Formats(ImportCase):
                 write(name, data[:len(data) - 8192])
                 self.refuses("truncated|damaged|cut off", name)
 
+    def test_thin(self):
+        data = A + bytes(20 * MIB) + B + A[-4096:]
+        write("expected", data)
+        for name, driver, options in [*FORMATS, ("a.raw", "raw", None),
+                                      ("c.vmdk", "vmdk", "subformat=twoGbMaxExtentSparse")]:
+            with self.subTest(name):
+                image(name, data, driver, options)
+                copy = self.volume / self.imports(name, "--thin")["disks"][0]["path"]
+                run("qemu-img", "compare", "-f", "raw", "-F", "vhdx", "expected", copy)
+                self.assertEqual(copy.stat().st_size, 10 * MIB)
+        write("expected", overlay("top.qcow2", "a.qcow2", "qcow2", data))
+        self.imports("top.qcow2", "--thin")
+        run("qemu-img", "compare", "expected", self.volume / "top.vhdx")
+        self.volume_blocks(4096)
+        self.imports("a.raw", "--thin")
+        self.assertRegex(subprocess.check_output(["vhdiinfo", self.volume / "a.vhdx"], text=True),
+                         r"per sector\s*: 4096")
+
     def test_nothing_is_raw_by_default(self):
         self.refuses("--format", write("disk", A))
         self.imports("disk", "--format", "raw", disks=[A])

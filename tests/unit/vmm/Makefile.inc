@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 vmm_tests = cdrom_test firmware_test virtq_test virtio_pci_test blk_test scsi_test bays_test net_test serial_test acpi_test bzimage_test \
-	vm_config_test rundir_test mem_test disk_file_test tap_test port_test agent_talk_test cpuid_test balloon_test display_test small_test nic_test disk_image_test limit_test copier_test tty_test
+	vm_config_test rundir_test mem_test disk_file_test tap_test port_test agent_talk_test cpuid_test balloon_test display_test small_test nic_test disk_image_test limit_test reserve_test copier_test tty_test
 check_PROGRAMS += $(vmm_tests) faults_test
 TESTS += $(vmm_tests)
 dist_check_SCRIPTS += %D%/disk_file-test.sh
@@ -68,6 +68,9 @@ rundir_test_LDADD = libvmm_io.a $(COMMON_LIBS) $(CUNIT_LIBS)
 mem_test_SOURCES = %D%/mem_test.c
 mem_test_CFLAGS = $(VMM_TEST_CFLAGS)
 mem_test_LDADD = $(VMM_TEST_LIBS)
+reserve_test_SOURCES = %D%/reserve_test.c
+reserve_test_CFLAGS = $(VMM_TEST_CFLAGS)
+reserve_test_LDADD = $(VMM_TEST_LIBS)
 limit_test_SOURCES = %D%/limit_test.c
 limit_test_CFLAGS = $(VMM_TEST_CFLAGS)
 limit_test_LDADD = $(VMM_TEST_LIBS)

@@ -150,6 +150,9 @@ PART(6, role, NUMBER, NULL, "Disks", "Role", "Disk, UEFI variables or CD", \
   .level = CORE_LEVEL_R2, .max = CORE_DISK_ROLES - 1, .applies = CORE_AT_CREATE) \
 PART(7, id, NUMBER, NULL, "Disks", "Id", "Part of the disk's serial number", \
   .level = CORE_LEVEL_R3, .max = UINT32_MAX, .applies = CORE_AT_CREATE) \
+X(8, thin, BOOL, "thin", "thin", "", "Disks", "Thin", \
+  "Allocate space as the guest writes; the path must end in .vhdx", \
+  .level = CORE_LEVEL_R3, .applies = CORE_AT_CREATE) \
 
 /* struct core_net */
 #define CORE_NIC_FIELDS(X, PART) \

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Thin disks that are far larger than their volume."""
+import signal
+
+from agent import STORAGE
+from cluster import NodeError, wait_until
+from model import Disk
+from operations import MACHINE
+
+MIB = 1 << 20
+BLOCK_SECTORS = 4096
+
+
+class ThinVm:
+    """Runs on a node that is not the owner."""
+
+    def __init__(self, d, name, size_bytes):
+        self.cluster, self.name, self.path = d.cluster, name, f"vol1/{name}.vhdx"
+        self.disk, self.blocks, self.client = Disk(size_bytes // 512), 0, d.nodes[0]
+        self.ctl("create", *MACHINE, "--disk", f"{self.path},size={size_bytes // MIB}M,thin")
+        self.ctl("start", "--to", d.nodes[1])
+
+    def ctl(self, verb, *words):
+        return self.cluster.must(self.client, "vm", *verb.split(), self.name, *words)
+
+    def shown(self):
+        return self.ctl("show")["vm"]
+
+    def allocate(self, count, seconds=120):
+        """Writes one sector into each of that many new blocks, from the end of the disk."""
+        node = self.shown()["node"]
+        for _ in range(count):
+            self.blocks += 1
+            sector = self.disk.sectors - self.blocks * (3 * BLOCK_SECTORS + 1)
+            self.disk = self.disk.written(sector, 1, self.blocks)
+            fields = [3, 0, sector, 1, self.blocks]
+            assert self.cluster.call(node, "guest", self.name, fields, seconds)[0] == 0
+
+    def used_mib(self, suffix=""):
+        size = self.cluster.shell(self.client, f"stat -c %s {STORAGE}/{self.path}{suffix}")
+        return int(size) // MIB
+
+    def stop_and_compare(self):
+        """qemu-img reads what the guest wrote, and zeros in the rest of the last GiB."""
+        self.ctl("stop")
+        self.cluster.call(self.client, "raw_make", self.disk)
+        end = f"driver=raw,offset={self.disk.sectors * 512 - (1 << 30)}"
+        self.cluster.shell(
+            self.client, f"qemu-img compare --image-opts {end},file.filename=/run/image.raw "
+                         f"{end},file.driver=vhdx,file.file.filename={STORAGE}/{self.path} >&2")
+        self.ctl("delete")
+
+
+def terabyte(d):
+    cluster = d.cluster
+    cluster.shell(d.nodes[0], f"cd {STORAGE}/vol1 && yes secret | "
+                              "dd of=old bs=1M count=128 iflag=fullblock && rm old")
+    vm = ThinVm(d, "large", 1 << 40)
+    assert vm.used_mib() == 64 and vm.shown()["disks"][0]["thin"]
+    vm.allocate(30)
+    wait_until(cluster.setup_s, "stuck", lambda: "" if d.access(1, False)["disks"][0]["size"]
+               >= (8 + 60 + 48) * MIB else "the file is not extended ahead of the guest")
+    cluster.call(d.nodes[0], "send_signal", "csvd", signal.SIGSTOP)
+    vm.allocate(20)  # within the reserve, the guest needs no owner
+    cluster.call(d.nodes[0], "send_signal", "csvd", signal.SIGCONT)
+    vm.ctl("checkpoint create", "first")
+    assert vm.used_mib(".*.avhdx") == 64
+    vm.allocate(20)
+    vm.ctl("migrate", "--to", d.nodes[2])
+    vm.allocate(15)
+    assert {disk["mode"] for disk in d.access(2, False)["disks"]} == {"direct"}
+    cluster.power_off(d.nodes[2])
+    cluster.power_on(d.nodes[2])
+    d.settle()
+    vm.ctl("checkpoint delete", "first")
+    vm.allocate(5)
+    vm.stop_and_compare()
+
+
+def full_volume(d):
+    """The guest uses the last free space, pauses, and continues when there is room."""
+    vm, (filler,) = ThinVm(d, "full", 1 << 30), d.start(0)
+    filler.do(f"s := statvfs('.'), posix_fallocate(f, 0, s.f_bavail * s.f_frsize - 12 * {MIB})")
+    try:
+        vm.allocate(100, 3 * d.cluster.backend.patience)
+    except NodeError:
+        pass  # the guest does not answer
+    wait_until(d.cluster.setup_s, "stuck", lambda: "" if vm.shown()["paused"] else "not paused")
+    assert vm.used_mib() > 64
+    filler.do("ftruncate(f, 0)")
+    d.settle()
+    vm.allocate(5)
+    vm.stop_and_compare()
+
+
+def thin_import(d):
+    cluster = d.cluster
+    for disk in "vol1/x.img,size=1G,thin", "vol1/x.vhdx,thin", "vol1/x.vhdx,size=1M,thin,nvram":
+        reply = cluster.ctl("n1", "vm", "create", "x", *MACHINE, "--disk", disk)
+        assert reply.body["code"] == "EINVAL" and "thin" in reply.body["error"], reply
+    cluster.shell("n1", f"cd {d.path} && qemu-img create -f qcow2 a.qcow2 100G && "
+                        "qemu-io -c 'write -P 7 99G 3M' a.qcow2")
+    task = cluster.must("n2", "vm", "import", "vol1/thin_import/a.qcow2", "--name", "imported",
+                        "--volume", "vol1", "--thin", "--background")["job"]
+    cluster.must("n2", "task", "wait", str(task))
+    cluster.must("n2", "vm", "clone", "imported", "copy")
+    cluster.shell("n3", f"qemu-io -r -c 'read -P 7 99G 3M' {STORAGE}/vol1/copy.vhdx")
+    reader, = d.start(1)
+    reader.gives("lseek(rw('../imported.vhdx'), 0, SEEK_HOLE), stat('../copy.vhdx').st_size",
+                 (8 * MIB, 8 * MIB))
+
+
+TESTS = terabyte, full_volume, thin_import
