@@ -66,7 +66,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/requests/import_disks.c %D%/requests/import_disks.h \
 	%D%/requests/audit.c %D%/requests/door.c %D%/requests/verb_class.c %D%/requests/verb_class.h \
 	%D%/requests/request_agent.c %D%/requests/request_run.c %D%/requests/request_unchanged.c %D%/requests/request_wait.c %D%/requests/request_witness.c \
-	%D%/requests/request_volume_state.c %D%/requests/verb_table.h %D%/requests/view.c %D%/requests/view.h
+	%D%/requests/request_locks.c %D%/requests/request_volume_state.c %D%/requests/verb_table.h %D%/requests/view.c %D%/requests/view.h
 libclusterd_io_a_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(COROSYNC_CFLAGS) $(SQLITE_CFLAGS) \
 	$(JANSSON_CFLAGS) $(GNUTLS_CFLAGS) $(SANLOCK_CFLAGS)
 
@@ -122,7 +122,7 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/luns.c %D%/ctl/report.c %D%/ctl/validate.c %D%/ctl/validate_with.c \
 	%D%/ctl/backup.c %D%/ctl/balance.c %D%/ctl/call.c %D%/ctl/display.c %D%/ctl/fence.c %D%/ctl/here.c %D%/ctl/notify.c %D%/ctl/quiet.c %D%/ctl/resource.c %D%/ctl/restore_resources.c %D%/ctl/scrape.c \
 	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c \
-	%D%/ctl/image_nbd.h %D%/ctl/image_nbd.c %D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vm_backup_folder.c %D%/ctl/vmm_stream.c \
+	%D%/ctl/image_nbd.h %D%/ctl/image_nbd.c %D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vm_backup_folder.c %D%/ctl/vmm_stream.c %D%/ctl/volume_locks.c \
 	%D%/ctl/import.h %D%/ctl/import_disks.c %D%/ctl/import_helper.c %D%/ctl/import_machine.c \
 	%D%/ctl/vm_export.h %D%/ctl/vm_export_disk.c \
 	%D%/ctl/transfer.h %D%/ctl/transfer_line.c %D%/ctl/transfer_receive.c %D%/ctl/transfer_send.c \

@@ -5,7 +5,5 @@ libclusterd_io_a_SOURCES += \
 	%D%/files.h \
 	%D%/location.c \
 	%D%/location.h \
-	%D%/locks.c \
 	%D%/upload.c
-clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/volume_locks.c
 EXTRA_DIST += %D%/README.md

@@ -10,9 +10,5 @@ void cd_request_volume_files(struct cd *cd, struct cd_ipc_call *call, const json
 void cd_request_volume_upload(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_volume_mkdir(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_volume_file_delete(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
-void cd_request_volume_locks(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
-
-/* Worker: this node's answer to the question "locks" (docs/formats/join.md). */
-json_t *cd_file_locks_read(const char *node);
 
 #endif

@@ -8,7 +8,6 @@
 
 #include "clusterd/access/audit_log.h"
 #include "clusterd/daemon.h"
-#include "clusterd/files/files.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
@@ -19,6 +18,7 @@
 #include "clusterd/vms/agent.h"
 #include "clusterd/vms/moves.h"
 #include "clusterd/vms/usage.h"
+#include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
 
 struct cd_question {
@@ -125,7 +125,7 @@ json_t *cd_question_answer(const struct cd_question *q)
 	if (q->what == ASKS_AUDIT)
 		return cd_audit_log_read(q->node);
 	if (q->what == ASKS_LOCKS)
-		return cd_file_locks_read(q->node);
+		return cd_csvd_locks(q->node);
 	if (q->what == ASKS_RUN)
 		return cd_operator_run(q->id, q->command, q->may_run);
 	if (q->what == ASKS_AGENT)

@@ -285,6 +285,18 @@ int cd_csvd_ensure(char *error, size_t cap_bytes)
 	return rc;
 }
 
+json_t *cd_csvd_locks(const char *node)
+{
+	CL_CLEANUP_FREE char *error = NULL;
+	json_t *report = NULL;
+	int rc = cd_csvd_call("locks", json_object(), STATUS_MS, &report, &error);
+
+	if (rc < 0)
+		return json_pack("{s:b s:s}", "ok", 0, "error", error ? error : strerror(-rc));
+	json_object_set_new(report, "node", json_string(node));
+	return json_pack("{s:b s:o}", "ok", 1, "locks", report);
+}
+
 static bool space_get(const char *volume, uint64_t *ret_free)
 {
 	json_t *status = NULL;

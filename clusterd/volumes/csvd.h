@@ -65,4 +65,7 @@ int cd_node_clear(char *error, size_t cap_bytes);
 /* The device that csvd has made over a pass-through LUN; if there is none, a name that cannot be opened.  Blocks. */
 void cd_csvd_raw_device(const char *volume, char *out, size_t cap_bytes);
 
+/* Worker: this node's answer to the question "locks" (docs/formats/join.md). */
+json_t *cd_csvd_locks(const char *node);
+
 #endif

@@ -83,7 +83,7 @@ room_may() {
 	host) ret='core replica system store corosync daemon.h' ;;
 	vms | tasks) ret='core system daemon.h host' ;;
 	volumes) ret='core system daemon.h host vms' ;;
-	validate) ret='access core system corosync daemon.h host vms' ;;
+	validate) ret='access core system corosync daemon.h host vms volumes' ;;
 	admission) ret='core system corosync daemon.h host vms volumes validate' ;;
 	notices) ret='core system daemon.h host admission' ;;
 	balance) ret='core system daemon.h host vms admission' ;;

@@ -63,7 +63,10 @@ def wizard(p, name, source, *steps):
     for number, values in enumerate(steps, 1):
         p.until("the next step is shown", lambda: len(p.texts(".wizard .done")) == number)
         for key, value in values.items():
-            p.write(key, value)
+            if value is True:
+                p.click(f"[name={key}]")
+            else:
+                p.write(key, value)
         p.press("Next")
     p.click("[name=start]")
     p.press("Create the VM")

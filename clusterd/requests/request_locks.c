@@ -3,16 +3,13 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "clusterd/access/access.h"
 #include "clusterd/balance/others.h"
-#include "clusterd/files/files.h"
+#include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/volumes/csvd.h"
-#include "common/cl_cleanup.h"
 
-#define CSVD_MS	  4000
 #define MEMBER_MS 8000u
 
 struct listing {
@@ -23,22 +20,10 @@ struct listing {
 	json_t *nodes, *silent;
 };
 
-json_t *cd_file_locks_read(const char *node)
-{
-	CL_CLEANUP_FREE char *error = NULL;
-	json_t *report = NULL;
-	int rc = cd_csvd_call("locks", json_object(), CSVD_MS, &report, &error);
-
-	if (rc < 0)
-		return json_pack("{s:b s:s}", "ok", 0, "error", error ? error : strerror(-rc));
-	json_object_set_new(report, "node", json_string(node));
-	return json_pack("{s:b s:o}", "ok", 1, "locks", report);
-}
-
 static void listing_run(struct cd_job *job)
 {
 	struct listing *l = (struct listing *)job;
-	json_t *own = cd_file_locks_read(l->self);
+	json_t *own = cd_csvd_locks(l->self);
 
 	if (json_is_true(json_object_get(own, "ok")))
 		json_array_append(l->nodes, json_object_get(own, "locks"));
