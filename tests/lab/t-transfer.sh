@@ -36,7 +36,7 @@ done
 one=$(cluster_address n1) two=$(cluster_address n2)
 on n1 sh -c 'head -c 700K /dev/urandom > /clusterstorage/vol1/tools.iso' || fail "the ISO"
 iso=$(on n1 sha256sum < <(on n1 cat /clusterstorage/vol1/tools.iso))
-stamper_create w $GUEST --disk vol1/more.vhdx,size=16M --cdrom vol1/tools.iso --priority high
+stamper_create w $GUEST --disk vol1/more.vhdx,size=16M,thin --cdrom vol1/tools.iso --priority high
 fails_with "stopped" n1 vm migrate w --to-cluster "$two"
 ctl n1 vm start w --timeout 600 || fail "vm start"
 touch "$W/acks"

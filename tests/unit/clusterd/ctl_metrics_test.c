@@ -51,11 +51,13 @@ static void test_status(void)
 static void test_here(void)
 {
 	char *text = ctl_written(ctl_metrics_print,
-				 json_pack("{s:[{s:s s:{s:s}} {s:s s:n}] s:[{s:s s:s}]}", "volumes", "name", "vol1", "local", "state",
-					   "block-redirected", "name", "vol2", "local", "leases", "volume", "vol1", "state", "joined"));
+				 json_pack("{s:[{s:s s:{s:s s:i s:i}} {s:s s:n}] s:[{s:s s:s}]}", "volumes", "name", "vol1", "local", "state",
+					   "block-redirected", "locks", 3, "lock_waiters", 2, "name", "vol2", "local", "leases", "volume", "vol1", "state", "joined"));
 
 	has(text, "holdfast_volume_access{volume=\"vol1\",state=\"block-redirected\"} 1");
 	CU_ASSERT_PTR_NULL(strstr(text, "access{volume=\"vol2\""));
+	has(text, "holdfast_volume_locks{volume=\"vol1\"} 3");
+	has(text, "holdfast_volume_lock_waiters{volume=\"vol1\"} 2");
 	has(text, "holdfast_lockspace_state{volume=\"vol1\",state=\"joined\"} 1");
 	free(text);
 }
