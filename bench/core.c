@@ -21,6 +21,7 @@
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/core.h"
 #include "clusterd/replica/replica.h"
+#include "clusterd/system/state_pages.h"
 
 #define NODE_MIB 1048576u
 #define VM_MIB	 512u
@@ -340,6 +341,7 @@ int main(int argc, char **argv)
 			return 2;
 		}
 	}
+	cd_state_pages_advise(&st); /* as clusterd does */
 	if (!json)
 		printf("address space per node: state %zu KiB, whole replica %zu KiB\n"
 		       "nodes   VMs  change/entry  64 waiting/entry  failover (VMs)     longest entry"

@@ -9,7 +9,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/system/errand.c %D%/system/errand.h %D%/system/exec.c \
 	%D%/system/exec.h %D%/system/field.c %D%/system/field.h %D%/system/ipc_client_qb.c %D%/system/ipc_qb.c \
 	%D%/system/ipc_qb.h %D%/system/loop_calls.c %D%/system/loop_calls.h %D%/system/meters.c %D%/system/meters.h %D%/system/meters_json.c %D%/system/multipath.c %D%/system/multipath.h %D%/system/node_file.c \
-	%D%/system/node_file.h %D%/system/paths.c %D%/system/paths.h %D%/system/pki_gnutls.c %D%/system/pki_gnutls.h \
+	%D%/system/node_file.h %D%/system/paths.c %D%/system/paths.h %D%/system/state_pages.h %D%/system/pki_gnutls.c %D%/system/pki_gnutls.h \
 	%D%/system/layer_scan.c %D%/system/layer_scan.h \
 	%D%/system/pool.c %D%/system/pool.h %D%/system/power.c %D%/system/power.h \
 	%D%/system/sealed_gnutls.c %D%/system/sealed_gnutls.h %D%/system/thread.c %D%/system/thread.h \

@@ -39,14 +39,14 @@ static void vms_reconcile(struct core_state *st)
 	pass.starts_deferred = starts_deferred(st);
 	CORE_EACH_BUSY_VM(st, i) {
 		struct core_vm *vm = &st->vms[i];
-		uint64_t blocks_ms = core_restart_blocks_ms(vm);
+		uint64_t due_ms = core_restart_due_ms(vm);
 
 		if (vm->pooled[CORE_POOL_PENDING])
 			core_pending_reconcile(st, vm);
 		core_vm_reconcile(st, &pass, i);
 		if (pass.room_filled)
 			core_room_update(st, &pass.room, i);
-		if (blocks_ms != core_restart_blocks_ms(vm))
+		if (due_ms != core_restart_due_ms(vm))
 			pass.queues_known = 0;
 	}
 }
@@ -300,16 +300,29 @@ static bool retry_far(const struct core_state *st)
 	for (uint16_t i = 0; i < st->volume_count; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED && st->volumes[i].retry_ms > st->now_ms)
 			return true;
-	if (core_services_wait_ms(st) > st->now_ms)
-		return true;
+	return core_services_wait_ms(st) > st->now_ms;
+}
+
+static bool vm_far(const struct core_state *st, const struct core_vm *vm)
+{
+	return st->level >= CORE_LEVEL_R2 &&
+	       (vm->retry_ms > st->now_ms || core_ops_retry_ms(st, vm) || (vm->doubt && vm->doubt_ms > st->now_ms));
+}
+
+/* The pace that the VMs need.  One pass: with thousands of busy VMs, each visit misses the TLB. */
+static uint32_t vms_timer_ms(const struct core_state *st)
+{
+	bool slow = false;
+
 	CORE_EACH_BUSY_VM(st, i) {
 		const struct core_vm *vm = &st->vms[i];
+		bool used = vm->state != CORE_VM_UNUSED;
 
-		if (vm->state != CORE_VM_UNUSED && (vm->retry_ms > st->now_ms || core_ops_retry_ms(st, vm) ||
-						    (vm->doubt && vm->doubt_ms > st->now_ms)))
-			return true;
+		if (used && vm_near(st, vm))
+			return CORE_TICK_MS;
+		slow = slow || (used && vm_far(st, vm)) || core_failback_waits(st, vm) || core_restart_counts(st, vm);
 	}
-	return false;
+	return slow ? CORE_TICK_SLOW_MS : 0;
 }
 
 /* Something of a node that was given up ends soon: its hold, an operator's word, the wait for the next try. */
@@ -360,19 +373,15 @@ static bool timer_near(const struct core_state *st)
 		     (st->volumes[i].failed && (st->level < CORE_LEVEL_R2)) ||
 		     core_storage_waits(st, &st->volumes[i])))
 			return true;
-	if (retry_near(st, core_services_wait_ms(st)))
-		return true;
-	CORE_EACH_BUSY_VM(st, i)
-		if (st->vms[i].state != CORE_VM_UNUSED && vm_near(st, &st->vms[i]))
-			return true;
-	return false;
+	return retry_near(st, core_services_wait_ms(st));
 }
 
 uint32_t core_timer_ms(const struct core_state *st)
 {
+	uint32_t pace = timer_near(st) ? CORE_TICK_MS : vms_timer_ms(st);
 	uint8_t id;
 
-	if (timer_near(st))
+	if (pace == CORE_TICK_MS)
 		return CORE_TICK_MS;
 	if (core_pause_timer_ms(st))
 		return core_pause_timer_ms(st);
@@ -381,8 +390,5 @@ uint32_t core_timer_ms(const struct core_state *st)
 	for (id = 1; id <= CL_NODES_MAX; id++)
 		if (core_quarantine_waits(st, &st->nodes[id]) || core_isolated_waits(st, &st->nodes[id]))
 			return CORE_TICK_SLOW_MS;
-	CORE_EACH_BUSY_VM(st, i)
-		if (core_failback_waits(st, &st->vms[i]) || core_restart_counts(st, &st->vms[i]))
-			return CORE_TICK_SLOW_MS;
-	return 0;
+	return pace;
 }

@@ -3,6 +3,8 @@
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 
+#include <string.h>
+
 void core_node_set(struct core_state *st, struct core_node *n, uint8_t state,
 		   struct core_cause cause)
 {
@@ -63,5 +65,11 @@ void core_vm_set(struct core_state *st, struct core_vm *vm, uint8_t state, struc
 
 void core_vm_why(struct core_vm *vm, enum core_reason why, uint8_t node, uint64_t n1)
 {
-	vm->cause = core_cause(why, node, n1, 0);
+	/* Runs for each waiting VM after each entry, so an empty text is not cleared again. */
+	if (vm->cause.text[0])
+		memset(vm->cause.text, 0, sizeof(vm->cause.text));
+	vm->cause.reason = (uint16_t)why;
+	vm->cause.node = node;
+	vm->cause.n1 = n1;
+	vm->cause.n2 = 0;
 }

@@ -193,6 +193,7 @@ struct core_batch {
 /* What placement and the digest need of a VM (capacity/idle.h). */
 struct core_vm_summary {
 	uint64_t digest; /* 0: not computed */
+	uint64_t keys;	 /* a Bloom filter of the name and the disks; only in core_state.summaries */
 	uint32_t memory_mib;
 	uint32_t cpus;
 	core_nodes at;

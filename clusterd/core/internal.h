@@ -398,8 +398,8 @@ bool core_restart_never(const struct core_vm *vm, enum core_reason why);
 /* Higher classes go first: which one, and how long at most. */
 bool core_restart_queue(const struct core_state *st, struct core_pass *pass, const struct core_vm *vm, uint8_t *ret_priority,
 			uint64_t *ret_left_ms);
-/* Until when VMs of lower priority wait for this one; 0: they do not. */
-uint64_t core_restart_blocks_ms(const struct core_vm *vm);
+/* Since when the VM should have started; UINT64_MAX: it waits for no start. */
+uint64_t core_restart_due_ms(const struct core_vm *vm);
 
 /* vm_verbs.c */
 void core_op_vm_create(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);

@@ -489,7 +489,6 @@ struct core_vm {
 	uint8_t sent;	/* enum core_sent; from CORE_LEVEL_R2 on */
 	uint8_t failures; /* of its own, since failures_ms; policy.c */
 	bool restart;  /* its shutdown is for a drain: it boots elsewhere */
-	struct core_cause cause; /* of its state, or what it waits for */
 	uint8_t avoid; /* node where it failed last, or 0 */
 	uint8_t doubt; /* node that may not have it, though all else says so: it is asked until it answers; or 0 */
 	uint64_t doubt_ms; /* not before then */
@@ -511,6 +510,7 @@ struct core_vm {
 	uint64_t failures_ms; /* cluster time of the first failure that counts */
 	uint64_t job;
 	uint64_t cleanup_job; /* vm/cleanup.c; from CORE_LEVEL_R3 on */
+	struct core_cause cause; /* of its state, or what it waits for */
 	/* What its guest was given when it booted; none is in memory: nothing. */
 	struct cl_cpu cpu; /* vendor UNKNOWN: it is not known */
 	uint8_t numa;	   /* nodes that it sees; 0: it was not asked */

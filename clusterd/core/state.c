@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The state's basics: look-up, names of states, trace ring. */
+#include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 
 #include <string.h>
@@ -29,7 +30,7 @@ const struct core_vm *core_vm_find(const struct core_state *st, const char *name
 	uint16_t i = core_lookup_hint(st, key);
 
 	if (!vm_is(st, i, name))
-		for (i = core_lookup_absent(st, key) ? st->vm_count : 0; i < st->vm_count && !vm_is(st, i, name); i++)
+		for (i = core_lookup_absent(st, key) ? st->vm_count : 0; i < st->vm_count && !(core_vm_may_have(st, i, key) && vm_is(st, i, name)); i++)
 			;
 	if (i == st->vm_count)
 		return NULL;

@@ -9,6 +9,7 @@
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/system/pki_gnutls.h"
+#include "clusterd/system/state_pages.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 
@@ -99,6 +100,7 @@ int cd_host_start(struct cd *cd, const struct core_command *genesis, char **ret_
 	cd->host->replica = calloc(1, sizeof(*cd->host->replica));
 	if (!cd->host->replica)
 		return -ENOMEM;
+	cd_state_pages_advise(&cd->host->replica->st);
 	cd_pki_random(&instance, sizeof(instance));
 	replica_init(cd->host->replica, (uint8_t)cd->self->id, boot_id, instance, cd_host_sink, cd);
 	cd->host->replica->wall_ms = (uint64_t)cd_wall_ms();

@@ -17,6 +17,18 @@ static inline bool core_vm_is_idle(const struct core_state *st, uint16_t index)
 	return st->idle[index / 64] >> index % 64 & 1;
 }
 
+static inline uint64_t core_key_bits(uint64_t key)
+{
+	key *= 0x9e3779b97f4a7c15u;
+	return 1ull << (key >> 58) | 1ull << (key >> 52 & 63) | 1ull << (key >> 46 & 63);
+}
+
+/* False: the VM has no name or disk with this key (lookup.h), and its record need not be read. */
+static inline bool core_vm_may_have(const struct core_state *st, uint16_t index, uint64_t key)
+{
+	return !(core_key_bits(key) & ~st->summaries[index].keys) || !core_vm_is_idle(st, index);
+}
+
 static inline void core_vm_wake(struct core_state *st, const struct core_vm *vm)
 {
 	size_t index = (size_t)(vm - st->vms);

@@ -78,11 +78,19 @@ bool core_vm_may_restart(const struct core_state *st, const struct core_vm *vm)
 	return !core_restart_never(vm, CORE_WHY_VM_HUNG) && !core_restart_last(st, vm);
 }
 
-uint64_t core_restart_blocks_ms(const struct core_vm *vm)
+uint64_t core_restart_due_ms(const struct core_vm *vm)
 {
 	if (!vm->run || (vm->state != CORE_VM_WAITING && vm->state != CORE_VM_STARTING))
-		return 0;
-	return (vm->wanted_ms > vm->hold_until_ms ? vm->wanted_ms : vm->hold_until_ms) + (uint64_t)vm->policy.restart_wait_s * 1000;
+		return UINT64_MAX;
+	return vm->wanted_ms > vm->hold_until_ms ? vm->wanted_ms : vm->hold_until_ms;
+}
+
+/* Until when VMs of lower priority wait for this one; 0: they do not. */
+static uint64_t blocks_ms(const struct core_vm *vm)
+{
+	uint64_t due_ms = core_restart_due_ms(vm);
+
+	return due_ms == UINT64_MAX ? 0 : due_ms + (uint64_t)vm->policy.restart_wait_s * 1000;
 }
 
 static void queue_find(const struct core_state *st, struct core_pass *pass, uint8_t own)
@@ -92,7 +100,7 @@ static void queue_find(const struct core_state *st, struct core_pass *pass, uint
 	pass->queues_known |= (uint8_t)(1u << own);
 	CORE_EACH_BUSY_VM(st, i) {
 		const struct core_vm *other = &st->vms[i];
-		uint64_t until = core_restart_blocks_ms(other);
+		uint64_t until = blocks_ms(other);
 
 		if (until <= st->now_ms + pass->queues[own].left_ms || other->policy.priority <= own)
 			continue;

@@ -18,10 +18,13 @@
 
 bool core_vm_named(const struct core_state *st, const char *name)
 {
-	if (core_lookup_absent(st, core_key_of(CORE_KEY_VM, name)))
+	uint64_t key = core_key_of(CORE_KEY_VM, name);
+
+	if (core_lookup_absent(st, key))
 		return false;
 	for (uint16_t i = 0; i < st->vm_count; i++)
-		if (st->vms[i].state != CORE_VM_UNUSED && (core_str_equal(st->vms[i].config.name, name) ||
+		if (core_vm_may_have(st, i, key) &&
+		    st->vms[i].state != CORE_VM_UNUSED && (core_str_equal(st->vms[i].config.name, name) ||
 							   (st->vms[i].op.step == CORE_STEP_RENAME &&
 							    core_str_equal(st->vms[i].op.files.name, name))))
 			return true;
@@ -137,6 +140,7 @@ static uint16_t refuse_disk(struct core_answer *ans, int err, const char *vm, co
 uint16_t core_disk_check(const struct core_state *st, const char *vm, const char *volume, const char *path, struct core_answer *ans)
 {
 	uint16_t index = core_volume_named(st, volume);
+	uint64_t key = core_key_of(CORE_KEY_DISK + index, path);
 
 	if (index == CORE_NONE)
 		return refuse_disk(ans, ENOENT, vm, ": volume ", volume, ": there is no such volume", "");
@@ -149,11 +153,13 @@ uint16_t core_disk_check(const struct core_state *st, const char *vm, const char
 				   ": the path must be relative to the volume, and no component may begin with a dot", "");
 	if (st->level >= CORE_LEVEL_R2 && of_checkpoint(path))
 		return refuse_disk(ans, EINVAL, vm, ": disk ", path, ": the extension .avhdx is reserved for checkpoints", "");
-	if (core_lookup_absent(st, core_key_of(CORE_KEY_DISK + index, path)))
+	if (core_lookup_absent(st, key))
 		return index;
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm *other = &st->vms[i];
 
+		if (!core_vm_may_have(st, i, key))
+			continue;
 		for (uint8_t k = 0; other->state != CORE_VM_UNUSED && k < core_disks_held(other); k++)
 			if (other->config.disks[k].volume == index && core_str_equal(other->config.disks[k].path, path) &&
 			    !CORE_MUTANT(232))
