@@ -9,7 +9,7 @@
  *
  * fuzz-sources: common/cl_types.c common/cl_units.c
  *
- * fuzz-flags: -lxml2 -larchive -lgnutls -ljansson -lz
+ * fuzz-flags: -lxml2 -larchive -lgnutls -ljansson -lz -lnbd
  */
 #include <stdio.h>
 #include <sys/mman.h>
