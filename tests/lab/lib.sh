@@ -40,6 +40,16 @@ skip() {
 	echo "SKIP: $*"
 	exit 77
 }
+# With -e, jq 1.6 succeeds on empty input, which is what a failed command prints. Here that is a failure, as in jq 1.7.
+jq() {
+	local result status
+	[[ $1 = -e* ]] || { command jq "$@"; return; }
+	result=$(command jq "$@")
+	status=$?
+	[ -n "$result" ] || return 4
+	printf '%s\n' "$result"
+	return $status
+}
 # is EXPECTED GOT WHAT
 is() {
 	[ "$1" = "$2" ] || fail "$3: expected '$1', got '$2'"

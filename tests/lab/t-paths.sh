@@ -128,6 +128,7 @@ kill "$follower"
 follower=''
 status | tee "$W/status" | grep "io_errors=0" || fail "the guest had errors: $(cat "$W/status")"
 ctl n1 vm stop w --force || fail "vm stop"
-wait_for 240 "the VM is off" sh -c "$LAB exec n1 -- clusterctl vm list --json | jq -e '.vms[0].state == \"stopped\"' > /dev/null"
+stopped() { ctl n1 vm list --json | jq -e '.vms[0].state == "stopped"' > /dev/null; }
+wait_for 240 "the VM is off" stopped
 lab push n1 "$STAMPCHECK" /root/stampcheck && lab push n1 "$W/acks" /root/acks || fail push
 on n1 /root/stampcheck /clusterstorage/vol1/w.img --acks /root/acks || fail "stamps"
