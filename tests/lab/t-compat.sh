@@ -7,7 +7,11 @@
 . "$LAB_DIR/../compat/counter.sh"
 on n1 grep -q 'AMD EPYC Processor' /proc/cpuinfo || skip "the VMs were saved on the lab's emulated CPU (LAB_ACCEL=tcg)"
 on n1 mkdir -p $D && push n1 "$LAB_DIR/vmm/vmmctl" $D/vmmctl || fail "push"
-ready() { counter_ctl status | jq -e '.state == "ready"' > /dev/null; }
+ready() {
+	counter_ctl status | jq -e '.state == "ready"' > /dev/null && return
+	on n1 pgrep -f '^/usr/libexec/holdfast/vmm' > /dev/null || fail "the vmm exited: $(on n1 sh -c "cat $D/start.log $D/run/*.log")"
+	return 1
+}
 
 for saved in "$LAB_DIR"/../compat/*/saved-vm.xz; do
 	say "release $(basename "$(dirname "$saved")")"
