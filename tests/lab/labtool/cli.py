@@ -143,7 +143,7 @@ def cmd_up(lab, args):
                  "cpus": args.cpus or accel.cpus(how),
                  "san_memory": args.san_memory >> 20, "accel": how, "root": root, "links": {},
                  "layer": layer.image(lab, root) if args.init == "systemd" else None,
-                 "tsc_khz": tsc.measure_khz(), "record": args.record, "keep_root": args.keep_root,
+                 "tsc_khz": args.tsc_khz or tsc.measure_khz(), "record": args.record, "keep_root": args.keep_root,
                  "since": qemu.wall()}
         os.makedirs(lab.share)
         os.makedirs(lab.sock, mode=0o700, exist_ok=True)
@@ -478,6 +478,7 @@ def parser():
     c.add_argument("--init", choices=["busybox", "systemd"], default="busybox", help="process 1 of the "
                    "nodes: systemd is Debian's own, slower; they have no Holdfast files, install its packages")
     c.add_argument("--keep-root", action="store_true", help="all that a node writes survives a power cut, installed packages too")
+    c.add_argument("--tsc-khz", type=int, default=0, help="the TSC frequency that emulated nodes report (default: the host's)")
     c.add_argument("--record", action="store_true", help="the SAN records every write, for `lab judge`")
     c.add_argument("--stage", metavar="DIR", help="Holdfast files to install in the nodes "
                    f"(default {os.path.relpath(STAGE, SOURCE)} if it is there)")
