@@ -326,6 +326,8 @@ void core_migrate_reconcile(struct core_state *st, struct core_vm *vm);
 /* vm/cleanup.c.  Call the first before ending a migration's task, and the second while vm->cleanup_job is set. */
 void core_cleanup_begin(struct core_state *st, struct core_vm *vm);
 void core_cleanup_reconcile(struct core_state *st, struct core_vm *vm);
+/* The VM has migrated, and its old vmm is about to exit. */
+bool core_cleanup_awaited(const struct core_state *st, const struct core_vm *vm);
 void core_migrate_node_over(struct core_state *st, struct core_vm *vm, const struct core_node *n);
 
 /* update.c */

@@ -169,6 +169,8 @@ static void failback_step(struct core_state *st, struct core_node *n)
 	CORE_EACH_BUSY_VM(st, i) {
 		const struct core_vm *vm = &st->vms[i];
 
+		if (vm->node == n->id && core_cleanup_awaited(st, vm))
+			return;
 		if (vm->state == CORE_VM_UNUSED || vm->home != n->id || !vm->run || vm->power.suspend.step == CORE_SUSPEND_PAUSED ||
 		    vm->state == CORE_VM_FAILED)
 			continue;

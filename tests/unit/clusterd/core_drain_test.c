@@ -71,6 +71,28 @@ static void ladder_to_quick_and_home(void)
 	CU_ASSERT_FALSE(st.nodes[source].failback);
 }
 
+static void failback_covers_cleanup(void)
+{
+	struct core_command *cmd;
+	uint8_t home;
+
+	flow_cluster();
+	home = drain_start();
+	flow_settle(0);
+	cmd = flow_cmd(CORE_CMD_NODE_RESUME, st.nodes[home].name);
+	cmd->failback = true;
+	flow_apply(cmd);
+	flow_answer(CORE_FX_VM_INCOMING, 0, CL_DONE, 0);
+	flow_answer(CORE_FX_VM_AWAIT, 0, CL_DONE, 0);
+	flow_answer(CORE_FX_VM_RESUME, 0, CL_DONE, 0);
+	CU_ASSERT_EQUAL(flow_web()->node, home);
+	CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_RUNNING);
+	CU_ASSERT_NOT_EQUAL(st.nodes[home].job, 0);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(st.nodes[home].job, 0);
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_UPDATE, "web")), 0);
+}
+
 static void ladder_to_shutdown(void)
 {
 	struct core_vm_policy p = { .drain = CORE_RUNG_SHUTDOWN, .max_pause_ms = 10000 };
@@ -440,6 +462,7 @@ static void home_at_night(void)
 
 UNIT_MAIN("core drain", { "ladder to quick, and home", ladder_to_quick_and_home },
 	  { "ladder to shutdown", ladder_to_shutdown }, { "stuck and freed", stuck_and_freed },
+	  { "a failback ends when the old vmm has exited", failback_covers_cleanup },
 	  { "stuck and lost", stuck_and_lost },
 	  { "a rung gets another chance", rung_is_kept }, { "caps and order", caps_and_order },
 	  { "goes on after everything", goes_on_after_everything }, { "no target", no_target },
