@@ -17,10 +17,12 @@ ctl n1 vm start f || fail "vm start"
 DEVICE=$(lab status --json | jq -r '.luns[0].device')
 
 boot() { guest_says $GUEST stamp | cut -d' ' -f4; }
-whole() {
-	ctl n1 status --json 2> /dev/null | jq -e 'all(.nodes[]; .state == "up") and .vms[0].state == "running" and
-		.volumes[0].state == "active" and (.volumes[0].attached | length) == 3' > /dev/null && guest_writes $GUEST
+whole_at() {
+	ctl "$1" status --json 2> /dev/null | jq -e 'all(.nodes[]; .state == "up") and .vms[0].state == "running" and
+		.volumes[0].state == "active" and (.volumes[0].attached | length) == 3' > /dev/null
 }
+# A node that was cut off still shows the state of before.
+whole() { whole_at n1 && whole_at n2 && whole_at n3 && guest_writes $GUEST; }
 recovered() {  # then $at runs the VM, and $other does not
 	wait_for 400 "the cluster is whole and the VM writes" whole
 	at=$(vm_place f n1) booted=$(boot) other=n1
