@@ -35,7 +35,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/volumes/csvd.c %D%/volumes/csvd.h %D%/volumes/csvd_watch.c %D%/volumes/csvd_whose.c %D%/volumes/grants.c \
 	%D%/volumes/grants.h %D%/volumes/grants_push.c %D%/volumes/luns_scsi3pr.c %D%/volumes/luns_scsi3pr.h \
 	%D%/volumes/leases.h %D%/volumes/leases_sanlock.c %D%/volumes/heartbeat.c %D%/volumes/heartbeat.h %D%/volumes/mark.c %D%/volumes/mark.h %D%/volumes/multipath_keep.c \
-	%D%/volumes/node_clear.c %D%/volumes/path_scsi3pr.c %D%/volumes/path_scsi3pr.h %D%/volumes/volumes_int.h \
+	%D%/volumes/node_clear.c %D%/volumes/path_scsi3pr.c %D%/volumes/path_scsi3pr.h %D%/volumes/lanes.h %D%/volumes/lanes_scsi3pr.c %D%/volumes/volumes_int.h \
 	%D%/system/path_setup.c %D%/system/path_setup.h %D%/system/multipath_release.c %D%/system/multipath_release.h \
 	%D%/effects/effect_admit.c %D%/effects/effect_admit.h %D%/validate/array_facts.c %D%/validate/array_facts.h %D%/validate/judge_arrays.c \
 	%D%/validate/scratch_failover.c %D%/validate/scratch_failover.h \
@@ -53,7 +53,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/balance/usages.c %D%/balance/usages.h \
 	%D%/notices/deliver.c %D%/notices/message.c %D%/notices/notices.c %D%/notices/notices.h %D%/notices/urgency.c \
 	%D%/effects/effect_watch.c %D%/effects/effect_watch.h \
-	%D%/effects/effect.h %D%/effects/effect_adopt.c %D%/effects/effect_adopt.h %D%/effects/feeder.h %D%/effects/feeder.c %D%/effects/effect_fence.c %D%/effects/effect_copy.c %D%/effects/effect_mirror.c %D%/effects/effect_layer.c %D%/effects/effect_layer_vmm.c %D%/effects/effect_start.c %D%/effects/effect_memory.c %D%/effects/effect_memory_files.c %D%/effects/effect_grow.c %D%/effects/effect_keys.c %D%/effects/effect_nets.c \
+	%D%/effects/effect.h %D%/effects/effect_adopt.c %D%/effects/effect_adopt.h %D%/effects/feeder.h %D%/effects/feeder.c %D%/effects/effect_fence.c %D%/effects/effect_redirect.c %D%/effects/effect_copy.c %D%/effects/effect_mirror.c %D%/effects/effect_layer.c %D%/effects/effect_layer_vmm.c %D%/effects/effect_start.c %D%/effects/effect_memory.c %D%/effects/effect_memory_files.c %D%/effects/effect_grow.c %D%/effects/effect_keys.c %D%/effects/effect_nets.c \
 	%D%/effects/effect_format.c %D%/effects/thin.h %D%/effects/effect_grow_image.c %D%/effects/new_file.c %D%/effects/new_file.h \
 	%D%/effects/effect_lun.c %D%/effects/effect_migrate.c %D%/effects/effect_node.c %D%/effects/effect_paths.c %D%/effects/effect_paths.h \
 	%D%/effects/effect_power.c %D%/effects/effect_result.c %D%/effects/effect_save.c %D%/effects/effect_service.c %D%/effects/effect_update.c %D%/effects/effect_vm.c %D%/effects/effect_vm_config.c \

@@ -26,7 +26,7 @@ libcsvd_a_SOURCES = \
 	%D%/csvd.h %D%/fairlock.h $(csv_lock_sources) \
 	%D%/vol.c %D%/vol.h %D%/vol_ops.c %D%/vol_ops.h %D%/rpc/buf.c %D%/rpc/buf.h %D%/rpc/rpc.c %D%/rpc/rpc.h \
 	%D%/control.c %D%/control.h %D%/attach.c %D%/attach.h %D%/role.c %D%/role.h %D%/rpc/server.c %D%/rpc/server.h \
-	%D%/lock_report.c %D%/lock_report.h %D%/space.c %D%/space.h %D%/grow.c %D%/grow.h %D%/multipath.c %D%/multipath.h %D%/file_work.c %D%/file_work.h %D%/fileops.c %D%/fileops.h \
+	%D%/lock_report.c %D%/lock_report.h %D%/space.c %D%/space.h %D%/grow.c %D%/grow.h %D%/multipath.c %D%/multipath.h %D%/lanes.c %D%/lanes.h %D%/redirect.c %D%/redirect.h %D%/file_work.c %D%/file_work.h %D%/fileops.c %D%/fileops.h \
 	%D%/client/client.c %D%/client/client.h %D%/client/inode.c %D%/client/inode.h \
 	%D%/client/front_fuse.c %D%/client/front_fuse.h %D%/client/mount_fuse.c %D%/client/front.h \
 	%D%/client/request_fuse.h %D%/client/locks_fuse.c %D%/client/xattr_fuse.c %D%/client/range_fuse.c \
@@ -35,7 +35,7 @@ libcsvd_a_SOURCES = \
 	%D%/owner/owner.c %D%/owner/ownerrecall.c %D%/owner/ownerops.c %D%/owner/ownernames.c \
 	%D%/owner/ownerdata.c %D%/owner/ownerlayout.c %D%/owner/ownergrants.c %D%/owner/owner.h %D%/owner/owner_priv.h \
 	%D%/owner/fs.c %D%/owner/fsdata.c %D%/owner/fsgrow_xfs.c %D%/owner/fs.h %D%/owner/fs_priv.h \
-	%D%/disk/disk_dm.c %D%/disk/diskevent_dm.c %D%/disk/diskadopt_dm.c %D%/disk/diskgrow_dm.c %D%/disk/diskextend.c %D%/disk/disk.h %D%/disk/disk_priv.h \
+	%D%/disk/disk_dm.c %D%/disk/diskevent_dm.c %D%/disk/diskadopt_dm.c %D%/disk/diskgrow_dm.c %D%/disk/diskextend.c %D%/disk/diskswitch_dm.c %D%/disk/disk.h %D%/disk/disk_priv.h \
 	%D%/disk/diskjournal.c %D%/disk/diskjournal.h %D%/disk/diskseal.c %D%/disk/diskseal.h \
 	%D%/disk/disksock.c %D%/disk/disksock.h
 libcsvd_a_CFLAGS = $(AM_CFLAGS) $(FUSE_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)

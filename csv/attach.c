@@ -95,6 +95,8 @@ static struct csv_vol *vol_new(struct csvd *d, const struct csv_attach *a)
 	snprintf(v->device, sizeof(v->device), "%s", a->device);
 	snprintf(v->path, sizeof(v->path), "%s/%s", d->storage_dir, a->volume);
 	pthread_mutex_init(&v->admin, NULL);
+	pthread_mutex_init(&v->access, NULL);
+	pthread_mutex_init(&v->switching, NULL);
 	pthread_rwlock_init(&v->owner_lock, NULL);
 	pthread_mutex_init(&v->map_lock, NULL);
 	pthread_mutex_init(&v->lock, NULL);
@@ -201,7 +203,7 @@ int csvd_attach(struct csvd *d, const struct csv_attach *a, char *error)
 	v->backing = (struct csv_map_backing){v->via, 0, a->raw_bytes};
 	rc = v->state.raw ? 0 : backing_find(v, error);
 	if (!rc)
-		rc = csv_paths_open(v, a->paths, error);
+		rc = csv_paths_open(v, a->paths, a->lanes, error);
 	if (!rc)
 		rc = data_open(v, error);
 	if (!rc && !v->state.raw)

@@ -10,6 +10,7 @@ struct csv_attach {
 	const char *device; /* a path to the LUN */
 	uint64_t prkey;
 	bool paths; /* the LUN has others */
+	unsigned lanes; /* paths to use at once */
 	uint64_t raw_bytes; /* not 0: a pass-through LUN of that size, which gets its device and nothing else */
 };
 

@@ -16,9 +16,11 @@
 #include "csv/file_work.h"
 #include "csv/fileops.h"
 #include "csv/grow.h"
+#include "csv/lanes.h"
 #include "csv/lock_report.h"
 #include "csv/multipath.h"
 #include "csv/owner/owner.h"
+#include "csv/redirect.h"
 #include "csv/role.h"
 #include "csv/rpc/server.h"
 #include "csv/space.h"
@@ -171,6 +173,7 @@ static int do_attach(struct request *r)
 			       .uuid = text_of(r, "uuid"),
 			       .device = text_of(r, "device"),
 			       .paths = flag_of(r, "paths"),
+			       .lanes = json_object_get(r->msg, "lanes") ? (unsigned)number_of(r, "lanes") : 1,
 			       .raw_bytes = json_object_get(r->msg, "raw") ? number_of(r, "raw") : 0};
 	const char *key = text_of(r, "prkey");
 	bool known;
@@ -370,7 +373,9 @@ static int do_path(struct request *r)
 
 	if (!v || r->error[0])
 		return v ? -EINVAL : -ENOENT;
-	return device ? csv_paths_use(v, device, r->error) : csv_paths_hold(v, r->error);
+	if (json_object_get(r->msg, "spread"))
+		return csv_lanes_spread(v, json_object_get(r->msg, "spread"), r->error);
+	return device ? csv_paths_use(v, device, json_string_value(json_object_get(r->msg, "fenced")), r->error) : csv_paths_hold(v, r->error);
 }
 
 static int do_grow(struct request *r)
@@ -386,17 +391,31 @@ static int do_grow(struct request *r)
 static int do_redirect(struct request *r)
 {
 	struct csv_vol *v = vol_of(r);
-	bool on = flag_of(r, "on");
 
-	if (!v)
-		return -ENOENT;
-	pthread_mutex_lock(&v->admin);
-	csv_vol_input(v, CSV_IN_REDIRECT, on, 0, NULL);
-	csvd_disks_redirect(v, on);
-	if (on)
-		csv_inodes_layouts_drop(v, false);
-	pthread_mutex_unlock(&v->admin);
-	return 0;
+	if (v)
+		csvd_redirect(v, flag_of(r, "on"));
+	return v ? 0 : -ENOENT;
+}
+
+static int do_access(struct request *r)
+{
+	struct csv_vol *v = vol_of(r);
+	uint64_t order = number_of(r, "order");
+	const char *device = json_string_value(json_object_get(r->msg, "device"));
+
+	if (!v || r->error[0])
+		return v ? -EINVAL : -ENODEV;
+	return csvd_access(v, order, device ? CSV_ACCESS_RESTORE : flag_of(r, "fenced") ? CSV_ACCESS_CUT : CSV_ACCESS_HOLD, device, r->error);
+}
+
+static int do_mode(struct request *r)
+{
+	struct csv_vol *v = vol_of(r);
+	uint64_t order = number_of(r, "order");
+
+	if (!v || r->error[0])
+		return v ? -EINVAL : -ENODEV;
+	return csvd_mode(v, order, (struct csv_mode){flag_of(r, "redirected"), flag_of(r, "maintenance"), flag_of(r, "unclaimed")}, r->error);
 }
 
 struct progress {
@@ -601,7 +620,7 @@ static const struct {
 	{"configure", do_configure},	 {"attach", do_attach},	    {"own", do_own},
 	{"owner", do_owner},		 {"release", do_release},   {"detach", do_detach},
 	{"vms", do_vms},		 {"keys", do_keys},	    {"file-poll", do_file_poll}, {"locks", do_locks},
-	{"member-gone", do_member_gone}, {"down", do_down},	    {"redirect", do_redirect},
+	{"member-gone", do_member_gone}, {"down", do_down},	    {"redirect", do_redirect}, {"access", do_access}, {"mode", do_mode},
 	{"file-create", do_file_create}, {"file-delete", do_file_delete}, {"file-disown", do_file_disown},
 	{"file-grow", do_file_grow}, {"file-whose", do_file_whose}, {"disk-allow", do_disk_allow}, {"disk-forbid", do_disk_forbid}, {"path", do_path}, {"grow", do_grow}, {"status", do_status},
 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * How this node reaches a volume's LUN, by one path or several.  All I/O goes through one map
- * (csv/lun/map.h) with one path in it.  When that path does not answer, the kernel holds back what
+ * How this node reaches a volume's LUN, by one path or several.  All I/O goes through lanes
+ * (lanes.h) with one path each.  When a path does not answer, the kernel holds back what
  * failed.  clusterd decides which path comes next, and when: it has the proof that no command sent
  * by the old path can still be carried out.
  *
@@ -11,14 +11,11 @@
  */
 #include "csv/multipath.h"
 
-#include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
-#include "csv/lun/lun.h"
-#include "csv/rpc/buf.h"
+#include "csv/lanes.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -30,7 +27,7 @@
 
 static void map_name(const struct csv_vol *v, char *ret_name)
 {
-	snprintf(ret_name, CSV_MAP_NAME_MAX, "hf-%s-lun", v->name);
+	(void)csv_pathmap_name(v->name, 0, ret_name);
 }
 
 /*
@@ -58,44 +55,51 @@ static void stale_map_remove(const struct csv_vol *v, const char *data, const ch
 	struct csv_pathmap map;
 	struct stat st;
 
-	if (csv_pathmap_look(v->name, &map) || !map.single || stat(v->device, &st) < 0 || st.st_rdev == map.path)
+	if (csv_pathmap_look(v->name, 0, &map) || !map.single || stat(v->device, &st) < 0 || st.st_rdev == map.path)
 		return;
 	(void)csv_map_remove(data, false);
 	(void)csv_map_remove(lun, false);
 }
 
 /* An earlier csvd may have made the data device without a map: then it stays as it is. */
-static int map_make(struct csv_vol *v, bool several)
+static int map_make(struct csv_vol *v, bool several, unsigned lanes)
 {
 	char data[CSV_MAP_NAME_MAX], lun[CSV_MAP_NAME_MAX];
+	struct csv_pathmap map;
 	int rc;
 
 	snprintf(data, sizeof(data), "hf-%s-data", v->name);
 	map_name(v, lun);
 	stale_map_remove(v, data, lun);
 	rc = left_over(data);
+	if (!rc && csv_pathmap_look(v->name, 0, &map) == -ENXIO)
+		csv_lanes_remove(v, false);
 	if (!rc)
 		rc = left_over(lun);
 	if (rc)
 		return rc > 0 ? 0 : rc;
-	rc = several ? csv_pathmap_create(v->name, v->device) : csv_pathmap_create_single(v->name, v->device);
+	rc = several ? csv_pathmap_create(v->name, 0, v->device) : csv_pathmap_create_single(v->name, v->device);
 	if (rc)
 		cl_warning("volume %s: no multipath map over %s, so there is no path failover and a storage "
 			   "outage shuts the file system down: %s",
 			   v->name, v->device, strerror(-rc));
+	else if (several && lanes > 1)
+		csv_lanes_create(v, lanes < CSV_LANES_MAX ? lanes : CSV_LANES_MAX);
 	return 0;
 }
 
-int csv_paths_open(struct csv_vol *v, bool several, char *error)
+int csv_paths_open(struct csv_vol *v, bool several, unsigned lanes, char *error)
 {
 	struct csv_pathmap map;
-	int rc = map_make(v, several);
+	int rc = map_make(v, several, lanes);
 
 	snprintf(v->via, sizeof(v->via), "%s", v->device);
 	if (!rc)
-		rc = csv_pathmap_look(v->name, &map);
+		rc = csv_pathmap_look(v->name, 0, &map);
 	if (rc == -ENXIO)
 		return 0;
+	if (!rc)
+		rc = csv_lanes_open(v);
 	if (rc) {
 		snprintf(error, CSVD_TEXT, "device-mapper device hf-%s-lun over %s: %s", v->name, v->device,
 			 strerror(-rc));
@@ -145,8 +149,10 @@ static bool hold_begun(struct csv_vol *v)
 static void *hold_main(void *arg)
 {
 	struct csv_vol *v = arg;
-	int rc = csv_pathmap_hold(v->name);
+	int rc = 0;
 
+	for (unsigned lane = 0; lane < v->lanes && !rc; lane++)
+		rc = csv_pathmap_hold(v->name, lane);
 	if (rc)
 		cl_warning("volume %s: cannot suspend I/O: %s", v->name, strerror(-rc));
 	thread_end(v, true);
@@ -155,19 +161,19 @@ static void *hold_main(void *arg)
 
 int csv_paths_hold(struct csv_vol *v, char *error)
 {
-	struct csv_pathmap map;
+	struct csv_lanes lanes;
 	int rc;
 
 	pthread_mutex_lock(&v->map_lock);
-	rc = csv_pathmap_look(v->name, &map);
-	if (!rc && !map.held)
+	rc = csv_lanes_look(v, &lanes);
+	if (!rc && !lanes.all_held)
 		thread_begin(v, true, hold_main);
-	for (unsigned ms = 0; !rc && !map.held && ms < HOLD_MS; ms += HOLD_POLL_MS) {
+	for (unsigned ms = 0; !rc && !lanes.all_held && ms < HOLD_MS; ms += HOLD_POLL_MS) {
 		usleep(HOLD_POLL_MS * 1000);
-		rc = csv_pathmap_look(v->name, &map);
+		rc = csv_lanes_look(v, &lanes);
 	}
 	pthread_mutex_unlock(&v->map_lock);
-	if (!rc && !map.held)
+	if (!rc && !lanes.all_held)
 		rc = -EAGAIN;
 	if (rc)
 		snprintf(error, CSVD_TEXT, "volume %s: %s", v->name,
@@ -177,40 +183,65 @@ int csv_paths_hold(struct csv_vol *v, char *error)
 	return rc;
 }
 
-int csv_paths_use(struct csv_vol *v, const char *device, char *error)
+/* Under map_lock.  A hold that has begun must end first, or it would take effect afterwards. */
+static int hold_end_wait(struct csv_vol *v, struct csv_lanes *ret_lanes)
 {
-	struct csv_pathmap before;
-	bool begun, same;
+	for (unsigned ms = 0; hold_begun(v); ms += HOLD_POLL_MS) {
+		if (ms >= HOLD_MS)
+			return -EBUSY;
+		usleep(HOLD_POLL_MS * 1000);
+	}
+	return csv_lanes_look(v, ret_lanes);
+}
+
+int csv_paths_use(struct csv_vol *v, const char *device, const char *fenced, char *error)
+{
+	struct csv_lanes before;
 	int rc;
 
 	pthread_mutex_lock(&v->map_lock);
-	/* A hold that has begun must end first, or it would take effect after this. */
-	for (unsigned ms = 0;; ms += HOLD_POLL_MS) {
-		begun = hold_begun(v); /* asked first: if it has ended, the look sees its result */
-		rc = csv_pathmap_look(v->name, &before);
-		if (rc || before.held || !begun || ms >= HOLD_MS)
-			break;
-		usleep(HOLD_POLL_MS * 1000);
+	rc = hold_end_wait(v, &before);
+	/* An older clusterd does not name the path that it has fenced. */
+	if (!rc && !fenced && v->lanes == 1 && strcmp(before.lane[0].path_name, device))
+		fenced = before.lane[0].path_name;
+	if (!rc && fenced && !before.all_held)
+		rc = -EBUSY;
+	for (unsigned i = 0; i < v->lanes && !rc; i++) {
+		if (before.lane[i].held && (fenced || !strcmp(before.lane[i].path_name, device)))
+			rc = csv_pathmap_use(v->name, i, device);
+		else
+			rc = csv_pathmap_resume(v->name, i);
 	}
-	same = !rc && !before.held && !begun && !strcmp(before.path_name, device);
-	if (!rc && !same)
-		rc = csv_pathmap_use(v->name, device);
 	pthread_mutex_unlock(&v->map_lock);
-	if (same)
-		return 0;
 	if (rc) {
 		snprintf(error, CSVD_TEXT, "volume %s: path %.64s: %s", v->name, device,
 			 rc == -EBUSY ? "I/O is not suspended" : strerror(-rc));
 		return rc;
 	}
-	if (strcmp(before.path_name, device)) {
+	if (fenced) {
 		pthread_mutex_lock(&v->lock);
-		memcpy(v->path_before, before.path_name, sizeof(v->path_before));
+		snprintf(v->path_before, sizeof(v->path_before), "%s", fenced);
 		v->path_ms = cl_now_ms();
 		pthread_mutex_unlock(&v->lock);
 	}
-	cl_notice("volume %s: continues on path %s", v->name, device);
+	if (before.held)
+		cl_notice("volume %s: continues on path %s", v->name, device);
 	return 0;
+}
+
+int csv_paths_revive(struct csv_vol *v, const char *device)
+{
+	struct csv_lanes lanes;
+	int rc;
+
+	if (!csv_path_has_volume(v, device))
+		return -ENODEV;
+	pthread_mutex_lock(&v->map_lock);
+	rc = hold_end_wait(v, &lanes) == -EBUSY ? -EBUSY : 0;
+	for (unsigned lane = 0; lane < v->lanes && !rc; lane++)
+		rc = csv_pathmap_revive(v->name, lane, device);
+	pthread_mutex_unlock(&v->map_lock);
+	return rc;
 }
 
 int csv_paths_resize(struct csv_vol *v, char *error)
@@ -220,8 +251,13 @@ int csv_paths_resize(struct csv_vol *v, char *error)
 	if (!v->paths)
 		return 0;
 	pthread_mutex_lock(&v->map_lock);
-	rc = hold_begun(v) ? -EAGAIN : csv_pathmap_resize(v->name);
+	rc = hold_begun(v) ? -EAGAIN : 0;
+	for (unsigned lane = 0; lane < v->lanes && !rc; lane++)
+		rc = csv_pathmap_resize(v->name, lane);
 	pthread_mutex_unlock(&v->map_lock);
+	/* Without the lock: this waits for requests that may need a path failover. */
+	if (!rc && v->spread[0])
+		rc = csv_spreadmap_load(v->name, v->lanes);
 	if (rc)
 		snprintf(error, CSVD_TEXT, "volume %s: cannot resize the multipath map: %s", v->name,
 			 rc == -EAGAIN ? "the active path does not respond" : strerror(-rc));
@@ -231,82 +267,82 @@ int csv_paths_resize(struct csv_vol *v, char *error)
 int csv_paths_down(struct csv_vol *v)
 {
 	char name[CSV_MAP_NAME_MAX];
-	int rc;
+	int failure = 0;
 
-	if (!v->paths)
-		return 0;
-	map_name(v, name);
-	rc = csv_map_down(name);
-	return rc == -ENXIO ? 0 : rc;
+	if (v->spread[0])
+		(void)csv_spreadmap_close(v->name, v->lanes);
+	for (unsigned lane = 0; lane < v->lanes; lane++) {
+		int rc = csv_pathmap_name(v->name, lane, name);
+
+		rc = rc ? rc : csv_map_down(name);
+		failure = rc && rc != -ENXIO ? rc : failure;
+	}
+	return failure;
 }
 
 void csv_paths_remove(struct csv_vol *v, bool force)
 {
 	char name[CSV_MAP_NAME_MAX];
 
+	csv_lanes_remove(v, force);
 	map_name(v, name);
 	/* sanlock's device may still be on top; the map must not keep the LUN open after that. */
 	if (csv_map_remove(name, force) == -EBUSY)
-		(void)csv_pathmap_remove_deferred(v->name);
-}
-
-/* After an outage an array may present another LUN under the same number: held writes must not go there. */
-static bool path_has_volume(const struct csv_vol *v, int fd)
-{
-	uint8_t *block = csv_thread_buf(CSV_BUF_DATA);
-	struct csv_super super;
-
-	if (v->state.raw)
-		return pread(fd, block, CSV_LUN_BLOCK, 0) == CSV_LUN_BLOCK;
-	return pread(fd, block, CSV_LUN_BLOCK, CSV_LUN_META_OFF + CSV_LUN_BLOCK_SUPER * CSV_LUN_BLOCK) == CSV_LUN_BLOCK &&
-	       csv_super_decode(block, &super) == 0 && memcmp(super.volume_uuid, v->uuid, CL_UUID_BYTES) == 0;
+		(void)csv_pathmap_remove_deferred(v->name, 0);
 }
 
 static void *retry_main(void *arg)
 {
 	struct csv_vol *v = arg;
 	struct csv_pathmap map;
-	int rc = csv_pathmap_look(v->name, &map);
 
-	if (!rc) {
-		CL_CLEANUP_CLOSE int fd = open(map.path_name, O_RDONLY | O_DIRECT | O_CLOEXEC);
-
-		if (fd >= 0 && path_has_volume(v, fd) && !csv_pathmap_retry(v->name))
+	for (unsigned lane = 0; lane < v->lanes; lane++)
+		if (!csv_pathmap_look(v->name, lane, &map) && map.failed && csv_path_has_volume(v, map.path_name) &&
+		    !csv_pathmap_retry(v->name, lane))
 			cl_notice("volume %s: path %s responds again", v->name, map.path_name);
-	}
 	thread_end(v, false);
 	return NULL;
 }
 
 bool csv_paths_tick(struct csv_vol *v)
 {
-	struct csv_pathmap map;
+	struct csv_lanes lanes;
 
-	if (!v->paths || csv_pathmap_look(v->name, &map))
+	if (csv_lanes_look(v, &lanes))
 		return false;
-	if (map.failed && !map.held)
+	if (lanes.failed && !lanes.held)
 		thread_begin(v, false, retry_main);
-	return !map.failed && !map.held;
+	return !lanes.failed && !lanes.held;
 }
 
 void csv_paths_status(struct csv_vol *v, json_t *status)
 {
 	bool begun = hold_begun(v);
-	struct csv_pathmap map;
-	json_t *j;
+	struct csv_lanes lanes;
+	json_t *j, *in_use;
 
+	json_object_set_new(status, "can_redirect", json_boolean(v->paths && !v->state.raw));
 	json_object_set_new(status, "paths", json_null());
 	json_object_set_new(status, "path_map", json_null());
-	if (!v->paths || csv_pathmap_look(v->name, &map))
+	if (csv_lanes_look(v, &lanes))
 		return;
+	in_use = json_array();
+	for (unsigned i = 0; i < v->lanes; i++) {
+		unsigned first = 0;
+
+		while (lanes.lane[first].path != lanes.lane[i].path)
+			first++;
+		if (first == i)
+			json_array_append_new(in_use, json_string(lanes.lane[i].path_name));
+	}
 	pthread_mutex_lock(&v->lock);
-	j = json_pack("{s:s,s:b,s:b,s:s,s:I}", "device", map.path_name, "failed", map.failed, "held",
-		      map.held || begun, "before", v->path_before, "since_ms",
+	j = json_pack("{s:s,s:o,s:b,s:b,s:s,s:I}", "device", lanes.lane[0].path_name, "in_use", in_use, "failed", lanes.failed, "held",
+		      lanes.held || begun, "before", v->path_before, "since_ms",
 		      v->path_before[0] ? (json_int_t)(cl_now_ms() - v->path_ms) : 0);
 	pthread_mutex_unlock(&v->lock);
 	json_object_set_new(status, "path_map", j);
-	if (map.single)
-		json_object_set_new(status, "device", json_string(map.path_name));
+	if (lanes.lane[0].single)
+		json_object_set_new(status, "device", json_string(lanes.lane[0].path_name));
 	else
 		json_object_set(status, "paths", j);
 }

@@ -11,6 +11,7 @@
 #include "csv/disk/disk.h"
 #include "csv/multipath.h"
 #include "csv/owner/owner.h"
+#include "csv/redirect.h"
 #include "csv/rpc/buf.h"
 
 #include <errno.h>
@@ -24,9 +25,9 @@ static void owner_changed(void *arg, const char *trouble)
 {
 	struct csv_vol *v = arg;
 
-	if (trouble)
+	if (trouble && !v->state.cut)
 		csvd_down(v, trouble);
-	else
+	else if (!trouble)
 		cl_notice("volume %s: grace period ended", v->name);
 }
 
@@ -191,15 +192,27 @@ int csvd_release(struct csv_vol *v, uint64_t term, char *error)
 	return rc;
 }
 
-static void *down_main(void *arg)
+void csvd_owner_abandon(struct csv_vol *v)
 {
-	struct csv_vol *v = arg;
+	pthread_rwlock_rdlock(&v->owner_lock);
+	if (v->owner)
+		csv_owner_abandon(v->owner);
+	pthread_rwlock_unlock(&v->owner_lock);
+}
+
+void csvd_owner_drop(struct csv_vol *v)
+{
 	char error[CSVD_TEXT] = "";
 
 	pthread_mutex_lock(&v->admin);
 	if (v->owner)
 		(void)owner_end(v, error);
 	pthread_mutex_unlock(&v->admin);
+}
+
+static void *down_main(void *arg)
+{
+	csvd_owner_drop(arg);
 	return NULL;
 }
 
@@ -253,10 +266,7 @@ void csvd_down(struct csv_vol *v, const char *reason)
 	csvd_disks_down(v);
 	data_down(v);
 	csv_vol_input(v, CSV_IN_DOWN, 0, 0, reason);
-	pthread_rwlock_rdlock(&v->owner_lock);
-	if (v->owner)
-		csv_owner_abandon(v->owner);
-	pthread_rwlock_unlock(&v->owner_lock);
+	csvd_owner_abandon(v);
 	if (!pthread_create(&t, NULL, down_main, v))
 		pthread_detach(t);
 }
@@ -308,6 +318,7 @@ void csvd_tick(struct csvd *d)
 		if (cut)
 			data_down(v);
 		path = csv_paths_tick(v);
+		csvd_redirect_tick(v);
 		if (!v->state.path_lost || v->state.down)
 			continue;
 		/*

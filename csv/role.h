@@ -15,5 +15,8 @@ void csvd_down(struct csv_vol *v, const char *reason);
 void csvd_down_start(struct csv_vol *v, const char *reason);
 /* Once in a while: tries again what failed, and sees whether a lost path is back. */
 void csvd_tick(struct csvd *d);
+/* The LUN is lost to this node: the owner role, if any, stops serving, and is then unmounted. */
+void csvd_owner_abandon(struct csv_vol *v);
+void csvd_owner_drop(struct csv_vol *v);
 
 #endif

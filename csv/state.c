@@ -44,7 +44,7 @@ static enum csv_state work_out(const struct csv_volume_state *s, const char **re
 		return CSV_STATE_DRAINING;
 	}
 	if (!s->owner) {
-		*ret_reason = "no owner is known";
+		*ret_reason = s->maintenance ? "the volume is in maintenance" : "no owner is known";
 		return CSV_STATE_PAUSED;
 	}
 	if (!s->connected) {
@@ -54,6 +54,10 @@ static enum csv_state work_out(const struct csv_volume_state *s, const char **re
 	if (!s->reclaimed) {
 		*ret_reason = "reclaiming open files from the owner";
 		return CSV_STATE_RECLAIM;
+	}
+	if (s->cut) {
+		*ret_reason = "this node has no path to the LUN";
+		return CSV_STATE_BLOCK_REDIRECTED;
 	}
 	if (s->redirect) {
 		*ret_reason = "redirected I/O was requested";
@@ -115,8 +119,14 @@ bool csv_state_input(struct csv_volume_state *s, enum csv_input input, uint64_t 
 		s->redirect = n != 0;
 		break;
 	case CSV_IN_PATH:
-		s->path_lost = n == 0;
+		s->path_lost = n == 0 || s->cut;
 		text_set(s->lost, text ? text : "");
+		break;
+	case CSV_IN_CUT:
+		s->cut = s->path_lost = n != 0;
+		break;
+	case CSV_IN_MAINTENANCE:
+		s->maintenance = n != 0;
 		break;
 	case CSV_IN_DOWN:
 		if (s->down)

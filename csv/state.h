@@ -47,6 +47,8 @@ enum csv_input {
 	CSV_IN_RELEASE,	      /* n = 1 draining starts, 0 it is over */
 	CSV_IN_REDIRECT,      /* n = 1 on, 0 off */
 	CSV_IN_PATH,	      /* n = 1 the LUN can be reached, 0 not; text: what was seen */
+	CSV_IN_CUT,	      /* n = 1 this node is fenced on the LUN and continues through the owner, 0 no longer */
+	CSV_IN_MAINTENANCE,   /* n = 1 on, 0 off */
 	CSV_IN_DOWN,	      /* text: reason */
 };
 
@@ -63,6 +65,8 @@ struct csv_volume_state {
 	bool releasing;
 	bool redirect;
 	bool path_lost;
+	bool cut;
+	bool maintenance;
 	bool down;
 	char lost[CSV_REASON_MAX]; /* why the connection, the path or the volume went */
 };

@@ -6,7 +6,8 @@
  * Locks, in the order in which a thread may take them:
  *
  *   csvd->configuring  held during a whole configure or keys
- *   vol->admin         one own, release, redirect or detach at a time; down does not wait
+ *   vol->access        one order of redirect.c at a time; or vol->switching, one switch of the disks
+ *   vol->admin         one own, release or detach at a time; down does not wait
  *   inode->open_lock   one OPEN or CLOSE of a file at a time; or inode->locking, one lock request
  *   vol->owner_lock    write: the owner role begins or ends; read: a call of csv_owner_*()
  *   inode->io          write: the file's layout changes; read: direct I/O is in flight
@@ -15,7 +16,7 @@
  *   csvd->lock         the configuration and the list of volumes
  *   vol->lock          everything else of a volume, its inodes and its disks
  *
- * Who waits for an owner's answer may hold the first four, owner_lock for reading only.  It must
+ * Who waits for an owner's answer may hold the first five, owner_lock for reading only.  It must
  * hold none of the last five: a recall takes them, and the owner may be waiting for that recall.
  */
 #ifndef CSV_VOL_H
@@ -94,6 +95,8 @@ struct csv_vol {
 	char device[128]; /* the path to the LUN that clusterd named */
 	char via[128];	  /* how csvd reaches the LUN: device, or the map over its paths */
 	bool paths;	  /* via is a map (multipath.c) */
+	unsigned lanes;	  /* via and the other maps like it (lanes.h) */
+	char spread[32];  /* the device over all lanes, or "" */
 	char path[CSVD_PATH + CL_NAME_MAX]; /* of the FUSE mount */
 	char data_name[CSV_MAP_NAME_MAX];
 	struct csv_map_backing backing;
@@ -140,6 +143,11 @@ struct csv_vol {
 	bool retrying;	      /* a thread asks the path whether it answers again */
 	char path_before[64]; /* given up for the one in use; "": none was */
 	uint64_t path_ms;     /* when */
+
+	/* Redirection (redirect.c). */
+	pthread_mutex_t access, switching;
+	uint64_t path_order, mode_order; /* under access: the number of clusterd's latest order */
+	atomic_bool following;		 /* a thread switches the disks */
 
 	struct fuse_session *fuse;
 	pthread_t fuse_thread;

@@ -66,6 +66,7 @@ static void reconcile(struct core_state *st)
 			core_node_reconcile(st, &st->nodes[id]);
 		for (i = 0; i < st->volume_count; i++)
 			core_volume_reconcile(st, i);
+		core_owner_balance_reconcile(st);
 		vms_reconcile(st);
 		/* The last VM that a node waits for may have come home just now, and no other entry may come for long. */
 		for (id = 1; id <= CL_NODES_MAX; id++)
@@ -113,6 +114,13 @@ static void effect_result(struct core_state *st, const struct core_result *resul
 		break;
 	case CORE_FX_VOL_GROW:
 		core_volume_grow_result(st, &fx, result);
+		break;
+	case CORE_FX_VOL_REDIRECT:
+	case CORE_FX_VOL_DIRECT:
+		(void)core_redirect_result(st, &fx, result);
+		break;
+	case CORE_FX_VOL_MODE:
+		core_mode_result(st, &fx, result);
 		break;
 	case CORE_FX_KEYS:
 		core_keys_result(st, &fx, result);
@@ -298,9 +306,11 @@ static bool retry_far(const struct core_state *st)
 		if (st->devices[i].retry_ms > st->now_ms)
 			return true;
 	for (uint16_t i = 0; i < st->volume_count; i++)
-		if (st->volumes[i].state != CORE_VOLUME_UNUSED && st->volumes[i].retry_ms > st->now_ms)
+		if (st->volumes[i].state != CORE_VOLUME_UNUSED &&
+		    (st->volumes[i].retry_ms > st->now_ms || st->volumes[i].access.retry_ms > st->now_ms ||
+		     core_redirect_due_ms(st, &st->volumes[i])))
 			return true;
-	return core_services_wait_ms(st) > st->now_ms;
+	return core_services_wait_ms(st) > st->now_ms || core_owner_balance_due_ms(st) > st->now_ms;
 }
 
 static bool vm_far(const struct core_state *st, const struct core_vm *vm)
@@ -369,7 +379,8 @@ static bool timer_near(const struct core_state *st)
 	}
 	for (uint16_t i = 0; i < st->volume_count; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED &&
-		    (retry_near(st, st->volumes[i].retry_ms) ||
+		    (retry_near(st, st->volumes[i].retry_ms) || retry_near(st, st->volumes[i].access.retry_ms) ||
+		     retry_near(st, core_redirect_due_ms(st, &st->volumes[i])) ||
 		     (st->volumes[i].failed && (st->level < CORE_LEVEL_R2)) ||
 		     core_storage_waits(st, &st->volumes[i])))
 			return true;

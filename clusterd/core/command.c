@@ -672,6 +672,8 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_node(c, &cmd->node, false);
 		code_u32(c, &cmd->incarnation);
 		CODE_STR(c, cmd->name);
+		if (cmd->kind == CORE_CMD_STORAGE)
+			tail_flag(c, &cmd->redirects);
 		break;
 	default:
 		if (verb)

@@ -48,6 +48,7 @@ CORE_VERB(VOLUME_ADD, "volume-add", CORE_HAS_NAME | CORE_HAS_LUN | CORE_HAS_FORC
 CORE_VERB(VOLUME_MOVE, "volume-move", CORE_HAS_NAME | CORE_HAS_TARGET, .run = op_volume_move)
 CORE_VERB(VOLUME_REMOVE, "volume-remove", CORE_HAS_NAME | CORE_HAS_FORCE, .run = core_op_volume_remove)
 CORE_VERB(VOLUME_GROW, "volume-grow", CORE_HAS_NAME, .run = core_op_volume_grow)
+CORE_VERB(VOLUME_MODE, "volume-mode", CORE_HAS_NAME | CORE_HAS_TEXT, .run = core_op_volume_mode)
 CORE_VERB(VM_CREATE, "vm-create", CORE_HAS_VM | CORE_HAS_ADOPT | CORE_HAS_POLICY,
 	  .run = core_op_vm_create)
 CORE_VERB(VM_CHANGE, "vm-change", CORE_HAS_VM, .run = core_op_vm_change)

@@ -363,6 +363,7 @@ enum core_command_kind {
 	CORE_CMD_TOKEN_CREATE, /* name, token */
 	CORE_CMD_TOKEN_REVOKE, /* name */
 	CORE_CMD_VM_MEDIA, /* name, vm; text: the path of the old seed */
+	CORE_CMD_VOLUME_MODE, /* name; text: the mode */
 	CORE_CMD_KINDS,
 };
 
@@ -483,6 +484,7 @@ struct core_command {
 	bool adopt; /* VM_CREATE: disks that are there already are its own; VOLUME_ADD: so is the volume */
 	struct core_guest guest;
 	bool raw;   /* VOLUME_ADD: pass-through */
+	bool redirects; /* STORAGE: csvd can redirect the volume; from CORE_LEVEL_R3 on */
 	bool look;  /* VOLUME_GROW, VM_WHOLE: nothing is changed */
 	bool stopped; /* SERVICE_ADD: it is not started */
 	bool keep;  /* VM_DELETE: its disks stay, as files of nobody; from CORE_LEVEL_R2 on.  CHECKPOINT_CREATE: memory is kept, too */

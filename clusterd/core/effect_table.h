@@ -37,7 +37,7 @@ CORE_EFFECT(VOL_GONE, "volume-gone")
  * pr_key was present, GOOD, verified. FAILED with code ENOKEY: it was not there (pr_key_old is
  * dealt with all the same, and with flag EVERY all other keys of peer). generation, if not 0: the peer's in
  * the volume's lockspace. FAILED with code EOWNERDEAD: the key was not there, sanlock says that this generation is DEAD, and a
- * LUN reset was confirmed after that
+ * LUN reset was confirmed after that.  Flag KEEP: the peer's VMs continue, so DONE also needs a flush of the LUN's cache
  */
 CORE_EFFECT(FENCE, "fence")
 /*
@@ -182,3 +182,9 @@ CORE_EFFECT(VM_MERGE, "vm-merge")
 CORE_EFFECT(VM_PAUSE, "vm-pause")
 /* vm: delete its saved image.  DONE also when there is none */
 CORE_EFFECT(VM_DISCARD, "vm-discard")
+/* volume, term: the step HOLD or SWITCH of volume/redirect.c */
+CORE_EFFECT(VOL_REDIRECT, "volume-redirect")
+/* volume, pr_key, term: the step PROBE, REGISTER or RESTORE.  Keys and flag HELD as for VOL_JOIN */
+CORE_EFFECT(VOL_DIRECT, "volume-direct")
+/* volume, term: enum core_volume_mode.  Flag FRESH: FAILED while a program has claimed the file system's device */
+CORE_EFFECT(VOL_MODE, "volume-mode")

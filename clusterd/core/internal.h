@@ -268,6 +268,13 @@ bool core_volume_idle(const struct core_state *st, const struct core_volume *v);
 void core_volume_remove_begin(struct core_state *st, struct core_volume *v);
 void core_volume_removing(struct core_state *st, uint16_t index);
 void core_volume_remove_result(struct core_state *st, const struct core_effect *fx, const struct core_result *result);
+/* The owner's mount can no longer write. */
+void core_volume_owner_lost(struct core_state *st, struct core_volume *v, enum core_reason why);
+
+/* volume/owner_balance.c */
+void core_owner_balance_reconcile(struct core_state *st);
+uint64_t core_owner_balance_due_ms(const struct core_state *st);
+
 /* volume_grow.c */
 void core_op_volume_grow(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);
 void core_volume_growing(struct core_state *st, uint16_t index);

@@ -9,6 +9,8 @@
 
 #include "clusterd/core/level.h"
 #include "clusterd/core/node/outage.h"
+#include "clusterd/core/volume/mode.h"
+#include "clusterd/core/volume/redirect.h"
 #include "clusterd/core/vm/attach.h"
 #include "clusterd/core/vm/checkpoint.h"
 #include "clusterd/core/vm/clone.h"
@@ -260,7 +262,10 @@ struct core_volume {
 	uint64_t grow_job;
 	uint64_t wrong_ms;     /* since when it could not be taken, or an owner not told who is gone; 0: it could */
 	uint64_t mute_ms;      /* when the last of them said so */
-	struct core_outage outage; /* from CORE_LEVEL_R3 on */
+	struct core_outage outage; /* this and the next three from CORE_LEVEL_R3 on */
+	struct core_redirect redirect;
+	struct core_access access;
+	uint8_t pinned; /* the owner that an operator has chosen, or 0 */
 	uint64_t since_ms;
 	uint64_t retry_ms;
 	uint64_t job;

@@ -365,7 +365,10 @@ static void op_volume_move(struct core_state *st, const struct core_command *cmd
 	if (!(v->attached & CORE_NODE_BIT(n->id)))
 		REFUSE(ans, EHOSTDOWN, "node ", n->name, " is ", core_node_state_name(n->state),
 		       " and does not have the volume attached");
+	if (v->redirect.nodes[n->id].step)
+		REFUSE(ans, EHOSTDOWN, "node ", n->name, " has no path to the LUN of volume ", v->name);
 	v->want = n->id;
+	v->pinned = st->level >= CORE_LEVEL_R3 ? n->id : 0;
 	core_job_end(st, &v->job, false, "replaced by a later command");
 	v->job = core_job_new(st, cmd->kind, CORE_OBJECT_VOLUME, index, v->name);
 	ans->job = v->job;

@@ -59,3 +59,7 @@ CORE_SETTING("storage-grace-s", settings.storage_grace_s, 0, 86400, CORE_STORAGE
 	     "after a storage outage, no node is evicted for this long after the first node has recovered")
 CORE_SETTING("storage-limit-s", settings.storage_limit_s, 0, 604800, 0, "s",
 	     "VMs are powered off when no node has reached their LUN for this long (0: they stay paused)")
+CORE_SETTING("storage-redirect", settings.storage_redirect, 0, 1, 1, "",
+	     "1: a node without a path to a LUN continues through the volume's owner (0: the node is evicted)")
+CORE_SETTING("balance-volumes-s", settings.balance_volumes_s, 0, 86400, 300, "s",
+	     "volume owners are spread over the nodes after this long without a change (0: never)")

@@ -163,8 +163,12 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 	}
 	for (unsigned id = 1; id <= CL_NODES_MAX && level >= CORE_LEVEL_R2; id++)
 		code_u64(c, &v->armed[id]);
-	if (level >= CORE_LEVEL_R3)
+	if (level >= CORE_LEVEL_R3) {
 		core_outage_code(c, &v->outage);
+		core_redirect_code(c, &v->redirect);
+		core_mode_code(c, &v->access);
+		code_limit8(c, &v->pinned, CL_NODES_MAX);
+	}
 }
 
 static void code_migration(struct coder *c, struct core_migration *m, bool texts)

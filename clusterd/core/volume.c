@@ -36,6 +36,16 @@ core_nodes core_volume_unproven(const struct core_state *st, const struct core_v
 	return set;
 }
 
+void core_volume_owner_lost(struct core_state *st, struct core_volume *v, enum core_reason why)
+{
+	uint8_t owner = v->owner;
+
+	v->owner = 0;
+	v->fresh = v->undo = false;
+	v->retry_ms = v->wrong_ms = 0;
+	core_volume_set(st, v, CORE_VOLUME_RECOVERING, core_cause(why, owner, 0, 0));
+}
+
 void core_volume_node_over(struct core_state *st, uint16_t index, const struct core_node *n,
 			   enum core_proof proof)
 {
@@ -58,7 +68,7 @@ void core_volume_node_over(struct core_state *st, uint16_t index, const struct c
 	v->maybe &= (core_nodes)~bit;
 	v->failed &= (core_nodes)~bit;
 	v->fenced &= (core_nodes)~bit;
-	v->mute &= (core_nodes)~bit;
+	core_redirect_forget(v, n->id);
 	v->armed[n->id] = 0;
 	if (v->want == n->id && st->level >= CORE_LEVEL_R3)
 		core_job_end(st, &v->job, false, "the volume was not moved: the new owner was lost");
@@ -69,13 +79,8 @@ void core_volume_node_over(struct core_state *st, uint16_t index, const struct c
 		v->retry_ms = n->hold_until_ms;
 		v->stale = bit;
 	}
-	if (v->owner == n->id) {
-		v->owner = 0;
-		v->fresh = v->undo = false;
-		v->retry_ms = v->wrong_ms = 0;
-		core_volume_set(st, v, CORE_VOLUME_RECOVERING,
-				core_cause(CORE_WHY_OWNER_LOST, n->id, 0, 0));
-	}
+	if (v->owner == n->id)
+		core_volume_owner_lost(st, v, CORE_WHY_OWNER_LOST);
 }
 
 /* ---- results -------------------------------------------------------------------------------- */
@@ -144,6 +149,10 @@ static void join_result(struct core_state *st, struct core_volume *v, const stru
 		v->stale &= (core_nodes)~bit;
 		v->failed &= (core_nodes)~bit;
 		v->mute &= (core_nodes)~bit;
+		if (v->access.mode != CORE_MODE_DIRECT) {
+			core_effects_drop(st, CORE_FX_VOL_MODE, fx->node, fx->volume, CORE_NONE);
+			v->access.due |= bit;
+		}
 		core_trace_add(st, CORE_OBJECT_VOLUME, v->name, v->state, v->state,
 			       core_cause(CORE_WHY_ATTACHED, fx->node, 0, 0));
 		others_again(st, v);
@@ -232,6 +241,7 @@ static void release_result(struct core_state *st, struct core_volume *v,
 			core_volume_remove_begin(st, v);
 			break;
 		}
+		v->undo |= v->access.closed; /* a damaged file system fails its last sync */
 		if (v->undo) {
 			v->retry_ms = core_retry_wrong(st, &v->wrong_ms);
 			break;
@@ -359,7 +369,7 @@ static void owner_reconcile(struct core_state *st, uint16_t index)
 		core_volume_remove_begin(st, v);
 		return;
 	}
-	if (st->now_ms < v->retry_ms)
+	if (st->now_ms < v->retry_ms || v->access.closed)
 		return;
 	unproven = core_volume_unproven(st, v);
 	if (unproven) {
@@ -506,8 +516,10 @@ void core_volume_reconcile(struct core_state *st, uint16_t index)
 		core_volume_removing(st, index);
 		return;
 	}
-	if (!v->remove)
+	if (!v->remove) {
 		join_reconcile(st, index);
+		core_mode_reconcile(st, index);
+	}
 	switch (v->state) {
 	case CORE_VOLUME_OFFLINE:
 		owner_reconcile(st, index);

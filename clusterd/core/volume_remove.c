@@ -54,6 +54,12 @@ void core_op_volume_remove(struct core_state *st, const struct core_command *cmd
 		       "volume: clusterctl cluster level --raise");
 	if (v->state == CORE_VOLUME_ADDING)
 		REFUSE(ans, EBUSY, "volume ", v->name, " is still being added");
+	if (v->access.closed && !cmd->force)
+		REFUSE(ans, EBUSY, "volume ", v->name, " is in maintenance: set its mode to direct first");
+	for (uint8_t id = 1; id <= CL_NODES_MAX && !cmd->force; id++)
+		if (v->redirect.nodes[id].step && v->redirect.nodes[id].step != CORE_REDIRECT_PROBE)
+			REFUSE(ans, EBUSY, "volume ", v->name, ": node ", st->nodes[id].name,
+			       " is switching between direct and redirected I/O; try again");
 	users_check(st, index, ans);
 	if (ans->err)
 		return;
@@ -62,6 +68,7 @@ void core_op_volume_remove(struct core_state *st, const struct core_command *cmd
 	if (!v->remove) {
 		v->remove = true;
 		v->want = 0;
+		core_job_end(st, &v->access.job, false, "the volume is being removed");
 		core_volume_grow_cancel(st, v, "the volume is being removed");
 		core_job_end(st, &v->job, false, "the volume is being removed");
 		v->job = core_job_new(st, cmd->kind, CORE_OBJECT_VOLUME, index, v->name);
@@ -216,5 +223,5 @@ void core_volume_remove_result(struct core_state *st, const struct core_effect *
 	v->attached &= (core_nodes)~bit;
 	v->registered &= (core_nodes)~bit;
 	v->maybe &= (core_nodes)~bit;
-	v->mute &= (core_nodes)~bit;
+	core_redirect_forget(v, fx->node);
 }

@@ -157,6 +157,7 @@ int ctl_node_address(struct ctl *ctl);
 int ctl_node_fail(struct ctl *ctl);
 int ctl_fence_device_list(struct ctl *ctl);
 int ctl_node_leave(struct ctl *ctl);
+int ctl_volume_mode(struct ctl *ctl);
 int ctl_volume_grow(struct ctl *ctl);
 int ctl_events(struct ctl *ctl);
 int ctl_why(struct ctl *ctl);

@@ -63,6 +63,8 @@ static const struct metric metrics[] = {
 	  "unreachable", SINCE, 1, false },
 	{ "volumes", "volume", "holdfast_volume_access",
 	  "How this node reaches each volume: direct, redirected through its owner, or unavailable.", "local.state", STATE, 1, false },
+	{ "volumes", "volume", "holdfast_volume_mode", "The mode that an operator has set: direct, redirected or maintenance.", "mode", STATE, 1, false },
+	{ "volumes", "volume", "holdfast_volume_paths_in_use", "Paths that carry this node's I/O.", "local.path_map.in_use", SET, 1, false },
 	{ "volumes", "volume", "holdfast_volume_locks", "File locks that this node holds on a volume.", "local.locks", NUMBER, 1, false },
 	{ "volumes", "volume", "holdfast_volume_lock_waiters", "Requests on this node that wait for a file lock.", "local.lock_waiters", NUMBER, 1, false },
 	{ "leases", "volume", "holdfast_lockspace_state", "Whether this node can hold leases of VMs (sanlock) on each volume.", "state",
@@ -87,7 +89,7 @@ static const json_t *find(const json_t *object, const char *path)
 	if (!dot)
 		return json_object_get(object, path);
 	snprintf(first, sizeof(first), "%.*s", (int)(dot - path), path);
-	return json_object_get(json_object_get(object, first), dot + 1);
+	return find(json_object_get(object, first), dot + 1);
 }
 
 static const char *text_of(const json_t *object, const char *key)

@@ -88,8 +88,8 @@ static void unreachable_print(const json_t *volume)
 
 		if (since_s && localtime_r(&since_s, &tm))
 			(void)strftime(since, sizeof(since), " since %F %T %Z", &tm);
-		printf("*** volume %s: the LUN is unreachable from node %s%s ***\n", ctl_text(volume, "name"),
-		       ctl_text(item, "node"), since);
+		printf("*** volume %s: the LUN is unreachable from node %s%s%s ***\n", ctl_text(volume, "name"),
+		       ctl_text(item, "node"), since, json_is_true(json_object_get(item, "redirected")) ? "; I/O is redirected" : "");
 	}
 }
 

@@ -323,6 +323,18 @@ int ctl_node_address(struct ctl *ctl)
 	return ctl_change(ctl, request);
 }
 
+int ctl_volume_mode(struct ctl *ctl)
+{
+	json_t *request;
+
+	if (!ctl_name_arg(ctl, 0))
+		return CTL_USAGE;
+	request = ctl_request_new("volume-mode");
+	ctl_request_set(request, "name", ctl->argv[0]);
+	ctl_request_set(request, "mode", ctl->argv[1]);
+	return ctl_change(ctl, request);
+}
+
 /* Its plan is a job, too: the nodes look at the LUN. */
 int ctl_volume_grow(struct ctl *ctl)
 {

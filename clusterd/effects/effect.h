@@ -42,6 +42,7 @@ struct cd_effect {
 	char own_vm_address[CORE_ADDRESS_MAX];
 	uint64_t own_admission;
 	uint8_t keys_ca[CORE_DIGEST_BYTES]; /* KEYS: the new CA */
+	bool spreads; /* I/O may use several paths at once */
 	bool paths; /* all nodes know that a node may have two keys: one of several paths may be given up */
 	uint64_t own_key; /* this node's present PR key */
 	const struct cd_lease *own_lease; /* it may register keys that it has not registered before */
@@ -112,7 +113,7 @@ void cd_effect_file_grow(struct cd_effect *fx, uint64_t size_bytes);
 /* Calls csvd and sets the result; the error err_done also counts as DONE (0: none does). */
 void cd_csvd_result(struct cd_effect *fx, const char *verb, json_t *args, int timeout_ms, int err_done);
 /* Step of VOL_JOIN. */
-int cd_csvd_attach(struct cd_effect *fx, const char *device, bool paths, char *error, size_t cap_bytes);
+int cd_csvd_attach(struct cd_effect *fx, const char *device, unsigned paths, char *error, size_t cap_bytes);
 
 /* effect_lun.c */
 void cd_effect_vol_format(struct cd_effect *fx);
@@ -161,6 +162,9 @@ void cd_effect_disk_mirror(struct cd_effect *fx);
 void cd_effect_disk_settle(struct cd_effect *fx);
 /* effect_grow.c */
 void cd_effect_vol_grow(struct cd_effect *fx);
+void cd_effect_vol_redirect(struct cd_effect *fx);
+void cd_effect_vol_direct(struct cd_effect *fx);
+void cd_effect_vol_mode(struct cd_effect *fx);
 /* effect_fence.c */
 void cd_effect_fence(struct cd_effect *fx);
 

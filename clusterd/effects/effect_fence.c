@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* FENCE: the key of a lost node is taken from a LUN, and that is the proof that it cannot write there any more. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_paths.h"
@@ -11,6 +13,7 @@
 #include "clusterd/volumes/leases.h"
 #include "clusterd/volumes/mark.h"
 #include "clusterd/volumes/path_scsi3pr.h"
+#include "common/cl_cleanup.h"
 #include "csv/lun/lun.h"
 #include "scsi3pr/array.h"
 
@@ -20,6 +23,17 @@ static bool is_marked(const struct cd_effect *fx, const char *path)
 
 	memcpy(mark.volume_uuid, fx->volume_uuid, CL_UUID_BYTES);
 	return cd_mark_may_be_there(path, &mark);
+}
+
+/* The fenced node's maps get error tables, which answer a flush with success. */
+static int cache_flush(const char *path, char *error, size_t cap_bytes)
+{
+	CL_CLEANUP_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd >= 0 && fdatasync(fd) == 0)
+		return 0;
+	snprintf(error, cap_bytes, "%.64s: cannot flush the LUN's cache: %s", path, strerror(errno));
+	return -EIO;
 }
 
 /* The fences of all LUNs share one deadline, also those that waited for a thread.  Each still checks once. */
@@ -63,6 +77,8 @@ void cd_effect_fence(struct cd_effect *fx)
 	}
 	/* Without its key it leaves no mark any more. */
 	fx->result.values[0] = answered >= 0 && !fx->raw && is_marked(fx, paths.lun.path[answered]);
+	if (answered >= 0 && fence.proof == SCSI3PR_FENCED && fx->effect.flags & CORE_FLAG_KEEP)
+		rc = cache_flush(paths.lun.path[answered], error, sizeof(error));
 	if (rc < 0) {
 		cd_paths_close(&paths);
 		cd_effect_error(fx, -rc, error);

@@ -93,7 +93,7 @@ void cd_effect_vol_join(struct cd_effect *fx)
 		for (unsigned i = 0; several && i < paths.n; i++)
 			cd_path_hasten(paths.lun.path[i]);
 		if (rc == 0)
-			rc = cd_csvd_attach(fx, paths.lun.path[0], several, error, sizeof(error));
+			rc = cd_csvd_attach(fx, paths.lun.path[0], several ? paths.lun.n_paths : 1, error, sizeof(error));
 	}
 	cd_paths_close(&paths);
 	if (rc < 0)

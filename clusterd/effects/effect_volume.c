@@ -52,7 +52,7 @@ void cd_csvd_result(struct cd_effect *fx, const char *verb, json_t *args, int ti
 		cd_effect_error(fx, -rc, error);
 }
 
-int cd_csvd_attach(struct cd_effect *fx, const char *device, bool paths, char *error, size_t cap_bytes)
+int cd_csvd_attach(struct cd_effect *fx, const char *device, unsigned paths, char *error, size_t cap_bytes)
 {
 	CL_CLEANUP_FREE char *text = NULL;
 	char uuid[CD_UUID_TEXT], key[20];
@@ -63,9 +63,9 @@ int cd_csvd_attach(struct cd_effect *fx, const char *device, bool paths, char *e
 	snprintf(key, sizeof(key), "%016llx", (unsigned long long)fx->effect.pr_key);
 	for (int tries = 0;; tries++) {
 		rc = cd_csvd_call("attach",
-				  json_pack("{s:s s:s s:s s:s s:s s:b s:I}", "volume", fx->volume,
+				  json_pack("{s:s s:s s:s s:s s:s s:b s:i s:I}", "volume", fx->volume,
 					    "uuid", uuid, "lun", fx->lun, "device", device, "prkey",
-					    key, "paths", paths, "raw", (json_int_t)fx->raw_bytes),
+					    key, "paths", paths > 1, "lanes", fx->spreads ? (int)paths : 1, "raw", (json_int_t)fx->raw_bytes),
 				  CALL_MS, &result, &text);
 		/* Another worker is still configuring a csvd that has just started. */
 		if (rc != -EAGAIN || tries == CONFIGURE_TRIES)

@@ -48,6 +48,9 @@ static const struct {
 	[CORE_FX_VOL_LEAVE] = { cd_effect_vol_leave, VOLUMES, BY_VOLUME },
 	[CORE_FX_VOL_CLEAR] = { cd_effect_vol_clear, VOLUMES, BY_VOLUME },
 	[CORE_FX_VOL_GROW] = { cd_effect_vol_grow, VOLUMES, BY_VOLUME },
+	[CORE_FX_VOL_REDIRECT] = { cd_effect_vol_redirect, FENCE, FREE }, /* the volume's other effects may hang on the LUN */
+	[CORE_FX_VOL_DIRECT] = { cd_effect_vol_direct, VOLUMES, BY_VOLUME },
+	[CORE_FX_VOL_MODE] = { cd_effect_vol_mode, WORK, FREE },
 	[CORE_FX_FENCE] = { cd_effect_fence, FENCE, FREE },
 	[CORE_FX_DISK_CREATE] = { cd_effect_disk_create, WORK, FREE },
 	[CORE_FX_DISK_DELETE] = { cd_effect_disk_delete, WORK, FREE },
@@ -155,6 +158,8 @@ static void lease_copy(const struct core_state *st, const struct core_volume *vo
 	fx->lease.slot = core_lease_slot(st, fx->effect.vm);
 	fx->lease.lapsed = core_leases_lapsed(st, fx->effect.vm);
 	fx->lease.use = st->level >= CORE_LEVEL_R2 ? (uint8_t)st->settings.sanlock : CD_LEASES_OFF;
+	if (volume->redirect.fenced & CORE_NODE_BIT(fx->effect.node))
+		fx->lease.use = CD_LEASES_OFF;
 }
 
 static void effect_copy(struct cd *cd, struct cd_effect *fx)
@@ -168,6 +173,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 	fx->roleless = st->level < CORE_LEVEL_R2;
 	fx->offload = st->level >= CORE_LEVEL_R2;
 	fx->paths = st->level >= CORE_LEVEL_R2;
+	fx->spreads = st->level >= CORE_LEVEL_R3;
 	memcpy(fx->own_vm_address, st->nodes[cd->self->id].vm_address, CORE_ADDRESS_MAX);
 	if (!fx->own_vm_address[0])
 		memcpy(fx->own_vm_address, st->nodes[cd->self->id].address, CORE_ADDRESS_MAX);
@@ -344,6 +350,7 @@ static void effect_announce(struct cd *cd, const struct cd_effect *fx)
 		if (fx->effect.flags & CORE_FLAG_COMMITTED)
 			cd_monitor_expect_exit(cd, fx->vm.name);
 		break;
+	case CORE_FX_VOL_REDIRECT:
 	case CORE_FX_VOL_LEAVE: /* it removes its key there itself */
 		watch_end(cd->effects, fx->effect.volume);
 		break;
@@ -444,14 +451,14 @@ static void watches_keep(struct cd *cd)
 		const struct core_volume *volume = &st->volumes[i];
 		bool want = i < st->volume_count && volume->state != CORE_VOLUME_UNUSED &&
 			    !core_volume_unregisters(st, volume) && volume->registered & CORE_NODE_BIT(cd->self->id) &&
-			    volume->attached & CORE_NODE_BIT(cd->self->id) && self->pr_key;
+			    volume->attached & CORE_NODE_BIT(cd->self->id) && self->pr_key && !volume->redirect.nodes[cd->self->id].step;
 
 		if (cd->effects->watches[i] && (!want || cd_watch_key(cd->effects->watches[i]) != self->pr_key))
 			watch_end(cd->effects, i);
 		if (want && !cd->effects->watches[i])
 			watch_begin(cd, i, self->pr_key);
 		if (cd->effects->watches[i] && st->level >= CORE_LEVEL_R2)
-			cd_watch_admit_paths(cd->effects->watches[i]);
+			cd_watch_admit_paths(cd->effects->watches[i], st->level >= CORE_LEVEL_R3);
 	}
 }
 
@@ -486,6 +493,7 @@ static void leases_keep(struct cd *cd)
 		struct cd_leases_want want = {
 			.joined = there && may && volume->attached & CORE_NODE_BIT(cd->self->id),
 			.owner = there && volume->state == CORE_VOLUME_ACTIVE && volume->owner == cd->self->id,
+			.waived = there && may && volume->redirect.fenced & CORE_NODE_BIT(cd->self->id),
 			.io_timeout_s = CORE_SANLOCK_IO_S(st->settings.storage_ms),
 			.slots = slots[i],
 		};

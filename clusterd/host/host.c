@@ -185,9 +185,9 @@ void cd_host_key_lost(struct cd *cd, const char *volume)
 	cd_host_notify(cd);
 }
 
-void cd_host_storage_mute(struct cd *cd, const char *volume, uint64_t for_ms)
+void cd_host_storage_mute(struct cd *cd, const char *volume, uint64_t for_ms, bool redirects)
 {
-	replica_storage_mute(cd->host->replica, cd_now_ms(), volume, for_ms);
+	replica_storage_mute(cd->host->replica, cd_now_ms(), volume, for_ms, redirects);
 	cd_host_notify(cd);
 }
 

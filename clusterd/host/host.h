@@ -74,7 +74,7 @@ void cd_host_marked(struct cd *cd, const char *volume, uint64_t key);
 void cd_host_end_asked(struct cd *cd, uint64_t key);
 /* Nodes whose heartbeats on the LUNs go on, and whose VMs' clients reach them. */
 void cd_host_serving(struct cd *cd, core_nodes serving);
-void cd_host_storage_mute(struct cd *cd, const char *volume, uint64_t for_ms);
+void cd_host_storage_mute(struct cd *cd, const char *volume, uint64_t for_ms, bool redirects);
 void cd_host_csvd_lost(struct cd *cd);
 void cd_host_certs(struct cd *cd, const struct core_certs *certs);
 void cd_host_processor(struct cd *cd, const struct cl_cpu *cpu);

@@ -38,6 +38,9 @@ uint64_t replica_keys_proof_ms(const struct replica *r)
 	uint16_t i;
 
 	for (i = 0; i < r->st.volume_count; i++) {
+		/* The others may know of a key there that this node has not heard of yet. */
+		if (r->st.volumes[i].redirect.fenced & CORE_NODE_BIT(r->self))
+			return 0;
 		if (!has_key(r, &r->st.volumes[i]))
 			continue;
 		if (!r->key_seen_ms[i])

@@ -319,7 +319,7 @@ void replica_processor(struct replica *r, uint64_t now_ms, const struct cl_cpu *
 void replica_space(struct replica *r, uint64_t now_ms, enum core_space space, uint8_t used_percent,
 		   uint32_t free_mib);
 /* The volume's LUN has not answered this node on any path for so long; reported again while that lasts. */
-void replica_storage_mute(struct replica *r, uint64_t now_ms, const char *volume, uint64_t for_ms);
+void replica_storage_mute(struct replica *r, uint64_t now_ms, const char *volume, uint64_t for_ms, bool redirects);
 /* This node's generation in the volume's lockspace; 0: it has none, or no watchdog.  Call it often. */
 void replica_watchdog(struct replica *r, uint64_t now_ms, uint16_t volume, uint64_t generation);
 /* Own key or the reservation is gone from the volume's LUN. */

@@ -226,7 +226,7 @@ void replica_key_lost(struct replica *r, uint64_t now_ms, const char *volume)
 }
 
 /* Reports whether the volume's LUN answers, if the log says otherwise. */
-static void storage_say(struct replica *r, const char *volume, bool mute)
+static void storage_say(struct replica *r, const char *volume, bool mute, bool redirects)
 {
 	struct core_command *cmd;
 	const struct core_volume *v;
@@ -244,6 +244,7 @@ static void storage_say(struct replica *r, const char *volume, bool mute)
 	cmd->node = r->self;
 	cmd->incarnation = r->st.nodes[r->self].incarnation;
 	cmd->force = mute;
+	cmd->redirects = redirects && r->st.level >= CORE_LEVEL_R3;
 	core_str_copy(cmd->name, sizeof(cmd->name), volume);
 	note_add(r, cmd);
 	replica_notes_propose(r);
@@ -266,7 +267,7 @@ void replica_key_seen(struct replica *r, uint64_t now_ms, const char *volume, ui
 	r->now_ms = now_ms;
 	if (core_volume_find(&r->st, volume, &index) && looked_ms > r->key_seen_ms[index])
 		r->key_seen_ms[index] = looked_ms;
-	storage_say(r, volume, false);
+	storage_say(r, volume, false, false);
 }
 
 void replica_watchdog(struct replica *r, uint64_t now_ms, uint16_t volume, uint64_t generation)
@@ -290,11 +291,11 @@ void replica_watchdog(struct replica *r, uint64_t now_ms, uint16_t volume, uint6
 	note_add(r, cmd);
 }
 
-void replica_storage_mute(struct replica *r, uint64_t now_ms, const char *volume, uint64_t for_ms)
+void replica_storage_mute(struct replica *r, uint64_t now_ms, const char *volume, uint64_t for_ms, bool redirects)
 {
 	r->now_ms = now_ms;
 	if (for_ms >= core_outage_report_ms(&r->st))
-		storage_say(r, volume, true);
+		storage_say(r, volume, true, redirects);
 }
 
 void replica_csvd_lost(struct replica *r, uint64_t now_ms)

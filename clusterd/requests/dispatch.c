@@ -94,7 +94,7 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 		}
 		kind = CORE_CMD_VM_STOP_TIMED;
 	}
-	if ((kind == CORE_CMD_VM_POWER || kind == CORE_CMD_VM_STOP_TIMED) && cd_state(cd)->level < CORE_LEVEL_R3) {
+	if ((kind == CORE_CMD_VM_POWER || kind > CORE_CMD_SECOND_RANGE) && cd_state(cd)->level < CORE_LEVEL_R3) {
 		cd_ipc_reply_error(call, EOPNOTSUPP, "%s: the cluster's functional level is %u, %u is needed; nothing was changed",
 				   cd_field_text(request, "do"), cd_state(cd)->level, CORE_LEVEL_R3);
 		return;
@@ -104,7 +104,7 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	cmd = cd_request_command(kind);
 	copy(cmd->name, sizeof(cmd->name), kind == CORE_CMD_NODE_LEAVE ? cd->self->name : name);
 	copy(cmd->target, sizeof(cmd->target), target);
-	copy(cmd->text, sizeof(cmd->text), cd_field_text(request, "who"));
+	copy(cmd->text, sizeof(cmd->text), cd_field_text(request, kind == CORE_CMD_VOLUME_MODE ? "mode" : "who"));
 	copy(cmd->disk, sizeof(cmd->disk), cd_field_text(request, "disk"));
 	copy(cmd->volume_names[0], CL_NAME_MAX, cd_field_text(request, "volume"));
 	copy(cmd->vm.disks[0].path, CORE_PATH_MAX, cd_field_text(request, "path"));

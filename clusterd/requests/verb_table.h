@@ -127,6 +127,7 @@ CD_REQUEST("volume-locks", false, "", cd_request_volume_locks)
 CTL_COMMAND(ctl_volume_locks, "volume locks")
 CD_CHANGE("volume-move", CORE_CMD_VOLUME_MOVE, "name:s to:s plan:b", ctl_change_named,
 	  "volume move NAME NODE [--plan]")
+CD_CHANGE("volume-mode", CORE_CMD_VOLUME_MODE, "name:s mode:s", ctl_volume_mode, "volume mode NAME MODE")
 CD_CHANGE("volume-remove", CORE_CMD_VOLUME_REMOVE, "name:s force:b plan:b", ctl_change_named,
 	  "volume remove NAME [--force] [--plan]")
 CD_CHANGE("volume-grow", CORE_CMD_VOLUME_GROW, "name:s plan:b", ctl_volume_grow, "volume grow NAME [--plan]")

@@ -146,7 +146,7 @@ static json_t *volume_unreachable(const struct core_state *st, const struct core
 		json_int_t since_s = (json_int_t)(v->outage.since_wall_ms[id] / 1000);
 
 		if (v->mute & CORE_NODE_BIT(id))
-			json_array_append_new(list, json_pack("{s:s s:o}", "node", st->nodes[id].name, "since_s",
+			json_array_append_new(list, json_pack("{s:s s:b s:o}", "node", st->nodes[id].name, "redirected", core_redirect_active(v, id), "since_s",
 							      since_s ? json_integer(since_s) : json_null()));
 	}
 	return list;
@@ -160,7 +160,7 @@ json_t *cd_view_volume(struct cd *cd, uint16_t index)
 
 	cd_uuid_text(v->uuid, uuid);
 	return json_pack(
-		"{s:s s:s s:s s:I s:o s:o s:s s:o s:I s:o s:o s:o s:o s:I s:o s:b s:o s:b s:b s:s}", "name", v->name,
+		"{s:s s:s s:s s:I s:o s:o s:s s:o s:I s:o s:o s:o s:o s:I s:o s:b s:o s:b s:b s:s s:s}", "name", v->name,
 		"uuid", uuid, "lun", v->lun, "size", (json_int_t)v->size_bytes, "used",
 		space_of(cd, v->name, true), "free", space_of(cd, v->name, false), "state",
 		core_volume_state_name(v->state), "owner", text_or_null(node_name(st, v->owner)),
@@ -168,7 +168,8 @@ json_t *cd_view_volume(struct cd *cd, uint16_t index)
 		node_set(st, v->registered), "mute", node_set(st, v->mute), "reason", cause_text(st, &v->cause), "since_ms",
 		(json_int_t)cd_host_volume_age_ms(cd, index), "local", volume_local(cd, v->name), "pass_through", v->raw,
 		"unreachable", volume_unreachable(st, v), "outage", v->outage.total,
-		"reconnecting", st->level >= CORE_LEVEL_R3 && core_outage_waits(st, v), "reason_code", core_reason_code(&v->cause));
+		"reconnecting", st->level >= CORE_LEVEL_R3 && core_outage_waits(st, v), "reason_code", core_reason_code(&v->cause),
+		"mode", core_mode_name(v->access.mode));
 }
 
 static json_t *vm_disks(const struct core_state *st, const struct core_vm *vm)

@@ -10,6 +10,10 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+/* While the lease device's path with this suffix exists, the log lets VMs run without their leases.
+ */
+#define CD_LEASE_WAIVER ".waived"
+
 struct sanlk_resource;
 
 struct cd_lease_outage {
@@ -17,8 +21,9 @@ struct cd_lease_outage {
 	pid_t vmm;			 /* target of signals, as for kill() */
 	char control[PATH_MAX];		 /* the vmm's control socket */
 	struct sanlk_resource *released; /* with its version; NULL: no outage is in progress */
-	bool stopped;			 /* the vmm was sent SIGSTOP */
-	bool reacquired;		 /* only the vmm's confirmation is missing */
+	bool frozen, waived;
+	bool stopped;	 /* the vmm was sent SIGSTOP */
+	bool reacquired; /* only the vmm's confirmation is missing */
 };
 
 /* Pauses the VM, then releases its lease.  False: there is no lease to resume with; kill the VM. */

@@ -11,7 +11,7 @@
  *   R + 12   the record on the LUN still names this host and the same lease version, so nobody
  *            else has held the lease: it is acquired again and the VM resumes
  *
- * The guest never executes without its lease.
+ * The guest executes without its lease only while clusterd has waived the volume's leases.
  */
 #include "clusterd/vms/lease_outage.h"
 
@@ -21,9 +21,11 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
 
 /* These need stdint.h. */
 #include <sanlock.h>
@@ -65,6 +67,7 @@ static void vm_freeze(struct cd_lease_outage *outage)
 	uint64_t end_ms = cl_now_ms() + FREEZE_MS;
 	int rc;
 
+	outage->frozen = true;
 	while ((rc = vmm_tell(outage, true)) == 0 && cl_now_ms() < end_ms)
 		(void)poll(NULL, 0, POLL_MS);
 	if (rc == 1)
@@ -73,6 +76,28 @@ static void vm_freeze(struct cd_lease_outage *outage)
 		   strerror(rc < 0 ? -rc : ETIMEDOUT));
 	(void)kill(outage->vmm, SIGSTOP);
 	outage->stopped = true;
+}
+
+static void vm_thaw(struct cd_lease_outage *outage)
+{
+	if (outage->stopped)
+		(void)kill(outage->vmm, SIGCONT);
+	outage->stopped = false;
+	outage->frozen = vmm_tell(outage, false) < 0;
+}
+
+static void waiver_follow(struct cd_lease_outage *outage)
+{
+	char path[SANLK_PATH_LEN + sizeof(CD_LEASE_WAIVER)];
+	bool waived;
+
+	(void)snprintf(path, sizeof(path), "%s" CD_LEASE_WAIVER, outage->released->disks[0].path);
+	waived = access(path, F_OK) == 0;
+	if (waived && outage->frozen)
+		vm_thaw(outage);
+	else if (!waived && (!outage->frozen || outage->waived))
+		vm_freeze(outage);
+	outage->waived = waived;
 }
 
 /* 1: this process holds a lease, which the caller frees; 0: it holds none; or a sanlock error. */
@@ -98,12 +123,13 @@ bool cd_lease_outage_begin(struct cd_lease_outage *outage)
 		return outage->released != NULL;
 	free(outage->released);
 	outage->released = lease;
+	outage->frozen &= !outage->reacquired; /* an unconfirmed resume may have taken effect */
 	outage->reacquired = false;
-	vm_freeze(outage);
+	waiver_follow(outage);
 	rv = sanlock_release(outage->sock, -1, SANLK_REL_ALL, 0, NULL);
-	cl_warning("sanlock cannot renew the lockspace: the VM is paused and has released its "
+	cl_warning("sanlock cannot renew the lockspace: the VM is %s and has released its "
 		   "lease (version %llu, result %d)",
-		   (unsigned long long)lease->lver, rv);
+		   outage->frozen ? "paused" : "redirected", (unsigned long long)lease->lver, rv);
 	return true;
 }
 
@@ -178,13 +204,13 @@ bool cd_lease_outage_retry(struct cd_lease_outage *outage)
 	enum attempt attempt =
 		outage->reacquired ? ACQUIRED : lease_reacquire(outage->sock, outage->released);
 
+	if (attempt == NOT_YET)
+		waiver_follow(outage);
 	if (attempt != ACQUIRED)
 		return attempt == NOT_YET;
 	outage->reacquired = true;
-	if (outage->stopped)
-		(void)kill(outage->vmm, SIGCONT);
-	outage->stopped = false;
-	if (vmm_tell(outage, false) < 0)
+	vm_thaw(outage);
+	if (outage->frozen)
 		return true;
 	cl_notice("the lease is acquired again and no other host has held it: the VM resumes");
 	free(outage->released);

@@ -61,7 +61,7 @@ json_t *cd_csvd_volume_view(const struct cd *cd, const json_t *volume)
 	json_t *view = json_deep_copy(volume);
 
 	/* csvd cannot tell: its I/O waits in the kernel. */
-	if (v && (v->mute & CORE_NODE_BIT(cd->self->id)) && state && strcmp(state, "down") != 0)
+	if (v && (v->mute & CORE_NODE_BIT(cd->self->id)) && !core_redirect_active(v, (uint8_t)cd->self->id) && state && strcmp(state, "down") != 0)
 		json_object_update_new(view, json_pack("{s:s s:s}", "state", "paused", "reason",
 						       "the LUN is unreachable from this node; I/O is held"));
 	return view;

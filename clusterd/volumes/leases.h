@@ -30,6 +30,7 @@ struct cd_leases;
 struct cd_leases_want {
 	bool joined;
 	bool owner; /* this node owns the volume: it lays the lockspace out where there is none */
+	bool waived; /* this node is redirected: its VMs run without their leases */
 	unsigned io_timeout_s;
 	unsigned slots; /* that this node's VMs need */
 };

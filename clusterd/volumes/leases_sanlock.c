@@ -33,6 +33,7 @@
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/system/thread.h"
+#include "clusterd/vms/lease_outage.h"
 #include "clusterd/vms/presence.h"
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
@@ -235,7 +236,7 @@ static int lun_path(const char *volume, char out[PATH_BYTES])
 	json_t *status = NULL, *v;
 	char *error = NULL;
 	size_t i;
-	int rc = csv_pathmap_look(volume, &map);
+	int rc = csv_pathmap_look(volume, 0, &map);
 
 	if (rc == 0) {
 		snprintf(out, PATH_BYTES, "/dev/dm-%u", minor(map.dev));
@@ -351,6 +352,19 @@ static void leave(struct cd_leases *l)
 	state_set(l, LEFT, "");
 }
 
+/* vmm-lease looks for this file.  The file stays until the VMs can acquire their leases again. */
+static void waiver_keep(const struct cd_leases *l, const struct cd_leases_want *want)
+{
+	char path[PATH_BYTES + sizeof(CD_LEASE_WAIVER)];
+
+	device_path(l->volume, path);
+	strcat(path, CD_LEASE_WAIVER);
+	if (want->waived)
+		(void)mknod(path, S_IFREG | 0600, 0);
+	else if (!want->joined || l->state == JOINED || l->state == REFUSED)
+		(void)unlink(path);
+}
+
 static void *keeper(void *arg)
 {
 	struct cd_leases *l = arg;
@@ -366,10 +380,13 @@ static void *keeper(void *arg)
 		wants = l->wants;
 		state = l->state;
 		pthread_mutex_unlock(&lock);
-		if (want.joined)
+		if (want.waived && state != NONE)
+			state_set(l, JOINING, "this node has no path to the LUN; its VMs run without leases");
+		else if (want.joined && !want.waived)
 			join(l, &want);
-		else if (state != LEFT)
+		else if (!want.joined && state != LEFT)
 			leave(l);
+		waiver_keep(l, &want);
 		clock_gettime(CLOCK_REALTIME, &until);
 		pthread_mutex_lock(&lock);
 		until.tv_sec += l->state == NONE || l->state == REFUSED ? AGAIN_S : LOOK_S;
@@ -408,7 +425,7 @@ void cd_leases_want(struct cd_leases *leases, const struct cd_leases_want *want)
 {
 	pthread_mutex_lock(&lock);
 	leases->want.slots = want->slots; /* for the next periodic check */
-	if (leases->want.joined != want->joined || leases->want.owner != want->owner ||
+	if (leases->want.joined != want->joined || leases->want.owner != want->owner || leases->want.waived != want->waived ||
 	    leases->want.io_timeout_s != want->io_timeout_s) {
 		leases->want = *want;
 		leases->wants++;

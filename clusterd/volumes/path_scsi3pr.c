@@ -139,13 +139,26 @@ static int others_open(const char *id, uint64_t key, const char *dead, struct ot
 	return others->usable ? 0 : lost ? -EBADE : rc < 0 ? rc : -ENODEV;
 }
 
+void cd_paths_best(const struct cd_path_data *data, struct scsi3pr_lun *ret_best)
+{
+	char text[SCSI3PR_TEXT_MAX];
+	struct others others;
+	unsigned n = 0;
+
+	(void)others_open(data->lun, data->key, "", &others, text);
+	for (; n < others.usable && others.rank[n] == others.rank[0]; n++)
+		snprintf(ret_best->path[n], sizeof(ret_best->path[n]), "%s", scsi3pr_name(others.dev[n]));
+	ret_best->n_paths = n;
+	others_close(&others);
+}
+
 /* device NULL: hold. */
-static int csvd_path(const char *volume, const char *device, char *text)
+static int csvd_path(const char *volume, const char *device, const char *fenced, char *text)
 {
 	CL_CLEANUP_FREE char *error = NULL;
 	json_t *result = NULL;
 	int rc = cd_csvd_call("path",
-			      device ? json_pack("{s:s s:s}", "volume", volume, "device", device) :
+			      device ? json_pack("{s:s s:s s:s*}", "volume", volume, "device", device, "fenced", fenced) :
 				       json_pack("{s:s}", "volume", volume),
 			      CSVD_MS, &result, &error);
 
@@ -196,7 +209,7 @@ int cd_path_change(const struct cd_path_data *data, const char *dead, char *ret_
 
 	snprintf(path, sizeof(path), "%s", dead);
 	if (rc == 0)
-		held = rc = csvd_path(data->volume, NULL, why);
+		held = rc = csvd_path(data->volume, NULL, NULL, why);
 	if (held == 0 || rc == -ENODEV)
 		back = is_healthy(dead, data->key, first);
 	if (rc == 0 && !back)
@@ -204,7 +217,7 @@ int cd_path_change(const struct cd_path_data *data, const char *dead, char *ret_
 	others_close(&others);
 	/* Without another path, too: it may be held since a change that was begun. */
 	if (rc == 0 || back)
-		rc = csvd_path(data->volume, path, why);
+		rc = csvd_path(data->volume, path, back ? NULL : dead, why);
 	if (rc < 0) {
 		snprintf(text, cap_bytes, "%s", why);
 		return rc == -EBUSY ? -ENODEV : rc;

@@ -9,6 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "scsi3pr/scsi3pr.h"
+
 /* How this node reaches the data of a volume. */
 struct cd_path_data {
 	const char *volume, *lun;
@@ -25,6 +27,9 @@ struct cd_path_data {
  */
 int cd_path_change(const struct cd_path_data *data, const char *dead, char *ret_path, char *text,
 		   size_t cap_bytes);
+
+/* Sets the paths of ret_best to the registered, working ones that have the best ALUA state. */
+void cd_paths_best(const struct cd_path_data *data, struct scsi3pr_lun *ret_best);
 
 /*
  * While a path is being given up, the others briefly have another key: commands with this node's key wait until

@@ -12,7 +12,7 @@
  * long is too long. Where the LUN has several paths, I/O first moves to one that answers (path_scsi3pr.c); silence
  * is reported only if none does.
  *
- * A second thread registers paths that have returned or are new.  It waits for dead paths, which the first one must not.
+ * A second thread registers paths that have returned or are new, and spreads I/O over the best.  It waits for dead paths, which the first one must not.
  * A third thread reports the silence: while a transport reconnects, the kernel blocks commands beyond their timeout.
  */
 #include "clusterd/volumes/watch_scsi3pr.h"
@@ -31,6 +31,7 @@
 #include "clusterd/host/host.h"
 #include "clusterd/system/thread.h"
 #include "clusterd/volumes/csvd.h"
+#include "clusterd/volumes/lanes.h"
 #include "clusterd/volumes/path_scsi3pr.h"
 #include "clusterd/system/path_setup.h"
 #include "common/cl_log.h"
@@ -48,7 +49,7 @@ struct cd_watch {
 	char lun[CORE_LUN_MAX];
 	uint64_t key;
 	int wake_fd;
-	atomic_bool stop, admits;
+	atomic_bool stop, admits, spreads;
 	atomic_int refs;
 	atomic_uint answers; /* successful checks on the data path */
 };
@@ -58,6 +59,7 @@ struct watch_state {
 	struct scsi3pr_dev *dev;
 	char data[SCSI3PR_PATH_MAX]; /* csvd's path to the LUN, "" until it is known */
 	bool several;		     /* csvd can go on by another one */
+	bool lanes;		     /* ... and knows how to use several at once */
 	bool single;		     /* csvd holds I/O in a map without path failover */
 	bool changing;		     /* it has been asked to, and that is not over */
 	bool missed;		     /* the last look got no answer: a reset of the LUN does that, too */
@@ -67,7 +69,7 @@ struct watch_state {
 struct watch_notice {
 	struct cd_watch *watch;
 	char text[SCSI3PR_TEXT_MAX + 64];
-	enum { NOTICE_TEXT, NOTICE_SEEN, NOTICE_LOST, NOTICE_MUTE, NOTICE_APTPL, NOTICE_PATH, NOTICE_ADMITTED } what;
+	enum { NOTICE_TEXT, NOTICE_SEEN, NOTICE_LOST, NOTICE_MUTE, NOTICE_APTPL, NOTICE_PATH, NOTICE_ADMITTED, NOTICE_SPREAD } what;
 	uint64_t ms; /* SEEN: all was well when the look began, then; MUTE: for so long there was no
 			answer */
 };
@@ -97,7 +99,8 @@ static void notice_run(void *arg)
 			cd_host_key_lost(cd, watch->volume);
 			break;
 		case NOTICE_MUTE:
-			cd_host_storage_mute(cd, watch->volume, notice->ms);
+			cd_host_storage_mute(cd, watch->volume, notice->ms,
+					     json_is_true(json_object_get(cd_csvd_volume(cd, watch->volume), "can_redirect")));
 			break;
 		case NOTICE_APTPL:
 			cd_host_event(cd, "local", watch->volume, "APTPL on", "APTPL off",
@@ -106,6 +109,9 @@ static void notice_run(void *arg)
 		case NOTICE_PATH:
 			cd_host_event(cd, "local", watch->volume, "path dead", "path changed",
 				      notice->text);
+			break;
+		case NOTICE_SPREAD:
+			cd_host_event(cd, "local", watch->volume, "", "paths in use", notice->text);
 			break;
 		case NOTICE_ADMITTED:
 			cd_host_event(cd, "local", watch->volume, "path unused", "path registered", notice->text);
@@ -178,6 +184,7 @@ static void data_path_ask(const struct cd_watch *watch, struct watch_state *s)
 			if (!name || !device || strcmp(name, watch->volume) != 0)
 				continue;
 			s->several = json_is_object(paths);
+			s->lanes = json_object_get(paths, "in_use") != NULL;
 			s->single = !s->several && json_is_object(map);
 			s->changing = json_is_true(json_object_get(s->single ? map : paths, "held"));
 			if (s->several || s->single || is_path(&lun, device))
@@ -358,7 +365,7 @@ static bool carries_no_data(const struct cd_watch *watch, const char *path)
 	struct watch_state s = { 0 };
 
 	data_path_ask(watch, &s);
-	return s.data[0] && !s.changing && strcmp(s.data, path) != 0;
+	return s.data[0] && !s.changing && strcmp(s.data, path) != 0 && !cd_lanes_use(watch->volume, path);
 }
 
 static void admission_verify(const struct cd_watch *watch, const struct scsi3pr_lun *lun, struct scsi3pr_admission *admission)
@@ -395,18 +402,31 @@ static void path_admit(struct cd_watch *watch, struct scsi3pr_admission *admissi
 		notice_post(watch, NOTICE_TEXT, 0, text);
 }
 
+static void paths_spread(struct cd_watch *watch)
+{
+	const struct cd_path_data data = { watch->volume, watch->lun, watch->key };
+	struct watch_state s = { 0 };
+	char text[SCSI3PR_TEXT_MAX];
+
+	if (!atomic_load(&watch->spreads) || atomic_load(&watch->stop))
+		return;
+	data_path_ask(watch, &s);
+	if (s.lanes && cd_lanes_spread(&data, text, sizeof(text)))
+		notice_post(watch, NOTICE_SPREAD, 0, text);
+}
+
 static void *paths_thread(void *arg)
 {
 	struct cd_watch *watch = arg;
 	struct scsi3pr_admission admission = { 0 };
 
-	while (rest(watch, PATHS_MS)) {
+	for (int ms = CD_WATCH_MS; rest(watch, ms); ms = PATHS_MS) {
 		struct scsi3pr_lun lun;
 		struct scsi3pr_dev *dev;
 
 		if (!atomic_load(&watch->admits) || scsi3pr_lun_find(watch->lun, &lun) < 0 || lun.n_paths < 2)
 			continue;
-		for (unsigned i = 0; i < lun.n_paths; i++) {
+		for (unsigned i = 0; i < lun.n_paths && ms == PATHS_MS; i++) {
 			if (scsi3pr_open(lun.path[i], 10000, &dev, NULL) < 0)
 				continue;
 			if (admission.unverified[0])
@@ -414,6 +434,7 @@ static void *paths_thread(void *arg)
 			path_admit(watch, &admission, dev, lun.n_paths);
 			scsi3pr_close(dev);
 		}
+		paths_spread(watch);
 	}
 	watch_put(watch);
 	return NULL;
@@ -450,6 +471,11 @@ static void *watch_thread(void *arg)
 
 		if (!s.data[0])
 			data_path_ask(watch, &s);
+		if (s.lanes && !s.changing && cd_lanes_suspect(watch->volume, s.data, sizeof(s.data)) && s.dev &&
+		    strcmp(scsi3pr_name(s.dev), s.data) != 0) {
+			scsi3pr_close(s.dev);
+			s.dev = NULL;
+		}
 		if (!s.dev && !s.changing)
 			s.dev = path_open(watch->lun, s.data, &next, check.text);
 		if (s.dev)
@@ -503,8 +529,9 @@ struct cd_watch *cd_watch_start(struct cd *cd, const char *volume, const char *l
 	return watch;
 }
 
-void cd_watch_admit_paths(struct cd_watch *watch)
+void cd_watch_admit_paths(struct cd_watch *watch, bool spread)
 {
+	atomic_store(&watch->spreads, spread);
 	atomic_store(&watch->admits, true);
 }
 

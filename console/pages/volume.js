@@ -19,12 +19,21 @@ const WAYS = {
   reclaim: "reclaiming open files from the new owner", down: "has no access",
 };
 
+const MODES = [
+  ["direct", "Direct I/O", "Nodes with a path read and write the LUN themselves."],
+  ["redirected", "Redirected I/O", "All I/O goes through the owner, over the cluster network. VMs keep running, with slower disks."],
+  ["maintenance", "Maintenance", "The volume is unmounted for xfs_repair. Stop its VMs first. File access waits until the maintenance ends."],
+];
+
 function actions(s, v) {
   const others = s.nodes.filter((n) => n.name !== v.owner && n.state === "up" && v.attached.includes(n.name));
   if (!mayChange()) return null;
   const members = { name: v.name };
   return h("div", { class: "actions" },
     button("Grow…", () => confirm({ title: `Grow volume ${v.name}?`, verb: "volume-grow", members, planned: true, gentle: true, does: "Grow", words: "Enlarge the LUN on the array first. The volume grows to fill the LUN." })),
+    !v.pass_through && menu("Change mode", MODES.filter(([mode]) => mode !== v.mode).map(([mode, label, words]) => button(`${label}…`, () => confirm({
+      title: `${label} for volume ${v.name}?`, verb: "volume-mode", members: { ...members, mode }, gentle: true, does: "Change the mode", words,
+    })))),
     button("Remove…", () => confirm({ title: `Remove volume ${v.name}?`, verb: "volume-remove", members, planned: true, does: "Remove" }), { class: "danger quiet" }),
     v.state === "active" && others.length > 0 && menu("Change owner", others.map((n) => button(`${n.name}…`, () => confirm({
     title: `Make ${n.name} the owner of ${v.name}?`, verb: "volume-move", members: { name: v.name, to: n.name }, planned: true, gentle: true, does: "Move the ownership",
@@ -70,7 +79,7 @@ export function view({ status: s, name, tab, live, redraw }) {
 
 function summary(s, v, live, redraw) {
   const name = v.name, disks = s.vms.filter((vm) => vm.volumes.includes(name));
-  const key = JSON.stringify([name, v.state, v.term, v.attached, v.mute, v.local?.state]);
+  const key = JSON.stringify([name, v.state, v.term, v.attached, v.unreachable, v.local?.state]);
   if (key !== asked) statesAsk(redraw);
   asked = key;
 
@@ -79,6 +88,7 @@ function summary(s, v, live, redraw) {
       why("volume", v, redraw),
       section("Details", "facts", facts([
         ["State", stateFor("volume", v)],
+        ["Mode", v.mode],
         ["Owner", link("node", v.owner)],
         ["Space", v.used === null ? "unknown: no recent report from the owner" : meter(`space on ${name}`, v.used, v.used + v.free, `${bytes(v.free)} free of ${bytes(v.used + v.free)}`)],
         ["LUN", h("code", null, v.lun), ` ${bytes(v.size)}`],
@@ -86,6 +96,7 @@ function summary(s, v, live, redraw) {
     section("Access by node", "ways", h("div", { class: "tools" }, button("Refresh", () => statesAsk(redraw))), table("Access by node", [
       ["Node", (n) => [link("node", n.name), n.name === v.owner ? h("span", { class: "tag" }, "owner") : null]],
       ["I/O mode", (n) => reach(v, n)],
+      ["Paths in use", (n) => wayOf(v, n)?.path_map?.in_use?.join(", ") ?? ""],
       ["Details", (n) => detail(v, n), "why"],
     ], s.nodes, "No nodes.")),
     section("Virtual machines", "vms", vmList(s, disks, "No VM has a disk on this volume.")),

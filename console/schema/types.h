@@ -38,7 +38,7 @@ TYPE("Node", "id:i name:s address:s state:s self:b voter:b incarnation:i pr_key:
      " memory_mib:i used_mib:i cpus:i reason:~s since_ms:i pause:b drain:b corosync:b level:i"
      " losses:i space:~s admission:i links:[]Link certificates:~Certificates processor:~s"
      " shutdown:b keep_out:b reason_code:s")
-TYPE("Unreachable", "node:s since_s:~i")
+TYPE("Unreachable", "redirected:b node:s since_s:~i")
 TYPE("VolumeAccess", "name?:s state:s reason?:~s since_ms?:i role?:s locks?:i lock_waiters?:i"
      " cluster_locks?:b")
 TYPE("FileLock", "volume:s inode:i path:~s pid:i command:~s type:s mode:s start:i end:~i waiting:b")
@@ -46,7 +46,7 @@ TYPE("NodeLocks", "node:s locks:[]FileLock more:i")
 TYPE("NodeVolumes", "node:s volumes:[]VolumeAccess")
 TYPE("Volume", "name:s uuid:s lun:s size:i used:~i free:~i state:s owner:~s term:i attached:[]s"
      " registered:[]s mute:[]s reason:~s since_ms:i local:~VolumeAccess pass_through:b"
-     " unreachable:[]Unreachable outage:b reconnecting:b reason_code:s")
+     " unreachable:[]Unreachable outage:b reconnecting:b reason_code:s mode:s")
 TYPE("Resource", "name:s agent:s parameters:{}s with:s after:[]s possible:[]s start_ms?:i"
      " stop_ms?:i monitor_ms?:i every_ms?:i state:s run:b node:s reason:~s reason_code:s")
 TYPE("Plug", "node:s plug?:s seen_on?:b")

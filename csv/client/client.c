@@ -269,7 +269,7 @@ static int slot_call(struct csv_vol *v, unsigned slot, const struct target *t, s
 		x->status = csv_owner_serve(v->owner, &self, &h, x->msg, x->reply,
 					    csv_thread_buf(CSV_BUF_DATA));
 	pthread_rwlock_unlock(&v->owner_lock);
-	return 0;
+	return x->status == CSV_OWNER_NO_REPLY ? -ECONNRESET : 0;
 }
 
 /* ---- operations ---- */

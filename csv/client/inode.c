@@ -522,7 +522,7 @@ ssize_t csv_inode_write(struct csv_vol *v, struct csv_inode *n, const struct csv
 	if (!rc)
 		return (ssize_t)w->len;
 	/* -EBUSY: the kernel allows no write to a device that this node has mounted, and has sent nothing. */
-	if (rc < 0 && rc != -EBUSY) {
+	if (rc < 0 && rc != -EBUSY && !v->state.cut) { /* cut: a fence has ended the failed write */
 		direct_failed(v, rc);
 		/*
 		 * Not redirected: the target may still carry out the write that failed here, after
@@ -542,8 +542,10 @@ int csv_inode_fsync(struct csv_vol *v, struct csv_inode *n)
 	direct = n->has_layout && n->wrote;
 	pthread_rwlock_unlock(&n->io);
 	/* What went through the owner was durable when it was answered; metadata too (wsync). */
-	if (direct)
-		return fdatasync(v->data_fd) ? -errno : 0;
+	if (direct && !fdatasync(v->data_fd))
+		return 0;
+	if (direct && !v->state.cut)
+		return -errno;
 	m = calloc(2, sizeof(*m));
 	if (!m)
 		return -ENOMEM;

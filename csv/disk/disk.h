@@ -18,7 +18,7 @@
 typedef void (*csvd_disk_notify)(void *arg, struct csvd_disk *disk, int event, int fd, int mode);
 
 struct csvd_disk {
-	struct csvd_disk *redirect_next; /* under vol->admin: the work list of csvd_disks_redirect() */
+	struct csvd_disk *redirect_next; /* under vol->switching: the work list of csvd_disks_switch() */
 	struct csvd_disk *next; /* this and all below under vol->lock unless said otherwise */
 	struct csv_vol *v;
 	struct csv_inode *inode; /* open while the disk is */
@@ -36,6 +36,9 @@ struct csvd_disk {
 	int mode;	     /* enum csv_disk_mode */
 	bool active;	     /* admitted by the owner */
 	bool held;	     /* the owner gave a layout: the device may be used */
+	bool sparse;	     /* the file has holes, so the disk cannot become direct */
+	atomic_bool fd_due;  /* a switch has failed, and the vmm may have no working descriptor */
+	pthread_mutex_t changing; /* before all other locks: a switch, or a request of the vmm and its reply */
 	unsigned users;	     /* threads that work on it; its close waits for them */
 	uint64_t told_link;  /* the connection over which it was reclaimed */
 	bool adopted;	     /* left by an earlier csvd or connection, and not claimed since */
@@ -77,7 +80,12 @@ int csvd_disks_reclaim(struct csv_vol *v, csv_caller call);
 void csvd_disks_displaced(struct csv_vol *v, const struct csv_inode *inode, const char *vm,
 			  uint64_t generation);
 void csvd_disks_down(struct csv_vol *v);
-void csvd_disks_redirect(struct csv_vol *v, bool on);
+
+/* ---- diskswitch_dm.c: disks follow the volume between direct and redirected I/O ---- */
+
+bool csvd_disks_switch_due(struct csv_vol *v);
+/* Under vol->switching; waits for the owner. */
+void csvd_disks_switch(struct csv_vol *v);
 
 /* ---- diskadopt_dm.c: those that outlive a csvd or a vmm ---- */
 

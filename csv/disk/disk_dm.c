@@ -148,6 +148,7 @@ int csvd_disk_prepare(struct csv_vol *v, const char *path, const char *vm, const
 	disk->v = v;
 	disk->pidfd = -1;
 	pthread_mutex_init(&disk->dm, NULL);
+	pthread_mutex_init(&disk->changing, NULL);
 	snprintf(disk->path, sizeof(disk->path), "%s", path);
 	snprintf(disk->vm, sizeof(disk->vm), "%s", vm);
 	snprintf(disk->secret, sizeof(disk->secret), "%s", secret);
@@ -268,10 +269,13 @@ static int xopen_apply(struct csvd_disk *disk, const struct csv_rpc_msg *r, bool
 	pthread_mutex_lock(&v->lock);
 	recalled = disk->recall_seq > r->seq;
 	down = v->downed || v->state.down;
+	disk->sparse = !(r->flags & (CSV_LAYOUT_SAME | CSV_LAYOUT_WHOLE));
 	direct = direct && !recalled && !down && !v->state.redirect && !v->state.path_lost;
 	disk->seq = r->seq;
 	disk->active = !recalled;
 	disk->held = direct;
+	if (!direct) /* a table over a LUN that is cut off would drop flushes: it is loaded again */
+		disk->version = 0;
 	disk->mode = direct ? CSV_DISK_DIRECT : CSV_DISK_REDIRECTED;
 	pthread_mutex_unlock(&v->lock);
 	if (!rc && recalled)

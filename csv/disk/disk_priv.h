@@ -27,5 +27,9 @@ int csvd_disk_redirected_open(struct csvd_disk *disk);
 
 /* Once more, where csv_map_down() failed before and the disk was not activated since. */
 void csvd_disk_cut_again(struct csvd_disk *disk);
+/* Sends the vmm an enum csv_event. */
+void csvd_disk_announce(struct csvd_disk *disk, int event, int fd);
+/* Gives the device an error table.  csvd_disks_tidy() repeats what fails. */
+int csvd_disk_cut_off(struct csvd_disk *disk);
 
 #endif

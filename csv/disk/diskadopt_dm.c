@@ -85,6 +85,7 @@ static struct csvd_disk *adopted_new(struct csv_vol *v, const struct csv_diskjou
 	disk->v = v;
 	disk->pidfd = -1;
 	pthread_mutex_init(&disk->dm, NULL);
+	pthread_mutex_init(&disk->changing, NULL);
 	snprintf(disk->path, sizeof(disk->path), "%s", j->path);
 	snprintf(disk->vm, sizeof(disk->vm), "%s", j->vm);
 	snprintf(disk->secret, sizeof(disk->secret), "%s", j->secret);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What happens to active disks: the owner recalls one or changes, the volume goes down or is
- * redirected.  The owner or clusterd decides; the VM is told from here.  A suspend may wait long
+ * What happens to active disks: the owner recalls one or changes, or the volume goes
+ * down.  The owner or clusterd decides; the VM is told from here.  A suspend may wait long
  * for I/O in flight: never call it with vol->lock held.
  *
  * The owner hears that a device was cut off only when device-mapper has confirmed it.  After an
@@ -39,7 +39,7 @@ static bool patience(const struct csvd_disk *disk, uint64_t since_ms)
 	return true;
 }
 
-static void notify(struct csvd_disk *disk, enum csv_event event, int fd)
+void csvd_disk_announce(struct csvd_disk *disk, int event, int fd)
 {
 	csvd_disk_notify fn;
 	void *arg;
@@ -74,7 +74,7 @@ static int cut_off_locked(struct csvd_disk *disk)
 	return rc;
 }
 
-static int cut_off(struct csvd_disk *disk)
+int csvd_disk_cut_off(struct csvd_disk *disk)
 {
 	int rc;
 
@@ -117,8 +117,8 @@ static void *displaced_main(void *arg)
 	cl_notice("volume %s: %s of VM %s, generation %llu, was given to a higher generation",
 		  v->name, disk->path, disk->vm, (unsigned long long)disk->generation);
 	if (!disk->active) {
-		(void)cut_off(disk);
-		notify(disk, CSV_EVENT_DISPLACED, -1);
+		(void)csvd_disk_cut_off(disk);
+		csvd_disk_announce(disk, CSV_EVENT_DISPLACED, -1);
 	}
 	csvd_disk_put(disk);
 	return NULL;
@@ -247,14 +247,14 @@ static int reclaim_one(struct csv_vol *v, struct csvd_disk *k, struct csv_rpc_ms
 	cl_error("volume %s: the owner rejected the reclaim of %s of VM %s: %s", v->name, k->path, k->vm,
 		 strerror(-rc));
 	/* While the device may still write, the owner must not hear that the reclaim is done. */
-	rc = cut_off(k);
+	rc = csvd_disk_cut_off(k);
 	if (rc)
 		return rc;
 	pthread_mutex_lock(&v->lock);
 	k->active = k->held = false;
 	k->mode = CSV_DISK_NONE;
 	pthread_mutex_unlock(&v->lock);
-	notify(k, CSV_EVENT_DISPLACED, -1);
+	csvd_disk_announce(k, CSV_EVENT_DISPLACED, -1);
 	return 0;
 }
 
@@ -349,65 +349,4 @@ void csvd_disks_displaced(struct csv_vol *v, const struct csv_inode *inode, cons
 			k->notify(k->notify_arg, k, CSV_EVENT_DISPLACED, -1, k->mode);
 	}
 	pthread_mutex_unlock(&v->lock);
-}
-
-static void redirect_one(struct csvd_disk *disk, bool on)
-{
-	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(2, sizeof(*m));
-	CL_CLEANUP_CLOSE int fd = -1;
-	struct csv_vol *v = disk->v;
-	int rc;
-
-	if (!m)
-		return;
-	if (!on) {
-		if (!csvd_disk_activate(disk, disk->generation, 0, &fd))
-			notify(disk, CSV_EVENT_CHANGED, fd);
-		return;
-	}
-	/*
-	 * I/O in flight ends, the owner is told, then I/O held in the device fails and the VM
-	 * issues it again.
-	 */
-	pthread_mutex_lock(&disk->dm);
-	rc = disk->map[0] ? csv_map_stop(disk->map) : 0;
-	pthread_mutex_unlock(&disk->dm);
-	if (rc) {
-		cl_error("volume %s: device %s of VM %s cannot be suspended: %s; the disk stays direct",
-			 v->name, disk->map, disk->vm, strerror(-rc));
-		return;
-	}
-	m->fh = disk->inode->fh;
-	m->seq = disk->seq;
-	m->flags = CSV_IO_WROTE;
-	(void)csv_call(v, CSV_OP_LAYOUTRETURN, m, m + 1);
-	pthread_mutex_lock(&v->lock);
-	disk->held = false;
-	disk->mode = CSV_DISK_REDIRECTED;
-	pthread_mutex_unlock(&v->lock);
-	fd = csvd_disk_redirected_open(disk);
-	notify(disk, CSV_EVENT_CHANGED, fd);
-	(void)cut_off(disk); /* csvd_disks_tidy() repeats it if it fails */
-}
-
-void csvd_disks_redirect(struct csv_vol *v, bool on)
-{
-	struct csvd_disk *first = NULL, **last = &first;
-
-	pthread_mutex_lock(&v->lock);
-	for (struct csvd_disk *k = v->disks; k; k = k->next)
-		if (k->active && k->held == on) {
-			k->users++;
-			*last = k;
-			last = &k->redirect_next;
-		}
-	*last = NULL;
-	pthread_mutex_unlock(&v->lock);
-	while (first) {
-		struct csvd_disk *disk = first;
-
-		first = disk->redirect_next;
-		redirect_one(disk, on);
-		csvd_disk_put(disk);
-	}
 }

@@ -410,8 +410,12 @@ static void *session_thread(void *arg)
 	int in;
 
 	while (m && r && !csv_local_recv(s->sock, m, &in, 0)) {
+		struct csvd_disk *changing = m->type != CSV_LOCAL_CLOSE && m->disk < DISKS_MAX ? s->disks[m->disk] : NULL;
 		CL_CLEANUP_CLOSE int fd = -1;
+		bool ends = false;
 
+		if (changing)
+			pthread_mutex_lock(&changing->changing);
 		if (in >= 0)
 			close(in); /* nobody sends us one */
 		memset(r, 0, sizeof(*r));
@@ -437,8 +441,12 @@ static void *session_thread(void *arg)
 		else if (m->type == CSV_LOCAL_SEAL)
 			r->rc = do_seal(s, m);
 		else
-			break;
-		if (csv_local_send(s->sock, r, fd, 0) || (!s->greeted && s->uid))
+			ends = true;
+		/* A vmm that does not read must not hold up the switch of other VMs' disks. */
+		ends = ends || csv_local_send(s->sock, r, fd, changing ? MSG_DONTWAIT : 0);
+		if (changing)
+			pthread_mutex_unlock(&changing->changing);
+		if (ends || (!s->greeted && s->uid))
 			break;
 	}
 	/*

@@ -121,6 +121,8 @@ int csv_map_list(struct csv_map_info **ret_infos, size_t *ret_n);
  * csv_pathmap_use() names the path to use.  A reservation conflict is no failure of the path: the
  * sender of the command gets it.
  *
+ * A LUN with several paths has one such map, or lane, for each: "hf-VOLUME-lun1" is lane 1.
+ *
  * Decides nothing about when a change of path is safe (docs/design/volumes.md#paths).
  */
 struct csv_pathmap {
@@ -132,22 +134,38 @@ struct csv_pathmap {
 	bool single;	   /* made by csv_pathmap_create_single() */
 };
 
+#define CSV_LANES_MAX 8u
+
+int csv_pathmap_name(const char *volume, unsigned lane, char *ret_name);
 /* device: the first path to use. -EEXIST: there is such a map. */
-int csv_pathmap_create(const char *volume, const char *device);
+int csv_pathmap_create(const char *volume, unsigned lane, const char *device);
 /* The same for a LUN without path failover: the map only holds I/O during an outage. */
 int csv_pathmap_create_single(const char *volume, const char *device);
 /* -ENXIO: there is none, or it was put down. */
-int csv_pathmap_look(const char *volume, struct csv_pathmap *ret_map);
+int csv_pathmap_look(const char *volume, unsigned lane, struct csv_pathmap *ret_map);
 /* Waits until every command under way has ended, answered or not; from then on none is sent. */
-int csv_pathmap_hold(const char *volume);
+int csv_pathmap_hold(const char *volume, unsigned lane);
 /* Sends all that was held back through device, the same path or another. -EBUSY: it is not held. */
-int csv_pathmap_use(const char *volume, const char *device);
+int csv_pathmap_use(const char *volume, unsigned lane, const char *device);
+/* Sends all that was held back through the path that the lane has. */
+int csv_pathmap_resume(const char *volume, unsigned lane);
+/* A lane that was put down continues on device; a held one continues on the path that it has. */
+int csv_pathmap_revive(const char *volume, unsigned lane, const char *device);
 /* Takes the size that the path in use has now.  -EAGAIN: it does not answer, or nothing is sent just now. */
-int csv_pathmap_resize(const char *volume);
+int csv_pathmap_resize(const char *volume, unsigned lane);
 /* The path in use answers again: sends what was held back. */
-int csv_pathmap_retry(const char *volume);
+int csv_pathmap_retry(const char *volume, unsigned lane);
 /* The kernel removes the map when its last user has closed it. */
-int csv_pathmap_remove_deferred(const char *volume);
+int csv_pathmap_remove_deferred(const char *volume, unsigned lane);
+
+/* ---- spreadmap_dm.c: "hf-VOLUME-spread" sends requests to the lanes in turn ---- */
+#define CSV_SPREAD_UUID "spread-"
+
+void csv_spreadmap_name(const char *volume, char *ret_name);
+/* Creates the device, or gives it a new table with the lanes' current size. */
+int csv_spreadmap_load(const char *volume, unsigned lanes);
+/* Before the lanes are put down: a request that fails on one lane is not repeated on another. */
+int csv_spreadmap_close(const char *volume, unsigned lanes);
 
 /* ---- leasemap_dm.c: where sanlock keeps its leases ---- */
 #define CSV_LEASE_STEP (1u << 20) /* bytes from one lease to the next, as sanlock lays them out */

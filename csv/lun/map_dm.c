@@ -203,7 +203,8 @@ int csv_map_info(const char *name, struct csv_map_info *ret_info)
 	if (!spec)
 		return 0;
 	ret_info->is_down = strcmp(spec->target_type, "error") == 0;
-	ret_info->is_path = strcmp(spec->target_type, "multipath") == 0;
+	ret_info->is_path = strcmp(spec->target_type, "multipath") == 0 &&
+			    strncmp(ret_info->uuid, CSV_SPREAD_UUID, strlen(CSV_SPREAD_UUID)) != 0;
 	for (uint32_t i = 0; i < io->target_count; i++) {
 		size_t at = (size_t)((const char *)spec - (const char *)io);
 

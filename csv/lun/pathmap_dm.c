@@ -24,11 +24,11 @@
 #define UUID_FAILOVER "lun-"
 #define UUID_SINGLE   "single-"
 
-static int name_of(const char *volume, char *ret_name)
+int csv_pathmap_name(const char *volume, unsigned lane, char *ret_name)
 {
 	if (!cl_name_valid(volume))
 		return -EINVAL;
-	snprintf(ret_name, CSV_MAP_NAME_MAX, "hf-%s-lun", volume);
+	snprintf(ret_name, CSV_MAP_NAME_MAX, "hf-%s-lun%.0u", volume, lane);
 	return 0;
 }
 
@@ -51,14 +51,14 @@ static int table_load(const char *name, const char *device)
 	return csv_dm_load(name, size_bytes, "multipath", params);
 }
 
-static int map_create(const char *volume, const char *device, const char *uuid_prefix)
+static int map_create(const char *volume, unsigned lane, const char *device, const char *uuid_prefix)
 {
 	char name[CSV_MAP_NAME_MAX], uuid[CSV_MAP_NAME_MAX];
-	int ret = name_of(volume, name);
+	int ret = csv_pathmap_name(volume, lane, name);
 
 	if (ret < 0)
 		return ret;
-	snprintf(uuid, sizeof(uuid), "%s%s", uuid_prefix, volume);
+	snprintf(uuid, sizeof(uuid), "%s%s%s%.0u", uuid_prefix, volume, lane ? "#" : "", lane);
 	ret = csv_dm_create(name, uuid, NULL);
 	if (ret < 0)
 		return ret;
@@ -70,14 +70,14 @@ static int map_create(const char *volume, const char *device, const char *uuid_p
 	return ret;
 }
 
-int csv_pathmap_create(const char *volume, const char *device)
+int csv_pathmap_create(const char *volume, unsigned lane, const char *device)
 {
-	return map_create(volume, device, UUID_FAILOVER);
+	return map_create(volume, lane, device, UUID_FAILOVER);
 }
 
 int csv_pathmap_create_single(const char *volume, const char *device)
 {
-	return map_create(volume, device, UUID_SINGLE);
+	return map_create(volume, 0, device, UUID_SINGLE);
 }
 
 /* "/dev/sda" of 8:0. */
@@ -113,11 +113,11 @@ static bool path_find(const char *text, dev_t *ret_path, char *ret_next)
 	return false;
 }
 
-int csv_pathmap_look(const char *volume, struct csv_pathmap *ret_map)
+int csv_pathmap_look(const char *volume, unsigned lane, struct csv_pathmap *ret_map)
 {
 	char name[CSV_MAP_NAME_MAX], type[DM_MAX_TYPE_NAME], text[TEXT_MAX], state;
 	struct csv_map_info info;
-	int ret = name_of(volume, name);
+	int ret = csv_pathmap_name(volume, lane, name);
 
 	*ret_map = (struct csv_pathmap){ 0 };
 	if (ret == 0)
@@ -138,46 +138,67 @@ int csv_pathmap_look(const char *volume, struct csv_pathmap *ret_map)
 	return 0;
 }
 
-int csv_pathmap_hold(const char *volume)
+int csv_pathmap_hold(const char *volume, unsigned lane)
 {
 	char name[CSV_MAP_NAME_MAX];
 	struct csv_pathmap map;
-	int ret = csv_pathmap_look(volume, &map);
+	int ret = csv_pathmap_look(volume, lane, &map);
 
 	if (ret < 0 || map.held)
 		return ret;
-	(void)name_of(volume, name);
+	(void)csv_pathmap_name(volume, lane, name);
 	/* NOFLUSH: what has failed stays here; what is under way is waited for all the same. */
 	return csv_dm_simple(DM_DEV_SUSPEND, name,
 			     DM_SUSPEND_FLAG | DM_SKIP_LOCKFS_FLAG | DM_NOFLUSH_FLAG);
 }
 
-int csv_pathmap_use(const char *volume, const char *device)
+int csv_pathmap_use(const char *volume, unsigned lane, const char *device)
 {
 	char name[CSV_MAP_NAME_MAX];
 	struct csv_pathmap map;
-	int ret = csv_pathmap_look(volume, &map);
+	int ret = csv_pathmap_look(volume, lane, &map);
 
 	if (ret < 0)
 		return ret;
 	if (!map.held)
 		return -EBUSY;
-	(void)name_of(volume, name);
+	(void)csv_pathmap_name(volume, lane, name);
 	ret = table_load(name, device);
 	return ret < 0 ? ret : csv_dm_simple(DM_DEV_SUSPEND, name, 0);
 }
 
-int csv_pathmap_resize(const char *volume)
+int csv_pathmap_resume(const char *volume, unsigned lane)
+{
+	char name[CSV_MAP_NAME_MAX];
+	int ret = csv_pathmap_name(volume, lane, name);
+
+	return ret < 0 ? ret : csv_map_resume(name);
+}
+
+int csv_pathmap_revive(const char *volume, unsigned lane, const char *device)
+{
+	char name[CSV_MAP_NAME_MAX];
+	struct csv_map_info info;
+	int ret = csv_pathmap_name(volume, lane, name);
+
+	if (ret == 0)
+		ret = csv_map_info(name, &info);
+	if (ret == 0 && info.is_down)
+		ret = table_load(name, device);
+	return ret < 0 ? ret : csv_dm_simple(DM_DEV_SUSPEND, name, 0);
+}
+
+int csv_pathmap_resize(const char *volume, unsigned lane)
 {
 	char name[CSV_MAP_NAME_MAX];
 	struct csv_pathmap map;
-	int ret = csv_pathmap_look(volume, &map);
+	int ret = csv_pathmap_look(volume, lane, &map);
 
 	if (ret < 0)
 		return ret;
 	if (map.failed || map.held)
 		return -EAGAIN;
-	(void)name_of(volume, name);
+	(void)csv_pathmap_name(volume, lane, name);
 	ret = table_load(name, map.path_name);
 	if (ret == 0)
 		ret = csv_dm_simple(DM_DEV_SUSPEND, name, DM_SUSPEND_FLAG | DM_SKIP_LOCKFS_FLAG | DM_NOFLUSH_FLAG);
@@ -185,27 +206,27 @@ int csv_pathmap_resize(const char *volume)
 	return csv_dm_simple(DM_DEV_SUSPEND, name, 0) < 0 && ret == 0 ? -EIO : ret;
 }
 
-int csv_pathmap_retry(const char *volume)
+int csv_pathmap_retry(const char *volume, unsigned lane)
 {
 	char name[CSV_MAP_NAME_MAX], text[64];
 	struct csv_pathmap map;
-	int ret = csv_pathmap_look(volume, &map);
+	int ret = csv_pathmap_look(volume, lane, &map);
 
 	if (ret < 0 || !map.failed)
 		return ret;
-	(void)name_of(volume, name);
+	(void)csv_pathmap_name(volume, lane, name);
 	snprintf(text, sizeof(text), "reinstate_path %u:%u", major(map.path), minor(map.path));
 	return csv_dm_message(name, text);
 }
 
-int csv_pathmap_remove_deferred(const char *volume)
+int csv_pathmap_remove_deferred(const char *volume, unsigned lane)
 {
 	char name[CSV_MAP_NAME_MAX];
 	struct csv_pathmap map;
-	int ret = csv_pathmap_look(volume, &map);
+	int ret = csv_pathmap_look(volume, lane, &map);
 
 	if (ret < 0)
 		return ret;
-	(void)name_of(volume, name);
+	(void)csv_pathmap_name(volume, lane, name);
 	return csv_dm_simple(DM_DEV_REMOVE, name, DM_DEFERRED_REMOVE);
 }

@@ -26,6 +26,9 @@
 
 #define CSV_OWNER_TEXT 256u
 
+/* A result of csv_owner_serve(): the LUN was lost during the operation.  The client must repeat it at the next owner. */
+#define CSV_OWNER_NO_REPLY INT32_MAX
+
 struct csv_owner;
 
 struct csv_owner_config {

@@ -250,6 +250,8 @@ int32_t csv_owner_serve(struct csv_owner *o, const struct csv_peer *peer,
 	/* The operation was still waiting, and has changed nothing. */
 	if (status == -ESHUTDOWN && o->mode == OWNER_CLOSING)
 		status = CSV_STATUS_MOVED;
+	if (status < 0 && o->abandoned)
+		status = CSV_OWNER_NO_REPLY;
 	if (c.retry && csv_replay_means_done(hdr->op, status))
 		status = done_already(&c, hdr->op);
 	if (once)

@@ -174,7 +174,7 @@ static void serve(struct conn *c, struct csv_rpc_msg *m, struct csv_rpc_msg *r)
 			status = csv_owner_serve(c->vol->owner, &c->peer, &h, m, r,
 						 csv_thread_buf(CSV_BUF_DATA));
 		pthread_rwlock_unlock(&c->vol->owner_lock);
-		if (reply(c, &h, status, r))
+		if (status == CSV_OWNER_NO_REPLY || reply(c, &h, status, r))
 			return;
 	}
 	if (recall && c->vol) {

@@ -232,7 +232,7 @@ unsigned csv_leasemap_count(uint32_t block_bytes)
 	return 0;
 }
 
-int csv_pathmap_look(const char *volume, struct csv_pathmap *ret_map)
+int csv_pathmap_look(const char *volume, unsigned lane, struct csv_pathmap *ret_map)
 {
 	return -ENXIO;
 }

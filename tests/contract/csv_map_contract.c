@@ -123,28 +123,28 @@ static void a_path_fails(const char *device, int raw)
 	struct csv_map_backing backing = { via, MIB, 32 * MIB };
 	pthread_t thread;
 
-	EXPECT("a map of a path", csv_pathmap_create("contract", device) == 0);
-	EXPECT("is there once", csv_pathmap_create("contract", device) == -EEXIST);
-	EXPECT("it has that path", csv_pathmap_look("contract", &map) == 0 && !map.failed && !map.held &&
+	EXPECT("a map of a path", csv_pathmap_create("contract", 0, device) == 0);
+	EXPECT("is there once", csv_pathmap_create("contract", 0, device) == -EEXIST);
+	EXPECT("it has that path", csv_pathmap_look("contract", 0, &map) == 0 && !map.failed && !map.held &&
 					   strcmp(map.path_name, device) == 0);
-	EXPECT("another path only where I/O is held", csv_pathmap_use("contract", device) == -EBUSY);
+	EXPECT("another path only where I/O is held", csv_pathmap_use("contract", 0, device) == -EBUSY);
 	snprintf(via, sizeof(via), "/dev/dm-%u", minor(map.dev));
 	EXPECT("a device on top",
 	       csv_map_create("hf-contract-top", "top", &backing, &file, 1, NULL) == 0);
 	late.fd = csv_map_open("hf-contract-top", O_RDWR | O_DIRECT);
 	EXPECT("it writes", block_io(late.fd, true, 0, 0x11) == 0 && block_io(raw, false, MIB, 0x11) == 0);
-	EXPECT("the path fails", path_fail(&map) && csv_pathmap_look("contract", &map) == 0 && map.failed);
+	EXPECT("the path fails", path_fail(&map) && csv_pathmap_look("contract", 0, &map) == 0 && map.failed);
 	pthread_create(&thread, NULL, late_write, &late);
 	usleep(500000);
 	EXPECT("a write waits", atomic_load(&late.result) == 1);
-	EXPECT("held", csv_pathmap_hold("contract") == 0 && csv_pathmap_hold("contract") == 0 &&
-			       csv_pathmap_look("contract", &map) == 0 && map.held);
+	EXPECT("held", csv_pathmap_hold("contract", 0) == 0 && csv_pathmap_hold("contract", 0) == 0 &&
+			       csv_pathmap_look("contract", 0, &map) == 0 && map.held);
 	EXPECT("it waits still", atomic_load(&late.result) == 1 && block_io(raw, false, MIB, 0x11) == 0);
-	EXPECT("on by the next path", csv_pathmap_use("contract", device) == 0);
+	EXPECT("on by the next path", csv_pathmap_use("contract", 0, device) == 0);
 	wait_result(&late);
 	pthread_join(thread, NULL);
 	EXPECT("the write is done", atomic_load(&late.result) == 0 && block_io(raw, false, MIB, 0x77) == 0);
-	EXPECT("a path that answers again", path_fail(&map) && csv_pathmap_retry("contract") == 0 &&
+	EXPECT("a path that answers again", path_fail(&map) && csv_pathmap_retry("contract", 0) == 0 &&
 						    block_io(late.fd, true, 0, 0x12) == 0);
 	atomic_store(&late.result, 1);
 	EXPECT("fails once more", path_fail(&map));
@@ -154,7 +154,7 @@ static void a_path_fails(const char *device, int raw)
 	wait_result(&late);
 	pthread_join(thread, NULL);
 	EXPECT("what waited failed with EIO", atomic_load(&late.result) == -EIO);
-	EXPECT("there is no such map any more", csv_pathmap_look("contract", &map) == -ENXIO);
+	EXPECT("there is no such map any more", csv_pathmap_look("contract", 0, &map) == -ENXIO);
 	close(late.fd);
 	EXPECT("removed", csv_map_remove("hf-contract-top", false) == 0 &&
 				  csv_map_remove("hf-contract-lun", false) == 0);

@@ -130,6 +130,29 @@ dies_without_key() {  # the node, not n1, loses its power; its key is gone befor
 	lab power-off "$1" && on n1 sh -c "$remove" || fail "sg_persist"
 }
 
+portal_add() {  # portal_add ADDRESS NODE...
+	local node luns
+	say "a second portal of the SAN, in a portal group of its own, and a session to it from each node"
+	on san sh -ec "ip addr add $1/24 dev eth1
+		cd /sys/kernel/config/target/iscsi/*:san
+		mkdir -p tpgt_2/np/$1:3260
+		for lun in /sys/kernel/config/target/core/iblock_0/lun?; do
+			mkdir tpgt_2/lun/lun_\${lun##*lun}
+			ln -s \$lun tpgt_2/lun/lun_\${lun##*lun}/lun
+		done
+		for a in authentication=0 demo_mode_write_protect=0 generate_node_acls=1 cache_dynamic_acls=1; do
+			echo \${a#*=} > tpgt_2/attrib/\${a%=*}
+		done
+		echo 1 > tpgt_2/enable" || fail "portal"
+	disks() { on "$1" sh -c 'ls -d /sys/block/sd? | grep -c .'; }
+	twice() { [ "$(disks "$1")" = $((2 * $2)) ]; }
+	for node in "${@:2}"; do
+		luns=$(disks "$node")
+		on "$node" sh -c "iscsiadm -m discovery -t st -p $1 && iscsiadm -m node -p $1 -l" > /dev/null || fail "$node: login"
+		wait_for 60 "$node has two paths" twice "$node" "$luns"
+	done
+}
+
 sanlock_start() {  # sanlock_start NODE...: with a watchdog in software, until the node's next boot
 	local node
 	for node in "$@"; do

@@ -12,7 +12,7 @@ GUEST=10.77.3.60 MAC=52:54:00:00:00:60
 
 cluster_with_volume n1 n2 n3
 trap 'rm -rf "$W"; [ -z "${watcher:-}" ] || kill "$watcher" 2> /dev/null' EXIT
-ctl n1 cluster set --storage-ms 10000 || fail "cluster set"
+ctl n1 cluster set --storage-ms 10000 --storage-redirect 0 || fail "cluster set"
 ctl n1 vm create w --kernel $H/vmlinuz --initrd $H/initrd --append "console=ttyS0 quiet hf.ip=$GUEST/24 hf.size_mib=16" \
 	--memory 128M --disk vol1/w.img,size=16M --net vmbr0,mac=$MAC || fail "vm create"
 ctl n1 vm start w || fail "vm start"

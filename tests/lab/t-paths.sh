@@ -10,26 +10,7 @@
 GUEST=10.77.3.60 PORTAL=10.77.2.3
 stampcheck_need
 
-say "a second portal of the SAN, in a portal group of its own, and a session to it from each node"
-on san sh -ec "ip addr add $PORTAL/24 dev eth1
-	cd /sys/kernel/config/target/iscsi/*:san
-	mkdir -p tpgt_2/np/$PORTAL:3260
-	for lun in /sys/kernel/config/target/core/iblock_0/lun?; do
-		mkdir tpgt_2/lun/lun_\${lun##*lun}
-		ln -s \$lun tpgt_2/lun/lun_\${lun##*lun}/lun
-	done
-	for a in authentication=0 demo_mode_write_protect=0 generate_node_acls=1 cache_dynamic_acls=1; do
-		echo \${a#*=} > tpgt_2/attrib/\${a%=*}
-	done
-	echo 1 > tpgt_2/enable" || fail "portal"
-disks() { on "$1" sh -c 'ls -d /sys/block/sd? | grep -c .'; }
-twice() { [ "$(disks "$1")" = $((2 * $2)) ]; }
-for node in n1 n2; do
-	luns=$(disks $node)
-	on $node sh -c "iscsiadm -m discovery -t st -p $PORTAL && iscsiadm -m node -p $PORTAL -l" > /dev/null || fail "$node: login"
-	wait_for 60 "$node has two paths" twice $node "$luns"
-done
-
+portal_add $PORTAL n1 n2
 cluster_with_volume n1 n2
 follower=''
 trap '[ -z "$follower" ] || kill "$follower" 2> /dev/null; rm -rf "$W"' EXIT

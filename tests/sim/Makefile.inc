@@ -10,7 +10,7 @@ simulator_sources = \
 	tests/sim/keys.c tests/sim/lease.c tests/sim/level.c tests/sim/level.h tests/sim/lun.c tests/sim/machine.c tests/sim/main.c tests/sim/maintain.c tests/sim/mutants.c tests/sim/net.c \
 	tests/sim/oracle.c tests/sim/plan.c tests/sim/plan.h tests/sim/policy.c tests/sim/power.c tests/sim/processor.c tests/sim/qnetd.c tests/sim/quarantine.c tests/sim/service.c \
 	tests/sim/shrink.c tests/sim/shutdown.c tests/sim/shutdown.h tests/sim/spare.c tests/sim/lungrow.c tests/sim/sim.h \
-	tests/sim/force.c tests/sim/swarm.c tests/sim/outage.c tests/sim/outage.h tests/sim/vm_power.c tests/sim/vm_power.h tests/sim/witness.c tests/sim/world.c
+	tests/sim/force.c tests/sim/swarm.c tests/sim/outage.c tests/sim/outage.h tests/sim/redirect.c tests/sim/redirect.h tests/sim/vm_power.c tests/sim/vm_power.h tests/sim/witness.c tests/sim/world.c
 tests_sim_simulator_SOURCES = $(simulator_sources)
 tests_sim_simulator_LDADD = $(CLUSTERD_CORE_LIBS) libmodel_lun.a
 tests_sim_simulator_mutants_SOURCES = $(simulator_sources) $(clusterd_core_sources) \

@@ -5,6 +5,7 @@
  */
 #include "clusterd/core/mutant.h"
 #include "clusterd/core/service/services.h"
+#include "tests/sim/redirect.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/vm_power.h"
 
@@ -67,7 +68,7 @@ static void run_answer(uint8_t node, struct sim_run *run, enum cl_outcome outcom
 static bool by_volume(const struct core_effect *fx)
 {
 	return fx->kind == CORE_FX_VOL_FORMAT || fx->kind == CORE_FX_VOL_JOIN ||
-	       fx->kind == CORE_FX_VOL_OWN || fx->kind == CORE_FX_VOL_RELEASE ||
+	       fx->kind == CORE_FX_VOL_OWN || fx->kind == CORE_FX_VOL_RELEASE || fx->kind == CORE_FX_VOL_DIRECT ||
 	       fx->kind == CORE_FX_VOL_LEAVE || fx->kind == CORE_FX_VOL_CLEAR || fx->kind == CORE_FX_VOL_GROW;
 }
 
@@ -94,7 +95,8 @@ static void runs_over(struct sim_node *n, const struct core_effect *fx)
 		if (n->runs[i].used && n->runs[i].fx.volume == fx->volume && n->runs[i].fx.id < fx->id &&
 		    (n->runs[i].fx.kind == CORE_FX_VOL_FORMAT || n->runs[i].fx.kind == CORE_FX_VOL_JOIN ||
 		     n->runs[i].fx.kind == CORE_FX_VOL_RELEASE || n->runs[i].fx.kind == CORE_FX_VOL_LEAVE ||
-		     n->runs[i].fx.kind == CORE_FX_VOL_CLEAR))
+		     n->runs[i].fx.kind == CORE_FX_VOL_CLEAR || n->runs[i].fx.kind == CORE_FX_VOL_DIRECT ||
+		     (n->runs[i].fx.kind == CORE_FX_VOL_OWN && fx->kind == CORE_FX_VOL_DIRECT)))
 			n->runs[i].used = false;
 }
 
@@ -165,6 +167,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 			return code;
 		n->attached[fx->volume] = true;
 		sim_lease_join(node, fx->volume);
+		sim_redirect_attached(node, fx->volume);
 		for (i = 1; i <= sim.count; i++)
 			/* An owner grants layouts to those whom its clusterd has told it of. */
 			n->layouts[fx->volume] |= sim.nodes[i].mounted[fx->volume] &&
@@ -200,6 +203,12 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 	case CORE_FX_VOL_CLEAR:
 		runs_over(n, fx);
 		return sim_may_register(node) ? sim_spare_clear(node, fx) : ESTALE;
+	case CORE_FX_VOL_DIRECT:
+		runs_over(n, fx);
+		/* fall through */
+	case CORE_FX_VOL_REDIRECT:
+	case CORE_FX_VOL_MODE:
+		return sim_redirect_do(node, fx);
 	case CORE_FX_VOL_GROW:
 		return sim_lungrow_do(node, run);
 	case CORE_FX_VOL_GONE:

@@ -115,6 +115,8 @@ uint16_t sim_lease_take(uint8_t node, uint32_t vm, uint16_t index)
 
 	if (off() || sim.nodes[node].r->st.level < CORE_LEVEL_R2) /* as in effects.c */
 		return 0;
+	if (slot && sim.nodes[node].r->st.volumes[(slot >> 16) - 1].redirect.fenced & CORE_NODE_BIT(node))
+		return 0;
 	if (!sim_may_write(node, volume))
 		return EIO; /* sanlock cannot write it either */
 	if (holder != node && held(lease, vm)) {

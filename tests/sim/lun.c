@@ -8,6 +8,7 @@
  */
 #include "tests/sim/sim.h"
 #include "tests/sim/outage.h"
+#include "tests/sim/redirect.h"
 
 #include <errno.h>
 #include <string.h>
@@ -50,7 +51,7 @@ void sim_lun_check(void)
 	for (node = 1; node <= sim.count; node++)
 		for (vm = 0; vm < SIM_VMS; vm++)
 			if (sim.nodes[node].vms[vm].state == SIM_VM_RUNNING &&
-			    !sim_mute(node, sim_volume_of(vm)) &&
+			    !sim_mute(node, sim_volume_of(vm)) && !sim_redirect_held(node, sim_volume_of(vm)) &&
 			    !sim_may_write(node, sim_volume_of(vm)))
 				sim_push(sim.now + 100 + sim_below(2000), SIM_EV_GUEST, node, vm,
 					 CORE_EXIT_FENCED);
@@ -263,7 +264,7 @@ void sim_write(uint8_t node, uint32_t vm, uint32_t generation)
 	    (p->state != SIM_VM_RUNNING && p->state != SIM_VM_SENDING))
 		return;
 	sim_push(sim.now + 500 + sim_below(3000), SIM_EV_WRITE, node, vm, generation);
-	if (!sim_executes(node, vm) || !sim_may_write(node, volume))
+	if (!sim_executes(node, vm) || !sim_may_write(node, volume) || sim_redirect_held(node, volume))
 		return;
 	/*
 	 * The target has forgotten a fence, takes a write of the second in which the fenced node's VMs stop, and keeps it for

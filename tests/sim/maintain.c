@@ -9,6 +9,7 @@
 #include "tests/sim/sim.h"
 #include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
+#include "tests/sim/redirect.h"
 
 #include <string.h>
 
@@ -63,6 +64,7 @@ void sim_keys_watch(uint8_t node)
 	m.watch_ms[node] = sim.now;
 	space_watch(node);
 	sim_outage_watch(node);
+	sim_redirect_operate(node);
 	sim_processor_say(node);
 	sim_spare_operate(node);
 	sim_lungrow_operate(node);
@@ -78,11 +80,11 @@ void sim_keys_watch(uint8_t node)
 		const struct core_volume *volume = &n->r->st.volumes[i];
 		uint16_t v = sim_volume_named(volume->name);
 
-		if (volume->state == CORE_VOLUME_UNUSED || !(volume->registered & CORE_NODE_BIT(node)))
+		if (volume->state == CORE_VOLUME_UNUSED || !(volume->registered & CORE_NODE_BIT(node)) || volume->redirect.nodes[node].step)
 			continue;
 		if (sim_mute(node, v)) {
 			replica_storage_mute(n->r, sim_now(node), volume->name,
-					     sim.now - m.answer_ms[node][v]);
+					     sim.now - m.answer_ms[node][v], sim.plan.plays & PLAN_PLAYS_REDIRECT);
 			sim_after(node);
 			continue;
 		}

@@ -31,6 +31,7 @@
 #include "tests/sim/vm_power.h"
 #include "tests/sim/level.h"
 #include "tests/sim/outage.h"
+#include "tests/sim/redirect.h"
 
 #include <string.h>
 
@@ -177,6 +178,7 @@ void sim_oracle_mount(uint8_t node, uint32_t volume, core_nodes members)
 			sim_fail("I4: node %u takes volume %u while node %u may write to it", node,
 				 volume, other);
 	}
+	sim_redirect_mounted(node, volume);
 	sim.mount_held[volume][node] = true;
 	for (other = 1; other <= sim.count; other++)
 		sim.nodes[other].layouts[volume] |= sim.nodes[other].attached[volume] &&
@@ -652,7 +654,7 @@ bool sim_oracle_converged(bool say, bool all)
 			      cause_text(&vm->cause));
 		if (vm->copies & ~(vm->run ? CORE_NODE_BIT(vm->node) : 0))
 			WAITS("VM %s: something of it may be left elsewhere", vm->config.name);
-		if (vm->run && mute_at(st, vm, vm->node))
+		if (vm->run && mute_at(st, vm, vm->node) && !sim_redirect_stays(st, vm))
 			WAITS("VM %s runs on node %u, which its LUN does not answer",
 			      vm->config.name, vm->node);
 		if (vm->power.suspend.step == CORE_SUSPEND_PAUSED ? sim.nodes[vm->node].vms[index].state != SIM_VM_PAUSED :

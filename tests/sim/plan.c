@@ -266,7 +266,7 @@ static int world_read(struct reading *rd, struct plan *plan, char **save)
 		else if (strcmp(key, "services") == 0 && v <= (long)SIM_SERVICES)
 			plan->services = (uint8_t)v;
 		else if (strcmp(key, "plays") == 0 && v <= PLAN_PLAYS_ALL)
-			plan->plays = (uint8_t)v;
+			plan->plays = (uint16_t)v;
 		else if (strcmp(key, "level") == 0 && (v == 2 || v == 8))
 			plan->level = (uint8_t)v;
 		else if (strcmp(key, "raise") == 0)

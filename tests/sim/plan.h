@@ -127,7 +127,8 @@ enum plan_play {
 	PLAN_PLAYS_RAW = 1 << 5,	 /* the second volume is a pass-through LUN: no marks, no mail, no leases */
 	PLAN_PLAYS_OUTAGE = 1 << 6,	 /* the only fault is a storage outage on all nodes (outage.c) */
 	PLAN_PLAYS_VM_POWER = 1 << 7,	 /* operators pause, save and restart VMs (vm_power.c) */
-	PLAN_PLAYS_ALL = (1 << 8) - 1,
+	PLAN_PLAYS_REDIRECT = 1 << 8,	 /* csvd can redirect, and operators change modes (redirect.c) */
+	PLAN_PLAYS_ALL = (1 << 9) - 1,
 };
 
 enum plan_witness { PLAN_NO_WITNESS, PLAN_SLOTS, PLAN_QNETD, PLAN_TIE_BREAK };
@@ -146,7 +147,7 @@ struct plan {
 	uint8_t managed;	/* set of VMs that Pacemaker manages: 1 << vm */
 	uint8_t services;     /* resources */
 	bool no_mail;		/* nodes read no mail on their LUNs: one that is lost is not heard of until it is fenced */
-	uint8_t plays;		/* enum plan_play */
+	uint16_t plays;		/* enum plan_play */
 	uint8_t level;		/* the released functional level at which the cluster is created; 0: the current one */
 	uint32_t raise_ms;	/* when an operator raises that level */
 	uint32_t heal_ms;

@@ -12,6 +12,7 @@
 #include "tests/sim/shutdown.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/outage.h"
+#include "tests/sim/redirect.h"
 
 static uint64_t state;
 
@@ -427,4 +428,6 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 	leave_make(plan, limit);
 	services_make(plan, seed, limit);
 	sim_shutdown_plan(plan, seed, limit);
+	if (seed % 13 == 9)
+		sim_redirect_plan(plan);
 }

@@ -3,6 +3,7 @@
 #include "tests/sim/sim.h"
 #include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
+#include "tests/sim/redirect.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -312,6 +313,7 @@ bool sim_run(void)
 	sim.witness.rng = sim.plan.world_seed ^ 0x5851f42d4c957f2du;
 	sim_maintain_reset();
 	sim_outage_reset();
+	sim_redirect_reset();
 	sim_grow_reset();
 	sim_processor_reset();
 	sim_edit_reset();

@@ -55,7 +55,6 @@ enum vmm_disk_state {
 struct vmm_disk_waiter {
 	/* Called once, on the I/O thread with dev_lock held: 0, or -errno if the extension was refused. */
 	void (*done)(struct vmm_disk_waiter *waiter, int res);
-	bool will_write; /* the caller writes the new last sector afterwards */
 };
 
 struct vmm_disk_ops {

@@ -119,6 +119,7 @@ static void on_event(void *arg, struct csv_disk *handle, enum csv_event event)
 	switch (event) {
 	case CSV_EVENT_CHANGED:
 		d->changed = true;
+		d->u.fd_changes++;
 		d->u.fd = csv_disk_fd(handle);
 		break;
 	case CSV_EVENT_FENCED:
@@ -196,7 +197,7 @@ static void on_io_error(struct vmm_udisk *u, int res)
 	if (!d->path_error || cl_now_ms() - d->u.disk.oldest_ms < PATH_RETRY_MS)
 		cl_warning("disk %s/%s: %s; waiting for a report from the volume", d->volume, d->path,
 			   strerror(-res));
-	d->path_error = is_path_error(u->fd, res);
+	d->path_error = res == -ETXTBSY || is_path_error(u->fd, res); /* ETXTBSY: the disk is becoming direct */
 	tick_set(d->csv, true);
 	service(d->csv);
 }

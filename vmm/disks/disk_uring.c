@@ -31,6 +31,7 @@
 #define PRIV_DISK   0
 #define PRIV_NEXT   1
 #define PRIV_BOUNCE 2
+#define PRIV_FD	    3 /* vmm_udisk.fd_changes when the request was issued */
 #define U_TRIES	    0
 #define U_DONE	    1 /* of a write: bytes that are there already */
 
@@ -144,6 +145,7 @@ static int issue(struct vmm_udisk *d, struct vmm_disk_req *req)
 			io_uring_prep_nop(sqe);
 		break;
 	}
+	req->priv[PRIV_FD] = (void *)d->fd_changes;
 	io_uring_sqe_set_data(sqe, req);
 	return 0;
 }
@@ -323,6 +325,9 @@ static void on_cqe(struct vmm_disk_req *req, int res)
 	/* Interrupted, or a short read: repeat the whole request, which is harmless. */
 	if ((res >= 0 || res == -EINTR || res == -EAGAIN) && req->priv_u[U_TRIES]++ < SHORT_TRIES &&
 	    issue(d, req) == 0)
+		return;
+	/* The descriptor was replaced, and no further event will come. */
+	if (req->priv[PRIV_FD] != (void *)d->fd_changes && issue(d, req) == 0)
 		return;
 	if ((res == -ENOSPC || res == -EDQUOT) && req->op != VMM_DISK_READ) {
 		hold(d, req);

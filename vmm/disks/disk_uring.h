@@ -26,6 +26,7 @@ struct vmm_udisk {
 	struct vmm_disk disk; /* first */
 	struct vmm_uring *ring;
 	int fd;			  /* -1: closed */
+	uintptr_t fd_changes;
 	unsigned mem_align_bytes; /* of buffers; others go through a bounce buffer */
 	bool hold_errors;
 	/* Tells that a request is held, or that this node was fenced; dev_lock held, I/O thread. */

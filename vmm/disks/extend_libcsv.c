@@ -20,9 +20,6 @@ int vmm_extender_set(struct vmm_extender *e, const struct vmm_disk *disk,
 		return 0;
 	if (!handle)
 		return -EBADF;
-	/* A redirected disk is a regular file, which a write beyond its end extends. */
-	if (waiter->will_write && csv_disk_mode_get(handle) == CSV_DISK_REDIRECTED)
-		return 0;
 	e->wanted_bytes = size_bytes;
 	e->waiter = waiter;
 	return -EINPROGRESS;
@@ -68,9 +65,7 @@ static void reply_take(struct vmm_extender *e, struct vmm_disk *disk, const stru
 bool vmm_extender_ahead(struct vmm_extender *e, const struct vmm_disk *disk,
 			const struct csv_disk *handle, uint64_t size_bytes)
 {
-	bool direct = handle && csv_disk_mode_get(handle) == CSV_DISK_DIRECT;
-
-	e->ahead_bytes = direct && size_bytes > disk->size_bytes ? size_bytes : 0;
+	e->ahead_bytes = handle && size_bytes > disk->size_bytes ? size_bytes : 0;
 	return e->ahead_bytes && !e->asked_bytes;
 }
 

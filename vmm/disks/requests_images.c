@@ -389,7 +389,7 @@ static bool resize_send(struct image_disk *d)
 {
 	struct vmm_disk *file = d->disk.file;
 
-	d->extension = (struct vmm_disk_waiter){ .done = on_extended, .will_write = true };
+	d->extension = (struct vmm_disk_waiter){ .done = on_extended };
 	if (file->ops->extend && file->ops->extend(file, d->what.offset_bytes, &d->extension) == -EINPROGRESS)
 		return true;
 	return end_send(d);

@@ -23,7 +23,7 @@ static bool runs_undisturbed(const struct core_state *st, const struct core_vm *
 
 	return vm->run && vm->copies == CORE_NODE_BIT(vm->node) && !vm->home && !vm->avoid &&
 	       !vm->restart && !vm->force && !vm->doubt && !core_drain_cause(vm->cause.reason) &&
-	       (node == CORE_NODE_UP || node == CORE_NODE_PAUSED);
+	       !core_evacuate_wanted(st, vm) && (node == CORE_NODE_UP || node == CORE_NODE_PAUSED);
 }
 
 /* True only if core_vm_reconcile() does nothing now or later, until the VM is woken. */

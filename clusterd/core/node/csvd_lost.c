@@ -14,6 +14,9 @@ static void csvd_gone(struct core_state *st, struct core_node *n)
 
 		if (v->state == CORE_VOLUME_UNUSED)
 			continue;
+		core_redirect_csvd_lost(st, i, n->id);
+		if (v->redirect.nodes[n->id].step)
+			continue; /* the owner must still hear of the eviction */
 		v->attached &= (core_nodes)~CORE_NODE_BIT(n->id);
 		/* An answer of the csvd that died says nothing of the one that runs now. */
 		core_effect_drop(st, core_effect_find(st, CORE_FX_VOL_JOIN, n->id, i, CORE_NONE));

@@ -16,6 +16,8 @@ static bool volumes_go_on(const struct core_state *st, core_nodes bit)
 	for (uint16_t i = 0; i < st->volume_count; i++) {
 		const struct core_volume *v = &st->volumes[i];
 
+		if (v->redirect.fenced & bit)
+			return false;
 		if (v->state == CORE_VOLUME_UNUSED || v->state == CORE_VOLUME_REMOVING ||
 		    !((v->registered | v->maybe | CORE_NODE_BIT(v->owner)) & bit))
 			continue;

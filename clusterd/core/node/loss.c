@@ -57,3 +57,16 @@ uint8_t core_fence_executor(const struct core_state *st, const struct core_volum
 	}
 	return first;
 }
+
+struct core_effect *core_fence_find(struct core_state *st, uint16_t volume, uint8_t victim)
+{
+	uint16_t i;
+
+	for (i = 0; i < st->effect_count; i++) {
+		struct core_effect *fx = &st->effects[i];
+
+		if (fx->kind == CORE_FX_FENCE && fx->volume == volume && fx->peer == victim)
+			return fx;
+	}
+	return NULL;
+}

@@ -28,5 +28,6 @@ uint8_t core_fence_executor(const struct core_state *st, const struct core_volum
 void core_partial_release(struct core_state *st, struct core_node *n, unsigned open);
 /* That was done for this volume. */
 bool core_partial_released(const struct core_volume *v, uint8_t node);
+struct core_effect *core_fence_find(struct core_state *st, uint16_t volume, uint8_t victim);
 
 #endif

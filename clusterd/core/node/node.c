@@ -213,7 +213,7 @@ void core_node_key_lost(struct core_state *st, const struct core_command *cmd)
 		return;
 	/* It has removed the key itself; a clusterd that has started again may not know of that yet. */
 	if (cmd->name[0] && st->level >= CORE_LEVEL_R2 && !CORE_MUTANT(174) &&
-	    (!v || core_volume_unregisters(st, v) || !((v->registered | v->maybe) & CORE_NODE_BIT(n->id))))
+	    (!v || core_volume_unregisters(st, v) || !((v->registered | v->maybe | v->redirect.fenced) & CORE_NODE_BIT(n->id))))
 		return;
 	core_node_give_up(st, n, cmd->name[0] ? CORE_WHY_KEY_LOST : CORE_WHY_TOLD_TO_END, 0);
 }
@@ -247,19 +247,6 @@ void core_node_certs(struct core_state *st, const struct core_command *cmd)
 }
 
 /* ---- fencing -------------------------------------------------------------------------------- */
-
-static struct core_effect *fence_find(struct core_state *st, uint16_t volume, uint8_t victim)
-{
-	uint16_t i;
-
-	for (i = 0; i < st->effect_count; i++) {
-		struct core_effect *fx = &st->effects[i];
-
-		if (fx->kind == CORE_FX_FENCE && fx->volume == volume && fx->peer == victim)
-			return fx;
-	}
-	return NULL;
-}
 
 static void word_over(struct core_state *st, struct core_node *n)
 {
@@ -306,6 +293,7 @@ static void fence_reconcile(struct core_state *st, struct core_node *n)
 		struct core_effect *fx;
 
 		confirmed += st->level >= CORE_LEVEL_R2 && core_partial_released(v, n->id);
+		confirmed += (v->redirect.fenced & ~v->registered & bit) != 0;
 		if (v->state == CORE_VOLUME_UNUSED || core_volume_idle(st, v) || !((v->registered | v->maybe | v->stale) & bit))
 			continue;
 		if (v->registered & bit)
@@ -313,7 +301,7 @@ static void fence_reconcile(struct core_state *st, struct core_node *n)
 		if (v->fenced & bit)
 			continue;
 		open++;
-		fx = fence_find(st, i, n->id);
+		fx = core_fence_find(st, i, n->id);
 		if (fx) {
 			if (core_node_ok(st, fx->node))
 				continue;
@@ -478,7 +466,8 @@ void core_node_result(struct core_state *st, const struct core_effect *fx,
 	struct core_node *n = &st->nodes[fx->node];
 
 	if (fx->kind == CORE_FX_FENCE) {
-		fence_result(st, fx, result);
+		if (!core_redirect_result(st, fx, result))
+			fence_result(st, fx, result);
 		return;
 	}
 	/* NODE_RESET */

@@ -14,7 +14,7 @@
  * Nothing softer first: a release needs the LUN, so does a migration's last step, and neither says
  * when it hangs. A node that neither owns the volume nor runs VMs from it is left alone.  When the
  * LUN answers nobody, nothing is given up: there is no better place.  From CORE_LEVEL_R3 on, outage.c
- * sets the waiting periods.
+ * sets the waiting periods, and a node is evicted only where volume/redirect.c cannot help.
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/node/loss.h"
@@ -41,13 +41,14 @@ void core_storage_said(struct core_state *st, const struct core_command *cmd)
 	if (!core_volume_find(st, cmd->name, &index))
 		return;
 	v = &st->volumes[index];
-	if (n->incarnation != cmd->incarnation || n->doomed ||
+	if (n->incarnation != cmd->incarnation || n->doomed || v->redirect.nodes[n->id].step ||
 	    !((v->attached | v->registered) & bit) || !!(v->mute & bit) == cmd->force)
 		return;
 	v->mute ^= bit;
 	if (cmd->force)
 		v->mute_ms = st->now_ms;
 	if (st->level >= CORE_LEVEL_R3) {
+		v->redirect.capable = (v->redirect.capable & (core_nodes)~bit) | (cmd->redirects ? bit : 0);
 		core_outage_reported(st, v, cmd->node);
 		return;
 	}
@@ -68,14 +69,16 @@ void core_storage_reconcile(struct core_state *st, uint16_t index)
 	struct core_volume *v = &st->volumes[index];
 	uint8_t id;
 
-	if (st->level >= CORE_LEVEL_R3)
+	if (st->level >= CORE_LEVEL_R3) {
 		core_outage_reconcile(st, v, answers_others(st, v));
+		core_redirect_reconcile(st, index);
+	}
 	if (!v->mute || st->disarmed || core_storage_waits(st, v) || !answers_others(st, v))
 		return;
 	if (CORE_MUTANT(63))
 		return; /* planted: it is known, and nothing is done */
 	for (id = 1; id <= CL_NODES_MAX; id++)
 		if ((v->mute & CORE_NODE_BIT(id)) && core_node_ok(st, id) &&
-		    !st->nodes[id].doomed && core_storage_used(st, index, id))
+		    !st->nodes[id].doomed && !core_redirect_spares(st, v, id) && core_storage_used(st, index, id))
 			core_node_give_up(st, &st->nodes[id], CORE_WHY_STORAGE_LOST, index);
 }

@@ -106,7 +106,8 @@ static uint64_t volume_deadline_ms(const struct core_state *st, const struct cor
 {
 	const struct core_volume *v = &st->volumes[index];
 
-	if (!(v->mute & CORE_NODE_BIT(n->id)) || !core_storage_used(st, index, n->id))
+	if (!(v->mute & CORE_NODE_BIT(n->id)) || core_redirect_active(v, n->id) ||
+	    !core_storage_used(st, index, n->id))
 		return 0;
 	return drain_deadline_ms(n, v->mute_ms);
 }

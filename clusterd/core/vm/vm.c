@@ -685,6 +685,7 @@ void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t i
 		core_drain_forget(st, vm);
 		if (vm->home)
 			core_failback_reconcile(st, pass, vm);
+		core_evacuate_reconcile(st, pass, vm);
 		break;
 	case CORE_VM_STOPPING:
 		if (!core_node_ok(st, vm->node) || st->now_ms < vm->retry_ms)
@@ -752,7 +753,7 @@ void core_vm_clear(struct core_state *st, struct core_vm *vm)
 core_nodes core_leases_lapsed(const struct core_state *st, uint16_t index)
 {
 	const struct core_vm *vm = &st->vms[index];
-	core_nodes set = vm->lapsed;
+	core_nodes set = vm->lapsed, waived = 0;
 	uint8_t i;
 
 	if (CORE_MUTANT(121))
@@ -764,7 +765,8 @@ core_nodes core_leases_lapsed(const struct core_state *st, uint16_t index)
 			continue;
 		v = &st->volumes[vm->config.disks[i].volume];
 		set |= (core_nodes)~(v->registered | v->maybe | v->stale) | v->mute;
+		waived = v->redirect.fenced;
 		break; /* the lease is on the volume of the first */
 	}
-	return set & (core_nodes)~vm->copies;
+	return (set & (core_nodes)~vm->copies) | waived;
 }

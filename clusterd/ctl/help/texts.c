@@ -63,6 +63,7 @@ static const struct {
 	{ "volume files", "List the files in a directory of a volume" },
 	{ "volume move", "Make another node a volume's owner" },
 	{ "volume remove", "Remove a volume; the data stays on the LUN" },
+	{ "volume mode", "Set a volume's mode: direct, redirected or maintenance" },
 	{ "volume grow", "Grow a volume to the size of its LUN" },
 	{ "vm create", "Create a VM" },
 	{ "vm import", "Import a VM from another hypervisor or a backup" },

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The paths that a volume's I/O uses at once (docs/design/volumes.md#paths). */
+#ifndef CD_LANES_H
+#define CD_LANES_H
+
+#include <stdbool.h>
+
+#include "clusterd/volumes/path_scsi3pr.h"
+
+/* The path of a failed lane, or else of the first. False: the volume has no lanes. */
+bool cd_lanes_suspect(const char *volume, char *ret_path, size_t cap_bytes);
+/* True also if the lanes cannot be read. */
+bool cd_lanes_use(const char *volume, const char *path);
+/* Spreads the lanes over the working paths with the best ALUA state. True: text names a change. */
+bool cd_lanes_spread(const struct cd_path_data *data, char *text, size_t cap_bytes);
+
+#endif
