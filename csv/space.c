@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Asks the owner every SPACE_EVERY_MS how much is free.  The figure is for people: nothing is
- * decided by it, and it comes with its age.
+ * Asks the owner every SPACE_EVERY_MS how much is free.  The figure decides only when to
+ * discard, and it comes with its age.
  */
 #include "csv/space.h"
 
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 #include "csv/client/client.h"
+#include "csv/trim.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -36,6 +37,7 @@ static void *space_thread(void *arg)
 {
 	struct csv_vol *v = arg;
 	struct csv_rpc_msg *m = calloc(1, sizeof(*m)), *r = calloc(1, sizeof(*r));
+	struct csv_trim trim = {0};
 	bool active, stopping;
 
 	while (m && r) {
@@ -47,6 +49,8 @@ static void *space_thread(void *arg)
 			break;
 		if (active)
 			space_ask(v, m, r);
+		if (active && v->space.since_ms)
+			csv_trim_step(v, &trim, v->space.free_bytes);
 		usleep(active ? SPACE_EVERY_MS * 1000 : NAP_US);
 	}
 	free(m);

@@ -7,7 +7,7 @@ libimages_a_SOURCES = \
 	%D%/copy.h %D%/copy.c %D%/qcow2.c %D%/signature.h %D%/signature.c \
 	%D%/vhd_int.h %D%/vhd.c %D%/vhd_map.c %D%/vhd_footer.c %D%/vhd_write.c %D%/vhd_create.c %D%/vhd_change.c \
 	%D%/space.h %D%/space.c \
-	%D%/vhdx_int.h %D%/vhdx.c %D%/vhdx_map.c %D%/vhdx_log.c %D%/vhdx_write.c %D%/vhdx_create.c %D%/vhdx_change.c
+	%D%/vhdx_int.h %D%/vhdx.c %D%/vhdx_map.c %D%/vhdx_log.c %D%/vhdx_write.c %D%/vhdx_compact.c %D%/vhdx_create.c %D%/vhdx_change.c
 libimages_io_a_SOURCES = %D%/file_posix.h %D%/file_posix.c %D%/inflate_zlib.h %D%/inflate_zlib.c %D%/chain.h %D%/chain.c
 IMAGES_LIBS = libimages_io.a libimages.a $(ZLIB_LIBS)
 

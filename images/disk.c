@@ -160,6 +160,9 @@ static int job_run(struct img *img, const struct incoming *in)
 		case IMG_STEP_WRITE:
 			result = img_file_write(f, s.data, s.len_bytes, s.offset_bytes, "image");
 			break;
+		case IMG_STEP_READ:
+			result = img_file_read(f, s.data, s.len_bytes, s.offset_bytes, "block");
+			break;
 		case IMG_STEP_ZERO:
 			result = f->zero(f, s.len_bytes, s.offset_bytes);
 			break;

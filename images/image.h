@@ -178,6 +178,7 @@ enum img_step_kind {
 	IMG_STEP_FLUSH,	 /* everything written so far becomes stable */
 	IMG_STEP_RESIZE, /* img_file.resize(offset_bytes) */
 	IMG_STEP_PARENT, /* read the parent's disk into data; behind its end: zeros */
+	IMG_STEP_READ,	 /* the file into data */
 };
 struct img_step {
 	enum img_step_kind kind;
@@ -203,6 +204,18 @@ int img_run(struct img *img);
 /* The range need not be kept: whole blocks lose their place at the next commit and read as zeros.
  * Returns how many bytes read as zeros now, from the first on. */
 uint64_t img_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes);
+
+/*
+ * Compaction of a VHDX that is not fixed.  Begins a job that moves one block from the end of the file into a gap; the caller keeps
+ * all I/O away from that block until the job is done.  The old place is free after the next commit.  False: no block can move.
+ */
+bool img_move(struct img *img, uint64_t *ret_offset_bytes);
+/* The shortest file that holds the image now. */
+uint64_t img_end_bytes(const struct img *img);
+/* Begins a commit after which the file may be truncated to that multiple of 1 MiB.  The caller lowers img_file.size_bytes. */
+void img_trim(struct img *img, uint64_t size_bytes);
+/* The file was truncated to that size, and nothing has been written beyond it since. */
+void img_truncated(struct img *img, uint64_t size_bytes);
 
 /* Of a differencing VHDX whose parent has all that it has: every block is the parent's again, in the file from the next commit on. */
 void img_forget(struct img *img);

@@ -68,6 +68,7 @@ enum vhdx_phase {
 	VHDX_FILL_SPACE,
 	VHDX_FILL_ZERO,
 	VHDX_FILL_COPY,
+	VHDX_MOVE,
 	VHDX_FILL_END,
 	VHDX_COMMIT_BEGIN,
 	VHDX_COMMIT_LOG,
@@ -97,6 +98,7 @@ struct vhdx {
 	/* The job. */
 	enum vhdx_phase phase;
 	bool failed, finishing;
+	uint64_t move_next, move_from; /* compaction: the next block to look at; the MiB from which blocks move */
 	uint64_t block, place;
 	struct img_copy copy;
 	uint64_t page; /* the next one that the commit looks at */
@@ -104,6 +106,7 @@ struct vhdx {
 	unsigned n_changed, applied;
 	uint64_t log_sequence;
 	unsigned log_half;
+	uint64_t trim_bytes;   /* the file size that this commit records; 0: the current one */
 	uint64_t stable_bytes; /* of the file, at the last flush */
 	uint8_t *images, *entry;
 };
@@ -138,6 +141,16 @@ static inline uint64_t vhdx_index(const struct vhdx *v, uint64_t block)
 {
 	return block + block / v->ratio;
 }
+static inline void vhdx_entry_set(struct vhdx *v, uint64_t block, uint64_t value)
+{
+	uint64_t i = vhdx_index(v, block);
+
+	v->bat[i] = value;
+	v->dirty[i / VHDX_PAGE_ENTRIES] = 1;
+}
+
+void vhdx_move_next(struct vhdx *v, struct img_step *ret_step);
+
 /* The bytes of that block in the file: the last one may be cut where the disk ends. */
 uint64_t vhdx_block_bytes(const struct vhdx *v, uint64_t block);
 

@@ -155,14 +155,6 @@ int vhdx_id_renew(struct img *img, const uint8_t id[IMG_GUID_BYTES])
 	return r < 0 ? r : vhdx_header_write(v);
 }
 
-static void entry_set(struct vhdx *v, uint64_t block, uint64_t value)
-{
-	uint64_t i = vhdx_index(v, block);
-
-	v->bat[i] = value;
-	v->dirty[i / VHDX_PAGE_ENTRIES] = 1;
-}
-
 void vhdx_fill(struct img *img, uint64_t offset_bytes)
 {
 	struct vhdx *v = (struct vhdx *)img;
@@ -231,7 +223,7 @@ static void place_set(struct vhdx *v, struct img_step *s)
 {
 	if ((v->bat[vhdx_index(v, v->block)] & 7) != VHDX_PARTIAL)
 		v->img.facts.blocks_here++;
-	entry_set(v, v->block, v->place << 20 | VHDX_PRESENT);
+	vhdx_entry_set(v, v->block, v->place << 20 | VHDX_PRESENT);
 	v->phase = VHDX_IDLE;
 	step(s, IMG_STEP_DONE, NULL, 0, 0);
 }
@@ -250,7 +242,7 @@ static void pages_take(struct vhdx *v, struct img_step *s)
 			img_le_put(to + (size_t)i * 8, 8, v->bat[v->page * VHDX_PAGE_ENTRIES + i]);
 		v->pages[v->n_changed++] = v->bat_offset + v->page * VHDX_SECTOR;
 	}
-	v->stable_bytes = v->img.file->size_bytes;
+	v->stable_bytes = v->trim_bytes ? v->trim_bytes : v->img.file->size_bytes;
 	v->phase = v->n_changed ? VHDX_COMMIT_LOG : VHDX_FINISH_FLUSHED;
 	step(s, IMG_STEP_FLUSH, NULL, 0, 0);
 }
@@ -314,6 +306,9 @@ static int advance(struct vhdx *v, struct img_step *s)
 		if (!img_copy_next(&v->img, &v->copy, s))
 			v->phase = VHDX_FILL_END;
 		break;
+	case VHDX_MOVE:
+		vhdx_move_next(v, s);
+		break;
 	case VHDX_FILL_END:
 		place_set(v, s);
 		break;
@@ -350,6 +345,7 @@ static int advance(struct vhdx *v, struct img_step *s)
 		break;
 	case VHDX_FINISH_END:
 		img_space_commit_done(&v->space);
+		v->trim_bytes = 0;
 		v->phase = VHDX_IDLE;
 		break;
 	}
@@ -397,7 +393,7 @@ uint64_t vhdx_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes
 		/* A place that an unmapped block keeps stays its own. */
 		if ((e & 7) >= VHDX_PRESENT ||
 		    ((e & 7) == VHDX_ABSENT && img->facts.kind == IMG_DIFFERENCING))
-			entry_set(v, block, VHDX_ZERO);
+			vhdx_entry_set(v, block, VHDX_ZERO);
 		done += vhdx_block_bytes(v, block++);
 	}
 	return done;
@@ -411,6 +407,6 @@ void vhdx_forget(struct img *img)
 		if (v->bat[vhdx_index(v, block)] == VHDX_ABSENT)
 			continue; /* its page of the table need not be written */
 		(void)vhdx_discard(img, block * img->facts.block_bytes, vhdx_block_bytes(v, block));
-		entry_set(v, block, VHDX_ABSENT);
+		vhdx_entry_set(v, block, VHDX_ABSENT);
 	}
 }

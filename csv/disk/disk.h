@@ -70,6 +70,8 @@ int csvd_disk_grow(struct csvd_disk *disk, int timeout_ms);
  * -EPERM: the disk is raw; -ENOSPC: the volume is full.
  */
 int csvd_disk_extend(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms);
+/* Shortens the device of a direct VHDX, and then has the owner truncate the file.  Under disk->changing. */
+int csvd_disk_shrink(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms);
 
 /* ---- diskevent_dm.c: what the owner or clusterd does to them ---- */
 

@@ -31,5 +31,7 @@ void csvd_disk_cut_again(struct csvd_disk *disk);
 void csvd_disk_announce(struct csvd_disk *disk, int event, int fd);
 /* Gives the device an error table.  csvd_disks_tidy() repeats what fails. */
 int csvd_disk_cut_off(struct csvd_disk *disk);
+/* Gives a direct disk's device the first size_bytes of these extents, once its I/O in flight has ended. */
+int csvd_disk_table_shorten(struct csvd_disk *disk, struct csvd_extents *x, uint64_t size_bytes);
 
 #endif

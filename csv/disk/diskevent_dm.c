@@ -237,10 +237,8 @@ static int reclaim_one(struct csv_vol *v, struct csvd_disk *k, struct csv_rpc_ms
 	if (rc == -ENOTCONN)
 		return rc;
 	pthread_mutex_lock(&v->lock);
-	if (!rc) {
+	if (!rc)
 		k->seq = r->seq;
-		k->version = r->version;
-	}
 	pthread_mutex_unlock(&v->lock);
 	if (!rc)
 		return 0;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Extends the file of a dynamic image at its vmm's request.  The volume's owner appends zeroed
- * blocks, so the file stays fully mapped and the VM keeps its direct I/O.
+ * Extends or truncates the file of a dynamic image at its vmm's request.  The volume's owner
+ * appends zeroed blocks, so the file stays fully mapped and the VM keeps its direct I/O.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -79,4 +79,34 @@ int csvd_disk_extend(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms
 		rc = owner_extend(disk, round_up(size_bytes, MIB), round_up(size_bytes, MIB),
 				  timeout_ms);
 	return rc ? rc : csvd_disk_grow(disk, timeout_ms);
+}
+
+int csvd_disk_shrink(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms)
+{
+	CL_CLEANUP_FREE struct csv_rpc_msg *request = calloc(2, sizeof(*request));
+	struct csvd_extents extents = { 0 };
+	struct csv_rpc_msg *reply;
+	int rc;
+
+	if (!is_image(disk->path))
+		return -EPERM;
+	if (!size_bytes || size_bytes % MIB || size_bytes > disk->size)
+		return -EINVAL;
+	if (!request || !disk->held)
+		return request ? -EAGAIN : -ENOMEM;
+	reply = request + 1;
+	request->fh = disk->inode->fh;
+	request->generation = disk->generation;
+	(void)snprintf(request->vm, sizeof(request->vm), "%s", disk->vm);
+	rc = csv_call_timeout(disk->v, CSV_OP_PREPARE, request, reply, timeout_ms);
+	if (!rc)
+		rc = csvd_extents_get(disk->v, reply, &extents);
+	if (!rc)
+		rc = csvd_disk_table_shorten(disk, &extents, size_bytes);
+	free(extents.e);
+	if (!rc) /* for the ticket */
+		rc = csv_call_timeout(disk->v, CSV_OP_SHRINK, request, reply, timeout_ms);
+	request->seq = reply->seq;
+	request->len = size_bytes;
+	return rc ? rc : csv_call_timeout(disk->v, CSV_OP_SHRINK, request, reply, timeout_ms);
 }

@@ -57,6 +57,28 @@ static int table_grow(struct csvd_disk *disk, const struct csvd_extents *x)
 	return rc;
 }
 
+int csvd_disk_table_shorten(struct csvd_disk *disk, struct csvd_extents *x, uint64_t size_bytes)
+{
+	bool held;
+	int rc;
+
+	if (!x->n || x->e[0].file_off || csvd_extents_end(x) < size_bytes)
+		return -EBADMSG;
+	while (x->e[x->n - 1].file_off >= size_bytes)
+		x->n--;
+	if (csvd_extents_end(x) < size_bytes)
+		return -EBADMSG;
+	x->e[x->n - 1].len = size_bytes - x->e[x->n - 1].file_off;
+	pthread_mutex_lock(&disk->dm);
+	rc = in_use(disk, &held) && held ? table_grow(disk, x) : -EAGAIN;
+	/* Also after a failure, which leaves either table: the next extension loads a new one. */
+	disk->size = size_bytes;
+	disk->version = 0;
+	(void)csv_diskjournal_write(disk);
+	pthread_mutex_unlock(&disk->dm);
+	return rc;
+}
+
 /* Under disk->dm. */
 static int size_take(struct csvd_disk *disk, const struct csv_rpc_msg *r, const struct csvd_extents *x)
 {
@@ -71,7 +93,7 @@ static int size_take(struct csvd_disk *disk, const struct csv_rpc_msg *r, const 
 	if (held)
 		size = csvd_extents_end(x);
 	if (size < disk->size)
-		return -EBADMSG; /* no disk of a VM ever becomes smaller */
+		return -EBADMSG; /* a file shrinks only after its device */
 	if (size == disk->size)
 		return 0;
 	if (held)

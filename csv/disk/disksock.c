@@ -336,7 +336,10 @@ static int do_grow(struct session *s, const struct csv_local_msg *m, struct csv_
 
 	if (!disk)
 		return -EINVAL;
-	rc = m->size ? csvd_disk_extend(disk, m->size, (int)m->timeout_ms) : csvd_disk_grow(disk, (int)m->timeout_ms);
+	if (m->type == CSV_LOCAL_SHRINK)
+		rc = csvd_disk_shrink(disk, m->size, (int)m->timeout_ms);
+	else
+		rc = m->size ? csvd_disk_extend(disk, m->size, (int)m->timeout_ms) : csvd_disk_grow(disk, (int)m->timeout_ms);
 	r->size = disk->size;
 	return rc;
 }
@@ -434,7 +437,7 @@ static void *session_thread(void *arg)
 			r->rc = do_resume(s, m, r, &fd);
 		else if (m->type == CSV_LOCAL_CLOSE)
 			r->rc = do_close(s, m);
-		else if (m->type == CSV_LOCAL_GROW)
+		else if (m->type == CSV_LOCAL_GROW || m->type == CSV_LOCAL_SHRINK)
 			r->rc = do_grow(s, m, r);
 		else if (m->type == CSV_LOCAL_ALLOW)
 			r->rc = do_allow(s, m);

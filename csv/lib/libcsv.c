@@ -515,7 +515,7 @@ uint64_t csv_disk_generation_floor(const struct csv_disk *disk, const char **ret
 	return disk->floor;
 }
 
-int csv_disk_extend(struct csv_disk *d, uint64_t size_bytes)
+static int resize_send(struct csv_disk *d, enum csv_local_type type, uint64_t size_bytes)
 {
 	struct csv_client *c = d->client;
 	struct csv_local_msg *m;
@@ -525,13 +525,27 @@ int csv_disk_extend(struct csv_disk *d, uint64_t size_bytes)
 		return -ECONNREFUSED;
 	if (d->grow_id)
 		return size_bytes ? -EBUSY : 0;
-	m = out_new(c, CSV_LOCAL_GROW);
+	m = out_new(c, type);
 	m->size = size_bytes;
 	m->disk = d->number;
 	m->timeout_ms = CALL_SLACK_MS;
 	rc = csv_local_send(c->sock, m, -1, MSG_DONTWAIT);
 	if (!rc)
 		d->grow_id = m->id;
+	return rc;
+}
+
+int csv_disk_extend(struct csv_disk *d, uint64_t size_bytes)
+{
+	return resize_send(d, CSV_LOCAL_GROW, size_bytes);
+}
+
+int csv_disk_shrink(struct csv_disk *d, uint64_t size_bytes)
+{
+	int rc = size_bytes && size_bytes <= d->size ? resize_send(d, CSV_LOCAL_SHRINK, size_bytes) : -EINVAL;
+
+	if (!rc)
+		d->size = size_bytes;
 	return rc;
 }
 

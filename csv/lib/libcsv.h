@@ -117,6 +117,11 @@ int csv_disk_grow(struct csv_disk *disk);
  */
 int csv_disk_extend(struct csv_disk *disk, uint64_t size_bytes);
 /*
+ * The same to truncate the file.  Whatever the result, the caller uses nothing beyond that size until an extension has succeeded.
+ * After a failure, the extension may bring back the old contents.
+ */
+int csv_disk_shrink(struct csv_disk *disk, uint64_t size_bytes);
+/*
  * What came of it: -EINPROGRESS; 0: csv_disk_size() is the file's, and I/O up to there is good; -EAGAIN: not now; -ECONNRESET: csvd
  * ended, or is of an older release.
  */

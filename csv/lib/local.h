@@ -29,6 +29,7 @@ enum csv_local_type {
 	CSV_LOCAL_ALLOW,     /* volume, path: by root, before SEAL: a disk that the session may ask for */
 	CSV_LOCAL_SEAL,	     /* generation: from now on only the allowed disks, and only with this one */
 	CSV_LOCAL_GROW,	     /* disk, size (0, or the minimum to extend the file to); the reply has the size that the disk has now */
+	CSV_LOCAL_SHRINK,    /* disk, size */
 	CSV_LOCAL_COUNT,
 };
 

@@ -39,6 +39,8 @@ int csv_fs_umount(struct csv_fs *fs, int timeout_ms);
 int csv_fs_sync(struct csv_fs *fs);
 /* As large as its device can hold, while it is used (fsgrow_xfs.c). */
 int csv_fs_expand(struct csv_fs *fs);
+/* Discards the free space of one allocation group.  -ERANGE: there is no such group. */
+int csv_fs_trim(struct csv_fs *fs, unsigned part);
 
 int csv_fs_root(struct csv_fs *fs, struct csv_attr *ret_attr);
 int csv_fs_lookup(struct csv_fs *fs, struct csv_fh dir, const char *name, struct csv_attr *ret_attr);

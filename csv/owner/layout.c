@@ -22,6 +22,7 @@ void csv_layouts_init(struct csv_layouts *t, struct csv_lfile *files, size_t cap
 	t->files = files;
 	t->capacity = capacity;
 	t->count = 0;
+	t->base = t->tickets = 0;
 }
 
 struct csv_lfile *csv_layout_find(const struct csv_layouts *t, struct csv_fh fh)
@@ -52,7 +53,7 @@ static struct csv_lfile *file_get(struct csv_layouts *t, struct csv_fh fh)
 	memset(f, 0, sizeof(*f));
 	f->used = true;
 	f->fh = fh;
-	f->version = 1;
+	f->version = t->base + 1;
 	t->count++;
 	return f;
 }
@@ -62,6 +63,8 @@ void csv_layouts_move(struct csv_layouts *t, struct csv_lfile *files, size_t cap
 	const struct csv_layouts old = *t;
 
 	csv_layouts_init(t, files, capacity);
+	t->base = old.base;
+	t->tickets = old.tickets;
 	for (size_t i = 0; i < old.capacity; i++) {
 		struct csv_lfile *f;
 
@@ -360,6 +363,35 @@ enum csv_change csv_layout_grow_begin(struct csv_layouts *t, struct csv_fh fh, u
 	f->recalls++; /* nobody is admitted before its end */
 	*ret_seq = ++f->seq;
 	return CSV_CHANGE_OK;
+}
+
+uint64_t csv_layout_shrink_ticket(struct csv_layouts *t, struct csv_fh fh, const struct csv_user *by)
+{
+	struct csv_lfile *f = csv_layout_find(t, fh);
+
+	if (!f || by->generation == CSV_GENERATION_UNSAID || !is_opener(f, by))
+		return 0;
+	f->shrink_ticket = t->base + ++t->tickets;
+	return f->shrink_ticket;
+}
+
+bool csv_layout_shrink_allowed(struct csv_layouts *t, struct csv_fh fh, const struct csv_user *by, uint64_t ticket)
+{
+	struct csv_lfile *f = csv_layout_find(t, fh);
+
+	if (!f || !is_opener(f, by) || !ticket || (ticket != f->shrink_ticket && !CSV_MUTANT(24)))
+		return false;
+	f->shrink_ticket = 0;
+	return true;
+}
+
+uint64_t csv_layout_map_given(struct csv_layouts *t, struct csv_fh fh)
+{
+	struct csv_lfile *f = csv_layout_find(t, fh);
+
+	if (f && !CSV_MUTANT(25))
+		f->shrink_ticket = 0;
+	return f ? f->version : 0;
 }
 
 uint32_t csv_layout_recall_begin(struct csv_layouts *t, struct csv_fh fh, enum csv_recall_scope s,

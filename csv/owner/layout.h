@@ -46,6 +46,7 @@ struct csv_lfile {
 	uint64_t hold_seq[CL_NODES_MAX];
 	uint64_t quiet_until_ms;
 	uint64_t version; /* one up at each change of the map */
+	uint64_t shrink_ticket; /* 0: none */
 	uint32_t x_node;  /* exclusive opener or 0 */
 	uint64_t x_generation;
 	uint64_t x_highest; /* the highest generation ever admitted */
@@ -56,6 +57,8 @@ struct csv_layouts {
 	struct csv_lfile *files; /* capacity entries, the caller's memory */
 	size_t capacity;
 	size_t count;
+	uint64_t base; /* of versions and tickets; the caller makes it differ from every earlier owner's */
+	uint64_t tickets;
 };
 
 static inline uint32_t csv_node_bit(uint32_t node)
@@ -181,6 +184,15 @@ enum csv_change csv_layout_change_begin(struct csv_layouts *t, struct csv_fh fh,
  * the file keeps it and its layout.  Others are recalled, as for any change.
  */
 enum csv_change csv_layout_grow_begin(struct csv_layouts *t, struct csv_fh fh, uint32_t *ret_tell, uint64_t *ret_seq);
+/*
+ * A VM gives up the end of its file: it shortens its device, gets a ticket, and asks for the truncation.  A ticket is void once anybody
+ * has been given the file's map or size, so a late or repeated request never frees blocks that a device has.
+ */
+uint64_t csv_layout_shrink_ticket(struct csv_layouts *t, struct csv_fh fh, const struct csv_user *by); /* 0: refused */
+/* Uses the ticket up.  After csv_layout_grow_begin(); no map may be given out between this call and the truncation. */
+bool csv_layout_shrink_allowed(struct csv_layouts *t, struct csv_fh fh, const struct csv_user *by, uint64_t ticket);
+/* The map is about to be given out: returns its version, or 0 if the file is not open. */
+uint64_t csv_layout_map_given(struct csv_layouts *t, struct csv_fh fh);
 /* Bit mask of the nodes other than except whose return is awaited; 0: the recall is complete. */
 uint32_t csv_layout_awaited(const struct csv_layouts *t, struct csv_fh fh, uint32_t except);
 /* True if the last user went meanwhile and the file, an orphan, must be deleted now. */

@@ -175,6 +175,7 @@ int csv_owner_start(const struct csv_owner_config *config, struct csv_owner **re
 	if (rc)
 		goto fail;
 	csv_layouts_init(&o->layouts, o->files, OWNER_FILES_MIN);
+	o->layouts.base = config->term << 40 ^ cl_now_ns();
 	csv_replay_init(&o->replay);
 	rc = record_take(o, error);
 	if (rc)
@@ -482,6 +483,17 @@ int csv_owner_grow(struct csv_owner *o)
 
 	if (csv_owner_enter(o)) {
 		rc = csv_fs_expand(o->fs);
+		csv_owner_leave(o);
+	}
+	return rc;
+}
+
+int csv_owner_trim(struct csv_owner *o, unsigned part)
+{
+	int rc = -EAGAIN;
+
+	if (o->mode == OWNER_ACTIVE && csv_owner_enter(o)) {
+		rc = csv_fs_trim(o->fs, part);
 		csv_owner_leave(o);
 	}
 	return rc;

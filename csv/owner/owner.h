@@ -126,6 +126,8 @@ int32_t csv_owner_serve(struct csv_owner *owner, const struct csv_peer *peer,
 
 /* The file system takes the room that its device has gained. */
 int csv_owner_grow(struct csv_owner *owner);
+/* As csv_fs_trim(); -EAGAIN during the grace period. */
+int csv_owner_trim(struct csv_owner *owner, unsigned part);
 
 /* {state, term, grace:[nodes awaited], files:[{ino, opens, layout, exclusive...}]} */
 json_t *csv_owner_status(struct csv_owner *owner);

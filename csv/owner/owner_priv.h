@@ -157,6 +157,7 @@ int csv_owner_op_fsync(struct csv_op_ctx *c);
 /* zero: it is a ZEROFILL. */
 int csv_owner_op_fallocate(struct csv_op_ctx *c, bool zero);
 int csv_owner_op_grow(struct csv_op_ctx *c);
+int csv_owner_op_shrink(struct csv_op_ctx *c);
 
 /* ---- ownerlocks.c, ownerxattr.c, ownerrange.c ---- */
 

@@ -244,3 +244,38 @@ int csv_owner_op_grow(struct csv_op_ctx *c)
 	csv_owner_file_put(c->o, f);
 	return rc;
 }
+
+int csv_owner_op_shrink(struct csv_op_ctx *c)
+{
+	const struct csv_rpc_msg *m = c->m;
+	const struct csv_user by = {c->peer->node, m->generation, m->vm};
+	struct csv_ofile *f;
+	uint64_t size;
+	int rc;
+
+	if (!m->seq) {
+		pthread_mutex_lock(&c->o->lock);
+		c->r->seq = csv_layout_shrink_ticket(&c->o->layouts, m->fh, &by);
+		pthread_mutex_unlock(&c->o->lock);
+		return c->r->seq ? 0 : -ESTALE;
+	}
+	rc = m->len && m->len % CSV_FS_BLOCK == 0 ? csv_owner_file_get(c->o, m->fh, &f) : -EINVAL;
+	if (rc)
+		return rc;
+	rc = csv_owner_grow_begin(c, m->fh);
+	if (!rc) {
+		pthread_rwlock_wrlock(&f->io);
+		pthread_mutex_lock(&c->o->lock);
+		rc = csv_layout_shrink_allowed(&c->o->layouts, m->fh, &by, m->seq) ? 0 : -ESTALE;
+		pthread_mutex_unlock(&c->o->lock);
+		if (!rc)
+			rc = csv_fs_size(f->file, &size);
+		if (!rc)
+			rc = m->len <= size ? csv_fs_truncate(f->file, m->len) : -EINVAL;
+		map_changed(c->o, m->fh);
+		pthread_rwlock_unlock(&f->io);
+		csv_owner_change_end(c->o, m->fh, false);
+	}
+	csv_owner_file_put(c->o, f);
+	return rc;
+}

@@ -19,7 +19,6 @@ static int map_reply(struct csv_op_ctx *c, uint64_t *ret_size, bool *ret_whole)
 {
 	CL_CLEANUP_FREE struct csv_wire_extent *e = calloc(CSV_RPC_EXTENTS_MAX, sizeof(*e));
 	struct csv_ofile *f;
-	const struct csv_lfile *lf;
 	size_t n = 0;
 	long len;
 	int rc;
@@ -31,14 +30,14 @@ static int map_reply(struct csv_op_ctx *c, uint64_t *ret_size, bool *ret_whole)
 		return rc;
 	pthread_rwlock_rdlock(&f->io);
 	pthread_mutex_lock(&c->o->lock);
-	lf = csv_layout_find(&c->o->layouts, c->m->fh);
-	c->r->version = lf ? lf->version : 0;
+	c->r->version = csv_layout_map_given(&c->o->layouts, c->m->fh);
 	pthread_mutex_unlock(&c->o->lock);
 	rc = csv_fs_map(f->file, e, CSV_RPC_EXTENTS_MAX, &n, ret_size, ret_whole);
 	pthread_rwlock_unlock(&f->io);
 	csv_owner_file_put(c->o, f);
 	if (rc)
 		return rc;
+	c->r->attr.size = *ret_size; /* the file may have shrunk since the open */
 	len = csv_extents_encode(e, n, c->buf, CSV_RPC_DATA_MAX);
 	if (len < 0)
 		return (int)len;
@@ -191,13 +190,11 @@ static int x_record(struct csv_op_ctx *c, struct csv_ofile *file, const struct c
  */
 static bool map_same(struct csv_op_ctx *c, struct csv_ofile *file)
 {
-	const struct csv_lfile *f;
 	uint64_t version;
 
 	pthread_rwlock_rdlock(&file->io);
 	pthread_mutex_lock(&c->o->lock);
-	f = csv_layout_find(&c->o->layouts, c->m->fh);
-	version = f ? f->version : 0;
+	version = csv_layout_map_given(&c->o->layouts, c->m->fh);
 	pthread_mutex_unlock(&c->o->lock);
 	pthread_rwlock_unlock(&file->io);
 	if (!c->m->version || c->m->version != version)

@@ -99,6 +99,8 @@ static int op_do(struct csv_op_ctx *c, enum csv_rpc_op op)
 		return csv_owner_op_fallocate(c, true);
 	case CSV_OP_GROW:
 		return csv_owner_op_grow(c);
+	case CSV_OP_SHRINK:
+		return csv_owner_op_shrink(c);
 	case CSV_OP_LAYOUTGET:
 		return csv_owner_op_layoutget(c);
 	case CSV_OP_LAYOUTRETURN:

@@ -90,6 +90,7 @@ enum csv_rpc_op {
 	CSV_OP_REMOVEXATTR,
 	CSV_OP_SEEK,
 	CSV_OP_COPY,
+	CSV_OP_SHRINK, /* a VM's disk: seq 0 asks for a ticket; with the ticket, truncates to len */
 	CSV_OP_COUNT,
 };
 

@@ -49,7 +49,7 @@ mentions vm0 "$(on n1 sanlock client status)"
 
 say "both paths carry writes"
 wait_for 120 "n2 uses two paths" volume_has n2 '.local.paths.in_use | length == 2'
-on n2 dd if=/dev/zero of=$MOUNT/spread bs=1M count=1 status=none || fail "dd"
+on n1 dd if=/dev/zero of=$MOUNT/spread bs=1M count=1 status=none || fail "dd"
 writes n2 > "$W/writes"
 on n2 dd if=/dev/zero of=$MOUNT/spread bs=4k count=256 conv=notrunc status=none || fail "dd"
 is 2 "$(writes n2 | paste - "$W/writes" | awk '$1 - $2 > 80' | wc -l)" "each path has about half of 256 writes"

@@ -218,6 +218,8 @@ static unsigned in_flight(const struct vmm *vm)
 	for (unsigned i = 0; i < vm->n_devs; i++)
 		if (vm->devs[i]->ops->in_flight)
 			n += vm->devs[i]->ops->in_flight(vm->devs[i]);
+	for (unsigned i = 0; i < vm->n_disks; i++)
+		n += vm->disks[i]->compacting;
 	return n;
 }
 

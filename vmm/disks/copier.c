@@ -272,7 +272,8 @@ static void pump(struct vmm_copier *c)
 	for (unsigned i = 0; i < SLOTS; i++)
 		if (!c->slots[i].busy && !slot_begin(c, &c->slots[i]))
 			break;
-	if (c->state != VMM_COPIER_HOLDING || left(c) || any_busy(c) || dev_of(c)->ops->in_flight(dev_of(c)))
+	if (c->state != VMM_COPIER_HOLDING || left(c) || any_busy(c) || dev_of(c)->ops->in_flight(dev_of(c)) ||
+	    c->vm->disks[c->disk]->compacting)
 		return;
 	if (c->to) {
 		c->slots[0].req = (struct vmm_disk_req){ 0 };
@@ -344,6 +345,11 @@ static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_cha
 	if (!only)
 		vmm_blocks_mark(&c->blocks, 0, c->blocks.size_bytes);
 	pthread_mutex_lock(&c->vm->dev_lock);
+	if (to && vmm_disk_file_bytes(disk) < size_bytes) { /* compacted while the lock was free */
+		pthread_mutex_unlock(&c->vm->dev_lock);
+		buffers_free(c);
+		return begin(c, to, only, mbps);
+	}
 	for (uint32_t at = 0; only && vmm_changes_next(only, &at, &offset, &len);)
 		vmm_blocks_mark(&c->blocks, offset, len);
 	c->from = to && disk->file ? disk->file : disk;

@@ -81,6 +81,11 @@ struct vmm_disk_ops {
 	int (*extend)(struct vmm_disk *disk, uint64_t size_bytes, struct vmm_disk_waiter *waiter);
 	/* The same in the background, in steps, until one is refused; size 0 ends it.  May be NULL.  dev_lock held. */
 	void (*extend_ahead)(struct vmm_disk *disk, uint64_t size_bytes);
+	/* Gives up the file's end, which no request uses, unless an extension is in progress.  May be NULL.  On the I/O thread. */
+	void (*shrink)(struct vmm_disk *disk, uint64_t size_bytes);
+	/* Has tick() of all the VM's disks called a few times a second, until none returns true.  May be NULL.  dev_lock held. */
+	void (*ticks_start)(struct vmm_disk *disk);
+	bool (*tick)(struct vmm_disk *disk);
 	/*
 	 * The VM was paused and may go on elsewhere: what the back end has in memory alone goes to the disk.  NULL: nothing.
 	 * Blocking, as open; the disk stays open.
@@ -112,7 +117,10 @@ struct vmm_disk {
 	const struct vmm_disk_ops *ops;
 	enum vmm_disk_state state;
 	uint64_t generation; /* of the last open */
-	uint64_t size_bytes; /* known from the first open on; never becomes smaller */
+	uint64_t size_bytes; /* known from the first open on; only the file of an image becomes smaller */
+	bool holds_image;
+	uint64_t truncated_bytes; /* a shrink to this size has succeeded; the image takes it and sets 0 */
+	bool compacting;	  /* has I/O in flight that no device waits for */
 	/* Offsets and lengths must be multiples of this: the logical block size, 512 or 4096. */
 	unsigned align_bytes;
 	bool readonly; /* takes reads and flushes only */

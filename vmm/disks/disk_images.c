@@ -81,6 +81,7 @@ static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned paren
 		return r;
 	img_close(d->img);
 	d->img = NULL;
+	disk->file->truncated_bytes = 0;
 	vmm_image_file_init(&d->below, disk->file, d->below.grows, &d->vm->dev_lock);
 	if (d->format == IMG_VHDX && !disk->readonly)
 		vmm_image_file_extendable(&d->below);
@@ -107,6 +108,7 @@ static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned paren
 				 "%u; allowed: 4096 in both",
 				 f->sector_bytes, disk->file->align_bytes);
 	d->tables_bytes = f->used_bytes - f->free_bytes - f->blocks_here * f->block_bytes;
+	d->compaction = (struct vmm_compaction){ .wanted = f->free_bytes >= VMM_COMPACT_GAIN_BYTES };
 	disk->size_bytes = f->size_bytes;
 	disk->align_bytes = f->sector_bytes;
 	disk->generation = generation;
@@ -179,6 +181,7 @@ static const struct vmm_disk_ops image_ops = {
 	.grow = image_grow,
 	.settle = image_settle,
 	.thaw = vmm_image_thaw,
+	.tick = vmm_image_tick,
 	.submit = vmm_image_submit,
 	.free = image_free,
 };
@@ -206,6 +209,7 @@ static int one_new(struct vmm *vm, enum img_format format, struct vmm_disk *file
 	}
 	d->disk.ops = &image_ops;
 	d->disk.file = file;
+	file->holds_image = true;
 	d->disk.readonly = file->readonly;
 	d->disk.align_bytes = 512;
 	d->vm = vm;
@@ -350,6 +354,7 @@ struct vmm_disk *vmm_disk_image_switch(struct vmm_disk *disk, struct vmm_disk *f
 	struct vmm_disk *old = disk->file;
 
 	file->readonly = old->readonly;
+	file->holds_image = true;
 	disk->file = file;
 	((struct image_disk *)disk)->below.disk = (struct vmm_udisk *)file;
 	return old;

@@ -176,6 +176,9 @@ static void on_tick(void *arg, uint32_t events)
 		}
 		held = held || d->u.held || vmm_extender_busy(&d->extender);
 	}
+	for (unsigned i = 0; i < csv->vm->n_disks; i++)
+		if (csv->vm->disks[i]->ops->tick)
+			held |= csv->vm->disks[i]->ops->tick(csv->vm->disks[i]);
 	tick_set(csv, held);
 }
 
@@ -335,7 +338,7 @@ static int geometry_take(struct csv_vdisk *d, char **ret_error)
 			"disk %s of volume %s: size %llu bytes; allowed: a multiple of %u above 0",
 			d->path, d->volume, (unsigned long long)size, block);
 	/* It may have grown since it was prepared, or at the node that it came from. */
-	if (disk->size_bytes > size)
+	if (disk->size_bytes > size && !disk->holds_image)
 		return vmm_error(ret_error, EINVAL,
 				 "disk %s of volume %s: the file shrank to %llu bytes from %llu",
 				 d->path, d->volume, (unsigned long long)size, (unsigned long long)disk->size_bytes);
@@ -425,6 +428,19 @@ static void csv_extend_ahead(struct vmm_disk *disk, uint64_t size_bytes)
 		tick_now(d->csv);
 }
 
+static void csv_ticks_start(struct vmm_disk *disk)
+{
+	tick_set(((struct csv_vdisk *)disk)->csv, true);
+}
+
+static void csv_shrink(struct vmm_disk *disk, uint64_t size_bytes)
+{
+	struct csv_vdisk *d = (struct csv_vdisk *)disk;
+
+	if (!d->csv->busy)
+		vmm_extender_shrink(&d->extender, disk, d->handle, size_bytes);
+}
+
 static void csv_free(struct vmm_disk *disk)
 {
 	struct csv_vdisk *d = (struct csv_vdisk *)disk;
@@ -456,6 +472,8 @@ static const struct vmm_disk_ops csv_ops = {
 	.grow = csv_grow,
 	.extend = csv_extend,
 	.extend_ahead = csv_extend_ahead,
+	.shrink = csv_shrink,
+	.ticks_start = csv_ticks_start,
 	.submit = vmm_udisk_submit,
 	.free = csv_free,
 };

@@ -15,6 +15,7 @@ struct vmm_extender {
 	struct vmm_disk_waiter *waiter; /* borrowed; NULL once it has been notified */
 	uint64_t ahead_bytes;		/* wanted without a waiter; 0: none */
 	uint64_t asked_bytes;		/* of the request in flight to csvd; 0: none */
+	bool shrinking;			/* that request */
 	uint64_t retry_ms;
 };
 
@@ -30,6 +31,9 @@ int vmm_extender_set(struct vmm_extender *e, const struct vmm_disk *disk,
 /* Implements vmm_disk_ops.extend_ahead.  True: there is work for vmm_extender_poll(). */
 bool vmm_extender_ahead(struct vmm_extender *e, const struct vmm_disk *disk,
 			const struct csv_disk *handle, uint64_t size_bytes);
+/* Implements vmm_disk_ops.shrink. */
+void vmm_extender_shrink(struct vmm_extender *e, struct vmm_disk *disk, struct csv_disk *handle,
+			 uint64_t size_bytes);
 /* Sends the request or takes its result.  On the I/O thread, while no worker is inside libcsv. */
 void vmm_extender_poll(struct vmm_extender *e, struct vmm_disk *disk, struct csv_disk *handle);
 

@@ -15,7 +15,9 @@ int vmm_extender_set(struct vmm_extender *e, const struct vmm_disk *disk,
 		     const struct csv_disk *handle, uint64_t size_bytes,
 		     struct vmm_disk_waiter *waiter)
 {
-	*e = (struct vmm_extender){ .ahead_bytes = e->ahead_bytes, .asked_bytes = e->asked_bytes };
+	*e = (struct vmm_extender){ .ahead_bytes = e->ahead_bytes,
+				    .asked_bytes = e->asked_bytes,
+				    .shrinking = e->shrinking };
 	if (size_bytes <= disk->size_bytes)
 		return 0;
 	if (!handle)
@@ -41,6 +43,13 @@ static void reply_take(struct vmm_extender *e, struct vmm_disk *disk, const stru
 	if (rc == -EINPROGRESS)
 		return;
 	e->asked_bytes = 0;
+	if (e->shrinking) {
+		e->shrinking = false;
+		/* An open in between has taken the file's real size. */
+		disk->truncated_bytes =
+			rc == 0 && disk->size_bytes == asked_bytes ? asked_bytes : 0;
+		return;
+	}
 	if (csv_disk_size(handle) > disk->size_bytes)
 		disk->size_bytes = csv_disk_size(handle);
 	/* A csvd of an older release only reports the current size. */
@@ -67,6 +76,16 @@ bool vmm_extender_ahead(struct vmm_extender *e, const struct vmm_disk *disk,
 {
 	e->ahead_bytes = handle && size_bytes > disk->size_bytes ? size_bytes : 0;
 	return e->ahead_bytes && !e->asked_bytes;
+}
+
+void vmm_extender_shrink(struct vmm_extender *e, struct vmm_disk *disk, struct csv_disk *handle,
+			 uint64_t size_bytes)
+{
+	if (!handle || vmm_extender_busy(e) || csv_disk_shrink(handle, size_bytes) < 0)
+		return;
+	e->shrinking = true;
+	e->asked_bytes = disk->size_bytes = size_bytes;
+	disk->truncated_bytes = 0;
 }
 
 void vmm_extender_poll(struct vmm_extender *e, struct vmm_disk *disk, struct csv_disk *handle)

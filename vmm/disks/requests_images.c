@@ -9,9 +9,10 @@
  *   discard, zero  when nothing is under way to the file: a place that a write still goes to must
  *                  not become another block's.
  *   flush          a job makes data and tables stable; it answers the flushes that came before it began.
+ *   compaction     jobs without a request (compaction.h).  A block moves when its I/O has ended.
  *
- * One job at a time, and none without a request that waits for it: when the device has nothing in
- * flight, nothing is. While the node's lease is over, no step begins.  All on the I/O thread with
+ * One job at a time.  When the device has nothing in flight and the disk is not compacting,
+ * nothing is. While the node's lease is over, no step begins.  All on the I/O thread with
  * dev_lock held.
  */
 #include "vmm/disks/requests_images.h"
@@ -44,10 +45,13 @@ struct work {
 struct part {
 	struct vmm_disk_req req; /* first */
 	struct work *work;
+	LIST_ENTRY(part) link;
+	uint64_t disk_offset_bytes;
 	struct iovec iov[];
 };
 
 static void job_start(struct image_disk *d);
+static void job_go_on(struct image_disk *d);
 static void work_go_on(struct work *w);
 static void discards_go_on(struct image_disk *d);
 
@@ -124,6 +128,11 @@ static void watch_tell(const struct image_disk *d, const struct vmm_disk_req *re
 		watch->changed(watch, req->offset_bytes, req->len_bytes);
 }
 
+static bool is_moving(const struct image_disk *d, uint64_t offset_bytes)
+{
+	return d->compaction.moving && offset_bytes - d->compaction.offset_bytes < img_facts(d->img)->block_bytes;
+}
+
 static void on_part(struct vmm_disk_req *req, int res)
 {
 	struct part *p = (struct part *)req;
@@ -132,6 +141,9 @@ static void on_part(struct vmm_disk_req *req, int res)
 	watch_tell(w->d, req);
 	if (res < 0 && w->res == 0)
 		w->res = res;
+	LIST_REMOVE(p, link);
+	if (is_moving(w->d, p->disk_offset_bytes) && --w->d->move_waits == 0)
+		job_go_on(w->d);
 	w->parts--;
 	w->d->parts--;
 	free(p);
@@ -167,6 +179,7 @@ static int part_send(struct work *w, struct vmm_disk *to, uint64_t len, uint64_t
 	if (!p)
 		return -ENOMEM;
 	p->work = w;
+	p->disk_offset_bytes = w->req->offset_bytes + w->at_bytes;
 	p->req.op = w->req->op == VMM_DISK_READ ? VMM_DISK_READ : VMM_DISK_WRITE;
 	p->req.offset_bytes = offset;
 	p->req.len_bytes = len;
@@ -180,6 +193,8 @@ static int part_send(struct work *w, struct vmm_disk *to, uint64_t len, uint64_t
 		w->parts--;
 		w->d->parts--;
 		free(p);
+	} else {
+		LIST_INSERT_HEAD(&w->d->sent, p, link);
 	}
 	return r;
 }
@@ -235,7 +250,7 @@ static void work_go_on(struct work *w)
 		if (w->gone_bytes && w->at_bytes < w->gone_at_bytes)
 			left = w->gone_at_bytes - w->at_bytes;
 		img_map(d->img, offset, left, &e);
-		if (req->op != VMM_DISK_READ && !e.writable) {
+		if ((req->op != VMM_DISK_READ && !e.writable) || is_moving(d, offset)) {
 			put(&d->fills, w);
 			job_start(d);
 			return;
@@ -265,6 +280,7 @@ static void discard(struct work *w)
 	if (first < end) {
 		w->gone_at_bytes = first - req->offset_bytes;
 		w->gone_bytes = img_discard(d->img, first, end - first);
+		vmm_compaction_request(d);
 	}
 	if (req->op == VMM_DISK_DISCARD)
 		w->at_bytes = req->len_bytes;
@@ -299,6 +315,8 @@ int vmm_image_submit(struct vmm_disk *disk, struct vmm_disk_req *req)
 
 	if (!w)
 		return d->img ? -ENOMEM : -EIO;
+	if (d->compaction.wanted)
+		vmm_compaction_request(d);
 	req->begin_ns = cl_now_ns();
 	w->d = d;
 	w->req = req;
@@ -401,6 +419,11 @@ static void resize_end(struct image_disk *d, int res)
 	struct vmm_disk *file = d->disk.file;
 	uint64_t size = d->what.offset_bytes;
 
+	if (file->truncated_bytes) {
+		img_truncated(d->img, file->truncated_bytes);
+		file->truncated_bytes = 0;
+		d->compaction.unconfirmed = false;
+	}
 	if (file->ops->extend) {
 		(void)file->ops->extend(file, 0, NULL);
 		size = file->size_bytes > size ? file->size_bytes : size;
@@ -415,6 +438,9 @@ static bool step_begin(struct image_disk *d)
 	case IMG_STEP_WRITE:
 		d->step_iov[0] = (struct iovec){ d->what.data, d->what.len_bytes };
 		return step_send(d, d->disk.file, VMM_DISK_WRITE, 1, d->what.offset_bytes);
+	case IMG_STEP_READ:
+		d->step_iov[0] = (struct iovec){ d->what.data, d->what.len_bytes };
+		return step_send(d, d->disk.file, VMM_DISK_READ, 1, d->what.offset_bytes);
 	case IMG_STEP_ZERO:
 		return step_send(d, d->disk.file, VMM_DISK_WRITE,
 				 zeros_iov(d, d->what.len_bytes - d->zeroed_bytes),
@@ -437,6 +463,39 @@ static void reserve_keep(struct image_disk *d)
 	if (d->format == IMG_VHDX && file->ops->extend_ahead)
 		file->ops->extend_ahead(file, d->tables_bytes + f->blocks_here * f->block_bytes +
 			vmm_reserve_next(&d->reserve, f->block_bytes, (f->blocks - f->blocks_here) * f->block_bytes, cl_now_ms()));
+	if (d->reserve.current_bytes > VMM_RESERVE_MIN_BYTES)
+		vmm_compaction_request(d);
+}
+
+/* Requests go first: the next job of the compaction begins only if none needs a job. */
+static void compaction_job_end(struct image_disk *d, int res)
+{
+	struct queue waited = d->fills;
+	struct work *w;
+
+	if (res < 0)
+		cl_warning("image: cannot compact the file: %s", strerror(-res));
+	vmm_compaction_end(d, res);
+	d->fills.first = NULL;
+	while ((w = take(&waited)))
+		work_go_on(w);
+	d->job = d->disk.compacting = false;
+	job_start(d);
+	discards_go_on(d);
+}
+
+static void compaction_job_start(struct image_disk *d)
+{
+	struct part *p;
+
+	if (!vmm_compaction_begin(d))
+		return;
+	d->job = d->disk.compacting = true;
+	d->result = 0;
+	LIST_FOREACH(p, &d->sent, link)
+		d->move_waits += is_moving(d, p->disk_offset_bytes);
+	if (!d->move_waits)
+		job_go_on(d);
 }
 
 static void job_end(struct image_disk *d, int res)
@@ -479,7 +538,7 @@ static void job_go_on(struct image_disk *d)
 		d->result = 0;
 		d->zeroed_bytes = 0;
 		if (r < 0 || d->what.kind == IMG_STEP_DONE) {
-			job_end(d, r);
+			(d->disk.compacting ? compaction_job_end : job_end)(d, r);
 			return;
 		}
 		if (step_begin(d))
@@ -507,8 +566,12 @@ static void on_step(struct vmm_disk_req *req, int res)
 /* In turn, so that neither new blocks nor flushes wait for ever. */
 static void job_start(struct image_disk *d)
 {
-	if (d->job || (!d->fills.first && !d->flushes.first))
+	if (d->job)
 		return;
+	if (!d->fills.first && !d->flushes.first) {
+		compaction_job_start(d);
+		return;
+	}
 	d->job = true;
 	d->result = 0;
 	d->commits = d->flushes.first && (!d->commits || !d->fills.first);
@@ -520,6 +583,16 @@ static void job_start(struct image_disk *d)
 		img_fill(d->img, d->fills.first->req->offset_bytes + d->fills.first->at_bytes);
 	}
 	job_go_on(d);
+}
+
+bool vmm_image_tick(struct vmm_disk *disk)
+{
+	struct image_disk *d = (struct image_disk *)disk;
+
+	if (!d->compaction.due_ms && !d->compaction.step)
+		return false;
+	job_start(d);
+	return true;
 }
 
 void vmm_image_thaw(struct vmm_disk *disk)

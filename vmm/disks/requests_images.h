@@ -4,8 +4,10 @@
 #define VMM_DISKS_REQUESTS_IMAGES_H
 
 #include <limits.h>
+#include <sys/queue.h>
 
 #include "images/image.h"
+#include "vmm/disks/compaction.h"
 #include "vmm/disks/image_file.h"
 #include "vmm/disks/reserve.h"
 
@@ -36,6 +38,9 @@ struct image_disk {
 	struct img_step what;
 	struct vmm_disk_waiter extension; /* of the file, before a step that resizes it */
 	struct vmm_reserve reserve;
+	struct vmm_compaction compaction;
+	LIST_HEAD(, part) sent;	/* the parts under way */
+	unsigned move_waits;	/* for that many of them */
 	uint64_t tables_bytes; /* of the file, what is neither a block nor free */
 	uint64_t zeroed_bytes;
 	int result;
@@ -47,6 +52,7 @@ struct image_disk {
 /* Of struct vmm_disk_ops. */
 int vmm_image_submit(struct vmm_disk *disk, struct vmm_disk_req *req);
 void vmm_image_thaw(struct vmm_disk *disk);
+bool vmm_image_tick(struct vmm_disk *disk);
 /* When ready_fd is readable; arg is the disk. */
 void vmm_image_ready(void *arg, uint32_t events);
 

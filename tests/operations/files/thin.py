@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Thin disks that are far larger than their volume."""
+import itertools
 import signal
 
 from agent import STORAGE
@@ -18,7 +19,8 @@ class ThinVm:
         self.cluster, self.name, self.path = d.cluster, name, f"vol1/{name}.vhdx"
         self.disk, self.blocks, self.client = Disk(size_bytes // 512), 0, d.nodes[0]
         self.ctl("create", *MACHINE, "--disk", f"{self.path},size={size_bytes // MIB}M,thin")
-        self.ctl("start", "--to", d.nodes[1])
+        self.node = d.nodes[1]
+        self.ctl("start", "--to", self.node)
 
     def ctl(self, verb, *words):
         return self.cluster.must(self.client, "vm", *verb.split(), self.name, *words)
@@ -26,15 +28,20 @@ class ThinVm:
     def shown(self):
         return self.ctl("show")["vm"]
 
+    def sector(self, block):
+        return self.disk.sectors - block * (3 * BLOCK_SECTORS + 1)
+
+    def write(self, sector, count, stamp, seconds=120):
+        self.disk = self.disk.written(sector, count, stamp)
+        fields = [3, 0, sector, count, stamp]
+        assert self.cluster.call(self.node, "guest", self.name, fields, seconds)[0] == 0
+
     def allocate(self, count, seconds=120):
         """Writes one sector into each of that many new blocks, from the end of the disk."""
-        node = self.shown()["node"]
+        self.node = self.shown()["node"]
         for _ in range(count):
             self.blocks += 1
-            sector = self.disk.sectors - self.blocks * (3 * BLOCK_SECTORS + 1)
-            self.disk = self.disk.written(sector, 1, self.blocks)
-            fields = [3, 0, sector, 1, self.blocks]
-            assert self.cluster.call(node, "guest", self.name, fields, seconds)[0] == 0
+            self.write(self.sector(self.blocks), 1, self.blocks, seconds)
 
     def used_mib(self, suffix=""):
         size = self.cluster.shell(self.client, f"stat -c %s {STORAGE}/{self.path}{suffix}")
@@ -77,6 +84,42 @@ def terabyte(d):
     vm.stop_and_compare()
 
 
+def discard(d):
+    """Zeroed blocks return to the volume, while the guest rewrites the blocks that move."""
+    vm = ThinVm(d, "trimmed", 1 << 30)
+    vm.allocate(100)
+    assert vm.used_mib() > 200
+    for block in range(1, 91):
+        vm.write(vm.sector(block) // BLOCK_SECTORS * BLOCK_SECTORS, BLOCK_SECTORS, 0)
+    stamps = itertools.count(1000)
+
+    def rewrite():
+        for block in range(91, 101):
+            vm.write(vm.sector(block) + next(stamps) % 64, 1, next(stamps))
+        return "" if vm.used_mib() <= 80 else f"the file has {vm.used_mib()} MiB"
+
+    wait_until(d.cluster.setup_s + 60, "stuck", rewrite)
+    d.cluster.call(d.nodes[1], "send_signal", "csvd", signal.SIGKILL)
+    d.settle()
+    vm.allocate(40)  # beyond the truncation: nothing old may show
+    vm.ctl("migrate", "--to", d.nodes[2])
+    vm.stop_and_compare()
+
+
+def redirected(d):
+    """A thin disk grows through the owner, across an owner change, and becomes direct again."""
+    vm = ThinVm(d, "redirected", 1 << 30)
+    d.cluster.must(vm.client, "volume", "mode", "vol1", "redirected")
+    assert d.access(1, False)["disks"][0]["mode"] == "redirected"
+    vm.allocate(40)
+    d.cluster.must(vm.client, "volume", "move", "vol1", d.nodes[2])
+    vm.allocate(5)
+    d.cluster.must(vm.client, "volume", "mode", "vol1", "direct")
+    assert d.access(1, False)["disks"][0]["mode"] == "direct"
+    vm.allocate(5)
+    vm.stop_and_compare()
+
+
 def full_volume(d):
     """The guest uses the last free space, pauses, and continues when there is room."""
     vm, (filler,) = ThinVm(d, "full", 1 << 30), d.start(0)
@@ -110,4 +153,4 @@ def thin_import(d):
                  (8 * MIB, 8 * MIB))
 
 
-TESTS = terabyte, full_volume, thin_import
+TESTS = terabyte, discard, redirected, full_volume, thin_import

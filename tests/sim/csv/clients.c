@@ -245,12 +245,36 @@ static void act_look(int n, int f)
 
 	if (!cf->x || !cf->direct || w.files[f].busy)
 		return;
+	(void)csv_layout_map_given(&w.layouts, w.files[f].fh);
 	m = message_new(MSG_GROWN, n, f);
 	m->generation = cf->generation;
 	m->whole = true;
 	memcpy(m->map, w.files[f].map, sizeof(m->map));
 	for (int p = 0; p < w.files[f].parts; p++)
 		m->whole = m->whole && m->map[p] != NONE;
+}
+
+/* As csvd_disk_shrink().  The client does not wait for the request, which may arrive late, and twice. */
+static void act_shrink(int n, int f)
+{
+	struct client_file *cf = &w.clients[n].f[f];
+	uint64_t ticket;
+	struct op *o;
+
+	if (!cf->x || !cf->direct || cf->asking || cf->map[SHORT] == NONE || commands_of(n, f))
+		return;
+	for (int i = 0; i < MESSAGES; i++)
+		if (w.messages[i].used && w.messages[i].kind == MSG_GROWN && w.messages[i].node == n && w.messages[i].file == f)
+			return; /* one request of a vmm at a time */
+	if (!CSV_MUTANT(26))
+		cf->map[SHORT] = NONE;
+	ticket = csv_layout_shrink_ticket(&w.layouts, w.files[f].fh, &(struct csv_user){(uint32_t)n, cf->generation, vm_name(cf->vm)});
+	for (unsigned copy = 0; ticket && copy < 2 && (o = op_new(OP_SHRINK, n, f)); copy++) {
+		o->seq = ticket;
+		o->vm = cf->vm;
+		o->generation = cf->generation;
+		o->due += rnd(2) * rnd(200);
+	}
 }
 
 static void act_close(int n, int f)
@@ -495,6 +519,8 @@ void act(void)
 		act_unlink(f);
 	else if (what < 76)
 		act_look(n, f);
+	else if (what < 79 && c->f[f].x)
+		act_shrink(n, f);
 	else if (what < 82)
 		(void)op_new(OP_PUNCH, n, f);
 	else if (what < 88)

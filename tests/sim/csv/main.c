@@ -19,7 +19,7 @@ static const char *const kinds[CSV_SIM_KINDS] = {
 	"writes through the owner", "changes of a map", "layouts",
 	"exclusive opens",	    "fences",		"reclaims",
 	"changes of owner",	    "displaced redirected VMs' writes refused",
-	"disks of VMs that grew",
+	"disks of VMs that grew",	    "disks of VMs that shrank",
 };
 
 #ifdef HF_MUTANTS
@@ -46,6 +46,9 @@ static const struct {
 	{ 21, "a recall that is out is not waited for by the second who needs it" },
 	{ 22, "a displaced VM's write through the owner is taken for an ordinary one" },
 	{ 23, "a VM loses its disk because that grows" },
+	{ 24, "a late or repeated shrink is carried out" },
+	{ 25, "a shrink is carried out after the map was given out again" },
+	{ 26, "a file is truncated before its device is shorter" },
 };
 
 /* In a process of its own: an assert that fails is as good as a violation. */

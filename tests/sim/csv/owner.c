@@ -56,7 +56,7 @@ static void change_begin(struct op *o)
 		return;
 	}
 	o->except = by ? by->node : 0;
-	switch (o->kind == OP_GROW ? csv_layout_grow_begin(&w.layouts, o->fh, &tell, &seq)
+	switch (o->kind == OP_GROW || o->kind == OP_SHRINK ? csv_layout_grow_begin(&w.layouts, o->fh, &tell, &seq)
 				   : csv_layout_change_begin(&w.layouts, o->fh, by, &tell, &seq)) {
 	case CSV_CHANGE_OK:
 		recall_send(tell, o->file, seq);
@@ -102,6 +102,11 @@ static void change_run(struct op *o)
 	} else {
 		if (f->busy || commands_of(0, o->file))
 			return;
+		if (o->kind == OP_SHRINK &&
+		    !csv_layout_shrink_allowed(&w.layouts, o->fh, &(struct csv_user){(uint32_t)o->node, o->generation, vm_name(o->vm)}, o->seq)) {
+			change_end(o);
+			return;
+		}
 		f->busy++;
 		o->due = w.now + 1 + rnd(30);
 	}
@@ -110,6 +115,7 @@ static void change_run(struct op *o)
 	     o->kind == OP_WRITE   ? "write"
 	     : o->kind == OP_PUNCH ? "punch"
 	     : o->kind == OP_GROW  ? "growth"
+	     : o->kind == OP_SHRINK ? "shrink"
 				   : "fill",
 	     o->file, o->part);
 }
@@ -132,7 +138,15 @@ static void change_finish(struct op *o)
 		block_free(f->map[o->part]);
 		f->map[o->part] = NONE;
 		w.acked_last[o->file][o->part] = 0;
-	} else if (o->kind == OP_FILL && f->map[o->part] == NONE) {
+	} else if (o->kind == OP_SHRINK && f->parts == PARTS) {
+		block_free(f->map[--f->parts]);
+		f->map[f->parts] = NONE;
+		w.acked_last[o->file][f->parts] = 0;
+		w.done[CSV_SIM_SHRINK]++;
+		for (i = 1; i <= NODES; i++)
+			if (!w.clients[i].fenced && w.clients[i].f[o->file].direct && w.clients[i].f[o->file].map[f->parts] != NONE)
+				wrong("file %d is truncated while the device on node %d has the last block", o->file, i);
+	} else if (o->kind == OP_FILL && o->part < f->parts && f->map[o->part] == NONE) {
 		f->map[o->part] = block_take(o->file);
 	} else if (o->kind == OP_GROW && f->parts < PARTS) {
 		const struct csv_lfile *l = csv_layout_find(&w.layouts, o->fh);
@@ -290,6 +304,9 @@ static void op_xopen(struct op *o)
 	default:
 		break;
 	}
+	if (w.files[o->file].busy)
+		return;
+	(void)csv_layout_map_given(&w.layouts, o->fh);
 	/* On record, before the client hears of it. */
 	w.files[o->file].record.generation = o->generation;
 	snprintf(w.files[o->file].record.vm, CL_NAME_MAX, "%s", vm_name(o->vm));

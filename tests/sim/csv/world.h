@@ -63,7 +63,7 @@ struct command {
 	unsigned start;
 };
 
-enum op_kind { OP_PUNCH, OP_FILL, OP_GROW, OP_WRITE, OP_GET, OP_XOPEN };
+enum op_kind { OP_PUNCH, OP_FILL, OP_GROW, OP_SHRINK, OP_WRITE, OP_GET, OP_XOPEN };
 enum op_state { ST_BEGIN, ST_RECALL, ST_RUN, ST_ADMIT, ST_XRECALL, ST_RECORD };
 
 struct op {

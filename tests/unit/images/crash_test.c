@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A disk is written, flushed and discarded at random.  After every change of its file the power
+ * A disk is written, flushed, discarded and compacted at random.  After every change of its file the power
  * fails: the image must open, and each sector must be what it was at the last flush that was done,
  * or what was written since.
  * With CRASHED_IMAGES=FOLDER some of these files are kept there, for other readers (interchange-test.sh).
@@ -27,7 +27,7 @@ static uint32_t version;
 static struct sim_file disk, after, parent_file;
 static struct img *parent;
 static enum img_format format;
-static unsigned crashes, lost;
+static unsigned crashes, lost, moves, trims;
 static char why[400];
 
 static void sector_fill(uint8_t *out, uint64_t sector, uint32_t v)
@@ -205,6 +205,30 @@ static int commit(struct img *img, bool last)
 	return r;
 }
 
+static int compact(struct img *img)
+{
+	uint64_t offset, size = disk.file.size_bytes, end;
+	int r = commit(img, false);
+
+	for (; r == 0 && img_move(img, &offset); moves++) {
+		r = img_run(img);
+		if (r == 0 && sim_random(2))
+			r = random_write(img);
+	}
+	r = r < 0 ? r : commit(img, false);
+	end = img_end_bytes(img);
+	if (r < 0 || !disk.file.resize || end >= size)
+		return r;
+	img_trim(img, end);
+	r = img_run(img);
+	r = r < 0 ? r : disk.file.resize(&disk.file, end);
+	r = r < 0 ? r : disk.file.flush(&disk.file);
+	power_fails(&disk);
+	img_truncated(img, end);
+	trims++;
+	return r;
+}
+
 /* The power fails for good: what is there then is the disk from now on. */
 static int go_on(void)
 {
@@ -248,6 +272,8 @@ static int session(unsigned writes, bool closed)
 			random_discard(img);
 		else
 			r = commit(img, false);
+		if (what == 7 && format == IMG_VHDX && sim_random(2))
+			r = compact(img);
 	}
 	r = r < 0 ? r : disk_check(img, true);
 	if (closed)
@@ -319,6 +345,7 @@ static void vhdx_dynamic(void)
 {
 	run(IMG_VHDX, IMG_DYNAMIC, false, 4);
 	run(IMG_VHDX, IMG_DYNAMIC, true, 4);
+	CU_ASSERT(moves > 0 && trims > 0);
 }
 
 static void vhdx_fixed(void)

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See compaction.h. */
+#include "vmm/disks/compaction.h"
+
+#include "common/cl_growth.h"
+#include "common/cl_time.h"
+#include "vmm/disks/requests_images.h"
+#include "vmm/machine.h"
+#include "vmm/vm_config.h"
+
+#define DELAY_MS	      10000u /* collects the discards of one fstrim */
+#define GAPS_SHARE	      20u /* blocks move when gaps exceed a twentieth of the blocks in use */
+#define FIRST_MACHINE_VERSION 3u  /* an older csvd or vmm knows no file that shrinks */
+
+void vmm_compaction_request(struct image_disk *d)
+{
+	struct vmm_compaction *c = &d->compaction;
+	struct vmm_disk *file = d->disk.file;
+
+	c->wanted = file->ops->shrink && d->format == IMG_VHDX &&
+		    img_facts(d->img)->kind != IMG_FIXED && !d->disk.readonly &&
+		    d->vm->config->machine_version >= FIRST_MACHINE_VERSION;
+	if (!c->wanted || c->due_ms)
+		return;
+	c->due_ms = cl_now_ms() + DELAY_MS;
+	file->ops->ticks_start(file);
+}
+
+static uint64_t used_bytes(const struct image_disk *d)
+{
+	return d->tables_bytes + img_facts(d->img)->blocks_here * img_facts(d->img)->block_bytes;
+}
+
+static bool has_gaps(const struct image_disk *d)
+{
+	uint64_t used = used_bytes(d), end = img_end_bytes(d->img);
+
+	return end >= used + VMM_COMPACT_GAIN_BYTES && end >= used + used / GAPS_SHARE;
+}
+
+static bool trim_begin(struct image_disk *d)
+{
+	uint64_t reserve = vmm_reserve_next(&d->reserve, 0, UINT64_MAX, cl_now_ms());
+	uint64_t size = img_end_bytes(d->img) + reserve, step = cl_growth_step(size);
+
+	/* A reserve that a burst has enlarged is looked at again. */
+	if (reserve > VMM_RESERVE_MIN_BYTES)
+		vmm_compaction_request(d);
+	size = (size + step - 1) / step * step;
+	d->compaction.unconfirmed &= !d->disk.file->truncated_bytes;
+	if (size + VMM_COMPACT_GAIN_BYTES > d->disk.file->size_bytes &&
+	    !(d->compaction.unconfirmed && size <= d->disk.file->size_bytes))
+		return false;
+	d->below.file.size_bytes = size;
+	img_trim(d->img, size);
+	return true;
+}
+
+bool vmm_compaction_begin(struct image_disk *d)
+{
+	struct vmm_compaction *c = &d->compaction;
+
+	if (d->vm->quiesced || d->vm->devs_frozen || d->disk.watch || d->disk.readonly ||
+	    d->discards.first)
+		return false;
+	if (c->step == VMM_COMPACT_IDLE) {
+		if (!c->due_ms || cl_now_ms() < c->due_ms)
+			return false;
+		c->wanted = false;
+		c->due_ms = 0;
+		c->step = has_gaps(d) ? VMM_COMPACT_FREE : VMM_COMPACT_TRIM;
+	}
+	if (c->step == VMM_COMPACT_MOVE) {
+		c->moving = img_move(d->img, &c->offset_bytes);
+		if (c->moving)
+			return true;
+		c->step = VMM_COMPACT_COMMIT;
+	}
+	if (c->step != VMM_COMPACT_TRIM)
+		img_commit(d->img);
+	else if (!trim_begin(d))
+		c->step = VMM_COMPACT_IDLE;
+	return c->step != VMM_COMPACT_IDLE;
+}
+
+void vmm_compaction_end(struct image_disk *d, int res)
+{
+	struct vmm_compaction *c = &d->compaction;
+	struct vmm_disk *file = d->disk.file;
+	uint64_t block = img_facts(d->img)->block_bytes,
+		 left = d->disk.size_bytes - c->offset_bytes;
+
+	/* A merge that began meanwhile may be reading the old place. */
+	if (c->moving && d->disk.watch)
+		d->disk.watch->changed(d->disk.watch, c->offset_bytes, left < block ? left : block);
+	c->moving = false;
+	if (res < 0) {
+		c->step = VMM_COMPACT_IDLE;
+	} else if (c->step == VMM_COMPACT_TRIM) {
+		c->step = VMM_COMPACT_IDLE;
+		c->unconfirmed = true;
+		file->ops->shrink(file, d->below.file.size_bytes);
+		vmm_compaction_request(d);
+	} else if (c->step != VMM_COMPACT_MOVE) {
+		c->step++;
+	}
+}
