@@ -205,6 +205,7 @@ static int grant_parse(const json_t *j, struct csv_grant_vm *g)
 	    json_array_size(disks) > CSV_GRANTS_DISKS || !json_is_array(holders))
 		return -EINVAL;
 	snprintf(g->vm, sizeof(g->vm), "%s", vm);
+	g->shared = json_is_true(json_object_get(j, "shared"));
 	json_array_foreach(disks, i, e)
 	{
 		const char *path = json_string_value(e);
@@ -529,7 +530,7 @@ static int do_file_disown(struct request *r)
 		snprintf(r->error, sizeof(r->error), "file-disown: '%.63s' is not a valid VM name", vm);
 		return -EINVAL;
 	}
-	return csv_file_disown(v, path, vm, r->error);
+	return csv_file_disown(v, path, vm, strcmp(r->verb, "file-seal") == 0, r->error);
 }
 
 static int disk_may(struct request *r, bool may)
@@ -621,7 +622,7 @@ static const struct {
 	{"owner", do_owner},		 {"release", do_release},   {"detach", do_detach},
 	{"vms", do_vms},		 {"keys", do_keys},	    {"file-poll", do_file_poll}, {"locks", do_locks},
 	{"member-gone", do_member_gone}, {"down", do_down},	    {"redirect", do_redirect}, {"access", do_access}, {"mode", do_mode},
-	{"file-create", do_file_create}, {"file-delete", do_file_delete}, {"file-disown", do_file_disown},
+	{"file-create", do_file_create}, {"file-delete", do_file_delete}, {"file-disown", do_file_disown}, {"file-seal", do_file_disown},
 	{"file-grow", do_file_grow}, {"file-whose", do_file_whose}, {"disk-allow", do_disk_allow}, {"disk-forbid", do_disk_forbid}, {"path", do_path}, {"grow", do_grow}, {"status", do_status},
 };
 

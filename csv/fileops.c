@@ -188,7 +188,7 @@ int csv_file_whose(struct csv_vol *v, const char *path, int timeout_ms,
 	return 0;
 }
 
-int csv_file_disown(struct csv_vol *v, const char *path, const char *vm, char *error)
+int csv_file_disown(struct csv_vol *v, const char *path, const char *vm, bool seal, char *error)
 {
 	CL_CLEANUP_FREE struct msgs *p = calloc(1, sizeof(*p));
 	int rc;
@@ -198,7 +198,7 @@ int csv_file_disown(struct csv_vol *v, const char *path, const char *vm, char *e
 	rc = file_find(v, p, path, 0);
 	if (!rc) {
 		snprintf(p->m.vm, sizeof(p->m.vm), "%s", vm);
-		rc = csv_call(v, CSV_OP_XDISOWN, &p->m, &p->r);
+		rc = csv_call(v, seal ? CSV_OP_SEAL : CSV_OP_XDISOWN, &p->m, &p->r);
 	}
 	if (rc)
 		snprintf(error, CSVD_TEXT, "%s/%.200s: %s", v->name, path,

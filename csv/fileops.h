@@ -28,6 +28,6 @@ int csv_file_whose(struct csv_vol *v, const char *path, int timeout_ms,
  * The file is no longer the disk of that VM: another VM may have it, and it may be renamed and
  * linked.
  */
-int csv_file_disown(struct csv_vol *v, const char *path, const char *vm, char *error);
+int csv_file_disown(struct csv_vol *v, const char *path, const char *vm, bool seal, char *error);
 
 #endif

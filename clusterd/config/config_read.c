@@ -522,6 +522,7 @@ static int by_name(const void *a, const void *b)
 static void vms_compare(struct reading *r)
 {
 	json_auto_t *owners = json_object();
+	json_auto_t *readers = json_object();
 	struct cd_config *c = r->config;
 	char base[128];
 
@@ -535,15 +536,18 @@ static void vms_compare(struct reading *r)
 	for (const struct cd_config_vm *vm = c->vms; vm < c->vms + c->n_vms; vm++)
 		for (unsigned d = 0; d < vm->config.disk_count; d++) {
 			char disk[CL_NAME_MAX + CORE_PATH_MAX];
+			bool shareable = vm->config.disks[d].readonly && !vm->config.disks[d].size_bytes && !vm->config.disks[d].created;
 			const char *owner;
 
 			snprintf(disk, sizeof(disk), "%s/%s", vm->volume_names[d], vm->config.disks[d].path);
 			snprintf(base, sizeof(base), "vms[%u].disks[%u]", vm->index, d);
 			owner = json_string_value(json_object_get(owners, disk));
-			if (owner)
+			if (owner && !(shareable && json_object_get(readers, disk)))
 				cd_config_problem(c, base, "disk %.264s also belongs to VM %s", disk, owner);
 			else if (vm->config.disks[d].path[0])
 				json_object_set_new(owners, disk, json_string(vm->config.name));
+			if (!owner && shareable)
+				json_object_set_new(readers, disk, json_true());
 		}
 }
 

@@ -55,7 +55,7 @@ enum core_effect_kind {
 #define CORE_FLAG_HELD	    (1u << 6) /* VOL_JOIN: pr_key was registered before: where it is not, it was taken */
 #define CORE_FLAG_ADOPT	    (1u << 8) /* VOL_FORMAT: the volume is there already: nothing is formatted */
 #define CORE_FLAG_PAGED	    (1u << 9) /* VM_START: with its grant; the rest of its memory lies in a file at first */
-#define CORE_FLAG_EVERY	    (1u << 7) /* FENCE: the keys of every incarnation that peer ever had */
+#define CORE_FLAG_EVERY	    (1u << 7) /* FENCE: the keys of every incarnation that peer ever had; DISK_*: every overlay of the disk */
 
 enum core_vm_seen {
 	CORE_SEEN_NONE = 0,

@@ -426,7 +426,13 @@ void core_op_vm_cancel(struct core_state *st, struct core_vm *vm, const struct c
 void core_vm_create_check(const struct core_state *st, const struct core_command *cmd,
 			  struct core_answer *ans);
 /* The volume's number, if a VM vm could have that file as a disk; else ans->err says why not. */
-uint16_t core_disk_check(const struct core_state *st, const char *vm, const char *volume, const char *path, struct core_answer *ans);
+uint16_t core_disk_check(const struct core_state *st, const char *vm, const char *volume, const struct core_disk *disk, struct core_answer *ans);
+/* Another VM with the same file, or NULL. */
+const struct core_vm *core_disk_sharer(const struct core_state *st, const struct core_vm *vm, const struct core_disk *disk);
+/* The VM is a clone in the making, and gets a file of its own for that disk. */
+bool core_clone_copies(const struct core_state *st, const struct core_vm *vm, uint8_t disk);
+/* The VM's first sealed disk, or NULL. */
+const struct core_disk *core_disk_sealed(const struct core_vm_config *c);
 /* So many of config.disks are the VM's, with the one that comes or goes. */
 static inline uint8_t core_disks_held(const struct core_vm *vm)
 {

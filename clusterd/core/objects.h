@@ -335,6 +335,7 @@ struct core_disk {
 	char path[CORE_PATH_MAX];
 	uint64_t size_bytes; /* create with this size; 0: it must exist */
 	bool readonly;	     /* from CORE_LEVEL_R2 on */
+	bool sealed;	     /* its own file never changes, and may be a hard link; from CORE_LEVEL_R3 on */
 	bool thin;	     /* created as a dynamic VHDX; from CORE_LEVEL_R3 on */
 	bool created;	     /* made by us: delete removes it */
 	uint32_t iops, mbps; /* what its guest may ask of it in a second; 0: no limit; from CORE_LEVEL_R2 on */

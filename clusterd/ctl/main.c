@@ -65,7 +65,7 @@ static const struct {
 	int has_arg;
 	size_t at;
 } plain_options[] = {
-	FLAG("background", background), FLAG("thin", thin),
+	FLAG("background", background), FLAG("thin", thin), FLAG("linked", linked),
 	TEXT("address", address), TEXT("token", token),	      TEXT("token-ms", token_ms),
 	TEXT("name", name),	  FLAG("drain", drain),	      FLAG("failback", failback),
 	FLAG("shutdown", shutdown), FLAG("keep-out", keep_out), FLAG("unfence", unfence),

@@ -246,6 +246,8 @@ int ctl_vm_clone(struct ctl *ctl)
 	ctl_request_set(request, "name", ctl->argv[0]);
 	ctl_request_set(request, "to", ctl->argv[1]);
 	ctl_request_set(request, "volume", ctl->volume);
+	if (ctl->linked)
+		json_object_set_new(request, "linked", json_true());
 	return ctl->plan ? ctl_plan(ctl, request) : ctl_change(ctl, request);
 }
 

@@ -65,8 +65,10 @@ struct cd_effect {
 	uint32_t migration_mbps, migration_streams, migration_compress; /* the settings */
 	char disk_volumes[CORE_DISKS_HELD][CL_NAME_MAX];
 	bool disk_raw[CORE_DISKS_HELD];
+	char copy_vm[CL_NAME_MAX]; /* DISK_COPY of a clone: the source */
 	char copy_volume[CL_NAME_MAX], copy_path[CORE_PATH_MAX]; /* DISK_COPY: from where */
 	uint32_t layers[CORE_LAYERS_MAX]; /* numbers of the files that a disk is made of, from the one that is written; DISK_COPY: of that one */
+	uint32_t layer_parents[CORE_LAYERS_MAX]; /* of each of layer_files, the file below */
 	uint32_t layer_files[CORE_LAYERS_MAX]; /* numbers of all files that the log knows, of other branches too */
 	uint32_t layer_last;		  /* the highest number that a file of them was given */
 	bool layers_grow;		  /* the VM's vmm extends a layer's file, so a new layer is thin */
@@ -162,6 +164,11 @@ void cd_effect_disk_mirror(struct cd_effect *fx);
 void cd_effect_disk_settle(struct cd_effect *fx);
 /* effect_grow.c */
 void cd_effect_vol_grow(struct cd_effect *fx);
+/* effect_chain.c: as cd_effect_disk_*(), for a disk together with its overlays */
+void cd_effect_chain_create(struct cd_effect *fx);
+void cd_effect_chain_copy(struct cd_effect *fx);
+void cd_effect_chain_delete(struct cd_effect *fx);
+/* effect_redirect.c */
 void cd_effect_vol_redirect(struct cd_effect *fx);
 void cd_effect_vol_direct(struct cd_effect *fx);
 void cd_effect_vol_mode(struct cd_effect *fx);

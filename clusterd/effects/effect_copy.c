@@ -146,9 +146,10 @@ static void part_name(const struct cd_effect *fx, const char *name, char out[COR
 void cd_effect_copy_clean(const struct cd_effect *fx)
 {
 	CL_CLEANUP_CLOSE int top = cd_volume_open(fx->volume);
-	char part[CORE_PATH_MAX + 16];
+	char path[CORE_PATH_MAX], part[CORE_PATH_MAX + 16];
 
-	part_name(fx, fx->vm.disks[fx->effect.disk].path, part);
+	(void)core_layer_path(fx->vm.disks[fx->effect.disk].path, (uint32_t)fx->effect.term, path, sizeof(path));
+	part_name(fx, path, part);
 	if (top >= 0)
 		(void)unlinkat(top, part, 0);
 }
@@ -171,9 +172,8 @@ static int layers_add(const struct cd_effect *fx, const char *part)
 }
 
 /* 0 and the size, or -errno; *ret_path: what it is about. */
-static int copy(const struct cd_effect *fx, uint64_t *ret_size, const char **ret_path)
+static int copy(const struct cd_effect *fx, const char *source, const char *target, uint64_t *ret_size, const char **ret_path)
 {
-	const struct core_disk *disk = &fx->vm.disks[fx->effect.disk];
 	CL_CLEANUP_CLOSE int source_top = cd_volume_open(fx->copy_volume), from = -1;
 	CL_CLEANUP_CLOSE int top = cd_volume_open(fx->volume), folder = -1, to = -1;
 	bool fresh = fx->effect.flags & CORE_FLAG_FRESH;
@@ -182,17 +182,17 @@ static int copy(const struct cd_effect *fx, uint64_t *ret_size, const char **ret
 	struct stat st;
 	int rc;
 
-	*ret_path = fx->copy_path;
+	*ret_path = source;
 	/* A VM has it open, and nobody else may: only its size is wanted. */
 	if (!fresh)
-		from = source_top < 0 ? -1 : openat(source_top, fx->copy_path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-	if (source_top < 0 || (fresh ? fstatat(source_top, fx->copy_path, &st, AT_SYMLINK_NOFOLLOW) : from < 0 ? -1 : fstat(from, &st)) < 0)
+		from = source_top < 0 ? -1 : openat(source_top, source, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	if (source_top < 0 || (fresh ? fstatat(source_top, source, &st, AT_SYMLINK_NOFOLLOW) : from < 0 ? -1 : fstat(from, &st)) < 0)
 		return source_top < 0 ? source_top : -errno;
 	if (!S_ISREG(st.st_mode) || !st.st_size)
 		return -EINVAL;
 	*ret_size = (uint64_t)st.st_size;
-	*ret_path = disk->path;
-	folder = top < 0 ? top : folder_open(top, disk->path, &name);
+	*ret_path = target;
+	folder = top < 0 ? top : folder_open(top, target, &name);
 	if (folder < 0)
 		return folder;
 	part_name(fx, name, part);
@@ -201,15 +201,17 @@ static int copy(const struct cd_effect *fx, uint64_t *ret_size, const char **ret
 	if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0) {
 		/* Of a disk with checkpoints the copy has all layers in one file: its bytes are those of none. */
 		if (fx->layer_count)
-			return cd_new_file_check(fx, fx->volume, disk->path);
+			return cd_new_file_check(fx, fx->volume, target);
 		return there(fx, from, folder, name, *ret_size);
 	}
 	to = openat(folder, part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 	rc = to < 0 ? -errno : fill(fx, from, to, *ret_size);
 	if (rc == 0)
 		rc = layers_add(fx, part);
+	if (rc == 0 && fstat(to, &st) == 0)
+		*ret_size = (uint64_t)st.st_size; /* an overlay may be larger than its base */
 	if (rc == 0)
-		rc = cd_new_file_stamp(fx, disk->path, folder, part);
+		rc = cd_new_file_stamp(fx, target, folder, part);
 	if (rc == 0 && renameat2(folder, part, folder, name, RENAME_NOREPLACE) < 0)
 		rc = -errno;
 	if (rc == 0 && fsync(folder) < 0)
@@ -221,13 +223,17 @@ static int copy(const struct cd_effect *fx, uint64_t *ret_size, const char **ret
 
 void cd_effect_disk_copy(struct cd_effect *fx)
 {
+	uint32_t file = fx->effect.flags & CORE_FLAG_EVERY ? (uint32_t)fx->effect.term : 0;
+	char source[CORE_PATH_MAX], target[CORE_PATH_MAX];
 	const char *path = "";
 	uint64_t size = 0;
 	int rc;
 
 	if (fx->copy_path[0] && !(fx->effect.flags & CORE_FLAG_FORCE) && !cd_effect_layers_known(fx, fx->copy_volume, fx->copy_path))
 		return;
-	rc = fx->copy_path[0] ? copy(fx, &size, &path) : -ESRCH;
+	(void)core_layer_path(fx->copy_path, file, source, sizeof(source));
+	(void)core_layer_path(fx->vm.disks[fx->effect.disk].path, file, target, sizeof(target));
+	rc = fx->copy_path[0] ? copy(fx, source, target, &size, &path) : -ESRCH;
 	fx->result.values[0] = size;
 	if (rc == 0)
 		cd_effect_done(fx);

@@ -29,17 +29,23 @@ static void vhdx_grow(struct cd_effect *fx)
 	char path[CD_PATH_MAX], size[24], out[256] = "";
 	const char *const room[] = { "hfimg", "grow-room", path, size, NULL };
 	const char *const grow[] = { "hfimg", "grow", path, size, NULL };
+	uint32_t file = fx->layer_count ? fx->layers[0] : 0;
 	uint64_t file_bytes;
 	int rc;
 
-	if (cd_effect_file_missing(fx, 0))
+	if (cd_effect_file_missing(fx, file))
 		return;
-	cd_layer_path(fx->disk_volumes[fx->effect.disk], fx->vm.disks[fx->effect.disk].path, 0,
+	cd_layer_path(fx->disk_volumes[fx->effect.disk], fx->vm.disks[fx->effect.disk].path, file,
 		      path);
 	(void)snprintf(size, sizeof(size), "%llu", (unsigned long long)fx->effect.term);
 	rc = cd_hfimg(room, GROW_MS, out, sizeof(out));
 	file_bytes = rc == 0 ? strtoull(out, NULL, 10) : 0;
 	/* csvd reserves all of the space first, so a full volume changes nothing. */
+	if (file_bytes && file) {
+		cd_effect_failed(fx, EINVAL,
+				 "the active overlay has no image yet; start the VM once");
+		return;
+	}
 	if (file_bytes) {
 		cd_effect_file_grow(fx, file_bytes);
 		fx->result.values[0] = 0; /* a cancellation leaves the virtual size unchanged */
@@ -55,7 +61,7 @@ void cd_effect_disk_grow(struct cd_effect *fx)
 {
 	enum img_format format = img_format_named(fx->vm.disks[fx->effect.disk].path);
 
-	if (format == IMG_RAW)
+	if (format == IMG_RAW && !fx->layer_count)
 		cd_effect_file_grow(fx, fx->effect.term);
 	else if (format == IMG_VHD)
 		cd_effect_failed(fx, EOPNOTSUPP, "a VHD cannot grow; allowed: raw and VHDX");

@@ -192,6 +192,9 @@ void cd_effect_disk_layer(struct cd_effect *fx)
 		const char *argv[] = { HFIMG, "layer-make", "--sector", sector, below, path, NULL };
 
 		rc = cd_hfimg(argv, FILE_MS, out, sizeof(out));
+		fx->result.values[0] = rc == 0 ? strtoull(out, NULL, 10) : 0;
+		if (rc == 0)
+			out[0] = '\0';
 	}
 	if (rc == 0 && !keep)
 		rc = cd_new_file_publish(fx, volume, name);

@@ -220,7 +220,7 @@ void cd_effect_disk_delete(struct cd_effect *fx)
 			    FILE_MS, ENOENT);
 	if (fx->deleting || fx->effect.term)
 		cd_memory_sweep(fx);
-	if (!(fx->effect.flags & CORE_FLAG_KEEP) && !fx->effect.term)
+	if (!(fx->effect.flags & CORE_FLAG_KEEP))
 		cd_effect_copy_clean(fx);
 	/* FAILED would mean that the file is not this VM's.  Its vmm may have ended just now, and the owner not know yet. */
 	if (fx->result.outcome == CL_FAILED && (csvd_away(-fx->result.code) || fx->result.code == ETXTBSY))

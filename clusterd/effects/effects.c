@@ -52,9 +52,9 @@ static const struct {
 	[CORE_FX_VOL_DIRECT] = { cd_effect_vol_direct, VOLUMES, BY_VOLUME },
 	[CORE_FX_VOL_MODE] = { cd_effect_vol_mode, WORK, FREE },
 	[CORE_FX_FENCE] = { cd_effect_fence, FENCE, FREE },
-	[CORE_FX_DISK_CREATE] = { cd_effect_disk_create, WORK, FREE },
-	[CORE_FX_DISK_DELETE] = { cd_effect_disk_delete, WORK, FREE },
-	[CORE_FX_DISK_COPY] = { cd_effect_disk_copy, WORK, BY_KIND },
+	[CORE_FX_DISK_CREATE] = { cd_effect_chain_create, WORK, FREE },
+	[CORE_FX_DISK_DELETE] = { cd_effect_chain_delete, WORK, FREE },
+	[CORE_FX_DISK_COPY] = { cd_effect_chain_copy, WORK, BY_KIND },
 	[CORE_FX_DISK_LAYER] = { cd_effect_disk_layer, WORK, FREE },
 	[CORE_FX_VM_MERGE] = { cd_effect_vm_merge, WORK, FREE },
 	[CORE_FX_VM_LAYERS] = { cd_effect_vm_layers, WORK, FREE },
@@ -125,8 +125,10 @@ static void layers_copy(const struct core_layers *l, struct cd_effect *fx)
 {
 	fx->layer_count = 0;
 	fx->layer_last = l->last;
-	for (uint8_t i = 0; i < CORE_LAYERS_MAX; i++)
+	for (uint8_t i = 0; i < CORE_LAYERS_MAX; i++) {
 		fx->layer_files[i] = i < l->count ? l->list[i].file : 0;
+		fx->layer_parents[i] = i < l->count && l->list[i].below ? l->list[core_layer_below(l, i)].file : 0;
+	}
 	for (uint8_t at = l->current; l->count && at < CORE_LAYERS_MAX && fx->layer_count < CORE_LAYERS_MAX; at = core_layer_below(l, at))
 		fx->layers[fx->layer_count++] = l->list[at].file;
 }
@@ -147,6 +149,8 @@ static void source_copy(const struct core_state *st, const struct core_effect *e
 		return;
 	memcpy(fx->copy_volume, st->volumes[disk->volume].name, CL_NAME_MAX);
 	memcpy(fx->copy_path, disk->path, CORE_PATH_MAX);
+	if (vm->from)
+		memcpy(fx->copy_vm, st->vms[vm->from - 1].config.name, CL_NAME_MAX);
 	fx->layer_count = 0;
 	if (vm->from && core_disk_layered(disk))
 		layers_copy(&st->vms[vm->from - 1].layers, fx);
@@ -391,7 +395,8 @@ void cd_effect_run(struct cd *cd, const struct core_effect *effect)
 	}
 	if (table[effect->kind].order == BY_VOLUME)
 		fx->job.key = cd_pool_key("volume", fx->volume);
-	if (table[effect->kind].order == BY_KIND)
+	/* A linked clone need not wait for other VMs' copies. */
+	if (table[effect->kind].order == BY_KIND && !(effect->kind == CORE_FX_DISK_COPY && fx->vm.disks[effect->disk].sealed))
 		fx->job.key = cd_pool_key(core_effect_name(effect->kind), "");
 	if (table[effect->kind].order == BY_SERVICE)
 		fx->job.key = cd_pool_key("resource", fx->service.name);

@@ -22,7 +22,7 @@ static void disk_name(const struct core_disk *disk, const char *name, unsigned n
 	snprintf(out, CORE_PATH_MAX, "%s%s%.40s", name, more, end ? end : "");
 }
 
-static void config_make(const struct cd *cd, const struct core_vm *from, const char *volume, struct core_command *cmd)
+static void config_make(const struct cd *cd, const struct core_vm *from, const char *volume, bool linked, struct core_command *cmd)
 {
 	const struct core_state *st = cd_state(cd);
 	char name[CL_NAME_MAX];
@@ -35,11 +35,14 @@ static void config_make(const struct cd *cd, const struct core_vm *from, const c
 		cd_vm_mac_free(cd, name, i, cmd->vm.nets[i].mac);
 	for (uint8_t i = 0; i < cmd->vm.disk_count; i++) {
 		const struct core_disk *disk = &from->config.disks[i];
+		bool shares = linked && core_disk_shareable(st, disk);
 
 		if (disk->volume >= st->volume_count)
 			continue; /* a file of each node, which all may read */
-		snprintf(cmd->volume_names[i], CL_NAME_MAX, "%s", volume[0] ? volume : st->volumes[disk->volume].name);
-		disk_name(disk, name, i, cmd->vm.disks[i].path);
+		cmd->vm.disks[i].sealed = linked && core_disk_layered(disk);
+		snprintf(cmd->volume_names[i], CL_NAME_MAX, "%s", volume[0] && !shares ? volume : st->volumes[disk->volume].name);
+		if (!shares)
+			disk_name(disk, name, i, cmd->vm.disks[i].path);
 	}
 }
 
@@ -47,6 +50,7 @@ void cd_request_vm_clone(struct cd *cd, struct cd_ipc_call *call, const json_t *
 {
 	const char *name = cd_request_name(call, request, "name"), *to = name ? cd_request_name(call, request, "to") : NULL;
 	const struct core_vm *from = name ? core_vm_find(cd_state(cd), name, NULL) : NULL;
+	bool linked = json_is_true(json_object_get(request, "linked"));
 	struct core_command *cmd;
 
 	if (!to)
@@ -55,11 +59,15 @@ void cd_request_vm_clone(struct cd *cd, struct cd_ipc_call *call, const json_t *
 		cd_ipc_reply_error(call, ENOENT, "VM %s: there is no such VM", name);
 		return;
 	}
+	if (linked && cd_state(cd)->level < CORE_LEVEL_R3) {
+		cd_ipc_reply_error(call, EOPNOTSUPP, "a linked clone needs functional level 9: clusterctl cluster level --raise");
+		return;
+	}
 	cmd = cd_request_command(CORE_CMD_VM_CLONE);
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
 	snprintf(cmd->vm.name, sizeof(cmd->vm.name), "%s", to);
 	core_command_mean(cd_state(cd), cmd);
-	config_make(cd, from, cd_field_text(request, "volume"), cmd);
+	config_make(cd, from, cd_field_text(request, "volume"), linked, cmd);
 	if (json_is_true(json_object_get(request, "plan")))
 		cd_request_plan(cd, call, cmd);
 	else

@@ -73,7 +73,7 @@ static bool disks_place(struct core_command *cmd, const char *volume, const json
 			return false;
 		snprintf(cmd->volume_names[i], CL_NAME_MAX, "%s", volume);
 		snprintf(d->path, sizeof(d->path), "%s", cd_field_text(disk, "path"));
-		d->thin = false;
+		d->thin = d->sealed = false;
 		d->size_bytes = d->readonly ? 0 : ((uint64_t)size + CORE_DISK_UNIT - 1) / CORE_DISK_UNIT * CORE_DISK_UNIT;
 	}
 	return true;

@@ -52,7 +52,7 @@ int cd_disk_unclaimed(const char *volume, const struct core_disk *disk, const ch
 	if (rc < 0)
 		snprintf(error, cap_bytes, "disk %s/%s: cannot check whether another VM uses the file: %s", volume,
 			 disk->path, text ? text : strerror(-rc));
-	else if (of[0] && strcmp(of, vm) != 0) {
+	else if (of[0] && strcmp(of, vm) != 0 && !core_disk_cdrom(disk->role)) { /* the core decides who shares a CD */
 		snprintf(error, cap_bytes,
 			 "disk %s/%s is a disk of VM %s, under this name or another; allowed is an image "
 			 "that no other VM has",

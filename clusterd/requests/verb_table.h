@@ -166,8 +166,8 @@ CTL_COMMAND(ctl_vm_set,
 CD_CHANGE("vm-rename", CORE_CMD_VM_RENAME, "name:s to:s", ctl_change_named, "vm rename NAME NEW")
 CD_REQUEST("vm-cloud-init", false, "name:s user_data:s network_config:s", cd_request_vm_cloud_init)
 CTL_COMMAND(ctl_vm_cloud_init, "vm cloud-init NAME FILE [--network-config FILE] [--background]")
-CD_REQUEST("vm-clone", false, "name:s to:s volume:s plan:b", cd_request_vm_clone)
-CTL_COMMAND(ctl_vm_clone, "vm clone NAME NEW [--volume VOLUME] [--plan]")
+CD_REQUEST("vm-clone", false, "name:s to:s volume:s linked:b plan:b", cd_request_vm_clone)
+CTL_COMMAND(ctl_vm_clone, "vm clone NAME NEW [--volume VOLUME] [--linked] [--plan]")
 CD_CHANGE("vm-start", CORE_CMD_VM_START, "name:s to:s force:b", ctl_change_named,
 	  "vm start NAME [--to NODE] [--force]")
 CD_CHANGE("vm-stop", CORE_CMD_VM_STOP, "name:s force:b timeout_s:i plan:b", ctl_vm_stop, "vm stop NAME [--force] [--plan]")

@@ -40,8 +40,16 @@ static json_t *holders_json(const struct core_vm *vm)
 
 #define ENTRY_FILES 4u /* CSV_GRANTS_DISKS: csvd refuses the whole table where an entry has more */
 
+/* A vmm writes the destination of a move, also of a read-only disk. */
+static bool is_shared(const struct core_state *st, const struct core_vm *vm, uint8_t index)
+{
+	const struct core_disk *disk = &vm->config.disks[index];
+
+	return disk->sealed || (core_disk_shareable(st, disk) && !(index == vm->config.disk_count && vm->op.step == CORE_STEP_MOVE));
+}
+
 /* A VM with checkpoints has many files: then it has several entries, with the same holders. */
-static void vm_add(json_t *list, const struct core_vm *vm, uint16_t volume)
+static void vm_add(json_t *list, const struct core_state *st, const struct core_vm *vm, uint16_t volume, bool shared)
 {
 	json_t *disks = json_array(), *holders, *entry = NULL, *file;
 	size_t n;
@@ -51,8 +59,9 @@ static void vm_add(json_t *list, const struct core_vm *vm, uint16_t volume)
 
 		if (disk->volume != volume)
 			continue;
-		json_array_append_new(disks, json_string(disk->path));
-		for (uint8_t k = 0; core_disk_layered(disk) && k < vm->layers.count; k++) {
+		if (shared == is_shared(st, vm, i))
+			json_array_append_new(disks, json_string(disk->path));
+		for (uint8_t k = 0; !shared && core_disk_layered(disk) && k < vm->layers.count; k++) {
 			char path[CORE_PATH_MAX];
 
 			(void)core_layer_path(disk->path, vm->layers.list[k].file, path, sizeof(path));
@@ -66,6 +75,8 @@ static void vm_add(json_t *list, const struct core_vm *vm, uint16_t volume)
 			break;
 		if (n % ENTRY_FILES == 0) {
 			entry = json_pack("{s:s s:[] s:O}", "vm", vm->config.name, "disks", "holders", holders);
+			if (shared)
+				json_object_set_new(entry, "shared", json_true());
 			json_array_append_new(list, entry);
 		}
 		json_array_append(json_object_get(entry, "disks"), file);
@@ -87,7 +98,9 @@ json_t *cd_grants_json(const struct core_state *st, uint16_t volume)
 	json_t *list = json_array();
 
 	for (uint16_t i = 0; i < st->vm_count; i++)
-		if (cd_grants_any(&st->vms[i]) && uses_volume(&st->vms[i], volume))
-			vm_add(list, &st->vms[i], volume);
+		if (cd_grants_any(&st->vms[i]) && uses_volume(&st->vms[i], volume)) {
+			vm_add(list, st, &st->vms[i], volume, false);
+			vm_add(list, st, &st->vms[i], volume, true);
+		}
 	return json_pack("{s:I s:o}", "seq", (json_int_t)st->applied_seq, "vms", list);
 }

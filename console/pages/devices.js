@@ -45,7 +45,7 @@ function disks(s, vm, rows) {
   [["CD", vm.pending.cdrom], ["firmware", vm.pending.firmware], ["cloud-init seed", vm.pending.seed]].map(([label, value]) => value && h("p", null, h("span", { class: "tag pending" }, `pending ${label}: ${value}`))),
   table("Disks", [
     ["Image", (d) => h("code", null, d.path)], ["Volume", (d) => link("volume", d.volume)],
-    ["Type", (d) => (d.cdrom ? "CD" : d.nvram ? "UEFI variables" : d.readonly ? "Read-only disk" : d.thin ? "Thin disk" : "Disk")],
+    ["Type", (d) => (d.cdrom ? "CD" : d.nvram ? "UEFI variables" : d.readonly ? "Read-only disk" : d.sealed ? "Sealed base" : d.thin ? "Thin disk" : "Disk")],
     ["Size", (d) => (d.size ? bytes(d.size) : "–"), "number"],
     ["I/O limits", (d) => [d.iops && `${d.iops} IOPS`, d.mbps && `${d.mbps} MB/s`].filter(Boolean).join(", ") || "none"],
     ["", (d) => mayChange() && diskActions(s, vm, d, rows), "controls"],

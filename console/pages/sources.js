@@ -11,6 +11,7 @@ const CPUS = { key: "cpus", label: "vCPUs", type: "integer", value: 2 };
 const FIRMWARE = { key: "firmware", label: "Firmware", type: "choice", choices: [["bios", "BIOS"], ["uefi", "UEFI"]] };
 const PRIORITY = { key: "priority", label: "Restart priority", type: "choice", choices: ["high", "medium", "low", "none"], value: "medium" };
 const SIZE = { key: "size", label: "Disk size", type: "gib", value: 20 * 2 ** 30 };
+const LINKED = { key: "linked", label: "Linked clone", type: "boolean", help: "Ready at once, on the template's volume. Seals the template's disks" };
 const thin = (s) => (s.level >= 9 ? [{ key: "thin", label: "Thin disk", type: "boolean", help: "Takes space as the guest writes. A thin disk can be enlarged only while the VM is stopped" }] : []);
 
 function bridge(s) {
@@ -51,7 +52,7 @@ async function fromCloudImage(v) {
 export const SOURCES = {
   iso: {
     label: "An installation ISO",
-    steps: (s) => [["ISO", fileFields(s, "ISO file", "Type a path, or choose or upload a file below. An ISO can be in one VM at a time")], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), SIZE, ...thin(s), bridge(s), PRIORITY]]],
+    steps: (s) => [["ISO", fileFields(s, "ISO file", "Type a path, or choose or upload a file below")], ["Hardware", [MEMORY, CPUS, FIRMWARE, volumeField(s), SIZE, ...thin(s), bridge(s), PRIORITY]]],
     // The empty disk does not boot, so the CD does until the system is installed.
     create: (v) => complete("vm-create", { ...machine(v), display: true, disks: [newDisk(v), { ...sourceFile(v), cdrom: true }] }),
   },
@@ -69,8 +70,8 @@ export const SOURCES = {
   template: {
     label: "A template",
     steps: (s) => [["Template", [{ key: "template", label: "Template", type: "choice", required: true, help: "Make a VM a template in its General settings",
-      choices: s.vms.filter((vm) => vm.policy.template).map((vm) => vm.name) }, volumeField(s)]]],
-    create: (v) => complete("vm-clone", { name: v.template, to: v.name, volume: v.volume }),
+      choices: s.vms.filter((vm) => vm.policy.template).map((vm) => vm.name) }, volumeField(s), ...(s.level >= 9 ? [LINKED] : [])]]],
+    create: (v) => complete("vm-clone", { name: v.template, to: v.name, volume: v.volume, linked: v.linked }),
   },
   disk: {
     label: "A disk image on a volume, used in place",

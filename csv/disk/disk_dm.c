@@ -224,7 +224,7 @@ int csvd_disk_redirected_open(struct csvd_disk *disk)
 	v->opening = &by;
 	pthread_mutex_unlock(&v->lock);
 	snprintf(path, sizeof(path), "%s/%s", v->path, disk->path);
-	fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+	fd = open(path, (disk->shared ? O_RDONLY : O_RDWR) | O_CLOEXEC | O_NOFOLLOW);
 	if (fd < 0)
 		fd = -errno;
 	pthread_mutex_lock(&v->lock);
@@ -243,6 +243,12 @@ static int xopen_apply(struct csvd_disk *disk, const struct csv_rpc_msg *r, bool
 	struct csvd_extents x;
 	int rc = 0;
 
+	if (disk->shared != !!(r->flags & CSV_LAYOUT_SHARED)) {
+		disk->shared = !disk->shared;
+		rc = csv_diskjournal_write(disk);
+		if (rc)
+			return rc;
+	}
 	pthread_mutex_lock(&disk->dm);
 	if (r->flags & CSV_LAYOUT_SAME) {
 		direct = disk->map[0] != 0;
@@ -267,7 +273,7 @@ static int xopen_apply(struct csvd_disk *disk, const struct csv_rpc_msg *r, bool
 		disk->size = r->attr.size;
 	}
 	pthread_mutex_lock(&v->lock);
-	recalled = disk->recall_seq > r->seq;
+	recalled = !disk->shared && disk->recall_seq > r->seq;
 	down = v->downed || v->state.down;
 	disk->sparse = !(r->flags & (CSV_LAYOUT_SAME | CSV_LAYOUT_WHOLE));
 	direct = direct && !recalled && !down && !v->state.redirect && !v->state.path_lost;
@@ -318,7 +324,7 @@ int csvd_disk_activate(struct csvd_disk *disk, uint64_t generation, int timeout_
 	struct csv_rpc_msg *r = m + 1;
 	uint64_t began_ms = cl_now_ms(), asked_ms, admitted_ms;
 	struct csv_vol *v = disk->v;
-	bool direct;
+	bool direct = false;
 	int fd, rc;
 
 	if (!m)
@@ -357,7 +363,7 @@ int csvd_disk_activate(struct csvd_disk *disk, uint64_t generation, int timeout_
 		m->flags = 0;
 		(void)csv_call_timeout(v, CSV_OP_LAYOUTRETURN, m, r, timeout_ms);
 	}
-	fd = direct ? csv_map_open(disk->map, O_RDWR | O_DIRECT | O_CLOEXEC)
+	fd = direct ? csv_map_open(disk->map, (disk->shared ? O_RDONLY : O_RDWR) | O_DIRECT | O_CLOEXEC)
 		    : csvd_disk_redirected_open(disk);
 	if (fd < 0)
 		return fd;
@@ -425,7 +431,7 @@ void csvd_disk_close(struct csvd_disk *disk)
 	disk_unlink(disk);
 	if (!device_end(disk))
 		return;
-	if (disk->active && m) {
+	if (disk->active && !disk->shared && m) {
 		m->fh = disk->inode->fh;
 		m->generation = disk->generation;
 		m->flags = CSV_IO_WROTE;

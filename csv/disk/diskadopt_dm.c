@@ -91,6 +91,7 @@ static struct csvd_disk *adopted_new(struct csv_vol *v, const struct csv_diskjou
 	snprintf(disk->secret, sizeof(disk->secret), "%s", j->secret);
 	snprintf(disk->journal, sizeof(disk->journal), "%s", j->name);
 	disk->generation = j->generation;
+	disk->shared = j->shared;
 	disk->pid = j->pid;
 	disk->pid_start = j->pid_start;
 	disk->active = disk->adopted = true;

@@ -130,7 +130,7 @@ static struct csvd_disk *recalled_find(struct csv_vol *v, struct csv_fh fh, uint
 	struct csvd_disk *hit = NULL;
 
 	for (struct csvd_disk *k = v->disks; k; k = k->next) {
-		if (!csv_fh_equal(k->inode->fh, fh))
+		if (k->shared || !csv_fh_equal(k->inode->fh, fh))
 			continue;
 		if (seq > k->recall_seq)
 			k->recall_seq = seq;
@@ -231,7 +231,7 @@ static int reclaim_one(struct csv_vol *v, struct csvd_disk *k, struct csv_rpc_ms
 
 	m->fh = k->inode->fh;
 	m->generation = k->generation;
-	m->flags = CSV_RECLAIM_OPEN | CSV_RECLAIM_X | (k->held ? CSV_RECLAIM_HELD : 0);
+	m->flags = CSV_RECLAIM_OPEN | (k->shared ? CSV_RECLAIM_SHARED : CSV_RECLAIM_X) | (k->held ? CSV_RECLAIM_HELD : 0);
 	snprintf(m->vm, sizeof(m->vm), "%s", k->vm);
 	rc = call(v, CSV_OP_RECLAIM, m, r);
 	if (rc == -ENOTCONN)

@@ -38,6 +38,8 @@ int csv_diskjournal_write(const struct csvd_disk *disk)
 		      "generation", (json_int_t)disk->generation, "size",
 		      (json_int_t)disk->size, "pid", (json_int_t)disk->pid,
 		      "pid_start", (json_int_t)disk->pid_start);
+	if (disk->shared)
+		json_object_set_new(j, "shared", json_true());
 	if (!j)
 		return -ENOMEM;
 	rc = json_dump_file(j, temp, JSON_COMPACT) ? -EIO : 0;
@@ -103,6 +105,7 @@ static int entry_read(const char *path, struct csv_diskjournal *e)
 	e->fh.gen = (uint32_t)json_integer_value(json_object_get(j, "gen"));
 	e->generation = (uint64_t)json_integer_value(json_object_get(j, "generation"));
 	e->size = (uint64_t)json_integer_value(json_object_get(j, "size"));
+	e->shared = json_is_true(json_object_get(j, "shared"));
 	e->pid = (pid_t)json_integer_value(json_object_get(j, "pid"));
 	e->pid_start = (uint64_t)json_integer_value(json_object_get(j, "pid_start"));
 	if (!csv_diskjournal_text(j, "map", e->map, sizeof(e->map)) ||

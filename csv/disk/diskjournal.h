@@ -21,6 +21,7 @@ struct csv_diskjournal {
 	struct csv_fh fh;
 	uint64_t generation;
 	uint64_t size;
+	bool shared;
 	pid_t pid; /* 0: not known */
 	uint64_t pid_start;
 };

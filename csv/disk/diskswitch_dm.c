@@ -60,7 +60,7 @@ static int redirect(struct csvd_disk *disk)
 	}
 	pthread_mutex_unlock(&disk->v->lock);
 	pthread_mutex_unlock(&disk->dm);
-	if (!rc)
+	if (!rc && !disk->shared)
 		rc = layout_return(disk);
 	return rc ? rc : csvd_disk_redirected_open(disk);
 }

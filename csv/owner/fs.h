@@ -120,6 +120,10 @@ int csv_fs_size(struct csv_fs_file *file, uint64_t *ret_size);
 int csv_fs_record_get(struct csv_fs_file *file, struct csv_xrecord *ret_record);
 /* NULL: removes it. */
 int csv_fs_record_set(struct csv_fs_file *file, const struct csv_xrecord *record);
+/* Makes the contents permanent, and the file no single VM's. */
+int csv_fs_seal(struct csv_fs_file *file);
+/* 0, -EPERM: the file is sealed, or another -errno. */
+int csv_fs_writable(struct csv_fs_file *file);
 /*
  * The extents that may be used directly: fsync, drop of cached pages, FIEMAP twice with the same
  * answer (rules B7, B8, B9).  Only extents that are written, unshared, aligned and below the last

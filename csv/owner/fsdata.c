@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #define GENERATION_XATTR "trusted.holdfast.generation"
+#define SEALED_XATTR	 "trusted.holdfast.sealed"
 
 struct csv_fs_file {
 	int direct;   /* O_RDWR | O_DIRECT */
@@ -386,6 +387,20 @@ int csv_fs_record_set(struct csv_fs_file *file, const struct csv_xrecord *record
 	n = snprintf(text, sizeof(text), "%llu%s%s", (unsigned long long)record->generation,
 		     record->vm[0] ? " " : "", record->vm);
 	return fsetxattr(file->buffered, GENERATION_XATTR, text, (size_t)n, 0) ? -errno : 0;
+}
+
+int csv_fs_writable(struct csv_fs_file *file)
+{
+	if (fgetxattr(file->buffered, SEALED_XATTR, NULL, 0) >= 0)
+		return -EPERM;
+	return errno == ENODATA ? 0 : -errno;
+}
+
+int csv_fs_seal(struct csv_fs_file *file)
+{
+	if (fsync(file->direct) || fsetxattr(file->buffered, SEALED_XATTR, "1", 1, 0))
+		return -errno;
+	return csv_fs_record_set(file, NULL);
 }
 
 /* ---- FIEMAP ---- */

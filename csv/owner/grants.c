@@ -61,7 +61,7 @@ void csv_grants_index(struct csv_grants *g)
 			*slot = i + 1;
 		for (unsigned d = 0; d < CSV_GRANTS_DISKS; d++) {
 			slot = g->vms[i].fh[d].ino ? &by_file[file_slot(g, g->vms[i].fh[d])] : NULL;
-			if (slot && !*slot)
+			if (slot && (!*slot || g->vms[*slot - 1].shared)) /* a writer's entry wins */
 				*slot = i + 1;
 		}
 	}
@@ -94,7 +94,7 @@ enum csv_grants_say csv_grants_xopen(const struct csv_grants *g, struct csv_fh f
 	if (!g || !g->seq)
 		return CSV_GRANTS_YES;
 	of = of_file(g, fh);
-	if (of && strcmp(of->vm, vm) != 0) {
+	if (of && !of->shared && strcmp(of->vm, vm) != 0) {
 		*ret_vm = of->vm;
 		return CSV_GRANTS_OTHER_VM;
 	}
@@ -112,8 +112,15 @@ enum csv_grants_say csv_grants_io(const struct csv_grants *g, struct csv_fh fh, 
 	if (!g || !g->seq)
 		return CSV_GRANTS_YES;
 	of = of_file(g, fh);
-	if (!of || (node_valid(node) && of->generation[node - 1]))
+	if (!of || of->shared || (node_valid(node) && of->generation[node - 1]))
 		return CSV_GRANTS_YES;
 	*ret_vm = of->vm;
 	return CSV_GRANTS_NOT_HERE;
+}
+
+bool csv_grants_shared(const struct csv_grants *g, struct csv_fh fh)
+{
+	const struct csv_grant_vm *of = g && g->seq ? of_file(g, fh) : NULL;
+
+	return of && of->shared;
 }

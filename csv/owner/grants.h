@@ -28,6 +28,7 @@ struct csv_grant_vm {
 	char vm[CL_NAME_MAX];
 	char path[CSV_GRANTS_DISKS][CSV_GRANTS_PATH]; /* "" none; below the volume's root */
 	struct csv_fh fh[CSV_GRANTS_DISKS];	      /* ino 0: not found (yet) */
+	bool shared;				      /* the files are read-only, and other VMs may have them too */
 	uint64_t generation[CL_NODES_MAX];	      /* [n-1]: node n's highest; 0: none */
 };
 
@@ -56,5 +57,6 @@ enum csv_grants_say csv_grants_xopen(const struct csv_grants *g, struct csv_fh f
 /* May node read or change fh? *ret_vm: whose disk it is, if it may not. */
 enum csv_grants_say csv_grants_io(const struct csv_grants *g, struct csv_fh fh, uint32_t node,
 				  const char **ret_vm);
+bool csv_grants_shared(const struct csv_grants *g, struct csv_fh fh);
 
 #endif

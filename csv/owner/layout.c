@@ -143,6 +143,7 @@ bool csv_layout_close(struct csv_layouts *t, struct csv_fh fh, uint32_t node, bo
 	if (!f)
 		return false;
 	f->opens &= ~csv_node_bit(node);
+	f->sharers &= f->opens;
 	if (f->x_node != node)
 		hold_drop(f, node);
 	return file_put(t, f, ret_orphan);
@@ -156,7 +157,7 @@ enum csv_grant csv_layout_grant(struct csv_layouts *t, struct csv_fh fh, uint32_
 
 	if (!f || !(f->opens & csv_node_bit(node)))
 		return CSV_GRANT_NOT_OPEN;
-	if (f->x_node)
+	if (f->x_node || (write && f->sharers && !CSV_MUTANT(27)))
 		return CSV_GRANT_EXCLUSIVE;
 	if (!CSV_MUTANT(13) && (f->recalls || f->recalled || f->entering))
 		return CSV_GRANT_RECALLING;
@@ -233,7 +234,7 @@ enum csv_xopen csv_layout_xopen(struct csv_layouts *t, struct csv_fh fh,
 		return CSV_XOPEN_FULL;
 	if (!CSV_MUTANT(1) && f->x_highest < record->generation)
 		f->x_highest = record->generation;
-	if (!CSV_MUTANT(2) && is_other_vm(f, record, by->vm)) {
+	if ((!CSV_MUTANT(2) && is_other_vm(f, record, by->vm)) || (f->sharers && !CSV_MUTANT(28))) {
 		refused = CSV_XOPEN_OTHER;
 		goto refuse;
 	}
@@ -264,6 +265,20 @@ enum csv_xopen csv_layout_xopen(struct csv_layouts *t, struct csv_fh fh,
 refuse:
 	(void)file_put(t, f, &orphan);
 	return refused;
+}
+
+enum csv_xopen csv_layout_share(struct csv_layouts *t, struct csv_fh fh, uint32_t node)
+{
+	struct csv_lfile *f = csv_layout_find(t, fh);
+
+	if (!f || f->x_node || (node && !(f->opens & csv_node_bit(node))))
+		return CSV_XOPEN_OTHER;
+	if (!f->sharers && f->recalls && !CSV_MUTANT(30))
+		return CSV_XOPEN_RECALLING;
+	if (f->writer)
+		return CSV_XOPEN_RECALL;
+	f->sharers |= node ? csv_node_bit(node) : 0;
+	return CSV_XOPEN_OK;
 }
 
 bool csv_layout_xclose(struct csv_layouts *t, struct csv_fh fh, uint32_t node, uint64_t generation,
@@ -297,7 +312,7 @@ int csv_layout_xreclaim(struct csv_layouts *t, struct csv_fh fh, const struct cs
 	 * The grace is over and somebody has begun something else: it cannot have had the file all
 	 * along.
 	 */
-	if (!f->x_node && (f->recalls || holders(f) & ~csv_node_bit(by->node)))
+	if (!f->x_node && (f->recalls || f->sharers || holders(f) & ~csv_node_bit(by->node)))
 		goto refuse;
 	x_set(f, by);
 	if (held)
@@ -339,6 +354,8 @@ enum csv_change csv_layout_change_begin(struct csv_layouts *t, struct csv_fh fh,
 	 * is on the way to the LUN.
 	 */
 	if (!CSV_MUTANT(11) && f->x_node && (f->writer || !is_opener(f, by)))
+		return CSV_CHANGE_EXCLUSIVE;
+	if (f->sharers && !CSV_MUTANT(29))
 		return CSV_CHANGE_EXCLUSIVE;
 	if (f->entering)
 		return CSV_CHANGE_WAIT;
@@ -485,6 +502,7 @@ static void node_sweep(struct csv_layouts *t, uint32_t node, bool all,
 				continue;
 			if (all || !(f->confirmed & bit)) {
 				f->opens &= ~bit;
+				f->sharers &= ~bit;
 				if (f->x_node == node)
 					f->x_node = 0;
 			}

@@ -15,7 +15,8 @@
  * a recall on the wire is known to be stale;
  *   - a file with an exclusive opener has no layout but that opener's, of the highest generation;
  *   - generations of one VM are compared, never those of two: a file that is the disk of one VM is
- *     refused to every other by name.
+ *     refused to every other by name;
+ *   - while VMs share a file read-only nothing changes it, so their devices are never recalled.
  *
  * Pure: the caller brings the memory, the lock and the time. Node ids are 1..CL_NODES_MAX.
  */
@@ -38,6 +39,7 @@ struct csv_lfile {
 	uint32_t opens;	    /* bit n-1: node n has it open */
 	uint32_t confirmed; /* ... and said so since it reconnected */
 	uint32_t readers;   /* nodes that hold a read-only layout */
+	uint32_t sharers;   /* nodes whose VMs read it as a shared disk, until they close it */
 	uint32_t writer;    /* node id that holds the read-write layout, or 0 */
 	uint32_t recalled;  /* nodes whose return is awaited */
 	uint32_t recalls;   /* recall_begin and change_begin calls without recall_end */
@@ -140,6 +142,11 @@ bool csv_layout_xopen_end(struct csv_layouts *t, struct csv_fh fh);
 enum csv_xopen csv_layout_xopen(struct csv_layouts *t, struct csv_fh fh,
 				const struct csv_user *by, const struct csv_xrecord *record,
 				uint64_t *ret_seq);
+/*
+ * Admits a node that has the file open as a sharer: OK, RECALLING, RECALL, or OTHER if a VM has the file exclusively.
+ * Node 0 only asks whether every writer has ended.
+ */
+enum csv_xopen csv_layout_share(struct csv_layouts *t, struct csv_fh fh, uint32_t node);
 /* Gives it back if (node, generation) still has it. Returns as csv_layout_close(). */
 bool csv_layout_xclose(struct csv_layouts *t, struct csv_fh fh, uint32_t node, uint64_t generation,
 		       bool *ret_orphan);

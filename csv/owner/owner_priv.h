@@ -108,6 +108,8 @@ int csv_owner_wait(struct csv_owner *o, const struct timespec *until);
  */
 int csv_owner_recall(struct csv_owner *o, struct csv_fh fh, enum csv_recall_scope scope,
 		     uint32_t except, uint32_t flags);
+/* As csv_fs_writable(). */
+int csv_owner_writable(struct csv_owner *o, struct csv_fh fh);
 /* Tells the nodes of a recall that has begun. */
 void csv_owner_recall_send(struct csv_owner *o, uint32_t nodes, struct csv_fh fh, uint64_t seq,
 			   uint32_t flags);
@@ -176,7 +178,8 @@ int csv_owner_op_prepare(struct csv_op_ctx *c);
 int csv_owner_op_xopen(struct csv_op_ctx *c);
 int csv_owner_op_xclose(struct csv_op_ctx *c);
 int csv_owner_op_xwhose(struct csv_op_ctx *c);
-int csv_owner_op_xdisown(struct csv_op_ctx *c);
+/* seal: it is a SEAL. */
+int csv_owner_op_xdisown(struct csv_op_ctx *c, bool seal);
 int csv_owner_op_reclaim(struct csv_op_ctx *c);
 
 /* Under lock, before a file is opened: doubles the table of layouts when it is half full. */

@@ -77,7 +77,9 @@ again:
 	if (g)
 		return g == CSV_GRANT_EXCLUSIVE || g == CSV_GRANT_NOT_OPEN ? -EPERM
 									   : CSV_STATUS_RECALL;
-	rc = map_reply(c, &c->r->len, &whole);
+	rc = rw ? csv_owner_writable(c->o, m->fh) : 0;
+	if (!rc)
+		rc = map_reply(c, &c->r->len, &whole);
 	if (rc)
 		csv_owner_returned(c->o, c->peer->node, m->fh, seq, 0);
 	c->r->seq = seq;
@@ -212,7 +214,9 @@ static int xopen_entered(struct csv_op_ctx *c, struct csv_ofile *file, const str
 	bool whole = false;
 	int rc;
 
-	rc = csv_fs_record_get(file->file, &record);
+	rc = csv_fs_writable(file->file);
+	if (!rc)
+		rc = csv_fs_record_get(file->file, &record);
 	if (!rc)
 		rc = x_admit(c, &record, until);
 	free_ms = cl_now_ms();
@@ -235,6 +239,49 @@ static int xopen_entered(struct csv_op_ctx *c, struct csv_ofile *file, const str
 	return rc;
 }
 
+/* After x_enter(): ends all writing, as csv_layout_share() needs it. */
+static int writers_end(struct csv_op_ctx *c, uint32_t sharer, const struct timespec *until)
+{
+	enum csv_xopen x;
+	int rc = 0;
+
+	do {
+		pthread_mutex_lock(&c->o->lock);
+		x = csv_layout_share(&c->o->layouts, c->m->fh, sharer);
+		if (x == CSV_XOPEN_RECALLING)
+			rc = csv_owner_wait(c->o, until);
+		pthread_mutex_unlock(&c->o->lock);
+		if (x == CSV_XOPEN_RECALL)
+			rc = csv_owner_recall(c->o, c->m->fh, CSV_RECALL_WRITERS, 0, 0);
+		if (x == CSV_XOPEN_OTHER)
+			rc = -ETXTBSY;
+	} while (!rc && x != CSV_XOPEN_OK);
+	return rc;
+}
+
+/* A VM that has opened the file exclusively, below level 9 or to move it, keeps it that way. */
+static bool is_shared(struct csv_op_ctx *c)
+{
+	bool shared;
+
+	pthread_mutex_lock(&c->o->lock);
+	shared = csv_grants_shared(c->o->grants, c->m->fh) && !csv_layout_find(&c->o->layouts, c->m->fh)->x_node;
+	pthread_mutex_unlock(&c->o->lock);
+	return shared;
+}
+
+static int share_entered(struct csv_op_ctx *c, const struct timespec *until)
+{
+	uint64_t size;
+	bool whole = false;
+	int rc = writers_end(c, c->peer->node, until);
+
+	if (!rc)
+		rc = map_reply(c, &size, &whole);
+	c->r->flags = CSV_LAYOUT_SHARED | (whole ? CSV_LAYOUT_WHOLE : 0);
+	return rc;
+}
+
 int csv_owner_op_xopen(struct csv_op_ctx *c)
 {
 	struct timespec until = cl_now_after_ms(c->o->config.recall_ms);
@@ -248,7 +295,7 @@ int csv_owner_op_xopen(struct csv_op_ctx *c)
 		return rc;
 	rc = x_enter(c, &until);
 	if (!rc) {
-		rc = xopen_entered(c, file, &until);
+		rc = is_shared(c) ? share_entered(c, &until) : xopen_entered(c, file, &until);
 		x_leave(c);
 	}
 	csv_owner_file_put(c->o, file);
@@ -308,7 +355,7 @@ int csv_owner_op_xwhose(struct csv_op_ctx *c)
  * The file is no longer a VM's disk.  The caller must name that VM, and no VM may have the file
  * open.
  */
-int csv_owner_op_xdisown(struct csv_op_ctx *c)
+int csv_owner_op_xdisown(struct csv_op_ctx *c, bool seal)
 {
 	struct timespec until = cl_now_after_ms(c->o->config.recall_ms);
 	struct csv_xrecord record;
@@ -331,8 +378,10 @@ int csv_owner_op_xdisown(struct csv_op_ctx *c)
 		rc = -EPERM;
 	pthread_mutex_unlock(&c->o->lock);
 	/* No exclusive open begins before x_leave(). */
+	if (!rc && seal)
+		rc = writers_end(c, 0, &until);
 	if (!rc)
-		rc = csv_fs_record_set(file->file, NULL);
+		rc = seal ? csv_fs_seal(file->file) : csv_fs_record_set(file->file, NULL);
 	if (!rc) {
 		pthread_mutex_lock(&c->o->lock);
 		csv_layout_find(&c->o->layouts, c->m->fh)->x_highest = 0;
@@ -366,6 +415,8 @@ int csv_owner_op_reclaim(struct csv_op_ctx *c)
 	if (!rc && m->flags & CSV_RECLAIM_X)
 		rc = csv_layout_xreclaim(&c->o->layouts, m->fh, &by, &record,
 					 m->flags & CSV_RECLAIM_HELD, &c->r->seq);
+	if (!rc && m->flags & CSV_RECLAIM_SHARED && csv_layout_share(&c->o->layouts, m->fh, by.node) != CSV_XOPEN_OK)
+		rc = -ESTALE;
 	f = csv_layout_find(&c->o->layouts, m->fh);
 	c->r->version = f ? f->version : 0;
 	pthread_mutex_unlock(&c->o->lock);

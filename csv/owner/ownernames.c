@@ -31,7 +31,7 @@ static bool is_open(struct csv_owner *o, struct csv_fh fh, bool *ret_exclusive)
 
 	pthread_mutex_lock(&o->lock);
 	f = csv_layout_find(&o->layouts, fh);
-	*ret_exclusive = f && f->x_node;
+	*ret_exclusive = f && (f->x_node || f->sharers);
 	pthread_mutex_unlock(&o->lock);
 	return f != NULL;
 }
@@ -112,12 +112,14 @@ static int disk_guard(struct csv_op_ctx *c, struct csv_fh fh, const char *what, 
 	struct csv_xrecord record = { 0 };
 	const struct csv_lfile *l;
 	struct csv_ofile *f;
+	int rc = csv_owner_writable(c->o, fh);
 	bool open;
-	int rc;
 
+	if (rc) /* a sealed file may get more names, but keeps those that it has */
+		return rc != -EPERM ? rc : strcmp(what, "a link") ? -EBUSY : 0;
 	pthread_mutex_lock(&c->o->lock);
 	l = csv_layout_find(&c->o->layouts, fh);
-	open = l && l->x_node;
+	open = l && (l->x_node || l->sharers);
 	if (open)
 		snprintf(record.vm, sizeof(record.vm), "%s", l->x_vm);
 	pthread_mutex_unlock(&c->o->lock);

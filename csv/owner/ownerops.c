@@ -116,7 +116,8 @@ static int op_do(struct csv_op_ctx *c, enum csv_rpc_op op)
 	case CSV_OP_XWHOSE:
 		return csv_owner_op_xwhose(c);
 	case CSV_OP_XDISOWN:
-		return csv_owner_op_xdisown(c);
+	case CSV_OP_SEAL:
+		return csv_owner_op_xdisown(c, op == CSV_OP_SEAL);
 	case CSV_OP_LOCK:
 	case CSV_OP_LOCK_RECLAIM:
 		return csv_owner_op_lock(c, op == CSV_OP_LOCK_RECLAIM);

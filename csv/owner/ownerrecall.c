@@ -216,6 +216,18 @@ int csv_owner_recall(struct csv_owner *o, struct csv_fh fh, enum csv_recall_scop
 	return rc;
 }
 
+int csv_owner_writable(struct csv_owner *o, struct csv_fh fh)
+{
+	struct csv_ofile *f;
+	int rc = csv_owner_file_get(o, fh, &f);
+
+	if (rc)
+		return rc;
+	rc = csv_fs_writable(f->file);
+	csv_owner_file_put(o, f);
+	return rc;
+}
+
 static int change_begin(struct csv_op_ctx *c, struct csv_fh fh, const struct csv_user *by, bool grows)
 {
 	struct csv_owner *o = c->o;
@@ -248,6 +260,8 @@ static int change_begin(struct csv_op_ctx *c, struct csv_fh fh, const struct csv
 	if (rc)
 		return rc;
 	rc = recall_wait(o, fh, tell, seq, by ? by->node : 0, 0);
+	if (!rc) /* only now: a seal waits for the changes that have begun */
+		rc = csv_owner_writable(o, fh);
 	if (rc)
 		csv_owner_change_end(o, fh, false);
 	return rc;

@@ -29,8 +29,8 @@ static int grow_open(struct tool_options *o, struct layer *l, enum img_posix_mod
 	if (r < 0)
 		return r;
 	facts = img_facts(l->img);
-	if (facts->format != IMG_VHDX || facts->kind == IMG_DIFFERENCING)
-		return tool_fail(o, -EOPNOTSUPP, "%s: allowed: a fixed or dynamic VHDX", l->path);
+	if (facts->format != IMG_VHDX)
+		return tool_fail(o, -EOPNOTSUPP, "%s: allowed: a VHDX", l->path);
 	if (facts->size_bytes > *ret_size)
 		return tool_fail(o, -EINVAL, "the disk already has %llu bytes and can only grow",
 				 (unsigned long long)facts->size_bytes);
@@ -63,49 +63,6 @@ int tool_grow_room(struct tool_options *o)
 	return r;
 }
 
-static int reopen(struct tool_options *o, struct layer *l)
-{
-	img_close(l->img);
-	l->img = NULL;
-	return layer_image_open(o, l, IMG_WRITE);
-}
-
-static int blocks_allocate(struct img *img)
-{
-	const struct img_facts *facts = img_facts(img);
-	struct img_extent extent;
-	int r = 0;
-
-	for (uint64_t at = 0; r == 0 && facts->kind == IMG_FIXED && at < facts->size_bytes;
-	     at += facts->block_bytes) {
-		img_map(img, at, facts->sector_bytes, &extent);
-		if (extent.where == IMG_HERE)
-			continue;
-		img_fill(img, at);
-		r = img_run(img);
-	}
-	if (r < 0)
-		return r;
-	img_finish(img);
-	return img_run(img);
-}
-
-static int grow(struct tool_options *o, struct layer *l, uint64_t size_bytes)
-{
-	int r = reopen(o, l);
-
-	if (r == 0 && img_facts(l->img)->size_bytes < size_bytes) {
-		r = img_resize(l->img, size_bytes);
-		r = r < 0 ? r : reopen(o, l);
-	}
-	r = r < 0 ? r : blocks_allocate(l->img);
-	if (r < 0 && !o->status)
-		(void)tool_fail(o, r, "%s: %s", l->path, l->file.file.error);
-	if (r == -ENOSPC || r == -EDQUOT)
-		o->status = TOOL_NO_SPACE;
-	return r;
-}
-
 int tool_grow(struct tool_options *o)
 {
 	struct layer l = { .file.fd = -1 };
@@ -113,7 +70,7 @@ int tool_grow(struct tool_options *o)
 	int r = grow_open(o, &l, IMG_POSIX_WRITE, &size);
 
 	if (r == 0)
-		r = grow(o, &l, size);
+		r = layer_grow(o, &l, size, IMG_WRITE);
 	layer_close(&l);
 	return r;
 }

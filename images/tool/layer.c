@@ -135,6 +135,8 @@ int tool_layer_make(struct tool_options *o)
 		r = img_create(&layer.file.file, &make);
 		if (r < 0)
 			(void)tool_fail(o, r, "%s: %s", layer.path, layer.file.file.error);
+		else
+			printf("%llu\n", (unsigned long long)make.size_bytes);
 	}
 	layer_close(&below);
 	layer_close(&layer);
@@ -157,6 +159,63 @@ static int id_announce(struct tool_options *o, struct layer *layer, const struct
 	return r < 0 ? tool_fail(o, r, "%s: %s", layer->path, layer->file.file.error) : layer_image_open(o, layer, 0);
 }
 
+static int reopen(struct tool_options *o, struct layer *l, unsigned flags)
+{
+	img_close(l->img);
+	l->img = NULL;
+	return layer_image_open(o, l, flags);
+}
+
+static int blocks_allocate(struct img *img)
+{
+	const struct img_facts *facts = img_facts(img);
+	struct img_extent extent;
+	int r = 0;
+
+	for (uint64_t at = 0; r == 0 && facts->kind == IMG_FIXED && at < facts->size_bytes;
+	     at += facts->block_bytes) {
+		img_map(img, at, facts->sector_bytes, &extent);
+		if (extent.where == IMG_HERE)
+			continue;
+		img_fill(img, at);
+		r = img_run(img);
+	}
+	if (r < 0)
+		return r;
+	img_finish(img);
+	return img_run(img);
+}
+
+int layer_grow(struct tool_options *o, struct layer *l, uint64_t size_bytes, unsigned flags)
+{
+	int r = reopen(o, l, flags);
+
+	if (r == 0 && img_facts(l->img)->size_bytes < size_bytes) {
+		r = img_resize(l->img, size_bytes);
+		r = r < 0 ? r : reopen(o, l, flags);
+	}
+	r = r < 0 ? r : blocks_allocate(l->img);
+	if (r < 0 && !o->status)
+		(void)tool_fail(o, r, "%s: %s", l->path, l->file.file.error);
+	if (r == -ENOSPC || r == -EDQUOT)
+		o->status = TOOL_NO_SPACE;
+	return r;
+}
+
+/* The disk has grown since the checkpoint.  Beyond its end a backing file reads as zeros, so the chain reads the same. */
+static int below_grow(struct tool_options *o, struct layer *below, uint64_t size_bytes)
+{
+	int r;
+
+	if (img_facts(below->img)->format == IMG_VHDX)
+		r = layer_grow(o, below, size_bytes, IMG_WRITE | IMG_SAME);
+	else if (img_facts(below->img)->format != IMG_RAW)
+		r = tool_fail(o, -EINVAL, "%s: the backing file is smaller than the overlay", below->path);
+	else if ((r = file_extend(&below->file.file, size_bytes)) < 0)
+		(void)tool_fail(o, r, "%s: %s", below->path, below->file.file.error);
+	return r < 0 ? r : reopen(o, below, IMG_WRITE | IMG_SAME);
+}
+
 static int merge(struct tool_options *o, struct layer *layer, struct layer *below)
 {
 	struct img_facts facts;
@@ -167,8 +226,8 @@ static int merge(struct tool_options *o, struct layer *layer, struct layer *belo
 		return r;
 	facts = *img_facts(below->img);
 	if (facts.size_bytes < img_facts(layer->img)->size_bytes)
-		return tool_fail(o, -EINVAL, "%s: the backing file is smaller than the overlay", below->path);
-	if (facts.format != IMG_RAW && !o->force)
+		r = below_grow(o, below, img_facts(layer->img)->size_bytes);
+	if (r == 0 && facts.format != IMG_RAW && !o->force)
 		r = id_announce(o, layer, &facts);
 	memcpy(facts.id, img_facts(layer->img)->id, sizeof(facts.id));
 	r = r < 0 ? r : tool_copy(o, layer->img, &layer->file, below->img, true);

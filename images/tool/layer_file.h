@@ -17,6 +17,8 @@ int layer_files_open(struct tool_options *o, struct layer *first, enum img_posix
 int layer_image_open(struct tool_options *o, struct layer *l, unsigned flags);
 /* 0: the file has no image yet; -EEXIST, not reported: it has one. */
 int layer_blank_check(struct tool_options *o, struct layer *l);
+/* Enlarges the disk of a VHDX, opened with those flags, and finishes the image. */
+int layer_grow(struct tool_options *o, struct layer *l, uint64_t size_bytes, unsigned flags);
 void layer_close(struct layer *l);
 
 #endif

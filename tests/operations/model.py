@@ -87,7 +87,7 @@ class Vm:
     paths: tuple = None  # VOLUME/PATH of each disk; None until the cluster has chosen the names
     running: bool = False
     checkpoints: dict = dataclasses.field(default_factory=dict)  # name: contents
-    # A checkpoint was applied. Overlays may then outlast all checkpoints until the VM stops.
+    # A checkpoint was applied, or an overlay grown. Overlays may outlast checkpoints until a stop.
     branched: bool = False
 
     @property

@@ -12,6 +12,7 @@ from cluster import VOLUMES
 from model import MIB, Archive, Disk, Vm, changed, narrowed
 
 MACHINE = "--kernel", f"{HOME}/kernel", "--memory", "64M", "--failover-limit", "100"
+TEMPLATE = "template"  # a VM during `link`, and a linked clone's first checkpoint
 VMS_MAX, CHECKPOINTS_MAX, DISK_MIB_MAX = 4, 8, 48
 VHDX_OVERHEAD_MIB = 5  # size= is the size of the file, which includes the tables
 # name: (file name extension, options of qemu-img; None if the cluster creates the file)
@@ -36,6 +37,7 @@ class Operation(NamedTuple):
     prepare: Callable = lambda c: None  # before the command; all the work if there is no command
     verify: Callable = lambda c: None  # after success, once the cluster has settled
     may_refuse: Callable = lambda c: False  # the manual allows a refusal in this state
+    cleanup: Callable = lambda c: None  # after the command, whatever its result
     client: Callable = None  # (c): the node that must run the command
 
 
@@ -150,6 +152,7 @@ def grow_draw(dice, vm):
 
 
 def grow_effect(c):
+    c.vm.branched = c.vm.has_overlays
     c.vm.contents = changed(c.vm.contents, c.step.disk,
                             lambda disk: disk._replace(sectors=c.step.mib * MIB))
 
@@ -185,6 +188,45 @@ def import_effect(c, contents):
 
 def image_path(c):
     return f"{HOME}/{c.step.new}.{FORMATS[c.step.format][0]}"
+
+
+def link_prepare(c):
+    """The template is a full clone that lasts for this step."""
+    c.cluster.must(c.client, "vm", "clone", c.step.vm, TEMPLATE, "--volume", c.step.volume)
+    c.cluster.must(c.client, "vm", "set", TEMPLATE, "--template", "on")
+    c.model.vms[TEMPLATE] = Vm(c.vm.contents, c.vm.formats)
+
+
+def link_cleanup(c):
+    c.cluster.must(c.client, "vm", "delete", TEMPLATE)
+    del c.model.vms[TEMPLATE]
+    c.runner.settle(False)
+
+
+def add_path(c):
+    return f"{c.step.volume}/{c.step.name}.{FORMATS[c.step.format][0]}"
+
+
+def add_effect(c):
+    """Earlier checkpoints get the disk too, empty."""
+    def extended(contents):
+        return frozenset((*state, Disk(6 * MIB)) for state in contents)
+    c.vm.contents = extended(c.vm.contents)
+    c.vm.checkpoints = {name: extended(contents) for name, contents in c.vm.checkpoints.items()}
+    c.vm.formats += (c.step.format,)
+    c.vm.paths += (add_path(c),)
+
+
+def has_vhd(c):
+    return any(name.startswith("vhd-") for name in c.vm.formats)
+
+
+def has_memory(c):
+    return any(checkpoint.get("memory") for checkpoint in c.runner.listed(c.step.vm)["checkpoints"])
+
+
+def is_sealed(c):
+    return any(disk.get("sealed") for disk in c.runner.listed(c.step.vm)["disks"])
 
 
 def rebuild(c):
@@ -232,7 +274,7 @@ OPERATIONS = {
         lambda c: ["vm", "checkpoint", "create", c.step.vm, c.step.name,
                    *["--with-memory"] * bool(c.step.memory and c.vm.running)],
         lambda c: c.vm.checkpoints.update({c.step.name: c.vm.contents}),
-        may_refuse=lambda c: any(name.startswith("vhd-") for name in c.vm.formats)),
+        may_refuse=has_vhd),
     "apply": Operation(
         6, "stopped", checkpoint_choose,
         lambda c: ["vm", "checkpoint", "apply", c.step.vm, c.step.checkpoint], apply_effect),
@@ -240,22 +282,37 @@ OPERATIONS = {
         7, "any", uncheckpoint_draw,
         lambda c: ["vm", "checkpoint", "delete", c.step.vm, c.step.checkpoint,
                    *["--no-wait"] * bool(c.step.hold)],
-        lambda c: c.vm.checkpoints.pop(c.step.checkpoint)),
+        lambda c: c.vm.checkpoints.pop(c.step.checkpoint),
+        may_refuse=lambda c: c.step.checkpoint == TEMPLATE and is_sealed(c)),
     "clone": Operation(
         4, "stopped", lambda dice, _: dice.new_vm(),
         lambda c: ["vm", "clone", c.step.vm, c.step.new, "--volume", c.step.volume],
         lambda c: c.model.vms.update({c.step.new: Vm(c.vm.contents, c.vm.formats)})),
+    "link": Operation(
+        3, "stopped", lambda dice, _: dice.new_vm(),
+        lambda c: ["vm", "clone", TEMPLATE, c.step.new, "--linked"],
+        lambda c: c.model.vms.update({c.step.new: Vm(c.vm.contents, c.vm.formats,
+                                                     checkpoints={TEMPLATE: c.vm.contents})}),
+        link_prepare, may_refuse=has_vhd, cleanup=link_cleanup),
+    "add-disk": Operation(
+        2, "stopped",
+        lambda dice, vm: {"volume": dice.choice(VOLUMES), "name": dice.name("a"),
+                          "format": dice.choice(("raw", "thin"))} if len(vm.formats) < 3 else None,
+        lambda c: ["vm", "disk", "add", c.step.vm,
+                   f"{add_path(c)},size=6M{',thin' * (c.step.format == 'thin')}"],
+        add_effect, may_refuse=has_memory),
     "grow": Operation(
         3, "any", grow_draw,
         lambda c: ["vm", "disk", "grow", c.step.vm, c.vm.paths[c.step.disk], f"{c.step.mib}M"],
         grow_effect,
-        may_refuse=lambda c: c.vm.has_overlays or extension(c.vm, c.step.disk) != "img"),
+        may_refuse=lambda c: extension(c.vm, c.step.disk) == "vhd" or c.vm.running and (
+            c.vm.has_overlays or extension(c.vm, c.step.disk) != "img")),
     "move-disk": Operation(
         4, "any", lambda dice, vm: {"disk": dice.randrange(len(vm.formats)),
                                     "volume": dice.choice(VOLUMES), "name": dice.name("m")},
         lambda c: ["vm", "move-disk", c.step.vm, c.vm.paths[c.step.disk], move_target(c)],
         move_effect,
-        may_refuse=lambda c: c.vm.has_overlays),
+        may_refuse=lambda c: c.vm.has_overlays and c.vm.running),
     "backup": Operation(
         4, "running", lambda dice, _: {"name": dice.name("backup")},
         lambda c: ["vm", "backup", c.step.vm, f"{HOME}/backups"],
@@ -264,7 +321,7 @@ OPERATIONS = {
     "export": Operation(
         5, "stopped", lambda dice, _: {"name": dice.name("export")},
         lambda c: ["vm", "export", c.step.vm, f"{HOME}/{c.step.name}"],
-        verify=lambda c: archive_verify(c, "vmdk"), may_refuse=lambda c: c.vm.has_overlays),
+        verify=lambda c: archive_verify(c, "vmdk")),
     "import": archive_operation("export"),
     "import-image": Operation(
         1, "", lambda dice, _: dice.new_vm(
@@ -279,5 +336,9 @@ OPERATIONS = {
     "move-volume": Operation(
         1, "", lambda dice, _: {"volume": dice.choice(VOLUMES), "hop": dice.choice((1, 2))},
         lambda c: ["volume", "move", c.step.volume, c.hop(c.owner(c.step.volume))]),
+    "volume-mode": Operation(
+        1, "", lambda dice, _: {"volume": dice.choice(VOLUMES),
+                                "mode": dice.choice(("redirected", "direct", "direct"))},
+        lambda c: ["volume", "mode", c.step.volume, c.step.mode]),
     "restore-configuration": Operation(0.15, "", lambda dice, _: {}, prepare=rebuild),
 }

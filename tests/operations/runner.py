@@ -243,6 +243,7 @@ class Runner:
         c = Context(self, step)
         if row.command:
             self.transact(c, row)
+            row.cleanup(c)
         else:
             row.prepare(c)
             self.settle(False)
@@ -290,6 +291,9 @@ class Runner:
         if missing := self.model.copied - set(self.cluster.call(first, "files")):
             raise Violation("content", f"the cluster deleted the foreign files {sorted(missing)}")
         self.expect_files(self.model.copied | self.model.kept)
+        for volume in self.status["volumes"]:
+            if volume["mode"] != "direct":
+                self.cluster.must(first, "volume", "mode", volume["name"], "direct")
         self.cluster.shell(first, f"rm -f {STORAGE}/*/*")
         for node in self.cluster.nodes:
             self.cluster.shell(node, f"rm -rf {HOME}/backups {HOME}/export* {HOME}/v[0-9]*")

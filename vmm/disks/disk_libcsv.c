@@ -228,6 +228,7 @@ static int volume_error(const struct csv_vdisk *d, int r, uint64_t generation, c
 	const char *why = r == -ESTALE	  ? "already opened by a higher generation" :
 			  r == -ETIMEDOUT ? "timed out revoking the previous user's access" :
 			  r == -EAGAIN	  ? "the volume has no owner now" :
+			  r == -EPERM	  ? "the file is sealed for linked clones; attach it read-only, or copy it" :
 			  r == -ENODEV	  ? "the volume is down on this node" :
 			  r == -ECONNREFUSED || r == -ECONNRESET ?
 					    "csvd of this node does not answer" :

@@ -15,6 +15,7 @@
  * of its new disk is there.  An outcome that is not known leads to the same effect again, as for the disks of a new VM (disk.c).
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/disk_format.h"
 #include "clusterd/core/vm/ops/kinds.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/file_error.h"
@@ -60,8 +61,8 @@ static void may_change(const struct core_state *st, const struct core_vm *vm, st
 	if (core_vm_runs(st, vm) && !(vm->devices & CORE_GUEST_BAYS))
 		REFUSE(ans, EBUSY, "VM ", vm->config.name, " was started without hotplug slots; stop the VM first");
 	core_disks_free(st, vm, "the disks can be changed", ans);
-	if (!ans->err && vm->layers.count)
-		REFUSE(ans, EBUSY, "VM ", vm->config.name, " has checkpoints; delete them before changing the disks");
+	if (!ans->err)
+		core_layers_change_check(st, vm, ans);
 }
 
 static void job_begin(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
@@ -116,6 +117,7 @@ static void add_check(const struct core_state *st, const struct core_vm *vm, con
 		struct core_answer *ans)
 {
 	const struct core_disk *disk = &cmd->vm.disks[0];
+	char overlay[CORE_PATH_MAX];
 	uint16_t volume;
 
 	if (!vm)
@@ -132,11 +134,15 @@ static void add_check(const struct core_state *st, const struct core_vm *vm, con
 	}
 	if (!core_maximum_check(st->level, CORE_MAX_CLUSTER_DISKS, core_pool_count(st, CORE_POOL_DISKS) + 1, "VM", cmd->vm.name, ans))
 		return;
+	if (vm->layers.count && !disk->readonly &&
+	    (disk->role || !disk->size_bytes || core_disk_format(disk->path) == CORE_DISK_FORMAT_VHD ||
+	     !core_layer_path(disk->path, 1, overlay, sizeof(overlay))))
+		REFUSE(ans, EBUSY, "VM ", cmd->vm.name, " has checkpoints; allowed are a read-only image, or a new raw or VHDX disk whose path leaves room for an overlay's suffix");
 	if (core_vm_runs(st, vm) && disk->role)
 		REFUSE(ans, EBUSY, "VM ", cmd->vm.name, ": a CD or UEFI variables can be attached only while the VM is stopped");
 	if (core_vm_runs(st, vm) && !bay_free(vm))
 		REFUSE(ans, ENOSPC, "VM ", cmd->vm.name, ": both disk hotplug slots are in use; stop the VM to add another disk");
-	volume = core_disk_check(st, cmd->vm.name, cmd->volume_names[0], disk->path, ans);
+	volume = core_disk_check(st, cmd->vm.name, cmd->volume_names[0], disk, ans);
 	if (!ans->err)
 		core_raw_disk_check(st, cmd->vm.name, volume, disk, vm->config.disk_count ? vm->config.disks[0].volume : CORE_NONE, ans);
 	if (core_vm_runs(st, vm))
@@ -254,6 +260,8 @@ static void remove_check(const struct core_state *st, const struct core_vm *vm, 
 		core_disk_none(st, vm, cmd->disk, ans);
 		return;
 	}
+	if (vm->layers.count && !c->disks[index].readonly)
+		REFUSE(ans, EBUSY, "VM ", c->name, " has checkpoints; delete them before removing a writable disk");
 	after_check(st, vm, index, NULL, ans);
 	if (ans->err)
 		REFUSE(ans, EINVAL, "VM ", c->name, " boots from disk ", c->disks[index].path, " and has no other disk; delete the VM instead");
@@ -404,4 +412,6 @@ void core_attach_reconcile(struct core_state *st, struct core_vm *vm)
 		return;
 	fx->disk = CORE_MUTANT(266) && vm->op.move.moved ? vm->op.disk : vm->config.disk_count;
 	fx->flags = kind == CORE_FX_DISK_CREATE ? (vm->op.again ? CORE_FLAG_AGAIN : 0) : (disk->created ? 0 : CORE_FLAG_KEEP);
+	if (vm->layers.count && core_disk_layered(disk))
+		fx->flags |= CORE_FLAG_EVERY;
 }

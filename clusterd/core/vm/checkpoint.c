@@ -78,6 +78,14 @@ static uint8_t named(const struct core_layers *l, const char *name)
 	return i;
 }
 
+static bool any_grown(const struct core_layers *l)
+{
+	for (uint8_t i = 0; i < l->count; i++)
+		if (l->list[i].grown)
+			return true;
+	return false;
+}
+
 static void over(struct core_vm *vm)
 {
 	memset(&vm->op, 0, sizeof(vm->op));
@@ -119,6 +127,13 @@ static void may(const struct core_state *st, const struct core_vm *vm, bool live
 static bool rests(const struct core_vm *vm)
 {
 	return core_vm_rests(vm) && (vm->state == CORE_VM_FAILED || !vm->run);
+}
+
+void core_layers_change_check(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans)
+{
+	if (vm->layers.count && (st->level < CORE_LEVEL_R3 || !rests(vm)))
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " has checkpoints; ", st->level < CORE_LEVEL_R3 ? "" : "stop the VM or ",
+		       "delete them before changing the disks");
 }
 
 static void none(const struct core_vm *vm, const char *name, struct core_answer *ans)
@@ -288,6 +303,9 @@ static void delete_check(const struct core_state *st, const struct core_vm *vm, 
 		none(vm, cmd->target, ans);
 		return;
 	}
+	if (at < vm->layers.count && !vm->layers.list[at].file && core_disk_sealed(&vm->config))
+		REFUSE(ans, EROFS, "VM ", vm->config.name, ": checkpoint ", cmd->target, " is the sealed file ", core_disk_sealed(&vm->config)->path,
+		       "; `vm move-disk` makes a private copy");
 	if (at >= vm->layers.count && !merge_waits(&vm->layers))
 		REFUSE(ans, ENOENT, "VM ", vm->config.name, " has no deleted checkpoint that can be merged");
 }
@@ -413,6 +431,7 @@ static void merged(struct core_vm *vm)
 		l->list[at].file = l->list[child].file;
 		l->list[child].file = file;
 	}
+	l->list[child].grown |= l->list[at].grown;
 	l->list[child].below = l->list[at].below;
 	l->list[at].below = 0;
 	begin(vm, CORE_STEP_DROP, at);
@@ -519,6 +538,10 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 		return;
 	}
 	if (outcome == CL_DONE) {
+		/* The checkpoint that is applied may be from before a growth. */
+		if (a->step == CORE_STEP_LAYER && !a->files.name[0] && any_grown(l) && vm->config.disks[a->disk].size_bytes &&
+		    result->values[0] && result->values[0] <= CORE_DISK_MAX)
+			vm->config.disks[a->disk].size_bytes = result->values[0];
 		a->again = false;
 		a->wrong_ms = 0;
 		a->disk++;
@@ -682,7 +705,7 @@ void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 {
 	const struct core_layers *l = &vm->layers;
 	bool live = core_vm_runs(st, vm);
-	uint8_t child;
+	uint8_t child = 0;
 
 	if (core_vm_conflict(st, vm, CORE_INTENT_MERGE))
 		return;
@@ -694,7 +717,7 @@ void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 
 		if (l->list[i].name[0] || i == l->current || (n > 1 && !CORE_MUTANT(271)))
 			continue;
-		if (live && n && (!in_use(l, i) || l->balked == vm->generation))
+		if (live && n && (!in_use(l, i) || l->balked == vm->generation || l->list[child].grown))
 			continue;
 		if (!live && n && l->balked == (vm->generation_last | BALKED_STOPPED))
 			continue;

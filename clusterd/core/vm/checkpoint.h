@@ -20,6 +20,7 @@ struct core_layer {
 	uint64_t wall_ms;	/* when that was taken */
 	uint32_t memory;	/* number of the file that has the VM's memory as it was then; 0: none */
 	uint8_t machine_version; /* of that memory, as in struct core_vm */
+	bool grown;		/* a disk is larger here than below, which only an offline merge handles */
 };
 
 #define CORE_LAYERS_MEMBERS \
@@ -65,6 +66,8 @@ struct core_vm;
 
 /* A disk that has a file of each layer: one on a volume that is written. */
 bool core_disk_layered(const struct core_disk *disk);
+/* Any number of VMs may have this file. */
+bool core_disk_shareable(const struct core_state *st, const struct core_disk *disk);
 /* The name of a disk's file: PATH, or PATH.NUMBER.avhdx.  False: it does not fit. */
 bool core_layer_path(const char *path, uint32_t file, char *out, size_t cap_bytes);
 /* The layer below, or CORE_LAYERS_MAX. */
@@ -73,6 +76,8 @@ uint8_t core_layer_below(const struct core_layers *layers, uint8_t at);
 void core_op_checkpoint_create(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
 void core_op_checkpoint_apply(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
 void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans);
+/* Refuses to add, grow or move a disk of a running VM with checkpoints. */
+void core_layers_change_check(const struct core_state *st, const struct core_vm *vm, struct core_answer *ans);
 void core_layers_result(struct core_state *st, struct core_vm *vm, const struct core_effect *fx, const struct core_result *result);
 void core_layers_reconcile(struct core_state *st, struct core_vm *vm);
 /* Merges and deletes what is no checkpoint's and not needed; begins it, if nothing else is done to the VM's disks. */

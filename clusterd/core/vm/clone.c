@@ -5,10 +5,13 @@
  * It is made as any other (disk.c), but that DISK_COPY fills its images from the other VM's, one after the other.  What is its own
  * (name, UUID, MACs, where its disks are) comes with the command; the rest is as the other VM has it.
  *
- * That one stays stopped, with the disks that it has, until the last copy is there: half of a copy would be from before, half from
+ * A linked clone's disks are hard links to a template's sealed files, with the overlay of a first checkpoint on each.
+ *
+ * The source stays stopped, with the disks that it has, until the last copy is there: half of a copy would be from before, half from
  * after.  If the new VM is deleted first, or a copy fails, what was made of it goes as with any VM that could not be made.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/disk_format.h"
 
 #include <errno.h>
 #include <string.h>
@@ -28,10 +31,43 @@ static bool like(const struct core_state *st, const struct core_vm *vm, const st
 	return have->disk_count == want->disk_count;
 }
 
+static void link_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
+{
+	const char *name = vm->config.name;
+
+	if (!vm->policy.template)
+		REFUSE(ans, EINVAL, "VM ", name, " is not a template; a linked clone needs `vm set ", name, " --template on`");
+	if (vm->layers.count)
+		REFUSE(ans, EBUSY, "VM ", name, " has checkpoints; make a full clone, and use that as the template");
+	for (uint8_t d = 0; d < vm->config.disk_count; d++) {
+		const struct core_disk *disk = &vm->config.disks[d];
+
+		if (cmd->vm.disks[d].sealed != core_disk_layered(disk) || (disk->volume == CORE_NONE && !disk->readonly))
+			REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, " cannot be linked");
+		if (core_disk_layered(disk) && core_disk_format(disk->path) == CORE_DISK_FORMAT_VHD)
+			REFUSE(ans, EOPNOTSUPP, "VM ", name, ": disk ", disk->path, " is a VHD; linked clones need raw or VHDX disks");
+		if (core_disk_layered(disk) && disk->volume != core_volume_named(st, cmd->volume_names[d]))
+			REFUSE(ans, EXDEV, "VM ", name, ": a linked clone stays on volume ", st->volumes[disk->volume].name,
+			       "; make a full clone of the template on the other volume first");
+	}
+	core_maximum_check(st->level, CORE_MAX_CLUSTER_LAYERS, core_pool_count(st, CORE_POOL_LAYERS) + 2, "VM", cmd->vm.name, ans);
+}
+
+static void layers_make(struct core_state *st, struct core_vm *vm)
+{
+	vm->layers.count = 2;
+	vm->layers.current = 1;
+	vm->layers.last = CORE_LINK_FILE;
+	core_vm_resize(st, vm);
+	vm->layers.list[0] = (struct core_layer){ .name = "template", .wall_ms = st->wall_ms };
+	vm->layers.list[1] = (struct core_layer){ .file = CORE_LINK_FILE, .below = 1 };
+}
+
 void core_op_vm_clone(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 		      struct core_answer *ans)
 {
 	uint16_t number = (uint16_t)(core_vm_index(st, vm) + 1);
+	bool linked = core_disk_sealed(core_spec(&cmd->vm));
 	struct core_vm *new;
 
 	if (st->level < CORE_LEVEL_R2)
@@ -42,7 +78,10 @@ void core_op_vm_clone(struct core_state *st, struct core_vm *vm, const struct co
 		return;
 	if (!like(st, vm, cmd))
 		REFUSE(ans, ESTALE, "VM ", vm->config.name, ": the disks changed after the command was issued; nothing was changed, try again");
-	core_op_vm_create(st, cmd, ans);
+	if (linked)
+		link_check(st, vm, cmd, ans);
+	if (!ans->err)
+		core_op_vm_create(st, cmd, ans);
 	if (ans->err)
 		return;
 	new = (struct core_vm *)core_vm_find(st, cmd->vm.name, NULL);
@@ -50,4 +89,9 @@ void core_op_vm_clone(struct core_state *st, struct core_vm *vm, const struct co
 	new->policy.manager = CORE_MANAGER_CLUSTER;
 	new->policy.template = false;
 	new->from = number;
+	if (!linked)
+		return;
+	layers_make(st, new);
+	for (uint8_t d = 0; d < vm->config.disk_count; d++)
+		vm->config.disks[d].sealed = new->config.disks[d].sealed;
 }

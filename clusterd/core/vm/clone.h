@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define CORE_LINK_FILE 1u /* number of a linked clone's first overlay */
+
 struct core_answer;
 struct core_command;
 struct core_state;

@@ -81,7 +81,7 @@ bool core_disks_step(struct core_state *st, uint16_t index, enum core_effect_kin
 		if (disk->volume == CORE_NONE)
 			continue;
 		keep = kind == CORE_FX_DISK_DELETE && !disk->created;
-		if (kind == CORE_FX_DISK_CREATE ? (disk->created || (!disk->size_bytes && !copies)) :
+		if (kind == CORE_FX_DISK_CREATE ? (disk->created || (!disk->size_bytes && !core_clone_copies(st, vm, i))) :
 						  keep && st->level < CORE_LEVEL_R2)
 			continue;
 		v = &st->volumes[disk->volume];

@@ -49,6 +49,7 @@ void core_disk_move_check(const struct core_state *st, const struct core_vm *vm,
 	uint8_t index = core_disk_find(st, c, cmd->disk);
 	const char *path = cmd->vm.disks[0].path;
 	bool live = core_vm_runs(st, vm);
+	struct core_disk to = { 0 };
 	uint16_t volume;
 
 	if (st->level < CORE_LEVEL_R2)
@@ -60,11 +61,18 @@ void core_disk_move_check(const struct core_state *st, const struct core_vm *vm,
 		core_disk_none(st, vm, cmd->disk, ans);
 		return;
 	}
-	if (vm->layers.count)
-		REFUSE(ans, EBUSY, "VM ", c->name, " has checkpoints; delete them before changing the disks");
+	core_layers_change_check(st, vm, ans);
+	if (ans->err)
+		return;
 	if (c->disks[index].volume == CORE_NONE)
 		REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", c->disks[index].path, " is not on a volume; only files on volumes can move");
-	volume = core_disk_check(st, c->name, cmd->volume_names[0], path, ans);
+	if (!cmd->keep && core_disk_sharer(st, vm, &c->disks[index]))
+		REFUSE(ans, EBUSY, "VM ", c->name, ": VM ", core_disk_sharer(st, vm, &c->disks[index])->config.name, " also uses ",
+		       c->disks[index].path, "; keep the old file");
+	core_str_copy(to.path, sizeof(to.path), path);
+	volume = core_disk_check(st, c->name, cmd->volume_names[0], &to, ans);
+	if (!ans->err && vm->layers.count && !core_layer_path(path, 1, to.path, sizeof(to.path)))
+		REFUSE(ans, ENAMETOOLONG, "VM ", c->name, ": the new path is too long for a checkpoint overlay");
 	core_raw_refuse(st, c->name, c->disks[index].volume, "cannot move", ans);
 	core_raw_refuse(st, c->name, volume, "has no files", ans);
 	if (ans->err)
@@ -83,6 +91,7 @@ void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct c
 	struct core_disk *to = &c->disks[c->disk_count];
 
 	*to = c->disks[index];
+	to->sealed = false;
 	to->volume = core_volume_named(st, cmd->volume_names[0]);
 	core_str_copy(to->path, sizeof(to->path), cmd->vm.disks[0].path);
 	memset(&vm->op, 0, sizeof(vm->op));
@@ -210,6 +219,8 @@ void core_disk_move_reconcile(struct core_state *st, struct core_vm *vm)
 	fx->disk = copies ? vm->config.disk_count : a->disk;
 	fx->flags = (a->move.cancel ? CORE_FLAG_FORCE : 0) | (copies && a->again ? CORE_FLAG_AGAIN : 0) |
 		    (a->move.stage == CORE_MOVE_MAKE ? CORE_FLAG_FRESH : 0);
+	if (vm->layers.count && core_disk_layered(to))
+		fx->flags |= CORE_FLAG_EVERY;
 	fx->generation = copies ? 0 : a->generation;
 	fx->term = a->move.mbps;
 	/* Its executor may be lost, and with it what it has to say. */

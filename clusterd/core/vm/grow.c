@@ -61,9 +61,11 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": disk ", disk->path, " is a VHD; only raw and VHDX disks can grow (see hfimg convert)");
 	if (st->level >= CORE_LEVEL_R3 && core_disk_format(disk->path) == CORE_DISK_FORMAT_VHDX && !is_stopped(vm))
 		REFUSE(ans, EBUSY, "VM ", name, ": disk ", disk->path, " is a VHDX, which can grow only while the VM is stopped");
-	if (vm->layers.count)
-		REFUSE(ans, EBUSY, "VM ", name, " has checkpoints; delete them before growing a disk");
-	core_vm_conflict_check(st, vm, CORE_INTENT_GROW, ans);
+	if (disk->sealed && !vm->layers.count)
+		REFUSE(ans, EROFS, "VM ", name, ": disk ", disk->path, " is sealed for linked clones; grow the disk of a clone");
+	core_layers_change_check(st, vm, ans);
+	if (!ans->err)
+		core_vm_conflict_check(st, vm, CORE_INTENT_GROW, ans);
 	if (ans->err)
 		return;
 	if (g->size_bytes && (g->disk != index || g->size_bytes != cmd->size_bytes))
@@ -73,7 +75,8 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 		return; /* asked again */
 	core_text_init(&t, now, sizeof(now));
 	core_text_u64(&t, disk->size_bytes);
-	if (cmd->size_bytes <= disk->size_bytes)
+	/* The recorded size of a VHDX may be that of its file, so hfimg decides. */
+	if (cmd->size_bytes <= disk->size_bytes && (st->level < CORE_LEVEL_R3 || core_disk_format(disk->path) != CORE_DISK_FORMAT_VHDX))
 		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, " has ", now, " bytes; the new size must be larger");
 	v = &st->volumes[disk->volume];
 	if (v->state != CORE_VOLUME_ACTIVE)
@@ -90,6 +93,8 @@ void core_op_disk_grow(struct core_state *st, struct core_vm *vm, const struct c
 		memset(g, 0, sizeof(*g));
 		g->disk = core_disk_find(st, &vm->config, cmd->disk);
 		g->size_bytes = cmd->size_bytes;
+		if (vm->layers.count)
+			vm->layers.list[vm->layers.current].grown = true;
 		g->job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	}
 	ans->job = g->job;

@@ -53,6 +53,7 @@ void core_machine_type_code(struct coder *c, struct core_vm *vm)
 	bad = vm->machine_version > CORE_MACHINE_VERSION;
 	for (uint8_t i = 0; i < vm->layers.count; i++) {
 		code_u8(c, &vm->layers.list[i].machine_version);
+		code_bool(c, &vm->layers.list[i].grown);
 		bad |= vm->layers.list[i].machine_version > CORE_MACHINE_VERSION;
 	}
 	if (c->r && bad)

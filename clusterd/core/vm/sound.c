@@ -70,6 +70,8 @@ static void roles_sane(const struct core_state *st, const struct core_vm_config 
 	for (const struct core_disk *d = c->disks; d < c->disks + c->disk_count; d++) {
 		if (d->thin && (d->role || core_disk_format(d->path) != CORE_DISK_FORMAT_VHDX))
 			REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", d->path, ": a thin disk is a data disk whose name ends in .vhdx");
+		if (d->sealed && (d->role || d->readonly))
+			REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", d->path, ": only a writable data disk can be sealed");
 		if (!d->role)
 			continue;
 		if (st->level < CORE_LEVEL_R2)
@@ -137,8 +139,46 @@ static uint16_t refuse_disk(struct core_answer *ans, int err, const char *vm, co
 	return CORE_NONE;
 }
 
-uint16_t core_disk_check(const struct core_state *st, const char *vm, const char *volume, const char *path, struct core_answer *ans)
+bool core_disk_shareable(const struct core_state *st, const struct core_disk *disk)
 {
+	return st->level >= CORE_LEVEL_R3 && disk->readonly && !disk->created && !disk->size_bytes;
+}
+
+const struct core_vm *core_disk_sharer(const struct core_state *st, const struct core_vm *vm, const struct core_disk *disk)
+{
+	for (const struct core_vm *other = st->vms; disk->readonly && other < st->vms + st->vm_count; other++)
+		for (uint8_t k = 0; other != vm && other->state != CORE_VM_UNUSED && k < core_disks_held(other); k++)
+			if (other->config.disks[k].volume == disk->volume && core_str_equal(other->config.disks[k].path, disk->path))
+				return other;
+	return NULL;
+}
+
+bool core_clone_copies(const struct core_state *st, const struct core_vm *vm, uint8_t disk)
+{
+	const struct core_disk *from = vm->from ? &st->vms[vm->from - 1].config.disks[disk] : NULL, *to = &vm->config.disks[disk];
+
+	return from && !(core_disk_shareable(st, to) && from->volume == to->volume && core_str_equal(from->path, to->path));
+}
+
+const struct core_disk *core_disk_sealed(const struct core_vm_config *c)
+{
+	for (uint8_t i = 0; i < c->disk_count; i++)
+		if (c->disks[i].sealed)
+			return &c->disks[i];
+	return NULL;
+}
+
+/* A file that is being copied or moved will be deleted by its VM. */
+static bool may_share(const struct core_state *st, const char *vm, const struct core_disk *disk, const struct core_vm *other, uint8_t k)
+{
+	return core_disk_shareable(st, disk) && core_disk_shareable(st, &other->config.disks[k]) && !core_str_equal(vm, other->config.name) &&
+	       !st->volumes[other->config.disks[k].volume].raw && !core_clone_copies(st, other, k) &&
+	       !(other->op.step == CORE_STEP_MOVE && (k == other->op.disk || k == other->config.disk_count));
+}
+
+uint16_t core_disk_check(const struct core_state *st, const char *vm, const char *volume, const struct core_disk *disk, struct core_answer *ans)
+{
+	const char *path = disk->path;
 	uint16_t index = core_volume_named(st, volume);
 	uint64_t key = core_key_of(CORE_KEY_DISK + index, path);
 
@@ -162,7 +202,7 @@ uint16_t core_disk_check(const struct core_state *st, const char *vm, const char
 			continue;
 		for (uint8_t k = 0; other->state != CORE_VM_UNUSED && k < core_disks_held(other); k++)
 			if (other->config.disks[k].volume == index && core_str_equal(other->config.disks[k].path, path) &&
-			    !CORE_MUTANT(232))
+			    !may_share(st, vm, disk, other, k) && !CORE_MUTANT(232))
 				return refuse_disk(ans, EBUSY, vm, ": disk ", path, " belongs to VM ", other->config.name);
 	}
 	return index;

@@ -705,6 +705,11 @@ void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t i
 		core_migrate_reconcile(st, vm);
 		break;
 	case CORE_VM_DELETING:
+		if (vm->from && vm->layers.count) { /* an unfinished linked clone deletes only the overlays that it has made */
+			vm->layers.count = vm->layers.current = 0;
+			memset(vm->layers.list, 0, sizeof(vm->layers.list[0]));
+			core_vm_resize(st, vm);
+		}
 		vm->from = 0;
 		if (vm->copies) {
 			start_reconcile(st, pass, index);

@@ -42,7 +42,7 @@ void core_vm_create_check(const struct core_state *st, const struct core_command
 		volumes[d] = CORE_NONE;
 		if (!cmd->volume_names[d][0])
 			continue;
-		volumes[d] = core_disk_check(st, c->name, cmd->volume_names[d], c->disks[d].path, ans);
+		volumes[d] = core_disk_check(st, c->name, cmd->volume_names[d], &c->disks[d], ans);
 		if (!ans->err)
 			core_raw_disk_check(st, c->name, volumes[d], &c->disks[d], volumes[0], ans);
 		if (ans->err)
@@ -182,6 +182,8 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 	if (vm->policy.template)
 		REFUSE(ans, EINVAL, "VM ", vm->config.name, " is a template and cannot start; use `vm clone`, or `vm set ", vm->config.name,
 		       " --template off`");
+	if (core_disk_sealed(&vm->config) && !vm->layers.count)
+		REFUSE(ans, EROFS, "VM ", vm->config.name, ": the disks are sealed for linked clones; create a checkpoint, or start a clone");
 	if (core_vmm_limit_exceeded(&vm->config))
 		REFUSE(ans, EINVAL, "VM ", vm->config.name, " cannot start: ", core_vmm_limit_exceeded(&vm->config));
 	core_vm_conflict_check(st, vm, CORE_INTENT_START, ans);
@@ -332,7 +334,7 @@ void core_op_vm_delete(struct core_state *st, struct core_vm *vm, const struct c
 		return;
 	if (cmd->keep && vm->state == CORE_VM_CREATING)
 		REFUSE(ans, EBUSY, "VM ", cmd->name, " is being created: the disks cannot be kept yet");
-	for (uint8_t i = 0; vm->layers.count && i < vm->config.disk_count; i++)
+	for (uint8_t i = 0; vm->layers.count && !vm->from && i < vm->config.disk_count; i++)
 		if (core_disk_layered(&vm->config.disks[i]) && (cmd->keep || !vm->config.disks[i].created))
 			REFUSE(ans, EBUSY, "VM ", cmd->name, ": disk ", vm->config.disks[i].path,
 			       " would be kept, but has data in checkpoints: delete the checkpoints first");

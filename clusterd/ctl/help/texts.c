@@ -205,6 +205,7 @@ static const struct {
 		{ "resume", "", "Continue an interrupted update" },
 		{ "revert", "", "Discard the pending settings" },
 		{ "scratch", "validate", "Test fencing on this empty LUN" },
+		{ "linked", "", "Share the template's disks instead of copying them" },
 		{ "thin", "", "Create dynamic VHDX files, without the blocks of zeros" },
 		{ "scratch", "vm", "Directory for unpacking compressed files" },
 		{ "secret-file", "", "Secret parameters, as NAME=VALUE lines" },

@@ -416,6 +416,8 @@ static void act_reclaim(int n)
 
 		if (cf->open && csv_layout_open(&w.layouts, w.files[f].fh, (uint32_t)n))
 			cf->open = false;
+		if (cf->shares && cf->open && csv_layout_share(&w.layouts, w.files[f].fh, (uint32_t)n) != CSV_XOPEN_OK)
+			wrong("node %d cannot reclaim its share of file %d", n, f);
 		if (!cf->x)
 			continue;
 		c->up = true; /* what is sent from here on arrives */
@@ -521,6 +523,8 @@ void act(void)
 		act_look(n, f);
 	else if (what < 79 && c->f[f].x)
 		act_shrink(n, f);
+	else if (what < 77 && c->f[f].open)
+		c->f[f].shares |= csv_layout_share(&w.layouts, w.files[f].fh, (uint32_t)n) == CSV_XOPEN_OK;
 	else if (what < 82)
 		(void)op_new(OP_PUNCH, n, f);
 	else if (what < 88)

@@ -49,6 +49,10 @@ static const struct {
 	{ 24, "a late or repeated shrink is carried out" },
 	{ 25, "a shrink is carried out after the map was given out again" },
 	{ 26, "a file is truncated before its device is shorter" },
+	{ 27, "a layout to write is granted for a shared disk" },
+	{ 28, "a shared disk is opened exclusively" },
+	{ 29, "the owner changes a shared disk" },
+	{ 30, "a disk is shared beside a change that has begun" },
 };
 
 /* In a process of its own: an assert that fails is as good as a violation. */

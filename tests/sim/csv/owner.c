@@ -154,6 +154,7 @@ static void change_finish(struct op *o)
 		f->map[f->parts++] = block_take(o->file);
 		w.done[CSV_SIM_GROW] += l && l->x_node;
 	}
+	sharers_look(o->file);
 	f->busy--;
 	csv_layout_map_changed(&w.layouts, o->fh);
 	w.done[CSV_SIM_CHANGE]++;

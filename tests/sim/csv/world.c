@@ -219,6 +219,13 @@ static bool vm_runs(int file)
 	return false;
 }
 
+void sharers_look(int f)
+{
+	for (int n = 1; n <= NODES; n++)
+		if (!w.clients[n].fenced && w.clients[n].f[f].shares)
+			wrong("file %d changes while a VM on node %d shares it", f, n);
+}
+
 static void look_write(const struct command *c)
 {
 	int i;
@@ -255,6 +262,7 @@ static void land(struct command *c)
 		      c->write ? "writes" : "reads", c->block, c->file);
 	if (c->write) {
 		look_write(c);
+		sharers_look(c->file);
 		w.value[c->block] = c->id;
 		if (!w.clients[c->asker].fenced) {
 			w.acked[c->id] = w.now;

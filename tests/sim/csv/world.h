@@ -39,6 +39,7 @@ struct client_file {
 	uint64_t seq, recall_seq;
 	int map[PARTS];
 	bool x;	     /* a VM runs on it here */
+	bool shares; /* a VM reads it as a shared disk */
 	bool asking; /* an exclusive open is on its way */
 	int vm;
 	uint64_t generation, version;
@@ -124,6 +125,8 @@ void wrong(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 const char *vm_name(int vm);
 int block_take(int file);
 void block_free(int b);
+/* The file's contents or map change. */
+void sharers_look(int f);
 void file_delete(int f);
 int file_of(struct csv_fh fh);
 void on_orphan(void *arg, struct csv_fh fh);

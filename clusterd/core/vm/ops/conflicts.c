@@ -26,7 +26,8 @@ static const struct conflict {
 	unsigned blocks;  /* enum core_intent */
 	const char *text; /* follows the name of the VM or disk */
 } conflicts[] = {
-	{ CORE_ACTIVITY_GROW, CORE_INTENT_CHANGE | ORDERLY_POWER, " is growing" LATER },
+	{ CORE_ACTIVITY_GROW, CORE_INTENT_CHANGE | CORE_INTENT_MERGE | ORDERLY_POWER,
+	  " is growing" LATER },
 	{ CORE_ACTIVITY_DISK_CREATE, EXCLUSIVE | CORE_INTENT_START | CORE_INTENT_KEEP_DISKS,
 	  " is being created" LATER },
 	{ CORE_ACTIVITY_DISK_PLUG, EXCLUSIVE | CORE_INTENT_MIGRATE,
@@ -106,7 +107,8 @@ unsigned core_vm_activities(const struct core_vm *vm)
 bool core_grow_rewrites(const struct core_state *st, const struct core_vm *vm)
 {
 	return st->level >= CORE_LEVEL_R3 && vm->grow.size_bytes && !vm->grow.there &&
-	       core_disk_format(vm->config.disks[vm->grow.disk].path) == CORE_DISK_FORMAT_VHDX;
+	       (vm->layers.count ||
+		core_disk_format(vm->config.disks[vm->grow.disk].path) == CORE_DISK_FORMAT_VHDX);
 }
 
 /* The VM that is being created from vm, or NULL. */

@@ -153,6 +153,8 @@ PART(7, id, NUMBER, NULL, "Disks", "Id", "Part of the disk's serial number", \
 X(8, thin, BOOL, "thin", "thin", "", "Disks", "Thin", \
   "Allocate space as the guest writes; the path must end in .vhdx", \
   .level = CORE_LEVEL_R3, .applies = CORE_AT_CREATE) \
+PART(9, sealed, BOOL, "sealed", "Disks", "Sealed", "The file is the base of linked clones", \
+  .level = CORE_LEVEL_R3, .applies = CORE_AT_CREATE) \
 
 /* struct core_net */
 #define CORE_NIC_FIELDS(X, PART) \

@@ -72,7 +72,7 @@ static void change_check(const struct core_state *st, const struct core_vm *vm,
 	if (ans->err || !wanted->disk.path[0])
 		return;
 	if (!same_file(st, &vm->config, wanted))
-		core_disk_check(st, c->name, wanted->volume, wanted->disk.path, ans);
+		core_disk_check(st, c->name, wanted->volume, &wanted->disk, ans);
 	if (!ans->err)
 		core_raw_refuse(st, c->name, volume, "cannot hold a CD, a seed or UEFI variables",
 				ans);
@@ -118,10 +118,9 @@ static void command_check(const struct core_vm *vm, const struct core_command *c
 			    ": expected a CD, a seed or UEFI variables");
 	if (vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING)
 		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " is ", core_vm_state_name(vm->state));
-	if (vm->layers.count)
-		CORE_REFUSE(
-			ans, EBUSY, "VM ", cmd->name,
-			" has checkpoints; delete them before changing the CD, seed or firmware");
+	if (vm->layers.count && cmd->vm.disks[0].role == CORE_DISK_NVRAM)
+		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name,
+			    " has checkpoints; delete them before changing the firmware");
 }
 
 void core_op_vm_media(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
@@ -198,14 +197,16 @@ static bool start_is_planned(const struct core_vm *vm)
 
 bool core_media_apply(struct core_state *st, struct core_vm *vm)
 {
-	bool due = vm->pending.media && start_is_planned(vm) && !vm->layers.count &&
+	bool due = vm->pending.media && start_is_planned(vm) &&
+		   !(vm->layers.count && vm->pending.media & core_media_bit(CORE_DISK_NVRAM)) &&
 		   !vm->grow.size_bytes && !vm->transfer.step;
 
 	while (due && vm->pending.media && !vm->op.step)
 		next_apply(st, vm);
 	if (!core_op_holds_disk(vm->op.step) || st->level < CORE_LEVEL_R3 || CORE_MUTANT(562))
 		return false;
-	if (!(vm->op.step == CORE_STEP_CREATE && vm->config.disks[vm->config.disk_count].role) &&
+	if (!(vm->op.step == CORE_STEP_CREATE &&
+	      (vm->config.disks[vm->config.disk_count].role || vm->layers.count)) &&
 	    !(vm->op.step == CORE_STEP_DELETE && due && vm->pending.media))
 		return false;
 	core_vm_why(vm, CORE_WHY_PENDING_WAIT, 0, 0);
