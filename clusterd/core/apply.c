@@ -11,6 +11,7 @@
 #include "clusterd/core/vm/settings/pending.h"
 #include "clusterd/core/node/hold.h"
 #include "clusterd/core/service/services.h"
+#include "clusterd/core/volume/space.h"
 
 #include <errno.h>
 #include <string.h>
@@ -258,8 +259,11 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	case CORE_CMD_NOTIFIED:
 		core_notified(st, cmd);
 		break;
+	case CORE_CMD_VOLUME_SPACE: /* neither a task nor an edit */
+		core_operator(st, cmd, ret_answer);
+		break;
 	default:
-		if (core_task_admit(st, cmd, ret_answer))
+		if (core_task_admit(st, cmd, ret_answer) && core_overcommit_admit(st, cmd, ret_answer))
 			core_operator(st, cmd, ret_answer);
 		if (!ret_answer->err)
 			core_edit_note(st, cmd);

@@ -443,7 +443,14 @@ static void code_command(struct coder *c, struct core_command *cmd)
 			tail_end(c, cmd->uneven.what != CORE_LOAD_NONE && cmd->uneven.what < CORE_LOADS);
 		}
 		break;
+	case CORE_CMD_VOLUME_SPACE:
+		code_limit8(c, &cmd->level, 100);
+		code_u64(c, &cmd->size_bytes);
+		break;
+	case CORE_CMD_DISK_SHRINK:
 	case CORE_CMD_DISK_GROW:
+		if (cmd->kind == CORE_CMD_DISK_SHRINK)
+			code_bool(c, &cmd->force);
 		CODE_STR(c, cmd->disk);
 		code_u64(c, &cmd->size_bytes);
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
@@ -504,6 +511,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
 		code_bool(c, &cmd->keep);
 		break;
+	case CORE_CMD_DISK_CONVERT:
 	case CORE_CMD_DISK_MOVE:
 		CODE_STR(c, cmd->disk);
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));

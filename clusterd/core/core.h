@@ -55,6 +55,8 @@ enum core_effect_kind {
 #define CORE_FLAG_HELD	    (1u << 6) /* VOL_JOIN: pr_key was registered before: where it is not, it was taken */
 #define CORE_FLAG_ADOPT	    (1u << 8) /* VOL_FORMAT: the volume is there already: nothing is formatted */
 #define CORE_FLAG_PAGED	    (1u << 9) /* VM_START: with its grant; the rest of its memory lies in a file at first */
+#define CORE_FLAG_SHRINK    (1u << 8) /* DISK_GROW: to a smaller size */
+#define CORE_FLAG_CONVERT   (1u << 8) /* DISK_COPY, DISK_MIRROR: to another format. With FRESH, DISK_MIRROR only reports the size */
 #define CORE_FLAG_EVERY	    (1u << 7) /* FENCE: the keys of every incarnation that peer ever had; DISK_*: every overlay of the disk */
 
 enum core_vm_seen {
@@ -364,6 +366,9 @@ enum core_command_kind {
 	CORE_CMD_TOKEN_REVOKE, /* name */
 	CORE_CMD_VM_MEDIA, /* name, vm; text: the path of the old seed */
 	CORE_CMD_VOLUME_MODE, /* name; text: the mode */
+	CORE_CMD_DISK_SHRINK, /* as DISK_GROW; force: also without a partition table */
+	CORE_CMD_DISK_CONVERT, /* as DISK_MOVE */
+	CORE_CMD_VOLUME_SPACE, /* name; level: percent used; size_bytes: usable. From the volume's owner */
 	CORE_CMD_KINDS,
 };
 

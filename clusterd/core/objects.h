@@ -265,6 +265,8 @@ struct core_volume {
 	struct core_outage outage; /* this and the next three from CORE_LEVEL_R3 on */
 	struct core_redirect redirect;
 	struct core_access access;
+	uint8_t fullness; /* as last notified: 0 room, 1 filling, 2 nearly full */
+	bool overcommitted;
 	uint8_t pinned; /* the owner that an operator has chosen, or 0 */
 	uint64_t since_ms;
 	uint64_t retry_ms;

@@ -63,3 +63,5 @@ CORE_SETTING("storage-redirect", settings.storage_redirect, 0, 1, 1, "",
 	     "1: a node without a path to a LUN continues through the volume's owner (0: the node is evicted)")
 CORE_SETTING("balance-volumes-s", settings.balance_volumes_s, 0, 86400, 300, "s",
 	     "volume owners are spread over the nodes after this long without a change (0: never)")
+CORE_SETTING("overcommit-percent", settings.overcommit_percent, 0, 100000, 0, "%",
+	     "the sizes of a volume's disks may total this share of the volume's size (0: no limit)")

@@ -168,6 +168,8 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 		core_redirect_code(c, &v->redirect);
 		core_mode_code(c, &v->access);
 		code_limit8(c, &v->pinned, CL_NODES_MAX);
+		code_limit8(c, &v->fullness, 2);
+		code_bool(c, &v->overcommitted);
 	}
 }
 

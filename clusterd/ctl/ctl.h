@@ -134,6 +134,8 @@ int ctl_vm_receive(struct ctl *ctl);
 /* --limit in 10^6 bytes a second, 0 without it; an exit code. */
 int ctl_limit_get(const struct ctl *ctl, uint32_t *ret_mbps);
 int ctl_vm_disk_grow(struct ctl *ctl);
+int ctl_vm_disk_shrink(struct ctl *ctl);
+int ctl_vm_disk_convert(struct ctl *ctl);
 int ctl_vm_disk_limit(struct ctl *ctl);
 int ctl_vm_disk_add(struct ctl *ctl);
 int ctl_vm_disk_remove(struct ctl *ctl);

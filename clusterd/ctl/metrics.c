@@ -63,6 +63,7 @@ static const struct metric metrics[] = {
 	  "unreachable", SINCE, 1, false },
 	{ "volumes", "volume", "holdfast_volume_access",
 	  "How this node reaches each volume: direct, redirected through its owner, or unavailable.", "local.state", STATE, 1, false },
+	{ "volumes", "volume", "holdfast_volume_provisioned_bytes", "Sum of the configured sizes of a volume's disks.", "provisioned", NUMBER, 1, false },
 	{ "volumes", "volume", "holdfast_volume_mode", "The mode that an operator has set: direct, redirected or maintenance.", "mode", STATE, 1, false },
 	{ "volumes", "volume", "holdfast_volume_paths_in_use", "Paths that carry this node's I/O.", "local.path_map.in_use", SET, 1, false },
 	{ "volumes", "volume", "holdfast_volume_locks", "File locks that this node holds on a volume.", "local.locks", NUMBER, 1, false },

@@ -114,8 +114,12 @@ void ctl_show_volumes(const json_t *volumes)
 		ctl_table_add(&table, "%s", ctl_text(v, "reason"));
 	}
 	ctl_table_print(&table, stdout);
-	json_array_foreach(volumes, i, v)
+	json_array_foreach(volumes, i, v) {
 		unreachable_print(v);
+		ctl_size_text((uint64_t)ctl_number(v, "provisioned"), size, sizeof(size));
+		if (ctl_number(v, "provisioned") > ctl_number(v, "size"))
+			printf("*** volume %s is overcommitted: its disks total %s ***\n", ctl_text(v, "name"), size);
+	}
 }
 
 static void state_row(struct ctl_table *table, const char *node, const char *volume, const char *state, const char *why)

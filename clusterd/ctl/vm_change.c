@@ -259,7 +259,7 @@ static const char *disk_arg(const struct ctl *ctl)
 	return ctl->argv[1] + (strncmp(ctl->argv[1], storage, strlen(storage)) == 0 ? strlen(storage) : 0);
 }
 
-int ctl_vm_disk_grow(struct ctl *ctl)
+static int disk_resize(struct ctl *ctl, const char *verb)
 {
 	const char *name = ctl_name_arg(ctl, 0);
 	uint64_t size;
@@ -269,8 +269,18 @@ int ctl_vm_disk_grow(struct ctl *ctl)
 	if (ctl_size_parse(ctl->argv[2], &size) < 0 || !size || size % 4096 || size > (uint64_t)INT64_MAX)
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "SIZE '%.40s': expected the new disk size, such as 20G, in multiples of 4k",
 				 ctl->argv[2]);
-	return disk_change(ctl, json_pack("{s:s s:s s:s s:I}", "do", "vm-disk-grow", "name", name, "disk", disk_arg(ctl), "size",
-					  (json_int_t)size));
+	return disk_change(ctl, json_pack("{s:s s:s s:s s:I s:o*}", "do", verb, "name", name, "disk", disk_arg(ctl), "size",
+					  (json_int_t)size, "force", ctl->force ? json_true() : NULL));
+}
+
+int ctl_vm_disk_grow(struct ctl *ctl)
+{
+	return disk_resize(ctl, "vm-disk-grow");
+}
+
+int ctl_vm_disk_shrink(struct ctl *ctl)
+{
+	return disk_resize(ctl, "vm-disk-shrink");
 }
 
 int ctl_vm_disk_add(struct ctl *ctl)
@@ -334,7 +344,7 @@ int ctl_limit_get(const struct ctl *ctl, uint32_t *ret_mbps)
 	return CTL_OK;
 }
 
-int ctl_vm_move_disk(struct ctl *ctl)
+static int disk_move(struct ctl *ctl, const char *verb)
 {
 	const char *name = ctl_name_arg(ctl, 0);
 	char volume[CL_NAME_MAX], why[CTL_WHY_MAX];
@@ -349,7 +359,17 @@ int ctl_vm_move_disk(struct ctl *ctl)
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "'%.120s': %s", ctl->argv[2], why);
 	if (strchr(ctl->argv[2], ','))
 		return ctl_error(ctl, CTL_USAGE, "EINVAL", "'%.120s': expected VOLUME/PATH alone", ctl->argv[2]);
-	return disk_change(ctl, json_pack("{s:s s:s s:s s:s s:s s:b s:I}", "do", "vm-move-disk", "name", name, "disk", disk_arg(ctl),
+	return disk_change(ctl, json_pack("{s:s s:s s:s s:s s:s s:b s:I}", "do", verb, "name", name, "disk", disk_arg(ctl),
 					  "volume", volume, "path", to.path, "keep_disks", ctl->keep_disks, "mbps",
 					  (json_int_t)mbps));
+}
+
+int ctl_vm_move_disk(struct ctl *ctl)
+{
+	return disk_move(ctl, "vm-move-disk");
+}
+
+int ctl_vm_disk_convert(struct ctl *ctl)
+{
+	return disk_move(ctl, "vm-disk-convert");
 }

@@ -110,6 +110,12 @@ void cd_effect_vol_release(struct cd_effect *fx);
 void cd_effect_vol_gone(struct cd_effect *fx);
 void cd_effect_disk_create(struct cd_effect *fx);
 void cd_effect_disk_delete(struct cd_effect *fx);
+int cd_hfimg_until(const char *const argv[], int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes);
+/* FAILED only for what no repetition can change. */
+void cd_effect_hfimg_result(struct cd_effect *fx, int rc, const char *error);
+/* The block size of the LUN under an existing file, or -errno. */
+int cd_effect_block_bytes(const char *volume, const char *path);
+void cd_effect_disk_convert(struct cd_effect *fx);
 /* The step of DISK_GROW that appends zeros to the disk's file; sets the result. */
 void cd_effect_file_grow(struct cd_effect *fx, uint64_t size_bytes);
 /* Calls csvd and sets the result; the error err_done also counts as DONE (0: none does). */

@@ -18,7 +18,7 @@
 #define SEAL_MS 120000
 
 static bool file_run(struct cd_effect *fx, void (*run)(struct cd_effect *fx), uint32_t file,
-		     uint32_t parent, uint16_t flags)
+		     uint64_t parent, uint16_t flags)
 {
 	const struct core_effect whole = fx->effect;
 
@@ -136,6 +136,12 @@ void cd_effect_chain_copy(struct cd_effect *fx)
 {
 	if (fx->vm.disks[fx->effect.disk].sealed) {
 		clone_link(fx);
+		return;
+	}
+	if (fx->effect.flags & CORE_FLAG_CONVERT) {
+		(void)file_run(fx, cd_effect_disk_convert, 0, fx->effect.generation,
+			       fx->effect.flags);
+		failure_undo(fx);
 		return;
 	}
 	cd_effect_disk_copy(fx);

@@ -15,6 +15,16 @@
 #define WHOSE_MS  30000
 #define FORMAT_MS 3600000
 
+int cd_effect_block_bytes(const char *volume, const char *path)
+{
+	CL_CLEANUP_FREE char *error = NULL;
+	json_auto_t *whose = NULL;
+	int rc = cd_csvd_call("file-whose", json_pack("{s:s s:s}", "volume", volume, "path", path),
+			      WHOSE_MS, &whose, &error);
+
+	return rc < 0 ? rc : (int)json_integer_value(json_object_get(whose, "block"));
+}
+
 bool cd_effect_disk_format(struct cd_effect *fx, const char *temp)
 {
 	const char *volume = fx->disk_volumes[fx->effect.disk];
@@ -24,20 +34,15 @@ bool cd_effect_disk_format(struct cd_effect *fx, const char *temp)
 	const char *const argv[] = { "hfimg", "format", "--sector",
 				     sector,  path,	disk->thin ? size : NULL,
 				     NULL };
-	CL_CLEANUP_FREE char *error = NULL;
-	json_t *whose = NULL;
 	int rc;
 
 	if (img_format_named(name) != IMG_VHDX)
 		return true;
 	cd_path(path, sizeof(path), CD_DIR_STORAGE, "%s/%s", volume, temp);
-	rc = cd_csvd_call("file-whose", json_pack("{s:s s:s}", "volume", volume, "path", temp),
-			  WHOSE_MS, &whose, &error);
-	(void)snprintf(sector, sizeof(sector), "%lld",
-		       (long long)json_integer_value(json_object_get(whose, "block")));
+	rc = cd_effect_block_bytes(volume, temp);
+	(void)snprintf(sector, sizeof(sector), "%d", rc);
 	(void)snprintf(size, sizeof(size), "%llu", (unsigned long long)disk->size_bytes);
-	json_decref(whose);
-	if (rc == 0)
+	if (rc >= 0)
 		rc = cd_hfimg(argv, FORMAT_MS, out, sizeof(out));
 	if (rc < 0)
 		cd_effect_failed(fx, -rc, "node %s: %s/%.60s: %.100s", fx->self, volume, name,

@@ -13,7 +13,7 @@
 
 #define GROW_MS 86400000
 
-static void report(struct cd_effect *fx, int rc, const char *error)
+void cd_effect_hfimg_result(struct cd_effect *fx, int rc, const char *error)
 {
 	if (rc == 0)
 		cd_effect_done(fx);
@@ -54,14 +54,40 @@ static void vhdx_grow(struct cd_effect *fx)
 	}
 	if (rc == 0)
 		rc = cd_hfimg(grow, GROW_MS, out, sizeof(out));
-	report(fx, rc, out);
+	cd_effect_hfimg_result(fx, rc, out);
+}
+
+static void shrink(struct cd_effect *fx)
+{
+	const char *volume = fx->disk_volumes[fx->effect.disk],
+		   *name = fx->vm.disks[fx->effect.disk].path;
+	char path[CD_PATH_MAX], size[24], sector[24], out[256] = "";
+	const char *const argv[] = { "hfimg",
+				     "shrink",
+				     "--sector",
+				     sector,
+				     path,
+				     size,
+				     fx->effect.flags & CORE_FLAG_FORCE ? "--force" : NULL,
+				     NULL };
+	int rc;
+
+	if (cd_effect_file_missing(fx, 0) || !cd_effect_layers_known(fx, volume, name))
+		return;
+	rc = cd_effect_block_bytes(volume, name);
+	cd_layer_path(volume, name, 0, path);
+	(void)snprintf(size, sizeof(size), "%llu", (unsigned long long)fx->effect.term);
+	(void)snprintf(sector, sizeof(sector), "%d", rc);
+	cd_effect_hfimg_result(fx, rc < 0 ? rc : cd_hfimg(argv, GROW_MS, out, sizeof(out)), out);
 }
 
 void cd_effect_disk_grow(struct cd_effect *fx)
 {
 	enum img_format format = img_format_named(fx->vm.disks[fx->effect.disk].path);
 
-	if (format == IMG_RAW && !fx->layer_count)
+	if (fx->effect.flags & CORE_FLAG_SHRINK)
+		shrink(fx);
+	else if (format == IMG_RAW && !fx->layer_count)
 		cd_effect_file_grow(fx, fx->effect.term);
 	else if (format == IMG_VHD)
 		cd_effect_failed(fx, EOPNOTSUPP, "a VHD cannot grow; allowed: raw and VHDX");

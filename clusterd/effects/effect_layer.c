@@ -61,7 +61,7 @@ bool cd_effect_layers_known(struct cd_effect *fx, const char *volume, const char
 	return rc == 0;
 }
 
-static int hfimg_run(const char *const argv[], int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
+int cd_hfimg_until(const char *const argv[], int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
 {
 	/* By its exit status. */
 	static const int codes[] = { 0, EIO, EINVAL, EBADMSG, EBUSY, EOPNOTSUPP, EBADMSG, ENOSPC };
@@ -73,7 +73,7 @@ static int hfimg_run(const char *const argv[], int timeout_ms, const atomic_bool
 
 int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes)
 {
-	return hfimg_run(argv, timeout_ms, NULL, out, cap_bytes);
+	return cd_hfimg_until(argv, timeout_ms, NULL, out, cap_bytes);
 }
 
 int cd_layer_merge(const char *layer, const char *below, const char *copy_of, const atomic_bool *stop, char *error, size_t cap_bytes)
@@ -82,7 +82,7 @@ int cd_layer_merge(const char *layer, const char *below, const char *copy_of, co
 	const char *argv[] = { HFIMG, "layer-merge", layer, below, copy_of ? "--force" : NULL, "--to",
 			       format == IMG_VHDX ? "vhdx" : format == IMG_VHD ? "vhd" : "raw", NULL };
 
-	return hfimg_run(argv, MERGE_MS, stop, error, cap_bytes);
+	return cd_hfimg_until(argv, MERGE_MS, stop, error, cap_bytes);
 }
 
 static void not_made(struct cd_effect *fx, int rc, const char *error)

@@ -73,6 +73,22 @@ static void stay(struct cd_effect *fx, int err, const char *why)
 		cd_effect_unknown(fx, "node %s: %.120s", fx->self, error ? error : strerror(-rc));
 }
 
+/* A vmm that does not know the verb cannot convert, and would copy the file. */
+static void size_report(struct cd_effect *fx)
+{
+	CL_CLEANUP_FREE char *error = NULL;
+	json_auto_t *reply = NULL;
+	int rc = cd_vmproc_call(fx->vm.name, "disk-size", json_pack("{s:i}", "disk", fx->effect.disk), CALL_MS, &reply, &error);
+	uint64_t size_bytes = (uint64_t)json_integer_value(json_object_get(reply, "size"));
+
+	if (rc < 0 || !size_bytes || size_bytes > CORE_DISK_MAX) {
+		cd_effect_failed(fx, EOPNOTSUPP, "the vmm did not report the disk's size (%.80s); migrate or stop the VM", error ? error : "invalid reply");
+		return;
+	}
+	cd_effect_done(fx);
+	fx->result.values[0] = size_bytes;
+}
+
 void cd_effect_disk_mirror(struct cd_effect *fx)
 {
 	const struct core_disk *to = &fx->vm.disks[fx->vm.disk_count];
@@ -85,11 +101,15 @@ void cd_effect_disk_mirror(struct cd_effect *fx)
 		stay(fx, ECANCELED, "cancelled");
 		return;
 	}
+	if (fx->effect.flags & CORE_FLAG_FRESH) {
+		size_report(fx);
+		return;
+	}
 	rc = cd_effect_disk_permit(fx, fx->volume, to->path, true, &error);
 	if (rc == 0)
 		rc = vmm_ask(fx, "disk-move",
-			     json_pack("{s:i s:s s:s s:I}", "disk", fx->effect.disk, "volume", fx->volume, "path", to->path, "mbps",
-				       (json_int_t)fx->effect.term),
+			     json_pack("{s:i s:s s:s s:I s:o*}", "disk", fx->effect.disk, "volume", fx->volume, "path", to->path, "mbps",
+				       (json_int_t)fx->effect.term, "convert", fx->effect.flags & CORE_FLAG_CONVERT ? json_true() : NULL),
 			     CALL_MS, &error);
 	if (rc == -EOPNOTSUPP || rc == -EINVAL) {
 		stay(fx, -rc, error ? error : strerror(-rc));

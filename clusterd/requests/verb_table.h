@@ -185,6 +185,10 @@ CD_CHANGE("vm-disk-remove", CORE_CMD_DISK_REMOVE, "name:s disk:s keep_disks:b pl
 	  "vm disk remove NAME DISK [--keep] [--plan]")
 CD_CHANGE("vm-move-disk", CORE_CMD_DISK_MOVE, "name:s disk:s volume:s path:s keep_disks:b mbps:i plan:b", ctl_vm_move_disk,
 	  "vm move-disk NAME DISK VOLUME/PATH [--keep] [--limit 100M] [--plan]")
+CD_CHANGE("vm-disk-convert", CORE_CMD_DISK_CONVERT, "name:s disk:s volume:s path:s keep_disks:b mbps:i", ctl_vm_disk_convert,
+	  "vm disk convert NAME DISK VOLUME/PATH [--keep] [--limit 100M]")
+CD_CHANGE("vm-disk-shrink", CORE_CMD_DISK_SHRINK, "name:s disk:s size:i force:b", ctl_vm_disk_shrink,
+	  "vm disk shrink NAME DISK SIZE [--force]")
 CD_CHANGE("vm-disk-grow", CORE_CMD_DISK_GROW, "name:s disk:s size:i plan:b", ctl_vm_disk_grow,
 	  "vm disk grow NAME DISK SIZE [--plan]")
 CD_CHANGE("vm-disk-limit", CORE_CMD_DISK_LIMIT, "name:s disk:s iops:i mbps:i plan:b", ctl_vm_disk_limit,

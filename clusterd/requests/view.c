@@ -27,6 +27,7 @@
 #include "clusterd/system/node_file.h"
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/leases.h"
+#include "clusterd/core/volume/space.h"
 
 /* "" -> null */
 static json_t *text_or_null(const char *text)
@@ -160,7 +161,7 @@ json_t *cd_view_volume(struct cd *cd, uint16_t index)
 
 	cd_uuid_text(v->uuid, uuid);
 	return json_pack(
-		"{s:s s:s s:s s:I s:o s:o s:s s:o s:I s:o s:o s:o s:o s:I s:o s:b s:o s:b s:b s:s s:s}", "name", v->name,
+		"{s:s s:s s:s s:I s:o s:o s:s s:o s:I s:o s:o s:o s:o s:I s:o s:b s:o s:b s:b s:s s:s s:I}", "name", v->name,
 		"uuid", uuid, "lun", v->lun, "size", (json_int_t)v->size_bytes, "used",
 		space_of(cd, v->name, true), "free", space_of(cd, v->name, false), "state",
 		core_volume_state_name(v->state), "owner", text_or_null(node_name(st, v->owner)),
@@ -169,7 +170,7 @@ json_t *cd_view_volume(struct cd *cd, uint16_t index)
 		(json_int_t)cd_host_volume_age_ms(cd, index), "local", volume_local(cd, v->name), "pass_through", v->raw,
 		"unreachable", volume_unreachable(st, v), "outage", v->outage.total,
 		"reconnecting", st->level >= CORE_LEVEL_R3 && core_outage_waits(st, v), "reason_code", core_reason_code(&v->cause),
-		"mode", core_mode_name(v->access.mode));
+		"mode", core_mode_name(v->access.mode), "provisioned", (json_int_t)core_volume_provisioned(st, index));
 }
 
 static json_t *vm_disks(const struct core_state *st, const struct core_vm *vm)

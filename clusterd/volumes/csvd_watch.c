@@ -16,6 +16,7 @@
 #include "clusterd/system/thread.h"
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/volumes_int.h"
+#include "clusterd/core/volume/space.h"
 #include "common/cl_ctl.h"
 #include "common/cl_log.h"
 
@@ -103,6 +104,28 @@ static bool had_volumes(const struct cd *cd)
 	return false;
 }
 
+static void space_reported(struct cd *cd, void *arg, int err, const struct core_answer *answer)
+{
+	cd->volumes->space_reports--; /* a lost report is repeated at csvd's next status */
+}
+
+static void space_report(struct cd *cd, uint16_t index, uint64_t total_bytes, uint64_t free_bytes)
+{
+	uint8_t percent = (uint8_t)((total_bytes - free_bytes) * 100 / total_bytes);
+	struct core_command *cmd;
+
+	if (cd->volumes->space_reports || !core_volume_space_is_news(cd_state(cd), index, percent, total_bytes) ||
+	    !(cmd = calloc(1, sizeof(*cmd))))
+		return;
+	cmd->kind = CORE_CMD_VOLUME_SPACE;
+	memcpy(cmd->name, cd_state(cd)->volumes[index].name, CL_NAME_MAX);
+	cmd->level = percent;
+	cmd->size_bytes = total_bytes;
+	cd->volumes->space_reports++;
+	cd_host_command(cd, cmd, 0, space_reported, NULL);
+	free(cmd);
+}
+
 /* A volume that fills up is reported once, and once more when there is room again. */
 static void filling_tell(struct cd *cd)
 {
@@ -115,6 +138,8 @@ static void filling_tell(struct cd *cd)
 		json_int_t room = json_integer_value(json_object_get(space, "free"));
 		char text[128];
 
+		if (v->state == CORE_VOLUME_ACTIVE && v->owner == cd->self->id && total > 0 && room >= 0 && room <= total)
+			space_report(cd, i, (uint64_t)total, (uint64_t)room);
 		if (v->state == CORE_VOLUME_UNUSED)
 			cd->volumes->filling[i] = false;
 		if (v->state == CORE_VOLUME_UNUSED || total <= 0 ||

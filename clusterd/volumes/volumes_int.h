@@ -13,6 +13,7 @@ struct cd_volumes {
 	bool csvd_wanted;
 	void (*csvd_started)(struct cd *cd);
 	json_t *csvd_volumes;		/* csvd's last word on its volumes: an array, or NULL */
+	unsigned space_reports; /* not answered yet */
 	bool filling[CORE_VOLUMES_MAX]; /* reported as filling up */
 	/* grants_push.c */
 	uint64_t grants_told[CORE_VOLUMES_MAX]; /* digest of what csvd was told of a volume; 0: nothing */

@@ -90,6 +90,7 @@ function summary(s, v, live, redraw) {
         ["State", stateFor("volume", v)],
         ["Mode", v.mode],
         ["Owner", link("node", v.owner)],
+        ["Provisioned", `${bytes(v.provisioned ?? 0)}${v.provisioned > v.size ? " (overcommitted)" : ""}`],
         ["Space", v.used === null ? "unknown: no recent report from the owner" : meter(`space on ${name}`, v.used, v.used + v.free, `${bytes(v.free)} free of ${bytes(v.used + v.free)}`)],
         ["LUN", h("code", null, v.lun), ` ${bytes(v.size)}`],
       ]))),

@@ -28,6 +28,7 @@ static const struct {
 	{ "layer-room", tool_layer_room, 1, 1 }, { "layer-make", tool_layer_make, 2, 2 },
 	{ "layer-merge", tool_layer_merge, 2, 2 }, { "grow-room", tool_grow_room, 2, 2 },
 	{ "grow", tool_grow, 2, 2 }, { "format", tool_format, 1, 2 },
+	{ "shrink", tool_shrink, 2, 2 }, { "size", tool_disk_size, 1, 1 }, { "fill", tool_fill, 2, 2 },
 };
 
 static void usage(void)

@@ -14,7 +14,7 @@ enum {
 	TOOL_BUSY = 4,
 	TOOL_UNSUPPORTED = 5,
 	TOOL_NO_PARENT = 6,
-	TOOL_NO_SPACE = 7, /* only of layer-merge and grow */
+	TOOL_NO_SPACE = 7, /* only of layer-merge, grow and fill */
 };
 
 struct tool_options {
@@ -74,6 +74,9 @@ int tool_rebase(struct tool_options *o);
 int tool_commit(struct tool_options *o);
 int tool_grow_room(struct tool_options *o);
 int tool_grow(struct tool_options *o);
+int tool_shrink(struct tool_options *o);
+int tool_disk_size(struct tool_options *o);
+int tool_fill(struct tool_options *o);
 int tool_format(struct tool_options *o);
 int tool_layer_room(struct tool_options *o);
 int tool_layer_make(struct tool_options *o);

@@ -449,7 +449,8 @@ static int dm_redirect(void)
 {
 	disk_new(getpid());
 	begin();
-	csvd_disks_redirect(&vol, true);
+	vol.state.redirect = true;
+	csvd_disks_switch(&vol);
 	return verdict(asked[CSV_OP_LAYOUTRETURN] && fake_dm_writes(MAP), "redirect",
 		       asked[CSV_OP_LAYOUTRETURN]);
 }

@@ -158,7 +158,8 @@ def grow_effect(c):
 
 
 def move_target(c):
-    return f"{c.step.volume}/{c.step.name}.{extension(c.vm, c.step.disk)}"
+    return add_path(c) if c.step.format else (
+        f"{c.step.volume}/{c.step.name}.{extension(c.vm, c.step.disk)}")
 
 
 def move_effect(c):
@@ -168,6 +169,20 @@ def move_effect(c):
         c.model.copied -= {paths[c.step.disk]}
     paths[c.step.disk] = move_target(c)
     c.vm.paths = tuple(paths)
+    c.vm.formats = tuple(i == c.step.disk and c.step.format or name
+                         for i, name in enumerate(c.vm.formats))
+
+
+def shrink_draw(dice, vm):
+    disk = dice.randrange(len(vm.formats))
+    mib = min(state[disk].sectors for state in vm.contents) // MIB - dice.choice((1, 2))
+    return {"disk": disk, "mib": mib} if mib >= 4 else None
+
+
+def shrink_effect(c):
+    end = c.step.mib * MIB
+    c.vm.contents = changed(c.vm.contents, c.step.disk,
+                            lambda disk: Disk(end, disk.written(end, disk.sectors, 0).runs))
 
 
 def archive_verify(c, image_format):
@@ -313,6 +328,18 @@ OPERATIONS = {
         lambda c: ["vm", "move-disk", c.step.vm, c.vm.paths[c.step.disk], move_target(c)],
         move_effect,
         may_refuse=lambda c: c.vm.has_overlays and c.vm.running),
+    "convert": Operation(
+        3, "any", lambda dice, vm: {"disk": dice.randrange(len(vm.formats)), "name": dice.name("m"),
+                                    "volume": dice.choice(VOLUMES),
+                                    "format": dice.choice(("raw", "thin"))},
+        lambda c: ["vm", "disk", "convert", c.step.vm, c.vm.paths[c.step.disk], move_target(c)],
+        move_effect, may_refuse=lambda c: c.vm.has_overlays),
+    "shrink": Operation(
+        3, "stopped", shrink_draw,
+        lambda c: ["vm", "disk", "shrink", c.step.vm, c.vm.paths[c.step.disk], f"{c.step.mib}M",
+                   "--force"],
+        shrink_effect,
+        may_refuse=lambda c: c.vm.has_overlays or extension(c.vm, c.step.disk) == "vhd"),
     "backup": Operation(
         4, "running", lambda dice, _: {"name": dice.name("backup")},
         lambda c: ["vm", "backup", c.step.vm, f"{HOME}/backups"],

@@ -34,15 +34,17 @@ static int target_open(struct vmm_control *c, struct vmm_disk **ret_to, char **r
 	uint64_t size_bytes;
 	bool grows;
 
+	if (r == 0 && m->convert)
+		r = vmm_disk_image_wrap(c->vm, m->path, ret_to, ret_error);
 	pthread_mutex_lock(&c->vm->dev_lock);
-	size_bytes = vmm_disk_file_bytes(c->vm->disks[m->disk]);
-	grows = c->vm->disks[m->disk]->file != NULL;
+	size_bytes = m->convert ? c->vm->disks[m->disk]->size_bytes : vmm_disk_file_bytes(c->vm->disks[m->disk]);
+	grows = !m->convert && c->vm->disks[m->disk]->file != NULL;
 	pthread_mutex_unlock(&c->vm->dev_lock);
 	if (r == 0 && !grows && (*ret_to)->size_bytes != size_bytes)
 		r = vmm_error(ret_error, EINVAL, "disk %s of volume %s: %llu bytes, but the "
 						 "source disk has %llu", m->path, m->volume,
 			      (unsigned long long)(*ret_to)->size_bytes, (unsigned long long)size_bytes);
-	if (r == 0 && (*ret_to)->align_bytes > blk->block_bytes)
+	if (r == 0 && (m->convert ? (*ret_to)->align_bytes != blk->block_bytes : (*ret_to)->align_bytes > blk->block_bytes))
 		r = vmm_error(ret_error, EINVAL, "volume %s: the LUN has blocks of %u bytes, but "
 						 "the guest uses %u", m->volume,
 			      (*ret_to)->align_bytes, blk->block_bytes);
@@ -99,7 +101,7 @@ void vmm_job_disk_move(struct vmm_control *c)
 	bool has_req;
 	int r = target_open(c, &to, &error);
 
-	if (r == 0 && (r = vmm_copier_begin(copier, to, m->mbps)) < 0)
+	if (r == 0 && (r = (m->convert ? vmm_copier_convert : vmm_copier_begin)(copier, to, m->mbps)) < 0)
 		(void)vmm_error(&error, -r, "%s", strerror(-r));
 	if (r == 0) {
 		outcome = outcome_await(c, &error);
@@ -109,7 +111,7 @@ void vmm_job_disk_move(struct vmm_control *c)
 	if (outcome == OUTCOME_COMMITTED)
 		name_change(c);
 	if (to)
-		vmm_disk_csv_close(to);
+		vmm_disk_csv_close(vmm_disk_image_unwrap(to, outcome == OUTCOME_COMMITTED));
 	cl_notice("VM %s: disk move to %s/%s %s%s%s", c->vm->config->name, m->volume, m->path,
 		  outcome == OUTCOME_COMMITTED ? "completed" : "aborted", error ? ": " : "", error ? error : "");
 	pthread_mutex_lock(&c->lock);

@@ -24,6 +24,20 @@ static bool is_target(const struct vmm_control *c, const char *volume, const cha
 	return c->running == JOB_DISK_MOVE && strcmp(c->disk_move.volume, volume) == 0 && strcmp(c->disk_move.path, path) == 0;
 }
 
+void vmm_do_disk_size(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
+{
+	json_int_t disk = json_integer_value(json_object_get(msg, "disk")), size_bytes;
+
+	if (disk < 0 || disk >= (json_int_t)c->vm->n_disks) {
+		cl_ctl_reply_error(c->server, req, EINVAL, "disk-size needs \"disk\" (0 to %d)", (int)c->vm->n_disks - 1);
+		return;
+	}
+	pthread_mutex_lock(&c->vm->dev_lock);
+	size_bytes = (json_int_t)c->vm->disks[disk]->size_bytes;
+	pthread_mutex_unlock(&c->vm->dev_lock);
+	cl_ctl_reply(c->server, req, json_pack("{s:I}", "size", size_bytes));
+}
+
 void vmm_do_disk_move(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
 {
 	json_int_t disk = json_integer_value(json_object_get(msg, "disk")), mbps = json_integer_value(json_object_get(msg, "mbps"));
@@ -58,6 +72,7 @@ void vmm_do_disk_move(struct vmm_control *c, struct cl_ctl_request req, const js
 	pthread_mutex_lock(&c->lock);
 	free(c->disk_move.error);
 	c->disk_move = (struct disk_move){ .disk = (unsigned)disk, .mbps = (uint32_t)mbps, .state = DISK_MOVE_OPENING };
+	c->disk_move.convert = json_is_true(json_object_get(msg, "convert"));
 	strcpy(c->disk_move.volume, volume);
 	strcpy(c->disk_move.path, path);
 	if (c->outcome != OUTCOME_QUIT)

@@ -81,6 +81,7 @@ enum disk_move_state {
 /* control_disk.c */
 struct disk_move {
 	enum disk_move_state state;
+	bool convert;
 	unsigned disk;
 	uint32_t mbps;
 	uint64_t copied_bytes, left_bytes;
@@ -176,6 +177,7 @@ void vmm_control_request(void *control, struct cl_ctl_request req, const char *v
 			 const json_t *msg, uid_t uid, pid_t pid);
 
 /* ---- control_disk_verbs.c ---- */
+void vmm_do_disk_size(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
 void vmm_do_disk_move(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
 void vmm_do_disk_move_end(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
 void vmm_do_merge(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);

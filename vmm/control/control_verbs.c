@@ -646,6 +646,7 @@ static const struct {
 	{ "backup", do_backup },
 	{ "transfer", do_transfer },
 	{ "disk-limit", do_disk_limit },
+	{ "disk-size", vmm_do_disk_size },
 	{ "disk-move", vmm_do_disk_move },
 	{ "disk-move-end", vmm_do_disk_move_end },
 	{ "memory", do_memory },

@@ -49,6 +49,7 @@ struct vmm_copier {
 	int wake_fd;
 	bool patient; /* it may not hold the guest yet */
 	bool near;
+	bool converts;
 	struct vmm_disk_waiter extension; /* of `to`, after an image's file has grown */
 	bool extending;
 	struct vmm_blocks blocks;
@@ -157,7 +158,10 @@ static void on_read(struct vmm_disk_req *req, int res)
 		fail(s->c, -res);
 	if (s->c->state == VMM_COPIER_FAILED)
 		return;
-	if (s->c->to) {
+	if (s->c->to && s->c->to->file && !s->data[0] && memcmp(s->data, s->data + 1, req->len_bytes - 1) == 0) {
+		req->n_iov = 0;
+		submit(s, s->c->to, VMM_DISK_ZERO, on_written);
+	} else if (s->c->to) {
 		submit(s, s->c->to, VMM_DISK_WRITE, on_written);
 	} else {
 		s->busy = s->offered = true;
@@ -227,12 +231,26 @@ static void on_extended(struct vmm_disk_waiter *waiter, int res)
 	timer_set(c, 1);
 }
 
+/* The machine watches only its own disks for a renewed lease and a full volume. */
+static void target_tend(struct vmm_copier *c)
+{
+	if (c->to->file && !c->vm->devs_frozen)
+		c->to->ops->thaw(c->to);
+	if (vmm_disk_io(c->to)->no_space)
+		fail(c, ENOSPC);
+}
+
 /* Keeps the copy at least as long as the image's file.  Both grow by zeros, so only written blocks need a copy. */
 static bool target_fits(struct vmm_copier *c)
 {
 	uint64_t size_bytes = vmm_disk_file_bytes(c->vm->disks[c->disk]);
 	int r;
 
+	if (c->converts) {
+		timer_set(c, REST_NS);
+		target_tend(c);
+		return c->state != VMM_COPIER_FAILED;
+	}
 	if (!c->to || !c->to->ops->extend)
 		return true;
 	if (c->extending)
@@ -273,7 +291,7 @@ static void pump(struct vmm_copier *c)
 		if (!c->slots[i].busy && !slot_begin(c, &c->slots[i]))
 			break;
 	if (c->state != VMM_COPIER_HOLDING || left(c) || any_busy(c) || dev_of(c)->ops->in_flight(dev_of(c)) ||
-	    c->vm->disks[c->disk]->compacting)
+	    c->vm->disks[c->disk]->compacting || vmm_disk_image_busy(c->vm->disks[c->disk]))
 		return;
 	if (c->to) {
 		c->slots[0].req = (struct vmm_disk_req){ 0 };
@@ -333,11 +351,12 @@ static int buffers_new(struct vmm_copier *c, uint64_t size_bytes)
 static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_changes *only, uint32_t mbps)
 {
 	struct vmm_disk *disk = c->vm->disks[c->disk];
+	bool of_file = to && !c->converts;
 	uint64_t offset, len, size_bytes;
 	int r;
 
 	pthread_mutex_lock(&c->vm->dev_lock);
-	size_bytes = to ? vmm_disk_file_bytes(disk) : disk->size_bytes;
+	size_bytes = of_file ? vmm_disk_file_bytes(disk) : disk->size_bytes;
 	pthread_mutex_unlock(&c->vm->dev_lock);
 	r = buffers_new(c, size_bytes);
 	if (r < 0)
@@ -345,14 +364,14 @@ static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_cha
 	if (!only)
 		vmm_blocks_mark(&c->blocks, 0, c->blocks.size_bytes);
 	pthread_mutex_lock(&c->vm->dev_lock);
-	if (to && vmm_disk_file_bytes(disk) < size_bytes) { /* compacted while the lock was free */
+	if (of_file && vmm_disk_file_bytes(disk) < size_bytes) { /* compacted while the lock was free */
 		pthread_mutex_unlock(&c->vm->dev_lock);
 		buffers_free(c);
 		return begin(c, to, only, mbps);
 	}
 	for (uint32_t at = 0; only && vmm_changes_next(only, &at, &offset, &len);)
 		vmm_blocks_mark(&c->blocks, offset, len);
-	c->from = to && disk->file ? disk->file : disk;
+	c->from = of_file && disk->file ? disk->file : disk;
 	c->to = to;
 	c->patient = !to;
 	c->near = false;
@@ -363,7 +382,7 @@ static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_cha
 	c->state = VMM_COPIER_COPYING;
 	disk->watch = &c->guest_watch;
 	c->from->watch = &c->watch;
-	if (to && disk->file)
+	if (of_file && disk->file)
 		changed(&c->watch, size_bytes, vmm_disk_file_bytes(disk) - size_bytes); /* growth while the lock was free */
 	else if (to && disk->size_bytes != to->size_bytes)
 		fail(c, EFBIG);
@@ -375,12 +394,20 @@ static int begin(struct vmm_copier *c, struct vmm_disk *to, const struct vmm_cha
 
 int vmm_copier_begin(struct vmm_copier *c, struct vmm_disk *to, uint32_t mbps)
 {
+	c->converts = false;
+	return begin(c, to, NULL, mbps);
+}
+
+int vmm_copier_convert(struct vmm_copier *c, struct vmm_disk *to, uint32_t mbps)
+{
+	c->converts = true;
 	return begin(c, to, NULL, mbps);
 }
 
 int vmm_copier_offer(struct vmm_copier *c, const struct vmm_changes *only, int wake_fd, uint32_t mbps)
 {
 	c->wake_fd = wake_fd;
+	c->converts = false;
 	return begin(c, NULL, only, mbps);
 }
 
@@ -426,14 +453,16 @@ void vmm_copier_look(struct vmm_copier *c, struct vmm_copier_progress *ret_progr
 }
 
 /* What waits for the reader, or for the other disk's volume, waits no more. */
-static void slots_await(struct vmm_copier *c)
+static void slots_await(struct vmm_copier *c, struct vmm_disk *unused)
 {
 	for (struct slot *s = c->slots; s < c->slots + SLOTS; s++)
 		if (s->offered)
 			s->busy = s->offered = false;
-	while (any_busy(c)) {
-		if (c->to && c->to->state == VMM_DISK_BLOCKED)
-			vmm_udisk_fail((struct vmm_udisk *)c->to, -ECANCELED);
+	while (any_busy(c) || (unused && vmm_disk_image_busy(unused))) {
+		if (c->converts)
+			target_tend(c);
+		if (unused && (vmm_disk_io(unused)->state == VMM_DISK_BLOCKED || vmm_disk_io(unused)->no_space))
+			vmm_udisk_fail((struct vmm_udisk *)vmm_disk_io(unused), -ECANCELED);
 		pthread_mutex_unlock(&c->vm->dev_lock);
 		(void)usleep(END_LOOK_US);
 		pthread_mutex_lock(&c->vm->dev_lock);
@@ -452,7 +481,7 @@ struct vmm_disk *vmm_copier_end(struct vmm_copier *c, bool switch_over)
 	if (to && to->ops->extend)
 		(void)to->ops->extend(to, 0, NULL);
 	c->extending = false;
-	if (switch_over && c->state == VMM_COPIER_SAME && old->file) {
+	if (switch_over && c->state == VMM_COPIER_SAME && old->file && !c->converts) {
 		to = vmm_disk_image_switch(old, to);
 	} else if (switch_over && c->state == VMM_COPIER_SAME) {
 		to->gate = old->gate;
@@ -465,7 +494,7 @@ struct vmm_disk *vmm_copier_end(struct vmm_copier *c, bool switch_over)
 		fail(c, ECANCELED);
 	}
 	hold(c, false);
-	slots_await(c);
+	slots_await(c, to);
 	c->state = VMM_COPIER_IDLE;
 	pthread_mutex_unlock(&vm->dev_lock);
 	buffers_free(c);

@@ -49,6 +49,8 @@ void vmm_copier_free(struct vmm_copier *c);
  * mbps: 10^6 bytes a second at most; 0: no limit.  0 or -errno.
  */
 int vmm_copier_begin(struct vmm_copier *c, struct vmm_disk *to, uint32_t mbps);
+/* The same for the disk's contents: `to` is a raw disk or an image of the same size. */
+int vmm_copier_convert(struct vmm_copier *c, struct vmm_disk *to, uint32_t mbps);
 /*
  * The same without another disk: the caller takes the pieces.  only: these blocks instead of all; or NULL.  wake_fd, an eventfd, is
  * written to when there is a piece, and when it is SAME.  It stays COPYING until vmm_copier_finish(), so that several disks end together.

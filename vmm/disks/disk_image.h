@@ -34,6 +34,12 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *
  * freed.  The machine is paused; after a failure it must not go on.  Blocking.
  */
 int vmm_disk_image_pop(struct vmm *vm, unsigned number, struct vmm_disk *upper, char **ret_error);
+/* Replaces an open file by the open image in it, if the name is an image's. Blocking. */
+int vmm_disk_image_wrap(struct vmm *vm, const char *path, struct vmm_disk **disk, char **ret_error);
+/* The reverse, also after a failure: returns the file of a disk that is idle. Blocking. */
+struct vmm_disk *vmm_disk_image_unwrap(struct vmm_disk *disk, bool finish);
+/* An image is changing its tables.  dev_lock held. */
+bool vmm_disk_image_busy(const struct vmm_disk *disk);
 /* Bytes of the file that holds an open disk, image or raw; a dynamic image's grows.  dev_lock held. */
 uint64_t vmm_disk_file_bytes(const struct vmm_disk *disk);
 /* The image goes on in `file`, which has the same bytes; its old file is returned.  Nothing is in flight.  dev_lock held. */

@@ -344,6 +344,44 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *
 	return r;
 }
 
+int vmm_disk_image_wrap(struct vmm *vm, const char *path, struct vmm_disk **disk, char **ret_error)
+{
+	struct vmm_disk *file = *disk;
+	int r;
+
+	if (img_format_named(path) == IMG_RAW)
+		return 0;
+	*disk = NULL;
+	pthread_mutex_lock(&vm->dev_lock);
+	r = one_new(vm, img_format_named(path), file, false, disk, ret_error);
+	pthread_mutex_unlock(&vm->dev_lock);
+	return *disk ? chain_open(*disk, file->generation, 0, ret_error) : r;
+}
+
+struct vmm_disk *vmm_disk_image_unwrap(struct vmm_disk *disk, bool finish)
+{
+	struct vmm_disk *file = disk->file;
+	char *error = NULL;
+	struct vmm *vm;
+
+	if (!file)
+		return disk;
+	vm = ((struct image_disk *)disk)->vm;
+	if (finish && vmm_disk_image_finish(disk, &error) < 0)
+		cl_warning("%s", error);
+	free(error);
+	pthread_mutex_lock(&vm->dev_lock);
+	disk->file = NULL;
+	image_free(disk);
+	pthread_mutex_unlock(&vm->dev_lock);
+	return file;
+}
+
+bool vmm_disk_image_busy(const struct vmm_disk *disk)
+{
+	return disk->file && ((const struct image_disk *)disk)->job;
+}
+
 uint64_t vmm_disk_file_bytes(const struct vmm_disk *disk)
 {
 	return disk->file ? ((const struct image_disk *)disk)->below.file.size_bytes : disk->size_bytes;

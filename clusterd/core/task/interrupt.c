@@ -27,7 +27,7 @@ static uint64_t task_id(const struct core_vm *vm, enum core_effect_kind kind)
 	case CORE_FX_VM_MERGE:
 		return vm->op.step == CORE_STEP_MERGE && merge_may_stop(vm) ? vm->op.job : 0;
 	case CORE_FX_DISK_GROW:
-		return vm->grow.there ? 0 : vm->grow.job;
+		return vm->grow.there || vm->grow.shrinks ? 0 : vm->grow.job;
 	case CORE_FX_VM_SAVE:
 		return vm->migration.phase == CORE_MIG_SAVE && !vm->power.suspend.step
 			       ? vm->migration.job

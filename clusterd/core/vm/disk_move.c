@@ -9,6 +9,8 @@
  *   running   TELL    DISK_SETTLE: the vmm goes on with that one
  *   both      DISK_DELETE of the old file (attach.c)
  *
+ * A conversion copies the disk's contents instead of its file. Before MAKE, the vmm is asked for the disk's size.
+ *
  * Both files belong to the VM all the while: the new one lies behind its own disks (attach.h), then the old one does.  The disk is what
  * the configuration names, at any moment: until that entry the old file, which has all that the guest was told is written, and from
  * then on the new one, which has the same, since the guest's I/O waits.  So whoever starts the VM, whenever, finds it there.
@@ -19,6 +21,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/ops/kinds.h"
 #include "clusterd/core/vm/disk_format.h"
+#include "clusterd/core/vm/machine_type.h"
 
 #include <errno.h>
 #include <string.h>
@@ -40,6 +43,17 @@ static void live_check(const struct core_state *st, const struct core_vm *vm, ui
 	if (index == first && volume != disk->volume && st->settings.sanlock)
 		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": the VM's lease is on volume ", st->volumes[disk->volume].name,
 		       " with the first disk, which can leave that volume only while the VM is stopped");
+}
+
+static void convert_check(const struct core_vm *vm, const struct core_disk *disk, const char *path, bool live, struct core_answer *ans)
+{
+	if (vm->layers.count)
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, " has checkpoints; delete them before converting a disk");
+	if (disk->role || disk->readonly || core_disk_format(path) == CORE_DISK_FORMAT_VHD)
+		REFUSE(ans, EINVAL, "VM ", vm->config.name, ": a writable data disk can be converted, to a thin disk (NAME.vhdx) or a raw one (NAME.img)");
+	/* There, the format decides whether the guest is offered discard. */
+	if (live && core_machine_version(vm) < 2)
+		REFUSE(ans, EOPNOTSUPP, "VM ", vm->config.name, " runs with machine version 1; stop the VM to convert the disk");
 }
 
 void core_disk_move_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
@@ -77,10 +91,12 @@ void core_disk_move_check(const struct core_state *st, const struct core_vm *vm,
 	core_raw_refuse(st, c->name, volume, "has no files", ans);
 	if (ans->err)
 		return;
-	if (core_disk_format(path) != core_disk_format(c->disks[index].path))
+	if (cmd->kind == CORE_CMD_DISK_CONVERT)
+		convert_check(vm, &c->disks[index], path, live, ans);
+	else if (core_disk_format(path) != core_disk_format(c->disks[index].path))
 		REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", path, ": the file extension determines the format and must match that of ",
 		       c->disks[index].path);
-	if (live)
+	if (live && !ans->err)
 		live_check(st, vm, index, volume, ans);
 }
 
@@ -98,6 +114,7 @@ void core_op_disk_move(struct core_state *st, struct core_vm *vm, const struct c
 	vm->op.step = CORE_STEP_MOVE;
 	vm->op.disk = index;
 	vm->op.keep = cmd->keep;
+	vm->op.move.converts = cmd->kind == CORE_CMD_DISK_CONVERT;
 	if (core_vm_runs(st, vm)) {
 		vm->op.move.stage = CORE_MOVE_MAKE;
 		vm->op.move.node = vm->node;
@@ -125,6 +142,10 @@ static void moved(struct core_state *st, struct core_vm *vm, const struct core_e
 
 	*disk = *other;
 	disk->created = old.created;
+	if (a->move.converts) {
+		disk->size_bytes = old.size_bytes && a->move.size_bytes % CORE_DISK_UNIT == 0 ? a->move.size_bytes : 0;
+		disk->thin = disk->size_bytes && core_disk_format(disk->path) == CORE_DISK_FORMAT_VHDX;
+	}
 	*other = old;
 	other->created = !a->keep;
 	a->step = a->move.stage && !CORE_MUTANT(269) ? CORE_STEP_MOVE : CORE_STEP_DELETE;
@@ -161,6 +182,8 @@ void core_disk_move_result(struct core_state *st, struct core_vm *vm, const stru
 	bool done = result->outcome == CL_DONE || (CORE_MUTANT(265) && fx->kind == CORE_FX_DISK_COPY) ||
 		    (CORE_MUTANT(268) && fx->kind == CORE_FX_DISK_MIRROR);
 
+	if (done && a->move.converts && !a->move.size_bytes && result->values[0] <= CORE_DISK_MAX)
+		a->move.size_bytes = result->values[0];
 	if (fx->kind == CORE_FX_DISK_SETTLE && done)
 		a->step = CORE_STEP_DELETE;
 	else if (fx->kind != CORE_FX_DISK_SETTLE && result->outcome == CL_FAILED)
@@ -169,7 +192,7 @@ void core_disk_move_result(struct core_state *st, struct core_vm *vm, const stru
 		a->retry_ms = core_retry_wrong(st, &a->wrong_ms);
 	else if (a->move.stage != CORE_MOVE_MAKE)
 		moved(st, vm, fx);
-	else
+	else if (fx->kind == CORE_FX_DISK_COPY)
 		a->move.stage = CORE_MOVE_MIRROR;
 }
 
@@ -185,6 +208,7 @@ static bool live_reconcile(struct core_state *st, struct core_vm *vm)
 	if (runs(vm))
 		return true;
 	if (a->move.stage == CORE_MOVE_MAKE) {
+		core_effect_drop(st, core_effect_find(st, CORE_FX_DISK_MIRROR, 0, CORE_NONE, index));
 		a->move.cancel = true;
 		return true;
 	}
@@ -205,23 +229,25 @@ void core_disk_move_reconcile(struct core_state *st, struct core_vm *vm)
 	uint16_t index = core_vm_index(st, vm);
 	struct core_vm_op *a = &vm->op;
 	struct core_effect *fx;
+	uint8_t kind;
 	bool copies;
 
 	if (a->move.stage && !live_reconcile(st, vm))
 		return;
-	copies = kinds[a->move.stage] == CORE_FX_DISK_COPY;
-	if (core_effect_find(st, kinds[a->move.stage], 0, CORE_NONE, index) || st->now_ms < a->retry_ms || core_vm_held(st, vm) ||
+	kind = a->move.stage == CORE_MOVE_MAKE && a->move.converts && !a->move.size_bytes && runs(vm) ? CORE_FX_DISK_MIRROR : kinds[a->move.stage];
+	copies = kind == CORE_FX_DISK_COPY;
+	if (core_effect_find(st, kind, 0, CORE_NONE, index) || st->now_ms < a->retry_ms || core_vm_held(st, vm) ||
 	    (copies ? v->state != CORE_VOLUME_ACTIVE || !core_node_ok(st, v->owner) : !core_node_ok(st, a->move.node)))
 		return;
-	fx = core_effect_new(st, kinds[a->move.stage], copies ? v->owner : a->move.node, to->volume, index);
+	fx = core_effect_new(st, kind, copies ? v->owner : a->move.node, to->volume, index);
 	if (!fx)
 		return;
 	fx->disk = copies ? vm->config.disk_count : a->disk;
 	fx->flags = (a->move.cancel ? CORE_FLAG_FORCE : 0) | (copies && a->again ? CORE_FLAG_AGAIN : 0) |
-		    (a->move.stage == CORE_MOVE_MAKE ? CORE_FLAG_FRESH : 0);
+		    (a->move.stage == CORE_MOVE_MAKE ? CORE_FLAG_FRESH : 0) | (a->move.converts ? CORE_FLAG_CONVERT : 0);
 	if (vm->layers.count && core_disk_layered(to))
 		fx->flags |= CORE_FLAG_EVERY;
-	fx->generation = copies ? 0 : a->generation;
+	fx->generation = copies ? a->move.size_bytes : a->generation;
 	fx->term = a->move.mbps;
 	/* Its executor may be lost, and with it what it has to say. */
 	a->again |= copies;

@@ -27,6 +27,14 @@ static bool is_stopped(const struct core_vm *vm)
 	return core_vm_rests(vm) && (vm->state == CORE_VM_FAILED || !vm->run);
 }
 
+static void shrink_check(const struct core_vm *vm, const struct core_disk *disk, struct core_answer *ans)
+{
+	if (!is_stopped(vm) || vm->layers.count)
+		REFUSE(ans, EBUSY, "VM ", vm->config.name, ": a disk can shrink only while the VM is stopped and has no checkpoints");
+	if (disk->readonly || disk->sealed || disk->role || core_disk_format(disk->path) == CORE_DISK_FORMAT_VHD)
+		REFUSE(ans, EINVAL, "VM ", vm->config.name, ": disk ", disk->path, ": only a writable raw or VHDX data disk can shrink");
+}
+
 void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm, const struct core_command *cmd,
 			  struct core_answer *ans)
 {
@@ -35,6 +43,7 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 	const char *name = vm->config.name;
 	const struct core_volume *v;
 	const struct core_grow *g = &vm->grow;
+	bool shrinks = cmd->kind == CORE_CMD_DISK_SHRINK;
 	char now[24];
 	struct core_text t;
 
@@ -47,6 +56,8 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 	if (disk->volume >= st->volume_count)
 		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, " is not on a volume; only images on volumes can grow");
 	core_raw_refuse(st, name, disk->volume, "must be grown on the storage array", ans);
+	if (!ans->err && shrinks)
+		shrink_check(vm, disk, ans);
 	if (ans->err)
 		return;
 	if (disk->readonly)
@@ -68,7 +79,7 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 		core_vm_conflict_check(st, vm, CORE_INTENT_GROW, ans);
 	if (ans->err)
 		return;
-	if (g->size_bytes && (g->disk != index || g->size_bytes != cmd->size_bytes))
+	if (g->size_bytes && (g->disk != index || g->shrinks != shrinks || g->size_bytes != cmd->size_bytes))
 		REFUSE(ans, EBUSY, "VM ", name, ": disk ", vm->config.disks[g->disk].path,
 		       " is growing; try again later");
 	if (g->size_bytes)
@@ -76,7 +87,7 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 	core_text_init(&t, now, sizeof(now));
 	core_text_u64(&t, disk->size_bytes);
 	/* The recorded size of a VHDX may be that of its file, so hfimg decides. */
-	if (cmd->size_bytes <= disk->size_bytes && (st->level < CORE_LEVEL_R3 || core_disk_format(disk->path) != CORE_DISK_FORMAT_VHDX))
+	if (!shrinks && cmd->size_bytes <= disk->size_bytes && (st->level < CORE_LEVEL_R3 || core_disk_format(disk->path) != CORE_DISK_FORMAT_VHDX))
 		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, " has ", now, " bytes; the new size must be larger");
 	v = &st->volumes[disk->volume];
 	if (v->state != CORE_VOLUME_ACTIVE)
@@ -93,6 +104,8 @@ void core_op_disk_grow(struct core_state *st, struct core_vm *vm, const struct c
 		memset(g, 0, sizeof(*g));
 		g->disk = core_disk_find(st, &vm->config, cmd->disk);
 		g->size_bytes = cmd->size_bytes;
+		g->shrinks = cmd->kind == CORE_CMD_DISK_SHRINK;
+		g->force = g->shrinks && cmd->force;
 		if (vm->layers.count)
 			vm->layers.list[vm->layers.current].grown = true;
 		g->job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
@@ -109,7 +122,7 @@ static void done(struct core_state *st, struct core_vm *vm, const char *how)
 
 	core_text_init(&t, size, sizeof(size));
 	core_text_u64(&t, vm->grow.size_bytes >> 20);
-	core_text_join(text, sizeof(text), "disk ", disk->path, " grown to ", size, " MiB", how, NULL);
+	core_text_join(text, sizeof(text), "disk ", disk->path, vm->grow.shrinks ? " shrunk to " : " grown to ", size, " MiB", how, NULL);
 	core_job_end(st, &vm->grow.job, true, text);
 	memset(&vm->grow, 0, sizeof(vm->grow));
 }
@@ -142,7 +155,7 @@ static void there(struct core_state *st, struct core_vm *vm, const struct core_e
 	if (disk->size_bytes)
 		disk->size_bytes = g->size_bytes;
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
-		       core_cause(CORE_WHY_DISK_GROWN, fx->node, fx->disk, g->size_bytes >> 20));
+		       core_cause(g->shrinks ? CORE_WHY_DISK_SHRUNK : CORE_WHY_DISK_GROWN, fx->node, fx->disk, g->size_bytes >> 20));
 }
 
 /* A guest may already use the added blocks, so a cancelled growth keeps them and ends at that size. */
@@ -198,6 +211,8 @@ static void effect_new(struct core_state *st, struct core_vm *vm, enum core_effe
 	fx->term = g->size_bytes;
 	if (kind == CORE_FX_DISK_TELL)
 		fx->generation = vm->generation;
+	else if (g->shrinks)
+		fx->flags = CORE_FLAG_SHRINK | (g->force ? CORE_FLAG_FORCE : 0);
 	else if (core_grow_rewrites(st, vm) && is_stopped(vm))
 		fx->flags = CORE_FLAG_KEEP;
 }

@@ -14,6 +14,7 @@ struct core_grow {
 	uint64_t size_bytes; /* what it is to have; 0: none grows */
 	uint8_t disk;
 	bool there; /* its file has that size; the guest may not know yet */
+	bool shrinks, force;
 	uint64_t job;
 	uint64_t retry_ms, wrong_ms;
 };

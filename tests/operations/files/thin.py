@@ -153,4 +153,56 @@ def thin_import(d):
                  (8 * MIB, 8 * MIB))
 
 
-TESTS = terabyte, discard, redirected, full_volume, thin_import
+def conversion(d):
+    """A full volume ends the conversion and not the guest. Zeros take no space in the result."""
+    vm, (filler,) = ThinVm(d, "converted", 1 << 30), d.start(0)
+    vm.allocate(50)
+    filler.do(f"s := statvfs('.'), posix_fallocate(f, 0, s.f_bavail * s.f_frsize - 80 * {MIB})")
+    reply = d.cluster.ctl("n1", "vm", "disk", "convert", vm.name, vm.path, "vol1/second.vhdx")
+    assert "No space" in reply.body["error"], reply
+    filler.do("ftruncate(f, 0)")
+    d.settle()
+    vm.ctl("disk convert", vm.path, "vol1/second.vhdx")
+    vm.path = "vol1/second.vhdx"
+    vm.allocate(5)
+    vm.stop_and_compare()
+
+
+def shrink(d):
+    for label in "gpt", "dos", None:
+        path = f"vol1/shrink/{label}.img"
+        d.cluster.must("n1", "vm", "create", "s", *MACHINE, "--disk", f"{path},size=32M")
+        if label:
+            d.cluster.shell("n1", f"echo 2048,16M | sfdisk -X {label} {STORAGE}/{path}")
+        error = d.cluster.ctl("n1", "vm", "disk", "shrink", "s", path, "16M").body["error"]
+        assert {"gpt": "need 18 MiB", "dos": "need 17 MiB", None: "--force"}[label] in error, error
+        if label:
+            d.cluster.must("n1", "vm", "disk", "shrink", "s", path, "20M")
+            text = d.cluster.shell("n2", f"sfdisk -lV {STORAGE}/{path} 2>&1")
+            assert text.startswith(f"Disk {STORAGE}/{path}: 20 MiB") and "No errors" in text, text
+        d.cluster.must("n1", "vm", "delete", "s")
+
+
+def overcommit(d):
+    def volume():
+        return next(v for v in d.cluster.status()["volumes"] if v["name"] == "vol1")
+
+    def create(*sizes_mib):
+        disks = [f"--disk=vol1/o{i}.vhdx,size={mib}M,thin" for i, mib in enumerate(sizes_mib)]
+        return d.cluster.ctl("n1", "vm", "create", "o", *MACHINE, *disks)
+
+    mib, (filler,) = volume()["size"] // MIB, d.start(0)
+    d.cluster.must("n1", "cluster", "set", "--overcommit-percent", "200")
+    assert create(mib, mib + 1).body["code"] == "EDQUOT"
+    assert create(2 * mib).status == 0 and volume()["provisioned"] == 2 * mib * MIB
+    assert d.cluster.ctl("n1", "vm", "disk", "grow", "o", "o0.vhdx", "1T").body["code"] == "EDQUOT"
+    filler.do(f"s := statvfs('.'), posix_fallocate(f, 0, s.f_bavail * s.f_frsize - 12 * {MIB})")
+    wait_until(d.cluster.setup_s, "stuck", lambda: " ".join(
+        reason for reason in ("is overcommitted", "pause when no space")
+        if reason not in str(d.cluster.must("n2", "why", "volume", "vol1"))))
+    filler.do("ftruncate(f, 0)")
+    d.cluster.must("n1", "vm", "delete", "o")
+    d.cluster.must("n1", "cluster", "set", "--overcommit-percent", "0")
+
+
+TESTS = overcommit, terabyte, discard, redirected, full_volume, conversion, shrink, thin_import

@@ -284,11 +284,12 @@ static void redirect_not_told(void)
 	world();
 	k = disk_new(true);
 	fake_dm_fail(0, EMFILE);
-	csvd_disks_redirect(&vol, true);
+	vol.state.redirect = true;
+	csvd_disks_switch(&vol);
 	CU_ASSERT_EQUAL(asked[CSV_OP_LAYOUTRETURN], 0);
 	CU_ASSERT_TRUE(k->held && k->mode == CSV_DISK_DIRECT);
 	fake_dm_fail(0, 0);
-	csvd_disks_redirect(&vol, true);
+	csvd_disks_switch(&vol);
 	CU_ASSERT_EQUAL(asked[CSV_OP_LAYOUTRETURN], 1);
 	CU_ASSERT_STRING_EQUAL(fake_dm_find(MAP)->table, "error");
 }

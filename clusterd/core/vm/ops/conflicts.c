@@ -107,7 +107,7 @@ unsigned core_vm_activities(const struct core_vm *vm)
 bool core_grow_rewrites(const struct core_state *st, const struct core_vm *vm)
 {
 	return st->level >= CORE_LEVEL_R3 && vm->grow.size_bytes && !vm->grow.there &&
-	       (vm->layers.count ||
+	       (vm->layers.count || vm->grow.shrinks ||
 		core_disk_format(vm->config.disks[vm->grow.disk].path) == CORE_DISK_FORMAT_VHDX);
 }
 

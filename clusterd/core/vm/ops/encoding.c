@@ -12,6 +12,8 @@ void core_grow_code(struct coder *c, struct core_vm *vm)
 		return;
 	code_limit8(c, &grow->disk, CORE_DISKS_MAX - 1);
 	code_bool(c, &grow->there);
+	code_bool(c, &grow->shrinks);
+	code_bool(c, &grow->force);
 	code_u64(c, &grow->job);
 	code_u64(c, &grow->retry_ms);
 	code_u64(c, &grow->wrong_ms);
@@ -76,4 +78,6 @@ void core_step_disk_code(struct coder *c, struct core_vm *vm)
 	code_limit8(c, &move->stage, CORE_MOVE_TELL);
 	code_limit8(c, &move->node, CL_NODES_MAX);
 	code_u32(c, &move->mbps);
+	code_bool(c, &move->converts);
+	code_u64(c, &move->size_bytes);
 }

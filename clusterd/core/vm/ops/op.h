@@ -36,10 +36,12 @@ enum core_move_stage {
 /* MOVE, and the DELETE that follows it.  All zero in the other steps of a disk. */
 struct core_op_move {
 	bool cancel;
-	bool moved;    /* the configuration names the new file */
-	uint8_t stage; /* enum core_move_stage */
-	uint8_t node;  /* of the vmm that mirrors */
-	uint32_t mbps; /* 0: unlimited */
+	bool moved;	     /* the configuration names the new file */
+	uint8_t stage;	     /* enum core_move_stage */
+	uint8_t node;	     /* of the vmm that mirrors */
+	uint32_t mbps;	     /* 0: unlimited */
+	bool converts;	     /* to a thin or a raw disk, by the new name */
+	uint64_t size_bytes; /* of that disk; 0: not known yet */
 };
 
 struct core_op_nics {

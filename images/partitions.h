@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The partition table of a disk that is about to shrink. A guest has written that table. */
+#ifndef IMAGES_PARTITIONS_H
+#define IMAGES_PARTITIONS_H
+
+#include "images/image.h"
+
+/*
+ * The smallest size that keeps every partition, and the backup of a GPT. -ENOENT: the disk has no
+ * valid MBR or GPT.
+ */
+int img_partitions_end(struct img *img, unsigned sector_bytes, uint64_t *ret_bytes);
+/* Moves a GPT's backup to the end of a disk of that size, at least the above. May be repeated. */
+int img_partitions_fit(struct img *img, unsigned sector_bytes, uint64_t size_bytes);
+
+#endif
