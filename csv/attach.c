@@ -63,7 +63,10 @@ static int data_open(struct csv_vol *v, char *error)
 			 strerror(-rc));
 		return rc;
 	}
-	v->data_fd = csv_map_open(v->data_name, O_RDWR | O_DIRECT | O_CLOEXEC);
+	/* The claim makes a mount by hand fail.  An older release did not prevent one. */
+	v->data_fd = v->state.raw ? csv_map_open(v->data_name, O_RDWR | O_DIRECT | O_CLOEXEC | O_EXCL) : -EBUSY;
+	if (v->data_fd == -EBUSY)
+		v->data_fd = csv_map_open(v->data_name, O_RDWR | O_DIRECT | O_CLOEXEC);
 	if (v->data_fd < 0) {
 		snprintf(error, CSVD_TEXT, "%s: %s", v->data_name, strerror(-v->data_fd));
 		return v->data_fd;

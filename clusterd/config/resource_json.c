@@ -10,7 +10,7 @@
 #include "clusterd/config/quantity_json.h"
 #include "clusterd/system/field.h"
 
-static const char *const kinds[] = { "", "vm:", "volume:" }; /* enum core_service_with */
+static const char *const kinds[] = { "", "vm:", "volume:", "node:" }; /* enum core_service_with */
 
 static const struct {
 	const char *key;
@@ -128,7 +128,7 @@ static int with_read(const struct reading *r, const char *text)
 		snprintf(r->c->with_name, sizeof(r->c->with_name), "%s", text + len);
 		return 0;
 	}
-	return *text ? wrong(r, "with", text, "allowed are vm:NAME and volume:NAME") : 0;
+	return *text ? wrong(r, "with", text, "allowed are vm:NAME, volume:NAME and node:NAME") : 0;
 }
 
 static int after_read(const struct reading *r, const json_t *list)
@@ -198,6 +198,8 @@ int cd_resource_read(const struct core_state *st, const json_t *json, struct cor
 	rc = parameters_read(&r, json_object_get(json, "parameters"));
 	if (rc == 0)
 		rc = with_read(&r, cd_field_text(json, "with"));
+	if (rc == 0 && st->level < CORE_LEVEL_R3 && core_service_needs_r3(ret))
+		rc = wrong(&r, "resource", ret->name, "needs functional level 9: clusterctl cluster level --raise");
 	if (rc == 0)
 		rc = after_read(&r, json_object_get(json, "after"));
 	return rc ? rc : possible_read(&r, json_object_get(json, "possible"));

@@ -101,6 +101,9 @@ void core_node_hello(struct core_state *st, const struct core_command *cmd);
 /* storage.c: nodes whose paths to a LUN are gone */
 void core_storage_said(struct core_state *st, const struct core_command *cmd);
 /* The node owns the volume, or has a VM with a disk on it. */
+/* The resource that mounts a pass-through volume, or NULL. */
+const struct core_service *core_disk_service(const struct core_state *st, uint16_t volume);
+void core_storage_service_check(const struct core_state *st, const struct core_service_config *c, struct core_answer *ans);
 bool core_storage_used(const struct core_state *st, uint16_t volume, uint8_t node);
 void core_storage_reconcile(struct core_state *st, uint16_t volume);
 bool core_storage_waits(const struct core_state *st, const struct core_volume *v);

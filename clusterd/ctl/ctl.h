@@ -57,7 +57,7 @@ struct ctl {
 	bool all;
 	const char *tags[CTL_TAGS_MAX];
 	unsigned n_tags;
-	bool background, thin, linked;
+	bool background, thin, linked, on_all_nodes;
 	json_t *task_policy; /* of an import task; takes the place of the policy options */
 	const char *address, *token, *name, *lun, *firmware, *cdrom, *boot, *to;
 	struct ctl_hardware hardware;

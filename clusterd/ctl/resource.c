@@ -52,6 +52,47 @@ static int times_add(const struct ctl *ctl, json_t *request)
 	return CTL_OK;
 }
 
+static bool is_listed(const json_t *resources, const json_t *name)
+{
+	for (size_t i = 0; i < json_array_size(resources); i++)
+		if (json_equal(json_object_get(json_array_get(resources, i), "name"), name))
+			return true;
+	return false;
+}
+
+/* All are added before the first is waited for, because they may need each other to start. */
+static int all_nodes_add(struct ctl *ctl, json_t *request)
+{
+	json_auto_t *status = NULL, *jobs = json_object();
+	int rc = ctl_call(ctl, json_pack("{s:s}", "do", "status"), (int)(ctl->timeout_s * 1000), &status);
+	const json_t *nodes = json_object_get(status, "nodes");
+	char error[512] = "";
+	const char *name;
+	json_t *job;
+
+	for (size_t i = 0; rc == CTL_OK && i < json_array_size(nodes); i++) {
+		const char *node = ctl_text(json_array_get(nodes, i), "name");
+		json_auto_t *reply = NULL;
+
+		json_object_set_new(request, "name", json_sprintf("%s-%s", ctl->argv[0], node));
+		json_object_set_new(request, "with", json_sprintf("node:%s", node));
+		if (is_listed(json_object_get(status, "resources"), json_object_get(request, "name")))
+			continue;
+		rc = ctl_call(ctl, json_deep_copy(request), (int)(ctl->timeout_s * 1000), &reply);
+		json_object_set_new(jobs, ctl_text(request, "name"), json_integer(ctl_number(reply, "job")));
+	}
+	if (rc != CTL_OK || !json_object_size(jobs))
+		return rc ? rc : ctl_error(ctl, CTL_FAILED, "EEXIST", "every node already has a resource %s-NODE", ctl->argv[0]);
+	json_object_foreach(jobs, name, job) {
+		ctl_job_quiet(ctl, ctl->no_wait ? 0 : json_integer_value(job), error, sizeof(error));
+		if (error[0])
+			return ctl_error(ctl, CTL_FAILED, "EIO", "resource %s: %s", name, error);
+		if (!ctl->json)
+			printf("Resource %s added.\n", name);
+	}
+	return ctl->json ? ctl_json(json_pack("{s:b s:O}", "ok", 1, "jobs", jobs)) : CTL_OK;
+}
+
 int ctl_resource_add(struct ctl *ctl)
 {
 	json_t *request, *object, *after = json_array();
@@ -71,7 +112,9 @@ int ctl_resource_add(struct ctl *ctl)
 	if (ctl->possible)
 		json_object_set_new(request, "possible", ctl_list(ctl->possible));
 	rc = times_add(ctl, request);
-	if (rc == CTL_OK)
+	if (rc == CTL_OK && ctl->on_all_nodes)
+		rc = ctl->with ? ctl_usage_error(ctl, "--on-all-nodes excludes --with") : all_nodes_add(ctl, request);
+	else if (rc == CTL_OK)
 		return ctl_change(ctl, request);
 	json_decref(request);
 	return rc;

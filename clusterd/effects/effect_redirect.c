@@ -15,11 +15,30 @@ static json_t *order_new(const struct cd_effect *fx, json_t *members)
 	return members;
 }
 
+/* A dead path delays the answer until the transport gives up, which HOLD would wait for too. */
+static bool path_answers(const struct cd_effect *fx)
+{
+	char error[CORE_TEXT_MAX];
+	struct scsi3pr_keys keys;
+	struct cd_paths paths;
+	bool answers = cd_paths_open(fx->lun, true, &paths, error, sizeof(error)) == 0 &&
+		       cd_paths_keys_read(&paths, &keys, error, sizeof(error)) == 0;
+
+	cd_paths_close(&paths);
+	return answers;
+}
+
 void cd_effect_vol_redirect(struct cd_effect *fx)
 {
-	json_t *members = json_pack("{s:b}", "fenced", fx->effect.term == CORE_REDIRECT_SWITCH);
+	bool fenced = fx->effect.term == CORE_REDIRECT_SWITCH;
 
-	cd_csvd_result(fx, "access", order_new(fx, members), CSVD_MS, 0);
+	if (fx->effect.term != CORE_REDIRECT_NONE)
+		cd_csvd_result(fx, "access", order_new(fx, json_pack("{s:b}", "fenced", fenced)),
+			       CSVD_MS, 0);
+	else if (path_answers(fx))
+		cd_effect_failed(fx, EALREADY, "not needed: another path answers");
+	else
+		cd_effect_done(fx);
 }
 
 static int paths_admit(struct cd_effect *fx, struct cd_paths *paths, char *error, size_t cap_bytes)

@@ -228,14 +228,14 @@ CD_REQUEST("resource-add", false,
 	   "name:s agent:s parameters:o with:s after:a possible:a start_ms:i stop_ms:i monitor_ms:i every_ms:i",
 	   cd_request_resource_add)
 CTL_COMMAND(ctl_resource_add,
-	    "resource add NAME --agent AGENT [--param NAME=VALUE]... [--with vm:NAME|volume:NAME]"
+	    "resource add NAME --agent AGENT [--param NAME=VALUE]... [--with vm:NAME|volume:NAME|node:NAME] [--on-all-nodes]"
 	    " [--after RESOURCE]... [--possible N1,N2] [--start-time TIME] [--stop-time TIME]"
 	    " [--monitor-time TIME] [--every TIME]")
 CD_REQUEST("resource-set", false,
 	   "name:s parameters:o with:s after:a possible:a start_ms:i stop_ms:i monitor_ms:i every_ms:i digest:s plan:b",
 	   cd_request_resource_set)
 CTL_COMMAND(ctl_resource_set,
-	    "resource set NAME [--param NAME=VALUE]... [--with vm:NAME|volume:NAME|none] [--after RESOURCE|none]..."
+	    "resource set NAME [--param NAME=VALUE]... [--with vm:NAME|volume:NAME|node:NAME|none] [--after RESOURCE|none]..."
 	    " [--possible N1,N2|any] [--start-time TIME] [--stop-time TIME] [--monitor-time TIME] [--every TIME]"
 	    " [--if-unchanged DIGEST] [--plan]")
 CTL_COMMAND(ctl_resource_list, "resource list")

@@ -11,7 +11,7 @@ export const title = () => "Resources";
 
 const FIELDS = [
   { key: "parameters", label: "Parameters", type: "pairs", help: "One NAME=VALUE on each line" },
-  { key: "with", label: "Run with", help: "vm:NAME or volume:NAME; empty for independent placement" },
+  { key: "with", label: "Run with", help: "vm:NAME, volume:NAME or node:NAME; empty for independent placement" },
   { key: "after", label: "Start after", type: "list", help: "Resource names, separated by commas" },
   { key: "possible", label: "Possible nodes", type: "nodes", help: "Empty for any node" },
   ...[["start_ms", "Start timeout"], ["stop_ms", "Stop timeout"], ["monitor_ms", "Monitor timeout"], ["every_ms", "Monitor interval"]]

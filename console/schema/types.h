@@ -46,7 +46,7 @@ TYPE("NodeLocks", "node:s locks:[]FileLock more:i")
 TYPE("NodeVolumes", "node:s volumes:[]VolumeAccess")
 TYPE("Volume", "name:s uuid:s lun:s size:i used:~i free:~i state:s owner:~s term:i attached:[]s"
      " registered:[]s mute:[]s reason:~s since_ms:i local:~VolumeAccess pass_through:b"
-     " unreachable:[]Unreachable outage:b reconnecting:b reason_code:s mode:s")
+     " unreachable:[]Unreachable outage:b reconnecting:b reason_code:s mode:s provisioned:i")
 TYPE("Resource", "name:s agent:s parameters:{}s with:s after:[]s possible:[]s start_ms?:i"
      " stop_ms?:i monitor_ms?:i every_ms?:i state:s run:b node:s reason:~s reason_code:s")
 TYPE("Plug", "node:s plug?:s seen_on?:b")

@@ -91,11 +91,31 @@ static void reply_entry(fuse_req_t req, struct csv_vol *v, struct msgs *p, int r
 		done(req, p, -ENOMEM);
 		return;
 	}
-	e.ino = (fuse_ino_t)(uintptr_t)n;
+	e.ino = n->id;
 	e.generation = p->r.attr.fh.gen;
 	stat_of(&p->r.attr, &e.attr);
 	if (fuse_reply_entry(req, &e) == -ENOENT)
 		csv_inode_forget(v, n, 1);
+	free(p);
+}
+
+/* For an NFS server.  The id of "." comes from a client's file handle, and may be anything. */
+static void handle_lookup(fuse_req_t req, struct csv_vol *v, struct msgs *p, fuse_ino_t id, bool parent)
+{
+	struct fuse_entry_param root = {.ino = FUSE_ROOT_ID};
+	int rc;
+
+	p->m.flags = parent ? CSV_FIND_PARENT : 0;
+	p->m.fh = parent ? inode_of(v, id)->fh : (struct csv_fh){.ino = id & CSV_ID_INODE_MASK};
+	rc = csv_call(v, CSV_OP_FIND, &p->m, &p->r);
+	if (!rc && !parent && (csv_id_of(p->r.attr.fh) != id || p->r.flags & CSV_FIND_ROOT))
+		rc = -ESTALE;
+	if (rc || !(p->r.flags & CSV_FIND_ROOT)) {
+		reply_entry(req, v, p, rc);
+		return;
+	}
+	stat_of(&p->r.attr, &root.attr);
+	fuse_reply_entry(req, &root);
 	free(p);
 }
 
@@ -106,6 +126,10 @@ static void front_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 
 	if (!p || !name_set(req, p, p->m.name, name))
 		return;
+	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) {
+		handle_lookup(req, v, p, parent, name[1]);
+		return;
+	}
 	p->m.fh = inode_of(v, parent)->fh;
 	reply_entry(req, v, p, csv_call(v, CSV_OP_LOOKUP, &p->m, &p->r));
 }
@@ -411,7 +435,7 @@ static void front_create(fuse_req_t req, fuse_ino_t parent, const char *name, mo
 		done(req, p, rc);
 		return;
 	}
-	e.ino = (fuse_ino_t)(uintptr_t)n;
+	e.ino = n->id;
 	e.generation = p->r.attr.fh.gen;
 	stat_of(&p->r.attr, &e.attr);
 	if (fuse_reply_create(req, &e, fi) == -ENOENT) {
@@ -578,6 +602,7 @@ static void front_init(void *userdata, struct fuse_conn_info *conn)
 	conn->want &= ~(unsigned)(FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_WRITEBACK_CACHE |
 				  FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_READDIRPLUS |
 				  FUSE_CAP_READDIRPLUS_AUTO);
+	conn->want |= conn->capable & FUSE_CAP_EXPORT_SUPPORT;
 	conn->max_write = CSV_RPC_DATA_MAX;
 	conn->max_read = 0;
 }

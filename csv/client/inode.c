@@ -40,6 +40,27 @@ static struct csv_inode *find_locked(struct csv_vol *v, struct csv_fh fh)
 	return n;
 }
 
+static struct csv_inode *id_find_locked(struct csv_vol *v, uint64_t id)
+{
+	struct csv_inode *n = *bucket_of(v, (struct csv_fh){.ino = id & CSV_ID_INODE_MASK});
+
+	while (n && n->id != id)
+		n = n->next;
+	return n;
+}
+
+struct csv_inode *csv_inode_by_id(struct csv_vol *v, uint64_t id)
+{
+	struct csv_inode *n;
+
+	if (id & CSV_ID_LOCAL)
+		return (struct csv_inode *)(uintptr_t)(id & ~CSV_ID_LOCAL);
+	pthread_mutex_lock(&v->lock);
+	n = id_find_locked(v, id);
+	pthread_mutex_unlock(&v->lock);
+	return n;
+}
+
 struct csv_inode *csv_inode_get(struct csv_vol *v, struct csv_fh fh, uint64_t lookups)
 {
 	struct csv_inode *n;
@@ -50,6 +71,9 @@ struct csv_inode *csv_inode_get(struct csv_vol *v, struct csv_fh fh, uint64_t lo
 		n = calloc(1, sizeof(*n));
 		if (n) {
 			n->fh = fh;
+			n->id = csv_id_of(fh);
+			if (fh.ino < 2 || fh.ino > CSV_ID_INODE_MASK || id_find_locked(v, n->id))
+				n->id = (uintptr_t)n | CSV_ID_LOCAL;
 			pthread_mutex_init(&n->open_lock, NULL);
 			pthread_mutex_init(&n->locking, NULL);
 			csv_fairlock_init(&n->io);

@@ -11,9 +11,23 @@
 
 #include <sys/types.h>
 
+/*
+ * A node id is the inode number and part of the generation, so an NFS file handle is valid on every
+ * node. Where that does not fit or is taken, the id is local: the inode's address.
+ */
+#define CSV_ID_INODE_BITS 40
+#define CSV_ID_INODE_MASK ((1ull << CSV_ID_INODE_BITS) - 1)
+#define CSV_ID_LOCAL	  (1ull << 63)
+
+static inline uint64_t csv_id_of(struct csv_fh fh)
+{
+	return ((uint64_t)fh.gen << CSV_ID_INODE_BITS | fh.ino) & ~CSV_ID_LOCAL;
+}
+
 struct csv_inode {
 	struct csv_inode *next;
 	struct csv_fh fh;
+	uint64_t id; /* FUSE's node id */
 	uint64_t lookups; /* under vol->lock, as are opens */
 	unsigned opens;
 	pthread_mutex_t open_lock; /* one OPEN or CLOSE at a time */
@@ -43,6 +57,8 @@ struct csv_opener {
 
 /* Finds or makes it, with n more lookups. NULL: no memory. */
 struct csv_inode *csv_inode_get(struct csv_vol *v, struct csv_fh fh, uint64_t n);
+/* For an id that the kernel holds a reference to. */
+struct csv_inode *csv_inode_by_id(struct csv_vol *v, uint64_t id);
 void csv_inode_forget(struct csv_vol *v, struct csv_inode *inode, uint64_t n);
 /* The first open tells the owner; opened: it knows already (CREATE, PREPARE). */
 int csv_inode_open(struct csv_vol *v, struct csv_inode *inode, bool opened);

@@ -28,7 +28,7 @@ static inline struct csv_vol *vol_of(fuse_req_t req)
 
 static inline struct csv_inode *inode_of(struct csv_vol *v, fuse_ino_t ino)
 {
-	return ino == FUSE_ROOT_ID ? v->root : (struct csv_inode *)(uintptr_t)ino;
+	return ino == FUSE_ROOT_ID ? v->root : csv_inode_by_id(v, ino);
 }
 
 /* A redirected disk of a VM, or NULL. */

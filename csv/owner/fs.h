@@ -46,6 +46,7 @@ int csv_fs_root(struct csv_fs *fs, struct csv_attr *ret_attr);
 int csv_fs_lookup(struct csv_fs *fs, struct csv_fh dir, const char *name, struct csv_attr *ret_attr);
 /* Walks a relative path without links and without leaving the volume. */
 int csv_fs_resolve(struct csv_fs *fs, const char *path, struct csv_attr *ret_attr);
+int csv_fs_find(struct csv_fs *fs, uint64_t ino, struct csv_attr *ret_attr);
 int csv_fs_getattr(struct csv_fs *fs, struct csv_fh fh, struct csv_attr *ret_attr);
 /* All but CSV_SET_SIZE. */
 int csv_fs_setattr(struct csv_fs *fs, struct csv_fh fh, const struct csv_attr *attr, uint32_t valid);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The owner's XFS takes the room that its device has gained, and discards its free space. */
+/* The owner's ioctls on XFS: growth, discard of free space, and lookup by inode number. */
 #include "csv/owner/fs_priv.h"
 
 #include "common/cl_cleanup.h"
@@ -39,4 +39,15 @@ int csv_fs_trim(struct csv_fs *fs, unsigned part)
 	range.len = (uint64_t)now.agblocks * now.blocksize;
 	range.start = part * range.len;
 	return ioctl(fs->root, FITRIM, &range) ? -errno : 0;
+}
+
+int csv_fs_find(struct csv_fs *fs, uint64_t ino, struct csv_attr *ret_attr)
+{
+	struct xfs_bstat found = {0};
+	__u64 wanted = ino;
+	struct xfs_fsop_bulkreq request = {.lastip = &wanted, .icount = 1, .ubuffer = &found};
+
+	if (ioctl(fs->root, XFS_IOC_FSBULKSTAT_SINGLE, &request))
+		return errno == EINVAL || errno == ENOENT ? -ESTALE : -errno;
+	return csv_fs_getattr(fs, (struct csv_fh){.ino = ino, .gen = found.bs_gen}, ret_attr);
 }

@@ -15,6 +15,18 @@ static int op_lookup(struct csv_op_ctx *c)
 	return csv_fs_lookup(c->o->fs, c->m->fh, c->m->name, &c->r->attr);
 }
 
+static int op_find(struct csv_op_ctx *c)
+{
+	struct csv_attr root;
+	int rc = c->m->flags & CSV_FIND_PARENT ? csv_fs_lookup(c->o->fs, c->m->fh, "..", &c->r->attr) :
+						 csv_fs_find(c->o->fs, c->m->fh.ino, &c->r->attr);
+
+	if (!rc)
+		rc = csv_fs_root(c->o->fs, &root);
+	c->r->flags = !rc && csv_fh_equal(root.fh, c->r->attr.fh) ? CSV_FIND_ROOT : 0;
+	return rc;
+}
+
 static int op_readlink(struct csv_op_ctx *c)
 {
 	return csv_fs_readlink(c->o->fs, c->m->fh, c->r->text, sizeof(c->r->text));
@@ -55,6 +67,8 @@ static int op_do(struct csv_op_ctx *c, enum csv_rpc_op op)
 	switch (op) {
 	case CSV_OP_LOOKUP:
 		return op_lookup(c);
+	case CSV_OP_FIND:
+		return op_find(c);
 	case CSV_OP_GETATTR:
 		return csv_owner_op_getattr(c);
 	case CSV_OP_SETATTR:

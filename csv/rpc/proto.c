@@ -92,6 +92,7 @@ static const struct op_desc ops[CSV_OP_COUNT] = {
 	[CSV_OP_SEEK] = {"seek", F_FH | F_FLAGS | F_OFF, F_OFF, 0},
 	[CSV_OP_COPY] = {"copy", F_FH | F_FH2 | F_OFF | F_LEN | F_OFF2, F_LEN, P_ONCE},
 	[CSV_OP_SHRINK] = {"shrink", F_FH | F_VM | F_LEN | F_GEN | F_SEQ, F_SEQ, 0},
+	[CSV_OP_FIND] = {"find", F_FH | F_FLAGS, F_ATTR | F_FLAGS, 0},
 	[CSV_OP_SEAL] = {"seal", F_FH | F_VM, 0, 0},
 	[CSV_OP_RECALL] = {"recall", F_FH | F_FLAGS | F_SEQ, F_FH | F_FLAGS | F_SEQ, P_GRACE},
 };

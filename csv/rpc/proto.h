@@ -92,6 +92,7 @@ enum csv_rpc_op {
 	CSV_OP_COPY,
 	CSV_OP_SHRINK, /* a VM's disk: seq 0 asks for a ticket; with the ticket, truncates to len */
 	CSV_OP_SEAL,   /* as XDISOWN, and the contents never change again */
+	CSV_OP_FIND,   /* a file by its inode number alone, or a directory's parent */
 	CSV_OP_COUNT,
 };
 
@@ -169,6 +170,8 @@ static inline struct timespec csv_timespec(int64_t ns)
 #define CSV_LAYOUT_WHOLE  (1u << 1) /* PREPARE, XOPEN reply: the extents cover the whole file */
 #define CSV_LAYOUT_SAME	  (1u << 2) /* XOPEN reply: as prepared */
 #define CSV_LAYOUT_SHARED (1u << 3) /* XOPEN reply: read-only, beside other VMs, until the node closes the file */
+#define CSV_FIND_PARENT	  (1u << 0)
+#define CSV_FIND_ROOT	  (1u << 0) /* reply */
 #define CSV_RECLAIM_OPEN  (1u << 0)
 #define CSV_RECLAIM_X	  (1u << 1) /* exclusive open, with generation and vm */
 #define CSV_RECLAIM_HELD  (1u << 2) /* and its layout is in use */

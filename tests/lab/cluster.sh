@@ -175,6 +175,18 @@ uefi_ready() {  # uefi_ready NODE...: they have this machine's OVMF, and a timer
 	done
 }
 
+packages_add() {  # packages_add "PACKAGE..." NODE...: until the node's next boot
+	local archive node
+	# shellcheck disable=SC2086 # a list
+	archive=$("$LAB_DIR/packages" "${LAB_CACHE:-$BUILD_DIR/lab}" $1) || skip "cannot download $1"
+	for node in "${@:2}"; do on "$node" tar -x --keep-directory-symlink -C / < "$archive" || fail "unpacking $1 on $node"; done
+}
+
+resource_node() {  # the node on which resource $1 runs, as seen from $2
+	ctl "${2:-n1}" resource list --json | jq -r --arg n "$1" '.resources[] | select(.name == $n and .state == "running") | .node'
+}
+resource_on() { [[ $(resource_node "$1" "${3:-n1}") =~ ^($2)$ ]]; }  # resource_on NAME 'NODE|...' [ASKED]
+
 stampcheck_need() {  # $STAMPCHECK: says whether a disk has all that its stamper was told is written
 	STAMPCHECK=$BUILD_DIR/tests/lab/checker/stampcheck
 	[ -x "$STAMPCHECK" ] || skip "$STAMPCHECK is not built"

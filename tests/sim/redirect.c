@@ -202,6 +202,8 @@ uint16_t sim_redirect_do(uint8_t node, const struct core_effect *fx)
 				       world.repairer == node
 			       ? EBUSY
 			       : 0;
+	if (fx->term == CORE_REDIRECT_NONE)
+		return fx->id % 4 ? 0 : EALREADY;
 	if (fx->id < world.io[node][fx->volume].effect)
 		return ESTALE;
 	world.io[node][fx->volume].effect = fx->id;

@@ -34,7 +34,8 @@ bool core_storage_used(const struct core_state *st, uint16_t volume, uint8_t nod
 	uint16_t i;
 	uint8_t d;
 
-	if (st->volumes[volume].owner == node)
+	if (st->volumes[volume].owner == node ||
+	    (core_disk_service(st, volume) && core_disk_service(st, volume)->at == node))
 		return true;
 	for (i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];

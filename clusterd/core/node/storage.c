@@ -49,6 +49,7 @@ void core_storage_said(struct core_state *st, const struct core_command *cmd)
 		v->mute_ms = st->now_ms;
 	if (st->level >= CORE_LEVEL_R3) {
 		v->redirect.capable = (v->redirect.capable & (core_nodes)~bit) | (cmd->redirects ? bit : 0);
+		v->redirect.tried &= (core_nodes)~bit;
 		core_outage_reported(st, v, cmd->node);
 		return;
 	}

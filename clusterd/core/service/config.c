@@ -11,7 +11,7 @@ void core_service_code(struct coder *c, struct core_service_config *config)
 	CODE_STR(c, config->agent);
 	CODE_STR(c, config->parameters);
 	code_u8(c, &config->with);
-	if (c->r && config->with > CORE_WITH_VOLUME) {
+	if (c->r && config->with > CORE_WITH_NODE) {
 		c->r->bad = true;
 		config->with = CORE_WITH_NONE;
 	}

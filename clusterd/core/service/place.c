@@ -79,12 +79,28 @@ static uint8_t choose(const struct core_state *st, const struct core_service *s,
 	return best;
 }
 
+static bool is_drained(const struct core_node *n)
+{
+	return n->state == CORE_NODE_DRAINING || (n->state == CORE_NODE_PAUSED && n->drain);
+}
+
+static uint8_t own_node(const struct core_state *st, const struct core_service *s, struct core_goal_cause *why)
+{
+	const struct core_node *n = core_node_find(st, s->config.with_name);
+
+	if (n && possible(s, n->id) && (s->state == CORE_SERVICE_RUNNING && s->at == n->id ? !is_drained(n) : core_node_up(st, n->id)))
+		return n->id;
+	return nowhere(why, CORE_WHY_SERVICE_NO_NODE, 0);
+}
+
 static uint8_t place(const struct core_state *st, const struct core_service *s, const uint16_t *active, struct core_goal_cause *why)
 {
 	const struct core_node *n = &st->nodes[s->at];
-	bool leaves = n->state == CORE_NODE_DRAINING || (n->state == CORE_NODE_PAUSED && n->drain);
+	bool leaves = is_drained(n);
 	uint8_t node;
 
+	if (s->config.with == CORE_WITH_NODE)
+		return own_node(st, s, why);
 	if (s->config.with)
 		return follow(st, s, why);
 	if (s->state == CORE_SERVICE_RUNNING && !leaves && possible(s, s->at) && (!s->want || !core_node_up(st, s->want)))

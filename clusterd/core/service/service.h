@@ -35,6 +35,7 @@ enum core_service_with {
 	CORE_WITH_NONE = 0, /* on any of its possible nodes */
 	CORE_WITH_VM,	    /* where that VM runs */
 	CORE_WITH_VOLUME,   /* where that volume is owned */
+	CORE_WITH_NODE,	    /* on that node, unless it is drained; from CORE_LEVEL_R3 on */
 };
 
 struct core_service_config {
@@ -48,6 +49,9 @@ struct core_service_config {
 	uint32_t start_ms, stop_ms, monitor_ms;	 /* time-outs of its agent's actions */
 	uint32_t every_ms;			 /* between two monitors */
 };
+
+/* Checked before a command is proposed, since an older node would decide otherwise. */
+bool core_service_needs_r3(const struct core_service_config *c);
 
 struct core_service {
 	uint8_t state; /* enum core_service_state */

@@ -104,7 +104,13 @@ static void config_check(const struct core_state *st, const struct core_service_
 		REFUSE(ans, EBUSY, "resource ", c->name, ": --with volume:", c->with_name, ": the volume is being removed");
 	if (c->possible && !(c->possible & core_nodes_staying(st)))
 		REFUSE(ans, EINVAL, "resource ", c->name, ": possible nodes: none of them stays in the cluster");
-	after_check(st, c, coming, ans);
+	if (c->with == CORE_WITH_NODE && st->level < CORE_LEVEL_R3)
+		REFUSE(ans, ENOTSUP, "resource ", c->name, ": --with node: needs functional level 9");
+	if (c->with == CORE_WITH_NODE && !core_node_find(st, c->with_name))
+		REFUSE(ans, ENOENT, "resource ", c->name, ": --with node:", c->with_name, ": there is no such node");
+	core_storage_service_check(st, c, ans);
+	if (!ans->err)
+		after_check(st, c, coming, ans);
 }
 
 void core_service_add_check(const struct core_state *st, const struct core_service_config *c,
@@ -222,7 +228,7 @@ void core_op_service_move(struct core_state *st, struct core_service *s, const s
 		REFUSE(ans, ENOENT, "node ", cmd->target, ": there is no such node");
 	if (s->config.with)
 		REFUSE(ans, EINVAL, "resource ", s->config.name, " follows ",
-		       s->config.with == CORE_WITH_VM ? "VM " : "volume ", s->config.with_name, " and cannot be moved separately");
+		       s->config.with == CORE_WITH_VM ? "VM " : s->config.with == CORE_WITH_NODE ? "node " : "volume ", s->config.with_name, " and cannot be moved separately");
 	if (s->state != CORE_SERVICE_RUNNING)
 		REFUSE(ans, EBUSY, "resource ", s->config.name, " is ", core_service_state_name(s->state),
 		       ": only a running resource can be moved");

@@ -27,6 +27,8 @@ void core_raw_disk_check(const struct core_state *st, const char *vm, uint16_t v
 	if (!core_str_equal(disk->path, CORE_RAW_PATH) || disk->size_bytes || disk->role)
 		REFUSE(ans, EINVAL, "VM ", vm, ": volume ", name, " is a pass-through LUN and has no files; specify the disk as ", name, "/" CORE_RAW_PATH
 		       ", without a size");
+	if (core_disk_service(st, volume))
+		REFUSE(ans, EBUSY, "VM ", vm, ": volume ", name, " is the disk of resource ", core_disk_service(st, volume)->config.name);
 	if (first_volume == CORE_NONE || core_volume_raw(st, first_volume))
 		REFUSE(ans, EINVAL, "VM ", vm, ": with pass-through LUN ", name, " the first disk must be an image on a volume");
 }

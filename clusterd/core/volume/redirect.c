@@ -3,6 +3,7 @@
  * A node that has lost all paths to a LUN continues through the volume's owner
  * (docs/design/volumes.md#redirection).
  *
+ *   NONE      the node tries its other paths; if one answers, path failover gets FAILOVER_MS more
  *   HOLD      the node waits until its kernel has no command on any path, and sends no more
  *   FENCE     another node removes the node's key from this LUN, which aborts late writes
  *   SWITCH    the node drops its mount, if it has one, and repeats its I/O through the owner
@@ -23,6 +24,7 @@
 #include "clusterd/core/node/loss.h"
 
 #define STEP_MS		 150000u /* by default, open-iscsi keeps a command for 120 s */
+#define FAILOVER_MS	 20000u
 #define PROBE_MS	 10000u
 #define SANLOCK_REQUIRED 2u
 
@@ -53,13 +55,6 @@ bool core_redirect_active(const struct core_volume *v, uint8_t node)
 	       v->redirect.fenced & CORE_NODE_BIT(node);
 }
 
-bool core_redirect_spares(const struct core_state *st, const struct core_volume *v, uint8_t node)
-{
-	const struct core_redirect_node *r = &v->redirect.nodes[node];
-
-	return core_redirect_active(v, node) || (r->step && st->now_ms < r->since_ms + STEP_MS);
-}
-
 /* A node that reaches the LUN and may fence; 0: none. */
 static uint8_t executor_choose(const struct core_state *st, const struct core_volume *v)
 {
@@ -75,6 +70,19 @@ static bool may_begin(const struct core_state *st, const struct core_volume *v, 
 	       st->settings.storage_redirect && st->settings.sanlock != SANLOCK_REQUIRED &&
 	       st->now_ms >= v->mute_ms + CORE_STORAGE_SETTLE_MS &&
 	       st->now_ms >= v->outage.grace_until_ms && executor_choose(st, v);
+}
+
+static uint64_t failover_end_ms(const struct core_volume *v)
+{
+	return v->mute_ms + CORE_STORAGE_SETTLE_MS + FAILOVER_MS;
+}
+
+bool core_redirect_spares(const struct core_state *st, const struct core_volume *v, uint8_t node)
+{
+	const struct core_redirect_node *r = &v->redirect.nodes[node];
+
+	return core_redirect_active(v, node) || (r->step ? st->now_ms < r->since_ms + STEP_MS
+							 : !v->remove && may_begin(st, v, node));
 }
 
 static void fence_issue(struct core_state *st, uint16_t index, uint8_t node)
@@ -130,8 +138,10 @@ void core_redirect_reconcile(struct core_state *st, uint16_t index)
 			continue;
 		if (v->remove && (!r->step || v->state == CORE_VOLUME_REMOVING))
 			continue;
-		if (!r->step && may_begin(st, v, id))
+		if (!r->step && may_begin(st, v, id) && st->now_ms >= failover_end_ms(v))
 			step_set(st, v, id, CORE_REDIRECT_HOLD);
+		if (!r->step && may_begin(st, v, id) && !(v->redirect.tried & CORE_NODE_BIT(id)))
+			step_issue(st, index, id);
 		if (r->step == CORE_REDIRECT_FENCE)
 			fence_issue(st, index, id);
 		if (r->step && r->step != CORE_REDIRECT_FENCE)
@@ -219,12 +229,20 @@ bool core_redirect_result(struct core_state *st, const struct core_effect *fx,
 {
 	bool fence = fx->kind == CORE_FX_FENCE;
 	struct core_node *n = &st->nodes[fence ? fx->peer : fx->node];
-	uint8_t step = st->volumes[fx->volume].redirect.nodes[n->id].step;
+	struct core_volume *v = &st->volumes[fx->volume];
+	uint8_t step = v->redirect.nodes[n->id].step;
 
 	/* The fence of a node that was lost meanwhile is part of that node's proof. */
 	if (n->doomed || fx->pr_key != n->pr_key ||
 	    step != (fence ? CORE_REDIRECT_FENCE : fx->term))
 		return false;
+	if (!step) {
+		v->redirect.tried |= CORE_NODE_BIT(n->id);
+		if (result->outcome == CL_DONE && v->mute & CORE_NODE_BIT(n->id) && !v->remove &&
+		    may_begin(st, v, n->id))
+			step_set(st, v, n->id, CORE_REDIRECT_HOLD);
+		return true;
+	}
 	if (fence && result->values[0])
 		n->loose = true; /* the key may have renewed the node's lease */
 	if (result->outcome == CL_DONE)
@@ -249,7 +267,9 @@ void core_redirect_csvd_lost(struct core_state *st, uint16_t index, uint8_t node
 
 uint64_t core_redirect_due_ms(const struct core_state *st, const struct core_volume *v)
 {
-	uint64_t first_ms = 0;
+	uint64_t first_ms = v->mute & v->redirect.capable && failover_end_ms(v) > st->now_ms
+				    ? failover_end_ms(v)
+				    : 0;
 
 	for (uint8_t id = 1; v->mute && id <= CL_NODES_MAX; id++) {
 		const struct core_redirect_node *r = &v->redirect.nodes[id];
@@ -265,6 +285,7 @@ void core_redirect_code(struct coder *c, struct core_redirect *redirect)
 {
 	code_u16(c, &redirect->capable);
 	code_u16(c, &redirect->fenced);
+	code_u16(c, &redirect->tried);
 	for (unsigned id = 1; id <= CL_NODES_MAX; id++) {
 		struct core_redirect_node *r = &redirect->nodes[id];
 

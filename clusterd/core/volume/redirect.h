@@ -28,6 +28,7 @@ struct core_redirect_node {
 struct core_redirect {
 	uint16_t capable; /* nodes whose csvd can hold and redirect this volume's I/O */
 	uint16_t fenced;  /* nodes that were fenced on this LUN alone and are not direct again */
+	uint16_t tried;	  /* have tried their other paths since their last report */
 	struct core_redirect_node nodes[CL_NODES_MAX + 1];
 };
 

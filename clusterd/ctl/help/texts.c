@@ -208,6 +208,7 @@ static const struct {
 		{ "resume", "", "Continue an interrupted update" },
 		{ "revert", "", "Discard the pending settings" },
 		{ "scratch", "validate", "Test fencing on this empty LUN" },
+		{ "on-all-nodes", "", "Add one resource NAME-NODE for each node that has none" },
 		{ "linked", "", "Share the template's disks instead of copying them" },
 		{ "thin", "", "Create dynamic VHDX files, without the blocks of zeros" },
 		{ "scratch", "vm", "Directory for unpacking compressed files" },
