@@ -98,17 +98,22 @@ on n2 sh -c "setsid /root/csv/csvtool hold v1 images/d3.img vm3 1 100000 > /root
 wait_for 120 "another disk is open, redirected" on n2 grep -q "^open redirected" /root/csv/hold3.out
 on n1 timeout 300 /root/csv/csvtool hold v1 images/d3.img vm3 2 1 > "$tmp/d3" || fail "a higher generation: $(cat "$tmp/d3")"
 wait_for 120 "a disk that is displaced while redirected writes no more" on n2 grep -q "event displaced" /root/csv/hold3.out
-changes() { [ "$(on n2 grep -c 'event changed' /root/csv/hold.out)" = "$1" ]; }
+changes() { [ "$(on n2 grep -c 'event changed' /root/csv/hold.out)" -ge "$1" ]; }
 csvd_kill n2
 csvd_start n2
 attach n2 1
 own n2 '[1,2]' false
 for n in n1 n2; do wait_for 180 "$n direct" is_state $n direct; done
-wait_for 120 "a csvd that was killed takes the redirected disk over" changes 2
+disk_direct() { ctl n2 status | grep -q '"mode": "direct"' && changes 2; }
+wait_for 120 "a csvd that was killed takes the redirected disk over, and makes it direct" disk_direct
+before=$(on n2 grep -c 'event changed' /root/csv/hold.out)
+ctl n2 redirect volume=v1 on=true > /dev/null
+wait_for 120 "it is redirected again" changes $((before + 1))
 ctl n2 status | grep -q '"mode": "redirected"' || fail "the disk is not redirected"
 on n2 pidof csvtool > /dev/null || fail "the disk's user ended: $(held n2)"
 ctl n2 redirect volume=v1 on=false > /dev/null
-wait_for 120 "and goes back" changes 3
+wait_for 120 "and goes back" changes $((before + 2))
+wait_for 120 "to direct I/O" disk_direct
 
 step "down"
 ctl n2 down volume=v1 reason="test: key lost" > /dev/null

@@ -17,6 +17,7 @@ volume_make
 ADD=(resource add smb --agent ocf:holdfast:smb --param shares=data:vol1/data --every 60s)
 refused_as "EINVAL --on-all-nodes" n1 "${ADD[@]}"
 ctl n1 --timeout 400 "${ADD[@]}" --on-all-nodes || fail "resource add: $(on n1 tail /run/holdfast-smb/ctdbd.log /var/log/samba/log.smbd)"
+on n1 sh -c 'clusterctl config export > /tmp/config && clusterctl config import /tmp/config' || fail "config import"
 on n2 sh -c 'printf "secret\nsecret\n" | smbpasswd -s -a root' || fail smbpasswd
 smb n3 'put /etc/passwd file' || fail put
 for node in n1 n2; do smb $node 'get file /tmp/got' && on n1 cmp /tmp/got /etc/passwd || fail "get from $node"; done

@@ -16,6 +16,8 @@ NOT_RUN = {
     r"^(apt|apt-get|dpkg-buildpackage|systemctl|adduser) ":
         "needs the packages and systemd; see make package-check and make cluster-units",
     r"vm agent ": "the test guest has no agent",
+    r"^xfs_repair |--agent ocf:holdfast:":
+        "needs a kernel for each node; see t-redirect, t-disk-nfs and t-smb in tests/lab",
     r"--to-cluster": "needs a second cluster",
 }
 # How the reader ends an interactive command, or checks a script that has no useful exit status.

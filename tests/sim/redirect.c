@@ -3,9 +3,9 @@
  * Nodes lose a LUN for long enough to be redirected, among all other faults. An operator changes a
  * volume's mode, and repairs the file system when the cluster reports maintenance.
  *
- *   I60  a node repeats its I/O through the owner only after its key and its writes are gone
- *   I61  a node resumes direct I/O only with a key that the log knows
- *   I62  nothing mounts a volume or runs from it during a repair
+ *   I63  a node repeats its I/O through the owner only after its key and its writes are gone
+ *   I64  a node resumes direct I/O only with a key that the log knows
+ *   I65  nothing mounts a volume or runs from it during a repair
  */
 #include "tests/sim/redirect.h"
 
@@ -98,7 +98,7 @@ static bool repair_runs(uint32_t volume)
 void sim_redirect_mounted(uint8_t node, uint32_t volume)
 {
 	if (repair_runs(volume))
-		sim_fail("I62: node %u mounts volume %u during a repair", node, volume);
+		sim_fail("I65: node %u mounts volume %u during a repair", node, volume);
 }
 
 static void repair_begin(uint8_t node, uint32_t volume)
@@ -113,7 +113,7 @@ static void repair_begin(uint8_t node, uint32_t volume)
 			sim_redirect_mounted(id, volume);
 		for (uint32_t vm = 0; vm < sim.vm_count; vm++)
 			if (sim_volume_of(vm) == volume && sim_executes(id, vm))
-				sim_fail("I62: v%u runs on node %u during a repair", vm, id);
+				sim_fail("I65: v%u runs on node %u during a repair", vm, id);
 	}
 }
 
@@ -146,11 +146,11 @@ void sim_redirect_operate(uint8_t node)
 static void switch_to_owner(uint8_t node, uint32_t volume)
 {
 	if (sim_registered(node, volume))
-		sim_fail("I60: node %u redirects volume %u without a fence", node, volume);
+		sim_fail("I63: node %u redirects volume %u without a fence", node, volume);
 	for (uint32_t i = 0; i < SIM_WRITES; i++)
 		if (sim.writes[i].used && sim.writes[i].node == node &&
 		    sim_volume_of(sim.writes[i].vm) == volume)
-			sim_fail("I60: node %u redirects volume %u with a write in the target",
+			sim_fail("I63: node %u redirects volume %u with a write in the target",
 				 node, volume);
 	sim.nodes[node].mounted[volume] = sim.nodes[node].layouts[volume] = false;
 	sim.mount_held[volume][node] = false;
@@ -181,7 +181,7 @@ static uint16_t direct_restore(uint8_t node, const struct core_effect *fx)
 		    sim_volume_named(st->volumes[i].name) == fx->volume &&
 		    st->volumes[i].redirect.nodes[node].step == CORE_REDIRECT_RESTORE &&
 		    !(st->volumes[i].registered & CORE_NODE_BIT(node)))
-			sim_fail("I61: node %u writes to volume %u with a key that no fence would "
+			sim_fail("I64: node %u writes to volume %u with a key that no fence would "
 				 "remove",
 				 node, fx->volume);
 	world.io[node][fx->volume].held = false;

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The workloads of bench/csv, each of which prints its rate, and its report."""
+import collections
+import math
+import mmap
+import os
+import random
+import re
+import statistics
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from typing import Callable
+
+MIB, PAGE, THREADS, SECONDS = 1 << 20, 4096, 4, 3
+SYSTEMS = "holdfast", "raw", "gfs2", "ocfs2", "nfs"
+GOALS: dict[str, dict[str, float]] = {
+    "overwrite": {"raw": 0.85}, "new-file": {"raw": 0.5}, "random-3": {"gfs2": 1, "nfs": 2},
+    "files": {"nfs": 1}, "ping_pong-2": {"gfs2": 1}, "ping_pong-3": {"gfs2": 1},
+    "two-paths": {"raw": 1.8}}
+
+
+def direct(path: str, block_bytes: int) -> tuple[int, mmap.mmap]:
+    block = mmap.mmap(-1, block_bytes)
+    block.write(b"x" * block_bytes)
+    return os.open(path, os.O_RDWR | os.O_CREAT | os.O_DIRECT), block
+
+
+def write(path: str, mib: int, threads: int = 1) -> float:
+    fd, block = direct(path, MIB // threads)
+    began = time.monotonic()
+    with ThreadPoolExecutor(threads) as pool:
+        done = sum(pool.map(lambda at: os.pwrite(fd, block, at), range(0, mib * MIB, len(block))))
+    os.fsync(fd)
+    os.close(fd)
+    return done / MIB / (time.monotonic() - began)
+
+
+def new(path: str, mib: int) -> float:
+    rate = write(path, mib)
+    os.unlink(path)
+    return rate
+
+
+def parallel(path: str, mib: int) -> float:
+    return write(path, mib, 2 * THREADS)
+
+
+def scattered(path: str, mib: int) -> float:
+    fd, block = direct(path, PAGE)
+    end = time.monotonic() + SECONDS
+
+    def work(_: int) -> int:
+        done = 0
+        while time.monotonic() < end:
+            done += os.pwrite(fd, block, random.randrange(0, mib * MIB, PAGE))
+        return done
+
+    with ThreadPoolExecutor(THREADS) as pool:
+        return sum(pool.map(work, range(THREADS))) / PAGE / SECONDS
+
+
+def files(directory: str, count: int) -> float:
+    names, began = [f"{directory}/f{i}" for i in range(count)], time.monotonic()
+    for name in names:
+        os.close(os.open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL))
+    for name in names:
+        os.stat(name)
+    for name in names:
+        os.unlink(name)
+    return count / (time.monotonic() - began)
+
+
+def locks(path: str, count: int) -> float:
+    """The first and last second may lack the other nodes."""
+    done = subprocess.run(["timeout", str(SECONDS + 1), "ping_pong", path, str(count)],
+                          stdout=subprocess.PIPE, text=True, check=False)
+    return statistics.median(map(int, re.findall(r"(\d+) locks/sec", done.stdout)))
+
+
+def report(path: str) -> None:
+    samples = collections.defaultdict(list)
+    with open(path, encoding="ascii") as lines:
+        for row, system, *rates in map(str.split, lines):
+            samples[row, system].append(sum(map(float, rates)))
+    median = {key: math.nan if math.isnan(sum(runs)) else statistics.median(runs)
+              for key, runs in samples.items()}
+    median["new-file", "raw"] = median["overwrite", "raw"]
+    print(" " * 12, *(f"{system:>9}" for system in SYSTEMS))
+    for row, goals in GOALS.items():
+        print(f"{row:12}",
+              *(f"{median[row, s]:9.1f}" if (row, s) in median else " " * 9 for s in SYSTEMS),
+              *(f" {median[row, 'holdfast'] / median[row, peer]:.2f} of {peer} (goal {goal})"
+                for peer, goal in goals.items()))
+
+
+LOADS: dict[str, Callable[[str, int], float]] = {
+    "write": write, "new": new, "parallel": parallel, "random": scattered, "files": files,
+    "locks": locks}
+
+if sys.argv[1] == "report":
+    report(sys.argv[2])
+else:
+    print(f"{LOADS[sys.argv[1]](sys.argv[2], int(sys.argv[3])):.2f}")
