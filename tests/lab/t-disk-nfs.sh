@@ -23,6 +23,7 @@ refused_as "EINVAL pass-through" n1 resource add x "${DISK[@]}" --param volume=v
 ctl n1 resource add db "${DISK[@]}" --param volume=db --with volume:db || fail "resource add db"
 refused_as "EBUSY resource db" n1 resource add x "${DISK[@]}" --param volume=db --with volume:db
 refused_as "EBUSY resource db" n1 vm create x --disk vol1/x.img,size=4M --disk db/lun
+on n3 dmsetup mknodes
 for name in "$device" /dev/mapper/hf-db-data; do mentions busy "$(on n3 mount -t ext4 "$name" /mnt 2>&1)"; done
 on n2 sh -c 'mountpoint /srv/db && cd /srv/db && echo one > file && (setsid sleep 999 < /dev/null > /dev/null 2>&1 &)' || fail write
 holder=$(on n2 sh -c 'setsid unshare -m sleep 999 < /dev/null > /dev/null 2>&1 & echo $!')
