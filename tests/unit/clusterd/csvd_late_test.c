@@ -41,6 +41,11 @@ void cd_host_event(struct cd *cd, const char *type, const char *object, const ch
 {
 }
 
+void cd_host_command(struct cd *cd, const struct core_command *cmd, unsigned timeout_ms,
+		     void (*answer)(struct cd *cd, void *arg, int err, const struct core_answer *answer), void *arg)
+{
+}
+
 void cd_host_csvd_lost(struct cd *cd)
 {
 }

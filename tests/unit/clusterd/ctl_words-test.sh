@@ -163,7 +163,7 @@ refused "$ctl" "no command"
 refused "$ctl" "there is no such command: foo" foo
 refused "$ctl" "which of create, import" vm
 refused "$ctl" "there is no such command: vm shrink" vm shrink a
-refused "$ctl" "vm disk needs a subcommand: add, remove, grow or limit" vm disk a
+refused "$ctl" "vm disk needs a subcommand: add, remove, convert, shrink, grow or limit" vm disk a
 refused "$ctl" "an argument is missing" vm disk grow a a.img
 refused "$ctl" "SIZE 'big': expected the new disk size" vm disk grow a a.img big
 refused "$ctl" "--iops or --mbps is needed" vm disk limit a a.img

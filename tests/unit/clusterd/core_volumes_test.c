@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* clusterd/core/volume/: the balance of owners, notices of space, and the start of a redirection.
+ */
+#include "tests/unit/clusterd/core_flow.h"
+
+#include <errno.h>
+
+#include "tests/unit/unit.h"
+
+static void seconds_pass(unsigned seconds, uint8_t unanswered)
+{
+	while (seconds--) {
+		flow_tick(1000);
+		flow_settle(unanswered);
+	}
+}
+
+static unsigned owned_by(uint8_t node)
+{
+	unsigned count = 0;
+
+	for (uint16_t i = 0; i < st.volume_count; i++)
+		count += st.volumes[i].state == CORE_VOLUME_ACTIVE && st.volumes[i].owner == node;
+	return count;
+}
+
+static void balance(void)
+{
+	static const char *const names[] = { "data", "b", "c" };
+
+	flow_cluster();
+	for (unsigned i = 1; i < 3; i++) {
+		struct core_command *cmd = flow_cmd(CORE_CMD_VOLUME_ADD, names[i]);
+
+		strcpy(cmd->lun, names[i]);
+		CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+		flow_settle(0);
+	}
+	flow_lose(3);
+	flow_return(3, 33);
+	seconds_pass(290, 0);
+	CU_ASSERT_EQUAL(owned_by(3), 0);
+	seconds_pass(20, 0);
+	CU_ASSERT(owned_by(1) == 1 && owned_by(2) == 1 && owned_by(3) == 1);
+	for (unsigned i = 0; i < 6; i++) {
+		struct core_command *cmd = flow_cmd(CORE_CMD_VOLUME_MOVE, names[i % 3]);
+
+		strcpy(cmd->target, i < 3 ? "n2" : "n1");
+		flow_apply(cmd);
+		flow_settle(0);
+	}
+	seconds_pass(700, 0);
+	CU_ASSERT_EQUAL(owned_by(1), 3);
+}
+
+static uint64_t events_at(uint8_t percent)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_VOLUME_SPACE, "data");
+	uint64_t before = st.trace_total;
+
+	cmd->level = percent;
+	cmd->size_bytes = 1 << 30;
+	flow_apply(cmd);
+	return st.trace_total - before;
+}
+
+static void space(void)
+{
+	static const uint8_t steps[][2] = { { 79, 0 }, { 80, 1 }, { 78, 0 }, { 81, 0 },
+					    { 95, 1 }, { 93, 0 }, { 76, 1 } };
+
+	flow_cluster();
+	for (unsigned i = 0; i < CL_ARRAY_LEN(steps); i++)
+		CU_ASSERT_EQUAL(events_at(steps[i][0]), steps[i][1]);
+}
+
+static void lun_report(uint8_t node, bool lost)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_STORAGE, "data");
+
+	cmd->node = node;
+	cmd->incarnation = st.nodes[node].incarnation;
+	cmd->force = cmd->redirects = lost;
+	flow_apply(cmd);
+}
+
+static void path_failover_first(void)
+{
+	for (int succeeds = 0; succeeds < 2; succeeds++) {
+		uint8_t node;
+
+		flow_cluster();
+		node = st.volumes[0].owner;
+		lun_report(node, true);
+		seconds_pass(16, CORE_FX_VOL_REDIRECT);
+		CU_ASSERT(flow_answer(CORE_FX_VOL_REDIRECT, node, CL_FAILED, EALREADY));
+		seconds_pass(15, 0);
+		if (succeeds)
+			lun_report(node, false);
+		seconds_pass(30, CORE_FX_VOL_DIRECT);
+		CU_ASSERT_EQUAL(st.volumes[0].owner == node, succeeds);
+		CU_ASSERT_EQUAL(core_redirect_active(&st.volumes[0], node), !succeeds);
+		CU_ASSERT_FALSE(st.nodes[node].doomed);
+	}
+}
+
+UNIT_MAIN("core_volumes", { "balance", balance }, { "space", space },
+	  { "path failover first", path_failover_first })
