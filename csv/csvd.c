@@ -15,6 +15,7 @@
 #include "csv/control.h"
 #include "csv/disk/disksock.h"
 #include "csv/lun/map.h"
+#include "csv/redirect.h"
 #include "csv/role.h"
 
 #include <errno.h>
@@ -150,6 +151,8 @@ static void *tick_main(void *arg)
 	for (;;) {
 		usleep(TICK_MS * 1000);
 		csvd_tick(arg);
+		for (struct csv_vol *v = csvd_vol_next(arg, NULL); v; v = csvd_vol_next(arg, v))
+			csvd_redirect_tick(v);
 	}
 	return NULL;
 }

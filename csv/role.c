@@ -11,7 +11,6 @@
 #include "csv/disk/disk.h"
 #include "csv/multipath.h"
 #include "csv/owner/owner.h"
-#include "csv/redirect.h"
 #include "csv/rpc/buf.h"
 
 #include <errno.h>
@@ -318,7 +317,6 @@ void csvd_tick(struct csvd *d)
 		if (cut)
 			data_down(v);
 		path = csv_paths_tick(v);
-		csvd_redirect_tick(v);
 		if (!v->state.path_lost || v->state.down)
 			continue;
 		/*

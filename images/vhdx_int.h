@@ -2,6 +2,8 @@
 /*
  * One VHDX over several files ([MS-VHDX] 2): vhdx.c opens it and knows where blocks are, vhdx_log.c
  * reads and writes the log, vhdx_write.c changes the block table, vhdx_create.c makes one.
+ *
+ * The jobs are one state machine. One object over several files: vhdx_compact.c vhdx_write.c.
  */
 #ifndef IMAGES_VHDX_INT_H
 #define IMAGES_VHDX_INT_H

@@ -73,3 +73,13 @@ void core_vm_why(struct core_vm *vm, enum core_reason why, uint8_t node, uint64_
 	vm->cause.n1 = n1;
 	vm->cause.n2 = 0;
 }
+
+void core_volume_owner_lost(struct core_state *st, struct core_volume *v, enum core_reason why)
+{
+	uint8_t owner = v->owner;
+
+	v->owner = 0;
+	v->fresh = v->undo = false;
+	v->retry_ms = v->wrong_ms = 0;
+	core_volume_set(st, v, CORE_VOLUME_RECOVERING, core_cause(why, owner, 0, 0));
+}

@@ -20,32 +20,6 @@
 
 #define ADOPT_FAR (1ull << 32) /* more terms than any cluster uses */
 
-core_nodes core_volume_unproven(const struct core_state *st, const struct core_volume *v)
-{
-	core_nodes set = v->stale;
-	uint8_t id;
-
-	if (CORE_MUTANT(4))
-		return 0; /* planted: own without asking who may still write */
-	for (id = 1; id <= CL_NODES_MAX; id++) {
-		const struct core_node *n = &st->nodes[id];
-
-		if (((v->registered | v->maybe) & CORE_NODE_BIT(id)) && n->doomed && !n->over)
-			set |= CORE_NODE_BIT(id);
-	}
-	return set;
-}
-
-void core_volume_owner_lost(struct core_state *st, struct core_volume *v, enum core_reason why)
-{
-	uint8_t owner = v->owner;
-
-	v->owner = 0;
-	v->fresh = v->undo = false;
-	v->retry_ms = v->wrong_ms = 0;
-	core_volume_set(st, v, CORE_VOLUME_RECOVERING, core_cause(why, owner, 0, 0));
-}
-
 void core_volume_node_over(struct core_state *st, uint16_t index, const struct core_node *n,
 			   enum core_proof proof)
 {

@@ -176,3 +176,9 @@ void core_outage_code(struct coder *c, struct core_outage *outage)
 	for (unsigned id = 1; id <= CL_NODES_MAX; id++)
 		code_u64(c, &outage->since_wall_ms[id]);
 }
+
+bool core_redirect_active(const struct core_volume *v, uint8_t node)
+{
+	return v->redirect.nodes[node].step >= CORE_REDIRECT_PROBE &&
+	       v->redirect.fenced & CORE_NODE_BIT(node);
+}

@@ -75,3 +75,19 @@ bool core_shutdown_stops(const struct core_state *st, const struct core_node *n)
 			return false;
 	return !CORE_MUTANT(483);
 }
+
+core_nodes core_volume_unproven(const struct core_state *st, const struct core_volume *v)
+{
+	core_nodes set = v->stale;
+	uint8_t id;
+
+	if (CORE_MUTANT(4))
+		return 0; /* planted: own without asking who may still write */
+	for (id = 1; id <= CL_NODES_MAX; id++) {
+		const struct core_node *n = &st->nodes[id];
+
+		if (((v->registered | v->maybe) & CORE_NODE_BIT(id)) && n->doomed && !n->over)
+			set |= CORE_NODE_BIT(id);
+	}
+	return set;
+}

@@ -58,7 +58,7 @@ static void disk_check(const struct core_state *st, const struct core_service_co
 	uint16_t volume =
 		c->with == CORE_WITH_VOLUME ? core_volume_named(st, c->with_name) : CORE_NONE;
 
-	if (!core_volume_raw(st, volume) || !volume_is_named(c))
+	if (volume >= st->volume_count || !st->volumes[volume].raw || !volume_is_named(c))
 		CORE_REFUSE(ans, EINVAL, "resource ", c->name,
 			    ": --param volume=NAME and --with volume:NAME must name the same "
 			    "pass-through volume");

@@ -49,12 +49,6 @@ void core_redirect_forget(struct core_volume *v, uint8_t node)
 	v->mute &= (core_nodes)~CORE_NODE_BIT(node);
 }
 
-bool core_redirect_active(const struct core_volume *v, uint8_t node)
-{
-	return v->redirect.nodes[node].step >= CORE_REDIRECT_PROBE &&
-	       v->redirect.fenced & CORE_NODE_BIT(node);
-}
-
 /* A node that reaches the LUN and may fence; 0: none. */
 static uint8_t executor_choose(const struct core_state *st, const struct core_volume *v)
 {

@@ -368,6 +368,8 @@ static void what_is_refused(void)
 		flow_settle(0);
 	}
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, ""), -ENOSPC);
+	flow_apply(flow_cmd(CORE_CMD_VM_START, "web"));
+	flow_settle(0);
 	cmd = flow_cmd(CORE_CMD_DISK_GROW, "web");
 	strcpy(cmd->disk, flow_web()->config.disks[0].path);
 	cmd->size_bytes = 1 << 30;

@@ -259,7 +259,7 @@ static void refused(void)
 	strcpy(cmd->service.with_name, "none");
 	CU_ASSERT_EQUAL(flow_apply(cmd), -ENOENT);
 	cmd = add_cmd("a");
-	cmd->service.with = CORE_WITH_VOLUME + 1;
+	cmd->service.with = CORE_WITH_NODE + 1;
 	CU_ASSERT_EQUAL(flow_apply(cmd), -EBADMSG);
 	cmd = add_cmd("a");
 	cmd->service.stop_ms = 0;

@@ -121,6 +121,7 @@ static void world(void)
 	memset(asked, 0, sizeof(asked));
 	events = 0;
 	reclaim_rc = 0;
+	vol.state.redirect = false;
 	whole = true;
 	file_bytes = 1 << 20;
 	if (!d.run_dir[0]) {
@@ -285,6 +286,8 @@ static void redirect_not_told(void)
 	k = disk_new(true);
 	fake_dm_fail(0, EMFILE);
 	vol.state.redirect = true;
+	strcpy(vol.path, "/dev"); /* stands in for the mount */
+	strcpy(k->path, "null");
 	csvd_disks_switch(&vol);
 	CU_ASSERT_EQUAL(asked[CSV_OP_LAYOUTRETURN], 0);
 	CU_ASSERT_TRUE(k->held && k->mode == CSV_DISK_DIRECT);
