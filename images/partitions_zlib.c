@@ -2,11 +2,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See partitions.h. The offsets are those of the UEFI specification, chapter 5. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <zlib.h>
 
-#include "common/cl_cleanup.h"
 #include "images/bytes.h"
 #include "images/partitions.h"
 
@@ -33,7 +31,7 @@ enum {
 };
 
 struct table {
-	uint8_t mbr[4096], header[4096], entries[1u << 20];
+	uint8_t mbr[4096], header[4096], entries[128u << 10];
 	uint8_t *protective; /* the MBR's entry for a GPT, or NULL */
 	uint64_t entry_sectors, end_sector;
 };
@@ -82,8 +80,8 @@ static int table_read(struct img *img, unsigned sector, struct table *t)
 {
 	int r;
 
-	if (!t || (sector != 512 && sector != 4096))
-		return t ? -EINVAL : -ENOMEM;
+	if (sector != 512 && sector != 4096)
+		return -EINVAL;
 	if (img_facts(img)->size_bytes < 2ull * sector)
 		return -ENOENT;
 	r = img_read(img, t->mbr, sector, 0);
@@ -107,7 +105,7 @@ static int table_read(struct img *img, unsigned sector, struct table *t)
 
 int img_partitions_end(struct img *img, unsigned sector_bytes, uint64_t *ret_bytes)
 {
-	CL_CLEANUP_FREE struct table *t = calloc(1, sizeof(*t));
+	struct table table = { 0 }, *t = &table;
 	int r = table_read(img, sector_bytes, t);
 
 	*ret_bytes = r < 0 ? 0 : t->end_sector * sector_bytes;
@@ -132,7 +130,7 @@ static int header_write(struct img *img, unsigned sector, uint8_t *header, uint6
 
 int img_partitions_fit(struct img *img, unsigned sector_bytes, uint64_t size_bytes)
 {
-	CL_CLEANUP_FREE struct table *t = calloc(1, sizeof(*t));
+	struct table table = { 0 }, *t = &table;
 	uint64_t last, primary, backup;
 	int r = table_read(img, sector_bytes, t);
 

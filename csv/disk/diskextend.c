@@ -83,7 +83,7 @@ int csvd_disk_extend(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms
 
 int csvd_disk_shrink(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms)
 {
-	CL_CLEANUP_FREE struct csv_rpc_msg *request = calloc(2, sizeof(*request));
+	struct csv_rpc_msg request[2] = { 0 };
 	struct csvd_extents extents = { 0 };
 	struct csv_rpc_msg *reply;
 	int rc;
@@ -92,8 +92,8 @@ int csvd_disk_shrink(struct csvd_disk *disk, uint64_t size_bytes, int timeout_ms
 		return -EPERM;
 	if (!size_bytes || size_bytes % MIB || size_bytes > disk->size)
 		return -EINVAL;
-	if (!request || !disk->held)
-		return request ? -EAGAIN : -ENOMEM;
+	if (!disk->held)
+		return -EAGAIN;
 	reply = request + 1;
 	request->fh = disk->inode->fh;
 	request->generation = disk->generation;

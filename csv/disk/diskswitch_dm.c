@@ -31,11 +31,9 @@ static bool is_due(const struct csvd_disk *disk)
 /* A reclaim during the call renumbers the layout. */
 static int layout_return(struct csvd_disk *disk)
 {
-	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(2, sizeof(*m));
+	struct csv_rpc_msg m[2] = { 0 };
 	int rc;
 
-	if (!m)
-		return -ENOMEM;
 	m->fh = disk->inode->fh;
 	m->flags = CSV_IO_WROTE;
 	do {

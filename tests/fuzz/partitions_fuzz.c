@@ -45,7 +45,7 @@ static void disk_make(const uint8_t *data, size_t len)
 	memset(disk, 0, sizeof(disk));
 	disk[450] = 0xee;
 	img_le_put(disk + 510, 2, 0xaa55);
-	strcpy((char *)header, "EFI PART");
+	memcpy(header, "EFI PART", sizeof("EFI PART"));
 	header[12] = 92;
 	header[72] = 2;
 	header[80] = 4;

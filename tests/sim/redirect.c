@@ -106,7 +106,7 @@ static void repair_begin(uint8_t node, uint32_t volume)
 	world.repairer = node;
 	world.session = sim.nodes[node].session;
 	world.repair_until_ms = sim.now + REPAIR_MS;
-	for (uint8_t id = 1; id <= sim.count; id++) {
+	for (uint8_t id = 1; id <= (uint8_t)sim.count; id++) {
 		if (!sim_may_write(id, volume) || sim.let_in[volume][id])
 			continue;
 		if (sim.nodes[id].mounted[volume])

@@ -24,7 +24,7 @@
 #include "clusterd/core/node/loss.h"
 
 #define STEP_MS		 150000u /* by default, open-iscsi keeps a command for 120 s */
-#define FAILOVER_MS	 20000u
+#define FAILOVER_MS	 40000u
 #define PROBE_MS	 10000u
 #define SANLOCK_REQUIRED 2u
 

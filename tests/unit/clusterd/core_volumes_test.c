@@ -33,7 +33,7 @@ static void balance(void)
 	for (unsigned i = 1; i < 3; i++) {
 		struct core_command *cmd = flow_cmd(CORE_CMD_VOLUME_ADD, names[i]);
 
-		strcpy(cmd->lun, names[i]);
+		cmd->lun[0] = names[i][0];
 		CU_ASSERT_EQUAL(flow_apply(cmd), 0);
 		flow_settle(0);
 	}
@@ -46,7 +46,7 @@ static void balance(void)
 	for (unsigned i = 0; i < 6; i++) {
 		struct core_command *cmd = flow_cmd(CORE_CMD_VOLUME_MOVE, names[i % 3]);
 
-		strcpy(cmd->target, i < 3 ? "n2" : "n1");
+		memcpy(cmd->target, st.nodes[i < 3 ? 2 : 1].name, CL_NAME_MAX);
 		flow_apply(cmd);
 		flow_settle(0);
 	}
@@ -95,7 +95,7 @@ static void path_failover_first(void)
 		lun_report(node, true);
 		seconds_pass(16, CORE_FX_VOL_REDIRECT);
 		CU_ASSERT(flow_answer(CORE_FX_VOL_REDIRECT, node, CL_FAILED, EALREADY));
-		seconds_pass(15, 0);
+		seconds_pass(35, 0);
 		if (succeeds)
 			lun_report(node, false);
 		seconds_pass(30, CORE_FX_VOL_DIRECT);
