@@ -16,7 +16,7 @@ clusterd_core_sources = \
 	clusterd/core/vm/settings/field.c clusterd/core/vm/settings/field.h clusterd/core/vm/settings/fields.h clusterd/core/vm/settings/device_count.c clusterd/core/vm/settings/device_count.h \
 	clusterd/core/vm/settings/pending_policy.c clusterd/core/vm/settings/media.c clusterd/core/vm/settings/media.h \
 	clusterd/core/vm/settings/media_record.c clusterd/core/vm/cleanup.c \
-	clusterd/core/vm/settings/pending.c clusterd/core/vm/settings/pending.h clusterd/core/vm/settings/tagged.c clusterd/core/vm/settings/tagged.h \
+	clusterd/core/vm/settings/recorded.c clusterd/core/vm/settings/recorded.h clusterd/core/vm/settings/pending.c clusterd/core/vm/settings/pending.h clusterd/core/vm/settings/tagged.c clusterd/core/vm/settings/tagged.h \
 	clusterd/core/forecast/loads.c clusterd/core/forecast/loads.h clusterd/core/forecast/model.h clusterd/core/forecast/pace.c clusterd/core/forecast/pace.h \
 	clusterd/core/forecast/plan.c clusterd/core/forecast/plan.h clusterd/core/forecast/spare.c \
 	clusterd/core/forecast/terms.c clusterd/core/forecast/timing.c \

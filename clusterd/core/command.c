@@ -505,6 +505,8 @@ static void code_command(struct coder *c, struct core_command *cmd)
 	case CORE_CMD_CHECKPOINT_APPLY:
 	case CORE_CMD_CHECKPOINT_DELETE:
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
+		if (cmd->kind == CORE_CMD_CHECKPOINT_APPLY) /* with its settings; from CORE_LEVEL_R3 on */
+			tail_flag(c, &cmd->keep);
 		break;
 	case CORE_CMD_DISK_REMOVE:
 		CODE_STR(c, cmd->disk);

@@ -14,6 +14,8 @@ int ctl_vm_checkpoint(struct ctl *ctl)
 		if (!ctl_name_arg(ctl, i))
 			return CTL_USAGE;
 	request = json_pack("{s:s s:s s:s}", "do", ctl->cmd->request, "name", ctl->argv[0], "checkpoint", ctl->argc > 1 ? ctl->argv[1] : "");
+	if (ctl->with_settings)
+		json_object_set_new(request, "with_settings", json_true());
 	if (ctl->with_memory)
 		json_object_set_new(request, "with_memory", json_true());
 	return ctl->plan ? ctl_plan(ctl, request) : ctl_change(ctl, request);

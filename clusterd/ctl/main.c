@@ -85,7 +85,7 @@ static const struct {
 	FLAG("resume", resume),	  TEXT("time", time),	  FLAG("display", display),
 	TEXT("firmware", firmware), TEXT("cdrom", cdrom), TEXT("boot", boot), FLAG("full", full), FLAG("facts", facts),
 	TEXT("format", format), FLAG("no-display", no_display), FLAG("revert", revert),
-	FLAG("with-memory", with_memory), TEXT("to-cluster", to_cluster), FLAG("pass-through", pass_through),
+	FLAG("with-memory", with_memory), FLAG("with-settings", with_settings), TEXT("to-cluster", to_cluster), FLAG("pass-through", pass_through),
 };
 
 /* Options that do something else, or may be given several times. */

@@ -94,7 +94,8 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 		}
 		kind = CORE_CMD_VM_STOP_TIMED;
 	}
-	if ((kind == CORE_CMD_VM_POWER || kind > CORE_CMD_SECOND_RANGE) && cd_state(cd)->level < CORE_LEVEL_R3) {
+	if ((kind == CORE_CMD_VM_POWER || kind > CORE_CMD_SECOND_RANGE || json_is_true(json_object_get(request, "with_settings"))) &&
+	    cd_state(cd)->level < CORE_LEVEL_R3) {
 		cd_ipc_reply_error(call, EOPNOTSUPP, "%s: the cluster's functional level is %u, %u is needed; nothing was changed",
 				   cd_field_text(request, "do"), cd_state(cd)->level, CORE_LEVEL_R3);
 		return;
@@ -119,7 +120,8 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	cmd->shutdown = json_is_true(json_object_get(request, "shutdown"));
 	cmd->keep_out = json_is_true(json_object_get(request, "keep_out"));
 	cmd->unfence = json_is_true(json_object_get(request, "unfence"));
-	cmd->keep = json_is_true(json_object_get(request, "keep_disks")) || json_is_true(json_object_get(request, "with_memory"));
+	cmd->keep = json_is_true(json_object_get(request, "keep_disks")) || json_is_true(json_object_get(request, "with_memory")) ||
+		    json_is_true(json_object_get(request, "with_settings"));
 	cmd->timeout_s = (uint32_t)json_integer_value(timeout);
 	cmd->vm_action = core_vm_action_find(cd_field_text(request, "do"));
 	cmd->method = strcmp(method, "live") == 0    ? CORE_METHOD_LIVE

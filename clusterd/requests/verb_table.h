@@ -195,8 +195,8 @@ CD_CHANGE("vm-disk-limit", CORE_CMD_DISK_LIMIT, "name:s disk:s iops:i mbps:i pla
 	  "vm disk limit NAME DISK [--iops N] [--mbps N] [--plan]")
 CD_CHANGE("vm-checkpoint-create", CORE_CMD_CHECKPOINT_CREATE, "name:s checkpoint:s with_memory:b plan:b", ctl_vm_checkpoint,
 	  "vm checkpoint create NAME [CHECKPOINT] [--with-memory] [--plan]")
-CD_CHANGE("vm-checkpoint-apply", CORE_CMD_CHECKPOINT_APPLY, "name:s checkpoint:s plan:b", ctl_vm_checkpoint,
-	  "vm checkpoint apply NAME CHECKPOINT [--plan]")
+CD_CHANGE("vm-checkpoint-apply", CORE_CMD_CHECKPOINT_APPLY, "name:s checkpoint:s with_settings:b plan:b", ctl_vm_checkpoint,
+	  "vm checkpoint apply NAME CHECKPOINT [--with-settings] [--plan]")
 CD_CHANGE("vm-checkpoint-delete", CORE_CMD_CHECKPOINT_DELETE, "name:s checkpoint:s plan:b", ctl_vm_checkpoint,
 	  "vm checkpoint delete NAME CHECKPOINT [--plan]")
 CD_CHANGE("vm-checkpoint-merge", CORE_CMD_CHECKPOINT_DELETE, "name:s", ctl_change_named, "vm checkpoint merge NAME")

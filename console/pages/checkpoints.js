@@ -16,6 +16,8 @@ function one(vm, c, below) {
     h("div", { class: "actions" }, h("strong", null, c.name), clock(c.ts_ms), c.memory && h("span", { class: "tag" }, "with memory"), c.name === vm.checkpoint && h("span", { class: "tag" }, "current parent"),
       mayOperate() && [
         button("Apply…", () => confirm({ title: `Apply checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members, planned: true, does: "Apply", words: "Changes that are in no checkpoint are lost." })),
+        c.settings && button("Apply with settings…", () => confirm({ title: `Apply checkpoint ${c.name}?`, verb: "vm-checkpoint-apply", members: { ...members, with_settings: true }, planned: true, does: "Apply",
+          words: "Changes that are in no checkpoint are lost. The vCPUs, memory size and NICs are restored too." })),
         button("Delete…", () => confirm({ title: `Delete checkpoint ${c.name}?`, verb: "vm-checkpoint-delete", members, planned: true, gentle: true, does: "Delete" }))]),
     below);
 }

@@ -6,9 +6,9 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
-IP=10.77.3.81 SHARE=/clusterstorage/vol1/export
+IP=10.77.0.81 SHARE=/clusterstorage/vol1/export
 DISK=(--agent ocf:holdfast:disk --param directory=/srv/db --param partition=1)
-NFS=(--agent ocf:holdfast:nfs --param "address=$IP/24" --param clients=10.77.3.0/24 --possible 'n2,n3')
+NFS=(--agent ocf:holdfast:nfs --param "address=$IP/24" --param clients=10.77.0.0/24 --possible 'n2,n3')
 
 deploy_build n1 n2 n3
 cluster_make n1 n2 n3

@@ -23,6 +23,7 @@
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/file_error.h"
 #include "clusterd/core/vm/disk_format.h"
+#include "clusterd/core/vm/settings/recorded.h"
 
 #include <errno.h>
 #include <string.h>
@@ -195,7 +196,7 @@ static void layer_new(struct core_state *st, struct core_vm *vm, uint8_t below, 
 	core_vm_resize(st, vm);
 	core_str_copy(vm->op.files.name, sizeof(vm->op.files.name), name);
 	vm->op.files.live = vm->state == CORE_VM_RUNNING;
-	vm->op.keep = name[0] && cmd->keep;
+	vm->op.keep = cmd->keep;
 	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	ans->job = vm->op.job;
 }
@@ -261,6 +262,8 @@ static void apply_check(const struct core_state *st, const struct core_vm *vm, c
 		return;
 	}
 	room(st, vm, true, ans);
+	if (!ans->err && cmd->keep)
+		core_recorded_check(st, vm, &vm->layers.list[at], ans);
 }
 
 void core_op_checkpoint_apply(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
@@ -362,6 +365,19 @@ static void taken(struct core_state *st, struct core_vm *vm)
 	over(vm);
 }
 
+/* Another VM may have taken a MAC address since the command. */
+static void settings_restore(struct core_state *st, struct core_vm *vm, uint8_t checkpoint)
+{
+	struct core_answer ans = { 0 };
+	char text[CORE_TEXT_MAX];
+
+	vm->op.keep = false;
+	core_recorded_restore(st, vm, &vm->layers.list[checkpoint], &ans);
+	core_text_join(text, sizeof(text), "the disks were reverted, but not the settings: ", ans.text, NULL);
+	if (ans.err)
+		core_job_end(st, &vm->op.job, false, text);
+}
+
 /* The files are there, of all disks. */
 static void made(struct core_state *st, struct core_vm *vm)
 {
@@ -373,9 +389,13 @@ static void made(struct core_state *st, struct core_vm *vm)
 	if (name[0]) {
 		core_str_copy(frozen->name, sizeof(frozen->name), name);
 		frozen->wall_ms = st->wall_ms;
+		if (st->level >= CORE_LEVEL_R3)
+			core_recorded_take(vm, frozen);
 	} else if (st->level >= CORE_LEVEL_R2) {
 		vm->reverts++;
 		l->wake = l->list[below].memory;
+		if (vm->op.keep)
+			settings_restore(st, vm, below);
 	}
 	if (!(CORE_MUTANT(270) && name[0]))
 		l->current = vm->op.files.layer;

@@ -383,7 +383,58 @@ static void what_is_refused(void)
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "one"), -ENOTSUP);
 }
 
-UNIT_MAIN("core checkpoints", { "taken and applied", taken_and_applied }, { "taken while it runs", taken_while_it_runs }, { "deleted", deleted },
+static void hardware_set(uint32_t memory_mib, uint8_t nics, bool scsi)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_VM_MACHINE, "web");
+
+	strcpy(cmd->vm.name, "web");
+	cmd->machine = CORE_SET_MEMORY | CORE_SET_NETS;
+	cmd->vm.memory_mib = memory_mib;
+	cmd->vm.net_count = nics;
+	for (uint8_t i = 0; i < nics; i++)
+		cmd->vm.nets[i] = (struct core_net){ .network = "fifteen-letters", .mac = { 2, 0, 0, 0, 0, i }, .mtu = 9000, .queues = 2 };
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	CU_ASSERT_EQUAL(flow_vm_set("web", CORE_SET_SCSI, &(struct core_vm_policy){ .scsi = scsi }), 0);
+}
+
+static int apply_one(bool with_settings)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_CHECKPOINT_APPLY, "web");
+	int rc;
+
+	strcpy(cmd->target, "one");
+	cmd->keep = with_settings;
+	rc = flow_apply(cmd);
+	flow_settle(0);
+	return rc;
+}
+
+static int rival_create(void)
+{
+	struct core_command *cmd = flow_vm_cmd("rival", 256);
+
+	cmd->vm.net_count = 1;
+	cmd->vm.nets[0] = (struct core_net){ .network = "br0", .mac = { 2, 0, 0, 0, 0, 3 } };
+	return flow_apply(cmd);
+}
+
+static void settings(void)
+{
+	stopped();
+	hardware_set(512, 4, true);
+	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "one"), 0);
+	flow_settle(0);
+	hardware_set(2048, 1, false);
+	CU_ASSERT(apply_one(false) == 0 && flow_web()->config.memory_mib == 2048);
+	CU_ASSERT(apply_one(true) == 0 && flow_web()->config.memory_mib == 512);
+	CU_ASSERT(flow_web()->config.net_count == 4 && flow_web()->config.nets[3].mtu == 9000 && flow_web()->policy.scsi);
+	CU_ASSERT(rival_create() < 0);
+	hardware_set(2048, 1, false);
+	CU_ASSERT_EQUAL(rival_create(), 0);
+	CU_ASSERT(apply_one(true) < 0 && flow_web()->config.net_count == 1);
+}
+
+UNIT_MAIN("core checkpoints", { "settings", settings }, { "taken and applied", taken_and_applied }, { "taken while it runs", taken_while_it_runs }, { "deleted", deleted },
 	  { "a failed switch leaves no checkpoint", a_failed_switch_leaves_no_checkpoint },
 	  { "with memory", with_memory }, { "merged while it runs", merged_while_it_runs },
 	  { "a merge that fails keeps nobody from work", a_merge_that_fails_keeps_nobody_from_work },
