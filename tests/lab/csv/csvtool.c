@@ -137,8 +137,9 @@ static int do_hold(char **a)
 			sequence--;
 			continue;
 		}
+		if (is_new_fd) /* any other event is final, and precedes the first failure */
+			last_event = 0;
 		is_new_fd = false;
-		last_event = 0;
 		if (memcmp(buf, back, BLOCK))
 			return failed("read back", -EIO);
 		t = now_ms();
