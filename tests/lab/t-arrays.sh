@@ -82,6 +82,7 @@ on san sh -ec "ip addr add $B/24 dev eth1
 	for a in authentication=0 demo_mode_write_protect=0 generate_node_acls=1 cache_dynamic_acls=1; do
 		echo \${a#*=} > tpgt_2/attrib/\${a%=*}
 	done
+	echo 1 > \$core/lun1/attrib/emulate_tpu
 	for group in 1:a 2:b; do
 		g=\$core/lun1/alua/\${group#*:}
 		mkdir \$g
@@ -197,3 +198,22 @@ data_via n2 vol2 "$lun2" $B || fail "n2 uses the path that would drop flushes"
 is 10 "$(on n1 cat "/sys/block/$(disk n1 "$lun2" $A)/device/timeout")" "the command timeout with TAS off"
 wait_for 240 "validate gets all answers" validate
 reports "$lun2, vol2: write cache" failed "flushes are not sent"
+
+say "failback to the optimized controller, without a fence"
+path_fences() { for node in n1 n2; do ctl $node events; done | grep -c "commands were aborted"; }
+fences=$(path_fences)
+alua a $OPTIMIZED
+alua b $NON_OPTIMIZED
+wait_for 120 "both nodes use A" both_via $A
+is "$fences" "$(path_fences)" "no path was fenced"
+
+say "a deleted file's blocks return to the thin LUN"
+used=$(ctl n1 volume list --json | jq '.volumes[0].used')
+on n1 fallocate -l 128M /clusterstorage/vol1/large || fail fallocate
+discarded() { on san cat /sys/block/vdb/stat | awk '{ print int($14 / 2048) }'; }
+counted() { ctl "$(owner_of vol1)" volume list --json | jq -e ".volumes[0].used > $used + 100e6" > /dev/null; }
+trimmed() { [ "$(discarded)" -ge $((mib + 128)) ]; }
+wait_for 120 "the owner has counted the file" counted
+mib=$(discarded)
+on n1 rm /clusterstorage/vol1/large
+wait_for 120 "the array has got the discards" trimmed
