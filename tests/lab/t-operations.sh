@@ -13,4 +13,4 @@ trap '"$LAB" down' EXIT
 make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
 cd "$BUILD_DIR" || fail "no build directory"
 "$operations/run.py" --backend lab --seeds "${OPERATIONS_SEEDS:-1}" --steps 15 --faults 0.1 \
-	"$operations/scripts/dynamic-after-copy.ops" || fail "see $BUILD_DIR/operations-logs"
+	"$operations"/scripts/{dynamic-after-copy,convert}.ops || fail "see $BUILD_DIR/operations-logs"

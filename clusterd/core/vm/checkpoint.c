@@ -52,11 +52,6 @@ bool core_layer_path(const char *path, uint32_t file, char *out, size_t cap_byte
 	return strlen(path) + (file ? sizeof("." CORE_LAYER_END) + 10 : 1) <= cap_bytes;
 }
 
-uint8_t core_layer_below(const struct core_layers *layers, uint8_t at)
-{
-	return layers->list[at].below ? (uint8_t)(layers->list[at].below - 1) : CORE_LAYERS_MAX;
-}
-
 /* So many stand on it; *ret_child: the last of them. */
 static unsigned children(const struct core_layers *l, uint8_t at, uint8_t *ret_child)
 {
@@ -763,45 +758,4 @@ bool core_layers_end(struct core_state *st, struct core_vm *vm)
 			core_layers_reconcile(st, vm);
 		}
 	return !vm->op.step;
-}
-
-/* ---- snapshots ------------------------------------------------------------------------------ */
-
-void core_layers_code(struct coder *c, struct core_layers *l)
-{
-	code_u32(c, &l->last);
-	code_u8(c, &l->count);
-	code_u8(c, &l->current);
-	if (c->r && (l->count > CORE_LAYERS_MAX || (l->count ? l->current >= l->count : l->current))) {
-		c->r->bad = true;
-		l->count = l->current = 0;
-	}
-	if (c->r)
-		memset(l->list, 0, (l->count + 1u) * sizeof(*l->list));
-	for (uint8_t i = 0; i < l->count; i++) {
-		code_u32(c, &l->list[i].file);
-		code_u8(c, &l->list[i].below);
-		code_u64(c, &l->list[i].wall_ms);
-		CODE_STR(c, l->list[i].name);
-	}
-}
-
-void core_layers_more_code(struct coder *c, struct core_layers *l)
-{
-	code_u32(c, &l->wake);
-	code_u64(c, &l->balked);
-	for (uint8_t i = 0; i < l->count; i++)
-		code_u32(c, &l->list[i].memory);
-}
-
-bool core_layers_sound(const struct core_layers *l)
-{
-	for (uint8_t i = 0; i < l->count; i++) {
-		unsigned steps = 0;
-
-		for (uint8_t at = i; at < CORE_LAYERS_MAX; at = core_layer_below(l, at))
-			if (l->list[at].below > l->count || steps++ == l->count)
-				return false;
-	}
-	return true;
 }
