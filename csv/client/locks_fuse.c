@@ -154,8 +154,8 @@ void csv_front_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, 
 
 int csv_front_cache_lock(fuse_req_t req, struct csv_inode *inode, const struct fuse_file_info *fi)
 {
-	struct csv_lock_call call = call_of(req, (fuse_ino_t)(uintptr_t)inode, fi, CSV_LOCK_CACHE,
-					    (fi->flags & O_ACCMODE) != O_RDONLY);
+	struct csv_lock_call call =
+		call_of(req, inode->id, fi, CSV_LOCK_CACHE, (fi->flags & O_ACCMODE) != O_RDONLY);
 	int rc = csv_lock_try(&call);
 
 	return rc == -EAGAIN ? -EBUSY : rc;
