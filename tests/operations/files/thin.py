@@ -193,8 +193,10 @@ def overcommit(d):
 
     mib, (filler,) = volume()["size"] // MIB, d.start(0)
     d.cluster.must("n1", "cluster", "set", "--overcommit-percent", "200")
-    assert create(mib, mib + 1).body["code"] == "EDQUOT"
-    assert create(2 * mib).status == 0 and volume()["provisioned"] == 2 * mib * MIB
+    left = 2 * mib - volume()["provisioned"] // MIB
+    assert create(mib, left - mib + 1).body["code"] == "EDQUOT"
+    assert create(left).status == 0
+    assert volume()["provisioned"] == 2 * mib * MIB
     assert d.cluster.ctl("n1", "vm", "disk", "grow", "o", "o0.vhdx", "1T").body["code"] == "EDQUOT"
     filler.do(f"s := statvfs('.'), posix_fallocate(f, 0, s.f_bavail * s.f_frsize - 12 * {MIB})")
     wait_until(d.cluster.setup_s, "stuck", lambda: " ".join(
