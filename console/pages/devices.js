@@ -39,7 +39,7 @@ function disks(s, vm, rows) {
   const cd = s.level >= 9 ? { verb: "vm-cdrom", words: PENDING } : { verb: "vm-disk-add", members: (values) => ({ ...values, cdrom: true }) };
 
   return section("Disks", "disks", adminActions(
-    vmForm(vm, "Add disk", { verb: "vm-disk-add", fields: [volumeField(s), PATH, size, ...rows.filter((row) => !["path", "size"].includes(row.key)).map((row) => ({ ...row, optional: true }))] }),
+    vmForm(vm, "Add disk", { verb: "vm-disk-add", fields: [volumeField(s), PATH, size, ...rows.filter((row) => !["path", "size", "sealed"].includes(row.key)).map((row) => ({ ...row, optional: true }))] }),
     vmForm(vm, "Insert CD", { ...cd, fields: [volumeField(s), PATH, { key: "first", label: "Boot from the CD first", type: "boolean" }] }),
     vm.firmware && vmForm(vm, "Change firmware", { verb: "vm-set", fields: [{ key: "firmware", label: "Firmware", type: "choice", choices: [["bios", "BIOS"], ["uefi", "UEFI"]], value: vm.pending.firmware || vm.firmware }] }),
     vmForm(vm, "Set cloud-init data", { verb: "vm-cloud-init", words: `Replaces the VM's seed disk. ${PENDING}`, fields: [
