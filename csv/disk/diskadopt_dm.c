@@ -297,7 +297,8 @@ static bool disk_idle(const struct csvd_disk *k)
 	struct csv_map_info info;
 	int rc;
 
-	if (!k->adopted || !process_gone(k))
+	/* As in adopt_one(): a vmm that closes a direct disk between two sessions cannot report it. */
+	if (!k->adopted || (!(k->held && k->map[0]) && !process_gone(k)))
 		return false;
 	rc = k->map[0] ? csv_map_info(k->map, &info) : -ENXIO;
 	return rc == -ENXIO || (!rc && !info.open_count);

@@ -495,10 +495,12 @@ static void tidy_closes_all_idle_disks(void)
 		k->pid_start++; /* its process is gone */
 		k->adopted = true;
 	}
+	disk_new(true)->adopted = true; /* its process lives, and has closed the device */
+	fake_dm_find(MAP)->open_count = 0;
 	csvd_disks_tidy(&d);
 	for (unsigned waited_ms = 0; waited_ms < 20000 && !closed; waited_ms += 10) {
 		usleep(10000);
-		closed = __atomic_load_n(&asked[CSV_OP_XCLOSE], __ATOMIC_SEQ_CST) == 5;
+		closed = __atomic_load_n(&asked[CSV_OP_XCLOSE], __ATOMIC_SEQ_CST) == 6;
 	}
 	CU_ASSERT_TRUE(closed);
 }
