@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The partition table of a disk that is about to shrink. A guest has written that table. */
 #ifndef IMAGES_PARTITIONS_H
 #define IMAGES_PARTITIONS_H

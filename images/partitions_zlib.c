@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See partitions.h. The offsets are those of the UEFI specification, chapter 5. */
 #include <errno.h>
 #include <string.h>

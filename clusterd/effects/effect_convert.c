@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* DISK_COPY with CONVERT: creates the empty new disk and, for a stopped VM, fills it. */
 #include <errno.h>
 #include <stdlib.h>

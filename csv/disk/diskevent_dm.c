@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * What happens to active disks: the owner recalls one or changes, or the volume goes
- * down.  The owner or clusterd decides; the VM is told from here.  A suspend may wait long
+ * down.  The owner or clusterd decides; this file notifies the VM.  A suspend may wait long
  * for I/O in flight: never call it with vol->lock held.
  *
  * The owner hears that a device was cut off only when device-mapper has confirmed it.  After an

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * `hfimg size` and `hfimg fill`: convert the disk of a stopped VM, for clusterd, which creates the
  * empty target in between. Both may be repeated.

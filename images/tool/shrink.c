@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* `hfimg shrink`: makes the disk of a stopped VM smaller, for clusterd. May be repeated. */
 #include <errno.h>
 #include <string.h>

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Partition tables that a guest wrote. The input changes bytes of a valid GPT: u16 offset, u8
  * value.

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Rules for the resources of Holdfast's own storage agents
  * (docs/design/services.md#storage-agents). */
 #include <errno.h>

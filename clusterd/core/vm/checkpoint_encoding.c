@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A VM's layers in snapshots and commands. */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"

@@ -110,7 +110,7 @@ void core_mode_reconcile(struct core_state *st, uint16_t index)
 	struct core_volume *v = &st->volumes[index];
 	struct core_access *a = &v->access;
 
-	/* A csvd that attaches the volume later is told then. */
+	/* A csvd that attaches the volume later gets the mode then. */
 	a->due &= v->attached | (a->closed ? v->registered : 0);
 	if (a->mode == CORE_MODE_MAINTENANCE && v->state == CORE_VOLUME_ACTIVE)
 		core_volume_set(st, v, CORE_VOLUME_RELEASING,

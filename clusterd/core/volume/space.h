@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* How full a volume is, and how much space its disks may come to need. */
 #ifndef CLUSTERD_CORE_VOLUME_SPACE_H
 #define CLUSTERD_CORE_VOLUME_SPACE_H

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* clusterd/core/volume/: the balance of owners, notices of space, and the start of a redirection.
  */
 #include "tests/unit/clusterd/core_flow.h"

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The virtual hardware that a checkpoint records: vCPUs, memory, NICs, and options that need a
  * restart. */
 #ifndef CLUSTERD_CORE_VM_SETTINGS_RECORDED_H
