@@ -6,3 +6,4 @@ include clusterd/files/Makefile.inc
 include clusterd/tasks/Makefile.inc
 include clusterd/history/Makefile.inc
 include clusterd/network/Makefile.inc
+include clusterd/protect/Makefile.inc

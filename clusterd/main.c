@@ -28,6 +28,7 @@
 #include "clusterd/host/host.h"
 #include "clusterd/network/network.h"
 #include "clusterd/notices/notices.h"
+#include "clusterd/protect/keeper.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
@@ -233,6 +234,7 @@ static void on_timer(void *arg)
 		cd_request_wake(cd);
 		cd_effects_timer(cd);
 		cd_workers_keep(cd);
+		cd_protect_keep(cd);
 		cd_notices_keep(cd);
 		cd_balance_keep(cd);
 		cd_history_keep(cd);

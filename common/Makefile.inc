@@ -9,6 +9,7 @@ libcommon_a_SOURCES = \
 	%D%/cl_moment.c %D%/cl_moment.h %D%/cl_progress.c %D%/cl_progress.h \
 	%D%/cl_text.c %D%/cl_text.h %D%/cl_units.c %D%/cl_units.h \
 	%D%/cl_wire.c %D%/cl_wire.h \
+	%D%/track/layout.c %D%/track/layout.h %D%/track/mutant.h %D%/track/record.c %D%/track/record.h \
 	%D%/cl_cleanup.h
 libcommon_io_a_SOURCES = \
 	%D%/cl_log.c %D%/cl_log.h %D%/cl_time.h %D%/cl_growth.h \

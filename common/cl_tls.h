@@ -52,6 +52,12 @@ void cl_tls_creds_free(struct cl_tls_creds *creds);
  */
 int cl_tls_creds_pin(const uint8_t fingerprint[CL_TLS_FINGERPRINT_BYTES], const char *role,
 		     struct cl_tls_creds **ret_creds);
+/*
+ * For the role JOIN between clusters: accepts a chain that ends in any CA.  The caller must compare
+ * cl_tls_peer_ca(), that CA's SHA-256, before it uses the session.
+ */
+void cl_tls_creds_foreign_set(struct cl_tls_creds *creds);
+const uint8_t *cl_tls_peer_ca(const struct cl_tls *tls);
 /* Reads the files again, for later handshakes.  On failure nothing changes. */
 int cl_tls_creds_reload(struct cl_tls_creds *creds, const char *dir, char **ret_error);
 /* Shuts down the sessions whose peer is no longer trusted; returns how many. */

@@ -69,10 +69,9 @@ static int admission_read(gnutls_x509_crt_t crt, uint64_t *ret_admission)
 /* The peer's chain must end in the CA whose fingerprint we hold, and verify under it, whatever the
  * clock says. */
 static int pin_check(const struct cl_tls_creds *creds, gnutls_x509_crt_t crt,
-		     const gnutls_datum_t *last)
+		     const gnutls_datum_t *last, uint8_t *fingerprint)
 {
-	uint8_t fingerprint[CL_TLS_FINGERPRINT_BYTES];
-	size_t len = sizeof(fingerprint);
+	size_t len = CL_TLS_FINGERPRINT_BYTES;
 	unsigned status = ~0u;
 	gnutls_x509_crt_t ca;
 
@@ -81,8 +80,8 @@ static int pin_check(const struct cl_tls_creds *creds, gnutls_x509_crt_t crt,
 		return -ENOMEM;
 	if (gnutls_x509_crt_import(ca, last, GNUTLS_X509_FMT_DER) < 0 ||
 	    gnutls_x509_crt_get_fingerprint(ca, GNUTLS_DIG_SHA256, fingerprint, &len) < 0 ||
-	    len != sizeof(fingerprint) ||
-	    gnutls_memcmp(fingerprint, creds->fingerprint, len) != 0 ||
+	    len != CL_TLS_FINGERPRINT_BYTES ||
+	    (creds->pinned && gnutls_memcmp(fingerprint, creds->fingerprint, len) != 0) ||
 	    gnutls_x509_crt_list_verify(&crt, 1, &ca, 1, NULL, 0, GNUTLS_VERIFY_DISABLE_TIME_CHECKS,
 					&status) < 0)
 		status = ~0u;
@@ -111,7 +110,7 @@ static int peer_read(const struct cl_tls_creds *creds, struct cl_tls *tls, bool 
 		tls->peer[0] = '\0';
 		return 0;
 	}
-	rc = creds->pinned ? pin_check(creds, tls->crt, &chain[n - 1]) : 0;
+	rc = creds->pinned || creds->foreign ? pin_check(creds, tls->crt, &chain[n - 1], tls->ca) : 0;
 	if (!rc)
 		rc = role_check(creds, tls->peer, tls->crt);
 	return rc ? rc : admission_read(tls->crt, &tls->admission);
@@ -185,7 +184,9 @@ static int session_new(struct cl_tls_creds *creds, int fd, unsigned flags, bool 
 	if (gnutls_priority_set(tls->session, creds->priority) < 0 ||
 	    gnutls_credentials_set(tls->session, GNUTLS_CRD_CERTIFICATE, tls->keys->cred) < 0)
 		goto fail;
-	if (!nobody && !creds->pinned)
+	if (creds->foreign) /* the client's certificate is of another CA */
+		gnutls_certificate_send_x509_rdn_sequence(tls->session, 1);
+	else if (!nobody && !creds->pinned)
 		gnutls_session_set_verify_cert(tls->session, NULL,
 					       GNUTLS_VERIFY_DISABLE_TIME_CHECKS);
 	if (flags & GNUTLS_SERVER)
@@ -204,6 +205,16 @@ static int session_new(struct cl_tls_creds *creds, int fd, unsigned flags, bool 
 fail:
 	session_free(tls);
 	return rc;
+}
+
+void cl_tls_creds_foreign_set(struct cl_tls_creds *creds)
+{
+	creds->foreign = true;
+}
+
+const uint8_t *cl_tls_peer_ca(const struct cl_tls *tls)
+{
+	return tls->ca;
 }
 
 int cl_tls_connect(struct cl_tls_creds *creds, int fd, int timeout_ms, struct cl_tls **ret_tls)

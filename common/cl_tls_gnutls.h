@@ -26,6 +26,7 @@ struct cl_tls_creds {
 	gnutls_priority_t priority;
 	char role[CL_TLS_ROLE_MAX];
 	atomic_bool roleless;
+	bool foreign; /* see cl_tls_creds_foreign_set() */
 	bool pinned; /* trusts only the CA with this fingerprint, and has no key */
 	uint8_t fingerprint[CL_TLS_FINGERPRINT_BYTES];
 	pthread_mutex_t lock;	  /* guards what follows */
@@ -42,6 +43,7 @@ struct cl_tls {
 	gnutls_x509_crt_t crt; /* the peer's; NULL: it presented none */
 	char peer[CL_TLS_NAME_MAX];
 	uint64_t admission;
+	uint8_t ca[CL_TLS_FINGERPRINT_BYTES]; /* with pinned or foreign credentials */
 	struct cl_tls_bulk *bulk; /* or NULL; one allocation */
 };
 

@@ -20,6 +20,7 @@
 #include "vmm/error.h"
 #include "vmm/hotplug/hotplug.h"
 #include "vmm/machine.h"
+#include "vmm/track/track.h"
 #include "vmm/vm_config.h"
 
 #define TAKE_MS 60000u /* for a guest to find it and load a driver */
@@ -160,6 +161,7 @@ int vmm_disk_replace(struct vmm *vm, unsigned i, const struct vmm_config_disk *c
 	disk->meters = old->meters;
 	disk->gate = old->gate;
 	vm->disks[i] = disk;
+	vmm_track_replaced(vm->track, i);
 	memcpy(config->volume, c->volume, sizeof(c->volume));
 	memcpy(config->path, c->path, sizeof(c->path));
 	config->readonly = c->readonly;

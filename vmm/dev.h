@@ -19,6 +19,7 @@
 #include <stdint.h>
 
 #include "common/cl_wire.h"
+#include "vmm/disks/disk.h"
 
 struct vmm_dev;
 struct vmm_mem;
@@ -59,7 +60,17 @@ struct vmm_host {
 	void (*flash_hide)(void *arg, bool on);
 	/* Have queue() of a timed device called after that time, instead of any earlier request; 0: never. */
 	void (*kick_after)(void *arg, struct vmm_dev *dev, uint64_t after_ns);
+	/* Submits a request that changes a disk.  NULL: changes are not tracked. */
+	int (*disk_write)(void *arg, struct vmm_disk *disk, struct vmm_disk_req *req);
 };
+
+/* Every request of the guest goes to its disk this way. */
+static inline int vmm_host_submit(const struct vmm_host *host, struct vmm_disk *disk, struct vmm_disk_req *req)
+{
+	if (host->disk_write && req->len_bytes && req->op != VMM_DISK_READ && req->op != VMM_DISK_FLUSH)
+		return host->disk_write(host->arg, disk, req);
+	return disk->ops->submit(disk, req);
+}
 
 struct vmm_dev_ops {
 	/*

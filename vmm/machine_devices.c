@@ -30,6 +30,7 @@
 #include "vmm/machine.h"
 #include "vmm/sandbox/rundir.h"
 #include "vmm/security/security.h"
+#include "vmm/track/track.h"
 #include "vmm/vm_config.h"
 
 _Static_assert(CL_METERS_DISKS >= VMM_DISKS_MAX && CL_METERS_NETS >= VMM_NETS_MAX, "one for each device");
@@ -514,6 +515,9 @@ int vmm_devices_new(struct vmm *vm, char **ret_error)
 	m->meters = meters_new(vm->run_dir, vm->config->slots);
 	if (!m->meters)
 		return vmm_error(ret_error, ENOMEM, "devices: out of memory");
+	r = vmm_track_new(vm, ret_error);
+	if (r < 0)
+		return r;
 	r = vmm_uring_new(vm->io, &m->uring);
 	if (r < 0)
 		return vmm_error(ret_error, -r, "io_uring: %s", strerror(-r));
@@ -579,6 +583,7 @@ int vmm_devices_new(struct vmm *vm, char **ret_error)
 	}
 	if (r == 0)
 		r = vmm_limits_new(vm, ret_error);
+	r = r < 0 ? r : vmm_track_configure(vm->track, ret_error);
 	return r == 0 && m->csv ? vmm_csv_seal(m->csv, vm->config->generation, ret_error) : r;
 }
 
@@ -593,6 +598,7 @@ void vmm_devices_free(struct vmm *vm)
 	for (unsigned i = 0; i < VMM_NETS_MAX; i++)
 		vmm_nic_free(m->nics[i]);
 	vmm_uring_free(m->uring);
+	vmm_track_free(cl_steal_ptr(vm->track));
 	for (unsigned i = 0; i < VMM_DISKS_MAX; i++) {
 		if (vm->disks[i])
 			vm->disks[i]->ops->free(vm->disks[i]);

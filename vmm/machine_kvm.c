@@ -25,6 +25,7 @@
 #include "vmm/error.h"
 #include "vmm/handover.h"
 #include "vmm/machine.h"
+#include "vmm/track/track.h"
 #include "vmm/vfio/vfio.h"
 #include "vmm/vm_config.h"
 
@@ -513,9 +514,10 @@ int vmm_disks_fit(struct vmm *vm, char **ret_error)
 
 int vmm_disks_open(struct vmm *vm, uint64_t generation, char **ret_error)
 {
+	int r;
+
 	for (unsigned i = 0; i < vm->n_disks; i++) {
 		struct vmm_disk *d = vm->disks[i];
-		int r;
 
 		if (d->empty)
 			continue;
@@ -525,6 +527,9 @@ int vmm_disks_open(struct vmm *vm, uint64_t generation, char **ret_error)
 		if (r < 0)
 			return r;
 	}
+	r = vmm_track_open(vm->track, generation, ret_error);
+	if (r < 0)
+		return r;
 	pthread_mutex_lock(&vm->run_lock);
 	vm->generation = generation;
 	pthread_mutex_unlock(&vm->run_lock);
@@ -568,6 +573,11 @@ int vmm_disks_prepare(struct vmm *vm, char **ret_error)
 	for (unsigned i = 0; i < vm->n_disks && r == 0; i++)
 		if (vm->disks[i]->ops->prepare && !vm->disks[i]->empty)
 			r = vm->disks[i]->ops->prepare(vm->disks[i], ret_error);
+	if (r == 0 && vm->track->file) {
+		CL_CLEANUP_FREE char *ignored = NULL; /* the open decides */
+
+		(void)vm->track->file->ops->prepare(vm->track->file, &ignored);
+	}
 	return r;
 }
 

@@ -532,7 +532,7 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 					     "disk_bus", "sockets", "threads", "clock_offset_s",
 					     "bios_uuid", "manufacturer", "product", "serial_number", "asset_tag",
 					     "slots", "absent_cpus", "addable_mib", "added_mib", "cd_drives", "boot_order",
-					     "tpm", "tpm_id", "secure_boot", "nested", "pci",
+					     "tpm", "tpm_id", "secure_boot", "nested", "pci", "track",
 					     NULL };
 	int e;
 
@@ -585,6 +585,8 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 		e = machine_get(r, c);
 	if (e == 0)
 		e = vmm_config_platform_get(r, c);
+	if (e == 0 && json_object_get(r->object, "track") && !vmm_config_track_read(json_object_get(r->object, "track"), &c->track))
+		e = refuse(r, "track", "invalid", "an object with volume, path, seq and keys");
 	return e < 0 ? e : unique_check(r, c);
 }
 

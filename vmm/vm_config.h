@@ -14,6 +14,7 @@
 
 #include "common/cl_cpu.h"
 #include "common/cl_types.h"
+#include "common/track/layout.h"
 #include "vmm/boot/smbios.h"
 #include "vmm/layout.h"
 
@@ -57,6 +58,12 @@ struct vmm_config_pci {
 	bool optional;	/* the guest can do without it, and does while the VM is copied */
 };
 
+struct vmm_config_track {
+	struct vmm_config_disk file; /* of the change map; without a volume: none */
+	uint64_t seq;
+	uint32_t keys[CL_TRACK_DISKS]; /* by disk number */
+};
+
 struct vmm_config {
 	char name[CL_NAME_MAX];
 	char uuid[37];
@@ -96,6 +103,7 @@ struct vmm_config {
 	uid_t uid;
 	struct vmm_config_disk disks[VMM_DISKS_MAX];
 	unsigned n_disks;
+	struct vmm_config_track track;
 	struct vmm_config_net nets[VMM_NETS_MAX];
 	unsigned n_nets;
 	char run_dir[PATH_MAX - 32];
@@ -127,6 +135,8 @@ void vmm_config_free(struct vmm_config *config);
 
 struct json_t;
 
+/* False: a member is invalid. */
+bool vmm_config_track_read(const struct json_t *object, struct vmm_config_track *t);
 /* Takes "parents" from a request, if it has them.  False: they are not a list of paths. */
 bool vmm_config_parents_read(const struct json_t *request, struct vmm_config_disk *d);
 void vmm_config_parents_free(struct vmm_config_disk *d);

@@ -41,7 +41,7 @@ struct cd_config {
 	struct core_command *settings; /* sets only */
 	unsigned n_nodes, n_volumes, n_vms;
 	struct core_state *named; /* nodes, volumes and resources as the document has them */
-	unsigned n_resources, n_netdefs;
+	unsigned n_resources, n_netdefs, n_protects;
 	uint16_t resources[CORE_SERVICES_MAX]; /* of named: those that others run after come first */
 	struct cd_config_vm *vms; /* in the order of their names */
 };

@@ -11,6 +11,7 @@
 #include "clusterd/config/field_json.h"
 #include "clusterd/config/netdef_json.h"
 #include "clusterd/config/policy_json.h"
+#include "clusterd/config/protect_json.h"
 #include "clusterd/config/quantity_json.h"
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/settings_json.h"
@@ -589,6 +590,19 @@ static void netdefs_read(struct reading *r, const json_t *list)
 	}
 }
 
+static void protection_read(struct reading *r, const json_t *list)
+{
+	char base[48], error[400] = "expected an object";
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		snprintf(base, sizeof(base), "protection[%zu]", i);
+		if (!cd_members_check(json_array_get(list, i), "kind:peer|backup-target|backup-job name:s settings:o", error, sizeof(error)) ||
+		    cd_protect_definition_read(json_array_get(list, i), &r->config->named->protects[i], error, sizeof(error)) < 0)
+			cd_config_problem(r->config, base, "%s", error);
+		r->config->n_protects++;
+	}
+}
+
 struct cd_config *cd_config_read(const json_t *root, const struct core_state *cluster)
 {
 	struct cd_config *c = calloc(1, sizeof(*c));
@@ -601,7 +615,7 @@ struct cd_config *cd_config_read(const json_t *root, const struct core_state *cl
 	core_state_init(c->named);
 	core_settings_init(c->named);
 	c->settings->kind = CORE_CMD_CLUSTER_SET;
-	if (!members_known(&r, root, "", " format version digest cluster nodes volumes vms fence_devices resources networking "))
+	if (!members_known(&r, root, "", " format version digest cluster nodes volumes vms fence_devices resources networking protection "))
 		return c;
 	if (strcmp(cd_field_text(root, "format"), CD_CONFIG_FORMAT) != 0)
 		wrong(&r, "", "format", json_object_get(root, "format"), "\"" CD_CONFIG_FORMAT "\"");
@@ -618,6 +632,7 @@ struct cd_config *cd_config_read(const json_t *root, const struct core_state *cl
 	list = list_get(&r, root, "", "resources", CORE_SERVICES_MAX);
 	resources_read(&r, list);
 	netdefs_read(&r, list_get(&r, root, "", "networking", CORE_NETDEFS_MAX));
+	protection_read(&r, list_get(&r, root, "", "protection", CORE_PROTECTS_MAX));
 	list = list_get(&r, root, "", "vms", CORE_VMS_MAX);
 	vms_read(&r, list);
 	return c;

@@ -10,6 +10,7 @@
 #include "clusterd/config/field_json.h"
 #include "clusterd/config/netdef_json.h"
 #include "clusterd/config/policy_json.h"
+#include "clusterd/config/protect_json.h"
 #include "clusterd/config/resource_json.h"
 #include "clusterd/config/settings_json.h"
 #include "clusterd/system/node_file.h"
@@ -160,6 +161,8 @@ json_t *cd_config_write(const struct core_state *st)
 	/* Older releases do not know these members. */
 	if (st->networks.count)
 		json_object_set_new(root, "networking", cd_netdefs_json(st));
+	if (st->protect_count)
+		json_object_set_new(root, "protection", cd_protects_json(st, CORE_FOR(PEER) | CORE_FOR(TARGET) | CORE_FOR(JOB), false));
 	if (json_array_size(resources))
 		json_object_set_new(root, "resources", sorted(resources));
 	else

@@ -54,4 +54,5 @@ libclusterd_core_a_SOURCES = $(clusterd_core_sources)
 libclusterd_log_a_SOURCES = $(clusterd_log_sources)
 CLUSTERD_CORE_LIBS = libclusterd_core.a libclusterd_log.a libcommon.a
 include clusterd/core/network/Makefile.inc
+include clusterd/core/protect/Makefile.inc
 include clusterd/core/token/Makefile.inc

@@ -41,11 +41,30 @@ void core_batch_part(struct core_state *st, const struct core_command *cmd, stru
 
 /* What the commands before this one in the batch take, beside their claims in the lookup table. */
 struct taken {
+	uint64_t targets[64]; /* hashes of the names of backup targets */
+	unsigned n_targets, n_protects;
 	char created[CL_NAME_MAX], changed[CL_NAME_MAX], grown[CL_NAME_MAX]; /* VMs come in the order of their names */
 	bool set;
 	unsigned vms, disks, volume_disks, layers;
 	struct core_coming coming;
 };
+
+static void protect_check(const struct core_state *st, const struct core_command *cmd, struct taken *taken, struct core_answer *ans)
+{
+	const struct core_protect *def = &cmd->protect;
+	bool has_target = def->kind != CORE_PROTECT_JOB || core_protect_find(st, CORE_PROTECT_TARGET, def->storage, NULL);
+
+	if (cmd->level != CORE_PROTECT_DEFINE || def->kind >= CORE_PROTECT_OUTGOING || strcmp(cmd->name, def->name) != 0 ||
+	    taken->n_targets == CL_ARRAY_LEN(taken->targets) || st->protect_count + ++taken->n_protects > CORE_PROTECTS_MAX)
+		REFUSE(ans, EINVAL, "an import takes only peers, backup jobs, and up to 63 backup targets");
+	if (def->kind == CORE_PROTECT_TARGET)
+		taken->targets[taken->n_targets++] = core_name_hash(def->name);
+	for (unsigned i = 0; i < taken->n_targets; i++)
+		has_target |= taken->targets[i] == core_name_hash(def->storage);
+	if (!has_target)
+		REFUSE(ans, ENOENT, "backup-target ", def->storage, " does not exist");
+	core_protect_check(st, def, ans);
+}
 
 static void create_check(struct core_state *st, const struct core_command *cmd,
 			 struct taken *taken, struct core_answer *ans)
@@ -161,6 +180,9 @@ static void one_check(struct core_state *st, const struct core_command *cmd,
 		return;
 	case CORE_CMD_VM_MACHINE: /* by itself, for --if-unchanged */
 		core_vm_machine_check(st, cmd, ans);
+		return;
+	case CORE_CMD_PROTECT:
+		protect_check(st, cmd, taken, ans);
 		return;
 	case CORE_CMD_DISK_GROW:
 		grow_check(st, cmd, taken, ans);

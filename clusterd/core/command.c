@@ -563,6 +563,24 @@ static void code_command(struct coder *c, struct core_command *cmd)
 	case CORE_CMD_WITNESS_SET:
 		code_u64(c, &cmd->generation);
 		break;
+	case CORE_CMD_PROTECT:
+		code_limit8(c, &cmd->level, CORE_PROTECT_BACKUP_START);
+		code_node(c, &cmd->node, true);
+		code_u64(c, &cmd->generation);
+		core_protect_code(c, &cmd->protect);
+		break;
+	case CORE_CMD_VM_PLACE:
+		code_nets(c, cmd);
+		code_guest(c, cmd);
+		code_limit8(c, &cmd->guest.machine_version, CORE_MACHINE_VERSION);
+		code_limit8(c, &cmd->level, CORE_PLACE_LIVE);
+		code_u32(c, &cmd->offset);
+		code_bool(c, &cmd->adopt);
+		code_bool(c, &cmd->keep);
+		for (uint8_t i = 0; i < cmd->vm.disk_count; i++)
+			code_bool(c, &cmd->vm.disks[i].created);
+		core_protect_code(c, &cmd->protect);
+		break;
 	case CORE_CMD_NET_DEFINE:
 		code_bool(c, &cmd->adopt);
 		core_netdef_code(c, &cmd->netdef);

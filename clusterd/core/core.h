@@ -30,6 +30,7 @@
 #include "clusterd/core/node/device.h"
 #include "clusterd/core/notice.h"
 #include "clusterd/core/objects.h"
+#include "clusterd/core/protect/protect.h"
 #include "clusterd/core/task/task.h"
 #include "clusterd/core/token/token.h"
 #include "clusterd/core/service/service.h"
@@ -246,6 +247,7 @@ struct core_state {
 	uint16_t vm_count;
 	uint16_t effect_count;
 	uint16_t token_count;
+	uint16_t protect_count;
 	uint16_t service_count;
 	uint32_t job_count; /* 0 while the table is a ring (task/task.h) */
 	uint32_t job_next;
@@ -267,6 +269,7 @@ struct core_state {
 	struct core_token tokens[CORE_TOKENS_MAX];
 	struct core_netdef netdefs[CORE_NETDEFS_MAX], netdef_tried;
 	struct core_net_fault net_faults[CORE_NET_FAULTS_MAX];
+	struct core_protect protects[CORE_PROTECTS_MAX];
 	struct core_batch batch;
 	struct core_pools pools;
 	struct core_vm_summary summaries[CORE_VMS_MAX]; /* of idle VMs */
@@ -378,6 +381,8 @@ enum core_command_kind {
 	CORE_CMD_NET_DEFINE, /* netdef; force: without probes; adopt: without a round */
 	CORE_CMD_NET_DELETE, /* name */
 	CORE_CMD_NET_REPORT, /* node, name, vlan, text; level: enum core_net_report; generation: of the round */
+	CORE_CMD_PROTECT, /* name, protect; level: enum core_protect_action */
+	CORE_CMD_VM_PLACE, /* as VM_EXPECT; level: enum core_place_mode; offset: a new overlay; keep: a disk has grown */
 	CORE_CMD_KINDS,
 };
 
@@ -517,6 +522,7 @@ struct core_command {
 	uint16_t report_count;
 	struct core_reported report[CORE_REPORT_MAX];
 	struct core_netdef netdef;
+	struct core_protect protect;
 };
 
 /*

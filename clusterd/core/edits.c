@@ -151,6 +151,8 @@ uint64_t core_config_digest(const struct core_state *st)
 			sum += service_digest(&st->services[i].config);
 	for (uint16_t i = 0; i < st->networks.count; i++)
 		sum += core_fields_hash(CORE_SCOPE_NETDEF, &st->netdefs[i], text(0, st->netdefs[i].name));
+	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
+		sum += p->kind < CORE_PROTECT_OUTGOING ? core_protect_digest(p) : 0;
 	return sum ? sum : 1;
 }
 

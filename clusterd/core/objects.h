@@ -566,6 +566,8 @@ struct core_vm {
 	uint8_t clock_basis;	   /* the enum core_clock under which the next was recorded; 0: none */
 	uint64_t clock_offset_s;   /* of the guest's real-time clock from UTC; two's complement */
 	uint32_t reverts;	   /* how often a checkpoint was applied; from CORE_LEVEL_R2 on */
+	uint64_t track_seq; /* names the file of its change map; 0: none.  This and the next from CORE_LEVEL_R3 on */
+	uint16_t track_volume;
 	struct core_transfer transfer; /* from CORE_LEVEL_R2 on */
 	struct core_vm_policy policy;
 	struct core_vm_config config;

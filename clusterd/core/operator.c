@@ -474,7 +474,8 @@ static void on_vm(struct core_state *st, const struct verb *verb, const struct c
 		ans->job = vm->job;
 		return;
 	}
-	if (core_ops_check(st, vm, cmd, ans))
+	core_protect_guard(st, vm, cmd->kind, ans);
+	if (!ans->err && core_ops_check(st, vm, cmd, ans))
 		verb->vm(st, vm, cmd, ans);
 }
 

@@ -237,6 +237,8 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 	if (c->r && vm->lease_slot == CORE_NONE)
 		c->r->bad = true;
 	code_u64(c, &vm->cleanup_job);
+	code_u64(c, &vm->track_seq);
+	code_count16(c, &vm->track_volume, CORE_VOLUMES_MAX - 1);
 	core_pause_code(c, &vm->pause);
 	core_machine_type_code(c, vm);
 	core_ops_code(c, vm);
@@ -534,6 +536,7 @@ static void code_state(struct coder *c, struct core_state *st)
 	core_tasks_code(c, st);
 	core_tokens_code(c, st);
 	core_networks_code(c, st);
+	core_protects_code(c, st);
 	code_u32(c, &st->trace_next);
 	code_u64(c, &st->trace_total);
 	if (c->r && (st->job_next >= CORE_JOBS_MAX || st->trace_next >= CORE_TRACE_MAX)) {

@@ -30,6 +30,9 @@ static void users_check(const struct core_state *st, uint16_t index, struct core
 			REFUSE(ans, EBUSY, "volume ", st->volumes[index].name, ": resource ", c->name,
 			       " follows this volume; remove the resource first");
 	}
+	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
+		if ((p->kind == CORE_PROTECT_INCOMING || p->kind == CORE_PROTECT_PEER) && core_str_equal(p->storage, st->volumes[index].name))
+			REFUSE(ans, EBUSY, "volume ", p->storage, " stores the ", p->kind == CORE_PROTECT_PEER ? "replicas of peer " : "replica of VM ", p->name);
 	for (uint16_t i = 0; i < st->vm_count; i++) {
 		const struct core_vm_config *c = &st->vms[i].config;
 

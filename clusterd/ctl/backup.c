@@ -338,8 +338,9 @@ static json_t *rest_make(const json_t *config, const json_t *volumes, const json
 			json_array_append(vms, copy);
 		json_decref(copy);
 	}
-	return json_pack("{s:s s:i s:{s:O} s:o s:O*}", "format", CD_CONFIG_FORMAT, "version", CD_CONFIG_VERSION, "cluster", "settings",
-			 json_object_get(json_object_get(config, "cluster"), "settings"), "vms", vms, "networking", json_object_get(config, "networking"));
+	return json_pack("{s:s s:i s:{s:O} s:o s:O* s:O*}", "format", CD_CONFIG_FORMAT, "version", CD_CONFIG_VERSION, "cluster", "settings",
+			 json_object_get(json_object_get(config, "cluster"), "settings"), "vms", vms, "networking", json_object_get(config, "networking"),
+			 "protection", json_object_get(config, "protection"));
 }
 
 static void by_hand(const json_t *config, const json_t *nodes, json_t *missing)

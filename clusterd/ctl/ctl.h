@@ -58,7 +58,7 @@ struct ctl {
 	bool all;
 	const char *tags[CTL_TAGS_MAX];
 	unsigned n_tags;
-	bool background, thin, linked, instant, keep_chain, on_all_nodes;
+	bool background, thin, linked, instant, keep_chain, on_all_nodes, local;
 	unsigned overlays; /* of each disk of an imported VM */
 	json_t *task_policy; /* of an import task; takes the place of the policy options */
 	const char *address, *token, *name, *lun, *firmware, *drive, *boot, *to;
@@ -75,7 +75,7 @@ struct ctl {
 	unsigned n_disks, n_nets, n_nodes, n_parameters;
 	const char *sets[CORE_SETS_MAX]; /* by setting; NULL: not named */
 	const char *policy[CTL_POLICY_OPTIONS]; /* by ctl_policy_options; NULL: not named */
-	const char *netdef[CTL_NETDEF_TAGS], *rules_file; /* by tag in core/network/fields.h */
+	const char *netdef[CTL_NETDEF_TAGS], *rules_file; /* by tag in core/network/fields.h, or as protect/protect.h says */
 	const char *argv[4]; /* after the command's words */
 	int argc;
 	struct cd_ipc_client *client;

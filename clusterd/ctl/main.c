@@ -16,6 +16,7 @@
 #include "clusterd/ctl/help/help.h"
 #include "clusterd/ctl/network/network.h"
 #include "clusterd/ctl/parse.h"
+#include "clusterd/ctl/protect/protect.h"
 #include "clusterd/system/ipc_qb.h"
 #include "config.h"
 
@@ -78,7 +79,7 @@ static const struct {
 	FLAG("quick", quick),	  FLAG("follow", follow),     TEXT("since", since),
 	FLAG("plan", plan),	  FLAG("raise", raise),	      FLAG("keep-disks", keep_disks), FLAG("keep", keep_disks),
 	FLAG("paths", paths),	  TEXT("report", report),	      TEXT("scratch", scratch),
-	TEXT("map", map), TEXT("rules-file", rules_file), TEXT("share", share), TEXT("size", size),
+	TEXT("map", map), TEXT("rules-file", rules_file), TEXT("share", share), FLAG("local", local), TEXT("size", size),
 	TEXT("agent", agent),	  TEXT("secret-file", secret_file), TEXT("level", level),
 	TEXT("off-time", off_time), TEXT("delay", delay),   FLAG("kill", kill),
 	FLAG("http", http),	  FLAG("watch", watch),	      TEXT("with", with),
@@ -155,6 +156,8 @@ static void options_make(struct option *out, const struct ctl_command *cmd)
 	const bool policy = cmd && takes_policy(cmd);
 	unsigned n = 0;
 
+	if (cmd && cmd->run == ctl_protect)
+		n = ctl_protect_options(cmd, NETDEF_FIRST, out);
 	for (const struct core_field *f = core_fields(CORE_SCOPE_NETDEF); f->tag && cmd && cmd->run == ctl_network_change; f++)
 		out[n++] = (struct option){ f->option, required_argument, NULL, NETDEF_FIRST + f->tag };
 	for (unsigned i = 0; policy && i < CTL_POLICY_OPTIONS; i++)
@@ -186,7 +189,7 @@ static bool option_take(struct ctl *ctl, int c)
 	} else if (c >= NETDEF_FIRST) {
 		if (ctl->netdef[c - NETDEF_FIRST]) /* a second --rules would silently replace the first */
 			return false;
-		ctl->netdef[c - NETDEF_FIRST] = optarg;
+		ctl->netdef[c - NETDEF_FIRST] = optarg ? optarg : "";
 	} else if (c >= PLAIN_FIRST) {
 		void *at = (char *)ctl + plain_options[c - PLAIN_FIRST].at;
 
@@ -439,7 +442,7 @@ int main(int argc, char **argv)
 		if (c == '?' || c == ':')
 			return bad_option(&ctl, options, c, argv[optind - 1]);
 		if (!option_take(&ctl, c))
-			return bad_option(&ctl, options, 0, optarg);
+			return bad_option(&ctl, options, 0, optarg ? optarg : argv[optind - 1]);
 		used[index] = true;
 	}
 	/* The witness's commands are found under `quorum`, too. */

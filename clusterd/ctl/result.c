@@ -11,11 +11,11 @@
 static const struct {
 	const char *prefix, *label;
 } objects[] = {
-	{ "vm-", "VM" },
-	{ "node-", "Node" },
-	{ "volume-", "Volume" },
-	{ "resource-", "Resource" },
-	{ "fence-device-", "Fence device" },
+	{ "replica-", "VM" },	      { "replica-pair", "Peer" },
+	{ "replica-unpair", "Peer" }, { "backup-target-", "Target" },
+	{ "backup-job-", "Job" },     { "vm-", "VM" },
+	{ "node-", "Node" },	      { "volume-", "Volume" },
+	{ "resource-", "Resource" },  { "fence-device-", "Fence device" },
 };
 
 static const struct outcome {

@@ -10,6 +10,7 @@
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/metrics.h"
 #include "clusterd/ctl/network/network.h"
+#include "clusterd/ctl/protect/protect.h"
 #include "common/cl_cleanup.h"
 
 #define QUESTION_MS 30000
@@ -51,6 +52,7 @@ static int text_make(struct ctl *ctl, char **ret_text)
 	if (!text)
 		abort();
 	ctl_metrics_print(text, status);
+	ctl_protect_metrics_print(text, status);
 	if (ctl_call(ctl, ctl_request_new("meters"), QUESTION_MS, &meters) == CTL_OK)
 		ctl_metrics_meters_print(text, meters);
 	if (ctl_number(status, "level") >= CORE_LEVEL_R3 &&

@@ -6,6 +6,7 @@
 
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/moved.h"
+#include "clusterd/ctl/protect/protect.h"
 #include "clusterd/ctl/table.h"
 
 #define SIZE_CAP 32
@@ -458,6 +459,8 @@ void ctl_show_status(const json_t *status)
 		printf("\n");
 		ctl_show_resources(json_object_get(status, "resources"));
 	}
+	ctl_protected_show(json_object_get(status, "replicas"));
+	ctl_protected_show(json_object_get(status, "backups"));
 	if (json_array_size(json_object_get(status, "jobs"))) {
 		const json_t *job;
 		size_t i;

@@ -15,6 +15,7 @@
 #include <syslog.h>
 
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/system/paths.h"
 #include "clusterd/tasks/record.h"
 #include "clusterd/tasks/relay.h"
 
@@ -120,6 +121,17 @@ static void on_interrupt(int number)
 {
 }
 
+static int protect_worker_run(const struct ctl *ctl, const json_t *request)
+{
+	char program[CD_PATH_MAX], work[24];
+
+	cd_path_program(program, sizeof(program), "protect-worker");
+	(void)snprintf(work, sizeof(work), "%lld", ctl_number(request, "work"));
+	execl(program, program, "task", ctl_text(request, "name"), work, ctl_text(request, "to"),
+	      NULL);
+	return ctl_error(ctl, CTL_FAILED, "EIO", "%s: %m", program);
+}
+
 static int child_run(struct ctl *ctl, const json_t *request, int fd)
 {
 	(void)signal(SIGINT, on_interrupt);
@@ -127,6 +139,8 @@ static int child_run(struct ctl *ctl, const json_t *request, int fd)
 	    dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0)
 		return CTL_FAILED;
 	close(CD_TASK_FD);
+	if (ctl_number(request, "work"))
+		return protect_worker_run(ctl, request);
 	if (cd_task_relay_start(request) < 0)
 		return ctl_error(ctl, CTL_FAILED, "EIO", "cannot start the relay to clusterd");
 	setlinebuf(stdout);

@@ -401,6 +401,7 @@ int ctl_volume_add(struct ctl *ctl)
 	flag(request, "force", ctl->force);
 	flag(request, "import", ctl->import);
 	flag(request, "pass_through", ctl->pass_through);
+	flag(request, "local", ctl->local);
 	return ctl_change(ctl, request);
 }
 

@@ -67,6 +67,8 @@ struct cd_effect {
 	struct core_op_nics old_nics; /* VM_NETS, where vm has the new ones */
 	uint32_t map_mib, grant_mib, reverts; /* as in struct core_vm */
 	unsigned machine_version;
+	uint64_t track_seq; /* as in struct core_vm */
+	char track_volume[CL_NAME_MAX];
 	uint8_t bus;	     /* enum core_bus */
 	uint8_t clock_basis; /* and the next: as in struct core_vm */
 	int64_t clock_offset_s;

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/new_file.h"
@@ -19,6 +20,8 @@
 #include "clusterd/system/paths.h"
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
+#include "common/track/layout.h"
+#include "common/track/layout.h"
 #include "images/image.h"
 
 #define FILE_MS	 3600000
@@ -81,8 +84,12 @@ int cd_layer_merge(const char *layer, const char *below, const char *copy_of, co
 	enum img_format format = img_format_named(copy_of ? copy_of : below);
 	const char *argv[] = { HFIMG, "layer-merge", layer, below, copy_of ? "--force" : NULL, "--to",
 			       format == IMG_VHDX ? "vhdx" : format == IMG_VHD ? "vhd" : "raw", NULL };
+	const bool unedited = !copy_of && getxattr(layer, CL_TRACK_UNEDITED, NULL, 0) >= 0 && getxattr(below, CL_TRACK_UNEDITED, NULL, 0) >= 0;
+	const int rc = cd_hfimg_until(argv, MERGE_MS, stop, error, cap_bytes);
 
-	return cd_hfimg_until(argv, MERGE_MS, stop, error, cap_bytes);
+	if (rc == 0 && unedited) /* the guest reads what it read before, so its change map holds */
+		(void)setxattr(below, CL_TRACK_UNEDITED, "", 0, 0);
+	return rc;
 }
 
 static void not_made(struct cd_effect *fx, int rc, const char *error)
@@ -195,6 +202,8 @@ void cd_effect_disk_layer(struct cd_effect *fx)
 		fx->result.values[0] = rc == 0 ? strtoull(out, NULL, 10) : 0;
 		if (rc == 0)
 			out[0] = '\0';
+		if (rc == 0 && !keep) /* an empty overlay changes nothing that the change map knows */
+			(void)setxattr(path, CL_TRACK_UNEDITED, "", 0, 0);
 	}
 	if (rc == 0 && !keep)
 		rc = cd_new_file_publish(fx, volume, name);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "clusterd/effects/effect.h"
+#include "clusterd/effects/effect_track.h"
 #include "clusterd/effects/effect_vm.h"
 #include "clusterd/network/network.h"
 #include "clusterd/system/check.h"
@@ -139,7 +140,9 @@ static int vmm_start(struct cd_effect *fx, const struct start *how)
 
 int cd_effect_vmm_spawn(struct cd_effect *fx, const char *option, const char *value)
 {
-	return vmm_start(fx, &(struct start){ .parent = CD_RUNDIR_NOW, .option = option, .value = value, .stream_fd = -1 });
+	const int rc = fx->effect.kind == CORE_FX_VM_INCOMING ? 0 : cd_effect_track_verify(fx);
+
+	return rc < 0 ? rc : vmm_start(fx, &(struct start){ .parent = CD_RUNDIR_NOW, .option = option, .value = value, .stream_fd = -1 });
 }
 
 /* Under the same vmm-lease, which so holds the lease without a gap. */

@@ -7,6 +7,7 @@
 #include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/core/vm/settings/slots.h"
 #include "clusterd/effects/effect.h"
+#include "clusterd/effects/effect_track.h"
 #include "clusterd/effects/effect_vm.h"
 #include "clusterd/system/check.h"
 #include "clusterd/system/node_file.h"
@@ -309,6 +310,8 @@ int cd_effect_vmm_config(const struct cd_effect *fx, const char *dir, const char
 	}
 	if (json && fx->vm.os)
 		platform_put(fx, uuid, json);
+	if (json && fx->track_seq)
+		json_object_set_new(json, "track", cd_effect_track_config(fx));
 	if (json && fx->saving_ms && fx->effect.kind != CORE_FX_VM_START)
 		json_object_set_new(json, "stopped_since_ms", json_integer((json_int_t)fx->saving_ms));
 	return cd_json_write(path, json);

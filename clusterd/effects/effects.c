@@ -264,6 +264,9 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		/* A VM that was started below that level may still run in a vmm that cannot extend a file. */
 		fx->layers_grow = st->level >= CORE_LEVEL_R3 && (st->vms[e->vm].machine_version || !st->vms[e->vm].copies);
 		fx->reverts = st->vms[e->vm].reverts;
+		fx->track_seq = st->vms[e->vm].track_seq;
+		if (fx->track_seq)
+			memcpy(fx->track_volume, st->volumes[st->vms[e->vm].track_volume].name, CL_NAME_MAX);
 		fx->machine_version = core_machine_version(&st->vms[e->vm]);
 		fx->bus = core_bus_in_use(&st->vms[e->vm]);
 		fx->clock_basis = st->vms[e->vm].clock_basis;

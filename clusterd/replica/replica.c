@@ -601,8 +601,10 @@ int replica_command(struct replica *r, uint64_t now_ms, uint64_t cookie,
 	if (!client)
 		return -EAGAIN;
 	memcpy(&r->scratch, cmd, offsetof(struct core_command, report));
-	if (cmd->kind == CORE_CMD_NET_DEFINE)
+	if (cmd->kind >= CORE_CMD_NET_DEFINE) {
 		r->scratch.netdef = cmd->netdef;
+		r->scratch.protect = cmd->protect;
+	}
 	r->scratch.wall_ms = r->wall_ms;
 	r->scratch.tagged = r->st.level >= CORE_LEVEL_R3;
 	len = core_command_encode(&r->scratch, bytes, r->scratch.tagged ? sizeof(bytes) : LOG_ENTRY_R2);

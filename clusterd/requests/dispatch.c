@@ -15,6 +15,7 @@
 #include "clusterd/admission/admission.h"
 #include "clusterd/config/settings_json.h"
 #include "clusterd/files/files.h"
+#include "clusterd/requests/protect/protect.h"
 #include "clusterd/requests/request_listing.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/request_network.h"
@@ -247,7 +248,8 @@ void cd_request(void *arg, struct cd_ipc_call *call, const json_t *request)
 	for (unsigned i = 0; i < CL_ARRAY_LEN(verbs); i++) {
 		if (strcmp(verbs[i].name, verb) != 0)
 			continue;
-		cd_audit(call, request);
+		if (verbs[i].serve != cd_request_protect_vm && (verbs[i].serve != cd_request_protect_act || !strcmp(cd_field_text(request, "action"), "leave")))
+			cd_audit(call, request); /* workers ask and report every few seconds */
 		if (!cd_members_check(request, verbs[i].members, error, sizeof(error)))
 			cd_ipc_reply_error(call, EINVAL, "%s", error);
 		else if (!verbs[i].anywhere && status.no_room)

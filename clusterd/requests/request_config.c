@@ -203,6 +203,24 @@ static void netdef_import(struct import *im, unsigned index)
 		change(im, "%s %s: created", noun, want->name);
 }
 
+static void protect_import(struct import *im, unsigned index)
+{
+	const struct core_protect *want = &im->config->named->protects[index], *have = core_protect_find(&im->before, want->kind, want->name, NULL);
+	struct core_command *cmd = fresh(im, CORE_CMD_PROTECT);
+	const char *noun = core_protect_noun(want->kind);
+	char path[32];
+
+	snprintf(path, sizeof(path), "protection[%u]", index);
+	memcpy(cmd->name, want->name, sizeof(cmd->name));
+	cmd->protect = *want;
+	if (im->before.level < CORE_LEVEL_R3)
+		cd_config_problem(im->config, path, "needs functional level 9: clusterctl cluster level --raise");
+	else if (im->restore && want->kind == CORE_PROTECT_PEER) /* a restored cluster may have a new fingerprint, and has no replicas */
+		json_array_append_new(im->warnings, json_sprintf("peer %s: run `replica pair` at both sites, then `replica enable`", want->name));
+	else if ((!have || core_protect_digest(have) != core_protect_digest(want)) && take(im, cmd, path))
+		change(im, "%s %s: %s", noun, want->name, have ? "changed" : "created");
+}
+
 static void vm_command(struct import *im, uint8_t kind, const struct cd_config_vm *vm)
 {
 	struct core_command *cmd = fresh(im, kind);
@@ -487,6 +505,10 @@ static void import_run(struct cd_job *job)
 		else
 			vm_create(im, vm, path);
 	}
+	for (unsigned kind = 0; kind < CORE_PROTECT_OUTGOING; kind++)
+		for (unsigned i = 0; i < im->config->n_protects; i++)
+			if (im->config->named->protects[i].kind == kind)
+				protect_import(im, i);
 	json_array_extend(im->changes, im->warnings);
 	resources_import(im); /* VMs that they are with are there by now */
 }

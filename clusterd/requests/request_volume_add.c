@@ -22,6 +22,7 @@ struct volume_add {
 	struct cd_lun_check check;
 	char url[512]; /* instead of an id, or "" */
 	int rc;
+	bool local;
 	char error[1024];
 };
 
@@ -56,6 +57,8 @@ static void volume_add_run(struct cd_job *job)
 	add->rc = add->url[0] ? cd_lun_id_at(add->url, add->cmd->lun, sizeof(add->cmd->lun),
 					     add->error, sizeof(add->error))
 			      : 0;
+	if (add->local)
+		add->rc = cd_share_local_mark(add->cmd->lun, add->error);
 	if (add->rc == 0 && core_is_share(add->cmd->lun))
 		add->rc = cd_share_prepare(add->cmd->lun, add->cmd->force, &add->check, add->error,
 					   sizeof(add->error));
@@ -96,6 +99,11 @@ static bool share_read(const struct core_state *st, struct cd_ipc_call *call, co
 		if (*at != '/' || (at[1] && at[1] != '/'))
 			ret_share[len++] = *at;
 	ret_share[len] = 0;
+	if (json_is_true(json_object_get(request, "local")) &&
+	    (!text[0] || __builtin_popcount(core_nodes_in(st)) != 1)) {
+		cd_ipc_reply_error(call, EINVAL, "--local needs --share and a cluster of one node");
+		return false;
+	}
 	if (!text[0] && !size)
 		return true;
 	if (!text[0] || cd_field_text(request, "lun")[0] ||
@@ -169,6 +177,7 @@ void cd_request_volume_add(struct cd *cd, struct cd_ipc_call *call, const json_t
 	add->job = (struct cd_job){ .run = volume_add_run, .done = volume_add_done };
 	add->cd = cd;
 	add->call = call;
+	add->local = json_is_true(json_object_get(request, "local"));
 	add->cmd = cd_request_command(CORE_CMD_VOLUME_ADD);
 	(void)snprintf(add->cmd->name, sizeof(add->cmd->name), "%s", name);
 	(void)snprintf(add->cmd->lun, sizeof(add->cmd->lun), "%s", lun);

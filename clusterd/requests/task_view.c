@@ -61,14 +61,18 @@ json_t *cd_view_job(struct cd *cd, const struct core_job *task)
 	const struct core_state *st = cd_state(cd);
 	uint8_t node = !task->work && runs_on_vm(st, task) ? st->vms[task->index].node : task->node;
 
-	return json_pack("{s:I s:s s:s s:s s:o s:o s:s? s:o s:o s:o s:b s:b}", "id",
-			 (json_int_t)task->id, "command", core_task_command_name(task), "name",
-			 task->name, "state", states[task->state], "text", text_json(task->text),
-			 "user", text_json(task->user), "node", node ? st->nodes[node].name : NULL,
-			 "progress", progress_json(cd, task), "started_ms",
-			 time_json(task->started_ms), "ended_ms", time_json(task->ended_ms),
-			 "cancellable", core_task_cancellable(st, task), "cancelled",
-			 task->cancel && task->state != CORE_JOB_DONE);
+	return json_pack(
+		"{s:I s:s s:s s:s s:o s:o s:s? s:o s:o s:o s:b s:b}", "id", (json_int_t)task->id,
+		"command", core_task_command_name(task), "name", task->name, "state",
+		states[task->state], "text",
+		text_json(task->state == CORE_JOB_RUNNING && task->work >= CORE_WORK_BACKUP_JOB
+				  ? ""
+				  : task->text),
+		"user", text_json(task->user), "node", node ? st->nodes[node].name : NULL,
+		"progress", progress_json(cd, task), "started_ms", time_json(task->started_ms),
+		"ended_ms", time_json(task->ended_ms), "cancellable",
+		core_task_cancellable(st, task), "cancelled",
+		task->cancel && task->state != CORE_JOB_DONE);
 }
 
 json_t *cd_view_tasks_failed(const struct cd *cd)

@@ -6,6 +6,7 @@
 #include <mntent.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/cl_types.h"
 
@@ -83,11 +84,23 @@ static const char *recovery_problem(void)
 			      "turn it off";
 }
 
+static bool is_local(const char *directory, const char *type)
+{
+	static const char *const types[] = { "ext4", "xfs", "btrfs", "zfs" };
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/" CD_MOUNT_LOCAL, directory);
+	for (size_t i = 0; i < CL_ARRAY_LEN(types); i++)
+		if (!strcmp(type, types[i]))
+			return access(path, F_OK) == 0;
+	return false;
+}
+
 int cd_mount_find(const char *directory, struct cd_mount *ret_mount, char *error)
 {
 	FILE *table = setmntent("/proc/self/mounts", "re");
 	const char *problem = "cannot read the mount table";
-	char line[3 * PATH_MAX];
+	char line[3 * PATH_MAX], type[16] = "";
 	struct mntent m;
 
 	for (size_t longest = 0; table && getmntent_r(table, &m, line, sizeof(line));) {
@@ -97,6 +110,7 @@ int cd_mount_find(const char *directory, struct cd_mount *ret_mount, char *error
 		    (directory[len] && directory[len] != '/'))
 			continue;
 		longest = len;
+		(void)snprintf(type, sizeof(type), "%s", m.mnt_type);
 		problem = cd_mount_problem(m.mnt_type, m.mnt_opts);
 		ret_mount->nfs = strcmp(m.mnt_type, "nfs4") == 0;
 		(void)snprintf(ret_mount->source, sizeof(ret_mount->source), "%s", m.mnt_fsname);
@@ -107,7 +121,7 @@ int cd_mount_find(const char *directory, struct cd_mount *ret_mount, char *error
 		endmntent(table);
 	if (!problem && ret_mount->nfs)
 		problem = recovery_problem();
-	if (!problem)
+	if (!problem || is_local(directory, type))
 		return 0;
 	(void)snprintf(error, CD_SHARE_TEXT, "%.100s: %s", directory, problem);
 	return -EMEDIUMTYPE;

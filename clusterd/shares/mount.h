@@ -9,6 +9,9 @@
 
 #define CD_SHARE_TEXT 256u /* the size of every `error` in this directory */
 
+/* This file tells a directory on a local disk from the mount point of an absent share. */
+#define CD_MOUNT_LOCAL "local"
+
 struct cd_mount {
 	bool nfs;
 	char source[PATH_MAX];

@@ -22,6 +22,22 @@ static bool stays_on_volume(const json_t *request, const char *volume)
 	return has(request, "kernel", "") && has(request, "initrd", "");
 }
 
+/* A worker that reads a vmm or a peer acts only on its own record. */
+static bool protect_allows(const json_t *task, const json_t *request)
+{
+	const bool own = has(request, "other", cd_field_text(task, "other"));
+
+	if (has(request, "do", "protect-act"))
+		return own && has(request, "kind", cd_field_text(task, "kind")) &&
+		       (has(request, "action", "report") || has(request, "action", "leave"));
+	if (has(request, "do", "protect-place"))
+		return has(task, "kind", "incoming") &&
+		       (has(request, "mode", "live") || has(request, "mode", "planned"));
+	return has(request, "do", "protect-vm") ||
+	       (has(task, "kind", "incoming") &&
+		(has(request, "do", "vm-whole") || has(request, "do", "vm-claim")));
+}
+
 bool cd_task_scope_allows(const json_t *task, const json_t *request)
 {
 	if (has(request, "do", "status") || has(request, "do", "volume-state") ||
@@ -29,6 +45,8 @@ bool cd_task_scope_allows(const json_t *task, const json_t *request)
 		return true;
 	if (!has(request, "name", cd_field_text(task, "name")))
 		return false;
+	if (has(task, "do", "protect"))
+		return protect_allows(task, request);
 	if (has(task, "do", "vm-import"))
 		return (has(request, "do", "vm-check") || has(request, "do", "vm-create")) &&
 		       stays_on_volume(request, cd_field_text(task, "volume"));

@@ -138,6 +138,8 @@ static void task_enqueue(struct cd *cd, const struct core_job *task)
 					 task->work == CORE_WORK_BACKUP_FULL);
 	bool supplied = task->work == CORE_WORK_IMPORT || task->work == CORE_WORK_CLOUD_INIT;
 
+	if (task->work >= CORE_WORK_BACKUP_JOB)
+		json_object_set_new(request, "work", json_integer(task->work));
 	if (supplied && workers.expected)
 		return;
 	if (supplied || task->progress != CORE_PROGRESS_UNKNOWN ||
@@ -184,7 +186,7 @@ static enum worker_state task_watch(struct cd *cd, const struct core_job *task, 
 	return WORKER_NONE;
 }
 
-static void records_sweep(const struct core_state *st)
+static void records_sweep(const struct core_state *st, uint32_t node)
 {
 	char path[CD_PATH_MAX];
 	DIR *directory;
@@ -197,7 +199,8 @@ static void records_sweep(const struct core_state *st)
 		uint64_t id = strtoull(entry->d_name, NULL, 10);
 		const struct core_job *task = core_job_find(st, id);
 
-		if (id && id <= st->applied_seq && (!task || task->state != CORE_JOB_RUNNING))
+		if (id && id <= st->applied_seq &&
+		    (!task || task->state != CORE_JOB_RUNNING || task->node != node))
 			(void)unlinkat(dirfd(directory), entry->d_name, 0);
 	}
 	closedir(directory);
@@ -221,12 +224,14 @@ void cd_workers_keep(struct cd *cd)
 		if (task->state != CORE_JOB_RUNNING || !task->work || task->node != cd->self->id)
 			continue;
 		state = task_watch(cd, task, progress_due);
-		alive += state == WORKER_ALIVE;
-		if (state == WORKER_QUEUED && (!next || task->id < next))
+		alive += state == WORKER_ALIVE && task->work < CORE_WORK_RESTORE;
+		if (state == WORKER_QUEUED && task->work >= CORE_WORK_RESTORE)
+			launch(cd, task->id);
+		else if (state == WORKER_QUEUED && (!next || task->id < next))
 			next = task->id;
 	}
 	if (next && alive < WORKERS_MAX)
 		launch(cd, next);
-	records_sweep(st);
+	records_sweep(st, cd->self->id);
 	cd_disk_progress_keep(cd);
 }

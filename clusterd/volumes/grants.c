@@ -69,6 +69,12 @@ static void vm_add(json_t *list, const struct core_state *st, const struct core_
 				json_array_append_new(disks, json_string(path));
 		}
 	}
+	if (!shared && vm->track_seq && vm->track_volume == volume) {
+		char path[CORE_PATH_MAX];
+
+		core_track_path(vm->config.uuid, vm->track_seq, path);
+		json_array_append_new(disks, json_string(path));
+	}
 	holders = json_array_size(disks) ? holders_json(vm) : NULL;
 	json_array_foreach(disks, n, file) {
 		if (!json_array_size(holders))
@@ -90,7 +96,7 @@ static bool uses_volume(const struct core_vm *vm, uint16_t volume)
 	for (uint8_t i = 0; i < cd_grants_disks(vm); i++)
 		if (vm->config.disks[i].volume == volume)
 			return true;
-	return false;
+	return vm->track_seq && vm->track_volume == volume;
 }
 
 json_t *cd_grants_json(const struct core_state *st, uint16_t volume)

@@ -21,7 +21,7 @@
 
 static uint64_t vm_digest(const struct core_vm *vm)
 {
-	uint64_t held[] = { vm->copies, vm->generation, vm->migration.target,
+	uint64_t held[] = { vm->copies, vm->generation, vm->track_seq, vm->migration.target,
 			    vm->migration.phase != CORE_MIG_NONE ? vm->migration.generation : 0 };
 	uint64_t digest = cl_hash64(cl_hash64(1, held, sizeof(held)), vm->config.name, strlen(vm->config.name));
 

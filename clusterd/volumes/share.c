@@ -169,3 +169,14 @@ void cd_share_keep(const char *volume, const char *share, bool watchdog)
 	if (rc < 0)
 		cl_warning("volume %s: cannot start share-keeper: %s", volume, strerror(-rc));
 }
+
+int cd_share_local_mark(const char *directory, char *error)
+{
+	char path[PATH_MAX];
+	int rc = mkdir(directory, 0700) < 0 && errno != EEXIST ? -errno : 0;
+
+	(void)snprintf(path, sizeof(path), "%s/" CD_MOUNT_LOCAL, directory);
+	rc = rc < 0 ? rc : cd_file_write(path, 0600, "", 0);
+	return rc < 0 ? cd_check_fail(error, CD_SHARE_TEXT, rc, "%s: %s", directory, strerror(-rc))
+		      : 0;
+}

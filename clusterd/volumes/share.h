@@ -18,5 +18,7 @@ int cd_share_unused(const char *share, uint64_t own_key, char *error);
 void cd_share_health(const char *share, uint64_t key, struct scsi3pr_check *ret_check);
 /* Starts share-keeper unless it runs.  watchdog: the setting share-watchdog. */
 void cd_share_keep(const char *volume, const char *share, bool watchdog);
+/* Declares a directory on a local disk usable for a volume. */
+int cd_share_local_mark(const char *directory, char *error);
 
 #endif

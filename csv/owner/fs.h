@@ -125,6 +125,8 @@ int csv_fs_record_set(struct csv_fs_file *file, const struct csv_xrecord *record
 int csv_fs_seal(struct csv_fs_file *file);
 /* 0, -EPERM: the file is sealed, or another -errno. */
 int csv_fs_writable(struct csv_fs_file *file);
+/* Removes CL_TRACK_UNEDITED, which csv_fs_record_set() sets. */
+int csv_fs_edited(struct csv_fs_file *file);
 /*
  * The extents that may be used directly: fsync, drop of cached pages, FIEMAP twice with the same
  * answer (rules B7, B8, B9).  Only extents that are written, unshared, aligned and below the last

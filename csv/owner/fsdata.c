@@ -8,6 +8,7 @@
  * cache.
  */
 #include "csv/owner/fs.h"
+#include "common/track/layout.h"
 #include "csv/owner/fs_priv.h"
 
 #include "common/cl_cleanup.h"
@@ -374,6 +375,13 @@ int csv_fs_record_get(struct csv_fs_file *file, struct csv_xrecord *ret_record)
 	return 0;
 }
 
+int csv_fs_edited(struct csv_fs_file *file)
+{
+	if (fgetxattr(file->buffered, CL_TRACK_UNEDITED, NULL, 0) < 0 && (errno == ENODATA || errno == EOPNOTSUPP))
+		return 0;
+	return fremovexattr(file->buffered, CL_TRACK_UNEDITED) && errno != ENODATA ? -errno : 0;
+}
+
 int csv_fs_record_set(struct csv_fs_file *file, const struct csv_xrecord *record)
 {
 	char text[32 + CL_NAME_MAX];
@@ -381,9 +389,10 @@ int csv_fs_record_set(struct csv_fs_file *file, const struct csv_xrecord *record
 
 	if (!record) {
 		if (!fremovexattr(file->buffered, GENERATION_XATTR) || errno == ENODATA)
-			return 0;
+			return csv_fs_edited(file);
 		return -errno;
 	}
+	(void)fsetxattr(file->buffered, CL_TRACK_UNEDITED, "", 0, XATTR_CREATE); /* without it, hashes are compared */
 	n = snprintf(text, sizeof(text), "%llu%s%s", (unsigned long long)record->generation,
 		     record->vm[0] ? " " : "", record->vm);
 	return fsetxattr(file->buffered, GENERATION_XATTR, text, (size_t)n, 0) ? -errno : 0;

@@ -110,8 +110,8 @@ int csv_owner_wait(struct csv_owner *o, const struct timespec *until);
  */
 int csv_owner_recall(struct csv_owner *o, struct csv_fh fh, enum csv_recall_scope scope,
 		     uint32_t except, uint32_t flags);
-/* As csv_fs_writable(). */
-int csv_owner_writable(struct csv_owner *o, struct csv_fh fh);
+/* As csv_fs_writable().  edits: a writer other than the file's VM changes the data. */
+int csv_owner_writable(struct csv_owner *o, struct csv_fh fh, bool edits);
 /* Tells the nodes of a recall that has begun. */
 void csv_owner_recall_send(struct csv_owner *o, uint32_t nodes, struct csv_fh fh, uint64_t seq,
 			   uint32_t flags);

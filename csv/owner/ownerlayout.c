@@ -77,7 +77,7 @@ again:
 	if (g)
 		return g == CSV_GRANT_EXCLUSIVE || g == CSV_GRANT_NOT_OPEN ? -EPERM
 									   : CSV_STATUS_RECALL;
-	rc = rw ? csv_owner_writable(c->o, m->fh) : 0;
+	rc = rw ? csv_owner_writable(c->o, m->fh, true) : 0;
 	if (!rc)
 		rc = map_reply(c, &c->r->len, &whole);
 	if (rc)

@@ -112,7 +112,7 @@ static int disk_guard(struct csv_op_ctx *c, struct csv_fh fh, const char *what, 
 	struct csv_xrecord record = { 0 };
 	const struct csv_lfile *l;
 	struct csv_ofile *f;
-	int rc = csv_owner_writable(c->o, fh);
+	int rc = csv_owner_writable(c->o, fh, false);
 	bool open;
 
 	if (rc) /* a sealed file may get more names, but keeps those that it has */

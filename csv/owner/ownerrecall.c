@@ -216,7 +216,7 @@ int csv_owner_recall(struct csv_owner *o, struct csv_fh fh, enum csv_recall_scop
 	return rc;
 }
 
-int csv_owner_writable(struct csv_owner *o, struct csv_fh fh)
+int csv_owner_writable(struct csv_owner *o, struct csv_fh fh, bool edits)
 {
 	struct csv_ofile *f;
 	int rc = csv_owner_file_get(o, fh, &f);
@@ -224,6 +224,8 @@ int csv_owner_writable(struct csv_owner *o, struct csv_fh fh)
 	if (rc)
 		return rc;
 	rc = csv_fs_writable(f->file);
+	if (!rc && edits)
+		rc = csv_fs_edited(f->file);
 	csv_owner_file_put(o, f);
 	return rc;
 }
@@ -261,7 +263,7 @@ static int change_begin(struct csv_op_ctx *c, struct csv_fh fh, const struct csv
 		return rc;
 	rc = recall_wait(o, fh, tell, seq, by ? by->node : 0, 0);
 	if (!rc) /* only now: a seal waits for the changes that have begun */
-		rc = csv_owner_writable(o, fh);
+		rc = csv_owner_writable(o, fh, !grows && !(by && by->vm && by->vm[0]));
 	if (rc)
 		csv_owner_change_end(o, fh, false);
 	return rc;

@@ -4,6 +4,7 @@
 #include <sys/xattr.h>
 
 #include "csv/owner/owner_priv.h"
+#include "common/track/layout.h"
 #include "csv/rpc/xattr.h"
 
 static int data_reply(struct csv_op_ctx *c, long len)
@@ -29,7 +30,8 @@ int csv_owner_op_listxattr(struct csv_op_ctx *c)
 
 	for (long at = 0, size; at < len; at += size) {
 		size = (long)strlen(names + at) + 1;
-		if (!csv_xattr_supported(names + at) ||
+		/* A copy of a disk must not inherit its mark. */
+		if (!csv_xattr_supported(names + at) || !strcmp(names + at, CL_TRACK_UNEDITED) ||
 		    (csv_xattr_in(names + at, "trusted.") && !(c->m->flags & CSV_XATTR_TRUSTED)))
 			continue;
 		memmove(names + kept, names + at, (size_t)size);

@@ -144,3 +144,17 @@ groups:
         annotations:
           summary: "VM {{ $labels.vm }} waits a quarter of its time for a host CPU"
           description: "{{ $labels.instance }} has too few CPUs for its VMs. `clusterctl top` shows which VMs use them."
+      - alert: HoldfastReplicaLags
+        expr: holdfast_replica_alarm == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The replica of VM {{ $labels.vm }} exceeds its maximum lag"
+          description: "`clusterctl replica status` shows the cause."
+      - alert: HoldfastBackupFailed
+        expr: holdfast_backup_alarm == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup of VM {{ $labels.vm }} has failed or is overdue"
+          description: "`clusterctl backup-job list` shows the cause."

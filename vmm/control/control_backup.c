@@ -213,7 +213,7 @@ int vmm_backup_begin(struct vmm_backup *b, struct vmm_control *c, uint32_t hold_
 	int r;
 
 	*b = (struct vmm_backup){ .c = c, .fd = c->job.fd, .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), .hold_max_ms = hold_max_ms };
-	r = b->wake_fd < 0 ? vmm_error(&b->error, errno, "eventfd: %s", strerror(errno)) : copiers_begin(b, disks);
+	r = b->wake_fd < 0 ? vmm_error(&b->error, errno, "eventfd: %s", strerror(errno)) : c->job.memory_only ? 0 : copiers_begin(b, disks);
 	if (r < 0)
 		cl_ctl_reply_error(c->server, c->job.req, -r, "VM %s: %s", c->vm->config->name, b->error ? b->error : strerror(-r));
 	else

@@ -102,7 +102,10 @@ struct restore {
 
 /* A verb that the worker parses and runs while the VM is running.  0 and perhaps a result, or -errno and a message. */
 typedef int vmm_call_fn(struct vmm_control *c, const json_t *msg, json_t **ret_result, char **ret_error);
-vmm_call_fn vmm_call_hotplug, vmm_call_net_tap, vmm_call_net_link, vmm_call_keys;
+vmm_call_fn vmm_call_hotplug, vmm_call_net_tap, vmm_call_net_link, vmm_call_keys, vmm_call_track;
+
+/* control_track.c */
+void vmm_do_feed(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
 
 /* control_sharing.c */
 void vmm_reservations_announce(struct vmm_control *c);
@@ -122,6 +125,7 @@ struct job {
 	char peer[CL_NAME_MAX];
 	struct vmm_send_params send;
 	bool resize;		    /* GROW: of the image, not of its file */
+	bool memory_only;	    /* TRANSFER: the reader gets the disks from a feed */
 	bool overlays;		    /* TRANSFER: a disk with checkpoints is sent as its active overlay's file */
 	struct vmm_config_disk bay; /* PLUG; UNPLUG: only its number; DISK_MOVE: volume and parents.  The job frees the parents */
 	struct vmm_config_net net;  /* PLUG of VMM_BAY_NET */

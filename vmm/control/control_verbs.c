@@ -461,6 +461,7 @@ static void do_transfer(struct vmm_control *c, struct cl_ctl_request req, const 
 	} else if (generation != c->vm->generation) {
 		cl_ctl_reply_error(c->server, req, ESTALE, "VM %s was restarted or moved meanwhile", c->vm->config->name);
 	} else if (!refuse_no_space(c, req, "transfer")) {
+		job.memory_only = json_is_true(json_object_get(msg, "memory_only"));
 		job.overlays = json_is_true(json_object_get(msg, "overlays"));
 		job.backup.mbps = (uint32_t)mbps;
 		job.fd = cl_steal_fd(&fd);
@@ -671,6 +672,8 @@ static const struct {
 	{ "merge", .run = vmm_do_merge },
 	{ "backup", .run = do_backup },
 	{ "transfer", .run = do_transfer },
+	{ "track", .call = vmm_call_track },
+	{ "feed", .run = vmm_do_feed },
 	{ "disk-limit", .run = do_disk_limit },
 	{ "disk-resize", .run = do_disk_resize },
 	{ "disk-size", .run = vmm_do_disk_size },
@@ -699,14 +702,14 @@ void vmm_control_request(void *control, struct cl_ctl_request req, const char *v
 			 const json_t *msg, uid_t uid, pid_t pid)
 {
 	struct vmm_control *c = control;
-	char known[480] = "";
+	char known[512] = "";
 	size_t n = 0;
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(verbs); i++) {
 		if (strcmp(verb, verbs[i].name) == 0) {
 			if (verbs[i].run)
 				verbs[i].run(c, req, msg);
-			else if (vmm_state_get(c->vm) != VMM_RUNNING)
+			else if (vmm_state_get(c->vm) != VMM_RUNNING && (verbs[i].call != vmm_call_track || vmm_state_get(c->vm) != VMM_PAUSED))
 				refuse_state(c, req, verb, "running");
 			else
 				job_request(c, req, &(struct job){ .kind = JOB_CALL, .call = verbs[i].call, .msg = json_deep_copy(msg),

@@ -11,6 +11,7 @@
 
 #include "common/cl_time.h"
 #include "vmm/machine.h"
+#include "vmm/track/track.h"
 
 #define REKICK_MS 10
 
@@ -219,8 +220,8 @@ static unsigned in_flight(const struct vmm *vm)
 		if (vm->devs[i]->ops->in_flight)
 			n += vm->devs[i]->ops->in_flight(vm->devs[i]);
 	for (unsigned i = 0; i < vm->n_disks; i++)
-		n += vm->disks[i]->compacting;
-	return n;
+		n += vm->disks[i]->compacting + vm->disks[i]->background;
+	return n + (vm->track ? vm->track->capture.map.in_flight : 0);
 }
 
 void vmm_idle_look(void *arg)

@@ -87,7 +87,7 @@ static bool start(struct vmm_blk_req *req)
 	if (req->reservation)
 		return true;
 	disk = blk->share && req->disk.op == VMM_DISK_WRITE ? blk->share->writer : blk->disk;
-	r = disk->ops->submit(disk, &req->disk);
+	r = vmm_host_submit(blk->dev.host, disk, &req->disk);
 	if (r < 0)
 		blk->protocol->finish(req, r);
 	return r == 0;

@@ -45,8 +45,8 @@ void vmm_chain_close(struct vmm *vm, struct vmm_disk *disk, bool finish)
 
 	pthread_mutex_lock(&vm->dev_lock);
 	disk->watch = &no_compaction;
-	while (vmm_disk_image_busy(disk) || (finish && vm->devs_frozen)) {
-		if (!vm->devs_frozen)
+	while (vmm_disk_image_busy(disk) || disk->background || (finish && vm->devs_frozen)) {
+		if (!vm->devs_frozen && disk->ops->thaw)
 			disk->ops->thaw(disk);
 		pthread_mutex_unlock(&vm->dev_lock);
 		(void)usleep(POLL_US);

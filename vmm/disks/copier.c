@@ -291,7 +291,7 @@ static void pump(struct vmm_copier *c)
 		if (!c->slots[i].busy && !slot_begin(c, &c->slots[i]))
 			break;
 	if (c->state != VMM_COPIER_HOLDING || left(c) || any_busy(c) || dev_of(c)->ops->in_flight(dev_of(c)) ||
-	    c->vm->disks[c->disk]->compacting || vmm_disk_image_busy(c->vm->disks[c->disk]))
+	    c->vm->disks[c->disk]->compacting || c->vm->disks[c->disk]->background || vmm_disk_image_busy(c->vm->disks[c->disk]))
 		return;
 	if (c->to) {
 		c->slots[0].req = (struct vmm_disk_req){ 0 };

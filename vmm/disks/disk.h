@@ -121,6 +121,7 @@ struct vmm_disk {
 	bool holds_image;
 	uint64_t truncated_bytes; /* a shrink to this size has succeeded; the image takes it and sets 0 */
 	bool compacting;	  /* has I/O in flight that no device waits for */
+	unsigned background;	  /* requests of change tracking in flight */
 	/* The logical block size, 512 or 4096.  A file emulates smaller requests (sectors.h). */
 	unsigned align_bytes;
 	bool sectors_512; /* for the guest, if the disk is raw */

@@ -73,7 +73,7 @@ static void submit(struct vmm_nvram *n, enum vmm_disk_op op, void *data, uint32_
 		.op = op, .offset_bytes = first, .iov = &n->iov, .n_iov = 1, .len_bytes = end - first, .durable = true, .done = done
 	};
 	n->flash->busy = true;
-	r = disk_of(n)->ops->submit(disk_of(n), &n->req);
+	r = vmm_host_submit(&n->vm->host, disk_of(n), &n->req);
 	if (r < 0)
 		done(&n->req, r);
 }

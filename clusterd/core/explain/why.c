@@ -201,9 +201,10 @@ int core_why(const struct core_state *st, enum core_object object, const char *n
 	switch (object) {
 	case CORE_OBJECT_VM:
 		vm = core_vm_find(st, name, NULL);
-		if (!vm)
+		if (vm)
+			why_vm(&t, st, vm);
+		if (!core_protect_explain(&t, st, name) && !vm)
 			return -ENOENT;
-		why_vm(&t, st, vm);
 		break;
 	case CORE_OBJECT_NODE:
 		n = core_node_find(st, name);

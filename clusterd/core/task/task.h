@@ -35,6 +35,15 @@ enum core_work {
 	CORE_WORK_BACKUP,
 	CORE_WORK_BACKUP_FULL,
 	CORE_WORK_CLOUD_INIT,
+	/* Of protect-worker; the task's text is its request. */
+	CORE_WORK_BACKUP_JOB,
+	CORE_WORK_VERIFY,
+	CORE_WORK_RESTORE, /* from here on, tasks do not queue behind backups */
+	CORE_WORK_GROUP,
+	CORE_WORK_FAILOVER, /* from here on, tasks take the place of the sender or receiver */
+	CORE_WORK_PLANNED,
+	CORE_WORK_TEST,
+	CORE_WORK_REMOVE,
 	CORE_WORKS,
 };
 
@@ -100,6 +109,11 @@ void core_tasks_reconcile(struct core_state *st, const struct core_command *cmd)
 /* verbs.c */
 const char *core_task_command_name(const struct core_job *task);
 bool core_task_cancellable(const struct core_state *st, const struct core_job *task);
+/* The running worker task of a VM, or NULL. */
+const struct core_job *core_task_of(const struct core_state *st, const char *name);
+/* With the command's name and text. node: for work that does not need the VM's vmm. */
+void core_task_start(struct core_state *st, const struct core_command *cmd, uint8_t work,
+		     uint8_t node, struct core_answer *ans);
 void core_op_task(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);
 
 /* interrupt.c */

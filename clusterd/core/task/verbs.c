@@ -7,8 +7,20 @@
 
 const char *core_task_command_name(const struct core_job *task)
 {
-	static const char *const names[CORE_WORKS] = { "",	    "vm-import", "vm-export",
-						       "vm-backup", "vm-backup", "vm-cloud-init" };
+	static const char *const names[CORE_WORKS] = { "",
+						       "vm-import",
+						       "vm-export",
+						       "vm-backup",
+						       "vm-backup",
+						       "vm-cloud-init",
+						       "backup-job-run",
+						       "backup-target-verify",
+						       "vm-restore",
+						       "group",
+						       "replica-failover",
+						       "replica-failover",
+						       "replica-test",
+						       "replica-disable" };
 
 	if (task->command == CORE_CMD_VM_POWER)
 		return core_vm_action_name(task->action);
@@ -122,13 +134,27 @@ static bool is_backup(uint8_t work)
 	return work == CORE_WORK_BACKUP || work == CORE_WORK_BACKUP_FULL;
 }
 
-static void start_check(const struct core_state *st, const struct core_vm *vm,
-			const struct core_command *cmd, struct core_answer *ans)
+const struct core_job *core_task_of(const struct core_state *st, const char *name)
 {
-	uint8_t work = cmd->task.work;
+	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++)
+		if (task->state == CORE_JOB_RUNNING && task->work &&
+		    task->work != CORE_WORK_GROUP && core_str_equal(task->name, name))
+			return task;
+	return NULL;
+}
+
+static void start_check(const struct core_state *st, const struct core_vm *vm,
+			const struct core_command *cmd, uint8_t work, struct core_answer *ans)
+{
+	const struct core_job *task = core_task_of(st, cmd->name);
 
 	if (!work || !cl_name_valid(cmd->name))
 		CORE_REFUSE(ans, EINVAL, "a worker task needs a kind of work and a VM name");
+	if (task && work != CORE_WORK_GROUP)
+		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " already has a running ",
+			    core_task_command_name(task), " task");
+	if (work >= CORE_WORK_BACKUP_JOB)
+		return;
 	if (work == CORE_WORK_IMPORT && vm)
 		CORE_REFUSE(ans, EEXIST, "VM ", cmd->name, " already exists");
 	if (work != CORE_WORK_IMPORT && !vm)
@@ -138,37 +164,50 @@ static void start_check(const struct core_state *st, const struct core_vm *vm,
 		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " is ", core_vm_state_name(vm->state),
 			    is_backup(work) ? "; a backup needs a running VM"
 					    : "; stop the VM first");
-	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++)
-		if (task->state == CORE_JOB_RUNNING && task->work &&
-		    core_str_equal(task->name, cmd->name))
-			CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " already has a running ",
-				    core_task_command_name(task), " task");
 }
 
 /* A backup reads from the vmm, so it runs on the VM's node; the others need only the volumes. */
-static void start(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
+void core_task_start(struct core_state *st, const struct core_command *cmd, uint8_t work,
+		     uint8_t node, struct core_answer *ans)
 {
 	uint16_t index = CORE_NONE;
 	const struct core_vm *vm = core_vm_find(st, cmd->name, &index);
-	uint8_t node = vm && is_backup(cmd->task.work) ? vm->node : cmd->task.node;
 	struct core_job *task;
 
-	start_check(st, vm, cmd, ans);
+	if (vm && vm->copies &&
+	    (is_backup(work) || work == CORE_WORK_BACKUP_JOB || work == CORE_WORK_PLANNED))
+		node = vm->node;
+	start_check(st, vm, cmd, work, ans);
 	if (ans->err)
 		return;
 	if (!node || !core_node_ok(st, node))
 		CORE_REFUSE(ans, EBUSY, "node ", st->nodes[node].name,
 			    " is not available to run the task");
-	ans->job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, index, cmd->name);
+	ans->job = core_job_new(st, CORE_CMD_TASK, CORE_OBJECT_VM, index, cmd->name);
 	task = (struct core_job *)core_job_find(st, ans->job);
 	if (!task)
 		CORE_REFUSE(ans, EBUSY, "the task table is full");
-	task->work = cmd->task.work;
+	task->work = work;
 	task->node = node;
 	task->incarnation = st->nodes[node].incarnation;
 	task->progress = CORE_PROGRESS_UNKNOWN;
 	core_str_copy(task->text, sizeof(task->text), cmd->text);
 	core_tasks_recount(st);
+}
+
+/* A scheduled backup continues on the node that its VM has moved to. */
+static bool backup_follows(struct core_state *st, struct core_job *task)
+{
+	const struct core_vm *vm = core_vm_find(st, task->name, NULL);
+
+	if (task->work != CORE_WORK_BACKUP_JOB || task->cancel || !vm || !vm->copies ||
+	    vm->node == task->node || !core_node_ok(st, vm->node))
+		return false;
+	task->node = vm->node;
+	task->incarnation = st->nodes[vm->node].incarnation;
+	task->progress = CORE_PROGRESS_UNKNOWN;
+	core_tasks_recount(st);
+	return true;
 }
 
 void core_op_task(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
@@ -179,7 +218,7 @@ void core_op_task(struct core_state *st, const struct core_command *cmd, struct 
 	if (st->level < CORE_LEVEL_R3)
 		CORE_REFUSE(ans, EOPNOTSUPP, "this task command needs functional level 9");
 	if (cmd->task.action == CORE_TASK_START)
-		start(st, cmd, ans);
+		core_task_start(st, cmd, cmd->task.work, cmd->task.node, ans);
 	else if (!task)
 		CORE_REFUSE(ans, ENOENT, "the task does not exist; see `clusterctl task list`");
 	else if (task->state != CORE_JOB_RUNNING)
@@ -194,6 +233,6 @@ void core_op_task(struct core_state *st, const struct core_command *cmd, struct 
 		CORE_REFUSE(ans, EPERM, "the task has no worker on the reporting node");
 	else if (cmd->task.action == CORE_TASK_PROGRESS)
 		task->progress = cmd->task.progress;
-	else
+	else if (cmd->task.action == CORE_TASK_DONE || !backup_follows(st, task))
 		core_job_end(st, &id, cmd->task.action == CORE_TASK_DONE, cmd->text);
 }

@@ -27,7 +27,7 @@ void core_rename_check(const struct core_state *st, const struct core_vm *vm, co
 	core_disks_rest(st, vm, "the name can be changed", ans);
 	if (ans->err)
 		return;
-	if (core_vm_named(st, cmd->target))
+	if (core_vm_named(st, cmd->target) || core_protect_find(st, CORE_PROTECT_INCOMING, cmd->target, NULL))
 		REFUSE(ans, EEXIST, "VM ", name, ": VM ", cmd->target, " already exists");
 }
 

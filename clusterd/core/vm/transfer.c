@@ -18,9 +18,6 @@
 
 #define REFUSE CORE_REFUSE
 
-/* Nodes, groups and Pacemaker are each cluster's own. */
-#define POLICY_STAYS (CORE_SET_FAILBACK | CORE_SET_APART | CORE_SET_POSSIBLE | CORE_SET_PREFERRED | CORE_SET_MANAGER | CORE_SET_TOGETHER)
-
 static void step_set(struct core_state *st, struct core_vm *vm, enum core_transfer_step step)
 {
 	vm->transfer.step = (uint8_t)step;
@@ -56,11 +53,27 @@ static void may_leave(const struct core_state *st, const struct core_vm *vm, str
 	core_disks_busy(st, vm, ans);
 }
 
+void core_transfer_describe(const struct core_state *st, const struct core_vm *vm, struct core_command *cmd)
+{
+	cmd->kind = CORE_CMD_VM_EXPECT;
+	core_spec_copy(&cmd->vm, &vm->config);
+	core_str_copy(cmd->target, sizeof(cmd->target), st->name);
+	cmd->policy = vm->policy;
+	/* Newer settings only where they are used: the other cluster may not know them. */
+	cmd->set = (CORE_SET_VM_ALL | core_fields_customized(CORE_SCOPE_POLICY, &vm->policy)) & ~(uint64_t)CORE_POLICY_LOCAL;
+	cmd->generation = vm->generation;
+	cmd->cpu = vm->cpu;
+	cmd->guest = (struct core_guest){ vm->devices, vm->numa, vm->hyperv, vm->map_mib, vm->grant_mib, vm->reverts, vm->machine_version };
+}
+
 void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, struct core_command *cmd, struct core_answer *ans)
 {
 	level_check(st, st->name, ans);
 	if (!ans->err)
 		may_leave(st, vm, ans);
+	if (ans->err)
+		return;
+	core_protect_guard(st, vm, CORE_CMD_VM_LEAVE, ans);
 	if (ans->err)
 		return;
 	if (core_pci_count(&vm->config, NULL))
@@ -69,20 +82,21 @@ void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, 
 		REFUSE(ans, EINVAL, "VM ", vm->config.name, ": the first disk is not on a volume");
 	if (core_bus_in_use(vm) != vm->policy.scsi && (core_bus_in_use(vm) > CORE_BUS_SCSI || vm->policy.scsi > CORE_BUS_SCSI))
 		REFUSE(ans, EBUSY, "VM ", vm->config.name, ": a change of the disk bus is pending; reboot the VM or revert the change");
-	cmd->kind = CORE_CMD_VM_EXPECT;
-	core_spec_copy(&cmd->vm, &vm->config);
-	core_str_copy(cmd->target, sizeof(cmd->target), st->name);
-	cmd->policy = vm->policy;
+	core_transfer_describe(st, vm, cmd);
 	cmd->layers.view = (struct core_layers){ .count = vm->layers.count, .current = vm->layers.current, .last = vm->layers.last };
 	memcpy(cmd->layers.list, vm->layers.list, vm->layers.count * sizeof(*vm->layers.list));
-	/* Newer settings only where they are used: the other cluster may not know them. */
-	cmd->set = (CORE_SET_VM_ALL | core_fields_customized(CORE_SCOPE_POLICY, &vm->policy)) & ~(uint64_t)POLICY_STAYS;
-	cmd->generation = vm->generation;
-	cmd->cpu = vm->cpu;
-	cmd->guest = (struct core_guest){ vm->devices, vm->numa, vm->hyperv, vm->map_mib, vm->grant_mib, vm->reverts, vm->machine_version };
 	/* Such a guest has seen no serial number, and may go to a cluster that has no disk ids. */
 	for (uint8_t i = 0; !vm->machine_version && i < cmd->vm.disk_count; i++)
 		cmd->vm.disks[i].id = 0;
+}
+
+void core_transfer_left(struct core_state *st, struct core_vm *vm, const char *cluster)
+{
+	vm->run = false;
+	vm->force = true;
+	vm->retry_ms = vm->wrong_ms = 0;
+	core_str_copy(vm->transfer.cluster, sizeof(vm->transfer.cluster), cluster);
+	step_set(st, vm, CORE_TRANSFER_LEFT);
 }
 
 void core_op_vm_leave(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
@@ -98,31 +112,13 @@ void core_op_vm_leave(struct core_state *st, struct core_vm *vm, const struct co
 		ans->err = -ESTALE; /* the one code by which clusterctl knows that the VM has stayed */
 		return;
 	}
-	vm->run = false;
-	vm->force = true;
-	vm->retry_ms = vm->wrong_ms = 0;
-	core_str_copy(vm->transfer.cluster, sizeof(vm->transfer.cluster), cmd->target);
-	step_set(st, vm, CORE_TRANSFER_LEFT);
+	core_transfer_left(st, vm, cmd->target);
 }
 
 /* ---- the destination ------------------------------------------------------------------------ */
 
-void core_op_vm_expect(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
+void core_transfer_expect(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, const char *cluster)
 {
-	struct core_vm *vm;
-
-	level_check(st, cmd->target, ans);
-	if (!ans->err)
-		core_machine_type_check(st, cmd, ans);
-	if (ans->err)
-		return;
-	if (cmd->set & POLICY_STAYS || !cmd->vm.disk_count || !cmd->volume_names[0][0])
-		REFUSE(ans, EINVAL, "VM ", cmd->vm.name, ": an incoming VM needs a disk on a volume, and no policy that names nodes or groups");
-	core_op_vm_create(st, cmd, ans);
-	if (ans->err)
-		return;
-	vm = (struct core_vm *)core_vm_find(st, cmd->vm.name, NULL);
-	vm->adopt |= vm->layers.count != 0; /* the receiver has created the files */
 	vm->cpu = cmd->cpu;
 	vm->devices = cmd->guest.devices;
 	vm->machine_version = cmd->guest.machine_version;
@@ -135,8 +131,27 @@ void core_op_vm_expect(struct core_state *st, const struct core_command *cmd, st
 	/* A vmm goes on only with a higher one than it was saved with. */
 	if (vm->generation_last < cmd->generation)
 		vm->generation_last = cmd->generation;
-	core_str_copy(vm->transfer.cluster, sizeof(vm->transfer.cluster), cmd->target);
+	core_str_copy(vm->transfer.cluster, sizeof(vm->transfer.cluster), cluster);
 	step_set(st, vm, CORE_TRANSFER_COMING);
+}
+
+void core_op_vm_expect(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
+{
+	struct core_vm *vm;
+
+	level_check(st, cmd->target, ans);
+	if (!ans->err)
+		core_machine_type_check(st, cmd, ans);
+	if (ans->err)
+		return;
+	if (cmd->set & CORE_POLICY_LOCAL || !cmd->vm.disk_count || !cmd->volume_names[0][0])
+		REFUSE(ans, EINVAL, "VM ", cmd->vm.name, ": an incoming VM needs a disk on a volume, and no policy that names nodes or groups");
+	core_op_vm_create(st, cmd, ans);
+	if (ans->err)
+		return;
+	vm = (struct core_vm *)core_vm_find(st, cmd->vm.name, NULL);
+	vm->adopt |= vm->layers.count != 0; /* the receiver has created the files */
+	core_transfer_expect(st, vm, cmd, cmd->target);
 }
 
 void core_op_vm_whole(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
@@ -173,6 +188,10 @@ void core_op_vm_claim(struct core_state *st, struct core_vm *vm, const struct co
 	memset(&vm->transfer, 0, sizeof(vm->transfer));
 	/* From here on it is a quick migration whose source has saved it. */
 	if (whole) {
+		const struct core_protect *replica = core_protect_find(st, CORE_PROTECT_INCOMING, vm->config.name, NULL);
+
+		if (replica)
+			core_protect_turn(st, replica);
 		vm->run = vm->saved = true;
 		*m = (struct core_migration){ .phase = CORE_MIG_SAVED, .quick = true, .rung = CORE_RUNG_QUICK, .since_ms = st->now_ms };
 		ans->job = m->job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);

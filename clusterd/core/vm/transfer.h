@@ -8,6 +8,9 @@
 
 #include "common/cl_types.h"
 
+/* Nodes, groups and Pacemaker are each cluster's own. */
+#define CORE_POLICY_LOCAL (CORE_SET_FAILBACK | CORE_SET_APART | CORE_SET_POSSIBLE | CORE_SET_PREFERRED | CORE_SET_MANAGER | CORE_SET_TOGETHER)
+
 /* With any step but NONE the VM does not start here. */
 enum core_transfer_step {
 	CORE_TRANSFER_NONE = 0,
@@ -34,6 +37,11 @@ struct core_vm;
 struct core_command;
 struct core_answer;
 
+/* The VM without its checkpoints, as a VM_EXPECT. */
+void core_transfer_describe(const struct core_state *st, const struct core_vm *vm, struct core_command *ret_cmd);
+/* Enter the steps COMING and LEFT. */
+void core_transfer_expect(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, const char *cluster);
+void core_transfer_left(struct core_state *st, struct core_vm *vm, const char *cluster);
 /* Makes the VM_EXPECT for another cluster, with this one's volumes and paths; or ans->err says why the VM cannot go. */
 void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, struct core_command *ret_cmd, struct core_answer *ans);
 

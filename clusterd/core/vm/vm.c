@@ -140,6 +140,8 @@ static void start_reconcile(struct core_state *st, struct core_pass *pass, uint1
 		core_vm_why(vm, CORE_WHY_VM_NO_ROOM, 0, vm->config.memory_mib);
 		return;
 	}
+	if (core_protect_gate(st, vm))
+		return;
 	fx = core_effect_new(st, CORE_FX_VM_START, node, CORE_NONE, index);
 	if (!fx)
 		return;
@@ -659,10 +661,10 @@ void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t i
 				start_reconcile(st, pass, index); /* kills what is left */
 			break;
 		}
-		if (vm->saved)
-			core_migrate_reconcile(st, vm);
-		else
+		if (!vm->saved)
 			start_reconcile(st, pass, index);
+		else if (!core_protect_gate(st, vm))
+			core_migrate_reconcile(st, vm);
 		break;
 	case CORE_VM_RUNNING:
 		/* A start that was asked for while it moved. */

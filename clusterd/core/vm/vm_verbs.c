@@ -37,6 +37,8 @@ void core_vm_create_check(const struct core_state *st, const struct core_command
 		return;
 	if (core_vm_named(st, c->name))
 		REFUSE(ans, EEXIST, "VM ", c->name, " already exists");
+	if (cmd->kind != CORE_CMD_VM_PLACE && core_protect_find(st, CORE_PROTECT_INCOMING, c->name, NULL))
+		REFUSE(ans, EEXIST, "VM ", c->name, " already exists as a replica");
 	core_macs_check(st, c, ans);
 	if (ans->err)
 		return;
@@ -193,6 +195,8 @@ void core_op_vm_start(struct core_state *st, struct core_vm *vm, const struct co
 	core_vm_conflict_check(st, vm, CORE_INTENT_START, ans);
 	if (ans->err)
 		return;
+	if (cmd->force)
+		core_protect_confirm(st, vm->config.name);
 	core_layers_yield(st, vm);
 	if (vm->run && vm->state != CORE_VM_FAILED) {
 		if (vm->power.suspend.step == CORE_SUSPEND_PAUSED)

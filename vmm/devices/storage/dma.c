@@ -95,7 +95,7 @@ void vmm_dma_submit(struct vmm_dma *req)
 	req->disk.iov = req->iov;
 	req->disk.n_iov = op == VMM_DISK_READ || op == VMM_DISK_WRITE ? req->n_segs : 0;
 	if (rc > 0) {
-		rc = disk->ops->submit(disk, &req->disk);
+		rc = vmm_host_submit(req->blk->dev.host, disk, &req->disk);
 		req->busy = rc == 0;
 	}
 	if (!req->busy) {

@@ -8,6 +8,8 @@
 #include "clusterd/core/network/fields.h"
 #include "clusterd/core/network/network.h"
 #include "clusterd/core/objects.h"
+#include "clusterd/core/protect/protect.h"
+#include "clusterd/core/protect/syntax.h"
 #include "clusterd/core/vm/settings/fields.h"
 #include "common/cl_text.h"
 
@@ -47,11 +49,16 @@ static const struct core_field nic_fields[] = { CORE_NIC_FIELDS(ROW, PART){ 0 } 
 #define NETDEF(...) ROW(__VA_ARGS__, .level = CORE_LEVEL_R3)
 static const struct core_field netdef_fields[] = { CORE_NETDEF_FIELDS(NETDEF){ 0 } };
 #undef OBJECT
+#define OBJECT	    struct core_protect
+#define STATUS(...) PART(__VA_ARGS__, .level = CORE_LEVEL_R3)
+static const struct core_field protect_fields[] = { CORE_PROTECT_FIELDS(NETDEF, STATUS){ 0 } };
+#undef OBJECT
 
 const struct core_field *core_fields(enum core_scope scope)
 {
-	static const struct core_field *const tables[] = { vm_fields, policy_fields, disk_fields,
-							   nic_fields, netdef_fields };
+	static const struct core_field *const tables[] = {
+		vm_fields, policy_fields, disk_fields, nic_fields, netdef_fields, protect_fields
+	};
 
 	return tables[scope];
 }

@@ -13,7 +13,8 @@ enum core_scope {
 	CORE_SCOPE_DISK,
 	CORE_SCOPE_NIC,
 	CORE_SCOPES, /* of a VM */
-	CORE_SCOPE_NETDEF = CORE_SCOPES
+	CORE_SCOPE_NETDEF = CORE_SCOPES,
+	CORE_SCOPE_PROTECT,
 };
 
 enum core_field_type {

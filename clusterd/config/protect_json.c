@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See protect_json.h. */
+#include "clusterd/config/protect_json.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "clusterd/config/field_json.h"
+#include "clusterd/system/field.h"
+#include "common/cl_time.h"
+
+json_t *cd_protect_json(const struct core_protect *p, bool status)
+{
+	const uint64_t now_ms = cl_clock_ms(CLOCK_REALTIME);
+	/* A healthy stream has gone on since its last report; an alarm ends that assumption. */
+	const uint64_t until_ms = p->kind != CORE_PROTECT_BACKUP && p->state == CORE_PROTECT_OK &&
+						  !p->alarm &&
+						  now_ms < p->reported_ms + 3 * CORE_REPORT_EVERY_MS
+					  ? p->reported_ms
+					  : now_ms;
+	json_t *settings = json_object();
+	json_t *json = json_pack("{s:s s:s s:s* s:o}", "kind", core_protect_noun(p->kind), "name",
+				 p->name, p->kind == CORE_PROTECT_BACKUP ? "job" : "peer",
+				 p->other[0] ? p->other : NULL, "settings", settings);
+
+	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); f->tag; f++)
+		if (f->bit >> p->kind & 1 && (f->option || status))
+			json_object_set_new(f->option ? settings : json, f->key,
+					    cd_setting_json(NULL, f, p));
+	if (status && p->kind >= CORE_PROTECT_OUTGOING)
+		json_object_set_new(
+			json, "lag_ms",
+			p->point_ms ? json_integer(until_ms > p->point_ms
+							   ? (json_int_t)(until_ms - p->point_ms)
+							   : 0)
+				    : json_null());
+	return json;
+}
+
+json_t *cd_protects_json(const struct core_state *st, unsigned kinds, bool status)
+{
+	json_t *list = json_array();
+
+	for (unsigned kind = 0; kind < CORE_PROTECT_KINDS; kind++)
+		for (unsigned i = 0; kinds >> kind & 1 && i < st->protect_count; i++)
+			if (st->protects[i].kind == kind)
+				json_array_append_new(list,
+						      cd_protect_json(&st->protects[i], status));
+	return list;
+}
+
+uint8_t cd_protect_kind(const char *noun)
+{
+	uint8_t kind = 0;
+
+	while (kind < CORE_PROTECT_KINDS && strcmp(noun, core_protect_noun(kind)) != 0)
+		kind++;
+	return kind;
+}
+
+int cd_protect_read(const json_t *values, bool status, struct core_protect *p, char *error,
+		    size_t cap_bytes)
+{
+	for (void *at = json_object_iter((json_t *)values); at;
+	     at = json_object_iter_next((json_t *)values, at)) {
+		const struct core_field *f =
+			core_field_find(CORE_SCOPE_PROTECT, json_object_iter_key(at));
+
+		if (!f || !(f->bit >> p->kind & 1) || !(f->option || status)) {
+			snprintf(error, cap_bytes, "'%.40s' is no setting of this object",
+				 json_object_iter_key(at));
+			return -EINVAL;
+		}
+		if (cd_setting_read(NULL, f, json_object_iter_value(at), p, error, cap_bytes) < 0)
+			return -EINVAL;
+	}
+	return 0;
+}
+
+int cd_protect_definition_read(const json_t *json, struct core_protect *ret, char *error,
+			       size_t cap_bytes)
+{
+	const uint8_t kind = cd_protect_kind(cd_field_text(json, "kind"));
+
+	if (kind >= CORE_PROTECT_OUTGOING || !cl_name_valid(cd_field_text(json, "name"))) {
+		snprintf(error, cap_bytes,
+			 "expected a kind (peer, backup-target or backup-job) and a valid name");
+		return -EINVAL;
+	}
+	core_protect_init(ret, kind, cd_field_text(json, "name"), "");
+	return cd_protect_read(json_object_get(json, "settings"), false, ret, error, cap_bytes);
+}

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The members of struct core_protect, as in vm/settings/fields.h. `bit` names the kinds that have
+ * one. */
+#ifndef CLUSTERD_CORE_PROTECT_FIELDS_H
+#define CLUSTERD_CORE_PROTECT_FIELDS_H
+
+#define CORE_FOR(kind) (1u << CORE_PROTECT_##kind)
+#define CORE_FOR_VM    (CORE_FOR(OUTGOING) | CORE_FOR(INCOMING) | CORE_FOR(BACKUP))
+#define CORE_REPORTED  (1u << CORE_PROTECT_KINDS) /* by workers */
+#define CORE_COUNTER(PART, tag, member, more)                                                      \
+	PART(tag, member, NUMBER, #member, "", "", "", .bit = CORE_FOR_VM | (more),                \
+	     .max = INT64_MAX)
+
+/* clang-format off */
+#define CORE_PROTECT_FIELDS(X, PART) \
+X(1, place, LINE, "address", "address", "HOST[,HOST]...", "", "Addresses", \
+  "Names or addresses of the other cluster's nodes", .bit = CORE_FOR(PEER), .required = true) \
+X(2, fingerprint, LINE, "fingerprint", "fingerprint", "64 hexadecimal digits", "", "Fingerprint", \
+  "As the other cluster shows it", .bit = CORE_FOR(PEER), .valid = core_fingerprint_valid, \
+  .required = true) \
+X(3, storage, NAME, "volume", "volume", "VOLUME", "", "Volume", \
+  "Stores the peer's replicas; by default the first volume", \
+  .bit = CORE_FOR(PEER) | CORE_FOR(INCOMING), .nullable = true) \
+X(4, list, LINE, "map", "map", "THEIRS=OURS[,...]", "", "Network map", \
+  "For example lan=dr-lan; *=* keeps all names. Unmapped NICs are isolated", \
+  .bit = CORE_FOR(PEER), .valid = core_network_map_valid, .nullable = true) \
+X(5, limit, LINE, "limit", "limit", "[HH-HH=]RATE[,...], as 08-18=10M,100M", "", "Bandwidth limit", \
+  "Bytes a second by local hour, as 08-18=10M,100M", \
+  .bit = CORE_FOR(PEER) | CORE_FOR(JOB), .valid = core_rates_valid, .nullable = true) \
+X(6, history_s, NUMBER, "history_s", "history", "TIME", "", "History", \
+  "How long recovery points are kept here", \
+  .bit = CORE_FOR(PEER), .unit = "s", .max = 366 * 86400ull, .value = 86400) \
+X(7, text, PATH, "boot_directory", "boot-directory", "DIRECTORY", "", "Boot directory", \
+  "Where the peer's VMs may take a kernel and initrd from; by default nowhere", \
+  .bit = CORE_FOR(PEER), .nullable = true) \
+X(8, place, LINE, "location", "location", "DIRECTORY|URI", "", "Location", \
+  "A directory on a share that all nodes mount, or nbd://HOST/{name}", \
+  .bit = CORE_FOR(TARGET), .required = true) \
+X(9, storage, NAME, "target", "target", "TARGET", "", "Target", "Where the backups are stored", \
+  .bit = CORE_FOR(JOB), .required = true) \
+X(10, list, LINE, "vms", "vms", "VM[,VM]...|*", "", "VMs", "Names, or * for all", \
+  .bit = CORE_FOR(JOB), .nullable = true) \
+X(11, text, LINE, "tags", "tags", "TAG[,TAG]...", "", "Tags", "Also the VMs with any of these", \
+  .bit = CORE_FOR(JOB), .nullable = true) \
+X(12, place, LINE, "schedule", "schedule", "[DAYS] HH:MM[,HH:MM]..., every TIME, or manual", "", \
+  "Schedule", "Local time, as 22:00, mon-fri 12:00,22:00, every 4h, or manual", \
+  .bit = CORE_FOR(JOB), .valid = core_schedule_valid, .required = true) \
+X(13, keep_last, NUMBER, "keep_last", "keep-last", "N", "", "Keep last", "Newest backups to keep", \
+  .bit = CORE_FOR(JOB), .min = 1, .max = 200, .value = 7) \
+X(14, keep_daily, NUMBER, "keep_daily", "keep-daily", "N", "", "Keep daily", \
+  "Days whose last backup is kept", .bit = CORE_FOR(JOB), .max = 366) \
+X(15, keep_weekly, NUMBER, "keep_weekly", "keep-weekly", "N", "", "Keep weekly", \
+  "Weeks whose last backup is kept", .bit = CORE_FOR(JOB), .max = 156) \
+X(16, keep_monthly, NUMBER, "keep_monthly", "keep-monthly", "N", "", "Keep monthly", \
+  "Months whose last backup is kept", .bit = CORE_FOR(JOB), .max = 120) \
+X(17, verify_s, NUMBER, "verify_s", "verify-every", "TIME", "", "Verify every", \
+  "How often all backups are read back; 0: never", \
+  .bit = CORE_FOR(JOB), .unit = "s", .max = 366 * 86400ull, .value = 7 * 86400ull) \
+X(18, freeze_s, NUMBER, "freeze_s", "freeze-every", "TIME", "", "Freeze every", \
+  "Interval of application-consistent points, which need the guest agent; 0: none", \
+  .bit = CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), .unit = "s", .max = 86400, .value = 3600) \
+X(19, max_lag_s, NUMBER, "max_lag_s", "max-lag", "TIME", "", "Maximum lag", \
+  "A higher lag raises a notification", \
+  .bit = CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), .unit = "s", .min = 5, .max = 7 * 86400ull, \
+  .value = 300) \
+PART(32, state, CHOICE, "state", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED, \
+  .choices = "waiting|copying|ok|error|failed-over|superseded") \
+PART(33, text, LINE, "text", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED) \
+PART(34, place, LINE, "origin", "", "", "", .bit = CORE_FOR_VM) \
+PART(35, alarm, BOOL, "alarm", "", "", "", .bit = CORE_FOR_VM) \
+CORE_COUNTER(PART, 36, point_ms, CORE_REPORTED) \
+CORE_COUNTER(PART, 37, verified_ms, CORE_REPORTED) \
+CORE_COUNTER(PART, 38, left_bytes, CORE_REPORTED) \
+CORE_COUNTER(PART, 39, read_bytes, CORE_REPORTED) \
+CORE_COUNTER(PART, 40, sent_bytes, CORE_REPORTED) \
+CORE_COUNTER(PART, 41, repairs, CORE_REPORTED) \
+CORE_COUNTER(PART, 42, points, CORE_REPORTED) \
+CORE_COUNTER(PART, 43, reported_ms, 0) \
+CORE_COUNTER(PART, 44, lineage, 0) \
+CORE_COUNTER(PART, 45, session, 0) \
+CORE_COUNTER(PART, 46, confirmed_seq, 0) \
+CORE_COUNTER(PART, 47, resyncs, 0) \
+CORE_COUNTER(PART, 48, created_seq, 0) \
+CORE_COUNTER(PART, 49, created_ms, CORE_FOR(JOB)) \
+PART(50, list, LINE, "vm_tags", "", "", "", .bit = CORE_FOR(INCOMING)) \
+PART(51, priority, NUMBER, "priority", "", "", "", .bit = CORE_FOR(INCOMING), .max = 3)
+/* clang-format on */
+
+#endif

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Replication and scheduled backups in the replicated state, from CORE_LEVEL_R3 on
+ * (docs/design/replica.md). The core decides which site may run a VM; workers move the data.
+ */
+#ifndef CLUSTERD_CORE_PROTECT_H
+#define CLUSTERD_CORE_PROTECT_H
+
+#include "clusterd/core/objects.h"
+#include "clusterd/core/protect/fields.h"
+
+#define CORE_PROTECTS_MAX    16384u
+#define CORE_REPORT_EVERY_MS 10000ull
+#define CORE_TRACK_DIRECTORY ".holdfast/track"
+#define CORE_TEST_TAG	     "replica-test" /* of the VM of a test failover */
+
+enum core_protect_kind {
+	CORE_PROTECT_PEER,
+	CORE_PROTECT_TARGET,
+	CORE_PROTECT_JOB,
+	CORE_PROTECT_OUTGOING, /* name: a VM; other: the peer */
+	CORE_PROTECT_INCOMING, /* likewise; a local VM of that name is the replica's standby */
+	CORE_PROTECT_BACKUP,   /* name: a VM; other: the job */
+	CORE_PROTECT_KINDS,
+};
+
+enum core_protect_state {
+	CORE_PROTECT_WAITING,
+	CORE_PROTECT_COPYING,
+	CORE_PROTECT_OK,
+	CORE_PROTECT_ERROR,
+	CORE_PROTECT_FAILED_OVER, /* this site has taken the VM, and waits for `replica reverse` */
+	CORE_PROTECT_SUPERSEDED,  /* the peer has */
+};
+
+/* fields.h says what each kind keeps in the texts. */
+struct core_protect {
+	char name[CL_NAME_MAX], other[CL_NAME_MAX];
+	uint8_t kind, state, priority;
+	bool alarm;
+	uint8_t uuid[CL_UUID_BYTES]; /* of an incoming VM; zeros: not known yet */
+	uint16_t keep_last, keep_daily, keep_weekly, keep_monthly;
+	uint32_t history_s, verify_s, freeze_s, max_lag_s;
+	uint64_t created_ms, point_ms, verified_ms, reported_ms; /* this cluster's wall clock */
+	uint64_t left_bytes, read_bytes, sent_bytes, repairs, points;
+	uint64_t lineage;	/* rises with each failover; 0: the sites have not met */
+	uint64_t session;	/* the entry that admitted the worker that may report */
+	uint64_t confirmed_seq; /* after this entry the peer still had only a replica */
+	uint64_t created_seq, resyncs;
+	char storage[CL_NAME_MAX], fingerprint[65], limit[128], text[256], place[320], list[1024];
+};
+
+/* The `level` of CORE_CMD_PROTECT. */
+#define CORE_PROTECT_ACTIONS                                                                       \
+	"define|delete|report|alarm|permit|track|accept|supersede|seed|reverse|resync|leave|"      \
+	"backup"
+enum core_protect_action {
+	CORE_PROTECT_DEFINE,
+	CORE_PROTECT_DELETE,
+	CORE_PROTECT_REPORT,
+	CORE_PROTECT_ALARM,
+	CORE_PROTECT_PERMIT, /* a node vouches that the site has been up since the last confirmation
+			      */
+	CORE_PROTECT_TRACK,  /* force: a new change map; otherwise none */
+	CORE_PROTECT_ACCEPT, /* a sender has connected */
+	CORE_PROTECT_SUPERSEDE,
+	CORE_PROTECT_SEED,
+	CORE_PROTECT_REVERSE,
+	CORE_PROTECT_RESYNC,
+	CORE_PROTECT_LEAVE, /* commits a planned failover; generation; force: the VM runs */
+	CORE_PROTECT_BACKUP_START,
+};
+
+/* The `level` of CORE_CMD_VM_PLACE, which defines a VM on files that a worker has written. */
+#define CORE_PLACE_MODES "restore|replace|failover|planned|live"
+enum core_place_mode {
+	CORE_PLACE_NEW,
+	CORE_PLACE_REPLACE,
+	CORE_PLACE_FAILOVER,
+	CORE_PLACE_PLANNED,
+	CORE_PLACE_LIVE
+};
+
+/* table.c: sorted by name, kind and other. Adding or removing a record moves the others. */
+const char *core_protect_noun(uint8_t kind);
+/* other NULL: the first of that kind. */
+struct core_protect *core_protect_find(const struct core_state *st, uint8_t kind, const char *name,
+				       const char *other);
+/* The next with the same name and kind, or NULL. */
+struct core_protect *core_protect_next(const struct core_state *st, const struct core_protect *p);
+void core_protect_init(struct core_protect *p, uint8_t kind, const char *name, const char *other);
+/* Finds or adds the record; NULL: the table is full, and ans says so. */
+struct core_protect *core_protect_get(struct core_state *st, uint8_t kind, const char *name,
+				      const char *other, struct core_answer *ans);
+void core_protect_remove(struct core_state *st, const struct core_protect *p);
+void core_protect_code(struct coder *c, struct core_protect *p);
+void core_protects_code(struct coder *c, struct core_state *st);
+bool core_job_selects(const struct core_protect *job, const struct core_vm *vm);
+/* Of its kind, name and settings. */
+uint64_t core_protect_digest(const struct core_protect *p);
+bool core_protect_sends(const struct core_protect *p);
+/* Changes the direction, with the next lineage. Returns the new record. */
+struct core_protect *core_protect_turn(struct core_state *st, const struct core_protect *p);
+void core_protect_note(struct core_state *st, const char *vm, enum core_reason why,
+		       const char *other, const char *text);
+
+/* gate.c */
+/* Names a disk in the change map, in replicas and in backups. */
+uint32_t core_disk_key(const struct core_vm_config *c, uint8_t index);
+void core_track_path(const uint8_t uuid[CL_UUID_BYTES], uint64_t seq, char out[CORE_PATH_MAX]);
+void core_track_renew(const struct core_state *st, struct core_vm *vm);
+bool core_track_stranded(const struct core_vm *vm);
+/* A link on which the peer may have failed over after the entry `seq`, or NULL. */
+const struct core_protect *core_protect_unconfirmed(const struct core_state *st, const char *vm,
+						    uint64_t seq);
+void core_protect_confirm(struct core_state *st, const char *vm);
+/* The last check before a start. True: the VM waits for a permit. */
+bool core_protect_gate(struct core_state *st, struct core_vm *vm);
+/* Refuses an operator's command that would break the VM's replication. */
+void core_protect_guard(const struct core_state *st, const struct core_vm *vm, uint8_t command,
+			struct core_answer *ans);
+void core_protect_eligible(const struct core_vm *vm, struct core_answer *ans);
+
+/* sites.c: the actions that change which site has the VM. */
+void core_protect_accept(struct core_state *st, const struct core_command *cmd,
+			 struct core_answer *ans);
+void core_protect_supersede(struct core_state *st, const struct core_command *cmd,
+			    struct core_answer *ans);
+void core_protect_seed(struct core_state *st, const struct core_command *cmd,
+		       struct core_answer *ans);
+void core_protect_leave(struct core_state *st, const struct core_command *cmd,
+			struct core_answer *ans);
+
+/* explain.c: the lines of `why vm`. False: there are none. */
+struct core_text;
+bool core_protect_explain(struct core_text *t, const struct core_state *st, const char *vm);
+
+/* verbs.c, place.c */
+void core_protect_check(const struct core_state *st, const struct core_protect *def,
+			struct core_answer *ans);
+void core_op_protect(struct core_state *st, const struct core_command *cmd,
+		     struct core_answer *ans);
+void core_op_vm_place(struct core_state *st, const struct core_command *cmd,
+		      struct core_answer *ans);
+
+#endif

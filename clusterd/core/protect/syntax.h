@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Schedules, bandwidth limits and network maps as administrators type them. Pure. */
+#ifndef CLUSTERD_CORE_PROTECT_SYNTAX_H
+#define CLUSTERD_CORE_PROTECT_SYNTAX_H
+
+#include "clusterd/core/network/syntax.h"
+
+/* Times are local seconds since 1970. The latest start at or before local_s; 0: manual; -1:
+ * invalid. */
+int64_t core_schedule_due(const char *text, int64_t local_s);
+/* Bytes a second; 0: no limit; -1: invalid. The first matching entry counts. */
+int64_t core_rate_at(const char *text, unsigned hour);
+/* False: the map has no entry for the network. */
+bool core_network_map(const char *map, const char *from, char ret_to[CORE_WORD_MAX]);
+bool core_tags_meet(const char *a, const char *b);
+
+bool core_schedule_valid(const char *text);
+bool core_rates_valid(const char *text);
+bool core_network_map_valid(const char *text);
+bool core_fingerprint_valid(const char *text);
+
+#endif

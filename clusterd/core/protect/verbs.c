@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* CORE_CMD_PROTECT: definitions, and the reports of workers. */
+#include <errno.h>
+#include <string.h>
+
+#include "clusterd/core/internal.h"
+#include "clusterd/core/vm/settings/field.h"
+
+#define PEERS_PER_VM 3u
+
+static void outgoing_check(const struct core_state *st, const struct core_protect *def,
+			   struct core_answer *ans)
+{
+	const struct core_vm *vm = core_vm_find(st, def->name, NULL);
+	unsigned others = 0;
+
+	if (!core_protect_find(st, CORE_PROTECT_PEER, def->other, NULL))
+		CORE_REFUSE(ans, ENOENT, "peer ", def->other,
+			    " does not exist; see `replica pair`");
+	if (!vm || vm->state == CORE_VM_DELETING || vm->state == CORE_VM_CREATING)
+		CORE_REFUSE(ans, ENOENT, "VM ", def->name, ": there is no such VM");
+	for (const struct core_protect *p = core_protect_find(st, def->kind, def->name, NULL); p;
+	     p = core_protect_next(st, p))
+		others += strcmp(p->other, def->other) != 0;
+	if (others >= PEERS_PER_VM || vm->op.step == CORE_STEP_RENAME)
+		CORE_REFUSE(ans, EBUSY, "VM ", def->name,
+			    " has three replicas already, or is being renamed");
+	core_transfer_check(vm, ans);
+	if (!ans->err)
+		core_protect_eligible(vm, ans);
+}
+
+void core_protect_check(const struct core_state *st, const struct core_protect *def,
+			struct core_answer *ans)
+{
+	const char *noun = core_protect_noun(def->kind);
+
+	if (def->kind > CORE_PROTECT_OUTGOING || !cl_name_valid(def->name) ||
+	    (def->kind != CORE_PROTECT_OUTGOING && def->other[0]))
+		CORE_REFUSE(ans, EINVAL, "the definition is not valid");
+	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); f->tag; f++)
+		if (f->required && f->bit >> def->kind & 1 && core_field_is_default(f, def))
+			CORE_REFUSE(ans, EINVAL, noun, " ", def->name, " needs --", f->option, " ",
+				    f->syntax);
+	if (def->kind == CORE_PROTECT_PEER && def->storage[0] &&
+	    !core_volume_find(st, def->storage, NULL))
+		CORE_REFUSE(ans, ENOENT, "volume ", def->storage, " does not exist");
+	if (def->kind == CORE_PROTECT_JOB && !def->list[0] && !def->text[0])
+		CORE_REFUSE(ans, EINVAL, noun, " ", def->name, " needs --vms or --tags");
+	if (def->kind == CORE_PROTECT_OUTGOING)
+		outgoing_check(st, def, ans);
+}
+
+static void define(struct core_state *st, const struct core_protect *def, struct core_answer *ans)
+{
+	struct core_protect *p;
+
+	core_protect_check(st, def, ans);
+	if (!ans->err && def->kind == CORE_PROTECT_JOB &&
+	    !core_protect_find(st, CORE_PROTECT_TARGET, def->storage, NULL))
+		CORE_REFUSE(ans, ENOENT, "backup-target ", def->storage, " does not exist");
+	p = ans->err ? NULL : core_protect_get(st, def->kind, def->name, def->other, ans);
+	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); p && f->option; f++)
+		if (f->bit >> p->kind & 1)
+			memcpy(core_field_at(f, p), core_field_at(f, def), f->size);
+}
+
+/* Replicas outlive their pairing, so that they can still fail over. */
+static void undefine(struct core_state *st, const struct core_protect *p,
+		     const struct core_protect *def, struct core_answer *ans)
+{
+	for (const struct core_protect *job = st->protects;
+	     def->kind == CORE_PROTECT_TARGET && job < st->protects + st->protect_count; job++)
+		if (job->kind == CORE_PROTECT_JOB && !strcmp(job->storage, def->name))
+			CORE_REFUSE(ans, EBUSY, "backup-target ", def->name,
+				    " is used by backup-job ", job->name);
+	core_protect_remove(st, p);
+	for (unsigned i = st->protect_count; i--;) {
+		p = &st->protects[i];
+		if (((def->kind == CORE_PROTECT_PEER && p->kind == CORE_PROTECT_OUTGOING) ||
+		     (def->kind == CORE_PROTECT_JOB && p->kind == CORE_PROTECT_BACKUP)) &&
+		    !strcmp(p->other, def->name))
+			core_protect_remove(st, p);
+	}
+}
+
+static void report(struct core_state *st, struct core_protect *p, const struct core_protect *said,
+		   struct core_answer *ans)
+{
+	if (p->session != said->session || p->state >= CORE_PROTECT_FAILED_OVER ||
+	    said->state >= CORE_PROTECT_FAILED_OVER)
+		CORE_REFUSE(ans, ESTALE, "another worker has taken over");
+	if (said->repairs > p->repairs)
+		core_protect_note(st, p->name, CORE_WHY_REPLICA_REPAIRED, p->other, "");
+	if (p->kind == CORE_PROTECT_BACKUP && said->state == CORE_PROTECT_ERROR) {
+		core_protect_note(st, p->name, CORE_WHY_BACKUP_FAILED, p->other, said->text);
+		p->alarm = true;
+	}
+	core_fields_copy(CORE_SCOPE_PROTECT, p, said, CORE_REPORTED);
+	p->reported_ms = st->clock_ms;
+	if (!p->lineage && said->lineage <= UINT32_MAX)
+		p->lineage = said->lineage;
+	if (said->confirmed_seq > p->confirmed_seq && said->confirmed_seq < st->applied_seq)
+		p->confirmed_seq = said->confirmed_seq;
+}
+
+static void alarm_set(struct core_state *st, struct core_protect *p,
+		      const struct core_protect *said)
+{
+	static const uint16_t whys[2][2] = { { CORE_WHY_REPLICA_HEALTHY, CORE_WHY_REPLICA_LAGS },
+					     { CORE_WHY_BACKUP_HEALTHY, CORE_WHY_BACKUP_OVERDUE } };
+
+	if (p->alarm != said->alarm)
+		core_protect_note(st, p->name, whys[p->kind == CORE_PROTECT_BACKUP][said->alarm],
+				  p->other, said->alarm ? p->text : "");
+	p->alarm = said->alarm;
+}
+
+static void restart(const struct core_state *st, struct core_protect *p, bool reverse,
+		    struct core_answer *ans)
+{
+	if (p->kind != CORE_PROTECT_OUTGOING || p->state == CORE_PROTECT_SUPERSEDED)
+		CORE_REFUSE(ans, EREMOTE, "VM ", p->name, " belongs to site ", p->other,
+			    "; run the command there");
+	if (reverse != (p->state == CORE_PROTECT_FAILED_OVER))
+		CORE_REFUSE(ans, EALREADY, "VM ", p->name,
+			    reverse ? " is already replicated to site "
+				    : " needs `replica reverse` to site ",
+			    p->other);
+	p->resyncs += !reverse;
+	p->state = CORE_PROTECT_WAITING;
+	p->session = st->applied_seq;
+	if (reverse) {
+		p->confirmed_seq = st->applied_seq;
+		p->created_ms = st->clock_ms;
+	}
+}
+
+/* A vmm that is being started has its configuration already, and would not keep a new map. */
+static void track(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
+{
+	struct core_vm *vm = (struct core_vm *)core_vm_find(st, cmd->name, NULL);
+
+	if (!vm || vm->generation != cmd->generation ||
+	    !(core_vm_runs(st, vm) || core_vm_rests(vm)))
+		CORE_REFUSE(ans, EAGAIN, "the VM is starting, stopping or migrating");
+	vm->track_seq = 0;
+	if (cmd->force)
+		core_track_renew(st, vm);
+}
+
+static void backup_start(struct core_state *st, const struct core_command *cmd,
+			 struct core_answer *ans)
+{
+	const struct core_protect *job =
+		core_protect_find(st, CORE_PROTECT_JOB, cmd->protect.other, NULL);
+	const struct core_vm *vm = core_vm_find(st, cmd->name, NULL);
+	struct core_protect *p;
+
+	if (!job || !vm || !core_job_selects(job, vm))
+		CORE_REFUSE(ans, ENOENT, "backup-job ", cmd->protect.other, " does not include VM ",
+			    cmd->name);
+	core_task_start(st, cmd, CORE_WORK_BACKUP_JOB, cmd->node, ans);
+	p = ans->err
+		    ? NULL
+		    : core_protect_get(st, CORE_PROTECT_BACKUP, cmd->name, cmd->protect.other, ans);
+	if (!p)
+		return;
+	p->state = CORE_PROTECT_COPYING;
+	p->session = ans->job;
+}
+
+static void record_change(struct core_state *st, const struct core_command *cmd,
+			  struct core_answer *ans)
+{
+	const struct core_protect *said = &cmd->protect;
+	struct core_protect *p = core_protect_find(st, said->kind, said->name, said->other);
+
+	if (!p || (cmd->level != CORE_PROTECT_DELETE && p->kind < CORE_PROTECT_OUTGOING))
+		CORE_REFUSE(ans, ENOENT,
+			    said->other[0] ? "the replica or backup of VM"
+					   : core_protect_noun(said->kind),
+			    " ", said->name, " does not exist");
+	if (cmd->level == CORE_PROTECT_DELETE)
+		undefine(st, p, said, ans);
+	else if (cmd->level == CORE_PROTECT_REPORT)
+		report(st, p, said, ans);
+	else if (cmd->level == CORE_PROTECT_ALARM)
+		alarm_set(st, p, said);
+	else
+		restart(st, p, cmd->level == CORE_PROTECT_REVERSE, ans);
+}
+
+void core_op_protect(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
+{
+	static void (*const actions[])(struct core_state *, const struct core_command *,
+				       struct core_answer *) = {
+		[CORE_PROTECT_TRACK] = track,
+		[CORE_PROTECT_ACCEPT] = core_protect_accept,
+		[CORE_PROTECT_SUPERSEDE] = core_protect_supersede,
+		[CORE_PROTECT_SEED] = core_protect_seed,
+		[CORE_PROTECT_LEAVE] = core_protect_leave,
+		[CORE_PROTECT_BACKUP_START] = backup_start,
+	};
+
+	if (!cl_name_valid(cmd->name) || strcmp(cmd->name, cmd->protect.name) != 0)
+		CORE_REFUSE(ans, EINVAL, "the name is not valid");
+	if (cmd->level == CORE_PROTECT_DEFINE)
+		define(st, &cmd->protect, ans);
+	else if (cmd->level == CORE_PROTECT_PERMIT)
+		core_protect_confirm(st, cmd->name);
+	else
+		(actions[cmd->level] ? actions[cmd->level] : record_change)(st, cmd, ans);
+	if (!ans->err && cmd->level <= CORE_PROTECT_DELETE &&
+	    cmd->protect.kind <= CORE_PROTECT_OUTGOING)
+		core_edit_add(st, cmd->kind, cmd->name);
+}

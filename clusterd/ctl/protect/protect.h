@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The commands `replica`, `backup-target`, `backup-job` and `vm restore`. */
+#ifndef CTL_PROTECT_H
+#define CTL_PROTECT_H
+
+#include <getopt.h>
+#include <stdio.h>
+
+#include "clusterd/ctl/ctl.h"
+
+/* Their options are those of the usage line, and go to ctl->netdef in that order. Returns the
+ * count. */
+unsigned ctl_protect_options(const struct ctl_command *cmd, int first, struct option *out);
+int ctl_protect(struct ctl *ctl);
+void ctl_protect_show(const char *verb, const json_t *reply);
+/* Replicas, or the backups of VMs. */
+void ctl_protected_show(const json_t *list);
+void ctl_protect_metrics_print(FILE *out, const json_t *status);
+
+#endif

@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+libclusterd_io_a_SOURCES += %D%/keeper.c %D%/keeper.h %D%/processes.c \
+	clusterd/config/protect_json.c clusterd/config/protect_json.h \
+	clusterd/requests/protect/define.c clusterd/requests/protect/describe.c \
+	clusterd/requests/protect/operate.c clusterd/requests/protect/place.c \
+	clusterd/requests/protect/protect.h
+clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/command.c clusterd/ctl/protect/metrics.c \
+	clusterd/ctl/protect/protect.h clusterd/ctl/protect/show.c
+
+protect_engine_sources = \
+	%D%/engine/apply.c %D%/engine/base.c %D%/engine/base.h %D%/engine/hash_xxhash.c \
+	%D%/engine/log.c %D%/engine/log.h %D%/engine/points.c %D%/engine/ranges.c \
+	%D%/engine/ranges.h %D%/engine/state.c %D%/engine/storage.h %D%/engine/store.c \
+	%D%/engine/store.h %D%/engine/stream.c %D%/engine/stream.h %D%/engine/sync.c \
+	%D%/engine/sync.h
+pkglibexec_PROGRAMS += %D%/protect-worker
+clusterd_protect_protect_worker_SOURCES = %D%/main.c $(protect_engine_sources) \
+	%D%/worker/cluster.c %D%/worker/files.c %D%/worker/freeze.c %D%/worker/group.c \
+	%D%/worker/image.c %D%/worker/process.c %D%/worker/rate.c %D%/worker/source.c \
+	%D%/worker/source.h %D%/worker/stopped.c %D%/worker/tracking.c %D%/worker/volume.h \
+	%D%/worker/worker.h %D%/replica/arrive.c %D%/replica/failover.c %D%/replica/link.h \
+	%D%/replica/link_zstd.c %D%/replica/listen.c %D%/replica/open.c %D%/replica/planned.c \
+	%D%/replica/promote.c %D%/replica/receive.c %D%/replica/replica.h %D%/replica/send.c \
+	%D%/replica/sender.h %D%/backup/backup.h %D%/backup/catalog.c %D%/backup/copy.c \
+	%D%/backup/export_nbd.c %D%/backup/job.c %D%/backup/restore.c %D%/backup/retain.c \
+	%D%/backup/verify.c
+clusterd_protect_protect_worker_LDADD = libclusterd_io.a libclusterd_core.a $(IMAGES_LIBS) \
+	$(COMMON_LIBS) $(QB_LIBS) $(NBD_LIBS) $(ZSTD_LIBS) $(XXHASH_LIBS)
+
+check_PROGRAMS += tests/sim/protect/simulator
+TESTS += tests/sim/protect/simulator
+tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protect/main.c \
+	tests/sim/protect/data.c tests/sim/protect/primary.c tests/sim/protect/primary.h \
+	tests/sim/protect/simulator.h tests/sim/protect/sites.c tests/sim/protect/volume.c \
+	tests/sim/protect/volume.h common/track/layout.c vmm/track/capture.c vmm/track/feed.c \
+	vmm/track/map.c clusterd/core/protect/gate.c clusterd/core/protect/sites.c \
+	clusterd/core/protect/table.c
+tests_sim_protect_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
+tests_sim_protect_simulator_LDADD = $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS)

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What a replica needs of its volume. worker/ implements it, and so does the simulator. Failures
+ * return -errno and set pr_error. Only writes need a sync or flush to be stable.
+ */
+#ifndef PROTECT_STORAGE_H
+#define PROTECT_STORAGE_H
+
+#include "clusterd/protect/engine/base.h"
+
+struct pr_dir;
+struct pr_image;
+
+/* The bytes read, which are fewer only at the end. A missing file is empty. */
+long pr_file_read(struct pr_dir *dir, const char *name, uint64_t offset, void *data,
+		  size_t len_bytes);
+int pr_file_write(struct pr_dir *dir, const char *name, uint64_t offset, const void *data,
+		  size_t len_bytes);
+int pr_file_sync(struct pr_dir *dir, const char *name);
+int pr_file_truncate(struct pr_dir *dir, const char *name, uint64_t len_bytes);
+int pr_file_replace(struct pr_dir *dir, const char *name, const char *text);
+/* False: there was no such file. */
+bool pr_file_remove(struct pr_dir *dir, const char *name);
+/* The volume is down to its reserve. */
+bool pr_dir_is_full(struct pr_dir *dir);
+
+/* Creates a disk of zeros, and adds its place to `disk`. */
+int pr_dir_disk_create(struct pr_dir *dir, json_t *disk);
+void pr_disk_remove(const json_t *disk);
+int pr_image_open(const json_t *disk, bool write, struct pr_image **ret_image);
+uint64_t pr_image_size(const struct pr_image *image);
+int pr_image_grow(struct pr_image **image, uint64_t size_bytes);
+/* Beyond its end, an image reads as zeros. */
+int pr_image_read(struct pr_image *image, uint64_t offset, void *data, size_t len_bytes);
+/* data NULL: zeros. */
+int pr_image_write(struct pr_image *image, uint64_t offset, const void *data, size_t len_bytes);
+int pr_image_flush(struct pr_image *image);
+/* Flushes first. NULL is fine. */
+int pr_image_close(struct pr_image *image);
+
+#endif

@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See keeper.h. Each pass looks at the state, so a lost proposal is repeated. */
+#include "clusterd/protect/keeper.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <time.h>
+
+#include "clusterd/core/protect/syntax.h"
+#include "clusterd/daemon.h"
+#include "clusterd/host/host.h"
+#include "common/cl_cleanup.h"
+#include "common/cl_time.h"
+
+#define PASS_MS	      1000u
+#define SETTLE_MS     2000u /* entries from before an outage may be applied this late */
+#define STALL_MS      10000u
+#define PROPOSALS_MAX 16u
+#define RETRY_MS      900000u
+#define OVERDUE_S     (12 * 3600l)
+
+static struct {
+	uint64_t outage_seq; /* this node has had quorum and storage since that entry */
+	uint64_t settled_ms, seen_ms, pass_ms;
+	unsigned proposals;
+} keeper;
+
+struct core_command *cd_protect_command(const struct cd *cd, uint8_t action,
+					const struct core_protect *p)
+{
+	struct core_command *cmd = calloc(1, sizeof(*cmd));
+
+	if (!cmd)
+		abort();
+	cmd->kind = CORE_CMD_PROTECT;
+	cmd->level = action;
+	cmd->node = (uint8_t)cd->self->id;
+	cmd->protect = *p;
+	memcpy(cmd->name, p->name, sizeof(cmd->name));
+	if (action == CORE_PROTECT_BACKUP_START)
+		snprintf(cmd->text, sizeof(cmd->text), "{\"job\":\"%s\"}", p->other);
+	return cmd;
+}
+
+static void answered(struct cd *cd, void *arg, int err, const struct core_answer *answer)
+{
+	keeper.proposals--;
+}
+
+static void propose(struct cd *cd, uint8_t action, const struct core_protect *p)
+{
+	CL_CLEANUP_FREE struct core_command *cmd = NULL;
+
+	if (keeper.proposals == PROPOSALS_MAX)
+		return;
+	cmd = cd_protect_command(cd, action, p);
+	keeper.proposals++;
+	cd_host_command(cd, cmd, 0, answered, NULL);
+}
+
+static void outage_watch(const struct cd *cd, bool quorate)
+{
+	const struct core_state *st = cd_state(cd);
+	const uint64_t now_ms = cl_clock_ms(CLOCK_BOOTTIME);
+	static bool unreachable[CORE_VOLUMES_MAX];
+	bool down = !quorate || !keeper.seen_ms || now_ms - keeper.seen_ms > STALL_MS;
+
+	/* A volume that stays lost must not hold back the VMs of the others. */
+	for (uint16_t i = 0; i < st->volume_count; i++) {
+		down |= unreachable[i] != st->volumes[i].outage.total;
+		unreachable[i] = st->volumes[i].outage.total;
+	}
+	keeper.seen_ms = now_ms;
+	if (down)
+		keeper.settled_ms = now_ms + SETTLE_MS;
+	if (now_ms < keeper.settled_ms)
+		keeper.outage_seq = st->applied_seq;
+}
+
+static void permits_give(struct cd *cd)
+{
+	const struct core_state *st = cd_state(cd);
+
+	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count;
+	     p++) {
+		const struct core_vm *vm =
+			core_protect_sends(p) ? core_vm_find(st, p->name, NULL) : NULL;
+
+		if (vm && vm->state == CORE_VM_WAITING &&
+		    vm->cause.reason == CORE_WHY_REPLICA_ASKS &&
+		    !core_protect_unconfirmed(st, p->name, keeper.outage_seq))
+			propose(cd, CORE_PROTECT_PERMIT, p);
+	}
+}
+
+/* When the job was last due, at or before at_ms; 0: not since it exists. */
+static uint64_t due_ms(const struct core_protect *job, uint64_t at_ms)
+{
+	const time_t at = (time_t)(at_ms / 1000);
+	struct tm local;
+	int64_t due;
+
+	if (!localtime_r(&at, &local))
+		return 0;
+	due = (core_schedule_due(job->place, at + local.tm_gmtoff) - local.tm_gmtoff) * 1000;
+	return due > (int64_t)job->created_ms ? (uint64_t)due : 0;
+}
+
+static void job_keep(struct cd *cd, const struct core_protect *job, uint64_t now_ms)
+{
+	const struct core_state *st = cd_state(cd);
+	const uint64_t due = due_ms(job, now_ms);
+	struct core_protect key;
+
+	for (const struct core_vm *vm = st->vms; due && vm < st->vms + st->vm_count; vm++) {
+		const struct core_protect *p =
+			core_protect_find(st, CORE_PROTECT_BACKUP, vm->config.name, job->name);
+
+		/* A time in the future is that of a clock that was wrong. */
+		if (p && (p->state == CORE_PROTECT_COPYING ||
+			  (p->reported_ms >= due && p->reported_ms < now_ms + RETRY_MS &&
+			   (p->state == CORE_PROTECT_OK || now_ms < p->reported_ms + RETRY_MS))))
+			continue;
+		if (!core_job_selects(job, vm) || core_task_of(st, vm->config.name) ||
+		    (vm->copies && vm->state != CORE_VM_RUNNING))
+			continue;
+		core_protect_init(&key, CORE_PROTECT_BACKUP, vm->config.name, job->name);
+		propose(cd, CORE_PROTECT_BACKUP_START, &key);
+	}
+}
+
+static void alarm_keep(struct cd *cd, struct core_protect p, bool alarm)
+{
+	if (p.alarm == alarm)
+		return;
+	p.alarm = alarm;
+	propose(cd, CORE_PROTECT_ALARM, &p);
+}
+
+static void failure_report(struct cd *cd, struct core_protect p, const char *text)
+{
+	p.state = CORE_PROTECT_ERROR;
+	snprintf(p.text, sizeof(p.text), "%.255s", text);
+	for (char *c = p.text; *c; c++)
+		*c = (char)(*c < ' ' || *c > '~' ? '?' : *c);
+	propose(cd, CORE_PROTECT_REPORT, &p);
+}
+
+/* Overdue: not done when the next backup is due, or OVERDUE_S late. */
+static void backup_keep(struct cd *cd, const struct core_protect *p, uint64_t now_ms)
+{
+	const struct core_state *st = cd_state(cd);
+	const struct core_protect *job = core_protect_find(st, CORE_PROTECT_JOB, p->other, NULL);
+	const struct core_vm *vm = core_vm_find(st, p->name, NULL);
+	const struct core_job *task = core_job_find(st, p->session);
+	uint64_t late;
+
+	if (!job || !vm || !core_job_selects(job, vm)) {
+		propose(cd, CORE_PROTECT_DELETE, p);
+		return;
+	}
+	late = due_ms(job, MAX(now_ms - OVERDUE_S * 1000, due_ms(job, now_ms)) - 1);
+	if (p->state == CORE_PROTECT_COPYING && (!task || task->state != CORE_JOB_RUNNING))
+		failure_report(cd, *p, task ? task->text : "the task has ended without a result");
+	else
+		alarm_keep(cd, *p,
+			   (p->alarm && p->state != CORE_PROTECT_OK) ||
+				   late > (p->point_ms ? p->point_ms
+						       : p->created_ms - 5ull * PASS_MS));
+}
+
+/* The first copy may take days, and raises an alarm only if it stops. */
+static void replica_keep(struct cd *cd, const struct core_protect *p, uint64_t now_ms)
+{
+	const uint64_t since_ms = p->point_ms			     ? p->point_ms
+				  : p->state == CORE_PROTECT_COPYING ? p->reported_ms
+								     : p->created_ms;
+	const uint64_t unreported_ms =
+		p->state == CORE_PROTECT_ERROR ? 0 : 2 * CORE_REPORT_EVERY_MS;
+
+	alarm_keep(cd, *p,
+		   p->state < CORE_PROTECT_FAILED_OVER &&
+			   now_ms > since_ms + unreported_ms + 1000ull * p->max_lag_s);
+}
+
+void cd_protect_keep(struct cd *cd)
+{
+	const struct core_state *st = cd_state(cd);
+	const struct cd_host_status status = cd_host_status(cd);
+	const bool quorate = status.votes.quorate && st->nodes[cd->self->id].seen;
+	const uint64_t now_ms = cl_clock_ms(CLOCK_REALTIME);
+
+	outage_watch(cd, quorate);
+	if (!quorate || keeper.proposals || st->level < CORE_LEVEL_R3)
+		return;
+	permits_give(cd);
+	cd_protect_processes_keep(cd);
+	if (cl_now_ms() < keeper.pass_ms || cd_protect_runner(st, NULL) != cd->self->id)
+		return;
+	keeper.pass_ms = cl_now_ms() + PASS_MS;
+	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
+		if (p->kind == CORE_PROTECT_JOB)
+			job_keep(cd, p, now_ms);
+		else if (p->kind == CORE_PROTECT_BACKUP)
+			backup_keep(cd, p, now_ms);
+		else if (p->kind >= CORE_PROTECT_OUTGOING)
+			replica_keep(cd, p, now_ms);
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What clusterd does for replicas and backups without being asked. Loop thread only. */
+#ifndef CD_PROTECT_KEEPER_H
+#define CD_PROTECT_KEEPER_H
+
+#include "clusterd/core/core.h"
+
+struct cd;
+
+/* keeper.c, from the timer: permits, schedules and alarms. */
+void cd_protect_keep(struct cd *cd);
+/* A CORE_CMD_PROTECT about this record; free() it. */
+struct core_command *cd_protect_command(const struct cd *cd, uint8_t action,
+					const struct core_protect *p);
+
+/* processes.c: starts this node's listener and senders, and deletes unused change maps. */
+void cd_protect_processes_keep(struct cd *cd);
+/* The node that reads the VM's disks; for NULL, the node that keeps the schedules. */
+uint8_t cd_protect_runner(const struct core_state *st, const struct core_vm *vm);
+bool cd_protect_tracks(const struct core_state *st, const char *vm);
+
+#endif

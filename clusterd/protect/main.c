@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* protect-worker, which clusterd starts: ROLE VM OTHER, or task NAME WORK REQUEST. */
+#include <signal.h>
+
+#include "clusterd/protect/backup/backup.h"
+#include "clusterd/protect/replica/replica.h"
+#include "clusterd/protect/replica/sender.h"
+
+static int task_run(const char *name, unsigned long work, const char *text)
+{
+	static int (*const tasks[])(const char *, const json_t *) = {
+		[CORE_WORK_BACKUP_JOB] = pr_backup_run, [CORE_WORK_VERIFY] = pr_verify_run,
+		[CORE_WORK_RESTORE] = pr_restore_run,	[CORE_WORK_GROUP] = pr_group_run,
+		[CORE_WORK_FAILOVER] = pr_failover_run, [CORE_WORK_PLANNED] = pr_planned_run,
+		[CORE_WORK_TEST] = pr_test_run,		[CORE_WORK_REMOVE] = pr_remove_run,
+	};
+	json_auto_t *request = json_loads(text, 0, NULL);
+	const int rc = work < CL_ARRAY_LEN(tasks) && tasks[work] ? tasks[work](name, request)
+								 : pr_fail(-EINVAL, "unknown task");
+
+	if (rc < 0)
+		printf("clusterctl: %s\n", pr_error_line());
+	return rc < 0;
+}
+
+static int question_answer(int (*ask)(const char *vm, const char *place, json_t *points),
+			   char **argv)
+{
+	json_auto_t *points = json_array(), *reply = pr_reply_new(ask(argv[2], argv[3], points));
+
+	if (pr_flag(reply, "ok"))
+		json_object_set(reply, "points", points);
+	return json_dumpf(reply, stdout, JSON_COMPACT) < 0;
+}
+
+/* The lock is held meanwhile, so a worker that cannot work is not restarted at once. */
+static int service_end(const char *role, int rc)
+{
+	if (rc < 0 && rc != -EAGAIN && rc != -ETIMEDOUT && rc != -ENOTCONN) {
+		fprintf(stderr, "protect-worker %s: %s\n", role, pr_error_line());
+		sleep(10);
+	}
+	return rc < 0;
+}
+
+int main(int argc, char **argv)
+{
+	const char *role = argc == 4 ? argv[1] : "";
+
+	signal(SIGPIPE, SIG_IGN);
+	setlinebuf(stdout);
+	umask(066);
+	if (argc == 5 && !strcmp(argv[1], "task"))
+		return task_run(argv[2], strtoul(argv[3], NULL, 10), argv[4]);
+	if (!strcmp(role, "listen"))
+		return service_end(role, pr_listen());
+	if (!strcmp(role, "send"))
+		return service_end(role, pr_send(argv[2], argv[3]));
+	if (!strcmp(role, "track"))
+		return service_end(role, pr_tracking_tidy(argv[2]));
+	if (!strcmp(role, "prepare"))
+		return question_answer(pr_target_prepare, argv);
+	if (!strcmp(role, "backups"))
+		return question_answer(pr_target_list, argv);
+	if (!strcmp(role, "points"))
+		return question_answer(pr_replica_list, argv);
+	fputs("protect-worker is started by clusterd; see `clusterctl replica` and `clusterctl "
+	      "backup-job`\n",
+	      stderr);
+	return 2;
+}

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The tasks at the replica site: unplanned failover, test failover, and removal. */
+#include "clusterd/protect/replica/replica.h"
+#include "clusterd/protect/worker/source.h"
+
+#define TEST_NETWORK	 "dr-test"
+#define ISOLATED_NETWORK "dr-isolated"
+
+static struct pr_replica replica;
+static struct pr_promotion promotion;
+static char test_name[PR_PATH];
+
+static int lock(const char *name)
+{
+	replica.name = name;
+	pr_print(test_name, "%.*s-test", (int)(CL_NAME_MAX - sizeof("-test")), name);
+	return pr_replica_lock(&replica);
+}
+
+static bool is_test_vm(const json_t *vm)
+{
+	const char *prefix = pr_format("%s/" PR_TEST_DIRECTORY "/", replica.dir.relative);
+
+	for (size_t i = 0; pr_disk_at(vm, i); i++)
+		if (!strncmp(pr_text(pr_disk_at(vm, i), "path"), prefix, strlen(prefix)))
+			return true;
+	return false;
+}
+
+/* Looks at every VM, because the test VM may have been renamed. */
+static int test_end(void)
+{
+	const char *directory = pr_format("%s/" PR_TEST_DIRECTORY, replica.dir.path);
+	json_auto_t *status = NULL, *view = NULL;
+	const json_t *vm;
+	int rc;
+
+	if (access(directory, F_OK) < 0)
+		return errno == ENOENT ? 0 : pr_errno(directory);
+	rc = pr_call(json_pack("{s:s}", "do", "status"), &status);
+	for (size_t i = 0; rc == 0 && (vm = json_array_get(pr_get(status, "vms"), i)); i++) {
+		rc = pr_view(pr_text(vm, "name"), &view);
+		if (rc < 0 || !is_test_vm(pr_get(view, "vm")))
+			continue;
+		(void)pr_change(json_pack("{s:s s:O s:b}", "do", "vm-stop", "name",
+					  pr_get(vm, "name"), "force", 1));
+		rc = pr_vm_change("vm-delete", pr_text(vm, "name"));
+	}
+	if (rc == 0)
+		pr_files_remove(directory, "*");
+	return rc;
+}
+
+/* Defines the VM. 1: some NICs are on the isolated network, which is created unless the user chose
+ * it. */
+static int place(const char *name, const char *mode, const char *isolated, bool create)
+{
+	json_auto_t *request = pr_promotion_request(&replica, &promotion, mode), *reply = NULL;
+	bool unmapped;
+	int rc;
+
+	json_object_update_new(
+		request, json_pack("{s:s s:s s:b}", "name", name, "isolated", isolated, "look", 1));
+	rc = pr_call(json_incref(request), &reply);
+	unmapped = json_array_size(pr_get(reply, "unmapped"));
+	if (unmapped && create)
+		rc = pr_change(json_pack("{s:s s:s s:s s:{s:s}}", "do", "network-create", "kind",
+					 "switch", "name", isolated, "settings", "type",
+					 "private"));
+	json_object_del(request, "look");
+	rc = rc < 0 && rc != -EEXIST ? rc : pr_change(json_incref(request));
+	return rc < 0 ? rc : unmapped;
+}
+
+static const char *point_time(void)
+{
+	const time_t at = (time_t)(pr_number(promotion.point, "time_ms") / 1000);
+	static char text[40];
+	struct tm local;
+
+	return localtime_r(&at, &local) && strftime(text, sizeof(text), "%F %T", &local) ? text
+											 : "?";
+}
+
+static int point_select(const json_t *request)
+{
+	const int rc = pr_replica_open(&replica, NULL);
+
+	return rc < 0 ? rc : pr_promotion_begin(&replica, pr_text(request, "point"), &promotion);
+}
+
+int pr_failover_run(const char *name, const json_t *request)
+{
+	const json_t *manifest;
+	int rc = lock(name);
+	bool runs;
+
+	rc = rc < 0 ? rc : test_end();
+	rc = rc < 0 ? rc : point_select(request);
+	rc = rc < 0 ? rc : pr_promotion_files(&replica, &promotion, NULL);
+	rc = rc < 0 ? rc : place(name, "failover", ISOLATED_NETWORK, true);
+	if (rc < 0)
+		return rc;
+	manifest = pr_get(promotion.point, "manifest");
+	runs = pr_flag(pr_get(manifest, "machine"), "run");
+	(void)pr_tracking_begin(name, promotion.files,
+				promotion.map_id); /* without it, hashes are compared */
+	pr_replica_erase(&replica);
+	if (runs && pr_vm_change("vm-start", name) < 0)
+		return pr_fail(-EIO, "VM %s has failed over, but did not start: %s", name,
+			       pr_error);
+	printf("VM %s has failed over to the point of %s and %s%s\n", name, point_time(),
+	       runs ? "is running" : "is stopped, as it was then",
+	       rc ? "; unmapped NICs are on " ISOLATED_NETWORK : "");
+	return 0;
+}
+
+int pr_test_run(const char *name, const json_t *request)
+{
+	const char *network = pr_text(request, "network");
+	struct pr_dir test;
+	int rc = lock(name);
+
+	if (rc == 0 && (pr_flag(request, "stop") || !pr_replica_is_tested(&replica)))
+		rc = test_end();
+	if (rc == 0 && pr_flag(request, "stop"))
+		return printf("the test failover of VM %s has ended\n", name) < 0;
+	rc = rc < 0 ? rc : point_select(request);
+	rc = rc < 0 ? rc
+		    : pr_dir_open(&test, replica.dir.volume,
+				  pr_format("%s/" PR_TEST_DIRECTORY, replica.dir.relative), true);
+	if (rc < 0)
+		return rc;
+	rc = pr_promotion_files(&replica, &promotion, &test);
+	rc = rc < 0 ? rc
+		    : place(test_name, "test", network[0] ? network : TEST_NETWORK, !network[0]);
+	rc = rc < 0 ? rc : pr_vm_change("vm-start", test_name);
+	if (rc < 0) {
+		const char *error = pr_format("%s", pr_error);
+
+		(void)test_end();
+		return pr_fail(rc, "%s", error);
+	}
+	printf("VM %s is running from the point of %s; end the test with `replica test %s "
+	       "--stop`\n",
+	       test_name, point_time(), name);
+	return 0;
+}
+
+int pr_remove_run(const char *name, const json_t *request)
+{
+	int rc = lock(name);
+	const bool standby = pr_get(replica.view, "vm");
+	bool whole;
+
+	rc = rc < 0 ? rc : test_end();
+	whole = rc == 0 && standby && point_select(request) == 0;
+	rc = rc < 0 ? rc : pr_act("delete", replica.record, json_object());
+	if (rc < 0)
+		return rc;
+	pr_replica_erase(&replica);
+	printf("the replica of VM %s is deleted%s\n", name,
+	       !standby ? ""
+	       : whole	? "; the standby VM remains for `vm claim` or `vm delete`"
+			: "; the standby VM remains, but its disks are inconsistent");
+	return 0;
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A replica at the receiving site. Its lock admits one receiver or task in the cluster. */
+#ifndef PROTECT_REPLICA_H
+#define PROTECT_REPLICA_H
+
+#include "clusterd/protect/engine/store.h"
+#include "clusterd/protect/replica/link.h"
+#include "clusterd/protect/worker/volume.h"
+
+#define PR_TEST_DIRECTORY "test"
+
+struct pr_replica {
+	const char *name;
+	json_t *view, *record; /* the newest; as it was locked */
+	struct pr_dir dir;
+	struct pr_store store;
+	int lock;
+};
+
+/* A VM that is being made from a replica. */
+struct pr_promotion {
+	json_t *point; /* manifest, position and time_ms */
+	json_t *files; /* "disks", in the manifest's order */
+	size_t index;  /* of the point; SIZE_MAX: the newest cut */
+	uint64_t overlay, map_id;
+};
+
+/* open.c */
+int pr_replica_lock(struct pr_replica *r);
+/* origin: what the sender says of its first state, or NULL for a task. */
+int pr_replica_open(struct pr_replica *r, const char *origin);
+/* A test VM reads the replica's disks. */
+bool pr_replica_is_tested(const struct pr_replica *r);
+/* Deletes the history, and the disks that no VM has taken. */
+void pr_replica_erase(struct pr_replica *r);
+int pr_replica_list(const char *name, const char *unused, json_t *points);
+
+/* promote.c */
+/* Applies the journal, and selects "" or "latest", "application", or a point's number. */
+int pr_promotion_begin(struct pr_replica *r, const char *point, struct pr_promotion *p);
+/* Makes the files of that point: for a failover, or in `test` for a test VM. */
+int pr_promotion_files(struct pr_replica *r, struct pr_promotion *p, struct pr_dir *test);
+json_t *pr_promotion_request(const struct pr_replica *r, const struct pr_promotion *p,
+			     const char *mode);
+
+/* arrive.c: the receiver's part of a planned failover. 1: the VM is here. */
+int pr_arrival_take(struct pr_replica *r, struct pr_link *link, const struct cl_record *record);
+bool pr_arrival_has_begun(void);
+
+/* listen.c, receive.c */
+int pr_listen(void);
+int pr_receive(struct pr_link *link, const char *peer);
+
+/* failover.c */
+int pr_failover_run(const char *name, const json_t *request);
+int pr_test_run(const char *name, const json_t *request);
+int pr_remove_run(const char *name, const json_t *request);
+
+#endif

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Defines and lists peers, targets, jobs and replicated VMs. */
+#include "clusterd/config/field_json.h"
+#include "clusterd/core/protect/syntax.h"
+#include "clusterd/requests/protect/protect.h"
+#include "clusterd/system/exec.h"
+#include "clusterd/system/paths.h"
+#include "clusterd/system/pki_gnutls.h"
+
+#define WORKER_MS    25000
+#define WORKERS_MAX  2u /* a share that hangs must not occupy the pool */
+#define OUTPUT_BYTES (16u << 20)
+
+bool cd_protect_ready(struct cd *cd, struct cd_ipc_call *call)
+{
+	if (cd_state(cd)->level >= CORE_LEVEL_R3)
+		return true;
+	cd_ipc_reply_error(call, EOPNOTSUPP,
+			   "replicas and backup jobs need functional level 9: run `clusterctl "
+			   "cluster level --raise`");
+	return false;
+}
+
+const struct core_protect *cd_protect_named(struct cd *cd, struct cd_ipc_call *call, uint8_t kind,
+					    const char *name)
+{
+	const struct core_protect *p = core_protect_find(cd_state(cd), kind, name, NULL);
+
+	if (!p)
+		cd_ipc_reply_error(call, ENOENT, "this cluster has no %s '%.64s'",
+				   kind == CORE_PROTECT_INCOMING ? "replica of VM"
+								 : core_protect_noun(kind),
+				   name);
+	return p;
+}
+
+const struct core_protect *cd_protect_peer(struct cd *cd, struct cd_ipc_call *call,
+					   const json_t *request)
+{
+	json_auto_t *peers = cd_protects_json(cd_state(cd), CORE_FOR(PEER), false);
+	const char *name = cd_field_text(request, "peer");
+
+	if (name[0] || json_array_size(peers) == 1)
+		return cd_protect_named(cd, call, CORE_PROTECT_PEER,
+					name[0] ? name
+						: cd_field_text(json_array_get(peers, 0), "name"));
+	cd_ipc_reply_error(call, EINVAL,
+			   json_array_size(peers)
+				   ? "this cluster has several peers; select one with --peer"
+				   : "this cluster has no peer; run `replica pair` first");
+	return NULL;
+}
+
+void cd_protect_propose(struct cd *cd, struct cd_ipc_call *call, uint8_t action,
+			const struct core_protect *p)
+{
+	CL_CLEANUP_FREE struct core_command *cmd = cd_protect_command(cd, action, p);
+
+	cd_request_propose(cd, call, cmd);
+}
+
+/* A question for protect-worker, which answers with a reply. */
+struct question {
+	struct cd_job job;
+	struct cd *cd;
+	struct cd_ipc_call *call;
+	const char *role;
+	struct core_protect record;
+	char vm[CL_NAME_MAX];
+	json_t *reply;
+};
+
+static unsigned questions;
+
+static void question_run(struct cd_job *job)
+{
+	struct question *q = (struct question *)job;
+	CL_CLEANUP_FREE char *output = calloc(1, OUTPUT_BYTES);
+	char program[CD_PATH_MAX];
+	const char *const argv[] = { program, q->role, q->vm, q->record.place, NULL };
+
+	cd_path_program(program, sizeof(program), "protect-worker");
+	if (output && cd_exec_run(argv, WORKER_MS, output, OUTPUT_BYTES) >= 0)
+		q->reply = json_loads(output, 0, NULL);
+}
+
+static void question_done(struct cd_job *job)
+{
+	struct question *q = (struct question *)job;
+
+	questions--;
+	if (!q->reply)
+		cd_ipc_reply_error(q->call, EIO, "the storage of %s did not answer",
+				   q->record.name);
+	else if (!strcmp(q->role, "prepare") && json_is_true(json_object_get(q->reply, "ok")))
+		cd_protect_propose(q->cd, q->call, CORE_PROTECT_DEFINE, &q->record);
+	else
+		cd_ipc_reply(q->call, json_incref(q->reply));
+	json_decref(q->reply);
+	free(q);
+}
+
+static void question_ask(struct cd *cd, struct cd_ipc_call *call, const char *role,
+			 const struct core_protect *record, const char *vm)
+{
+	struct question *q = questions < WORKERS_MAX ? calloc(1, sizeof(*q)) : NULL;
+
+	if (!q) {
+		cd_ipc_reply_error(call, EBUSY,
+				   "other requests are waiting for their storage; try again");
+		return;
+	}
+	*q = (struct question){ .job = { .run = question_run, .done = question_done },
+				.cd = cd,
+				.call = call,
+				.role = role,
+				.record = *record };
+	snprintf(q->vm, sizeof(q->vm), "%s", vm);
+	questions++;
+	cd_pool_submit(cd->work, &q->job);
+}
+
+static uint8_t kind_of(const json_t *request)
+{
+	const char *verb = cd_field_text(request, "do");
+
+	return strstr(verb, "target") ? CORE_PROTECT_TARGET
+	       : strstr(verb, "job")  ? CORE_PROTECT_JOB
+	       : strstr(verb, "pair") ? CORE_PROTECT_PEER
+				      : CORE_PROTECT_OUTGOING;
+}
+
+static void fingerprint_get(char out[2 * CD_FINGERPRINT_BYTES + 1])
+{
+	uint8_t bytes[CD_FINGERPRINT_BYTES];
+	CL_CLEANUP_FREE char *pem = NULL;
+	char path[CD_PATH_MAX];
+	size_t len;
+
+	out[0] = 0;
+	cd_path(path, sizeof(path), CD_DIR_STATE, "tls/ca.pem");
+	if (cd_file_read(path, 1u << 16, &pem, &len) == 0 && cd_pki_fingerprint(pem, bytes) == 0)
+		cd_hex_encode(bytes, sizeof(bytes), out);
+}
+
+/* A mistyped name must not leave a VM without backups. */
+static bool references_check(const struct core_state *st, const struct core_protect *def,
+			     const json_t *settings, char *error, size_t cap_bytes)
+{
+	const char *vms = cd_field_text(settings, "vms");
+	char word[CORE_WORD_MAX];
+
+	error[0] = 0;
+	while (strcmp(def->list, "*") != 0 && core_word_next(&vms, ",", word))
+		if (!core_vm_find(st, word + (word[0] == ' '), NULL))
+			snprintf(error, cap_bytes, "vms: there is no VM '%.64s'", word);
+	if (def->kind != CORE_PROTECT_PEER || !def->fingerprint[0])
+		return !error[0];
+	fingerprint_get(word);
+	if (!strcasecmp(word, def->fingerprint))
+		snprintf(error, cap_bytes,
+			 "fingerprint: this is the local cluster's; expected the one that `replica "
+			 "status` shows at the other site");
+	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
+		if (!strcasecmp(p->fingerprint, def->fingerprint) &&
+		    strcmp(p->name, def->name) != 0)
+			snprintf(error, cap_bytes,
+				 "fingerprint: that cluster is already paired as %.63s", p->name);
+	return !error[0];
+}
+
+void cd_request_protect_define(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const char *name =
+		cd_protect_ready(cd, call) ? cd_request_name(call, request, "name") : NULL;
+	const json_t *settings = json_object_get(request, "settings");
+	const bool sets = strstr(cd_field_text(request, "do"), "-set");
+	const uint8_t kind = kind_of(request);
+	const struct core_protect *peer = NULL, *have;
+	struct core_protect def;
+	char error[512];
+
+	if (!name || (sets && !cd_protect_named(cd, call, kind, name)) ||
+	    (kind == CORE_PROTECT_OUTGOING && !(peer = cd_protect_peer(cd, call, request))))
+		return;
+	core_protect_init(&def, kind, name, peer ? peer->name : "");
+	have = core_protect_find(cd_state(cd), kind, name, def.other);
+	if (have)
+		def = *have;
+	if (have && !sets && (kind == CORE_PROTECT_TARGET || kind == CORE_PROTECT_JOB))
+		cd_ipc_reply_error(call, EEXIST, "%s %s already exists", core_protect_noun(kind),
+				   name);
+	else if (cd_protect_read(settings, false, &def, error, sizeof(error)) < 0 ||
+		 !references_check(cd_state(cd), &def, settings, error, sizeof(error)))
+		cd_ipc_reply_error(call, EINVAL, "%s", error);
+	else if (kind == CORE_PROTECT_TARGET)
+		question_ask(cd, call, "prepare", &def, "");
+	else
+		cd_protect_propose(cd, call, CORE_PROTECT_DEFINE, &def);
+}
+
+void cd_request_protect_remove(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const struct core_protect *p =
+		cd_protect_named(cd, call, kind_of(request), cd_field_text(request, "name"));
+
+	if (p)
+		cd_protect_propose(cd, call, CORE_PROTECT_DELETE, p);
+}
+
+void cd_request_protect_list(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const struct core_state *st = cd_state(cd);
+	char fingerprint[2 * CD_FINGERPRINT_BYTES + 1];
+	json_t *fields = json_array();
+
+	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); f->option; f++)
+		for (unsigned kind = 0; kind <= CORE_PROTECT_OUTGOING; kind++)
+			if (f->bit >> kind & 1)
+				json_array_append_new(
+					fields,
+					cd_field_describe(core_protect_noun((uint8_t)kind), f));
+	if (kind_of(request) != CORE_PROTECT_OUTGOING) {
+		cd_ipc_reply(call, json_pack("{s:b s:o s:o s:o s:o}", "ok", 1, "targets",
+					     cd_protects_json(st, CORE_FOR(TARGET), true), "jobs",
+					     cd_protects_json(st, CORE_FOR(JOB), true), "backups",
+					     cd_protects_json(st, CORE_FOR(BACKUP), true), "fields",
+					     fields));
+		return;
+	}
+	fingerprint_get(fingerprint);
+	cd_ipc_reply(call,
+		     json_pack("{s:b s:s s:o s:o s:o}", "ok", 1, "fingerprint", fingerprint,
+			       "peers", cd_protects_json(st, CORE_FOR(PEER), true), "replicas",
+			       cd_protects_json(st, CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), true),
+			       "fields", fields));
+}
+
+void cd_request_protect_points(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const bool target = kind_of(request) == CORE_PROTECT_TARGET;
+	const struct core_protect *p =
+		cd_protect_named(cd, call, target ? CORE_PROTECT_TARGET : CORE_PROTECT_INCOMING,
+				 cd_field_text(request, "name"));
+
+	if (p && (!json_object_get(request, "vm") || cd_request_name(call, request, "vm")))
+		question_ask(cd, call, target ? "backups" : "points", p,
+			     target ? cd_field_text(request, "vm") : p->name);
+}

@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Failovers, backups and restores: checked here, and run as tasks. A group runs the steps of its
+ * plan. */
+#include "clusterd/core/protect/syntax.h"
+#include "clusterd/requests/protect/protect.h"
+#include "clusterd/requests/request_task.h"
+#include "common/cl_time.h"
+
+static bool flag(const json_t *request, const char *key)
+{
+	return json_is_true(json_object_get(request, key));
+}
+
+static bool is(const json_t *request, const char *verb)
+{
+	return !strcmp(cd_field_text(request, "do"), verb);
+}
+
+static void task_start(struct cd *cd, struct cd_ipc_call *call, uint8_t work, const char *name,
+		       const json_t *request)
+{
+	CL_CLEANUP_FREE struct core_command *cmd = cd_task_command(cd, call, CORE_TASK_START);
+
+	if (!cmd)
+		return;
+	cmd->task.work = work;
+	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
+	if (json_dumpb(request, cmd->text, sizeof(cmd->text) - 1, JSON_COMPACT) >=
+	    sizeof(cmd->text))
+		cd_ipc_reply_error(call, EINVAL, "the arguments exceed %zu bytes",
+				   sizeof(cmd->text) - 1);
+	else
+		cd_request_propose(cd, call, cmd);
+}
+
+static bool is_connected(const struct core_protect *p)
+{
+	return (p->state == CORE_PROTECT_OK || p->state == CORE_PROTECT_COPYING) &&
+	       cl_clock_ms(CLOCK_REALTIME) < p->reported_ms + 2 * CORE_REPORT_EVERY_MS;
+}
+
+static const char *incoming_problem(const struct core_state *st, const struct core_protect *p,
+				    const json_t *request)
+{
+	const bool connected =
+		is_connected(p) && core_protect_find(st, CORE_PROTECT_PEER, p->other, NULL);
+
+	if (is(request, "replica-disable"))
+		return connected ? "the primary site is still sending; disable replication there "
+				   "first"
+				 : NULL;
+	if (!is(request, "replica-failover") && !is(request, "replica-test"))
+		return "this site has the replica; run the command at the primary site";
+	if (is(request, "replica-failover") && connected && !flag(request, "force"))
+		return "the primary site is still sending; run the command there for a planned "
+		       "failover, or add --force";
+	return p->point_ms || flag(request, "stop") || flag(request, "force")
+		       ? NULL
+		       : "the replica has no recovery point yet";
+}
+
+static const char *outgoing_problem(const struct core_protect *p, const struct core_vm *vm,
+				    const json_t *request)
+{
+	if (is(request, "replica-test") || json_object_get(request, "point"))
+		return "this site has the primary VM; run the command at the replica site";
+	if (!is(request, "replica-failover"))
+		return NULL;
+	if (!core_protect_sends(p) || !vm || vm->transfer.step)
+		return "the VM is not being replicated; see `replica reverse`";
+	if (vm->saved)
+		return "the VM is saved; start it first";
+	return vm->copies ? cd_protect_live_problem(vm) : NULL;
+}
+
+static bool is_selected(const struct core_protect *p, const struct core_vm *vm,
+			const json_t *request)
+{
+	const char *name = cd_field_text(request, "name"), *peer = cd_field_text(request, "peer"),
+		   *tags = cd_field_text(request, "tags");
+	const bool incoming = p->kind == CORE_PROTECT_INCOMING;
+
+	if ((!incoming && p->kind != CORE_PROTECT_OUTGOING) ||
+	    (peer[0] && strcmp(peer, p->other) != 0))
+		return false;
+	if (name[0])
+		return !strcmp(name, p->name);
+	if (is(request, "replica-reverse") ? p->state != CORE_PROTECT_FAILED_OVER
+					   : incoming == flag(request, "planned"))
+		return false;
+	return !tags[0] || core_tags_meet(tags, incoming ? p->list : vm ? vm->policy.tags : "");
+}
+
+static json_t *step_new(const struct core_state *st, const struct core_protect *p,
+			const struct core_vm *vm, const json_t *request)
+{
+	const bool incoming = p->kind == CORE_PROTECT_INCOMING;
+	const char *problem = incoming && flag(request, "planned")
+				      ? "a planned failover is run at the primary site"
+			      : incoming ? incoming_problem(st, p, request)
+					 : outgoing_problem(p, vm, request);
+	json_auto_t *status = cd_protect_json(p, true);
+	json_t *one = json_deep_copy(request);
+
+	json_object_del(one, "all");
+	json_object_del(one, "tags");
+	json_object_del(one, "plan");
+	json_object_update_new(one, json_pack("{s:s s:s}", "name", p->name, "peer", p->other));
+	return json_pack(
+		"{s:s s:s s:s s:s s:O s:s? s:o}", "vm", p->name, "peer", p->other, "priority",
+		core_priority_name(incoming || !vm ? p->priority : vm->policy.priority), "method",
+		!is(request, "replica-failover") ? strchr(cd_field_text(request, "do"), '-') + 1
+		: incoming			 ? "unplanned"
+						 : "planned",
+		"lag_ms", json_object_get(status, "lag_ms"), "problem", problem, "request", one);
+}
+
+static json_t *steps_of(const struct core_state *st, const json_t *request,
+			const struct core_protect **ret_last)
+{
+	json_t *steps = json_array();
+
+	for (int priority = CORE_PRIORITY_HIGH; priority >= 0; priority--)
+		for (const struct core_protect *p = st->protects;
+		     p < st->protects + st->protect_count; p++) {
+			const struct core_vm *vm = p->kind == CORE_PROTECT_OUTGOING
+							   ? core_vm_find(st, p->name, NULL)
+							   : NULL;
+
+			if ((vm ? vm->policy.priority : p->priority) == priority &&
+			    is_selected(p, vm, request))
+				json_array_append_new(steps,
+						      step_new(st, *ret_last = p, vm, request));
+		}
+	return steps;
+}
+
+static void replica_run(struct cd *cd, struct cd_ipc_call *call, const struct core_protect *p,
+			const json_t *step)
+{
+	const json_t *request = json_object_get(step, "request");
+	const bool failover = is(request, "replica-failover");
+
+	if (cd_field_text(step, "problem")[0])
+		cd_ipc_reply_error(call, EBUSY, "VM %s: %s", p->name,
+				   cd_field_text(step, "problem"));
+	else if (p->kind == CORE_PROTECT_INCOMING)
+		task_start(cd, call,
+			   failover			 ? CORE_WORK_FAILOVER
+			   : is(request, "replica-test") ? CORE_WORK_TEST
+							 : CORE_WORK_REMOVE,
+			   p->name, request);
+	else if (failover)
+		task_start(cd, call, CORE_WORK_PLANNED, p->name, request);
+	else
+		cd_protect_propose(cd, call,
+				   is(request, "replica-disable")   ? CORE_PROTECT_DELETE
+				   : is(request, "replica-reverse") ? CORE_PROTECT_REVERSE
+								    : CORE_PROTECT_RESYNC,
+				   p);
+}
+
+void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const bool group = flag(request, "all") || cd_field_text(request, "tags")[0];
+	const char *name = cd_field_text(request, "name");
+	const struct core_protect *p = NULL;
+	json_auto_t *steps = steps_of(cd_state(cd), request, &p);
+
+	if (group == (name[0] != 0))
+		cd_ipc_reply_error(call, EINVAL, "expected either a VM, or --tags or --all");
+	else if (!p && group)
+		cd_ipc_reply_error(call, ENOENT, "no replica matches%s",
+				   is(request, "replica-failover")
+					   ? "; --planned selects the VMs that this site sends"
+					   : "");
+	else if (!p)
+		cd_ipc_reply_error(call, ENOENT, "VM '%.64s' is not replicated", name);
+	else if (flag(request, "plan"))
+		cd_ipc_reply(call, json_pack("{s:b s:O}", "ok", 1, "steps", steps));
+	else if (group)
+		task_start(cd, call, CORE_WORK_GROUP, cd_field_text(request, "do"), request);
+	else if (json_array_size(steps) > 1)
+		cd_ipc_reply_error(call, EINVAL,
+				   "VM %s has several replicas; select one with --peer", name);
+	else
+		replica_run(cd, call, p, json_array_get(steps, 0));
+}
+
+void cd_request_replica_seed(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const char *name = cd_request_name(call, request, "name");
+	const struct core_protect *peer = name ? cd_protect_peer(cd, call, request) : NULL;
+	struct core_protect key;
+
+	if (!peer)
+		return;
+	core_protect_init(&key, CORE_PROTECT_INCOMING, name, peer->name);
+	cd_protect_propose(cd, call, CORE_PROTECT_SEED, &key);
+}
+
+void cd_request_backup_run(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const struct core_protect *job =
+		cd_protect_named(cd, call, CORE_PROTECT_JOB, cd_field_text(request, "name"));
+	const char *only = cd_field_text(request, "vm");
+	const struct core_state *st = cd_state(cd);
+	json_auto_t *steps = json_array();
+	struct core_protect key;
+
+	if (!job)
+		return;
+	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
+		if (core_job_selects(job, vm) && (!only[0] || !strcmp(only, vm->config.name)))
+			json_array_append_new(steps,
+					      json_pack("{s:s s:s s:{s:s s:s s:s}}", "vm",
+							vm->config.name, "method", "backup",
+							"request", "do", "backup-job-run", "name",
+							job->name, "vm", vm->config.name));
+	core_protect_init(&key, CORE_PROTECT_BACKUP, only, job->name);
+	if (!json_array_size(steps))
+		cd_ipc_reply_error(call, ENOENT, "backup-job %s includes no VM%s%.64s", job->name,
+				   only[0] ? " named " : "", only);
+	else if (flag(request, "plan"))
+		cd_ipc_reply(call, json_pack("{s:b s:O}", "ok", 1, "steps", steps));
+	else if (only[0])
+		cd_protect_propose(cd, call, CORE_PROTECT_BACKUP_START, &key);
+	else
+		task_start(cd, call, CORE_WORK_GROUP, job->name, request);
+}
+
+void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const bool restore = is(request, "vm-restore");
+	const char *name = cd_request_name(call, request, restore ? "name" : "vm");
+
+	if (name && json_object_get(request, "as"))
+		name = cd_request_name(call, request, "as");
+	if (!name ||
+	    (json_object_get(request, "volume") && !cd_request_name(call, request, "volume")) ||
+	    !cd_protect_named(cd, call, CORE_PROTECT_TARGET,
+			      cd_field_text(request, restore ? "target" : "name")))
+		return;
+	if (!core_network_map_valid(cd_field_text(request, "map")))
+		cd_ipc_reply_error(call, EINVAL, "map: expected OLD=NEW[,...]");
+	else
+		task_start(cd, call, restore ? CORE_WORK_RESTORE : CORE_WORK_VERIFY, name, request);
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The requests of replicas and backups (docs/formats/ipc.md). */
+#ifndef CD_REQUESTS_PROTECT_H
+#define CD_REQUESTS_PROTECT_H
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "clusterd/config/protect_json.h"
+#include "clusterd/protect/keeper.h"
+#include "clusterd/requests/request.h"
+#include "common/cl_cleanup.h"
+
+/* define.c */
+void cd_request_protect_define(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_protect_remove(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_protect_list(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_protect_points(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+/* These three have sent the error if they fail. */
+bool cd_protect_ready(struct cd *cd, struct cd_ipc_call *call);
+const struct core_protect *cd_protect_named(struct cd *cd, struct cd_ipc_call *call, uint8_t kind,
+					    const char *name);
+/* The request's "peer", or the only one. */
+const struct core_protect *cd_protect_peer(struct cd *cd, struct cd_ipc_call *call,
+					   const json_t *request);
+void cd_protect_propose(struct cd *cd, struct cd_ipc_call *call, uint8_t action,
+			const struct core_protect *p);
+
+/* operate.c */
+void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_replica_seed(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_backup_run(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+
+/* describe.c, place.c: for protect-worker */
+void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_protect_act(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_protect_place(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+/* Why the guest cannot move to another site while it runs, or NULL. */
+const char *cd_protect_live_problem(const struct core_vm *vm);
+/* The place of word among choices that are separated by '|'; 0 if it is none. */
+uint8_t cd_choice_index(const char *choices, const char *word);
+
+#endif

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+// What the pages Replicas and Backups share.
+import { mayChange } from "/api.js";
+import { formDialog, pick } from "/form.js";
+import { clock } from "/format.js";
+import { confirm, submit } from "/plan.js";
+import { adminActions, badge, button, menu, section, table } from "/widgets.js";
+
+const NAME = { key: "name", label: "Name", required: true };
+
+export const health = (row) => badge(row.alarm || row.state === "error" ? "bad" : row.state === "ok" ? "good" : "warn", row.alarm && row.state === "ok" ? "overdue" : row.state);
+export const when = (ms) => (ms ? clock(ms) : "–");
+export const actions = (...buttons) => mayChange() && menu("Actions", ...buttons.filter(Boolean));
+
+export const settingFields = (reply, scope, settings = {}) => reply.fields.filter((row) => row.scope === scope)
+  .map((row) => ({ ...row, value: settings[row.key] ?? (row.nullable ? null : row.default) }));
+
+export const pointField = (points) => ({ key: "point", label: "Recovery point", type: "choice", required: true,
+  choices: points.map((p) => [p.id, `${p.id}: ${when(p.time_ms)}, ${p.problem ? "damaged" : p.consistency}`]).reverse() });
+
+// Peers, targets or jobs. `add`, `set` and `remove` are verbs; `effect` says what a removal means.
+export function definitions(reply, objects, { scope, noun, label, add, set, remove, effect, more = () => [] }) {
+  const edit = (object) => formDialog({ title: object ? `Edit ${noun} ${object.name}` : `Add ${noun}`,
+    fields: [...(object ? [] : [NAME]), ...settingFields(reply, scope, object?.settings)],
+    submit: ({ name = object.name, ...values }, changed) => submit(name, object ? set : add, { name, settings: pick(values, changed) }) });
+
+  return section(label, scope, adminActions(button(`Add ${noun}…`, () => edit())), table(label, [
+    ["Name", (o) => o.name],
+    ["Settings", (o) => settingFields(reply, scope, o.settings).filter((f) => f.value && f.key !== "fingerprint").map((f) => `${f.label}: ${f.value}`).join("; "), "why"],
+    ["", (o) => actions(...more(o), set && button("Edit…", () => edit(o)),
+      button("Remove…", () => confirm({ title: `Remove ${noun} ${o.name}?`, words: effect, verb: remove, members: { name: o.name }, does: "Remove" }))), "controls"],
+  ], objects, "None."));
+}

@@ -1,0 +1,141 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: nodes=2 luns=1 fresh seconds=3600
+# lab-long: 10 minutes
+# lab-parts: stamps postgres
+# The commands of docs/guide/disaster-recovery.md, on two sites with a round trip of 50 ms.
+#   stamps    the whole page; stampcheck on every point; one TCP connection through planned failovers
+#   postgres  PostgreSQL under pgbench starts clean from every point
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=cluster.sh
+. "$LAB_DIR/cluster.sh"
+GUEST=10.77.3.90 NETNS=$(lab netns) client=''
+stampcheck_need
+guests_need
+
+finish() {
+	[ $? = 0 ] || for node in n1 n2; do
+		timeout 30 "$LAB" exec $node -- sh -c 'clusterctl replica status; clusterctl events | tail -n 20; tail /var/log/clusterd.log'
+	done
+	[ -z "$client" ] || kill "$client" 2> /dev/null
+	rm -rf "$W"
+}
+trap finish EXIT
+
+must() { ctl "$@" --timeout 900 || fail "clusterctl on $*"; }
+field() { ctl "$1" replica status --json | jq -r "$2"; }
+state_is() { [ "$(field "$1" '.replicas[0].state')" = "$2" ]; }
+arrived() { [ "$(field "$1" ".replicas[0].point_ms > $2")" = true ]; }
+replicated() { wait_for 900 "a new cut of $1 has arrived" arrived "$1" "$(on "$1" date +%s%3N)"; }
+points() { ctl n2 replica points db --json | jq -r '.points[].id'; }
+more_than() { [ "$(wc -l < "$W/acks")" -gt "$1" ]; }
+goes_on() { wait_for 600 "the client gets more acknowledgements" more_than $(($(wc -l < "$W/acks") + 10)); }
+
+runbook() {  # runbook HEADING
+	local line status n count=0
+	while read -r -u 3 line; do
+		status=0 count=$((count + 1))
+		for n in 1 2; do
+			line=${line//ADDRESS$n/$(cluster_address n$n)}
+			[[ $line != *FINGERPRINT$n* ]] || line=${line//FINGERPRINT$n/$(field n$n .fingerprint)}
+		done
+		[[ $line != *'# exit status'* ]] || status=${line##* }
+		[[ $line != *'volume add'* ]] || wait_for 120 "n2 is up" all_up 1 n2
+		on "${line%%#*}" sh -c "${line#*# }"
+		is "$status" $? "$line"
+	done 3< <(sed -n "/^## $1\$/,/^## /s/^    //p" "$LAB_DIR/../../docs/guide/disaster-recovery.md")
+	[ $count -gt 0 ] || fail "the guide has no commands under '$1'"
+}
+
+site_loss() {
+	goes_on
+	cp "$W/acks" "$W/safe"
+	replicated n1
+	lab power-off n1 || fail "power-off"
+	wait_for 120 "the link is down" state_is n2 error
+}
+
+stamps_check() {  # stamps_check NODE FILE [OPTION...]
+	on "$1" sh -c "hfimg convert $2 /run/disk.raw --to raw >&2 && cat /run/disk.raw && rm /run/disk.raw" > "$W/disk" || fail "cannot read $2"
+	"$STAMPCHECK" "$W/disk" "${@:3}" || fail "the stamps of $2"
+}
+
+stamps() {
+	local point
+	guests_push n1 n2
+	must n1 replica pair dr --boot-directory "$H"
+	must n2 replica pair main --boot-directory "$H"
+	on n1 sh -c 'head -c 700K /dev/urandom > /clusterstorage/vol1/tools.iso' || fail "the ISO"
+	stamper_create db $GUEST --cdrom vol1/tools.iso
+	must n1 vm start db
+	ip netns exec "$NETNS" python3 "$LAB_DIR/scenarios/story/follow_client.py" $GUEST "$W/acks" &
+	client=$!
+	goes_on
+	runbook "Replicate a VM"
+	replicated n1
+	runbook "Test a failover"
+	runbook "Planned failover"
+	goes_on
+	is 0 "$(grep -cE 'lost:|another boot' "$W/acks")" "TCP connections that the client has lost"
+	replicated n1
+	replicated n1
+	site_loss
+	for point in $(points); do
+		must n2 replica test db --point "$point"
+		must n2 vm stop db-test --force
+		stamps_check n2 '/clusterstorage/local/replicas/*/test/*.avhdx'
+		must n2 replica test db --stop
+	done
+	runbook "The primary site is lost"
+	lab power-on n1 || fail "power-on"
+	wait_for 300 "n1 learns of the failover" state_is n1 superseded
+	runbook "The primary site returns"
+	must n1 vm stop db --force
+	must n1 vm checkpoint delete db "$(ctl n1 vm checkpoint list db --json | jq -r '.checkpoints[0].name')"
+	stamps_check n1 /clusterstorage/vol1/db.img --acks "$W/safe"
+}
+
+ledger() { ip netns exec "$NETNS" "$LAB_DIR/guest/ledger" $GUEST "$@"; }
+database_up() { ledger sql 'SELECT 1' > /dev/null 2>&1; }
+database_check() {
+	wait_for 1200 "PostgreSQL has recovered from point $1" database_up
+	is t "$(ledger sql 'SELECT sum(delta) = ALL (SELECT sum(abalance) FROM pgbench_accounts
+		UNION SELECT sum(bbalance) FROM pgbench_branches) FROM pgbench_history')" "pgbench's balances agree"
+	ledger sql "COPY (SELECT WHERE false) TO PROGRAM '/usr/lib/postgresql/15/bin/pg_amcheck postgres'" || fail "pg_amcheck"
+}
+
+postgres() {
+	local disks point
+	disks=$("$LAB_DIR/guest/mkpostgres") || fail mkpostgres
+	cp -r "$disks" "${LAB_CACHE:-$BUILD_DIR/lab}/run/${LAB_NAME:-holdfast}/share/disks" || fail "copy of the disks"
+	must n1 vm import /lab/disks/system.vhdx --volume vol1 --name db --memory 224M --net vmbr0
+	on n1 dd if=/lab/disks/data.vhdx of=/clusterstorage/vol1/data.vhdx bs=4M conv=fsync status=none || fail "copy of data.vhdx"
+	must n1 vm disk add db vol1/data.vhdx
+	must n1 vm start db
+	wait_for 1200 "PostgreSQL accepts connections" database_up
+	ip netns exec "$NETNS" "$LAB_DIR/guest/ledger" $GUEST write "$W/acks" 2> /dev/null &
+	client=$!
+	runbook "Replicate a VM"
+	replicated n1
+	site_loss
+	kill "$client"
+	for point in $(points | grep -v latest); do
+		must n2 replica test db --point "$point" --network vmbr0
+		database_check "$point"
+		must n2 replica test db --stop
+	done
+	runbook "The primary site is lost"
+	database_check latest
+	ledger check "$W/safe" || fail "replicated commits are missing"
+}
+
+: > "$W/acks"
+deploy_build n1 n2
+cluster_make n1
+volume_make
+on n2 sh -c "mkdir -p /srv/replicas && date -s '-5 hours' &&
+	tc qdisc replace dev \$(ip -o route get $(cluster_address n1) | cut -d' ' -f3) root netem delay 50ms" || fail "the replica site"
+runbook "Prepare the replica site"
+runbook "Pair the sites"
+if [ "${LAB_PART:-stamps}" = postgres ]; then postgres; else stamps; fi
+say ok

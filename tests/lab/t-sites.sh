@@ -1,0 +1,16 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: own seconds=3000
+# lab-long: 10 minutes
+# lab-parts: random_steps incremental
+# Checks of tests/operations/two_sites.py on lab nodes, with a round trip of 50 ms between the sites.
+# shellcheck source=lib.sh
+. "$(dirname "$0")/lib.sh"
+operations=$(realpath "$LAB_DIR/../operations")
+export LAB_NAME=${LAB_NAME:-holdfast}-t
+trap '"$LAB" down' EXIT
+
+make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
+cd "$BUILD_DIR" || fail "no build directory"
+python3 -Bu "$operations/two_sites.py" lab/stage "${LAB_PART:-random_steps}" --lab --steps 4 ||
+	fail "see $BUILD_DIR/tests/operations/sites-*"

@@ -1,0 +1,213 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Replication and failover between the two sites."""
+import random
+import time
+
+from sites.world import DR, MAIN, Guest
+
+MIB = 1 << 20
+
+
+def replicated(c, name, *arguments):
+    guest = Guest(c, name, *arguments)
+    guest.write()
+    c.do(MAIN, f"replica enable {name}")
+    guest.replicated()
+    return guest
+
+
+def fails(c, vm, text):
+    c.until(lambda: c.replica(MAIN, vm), lambda r: text in r["text"])
+
+
+def pairing(c):
+    g = replicated(c, "paired")
+    c.do(DR, f"replica pair main --fingerprint {'1' * 64}")
+    fails(c, g.name, "not paired")
+    c.do(MAIN, f"replica pair dr --fingerprint {'2' * 64}")
+    fails(c, g.name, "another fingerprint")
+    c.do(MAIN, "replica enable paired --max-lag 5s")
+    c.until(lambda: c.replica(MAIN, g.name)["alarm"])
+    for command in "status", "why vm paired", "events":
+        assert "fingerprint" in c.shell(MAIN, f"clusterctl {command} || true"), command
+    c.pair(MAIN, DR)
+    g.replicated()
+    c.until(lambda: not c.replica(MAIN, g.name)["alarm"])
+    c.refused(DR, "replica failover paired", "still sending")
+    c.refused(DR, "replica test paired --point 99", "no recovery point")
+    c.refused(MAIN, "replica pair dr --limit fast", "RATE")
+    c.do(DR, "replica pair main --boot-directory /boot")
+    c.refused(DR, "replica test paired", "--boot-directory")
+    c.pair(DR)
+    g.remove()
+    assert "paired" not in str(c.call(DR, "files"))
+
+
+def tracking(c):
+    """No event at either site makes the sender read the disks again."""
+    g = replicated(c, "tracked")
+    read = g.replicated()["read_bytes"]
+
+    def cheap(event):
+        nonlocal read
+        before, read = read, g.replicated()["read_bytes"]
+        assert read - before < 40 * MIB, f"{event}: {read - before} bytes read"
+    for line in ("vm migrate tracked --to n3", "vm checkpoint create tracked one",
+                 "vm disk grow tracked vol1/tracked.vhdx 12M", "vm checkpoint delete tracked one",
+                 "vm migrate tracked --to n2 --quick", "vm stop tracked", "vm start tracked --to n3"):
+        c.do(MAIN, line)
+        cheap(line)
+    for node in "n3", DR:
+        g.write()
+        time.sleep(1)
+        c.cycle(node)
+        g.ready()
+        cheap(f"a power cut of {node}")
+    c.do(DR, "replica test tracked")
+    during = g.holds(DR, "tracked-test")
+    g.replicated()
+    last = g.rest()
+    assert g.replicated()["repairs"] == 0 and g.holds(DR, "tracked-test") == during < last
+    c.do(DR, "replica test tracked --stop")
+    held = g.every_point(DR)
+    assert len(held) > 3 and held[-1] == last
+    g.remove()
+
+
+def untracked_changes(c):
+    """A revert, and a write to the file of a stopped VM, are found by hashes."""
+    g = replicated(c, "edited")
+    kept = g.rest()
+    c.do(MAIN, "vm checkpoint create edited one")
+    g.write(50)
+    for line in "stop edited", "checkpoint apply edited one", "checkpoint delete edited one":
+        c.do(MAIN, f"vm {line}")
+    c.do(MAIN, "vm start edited")
+    g.replicated()
+    assert g.tested(DR) == kept
+    c.do(MAIN, "vm stop edited")
+    c.shell("n3", "echo x | dd of=/clusterstorage/vol1/edited.raw bs=1M seek=50 conv=notrunc,fsync")
+    c.do(MAIN, "vm start edited")
+    g.replicated()
+    c.do(DR, "replica test edited")
+    assert c.call(g.ready(DR, "edited-test"), "guest_disks", "edited-test", 60)[0][1][-1][0] == 102400
+    g.remove()
+
+
+def planned(c):
+    """The guest's burst goes on through both moves, so the guest has not restarted."""
+    g = replicated(c, "moved")
+    for site in DR, MAIN:
+        before = g.acknowledged()
+        c.do(g.site, "replica failover moved")
+        c.refused(g.site, "vm start moved", "is a replica")
+        g.site = site
+        assert g.replicated()["read_bytes"] < 40 * MIB
+        assert g.acknowledged() > before
+    last = g.rest()
+    c.do(MAIN, "vm stop moved")
+    c.do(MAIN, "replica failover moved")
+    g.site = DR
+    c.do(DR, "vm start moved")
+    g.replicated()
+    assert g.holds() == last == g.tested(MAIN)
+    g.remove()
+
+
+def disaster(c):
+    db = replicated(c, "db", "raw,size=64M vhdx,size=8M,thin", "--priority high")
+    web, old = replicated(c, "app"), replicated(c, "old")
+    safe = db.acknowledged()
+    db.replicated()
+    first = old.tested(DR, "1")
+    written = old.acknowledged()
+    for node in c.nodes:
+        c.power_off(node)
+    c.do(DR, "replica failover old --point 1 --force")
+    assert [s["vm"] for s in c.do(DR, "replica failover --all --plan")["steps"]] == ["db", "app"]
+    c.do(DR, "replica failover --all --force")
+    db.site = web.site = old.site = DR
+    assert db.holds() >= safe and web.holds() and old.holds() == first < written
+    bursts, last = old.bursts, old.write(20)
+    c.power_off(DR)
+    for node in c.nodes:
+        c.power_on(node)
+    c.until(lambda: c.vm(MAIN, "db"), lambda vm: "replica" in (vm.get("reason") or ""))
+    c.power_on(DR)
+    c.until(lambda: c.replica(MAIN, "db")["state"] == "superseded")
+    c.refused(MAIN, "vm start db", "has failed over")
+    assert not any(c.shell(node, "ls /run/holdfast/vm || true") for node in c.nodes)
+    c.do(DR, "replica reverse --all")
+    assert old.replicated()["read_bytes"] < 40 * MIB
+    c.do(DR, "replica failover --all --planned")
+    db.site = web.site = old.site = MAIN
+    assert old.holds() == last and db.holds() >= safe
+    checkpoint, = c.do(MAIN, "vm checkpoint list old")["checkpoints"]
+    for line in "stop old", f"checkpoint apply old {checkpoint['name']}", "start old":
+        c.do(MAIN, f"vm {line}")
+    old.bursts = bursts
+    assert old.holds() >= written
+    for g in db, web, old:
+        g.remove()
+
+
+def full_and_damaged(c):
+    g = replicated(c, "full")
+    safe = g.acknowledged()
+    g.replicated()
+    c.shell(DR, "cd /clusterstorage/vol1 && "
+                "fallocate -l $(($(df -k --output=avail . | tail -n 1) - 50000))K ballast")
+    fails(c, g.name, "is full")
+    c.do(MAIN, f"replica pair dr --fingerprint {'2' * 64}")
+    fails(c, g.name, "another fingerprint")
+    c.shell(DR, "rm /clusterstorage/vol1/ballast && "
+                "truncate -s -5 /clusterstorage/vol1/replicas/full-*/journal*")
+    assert g.tested(DR) >= safe
+    c.pair(MAIN)
+    last = g.rest()
+    g.replicated()
+    assert g.tested(DR) == last
+    g.remove()
+
+
+def owner_after_cut(c, g):
+    """Does what the guide says about an interrupted planned failover."""
+    for site in MAIN, DR:
+        c.until(lambda site=site: c.status(site), lambda s: s.get("quorate") and not s["jobs"]
+                and all(n["state"] == "up" for n in s["nodes"]) and s["volumes"][0]["state"] == "active")
+    owners = [site for site in (MAIN, DR) if c.replica(site, g.name)["kind"] == "outgoing"]
+    assert len(owners) < 2
+    if not owners:
+        owners = [DR if g.site == MAIN else MAIN]
+        c.do(owners[0], f"vm claim {g.name}")
+    return owners[0]
+
+
+def random_steps(c):
+    """Each verb at random, half of them with a power cut of either site's node meanwhile."""
+    g, dice = replicated(c, "random"), random.Random(c.seed)
+    for number in range(c.steps):
+        other, node = DR if g.site == MAIN else MAIN, g.node()
+        site, line = dice.choice([
+            *[(g.site, "replica failover random")] * 3, (g.site, "replica resync random"),
+            (other, "replica test random"), (g.site, "vm migrate random"),
+            (g.site, f"vm checkpoint create random c{number}")])
+        victim = dice.choice([None, None, node, DR if other == DR else dice.choice(c.nodes)])
+        print(f"   seed {c.seed}: {line} on {site}; power cut: {victim}")
+        safe = g.acknowledged()
+        c.call(site, "spawn", ["clusterctl", *line.split()])
+        result = c.call(site, "collect", dice.random() * c.backend.patience if victim else c.setup_s)
+        assert victim or not result[0] or (site, line) == (DR, "vm migrate random"), result
+        if victim:
+            c.cycle(victim)
+        g.site = owner_after_cut(c, g)
+        other = DR if g.site == MAIN else MAIN
+        c.do(other, "replica test random --stop")
+        assert g.rest() >= safe
+        g.write()
+        g.replicated()
+        assert g.every_point(other)[-1] >= safe
+    g.remove()
+
+
+CHECKS = pairing, tracking, untracked_changes, planned, disaster, full_and_damaged, random_steps

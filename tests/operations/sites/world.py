@@ -1,0 +1,150 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Two clusters, and a guest whose disks show which of its writes they have."""
+import time
+
+from agent import HOME
+from cluster import Cluster, NodeError, wait_until
+from operations import MACHINE
+
+MAIN, DR = "n1", "n4"
+SPAN, STRIDE = 1021, 37  # in blocks of 4 KiB
+
+
+class Sites(Cluster):
+    """n1 to n3 are the site "main"; n4 is the site "dr"."""
+
+    def create(self):
+        for node in self.nodes:
+            self.connect(node)
+        self.await_clusterd()
+        self.nodes = self.nodes[:3]
+        for node, name in (MAIN, "main"), (DR, "dr"):
+            self.do(node, f"cluster create {name} --address {self.backend.address(node)} "
+                          f"--token-ms {self.backend.token_ms}")
+        self.join()
+        for node, lun in zip((MAIN, DR), sorted(x["id"] for x in self.do(DR, "lun list")["luns"])):
+            self.do(node, "cluster set --quarantine-losses 0 --retry-ms 200 --sanlock 0")
+            self.do(node, f"volume add vol1 --lun {lun}")
+        self.settle(self.nodes, self.setup_s)
+
+    def do(self, node, line):
+        return self.must(node, *line.split())
+
+    def refused(self, node, line, text):
+        reply = self.ctl(node, *line.split())
+        assert reply.status and text in str(reply), f"{line}: {reply}"
+
+    def until(self, read, wanted=bool):
+        seen = []
+
+        def complaint():
+            seen[:] = [read()]
+            return "" if wanted(seen[0]) else repr(seen[0])
+        wait_until(self.patience_s / 3, "stuck", complaint)
+        return seen[0]
+
+    def pair(self, *nodes):
+        for node in nodes:
+            name, others = ("main", self.nodes) if node == DR else ("dr", [DR])
+            self.do(node, f"replica pair {name} --boot-directory {HOME} --address "
+                          f"{','.join(map(self.backend.address, others))} --fingerprint "
+                          + self.do(others[0], "replica status")["fingerprint"])
+
+    def replica(self, node, vm):
+        rows = self.ctl(node, "replica", "status").body.get("replicas", [])
+        return next((row for row in rows if row["name"] == vm), {})
+
+    def vm(self, node, name):
+        return self.ctl(node, "vm", "show", name).body.get("vm", {})
+
+    def cycle(self, *nodes):
+        for node in nodes:
+            self.power_off(node)
+        for node in nodes:
+            self.power_on(node)
+
+
+class Guest:
+    """Write number N has the stamp N, and goes to the disks in turn."""
+
+    def __init__(self, c, name, disks="raw,size=64M vhdx,size=8M,thin", more=""):
+        self.c, self.name, self.site, self.bursts = c, name, MAIN, []
+        c.do(MAIN, f"vm create {name} {' '.join(MACHINE)} {more} "
+             + " ".join(f"--disk vol1/{name}.{disk}" for disk in disks.split()))
+        c.do(MAIN, f"vm start {name} --to n2")
+
+    def node(self, site=None, name=None):
+        return self.c.until(lambda: self.c.vm(site or self.site, name or self.name),
+                            lambda vm: vm.get("state") == "running")["node"]
+
+    def ready(self, site=None, name=None):
+        def answers():
+            node = self.node(site, name)
+            try:
+                return self.c.call(node, "guest", name or self.name, [5], 1) and node
+            except NodeError:
+                return None
+        return self.c.until(answers)
+
+    def ask(self, *fields):
+        errors, *answer = self.c.call(self.ready(), "guest", self.name, fields, 120)
+        assert not errors
+        return answer
+
+    def write(self, count=1 << 30):
+        """Goes on after what the disks have, which must be at rest."""
+        first = self.holds() + 1
+        self.bursts = [b for b in self.bursts if b[0] < first] + [(first, self.ask(1, 0)[1])]
+        self.ask(4, first, count, SPAN, STRIDE)
+        return sum(self.ask(6)) - 1 if count < 1 << 30 else None
+
+    def acknowledged(self):
+        return sum(self.ask(5)) - 1
+
+    def rest(self):
+        self.ask(4, 0, 0, SPAN, STRIDE)
+        return self.holds()
+
+    def prefix(self, disks):
+        """The number of the last write; the disks must have exactly the writes up to that one."""
+        last = max((run[2] for _, runs in disks for run in runs), default=0)
+        blocks = [{} for _ in disks]
+        for (first, count), (end, _) in zip(self.bursts, [*self.bursts[1:], (last + 1, 0)]):
+            for done in range(min(end, last + 1) - first):
+                blocks[done % count][(first + done * STRIDE) % SPAN] = first + done
+        for (_, runs), expected in zip(disks, blocks):
+            assert runs == [[8 * at, 8 * at + 8, expected[at]] for at in sorted(expected)], \
+                f"{self.name}: the disks are no prefix of the writes up to {last}"
+        return last
+
+    def holds(self, site=None, name=None):
+        return self.prefix(self.c.call(self.ready(site, name), "guest_disks", name or self.name, 60))
+
+    def replicated(self):
+        """The sender's record, once a cut from after this call has arrived."""
+        now_ms = int(self.c.shell(self.site, "date +%s%3N"))
+        return self.c.until(lambda: self.c.replica(self.site, self.name),
+                            lambda r: r.get("state") == "ok" and r["point_ms"] > now_ms)
+
+    def tested(self, site, point="latest"):
+        self.c.do(site, f"replica test {self.name} --point {point}")
+        last = self.holds(site, f"{self.name}-test")
+        self.c.do(site, f"replica test {self.name} --stop")
+        return last
+
+    def every_point(self, site):
+        """A point may be thinned meanwhile."""
+        def listed():
+            return [p["id"] for p in self.c.do(site, f"replica points {self.name}")["points"]]
+        held = [self.tested(site, point) for point in listed() if point in listed()]
+        assert held == sorted(held), held
+        print(f"   {time.strftime('%T')} the points hold {held} writes")
+        return held
+
+    def remove(self):
+        for site in self.site, MAIN if self.site == DR else DR:
+            self.c.until(lambda site=site: self.c.ctl(site, "replica", "disable", self.name)
+                         and not self.c.replica(site, self.name))
+            if self.c.vm(site, self.name):
+                self.c.ctl(site, "vm", "stop", self.name, "--force")
+                self.c.do(site, f"vm delete {self.name}")
