@@ -37,3 +37,5 @@ tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protec
 	clusterd/core/protect/table.c
 tests_sim_protect_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 tests_sim_protect_simulator_LDADD = $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS)
+
+EXTRA_DIST += %D%/README.md vmm/track/README.md

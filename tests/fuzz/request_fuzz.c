@@ -5,7 +5,7 @@
  *
  * fuzz-sources: clusterd/system/node_file.c clusterd/config clusterd/requests/dispatch.c clusterd/requests/audit.c clusterd/requests/verb_class.c clusterd/requests/machine_changes.c clusterd/requests/request.c clusterd/requests/request_[abcfkmnprtuvw]*.c clusterd/validate/judge*.c clusterd/requests/view.c clusterd/notices/deliver.c clusterd/notices/message.c clusterd/notices/urgency.c clusterd/system/field.c clusterd/volumes/csvd_whose.c clusterd/volumes/grants.c clusterd/system/paths.c clusterd/system/power.c quorum/qnetd.c fencing/device.c fencing/secrets.c clusterd/system/check.c clusterd/core clusterd/log clusterd/replica common/cl_log.c common/cl_errno.c common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_units.c common/cl_wire.c
  * fuzz-sources: clusterd/access/access.c clusterd/requests/import_disks.c clusterd/system/layer_scan.c scsi3pr/alua.c scsi3pr/codec.c scsi3pr/device.c scsi3pr/fence.c scsi3pr/path_fence.c scsi3pr/path_choice.c scsi3pr/sense.c scsi3pr/vpd.c
- * fuzz-sources: clusterd/requests/protect clusterd/history/series.c clusterd/requests/task_view.c clusterd/tasks/location.c clusterd/tasks/disk_progress.c
+ * fuzz-sources: clusterd/requests/protect tests/fuzz/protect_stubs.c clusterd/history/series.c clusterd/requests/task_view.c clusterd/tasks/location.c clusterd/tasks/disk_progress.c
  * fuzz-sources: clusterd/access/role.c clusterd/requests/request_listing.c clusterd/requests/network_view.c clusterd/network/plan*.c clusterd/network/rules.c clusterd/network/wanted.c
  * fuzz-flags: -ljansson
  */

@@ -2,10 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=1 fresh seconds=3600
 # lab-long: 10 minutes
-# lab-parts: stamps postgres
+# lab-parts: stamps postgres devices
 # The commands of docs/guide/disaster-recovery.md, on two sites with a round trip of 50 ms.
 #   stamps    the whole page; stampcheck on every point; one TCP connection through planned failovers
 #   postgres  PostgreSQL under pgbench starts clean from every point
+#   devices   application-consistent points and backups; UEFI variables and TPM state
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -129,6 +130,44 @@ postgres() {
 	ledger check "$W/safe" || fail "replicated commits are missing"
 }
 
+frozen_point() { ctl n2 replica points db | grep -q application; }
+nvram() {  # nvram NODE VM
+	on "$1" md5sum "/clusterstorage/$(ctl "$1" vm show "$2" --json | jq -r '.vm.disks[] | select(.nvram) | .volume + "/" + .path')" | cut -c-32
+}
+
+devices() {
+	local sum
+	"$LAB_DIR/guest/mkguest" --root "${LAB_CACHE:-$BUILD_DIR/lab}/root" --stamper "$STAMPER" --out "$W" --agent yes || fail mkguest
+	guests_push n1
+	STAMPER_APPEND='console=ttyS0 quiet hf.idle=1 hf.write=1' stamper_create db $GUEST --guest-agent on --memory 256M
+	must n1 vm start db
+	must n1 replica enable db --freeze-every 10s
+	wait_for 600 "an application-consistent point" frozen_point
+	must n1 replica disable db
+	must n1 backup-target add here --location /srv
+	must n1 backup-job create all --target here --vms '*' --schedule manual
+	ctl n1 backup-job run all db | grep 'consistency: application' || fail "an application-consistent backup"
+	must n1 vm stop db --force
+
+	uefi_ready n1 n2
+	must n1 vm create u --memory 128M --firmware uefi --tpm on --disk vol1/u.img,size=4M
+	must n1 vm start u
+	must n1 replica enable u
+	replicated n1
+	must n2 replica test u
+	must n2 replica test u --stop
+	must n1 replica failover u
+	must n2 vm stop u --force
+	sum=$(nvram n2 u)
+	[ -n "$sum" ] || fail "VM u has no NVRAM"
+	must n2 replica failover u
+	is "$sum" "$(nvram n1 u)" "the NVRAM after a failover"
+	must n1 backup-job run all u
+	must n1 vm restore u --target here --replace
+	is "$sum" "$(nvram n1 u)" "the NVRAM after a restore"
+	must n1 vm start u
+}
+
 : > "$W/acks"
 deploy_build n1 n2
 cluster_make n1
@@ -137,5 +176,9 @@ on n2 sh -c "mkdir -p /srv/replicas && date -s '-5 hours' &&
 	tc qdisc replace dev \$(ip -o route get $(cluster_address n1) | cut -d' ' -f3) root netem delay 50ms" || fail "the replica site"
 runbook "Prepare the replica site"
 runbook "Pair the sites"
-if [ "${LAB_PART:-stamps}" = postgres ]; then postgres; else stamps; fi
+case ${LAB_PART:-} in
+postgres) postgres ;;
+devices) devices ;;
+*) stamps ;;
+esac
 say ok

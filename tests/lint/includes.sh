@@ -54,7 +54,9 @@ third_party() {
 	libwebsockets.h) ret='console/*_lws.c console/*_lws.h' ;;
 	security/pam*.h) ret='console/*_pam.c' ;;
 	rfb/*) ret='vmm/display/*_vnc.c' ;;
-	libnbd.h) ret='clusterd/ctl/*_nbd.c clusterd/import/*_nbd.c' ;;
+	libnbd.h) ret='clusterd/ctl/*_nbd.c clusterd/import/*_nbd.c clusterd/protect/*_nbd.c' ;;
+	zstd.h) ret='*_zstd.c' ;;
+	xxhash.h) ret='*_xxhash.c' ;;
 	png.h) ret='vmm/display/*_png.c' ;;
 	libmnl/*) ret='*_mnl.c' ;;
 	lz4.h) ret='vmm/tunnel/*_lz4.c' ;;
@@ -62,7 +64,7 @@ third_party() {
 	jansson.h)
 		# what the pure parts of clusterd (core, log, replica) and of the others may not see
 		ret='common/* clusterd/admission/* clusterd/balance/* clusterd/config/* clusterd/ctl/* clusterd/effects/*
-			clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/source_qemu.c clusterd/network/* clusterd/notices/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
+			clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/source_qemu.c clusterd/network/* clusterd/notices/* clusterd/protect/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
 			csv/lanes.h csv/multipath.h csv/space.h csv/lock_report.h csv/disk/disk.h csv/disk/diskjournal.h csv/owner/owner.h scsi3pr/tool_*.h vmm/vm_config.c vmm/config/* images/tool/* fencing/ask_json.c fencing/agent/main.c console/*'
 		;;
 	qb/*) ret='clusterd/daemon.h clusterd/*_qb.c clusterd/*_qb.h clusterd/main.c clusterd/ctl/*_qb.c' ;;
@@ -93,7 +95,8 @@ room_may() {
 	effects) ret='network shares core replica system corosync daemon.h host vms volumes admission' ;;
 	access) ret='core system daemon.h host' ;;
 	files) ret='core system daemon.h host access' ;;
-	requests) ret='network access files tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
+	protect) ret='core system daemon.h host tasks' ;;
+	requests) ret='protect network access files tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
 	ctl) ret='tasks core system config vms history requests' ;;
 	*) ret='nothing: it is not in the table' ;;
 	esac

@@ -21,6 +21,8 @@ NOT_RUN = {
     r"/mnt/nas": "needs a file server; see t-nas in tests/lab",
     r"--storage-offload": "needs device-mapper; see t-offload in tests/lab",
     r"--to-cluster": "needs a second cluster",
+    r"^clusterctl (replica |cluster create dr |volume add local |vm (start|checkpoint list) db)":
+        "needs a second cluster; t-recovery in tests/lab runs that page",
 }
 # How the reader ends an interactive command, or checks a script that has no useful exit status.
 AROUND = {

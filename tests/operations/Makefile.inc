@@ -31,6 +31,10 @@ operations: all operations-programs
 	$(srcdir)/%D%/run.py --stage %D%/stage --seeds $(OPERATIONS_SEEDS) $(OPERATIONS_FLAGS)
 	$(srcdir)/%D%/tasks.py %D%/stage
 	$(srcdir)/%D%/filesystem.py %D%/stage
+	$(srcdir)/%D%/two_sites.py %D%/stage $(SITES_FLAGS)
+
+SITES_FLAGS = --turn $$(git -C $(srcdir) rev-list --count HEAD 2> /dev/null || echo 0)
+EXTRA_DIST += %D%/two_sites.py %D%/sites
 
 EXTRA_DIST += %D%/interrupts.py %D%/limits.py %D%/many_volumes.py
 .PHONY: operations-limits

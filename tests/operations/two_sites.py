@@ -9,16 +9,18 @@ import time
 import traceback
 
 from lab import Lab
-from native.backend import Native, unavailable
+from native import backend
 from run import NAMESPACES, reap_orphans
-from sites import backups, replicas
+from sites import backups, mixed, replicas
 from sites.world import DR, MAIN, Sites
 
-CHECKS = {check.__name__: check for check in (*replicas.CHECKS, *backups.CHECKS)}
+CHECKS = {check.__name__: check
+          for check in (*replicas.CHECKS, *backups.CHECKS, mixed.random_operations)}
 NODES = "n1", "n2", "n3", "n4"
+backend.LUNS = 4
 
 
-class NativeSites(Native):
+class NativeSites(backend.Native):
     nodes = NODES
 
 
@@ -66,6 +68,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("stage", type=os.path.abspath)
     parser.add_argument("checks", nargs="*", help=", ".join(CHECKS))
+    parser.add_argument("--turn", type=int, help="only every fifth check")
     parser.add_argument("--lab", action="store_true")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--steps", type=int, default=8)
@@ -73,10 +76,12 @@ def main():
     parser.set_defaults(build=os.getcwd(), token_ms=None,
                         root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
     options = parser.parse_args()
+    if options.turn is not None:
+        options.checks = list(CHECKS)[options.turn % 5::5]
     if options.inside:
         reap_orphans()
     elif not options.lab:
-        if reason := unavailable(options):
+        if reason := backend.unavailable(options):
             print(f"skipped: {reason}")
             return 77
         return subprocess.call([*NAMESPACES, sys.executable, "-Bu", *sys.argv, "--inside"])

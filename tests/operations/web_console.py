@@ -22,7 +22,7 @@ import console_setup  # noqa: E402
 
 PARTS = ("log_in", "from_iso", "from_cloud_image", "disk_forms", "pending_forms",
          "checkpoint_forms", "vm_forms", "task_forms", "file_forms", "volume_forms",
-         "cluster_forms", "witness_forms", "operator")
+         "cluster_forms", "witness_forms", "protection", "operator")
 IMAGE_BYTES = 9 << 20
 
 

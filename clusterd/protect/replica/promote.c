@@ -110,6 +110,17 @@ static int overlays_match(json_t *disk, const json_t *vm)
 	return rc;
 }
 
+/* A failover to an older point may have been refused after its overlay was made. */
+static void leftover_remove(const struct pr_replica *r, json_t *disk)
+{
+	json_auto_t *overlay = json_copy(disk);
+
+	json_object_set_new(
+		overlay, "chain",
+		json_pack("[I]", (json_int_t)pr_number(pr_get(r->view, "vm"), "last_overlay") + 1));
+	pr_disk_remove(overlay);
+}
+
 static int disk_prepare(struct pr_replica *r, const struct pr_promotion *p, json_t *disk,
 			struct pr_dir *test)
 {
@@ -119,6 +130,8 @@ static int disk_prepare(struct pr_replica *r, const struct pr_promotion *p, json
 						: 0;
 	struct pr_dir older;
 
+	if (!test && !pr_disk_is_constant(disk))
+		leftover_remove(r, disk);
 	if (rc < 0 || !p->overlay || pr_disk_is_constant(disk))
 		return rc;
 	if (data || pr_flag(disk, "layered"))

@@ -228,9 +228,6 @@ int pr_sender_step(struct pr_sender *s, int also)
 	rc = rc < 0 ? rc : pr_source_step(&s->source);
 	if (rc >= 0 && s->source.sync.hashed < s->source.sync.asked && pr_link_flush(s->link) < 0)
 		return -EPIPE;
-	/* Streamed writes are collected, which costs less than a wakeup for each. */
-	if (rc == 0 && is_streaming(s) && s->source.sync.done == s->source.sync.asked)
-		poll(fds, 2, 2);
 	if (rc == 0)
 		poll(fds, CL_ARRAY_LEN(fds), s->source.live ? IDLE_MS : 10 * IDLE_MS);
 	return MIN(rc, 0);

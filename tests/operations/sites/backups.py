@@ -6,10 +6,11 @@ MIB = 1 << 20
 PLACE = "/clusterstorage/vol1/backups"
 
 
-def job(c, name, options=""):
+def job(c, name, options="", vms=None):
     c.shell(MAIN, f"mkdir -p {PLACE}")
     c.ctl(MAIN, "backup-target", "add", "nas", "--location", PLACE)
-    c.do(MAIN, f"backup-job create {name} --target nas --vms {name} --schedule manual {options}")
+    c.do(MAIN, f"backup-job create {name} --target nas --vms {vms or name} "
+               f"--schedule manual {options}")
 
 
 def record(c, name):
@@ -96,6 +97,12 @@ def damaged(c):
     c.refused(MAIN, "backup-job run rot", "is the share mounted")
     c.until(lambda: record(c, "rot")["alarm"])
     c.shell(MAIN, f"rmdir {PLACE} && mv {PLACE}.away {PLACE}")
+    kept = points(c, "rot")
+    c.shell(MAIN, "cd /clusterstorage/vol1 && dd if=/dev/urandom of=rot.raw bs=1M count=60 "
+                  "conv=notrunc && fallocate -l $(($(df -k --output=avail . | tail -1) - 30000))K x")
+    c.refused(MAIN, "backup-job run rot", "full")
+    c.shell(MAIN, "rm /clusterstorage/vol1/x")
+    assert points(c, "rot") == kept and by_qemu(g, kept[-1]) == last
     g.remove()
 
 

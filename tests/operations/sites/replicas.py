@@ -3,6 +3,7 @@
 import random
 import time
 
+from agent import HOME
 from sites.world import DR, MAIN, Guest
 
 MIB = 1 << 20
@@ -54,7 +55,9 @@ def tracking(c):
         assert read - before < 40 * MIB, f"{event}: {read - before} bytes read"
     for line in ("vm migrate tracked --to n3", "vm checkpoint create tracked one",
                  "vm disk grow tracked vol1/tracked.vhdx 12M", "vm checkpoint delete tracked one",
-                 "vm migrate tracked --to n2 --quick", "vm stop tracked", "vm start tracked --to n3"):
+                 "vm move-disk tracked tracked.raw vol1/elsewhere.raw",
+                 "vm migrate tracked --to n2 --quick", "vm stop tracked",
+                 "vm start tracked --to n3"):
         c.do(MAIN, line)
         cheap(line)
     for node in "n3", DR:
@@ -63,6 +66,7 @@ def tracking(c):
         c.cycle(node)
         g.ready()
         cheap(f"a power cut of {node}")
+    c.until(lambda: len(c.do(DR, "replica points tracked")["points"]) > 3)
     c.do(DR, "replica test tracked")
     during = g.holds(DR, "tracked-test")
     g.replicated()
@@ -123,11 +127,15 @@ def disaster(c):
     written = old.acknowledged()
     for node in c.nodes:
         c.power_off(node)
+    c.do(DR, "replica pair main --boot-directory /boot")
+    c.refused(DR, "replica failover app --point 1 --force", "--boot-directory")
+    c.do(DR, f"replica pair main --boot-directory {HOME}")
     c.do(DR, "replica failover old --point 1 --force")
     assert [s["vm"] for s in c.do(DR, "replica failover --all --plan")["steps"]] == ["db", "app"]
     c.do(DR, "replica failover --all --force")
     db.site = web.site = old.site = DR
     assert db.holds() >= safe and web.holds() and old.holds() == first < written
+    c.do(DR, "vm disk add old vol1/added.raw,size=8M")
     bursts, last = old.bursts, old.write(20)
     c.power_off(DR)
     for node in c.nodes:
@@ -167,6 +175,38 @@ def full_and_damaged(c):
     last = g.rest()
     g.replicated()
     assert g.tested(DR) == last
+    g.remove()
+
+
+def third_site(c):
+    """Two replicas read one map. The third site then follows the VM, and keeps its data."""
+    g, far = replicated(c, "thrice", "raw,size=64M"), "n5"
+    c.power_on(far)
+    c.until(lambda: c.status(far).get("state") == "not-in-cluster")
+    c.do(far, f"cluster create far --address {c.backend.address(far)}")
+    c.settle([far], c.setup_s)
+    c.do(far, "cluster set --sanlock 0")
+    c.do(far, f"volume add vol1 --lun {max(x['id'] for x in c.do(far, 'lun list')['luns'])}")
+    for site, name in (MAIN, "main"), (DR, "dr"):
+        c.trust(site, "far", [far])
+        c.trust(far, name, [site])
+    c.do(MAIN, "replica enable thrice --peer far")
+    g.rest()
+    c.do(MAIN, "vm disk add thrice vol1/later.vhdx,size=8M,thin")
+    last = g.write(50)
+    g.replicated()
+    assert g.tested(far) == g.tested(DR) == last
+    c.do(MAIN, "replica failover thrice --peer dr")
+    g.site = DR
+    c.do(DR, "replica enable thrice --peer far")
+    c.until(lambda: "has another VM or replica" in str(c.do(DR, "replica status")))
+    c.do(far, "replica seed thrice --peer dr")
+    last = g.write(50)
+    g.replicated()
+    assert g.tested(far) == g.tested(MAIN) == last
+    for site in MAIN, DR:
+        c.do(site, "replica unpair far")
+    c.power_off(far)
     g.remove()
 
 
@@ -210,4 +250,5 @@ def random_steps(c):
     g.remove()
 
 
-CHECKS = pairing, tracking, untracked_changes, planned, disaster, full_and_damaged, random_steps
+CHECKS = (pairing, tracking, untracked_changes, planned, disaster, full_and_damaged, third_site,
+          random_steps)

@@ -43,16 +43,19 @@ class Sites(Cluster):
         wait_until(self.patience_s / 3, "stuck", complaint)
         return seen[0]
 
+    def trust(self, node, name, others):
+        self.do(node, f"replica pair {name} --boot-directory {HOME} --address "
+                      f"{','.join(map(self.backend.address, others))} --fingerprint "
+                      + self.do(others[0], "replica status")["fingerprint"])
+
     def pair(self, *nodes):
         for node in nodes:
-            name, others = ("main", self.nodes) if node == DR else ("dr", [DR])
-            self.do(node, f"replica pair {name} --boot-directory {HOME} --address "
-                          f"{','.join(map(self.backend.address, others))} --fingerprint "
-                          + self.do(others[0], "replica status")["fingerprint"])
+            self.trust(node, *(("main", self.nodes) if node == DR else ("dr", [DR])))
 
     def replica(self, node, vm):
+        """Of several, the one that is furthest behind."""
         rows = self.ctl(node, "replica", "status").body.get("replicas", [])
-        return next((row for row in rows if row["name"] == vm), {})
+        return min((r for r in rows if r["name"] == vm), key=lambda r: r["point_ms"], default={})
 
     def vm(self, node, name):
         return self.ctl(node, "vm", "show", name).body.get("vm", {})
@@ -148,3 +151,8 @@ class Guest:
             if self.c.vm(site, self.name):
                 self.c.ctl(site, "vm", "stop", self.name, "--force")
                 self.c.do(site, f"vm delete {self.name}")
+
+
+class Existing(Guest):
+    def __init__(self, c, name):
+        self.c, self.name, self.site = c, name, MAIN

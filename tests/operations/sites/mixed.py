@@ -1,0 +1,47 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The random operations of run.py, while every VM is replicated and backed up."""
+from types import SimpleNamespace
+
+import generate
+from model import narrowed
+from operations import FORMATS
+from runner import Runner, disks_of
+from sites import backups
+from sites.world import DR, MAIN, Existing
+
+
+def copies_check(c, name, vm):
+    g = Existing(c, name)
+    c.do(MAIN, f"replica enable {name}")
+    g.replicated()
+    c.do(DR, f"replica test {name}")
+    seen = c.call(g.ready(DR, f"{name}-test"), "guest_disks", f"{name}-test", 60)
+    # A replica's disk keeps its size when the original shrinks.
+    sizes = [disk.sectors for disk in next(iter(vm.contents))]
+    seen = [[min(size, have), [[a, min(b, size), stamp] for a, b, stamp in runs if a < size]]
+            for size, (have, runs) in zip(sizes, seen)]
+    narrowed(vm.contents, disks_of(seen), f"the replica of {name}")
+    c.do(DR, f"replica test {name} --stop")
+    c.do(MAIN, f"backup-job run all {name}")
+    files = f"{backups.PLACE}/{name}/*/{backups.points(c, name)[-1]}-*.qcow2"
+    narrowed(vm.contents, disks_of(c.call(MAIN, "image_disks", files, "qcow2")),
+             f"the backup of {name}")
+
+
+def random_operations(c):
+    c.do(MAIN, f"volume add vol2 --lun {sorted(x['id'] for x in c.do(MAIN, 'lun list')['luns'])[2]}")
+    backups.job(c, "all", "--keep-last 2 --verify-every 1s", "*")
+    c.settle(c.nodes, c.setup_s)
+    runner = Runner(c, lambda line: line[0] == " " or print(f"   {line}"))
+    options = SimpleNamespace(formats=list(FORMATS), steps=2 * c.steps, faults=0.1)
+    for step in generate.steps(runner, c.seed, options):
+        if step.verb == "restore-configuration":  # ends the pairing
+            continue
+        if step.verb in ("delete", "rename"):
+            c.ctl(MAIN, "replica", "disable", step.vm)
+        runner.play(step)
+        name = step.new or step.vm
+        if name in runner.model.vms and not runner.holding:
+            copies_check(c, name, runner.model.vms[name])
+    runner.hold(False)
+    c.do(MAIN, "backup-job delete all")
