@@ -79,4 +79,4 @@ def qemu_backup(host: str, port: int, size: int, offsets: list[int]) -> tuple[in
         since = time.monotonic()
         qmp("blockdev-backup", "BLOCK_JOB_COMPLETED", device="d", target="t", sync="incremental",
             bitmap="b")
-        return link.bytes, time.monotonic() - since
+    return link.bytes, time.monotonic() - since

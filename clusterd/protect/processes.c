@@ -144,7 +144,7 @@ static void sweep_done(struct cd_job *job)
 static void maps_keep(struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
-	CL_CLEANUP_FREE struct sweep *s = calloc(1, sizeof(*s));
+	struct sweep *s = calloc(1, sizeof(*s));
 
 	if (!s)
 		return;
@@ -157,15 +157,17 @@ static void maps_keep(struct cd *cd)
 		    (core_track_stranded(vm) || !cd_protect_tracks(st, vm->config.name)))
 			ensure(cd, "track", vm->config.name, "");
 	}
-	if (processes.sweeping || s->digest == processes.swept)
+	if (processes.sweeping || s->digest == processes.swept) {
+		free(s);
 		return;
+	}
 	for (const struct core_volume *v = st->volumes; v < st->volumes + st->volume_count; v++)
 		if (v->state == CORE_VOLUME_ACTIVE && v->owner == cd->self->id && !v->raw)
 			memcpy(s->volumes[s->n_volumes++], v->name, CL_NAME_MAX);
 	s->newest = st->applied_seq + st->forced;
 	s->job = (struct cd_job){ .run = sweep_run, .done = sweep_done };
 	processes.sweeping = true;
-	cd_pool_submit(cd->work, &cl_steal_ptr(s)->job);
+	cd_pool_submit(cd->work, &s->job);
 }
 
 void cd_protect_processes_keep(struct cd *cd)

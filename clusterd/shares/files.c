@@ -16,6 +16,11 @@
 #define LOCK_BASE     (1ull << 62) /* far beyond the data, because SMB locks are mandatory */
 #define LOCK_KEY_MASK ((1ull << 56) - 1)
 
+static bool is_remote(const struct statfs *fs)
+{
+	return fs->f_type == NFS_SUPER_MAGIC || fs->f_type == SMB2_SUPER_MAGIC;
+}
+
 /* Refuses links, which the server could point at a local file, and an unmounted mount point. */
 static int directory_open(const char *share)
 {
@@ -24,7 +29,7 @@ static int directory_open(const char *share)
 
 	if (fd < 0 || fstatfs(fd, &fs) < 0)
 		return -errno;
-	if (fs.f_type != NFS_SUPER_MAGIC && fs.f_type != SMB2_SUPER_MAGIC)
+	if (!is_remote(&fs) && faccessat(fd, CD_MOUNT_LOCAL, F_OK, 0) < 0)
 		return -EMEDIUMTYPE;
 	return cl_steal_fd(&fd);
 }
@@ -52,9 +57,14 @@ int cd_share_file_open(const char *share, int flags)
 static int flags_open(const char *share, uint64_t key)
 {
 	char name[sizeof(KEY_PREFIX) + KEY_DIGITS];
+	struct statfs fs;
+	int fd;
 
 	(void)snprintf(name, sizeof(name), KEY_PREFIX "%016llx", (unsigned long long)key);
-	return file_open(share, name, O_CREAT);
+	fd = file_open(share, name, O_CREAT);
+	if (fd >= 0 && fstatfs(fd, &fs) == 0 && !is_remote(&fs))
+		(void)fcntl(fd, F_SETFL, 0); /* a local disk has no direct I/O of single bytes */
+	return fd;
 }
 
 int cd_share_flags_read(const char *share, uint64_t key)

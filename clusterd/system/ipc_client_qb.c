@@ -73,6 +73,13 @@ void cd_ipc_client_free(struct cd_ipc_client *client)
 	free(client);
 }
 
+bool cd_ipc_client_is_connected(struct cd_ipc_client *client)
+{
+	struct pollfd p = { .events = POLLRDHUP };
+
+	return qb_ipcc_fd_get(client->conn, &p.fd) == 0 && poll(&p, 1, 0) == 0;
+}
+
 static int reply_wait(struct cd_ipc_client *client, int timeout_ms, ssize_t *ret_len)
 {
 	long end = (long)cl_now_ms() + timeout_ms;

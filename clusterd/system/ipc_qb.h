@@ -64,6 +64,8 @@ struct cd_ipc_client;
 /* -ENOENT: clusterd does not run; -EACCES: not root; -ETIMEDOUT: it listens but does not answer. */
 int cd_ipc_client_connect(const char *service, int timeout_ms, struct cd_ipc_client **ret_client);
 void cd_ipc_client_free(struct cd_ipc_client *client);
+/* False: the server has ended since. */
+bool cd_ipc_client_is_connected(struct cd_ipc_client *client);
 int cd_ipc_client_call(struct cd_ipc_client *client, const json_t *request, int timeout_ms,
 		       json_t **ret_reply);
 

@@ -35,18 +35,23 @@ static bool message_receive(int *ret_number, json_t **ret_object)
 	return json_unpack(message, "[i O]", ret_number, ret_object) == 0;
 }
 
+/* The connection is kept: a replica's worker asks every second, and a new one clears 3 MiB. */
 static int forward(const json_t *request, int timeout_ms, json_t **ret_reply)
 {
-	struct cd_ipc_client *client = NULL;
+	static struct cd_ipc_client *client;
 	int rc;
 
-	for (int tries = 1; cd_ipc_client_connect(NULL, CONNECT_MS, &client) < 0; tries++) {
+	if (client && !cd_ipc_client_is_connected(client))
+		cd_ipc_client_free(cl_steal_ptr(client));
+	for (int tries = 1; !client && cd_ipc_client_connect(NULL, CONNECT_MS, &client) < 0;
+	     tries++) {
 		if (tries == CONNECT_TRIES)
 			return -ETIMEDOUT;
 		(void)poll(NULL, 0, CONNECT_MS);
 	}
 	rc = cd_ipc_client_call(client, request, timeout_ms, ret_reply);
-	cd_ipc_client_free(client);
+	if (rc < 0)
+		cd_ipc_client_free(cl_steal_ptr(client));
 	return rc;
 }
 

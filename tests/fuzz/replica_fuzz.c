@@ -122,13 +122,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		records_pass(data + 1, len - 1, feed_take);
 		pr_sync_free(&sender);
 	} else if (len) {
-		CL_CLEANUP_FREE char *text = strndup((const char *)data + 1, len - 1);
+		char *text = strndup((const char *)data + 1, len - 1);
 		char to[CORE_WORD_MAX];
 
 		(void)core_rate_at(text, 12);
 		(void)core_network_map(text, "lan", to);
 		if (core_schedule_due(text, 1800000000) > 1800000000)
 			abort();
+		free(text);
 	}
 	return 0;
 }

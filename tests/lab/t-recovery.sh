@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 fresh seconds=3600
+# lab: nodes=2 luns=2 fresh seconds=3600
 # lab-long: 10 minutes
 # lab-parts: stamps postgres devices
 # The commands of docs/guide/disaster-recovery.md, on two sites with a round trip of 50 ms.
@@ -166,13 +166,17 @@ devices() {
 	must n1 vm restore u --target here --replace
 	is "$sum" "$(nvram n1 u)" "the NVRAM after a restore"
 	must n1 vm start u
+
+	lab power-off n2 && lab power-on n2 && on n2 sh -c "modprobe loop && mount -m $disk /srv/replicas" || fail "a power cut of n2"
+	replicated n1
 }
 
 : > "$W/acks"
 deploy_build n1 n2
 cluster_make n1
 volume_make
-on n2 sh -c "mkdir -p /srv/replicas && date -s '-5 hours' &&
+disk=$(lab status --json | jq -r '.luns[1].device')  # stands for n2's own disk
+on n2 sh -c "modprobe loop && mkfs.ext4 -qF -E nodiscard $disk && mount -m $disk /srv/replicas && date -s '-5 hours' &&
 	tc qdisc replace dev \$(ip -o route get $(cluster_address n1) | cut -d' ' -f3) root netem delay 50ms" || fail "the replica site"
 runbook "Prepare the replica site"
 runbook "Pair the sites"

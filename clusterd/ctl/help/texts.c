@@ -211,6 +211,7 @@ static const struct {
 	{ "stop", "", "Delete the test VM" },
 	{ "network", "", "Use this network instead of a private switch" },
 	{ "tags", "", "Select the VMs that have any of these tags" },
+	{ "all", "", "Select all replicas" },
 	{ "vms", "", "VM names, or * for all" },
 	{ "schedule", "", "As 22:00, \"mon-fri 12:00,22:00\", \"every 4h\", manual" },
 	{ "target", "", "The backup target" },

@@ -45,7 +45,7 @@ static void cell_add(struct ctl_table *table, const json_t *row, const char *key
 /* columns: "HEAD=key ..." */
 static void table_show(const json_t *list, const char *columns, const char *none)
 {
-	const char *heads[COLUMNS_MAX], *keys[COLUMNS_MAX];
+	const char *heads[COLUMNS_MAX], *keys[COLUMNS_MAX] = { 0 };
 	struct ctl_table table = { .heads = heads };
 	char copy[256], *rest = copy;
 
@@ -59,7 +59,7 @@ static void table_show(const json_t *list, const char *columns, const char *none
 		keys[table.columns] = strsep(&rest, " ");
 	}
 	for (size_t i = 0; i < json_array_size(list); i++)
-		for (unsigned k = 0; k < table.columns; k++)
+		for (unsigned k = 0; k < table.columns && keys[k]; k++)
 			cell_add(&table, json_array_get(list, i), keys[k]);
 	ctl_table_print(&table, stdout);
 }

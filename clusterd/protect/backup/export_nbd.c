@@ -10,12 +10,13 @@
 static int checked(struct nbd_handle *export, int64_t result)
 {
 	const int code = nbd_get_errno();
+	CL_CLEANUP_FREE char *name = NULL;
 
 	if (result >= 0)
 		return 0;
 	pr_error_set("%s", code == ENOSPC ? "the target is full" : nbd_get_error());
-	return pr_fail(code == ENOSPC ? -ENOSPC : -EIO, "%s: %s",
-		       (const char *)nbd_get_private_data(export), pr_error);
+	name = nbd_get_handle_name(export);
+	return pr_fail(code == ENOSPC ? -ENOSPC : -EIO, "%s: %s", name, pr_error);
 }
 
 int pr_export_open(const char *place, bool write, uint64_t size_bytes,
@@ -32,8 +33,7 @@ int pr_export_open(const char *place, bool write, uint64_t size_bytes,
 
 	if (!export)
 		abort();
-	nbd_set_private_data(export,
-			     (uintptr_t)strdup(pr_is_directory(place) ? basename(place) : place));
+	nbd_set_handle_name(export, pr_is_directory(place) ? basename(place) : place);
 	nbd_set_uri_allow_local_file(export, true);
 	if (pr_is_directory(place) && access(place, R_OK) < 0)
 		return pr_errno(place);
@@ -97,7 +97,6 @@ void pr_export_close(struct nbd_handle **export)
 {
 	if (!*export)
 		return;
-	free((void *)nbd_get_private_data(*export));
 	nbd_shutdown(*export, 0);
 	nbd_close(cl_steal_ptr(*export));
 }

@@ -95,6 +95,10 @@ static int disks_prune(struct pr_store *s)
 		json_auto_t *removed = json_incref(disk);
 		int rc;
 
+		if (pr_get(disk, "least"))
+			json_object_set(
+				disk, "least",
+				pr_get(pr_disk_keyed(s->manifest, pr_number(disk, "key")), "size"));
 		if (!pr_flag(disk, "own") || pr_disk_keyed(s->manifest, pr_number(disk, "key")))
 			continue;
 		if (!pr_get(disk, "gone"))

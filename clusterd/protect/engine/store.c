@@ -166,12 +166,17 @@ static int journal_append(struct pr_store *s, const struct cl_record *record, bo
 
 static int disk_provide(struct pr_store *s, const json_t *want)
 {
-	const json_t *have = pr_disk_keyed(s->state, pr_number(want, "key"));
+	json_t *have = pr_disk_keyed(s->state, pr_number(want, "key"));
 	json_auto_t *disk = json_pack("{s:O s:O s:O s:O s:b}", "key", pr_get(want, "key"), "role",
 				      pr_get(want, "role"), "size", pr_get(want, "size"), "sector",
 				      pr_get(want, "sector"), "own", 1);
 	int rc;
 
+	if (pr_number(want, "size") < pr_number(have, pr_get(have, "least") ? "least" : "size") &&
+	    pr_is(have, "role", pr_text(want, "role"))) {
+		pr_set(have, "least", pr_number(want, "size"));
+		return pr_store_save(s);
+	}
 	if (have)
 		return pr_is(have, "role", pr_text(want, "role"))
 			       ? 0
@@ -308,4 +313,17 @@ int pr_store_take(struct pr_store *s, const struct cl_record *record, struct cl_
 		-EBADMSG,
 		"the sender has sent an unexpected record of kind %u, or one outside disk %u",
 		record->kind, record->disk);
+}
+
+json_t *pr_store_unknown(const struct pr_store *s)
+{
+	json_t *ranges = json_array(), *disk;
+
+	json_array_extend(ranges, pr_get(s->state, "own_changes"));
+	for (size_t i = 0; (disk = pr_disk_at(s->state, i)); i++)
+		if (pr_get(disk, "least"))
+			json_array_append_new(ranges, json_pack("[O O I]", pr_get(disk, "key"),
+								pr_get(disk, "least"),
+								(json_int_t)CL_RECORD_OFFSET_MAX));
+	return ranges;
 }

@@ -80,6 +80,8 @@ void pr_store_close(struct pr_store *s);
 /* A record of the sender. ret_answer has kind 0 if there is none; it is valid until the next call.
  */
 int pr_store_take(struct pr_store *s, const struct cl_record *record, struct cl_record *ret_answer);
+/* For pr_sync_include(): what a standby has changed itself, and what a shrink has cut off. */
+json_t *pr_store_unknown(const struct pr_store *s);
 /* After -ENOSPC: gives up the points and what is no cut yet, but never the newest cut. */
 void pr_store_shed(struct pr_store *s);
 

@@ -36,6 +36,13 @@ static int prepare(struct pr_replica *r)
 	int rc = pr_promotion_begin(r, "", &arrival.promotion);
 	json_t *request;
 
+	for (size_t i = 0; rc == 0 && arrival.live && pr_disk_at(manifest(), i); i++)
+		if (pr_number(pr_disk_at(manifest(), i), "size") !=
+		    pr_number(pr_disk_at(arrival.promotion.files, i), "size"))
+			rc = pr_fail(-EINVAL,
+				     "disk %zu has shrunk, and is larger in the replica; stop the "
+				     "VM first",
+				     i + 1);
 	if (rc < 0)
 		return rc;
 	request = pr_promotion_request(r, &arrival.promotion, arrival.live ? "live" : "planned");

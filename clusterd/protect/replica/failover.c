@@ -124,7 +124,7 @@ int pr_test_run(const char *name, const json_t *request)
 	if (rc == 0 && (pr_flag(request, "stop") || !pr_replica_is_tested(&replica)))
 		rc = test_end();
 	if (rc == 0 && pr_flag(request, "stop"))
-		return printf("the test failover of VM %s has ended\n", name) < 0;
+		return printf("VM %s: the test failover has ended\n", name) < 0;
 	rc = rc < 0 ? rc : point_select(request);
 	rc = rc < 0 ? rc
 		    : pr_dir_open(&test, replica.dir.volume,
@@ -159,7 +159,7 @@ int pr_remove_run(const char *name, const json_t *request)
 	if (rc < 0)
 		return rc;
 	pr_replica_erase(&replica);
-	printf("the replica of VM %s is deleted%s\n", name,
+	printf("VM %s: the replica is deleted%s\n", name,
 	       !standby ? ""
 	       : whole	? "; the standby VM remains for `vm claim` or `vm delete`"
 			: "; the standby VM remains, but its disks are inconsistent");

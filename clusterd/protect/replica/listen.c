@@ -7,7 +7,7 @@
 
 #define STRANGERS_MAX 64u /* connections that are not authenticated yet */
 #define STRANGER_S    30u
-#define LOOK_MS	      2000
+#define LOOK_MS	      15000
 
 /* Closing `token` tells the listener that the peer is known. */
 static int connection_serve(int fd, int token)

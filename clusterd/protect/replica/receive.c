@@ -13,6 +13,7 @@ struct receiver {
 	struct pr_link *link;
 	const char *peer;
 	uint64_t look_due_ms, report_due_ms, cut_ms, point_ms;
+	uint64_t work_ms; /* of the last applied step; receiving gets as long */
 	bool reported_ok;
 };
 
@@ -120,7 +121,7 @@ static int record_take(struct receiver *c, const struct cl_record *record)
 /* 1: the VM has arrived. *ret_idle: all that has come is taken. */
 static int batch_take(struct receiver *c, bool *ret_idle)
 {
-	const uint64_t end_ms = cl_now_ms() + BATCH_MS;
+	const uint64_t end_ms = cl_now_ms() + MAX(BATCH_MS, c->work_ms);
 	struct cl_record record;
 	int rc = 0;
 
@@ -147,7 +148,10 @@ static int step(struct receiver *c)
 		return rc;
 	store->now_ms = pr_wall_ms();
 	for (const uint64_t end_ms = cl_now_ms() + LOOK_MS; store->state;) {
-		rc = pr_store_work(store, pr_arrival_has_begun());
+		const uint64_t since_ms = cl_now_ms();
+
+		rc = pr_store_work(store, false);
+		c->work_ms = cl_now_ms() - since_ms;
 		if (rc <= 0 || cl_now_ms() > end_ms || pr_store_backlog(store) < BACKLOG_BYTES)
 			break;
 	}
@@ -168,9 +172,9 @@ static int session_run(struct receiver *c)
 	rc = rc < 0 ? rc : pr_replica_open(r, pr_text(start, "origin"));
 	rc = rc < 0 ? rc
 		    : pr_link_say(c->link, CL_RECORD_MESSAGE,
-				  json_pack("{s:b s:o s:O*}", "ok", 1, "position",
+				  json_pack("{s:b s:o s:o}", "ok", 1, "position",
 					    pr_position_json(&r->store.position), "own_changes",
-					    pr_get(r->store.state, "own_changes")));
+					    pr_store_unknown(&r->store)));
 	while (rc == 0)
 		rc = step(c);
 	return rc;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Requests to clusterd. Each has its own connection, because a worker outlives restarts. */
+/* Requests to clusterd. Each has its own connection, so a confined child inherits none. */
 #include "clusterd/protect/worker/worker.h"
 #include "clusterd/system/ipc_qb.h"
 #include "common/cl_ctl.h"

@@ -83,6 +83,8 @@ static bool is_selected(const struct core_protect *p, const struct core_vm *vm,
 	if ((!incoming && p->kind != CORE_PROTECT_OUTGOING) ||
 	    (peer[0] && strcmp(peer, p->other) != 0))
 		return false;
+	if (vm && vm->transfer.step && core_protect_sends(p) && !is(request, "replica-disable"))
+		return false; /* a standby VM sends nothing to a third site */
 	if (name[0])
 		return !strcmp(name, p->name);
 	if (is(request, "replica-reverse") ? p->state != CORE_PROTECT_FAILED_OVER

@@ -29,7 +29,8 @@ def copies_check(c, name, vm):
 
 
 def random_operations(c):
-    c.do(MAIN, f"volume add vol2 --lun {sorted(x['id'] for x in c.do(MAIN, 'lun list')['luns'])[2]}")
+    luns = sorted(lun["id"] for lun in c.do(MAIN, "lun list")["luns"])
+    c.do(MAIN, f"volume add vol2 --lun {luns[2]}")
     backups.job(c, "all", "--keep-last 2 --verify-every 1s", "*")
     c.settle(c.nodes, c.setup_s)
     runner = Runner(c, lambda line: line[0] == " " or print(f"   {line}"))

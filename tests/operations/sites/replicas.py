@@ -94,7 +94,16 @@ def untracked_changes(c):
     c.do(MAIN, "vm start edited")
     g.replicated()
     c.do(DR, "replica test edited")
-    assert c.call(g.ready(DR, "edited-test"), "guest_disks", "edited-test", 60)[0][1][-1][0] == 102400
+    (_, runs), _ = c.call(g.ready(DR, "edited-test"), "guest_disks", "edited-test", 60)
+    assert runs[-1][0] == 50 * MIB // 512
+    c.do(DR, "replica test edited --stop")
+    for line in "stop edited", "disk shrink edited edited.raw 40M --force", "start edited":
+        c.do(MAIN, f"vm {line}")
+    g.replicated()
+    c.refused(MAIN, "replica failover edited", "has shrunk")
+    c.do(MAIN, "vm disk grow edited edited.raw 56M")
+    g.replicated()
+    assert g.tested(DR) == kept
     g.remove()
 
 
@@ -135,7 +144,7 @@ def disaster(c):
     c.do(DR, "replica failover --all --force")
     db.site = web.site = old.site = DR
     assert db.holds() >= safe and web.holds() and old.holds() == first < written
-    c.do(DR, "vm disk add old vol1/added.raw,size=8M")
+    old.disk_add("vol1/added.raw,size=8M")
     bursts, last = old.bursts, old.write(20)
     c.power_off(DR)
     for node in c.nodes:
@@ -192,7 +201,7 @@ def third_site(c):
         c.trust(far, name, [site])
     c.do(MAIN, "replica enable thrice --peer far")
     g.rest()
-    c.do(MAIN, "vm disk add thrice vol1/later.vhdx,size=8M,thin")
+    g.disk_add("vol1/later.vhdx,size=8M,thin")
     last = g.write(50)
     g.replicated()
     assert g.tested(far) == g.tested(DR) == last
@@ -214,7 +223,8 @@ def owner_after_cut(c, g):
     """Does what the guide says about an interrupted planned failover."""
     for site in MAIN, DR:
         c.until(lambda site=site: c.status(site), lambda s: s.get("quorate") and not s["jobs"]
-                and all(n["state"] == "up" for n in s["nodes"]) and s["volumes"][0]["state"] == "active")
+                and all(n["state"] == "up" for n in s["nodes"])
+                and s["volumes"][0]["state"] == "active")
     owners = [site for site in (MAIN, DR) if c.replica(site, g.name)["kind"] == "outgoing"]
     assert len(owners) < 2
     if not owners:
@@ -236,7 +246,8 @@ def random_steps(c):
         print(f"   seed {c.seed}: {line} on {site}; power cut: {victim}")
         safe = g.acknowledged()
         c.call(site, "spawn", ["clusterctl", *line.split()])
-        result = c.call(site, "collect", dice.random() * c.backend.patience if victim else c.setup_s)
+        result = c.call(site, "collect",
+                        dice.random() * c.backend.patience if victim else c.setup_s)
         assert victim or not result[0] or (site, line) == (DR, "vm migrate random"), result
         if victim:
             c.cycle(victim)

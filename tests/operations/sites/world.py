@@ -101,6 +101,12 @@ class Guest:
         self.ask(4, first, count, SPAN, STRIDE)
         return sum(self.ask(6)) - 1 if count < 1 << 30 else None
 
+    def disk_add(self, disk):
+        """The guest has no ACPI, and looks for new disks when it is asked for a size."""
+        self.c.call(self.site, "spawn", ["clusterctl", "vm", "disk", "add", self.name, disk])
+        result = self.c.until(lambda: self.ask(1, 0) and self.c.call(self.site, "collect", 0.1))
+        assert not result[0], result
+
     def acknowledged(self):
         return sum(self.ask(5)) - 1
 
@@ -121,7 +127,8 @@ class Guest:
         return last
 
     def holds(self, site=None, name=None):
-        return self.prefix(self.c.call(self.ready(site, name), "guest_disks", name or self.name, 60))
+        node = self.ready(site, name)
+        return self.prefix(self.c.call(node, "guest_disks", name or self.name, 60))
 
     def replicated(self):
         """The sender's record, once a cut from after this call has arrived."""

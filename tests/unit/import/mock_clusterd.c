@@ -54,3 +54,8 @@ void cd_ipc_client_redirect(cd_ipc_transport transport)
 {
 	abort();
 }
+
+bool cd_ipc_client_is_connected(struct cd_ipc_client *client)
+{
+	return true;
+}
