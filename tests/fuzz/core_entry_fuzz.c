@@ -3,7 +3,7 @@
  * Entries from a hostile member, one after another (u16 length, bytes): refused whole or taken; one that decodes
  * encodes to the same bytes, and applying it breaks nothing.
  *
- * fuzz-sources: clusterd/core clusterd/log clusterd/replica common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_wire.c
+ * fuzz-sources: clusterd/core common/cl_units.c clusterd/log clusterd/replica common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_wire.c
  */
 #include "clusterd/core/core.h"
 

@@ -3,7 +3,7 @@
  * A snapshot from a hostile member or a damaged disk: refused whole, or a state that can go on: it ticks, answers, and
  * encodes again.
  *
- * fuzz-sources: clusterd/core clusterd/log clusterd/replica common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_wire.c
+ * fuzz-sources: clusterd/core common/cl_units.c clusterd/log clusterd/replica common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_wire.c
  */
 #include "clusterd/core/core.h"
 

@@ -4,7 +4,7 @@
  * they are never of another format than the code.  A cluster of three is played by three replicas in this process; what they
  * tell each other, commit and store is what is written.
  *
- * fuzz-sources: clusterd/system/meters.c clusterd/store clusterd/system/loop_calls.c clusterd/system/thread.c clusterd/system/paths.c clusterd/admission/token.c clusterd/system/pki_gnutls.c clusterd/core clusterd/log clusterd/replica common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_wire.c images/[a-z]*.c tests/fuzz/corpus_images.c
+ * fuzz-sources: clusterd/system/meters.c clusterd/store clusterd/system/loop_calls.c clusterd/system/thread.c clusterd/system/paths.c clusterd/admission/token.c clusterd/system/pki_gnutls.c clusterd/core common/cl_units.c clusterd/log clusterd/replica common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_wire.c images/[a-z]*.c tests/fuzz/corpus_images.c
  * fuzz-sources: tests/fuzz/corpus_vmm.c vmm/tunnel/frame_lz4.c
  * fuzz-flags: -lsqlite3 -lpthread -lgnutls -lz -llz4
  */

@@ -4,7 +4,7 @@
  * length, bytes), with changes of the configuration between (node 0: u8 members, u8 quorate).  Malformed ones are refused whole and
  * counted; whatever the others say, this node stays whole: what it has committed stays as it was.
  *
- * fuzz-sources: clusterd/core clusterd/log clusterd/replica common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_wire.c
+ * fuzz-sources: clusterd/core common/cl_units.c clusterd/log clusterd/replica common/cl_cpu.c common/cl_text.c common/cl_types.c common/cl_wire.c
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/replica/replica.h"

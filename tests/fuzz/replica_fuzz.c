@@ -2,8 +2,8 @@
 /*
  * A replica's stream and journal, a sender's feed, and the syntax of schedules, limits and maps.
  * fuzz-sources: clusterd/protect/engine common/track tests/sim/protect/volume.c common/cl_wire.c
- * fuzz-sources: common/cl_types.c common/cl_units.c clusterd/core/protect/syntax.c
- * fuzz-sources: clusterd/core/network/syntax.c
+ * fuzz-sources: common/cl_types.c common/cl_units.c common/cl_cpu.c common/cl_text.c
+ * fuzz-sources: clusterd/core clusterd/log
  * fuzz-flags: -ljansson -lxxhash
  */
 #include "clusterd/core/protect/syntax.h"

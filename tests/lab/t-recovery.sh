@@ -37,7 +37,7 @@ runbook() {  # runbook HEADING
 	while read -r -u 3 line; do
 		status=0 count=$((count + 1))
 		for n in 1 2; do
-			line=${line//ADDRESS$n/$(cluster_address n$n)}
+			[[ $line != *ADDRESS$n* ]] || line=${line//ADDRESS$n/$(cluster_address n$n)}
 			[[ $line != *FINGERPRINT$n* ]] || line=${line//FINGERPRINT$n/$(field n$n .fingerprint)}
 		done
 		[[ $line != *'# exit status'* ]] || status=${line##* }
@@ -167,7 +167,9 @@ devices() {
 	is "$sum" "$(nvram n1 u)" "the NVRAM after a restore"
 	must n1 vm start u
 
-	lab power-off n2 && lab power-on n2 && on n2 sh -c "modprobe loop && mount -m $disk /srv/replicas" || fail "a power cut of n2"
+	lab power-off n2 || fail "power-off"
+	lab power-on n2 || fail "power-on"
+	on n2 sh -c "modprobe loop && mount -m $disk /srv/replicas" || fail "mount"
 	replicated n1
 }
 

@@ -68,7 +68,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("stage", type=os.path.abspath)
     parser.add_argument("checks", nargs="*", help=", ".join(CHECKS))
-    parser.add_argument("--turn", type=int, help="only every fifth check")
+    parser.add_argument("--turn", type=int, help="only every seventh check")
     parser.add_argument("--lab", action="store_true")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--steps", type=int, default=8)
@@ -77,7 +77,7 @@ def main():
                         root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
     options = parser.parse_args()
     if options.turn is not None:
-        options.checks = list(CHECKS)[options.turn % 5::5]
+        options.checks = list(CHECKS)[options.turn % 7::7]
     if options.inside:
         reap_orphans()
     elif not options.lab:

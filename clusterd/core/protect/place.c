@@ -91,6 +91,9 @@ static void promote(struct core_state *st, struct core_vm *vm, struct core_prote
 		core_transfer_expect(st, vm, cmd, p->other);
 		return;
 	}
+	/* The guest can read its generation, which never goes back. */
+	if (vm->generation_last < cmd->generation && cmd->generation < INT64_MAX / 2)
+		vm->generation_last = cmd->generation;
 	memset(&vm->transfer, 0, sizeof(vm->transfer));
 	p = core_protect_turn(st, p);
 	if (cmd->level == CORE_PLACE_FAILOVER) {

@@ -259,7 +259,7 @@ def protection(p):
     p.write("location", "/clusterstorage/vol1")
     p.press("Save", "dialog")
     p.says("Location: /clusterstorage/vol1")
-    fill(p, "Add job…", "Save", name="nightly", target="nas", vms="imported", schedule="manual")
+    fill(p, "Add job…", "Save", name="nightly", target="nas", vms="cloud", schedule="manual")
     p.press("Run now")
     p.says("done for 1 VM")
     p.shots("backups")

@@ -116,3 +116,46 @@ def scheduled(c):
     c.must(MAIN, "backup-job", "set", "nightly", "--vms", "", "--tags", "gold",
            "--schedule", "every 1m")
     wait_until(c.setup_s, "stuck", lambda: "" if record(c, "nightly") else "no backup has begun")
+    c.until(lambda: record(c, "nightly"), lambda b: b.get("state") == "ok")
+    assert by_qemu(g, points(c, "nightly")[0]) == last
+    c.shell(MAIN, "clusterctl config export > /run/configuration")
+    before = c.do(MAIN, "backup-job list")["jobs"]
+    for row in before:
+        c.do(MAIN, f"backup-job delete {row['name']}")
+    c.do(MAIN, "backup-target remove nas")
+    c.do(MAIN, "config import /run/configuration")
+    after = c.do(MAIN, "backup-job list")["jobs"]
+    assert [j["settings"] for j in after] == [j["settings"] for j in before]
+    c.do(MAIN, "backup-job delete nightly")
+    g.remove()
+
+
+def nbd_and_seed(c):
+    """The other cluster restores the backup, and uses that VM as the first copy of a replica."""
+    g = Guest(c, "seed")
+    names = [f"seed-{slot}-{part}" for slot in "ab" for part in ("manifest", "disk1", "disk2")]
+    c.shell(DR, f"cd /var/lib && truncate -s 64M {' '.join(names)} && "
+                "qemu-storage-daemon --daemonize "
+                "--nbd-server addr.type=inet,addr.host=0.0.0.0,addr.port=10809 "
+            + " ".join(f"--blockdev file,filename={n},node-name={n} "
+                       f"--export nbd,id={n},node-name={n},writable=on" for n in names)
+            + " >/dev/null 2>&1")
+    for site in MAIN, DR:
+        c.do(site, f"backup-target add box --location nbd://{c.backend.address(DR)}/{{name}}")
+    c.do(MAIN, "backup-job create seed --target box --vms seed --schedule manual")
+    for count in 2000, 10, 10:
+        last = g.write(count)
+        read = back_up(c, "seed")["read_bytes"]
+    assert read < 20 * MIB
+    assert copy_holds(g, f"--target box --point {points(c, 'seed', 'box')[0]}") == last - 10
+    c.do(MAIN, "backup-target verify box seed")
+    c.do(DR, "vm restore seed --target box")
+    c.do(DR, "replica seed seed")
+    last = g.write(2)
+    c.do(MAIN, "replica enable seed")
+    assert g.replicated()["sent_bytes"] < 10000
+    assert g.tested(DR) == last
+    g.remove()
+
+
+CHECKS = incremental, interrupted, damaged, scheduled, nbd_and_seed

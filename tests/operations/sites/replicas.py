@@ -133,7 +133,7 @@ def disaster(c):
     safe = db.acknowledged()
     db.replicated()
     first = old.tested(DR, "1")
-    written = old.acknowledged()
+    written, generation = old.acknowledged(), c.vm(MAIN, "old")["generation"]
     for node in c.nodes:
         c.power_off(node)
     c.do(DR, "replica pair main --boot-directory /boot")
@@ -144,6 +144,7 @@ def disaster(c):
     c.do(DR, "replica failover --all --force")
     db.site = web.site = old.site = DR
     assert db.holds() >= safe and web.holds() and old.holds() == first < written
+    assert c.vm(DR, "old")["generation"] > generation
     old.disk_add("vol1/added.raw,size=8M")
     bursts, last = old.bursts, old.write(20)
     c.power_off(DR)
@@ -163,7 +164,8 @@ def disaster(c):
     for line in "stop old", f"checkpoint apply old {checkpoint['name']}", "start old":
         c.do(MAIN, f"vm {line}")
     old.bursts = bursts
-    assert old.holds() >= written
+    # The checkpoint is older than the third disk.
+    assert old.prefix(c.call(old.ready(), "guest_disks", "old", 60)[:2]) >= written
     for g in db, web, old:
         g.remove()
 
