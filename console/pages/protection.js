@@ -2,7 +2,7 @@
 // What the pages Replicas and Backups share.
 import { mayChange } from "/api.js";
 import { formDialog, pick } from "/form.js";
-import { clock } from "/format.js";
+import { clock, span } from "/format.js";
 import { confirm, submit } from "/plan.js";
 import { adminActions, badge, button, menu, section, table } from "/widgets.js";
 
@@ -26,7 +26,7 @@ export function definitions(reply, objects, { scope, noun, label, add, set, remo
 
   return section(label, scope, adminActions(button(`Add ${noun}…`, () => edit())), table(label, [
     ["Name", (o) => o.name],
-    ["Settings", (o) => settingFields(reply, scope, o.settings).filter((f) => f.value && f.key !== "fingerprint").map((f) => `${f.label}: ${f.value}`).join("; "), "why"],
+    ["Settings", (o) => settingFields(reply, scope, o.settings).filter((f) => f.value && f.key !== "fingerprint").map((f) => `${f.label}: ${f.unit === "s" ? span(1000 * f.value) : f.value}`).join("; "), "why"],
     ["", (o) => actions(...more(o), set && button("Edit…", () => edit(o)),
       button("Remove…", () => confirm({ title: `Remove ${noun} ${o.name}?`, words: effect, verb: remove, members: { name: o.name }, does: "Remove" }))), "controls"],
   ], objects, "None."));

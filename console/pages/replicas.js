@@ -64,4 +64,4 @@ const replicas = (reply, s) => section("Replicated VMs", "replicas",
 
 export const view = ({ status: s, live }) => [heading(title(), button("Refresh", refresh)),
   loaded(query("replica-status", {}, live.events[0]?.id), (reply) => [replicas(reply, s), definitions(reply, reply.peers, PEERS),
-    h("p", null, "This cluster's fingerprint: ", h("code", null, reply.fingerprint.match(/.{1,16}/g)?.map((part) => [part, h("wbr")])))])];
+    section("This cluster's fingerprint", "fingerprint", h("code", null, reply.fingerprint.match(/.{1,16}/g)?.map((part) => [part, h("wbr")])))])];

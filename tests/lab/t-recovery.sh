@@ -139,7 +139,9 @@ devices() {
 	local sum
 	"$LAB_DIR/guest/mkguest" --root "${LAB_CACHE:-$BUILD_DIR/lab}/root" --stamper "$STAMPER" --out "$W" --agent yes || fail mkguest
 	guests_push n1
+	push n1 "$W/vmlinuz" "$H/vmlinuz" || fail "the kernel with the agent's drivers"
 	STAMPER_APPEND='console=ttyS0 quiet hf.idle=1 hf.write=1' stamper_create db $GUEST --guest-agent on --memory 256M
+	on n1 mke2fs -q -t ext4 -E nodiscard /clusterstorage/vol1/db.img || fail "mke2fs"
 	must n1 vm start db
 	must n1 replica enable db --freeze-every 10s
 	wait_for 600 "an application-consistent point" frozen_point
