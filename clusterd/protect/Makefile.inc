@@ -13,8 +13,7 @@ protect_engine_sources = \
 	%D%/engine/ranges.h %D%/engine/state.c %D%/engine/storage.h %D%/engine/store.c \
 	%D%/engine/store.h %D%/engine/stream.c %D%/engine/stream.h %D%/engine/sync.c \
 	%D%/engine/sync.h
-pkglibexec_PROGRAMS += %D%/protect-worker
-clusterd_protect_protect_worker_SOURCES = %D%/main.c $(protect_engine_sources) \
+protect_worker_sources = $(protect_engine_sources) \
 	%D%/worker/cluster.c %D%/worker/files.c %D%/worker/freeze.c %D%/worker/group.c \
 	%D%/worker/image.c %D%/worker/process.c %D%/worker/rate.c %D%/worker/source.c \
 	%D%/worker/source.h %D%/worker/stopped.c %D%/worker/tracking.c %D%/worker/volume.h \
@@ -24,8 +23,15 @@ clusterd_protect_protect_worker_SOURCES = %D%/main.c $(protect_engine_sources) \
 	%D%/replica/sender.h %D%/backup/backup.h %D%/backup/catalog.c %D%/backup/copy.c \
 	%D%/backup/export_nbd.c %D%/backup/job.c %D%/backup/restore.c %D%/backup/retain.c \
 	%D%/backup/verify.c
+pkglibexec_PROGRAMS += %D%/protect-worker
+clusterd_protect_protect_worker_SOURCES = %D%/main.c $(protect_worker_sources)
 clusterd_protect_protect_worker_LDADD = libclusterd_io.a libclusterd_core.a $(IMAGES_LIBS) \
 	$(COMMON_LIBS) $(QB_LIBS) $(NBD_LIBS) $(ZSTD_LIBS) $(XXHASH_LIBS)
+
+check_PROGRAMS += protect_calendar_test
+TESTS += protect_calendar_test
+protect_calendar_test_SOURCES = tests/unit/clusterd/protect_calendar_test.c $(protect_worker_sources)
+protect_calendar_test_LDADD = $(clusterd_protect_protect_worker_LDADD)
 
 check_PROGRAMS += tests/sim/protect/simulator
 TESTS += tests/sim/protect/simulator

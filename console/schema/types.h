@@ -26,6 +26,14 @@ TYPE("NetworkState", "node:s state:up|down|unreachable|unknown text:s uplinks:[]
 TYPE("NetworkObject", "kind:" CORE_NETDEF_NOUNS " name:s settings:o nodes?:[]NetworkState")
 TYPE("NetworkPort", "vm:s nic:i node:s network:s vlan:i tap:s connected:b sent_frames:i"
      " received_frames:i sent_bytes:i received_bytes:i blocked_frames:i")
+TYPE("Protection", "kind:peer|backup-target|backup-job name:s settings:o created_ms?:i")
+TYPE("VmProtection", "kind:outgoing|incoming|backup name:s peer?:s job?:s settings:o"
+     " state:waiting|copying|ok|error|failed-over|superseded text:s alarm:b lag_ms:~i point_ms:i"
+     " verified_ms:i left_bytes:i read_bytes:i sent_bytes:i repairs:i points:i reported_ms:i"
+     " origin:s lineage:i session:i confirmed_seq:i resyncs:i created_seq:i created_ms:i"
+     " vm_tags?:s priority?:i")
+TYPE("RecoveryPoint", "vm:s id:s time_ms:i consistency:s job?:s problem?:s")
+TYPE("GroupStep", "vm:s method:s request:o peer?:s priority?:s lag_ms?:~i problem?:~s")
 TYPE("Location", "volume:s path:s")
 TYPE("Reservation", "key:s type:i access:none|read|write waits_for:s")
 TYPE("Disk", "@disk reservation?:Reservation volume?:~s nvram?:b cdrom?:b first?:b serial?:s grows_to?:i moves_to?:Location")
@@ -122,7 +130,7 @@ TYPE("ConfigResource", "name:s agent:s parameters?:{}s with?:s after?:[]s possib
      " start_ms?:i stop_ms?:i monitor_ms?:i every_ms?:i")
 TYPE("Config", "format:s version:i digest?:s cluster?:ConfigCluster nodes?:[]ConfigNode"
      " volumes?:[]ConfigVolume vms?:[]ConfigVm fence_devices?:[]ConfigFenceDevice"
-     " resources?:[]ConfigResource networking?:[]NetworkObject")
+     " resources?:[]ConfigResource networking?:[]NetworkObject protection?:[]Protection")
 TYPE("Login", "user:s password:s")
 
 MEMBER("config", "Config")
@@ -139,7 +147,8 @@ MEMBER("secrets", "{}s")
 
 REPLY("login", "user:s role:admin|operator|view csrf:s")
 REPLY("session", "user:s role:admin|operator|view csrf:s")
-#define STATUS "state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s" \
+#define STATUS "replicas?:[]VmProtection backups?:[]VmProtection " \
+	"state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s" \
       " node?:s node_id?:i quorate?:b members_stale?:b votes?:Votes log?:{}i store?:{}i frozen?:b trouble?:s" \
       " level?:i level_here?:i disarmed?:~Disarmed rekey?:~Rekey witness?:~Witness" \
       " tie_breaker?:s by_keys?:b missing?:s voters?:[]s present?:[]s outside?:~Exclusion" \
@@ -158,6 +167,17 @@ REPLY("network-create", "job?:i state?:s text?:s steps?:[]NetworkStep silent?:{}
 REPLY("network-set", "job?:i state?:s text?:s steps?:[]NetworkStep silent?:{}s")
 REPLY("network-list", "objects:[]NetworkObject ports:[]NetworkPort warnings:[]NetworkWarning"
       " settings:[]o silent:{}s")
+REPLY("replica-status", "fingerprint:s peers:[]Protection replicas:[]VmProtection fields:[]o")
+REPLY("replica-points", "points:[]RecoveryPoint")
+REPLY("backup-target-show", "points:[]RecoveryPoint")
+REPLY("backup-target-list", "targets:[]Protection jobs:[]Protection backups:[]VmProtection"
+      " fields:[]o")
+REPLY("backup-job-list", "targets:[]Protection jobs:[]Protection backups:[]VmProtection"
+      " fields:[]o")
+REPLY("replica-test", "job?:i state?:s text?:s steps?:[]GroupStep")
+REPLY("replica-failover", "job?:i state?:s text?:s steps?:[]GroupStep")
+REPLY("replica-reverse", "job?:i state?:s text?:s steps?:[]GroupStep")
+REPLY("backup-job-run", "job?:i state?:s text?:s steps?:[]GroupStep")
 REPLY("token-create", "name:s role:viewer|operator|admin token:s")
 REPLY("token-list", "tokens:[]Token")
 REPLY("audit", "entries:[]AuditEntry damaged:i silent:{}s")

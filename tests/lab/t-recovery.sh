@@ -152,7 +152,7 @@ devices() {
 	must n1 vm stop db --force
 
 	uefi_ready n1 n2
-	must n1 vm create u --memory 128M --firmware uefi --tpm on --disk vol1/u.img,size=4M
+	must n1 vm create u --memory 128M --os linux --firmware uefi --tpm on --disk vol1/u.img,size=4M
 	must n1 vm start u
 	must n1 replica enable u
 	replicated n1

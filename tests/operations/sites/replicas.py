@@ -31,6 +31,8 @@ def pairing(c):
     c.until(lambda: c.replica(MAIN, g.name)["alarm"])
     for command in "status", "why vm paired", "events":
         assert "fingerprint" in c.shell(MAIN, f"clusterctl {command} || true"), command
+    assert ('holdfast_replica_alarm{vm="paired",peer="dr",direction="outgoing"} 1'
+            in c.shell(MAIN, "clusterctl metrics"))
     c.pair(MAIN, DR)
     g.replicated()
     c.until(lambda: not c.replica(MAIN, g.name)["alarm"])

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Schedules, bandwidth limits and retention, over more days than a cluster test can wait. */
+#include "clusterd/core/protect/syntax.h"
+#include "clusterd/protect/backup/backup.h"
+
+#define HOUR		  3600l
+#define DAY		  (24 * HOUR)
+#define MONDAY		  1704067200l /* 1 January 2024 */
+#define EXPECT(condition) expect(condition, #condition)
+
+static int failures;
+
+static void expect(bool condition, const char *text)
+{
+	failures += !condition && puts(text) >= 0;
+}
+
+/* Of two backups a day for 70 days, the kept ones by their day and half. */
+static bool keeps(const char *settings_text, size_t damaged, const char *expected)
+{
+	json_auto_t *points = json_array(), *settings = json_loads(settings_text, 0, NULL);
+	char kept[PR_PATH] = "";
+
+	for (json_int_t i = 0; i < 140; i++)
+		json_array_append_new(points, json_pack("{s:s s:I}", "state", "complete", "time_ms",
+							(MONDAY + i * 12 * HOUR) * 1000));
+	json_object_set_new(json_array_get(points, damaged), "problem", json_string("damaged"));
+	pr_retention_mark(points, settings);
+	for (size_t i = 0, len = 0; i < json_array_size(points); i++)
+		if (pr_is(json_array_get(points, i), "state", "complete"))
+			len += (size_t)sprintf(kept + len, " %zu%c", i / 2 + 1, "ab"[i % 2]);
+	return !strcmp(kept + 1, expected);
+}
+
+int main(void)
+{
+	setenv("TZ", "UTC", 1);
+	EXPECT(core_schedule_due("22:00", MONDAY + 22 * HOUR) == MONDAY + 22 * HOUR);
+	EXPECT(core_schedule_due("mon-fri 12:00,22:00", MONDAY + HOUR) ==
+	       MONDAY - 3 * DAY + 22 * HOUR);
+	EXPECT(core_schedule_due("every 4h", MONDAY + 7 * HOUR) == MONDAY + 4 * HOUR);
+	EXPECT(core_schedule_due("manual", MONDAY) == 0 && !core_schedule_valid("25:00"));
+	EXPECT(core_rate_at("08-18=10M,100M", 18) == 10 * core_rate_at("08-18=10M,100M", 8));
+	EXPECT(core_rate_at("22-06=1M", 2) > 0 && core_rate_at("22-06=1M", 12) == 0);
+	EXPECT(keeps("{\"keep_last\":2}", 139, "69b 70a 70b"));
+	EXPECT(keeps("{\"keep_last\":1,\"keep_daily\":3}", 137, "68b 69a 70b"));
+	EXPECT(keeps("{\"keep_last\":1,\"keep_weekly\":3,\"keep_monthly\":3}", 0,
+		     "31b 56b 60b 63b 70b"));
+	return failures;
+}
