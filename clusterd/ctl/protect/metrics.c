@@ -7,22 +7,23 @@ static const struct metric {
 	double scale;
 	const char *help;
 } metrics[] = {
-	{ "replicas", "replica_lag_seconds", "gauge", "lag_ms", 1e-3,
+	{ "replicas", "holdfast_replica_lag_seconds", "gauge", "lag_ms", 1e-3,
 	  "Age of the newest recovery point." },
-	{ "replicas", "replica_alarm", "gauge", "alarm", 1,
+	{ "replicas", "holdfast_replica_alarm", "gauge", "alarm", 1,
 	  "Whether the lag exceeds its maximum." },
-	{ "replicas", "replica_backlog_bytes", "gauge", "left_bytes", 1,
+	{ "replicas", "holdfast_replica_backlog_bytes", "gauge", "left_bytes", 1,
 	  "Data that is still to be compared." },
-	{ "replicas", "replica_sent_bytes_total", "counter", "sent_bytes", 1,
+	{ "replicas", "holdfast_replica_sent_bytes_total", "counter", "sent_bytes", 1,
 	  "Bytes sent, after compression." },
-	{ "replicas", "replica_repairs_total", "counter", "repairs", 1,
+	{ "replicas", "holdfast_replica_repairs_total", "counter", "repairs", 1,
 	  "Differences that the background comparison has found." },
-	{ "backups", "backup_age_seconds", "gauge", "lag_ms", 1e-3, "Age of the newest backup." },
-	{ "backups", "backup_alarm", "gauge", "alarm", 1,
+	{ "backups", "holdfast_backup_age_seconds", "gauge", "lag_ms", 1e-3,
+	  "Age of the newest backup." },
+	{ "backups", "holdfast_backup_alarm", "gauge", "alarm", 1,
 	  "Whether a backup has failed or is overdue." },
-	{ "backups", "backup_written_bytes", "gauge", "sent_bytes", 1,
+	{ "backups", "holdfast_backup_written_bytes", "gauge", "sent_bytes", 1,
 	  "Data written by the newest backup." },
-	{ "backups", "backup_verified_timestamp_seconds", "gauge", "verified_ms", 1e-3,
+	{ "backups", "holdfast_backup_verified_timestamp_seconds", "gauge", "verified_ms", 1e-3,
 	  "When the backups were last verified." },
 };
 
@@ -31,15 +32,14 @@ void ctl_protect_metrics_print(FILE *out, const json_t *status)
 	for (const struct metric *m = metrics; m < metrics + CL_ARRAY_LEN(metrics); m++) {
 		const json_t *list = json_object_get(status, m->list);
 
-		fprintf(out, "# HELP holdfast_%s %s\n# TYPE holdfast_%s %s\n", m->name, m->help,
-			m->name, m->type);
+		fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", m->name, m->help, m->name, m->type);
 		for (size_t i = 0; i < json_array_size(list); i++) {
 			const json_t *row = json_array_get(list, i),
 				     *value = json_object_get(row, m->key);
 
 			if (json_is_null(value))
 				continue;
-			fprintf(out, "holdfast_%s{vm=\"%s\",", m->name, ctl_text(row, "name"));
+			fprintf(out, "%s{vm=\"%s\",", m->name, ctl_text(row, "name"));
 			if (json_object_get(row, "job"))
 				fprintf(out, "backup_job=\"%s\"", ctl_text(row, "job"));
 			else

@@ -7,7 +7,7 @@ monitoring=$src/resources/monitoring
 # The samples of a histogram have a word more than its name.
 for metric in $(grep -oh 'holdfast_[a-z_]*' "$monitoring/holdfast.rules.yml" "$monitoring/dashboard.json" |
 	sed 's/_seconds_\(bucket\|sum\|count\)$/_seconds/' | sort -u); do
-	cat "$src"/clusterd/ctl/metrics*.c | grep -q "\"$metric\"" && continue
+	cat "$src"/clusterd/ctl/metrics*.c "$src"/clusterd/ctl/*/metrics.c | grep -q "\"$metric\"" && continue
 	echo "$metric: clusterctl metrics has none of that name" >&2
 	bad=1
 done
