@@ -81,7 +81,7 @@ enum core_place_mode {
 	CORE_PLACE_LIVE
 };
 
-/* table.c: sorted by name, kind and other. Adding or removing a record moves the others. */
+/* records.c: sorted by name, kind and other. Adding or removing a record moves the others. */
 const char *core_protect_noun(uint8_t kind);
 /* other NULL: the first of that kind. */
 struct core_protect *core_protect_find(const struct core_state *st, uint8_t kind, const char *name,
@@ -131,11 +131,11 @@ void core_protect_seed(struct core_state *st, const struct core_command *cmd,
 void core_protect_leave(struct core_state *st, const struct core_command *cmd,
 			struct core_answer *ans);
 
-/* explain.c: the lines of `why vm`. False: there are none. */
+/* summary.c: the lines of `why vm`. False: there are none. */
 struct core_text;
 bool core_protect_explain(struct core_text *t, const struct core_state *st, const char *vm);
 
-/* verbs.c, place.c */
+/* actions.c, place.c */
 void core_protect_check(const struct core_state *st, const struct core_protect *def,
 			struct core_answer *ans);
 void core_op_protect(struct core_state *st, const struct core_command *cmd,

@@ -75,7 +75,7 @@ static int memory_take(const struct cl_record *record)
 	if (!pr_dir_is_full(&arrival.saved))
 		return pr_file_sync(&arrival.saved, MEMORY_PART);
 	pr_file_remove(&arrival.saved, MEMORY_PART);
-	return pr_fail(-EFBIG, "volume %s has no room for the guest's memory",
+	return pr_fail(-EFBIG, "volume %s lacks free space for the guest's memory",
 		       arrival.saved.volume);
 }
 
