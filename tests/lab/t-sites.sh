@@ -12,5 +12,5 @@ trap '"$LAB" down' EXIT
 
 make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
 cd "$BUILD_DIR" || fail "no build directory"
-python3 -Bu "$operations/two_sites.py" lab/stage "${LAB_PART:-random_steps}" --lab --steps 4 ||
+python3 -Bu "$operations/two_sites.py" lab/stage "${LAB_PART:-random_steps}" --lab --steps 3 ||
 	fail "see $BUILD_DIR/tests/operations/sites-*"

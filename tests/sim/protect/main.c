@@ -35,10 +35,11 @@ static int uncaught(const char *(*run)(void), int first, int last)
 
 int main(int argc, char **argv)
 {
-	const unsigned seeds = argc == 3 ? (unsigned)strtoul(argv[2], NULL, 10) : 10;
+	const bool brief = getenv("FEWER"); /* the sanitizers' run; the plain one plants the bugs */
+	const unsigned seeds = argc == 3 ? (unsigned)strtoul(argv[2], NULL, 10) : brief ? 4 : 30;
 
 	if (fails(data_run, seeds) + fails(sites_run, seeds))
 		return 1;
 	printf("replica: %u seeds, %lu points, %lu failovers\n", seeds, points_checked, failovers);
-	return uncaught(data_run, 641, 657) + uncaught(sites_run, 660, 664) != 0;
+	return !brief && uncaught(data_run, 641, 657) + uncaught(sites_run, 660, 664) != 0;
 }
