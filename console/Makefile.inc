@@ -36,7 +36,8 @@ openapi: console/openapi
 operations-console: all operations-programs
 	$(MAKE) -s install DESTDIR=$(abs_builddir)/tests/operations/stage > /dev/null
 	$(srcdir)/tests/operations/web_console.py tests/operations/stage
-EXTRA_DIST += bench/console tests/cluster/console_scale.py tests/cluster/console_setup.py tests/lab/console/browser_storage.py tests/operations/web_console.py
+	$(srcdir)/tests/operations/two_sites.py tests/operations/stage console
+EXTRA_DIST += bench/console tests/cluster/console_scale.py tests/cluster/console_setup.py tests/lab/console/browser_protect.py tests/lab/console/browser_storage.py tests/operations/web_console.py
 
 pagesdir = $(pkgdatadir)/console
 dist_pages_DATA = $(wildcard $(srcdir)/console/pages/*)

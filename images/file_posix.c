@@ -183,6 +183,41 @@ void img_posix_allocate_ahead(struct img_file *file, uint64_t size_bytes)
 	f->allocated_bytes = end;
 }
 
+/* Written, not punched: a node writes to the blocks of a volume's file directly, so they must stay. */
+static int zeros_write(struct img_file *file, uint64_t len_bytes, uint64_t offset_bytes)
+{
+	static uint8_t zeros[ZEROS_BYTES]; /* never written */
+	int r = 0;
+
+	while (len_bytes && r == 0) {
+		size_t n = len_bytes < sizeof(zeros) ? (size_t)len_bytes : sizeof(zeros);
+
+		r = file->write(file, zeros, n, offset_bytes);
+		offset_bytes += n;
+		len_bytes -= n;
+	}
+	return r;
+}
+
+/* With written zeros: a file with holes would lose its direct I/O. */
+static int file_extend(struct img_file *file, uint64_t size_bytes)
+{
+	uint64_t old_bytes = file->size_bytes;
+	int r;
+
+	img_posix_allocate_ahead(file, size_bytes);
+	r = size_bytes > old_bytes ? zeros_write(file, size_bytes - old_bytes, old_bytes) : 0;
+	if (r == 0 && size_bytes > old_bytes)
+		file->size_bytes = size_bytes;
+	return r;
+}
+
+void img_posix_no_holes(struct img_posix *f)
+{
+	f->file.resize = file_extend;
+	f->file.zero = zeros_write;
+}
+
 void img_posix_close(struct img_posix *f)
 {
 	if (f->fd >= 0)

@@ -24,6 +24,8 @@ int img_posix_open(struct img_posix *f, const char *path, enum img_posix_mode mo
 int img_posix_claim(struct img_posix *f);
 /* Before writes extend the file to size_bytes: keeps its extents few.  A failure is left to the writes. */
 void img_posix_allocate_ahead(struct img_file *file, uint64_t size_bytes);
+/* For a file on a volume: zeros are written, and the file never shrinks. */
+void img_posix_no_holes(struct img_posix *f);
 void img_posix_close(struct img_posix *f);
 
 #endif

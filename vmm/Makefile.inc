@@ -78,4 +78,5 @@ vmm_vmm_tpm_LDADD = $(VMM_CONTROL_LIBS) libvmm_io.a $(COMMON_LIBS) $(TPMS_LIBS)
 include vmm/migration/Makefile.inc
 
 libvmm_io_a_SOURCES += %D%/config/track.c %D%/track/capture.c %D%/track/capture.h %D%/track/feed.c \
-	%D%/track/feed.h %D%/track/map.c %D%/track/map.h %D%/track/track.c %D%/track/track.h
+	%D%/track/feed.h %D%/track/heat.c %D%/track/heat.h \
+	%D%/track/map.c %D%/track/map.h %D%/track/track.c %D%/track/track.h

@@ -28,6 +28,7 @@
 #include "clusterd/corosync/corosync_files_exec.h"
 #include "clusterd/host/host.h"
 #include "clusterd/host/peers.h"
+#include "clusterd/shares/mount.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/ipc_qb.h"
 #include "clusterd/system/node_file.h"
@@ -147,15 +148,30 @@ static struct cd_token_record *token_find(struct cd *cd, const uint8_t secret[CD
 	return NULL;
 }
 
+static const char *local_volume(const struct core_state *st)
+{
+	char error[CD_SHARE_TEXT];
+	struct cd_mount mount;
+
+	for (const struct core_volume *v = st->volumes; v < st->volumes + st->volume_count; v++)
+		if (v->state != CORE_VOLUME_UNUSED && core_is_share(v->lun) && cd_mount_find(v->lun, &mount, error) == 0 && mount.local)
+			return v->name;
+	return NULL;
+}
+
 void cd_cluster_token(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	struct cd_token token = { .port = CD_JOIN_PORT };
 	struct cd_token_record *record = token_slot(cd);
 	CL_CLEANUP_FREE char *ca = NULL;
 	char path[CD_PATH_MAX], text[CD_TOKEN_TEXT_MAX];
-	const char *node = cd_field_text(request, "name");
+	const char *node = cd_field_text(request, "name"), *local = local_volume(cd_state(cd));
 	int rc;
 
+	if (local) {
+		cd_ipc_reply_error(call, EBUSY, "volume %s is on this node's own disk, so no node can join; move its files to shared storage and remove it", local);
+		return;
+	}
 	if (cd_state(cd)->keys.step) {
 		cd_ipc_reply_error(
 			call, EBUSY,

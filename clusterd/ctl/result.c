@@ -39,6 +39,17 @@ static const struct outcome {
 	{ "resource-remove", "removed", true },
 	{ "fence-device-add", "added", false },
 	{ "fence-device-remove", "removed", false },
+	{ "replica-pair", "paired", false },
+	{ "replica-unpair", "unpaired", false },
+	{ "replica-enable", "is being replicated", false },
+	{ "replica-disable", "is no longer replicated", false },
+	{ "replica-resync", "is being resynchronised", false },
+	{ "replica-seed", "is the seed of its replica", false },
+	{ "backup-target-add", "added", false },
+	{ "backup-target-remove", "removed", false },
+	{ "backup-job-create", "created", false },
+	{ "backup-job-set", "changed", false },
+	{ "backup-job-delete", "deleted", false },
 };
 
 void ctl_result_print(const char *request, const char *name, const char *text)

@@ -113,7 +113,7 @@ static int disks_sync(const struct export *ex)
 
 	for (unsigned i = 1; i <= ex->made && rc == 0; i++) {
 		path_of(ex, i, path);
-		rc = ctl_path_sync(path);
+		rc = cd_path_sync(path);
 	}
 	return rc < 0 ? ctl_error(ex->ctl, CTL_FAILED, "EIO", "%.300s: %s", path, strerror(-rc)) : CTL_OK;
 }
@@ -121,10 +121,10 @@ static int disks_sync(const struct export *ex)
 static int directory_sync(const struct export *ex)
 {
 	char parent[PATH_MAX];
-	int rc = ctl_path_sync(ex->folder);
+	int rc = cd_path_sync(ex->folder);
 
 	snprintf(parent, sizeof(parent), "%.3000s/..", ex->folder);
-	return rc == 0 && ex->folder_made ? ctl_path_sync(parent) : rc;
+	return rc == 0 && ex->folder_made ? cd_path_sync(parent) : rc;
 }
 
 static int export_run(struct export *ex)

@@ -11,7 +11,5 @@
  */
 int ctl_export_disk(const struct ctl *ctl, const char *from, const json_t *chain, const char *to,
 		    char *why, size_t cap_bytes);
-/* fsync() of a file or directory: 0 or -errno. */
-int ctl_path_sync(const char *path);
 
 #endif

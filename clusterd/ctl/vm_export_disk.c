@@ -17,13 +17,6 @@
 
 #define MERGE_MS 86400000
 
-int ctl_path_sync(const char *path)
-{
-	CL_CLEANUP_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC);
-
-	return fd < 0 || fsync(fd) < 0 ? -errno : 0;
-}
-
 /* chain holds file numbers from the base upwards; 0 is the base. */
 static int layers_merge(const char *base, const json_t *chain, const char *copy, char *why,
 			size_t cap_bytes)

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "clusterd/effects/effect.h"
@@ -25,6 +26,7 @@
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
+#include "common/track/layout.h"
 
 #define STEP_BYTES (4u << 20)
 
@@ -222,6 +224,8 @@ static int copy(const struct cd_effect *fx, const char *source, const char *targ
 		*ret_size = (uint64_t)st.st_size; /* an overlay may be larger than its base */
 	if (rc == 0)
 		rc = cd_new_file_stamp(fx, target, folder, part);
+	if (rc == 0 && !fresh && !fx->layer_count && fgetxattr(from, CL_TRACK_UNEDITED, NULL, 0) >= 0)
+		(void)fsetxattr(to, CL_TRACK_UNEDITED, "", 0, 0); /* the change map holds for the copy */
 	if (rc == 0 && renameat2(folder, part, folder, name, RENAME_NOREPLACE) < 0)
 		rc = -errno;
 	if (rc == 0 && fsync(folder) < 0)

@@ -14,6 +14,7 @@ protect_engine_sources = \
 	%D%/engine/store.h %D%/engine/stream.c %D%/engine/stream.h %D%/engine/sync.c \
 	%D%/engine/sync.h
 protect_worker_sources = $(protect_engine_sources) \
+	%D%/worker/batch.c %D%/worker/batch.h \
 	%D%/worker/cluster.c %D%/worker/files.c %D%/worker/freeze.c %D%/worker/group.c \
 	%D%/worker/image.c %D%/worker/process.c %D%/worker/rate.c %D%/worker/source.c \
 	%D%/worker/source.h %D%/worker/stopped.c %D%/worker/tracking.c %D%/worker/volume.h \
@@ -25,7 +26,7 @@ protect_worker_sources = $(protect_engine_sources) \
 	%D%/backup/verify.c
 pkglibexec_PROGRAMS += %D%/protect-worker
 clusterd_protect_protect_worker_SOURCES = %D%/main.c $(protect_worker_sources)
-clusterd_protect_protect_worker_LDADD = libclusterd_io.a libclusterd_core.a $(IMAGES_LIBS) \
+clusterd_protect_protect_worker_LDADD = libclusterd_io.a libclusterd_core.a libcsvlun_io.a libcsvlun.a $(IMAGES_LIBS) \
 	$(COMMON_LIBS) $(QB_LIBS) $(NBD_LIBS) $(ZSTD_LIBS) $(XXHASH_LIBS)
 
 check_PROGRAMS += protect_calendar_test
@@ -33,13 +34,20 @@ TESTS += protect_calendar_test
 protect_calendar_test_SOURCES = tests/unit/clusterd/protect_calendar_test.c $(protect_worker_sources)
 protect_calendar_test_LDADD = $(clusterd_protect_protect_worker_LDADD)
 
+check_PROGRAMS += protect_batch_test track_map_test
+TESTS += protect_batch_test track_map_test
+protect_batch_test_SOURCES = tests/unit/clusterd/protect_batch_test.c %D%/worker/batch.c %D%/engine/base.c
+protect_batch_test_LDADD = $(COMMON_LIBS) $(JANSSON_LIBS)
+track_map_test_SOURCES = tests/unit/vmm/track_map_test.c vmm/track/heat.c vmm/track/map.c
+track_map_test_LDADD = $(COMMON_LIBS)
+
 check_PROGRAMS += tests/sim/protect/simulator
 TESTS += tests/sim/protect/simulator
 tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protect/main.c \
 	tests/sim/protect/data.c tests/sim/protect/primary.c tests/sim/protect/primary.h \
 	tests/sim/protect/simulator.h tests/sim/protect/sites.c tests/sim/protect/volume.c \
 	tests/sim/protect/volume.h common/track/layout.c vmm/track/capture.c vmm/track/feed.c \
-	vmm/track/map.c clusterd/core/protect/gate.c clusterd/core/protect/sites.c \
+	vmm/track/heat.c vmm/track/map.c clusterd/core/protect/gate.c clusterd/core/protect/sites.c \
 	clusterd/core/protect/records.c
 tests_sim_protect_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 tests_sim_protect_simulator_LDADD = $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS)

@@ -38,11 +38,16 @@ static int file_open(const char *share, const char *name, int flags)
 {
 	CL_CLEANUP_CLOSE int directory = directory_open(share);
 	CL_CLEANUP_CLOSE int fd = -1;
+	struct statfs fs;
 	struct stat st;
 
 	if (directory < 0)
 		return directory;
-	fd = openat(directory, name, flags | O_RDWR | O_DIRECT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	/* Only other clients need direct I/O of the flags, and a local disk has none of single
+	 * bytes. */
+	if (fstatfs(directory, &fs) < 0 || is_remote(&fs))
+		flags |= O_DIRECT;
+	fd = openat(directory, name, flags | O_RDWR | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return -errno;
 	return S_ISREG(st.st_mode) ? cl_steal_fd(&fd) : -EINVAL;
@@ -50,21 +55,16 @@ static int file_open(const char *share, const char *name, int flags)
 
 int cd_share_file_open(const char *share, int flags)
 {
-	return file_open(share, CD_SHARE_FILE, flags);
+	return file_open(share, CD_SHARE_FILE, flags | O_DIRECT);
 }
 
 /* Readers create the file too: "no such file" may come from the client's cache. */
 static int flags_open(const char *share, uint64_t key)
 {
 	char name[sizeof(KEY_PREFIX) + KEY_DIGITS];
-	struct statfs fs;
-	int fd;
 
 	(void)snprintf(name, sizeof(name), KEY_PREFIX "%016llx", (unsigned long long)key);
-	fd = file_open(share, name, O_CREAT);
-	if (fd >= 0 && fstatfs(fd, &fs) == 0 && !is_remote(&fs))
-		(void)fcntl(fd, F_SETFL, 0); /* a local disk has no direct I/O of single bytes */
-	return fd;
+	return file_open(share, name, O_CREAT);
 }
 
 int cd_share_flags_read(const char *share, uint64_t key)

@@ -121,7 +121,8 @@ int cd_mount_find(const char *directory, struct cd_mount *ret_mount, char *error
 		endmntent(table);
 	if (!problem && ret_mount->nfs)
 		problem = recovery_problem();
-	if (!problem || is_local(directory, type))
+	ret_mount->local = is_local(directory, type);
+	if (!problem || ret_mount->local)
 		return 0;
 	(void)snprintf(error, CD_SHARE_TEXT, "%.100s: %s", directory, problem);
 	return -EMEDIUMTYPE;

@@ -13,7 +13,7 @@
 #define CD_MOUNT_LOCAL "local"
 
 struct cd_mount {
-	bool nfs;
+	bool nfs, local;
 	char source[PATH_MAX];
 	char point[PATH_MAX];
 	char options[1024];

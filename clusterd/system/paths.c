@@ -182,3 +182,10 @@ int cd_file_write(const char *path, mode_t mode, const void *data, size_t len_by
 	}
 	return fsync(dir_fd) < 0 ? -errno : 0;
 }
+
+int cd_path_sync(const char *path)
+{
+	CL_CLEANUP_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	return fd < 0 || fsync(fd) < 0 ? -errno : 0;
+}

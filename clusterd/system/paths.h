@@ -33,6 +33,8 @@ int cd_volume_open(const char *volume);
 int cd_file_read(const char *path, size_t max_bytes, char **ret_data, size_t *ret_len);
 /* To a file or a terminal.  0 or -errno. */
 int cd_write_all(int fd, const void *data, size_t len_bytes);
+/* fsync() of a file or directory.  0 or -errno. */
+int cd_path_sync(const char *path);
 /* tmp file, fsync, rename, fsync of the folder.  0 or -errno. */
 int cd_file_write(const char *path, mode_t mode, const void *data, size_t len_bytes);
 

@@ -8,11 +8,11 @@
 #include "common/track/mutant.h"
 #include "common/track/record.h"
 
-#define MAGIC 0x314b434152544648ull /* HFTRACK1 */
+#define MAGIC 0x324b434152544648ull /* HFTRACK2 */
 #ifdef HF_MUTANTS
 #define SHIFT_MIN 9u /* the simulator's small disks need several pages */
 #else
-#define SHIFT_MIN 16u
+#define SHIFT_MIN 15u
 #endif
 #define SHIFT_MAX   30u
 #define QUERY_PAGES 256u /* a query must not delay the guest's I/O */
@@ -103,7 +103,8 @@ void cl_track_page_encode(const struct cl_track_header *h, uint32_t number,
 
 	memset(out, 0, CL_TRACK_PAGE);
 	cl_writer_init(&w, out, CL_TRACK_PAGE);
-	cl_write_u16(&w, page->hot);
+	for (unsigned i = 0; i < CL_TRACK_REGIONS; i++)
+		cl_write_u64(&w, page->hot[i]);
 	for (unsigned i = 0; i < CL_TRACK_BLOCKS; i++)
 		cl_write_u32(&w, page->stamps[i]);
 	cl_write_u32(&w, cl_crc32c((uint32_t)h->id + number, out, w.pos));
@@ -117,14 +118,15 @@ void cl_track_page_decode(const struct cl_track_header *h, uint32_t number,
 	uint32_t check;
 
 	cl_reader_init(&r, in, CL_TRACK_PAGE);
-	ret->hot = cl_read_u16(&r) & CL_TRACK_ALL_HOT;
+	for (unsigned i = 0; i < CL_TRACK_REGIONS; i++)
+		ret->hot[i] = cl_read_u64(&r);
 	for (unsigned i = 0; i < CL_TRACK_BLOCKS; i++)
 		ret->stamps[i] = cl_read_u32(&r);
 	check = cl_crc32c((uint32_t)h->id + number, in, r.pos);
 	if (cl_read_u32(&r) != check && !cl_is_zero(in, CL_TRACK_PAGE))
-		ret->hot = CL_TRACK_ALL_HOT;
-	for (unsigned i = 0; ret->hot && i < CL_TRACK_BLOCKS; i++)
-		if (ret->hot >> i / CL_TRACK_REGION_BLOCKS & 1)
+		memset(ret->hot, 0xff, sizeof(ret->hot));
+	for (unsigned i = 0; i < CL_TRACK_BLOCKS; i++)
+		if (cl_track_is_hot(ret, i))
 			ret->stamps[i] = epoch;
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A VM's change map on its volume (docs/formats/replica.md). Each block has the epoch of its last
- * write, so any number of readers can ask what has changed since an epoch. The stamps of a hot
- * region may be out of date: all its blocks count as changed. Pure.
+ * write, so any number of readers can ask what has changed since an epoch. The stamp of a hot
+ * block may be out of date, so that block counts as changed. Pure.
  */
 #ifndef CL_TRACK_LAYOUT_H
 #define CL_TRACK_LAYOUT_H
@@ -17,8 +17,7 @@
 #define CL_TRACK_REGION_BLOCKS 64u
 #define CL_TRACK_REGIONS       15u /* in a page */
 #define CL_TRACK_BLOCKS	       960u
-#define CL_TRACK_ALL_HOT       0x7fffu
-#define CL_TRACK_PAGES_MAX     36864u /* the blocks of a VM above 2 TiB are larger */
+#define CL_TRACK_PAGES_MAX     36864u /* the blocks of a VM above 1 TiB are larger */
 #define CL_TRACK_CHANGES_BYTES 32768u
 /* On a file that only vmms have written since a vmm opened it. The volume's owner maintains it. */
 #define CL_TRACK_UNEDITED "user.holdfast.unedited"
@@ -39,8 +38,13 @@ struct cl_track_header {
 
 struct cl_track_page {
 	uint32_t stamps[CL_TRACK_BLOCKS];
-	uint16_t hot;
+	uint64_t hot[CL_TRACK_REGIONS]; /* a bit for each block */
 };
+
+static inline bool cl_track_is_hot(const struct cl_track_page *page, unsigned block)
+{
+	return page->hot[block / CL_TRACK_REGION_BLOCKS] >> block % CL_TRACK_REGION_BLOCKS & 1;
+}
 
 /* Lays out the disks whose key is not 0. */
 void cl_track_plan(struct cl_track_header *h, const uint32_t *keys, const uint64_t *sizes,
@@ -51,7 +55,7 @@ bool cl_track_header_decode(const uint8_t in[CL_TRACK_PAGE], uint64_t file_bytes
 			    struct cl_track_header *ret);
 void cl_track_page_encode(const struct cl_track_header *h, uint32_t number,
 			  const struct cl_track_page *page, uint8_t out[CL_TRACK_PAGE]);
-/* Stamps hot regions with `epoch`. A damaged page is all hot. */
+/* Stamps hot blocks with `epoch`. A damaged page is all hot. */
 void cl_track_page_decode(const struct cl_track_header *h, uint32_t number,
 			  const uint8_t in[CL_TRACK_PAGE], uint32_t epoch,
 			  struct cl_track_page *ret);

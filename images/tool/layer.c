@@ -17,42 +17,12 @@
 #define BLOCK_BYTES (2u << 20)
 #define MIB	    (1u << 20)
 
-/* Written, not punched: a node writes to the blocks of a volume's file directly, so they must stay. */
-static int zeros_write(struct img_file *file, uint64_t len_bytes, uint64_t offset_bytes)
-{
-	static uint8_t zeros[MIB]; /* never written */
-	int r = 0;
-
-	while (len_bytes && r == 0) {
-		size_t n = len_bytes < sizeof(zeros) ? (size_t)len_bytes : sizeof(zeros);
-
-		r = file->write(file, zeros, n, offset_bytes);
-		offset_bytes += n;
-		len_bytes -= n;
-	}
-	return r;
-}
-
-/* With written zeros: a file with holes would lose its direct I/O. */
-static int file_extend(struct img_file *file, uint64_t size_bytes)
-{
-	uint64_t old_bytes = file->size_bytes;
-	int r;
-
-	img_posix_allocate_ahead(file, size_bytes);
-	r = size_bytes > old_bytes ? zeros_write(file, size_bytes - old_bytes, old_bytes) : 0;
-	if (r == 0 && size_bytes > old_bytes)
-		file->size_bytes = size_bytes;
-	return r;
-}
-
 static int file_open(struct tool_options *o, struct layer *l, const char *path, enum img_posix_mode mode)
 {
 	int r = img_posix_open(&l->file, path, mode);
 
 	l->path = path;
-	l->file.file.resize = file_extend;
-	l->file.file.zero = zeros_write;
+	img_posix_no_holes(&l->file);
 	return r < 0 ? tool_fail(o, r, "%s: %s", path, l->file.file.error) : 0;
 }
 
@@ -211,7 +181,7 @@ static int below_grow(struct tool_options *o, struct layer *below, uint64_t size
 		r = layer_grow(o, below, size_bytes, IMG_WRITE | IMG_SAME);
 	else if (img_facts(below->img)->format != IMG_RAW)
 		r = tool_fail(o, -EINVAL, "%s: the backing file is smaller than the overlay", below->path);
-	else if ((r = file_extend(&below->file.file, size_bytes)) < 0)
+	else if ((r = below->file.file.resize(&below->file.file, size_bytes)) < 0)
 		(void)tool_fail(o, r, "%s: %s", below->path, below->file.file.error);
 	return r < 0 ? r : reopen(o, below, IMG_WRITE | IMG_SAME);
 }

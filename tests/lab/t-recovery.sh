@@ -2,14 +2,17 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=2 fresh seconds=3600
 # lab-long: 10 minutes
-# lab-parts: stamps postgres devices
+# lab-parts: stamps postgres devices share
 # The commands of docs/guide/disaster-recovery.md, on two sites with a round trip of 50 ms.
-#   stamps    the whole page; stampcheck on every point; one TCP connection through planned failovers
+#   stamps    the whole page; stampcheck across two disks on every point; one TCP connection through planned failovers
 #   postgres  PostgreSQL under pgbench starts clean from every point
 #   devices   application-consistent points and backups; UEFI variables and TPM state
+#   share     backups on NFS through a restart of the server, restored by the other site
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
+# shellcheck source=witness.sh
+. "$LAB_DIR/witness.sh"
 GUEST=10.77.3.90 NETNS=$(lab netns) client=''
 stampcheck_need
 guests_need
@@ -56,8 +59,23 @@ site_loss() {
 	wait_for 120 "the link is down" state_is n2 error
 }
 
-stamps_check() {  # stamps_check NODE FILE [OPTION...]
-	on "$1" sh -c "hfimg convert $2 /run/disk.raw --to raw >&2 && cat /run/disk.raw && rm /run/disk.raw" > "$W/disk" || fail "cannot read $2"
+# The stamps go to two disks in turn, so a gap shows disks of different moments.
+writer_start() {
+	STAMPER_APPEND='console=ttyS0 quiet hf.size_mib=16 hf.ram_mib=4 hf.interval_ms=100 hf.odd_disk=/dev/vdb' \
+		stamper_create db $GUEST --disk vol1/odd.vhdx,size=16M,thin "$@"
+	must n1 vm start db
+	ip netns exec "$NETNS" python3 "$LAB_DIR/scenarios/story/follow_client.py" $GUEST "$W/acks" &
+	client=$!
+	goes_on
+}
+
+stamps_check() {  # stamps_check NODE FILES [OPTION...]
+	on "$1" sh -ec "for file in $2; do hfimg convert \$file /run/disk.raw --to raw >&2; cat /run/disk.raw; rm /run/disk.raw; done" > "$W/disks" ||
+		fail "cannot read $2"
+	python3 -c 'import sys
+a, b = (int.from_bytes(sys.stdin.buffer.read(16 << 20)) for _ in "ab")
+assert a and b and not a & b
+sys.stdout.buffer.write((a | b).to_bytes(16 << 20))' < "$W/disks" > "$W/disk" || fail "$2 are not two disks with stamps"
 	"$STAMPCHECK" "$W/disk" "${@:3}" || fail "the stamps of $2"
 }
 
@@ -67,11 +85,7 @@ stamps() {
 	must n1 replica pair dr --boot-directory "$H"
 	must n2 replica pair main --boot-directory "$H"
 	on n1 sh -c 'head -c 700K /dev/urandom > /clusterstorage/vol1/tools.iso' || fail "the ISO"
-	stamper_create db $GUEST --cdrom vol1/tools.iso
-	must n1 vm start db
-	ip netns exec "$NETNS" python3 "$LAB_DIR/scenarios/story/follow_client.py" $GUEST "$W/acks" &
-	client=$!
-	goes_on
+	writer_start --cdrom vol1/tools.iso
 	runbook "Replicate a VM"
 	replicated n1
 	runbook "Test a failover"
@@ -93,7 +107,7 @@ stamps() {
 	runbook "The primary site returns"
 	must n1 vm stop db --force
 	must n1 vm checkpoint delete db "$(ctl n1 vm checkpoint list db --json | jq -r '.checkpoints[0].name')"
-	stamps_check n1 /clusterstorage/vol1/db.img --acks "$W/safe"
+	stamps_check n1 '/clusterstorage/vol1/db.img /clusterstorage/vol1/odd.vhdx' --acks "$W/safe"
 }
 
 ledger() { ip netns exec "$NETNS" "$LAB_DIR/guest/ledger" $GUEST "$@"; }
@@ -175,6 +189,34 @@ devices() {
 	replicated n1
 }
 
+share() {
+	local node task
+	refused_as "EBUSY local" n2 cluster token
+	guests_push n1 n2
+	share_serve
+	on san sh -c 'sed -i s/no_root_squash/root_squash/ /etc/exports && exportfs -ra' || fail "exportfs"
+	for node in n1 n2; do
+		wait_for 60 "$node has the share" share_mount $node
+		must $node backup-target add nas --location $SHARE
+	done
+	writer_start
+	must n1 backup-job create all --target nas --vms '*' --schedule manual --keep-last 2
+	must n1 backup-job run all
+	on san rpc.nfsd 0 || fail "nfsd does not stop"
+	task=$(ctl n1 backup-job run all db --no-wait --json | jq .job)
+	goes_on
+	on san rpc.nfsd -N 3 4 || fail "nfsd does not start"
+	must n1 task wait "$task"
+	cp "$W/acks" "$W/safe"
+	must n1 backup-job run all
+	on n1 umount $SHARE || fail "umount"
+	ctl n1 backup-job run all 2>&1 | grep 'is the share mounted' || fail "a backup without its share"
+	is 2 "$(ctl n2 backup-target show nas db --json | jq '.points | length')" "backups that are kept"
+	must n2 backup-target verify nas db
+	must n2 vm restore db --target nas
+	stamps_check n2 '/clusterstorage/local/restored/*/*.vhdx' --acks "$W/safe"
+}
+
 : > "$W/acks"
 deploy_build n1 n2
 cluster_make n1
@@ -187,6 +229,7 @@ runbook "Pair the sites"
 case ${LAB_PART:-} in
 postgres) postgres ;;
 devices) devices ;;
+share) share ;;
 *) stamps ;;
 esac
 say ok

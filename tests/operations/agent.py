@@ -127,7 +127,7 @@ class Agent:
                     return [int(word, 16) for word in line.split(tag)[1].split()]
         raise OSError("the vmm closed the serial socket")
 
-    def guest_disks(self, vm, seconds):
+    def guest_disks(self, vm, seconds, windows=None):
         """Every disk as the guest reads it. The bytes are taken from the guest's memory."""
         with open(f"/run/holdfast/vm/{vm}/vmm.pid", encoding="ascii") as file:
             pid = int(file.read())
@@ -137,7 +137,7 @@ class Agent:
         with open(f"/proc/{pid}/mem", "rb", 0) as memory:
             while sectors := self.guest(vm, [1, len(disks)], seconds)[1]:
                 runs = []
-                for at in range(0, sectors, WINDOW_SECTORS):
+                for at in windows or range(0, sectors, WINDOW_SECTORS):
                     count = min(WINDOW_SECTORS, sectors - at)
                     if self.guest(vm, [2, len(disks), at, count], seconds)[0]:
                         raise OSError(f"I/O error reading disk {len(disks)} from sector {at}")

@@ -2,40 +2,58 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Replicas and backup jobs on two clusters."""
 import argparse
+import ctypes
 import os
 import subprocess
 import sys
 import time
 import traceback
 
-from lab import Lab
+from lab import LAB, Lab
 from native import backend
 from run import NAMESPACES, reap_orphans
-from sites import backups, mixed, replicas
+from sites import backups, console, cuts, large, lies, mixed, replicas
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
-          for check in (*replicas.CHECKS, *backups.CHECKS, mixed.random_operations)}
+          for check in (*replicas.CHECKS, *backups.CHECKS, *cuts.CHECKS, *large.CHECKS,
+                        lies.lying_peer, mixed.random_operations)}
+ON_REQUEST = {"console": console.console}
 NODES = "n1", "n2", "n3", "n4"
 backend.LUNS = 4
 
 
 class NativeSites(backend.Native):
-    nodes = NODES
-
-
-class LabSites(Lab):
-    """With a round trip of 50 ms between the sites."""
-    nodes = NODES
+    """`own` are addresses of this process, and reach() those of the nodes as it sees them."""
+    nodes, own = NODES, ("10.99.0.253", "10.99.0.254")
+    reach = staticmethod(backend.Native.address)
 
     def __init__(self, options):
         super().__init__(options)
+        backend.ip("link set lo up", *(f"address add {own}/24 dev br0" for own in self.own))
+
+
+class LabSites(Lab):
+    """With a round trip of 50 ms between the sites, also through a relay."""
+    nodes, own = NODES, ("10.77.0.253", "10.77.0.254")
+
+    def __init__(self, options):
+        super().__init__(options, 3)
         self.delay()
+        name = subprocess.check_output([LAB, "netns"], text=True).strip()
+        with open(f"/run/netns/{name}", "rb") as namespace:
+            assert ctypes.CDLL(None).setns(namespace.fileno(), 0) == 0
+        backend.ip(*(f"address add {own}/32 dev lo" for own in self.own))
+
+    @staticmethod
+    def reach(node):
+        return f"10.77.0.{10 + int(node[1:])}"
 
     def delay(self):
-        subprocess.run([*self.command(DR), "sh", "-c", "tc qdisc replace dev $(ip -o route get "
-                        f"{self.address(MAIN)} | cut -d' ' -f3) root netem delay 50ms"],
-                       stdin=subprocess.DEVNULL, check=True)
+        for address in self.address(MAIN), self.own[0]:
+            subprocess.run([*self.command(DR), "sh", "-c", "tc qdisc replace dev $(ip -o route get "
+                            f"{address} | cut -d' ' -f3) root netem delay 50ms"],
+                           stdin=subprocess.DEVNULL, check=True)
 
     def power_on(self, node):
         super().power_on(node)
@@ -49,11 +67,11 @@ def passes(options):
               f"{options.build}/tests/operations/guest.bzImage")
     c.seed, c.steps = options.seed, options.steps
     try:
-        c.create()
+        c.create(options.nodes)
         c.pair(MAIN, DR)
         for name in options.checks or CHECKS:
             since = time.monotonic()
-            CHECKS[name](c)
+            (CHECKS | ON_REQUEST)[name](c)
             print(f"ok {name} ({time.monotonic() - since:.0f} s)")
         return True
     except Exception:
@@ -67,9 +85,10 @@ def passes(options):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("stage", type=os.path.abspath)
-    parser.add_argument("checks", nargs="*", help=", ".join(CHECKS))
-    parser.add_argument("--turn", type=int, help="only every seventh check")
+    parser.add_argument("checks", nargs="*", help=", ".join(CHECKS | ON_REQUEST))
+    parser.add_argument("--turn", type=int, help="only one check")
     parser.add_argument("--lab", action="store_true")
+    parser.add_argument("--nodes", type=int, default=3, help="of the primary site")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--steps", type=int, default=8)
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
@@ -77,7 +96,7 @@ def main():
                         root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
     options = parser.parse_args()
     if options.turn is not None:
-        options.checks = list(CHECKS)[options.turn % 7::7]
+        options.checks = [list(CHECKS)[options.turn % len(CHECKS)]]
     if options.inside:
         reap_orphans()
     elif not options.lab:

@@ -26,14 +26,20 @@ PARTS = ("log_in", "from_iso", "from_cloud_image", "disk_forms", "pending_forms"
 IMAGE_BYTES = 9 << 20
 
 
-def console_start(c):
+def console_start(c, node):
     console_setup.share(f"{c.backend.base}/shared")
     ip("link set lo up", "addr add 10.99.0.200/24 dev br0")
-    c.shell("n1", f"{console_setup.USERS}\n/shared/console/start")
+    c.shell(node, f"{console_setup.USERS}\n/shared/console/start")
     ready = (f"{console_setup.LISTENS} && "
              '[ "$(stat -c %U /run/holdfast/console.sock)" = holdfast-console ] || echo no console')
-    wait_until(c.setup_s, "stuck", lambda: c.shell("n1", ready))
-    return console_setup.spki(c.shell("n1", "cat /run/keys/console.pem"))
+    wait_until(c.setup_s, "stuck", lambda: c.shell(node, ready))
+    return console_setup.spki(c.shell(node, "cat /run/keys/console.pem"))
+
+
+def browse(c, node, *arguments):
+    subprocess.run([*console_setup.BROWSER, "--url", f"https://{node}:7403",
+                    "--map", f"{node}={c.backend.address(node)}",
+                    "--spki", console_start(c, node), *arguments], check=True)
 
 
 def play(c):
@@ -41,8 +47,7 @@ def play(c):
     with open(image, "wb") as file:
         file.write(data)
     c.call("n2", "spawn", ["flock", "/clusterstorage/vol1/<i>nightly.lock", "sleep", "infinity"])
-    subprocess.run([*console_setup.BROWSER, "--url", "https://n1:7403", "--map", "n1=10.99.0.1",
-                    "--spki", console_start(c), "--image", image, *PARTS], check=True)
+    browse(c, "n1", "--image", image, *PARTS)
     for name, disk in (("installer", 1), ("cloud", 0), ("imported", 0), ("renamed", 0)):
         path = "{volume}/{path}".format(**c.must("n2", "vm", "show", name)["vm"]["disks"][disk])
         seen = c.shell("n2", f"head -c {IMAGE_BYTES} /clusterstorage/{path} | sha256sum")

@@ -93,6 +93,8 @@ struct vmm_disk_ops {
 	int (*settle)(struct vmm_disk *disk, char **ret_error);
 	/* The node has a lease again: what it held back goes on.  May be NULL.  dev_lock held. */
 	void (*thaw)(struct vmm_disk *disk);
+	/* The range is known to read as zeros.  May be NULL.  As submit. */
+	bool (*is_hole)(const struct vmm_disk *disk, uint64_t offset_bytes, uint64_t len_bytes);
 	/* 0 or -errno, and then done() is not called.  On the I/O thread. */
 	int (*submit)(struct vmm_disk *disk, struct vmm_disk_req *req);
 	void (*free)(struct vmm_disk *disk);

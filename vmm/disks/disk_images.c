@@ -202,6 +202,7 @@ static const struct vmm_disk_ops image_ops = {
 	.settle = image_settle,
 	.thaw = vmm_image_thaw,
 	.tick = vmm_image_tick,
+	.is_hole = vmm_image_is_hole,
 	.submit = vmm_image_submit,
 	.free = image_free,
 };

@@ -605,3 +605,17 @@ void vmm_image_thaw(struct vmm_disk *disk)
 	}
 	discards_go_on(d);
 }
+
+bool vmm_image_is_hole(const struct vmm_disk *disk, uint64_t offset, uint64_t len)
+{
+	for (; disk && disk->ops->is_hole && offset + len <= disk->size_bytes; disk = disk->parent) {
+		const struct img *img = ((const struct image_disk *)disk)->img;
+		struct img_extent e = { 0 };
+
+		if (img)
+			img_map(img, offset, len, &e);
+		if (e.len_bytes != len || e.where != IMG_PARENT)
+			return e.len_bytes == len && e.where == IMG_ZERO;
+	}
+	return false;
+}

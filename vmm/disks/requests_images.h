@@ -50,6 +50,7 @@ struct image_disk {
 };
 
 /* Of struct vmm_disk_ops. */
+bool vmm_image_is_hole(const struct vmm_disk *disk, uint64_t offset, uint64_t len);
 int vmm_image_submit(struct vmm_disk *disk, struct vmm_disk_req *req);
 void vmm_image_thaw(struct vmm_disk *disk);
 bool vmm_image_tick(struct vmm_disk *disk);

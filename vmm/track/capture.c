@@ -137,7 +137,7 @@ void vmm_capture_run(struct vmm_capture *c)
 {
 	struct vmm_capture_write *w, *next;
 
-	if (!c->draining && vmm_map_sweep(&c->map, c->now_ms))
+	if (!c->draining && vmm_map_sweep(&c->map, c->now_ms, c->migrating))
 		for (w = TAILQ_FIRST(&c->flying); w; w = TAILQ_NEXT(w, list))
 			(void)vmm_map_intend(&c->map, w->disk, w->req.offset_bytes,
 					     w->req.len_bytes);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The path of a tracked guest's writes. A write waits until its region is hot in the map. While a
+ * The path of a tracked guest's writes. A write waits until its blocks are hot in the map. While a
  * feed follows the guest, the disk is written from a private copy, which the guest cannot change,
  * and overlapping writes take turns. dev_lock is held.
  */
@@ -23,6 +23,7 @@ struct vmm_capture {
 	unsigned uncopied; /* in flight from before a feed followed */
 	/* Set by the owner: */
 	uint64_t now_ms;
+	bool migrating;
 	bool draining; /* only what the guest's requests need may begin */
 };
 

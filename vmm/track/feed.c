@@ -105,10 +105,15 @@ static void on_read(struct vmm_disk_req *req, int res)
 
 static void read_begin(struct vmm_feed *f, struct vmm_disk *disk, struct cl_record answer)
 {
-	struct vmm_feed_data *data = vmm_feed_data_new(answer.len);
+	struct vmm_feed_data *data;
 	struct vmm_feed_entry *e;
 	int rc;
 
+	if (disk->ops->is_hole && disk->ops->is_hole(disk, answer.offset, answer.len)) {
+		append(f, &answer, NULL, &f->answer_bytes);
+		return;
+	}
+	data = vmm_feed_data_new(answer.len);
 	answer.payload = data->bytes;
 	answer.payload_bytes = (uint32_t)answer.len;
 	e = append(f, &answer, data, &f->answer_bytes);

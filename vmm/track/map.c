@@ -9,17 +9,19 @@
 #include "common/track/mutant.h"
 #include "common/track/record.h"
 
-#define SWEEP_MS      30000u
-#define EPOCHS_AHEAD  4096u
-#define IN_FLIGHT_MAX 32u
-#define WIDEN_FROM    4 /* hot regions, after which one write makes the whole page hot */
+#define SWEEP_MS	30000u
+#define EPOCHS_AHEAD	4096u
+#define IN_FLIGHT_MAX	32u
+#define NARROW_SWEEP_MS 2000u
 
 struct vmm_map_page {
 	struct cl_track_page data;
 	uint32_t number;
-	uint16_t stable, touched, cooling; /* regions; stable: hot in the file */
-	bool dirty, busy, unfilled;
-	struct vmm_map_page *next;
+	struct vmm_heat heat;
+	uint64_t stable[CL_TRACK_REGIONS]; /* hot in the file */
+	uint64_t cooling[CL_TRACK_REGIONS];
+	bool dirty, busy, unfilled, cools;
+	LIST_ENTRY(vmm_map_page) list;
 };
 
 struct io {
@@ -28,7 +30,8 @@ struct io {
 	struct vmm_map *map;
 	struct vmm_disk *disk;
 	void (*done)(struct vmm_map *m, const struct io *io, int res);
-	uint32_t page, value;
+	uint32_t page, ceiling;
+	uint64_t hot[CL_TRACK_REGIONS];
 };
 
 void *vmm_track_alloc(size_t bytes)
@@ -66,11 +69,12 @@ static struct vmm_map_page *page_get(struct vmm_map *m, uint32_t number)
 /* Last in, first out: a page that the guest waits for overtakes those of a sweep. */
 static void page_dirty(struct vmm_map *m, struct vmm_map_page *p)
 {
-	if (p->dirty || !has_file(m))
+	if (!has_file(m))
 		return;
+	if (p->dirty)
+		LIST_REMOVE(p, list);
 	p->dirty = true;
-	p->next = m->dirty;
-	m->dirty = p;
+	LIST_INSERT_HEAD(&m->dirty, p, list);
 }
 
 void vmm_map_free(struct vmm_map *m)
@@ -187,7 +191,7 @@ static void group_loaded(struct vmm_map *m, const struct io *io, int res)
 			continue;
 		p = page_get(m, io->page + (uint32_t)i);
 		cl_track_page_decode(&m->header, p->number, in, m->epoch, &p->data);
-		p->stable = p->data.hot;
+		memcpy(p->stable, p->data.hot, sizeof(p->stable));
 	}
 	m->unloaded[io->page / VMM_MAP_GROUP] = false;
 	m->groups_left--;
@@ -198,7 +202,7 @@ static void header_stored(struct vmm_map *m, const struct io *io, int res)
 	m->serial_busy = false;
 	if (!has_file(m))
 		return;
-	m->stored_ceiling = io->value;
+	m->stored_ceiling = io->ceiling;
 	m->state = VMM_MAP_STORED;
 }
 
@@ -214,7 +218,8 @@ static void page_stored(struct vmm_map *m, const struct io *io, int res)
 {
 	struct vmm_map_page *p = m->pages[io->page];
 
-	p->stable = p->data.hot & (uint16_t)io->value;
+	for (unsigned r = 0; r < CL_TRACK_REGIONS; r++)
+		p->stable[r] = p->data.hot[r] & io->hot[r];
 	m->unfilled -= p->unfilled;
 	p->busy = p->unfilled = false;
 }
@@ -240,7 +245,7 @@ static struct io *serial_next(struct vmm_map *m)
 	} else if (has_file(m) && m->header_dirty && !m->unfilled) {
 		io = io_new(m, VMM_DISK_WRITE, 0, 1, header_stored);
 		cl_track_header_encode(&m->header, io->iov.iov_base);
-		io->value = m->header.ceiling;
+		io->ceiling = m->header.ceiling;
 		m->header_dirty = false;
 	}
 	return io;
@@ -254,46 +259,76 @@ void vmm_map_run(struct vmm_map *m)
 		m->serial_busy = true;
 		io_submit(io, m->file);
 	}
-	for (struct vmm_map_page **at = &m->dirty;
-	     *at && has_file(m) && m->in_flight < IN_FLIGHT_MAX;) {
-		struct vmm_map_page *p = *at;
-
-		if (p->busy) {
-			at = &p->next;
+	for (struct vmm_map_page *p = LIST_FIRST(&m->dirty), *next;
+	     p && has_file(m) && m->in_flight < IN_FLIGHT_MAX; p = next) {
+		next = LIST_NEXT(p, list);
+		if (p->busy)
 			continue;
-		}
-		*at = p->next;
+		LIST_REMOVE(p, list);
 		p->dirty = false;
 		p->busy = true;
 		io = io_new(m, VMM_DISK_WRITE, p->number, 1, page_stored);
 		cl_track_page_encode(&m->header, p->number, &p->data, io->iov.iov_base);
-		io->value = p->data.hot;
+		memcpy(io->hot, p->data.hot, sizeof(io->hot));
 		io_submit(io, m->file);
 	}
 }
 
+static struct cl_track_page *page_to_fill(struct vmm_map *m, uint32_t number)
+{
+	struct vmm_map_page *p = page_get(m, number);
+
+	m->unfilled += !p->unfilled;
+	p->unfilled = true;
+	page_dirty(m, p);
+	return &p->data;
+}
+
+/* Adds page `index` of a disk in a map whose blocks are 2^shift bytes. */
+static void page_carry(struct vmm_map *m, const struct cl_track_extent *to, uint32_t index,
+		       unsigned shift, const struct cl_track_page *page)
+{
+	if (shift == m->header.shift && index < to->pages) {
+		*page_to_fill(m, to->first + index) = *page;
+		return;
+	}
+	for (unsigned k = 0; k < CL_TRACK_BLOCKS; k++) {
+		const uint64_t old = (uint64_t)index * CL_TRACK_BLOCKS + k,
+			       hot = cl_track_is_hot(page, k);
+
+		for (uint64_t block = old << shift >> m->header.shift;
+		     (page->stamps[k] || hot) && block << m->header.shift < (old + 1) << shift &&
+		     block / CL_TRACK_BLOCKS < to->pages;
+		     block++) {
+			struct cl_track_page *p =
+				page_to_fill(m, to->first + (uint32_t)(block / CL_TRACK_BLOCKS));
+			const unsigned at = block % CL_TRACK_BLOCKS;
+
+			p->stamps[at] = MAX(p->stamps[at], page->stamps[k]);
+			p->hot[at / CL_TRACK_REGION_BLOCKS] |= hot << at % CL_TRACK_REGION_BLOCKS;
+		}
+	}
+}
+
+/* What the old map did not cover counts as changed. */
 static void extent_carry(struct vmm_map *m, const struct vmm_map *old, unsigned disk)
 {
 	const struct cl_track_extent *to = cl_track_extent(&m->header, m->keys[disk]);
 	const struct cl_track_extent *from = old->keys[disk] == m->keys[disk]
 						     ? cl_track_extent(&old->header, m->keys[disk])
 						     : NULL;
+	const uint64_t covered = from ? from->pages : 0;
 
-	for (uint32_t i = 0; to && i < to->pages; i++) {
-		const bool covered = from && i < from->pages;
-		struct vmm_map_page *p;
+	for (uint32_t i = 0; to && i < covered && !CL_MUTANT(642); i++)
+		if (old->pages[from->first + i])
+			page_carry(m, to, i, old->header.shift, &old->pages[from->first + i]->data);
+	for (uint64_t i = covered << old->header.shift >> m->header.shift;
+	     to && i < to->pages && !CL_MUTANT(641); i++) {
+		struct cl_track_page *p = page_to_fill(m, to->first + (uint32_t)i);
 
-		if (covered ? !old->pages[from->first + i] || CL_MUTANT(642) : CL_MUTANT(641))
-			continue;
-		p = page_get(m, to->first + i);
-		p->data.hot = CL_TRACK_ALL_HOT;
+		memset(p->hot, 0xff, sizeof(p->hot));
 		for (unsigned k = 0; k < CL_TRACK_BLOCKS; k++)
-			p->data.stamps[k] = m->epoch;
-		if (covered)
-			p->data = old->pages[from->first + i]->data;
-		p->unfilled = true;
-		m->unfilled++;
-		page_dirty(m, p);
+			p->stamps[k] = m->epoch;
 	}
 }
 
@@ -315,7 +350,7 @@ void vmm_map_move(struct vmm_map *m, struct vmm_disk *file, const uint32_t *keys
 		m->file = file;
 		m->state = VMM_MAP_FILLING;
 	}
-	if (old.header.id && old.header.shift == m->header.shift) {
+	if (old.header.id) {
 		m->header.id = old.header.id;
 		m->epoch = old.epoch;
 		for (unsigned i = 0; i < CL_TRACK_DISKS; i++)
@@ -351,10 +386,14 @@ static void blocks_of(const struct vmm_map *m, unsigned disk, uint64_t offset, u
 				     : 0;
 }
 
-static bool region_heat(struct vmm_map *m, uint64_t region)
+/* The blocks from `block` to `end`, or to the end of that region. */
+static bool blocks_heat(struct vmm_map *m, uint64_t block, uint64_t end)
 {
-	const uint32_t number = (uint32_t)(region / CL_TRACK_REGIONS);
-	const uint16_t bit = (uint16_t)(1u << region % CL_TRACK_REGIONS);
+	const uint32_t number = (uint32_t)(block / CL_TRACK_BLOCKS);
+	const unsigned r = block % CL_TRACK_BLOCKS / CL_TRACK_REGION_BLOCKS;
+	const uint64_t bits =
+		(end - block < CL_TRACK_REGION_BLOCKS ? (1ull << (end - block)) - 1 : UINT64_MAX)
+		<< block % CL_TRACK_REGION_BLOCKS;
 	struct vmm_map_page *p;
 
 	if (m->unloaded[number / VMM_MAP_GROUP]) {
@@ -362,14 +401,13 @@ static bool region_heat(struct vmm_map *m, uint64_t region)
 		return false;
 	}
 	p = page_get(m, number);
-	if (!(p->data.hot & bit)) {
-		p->data.hot |=
-			__builtin_popcount(p->data.hot) >= WIDEN_FROM ? CL_TRACK_ALL_HOT : bit;
+	if (bits & ~p->data.hot[r]) {
+		vmm_heat_raise(&p->heat, m->mode, r, p->data.hot);
 		page_dirty(m, p);
 	}
-	p->touched |= bit;
-	p->cooling &= (uint16_t)~bit;
-	return !has_file(m) || p->stable & bit || CL_MUTANT(643);
+	p->heat.touched[r] |= bits;
+	p->cooling[r] &= CL_MUTANT(658) ? UINT64_MAX : ~bits;
+	return !has_file(m) || !(bits & ~p->stable[r]) || CL_MUTANT(643);
 }
 
 int vmm_map_intend(struct vmm_map *m, unsigned disk, uint64_t offset, uint64_t len)
@@ -381,7 +419,7 @@ int vmm_map_intend(struct vmm_map *m, unsigned disk, uint64_t offset, uint64_t l
 		return m->erase_failed ? -EIO : -EAGAIN;
 	for (blocks_of(m, disk, offset, len, &block, &end); block < end;
 	     block = (block | (CL_TRACK_REGION_BLOCKS - 1)) + 1)
-		ready &= region_heat(m, block / CL_TRACK_REGION_BLOCKS);
+		ready &= blocks_heat(m, block, end);
 	return ready ? 0 : -EAGAIN;
 }
 
@@ -389,7 +427,8 @@ void vmm_map_stamp(struct vmm_map *m, unsigned disk, uint64_t offset, uint64_t l
 {
 	uint64_t block, end;
 
-	for (blocks_of(m, disk, offset, len, &block, &end); block < end; block++)
+	for (blocks_of(m, disk, offset, len, &block, &end); block < end;
+	     block++, m->written_blocks++)
 		m->pages[block / CL_TRACK_BLOCKS]->data.stamps[block % CL_TRACK_BLOCKS] = m->epoch;
 }
 
@@ -433,34 +472,49 @@ static void sweep_end(struct vmm_map *m)
 	for (uint32_t i = 0; !m->sweep_failed && i < m->header.pages; i++) {
 		struct vmm_map_page *p = m->pages[i];
 
-		if (!p || !p->cooling)
+		if (!p || !p->cools)
 			continue;
-		p->data.hot &= (uint16_t)~p->cooling;
-		p->stable &= p->data.hot;
+		for (unsigned r = 0; r < CL_TRACK_REGIONS; r++) {
+			p->data.hot[r] &= ~p->cooling[r];
+			p->stable[r] &= p->data.hot[r];
+		}
+		p->cools = false;
 		page_dirty(m, p);
 	}
 }
 
-bool vmm_map_sweep(struct vmm_map *m, uint64_t now_ms)
+static void cooling_select(struct vmm_map *m)
+{
+	uint64_t misses = 0;
+
+	for (uint32_t i = 0; i < m->header.pages; i++)
+		misses += m->pages[i] ? vmm_heat_misses(&m->pages[i]->heat) : 0;
+	if (m->mode != VMM_HEAT_NARROW)
+		m->mode = vmm_heat_mode(misses, m->written_blocks);
+	m->written_blocks = 0;
+	for (uint32_t i = 0; i < m->header.pages; i++) {
+		struct vmm_map_page *p = m->pages[i];
+
+		if (p && !cl_is_zero(p->data.hot, sizeof(p->data.hot))) {
+			p->cools = vmm_heat_sweep(&p->heat, m->mode, p->data.hot, p->cooling);
+			m->sweeping |= p->cools;
+		}
+	}
+}
+
+bool vmm_map_sweep(struct vmm_map *m, uint64_t now_ms, bool migrating)
 {
 	if (m->sweeping && !m->flushes)
 		sweep_end(m);
-	if (m->sweeping || now_ms < m->sweep_ms)
+	if (m->sweeping || (now_ms < m->sweep_ms && (!migrating || m->mode == VMM_HEAT_NARROW)))
 		return false;
-	m->sweep_ms = now_ms + SWEEP_MS;
+	m->sweep_ms = now_ms + (migrating ? NARROW_SWEEP_MS : SWEEP_MS);
+	m->mode = migrating ? VMM_HEAT_NARROW : VMM_HEAT_NORMAL;
 	m->sweep_failed = m->erase_failed = false;
 	if (!m->header.id)
 		return false;
 	m->sweeping = !m->flushed;
-	for (uint32_t i = 0; i < m->header.pages; i++) {
-		struct vmm_map_page *p = m->pages[i];
-
-		if (!p)
-			continue;
-		p->cooling = p->data.hot & (uint16_t)~p->touched;
-		p->touched = 0;
-		m->sweeping |= p->cooling != 0;
-	}
+	cooling_select(m);
 	for (unsigned i = 0; m->sweeping && i < CL_TRACK_DISKS && !(CL_MUTANT(644) && m->flushed);
 	     i++)
 		if (m->keys[i]) {

@@ -2,16 +2,19 @@
 /*
  * The change map of a running VM (common/track/layout.h), in memory and in its file.
  *
- * A region is hot in the file before the guest writes to it. It cools when it has been idle for a
- * sweep and the disks were flushed, because a crash can also undo a write that a reader has seen.
+ * A block is hot in the file before the guest writes to it. It cools only after a flush of the
+ * disks, because a crash can also undo a write that a reader has seen.
  * The file is therefore valid at any moment, and a stop or migration needs to write nothing.
  * dev_lock is held; I/O begins only in vmm_map_sweep() and vmm_map_run().
  */
 #ifndef VMM_TRACK_MAP_H
 #define VMM_TRACK_MAP_H
 
+#include <sys/queue.h>
+
 #include "common/track/layout.h"
 #include "vmm/disks/disk.h"
+#include "vmm/track/heat.h"
 
 #define VMM_MAP_GROUP 256u /* pages in one read */
 
@@ -32,14 +35,16 @@ struct vmm_map {
 	enum vmm_map_state state;
 	struct cl_track_header header; /* id 0: nothing is tracked */
 	uint32_t epoch, stored_ceiling;
-	struct vmm_map_page **pages, *dirty;
+	struct vmm_map_page **pages;
+	LIST_HEAD(vmm_map_pages, vmm_map_page) dirty;
 	bool unloaded[CL_TRACK_PAGES_MAX / VMM_MAP_GROUP];
 	unsigned groups_left, group_wanted, unfilled;
 	bool header_dirty, serial_busy, erase_failed;
 	bool flushed; /* writes from before the map are stable */
 	bool sweeping, sweep_failed;
 	unsigned flushes, in_flight;
-	uint64_t sweep_ms;
+	uint64_t sweep_ms, written_blocks; /* since the last sweep */
+	enum vmm_heat_mode mode;
 };
 
 /* Loads the map that an earlier vmm has left. */
@@ -61,7 +66,7 @@ uint32_t vmm_map_cut(struct vmm_map *m);
 uint64_t vmm_map_changes(struct vmm_map *m, unsigned disk, uint64_t since, uint64_t offset,
 			 struct cl_writer *w);
 /* True: a sweep has begun, and the caller repeats vmm_map_intend() for the writes in flight. */
-bool vmm_map_sweep(struct vmm_map *m, uint64_t now_ms);
+bool vmm_map_sweep(struct vmm_map *m, uint64_t now_ms, bool migrating);
 void vmm_map_run(struct vmm_map *m);
 
 /* Zeroed, or aligned for direct I/O. The vmm's cgroup ends it long before these can fail. */

@@ -173,9 +173,11 @@ void vmm_track_enable(struct vmm_track *t, bool on)
 
 static void on_timer(void *arg, uint32_t events)
 {
+	struct vmm_track *t = arg;
 	uint64_t count;
 
-	(void)!read(((struct vmm_track *)arg)->timer_fd, &count, sizeof(count));
+	(void)!read(t->timer_fd, &count, sizeof(count));
+	t->capture.migrating = vmm_state_get(t->vm) == VMM_MIGRATING;
 }
 
 int vmm_track_new(struct vmm *vm, char **ret_error)

@@ -144,6 +144,15 @@ static void track(struct core_state *st, const struct core_command *cmd, struct 
 	if (!vm || vm->generation != cmd->generation ||
 	    !(core_vm_runs(st, vm) || core_vm_rests(vm)))
 		CORE_REFUSE(ans, EAGAIN, "the VM is starting, stopping or migrating");
+	if (cmd->protect.other[0]) {
+		uint16_t volume;
+
+		if (!core_vm_rests(vm) || !core_track_stranded(vm) ||
+		    !core_volume_find(st, cmd->protect.other, &volume))
+			CORE_REFUSE(ans, ESTALE, "the change map cannot follow the disks");
+		vm->track_volume = volume;
+		return;
+	}
 	vm->track_seq = 0;
 	if (cmd->force)
 		core_track_renew(st, vm);

@@ -61,7 +61,7 @@ enum core_protect_action {
 	CORE_PROTECT_ALARM,
 	CORE_PROTECT_PERMIT, /* a node vouches that the site has been up since the last confirmation
 			      */
-	CORE_PROTECT_TRACK,  /* force: a new change map; otherwise none */
+	CORE_PROTECT_TRACK,  /* other: the map is on that volume; force: a new one; else none */
 	CORE_PROTECT_ACCEPT, /* a sender has connected */
 	CORE_PROTECT_SUPERSEDE,
 	CORE_PROTECT_SEED,

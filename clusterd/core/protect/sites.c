@@ -99,7 +99,7 @@ static void incoming_check(const struct core_state *st, const struct core_protec
 	if (p && hello->lineage && hello->lineage < p->lineage)
 		CORE_REFUSE(ans, ESTALE, "the sender's VM ", hello->name,
 			    " is of an older lineage than the replica");
-	if (task && task->work >= CORE_WORK_FAILOVER)
+	if (task && task->work >= CORE_WORK_FAILOVER && task->work != CORE_WORK_TEST)
 		CORE_REFUSE(ans, EAGAIN, "the replica is in use by a ",
 			    core_task_command_name(task), " task");
 	if (vm && (!core_vm_rests(vm) || vm->op.step || vm->grow.size_bytes))

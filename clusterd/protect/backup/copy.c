@@ -15,6 +15,10 @@ static struct {
 	const struct pr_backup_order *order;
 	json_t *points, *point, *parent;
 	struct nbd_handle *exports[CL_TRACK_DISKS];
+	struct extent {
+		uint64_t from, end;
+		bool allocated;
+	} extents[CL_TRACK_DISKS];	 /* the last one that each export has described */
 	bool summed;			 /* the disks' digests follow each write */
 	uint64_t read_bytes, sent_bytes; /* by earlier attempts */
 } copy;
@@ -169,14 +173,30 @@ static int point_open(void)
 	return rc < 0 ? rc : pr_backup_save(copy.point);
 }
 
-static int hashes_give(struct nbd_handle *export, const struct cl_record *request)
+static bool is_hole(size_t disk, const struct cl_record *range)
+{
+	struct extent *e = &copy.extents[disk];
+
+	if (range->offset >= e->end) {
+		const int64_t len = pr_export_extent(copy.exports[disk], range->offset,
+						     copy.source.sync.disks[disk].size, UINT32_MAX,
+						     &e->allocated);
+
+		e->from = range->offset;
+		e->end = e->from + (uint64_t)MAX(len, 0);
+	}
+	return !e->allocated && e->from <= range->offset && range->offset + range->len <= e->end;
+}
+
+static int hashes_give(size_t disk, const struct cl_record *request)
 {
 	static uint8_t data[CL_RECORD_MAX];
+	const bool hole = is_hole(disk, request);
 	uint8_t hashes[PR_HASHES_BYTES];
 	struct cl_record answer;
-	int rc = pr_export_read(export, request->offset, data, request->len);
+	int rc = hole ? 0 : pr_export_read(copy.exports[disk], request->offset, data, request->len);
 
-	rc = rc < 0 ? rc : pr_hashes(request, data, hashes, &answer);
+	rc = rc < 0 ? rc : pr_hashes(request, hole ? pr_zeros : data, hashes, &answer);
 	return rc < 0 ? rc : pr_sync_hashes(&copy.source.sync, &answer);
 }
 
@@ -222,9 +242,11 @@ static int to_copy(struct pr_sync *sync, const struct cl_record *record)
 		return DONE;
 	while (sync->disks[i].key != record->disk)
 		i++;
-	return record->kind == CL_RECORD_HASH
-		       ? hashes_give(copy.exports[i], record)
-		       : write_take(copy.exports[i], pr_disk_at(copy.point, i), record);
+	if (record->kind == CL_RECORD_HASH)
+		return hashes_give(i, record);
+	if (record->offset < copy.extents[i].end)
+		copy.extents[i].from = MAX(copy.extents[i].from, record->offset + record->len);
+	return write_take(copy.exports[i], pr_disk_at(copy.point, i), record);
 }
 
 static int stream(struct pr_source *s)
@@ -235,8 +257,10 @@ static int stream(struct pr_source *s)
 
 	while (rc >= 0) {
 		if (pr_is_due(&save_due_ms, SAVE_MS)) {
-			pr_rate_set(pr_text(copy.order->settings, "limit"), 1);
 			rc = pr_source_check(s);
+			pr_rate_set(pr_text(pr_settings(s->view, "backup-job", copy.order->job),
+					    "limit"),
+				    1);
 			rc = rc < 0 ? rc : position_save();
 		}
 		if (!asked && pr_sync_may_cut(&s->sync))

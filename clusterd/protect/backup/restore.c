@@ -76,7 +76,7 @@ static int directory_create(void)
 	if (rc < 0 || !volume[0])
 		return rc < 0 ? rc : pr_fail(-ENODEV, "the cluster has no volume");
 	return pr_dir_open(&restore.dir, volume,
-			   pr_format("restored/%s-%013lx", restore.name, pr_random()), true);
+			   pr_format("restored/%s-%013lx", restore.name, pr_random()));
 }
 
 static int range_copy(struct nbd_handle *from, struct pr_image *to, uint64_t at, uint64_t end,

@@ -118,7 +118,7 @@ static int disks_prune(struct pr_store *s)
 int pr_store_work(struct pr_store *s, bool eager)
 {
 	const uint64_t backlog = pr_store_backlog(s);
-	const int thinned = eager ? 0 : pr_points_thin(s);
+	const int thinned = eager || s->frozen ? 0 : pr_points_thin(s);
 	int rc;
 
 	if (thinned < 0 || !backlog ||

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the parts of protect-worker share. A worker has one thread, and ends if memory runs out. */
+/* What the parts of protect-worker share. A worker ends if memory runs out. */
 #ifndef PROTECT_BASE_H
 #define PROTECT_BASE_H
 

@@ -27,7 +27,7 @@ int pr_hashes(const struct cl_record *request, const uint8_t *data, uint8_t out[
 	for (uint64_t at = 0, len; at < request->len; at += len, n += PR_HASH_BYTES) {
 		len = MIN(1u << request->flags, request->len - at);
 		XXH128_canonicalFromHash((XXH128_canonical_t *)(out + n),
-					 cl_is_zero(data + at, len)
+					 data == pr_zeros || cl_is_zero(data + at, len)
 						 ? (XXH128_hash_t){ 0 }
 						 : XXH3_128bits_withSeed(data + at, len, seed));
 	}

@@ -11,6 +11,13 @@
 #define POINTS_MAX 2000u
 #define MINUTE_MS  60000ull
 
+/* Undo records whose data is being read. */
+static struct {
+	struct cl_record records[1024];
+	uint8_t data[PR_LOG_BUFFER];
+	size_t count, bytes;
+} unread;
+
 static json_t *point_at(const struct pr_store *s, size_t index)
 {
 	return json_array_get(s->points, index);
@@ -41,6 +48,7 @@ int pr_points_open(struct pr_store *s)
 	struct cl_record record;
 	int rc;
 
+	unread.count = unread.bytes = 0;
 	if (!newest(s))
 		return 0;
 	pr_log_open(&s->undo, s->dir, UNDO, id, 0);
@@ -61,12 +69,26 @@ bool pr_point_is_due(const struct pr_store *s, const struct cl_record *commit, b
 	       (written && commit->len - pr_number(newest(s), "time_ms") >= POINT_MS);
 }
 
+static int unread_append(struct pr_store *s)
+{
+	int rc = CL_MUTANT(659) ? 0 : pr_images_wait();
+
+	for (struct cl_record *undo = unread.records;
+	     rc == 0 && undo < unread.records + unread.count; undo++) {
+		undo->payload_bytes =
+			cl_is_zero(undo->payload, undo->len) ? 0 : (uint32_t)undo->len;
+		rc = pr_log_append(&s->undo, undo);
+	}
+	unread.count = unread.bytes = 0;
+	return rc;
+}
+
 int pr_points_sync(struct pr_store *s)
 {
-	const int rc = newest(s) && s->undo.at != pr_number(newest(s), "bytes") && !CL_MUTANT(652)
-			       ? pr_log_sync(&s->undo)
-			       : 0;
+	int rc = unread_append(s);
 
+	if (rc == 0 && newest(s) && s->undo.at != pr_number(newest(s), "bytes") && !CL_MUTANT(652))
+		rc = pr_log_sync(&s->undo);
 	if (rc == 0)
 		pr_set(newest(s), "bytes", s->undo.at);
 	return rc;
@@ -100,11 +122,9 @@ int pr_point_add(struct pr_store *s)
 
 int pr_points_preserve(struct pr_store *s, const struct cl_record *write)
 {
-	static uint8_t old[CL_RECORD_MAX];
 	struct cl_record undo = { .kind = CL_RECORD_WRITE,
 				  .disk = write->disk,
-				  .offset = write->offset / PR_BLOCK * PR_BLOCK,
-				  .payload = old };
+				  .offset = write->offset / PR_BLOCK * PR_BLOCK };
 	struct pr_image *image;
 	int rc = pr_store_image(s, write->disk, &image);
 
@@ -112,9 +132,13 @@ int pr_points_preserve(struct pr_store *s, const struct cl_record *write)
 	       (undo.len = pr_ranges_claim(&s->saved, undo.disk, &undo.offset,
 					   MIN(roundup(write->offset + write->len, PR_BLOCK),
 					       pr_image_size(image))))) {
-		rc = pr_image_read(image, undo.offset, old, undo.len);
-		undo.payload_bytes = cl_is_zero(old, undo.len) ? 0 : (uint32_t)undo.len;
-		rc = rc < 0 ? rc : pr_log_append(&s->undo, &undo);
+		undo.payload = unread.data + unread.bytes;
+		rc = pr_image_read_later(image, undo.offset, unread.data + unread.bytes, undo.len);
+		unread.records[unread.count++] = undo;
+		unread.bytes += undo.len;
+		if (rc == 0 && (unread.count == CL_ARRAY_LEN(unread.records) ||
+				unread.bytes + CL_RECORD_MAX > sizeof(unread.data)))
+			rc = unread_append(s);
 	}
 	return rc;
 }

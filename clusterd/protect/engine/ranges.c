@@ -106,7 +106,8 @@ bool pr_ranges_take(struct pr_ranges *r, struct cl_record *ret_range)
 			continue;
 		d->first += (unsigned)__builtin_ctzll(bits_from(d, d->first));
 		*ret_range = (struct cl_record){ .disk = d->key, .offset = d->first * PR_BLOCK };
-		for (; ret_range->len < CL_RECORD_MAX && bits_from(d, d->first) & 1;
+		for (; bits_from(d, d->first) & 1 &&
+		       (!ret_range->len || d->first % (CL_RECORD_MAX / PR_BLOCK));
 		     ret_range->len += PR_BLOCK)
 			flip(r, d, d->first++, -1);
 		return true;

@@ -16,7 +16,7 @@ struct pr_ranges {
 void pr_ranges_add(struct pr_ranges *r, uint32_t key, uint64_t offset, uint64_t len);
 /* Whether the set has any block of the range. */
 bool pr_ranges_meet(const struct pr_ranges *r, uint32_t key, uint64_t offset, uint64_t len);
-/* Removes the first run, of at most CL_RECORD_MAX. False: the set is empty. */
+/* Removes the first run, up to a multiple of CL_RECORD_MAX. False: the set is empty. */
 bool pr_ranges_take(struct pr_ranges *r, struct cl_record *ret_range);
 /* Adds the next run from *at to end that the set lacks. Returns its length, with its start in *at.
  */

@@ -32,7 +32,12 @@ uint64_t pr_image_size(const struct pr_image *image);
 int pr_image_grow(struct pr_image **image, uint64_t size_bytes);
 /* Beyond its end, an image reads as zeros. */
 int pr_image_read(struct pr_image *image, uint64_t offset, void *data, size_t len_bytes);
-/* data NULL: zeros. */
+/* The same, but the data is there only after pr_images_wait(), so that many reads can overlap. */
+int pr_image_read_later(struct pr_image *image, uint64_t offset, void *data, size_t len_bytes);
+int pr_images_wait(void);
+/* The range is known to read as zeros. */
+bool pr_image_is_hole(const struct pr_image *image, uint64_t offset, size_t len_bytes);
+/* data NULL: zeros. A failure may be reported only by a later call. */
 int pr_image_write(struct pr_image *image, uint64_t offset, const void *data, size_t len_bytes);
 int pr_image_flush(struct pr_image *image);
 /* Flushes first. NULL is fine. */

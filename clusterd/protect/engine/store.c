@@ -214,9 +214,10 @@ static int hashes_give(struct pr_store *s, const struct cl_record *request,
 	static uint8_t data[CL_RECORD_MAX], hashes[PR_HASHES_BYTES];
 	struct pr_image *image;
 	int rc = pr_store_image(s, request->disk, &image);
+	const bool hole = rc == 0 && pr_image_is_hole(image, request->offset, request->len);
 
-	rc = rc < 0 ? rc : pr_image_read(image, request->offset, data, request->len);
-	rc = rc < 0 ? rc : pr_hashes(request, data, hashes, ret_answer);
+	rc = rc < 0 || hole ? rc : pr_image_read(image, request->offset, data, request->len);
+	rc = rc < 0 ? rc : pr_hashes(request, hole ? pr_zeros : data, hashes, ret_answer);
 	for (uint64_t i = 0; rc == 0 && i << request->flags < request->len && !CL_MUTANT(657);
 	     i++) {
 		const uint64_t len = 1u << request->flags, at = request->offset + i * len;

@@ -21,7 +21,7 @@ struct pr_store {
 	/* Set by the caller. */
 	struct pr_dir *dir;
 	uint64_t now_ms, history_ms; /* wall clock */
-	bool frozen;		     /* a test VM reads the disks */
+	bool frozen;		     /* a test failover reads the disks and points */
 
 	json_t *state, *points;			 /* the second is part of the first */
 	struct pr_image *images[PR_STORE_DISKS]; /* by place in the state's disks */

@@ -129,6 +129,10 @@ static int cut_take(struct pr_sync *s, const struct cl_record *record)
 		return bad("the vmm");
 	s->cutting = false;
 	if (s->phase == PR_SYNC_BEGIN) {
+		/* The copy has seen more than the map: the volume was restored from a snapshot. */
+		if (MAX(s->position.epoch, s->position.next) > record->offset)
+			s->position = (struct pr_position){ .basis = s->position.basis,
+							    .resyncs = s->position.resyncs };
 		s->streams = record->flags >= CL_CUT_FOLLOW;
 		s->pass_epoch = record->offset;
 		s->query_at = s->query_disk = 0;

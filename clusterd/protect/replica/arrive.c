@@ -54,7 +54,7 @@ static int prepare(struct pr_replica *r)
 	rc = rc < 0 ? rc
 		    : pr_dir_open(&arrival.saved,
 				  pr_text(pr_disk_at(arrival.promotion.files, 0), "volume"),
-				  pr_format(".holdfast/save/%s", r->name), true);
+				  pr_format(".holdfast/save/%s", r->name));
 	if (rc == 0) /* a restore would prefer it */
 		pr_file_remove(&arrival.saved, MEMORY_FILE ".tmp");
 	return rc < 0 ? rc : pr_file_truncate(&arrival.saved, MEMORY_PART, 0);

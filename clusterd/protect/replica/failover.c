@@ -8,12 +8,10 @@
 
 static struct pr_replica replica;
 static struct pr_promotion promotion;
-static char test_name[PR_PATH];
 
 static int lock(const char *name)
 {
 	replica.name = name;
-	pr_print(test_name, "%.*s-test", (int)(CL_NAME_MAX - sizeof("-test")), name);
 	return pr_replica_lock(&replica);
 }
 
@@ -118,17 +116,23 @@ int pr_failover_run(const char *name, const json_t *request)
 int pr_test_run(const char *name, const json_t *request)
 {
 	const char *network = pr_text(request, "network");
+	const char *test_name = pr_format("%.*s-test", (int)(CL_NAME_MAX - sizeof("-test")), name);
 	struct pr_dir test;
-	int rc = lock(name);
+	int rc;
 
+	replica = (struct pr_replica){ .name = name, .tests = true };
+	rc = pr_replica_find(&replica);
 	if (rc == 0 && (pr_flag(request, "stop") || !pr_replica_is_tested(&replica)))
 		rc = test_end();
 	if (rc == 0 && pr_flag(request, "stop"))
 		return printf("VM %s: the test failover has ended\n", name) < 0;
+	if (rc == 0 && pr_replica_is_tested(&replica))
+		return pr_fail(-EBUSY, PR_TEST_RUNS);
+	rc = rc < 0 ? rc : pr_replica_lock(&replica);
 	rc = rc < 0 ? rc : point_select(request);
 	rc = rc < 0 ? rc
 		    : pr_dir_open(&test, replica.dir.volume,
-				  pr_format("%s/" PR_TEST_DIRECTORY, replica.dir.relative), true);
+				  pr_format("%s/" PR_TEST_DIRECTORY, replica.dir.relative));
 	if (rc < 0)
 		return rc;
 	rc = pr_promotion_files(&replica, &promotion, &test);

@@ -7,7 +7,7 @@
 
 #define LOCK_MS 120000u
 
-static int directory_find(struct pr_replica *r, bool create)
+int pr_replica_find(struct pr_replica *r)
 {
 	const int rc = r->view ? 0 : pr_view(r->name, &r->view);
 
@@ -17,17 +17,18 @@ static int directory_find(struct pr_replica *r, bool create)
 			      : pr_fail(-ENOENT, "this cluster has no replica of VM %s", r->name);
 	return pr_dir_open(
 		&r->dir, pr_text(pr_get(r->record, "settings"), "volume"),
-		pr_format("replicas/%s-%lu", r->name, pr_number(r->record, "created_seq")), create);
+		pr_format("replicas/%s-%lu", r->name, pr_number(r->record, "created_seq")));
 }
 
 int pr_replica_lock(struct pr_replica *r)
 {
-	int rc = directory_find(r, true);
+	int rc = r->record ? 0 : pr_replica_find(r);
 
 	rc = r->lock = rc < 0 ? rc : pr_lock(r->dir.path, LOCK_EX, LOCK_MS);
 	rc = rc < 0 ? rc : pr_view(r->name, &r->view);
-	if (rc == 0 && !json_equal(pr_get(r->record, "session"),
-				   pr_get(pr_record(r->view, "incoming", NULL), "session")))
+	if (rc == 0 && !r->tests &&
+	    !json_equal(pr_get(r->record, "session"),
+			pr_get(pr_record(r->view, "incoming", NULL), "session")))
 		return pr_fail(-EAGAIN,
 			       "another connection or a failover has taken over the replica");
 	return rc;
@@ -140,7 +141,7 @@ int pr_replica_list(const char *name, const char *unused, json_t *points)
 	int rc;
 
 	r.name = name;
-	rc = directory_find(&r, true);
+	rc = pr_replica_find(&r);
 	rc = rc < 0 ? rc : pr_store_state_read(&r.dir, &state);
 	for (size_t i = 0; (point = json_array_get(pr_get(state, "points"), i)); i++)
 		json_array_append_new(points,

@@ -20,10 +20,7 @@ static int point_find(const struct pr_replica *r, const char *wanted, size_t *re
 
 int pr_promotion_begin(struct pr_replica *r, const char *point, struct pr_promotion *p)
 {
-	int rc = r->store.frozen
-			 ? pr_fail(-EBUSY,
-				   "a test failover is running; end it with `replica test --stop`")
-			 : pr_store_drain(&r->store);
+	int rc = r->store.frozen ? pr_fail(-EBUSY, PR_TEST_RUNS) : pr_store_drain(&r->store);
 	const json_t *disk;
 
 	*p = (struct pr_promotion){ .index = SIZE_MAX,
@@ -61,6 +58,8 @@ static int disk_copy(json_t *disk, struct pr_dir *to)
 	rc = rc < 0 ? rc : pr_dir_disk_create(to, disk);
 	rc = rc < 0 ? rc : pr_image_open(disk, true, &copy);
 	for (uint64_t at = 0; rc == 0 && at < size; at += sizeof(data)) {
+		if (pr_image_is_hole(from, at, MIN(sizeof(data), size - at)))
+			continue;
 		rc = pr_image_read(from, at, data, sizeof(data));
 		rc = rc < 0 ? rc : pr_image_write(copy, at, data, MIN(sizeof(data), size - at));
 		pr_progress(at, size);
@@ -138,7 +137,7 @@ static int disk_prepare(struct pr_replica *r, const struct pr_promotion *p, json
 		return pr_disk_overlay(disk, p->overlay);
 	if (test)
 		return 0;
-	rc = pr_dir_open(&older, r->dir.volume, pr_format("%s/point", r->dir.relative), true);
+	rc = pr_dir_open(&older, r->dir.volume, pr_format("%s/point", r->dir.relative));
 	return rc < 0 ? rc : disk_copy(disk, &older);
 }
 
@@ -173,6 +172,10 @@ int pr_promotion_files(struct pr_replica *r, struct pr_promotion *p, struct pr_d
 					    : pr_number(pr_get(r->view, "vm"), "last_overlay") + 1;
 	for (size_t i = 0; rc == 0 && pr_disk_at(p->files, i); i++)
 		rc = disk_prepare(r, p, pr_disk_at(p->files, i), test);
+	if (rc == 0 && test && pr_replica_is_tested(r)) {
+		pr_dir_close(&r->dir);
+		close(cl_steal_fd(&r->lock));
+	}
 	if (rc == 0 && p->index != SIZE_MAX)
 		rc = pr_point_rewind(&r->store, p->index, rewound_write, &w);
 	for (size_t i = 0; i < CL_ARRAY_LEN(w.images); i++) {

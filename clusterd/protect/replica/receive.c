@@ -14,6 +14,7 @@ struct receiver {
 	const char *peer;
 	uint64_t look_due_ms, report_due_ms, cut_ms, point_ms;
 	uint64_t work_ms; /* of the last applied step; receiving gets as long */
+	uint64_t challenge, commits;
 	bool reported_ok;
 };
 
@@ -46,9 +47,18 @@ static int hello_take(struct receiver *c, const json_t *hello)
 		rc = pr_fail(-EAGAIN, "the former primary VM is being stopped and checkpointed");
 	rc = rc < 0 ? rc
 		    : pr_link_say(c->link, CL_RECORD_MESSAGE,
-				  json_pack("{s:b s:b s:O}", "ok", 1, "superseded", superseded,
+				  json_pack("{s:b s:I s:b s:O}", "ok", 1, "challenge",
+					    (json_int_t)c->challenge, "superseded", superseded,
 					    "lineage", pr_get(record, "lineage")));
 	return rc < 0 ? rc : superseded;
+}
+
+/* A test failover needs the replica only until it has frozen the disks. */
+static bool task_needs(const struct pr_replica *r, bool frozen)
+{
+	const uint64_t work = pr_number(r->view, "work");
+
+	return work == CORE_WORK_TEST ? !frozen : work >= CORE_WORK_FAILOVER;
 }
 
 static int look(struct receiver *c)
@@ -63,7 +73,7 @@ static int look(struct receiver *c)
 		return pr_fail(-EACCES, "the pairing was revoked");
 	if (!json_equal(pr_get(r->record, "session"),
 			pr_get(pr_record(r->view, "incoming", c->peer), "session")) ||
-	    pr_number(r->view, "work") >= CORE_WORK_FAILOVER || !pr_flag(r->view, "quorate") ||
+	    task_needs(r, r->store.frozen) || !pr_flag(r->view, "quorate") ||
 	    (r->store.frozen && !pr_replica_is_tested(r)) ||
 	    (pr_is_outdated() && !pr_arrival_has_begun()))
 		return pr_fail(-EAGAIN, "a task or another connection has taken over the replica");
@@ -106,6 +116,11 @@ static int record_take(struct receiver *c, const struct cl_record *record)
 
 	if (record->kind == CL_RECORD_MESSAGE || record->kind == CL_RECORD_MEMORY || !store->state)
 		return pr_arrival_take(&c->replica, c->link, record);
+	if (record->kind == CL_RECORD_COMMIT && record->offset != ++c->commits)
+		return pr_fail(
+			-EBADMSG,
+			"the sender has replayed or skipped a cut: expected number %lu, got %lu",
+			c->commits, record->offset);
 	store->now_ms = pr_wall_ms();
 	rc = pr_store_take(store, record, &answer);
 	if (rc < 0 || !answer.kind)
@@ -168,7 +183,11 @@ static int session_run(struct receiver *c)
 			    cd_path_dir(CD_DIR_STORAGE));
 
 	rc = rc < 0 ? rc : pr_link_hear(c->link, &start);
+	if (rc == 0 && pr_number(start, "challenge") != c->challenge)
+		return pr_fail(-EBADMSG, "the sender has replayed an earlier connection");
 	rc = rc < 0 ? rc : pr_replica_lock(r);
+	if (rc == 0 && task_needs(r, pr_replica_is_tested(r)))
+		return pr_fail(-EAGAIN, "a task has taken over the replica");
 	rc = rc < 0 ? rc : pr_replica_open(r, pr_text(start, "origin"));
 	rc = rc < 0 ? rc
 		    : pr_link_say(c->link, CL_RECORD_MESSAGE,
@@ -189,7 +208,8 @@ int pr_receive(struct pr_link *link, const char *peer)
 
 	c = (struct receiver){ .replica = { .name = pr_text(hello, "name"), .lock = -1 },
 			       .link = link,
-			       .peer = peer };
+			       .peer = peer,
+			       .challenge = pr_random() };
 	rc = rc < 0 ? rc : hello_take(&c, hello);
 	rc = rc ? rc : session_run(&c);
 	pr_print(error, "%s", pr_error_line());

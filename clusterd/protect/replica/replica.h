@@ -8,6 +8,7 @@
 #include "clusterd/protect/worker/volume.h"
 
 #define PR_TEST_DIRECTORY "test"
+#define PR_TEST_RUNS	  "a test failover is running; end it with `replica test --stop`"
 
 struct pr_replica {
 	const char *name;
@@ -15,6 +16,7 @@ struct pr_replica {
 	struct pr_dir dir;
 	struct pr_store store;
 	int lock;
+	bool tests; /* for a test failover, beside which receivers come and go */
 };
 
 /* A VM that is being made from a replica. */
@@ -26,6 +28,7 @@ struct pr_promotion {
 };
 
 /* open.c */
+int pr_replica_find(struct pr_replica *r);
 int pr_replica_lock(struct pr_replica *r);
 /* origin: what the sender says of its first state, or NULL for a task. */
 int pr_replica_open(struct pr_replica *r, const char *origin);
@@ -38,7 +41,8 @@ int pr_replica_list(const char *name, const char *unused, json_t *points);
 /* promote.c */
 /* Applies the journal, and selects "" or "latest", "application", or a point's number. */
 int pr_promotion_begin(struct pr_replica *r, const char *point, struct pr_promotion *p);
-/* Makes the files of that point: for a failover, or in `test` for a test VM. */
+/* Makes the files of that point: for a failover, or in `test` for a test VM, which releases the
+ * lock as soon as the disks are frozen. */
 int pr_promotion_files(struct pr_replica *r, struct pr_promotion *p, struct pr_dir *test);
 json_t *pr_promotion_request(const struct pr_replica *r, const struct pr_promotion *p,
 			     const char *mode);

@@ -101,7 +101,9 @@ int pr_sender_open(struct pr_sender *s)
 	rc = rc < 0 || s->planned ? rc : pr_rate_open("peer", s->peer);
 	rc = rc < 0 ? rc : pr_confine(s->record, s->planned ? source->name : NULL, NULL, NULL);
 	rc = rc < 0 ? rc
-		    : pr_sender_ask(s, json_pack("{s:s}", "origin", pr_text(s->record, "origin")));
+		    : pr_sender_ask(s, json_pack("{s:O* s:s}", "challenge",
+						 pr_get(s->reply, "challenge"), "origin",
+						 pr_text(s->record, "origin")));
 	if (rc < 0)
 		return rc;
 	source->sync.to_copy = to_copy;

@@ -14,7 +14,7 @@ struct pr_sender {
 	json_t *record, *reply; /* as the connection began; the receiver's last message */
 	struct pr_link *link;
 	uint64_t cut_ms[64], acknowledged, point_ms; /* by a COMMIT's number; wall clock */
-	uint64_t cut_due_ms, look_due_ms, report_due_ms, frozen_ms, audit_at;
+	uint64_t cut_due_ms, look_due_ms, report_due_ms, frozen_ms;
 	bool reported_ok;
 };
 

@@ -11,12 +11,12 @@
 
 int pr_path_sync(const char *path)
 {
-	CL_CLEANUP_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC);
+	const int rc = cd_path_sync(path);
 
-	return fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? pr_errno(path) : 0;
+	return rc < 0 ? pr_fail(rc, "%s: %s", path, strerror(-rc)) : 0;
 }
 
-int pr_dir_open(struct pr_dir *dir, const char *volume, const char *relative, bool create)
+int pr_dir_open(struct pr_dir *dir, const char *volume, const char *relative)
 {
 	CL_CLEANUP_CLOSE int top = cd_volume_open(volume);
 	int rc;
@@ -27,8 +27,16 @@ int pr_dir_open(struct pr_dir *dir, const char *volume, const char *relative, bo
 	snprintf(dir->volume, sizeof(dir->volume), "%s", volume);
 	pr_print(dir->relative, "%s", relative);
 	pr_print(dir->path, "%s/%s/%s", cd_path_dir(CD_DIR_STORAGE), volume, relative);
-	rc = create ? cd_path_mkdirs(dir->path, 0711) : 0;
+	rc = cd_path_mkdirs(dir->path, 0711);
 	return rc < 0 ? pr_fail(rc, "%s: %s", dir->path, strerror(-rc)) : 0;
+}
+
+void pr_dir_close(struct pr_dir *dir)
+{
+	for (size_t i = 0; i < CL_ARRAY_LEN(dir->files); i++)
+		if (dir->files[i].name[0])
+			close(dir->files[i].fd);
+	memset(dir->files, 0, sizeof(dir->files));
 }
 
 void pr_files_remove(const char *directory, const char *pattern)
@@ -66,15 +74,6 @@ static int write_at(int fd, uint64_t offset, const void *data, size_t len_bytes)
 	return lseek(fd, (off_t)offset, SEEK_SET) < 0 ? -errno : cd_write_all(fd, data, len_bytes);
 }
 
-int pr_zeros_write(int fd, uint64_t offset, uint64_t len)
-{
-	int rc = 0;
-
-	for (uint64_t at = 0; at < len && rc == 0; at += CL_RECORD_MAX)
-		rc = write_at(fd, offset + at, pr_zeros, MIN(len - at, CL_RECORD_MAX));
-	return rc;
-}
-
 static int checked(const struct pr_dir *dir, const char *name, int rc)
 {
 	return rc < 0 ? pr_fail(rc, "%s/%s: %s", dir->path, name, strerror(-rc)) : 0;
@@ -103,7 +102,7 @@ static int file_get(struct pr_dir *dir, const char *name)
 	if (f->fd < 0)
 		return -errno;
 	snprintf(f->name, sizeof(f->name), "%s", name);
-	return pr_path_sync(dir->path) < 0 ? -EIO : f->fd;
+	return lseek(f->fd, 0, SEEK_END) <= 0 && cd_path_sync(dir->path) < 0 ? -EIO : f->fd;
 }
 
 long pr_file_read(struct pr_dir *dir, const char *name, uint64_t offset, void *data,

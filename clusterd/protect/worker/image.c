@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The disks of replicas and of stopped VMs. Only the files that the cluster names are opened. */
 #include "clusterd/protect/worker/volume.h"
+#include "clusterd/protect/worker/batch.h"
 #include "images/file_posix.h"
 
 #define VHDX_BLOCK (2u << 20)
@@ -34,24 +35,6 @@ const char *pr_disk_file(const json_t *disk, size_t index)
 			name);
 }
 
-static int file_zero(struct img_file *file, uint64_t len_bytes, uint64_t offset_bytes)
-{
-	return pr_zeros_write(((struct img_posix *)file)->fd, offset_bytes, len_bytes);
-}
-
-static int file_extend(struct img_file *file, uint64_t size_bytes)
-{
-	int rc;
-
-	if (size_bytes <= file->size_bytes)
-		return 0;
-	img_posix_allocate_ahead(file, size_bytes);
-	rc = file_zero(file, size_bytes - file->size_bytes, file->size_bytes);
-	if (rc == 0)
-		file->size_bytes = size_bytes;
-	return rc;
-}
-
 static int checked(const char *path, const struct img_file *file, int rc)
 {
 	return rc < 0 ? pr_fail(rc, "%s: %s", path, file->error[0] ? file->error : strerror(-rc))
@@ -70,8 +53,7 @@ static int file_open(struct img_posix *posix, const char *path, enum img_posix_m
 
 	if (rc == 0 && mode == IMG_POSIX_READ)
 		flock(posix->fd, LOCK_UN);
-	posix->file.resize = file_extend;
-	posix->file.zero = file_zero;
+	img_posix_no_holes(posix);
 	return rc;
 }
 
@@ -81,7 +63,7 @@ static int file_create(const char *path, const struct img_make *make)
 	int rc = file_open(&posix, path, IMG_POSIX_NEW);
 
 	rc = rc < 0		       ? rc
-	     : make->format == IMG_RAW ? file_extend(&posix.file, make->size_bytes)
+	     : make->format == IMG_RAW ? posix.file.resize(&posix.file, make->size_bytes)
 				       : img_create(&posix.file, make);
 	if (rc == 0 && fsync(posix.fd) < 0)
 		rc = -errno;
@@ -167,6 +149,9 @@ static int layer_open(struct pr_image *image, bool write)
 	rc = rc < 0 ? rc
 		    : img_open(file, image->blank ? IMG_RAW : img_format_named(path),
 			       write ? IMG_WRITE : 0, &l->img);
+	if (rc == 0 && !image->top && img_facts(l->img)->kind == IMG_DIFFERENCING)
+		return pr_fail(-EOPNOTSUPP, "%s needs a backing file that is not part of the VM",
+			       path);
 	rc = rc < 0 || !image->top ? rc : img_parent_set(l->img, image->top);
 	image->top = l->img;
 	return checked(path, file, rc);
@@ -221,7 +206,7 @@ int pr_image_grow(struct pr_image **image, uint64_t size_bytes)
 
 	if (rc < 0 || size_bytes <= pr_image_size(*image))
 		return rc;
-	rc = img_facts(top)->format == IMG_RAW ? file_extend(img_file(top), size_bytes)
+	rc = img_facts(top)->format == IMG_RAW ? img_file(top)->resize(img_file(top), size_bytes)
 					       : img_resize(top, size_bytes);
 	rc = image_checked(*image, rc < 0 ? rc : img_file(top)->flush(img_file(top)));
 	(*image)->write = false;
@@ -229,35 +214,103 @@ int pr_image_grow(struct pr_image **image, uint64_t size_bytes)
 	return rc < 0 ? rc : pr_image_open(disk, true, image);
 }
 
-int pr_image_read(struct pr_image *image, uint64_t offset, void *data, size_t len_bytes)
+static int batch_checked(int rc)
 {
-	const size_t inside =
-		offset < pr_image_size(image) ? MIN(len_bytes, pr_image_size(image) - offset) : 0;
-
-	memset((char *)data + inside, 0, len_bytes - inside);
-	return inside ? image_checked(image, img_read(image->top, data, inside, offset)) : 0;
+	return rc < 0 ? pr_fail(rc, "I/O on a disk file has failed: %s", strerror(-rc)) : 0;
 }
 
-int pr_image_write(struct pr_image *image, uint64_t offset, const void *data, size_t len_bytes)
+int pr_images_wait(void)
+{
+	return batch_checked(pr_batch_wait());
+}
+
+static int fd_of(const struct img *img)
+{
+	return ((const struct img_posix *)img_file(img))->fd;
+}
+
+/* The start of a range, in the file of the chain that has it: IMG_HERE or IMG_ZERO. */
+static const struct img *extent_find(const struct pr_image *image, uint64_t offset, uint64_t len,
+				     struct img_extent *ret)
+{
+	for (const struct img *img = image->top; img; img = img_parent(img)) {
+		const uint64_t size = img_facts(img)->size_bytes / 512 * 512;
+
+		if (offset >= size)
+			break;
+		img_map(img, offset, MIN(len, size - offset), ret);
+		if (ret->where != IMG_PARENT)
+			return img;
+		len = ret->len_bytes;
+	}
+	*ret = (struct img_extent){ .where = IMG_ZERO, .len_bytes = len };
+	return NULL;
+}
+
+bool pr_image_is_hole(const struct pr_image *image, uint64_t offset, size_t len_bytes)
 {
 	struct img_extent extent;
+
+	extent_find(image, offset, len_bytes, &extent);
+	return extent.where == IMG_ZERO && extent.len_bytes == len_bytes;
+}
+
+int pr_image_read_later(struct pr_image *image, uint64_t offset, void *data, size_t len_bytes)
+{
+	struct img_extent extent;
+	int rc = 0;
+
+	for (size_t at = 0; rc == 0 && at < len_bytes; at += extent.len_bytes) {
+		const struct img *img = extent_find(image, offset + at, len_bytes - at, &extent);
+
+		if (extent.where == IMG_ZERO)
+			memset((char *)data + at, 0, extent.len_bytes);
+		else
+			rc = pr_batch_read(fd_of(img), extent.file_offset_bytes, (char *)data + at,
+					   extent.len_bytes);
+	}
+	return batch_checked(rc);
+}
+
+int pr_image_read(struct pr_image *image, uint64_t offset, void *data, size_t len_bytes)
+{
+	const int rc = pr_image_read_later(image, offset, data, len_bytes);
+
+	return rc < 0 ? rc : pr_images_wait();
+}
+
+/* A block that needs a place in the file has no write in the batch, so it can be written at once.
+ */
+int pr_image_write(struct pr_image *image, uint64_t offset, const void *data, size_t len_bytes)
+{
+	const uint8_t *bytes = data ? data : pr_zeros;
+	struct img_extent extent;
+	int rc = 0;
 
 	if (!image->write || !len_bytes || offset + len_bytes > pr_image_size(image))
 		return pr_fail(-EINVAL, "%s: a write is outside the disk",
 			       pr_text(image->disk, "path"));
-	img_map(image->top, offset, len_bytes, &extent);
-	if (extent.where == IMG_ZERO && extent.len_bytes == len_bytes &&
-	    (!data || cl_is_zero(data, len_bytes)))
-		return 0;
-	image->dirty = true;
-	return image_checked(image,
-			     img_write(image->top, data ? data : pr_zeros, len_bytes, offset));
+	for (size_t at = 0; rc == 0 && at < len_bytes; at += extent.len_bytes) {
+		img_map(image->top, offset + at, len_bytes - at, &extent);
+		if (extent.where == IMG_ZERO && cl_is_zero(bytes + at, extent.len_bytes))
+			continue;
+		image->dirty = true;
+		rc = extent.writable
+			     ? batch_checked(pr_batch_write(fd_of(image->top),
+							    extent.file_offset_bytes, bytes + at,
+							    extent.len_bytes))
+			     : image_checked(image, img_write(image->top, bytes + at,
+							      extent.len_bytes, offset + at));
+	}
+	return rc;
 }
 
 int pr_image_flush(struct pr_image *image)
 {
-	if (!image->dirty)
-		return 0;
+	const int rc = pr_images_wait();
+
+	if (rc < 0 || !image->dirty)
+		return rc;
 	image->dirty = false;
 	img_commit(image->top);
 	return image_checked(image, img_run(image->top));
@@ -265,11 +318,12 @@ int pr_image_flush(struct pr_image *image)
 
 int pr_image_close(struct pr_image *image)
 {
-	int rc = 0;
+	int rc;
 
 	if (!image)
 		return 0;
-	if (image->write) {
+	rc = pr_images_wait();
+	if (rc == 0 && image->write) {
 		img_finish(image->top);
 		rc = image_checked(image, img_run(image->top));
 	}

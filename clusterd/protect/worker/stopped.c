@@ -106,9 +106,11 @@ static int read_answer(struct pr_source *s, struct cl_record *record)
 	if (s->image_key != record->disk)
 		pr_image_release(&s->image);
 	s->image_key = record->disk;
+	rc = s->image ? 0 : pr_image_open(pr_disk_keyed(s->vm, record->disk), false, &s->image);
+	if (rc == 0 && pr_image_is_hole(s->image, record->offset, record->len))
+		return 0;
 	record->payload = s->stream.data;
 	record->payload_bytes = (uint32_t)record->len;
-	rc = s->image ? 0 : pr_image_open(pr_disk_keyed(s->vm, record->disk), false, &s->image);
 	rc = rc < 0 ? rc : pr_image_read(s->image, record->offset, s->stream.data, record->len);
 	return rc < 0 && pr_source_check(s) == -EAGAIN ? -EAGAIN : rc;
 }

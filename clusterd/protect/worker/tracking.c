@@ -3,57 +3,60 @@
  * Creates change maps. The log names a new file before a vmm uses it, so a restarted VM finds
  * either the map that was being kept, or none.
  */
-#include <sys/socket.h>
 #include <sys/xattr.h>
 
 #include "clusterd/protect/worker/source.h"
-#include "common/cl_ctl.h"
+#include "clusterd/system/vmm_stream.h"
+#include "clusterd/vms/vmproc.h"
+#include "clusterd/volumes/csvd.h"
 
 #define CALL_MS 60000
 
-static int control_call(const char *socket_name, const char *verb, json_t *args, int fd,
-			json_t **ret_result)
+/* Frees error. */
+static int call_checked(int rc, const char *verb, const char *program, char *error)
 {
-	json_auto_t *result = NULL, *members = args;
-	struct cl_ctl_client *client = NULL;
-	CL_CLEANUP_FREE char *error = NULL;
-	int rc = cl_ctl_client_connect(pr_format("%s/%s", cd_path_dir(CD_DIR_RUN), socket_name),
-				       &client);
+	CL_CLEANUP_FREE char *text = error;
 
-	if (rc == 0) {
-		rc = cl_ctl_client_call_fd(client,
-					   &(struct cl_ctl_call){ .verb = verb,
-								  .args = json_incref(members),
-								  .fd = fd,
-								  .timeout_ms = CALL_MS },
-					   ret_result ? ret_result : &result, &error);
-		cl_ctl_client_free(client);
-	}
-	if (rc == -EOPNOTSUPP)
+	if (rc >= 0)
+		return rc;
+	if (rc == -EOPNOTSUPP && !strcmp(program, "vmm"))
 		return pr_fail(
 			rc, "the VM runs in the vmm of an earlier release; migrate or restart it");
-	return rc < 0 ? pr_fail(!error || rc == -EBUSY || rc == -ESTALE ? -EAGAIN : rc, "%s: %s",
-				verb, error ? error : "the VM's vmm does not answer")
-		      : 0;
+	if (!text)
+		return pr_fail(-EAGAIN, "%s: %s does not answer", verb, program);
+	return pr_fail(rc == -EBUSY || rc == -ESTALE || rc == -ENOTCONN ? -EAGAIN : rc, "%s: %s",
+		       verb, text);
 }
 
-static int vmm_call(const char *name, const char *verb, json_t *args, int fd, json_t **ret_result)
+static int vmm_track(const char *name, json_t *args)
 {
-	return control_call(pr_format("vm/%s/control.sock", name), verb, args, fd, ret_result);
+	json_auto_t *result = NULL;
+	char *error = NULL;
+	const int rc = cd_vmproc_call(name, "track", args, CALL_MS, &result, &error);
+
+	return call_checked(rc, "track", "vmm", error);
+}
+
+static int map_allow(const char *name, const json_t *track)
+{
+	json_auto_t *result = NULL;
+	char *error = NULL;
+	const int rc =
+		cd_csvd_call("disk-allow",
+			     json_pack("{s:s s:O s:O}", "vm", name, "volume",
+				       pr_get(track, "volume"), "path", pr_get(track, "path")),
+			     CALL_MS, &result, &error);
+
+	return call_checked(rc, "disk-allow", "csvd", error);
 }
 
 int pr_vmm_stream(const char *name, const char *verb, json_t *args, json_t **ret_result)
 {
-	int pair[2], rc;
+	json_auto_t *result = NULL;
+	char *error = NULL;
+	const int fd = cd_vmm_stream(name, verb, args, ret_result ? ret_result : &result, &error);
 
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-		return pr_errno("socketpair");
-	setsockopt(pair[1], SOL_SOCKET, SO_SNDBUFFORCE, &(int){ CL_RECORD_MAX }, sizeof(int));
-	rc = vmm_call(name, verb, args, pair[1], ret_result);
-	close(pair[1]);
-	if (rc < 0)
-		close(pair[0]);
-	return rc < 0 ? rc : pair[0];
+	return call_checked(fd, verb, "vmm", error);
 }
 
 /* By the vmm's disk numbers. */
@@ -77,10 +80,11 @@ static int map_create(const json_t *track, const json_t *manifest, uint64_t id)
 	uint64_t sizes[CL_TRACK_DISKS];
 	uint32_t keys[CL_TRACK_DISKS];
 	CL_CLEANUP_CLOSE int fd = -1;
+	CL_CLEANUP_FREE uint8_t *zeros = NULL;
 	uint8_t page[CL_TRACK_PAGE];
 	struct pr_dir dir;
 	unsigned n = 0;
-	const int rc = pr_dir_open(&dir, pr_text(track, "volume"), CORE_TRACK_DIRECTORY, true);
+	const int rc = pr_dir_open(&dir, pr_text(track, "volume"), CORE_TRACK_DIRECTORY);
 
 	if (rc < 0)
 		return rc;
@@ -90,8 +94,10 @@ static int map_create(const json_t *track, const json_t *manifest, uint64_t id)
 	}
 	cl_track_plan(&header, keys, sizes, n);
 	cl_track_header_encode(&header, page);
+	zeros = pr_alloc((size_t)header.pages *
+			 CL_TRACK_PAGE); /* direct I/O needs a file without holes */
 	fd = open(pr_disk_file(track, 0), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	if (fd < 0 || pr_zeros_write(fd, 0, (uint64_t)header.pages * CL_TRACK_PAGE) < 0 ||
+	if (fd < 0 || cd_write_all(fd, zeros, (size_t)header.pages * CL_TRACK_PAGE) < 0 ||
 	    (id && pwrite(fd, page, sizeof(page), 0) != sizeof(page)) || fsync(fd) < 0)
 		return pr_errno(dir.path);
 	return 0;
@@ -113,18 +119,12 @@ static int map_renew(struct pr_source *s)
 	rc = rc < 0 ? rc : pr_source_check(s);
 	track = pr_get(pr_get(s->view, "vm"), "track");
 	rc = rc < 0 ? rc : map_create(track, s->vm, 0);
-	rc = rc < 0 ? rc
-		    : control_call("csvd.sock", "disk-allow",
-				   json_pack("{s:s s:O s:O}", "vm", s->name, "volume",
-					     pr_get(track, "volume"), "path",
-					     pr_get(track, "path")),
-				   -1, NULL);
+	rc = rc < 0 ? rc : map_allow(s->name, track);
 	return rc < 0 ? rc
-		      : vmm_call(s->name, "track",
-				 json_pack("{s:O s:O s:O s:o}", "volume", pr_get(track, "volume"),
-					   "path", pr_get(track, "path"), "seq",
-					   pr_get(track, "seq"), "keys", keys_of(s->vm, false)),
-				 -1, NULL);
+		      : vmm_track(s->name,
+				  json_pack("{s:O s:O s:O s:o}", "volume", pr_get(track, "volume"),
+					    "path", pr_get(track, "path"), "seq",
+					    pr_get(track, "seq"), "keys", keys_of(s->vm, false)));
 }
 
 /* 1: the vmm needs a new map. */
@@ -196,6 +196,28 @@ int pr_tracking_begin(const char *name, const json_t *manifest, uint64_t map_id)
 	return rc;
 }
 
+/* The log names the copy only if the VM has not started meanwhile. */
+static int map_follow(const char *name, const json_t *vm)
+{
+	const char *volume = pr_text(pr_disk_at(vm, 0), "volume"),
+		   *from = pr_format("%s", pr_disk_file(pr_get(vm, "track"), 0));
+	json_auto_t *record = json_pack("{s:s s:s}", "name", name, "peer", volume);
+	CL_CLEANUP_FREE char *map = NULL;
+	struct pr_dir dir;
+	size_t len;
+	int rc = cd_file_read(from, (size_t)(CL_TRACK_PAGES_MAX + 1) * CL_TRACK_PAGE, &map, &len);
+
+	rc = rc < 0 ? rc : pr_dir_open(&dir, volume, CORE_TRACK_DIRECTORY);
+	rc = rc < 0 ? rc
+		    : cd_file_write(pr_format("%s/%s", dir.path, basename(from)), 0600, map, len);
+	rc = rc < 0 ? rc
+		    : pr_act("track", record,
+			     json_pack("{s:O}", "generation", pr_get(vm, "generation")));
+	if (rc == 0)
+		unlink(from);
+	return rc;
+}
+
 int pr_tracking_tidy(const char *name)
 {
 	static struct pr_source s;
@@ -210,11 +232,13 @@ int pr_tracking_tidy(const char *name)
 		close(cl_steal_fd(&lock));
 		return pr_source_open(&s);
 	}
+	if (pr_flag(s.view, "tracked") && map_follow(name, vm) == 0)
+		return 0;
 	rc = log_track(name, vm, false);
 	return rc < 0 || !pr_flag(vm, "active")
 		       ? rc
-		       : vmm_call(name, "track",
-				  json_pack("{s:I}", "seq",
-					    (json_int_t)pr_number(pr_get(vm, "track"), "seq") + 1),
-				  -1, NULL);
+		       : vmm_track(
+				 name,
+				 json_pack("{s:I}", "seq",
+					   (json_int_t)pr_number(pr_get(vm, "track"), "seq") + 1));
 }

@@ -20,16 +20,16 @@ struct pr_dir {
 	unsigned oldest;
 };
 
-/* files.c */
-int pr_dir_open(struct pr_dir *dir, const char *volume, const char *relative, bool create);
+/* files.c. Creates the directory if it is missing. */
+int pr_dir_open(struct pr_dir *dir, const char *volume, const char *relative);
+/* Closes the files that it keeps open for writing. */
+void pr_dir_close(struct pr_dir *dir);
 int pr_path_sync(const char *path);
 /* The files in a directory that match a shell pattern, and the directory if that leaves it empty.
  */
 void pr_files_remove(const char *directory, const char *pattern);
 /* Returns the descriptor that holds the lock. */
 int pr_lock(const char *directory, int operation, uint64_t wait_ms);
-/* Volumes give direct I/O only to files without holes. */
-int pr_zeros_write(int fd, uint64_t offset, uint64_t len);
 
 /* image.c */
 size_t pr_disk_files(const json_t *disk);

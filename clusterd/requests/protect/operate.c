@@ -162,6 +162,18 @@ static void replica_run(struct cd *cd, struct cd_ipc_call *call, const struct co
 				   p);
 }
 
+/* The name of a VM that has several steps, or NULL. */
+static const char *ambiguous(const json_t *steps)
+{
+	for (size_t i = 1; i < json_array_size(steps); i++) {
+		const char *vm = cd_field_text(json_array_get(steps, i), "vm");
+
+		if (!strcmp(vm, cd_field_text(json_array_get(steps, i - 1), "vm")))
+			return vm;
+	}
+	return NULL;
+}
+
 void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const bool group = flag(request, "all") || cd_field_text(request, "tags")[0];
@@ -178,13 +190,14 @@ void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 					   : "");
 	else if (!p)
 		cd_ipc_reply_error(call, ENOENT, "VM '%.64s' is not replicated", name);
+	else if (ambiguous(steps))
+		cd_ipc_reply_error(call, EINVAL,
+				   "VM %s has several replicas; select one with --peer",
+				   ambiguous(steps));
 	else if (flag(request, "plan"))
 		cd_ipc_reply(call, json_pack("{s:b s:O}", "ok", 1, "steps", steps));
 	else if (group)
 		task_start(cd, call, CORE_WORK_GROUP, cd_field_text(request, "do"), request);
-	else if (json_array_size(steps) > 1)
-		cd_ipc_reply_error(call, EINVAL,
-				   "VM %s has several replicas; select one with --peer", name);
 	else
 		replica_run(cd, call, p, json_array_get(steps, 0));
 }

@@ -19,6 +19,7 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
 import browser_manage
+import browser_protect
 import browser_storage
 
 SLOW = float(os.environ.get("HF_SLOW", "1"))
@@ -317,7 +318,7 @@ def stale(p):
     p.says("The session has expired. Log in again.", 60)
 
 
-PARTS = [wrong_password, log_in, look, keyboard, create, migrate, drain, serial, cut, viewer, stale, *browser_manage.PARTS, *browser_storage.PARTS]
+PARTS = [wrong_password, log_in, look, keyboard, create, migrate, drain, serial, cut, viewer, stale, *browser_manage.PARTS, *browser_storage.PARTS, *browser_protect.PARTS]
 
 
 def play(p, part):

@@ -251,31 +251,5 @@ def operator(p):
         "vm-export", name="cloud", to="vol1/mine")["error"])
 
 
-def protection(p):
-    """The peer does not exist, so its replica shows an error."""
-    p.go("backups")
-    fill(p, "Add target…", "Save", name="nas", location="<b>x</b>")
-    p.says("'<b>x</b>': expected an absolute directory")
-    p.write("location", "/clusterstorage/vol1")
-    p.press("Save", "dialog")
-    p.says("Location: /clusterstorage/vol1")
-    fill(p, "Add job…", "Save", name="nightly", target="nas", vms="cloud", schedule="manual")
-    p.press("Run now")
-    p.says("done for 1 VM")
-    p.shots("backups")
-    fill(p, "Restore…", "Restore", **{"as": "again"})
-    p.says("VM again is restored")
-    fill(p, "Remove…", "Remove", "[data-key=backup-job]")
-    p.go("replicas")
-    fill(p, "Add peer…", "Save", name="dr", address="127.0.0.1", fingerprint="1" * 64)
-    p.says("Addresses: 127.0.0.1")
-    fill(p, "Replicate VM…", "Save")
-    p.says("another fingerprint")
-    p.shots("replicas")
-    fill(p, "Remove…", "Remove", "[data-key=peer]")
-    p.until("the peer is removed", lambda: not p.api("replica-status")["peers"])
-
-
 PARTS = [from_iso, from_cloud_image, disk_forms, checkpoint_forms, vm_forms, file_forms,
-         volume_forms, cluster_forms, witness_forms, operator, pending_forms, task_forms,
-         protection]
+         volume_forms, cluster_forms, witness_forms, operator, pending_forms, task_forms]

@@ -17,13 +17,18 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+static int fd_at(const struct ring *ring, uint64_t offset)
+{
+	return offset / STAMP_BYTES % 2 ? ring->odd_fd : ring->fd;
+}
+
 /* Between ring->block and the disk, in blocks that it takes. */
 static int block_read(struct ring *ring, uint64_t offset, size_t len_bytes)
 {
 	size_t lead = offset % ring->sector_bytes, whole = STAMP_SUPER_BYTES;
 	bool part = lead || len_bytes % ring->sector_bytes;
 	uint8_t *to = part ? ring->whole : ring->block;
-	ssize_t n = pread(ring->fd, to, part ? whole : len_bytes, (off_t)(offset - lead));
+	ssize_t n = pread(fd_at(ring, offset), to, part ? whole : len_bytes, (off_t)(offset - lead));
 
 	if (n < 0)
 		return -errno;
@@ -41,12 +46,12 @@ static int block_write(struct ring *ring, uint64_t offset, size_t len_bytes)
 	ssize_t n;
 
 	if (part) {
-		n = pread(ring->fd, ring->whole, whole, (off_t)(offset - lead));
+		n = pread(fd_at(ring, offset), ring->whole, whole, (off_t)(offset - lead));
 		if (n != (ssize_t)whole)
 			return n < 0 ? -errno : -EIO;
 		memcpy(ring->whole + lead, ring->block, len_bytes);
 	}
-	n = pwrite(ring->fd, part ? ring->whole : ring->block, part ? whole : len_bytes,
+	n = pwrite(fd_at(ring, offset), part ? ring->whole : ring->block, part ? whole : len_bytes,
 		   (off_t)(offset - lead));
 	if (n < 0)
 		return -errno;
@@ -139,7 +144,7 @@ static int last_find(struct ring *ring)
 	return 0;
 }
 
-int ring_open(struct ring *ring, const char *path, uint64_t most_bytes,
+int ring_open(struct ring *ring, const char *path, const char *odd_path, uint64_t most_bytes,
 	      const uint8_t disk_id[STAMP_ID_BYTES])
 {
 	int rc;
@@ -156,7 +161,8 @@ int ring_open(struct ring *ring, const char *path, uint64_t most_bytes,
 		goto out_block;
 	}
 	ring->sector_bytes = sector_of(ring->fd);
-	rc = super_load(ring, most_bytes, disk_id);
+	ring->odd_fd = odd_path ? open(odd_path, O_RDWR | O_DIRECT | O_DSYNC | O_CLOEXEC) : ring->fd;
+	rc = ring->odd_fd < 0 ? -errno : super_load(ring, most_bytes, disk_id);
 	if (rc == 0)
 		rc = last_find(ring);
 	if (rc < 0)
@@ -164,6 +170,8 @@ int ring_open(struct ring *ring, const char *path, uint64_t most_bytes,
 	ring->first_seq = ring->last_seq + 1;
 	return 0;
 out_fd:
+	if (odd_path && ring->odd_fd >= 0)
+		close(ring->odd_fd);
 	close(ring->fd);
 out_block:
 	free(ring->block);

@@ -12,6 +12,7 @@
 
 struct ring {
 	int fd;
+	int odd_fd; /* has the odd slots: a second disk, or fd */
 	uint8_t *block; /* STAMP_SUPER_BYTES, aligned for O_DIRECT */
 	uint8_t *whole; /* the same, of a disk of 4096-byte blocks: eight stamps lie in one */
 	uint32_t sector_bytes; /* as the disk says: 512 or 4096 */
@@ -31,7 +32,7 @@ struct ring {
  * new (with disk_id, for the first most_bytes; 0: all), and finds the last stamp.
  * 0 or -errno; -EBADMSG if the disk holds something else.
  */
-int ring_open(struct ring *ring, const char *path, uint64_t most_bytes,
+int ring_open(struct ring *ring, const char *path, const char *odd_path, uint64_t most_bytes,
 	      const uint8_t disk_id[STAMP_ID_BYTES]);
 /*
  * Gives s its number, disk and hash of the one before, writes it and returns

@@ -32,7 +32,7 @@
 #define READ_BACK_EVERY	   16
 
 struct options {
-	const char *disk;
+	const char *disk, *odd_disk;
 	unsigned port, interval_ms, ram_mib, swaps, tell_every;
 	unsigned size_mib; /* of the disk, no more than this is used; 0: all */
 	unsigned long long generation; /* 0: not told */
@@ -99,6 +99,7 @@ static int options_parse(int argc, char **argv, struct options *ret_o)
 {
 	static const struct option longs[] = {
 		{ "disk", required_argument, NULL, 'd' },
+		{ "odd-disk", required_argument, NULL, 'o' },
 		{ "port", required_argument, NULL, 'p' },
 		{ "interval-ms", required_argument, NULL, 'i' },
 		{ "ram-mib", required_argument, NULL, 'r' },
@@ -118,6 +119,7 @@ static int options_parse(int argc, char **argv, struct options *ret_o)
 
 		switch (c) {
 		case 'd': ret_o->disk = optarg; break;
+		case 'o': ret_o->odd_disk = optarg; break;
 		case 'p': ret_o->port = (unsigned)n; break;
 		case 'i': ret_o->interval_ms = (unsigned)n; break;
 		case 'r': ret_o->ram_mib = (unsigned)n; break;
@@ -203,14 +205,14 @@ int main(int argc, char **argv)
 
 	signal(SIGPIPE, SIG_IGN);
 	if (options_parse(argc, argv, &o) < 0) {
-		fprintf(stderr, "usage: stamper [--disk D] [--port P, 0 = none] [--interval-ms N] "
+		fprintf(stderr, "usage: stamper [--disk D] [--odd-disk D] [--port P, 0 = none] [--interval-ms N] "
 				"[--ram-mib N] [--swaps N] [--generation N] [--tell-every N] "
 				"[--size-mib N] [--count N]\n");
 		return 2;
 	}
 	random_id(disk_id);
 	random_id(stamp.boot_id);
-	rc = ring_open(&ring, o.disk, (uint64_t)o.size_mib << 20, disk_id);
+	rc = ring_open(&ring, o.disk, o.odd_disk, (uint64_t)o.size_mib << 20, disk_id);
 	if (rc < 0) {
 		fprintf(stderr, "stamper: %s: %s\n", o.disk,
 			rc == -EBADMSG ? "holds something that is not ours" : strerror(-rc));

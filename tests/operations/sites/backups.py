@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Backup jobs, and what is restored from them."""
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
 from cluster import wait_until
 from sites.world import DR, MAIN, Guest
 
@@ -130,6 +133,30 @@ def scheduled(c):
     g.remove()
 
 
+def overdue(c):
+    """The backup is still running when the next one is due."""
+    g, told = Guest(c, "late"), []
+
+    class Hook(BaseHTTPRequestHandler):
+        def do_POST(self):
+            told.append(self.rfile.read(int(self.headers["Content-Length"])).decode())
+            self.send_response_only(204)
+            self.end_headers()
+
+    server = HTTPServer((c.backend.own[0], 0), Hook)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    c.do(MAIN, "notify add webhook:http://%s:%d/" % server.server_address)
+    g.write(2000)
+    job(c, "late", "--limit 20K")
+    c.must(MAIN, "backup-job", "set", "late", "--schedule", "every 1m")
+    wait_until(2 * c.setup_s, "stuck", lambda: "" if "is overdue" in str(told) else repr(told))
+    assert record(c, "late")["alarm"] and not points(c, "late")
+    c.do(MAIN, "backup-job set late --limit none")
+    c.until(lambda: record(c, "late"), lambda b: b["state"] == "ok" and not b["alarm"])
+    c.do(MAIN, "backup-job delete late")
+    g.remove()
+
+
 def nbd_and_seed(c):
     """The other cluster restores the backup, and uses that VM as the first copy of a replica."""
     g = Guest(c, "seed")
@@ -158,4 +185,4 @@ def nbd_and_seed(c):
     g.remove()
 
 
-CHECKS = incremental, interrupted, damaged, scheduled, nbd_and_seed
+CHECKS = incremental, interrupted, damaged, scheduled, overdue, nbd_and_seed

@@ -29,8 +29,7 @@ def copies_check(c, name, vm):
 
 
 def random_operations(c):
-    luns = sorted(lun["id"] for lun in c.do(MAIN, "lun list")["luns"])
-    c.do(MAIN, f"volume add vol2 --lun {luns[2]}")
+    c.second_volume()
     backups.job(c, "all", "--keep-last 2 --verify-every 1s", "*")
     c.settle(c.nodes, c.setup_s)
     runner = Runner(c, lambda line: line[0] == " " or print(f"   {line}"))

@@ -4,7 +4,7 @@ import random
 import time
 
 from agent import HOME
-from sites.world import DR, MAIN, Guest
+from sites.world import DR, MAIN, Existing, Guest
 
 MIB = 1 << 20
 
@@ -48,6 +48,7 @@ def pairing(c):
 
 def tracking(c):
     """No event at either site makes the sender read the disks again."""
+    c.second_volume()
     g = replicated(c, "tracked")
     read = g.replicated()["read_bytes"]
 
@@ -59,8 +60,12 @@ def tracking(c):
                  "vm disk grow tracked vol1/tracked.vhdx 12M", "vm checkpoint delete tracked one",
                  "vm move-disk tracked tracked.raw vol1/elsewhere.raw",
                  "vm migrate tracked --to n2 --quick", "vm stop tracked",
+                 "vm move-disk tracked elsewhere.raw vol2/far.raw",
+                 "vm move-disk tracked tracked.vhdx vol2/far.vhdx",
                  "vm start tracked --to n3"):
         c.do(MAIN, line)
+        if line.endswith("far.vhdx"):
+            c.until(lambda: not any("vol1/.holdfast/track" in f for f in c.call(MAIN, "files")))
         cheap(line)
     for node in "n3", DR:
         g.write()
@@ -209,6 +214,7 @@ def third_site(c):
     last = g.write(50)
     g.replicated()
     assert g.tested(far) == g.tested(DR) == last
+    c.refused(MAIN, "replica failover --all --planned", "several replicas")
     c.do(MAIN, "replica failover thrice --peer dr")
     g.site = DR
     c.do(DR, "replica enable thrice --peer far")
@@ -223,16 +229,57 @@ def third_site(c):
     g.remove()
 
 
-def owner_after_cut(c, g):
-    """Does what the guide says about an interrupted planned failover."""
-    for site in MAIN, DR:
+def carried_disk(c):
+    """The other site gets a VHDX that qemu-img has made of an older state."""
+    g = Guest(c, "carried", "raw,size=64M")
+    g.write(2000)
+    disk, = c.call(g.ready(), "guest_disks", g.name, 60)
+    c.call(DR, "image_make", "/clusterstorage/vol1/usb.vhdx", disk, ["-O", "vhdx"], "never")
+    last = g.write(2)
+    c.do(DR, "vm create carried --memory 128M --disk vol1/usb.vhdx")
+    c.do(DR, "replica seed carried")
+    c.do(MAIN, "replica enable carried")
+    assert g.replicated()["sent_bytes"] < 10000
+    c.do(MAIN, "replica failover carried")
+    g.site = DR
+    assert g.holds() == last
+    g.remove()
+
+
+def limited(c):
+    """Two VMs share the limit of this hour. A slow machine only stays further below it."""
+    names, hour = ("left", "right"), int(c.shell(MAIN, "date +%H"))
+    now, later = (f"{(hour + n) % 24:02}-{(hour + n + 2) % 24:02}" for n in (0, 4))
+    c.do(MAIN, f"replica pair dr --limit {later}=1G,{now}=100K")
+    since = time.monotonic()
+    for name in names:
+        c.shell(MAIN, f"head -c 64M /dev/urandom | dd of=/clusterstorage/vol1/{name}.raw obs=1M")
+        c.do(MAIN, f"vm create {name} --memory 128M --disk vol1/{name}.raw")
+        c.do(MAIN, f"replica enable {name}")
+    sent = c.until(lambda: sum(c.replica(MAIN, name)["sent_bytes"] for name in names),
+                   lambda sent: sent > 2 * MIB)
+    assert sent < 102400 * (time.monotonic() - since)
+    c.do(MAIN, f"replica pair dr --limit {later}=100K")
+    for g in (Existing(c, name) for name in names):
+        assert g.replicated()["sent_bytes"] > 64 * MIB
+        g.remove()
+    c.do(MAIN, "replica pair dr --limit none")
+
+
+def sites_await(c, *sites):
+    for site in sites or (MAIN, DR):
         c.until(lambda site=site: c.status(site), lambda s: s.get("quorate") and not s["jobs"]
                 and all(n["state"] == "up" for n in s["nodes"])
                 and s["volumes"][0]["state"] == "active")
+
+
+def owner_after_cut(c, g):
+    """Does what the guide says about an interrupted planned failover."""
+    sites_await(c)
     owners = [site for site in (MAIN, DR) if c.replica(site, g.name)["kind"] == "outgoing"]
     assert len(owners) < 2
     if not owners:
-        owners = [DR if g.site == MAIN else MAIN]
+        owners = [g.other]
         c.do(owners[0], f"vm claim {g.name}")
     return owners[0]
 
@@ -241,7 +288,7 @@ def random_steps(c):
     """Each verb at random, half of them with a power cut of either site's node meanwhile."""
     g, dice = replicated(c, "random"), random.Random(c.seed)
     for number in range(c.steps):
-        other, node = DR if g.site == MAIN else MAIN, g.node()
+        other, node = g.other, g.node()
         site, line = dice.choice([
             *[(g.site, "replica failover random")] * 3, (g.site, "replica resync random"),
             (other, "replica test random"), (g.site, "vm migrate random"),
@@ -256,7 +303,7 @@ def random_steps(c):
         if victim:
             c.cycle(victim)
         g.site = owner_after_cut(c, g)
-        other = DR if g.site == MAIN else MAIN
+        other = g.other
         c.do(other, "replica test random --stop")
         assert g.rest() >= safe
         g.write()
@@ -266,4 +313,4 @@ def random_steps(c):
 
 
 CHECKS = (pairing, tracking, untracked_changes, planned, disaster, full_and_damaged, third_site,
-          random_steps)
+          carried_disk, limited, random_steps)

@@ -13,11 +13,13 @@ SPAN, STRIDE = 1021, 37  # in blocks of 4 KiB
 class Sites(Cluster):
     """n1 to n3 are the site "main"; n4 is the site "dr"."""
 
-    def create(self):
+    def create(self, size=3):
         for node in self.nodes:
             self.connect(node)
         self.await_clusterd()
-        self.nodes = self.nodes[:3]
+        for node in self.nodes[size:3]:
+            self.power_off(node)
+        self.nodes = self.nodes[:size]
         for node, name in (MAIN, "main"), (DR, "dr"):
             self.do(node, f"cluster create {name} --address {self.backend.address(node)} "
                           f"--token-ms {self.backend.token_ms}")
@@ -26,6 +28,12 @@ class Sites(Cluster):
             self.do(node, "cluster set --quarantine-losses 0 --retry-ms 200 --sanlock 0")
             self.do(node, f"volume add vol1 --lun {lun}")
         self.settle(self.nodes, self.setup_s)
+
+    def second_volume(self):
+        if len(self.status()["volumes"]) == 1:
+            luns = sorted(lun["id"] for lun in self.do(MAIN, "lun list")["luns"])
+            self.do(MAIN, f"volume add vol2 --lun {luns[2]}")
+            self.settle(self.nodes, self.setup_s)
 
     def do(self, node, line):
         return self.must(node, *line.split())
@@ -74,7 +82,11 @@ class Guest:
         self.c, self.name, self.site, self.bursts = c, name, MAIN, []
         c.do(MAIN, f"vm create {name} {' '.join(MACHINE)} {more} "
              + " ".join(f"--disk vol1/{name}.{disk}" for disk in disks.split()))
-        c.do(MAIN, f"vm start {name} --to n2")
+        c.do(MAIN, f"vm start {name} --to {c.nodes[:2][-1]}")
+
+    @property
+    def other(self):
+        return DR if self.site == MAIN else MAIN
 
     def node(self, site=None, name=None):
         return self.c.until(lambda: self.c.vm(site or self.site, name or self.name),
@@ -152,7 +164,7 @@ class Guest:
         return held
 
     def remove(self):
-        for site in self.site, MAIN if self.site == DR else DR:
+        for site in self.site, self.other:
             self.c.until(lambda site=site: self.c.ctl(site, "replica", "disable", self.name)
                          and not self.c.replica(site, self.name))
             if self.c.vm(site, self.name):

@@ -270,6 +270,7 @@ static void fault(void)
 	}
 	if (kind == 9)
 		w.now_ms += 400000;
+	capture.migrating = !pick(3);
 	w.slowness = pick(4) ? 1 : 30;
 }
 

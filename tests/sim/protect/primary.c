@@ -38,6 +38,11 @@ static int submit(struct vmm_disk *disk, struct vmm_disk_req *req)
 	return 0;
 }
 
+static bool is_hole(const struct vmm_disk *disk, uint64_t offset, uint64_t len)
+{
+	return cl_is_zero(((const struct device *)disk)->bytes + offset, len);
+}
+
 static void perform(struct device *d, const struct vmm_disk_req *req)
 {
 	uint8_t *at = d->bytes + req->offset_bytes;
@@ -150,7 +155,7 @@ void primary_power_cut(bool edited)
 
 void primary_reset(void)
 {
-	static const struct vmm_disk_ops ops = { .submit = submit };
+	static const struct vmm_disk_ops ops = { .submit = submit, .is_hole = is_hole };
 
 	if (disks[0])
 		vmm_end();

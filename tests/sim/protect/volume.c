@@ -17,6 +17,13 @@ unsigned sim_random, volume_fails_in;
 int volume_failure;
 static struct pr_image *files;
 static bool dead;
+static struct late_read {
+	struct pr_image *image;
+	uint64_t offset;
+	void *data;
+	size_t len;
+} late_reads[64];
+static size_t n_late_reads;
 
 unsigned pick(size_t count)
 {
@@ -207,6 +214,24 @@ int pr_image_read(struct pr_image *image, uint64_t offset, void *data, size_t le
 	return 0;
 }
 
+int pr_image_read_later(struct pr_image *image, uint64_t offset, void *data, size_t len_bytes)
+{
+	late_reads[n_late_reads++] = (struct late_read){ image, offset, data, len_bytes };
+	return n_late_reads == CL_ARRAY_LEN(late_reads) ? pr_images_wait() : 0;
+}
+
+int pr_images_wait(void)
+{
+	for (const struct late_read *r = late_reads; n_late_reads; r++, n_late_reads--)
+		pr_image_read(r->image, r->offset, r->data, r->len);
+	return 0;
+}
+
+bool pr_image_is_hole(const struct pr_image *image, uint64_t offset, size_t len_bytes)
+{
+	return offset + len_bytes <= image->len && cl_is_zero(image->bytes + offset, len_bytes);
+}
+
 int pr_image_write(struct pr_image *image, uint64_t offset, const void *data, size_t len_bytes)
 {
 	const int rc = offset + len_bytes > image->len
@@ -227,5 +252,6 @@ int pr_image_flush(struct pr_image *image)
 
 int pr_image_close(struct pr_image *image)
 {
+	pr_images_wait();
 	return image ? pr_image_flush(image) : 0;
 }

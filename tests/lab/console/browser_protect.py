@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Parts for browser.py: the pages Backups and Replicas."""
+from browser_storage import fill
+
+
+def protection(p):
+    """The peer does not exist, so its replica shows an error."""
+    p.go("backups")
+    fill(p, "Add target…", "Save", name="nas", location="<b>x</b>")
+    p.says("'<b>x</b>': expected an absolute directory")
+    p.write("location", "/clusterstorage/vol1")
+    p.press("Save", "dialog")
+    p.says("Location: /clusterstorage/vol1")
+    fill(p, "Add job…", "Save", name="nightly", target="nas", vms="cloud", schedule="manual")
+    p.press("Run now")
+    p.says("done for 1 VM")
+    p.shots("backups")
+    fill(p, "Restore…", "Restore", **{"as": "again"})
+    p.says("VM again is restored")
+    fill(p, "Remove…", "Remove", "[data-key=backup-job]")
+    p.go("replicas")
+    fill(p, "Add peer…", "Save", name="dr", address="127.0.0.1", fingerprint="1" * 64)
+    p.says("Addresses: 127.0.0.1")
+    fill(p, "Replicate VM…", "Save")
+    p.says("another fingerprint")
+    p.shots("replicas")
+    fill(p, "Remove…", "Remove", "[data-key=peer]")
+    p.until("the peer is removed", lambda: not p.api("replica-status")["peers"])
+
+
+def failovers(p):
+    """At the replica site of the VM db, which ends up at its primary site again."""
+    def becomes(*wanted):
+        p.until(f"the replica is {wanted}", lambda: [wanted] == [
+            (r["kind"], r["state"]) for r in p.api("replica-status")["replicas"]])
+
+    p.go("replicas")
+    fill(p, "Test failover…", "Test failover")
+    p.says("VM db-test is running")
+    fill(p, "End test…", "End test")
+    p.says("the test failover has ended")
+    becomes("incoming", "ok")
+    fill(p, "Fail over…", "Fail over")
+    p.says("the primary site is still sending")
+    p.shots("failover")
+    p.click("dialog [name=force]")
+    p.press("Fail over", "dialog")
+    p.says("VM db has failed over")
+    fill(p, "Reverse…", "Reverse")
+    becomes("outgoing", "ok")
+    p.press("Several VMs…")
+    p.pick("dialog [name=action]", "Planned failover")
+    p.press("Continue", "dialog")
+    p.until("the plan names the VM", lambda: "db" in p.texts("dialog td, dialog th"))
+    p.shots("failover-plan")
+    p.press("Close", "dialog")
+    p.click("dialog [name=plan]")
+    p.press("Continue", "dialog")
+    p.says("done for 1 VM")
+    becomes("incoming", "ok")
+
+
+PARTS = [protection, failovers]
