@@ -16,7 +16,6 @@ DELAY_S = 0.025
 class Link:
     def __init__(self, address: tuple[str, int], to: tuple[str, int]) -> None:
         self.bytes, self.rate = 0, float("inf")
-        self.held = threading.Lock()  # the relay takes data, and delivers it later
         threading.Thread(target=self.serve, args=(socket.create_server(address), to),
                          daemon=True).start()
 
@@ -42,8 +41,6 @@ class Link:
         with contextlib.suppress(OSError):
             for due, data in iter(wire.get, (0, b"")):
                 time.sleep(max(0, due - time.monotonic()))
-                with self.held:
-                    pass
                 sink.sendall(data)
             sink.shutdown(socket.SHUT_RDWR)
 

@@ -25,7 +25,7 @@ backend.LUNS = 4
 
 class NativeSites(backend.Native):
     """`own` are addresses of this process, and reach() those of the nodes as it sees them."""
-    nodes, own = NODES, ("10.99.0.253", "10.99.0.254")
+    nodes, remote, own = NODES, (DR,), ("10.99.0.253", "10.99.0.254")
     reach = staticmethod(backend.Native.address)
 
     def __init__(self, options):

@@ -4,7 +4,7 @@
 
 #include "common/track/record.h"
 
-#define PAGE_MISSES	2u    /* the second one heats the whole page */
+#define PAGE_MISSES	3u    /* the third one heats the whole page */
 #define WIDE_MISSES	3000u /* in a sweep: 100 a second */
 #define BLOCKS_PER_MISS 32u
 #define IDLE_SWEEPS_MAX 20u
@@ -12,10 +12,9 @@
 void vmm_heat_raise(struct vmm_heat *h, enum vmm_heat_mode mode, unsigned region,
 		    uint64_t hot[CL_TRACK_REGIONS])
 {
-	if (mode == VMM_HEAT_WIDE || (mode == VMM_HEAT_NORMAL && h->missed))
+	if (mode == VMM_HEAT_WIDE || (mode == VMM_HEAT_NORMAL && ++h->misses >= PAGE_MISSES))
 		memset(hot, 0xff, CL_TRACK_REGIONS * sizeof(*hot));
 	hot[region] = UINT64_MAX;
-	h->missed = true;
 }
 
 unsigned vmm_heat_misses(const struct vmm_heat *h)
@@ -63,6 +62,7 @@ bool vmm_heat_sweep(struct vmm_heat *h, enum vmm_heat_mode mode,
 								    : h->known[r]);
 		cools |= ret_cooling[r] != 0;
 	}
-	h->missed &= !cools;
+	if (cools)
+		h->misses = 0;
 	return cools;
 }

@@ -19,7 +19,7 @@ struct vmm_heat {
 	uint64_t touched[CL_TRACK_REGIONS]; /* since the last sweep */
 	uint64_t known[CL_TRACK_REGIONS];   /* before it, and expected again */
 	uint8_t idle_sweeps[CL_TRACK_REGIONS];
-	bool missed; /* since the page last cooled */
+	uint8_t misses; /* since the page last cooled */
 };
 
 /* The guest is about to write to a cold block of that region. */

@@ -46,6 +46,7 @@ def unavailable(options):
 
 class Native:
     nodes = ("n1", "n2", "n3")
+    remote = ()  # nodes whose I/O does not queue with that of the others
     patience = 1
 
     def __init__(self, options):
@@ -63,6 +64,8 @@ class Native:
                                                   os.devnull]))
         self.blockfs = BlockFs(f"{options.build}/tests/operations/blockfs", f"{self.base}/block",
                                files)
+        self.arrays = {node: BlockFs(self.blockfs.process.args[0], f"{self.base}/block-{node}",
+                                     files) for node in self.remote}
         ip("link add br0 type bridge", "link set br0 up")
         for node in self.nodes:
             self.power_on(node)
@@ -77,7 +80,7 @@ class Native:
 
     def power_on(self, node):
         options = self.options
-        mapper = DeviceMapper(self.blockfs, [LUN_BYTES] * LUNS,
+        mapper = DeviceMapper(self.arrays.get(node, self.blockfs), [LUN_BYTES] * LUNS,
                               f"{self.base}/shared/{node}.dm.sock")
         with open(f"{self.base}/{node}.log", "ab") as log:
             process = subprocess.Popen(
@@ -118,7 +121,7 @@ class Native:
     def close(self):
         for node in list(self.running):
             self.power_off(node)
-        for process in (*self.targets, self.blockfs.process):
+        for process in (*self.targets, *(a.process for a in (self.blockfs, *self.arrays.values()))):
             process.kill()
             process.wait()
         ip("link delete br0")

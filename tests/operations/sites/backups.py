@@ -145,7 +145,7 @@ def overdue(c):
 
     server = HTTPServer((c.backend.own[0], 0), Hook)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    c.do(MAIN, "notify add webhook:http://%s:%d/" % server.server_address)
+    c.do(MAIN, "notify add http://%s:%d/" % server.server_address)
     g.write(2000)
     job(c, "late", "--limit 20K")
     c.must(MAIN, "backup-job", "set", "late", "--schedule", "every 1m")

@@ -69,6 +69,8 @@ class End:
 def identity(c, site, protocol):
     context = ssl.SSLContext(protocol)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    if protocol == ssl.PROTOCOL_TLS_SERVER:
+        context.num_tickets = 0
     with tempfile.NamedTemporaryFile("w") as file:
         print(c.shell(site, "cd /var/lib/holdfast/tls && cat join.key join.pem ca.pem"), file=file,
               flush=True)
