@@ -54,8 +54,10 @@ int main(int argc, char **argv)
 		return task_run(argv[2], strtoul(argv[3], NULL, 10), argv[4]);
 	if (!strcmp(role, "listen"))
 		return service_end(role, pr_listen());
-	if (!strcmp(role, "send"))
+	if (!strcmp(role, "send")) {
+		pr_replica_leftovers_erase(argv[2]);
 		return service_end(role, pr_send(argv[2], argv[3]));
+	}
 	if (!strcmp(role, "track"))
 		return service_end(role, pr_tracking_tidy(argv[2]));
 	if (!strcmp(role, "prepare"))

@@ -9,8 +9,10 @@
 #include <stdint.h>
 #include <string.h>
 
-#define CL_RECORD_HEAD	     32u
-#define CL_RECORD_MAX	     (1u << 20) /* of the payload, and of a range that is read or written */
+#define CL_RECORD_HEAD 32u
+#ifndef CL_RECORD_MAX		 /* smaller buffers make the fuzzer faster */
+#define CL_RECORD_MAX (1u << 20) /* of the payload, and of a range that is read or written */
+#endif
 #define CL_RECORD_OFFSET_MAX (1ull << 47)
 
 enum cl_record_kind {

@@ -16,7 +16,7 @@ export const settingFields = (reply, scope, settings = {}) => reply.fields.filte
   .map((row) => ({ ...row, value: settings[row.key] ?? (row.nullable ? null : row.default) }));
 
 export const pointField = (points) => ({ key: "point", label: "Recovery point", type: "choice", required: true,
-  choices: points.map((p) => [p.id, `${p.id}: ${when(p.time_ms)}, ${p.problem ? "damaged" : p.consistency}`]).reverse() });
+  choices: points.map((p) => [p.id, `${p.id}: ${when(p.time_ms)}, ${p.problem ? "damaged" : p.consistency === "stopped" ? "VM stopped" : `${p.consistency}-consistent`}`]).reverse() });
 
 // Peers, targets or jobs. `add`, `set` and `remove` are verbs; `effect` says what a removal means.
 export function definitions(reply, objects, { scope, noun, label, add, set, remove, effect, more = () => [] }) {

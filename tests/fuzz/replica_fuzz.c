@@ -61,7 +61,7 @@ static void records_pass(const uint8_t *data, size_t len,
 		used = cl_record_decode(data, len, &record);
 		if (used <= 0) {
 			const uint32_t payloads[] = { 0, 8, 16, PR_POSITION_BYTES,
-						      data[2] % 129u * 512 };
+						      data[2] % 18u * 512 };
 
 			used = 4;
 			cl_record_encode(

@@ -16,7 +16,7 @@ if command -v ccache >/dev/null; then
 fi
 sanitizers=address,undefined
 # shellcheck disable=SC2089 # the quotes are for C
-cflags="-std=gnu17 -D_GNU_SOURCE -g -O1 -I. -fno-sanitize-recover=undefined -DHF_LIBEXECDIR=\"/x\" -DHF_SBINDIR=\"/x\" $(pkg-config --cflags libxml-2.0)"
+cflags="-std=gnu17 -D_GNU_SOURCE -DCL_RECORD_MAX=8192u -g -O1 -I. -fno-sanitize-recover=undefined -DHF_LIBEXECDIR=\"/x\" -DHF_SBINDIR=\"/x\" $(pkg-config --cflags libxml-2.0)"
 
 # sources NAME...: what the targets are linked with, a line each
 sources() {

@@ -86,7 +86,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("stage", type=os.path.abspath)
     parser.add_argument("checks", nargs="*", help=", ".join(CHECKS | ON_REQUEST))
-    parser.add_argument("--turn", type=int, help="only one check")
+    parser.add_argument("--turn", type=int, help="adds one check")
     parser.add_argument("--lab", action="store_true")
     parser.add_argument("--nodes", type=int, default=3, help="of the primary site")
     parser.add_argument("--seed", type=int, default=1)
@@ -96,7 +96,7 @@ def main():
                         root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
     options = parser.parse_args()
     if options.turn is not None:
-        options.checks = [list(CHECKS)[options.turn % len(CHECKS)]]
+        options.checks += [list(CHECKS)[options.turn % len(CHECKS)]]
     if options.inside:
         reap_orphans()
     elif not options.lab:

@@ -13,11 +13,14 @@
 #include "common/track/mutant.h"
 #include "common/track/record.h"
 
-#define PR_BLOCK	  4096u
+#define PR_BLOCK	  4096ul /* roundup() makes a mask of this type */
 #define PR_HASH_BYTES	  16u
 #define PR_HASHES_BYTES	  4096u /* of the longest range */
 #define PR_POSITION_BYTES 56u
 #define PR_ID_MASK	  ((1ull << 52) - 1)
+
+_Static_assert(roundup(CL_RECORD_OFFSET_MAX, PR_BLOCK) == CL_RECORD_OFFSET_MAX,
+	       "offsets have 64 bits");
 
 /* The message of the last failure. The arguments of pr_fail() may include it. */
 extern char pr_error[512];

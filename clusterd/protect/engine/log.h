@@ -5,7 +5,7 @@
 
 #include "clusterd/protect/engine/storage.h"
 
-#define PR_LOG_BUFFER (4u << 20)
+#define PR_LOG_BUFFER (4 * CL_RECORD_MAX)
 #define PR_LOG_NAME   40u
 #define PR_LOG_AUTO   __attribute__((cleanup(pr_log_close))) struct pr_log
 

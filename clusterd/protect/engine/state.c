@@ -3,7 +3,7 @@
 #include "clusterd/protect/engine/store.h"
 
 #define STATE_FILE	"state.json"
-#define STATE_BYTES_MAX (8u << 20)
+#define STATE_BYTES_MAX (8 * CL_RECORD_MAX)
 
 int pr_store_state_read(struct pr_dir *dir, json_t **ret_state)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Opens, lists and erases a replica. A standby VM's own disks become the replica's. */
+#include <fnmatch.h>
 #include <glob.h>
 
 #include "clusterd/protect/replica/replica.h"
@@ -125,6 +126,28 @@ void pr_replica_erase(struct pr_replica *r)
 		pr_files_remove(r->dir.path, "disk-*");
 	for (size_t i = 0; i < CL_ARRAY_LEN(history); i++)
 		pr_files_remove(r->dir.path, history[i]);
+}
+
+void pr_replica_leftovers_erase(const char *name)
+{
+	const char *pattern = pr_format("replicas/%s-+([0-9])/disk-*", name), *path;
+	static struct pr_replica r;
+	const json_t *disk;
+
+	if (pr_view(r.name = name, &r.view) < 0 || pr_record(r.view, "incoming", NULL))
+		return;
+	disk = pr_disk_at(pr_get(r.view, "vm"), 0);
+	path = pr_text(disk, "path");
+	if (fnmatch(pattern, path, FNM_EXTMATCH | FNM_PATHNAME) ||
+	    pr_dir_open(&r.dir, pr_text(disk, "volume"),
+			pr_format("%.*s", (int)(basename(path) - path - 1), path)) < 0 ||
+	    access(pr_format("%s/lock", r.dir.path), F_OK) < 0)
+		return;
+	r.lock = pr_lock(r.dir.path, LOCK_EX, 0);
+	if (r.lock < 0)
+		return;
+	pr_replica_erase(&r);
+	close(r.lock);
 }
 
 static json_t *row_new(const char *name, const char *id, uint64_t time_ms, bool application)

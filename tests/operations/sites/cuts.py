@@ -113,6 +113,7 @@ def cuts_disaster(c):
             cut_at(relay, step, victim, lambda: None)
         sites_await(c)
         recovers(g, last)
+        assert "journal" not in str(c.call(DR, "files"))
         c.do(DR, "replica failover cut")
         g.site = MAIN
         checkpoint, = c.do(MAIN, "vm checkpoint list cut")["checkpoints"]
