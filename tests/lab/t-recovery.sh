@@ -32,6 +32,7 @@ state_is() { [ "$(field "$1" '.replicas[0].state')" = "$2" ]; }
 arrived() { [ "$(field "$1" ".replicas[0].point_ms > $2")" = true ]; }
 replicated() { wait_for 900 "a new cut of $1 has arrived" arrived "$1" "$(on "$1" date +%s%3N)"; }
 points() { ctl n2 replica points db --json | jq -r '.points[].id'; }
+points_are() { test "$(points | wc -l)" "$@"; }
 more_than() { [ "$(wc -l < "$W/acks")" -gt "$1" ]; }
 goes_on() { wait_for 600 "the client gets more acknowledgements" more_than $(($(wc -l < "$W/acks") + 10)); }
 
@@ -92,8 +93,9 @@ stamps() {
 	runbook "Planned failover"
 	goes_on
 	is 0 "$(grep -cE 'lost:|another boot' "$W/acks")" "TCP connections that the client has lost"
-	replicated n1
-	replicated n1
+	wait_for 300 "five points and the newest cut" points_are -ge 6
+	on n2 date -s '+20 minutes' || fail "date"
+	wait_for 300 "the old points are thinned" points_are -le 5
 	site_loss
 	for point in $(points); do
 		must n2 replica test db --point "$point"

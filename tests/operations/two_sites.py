@@ -69,7 +69,7 @@ def passes(options):
     try:
         c.create(options.nodes)
         c.pair(MAIN, DR)
-        for name in options.checks or CHECKS:
+        for name in dict.fromkeys(options.checks or CHECKS):
             since = time.monotonic()
             (CHECKS | ON_REQUEST)[name](c)
             print(f"ok {name} ({time.monotonic() - since:.0f} s)")

@@ -26,10 +26,11 @@ static int copy_complete(struct pr_backup_order *o)
 static int tend(void *order)
 {
 	const struct pr_backup_order *o = order;
-	json_auto_t *points = json_array();
-	int rc = pr_catalog_confine(o->location, o->name, NULL);
+	json_auto_t *points = json_array(), *view = NULL;
+	int rc = pr_view(o->name, &view);
 
-	pr_rate_set(pr_text(o->settings, "limit"), 1);
+	pr_rate_set(pr_text(pr_settings(view, "backup-job", o->job), "limit"), 1);
+	rc = rc < 0 ? rc : pr_catalog_confine(o->location, o->name, NULL);
 	rc = rc < 0 ? rc : pr_catalog_read(o->location, o->name, o->series, points);
 	rc = rc < 0 ? rc : pr_retention_apply(points); /* what an interrupted run has left */
 	if (verifies || rc < 0) {

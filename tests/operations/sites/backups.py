@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Backup jobs, and what is restored from them."""
-import threading
-from http.server import BaseHTTPRequestHandler, HTTPServer
-
 from cluster import wait_until
 from sites.world import DR, MAIN, Guest
 
@@ -135,21 +132,15 @@ def scheduled(c):
 
 def overdue(c):
     """The backup is still running when the next one is due."""
-    g, told = Guest(c, "late"), []
-
-    class Hook(BaseHTTPRequestHandler):
-        def do_POST(self):
-            told.append(self.rfile.read(int(self.headers["Content-Length"])).decode())
-            self.send_response_only(204)
-            self.end_headers()
-
-    server = HTTPServer((c.backend.own[0], 0), Hook)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    c.do(MAIN, "notify add http://%s:%d/" % server.server_address)
+    g, mailer = Guest(c, "late"), "/usr/local/sbin/sendmail"
+    for node in c.nodes:
+        c.shell(node, f"printf '#!/bin/sh\\ncat >> /run/mail' > {mailer} && chmod +x {mailer}")
+    c.do(MAIN, "notify add mail:ops@example.org")
     g.write(2000)
-    job(c, "late", "--limit 20K")
+    job(c, "late", "--limit 40K")
     c.must(MAIN, "backup-job", "set", "late", "--schedule", "every 1m")
-    wait_until(2 * c.setup_s, "stuck", lambda: "" if "is overdue" in str(told) else repr(told))
+    wait_until(2 * c.setup_s, "stuck", lambda: "" if any(
+        c.shell(node, "grep -s 'is overdue' /run/mail || true") for node in c.nodes) else "no mail")
     assert record(c, "late")["alarm"] and not points(c, "late")
     c.do(MAIN, "backup-job set late --limit none")
     c.until(lambda: record(c, "late"), lambda b: b["state"] == "ok" and not b["alarm"])
