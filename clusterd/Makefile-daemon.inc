@@ -9,7 +9,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/system/errand.c %D%/system/errand.h %D%/system/exec.c \
 	%D%/system/exec.h %D%/system/field.c %D%/system/field.h %D%/system/ipc_client_qb.c %D%/system/ipc_qb.c \
 	%D%/system/ipc_qb.h %D%/system/loop_calls.c %D%/system/loop_calls.h %D%/system/meters.c %D%/system/meters.h %D%/system/meters_json.c %D%/system/multipath.c %D%/system/multipath.h %D%/system/node_file.c \
-	%D%/system/node_file.h %D%/system/paths.c %D%/system/paths.h %D%/system/state_pages.h %D%/system/vmm_stream.c %D%/system/vmm_stream.h %D%/system/pki_gnutls.c %D%/system/pki_gnutls.h \
+	%D%/system/node_file.h %D%/system/paths.c %D%/system/paths.h %D%/system/state_pages.h %D%/system/pki_gnutls.c %D%/system/pki_gnutls.h \
 	%D%/system/layer_scan.c %D%/system/layer_scan.h \
 	%D%/system/pool.c %D%/system/pool.h %D%/system/power.c %D%/system/power.h \
 	%D%/system/sealed_gnutls.c %D%/system/sealed_gnutls.h %D%/system/thread.c %D%/system/thread.h \
@@ -135,7 +135,7 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/luns.c %D%/ctl/report.c %D%/ctl/validate.c %D%/ctl/validate_with.c \
 	%D%/ctl/backup.c %D%/ctl/balance.c %D%/ctl/call.c %D%/ctl/display.c %D%/ctl/fence.c %D%/ctl/here.c %D%/ctl/notify.c %D%/ctl/quiet.c %D%/ctl/resource.c %D%/ctl/restore_resources.c %D%/ctl/scrape.c \
 	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c %D%/ctl/vm_keys.c \
-	%D%/ctl/image_nbd.h %D%/ctl/image_nbd.c %D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vm_backup_folder.c %D%/ctl/volume_locks.c \
+	%D%/ctl/image_nbd.h %D%/ctl/image_nbd.c %D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vm_backup_folder.c %D%/ctl/vmm_stream.c %D%/ctl/volume_locks.c \
 	%D%/ctl/import.h %D%/ctl/import_chain.c %D%/ctl/import_disks.c %D%/ctl/import_helper.c %D%/ctl/import_machine.c %D%/ctl/import_nics.c %D%/ctl/import_platform.c \
 	%D%/ctl/vm_export.h %D%/ctl/vm_export_disk.c \
 	%D%/ctl/transfer.h %D%/ctl/transfer_line.c %D%/ctl/transfer_receive.c %D%/ctl/transfer_send.c \

@@ -233,6 +233,10 @@ void ctl_job_quiet(struct ctl *ctl, json_int_t job, char *error, size_t cap_byte
 /* A changing request (taken over) and its job, to the end; error "": it is done. */
 void ctl_change_quiet(struct ctl *ctl, json_t *request, char *error, size_t cap_bytes);
 
+/* ---- vmm_stream.c ---- */
+/* Sends a request (args are taken over) to the VM's vmm on this node.  The socket on which its records come, or -errno; blocks. */
+int ctl_vmm_stream(const char *vm, const char *verb, json_t *args, json_t **ret_reply, char **ret_error);
+
 /* ---- usage_history.c ---- */
 int ctl_vm_usage(struct ctl *ctl);
 int ctl_node_usage(struct ctl *ctl);

@@ -23,7 +23,6 @@
 #include "clusterd/ctl/ovf.h"
 #include "clusterd/ctl/table.h"
 #include "clusterd/system/paths.h"
-#include "clusterd/system/vmm_stream.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_progress.h"
 
@@ -252,7 +251,7 @@ static bool vmm_ask(struct send *s, uint32_t mbps)
 {
 	json_t *args = json_pack("{s:b s:I s:I}", "overlays", 1, "generation", ctl_number(s->offer, "generation"), "mbps", (json_int_t)mbps), *reply = NULL;
 	CL_CLEANUP_FREE char *error = NULL;
-	int fd = cd_vmm_stream(s->name, "transfer", args, &reply, &error);
+	int fd = ctl_vmm_stream(s->name, "transfer", args, &reply, &error);
 	bool ok;
 
 	if (fd < 0)

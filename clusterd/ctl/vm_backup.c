@@ -18,7 +18,6 @@
 #include "clusterd/ctl/ovf.h"
 #include "clusterd/ctl/parse.h"
 #include "clusterd/ctl/table.h"
-#include "clusterd/system/vmm_stream.h"
 #include "common/cl_backup.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
@@ -100,7 +99,7 @@ static int vmm_ask(struct run *run, uint32_t mbps)
 	struct timeval silence = { .tv_sec = run->b.ctl->timeout_s };
 	CL_CLEANUP_FREE char *error = NULL;
 	json_t *reply = NULL;
-	int fd = cd_vmm_stream(run->name, "backup", args, &reply, &error);
+	int fd = ctl_vmm_stream(run->name, "backup", args, &reply, &error);
 	bool ok;
 
 	if (fd == -EOPNOTSUPP)

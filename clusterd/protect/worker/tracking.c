@@ -3,12 +3,13 @@
  * Creates change maps. The log names a new file before a vmm uses it, so a restarted VM finds
  * either the map that was being kept, or none.
  */
+#include <sys/socket.h>
 #include <sys/xattr.h>
 
 #include "clusterd/protect/worker/source.h"
-#include "clusterd/system/vmm_stream.h"
 #include "clusterd/vms/vmproc.h"
 #include "clusterd/volumes/csvd.h"
+#include "common/cl_ctl.h"
 
 #define CALL_MS 60000
 
@@ -54,9 +55,20 @@ int pr_vmm_stream(const char *name, const char *verb, json_t *args, json_t **ret
 {
 	json_auto_t *result = NULL;
 	char *error = NULL;
-	const int fd = cd_vmm_stream(name, verb, args, ret_result ? ret_result : &result, &error);
+	int pair[2], rc;
 
-	return call_checked(fd, verb, "vmm", error);
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
+		return pr_errno("socketpair");
+	setsockopt(pair[1], SOL_SOCKET, SO_SNDBUFFORCE, &(int){ CL_RECORD_MAX }, sizeof(int));
+	rc = cd_vmproc_call_fd(
+		name,
+		&(struct cl_ctl_call){
+			.verb = verb, .args = args, .fd = pair[1], .timeout_ms = CALL_MS },
+		ret_result ? ret_result : &result, &error);
+	close(pair[1]);
+	if (rc < 0)
+		close(pair[0]);
+	return call_checked(rc < 0 ? rc : pair[0], verb, "vmm", error);
 }
 
 /* By the vmm's disk numbers. */

@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* See vmm_stream.h. */
+/* Asks a vmm on this node for a stream of records (common/cl_backup.h): a backup, or a move to another cluster. */
 #include <errno.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "clusterd/system/vmm_stream.h"
+#include "clusterd/ctl/ctl.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_ctl.h"
 
 #define ASK_MS 60000
-#define BUFFER_BYTES (1 << 20)
 
-int cd_vmm_stream(const char *vm, const char *verb, json_t *args, json_t **ret_reply, char **ret_error)
+int ctl_vmm_stream(const char *vm, const char *verb, json_t *args, json_t **ret_reply, char **ret_error)
 {
 	struct cl_ctl_client *client = NULL;
 	char path[CD_PATH_MAX];
@@ -28,8 +26,6 @@ int cd_vmm_stream(const char *vm, const char *verb, json_t *args, json_t **ret_r
 		json_decref(args);
 		return rc;
 	}
-	if (!strcmp(verb, "feed")) /* for the others, a buffer would lengthen the final pause */
-	(void)setsockopt(pair[1], SOL_SOCKET, SO_SNDBUFFORCE, &(int){ BUFFER_BYTES }, sizeof(int));
 	rc = cl_ctl_client_call_fd(client, &(struct cl_ctl_call){ .verb = verb, .args = args, .fd = pair[1], .timeout_ms = ASK_MS }, ret_reply,
 				   ret_error);
 	cl_ctl_client_free(client);
