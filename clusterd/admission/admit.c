@@ -28,7 +28,6 @@
 #include "clusterd/corosync/corosync_files_exec.h"
 #include "clusterd/host/host.h"
 #include "clusterd/host/peers.h"
-#include "clusterd/shares/mount.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/ipc_qb.h"
 #include "clusterd/system/node_file.h"
@@ -36,6 +35,7 @@
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/validate/question.h"
 #include "clusterd/volumes/csvd.h"
+#include "clusterd/volumes/share.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "common/cl_tls.h"
@@ -150,11 +150,8 @@ static struct cd_token_record *token_find(struct cd *cd, const uint8_t secret[CD
 
 static const char *local_volume(const struct core_state *st)
 {
-	char error[CD_SHARE_TEXT];
-	struct cd_mount mount;
-
 	for (const struct core_volume *v = st->volumes; v < st->volumes + st->volume_count; v++)
-		if (v->state != CORE_VOLUME_UNUSED && core_is_share(v->lun) && cd_mount_find(v->lun, &mount, error) == 0 && mount.local)
+		if (v->state != CORE_VOLUME_UNUSED && cd_share_is_local(v->lun))
 			return v->name;
 	return NULL;
 }

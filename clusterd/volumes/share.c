@@ -180,3 +180,11 @@ int cd_share_local_mark(const char *directory, char *error)
 	return rc < 0 ? cd_check_fail(error, CD_SHARE_TEXT, rc, "%s: %s", directory, strerror(-rc))
 		      : 0;
 }
+
+bool cd_share_is_local(const char *lun)
+{
+	char error[CD_SHARE_TEXT];
+	struct cd_mount mount;
+
+	return core_is_share(lun) && cd_mount_find(lun, &mount, error) == 0 && mount.local;
+}

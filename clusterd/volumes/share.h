@@ -20,5 +20,7 @@ void cd_share_health(const char *share, uint64_t key, struct scsi3pr_check *ret_
 void cd_share_keep(const char *volume, const char *share, bool watchdog);
 /* Declares a directory on a local disk usable for a volume. */
 int cd_share_local_mark(const char *directory, char *error);
+/* Contacts no server. */
+bool cd_share_is_local(const char *lun);
 
 #endif

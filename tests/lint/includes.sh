@@ -95,7 +95,7 @@ room_may() {
 	effects) ret='network shares core replica system corosync daemon.h host vms volumes admission' ;;
 	access) ret='core system daemon.h host' ;;
 	files) ret='core system daemon.h host access' ;;
-	protect) ret='core system daemon.h host tasks' ;;
+	protect) ret='core system daemon.h host tasks vms volumes' ;;
 	requests) ret='protect network access files tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
 	ctl) ret='tasks core system config vms history requests' ;;
 	*) ret='nothing: it is not in the table' ;;

@@ -41,6 +41,20 @@ int pr_points_drop(struct pr_store *s, size_t count)
 	return pr_store_save(s);
 }
 
+/* A crash in pr_points_drop() leaves the oldest points listed without their files. */
+static int dropped_forget(struct pr_store *s)
+{
+	char name[PR_LOG_NAME], byte;
+	long len = 0;
+
+	while (point_at(s, 1) && !len) {
+		len = pr_file_read(s->dir, pr_log_name(UNDO, pr_number(point_at(s, 0), "id"), name),
+				   0, &byte, 1);
+		len = len ? len : pr_points_drop(s, 1);
+	}
+	return (int)MIN(len, 0);
+}
+
 /* Records beyond the stored length belong to a step that a crash has interrupted. */
 int pr_points_open(struct pr_store *s)
 {
@@ -49,8 +63,9 @@ int pr_points_open(struct pr_store *s)
 	int rc;
 
 	unread.count = unread.bytes = 0;
-	if (!newest(s))
-		return 0;
+	rc = dropped_forget(s);
+	if (rc < 0 || !newest(s))
+		return rc;
 	pr_log_open(&s->undo, s->dir, UNDO, id, 0);
 	while ((rc = pr_log_next(&s->undo, &record)) > 0)
 		pr_ranges_add(&s->saved, record.disk, record.offset, record.len);
