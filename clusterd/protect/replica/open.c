@@ -109,9 +109,16 @@ static bool is_taken(const json_t *vm, const json_t *disk)
 	return false;
 }
 
-void pr_replica_erase(struct pr_replica *r)
+static void history_erase(const struct pr_replica *r)
 {
 	static const char *const history[] = { "state.json*", "journal*", "undo*", "lock" };
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(history); i++)
+		pr_files_remove(r->dir.path, history[i]);
+}
+
+void pr_replica_erase(struct pr_replica *r)
+{
 	json_auto_t *state = NULL;
 	const json_t *disk;
 
@@ -124,8 +131,7 @@ void pr_replica_erase(struct pr_replica *r)
 			pr_disk_remove(disk);
 	if (!state && !pr_get(r->view, "vm"))
 		pr_files_remove(r->dir.path, "disk-*");
-	for (size_t i = 0; i < CL_ARRAY_LEN(history); i++)
-		pr_files_remove(r->dir.path, history[i]);
+	history_erase(r);
 }
 
 void pr_replica_leftovers_erase(const char *name)
@@ -146,7 +152,7 @@ void pr_replica_leftovers_erase(const char *name)
 	r.lock = pr_lock(r.dir.path, LOCK_EX, 0);
 	if (r.lock < 0)
 		return;
-	pr_replica_erase(&r);
+	history_erase(&r);
 	close(r.lock);
 }
 

@@ -36,7 +36,7 @@ int pr_replica_open(struct pr_replica *r, const char *origin);
 bool pr_replica_is_tested(const struct pr_replica *r);
 /* Deletes the history, and the disks that no VM has taken. */
 void pr_replica_erase(struct pr_replica *r);
-/* The same for the replica that this VM was made from, if that failover was interrupted. */
+/* Deletes the history that an interrupted failover has left. Disks stay: one may be detached. */
 void pr_replica_leftovers_erase(const char *name);
 int pr_replica_list(const char *name, const char *unused, json_t *points);
 
