@@ -68,27 +68,30 @@ static int file_write(struct img_file *file, const void *data, size_t len_bytes,
 	return 0;
 }
 
+static int zeros_write(struct img_file *file, uint64_t len_bytes, uint64_t offset_bytes)
+{
+	static uint8_t zeros[ZEROS_BYTES]; /* never written */
+	int r = 0;
+
+	while (len_bytes && r == 0) {
+		size_t n = len_bytes < sizeof(zeros) ? (size_t)len_bytes : sizeof(zeros);
+
+		r = file->write(file, zeros, n, offset_bytes);
+		offset_bytes += n;
+		len_bytes -= n;
+	}
+	return r;
+}
+
 static int file_zero(struct img_file *file, uint64_t len_bytes, uint64_t offset_bytes)
 {
 	const struct img_posix *f = (struct img_posix *)file;
-	int mode = f->device ? FALLOC_FL_ZERO_RANGE : FALLOC_FL_PUNCH_HOLE, r = 0;
-	void *zeros;
+	int mode = f->device ? FALLOC_FL_ZERO_RANGE : FALLOC_FL_PUNCH_HOLE;
 
 	if (fallocate(f->fd, mode | FALLOC_FL_KEEP_SIZE, (off_t)offset_bytes, (off_t)len_bytes) ==
 	    0)
 		return 0;
-	zeros = calloc(1, ZEROS_BYTES);
-	if (!zeros)
-		return failed(file, "write zeros", offset_bytes);
-	while (len_bytes && r == 0) {
-		size_t n = len_bytes < ZEROS_BYTES ? (size_t)len_bytes : ZEROS_BYTES;
-
-		r = file_write(file, zeros, n, offset_bytes);
-		offset_bytes += n;
-		len_bytes -= n;
-	}
-	free(zeros);
-	return r;
+	return zeros_write(file, len_bytes, offset_bytes);
 }
 
 static int file_flush(struct img_file *file)
@@ -183,22 +186,6 @@ void img_posix_allocate_ahead(struct img_file *file, uint64_t size_bytes)
 	f->allocated_bytes = end;
 }
 
-/* Written, not punched: a node writes to the blocks of a volume's file directly, so they must stay. */
-static int zeros_write(struct img_file *file, uint64_t len_bytes, uint64_t offset_bytes)
-{
-	static uint8_t zeros[ZEROS_BYTES]; /* never written */
-	int r = 0;
-
-	while (len_bytes && r == 0) {
-		size_t n = len_bytes < sizeof(zeros) ? (size_t)len_bytes : sizeof(zeros);
-
-		r = file->write(file, zeros, n, offset_bytes);
-		offset_bytes += n;
-		len_bytes -= n;
-	}
-	return r;
-}
-
 /* With written zeros: a file with holes would lose its direct I/O. */
 static int file_extend(struct img_file *file, uint64_t size_bytes)
 {
@@ -212,6 +199,7 @@ static int file_extend(struct img_file *file, uint64_t size_bytes)
 	return r;
 }
 
+/* Written, not punched: a node writes to the blocks of a volume's file directly, so they must stay. */
 void img_posix_no_holes(struct img_posix *f)
 {
 	f->file.resize = file_extend;

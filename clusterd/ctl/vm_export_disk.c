@@ -3,7 +3,6 @@
 #include "clusterd/ctl/vm_export.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +11,6 @@
 #include "clusterd/core/vm/checkpoint.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
-#include "common/cl_cleanup.h"
 #include "images/image.h"
 
 #define MERGE_MS 86400000
