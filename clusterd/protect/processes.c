@@ -157,13 +157,14 @@ static void maps_keep(struct cd *cd)
 		    (core_track_stranded(vm) || !cd_protect_tracks(st, vm->config.name)))
 			ensure(cd, "track", vm->config.name, "");
 	}
+	for (const struct core_volume *v = st->volumes; v < st->volumes + st->volume_count; v++)
+		if (v->state == CORE_VOLUME_ACTIVE && v->owner == cd->self->id && !v->raw)
+			memcpy(s->volumes[s->n_volumes++], v->name, CL_NAME_MAX);
+	s->digest += s->n_used ? s->n_volumes : 0; /* a volume may have missed a sweep */
 	if (processes.sweeping || s->digest == processes.swept) {
 		free(s);
 		return;
 	}
-	for (const struct core_volume *v = st->volumes; v < st->volumes + st->volume_count; v++)
-		if (v->state == CORE_VOLUME_ACTIVE && v->owner == cd->self->id && !v->raw)
-			memcpy(s->volumes[s->n_volumes++], v->name, CL_NAME_MAX);
 	s->newest = st->applied_seq + st->forced;
 	s->job = (struct cd_job){ .run = sweep_run, .done = sweep_done };
 	processes.sweeping = true;

@@ -110,6 +110,8 @@ uint32_t core_disk_key(const struct core_vm_config *c, uint8_t index);
 void core_track_path(const uint8_t uuid[CL_UUID_BYTES], uint64_t seq, char out[CORE_PATH_MAX]);
 void core_track_renew(const struct core_state *st, struct core_vm *vm);
 bool core_track_stranded(const struct core_vm *vm);
+/* Names new, missing maps for the volume's VMs: a repair or an array snapshot bypasses tracking. */
+void core_track_distrust(struct core_state *st, uint16_t volume);
 /* A link on which the peer may have failed over after the entry `seq`, or NULL. */
 const struct core_protect *core_protect_unconfirmed(const struct core_state *st, const char *vm,
 						    uint64_t seq);

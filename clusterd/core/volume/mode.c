@@ -76,6 +76,8 @@ void core_op_volume_mode(struct core_state *st, const struct core_command *cmd,
 		maintenance_check(st, index, ans);
 	if (ans->err)
 		return;
+	if (v->access.closed)
+		core_track_distrust(st, index);
 	core_job_end(st, &v->access.job, false, "replaced by a later command");
 	core_effects_drop(st, CORE_FX_VOL_MODE, 0, index, CORE_NONE);
 	v->access = (struct core_access){

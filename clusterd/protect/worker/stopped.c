@@ -8,7 +8,7 @@
 
 uint64_t pr_stopped_fingerprint(const json_t *vm)
 {
-	uint64_t hash = pr_json_hash(pr_get(vm, "disks"));
+	uint64_t hash = pr_json_hash(pr_get(vm, "disks")) + pr_number(pr_get(vm, "track"), "seq");
 	const json_t *disk;
 
 	for (size_t i = 0; (disk = pr_disk_at(vm, i)); i++)

@@ -41,5 +41,5 @@ int main(int argc, char **argv)
 	if (fails(data_run, seeds) + fails(sites_run, seeds))
 		return 1;
 	printf("replica: %u seeds, %lu points, %lu failovers\n", seeds, points_checked, failovers);
-	return !brief && uncaught(data_run, 641, 659) + uncaught(sites_run, 660, 664) != 0;
+	return !brief && uncaught(data_run, 641, 659) + uncaught(sites_run, 660, 665) != 0;
 }

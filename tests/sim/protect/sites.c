@@ -163,6 +163,24 @@ static void unplanned(void)
 	w.split = false;
 }
 
+/* In maintenance, the administrator may change the disks in any way. */
+static void repair(void)
+{
+	static const char *const modes[] = { "maintenance", "direct" };
+	uint64_t map;
+
+	command(w.owner, CORE_CMD_VM_STOP);
+	map = flow_vm("db")->track_seq;
+	for (size_t i = 0; i < CL_ARRAY_LEN(modes); i++) {
+		struct core_command *cmd = flow_cmd(CORE_CMD_VOLUME_MODE, "data");
+
+		memcpy(cmd->text, modes[i], strlen(modes[i]) + 1);
+		expect(flow_apply(cmd) == 0, "the volume's mode is refused");
+		keep(w.owner);
+	}
+	expect(flow_vm("db")->track_seq != map, "a change map outlasts a repair of its volume");
+}
+
 const char *sites_run(void)
 {
 	memset(&w, 0, sizeof(w));
@@ -171,6 +189,7 @@ const char *sites_run(void)
 
 		site = &sites[at];
 		flow_cluster();
+		flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web"));
 		cmd = flow_cmd(CORE_CMD_PROTECT, "peer");
 		core_protect_init(&cmd->protect, CORE_PROTECT_PEER, "peer", "");
 		cmd->protect.place[0] = 'x';
@@ -180,6 +199,8 @@ const char *sites_run(void)
 	flow_create(flow_vm_cmd("db", 64));
 	flow_apply(action(0, CORE_PROTECT_DEFINE, CORE_PROTECT_OUTGOING));
 	for (unsigned i = 0; i < 8 && !w.wrong; i++) {
+		if (!pick(4))
+			repair();
 		command(!w.owner, CORE_CMD_VM_START);
 		command(w.owner, CORE_CMD_VM_START);
 		talk(150);
