@@ -22,30 +22,31 @@ static bool is_remote(const struct statfs *fs)
 }
 
 /* Refuses links, which the server could point at a local file, and an unmounted mount point. */
-static int directory_open(const char *share)
+static int directory_open(const char *share, bool *ret_remote)
 {
 	CL_CLEANUP_CLOSE int fd = open(share, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	struct statfs fs;
 
 	if (fd < 0 || fstatfs(fd, &fs) < 0)
 		return -errno;
-	if (!is_remote(&fs) && faccessat(fd, CD_MOUNT_LOCAL, F_OK, 0) < 0)
+	*ret_remote = is_remote(&fs);
+	if (!*ret_remote && faccessat(fd, CD_MOUNT_LOCAL, F_OK, 0) < 0)
 		return -EMEDIUMTYPE;
 	return cl_steal_fd(&fd);
 }
 
 static int file_open(const char *share, const char *name, int flags)
 {
-	CL_CLEANUP_CLOSE int directory = directory_open(share);
+	bool remote = false;
+	CL_CLEANUP_CLOSE int directory = directory_open(share, &remote);
 	CL_CLEANUP_CLOSE int fd = -1;
-	struct statfs fs;
 	struct stat st;
 
 	if (directory < 0)
 		return directory;
 	/* Only other clients need direct I/O of the flags, and a local disk has none of single
 	 * bytes. */
-	if (fstatfs(directory, &fs) < 0 || is_remote(&fs))
+	if (remote)
 		flags |= O_DIRECT;
 	fd = openat(directory, name, flags | O_RDWR | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0 || fstat(fd, &st) < 0)
@@ -120,7 +121,8 @@ int cd_share_lock_is_free(const char *share, uint64_t key)
 
 int cd_share_keys_each(const char *share, int (*visit)(void *arg, uint64_t key), void *arg)
 {
-	CL_CLEANUP_CLOSE int directory = directory_open(share);
+	bool remote = false;
+	CL_CLEANUP_CLOSE int directory = directory_open(share, &remote);
 	struct dirent **names;
 	int n, rc = 0;
 

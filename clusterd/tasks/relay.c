@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -14,11 +15,13 @@
 #include "clusterd/system/ipc_redirect.h"
 #include "clusterd/tasks/scope.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_time.h"
 
-#define CONNECT_MS    1000
-#define CONNECT_TRIES 30 /* clusterd may be restarting */
+#define CONNECT_MS 60000 /* clusterd may be restarting, or the node overloaded */
+#define RETRY_MS 500
 
 static FILE *channel;
+static struct cd_ipc_client *client;
 
 static bool message_send(int number, const json_t *object)
 {
@@ -35,23 +38,30 @@ static bool message_receive(int *ret_number, json_t **ret_object)
 	return json_unpack(message, "[i O]", ret_number, ret_object) == 0;
 }
 
-/* The connection is kept: a replica's worker asks every second, and a new one clears 3 MiB. */
-static int forward(const json_t *request, int timeout_ms, json_t **ret_reply)
+void cd_task_disconnect(void)
 {
-	static struct cd_ipc_client *client;
+	cd_ipc_client_free(cl_steal_ptr(client));
+}
+
+int cd_task_call(const json_t *request, int timeout_ms, json_t **ret_reply)
+{
+	const uint64_t end_ms = cl_now_ms() + CONNECT_MS;
+	static bool registered;
 	int rc;
 
+	if (!registered && pthread_atfork(cd_task_disconnect, NULL, NULL))
+		return -ENOMEM;
+	registered = true;
 	if (client && !cd_ipc_client_is_connected(client))
-		cd_ipc_client_free(cl_steal_ptr(client));
-	for (int tries = 1; !client && cd_ipc_client_connect(NULL, CONNECT_MS, &client) < 0;
-	     tries++) {
-		if (tries == CONNECT_TRIES)
+		cd_task_disconnect();
+	while (!client && cd_ipc_client_connect(NULL, CONNECT_MS, &client) < 0) {
+		if (cl_now_ms() >= end_ms)
 			return -ETIMEDOUT;
-		(void)poll(NULL, 0, CONNECT_MS);
+		(void)poll(NULL, 0, RETRY_MS);
 	}
 	rc = cd_ipc_client_call(client, request, timeout_ms, ret_reply);
 	if (rc < 0)
-		cd_ipc_client_free(cl_steal_ptr(client));
+		cd_task_disconnect();
 	return rc;
 }
 
@@ -63,7 +73,7 @@ static bool serve_one(const json_t *task)
 	if (!message_receive(&timeout_ms, &request))
 		return false;
 	if (cd_task_scope_allows(task, request))
-		rc = forward(request, timeout_ms, &reply);
+		rc = cd_task_call(request, timeout_ms, &reply);
 	else
 		reply = json_pack("{s:b s:s s:s+}", "ok", 0, "code", "EACCES", "error",
 				  "the request is outside the scope of the task: ",

@@ -9,4 +9,11 @@
  * -errno. */
 int cd_task_relay_start(const json_t *task);
 
+/*
+ * One request to clusterd, through the relay once that runs. A new connection clears 3 MiB, so the
+ * connection is kept until the next fork() or cd_task_disconnect(). 0 or -errno.
+ */
+int cd_task_call(const json_t *request, int timeout_ms, json_t **ret_reply);
+void cd_task_disconnect(void);
+
 #endif

@@ -2,8 +2,10 @@
 /* See batch.h. */
 #include "clusterd/protect/worker/batch.h"
 
+#include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 
 #define REQUESTS_MAX 2048u
 #define BATCH_BYTES  (8u << 20)
@@ -34,6 +36,7 @@ static struct {
 	bool writes;
 	atomic_uint next_run;
 	atomic_int error;
+	char failed_path[PATH_MAX];
 } batch;
 
 static int by_place(const void *left, const void *right)
@@ -108,13 +111,27 @@ static int run_perform(const struct run *run)
 	return rc;
 }
 
+static void failure_keep(int fd, int rc)
+{
+	char name[32];
+
+	(void)snprintf(name, sizeof(name), "/proc/self/fd/%d", fd);
+	if (atomic_compare_exchange_strong(&batch.error, &(int){ 0 }, rc))
+		(void)!readlink(name, batch.failed_path, sizeof(batch.failed_path) - 1);
+}
+
+const char *pr_batch_failed_path(void)
+{
+	return batch.failed_path[0] ? batch.failed_path : "a disk file";
+}
+
 static void *runs_perform(void *unused)
 {
 	for (unsigned i; !batch.error && (i = batch.next_run++) < batch.n_runs;) {
 		const int rc = run_perform(&batch.runs[i]);
 
 		if (rc < 0)
-			batch.error = rc;
+			failure_keep(batch.runs[i].first->fd, rc);
 	}
 	return NULL;
 }

@@ -14,5 +14,7 @@ int pr_batch_read(int fd, uint64_t offset, void *data, size_t len_bytes);
 /* Copies the data. */
 int pr_batch_write(int fd, uint64_t offset, const void *data, size_t len_bytes);
 int pr_batch_wait(void);
+/* The file of the first failure. */
+const char *pr_batch_failed_path(void);
 
 #endif

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Requests to clusterd. Each has its own connection, so a confined child inherits none. */
+/* Requests to clusterd. */
 #include "clusterd/protect/worker/worker.h"
-#include "clusterd/system/ipc_qb.h"
+#include "clusterd/tasks/relay.h"
 #include "common/cl_ctl.h"
 
 #define CALL_MS	      60000
-#define CONNECT_MS    1000
-#define CONNECT_TRIES 20
 
 int pr_reply_check(const json_t *reply)
 {
@@ -25,20 +23,12 @@ json_t *pr_reply_new(int rc)
 int pr_call(json_t *request, json_t **reply)
 {
 	json_auto_t *sent = request, *answer = NULL;
-	struct cd_ipc_client *client = NULL;
 	int rc;
 
 	if (!sent)
 		return pr_fail(-EINVAL, "a request lacks a member");
-	for (int tries = 1;
-	     (rc = cd_ipc_client_connect(NULL, CONNECT_MS, &client)) < 0 && tries < CONNECT_TRIES;
-	     tries++)
-		poll(NULL, 0, CONNECT_MS);
-	if (rc == 0) {
-		rc = cd_ipc_client_call(client, sent, CALL_MS, &answer);
-		cd_ipc_client_free(client);
-	}
-	rc = rc < 0 ? pr_fail(-ETIMEDOUT, "clusterd does not answer") : pr_reply_check(answer);
+	rc = cd_task_call(sent, CALL_MS, &answer);
+	rc = rc < 0 ? pr_fail(-ETIMEDOUT, "clusterd does not answer the request %s: %s", pr_text(sent, "do"), strerror(-rc)) : pr_reply_check(answer);
 	if (rc == 0 && reply) {
 		json_decref(*reply);
 		*reply = json_incref(answer);

@@ -86,6 +86,7 @@ int pr_confine(const json_t *record, const char *vmm, const char *readable, cons
 			  "kind", pr_text(record, "kind"), "other", pr_text(record, "peer"));
 	int rc = record ? cd_task_relay_start(task) : 0;
 
+	cd_task_disconnect();
 	rc = rc < 0 ? rc : cd_task_sockets_hide(vmm);
 	rc = rc < 0 ? rc : cd_task_confine(readable, writable);
 	return rc < 0 ? pr_fail(rc, "cannot confine the worker, which needs Landlock: %s",
@@ -93,11 +94,12 @@ int pr_confine(const json_t *record, const char *vmm, const char *readable, cons
 		      : 0;
 }
 
+/* On an overlay file system, a replaced file keeps its link count. */
 bool pr_is_outdated(void)
 {
-	struct stat st;
+	char path[PR_PATH] = "";
 
-	return stat("/proc/self/exe", &st) == 0 && !st.st_nlink;
+	return readlink("/proc/self/exe", path, sizeof(path) - 1) > 0 && strstr(path, " (deleted)");
 }
 
 bool pr_is_due(uint64_t *due_ms, uint64_t period_ms)

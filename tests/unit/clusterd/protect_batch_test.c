@@ -2,6 +2,7 @@
 /* Random overlapping requests in batches give what they give in order. */
 #undef NDEBUG
 #include <assert.h>
+#include <fcntl.h>
 #include <sys/mman.h>
 
 #include "clusterd/protect/worker/batch.h"
@@ -53,7 +54,7 @@ int main(void)
 		assert(read(fds[i], seen, sizeof(*model)) == sizeof(*model) &&
 		       !memcmp(seen, model[i], sizeof(*model)));
 	/* A flush must not succeed after a write was lost. */
-	assert(pr_batch_write(-1, 0, seen, SECTOR) == 0 && pr_batch_wait() == -EBADF);
-	assert(pr_batch_wait() == -EBADF);
+	assert(pr_batch_write(open("/dev/zero", O_RDONLY | O_CLOEXEC), 0, seen, SECTOR) == 0 && pr_batch_wait() == -EBADF);
+	assert(pr_batch_wait() == -EBADF && !strcmp(pr_batch_failed_path(), "/dev/zero"));
 	return 0;
 }
