@@ -4,7 +4,10 @@ check_LIBRARIES += libmodel_lun.a
 libmodel_lun_a_SOURCES = tests/sim/model_lun.c tests/sim/model_lun.h
 
 # The simulator links the shipped objects; its twin compiles the same sources with planted bugs.
-check_PROGRAMS += tests/sim/simulator tests/sim/simulator-mutants
+check_PROGRAMS += tests/sim/simulator
+if !SANITIZERS
+check_PROGRAMS += tests/sim/simulator-mutants
+endif
 simulator_sources = \
 	tests/sim/act.c tests/sim/balance.c tests/sim/memory.c tests/sim/calm.c tests/sim/checkpoint.c tests/sim/cpg.c tests/sim/disk.c tests/sim/edit.c tests/sim/transfer.c tests/sim/effects.c tests/sim/grow.c tests/sim/history.c \
 	tests/sim/keys.c tests/sim/lease.c tests/sim/level.c tests/sim/level.h tests/sim/lun.c tests/sim/machine.c tests/sim/main.c tests/sim/maintain.c tests/sim/mutants.c tests/sim/net.c \
