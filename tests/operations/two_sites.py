@@ -12,12 +12,12 @@ import traceback
 from lab import LAB, Lab
 from native import backend
 from run import NAMESPACES, reap_orphans
-from sites import backups, console, cuts, large, lies, mixed, replicas
+from sites import backups, console, cuts, large, lies, mixed, replicas, upkeep
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
           for check in (*replicas.CHECKS, *backups.CHECKS, *cuts.CHECKS, *large.CHECKS,
-                        lies.lying_peer, mixed.random_operations)}
+                        *upkeep.CHECKS, lies.lying_peer, mixed.random_operations)}
 ON_REQUEST = {"console": console.console}
 NODES = "n1", "n2", "n3", "n4"
 backend.LUNS = 4
@@ -26,28 +26,48 @@ backend.LUNS = 4
 class NativeSites(backend.Native):
     """`own` are addresses of this process, and reach() those of the nodes as it sees them."""
     nodes, remote, own = NODES, (DR,), ("10.99.0.253", "10.99.0.254")
+    tick_ms = 8
     reach = staticmethod(backend.Native.address)
 
     def __init__(self, options):
         super().__init__(options)
         backend.ip("link set lo up", *(f"address add {own}/24 dev br0" for own in self.own))
 
+    def mapped_device(self, node, name):
+        device = self.running[node][2].devices[name].dev
+        return f"{os.major(device)} {os.minor(device)}"
+
+
+def namespace_enter(descriptor):
+    assert ctypes.CDLL(None).setns(descriptor, 0) == 0
+
 
 class LabSites(Lab):
     """With a round trip of 50 ms between the sites, also through a relay."""
     nodes, own = NODES, ("10.77.0.253", "10.77.0.254")
+    tick_ms = 200  # a faster guest leaves an emulated node no time for anything else
 
     def __init__(self, options):
         super().__init__(options, 3)
         self.delay()
         name = subprocess.check_output([LAB, "netns"], text=True).strip()
+        self.home = os.open("/proc/self/ns/net", os.O_RDONLY)
         with open(f"/run/netns/{name}", "rb") as namespace:
-            assert ctypes.CDLL(None).setns(namespace.fileno(), 0) == 0
+            namespace_enter(namespace.fileno())
         backend.ip(*(f"address add {own}/32 dev lo" for own in self.own))
 
     @staticmethod
     def reach(node):
         return f"10.77.0.{10 + int(node[1:])}"
+
+    def mapped_device(self, node, name):
+        return subprocess.check_output(
+            [*self.command(node), "dmsetup", "info", "-c", "--noheadings", "-omajor,minor", name],
+            stdin=subprocess.DEVNULL, text=True).strip().replace(":", " ")
+
+    def close(self):
+        namespace_enter(self.home)  # `lab down` ends all processes in the lab's namespace
+        super().close()
 
     def delay(self):
         for address in self.address(MAIN), self.own[0]:

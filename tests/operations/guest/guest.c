@@ -12,6 +12,7 @@
  *   4 STAMP COUNT SPAN STRIDE       start a burst: COUNT writes of 4 KiB, one per timer tick
  *   5                               A = stamp of the last burst, B = its flushed writes
  *   6                               complete the burst at once; reply as for 5
+ *   7 MILLISECONDS                  set the timer tick
  *
  * model.py describes the same sector contents and burst positions.
  */
@@ -38,7 +39,7 @@
 
 enum { BLK_READ = 0, BLK_WRITE = 1, BLK_FLUSH = 4, BLK_WRITE_ZEROES = 13 };
 enum { DESC_NEXT = 1, DESC_WRITE = 2 };
-enum { DO_SIZE = 1, DO_READ, DO_WRITE, DO_BURST, DO_PROGRESS, DO_FINISH };
+enum { DO_SIZE = 1, DO_READ, DO_WRITE, DO_BURST, DO_PROGRESS, DO_FINISH, DO_TICK };
 
 struct descriptor {
 	uint64_t address;
@@ -55,6 +56,7 @@ struct disk {
 
 static struct disk disks[DISKS_MAX];
 static unsigned n_disks;
+static uint32_t tick_ns;
 static struct {
 	uint64_t stamp, count, span, stride, done, errors;
 } burst;
@@ -213,7 +215,7 @@ static void burst_step(void)
 	burst.errors +=
 		disk_write(&disks[burst.done % n_disks], block * 8, 8, burst.stamp + burst.done);
 	burst.done++;
-	MMIO(32, LAPIC + 0x380) = BURST_TICK_NS;
+	MMIO(32, LAPIC + 0x380) = tick_ns ? tick_ns : BURST_TICK_NS;
 }
 
 static void field_print(uint64_t value, char end)
@@ -259,6 +261,9 @@ static void request_run(const uint64_t *field)
 		burst.span = field[4];
 		burst.stride = field[5];
 		burst.done = burst.errors = 0;
+		break;
+	case DO_TICK:
+		tick_ns = (uint32_t)field[2] * 1000000;
 		break;
 	case DO_PROGRESS:
 	case DO_FINISH:

@@ -124,4 +124,18 @@ def cuts_disaster(c):
         g.remove()
 
 
-CHECKS = cuts_streaming, cuts_source, cuts_destination, cuts_disaster
+def cut_and_detached(c):
+    """Deleting the history that an interrupted failover has left keeps a detached disk."""
+    g = replicated(c, "cut", DISKS)
+    task_cut(c, "replica failover cut --force", "clusterctl vm show cut")
+    g.site, path = DR, c.vm(DR, "cut")["disks"][1]["path"]
+    c.ctl(DR, "vm", "stop", "cut", "--force")
+    c.do(DR, f"vm disk remove cut vol1/{path} --keep")
+    c.do(DR, "replica reverse cut")
+    g.replicated()
+    files = str(c.call(DR, "files"))
+    assert path in files and "journal" not in files
+    g.remove()
+
+
+CHECKS = cuts_streaming, cuts_source, cuts_destination, cuts_disaster, cut_and_detached

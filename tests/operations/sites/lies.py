@@ -42,10 +42,10 @@ def lies_of(relay):
         ("write", changed(disk=77), "outside disk 77"),
         ("write", changed(kind=99), "damaged record"),
         ("write", lambda _, to: to.tls.sendall(b"\xff" * 100), "damaged data"),
+        ("ack", changed(offset=1000), "unexpected record"),
         ("write", truncated, "has ended"),
         ("commit", lambda record, to: to.send(b"".join(map(bytes, (record, old["write"], record)))),
          "replayed or skipped a cut"),
-        ("ack", changed(offset=1000), "unexpected record"),
         ("hash reply", changed(offset=1 << 40), "unexpected record"),
     ]
 

@@ -110,6 +110,7 @@ class Guest:
         """Goes on after what the disks have, which must be at rest."""
         first = self.holds() + 1
         self.bursts = [b for b in self.bursts if b[0] < first] + [(first, self.ask(1, 0)[1])]
+        self.ask(7, self.c.backend.tick_ms)
         self.ask(4, first, count, SPAN, STRIDE)
         return sum(self.ask(6)) - 1 if count < 1 << 30 else None
 

@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Replicas and backups while the administrator repairs and upgrades the cluster."""
+import signal
+
+from sites import backups
+from sites.replicas import MIB, replicated, sites_await
+from sites.world import DR, MAIN
+
+PROGRAMS = "/usr/sbin/clusterd /usr/libexec/holdfast/protect-worker /usr/libexec/holdfast/vmm"
+
+
+def in_maintenance(c, line):
+    c.do(MAIN, "volume mode vol1 maintenance")
+    c.shell(MAIN, f"mknod /dev/data b {c.backend.mapped_device(MAIN, 'hf-vol1-data')} && "
+                  f"mount -m -t xfs -o nouuid /dev/data /run/data && (cd /run/data && {line}) && "
+                  "umount /run/data && rm /dev/data")
+    c.do(MAIN, "volume mode vol1 direct")
+
+
+def copies(g):
+    """The disks in the replica, which must equal those in a new backup."""
+    c, test = g.c, f"{g.name}-test"
+    g.replicated()
+    c.do(DR, f"replica test {g.name}")
+    disks = c.call(g.ready(DR, test), "guest_disks", test, 60)
+    c.do(DR, f"replica test {g.name} --stop")
+    backups.back_up(c, g.name)
+    files = f"{backups.PLACE}/{g.name}/*/{backups.points(c, g.name)[-1]}-*.qcow2"
+    assert c.call(MAIN, "image_disks", files, "qcow2") == disks
+    return disks
+
+
+def repaired_volume(c):
+    """A block that the guest has never written changes without csvd, as in a repair."""
+    g = replicated(c, "repaired", "raw,size=40M")
+    backups.job(c, g.name)
+    backups.back_up(c, g.name)
+    for mib, starts in (35, True), (38, False):
+        c.do(MAIN, "vm stop repaired")
+        in_maintenance(c, f"echo x | dd of=repaired.raw bs=1M seek={mib} conv=notrunc")
+        if starts:
+            c.do(MAIN, "vm start repaired")
+        (_, runs), = copies(g)
+        assert runs[-1][0] == mib * MIB // 512
+    c.until(lambda: not any(".holdfast/track/" in file for file in c.call(MAIN, "files")))
+    g.remove()
+
+
+def upgraded(c):
+    """Both sites get new program files, as from the package, while the guest writes."""
+    g = replicated(c, "upgraded")
+    backups.job(c, g.name)
+    backups.back_up(c, g.name)
+    read, nodes = g.replicated()["read_bytes"], (DR, *c.nodes)
+    for node in nodes:
+        c.shell(node, f"for f in {PROGRAMS}; do cp -p $f $f.new && mv $f.new $f || exit; done")
+        c.call(node, "send_signal", "clusterd", signal.SIGTERM)
+        sites_await(c, node)
+    c.do(MAIN, "vm update upgraded")
+    for node in nodes:
+        c.until(lambda node=node: c.shell(node, "ls -l /proc/*/exe 2>&1 | grep deleted || true"),
+                lambda old: not old)
+    before = g.acknowledged()
+    assert g.replicated()["read_bytes"] - read < 60 * MIB
+    assert g.acknowledged() > before
+    assert g.rest() == g.prefix(copies(g))
+    assert backups.record(c, g.name)["read_bytes"] < 40 * MIB
+    g.remove()
+
+
+CHECKS = repaired_volume, upgraded
