@@ -88,6 +88,9 @@ def passes(options):
     c.seed, c.steps = options.seed, options.steps
     try:
         c.create(options.nodes)
+        if options.upgrade_to:
+            upkeep.from_release(c, options.upgrade_to)
+            print("ok from_release")
         c.pair(MAIN, DR)
         for name in dict.fromkeys(options.checks or CHECKS):
             since = time.monotonic()
@@ -107,6 +110,8 @@ def main():
     parser.add_argument("stage", type=os.path.abspath)
     parser.add_argument("checks", nargs="*", help=", ".join(CHECKS | ON_REQUEST))
     parser.add_argument("--turn", type=int, help="adds one check")
+    parser.add_argument("--upgrade-to", type=os.path.abspath, metavar="STAGE",
+                        help="the first stage is that of a release")
     parser.add_argument("--lab", action="store_true")
     parser.add_argument("--nodes", type=int, default=3, help="of the primary site")
     parser.add_argument("--seed", type=int, default=1)

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Replicas and backups while the administrator repairs and upgrades the cluster."""
+import shutil
 import signal
 
+from agent import HOME
 from sites import backups
-from sites.replicas import MIB, replicated, sites_await
-from sites.world import DR, MAIN
+from sites.replicas import MIB, fails, replicated, sites_await
+from sites.world import DR, MAIN, Guest
 
 PROGRAMS = "/usr/sbin/clusterd /usr/libexec/holdfast/protect-worker /usr/libexec/holdfast/vmm"
 
@@ -65,6 +67,35 @@ def upgraded(c):
     assert g.acknowledged() > before
     assert g.rest() == g.prefix(copies(g))
     assert backups.record(c, g.name)["read_bytes"] < 40 * MIB
+    g.remove()
+
+
+def from_release(c, stage):
+    """The clusters run a release without replicas. A VM of that release gets one without a boot."""
+    g, nodes = Guest(c, "veteran", "raw,size=64M vhdx,size=16M"), (DR, *c.nodes)
+    g.write()
+    shutil.copytree(f"{stage}/usr", f"{c.backend.base}/shared/usr", symlinks=True)
+    for node in nodes:
+        c.shell(node, "cd /shared/usr && cp -a --remove-destination sbin lib* /usr && "
+                      f"cp bin/hfimg {HOME}")
+        for program in "clusterd", "csvd":
+            c.call(node, "send_signal", program, signal.SIGTERM)
+            sites_await(c, node)
+    c.refused(MAIN, "replica enable veteran", "level")
+    for site in MAIN, DR:
+        c.until(lambda site=site: c.ctl(site, "cluster", "level", "--raise"),
+                lambda reply: not reply.status)
+    c.pair(MAIN, DR)
+    c.do(MAIN, "replica enable veteran")
+    fails(c, g.name, "earlier release")
+    c.do(MAIN, "vm update veteran")
+    before = g.acknowledged()
+    g.replicated()
+    c.do(MAIN, "replica failover veteran")
+    g.site = DR
+    last = g.rest()
+    g.replicated()
+    assert g.tested(MAIN) == last > before > 0
     g.remove()
 
 
