@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=2 fresh seconds=3600
-# lab-long: 10 minutes
+# lab-long: 15 minutes
 # lab-parts: stamps postgres devices share
 # The commands of docs/guide/disaster-recovery.md, on two sites with a round trip of 50 ms.
 #   stamps    the whole page; stampcheck across two disks on every point; one TCP connection through planned failovers

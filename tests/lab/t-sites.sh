@@ -1,8 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own seconds=3000
-# lab-long: 10 minutes
-# lab-parts: random_steps incremental cuts_streaming cuts_source cuts_destination cuts_disaster lying_peer repaired_volume upgraded
+# lab-long: 15 minutes
+# lab-parts: random_steps incremental cuts_sender cuts_receiver cuts_source cuts_destination cuts_disaster lying_peer repaired_volume upgraded
 # Checks of tests/operations/two_sites.py on lab nodes, with a round trip of 50 ms between the sites.
 # shellcheck source=lib.sh
 . "$(dirname "$0")/lib.sh"

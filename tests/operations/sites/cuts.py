@@ -32,27 +32,33 @@ def recovers(g, safe):
     assert g.every_point(g.other)[-1] >= safe
 
 
-def cuts_streaming(c):
+def streaming(c, victim):
     with Relay(c) as relay:
-        for primary in True, False:
-            g = Guest(c, "cut", DISKS)
-            safe = g.write(300)
-            cut_at(relay, "write", g.node() if primary else DR,
-                   lambda: c.do(MAIN, "replica enable cut"))
+        g = Guest(c, "cut", DISKS)
+        safe = g.write(300)
+        cut_at(relay, "write", victim(g), lambda: c.do(MAIN, "replica enable cut"))
+        sites_await(c)
+        recovers(g, safe)
+        for step in "commit", "ack":
+            safe = g.acknowledged()
+            g.replicated()
+            with relay.closed():
+                cut_at(relay, step, victim(g), lambda: None)
+                sites_await(c, DR)
+                assert g.tested(DR) >= safe
             sites_await(c)
-            recovers(g, safe)
-            for step in "commit", "ack":
-                safe = g.acknowledged()
-                g.replicated()
-                with relay.closed():
-                    cut_at(relay, step, g.node() if primary else DR, lambda: None)
-                    sites_await(c, DR)
-                    assert g.tested(DR) >= safe
-                sites_await(c)
-                assert g.rest() >= safe
-                g.write()
-            recovers(g, safe)
-            g.remove()
+            assert g.rest() >= safe
+            g.write()
+        recovers(g, safe)
+        g.remove()
+
+
+def cuts_sender(c):
+    streaming(c, Guest.node)
+
+
+def cuts_receiver(c):
+    streaming(c, lambda g: g.other)
 
 
 def planned(c, victim):
@@ -138,4 +144,4 @@ def cut_and_detached(c):
     g.remove()
 
 
-CHECKS = cuts_streaming, cuts_source, cuts_destination, cuts_disaster, cut_and_detached
+CHECKS = cuts_sender, cuts_receiver, cuts_source, cuts_destination, cuts_disaster, cut_and_detached

@@ -46,8 +46,12 @@ class Sites(Cluster):
         seen = []
 
         def complaint():
+            since = time.monotonic()
             seen[:] = [read()]
-            return "" if wanted(seen[0]) else repr(seen[0])
+            if wanted(seen[0]):
+                return ""
+            time.sleep(min(2 * (time.monotonic() - since), 2))  # polling must not occupy a node
+            return repr(seen[0])
         wait_until(self.patience_s / 3, "stuck", complaint)
         return seen[0]
 
