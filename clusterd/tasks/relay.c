@@ -18,7 +18,7 @@
 #include "common/cl_time.h"
 
 #define CONNECT_MS 60000 /* clusterd may be restarting, or the node overloaded */
-#define RETRY_MS 500
+#define RETRY_MS   500
 
 static FILE *channel;
 static struct cd_ipc_client *client;

@@ -42,7 +42,8 @@ bool core_track_stranded(const struct core_vm *vm)
 
 static bool has_readers(const struct core_state *st, const struct core_vm *vm)
 {
-	return vm->track_seq || core_protect_find(st, CORE_PROTECT_OUTGOING, vm->config.name, NULL) ||
+	return vm->track_seq ||
+	       core_protect_find(st, CORE_PROTECT_OUTGOING, vm->config.name, NULL) ||
 	       core_protect_find(st, CORE_PROTECT_BACKUP, vm->config.name, NULL);
 }
 
@@ -50,7 +51,8 @@ void core_track_distrust(struct core_state *st, uint16_t volume)
 {
 	for (struct core_vm *vm = st->vms; vm < st->vms + st->vm_count && !CORE_MUTANT(665); vm++)
 		for (uint8_t i = 0; vm->state != CORE_VM_UNUSED && i < vm->config.disk_count; i++)
-			if (vm->config.disks[i].volume == volume && !vm->copies && has_readers(st, vm))
+			if (vm->config.disks[i].volume == volume && !vm->copies &&
+			    has_readers(st, vm))
 				core_track_renew(st, vm);
 }
 

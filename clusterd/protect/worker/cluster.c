@@ -4,7 +4,7 @@
 #include "clusterd/tasks/relay.h"
 #include "common/cl_ctl.h"
 
-#define CALL_MS	      60000
+#define CALL_MS 60000
 
 int pr_reply_check(const json_t *reply)
 {
@@ -28,7 +28,9 @@ int pr_call(json_t *request, json_t **reply)
 	if (!sent)
 		return pr_fail(-EINVAL, "a request lacks a member");
 	rc = cd_task_call(sent, CALL_MS, &answer);
-	rc = rc < 0 ? pr_fail(-ETIMEDOUT, "clusterd does not answer the request %s: %s", pr_text(sent, "do"), strerror(-rc)) : pr_reply_check(answer);
+	rc = rc < 0 ? pr_fail(-ETIMEDOUT, "clusterd does not answer the request %s: %s",
+			      pr_text(sent, "do"), strerror(-rc))
+		    : pr_reply_check(answer);
 	if (rc == 0 && reply) {
 		json_decref(*reply);
 		*reply = json_incref(answer);

@@ -216,7 +216,9 @@ int pr_image_grow(struct pr_image **image, uint64_t size_bytes)
 
 static int batch_checked(int rc)
 {
-	return rc < 0 ? pr_fail(rc, "I/O on %s has failed: %s", pr_batch_failed_path(), strerror(-rc)) : 0;
+	return rc < 0 ? pr_fail(rc, "I/O on %s has failed: %s", pr_batch_failed_path(),
+				strerror(-rc))
+		      : 0;
 }
 
 int pr_images_wait(void)

@@ -54,7 +54,8 @@ int main(void)
 		assert(read(fds[i], seen, sizeof(*model)) == sizeof(*model) &&
 		       !memcmp(seen, model[i], sizeof(*model)));
 	/* A flush must not succeed after a write was lost. */
-	assert(pr_batch_write(open("/dev/zero", O_RDONLY | O_CLOEXEC), 0, seen, SECTOR) == 0 && pr_batch_wait() == -EBADF);
+	assert(pr_batch_write(open("/dev/zero", O_RDONLY | O_CLOEXEC), 0, seen, SECTOR) == 0 &&
+	       pr_batch_wait() == -EBADF);
 	assert(pr_batch_wait() == -EBADF && !strcmp(pr_batch_failed_path(), "/dev/zero"));
 	return 0;
 }
