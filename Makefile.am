@@ -17,7 +17,7 @@ check_SCRIPTS =
 dist_check_SCRIPTS =
 dist_man_MANS =
 TESTS =
-EXTRA_DIST = README.md HACKING.md COPYING quickstart .clang-format
+EXTRA_DIST = README.md HACKING.md COPYING quickstart .clang-format tests/rotation
 CLEANFILES =
 pure_archives =
 
@@ -36,3 +36,7 @@ include conf/Makefile.inc
 include docs/Makefile.inc
 include bench/Makefile.inc
 include tests/Makefile.inc
+
+.PHONY: list-tests
+list-tests:
+	@printf '%s\n' $(TESTS)

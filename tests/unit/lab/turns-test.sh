@@ -15,6 +15,10 @@ expected=$(grep -sl '^# lab-long' t-*.sh scenarios/* | while read -r file; do
 done | sort)
 [ "$played" = "$expected" ] || fail "the turns are not the long tests: $played"
 LAB_TURN=next ./turns --now && fail "LAB_TURN=next is accepted"
+never=$(grep -vE '^(#|(lab|sanitizers) [012] )' ../rotation)
+[ -z "$never" ] || fail "these lines of tests/rotation have no suite or turn: $never"
+twice=$(grep -v '^#' ../rotation | cut -d' ' -f3- | xargs -n 1 | sort | uniq -d)
+[ -z "$twice" ] || fail "tests/rotation lists these twice, so every turn skips them: $twice"
 
 # A cluster keeps writing to its LUNs, so the next test must not inherit that lab unawares.
 leaky=$(grep -lE 'cluster_make|cluster_with_volume' t-*.sh | xargs grep -LE '^# lab:.* (fresh|record|own|cluster)')
