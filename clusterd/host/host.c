@@ -210,7 +210,9 @@ void cd_host_processor(struct cd *cd, const struct cl_cpu *cpu)
 
 void cd_host_csvd_lost(struct cd *cd)
 {
-	replica_csvd_lost(cd->host->replica, cd_now_ms());
+	if (replica_csvd_lost(cd->host->replica, cd_now_ms()))
+		cd_host_event(cd, "local", "csvd", "gone", "started",
+			      "csvd of this node died; its volumes are attached again");
 	cd_host_notify(cd);
 }
 

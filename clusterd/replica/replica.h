@@ -339,8 +339,8 @@ bool replica_may_go(const struct replica *r);
 void replica_serving(struct replica *r, core_nodes serving);
 /* Who is about to fence this node asks it to end its VMs, for as long as that is its key. */
 void replica_end_asked(struct replica *r, uint64_t now_ms, uint64_t key);
-/* csvd died on this node and was started again, empty. */
-void replica_csvd_lost(struct replica *r, uint64_t now_ms);
+/* csvd died on this node and was started again, empty.  False: the node has rebooted, which HELLO reports. */
+bool replica_csvd_lost(struct replica *r, uint64_t now_ms);
 /*
  * An operator's command; the answer comes as REPLICA_ANSWER with this cookie (-ETIMEDOUT is the
  * caller's to decide).  0, -EAGAIN, -EMSGSIZE, -EINVAL.  Without quorum it waits.

@@ -298,17 +298,20 @@ void replica_storage_mute(struct replica *r, uint64_t now_ms, const char *volume
 		storage_say(r, volume, true, redirects);
 }
 
-void replica_csvd_lost(struct replica *r, uint64_t now_ms)
+bool replica_csvd_lost(struct replica *r, uint64_t now_ms)
 {
 	struct core_command *cmd = replica_fresh(r);
 
 	r->now_ms = now_ms;
 	memset(r->told, 0, sizeof(r->told));
 	r->told_nodes = 0;
+	if (memcmp(r->st.nodes[r->self].boot_id, r->boot_id, sizeof(r->boot_id)) != 0)
+		return false;
 	cmd->kind = CORE_CMD_CSVD_LOST;
 	cmd->node = r->self;
 	cmd->incarnation = r->st.nodes[r->self].incarnation;
 	note_add(r, cmd);
 	if (log_is_open(&r->log))
 		replica_notes_propose(r);
+	return true;
 }

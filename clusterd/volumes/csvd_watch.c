@@ -167,11 +167,8 @@ static void notice_run(void *arg)
 		cl_notice("csvd was started");
 		/* It knows nothing yet: not the nodes and not its volumes. */
 		cd->volumes->csvd_started(cd);
-		if (had_volumes(cd)) {
-			cd_host_event(cd, "local", "csvd", "gone", "started",
-				      "csvd of this node died; its volumes are attached again");
+		if (had_volumes(cd))
 			cd_host_csvd_lost(cd);
-		}
 	} else if (notice->status) {
 		json_decref(cd->volumes->csvd_volumes);
 		cd->volumes->csvd_volumes = json_incref(json_object_get(notice->status, "volumes"));

@@ -135,7 +135,25 @@ static void a_failed_snapshot_is_reported(void)
 	free(r);
 }
 
+static void a_reboot_is_no_csvd_failure(void)
+{
+	cluster_of_one();
+	answer(round_asked, 1);
+	settle();
+	r->st.nodes[1].csvd = 1;
+	r->boot_id[0]++;
+	replica_csvd_lost(r, now);
+	settle();
+	CU_ASSERT_EQUAL(r->st.nodes[1].csvd, 1);
+	r->boot_id[0]--;
+	replica_csvd_lost(r, now);
+	settle();
+	CU_ASSERT_EQUAL(r->st.nodes[1].csvd, 0);
+	free(r);
+}
+
 UNIT_MAIN("replica", { "a list of before does not count", a_list_of_before_does_not_count },
+	  { "a reboot is no csvd failure", a_reboot_is_no_csvd_failure },
 	  { "a failed snapshot is reported", a_failed_snapshot_is_reported },
 	  { "raising the level takes a snapshot", raising_the_level_takes_a_snapshot },
 	  { "cluster time keeps up with slow commits", cluster_time_keeps_up_with_slow_commits })
