@@ -288,6 +288,8 @@ void core_volume_grow_result(struct core_state *st, const struct core_effect *fx
 void core_volume_grow_cancel(struct core_state *st, struct core_volume *v, const char *text);
 
 /* volume.c */
+/* Active, or changing its owner: a request then waits for the new owner. */
+bool core_volume_takes_requests(const struct core_state *st, const struct core_volume *v);
 /* Nodes that may still write to it and are not in good standing. */
 core_nodes core_volume_unproven(const struct core_state *st, const struct core_volume *v);
 

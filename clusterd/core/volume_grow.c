@@ -27,7 +27,7 @@ void core_op_volume_grow(struct core_state *st, const struct core_command *cmd, 
 	if (st->level < CORE_LEVEL_R2)
 		REFUSE(ans, ENOTSUP, "volume ", v->name, ": the cluster's functional level is too low to grow a "
 		       "volume: clusterctl cluster level --raise");
-	if (v->state != CORE_VOLUME_ACTIVE || v->remove)
+	if (!core_volume_takes_requests(st, v) || v->remove)
 		REFUSE(ans, EBUSY, "volume ", v->name, " is ", v->remove ? "being removed" : core_volume_state_name(v->state),
 		       ": only an active volume can grow");
 	if (v->raw)

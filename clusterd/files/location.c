@@ -25,7 +25,7 @@ bool cd_location_read(const struct core_state *st, struct cd_ipc_call *call, con
 	} else if (volume->raw) {
 		cd_ipc_reply_error(call, EINVAL, "volume %s is a pass-through LUN and has no files",
 				   name);
-	} else if (volume->state != CORE_VOLUME_ACTIVE) {
+	} else if (!core_volume_takes_requests(st, volume)) {
 		cd_ipc_reply_error(call, EAGAIN, "volume %s is %s", name,
 				   core_volume_state_name(volume->state));
 	} else if (path[0] && !cd_check_path_valid(path)) {

@@ -103,8 +103,18 @@ class Agent:
         return [vm_of[pid] for pid in signalled if pid in vm_of]
 
     def csvd(self, request):
+        return self.control("csvd", request)
+
+    def console(self, request):
+        """A request to clusterd as the web console makes it for an admin."""
+        reply = self.control("console", {"id": 1, "do": "ask", "admin": True, "request": request})
+        if not reply["ok"]:
+            raise OSError(str(reply))
+        return reply
+
+    def control(self, name, request):
         with socket.socket(socket.AF_UNIX) as control:
-            control.connect("/run/holdfast/csvd.sock")
+            control.connect(f"/run/holdfast/{name}.sock")
             control.sendall(json.dumps(request).encode() + b"\n")
             reply = next(line for line in map(json.loads, control.makefile()) if "id" in line)
         if not reply["ok"]:

@@ -75,7 +75,8 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 		REFUSE(ans, EOPNOTSUPP, "VM ", name, ": disk ", disk->path, " is a VHD; only raw and VHDX disks can grow (see hfimg convert)");
 	if (st->level >= CORE_LEVEL_R3 && core_disk_format(disk->path) == CORE_DISK_FORMAT_VHDX && !is_stopped(vm) &&
 	    !core_vmm_changes_chains(st, vm))
-		REFUSE(ans, EBUSY, "VM ", name, ": disk ", disk->path, " is a VHDX, which can grow while the VM is stopped, or runs with machine version 3");
+		REFUSE(ans, EBUSY, "VM ", name, ": disk ", disk->path, " is a VHDX, which can grow while the VM is stopped",
+		       core_vm_runs(st, vm) ? ", or runs with machine version 3" : " or running; try again when the VM is in one of these states");
 	if (disk->sealed && !vm->layers.count)
 		REFUSE(ans, EROFS, "VM ", name, ": disk ", disk->path, " is sealed for linked clones; grow the disk of a clone");
 	core_layers_change_check(st, vm, ans);
@@ -98,7 +99,7 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 	if (!shrinks && cmd->size_bytes <= disk->size_bytes && (st->level < CORE_LEVEL_R3 || core_disk_format(disk->path) != CORE_DISK_FORMAT_VHDX))
 		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, " has ", now, " bytes; the new size must be larger");
 	v = &st->volumes[disk->volume];
-	if (v->state != CORE_VOLUME_ACTIVE)
+	if (!core_volume_takes_requests(st, v))
 		REFUSE(ans, EAGAIN, "VM ", name, ": volume ", v->name, " is ", core_volume_state_name(v->state),
 		       "; a disk can grow only on an active volume");
 }

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Locks through owner changes, power cuts, a killed csvd and a raised functional level."""
+"""Locks and requests through owner changes, power cuts, a killed csvd and a raised level."""
 import signal
 
 from cluster import wait_until
+from files.thin import MIB, ThinVm
 
 
 def owner_changes(d):
@@ -63,6 +64,25 @@ def fence(d):
     d.settle()
 
 
+def requests_wait(d):
+    """The stopped csvd keeps the volume in the state "releasing" for the growth."""
+    c, client, vm = d.cluster, d.nodes[2], ThinVm(d, "waits", 64 * MIB)
+    c.call(d.nodes[0], "send_signal", "csvd", signal.SIGSTOP)
+    c.must(client, "--no-wait", "volume", "move", "vol1", client)
+    c.must(client, "--no-wait", "vm", "disk", "grow", vm.name, vm.path, "128M")
+    c.call(d.nodes[0], "send_signal", "csvd", signal.SIGCONT)
+    d.settle()
+    assert vm.shown()["disks"][0]["size"] == 128 * MIB
+    vm.write(128 * MIB // 512 - 1, 1, 1)
+    vm.ctl("stop")
+    vm.ctl("delete")
+    for node in d.nodes:
+        c.must(client, "--no-wait", "volume", "move", "vol1", node)
+        c.call(client, "console", {"do": "volume-mkdir", "volume": "vol1", "path": "waits"})
+        d.settle()
+        c.shell(node, "rmdir /clusterstorage/vol1/waits")
+
+
 def csvd_killed(d):
     holder, waiter = d.start(1, 2)
     holder.do("lock(f, 'w')")
@@ -110,4 +130,4 @@ def level_raised(d):
     second.gives("lock(rw('f'), 'w')", "EAGAIN")
 
 
-TESTS = level_raised, owner_changes, fence, csvd_killed
+TESTS = level_raised, owner_changes, requests_wait, fence, csvd_killed

@@ -294,11 +294,30 @@ static void a_snapshot_has_it(void)
 	CU_ASSERT_EQUAL(core_snapshot_decode(&back, bytes, (size_t)len), -EBADMSG);
 }
 
+static void during_an_owner_change(void)
+{
+	struct core_command *move;
+
+	flow_cluster();
+	move = flow_cmd(CORE_CMD_VOLUME_MOVE, "data");
+	strcpy(move->target, st.nodes[st.volumes[0].owner % 3 + 1].name);
+	CU_ASSERT_EQUAL_FATAL(flow_apply(move), 0);
+	CU_ASSERT_EQUAL(st.volumes[0].state, CORE_VOLUME_RELEASING);
+	st.level = CORE_LEVEL_R2;
+	CU_ASSERT_EQUAL(grow("web", "web.img", SIZE), -EAGAIN);
+	st.level = CORE_LEVEL;
+	CU_ASSERT_EQUAL(grow("web", "web.img", SIZE), 0);
+	CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_DISK_GROW, 0));
+	flow_settle(0);
+	CU_ASSERT_EQUAL(size(), SIZE);
+}
+
 UNIT_MAIN("core grow", { "what is refused", what_is_refused }, { "another VM of that name", another_vm_of_that_name },
 	  { "it grows, and the guest is told", it_grows_and_the_guest_is_told },
 	  { "a stopped VM has nobody to tell", a_stopped_vm_has_nobody_to_tell }, { "no room", no_room },
 	  { "unknown is asked again", unknown_is_asked_again }, { "it moves meanwhile", it_moves_meanwhile },
 	  { "an aborted migration is not held up", an_aborted_migration_is_not_held_up },
+	  { "during an owner change", during_an_owner_change },
 	  { "the owner is lost", the_owner_is_lost },
 	  { "a deletion waits for what is out", a_deletion_waits_for_what_is_out },
 	  { "an image that was brought gets no size", an_image_that_was_brought_gets_no_size },

@@ -125,6 +125,22 @@ static void another_owner_goes_on(void)
 	CU_ASSERT_EQUAL(core_job_find(&st, job)->state, CORE_JOB_DONE);
 }
 
+static void during_an_owner_change(void)
+{
+	struct core_command *move;
+
+	flow_cluster();
+	move = flow_cmd(CORE_CMD_VOLUME_MOVE, "data");
+	strcpy(move->target, st.nodes[data()->owner % 3 + 1].name);
+	CU_ASSERT_EQUAL_FATAL(flow_apply(move), 0);
+	grow(false);
+	CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_VOL_GROW, 0));
+	flow_settle(0);
+	CU_ASSERT_EQUAL(data()->state, CORE_VOLUME_ACTIVE);
+	CU_ASSERT_EQUAL(data()->grow, CORE_GROW_NONE);
+}
+
 UNIT_MAIN("core volume grow", { "the owner first, then the others", the_owner_first_then_the_others },
 	  { "a look changes nothing", a_look_changes_nothing }, { "not before all see it", not_before_all_see_it },
+	  { "during an owner change", during_an_owner_change },
 	  { "another owner goes on", another_owner_goes_on })
