@@ -33,8 +33,12 @@ def large_disk(c, gib=16, more=""):
     backups.job(c, "huge", "--keep-last 1 --verify-every 1s")
     backups.back_up(c, "huge")
     write(2)
+    c.volume_move(g.node())
+    failures = c.shell(MAIN, "clusterctl events").count("csvd died")
     c.cycle(g.node())
     sites_await(c)
+    g.ready()
+    assert c.shell(MAIN, "clusterctl events").count("csvd died") <= failures
     c.do(MAIN, f"vm disk grow huge vol1/huge.vhdx {gib + gib // 16}G")
     assert g.replicated()["read_bytes"] - read < size / 14
     assert backups.back_up(c, "huge")["read_bytes"] < size / 14

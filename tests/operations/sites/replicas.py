@@ -267,10 +267,13 @@ def limited(c):
 
 
 def sites_await(c, *sites):
-    for site in sites or (MAIN, DR):
-        # Until a restarted node has its volume again, its status may be from before the restart.
-        c.until(lambda site=site: "/clusterstorage/vol1" in c.shell(site, "cat /proc/mounts"))
-        c.until(lambda site=site: c.status(site), lambda s: s.get("quorate") and not s["jobs"]
+    nodes = [node for site in sites or (MAIN, DR)
+             for node in (c.nodes if site in c.nodes else [site])]
+    # Until a restarted node has its volume again, any node's status may be from before the restart.
+    for node in nodes:
+        c.until(lambda node=node: "/clusterstorage/vol1" in c.shell(node, "cat /proc/mounts"))
+    for node in nodes:
+        c.until(lambda node=node: c.status(node), lambda s: s.get("quorate") and not s["jobs"]
                 and all(n["state"] == "up" for n in s["nodes"])
                 and s["volumes"][0]["state"] == "active")
 

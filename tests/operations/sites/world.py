@@ -35,6 +35,10 @@ class Sites(Cluster):
             self.do(MAIN, f"volume add vol2 --lun {luns[2]}")
             self.settle(self.nodes, self.setup_s)
 
+    def volume_move(self, node):
+        if self.status()["volumes"][0]["owner"] != node:
+            self.do(MAIN, f"volume move vol1 {node}")
+
     def do(self, node, line):
         return self.must(node, *line.split())
 
