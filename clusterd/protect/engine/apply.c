@@ -2,9 +2,19 @@
 /* Applies the journal's cuts to the disks, in steps that can be repeated. See store.h. */
 #include "clusterd/protect/engine/store.h"
 
-#define STEP_BYTES   (PR_LOG_BUFFER - CL_RECORD_MAX - CL_RECORD_HEAD) /* what one read holds */
+#ifdef HF_MUTANTS
+#define STEP_BYTES 30000u
+#else
+#define STEP_BYTES (PR_LOG_BUFFER - CL_RECORD_MAX - CL_RECORD_HEAD) /* what one read holds */
+#endif
 #define STEP_RECORDS 1024u
 #define DELAY_MS     5000u
+
+struct step_end {
+	uint64_t needed; /* an address within the last cut that the step touches */
+	bool whole;	 /* the step completes that cut */
+	bool point;
+};
 
 uint64_t pr_store_backlog(const struct pr_store *s)
 {
@@ -12,16 +22,18 @@ uint64_t pr_store_backlog(const struct pr_store *s)
 }
 
 /* Saves the data that the step overwrites, and leaves the log at the step's end. */
-static int step_prepare(struct pr_store *s, struct pr_log *log, bool *ret_point)
+static int step_prepare(struct pr_store *s, struct pr_log *log, struct step_end *last)
 {
 	const uint64_t end =
 		MIN(log->at + STEP_BYTES, s->committed - (log->number << PR_SEGMENT_SHIFT));
 	struct cl_record record = { 0 };
 	int rc = 0;
 
-	for (unsigned n = 0; rc == 0 && n < STEP_RECORDS && log->at < end && !*ret_point &&
+	for (unsigned n = 0; rc == 0 && n < STEP_RECORDS && log->at < end && !last->point &&
 			     record.kind != CL_RECORD_NEXT;
 	     n++) {
+		if (!n || last->whole)
+			last->needed = (log->number << PR_SEGMENT_SHIFT | log->at) + 1;
 		rc = pr_log_expect(log, &record);
 		if (rc == 0 && record.kind == CL_RECORD_MANIFEST) {
 			json_auto_t *manifest =
@@ -31,9 +43,10 @@ static int step_prepare(struct pr_store *s, struct pr_log *log, bool *ret_point)
 		}
 		if (rc == 0 && record.kind == CL_RECORD_WRITE)
 			rc = pr_points_preserve(s, &record);
-		*ret_point = record.kind == CL_RECORD_COMMIT &&
-			     (log->number << PR_SEGMENT_SHIFT | log->at) >= s->redone &&
-			     pr_point_is_due(s, &record, s->saved.blocks);
+		last->whole = record.kind == CL_RECORD_COMMIT;
+		last->point = last->whole &&
+			      (log->number << PR_SEGMENT_SHIFT | log->at) >= s->redone &&
+			      pr_point_is_due(s, &record, s->saved.blocks);
 	}
 	return rc < 0 ? rc : pr_points_sync(s);
 }
@@ -63,21 +76,22 @@ static int step(struct pr_store *s)
 	uint64_t applied = pr_number(s->state, "applied");
 	const uint64_t from = PR_SEGMENT_OFFSET(applied);
 	PR_LOG_AUTO log = { 0 };
-	bool point = false;
+	struct step_end last = { 0 };
 	int rc;
 
 	pr_log_open(&log, s->dir, "journal", applied >> PR_SEGMENT_SHIFT, from);
-	rc = step_prepare(s, &log, &point);
-	if (rc == 0 && pr_number(s->state, "needed") < applied + (log.at - from)) {
-		pr_set(s->state, "needed",
-		       s->committed); /* the disks are inconsistent before that cut */
+	rc = step_prepare(s, &log, &last);
+	if (rc == 0 && pr_number(s->state, "needed") < last.needed) {
+		pr_set(s->state, "needed", CL_MUTANT(666) ? s->committed : last.needed);
 		rc = pr_store_save(s);
 	}
 	rc = rc < 0 ? rc : step_write(s, &log, from, &applied);
-	rc = rc < 0 || !point ? rc : pr_point_add(s);
+	rc = rc < 0 || !last.point ? rc : pr_point_add(s);
 	if (rc < 0)
 		return rc;
 	pr_set(s->state, "applied", applied);
+	if (!last.whole && pr_number(s->state, "needed") <= applied && !CL_MUTANT(667))
+		pr_set(s->state, "needed", applied + 1);
 	if (applied == s->committed)
 		pr_ranges_clear(&s->pending);
 	rc = pr_store_save(s);
@@ -115,6 +129,15 @@ static int disks_prune(struct pr_store *s)
 	return 0;
 }
 
+/* Disks with half a cut depend on the journal, so a short remainder is not left for later. */
+static bool has_remainder(const struct pr_store *s)
+{
+	const uint64_t backlog = pr_store_backlog(s);
+
+	return backlog && backlog < STEP_BYTES &&
+	       pr_number(s->state, "needed") > pr_number(s->state, "applied") && !CL_MUTANT(668);
+}
+
 int pr_store_work(struct pr_store *s, bool eager)
 {
 	const uint64_t backlog = pr_store_backlog(s);
@@ -125,7 +148,9 @@ int pr_store_work(struct pr_store *s, bool eager)
 	    (!eager && backlog < STEP_BYTES &&
 	     s->now_ms - pr_number(s->state, "time_ms") < DELAY_MS))
 		return thinned;
-	rc = step(s);
+	do
+		rc = step(s);
+	while (rc == 0 && has_remainder(s));
 	if (rc == 0 && s->manifest && !pr_store_backlog(s) &&
 	    s->committed == (s->journal.number << PR_SEGMENT_SHIFT | s->journal.at))
 		rc = disks_prune(s);

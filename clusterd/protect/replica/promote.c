@@ -26,6 +26,11 @@ int pr_promotion_begin(struct pr_replica *r, const char *point, struct pr_promot
 	*p = (struct pr_promotion){ .index = SIZE_MAX,
 				    .files = json_pack("{s:[]}", "disks"),
 				    .map_id = pr_random() };
+	if (rc == 0 && !r->store.time_ms && pr_number(r->store.state, "last_point"))
+		rc = pr_fail(-ENODATA,
+			     "the replica of VM %s is damaged and has no recovery point; "
+			     "the primary site must resynchronize it",
+			     r->name);
 	if (rc == 0 && !r->store.time_ms)
 		rc = pr_fail(-ENODATA, "the first copy of VM %s is not complete", r->name);
 	rc = rc < 0 ? rc : pr_store_images_close(&r->store);

@@ -9,10 +9,11 @@
 #include "tests/sim/protect/primary.h"
 #include "tests/sim/protect/simulator.h"
 
-#define STEPS	   12000u
-#define CUTS_MAX   2000u
-#define LINK_BYTES 30000u
-#define SKEW_MS	   86400000u /* of the receiver's clock */
+#define STEPS		12000u
+#define CUTS_MAX	2000u
+#define LINK_BYTES	30000u
+#define SMALL_CUT_BYTES 30000u	  /* one step of the store */
+#define SKEW_MS		86400000u /* of the receiver's clock */
 
 static struct pipe {
 	struct pr_stream stream;
@@ -30,6 +31,7 @@ static struct pr_store store;
 static struct world {
 	bool sending, receiving, calm;
 	uint64_t now_ms, acknowledged_ms;
+	uint64_t previous_end, previous_ms; /* of the cut before the newest one */
 	unsigned n_cuts, slowness;
 	struct cl_record request;
 	const char *wrong;
@@ -193,6 +195,7 @@ static void link_begin(void)
 					       .payload = text,
 					       .payload_bytes = (uint32_t)strlen(text) });
 	w.sending = w.receiving = true;
+	w.previous_end = 0;
 	w.request.kind = 0;
 }
 
@@ -235,8 +238,27 @@ static void sender_step(void)
 		pr_sync_audit(&sender, hot_spot * SECTOR, 2ul * PR_BLOCK);
 }
 
+/* A full volume has no points. Damage to a small newest cut may then cost only that cut. */
+static void newest_cut_damage(void)
+{
+	const uint64_t end = store.committed;
+	char name[PR_LOG_NAME];
+
+	if (!w.previous_end || end - w.previous_end >= SMALL_CUT_BYTES)
+		return;
+	volume_fails_in = 0;
+	pr_store_shed(&store);
+	volume_damage(pr_log_name("journal", end >> PR_SEGMENT_SHIFT, name),
+		      PR_SEGMENT_OFFSET(end) - 5);
+	w.acknowledged_ms = w.previous_ms;
+	link_end(0);
+	replica_check();
+}
+
 static void receiver_step(void)
 {
+	const uint64_t committed = store.committed, time_ms = store.time_ms;
+	const uint64_t applied = pr_number(store.state, "applied");
 	struct cl_record record, answer = { 0 };
 	int rc = pr_stream_next(&forth.stream, &record);
 
@@ -248,10 +270,17 @@ static void receiver_step(void)
 		w.acknowledged_ms = store.now_ms - record.len;
 	else if (rc == 0 && answer.kind)
 		pipe_send(&back, &answer);
+	if (store.committed != committed) {
+		w.previous_end = committed;
+		w.previous_ms = time_ms;
+	}
 	if (rc == 0 && !pick(10))
 		rc = pr_store_work(&store, false);
 	if (rc < 0 || (!w.sending && !pick(20)))
 		link_end(MIN(rc, 0));
+	else if (!w.calm && applied != pr_number(store.state, "applied") &&
+		 pr_store_backlog(&store) && !pick(8))
+		newest_cut_damage();
 }
 
 static void fault(void)

@@ -41,5 +41,7 @@ int main(int argc, char **argv)
 	if (fails(data_run, seeds) + fails(sites_run, seeds))
 		return 1;
 	printf("replica: %u seeds, %lu points, %lu failovers\n", seeds, points_checked, failovers);
-	return !brief && uncaught(data_run, 641, 659) + uncaught(sites_run, 660, 665) != 0;
+	return !brief && uncaught(data_run, 641, 659) + uncaught(sites_run, 660, 665) +
+					 uncaught(data_run, 666, 668) !=
+				 0;
 }
