@@ -69,12 +69,13 @@ SEEDS = 2000
 MUTANT_SEEDS = 10000
 SIM_JOBS = 2
 .PHONY: sim mutants scenarios
-sim: tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/sim/locks/simulator tests/sim/share/simulator
+sim: tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/sim/locks/simulator tests/sim/share/simulator tests/sim/protect/simulator
 	tests/sim/simulator --seeds $(SEEDS) --jobs $(SIM_JOBS)
 	tests/sim/csv/simulator --seeds $(SEEDS)
 	tests/sim/path/simulator --seeds $(SEEDS)
 	tests/sim/locks/simulator --seeds $(SEEDS)
 	tests/sim/share/simulator --seeds $(SEEDS)
+	FEWER=1 tests/sim/protect/simulator --seeds $$(($(SEEDS) / 100))
 scenarios: tests/sim/simulator
 	tests/sim/simulator --scenario $(srcdir)/tests/scenarios/*.scn
 mutants: tests/sim/simulator-mutants tests/sim/csv/simulator-mutants tests/sim/path/simulator-mutants

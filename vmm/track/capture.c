@@ -56,11 +56,12 @@ static void on_written(struct vmm_disk_req *req, int res)
 	answer(w, res);
 }
 
+/* A followed write may outlast its reader and reach the next one, so any write waits for it. */
 static bool overlaps(const struct vmm_capture *c, const struct vmm_capture_write *w)
 {
 	for (const struct vmm_capture_write *o = TAILQ_FIRST(&c->flying); o;
 	     o = TAILQ_NEXT(o, list))
-		if (o->disk == w->disk &&
+		if ((w->followed || (o->followed && !CL_MUTANT(669))) && o->disk == w->disk &&
 		    o->req.offset_bytes < w->req.offset_bytes + w->req.len_bytes &&
 		    w->req.offset_bytes < o->req.offset_bytes + o->req.len_bytes)
 			return !CL_MUTANT(647);
@@ -87,7 +88,7 @@ static int admit(struct vmm_capture *c, struct vmm_capture_write *w)
 			return -EAGAIN;
 	}
 	return (needs_copy(w) && c->copy_bytes + w->req.len_bytes > VMM_FEED_BYTES) ||
-			       (w->followed && overlaps(c, w))
+			       overlaps(c, w)
 		       ? -EAGAIN
 		       : 0;
 }

@@ -42,6 +42,6 @@ int main(int argc, char **argv)
 		return 1;
 	printf("replica: %u seeds, %lu points, %lu failovers\n", seeds, points_checked, failovers);
 	return !brief && uncaught(data_run, 641, 659) + uncaught(sites_run, 660, 665) +
-					 uncaught(data_run, 666, 668) !=
+					 uncaught(data_run, 666, 669) !=
 				 0;
 }

@@ -18,6 +18,7 @@ static struct io {
 	struct device *device;
 	struct vmm_disk_req *req;
 	bool performed;
+	unsigned delay; /* of the completion, in steps */
 } ios[256];
 
 static struct write {
@@ -34,7 +35,7 @@ static bool powerless;
 
 static int submit(struct vmm_disk *disk, struct vmm_disk_req *req)
 {
-	ios[n_ios++] = (struct io){ (struct device *)disk, req, false };
+	ios[n_ios++] = (struct io){ (struct device *)disk, req, false, 0 };
 	return 0;
 }
 
@@ -67,6 +68,8 @@ void primary_step(void)
 	if (n_ios && !io.performed) {
 		perform(io.device, io.req);
 		slot->performed = true;
+	} else if (n_ios && io.delay) {
+		slot->delay--;
 	} else if (n_ios) {
 		*slot = ios[--n_ios];
 		io.req->done(io.req, 0);
@@ -122,6 +125,7 @@ static void map_erase(void)
 
 void primary_feed_close(void)
 {
+	ios->delay = pick(100); /* a request may outlast the reconnection */
 	while (capture.feeds->map && !vmm_feed_close(capture.feeds))
 		primary_step();
 }

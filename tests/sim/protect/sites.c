@@ -59,6 +59,7 @@ static void keep(unsigned at)
 		flow_apply(action(at, CORE_PROTECT_PERMIT, CORE_PROTECT_OUTGOING));
 	flow_settle(0);
 	expect(w.split || !runs(0) || !runs(1), "the VM runs at both sites");
+	site = &sites[at];
 }
 
 static void command(unsigned at, uint8_t kind)
