@@ -15,7 +15,7 @@ expected=$(grep -sl '^# lab-long' t-*.sh scenarios/* | while read -r file; do
 done | sort)
 [ "$played" = "$expected" ] || fail "the turns are not the long tests: $played"
 LAB_TURN=next ./turns --now && fail "LAB_TURN=next is accepted"
-never=$(grep -vE '^(#|(lab|sanitizers) [012] )' ../rotation)
+never=$(grep -vE '^(#|(lab|check|sanitizers) [012] )' ../rotation)
 [ -z "$never" ] || fail "these lines of tests/rotation have no suite or turn: $never"
 twice=$(grep -v '^#' ../rotation | cut -d' ' -f3- | xargs -n 1 | sort | uniq -d)
 [ -z "$twice" ] || fail "tests/rotation lists these twice, so every turn skips them: $twice"
