@@ -289,7 +289,12 @@ void core_volume_grow_cancel(struct core_state *st, struct core_volume *v, const
 
 /* volume.c */
 /* Active, or changing its owner: a request then waits for the new owner. */
-bool core_volume_takes_requests(const struct core_state *st, const struct core_volume *v);
+static inline bool core_volume_takes_requests(const struct core_state *st, const struct core_volume *v)
+{
+	if (v->state == CORE_VOLUME_RELEASING || v->state == CORE_VOLUME_RECOVERING || v->state == CORE_VOLUME_OPENING)
+		return st->level >= CORE_LEVEL_R3 && !v->remove && v->access.mode != CORE_MODE_MAINTENANCE;
+	return v->state == CORE_VOLUME_ACTIVE;
+}
 /* Nodes that may still write to it and are not in good standing. */
 core_nodes core_volume_unproven(const struct core_state *st, const struct core_volume *v);
 

@@ -149,13 +149,6 @@ static void join_result(struct core_state *st, struct core_volume *v, const stru
 		n->retry_ms = core_retry_at(st, n->since_ms > v->since_ms ? n->since_ms : v->since_ms);
 }
 
-bool core_volume_takes_requests(const struct core_state *st, const struct core_volume *v)
-{
-	if (v->state == CORE_VOLUME_RELEASING || v->state == CORE_VOLUME_RECOVERING || v->state == CORE_VOLUME_OPENING)
-		return st->level >= CORE_LEVEL_R3 && !v->remove && v->access.mode != CORE_MODE_MAINTENANCE;
-	return v->state == CORE_VOLUME_ACTIVE;
-}
-
 static void own_result(struct core_state *st, struct core_volume *v, const struct core_effect *fx,
 		       const struct core_result *result)
 {
