@@ -71,6 +71,7 @@ def unsettled(status, merging):
 class Cluster:
     def __init__(self, backend, kernel):
         self.backend, self.nodes, self.agents = backend, backend.nodes, {}
+        self.booting = set()
         self.setup_s = self.patience_s = SETUP_S * backend.patience
         with open(kernel, "rb") as file:
             self.kernel = base64.b64encode(file.read()).decode()
@@ -115,10 +116,15 @@ class Cluster:
         views = {}
 
         def complaint():
+            # Until a restarted node has a volume again, each status may be from before the restart.
+            self.booting -= {node for node in self.booting.intersection(nodes)
+                             if " /clusterstorage/" in self.shell(node, "cat /proc/mounts")}
             for node in nodes:
                 views[node] = self.status(node)
                 if text := unsettled(views[node], merging):
                     return text
+                if node in self.booting and views[node]["volumes"]:
+                    return f"{node} has not mounted a volume since its restart"
             commits = {view["log"]["commit"] for view in views.values()}
             return "the nodes' logs differ" if len(commits) > 1 else ""
         wait_until(seconds, "stuck", complaint)
@@ -132,6 +138,7 @@ class Cluster:
 
     def power_on(self, node):
         self.backend.power_on(node)
+        self.booting.add(node)
         self.connect(node)
 
     def await_clusterd(self):
