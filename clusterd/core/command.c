@@ -103,7 +103,7 @@ static void code_policy(struct coder *c, struct core_command *cmd)
 		if (c->r)
 			cmd->set = narrow;
 	}
-	if (c->r && (cmd->set & ~core_policy_fields(cmd->tagged ? CORE_LEVEL : CORE_LEVEL_RELEASED)))
+	if (c->r && (cmd->set & ~core_policy_fields(cmd->tagged ? CORE_LEVEL : CORE_LEVEL_R2)))
 		c->r->bad = true;
 	if (cmd->tagged)
 		core_tagged_code(c, CORE_SCOPE_POLICY, &cmd->policy, cmd->set);
@@ -113,7 +113,7 @@ static void code_policy(struct coder *c, struct core_command *cmd)
 
 static void code_machine(struct coder *c, struct core_command *cmd)
 {
-	uint32_t known = CORE_SET_NETS | core_fields_at_level(CORE_SCOPE_VM, cmd->tagged ? CORE_LEVEL : CORE_LEVEL_RELEASED);
+	uint32_t known = CORE_SET_NETS | core_fields_at_level(CORE_SCOPE_VM, cmd->tagged ? CORE_LEVEL : CORE_LEVEL_R2);
 	uint8_t narrow = (uint8_t)cmd->machine;
 
 	if (cmd->tagged) {

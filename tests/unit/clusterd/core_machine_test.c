@@ -60,7 +60,7 @@ static void only_what_is_named(void)
 static void not_while_it_runs(void)
 {
 	flow_cluster();
-	st.level = CORE_LEVEL_RELEASED; /* later the change is pending: vm_settings_test.c */
+	st.level = CORE_LEVEL_R2; /* later the change is pending: vm_settings_test.c */
 	CU_ASSERT_EQUAL(memory("web", 2048), -EBUSY);
 	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "web is running"));
 	CU_ASSERT_EQUAL(flow_web()->config.memory_mib, 1024);
@@ -135,7 +135,7 @@ static void display_is_set(void)
 
 	stopped();
 	CU_ASSERT_EQUAL(flow_apply(machine("web", CORE_SET_KERNEL | CORE_SET_INITRD | CORE_SET_APPEND)), 0);
-	for (st.level = CORE_LEVEL_RELEASED; st.level <= CORE_LEVEL_R3; st.level++) {
+	for (st.level = CORE_LEVEL_R2; st.level <= CORE_LEVEL_R3; st.level++) {
 		cmd = machine("web", CORE_SET_OPTIONS);
 		cmd->vm.options = CORE_VM_DISPLAY;
 		CU_ASSERT_EQUAL(flow_apply(cmd), st.level < CORE_LEVEL_R3 ? -ENOTSUP : 0);

@@ -81,7 +81,7 @@ static void released_level_keeps_the_ring(void)
 	uint64_t first;
 
 	flow_cluster();
-	st.level = CORE_LEVEL_RELEASED;
+	st.level = CORE_LEVEL_R2;
 	first = job_add();
 	for (unsigned i = 0; i < CORE_JOBS_MAX; i++)
 		job_add();

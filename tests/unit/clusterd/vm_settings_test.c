@@ -142,7 +142,7 @@ static void pending_until_cold(void)
 	CU_ASSERT_EQUAL(flow_web()->config.memory_mib, 1024);
 	run(CORE_CMD_VM_STOP);
 	CU_ASSERT(flow_web()->config.memory_mib == 2048 && !flow_web()->pending.set);
-	st.level = CORE_LEVEL_RELEASED;
+	st.level = CORE_LEVEL_R2;
 	CU_ASSERT_EQUAL(set_memory(0), -EBADMSG); /* as a node of that release answers */
 }
 
