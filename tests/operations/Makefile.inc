@@ -6,9 +6,10 @@ check_PROGRAMS += %D%/blockfs
 %C%_blockfs_LDADD = $(FUSE_LIBS)
 
 # Neither file may have the build's CFLAGS: a sanitizer runs neither in a guest nor preloaded.
-%D%/preload.so: %D%/native/preload.c tests/cluster/target.h
+operations_preload = %D%/native/preload.c %D%/native/kvm.c %D%/native/kvm_cpu.c %D%/native/kvm.h
+%D%/preload.so: $(operations_preload) tests/cluster/target.h
 	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -D_GNU_SOURCE -I$(srcdir) \
-		-shared -fPIC -o $@ $<
+		-shared -fPIC -o $@ $(filter %.c,$^)
 %D%/guest.bzImage: %D%/guest/guest.ld %D%/guest/start.S %D%/guest/guest.c
 	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -ffreestanding -fno-pic \
 		-mgeneral-regs-only -mno-red-zone -fno-stack-protector -fcf-protection=none \
@@ -19,7 +20,7 @@ TESTS += %D%/selftest.py
 dist_check_SCRIPTS += %D%/run.py %D%/selftest.py
 EXTRA_DIST += %D%/README.md %D%/agent.py %D%/cluster.py %D%/faults.py %D%/generate.py %D%/lab.py \
 	%D%/model.py %D%/operations.py %D%/power.py %D%/runner.py %D%/script.py %D%/shrink.py %D%/scripts \
-	%D%/native/backend.py %D%/native/devmapper.py %D%/native/node.py %D%/native/preload.c \
+	%D%/native/backend.py %D%/native/devmapper.py %D%/native/node.py $(operations_preload) \
 	%D%/guest/guest.c %D%/guest/guest.ld %D%/guest/start.S
 
 OPERATIONS_SEEDS = 2

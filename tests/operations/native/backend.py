@@ -36,7 +36,7 @@ def unavailable(options):
         return "namespaces and loop devices need root"
     if not os.path.exists(f"{options.root}/usr/sbin/corosync"):
         return "no root tree (tests/lab/lab build-root creates it)"
-    for device in ("/dev/kvm", "/dev/fuse", "/dev/net/tun", "/dev/loop-control"):
+    for device in ("/dev/fuse", "/dev/net/tun", "/dev/loop-control"):
         try:
             os.close(os.open(device, os.O_RDWR))
         except OSError as error:

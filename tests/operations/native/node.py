@@ -15,7 +15,9 @@ import uuid
 
 PIVOT_ROOT, MNT_DETACH = 155, 2
 CHARACTER_DEVICES = {"null": (1, 3), "zero": (1, 5), "random": (1, 8), "urandom": (1, 9),
-                     "fuse": (10, 229), "kvm": (10, 232), "net/tun": (10, 200)}
+                     "fuse": (10, 229), "net/tun": (10, 200),
+                     # preload.c answers for a /dev/kvm that is the null device
+                     "kvm": (10, 232) if os.path.exists("/dev/kvm") else (1, 3)}
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "LANG": "C",
                "HOLDFAST_RESET_FILE": "/run/reset"}  # never the host's /proc/sysrq-trigger
 # The existing namespace tests know how to run corosync without an init system.

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Preloaded into every process of a native node.  It replaces two groups of ioctls, so that the
- * installed programs run unchanged on a kernel without device-mapper and SCSI:
+ * Preloaded into every process of a native node.  It replaces three groups of ioctls, so that the
+ * installed programs run unchanged on a kernel without device-mapper, SCSI and KVM:
  *
  *   device-mapper's control ioctls go to devmapper.py;
- *   SG_IO on /dev/sdX goes to that LUN's reservation model (tests/cluster/target.h).
+ *   SG_IO on /dev/sdX goes to that LUN's reservation model (tests/cluster/target.h);
+ *   KVM's ioctls go to kvm.c where /dev/kvm is not KVM.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -28,6 +29,7 @@
 
 #include "common/cl_cleanup.h"
 #include "tests/cluster/target.h"
+#include "tests/operations/native/kvm.h"
 
 #define LUNS_MAX 4
 
@@ -204,6 +206,17 @@ static int sg_io(int fd, int lun, struct sg_io_hdr *io)
 	return 0;
 }
 
+/* The kernel is asked first, so the vmm's system call filter sees each request. */
+static int kvm_ioctl(int fd, unsigned long request, void *argument)
+{
+	static bool has_kvm;
+	const int r = (int)syscall(SYS_ioctl, fd, request, argument);
+
+	if (request == KVM_GET_API_VERSION)
+		has_kvm = r >= 0;
+	return r < 0 && !has_kvm ? kvm_standin_ioctl(fd, request, argument) : r;
+}
+
 int ioctl(int fd, unsigned long request, ...)
 {
 	va_list arguments;
@@ -216,6 +229,8 @@ int ioctl(int fd, unsigned long request, ...)
 	va_end(arguments);
 	if (_IOC_TYPE(request) == DM_IOCTL)
 		return dm_ioctl(_IOC_NR(request), argument);
+	if (_IOC_TYPE(request) == KVMIO)
+		return kvm_ioctl(fd, request, argument);
 	if (request == SG_IO || request == SG_SCSI_RESET || request == SG_GET_VERSION_NUM)
 		lun = lun_of(fd);
 	if (lun < 0)
