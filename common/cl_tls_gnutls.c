@@ -159,7 +159,8 @@ static void session_free(struct cl_tls *tls)
 		gnutls_x509_crt_deinit(tls->crt);
 	gnutls_deinit(tls->session);
 	cl_tls_keys_put(tls->keys);
-	free(tls->bulk);
+	pthread_mutex_destroy(&tls->lock);
+	free(tls->buffers);
 	free(tls);
 }
 
@@ -177,6 +178,7 @@ static int session_new(struct cl_tls_creds *creds, int fd, unsigned flags, bool 
 		free(tls);
 		return -ENOMEM;
 	}
+	pthread_mutex_init(&tls->lock, NULL);
 	tls->fd = fd;
 	tls->creds = creds;
 	tls->keys = cl_tls_keys_get(creds);
@@ -194,6 +196,7 @@ static int session_new(struct cl_tls_creds *creds, int fd, unsigned flags, bool 
 									   : GNUTLS_CERT_REQUIRE);
 	gnutls_transport_set_int(tls->session, fd);
 	rc = handshake(creds, tls, nobody, timeout_ms);
+	rc = rc ? rc : cl_tls_buffers_new(tls);
 	if (rc)
 		goto fail;
 	pthread_mutex_lock(&creds->lock);
@@ -266,65 +269,6 @@ bool cl_tls_peer_is(const struct cl_tls *tls, const char *name, uint64_t admissi
 int cl_tls_fd(const struct cl_tls *tls)
 {
 	return tls->fd;
-}
-
-static int io_error(ssize_t rc)
-{
-	return rc == GNUTLS_E_AGAIN || rc == GNUTLS_E_TIMEDOUT ? -ETIMEDOUT :
-	       rc == GNUTLS_E_PUSH_ERROR || rc == GNUTLS_E_PULL_ERROR ||
-			       rc == GNUTLS_E_PREMATURE_TERMINATION ?
-								 -EPIPE :
-								 -EPROTO;
-}
-
-int cl_tls_write(struct cl_tls *tls, const void *buf, size_t len_bytes)
-{
-	const char *p = buf;
-
-	while (len_bytes) {
-		ssize_t n = gnutls_record_send(tls->session, p, len_bytes);
-		int r;
-
-		if (n == GNUTLS_E_INTERRUPTED)
-			continue;
-		if (n < 0)
-			return io_error(n);
-		p += n;
-		len_bytes -= (size_t)n;
-		r = tls->bulk ? cl_tls_bulk_flush(tls->bulk, len_bytes == 0) : 0;
-		if (r)
-			return r;
-	}
-	return 0;
-}
-
-int cl_tls_read(struct cl_tls *tls, void *buf, size_t len_bytes)
-{
-	char *p = buf;
-
-	while (len_bytes) {
-		ssize_t n = gnutls_record_recv(tls->session, p, len_bytes);
-
-		if (n == GNUTLS_E_INTERRUPTED)
-			continue;
-		if (n == 0)
-			return -EPIPE;
-		if (n < 0)
-			return io_error(n);
-		p += n;
-		len_bytes -= (size_t)n;
-	}
-	return 0;
-}
-
-ssize_t cl_tls_read_some(struct cl_tls *tls, void *buf, size_t cap_bytes)
-{
-	ssize_t n;
-
-	do
-		n = gnutls_record_recv(tls->session, buf, cap_bytes);
-	while (n == GNUTLS_E_INTERRUPTED);
-	return n == 0 ? -EPIPE : n < 0 ? io_error(n) : n;
 }
 
 void cl_tls_timeout_set(struct cl_tls *tls, int timeout_ms)

@@ -44,11 +44,12 @@ struct cl_tls {
 	char peer[CL_TLS_NAME_MAX];
 	uint64_t admission;
 	uint8_t ca[CL_TLS_FINGERPRINT_BYTES]; /* with pinned or foreign credentials */
-	struct cl_tls_bulk *bulk; /* or NULL; one allocation */
+	pthread_mutex_t lock;		/* held in each call into GnuTLS after the handshake */
+	struct cl_tls_buffers *buffers; /* one allocation */
 };
 
-/* After each record: sends what has gathered, if that is enough or the record was the last.  Errors as cl_tls_write(). */
-int cl_tls_bulk_flush(struct cl_tls_bulk *b, bool last);
+/* After the handshake: puts buffers between GnuTLS and the socket.  0 or -ENOMEM. */
+int cl_tls_buffers_new(struct cl_tls *tls);
 
 /* Takes a reference. */
 struct cl_tls_keys *cl_tls_keys_get(struct cl_tls_creds *creds);

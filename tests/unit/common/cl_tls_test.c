@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Who is let in and who is not: two CAs, nodes with and without a role, clocks that are wrong. */
-#include "common/cl_tls.h"
+#include "common/cl_tls_gnutls.h"
 #include "tests/unit/unit.h"
 
 #include <errno.h>
@@ -309,7 +309,7 @@ static void *echo(void *arg)
 	return NULL;
 }
 
-/* The peer is as an older release's: without buffers. */
+/* The peer does not use cl_tls_bulk(). */
 static void bulk_holds_nothing_back(void)
 {
 	static uint8_t sent[1 << 20], got[1 << 20];
@@ -339,6 +339,77 @@ static void bulk_holds_nothing_back(void)
 	CU_ASSERT_EQUAL(cl_tls_read(tls, got, 1), -EPIPE);
 	cl_tls_free(tls);
 	cl_tls_creds_free(server.creds);
+	cl_tls_creds_free(creds);
+}
+
+#define RECORDS	       3000u
+#define KEY_UPDATE_AT  (1u << 24)
+
+/* Sets the number of the next record of one direction. */
+static void records_skip(struct cl_tls *tls, bool read, uint32_t number)
+{
+	const uint8_t sequence[8] = { [5] = (uint8_t)(number >> 16), (uint8_t)(number >> 8), (uint8_t)number };
+
+	CU_ASSERT_EQUAL_FATAL(gnutls_record_set_state(tls->session, read, sequence), 0);
+}
+
+static void *numbers_write(void *arg)
+{
+	struct side *side = arg;
+
+	for (uint32_t i = 0; i < RECORDS && !side->rc; i++)
+		side->rc = cl_tls_write(side->tls, &i, sizeof(i));
+	return NULL;
+}
+
+static void *numbers_read(void *arg)
+{
+	struct side *side = arg;
+
+	for (uint32_t i = 0, got; i < RECORDS && !side->rc; i++) {
+		side->rc = cl_tls_read(side->tls, &got, sizeof(got));
+		side->rc = side->rc ? side->rc : got == i ? 0 : -EBADMSG;
+	}
+	if (side->rc)
+		cl_tls_shutdown(side->tls);
+	return NULL;
+}
+
+/* Both directions pass GnuTLS's key update, each while the other direction's threads are at work. */
+static void key_updates_lose_nothing(void)
+{
+	struct cl_tls_creds *creds = load("n1"), *server_creds = load("n2");
+
+	for (unsigned round = 0; round < 10; round++) {
+		struct side server = { .creds = server_creds }, ends[4] = { 0 };
+		struct cl_tls *tls[2] = { session(creds, &server) };
+		pthread_t threads[4];
+		uint8_t sequence[8];
+
+		tls[1] = server.tls;
+		for (unsigned i = 0; i < 2; i++) {
+			const uint32_t number = KEY_UPDATE_AT - 1000 - 700 * i - 13 * round;
+
+			records_skip(tls[i], false, number);
+			records_skip(tls[!i], true, number);
+			cl_tls_timeout_set(tls[i], WAIT_MS);
+			CU_ASSERT(round % 2 || cl_tls_bulk(tls[i]) == 0);
+		}
+		for (unsigned i = 0; i < 4; i++) {
+			ends[i].tls = tls[i % 2];
+			CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, i < 2 ? numbers_read : numbers_write, &ends[i]), 0);
+		}
+		for (unsigned i = 0; i < 4; i++) {
+			pthread_join(threads[i], NULL);
+			CU_ASSERT_EQUAL(ends[i].rc, 0);
+		}
+		for (unsigned i = 0; i < 2; i++) { /* a new key counts from 0 */
+			CU_ASSERT_EQUAL(gnutls_record_get_state(tls[i]->session, true, NULL, NULL, NULL, sequence), 0);
+			CU_ASSERT(!sequence[4] && !sequence[5]);
+			cl_tls_free(tls[i]);
+		}
+	}
+	cl_tls_creds_free(server_creds);
 	cl_tls_creds_free(creds);
 }
 
@@ -409,5 +480,6 @@ UNIT_MAIN("cl_tls", { "friends talk", friends_talk }, { "strangers do not", stra
 	  { "another role is refused", another_role_is_refused },
 	  { "an admission has a number", an_admission_has_a_number },
 	  { "bulk holds nothing back", bulk_holds_nothing_back },
+	  { "key updates lose nothing", key_updates_lose_nothing },
 	  { "keys change under sessions", keys_change_under_sessions },
 	  { "a readable key is refused", a_readable_key_is_refused }, { "clean up", clean_up })
