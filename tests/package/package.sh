@@ -49,6 +49,16 @@ wishes() {
 	say "ok: HOLDFAST_KEEP_LEVEL and HOLDFAST_UPDATE_VMS"
 }
 
+# The packages of the libraries that the console's pages load (console/main.c).
+console_depends() {
+	local package depends
+	depends=$(dpkg-deb -f "$work"/holdfast-console_*.deb Depends) || fail "holdfast-console has no control file"
+	for package in libjs-chart.js node-xterm novnc; do
+		[[ ", $depends," == *", $package,"* ]] || fail "holdfast-console does not depend on $package"
+	done
+	say "ok: holdfast-console depends on what its pages load"
+}
+
 # dpkg asks about a file in /etc if both the administrator and the package have changed it. So the packages never change theirs.
 conffiles() {
 	local deb file found
@@ -210,5 +220,6 @@ for name in holdfast holdfast-console; do
 	[ -e "$(echo "$work/$name"-dbgsym_*.deb)" ] || fail "no package with $name's debug symbols"
 done
 conffiles
+console_depends
 lintian --fail-on error "$work"/holdfast_*.changes || fail "lintian"
 unshare --mount --pid --fork --kill-child=KILL --mount-proc --propagation private "$0" --inside "$root" "$(echo "$work"/holdfast_*.deb)" "$(echo "$work"/holdfast-pacemaker_*.deb)" "$(echo "$work"/holdfast-console_*.deb)"

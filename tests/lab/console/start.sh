@@ -8,10 +8,12 @@ console_library() { ldconfig -p | sed -n 's/.*libwebsockets.so.17 .* => //p' | h
 
 # console_start NODE USER:GROUP:PASSWORD...: its port is 7403; /run/console on the node starts it anew
 console_start() {
-	local node=$1 user
+	local node=$1 user libraries=(usr/share/nodejs/xterm/lib usr/share/javascript/chart.js/chart.min.js)
 	shift
 	push "$node" "$(readlink -f "$(console_library)")" /usr/lib/x86_64-linux-gnu/libwebsockets.so.17 || return
-	tar -C / -c --exclude="*.map" usr/share/nodejs/xterm/lib | on "$node" tar -C / -x || return
+	# the package's dependencies, which the pages load; only a display needs noVNC
+	[ ! -d /usr/share/novnc ] || libraries+=(usr/share/novnc/{core,vendor})
+	tar -C / -ch --exclude="*.map" "${libraries[@]}" | on "$node" tar -C / -x || return
 	on "$node" sh -ec 'cat > /run/console << "EOF"
 #!/bin/sh
 [ ! -f /run/console.pid ] || kill "$(cat /run/console.pid)"
