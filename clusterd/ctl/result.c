@@ -70,6 +70,8 @@ void ctl_result_print(const char *request, const char *name, const char *text)
 		printf("%s: %s\n", subject, text[0] ? text : "done");
 	else if (outcome->complete || !text[0])
 		printf("%s %s\n", subject, outcome->word);
+	else if (strncmp(text, outcome->word, strlen(outcome->word)) == 0)
+		printf("%s %s\n", subject, text);
 	else
 		printf("%s %s: %s\n", subject, outcome->word, text);
 }

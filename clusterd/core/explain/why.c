@@ -28,10 +28,39 @@ const char *core_object_state_name(uint8_t object, uint8_t state)
 	return state ? "there" : "none";
 }
 
+/*
+ * Adds the cause to a sentence that has named a state from offset `from` on.  A cause that begins with those words replaces
+ * them: "running: running on node n1" becomes "running on node n1".
+ */
+static void add_cause(struct core_text *t, size_t from, const struct core_state *st, const struct core_cause *cause)
+{
+	const size_t said = t->len - from, at = t->len + 2;
+
+	if (!cause->reason)
+		return;
+	core_text_add(t, ": ");
+	core_text_cause(t, st, cause);
+	if (t->len < at + said || memcmp(t->out + from, t->out + at, said) != 0)
+		return;
+	if (t->out[at + said] && t->out[at + said] != ' ' && t->out[at + said] != ';')
+		return;
+	memmove(t->out + from, t->out + at, t->len - at + 1);
+	t->len -= said + 2;
+}
+
+/* Only where the request differs from the state. */
+static void add_requested(struct core_text *t, bool run, bool running, bool stopped)
+{
+	if (run ? !running : !stopped)
+		core_text_add(t, run ? "; requested state: running" : "; requested state: stopped");
+}
+
 /* "up -> lost: corosync lost it" */
 static void add_change(struct core_text *t, const struct core_state *st,
 		       const struct core_trace *trace)
 {
+	size_t from;
+
 	if (trace->object == CORE_OBJECT_CLUSTER) { /* has no states */
 		core_text_cause(t, st, &trace->cause);
 		return;
@@ -40,9 +69,9 @@ static void add_change(struct core_text *t, const struct core_state *st,
 		core_text_add(t, core_object_state_name(trace->object, trace->before));
 		core_text_add(t, " -> ");
 	}
+	from = t->len;
 	core_text_add(t, core_object_state_name(trace->object, trace->after));
-	core_text_add(t, ": ");
-	core_text_cause(t, st, &trace->cause);
+	add_cause(t, from, st, &trace->cause);
 }
 
 void core_trace_render(const struct core_state *st, const struct core_trace *trace, char *text,
@@ -62,9 +91,12 @@ void core_trace_render(const struct core_state *st, const struct core_trace *tra
 
 static void why_vm(struct core_text *t, const struct core_state *st, const struct core_vm *vm)
 {
+	size_t from;
+
 	core_text_add(t, "VM ");
 	core_text_add(t, vm->config.name);
 	core_text_add(t, " is ");
+	from = t->len;
 	core_text_add(t, core_vm_state_name(vm->state));
 	if (vm->node && vm->copies) {
 		core_text_add(t, " on node ");
@@ -75,31 +107,28 @@ static void why_vm(struct core_text *t, const struct core_state *st, const struc
 			core_text_add(t, " (the VM's actual state is unknown)");
 		}
 	}
-	core_text_add(t, vm->run ? "; requested state: running" : "; requested state: stopped");
-	core_text_add(t, "; generation ");
-	core_text_u64(t, vm->generation);
-	if (vm->cause.reason) {
-		core_text_add(t, ": ");
-		core_text_cause(t, st, &vm->cause);
-	}
+	add_cause(t, from, st, &vm->cause);
+	add_requested(t, vm->run, vm->state == CORE_VM_RUNNING, vm->state == CORE_VM_STOPPED);
 	core_text_add(t, ".\n");
 	core_explain_vm(t, st, vm);
 }
 
 static void why_node(struct core_text *t, const struct core_state *st, const struct core_node *n)
 {
+	size_t from;
+
 	core_text_add(t, "Node ");
 	core_text_add(t, n->name);
 	core_text_add(t, " is ");
+	from = t->len;
 	core_text_add(t, core_node_state_name(n->state));
-	if (n->cause.reason) {
-		core_text_add(t, ": ");
-		core_text_cause(t, st, &n->cause);
+	add_cause(t, from, st, &n->cause);
+	if (!core_node_ok(st, n->id) && n->incarnation) {
+		core_text_add(t, "; incarnation ");
+		core_text_u64(t, n->incarnation);
+		core_text_add(t, ", key ");
+		core_text_hex(t, n->pr_key);
 	}
-	core_text_add(t, "; incarnation ");
-	core_text_u64(t, n->incarnation);
-	core_text_add(t, ", key ");
-	core_text_hex(t, n->pr_key);
 	if (n->over) {
 		core_text_add(t, "; fencing proof: ");
 		core_text_add(t, core_proof_name(n->proof));
@@ -124,20 +153,19 @@ static void why_volume(struct core_text *t, const struct core_state *st, const s
 {
 	core_nodes unproven = core_volume_unproven(st, v);
 	uint8_t id;
+	size_t from;
 
 	core_text_add(t, "Volume ");
 	core_text_add(t, v->name);
 	core_text_add(t, " is ");
+	from = t->len;
 	core_text_add(t, core_volume_state_name(v->state));
-	if (v->cause.reason) {
-		core_text_add(t, ": ");
-		core_text_cause(t, st, &v->cause);
+	add_cause(t, from, st, &v->cause);
+	if (v->cause.reason != CORE_WHY_OWNER_ACTIVE || v->cause.node != v->owner) {
+		core_text_add(t, v->owner ? "; owner " : "; no owner");
+		if (v->owner)
+			core_text_node(t, st, v->owner);
 	}
-	core_text_add(t, v->owner ? "; owner " : "; no owner");
-	if (v->owner)
-		core_text_node(t, st, v->owner);
-	core_text_add(t, ", term ");
-	core_text_u64(t, v->term);
 	for (id = 1; id <= CL_NODES_MAX; id++) {
 		if (!(unproven & CORE_NODE_BIT(id)))
 			continue;
@@ -150,19 +178,19 @@ static void why_volume(struct core_text *t, const struct core_state *st, const s
 
 static void why_service(struct core_text *t, const struct core_state *st, const struct core_service *s)
 {
+	size_t from;
+
 	core_text_add(t, "Resource ");
 	core_text_add(t, s->config.name);
 	core_text_add(t, " is ");
+	from = t->len;
 	core_text_add(t, core_service_state_name(s->state));
 	if (s->at) {
 		core_text_add(t, s->held ? "; last on node " : " on node ");
 		core_text_node(t, st, s->at);
 	}
-	core_text_add(t, s->run ? "; requested state: running" : "; requested state: stopped");
-	if (s->cause.reason) {
-		core_text_add(t, ": ");
-		core_text_cause(t, st, &s->cause);
-	}
+	add_cause(t, from, st, &s->cause);
+	add_requested(t, s->run, s->state == CORE_SERVICE_RUNNING, s->state == CORE_SERVICE_STOPPED);
 	core_text_add(t, ".\n");
 }
 

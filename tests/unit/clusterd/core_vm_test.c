@@ -220,7 +220,10 @@ static void snapshot(void)
 		CU_ASSERT_EQUAL(core_snapshot_decode(&other, a, (size_t)cut), -EBADMSG);
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_VM, "nope", text, sizeof(text)), -ENOENT);
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_VM, "web", text, sizeof(text)), 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "VM web is running on node "));
+	CU_ASSERT_PTR_EQUAL(strstr(text, "VM web is running on node n"), text);
+	CU_ASSERT_EQUAL(strcspn(text, "\n"), strlen("VM web is running on node n1.")); /* each thing once */
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "starting -> running on node "));
+	CU_ASSERT_PTR_NULL(strstr(text, "generation"));
 	CU_ASSERT_TRUE(why_shows(CORE_OBJECT_VM, "web", CORE_WHY_VM_STARTED, ""));
 	CU_ASSERT_STRING_EQUAL(core_why_code(&st, CORE_OBJECT_VM, "web"), "VM_STARTED");
 	CU_ASSERT_STRING_EQUAL(core_why_code(&st, CORE_OBJECT_NODE, "n1"), "JOINED");
