@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The replies to `usage` and `vm-usage` (docs/guide/usage.md).  Blocking; errors as in rings.h. */
+/* The replies to `usage` and `vm-usage` (docs/formats/ipc.md).  Blocking; errors as in rings.h. */
 #ifndef CD_HISTORY_REPLIES_H
 #define CD_HISTORY_REPLIES_H
 

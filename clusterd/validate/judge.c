@@ -248,7 +248,7 @@ static bool slow(const json_t *link)
 /* formed: the node is in a cluster, so corosync has an opinion. */
 static void link_line(json_t *lines, const char *node, const json_t *link, bool formed)
 {
-	static const char check[] = "check cable, switch and MTU; a firewall must let corosync (UDP 5405) and ICMP echo"
+	static const char check[] = "check cable, switch and MTU; a firewall must let corosync (UDP 5405 to 5408) and ICMP echo"
 				    " through";
 	const json_t *connected = json_object_get(link, "connected");
 	char seen[SEEN_MAX] = "", subject[CL_NAME_MAX + 32];
