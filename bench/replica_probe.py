@@ -18,7 +18,8 @@ def vmm(vm: str) -> str:
 def scramble(vm: str, end: float) -> None:
     """Keeps the guest's buffer random, so that compression gains nothing."""
     maps = Path(f"{vmm(vm)}/maps").read_text("ascii").splitlines()
-    ram = next(int(line.split("-")[0], 16) for line in maps if "guest-memory" in line)
+    ram = next(int(line.split("-")[0], 16) for line in maps
+               if "guest-memory" in line and int(line.split()[2], 16) == 0)
     with open(f"{vmm(vm)}/mem", "wb", 0) as memory:
         while time.time() < end:
             os.pwrite(memory.fileno(), os.urandom(4096), ram + OUTPUT)

@@ -142,7 +142,8 @@ class Agent:
         with open(f"/run/holdfast/vm/{vm}/vmm.pid", encoding="ascii") as file:
             pid = int(file.read())
         with open(f"/proc/{pid}/maps", encoding="utf-8") as file:
-            ram = next(int(line.split("-")[0], 16) for line in file if "guest-memory" in line)
+            ram = next(int(line.split("-")[0], 16) for line in file
+                       if "guest-memory" in line and int(line.split()[2], 16) == 0)
         disks = []
         with open(f"/proc/{pid}/mem", "rb", 0) as memory:
             while sectors := self.guest(vm, [1, len(disks)], seconds)[1]:

@@ -33,7 +33,7 @@ static struct vcpu {
 } vcpus[VCPUS_MAX];
 static unsigned n_vcpus;
 static struct kvm_userspace_memory_region slots[SLOTS_MAX];
-static struct kvm_irqchip chips[3];
+static struct kvm_irqchip chips[3] = { { .chip_id = 0 }, { .chip_id = 1 }, { .chip_id = 2 } };
 static struct kvm_pit_state2 pit;
 static uint64_t clock_offset_ns;
 
@@ -133,10 +133,10 @@ static int state_copy(void *to, const void *from, unsigned long request)
 	return 0;
 }
 
-#define STORED(name, state)                                   \
-	case KVM_GET_##name:                                  \
-		return state_copy(argument, &(state), request); \
-	case KVM_SET_##name:                                  \
+#define STORED(name, state)                                                                        \
+	case KVM_GET_##name:                                                                       \
+		return state_copy(argument, &(state), request);                                    \
+	case KVM_SET_##name:                                                                       \
 		return state_copy(&(state), argument, request)
 
 static int vcpu_ioctl(struct vcpu *v, unsigned long request, void *argument)

@@ -4,10 +4,10 @@
  *
  * The guest has an identity mapping, so its memory is mapped a second time at its physical
  * addresses, which the position-independent vmm leaves free. A privileged instruction or an MMIO
- * access raises SIGSEGV. The handler swaps the registers of the guest and of KVM_RUN's caller, which
- * then emulates the one instruction. Only the instructions that this guest uses are known. All of
- * the guest's state is in its memory, KVM_GET_REGS and KVM_GET_SREGS, so the guest can migrate.
- * Nothing here makes a system call that the vmm's filter denies to a vCPU thread.
+ * access raises SIGSEGV. The handler swaps the registers of the guest and of KVM_RUN's caller,
+ * which then emulates the one instruction. Only the instructions that this guest uses are known.
+ * All of the guest's state is in its memory, KVM_GET_REGS and KVM_GET_SREGS, so the guest can
+ * migrate. Nothing here makes a system call that the vmm's filter denies to a vCPU thread.
  */
 #include <errno.h>
 #include <linux/futex.h>
@@ -29,11 +29,14 @@
 #define IOAPIC	      0xfec00000u
 #define TIMER_INITIAL (LAPIC + 0x380)
 #define TIMER_CURRENT (LAPIC + 0x390)
+#define PM1_STATUS    0x600
+#define PM1_CONTROL   0x604
 #define VECTOR	      0x30ul
 #define SLEEP_MAX_NS  100000000u /* a kick just before the sleep is noticed this late */
 
 static const uint8_t *guest_ram; /* the vmm's mapping */
-static atomic_uint pending = 1; /* a restored guest looks for what it may have missed */
+static atomic_uint pending = 1;	 /* a restored guest looks for what it may have missed */
+static atomic_uint never;
 static uint64_t timer_due_ns, fault_address;
 static struct kvm_regs *guest;
 static __thread __attribute__((tls_model("initial-exec"))) enum { HOST, ENTERING, GUEST } mode;
@@ -48,9 +51,9 @@ static struct { /* a read that the vmm answers before the next KVM_RUN */
 /* In the order of the instruction encoding, then RIP and RFLAGS. */
 static __u64 *guest_register(unsigned number)
 {
-	__u64 *const all[] = { &guest->rax, &guest->rcx, &guest->rdx, &guest->rbx,   &guest->rsp,
-			       &guest->rbp, &guest->rsi, &guest->rdi, &guest->r8,    &guest->r9,
-			       &guest->r10, &guest->r11, &guest->r12, &guest->r13,   &guest->r14,
+	__u64 *const all[] = { &guest->rax, &guest->rcx, &guest->rdx,	&guest->rbx, &guest->rsp,
+			       &guest->rbp, &guest->rsi, &guest->rdi,	&guest->r8,  &guest->r9,
+			       &guest->r10, &guest->r11, &guest->r12,	&guest->r13, &guest->r14,
 			       &guest->r15, &guest->rip, &guest->rflags };
 
 	return all[number];
@@ -141,7 +144,8 @@ static uint64_t timer_left_ns(void)
 
 static void sleep_on(atomic_uint *word, uint64_t ns)
 {
-	const struct timespec timeout = { .tv_nsec = (long)(ns < SLEEP_MAX_NS ? ns : SLEEP_MAX_NS) };
+	const struct timespec timeout = { .tv_nsec =
+						  (long)(ns < SLEEP_MAX_NS ? ns : SLEEP_MAX_NS) };
 
 	(void)syscall(SYS_futex, word, FUTEX_WAIT_PRIVATE, 0, &timeout);
 }
@@ -188,20 +192,16 @@ static const uint8_t *operand_skip(const uint8_t *at)
 	return at + 1 + (rm == 4) + (mod == 1 ? 1 : mod == 2 || base == 5 ? 4 : 0);
 }
 
-static void port_access(struct kvm_run *run, uint8_t opcode, unsigned len_bytes)
+static void port_exit(struct kvm_run *run, uint16_t port, const void *written, unsigned len_bytes)
 {
-	uint8_t *data = (uint8_t *)run + PAGE;
-
 	run->exit_reason = KVM_EXIT_IO;
-	run->io.direction = opcode & 2 ? KVM_EXIT_IO_OUT : KVM_EXIT_IO_IN;
+	run->io.direction = written ? KVM_EXIT_IO_OUT : KVM_EXIT_IO_IN;
 	run->io.size = (uint8_t)len_bytes;
-	run->io.port = (uint16_t)guest->rdx;
+	run->io.port = port;
 	run->io.count = 1;
 	run->io.data_offset = PAGE;
-	if (opcode & 2)
-		memcpy(data, &guest->rax, len_bytes);
-	else
-		load_begin(0, data, len_bytes, false);
+	if (written)
+		memcpy((uint8_t *)run + PAGE, written, len_bytes);
 }
 
 /* Returns true for an exit. The interrupt controllers are KVM's, so the vmm never sees them. */
@@ -275,7 +275,10 @@ static bool emulate(const struct kvm_standin_cpu *cpu)
 		return idt_load(cpu->sregs, at);
 	case 0xec ... 0xef: /* IN and OUT by DX */
 		guest->rip = (uintptr_t)at;
-		port_access(cpu->run, (uint8_t)opcode, len_bytes);
+		port_exit(cpu->run, (uint16_t)guest->rdx, opcode & 2 ? &guest->rax : NULL,
+			  len_bytes);
+		if (!(opcode & 2))
+			load_begin(0, (uint8_t *)cpu->run + PAGE, len_bytes, false);
 		return true;
 	case 0x88 ... 0x89: /* MOV from a register */
 		guest->rip = (uintptr_t)operand_skip(at);
@@ -301,6 +304,18 @@ static bool emulate(const struct kvm_standin_cpu *cpu)
 	}
 }
 
+/* Firmware cannot run here. In its place, does what tests/manual/boot.S does after its boot. */
+static void power_button_poll(struct kvm_run *run)
+{
+	const uint8_t *status = (uint8_t *)run + PAGE;
+	const bool pressed = run->io.port == PM1_STATUS && (status[1] & 1);
+	const uint16_t sleep_s5 = 1 << 13 | 5 << 10;
+
+	if (!pressed)
+		sleep_on(&never, SLEEP_MAX_NS);
+	port_exit(run, pressed ? PM1_CONTROL : PM1_STATUS, pressed ? &sleep_s5 : NULL, 2);
+}
+
 /* A lazy restore fills only the vmm's own mapping, when a page is first read there. */
 static void thread_prepare(void)
 {
@@ -319,8 +334,6 @@ static void thread_prepare(void)
 
 int kvm_standin_cpu_run(const struct kvm_standin_cpu *cpu)
 {
-	static atomic_uint never;
-
 	for (;;) {
 		if (cpu->regs)
 			load_complete();
@@ -331,6 +344,10 @@ int kvm_standin_cpu_run(const struct kvm_standin_cpu *cpu)
 		if (!cpu->regs) {
 			sleep_on(&never, SLEEP_MAX_NS);
 			continue;
+		}
+		if (cpu->regs->rip < GUEST_FIRST) {
+			power_button_poll(cpu->run);
+			return 0;
 		}
 		thread_prepare();
 		guest = cpu->regs;
