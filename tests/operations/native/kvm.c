@@ -196,9 +196,10 @@ int kvm_standin_ioctl(int fd, unsigned long request, void *argument)
 	case KVM_GET_CLOCK:
 	case KVM_SET_CLOCK:
 		return clock_access(argument, request == KVM_SET_CLOCK);
-	case KVM_SIGNAL_MSI:
 	case KVM_IRQ_LINE: /* the guest has one vector, and looks at every source when it wakes */
-		kvm_standin_interrupt();
+	case KVM_SIGNAL_MSI:
+		if (request == KVM_SIGNAL_MSI || ((const struct kvm_irq_level *)argument)->level)
+			kvm_standin_interrupt();
 		return 0;
 	case KVM_IOEVENTFD: /* the guest's write exits to the vmm, which kicks the queue too */
 	case KVM_SET_IDENTITY_MAP_ADDR:
