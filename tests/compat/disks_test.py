@@ -35,5 +35,14 @@ class Level8(ImportCase):
         self.assertTrue(matches(self.volume / "web.img", "backup.sha256"))
 
 
+class Level9(Level8):
+    release = "64b78b61"
+
+    def test_thin_disk_reads(self):
+        run(HFIMG, "check", "thin.vhdx")
+        run(HFIMG, "convert", "thin.vhdx", "thin.img")
+        self.assertTrue(matches("thin.img", "chain.sha256"))
+
+
 if __name__ == "__main__":
     main()

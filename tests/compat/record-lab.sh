@@ -1,8 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own seconds=1500
-# Part of `record`: the release in $RECORD_FROM writes volume metadata, a saved VM and, if it has
-# them, a checkpoint chain and a VM backup, into $RECORD_TO.
+# Part of `record`: the release in $RECORD_FROM writes volume metadata, a saved VM of each machine
+# type, a checkpoint chain, a thin disk and a VM backup into $RECORD_TO.
 . "$(dirname "$0")/../lab/lib.sh"
 # shellcheck source=../lab/cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -10,21 +10,23 @@
 . "$LAB_DIR/../compat/counter.sh"
 V=/clusterstorage/vol1
 guests_need
-LAB_ACCEL=tcg lab up --nodes 1 --luns 1 --stage "$RECORD_FROM/stage" || fail "up"
+LAB_ACCEL=tcg lab up --nodes 1 --luns 1 --tsc-khz $COUNTER_TSC_KHZ --stage "$RECORD_FROM/stage" || fail "up"
 
-counter_start
-push n1 "$RECORD_FROM/tests/lab/vmm/vmmctl" $D/vmmctl
-wait_for 120 "the guest counts" counter_counts
+mkdir -p "$RECORD_TO/machines"
 on n1 install -d -o 64079 $D/save
-counter_ctl save path=$D/save/vm || fail "save"
-counter_quit
-on n1 cat $D/save/vm | xz -9e > "$RECORD_TO/saved-vm.xz"
+push n1 "$RECORD_FROM/tests/lab/vmm/vmmctl" $D/vmmctl
+for MACHINE in direct-{1..3} pc-{1..4}; do
+	counter_start
+	wait_for 120 "the guest of $MACHINE counts" counter_booted
+	counter_ctl save path=$D/save/$MACHINE || fail "save"
+	counter_quit
+	on n1 cat $D/save/$MACHINE | xz -9e > "$RECORD_TO/machines/$MACHINE.xz"
+done
 
 cluster_make n1
 volume_make
 wait_for 120 "the volume is active" volume_active vol1 n1
 on n1 dd if="$(lab status --json | jq -r '.luns[0].device')" bs=1M count=2 iflag=direct | xz -9e > "$RECORD_TO/lun-head.xz"
-ctl n1 --help | grep -q "vm checkpoint" || exit 0
 
 guests_push n1
 on n1 mkdir -p /root/disks/backup
@@ -41,7 +43,9 @@ for step in first second; do
 	ctl n1 vm backup web /root/disks/backup || fail "vm backup"
 done
 ctl n1 vm stop web --timeout 600 && ctl n1 vm clone web flat --timeout 600 || fail "vm clone"
+on n1 sh -c "sha256sum < $V/flat.img > /root/disks/chain.sha256"
+ctl n1 vm disk convert flat flat.img vol1/thin.vhdx --timeout 600 || fail "vm disk convert"
 # The expected contents come from the release's own merge, and from qemu-img.
-on n1 sh -ec "cd /root/disks; mkdir chain; cp $V/web.img* chain/; sha256sum < $V/flat.img > chain.sha256
+on n1 sh -ec "cd /root/disks; mkdir chain; cp $V/web.img* chain/; cp $V/thin.vhdx .
 	qemu-img convert -O raw \$(ls backup/*.qcow2 | tail -n 1) /root/last.img; sha256sum < /root/last.img > backup.sha256
-	tar -c ." | xz -9e > "$RECORD_TO/disks.tar.xz"
+	tar -c . | gzip -1" | gzip -d | xz > "$RECORD_TO/disks.tar.xz"

@@ -9,9 +9,13 @@
 #include "clusterd/core/core.h"
 #include "replay.h"
 
+#ifndef CORE_TASKS_MAX /* below level 9 */
+#define CORE_TASKS_MAX CORE_JOBS_MAX
+#endif
+
 int main(void)
 {
-	static char texts[CORE_JOBS_MAX][CORE_TEXT_MAX];
+	static char texts[CORE_TASKS_MAX][CORE_TEXT_MAX];
 	static uint8_t data[REPLAY_DATA_MAX];
 	static struct core_command scratch;
 	static struct core_state st;
@@ -25,7 +29,7 @@ int main(void)
 			core_apply(&st, record.seq, data, record.len_bytes, &scratch, &answer);
 		else if (core_snapshot_decode(&st, data, record.len_bytes) != 0)
 			return 1;
-		for (unsigned slot = 0; slot < CORE_JOBS_MAX; slot++) {
+		for (unsigned slot = 0; slot < CORE_TASKS_MAX; slot++) {
 			if (strcmp(texts[slot], st.jobs[slot].text) != 0)
 				printf("%u %u %s\n", number, slot, st.jobs[slot].text);
 			memcpy(texts[slot], st.jobs[slot].text, CORE_TEXT_MAX);

@@ -17,7 +17,7 @@ static struct core_state st;
 static struct core_command scratch;
 static uint8_t data[REPLAY_DATA_MAX], snapshot[REPLAY_DATA_MAX];
 
-static char texts[CORE_JOBS_MAX][CORE_TEXT_MAX]; /* of the tasks, in the release's wording */
+static char texts[CORE_TASKS_MAX][CORE_TEXT_MAX]; /* of the tasks, in the release's wording */
 
 static FILE *unpack(const char *name, const char *suffix)
 {
@@ -39,7 +39,7 @@ static void texts_advance(FILE *file, unsigned number)
 	char *at;
 
 	while ((line[0] || fgets(line, sizeof(line), file)) && strtoul(line, &at, 10) <= number) {
-		char *text = texts[strtoul(at, &at, 10) % CORE_JOBS_MAX];
+		char *text = texts[strtoul(at, &at, 10) % CORE_TASKS_MAX];
 
 		snprintf(text, CORE_TEXT_MAX, "%.*s", (int)strcspn(at + 1, "\n"), at + 1);
 		line[0] = '\0';
@@ -58,7 +58,7 @@ static bool agrees(const struct replay_record *record, bool exact)
 		return false;
 	if (record->seq && !exact)
 		return answer.err != -EBADMSG || record->err == -EBADMSG;
-	for (unsigned slot = 0; record->seq && slot < CORE_JOBS_MAX; slot++)
+	for (unsigned slot = 0; record->seq && slot < CORE_TASKS_MAX; slot++)
 		if (st.jobs[slot].text[0])
 			memcpy(st.jobs[slot].text, texts[slot], CORE_TEXT_MAX);
 	len = core_snapshot_encode(&st, snapshot, sizeof(snapshot));
@@ -112,4 +112,10 @@ static void second_release(void)
 	replay("59ed8097/log", 8, true);
 }
 
-UNIT_MAIN("logs of releases", { "92eca6f", first_release }, { "59ed8097", second_release })
+static void third_release(void)
+{
+	replay("64b78b61/log", 9, true);
+}
+
+UNIT_MAIN("logs of releases", { "92eca6f", first_release }, { "59ed8097", second_release },
+	  { "64b78b61", third_release })

@@ -12,6 +12,7 @@ import json
 import lzma
 import os
 import re
+import shlex
 import shutil
 import sqlite3
 import sys
@@ -67,6 +68,20 @@ why volume data
 why node n2
 events
 timing
+vm pause web
+vm resume web
+vm set db --tags prod,sql --description orders
+vm list --tag prod
+task list
+token list
+acl create ssh --rules 'deny in tcp port 22'
+acl list
+acl show ssh
+switch list
+network list
+backup-target list
+backup-job list
+replica status
 config export
 vm stop web
 vm delete web --plan
@@ -121,7 +136,7 @@ def play(world):
     for command in SCRIPT:
         if command.startswith("volume move"):  # either node may have become the first owner
             world.nodes[0].ctl("--timeout", "120", "volume", "move", "data", "n1", timeout=130)
-        status, reply = world.nodes[0].ctl("--timeout", "120", *command.split(), timeout=130)
+        status, reply = world.nodes[0].ctl("--timeout", "120", *shlex.split(command), timeout=130)
         world.note(f"{command}: {status} {reply}")
         if status != 2:
             replies.append({"command": command, "status": status, "keys": sorted(keys(reply))})

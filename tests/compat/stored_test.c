@@ -13,7 +13,7 @@
 #include "csv/lun/lun.h"
 #include "tests/unit/unit.h"
 
-static const char *const releases[] = { "92eca6f", "59ed8097" };
+static const char *const releases[] = { "92eca6f", "59ed8097", "64b78b61" };
 static struct replica replica;
 
 static const char *reference(const char *release, const char *name)
@@ -104,14 +104,14 @@ static void state_and_export(void)
 	}
 }
 
-static void encrypted_backup(void)
+static void backup_open(const char *release)
 {
-	json_t *document, *config = json_load_file(reference("59ed8097", "config.json"), 0, NULL);
+	json_t *document, *config = json_load_file(reference(release, "config.json"), 0, NULL);
 	char *sealed, *text;
 	size_t len;
 
 	CU_ASSERT_FATAL(
-		cd_file_read(reference("59ed8097", "backup.bin"), 1u << 20, &sealed, &len) == 0);
+		cd_file_read(reference(release, "backup.bin"), 1u << 20, &sealed, &len) == 0);
 	CU_ASSERT_EQUAL_FATAL(cd_unseal("reference passphrase", sealed, len, &text), 0);
 	document = json_loads(text, 0, NULL);
 	config_valid(json_object_get(document, "config"));
@@ -121,6 +121,12 @@ static void encrypted_backup(void)
 	json_decref(document);
 	free(text);
 	free(sealed);
+}
+
+static void encrypted_backup(void)
+{
+	for (unsigned i = 1; i < CL_ARRAY_LEN(releases); i++) /* the first release had none */
+		backup_open(releases[i]);
 }
 
 static void volume_metadata(void)

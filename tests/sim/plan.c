@@ -267,7 +267,7 @@ static int world_read(struct reading *rd, struct plan *plan, char **save)
 			plan->services = (uint8_t)v;
 		else if (strcmp(key, "plays") == 0 && v <= PLAN_PLAYS_ALL)
 			plan->plays = (uint16_t)v;
-		else if (strcmp(key, "level") == 0 && (v == 2 || v == 8))
+		else if (strcmp(key, "level") == 0 && (v == 2 || v == 8 || v == 9))
 			plan->level = (uint8_t)v;
 		else if (strcmp(key, "raise") == 0)
 			plan->raise_ms = (uint32_t)v;

@@ -354,7 +354,7 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 	plan->nodes = (uint8_t)(nodes ? nodes : chance(60) ? 3 : 2 + below(4));
 	plan->heal_ms = limit;
 	world_make(plan);
-	plan->level = seed % 23 == 5 ? 2 : seed % 23 == 6 ? 8 : 0;
+	plan->level = seed % 23 == 5 ? 2 : seed % 23 == 6 ? 8 : seed % 23 == 7 ? 9 : 0;
 	plan->raise_ms = (uint32_t)(2000 + seed % 19 * 1000);
 	if (seed % 64 == 37) {
 		sim_outage_plan(plan);
