@@ -171,6 +171,22 @@ static void taken_back(void)
 	CU_ASSERT_EQUAL(moved(), 0);
 }
 
+/* Windows removes a drive whose port still runs after a link reset. */
+static void link_reset(void)
+{
+	static const uint8_t read[VMM_CDROM_CDB_BYTES] = { 0x28, [8] = 1 };
+
+	drive_new(512);
+	issue(0xa0, read, VMM_CDROM_BLOCK);
+	guest_write(bar + PORT + 0x18, 4, 0x10);
+	guest_write(bar + PORT + 0x2c, 4, 1);
+	guest_write(bar + PORT + 0x2c, 4, 0);
+	CU_ASSERT_EQUAL(reg(PORT + 0x18) & 0x8000, 0);
+	memset(guest_ram + DATA, 0x77, 16);
+	disk_answer(0);
+	CU_ASSERT_EQUAL(guest_ram[DATA], 0x77);
+}
+
 /* Half of a command is done when the VM is paused: elsewhere it begins anew. */
 static void it_moves(void)
 {
@@ -223,4 +239,4 @@ static void nonsense(void)
 }
 
 UNIT_MAIN("cdrom", { "a driver finds it", a_driver_finds_it }, { "it reads", it_reads }, { "taken back", taken_back },
-	  { "it moves", it_moves }, { "nonsense", nonsense })
+	  { "link reset", link_reset }, { "it moves", it_moves }, { "nonsense", nonsense })

@@ -184,12 +184,14 @@ static void port_stop(struct vmm_hba *h)
 {
 	h->port.ci = h->sact = h->slot = 0;
 	h->halted = false;
+	h->stopping = true;
 	*h->dropped = h->dev->ops->in_flight(h->dev);
 }
 
 void vmm_hba_reset(struct vmm_hba *h)
 {
 	port_stop(h);
+	h->stopping = false;
 	h->ghc = h->is = 0;
 	/* The two addresses survive a reset (10.4.3). */
 	h->port = (struct vmm_hba_port){ .list = h->signs ? h->port.list : 0,
@@ -198,12 +200,19 @@ void vmm_hba_reset(struct vmm_hba *h)
 	pin_update(h);
 }
 
+/*
+ * A stopped port reports that it runs until the dropped commands have ended, so that the driver
+ * keeps their buffers.  Drivers wait only 500 ms for that and then reset the link (10.4.2); Windows
+ * removes the drive if the port still runs afterwards.  So a link reset ends the report.  A disk
+ * then stays busy, which Windows tolerates for a minute, and no new command starts meanwhile.
+ */
 static uint32_t cmd_read(const struct vmm_hba *h)
 {
+	const bool running = vmm_hba_started(h) || (h->stopping && *h->dropped);
 	uint32_t cmd = h->port.cmd;
 
 	return cmd | CMD_POWERED | (cmd & CMD_RECEIVE ? CMD_RECEIVING : 0) |
-	       (cmd & CMD_START || *h->dropped ? CMD_RUNNING : 0) | (h->signs ? h->slot << 8 : 0);
+	       (running ? CMD_RUNNING : 0) | (h->signs ? h->slot << 8 : 0);
 }
 
 uint32_t vmm_hba_read(const struct vmm_hba *h, uint32_t offset)
@@ -281,10 +290,12 @@ static void port_write(struct vmm_hba *h, uint32_t offset, uint32_t value)
 		cmd_write(h, value);
 		break;
 	case PX_SCTL:
-		if (value & 0xf) /* COMRESET */
+		if (value & 0xf) { /* COMRESET */
 			p->tfd = STATUS_READY;
-		else if (p->sctl & 0xf)
+			h->stopping = false;
+		} else if (p->sctl & 0xf) {
 			signature_post(h);
+		}
 		p->sctl = value & 0xfff;
 		break;
 	case PX_SERR:

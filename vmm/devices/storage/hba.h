@@ -21,6 +21,7 @@ struct vmm_hba {
 	bool disk;     /* otherwise an ATAPI drive */
 	bool signs;    /* posts the signature frame and the current slot; from machine version 4 */
 	bool halted;   /* by an error, until the guest stops the port */
+	bool stopping; /* no link reset since the port stopped; matters only while *dropped */
 	uint32_t ghc, is, sact;
 	unsigned slot; /* of the latest command */
 	struct vmm_hba_port port;

@@ -95,7 +95,8 @@ static void a_write_cannot_outlive_a_reset(void)
 	write_send(SATA, 0, false);
 	set(NVME, 0x14, 0);
 	set(SATA, 4, 1);
-	CU_ASSERT(get(NVME, 0x1c) == 1 && get(SATA, 0x118) & 0x8000);
+	CU_ASSERT(get(NVME, 0x1c) == 1 && get(SATA, 0x120) & 0x80);
+	IS(get(SATA, 0x118) & 0x8000, 0);
 	set(SATA, 0x118, 0x11);
 	write_send(SATA, 0, false);
 	IS(n_flying, 2);
@@ -104,6 +105,28 @@ static void a_write_cannot_outlive_a_reset(void)
 	CU_ASSERT(get(NVME, 0x1c) == 0 && !acknowledged(NVME) && !acknowledged(SATA));
 	run(SATA);
 	IS(n_flying, 1);
+}
+
+/* Windows removes a disk whose port still runs after a link reset, but waits for a busy one. */
+static void a_link_reset_stops_the_port_on_slow_storage(void)
+{
+	machine_new();
+	write_send(SATA, 1, false);
+	set(SATA, 0x118, 0x10);
+	IS(get(SATA, 0x118) & 0x8000, 0x8000);
+	set(SATA, 0x12c, 1);
+	set(SATA, 0x12c, 0);
+	IS(get(SATA, 0x118) & 0x8000, 0);
+	IS(get(SATA, 0x120), 0x80);
+	set(SATA, 0x118, 0x11);
+	write_send(SATA, 2, false);
+	IS(n_flying, 1);
+	disk_answer(0);
+	CU_ASSERT(get(SATA, 0x120) == 0x50 && !acknowledged(SATA));
+	run(SATA);
+	CU_ASSERT_FATAL(n_flying == 1 && flying[0]->offset_bytes == 1024);
+	set(SATA, 0x118, 0x10);
+	IS(get(SATA, 0x118) & 0x8000, 0x8000);
 }
 
 static void nvme_keeps_room_and_flushes_at_shutdown(void)
@@ -274,7 +297,8 @@ static void the_largest_machine_has_room_for_its_tables(void)
 	}
 UNIT_MAIN("pc4", CASE(a_write_waits_for_the_lease_and_survives_a_move),
 	  CASE(a_failed_write_is_not_acknowledged), CASE(writes_without_a_cache_are_durable),
-	  CASE(a_write_cannot_outlive_a_reset), CASE(nvme_keeps_room_and_flushes_at_shutdown),
+	  CASE(a_write_cannot_outlive_a_reset), CASE(a_link_reset_stops_the_port_on_slow_storage),
+	  CASE(nvme_keeps_room_and_flushes_at_shutdown),
 	  CASE(nvme_follows_chained_lists_and_marks_pages), CASE(the_nic_sends_only_with_the_lease),
 	  CASE(the_nic_filters_and_waits_for_buffers), CASE(usb_reports_event_data_and_stalls),
 	  CASE(the_hpet_is_periodic_across_a_wrap), CASE(the_rtc_is_set_and_interrupts),
