@@ -355,7 +355,9 @@ static void virtio_kick_all(struct vmm_dev *dev)
 		interrupt(vd, vd->queues[i].vector);
 		dev->host->kick(dev->host->arg, dev, i);
 	}
-	interrupt(vd, vd->config_vector);
+	/* viostor takes every configuration interrupt for a new capacity, and fails a request to report it. */
+	if (vd->isr & 2)
+		interrupt(vd, vd->config_vector);
 }
 
 static void virtio_reset(struct vmm_dev *dev)

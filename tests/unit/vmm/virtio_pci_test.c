@@ -184,6 +184,11 @@ static void test_state(void)
 	guest_msis = guest_kicks = 0;
 	rng.virtio.dev.ops->kick_all(&rng.virtio.dev);
 	CU_ASSERT_EQUAL(guest_kicks, 1);
+	CU_ASSERT_EQUAL(guest_msis, 1);
+	/* The configuration interrupt is repeated only after a change. */
+	vmm_virtio_config_changed(&rng.virtio);
+	guest_msis = 0;
+	rng.virtio.dev.ops->kick_all(&rng.virtio.dev);
 	CU_ASSERT_EQUAL(guest_msis, 2);
 	/* Another device id. */
 	state[3] ^= 1;
