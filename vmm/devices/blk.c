@@ -116,7 +116,8 @@ void vmm_blk_queue(struct vmm_virtio *vd, unsigned i)
 		vmm_virtq_notify_set(q, mem, false);
 		for (;;) {
 			struct vmm_disk_gate *gate = blk->disk->gate;
-			bool held = (blk->disk->watch && blk->disk->watch->hold) || (blk->share && blk->share->hold);
+			bool held = (blk->disk->watch && blk->disk->watch->hold) || (blk->share && blk->share->hold) ||
+				    (blk->wants_idle && !blk->before_reset);
 			struct vmm_blk_req *req = held || (gate && !gate->may_take(gate)) ? NULL : req_take(blk);
 
 			full = !req;
@@ -126,6 +127,8 @@ void vmm_blk_queue(struct vmm_virtio *vd, unsigned i)
 				release(req);
 				break;
 			}
+			if (blk->wants_idle)
+				blk->before_reset--;
 			if (req->chain.out_bytes < blk->protocol->out_bytes || req->chain.in_bytes < blk->protocol->in_bytes) {
 				release(req);
 				vmm_virtio_broken(vd);

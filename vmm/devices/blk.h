@@ -65,6 +65,7 @@ struct vmm_blk {
 	uint32_t block_bytes;	 /* that the guest is told */
 	unsigned n_busy;
 	bool wants_idle; /* a reset waits: the queue is run again when no request is left */
+	uint16_t before_reset; /* SCSI, while wants_idle: queued requests that still run before the reset is answered */
 	bool resized;	 /* SCSI: the guest is still to be told */
 	bool counts;	 /* SCSI: see vmm_blk_scsi_counts_set() */
 	bool cdrom;	 /* SCSI: it is a CD drive */

@@ -243,8 +243,11 @@ static bool start(struct vmm_blk_req *req)
 }
 
 /*
- * Nothing can be taken back from a disk.  So an abort or a reset is answered when every request is: none of them happens
- * afterwards.  The other kind of request asks for notifications, of which there are none.
+ * Nothing can be taken back from a disk.  So an abort or a reset is answered when every earlier request is: none of them happens
+ * afterwards.  Later requests wait for that answer, because vioscsi repeats its requests without waiting for it.  Those that are
+ * in the queue when the reset is noticed count as earlier and start at once: vioscsi is about to reuse their descriptors.
+ *
+ * The other kind of control request asks for notifications, of which there are none.
  */
 static void control_run(struct vmm_blk *blk)
 {
@@ -252,12 +255,17 @@ static void control_run(struct vmm_blk *blk)
 	const struct vmm_mem *mem = vd->dev.host->mem;
 	static const uint8_t done[5];
 	struct vmm_chain chain;
+	bool noticed = blk->wants_idle;
 
 	blk->wants_idle = false;
 	while (vmm_virtio_may_run(vd) && vmm_virtq_notify_set(&vd->queues[Q_CONTROL], mem, true)) {
+		const uint16_t waiting = vmm_virtq_waiting(&vd->queues[Q_REQUEST], mem);
 		uint32_t type = CONTROL_TMF;
 
-		blk->wants_idle = blk->n_busy || (vd->queues[Q_REQUEST].enabled && vmm_virtq_notify_set(&vd->queues[Q_REQUEST], mem, true));
+		if (!noticed || waiting < blk->before_reset)
+			blk->before_reset = waiting;
+		noticed = false;
+		blk->wants_idle = blk->n_busy || blk->before_reset;
 		if (blk->wants_idle || !vmm_virtio_pop(vd, Q_CONTROL, &chain))
 			return;
 		vmm_chain_read(&chain, 0, &type, sizeof(type));
@@ -283,12 +291,16 @@ static void queue_run(struct vmm_virtio *vd, unsigned i)
 {
 	struct vmm_blk *blk = (struct vmm_blk *)vd;
 
-	if (i == Q_REQUEST)
-		vmm_blk_queue(vd, i);
-	if (i == Q_EVENT)
+	if (i == Q_EVENT) {
 		event_run(blk);
-	else if (vd->queues[Q_CONTROL].enabled && (i == Q_CONTROL || blk->wants_idle))
-		control_run(blk);
+		return;
+	}
+	control_run(blk); /* first, whichever notification came first */
+	if (i != Q_REQUEST)
+		return;
+	vmm_blk_queue(vd, i);
+	if (blk->wants_idle && !blk->n_busy && !blk->before_reset) /* no completion will run the queue again */
+		vmm_blk_kick(blk);
 }
 
 static void describe(struct vmm_blk *blk, bool resized)

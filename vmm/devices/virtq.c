@@ -159,6 +159,15 @@ int vmm_virtq_pop(struct vmm_virtq *q, const struct vmm_mem *mem, struct vmm_cha
 	return 1;
 }
 
+uint16_t vmm_virtq_waiting(const struct vmm_virtq *q, const struct vmm_mem *mem)
+{
+	uint16_t idx;
+
+	if (!q->enabled || ring_load16(mem, q->avail + 2, &idx) < 0)
+		return 0;
+	return (uint16_t)(idx - q->avail_next);
+}
+
 void vmm_virtq_unpop(struct vmm_virtq *q)
 {
 	q->avail_next--;

@@ -57,6 +57,8 @@ void vmm_virtq_reset(struct vmm_virtq *q, uint16_t size_max);
 bool vmm_virtq_valid(const struct vmm_virtq *q, const struct vmm_mem *mem);
 /* 1 with *chain, 0 if there is nothing, -EBADMSG. */
 int vmm_virtq_pop(struct vmm_virtq *q, const struct vmm_mem *mem, struct vmm_chain *chain);
+/* The number of chains that can be popped, as the driver claims. */
+uint16_t vmm_virtq_waiting(const struct vmm_virtq *q, const struct vmm_mem *mem);
 /* Takes back the last pop; nothing may have been pushed for it. */
 void vmm_virtq_unpop(struct vmm_virtq *q);
 /* Gives a chain back with written_bytes of its in part filled.  0 or -EBADMSG. */

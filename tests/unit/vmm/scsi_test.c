@@ -127,6 +127,45 @@ static void an_abort_waits_for_the_disk(void)
 	CU_ASSERT_EQUAL(guest_used(CONTROL), 1);
 }
 
+static void reset_queue(void)
+{
+	guest_desc(CONTROL, 0, 0x30000, 24, 1, 1);
+	guest_desc(CONTROL, 1, 0x31000, 1, 2, 0);
+	guest_avail(CONTROL, scsi_avail[CONTROL]++, 0);
+}
+
+/* vioscsi repeats a write as soon as it has sent the reset; the old write must not land later. */
+static void no_request_overtakes_a_reset(void)
+{
+	struct vmm_dev *dev = &scsi.virtio.dev;
+	unsigned kicks;
+
+	scsi_new(512, false, false);
+	OUT(512, 0x2a, 0, 0, 0, 0, 0, 0, 0, 1);
+	reset_queue(); /* its notification is late */
+	dev->ops->queue(dev, REQUEST);
+	OUT(512, 0x2a, 0, 0, 0, 0, 0, 0, 0, 1);
+	OUT(512, 0x2a, 0, 0, 0, 0, 0, 0, 0, 1);
+	CU_ASSERT_FATAL(scsi.n_busy == 1 && guest_used(CONTROL) == 0);
+	scsi_answer(0);
+	dev->ops->queue(dev, REQUEST);
+	CU_ASSERT(guest_used(CONTROL) == 1 && guest_used(REQUEST) == 1 && scsi.n_busy == 2);
+
+	/* A request that is already queued starts at once. */
+	reset_queue();
+	OUT(512, 0x2a, 0, 0, 0, 0, 0, 0, 0, 1);
+	CU_ASSERT(guest_used(CONTROL) == 1 && scsi.n_busy == 3);
+
+	/* The last request before the reset needs no disk. */
+	scsi_new(512, false, false);
+	reset_queue();
+	kicks = guest_kicks;
+	IN(8, 0x25);
+	CU_ASSERT(guest_used(REQUEST) == 1 && guest_kicks == kicks + 1);
+	dev->ops->queue(dev, REQUEST);
+	CU_ASSERT_EQUAL(guest_used(CONTROL), 1);
+}
+
 static void grows(void)
 {
 	scsi_new(512, false, false);
@@ -163,4 +202,5 @@ static void is_a_cd_drive(void)
 }
 
 UNIT_MAIN("scsi", { "says what it is", says_what_it_is }, { "reads and writes", reads_and_writes }, { "unmaps", unmaps },
+	  { "no request overtakes a reset", no_request_overtakes_a_reset },
 	  { "an abort waits for the disk", an_abort_waits_for_the_disk }, { "grows", grows }, { "is a CD drive", is_a_cd_drive })
