@@ -160,7 +160,6 @@ static void ahci_queue(struct vmm_dev *dev, unsigned queue)
 	(void)queue;
 	if (!vmm_hba_has_command(&a->hba) || a->busy || !vmm_dev_may_run(dev))
 		return;
-	a->hba.slot = (unsigned)__builtin_ctz(a->hba.port.ci);
 	if (!vmm_hba_fetch(&a->hba, &a->command))
 		return;
 	switch (table[2]) {

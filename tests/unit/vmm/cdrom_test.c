@@ -187,6 +187,21 @@ static void link_reset(void)
 	CU_ASSERT_EQUAL(guest_ram[DATA], 0x77);
 }
 
+/* A driver that refills a low slot at once does not starve a higher one. */
+static void in_turn(void)
+{
+	static const uint8_t read[VMM_CDROM_CDB_BYTES] = { 0x28, [8] = 1 };
+
+	drive_new(512);
+	issue(0xa0, read, VMM_CDROM_BLOCK);
+	memcpy(guest_ram + LIST + 9 * 32, guest_ram + LIST + 3 * 32, 32);
+	guest_write(bar + PORT + 0x38, 4, 1u << 9);
+	disk_answer(0);
+	issue(0xa0, read, VMM_CDROM_BLOCK);
+	disk_answer(0);
+	CU_ASSERT_EQUAL(reg(PORT + 0x38), 1u << 3);
+}
+
 /* Half of a command is done when the VM is paused: elsewhere it begins anew. */
 static void it_moves(void)
 {
@@ -239,4 +254,4 @@ static void nonsense(void)
 }
 
 UNIT_MAIN("cdrom", { "a driver finds it", a_driver_finds_it }, { "it reads", it_reads }, { "taken back", taken_back },
-	  { "link reset", link_reset }, { "it moves", it_moves }, { "nonsense", nonsense })
+	  { "link reset", link_reset }, { "in turn", in_turn }, { "it moves", it_moves }, { "nonsense", nonsense })

@@ -146,6 +146,10 @@ bool vmm_hba_fetch(struct vmm_hba *h, struct vmm_hba_command *c)
 	const struct vmm_mem *mem = h->dev->host->mem;
 	uint8_t header[HEADER_BYTES];
 
+	/* In turn, so that a slot that the driver refills at once cannot starve the others. */
+	do
+		h->slot = (h->slot + 1) % VMM_HBA_SLOTS;
+	while (!(h->port.ci >> h->slot & 1));
 	if (vmm_mem_read(mem, h->port.list + h->slot * HEADER_BYTES, header, sizeof(header)) < 0 ||
 	    vmm_mem_read(mem, vmm_le_get(header + 8, 8), c->table, sizeof(c->table)) < 0 ||
 	    c->table[0] != 0x27) {

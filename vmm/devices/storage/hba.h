@@ -45,7 +45,10 @@ bool vmm_hba_restore(struct vmm_hba *h, struct cl_reader *r);
 
 bool vmm_hba_started(const struct vmm_hba *h);
 bool vmm_hba_has_command(const struct vmm_hba *h);
-/* Reads the command in h->slot.  False: it is malformed or a reset, and has been answered. */
+/*
+ * Advances h->slot to the next issued command, of which there is one, and reads it.  False: it is
+ * malformed or a reset, and has been answered.
+ */
 bool vmm_hba_fetch(struct vmm_hba *h, struct vmm_hba_command *ret_command);
 /* False: the entry is not in RAM. */
 bool vmm_hba_region(const struct vmm_hba *h, const struct vmm_hba_command *c, unsigned index,

@@ -220,13 +220,9 @@ static void queue_run(struct vmm_dev *dev, unsigned unused)
 	struct vmm_sata *d = (struct vmm_sata *)dev;
 	struct vmm_hba_command c;
 
-	while (vmm_hba_has_command(&d->hba) && !d->alone && vmm_dma_may_start(&d->blk)) {
-		do
-			d->hba.slot = (d->hba.slot + 1) % VMM_HBA_SLOTS;
-		while (!(d->hba.port.ci >> d->hba.slot & 1));
+	while (vmm_hba_has_command(&d->hba) && !d->alone && vmm_dma_may_start(&d->blk))
 		if (vmm_hba_fetch(&d->hba, &c) && !command_run(d, &c))
 			return;
-	}
 }
 
 static uint32_t reg_read(struct vmm_pci_func *f, uint32_t offset)
