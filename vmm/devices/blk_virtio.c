@@ -149,7 +149,11 @@ static void describe(struct vmm_blk *blk, bool resized)
 {
 	const uint32_t seg_max_le = VMM_BLK_SEG_MAX;
 	const uint64_t capacity_le = blk->size_told / SECTOR;
+	/* viostor takes this limit for a number of blocks.  The device accepts DISCARD_SECTORS_MAX with any block size. */
+	const uint32_t discard_max_le = blk->block_bytes > SECTOR ? DISCARD_SECTORS_MAX / (VMM_BLK_BLOCK_MAX / SECTOR) : DISCARD_SECTORS_MAX;
 
+	if (blk->disk->may_discard)
+		memcpy(blk->virtio.config + 36, &discard_max_le, 4);
 	memcpy(blk->virtio.config, &capacity_le, 8);
 	memcpy(blk->virtio.config + 12, &seg_max_le, 4);
 	memcpy(blk->virtio.config + 20, &blk->block_bytes, 4);

@@ -45,6 +45,20 @@ static void storage(void)
 	library_check(&blk.virtio);
 }
 
+/* viostor reads the largest discard as blocks, not as sectors; the device takes 1 GiB at most. */
+static void discard_limit(void)
+{
+	for (unsigned block = 512; block <= 4096; block *= 8) {
+		struct vmm_disk thin = { .size_bytes = 1ull << 40,
+					 .align_bytes = block,
+					 .may_discard = true };
+
+		guest_new();
+		vmm_blk_init(&blk, &guest_host, "blk0", &thin, NULL);
+		CU_ASSERT_EQUAL(vmm_le_get(blk.virtio.config + 36, 4) * block, 1u << 30);
+	}
+}
+
 #define BUFFER 0x40000u
 #define CONFIG 0x2000u
 
@@ -171,4 +185,4 @@ static void pvpanic(void)
 
 UNIT_MAIN("virtio-win", { "viostor and vioscsi", storage }, { "NetKVM", netkvm },
 	  { "balloon", balloon }, { "vioserial", vioserial }, { "viorng", viorng },
-	  { "vioinput", vioinput }, { "pvpanic", pvpanic })
+	  { "vioinput", vioinput }, { "pvpanic", pvpanic }, { "discard limit", discard_limit })
