@@ -142,7 +142,7 @@ for f in $(sources); do
 			# the vmm is linked with libcsv, its one door to volumes
 			[ "$me/$inc" = vmm/csv/lib/libcsv.h ] && matches "$f" 'vmm/*_libcsv.c' && continue
 			# and runs disks from images
-			case $f/$inc in vmm/disks/*image*/images/image.h | vmm/disks/*_images.c/images/chain.h) continue ;; esac
+			case $f/$inc in vmm/disks/*image*/images/image.h | vmm/disks/*_images.c/images/chain.h | vmm/disks/*_images.c/images/merge.h) continue ;; esac
 			say "$f: includes $inc; leaf modules never include each other"
 		fi
 		case $inc in tests/*) say "$f: includes $inc; the product never includes tests" ;; esac
