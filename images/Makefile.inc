@@ -4,7 +4,7 @@ noinst_LIBRARIES += libimages.a libimages_io.a
 pure_archives += libimages.a
 libimages_a_SOURCES = \
 	%D%/image.h %D%/image_int.h %D%/image.c %D%/disk.c %D%/base.c %D%/bytes.h %D%/text.c %D%/raw.c \
-	%D%/copy.h %D%/copy.c %D%/qcow2.c %D%/signature.h %D%/signature.c \
+	%D%/copy.h %D%/copy.c %D%/merge.h %D%/merge.c %D%/qcow2.c %D%/signature.h %D%/signature.c \
 	%D%/vhd_int.h %D%/vhd.c %D%/vhd_map.c %D%/vhd_footer.c %D%/vhd_write.c %D%/vhd_create.c %D%/vhd_change.c \
 	%D%/space.h %D%/space.c \
 	%D%/vhdx_int.h %D%/vhdx.c %D%/vhdx_map.c %D%/vhdx_log.c %D%/vhdx_write.c %D%/vhdx_compact.c %D%/vhdx_create.c %D%/vhdx_change.c

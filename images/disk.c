@@ -50,6 +50,11 @@ int img_parent_set(struct img *img, struct img *parent)
 	return 0;
 }
 
+void img_parent_replace(struct img *img, struct img *parent)
+{
+	img->parent = parent;
+}
+
 void img_map(const struct img *img, uint64_t offset_bytes, uint64_t len_bytes,
 	     struct img_extent *ret_extent)
 {

@@ -42,6 +42,8 @@ struct img_file {
 	int (*write)(struct img_file *f, const void *data, size_t len_bytes, uint64_t offset_bytes);
 	int (*zero)(struct img_file *f, uint64_t len_bytes, uint64_t offset_bytes);
 	int (*flush)(struct img_file *f);
+	/* A hint that the storage may release the range, which then has any content.  May be NULL. */
+	void (*unmap)(struct img_file *f, uint64_t len_bytes, uint64_t offset_bytes);
 	/* Sets size_bytes to that or more; what is new reads as zeros.  NULL: the file keeps its
 	 * size. */
 	int (*resize)(struct img_file *f, uint64_t size_bytes);
@@ -109,6 +111,7 @@ struct img_facts {
 #define IMG_SAME                                                                                   \
 	(1u << 1) /* with IMG_WRITE: the disk's content stays as it is, so children may keep it as \
 		     their parent */
+#define IMG_UNZEROED (1u << 2) /* with IMG_WRITE, of a VHDX: what resize() adds may hold old data */
 /*
  * Opens; reads nothing of parents.  0 or -errno: -EBADMSG no valid image; -EOPNOTSUPP a feature
  * that is not known; -EROFS a format that can only be read.  Blocking.
@@ -123,6 +126,8 @@ struct img_file *img_file(const struct img *img);
  * child was made on, which a raw one does not say. Borrowed.  Until then the child cannot be read.
  */
 int img_parent_set(struct img *img, struct img *parent);
+/* The parent was opened again.  Checks nothing. */
+void img_parent_replace(struct img *img, struct img *parent);
 struct img *img_parent(const struct img *img);
 
 struct img_make {
@@ -205,6 +210,9 @@ int img_run(struct img *img);
  * Returns how many bytes read as zeros now, from the first on. */
 uint64_t img_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes);
 
+#define IMG_COMPACT_GAIN_BYTES (16u << 20) /* the least that is worth a truncation */
+/* Of a VHDX: the gaps, with those that the next commit frees, are worth a compaction. */
+bool img_has_gaps(const struct img *img);
 /*
  * Compaction of a VHDX that is not fixed.  Begins a job that moves one block from the end of the file into a gap; the caller keeps
  * all I/O away from that block until the job is done.  The old place is free after the next commit.  False: no block can move.

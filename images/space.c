@@ -107,6 +107,15 @@ uint64_t img_space_free_count(const struct img_space *s)
 	return n;
 }
 
+uint64_t img_space_taken_count(const struct img_space *s)
+{
+	uint64_t n = 0;
+
+	for (uint64_t i = 0; i < s->n; i++)
+		n += s->state[i] == TAKEN;
+	return n;
+}
+
 void img_space_free(struct img_space *s)
 {
 	s->file->free(s->state);

@@ -31,6 +31,7 @@ void img_space_commit_done(struct img_space *s);
 /* Behind the last one that is not free. */
 uint64_t img_space_end(const struct img_space *s);
 uint64_t img_space_free_count(const struct img_space *s);
+uint64_t img_space_taken_count(const struct img_space *s);
 void img_space_free(struct img_space *s);
 
 #endif

@@ -7,10 +7,20 @@
 
 #include "images/vhdx_int.h"
 
+#define GAPS_SHARE 20u /* blocks move when gaps exceed a twentieth of the space in use */
+
 static struct vhdx *vhdx_of(struct img *img)
 {
 	assert(img->facts.format == IMG_VHDX && img->flags & IMG_WRITE);
 	return (struct vhdx *)img;
+}
+
+bool img_has_gaps(const struct img *img)
+{
+	const uint64_t used = img_space_taken_count(&((const struct vhdx *)img)->space) * IMG_MIB;
+	const uint64_t gaps = img_end_bytes(img) - used;
+
+	return gaps >= IMG_COMPACT_GAIN_BYTES && gaps >= used / GAPS_SHARE;
 }
 
 static bool move_begin(struct vhdx *v, uint64_t block)

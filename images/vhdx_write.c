@@ -94,6 +94,8 @@ static int end_set(struct vhdx *v)
 		return r;
 	if (f->size_bytes == end * IMG_MIB)
 		v->fresh = end;
+	if (v->img.flags & IMG_UNZEROED)
+		v->fresh = UINT64_MAX;
 	v->space.n = img_min(v->space.n, f->size_bytes / IMG_MIB);
 	r = img_space_grow(&v->space, f->size_bytes / IMG_MIB);
 	if (r == 0 && (last & 7) >= VHDX_PRESENT)

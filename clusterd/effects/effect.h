@@ -164,8 +164,11 @@ bool cd_effect_layers_known(struct cd_effect *fx, const char *volume, const char
 bool cd_effect_file_missing(struct cd_effect *fx, uint32_t file);
 /* The file of a disk's layer, absolute. */
 void cd_layer_path(const char *volume, const char *path, uint32_t file, char out[CD_PATH_MAX]);
-/* copy_of: the disk that below is a copy of, and the layer is only read; NULL: it is none.  0, or -errno and a line in error. */
-int cd_layer_merge(const char *layer, const char *below, const char *copy_of, const atomic_bool *stop, char *error, size_t cap_bytes);
+/*
+ * chain: the layer, the file below it, and that file's backing files.  copy_of: the disk that the file below is a copy of, and the layer
+ * is only read; NULL: it is none.  0, or -errno and a line in error.
+ */
+int cd_layer_merge(const struct cd_effect *fx, char chain[][CD_PATH_MAX], unsigned n, const char *copy_of, char *error, size_t cap_bytes);
 /* effect_layer_vmm.c */
 void cd_effect_vm_layers(struct cd_effect *fx);
 void cd_effect_vm_merge(struct cd_effect *fx);

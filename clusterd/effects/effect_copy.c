@@ -170,13 +170,13 @@ void cd_effect_copy_clean(const struct cd_effect *fx)
 static int layers_add(const struct cd_effect *fx, const char *part)
 {
 	const char *disk = fx->vm.disks[fx->effect.disk].path, *slash = strrchr(disk, '/');
-	char to[CD_PATH_MAX], layer[CD_PATH_MAX], error[256];
+	char chain[2][CD_PATH_MAX], *layer = chain[0], error[256];
 	int rc = 0;
 
-	cd_path(to, sizeof(to), CD_DIR_STORAGE, "%s/%.*s%s", fx->volume, slash ? (int)(slash - disk) + 1 : 0, disk, part);
+	cd_path(chain[1], sizeof(chain[1]), CD_DIR_STORAGE, "%s/%.*s%s", fx->volume, slash ? (int)(slash - disk) + 1 : 0, disk, part);
 	for (uint8_t i = fx->layer_count; i && rc == 0; i--) {
 		cd_layer_path(fx->copy_volume, fx->copy_path, fx->layers[i - 1], layer);
-		rc = fx->layers[i - 1] ? cd_layer_merge(layer, to, fx->copy_path, &fx->cancelled, error, sizeof(error)) : 0;
+		rc = fx->layers[i - 1] ? cd_layer_merge(fx, chain, 2, fx->copy_path, error, sizeof(error)) : 0;
 		if (rc < 0)
 			cl_warning("copy of %s: %s", layer, error);
 	}

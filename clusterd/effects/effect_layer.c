@@ -21,7 +21,6 @@
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
 #include "common/track/layout.h"
-#include "common/track/layout.h"
 #include "images/image.h"
 
 #define FILE_MS	 3600000
@@ -79,14 +78,22 @@ int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_byt
 	return cd_hfimg_until(argv, timeout_ms, NULL, out, cap_bytes);
 }
 
-int cd_layer_merge(const char *layer, const char *below, const char *copy_of, const atomic_bool *stop, char *error, size_t cap_bytes)
+int cd_layer_merge(const struct cd_effect *fx, char chain[][CD_PATH_MAX], unsigned n, const char *copy_of, char *error, size_t cap_bytes)
 {
-	enum img_format format = img_format_named(copy_of ? copy_of : below);
-	const char *argv[] = { HFIMG, "layer-merge", layer, below, copy_of ? "--force" : NULL, "--to",
-			       format == IMG_VHDX ? "vhdx" : format == IMG_VHD ? "vhd" : "raw", NULL };
+	const char *layer = chain[0], *below = chain[1];
+	const enum img_format format = img_format_named(copy_of ? copy_of : below);
+	const char *argv[CORE_LAYERS_MAX + 8] = { HFIMG, "layer-merge", "--to", format == IMG_VHDX ? "vhdx" : format == IMG_VHD ? "vhd" : "raw" };
 	const bool unedited = !copy_of && getxattr(layer, CL_TRACK_UNEDITED, NULL, 0) >= 0 && getxattr(below, CL_TRACK_UNEDITED, NULL, 0) >= 0;
-	const int rc = cd_hfimg_until(argv, MERGE_MS, stop, error, cap_bytes);
+	unsigned argc = 4;
+	int rc;
 
+	if (copy_of)
+		argv[argc++] = "--force";
+	if (fx->layers_grow) /* otherwise the next vmm may be unable to extend the file again */
+		argv[argc++] = "--shrink";
+	for (unsigned i = 0; i < n; i++)
+		argv[argc++] = chain[i];
+	rc = cd_hfimg_until(argv, MERGE_MS, copy_of ? &fx->cancelled : &fx->interrupted, error, cap_bytes);
 	if (rc == 0 && unedited) /* the guest reads what it read before, so its change map holds */
 		(void)setxattr(below, CL_TRACK_UNEDITED, "", 0, 0);
 	return rc;
@@ -213,17 +220,31 @@ void cd_effect_disk_layer(struct cd_effect *fx)
 		not_made(fx, rc, error ? error : out);
 }
 
+/* The file below an overlay, according to the log. */
+static uint32_t file_below(const struct cd_effect *fx, uint32_t file)
+{
+	for (unsigned i = 0; i < CORE_LAYERS_MAX; i++)
+		if (fx->layer_files[i] == file)
+			return fx->layer_parents[i];
+	return 0;
+}
+
 void cd_effect_disk_merge(struct cd_effect *fx)
 {
 	const char *volume = fx->disk_volumes[fx->effect.disk], *disk = fx->vm.disks[fx->effect.disk].path;
-	char layer[CD_PATH_MAX], below[CD_PATH_MAX], error[256];
+	uint32_t files[CORE_LAYERS_MAX] = { (uint32_t)fx->effect.term, (uint32_t)fx->effect.generation };
+	char chain[CORE_LAYERS_MAX][CD_PATH_MAX], error[256];
+	unsigned n = 2;
 	int rc;
 
-	cd_layer_path(volume, disk, (uint32_t)fx->effect.term, layer);
-	cd_layer_path(volume, disk, (uint32_t)fx->effect.generation, below);
-	if (cd_effect_file_missing(fx, (uint32_t)fx->effect.term) || cd_effect_file_missing(fx, (uint32_t)fx->effect.generation))
-		return;
-	rc = cd_layer_merge(layer, below, NULL, &fx->interrupted, error, sizeof(error));
+	for (; files[n - 1] && n < CORE_LAYERS_MAX; n++)
+		files[n] = file_below(fx, files[n - 1]);
+	for (unsigned i = 0; i < n; i++) {
+		if (cd_effect_file_missing(fx, files[i]))
+			return;
+		cd_layer_path(volume, disk, files[i], chain[i]);
+	}
+	rc = cd_layer_merge(fx, chain, n, NULL, error, sizeof(error));
 	if (rc == 0)
 		cd_effect_done(fx);
 	else if (rc == -ECANCELED)

@@ -147,8 +147,7 @@ static int compact(struct tool_options *o, struct img_chain *c, const char *part
 		return r;
 	if (c->n > 1 && img_parent_set(to, c->links[1]->img) < 0)
 		r = tool_fail(o, -ESTALE, "%s: %s", part, new.file.error);
-	r = r < 0 ? r : tool_copy(o, old->img, &old->file, to, true);
-	r = r < 0 ? r : tool_finish(o, to, part);
+	r = r < 0 ? r : tool_merge(o, old->img, to, NULL, NULL);
 	*ret_bytes = new.file.size_bytes;
 	r = r < 0 ? r : replace(o, &old->file, &new, part);
 	img_close(to);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Copies a disk, without what is zero. */
+/* Copies a disk, without what is zero, or merges an overlay. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 
 #include "images/tool/tool.h"
 
-#define PIECE_BYTES (2u << 20) /* a whole block of a layer: merging it needs no parent */
+#define PIECE_BYTES (2u << 20)
 #define GRAIN_BYTES (64u << 10) /* zeros of that length are not written */
 
 static bool zero(const uint8_t *p, size_t len_bytes)
@@ -25,39 +25,10 @@ static bool hole(const struct img_posix *f, const struct img_extent *e)
 	return data < 0 ? errno == ENXIO : (uint64_t)data >= e->file_offset_bytes + e->len_bytes;
 }
 
-/* Whole blocks of zeros need no place; what is left of them is written. */
-static int zeros_write(struct img *to, uint8_t *buf, uint64_t offset, uint64_t len)
-{
-	int r = 0;
-
-	while (len && r == 0) {
-		uint64_t n = img_discard(to, offset, len);
-
-		if (!n) {
-			struct img_extent e;
-
-			img_map(to, offset, len < PIECE_BYTES ? len : PIECE_BYTES, &e);
-			n = e.len_bytes;
-			if (e.where != IMG_ZERO) {
-				memset(buf, 0, n);
-				r = img_write(to, buf, n, offset);
-			}
-		}
-		offset += n;
-		len -= n;
-	}
-	return r;
-}
-
-static int piece_copy(struct img *from, struct img *to, uint8_t *buf, uint64_t offset, uint64_t len,
-		      bool own)
+static int piece_copy(struct img *from, struct img *to, uint8_t *buf, uint64_t offset, uint64_t len)
 {
 	int r = img_read(from, buf, len, offset);
 
-	if (own)
-		return r < 0		? r
-		       : zero(buf, len) ? zeros_write(to, buf, offset, len)
-					: img_write(to, buf, len, offset);
 	for (uint64_t at = 0; at < len && r == 0; at += GRAIN_BYTES) {
 		uint64_t n = len - at < GRAIN_BYTES ? len - at : GRAIN_BYTES;
 
@@ -67,8 +38,14 @@ static int piece_copy(struct img *from, struct img *to, uint8_t *buf, uint64_t o
 	return r;
 }
 
+static int failed(struct tool_options *o, int r, uint64_t at, struct img *from, struct img *to)
+{
+	return tool_fail(o, r, "at %llu: %s%s", (unsigned long long)at, img_file(from)->error,
+			 img_file(to)->error);
+}
+
 int tool_copy(struct tool_options *o, struct img *from, const struct img_posix *from_file,
-	      struct img *to, bool own)
+	      struct img *to)
 {
 	uint64_t size = img_facts(from)->size_bytes, at = 0;
 	uint8_t *buf = malloc(PIECE_BYTES);
@@ -78,19 +55,64 @@ int tool_copy(struct tool_options *o, struct img *from, const struct img_posix *
 		struct img_extent e;
 
 		img_map(from, at, size - at < PIECE_BYTES ? size - at : PIECE_BYTES, &e);
-		if (hole(from_file, &e))
-			e.where = IMG_ZERO;
-		if (e.where == IMG_ZERO && own)
-			r = zeros_write(to, buf, at, e.len_bytes);
-		else if (e.where != IMG_ZERO && (e.where != IMG_PARENT || !own))
-			r = piece_copy(from, to, buf, at, e.len_bytes, own);
+		if (e.where != IMG_ZERO && !hole(from_file, &e))
+			r = piece_copy(from, to, buf, at, e.len_bytes);
 		at += e.len_bytes;
 		tool_progress(o, "copied", at, size);
 	}
 	free(buf);
 	if (r < 0)
-		return tool_fail(o, r, "at %llu: %s%s", (unsigned long long)at,
-				 img_file(from)->error, img_file(to)->error);
+		return failed(o, r, at, from, to);
+	tool_progress(o, "copied", size, size);
+	return 0;
+}
+
+struct merging {
+	struct img_merge merge; /* first */
+	const struct tool_options *o;
+	const struct img *from;
+	uint64_t at_bytes;
+};
+
+static void overlay_map(struct img_merge *merge, uint64_t offset_bytes, uint64_t len_bytes,
+			struct img_extent *ret_extent)
+{
+	img_map(((struct merging *)merge)->from, offset_bytes, len_bytes, ret_extent);
+}
+
+static int progress_show(struct img_merge *merge, uint64_t offset_bytes)
+{
+	struct merging *m = (struct merging *)merge;
+
+	m->at_bytes = offset_bytes;
+	if (offset_bytes < merge->size_bytes)
+		tool_progress(m->o, "copied", offset_bytes, merge->size_bytes);
+	return 0;
+}
+
+int tool_merge(struct tool_options *o, struct img *from, struct img *to, const uint8_t *id,
+	       uint64_t *ret_truncation)
+{
+	const uint64_t size = img_facts(from)->size_bytes;
+	struct merging m = { .merge = { .map = overlay_map,
+					.proceed = progress_show,
+					.upper = img_file(from),
+					.size_bytes = size,
+					.lower = to,
+					.buffer = malloc(IMG_MERGE_BUFFER_BYTES) },
+			     .o = o,
+			     .from = from };
+	int r = m.merge.buffer ? img_merge_discards(&m.merge) : -ENOMEM;
+
+	r = r < 0 ? r : img_merge_range(&m.merge, 0, size);
+	if (r == 0 && ret_truncation)
+		r = img_merge_compact(&m.merge);
+	r = r < 0 ? r : img_merge_finish(&m.merge, id);
+	free(m.merge.buffer);
+	if (r < 0)
+		return failed(o, r, m.at_bytes, from, to);
+	if (ret_truncation)
+		*ret_truncation = img_merge_truncation(&m.merge);
 	tool_progress(o, "copied", size, size);
 	return 0;
 }

@@ -2,7 +2,7 @@
 /*
  * `hfimg layer-room`, `layer-make` and `layer-merge`: checkpoints of VMs' disks, for clusterd.  The cluster's log says what stands on
  * what: of an image's own words about its parent only the id counts, and nothing but the files that are named is opened.  A file
- * grows where its image needs a new block, and never shrinks.
+ * grows where its image needs a new block, and shrinks only in a merge with --shrink.
  *
  * A merge may be ended at any moment, and repeated.  The layer knows first which id the one below will have, which is its own: so
  * both fit together throughout, and what stands on the layer fits the merged one afterwards.  With --force the layer is only read:
@@ -10,7 +10,9 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "images/tool/layer_file.h"
 
@@ -116,13 +118,7 @@ int tool_layer_make(struct tool_options *o)
 /* The layer takes both ids for that of the one below: the present one, and its own. */
 static int id_announce(struct tool_options *o, struct layer *layer, const struct img_facts *below)
 {
-	struct img_facts facts = *img_facts(layer->img);
-	struct img_make make = { .kind = IMG_DIFFERENCING,
-				 .parent = below,
-				 .parent_id_next = facts.id,
-				 .parent_name = facts.parent_name,
-				 .parent_path = facts.parent_path };
-	int r = img_parent_note(layer->img, &make);
+	int r = img_merge_announce(layer->img, below);
 
 	img_close(layer->img);
 	layer->img = NULL;
@@ -186,8 +182,24 @@ static int below_grow(struct tool_options *o, struct layer *below, uint64_t size
 	return r < 0 ? r : reopen(o, below, IMG_WRITE | IMG_SAME);
 }
 
+/* files: the lower file of the merge, then its n - 1 backing files. */
+static int parents_open(struct tool_options *o, struct layer *files, unsigned n)
+{
+	for (struct layer *child = files; child + 1 < files + n; child++) {
+		int r = layer_image_open(o, child + 1, 0);
+
+		if (r < 0)
+			return r;
+		r = img_parent_set(child->img, child[1].img);
+		if (r < 0)
+			return tool_fail(o, r, "%s: %s", child->path, child->file.file.error);
+	}
+	return 0;
+}
+
 static int merge(struct tool_options *o, struct layer *layer, struct layer *below)
 {
+	uint64_t truncation = 0;
 	struct img_facts facts;
 	int r = layer_image_open(o, below, IMG_WRITE | IMG_SAME);
 
@@ -197,30 +209,32 @@ static int merge(struct tool_options *o, struct layer *layer, struct layer *belo
 	facts = *img_facts(below->img);
 	if (facts.size_bytes < img_facts(layer->img)->size_bytes)
 		r = below_grow(o, below, img_facts(layer->img)->size_bytes);
+	r = r < 0 ? r : parents_open(o, below, o->n_args - 1);
 	if (r == 0 && facts.format != IMG_RAW && !o->force)
 		r = id_announce(o, layer, &facts);
-	memcpy(facts.id, img_facts(layer->img)->id, sizeof(facts.id));
-	r = r < 0 ? r : tool_copy(o, layer->img, &layer->file, below->img, true);
-	r = r < 0 ? r : tool_finish(o, below->img, below->path);
-	if (r < 0 || facts.format != IMG_VHDX)
-		return r;
-	img_close(below->img);
-	below->img = NULL;
-	r = layer_image_open(o, below, IMG_WRITE | IMG_SAME);
-	if (r == 0 && img_id_renew(below->img, facts.id) < 0)
-		r = tool_fail(o, -EIO, "%s: %s", below->path, below->file.file.error);
-	/* Opening it began a log, and other programs refuse to read a VHDX that has one. */
-	return r < 0 ? r : tool_finish(o, below->img, below->path);
+	r = r < 0 ? r : tool_merge(o, layer->img, below->img, img_facts(layer->img)->id, o->shrink ? &truncation : NULL);
+	if (r == 0 && truncation && (ftruncate(below->file.fd, (off_t)truncation) < 0 || fdatasync(below->file.fd) < 0))
+		return tool_fail(o, -EIO, "%s: cannot truncate the file: %s", below->path, strerror(errno));
+	return r;
 }
 
+/* The arguments are the chain from the overlay downwards.  The first two are merged; the others are only read. */
 int tool_layer_merge(struct tool_options *o)
 {
-	struct layer layer = { .file.fd = -1 }, below = { .file.fd = -1 };
-	int r = layer_files_open(o, &layer, o->force ? IMG_POSIX_READ : IMG_POSIX_WRITE, &below);
+	struct layer *files = calloc(o->n_args, sizeof(*files));
+	int r = 0;
 
-	r = r < 0 ? r : merge(o, &layer, &below);
-	layer_close(&layer);
-	layer_close(&below);
+	if (!files)
+		return tool_fail(o, -ENOMEM, "out of memory");
+	for (unsigned i = 0; i < o->n_args; i++)
+		files[i].file.fd = -1;
+	for (unsigned i = 2; i < o->n_args && r == 0; i++)
+		r = file_open(o, &files[i], o->args[i], IMG_POSIX_READ);
+	r = r < 0 ? r : layer_files_open(o, &files[0], o->force ? IMG_POSIX_READ : IMG_POSIX_WRITE, &files[1]);
+	r = r < 0 ? r : merge(o, &files[0], &files[1]);
+	for (unsigned i = 0; i < o->n_args; i++)
+		layer_close(&files[i]);
+	free(files);
 	if (r == -ENOSPC || r == -EDQUOT)
 		o->status = TOOL_NO_SPACE;
 	return r;

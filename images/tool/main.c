@@ -26,7 +26,7 @@ static const struct {
 	{ "resize", tool_resize, 2, 2 }, { "compact", tool_compact, 1, 1 },
 	{ "rebase", tool_rebase, 2, 2 }, { "commit", tool_commit, 1, 1 },
 	{ "layer-room", tool_layer_room, 1, 1 }, { "layer-make", tool_layer_make, 2, 2 },
-	{ "layer-merge", tool_layer_merge, 2, 2 }, { "grow-room", tool_grow_room, 2, 2 },
+	{ "layer-merge", tool_layer_merge, 2, IMG_CHAIN_MAX }, { "grow-room", tool_grow_room, 2, 2 },
 	{ "grow", tool_grow, 2, 2 }, { "format", tool_format, 1, 2 },
 	{ "shrink", tool_shrink, 2, 2 }, { "size", tool_disk_size, 1, 1 }, { "fill", tool_fill, 2, 2 },
 };
@@ -212,8 +212,8 @@ static int run(int argc, char **argv, struct tool_options *o)
 		if (strcmp(verbs[i].name, name) != 0)
 			continue;
 		if (o->n_args < verbs[i].args_min || o->n_args > verbs[i].args_max || optind < argc)
-			return tool_fail(o, -EINVAL, "hfimg %s takes %u file%s; try hfimg --help",
-					 name, verbs[i].args_max, verbs[i].args_max > 1 ? "s" : "");
+			return tool_fail(o, -EINVAL, "hfimg %s takes %s%u file%s; try hfimg --help",
+					 name, verbs[i].args_max > 2 ? "2 to " : "", verbs[i].args_max, verbs[i].args_max > 1 ? "s" : "");
 		if (verbs[i].run != tool_create && strncmp(name, "layer-", 6) != 0)
 			r = tool_source_format(o, o->args[0]);
 		return r < 0 ? r : verbs[i].run(o);

@@ -188,9 +188,9 @@ static int commit(struct tool_options *o, struct img_chain *parent)
 	r = img_chain_open_one(&child, o->args[0], o->from, 0);
 	if (r < 0)
 		return tool_fail(o, r, "%s", child.error);
-	r = tool_copy(o, child.links[0]->img, &child.links[0]->file, to->img, true);
+	r = tool_merge(o, child.links[0]->img, to->img, NULL, NULL);
 	img_chain_close(&child);
-	return r < 0 ? r : tool_finish(o, to->img, to->path);
+	return r;
 }
 
 int tool_commit(struct tool_options *o)

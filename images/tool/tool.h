@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "images/chain.h"
+#include "images/merge.h"
 
 enum {
 	TOOL_FAILED = 1,
@@ -22,7 +23,7 @@ struct tool_options {
 	enum img_format from, to;
 	uint64_t block_bytes, sector_bytes;
 	const char *parent;
-	const char *args[3];
+	const char *args[IMG_CHAIN_MAX];
 	unsigned n_args;
 	json_t *result; /* "error": one line for people */
 	int status;	/* to exit with */
@@ -53,12 +54,16 @@ int tool_parent_set(struct tool_options *o, const struct img_link *parent, const
 int tool_target_make(struct tool_options *o, const char *path, const struct img_make *make,
 		     struct img_posix *f, struct img **ret_img);
 int tool_finish(struct tool_options *o, struct img *img, const char *path);
-/*
- * Copies the whole disk to one that reads as zeros; own: only what is in this image and not in its
- * parents, over what the target's disk has.
- */
+/* Copies the whole disk to one that reads as zeros. */
 int tool_copy(struct tool_options *o, struct img *from, const struct img_posix *from_file,
-	      struct img *to, bool own);
+	      struct img *to);
+/*
+ * Merges what is in this image, and not in its parents, over the target's disk, and finishes the
+ * target.  id: as for img_merge_finish().  Unless ret_truncation is NULL, compacts the target and
+ * returns img_merge_truncation().
+ */
+int tool_merge(struct tool_options *o, struct img *from, struct img *to, const uint8_t *id,
+	       uint64_t *ret_truncation);
 
 /* The files that are open can be used from now on, and nothing else.  0, or said. */
 int tool_confine(struct tool_options *o);

@@ -9,8 +9,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define VMM_COMPACT_GAIN_BYTES (16u << 20) /* the least that is worth a truncation */
-
 enum vmm_compact_step {
 	VMM_COMPACT_IDLE,
 	VMM_COMPACT_FREE,   /* a commit frees the discarded blocks' places */
@@ -30,6 +28,8 @@ struct vmm_compaction {
 
 struct image_disk;
 
+/* The image's file may become shorter. */
+bool vmm_compaction_possible(const struct image_disk *d);
 /* The guest has discarded or allocated blocks. */
 void vmm_compaction_request(struct image_disk *d);
 /* True: a job of the image has begun. */

@@ -9,33 +9,25 @@
 #include "vmm/vm_config.h"
 
 #define DELAY_MS	      10000u /* collects the discards of one fstrim */
-#define GAPS_SHARE	      20u /* blocks move when gaps exceed a twentieth of the blocks in use */
 #define FIRST_MACHINE_VERSION 3u  /* an older csvd or vmm knows no file that shrinks */
+
+bool vmm_compaction_possible(const struct image_disk *d)
+{
+	return d->disk.file->ops->shrink && d->format == IMG_VHDX &&
+	       img_facts(d->img)->kind != IMG_FIXED &&
+	       d->vm->config->machine_version >= FIRST_MACHINE_VERSION;
+}
 
 void vmm_compaction_request(struct image_disk *d)
 {
 	struct vmm_compaction *c = &d->compaction;
 	struct vmm_disk *file = d->disk.file;
 
-	c->wanted = file->ops->shrink && d->format == IMG_VHDX &&
-		    img_facts(d->img)->kind != IMG_FIXED && !d->disk.readonly &&
-		    d->vm->config->machine_version >= FIRST_MACHINE_VERSION;
+	c->wanted = !d->disk.readonly && vmm_compaction_possible(d);
 	if (!c->wanted || c->due_ms)
 		return;
 	c->due_ms = cl_now_ms() + DELAY_MS;
 	file->ops->ticks_start(file);
-}
-
-static uint64_t used_bytes(const struct image_disk *d)
-{
-	return d->tables_bytes + img_facts(d->img)->blocks_here * img_facts(d->img)->block_bytes;
-}
-
-static bool has_gaps(const struct image_disk *d)
-{
-	uint64_t used = used_bytes(d), end = img_end_bytes(d->img);
-
-	return end >= used + VMM_COMPACT_GAIN_BYTES && end >= used + used / GAPS_SHARE;
 }
 
 static bool trim_begin(struct image_disk *d)
@@ -48,7 +40,7 @@ static bool trim_begin(struct image_disk *d)
 		vmm_compaction_request(d);
 	size = (size + step - 1) / step * step;
 	d->compaction.unconfirmed &= !d->disk.file->truncated_bytes;
-	if (size + VMM_COMPACT_GAIN_BYTES > d->disk.file->size_bytes &&
+	if (size + IMG_COMPACT_GAIN_BYTES > d->disk.file->size_bytes &&
 	    !(d->compaction.unconfirmed && size <= d->disk.file->size_bytes))
 		return false;
 	d->below.file.size_bytes = size;
@@ -68,7 +60,7 @@ bool vmm_compaction_begin(struct image_disk *d)
 			return false;
 		c->wanted = false;
 		c->due_ms = 0;
-		c->step = has_gaps(d) ? VMM_COMPACT_FREE : VMM_COMPACT_TRIM;
+		c->step = img_has_gaps(d->img) ? VMM_COMPACT_FREE : VMM_COMPACT_TRIM;
 	}
 	if (c->step == VMM_COMPACT_MOVE) {
 		c->moving = img_move(d->img, &c->offset_bytes);

@@ -47,6 +47,19 @@ struct vmm_disk *vmm_disk_image_switch(struct vmm_disk *disk, struct vmm_disk *f
 /* Of a disk that has a file, and is open.  dev_lock held. */
 const struct img *vmm_disk_image_img(const struct vmm_disk *disk);
 
+/*
+ * These four are for the merger, which writes the file of a backing image through an image of its own.
+ *
+ * Reads the tables of the image below `upper` again while the guest runs; that image's file has file_bytes.  Blocking.
+ */
+int vmm_disk_image_reload(struct vmm_disk *upper, uint64_t file_bytes, char **ret_error);
+/* A read that began before the last reload is in flight.  dev_lock held. */
+bool vmm_disk_image_reads_old(const struct vmm_disk *disk);
+/* Asks for the truncation of a backing image's file, and does not wait.  dev_lock held. */
+void vmm_disk_image_truncate(struct vmm_disk *disk, uint64_t size_bytes);
+/* Whether the file may be truncated; *ret_unzeroed: a truncation may have failed, so old data may follow its end.  dev_lock held. */
+bool vmm_disk_image_shrinks(const struct vmm_disk *disk, bool *ret_unzeroed);
+
 /* Marks an idle image as closed cleanly; no write may follow before the next open. A raw disk is left alone. Blocking. */
 int vmm_disk_image_finish(struct vmm_disk *disk, char **ret_error);
 

@@ -104,7 +104,10 @@ static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned paren
 			"image: differencing disks are not supported on a volume; merge the "
 			"parent with hfimg convert");
 	d->tables_bytes = f->used_bytes - f->free_bytes - f->blocks_here * f->block_bytes;
-	d->compaction = (struct vmm_compaction){ .wanted = f->free_bytes >= VMM_COMPACT_GAIN_BYTES };
+	d->compaction = (struct vmm_compaction){
+		.wanted = f->free_bytes >= IMG_COMPACT_GAIN_BYTES ||
+			  disk->file->size_bytes >= f->used_bytes + VMM_RESERVE_MIN_BYTES + IMG_COMPACT_GAIN_BYTES
+	};
 	disk->size_bytes = f->size_bytes;
 	disk->align_bytes = f->sector_bytes;
 	disk->generation = generation;
@@ -424,6 +427,52 @@ const struct img *vmm_disk_image_img(const struct vmm_disk *disk)
 	return ((const struct image_disk *)disk)->img;
 }
 
+int vmm_disk_image_reload(struct vmm_disk *upper, uint64_t file_bytes, char **ret_error)
+{
+	struct image_disk *d = (struct image_disk *)upper->parent;
+	struct img *img = NULL, *old = d->img;
+	int r;
+
+	pthread_mutex_lock(&d->vm->dev_lock);
+	d->below.file.size_bytes = file_bytes;
+	pthread_mutex_unlock(&d->vm->dev_lock);
+	r = img_open(&d->below.file, d->format, 0, &img);
+	if (r < 0)
+		return image_failed(d, r, "", ret_error);
+	pthread_mutex_lock(&d->vm->dev_lock);
+	img_parent_replace(img, img_parent(old));
+	img_parent_replace(((struct image_disk *)upper)->img, img);
+	d->img = img;
+	vmm_image_parts_outdate(d);
+	pthread_mutex_unlock(&d->vm->dev_lock);
+	img_close(old);
+	return 0;
+}
+
+bool vmm_disk_image_reads_old(const struct vmm_disk *disk)
+{
+	return ((const struct image_disk *)disk)->outdated_parts != 0;
+}
+
+void vmm_disk_image_truncate(struct vmm_disk *disk, uint64_t size_bytes)
+{
+	struct image_disk *d = (struct image_disk *)disk;
+
+	disk->file->ops->shrink(disk->file, size_bytes);
+	if (disk->file->size_bytes != size_bytes)
+		return; /* csvd is busy or away; the next merge tries again */
+	d->below.file.size_bytes = size_bytes;
+	d->compaction.unconfirmed = true;
+}
+
+bool vmm_disk_image_shrinks(const struct vmm_disk *disk, bool *ret_unzeroed)
+{
+	const struct image_disk *d = (const struct image_disk *)disk;
+
+	*ret_unzeroed = d->compaction.unconfirmed && !disk->file->truncated_bytes;
+	return vmm_compaction_possible(d);
+}
+
 /* The topmost layer is emptied on the disk first: whoever starts with it finds what the guest writes below. */
 static int top_pop(struct vmm *vm, unsigned number, char **ret_error)
 {
@@ -449,6 +498,8 @@ static int top_pop(struct vmm *vm, unsigned number, char **ret_error)
 	below->sectors_512 = vm->config->disks[number].sectors_512;
 	vm->disks[number] = vm->machine->blks[number]->disk = below;
 	strcpy(((struct vmm_config_disk *)&vm->config->disks[number])->path, vmm_disk_csv_path(file));
+	if (below->file) /* the merge may have freed blocks, and the guest may be idle */
+		vmm_compaction_request((struct image_disk *)below);
 	pthread_mutex_unlock(&vm->dev_lock);
 	return 0;
 }

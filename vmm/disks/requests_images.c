@@ -47,6 +47,7 @@ struct part {
 	struct work *work;
 	LIST_ENTRY(part) link;
 	uint64_t disk_offset_bytes;
+	bool outdated;
 	struct iovec iov[];
 };
 
@@ -146,9 +147,19 @@ static void on_part(struct vmm_disk_req *req, int res)
 		job_go_on(w->d);
 	w->parts--;
 	w->d->parts--;
+	w->d->outdated_parts -= p->outdated;
 	free(p);
 	discards_go_on(w->d);
 	work_look(w);
+}
+
+void vmm_image_parts_outdate(struct image_disk *d)
+{
+	struct part *p;
+
+	LIST_FOREACH(p, &d->sent, link)
+		p->outdated = true;
+	d->outdated_parts = d->parts;
 }
 
 /* Of iov, len bytes from skip on; returns how many elements. */
@@ -250,6 +261,11 @@ static void work_go_on(struct work *w)
 		if (w->gone_bytes && w->at_bytes < w->gone_at_bytes)
 			left = w->gone_at_bytes - w->at_bytes;
 		img_map(d->img, offset, left, &e);
+		/* Zeros over a hole need no block.  A conversion to a thin disk sends all free space this way. */
+		if (req->op == VMM_DISK_ZERO && e.where != IMG_HERE && vmm_image_is_hole(&d->disk, offset, e.len_bytes)) {
+			w->at_bytes += e.len_bytes;
+			continue;
+		}
 		if ((req->op != VMM_DISK_READ && !e.writable) || is_moving(d, offset)) {
 			put(&d->fills, w);
 			job_start(d);

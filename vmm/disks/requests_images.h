@@ -41,6 +41,7 @@ struct image_disk {
 	struct vmm_compaction compaction;
 	LIST_HEAD(, part) sent;	/* the parts under way */
 	unsigned move_waits;	/* for that many of them */
+	unsigned outdated_parts; /* of them, mapped before the tables were read again */
 	uint64_t tables_bytes; /* of the file, what is neither a block nor free */
 	uint64_t zeroed_bytes;
 	int result;
@@ -54,6 +55,8 @@ bool vmm_image_is_hole(const struct vmm_disk *disk, uint64_t offset, uint64_t le
 int vmm_image_submit(struct vmm_disk *disk, struct vmm_disk_req *req);
 void vmm_image_thaw(struct vmm_disk *disk);
 bool vmm_image_tick(struct vmm_disk *disk);
+/* Counts the parts under way in outdated_parts, until they complete. */
+void vmm_image_parts_outdate(struct image_disk *d);
 /* When ready_fd is readable; arg is the disk. */
 void vmm_image_ready(void *arg, uint32_t events);
 
