@@ -6,6 +6,7 @@
  *   ownerlocks.c, ownerxattr.c, ownerrange.c  file locks; extended attributes; seek and copy
  *   ownerlayout.c, ownerdata.c, ownergrants.c layouts and exclusive opens; data; whom the log names
  *   ownernames.c                              names and opens
+ *   ownerguard.c                              keeps the names of VMs' disks
  *   owner.c                                   start, grace, sessions, release
  *   ownerrecall.c                             open files, recalls
  *
@@ -30,6 +31,7 @@
 #define OWNER_FILES_MAX (1u << 20)
 #define OWNER_RECALL_MS 60000 /* a client that does not return by then: the operation fails */
 #define OWNER_BUCKETS	1024u
+#define OWNER_CLAIMS	64u
 
 /* A file that the owner has open: as long as an operation uses it or a node has it open. */
 struct csv_ofile {
@@ -81,6 +83,8 @@ struct csv_owner {
 	struct csv_ofile *buckets[OWNER_BUCKETS];
 	struct csv_grants *grants; /* a copy; NULL: clusterd has sent no table */
 	uint64_t grants_said_ms;
+	uint64_t claims;		/* calls of csv_owner_disk_claimed() */
+	uint64_t claimed[OWNER_CLAIMS]; /* a ring of their inodes */
 };
 
 /* One operation being served. */
@@ -138,6 +142,22 @@ void csv_owner_reclaim_done(struct csv_owner *o, uint32_t node);
  * old.
  */
 int32_t csv_owner_granted(struct csv_op_ctx *c, enum csv_rpc_op op);
+
+/* ---- ownerguard.c ---- */
+
+/* The file has become a VM's disk, or a sealed file has got a name.  Before the request is answered. */
+void csv_owner_disk_claimed(struct csv_owner *o, struct csv_fh fh);
+/*
+ * -ETXTBSY if a VM has the file open, -EBUSY if it is sealed or recorded as the disk of one.  Such a
+ * file keeps its name: the VM's configuration has it, and under a second name the file could be
+ * given to a second VM.  what and name are for the log.
+ */
+int csv_owner_disk_guard(struct csv_op_ctx *c, struct csv_fh fh, const char *what, const char *name);
+/*
+ * The same for both names of a rename, and all files below them.  Under ns_lock, which it releases
+ * while it searches a directory.  *ret_same: both are names of one file, and nothing is to be done.
+ */
+int csv_owner_rename_guard(struct csv_op_ctx *c, bool *ret_same);
 
 /* ---- ownernames.c ---- */
 

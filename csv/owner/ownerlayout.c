@@ -296,6 +296,7 @@ int csv_owner_op_xopen(struct csv_op_ctx *c)
 	rc = x_enter(c, &until);
 	if (!rc) {
 		rc = is_shared(c) ? share_entered(c, &until) : xopen_entered(c, file, &until);
+		csv_owner_disk_claimed(c->o, c->m->fh); /* a failure may have left a record, too */
 		x_leave(c);
 	}
 	csv_owner_file_put(c->o, file);
@@ -382,6 +383,8 @@ int csv_owner_op_xdisown(struct csv_op_ctx *c, bool seal)
 		rc = writers_end(c, 0, &until);
 	if (!rc)
 		rc = seal ? csv_fs_seal(file->file) : csv_fs_record_set(file->file, NULL);
+	if (!rc && seal)
+		csv_owner_disk_claimed(c->o, c->m->fh);
 	if (!rc) {
 		pthread_mutex_lock(&c->o->lock);
 		csv_layout_find(&c->o->layouts, c->m->fh)->x_highest = 0;

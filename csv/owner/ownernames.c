@@ -5,9 +5,6 @@
  */
 #include "csv/owner/owner_priv.h"
 
-#include "common/cl_cleanup.h"
-#include "common/cl_log.h"
-#include "common/cl_wire.h"
 #include "csv/rpc/xattr.h"
 
 #include <errno.h>
@@ -21,9 +18,6 @@
 #define RENAME_NOREPLACE (1u << 0)
 #define RENAME_EXCHANGE	 (1u << 1)
 #endif
-
-#define TREE_BUF     65536u
-#define TREE_MAX     100000u /* files in a folder that is renamed */
 
 static bool is_open(struct csv_owner *o, struct csv_fh fh, bool *ret_exclusive)
 {
@@ -102,143 +96,10 @@ int csv_owner_op_symlink(struct csv_op_ctx *c)
 	return rc;
 }
 
-/*
- * Under ns_lock: -ETXTBSY if a VM has the file open, -EBUSY if it is recorded as the disk of one.
- * Such a file keeps its one name: the VM's configuration has it, and under a second name the file
- * could be given to a second VM.
- */
-static int disk_guard(struct csv_op_ctx *c, struct csv_fh fh, const char *what, const char *name)
-{
-	struct csv_xrecord record = { 0 };
-	const struct csv_lfile *l;
-	struct csv_ofile *f;
-	int rc = csv_owner_writable(c->o, fh, false);
-	bool open;
-
-	if (rc) /* a sealed file may get more names, but keeps those that it has */
-		return rc != -EPERM ? rc : strcmp(what, "a link") ? -EBUSY : 0;
-	pthread_mutex_lock(&c->o->lock);
-	l = csv_layout_find(&c->o->layouts, fh);
-	open = l && (l->x_node || l->sharers);
-	if (open)
-		snprintf(record.vm, sizeof(record.vm), "%s", l->x_vm);
-	pthread_mutex_unlock(&c->o->lock);
-	if (!open) {
-		rc = csv_owner_file_get(c->o, fh, &f);
-		if (rc)
-			return rc;
-		rc = csv_fs_record_get(f->file, &record);
-		csv_owner_file_put(c->o, f);
-		if (rc || !record.generation)
-			return rc;
-	}
-	cl_notice("volume %s: %s of %s by node %u is refused: the file is the disk of %s%s",
-		  c->o->config.volume, what, name, c->peer->node, record.vm[0] ? "VM " : "a VM",
-		  record.vm);
-	return open ? -ETXTBSY : -EBUSY;
-}
-
-/* Folders that are still to be looked at. */
-struct tree {
-	struct csv_fh *dirs;
-	size_t n, cap;
-	unsigned entries;
-};
-
-static int tree_add(struct tree *t, struct csv_fh fh)
-{
-	struct csv_fh *more;
-
-	if (t->n == t->cap) {
-		more = realloc(t->dirs, (t->cap + 64) * sizeof(*more));
-		if (!more)
-			return -ENOMEM;
-		t->dirs = more;
-		t->cap += 64;
-	}
-	t->dirs[t->n++] = fh;
-	return 0;
-}
-
-static int tree_entry(struct csv_op_ctx *c, struct tree *t, struct csv_fh dir, const char *entry,
-		      const char *what, const char *name)
-{
-	char where[CSV_RPC_NAME_MAX * 2 + 16];
-	struct csv_attr a;
-	int rc;
-
-	if (!strcmp(entry, ".") || !strcmp(entry, ".."))
-		return 0;
-	if (++t->entries > TREE_MAX) {
-		cl_notice("volume %s: %s of %s by node %u is refused: the directory contains more"
-			  " than %u files, too many to check for VM disks",
-			  c->o->config.volume, what, name, c->peer->node, TREE_MAX);
-		return -E2BIG;
-	}
-	rc = csv_fs_lookup(c->o->fs, dir, entry, &a);
-	if (rc)
-		return rc == -ENOENT ? 0 : rc;
-	if (S_ISDIR(a.mode))
-		return tree_add(t, a.fh);
-	if (!S_ISREG(a.mode))
-		return 0;
-	snprintf(where, sizeof(where), "%s, which contains %s,", name, entry);
-	return disk_guard(c, a.fh, what, where);
-}
-
-/*
- * The same for every file in a folder, at any depth: a rename of the folder changes the names of
- * all.
- */
-static int tree_guard(struct csv_op_ctx *c, struct csv_fh top, const char *what, const char *name)
-{
-	CL_CLEANUP_FREE char *buf = malloc(TREE_BUF);
-	struct tree t = {0};
-	int rc = buf ? tree_add(&t, top) : -ENOMEM;
-
-	while (!rc && t.n) {
-		struct csv_fh dir = t.dirs[--t.n];
-		uint64_t cookie = 0;
-		bool eof = false;
-
-		while (!rc && !eof) {
-			long len = csv_fs_readdir(c->o->fs, dir, cookie, buf, TREE_BUF, &eof);
-			struct cl_reader r;
-
-			rc = len < 0 ? (int)len : 0;
-			cl_reader_init(&r, buf, rc ? 0 : (size_t)len);
-			while (!rc && r.pos < r.len_bytes) {
-				char entry[CSV_RPC_NAME_MAX];
-
-				(void)cl_read_u64(&r);
-				cookie = cl_read_u64(&r);
-				(void)cl_read_u8(&r);
-				cl_read_str(&r, entry, sizeof(entry));
-				rc = r.bad ? -EBADMSG : tree_entry(c, &t, dir, entry, what, name);
-			}
-		}
-	}
-	free(t.dirs);
-	return rc;
-}
-
-/* The same for whatever has that name, file or folder.  0: there is nothing, or something else. */
-static int name_guard(struct csv_op_ctx *c, struct csv_fh dir, const char *what, const char *name)
-{
-	struct csv_attr a;
-	int rc = csv_fs_lookup(c->o->fs, dir, name, &a);
-
-	if (rc)
-		return rc == -ENOENT ? 0 : rc;
-	if (S_ISDIR(a.mode))
-		return tree_guard(c, a.fh, what, name);
-	return S_ISREG(a.mode) ? disk_guard(c, a.fh, what, name) : 0;
-}
-
 int csv_owner_op_link(struct csv_op_ctx *c)
 {
 	const struct csv_lfile *f;
-	bool orphan;
+	bool orphan, sealed = false;
 	int rc;
 
 	pthread_mutex_lock(&c->o->ns_lock);
@@ -247,10 +108,15 @@ int csv_owner_op_link(struct csv_op_ctx *c)
 	orphan = f && f->orphan;
 	pthread_mutex_unlock(&c->o->lock);
 	rc = orphan ? -ENOENT : csv_fs_getattr(c->o->fs, c->m->fh, &c->r->attr);
-	if (!rc && S_ISREG(c->r->attr.mode))
-		rc = disk_guard(c, c->m->fh, "a link", c->m->name2);
+	if (!rc && S_ISREG(c->r->attr.mode)) {
+		/* A sealed file may get more names, but keeps those that it has. */
+		sealed = csv_owner_writable(c->o, c->m->fh, false) == -EPERM;
+		rc = sealed ? 0 : csv_owner_disk_guard(c, c->m->fh, "a link", c->m->name2);
+	}
 	if (!rc)
 		rc = csv_fs_link(c->o->fs, c->m->fh, c->m->fh2, c->m->name2, &c->r->attr);
+	if (!rc && sealed)
+		csv_owner_disk_claimed(c->o, c->m->fh);
 	pthread_mutex_unlock(&c->o->ns_lock);
 	return rc;
 }
@@ -322,32 +188,21 @@ int csv_owner_op_unlink(struct csv_op_ctx *c, bool directory)
 	return rc;
 }
 
-static bool is_same(struct csv_op_ctx *c, const struct csv_rpc_msg *m)
-{
-	struct csv_attr a, b;
-
-	return !csv_fs_lookup(c->o->fs, m->fh, m->name, &a) &&
-	       !csv_fs_lookup(c->o->fs, m->fh2, m->name2, &b) && csv_fh_equal(a.fh, b.fh);
-}
-
 int csv_owner_op_rename(struct csv_op_ctx *c)
 {
 	const struct csv_rpc_msg *m = c->m;
 	struct csv_fh kept = { 0 };
-	int rc = 0;
+	bool same;
+	int rc;
 
 	if (m->flags & ~(RENAME_NOREPLACE | RENAME_EXCHANGE))
 		return -EINVAL;
 	if (is_ours(c, m->fh, m->name) || is_ours(c, m->fh2, m->name2))
 		return -EPERM;
 	pthread_mutex_lock(&c->o->ns_lock);
-	/* Two names of one file: rename does nothing, and neither do we. */
-	if (!m->flags && is_same(c, m))
+	rc = csv_owner_rename_guard(c, &same);
+	if (!rc && same)
 		goto out;
-	/* Checks both names, whatever the flags: what moves, and what is replaced or exchanged. */
-	rc = name_guard(c, m->fh, "a rename", m->name);
-	if (!rc)
-		rc = name_guard(c, m->fh2, "a replacement", m->name2);
 	if (!rc && !m->flags)
 		rc = victim_keep(c, m->fh2, m->name2, &kept);
 	if (!rc) {

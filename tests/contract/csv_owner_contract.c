@@ -474,7 +474,7 @@ int main(void)
 	}
 	bad = start(true) ? 1
 			  : name_space() || image_make(&fh) || layouts(fh) ||
-				    deserted(fh) || under_way(fh) || granted(fh) ||
+				    deserted(fh) || under_way(fh) || renames() || granted(fh) ||
 				    displaced_while_redirected(fh) || exclusive(fh) ||
 				    grows(fh) || takeover(fh);
 	printf("%s\n", bad ? "FAIL" : "ok");

@@ -22,6 +22,8 @@ int owner_move(void);
 int under_way(struct csv_fh img);
 /* csv_owner_grow.c: as that; VM "vm" has img at node 2, generation 6. */
 int grows(struct csv_fh img);
+/* csv_owner_rename.c: as that. */
+int renames(void);
 /* csv_owner_locks.c: as that; it changes the term. */
 int locks(struct csv_fh img);
 
