@@ -38,7 +38,7 @@ int vmm_disk_image_pop(struct vmm *vm, unsigned number, struct vmm_disk *upper, 
 int vmm_disk_image_wrap(struct vmm *vm, const char *path, struct vmm_disk **disk, char **ret_error);
 /* The reverse, also after a failure: returns the file of a disk that is idle. Blocking. */
 struct vmm_disk *vmm_disk_image_unwrap(struct vmm_disk *disk, bool finish);
-/* An image is changing its tables.  dev_lock held. */
+/* An image is changing its tables, or waits for an extension.  dev_lock held. */
 bool vmm_disk_image_busy(const struct vmm_disk *disk);
 /* Bytes of the file that holds an open disk, image or raw; a dynamic image's grows.  dev_lock held. */
 uint64_t vmm_disk_file_bytes(const struct vmm_disk *disk);

@@ -403,7 +403,7 @@ struct vmm_disk *vmm_disk_image_unwrap(struct vmm_disk *disk, bool finish)
 
 bool vmm_disk_image_busy(const struct vmm_disk *disk)
 {
-	return disk->file && ((const struct image_disk *)disk)->job;
+	return disk->file && (((const struct image_disk *)disk)->job || disk->extension_ms);
 }
 
 uint64_t vmm_disk_file_bytes(const struct vmm_disk *disk)

@@ -10,7 +10,8 @@
  *   written the guest goes on.  Nothing is retried while the node's lease is over.
  *
  *   A disk that completes nothing for 10 s pauses the guest, too, before the guest's own timeouts
- *   expire.  Its requests wait in the kernel; when they complete, the guest resumes.
+ *   expire.  Its requests wait in the kernel; when they complete, the guest resumes.  The same holds
+ *   for writes that wait for the volume's owner to extend a file, even while other requests complete.
  *
  * Callbacks come on the I/O thread with dev_lock held; faults_fd wakes the control thread, which
  * passes the reports on.
@@ -41,7 +42,7 @@ struct disk_faults {
 	uint64_t logged_errors;	     /* disk.errors then */
 	bool news;		     /* an error has to be reported */
 	bool no_space;		     /* as last reported */
-	struct vmm_silence silence;
+	struct vmm_silence silence, extension;
 };
 
 /* All under dev_lock. */
@@ -49,7 +50,7 @@ struct vmm_faults {
 	struct vmm *vm;
 	int tick_fd, news_fd, sample_fd;
 	struct vmm_io_item *tick_item, *sample_item;
-	char storage[200]; /* why the guest waits for its storage; "": it does not */
+	char storage[220]; /* why the guest waits for its storage; "": it does not */
 	unsigned retry_ms; /* the pause that runs */
 	struct disk_faults disks[VMM_DISKS_MAX];
 };
@@ -219,10 +220,14 @@ static void on_sample(void *arg, uint32_t events)
 		return;
 	f->storage[0] = '\0';
 	for (unsigned i = 0; i < vm->n_disks; i++) {
-		disk_sample(vm->disks[i], &f->disks[i].silence);
-		if (f->disks[i].silence.silent && !f->storage[0])
-			(void)snprintf(f->storage, sizeof(f->storage), "disk %s does not respond",
-				       vmm_disk_name(vm, i, name, sizeof(name)));
+		const uint64_t extension_ms = vm->disks[i]->extension_ms;
+		struct disk_faults *d = &f->disks[i];
+
+		disk_sample(vm->disks[i], &d->silence);
+		vmm_silence_sample(&d->extension, extension_ms != 0, extension_ms);
+		if ((d->silence.silent || d->extension.silent) && !f->storage[0])
+			(void)snprintf(f->storage, sizeof(f->storage), "disk %s %s", vmm_disk_name(vm, i, name, sizeof(name)),
+				       d->silence.silent ? "does not respond" : "waits for the volume's owner");
 	}
 	if (!f->storage[0] && vmm_guard_revoked(vm->guard))
 		(void)snprintf(f->storage, sizeof(f->storage), "the VM's sanlock lease has expired");

@@ -6,6 +6,8 @@
  *
  *   read, write    go straight to the file where the image has a place for them.
  *   new block      the request waits, in order, while a job gives the block its place.
+ *   extension      that job is given up, and begins again when the file is longer.  The owner may be
+ *                  away for minutes, so flushes and discards pass the waiting writes.
  *   discard, zero  when nothing is under way to the file: a place that a write still goes to must
  *                  not become another block's.
  *   flush          a job makes data and tables stable; it answers the flushes that came before it began.
@@ -305,12 +307,25 @@ static void discard(struct work *w)
 	work_go_on(w);
 }
 
+/*
+ * A write that waits for an extension holds no place, and maps its range again afterwards.  Only a discard of that range waits for it:
+ * part of the write may be done, and change tracking takes the order of completion for the order of effect.
+ */
+static bool passes_fills(const struct image_disk *d, const struct vmm_disk_req *req)
+{
+	for (const struct work *w = d->fills.first; w; w = w->next)
+		if (!d->disk.extension_ms || (req->offset_bytes < w->req->offset_bytes + w->req->len_bytes &&
+					      w->req->offset_bytes < req->offset_bytes + req->len_bytes))
+			return false;
+	return true;
+}
+
 static void discards_go_on(struct image_disk *d)
 {
 	struct queue behind;
 	struct work *w;
 
-	if (!d->discards.first || d->parts || d->job || d->fills.first || d->vm->devs_frozen)
+	if (!d->discards.first || d->parts || d->job || d->vm->devs_frozen || !passes_fills(d, d->discards.first->req))
 		return;
 	w = take(&d->discards);
 	discard(w);
@@ -414,19 +429,26 @@ static void on_extended(struct vmm_disk_waiter *waiter, int res)
 	struct image_disk *d = (struct image_disk *)((uint8_t *)waiter - offsetof(struct image_disk, extension));
 
 	if (res < 0)
-		cl_warning("image: cannot extend the file to %llu bytes: %s", (unsigned long long)d->what.offset_bytes, strerror(-res));
-	if (!end_send(d))
-		on_step(&d->step, d->result);
+		cl_warning("image: cannot extend the file beyond %llu bytes: %s", (unsigned long long)d->disk.file->size_bytes, strerror(-res));
+	d->disk.extension_ms = 0;
+	d->extension_refused = res < 0;
+	job_start(d);
 }
 
-static bool resize_send(struct image_disk *d)
+/* True: the file must be extended first, and the job was given up.  It has changed nothing before this step. */
+static bool extension_await(struct image_disk *d)
 {
 	struct vmm_disk *file = d->disk.file;
 
 	d->extension = (struct vmm_disk_waiter){ .done = on_extended };
-	if (file->ops->extend && file->ops->extend(file, d->what.offset_bytes, &d->extension) == -EINPROGRESS)
-		return true;
-	return end_send(d);
+	if (!file->ops->extend || d->extension_refused || file->ops->extend(file, d->what.offset_bytes, &d->extension) != -EINPROGRESS)
+		return false;
+	(void)img_next(d->img, -EAGAIN, &d->what);
+	d->disk.extension_ms = cl_now_ms();
+	d->job = false;
+	job_start(d);
+	discards_go_on(d);
+	return true;
 }
 
 /* The file may have grown by more than was asked for, and a VHD's footer belongs at its real end. */
@@ -440,6 +462,7 @@ static void resize_end(struct image_disk *d, int res)
 		file->truncated_bytes = 0;
 		d->compaction.unconfirmed = false;
 	}
+	d->extension_refused = false;
 	if (file->ops->extend) {
 		(void)file->ops->extend(file, 0, NULL);
 		size = file->size_bytes > size ? file->size_bytes : size;
@@ -464,7 +487,7 @@ static bool step_begin(struct image_disk *d)
 	case IMG_STEP_FLUSH:
 		return step_send(d, d->disk.file, VMM_DISK_FLUSH, 0, 0);
 	case IMG_STEP_RESIZE:
-		return resize_send(d);
+		return extension_await(d) || end_send(d);
 	default:
 		return parent_send(d);
 	}
@@ -516,13 +539,15 @@ static void compaction_job_start(struct image_disk *d)
 
 static void job_end(struct image_disk *d, int res)
 {
-	/* The next job may begin below. */
 	struct queue *from = d->commits ? &d->committed : &d->fills, done = *from;
 	bool commits = d->commits;
 	struct work *w;
 
-	d->job = false;
 	from->first = NULL;
+	if (!commits && d->extension_refused) { /* a discard has freed a place meanwhile */
+		d->extension_refused = false;
+		(void)d->disk.file->ops->extend(d->disk.file, 0, NULL);
+	}
 	if (res == 0 && !commits)
 		reserve_keep(d);
 	if (res < 0)
@@ -536,6 +561,7 @@ static void job_end(struct image_disk *d, int res)
 		else
 			work_go_on(w);
 	}
+	d->job = false;
 	job_start(d);
 	discards_go_on(d);
 }
@@ -582,15 +608,18 @@ static void on_step(struct vmm_disk_req *req, int res)
 /* In turn, so that neither new blocks nor flushes wait for ever. */
 static void job_start(struct image_disk *d)
 {
+	const bool fills = d->fills.first && !d->disk.extension_ms;
+
 	if (d->job)
 		return;
-	if (!d->fills.first && !d->flushes.first) {
-		compaction_job_start(d);
+	if (!fills && !d->flushes.first) {
+		if (!d->fills.first)
+			compaction_job_start(d);
 		return;
 	}
 	d->job = true;
 	d->result = 0;
-	d->commits = d->flushes.first && (!d->commits || !d->fills.first);
+	d->commits = d->flushes.first && (!d->commits || !fills);
 	if (d->commits) {
 		d->committed = d->flushes;
 		d->flushes.first = NULL;

@@ -36,7 +36,8 @@ struct image_disk {
 	struct vmm_disk_req step;
 	struct iovec step_iov[ZERO_IOVS];
 	struct img_step what;
-	struct vmm_disk_waiter extension; /* of the file, before a step that resizes it */
+	struct vmm_disk_waiter extension; /* of the file; no job runs for it, and disk.extension_ms is set */
+	bool extension_refused;		  /* the next resize writes without asking */
 	struct vmm_reserve reserve;
 	struct vmm_compaction compaction;
 	LIST_HEAD(, part) sent;	/* the parts under way */

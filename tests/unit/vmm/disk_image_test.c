@@ -4,6 +4,7 @@
  * reads, and for whoever opens the image later.  While the node's lease is over, nothing new is
  * written.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
@@ -354,5 +355,112 @@ static void checkpoints(void)
 	(void)unlink("image_test.2");
 }
 
+/* Stands in for csvd: the file grows only when the test says so. */
+static struct vmm_disk_waiter *extension;
+static uint64_t extension_bytes;
+
+static int extend(struct vmm_disk *file, uint64_t size_bytes, struct vmm_disk_waiter *waiter)
+{
+	extension = size_bytes > file->size_bytes ? waiter : NULL;
+	extension_bytes = size_bytes;
+	return extension ? -EINPROGRESS : 0;
+}
+
+/* Slot i.  With `completes`, fails unless the request completes while nothing else is done. */
+static void issue(struct vmm_disk *disk, unsigned i, enum vmm_disk_op op, unsigned zone, uint64_t len, bool completes)
+{
+	struct slot *s = &slots[i];
+	bool waits = true;
+
+	s->iov[0] = (struct iovec){ s->data, len };
+	s->req = (struct vmm_disk_req){ .op = op, .offset_bytes = (uint64_t)zone * ZONE_BYTES, .len_bytes = len, .iov = s->iov,
+					.n_iov = op <= VMM_DISK_WRITE, .done = on_done };
+	if (op == VMM_DISK_WRITE)
+		memset(s->data, (int)zone + 1, len);
+	if (op != VMM_DISK_READ)
+		memset(shadow + s->req.offset_bytes, op == VMM_DISK_WRITE ? (int)zone + 1 : 0, len);
+	pthread_mutex_lock(&vm.dev_lock);
+	s->busy = true;
+	CU_ASSERT_EQUAL(disk->ops->submit(disk, &s->req), 0);
+	vmm_udisk_flush((struct vmm_udisk *)disk->file);
+	pthread_mutex_unlock(&vm.dev_lock);
+	for (unsigned n = 0; completes && waits && n < 30000; n++) {
+		(void)poll(NULL, 0, 1);
+		pthread_mutex_lock(&vm.dev_lock);
+		waits = s->busy;
+		pthread_mutex_unlock(&vm.dev_lock);
+	}
+	CU_ASSERT_FATAL(!completes || !waits);
+}
+
+static void extension_end(struct vmm_disk *disk, int res)
+{
+	pthread_mutex_lock(&vm.dev_lock);
+	CU_ASSERT(disk->extension_ms && vmm_disk_image_busy(disk) && slots[0].busy);
+	if (res == 0) {
+		CU_ASSERT_EQUAL(truncate("image_test.vhdx", (off_t)extension_bytes), 0);
+		disk->file->size_bytes = extension_bytes;
+	}
+	extension->done(extension, res);
+	vmm_udisk_flush((struct vmm_udisk *)disk->file);
+	pthread_mutex_unlock(&vm.dev_lock);
+	settled(disk);
+	CU_ASSERT(!disk->extension_ms && !extension);
+}
+
+static void owner_away(void)
+{
+	static struct vmm_disk_ops ops;
+	struct vmm_disk *disk;
+	char *error = NULL;
+
+	memset(shadow, 0, DISK_BYTES);
+	n_wrong = 0;
+	image_make("image_test.vhdx", IMG_VHDX, NULL);
+	CU_ASSERT_EQUAL_FATAL(vmm_io_new(&vm.dev_lock, &vm.io), 0);
+	CU_ASSERT_EQUAL_FATAL(vmm_uring_new(vm.io, &ring), 0);
+	disk = open_disk("image_test.vhdx", &error);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(disk);
+	CU_ASSERT_EQUAL_FATAL(vmm_io_start(vm.io, NULL), 0);
+	/* Zeros over a hole allocate nothing. */
+	issue(disk, 0, VMM_DISK_ZERO, 9, 4096, true);
+	CU_ASSERT_EQUAL(img_facts(vmm_disk_image_img(disk))->blocks_here, 0);
+	for (unsigned zone = 0; zone < 3; zone++)
+		issue(disk, 0, VMM_DISK_WRITE, zone, 4096, true);
+	ops = *disk->file->ops;
+	ops.extend = extend;
+	disk->file->ops = &ops;
+
+	/* A flush passes the waiting write, and makes the earlier writes stable.  A discard of its range does not pass. */
+	issue(disk, 0, VMM_DISK_WRITE, 5, 4096, false);
+	issue(disk, 1, VMM_DISK_FLUSH, 0, 0, true);
+	memset(shadow + 5 * ZONE_BYTES, 0, 4096);
+	compare("image_test.vhdx");
+	issue(disk, 1, VMM_DISK_DISCARD, 5, ZONE_BYTES, false);
+	issue(disk, 2, VMM_DISK_FLUSH, 0, 0, true);
+	CU_ASSERT_TRUE(slots[1].busy);
+	extension_end(disk, 0);
+	issue(disk, 1, VMM_DISK_READ, 5, 4096, true);
+	issue(disk, 1, VMM_DISK_FLUSH, 0, 0, true);
+	issue(disk, 0, VMM_DISK_WRITE, 6, 4096, true); /* into the freed place */
+
+	/* Another discard passes, and so does a read behind it.  After a refusal the write takes the freed place. */
+	issue(disk, 0, VMM_DISK_WRITE, 7, 4096, false);
+	issue(disk, 1, VMM_DISK_DISCARD, 1, ZONE_BYTES, false);
+	issue(disk, 2, VMM_DISK_READ, 2, 4096, true);
+	issue(disk, 3, VMM_DISK_FLUSH, 0, 0, true);
+	CU_ASSERT_FALSE(slots[1].busy);
+	extension_end(disk, -ENOSPC);
+	issue(disk, 1, VMM_DISK_FLUSH, 0, 0, true);
+	compare("image_test.vhdx");
+	CU_ASSERT_EQUAL(img_facts(vmm_disk_image_img(disk))->blocks_here, 4);
+	CU_ASSERT_EQUAL(n_wrong, 0);
+	vmm_io_stop(vm.io);
+	vmm_uring_free(ring);
+	disk->ops->free(disk);
+	vmm_io_free(vm.io);
+	(void)unlink("image_test.vhdx");
+}
+
 UNIT_MAIN("vmm: disks of images", { "vhdx", vhdx }, { "a child", child }, { "vhd", vhd },
-	  { "a new file", new_file }, { "checkpoints while it is used", checkpoints })
+	  { "a new file", new_file }, { "checkpoints while it is used", checkpoints }, { "the owner is away", owner_away })
