@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-images_tests = images_crash_test images_vhdx_test images_partial_test images_layer_test
+images_tests = images_crash_test images_vhdx_test images_partial_test images_layer_test images_merge_test
 check_PROGRAMS += $(images_tests)
 TESTS += $(images_tests)
 
@@ -12,6 +12,9 @@ images_vhdx_test_LDADD = libimages.a libcommon.a $(CUNIT_LIBS)
 images_partial_test_SOURCES = %D%/partial_test.c %D%/sim_file.h
 images_partial_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
 images_partial_test_LDADD = libimages.a libcommon.a $(CUNIT_LIBS)
+images_merge_test_SOURCES = %D%/merge_test.c %D%/sim_file.h
+images_merge_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
+images_merge_test_LDADD = libimages.a libcommon.a $(CUNIT_LIBS)
 
 images_layer_test_SOURCES = %D%/layer_test.c
 images_layer_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
