@@ -7,7 +7,7 @@
 #include "common/cl_growth.h"
 #include "images/image_int.h"
 
-#define SCAN_BYTES  (1ull << 30) /* between two calls of proceed(), where only tables change */
+#define SCAN_BYTES  (1ull << 30)   /* between two calls of proceed(), where only tables change */
 #define SPARE_BYTES (48 * IMG_MIB) /* stay in a truncated file, as the next guest's reserve */
 
 static bool is_thin(const struct img *img)
@@ -61,7 +61,8 @@ int img_merge_discards(struct img_merge *m)
 	const uint64_t block_bytes = m->lower->facts.block_bytes;
 	int r = 0;
 
-	for (uint64_t at = 0; is_thin(m->lower) && at < m->size_bytes && r == 0; at += block_bytes) {
+	for (uint64_t at = 0; is_thin(m->lower) && at < m->size_bytes && r == 0;
+	     at += block_bytes) {
 		(void)block_discard(m, at);
 		r = at % SCAN_BYTES ? 0 : m->proceed(m, 0);
 	}

@@ -115,6 +115,8 @@ static bool reads(struct sim_file *f, bool with_upper)
 
 static void power_fails(struct sim_file *f)
 {
+	if (wrong)
+		return;
 	crashes++;
 	sim_crash(f, &crashed);
 	wrong += !reads(&crashed, true);
