@@ -12,6 +12,7 @@ import dataclasses
 from typing import NamedTuple
 
 MIB = 2048  # sectors
+BLOCK = 2 * MIB  # of an overlay and of a thin disk: the unit of trims
 GARBAGE = -1  # in place of a stamp: the sector is neither zeros nor a pattern for its position
 BURST_WRITES, BURST_STRIDE = 64, 397
 
@@ -78,6 +79,19 @@ def narrowed(contents, seen, what):
     text = "; ".join(f"disk {i} has {a.difference(b)}"
                      for i, (a, b) in enumerate(zip(nearest, seen)) if a != b)
     raise Violation("content", f"{what}: {text} (nearest of {len(contents)} possible states)")
+
+
+def space_check(what, block_sectors, allocated, disks, zeroed):
+    """An allocated block must have data in one of the disks, or touch a range in `zeroed`.
+
+    Those are the (first sector, end sector) that were cleared by other means than a trim.
+    """
+    ranges = [run[:2] for disk in disks for run in disk.runs] + list(zeroed)
+    needed = {block for first, end in ranges
+              for block in range(first // block_sectors, (end - 1) // block_sectors + 1)}
+    if wasted := sorted(set(allocated) - needed):
+        raise Violation("space", f"{what} has {len(wasted)} allocated blocks without data, "
+                                 f"the first at sector {wasted[0] * block_sectors}")
 
 
 @dataclasses.dataclass

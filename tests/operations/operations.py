@@ -4,17 +4,22 @@
 Each callback gets the Context `c` of one step (runner.py): c.step, c.vm (the model of the step's
 VM), c.model, c.cluster, c.client (the node that runs the command) and c.reply.
 """
+import base64
 from typing import Callable, NamedTuple
 
 import power
-from agent import HOME, STORAGE
+import vhdx
+from agent import HOME, STORAGE, pattern
 from cluster import VOLUMES, wait_until
-from model import MIB, Archive, Disk, Vm, changed, narrowed
+from model import BLOCK, MIB, Archive, Disk, Vm, changed, narrowed
 
 MACHINE = "--kernel", f"{HOME}/kernel", "--memory", "64M", "--failover-limit", "100"
 TEMPLATE = "template"  # a VM during `link`, and a linked clone's first checkpoint
 VMS_MAX, CHECKPOINTS_MAX, DISK_MIB_MAX = 4, 8, 48
 VHDX_OVERHEAD_MIB = 5  # size= is the size of the file, which includes the tables
+# (first sector, count) for the base and each overlay of an imported chain. All blocks of the
+# overlays are partial: over a partial block, over the base's data alone, and over nothing.
+CHAIN_WRITES = (((0, 72), (BLOCK, 40)), ((8, 9),), ((13, 16), (BLOCK + 30, 21), (2 * BLOCK, 3)))
 # name: (file name extension, options of qemu-img; None if the cluster creates the file)
 FORMATS = {
     "raw": ("img", None),
@@ -109,8 +114,45 @@ def write_draw(dice, vm):
 def write(c):
     step = c.step
     c.guest(3, step.disk, step.sector, step.count, step.stamp)
+    if not step.stamp:
+        c.runner.zeroed.add((step.sector, step.sector + step.count))
     c.vm.contents = changed(c.vm.contents, step.disk,
                             lambda disk: disk.written(step.sector, step.count, step.stamp))
+
+
+def trim_draw(dice, vm):
+    disk = dice.randrange(len(vm.formats))
+    blocks = min(state[disk].sectors for state in vm.contents) // BLOCK
+    first = dice.randrange(blocks)
+    return {"disk": disk, "sector": first * BLOCK, "count": dice.randint(1, blocks - first) * BLOCK}
+
+
+def trim(c):
+    """Whole blocks. Only a thin disk and an overlay promise zeros afterwards."""
+    step, before = c.step, c.vm.contents
+    c.guest(8, step.disk, step.sector, step.count)
+    c.vm.contents = changed(before, step.disk,
+                            lambda disk: disk.written(step.sector, step.count, 0))
+    if not c.vm.checkpoints and c.vm.formats[step.disk] not in ("thin", "vhdx-dynamic"):
+        c.vm.contents |= before
+
+
+def scatter(c):
+    """Allocates a range, with one written sector in each block."""
+    step = c.step
+    for sector in range(step.sector, step.sector + step.count, BLOCK):
+        c.guest(3, step.disk, sector, 1, step.stamp)
+        c.vm.contents = changed(c.vm.contents, step.disk,
+                                lambda disk, at=sector: disk.written(at, 1, step.stamp))
+
+
+def size_await(c):
+    """The base file of a disk shrinks to at most that size."""
+    def complaint():
+        path = c.vm.paths[c.step.disk]
+        mib = int(c.cluster.shell(c.client, f"stat -c %s {STORAGE}/{path}")) >> 20
+        return mib > c.step.mib and f"{path} has {mib} MiB; allowed: {c.step.mib}"
+    wait_until(c.cluster.patience_s, "space", complaint)
 
 
 def stop_verify(c):
@@ -182,6 +224,7 @@ def shrink_draw(dice, vm):
 
 def shrink_effect(c):
     end = c.step.mib * MIB
+    c.runner.zeroed.add((end - 1, end))
     c.vm.contents = changed(c.vm.contents, c.step.disk,
                             lambda disk: Disk(end, disk.written(end, disk.sectors, 0).runs))
 
@@ -231,20 +274,32 @@ def instant_verify(c):
 
 def chain_prepare(c):
     """A Hyper-V export: a disk with two checkpoints, and a disk without any."""
-    directory = f"{HOME}/{c.step.new}/Virtual Hard Disks"
+    directory, below = f"{HOME}/{c.step.new}/Virtual Hard Disks", "a.vhdx"
     c.cluster.shell(c.client, f"mkdir -p '{directory}'")
-    for index, name in enumerate(("a", "state1", "state2", "b")):
-        image_make(c, f"{directory}/{name}.vhdx", index, "vhdx-dynamic")
-    c.cluster.shell(c.client, f"""set -e; cd '{directory}'; below=a.vhdx
-        for n in 1 2; do
-            hfimg create a_$n.avhdx --parent state$n.vhdx; hfimg rebase a_$n.avhdx $below
-            rm state$n.vhdx; below=a_$n.avhdx
-        done""")
+    c.cluster.call(c.client, "image_make", f"{directory}/{below}", chain_states(c.step)[0],
+                   FORMATS["vhdx-dynamic"][1].split(), "always")
+    image_make(c, f"{directory}/b.vhdx", 3, "vhdx-dynamic")
+    for n, writes in enumerate(CHAIN_WRITES[1:], 1):
+        c.cluster.shell(c.client, f"cd '{directory}' && hfimg create a_{n}.avhdx --parent {below}")
+        below = f"a_{n}.avhdx"
+        for first, count in writes:
+            data = b"".join(pattern(s, c.step.stamp + n) for s in range(first, first + count))
+            vhdx.call(c.cluster, c.client, vhdx.partial_write, f"{directory}/{below}", first,
+                      base64.b64encode(data).decode())
+
+
+def chain_states(step):
+    states = [Disk(step.mib * MIB)]
+    for n, writes in enumerate(CHAIN_WRITES):
+        states.append(states[-1])
+        for first, count in writes:
+            states[-1] = states[-1].written(first, count, step.stamp + n)
+    return states[1:]
 
 
 def chain_effect(c):
-    *first, second = (first_contents(c.step, index, "vhdx-dynamic") for index in range(4))
-    states = [frozenset([(disk, second)]) for disk in first]
+    second = first_contents(c.step, 3, "vhdx-dynamic")
+    states = [frozenset([(disk, second)]) for disk in chain_states(c.step)]
     c.model.vms[c.step.new] = Vm(states[2], ("thin", "thin"),
                                  checkpoints={"imported-1": states[0], "imported-2": states[1]})
 
@@ -300,6 +355,11 @@ OPERATIONS = {
         lambda c: ["vm", "stop", c.step.vm, *["--force"] * bool(c.step.force)],
         lambda c: setattr(c.vm, "running", False), verify=stop_verify),
     "write": Operation(16, "running", write_draw, prepare=write),
+    "trim": Operation(5, "running", trim_draw, prepare=trim),
+    "scatter": Operation(
+        1, "running", lambda dice, vm: {**trim_draw(dice, vm), "stamp": dice.stamp()},
+        prepare=scatter),
+    "await-size": Operation(0, "any", lambda dice, _: None, prepare=size_await),
     "pause": Operation(0.5, "running", lambda dice, _: {"stamp": dice.stamp()},
                        prepare=power.pause),
     "save": Operation(

@@ -6,16 +6,18 @@
 * A command fails only during a fault, or where the table allows a refusal.
 * The cluster settles, and guests get neither I/O errors nor unprovoked restarts.
 * Every running guest reads the expected bytes. audit() starts every VM from every checkpoint.
+* The thin disks and overlays of a stopped VM have no allocated block without data.
 """
 import collections
 import contextlib
 import time
 
+import vhdx
 from agent import HOME, STORAGE
 from cluster import UNKNOWN, VOLUMES, NodeError, Reply, wait_until
 from faults import Fault
 from model import (BURST_STRIDE, BURST_WRITES, Disk, Model, Violation, burst_prefixes, burst_span,
-                   disk_paths, narrowed)
+                   disk_paths, narrowed, space_check)
 from operations import MACHINE, OPERATIONS
 from script import Step
 
@@ -87,6 +89,7 @@ class Runner:
     def __init__(self, cluster, log):
         self.cluster, self.log, self.model, self.done = cluster, log, Model(), []
         self.holding, self.refused, self.counts = False, False, collections.Counter()
+        self.zeroed = set()  # see space_check(); of all disks, because clones inherit blocks
         self.status = cluster.status()
 
     def listed(self, name):
@@ -110,7 +113,7 @@ class Runner:
             return not step.archive or step.archive in self.model.archives
         if not vm or subject == ("stopped" if vm.running else "running"):
             return False
-        if step.verb == "write":
+        if step.verb in ("write", "trim", "scatter"):
             return all(step.sector + step.count <= s[step.disk].sectors for s in vm.contents)
         return not step.checkpoint or step.checkpoint in vm.checkpoints
 
@@ -220,6 +223,27 @@ class Runner:
             return extra and f"the volumes still have {sorted(extra)}"
         wait_until(self.cluster.patience_s, "leftover", complaint)
 
+    def files_of(self, name, disk):
+        """The files of a disk, the active one last."""
+        layers, path = self.listed(name)["layers"], self.model.vms[name].paths[disk]
+        numbers = sorted(layers["files"], key=lambda n: n == layers["chain"][-1]) or [0]
+        return [f"{STORAGE}/{path}" + (f".{n}.avhdx" if n else "") for n in numbers]
+
+    def space_check(self, name):
+        vm, layers = self.model.vms[name], self.listed(name)["layers"]
+        if layers["busy"] or len(layers["files"]) > len(vm.checkpoints) + 1:
+            return  # an overlay still holds the data of a deleted checkpoint
+        states = vm.contents.union(*vm.checkpoints.values())
+        images = {}
+        for disk in range(len(vm.paths)):
+            files = self.files_of(name, disk)
+            images.update({file: [s[disk] for s in (vm.contents if file == files[-1] else states)]
+                           for file in files if file.endswith("vhdx")})
+        tables = images and vhdx.call(self.cluster, self.cluster.nodes[0], vhdx.allocated, *images)
+        for (file, disks), (block_sectors, allocated) in zip(images.items(), tables):
+            space_check(file, block_sectors, allocated, disks, self.zeroed)
+            self.counts["allocated blocks checked"] += len(allocated)
+
     def check(self, names):
         for name, vm in self.model.vms.items():
             if not self.listed(name)["kernel"]:  # an imported VM boots by firmware
@@ -234,6 +258,8 @@ class Runner:
                 seen = disks_of(self.observe(name, "guest_disks"))
                 vm.contents = narrowed(vm.contents, seen, f"the guest of {name}")
                 self.counts["sectors compared"] += sum(disk.sectors for disk in seen)
+            elif name in names and not self.holding:
+                self.space_check(name)
 
     def play(self, step):
         if not self.fits(step):

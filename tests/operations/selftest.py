@@ -8,7 +8,7 @@ import unittest
 sys.dont_write_bytecode = True
 import script  # noqa: E402
 from agent import pattern, runs_add  # noqa: E402
-from model import Disk, Violation, narrowed  # noqa: E402
+from model import Disk, Violation, narrowed, space_check  # noqa: E402
 from shrink import shrink  # noqa: E402
 
 SECTORS = 600
@@ -49,6 +49,12 @@ class SelfTest(unittest.TestCase):
         with self.assertRaisesRegex(Violation, "foreign data instead of stamp 7"):
             narrowed(frozenset([(Disk(2).written(0, 2, 7),)]),
                      (described(pattern(1, 7) + pattern(0, 7)),), "disk")
+
+    def test_allocated_block_without_data_is_a_violation(self):
+        disks = [Disk(SECTORS).written(99, 2, 7), Disk(SECTORS).written(200, 100, 8)]
+        space_check("file", 100, [0, 1, 2, 4], disks, [(450, 451)])
+        with self.assertRaisesRegex(Violation, "has 1 allocated blocks .* at sector 300"):
+            space_check("file", 100, [0, 1, 2, 3, 4], disks, [(450, 451)])
 
     def test_shrinker_finds_the_cause(self):
         cause = ["create new=v1", "write vm=v1 stamp=1", "clone vm=v1 new=v2", "start vm=v2"]

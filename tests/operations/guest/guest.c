@@ -13,6 +13,7 @@
  *   5                               A = stamp of the last burst, B = its flushed writes
  *   6                               complete the burst at once; reply as for 5
  *   7 MILLISECONDS                  set the timer tick
+ *   8 DISK SECTOR COUNT             discard and flush
  *
  * model.py describes the same sector contents and burst positions.
  */
@@ -37,9 +38,9 @@
 
 #define MMIO(bits, address) (*(volatile uint##bits##_t *)(uintptr_t)(address))
 
-enum { BLK_READ = 0, BLK_WRITE = 1, BLK_FLUSH = 4, BLK_WRITE_ZEROES = 13 };
+enum { BLK_READ = 0, BLK_WRITE = 1, BLK_FLUSH = 4, BLK_DISCARD = 11, BLK_WRITE_ZEROES = 13 };
 enum { DESC_NEXT = 1, DESC_WRITE = 2 };
-enum { DO_SIZE = 1, DO_READ, DO_WRITE, DO_BURST, DO_PROGRESS, DO_FINISH, DO_TICK };
+enum { DO_SIZE = 1, DO_READ, DO_WRITE, DO_BURST, DO_PROGRESS, DO_FINISH, DO_TICK, DO_TRIM };
 
 struct descriptor {
 	uint64_t address;
@@ -134,7 +135,7 @@ static void disk_init(struct disk *disk, unsigned slot)
 	MMIO(32, bar + 0x4008) = VECTOR;
 	MMIO(32, bar + 0x400c) = 0;
 	MMIO(8, bar + 20) = 3;
-	MMIO(32, bar + 12) = MMIO(32, bar + 4) & (1u << 9 | 1u << 14);
+	MMIO(32, bar + 12) = MMIO(32, bar + 4) & (1u << 9 | 1u << 13 | 1u << 14);
 	MMIO(32, bar + 8) = 1;
 	MMIO(32, bar + 12) = 1; /* VERSION_1 */
 	MMIO(8, bar + 20) = 11;
@@ -208,6 +209,17 @@ static unsigned disk_write(struct disk *disk, uint64_t sector, uint64_t count, u
 	return errors + disk_request(disk, BLK_FLUSH, 0, 0, 0);
 }
 
+static unsigned disk_trim(struct disk *disk, uint64_t sector, uint64_t count)
+{
+	static volatile uint64_t range[2];
+	unsigned errors;
+
+	range[0] = sector;
+	range[1] = count;
+	errors = disk_request(disk, BLK_DISCARD, 0, (uintptr_t)range, sizeof(range));
+	return errors + disk_request(disk, BLK_FLUSH, 0, 0, 0);
+}
+
 static void burst_step(void)
 {
 	const uint64_t block = (burst.stamp + burst.done * burst.stride) % burst.span;
@@ -254,6 +266,9 @@ static void request_run(const uint64_t *field)
 		break;
 	case DO_WRITE:
 		errors = disk_write(disk, field[3], field[4], field[5]);
+		break;
+	case DO_TRIM:
+		errors = disk_trim(disk, field[3], field[4]);
 		break;
 	case DO_BURST:
 		burst.stamp = field[2];
