@@ -19,7 +19,7 @@ CLEANFILES += %D%/preload.so %D%/guest.bzImage
 TESTS += %D%/selftest.py
 dist_check_SCRIPTS += %D%/run.py %D%/selftest.py
 EXTRA_DIST += %D%/README.md %D%/agent.py %D%/cluster.py %D%/faults.py %D%/generate.py %D%/lab.py \
-	%D%/model.py %D%/operations.py %D%/power.py %D%/runner.py %D%/script.py %D%/shrink.py %D%/scripts \
+	%D%/model.py %D%/operations.py %D%/power.py %D%/runner.py %D%/script.py %D%/shrink.py %D%/vhdx.py %D%/scripts \
 	%D%/native/backend.py %D%/native/devmapper.py %D%/native/node.py $(operations_preload) \
 	%D%/guest/guest.c %D%/guest/guest.ld %D%/guest/start.S
 

@@ -84,6 +84,22 @@ def terabyte(d):
     vm.stop_and_compare()
 
 
+def owner_away(d):
+    """A guest that has used up its reserve pauses with a reason, and resumes with the owner."""
+    vm = ThinVm(d, "waiting", 1 << 30)
+    d.cluster.call(d.nodes[0], "send_signal", "csvd", signal.SIGSTOP)
+    try:
+        vm.allocate(100, 3 * d.cluster.backend.patience)
+    except NodeError:
+        pass  # the guest does not answer
+    wait_until(60, "stuck", lambda: "" if vm.shown()["paused"] else "not paused")
+    assert "waits for the volume's owner" in vm.shown()["reason"], vm.shown()["reason"]
+    d.cluster.call(d.nodes[0], "send_signal", "csvd", signal.SIGCONT)
+    d.settle()
+    vm.allocate(5)
+    vm.stop_and_compare()
+
+
 def discard(d):
     """Zeroed blocks return to the volume, while the guest rewrites the blocks that move."""
     vm = ThinVm(d, "trimmed", 1 << 30)
@@ -207,4 +223,5 @@ def overcommit(d):
     d.cluster.must("n1", "cluster", "set", "--overcommit-percent", "0")
 
 
-TESTS = overcommit, terabyte, discard, redirected, full_volume, conversion, shrink, thin_import
+TESTS = (overcommit, terabyte, owner_away, discard, redirected, full_volume, conversion, shrink,
+         thin_import)
