@@ -140,6 +140,8 @@ static int room_look(const char *below, bool layer, uint64_t *ret_size)
 		return -errno;
 	blocks = ((uint64_t)s.st_size + BLOCK_BYTES - 1) / BLOCK_BYTES;
 	*ret_size = layer ? (uint64_t)s.st_size : TABLES_BYTES + blocks * 9 / MIB * MIB + blocks * BLOCK_BYTES;
+	if (*ret_size < TABLES_BYTES) /* an imported overlay may have 4 MiB, and a vmm formats no file below 10 MiB */
+		*ret_size = TABLES_BYTES;
 	return 0;
 }
 
