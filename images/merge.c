@@ -126,16 +126,18 @@ static int extent_merge(struct img_merge *m, uint64_t offset, const struct img_e
 
 int img_merge_range(struct img_merge *m, uint64_t offset_bytes, uint64_t len_bytes)
 {
-	const uint64_t end = offset_bytes + len_bytes;
+	const uint64_t end = offset_bytes + len_bytes, block = m->lower->facts.block_bytes;
+	/* No piece spans two lower blocks, so a block of zeros beside data is not allocated. */
+	const uint64_t unit =
+		block ? img_min(block, IMG_MERGE_BUFFER_BYTES) : IMG_MERGE_BUFFER_BYTES;
 	struct img_extent e;
 
 	for (uint64_t at = offset_bytes; at < end; at += e.len_bytes) {
-		const uint64_t piece = IMG_MERGE_BUFFER_BYTES - at % IMG_MERGE_BUFFER_BYTES;
 		int r = m->proceed(m, at);
 
 		if (r < 0)
 			return r;
-		m->map(m, at, img_min(end - at, piece), &e);
+		m->map(m, at, img_min(end - at, unit - at % unit), &e);
 		r = extent_merge(m, at, &e);
 		if (r < 0)
 			return r;
