@@ -9,7 +9,7 @@
 #include "vmm/vm_config.h"
 
 #define DELAY_MS	      10000u /* collects the discards of one fstrim */
-#define FIRST_MACHINE_VERSION 3u  /* an older csvd or vmm knows no file that shrinks */
+#define FIRST_MACHINE_VERSION 3u     /* an older csvd or vmm knows no file that shrinks */
 
 bool vmm_compaction_possible(const struct image_disk *d)
 {
