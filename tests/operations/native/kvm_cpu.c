@@ -37,6 +37,7 @@
 static const uint8_t *guest_ram; /* the vmm's mapping */
 static atomic_uint pending = 1;	 /* a restored guest looks for what it may have missed */
 static atomic_uint never;
+static atomic_bool has_run; /* set after the guest's writes */
 static uint64_t timer_due_ns, fault_address;
 static struct kvm_regs *guest;
 static __thread __attribute__((tls_model("initial-exec"))) enum { HOST, ENTERING, GUEST } mode;
@@ -86,8 +87,12 @@ static void on_fault(int number, siginfo_t *info, void *context)
 /* Returns at the guest's next fault. The guest uses no vector registers. */
 static void guest_enter(void)
 {
+	const struct kvm_regs before = *guest;
+
 	mode = ENTERING;
 	__asm__ volatile("hlt" : : : "memory");
+	if (memcmp(&before, guest, offsetof(struct kvm_regs, rflags)) != 0)
+		has_run = true;
 }
 
 void kvm_standin_cpu_init(void)
@@ -109,12 +114,14 @@ void kvm_standin_memory_map(uint8_t *ram)
 	guest_ram = ram;
 }
 
-/* Each page that has held data counts as changed: the guest has only a few of them. */
+/* If the guest has run, each page that has held data counts as changed: there are only a few. */
 void kvm_standin_dirty_pages(uint64_t *bitmap)
 {
 	static const uint8_t zeros[PAGE];
 	static bool used[GUEST_END / PAGE];
 
+	if (!atomic_exchange(&has_run, false))
+		return;
 	for (uint64_t page = GUEST_FIRST / PAGE; page < GUEST_END / PAGE; page++) {
 		used[page] = used[page] || memcmp(guest_ram + page * PAGE, zeros, PAGE) != 0;
 		bitmap[page / 64] |= (uint64_t)used[page] << page % 64;
