@@ -65,6 +65,39 @@ static void wrong(struct reading *r, const char *base, const char *key, const js
 	cd_config_problem(r->config, value ? path : base, "%s: %s: allowed %s", key, text, allowed);
 }
 
+/* A problem of one member. */
+#define MEMBER_PROBLEM(r, base, key, ...) \
+	do { \
+		char path_[128]; \
+		join(path_, base, key); \
+		cd_config_problem((r)->config, path_, __VA_ARGS__); \
+	} while (0)
+
+/* Reads a part of an object.  0, or below 0 with a message. */
+typedef int (*part_reader)(struct reading *r, const json_t *owner, json_t *part, char *error, size_t cap_bytes);
+
+/*
+ * The readers of requests stop at the first mistake, and do not say where it is.  Here each gets one member at a time,
+ * so that every mistake is reported at its own place.  False if there was one.
+ */
+static bool members_try(struct reading *r, const json_t *owner, const json_t *object, const char *base, part_reader reader)
+{
+	const char *key;
+	bool good = true;
+	json_t *value;
+
+	json_object_foreach((json_t *)object, key, value) {
+		json_auto_t *part = json_pack("{s:O}", key, value);
+		char error[400] = "";
+
+		if (reader(r, owner, part, error, sizeof(error)) == 0)
+			continue;
+		MEMBER_PROBLEM(r, base, key, "%s", error);
+		good = false;
+	}
+	return good;
+}
+
 /* Every member is one of those named (a list with spaces around each name). */
 static bool members_known(struct reading *r, const json_t *object, const char *base,
 			  const char *names)
@@ -102,14 +135,14 @@ static const char *text_get(struct reading *r, const json_t *object, const char 
 {
 	const json_t *value = json_object_get(object, key);
 	const char *text = json_string_value(value);
-	char allowed[64];
+	char allowed[128];
 
 	if (!value && !needed)
 		return "";
 	if (text && strlen(text) < cap_bytes && (text[0] || !needed))
 		return text;
-	snprintf(allowed, sizeof(allowed), "text of %s%zu bytes", needed ? "1 to " : "up to ",
-		 cap_bytes - 1);
+	snprintf(allowed, sizeof(allowed), "text of %s%zu bytes%s", needed ? "1 to " : "up to ",
+		 cap_bytes - 1, cd_type_cause(value, JSON_STRING));
 	wrong(r, base, key, value, allowed);
 	return "";
 }
@@ -118,10 +151,12 @@ static const char *name_get(struct reading *r, const json_t *object, const char 
 			    const char *key)
 {
 	const json_t *value = json_object_get(object, key);
+	char allowed[128];
 
 	if (cl_name_valid(json_string_value(value) ? json_string_value(value) : ""))
 		return json_string_value(value);
-	wrong(r, base, key, value, "1 to 63 of A-Z a-z 0-9 . _ - after a letter or digit");
+	snprintf(allowed, sizeof(allowed), "1 to 63 of A-Z a-z 0-9 . _ - after a letter or digit%s", cd_type_cause(value, JSON_STRING));
+	wrong(r, base, key, value, allowed);
 	return "";
 }
 
@@ -130,13 +165,13 @@ static json_int_t number_get(struct reading *r, const json_t *object, const char
 {
 	const json_t *value = json_object_get(object, key);
 	json_int_t n;
-	char allowed[64];
+	char allowed[160];
 
 	if (!value && !needed)
 		return 0;
 	if (cd_quantity_read(value, cd_quantity_unit(key), &n) && n >= min && n <= max)
 		return n;
-	snprintf(allowed, sizeof(allowed), "%lld to %lld", (long long)min, (long long)max);
+	snprintf(allowed, sizeof(allowed), "%lld to %lld%s", (long long)min, (long long)max, cd_type_cause(value, JSON_INTEGER));
 	wrong(r, base, key, value, allowed);
 	return 0;
 }
@@ -171,12 +206,18 @@ static const json_t *list_get(struct reading *r, const json_t *object, const cha
 
 /* ---- cluster, nodes, volumes ---------------------------------------------------------------- */
 
+static int setting_try(struct reading *r, const json_t *cluster, json_t *part, char *error, size_t cap_bytes)
+{
+	const char *key;
+
+	return cd_settings_read(part, r->config->settings, &key, error, cap_bytes);
+}
+
 static void cluster_read(struct reading *r, const json_t *cluster)
 {
 	const json_t *sets = json_object_get(cluster, "settings");
 	struct cd_config *c = r->config;
-	char error[400], path[128];
-	const char *key;
+	char error[400];
 
 	if (!members_known(r, cluster, "cluster", " name uuid level settings "))
 		return;
@@ -191,11 +232,8 @@ static void cluster_read(struct reading *r, const json_t *cluster)
 		wrong(r, "cluster", "settings", sets, "an object");
 		return;
 	}
-	if (cd_settings_read(sets, c->settings, &key, error, sizeof(error)) < 0) {
-		join(path, "cluster.settings", key);
-		cd_config_problem(c, path, "%s", error);
+	if (!members_try(r, cluster, sets, "cluster.settings", setting_try))
 		return;
-	}
 	/* Checked with the settings that the document leaves out: the cluster's, or the defaults. */
 	if (core_settings_check(r->cluster ? r->cluster : c->named, c->settings->sets,
 				c->settings->set_count, error, sizeof(error)))
@@ -219,7 +257,7 @@ static void nodes_read(struct reading *r, const json_t *nodes)
 		name = name_get(r, node, base, "name");
 		number_get(r, node, base, "id", false, 1, CL_NODES_MAX);
 		if (name[0] && core_node_find(st, name))
-			cd_config_problem(r->config, base, "node %s is named twice", name);
+			MEMBER_PROBLEM(r, base, "name", "node %s is named twice", name);
 		n->state = CORE_NODE_NEW;
 		n->id = (uint8_t)(i + 1);
 		snprintf(n->name, sizeof(n->name), "%s", name);
@@ -254,14 +292,14 @@ static void volumes_read(struct reading *r, const json_t *volumes)
 		uuid_get(r, volume, base, uuid);
 		number_get(r, volume, base, "size", false, 0, (json_int_t)1 << 60);
 		if (name[0] && core_volume_find(st, name, NULL))
-			cd_config_problem(r->config, base, "volume %s is named twice", name);
+			MEMBER_PROBLEM(r, base, "name", "volume %s is named twice", name);
 		v->state = CORE_VOLUME_ACTIVE;
 		snprintf(v->name, sizeof(v->name), "%s", name);
 		snprintf(v->lun, sizeof(v->lun), "%s",
 			 text_get(r, volume, base, "lun", true, sizeof(v->lun)));
 		for (size_t k = 0; k < i; k++)
 			if (v->lun[0] && strcmp(st->volumes[k].lun, v->lun) == 0)
-				cd_config_problem(r->config, base, "LUN %s is already volume %s", v->lun,
+				MEMBER_PROBLEM(r, base, "lun", "LUN %s is already volume %s", v->lun,
 						  st->volumes[k].name);
 		r->config->n_volumes++;
 	}
@@ -285,7 +323,7 @@ static void devices_read(struct reading *r, const json_t *devices)
 			continue;
 		name = name_get(r, device, base, "name");
 		if (name[0] && core_device_find(st, name))
-			cd_config_problem(r->config, base, "fence device %s is named twice", name);
+			MEMBER_PROBLEM(r, base, "name", "fence device %s is named twice", name);
 		snprintf(d->name, sizeof(d->name), "%s", name);
 		snprintf(d->agent, sizeof(d->agent), "%s", name_get(r, device, base, "agent"));
 		snprintf(d->parameters, sizeof(d->parameters), "%s",
@@ -308,13 +346,27 @@ static void resources_order(struct reading *r)
 			  c->named->services[circle].config.name);
 }
 
+static int resource_try(struct reading *r, const json_t *resource, json_t *part, char *error, size_t cap_bytes)
+{
+	struct core_service_config config;
+
+	return cd_resource_read(r->config->n_nodes || !r->cluster ? r->config->named : r->cluster, part, &config, error, cap_bytes);
+}
+
+static int parameter_try(struct reading *r, const json_t *resource, json_t *part, char *error, size_t cap_bytes)
+{
+	json_auto_t *wrapped = json_pack("{s:O}", "parameters", part);
+
+	return resource_try(r, resource, wrapped, error, cap_bytes);
+}
+
 static void resource_read(struct reading *r, const json_t *resource, const char *base, struct core_service *s)
 {
 	static const char *const times[] = { "start_ms", "stop_ms", "monitor_ms", "every_ms" };
 	struct core_state *st = r->config->named;
 	struct core_service_config *got = &s->config;
 	unsigned before = r->config->problem_count;
-	char error[300];
+	char error[300], path[128];
 
 	if (!members_known(r, resource, base, " name agent parameters with after possible start_ms stop_ms monitor_ms every_ms "))
 		return;
@@ -325,12 +377,14 @@ static void resource_read(struct reading *r, const json_t *resource, const char 
 	list_get(r, resource, base, "possible", CL_NODES_MAX);
 	for (size_t i = 0; i < CL_ARRAY_LEN(times); i++)
 		number_get(r, resource, base, times[i], false, 0, CORE_SERVICE_MS_MAX);
-	if (r->config->problem_count > before)
+	join(path, base, "parameters");
+	if (!members_try(r, resource, json_object_get(resource, "parameters"), path, parameter_try) ||
+	    r->config->problem_count > before || !members_try(r, resource, resource, base, resource_try))
 		return;
 	if (cd_resource_read(r->config->n_nodes || !r->cluster ? st : r->cluster, resource, got, error, sizeof(error)) < 0)
 		cd_config_problem(r->config, base, "%s", error);
 	else if (core_service_find(st, got->name))
-		cd_config_problem(r->config, base, "resource %s is named twice", got->name);
+		MEMBER_PROBLEM(r, base, "name", "resource %s is named twice", got->name);
 	else if (got->with == CORE_WITH_VOLUME && r->volumes && !core_volume_find(st, got->with_name, NULL))
 		wrong(r, base, "with", json_object_get(resource, "with"), "vm:NAME, or volume: and the name of a volume");
 	s->state = CORE_SERVICE_STOPPED;
@@ -359,7 +413,7 @@ static void resources_read(struct reading *r, const json_t *resources)
 static bool fields_read(struct reading *r, enum core_scope scope, const json_t *json, const char *base, const char *others, void *object)
 {
 	const struct core_field *f;
-	char names[512], text[256];
+	char names[1024], text[256];
 
 	snprintf(names, sizeof(names), "%s", others);
 	for (f = core_fields(scope); f->tag; f++)
@@ -373,6 +427,7 @@ static bool fields_read(struct reading *r, enum core_scope scope, const json_t *
 
 		if (value ? cd_setting_read(r->cluster, f, value, object, text, sizeof(text)) < 0 : f->required) {
 			core_field_allowed(f, text, sizeof(text));
+			snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s", cd_setting_cause(f, value));
 			wrong(r, base, f->key, value, text);
 		} else if (r->cluster && r->cluster->level < f->level && !core_field_is_default(f, object)) {
 			snprintf(text, sizeof(text), "none before functional level %u", f->level);
@@ -483,6 +538,14 @@ static void layers_read(struct reading *r, const json_t *vm, const char *base, s
 		wrong(r, base, "layers", json_object_get(vm, "layers"), "a tree: `below` is the number of another entry, from 1, or 0");
 }
 
+static int policy_try(struct reading *r, const json_t *vm, json_t *part, char *error, size_t cap_bytes)
+{
+	struct core_vm_policy policy;
+	uint64_t set;
+
+	return cd_policy_read(r->cluster ? r->cluster : r->config->named, part, &policy, &set, error, cap_bytes);
+}
+
 static void vm_read(struct reading *r, const json_t *vm, const char *base, struct cd_config_vm *out)
 {
 	const struct core_state *st = r->cluster ? r->cluster : r->config->named;
@@ -497,20 +560,19 @@ static void vm_read(struct reading *r, const json_t *vm, const char *base, struc
 	out->has_uuid = uuid_get(r, vm, base, c->uuid);
 	if (!c->kernel[0] && cd_boots_disk(r->cluster ? r->cluster->level : CORE_LEVEL, c->initrd, c->append,
 					   json_array_size(json_object_get(vm, "disks")), error, sizeof(error)) < 0)
-		cd_config_problem(r->config, base, "%s", error);
+		MEMBER_PROBLEM(r, base, c->initrd[0] ? "initrd" : c->append[0] ? "append" : "disks", "%s", error);
 	if (c->options && c->kernel[0])
-		cd_config_problem(r->config, base, "display: not available with a direct-boot kernel");
+		MEMBER_PROBLEM(r, base, "display", "display: not available with a direct-boot kernel");
 	disks_read(r, vm, base, out);
 	layers_read(r, vm, base, core_layers_of(&out->layers));
 	nets_read(r, vm, base, out);
 	core_device_count_check(r->cluster ? r->cluster->level : CORE_LEVEL, c, NULL, &answer);
 	if (answer.err)
 		cd_config_problem(r->config, base, "%s", answer.text);
-	if (policy && cd_policy_read(st, policy, &out->policy, &out->policy_set, error,
-				     sizeof(error)) < 0) {
-		join(path, base, "policy");
+	join(path, base, "policy");
+	if (policy && members_try(r, vm, policy, path, policy_try) &&
+	    cd_policy_read(st, policy, &out->policy, &out->policy_set, error, sizeof(error)) < 0)
 		cd_config_problem(r->config, path, "%s", error);
-	}
 }
 
 static int by_name(const void *a, const void *b)
@@ -575,15 +637,61 @@ static void vms_read(struct reading *r, const json_t *vms)
 	vms_compare(r);
 }
 
+static json_t *with_settings(const json_t *definition, json_t *settings)
+{
+	return json_pack("{s:s s:s s:O}", "kind", cd_field_text(definition, "kind"), "name", cd_field_text(definition, "name"), "settings", settings);
+}
+
+static int netdef_try(struct reading *r, const json_t *definition, json_t *part, char *error, size_t cap_bytes)
+{
+	json_auto_t *json = with_settings(definition, part);
+	struct core_netdef def;
+
+	return cd_netdef_read(json, NULL, &def, error, cap_bytes);
+}
+
+static int protect_try(struct reading *r, const json_t *definition, json_t *part, char *error, size_t cap_bytes)
+{
+	json_auto_t *json = with_settings(definition, part);
+	struct core_protect protect;
+
+	return cd_protect_definition_read(json, &protect, error, cap_bytes);
+}
+
+/* An object with a kind, a name and settings. */
+static bool definition_check(struct reading *r, const json_t *definition, const char *base, part_reader reader)
+{
+	const json_t *settings = json_object_get(definition, "settings"), *kind = json_object_get(definition, "kind");
+	json_auto_t *none = json_object();
+	char error[400], path[128];
+
+	if (!members_known(r, definition, base, " kind name settings ") || !name_get(r, definition, base, "name")[0])
+		return false;
+	if (kind && !json_is_string(kind)) {
+		wrong(r, base, "kind", kind, "a string in quotes");
+		return false;
+	}
+	if (reader(r, definition, none, error, sizeof(error)) < 0) {
+		MEMBER_PROBLEM(r, base, "kind", "kind '%.40s': %s", cd_field_text(definition, "kind"), error);
+		return false;
+	}
+	if (settings && !json_is_object(settings)) {
+		wrong(r, base, "settings", settings, "an object");
+		return false;
+	}
+	join(path, base, "settings");
+	return members_try(r, definition, settings, path, reader);
+}
+
 /* In the document's order. */
 static void netdefs_read(struct reading *r, const json_t *list)
 {
 	struct core_state *named = r->config->named;
-	char base[48], error[400] = "expected an object";
+	char base[48], error[400];
 
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		snprintf(base, sizeof(base), "networking[%zu]", i);
-		if (!cd_members_check(json_array_get(list, i), "kind:s name:s settings:o", error, sizeof(error)) ||
+		if (definition_check(r, json_array_get(list, i), base, netdef_try) &&
 		    cd_netdef_read(json_array_get(list, i), NULL, &named->netdefs[i], error, sizeof(error)) < 0)
 			cd_config_problem(r->config, base, "%s", error);
 		r->config->n_netdefs++;
@@ -592,11 +700,11 @@ static void netdefs_read(struct reading *r, const json_t *list)
 
 static void protection_read(struct reading *r, const json_t *list)
 {
-	char base[48], error[400] = "expected an object";
+	char base[48], error[400];
 
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		snprintf(base, sizeof(base), "protection[%zu]", i);
-		if (!cd_members_check(json_array_get(list, i), "kind:peer|backup-target|backup-job name:s settings:o", error, sizeof(error)) ||
+		if (definition_check(r, json_array_get(list, i), base, protect_try) &&
 		    cd_protect_definition_read(json_array_get(list, i), &r->config->named->protects[i], error, sizeof(error)) < 0)
 			cd_config_problem(r->config, base, "%s", error);
 		r->config->n_protects++;

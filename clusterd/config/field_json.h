@@ -18,6 +18,8 @@ json_t *cd_fields_json(const struct core_state *st, enum core_scope scope, const
 /* 0, or -EINVAL or -ENOENT with a message; the field is then undefined. */
 int cd_setting_read(const struct core_state *st, const struct core_field *f, const json_t *value,
 		    void *object, char *error, size_t cap_bytes);
+/* As cd_type_cause(), for a value of this field. */
+const char *cd_setting_cause(const struct core_field *f, const json_t *value);
 json_t *cd_field_describe(const char *scope, const struct core_field *f);
 /* The table itself, for forms and schemas: the rows that the functional level has. */
 json_t *cd_fields_describe(uint32_t level);

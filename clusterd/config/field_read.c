@@ -137,6 +137,22 @@ static bool value_read(const struct core_state *st, const struct core_field *f, 
 	}
 }
 
+const char *cd_setting_cause(const struct core_field *f, const json_t *value)
+{
+	switch (f->type) {
+	case CORE_FIELD_NUMBER:
+		return cd_type_cause(value, JSON_INTEGER);
+	case CORE_FIELD_BOOL:
+		return cd_type_cause(value, JSON_TRUE);
+	case CORE_FIELD_NODE_SET:
+	case CORE_FIELD_NODE_LIST:
+	case CORE_FIELD_TAGS:
+		return cd_type_cause(value, JSON_ARRAY);
+	default:
+		return cd_type_cause(value, JSON_STRING);
+	}
+}
+
 int cd_setting_read(const struct core_state *st, const struct core_field *f, const json_t *value,
 		    void *object, char *error, size_t cap_bytes)
 {
@@ -151,7 +167,8 @@ int cd_setting_read(const struct core_state *st, const struct core_field *f, con
 	}
 	core_field_allowed(f, allowed, sizeof(allowed));
 	seen = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT | JSON_ENSURE_ASCII);
-	snprintf(error, cap_bytes, "%s %.60s: allowed %s", f->key, seen ? seen : "?", allowed);
+	snprintf(error, cap_bytes, "%s %.60s: allowed %s%s", f->key, seen ? seen : "?", allowed,
+		 cd_setting_cause(f, value));
 	free(seen);
 	return -EINVAL;
 }

@@ -36,6 +36,11 @@ static inline bool cd_quantity_read(const json_t *value, const char *unit, json_
 	uint64_t number;
 
 	*ret_number = json_integer_value(value);
+	/* Scripts write 21600.0 for a computed value. */
+	if (json_is_real(value) && json_real_value(value) >= 0 && json_real_value(value) < 1e15) {
+		*ret_number = (json_int_t)json_real_value(value);
+		return (double)*ret_number == json_real_value(value);
+	}
 	if (!text)
 		return json_is_integer(value);
 	if (!text[strspn(text, "0123456789.")] || cl_quantity_parse(text, unit, &number) < 0 ||
@@ -43,6 +48,29 @@ static inline bool cd_quantity_read(const json_t *value, const char *unit, json_
 		return false;
 	*ret_number = (json_int_t)number;
 	return true;
+}
+
+/* The end of a message about a value of the wrong JSON type, or "".  JSON_TRUE stands for a
+ * boolean. */
+static inline const char *cd_type_cause(const json_t *value, json_type expected)
+{
+	const char *text = json_string_value(value);
+
+	if (!value || json_typeof(value) == expected ||
+	    (expected == JSON_TRUE && json_is_false(value)))
+		return "";
+	if (expected == JSON_INTEGER && text)
+		return text[0] && !text[strspn(text, "0123456789.")]
+			       ? "; this value is a string: remove the quotes, or add a unit"
+			       : "; this string is not a number with a fitting unit, or is out of "
+				 "range";
+	if (expected == JSON_INTEGER)
+		return json_is_real(value) ? "; expected a whole number" : "; expected a number";
+	if (expected == JSON_TRUE)
+		return "; expected true or false, without quotes";
+	if (expected == JSON_ARRAY)
+		return "; expected a list in brackets";
+	return "; expected a string in quotes";
 }
 
 #endif
