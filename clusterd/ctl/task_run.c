@@ -18,7 +18,8 @@
 
 /* Storage for the options that struct ctl borrows. */
 struct options {
-	char memory[WORD_MAX], cpus[WORD_MAX], nets[CTL_NETS_MAX][WORD_MAX];
+	char hardware[sizeof(struct ctl_hardware) / sizeof(char *)][WORD_MAX],
+		nets[CTL_NETS_MAX][WORD_MAX];
 	char user_data[WORD_MAX], network_config[WORD_MAX];
 };
 
@@ -98,6 +99,28 @@ static void nic_spell(char word[WORD_MAX], const json_t *nic)
 	}
 }
 
+#define HARDWARE(tag, member, ...) [tag] = &ctl->hardware.member,
+
+static void hardware_take(struct ctl *ctl, const json_t *request, struct options *options)
+{
+	const char **const given[] = { CORE_VM_FIELDS(HARDWARE, CORE_FIELD_SKIP) };
+	unsigned n = 0;
+
+	for (const struct core_field *f = core_fields(CORE_SCOPE_VM); f->tag; f++) {
+		const json_t *value = f->option ? json_object_get(request, f->key) : NULL;
+		const char *word;
+
+		if (!value || !f->syntax[0]) /* a flag is no member of ctl->hardware */
+			continue;
+		if (json_is_boolean(value))
+			word = json_is_true(value) ? "on" : "off";
+		else
+			word = word_add(options->hardware[n++], request, f->key, "",
+					f->unit && !strcmp(f->unit, "MiB") ? "M" : "");
+		*given[f->tag] = word ? word : f->unset ? f->unset : json_string_value(value);
+	}
+}
+
 static void options_take(struct ctl *ctl, const json_t *request, struct options *options)
 {
 	const json_t *nets = json_object_get(request, "nets");
@@ -106,7 +129,6 @@ static void options_take(struct ctl *ctl, const json_t *request, struct options 
 	ctl->volume = ctl_text(request, "volume");
 	ctl->format = json_string_value(json_object_get(request, "format"));
 	ctl->firmware = json_string_value(json_object_get(request, "firmware"));
-	ctl->hardware.os = json_string_value(json_object_get(request, "os"));
 	ctl->map = json_string_value(json_object_get(request, "map"));
 	ctl->keep_chain = json_is_true(json_object_get(request, "keep_chain"));
 	ctl->thin = json_is_true(json_object_get(request, "thin"));
@@ -114,8 +136,7 @@ static void options_take(struct ctl *ctl, const json_t *request, struct options 
 	ctl->display = json_is_true(json_object_get(request, "display"));
 	ctl->no_display = json_is_false(json_object_get(request, "display"));
 	ctl->task_policy = json_object_get(request, "policy");
-	ctl->hardware.memory_mib = word_add(options->memory, request, "memory_mib", "", "M");
-	ctl->hardware.cpus = word_add(options->cpus, request, "cpus", "", "");
+	hardware_take(ctl, request, options);
 	ctl->cloud_init = memory_file(ctl_text(request, "user_data"), options->user_data);
 	ctl->network_config =
 		memory_file(ctl_text(request, "network_config"), options->network_config);

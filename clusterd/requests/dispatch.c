@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "clusterd/core/explain/reason_code.h"
+#include "clusterd/core/vm/settings/fields.h"
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/tokens.h"
 #include "clusterd/admission/admission.h"

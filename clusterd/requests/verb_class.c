@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "clusterd/core/vm/settings/fields.h"
 #include "common/cl_types.h"
 
 /*

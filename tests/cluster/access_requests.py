@@ -34,10 +34,21 @@ POINTED = {
 BY_TYPE = {"s": [MARK], "i": [2000], "b": [True], "o": [{MARK: MARK}], "a": [[MARK]]}
 
 
+def hardware_members():
+    """The expansion of CORE_HARDWARE_MEMBERS."""
+    path = os.path.join(os.path.dirname(TABLE), "../core/vm/settings/fields.h")
+    with open(path, encoding="utf-8") as file:
+        rows = file.read().split("define CORE_VM_FIELDS")[1].split("#define")[0]
+    types = {"BOOL": "b", "SWITCH": "b", "NUMBER": "i"}
+    return " ".join(f'" {key}:{syntax if kind == "CHOICE" else types.get(kind, "s")}"'
+                    for kind, key, syntax
+                    in re.findall(r'^X\(\d+, \w+, (\w+), "(\w+)", "[^"]*", "([^"]*)"', rows, re.M))
+
+
 def verbs():
     """{verb: {member: type}} of every request that clusterd serves."""
     with open(TABLE, encoding="utf-8") as file:
-        text = file.read()
+        text = file.read().replace("CORE_HARDWARE_MEMBERS", hardware_members())
     rows = re.findall(r'^CD_(?:CHANGE|REQUEST)\("([^"]+)",\s*\w+,\s*((?:"[^"]*"\s*)+),', text, re.M)
     if len(rows) != len(re.findall(r"^CD_(?:CHANGE|REQUEST)\(", text, re.M)):
         raise RuntimeError("a row of verb_table.h was not understood")

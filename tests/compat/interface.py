@@ -43,6 +43,10 @@ def commands(build):
 
 def requests(source):
     table = read(f"{source}/clusterd/requests/verb_table.h")
+    keys = re.findall(r'^X\(\d+, \w+, \w+, "(\w+)"', read(
+        f"{source}/clusterd/core/vm/settings/fields.h").partition("define CORE_VM_FIELDS")[2]
+        .partition("#define")[0], re.M)
+    table = table.replace("CORE_HARDWARE_MEMBERS", f'"{": ".join(keys)}:"')
     row = r'^CD_(?:CHANGE|REQUEST)\("([^"]+)",\s*\w+,\s*((?:"[^"]*"\s*)+),'
     for verb, members in re.findall(row, table, re.M):
         yield f"request {verb}"

@@ -304,6 +304,18 @@ enum { CORE_POLICY_FIELDS(CORE_FIELD_COUNTER, CORE_FIELD_SKIP) CORE_POLICY_OPTIO
 #define CORE_FIELD_SUBOPTION(tag, member, type, key, option, syntax, ...)                          \
 	"[," option CORE_IF_VALUE_##type("=" syntax) "]"
 #define CORE_HARDWARE_USAGE CORE_VM_FIELDS(CORE_FIELD_VALUE_USAGE, CORE_FIELD_SKIP)
+/* The hardware settings as the members of a request in verb_table.h. */
+#define CORE_MEMBER_BOOL(syntax)   "b"
+#define CORE_MEMBER_SWITCH(syntax) "b"
+#define CORE_MEMBER_NUMBER(syntax) "i"
+#define CORE_MEMBER_CHOICE(syntax) syntax
+#define CORE_MEMBER_NAME(syntax)   "s"
+#define CORE_MEMBER_TEXT(syntax)   "s"
+#define CORE_MEMBER_LINE(syntax)   "s"
+#define CORE_MEMBER_PATH(syntax)   "s"
+#define CORE_FIELD_MEMBER(tag, member, type, key, option, syntax, ...)                             \
+	" " key ":" CORE_MEMBER_##type(syntax)
+#define CORE_HARDWARE_MEMBERS CORE_VM_FIELDS(CORE_FIELD_MEMBER, CORE_FIELD_SKIP)
 #define CORE_DISK_USAGE                                                                            \
 	"VOLUME/PATH" CORE_DISK_FIELDS(CORE_FIELD_SUBOPTION, CORE_FIELD_SKIP) "[,nvram]"
 #define CORE_NIC_USAGE "NETWORK" CORE_NIC_FIELDS(CORE_FIELD_SUBOPTION, CORE_FIELD_SKIP)
