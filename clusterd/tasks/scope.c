@@ -43,6 +43,8 @@ bool cd_task_scope_allows(const json_t *task, const json_t *request)
 	if (has(request, "do", "status") || has(request, "do", "volume-state") ||
 	    has(request, "do", "job"))
 		return true;
+	if (has(task, "do", "vm-import") && has(request, "do", "network-list"))
+		return true; /* for the VLANs of the source's NICs */
 	if (!has(request, "name", cd_field_text(task, "name")))
 		return false;
 	if (has(task, "do", "protect"))
