@@ -11,12 +11,14 @@
 struct import_disk {
 	json_t *source;			    /* a disk of import.vm, borrowed */
 	char name[2 * CL_NAME_MAX + 16];    /* VOLUME/FILE */
-	char option[2 * CL_NAME_MAX + 112]; /* as --disk takes it */
-	bool nvram, sectors_512;
+	char option[2 * CL_NAME_MAX + 192]; /* as --disk takes it */
+	const char *attached; /* the --disk that takes the place of this shared disk, or NULL */
+	bool nvram, sectors_512, shared;
 	char target[CD_PATH_MAX];
 	char partial[CD_PATH_MAX]; /* the file while it is written; "": none */
 	uint64_t size_bytes;	   /* 0: not known until the source is unpacked */
-	bool empty, vhdx, published;
+	bool empty;		   /* there is nothing to copy */
+	bool vhdx, published;
 	unsigned overlays; /* so many were created */
 };
 
@@ -30,10 +32,32 @@ struct import {
 	struct import_disk disks[CORE_DISKS_MAX];
 	unsigned n_disks;
 	char name[CL_NAME_MAX], memory[24], cpus[24], nets[CTL_NETS_MAX][1024];
-	char scratch[PATH_MAX]; /* a directory of ours; "": none */
+	char boot_order[16], cdrom[1024];
+	struct core_vm_config config; /* the hardware settings that are decided so far */
+	const char *os;		      /* what the guest runs, even where --os cannot say so */
+	const char *bus;	      /* of the boot disk */
+	char scratch[PATH_MAX];	      /* a directory of ours; "": none */
 };
 
-/* Adds a line to the list "left_out" or "notes" of im->vm. */
+static inline bool import_flag(const json_t *json, const char *key)
+{
+	return json_is_true(json_object_get(json, key));
+}
+
+/* The cluster's functional level; without clusterd, the newest. */
+static inline unsigned import_level(const struct import *im)
+{
+	json_int_t found = ctl_number(im->status, "level");
+
+	return found > 0 && found < CORE_LEVEL ? (unsigned)found : CORE_LEVEL;
+}
+
+/* ---- import_plan.c ---- */
+/* Drops vm-describe's lines that end in "see --OPTION", if the operator gave that option. */
+void import_plan_prune(struct import *im);
+/* Prints the lines of the plan that were not printed before. */
+void import_plan_show(struct import *im);
+/* Adds a line to the list "carried_over", "left_out" or "notes" of im->vm. */
 void import_line(struct import *im, const char *list, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
@@ -42,6 +66,8 @@ void import_line(struct import *im, const char *list, const char *format, ...)
 int import_machine_set(struct import *im);
 
 /* ---- import_disks.c ---- */
+/* The n-th --disk, from 0, that names an existing shared disk; or NULL. */
+const char *import_disk_attached(const struct ctl *given, unsigned n);
 /* Chooses the targets, and checks their names, the sector sizes and the free space. */
 int import_disks_plan(struct import *im);
 int import_scratch_create(struct import *im);
@@ -72,12 +98,28 @@ int import_helper_run(const struct ctl *ctl, const char *const argv[], const jso
 		      const char *activity, json_t **ret_answer);
 
 /* ---- import_platform.c ---- */
-
+/* Sets im->config and im->os. */
 void import_platform_set(struct import *im);
+/* These carry a value over, or list it as left out.  Nothing happens if text is NULL, or if the
+ * operator gave the option.  key is that of the settings table; text must outlive the import. */
+void import_hardware_offer(struct import *im, const char *key, const char *text);
+void import_policy_offer(struct import *im, const char *key, const char *text);
+/* Whether the operator gave this option, such as "tpm", for a setting of the VM. */
+bool import_option_given(const struct import *im, const char *option);
+/* The operator's value, from the command line or the task's request; or NULL. */
+const char *import_policy_given(const struct import *im, const char *key);
 /* A setting of the description, or NULL.  number: of a disk or NIC, from 1; otherwise 0. */
 const char *import_stated(const struct import *im, const char *key, size_t number);
 
+/* ---- import_drivers.c ---- */
+/* Sets im->bus. */
+void import_buses_set(struct import *im);
+/* The bus of a disk that is not on the VM's; otherwise NULL. */
+const char *import_disk_bus(const struct import *im, size_t index);
+/* For a NIC that the source does not describe. */
+bool import_had_virtio(const struct import *im);
+
 /* ---- import_nics.c ---- */
-void import_nics_set(struct import *im, bool windows);
+void import_nics_set(struct import *im);
 
 #endif

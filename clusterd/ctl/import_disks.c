@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "clusterd/core/vm/limits.h"
 #include "clusterd/ctl/import.h"
 #include "common/cl_cleanup.h"
 
@@ -49,11 +50,120 @@ static int sectors_plan(struct import *im, struct import_disk *d)
 	return CTL_OK;
 }
 
+/* A disk setting of Holdfast's own OVF files. */
+static const char *stated(const struct import *im, const char *key, size_t index)
+{
+	return import_level(im) >= CORE_LEVEL_R3 ? import_stated(im, key, index + 1) : NULL;
+}
+
+static bool is_thin(const struct import *im, const struct import_disk *d)
+{
+	return im->ctl->thin && !d->nvram && !d->shared;
+}
+
+const char *import_disk_attached(const struct ctl *given, unsigned n)
+{
+	char volume[CL_NAME_MAX], why[CTL_WHY_MAX];
+	struct core_disk disk;
+
+	for (unsigned i = 0; i < given->n_disks; i++)
+		if (ctl_disk_parse(given->disks[i], volume, &disk, why) == 0 && disk.shared &&
+		    !disk.size_bytes && !n--)
+			return given->disks[i];
+	return NULL;
+}
+
+/* Why the disk cannot be shared, or NULL.  A shared disk is a raw image on virtio-scsi. */
+static const char *sharing_obstacle(const struct import *im, const struct import_disk *d,
+				    size_t index)
+{
+	if (!im->config.os)
+		return import_level(im) < CORE_LEVEL_R3
+			       ? "the cluster's functional level is too low"
+			       : "a shared disk needs --os";
+	if (!index)
+		return "the boot disk cannot be shared";
+	if (im->ctl->keep_chain)
+		return "--keep-chain keeps the VHDX format";
+	if (d->vhdx || d->sectors_512)
+		return "the volume has another sector size";
+	return import_flag(d->source, "readonly") ? "the disk is read-only" : NULL;
+}
+
+static void sharing_plan(struct import *im, struct import_disk *d, size_t index)
+{
+	const char *obstacle = sharing_obstacle(im, d, index);
+
+	if (!import_flag(d->source, "shared"))
+		return;
+	d->shared = !obstacle;
+	if (obstacle)
+		import_line(im, "left_out",
+			    "the sharing of disk %zu with other VMs: %s. WARNING, this VM gets a "
+			    "private copy",
+			    index + 1, obstacle);
+}
+
+static void sharing_advise(struct import *im, const struct import_disk *d, size_t index)
+{
+	if (!d->attached)
+		import_line(
+			im, "notes",
+			"disk %zu is shared with other VMs. Import the other members of the guest "
+			"cluster with --disk %s,shared, or each gets a copy of its own",
+			index + 1, d->name);
+	if (!strcmp(im->os, "windows") && strcmp(ctl_text(d->source, "bus"), "scsi") != 0)
+		import_line(
+			im, "notes",
+			"Windows finds a shared disk only with the vioscsi driver of virtio-win");
+}
+
+/* Appends ",KEY=VALUE", or ",KEY" for an empty value; nothing for NULL. */
+static void option_add(struct import_disk *d, const char *key, const char *value)
+{
+	const size_t len = strlen(d->option);
+
+	if (value)
+		(void)snprintf(d->option + len, sizeof(d->option) - len, ",%s%s%.20s", key,
+			       value[0] ? "=" : "", value);
+}
+
+static void limit_add(struct import *im, struct import_disk *d, const char *key, json_int_t max)
+{
+	const json_int_t limit = ctl_number(d->source, key);
+	char text[24];
+
+	(void)snprintf(text, sizeof(text), "%lld", limit);
+	if (limit > 0 && limit <= max && import_level(im) >= CORE_LEVEL_R2)
+		option_add(d, key, text);
+	else if (limit)
+		import_line(im, "left_out", "the limit %s=%s of disk %s: see `vm disk limit`", key,
+			    text, d->name);
+}
+
+static void options_plan(struct import *im, struct import_disk *d, size_t index)
+{
+	char size[24];
+
+	(void)snprintf(size, sizeof(size), "%llu", (unsigned long long)d->size_bytes);
+	memcpy(d->option, d->name, sizeof(d->name));
+	option_add(d, "size", d->empty ? size : NULL);
+	option_add(d, "thin", d->empty && is_thin(im, d) ? "" : NULL);
+	option_add(d, "readonly", !d->empty && import_flag(d->source, "readonly") ? "" : NULL);
+	option_add(d, "shared", d->shared ? "" : NULL);
+	option_add(d, "bus", d->shared ? NULL : import_disk_bus(im, index));
+	option_add(d, "slot", stated(im, "slot", index));
+	option_add(d, "nvram", d->nvram ? "" : NULL);
+	option_add(d, "512e", d->sectors_512 && !d->nvram ? "" : NULL);
+	limit_add(im, d, "iops", CORE_IOPS_MAX);
+	limit_add(im, d, "mbps", CORE_MBPS_MAX);
+}
+
 static void name_choose(struct import *im, struct import_disk *d, size_t index)
 {
-	const char *extension = d->nvram					  ? "nvram"
-				: d->vhdx || im->ctl->thin || im->ctl->keep_chain ? "vhdx"
-										  : "img";
+	const char *extension = d->nvram					   ? "nvram"
+				: d->vhdx || is_thin(im, d) || im->ctl->keep_chain ? "vhdx"
+										   : "img";
 	char number[24] = "";
 
 	if (index)
@@ -64,14 +174,13 @@ static void name_choose(struct import *im, struct import_disk *d, size_t index)
 
 static int disk_plan(struct import *im, struct import_disk *d, size_t index)
 {
-	char option[sizeof(d->option)] = "", suffix[80] = "";
 	uint64_t unit = SECTOR_SMALL;
 	struct stat st;
 	int rc;
 
 	d->empty = !ctl_text(d->source, "path")[0];
-	d->nvram = import_stated(im, "nvram", index + 1);
-	d->sectors_512 = import_stated(im, "512e", index + 1);
+	d->nvram = stated(im, "nvram", index);
+	d->sectors_512 = stated(im, "512e", index);
 	if (d->nvram && im->ctl->firmware && !strcmp(im->ctl->firmware, "bios"))
 		return ctl_usage_error(im->ctl, "--firmware bios: the source includes UEFI "
 						"variables; change the firmware after the import");
@@ -79,26 +188,14 @@ static int disk_plan(struct import *im, struct import_disk *d, size_t index)
 	rc = sectors_plan(im, d);
 	if (rc != CTL_OK)
 		return rc;
+	sharing_plan(im, d, index);
 	name_choose(im, d, index);
-	if (d->empty || d->vhdx || im->block_bytes == SECTOR_LARGE)
+	if (d->shared)
+		sharing_advise(im, d, index);
+	if (d->empty || d->vhdx || d->shared || im->block_bytes == SECTOR_LARGE)
 		unit = SECTOR_LARGE;
 	d->size_bytes = ((uint64_t)ctl_number(d->source, "size") + unit - 1) / unit * unit;
-	if (d->empty)
-		(void)snprintf(suffix, sizeof(suffix), ",size=%llu%s",
-			       (unsigned long long)d->size_bytes, im->ctl->thin ? ",thin" : "");
-	else if (json_is_true(json_object_get(d->source, "readonly")))
-		(void)snprintf(suffix, sizeof(suffix), ",readonly");
-	if (import_stated(im, "bus", index + 1))
-		(void)snprintf(suffix + strlen(suffix), sizeof(suffix) - strlen(suffix),
-			       ",bus=%.8s", import_stated(im, "bus", index + 1));
-	if (import_stated(im, "slot", index + 1))
-		(void)snprintf(suffix + strlen(suffix), sizeof(suffix) - strlen(suffix),
-			       ",slot=%.3s", import_stated(im, "slot", index + 1));
-	(void)snprintf(option, sizeof(option), "%s%s%s", d->name, suffix,
-		       d->nvram		? ",nvram"
-		       : d->sectors_512 ? ",512e"
-					: "");
-	memcpy(d->option, option, sizeof(option));
+	options_plan(im, d, index);
 	json_object_set_new(d->source, "target", json_string(d->name));
 	cd_path(d->target, sizeof(d->target), CD_DIR_STORAGE, "%s", d->name);
 	if (lstat(d->target, &st) == 0)
@@ -109,14 +206,37 @@ static int disk_plan(struct import *im, struct import_disk *d, size_t index)
 					   strerror(errno));
 }
 
+/* The disks of the command line follow those of the source. */
+static int given_disks_add(struct import *im)
+{
+	struct ctl *ctl = im->ctl;
+
+	ctl->n_disks = im->n_disks;
+	for (unsigned i = 0; i < im->given.n_disks; i++) {
+		bool placed = false;
+
+		for (unsigned k = 0; k < im->n_disks; k++)
+			placed |= im->disks[k].attached == im->given.disks[i];
+		if (!placed && ctl->n_disks == CORE_DISKS_MAX)
+			return ctl_error(ctl, CTL_FAILED, "E2BIG",
+					 "--disk: VM %s would have more than %u disks", im->name,
+					 CORE_DATA_DISKS_MAX);
+		if (!placed)
+			ctl->disks[ctl->n_disks++] = im->given.disks[i];
+	}
+	return CTL_OK;
+}
+
 int import_disks_plan(struct import *im)
 {
 	struct ctl *ctl = im->ctl;
 	uint64_t needed_bytes = 0, free_bytes;
 	char top[CD_PATH_MAX];
 	struct statvfs fs;
+	unsigned attached = 0;
 	json_t *source;
 	size_t i;
+	int rc;
 
 	cd_path(top, sizeof(top), CD_DIR_STORAGE, "%s", ctl->volume);
 	if (statvfs(top, &fs) < 0)
@@ -126,9 +246,14 @@ int import_disks_plan(struct import *im)
 	json_array_foreach(json_object_get(im->vm, "disks"), i, source)
 	{
 		struct import_disk *d = &im->disks[im->n_disks++];
-		int rc;
 
 		*d = (struct import_disk){ .source = source };
+		if (import_flag(source, "attached")) {
+			ctl->disks[i] = d->attached = import_disk_attached(&im->given, attached++);
+			d->empty = true;
+			sharing_advise(im, d, i);
+			continue;
+		}
 		rc = disk_plan(im, d, i);
 		if (rc != CTL_OK)
 			return rc;
@@ -136,7 +261,9 @@ int import_disks_plan(struct import *im)
 			needed_bytes = UINT64_MAX;
 		ctl->disks[i] = d->option;
 	}
-	ctl->n_disks = im->n_disks;
+	rc = given_disks_add(im);
+	if (rc != CTL_OK)
+		return rc;
 	if (ctl->keep_chain)
 		return import_chains_plan(im);
 	free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
@@ -167,7 +294,7 @@ int import_scratch_create(struct import *im)
 
 static const char *copy_format(const struct import *im, const struct import_disk *d)
 {
-	if (im->ctl->thin && !d->nvram)
+	if (is_thin(im, d))
 		return d->vhdx || (im->block_bytes == SECTOR_LARGE && !d->sectors_512) ? "thin-4096"
 										       : "thin-512";
 	return d->vhdx ? "vhdx" : "raw";

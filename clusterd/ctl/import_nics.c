@@ -1,165 +1,278 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The NICs of an imported VM: networks, VLANs, MAC addresses and models. */
+/*
+ * The NICs of an imported VM.  The n-th --net is the n-th NIC of the description, and --map
+ * connects the others.  A setting of the source is added to the NIC's option unless the option
+ * names it.
+ */
 #include <stdio.h>
 #include <string.h>
 
+#include "clusterd/core/vm/settings/field.h"
+#include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/ctl/import.h"
 #include "clusterd/ctl/network/network.h"
 
-static void nic_option_add(struct import *im, size_t index, const char *prefix, const char *value)
-{
-	char option[sizeof(im->nets[0])];
+struct connection {
+	struct import *im;
+	size_t index;	       /* among the new VM's NICs */
+	size_t number;	       /* among the source's, from 1 */
+	const json_t *source;  /* NULL: the source has no such NIC */
+	struct core_net given; /* the NIC as the command line has it */
+};
 
-	if (!value || strstr(im->ctl->nets[index], prefix))
-		return;
-	(void)snprintf(option, sizeof(option), "%.900s%.7s%.100s", im->ctl->nets[index], prefix,
+/* key is that of the settings table.  True if the value was added. */
+static bool offer(const struct connection *c, const char *key, const char *value)
+{
+	const struct core_field *f = core_field_find(CORE_SCOPE_NIC, key);
+	struct import *im = c->im;
+	char option[sizeof(im->nets[0])], prefix[32], why[CTL_WHY_MAX];
+	struct core_net net;
+
+	(void)snprintf(prefix, sizeof(prefix), ",%.20s=", f->option);
+	if (!value || !value[0] || strstr(im->ctl->nets[c->index], prefix))
+		return false;
+	(void)snprintf(option, sizeof(option), "%.800s%s%.150s", im->ctl->nets[c->index], prefix,
 		       value);
-	im->ctl->nets[index] = memcpy(im->nets[index], option, sizeof(option));
+	if (f->level > import_level(im) || ctl_net_parse(option, &net, why) < 0) {
+		import_line(im, "left_out", "%s=%s of NIC %zu: %s", f->option, value, c->number,
+			    f->level > import_level(im)
+				    ? "the cluster's functional level is too low"
+				    : why);
+		return false;
+	}
+	im->ctl->nets[c->index] = memcpy(im->nets[c->index], option, sizeof(option));
+	return true;
+}
+
+static void number_offer(const struct connection *c, const char *key)
+{
+	char text[24];
+
+	(void)snprintf(text, sizeof(text), "%.0lld", ctl_number(c->source, key));
+	(void)offer(c, key, text);
 }
 
 /* The name of the VM that has this MAC address, or NULL. */
 static const char *mac_holder(const struct import *im, const char *mac)
 {
-	const json_t *vm, *net;
-	size_t i, k;
+	const json_t *vms = json_object_get(im->status, "vms");
 
-	json_array_foreach(json_object_get(im->status, "vms"), i, vm) json_array_foreach(
-		json_object_get(vm, "nets"), k,
-		net) if (!strcasecmp(ctl_text(net, "mac"), mac)) return ctl_text(vm, "name");
+	for (size_t i = 0; i < json_array_size(vms); i++) {
+		const json_t *nets = json_object_get(json_array_get(vms, i), "nets");
+
+		for (size_t k = 0; k < json_array_size(nets); k++)
+			if (!strcasecmp(ctl_text(json_array_get(nets, k), "mac"), mac))
+				return ctl_text(json_array_get(vms, i), "name");
+	}
 	return NULL;
 }
 
-/* The n-th --net is the n-th NIC of the description. */
-static void nic_connect(struct import *im, size_t index, const json_t *nic)
+static void mac_set(const struct connection *c)
 {
-	const char *mac = ctl_text(nic, "mac"), *holder = mac_holder(im, mac);
-	char why[CTL_WHY_MAX];
-	json_int_t mtu = ctl_number(nic, "mtu");
-	struct core_net net;
+	const char *mac = ctl_text(c->source, "mac"), *holder = mac_holder(c->im, mac);
 
-	if (ctl_net_parse(im->ctl->nets[index], &net, why) < 0)
-		return; /* reported with the other options */
-	if (mtu >= CL_MTU_MIN && mtu != 1500 && !net.mtu)
-		import_line(im, "left_out", "the MTU %lld of NIC %zu: see mtu= of --net", mtu,
-			    index + 1);
-	if (!mac[0] || strstr(im->ctl->nets[index], ",mac="))
-		return;
-	if (holder) {
+	if (!holder)
+		(void)offer(c, "mac", mac);
+	else if (mac[0] && !strstr(c->im->ctl->nets[c->index], ",mac="))
 		import_line(
-			im, "left_out",
+			c->im, "left_out",
 			"the MAC address %s of NIC %zu, which VM %s has: the NIC gets a new one",
-			mac, index + 1, holder);
-		return;
-	}
-	nic_option_add(im, index, ",mac=", mac);
+			mac, c->number, holder);
 }
 
-static void model_set(struct import *im, size_t index, const json_t *nic, bool windows)
+/* A NIC that was not virtio becomes an e1000e, for which every guest has a driver. */
+static void model_set(const struct connection *c)
 {
-	nic_option_add(im, index, ",model=",
-		       windows && json_is_true(json_object_get(nic, "virtio"))
-			       ? "virtio"
-			       : import_stated(im, "model", index + 1));
-	nic_option_add(im, index, ",slot=", import_stated(im, "nic_slot", index + 1));
+	struct import *im = c->im;
+	/* These two exist only with virtio. */
+	const bool virtio = c->given.vf[0] || c->given.queues ||
+			    (c->source ? import_flag(c->source, "virtio") : import_had_virtio(im));
+
+	if (import_flag(im->vm, "native")) {
+		(void)offer(c, "model", import_stated(im, "model", c->number));
+		(void)offer(c, "slot", import_stated(im, "nic_slot", c->number));
+	} else if (im->config.os) {
+		if (virtio == core_nic_is_e1000e(&im->config, CORE_NIC_AUTO))
+			(void)offer(c, "model", virtio ? "virtio" : "e1000e");
+	} else if (!virtio && !c->given.model) {
+		import_line(im, "notes", "NIC %zu becomes a virtio NIC, and needs that driver%s",
+			    c->number, strcmp(im->os, "windows") ? "" : " (NetKVM)");
+	}
 }
 
 /* The kind of the cluster's object with that name, or "". */
 static const char *kind_of(const json_t *networks, const char *name)
 {
-	const json_t *object;
-	size_t i;
+	const json_t *objects = json_object_get(networks, "objects");
 
-	json_array_foreach(json_object_get(networks, "objects"), i,
-			   object) if (!strcmp(ctl_text(object, "name"),
-					       name)) return ctl_text(object, "kind");
+	for (size_t i = 0; i < json_array_size(objects); i++)
+		if (!strcmp(ctl_text(json_array_get(objects, i), "name"), name))
+			return ctl_text(json_array_get(objects, i), "kind");
 	return "";
 }
 
-/* One VLAN is an access port, a list is a trunk. */
-static void vlan_set(struct import *im, size_t index, const json_t *nic, const json_t *networks)
+/* "20", "10+30-40" or "20 and 10+30-40"; "" for a NIC without VLANs. */
+static const char *vlans_text(const json_t *nic, char out[CORE_WORD_MAX])
 {
-	char why[CTL_WHY_MAX], list[CORE_WORD_MAX];
-	const char *vlan = ctl_text(nic, "vlan"), *kind;
-	struct core_net net;
+	const char *vlan = ctl_text(nic, "vlan"), *trunk = ctl_text(nic, "trunk");
 
-	if (!vlan[0] || ctl_net_parse(im->ctl->nets[index], &net, why) < 0 || net.vlan ||
-	    net.trunk[0])
+	(void)snprintf(out, CORE_WORD_MAX, "%.40s%s%.150s", vlan,
+		       vlan[0] && trunk[0] ? " and " : "", trunk);
+	return out;
+}
+
+static void vlan_set(const struct connection *c, const json_t *networks)
+{
+	const char *vlan = ctl_text(c->source, "vlan"), *kind = kind_of(networks, c->given.network);
+	char text[CORE_WORD_MAX];
+
+	if (!vlans_text(c->source, text)[0] || c->given.vlan || c->given.trunk[0])
 		return;
-	kind = kind_of(networks, net.network);
-	(void)snprintf(list, sizeof(list), "%s", strcmp(vlan, "4095") ? vlan : "1-4094");
-	for (char *at; (at = strpbrk(list, ",;"));)
-		*at = '+';
-	if (!strcmp(kind, "switch"))
-		nic_option_add(im, index, strpbrk(list, "+-") ? ",trunk=" : ",vlan=", list);
-	else if (kind[0])
-		import_line(im, "notes", "NIC %zu had VLAN %s, and gets that of network %s",
-			    index + 1, vlan, net.network);
-	else
-		import_line(im, "left_out",
+	if (!strcmp(kind, "switch") && !strcmp(vlan, "4095")) { /* VMware's word for all VLANs */
+		(void)offer(c, "trunk", "1-4094");
+	} else if (!strcmp(kind, "switch")) {
+		(void)offer(c, "vlan", vlan);
+		(void)offer(c, "trunk", ctl_text(c->source, "trunk"));
+	} else if (kind[0]) {
+		import_line(c->im, "notes", "NIC %zu had VLAN %s, and gets that of network %s",
+			    c->number, text, c->given.network);
+	} else {
+		import_line(c->im, "left_out",
 			    "VLAN %s of NIC %zu: its frames are untagged on bridge %s, so that "
 			    "bridge must carry this VLAN",
-			    vlan, index + 1, net.network);
+			    text, c->number, c->given.network);
+	}
 }
 
-/* --map connects the NICs that no --net names, up to the first whose network it lacks. */
-static void nics_map(struct import *im)
+static void boot_order_set(const struct connection *c, bool e1000e)
+{
+	struct import *im = c->im;
+
+	if (!import_flag(c->source, "boots") || im->ctl->hardware.boot_order)
+		return;
+	if (e1000e && im->ctl->firmware && !strcmp(im->ctl->firmware, "uefi")) {
+		import_line(im, "left_out",
+			    "the boot order with NIC %zu first: UEFI boots from the network only "
+			    "with model=virtio",
+			    c->number);
+		return;
+	}
+	(void)snprintf(im->boot_order, sizeof(im->boot_order), "net%u",
+		       c->given.slot ? c->given.slot : (uint8_t)(c->index + 1));
+	import_hardware_offer(im, "boot_order", im->boot_order);
+}
+
+static void nic_connect(struct connection *c, const json_t *networks)
+{
+	const json_int_t mtu = ctl_number(c->source, "mtu");
+	struct import *im = c->im;
+	char why[CTL_WHY_MAX];
+	struct core_net net;
+	bool e1000e;
+
+	if (ctl_net_parse(im->ctl->nets[c->index], &c->given, why) < 0)
+		return; /* reported with the other options */
+	mac_set(c);
+	vlan_set(c, networks);
+	model_set(c);
+	e1000e = ctl_net_parse(im->ctl->nets[c->index], &net, why) == 0 &&
+		 core_nic_is_e1000e(&im->config, net.model);
+	if (!e1000e)
+		number_offer(c, "queues");
+	number_offer(c, "max_mbit");
+	if (import_flag(c->source, "unprotected"))
+		(void)offer(c, "protected", "off");
+	if (import_flag(c->source, "link_down") && offer(c, "link", "down"))
+		import_line(
+			im, "notes",
+			"NIC %zu was disconnected, and stays so until `clusterctl vm nic set %s "
+			"%zu link=up`",
+			c->number, im->name, c->index + 1);
+	/* A larger MTU works only if the bridge has it, which the operator must confirm. */
+	if (mtu >= CL_MTU_MIN && mtu != 1500 && !c->given.mtu)
+		import_line(im, "left_out", "the MTU %lld of NIC %zu: see mtu= of --net", mtu,
+			    c->number);
+	boot_order_set(c, e1000e);
+}
+
+/* Writes the target of --map for that name.  The last pair counts. */
+static bool map_find(const char *map, const char *name, char *out, size_t cap_bytes)
+{
+	char pair[CORE_WORD_MAX], *sign;
+	bool found = false;
+
+	while (map && name[0] && core_word_next(&map, ",", pair)) {
+		sign = strrchr(pair, '=');
+		if (!sign)
+			continue;
+		*sign = '\0';
+		if (!strcasecmp(pair + strspn(pair, " "), name) && sign[1]) {
+			(void)snprintf(out, cap_bytes, "%s", sign + 1);
+			found = true;
+		}
+	}
+	return found;
+}
+
+/* Adds a NIC if --map names the port group, or else the network, or else "*". */
+static bool nic_map(struct import *im, const json_t *nic)
+{
+	const char *const names[] = { ctl_text(nic, "port_group"), ctl_text(nic, "network"), "*" };
+	struct ctl *ctl = im->ctl;
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(names) && ctl->n_nets < CTL_NETS_MAX; i++) {
+		if (map_find(ctl->map, names[i], im->nets[ctl->n_nets], sizeof(im->nets[0]))) {
+			ctl->nets[ctl->n_nets] = im->nets[ctl->n_nets];
+			ctl->n_nets++;
+			return true;
+		}
+	}
+	return false;
+}
+
+static void nic_leave_out(struct import *im, size_t number, const json_t *nic)
+{
+	const char *mac = ctl_text(nic, "mac"), *network = ctl_text(nic, "network"),
+		   *group = strcmp(ctl_text(nic, "port_group"), network)
+				    ? ctl_text(nic, "port_group")
+				    : "";
+	char vlans[CORE_WORD_MAX];
+
+	if (vlans_text(nic, vlans)[0] || mac[0] || network[0] || group[0])
+		import_line(im, "left_out", "NIC %zu%s%s%s%s%s%s%s%s%s%s", number,
+			    mac[0] ? ", MAC address " : "", mac, network[0] ? ", network " : "",
+			    network, group[0] ? ", port group " : "", group,
+			    vlans[0] ? ", VLAN " : "", vlans,
+			    import_flag(nic, "link_down") ? ", disconnected" : "",
+			    import_flag(nic, "boots") ? ", first in the boot order" : "");
+}
+
+void import_nics_set(struct import *im)
 {
 	struct ctl *ctl = im->ctl;
-	const json_t *nic;
-	char pair[CORE_WORD_MAX];
-
-	while (ctl->map && ctl->n_nets < CTL_NETS_MAX &&
-	       (nic = json_array_get(json_object_get(im->vm, "nics"), ctl->n_nets))) {
-		const char *rest = ctl->map, *source = ctl_text(nic, "network");
-		char *target = im->nets[ctl->n_nets], *sign;
-
-		for (target[0] = '\0';
-		     core_word_next(&rest, ",", pair) && (sign = strrchr(pair, '='));) {
-			const char *name = pair + strspn(pair, " ");
-
-			*sign = '\0';
-			if (!strcasecmp(name, source) || (!target[0] && !strcmp(name, "*")))
-				(void)snprintf(target, sizeof(im->nets[0]), "%s", sign + 1);
-		}
-		if (!target[0])
-			return;
-		ctl->nets[ctl->n_nets++] = target;
-	}
-}
-
-static void nics_connect(struct import *im, bool windows, const json_t *networks)
-{
-	const struct ctl *ctl = im->ctl;
-	size_t connected = ctl->n_nets == 1 && !strcmp(ctl->nets[0], "none") ? 0 : ctl->n_nets, i;
-	const json_t *nics = json_object_get(im->vm, "nics"), *nic;
-
-	if (json_array_size(nics) > connected)
-		import_line(im, "left_out", "%zu of %zu NICs: --net names a bridge for each NIC",
-			    json_array_size(nics) - connected, json_array_size(nics));
-	json_array_foreach(nics, i, nic)
-	{
-		const char *mac = ctl_text(nic, "mac"), *network = ctl_text(nic, "network"),
-			   *vlan = ctl_text(nic, "vlan");
-
-		if (i < connected) {
-			nic_connect(im, i, nic);
-			vlan_set(im, i, nic, networks);
-			model_set(im, i, nic, windows);
-		} else if (mac[0] || network[0] || vlan[0])
-			import_line(im, "left_out", "NIC %zu%s%s%s%s%s%s", i + 1,
-				    mac[0] ? ", MAC address " : "", mac,
-				    network[0] ? ", network " : "", network,
-				    vlan[0] ? ", VLAN " : "", vlan);
-	}
-}
-
-void import_nics_set(struct import *im, bool windows)
-{
+	const json_t *nics = json_object_get(im->vm, "nics");
+	const bool none = ctl->n_nets == 1 && !strcmp(ctl->nets[0], "none");
+	const size_t given = none ? 0 : ctl->n_nets;
 	json_auto_t *networks = NULL;
+	size_t unconnected = 0;
 
-	nics_map(im);
-	if (im->ctl->n_nets && ctl_number(im->status, "level") >= CORE_LEVEL_R3)
-		(void)ctl_ask(im->ctl, json_pack("{s:s s:b}", "do", "network-list", "local", 1),
+	if ((given || ctl->map) && ctl_number(im->status, "level") >= CORE_LEVEL_R3)
+		(void)ctl_ask(ctl, json_pack("{s:s s:b}", "do", "network-list", "local", 1),
 			      CTL_NETWORK_MS, &networks);
-	nics_connect(im, windows, networks);
+	for (size_t i = 0; i < given || i < json_array_size(nics); i++) {
+		struct connection c = { .im = im,
+					.index = i < given ? i : ctl->n_nets,
+					.number = i + 1,
+					.source = json_array_get(nics, i) };
+
+		if (i < given || (!none && nic_map(im, c.source))) {
+			nic_connect(&c, networks);
+		} else {
+			nic_leave_out(im, i + 1, c.source);
+			unconnected++;
+		}
+	}
+	if (unconnected)
+		import_line(im, "left_out", "%zu of %zu NICs: --net or --map connects them",
+			    unconnected, json_array_size(nics));
 }

@@ -25,12 +25,17 @@
 static int describe(struct import *im)
 {
 	const struct ctl *given = &im->given;
+	char attached[16];
 	const char *const options[][2] = { { "--format", given->format },
+					   { "--attached", import_disk_attached(given, 0) ? attached : NULL },
 					   { "--system", given->name },
 					   { "--scratch", im->scratch[0] ? im->scratch : NULL } };
-	const char *argv[12] = { "vm-describe" };
-	unsigned n = 1;
+	const char *argv[14] = { "vm-describe" };
+	unsigned n = 1, count = 0;
 
+	while (import_disk_attached(given, count))
+		count++;
+	snprintf(attached, sizeof(attached), "%u", count);
 	for (unsigned i = 0; i < CL_ARRAY_LEN(options); i++) {
 		if (options[i][1]) {
 			argv[n++] = options[i][0];
@@ -103,7 +108,7 @@ static int values_check(const struct ctl *ctl, const json_t *request)
 
 	if (!st)
 		abort();
-	st->level = CORE_LEVEL_R3;
+	st->level = CORE_LEVEL;
 	json_object_del(policy, "preferred");
 	json_object_del(policy, "possible");
 	r = cd_policy_read(st, policy, &parsed, &set, error, sizeof(error));
@@ -138,7 +143,7 @@ static int cluster_check(struct import *im, json_t *request)
 		if (i < im->n_disks && !im->disks[i].empty) {
 			json_object_set_new(disk, "size", json_integer(1 << 20));
 			json_object_del(disk, "readonly");
-			if (im->ctl->thin) /* for the check of the functional level */
+			if (im->ctl->thin && !im->disks[i].shared && !im->disks[i].nvram) /* for the check of the functional level */
 				json_object_set_new(disk, "thin", json_true());
 		}
 	}
@@ -185,67 +190,6 @@ static int check(struct import *im)
 	return rc;
 }
 
-/* Takes over line.  The second check repeats most lines of the first.  With --json they go to
- * standard error. */
-static void show(struct import *im, json_t *line)
-{
-	const char *text = json_string_value(line);
-
-	if (text && !json_object_get(im->shown, text)) {
-		fprintf(im->ctl->json ? stderr : stdout, "%s\n", text);
-		json_object_set_new(im->shown, text, json_true());
-	}
-	json_decref(line);
-}
-
-static void disk_show(struct import *im, const struct import_disk *d)
-{
-	const char *format = ctl_text(d->source, "format"), *file = ctl_text(d->source, "file");
-	unsigned long long mib = d->size_bytes >> 20;
-	const json_t *other;
-	size_t i;
-
-	if (d->empty)
-		show(im, json_sprintf("disk %s: %llu MiB, new and empty", d->name, mib));
-	else if (json_is_true(json_object_get(d->source, "packed")))
-		show(im,
-		     json_sprintf("disk %s: from %s, which is checked after unpacking",
-				  d->name, file));
-	else
-		show(im, json_sprintf("disk %s: %llu MiB, %s, from %s", d->name, mib,
-				      strcmp(format, "vpc") ? format : "vhd", file));
-	json_array_foreach(json_object_get(d->source, "other_files"), i, other)
-		show(im, json_sprintf("  also reads %s", json_string_value(other)));
-}
-
-static void plan_show(struct import *im)
-{
-	const struct ctl *ctl = im->ctl;
-	const json_t *line;
-	size_t i;
-
-	if (!ctl->json) {
-		show(im, json_sprintf("VM %s: %s memory, %s vCPUs, %s%s", im->name,
-				      ctl->hardware.memory_mib, ctl->hardware.cpus,
-				      ctl->firmware && strcmp(ctl->firmware, "uefi") == 0 ? "UEFI"
-											  : "BIOS",
-				      ctl->display ? ", display" : ""));
-		for (i = 0; i < CTL_POLICY_OPTIONS; i++)
-			if (ctl->policy[i] != im->given.policy[i])
-				show(im, json_sprintf("carried over: --%s %s",
-						      ctl_policy_options[i], ctl->policy[i]));
-		for (i = 0; i < im->n_disks; i++)
-			disk_show(im, &im->disks[i]);
-		for (i = 0; i < ctl->n_nets; i++)
-			show(im, json_sprintf("NIC %zu: %s", i + 1, ctl->nets[i]));
-	}
-	json_array_foreach(json_object_get(im->vm, "left_out"), i, line)
-		show(im, json_sprintf("left out: %s", json_string_value(line)));
-	json_array_foreach(json_object_get(im->vm, "notes"), i, line)
-		show(im, json_sprintf("note: %s", json_string_value(line)));
-	fflush(stdout);
-}
-
 static bool needs_scratch(const struct import *im)
 {
 	bool needed = json_is_true(json_object_get(im->vm, "unverified"));
@@ -266,7 +210,7 @@ static int unpack(struct import *im)
 				 "%.300s has archives within archives; unpack it first",
 				 im->given.argv[0]);
 	if (rc == CTL_OK)
-		plan_show(im);
+		import_plan_show(im);
 	return rc;
 }
 
@@ -340,7 +284,7 @@ static int import_here(struct ctl *ctl)
 	if (rc == CTL_OK && ctl->plan && ctl->json) {
 		rc = ctl_json(json_incref(im->vm));
 	} else if (rc == CTL_OK) {
-		plan_show(im);
+		import_plan_show(im);
 		rc = ctl->plan ? CTL_OK : import_run(im);
 	}
 	json_decref(im->vm);

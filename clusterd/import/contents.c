@@ -81,17 +81,30 @@ static bool is_hyperv_disk(const char *name)
 }
 
 /* Checkpoints have configurations of their own, in "Snapshots". */
-static bool is_hyperv_configuration(const char *name)
+static bool is_hyperv_configuration(struct package *package, const struct package_file *file,
+				    const char *extension)
 {
-	return file_name_ends(name, ".vmcx") && !strcasestr(name, "Snapshots/");
+	CL_CLEANUP_FREE char *text = NULL;
+
+	if (!file_name_ends(file->name, extension) || strcasestr(file->name, "Snapshots/"))
+		return false;
+	return file_name_kind(file->name) != FILE_XML ||
+	       (package_text(package, file, &text) == 0 && strstr(text, "<configuration") &&
+		strstr(text, "<bank>"));
 }
 
 /* file may be NULL. */
-static int configuration_read(const struct package_file *file, struct foreign_vm *vm)
+static int configuration_read(struct package *package, const struct package_file *file)
 {
+	struct foreign_vm *vm = package->vm;
 	CL_CLEANUP_FREE char *data = NULL;
 	size_t len_bytes = 0;
 
+	if (file && file_name_kind(file->name) == FILE_XML) {
+		int r = package_text(package, file, &data);
+
+		return r < 0 ? r : foreign_hyperv_xml(data, vm);
+	}
 	if (file && file->data)
 		return foreign_hyperv((const uint8_t *)file->data, file->size_bytes, vm);
 	if (file && !file->member &&
@@ -102,17 +115,22 @@ static int configuration_read(const struct package_file *file, struct foreign_vm
 
 static int hyperv_read(struct package *package)
 {
+	static const char *const extensions[] = { ".vmcx", ".xml" };
 	struct foreign_vm *vm = package->vm;
 	struct names configurations = { 0 };
 	const struct package_file *configuration = NULL;
 
+	for (size_t k = 0; k < CL_ARRAY_LEN(extensions) && !configuration; k++) {
+		for (size_t i = 0; i < package->n_files; i++) {
+			if (is_hyperv_configuration(package, package->files[i], extensions[k])) {
+				configuration = package->files[i];
+				names_add(&configurations, configuration->name);
+			}
+		}
+	}
 	for (size_t i = 0; i < package->n_files; i++) {
 		const char *name = package->files[i]->name;
 
-		if (is_hyperv_configuration(name)) {
-			names_add(&configurations, name);
-			configuration = package->files[i];
-		}
 		if (is_hyperv_disk(name) && !foreign_disk_add(vm, name))
 			return -E2BIG;
 		if ((is_disk(name) && !is_hyperv_disk(name)) || file_name_ends(name, ".vhds") ||
@@ -125,7 +143,7 @@ static int hyperv_read(struct package *package)
 			"%s holds several Hyper-V VMs (%s); import the directory of one",
 			package->path, configurations.text);
 	vm->unordered = vm->display = true;
-	return configuration_read(configuration, vm);
+	return configuration_read(package, configuration);
 }
 
 int contents_disks(struct package *package)

@@ -57,11 +57,55 @@ static uint64_t disk_position(const xmlNode *node)
 	return bus << 48 | (index & 0xffffffffffffu);
 }
 
+/* The model of the disk's SCSI controller, or else its bus. */
+static const char *controller_name(const xmlNode *disk)
+{
+	const char *bus = xml_child_attribute(disk, "target", "bus"), *target = xml_child_attribute(disk, "target", "dev");
+	const uint64_t index = foreign_count(xml_child_attribute(disk, "address", "controller"));
+
+	if (!bus[0])
+		bus = target[0] == 'v' ? "virtio" : target[0] == 's' ? "scsi" : "ide";
+	XML_FOR_EACH(controller, disk->parent, "controller")
+	{
+		const char *model = xml_attribute(controller, "model");
+
+		if (!strcmp(bus, "scsi") && !strcmp(xml_attribute(controller, "type"), "scsi") && model[0] &&
+		    foreign_count(xml_attribute(controller, "index")) == index)
+			return strstr(model, "virtio") ? "virtio-scsi" : model;
+	}
+	return bus;
+}
+
+static void disk_settings_read(const xmlNode *node, const char *target, struct foreign_disk *disk, struct foreign_vm *vm)
+{
+	static const char *const identifiers[] = { "serial", "wwn", "vendor", "product" };
+
+	foreign_disk_controller(disk, controller_name(node));
+	FOREIGN_COPY(disk->storage, xml_child_attribute(node, "source", "pool"));
+	disk->readonly = xml_child(node, NULL, "readonly");
+	disk->shared = xml_child(node, NULL, "shareable") && !disk->readonly;
+	if (xml_child(node, NULL, "transient"))
+		foreign_disk_transient(vm, target, "transient");
+	XML_FOR_EACH(limit, xml_child(node, NULL, "iotune"), NULL)
+	{
+		if (xml_is(limit, "total_iops_sec"))
+			disk->iops = foreign_count(xml_text(limit));
+		else if (xml_is(limit, "total_bytes_sec"))
+			disk->mbps = (foreign_count(xml_text(limit)) + 999999) / 1000000;
+		else if (foreign_count(xml_text(limit)))
+			foreign_left(vm, "an I/O limit of disk %.20s (%.40s = %.20s): see `vm disk limit`", target,
+				     (const char *)limit->name, xml_text(limit));
+	}
+	for (size_t i = 0; i < CL_ARRAY_LEN(identifiers); i++)
+		if (xml_child(node, NULL, identifiers[i]))
+			foreign_left(vm, "the serial number or name of disk %.20s (%s = %.60s)", target, identifiers[i],
+				     xml_child_text(node, identifiers[i]));
+}
+
 static int disk_read(const xmlNode *node, struct foreign_vm *vm)
 {
 	const char *device = xml_attribute(node, "device"), *path = source_path(node);
-	const char *type = xml_child_attribute(node, "driver", "type"),
-		   *bus = xml_child_attribute(node, "target", "bus");
+	const char *type = xml_child_attribute(node, "driver", "type");
 	const char *target = xml_child_attribute(node, "target", "dev"),
 		   *format = file_format_canonical(type);
 	struct foreign_disk *disk;
@@ -93,48 +137,85 @@ static int disk_read(const xmlNode *node, struct foreign_vm *vm)
 		return -E2BIG;
 	/* Without a driver type libvirt takes a disk for raw. */
 	FOREIGN_COPY(disk->format, format ? format : file_name_format(path)[0] ? "" : "raw");
-	disk->boot_order = (unsigned)xml_number(xml_child_attribute(node, "boot", "order"));
+	disk->boot_order = (unsigned)foreign_count(xml_child_attribute(node, "boot", "order"));
 	disk->position = disk_position(node);
-	disk->scsi = bus[0] ? !strcmp(bus, "scsi") || !strcmp(bus, "sata") || !strcmp(bus, "ide")
-			    : target[0] == 's' || target[0] == 'h';
-	disk->bus = !strcmp(bus, "virtio") ? "virtio" : !strcmp(bus, "scsi") ? "scsi" : NULL;
-	disk->readonly = xml_child(node, NULL, "readonly");
+	disk_settings_read(node, target, disk, vm);
 	disk->sector_bytes =
-		(uint32_t)xml_number(xml_child_attribute(node, "blockio", "logical_block_size"));
+		(uint32_t)foreign_count(xml_child_attribute(node, "blockio", "logical_block_size"));
 	for (const xmlNode *b = xml_child(node, NULL, "backingStore"); b;
 	     b = xml_child(b, NULL, "backingStore"))
 		if (source_path(b)[0] == '/')
 			foreign_list_add(&vm->trusted, source_path(b));
-	if (xml_child(node, NULL, "iotune"))
-		foreign_left(vm, "the I/O limits of disk %.20s: see `vm disk limit`", target);
-	if (xml_child(node, NULL, "shareable"))
-		foreign_left(vm, "the sharing of disk %.20s with other VMs", target);
-	if (xml_child(node, NULL, "serial") || xml_child(node, NULL, "wwn"))
-		foreign_left(vm, "the serial number of disk %.20s", target);
 	return 0;
+}
+
+/* Several tags, or one with trunk="yes", are a trunk. */
+static void vlans_read(const xmlNode *vlan, struct foreign_nic *nic)
+{
+	const bool trunk = foreign_true(xml_attribute(vlan, "trunk")) || xml_child(vlan, xml_child(vlan, NULL, "tag"), "tag");
+
+	XML_FOR_EACH(tag, vlan, "tag")
+	{
+		unsigned id = (unsigned)foreign_count(xml_attribute(tag, "id"));
+		size_t len = strlen(nic->trunk);
+
+		if (!trunk || !strcmp(xml_attribute(tag, "nativeMode"), "untagged"))
+			snprintf(nic->vlan, sizeof(nic->vlan), "%u", id);
+		else
+			snprintf(nic->trunk + len, sizeof(nic->trunk) - len, "%s%u", len ? "+" : "", id);
+	}
+}
+
+/* Devices have an order of their own, or else <os> lists kinds of device. */
+static bool boots_before_disks(const xmlNode *interface, const struct foreign_vm *vm)
+{
+	const uint64_t order = foreign_count(xml_child_attribute(interface, "boot", "order"));
+
+	XML_FOR_EACH(boot, xml_child(interface->parent->parent, NULL, "os"), "boot")
+	{
+		if (!strcmp(xml_attribute(boot, "dev"), "hd"))
+			return false;
+		if (!strcmp(xml_attribute(boot, "dev"), "network"))
+			return vm->n_nics == 1;
+	}
+	XML_FOR_EACH(disk, interface->parent, "disk")
+	{
+		const uint64_t other = foreign_count(xml_child_attribute(disk, "boot", "order"));
+
+		if (other && other < order && strcmp(xml_attribute(disk, "device"), "cdrom") != 0)
+			return false;
+	}
+	return order;
 }
 
 static int interface_read(const xmlNode *node, struct foreign_vm *vm)
 {
-	const char *bridge = xml_child_attribute(node, "source", "bridge");
-	struct foreign_nic *nic = foreign_nic_add(
-		vm, xml_child_attribute(node, "mac", "address"),
-		bridge[0] ? bridge : xml_child_attribute(node, "source", "network"));
+	static const char *const names[] = { "bridge", "network", "dev" };
+	const char *network = "";
+	struct foreign_nic *nic;
 
+	for (size_t i = 0; i < CL_ARRAY_LEN(names) && !network[0]; i++)
+		network = xml_child_attribute(node, "source", names[i]);
+	nic = foreign_nic_add(vm, xml_child_attribute(node, "mac", "address"), network);
 	if (!nic)
 		return -E2BIG;
-	nic->virtio = !strcmp(xml_child_attribute(node, "model", "type"), "virtio");
-	foreign_nic_model(vm, xml_child_attribute(node, "model", "type"));
-	nic->mtu = xml_number(xml_child_attribute(node, "mtu", "size"));
-	XML_FOR_EACH(tag, xml_child(node, NULL, "vlan"), "tag")
-	{
-		size_t len = strlen(nic->vlan);
-
-		snprintf(nic->vlan + len, sizeof(nic->vlan) - len, "%s%u", len ? "," : "",
-			 (unsigned)xml_number(xml_attribute(tag, "id")));
-	}
-	if (xml_child(node, NULL, "filterref") || xml_child(node, NULL, "bandwidth"))
-		foreign_left(vm, "the packet filter or bandwidth limit of NIC %u", vm->n_nics);
+	/* A running domain names its network and that network's bridge. */
+	FOREIGN_COPY(nic->port_group, xml_child_attribute(node, "source", "portgroup"));
+	if (!nic->port_group[0])
+		FOREIGN_COPY(nic->port_group, xml_child_attribute(node, "source", "network"));
+	foreign_sanitize(nic->port_group);
+	foreign_nic_model(nic, xml_child_attribute(node, "model", "type"));
+	nic->mtu = foreign_count(xml_child_attribute(node, "mtu", "size"));
+	nic->queues = foreign_count(xml_child_attribute(node, "driver", "queues"));
+	nic->link_down = !strcmp(xml_child_attribute(node, "link", "state"), "down");
+	nic->boots = boots_before_disks(node, vm);
+	vlans_read(xml_child(node, NULL, "vlan"), nic);
+	if (xml_child(node, NULL, "filterref"))
+		foreign_left(vm, "the packet filter %.60s of NIC %u: see guards= and acl= of --net",
+			     xml_child_attribute(node, "filterref", "filter"), vm->n_nics);
+	XML_FOR_EACH(limit, xml_child(node, NULL, "bandwidth"), NULL)
+	foreign_left(vm, "the %.20s bandwidth limit of NIC %u (%.20s KiB/s): see max-mbit= of --net",
+		     (const char *)limit->name, vm->n_nics, xml_attribute(limit, "average"));
 	return 0;
 }
 
@@ -156,7 +237,7 @@ static void other_device_read(const xmlNode *node, struct foreign_vm *vm)
 		foreign_left(vm, "a passed-through %.20s device (hostdev)", type);
 	else if (xml_is(node, "channel") &&
 		 strstr(xml_child_attribute(node, "target", "name"), "guest_agent"))
-		foreign_left(vm, "the guest agent's channel: see --guest-agent");
+		foreign_platform(vm, "guest_agent", "on");
 	else
 		foreign_left(vm, "a device: %s", (const char *)node->name);
 }
@@ -180,50 +261,115 @@ static int os_read(const xmlNode *root, struct foreign_vm *vm)
 		return foreign_fail(vm, -ENOTSUP, "the domain is a container, not a VM");
 	vm->firmware = uefi ? FOREIGN_UEFI : FOREIGN_BIOS;
 	/* Without keys, such a firmware starts any boot loader. */
-	if ((xml_true(xml_attribute(loader, "secure")) || xml_true(xml_attribute(secure, "enabled"))) &&
+	if ((foreign_true(xml_attribute(loader, "secure")) || foreign_true(xml_attribute(secure, "enabled"))) &&
 	    strcmp(xml_attribute(xml_find(xml_child(os, NULL, "firmware"), "feature", "name", "enrolled-keys"), "enabled"), "no") != 0)
 		foreign_platform(vm, "secure_boot", "on");
 	if (xml_child(os, NULL, "kernel"))
 		foreign_left(vm, "direct boot of the kernel %s: see `vm set --kernel`",
 			     xml_child_text(os, "kernel"));
-	vm->windows = xml_child(xml_child(root, NULL, "features"), NULL, "hyperv");
+	if (xml_child(xml_child(root, NULL, "features"), NULL, "hyperv"))
+		vm->os = "windows";
 	return foreign_guest_os(vm, xml_child_attribute(xml_child(xml_child(root, NULL, "metadata"),
 								  NULL, "libosinfo"),
 							"os", "id"));
 }
 
+static void smbios_read(const xmlNode *root, struct foreign_vm *vm)
+{
+	static const char *const strings[][3] = {
+		{ "system", "uuid", "bios_uuid" },    { "system", "serial", "serial_number" },
+		{ "system", "product", "product" },   { "system", "manufacturer", "manufacturer" },
+		{ "chassis", "asset", "asset_tag" },
+	};
+
+	XML_FOR_EACH(table, xml_find(root, "sysinfo", "type", "smbios"), NULL)
+	XML_FOR_EACH(entry, table, "entry")
+	{
+		const char *name = xml_attribute(entry, "name"), *key = NULL;
+
+		for (size_t i = 0; i < CL_ARRAY_LEN(strings); i++)
+			if (xml_is(table, strings[i][0]) && !strcmp(name, strings[i][1]))
+				key = strings[i][2];
+		if (key)
+			foreign_platform(vm, key, xml_text(entry));
+		else
+			foreign_left(vm, "an SMBIOS string (%.20s %.20s = %.80s)", (const char *)table->name, name, xml_text(entry));
+	}
+	foreign_uuid(vm, xml_child_text(root, xml_child(root, NULL, "hwuuid") ? "hwuuid" : "uuid"), false);
+}
+
+static void clock_read(const xmlNode *clock, struct foreign_vm *vm)
+{
+	const char *offset = xml_attribute(clock, "offset"), *adjustment = xml_attribute(clock, "adjustment");
+
+	if (!strcmp(offset, "variable"))
+		offset = xml_attribute(clock, "basis")[0] ? xml_attribute(clock, "basis") : "utc";
+	foreign_platform(vm, "clock", !strcmp(offset, "localtime") || !strcmp(offset, "timezone") ? "local" : offset);
+	if (!strcmp(offset, "timezone"))
+		foreign_left(vm, "the clock's time zone %.60s: the node's is used", xml_attribute(clock, "timezone"));
+	if (adjustment[0] && strcmp(adjustment, "0") != 0 && strcmp(adjustment, "reset") != 0)
+		foreign_left(vm, "the clock's offset of %.20s seconds", adjustment);
+}
+
 static void platform_read(const xmlNode *root, struct foreign_vm *vm)
 {
-	const char *clock = xml_child_attribute(root, "clock", "offset");
+	/* Elements whose presence alone matters. */
+	static const char *const unread[][2] = {
+		{ "cputune", "CPU pinning and shares" }, { "numatune", "NUMA tuning" },
+		{ "memtune", "memory limits" },		 { "memoryBacking", "huge pages or locked memory" },
+		{ "blkiotune", "I/O weights" },		 { "launchSecurity", "memory encryption" },
+		{ "commandline", "additional QEMU arguments" },
+	};
+	static const struct foreign_loss losses[] = {
+		{ "cpu mode", "the CPU model", "host-model|custom", "--cpu" },
+		{ "cpu model", "the CPU model", "qemu64|kvm64", "--cpu" },
+		{ NULL, NULL, NULL, NULL },
+	};
 	const xmlNode *cpu = xml_child(root, NULL, "cpu");
+	uint64_t cells = 0;
 
-	foreign_platform(vm, "bios_uuid", xml_child_text(root, "uuid"));
+	smbios_read(root, vm);
+	clock_read(xml_child(root, NULL, "clock"), vm);
 	foreign_platform(vm, "sockets", xml_child_attribute(cpu, "topology", "sockets"));
 	foreign_platform(vm, "threads", xml_child_attribute(cpu, "topology", "threads"));
-	foreign_platform(vm, "clock", !strcmp(clock, "localtime") ? "local" : clock);
+	foreign_platform(vm, "display_name", xml_child_text(root, "title"));
+	foreign_platform(vm, "description", xml_child_text(root, "description"));
+	(void)foreign_loss(vm, losses, "cpu mode", xml_attribute(cpu, "mode"));
+	(void)foreign_loss(vm, losses, "cpu model", xml_child_text(cpu, "model"));
+	XML_FOR_EACH(feature, cpu, "feature")
+	if ((!strcmp(xml_attribute(feature, "name"), "vmx") || !strcmp(xml_attribute(feature, "name"), "svm")) &&
+	    strcmp(xml_attribute(feature, "policy"), "disable") != 0 && strcmp(xml_attribute(feature, "policy"), "forbid") != 0)
+		foreign_platform(vm, "nested", "on");
+	XML_FOR_EACH(cell, xml_child(cpu, NULL, "numa"), "cell")
+	cells++;
+	if (cells > 1)
+		foreign_left(vm, "%llu NUMA nodes: see --numa", (unsigned long long)cells);
+	for (size_t i = 0; i < CL_ARRAY_LEN(unread); i++)
+		if (xml_child(root, NULL, unread[i][0]))
+			foreign_left(vm, "%s (%s)", unread[i][1], unread[i][0]);
 }
 
 static int size_read(const xmlNode *root, struct foreign_vm *vm)
 {
 	const xmlNode *vcpu = xml_child(root, NULL, "vcpu");
-	uint64_t current_mib = 0;
+	uint64_t current_mib = 0, limit_mib = 0;
 	int r = memory_read(xml_child(root, NULL, "memory"), vm, &vm->memory_mib);
 
 	r = r < 0 ? r : memory_read(xml_child(root, NULL, "currentMemory"), vm, &current_mib);
+	r = r < 0 ? r : memory_read(xml_child(root, NULL, "maxMemory"), vm, &limit_mib);
 	r = r < 0 ? r : foreign_number(vm, "vcpu", xml_text(vcpu), "", &vm->cpus);
 	r = r < 0 ? r
 		  : foreign_number(vm, "vcpu current", xml_attribute(vcpu, "current"), "",
 				   &vm->cpus);
 	platform_read(root, vm);
-	if (current_mib && current_mib < vm->memory_mib)
-		foreign_left(
-			vm,
-			"ballooning of %llu MiB down to %llu MiB (currentMemory): see --memory-min",
-			(unsigned long long)vm->memory_mib, (unsigned long long)current_mib);
+	if (vm->cpus < foreign_count(xml_text(vcpu)))
+		foreign_platform(vm, "cpus_limit", xml_text(vcpu));
+	if (limit_mib)
+		foreign_left(vm, "memory hot-add up to %llu MiB: see --memory-limit", (unsigned long long)limit_mib);
+	if (current_mib < vm->memory_mib)
+		foreign_platform_number(vm, "memory_min_mib", current_mib, "M");
 	if (!vm->memory_mib)
 		vm->memory_mib = current_mib;
-	if (xml_child(root, NULL, "cputune") || xml_child(root, NULL, "numatune"))
-		foreign_left(vm, "CPU pinning and NUMA tuning");
 	return r;
 }
 

@@ -2,6 +2,7 @@
 /* How the readers fill in a VM.  See foreign.h. */
 #include "clusterd/import/foreign.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -71,39 +72,31 @@ void foreign_list_clear(struct foreign_list *list)
 	list->items = NULL;
 }
 
+void foreign_unescape(char *text, char escape)
+{
+	char *to = text;
+
+	for (; *text; text++) {
+		*to = *text;
+		if (text[0] == escape && isxdigit((uint8_t)text[1]) && isxdigit((uint8_t)text[2])) {
+			*to = (char)strtoul((char[]){ text[1], text[2], '\0' }, NULL, 16);
+			text += 2;
+		}
+		to++;
+	}
+	*to = '\0';
+}
+
+/* A value that is cut here is too long for any setting, and is reported as such by clusterctl. */
 void foreign_platform(struct foreign_vm *vm, const char *key, const char *value)
 {
-	char text[128];
+	char text[2048];
 
-	(void)snprintf(text, sizeof(text), "%.32s=%.80s", key, value);
+	(void)snprintf(text, sizeof(text), "%.32s=%.2000s", key, value);
+	if (!cl_utf8_valid(text))
+		foreign_sanitize(text);
 	if (value[0] && vm->platform.count < 5ul * FOREIGN_DISKS_MAX)
 		foreign_list_add(&vm->platform, text);
-}
-
-void foreign_tpm(struct foreign_vm *vm)
-{
-	foreign_platform(vm, "tpm", "on");
-	foreign_left(vm, "the TPM's contents: have BitLocker's recovery key at hand");
-}
-
-void foreign_nic_model(struct foreign_vm *vm, const char *model)
-{
-	char key[24];
-
-	(void)snprintf(key, sizeof(key), "model%u", vm->n_nics);
-	if (!strcasecmp(model, "e1000e"))
-		foreign_platform(vm, key, "e1000e");
-}
-
-void foreign_cores(struct foreign_vm *vm, const char *per_socket)
-{
-	uint64_t cores;
-	char text[24];
-
-	if (cl_quantity_parse(per_socket, "", &cores) < 0 || !cores)
-		return;
-	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)(vm->cpus / cores));
-	foreign_platform(vm, "sockets", text);
 }
 
 void foreign_vm_clear(struct foreign_vm *vm)
@@ -118,7 +111,7 @@ void foreign_vm_clear(struct foreign_vm *vm)
 }
 
 /* Messages quote untrusted text, and go into JSON and to a terminal. */
-static void sanitize(char *text)
+void foreign_sanitize(char *text)
 {
 	for (const char *next = text; *next;) {
 		size_t at = (size_t)(next - text);
@@ -137,7 +130,7 @@ int foreign_fail(struct foreign_vm *vm, int rc, const char *format, ...)
 	va_start(ap, format);
 	(void)vsnprintf(text, sizeof(text), format, ap);
 	va_end(ap);
-	sanitize(text);
+	foreign_sanitize(text);
 	FOREIGN_COPY(vm->error, text);
 	return rc;
 }
@@ -148,7 +141,7 @@ __attribute__((format(printf, 2, 0))) static void line_add(struct foreign_list *
 	char text[LINE_MAX_BYTES];
 
 	(void)vsnprintf(text, sizeof(text), format, ap);
-	sanitize(text);
+	foreign_sanitize(text);
 	foreign_list_add(list, list->count < LINES_MAX ? text : "more; see the description");
 }
 
@@ -195,8 +188,9 @@ struct foreign_nic *foreign_nic_add(struct foreign_vm *vm, const char *mac, cons
 		return NULL;
 	}
 	nic = &vm->nics[vm->n_nics++];
+	memset(nic, 0, sizeof(*nic));
 	FOREIGN_COPY(nic->network, network);
-	sanitize(nic->network);
+	foreign_sanitize(nic->network);
 	if (!mac[0])
 		return nic;
 	if (cl_mac_parse(mac, bytes) < 0 || bytes[0] & 1)
@@ -237,27 +231,5 @@ int foreign_number(struct foreign_vm *vm, const char *what, const char *text, co
 		return foreign_fail(vm, -EINVAL, "%s '%.40s': expected a whole number above 0",
 				    what, text);
 	*ret_value = value;
-	return 0;
-}
-
-int foreign_guest_os(struct foreign_vm *vm, const char *os)
-{
-	if (!strncasecmp(os, "arm", 3) || strcasestr(os, "arm64") || strcasestr(os, "aarch64"))
-		return foreign_fail(vm, -ENOTSUP, "the guest is for ARM (%.60s); allowed: x86", os);
-	vm->windows |= !strncasecmp(os, "win", 3) || strcasestr(os, "windows") ||
-		       strcasestr(os, "microsoft.com/win");
-	return 0;
-}
-
-int foreign_firmware(struct foreign_vm *vm, const char *value)
-{
-	bool uefi = !strcasecmp(value, "efi") || !strcasecmp(value, "uefi") ||
-		    !strcasecmp(value, "ovmf");
-
-	if (value[0] && !uefi && strcasecmp(value, "bios") != 0 &&
-	    strcasecmp(value, "seabios") != 0)
-		return foreign_fail(vm, -EINVAL,
-				    "firmware '%.40s': expected bios, seabios, efi or ovmf", value);
-	vm->firmware = uefi ? FOREIGN_UEFI : FOREIGN_BIOS;
 	return 0;
 }

@@ -37,8 +37,13 @@ struct foreign_disk {
 	unsigned boot_order;   /* 1 boots first */
 	uint64_t position;     /* sorts by controller and unit */
 	bool scsi;	       /* the guest knows the disk as sdX: SCSI, SATA or IDE */
-	const char *bus; /* static; "virtio", "scsi" or "nvme" if the source has the same device */
+	const char *bus; /* static; the --disk-bus that needs the same driver, or NULL */
+	char controller[32]; /* in the source's words */
+	char storage[128];   /* the datastore, storage or pool */
+	uint64_t iops, mbps; /* limits */
 	bool compressed, readonly;
+	bool shared;   /* other VMs write it too */
+	bool attached; /* shared, and already on a volume: its file is not needed */
 
 	/* From locate.c and inspect.c. */
 	char name[PATH_MAX];	       /* of the file that was found, without .gz and the like */
@@ -51,9 +56,11 @@ struct foreign_disk {
 
 struct foreign_nic {
 	char mac[CL_MAC_TEXT_MAX]; /* "": not stated */
-	char network[64], vlan[32];
-	uint64_t mtu;
-	bool virtio;
+	char network[128], port_group[128];
+	char vlan[32], trunk[128]; /* untagged; tagged, as trunk= of --net takes them */
+	uint64_t mtu, queues, max_mbit;
+	bool virtio, link_down, unprotected;
+	bool boots; /* the firmware tries it before the disks */
 };
 
 /* Starts zeroed; foreign_vm_clear() frees the lists. */
@@ -61,7 +68,8 @@ struct foreign_vm {
 	char name[CL_NAME_MAX]; /* a valid name, or "" */
 	uint64_t memory_mib, cpus;
 	enum foreign_firmware firmware;
-	bool display, windows;
+	const char *os; /* static; a value of --os, or NULL */
+	bool os_assumed, display;
 	bool native;	     /* written by `vm export` or `vm backup` */
 	bool host_paths;     /* the description may name files anywhere on this node */
 	bool url_references; /* file names may be percent-encoded */
@@ -81,7 +89,8 @@ struct foreign_options {
 	const char *format;  /* of all disks; NULL: from the description or the file name */
 	const char *system;  /* selects one VM of an OVF that has several; may be NULL */
 	const char *scratch; /* an empty directory; NULL: unpack nothing, verify no checksum */
-	bool skip_manifest;
+	bool skip_manifest;  /* --force; also accepts a raw disk that seems truncated */
+	unsigned attached;   /* so many shared disks are already on a volume */
 };
 
 /* Reads a description, an archive, a directory or a disk image.  (read.c) */
@@ -95,6 +104,8 @@ int foreign_vmx(const char *text, struct foreign_vm *vm);
 int foreign_proxmox(const char *text, struct foreign_vm *vm);
 /* Takes a .vmcx file.  vm->disks has the export's images, and keeps those that the VM uses. */
 int foreign_hyperv(const uint8_t *data, size_t len_bytes, struct foreign_vm *vm);
+/* The same for the XML of Windows Server 2012. */
+int foreign_hyperv_xml(const char *text, struct foreign_vm *vm);
 
 #define FOREIGN_PRINTF(n) __attribute__((format(printf, n, (n) + 1)))
 
@@ -104,13 +115,8 @@ int foreign_fail(struct foreign_vm *vm, int rc, const char *format, ...) FOREIGN
 void foreign_left(struct foreign_vm *vm, const char *format, ...) FOREIGN_PRINTF(2);
 /* Something else that the administrator should know. */
 void foreign_note(struct foreign_vm *vm, const char *format, ...) FOREIGN_PRINTF(2);
-/* An empty value is ignored. */
+/* A setting of the VM.  An empty value is ignored; of several values, the first counts. */
 void foreign_platform(struct foreign_vm *vm, const char *key, const char *value);
-void foreign_tpm(struct foreign_vm *vm);
-/* Of the last NIC. */
-void foreign_nic_model(struct foreign_vm *vm, const char *model);
-/* Once the number of vCPUs is known. */
-void foreign_cores(struct foreign_vm *vm, const char *per_socket);
 void foreign_vm_clear(struct foreign_vm *vm);
 
 /* Adds a copy, unless the list has that string. */
@@ -126,13 +132,13 @@ void foreign_disks_sort(struct foreign_vm *vm);
 /* A positive number in `unit` of cl_quantity_parse().  An empty text leaves *ret_value alone. */
 int foreign_number(struct foreign_vm *vm, const char *what, const char *text, const char *unit,
 		   uint64_t *ret_value);
-/* Takes a guest OS name or architecture: notes Windows, and refuses ARM. */
-int foreign_guest_os(struct foreign_vm *vm, const char *os);
-/* Takes the firmware setting of a .vmx or .conf file, where "" means BIOS. */
-int foreign_firmware(struct foreign_vm *vm, const char *value);
 /* Derives a valid VM name; keeps the present one if nothing is left of text.  (name.c) */
 void foreign_name(struct foreign_vm *vm, const char *text);
 
+/* Replaces control characters and invalid UTF-8, in place. */
+void foreign_sanitize(char *text);
+/* Decodes a character such as "%22", or "|22", in place. */
+void foreign_unescape(char *text, char escape);
 /* Cuts white space off both ends, in place. */
 char *foreign_trim(char *text);
 /* A copy that aborts when memory runs out. */

@@ -8,12 +8,14 @@
 
 #include "clusterd/import/file_name.h"
 #include "clusterd/import/format.h"
+#include "clusterd/import/hardware.h"
 #include "clusterd/import/partitions.h"
 #include "clusterd/import/source.h"
 #include "common/cl_cleanup.h"
 #include "images/bytes.h"
 
-static int table_read(struct source *source, struct foreign_disk *disk, struct foreign_vm *vm)
+static int table_read(struct source *source, struct foreign_disk *disk, struct foreign_vm *vm,
+		      uint64_t *ret_end_bytes)
 {
 	CL_CLEANUP_CLOSE int fd = memfd_create("head", MFD_CLOEXEC);
 	uint8_t head[PARTITIONS_HEAD_BYTES];
@@ -33,34 +35,70 @@ static int table_read(struct source *source, struct foreign_disk *disk, struct f
 		disk->sector_bytes = table.sector_bytes;
 	disk->bootable = table.bios_boot || table.efi_system;
 	disk->boots_uefi = table.efi_system && !table.bios_boot;
-	if (table.end_bytes > source->size_bytes)
-		foreign_note(vm,
-			     "the partition table of %s describes %llu bytes, and the disk has "
-			     "%llu: the file may be truncated",
-			     disk->name, (unsigned long long)table.end_bytes,
-			     (unsigned long long)source->size_bytes);
+	*ret_end_bytes = table.end_bytes;
 	return 0;
 }
 
-static int disk_inspect(struct foreign_disk *disk, const char *format_option, struct foreign_vm *vm)
+/*
+ * A container records its size, so its reader detects a truncated file.  For a raw disk only the
+ * description and the partition table can.  A guest's partition table must not block a restore.
+ */
+static int size_check(const struct foreign_disk *disk, uint64_t found_bytes, uint64_t table_bytes,
+		      bool force, struct foreign_vm *vm)
+{
+	const bool stated = disk->size_bytes > found_bytes;
+	const unsigned long long expected = stated ? disk->size_bytes : table_bytes;
+
+	if (expected <= found_bytes)
+		return 0;
+	if (!strcmp(disk->format, "raw") && !force && !vm->native)
+		return foreign_fail(
+			vm, -EBADMSG,
+			"the file is truncated or incomplete: it has %llu bytes, and %s "
+			"states %llu; copy it again, or use --force if the disk was shrunk",
+			(unsigned long long)found_bytes,
+			stated ? "the description" : "its partition table", expected);
+	if (table_bytes > found_bytes)
+		foreign_note(vm,
+			     "the partition table of %s describes %llu bytes, and the disk has "
+			     "%llu: the file may be truncated",
+			     disk->name, (unsigned long long)table_bytes,
+			     (unsigned long long)found_bytes);
+	if (stated)
+		foreign_note(vm,
+			     "the description gives %s a capacity of %llu MiB, and the image has "
+			     "%llu MiB: see `vm disk grow`",
+			     disk->name, expected >> 20, (unsigned long long)(found_bytes >> 20));
+	return 0;
+}
+
+/* Without a description, the format shows whether the disk comes from KVM. */
+static void controller_guess(struct foreign_disk *disk)
+{
+	const bool kvm = !disk->format[0] || strstr("raw qcow2 qed", disk->format);
+
+	if (!disk->controller[0] && (!kvm || file_name_ends(disk->name, ".vmdk")))
+		foreign_disk_controller(disk, FOREIGN_UNKNOWN_CONTROLLER);
+}
+
+static int disk_inspect(struct foreign_disk *disk, const struct foreign_options *options,
+			struct foreign_vm *vm)
 {
 	struct source *source = NULL;
-	int r = format_decide(disk, format_option, vm);
+	uint64_t table_bytes = 0;
+	int r = format_decide(disk, options->format, vm);
 
+	controller_guess(disk);
 	if (r < 0 || disk->packed)
 		return r;
 	r = source_open(disk, vm, &source);
 	disk->packed = r == -EXDEV;
 	if (r < 0)
 		return disk->packed ? 0 : r;
-	if (disk->size_bytes > source->size_bytes)
-		foreign_note(vm,
-			     "the description gives %s a capacity of %llu MiB, and the image has "
-			     "%llu MiB: see `vm disk grow`",
-			     disk->name, (unsigned long long)(disk->size_bytes >> 20),
-			     (unsigned long long)(source->size_bytes >> 20));
+	r = table_read(source, disk, vm, &table_bytes);
+	if (r == 0)
+		r = size_check(disk, source->size_bytes, table_bytes, options->skip_manifest, vm);
 	disk->size_bytes = source->size_bytes;
-	r = table_read(source, disk, vm);
 	source_free(source);
 	return r;
 }
@@ -156,11 +194,11 @@ static void order_guess(struct foreign_vm *vm)
 			     vm->disks[0].name);
 }
 
-int inspect_disks(struct foreign_vm *vm, const char *format_option)
+int inspect_disks(struct foreign_vm *vm, const struct foreign_options *options)
 {
 	for (unsigned i = 0; i < vm->n_disks; i++) {
 		struct foreign_disk *disk = &vm->disks[i];
-		int r = disk->reference[0] ? disk_inspect(disk, format_option, vm) : 0;
+		int r = disk->reference[0] ? disk_inspect(disk, options, vm) : 0;
 
 		if (r < 0)
 			return foreign_fail(vm, r, "disk %s: %s", disk->name, vm->error);

@@ -6,7 +6,7 @@
 #include "clusterd/import/foreign.h"
 
 /* Formats, sizes and backing files; without a description also disk order and firmware. */
-int inspect_disks(struct foreign_vm *vm, const char *format_option);
+int inspect_disks(struct foreign_vm *vm, const struct foreign_options *options);
 /* Warns of checkpoints and snapshots beside a disk that was named without a description. */
 void inspect_newer_files(struct foreign_vm *vm, const char *path);
 

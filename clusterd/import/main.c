@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * vm-describe [--format FORMAT] [--system NAME] [--scratch DIRECTORY] [--force] PATH
+ * vm-describe [--format FORMAT] [--system NAME] [--scratch DIRECTORY] [--attached N] [--force] PATH
  *
  * Prints what is there as JSON, or {"error": LINE} and exit 1.  Progress lines, each ended by CR,
  * may come first.
@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "clusterd/import/file_name.h"
 #include "clusterd/import/foreign.h"
@@ -27,12 +28,22 @@ static json_t *list_json(const struct foreign_list *list)
 
 static json_t *disk_json(const struct foreign_disk *d)
 {
-	return json_pack("{s:s s:s s:s s:I s:I s:I s:i s:b s:b s:b s:b s:o s:s*}", "file", d->name,
+	return json_pack("{s:s s:s s:s s:I s:I s:I s:i s:b s:b s:b s:b s:o s:s* s:s s:b s:b s:I s:I}", "file", d->name,
 			 "path", d->path, "format", d->format, "offset", (json_int_t)d->offset,
 			 "bytes", (json_int_t)d->length_bytes, "size", (json_int_t)d->size_bytes,
 			 "sector", (int)d->sector_bytes, "scsi", d->scsi, "readonly", d->readonly,
 			 "packed", d->packed, "boots_uefi", d->boots_uefi, "other_files",
-			 list_json(&d->files), "bus", d->bus);
+			 list_json(&d->files), "bus", d->bus, "controller", d->controller, "shared", d->shared,
+			 "attached", d->attached, "iops", (json_int_t)d->iops, "mbps", (json_int_t)d->mbps);
+}
+
+static json_t *nic_json(const struct foreign_nic *n)
+{
+	return json_pack("{s:s s:s s:s s:s s:s s:I s:I s:I s:o* s:b s:b s:b}", "mac", n->mac, "network", n->network,
+			 "port_group", n->port_group, "vlan", n->vlan, "trunk", n->trunk, "mtu", (json_int_t)n->mtu,
+			 "queues", (json_int_t)n->queues, "max_mbit", (json_int_t)n->max_mbit,
+			 "virtio", n->virtio ? json_true() : NULL, "link_down", n->link_down,
+			 "unprotected", n->unprotected, "boots", n->boots);
 }
 
 /* NULL: a path is not UTF-8. */
@@ -50,15 +61,14 @@ static json_t *vm_json(const struct foreign_vm *vm)
 		}
 	}
 	for (const struct foreign_nic *n = vm->nics; n < vm->nics + vm->n_nics; n++)
-		json_array_append_new(nics, json_pack("{s:s s:s s:s s:I s:o*}", "mac", n->mac, "network",
-						      n->network, "vlan", n->vlan, "mtu",
-						      (json_int_t)n->mtu, "virtio", n->virtio ? json_true() : NULL));
-	return json_pack("{s:s s:I s:I s:b s:s s:b s:b s:b s:i s:o s:o s:o s:o s:o}", "name", vm->name,
+		json_array_append_new(nics, nic_json(n));
+	return json_pack("{s:s s:I s:I s:b s:s s:b s:b s:b s:i s:o s:o s:o s:o s:o s:s* s:b s:b}", "name", vm->name,
 			 "memory_mib", (json_int_t)vm->memory_mib, "cpus", (json_int_t)vm->cpus,
 			 "uefi", vm->firmware == FOREIGN_UEFI, "firmware", firmwares[vm->firmware],
-			 "display", vm->display, "windows", vm->windows, "unverified",
+			 "display", vm->display, "windows", vm->os && !strcmp(vm->os, "windows"), "unverified",
 			 vm->unverified, "nets", (int)vm->n_nics, "nics", nics, "disks", disks,
-			 "left_out", list_json(&vm->left_out), "notes", list_json(&vm->notes), "platform", list_json(&vm->platform));
+			 "left_out", list_json(&vm->left_out), "notes", list_json(&vm->notes), "platform", list_json(&vm->platform),
+			 "os", vm->os, "os_assumed", vm->os_assumed, "native", vm->native);
 }
 
 static bool options_parse(int argc, char **argv, struct foreign_options *options)
@@ -66,6 +76,7 @@ static bool options_parse(int argc, char **argv, struct foreign_options *options
 	static const struct option known[] = { { "format", required_argument, NULL, 'f' },
 					       { "system", required_argument, NULL, 'n' },
 					       { "scratch", required_argument, NULL, 's' },
+					       { "attached", required_argument, NULL, 'a' },
 					       { "force", no_argument, NULL, 'F' },
 					       { 0 } };
 	int c;
@@ -77,6 +88,8 @@ static bool options_parse(int argc, char **argv, struct foreign_options *options
 			options->system = optarg;
 		else if (c == 's')
 			options->scratch = optarg;
+		else if (c == 'a')
+			options->attached = (unsigned)strtoul(optarg, NULL, 10);
 		else if (c == 'F')
 			options->skip_manifest = true;
 		else
@@ -94,7 +107,7 @@ int main(int argc, char **argv)
 
 	if (!options_parse(argc, argv, &options)) {
 		fputs("usage: vm-describe [--format FORMAT] [--system NAME] [--scratch DIRECTORY] "
-		      "[--force] PATH\n",
+		      "[--attached N] [--force] PATH\n",
 		      stderr);
 		return 2;
 	}

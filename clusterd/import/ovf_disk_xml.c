@@ -18,7 +18,7 @@ static uint64_t factor_parse(char *text)
 
 	if (caret) {
 		*caret = '\0';
-		base = xml_number(foreign_trim(text));
+		base = foreign_count(foreign_trim(text));
 		if (cl_quantity_parse(foreign_trim(caret + 1), "", &exponent) < 0 || exponent > 63)
 			return 0;
 		while (exponent--)
@@ -27,7 +27,7 @@ static uint64_t factor_parse(char *text)
 		return value;
 	}
 	if (!text[0] || (text[0] >= '0' && text[0] <= '9'))
-		return xml_number(text);
+		return foreign_count(text);
 	(void)snprintf(one, sizeof(one), "1%.20s", text);
 	for (size_t i = 0; i < CL_ARRAY_LEN(prefixes); i++)
 		if (!strncasecmp(text, prefixes[i], 4))
@@ -103,6 +103,11 @@ static const char *format_of(const xmlNode *disk, const char *href)
 	return "";
 }
 
+const char *ovf_config(const xmlNode *item, const char *key)
+{
+	return xml_attribute(xml_find(item, "Config", "key", key), "value");
+}
+
 static const xmlNode *controller_of(const struct ovf *ovf, const xmlNode *item)
 {
 	const char *parent = xml_child_text(item, "Parent");
@@ -117,8 +122,7 @@ static const xmlNode *controller_of(const struct ovf *ovf, const xmlNode *item)
 static unsigned boot_order(const struct ovf *ovf, const xmlNode *item, const char *vmware_name)
 {
 	const char *id = xml_child_text(item, "InstanceID");
-	const char *first = xml_attribute(
-		xml_find(ovf->hardware, "ExtraConfig", "key", "bios.hddOrder"), "value");
+	const char *first = settings_get(&ovf->extra, "bios.hddOrder", "");
 	size_t len = strlen(vmware_name);
 	unsigned order = 1;
 
@@ -132,13 +136,26 @@ static unsigned boot_order(const struct ovf *ovf, const xmlNode *item, const cha
 											   : 0;
 }
 
+static void mode_read(const struct ovf *ovf, const xmlNode *item, const char *vmware_name,
+		      struct foreign_disk *disk)
+{
+	const char *mode = ovf_config(item, "backing.diskMode"),
+		   *bus = ovf_config(controller_of(ovf, item), "sharedBus");
+
+	disk->shared = strcasestr(ovf_config(item, "backing.sharing"), "multi") ||
+		       strcasestr(bus, "physical") || strcasestr(bus, "virtual");
+	if (strcasestr(mode, "nonpersistent"))
+		foreign_disk_transient(ovf->vm, vmware_name, mode);
+	vmx_disk_read(&ovf->extra, vmware_name, disk, ovf->vm);
+}
+
 static void placement_read(const struct ovf *ovf, const xmlNode *item, struct foreign_disk *disk)
 {
 	const xmlNode *controller = controller_of(ovf, item);
 	const char *subtype = xml_child_text(controller, "ResourceSubType");
-	uint64_t type = xml_number(xml_child_text(controller, "ResourceType")) & 0xff;
-	uint64_t bus = xml_number(xml_child_text(controller, "Address")) & 0xff;
-	uint64_t unit = xml_number(xml_child_text(item, "AddressOnParent")) & 0xffff, group;
+	uint64_t type = foreign_count(xml_child_text(controller, "ResourceType")) & 0xff;
+	uint64_t bus = foreign_count(xml_child_text(controller, "Address")) & 0xff;
+	uint64_t unit = foreign_count(xml_child_text(item, "AddressOnParent")) & 0xffff, group;
 	const char *kind = type == 5			 ? "ide"
 			   : type == 6			 ? "scsi"
 			   : strcasestr(subtype, "nvme") ? "nvme"
@@ -153,13 +170,19 @@ static void placement_read(const struct ovf *ovf, const xmlNode *item, struct fo
 	disk->position = group << 40 | type << 32 | bus << 16 | unit;
 	(void)snprintf(name, sizeof(name), "%s%u:%u", kind, (unsigned)bus, (unsigned)unit);
 	disk->boot_order = boot_order(ovf, item, name);
-	disk->bus = !strcmp(kind, "nvme") ? "nvme" : NULL;
+	mode_read(ovf, item, name, disk);
 	/* Holdfast describes virtio disks with a controller that other hypervisors know. */
 	if (ovf->vm->native)
-		disk->scsi = strstr(xml_child_text(controller, "ElementName"), "virtio-scsi");
-	else
-		disk->scsi = controller && strcmp(kind, "nvme") != 0 &&
-			     (type == 6 || !strcasestr(subtype, "virtio"));
+		subtype = strstr(xml_child_text(controller, "ElementName"), "virtio-scsi")
+				  ? "virtio-scsi"
+				  : "virtio";
+	else if (type == 6 && strcasestr(subtype, "virtio"))
+		subtype = "virtio-scsi";
+	else if (!strcasecmp(subtype, "VirtualSCSI"))
+		subtype = "pvscsi";
+	foreign_disk_controller(disk, !controller  ? FOREIGN_UNKNOWN_CONTROLLER
+				      : subtype[0] ? subtype
+						   : kind);
 }
 
 static int file_read(const struct ovf *ovf, const char *id, const xmlNode *described,
@@ -182,8 +205,8 @@ static int file_read(const struct ovf *ovf, const char *id, const xmlNode *descr
 	FOREIGN_COPY(disk->reference, href);
 	FOREIGN_COPY(disk->format, format_of(described, href));
 	disk->compressed = compression[0] && strcmp(compression, "identity") != 0;
-	disk->file_bytes = xml_number(xml_attribute(file, "size"));
-	disk->chunk_bytes = xml_number(xml_attribute(file, "chunkSize"));
+	disk->file_bytes = foreign_count(xml_attribute(file, "size"));
+	disk->chunk_bytes = foreign_count(xml_attribute(file, "chunkSize"));
 	return 0;
 }
 
@@ -193,14 +216,18 @@ int ovf_disk_read(const struct ovf *ovf, const xmlNode *item)
 	const char *host = xml_child_text(item, "HostResource"), *id = file_name_base(host);
 	const xmlNode *described =
 		xml_find(xml_child(ovf->envelope, NULL, "DiskSection"), "Disk", "diskId", id);
-	const char *units = xml_attribute(described, "capacityAllocationUnits");
-	const char *capacity = xml_attribute(described, "capacity");
+	const char *units, *capacity;
 	struct foreign_disk *disk = foreign_disk_add(ovf->vm, "");
 	int r;
 
 	if (!disk)
 		return -E2BIG;
 	placement_read(ovf, item, disk);
+	XML_FOR_EACH(section, ovf->envelope, "SharedDiskSection")
+	described = described ? described : xml_find(section, "SharedDisk", "diskId", id);
+	disk->shared |= described && xml_is(described, "SharedDisk");
+	units = xml_attribute(described, "capacityAllocationUnits");
+	capacity = xml_attribute(described, "capacity");
 	if (strstr(host, "/file/"))
 		return file_read(ovf, id, NULL, disk);
 	if (!described)
@@ -210,6 +237,10 @@ int ovf_disk_read(const struct ovf *ovf, const xmlNode *item)
 				    "disk '%.60s' is a delta on the parent disk '%.60s' "
 				    "(ovf:parentRef); export the VM with consolidated disks",
 				    id, xml_attribute(described, "parentRef"));
+	/* oVirt's attributes */
+	disk->shared |= foreign_true(xml_attribute(described, "shareable"));
+	if (xml_attribute(described, "disk-interface")[0])
+		foreign_disk_controller(disk, xml_attribute(described, "disk-interface"));
 	r = ovf_bytes(ovf, "disk capacity", capacity, units[0] ? units : "byte", &disk->size_bytes);
 	/* An image knows its own size. */
 	if (xml_attribute(described, "fileRef")[0])

@@ -4,10 +4,12 @@
 #define IMPORT_OVF_DISK_XML_H
 
 #include "clusterd/import/tree_xml.h"
+#include "clusterd/import/vmx.h"
 
 struct ovf {
 	const xmlNode *envelope, *system, *hardware;
 	const char *configuration; /* the default deployment option; "": there are none */
+	struct settings extra;	   /* VMware's ExtraConfig; borrows from the document */
 	struct foreign_vm *vm;
 };
 
@@ -18,5 +20,7 @@ int ovf_bytes(const struct ovf *ovf, const char *what, const char *quantity, con
 int ovf_disk_read(const struct ovf *ovf, const xmlNode *item);
 /* Lists the disks that no hardware item uses as left out. */
 void ovf_unattached_disks(const struct ovf *ovf);
+/* The value of VMware's Config with this key, within an item; or "". */
+const char *ovf_config(const xmlNode *item, const char *key);
 
 #endif

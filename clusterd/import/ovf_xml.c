@@ -3,6 +3,7 @@
  * (CIM_ResourceAllocationSettingData). */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "clusterd/import/ovf_disk_xml.h"
@@ -79,6 +80,17 @@ static const char *item_text(const struct ovf *ovf, const xmlNode *item, const c
 	return "";
 }
 
+static void allocation_read(const struct ovf *ovf, const xmlNode *item, const char *resource)
+{
+	static const char *const names[] = { "Reservation", "Limit" };
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(names); i++)
+		if (foreign_count(item_text(ovf, item, names[i])))
+			foreign_left(ovf->vm, "the %s allocation (%s = %.20s, in %.40s)", resource,
+				     names[i], item_text(ovf, item, names[i]),
+				     item_text(ovf, item, "AllocationUnits"));
+}
+
 static int memory_read(const struct ovf *ovf, const xmlNode *item)
 {
 	const char *units = item_text(ovf, item, "AllocationUnits");
@@ -93,16 +105,39 @@ static int memory_read(const struct ovf *ovf, const xmlNode *item)
 	return r;
 }
 
+/* VMware has one BootOrderSection for each device, in order. */
+static bool boots_before_disks(const struct ovf *ovf, const xmlNode *item)
+{
+	const char *id = xml_child_text(item, "InstanceID");
+
+	XML_FOR_EACH(section, ovf->system, "BootOrderSection")
+	{
+		if (!strcmp(xml_attribute(section, "type"), "disk"))
+			break;
+		if (id[0] && !strcmp(xml_attribute(section, "instanceId"), id))
+			return true;
+	}
+	return false;
+}
+
 static int nic_read(const struct ovf *ovf, const xmlNode *item)
 {
 	struct foreign_nic *nic = foreign_nic_add(ovf->vm, item_text(ovf, item, "Address"),
 						  item_text(ovf, item, "Connection"));
-	uint64_t vlan = xml_number(item_text(ovf, item, "DefaultPortVID"));
+	uint64_t vlan = foreign_count(item_text(ovf, item, "DefaultPortVID"));
 
-	if (nic && vlan)
+	if (!nic)
+		return -E2BIG;
+	if (vlan)
 		snprintf(nic->vlan, sizeof(nic->vlan), "%u", (unsigned)vlan);
-	foreign_nic_model(ovf->vm, item_text(ovf, item, "ResourceSubType"));
-	return nic ? 0 : -E2BIG;
+	foreign_nic_model(nic, item_text(ovf, item, "ResourceSubType"));
+	/* oVirt numbers the models, and has an element of its own for the link. */
+	nic->virtio |= !strcmp(item_text(ovf, item, "ResourceSubType"), "3");
+	nic->link_down = foreign_false(item_text(ovf, item, "AutomaticAllocation")) ||
+			 foreign_false(item_text(ovf, item, "Linked")) ||
+			 foreign_false(ovf_config(item, "connectable.startConnected"));
+	nic->boots = boots_before_disks(ovf, item);
+	return 0;
 }
 
 static void other_item_read(const struct ovf *ovf, const xmlNode *item, uint64_t type)
@@ -124,13 +159,15 @@ static int item_read(const struct ovf *ovf, const xmlNode *item)
 {
 	uint64_t type = xml_is(item, "EthernetPortItem")
 				? ITEM_NET
-				: xml_number(item_text(ovf, item, "ResourceType"));
+				: foreign_count(item_text(ovf, item, "ResourceType"));
 
 	switch (type) {
 	case ITEM_CPU:
+		allocation_read(ovf, item, "CPU");
 		return foreign_number(ovf->vm, "number of vCPUs",
 				      item_text(ovf, item, "VirtualQuantity"), "", &ovf->vm->cpus);
 	case ITEM_MEMORY:
+		allocation_read(ovf, item, "memory");
 		return memory_read(ovf, item);
 	case ITEM_NET:
 		return nic_read(ovf, item);
@@ -169,7 +206,7 @@ static void configuration_choose(struct ovf *ovf)
 
 	ovf->configuration = xml_child_attribute(section, "Configuration", "id");
 	XML_FOR_EACH(option, section, "Configuration")
-	if (xml_true(xml_attribute(option, "default")))
+	if (foreign_true(xml_attribute(option, "default")))
 		ovf->configuration = xml_attribute(option, "id");
 	XML_FOR_EACH(option, section, "Configuration")
 	if (strcmp(xml_attribute(option, "id"), ovf->configuration) != 0)
@@ -177,36 +214,71 @@ static void configuration_choose(struct ovf *ovf)
 			     xml_attribute(option, "id"), ovf->configuration);
 }
 
+/* CIM_OperatingSystem.OSType */
+static const char *os_by_number(uint64_t id)
+{
+	static const struct {
+		uint8_t first, last;
+		const char *os;
+	} ranges[] = {
+		{ 36, 36, "linux" },	 { 41, 43, "bsd" },	  { 58, 58, "windows" },
+		{ 65, 65, "bsd" },	 { 67, 67, "windows" },	  { 69, 77, "windows" },
+		{ 78, 78, "bsd" },	 { 79, 80, "linux" },	  { 82, 97, "linux" },
+		{ 99, 101, "linux" },	 { 103, 103, "windows" }, { 105, 105, "windows" },
+		{ 106, 109, "linux" },	 { 111, 116, "windows" },
+	};
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(ranges); i++)
+		if (id >= ranges[i].first && id <= ranges[i].last)
+			return ranges[i].os;
+	return NULL;
+}
+
 static int os_read(const struct ovf *ovf)
 {
-	/* Windows in CIM_OperatingSystem.OSType */
-	static const uint8_t windows[] = { 58, 67,  69,	 70,  71,  72,	73,  74,  75, 76,
-					   77, 103, 105, 111, 112, 113, 114, 115, 116 };
 	const xmlNode *os = xml_child(ovf->system, NULL, "OperatingSystemSection");
 	int r = foreign_guest_os(ovf->vm, xml_attribute(os, "osType"));
 
-	for (size_t i = 0; i < CL_ARRAY_LEN(windows); i++)
-		ovf->vm->windows |= xml_number(xml_attribute(os, "id")) == windows[i];
 	r = r < 0 ? r : foreign_guest_os(ovf->vm, xml_child_text(os, "OSType"));
-	return r < 0 ? r : foreign_guest_os(ovf->vm, xml_child_text(os, "Description"));
+	r = r < 0 ? r : foreign_guest_os(ovf->vm, xml_child_text(os, "Description"));
+	if (!ovf->vm->os)
+		ovf->vm->os = os_by_number(foreign_count(xml_attribute(os, "id")));
+	return r;
 }
 
 /* VMware's Config and ExtraConfig. */
-static void settings_read(const struct ovf *ovf, const xmlNode *parent)
+static void settings_read(struct ovf *ovf, const xmlNode *parent)
 {
+	static const struct foreign_loss losses[] = {
+		{ "cpuHotAddEnabled", "vCPU hot-add", NULL, "--cpus-limit" },
+		{ "memoryHotAddEnabled", "memory hot-add", NULL, "--memory-limit" },
+		{ "tools.syncTimeWithHost", "time synchronization with the host", NULL, NULL },
+		{ "bootOptions.bootDelay", "the boot delay in ms", NULL, NULL },
+		{ "flags.vvtdEnabled", "the virtual IOMMU", NULL, NULL },
+		{ NULL, NULL, NULL, NULL },
+	};
+
 	XML_FOR_EACH(node, parent, NULL)
 	{
 		const char *key = xml_attribute(node, "key"), *value = xml_attribute(node, "value");
 
+		if (xml_is(node, "ExtraConfig") && ovf->extra.count < SETTINGS_MAX)
+			ovf->extra.items[ovf->extra.count++] = (struct setting){ key, (char *)value };
+		if (foreign_loss(ovf->vm, losses, key, value))
+			continue;
 		if (!strcasecmp(key, "firmware"))
 			ovf->vm->firmware = strcasestr(value, "efi") ? FOREIGN_UEFI : FOREIGN_BIOS;
 		else if (!strncmp(key, "holdfast.", strlen("holdfast.")))
 			foreign_platform(ovf->vm, strchr(key, '.') + 1, value);
-		else if (!strcasecmp(key, "nestedHVEnabled") && xml_true(value))
+		else if (!strcasecmp(key, "nestedHVEnabled") && foreign_true(value))
 			foreign_platform(ovf->vm, "nested", "on");
 		else if (!strcasecmp(key, "uuid"))
-			foreign_platform(ovf->vm, "bios_uuid", value);
-		else if (strcasestr(key, "secureboot") && xml_true(value))
+			vmx_uuid_read(value, ovf->vm);
+		else if (!strcasecmp(key, "simultaneousThreads"))
+			foreign_platform(ovf->vm, "threads", value);
+		else if (xml_is(node, "AnnotationSection"))
+			foreign_platform(ovf->vm, "description", xml_child_text(node, "Annotation"));
+		else if (strcasestr(key, "secureboot") && foreign_true(value))
 			foreign_platform(ovf->vm, "secure_boot", "on");
 		else if (xml_is(node, "ProductSection") && xml_child(node, NULL, "Property"))
 			foreign_left(ovf->vm, "the appliance's properties (OVF environment): "
@@ -242,6 +314,7 @@ static int system_read(struct ovf *ovf)
 	XML_FOR_EACH(item, ovf->hardware, NULL)
 	if (item_applies(ovf, item))
 		foreign_cores(ovf->vm, xml_child_text(item, "CoresPerSocket"));
+	vmx_platform_read(&ovf->extra, ovf->vm);
 	ovf_unattached_disks(ovf);
 	return r == 0 && vbox ? vbox_hardware_read(vbox, ovf->vm) : r;
 }
@@ -283,6 +356,7 @@ static int envelope_read(const xmlNode *root, const char *wanted_system, struct 
 {
 	struct selection selection = { .wanted = wanted_system };
 	struct ovf ovf = { .envelope = root, .vm = vm };
+	int r;
 
 	systems_collect(root, &selection, vm);
 	if (!xml_is(root, "Envelope") || !selection.count)
@@ -296,7 +370,12 @@ static int envelope_read(const xmlNode *root, const char *wanted_system, struct 
 	if (selection.count > 1)
 		foreign_left(vm, "the other VMs of the OVF, which has: %s", selection.names);
 	system_name(ovf.system, vm);
-	return system_read(&ovf);
+	ovf.extra.items = calloc(SETTINGS_MAX, sizeof(*ovf.extra.items));
+	if (!ovf.extra.items)
+		abort();
+	r = system_read(&ovf);
+	settings_clear(&ovf.extra);
+	return r;
 }
 
 int foreign_ovf(const char *text, const char *wanted_system, struct foreign_vm *vm)

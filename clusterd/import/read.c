@@ -59,13 +59,26 @@ static int duplicates_refuse(struct foreign_vm *vm)
 		const struct foreign_disk *a = &vm->disks[i];
 
 		for (const struct foreign_disk *b = vm->disks; b < a && a->reference[0]; b++)
-			if (!strcmp(a->name, b->name))
+			if (b->reference[0] && !strcmp(a->name, b->name))
 				return foreign_fail(vm, -EINVAL,
 						    "the disks %s and %s are both found as %s; "
-						    "give each its own file",
+						    "give each its own file, in a directory named after its storage",
 						    b->reference, a->reference, a->name);
 	}
 	return 0;
+}
+
+/* The first disk cannot be shared, so it is always copied. */
+static void attached_mark(struct foreign_vm *vm, unsigned count)
+{
+	for (struct foreign_disk *d = vm->disks + 1; d < vm->disks + vm->n_disks && count; d++) {
+		if (!d->shared)
+			continue;
+		FOREIGN_COPY(d->name, d->reference);
+		d->reference[0] = '\0';
+		d->attached = true;
+		count--;
+	}
 }
 
 /* description may be NULL. */
@@ -84,12 +97,13 @@ static int disks_read(struct reading *rd, const struct package_file *description
 	if (description && vm->url_references)
 		r = locate_manifest(&locator, description);
 	foreign_disks_sort(vm);
+	attached_mark(vm, rd->options.attached);
 	for (unsigned i = 0; r == 0 && i < vm->n_disks; i++)
 		if (vm->disks[i].reference[0])
 			r = locate_disk(&locator, &vm->disks[i]);
 	free(locator.manifest);
 	r = r < 0 ? r : duplicates_refuse(vm);
-	return r < 0 ? r : inspect_disks(vm, rd->options.format);
+	return r < 0 ? r : inspect_disks(vm, &rd->options);
 }
 
 /* Of a directory or an archive that has been listed. */

@@ -123,16 +123,3 @@ const char *xml_child_attribute(const xmlNode *parent, const char *child, const 
 {
 	return xml_attribute(xml_child(parent, NULL, child), name);
 }
-
-bool xml_true(const char *text)
-{
-	return !strcasecmp(text, "true") || !strcmp(text, "1") || !strcasecmp(text, "yes") ||
-	       !strcasecmp(text, "on");
-}
-
-uint64_t xml_number(const char *text)
-{
-	uint64_t v = 0;
-
-	return cl_quantity_parse(text, "", &v) < 0 || v > INT64_MAX ? 0 : v;
-}

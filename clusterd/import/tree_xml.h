@@ -5,7 +5,7 @@
 
 #include <libxml/tree.h>
 
-#include "clusterd/import/foreign.h"
+#include "clusterd/import/hardware.h"
 
 #define XML_FOR_EACH(node, parent, name)                                                           \
 	for (const xmlNode *node = xml_child(parent, NULL, name); node;                            \
@@ -26,10 +26,6 @@ const char *xml_text(const xmlNode *node);
 const char *xml_attribute(const xmlNode *node, const char *name);
 const char *xml_child_text(const xmlNode *parent, const char *name);
 const char *xml_child_attribute(const xmlNode *parent, const char *child, const char *name);
-/* "true", "1", "yes" or "on" */
-bool xml_true(const char *text);
-/* A whole number, or 0. */
-uint64_t xml_number(const char *text);
 
 /* The Hardware element of VirtualBox, which is also part of its OVF files.  (vbox_xml.c) */
 int vbox_hardware_read(const xmlNode *machine, struct foreign_vm *vm);

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* See vmcx.h. */
-#include "clusterd/import/vmcx.h"
-
+/*
+ * The key-value tree in Hyper-V's .vmcx files.  Microsoft does not document the format; the layout
+ * is that of version 0x400 as Fox-IT's Dissect project describes it.  Checksums are not verified.
+ */
 #include <stdio.h>
 #include <string.h>
 
+#include "clusterd/import/hyperv.h"
 #include "common/cl_text.h"
 
 enum { HEADER_MAGIC = 0x01282014, OBJECTS_MAGIC = 0x01110001, VERSION = 0x400 };
@@ -16,8 +18,9 @@ enum {
 	FIRST_OBJECTS = 0x2000
 };
 enum { OBJECT_BYTES = 18, OBJECT_TABLE = 1, OBJECT_KEYS = 2, TABLE_HEAD = 10, ENTRY_HEAD = 21 };
-enum { TYPE_INT = 3, TYPE_UINT = 4, TYPE_STRING = 6, TYPE_BOOL = 8, IN_OBJECT = 0x100 };
-enum { TABLES_MAX = 1024, ENTRIES_MAX = 20000, DEPTH_MAX = 16, TEXT_MAX = 2048 };
+enum { TYPE_INT = 3, TYPE_UINT = 4, TYPE_STRING = 6, TYPE_DATA = 7, TYPE_BOOL = 8 };
+enum { IN_OBJECT = 0x100 };
+enum { TABLES_MAX = 1024, DEPTH_MAX = 16, TEXT_MAX = 2048 };
 
 /* Reads outside a span give zeros or an empty span. */
 struct span {
@@ -57,7 +60,7 @@ static bool objects_read(struct store *s, uint64_t at, unsigned depth)
 		const struct span table = part(s->file, offset, get(list, i + 13, 4));
 		const uint64_t index = get(table, 2, 2);
 
-		if (++s->visited > ENTRIES_MAX ||
+		if (++s->visited > HYPERV_ENTRIES_MAX ||
 		    (type == OBJECT_TABLE && !objects_read(s, offset, depth + 1)))
 			return false;
 		if (type != OBJECT_KEYS)
@@ -105,7 +108,7 @@ static bool entry_read(const struct store *s, struct span entry, struct foreign_
 	char *value;
 	size_t len;
 
-	if (type != TYPE_INT && type != TYPE_UINT && type != TYPE_BOOL &&
+	if (type != TYPE_INT && type != TYPE_UINT && type != TYPE_BOOL && type != TYPE_DATA &&
 	    (type != TYPE_STRING || string.len > TEXT_MAX))
 		return true;
 	if (!path_write(s, entry, 0, line))
@@ -116,6 +119,9 @@ static bool entry_read(const struct store *s, struct span entry, struct foreign_
 		memcpy(utf16 + 2, string.data, string.len);
 		if (cl_text_decode(utf16, string.len + 2, value, &len) < 0)
 			return true;
+	} else if (type == TYPE_DATA) {
+		for (size_t i = 0; i < string.len && i < HYPERV_DATA_MAX; i++)
+			(void)snprintf(value + 2 * i, 3, "%02x", string.data[i]);
 	} else {
 		(void)snprintf(value, TEXT_MAX, "%llu",
 			       (unsigned long long)(type == TYPE_BOOL ? get(entry, at, 4) != 0
@@ -143,7 +149,7 @@ const char *vmcx_values(const uint8_t *data, size_t len_bytes, struct foreign_li
 		return "an object table is damaged";
 	for (const struct span *table = s.tables; table < s.tables + TABLES_MAX; table++)
 		for (size_t at = TABLE_HEAD; get(*table, at + 2, 4); at += entry_at(*table, at).len)
-			if (++s.visited > ENTRIES_MAX || !entry_at(*table, at).len ||
+			if (++s.visited > HYPERV_ENTRIES_MAX || !entry_at(*table, at).len ||
 			    !entry_read(&s, entry_at(*table, at), values))
 				return "a key table is damaged";
 	return NULL;

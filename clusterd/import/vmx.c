@@ -1,38 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The .vmx file of VMware ESXi, Workstation and Fusion. */
+#include "clusterd/import/vmx.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <iconv.h>
 #include <stdio.h>
 
 #include "clusterd/import/file_name.h"
-#include "clusterd/import/settings.h"
+#include "clusterd/import/hardware.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_text.h"
 
 /* In the order in which VMware's BIOS tries them. */
 static const char *const buses[] = { "ide", "scsi", "sata", "nvme" };
-
-static bool is_true(const char *value)
-{
-	return !strcasecmp(value, "true") || !strcasecmp(value, "yes") || !strcmp(value, "1");
-}
-
-/* "|22" is a quotation mark. */
-static void unescape(char *value)
-{
-	char *to = value;
-
-	for (; *value; value++) {
-		*to = *value;
-		if (value[0] == '|' && isxdigit((uint8_t)value[1]) && isxdigit((uint8_t)value[2])) {
-			*to = (char)strtoul((char[]){ value[1], value[2], '\0' }, NULL, 16);
-			value += 2;
-		}
-		to++;
-	}
-	*to = '\0';
-}
 
 /* The text in UTF-8, or NULL if the encoding is not known or does not fit. */
 static char *recode(const char *text, const char *encoding)
@@ -52,6 +33,52 @@ static char *recode(const char *text, const char *encoding)
 	return result;
 }
 
+static void controller_name(const char *device, char out[32])
+{
+	(void)snprintf(out, 32, "%.*s", (int)strcspn(device, ":"), device);
+}
+
+void vmx_disk_read(const struct settings *s, const char *device, struct foreign_disk *disk,
+		   struct foreign_vm *vm)
+{
+	const char *mode = settings_get(s, device, ".mode"), *bus;
+	char controller[32], scheduled[40];
+
+	controller_name(device, controller);
+	bus = settings_get(s, controller, ".sharedBus");
+	disk->shared |= strcasestr(settings_get(s, device, ".sharing"), "multi") ||
+			foreign_true(settings_get(s, device, ".shared")) ||
+			!strcasecmp(bus, "physical") || !strcasecmp(bus, "virtual");
+	if (strcasestr(mode, "nonpersistent") || !strcasecmp(mode, "undoable"))
+		foreign_disk_transient(vm, device, mode);
+	else if (strcasestr(mode, "independent"))
+		foreign_left(vm, "the independent mode of disk %s (%.40s): checkpoints include it",
+			     device, mode);
+	(void)snprintf(scheduled, sizeof(scheduled), "sched.%.31s", device);
+	(void)cl_quantity_parse(settings_get(s, scheduled, ".throughputCap"), "IOPS", &disk->iops);
+	if (settings_get(s, scheduled, ".bandwidthCap")[0] &&
+	    !foreign_false(settings_get(s, scheduled, ".bandwidthCap")))
+		foreign_left(vm, "the bandwidth limit of disk %s (%.20s): see `vm disk limit`",
+			     device, settings_get(s, scheduled, ".bandwidthCap"));
+}
+
+/* "/vmfs/volumes/DATASTORE/PATH" or "[DATASTORE] PATH" */
+static void datastore_read(const char *file, struct foreign_disk *disk)
+{
+	static const char volumes[] = "/vmfs/volumes/";
+	const char *name = file + 1, *end = file[0] == '[' ? strchr(file, ']') : NULL;
+
+	if (end) {
+		FOREIGN_COPY(disk->reference, end + 1 + strspn(end + 1, " "));
+	} else if (!strncmp(file, volumes, strlen(volumes))) {
+		name = file + strlen(volumes);
+		end = strchr(name, '/');
+	}
+	if (end)
+		(void)snprintf(disk->storage, sizeof(disk->storage), "%.*s", (int)(end - name),
+			       name);
+}
+
 static int drive_read(const struct settings *s, const char *device, unsigned bus, uint64_t address,
 		      struct foreign_vm *vm)
 {
@@ -62,8 +89,8 @@ static int drive_read(const struct settings *s, const char *device, unsigned bus
 	struct foreign_disk *disk;
 	char controller[32];
 
-	(void)snprintf(controller, sizeof(controller), "%.*s", (int)strcspn(device, ":"), device);
-	if (!strcasecmp(settings_get(s, controller, ".present"), "false")) {
+	controller_name(device, controller);
+	if (foreign_false(settings_get(s, controller, ".present"))) {
 		foreign_left(vm, "drive %s (%s), whose controller is disabled", device, file);
 		return 0;
 	}
@@ -80,29 +107,57 @@ static int drive_read(const struct settings *s, const char *device, unsigned bus
 	if (!disk)
 		return -E2BIG;
 	disk->position = (uint64_t)bus << 32 | address;
-	disk->scsi = strcmp(buses[bus], "nvme") != 0;
-	disk->bus = disk->scsi ? NULL : "nvme";
+	type = settings_get(s, controller, ".virtualDev");
+	foreign_disk_controller(disk, type[0] && !strcmp(buses[bus], "scsi") ? type : buses[bus]);
+	datastore_read(file, disk);
+	vmx_disk_read(s, device, disk, vm);
 	disk->boot_order = !strncasecmp(first, device, len) && (!first[len] || first[len] == ',');
 	return 0;
+}
+
+/* ESXi names a port group.  Workstation and Fusion name a VMnet, or a kind of connection. */
+static const char *network_name(const struct settings *s, const char *device)
+{
+	static const char *const keys[] = { ".networkName", ".dvs.portgroupId", ".opaqueNetwork.id",
+					    ".vnet", ".connectionType" };
+	const char *name = "";
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(keys) && !name[0]; i++)
+		name = settings_get(s, device, keys[i]);
+	return name;
+}
+
+/* bios.bootOrder is a list such as "ethernet0,cdrom,hdd". */
+static bool boots_before_disks(const struct settings *s, const char *device)
+{
+	const char *order = settings_get(s, "bios.bootOrder", ""), *nic = strcasestr(order, device),
+		   *disk = strcasestr(order, "hdd");
+
+	return nic && !isdigit((uint8_t)nic[strlen(device)]) && (!disk || nic < disk);
 }
 
 static int nics_read(const struct settings *s, struct foreign_vm *vm)
 {
 	for (unsigned i = 0; i < FOREIGN_NICS_MAX; i++) {
 		const char *mac, *generated;
+		struct foreign_nic *nic;
 		char device[32];
 
 		(void)snprintf(device, sizeof(device), "ethernet%u", i);
-		if (!is_true(settings_get(s, device, ".present")))
+		if (!foreign_true(settings_get(s, device, ".present")))
 			continue;
 		mac = settings_get(s, device, ".address");
 		generated = settings_get(s, device, ".generatedAddress");
 		if (!mac[0] || (generated[0] &&
 				strcasecmp(settings_get(s, device, ".addressType"), "static") != 0))
 			mac = generated;
-		if (!foreign_nic_add(vm, mac, settings_get(s, device, ".networkName")))
+		nic = foreign_nic_add(vm, mac, network_name(s, device));
+		if (!nic)
 			return -E2BIG;
-		foreign_nic_model(vm, settings_get(s, device, ".virtualDev"));
+		FOREIGN_COPY(nic->port_group, settings_get(s, device, ".dvs.portgroupId"));
+		foreign_sanitize(nic->port_group);
+		nic->link_down = foreign_false(settings_get(s, device, ".startConnected"));
+		nic->boots = boots_before_disks(s, device);
 	}
 	return 0;
 }
@@ -132,23 +187,63 @@ static int device_read(const struct settings *s, const char *device, struct fore
 	return 0;
 }
 
-/* uuid.bios has the bytes of the SMBIOS table, whose first three fields are little-endian. */
-static void platform_read(const struct settings *s, struct foreign_vm *vm)
+/* VMware shows the bytes in the order of the SMBIOS table, also where it writes them as a UUID. */
+void vmx_uuid_read(const char *text, struct foreign_vm *vm)
 {
-	static const uint8_t places[] = {
-		6, 4, 2, 0, 11, 9, 16, 14, 19, 21, 24, 26, 28, 30, 32, 34
-	};
-	const char *bytes = settings_get(s, "uuid.bios", "");
-	char uuid[] = "00000000-0000-0000-0000-000000000000", serial[64];
+	char serial[] = "VMware-00 00 00 00 00 00 00 00-00 00 00 00 00 00 00 00";
+	unsigned digits = 0;
 
+	foreign_uuid(vm, text, true);
+	for (; *text && digits < 32; text++) {
+		if (!isxdigit((uint8_t)*text))
+			continue;
+		serial[strlen("VMware-") + digits + digits / 2] = (char)tolower((uint8_t)*text);
+		digits++;
+	}
+	if (digits == 32)
+		foreign_platform(vm, "serial_number", serial);
+}
+
+void vmx_platform_read(const struct settings *s, struct foreign_vm *vm)
+{
+	static const struct foreign_loss losses[] = {
+		{ "vcpu.hotadd", "vCPU hot-add", NULL, "--cpus-limit" },
+		{ "mem.hotadd", "memory hot-add", NULL, "--memory-limit" },
+		{ "sched.cpu.min", "the CPU reservation in MHz", NULL, NULL },
+		{ "sched.cpu.max", "the CPU limit in MHz", "unlimited|-1", NULL },
+		{ "sched.cpu.shares", "the CPU shares", "normal", NULL },
+		{ "sched.cpu.affinity", "CPU pinning", "all", NULL },
+		{ "sched.cpu.latencySensitivity", "the latency sensitivity", "normal", NULL },
+		{ "sched.mem.min", "the memory reservation in MiB", NULL, "--memory-min" },
+		{ "sched.mem.max", "the memory limit in MiB", "unlimited|-1", "--memory" },
+		{ "sched.mem.shares", "the memory shares", "normal", "--memory-weight" },
+		{ "sched.mem.maxmemctl", "the balloon's limit in MiB", "0|-1", "--memory-min" },
+		{ "numa.vcpu.maxPerVirtualNode", "the NUMA topology", NULL, "--numa" },
+		{ "disk.EnableUUID", "the disks' serial numbers", NULL, NULL },
+		{ "disk.locking", "the sharing of unlocked disks with other VMs", "true", NULL },
+		{ "smbios.reflectHost", "the host's SMBIOS data", NULL, "--manufacturer" },
+		{ "rtc.diffFromUTC", "the clock's offset in seconds", NULL, "--clock" },
+		{ "tools.syncTime", "time synchronization with the host", NULL, NULL },
+		{ "bios.bootDelay", "the boot delay in ms", NULL, NULL },
+		{ "mks.enable3d", "3D graphics", NULL, NULL },
+		{ "vvtd.enable", "the virtual IOMMU", NULL, NULL },
+		{ NULL, NULL, NULL, NULL },
+	};
+
+	for (const struct foreign_loss *row = losses; row->key; row++)
+		(void)foreign_loss(vm, losses, row->key, settings_get(s, row->key, ""));
+	if (foreign_true(settings_get(s, "uefi.secureBoot.enabled", "")))
+		foreign_platform(vm, "secure_boot", "on");
+	if (foreign_true(settings_get(s, "vhv.enable", "")))
+		foreign_platform(vm, "nested", "on");
+	if (!strcmp(settings_get(s, "rtc.diffFromUTC", ""), "0"))
+		foreign_platform(vm, "clock", "utc");
 	foreign_cores(vm, settings_get(s, "cpuid.coresPerSocket", ""));
-	if (strlen(bytes) != 3 * sizeof(places) - 1)
-		return;
-	for (size_t i = 0; i < sizeof(places); i++)
-		memcpy(uuid + places[i], bytes + 3 * i, 2);
-	(void)snprintf(serial, sizeof(serial), "VMware-%.47s", bytes);
-	foreign_platform(vm, "bios_uuid", uuid);
-	foreign_platform(vm, "serial_number", serial);
+	foreign_platform(vm, "threads", settings_get(s, "cpuid.numSMT", ""));
+	foreign_platform(vm, "serial_number", settings_get(s, "serialNumber", ""));
+	foreign_platform(vm, "asset_tag", settings_get(s, "smbios.assetTag", ""));
+	foreign_platform(vm, "description", settings_get(s, "annotation", ""));
+	vmx_uuid_read(settings_get(s, "uuid.bios", ""), vm);
 }
 
 static int machine_read(const struct settings *s, struct foreign_vm *vm)
@@ -162,10 +257,6 @@ static int machine_read(const struct settings *s, struct foreign_vm *vm)
 	vm->cpus = 1;
 	r = r < 0 ? r : foreign_firmware(vm, settings_get(s, "firmware", ""));
 	vm->display = strcasecmp(settings_get(s, "svga.present", ""), "false") != 0;
-	if (is_true(settings_get(s, "uefi.secureBoot.enabled", "")))
-		foreign_platform(vm, "secure_boot", "on");
-	if (is_true(settings_get(s, "vhv.enable", "")))
-		foreign_platform(vm, "nested", "on");
 	if (settings_get(s, "checkpoint.vmState", "")[0])
 		foreign_left(vm,
 			     "the memory of the suspended VM: it boots as after a power failure");
@@ -174,14 +265,15 @@ static int machine_read(const struct settings *s, struct foreign_vm *vm)
 				   &vm->memory_mib);
 	r = r < 0 ? r
 		  : foreign_number(vm, "numvcpus", settings_get(s, "numvcpus", ""), "", &vm->cpus);
-	platform_read(s, vm);
+	vmx_platform_read(s, vm);
 	for (size_t i = 0; r == 0 && i < s->count; i++) {
 		const char *key = s->items[i].key;
 		char device[32];
 
 		/* Of a key that is repeated, the last value counts. */
 		if (!file_name_ends(key, ".present") ||
-		    settings_get(s, key, "") != s->items[i].value || !is_true(s->items[i].value))
+		    settings_get(s, key, "") != s->items[i].value ||
+		    !foreign_true(s->items[i].value))
 			continue;
 		(void)snprintf(device, sizeof(device), "%.*s",
 			       (int)(strlen(key) - strlen(".present")), key);
@@ -203,7 +295,7 @@ int foreign_vmx(const char *text, struct foreign_vm *vm)
 		r = settings_parse(recoded, '=', &s, vm);
 	}
 	for (size_t i = 0; i < s.count; i++)
-		unescape(s.items[i].value);
+		foreign_unescape(s.items[i].value, '|');
 	if (r == 0)
 		r = machine_read(&s, vm);
 	settings_clear(&s);

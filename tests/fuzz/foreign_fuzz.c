@@ -24,7 +24,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
-enum { OVF, DOMAIN, ARCHIVE, VMX, PROXMOX, VBOX, MANIFEST, VMCX, KINDS };
+enum { OVF, DOMAIN, ARCHIVE, VMX, PROXMOX, VBOX, MANIFEST, VMCX, HYPERV_XML, KINDS };
 
 static void archive_read(const uint8_t *data, size_t len, struct foreign_vm *vm)
 {
@@ -58,6 +58,32 @@ static void ovf_read(const char *text, struct foreign_vm *vm)
 				abort();
 }
 
+/* The export has two files of one name.  text: the XML, or NULL for a .vmcx. */
+static void hyperv_read(const char *text, const uint8_t *data, size_t len, struct foreign_vm *vm)
+{
+	(void)foreign_disk_add(vm, "D/a.vhdx");
+	(void)foreign_disk_add(vm, "E/a.vhdx");
+	(void)(text ? foreign_hyperv_xml(text, vm) : foreign_hyperv(data, len, vm));
+}
+
+/* What vm-describe puts into JSON must be UTF-8. */
+static void texts_check(const struct foreign_vm *vm)
+{
+	const struct foreign_list *const lists[] = { &vm->platform, &vm->left_out, &vm->notes };
+	bool valid = cl_utf8_valid(vm->error);
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(lists); i++)
+		for (size_t k = 0; k < lists[i]->count; k++)
+			valid &= cl_utf8_valid(lists[i]->items[k]);
+	for (const struct foreign_disk *d = vm->disks; d < vm->disks + vm->n_disks; d++)
+		valid &= cl_utf8_valid(d->controller);
+	for (const struct foreign_nic *n = vm->nics; n < vm->nics + vm->n_nics; n++)
+		valid &= cl_utf8_valid(n->network) && cl_utf8_valid(n->port_group) &&
+			 cl_utf8_valid(n->vlan) && cl_utf8_valid(n->trunk);
+	if (!valid)
+		abort();
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	static struct manifest_entry entry;
@@ -77,15 +103,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		(void)foreign_vmx(text, &vm);
 	else if (kind == PROXMOX)
 		(void)foreign_proxmox(text, &vm);
-	else if (kind == VMCX)
-		(void)foreign_hyperv(data + 1, len - 1, &vm);
+	else if (kind == VMCX || kind == HYPERV_XML)
+		hyperv_read(kind == VMCX ? NULL : text, data + 1, len - 1, &vm);
 	else if (kind == VBOX)
 		(void)foreign_vbox(text, &vm);
 	for (const char *rest = text; kind == MANIFEST && manifest_next(&rest, &entry, &vm) > 0;)
 		;
 	free(text);
 	foreign_disks_sort(&vm);
-	if ((vm.name[0] && !cl_name_valid(vm.name)) || !cl_utf8_valid(vm.error))
+	texts_check(&vm);
+	if (vm.name[0] && !cl_name_valid(vm.name))
 		abort();
 	foreign_vm_clear(&vm);
 	return 0;

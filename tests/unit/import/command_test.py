@@ -4,6 +4,7 @@
 import gzip
 import json
 import os
+import re
 import shutil
 
 from harness import BUILD, ImportCase, content, main, write
@@ -89,6 +90,33 @@ class Spellings(ImportCase):
     def sends(self, *argv):
         self.assertEqual(self.ctl(*argv), 0, self.said)
         return list(self.requests.values())[-1]
+
+    def options(self, verb):
+        """{option: syntax} of the verb's usage line."""
+        self.ctl("vm", verb, "--usage")
+        return dict(re.findall(r"[\[|](--[a-z-]+) ?([^\]\[]*)", self.said.splitlines()[2]))
+
+    def test_import_takes_every_option_of_set(self):
+        about_an_existing_vm = {"--revert", "--if-unchanged"}
+        options = self.options("set")
+        self.assertGreater(len(options), 50)
+        for option in options.keys() - about_an_existing_vm:
+            self.ctl("vm", "import", option, *(["x"] if options[option][:1] not in "|" else []))
+            self.assertIn("an argument is missing", self.said, option)
+
+    def test_import_sends_what_set_sends(self):
+        write("a.raw", A)
+        argv = ("--os", "linux", "--tpm", "on", "--secure-boot", "off", "--clock", "utc", "--cpus",
+                "4", "--sockets", "2", "--threads", "2", "--serial-number", "S", "--nested", "on",
+                "--boot-order", "cd1", "--cpus-limit", "8", "--memory-limit", "4G", "--tags", "a")
+        expected = {**self.sends("vm", "set", "a", *argv), "do": None}
+        for request in (self.imports("a.raw", *argv),
+                        self.sends("vm", "import", "v/a.raw", "--volume", "v", "--name", "a",
+                                   "--background", *argv)):
+            self.assertEqual({key: request[key] for key in expected} | {"do": None}, expected)
+        r = self.sends("vm", "import", "a.raw", "--volume", "v", "--name", "b", "--os", "linux",
+                       "--cdrom", "v/a.iso", "--drive", "2")
+        self.assertEqual(r["disks"][1]["slot"], 2)
 
     def test_values(self):
         r = self.sends("vm", "set", "a", "--memory", "4gb", "--display", "--timeout", "5m",

@@ -95,12 +95,12 @@ class Descriptions(ImportCase):
         write("b.raw", B)
 
     def check(self, source):
-        bus = "scsi" if os.path.exists("100.conf") else "sata"  # Proxmox has virtio-scsi
+        notes = {"description": "a comment: with a colon"} if os.path.exists("100.conf") else {}
         r = self.imports(source, "--net", "br0", disks=[A, B])
         self.assertEqual([r["name"], r["memory_mib"], r["cpus"], r["firmware"], r["display"]],
                          ["Kuche-1", 3072, 4, "uefi", True])
         self.assertEqual(r["nets"], [{"switch": "br0", "mac": MAC}])
-        self.assertEqual((r["os"], r["policy"]), ("windows", {"disk_bus": bus}))
+        self.assertEqual((r["os"], r["policy"]), ("windows", {"disk_bus": "sata", **notes}))
         self.assertIn("left out: the TPM", self.said)
 
     def test_windows_below_level_9(self):
@@ -117,7 +117,7 @@ class Descriptions(ImportCase):
         self.assertEqual((r["bios_uuid"], r["sockets"], r["policy"]["disk_bus"]), (uuid, 2, "nvme"))
         self.answer("status", level=9, vms=[{"name": "first", "bios_uuid": uuid}])
         self.assertFalse({"bios_uuid", "sockets"} & set(self.imports("vm.vmx", "--cpus", "3")))
-        self.assertRegex(self.said, "(?s)left out: Sockets.*BIOS UUID: another VM")
+        self.assertRegex(self.said, "(?s)left out: Sockets 2.*BIOS UUID 3322.*: another VM")
 
     def test_same_vm_from_every_maker(self):
         for name, text in DESCRIPTIONS.items():
@@ -148,7 +148,7 @@ class Descriptions(ImportCase):
         self.answer("status", level=2, vms=[{"name": "first", "nets": [{"mac": MAC}]}])
         r = self.imports(write("vm.vmx", VMX), "--net", "br0")
         self.assertEqual((r["nets"][0]["mac"], r.get("policy")), ("", None))
-        self.assertRegex(self.said, "(?s)SCSI disk bus.*which VM first has")
+        self.assertRegex(self.said, "(?s)Disk bus scsi: .*too low.*which VM first has")
 
     def test_other_architectures(self):
         for name, old, new in (("vm.xml", "x86_64", "s390x"), ("vm.vmx", "windows9", "arm-ubuntu"),

@@ -1,9 +1,8 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A Hyper-V export. The .vmcx file is built from the format's description, not by Hyper-V."""
-import struct
-
 from harness import ImportCase, content, image, main, write
+from sources import vmcx_bytes
 
 UUID = "00112233-4455-6677-8899-aabbccddeeff"
 FILE = "web/Virtual Machines/A.vmcx"
@@ -17,27 +16,6 @@ SETTINGS = {"configuration": {
                             "drive2": {"pathname": "D:\\VMs\\Büro.VHDX"}}}}}
 
 
-def entries_add(table, tree, parent=0):
-    for name, value in tree.items():
-        at, kind = len(table), {dict: 9, int: 3, bool: 8, str: 6}[type(value)]
-        data = struct.pack("<Q", len(value) * 2 if kind in (6, 9) else value)
-        if kind == 6:
-            data = data[:4] + value.encode("utf-16-le")
-        body = name.encode() + b"\0" + data
-        table += struct.pack("<HIHI8xB", kind, 21 + len(body), parent > 0, parent, len(name) + 1)
-        table += body
-        if kind == 9:
-            entries_add(table, value, at)
-
-
-def vmcx():
-    table = bytearray(struct.pack("<HHH4x", 2, 1, 1))
-    entries_add(table, SETTINGS)
-    pages = (struct.pack("<I4xHI12xQ", 0x01282014, 1, 0x400, 0x3000), b"",
-             struct.pack("<IIB4xQIB", 0x01110001, 1, 2, 0x4000, 0x1000, 1), b"", table)
-    return b"".join(page.ljust(0x1000, b"\0") for page in pages)
-
-
 class HyperV(ImportCase):
     def setUp(self):
         super().setUp()
@@ -45,7 +23,7 @@ class HyperV(ImportCase):
                       for name in ("Büro", "a")]
 
     def test_settings_and_disk_order(self):
-        write(FILE, vmcx())
+        write(FILE, vmcx_bytes(SETTINGS))
         r = self.imports("web", "--net", "br0", disks=self.disks)
         keys = "os", "memory_mib", "cpus", "firmware", "secure_boot", "bios_uuid"
         self.assertEqual([r[key] for key in keys], ["windows", 3072, 4, "uefi", True, UUID])
@@ -53,7 +31,7 @@ class HyperV(ImportCase):
         self.assertIn("no TPM setting", self.said)
 
     def test_truncated_file_is_reported(self):
-        write(FILE, vmcx()[:0x4100])
+        write(FILE, vmcx_bytes(SETTINGS)[:0x4100])
         self.assertNotIn("secure_boot", self.imports("web"))
         self.assertIn("table is damaged", self.said)
 
