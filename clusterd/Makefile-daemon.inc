@@ -105,7 +105,8 @@ clusterd_share_trial_LDADD = $(CLUSTERD_LIBS)
 # Reads other hypervisors' descriptions of VMs, for `clusterctl vm import`.
 noinst_LIBRARIES += libforeign.a
 libforeign_a_SOURCES = %D%/import/foreign.h %D%/import/foreign.c %D%/import/name.c %D%/import/read.c \
-	%D%/import/file_name.h %D%/import/file_name.c %D%/import/settings.h %D%/import/settings.c %D%/import/vmx.c %D%/import/vmcx.c %D%/import/vmcx.h %D%/import/hyperv.c %D%/import/proxmox.c \
+	%D%/import/file_name.h %D%/import/file_name.c %D%/import/settings.h %D%/import/settings.c %D%/import/vmx.c %D%/import/vmcx.c %D%/import/hyperv.c %D%/import/proxmox.c \
+	%D%/import/hardware.h %D%/import/hardware.c %D%/import/encoding_gnutls.c %D%/import/vmx.h %D%/import/hyperv.h %D%/import/hyperv_xml.c \
 	%D%/import/tree_xml.h %D%/import/tree_xml.c %D%/import/ovf_xml.c %D%/import/ovf_disk_xml.h %D%/import/ovf_disk_xml.c \
 	%D%/import/domain_xml.c %D%/import/vbox_xml.c \
 	%D%/import/package.h %D%/import/package.c %D%/import/package_archive.c %D%/import/contents.h %D%/import/contents.c \
@@ -137,6 +138,7 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c %D%/ctl/vm_keys.c \
 	%D%/ctl/image_nbd.h %D%/ctl/image_nbd.c %D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vm_backup_folder.c %D%/ctl/vmm_stream.c %D%/ctl/volume_locks.c \
 	%D%/ctl/import.h %D%/ctl/import_chain.c %D%/ctl/import_disks.c %D%/ctl/import_helper.c %D%/ctl/import_machine.c %D%/ctl/import_nics.c %D%/ctl/import_platform.c \
+	%D%/ctl/import_drivers.c %D%/ctl/import_plan.c \
 	%D%/ctl/vm_export.h %D%/ctl/vm_export_disk.c \
 	%D%/ctl/transfer.h %D%/ctl/transfer_line.c %D%/ctl/transfer_receive.c %D%/ctl/transfer_send.c \
 	%D%/ctl/ovf.h %D%/ctl/ovf.c %D%/ctl/convert.c %D%/ctl/vm_export.c %D%/ctl/vm_import.c %D%/ctl/vm_seed.c
