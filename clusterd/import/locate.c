@@ -141,6 +141,21 @@ static const struct package_file *copy_find(struct locator *l, const char *name,
 	return file;
 }
 
+/* Files of one name from several storages are in directories named after the storages. */
+static const struct package_file *storage_find(struct locator *l, struct foreign_disk *disk)
+{
+	const struct package_file *file = NULL;
+	char name[PATH_MAX];
+
+	for (const char *tail = disk->reference; disk->storage[0] && *tail && !file;) {
+		if (file_name_join(disk->storage, tail, name))
+			file = copy_find(l, name, disk);
+		tail += strcspn(tail, "/");
+		tail += *tail != '\0';
+	}
+	return file;
+}
+
 /* A path of the old host: as it is, or else its longest tail that exists beside the description. */
 static bool path_find(struct locator *l, struct foreign_disk *disk, struct pieces *p)
 {
@@ -149,6 +164,7 @@ static bool path_find(struct locator *l, struct foreign_disk *disk, struct piece
 
 	if (l->host_paths && tail[0] == '/')
 		file = package_find_external(l->package, tail, tail);
+	file = file ? file : storage_find(l, disk);
 	while (!file && *tail) {
 		file = copy_find(l, tail, disk);
 		if (file && tail != disk->reference)
