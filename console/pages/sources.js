@@ -30,6 +30,17 @@ const importSource = (v) => (/^https?:/.test(v.file) ? v.file : `${v.file_volume
 const IMPORT_HELP = "Type an HTTP(S) URL or a path on the volume, or choose or upload a file below";
 const inherited = (spec) => ({ ...spec, value: null, optional: true, help: "Empty for the source's value" });
 
+const DISK_BUS = { key: "disk_bus", label: "Disk bus", type: "choice", optional: true,
+  choices: [["", "One that the guest has a driver for"], ["sata", "SATA"], ["nvme", "NVMe"], ["virtio", "virtio-blk"], ["scsi", "virtio-scsi"]],
+  help: "A guest that moves to SATA may need its driver enabled first: see the guide's chapter on importing" };
+const MAP = { key: "map", label: "Network map", optional: true, help: "For several NICs, instead of one network: VM Network=office,*=lan" };
+
+function fromOtherHypervisor(v) {
+  const request = { ...machine(v), source: importSource(v), volume: v.volume, thin: v.thin };
+  if (v.disk_bus) request.policy.disk_bus = v.disk_bus;
+  return complete("vm-import", v.map ? { ...request, nets: undefined, map: v.map } : request);
+}
+
 const CLOUD_INIT = [
   { key: "ssh_keys", label: "SSH public keys", type: "prose", help: "One key on each line, for the image's default user" },
   { key: "user_data", label: "User data", type: "prose", help: "A complete cloud-init document, instead of SSH keys" },
@@ -66,8 +77,9 @@ export const SOURCES = {
   import: {
     label: "A VM or disk from another hypervisor",
     steps: (s) => [["File", fileFields(s, "OVA, OVF or disk image", IMPORT_HELP)],
-      ["Hardware", [inherited(MEMORY), inherited(CPUS), ...os(s, "Same as the source"), { ...FIRMWARE, optional: true, choices: [["", "Same as the source"], ...FIRMWARE.choices] }, volumeField(s), ...thin(s), bridge(s), PRIORITY]]],
-    create: (v) => complete("vm-import", { ...machine(v), source: importSource(v), volume: v.volume, thin: v.thin }),
+      ["Hardware", [inherited(MEMORY), inherited(CPUS), ...os(s, "Same as the source"), { ...FIRMWARE, optional: true, choices: [["", "Same as the source"], ...FIRMWARE.choices] }, volumeField(s), ...thin(s),
+        ...(s.level >= 9 ? [DISK_BUS] : []), bridge(s), MAP, PRIORITY]]],
+    create: fromOtherHypervisor,
   },
   template: {
     label: "A template",
