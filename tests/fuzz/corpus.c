@@ -320,6 +320,14 @@ static void texts_write(void)
 		"5<V><Machine name=\"a\"><MediaRegistry><HardDisks><HardDisk uuid=\"1\" location=\"a.vdi\"/></HardDisks></MediaRegistry><Hardware>"
 		"<Network><Adapter enabled=\"true\"/></Network></Hardware><StorageControllers><StorageController><AttachedDevice type=\"HardDisk\">"
 		"<Image uuid=\"1\"/></AttachedDevice></StorageController></StorageControllers></Machine></V>",
+		"8<configuration><settings><memory><bank><size>64</size><dynamic_memory_enabled type=\"bool\">True</dynamic_memory_enabled>"
+		"<limit>99</limit></bank></memory></settings><_1_><MacAddress>00-15-5D-00-00-01</MacAddress><Connection><AltSwitchName>a"
+		"</AltSwitchName><Feature_952C5004-4465-451C-8CB8-FA9AB382B773><S><Data type=\"bytes\">AQAAABQAAAA=</Data></S>"
+		"</Feature_952C5004-4465-451C-8CB8-FA9AB382B773></Connection><drive0><pathname>E:\\a.vhdx</pathname></drive0></_1_></configuration>",
+		"4#a%20b\nboot: nc\nsmbios1: uuid=00112233-4455-6677-8899-aabbccddeeff,base64=1,serial=YQ==\nballoon: 64\ntags: a;b\n"
+		"virtio0: s:a,snapshot=1,mbps=1.5\nnet0: e1000=00:50:56:00:00:01,trunks=2;4-5,rate=1,link_down=1\n",
+		"3uuid.bios = \"56 4d 22 33 44 55 66 77-88 99 aa bb cc dd ee ff\"\nscsi1.sharedBus = \"virtual\"\nscsi1:0.present = \"1\"\n"
+		"scsi1:0.fileName = \"[a] b.vmdk\"\nbios.bootOrder = \"ethernet0,hdd\"\nethernet0.present = \"1\"\n",
 		"6SHA1(a)= da39a3ee5e6b4b0d3255bfef95601890afd80709\nd41d8cd98f00b204e9800998ecf8427e  b\n",
 	};
 	static const char descriptor[] = "0# Disk DescriptorFile\nCID=1\nparentCID=2\nparentFileNameHint=\"b\"\nRW 8 FLAT \"a\" 0\n";

@@ -55,7 +55,7 @@ ctl n1 vm import /root/shop.ova --volume vol1 --plan > "$W/plan" || fail "vm imp
 grep -q "^VM shop: 256M memory, 2 vCPUs" "$W/plan" && grep -q "left out: 1 of 1 NICs" "$W/plan" || fail "the plan: $(cat "$W/plan")"
 on n1 test ! -e /clusterstorage/vol1/shop.img || fail "a plan copied the disk"
 printf '#cloud-config\nssh_authorized_keys: ["ssh-ed25519 AAAA me"]\n' | on n1 sh -c 'cat > /root/user-data' || fail push
-ctl n1 vm import /root/shop.ova --volume vol1 --net vmbr0 --cloud-init /root/user-data --timeout 600 || fail "vm import"
+ctl n1 vm import /root/shop.ova --volume vol1 --disk-bus virtio --net vmbr0,model=virtio --cloud-init /root/user-data --timeout 600 || fail "vm import"
 on n1 cmp /clusterstorage/vol1/shop.img /clusterstorage/vol1/web.img || fail "the disk is not what it was"
 refused already n1 vm import /root/shop.ova --volume vol1
 on n1 qemu-img create -q -f qcow2 -b /etc/hostname -F raw /root/evil.qcow2 || fail "qemu-img create"

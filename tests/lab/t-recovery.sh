@@ -125,7 +125,7 @@ postgres() {
 	local disks point
 	disks=$("$LAB_DIR/guest/mkpostgres") || fail mkpostgres
 	cp -r "$disks" "${LAB_CACHE:-$BUILD_DIR/lab}/run/${LAB_NAME:-holdfast}/share/disks" || fail "copy of the disks"
-	must n1 vm import /lab/disks/system.vhdx --volume vol1 --name db --memory 224M --net vmbr0
+	must n1 vm import /lab/disks/system.vhdx --volume vol1 --name db --memory 224M --disk-bus virtio --net vmbr0,model=virtio
 	on n1 dd if=/lab/disks/data.vhdx of=/clusterstorage/vol1/data.vhdx bs=4M conv=fsync status=none || fail "copy of data.vhdx"
 	must n1 vm disk add db vol1/data.vhdx
 	must n1 vm start db

@@ -83,7 +83,7 @@ cluster_make n1 n2 n3
 volume_make
 
 say "import: the system disk by vm import, the data disk as a copied dynamic VHDX"
-must vm import /lab/disks/system.vhdx --volume vol1 --name db --memory 224M --net vmbr0 --timeout 900
+must vm import /lab/disks/system.vhdx --volume vol1 --name db --memory 224M --disk-bus virtio --net vmbr0,model=virtio --timeout 900
 on "$(owner_of vol1)" dd if=/lab/disks/data.vhdx of=$VOLUME_DIR/data.vhdx bs=4M conv=fsync status=none || fail "copy of data.vhdx"
 must vm disk add db vol1/data.vhdx
 must vm start db --to n1 --timeout 900

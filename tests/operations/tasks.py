@@ -83,6 +83,33 @@ def import_and_export(c):
     imported(c, "b")
 
 
+def guest_cluster(c):
+    """clusterd accepts what an import carries over, and a task takes the options of `vm set`."""
+    vmx = ("guestOS = rhel9-64", "memSize = 64", "numvcpus = 2", "annotation = ledger",
+           "uuid.bios = 42 00 11 22 33 44 55 66-77 88 99 aa bb cc dd ee",
+           "scsi0:0.present = TRUE", "scsi0:0.fileName = source.raw",
+           "sched.scsi0:0.throughputCap = 500", "nvme0:0.present = TRUE",
+           "nvme0:0.fileName = log.raw", "scsi1.sharedBus = physical", "scsi1:0.present = TRUE",
+           "scsi1:0.fileName = quorum.raw")
+    c.shell(c.nodes[0], "cd /clusterstorage/vol1 && cp source.raw log.raw && "
+                        "cp source.raw quorum.raw && printf '%s\\n' "
+                        + " ".join(f"'{line}'" for line in vmx) + " > db.vmx")
+    done(c, start_import(c, "vol1/db.vmx", "db1", "--sockets", "2", "--clock", "local", "--nested",
+                         "off", "--memory-limit", "1G", "--thin"))
+    c.must(c.nodes[0], "vm", "import", "/clusterstorage/vol1/db.vmx", "--volume", "vol2", "--name",
+           "db2", "--disk", "vol2/db1-2.img,shared")
+    first, second = (c.must(c.nodes[0], "vm", "show", name)["vm"] for name in ("db1", "db2"))
+    assert [first[key] for key in ("os", "sockets", "clock", "memory_limit_mib", "bios_uuid")] == [
+        "linux", 2, "local", 1024, "22110042-4433-6655-7788-99aabbccddee"], first
+    for vm in first, second:
+        boot, shared, log = vm["disks"]
+        assert (vm["policy"]["disk_bus"], vm["policy"]["description"], boot["iops"], log["bus"],
+                shared["path"], shared["shared"]) == ("sata", "ledger", 500, "nvme", "db1-2.img",
+                                                      True), vm
+    for name in "db2", "db1":
+        c.must(c.nodes[0], "vm", "delete", name)
+
+
 def backup_from_another_node(c):
     c.shell(c.nodes[0], f"cp {IMAGE} /clusterstorage/vol1/web.img")
     c.must(c.nodes[0], "vm", "create", "web", *MACHINE, "--disk", "vol1/web.img")
@@ -261,7 +288,8 @@ def main():
         shutil.copy("/usr/bin/curl", f"{backend.base}/shared")  # the nodes have only libcurl
         c.shell(c.nodes[0], f"cp /shared/curl /usr/bin && head -c 2M /dev/urandom > {IMAGE} && "
                             f"python3 -c '{SERVER}' > /dev/null 2>&1 < /dev/null")
-        for check in (import_and_export, backup_from_another_node, cloud_init_of_a_clone,
+        for check in (import_and_export, guest_cluster, backup_from_another_node,
+                      cloud_init_of_a_clone,
                       set_takes_devices, pending_cd, pending_seed, cancel_new_files,
                       paused_migration_and_deadline, https, bad_input, cancel_and_restart,
                       *interrupts.CHECKS):
