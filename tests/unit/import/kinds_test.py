@@ -103,7 +103,8 @@ class Kinds(ImportCase):
         self.assertEqual(self.ctl("vm", "import", source, "--volume", "v", "--name", "second",
                                   "--disk", "v/new.img,size=1M", "--disk", "v/vm-2.img,shared"), 0,
                          self.said)
-        self.assertEqual([(d["path"], d.get("shared")) for d in self.requests["vm-create"]["disks"]],
+        disks = self.requests["vm-create"]["disks"]
+        self.assertEqual([(d["path"], d.get("shared")) for d in disks],
                          [("second.img", None), ("vm-2.img", True), ("new.img", None)])
         self.assertEqual(sorted(os.listdir(self.volume)), ["second.img", "vm-2.img", "vm.img"])
 
@@ -133,7 +134,8 @@ class Kinds(ImportCase):
                 (vbox, {"bus": "AHCI", "os": "Windows11_64"}, "sata"),
                 (proxmox, {"vm": "scsihw: virtio-scsi-single"}, "scsi"),
                 (proxmox, {"bus": "virtio", "os": "win11"}, "virtio"),
-                (libvirt, {"devices": controller}, "scsi"), (libvirt, {"bus": "virtio"}, "virtio")]):
+                (libvirt, {"devices": controller}, "scsi"),
+                (libvirt, {"bus": "virtio"}, "virtio")]):
             self.has(r["policy"], disk_bus=bus)
             self.assertNotRegex(self.said, "initramfs|StartOverride|drivers", self.row)
         r = self.plan(proxmox, {"bus": "virtio", "vm": "virtio1: x,media=cdrom\nide0: two:b.raw\n"
@@ -232,7 +234,8 @@ class Kinds(ImportCase):
                 *hyperv(20, None, nic={VLAN: struct.pack("<IHH80x", 1, 20, 0)})]):
             self.has(r["nets"][0], vlan=vlan, trunk=trunk)
         for _, line in self.each([
-                *hyperv("trunk of NIC 1, with native VLAN 7", nic={VLAN: struct.pack("<IHH", 2, 0, 7)}),
+                *hyperv("trunk of NIC 1, with native VLAN 7",
+                        nic={VLAN: struct.pack("<IHH", 2, 0, 7)}),
                 *hyperv("VLAN settings of NIC 1", nic={VLAN: b"\1"})]):
             self.lists(line)
 
@@ -294,12 +297,12 @@ class Kinds(ImportCase):
             self.has(r, **expected)
 
     def test_network_boot(self):
-        order = '<Boot><Order position="1" device="Network"/><Order position="2" device="HardDisk"/>'
+        order = '<Order position="1" device="Network"/><Order position="2" device="HardDisk"/>'
         for r, expected in self.each([
                 (vmx, {"vm": "bios.bootOrder = ethernet0,hdd"}, "net1"),
                 (vmx, {"vm": "bios.bootOrder = hdd,ethernet0"}, None),
                 (vmware_ovf, {"system": '<BootOrderSection instanceId="6" type="net"/>'}, "net1"),
-                (vbox, {"vm": order + "</Boot>"}, "net1"),
+                (vbox, {"vm": f"<Boot>{order}</Boot>"}, "net1"),
                 (proxmox, {"vm": "boot: order=net0;scsi0"}, "net1"),
                 (proxmox, {"vm": "boot: order=scsi0;net0"}, None),
                 (proxmox, {"vm": "boot: dnc"}, "net1"),
@@ -310,7 +313,8 @@ class Kinds(ImportCase):
 
     def test_notes_become_the_description(self):
         for r, in self.each([
-                (vmx, {"vm": "annotation = a|0Ab"}), (libvirt, {"vm": "<description>a\nb</description>"}),
+                (vmx, {"vm": "annotation = a|0Ab"}),
+                (libvirt, {"vm": "<description>a\nb</description>"}),
                 (vmware_ovf, {"system": "<AnnotationSection><Annotation>a\nb</Annotation>"
                                         "</AnnotationSection>"}),
                 *hyperv(vm={"properties/notes": "a\nb"})]):
