@@ -155,7 +155,7 @@ CD_REQUEST("vm-import", false,
 CD_REQUEST("vm-export", false, "name:s to:s", cd_request_vm_export)
 CD_REQUEST("vm-backup", false, "name:s to:s full:b", cd_request_vm_backup)
 CTL_COMMAND(ctl_vm_import,
-	    "vm import FILE --volume VOLUME [--name NAME]" CORE_HARDWARE_USAGE " [--disk " CORE_DISK_USAGE "]... [--drive N] [--net " CORE_NIC_USAGE "]... [--cloud-init FILE] [--network-config FILE]"
+	    "vm import FILE --volume VOLUME [--name NAME]" CORE_HARDWARE_USAGE " [--disk " CORE_DISK_USAGE "]... [--drive N] [--net " CORE_NIC_USAGE "|none]... [--cloud-init FILE] [--network-config FILE]"
 	    " [--format FORMAT] [--firmware bios|uefi] [--display|--no-display] [--cdrom VOLUME/PATH] [--boot disk|cdrom] [--scratch DIRECTORY] [--thin] [--keep-chain] [--map SOURCE=NETWORK,...] [--background] [--force] [--plan]"
 	    " [what `vm set` takes]")
 CTL_COMMAND(ctl_vm_export, "vm export NAME DIRECTORY [--background]")

@@ -62,7 +62,7 @@ page_lacks() {
 	usages | tr -d '`' | while read -r usage; do
 		grep -qF -e "$usage" headings.$$ && continue
 		grep -qF -e "${usage%% \[*}" headings.$$ || echo "$1: no heading '$usage'"
-		printf '%s\n' "$usage" | grep -o -e '--[^] ]*[^]]*\(\[[^]]*\][^]]*\)*' | while read -r option; do
+		printf '%s\n' "${usage#* \[}" | grep -o -e '--[^] ]*[^]]*\(\[[^]]*\][^]]*\)*' | while read -r option; do
 			grep -qxF -e "$option" headings.$$ || echo "$1: no heading '$option' for '${usage%% \[*}'"
 		done
 	done
