@@ -38,7 +38,8 @@ void vmm_ps2_init(struct vmm_ps2 *p, const struct vmm_host *host);
 /* Port 0x60 (data) or 0x64. */
 uint8_t vmm_ps2_read(struct vmm_ps2 *p, bool data);
 void vmm_ps2_write(struct vmm_ps2 *p, bool data, uint8_t value);
-/* A key by its code in linux/input-event-codes.h; codes that no such keyboard has are ignored. */
+/* code: of scan code set 1, with 0x80 for the prefix 0xe0; or VMM_PS2_PAUSE.  Others are ignored. */
+#define VMM_PS2_PAUSE 0x100u
 void vmm_ps2_key(struct vmm_ps2 *p, unsigned code, bool down);
 /* By so much to the right and down; buttons: left 1, right 2, middle 4. */
 void vmm_ps2_move(struct vmm_ps2 *p, int dx, int dy, int wheel, uint8_t buttons);

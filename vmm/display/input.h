@@ -15,7 +15,7 @@ struct vmm_input {
 	uint8_t buttons; /* POINTER: left 1, right 2, middle 4; KEY: 1 is down */
 	int8_t wheel;	 /* 1 is down */
 	uint8_t zero;
-	uint16_t code; /* KEY: of linux/input-event-codes.h */
+	uint16_t code; /* KEY: as vmm_ps2_key() takes it */
 	uint16_t pixel_x, pixel_y;
 	uint16_t x, y; /* 0 to VMM_TABLET_MAX over the whole picture */
 };

@@ -5,6 +5,7 @@
  */
 #include "vmm/display/viewer.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <rfb/rfb.h>
 #include <stdlib.h>
@@ -24,6 +25,11 @@
 #define WHEEL_UP      8
 #define WHEEL_DOWN    16
 
+/* QEMU's extended key event: its pseudo-encoding, message type and subtype. */
+#define ENCODING_EXTENDED_KEY (-258)
+#define MESSAGE_QEMU	      255
+#define QEMU_KEY	      0
+
 struct viewer {
 	const uint8_t *file;
 	int input_fd;
@@ -31,6 +37,7 @@ struct viewer {
 	struct vmm_screen_view view;
 	uint32_t *pixels;
 	uint32_t band[BAND * VMM_SCREEN_WIDTH_MAX];
+	struct vmm_keyboard keyboard;
 	int buttons;
 	unsigned calm; /* looks without a change */
 	bool gone;
@@ -42,14 +49,53 @@ static void tell(const struct viewer *v, const struct vmm_input *input)
 	(void)send(v->input_fd, input, sizeof(*input), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
+static void key_send(void *arg, unsigned code, bool down)
+{
+	struct viewer *v = arg;
+
+	v->calm = 0;
+	tell(v, &(struct vmm_input){ .kind = VMM_INPUT_KEY, .buttons = down, .code = (uint16_t)code });
+}
+
 static void on_key(rfbBool down, rfbKeySym key, rfbClientPtr client)
 {
 	struct viewer *v = client->screen->screenData;
-	struct vmm_input input = { .kind = VMM_INPUT_KEY, .buttons = down ? 1 : 0, .code = vmm_key_of(key) };
 
-	v->calm = 0;
-	if (input.code)
-		tell(v, &input);
+	vmm_keyboard_event(&v->keyboard, key, 0, down);
+}
+
+/* A viewer sends extended key events once an empty rectangle of that encoding has confirmed them. */
+static rfbBool on_encoding(rfbClientPtr client, void **data, int encoding)
+{
+	const struct {
+		rfbFramebufferUpdateMsg update;
+		rfbFramebufferUpdateRectHeader rectangle;
+	} confirmation = { { .type = rfbFramebufferUpdate, .nRects = htons(1) }, { .encoding = htonl((uint32_t)encoding) } };
+
+	if (encoding != ENCODING_EXTENDED_KEY)
+		return FALSE;
+	if (rfbWriteExact(client, (const char *)&confirmation, sizeof(confirmation)) < 0)
+		rfbCloseClient(client);
+	return TRUE;
+}
+
+/* libvncserver has read the message's first byte. */
+static rfbBool on_message(rfbClientPtr client, void *data, const rfbClientToServerMsg *message)
+{
+	struct viewer *v = client->screen->screenData;
+	struct __attribute__((packed)) {
+		uint8_t subtype;
+		uint16_t down_be;
+		uint32_t keysym_be, code_be;
+	} event;
+
+	if (message->type != MESSAGE_QEMU)
+		return FALSE;
+	if (rfbReadExact(client, (char *)&event, sizeof(event)) <= 0 || event.subtype != QEMU_KEY)
+		rfbCloseClient(client);
+	else
+		vmm_keyboard_event(&v->keyboard, ntohl(event.keysym_be), ntohl(event.code_be), event.down_be);
+	return TRUE;
 }
 
 static uint16_t scaled(int at, int size)
@@ -141,6 +187,10 @@ static void look(struct viewer *v)
 
 void vmm_viewer_serve(int fd, const uint8_t *file, int input_fd)
 {
+	static int encodings[] = { ENCODING_EXTENDED_KEY, 0 };
+	static rfbProtocolExtension extended_keys = { .pseudoEncodings = encodings,
+						      .enablePseudoEncoding = on_encoding,
+						      .handleMessage = on_message };
 	struct viewer *v = calloc(1, sizeof(*v));
 	rfbScreenInfoPtr s;
 
@@ -150,6 +200,8 @@ void vmm_viewer_serve(int fd, const uint8_t *file, int input_fd)
 		return;
 	v->file = file;
 	v->input_fd = input_fd;
+	v->keyboard = (struct vmm_keyboard){ .send = key_send, .arg = v };
+	rfbRegisterProtocolExtension(&extended_keys);
 	vmm_screen_look(file, &v->view);
 	s = rfbGetScreen(NULL, NULL, (int)v->view.width, (int)v->view.height, 8, 3, 4);
 	if (!s)
@@ -176,4 +228,5 @@ void vmm_viewer_serve(int fd, const uint8_t *file, int input_fd)
 		(void)rfbProcessEvents(s, v->calm > CALM_LOOKS ? LOOK_CALM_US : LOOK_US);
 		look(v);
 	}
+	vmm_keyboard_release(&v->keyboard);
 }

@@ -144,6 +144,73 @@ static void test_text(void)
 	CU_ASSERT_EQUAL(line[7], 0xaaaaaa);
 }
 
+static void key_send(void *arg, unsigned code, bool down)
+{
+	vmm_ps2_key(&ps2, code, down);
+}
+
+/* Whether the guest reads exactly these bytes. */
+static bool reads(const char *bytes)
+{
+	while (guest_in(COMMAND, 1) & 1)
+		if (!*bytes || guest_in(DATA, 1) != (uint8_t)*bytes++)
+			return false;
+	return !*bytes;
+}
+
+static void test_scan_codes(void)
+{
+	struct vmm_keyboard k = { .send = key_send };
+
+	machine_new();
+	for (unsigned code = 1; code < 0x80; code++) {
+		vmm_keyboard_event(&k, 'x', code == 0x54 ? 0x55 : code, true);
+		CU_ASSERT_EQUAL(guest_in(DATA, 1), code == 0x54 ? 0x55 : code);
+	}
+	k = (struct vmm_keyboard){ .send = key_send };
+	vmm_keyboard_event(&k, 0xff13, 0xc6, true); /* Pause */
+	vmm_keyboard_event(&k, 0xff13, 0xc6, false);
+	CU_ASSERT_TRUE(reads("\xe1\x1d\x45\xe1\x9d\xc5"));
+	vmm_keyboard_event(&k, 0xff61, 0x54, true); /* Print */
+	vmm_keyboard_event(&k, 0xff61, 0x54, false);
+	CU_ASSERT_TRUE(reads("\xe0\x37\xe0\xb7"));
+	vmm_keyboard_event(&k, 0xfe03, 0xb8, true); /* AltGr+Print is SysRq */
+	vmm_keyboard_event(&k, 0xff61, 0x54, true);
+	CU_ASSERT_TRUE(reads("\xe0\x38\x54"));
+	vmm_keyboard_release(&k);
+	CU_ASSERT_TRUE(reads("\xd4\xe0\xb8"));
+}
+
+/* What viewers without scan codes send from a German or French keyboard. */
+static void test_characters(void)
+{
+	enum { SHIFT = 0xffe1, CTRL = 0xffe3, CAPS_LOCK = 0xffe5, RIGHT_ALT = 0xffea, ALTGR = 0xfe03 };
+	static const struct {
+		uint32_t held[2], character;
+		const char *bytes;
+	} cases[] = {
+		{ { SHIFT }, '/', "\x2a\xaa\x35\xb5\x2a\xaa" },
+		{ { SHIFT }, 'Z', "\x2a\x2c\xac\xaa" },
+		{ { 0 }, '#', "\x2a\x04\x84\xaa" },
+		{ { ALTGR }, '@', "\x2a\x03\x83\xaa" },
+		{ { CAPS_LOCK }, 'A', "\x2a\x1e\x9e\xaa" },
+		{ { CTRL }, 'C', "\x1d\x2e\xae\x9d" },
+		{ { CTRL, RIGHT_ALT }, '[', "\x1d\xe0\x38\x9d\xe0\xb8\x1a\x9a\x1d\xe0\x38\x9d\xe0\xb8" },
+	};
+	struct vmm_keyboard k = { .send = key_send };
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		machine_new();
+		vmm_keyboard_event(&k, cases[i].held[0], 0, true);
+		vmm_keyboard_event(&k, cases[i].held[1], 0, true);
+		vmm_keyboard_event(&k, cases[i].character, 0, true);
+		vmm_keyboard_event(&k, cases[i].held[0], 0, false);
+		vmm_keyboard_event(&k, cases[i].held[1], 0, false);
+		vmm_keyboard_event(&k, '7', 0, false); /* the same key, without its modifier */
+		CU_ASSERT_TRUE(reads(cases[i].bytes));
+	}
+}
+
 static void test_keyboard(void)
 {
 	machine_new();
@@ -153,10 +220,10 @@ static void test_keyboard(void)
 	CU_ASSERT_EQUAL(guest_in(DATA, 1), 0xfa);
 	CU_ASSERT_EQUAL(guest_in(DATA, 1), 0xaa);
 	CU_ASSERT_EQUAL(guest_in(COMMAND, 1) & 1, 0);
-	vmm_ps2_key(&ps2, vmm_key_of('A'), true);
+	vmm_ps2_key(&ps2, KEY_A, true);
 	CU_ASSERT_TRUE(guest_line[VMM_GSI_KEYBOARD]);
-	vmm_ps2_key(&ps2, vmm_key_of('a'), false);
-	vmm_ps2_key(&ps2, vmm_key_of(0xff52), true); /* up */
+	vmm_ps2_key(&ps2, KEY_A, false);
+	vmm_ps2_key(&ps2, 0xc8, true); /* up */
 	CU_ASSERT_EQUAL(guest_in(DATA, 1), 0x1e);
 	CU_ASSERT_EQUAL(guest_in(DATA, 1), 0x9e);
 	CU_ASSERT_EQUAL(guest_in(DATA, 1), 0xe0);
@@ -256,5 +323,6 @@ static void test_state(void)
 }
 
 UNIT_MAIN("display", { "the framebuffer is where the guest puts it", test_framebuffer_moves }, { "pixels", test_pixels },
-	  { "text", test_text }, { "keyboard", test_keyboard }, { "mouse", test_mouse }, { "tablet", test_tablet },
+	  { "text", test_text }, { "keyboard", test_keyboard }, { "scan codes", test_scan_codes },
+	  { "characters", test_characters }, { "mouse", test_mouse }, { "tablet", test_tablet },
 	  { "state there and back, and cut short", test_state })
