@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The partition table of a disk that is about to shrink. A guest has written that table. */
+/* The partition table of a disk. A guest has written that table. */
 #ifndef IMAGES_PARTITIONS_H
 #define IMAGES_PARTITIONS_H
 
@@ -10,6 +10,8 @@
  * valid MBR or GPT.
  */
 int img_partitions_end(struct img *img, unsigned sector_bytes, uint64_t *ret_bytes);
+/* Where the first EFI system partition begins. -ENOENT: there is none. */
+int img_partitions_efi(struct img *img, unsigned sector_bytes, uint64_t *ret_offset_bytes);
 /* Moves a GPT's backup to the end of a disk of that size, at least the above. May be repeated. */
 int img_partitions_fit(struct img *img, unsigned sector_bytes, uint64_t size_bytes);
 

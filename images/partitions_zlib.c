@@ -8,10 +8,12 @@
 #include "images/partitions.h"
 
 enum { MBR_ENTRIES = 446, MBR_ENTRY = 16, MBR_MAGIC = 510, MBR_PROTECTIVE = 0xee };
+enum { MBR_EFI_SYSTEM = 0xef };
 enum {
 	ENTRY_TYPE = 4,
 	ENTRY_FIRST = 8,
 	ENTRY_COUNT = 12,
+	GPT_ENTRY_FIRST = 32,
 	GPT_ENTRY_LAST = 40,
 	GPT_ENTRY_MIN = 128
 };
@@ -109,6 +111,31 @@ int img_partitions_end(struct img *img, unsigned sector_bytes, uint64_t *ret_byt
 
 	*ret_bytes = r < 0 ? 0 : t->end_sector * sector_bytes;
 	return r;
+}
+
+int img_partitions_efi(struct img *img, unsigned sector_bytes, uint64_t *ret_offset_bytes)
+{
+	static const char type[] =
+		"\x28\x73\x2a\xc1\x1f\xf8\xd2\x11\xba\x4b\x00\xa0\xc9\x3e\xc9\x3b";
+	struct table table = { 0 }, *t = &table;
+	const int r = table_read(img, sector_bytes, t);
+	const uint64_t count = t->protective ? img_le(t->header + GPT_ENTRY_COUNT, 4) : 4;
+	uint64_t first = 0;
+
+	for (uint64_t i = 0; r == 0 && i < count && !first; i++) {
+		const uint8_t *e = t->protective
+					   ? t->entries + i * img_le(t->header + GPT_ENTRY_BYTES, 4)
+					   : t->mbr + MBR_ENTRIES + i * MBR_ENTRY;
+
+		if (t->protective && memcmp(e, type, sizeof(type) - 1) == 0)
+			first = img_le(e + GPT_ENTRY_FIRST, 8);
+		else if (!t->protective && e[ENTRY_TYPE] == MBR_EFI_SYSTEM)
+			first = img_le(e + ENTRY_FIRST, 4);
+	}
+	*ret_offset_bytes = first * sector_bytes;
+	if (r < 0)
+		return r;
+	return first && first < img_facts(img)->size_bytes / sector_bytes ? 0 : -ENOENT;
 }
 
 static int header_write(struct img *img, unsigned sector, uint8_t *header, uint64_t self,
