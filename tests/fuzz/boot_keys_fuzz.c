@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Any variable store ends with the administrator's keys.  Also records and signature databases.
+ * Any variable store ends with the administrator's keys.  Also updates, records, signature
+ * databases and firmware code.
  *
  * fuzz-sources: vmm/security/variables.c vmm/security/record.c clusterd/vms/signatures_gnutls.c
  * fuzz-sources: common/cl_wire.c common/cl_types.c common/cl_hex.c
- * fuzz-flags: -ljansson -lgnutls
+ * fuzz-sources: vmm/security/updates.c common/uefi
+ * fuzz-flags: -ljansson -lgnutls -lnettle -llzma
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "clusterd/vms/signatures.h"
 #include "common/cl_hex.h"
+#include "common/uefi/code.h"
 #include "vmm/security/record.h"
-#include "vmm/security/variables.h"
+#include "vmm/security/updates.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
@@ -35,6 +38,22 @@ static void store_check(const uint8_t *data, size_t len)
 	if (found.len_bytes != 2 || memcmp(found.data, "ok", 2) != 0 ||
 	    vmm_keys_impose(keys, store, old))
 		abort();
+	(void)vmm_variables_boot_add(old, "debian", "\\EFI\\debian\\shimx64.efi");
+}
+
+/* Without Microsoft's KEK, nothing that a guest appends to db is retained. */
+static void update_check(const uint8_t *data, size_t len)
+{
+	static const uint8_t db[68] = { 0xaa, 0x55, 0x3f, [36] = 6, [60] = 'd', [62] = 'b' };
+	static uint8_t guests[8192], ours[8192];
+	const struct vmm_bytes keys = { db, sizeof(db) };
+	struct cl_writer guest = { .data = guests, .cap_bytes = sizeof(guests) };
+	struct cl_writer out = { .data = ours, .cap_bytes = sizeof(ours) };
+
+	vmm_keys_append(keys, "db", (struct vmm_bytes){ data, len }, &guest);
+	if (vmm_updates_retain(keys, VMM_KEYS_IMPOSED, (struct vmm_bytes){ guests, guest.pos },
+			       "db", &out))
+		abort();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
@@ -44,6 +63,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	uint8_t copies[256] = { 0 };
 
 	store_check(data, len);
+	update_check(data, len);
+	(void)cl_uefi_secure_boot(data, len);
 	memcpy(copies, data, len < sizeof(copies) ? len : sizeof(copies));
 	(void)vmm_record_parse(
 		&(struct vmm_record){ .buffer = copies, .copy_bytes = sizeof(copies) / 2 });

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The verb "keys": the Secure Boot signature databases of the next boot, in hexadecimal. */
+/* The verbs "keys" and "firmware": what a UEFI guest gets at its next boot. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +8,7 @@
 #include "common/cl_hex.h"
 #include "vmm/control/control_int.h"
 #include "vmm/error.h"
+#include "vmm/security/firmware.h"
 #include "vmm/security/security.h"
 #include "vmm/vmm.h"
 
@@ -19,9 +20,17 @@ static json_t *database_json(struct vmm_bytes keys, const char *name)
 	return json_string(text);
 }
 
+static json_t *databases_json(struct vmm_bytes keys)
+{
+	return json_pack("{s:o s:o s:o}", "db", database_json(keys, "db"), "dbx",
+			 database_json(keys, "dbx"), "KEK", database_json(keys, "KEK"));
+}
+
 static int change(struct vmm *vm, struct vmm_bytes keys, const json_t *msg, char **ret_error)
 {
-	const char *name = json_object_get(msg, "db") ? "db" : "dbx";
+	const char *name = json_object_get(msg, "db")	 ? "db"
+			   : json_object_get(msg, "KEK") ? "KEK"
+							 : "dbx";
 	const char *text = json_string_value(json_object_get(msg, name));
 	json_auto_t *old = database_json(keys, name);
 	CL_CLEANUP_FREE uint8_t *data = text ? cl_hex_bytes(text) : NULL;
@@ -47,8 +56,28 @@ int vmm_call_keys(struct vmm_control *c, const json_t *msg, json_t **ret_result,
 	r = vmm_keys_read(c->vm, &keys, ret_error);
 	r = r < 0 ? r : change(c->vm, keys, msg, ret_error);
 	r = r < 0 ? r : vmm_keys_read(c->vm, &keys, ret_error);
+	if (r < 0)
+		return r;
+	*ret_result = databases_json(keys);
+	json_object_set_new(*ret_result, "default", databases_json(vmm_keys_default(c->vm)));
+	return 0;
+}
+
+int vmm_call_firmware(struct vmm_control *c, const json_t *msg, json_t **ret_result,
+		      char **ret_error)
+{
+	struct vmm_firmware_state state;
+	int r = 0;
+
+	if (!c->vm->vars_bytes)
+		return vmm_error(ret_error, EOPNOTSUPP, "the VM was started without UEFI");
+	if (json_is_true(json_object_get(msg, "release")))
+		r = vmm_firmware_release(c->vm, ret_error);
+	if (r < 0)
+		return r;
+	r = vmm_firmware_describe(c->vm, &state, ret_error);
 	if (r == 0)
-		*ret_result = json_pack("{s:o s:o}", "db", database_json(keys, "db"), "dbx",
-					database_json(keys, "dbx"));
+		*ret_result = json_pack("{s:s s:s s:b}", "running", state.running.text, "kept",
+					state.kept.text, "space", state.space);
 	return r;
 }

@@ -27,6 +27,13 @@ struct controller {
 	struct vmm_nvram *nvram;
 };
 
+struct disk_read {
+	struct vmm_disk *disk;
+	struct iovec to;
+	uint64_t offset_bytes;
+	int res; /* 1: not yet */
+};
+
 struct vmm_nvram {
 	struct vmm *vm;
 	struct vmm_flash *flash;
@@ -37,8 +44,7 @@ struct vmm_nvram {
 	struct vmm_io_item *item;
 	struct vmm_disk_req req;
 	struct iovec iov;
-	uint8_t *loaded; /* what the file holds, while it is read */
-	int res;	 /* of reading: 1 not yet */
+	struct disk_read *read; /* of vmm_nvram_read(), until it has ended */
 };
 
 static struct vmm_disk *disk_of(const struct vmm_nvram *n)
@@ -63,7 +69,7 @@ static void on_store(void *arg)
 	work(n);
 }
 
-static void submit(struct vmm_nvram *n, enum vmm_disk_op op, void *data, uint32_t first, uint32_t end,
+static void submit(struct vmm_nvram *n, enum vmm_disk_op op, void *data, uint64_t first, uint64_t end,
 		   void (*done)(struct vmm_disk_req *req, int res))
 {
 	int r;
@@ -73,7 +79,7 @@ static void submit(struct vmm_nvram *n, enum vmm_disk_op op, void *data, uint32_
 		.op = op, .offset_bytes = first, .iov = &n->iov, .n_iov = 1, .len_bytes = end - first, .durable = true, .done = done
 	};
 	n->flash->busy = true;
-	r = vmm_host_submit(&n->vm->host, disk_of(n), &n->req);
+	r = vmm_host_submit(&n->vm->host, n->read ? n->read->disk : disk_of(n), &n->req);
 	if (r < 0)
 		done(&n->req, r);
 }
@@ -104,7 +110,8 @@ static void on_loaded(struct vmm_disk_req *req, int res)
 {
 	struct vmm_nvram *n = ended(req);
 
-	n->res = res;
+	n->read->res = res;
+	n->read = NULL;
 	pthread_cond_broadcast(&n->vm->idle_cond);
 }
 
@@ -117,7 +124,7 @@ static void on_job(struct vmm_disk_req *req, int res)
 	if (n->half)
 		return;
 	n->jobs = job->next;
-	job->res = res == 0 && !job->write && !vmm_record_parse(&job->record) ? -EBADMSG : res;
+	job->res = res == 0 && !job->write && !job->raw && !vmm_record_parse(&job->record) ? -EBADMSG : res;
 	if (job->done)
 		job->done(job->arg);
 	pthread_cond_broadcast(&n->vm->idle_cond);
@@ -127,8 +134,9 @@ static void job_submit(struct vmm_nvram *n, struct vmm_nvram_job *job)
 {
 	struct vmm_record *r = &job->record;
 	const uint32_t at = r->offset_bytes + (job->write && r->write_first != n->half ? r->copy_bytes : 0);
+	const uint32_t len = !job->write ? 2 * r->copy_bytes : job->raw ? job->sealed_bytes : vmm_record_seal(r);
 
-	submit(n, job->write ? VMM_DISK_WRITE : VMM_DISK_READ, r->buffer, at, at + (job->write ? vmm_record_seal(r) : 2 * r->copy_bytes), on_job);
+	submit(n, job->write ? VMM_DISK_WRITE : VMM_DISK_READ, r->buffer, at, at + len, on_job);
 }
 
 static void on_work(void *arg, uint32_t events)
@@ -143,8 +151,8 @@ static void on_work(void *arg, uint32_t events)
 	(void)!read(n->work_fd, &count, sizeof(count));
 	if (f->busy)
 		return;
-	if (n->loaded) {
-		submit(n, VMM_DISK_READ, n->loaded, 0, f->len_bytes, on_loaded);
+	if (n->read) {
+		submit(n, VMM_DISK_READ, n->read->to.iov_base, n->read->offset_bytes, n->read->offset_bytes + n->read->to.iov_len, on_loaded);
 	} else if (n->jobs && (!n->jobs->write || ((n->half || !held) && host->may_act(host->arg)))) {
 		job_submit(n, n->jobs);
 	} else if (first != end && !held && host->may_act(host->arg)) {
@@ -182,6 +190,24 @@ int vmm_nvram_run(struct vmm_nvram *n, struct vmm_nvram_job *job, bool write)
 	return job->res;
 }
 
+int vmm_nvram_read(struct vmm_nvram *n, struct vmm_disk *disk, struct iovec to, uint64_t offset_bytes)
+{
+	struct disk_read request = { disk, to, offset_bytes, 1 };
+
+	pthread_mutex_lock(&n->vm->dev_lock);
+	n->read = &request;
+	work(n);
+	while (n->read)
+		pthread_cond_wait(&n->vm->idle_cond, &n->vm->dev_lock);
+	pthread_mutex_unlock(&n->vm->dev_lock);
+	return request.res;
+}
+
+uint64_t vmm_nvram_bytes(const struct vmm *vm)
+{
+	return vm->machine->nvram ? disk_of(vm->machine->nvram)->size_bytes : 0;
+}
+
 int vmm_nvram_load(struct vmm *vm, char **ret_error)
 {
 	struct vmm_nvram *n = vm->machine->nvram;
@@ -198,14 +224,8 @@ int vmm_nvram_load(struct vmm *vm, char **ret_error)
 	data = aligned_alloc(VMM_PAGE_SIZE, len);
 	if (!data)
 		return vmm_error(ret_error, ENOMEM, "UEFI variables: out of memory");
+	r = vmm_nvram_read(n, disk_of(n), (struct iovec){ data, len }, 0);
 	pthread_mutex_lock(&vm->dev_lock);
-	n->loaded = data;
-	n->res = 1;
-	work(n);
-	while (n->res > 0)
-		pthread_cond_wait(&vm->idle_cond, &vm->dev_lock);
-	n->loaded = NULL;
-	r = n->res;
 	if (r == 0 && vmm_firmware_vars_ok(data, len)) {
 		memcpy(n->flash->data, data, len);
 	} else if (r == 0 && data[0] == 0 && memcmp(data, data + 1, len - 1) == 0) {

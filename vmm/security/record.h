@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The Secure Boot keys and the TPM state in the UEFI variables file (docs/formats/machines.md).
- * Each is a record in two copies.  The copy that was not read is written first, so a power
- * failure leaves either the old record or the new one.
+ * The Secure Boot keys, the TPM state and the kept firmware in the UEFI variables file
+ * (docs/formats/machines.md).  Each is a record in two copies.  The copy that was not read is
+ * written first, so a power failure leaves either the old record or the new one.
  */
 #ifndef VMM_SECURITY_RECORD_H
 #define VMM_SECURITY_RECORD_H
@@ -10,12 +10,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define VMM_RECORD_HEAD 24u
-#define VMM_KEYS_AT	(528u << 10)
-#define VMM_KEYS_BYTES	(56u << 10)
-#define VMM_TPM_AT	(640u << 10)
-#define VMM_TPM_BYTES	(192u << 10)
-#define VMM_RECORDS_END (1u << 20)
+#include "common/uefi/nvram.h"
+
+#define VMM_RECORD_HEAD	   24u
+#define VMM_KEYS_AT	   (528u << 10)
+#define VMM_KEYS_BYTES	   (56u << 10)
+#define VMM_TPM_AT	   (640u << 10)
+#define VMM_TPM_BYTES	   (192u << 10)
+#define VMM_FIRMWARE_AT	   CL_NVRAM_BYTES
+#define VMM_FIRMWARE_BYTES ((CL_NVRAM_FIRMWARE_BYTES - CL_NVRAM_BYTES) / 2)
 
 struct vmm_record {
 	uint8_t *buffer; /* of twice copy_bytes */

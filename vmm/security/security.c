@@ -10,9 +10,13 @@
 
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
+#include "common/uefi/authorities.h"
+#include "vmm/disks/boot_entry.h"
 #include "vmm/disks/nvram.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
+#include "vmm/security/firmware.h"
+#include "vmm/security/updates.h"
 
 #define KEYS_MAX (VMM_KEYS_BYTES - VMM_RECORD_HEAD)
 
@@ -20,6 +24,9 @@ struct vmm_keys {
 	struct vmm_nvram_job job;
 	uint8_t buffer[2 * VMM_KEYS_BYTES], initial[KEYS_MAX];
 	size_t initial_bytes;
+	/* Of the last vmm_keys_read(): the guest's databases, and whether they had an update. */
+	uint64_t mark;
+	bool updated;
 };
 
 static struct vmm_bytes keys_of(const struct vmm_keys *k)
@@ -31,6 +38,43 @@ static void keys_take(struct vmm_keys *k, const uint8_t *data, size_t len_bytes)
 {
 	memcpy(vmm_record_data(&k->job.record), data, len_bytes);
 	k->job.record.len_bytes = (uint32_t)len_bytes;
+}
+
+/* Space for changed keys, which keys_take() makes the record's. */
+static struct cl_writer scratch_of(struct vmm_keys *k)
+{
+	return (struct cl_writer){ .data = k->buffer + VMM_KEYS_BYTES, .cap_bytes = KEYS_MAX };
+}
+
+struct vmm_bytes vmm_keys_default(const struct vmm *vm)
+{
+	return (struct vmm_bytes){ vm->machine->keys->initial, vm->machine->keys->initial_bytes };
+}
+
+/* Adds to the default keys those certificates of the node that the template lacks. */
+static void certificates_add(struct vmm *vm)
+{
+	struct vmm_keys *k = vm->machine->keys;
+
+	for (unsigned id = 0; vm->config->certificates[0] && id < CL_UEFI_AUTHORITIES_2023; id++) {
+		const struct cl_uefi_authority *authority = &cl_uefi_authorities[id];
+		uint8_t data[CL_UEFI_LIST_MAX];
+		struct cl_writer list = { .data = data, .cap_bytes = sizeof(data) };
+		struct cl_writer out = scratch_of(k);
+		const int r = cl_uefi_authority_read(vm->config->certificates, id, &list);
+
+		if (r < 0 && r != -ENOENT)
+			cl_warning("certificate %s: %s", authority->name, strerror(-r));
+		if (r < 0 ||
+		    vmm_lists_have(vmm_keys_get(vmm_keys_default(vm), authority->database), id))
+			continue;
+		vmm_keys_append(vmm_keys_default(vm), authority->database,
+				(struct vmm_bytes){ data, list.pos }, &out);
+		if (out.bad)
+			continue;
+		memcpy(k->initial, out.data, out.pos);
+		k->initial_bytes = out.pos;
+	}
 }
 
 static int template_read(struct vmm_keys *k, const char *path, char **ret_error)
@@ -68,7 +112,31 @@ int vmm_security_new(struct vmm *vm, char **ret_error)
 					     .offset_bytes = VMM_KEYS_AT,
 					     .copy_bytes = VMM_KEYS_BYTES };
 	r = c->secure_boot[0] ? template_read(k, c->secure_boot, ret_error) : 0;
+	if (r == 0 && c->secure_boot[0])
+		certificates_add(vm);
 	return r == 0 && c->tpm ? vmm_tpm_new(vm, ret_error) : r;
+}
+
+/* Changes only the record in memory: the guest's variables keep an update until the next boot. */
+static void updates_take(struct vmm *vm)
+{
+	static const char *const names[] = { "db", "dbx" };
+	struct vmm_keys *k = vm->machine->keys;
+	struct vmm_bytes variables;
+
+	pthread_mutex_lock(&vm->dev_lock);
+	variables = vmm_variables(vm->machine->flash.data);
+	k->mark = vmm_updates_mark(variables);
+	k->updated = false;
+	for (size_t i = 0; k->job.record.len_bytes && i < CL_ARRAY_LEN(names); i++) {
+		struct cl_writer out = scratch_of(k);
+
+		if (!vmm_updates_retain(keys_of(k), k->job.record.id, variables, names[i], &out))
+			continue;
+		keys_take(k, out.data, out.pos);
+		k->updated = true;
+	}
+	pthread_mutex_unlock(&vm->dev_lock);
 }
 
 int vmm_keys_read(struct vmm *vm, struct vmm_bytes *ret_keys, char **ret_error)
@@ -82,6 +150,7 @@ int vmm_keys_read(struct vmm *vm, struct vmm_bytes *ret_keys, char **ret_error)
 					       : strerror(-r));
 	if (!k->job.record.len_bytes)
 		keys_take(k, k->initial, k->initial_bytes);
+	updates_take(vm);
 	*ret_keys = keys_of(k);
 	return 0;
 }
@@ -89,7 +158,7 @@ int vmm_keys_read(struct vmm *vm, struct vmm_bytes *ret_keys, char **ret_error)
 int vmm_keys_write(struct vmm *vm, const char *name, struct vmm_bytes value, char **ret_error)
 {
 	struct vmm_keys *k = vm->machine->keys;
-	struct cl_writer out = { .data = k->buffer + VMM_KEYS_BYTES, .cap_bytes = KEYS_MAX };
+	struct cl_writer out = scratch_of(k);
 	int r;
 
 	if (name)
@@ -100,6 +169,7 @@ int vmm_keys_write(struct vmm *vm, const char *name, struct vmm_bytes value, cha
 		return vmm_error(ret_error, ENOSPC, "the Secure Boot keys would exceed %u bytes",
 				 KEYS_MAX);
 	keys_take(k, out.data, out.pos);
+	k->job.record.id = k->mark;
 	r = vmm_nvram_run(vm->machine->nvram, &k->job, true);
 	return r < 0 ? vmm_error(ret_error, -r, "cannot store the Secure Boot keys: %s",
 				 strerror(-r))
@@ -116,6 +186,9 @@ static int keys_impose(struct vmm *vm, uint8_t *store, char **ret_error)
 
 	if (r < 0 || !keys.len_bytes)
 		return r;
+	if (vm->machine->keys->updated)
+		cl_notice("VM %s: the guest's update of the Secure Boot keys is retained",
+			  vm->config->name);
 	if (!vm->config->secure_boot[0])
 		keys.len_bytes = 0;
 	if (vmm_keys_impose(keys, flash->data, store) && keys.len_bytes)
@@ -128,46 +201,47 @@ static int keys_impose(struct vmm *vm, uint8_t *store, char **ret_error)
 		flash->end = VMM_VARS_BYTES;
 	}
 	/* A newer template must not change what the TPM measures. */
-	if (!job->record.id) {
-		job->record.id = 1;
+	if (job->record.id != VMM_KEYS_IMPOSED || vm->machine->keys->updated) {
+		job->record.id = VMM_KEYS_IMPOSED;
 		vmm_nvram_post(vm->machine->nvram, job, true);
 	}
 	pthread_mutex_unlock(&vm->dev_lock);
 	return 0;
 }
 
-static bool has_records(const struct vmm *vm)
+static int records_load(struct vmm *vm, char **ret_error)
 {
-	for (unsigned i = 0; vm->machine->keys && i < vm->n_disks; i++)
-		if (vm->config->disks[i].nvram)
-			return vm->disks[i]->size_bytes >= VMM_RECORDS_END;
-	return false;
-}
-
-int vmm_security_load(struct vmm *vm, char **ret_error)
-{
-	uint8_t *store;
+	uint8_t *store = malloc(VMM_VARS_BYTES);
+	bool cloned = false;
 	int r;
 
-	if (!has_records(vm) && (vm->config->tpm || vm->config->secure_boot[0]))
-		return vmm_error(ret_error, EINVAL,
-				 "a TPM and Secure Boot need a UEFI variables file of 1 MiB");
-	if (!has_records(vm))
-		return vmm_nvram_load(vm, ret_error);
-	store = malloc(VMM_VARS_BYTES);
 	if (!store)
 		return vmm_error(ret_error, ENOMEM, "UEFI variables: out of memory");
 	memcpy(store, vm->machine->flash.data, VMM_VARS_BYTES);
 	r = vmm_nvram_load(vm, ret_error);
 	if (r == 0 && vm->machine->tpm)
-		r = vmm_tpm_check(vm->machine->tpm, ret_error);
+		r = vmm_tpm_check(vm->machine->tpm, &cloned, ret_error);
+	r = r < 0 ? r : vmm_firmware_choose(vm, cloned, ret_error);
 	r = r < 0 ? r : keys_impose(vm, store, ret_error);
 	free(store);
 	return r;
+}
+
+int vmm_security_load(struct vmm *vm, char **ret_error)
+{
+	const bool has_records = vm->machine->keys && vmm_nvram_bytes(vm) >= CL_NVRAM_BYTES;
+	int r;
+
+	if (!has_records && (vm->config->tpm || vm->config->secure_boot[0]))
+		return vmm_error(ret_error, EINVAL,
+				 "a TPM and Secure Boot need a UEFI variables file of 1 MiB");
+	r = has_records ? records_load(vm, ret_error) : vmm_nvram_load(vm, ret_error);
+	return r < 0 ? r : vmm_boot_entry_add(vm, ret_error);
 }
 
 void vmm_security_free(struct vmm *vm)
 {
 	vmm_tpm_free(vm->machine->tpm);
 	free(vm->machine->keys);
+	free(vm->machine->uefi);
 }

@@ -64,13 +64,18 @@ static void answer(struct vmm_tpm *t)
 	vmm_crb_answer(&t->crb, t->exchange->buffer);
 }
 
+/* The record is a clone's copy of its source's state, or empty. */
+static bool is_foreign(const struct vmm_tpm *t)
+{
+	return t->vm->config->tpm_id && t->vm->config->tpm_id != t->job.record.id;
+}
+
 static void load(struct vmm_tpm *t)
 {
 	struct vmm_record *r = &t->job.record;
-	const uint64_t id = t->vm->config->tpm_id;
 
-	if (id && id != r->id) { /* a clone's copy of its source's state */
-		r->id = id;
+	if (is_foreign(t)) {
+		r->id = t->vm->config->tpm_id;
 		r->len_bytes = 0;
 	}
 	memcpy(t->exchange->permanent, vmm_record_data(r), r->len_bytes);
@@ -128,10 +133,11 @@ static void run(struct vmm_crb *crb)
 		vmm_nvram_post(t->vm->machine->nvram, &t->job, false);
 }
 
-int vmm_tpm_check(struct vmm_tpm *t, char **ret_error)
+int vmm_tpm_check(struct vmm_tpm *t, bool *ret_cloned, char **ret_error)
 {
 	int r = vmm_nvram_run(t->vm->machine->nvram, &t->job, false);
 
+	*ret_cloned = t->job.record.len_bytes && is_foreign(t);
 	return r < 0 ? vmm_error(ret_error, -r, "TPM: %s", state_error(r)) : 0;
 }
 
