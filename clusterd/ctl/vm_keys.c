@@ -97,6 +97,11 @@ int ctl_vm_keys_remove(struct ctl *ctl)
 	return ask(ctl, "remove", digits);
 }
 
+int ctl_vm_keys_enroll(struct ctl *ctl)
+{
+	return ask(ctl, "enroll", NULL);
+}
+
 int ctl_vm_keys_reset(struct ctl *ctl)
 {
 	return ask(ctl, "reset", NULL);

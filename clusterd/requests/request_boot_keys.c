@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `vm-keys` and `vm-keys-change`, which the node that runs the VM answers. */
+/* Requests about Secure Boot keys and kept firmware, which the VM's node answers. */
 #include <errno.h>
 #include <string.h>
 
 #include "clusterd/admission/join.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/vms/boot_keys.h"
+
+static json_t *question(const char *kind, const char *vm, const char *action, const char *data)
+{
+	return json_pack("{s:i s:s s:s s:s s:s}", "version", CD_JOIN_VERSION, "ask", kind, "vm", vm,
+			 "action", action, "data", data);
+}
 
 static void ask(struct cd *cd, struct cd_ipc_call *call, const json_t *request, const char *action)
 {
@@ -26,8 +32,8 @@ static void ask(struct cd *cd, struct cd_ipc_call *call, const json_t *request, 
 				   name);
 	else
 		cd_request_ask(cd, call, &st->nodes[vm->node],
-			       json_pack("{s:i s:s s:s s:s s:s}", "version", CD_JOIN_VERSION, "ask",
-					 "vm-keys", "vm", name, "action", action, "data", data));
+			       question(strcmp(action, "enroll") != 0 ? "vm-keys" : "firmware",
+					name, action, data));
 }
 
 void cd_request_vm_keys(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
@@ -38,4 +44,46 @@ void cd_request_vm_keys(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 void cd_request_vm_keys_change(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	ask(cd, call, request, cd_field_text(request, "action"));
+}
+
+static void firmware_ask(struct cd *cd, struct cd_ipc_call *call, const json_t *request,
+			 const char *action)
+{
+	const struct core_vm *vm = cd_request_named_vm(cd, call, request);
+
+	if (!vm)
+		return;
+	if (!core_vm_nvram(&vm->config) || vm->state != CORE_VM_RUNNING)
+		cd_ipc_reply_error(
+			call, ENOTCONN,
+			"VM %s must be running with UEFI; its guest need not have booted",
+			vm->config.name);
+	else
+		cd_request_ask(cd, call, &cd_state(cd)->nodes[vm->node],
+			       question("firmware", vm->config.name, action, ""));
+}
+
+void cd_request_vm_firmware_show(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	firmware_ask(cd, call, request, "show");
+}
+
+void cd_request_vm_firmware_update(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	firmware_ask(cd, call, request, "update");
+}
+
+void cd_request_node_keys_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const char *name = cd_request_name(call, request, "name");
+	const char *data = cd_field_text(request, "data");
+	const struct core_node *node = name ? core_node_find(cd_state(cd), name) : NULL;
+
+	if (name && !node)
+		cd_ipc_reply_error(call, ENOENT, "node %s: there is no such node", name);
+	else if (name && strlen(data) > CD_BOOT_KEYS_TEXT_MAX)
+		cd_ipc_reply_error(call, EINVAL, "expected up to %u characters of data",
+				   CD_BOOT_KEYS_TEXT_MAX);
+	else if (name)
+		cd_request_ask(cd, call, node, question("firmware", "", "store", data));
 }

@@ -7,8 +7,7 @@
 
 #include "clusterd/core/vm/settings/pending.h"
 #include "clusterd/requests/request.h"
-
-#define NVRAM_BYTES (1u << 20) /* OVMF needs 528 KiB */
+#include "common/uefi/nvram.h"
 
 static bool disk_taken(const struct core_state *st, const char *volume, const char *path)
 {
@@ -30,7 +29,7 @@ void cd_nvram_add(const struct cd *cd, const char *volume, struct core_command *
 	snprintf(d->path, sizeof(d->path), "%s.nvram", cmd->vm.name);
 	for (unsigned n = 2; n < 100 && disk_taken(cd_state(cd), volume, d->path); n++)
 		snprintf(d->path, sizeof(d->path), "%s-%u.nvram", cmd->vm.name, n);
-	d->size_bytes = NVRAM_BYTES;
+	d->size_bytes = cmd->vm.tpm ? CL_NVRAM_FIRMWARE_BYTES : CL_NVRAM_BYTES;
 	d->role = CORE_DISK_NVRAM;
 	snprintf(cmd->volume_names[cmd->vm.disk_count++], CL_NAME_MAX, "%s", volume);
 }

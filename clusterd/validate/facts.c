@@ -48,6 +48,7 @@ void cd_facts_ask(const struct cd *cd, bool luns_only, struct cd_facts *ret_ask)
 	snprintf(ask->address, sizeof(ask->address), "%s", cd->self->address);
 	ask->key = st->nodes[cd->self->id].pr_key;
 	witness_ask(cd, ask);
+	cd_firmware_needs(st, ask);
 	ask->fence_device = core_power_can(st, (uint8_t)cd->self->id);
 	ask->sanlock_io_s = CORE_SANLOCK_IO_S(st->settings.storage_ms);
 	ask->multipath = st->level >= CORE_LEVEL_R2 && st->settings.multipath;
@@ -118,6 +119,7 @@ json_t *cd_facts_read(const struct cd_facts *ask)
 		json_object_set_new(facts, "witness", witness_fact(ask));
 		json_object_set_new(facts, "shares", cd_shares_read(ask));
 		json_object_set_new(facts, "networks", cd_network_facts());
+		json_object_set_new(facts, "firmware", cd_firmware_read(ask));
 		cd_machine_read(ask, facts);
 		parts_read(ask, facts);
 	}

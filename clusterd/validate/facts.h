@@ -43,6 +43,7 @@ struct cd_facts {
 		char name[CL_NAME_MAX], directory[CORE_LUN_MAX];
 		core_nodes attached;
 	} shares[CORE_VOLUMES_MAX];
+	bool bios_used, uefi_used, secure_boot_used; /* by any VM of the cluster */
 	bool fence_device; /* one can power this node off */
 };
 

@@ -470,6 +470,7 @@ json_t *cd_judge(const json_t *nodes, const json_t *volumes)
 	same(lines, nodes, vendor, "cpu/vendor", CD_VERDICT_FAILED);
 	cd_judge_processor_line(lines, nodes);
 	programs(lines, nodes);
+	cd_judge_firmware_lines(lines, nodes);
 	cd_judge_pacemaker(lines, nodes);
 	cd_judge_lun_lines(lines, nodes, volumes);
 	return lines;

@@ -29,6 +29,9 @@ bool cd_said_number(const json_t *json, const char *key, json_int_t min, json_in
 /* ---- judge_processor.c ---- */
 void cd_judge_processor_line(json_t *lines, const json_t *nodes);
 
+/* ---- judge_firmware.c ---- */
+void cd_judge_firmware_lines(json_t *lines, const json_t *nodes);
+
 /* ---- judge_arrays.c ---- */
 /* A LUN as one node sees it; lun is NULL if the node does not. */
 struct cd_lun_view {

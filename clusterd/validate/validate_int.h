@@ -26,6 +26,11 @@ struct cd_fact {
 unsigned cd_programs_errands(struct cd_errand *out[], unsigned cap);
 unsigned cd_links_errands(const struct cd_facts *ask, struct cd_errand *out[], unsigned cap);
 
+/* ---- firmware.c ---- */
+/* Loop thread: notes what the VMs use. */
+void cd_firmware_needs(const struct core_state *st, struct cd_facts *ask);
+json_t *cd_firmware_read(const struct cd_facts *ask);
+
 /* ---- luns.c ---- */
 /* [{id, size, ...}], or null with a line in error: they cannot be listed.  Worker. */
 json_t *cd_luns_read(const struct cd_facts *ask, unsigned timeout_ms, char *error, size_t cap_bytes);

@@ -10,6 +10,7 @@
 
 #include "common/cl_cleanup.h"
 #include "common/cl_hex.h"
+#include "common/uefi/authorities.h"
 
 enum {
 	GUID = 16,
@@ -21,10 +22,7 @@ enum {
 };
 enum { TIME = 16, DATABASE_MAX = 64 << 10, SUBJECT_MAX = 1024 };
 
-static const uint8_t x509_type[GUID] =
-	"\xa1\x59\xc0\xa5\xe4\x94\xa7\x4a\x87\xb5\xab\x15\x5c\x2b\xf0\x72";
-static const uint8_t hash_type[GUID] =
-	"\x26\x16\xc4\xc1\x4c\x50\x92\x40\xac\xa9\x41\xf9\x36\x93\x43\x28";
+static const char x509_type[] = CL_UEFI_TYPE_X509, hash_type[] = CL_UEFI_TYPE_HASH;
 
 static size_t size_get(const uint8_t *at)
 {

@@ -77,13 +77,25 @@ function bootKeys(vm) {
   const fields = [{ key: "data", label: "Certificate (PEM)", type: "prose", required: true }];
 
   return section("Secure Boot keys", "keys",
-    adminActions(keyForm("Trust", "trust", { fields }), keyForm("Revoke", "revoke", { fields }), keyForm("Reset keys", "reset", { danger: true })),
+    adminActions(keyForm("Trust", "trust", { fields }), keyForm("Revoke", "revoke", { fields }), keyForm("Enroll Microsoft 2023", "enroll"),
+      keyForm("Reset keys", "reset", { danger: true })),
     loaded(query("vm-keys", { name: vm.name }), ({ keys }) => table("Secure Boot keys", [
       ["Database", (key) => key.database], ["Subject or hash", (key) => key.subject || h("code", null, key.sha256)],
       ["", (key) => adminActions(keyForm("Remove key", "remove", { danger: true, members: () => ({ action: "remove", data: key.sha256 }) })), "controls"],
     ], keys, "The VM trusts no boot loader.")));
 }
 
+function firmware(vm) {
+  const rows = [["Running", "running"], ["Kept with the TPM", "kept"], ["Installed on the node", "installed"]];
+
+  return section("Firmware", "firmware",
+    adminActions(vmForm(vm, "Update firmware", { verb: "vm-firmware-update", danger: true, members: () => ({}),
+      words: "The VM takes its node's firmware at the next boot. Suspend BitLocker first." })),
+    loaded(query("vm-firmware", { name: vm.name }), (state) => table("Firmware", [
+      ["Firmware", ([label]) => label], ["SHA-256", ([, key]) => (state[key] ? h("code", null, state[key]) : "none")],
+    ], rows, "")));
+}
+
 export const devices = (s, vm) => loaded(query("vm-settings"), ({ settings }) => [
   disks(s, vm, settings.filter((row) => row.scope === "disk")), nics(vm, settings.filter((row) => row.scope === "nic")),
-  vm.secure_boot && vm.state === "running" && bootKeys(vm)]);
+  vm.secure_boot && vm.state === "running" && bootKeys(vm), vm.tpm && vm.state === "running" && firmware(vm)]);

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* This node's firmware files and Secure Boot certificates (docs/formats/join.md). */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "clusterd/system/check.h"
+#include "clusterd/system/paths.h"
+#include "clusterd/validate/validate_int.h"
+#include "common/cl_cleanup.h"
+#include "common/uefi/authorities.h"
+#include "common/uefi/code.h"
+#include "common/uefi/digest.h"
+
+void cd_firmware_needs(const struct core_state *st, struct cd_facts *ask)
+{
+	for (uint16_t i = 0; i < st->vm_count; i++) {
+		const struct core_vm_config *c = &st->vms[i].config;
+
+		if (st->vms[i].state == CORE_VM_UNUSED)
+			continue;
+		ask->bios_used |= !c->kernel[0] && !core_vm_nvram(c);
+		ask->uefi_used |= core_vm_nvram(c) != NULL;
+		ask->secure_boot_used |= c->secure_boot;
+	}
+}
+
+static json_t *file_fact(const char *path, bool uefi, bool used)
+{
+	CL_CLEANUP_FREE char *code = NULL;
+	enum cl_uefi_secure_boot support;
+	struct cl_uefi_digest digest;
+	json_t *fact;
+	size_t len;
+	const int rc = cd_file_read(path, CD_FIRMWARE_MAX, &code, &len);
+
+	if (rc < 0)
+		return json_pack("{s:b s:s}", "used", used, "error",
+				 rc == -ENOENT ? "not installed" : strerror(-rc));
+	digest = cl_uefi_digest(code, len);
+	fact = json_pack("{s:b s:s}", "used", used, "sha256", digest.text);
+	if (!uefi)
+		return fact;
+	support = cl_uefi_secure_boot((const uint8_t *)code, len);
+	json_object_update_new(fact, json_pack("{s:o s:s}", "enforces",
+					       support == CL_UEFI_UNRECOGNIZED
+						       ? json_null()
+						       : json_boolean(support == CL_UEFI_ENFORCES),
+					       "support", cl_uefi_secure_boot_text(support)));
+	return fact;
+}
+
+static bool has_certificates(void)
+{
+	char directory[CD_PATH_MAX];
+	uint8_t data[CL_UEFI_LIST_MAX];
+
+	cd_path(directory, sizeof(directory), CD_DIR_STATE, CD_CERTIFICATES);
+	for (unsigned id = 0; id < CL_UEFI_AUTHORITIES_2023; id++) {
+		struct cl_writer list = { .data = data, .cap_bytes = sizeof(data) };
+
+		if (cl_uefi_authority_read(directory, id, &list) < 0)
+			return false;
+	}
+	return true;
+}
+
+json_t *cd_firmware_read(const struct cd_facts *ask)
+{
+	return json_pack("{s:o s:o s:{s:b s:b}}", "bios", file_fact(CD_BIOS, false, ask->bios_used),
+			 "uefi", file_fact(CD_UEFI, true, ask->uefi_used), "secure_boot", "used",
+			 ask->secure_boot_used, "certificates", has_certificates());
+}
