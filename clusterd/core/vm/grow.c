@@ -17,6 +17,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/disk_format.h"
+#include "common/uefi/nvram.h"
 
 #include <errno.h>
 #include <string.h>
@@ -65,7 +66,7 @@ void core_disk_grow_check(const struct core_state *st, const struct core_vm *vm,
 		REFUSE(ans, EROFS, "VM ", name, ": disk ", disk->path, " is read-only and cannot grow");
 	if (disk->shared)
 		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, " is shared; to resize it, attach it to one VM without `shared`");
-	if (disk->role == CORE_DISK_NVRAM)
+	if (disk->role == CORE_DISK_NVRAM && (st->level < CORE_LEVEL_R4 || cmd->size_bytes != CL_NVRAM_FIRMWARE_BYTES))
 		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, " holds UEFI variables and cannot grow");
 	if (!cmd->size_bytes || cmd->size_bytes % CORE_DISK_UNIT || cmd->size_bytes > CORE_DISK_MAX)
 		REFUSE(ans, EINVAL, "VM ", name, ": disk ", disk->path, ": the size must be a multiple of 4096 bytes, up to 64T");

@@ -448,6 +448,23 @@ static void uefi_comes_and_goes(void)
 	CU_ASSERT_EQUAL(kernel("/k"), 0);
 }
 
+static void uefi_variables_grow_for_the_firmware(void)
+{
+	for (unsigned level = CORE_LEVEL_R3; level <= CORE_LEVEL_R4; level++) {
+		struct core_command *cmd;
+
+		stopped();
+		CU_ASSERT_EQUAL(kernel(""), 0);
+		CU_ASSERT_EQUAL(nvram("web.nvram"), 0);
+		flow_answer(CORE_FX_DISK_CREATE, 0, CL_DONE, 0);
+		st.level = level;
+		cmd = flow_cmd(CORE_CMD_DISK_GROW, "web");
+		strcpy(cmd->disk, "web.nvram");
+		cmd->size_bytes = 8 << 20;
+		CU_ASSERT_EQUAL(flow_apply(cmd), level == CORE_LEVEL_R4 ? 0 : -EINVAL);
+	}
+}
+
 /* It stays on the volume when it leaves the VM. */
 static void a_cd_comes_and_goes(void)
 {
@@ -469,4 +486,5 @@ UNIT_MAIN("core attach", { "one that is made", one_that_is_made }, { "no room fo
 	  { "while it runs", while_it_runs }, { "a guest that does not take it", a_guest_that_does_not_take_it },
 	  { "its node is lost then", its_node_is_lost_then }, { "another name", another_name }, { "networks while it runs", networks_while_it_runs }, { "a snapshot has it", a_snapshot_has_it },
 	  { "UEFI comes and goes", uefi_comes_and_goes },
+	  { "UEFI variables grow for the firmware", uefi_variables_grow_for_the_firmware },
 	  { "a CD comes and goes", a_cd_comes_and_goes })
