@@ -140,6 +140,7 @@ struct vmm_machine {
 	struct vmm_nvram *nvram;
 	struct vmm_tpm *tpm; /* security/security.h, as the next */
 	struct vmm_keys *keys;
+	struct vmm_firmware_state *uefi; /* security/firmware.h; malloc'ed, or NULL */
 	struct vmm_tty *serial_tty;
 	struct vmm_tty *console_tty;
 	struct vmm_uring *uring;

@@ -13,6 +13,7 @@
 #include "clusterd/core/vm/sharing/sharing.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/system/pool.h"
+#include "clusterd/vms/firmware.h"
 #include "clusterd/volumes/leases.h"
 
 struct cd_power;
@@ -98,6 +99,7 @@ struct cd_effect {
 	char save_volume[CL_NAME_MAX]; /* volume of the first disk on one, or "" */
 	struct cd_lease lease;
 	char lease_arg[CD_LEASE_ARG_MAX]; /* for vmm-lease; "": the vmm runs without */
+	struct cd_firmware_notes firmware; /* VM_START */
 	char lease_warning[CORE_TEXT_MAX]; /* the VM has no lease although sanlock runs: becomes an event */
 };
 

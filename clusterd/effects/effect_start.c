@@ -58,6 +58,8 @@ void cd_effect_vm_start(struct cd_effect *fx)
 	rc = cd_effect_vmm_wait(fx, up, START_MS, &status);
 	if (rc == 0 && strcmp(status.state, "running") != 0)
 		rc = -ESRCH;
+	if (rc == 0)
+		fx->firmware = cd_firmware_notes_take(core_spec(&fx->vm));
 	if (rc < 0)
 		cd_effect_vmm_fail(fx, -rc);
 	else

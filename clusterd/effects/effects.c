@@ -377,6 +377,7 @@ static void effect_done(struct cd_job *job)
 	effect_follow(cd, fx);
 	cd_effect_count(fx);
 	cd_host_result(cd, &fx->result);
+	cd_firmware_notes_follow(cd, fx->vm.name, fx->firmware);
 	json_decref(fx->grants);
 	json_decref(fx->pci_wanted);
 	json_decref(fx->pci);

@@ -102,7 +102,7 @@ struct restore {
 
 /* A verb that the worker parses and runs while the VM is running.  0 and perhaps a result, or -errno and a message. */
 typedef int vmm_call_fn(struct vmm_control *c, const json_t *msg, json_t **ret_result, char **ret_error);
-vmm_call_fn vmm_call_hotplug, vmm_call_net_tap, vmm_call_net_link, vmm_call_keys, vmm_call_track;
+vmm_call_fn vmm_call_hotplug, vmm_call_net_tap, vmm_call_net_link, vmm_call_keys, vmm_call_firmware, vmm_call_track;
 
 /* control_track.c */
 void vmm_do_feed(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);

@@ -25,6 +25,7 @@
 #include "vmm/error.h"
 #include "vmm/migration/demand.h"
 #include "vmm/migration/migrant_kvm.h"
+#include "vmm/security/firmware.h"
 #include "vmm/security/security.h"
 #include "vmm/vfio/vfio.h"
 #include "vmm/vm_config.h"
@@ -335,6 +336,8 @@ static void job_do_grow(struct vmm_control *c)
 	char *error = NULL;
 	int r = c->job.resize ? vmm_job_resize(c, &error) : vmm_disk_grow(c->vm, c->job.disk, c->job.size_bytes, &error);
 
+	if (r == 0)
+		r = vmm_firmware_grown(c->vm, c->job.disk, &error);
 	job_answer(c, r, error);
 }
 

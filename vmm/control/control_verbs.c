@@ -691,6 +691,7 @@ static const struct {
 	{ "net-tap", .call = vmm_call_net_tap },
 	{ "disk-access", .run = vmm_do_disk_access },
 	{ "keys", .call = vmm_call_keys },
+	{ "firmware", .call = vmm_call_firmware },
 	{ "shutdown", .run = do_shutdown },
 	{ "quit", .run = do_quit },
 	{ "events", .run = do_events },
