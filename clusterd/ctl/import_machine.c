@@ -59,7 +59,7 @@ static void firmware_set(struct import *im, const json_t *boot_disk)
 	}
 	if (im->ctl->firmware && !has_variables(im))
 		import_line(im, "left_out",
-			    "the UEFI variables: the VM boots \\EFI\\BOOT\\BOOTX64.EFI");
+			    "the UEFI variables: the VM boots the loader on its disk");
 }
 
 /* `vm create` knows a CD's drive as its slot. */

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <sys/mman.h>
 
+#include "clusterd/import/efi_loader.h"
 #include "clusterd/import/file_name.h"
 #include "clusterd/import/format.h"
 #include "clusterd/import/hardware.h"
@@ -35,6 +36,8 @@ static int table_read(struct source *source, struct foreign_disk *disk, struct f
 		disk->sector_bytes = table.sector_bytes;
 	disk->bootable = table.bios_boot || table.efi_system;
 	disk->boots_uefi = table.efi_system && !table.bios_boot;
+	if (table.efi_system && vm->firmware != FOREIGN_BIOS)
+		efi_loader_note(source);
 	*ret_end_bytes = table.end_bytes;
 	return 0;
 }
