@@ -160,6 +160,10 @@ int ctl_vm_keys_trust(struct ctl *ctl);
 int ctl_vm_keys_revoke(struct ctl *ctl);
 int ctl_vm_keys_remove(struct ctl *ctl);
 int ctl_vm_keys_reset(struct ctl *ctl);
+int ctl_vm_keys_enroll(struct ctl *ctl);
+int ctl_cluster_keys_enroll(struct ctl *ctl);
+int ctl_vm_firmware_show(struct ctl *ctl);
+int ctl_vm_firmware_update(struct ctl *ctl);
 /* Adds "guest" to a VM that runs: what its agent says; nothing where there is none. */
 void ctl_guest_add(struct ctl *ctl, json_t *vm);
 void ctl_show_guest(const json_t *guest);

@@ -147,6 +147,9 @@ void cd_request_vm_agent(struct cd *cd, struct cd_ipc_call *call, const json_t *
 void cd_request_vm_guest(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_keys(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_keys_change(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_vm_firmware_show(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_vm_firmware_update(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_node_keys_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
 /* ---- request_unchanged.c ---- */
 /*
