@@ -25,6 +25,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/store/file_sqlite.c %D%/store/store_int.h %D%/store/sql_sqlite.c \
 	%D%/store/space.c %D%/store/space.h %D%/store/store_sqlite.c %D%/store/store_sqlite.h \
 	%D%/host/disk_space.c %D%/host/events.c %D%/host/host.c %D%/host/links.c %D%/host/host.h %D%/host/host_int.h %D%/host/level.c \
+	%D%/validate/firmware.c %D%/validate/judge_firmware.c %D%/vms/firmware.c %D%/vms/firmware.h \
 	%D%/validate/judge_witness.c %D%/host/beacon.c %D%/requests/request_force.c \
 	%D%/host/ages.c %D%/host/measure.c %D%/host/membership.c %D%/host/peers.c %D%/host/peers.h %D%/host/start.c %D%/host/timing_warn.c %D%/host/witness.c \
 	%D%/vms/agent.c %D%/vms/boot_keys.c %D%/vms/boot_keys.h %D%/vms/signatures_gnutls.c %D%/vms/signatures.h %D%/vms/agent.h %D%/vms/clients.c %D%/vms/clients.h %D%/vms/console.c %D%/vms/console.h %D%/vms/guest.c %D%/vms/guest.h %D%/vms/guest_watch.c %D%/vms/lease.c %D%/vms/lease.h %D%/vms/logs.c %D%/vms/logs.h \
@@ -114,13 +115,14 @@ libforeign_a_SOURCES = %D%/import/foreign.h %D%/import/foreign.c %D%/import/name
 	%D%/import/range.h %D%/import/range.c %D%/import/format.h %D%/import/format.c %D%/import/inspect.h %D%/import/inspect.c \
 	%D%/import/partitions.h %D%/import/partitions.c %D%/import/source.h %D%/import/source.c %D%/import/source_path.c %D%/import/source_qemu.c \
 	%D%/import/layer.c %D%/import/vmdk.h %D%/import/vmdk.c
-libforeign_a_CFLAGS = $(AM_CFLAGS) $(XML_CFLAGS) $(ARCHIVE_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)
-FOREIGN_LIBS = libforeign.a libclusterd_io.a $(IMAGES_LIBS) $(COMMON_LIBS) $(XML_LIBS) $(ARCHIVE_LIBS)
+libforeign_a_SOURCES += %D%/import/efi_loader.h %D%/import/efi_loader.c %D%/import/reader.h %D%/import/reader_nbd.c
+libforeign_a_CFLAGS = $(AM_CFLAGS) $(NBD_CFLAGS) $(XML_CFLAGS) $(ARCHIVE_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)
+FOREIGN_LIBS = libforeign.a libclusterd_io.a $(IMAGES_LIBS) $(COMMON_LIBS) $(XML_LIBS) $(ARCHIVE_LIBS) $(NBD_LIBS)
 pkglibexec_PROGRAMS += clusterd/import/vm-describe clusterd/import/vm-disk-copy
 clusterd_import_vm_describe_SOURCES = %D%/import/main.c
 clusterd_import_vm_describe_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_import_vm_describe_LDADD = $(FOREIGN_LIBS)
-clusterd_import_vm_disk_copy_SOURCES = %D%/import/copy_main.c %D%/import/reader.h %D%/import/reader_nbd.c %D%/import/thin.c %D%/import/thin.h
+clusterd_import_vm_disk_copy_SOURCES = %D%/import/copy_main.c %D%/import/thin.c %D%/import/thin.h
 clusterd_import_vm_disk_copy_CFLAGS = $(AM_CFLAGS) $(NBD_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_import_vm_disk_copy_LDADD = $(FOREIGN_LIBS) $(NBD_LIBS)
 
@@ -129,6 +131,7 @@ libclusterctl_a_SOURCES = %D%/ctl/metrics.h %D%/ctl/metrics.c %D%/ctl/moved.c %D
 libclusterctl_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/ctl.h %D%/ctl/main.c %D%/ctl/verbs.c %D%/ctl/vm_change.c %D%/ctl/cluster_verbs.c %D%/ctl/config.c \
+	%D%/ctl/cluster_keys.c %D%/ctl/vm_firmware.c \
 	%D%/ctl/checkpoint.c %D%/ctl/show_plan.c \
 	%D%/ctl/policy_options.c %D%/ctl/vm_show.c %D%/ctl/text_file.h %D%/ctl/text_file.c \
 	%D%/ctl/bulk/bulk.h %D%/ctl/bulk/run.c %D%/ctl/bulk/select.c %D%/ctl/bulk/site.c \

@@ -9,6 +9,7 @@ libimages_a_SOURCES = \
 	%D%/space.h %D%/space.c \
 	%D%/vhdx_int.h %D%/vhdx.c %D%/vhdx_map.c %D%/vhdx_log.c %D%/vhdx_write.c %D%/vhdx_compact.c %D%/vhdx_create.c %D%/vhdx_change.c
 libimages_io_a_SOURCES = %D%/file_posix.h %D%/file_posix.c %D%/inflate_zlib.h %D%/inflate_zlib.c %D%/chain.h %D%/chain.c %D%/partitions.h %D%/partitions_zlib.c
+libimages_io_a_SOURCES += %D%/esp.h %D%/esp.c
 IMAGES_LIBS = libimages_io.a libimages.a $(ZLIB_LIBS)
 
 bin_PROGRAMS += images/tool/hfimg

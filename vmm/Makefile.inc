@@ -56,6 +56,8 @@ libvmm_io_a_SOURCES = \
 	%D%/disks/merger.h %D%/disks/merger_images.c %D%/disks/chain.c %D%/disks/chain.h \
 	%D%/hotplug/hotplug.h %D%/hotplug/slots.c %D%/hotplug/boot_order.c %D%/hotplug/resize_kvm.c \
 	%D%/security/security.c %D%/security/security.h %D%/security/tpm.c %D%/security/exchange.h %D%/disks/nvram.h \
+	%D%/security/firmware.c %D%/security/firmware.h %D%/security/updates.c %D%/security/updates.h \
+	%D%/disks/boot_entry.h %D%/disks/boot_entry_images.c \
 	%D%/sandbox/helper.c %D%/sandbox/helper.h %D%/disks/sectors.c %D%/disks/sectors.h %D%/disks/shared.c %D%/disks/shared.h \
 	%D%/config/reader.h %D%/config/platform.c \
 	%D%/vm_config.h %D%/vm_config.c %D%/error.h %D%/error.c

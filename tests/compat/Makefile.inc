@@ -10,6 +10,11 @@ compat_stored_test_LDADD = $(CLUSTERD_LIBS) $(CUNIT_LIBS)
 dist_check_SCRIPTS += %D%/build-release %D%/disks_test.py %D%/counter_kernel.py %D%/interface.py \
 	%D%/interface-test.sh %D%/record %D%/record-lab.sh %D%/replies.py
 EXTRA_DIST += %D%/README.md %D%/withdrawn.txt %D%/counter.sh %D%/record_log.c %D%/record_texts.c %D%/92eca6f %D%/59ed8097 %D%/64b78b61
+check_PROGRAMS += compat_nvram_test
+TESTS += compat_nvram_test
+compat_nvram_test_SOURCES = %D%/nvram_test.c
+compat_nvram_test_LDADD = libvmm_io.a libvmm.a $(COMMON_LIBS) $(TPMS_LIBS) $(CUNIT_LIBS)
+EXTRA_DIST += %D%/record-nvram.sh
 .PHONY: cluster-replies
 cluster-replies: cluster-programs
 	$(srcdir)/tests/compat/replies.py

@@ -55,6 +55,8 @@ third_party() {
 	security/pam*.h) ret='console/*_pam.c' ;;
 	rfb/*) ret='vmm/display/*_vnc.c' ;;
 	libnbd.h) ret='clusterd/ctl/*_nbd.c clusterd/import/*_nbd.c clusterd/protect/*_nbd.c' ;;
+	lzma.h) ret='common/uefi/*_lzma.c' ;;
+	nettle/*) ret='common/uefi/*_nettle.c' ;;
 	zstd.h) ret='*_zstd.c' ;;
 	xxhash.h) ret='*_xxhash.c' ;;
 	png.h) ret='vmm/display/*_png.c' ;;
@@ -142,7 +144,7 @@ for f in $(sources); do
 			# the vmm is linked with libcsv, its one door to volumes
 			[ "$me/$inc" = vmm/csv/lib/libcsv.h ] && matches "$f" 'vmm/*_libcsv.c' && continue
 			# and runs disks from images
-			case $f/$inc in vmm/disks/*image*/images/image.h | vmm/disks/*_images.c/images/chain.h | vmm/disks/*_images.c/images/merge.h) continue ;; esac
+			case $f/$inc in vmm/disks/*image*/images/image.h | vmm/disks/*_images.c/images/chain.h | vmm/disks/*_images.c/images/merge.h | vmm/disks/*_images.c/images/esp.h) continue ;; esac
 			say "$f: includes $inc; leaf modules never include each other"
 		fi
 		case $inc in tests/*) say "$f: includes $inc; the product never includes tests" ;; esac

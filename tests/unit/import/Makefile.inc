@@ -10,3 +10,5 @@ import_tests = %D%/describe-test.sh %D%/disks_test.py %D%/descriptions_test.py %
 dist_check_SCRIPTS += $(import_tests)
 TESTS += $(import_tests)
 EXTRA_DIST += %D%/harness.py %D%/sources.py
+dist_check_SCRIPTS += %D%/efi_loader_test.py
+TESTS += %D%/efi_loader_test.py

@@ -117,3 +117,17 @@ nic_test_CFLAGS = $(VMM_TEST_CFLAGS)
 nic_test_LDADD = libvmm_io.a libvmm.a $(MNL_LIBS) $(LIBCSV_LIBS) $(COMMON_LIBS) $(CUNIT_LIBS) $(URING_LIBS) -lpthread
 include tests/unit/vmm/migration/Makefile.inc
 include tests/unit/vmm/cpu/Makefile.inc
+
+check_PROGRAMS += security_test ps2_probe
+TESTS += security_test
+security_test_SOURCES = %D%/security_test.c
+security_test_CFLAGS = $(VMM_TEST_CFLAGS)
+security_test_LDADD = libvmm_io.a libvmm.a $(COMMON_LIBS) $(CUNIT_LIBS)
+
+# Needs root, Chromium, Selenium and noVNC; tests/lab/t-keyboards.sh runs it.
+ps2_probe_SOURCES = %D%/keyboards/ps2_probe.c
+ps2_probe_LDADD = libvmm.a libcommon.a
+EXTRA_DIST += %D%/keyboards/layouts.py
+.PHONY: keyboards
+keyboards: vmm/vmm-display ps2_probe
+	$(srcdir)/%D%/keyboards/layouts.py
