@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "common/cl_cleanup.h"
+#include "common/cl_tap.h"
 #include "vmm/devices/net_header.h"
 #include "vmm/error.h"
 
@@ -125,6 +126,9 @@ int vmm_tap_open(const char *name, const char *bridge, uint16_t mtu, bool severa
 		return vmm_error(ret_error, errno, "socket: %s", strerror(errno));
 	if (ioctl(fd, TUNSETVNETHDRSZ, &header_bytes) < 0)
 		return vmm_error(ret_error, errno, "tap %s: set the virtio-net header: %s", name, strerror(errno));
+	r = cl_tap_address_raise(fd);
+	if (r < 0)
+		return vmm_error(ret_error, -r, "tap %s: set the MAC address: %s", name, strerror(-r));
 	r = bridge[0] ? bridge_add(sock, name, bridge, mtu, ret_error) : mtu_set(sock, name, mtu, ret_error);
 	if (r < 0)
 		return r;

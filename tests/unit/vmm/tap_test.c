@@ -62,6 +62,18 @@ static void test_bridge(void)
 	close(sock);
 }
 
+/* A bridge without a fixed address takes the lowest of its ports'. */
+static void test_address(void)
+{
+	char *error = NULL;
+	int fd = vmm_tap_open("t3", "", 0, false, &error);
+	struct ifreq ifr = { 0 };
+
+	CU_ASSERT_EQUAL(ioctl(fd, SIOCGIFHWADDR, &ifr), 0);
+	CU_ASSERT_EQUAL((uint8_t)ifr.ifr_hwaddr.sa_data[0], 0xfe);
+	close(fd);
+}
+
 static void test_packets(void)
 {
 	uint8_t packet[VMM_NET_HDR_BYTES + 100] = { 0 }, got[4096], *frame = packet + VMM_NET_HDR_BYTES;
@@ -118,4 +130,4 @@ __attribute__((constructor)) static void isolate(void)
 	exit(77);
 }
 
-UNIT_MAIN("tap", { "bridge", test_bridge }, { "packets", test_packets }, { "queues", test_queues })
+UNIT_MAIN("tap", { "bridge", test_bridge }, { "address", test_address }, { "packets", test_packets }, { "queues", test_queues })
