@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "common/cl_cleanup.h"
+#include "common/cl_tap.h"
 
 static void bridge_of(const char *tap, char out[IFNAMSIZ])
 {
@@ -79,7 +80,8 @@ int cd_tap_open(const char *tap, bool several)
 	int header_bytes = sizeof(struct virtio_net_hdr_v1);
 
 	snprintf(ifr.ifr_name, IFNAMSIZ, "%.15s", tap);
-	if (fd < 0 || ioctl(fd, TUNSETIFF, &ifr) < 0 || ioctl(fd, TUNSETVNETHDRSZ, &header_bytes) < 0 || ioctl(sock, SIOCGIFFLAGS, &ifr) < 0)
+	if (fd < 0 || ioctl(fd, TUNSETIFF, &ifr) < 0 || ioctl(fd, TUNSETVNETHDRSZ, &header_bytes) < 0 || cl_tap_address_raise(fd) < 0 ||
+	    ioctl(sock, SIOCGIFFLAGS, &ifr) < 0)
 		return -errno;
 	ifr.ifr_flags |= IFF_UP;
 	return ioctl(sock, SIOCSIFFLAGS, &ifr) < 0 ? -errno : cl_steal_fd(&fd);
