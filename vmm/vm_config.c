@@ -236,9 +236,27 @@ bool vmm_config_mac(const char *text, uint8_t mac[6])
 	return !(mac[0] & 1) && memcmp(mac, "\0\0\0\0\0", 6) != 0;
 }
 
+static int trunk_get(const struct reader *r, struct vmm_config_net *n)
+{
+	static const char allowed[] = "an array of [first, last], from 1 to 4094";
+	json_t *array = json_object_get(r->object, "trunk"), *v;
+	json_int_t first, last;
+	size_t i;
+
+	if (array && !json_is_array(array))
+		return refuse_value(r, "trunk", array, allowed);
+	json_array_foreach(array, i, v) {
+		if (json_unpack(v, "[II!]", &first, &last) < 0 || first < 1 || first > last || last > 4094)
+			return refuse_value(r, "trunk", v, allowed);
+		for (; first <= last; first++)
+			n->trunk[first / 64] |= 1ull << first % 64;
+	}
+	return 0;
+}
+
 static int net_get(const struct reader *r, struct vmm_config_net *n)
 {
-	static const char *const known[] = { "tap", "bridge", "mac", "switch", "mtu", "queues", "offload", "e1000e", "link_down", "standby", NULL };
+	static const char *const known[] = { "tap", "bridge", "mac", "switch", "mtu", "queues", "offload", "e1000e", "link_down", "standby", "trunk", NULL };
 	char mac[32] = "";
 	uint64_t mtu = 0, queues = 0;
 	int e = str_get(r, "tap", true, n->tap, sizeof(n->tap));
@@ -261,6 +279,7 @@ static int net_get(const struct reader *r, struct vmm_config_net *n)
 	e = e < 0 ? e : bool_get(r, "e1000e", &n->e1000e);
 	e = e < 0 ? e : bool_get(r, "link_down", &n->link_down);
 	e = e < 0 ? e : bool_get(r, "standby", &n->standby);
+	e = e < 0 ? e : trunk_get(r, n);
 	n->queues = n->e1000e ? 0 : (unsigned)queues;
 	return e < 0 ? e : bool_get(r, "offload", &n->offload);
 }

@@ -47,6 +47,7 @@ struct vmm_config_net {
 	uint16_t mtu; /* what the guest is told; 0: nothing */
 	unsigned queues; /* pairs; 0: one, and no control queue, as in older releases */
 	bool link_down, standby;
+	uint64_t trunk[64]; /* a bit for each VLAN that the guest tags itself */
 	bool e1000e;  /* otherwise virtio */
 	bool offload; /* the guest may leave checksums and segmentation to the host */
 	bool bay;     /* it may come and go while the guest runs, and is perhaps not there (no MAC) */
