@@ -143,6 +143,25 @@ static void on_uses(void *arg, unsigned pairs)
 
 /* ---- for the machine ------------------------------------------------------------------------- */
 
+/* Switches learn an address for each VLAN separately. */
+static void trunk_announce(const struct vmm_nic *nic, const uint8_t packet[VMM_NET_RARP_BYTES])
+{
+	const size_t head = VMM_NET_HDR_BYTES + 12; /* up to the EtherType */
+	uint8_t tagged[VMM_NET_RARP_BYTES + 4];
+	unsigned index = 0;
+
+	while (nic->vm->machine->nics[index] != nic)
+		index++;
+	memcpy(tagged, packet, head);
+	memcpy(tagged + head + 4, packet + head, VMM_NET_RARP_BYTES - head);
+	for (unsigned vlan = 1; vlan < 4095; vlan++) {
+		if (!(nic->vm->config->nets[index].trunk[vlan / 64] >> vlan % 64 & 1))
+			continue;
+		memcpy(tagged + head, (uint8_t[]){ 0x81, 0, (uint8_t)(vlan >> 8), (uint8_t)vlan }, 4);
+		(void)!write(nic->pairs[0].tap_fd, tagged, sizeof(tagged));
+	}
+}
+
 void vmm_nic_announce(struct vmm_nic *nic)
 {
 	uint8_t packet[VMM_NET_RARP_BYTES];
@@ -151,6 +170,7 @@ void vmm_nic_announce(struct vmm_nic *nic)
 		return;
 	vmm_net_rarp(&nic->net, packet);
 	(void)!write(nic->pairs[0].tap_fd, packet, sizeof(packet));
+	trunk_announce(nic, packet);
 	(void)vmm_net_ask_announce(&nic->net);
 }
 

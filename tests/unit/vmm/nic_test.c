@@ -106,6 +106,35 @@ static int peer_open(void)
 	return bind(fd, (struct sockaddr *)&at, sizeof(at)) < 0 ? -errno : fd;
 }
 
+/* The untagged announcement, then one for each VLAN of the trunk. */
+static void announce_check(void)
+{
+	static const uint16_t vlans[] = { 0, 10, 4094 };
+	struct sockaddr_ll at = { .sll_family = AF_PACKET, .sll_protocol = htons(0x0003), .sll_ifindex = (int)if_nametoindex("t0") };
+	int fd = socket(AF_PACKET, SOCK_RAW, 0);
+
+	CU_ASSERT_EQUAL(setsockopt(fd, SOL_PACKET, PACKET_AUXDATA, &(int){ 1 }, sizeof(int)), 0);
+	CU_ASSERT_EQUAL(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){ .tv_sec = WAIT_MS / 1000 }, sizeof(struct timeval)), 0);
+	CU_ASSERT_EQUAL(bind(fd, (struct sockaddr *)&at, sizeof(at)), 0);
+	config.nets[0].trunk[0] = 1u << 10;
+	config.nets[0].trunk[63] = 1ull << 62;
+	pthread_mutex_lock(&vm.dev_lock);
+	vmm_nic_announce(nic);
+	pthread_mutex_unlock(&vm.dev_lock);
+	for (unsigned i = 0; i < 3; i++) {
+		struct tpacket_auxdata aux;
+		_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(aux))] = { 0 };
+		uint8_t frame[64] = { 0 };
+		struct msghdr m = { .msg_iov = &(struct iovec){ frame, sizeof(frame) }, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof(control) };
+
+		CU_ASSERT_EQUAL(recvmsg(fd, &m, 0), 60);
+		memcpy(&aux, control + CMSG_LEN(0), sizeof(aux));
+		CU_ASSERT_EQUAL(aux.tp_vlan_tci, vlans[i]);
+		CU_ASSERT(!memcmp(frame + 6, "\2\0\0\0\0\1\x80\x35", 8));
+	}
+	close(fd);
+}
+
 static bool used_reaches(unsigned queue, unsigned n)
 {
 	uint64_t end = cl_now_ms() + WAIT_MS;
@@ -209,6 +238,7 @@ static void test_both_ways(void)
 	CU_ASSERT_EQUAL(vm.machine->meters->nets[0][CL_METER_IN].count, 8);
 	CU_ASSERT_EQUAL(vm.machine->meters->nets[0][CL_METER_IN].bytes, 480);
 	printf("%s receives\n", nic->pairs[0].vhost ? "vhost-net" : "no vhost-net here: the vmm");
+	announce_check();
 	gate_check();
 	vmm_io_stop(vm.io);
 	vmm_nic_free(nic);
