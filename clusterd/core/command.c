@@ -587,7 +587,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		break;
 	case CORE_CMD_NET_REPORT:
 		code_node(c, &cmd->node, false);
-		code_limit8(c, &cmd->level, CORE_NET_WARNED);
+		code_limit8(c, &cmd->level, CORE_NET_NO_UPLINK);
 		code_u16(c, &cmd->vlan);
 		code_u64(c, &cmd->generation);
 		break;

@@ -63,6 +63,7 @@ struct cd_effect {
 	struct core_share_view *shares; /* VM_SHARING: one for each disk; owned */
 	bool ports;    /* a NIC is or was managed; such a NIC has "" as its network here */
 	struct json_t *pci_wanted, *pci; /* of cd_pci_wanted() and cd_pci_claim(); owned */
+	struct json_t *trunks;           /* of cd_network_trunks(); owned */
 	char pci_problem[200];
 	bool any_address; /* a migration may arrive on any host network */
 	struct core_op_nics old_nics; /* VM_NETS, where vm has the new ones */

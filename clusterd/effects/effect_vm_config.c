@@ -111,7 +111,8 @@ json_t *cd_effect_nic_config(const struct cd_effect *fx, const struct core_net *
 
 	cd_effect_tap_name(fx, i, tap);
 	cd_effect_mac_text(net->mac, mac);
-	return json_pack("{s:s s:s* s:s s:b s:o* s:o* s:o* s:o* s:o*}", "tap", tap, "bridge", net->network[0] ? net->network : NULL, "mac", mac,
+	return json_pack("{s:s s:s* s:s s:O* s:b s:o* s:o* s:o* s:o* s:o*}", "tap", tap, "bridge", net->network[0] ? net->network : NULL, "mac", mac,
+			 "trunk", json_object_get(fx->trunks, mac),
 			 "offload", fx->offload, "standby", net->vf[0] ? json_true() : NULL, "link_down", net->link_down ? json_true() : NULL,
 			 "e1000e", core_nic_is_e1000e(core_spec(&fx->vm), net->model) ? json_true() : NULL, "mtu",
 			 net->mtu ? json_integer(net->mtu) : NULL, "queues", fx->offload ? json_integer(queues(fx, net->queues)) : NULL);

@@ -300,6 +300,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 			memcpy(fx->vm.nets, st->vms[e->vm].op.nics.nets, fx->vm.net_count * sizeof(fx->vm.nets[0]));
 		}
 		fx->pci_wanted = cd_pci_wanted(st, (uint8_t)cd->self->id, &st->vms[e->vm].config);
+		fx->trunks = cd_network_trunks(st, &st->vms[e->vm].config);
 		ports_note(cd, fx, fx->vm.nets, fx->vm.net_count);
 		ports_note(cd, fx, fx->old_nics.nets, fx->old_nics.net_count);
 		if (e->kind == CORE_FX_VM_SHARING)
@@ -381,6 +382,7 @@ static void effect_done(struct cd_job *job)
 	json_decref(fx->grants);
 	json_decref(fx->pci_wanted);
 	json_decref(fx->pci);
+	json_decref(fx->trunks);
 	free(fx->shares);
 	cd_power_free(fx->power);
 	free(running);

@@ -251,11 +251,11 @@ CTL_COMMAND(ctl_vm_here, "vm here NAME [--kill]")
 CD_CHANGE("vm-delete", CORE_CMD_VM_DELETE, "name:s keep_disks:b plan:b", ctl_change_named,
 	  "vm delete NAME [--keep-disks] [--plan]")
 
-CD_REQUEST("network-create", false, "kind:switch|network|acl|host-network|pci-pool name:s settings:o plan:b", cd_request_network_define)
+CD_REQUEST("network-create", false, "kind:switch|network|acl|host-network|pci-pool name:s settings:o force:b plan:b", cd_request_network_define)
 CD_REQUEST("network-set", false, "kind:switch|network|acl|host-network|pci-pool name:s settings:o force:b plan:b", cd_request_network_define)
 CD_REQUEST("network-delete", false, "kind:switch|network|acl|host-network|pci-pool name:s", cd_request_network_delete)
 CD_REQUEST("network-list", false, "local:b", cd_request_network_list)
-CTL_COMMAND(ctl_network_change, "switch create NAME [--type external|internal|private] [--uplinks NICS] [--bridge BRIDGE] [--teaming active-backup|lacp] [--addresses ADDRESSES] [--mtu N] [--speed-mbit N] [--corosync-mbit N] [--plan]")
+CTL_COMMAND(ctl_network_change, "switch create NAME [--type external|internal|private] [--uplinks NICS] [--bridge BRIDGE] [--teaming active-backup|lacp] [--addresses ADDRESSES] [--mtu N] [--speed-mbit N] [--corosync-mbit N] [--force] [--plan]")
 CTL_COMMAND(ctl_network_change, "switch set NAME [--type external|internal|private] [--uplinks NICS] [--bridge BRIDGE] [--teaming active-backup|lacp] [--addresses ADDRESSES] [--mtu N] [--speed-mbit N] [--corosync-mbit N] [--force] [--plan]")
 CTL_COMMAND(ctl_network_change, "switch delete NAME")
 CTL_COMMAND(ctl_network_list, "switch list")

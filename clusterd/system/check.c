@@ -134,8 +134,8 @@ int cd_check_bridge(const char *name, unsigned mtu, char *error, size_t cap_byte
 			 strerror(-rc));
 		return rc;
 	}
-	snprintf(error, cap_bytes, "bridge %.64s: there is no bridge of that name on this node, and no such switch or network",
-		 name);
+	snprintf(error, cap_bytes, "bridge %.64s: there is no bridge of that name on this node, and no such switch or network: "
+		 "see \"Make a bridge\" in the guide's networks.md", name);
 	return -ENODEV;
 }
 

@@ -32,6 +32,7 @@ struct core_net {
 	uint16_t vlan;
 	uint32_t max_mbit, min_mbit;
 	char trunk[48], guards[24], addresses[128], acl[CORE_NIC_REFERENCE_MAX], vf[CORE_NIC_REFERENCE_MAX];
+	char macs[128]; /* from CORE_LEVEL_R4 on */
 };
 
 struct core_answer;

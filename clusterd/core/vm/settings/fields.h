@@ -275,7 +275,10 @@ X(16, mirror, CHOICE, "mirror", "mirror", "none|source|destination", "NICs", "Mi
   .choices = "none|source|destination", .level = CORE_LEVEL_R3) \
 X(17, vf, NAME, "vf", "vf", "POOL", "NICs", "SR-IOV pool", \
   "Pair the NIC with a virtual function from this PCI pool", \
-  .nullable = true, .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART)
+  .nullable = true, .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
+X(18, macs, LINE, "macs", "macs", "MAC/BITS+...", "NICs", "Further MAC addresses", \
+  "Addresses that the mac and arp guards also allow, as for VRRP, CARP or NLB, joined by +", \
+  .valid = core_macs_valid, .level = CORE_LEVEL_R4)
 
 /* clang-format on */
 
