@@ -23,10 +23,16 @@ class Namespace:
         self.enter = ["nsenter", "-n", "-t", str(self.process.pid)]
         self.apply({})
 
-    def apply(self, wanted: dict[str, Any]) -> None:
+    def ask(self, line: str) -> Any:
         assert self.process.stdin and self.process.stdout
-        print(json.dumps(wanted), file=self.process.stdin, flush=True)
-        plan = json.loads(self.process.stdout.readline())
+        print(line, file=self.process.stdin, flush=True)
+        return json.loads(self.process.stdout.readline())
+
+    def findings(self) -> Any:
+        return self.ask("")
+
+    def apply(self, wanted: dict[str, Any]) -> None:
+        plan = self.ask(json.dumps(wanted))
         if plan["steps"] or plan.get("problems"):
             raise RuntimeError(plan)
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 libclusterd_io_a_SOURCES += %D%/converge.c %D%/execute.c %D%/findings.c %D%/findings.h %D%/guard.c \
 	%D%/model.h %D%/network.h %D%/node_int.h %D%/observe_mnl.c %D%/plan.c %D%/plan_int.h \
+	%D%/plan_checks.c %D%/probe_frame.c %D%/probe_frame.h \
 	%D%/plan_objects.c %D%/plan_shaping.c %D%/plan_steps.c %D%/probe.c %D%/reports.c %D%/rules.c \
 	%D%/announce.c %D%/frame_socket.c %D%/frame_socket.h %D%/pci.c %D%/plan_pools.c %D%/wanted.c clusterd/config/netdef_json.c clusterd/config/netdef_json.h \
 	clusterd/requests/network_view.c clusterd/requests/request_network.c \

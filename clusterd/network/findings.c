@@ -45,7 +45,8 @@ static void segment_text(const json_t *outcome, const json_t *segment, enum net_
 		snprintf(out + len, CORE_TEXT_MAX - (size_t)len, ": no other node is reachable");
 }
 
-static void health_add(json_t *all, const char *name, int vlan, int health, const char *text)
+/* Returns the item, borrowed. */
+static json_t *health_add(json_t *all, const char *name, int vlan, int health, const char *text)
 {
 	char key[CL_NAME_MAX + 16];
 
@@ -53,6 +54,24 @@ static void health_add(json_t *all, const char *name, int vlan, int health, cons
 	json_object_set_new(all, key,
 			    json_pack("{s:s s:i s:i s:s}", "name", name, "vlan", vlan, "health",
 				      health, "text", text));
+	return json_object_get(all, key);
+}
+
+static void bridges_add(json_t *all, const json_t *outcome)
+{
+	char text[CORE_TEXT_MAX];
+
+	NET_EACH(json_object_get(outcome, "wanted"), "bridges", name, unused)
+	{
+		const char *fault = note(outcome, "faults", name);
+		const json_t *uplinks = net_at(json_object_get(outcome, "plan"), "uplinks", name);
+
+		snprintf(text, sizeof(text), "bridge %s%s%s", name, fault ? ": " : "",
+			 fault ? fault : "");
+		json_object_update_new(health_add(all, name, CORE_ALL_VLANS,
+						  fault ? CORE_NET_DOWN : CORE_NET_UP, text),
+				       json_pack("{s:b s:b}", "plain", 1, "no_uplink", !uplinks));
+	}
 }
 
 json_t *net_health(const json_t *outcome)
@@ -71,12 +90,20 @@ json_t *net_health(const json_t *outcome)
 	NET_EACH(wanted, "segments", key, segment)
 	{
 		const enum net_verdict verdict = net_verdict(key, 0);
+		const char *taken = note(outcome, "taken", key);
 
 		segment_text(outcome, segment, verdict, text);
+		if (taken)
+			snprintf(text, sizeof(text), "%s: %s", cd_field_text(segment, "name"),
+				 taken);
 		if (!net_flag(segment, "tried"))
 			health_add(all, cd_field_text(segment, "name"), net_number(segment, "vlan"),
-				   verdict ? verdict != NET_WORKS : -1, text);
+				   taken     ? CORE_NET_DOWN
+				   : verdict ? verdict != NET_WORKS
+					     : -1,
+				   text);
 	}
+	bridges_add(all, outcome);
 	return all;
 }
 
@@ -96,24 +123,29 @@ static void dns_errors_add(json_t *all)
 	globfree(&found);
 }
 
+static void notes_add(json_t *all, const json_t *outcome, const char *kind)
+{
+	char text[CORE_TEXT_MAX];
+
+	NET_EACH(json_object_get(outcome, "plan"), kind, subject, what)
+	{
+		const json_t *port = net_at(json_object_get(outcome, "wanted"), "ports", subject);
+
+		snprintf(text, sizeof(text), "%s%s: %s", port ? "VM " : "",
+			 port ? cd_field_text(port, "vm") : subject, json_string_value(what));
+		json_object_set_new(all, text, json_true());
+	}
+}
+
 json_t *net_warnings(const json_t *outcome)
 {
-	static const char *const kinds[] = { "problems", "warnings" };
 	const json_t *wanted = json_object_get(outcome, "wanted");
 	json_t *all = json_object();
 	char text[CORE_TEXT_MAX];
 
 	dns_errors_add(all);
-	for (unsigned i = 0; i < 2; i++)
-		NET_EACH(json_object_get(outcome, "plan"), kinds[i], subject, what)
-		{
-			const json_t *port = net_at(wanted, "ports", subject);
-
-			snprintf(text, sizeof(text), "%s%s: %s", port ? "VM " : "",
-				 port ? cd_field_text(port, "vm") : subject,
-				 json_string_value(what));
-			json_object_set_new(all, text, json_true());
-		}
+	notes_add(all, outcome, "problems");
+	notes_add(all, outcome, "warnings");
 	NET_EACH(wanted, "segments", key, segment)
 	if (net_looped(key)) {
 		snprintf(text, sizeof(text), "%s: the network behind uplink %s has a loop",
@@ -204,7 +236,8 @@ json_t *cd_network_describe(const char *node)
 json_t *cd_network_facts(void)
 {
 	json_auto_t *outcome = net_outcome();
+	json_t *warnings = net_warnings(outcome);
 
-	return json_pack("{s:o s:o}", "health", net_health(outcome), "warnings",
-			 net_warnings(outcome));
+	notes_add(warnings, outcome, "advice");
+	return json_pack("{s:o s:o}", "health", net_health(outcome), "warnings", warnings);
 }

@@ -5,7 +5,10 @@
 
 #include "clusterd/network/node_int.h"
 
-/* "NAME VLAN": {"name", "vlan", "health" (-1: unknown), "text"} of each object and segment. */
+/*
+ * "NAME VLAN": {"name", "vlan", "health" (-1: unknown), "text"} of each object and segment, and
+ * with "plain" and "no_uplink" of each plain bridge.
+ */
 json_t *net_health(const json_t *outcome);
 /* The texts of problems and warnings, as keys. */
 json_t *net_warnings(const json_t *outcome);

@@ -3,7 +3,6 @@
 #include "clusterd/network/frame_socket.h"
 
 #include <linux/filter.h>
-#include <linux/if_ether.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -17,9 +16,7 @@
 
 static int socket_create(void)
 {
-	static struct sock_filter code[] = { BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0),
-					     BPF_JUMP(BPF_JMP | BPF_JEQ, 0x03484600, 0, 1),
-					     BPF_STMT(BPF_RET, ETH_ZLEN), BPF_STMT(BPF_RET, 0) };
+	static struct sock_filter code[] = { BPF_STMT(BPF_RET, 0) };
 	const struct sock_fprog filter = { CL_ARRAY_LEN(code), code };
 	CL_CLEANUP_CLOSE int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
@@ -66,8 +63,8 @@ int net_frame_socket(void)
 	if (fd < 0 && connect(connection, (const struct sockaddr *)&helper, sizeof(helper)) == 0)
 		(void)descriptor_pass(connection, &fd, false);
 	if (fd < 0 && !warned)
-		cl_warning(
-			"networks cannot be probed; see `systemctl status holdfast-probes.socket`");
+		cl_warning("guests cannot be announced after a team's failover; see "
+			   " `systemctl status holdfast-probes.socket`");
 	warned = fd < 0;
 	return fd;
 }

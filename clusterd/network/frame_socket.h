@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A packet socket that can receive only probes. clusterd's unit denies raw sockets, so the program
- * probe-socket creates them behind holdfast-probes.socket.
+ * A packet socket that can only send, for announce.c. clusterd's unit denies raw sockets, so the
+ * program probe-socket creates them behind holdfast-probes.socket.
  */
 #ifndef CD_NETWORK_FRAME_SOCKET_H
 #define CD_NETWORK_FRAME_SOCKET_H

@@ -13,14 +13,16 @@
 #include "clusterd/core/core.h"
 #include "clusterd/system/field.h"
 
-#define NET_NAME_MAX	16u
-#define NET_VXLAN_PORT	4789
-#define NET_PROBE_MAC	"03:48:46:00:00:01"
-#define NET_RULES	"the nftables table" /* the subject of its step */
-#define NET_TRIED	"the new settings"   /* an object beside the one that it may replace */
-#define NET_MARK	"holdfast"	     /* the table's name, and the alias of a managed tap */
-#define NET_HTB		"4846"		     /* the handle of the uplinks' qdisc */
-#define NET_CLASS_FIRST 16
+#define NET_NAME_MAX	   16u
+#define NET_VXLAN_PORT	   4789
+#define NET_PROBE_MAC	   "03:48:46:00:00:01"
+#define NET_RULES	   "the nftables table" /* the subject of its step */
+#define NET_TRIED	   "the new settings"	/* an object beside the one that it may replace */
+#define NET_MARK	   "holdfast" /* the table's name, and the alias of a managed tap */
+#define NET_HTB		   "4846"     /* the handle of the uplinks' qdisc */
+#define NET_CLASS_FIRST	   16
+#define NET_NATIVE_VLAN	   1
+#define NET_GUIDE(section) "see \"" section "\" in the guide's networks.md"
 
 static inline int net_number(const json_t *json, const char *key)
 {
@@ -42,10 +44,10 @@ static inline json_t *net_at(const json_t *json, const char *key, const char *na
 	return json_object_get(json_object_get(json, key), name);
 }
 
-/* Whether Holdfast created the device: a switch, bond, tenant bridge, VXLAN or ifb. */
+/* Whether Holdfast created the device: a switch, bond, tenant bridge, VXLAN, ifb or probe tap. */
 static inline bool net_is_own(const char *name)
 {
-	return !strncmp(name, "hf", 2) && name[2] && strchr("sbvxi", name[2]) && name[3] == '-';
+	return !strncmp(name, "hf", 2) && name[2] && strchr("sbvxip", name[2]) && name[3] == '-';
 }
 
 /* The object at key, which is created if it is missing. */
@@ -86,6 +88,6 @@ const char *net_pci_problem(const json_t *observed, const json_t *pool, const ch
 
 /* ---- rules.c ---- */
 /* The contents of the nftables tables; "" if none are needed. free() it. */
-char *net_rules(const json_t *wanted);
+char *net_rules(const json_t *wanted, const json_t *plan);
 
 #endif

@@ -22,6 +22,9 @@ json_t *cd_network_describe(const char *node);
 /* Any thread: {"health", "warnings"}, for `validate`. */
 json_t *cd_network_facts(void);
 
+/* Loop thread: the tagged VLANs of the VM's NICs, as {MAC: [[first, last]]}. */
+json_t *cd_network_trunks(const struct core_state *st, const struct core_vm_config *c);
+
 /* At the start. `look` returns 0 only for a VM without a process on this node. */
 void cd_pci_init(int (*look)(const char *vm));
 /* Loop thread: a list with the pool of each PCI device that the VM is to have. */

@@ -5,6 +5,7 @@
 #include <libmnl/libmnl.h>
 #include <linux/if.h>
 #include <linux/if_bridge.h>
+#include <linux/if_ether.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
@@ -102,6 +103,19 @@ static const char *member_state(const struct nlattr *info)
 	return number(nested(data, IFLA_BOND_SLAVE_STATE)) ? "standby" : "active";
 }
 
+/* With STP, a new port listens and then learns, each for the forward delay (in 1/100 s). */
+static void bridge_facts_add(json_t *link, const struct nlattr *data)
+{
+	json_object_update_new(link,
+			       json_pack("{s:b s:i}", "netfilter",
+					 number(nested(data, IFLA_BR_NF_CALL_IPTABLES)) ||
+						 number(nested(data, IFLA_BR_NF_CALL_IP6TABLES)),
+					 "stp_ms",
+					 number(nested(data, IFLA_BR_STP_STATE))
+						 ? 20 * number(nested(data, IFLA_BR_FORWARD_DELAY))
+						 : 0));
+}
+
 static int link_take(const struct nlmsghdr *h, void *links)
 {
 	const struct ifinfomsg *m = mnl_nlmsg_get_payload(h);
@@ -130,6 +144,11 @@ static int link_take(const struct nlmsghdr *h, void *links)
 			  "id", strcmp(kind, "vlan") ? 0 : number(nested(data, IFLA_VLAN_ID)),
 			  "member", member_state(info), "counters", stats[0], stats[1], stats[2],
 			  stats[3]));
+	if (!strcmp(kind, "bridge"))
+		bridge_facts_add(by_index(links, m->ifi_index), data);
+	if (!strcmp(kind, "vlan") &&
+	    number(nested(data, IFLA_VLAN_PROTOCOL)) == htons(ETH_P_8021AD))
+		json_object_set_new(by_index(links, m->ifi_index), "service_tag", json_true());
 	return MNL_CB_OK;
 }
 
@@ -165,18 +184,21 @@ static const char *address_text(const struct nlattr *a, char out[INET6_ADDRSTRLE
 			 mnl_attr_get_payload(a), out, INET6_ADDRSTRLEN);
 }
 
+/* An IPv6 address of a /64 that expires comes from a router advertisement; DHCPv6 gives a /128. */
 static int address_take(const struct nlmsghdr *h, void *links)
 {
 	const struct ifaddrmsg *m = mnl_nlmsg_get_payload(h);
 	const struct nlattr *a =
 		attr(h, sizeof(*m), m->ifa_family == AF_INET ? IFA_LOCAL : IFA_ADDRESS);
+	const bool automatic = m->ifa_family == AF_INET6 && m->ifa_prefixlen == 64 &&
+			       !(m->ifa_flags & IFA_F_PERMANENT);
 	char address[INET6_ADDRSTRLEN], key[64];
 
 	if (a && (m->ifa_family == AF_INET ||
 		  (m->ifa_family == AF_INET6 && m->ifa_scope != RT_SCOPE_LINK))) {
 		snprintf(key, sizeof(key), "%s/%u", address_text(a, address), m->ifa_prefixlen);
 		json_object_set_new(net_child(by_index(links, (int)m->ifa_index), "addresses"), key,
-				    json_true());
+				    automatic ? json_string("automatic") : json_true());
 	}
 	return MNL_CB_OK;
 }
@@ -253,6 +275,19 @@ static void host_facts_add(json_t *link, const char *index, const char *name)
 					    NULL, 10)));
 }
 
+/* The settings exist only while br_netfilter is loaded. */
+static void netfilter_add(json_t *observed)
+{
+	static const char *const names[] = { "bridge-nf-call-iptables",
+					     "bridge-nf-call-ip6tables" };
+	char file[4096];
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(names); i++)
+		if (file_text("/proc/sys/net/bridge/", names[i], "", file)[1])
+			json_object_set_new(net_child(observed, "netfilter"), names[i],
+					    json_boolean(file[1] != '0'));
+}
+
 static json_t *observe_once(void)
 {
 	json_auto_t *found = json_object(), *observed = json_object();
@@ -279,6 +314,7 @@ static json_t *observe_once(void)
 		tunnels |= net_is(link, "kind", "vxlan") && net_is_own(name);
 		json_object_set(net_child(observed, "links"), name, link);
 	}
+	netfilter_add(observed);
 	return !tunnels || dump(RTM_GETNEIGH, AF_BRIDGE, sizeof(struct ndmsg), route_take, links)
 		       ? json_incref(observed)
 		       : NULL;

@@ -40,10 +40,34 @@ static void plain_port_keep(struct net_planner *p, const json_t *port, const jso
 	const char *name = cd_field_text(port, "bridge");
 
 	if (!net_is(net_link(p, name), "kind", "bridge"))
-		net_note(p, "problems", "bridge %s does not exist", name);
+		net_note(p, "problems", "bridge %s does not exist: " NET_GUIDE("Make a bridge"),
+			 name);
 	else if (net_is(link, "master", "") && net_flag(link, "up"))
 		net_step(p, "ip", "link set dev %s mtu %d master %s", p->subject,
 			 net_number(net_link(p, name), "mtu"), name);
+}
+
+/* A NIC that is to join a VLAN that the host has taken stays as it is; the change fails. */
+static bool port_refused(struct net_planner *p, const json_t *port)
+{
+	const json_t *why = net_at(p->plan, "taken", cd_field_text(port, "joins"));
+
+	if (!why)
+		return false;
+	json_object_set_new(p->kept, p->subject, json_string(""));
+	net_note(p, "problems", "%s", json_string_value(why));
+	return true;
+}
+
+/* After the objects, because the rules name their uplinks and probe taps. */
+static void rules_keep(struct net_planner *p)
+{
+	char *rules = net_rules(p->wanted, p->plan);
+
+	p->subject = NET_RULES;
+	if (!net_is(p->observed, "rules", rules))
+		net_step(p, "nft", "%s", rules);
+	free(rules);
 }
 
 static void leftovers_remove(struct net_planner *p)
@@ -68,20 +92,19 @@ json_t *net_plan(const json_t *wanted, const json_t *observed)
 	json_auto_t *kept = json_object(), *steps = json_array();
 	struct net_planner p = { wanted, observed, json_pack("{s:O}", "steps", steps), kept,
 				 NET_RULES };
-	char *rules = net_rules(wanted);
 
-	if (!net_is(observed, "rules", rules))
-		net_step(&p, "nft", "%s", rules);
-	free(rules);
 	NET_EACH(wanted, "objects", name, object)
 	{
 		p.subject = name;
 		net_plan_object(&p, object);
+		net_plan_probe_tap(&p, object);
 	}
+	rules_keep(&p);
+	net_check_bridges(&p);
 	NET_EACH(wanted, "ports", tap, port)
 	{
 		p.subject = tap;
-		if (net_link(&p, tap))
+		if (!port_refused(&p, port) && net_link(&p, tap))
 			(net_flag(port, "managed") ? port_keep
 						   : plain_port_keep)(&p, port, net_link(&p, tap));
 	}
@@ -98,5 +121,15 @@ const char *net_plan_problem(const json_t *wanted, const json_t *plan, const cha
 	const json_t *problem =
 		net_at(plan, "problems", net_at(wanted, "objects", NET_TRIED) ? NET_TRIED : name);
 
+	/* While a network is tried, its old VLAN is still wanted, and may be the taken one. */
+	NET_EACH(problem ? NULL : plan, "taken", key, why)
+	{
+		const json_t *segment = net_at(wanted, "segments", key);
+
+		if (net_is(segment, "object", name) ||
+		    (net_is(segment, "name", name) &&
+		     net_flag(segment, "tried") == net_flag(wanted, "trying")))
+			problem = why;
+	}
 	return json_string_value(problem ? problem : net_at(plan, "problems", NET_RULES));
 }

@@ -11,15 +11,6 @@ static void undo_set(json_t *step, json_t *undo, bool lasting)
 	json_object_update_new(step, json_pack("{s:o s:b}", "undo", undo, "lasting", lasting));
 }
 
-static struct core_vlans vlans_wanted(const json_t *object)
-{
-	struct core_vlans set = { 0 };
-
-	NET_EACH(object, "vlans", list, unused)
-	(void)core_vlans_add(&set, list);
-	return set;
-}
-
 /* Without an IPv6 link-local address: no guest is to reach the node through the device. */
 static void own_link_keep(struct net_planner *p, const char *name, const json_t *link,
 			  const char *master, int mtu)
@@ -52,23 +43,44 @@ static void bridge_keep(struct net_planner *p, const json_t *object, bool filter
 	own_link_keep(p, name, link, "", net_number(object, "mtu"));
 }
 
-static void uplink_name(struct net_planner *p, const char *name)
-{
-	json_object_set_new(net_child(net_child(p->plan, "uplinks"), p->subject), name,
-			    json_true());
-}
-
 static bool is_ours(const json_t *link, const json_t *object)
 {
 	return net_is(link, "master", cd_field_text(object, "bridge")) ||
 	       net_is(link, "master", cd_field_text(object, "device"));
 }
 
+static bool same_address(const char *a, const char *b, bool with_length)
+{
+	struct core_prefix x, y;
+
+	return core_prefix_parse(a, &x) && core_prefix_parse(b, &y) &&
+	       !memcmp(x.bytes, y.bytes, sizeof(x.bytes)) && (!with_length || x.bits == y.bits);
+}
+
+static bool is_in_use(const struct net_planner *p, const char *address)
+{
+	NET_EACH(p->wanted, "own_links", own, unused)
+	if (same_address(own, address, false))
+		return true;
+	NET_EACH(p->wanted, "objects", name, object)
+	if (same_address(cd_field_text(object, "address"), address, false))
+		return true;
+	return false;
+}
+
+/* Any interface that is up gets an address from a router advertisement, which proves no intent. */
+static const char *address_of(const struct net_planner *p, const json_t *link)
+{
+	NET_EACH(link, "addresses", address, origin)
+	if (!json_is_string(origin) || is_in_use(p, address))
+		return address;
+	return NULL;
+}
+
 static bool uplink_allowed(struct net_planner *p, const json_t *object, const char *name)
 {
 	const json_t *link = net_link(p, name);
-	const char *address =
-		json_object_iter_key(json_object_iter(json_object_get(link, "addresses")));
+	const char *address = address_of(p, link);
 	const char *master = cd_field_text(link, "master"), *upper = NULL;
 
 	NET_EACH(p->observed, "links", other, candidate)
@@ -85,19 +97,35 @@ static bool uplink_allowed(struct net_planner *p, const json_t *object, const ch
 	else if (!is_ours(link, object) && address)
 		net_note(p, "problems",
 			 "uplink %s has the node's address %s; move the address to a bridge, and "
-			 "use --bridge",
+			 "use --bridge: " NET_GUIDE("Make a bridge"),
 			 name, address);
 	else if (master[0] && !net_is_own(master))
 		net_note(p, "problems", "uplink %s belongs to %s", name, master);
 	else if (!is_ours(link, object) && upper)
-		net_note(p, "problems", "uplink %s carries %s", name, upper);
+		net_note(p, "problems",
+			 "uplink %s carries %s; put both on a bridge, and use --bridge: " NET_GUIDE(
+				 "Make a bridge"),
+			 name, upper);
 	else if (!is_ours(link, object) && !net_is(link, "manager", "") &&
 		 !core_list_has("bond vlan team", cd_field_text(link, "kind")))
-		net_note(p, "problems", "uplink %s is managed by %s", name,
-			 cd_field_text(link, "manager"));
+		net_note(p, "problems",
+			 "uplink %s is managed by %s; remove it there, or use --bridge: " NET_GUIDE(
+				 "Make a bridge"),
+			 name, cd_field_text(link, "manager"));
 	else
 		return true;
 	return false;
+}
+
+/* A port no longer receives for its addresses, so their routes would swallow the node's packets. */
+static void automatic_addresses_remove(struct net_planner *p, const char *name)
+{
+	NET_EACH(net_link(p, name), "addresses", address, origin)
+	if (json_is_string(origin))
+		net_step(p, "ip",
+			 "address del %2$s dev %1$s\nroute flush table all dev %1$s exact %2$s\n"
+			 "route flush table all dev %1$s proto ra",
+			 name, address);
 }
 
 static void uplink_keep(struct net_planner *p, const char *name, const char *master, bool team,
@@ -115,6 +143,8 @@ static void uplink_keep(struct net_planner *p, const char *name, const char *mas
 			net_step(p, "ip", "link set dev %s down", name);
 		undo_set(net_step(p, "ip", "link set dev %s master %s", name, master),
 			 json_sprintf("ip link set dev %s nomaster", name), false);
+	} else { /* only after the guard has kept the change, because this cannot be undone */
+		automatic_addresses_remove(p, name);
 	}
 	if (!net_flag(link, "up") || !net_is(link, "master", master))
 		net_step(p, "ip", "link set dev %s up", name);
@@ -126,7 +156,7 @@ static void uplinks_keep(struct net_planner *p, const json_t *object)
 		   *bridge = cd_field_text(object, "bridge");
 	const bool lacp = net_flag(object, "lacp"), team = lacp || strchr(list, '+');
 	const char *port = team ? cd_field_text(object, "device") : list;
-	const struct core_vlans vlans = vlans_wanted(object);
+	const struct core_vlans vlans = net_vlans_wanted(object, "vlans");
 	const json_t *link = net_link(p, port);
 	char name[CORE_WORD_MAX];
 
@@ -146,15 +176,7 @@ static void uplinks_keep(struct net_planner *p, const json_t *object)
 	if (!net_is(p->kept, port, bridge))
 		return;
 	net_vlans_set(p, port, net_is(link, "master", bridge) ? link : NULL, &vlans, 1);
-	uplink_name(p, port);
-}
-
-static bool same_address(const char *a, const char *b, bool with_length)
-{
-	struct core_prefix x, y;
-
-	return core_prefix_parse(a, &x) && core_prefix_parse(b, &y) &&
-	       !memcmp(x.bytes, y.bytes, sizeof(x.bytes)) && (!with_length || x.bits == y.bits);
+	net_uplink_name(p, port);
 }
 
 static void switch_keep(struct net_planner *p, const json_t *object)
@@ -185,13 +207,14 @@ static void switch_keep(struct net_planner *p, const json_t *object)
 static void host_bridge_keep(struct net_planner *p, const json_t *object)
 {
 	const char *name = cd_field_text(object, "bridge");
-	struct core_vlans vlans = vlans_wanted(object), own = { 0 };
+	struct core_vlans vlans = net_vlans_wanted(object, "vlans"), own = { 0 };
 	const json_t *bridge = net_link(p, name);
 	char self[NET_NAME_MAX + 8];
 	json_t *step;
 
 	if (!net_is(bridge, "kind", "bridge") || net_is_own(name)) {
-		net_note(p, "problems", "%s is not a bridge of the host", name);
+		net_note(p, "problems",
+			 "%s is not a bridge of the host: " NET_GUIDE("Make a bridge"), name);
 		return;
 	}
 	if (net_number(bridge, "mtu") < net_number(object, "mtu"))
@@ -205,13 +228,13 @@ static void host_bridge_keep(struct net_planner *p, const json_t *object)
 	snprintf(self, sizeof(self), "%s self", name);
 	net_vlans_add(p, self, bridge, &own);
 	NET_EACH(p->observed, "links", port, link)
-	if (net_is(link, "master", name) &&
-	    !core_list_has("tun veth", cd_field_text(link, "kind"))) {
+	if (net_is(link, "master", name) && !net_is_guest_port(link)) {
 		net_vlans_add(p, port, link, &vlans);
-		uplink_name(p, port);
+		net_uplink_name(p, port);
 	}
 	if (net_flag(bridge, "filtering"))
 		return;
+	net_check_filtering(p, name);
 	step = net_step(p, "ip", "link set dev %s type bridge vlan_filtering 1", name);
 	undo_set(step, json_sprintf("ip link set dev %s type bridge vlan_filtering 0", name), true);
 	json_object_set_new(step, "late", json_true());
@@ -251,7 +274,7 @@ static void tenant_keep(struct net_planner *p, const json_t *object)
 		net_step(p, "bridge", "fdb %s %s dev %s self",
 			 strncmp(entry, "00:00:00:00:00:00", 17) ? "replace" : "append", entry,
 			 name);
-	uplink_name(p, name);
+	net_uplink_name(p, name);
 }
 
 static void host_network_find(struct net_planner *p, const json_t *object)
@@ -261,7 +284,7 @@ static void host_network_find(struct net_planner *p, const json_t *object)
 	NET_EACH(p->observed, "links", name, link)
 	NET_EACH(link, "addresses", have, unused)
 	if (same_address(have, address, false))
-		uplink_name(p, name);
+		net_uplink_name(p, name);
 	if (address[0] && !net_at(p->plan, "uplinks", p->subject))
 		net_note(p, "problems", "no interface has the address %s", address);
 }
@@ -279,32 +302,6 @@ static void pool_check(struct net_planner *p, const json_t *pool)
 	}
 }
 
-static void carrier_check(struct net_planner *p)
-{
-	const char *dead = NULL;
-	bool works = false;
-
-	NET_EACH(json_object_get(p->plan, "uplinks"), p->subject, name, unused)
-	{
-		works |= net_flag(net_link(p, name), "carrier");
-		dead = name;
-		NET_EACH(p->observed, "links", member, link)
-		if (net_is(link, "master", name) &&
-		    core_list_has("down no-lacp-partner", cd_field_text(link, "member")))
-			net_note(p, "warnings", "team member %s: %s", member,
-				 cd_field_text(link, "member"));
-	}
-	if (works)
-		return;
-	if (dead)
-		net_note(p, "faults", "uplink %s has no link", dead);
-	else if (net_at(p->plan, "problems", p->subject))
-		net_note(p, "faults", "%s",
-			 json_string_value(net_at(p->plan, "problems", p->subject)));
-	else
-		net_note(p, "faults", "the node has no uplink");
-}
-
 void net_plan_object(struct net_planner *p, const json_t *object)
 {
 	if (net_is(object, "kind", "switch"))
@@ -318,5 +315,48 @@ void net_plan_object(struct net_planner *p, const json_t *object)
 	else
 		host_network_find(p, object);
 	if (net_flag(object, "external"))
-		carrier_check(p);
+		net_check_carrier(p);
+	net_check_vlans(p, object);
+}
+
+/*
+ * The tap is a port like a guest's: in the probed VLANs, with the bridge's MTU, and with an address
+ * so high that a bridge without a fixed address does not adopt it. The tap is its own subject, so
+ * that its failure pauses no repair of the switch.
+ */
+void net_plan_probe_tap(struct net_planner *p, const json_t *object)
+{
+	const char *bridge = cd_field_text(object, "bridge"), *owner = p->subject;
+	const bool hosted = net_is(object, "kind", "bridge");
+	const struct core_vlans vlans = net_vlans_wanted(object, "probed");
+	const unsigned hash = (unsigned)cl_hash64(0, bridge, strlen(bridge));
+	char name[NET_NAME_MAX];
+	const json_t *link;
+
+	if (!json_object_get(object, "probed") ||
+	    (hosted && !net_is(net_link(p, bridge), "kind", "bridge")))
+		return;
+	if (strlen(bridge) <= 11)
+		snprintf(name, sizeof(name), "hfp-%.11s", bridge);
+	else
+		snprintf(name, sizeof(name), "hfp-%08x", hash);
+	link = net_link(p, name);
+	p->subject = name;
+	if (!link)
+		net_step(p, "ip",
+			 "tuntap add dev %s mode tap\nlink set dev %s address "
+			 "fe:%02x:%02x:%02x:%02x:%02x "
+			 "txqueuelen 16384",
+			 name, name, hash >> 24, hash >> 16 & 255, hash >> 8 & 255, hash & 255,
+			 net_number(p->wanted, "node"));
+	own_link_keep(p, name, link, bridge,
+		      net_number(hosted ? net_link(p, bridge) : object, "mtu"));
+	if (!net_is(object, "kind", "tenant"))
+		net_vlans_set(p, name, net_is(link, "master", bridge) ? link : NULL, &vlans,
+			      core_vlans_have(&vlans, NET_NATIVE_VLAN) ? NET_NATIVE_VLAN : 0);
+	p->subject = owner;
+	json_object_set_new(net_child(p->plan, "probes"), owner,
+			    json_pack("{s:s s:i s:i}", "tap", name, "index",
+				      net_number(link, "index"), "stp_ms",
+				      net_number(net_link(p, bridge), "stp_ms")));
 }

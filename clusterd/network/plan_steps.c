@@ -28,6 +28,21 @@ void net_note(struct net_planner *p, const char *kind, const char *format, ...)
 	va_end(ap);
 }
 
+void net_uplink_name(struct net_planner *p, const char *name)
+{
+	json_object_set_new(net_child(net_child(p->plan, "uplinks"), p->subject), name,
+			    json_true());
+}
+
+struct core_vlans net_vlans_wanted(const json_t *object, const char *key)
+{
+	struct core_vlans set = { 0 };
+
+	NET_EACH(object, key, list, unused)
+	(void)core_vlans_add(&set, list);
+	return set;
+}
+
 static struct core_vlans vlans_of(const json_t *link, const char *key)
 {
 	struct core_vlans set = { 0 };

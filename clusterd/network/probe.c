@@ -2,40 +2,40 @@
 /*
  * Each second, a node sends a small and a full-size probe on each segment, and says in them whom it
  * hears. A segment works if one peer and this node hear each other at full size.
+ *
+ * Probes enter and leave a bridge by a tap, as a guest's frames do, so they meet the same VLAN
+ * filter, firewall and VLAN devices. Only the probes of a host network use a UDP socket.
  */
 #include <arpa/inet.h>
-#include <linux/if_ether.h>
-#include <linux/if_packet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/if_tun.h>
 #include <net/if.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "clusterd/network/frame_socket.h"
 #include "clusterd/network/node_int.h"
+#include "clusterd/network/probe_frame.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/system/thread.h"
+#include "common/cl_cleanup.h"
+#include "common/cl_log.h"
 
 #define TICK_MS	  500u
 #define HEARD_MS  2500u
 #define SILENT_MS 5000u
-#define UDP_PORT  7403
-#define FRAME_MAX 9300u
-
-/* Follows the Ethernet header, or is the UDP payload. */
-struct probe {
-	uint64_t segment_le;
-	uint16_t heard_le[2]; /* nodes, by size */
-	uint8_t node, full, reserved[2];
-};
+#define IS_TAP	  (1ull << 32) /* beside the descriptor in an epoll event */
 
 struct segment {
 	uint64_t id; /* first */
 	uint64_t settings, since_ms, looped_ms;
 	uint64_t heard_ms[2][CL_NODES_MAX], mutual_ms[2];
 	core_nodes peers;
-	int fd; /* of the last uplink */
+	uint16_t tag;
+	int tap_fd; /* 0: a host network; -1: the tap is not open */
 };
 
 static struct {
@@ -64,11 +64,15 @@ static struct segment *segment_find(uint64_t id)
 			    : NULL;
 }
 
-/* Silence proves nothing while this thread was stopped, or the node had no peer, link or socket. */
+/*
+ * Silence proves nothing while this thread was stopped, or the node had no peer, link or tap. With
+ * STP, the ports here or at a returning peer need their forward delays after that.
+ */
 static void segments_update(const json_t *outcome)
 {
 	const bool restart = cd_now_ms() - probes.tick_ms > HEARD_MS;
-	const json_t *wanted = json_object_get(outcome, "wanted");
+	const json_t *wanted = json_object_get(outcome, "wanted"),
+		     *plan = json_object_get(outcome, "plan");
 	struct segment *list = calloc(json_object_size(json_object_get(wanted, "segments")) + 1,
 				      sizeof(*list)),
 		       *s = list;
@@ -81,17 +85,19 @@ static void segments_update(const json_t *outcome)
 	probes.node = (uint8_t)net_number(wanted, "node");
 	NET_EACH(wanted, "segments", key, json)
 	{
-		const uint64_t settings =
-			(uint64_t)net_number(json, "tag") << 16 | (unsigned)net_number(json, "mtu");
+		const json_t *tap = net_at(plan, "probes", cd_field_text(json, "object"));
+		const uint16_t tag = (uint16_t)net_number(json, "tag");
+		const uint64_t settings = (uint64_t)net_number(tap, "index") << 32 |
+					  (uint64_t)tag << 16 | (unsigned)net_number(json, "mtu");
 		const struct segment *old = segment_find(id_of(key));
 
-		*s = old && old->settings == settings
-			     ? *old
-			     : (struct segment){ .id = id_of(key), .settings = settings };
-		if (restart || s->fd < 0 || !s->peers ||
-		    net_at(json_object_get(outcome, "plan"), "faults",
-			   cd_field_text(json, "object")))
-			s->since_ms = cd_now_ms();
+		*s = old && old->settings == settings ? *old
+						      : (struct segment){ .id = id_of(key),
+									  .settings = settings,
+									  .tag = tag };
+		if (restart || s->tap_fd < 0 || !s->peers || net_at(plan, "taken", key) ||
+		    net_at(plan, "faults", cd_field_text(json, "object")))
+			s->since_ms = cd_now_ms() + (unsigned)net_number(tap, "stp_ms");
 		s++->peers = (core_nodes)net_number(json, "peers");
 	}
 	free(probes.list);
@@ -103,8 +109,8 @@ static void segments_update(const json_t *outcome)
 
 static socklen_t udp_address(const char *text, struct sockaddr_storage *ret)
 {
-	struct sockaddr_in6 v6 = { .sin6_family = AF_INET6, .sin6_port = htons(UDP_PORT) };
-	struct sockaddr_in v4 = { .sin_family = AF_INET, .sin_port = htons(UDP_PORT) };
+	struct sockaddr_in6 v6 = { .sin6_family = AF_INET6, .sin6_port = htons(NET_PROBE_PORT) };
+	struct sockaddr_in v4 = { .sin_family = AF_INET, .sin_port = htons(NET_PROBE_PORT) };
 	const bool is_v4 = inet_pton(AF_INET, text, &v4.sin_addr) == 1;
 
 	(void)inet_pton(AF_INET6, text, &v6.sin6_addr);
@@ -112,42 +118,52 @@ static socklen_t udp_address(const char *text, struct sockaddr_storage *ret)
 	return is_v4 ? sizeof(v4) : sizeof(v6);
 }
 
-/* Only a socket for all protocols sees a bridge port's frames. */
-static int socket_open(int index, const char *address)
+static int watched(int *fd, uint64_t flags)
 {
-	const struct sockaddr_ll link = { .sll_family = AF_PACKET,
-					  .sll_protocol = htons(ETH_P_ALL),
-					  .sll_ifindex = index };
-	struct sockaddr_storage at = { 0 };
-	const socklen_t len = address ? udp_address(address, &at)
-				      : (memcpy(&at, &link, sizeof(link)), sizeof(link));
-	const int fd = address ? socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)
-			       : net_frame_socket();
-	struct epoll_event event = { .events = EPOLLIN,
-				     .data.u64 = (uint32_t)fd | (uint64_t)(address ? 0 : ETH_HLEN)
-									<< 32 };
+	struct epoll_event event = { .events = EPOLLIN, .data.u64 = (uint32_t)*fd | flags };
 
-	if (fd < 0)
-		return -1;
-	(void)setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){ 32 << 20 }, sizeof(int));
-	(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){ 8 << 20 }, sizeof(int));
-	(void)setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &(int){ 0x48460002 },
-			 sizeof(int)); /* corosync's class */
-	if (address) {
-		(void)setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &(int){ IP_PMTUDISC_PROBE },
-				 sizeof(int));
-		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_DONTFRAG, &(int){ 1 }, sizeof(int));
-	} else {
-		(void)setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &(int){ 1 }, sizeof(int));
-	}
-	if (bind(fd, (struct sockaddr *)&at, len) == 0 &&
-	    epoll_ctl(probes.epoll_fd, EPOLL_CTL_ADD, fd, &event) == 0)
-		return fd;
-	close(fd);
-	return -1;
+	return epoll_ctl(probes.epoll_fd, EPOLL_CTL_ADD, *fd, &event) < 0 ? -1 : cl_steal_fd(fd);
 }
 
-/* Moves the socket from "old" to "new"; those left in "old" are closed after the tick. */
+static int socket_open(const char *address)
+{
+	struct sockaddr_storage at = { 0 };
+	const socklen_t len = udp_address(address, &at);
+	CL_CLEANUP_CLOSE int fd =
+		socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	(void)setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){ 32 << 20 }, sizeof(int));
+	(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){ 8 << 20 }, sizeof(int));
+	/* corosync's class */
+	(void)setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &(int){ 0x48460002 }, sizeof(int));
+	(void)setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &(int){ IP_PMTUDISC_PROBE }, sizeof(int));
+	(void)setsockopt(fd, IPPROTO_IPV6, IPV6_DONTFRAG, &(int){ 1 }, sizeof(int));
+	return bind(fd, (struct sockaddr *)&at, len) < 0 ? -1 : watched(&fd, 0);
+}
+
+/* The filter keeps the LAN's broadcasts from filling the tap's queue. */
+static int tap_open(const char *name)
+{
+	static const struct {
+		uint16_t flags, count;
+		uint8_t address[6];
+	} filter = { 0, 1, { NET_PROBE_DESTINATION } };
+	static bool warned;
+	struct ifreq request = { .ifr_flags = IFF_TAP | IFF_NO_PI };
+	CL_CLEANUP_CLOSE int fd = open("/dev/net/tun", O_RDWR | O_CLOEXEC | O_NONBLOCK);
+	bool failed;
+
+	snprintf(request.ifr_name, sizeof(request.ifr_name), "%.15s", name);
+	failed = fd < 0 || ioctl(fd, TUNSETIFF, &request) < 0 ||
+		 ioctl(fd, TUNSETTXFILTER, &filter) < 0;
+	if (failed && !warned)
+		cl_warning("networks cannot be probed: tap %s: %s", name, strerror(errno));
+	warned = failed;
+	return failed ? -1 : watched(&fd, IS_TAP);
+}
+
+/* A UDP socket with the address, or else the tap. Moves the descriptor from "old" to "new"; those
+ * left in "old" are closed after the tick. */
 static int socket_of(json_t *sockets, const char *device, const char *address)
 {
 	const int index = (int)if_nametoindex(device);
@@ -157,30 +173,27 @@ static int socket_of(json_t *sockets, const char *device, const char *address)
 	snprintf(key, sizeof(key), "%d %s", index, address ? address : "");
 	fd = net_number(json_object_get(sockets, net_at(sockets, "new", key) ? "new" : "old"), key);
 	if (fd <= 0)
-		fd = index ? socket_open(index, address) : -1;
+		fd = !index ? -1 : address ? socket_open(address) : tap_open(device);
 	json_object_del(json_object_get(sockets, "old"), key);
 	json_object_set_new(net_child(sockets, "new"), key, json_integer(fd));
 	return fd;
 }
 
-static void frame_send(int fd, const json_t *segment, const struct probe *probe)
+static void frame_send(int fd, const json_t *wanted, const json_t *segment,
+		       const struct net_probe *probe)
 {
-	const uint16_t tag = (uint16_t)net_number(segment, "tag"),
-		       types[] = { htons(ETH_P_8021Q), htons(tag), htons(ETH_P_802_EX1) };
-	uint8_t frame[FRAME_MAX] = { 3, 0x48, 0x46, 0, 0, 1, 6, [11] = probes.node };
-	const size_t header = ETH_HLEN + (tag ? 4 : 0);
-	const uint32_t source = (uint32_t)id_of(cd_field_text(segment, "object"));
+	const struct net_probe_path path = { (uint32_t)id_of(cd_field_text(segment, "object")),
+					     (uint16_t)net_number(segment, "tag"),
+					     (uint16_t)net_number(segment, "mtu"),
+					     net_flag(wanted, "raw_probes") };
+	uint8_t frame[NET_FRAME_MAX];
 
-	memcpy(frame + 7, &source, sizeof(source));
-	memcpy(frame + 12, types + (tag ? 0 : 2), header - 12);
-	memcpy(frame + header, probe, sizeof(*probe));
-	(void)send(fd, frame,
-		   header + (probe->full ? (size_t)net_number(segment, "mtu") : ETH_ZLEN), 0);
+	(void)!write(fd, frame, net_probe_frame(probe, &path, frame));
 }
 
-static void datagrams_send(int fd, const json_t *object, const struct probe *probe)
+static void datagrams_send(int fd, const json_t *object, const struct net_probe *probe)
 {
-	uint8_t payload[FRAME_MAX] = { 0 };
+	uint8_t payload[NET_FRAME_MAX] = { 0 };
 	struct sockaddr_storage to;
 
 	memcpy(payload, probe, sizeof(*probe));
@@ -194,29 +207,30 @@ static void datagrams_send(int fd, const json_t *object, const struct probe *pro
 
 static void probes_send(const json_t *outcome, json_t *sockets, unsigned tick)
 {
-	const json_t *wanted = json_object_get(outcome, "wanted");
+	const json_t *wanted = json_object_get(outcome, "wanted"),
+		     *plan = json_object_get(outcome, "plan");
 	const uint64_t now_ms = cd_now_ms();
 
 	NET_EACH(wanted, "segments", key, json)
 	{
-		const json_t *object = net_at(wanted, "objects", cd_field_text(json, "object"));
+		const char *name = cd_field_text(json, "object");
+		const json_t *object = net_at(wanted, "objects", name);
 		struct segment *s = segment_find(id_of(key));
-		struct probe probe = { .segment_le = htole64(id_of(key)),
-				       .node = probes.node,
-				       .full = (tick ^ id_of(key)) & 1 };
+		struct net_probe probe = { .segment_le = htole64(id_of(key)),
+					   .node = probes.node,
+					   .full = (tick ^ id_of(key)) & 1 };
 
 		for (unsigned i = 0; s && i < 2 * CL_NODES_MAX; i++)
 			probe.heard_le[i % 2] |=
 				htole16((now_ms - s->heard_ms[i % 2][i / 2] < HEARD_MS) << i / 2);
-		NET_EACH(net_at(outcome, "plan", "uplinks"), cd_field_text(json, "object"), device,
-			 unused)
-		{
-			if (net_is(object, "kind", "host"))
-				datagrams_send(socket_of(sockets, device,
-							 cd_field_text(object, "address")),
-					       object, &probe);
-			else if (s)
-				frame_send(s->fd = socket_of(sockets, device, NULL), json, &probe);
+		if (net_is(object, "kind", "host")) {
+			NET_EACH(json_object_get(plan, "uplinks"), name, device, unused)
+			datagrams_send(socket_of(sockets, device, cd_field_text(object, "address")),
+				       object, &probe);
+		} else if (s) {
+			s->tap_fd = socket_of(
+				sockets, cd_field_text(net_at(plan, "probes", name), "tap"), NULL);
+			frame_send(s->tap_fd, wanted, json, &probe);
 		}
 	}
 	NET_EACH(sockets, "old", key, fd)
@@ -225,16 +239,17 @@ static void probes_send(const json_t *outcome, json_t *sockets, unsigned tick)
 	json_object_del(sockets, "new");
 }
 
-static void probe_take(int fd, const struct probe *probe)
+/* Another bridge of the node, or another VLAN, may carry the probe where no guest would get it. */
+static void probe_take(int tap_fd, uint16_t tag, const struct net_probe *probe)
 {
 	struct segment *s = segment_find(le64toh(probe->segment_le));
 
-	if (!s || !probe->node || probe->node > CL_NODES_MAX || probe->full > 1)
+	if (!s || tap_fd != s->tap_fd || tag != s->tag || !probe->node ||
+	    probe->node > CL_NODES_MAX || probe->full > 1)
 		return;
 	pthread_mutex_lock(&probes.lock);
 	s->heard_ms[probe->full][probe->node - 1] = cd_now_ms();
-	if (probe->node == probes.node &&
-	    fd == s->fd) /* another switch of the node may hear it, too */
+	if (probe->node == probes.node && tap_fd)
 		s->looped_ms = cd_now_ms();
 	if (probe->node != probes.node &&
 	    le16toh(probe->heard_le[probe->full]) & CORE_NODE_BIT(probes.node))
@@ -242,18 +257,31 @@ static void probe_take(int fd, const struct probe *probe)
 	pthread_mutex_unlock(&probes.lock);
 }
 
+static void probe_read(uint64_t source)
+{
+	const int fd = (int)(uint32_t)source;
+	uint8_t bytes[NET_PROBE_HEAD_BYTES];
+	const ssize_t n = read(fd, bytes, sizeof(bytes));
+	struct net_probe probe;
+	uint16_t tag;
+
+	if (n < 0 && errno == EBADFD) /* the tap was deleted, and would be reported forever */
+		(void)epoll_ctl(probes.epoll_fd, EPOLL_CTL_DEL, fd, NULL);
+	else if (n < (ssize_t)sizeof(probe))
+		return;
+	else if (!(source & IS_TAP))
+		probe_take(0, 0, memcpy(&probe, bytes, sizeof(probe)));
+	else if (net_probe_parse(bytes, (size_t)n, &probe, &tag))
+		probe_take(fd, tag, &probe);
+}
+
 static void probes_receive(uint64_t until_ms)
 {
 	struct epoll_event event;
-	struct probe probe;
-	uint8_t bytes[ETH_ZLEN];
 
 	for (uint64_t now_ms; (now_ms = cd_now_ms()) < until_ms;)
-		if (epoll_wait(probes.epoll_fd, &event, 1, (int)(until_ms - now_ms)) == 1 &&
-		    recv((int)event.data.u64, bytes, sizeof(bytes), 0) >=
-			    (ssize_t)((event.data.u64 >> 32) + sizeof(probe)))
-			probe_take((int)event.data.u64,
-				   memcpy(&probe, bytes + (event.data.u64 >> 32), sizeof(probe)));
+		if (epoll_wait(probes.epoll_fd, &event, 1, (int)(until_ms - now_ms)) == 1)
+			probe_read(event.data.u64);
 }
 
 static void *probes_main(void *arg)

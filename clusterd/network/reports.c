@@ -24,8 +24,10 @@ static struct {
 static uint64_t inputs_of(const struct core_state *st)
 {
 	uint64_t hash = st->edits.last[(st->edits.next + CORE_EDITS_MAX - 1) % CORE_EDITS_MAX].seq;
-	const uint64_t words[] = { st->members, core_nodes_in(st), st->networks.round.job,
-				   st->networks.round.node, cd_now_ms() / 10000 };
+	const uint64_t words[] = {
+		st->members, core_nodes_in(st),	 st->networks.round.job, st->networks.round.node,
+		st->level,   cd_now_ms() / 10000
+	};
 
 	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
 		hash = (hash ^
@@ -112,13 +114,16 @@ static void health_report(struct cd *cd, const json_t *outcome)
 
 	NET_EACH(found, "health", unused, item)
 	{
-		const int vlan = net_number(item, "vlan"), health = net_number(item, "health");
+		const char *name = cd_field_text(item, "name");
+		const int vlan = net_number(item, "vlan"),
+			  finding = net_flag(item, "no_uplink") ? CORE_NET_NO_UPLINK
+								: net_number(item, "health");
+		const int due = finding < 0 ? -1
+					    : core_net_report_due(st, name, (uint16_t)vlan,
+								  (uint8_t)cd->self->id, finding);
 
-		if (health >= 0 &&
-		    health != (int)core_net_reported(st, cd_field_text(item, "name"),
-						     (uint16_t)vlan, (uint8_t)cd->self->id))
-			(void)report(cd, health, cd_field_text(item, "name"), vlan,
-				     cd_field_text(item, "text"));
+		if (due >= 0)
+			(void)report(cd, due, name, vlan, cd_field_text(item, "text"));
 	}
 	for (unsigned i = 0; i < st->networks.fault_count; i++) {
 		const struct core_net_fault *f = &st->net_faults[i];
@@ -127,7 +132,8 @@ static void health_report(struct cd *cd, const json_t *outcome)
 		if ((f->silent | f->down) & CORE_NODE_BIT(cd->self->id) &&
 		    !net_at(found, "health", key))
 			(void)report(cd, CORE_NET_UP, f->name, f->vlan,
-				     "the VLAN is no longer in use");
+				     f->vlan == CORE_ALL_VLANS ? "the bridge is no longer in use"
+							       : "the VLAN is no longer in use");
 	}
 }
 

@@ -65,6 +65,34 @@ static void others_drop(FILE *f, const char *tap, const char *allowed, const cha
 	drop(f, tap, "");
 }
 
+/* One address or range of a "MAC[/BITS]". */
+static bool mac_range_print(FILE *f, const char *before, const char *text)
+{
+	char first[CL_MAC_TEXT_MAX], last[CL_MAC_TEXT_MAX];
+	uint8_t range[2][6];
+
+	if (!core_mac_range_parse(text, range))
+		return false;
+	cl_mac_format(range[0], first);
+	cl_mac_format(range[1], last);
+	fprintf(f, "%s%s ", before, first);
+	if (strcmp(first, last) != 0)
+		fprintf(f, "- %s ", last);
+	return true;
+}
+
+/* Drops frames whose field has none of the NIC's MAC addresses. `differs` ends in "!= ". */
+static void other_macs_drop(FILE *f, const char *tap, const json_t *port, const char *differs)
+{
+	const char *further = cd_field_text(port, "macs");
+	char word[CORE_WORD_MAX];
+
+	(void)mac_range_print(f, differs, cd_field_text(port, "mac"));
+	while (core_word_next(&further, "+, ", word))
+		(void)mac_range_print(f, differs, word);
+	drop(f, tap, "");
+}
+
 static bool guarded(const json_t *port, const char *guard)
 {
 	return core_list_has(cd_field_text(port, "guards"), guard) ||
@@ -80,13 +108,11 @@ static void guards_print(FILE *f, const char *tap, const json_t *port)
 	(void)cl_mac_parse(mac, m);
 	snprintf(allowed, sizeof(allowed), "0.0.0.0 :: fe80::%02x%02x:%02xff:fe%02x:%02x%02x %s",
 		 m[0] ^ 2, m[1], m[2], m[3], m[4], m[5], cd_field_text(port, "ip"));
-	if (guarded(port, "mac") || json_object_get(port, "private")) {
-		fputs("ether saddr != ", f);
-		drop(f, tap, mac);
-	}
+	if (guarded(port, "mac") || json_object_get(port, "private"))
+		other_macs_drop(f, tap, port, "ether saddr != ");
 	if (guarded(port, "arp")) {
-		fputs("meta protocol arp arp saddr ether != ", f);
-		drop(f, tap, mac);
+		fputs("meta protocol arp ", f);
+		other_macs_drop(f, tap, port, "arp saddr ether != ");
 		others_drop(f, tap, allowed, "arp", "arp saddr ip", 4);
 		others_drop(f, tap, allowed, "ip", "ip saddr", 4);
 	}
@@ -148,22 +174,37 @@ static void port_print(FILE *f, const char *tap, const json_t *port, int class)
 	acl_jump(f, tap, port, "in");
 }
 
+/* A set costs more to load than two comparisons, so only a list gets one. */
+static void ports_print(FILE *f, char end, const struct core_ports *ports)
+{
+	if (ports->count == 1)
+		fprintf(f, "th %cport >= %u th %cport <= %u ", end, ports->ranges[0][0], end,
+			ports->ranges[0][1]);
+	if (ports->count < 2)
+		return;
+	fprintf(f, "th %cport { ", end);
+	for (unsigned i = 0; i < ports->count; i++)
+		fprintf(f, "%u-%u, ", ports->ranges[i][0], ports->ranges[i][1]);
+	fputs("} ", f);
+}
+
 static void rule_print(FILE *f, const struct core_rule *rule)
 {
-	const char *family = rule->remote.len_bytes == 4 ? "ip" : "ip6";
+	static const char ends[] = { [CORE_SOURCE] = 's', [CORE_DESTINATION] = 'd' };
 
-	if (rule->remote.len_bytes) {
-		fprintf(f, "meta protocol %s %s %caddr ", family, family,
-			rule->inbound ? 's' : 'd');
-		prefix_print(f, &rule->remote);
+	for (unsigned i = 0; i < 2; i++) {
+		const char *family = rule->addresses[i].len_bytes == 4 ? "ip" : "ip6";
+
+		if (!rule->addresses[i].len_bytes)
+			continue;
+		fprintf(f, "meta protocol %s %s %caddr ", family, family, ends[i]);
+		prefix_print(f, &rule->addresses[i]);
 	}
 	if (rule->protocol)
 		fprintf(f, "meta l4proto { %u%s } ", rule->protocol,
 			rule->protocol == IPPROTO_ICMP ? ", 58" : "");
 	for (unsigned i = 0; i < 2; i++)
-		if (rule->ports[i][0])
-			fprintf(f, "th %cport >= %u th %cport <= %u ", "ds"[i], rule -> ports[i][0],
-				"ds"[i], rule -> ports[i][1]);
+		ports_print(f, ends[i], &rule->ports[i]);
 	fprintf(f, "%s%s\n", rule->established ? "@th,104,8 & 0x14 != 0 " : "",
 		rule->allow ? "accept" : "return");
 }
@@ -188,16 +229,39 @@ static void acl_print(FILE *f, const char *name, const char *text, bool inbound)
 	fputs("accept\n}\n", f);
 }
 
-static void bridge_table_print(FILE *f, const json_t *wanted)
+/*
+ * Probes pass only between a probe tap and the uplinks of its bridge. No guest can send or receive
+ * them, and they neither reach the node's IP stack nor circle in a loop. They use corosync's class,
+ * so that a busy uplink is not taken for a dead one.
+ */
+static void probe_rules_print(FILE *f)
+{
+	fputs("set probed { type ifname; }\n"
+	      "chain crossing { type filter hook forward priority -210\n"
+	      "iifname \"hfp-*\" meta priority set \"" NET_HTB ":2\"\n"
+	      "ether daddr " NET_PROBE_MAC " oifname != @probed drop\n"
+	      "ether daddr " NET_PROBE_MAC " iifname != \"hfp-*\" oifname != \"hfp-*\" drop\n}\n",
+	      f);
+}
+
+static void probed_add(FILE *f, const char *device)
+{
+	if (!strpbrk(device, "\"\\*"))
+		fprintf(f, "add element " TABLE " probed { \"%s\" }\n", device);
+}
+
+static void bridge_table_print(FILE *f, const json_t *wanted, const json_t *plan)
 {
 	int class = NET_CLASS_FIRST;
 
 	fputs("table " TABLE " {\n", f);
 	NET_EACH(wanted, "sets", name, set)
 	{
-		fprintf(f, "set %s { type ether_addr; elements = { ", name);
+		fprintf(f, "set %s { type ether_addr; flags interval; auto-merge; elements = { ",
+			name);
 		NET_EACH(json_object_get(wanted, "sets"), name, mac, unused)
-		fprintf(f, "%s, ", mac);
+		if (mac_range_print(f, "", mac))
+			fputs(", ", f);
 		fputs("}\n}\n", f);
 	}
 	NET_EACH(wanted, "acls", name, rules)
@@ -208,15 +272,22 @@ static void bridge_table_print(FILE *f, const json_t *wanted)
 	NET_EACH(wanted, "ports", tap, port)
 	if (net_flag(port, "managed"))
 		port_print(f, tap, port, class += net_number(port, "min") > 0);
+	probe_rules_print(f);
 	fputs("map senders { type ifname : verdict; }\nmap receivers { type ifname : verdict; "
 	      "}\nset tenants { type ifname; }\n"
 	      "chain arriving { type filter hook prerouting priority -210\nether "
-	      "daddr " NET_PROBE_MAC " drop\niifname vmap @senders\n}\n"
+	      "daddr " NET_PROBE_MAC " iifname != @probed drop\niifname vmap @senders\n}\n"
 	      "chain leaving { type filter hook postrouting priority -210\noifname vmap "
 	      "@receivers\n}\n"
 	      "chain to_node { type filter hook input priority -210\niifname @tenants "
-	      "drop\niifname \"hfx-*\" drop\n}\n}\n",
+	      "drop\niifname \"hfx-*\" drop\nether daddr " NET_PROBE_MAC " drop\n}\n}\n",
 	      f);
+	NET_EACH(plan, "probes", name, probe)
+	{
+		probed_add(f, cd_field_text(probe, "tap"));
+		NET_EACH(json_object_get(plan, "uplinks"), name, uplink, unused)
+		probed_add(f, uplink);
+	}
 	NET_EACH(wanted, "ports", tap, port)
 	{
 		if (net_flag(port, "managed"))
@@ -270,7 +341,7 @@ static void inet_table_print(FILE *f, const json_t *wanted)
 	fputs("}\n", f);
 }
 
-char *net_rules(const json_t *wanted)
+char *net_rules(const json_t *wanted, const json_t *plan)
 {
 	bool needed = json_object_size(json_object_get(wanted, "objects"));
 	char *text = NULL;
@@ -282,7 +353,7 @@ char *net_rules(const json_t *wanted)
 	NET_EACH(wanted, "ports", tap, port)
 	needed |= net_flag(port, "managed");
 	if (needed) {
-		bridge_table_print(f, wanted);
+		bridge_table_print(f, wanted, plan);
 		inet_table_print(f, wanted);
 	}
 	if (fclose(f) != 0)

@@ -4,8 +4,6 @@
 #include "clusterd/network/network.h"
 #include "common/cl_units.h"
 
-#define NATIVE_VLAN 1
-
 struct builder {
 	const struct core_state *st;
 	const struct core_netdef *tried, *in_force;
@@ -113,7 +111,7 @@ static void object_add(const struct builder *b, const struct core_netdef *def)
 
 static int untagged_vlan(unsigned vlan, const char *trunk)
 {
-	return vlan || trunk[0] ? (int)vlan : NATIVE_VLAN;
+	return vlan || trunk[0] ? (int)vlan : NET_NATIVE_VLAN;
 }
 
 /* A switch's larger MTU works only when all nodes have it. */
@@ -142,17 +140,21 @@ static void segment_add(const struct builder *b, const struct core_netdef *def,
 	if (!vlan || owner->type != CORE_SWITCH_EXTERNAL)
 		return;
 	json_object_set_new(vlans, key, json_true());
+	if (owner->kind != CORE_NETDEF_HOST)
+		json_object_set_new(net_child(object_of(b, owner), "probed"), key, json_true());
 	snprintf(key, sizeof(key), "%s %d%s", def->name, own_vlan, def == b->tried ? " tried" : "");
 	if (net_flag(net_at(b->root, "segments", key), "used") ||
 	    (!used && net_at(b->root, "segments", key)))
 		return;
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
-		if (core_net_reported(b->st, owner->name, CORE_ALL_VLANS, id))
+		if (core_net_reported(b->st, owner->name, CORE_ALL_VLANS, id) ||
+		    (def != b->tried &&
+		     core_net_reported(b->st, def->name, (uint16_t)own_vlan, id) == CORE_NET_DOWN))
 			peers &= ~CORE_NODE_BIT(id);
 	json_object_set_new(net_child(b->root, "segments"), key,
 			    json_pack("{s:s s:i s:s s:i s:i s:i s:b s:b}", "name", def->name,
 				      "vlan", own_vlan, "object", object_name(b, owner), "tag",
-				      vlan == NATIVE_VLAN ? 0 : vlan, "mtu", probe_mtu(b, def),
+				      vlan == NET_NATIVE_VLAN ? 0 : vlan, "mtu", probe_mtu(b, def),
 				      "peers", peers, "used", used, "tried", def == b->tried));
 }
 
@@ -184,9 +186,33 @@ json_t *cd_pci_wanted(const struct core_state *st, uint8_t node, const struct co
 				      pool_json(st, node, nic->vf, core_netdef_find(st, nic->vf)));
 		json_object_update_new(json_array_get(list, json_array_size(list) - 1),
 				       json_pack("{s:s s:i}", "mac", word, "vlan",
-						 vlan == NATIVE_VLAN ? 0 : vlan));
+						 vlan == NET_NATIVE_VLAN ? 0 : vlan));
 	}
 	return list;
+}
+
+static const char *trunk_of(const struct core_netdef *def, const struct core_net *nic)
+{
+	return def && def->trunk[0] ? def->trunk : nic->trunk;
+}
+
+json_t *cd_network_trunks(const struct core_state *st, const struct core_vm_config *c)
+{
+	json_t *all = json_object();
+	char mac[CL_MAC_TEXT_MAX];
+
+	for (const struct core_net *nic = c->nets; nic < c->nets + c->net_count; nic++) {
+		json_auto_t *ranges = json_array();
+		struct core_vlans set = { 0 };
+
+		(void)core_vlans_add(&set, trunk_of(core_netdef_find(st, nic->network), nic));
+		for (unsigned first, last = 0; core_vlans_next(&set, &first, &last);)
+			json_array_append_new(ranges, json_pack("[ii]", first, last));
+		cl_mac_format(nic->mac, mac);
+		if (json_array_size(ranges))
+			json_object_set(all, mac, ranges);
+	}
+	return all;
 }
 
 static void definition_add(const struct builder *b, const struct core_netdef *def)
@@ -219,16 +245,17 @@ static json_t *port_json(const struct builder *b, const struct core_net *nic, co
 {
 	const struct core_netdef *def = effective(b, nic->network), *acl = effective(b, nic->acl);
 	const struct core_netdef *owner = owner_of(b, def);
-	const char *trunk = def && def->trunk[0] ? def->trunk : nic->trunk;
+	const char *trunk = trunk_of(def, nic);
 	char bridge[NET_NAME_MAX], sets[2][24];
 	json_t *port = json_pack("{s:s s:s s:s s:b}", "network", nic->network, "mac", mac, "bridge",
 				 def ? device_name('s', owner, bridge) : nic->network, "managed",
 				 core_nic_managed(b->st, nic));
 
-	json_object_update_new(
-		port, json_pack("{s:b s:s s:s s:s s:i s:i s:i}", "down", nic->link_down, "guards",
-				nic->guards, "ip", nic->addresses, "acl", nic->acl, "max",
-				nic->max_mbit, "min", nic->min_mbit, "mirror", nic->mirror));
+	json_object_update_new(port, json_pack("{s:b s:s s:s s:s s:s s:i s:i s:i}", "down",
+					       nic->link_down, "guards", nic->guards, "macs",
+					       nic->macs, "ip", nic->addresses, "acl", nic->acl,
+					       "max", nic->max_mbit, "min", nic->min_mbit, "mirror",
+					       nic->mirror));
 	if (acl)
 		json_object_set_new(net_child(b->root, "acls"), acl->name, json_string(acl->rules));
 	if (!def)
@@ -243,21 +270,49 @@ static json_t *port_json(const struct builder *b, const struct core_net *nic, co
 	return port;
 }
 
+/* A private VLAN must recognize the NIC by every address that its guard lets out. */
+static void sets_add(const struct builder *b, const struct core_netdef *def, const char *macs)
+{
+	char sets[2][24], range[CORE_WORD_MAX];
+
+	set_names(def, sets);
+	while (core_word_next(&macs, "+, ", range))
+		for (unsigned i = 0; i < def->isolation && i < 2; i++)
+			json_object_set_new(net_child(net_child(b->root, "sets"), sets[i]), range,
+					    json_true());
+}
+
+/* A change in progress gives the NIC another network or VLAN. */
+static bool is_moving(const struct core_vm *vm, const struct core_net *nic)
+{
+	for (const struct core_net *old = vm->config.nets;
+	     old < vm->config.nets + vm->config.net_count; old++)
+		if (!memcmp(old->mac, nic->mac, sizeof(nic->mac)) && old->vlan == nic->vlan &&
+		    !strcmp(old->network, nic->network))
+			return false;
+	return true;
+}
+
 static void nic_add(const struct builder *b, const struct core_vm *vm, const struct core_net *nic,
 		    unsigned position)
 {
 	const struct core_netdef *def = effective(b, nic->network);
 	const unsigned number = vm->config.os ? nic->slot - 1u : position;
-	char tap[32], mac[18], sets[2][24];
+	char tap[32], mac[18];
 	json_t *port;
 
+	/* Also on the nodes without the VM, which may have to take it over. */
+	if (!def)
+		json_object_set_new(net_child(b->root, "bridges"), nic->network, json_true());
+	if (!def && !(vm->copies & CORE_NODE_BIT(b->node)))
+		return;
 	cl_mac_format(nic->mac, mac);
 	if (def) {
 		segment_add(b, def, nic, vm->copies);
-		set_names(def, sets);
-		for (unsigned i = 0; i < def->isolation && i < 2; i++)
-			json_object_set_new(net_child(net_child(b->root, "sets"), sets[i]), mac,
-					    json_true());
+		if (def->isolation) {
+			sets_add(b, def, mac);
+			sets_add(b, def, nic->macs);
+		}
 		if (def->vni && vm->copies && vm->node)
 			route_add(b, object_of(b, def), mac, vm->node);
 	}
@@ -267,6 +322,8 @@ static void nic_add(const struct builder *b, const struct core_vm *vm, const str
 	port = port_json(b, nic, mac);
 	json_object_update_new(port,
 			       json_pack("{s:s s:i}", "vm", vm->config.name, "nic", number + 1));
+	if (def && is_moving(vm, nic))
+		json_object_set_new(port, "joins", json_sprintf("%s %d", def->name, nic->vlan));
 	json_object_set_new(net_child(b->root, "ports"), tap, port);
 	/* The effect itself moves the taps of plain bridges. */
 	if (vm->op.step == CORE_STEP_NETS && !core_nic_managed(b->st, nic))
@@ -277,6 +334,11 @@ static void peers_add(const struct builder *b)
 {
 	char address[CORE_WORD_MAX];
 
+	for (unsigned link = 0; link < CORE_LINKS_MAX; link++)
+		if (*core_node_link(&b->st->nodes[b->node], link))
+			json_object_set_new(net_child(b->root, "own_links"),
+					    core_node_link(&b->st->nodes[b->node], link),
+					    json_true());
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
 		const struct core_node *n = &b->st->nodes[id];
 
@@ -302,18 +364,18 @@ json_t *net_wanted(const struct core_state *st, uint8_t node, const struct core_
 			    (tried->kind == CORE_NETDEF_NETWORK || tried->kind == CORE_NETDEF_HOST);
 	const struct builder b = {
 		st, probed ? tried : NULL, stage != NET_BEFORE_TURN && !probed ? tried : NULL, node,
-		json_pack("{s:i s:i}", "node", node, "cluster",
-			  (int)(cl_hash64(0, st->uuid, sizeof(st->uuid)) >> 33))
+		json_pack("{s:i s:b s:i}", "node", node, "raw_probes", st->level < CORE_LEVEL_R4,
+			  "cluster", (int)(cl_hash64(0, st->uuid, sizeof(st->uuid)) >> 33))
 	};
 
+	json_object_set_new(b.root, "trying", json_boolean(probed));
 	peers_add(&b);
 	for (unsigned i = 0; i < st->networks.count; i++)
 		definition_add(&b, effective(&b, st->netdefs[i].name));
 	if (probed || b.in_force)
 		definition_add(&b, tried);
 	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++) {
-		if (vm->state == CORE_VM_UNUSED ||
-		    (!st->networks.count && !(vm->copies & CORE_NODE_BIT(node))))
+		if (vm->state == CORE_VM_UNUSED)
 			continue;
 		/* A NIC that is being removed keeps its rules until the guest has released it. */
 		for (uint8_t i = 0; i < vm->config.net_count; i++)

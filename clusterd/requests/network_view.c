@@ -31,15 +31,15 @@ static json_t *uplinks_view(const json_t *node, const char *object)
 }
 
 /* The worst finding about the definition, its VLANs or its switch. */
-static json_t *state_view(const json_t *node, const struct core_netdef *def)
+static json_t *state_view(const json_t *node, const char *name, const char *owner)
 {
-	const char *owner = def->parent[0] ? def->parent : def->name, *state;
+	const char *state;
 	const json_t *worst = NULL;
 	bool unknown = false;
 
 	NET_EACH(node, "health", key, item)
 	{
-		if (!net_is(item, "name", def->name) &&
+		if (!net_is(item, "name", name) &&
 		    (!net_is(item, "name", owner) || net_number(item, "vlan") != CORE_ALL_VLANS))
 			continue;
 		unknown |= net_number(item, "health") < 0;
@@ -48,12 +48,37 @@ static json_t *state_view(const json_t *node, const struct core_netdef *def)
 	}
 	state = net_number(worst, "health") == CORE_NET_DOWN ? "down"
 		: net_number(worst, "health") > 0	     ? "unreachable"
+		: net_flag(worst, "no_uplink")		     ? "no-uplink"
 		: unknown || !worst			     ? "unknown"
 							     : "up";
 	return json_pack("{s:s s:s s:s s:o}", "node", cd_field_text(node, "node"), "state", state,
 			 "text",
 			 net_number(worst, "health") > 0 ? cd_field_text(worst, "text") : "",
 			 "uplinks", uplinks_view(node, owner));
+}
+
+/* The plain bridges that NICs name, in the form of the definitions. */
+static json_t *bridges_view(const json_t *nodes)
+{
+	json_auto_t *found = json_object();
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < json_array_size(nodes); i++)
+		NET_EACH(json_array_get(nodes, i), "health", key, item)
+	if (net_flag(item, "plain"))
+		json_object_set_new(net_child(found, "names"), cd_field_text(item, "name"),
+				    json_true());
+	NET_EACH(found, "names", name, unused)
+	{
+		json_t *states = json_array();
+
+		for (size_t i = 0; i < json_array_size(nodes); i++)
+			json_array_append_new(states,
+					      state_view(json_array_get(nodes, i), name, name));
+		json_array_append_new(list, json_pack("{s:s s:s s:{} s:o}", "kind", "bridge",
+						      "name", name, "settings", "nodes", states));
+	}
+	return list;
 }
 
 /* What the tap transmits, the guest receives. */
@@ -98,7 +123,9 @@ json_t *cd_network_view(const struct core_state *st, const json_t *nodes)
 		json_t *states = json_array();
 
 		for (size_t k = 0; k < json_array_size(nodes) && def->kind != CORE_NETDEF_ACL; k++)
-			json_array_append_new(states, state_view(json_array_get(nodes, k), def));
+			json_array_append_new(states,
+					      state_view(json_array_get(nodes, k), def->name,
+							 def->parent[0] ? def->parent : def->name));
 		json_object_set_new(item, "nodes", states);
 	}
 	json_array_foreach(nodes, i, item)
@@ -110,6 +137,7 @@ json_t *cd_network_view(const struct core_state *st, const json_t *nodes)
 			warnings,
 			json_pack("{s:s s:s}", "node", cd_field_text(item, "node"), "text", text));
 	}
-	return json_pack("{s:b s:o s:o s:o s:o}", "ok", 1, "objects", objects, "ports", ports,
-			 "warnings", warnings, "settings", settings_describe());
+	return json_pack("{s:b s:o s:o s:o s:o s:o}", "ok", 1, "objects", objects, "bridges",
+			 bridges_view(nodes), "ports", ports, "warnings", warnings, "settings",
+			 settings_describe());
 }

@@ -53,8 +53,52 @@ static void steps_add(json_t *list, const char *node, const json_t *plan)
 	}
 }
 
+static void affected_add(json_t *list, const char *node, json_t *port)
+{
+	json_array_append_new(list, json_pack("{s:s s:O}", "node", node, "port", port));
+}
+
+/* The bridge of a silent node may not filter VLANs yet, and the log knows who is on it. */
+static void silent_affected_add(const struct survey *s, json_t *list)
+{
+	const struct core_state *st = cd_state(s->cd);
+	const struct core_netdef *def = &s->cmd->netdef, *old = core_netdef_find(st, def->name);
+
+	if (!def->bridge[0] || (old && !strcmp(old->bridge, def->bridge)))
+		return;
+	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++) {
+		if (vm->state == CORE_VM_UNUSED || !vm->copies ||
+		    !json_object_get(s->silent, st->nodes[vm->node].name))
+			continue;
+		for (uint8_t i = 0; i < vm->config.net_count; i++) {
+			json_auto_t *port = json_sprintf("a NIC of VM %s", vm->config.name);
+
+			if (!strcmp(vm->config.nets[i].network, def->bridge))
+				affected_add(list, st->nodes[vm->node].name, port);
+		}
+	}
+}
+
+static void affected_refuse(const struct survey *s, const json_t *affected)
+{
+	const json_t *first = json_array_get(affected, 0);
+	char more[48] = "";
+
+	if (json_array_size(affected) > 1)
+		snprintf(more, sizeof(more), " and %zu more (see --plan)",
+			 json_array_size(affected) - 1);
+	cd_ipc_reply_error(
+		s->call, EBUSY,
+		"switch %s: VLAN filtering on %s would drop any tagged frames of %s on "
+		"node %s%s; use --force, then set trunk= on each NIC whose guest tags its "
+		"own frames",
+		s->cmd->netdef.name, s->cmd->netdef.bridge, cd_field_text(first, "port"),
+		cd_field_text(first, "node"), more);
+}
+
 /* False: the error was sent. */
-static bool node_plan(const struct survey *s, const json_t *described, json_t *steps)
+static bool node_plan(const struct survey *s, const json_t *described, json_t *steps,
+		      json_t *affected)
 {
 	const struct core_state *st = cd_state(s->cd);
 	const struct core_node *n = core_node_find(st, cd_field_text(described, "node"));
@@ -68,6 +112,8 @@ static bool node_plan(const struct survey *s, const json_t *described, json_t *s
 				   core_netdef_noun(def->kind), def->name,
 				   cd_field_text(described, "node"), problem);
 	steps_add(steps, cd_field_text(described, "node"), plan);
+	NET_EACH(json_object_get(plan, "affected"), def->name, device, port)
+	affected_add(affected, cd_field_text(described, "node"), port);
 	return !problem;
 }
 
@@ -85,17 +131,20 @@ static bool definition_valid(const struct cd *cd, struct cd_ipc_call *call,
 
 static void change_continue(const struct survey *s)
 {
-	json_auto_t *steps = json_array();
+	json_auto_t *steps = json_array(), *affected = json_array();
 
 	if (!definition_valid(s->cd, s->call, &s->cmd->netdef))
 		return;
 	for (size_t i = 0; i < json_array_size(s->nodes); i++)
-		if (!node_plan(s, json_array_get(s->nodes, i), steps))
+		if (!node_plan(s, json_array_get(s->nodes, i), steps, affected))
 			return;
+	silent_affected_add(s, affected);
 	/* A silent node still checks the change in its turn. */
 	if (s->plan)
-		cd_ipc_reply(s->call, json_pack("{s:b s:O s:O}", "ok", 1, "steps", steps, "silent",
-						s->silent));
+		cd_ipc_reply(s->call, json_pack("{s:b s:O s:O s:O}", "ok", 1, "steps", steps,
+						"affected", affected, "silent", s->silent));
+	else if (json_array_size(affected) && !s->cmd->force)
+		affected_refuse(s, affected);
 	else
 		cd_request_propose(s->cd, s->call, s->cmd);
 }

@@ -4,7 +4,7 @@ import { h } from "/dom.js";
 import { badge, link, section } from "/widgets.js";
 
 const VMS_SHOWN = 30;
-const tone = (state) => ({ up: "good", active: "good", standby: "off", unknown: "warn" })[state] || "bad";
+const tone = (state) => ({ up: "good", active: "good", standby: "off", "no-uplink": "off", unknown: "warn" })[state] || "bad";
 const box = (name, ...content) => h("div", { class: "box" }, h("strong", null, name), content);
 const branches = (label, items) => items.length > 0 && h("ul", { "aria-label": label }, items.map((item) => h("li", null, item)));
 
@@ -27,8 +27,7 @@ function tree({ objects, ports }, o) {
 }
 
 export function networkMap(reply) {
-  const bridges = [...new Set(reply.ports.map((p) => p.network))].filter((name) => !reply.objects.some((o) => o.name === name));
-  const roots = [...reply.objects.filter((o) => o.kind === "switch" || o.settings.vni), ...bridges.map((name) => ({ name, kind: "host bridge", settings: {}, nodes: [] }))];
+  const roots = [...reply.objects.filter((o) => o.kind === "switch" || o.settings.vni), ...reply.bridges];
 
   return roots.length > 0 && section("Topology", "topology", roots.map((o) => {
     const uplinks = o.nodes.flatMap((n) => n.uplinks.map((u) => h("div", null, badge(tone(u.state), `${n.node} ${u.name} ${u.state}`))));

@@ -17,18 +17,19 @@ const KINDS = [["switch", "switch", "Switches"], ["network", "network", "VM netw
 const PROBE_MS = 4000;
 const NAME = { key: "name", label: "Name", required: true };
 const PLAN = { key: "plan", label: "Only show the steps", type: "boolean" };
-const FORCE = { key: "force", label: "Keep the change even if the probes fail", type: "boolean" };
+const FORCE = { key: "force", label: "Apply even if the probes fail, or guests lose their tagged frames", type: "boolean" };
 
 // The dialog stays open during the change, so that a rollback keeps the input.
 function edit(kind, noun, rows, object) {
   const verb = object ? "network-set" : "network-create", fields = rows.map((row) => ({ ...row, value: object?.settings[row.key] ?? (row.nullable ? null : row.default) }));
 
-  formDialog({ title: object ? `Edit ${noun} ${object.name}` : `Create ${noun}`, fields: object ? [...fields, FORCE, PLAN] : [NAME, ...fields, PLAN],
+  formDialog({ title: object ? `Edit ${noun} ${object.name}` : `Create ${noun}`, fields: object ? [...fields, FORCE, PLAN] : [NAME, ...fields, ...(kind === "switch" ? [FORCE] : []), PLAN],
     submit: async ({ name = object.name, plan, force, ...values }, changed) => {
       const members = { kind, name, force, settings: pick(values, changed) };
       if (!plan) return complete(verb, members).then(() => [0, PROBE_MS].forEach((ms) => setTimeout(refresh, ms)));
-      const { steps } = await ask(verb, { ...members, plan });
-      infoDialog("Steps", table("Steps", [["Node", (step) => step.node], ["Command", (step) => h("code", null, step.command)]], steps, "No node needs a change."));
+      const { steps, affected = [] } = await ask(verb, { ...members, plan });
+      infoDialog("Steps", [affected.map(({ node, port }) => h("p", { class: "error" }, `Node ${node}: ${port} will carry only untagged frames.`)),
+        table("Steps", [["Node", (step) => step.node], ["Command", (step) => h("code", null, step.command)]], steps, "No node needs a change.")]);
       throw new Error("Nothing was changed.");
     } });
 }

@@ -1,31 +1,34 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Settings of networks and NICs. Accepted text has no character that means something to ip or nft.
+ * The same bytes also serve as a probe.
  *
  * fuzz-sources: clusterd/core/network/syntax.c clusterd/core/explain/text.c
- * fuzz-sources: clusterd/network/rules.c clusterd/system/field.c
+ * fuzz-sources: clusterd/network/rules.c clusterd/network/probe_frame.c clusterd/system/field.c
  * fuzz-sources: common/cl_types.c common/cl_units.c
  * fuzz-flags: -ljansson
  */
 #include <stdlib.h>
 
 #include "clusterd/network/model.h"
+#include "clusterd/network/probe_frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	char *text = strndup((const char *)data, len), *rules, value[CORE_WORD_MAX];
-	json_auto_t *wanted = json_pack("{s:{s:s s:s+} s:{s:{s:b s:s s:s}}}", "acls", "a", text,
+	json_auto_t *wanted = json_pack("{s:{s:s s:s+} s:{s:{s:b s:s s:s s:s}}}", "acls", "a", text,
 					"b", "deny in tcp from ", text, "ports", "hf0.0", "managed",
-					1, "guards", "all", "ip", text);
+					1, "guards", "all", "ip", text, "macs", text);
 
 	if ((core_uplinks_valid(text) || core_addresses_valid(text) || core_functions_valid(text) ||
 	     core_trunk_valid(text) || core_prefixes_valid(text) || core_guards_valid(text) ||
-	     core_roles_valid(text)) &&
+	     core_roles_valid(text) || core_macs_valid(text)) &&
 	    strpbrk(core_node_value(text, "n1", value), " \t\n\"'#;\\"))
 		abort();
-	rules = net_rules(wanted);
+	(void)net_probe_parse(data, len, &(struct net_probe){ 0 }, &(uint16_t){ 0 });
+	rules = net_rules(wanted, NULL);
 	if (strpbrk(rules, "'#$\\ABZ"))
 		abort();
 	free(rules);

@@ -45,6 +45,9 @@ void core_nic_check(const struct core_state *st, const char *vm, const struct co
 
 	if (conflict)
 		CORE_REFUSE(ans, EINVAL, "VM ", vm, ": NIC on ", nic->network, ": ", conflict);
+	if (nic->macs[0] && st->level < CORE_LEVEL_R4)
+		CORE_REFUSE(ans, EOPNOTSUPP, "VM ", vm,
+			    ": macs= needs functional level 10: clusterctl cluster level --raise");
 	if (nic->acl[0] && (!acl || acl->kind != CORE_NETDEF_ACL))
 		CORE_REFUSE(ans, ENOENT, "VM ", vm, ": there is no ACL ", nic->acl);
 }
@@ -142,18 +145,39 @@ static const char *own_conflict(const struct core_netdef *def)
 	}
 }
 
-static void rules_check(const struct core_netdef *def, struct core_answer *ans)
+static const char *rule_fault(const char *line)
+{
+	if (!strcmp(line, "?"))
+		return "a rule has at most 255 characters";
+	for (; *line; line++)
+		if ((unsigned char)*line >= 0x80)
+			return "contains a character outside ASCII, such as a typographic dash or "
+			       "an "
+			       "invisible space";
+	return "expected allow|deny in|out [tcp|udp|icmp] [from ADDRESS] [to ADDRESS] [port PORTS] "
+	       "[source-port PORTS] [established], with addresses of one family, as in "
+	       "10.0.0.0/8 or any, and ports of tcp or udp, as in 80,8000-8080";
+}
+
+static void rules_check(const struct core_state *st, const struct core_netdef *def,
+			struct core_answer *ans)
 {
 	const char *text = def->rules;
 	char line[CORE_WORD_MAX];
 	struct core_rule rule;
-	int found;
 
-	for (unsigned count = 1; (found = core_rule_next(&text, &rule, line)); count++) {
+	for (unsigned count = 1;; count++) {
+		const int found = core_rule_next(&text, &rule, line);
+
 		if (found < 0)
-			REFUSE(EINVAL, "rule '", line,
-			       "': expected allow|deny in|out [tcp|udp|icmp] [from|to "
-			       "ADDRESS[/BITS]] [port N[-N]] [source-port N[-N]] [established]");
+			REFUSE(EINVAL, "rule '", line, "': ", rule_fault(line));
+		if (rule.extended && st->level < CORE_LEVEL_R4)
+			REFUSE(EINVAL,
+			       "port lists, any, the VM's own address and no-break spaces in "
+			       "rules need functional level 10: clusterctl cluster level "
+			       "--raise");
+		if (!found)
+			return;
 		if (count > CORE_RULES_MAX)
 			REFUSE(E2BIG, "the limit is 256 rules");
 	}
@@ -239,7 +263,7 @@ void core_netdef_check(const struct core_state *st, const struct core_netdef *de
 		     (def->kind == CORE_NETDEF_ACL && same_kind == ACLS_MAX)))
 		REFUSE(ENOSPC, "the limit is 2048 network objects, of which 512 can be ACLs");
 	users_check(st, def, ans);
-	rules_check(def, ans);
+	rules_check(st, def, ans);
 }
 
 void core_netdef_nodes_check(const struct core_state *st, const struct core_netdef *def,

@@ -2,6 +2,9 @@
 /*
  * Where networks work. A VM's score on a node is the sum of its NICs' enum core_net_health. A VM is
  * placed only at the lowest score and moves only to a lower one, so steady faults cause no cycle.
+ *
+ * A plain bridge without an uplink may be routed or local to its node on purpose, so its state is
+ * unknown: it never drives a VM away, and it is no refuge from a bridge that has an uplink.
  */
 #include <string.h>
 
@@ -41,6 +44,7 @@ static struct core_net_fault faults_of(const struct core_state *st, const char *
 			continue;
 		sum.silent |= both[i]->silent;
 		sum.down |= both[i]->down;
+		sum.no_uplink |= both[i]->no_uplink;
 		if (sum.settled_ms < both[i]->settled_ms)
 			sum.settled_ms = both[i]->settled_ms;
 	}
@@ -59,6 +63,37 @@ enum core_net_health core_net_health(const struct core_state *st, const char *na
 	const struct core_net_fault sum = faults_of(st, name, vlan);
 
 	return health_at(&sum, node);
+}
+
+static bool is_plain_bridge(const struct core_state *st, const char *name)
+{
+	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
+		for (uint8_t i = 0; vm->state != CORE_VM_UNUSED && i < vm->config.net_count; i++)
+			if (!strcmp(vm->config.nets[i].network, name))
+				return !CORE_MUTANT(626);
+	return false;
+}
+
+int core_net_report_due(const struct core_state *st, const char *name, uint16_t vlan, uint8_t node,
+			int finding)
+{
+	const struct core_net_fault *f = fault_find(st, name, vlan);
+	const core_nodes bit = CORE_NODE_BIT(node);
+	const int recorded = f && f->no_uplink & bit ? CORE_NET_NO_UPLINK : (int)health_at(f, node);
+
+	if (st->level < CORE_LEVEL_R4 && !CORE_MUTANT(629) &&
+	    (finding == CORE_NET_NO_UPLINK || !core_netdef_find(st, name)))
+		return -1;
+	/* A missing uplink matters only when VMs need a refuge; until then the log stays idle. */
+	if (finding == CORE_NET_NO_UPLINK && !(f && f->down & ~bit))
+		finding = CORE_NET_UP;
+	if (finding == recorded)
+		return -1;
+	/* A fault can always end, but a late report must not create one for a name that is gone. */
+	return finding == CORE_NET_UP || core_netdef_find(st, name) ||
+			       (vlan == CORE_ALL_VLANS && is_plain_bridge(st, name))
+		       ? finding
+		       : -1;
 }
 
 static void settle(struct core_net_fault *f, uint64_t until_ms)
@@ -92,6 +127,9 @@ void core_net_health_set(struct core_state *st, const struct core_command *cmd)
 		f->recoveries++;
 	f->silent = (f->silent & ~bit) | (cmd->level == CORE_NET_SILENT ? bit : 0);
 	f->down = (f->down & ~bit) | (cmd->level == CORE_NET_DOWN ? bit : 0);
+	f->no_uplink = (f->no_uplink & ~bit) | (cmd->level == CORE_NET_NO_UPLINK ? bit : 0);
+	if (!f->down)
+		f->no_uplink = 0;
 	settle(f, st->now_ms + (CORE_MUTANT(620) ? 0 : CORE_NET_SETTLE_MS << f->recoveries));
 }
 
@@ -102,8 +140,8 @@ void core_net_node_joined(struct core_state *st)
 			settle(&st->net_faults[i], st->now_ms + JOIN_MS);
 }
 
-/* Returns the time at which all of the VM's faults are settled. */
-static uint64_t scores(const struct core_state *st, const struct core_vm *vm,
+/* As seen from the node `from`. Returns the time at which all of the VM's faults are settled. */
+static uint64_t scores(const struct core_state *st, const struct core_vm *vm, uint8_t from,
 		       unsigned ret[CL_NODES_MAX + 1])
 {
 	uint64_t settled_ms = 0;
@@ -114,6 +152,9 @@ static uint64_t scores(const struct core_state *st, const struct core_vm *vm,
 
 		if (nic->unprotected || nic->link_down)
 			continue;
+		if ((!from || !(f.no_uplink & CORE_NODE_BIT(from)) || CORE_MUTANT(628)) &&
+		    !CORE_MUTANT(627))
+			f.down |= f.no_uplink;
 		for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
 			ret[id] += health_at(&f, id);
 		settle(&f, settled_ms);
@@ -127,7 +168,7 @@ const struct core_net *core_net_lacking(const struct core_state *st, const struc
 {
 	unsigned score[CL_NODES_MAX + 1] = { 0 };
 
-	(void)scores(st, vm, score);
+	(void)scores(st, vm, node, score);
 	for (uint8_t id = 1; id <= CL_NODES_MAX && score[node]; id++) {
 		if (!(others & CORE_NODE_BIT(id)) || score[id] >= score[node])
 			continue;
@@ -144,7 +185,7 @@ bool core_net_troubled(const struct core_state *st, const struct core_vm *vm)
 {
 	unsigned score[CL_NODES_MAX + 1] = { 0 };
 
-	(void)scores(st, vm, score);
+	(void)scores(st, vm, vm->node, score);
 	return score[vm->node] && vm->policy.manager != CORE_MANAGER_PACEMAKER;
 }
 
@@ -154,7 +195,7 @@ core_nodes core_net_refuges(const struct core_state *st, const struct core_vm *v
 	core_nodes better = 0;
 
 	if (!core_net_troubled(st, vm) || st->disarmed || st->networks.round.node ||
-	    st->now_ms < scores(st, vm, score))
+	    st->now_ms < scores(st, vm, vm->node, score))
 		return 0;
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
 		if (score[id] < score[vm->node] || CORE_MUTANT(622))

@@ -45,13 +45,17 @@ struct core_netdef {
 /* In rising order of certainty that the node itself is at fault. */
 enum core_net_health { CORE_NET_UP, CORE_NET_SILENT, CORE_NET_DOWN };
 
-/* Of what a NIC names, a definition and a VLAN; or of a whole switch, with CORE_ALL_VLANS. */
+/*
+ * Of what a NIC names, a definition and a VLAN; or, with CORE_ALL_VLANS, of a whole switch or (from
+ * CORE_LEVEL_R4 on) a plain bridge.
+ */
 struct core_net_fault {
 	char name[CL_NAME_MAX];
 	uint16_t vlan;
 	core_nodes silent, down;
-	uint8_t recoveries;  /* recent ones; each doubles the time to settle */
-	uint64_t settled_ms; /* no VM moves because of this fault before then */
+	core_nodes no_uplink; /* of a plain bridge; recorded only while `down` has a node */
+	uint8_t recoveries;   /* recent ones; each doubles the time to settle */
+	uint64_t settled_ms;  /* no VM moves because of this fault before then */
 };
 
 /* A changed definition that the nodes try in turn. Its settings are core_state.netdef_tried. */
@@ -72,7 +76,8 @@ enum core_net_report {
 	CORE_NET_APPLIED = CORE_NET_DOWN + 1,
 	CORE_NET_REJECTED,
 	CORE_NET_REPAIRED,
-	CORE_NET_WARNED
+	CORE_NET_WARNED,
+	CORE_NET_NO_UPLINK /* a plain bridge is missing or has no uplink, which is no fault */
 };
 
 /* ---- table.c ---- */
@@ -127,6 +132,11 @@ enum core_net_health core_net_reported(const struct core_state *st, const char *
 /* Including the fault of its switch. */
 enum core_net_health core_net_health(const struct core_state *st, const char *name, uint16_t vlan,
 				     uint8_t node);
+/*
+ * What a node has to report if it finds enum core_net_health or CORE_NET_NO_UPLINK; -1: nothing.
+ */
+int core_net_report_due(const struct core_state *st, const char *name, uint16_t vlan, uint8_t node,
+			int finding);
 void core_net_health_set(struct core_state *st, const struct core_command *cmd);
 /* A node has joined, and has yet to report. */
 void core_net_node_joined(struct core_state *st);

@@ -129,20 +129,35 @@ static void turn_end(struct core_state *st, const struct core_command *cmd)
 	turn_next(st);
 }
 
+static void finding_take(struct core_state *st, const struct core_command *cmd)
+{
+	const enum core_net_health before = core_net_reported(st, cmd->name, cmd->vlan, cmd->node);
+	enum core_net_health after;
+
+	if (core_net_report_due(st, cmd->name, cmd->vlan, cmd->node, cmd->level) < 0)
+		return;
+	core_net_health_set(st, cmd);
+	after = cmd->level == CORE_NET_NO_UPLINK ? CORE_NET_UP : cmd->level;
+	if (after != before)
+		record(st, after ? CORE_WHY_NET_FAULT : CORE_WHY_NET_RECOVERED, cmd->node,
+		       cmd->text);
+}
+
 void core_op_net_report(struct core_state *st, const struct core_command *cmd,
 			struct core_answer *ans)
 {
-	if (cmd->level >= CORE_NET_REPAIRED) {
-		record(st,
-		       cmd->level == CORE_NET_REPAIRED ? CORE_WHY_NET_REPAIRED
-						       : CORE_WHY_NET_DEGRADED,
-		       cmd->node, cmd->text);
-	} else if (cmd->level >= CORE_NET_APPLIED) {
+	switch (cmd->level) {
+	case CORE_NET_APPLIED:
+	case CORE_NET_REJECTED:
 		turn_end(st, cmd);
-	} else if (core_netdef_find(st, cmd->name) &&
-		   core_net_reported(st, cmd->name, cmd->vlan, cmd->node) != cmd->level) {
-		core_net_health_set(st, cmd);
-		record(st, cmd->level ? CORE_WHY_NET_FAULT : CORE_WHY_NET_RECOVERED, cmd->node,
-		       cmd->text);
+		break;
+	case CORE_NET_REPAIRED:
+		record(st, CORE_WHY_NET_REPAIRED, cmd->node, cmd->text);
+		break;
+	case CORE_NET_WARNED:
+		record(st, CORE_WHY_NET_DEGRADED, cmd->node, cmd->text);
+		break;
+	default:
+		finding_take(st, cmd);
 	}
 }

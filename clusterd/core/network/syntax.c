@@ -7,6 +7,9 @@
 
 #include "clusterd/core/explain/text.h"
 #include "common/cl_types.h"
+#include "common/cl_units.h"
+
+#define BLANKS " \t\r"
 
 bool core_word_next(const char **text, const char *separators, char out[CORE_WORD_MAX])
 {
@@ -109,11 +112,64 @@ bool core_prefix_parse(const char *text, struct core_prefix *ret)
 	return true;
 }
 
-static bool condition_parse(const char **text, char word[CORE_WORD_MAX], struct core_rule *rule)
+bool core_mac_range_parse(const char *text, uint8_t ret[2][6])
+{
+	char address[CORE_WORD_MAX];
+	unsigned bits = 48;
+
+	if (*text == '/' || !core_word_next(&text, "/", address) ||
+	    cl_mac_parse(address, ret[0]) < 0)
+		return false;
+	if (*text++ && (!number_take(&text, bits, &bits) || *text || !bits))
+		return false;
+	memcpy(ret[1], ret[0], 6);
+	for (; bits < 48; bits++) {
+		ret[0][bits / 8] &= (uint8_t) ~(0x80u >> bits % 8);
+		ret[1][bits / 8] |= (uint8_t)(0x80u >> bits % 8);
+	}
+	return true;
+}
+
+/* "any", or ranges joined by commas or plus signs. A blank may follow a comma. */
+static bool ports_parse(const char **text, struct core_rule *rule, struct core_ports *ports)
+{
+	char word[CORE_WORD_MAX], item[CORE_WORD_MAX];
+
+	do {
+		if (!core_word_next(text, BLANKS, word))
+			return false;
+		rule->extended |= word[strspn(word, "0123456789-")] != '\0';
+		if (!ports->count && !strcmp(word, "any"))
+			return true;
+		for (const char *list = word; core_word_next(&list, ",+", item);)
+			if (ports->count == CL_ARRAY_LEN(ports->ranges) ||
+			    !range_parse(item, UINT16_MAX, ports->ranges[ports->count++]))
+				return false;
+	} while (word[strlen(word) - 1] == ',');
+	return ports->count;
+}
+
+static bool address_parse(const char **text, struct core_rule *rule, enum core_rule_end end)
+{
+	const struct core_prefix *other = &rule->addresses[!end];
+	char word[CORE_WORD_MAX];
+
+	if (!core_word_next(text, BLANKS, word))
+		return false;
+	rule->extended |= !strcmp(word, "any") || rule->inbound == (end == CORE_DESTINATION);
+	return !strcmp(word, "any") ||
+	       (core_prefix_parse(word, &rule->addresses[end]) &&
+		(!other->len_bytes || other->len_bytes == rule->addresses[end].len_bytes));
+}
+
+/* `given` has a bit for each keyword with a value that the rule already has. */
+static bool condition_parse(const char **text, const char *word, struct core_rule *rule,
+			    unsigned *given)
 {
 	static const char *const protocols[] = {
 		[IPPROTO_ICMP] = "icmp", [IPPROTO_TCP] = "tcp", [IPPROTO_UDP] = "udp"
 	};
+	static const char *const keywords[] = { "from", "to", "source-port", "port" };
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(protocols) && !rule->protocol; i++)
 		if (protocols[i] && !strcmp(word, protocols[i])) {
@@ -124,41 +180,66 @@ static bool condition_parse(const char **text, char word[CORE_WORD_MAX], struct 
 		rule->established = true;
 		return rule->protocol == IPPROTO_TCP;
 	}
-	if (core_list_has("port source-port", word)) {
-		uint16_t *ports = rule->ports[word[0] == 's'];
-
-		return rule->protocol > IPPROTO_ICMP && !ports[0] &&
-		       core_word_next(text, " \t\r", word) && range_parse(word, UINT16_MAX, ports);
+	for (unsigned i = 0; i < CL_ARRAY_LEN(keywords); i++) {
+		if (strcmp(word, keywords[i]) != 0 || *given >> i & 1)
+			continue;
+		*given |= 1u << i;
+		return i < 2 ? address_parse(text, rule, i)
+			     : rule->protocol > IPPROTO_ICMP &&
+				       ports_parse(text, rule, &rule->ports[i - 2]);
 	}
-	return !strcmp(word, rule->inbound ? "from" : "to") && !rule->remote.len_bytes &&
-	       core_word_next(text, " \t\r", word) && core_prefix_parse(word, &rule->remote);
+	return false;
 }
 
 static bool rule_parse(const char *text, struct core_rule *rule)
 {
 	char word[CORE_WORD_MAX];
+	unsigned given = 0;
 
-	if (!core_word_next(&text, " \t\r", word) || !core_list_has("allow deny", word))
+	if (!core_word_next(&text, BLANKS, word) || !core_list_has("allow deny", word))
 		return false;
-	*rule = (struct core_rule){ .allow = word[0] == 'a' };
-	if (!core_word_next(&text, " \t\r", word) || !core_list_has("in out", word))
+	rule->allow = word[0] == 'a';
+	if (!core_word_next(&text, BLANKS, word) || !core_list_has("in out", word))
 		return false;
 	rule->inbound = word[0] == 'i';
-	while (core_word_next(&text, " \t\r", word))
-		if (!condition_parse(&text, word, rule))
+	while (core_word_next(&text, BLANKS, word))
+		if (!condition_parse(&text, word, rule, &given))
 			return false;
 	return true;
 }
 
-int core_rule_next(const char **text, struct core_rule *ret, char line[CORE_WORD_MAX])
+/* Lower case, and blanks for the no-break spaces of pasted text. True: there was such a space. */
+static bool line_normalize(char *line)
 {
-	while (*(*text += strspn(*text, "; \t\r\n")) == '#')
-		*text += strcspn(*text, "\n");
-	if (!core_word_next(text, ";\n#", line))
-		return 0;
-	for (char *c = line; *c; c++)
+	static const char spaces[][4] = { "\xc2\xa0", "\xe2\x80\x87", "\xe2\x80\xaf" };
+	bool replaced = false;
+
+	for (char *c = line; *c; c++) {
 		if (*c >= 'A' && *c <= 'Z')
 			*c += 'a' - 'A';
+		for (size_t i = 0; i < CL_ARRAY_LEN(spaces); i++) {
+			const size_t len = strlen(spaces[i]);
+
+			if (strncmp(c, spaces[i], len) != 0)
+				continue;
+			memmove(c + 1, c + len, strlen(c + len) + 1);
+			*c = ' ';
+			replaced = true;
+		}
+	}
+	return replaced;
+}
+
+int core_rule_next(const char **text, struct core_rule *ret, char line[CORE_WORD_MAX])
+{
+	*ret = (struct core_rule){ 0 };
+	do {
+		while (*(*text += strspn(*text, "; \t\r\n")) == '#')
+			*text += strcspn(*text, "\n");
+		if (!core_word_next(text, ";\n#", line))
+			return 0;
+		ret->extended |= line_normalize(line);
+	} while (!line[strspn(line, BLANKS)]);
 	return rule_parse(line, ret) ? 1 : -1;
 }
 
@@ -197,6 +278,11 @@ static bool is_prefix(const char *item)
 	return core_prefix_parse(item, &(struct core_prefix){ 0 });
 }
 
+static bool is_mac_range(const char *item)
+{
+	return core_mac_range_parse(item, (uint8_t[2][6]){ { 0 } });
+}
+
 static bool is_guard(const char *item)
 {
 	return core_list_has("all mac arp nd dhcp router", item);
@@ -228,6 +314,11 @@ bool core_trunk_valid(const char *text)
 bool core_prefixes_valid(const char *text)
 {
 	return all(text, is_prefix);
+}
+
+bool core_macs_valid(const char *text)
+{
+	return all(text, is_mac_range);
 }
 
 bool core_guards_valid(const char *text)

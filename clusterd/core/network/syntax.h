@@ -44,19 +44,31 @@ struct core_prefix {
 
 bool core_prefix_parse(const char *text, struct core_prefix *ret);
 
-struct core_rule {
-	bool allow, inbound, established;
-	uint8_t protocol; /* the IPv4 number; 0: any */
-	struct core_prefix remote;
-	uint16_t ports[2][2]; /* destination and source: first and last; 0: any */
+/* "MAC[/BITS]": the first and the last address. */
+bool core_mac_range_parse(const char *text, uint8_t ret[2][6]);
+
+struct core_ports {
+	unsigned count;			       /* 0: any port */
+	uint16_t ranges[CORE_WORD_MAX / 2][2]; /* first and last; as many as a rule can spell */
 };
 
-/* 1: a rule; 0: the end; -1: `line` is no rule. */
+enum core_rule_end { CORE_SOURCE, CORE_DESTINATION };
+
+struct core_rule {
+	bool allow, inbound, established;
+	bool extended;			 /* uses syntax that nodes below CORE_LEVEL_R4 refuse */
+	uint8_t protocol;		 /* the IPv4 number; 0: any */
+	struct core_prefix addresses[2]; /* by enum core_rule_end */
+	struct core_ports ports[2];	 /* likewise */
+};
+
+/* 1: a rule; 0: the end, where only ret->extended is set; -1: `line` is no rule. */
 int core_rule_next(const char **text, struct core_rule *ret, char line[CORE_WORD_MAX]);
 
 /* For struct core_field. */
 bool core_trunk_valid(const char *text);
 bool core_prefixes_valid(const char *text);
+bool core_macs_valid(const char *text);
 bool core_guards_valid(const char *text);
 bool core_roles_valid(const char *text);
 bool core_uplinks_valid(const char *text);

@@ -88,6 +88,10 @@ void core_networks_code(struct coder *c, struct core_state *st)
 		code_u16(c, &f->vlan);
 		code_u16(c, &f->silent);
 		code_u16(c, &f->down);
+		if (st->level >= CORE_LEVEL_R4)
+			code_u16(c, &f->no_uplink);
+		else if (c->r)
+			f->no_uplink = 0;
 		code_limit8(c, &f->recoveries, 8);
 		code_u64(c, &f->settled_ms);
 	}

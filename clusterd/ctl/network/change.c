@@ -60,8 +60,12 @@ static int plan_show(struct ctl *ctl, json_t *request)
 		return rc != CTL_OK ? rc : ctl_json(json_incref(reply));
 	json_array_foreach(json_object_get(reply, "steps"), i, step)
 		printf("%s: %s\n", ctl_text(step, "node"), ctl_text(step, "command"));
+	json_array_foreach(json_object_get(reply, "affected"), i, step)
+		printf("%s: %s will carry only untagged frames; needs --force\n",
+		       ctl_text(step, "node"), ctl_text(step, "port"));
 	ctl_network_silent_print(reply);
-	printf("%zu steps; nothing was changed\n", i);
+	printf("%zu steps; nothing was changed\n",
+	       json_array_size(json_object_get(reply, "steps")));
 	return CTL_OK;
 }
 

@@ -16,24 +16,28 @@ static const json_t *here(const json_t *object)
 
 void ctl_network_metrics_print(FILE *out, const json_t *reply)
 {
-	const json_t *objects = json_object_get(reply, "objects"),
-		     *ports = json_object_get(reply, "ports"), *item, *uplink;
+	json_auto_t *objects = json_array();
+	const json_t *ports = json_object_get(reply, "ports"), *item, *uplink;
 	size_t i, k;
 
-	family(out, "network_up", "gauge", "Whether a switch or network works on this node.");
-	json_array_foreach(objects, i, item) if (here(item) && strcmp(ctl_text(here(item), "state"),
-								      "unknown") != 0)
+	json_array_extend(objects, json_object_get(reply, "objects"));
+	json_array_extend(objects, json_object_get(reply, "bridges"));
+	family(out, "network_up", "gauge",
+	       "Whether a bridge, switch or network works on this node.");
+	json_array_foreach(objects, i,
+			   item) if (here(item) && !core_list_has("unknown no-uplink",
+								  ctl_text(here(item), "state")))
 		fprintf(out, "holdfast_network_up{kind=\"%s\",name=\"%s\"} %d\n",
 			ctl_text(item, "kind"), ctl_text(item, "name"),
 			!strcmp(ctl_text(here(item), "state"), "up"));
 	family(out, "uplink_up", "gauge", "Whether an uplink or team member can carry traffic.");
-	json_array_foreach(objects, i, item)
-		json_array_foreach(json_object_get(here(item), "uplinks"), k,
-				   uplink) if (!strcmp(ctl_text(item, "kind"), "switch") &&
-					       cl_name_valid(ctl_text(uplink, "name")))
-			fprintf(out, "holdfast_uplink_up{switch=\"%s\",uplink=\"%s\"} %d\n",
-				ctl_text(item, "name"), ctl_text(uplink, "name"),
-				core_list_has("up active standby", ctl_text(uplink, "state")));
+	json_array_foreach(objects, i, item) json_array_foreach(
+		json_object_get(here(item), "uplinks"), k,
+		uplink) if (core_list_has("switch bridge", ctl_text(item, "kind")) &&
+			    cl_name_valid(ctl_text(uplink, "name")))
+		fprintf(out, "holdfast_uplink_up{switch=\"%s\",uplink=\"%s\"} %d\n",
+			ctl_text(item, "name"), ctl_text(uplink, "name"),
+			core_list_has("up active standby", ctl_text(uplink, "state")));
 	family(out, "nic_connected", "gauge", "Whether a VM's NIC is connected to its network.");
 	json_array_foreach(ports, i, item) fprintf(
 		out, "holdfast_nic_connected{vm=\"%s\",nic=\"%lld\"} %d\n", ctl_text(item, "vm"),

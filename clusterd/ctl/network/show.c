@@ -40,7 +40,8 @@ static void row_add(struct ctl_table *table, const json_t *object)
 		cell_append(states, ctl_text(item, "node"), json_object_get(item, "state"));
 	ctl_table_add(table, "%s", ctl_text(object, "name"));
 	ctl_table_add(table, "%s", states[0] || !i ? states : "up");
-	ctl_table_add(table, "%s", settings);
+	ctl_table_add(table, "%s",
+		      strcmp(ctl_text(object, "kind"), "bridge") ? settings : "(plain bridge)");
 }
 
 static void nodes_print(const json_t *object)
@@ -79,6 +80,7 @@ static void objects_print(const json_t *reply, bool one)
 		return;
 	}
 	json_array_foreach(objects, i, item) row_add(&table, item);
+	json_array_foreach(json_object_get(reply, "bridges"), i, item) row_add(&table, item);
 	ctl_table_print(&table, stdout);
 	if (one)
 		nodes_print(json_array_get(objects, 0));
@@ -110,6 +112,8 @@ int ctl_network_list(struct ctl *ctl)
 				 ctl->argv[0]);
 	json_object_del(reply, "settings");
 	json_object_del(reply, "ports");
+	if (ctl->argc || strcmp(words.noun, "switch") != 0)
+		json_object_del(reply, "bridges");
 	if (ctl->json)
 		return ctl_json(json_incref(reply));
 	objects_print(reply, ctl->argc);
@@ -137,6 +141,7 @@ int ctl_network_ports(struct ctl *ctl)
 
 	json_object_del(reply, "settings");
 	json_object_del(reply, "objects");
+	json_object_del(reply, "bridges");
 	if (rc != CTL_OK || ctl->json)
 		return rc != CTL_OK ? rc : ctl_json(json_incref(reply));
 	for (size_t i = 0; i < json_array_size(ports) * table.columns; i++) {

@@ -149,7 +149,7 @@ manager_restarts() {  # manager_restarts NAME COMMAND
 
 managers() {
 	local restart='[ ! -e /run/pid ] || { kill $(cat /run/pid); sleep 2; }; $daemon < /dev/null >> /var/log/manager 2>&1 & echo $! > /run/pid; sleep 8'
-	must switch create vmbr0 --bridge vmbr0
+	must switch create vmbr0 --bridge vmbr0 --force
 	nic a vmbr0,vlan=40
 	nic b vmbr0,vlan=40
 	connected "a VLAN on the host's bridge"

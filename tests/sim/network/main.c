@@ -7,17 +7,19 @@
 #include "tests/unit/clusterd/core_flow.h"
 
 #define NODES	     3u
-#define VMS	     3u /* on network a, on b, and on both */
+#define VMS	     4u /* on network a, on b, on both, and on a plain bridge */
+#define BRIDGED	     3u /* that VM */
 #define MUTANT_FIRST 620
-#define MUTANT_LAST  625
+#define MUTANT_LAST  629
 
 int core_mutant;
 
-static const char *const vms[VMS] = { "x", "y", "z" }, *const networks[] = { "a", "b" };
+static const char *const vms[VMS] = { "x", "y", "z", "p" }, *const networks[] = { "a", "b" };
 static unsigned long all_moves;
 static struct world {
 	unsigned random, now_s;
 	bool broken[2][NODES + 1];
+	uint8_t bridge[NODES + 1]; /* CORE_NET_UP, CORE_NET_DOWN or CORE_NET_NO_UPLINK */
 	unsigned report_s[NODES + 1], moves[VMS];
 	uint8_t at[VMS];
 } w;
@@ -33,6 +35,7 @@ static void report(uint8_t node, const char *name, uint8_t what, uint64_t round)
 
 	cmd->node = node;
 	cmd->level = what;
+	cmd->vlan = strcmp(name, "br") ? 0 : CORE_ALL_VLANS;
 	cmd->generation = round;
 	flow_apply(cmd);
 }
@@ -50,6 +53,18 @@ static void network_define(const char *name, uint32_t vni)
 	flow_apply(cmd);
 }
 
+/* As clusterd does, several times a second. */
+static void bridges_report(void)
+{
+	for (unsigned i = 0; i < 2 * NODES; i++) {
+		const uint8_t id = (uint8_t)(i % NODES + 1);
+		const int due = core_net_report_due(&st, "br", CORE_ALL_VLANS, id, w.bridge[id]);
+
+		if (due >= 0 && st.members & CORE_NODE_BIT(id) && w.now_s >= w.report_s[id])
+			report(id, "br", (uint8_t)due, 0);
+	}
+}
+
 /* Returns the most moves of one VM since the faults were last set. */
 static unsigned time_pass(unsigned seconds)
 {
@@ -64,6 +79,7 @@ static unsigned time_pass(unsigned seconds)
 				    w.broken[n][id] != core_net_reported(&st, networks[n], 0, id))
 					report(id, networks[n], w.broken[n][id], 0);
 			}
+		bridges_report();
 		flow_tick(step_s * 1000);
 		flow_settle(0);
 		for (unsigned vm = 0; vm < VMS; vm++) {
@@ -81,6 +97,7 @@ static void faults_set(unsigned nodes_of_a, unsigned nodes_of_b)
 	for (uint8_t id = 1; id <= NODES; id++) {
 		w.broken[0][id] = nodes_of_a & CORE_NODE_BIT(id);
 		w.broken[1][id] = nodes_of_b & CORE_NODE_BIT(id);
+		w.bridge[id] = (nodes_of_a & nodes_of_b) == 7 ? CORE_NET_DOWN : CORE_NET_UP;
 		w.report_s[id] = w.now_s + pick(4);
 	}
 	for (unsigned vm = 0; vm < VMS; vm++) {
@@ -99,10 +116,43 @@ static const char *steady_faults(void)
 	faults_set(pick(8), pick(8));
 	if (time_pass(400) > 1)
 		return "a VM moves twice for one fault";
-	for (unsigned i = 0; i < VMS * NODES; i++)
-		if (lost(i % VMS, w.at[i % VMS]) > lost(i % VMS, i / VMS + 1))
+	for (unsigned i = 0; i < BRIDGED * NODES; i++)
+		if (lost(i % BRIDGED, w.at[i % BRIDGED]) > lost(i % BRIDGED, i / BRIDGED + 1))
 			return "a VM stays although another node has its network";
 	return NULL;
+}
+
+static const char *plain_bridge(void)
+{
+	static const uint8_t states[] = { CORE_NET_UP, CORE_NET_DOWN, CORE_NET_NO_UPLINK };
+	bool any[CORE_NET_NO_UPLINK + 1] = { false };
+	uint8_t before;
+
+	faults_set(0, 0);
+	for (uint8_t id = 1; id <= NODES; id++)
+		any[w.bridge[id] = states[pick(CL_ARRAY_LEN(states))]] = true;
+	before = w.bridge[w.at[BRIDGED]];
+	time_pass(400);
+	if (before != CORE_NET_DOWN && w.moves[BRIDGED])
+		return "a VM leaves a bridge that has not failed";
+	if (w.moves[BRIDGED] && (w.moves[BRIDGED] > 1 || w.bridge[w.at[BRIDGED]] != CORE_NET_UP))
+		return "a VM moves to a bridge without a link";
+	if (before == CORE_NET_DOWN && any[CORE_NET_UP] && !w.moves[BRIDGED])
+		return "a VM stays on a plain bridge without a link";
+	for (unsigned i = 0; i < st.networks.fault_count && !any[CORE_NET_DOWN]; i++)
+		if (st.net_faults[i].down || st.net_faults[i].no_uplink)
+			return "a bridge without an uplink is on record, although nothing has "
+			       "failed";
+	return NULL;
+}
+
+/* Nodes of the previous release ignore the report. */
+static const char *old_level(void)
+{
+	st.level = CORE_LEVEL_R3;
+	report(1, "br", CORE_NET_DOWN, 0);
+	st.level = CORE_LEVEL;
+	return st.networks.fault_count ? "a plain bridge's fault is recorded below level 10" : NULL;
 }
 
 static const char *outage(void)
@@ -165,7 +215,8 @@ static const char *change(void)
 static const char *run(unsigned seed)
 {
 	static const char *(*const episodes[])(void) = { steady_faults, steady_faults, outage,
-							 flapping, change };
+							 flapping,	change,	       plain_bridge,
+							 plain_bridge };
 	const char *wrong = NULL;
 
 	w = (struct world){ .random = seed };
@@ -180,11 +231,15 @@ static const char *run(unsigned seed)
 				cmd->vm.nets[cmd->vm.net_count++] =
 					(struct core_net){ .network = { networks[n][0] },
 							   .mac = { 2, vm, n } };
+		if (vm == BRIDGED)
+			cmd->vm.nets[cmd->vm.net_count++] =
+				(struct core_net){ .network = "br", .mac = { 2, vm } };
 		cmd->set = CORE_SET_FAILBACK;
 		cmd->policy.failback = CORE_FAILBACK_NEVER;
 		if (!flow_create(cmd))
 			return ans.text;
 	}
+	wrong = old_level();
 	for (unsigned i = 0, losses = 0; i < 8 && losses < 2 && !wrong; i++) {
 		const char *(*episode)(void) = episodes[pick(CL_ARRAY_LEN(episodes))];
 
