@@ -82,7 +82,7 @@ on n1 grep -qx "$(vmm_pid n1)" $group/cgroup.procs || fail "the vmm is not in $g
 say "ok: VMs have a slice of their own, with accounts"
 
 say "switches and probes work inside clusterd's unit"
-ctl n1 switch create lan --bridge vmbr0 && ctl n1 network create ten --switch lan --vlan 10 || fail "a switch"
+ctl n1 switch create lan --bridge vmbr0 --force && ctl n1 network create ten --switch lan --vlan 10 || fail "a switch"
 probed() { ctl n1 network show ten --json | jq -e '[.objects[0].nodes[].state] == ["up", "up"]'; }
 wait_for 120 "both nodes hear each other" probed
 ctl n1 vm nic set web 1 lan,guards=mac,max-mbit=100 || fail "vm nic set"
