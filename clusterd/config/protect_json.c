@@ -10,6 +10,12 @@
 #include "clusterd/system/field.h"
 #include "common/cl_time.h"
 
+/* An older release can import the configuration as long as no newer setting is used. */
+static bool is_exported(const struct core_field *f, const struct core_protect *p)
+{
+	return f->option && !(f->bit & CORE_FROM_R4 && core_field_is_default(f, p));
+}
+
 json_t *cd_protect_json(const struct core_protect *p, bool status)
 {
 	const uint64_t now_ms = cl_clock_ms(CLOCK_REALTIME);
@@ -25,7 +31,7 @@ json_t *cd_protect_json(const struct core_protect *p, bool status)
 				 p->other[0] ? p->other : NULL, "settings", settings);
 
 	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); f->tag; f++)
-		if (f->bit >> p->kind & 1 && (f->option || status))
+		if (f->bit >> p->kind & 1 && (status || is_exported(f, p)))
 			json_object_set_new(f->option ? settings : json, f->key,
 					    cd_setting_json(NULL, f, p));
 	if (status && p->kind >= CORE_PROTECT_OUTGOING)

@@ -125,6 +125,10 @@ static void op_level(struct core_state *st, const struct core_command *cmd, stru
 		       oldest && !oldest->level ? "" : number);
 	core_trace_add(st, CORE_OBJECT_CLUSTER, st->name, 1, 1,
 		       core_cause(CORE_WHY_LEVEL_RAISED, 0, st->level, oldest->level));
+	/* A pairing of an older level had no limit, and its failovers must keep their VLANs. */
+	for (struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
+		if (p->kind == CORE_PROTECT_PEER && st->level < CORE_LEVEL_R4 && oldest->level >= CORE_LEVEL_R4)
+			core_str_copy(p->vlans, sizeof(p->vlans), "1-4094");
 	st->level = oldest->level;
 }
 

@@ -45,6 +45,8 @@ void core_protect_check(const struct core_state *st, const struct core_protect *
 	if (def->kind == CORE_PROTECT_PEER && def->storage[0] &&
 	    !core_volume_find(st, def->storage, NULL))
 		CORE_REFUSE(ans, ENOENT, "volume ", def->storage, " does not exist");
+	if (def->vlans[0] && st->level < CORE_LEVEL_R4)
+		CORE_REFUSE(ans, EOPNOTSUPP, "--vlans needs functional level 10");
 	if (def->kind == CORE_PROTECT_JOB && !def->list[0] && !def->text[0])
 		CORE_REFUSE(ans, EINVAL, noun, " ", def->name, " needs --vms or --tags");
 	if (def->kind == CORE_PROTECT_OUTGOING)

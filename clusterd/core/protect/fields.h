@@ -7,6 +7,8 @@
 #define CORE_FOR(kind) (1u << CORE_PROTECT_##kind)
 #define CORE_FOR_VM    (CORE_FOR(OUTGOING) | CORE_FOR(INCOMING) | CORE_FOR(BACKUP))
 #define CORE_REPORTED  (1u << CORE_PROTECT_KINDS) /* by workers */
+/* Has its default below CORE_LEVEL_R4, so it is in no entry or snapshot of an older level. */
+#define CORE_FROM_R4 (2u << CORE_PROTECT_KINDS)
 #define CORE_COUNTER(PART, tag, member, more)                                                      \
 	PART(tag, member, NUMBER, #member, "", "", "", .bit = CORE_FOR_VM | (more),                \
 	     .max = INT64_MAX)
@@ -63,6 +65,9 @@ X(19, max_lag_s, NUMBER, "max_lag_s", "max-lag", "TIME", "", "Maximum lag", \
   "A higher lag raises a notification", \
   .bit = CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), .unit = "s", .min = 5, .max = 7 * 86400ull, \
   .value = 300) \
+X(21, vlans, LINE, "vlans", "vlans", "VLAN[-VLAN][+...] (1 to 4094)", "", "VLANs", \
+  "VLANs that the peer's VMs may use on a mapped switch, as 10-20+30; by default none", \
+  .bit = CORE_FOR(PEER) | CORE_FROM_R4, .valid = core_trunk_valid, .nullable = true) \
 PART(32, state, CHOICE, "state", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED, \
   .choices = "waiting|copying|ok|error|failed-over|superseded") \
 PART(33, text, LINE, "text", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED) \

@@ -43,6 +43,7 @@ struct core_protect {
 	uint32_t history_s, verify_s, freeze_s, max_lag_s;
 	uint64_t created_ms, point_ms, verified_ms, reported_ms; /* this cluster's wall clock */
 	uint64_t left_bytes, read_bytes, sent_bytes, repairs, points;
+	char vlans[256];
 	uint64_t lineage;	/* rises with each failover; 0: the sites have not met */
 	uint64_t session;	/* the entry that admitted the worker that may report */
 	uint64_t confirmed_seq; /* after this entry the peer still had only a replica */

@@ -188,7 +188,8 @@ uint64_t core_protect_digest(const struct core_protect *p)
 	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); f->option; f++) {
 		const char *at = core_field_at(f, p);
 
-		if (f->bit >> p->kind & 1)
+		if (f->bit >> p->kind & 1 &&
+		    !(f->bit & CORE_FROM_R4 && core_field_is_default(f, p)))
 			hash = cl_hash64(hash, at,
 					 core_field_is_text(f) ? strlen(at) + 1 : f->size);
 	}

@@ -190,6 +190,10 @@ void cd_request_protect_define(struct cd *cd, struct cd_ipc_call *call, const js
 	if (have && !sets && (kind == CORE_PROTECT_TARGET || kind == CORE_PROTECT_JOB))
 		cd_ipc_reply_error(call, EEXIST, "%s %s already exists", core_protect_noun(kind),
 				   name);
+	else if (cd_field_text(settings, "vlans")[0] && cd_state(cd)->level < CORE_LEVEL_R4)
+		cd_ipc_reply_error(call, EOPNOTSUPP,
+				   "--vlans needs functional level 10: run `clusterctl cluster "
+				   "level --raise`");
 	else if (cd_protect_read(settings, false, &def, error, sizeof(error)) < 0 ||
 		 !references_check(cd_state(cd), &def, settings, error, sizeof(error)))
 		cd_ipc_reply_error(call, EINVAL, "%s", error);

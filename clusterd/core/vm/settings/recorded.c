@@ -65,6 +65,16 @@ void core_recorded_take(const struct core_state *st, const struct core_vm *vm,
 	memcpy(layer->settings, bytes, layer->settings_bytes);
 }
 
+bool core_recorded_hardware(const struct core_layer *layer, struct core_vm_spec *ret)
+{
+	struct cl_reader r = { .data = layer->settings, .len_bytes = layer->settings_bytes };
+	struct settings recorded = { 0 };
+
+	settings_code(&(struct coder){ .r = &r }, &recorded);
+	core_spec_copy(ret, core_spec(&recorded.config));
+	return !r.bad;
+}
+
 static void settings_read(const struct core_state *st, const struct core_vm *vm,
 			  const struct core_layer *layer, struct settings *ret,
 			  struct core_answer *ans)

@@ -9,6 +9,8 @@
 /* As the guest sees it, without pending changes. Records nothing if it does not fit. */
 void core_recorded_take(const struct core_state *st, const struct core_vm *vm,
 			struct core_layer *layer);
+/* Only what the checkpoint has recorded; the rest is zero. False: it has no settings. */
+bool core_recorded_hardware(const struct core_layer *layer, struct core_vm_spec *ret);
 void core_recorded_check(const struct core_state *st, const struct core_vm *vm,
 			 const struct core_layer *layer, struct core_answer *ans);
 /* For a stopped VM; checks first. */
