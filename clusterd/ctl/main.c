@@ -89,7 +89,7 @@ static const struct {
 	TEXT("volume", volume), TEXT("limit", limit), TEXT("cloud-init", cloud_init), TEXT("sort", sort),	  TEXT("command", command),   TEXT("reboot", reboot),
 	FLAG("resume", resume),	  TEXT("time", time),	  FLAG("display", display),
 	TEXT("firmware", firmware), TEXT("drive", drive), TEXT("boot", boot), FLAG("full", full), FLAG("facts", facts),
-	TEXT("format", format), FLAG("no-display", no_display), FLAG("revert", revert),
+	TEXT("allow", allow), TEXT("format", format), FLAG("no-display", no_display), FLAG("revert", revert),
 	FLAG("with-memory", with_memory), FLAG("with-settings", with_settings), TEXT("to-cluster", to_cluster), FLAG("pass-through", pass_through),
 };
 

@@ -76,6 +76,7 @@ int ctl_task_submit_import(struct ctl *ctl)
 	if (!ctl->hardware.memory_mib)
 		json_object_del(request, "memory_mib");
 	ctl_request_set(request, "map", ctl->map);
+	ctl_request_set(request, "allow", ctl->allow);
 	if (ctl->keep_chain)
 		json_object_set_new(request, "keep_chain", json_true());
 	if (ctl->thin)

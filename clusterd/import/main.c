@@ -74,6 +74,7 @@ static json_t *vm_json(const struct foreign_vm *vm)
 static bool options_parse(int argc, char **argv, struct foreign_options *options)
 {
 	static const struct option known[] = { { "format", required_argument, NULL, 'f' },
+					       { "allow", required_argument, NULL, 'A' },
 					       { "system", required_argument, NULL, 'n' },
 					       { "scratch", required_argument, NULL, 's' },
 					       { "attached", required_argument, NULL, 'a' },
@@ -84,6 +85,8 @@ static bool options_parse(int argc, char **argv, struct foreign_options *options
 	while ((c = getopt_long(argc, argv, "", known, NULL)) != -1) {
 		if (c == 'f')
 			options->format = optarg;
+		else if (c == 'A')
+			options->allow = optarg;
 		else if (c == 'n')
 			options->system = optarg;
 		else if (c == 's')

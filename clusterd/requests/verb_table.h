@@ -151,7 +151,7 @@ CD_REQUEST("vm-check", false,
 	   " disks:a nets:a policy:o display:b firmware:bios|uefi overlays:i",
 	   cd_request_vm_check)
 CD_REQUEST("vm-import", false,
-	   "name:s source:s volume:s format:s thin:b keep_chain:b map:s force:b nets:a policy:o firmware:bios|uefi user_data:s network_config:s"
+	   "name:s allow:s source:s volume:s format:s thin:b keep_chain:b map:s force:b nets:a policy:o firmware:bios|uefi user_data:s network_config:s"
 	   CORE_HARDWARE_MEMBERS,
 	   cd_request_vm_import)
 CD_REQUEST("vm-export", false, "name:s to:s", cd_request_vm_export)
@@ -159,11 +159,11 @@ CD_REQUEST("vm-backup", false, "name:s to:s full:b", cd_request_vm_backup)
 CTL_COMMAND(ctl_vm_import,
 	    "vm import FILE --volume VOLUME [--name NAME]" CORE_HARDWARE_USAGE " [--disk " CORE_DISK_USAGE "]... [--drive N] [--net " CORE_NIC_USAGE "|none]... [--cloud-init FILE] [--network-config FILE]"
 	    " [--format FORMAT] [--firmware bios|uefi] [--display|--no-display] [--cdrom VOLUME/PATH] [--boot disk|cdrom] [--scratch DIRECTORY] [--thin] [--keep-chain] [--map SOURCE=NETWORK,...] [--background] [--force] [--plan]"
-	    " [what `vm set` takes]")
+	    " [--allow LIST] [what `vm set` takes]")
 CTL_COMMAND(ctl_vm_export, "vm export NAME DIRECTORY [--background]")
 CTL_COMMAND(ctl_vm_backup, "vm backup NAME DIRECTORY|URI [--full] [--since ID] [--limit 100M] [--background]")
-CD_REQUEST("vm-restore", false, "name:s target:s point:s as:s replace:b only_disk:i volume:s map:s", cd_request_backup_read)
-CTL_COMMAND(ctl_protect, "vm restore NAME --target TARGET [--point POINT] [--as NEW] [--replace] [--only-disk N] [--volume VOLUME] [--map MAP]")
+CD_REQUEST("vm-restore", false, "name:s target:s point:s as:s replace:b only_disk:i volume:s map:s allow:s", cd_request_backup_read)
+CTL_COMMAND(ctl_protect, "vm restore NAME --target TARGET [--point POINT] [--as NEW] [--replace] [--only-disk N] [--volume VOLUME] [--map MAP] [--allow LIST]")
 CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s "
 	   "os:none|linux|windows sockets:i threads:i clock:auto|utc|local bios_uuid:s serial_number:s asset_tag:s manufacturer:s product:s"
 	   " cd_drives:i boot_order:s cpus_limit:i memory_limit_mib:i tpm:b secure_boot:b nested:b pci:s"
@@ -189,10 +189,10 @@ CD_CHANGE("vm-stop", CORE_CMD_VM_STOP, "name:s force:b timeout_s:i plan:b", ctl_
 CD_CHANGE("vm-migrate", CORE_CMD_VM_MIGRATE, "name:s to:s method:live|quick|auto plan:b",
 	  ctl_vm_migrate, "vm migrate NAME [--to NODE] [--live|--quick] [--plan] [--to-cluster ADDRESS] [--volume VOLUME] [--limit 100M] [--keep]")
 CD_REQUEST("vm-offer", false, "name:s", cd_request_vm_offer)
-CD_REQUEST("vm-expect", false, "name:s entry:s volume:s disks:a layers:a", cd_request_vm_expect)
+CD_REQUEST("vm-expect", false, "name:s entry:s volume:s disks:a layers:a allow:s", cd_request_vm_expect)
 CD_REQUEST("vm-whole", false, "name:s uuid:s look:b", cd_request_vm_whole)
 CD_REQUEST("vm-leave", false, "name:s uuid:s generation:i cluster:s", cd_request_vm_leave)
-CTL_COMMAND(ctl_vm_receive, "vm receive [--volume VOLUME]")
+CTL_COMMAND(ctl_vm_receive, "vm receive [--volume VOLUME] [--allow LIST]")
 CD_CHANGE("vm-claim", CORE_CMD_VM_CLAIM, "name:s", ctl_change_named, "vm claim NAME")
 CD_REQUEST("vm-disk-add", false, "name:s volume:s path:s size:i thin:b bus:auto|virtio|scsi|sata|nvme slot:i sectors_512:b shared:b readonly:b iops:i mbps:i nvram:b cdrom:b first:b plan:b", cd_request_vm_disk_add)
 CTL_COMMAND(ctl_vm_disk_add, "vm disk add NAME " CORE_DISK_USAGE " [--plan]")
@@ -304,7 +304,7 @@ CD_CHANGE("resource-move", CORE_CMD_SERVICE_MOVE, "name:s to:s plan:b", ctl_chan
 CD_CHANGE("resource-remove", CORE_CMD_SERVICE_REMOVE, "name:s plan:b", ctl_change_named, "resource remove NAME [--plan]")
 
 CD_REQUEST("replica-pair", false, "name:s settings:o", cd_request_protect_define)
-CTL_COMMAND(ctl_protect, "replica pair PEER [--address HOSTS] [--fingerprint HEX] [--volume VOLUME] [--map MAP] [--limit RATES] [--history TIME] [--boot-directory DIRECTORY]")
+CTL_COMMAND(ctl_protect, "replica pair PEER [--address HOSTS] [--fingerprint HEX] [--volume VOLUME] [--map MAP] [--limit RATES] [--history TIME] [--boot-directory DIRECTORY] [--vlans VLANS]")
 CD_REQUEST("replica-unpair", false, "name:s", cd_request_protect_remove)
 CTL_COMMAND(ctl_protect, "replica unpair PEER")
 CD_REQUEST("replica-enable", false, "name:s peer:s settings:o", cd_request_protect_define)

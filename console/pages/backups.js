@@ -15,7 +15,8 @@ async function restore(target, name) {
   const { points } = await ask("backup-target-show", { name: target, vm: name });
   if (!points.length) throw new Error(`Target ${target} has no backup of VM ${name}.`);
   formDialog({ title: `Restore ${name}`, does: "Restore", danger: true, fields: [pointField(points),
-    ...[["as", "As a copy named"], ["volume", "Volume"], ["map", "Network map (OLD=NEW)"], ["only_disk", "Only disk number", "integer"]]
+    ...[["as", "As a copy named"], ["volume", "Volume"], ["map", "Network map (OLD=NEW)"], ["only_disk", "Only disk number", "integer"],
+      ["allow", "Allow (/PATH,vlan=N,pci=POOL,mirror)"]]
       .map(([key, label, type]) => ({ key, label, type, optional: true })),
     { key: "replace", label: "Replace the stopped VM and delete its current disks", type: "boolean" }],
   submit: (values) => submit("Restore", "vm-restore", { name, target, ...values }) });

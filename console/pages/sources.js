@@ -28,6 +28,7 @@ const newDisk = (v) => ({ volume: v.volume, path: `${v.name}.${v.thin ? "vhdx" :
 const sourceFile = (v) => ({ volume: v.file_volume, path: v.file });
 const importSource = (v) => (/^https?:/.test(v.file) ? v.file : `${v.file_volume}/${v.file}`);
 const IMPORT_HELP = "Type an HTTP(S) URL or a path on the volume, or choose or upload a file below";
+const ALLOW = { key: "allow", label: "Allow", optional: true, help: "VLANs and files elsewhere that the description may name, as vlan=20,/srv/disks" };
 const inherited = (spec) => ({ ...spec, value: null, optional: true, help: "Empty for the source's value" });
 
 const DISK_BUS = { key: "disk_bus", label: "Disk bus", type: "choice", optional: true,
@@ -36,7 +37,7 @@ const DISK_BUS = { key: "disk_bus", label: "Disk bus", type: "choice", optional:
 const MAP = { key: "map", label: "Network map", optional: true, help: "For several NICs, instead of one network: VM Network=office,*=lan" };
 
 function fromOtherHypervisor(v) {
-  const request = { ...machine(v), source: importSource(v), volume: v.volume, thin: v.thin };
+  const request = { ...machine(v), source: importSource(v), allow: v.allow, volume: v.volume, thin: v.thin };
   if (v.disk_bus) request.policy.disk_bus = v.disk_bus;
   return complete("vm-import", v.map ? { ...request, nets: undefined, map: v.map } : request);
 }
@@ -78,7 +79,7 @@ export const SOURCES = {
     label: "A VM or disk from another hypervisor",
     steps: (s) => [["File", fileFields(s, "OVA, OVF or disk image", IMPORT_HELP)],
       ["Hardware", [inherited(MEMORY), inherited(CPUS), ...os(s, "Same as the source"), { ...FIRMWARE, optional: true, choices: [["", "Same as the source"], ...FIRMWARE.choices] }, volumeField(s), ...thin(s),
-        ...(s.level >= 9 ? [DISK_BUS] : []), bridge(s), MAP, PRIORITY]]],
+        ...(s.level >= 9 ? [DISK_BUS] : []), bridge(s), MAP, ALLOW, PRIORITY]]],
     create: fromOtherHypervisor,
   },
   template: {

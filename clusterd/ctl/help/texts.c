@@ -224,6 +224,8 @@ static const struct {
 	{ "fingerprint", "", "As `replica status` shows it at the other site" },
 	{ "history", "", "How long recovery points are kept (default 24h)" },
 	{ "boot-directory", "", "Where the peer's VMs may take a kernel from" },
+	{ "vlans", "", "VLANs that the peer's VMs may use, as 10-20+30" },
+	{ "allow", "", "What the definition may name: /PATH,vlan=N,pci=POOL,mirror" },
 	{ "freeze-every", "", "Interval of application-consistent points (1h)" },
 	{ "max-lag", "", "Notify above this lag (default 5m)" },
 	{ "keep-last", "", "Newest backups to keep (default 7)" },
