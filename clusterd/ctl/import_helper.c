@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Runs vm-describe and vm-disk-copy, which may take hours, and shows their progress. */
+/* Runs vm-describe and vm-disk-copy confined, and shows their progress; they may take hours. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "clusterd/ctl/import.h"
+#include "clusterd/system/outside.h"
+#include "clusterd/tasks/confine.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_progress.h"
 #include "common/cl_time.h"
@@ -18,6 +21,8 @@
 static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
 static struct sigaction previous[CL_ARRAY_LEN(signals)];
 static volatile sig_atomic_t interrupted, helper_pid;
+static char source[PATH_MAX];  /* as the administrator named it, but absolute */
+static char scratch[PATH_MAX]; /* the directory that a helper has written, for the next to read */
 
 static void on_signal(int number)
 {
@@ -77,36 +82,131 @@ static json_t *output_read(const struct ctl *ctl, int fd, const char *activity)
 	return answer;
 }
 
-static pid_t helper_start(const char *program, const char *const argv[], const json_t *input,
-			  int out)
+static bool is_archive(const char *path)
+{
+	static const char *const ends[] = { ".ova", ".zip", ".7z", ".tar", ".tar.gz", ".tgz" };
+	const size_t len = strlen(path);
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(ends); i++)
+		if (len > strlen(ends[i]) && !strcasecmp(path + len - strlen(ends[i]), ends[i]))
+			return true;
+	return false;
+}
+
+/* A description or an image may name the files beside it. An archive or a device names none. */
+static const char *source_directory(char out[PATH_MAX])
+{
+	struct stat st;
+
+	if (!realpath(source, out) || stat(out, &st) < 0 || !S_ISREG(st.st_mode) || is_archive(out))
+		return NULL;
+	strrchr(out, '/')[1] = '\0';
+	return out;
+}
+
+static void source_set(const char *path)
+{
+	CL_CLEANUP_FREE char *cwd = path[0] == '/' ? NULL : getcwd(NULL, 0);
+
+	if (snprintf(source, sizeof(source), "%s%s%s", cwd ? cwd : "", cwd ? "/" : "", path) >=
+	    (int)sizeof(source))
+		source[0] = '\0';
+}
+
+/* The argument after "--" is the source. Absolute paths before it are the helper's to write. */
+static void paths_take(const char *const argv[], struct cd_confinement *c)
+{
+	unsigned count = 0;
+
+	for (size_t i = 1; argv[i] && count < CD_CONFINE_PATHS; i++) {
+		if (!strcmp(argv[i], "--")) {
+			source_set(argv[i + 1]);
+			return;
+		}
+		if (!strcmp(argv[i], "--allow") || !strcmp(argv[i], "--format"))
+			i++; /* the administrator's text */
+		else if (!strcmp(argv[i], "--scratch"))
+			(void)snprintf(scratch, sizeof(scratch), "%s", argv[i + 1]);
+		else if (argv[i][0] == '/')
+			c->writable[count++] = argv[i];
+	}
+}
+
+/* In the child. It gets none of the caller's descriptors, which may be a terminal or a log. */
+static void helper_exec(const struct cd_confinement *c, const char *const argv[], const int fds[3])
+{
+	const pid_t parent = getppid();
+	int rc;
+
+	for (int fd = 0; fd < 3; fd++)
+		if (dup2(fds[fd], fd) < 0)
+			return;
+	closefrom(3);
+	rc = cd_task_confine(c);
+	if (rc < 0)
+		(void)dprintf(STDOUT_FILENO,
+			      "{\"error\":\"cannot confine %s, which needs Landlock (Linux 5.19 or "
+			      "later): %s\"}",
+			      argv[0], strerror(-rc));
+	else if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
+		execv(c->program, (char *const *)argv);
+}
+
+static pid_t helper_start(const struct ctl *ctl, const char *program, const char *const argv[],
+			  const json_t *input, int out, int errors)
 {
 	CL_CLEANUP_CLOSE int in = memfd_create("input", MFD_CLOEXEC);
+	struct cd_confinement c = { .allow = ctl->allow, .program = program };
+	char directory[PATH_MAX];
 	pid_t pid;
 
-	if (in < 0 || (input && json_dumpfd(input, in, JSON_COMPACT) < 0) ||
+	if (in < 0 || errors < 0 || (input && json_dumpfd(input, in, JSON_COMPACT) < 0) ||
 	    lseek(in, 0, SEEK_SET) < 0)
 		return -1;
+	paths_take(argv, &c);
+	c.readable[0] = source;
+	c.readable[1] = source_directory(directory);
+	c.readable[2] = scratch[0] ? scratch : NULL;
 	pid = fork();
 	if (pid)
 		return pid;
-	if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && dup2(in, STDIN_FILENO) >= 0 &&
-	    dup2(out, STDOUT_FILENO) >= 0)
-		execv(program, (char *const *)argv);
+	helper_exec(&c, argv, (int[]){ in, out, errors });
 	_exit(EXEC_FAILED);
+}
+
+static void errors_show(int fd)
+{
+	char text[16384];
+	const ssize_t len = pread(fd, text, sizeof(text), 0);
+
+	for (ssize_t i = 0; i < len; i++)
+		(void)fputc(text[i] == '\n' || (text[i] >= ' ' && text[i] <= '~') ? text[i] : '?',
+			    stderr);
+}
+
+/* Landlock's refusal of a file that an image names. */
+static const char *error_hint(const json_t *answer)
+{
+	return strstr(ctl_text(answer, "error"), strerror(EACCES))
+		       ? "; a file outside the source's directory needs --allow"
+		       : "";
 }
 
 int import_helper_run(const struct ctl *ctl, const char *const argv[], const json_t *input,
 		      const char *activity, json_t **ret_answer)
 {
-	char program[CD_PATH_MAX];
+	CL_CLEANUP_CLOSE int errors = memfd_create("errors", MFD_CLOEXEC);
+	char program[CD_PATH_MAX], why[CORE_TEXT_MAX];
 	int out[2], status = -1, rc = CTL_OK;
 	json_t *answer;
 	pid_t pid;
 
+	if (!cd_outside_allow_valid(ctl->allow, why, sizeof(why)))
+		return ctl_error(ctl, CTL_USAGE, "EINVAL", "%s", why);
 	cd_path_program(program, sizeof(program), argv[0]);
 	if (pipe2(out, O_CLOEXEC) < 0)
 		return ctl_error(ctl, CTL_FAILED, "EIO", "%s: %s", program, strerror(errno));
-	pid = helper_start(program, argv, input, out[1]);
+	pid = helper_start(ctl, program, argv, input, out[1], errors);
 	helper_pid = pid;
 	if (interrupted)
 		on_signal(0);
@@ -115,13 +215,15 @@ int import_helper_run(const struct ctl *ctl, const char *const argv[], const jso
 	helper_pid = 0;
 	if (pid > 0)
 		(void)waitpid(pid, &status, 0);
+	errors_show(errors);
 	if (interrupted)
 		rc = ctl_error(ctl, CTL_FAILED, "EINTR", "interrupted; nothing was imported");
 	else if (json_object_get(answer, "error") && input)
 		rc = ctl_error(ctl, CTL_FAILED, "EIO", "%s: %s; nothing was imported", activity,
 			       ctl_text(answer, "error"));
 	else if (json_object_get(answer, "error"))
-		rc = ctl_error(ctl, CTL_FAILED, "EINVAL", "%s", ctl_text(answer, "error"));
+		rc = ctl_error(ctl, CTL_FAILED, "EINVAL", "%s%s", ctl_text(answer, "error"),
+			       error_hint(answer));
 	else if (!answer || status)
 		rc = ctl_error(ctl, CTL_FAILED, "EIO", "%s: %s %s; nothing was imported", activity,
 			       program,

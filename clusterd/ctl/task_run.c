@@ -2,10 +2,13 @@
 /* The confined half of a worker: runs the task's request with the code of the foreground commands.
  */
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
 
 #include "clusterd/core/vm/settings/field.h"
 #include "clusterd/ctl/ctl.h"
@@ -48,9 +51,9 @@ static int locate(const struct ctl *ctl, const char *text, struct cd_task_locati
 	return CTL_OK;
 }
 
-static int confine(const struct ctl *ctl, const char *readable, const char *writable)
+static int confine(const struct ctl *ctl, const struct cd_confinement *confinement)
 {
-	int rc = cd_task_confine(readable, writable);
+	int rc = cd_task_confine(confinement);
 
 	return rc == 0 ? CTL_OK
 		       : ctl_error(ctl, CTL_FAILED, "EIO",
@@ -180,8 +183,29 @@ static int download(const struct ctl *ctl, const char *url, const char *file)
 	return CTL_OK;
 }
 
+/* Only this process has the network. */
+static int download_confined(const struct ctl *ctl, const char *url, const char *directory,
+			     const char *file)
+{
+	const pid_t pid = fork();
+	int status = -1;
+
+	if (pid == 0) {
+		int rc = prctl(PR_SET_PDEATHSIG, SIGKILL) < 0
+				 ? CTL_FAILED
+				 : confine(ctl, &(struct cd_confinement){ .writable = { directory },
+									  .network = true });
+
+		_exit(rc != CTL_OK ? rc : download(ctl, url, file));
+	}
+	if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status))
+		return ctl_error(ctl, CTL_FAILED, "EIO", "the download failed");
+	return WEXITSTATUS(status);
+}
+
 /* The file keeps its name, whose suffix can tell the format. */
-static int url_import(struct ctl *ctl, const char *url, char *directory)
+static int url_import(struct ctl *ctl, const char *url, char *directory,
+		      const struct cd_confinement *confinement)
 {
 	static char file[2 * PATH_MAX];
 	size_t end = strcspn(url, "?#"), start = end;
@@ -195,7 +219,8 @@ static int url_import(struct ctl *ctl, const char *url, char *directory)
 	(void)snprintf(file, sizeof(file), "%s/url-%.*s", directory, (int)(end - start),
 		       url + start);
 	ctl->argv[0] = file;
-	rc = download(ctl, url, file);
+	rc = download_confined(ctl, url, directory, file);
+	rc = rc != CTL_OK ? rc : confine(ctl, confinement);
 	if (rc == CTL_OK)
 		rc = ctl_vm_import(ctl);
 	(void)unlink(file);
@@ -209,21 +234,27 @@ static int import_run(struct ctl *ctl, const json_t *request)
 	static struct options options;
 	const char *source = ctl_text(request, "source");
 	bool url = cd_task_location_is_url(source);
+	const struct cd_confinement confinement = {
+		.readable = { cd_path_dir(CD_DIR_STORAGE), url ? NULL : from.parent },
+		.writable = { scratch.parent },
+		.allow = json_string_value(json_object_get(request, "allow")),
+	};
 	char pattern[WORD_MAX];
 	int rc;
 
 	options_take(ctl, request, &options);
+	ctl->allow = confinement.allow;
 	(void)snprintf(pattern, sizeof(pattern), "%s/.download-XXXXXX", ctl->volume);
 	rc = locate(ctl, pattern, &scratch);
 	if (rc == CTL_OK && !url)
 		rc = locate(ctl, source, &from);
-	if (rc == CTL_OK)
-		rc = confine(ctl, url ? NULL : from.parent, scratch.parent);
+	if (rc == CTL_OK && !url)
+		rc = confine(ctl, &confinement);
 	if (rc != CTL_OK)
 		return rc;
 	ctl->argc = 1;
 	ctl->argv[0] = from.path;
-	rc = url ? url_import(ctl, source, scratch.path) : ctl_vm_import(ctl);
+	rc = url ? url_import(ctl, source, scratch.path, &confinement) : ctl_vm_import(ctl);
 	if (rc == CTL_OK)
 		printf("VM %s imported\n", ctl_text(request, "name"));
 	return rc;
@@ -233,22 +264,21 @@ int ctl_task_run(struct ctl *ctl, const json_t *request)
 {
 	static struct cd_task_location to;
 	const char *verb = ctl_text(request, "do");
+	struct cd_confinement confinement = { .readable = { cd_path_dir(CD_DIR_STORAGE) } };
 	int rc;
 
-	rc = cd_task_sockets_hide(strcmp(verb, "vm-backup") == 0 ? ctl_text(request, "name")
-								 : NULL);
-	if (rc < 0)
-		return ctl_error(ctl, CTL_FAILED, "EIO",
-				 "cannot create the worker's mount namespace: %s", strerror(-rc));
 	if (strcmp(verb, "vm-cloud-init") == 0) {
-		rc = confine(ctl, NULL, cd_path_dir(CD_DIR_STORAGE));
+		confinement.writable[0] = cd_path_dir(CD_DIR_STORAGE);
+		rc = confine(ctl, &confinement);
 		return rc == CTL_OK ? ctl_task_seed_replace(ctl, request) : rc;
 	}
 	if (strcmp(verb, "vm-import") == 0)
 		return import_run(ctl, request);
 	rc = locate(ctl, ctl_text(request, "to"), &to);
+	confinement.writable[0] = to.parent;
+	confinement.vmm = strcmp(verb, "vm-backup") == 0 ? ctl_text(request, "name") : NULL;
 	if (rc == CTL_OK)
-		rc = confine(ctl, NULL, to.parent);
+		rc = confine(ctl, &confinement);
 	if (rc != CTL_OK)
 		return rc;
 	ctl->argc = 2;

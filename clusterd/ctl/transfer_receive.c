@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "clusterd/system/outside.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 
@@ -212,7 +213,7 @@ static bool offer_take(struct receive *r)
 	if (!volume_choose(r) || !disks_name(r))
 		return false;
 	r->ctl->timeout_s = CREATE_S;
-	r->created = change(r, json_pack("{s:s s:s s:s s:s s:O s:O*}", "do", "vm-expect", "name", r->name, "entry", ctl_text(r->offer, "entry"), "volume",
+	r->created = change(r, json_pack("{s:s s:s* s:s s:s s:s s:O s:O*}", "do", "vm-expect", "allow", r->ctl->allow, "name", r->name, "entry", ctl_text(r->offer, "entry"), "volume",
 					 r->volume, "disks", r->disks, "layers", json_object_get(r->offer, "layers")));
 	r->ctl->timeout_s = timeout_s;
 	return r->created && vm_look(r) && whole_say(r, true) && files_open(r);
@@ -339,6 +340,8 @@ int ctl_vm_receive(struct ctl *ctl)
 
 	if (!r)
 		abort();
+	if (!cd_outside_allow_valid(ctl->allow, r->error, sizeof(r->error)))
+		return ctl_usage_error(ctl, r->error);
 	if (isatty(STDIN_FILENO))
 		return ctl_usage_error(ctl, "`vm migrate --to-cluster` of another cluster runs this command, by ssh");
 	signal(SIGPIPE, SIG_IGN);

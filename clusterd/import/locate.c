@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "clusterd/import/file_name.h"
 #include "clusterd/import/manifest.h"
+#include "clusterd/system/outside.h"
 #include "common/cl_cleanup.h"
 
 #define CHUNK_NAME "%.4000s.%09zu" /* DSP0243 7.1 */
@@ -163,7 +165,7 @@ static bool path_find(struct locator *l, struct foreign_disk *disk, struct piece
 	const char *tail = disk->reference;
 
 	if (l->host_paths && tail[0] == '/')
-		file = package_find_external(l->package, tail, tail);
+		file = package_find_path(l->package, tail, tail);
 	file = file ? file : storage_find(l, disk);
 	while (!file && *tail) {
 		file = copy_find(l, tail, disk);
@@ -244,11 +246,34 @@ static int unpack(struct locator *l, struct foreign_disk *disk, const struct pie
 	return r < 0 ? foreign_fail(vm, r, "unpacking to %s: %s", disk->path, strerror(-r)) : 0;
 }
 
+/* The pieces, and the backing files that the description lists. */
+static int pieces_permit(const struct locator *l, const struct pieces *p)
+{
+	struct foreign_vm *vm = l->package->vm;
+	const struct cd_outside_rules rules = { .allow = l->options->allow, .directory = vm->root };
+	json_t *files = json_array();
+	json_auto_t *definition = json_pack("{s:o}", "files", files), *refusals = NULL;
+	char why[sizeof(vm->error)];
+
+	for (size_t i = 0; i < p->count; i++)
+		if (!p->files[i]->member && !p->files[i]->named)
+			json_array_append_new(files, json_string_nocheck(p->files[i]->path));
+	for (size_t i = 0; i < vm->trusted.count; i++)
+		if (access(vm->trusted.items[i], F_OK) == 0)
+			json_array_append_new(files, json_string_nocheck(vm->trusted.items[i]));
+	refusals = cd_outside_check(definition, &rules);
+	if (!json_array_size(refusals))
+		return 0;
+	cd_outside_explain(refusals, why, sizeof(why));
+	return foreign_fail(vm, -EACCES, "%s", why);
+}
+
 static int pieces_use(struct locator *l, struct foreign_disk *disk, const struct pieces *p)
 {
 	const struct package_file *first = p->files[0];
-	int r = pieces_check(l, disk, p);
+	int r = pieces_permit(l, p);
 
+	r = r < 0 ? r : pieces_check(l, disk, p);
 	if (r < 0)
 		return r;
 	disk->compressed |= file_name_decompressed(p->name, disk->name);

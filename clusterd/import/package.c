@@ -49,14 +49,23 @@ bool package_name_hidden(const char *name)
 	return name[0] == '.' || strstr(name, "/.") || !strncmp(name, "__MACOSX/", 9);
 }
 
-const struct package_file *package_find_external(struct package *package, const char *name,
-						 const char *path)
+struct package_file *package_find_path(struct package *package, const char *name, const char *path)
 {
 	struct stat st;
 
 	if (stat(path, &st) < 0 || (!S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode)))
 		return NULL;
 	return package_add(package, name, path, (uint64_t)st.st_size);
+}
+
+const struct package_file *package_find_external(struct package *package, const char *name,
+						 const char *path)
+{
+	struct package_file *file = package_find_path(package, name, path);
+
+	if (file)
+		file->named = true;
+	return file;
 }
 
 static int entry_list(struct package *package, const char *name, unsigned depth);
@@ -119,7 +128,7 @@ static const struct package_file *other_case_add(struct package *package, const 
 	while (dir && !file && (entry = readdir(dir)))
 		if (!strcasecmp(entry->d_name, file_name_base(name)) &&
 		    file_name_join(directory, entry->d_name, path))
-			file = package_find_external(package, name, path);
+			file = package_find_path(package, name, path);
 	if (dir)
 		closedir(dir);
 	return file;
@@ -141,7 +150,7 @@ const struct package_file *package_find(struct package *package, const char *dir
 	}
 	if (package->archive || !file_name_join(package->path, wanted, path))
 		return file;
-	file = package_find_external(package, wanted, path);
+	file = package_find_path(package, wanted, path);
 	return file ? file : other_case_add(package, wanted);
 }
 

@@ -11,6 +11,7 @@ struct package_file {
 	char *path; /* the file itself, or the archive */
 	uint64_t offset, size_bytes;
 	bool member; /* of an archive */
+	bool named;  /* by the administrator */
 	bool packed; /* a member that is not stored as a plain range of the archive */
 	char *data;  /* of a member that may be a description or a manifest; else NULL */
 };
@@ -38,6 +39,8 @@ struct package_file *package_add(struct package *package, const char *name, cons
 const struct package_file *package_find(struct package *package, const char *directory,
 					const char *name);
 /* Adds a file or block device at any path, under that name; NULL if there is none. */
+struct package_file *package_find_path(struct package *package, const char *name, const char *path);
+/* The same for the path that the administrator named, which needs no further permission. */
 const struct package_file *package_find_external(struct package *package, const char *name,
 						 const char *path);
 /* A description or a manifest as UTF-8, for the caller to free. */

@@ -5,12 +5,44 @@
 #include "clusterd/protect/backup/backup.h"
 #include "clusterd/protect/replica/replica.h"
 #include "clusterd/protect/replica/sender.h"
+#include "clusterd/tasks/confine.h"
+#include "clusterd/tasks/relay.h"
+
+/* For all that follows. `restored` is the VM that the process may define, or NULL. */
+static int catalog_confine(const char *location, const char *restored)
+{
+	const char *volumes = restored ? cd_path_dir(CD_DIR_STORAGE) : NULL;
+	const bool directory = pr_is_directory(location);
+	json_auto_t *task = json_pack("{s:s s:s* s:s*}", "do", "catalog", "name", restored, "mode",
+				      restored ? "restore" : NULL);
+	int rc = cd_task_relay_start(task);
+
+	cd_task_disconnect();
+	rc = rc < 0 ? rc
+		    : cd_task_confine(&(struct cd_confinement){
+			      .readable = { directory ? location : PR_NBD_KEYS },
+			      .writable = { volumes },
+			      .network = !directory });
+	return rc < 0 ? pr_fail(rc, "cannot confine the worker, which needs Landlock: %s",
+				strerror(-rc))
+		      : 0;
+}
+
+static int restore_run(const char *name, const json_t *request)
+{
+	json_auto_t *view = NULL;
+	int rc = pr_view(name, &view);
+
+	rc = rc < 0 ? rc
+		    : catalog_confine(pr_target_location(view, pr_text(request, "target")), name);
+	return rc < 0 ? rc : pr_restore_run(name, request);
+}
 
 static int task_run(const char *name, unsigned long work, const char *text)
 {
 	static int (*const tasks[])(const char *, const json_t *) = {
 		[CORE_WORK_BACKUP_JOB] = pr_backup_run, [CORE_WORK_VERIFY] = pr_verify_run,
-		[CORE_WORK_RESTORE] = pr_restore_run,	[CORE_WORK_GROUP] = pr_group_run,
+		[CORE_WORK_RESTORE] = restore_run,	[CORE_WORK_GROUP] = pr_group_run,
 		[CORE_WORK_FAILOVER] = pr_failover_run, [CORE_WORK_PLANNED] = pr_planned_run,
 		[CORE_WORK_TEST] = pr_test_run,		[CORE_WORK_REMOVE] = pr_remove_run,
 	};
@@ -60,6 +92,12 @@ int main(int argc, char **argv)
 	}
 	if (!strcmp(role, "track"))
 		return service_end(role, pr_tracking_tidy(argv[2]));
+	if ((!strcmp(role, "backups") || !strcmp(role, "prune-plan")) &&
+	    catalog_confine(argv[3], NULL) < 0) {
+		json_auto_t *reply = pr_reply_new(-EIO);
+
+		return json_dumpf(reply, stdout, JSON_COMPACT) < 0;
+	}
 	if (!strcmp(role, "prepare"))
 		return question_answer(pr_target_prepare, argv);
 	if (!strcmp(role, "backups"))

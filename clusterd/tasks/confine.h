@@ -1,18 +1,29 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Limits the files that a worker and its helpers can open, with Landlock, and their capabilities.
- */
+/* Confines a process that parses outside data, with all that it runs (docs/design/security.md). */
 #ifndef CD_TASK_CONFINE_H
 #define CD_TASK_CONFINE_H
 
+#include <stdbool.h>
+
+/* A worker's user and group are this number plus its process ID. Above those of VMs and tunnels. */
+#define CD_WORKER_UID_BASE 0x74400000u
+#define CD_CONFINE_PATHS   4u
+
+/* Paths name files or directories. Any may be NULL, or missing. */
+struct cd_confinement {
+	const char *readable[CD_CONFINE_PATHS], *writable[CD_CONFINE_PATHS];
+	const char *allow; /* the paths of this list are readable too (system/outside.h) */
+	const char *vmm;   /* the VM whose vmm stays reachable */
+	bool network;	   /* new TCP and UDP sockets, in place of new Unix sockets */
+	/* The caller goes on to run this program, and opens no file itself. Set the parent-death
+	 * signal afterwards. */
+	const char *program;
+};
+
 /*
- * Afterwards the process can read the system's programs, the volumes and the directory `readable`
- * (or NULL), and write below `writable`.  Sockets are not restricted.  0 or -errno.
+ * The process must have one thread. Open descriptors keep working. A second call narrows the files
+ * further, and changes nothing else. 0 or -errno; after a failure the process must end.
  */
-int cd_task_confine(const char *readable, const char *writable);
-/*
- * Call first.  Hides the sockets of the node's services, which Landlock does not cover, except that
- * of the vmm of `vm` (or NULL).  0 or -errno.
- */
-int cd_task_sockets_hide(const char *vm);
+int cd_task_confine(const struct cd_confinement *confinement);
 
 #endif

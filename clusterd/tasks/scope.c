@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "clusterd/system/field.h"
+#include "clusterd/system/outside.h"
 
 static bool has(const json_t *object, const char *key, const char *value)
 {
 	return strcmp(cd_field_text(object, key), value) == 0;
 }
 
-/* A kernel, an initrd or a disk outside the volumes would be any file of the node. */
 static bool stays_on_volume(const json_t *request, const char *volume)
 {
 	const json_t *disks = json_object_get(request, "disks");
@@ -19,7 +19,17 @@ static bool stays_on_volume(const json_t *request, const char *volume)
 	for (size_t i = 0; i < json_array_size(disks); i++)
 		if (!has(json_array_get(disks, i), "volume", volume))
 			return false;
-	return has(request, "kernel", "") && has(request, "initrd", "");
+	return true;
+}
+
+/* The task's request has the options that the administrator gave. */
+static bool definition_passes(const json_t *task, const json_t *request)
+{
+	const struct cd_outside_rules rules = { .known = task,
+						.allow = cd_field_text(task, "allow") };
+	json_auto_t *refusals = cd_outside_check(request, &rules);
+
+	return !json_array_size(refusals);
 }
 
 /* A worker that reads a vmm or a peer acts only on its own record. */
@@ -29,7 +39,8 @@ static bool protect_allows(const json_t *task, const json_t *request)
 
 	if (has(request, "do", "protect-act"))
 		return own && has(request, "kind", cd_field_text(task, "kind")) &&
-		       (has(request, "action", "report") || has(request, "action", "leave"));
+		       (has(request, "action", "report") ||
+			(has(request, "action", "leave") && !has(task, "kind", "backup")));
 	if (has(request, "do", "protect-place"))
 		return has(task, "kind", "incoming") &&
 		       (has(request, "mode", "live") || has(request, "mode", "planned"));
@@ -40,6 +51,8 @@ static bool protect_allows(const json_t *task, const json_t *request)
 
 bool cd_task_scope_allows(const json_t *task, const json_t *request)
 {
+	if (has(task, "do", "catalog") && has(request, "do", "protect-vm"))
+		return true;
 	if (has(request, "do", "status") || has(request, "do", "volume-state") ||
 	    has(request, "do", "job"))
 		return true;
@@ -47,11 +60,16 @@ bool cd_task_scope_allows(const json_t *task, const json_t *request)
 		return true; /* for the VLANs of the source's NICs */
 	if (!has(request, "name", cd_field_text(task, "name")))
 		return false;
+	if (has(task, "do", "catalog")) /* clusterd checks the definition */
+		return has(task, "mode", "restore") && has(request, "do", "protect-place") &&
+		       (has(request, "mode", "restore") || has(request, "mode", "replace") ||
+			has(request, "mode", "copy"));
 	if (has(task, "do", "protect"))
 		return protect_allows(task, request);
 	if (has(task, "do", "vm-import"))
 		return (has(request, "do", "vm-check") || has(request, "do", "vm-create")) &&
-		       stays_on_volume(request, cd_field_text(task, "volume"));
+		       stays_on_volume(request, cd_field_text(task, "volume")) &&
+		       definition_passes(task, request);
 	if (has(task, "do", "vm-backup"))
 		return has(request, "do", "vm-agent") &&
 		       (has(request, "action", "fsfreeze") || has(request, "action", "fsthaw"));

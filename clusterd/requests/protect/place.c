@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * `protect-place`: turns the machine of a backup or replica into a VM of this cluster. A peer's
- * machine gets only the networks and boot files that its pairing allows, and no PCI device.
+ * `protect-place`: turns the machine of a backup or replica into a VM of this cluster. What it may
+ * name (system/outside.h) follows from the pairing or the restore's task, never from the worker.
  */
 #include "clusterd/config/field_json.h"
 #include "clusterd/config/vm_mac.h"
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/core/vm/disk_format.h"
+#include "clusterd/requests/outside.h"
 #include "clusterd/requests/protect/protect.h"
 #include "clusterd/system/check.h"
 #include "clusterd/system/node_file.h"
@@ -19,8 +20,10 @@ struct placement {
 	const struct core_protect *replica, *peer;
 	const char *isolated; /* the switch of unmapped NICs */
 	json_t *unmapped;
+	char origin[CL_NAME_MAX]; /* the name and UUID in the definition */
+	uint8_t origin_uuid[CL_UUID_BYTES];
 	bool test, copy;
-	char error[400];
+	char error[CORE_TEXT_MAX];
 };
 
 static int machine_read(struct placement *p, const char *name)
@@ -36,6 +39,8 @@ static int machine_read(struct placement *p, const char *name)
 	    (p->replica && memcmp(p->replica->uuid, cmd->vm.uuid, CL_UUID_BYTES) != 0))
 		return cd_check_fail(p->error, sizeof(p->error), -EBADMSG,
 				     "the VM's definition is damaged, or from a newer release");
+	memcpy(p->origin, cmd->vm.name, sizeof(p->origin));
+	memcpy(p->origin_uuid, cmd->vm.uuid, sizeof(p->origin_uuid));
 	cmd->kind = CORE_CMD_VM_PLACE;
 	cmd->level = cd_choice_index(CORE_PLACE_MODES, cd_field_text(p->request, "mode"));
 	cmd->adopt = true;
@@ -112,6 +117,15 @@ static void disk_take(const struct placement *p, uint8_t index, const json_t *fi
 	p->cmd->keep |= json_is_true(json_object_get(file, "grown"));
 }
 
+static void nic_isolate(const struct placement *p, struct core_net *nic)
+{
+	json_array_append_new(p->unmapped, json_string(nic->network));
+	snprintf(nic->network, sizeof(nic->network), "%s", p->isolated);
+	nic->vlan = 0;
+	nic->trunk[0] = nic->acl[0] = 0;
+	nic->min_mbit = 0;
+}
+
 static void nic_take(const struct placement *p, struct core_net *nic)
 {
 	const char *map = !p->replica		? cd_field_text(p->request, "map")
@@ -119,33 +133,110 @@ static void nic_take(const struct placement *p, struct core_net *nic)
 						: "";
 	char to[CORE_WORD_MAX];
 
-	if (core_network_map(map, nic->network, to)) {
+	if (core_network_map(map, nic->network, to))
 		snprintf(nic->network, sizeof(nic->network), "%.63s", to);
-	} else if (p->replica) {
-		json_array_append_new(p->unmapped, json_string(nic->network));
-		snprintf(nic->network, sizeof(nic->network), "%s", p->isolated);
-		nic->vlan = 0;
-		nic->trunk[0] = nic->acl[0] = 0;
-		nic->min_mbit = 0;
-	}
-	if (p->replica) {
-		nic->vf[0] = 0;
-		nic->mirror = 0;
-	}
+	else if (p->replica)
+		nic_isolate(p, nic);
 }
 
-static int boot_file_check(struct placement *p, const char *path)
+/* A failover does without a device or a mirror, and treats a VLAN like an unmapped network. */
+static int refusal_take(struct placement *p, const json_t *refusal)
 {
-	const char *directory = p->peer ? p->peer->text : "";
-	const size_t len = strlen(directory);
+	const char *key = cd_field_text(refusal, "key"), *text = cd_field_text(refusal, "text");
+	struct core_net *nic =
+		&p->cmd->vm.nets[json_integer_value(json_object_get(refusal, "nic"))];
+	const bool vlan = !strcmp(key, "vlan");
 
-	if (!path[0] || !p->replica ||
-	    (len && !strncmp(path, directory, len) && (path[len] == '/' || path[len - 1] == '/') &&
-	     !strstr(path, "..")))
+	if (!strcmp(key, "pci"))
+		p->cmd->vm.pci[0] = 0;
+	else if (!strcmp(key, "vf"))
+		nic->vf[0] = 0;
+	else if (!strcmp(key, "mirror"))
+		nic->mirror = 0;
+	else if (vlan && p->cmd->level < CORE_PLACE_PLANNED)
+		nic_isolate(p, nic);
+	else
+		return cd_check_fail(p->error, sizeof(p->error), -EACCES,
+				     "%.240s is outside %s of peer %s in cluster %s", text,
+				     vlan		    ? "the --vlans"
+				     : !strcmp(key, "luns") ? "the rights"
+							    : "the --boot-directory",
+				     p->replica->other, p->st->name);
+	return 0;
+}
+
+/* A standby VM keeps what it had at this site. */
+static int replica_check(struct placement *p)
+{
+	/* Older levels cannot store the list. */
+	const char *vlans = p->st->level < CORE_LEVEL_R4 ? "1-4094" : p->peer ? p->peer->vlans : "";
+	json_auto_t *definition = cd_outside_of_command(p->st, p->cmd), *refusals = NULL,
+		    *known = cd_outside_of_vm(p->st, core_vm_find(p->st, p->replica->name, NULL));
+	char allow[sizeof(p->peer->text) + sizeof(p->peer->vlans) + 8];
+	const size_t len =
+		(size_t)snprintf(allow, sizeof(allow), "%s,vlan=", p->peer ? p->peer->text : "");
+	int rc = 0;
+
+	snprintf(allow + len, sizeof(allow) - len, "%s", vlans);
+	for (char *c = allow + len; (c = strchr(c, ','));)
+		*c = '+';
+	refusals = cd_outside_check(definition,
+				    &(struct cd_outside_rules){ .known = known, .allow = allow });
+	for (size_t i = 0; rc == 0 && i < json_array_size(refusals); i++)
+		rc = refusal_take(p, json_array_get(refusals, i));
+	return rc;
+}
+
+/* The restore's --allow. A replica's seed is restored, so the pairings' boot directories count. */
+static json_t *restore_allow(const struct core_state *st, const json_t *order)
+{
+	json_t *allow = json_string(cd_field_text(order, "allow"));
+
+	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count;
+	     p++) {
+		json_auto_t *longer =
+			p->kind == CORE_PROTECT_PEER && p->text[0]
+				? json_sprintf("%s,%s", json_string_value(allow), p->text)
+				: NULL;
+
+		if (longer)
+			json_string_set(allow, json_string_value(longer));
+	}
+	return allow;
+}
+
+static int backup_check(struct placement *p, const char *name)
+{
+	const struct core_job *task = core_task_of(p->st, name);
+	const json_t *machine = json_object_get(p->request, "machine");
+	json_auto_t *order = task && task->work == CORE_WORK_RESTORE
+				     ? json_loads(task->text, 0, NULL)
+				     : NULL,
+		    *allow = restore_allow(p->st, order),
+		    *definition = cd_outside_of_command(p->st, p->cmd), *known = NULL,
+		    *refusals = NULL;
+	const char *source = order ? cd_field_text(order, "name") : name;
+	const struct core_vm *vm = core_vm_find(p->st, source, NULL);
+
+	known = cd_outside_of_vm(p->st, vm);
+	if (json_is_true(json_object_get(p->request, "look"))) /* before the disks have files */
+		json_object_del(definition, "luns");
+	/* A seal counts only for the VM that was asked for: anyone can copy another's manifest. */
+	if ((!strcmp(p->origin, source) ||
+	     (vm && !memcmp(vm->config.uuid, p->origin_uuid, CL_UUID_BYTES))) &&
+	    cd_outside_is_sealed(cd_field_text(machine, "entry"), cd_field_text(machine, "seal"))) {
+		json_t *disks = json_pack("{s:O*}", "luns", json_object_get(definition, "luns"));
+
+		json_decref(definition);
+		definition = disks;
+	}
+	refusals = cd_outside_check(
+		definition,
+		&(struct cd_outside_rules){ .known = known, .allow = json_string_value(allow) });
+	if (!json_array_size(refusals))
 		return 0;
-	return cd_check_fail(p->error, sizeof(p->error), -EACCES,
-			     "the boot file %.200s is outside the --boot-directory of peer %s",
-			     path, p->replica->other);
+	cd_outside_explain(refusals, p->error, sizeof(p->error) - 2 * CL_NAME_MAX);
+	return -EACCES;
 }
 
 static int placement_read(struct placement *p, const char *name)
@@ -161,15 +252,12 @@ static int placement_read(struct placement *p, const char *name)
 		disk_take(p, i, json_array_get(json_object_get(p->request, "disks"), i));
 	for (uint8_t i = 0; i < vm->net_count; i++)
 		nic_take(p, &vm->nets[i]);
-	if (p->replica)
-		vm->pci[0] = 0;
 	if (p->cmd->level >= CORE_PLACE_PLANNED && json_array_size(p->unmapped))
 		return cd_check_fail(
 			p->error, sizeof(p->error), -ENOENT,
 			"network %s is not mapped; use `replica pair --map` in cluster %s",
 			json_string_value(json_array_get(p->unmapped, 0)), p->st->name);
-	rc = boot_file_check(p, vm->kernel);
-	return rc < 0 ? rc : boot_file_check(p, vm->initrd);
+	return p->replica ? replica_check(p) : backup_check(p, name);
 }
 
 void cd_request_protect_place(struct cd *cd, struct cd_ipc_call *call, const json_t *request)

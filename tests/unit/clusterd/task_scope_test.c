@@ -30,6 +30,41 @@ static void imports(void)
 	CU_ASSERT_FALSE(allows("vm-import", "node-run", "web", NULL));
 }
 
+static json_t *nic_with(const char *key, json_t *value)
+{
+	return json_pack("{s:[{s:s s:o}]}", "nets", "switch", "sw", key, value);
+}
+
+static void imported_definitions(void)
+{
+	json_auto_t *task = json_pack("{s:s s:s s:s s:s}", "do", "vm-import", "name", "web", "pci",
+				      "gpu", "allow", "vlan=20");
+	json_auto_t *request = nic_with("vlan", json_integer(20));
+
+	CU_ASSERT_FALSE(allows("vm-import", "vm-create", "web", json_pack("{s:s}", "pci", "gpu")));
+	CU_ASSERT_FALSE(allows("vm-import", "vm-create", "web", json_incref(request)));
+	CU_ASSERT_FALSE(allows("vm-import", "vm-create", "web",
+			       nic_with("mirror", json_string("destination"))));
+	json_object_update_new(request, json_pack("{s:s s:s s:s}", "do", "vm-create", "name", "web",
+						  "pci", "gpu"));
+	CU_ASSERT_TRUE(cd_task_scope_allows(task, request));
+}
+
+static void catalogs(void)
+{
+	json_auto_t *task =
+		json_pack("{s:s s:s s:s}", "do", "catalog", "name", "web", "mode", "restore");
+	json_auto_t *request =
+		json_pack("{s:s s:s s:s}", "do", "protect-place", "name", "web", "mode", "copy");
+
+	CU_ASSERT_TRUE(allows("catalog", "protect-vm", "db", NULL));
+	CU_ASSERT_FALSE(allows("catalog", "protect-place", "web", json_incref(request)));
+	CU_ASSERT_FALSE(allows("catalog", "vm-create", "web", NULL));
+	CU_ASSERT_TRUE(cd_task_scope_allows(task, request));
+	json_object_set_new(request, "mode", json_string("failover"));
+	CU_ASSERT_FALSE(cd_task_scope_allows(task, request));
+}
+
 static void copies(void)
 {
 	CU_ASSERT_TRUE(allows("vm-export", "status", "", NULL));
@@ -40,4 +75,5 @@ static void copies(void)
 		allows("vm-backup", "vm-agent", "web", json_pack("{s:s}", "action", "exec")));
 }
 
-UNIT_MAIN("task scope", { "imports", imports }, { "exports and backups", copies })
+UNIT_MAIN("task scope", { "imports", imports }, { "imported definitions", imported_definitions },
+	  { "catalogs", catalogs }, { "exports and backups", copies })

@@ -1,0 +1,54 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: nodes=1 luns=1 fresh seconds=900
+# lab-long: 4 minutes
+# Confined workers on the nodes' kernel: what one that was taken over can do, and imports, backups and restores with
+# files that only root may read, on NFS and on a FUSE mount without allow_other.
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=cluster.sh
+. "$LAB_DIR/cluster.sh"
+# shellcheck source=witness.sh
+. "$LAB_DIR/witness.sh"
+must() { ctl n1 "$@" --timeout 300 || fail "clusterctl $*"; }
+holds() { on n1 sh -c "qemu-img compare -f raw /root/data.raw /clusterstorage/vol1/$1" || fail "$1 differs from its source"; }
+
+deploy_build n1
+push n1 "$BUILD_DIR/task_confine_test" /root/task_confine_test || fail push
+on n1 sh -c 'cd /root && mkdir -p clusterd && ln -s /usr/libexec/holdfast clusterd/import && uname -r && ./task_confine_test' ||
+	fail "task_confine_test"
+share_serve
+cluster_make n1
+volume_make
+wait_for 60 "n1 has the share" share_mount n1
+
+say "imports"
+on n1 sh -ec "umask 077; head -c 2M /dev/urandom > /root/data.raw; mkdir $SHARE/vm
+	qemu-img convert -O qcow2 /root/data.raw $SHARE/vm/a.qcow2; cp $SHARE/vm/a.qcow2 /root/a.qcow2" || fail "the sources"
+must vm import /root/a.qcow2 --volume vol1 --name near --thin
+holds near.vhdx
+must vm import $SHARE/vm/a.qcow2 --volume vol1 --name far
+holds far.img
+must task wait "$(ctl n1 vm import $SHARE/vm/a.qcow2 --volume vol1 --name task --thin --background --json | jq .job)"
+holds task.vhdx
+
+for squash in no_root_squash root_squash; do
+	say "backups with $squash"
+	on san sh -ec "sed -i 's/[a-z_]*root_squash/$squash/' /etc/exports; exportfs -ra" || fail exportfs
+	on n1 mkdir -m 700 $SHARE/$squash || fail mkdir
+	must backup-target add $squash --location $SHARE/$squash
+	must backup-job create $squash --target $squash --vms far --schedule manual --keep-last 1
+	must backup-job run $squash
+	must backup-job run $squash
+	is 1 "$(ctl n1 backup-target show $squash far --json | jq '.points | length')" "backups after a merge"
+	must vm restore far --target $squash --as $squash
+	holds "restored/$squash-*/*.vhdx"
+done
+
+say "FUSE without allow_other"
+on n1 sh -ec 'modprobe fuse; touch /root/fuse.raw; qemu-storage-daemon --daemonize --pidfile /run/fuse.pid \
+	--blockdev file,filename=/root/data.raw,node-name=d,read-only=on \
+	--export fuse,id=d,node-name=d,mountpoint=/root/fuse.raw,allow-other=off > /dev/null 2>&1' || fail "the FUSE mount"
+must vm import /root/fuse.raw --volume vol1 --name fuse
+on n1 sh -c 'kill $(cat /run/fuse.pid)'
+holds fuse.img
+say ok
