@@ -117,7 +117,7 @@ libforeign_a_SOURCES = %D%/import/foreign.h %D%/import/foreign.c %D%/import/name
 	%D%/import/layer.c %D%/import/vmdk.h %D%/import/vmdk.c
 libforeign_a_SOURCES += %D%/import/efi_loader.h %D%/import/efi_loader.c %D%/import/reader.h %D%/import/reader_nbd.c
 libforeign_a_CFLAGS = $(AM_CFLAGS) $(NBD_CFLAGS) $(XML_CFLAGS) $(ARCHIVE_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)
-FOREIGN_LIBS = libforeign.a libclusterd_io.a $(IMAGES_LIBS) $(COMMON_LIBS) $(XML_LIBS) $(ARCHIVE_LIBS) $(NBD_LIBS)
+FOREIGN_LIBS = libforeign.a libclusterd_io.a libclusterd_core.a $(IMAGES_LIBS) $(COMMON_LIBS) $(XML_LIBS) $(ARCHIVE_LIBS) $(NBD_LIBS)
 pkglibexec_PROGRAMS += clusterd/import/vm-describe clusterd/import/vm-disk-copy
 clusterd_import_vm_describe_SOURCES = %D%/import/main.c
 clusterd_import_vm_describe_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
@@ -146,4 +146,4 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/transfer.h %D%/ctl/transfer_line.c %D%/ctl/transfer_receive.c %D%/ctl/transfer_send.c \
 	%D%/ctl/ovf.h %D%/ctl/ovf.c %D%/ctl/convert.c %D%/ctl/vm_export.c %D%/ctl/vm_import.c %D%/ctl/vm_seed.c
 clusterd_ctl_clusterctl_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(JANSSON_CFLAGS) $(NBD_CFLAGS)
-clusterd_ctl_clusterctl_LDADD = libclusterctl.a libclusterd_io.a libclusterd_core.a $(COMMON_LIBS) $(QB_LIBS)
+clusterd_ctl_clusterctl_LDADD = libclusterctl.a libclusterd_io.a libclusterd_core.a $(COMMON_LIBS) $(QB_LIBS) $(SECCOMP_LIBS)

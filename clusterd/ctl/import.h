@@ -85,6 +85,10 @@ int import_chain_copy(struct import *im, struct import_disk *d);
 int import_chain_pad(struct import *im, struct import_disk *d);
 void import_chain_remove(struct import_disk *d);
 
+/* ---- import_outside.c ---- */
+/* Refuses a `vm-create` with boot files, PCI pools, mirrors or VLANs that no option names. */
+int import_outside_check(const struct import *im, const json_t *request);
+
 /* ---- import_helper.c ---- */
 /* From now on SIGINT, SIGTERM and SIGHUP make the helper fail, so that its files are removed. */
 void import_signals_catch(void);
@@ -93,6 +97,8 @@ bool import_signals_release(void);
 /*
  * Runs a program of the libexec directory, named by argv[0], with input (may be NULL) on its
  * standard input.  Shows its progress as `activity`, and returns its JSON answer.
+ * The program is confined: it reads the source, which the first call names after "--", and writes
+ * only the existing files and directories that its other arguments name by absolute paths.
  */
 int import_helper_run(const struct ctl *ctl, const char *const argv[], const json_t *input,
 		      const char *activity, json_t **ret_answer);

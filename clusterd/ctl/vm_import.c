@@ -28,9 +28,10 @@ static int describe(struct import *im)
 	char attached[16];
 	const char *const options[][2] = { { "--format", given->format },
 					   { "--attached", import_disk_attached(given, 0) ? attached : NULL },
+					   { "--allow", given->allow },
 					   { "--system", given->name },
 					   { "--scratch", im->scratch[0] ? im->scratch : NULL } };
-	const char *argv[14] = { "vm-describe" };
+	const char *argv[16] = { "vm-describe" };
 	unsigned n = 1, count = 0;
 
 	while (import_disk_attached(given, count))
@@ -175,6 +176,7 @@ static int check(struct import *im)
 	rc = rc != CTL_OK ? rc : ctl_seed_check(ctl);
 	rc = rc != CTL_OK ? rc : ctl_vm_request_build(ctl, &request);
 	rc = rc != CTL_OK ? rc : values_check(ctl, request);
+	rc = rc != CTL_OK ? rc : import_outside_check(im, request);
 	if (!im->status)
 		import_line(im, "notes",
 			    "clusterd does not answer: bridges, nodes, the VM's name and the "

@@ -45,7 +45,7 @@ third_party() {
 	archive.h | archive_entry.h) ret='clusterd/import/*_archive.c' ;;
 	zlib.h) ret='images/*_zlib.c' ;;
 	liburing.h) ret='*_uring.c' ;;
-	seccomp.h) ret='vmm/*_seccomp.c images/tool/*_seccomp.c' ;;
+	seccomp.h) ret='vmm/*_seccomp.c images/tool/*_seccomp.c clusterd/tasks/*_seccomp.c' ;;
 	blkid/* | blkid.h) ret='csv/*_blkid.c' ;;
 	linux/kvm.h) ret='vmm/*_kvm.c vmm/*_kvm.h vmm/vmm.h vmm/sandbox/sandbox_seccomp.c' ;;
 	crm/services.h) ret='fencing/agent/*_crmservice.c services/agent/*_crmservice.c' ;;

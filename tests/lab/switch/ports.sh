@@ -25,7 +25,7 @@ vlans() {
 	nic a ten
 	private_vlans
 	on n1 sh -ec 'truncate -s 1M /root/vm-9-disk-0.raw; printf "name: i\nmemory: 128\nscsi0: local:vm-9-disk-0.raw\nnet0: virtio=02:00:00:00:09:01,bridge=vmbr7,tag=20\nnet1: virtio=02:00:00:00:09:02,bridge=vmbr8\n" > /root/9.conf'
-	must vm import /root/9.conf --volume vol1 --map 'vmbr7=sw,*=ten' --force
+	must vm import /root/9.conf --volume vol1 --map 'vmbr7=sw,*=ten' --allow vlan=20 --force
 	is '["sw",20,"ten",null]' "$(ctl n1 vm show i --json | jq -c '[.vm.nets[] | .switch, .vlan]')" "an import maps networks and keeps the VLAN"
 	on n1 sh -ec 'clusterctl config export > /root/c.json; clusterctl network delete red; clusterctl config import /root/c.json; clusterctl network show red' || fail config
 	must vm delete i

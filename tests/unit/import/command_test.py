@@ -23,8 +23,13 @@ class Steps(ImportCase):
         os.chmod(write("bin/vm-disk-copy", f"#!/bin/sh\n{script}\n"), 0o755)
         self.env["HOLDFAST_LIBEXEC_DIR"] = os.path.abspath("bin")
 
+    def during_the_copy(self, action):
+        """A wrapper that runs a shell command once the copier has written; $$ is clusterctl."""
+        return ("sh", "-c", f'(until [ -s {self.volume}/a.img.import-?????? ]; do kill -0 $$ || '
+                f'exit; sleep 0.02; done; {action}) & exec "$@"', "sh")
+
     def test_options_are_checked_before_the_copy(self):
-        self.replace_copier("touch copied")
+        self.replace_copier("echo copied >&2")
         for pattern, *options in (("mac", "--net", "br0,mac=x"), ("memory", "--memory", "1M"),
                                   ("cpus", "--cpus", "0"), ("priority", "--priority", "top"),
                                   ("firmware", "--firmware", "efi"), ("name", "--name", "a b"),
@@ -32,14 +37,17 @@ class Steps(ImportCase):
                                   ("requires --cloud-init", "--network-config", "a.raw"),
                                   ("scratch", "--scratch", "missing")):
             self.refuses(pattern, "a.raw", *options)
+            self.assertNotIn("copied", self.said)
             self.refuses(pattern, "a.raw", *options, "--plan")
         self.answer("vm-check", ok=False, code="ENODEV", error="there is no bridge")
         self.refuses("no bridge", "a.raw")
+        self.assertNotIn("copied", self.said)
         self.volume_blocks(0, mounted=False)
         self.refuses("not available", "a.raw")
+        self.assertNotIn("copied", self.said)
         self.answer("status", quorate=False)
         self.refuses("no quorum", "a.raw")
-        self.assertFalse(os.path.exists("copied"))
+        self.assertNotIn("copied", self.said)
 
     def test_plan_writes_nothing_and_needs_no_daemon(self):
         del self.env["MOCK_CLUSTERD"]
@@ -52,8 +60,12 @@ class Steps(ImportCase):
         self.imports("a.raw", disks=[A])
 
     def test_interruption_leaves_nothing(self):
-        self.replace_copier('echo data > "$2"; kill -TERM $PPID; exec sleep 60')
-        self.refuses("interrupted", write("a.raw.gz", gzip.compress(A)))
+        self.replace_copier('echo data > "$2"; exec sleep 60')
+        self.assertEqual(self.attempt(write("a.raw.gz", gzip.compress(A)),
+                                      wrapper=self.during_the_copy("kill -TERM $$")), 1)
+        self.assertIn("interrupted", self.said)
+        self.assertNotIn("vm-create", self.requests)
+        self.assertEqual(os.listdir(self.volume), [])
 
     def test_refused_vm_leaves_nothing(self):
         self.answer("vm-create", ok=False, code="EEXIST", error="exists")
@@ -61,8 +73,11 @@ class Steps(ImportCase):
         self.assertEqual(os.listdir(self.volume), [])
 
     def test_file_that_appears_meanwhile_is_kept(self):
-        self.replace_copier(f'echo theirs > {self.volume}/a.img; printf "{{}}"')
-        self.assertEqual(self.attempt("a.raw"), 1)
+        target = self.volume / "a.img"
+        self.replace_copier(f'echo data > "$2"; until [ -s {target} ]; do sleep 0.02; done; '
+                            'printf "{}"')
+        self.assertEqual(
+            self.attempt("a.raw", wrapper=self.during_the_copy(f"echo theirs > {target}")), 1)
         self.assertEqual([f.read_text() for f in self.volume.iterdir()], ["theirs\n"])
 
     def test_sync_precedes_the_request(self):

@@ -198,7 +198,8 @@ class Descriptions(ImportCase):
                 "</domain>")
         top = os.path.abspath("top.img")
         store = f"<backingStore><source file='{base}'/></backingStore>"
-        self.imports(write("vm.xml", text % ("qcow2", top, store)), disks=[expected])
+        self.imports(write("vm.xml", text % ("qcow2", top, store)), "--allow", base,
+                     disks=[expected])
         self.refuses("needs another file", write("vm.xml", text % ("qcow2", top, "")))
         with open(top, "rb") as raw:
             self.imports(write("vm.xml", text % ("raw", top, "")), disks=[raw.read()])
