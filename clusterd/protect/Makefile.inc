@@ -25,9 +25,9 @@ protect_worker_sources = $(protect_engine_sources) \
 	%D%/backup/export_nbd.c %D%/backup/job.c %D%/backup/restore.c %D%/backup/retain.c \
 	%D%/backup/verify.c
 pkglibexec_PROGRAMS += %D%/protect-worker
-clusterd_protect_protect_worker_SOURCES = %D%/main.c $(protect_worker_sources)
+clusterd_protect_protect_worker_SOURCES = %D%/main.c clusterd/tasks/libc_paths.c $(protect_worker_sources)
 clusterd_protect_protect_worker_LDADD = libclusterd_io.a libclusterd_core.a libcsvlun_io.a libcsvlun.a $(IMAGES_LIBS) \
-	$(COMMON_LIBS) $(QB_LIBS) $(NBD_LIBS) $(ZSTD_LIBS) $(XXHASH_LIBS)
+	$(COMMON_LIBS) $(QB_LIBS) $(NBD_LIBS) $(ZSTD_LIBS) $(XXHASH_LIBS) $(SECCOMP_LIBS)
 
 check_PROGRAMS += protect_calendar_test
 TESTS += protect_calendar_test

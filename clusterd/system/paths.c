@@ -172,7 +172,10 @@ int cd_file_write(const char *path, mode_t mode, const void *data, size_t len_by
 	if (fd < 0)
 		return -errno;
 	rc = cd_write_all(fd, data, len_bytes);
-	if (rc == 0 && (fchmod(fd, mode) < 0 || fsync(fd) < 0))
+	/* A confined worker may not change a mode, and its umask leaves the one that it asks for. */
+	if (rc == 0 && fchmod(fd, mode) < 0 && (errno != EPERM || mode != 0600))
+		rc = -errno;
+	if (rc == 0 && fsync(fd) < 0)
 		rc = -errno;
 	if (rc == 0 && rename(tmp, path) < 0)
 		rc = -errno;

@@ -12,12 +12,13 @@ import traceback
 from lab import LAB, Lab
 from native import backend
 from run import NAMESPACES, reap_orphans
-from sites import backups, console, cuts, large, lies, mixed, replicas, upkeep
+from sites import backups, console, cuts, large, lies, mixed, outside, replicas, upkeep
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
           for check in (*replicas.CHECKS, *backups.CHECKS, *cuts.CHECKS, *large.CHECKS,
-                        *upkeep.CHECKS, lies.lying_peer, mixed.random_operations)}
+                        *upkeep.CHECKS, lies.lying_peer, mixed.random_operations,
+                        outside.outside_definitions)}
 ON_REQUEST = {"console": console.console}
 NODES = "n1", "n2", "n3", "n4"
 backend.LUNS = 4

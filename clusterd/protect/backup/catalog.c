@@ -177,7 +177,9 @@ int pr_catalog_lock(const char *location, const char *vm, int operation)
 	if (operation == LOCK_EX)
 		(void)mkdir(directory, 0700);
 	rc = pr_lock(directory, operation, PR_BACKUP_LOCK_MS);
-	return operation == LOCK_SH && (rc == -ENOENT || rc == -EROFS) ? 0 : MIN(rc, 0);
+	return operation == LOCK_SH && (rc == -ENOENT || rc == -EROFS || rc == -EACCES)
+		       ? 0 /* a confined reader cannot create the lock, and no writer has */
+		       : MIN(rc, 0);
 }
 
 int pr_catalog_confine(const char *location, const char *vm, const json_t *record)

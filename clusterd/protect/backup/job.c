@@ -70,6 +70,14 @@ static int result_report(const struct pr_backup_order *o)
 	return rc;
 }
 
+static int result_report_confined(void *order)
+{
+	const struct pr_backup_order *o = order;
+	const int rc = pr_catalog_confine(o->location, o->name, o->record);
+
+	return rc < 0 ? rc : result_report(o);
+}
+
 int pr_backup_run(const char *name, const json_t *request)
 {
 	struct pr_backup_order o = { .name = name, .job = pr_text(request, "job") };
@@ -88,5 +96,5 @@ int pr_backup_run(const char *name, const json_t *request)
 	rc = rc < 0 ? rc : pr_catalog_lock(o.location, name, LOCK_EX);
 	rc = rc < 0 ? rc : copy_complete(&o);
 	rc = rc < 0 ? rc : pr_attempt(tend, &o);
-	return rc < 0 ? rc : result_report(&o);
+	return rc < 0 ? rc : pr_attempt(result_report_confined, &o);
 }

@@ -59,6 +59,19 @@ static int request_check(void)
 	return 0;
 }
 
+/* What clusterd would refuse after the copy. */
+static int definition_check(void)
+{
+	return restore.only
+		       ? 0
+		       : pr_call(json_pack("{s:s s:s s:s s:O s:O s:s s:b}", "do", "protect-place",
+					   "name", restore.name, "mode", "restore", "machine",
+					   pr_get(restore.point, "machine"), "disks",
+					   pr_get(restore.point, "disks"), "map",
+					   pr_text(restore.request, "map"), "look", 1),
+				 NULL);
+}
+
 static int directory_create(void)
 {
 	const char *volume = pr_text(pr_get(restore.request, "volume") ? restore.request
@@ -201,6 +214,7 @@ int pr_restore_run(const char *name, const json_t *request)
 	rc = rc < 0 ? rc : pr_catalog_read(restore.location, pr_text(request, "name"), "*", points);
 	rc = rc < 0 ? rc : point_select(points);
 	rc = rc < 0 ? rc : request_check();
+	rc = rc < 0 ? rc : definition_check();
 	rc = rc < 0 ? rc : directory_create();
 	if (rc < 0)
 		return rc;

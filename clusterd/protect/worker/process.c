@@ -7,6 +7,7 @@
 #include <sys/random.h>
 #include <sys/wait.h>
 
+#include "clusterd/protect/backup/backup.h"
 #include "clusterd/protect/worker/worker.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/tasks/confine.h"
@@ -83,12 +84,17 @@ int pr_confine(const json_t *record, const char *vmm, const char *readable, cons
 {
 	json_auto_t *task =
 		json_pack("{s:s s:s s:s s:s}", "do", "protect", "name", pr_text(record, "name"),
-			  "kind", pr_text(record, "kind"), "other", pr_text(record, "peer"));
+			  "kind", pr_text(record, "kind"), "other",
+			  pr_text(record, pr_get(record, "job") ? "job" : "peer"));
 	int rc = record ? cd_task_relay_start(task) : 0;
 
 	cd_task_disconnect();
-	rc = rc < 0 ? rc : cd_task_sockets_hide(vmm);
-	rc = rc < 0 ? rc : cd_task_confine(readable, writable);
+	rc = rc < 0 ? rc
+		    : cd_task_confine(&(struct cd_confinement){
+			      .readable = { cd_path_dir(CD_DIR_STORAGE), readable },
+			      .writable = { writable },
+			      .vmm = vmm,
+			      .network = readable && !strcmp(readable, PR_NBD_KEYS) });
 	return rc < 0 ? pr_fail(rc, "cannot confine the worker, which needs Landlock: %s",
 				strerror(-rc))
 		      : 0;

@@ -2,6 +2,7 @@
 /* What a worker needs to know of one VM, and its reports. */
 #include "clusterd/config/policy_json.h"
 #include "clusterd/core/protect/syntax.h"
+#include "clusterd/requests/outside.h"
 #include "clusterd/requests/protect/protect.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/volumes/csvd.h"
@@ -26,7 +27,7 @@ static json_t *machine_json(const struct core_state *st, const struct core_vm *v
 	CL_CLEANUP_FREE struct core_command *cmd = cd_request_command(CORE_CMD_VM_EXPECT);
 	static char hex[2 * LOG_ENTRY_MAX + 1];
 	static uint8_t entry[LOG_ENTRY_MAX];
-	char uuid[CD_UUID_TEXT];
+	char uuid[CD_UUID_TEXT], seal[CD_SEAL_TEXT];
 	long len;
 
 	core_transfer_describe(st, vm, cmd);
@@ -34,9 +35,10 @@ static json_t *machine_json(const struct core_state *st, const struct core_vm *v
 	len = core_command_encode(cmd, entry, sizeof(entry));
 	cd_hex_encode(entry, len < 0 ? 0 : (size_t)len, hex);
 	cd_uuid_text(vm->config.uuid, uuid);
-	return json_pack("{s:s s:s s:s s:s s:I s:b s:o}", "name", vm->config.name, "uuid", uuid,
+	cd_outside_seal(hex, seal);
+	return json_pack("{s:s s:s s:s s:s s:I s:b s:o s:s}", "name", vm->config.name, "uuid", uuid,
 			 "cluster", st->name, "entry", hex, "reverts", (json_int_t)vm->reverts,
-			 "run", vm->run, "policy", cd_policy_json(st, &vm->policy));
+			 "run", vm->run, "policy", cd_policy_json(st, &vm->policy), "seal", seal);
 }
 
 /* The numbers of the files that make up a disk, from the base upwards. */

@@ -4,6 +4,7 @@
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/requests/protect/protect.h"
 #include "clusterd/requests/request_task.h"
+#include "clusterd/system/outside.h"
 #include "common/cl_time.h"
 
 static bool flag(const json_t *request, const char *key)
@@ -248,6 +249,7 @@ void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_
 {
 	const bool restore = is(request, "vm-restore");
 	const char *name = cd_request_name(call, request, restore ? "name" : "vm");
+	char error[256];
 
 	if (name && json_object_get(request, "as"))
 		name = cd_request_name(call, request, "as");
@@ -258,6 +260,8 @@ void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_
 		return;
 	if (!core_network_map_valid(cd_field_text(request, "map")))
 		cd_ipc_reply_error(call, EINVAL, "map: expected OLD=NEW[,...]");
+	else if (!cd_outside_allow_valid(cd_field_text(request, "allow"), error, sizeof(error)))
+		cd_ipc_reply_error(call, EINVAL, "%s", error);
 	else
 		task_start(cd, call, restore ? CORE_WORK_RESTORE : CORE_WORK_VERIFY, name, request);
 }
