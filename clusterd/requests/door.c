@@ -17,6 +17,7 @@
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/tokens.h"
 #include "clusterd/access/access.h"
+#include "clusterd/requests/outside.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/verb_class.h"
 #include "clusterd/system/exec.h"
@@ -73,6 +74,7 @@ static void ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg, con
 	const struct cd_verb *verb;
 	struct cd_ipc_call *call;
 	bool changes, admin;
+	char why[256];
 
 	if (!json_is_object(request) || door.asks >= DOOR_ASKS_MAX) {
 		cl_ctl_reply_error(door.server, req, json_is_object(request) ? EAGAIN : EINVAL,
@@ -97,6 +99,11 @@ static void ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg, con
 		cd_audit(call, request);
 		cd_ipc_reply_error(call, EACCES, "%s requires the %s role", verb->name,
 				   cd_role_may_change(CD_ROLE_OPERATOR, verb->name) ? "operator or admin" : "admin");
+		return;
+	}
+	if (changes && !admin && !cd_outside_operator_passes(cd_state(cd), request, why, sizeof(why))) {
+		cd_audit(call, request);
+		cd_ipc_reply_error(call, EACCES, "%s with its settings requires the admin role: %s", verb->name, why);
 		return;
 	}
 	if (changes && caller->token && strcmp(verb->name, "token-create") == 0) {

@@ -10,6 +10,7 @@
 
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/settings/field.h"
+#include "clusterd/requests/outside.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
 #include "common/cl_cleanup.h"
@@ -104,6 +105,7 @@ void cd_request_vm_expect(struct cd *cd, struct cd_ipc_call *call, const json_t 
 	const char *name = cd_request_name(call, request, "name"), *volume = name ? cd_request_name(call, request, "volume") : NULL;
 	CL_CLEANUP_FREE struct core_command *cmd = cd_request_command(CORE_CMD_VM_EXPECT);
 	struct core_answer answer = { 0 };
+	char why[CORE_TEXT_MAX - 2 * CL_NAME_MAX];
 
 	if (!volume)
 		return;
@@ -111,6 +113,10 @@ void cd_request_vm_expect(struct cd *cd, struct cd_ipc_call *call, const json_t 
 	    !layers_match(cmd, json_object_get(request, "layers")) ||
 	    !disks_place(cmd, volume, json_object_get(request, "disks"))) {
 		cd_ipc_reply_error(call, EBADMSG, "VM %s: the VM definition is not understood: is the other cluster of a newer release?", name);
+		return;
+	}
+	if (!cd_outside_arrival_passes(cd_state(cd), cmd, cd_field_text(request, "allow"), why, sizeof(why))) {
+		cd_ipc_reply_error(call, EACCES, "`vm receive` of VM %s: %s", name, why);
 		return;
 	}
 	/* Before it is proposed: a node of an older release could not decode the entry. */

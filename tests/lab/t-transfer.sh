@@ -47,6 +47,8 @@ goes_on "at first"
 say "it stays"
 fails_with "Permission denied" n1 vm migrate w --to-cluster "$two"
 allow n1 n2 "clusterctl vm receive --volume vol2"
+fails_with "allow $H/vmlinuz" n1 vm migrate w --to-cluster "$two"
+allow n1 n2 "clusterctl vm receive --volume vol2 --allow $H"
 fails_with "volume vol2" n1 vm migrate w --to-cluster "$two" --volume other
 on n2 sh -c 'ip link set vmbr0 down && ip link set vmbr0 name away'
 fails_with vmbr0 n1 vm migrate w --to-cluster "$two"
@@ -71,7 +73,7 @@ is "$iso" "$(on n2 sha256sum < <(on n2 cat /clusterstorage/vol2/w-3.iso))" "its 
 say "it comes back, and the last word is lost"
 on n1 sh -c 'cat > /root/deaf && chmod +x /root/deaf' << 'END'
 #!/bin/sh
-sh -c 'echo $$ > /run/receiver.pid; exec clusterctl vm receive' | { read -r a; echo "$a"; read -r a; kill -9 "$(cat /run/receiver.pid)"; echo "$a"; }
+sh -c 'echo $$ > /run/receiver.pid; exec clusterctl vm receive --allow /' | { read -r a; echo "$a"; read -r a; kill -9 "$(cat /run/receiver.pid)"; echo "$a"; }
 END
 allow n2 n1 /root/deaf
 fails_with "cluster site1, but is not known" n2 vm migrate w --to-cluster "$one" --timeout 600
