@@ -153,8 +153,10 @@ static int worker_run(bool as_root_on_files)
 
 __attribute__((constructor)) static void program_run(void)
 {
-	if (getenv(VICTIM)) {
-		victim = (pid_t)strtol(getenv(VICTIM), NULL, 10);
+	const char *number = getenv(VICTIM);
+
+	if (number) {
+		victim = (pid_t)strtol(number, NULL, 10);
 		_exit(worker_run(getenv("LD_PRELOAD")));
 	}
 	if (geteuid() != 0) {
