@@ -231,7 +231,8 @@ class Kinds(ImportCase):
                 (proxmox, {"nic": "tag=20,trunks=30;40-42"}, 20, "30+40-42"),
                 (proxmox, {"nic": "trunks=30"}, None, "30"), (libvirt, {"nic": tags}, 20, "30"),
                 (libvirt, {"nic": '<vlan><tag id="20"/></vlan>'}, 20, None),
-                *hyperv(20, None, nic={VLAN: struct.pack("<IHH80x", 1, 20, 0)})]):
+                *hyperv(20, None, nic={VLAN: struct.pack("<IHH80x", 1, 20, 0)})],
+                "--allow", "vlan=20-42"):
             self.has(r["nets"][0], vlan=vlan, trunk=trunk)
         for _, line in self.each([
                 *hyperv("trunk of NIC 1, with native VLAN 7",
