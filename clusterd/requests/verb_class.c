@@ -77,6 +77,7 @@ enum {
 	CLASS(cd_request_replica_seed, CD_CHANGES),
 	CLASS(cd_request_backup_run, CD_CHANGES),
 	CLASS(cd_request_backup_read, CD_CHANGES),
+	CLASS(cd_request_backup_prune, CD_CHANGES),
 	CLASS(cd_request_protect_list, CD_LOOKS),
 	CLASS(cd_request_protect_points, CD_LOOKS),
 	CLASS(cd_request_protect_vm, CD_ROOTS),

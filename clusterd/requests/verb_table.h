@@ -162,8 +162,8 @@ CTL_COMMAND(ctl_vm_import,
 	    " [--allow LIST] [what `vm set` takes]")
 CTL_COMMAND(ctl_vm_export, "vm export NAME DIRECTORY [--background]")
 CTL_COMMAND(ctl_vm_backup, "vm backup NAME DIRECTORY|URI [--full] [--since ID] [--limit 100M] [--background]")
-CD_REQUEST("vm-restore", false, "name:s target:s point:s as:s replace:b only_disk:i volume:s map:s allow:s", cd_request_backup_read)
-CTL_COMMAND(ctl_protect, "vm restore NAME --target TARGET [--point POINT] [--as NEW] [--replace] [--only-disk N] [--volume VOLUME] [--map MAP] [--allow LIST]")
+CD_REQUEST("vm-restore", false, "name:s target:s uuid:s point:s as:s replace:b only_disk:i volume:s map:s allow:s", cd_request_backup_read)
+CTL_COMMAND(ctl_protect, "vm restore NAME --target TARGET [--uuid UUID] [--point POINT] [--as NEW] [--replace] [--only-disk N] [--volume VOLUME] [--map MAP] [--allow LIST]")
 CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s "
 	   "os:none|linux|windows sockets:i threads:i clock:auto|utc|local bios_uuid:s serial_number:s asset_tag:s manufacturer:s product:s"
 	   " cd_drives:i boot_order:s cpus_limit:i memory_limit_mib:i tpm:b secure_boot:b nested:b pci:s"
@@ -335,10 +335,14 @@ CD_REQUEST("backup-target-show", false, "name:s vm:s", cd_request_protect_points
 CTL_COMMAND(ctl_protect, "backup-target show NAME [VM]")
 CD_REQUEST("backup-target-verify", false, "name:s vm:s", cd_request_backup_read)
 CTL_COMMAND(ctl_protect, "backup-target verify NAME VM")
+CD_REQUEST("backup-target-prune", false, "name:s vm:s uuid:s job:s settings:o plan:b", cd_request_backup_prune)
+CTL_COMMAND(ctl_protect, "backup-target prune NAME [VM] [--uuid UUID] [--job JOB] [--keep-last N] [--keep-daily N] [--keep-weekly N] [--keep-monthly N] [--plan]")
+CD_REQUEST("backup-target-delete", false, "name:s vm:s uuid:s job:s point:s all:b plan:b", cd_request_backup_prune)
+CTL_COMMAND(ctl_protect, "backup-target delete NAME [VM] [--uuid UUID] [--job JOB] [--point POINT] [--all] [--plan]")
 CD_REQUEST("backup-job-create", false, "name:s settings:o", cd_request_protect_define)
-CTL_COMMAND(ctl_protect, "backup-job create NAME [--target TARGET] [--vms VMS] [--tags TAGS] [--schedule WHEN] [--keep-last N] [--keep-daily N] [--keep-weekly N] [--keep-monthly N] [--verify-every TIME] [--limit RATES]")
+CTL_COMMAND(ctl_protect, "backup-job create NAME [--target TARGET] [--vms VMS] [--tags TAGS] [--schedule WHEN] [--keep-last N] [--keep-daily N] [--keep-weekly N] [--keep-monthly N] [--verify-every TIME] [--limit RATES] [--freeze on|off]")
 CD_REQUEST("backup-job-set", false, "name:s settings:o", cd_request_protect_define)
-CTL_COMMAND(ctl_protect, "backup-job set NAME [--target TARGET] [--vms VMS] [--tags TAGS] [--schedule WHEN] [--keep-last N] [--keep-daily N] [--keep-weekly N] [--keep-monthly N] [--verify-every TIME] [--limit RATES]")
+CTL_COMMAND(ctl_protect, "backup-job set NAME [--target TARGET] [--vms VMS] [--tags TAGS] [--schedule WHEN] [--keep-last N] [--keep-daily N] [--keep-weekly N] [--keep-monthly N] [--verify-every TIME] [--limit RATES] [--freeze on|off]")
 CD_REQUEST("backup-job-delete", false, "name:s", cd_request_protect_remove)
 CTL_COMMAND(ctl_protect, "backup-job delete NAME")
 CD_REQUEST("backup-job-list", false, "", cd_request_protect_list)

@@ -33,9 +33,12 @@ TYPE("VmProtection", "kind:outgoing|incoming|backup name:s peer?:s job?:s settin
      " state:waiting|copying|ok|error|failed-over|superseded text:s alarm:b lag_ms:~i point_ms:i"
      " verified_ms:i left_bytes:i read_bytes:i sent_bytes:i repairs:i points:i reported_ms:i"
      " origin:s lineage:i session:i confirmed_seq:i resyncs:i created_seq:i created_ms:i"
-     " vm_tags?:s priority?:i")
-TYPE("RecoveryPoint", "vm:s id:s time_ms:i consistency:s job?:s problem?:s")
-TYPE("GroupStep", "vm:s method:s request:o peer?:s priority?:s lag_ms?:~i problem?:~s")
+     " vm_tags?:s priority?:i warning?:s oldest_ms?:i dropped_points?:i stored_bytes?:i"
+     " backed_up?:b")
+TYPE("RecoveryPoint", "vm:s id:s time_ms:i consistency:s job?:s problem?:s uuid?:s cluster?:s"
+     " stored_bytes?:i warning?:s")
+TYPE("BackupSeries", "vm:s uuid:s cluster:s job:s points:i stored_bytes:i")
+TYPE("GroupStep", "vm:s method:s request:o peer?:s priority?:s lag_ms?:~i problem?:~s warning?:s")
 TYPE("Location", "volume:s path:s")
 TYPE("Reservation", "key:s type:i access:none|read|write waits_for:s")
 TYPE("Disk", "@disk reservation?:Reservation volume?:~s nvram?:b cdrom?:b first?:b serial?:s grows_to?:i moves_to?:Location")
@@ -149,7 +152,7 @@ MEMBER("secrets", "{}s")
 
 REPLY("login", "user:s role:admin|operator|view csrf:s")
 REPLY("session", "user:s role:admin|operator|view csrf:s")
-#define STATUS "replicas?:[]VmProtection backups?:[]VmProtection " \
+#define STATUS "replicas?:[]VmProtection backups?:[]VmProtection unprotected?:[]s " \
 	"state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s" \
       " node?:s node_id?:i quorate?:b members_stale?:b votes?:Votes log?:{}i store?:{}i frozen?:b trouble?:s" \
       " level?:i level_here?:i disarmed?:~Disarmed rekey?:~Rekey witness?:~Witness" \
@@ -173,7 +176,9 @@ REPLY("network-list", "objects:[]NetworkObject ports:[]NetworkPort warnings:[]Ne
       " bridges:[]PlainBridge settings:[]o silent:{}s")
 REPLY("replica-status", "fingerprint:s peers:[]Protection replicas:[]VmProtection fields:[]o")
 REPLY("replica-points", "points:[]RecoveryPoint")
-REPLY("backup-target-show", "points:[]RecoveryPoint")
+REPLY("backup-target-show", "points:[]RecoveryPoint series?:[]BackupSeries free_bytes?:i")
+REPLY("backup-target-prune", "job?:i state?:s text?:s points?:[]RecoveryPoint")
+REPLY("backup-target-delete", "job?:i state?:s text?:s points?:[]RecoveryPoint")
 REPLY("backup-target-list", "targets:[]Protection jobs:[]Protection backups:[]VmProtection"
       " fields:[]o")
 REPLY("backup-job-list", "targets:[]Protection jobs:[]Protection backups:[]VmProtection"

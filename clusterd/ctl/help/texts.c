@@ -48,6 +48,8 @@ static const struct {
 	{ "backup-target list", "List the backup targets" },
 	{ "backup-target show", "List the backups on a target" },
 	{ "backup-target verify", "Read a VM's backups and check their contents" },
+	{ "backup-target prune", "Apply retention rules to the backups on a target" },
+	{ "backup-target delete", "Delete one backup, or all backups of a VM or job" },
 	{ "backup-job create", "Create a backup schedule" },
 	{ "backup-job set", "Change a backup schedule" },
 	{ "backup-job delete", "Delete a schedule; its backups are kept" },
