@@ -299,11 +299,22 @@ static bool answer(const struct receive *r, bool ok)
 	return ok;
 }
 
+/* An operator may have deleted the incomplete VM during the transfer, and given its name to another. */
+static bool name_is_reused(struct receive *r)
+{
+	char uuid[sizeof(r->uuid)];
+
+	memcpy(uuid, r->uuid, sizeof(uuid));
+	return uuid[0] && vm_look(r) && strcmp(uuid, r->uuid) != 0;
+}
+
 static void undo(struct receive *r)
 {
 	for (unsigned i = 0; i < CTL_TRANSFER_FILES; i++)
 		if (r->fds[i] >= 0)
 			close(cl_steal_fd(&r->fds[i]));
+	if (name_is_reused(r))
+		return;
 	if (r->saved_dir >= 0) {
 		(void)unlinkat(r->saved_dir, SAVED_PART, 0);
 		(void)unlinkat(r->saved_dir, SAVED_NAME, 0);
