@@ -161,6 +161,30 @@ void vmm_map_open(struct vmm_map *m, struct vmm_disk *file)
 	m->state = VMM_MAP_OPENING;
 }
 
+static void coverage_note(struct vmm_map *m)
+{
+	for (unsigned i = 0; i < CL_TRACK_DISKS; i++)
+		m->was_covered[i] =
+			m->keys[i] && (vmm_map_covers(m, i, m->keys[i]) || CL_MUTANT(679));
+}
+
+static unsigned beyond_bit(unsigned disk, uint64_t page)
+{
+	return (unsigned)((page + disk * 4099ull) % VMM_MAP_BEYOND);
+}
+
+static void beyond_note(struct vmm_map *m, unsigned disk, uint64_t offset, uint64_t len)
+{
+	const struct cl_track_extent *e = cl_track_extent(&m->header, m->keys[disk]);
+	const uint64_t first = (offset >> m->header.shift) / CL_TRACK_BLOCKS,
+		       last = ((offset + len - 1) >> m->header.shift) / CL_TRACK_BLOCKS;
+
+	for (uint64_t page = first;
+	     e && len && page <= last && page < first + 2ull * VMM_MAP_BEYOND; page++)
+		if (page >= e->pages && !CL_MUTANT(680))
+			m->beyond[beyond_bit(disk, page) / 8] |= 1u << beyond_bit(disk, page) % 8;
+}
+
 static void header_loaded(struct vmm_map *m, const struct io *io, int res)
 {
 	m->serial_busy = false;
@@ -176,6 +200,7 @@ static void header_loaded(struct vmm_map *m, const struct io *io, int res)
 	m->groups_left = howmany(m->header.pages, VMM_MAP_GROUP);
 	memset(m->unloaded, true, m->groups_left);
 	extents_prune(m);
+	coverage_note(m);
 }
 
 static void group_loaded(struct vmm_map *m, const struct io *io, int res)
@@ -310,7 +335,22 @@ static void page_carry(struct vmm_map *m, const struct cl_track_extent *to, uint
 	}
 }
 
-/* What the old map did not cover counts as changed. */
+/* Whether the guest may have written, unrecorded, to that page of the new map. */
+static bool is_unknown(const struct vmm_map *m, const struct vmm_map *old, unsigned disk,
+		       uint64_t page)
+{
+	const uint64_t end = (((page + 1) << m->header.shift) - 1) >> old->header.shift;
+
+	if (!old->was_covered[disk] || old->keys[disk] != m->keys[disk])
+		return true;
+	for (uint64_t i = page << m->header.shift >> old->header.shift; i <= end; i++)
+		if (old->beyond[beyond_bit(disk, i) / 8] >> beyond_bit(disk, i) % 8 & 1)
+			return true;
+	return false;
+}
+
+/* What the old map did not cover counts as changed, unless it is new space that nobody has written.
+ */
 static void extent_carry(struct vmm_map *m, const struct vmm_map *old, unsigned disk)
 {
 	const struct cl_track_extent *to = cl_track_extent(&m->header, m->keys[disk]);
@@ -324,8 +364,11 @@ static void extent_carry(struct vmm_map *m, const struct vmm_map *old, unsigned 
 			page_carry(m, to, i, old->header.shift, &old->pages[from->first + i]->data);
 	for (uint64_t i = covered << old->header.shift >> m->header.shift;
 	     to && i < to->pages && !CL_MUTANT(641); i++) {
-		struct cl_track_page *p = page_to_fill(m, to->first + (uint32_t)i);
+		struct cl_track_page *p;
 
+		if (!is_unknown(m, old, disk, i))
+			continue;
+		p = page_to_fill(m, to->first + (uint32_t)i);
 		memset(p->hot, 0xff, sizeof(p->hot));
 		for (unsigned k = 0; k < CL_TRACK_BLOCKS; k++)
 			p->stamps[k] = m->epoch;
@@ -357,6 +400,7 @@ void vmm_map_move(struct vmm_map *m, struct vmm_disk *file, const uint32_t *keys
 			extent_carry(m, &old, i);
 	}
 	m->header.ceiling = m->epoch + EPOCHS_AHEAD;
+	coverage_note(m);
 	vmm_map_free(&old);
 }
 
@@ -417,6 +461,7 @@ int vmm_map_intend(struct vmm_map *m, unsigned disk, uint64_t offset, uint64_t l
 
 	if (m->state == VMM_MAP_OPENING || m->state == VMM_MAP_FAILING)
 		return m->erase_failed ? -EIO : -EAGAIN;
+	beyond_note(m, disk, offset, len);
 	for (blocks_of(m, disk, offset, len, &block, &end); block < end;
 	     block = (block | (CL_TRACK_REGION_BLOCKS - 1)) + 1)
 		ready &= blocks_heat(m, block, end);

@@ -16,7 +16,8 @@
 #include "vmm/disks/disk.h"
 #include "vmm/track/heat.h"
 
-#define VMM_MAP_GROUP 256u /* pages in one read */
+#define VMM_MAP_GROUP  256u /* pages in one read */
+#define VMM_MAP_BEYOND 32768u
 
 enum vmm_map_state {
 	VMM_MAP_MEMORY, /* no file is valid */
@@ -45,6 +46,13 @@ struct vmm_map {
 	unsigned flushes, in_flight;
 	uint64_t sweep_ms, written_blocks; /* since the last sweep */
 	enum vmm_heat_mode mode;
+	/*
+	 * A disk that the map has covered can grow only in this process, which therefore sees each
+	 * write to the new space. Those pages are noted here, several to a bit, until the next
+	 * move.
+	 */
+	bool was_covered[CL_TRACK_DISKS];
+	uint8_t beyond[VMM_MAP_BEYOND / 8];
 };
 
 /* Loads the map that an earlier vmm has left. */

@@ -170,8 +170,24 @@ static void history_survives_resizing(void)
 		resize(i ? TIB / 2 : TIB + TIB / 16);
 		assert(map.header.id == id && changed(1, 0, TIB / 2) == 16 * SMALL);
 		assert(changed(1, odd_place(), odd_place() + SMALL) == SMALL);
-		assert(i || changed(1, TIB + TIB / 32, disk.size_bytes) == TIB / 32);
+		assert(i || changed(1, TIB + TIB / 32, disk.size_bytes) == 0);
 	}
+}
+
+static uint64_t new_place(void)
+{
+	return TIB / 32;
+}
+
+/* Of new space, only the pages that the guest has written before the map was moved are compared. */
+static void growth_changes_nothing(void)
+{
+	begin(TIB / 64);
+	disk.size_bytes = TIB / 16;
+	run(1, 1, new_place, SMALL);
+	resize(disk.size_bytes);
+	assert(changed(1, new_place(), new_place() + SMALL) == SMALL);
+	assert(changed(1, 0, disk.size_bytes) == (uint64_t)CL_TRACK_BLOCKS << map.header.shift);
 }
 
 int main(void)
@@ -190,6 +206,7 @@ int main(void)
 	run(700, 0, anywhere, 0);
 	expect("idle", run(60, 0, anywhere, 0), 0, 0);
 	history_survives_resizing();
+	growth_changes_nothing();
 	vmm_map_free(&map);
 	return 0;
 }
