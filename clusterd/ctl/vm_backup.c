@@ -40,6 +40,7 @@ struct run {
 	uint64_t sizes[CTL_DISKS_MAX];
 	uint64_t taken_bytes;
 	bool ready, frozen;
+	char agent_error[256];
 	uint8_t data[CL_BACKUP_DATA_MAX];
 };
 
@@ -161,7 +162,7 @@ static int bytes_take(const struct run *run, uint8_t *out, size_t len_bytes)
 }
 
 /* True: the guest's agent has frozen its file systems; or, of fsthaw, they were frozen until now. */
-static bool agent_ask(const struct run *run, bool freeze)
+static bool agent_ask(struct run *run, bool freeze)
 {
 	json_t *request = json_pack("{s:s s:s s:s}", "do", "vm-agent", "name", run->name, "action", freeze ? "fsfreeze" : "fsthaw");
 	json_t *reply;
@@ -171,6 +172,9 @@ static bool agent_ask(const struct run *run, bool freeze)
 		json_object_set_new(request, "time_ms", json_integer(FREEZE_MS));
 	(void)ctl_ask(run->b.ctl, request, ASK_MS, &reply);
 	done = json_is_true(freeze ? json_object_get(reply, "ok") : json_object_get(json_object_get(reply, "guest"), "held"));
+	if (!done)
+		ctl_clean_text(run->agent_error, sizeof(run->agent_error),
+			       ctl_text(reply, "error")[0] ? ctl_text(reply, "error") : "the guest did not stay frozen");
 	json_decref(reply);
 	return done;
 }
@@ -257,13 +261,16 @@ static int result_show(struct run *run)
 			printf("%s: %s\n", d->place, d->incremental ? "changes since the last backup" : "the whole disk");
 	}
 	if (b->ctl->json)
-		return ctl_json(json_pack("{s:b s:I s:s* s:I s:b s:o}", "ok", 1, "id", (json_int_t)b->id, "file", run->uri ? NULL : b->description,
+		return ctl_json(json_pack("{s:b s:s* s:I s:s* s:I s:b s:o}", "ok", 1, "warning", run->agent_error[0] ? run->agent_error : NULL,
+					  "id", (json_int_t)b->id, "file", run->uri ? NULL : b->description,
 					  "bytes", (json_int_t)run->taken_bytes, "frozen", run->frozen, "disks", disks));
 	json_decref(disks);
 	ctl_ovf_left_out(b->vm);
 	ctl_size_text(run->taken_bytes, size, sizeof(size));
 	printf("%s were read; %s\n", size,
 	       run->frozen ? "the guest's file systems were frozen" : "no guest agent froze the file systems: the backup is crash-consistent");
+	if (run->agent_error[0])
+		printf("warning: %s\n", run->agent_error);
 	if (run->uri)
 		printf("next time: --since %llu\n", (unsigned long long)b->id);
 	else if (b->ctl->cmd->run == ctl_task_worker) /* the last line is the task's result */

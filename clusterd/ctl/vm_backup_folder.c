@@ -5,6 +5,7 @@
 #include "clusterd/ctl/vm_backup.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,20 +44,27 @@ static bool is_whole(const struct ctl_backup *b, const json_t *last)
 	return json_array_size(files);
 }
 
-/* Whatever is wrong with the last one, a full backup mends it. */
-static void last_read(struct ctl_backup *b)
+/*
+ * Whatever is wrong with the last one, a full backup mends it.  But the files are named after the VM, so those of another VM of the
+ * same name could not be told apart at a restore.
+ */
+static int last_read(struct ctl_backup *b)
 {
-	char path[PATH_MAX];
-	json_t *last;
+	json_auto_t *last = NULL;
+	char path[PATH_MAX], uuid[40];
 
 	path_of(b, ctl_text(b->vm, "name"), ".last", path);
 	last = json_load_file(path, 0, NULL);
-	if (ctl_number(last, "id") > 0 && ctl_number(last, "length") < CTL_CHAIN_MAX && is_whole(b, last)) {
+	ctl_clean_text(uuid, sizeof(uuid), ctl_text(last, "uuid"));
+	if (uuid[0] && strcmp(uuid, ctl_text(b->vm, "uuid")) != 0)
+		return ctl_error(b->ctl, CTL_FAILED, "EEXIST",
+				 "%.300s has backups of another VM named %s (UUID %s); use another directory, or move those backups and %s.last away",
+				 b->folder, ctl_text(b->vm, "name"), uuid, ctl_text(b->vm, "name"));
+	if (!b->ctl->full && ctl_number(last, "id") > 0 && ctl_number(last, "length") < CTL_CHAIN_MAX && is_whole(b, last)) {
 		b->since = (uint64_t)ctl_number(last, "id");
-		b->last = last;
-	} else {
-		json_decref(last);
+		b->last = json_incref(last);
 	}
+	return CTL_OK;
 }
 
 static void stem_choose(struct ctl_backup *b)
@@ -80,10 +88,8 @@ int ctl_backup_folder_open(struct ctl_backup *b, const char *folder)
 	umask(077); /* a guest's disks are its secret */
 	if ((mkdir(folder, 0700) < 0 && errno != EEXIST) || !realpath(folder, b->folder))
 		return ctl_error(b->ctl, CTL_FAILED, "EIO", "%.300s: %s", folder, strerror(errno));
-	if (!b->ctl->full)
-		last_read(b);
 	stem_choose(b);
-	return CTL_OK;
+	return last_read(b);
 }
 
 static int image_make(struct ctl_backup *b, struct ctl_backup_disk *d)
@@ -104,6 +110,11 @@ static int image_make(struct ctl_backup *b, struct ctl_backup_disk *d)
 	snprintf(size, sizeof(size), "%llu", (unsigned long long)d->size_bytes);
 	argv[n++] = d->place;
 	argv[n] = size;
+	/* qemu-img would overwrite the file of a backup that has begun in the same second. */
+	rc = open(d->place, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (rc < 0)
+		return ctl_error(b->ctl, CTL_FAILED, "EIO", "%.300s: %s", d->place, strerror(errno));
+	close(rc);
 	b->n_made++;
 	rc = cd_exec_run(argv, CREATE_MS, said, sizeof(said));
 	return rc == 0 ? CTL_OK : ctl_error(b->ctl, CTL_FAILED, "EIO", "%.300s: %s", d->place, ctl_program_failure(rc, said));
@@ -129,7 +140,7 @@ static int last_write(const struct ctl_backup *b, const struct ctl_ovf_disk *dis
 	files = builds ? json_copy(json_object_get(b->last, "files")) : json_array();
 	for (unsigned i = 0; i < b->n_disks; i++)
 		json_array_append_new(files, json_string(disks[i].file));
-	last = json_pack("{s:I s:s s:I s:o}", "id", (json_int_t)b->id, "stem", b->stem, "length",
+	last = json_pack("{s:I s:s s:s s:I s:o}", "id", (json_int_t)b->id, "uuid", ctl_text(b->vm, "uuid"), "stem", b->stem, "length",
 			 builds ? ctl_number(b->last, "length") + 1 : 1, "files", files);
 	path_of(b, ctl_text(b->vm, "name"), ".last", path);
 	return cd_json_write(path, last);
