@@ -56,6 +56,16 @@ json_t *cd_protects_json(const struct core_state *st, unsigned kinds, bool statu
 	return list;
 }
 
+json_t *cd_unprotected_json(const struct core_state *st)
+{
+	json_t *names = json_array();
+
+	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
+		if (core_vm_is_unprotected(st, vm))
+			json_array_append_new(names, json_string(vm->config.name));
+	return names;
+}
+
 uint8_t cd_protect_kind(const char *noun)
 {
 	uint8_t kind = 0;

@@ -11,6 +11,8 @@
 json_t *cd_protect_json(const struct core_protect *p, bool status);
 /* All records of these kinds (CORE_FOR), kind by kind. */
 json_t *cd_protects_json(const struct core_state *st, unsigned kinds, bool status);
+/* The names of the VMs that have neither a backup nor a replica. */
+json_t *cd_unprotected_json(const struct core_state *st);
 /* CORE_PROTECT_KINDS: there is no such kind. */
 uint8_t cd_protect_kind(const char *noun);
 /* Sets the named members of p. 0, or -EINVAL with a message. */

@@ -12,6 +12,7 @@
 #include "clusterd/host/host.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
+#include "common/track/record.h"
 
 #define PASS_MS	      1000u
 #define SETTLE_MS     2000u /* entries from before an outage may be applied this late */
@@ -19,6 +20,7 @@
 #define PROPOSALS_MAX 16u
 #define RETRY_MS      900000u
 #define OVERDUE_S     (12 * 3600l)
+#define VM_MISSING    "the job lists this VM, which does not exist"
 
 static struct {
 	uint64_t outage_seq; /* this node has had quorum and storage since that entry */
@@ -123,7 +125,7 @@ static void job_keep(struct cd *cd, const struct core_protect *job, uint64_t now
 			   (p->state == CORE_PROTECT_OK || now_ms < p->reported_ms + RETRY_MS))))
 			continue;
 		if (!core_job_selects(job, vm) || core_task_of(st, vm->config.name) ||
-		    (vm->copies && vm->state != CORE_VM_RUNNING))
+		    vm->op.step == CORE_STEP_RENAME || (vm->copies && vm->state != CORE_VM_RUNNING))
 			continue;
 		core_protect_init(&key, CORE_PROTECT_BACKUP, vm->config.name, job->name);
 		propose(cd, CORE_PROTECT_BACKUP_START, &key);
@@ -147,6 +149,34 @@ static void failure_report(struct cd *cd, struct core_protect p, const char *tex
 	propose(cd, CORE_PROTECT_REPORT, &p);
 }
 
+/* A backup record carries the alarm for a missing VM, until the VM exists or the job is changed. */
+static void missing_vms_report(struct cd *cd, const struct core_protect *job)
+{
+	const struct core_state *st = cd_state(cd);
+	char name[CORE_WORD_MAX];
+
+	for (const char *list = job->list; core_word_next(&list, ", ", name);) {
+		const struct core_protect *p =
+			core_protect_find(st, CORE_PROTECT_BACKUP, name, job->name);
+		struct core_protect said;
+
+		if (!cl_name_valid(name) || !core_job_misses(st, job, name) ||
+		    (p ? !strcmp(p->text, VM_MISSING) : st->level < CORE_LEVEL_R4))
+			continue;
+		core_protect_init(&said, CORE_PROTECT_BACKUP, name, job->name);
+		said.session = p ? p->session : 0;
+		failure_report(cd, said, VM_MISSING);
+	}
+}
+
+/* The VM was deleted, and another has its name. */
+static bool is_of_former_vm(const struct core_protect *p, const struct core_vm *vm)
+{
+	return !strcmp(p->text, VM_MISSING) ||
+	       (!cl_is_zero(p->uuid, CL_UUID_BYTES) &&
+		memcmp(p->uuid, vm->config.uuid, CL_UUID_BYTES) != 0);
+}
+
 /* Overdue: not done when the next backup is due, or OVERDUE_S late. */
 static void backup_keep(struct cd *cd, const struct core_protect *p, uint64_t now_ms)
 {
@@ -156,7 +186,10 @@ static void backup_keep(struct cd *cd, const struct core_protect *p, uint64_t no
 	const struct core_job *task = core_job_find(st, p->session);
 	uint64_t late;
 
-	if (!job || !vm || !core_job_selects(job, vm)) {
+	if (core_job_misses(st, job, p->name))
+		return;
+	if (!job || !vm || !core_job_selects(job, vm) ||
+	    (p->state != CORE_PROTECT_COPYING && is_of_former_vm(p, vm))) {
 		propose(cd, CORE_PROTECT_DELETE, p);
 		return;
 	}
@@ -200,10 +233,12 @@ void cd_protect_keep(struct cd *cd)
 		return;
 	keeper.pass_ms = cl_now_ms() + PASS_MS;
 	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
-		if (p->kind == CORE_PROTECT_JOB)
+		if (p->kind == CORE_PROTECT_JOB) {
+			missing_vms_report(cd, p);
 			job_keep(cd, p, now_ms);
-		else if (p->kind == CORE_PROTECT_BACKUP)
+		} else if (p->kind == CORE_PROTECT_BACKUP) {
 			backup_keep(cd, p, now_ms);
-		else if (p->kind >= CORE_PROTECT_OUTGOING)
+		} else if (p->kind >= CORE_PROTECT_OUTGOING) {
 			replica_keep(cd, p, now_ms);
+		}
 }

@@ -42,6 +42,8 @@ void core_protect_check(const struct core_state *st, const struct core_protect *
 		if (f->required && f->bit >> def->kind & 1 && core_field_is_default(f, def))
 			CORE_REFUSE(ans, EINVAL, noun, " ", def->name, " needs --", f->option, " ",
 				    f->syntax);
+	if (def->no_freeze && st->level < CORE_LEVEL_R4)
+		CORE_REFUSE(ans, EOPNOTSUPP, "--freeze needs functional level 10");
 	if (def->kind == CORE_PROTECT_PEER && def->storage[0] &&
 	    !core_volume_find(st, def->storage, NULL))
 		CORE_REFUSE(ans, ENOENT, "volume ", def->storage, " does not exist");
@@ -86,20 +88,56 @@ static void undefine(struct core_state *st, const struct core_protect *p,
 	}
 }
 
+static void warnings_note(struct core_state *st, const struct core_protect *p,
+			  const struct core_protect *said)
+{
+	if (said->repairs > p->repairs)
+		core_protect_note(st, p->name, CORE_WHY_REPLICA_REPAIRED, p->other, "");
+	if (said->dropped_points > p->dropped_points)
+		core_protect_note(st, p->name, CORE_WHY_REPLICA_POINTS_DROPPED, p->other, "");
+	if (said->warning[0] && strcmp(said->warning, p->warning) != 0)
+		core_protect_note(st, p->name,
+				  p->kind == CORE_PROTECT_INCOMING ? CORE_WHY_REPLICA_TEST_OLD
+				  : p->kind == CORE_PROTECT_BACKUP ? CORE_WHY_BACKUP_NOT_FROZEN
+								   : CORE_WHY_REPLICA_NOT_FROZEN,
+				  p->other, said->warning);
+}
+
+static bool is_missed(const struct core_state *st, const struct core_protect *p)
+{
+	return st->level >= CORE_LEVEL_R4 && p->kind == CORE_PROTECT_BACKUP &&
+	       core_job_misses(st, core_protect_find(st, CORE_PROTECT_JOB, p->other, NULL),
+			       p->name);
+}
+
+/* New counts after backups were deleted. That was no run of the job, so the schedule ignores it. */
+static bool is_recount(const struct core_state *st, const struct core_protect *p,
+		       const struct core_protect *said)
+{
+	return st->level >= CORE_LEVEL_R4 && p->kind == CORE_PROTECT_BACKUP &&
+	       p->state == said->state && !strcmp(p->text, said->text);
+}
+
 static void report(struct core_state *st, struct core_protect *p, const struct core_protect *said,
 		   struct core_answer *ans)
 {
+	const bool recount = is_recount(st, p, said);
+
 	if (p->session != said->session || p->state >= CORE_PROTECT_FAILED_OVER ||
 	    said->state >= CORE_PROTECT_FAILED_OVER)
 		CORE_REFUSE(ans, ESTALE, "another worker has taken over");
-	if (said->repairs > p->repairs)
-		core_protect_note(st, p->name, CORE_WHY_REPLICA_REPAIRED, p->other, "");
-	if (p->kind == CORE_PROTECT_BACKUP && said->state == CORE_PROTECT_ERROR) {
-		core_protect_note(st, p->name, CORE_WHY_BACKUP_FAILED, p->other, said->text);
+	warnings_note(st, p, said);
+	if (p->kind == CORE_PROTECT_BACKUP && said->state == CORE_PROTECT_ERROR && !recount) {
+		if (is_missed(st, p))
+			core_protect_note(st, p->name, CORE_WHY_BACKUP_VM_MISSING, p->other, "");
+		else
+			core_protect_note(st, p->name, CORE_WHY_BACKUP_FAILED, p->other,
+					  said->text);
 		p->alarm = true;
 	}
 	core_fields_copy(CORE_SCOPE_PROTECT, p, said, CORE_REPORTED);
-	p->reported_ms = st->clock_ms;
+	if (!recount)
+		p->reported_ms = st->clock_ms;
 	if (!p->lineage && said->lineage <= UINT32_MAX)
 		p->lineage = said->lineage;
 	if (said->confirmed_seq > p->confirmed_seq && said->confirmed_seq < st->applied_seq)
@@ -179,6 +217,8 @@ static void backup_start(struct core_state *st, const struct core_command *cmd,
 		return;
 	p->state = CORE_PROTECT_COPYING;
 	p->session = ans->job;
+	if (st->level >= CORE_LEVEL_R4)
+		memcpy(p->uuid, vm->config.uuid, CL_UUID_BYTES);
 }
 
 static void record_change(struct core_state *st, const struct core_command *cmd,
@@ -187,6 +227,13 @@ static void record_change(struct core_state *st, const struct core_command *cmd,
 	const struct core_protect *said = &cmd->protect;
 	struct core_protect *p = core_protect_find(st, said->kind, said->name, said->other);
 
+	if (!p && cmd->level == CORE_PROTECT_REPORT && is_missed(st, said)) {
+		/* The job has never run for that VM. The new record carries the alarm. */
+		p = core_protect_get(st, said->kind, said->name, said->other, ans);
+		if (!p)
+			return;
+		p->session = said->session;
+	}
 	if (!p || (cmd->level != CORE_PROTECT_DELETE && p->kind < CORE_PROTECT_OUTGOING))
 		CORE_REFUSE(ans, ENOENT,
 			    said->other[0] ? "the replica or backup of VM"

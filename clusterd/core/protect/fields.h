@@ -68,6 +68,9 @@ X(19, max_lag_s, NUMBER, "max_lag_s", "max-lag", "TIME", "", "Maximum lag", \
 X(21, vlans, LINE, "vlans", "vlans", "VLAN[-VLAN][+...] (1 to 4094)", "", "VLANs", \
   "VLANs that the peer's VMs may use on a mapped switch, as 10-20+30; by default none", \
   .bit = CORE_FOR(PEER) | CORE_FROM_R4, .valid = core_trunk_valid, .nullable = true) \
+X(20, no_freeze, CHOICE, "freeze", "freeze", "on|off", "", "Freeze", \
+  "Whether the guest agent freezes the file systems for a backup", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .choices = "on|off") \
 PART(32, state, CHOICE, "state", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED, \
   .choices = "waiting|copying|ok|error|failed-over|superseded") \
 PART(33, text, LINE, "text", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED) \
@@ -88,7 +91,12 @@ CORE_COUNTER(PART, 47, resyncs, 0) \
 CORE_COUNTER(PART, 48, created_seq, 0) \
 CORE_COUNTER(PART, 49, created_ms, CORE_FOR(JOB)) \
 PART(50, list, LINE, "vm_tags", "", "", "", .bit = CORE_FOR(INCOMING)) \
-PART(51, priority, NUMBER, "priority", "", "", "", .bit = CORE_FOR(INCOMING), .max = 3)
+PART(51, priority, NUMBER, "priority", "", "", "", .bit = CORE_FOR(INCOMING), .max = 3) \
+PART(52, warning, LINE, "warning", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED | CORE_FROM_R4) \
+CORE_COUNTER(PART, 53, oldest_ms, CORE_REPORTED | CORE_FROM_R4) \
+CORE_COUNTER(PART, 54, dropped_points, CORE_REPORTED | CORE_FROM_R4) \
+CORE_COUNTER(PART, 55, stored_bytes, CORE_REPORTED | CORE_FROM_R4) \
+PART(56, backed_up, BOOL, "backed_up", "", "", "", .bit = CORE_FOR(INCOMING) | CORE_FROM_R4)
 /* clang-format on */
 
 #endif

@@ -103,6 +103,23 @@ static void promote(struct core_state *st, struct core_vm *vm, struct core_prote
 	core_protect_confirm(st, p->name);
 }
 
+/* A restore replaces only the VM that the backup was taken of, and never duplicates that VM. */
+static void identity_check(const struct core_state *st, const struct core_vm *named,
+			   const struct core_command *cmd, struct core_answer *ans)
+{
+	if (st->level < CORE_LEVEL_R4 || cmd->level >= CORE_PLACE_FAILOVER || CORE_MUTANT(672))
+		return;
+	if (named && cmd->level == CORE_PLACE_REPLACE &&
+	    memcmp(named->config.uuid, cmd->vm.uuid, CL_UUID_BYTES) != 0)
+		CORE_REFUSE(ans, ESTALE, "VM ", cmd->vm.name,
+			    " has another UUID than the VM in the backup; restore with --as");
+	for (const struct core_vm *vm = st->vms; !named && vm < st->vms + st->vm_count; vm++)
+		if (vm->state != CORE_VM_UNUSED &&
+		    !memcmp(vm->config.uuid, cmd->vm.uuid, CL_UUID_BYTES))
+			CORE_REFUSE(ans, EEXIST, "the VM in the backup exists under the name ",
+				    vm->config.name, "; use that name, or restore with --as");
+}
+
 void core_op_vm_place(struct core_state *st, const struct core_command *cmd,
 		      struct core_answer *ans)
 {
@@ -115,7 +132,10 @@ void core_op_vm_place(struct core_state *st, const struct core_command *cmd,
 			    p ? " is a replica that is in use" : " is not a replica");
 	if (!cmd->adopt || cmd->layers.count || cmd->offset == UINT32_MAX)
 		CORE_REFUSE(ans, EINVAL, "the definition is not valid");
-	core_vms_fit_check(st, !vm, cmd->vm.disk_count, cmd->offset ? 2 : 0, cmd->vm.name, ans);
+	identity_check(st, vm, cmd, ans);
+	if (!ans->err)
+		core_vms_fit_check(st, !vm, cmd->vm.disk_count, cmd->offset ? 2 : 0, cmd->vm.name,
+				   ans);
 	if (!ans->err && cmd->level == CORE_PLACE_LIVE)
 		core_machine_type_check(st, cmd, ans);
 	if (!ans->err && vm && cmd->level != CORE_PLACE_NEW)

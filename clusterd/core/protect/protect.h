@@ -36,19 +36,23 @@ enum core_protect_state {
 /* fields.h says what each kind keeps in the texts. */
 struct core_protect {
 	char name[CL_NAME_MAX], other[CL_NAME_MAX];
-	uint8_t kind, state, priority;
+	uint8_t kind, state, priority, no_freeze;
 	bool alarm;
-	uint8_t uuid[CL_UUID_BYTES]; /* of an incoming VM; zeros: not known yet */
+	bool backed_up;		     /* a job at the primary site includes the VM */
+	uint8_t uuid[CL_UUID_BYTES]; /* of an incoming or backed-up VM; zeros: not known yet */
 	uint16_t keep_last, keep_daily, keep_weekly, keep_monthly;
 	uint32_t history_s, verify_s, freeze_s, max_lag_s;
 	uint64_t created_ms, point_ms, verified_ms, reported_ms; /* this cluster's wall clock */
 	uint64_t left_bytes, read_bytes, sent_bytes, repairs, points;
 	char vlans[256];
-	uint64_t lineage;	/* rises with each failover; 0: the sites have not met */
-	uint64_t session;	/* the entry that admitted the worker that may report */
-	uint64_t confirmed_seq; /* after this entry the peer still had only a replica */
+	uint64_t oldest_ms, stored_bytes;
+	uint64_t dropped_points; /* recovery points that were deleted before their time */
+	uint64_t lineage;	 /* rises with each failover; 0: the sites have not met */
+	uint64_t session;	 /* the entry that admitted the worker that may report */
+	uint64_t confirmed_seq;	 /* after this entry the peer still had only a replica */
 	uint64_t created_seq, resyncs;
 	char storage[CL_NAME_MAX], fingerprint[65], limit[128], text[256], place[320], list[1024];
+	char warning[192]; /* incoming: a forgotten test failover; otherwise a failed freeze */
 };
 
 /* The `level` of CORE_CMD_PROTECT. */
@@ -97,6 +101,14 @@ void core_protect_remove(struct core_state *st, const struct core_protect *p);
 void core_protect_code(struct coder *c, struct core_protect *p);
 void core_protects_code(struct coder *c, struct core_state *st);
 bool core_job_selects(const struct core_protect *job, const struct core_vm *vm);
+/* Whether any job includes a VM with this name and these tags, or will after a failover. */
+bool core_jobs_include(const struct core_state *st, const char *name, const char *tags);
+/* The job lists the name, and the cluster has neither a VM nor a replica of that name. */
+bool core_job_misses(const struct core_state *st, const struct core_protect *job, const char *name);
+/* The VM has disks of its own, but neither a backup nor a recovery point at another site. */
+bool core_vm_is_unprotected(const struct core_state *st, const struct core_vm *vm);
+/* Resets the members that the cluster's functional level cannot store. */
+void core_protect_fit(const struct core_state *st, struct core_protect *p);
 /* Of its kind, name and settings. */
 uint64_t core_protect_digest(const struct core_protect *p);
 bool core_protect_sends(const struct core_protect *p);
@@ -133,6 +145,11 @@ void core_protect_seed(struct core_state *st, const struct core_command *cmd,
 		       struct core_answer *ans);
 void core_protect_leave(struct core_state *st, const struct core_command *cmd,
 			struct core_answer *ans);
+
+/* renaming.c: backup jobs and their records follow a VM's new name, from CORE_LEVEL_R4 on. */
+void core_protect_rename_check(const struct core_state *st, const char *from, const char *to,
+			       struct core_answer *ans);
+void core_protect_renamed(struct core_state *st, const char *from, const char *to);
 
 /* summary.c: the lines of `why vm`. False: there are none. */
 struct core_text;

@@ -124,6 +124,8 @@ struct core_protect *core_protect_turn(struct core_state *st, const struct core_
 	core_protect_remove(st, p);
 	turned = core_protect_find(st, kind, old.name, old.other);
 	turned = turned ? turned : insert(st, kind, old.name, old.other);
+	if (old.backed_up && vm && !core_jobs_include(st, old.name, vm->policy.tags))
+		core_protect_note(st, old.name, CORE_WHY_BACKUP_LEFT_BEHIND, old.other, "");
 	turned->lineage = old.lineage + !CORE_MUTANT(660);
 	turned->max_lag_s = old.max_lag_s;
 	turned->freeze_s = old.freeze_s;
@@ -133,13 +135,60 @@ struct core_protect *core_protect_turn(struct core_state *st, const struct core_
 	return turned;
 }
 
+static bool job_includes(const struct core_protect *job, const char *name, const char *tags)
+{
+	return !strcmp(job->list, "*") || core_tags_meet(job->list, name) ||
+	       core_tags_meet(job->text, tags);
+}
+
 bool core_job_selects(const struct core_protect *job, const struct core_vm *vm)
 {
 	return vm->state != CORE_VM_UNUSED && vm->state != CORE_VM_CREATING &&
 	       vm->state != CORE_VM_DELETING && !vm->transfer.step &&
 	       !core_tags_meet(vm->policy.tags, CORE_TEST_TAG) &&
-	       (!strcmp(job->list, "*") || core_tags_meet(job->list, vm->config.name) ||
-		core_tags_meet(job->text, vm->policy.tags));
+	       job_includes(job, vm->config.name, vm->policy.tags);
+}
+
+bool core_jobs_include(const struct core_state *st, const char *name, const char *tags)
+{
+	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
+		if (p->kind == CORE_PROTECT_JOB && job_includes(p, name, tags))
+			return true;
+	return false;
+}
+
+bool core_job_misses(const struct core_state *st, const struct core_protect *job, const char *name)
+{
+	return job && !core_vm_find(st, name, NULL) && core_tags_meet(job->list, name) &&
+	       !core_protect_find(st, CORE_PROTECT_INCOMING, name, NULL);
+}
+
+bool core_vm_is_unprotected(const struct core_state *st, const struct core_vm *vm)
+{
+	const char *name = vm->config.name;
+	const struct core_protect *p;
+
+	if (vm->state == CORE_VM_UNUSED || !vm->config.disk_count || vm->transfer.step ||
+	    core_tags_meet(vm->policy.tags, CORE_TEST_TAG))
+		return false;
+	for (p = core_protect_find(st, CORE_PROTECT_OUTGOING, name, NULL); p;
+	     p = core_protect_next(st, p))
+		if (core_protect_sends(p) && p->point_ms)
+			return false;
+	for (p = core_protect_find(st, CORE_PROTECT_BACKUP, name, NULL); p;
+	     p = core_protect_next(st, p))
+		if (p->point_ms)
+			return false;
+	return true;
+}
+
+void core_protect_fit(const struct core_state *st, struct core_protect *p)
+{
+	struct core_protect defaults;
+
+	core_protect_init(&defaults, p->kind, "", "");
+	if (st->level < CORE_LEVEL_R4)
+		core_fields_copy(CORE_SCOPE_PROTECT, p, &defaults, CORE_FROM_R4);
 }
 
 bool core_protect_sends(const struct core_protect *p)

@@ -84,6 +84,12 @@ static void failback_begin(struct core_state *st, struct core_vm *vm, const stru
 		core_protect_turn(st, p);
 }
 
+/* A VM that is being renamed to the name would become the standby, and a failover replaces that. */
+static bool is_reserved(const struct core_state *st, const char *name)
+{
+	return st->level >= CORE_LEVEL_R4 && core_vm_named(st, name) && !CORE_MUTANT(671);
+}
+
 static void incoming_check(const struct core_state *st, const struct core_protect *p,
 			   const struct core_protect *hello, struct core_answer *ans)
 {
@@ -93,7 +99,7 @@ static void incoming_check(const struct core_state *st, const struct core_protec
 	if (p ? strcmp(p->other, hello->other) != 0 ||
 			    (!cl_is_zero(p->uuid, CL_UUID_BYTES) &&
 			     memcmp(p->uuid, hello->uuid, CL_UUID_BYTES) != 0)
-	      : vm != NULL)
+	      : vm || is_reserved(st, hello->name))
 		CORE_REFUSE(ans, EEXIST, "cluster ", st->name, " has another VM or replica named ",
 			    hello->name, "; rename it, or use `replica seed` there");
 	if (p && hello->lineage && hello->lineage < p->lineage)
@@ -138,6 +144,7 @@ void core_protect_accept(struct core_state *st, const struct core_command *cmd,
 	p->max_lag_s = hello->max_lag_s;
 	p->freeze_s = hello->freeze_s;
 	p->priority = hello->priority;
+	p->backed_up = hello->backed_up;
 	memcpy(p->uuid, hello->uuid, sizeof(p->uuid));
 	memcpy(p->list, hello->list, sizeof(p->list));
 }

@@ -21,6 +21,8 @@ static void line_add(struct core_text *t, const struct core_protect *p)
 	core_text_add(t, p->text[0] ? ": " : "");
 	core_text_add(t, p->text);
 	core_text_add(t, p->alarm ? "; in alarm" : "");
+	core_text_add(t, p->warning[0] ? "; warning: " : "");
+	core_text_add(t, p->warning);
 	if (p->point_ms) {
 		core_text_add(t, "; newest reported point ");
 		core_text_time(t, p->point_ms);

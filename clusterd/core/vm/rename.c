@@ -29,6 +29,7 @@ void core_rename_check(const struct core_state *st, const struct core_vm *vm, co
 		return;
 	if (core_vm_named(st, cmd->target) || core_protect_find(st, CORE_PROTECT_INCOMING, cmd->target, NULL))
 		REFUSE(ans, EEXIST, "VM ", name, ": VM ", cmd->target, " already exists");
+	core_protect_rename_check(st, name, cmd->target, ans);
 }
 
 void core_op_vm_rename(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
@@ -51,6 +52,7 @@ static void renamed(struct core_state *st, struct core_vm *vm)
 		if (st->services[i].state != CORE_SERVICE_UNUSED && c->with == CORE_WITH_VM && core_str_equal(c->with_name, old))
 			core_str_copy(c->with_name, sizeof(c->with_name), vm->op.files.name);
 	}
+	core_protect_renamed(st, old, vm->op.files.name);
 	core_str_copy(vm->config.name, sizeof(vm->config.name), vm->op.files.name);
 	core_lookup_add_vm(st, vm);
 	/* As of a new VM: higher than any of an earlier one of this name. */

@@ -17,6 +17,16 @@ static const struct metric {
 	  "Bytes sent, after compression." },
 	{ "replicas", "holdfast_replica_repairs_total", "counter", "repairs", 1,
 	  "Differences that the background comparison has found." },
+	{ "replicas", "holdfast_replica_oldest_point_timestamp_seconds", "gauge", "oldest_ms", 1e-3,
+	  "Time of the oldest recovery point at this site." },
+	{ "replicas", "holdfast_replica_dropped_points_total", "counter", "dropped_points", 1,
+	  "Recovery points that were deleted before the end of the history." },
+	{ "replicas", "holdfast_replica_warning", "gauge", "warning", 1,
+	  "Whether a freeze has failed, or a test failover is older than a day." },
+	{ "backups", "holdfast_backup_warning", "gauge", "warning", 1,
+	  "Whether the guest could not be frozen for the newest backup." },
+	{ "backups", "holdfast_backup_stored_bytes", "gauge", "stored_bytes", 1,
+	  "Space that the backups use on the target." },
 	{ "backups", "holdfast_backup_age_seconds", "gauge", "lag_ms", 1e-3,
 	  "Age of the newest backup." },
 	{ "backups", "holdfast_backup_alarm", "gauge", "alarm", 1,
@@ -46,7 +56,12 @@ void ctl_protect_metrics_print(FILE *out, const json_t *status)
 				fprintf(out, "peer=\"%s\",direction=\"%s\"", ctl_text(row, "peer"),
 					ctl_text(row, "kind"));
 			fprintf(out, "} %.15g\n",
-				json_is_true(value) + json_number_value(value) * m->scale);
+				(json_is_true(value) || json_string_length(value)) +
+					json_number_value(value) * m->scale);
 		}
 	}
+	fprintf(out,
+		"# HELP holdfast_vms_unprotected VMs that have neither a backup nor a replica.\n"
+		"# TYPE holdfast_vms_unprotected gauge\nholdfast_vms_unprotected %zu\n",
+		json_array_size(json_object_get(status, "unprotected")));
 }

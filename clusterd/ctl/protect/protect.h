@@ -15,6 +15,7 @@ int ctl_protect(struct ctl *ctl);
 void ctl_protect_show(const char *verb, const json_t *reply);
 /* Replicas, or the backups of VMs. */
 void ctl_protected_show(const json_t *list);
+void ctl_unprotected_show(const json_t *names);
 void ctl_protect_metrics_print(FILE *out, const json_t *status);
 
 #endif

@@ -7,6 +7,20 @@
 #include "clusterd/ctl/table.h"
 
 #define COLUMNS_MAX 12u
+#define NAMES_SHOWN 20u
+#define BACKUP_COLUMNS                                                                             \
+	"VM=vm POINT=id TIME=time_ms CONSISTENCY=consistency JOB=job CLUSTER=cluster UUID=uuid "   \
+	"SIZE=stored_bytes PROBLEM=problem"
+
+/* The error or note, the meaning of the alarm, and the warning. */
+static void detail_add(struct ctl_table *table, const json_t *row)
+{
+	const char *text = ctl_text(row, "text"), *warning = ctl_text(row, "warning");
+
+	if (!text[0] && json_is_true(json_object_get(row, "alarm")))
+		text = json_object_get(row, "job") ? "overdue" : "lagging";
+	ctl_table_add(table, "%s%s%s", text, text[0] && warning[0] ? "; " : "", warning);
+}
 
 /* A key's ending says how its number is written. */
 static void cell_add(struct ctl_table *table, const json_t *row, const char *key)
@@ -18,6 +32,10 @@ static void cell_add(struct ctl_table *table, const json_t *row, const char *key
 	char text[40] = "";
 	struct tm tm;
 
+	if (!strcmp(key, "text")) {
+		detail_add(table, row);
+		return;
+	}
 	if (!json_is_integer(value)) {
 		ctl_table_add(table, "%s",
 			      json_is_string(value) ? json_string_value(value)
@@ -72,10 +90,40 @@ void ctl_protected_show(const json_t *list)
 	table_show(list,
 		   json_object_get(json_array_get(list, 0), "job")
 			   ? "BACKUP=name JOB=job STATE=state NEWEST=point_ms VERIFIED=verified_ms "
-			     "ALARM=alarm DETAIL=text"
+			     "SIZE=stored_bytes ALARM=alarm DETAIL=text"
 			   : "REPLICA=name DIRECTION=kind PEER=peer STATE=state LAG=lag_ms "
-			     "LEFT=left_bytes ALARM=alarm DETAIL=text",
+			     "LEFT=left_bytes OLDEST=oldest_ms ALARM=alarm DETAIL=text",
 		   "");
+}
+
+void ctl_unprotected_show(const json_t *names)
+{
+	const size_t count = json_array_size(names);
+
+	for (size_t i = 0; i < count && i < NAMES_SHOWN; i++)
+		printf("%s%s", i ? ", " : "\nVMs with neither a backup nor a replica: ",
+		       json_string_value(json_array_get(names, i)));
+	if (count > NAMES_SHOWN)
+		printf(" and %zu more", count - NAMES_SHOWN);
+	if (count)
+		putchar('\n');
+}
+
+static void target_show(const json_t *reply)
+{
+	char size[24];
+
+	table_show(json_object_get(reply, "points"), BACKUP_COLUMNS, "No points.");
+	if (json_array_size(json_object_get(reply, "series"))) {
+		putchar('\n');
+		table_show(
+			json_object_get(reply, "series"),
+			"VM=vm JOB=job CLUSTER=cluster UUID=uuid POINTS=points SIZE=stored_bytes",
+			"");
+	}
+	ctl_size_text((uint64_t)ctl_number(reply, "free_bytes"), size, sizeof(size));
+	if (json_object_get(reply, "free_bytes"))
+		printf("\nFree space: %s\n", size);
 }
 
 void ctl_protect_show(const char *verb, const json_t *reply)
@@ -83,7 +131,7 @@ void ctl_protect_show(const char *verb, const json_t *reply)
 	if (json_object_get(reply, "steps")) {
 		table_show(json_object_get(reply, "steps"),
 			   "VM=vm ACTION=method PRIORITY=priority PEER=peer LAG=lag_ms "
-			   "PROBLEM=problem",
+			   "PROBLEM=problem WARNING=warning",
 			   "");
 		puts("Nothing was changed.");
 	} else if (!strcmp(verb, "replica-status")) {
@@ -99,14 +147,19 @@ void ctl_protect_show(const char *verb, const json_t *reply)
 		table_show(
 			json_object_get(reply, "jobs"),
 			"JOB=name TARGET=target SCHEDULE=schedule LAST=keep_last DAILY=keep_daily "
-			"WEEKLY=keep_weekly MONTHLY=keep_monthly TAGS=tags VMS=vms",
+			"WEEKLY=keep_weekly MONTHLY=keep_monthly FREEZE=freeze TAGS=tags VMS=vms",
 			"No jobs.");
 		ctl_protected_show(json_object_get(reply, "backups"));
+	} else if (!strcmp(verb, "backup-target-show")) {
+		target_show(reply);
+	} else if (verb[0] == 'b') {
+		if (json_array_size(json_object_get(reply, "points")))
+			puts("These backups would be deleted:");
+		table_show(json_object_get(reply, "points"), BACKUP_COLUMNS,
+			   "No backup would be deleted.");
+		puts("Nothing was changed.");
 	} else {
 		table_show(json_object_get(reply, "points"),
-			   verb[0] == 'b' ? "VM=vm POINT=id TIME=time_ms CONSISTENCY=consistency "
-					    "JOB=job PROBLEM=problem"
-					  : "POINT=id TIME=time_ms CONSISTENCY=consistency",
-			   "No points.");
+			   "POINT=id TIME=time_ms CONSISTENCY=consistency", "No points.");
 	}
 }

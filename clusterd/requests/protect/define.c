@@ -66,7 +66,7 @@ struct question {
 	struct cd_ipc_call *call;
 	const char *role;
 	struct core_protect record;
-	char vm[CL_NAME_MAX];
+	char *subject; /* a VM's name, or a request */
 	json_t *reply;
 };
 
@@ -77,7 +77,7 @@ static void question_run(struct cd_job *job)
 	struct question *q = (struct question *)job;
 	CL_CLEANUP_FREE char *output = calloc(1, OUTPUT_BYTES);
 	char program[CD_PATH_MAX];
-	const char *const argv[] = { program, q->role, q->vm, q->record.place, NULL };
+	const char *const argv[] = { program, q->role, q->subject, q->record.place, NULL };
 
 	cd_path_program(program, sizeof(program), "protect-worker");
 	if (output && cd_exec_run(argv, WORKER_MS, output, OUTPUT_BYTES) >= 0)
@@ -97,11 +97,12 @@ static void question_done(struct cd_job *job)
 	else
 		cd_ipc_reply(q->call, json_incref(q->reply));
 	json_decref(q->reply);
+	free(q->subject);
 	free(q);
 }
 
 static void question_ask(struct cd *cd, struct cd_ipc_call *call, const char *role,
-			 const struct core_protect *record, const char *vm)
+			 const struct core_protect *record, const char *subject)
 {
 	struct question *q = questions < WORKERS_MAX ? calloc(1, sizeof(*q)) : NULL;
 
@@ -114,8 +115,10 @@ static void question_ask(struct cd *cd, struct cd_ipc_call *call, const char *ro
 				.cd = cd,
 				.call = call,
 				.role = role,
-				.record = *record };
-	snprintf(q->vm, sizeof(q->vm), "%s", vm);
+				.record = *record,
+				.subject = strdup(subject) };
+	if (!q->subject)
+		abort();
 	questions++;
 	cd_pool_submit(cd->work, &q->job);
 }
@@ -152,7 +155,8 @@ static bool references_check(const struct core_state *st, const struct core_prot
 
 	error[0] = 0;
 	while (strcmp(def->list, "*") != 0 && core_word_next(&vms, ",", word))
-		if (!core_vm_find(st, word + (word[0] == ' '), NULL))
+		if (!core_vm_find(st, word + (word[0] == ' '), NULL) &&
+		    !core_protect_find(st, CORE_PROTECT_INCOMING, word + (word[0] == ' '), NULL))
 			snprintf(error, cap_bytes, "vms: there is no VM '%.64s'", word);
 	if (def->kind != CORE_PROTECT_PEER || !def->fingerprint[0])
 		return !error[0];
@@ -197,6 +201,10 @@ void cd_request_protect_define(struct cd *cd, struct cd_ipc_call *call, const js
 	else if (cd_protect_read(settings, false, &def, error, sizeof(error)) < 0 ||
 		 !references_check(cd_state(cd), &def, settings, error, sizeof(error)))
 		cd_ipc_reply_error(call, EINVAL, "%s", error);
+	else if (def.no_freeze && cd_state(cd)->level < CORE_LEVEL_R4)
+		cd_ipc_reply_error(call, EOPNOTSUPP,
+				   "--freeze needs functional level 10: run `clusterctl cluster "
+				   "level --raise`");
 	else if (kind == CORE_PROTECT_TARGET)
 		question_ask(cd, call, "prepare", &def, "");
 	else
@@ -240,6 +248,14 @@ void cd_request_protect_list(struct cd *cd, struct cd_ipc_call *call, const json
 			       "fields", fields));
 }
 
+void cd_protect_target_ask(struct cd *cd, struct cd_ipc_call *call, const char *role,
+			   const struct core_protect *target, const json_t *request)
+{
+	CL_CLEANUP_FREE char *text = json_dumps(request, JSON_COMPACT);
+
+	question_ask(cd, call, role, target, text ? text : "");
+}
+
 void cd_request_protect_points(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const bool target = kind_of(request) == CORE_PROTECT_TARGET;
@@ -247,7 +263,10 @@ void cd_request_protect_points(struct cd *cd, struct cd_ipc_call *call, const js
 		cd_protect_named(cd, call, target ? CORE_PROTECT_TARGET : CORE_PROTECT_INCOMING,
 				 cd_field_text(request, "name"));
 
-	if (p && (!json_object_get(request, "vm") || cd_request_name(call, request, "vm")))
-		question_ask(cd, call, target ? "backups" : "points", p,
-			     target ? cd_field_text(request, "vm") : p->name);
+	if (!p || (json_object_get(request, "vm") && !cd_request_name(call, request, "vm")))
+		return;
+	if (target)
+		cd_protect_target_ask(cd, call, "backups", p, request);
+	else
+		question_ask(cd, call, "points", p, p->name);
 }

@@ -126,6 +126,9 @@ void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t
 	const char *name = cd_field_text(request, "name");
 	const struct core_vm *vm = core_vm_find(st, name, NULL);
 	const struct core_job *task = core_task_of(st, name);
+	const struct core_protect *replica =
+		core_protect_find(st, CORE_PROTECT_INCOMING, name, NULL);
+	const char *tags = replica ? replica->list : vm ? vm->policy.tags : "";
 	json_t *records = json_array();
 	core_nodes senders = 0;
 
@@ -137,9 +140,10 @@ void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t
 			senders |= CORE_NODE_BIT(
 				cd_protect_runner(st, core_vm_find(st, p->name, NULL)));
 	}
-	cd_ipc_reply(call, json_pack("{s:b s:s s:I s:b s:b s:b s:i s:i s:o s:o*}", "ok", 1,
-				     "cluster", st->name, "seq", (json_int_t)st->applied_seq,
-				     "quorate", cd_host_status(cd).votes.quorate, "here",
+	cd_ipc_reply(call, json_pack("{s:b s:b s:s s:I s:b s:b s:b s:i s:i s:o s:o*}", "ok", 1,
+				     "backed_up", core_jobs_include(st, name, tags), "cluster",
+				     st->name, "seq", (json_int_t)st->applied_seq, "quorate",
+				     cd_host_status(cd).votes.quorate, "here",
 				     cd_protect_runner(st, vm) == cd->self->id, "tracked",
 				     cd_protect_tracks(st, name), "work", task ? task->work : 0,
 				     "sending_nodes", __builtin_popcount(senders), "records",
@@ -178,8 +182,10 @@ void cd_request_protect_act(struct cd *cd, struct cd_ipc_call *call, const json_
 	cmd->generation = (uint64_t)json_integer_value(json_object_get(request, "generation"));
 	if ((uuid[0] && cd_uuid_parse(uuid, cmd->protect.uuid) < 0) ||
 	    cd_protect_read(json_object_get(request, "values"), true, &cmd->protect, error,
-			    sizeof(error)) < 0)
+			    sizeof(error)) < 0) {
 		cd_ipc_reply_error(call, EINVAL, "%s", error);
-	else
-		cd_request_propose(cd, call, cmd);
+		return;
+	}
+	core_protect_fit(cd_state(cd), &cmd->protect);
+	cd_request_propose(cd, call, cmd);
 }

@@ -94,6 +94,15 @@ static bool is_selected(const struct core_protect *p, const struct core_vm *vm,
 	return !tags[0] || core_tags_meet(tags, incoming ? p->list : vm ? vm->policy.tags : "");
 }
 
+static const char *step_warning(const struct core_state *st, const struct core_protect *p,
+				const json_t *request)
+{
+	return is(request, "replica-failover") && p->backed_up &&
+			       !core_jobs_include(st, p->name, p->list)
+		       ? "no backup job at this site includes the VM"
+		       : NULL;
+}
+
 static json_t *step_new(const struct core_state *st, const struct core_protect *p,
 			const struct core_vm *vm, const json_t *request)
 {
@@ -110,12 +119,13 @@ static json_t *step_new(const struct core_state *st, const struct core_protect *
 	json_object_del(one, "plan");
 	json_object_update_new(one, json_pack("{s:s s:s}", "name", p->name, "peer", p->other));
 	return json_pack(
-		"{s:s s:s s:s s:s s:O s:s? s:o}", "vm", p->name, "peer", p->other, "priority",
+		"{s:s s:s s:s s:s s:O s:s? s:s* s:o}", "vm", p->name, "peer", p->other, "priority",
 		core_priority_name(incoming || !vm ? p->priority : vm->policy.priority), "method",
 		!is(request, "replica-failover") ? strchr(cd_field_text(request, "do"), '-') + 1
 		: incoming			 ? "unplanned"
 						 : "planned",
-		"lag_ms", json_object_get(status, "lag_ms"), "problem", problem, "request", one);
+		"lag_ms", json_object_get(status, "lag_ms"), "problem", problem, "warning",
+		step_warning(st, p, request), "request", one);
 }
 
 static json_t *steps_of(const struct core_state *st, const json_t *request,
@@ -245,6 +255,21 @@ void cd_request_backup_run(struct cd *cd, struct cd_ipc_call *call, const json_t
 		task_start(cd, call, CORE_WORK_GROUP, job->name, request);
 }
 
+/* False: the error was sent. */
+static bool uuid_check(struct cd_ipc_call *call, const json_t *request)
+{
+	const char *uuid = cd_field_text(request, "uuid");
+	const size_t len = strspn(uuid, "0123456789abcdefABCDEF-");
+
+	if (!json_object_get(request, "uuid") || (len >= 8 && len <= 36 && !uuid[len]))
+		return true;
+	cd_ipc_reply_error(call, EINVAL,
+			   "uuid '%.40s': expected a UUID as `backup-target show` lists it, or its "
+			   "first 8 digits",
+			   uuid);
+	return false;
+}
+
 void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const bool restore = is(request, "vm-restore");
@@ -253,7 +278,7 @@ void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_
 
 	if (name && json_object_get(request, "as"))
 		name = cd_request_name(call, request, "as");
-	if (!name ||
+	if (!name || !uuid_check(call, request) ||
 	    (json_object_get(request, "volume") && !cd_request_name(call, request, "volume")) ||
 	    !cd_protect_named(cd, call, CORE_PROTECT_TARGET,
 			      cd_field_text(request, restore ? "target" : "name")))
@@ -264,4 +289,45 @@ void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_
 		cd_ipc_reply_error(call, EINVAL, "%s", error);
 	else
 		task_start(cd, call, restore ? CORE_WORK_RESTORE : CORE_WORK_VERIFY, name, request);
+}
+
+/* What is wrong with the selection of `backup-target prune` or `delete`, or NULL. */
+static const char *selection_problem(const json_t *request)
+{
+	const bool vm = json_object_get(request, "vm"), job = json_object_get(request, "job"),
+		   point = json_object_get(request, "point");
+	const json_t *rules = json_object_get(request, "settings");
+
+	if (!vm && (point || json_object_get(request, "uuid")))
+		return "--point and --uuid need a VM";
+	if (is(request, "backup-target-delete") && point == flag(request, "all"))
+		return "expected either --point or --all";
+	if (is(request, "backup-target-delete") && !vm && !job)
+		return "expected a VM or --job";
+	if (json_object_size(rules) && !json_object_get(rules, "keep_last"))
+		return "retention rules need --keep-last";
+	return json_object_size(rules) && !vm && !job ? "retention rules need a VM or --job" : NULL;
+}
+
+/* A group task, because it may concern many VMs. It takes the target's lock of each in turn. */
+void cd_request_backup_prune(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const struct core_protect *target =
+		cd_protect_named(cd, call, CORE_PROTECT_TARGET, cd_field_text(request, "name"));
+	const char *problem = selection_problem(request);
+	struct core_protect rules;
+	char error[512];
+
+	if (!target || !uuid_check(call, request) ||
+	    (json_object_get(request, "vm") && !cd_request_name(call, request, "vm")) ||
+	    (json_object_get(request, "job") && !cd_request_name(call, request, "job")))
+		return;
+	core_protect_init(&rules, CORE_PROTECT_JOB, target->name, "");
+	if (problem || cd_protect_read(json_object_get(request, "settings"), false, &rules, error,
+				       sizeof(error)) < 0)
+		cd_ipc_reply_error(call, EINVAL, "%s", problem ? problem : error);
+	else if (flag(request, "plan"))
+		cd_protect_target_ask(cd, call, "prune-plan", target, request);
+	else
+		task_start(cd, call, CORE_WORK_GROUP, cd_field_text(request, "do"), request);
 }

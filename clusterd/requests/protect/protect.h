@@ -25,12 +25,16 @@ const struct core_protect *cd_protect_peer(struct cd *cd, struct cd_ipc_call *ca
 					   const json_t *request);
 void cd_protect_propose(struct cd *cd, struct cd_ipc_call *call, uint8_t action,
 			const struct core_protect *p);
+/* Answers the call with what protect-worker reads from the target in that role. */
+void cd_protect_target_ask(struct cd *cd, struct cd_ipc_call *call, const char *role,
+			   const struct core_protect *target, const json_t *request);
 
 /* operate.c */
 void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_replica_seed(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_backup_run(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_backup_prune(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
 /* describe.c, place.c: for protect-worker */
 void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
