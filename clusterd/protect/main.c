@@ -38,11 +38,19 @@ static int restore_run(const char *name, const json_t *request)
 	return rc < 0 ? rc : pr_restore_run(name, request);
 }
 
+static int group_run(const char *name, const json_t *request)
+{
+	const bool prunes = pr_is(request, "do", "backup-target-prune") ||
+			    pr_is(request, "do", "backup-target-delete");
+
+	return (prunes ? pr_prune_run : pr_group_run)(name, request);
+}
+
 static int task_run(const char *name, unsigned long work, const char *text)
 {
 	static int (*const tasks[])(const char *, const json_t *) = {
 		[CORE_WORK_BACKUP_JOB] = pr_backup_run, [CORE_WORK_VERIFY] = pr_verify_run,
-		[CORE_WORK_RESTORE] = restore_run,	[CORE_WORK_GROUP] = pr_group_run,
+		[CORE_WORK_RESTORE] = restore_run,	[CORE_WORK_GROUP] = group_run,
 		[CORE_WORK_FAILOVER] = pr_failover_run, [CORE_WORK_PLANNED] = pr_planned_run,
 		[CORE_WORK_TEST] = pr_test_run,		[CORE_WORK_REMOVE] = pr_remove_run,
 	};
@@ -55,13 +63,14 @@ static int task_run(const char *name, unsigned long work, const char *text)
 	return rc < 0;
 }
 
-static int question_answer(int (*ask)(const char *vm, const char *place, json_t *points),
+static int question_answer(int (*ask)(const char *subject, const char *place, json_t *reply),
 			   char **argv)
 {
-	json_auto_t *points = json_array(), *reply = pr_reply_new(ask(argv[2], argv[3], points));
+	json_auto_t *members = json_pack("{s:[]}", "points"),
+		    *reply = pr_reply_new(ask(argv[2], argv[3], members));
 
 	if (pr_flag(reply, "ok"))
-		json_object_set(reply, "points", points);
+		json_object_update(reply, members);
 	return json_dumpf(reply, stdout, JSON_COMPACT) < 0;
 }
 
@@ -102,6 +111,8 @@ int main(int argc, char **argv)
 		return question_answer(pr_target_prepare, argv);
 	if (!strcmp(role, "backups"))
 		return question_answer(pr_target_list, argv);
+	if (!strcmp(role, "prune-plan"))
+		return question_answer(pr_prune_plan, argv);
 	if (!strcmp(role, "points"))
 		return question_answer(pr_replica_list, argv);
 	fputs("protect-worker is started by clusterd; see `clusterctl replica` and `clusterctl "

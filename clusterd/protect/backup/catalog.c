@@ -7,6 +7,7 @@
 #define MARKER	       "holdfast-target"
 #define HOLE	       "{name}"
 #define MANIFEST       "manifest.json"
+#define RETIRED	       "expired.json"
 #define MANIFEST_BYTES (256u << 10)
 
 bool pr_is_directory(const char *place)
@@ -63,7 +64,8 @@ const char *pr_backup_file(const json_t *point, const json_t *disk)
 
 	if (pr_is_directory(place))
 		return hole_fill(place, disk ? pr_format("disk-%lu.qcow2", pr_number(disk, "key"))
-					     : MANIFEST);
+					: pr_flag(point, "retired") ? RETIRED
+								    : MANIFEST);
 	while (pr_disk_at(point, index) && pr_disk_at(point, index) != disk)
 		index++;
 	return hole_fill(place, disk ? pr_format("disk%zu", index + 1) : "manifest");
@@ -71,6 +73,7 @@ const char *pr_backup_file(const json_t *point, const json_t *disk)
 
 int pr_backup_save(const json_t *point)
 {
+	static const char *const transient[] = { "place", "vm", "surplus", "retired" };
 	json_auto_t *stored = json_copy((json_t *)point);
 	const char *file = pr_backup_file(point, NULL);
 	CL_CLEANUP_FREE char *text = pr_alloc(MANIFEST_BYTES);
@@ -78,7 +81,8 @@ int pr_backup_save(const json_t *point)
 	size_t len;
 	int rc;
 
-	json_object_del(stored, "place");
+	for (size_t i = 0; i < CL_ARRAY_LEN(transient); i++)
+		json_object_del(stored, transient[i]);
 	pr_set(stored, "version", 1);
 	pr_set(stored, "check", pr_json_hash(stored));
 	len = json_dumpb(stored, text, MANIFEST_BYTES, JSON_INDENT(1));
@@ -93,11 +97,41 @@ int pr_backup_save(const json_t *point)
 	return rc < 0 ? rc : pr_export_flush(export);
 }
 
-static void point_add(json_t *points, const char *place, uint64_t id, const char *text)
+int pr_backup_retire(json_t *point)
 {
-	json_t *point = json_loads(text + (strncmp(text, "\xef\xbb\xbf", 3) ? 0 : 3), 0, NULL);
-	const uint64_t check = pr_number(point, "check");
+	const char *from = pr_format("%s", pr_backup_file(point, NULL));
+
+	if (pr_flag(point, "retired"))
+		return 0;
+	if (rename(from, hole_fill(pr_text(point, "place"), RETIRED)) < 0)
+		return pr_errno(from);
+	json_object_update_new(point, json_pack("{s:b s:s}", "retired", 1, "state", "expired"));
+	return pr_path_sync(pr_format("%.*s", (int)(basename(from) - from), from));
+}
+
+int pr_backup_slot_clear(const json_t *point)
+{
+	PR_EXPORT_AUTO *export = NULL;
+	int rc = pr_export_open(pr_backup_file(point, NULL), true, MANIFEST_BYTES, &export);
+
+	rc = rc < 0 ? rc : pr_export_write(export, 0, pr_zeros, PR_BLOCK);
+	return rc < 0 ? rc : pr_export_flush(export);
+}
+
+void pr_catalog_insert(json_t *points, json_t *point)
+{
 	size_t at = json_array_size(points);
+
+	while (at && pr_number(json_array_get(points, at - 1), "id") > pr_number(point, "id"))
+		at--;
+	json_array_insert(points, at, point);
+}
+
+static void point_add(json_t *points, const char *place, uint64_t id, bool retired,
+		      const char *text)
+{
+	json_auto_t *point = json_loads(text + (strncmp(text, "\xef\xbb\xbf", 3) ? 0 : 3), 0, NULL);
+	const uint64_t check = pr_number(point, "check");
 
 	json_object_del(point, "check");
 	if (pr_number(point, "version") != 1 || check != pr_json_hash(point) ||
@@ -107,10 +141,11 @@ static void point_add(json_t *points, const char *place, uint64_t id, const char
 				  text[0] || id ? "unreadable" : "empty", "problem",
 				  "its manifest is damaged, or from a newer release");
 	}
+	json_object_del(point, "surplus");
+	json_object_update_new(point, json_pack("{s:b s:s*}", "retired", retired, "state",
+						retired ? "expired" : NULL));
 	json_object_set_new(point, "place", json_string(place));
-	while (at && pr_number(json_array_get(points, at - 1), "id") > pr_number(point, "id"))
-		at--;
-	json_array_insert_new(points, at, point);
+	pr_catalog_insert(points, point);
 }
 
 static int slot_read(const char *location, const char *vm, char slot, json_t *points)
@@ -123,20 +158,22 @@ static int slot_read(const char *location, const char *vm, char slot, json_t *po
 
 	rc = rc < 0 ? rc : pr_export_read(export, 0, text, MANIFEST_BYTES);
 	if (rc == 0)
-		point_add(points, place, 0, text);
+		point_add(points, place, 0, false, text);
 	return rc;
 }
 
 static int file_read(const char *path, json_t *points)
 {
+	const char *ending = strrchr(path, '-') + 1;
 	CL_CLEANUP_FREE char *text = NULL;
 	size_t len;
 	const int rc = cd_file_read(path, MANIFEST_BYTES, &text, &len);
 
 	if (rc < 0 && rc != -EFBIG)
 		return rc == -ENOENT ? 0 : pr_fail(rc, "%s: %s", path, strerror(-rc));
-	point_add(points, pr_format("%.*s" HOLE, (int)(strlen(path) - strlen(MANIFEST)), path),
-		  strtoull(basename(path), NULL, 10) & PR_ID_MASK, text ? text : "");
+	point_add(points, pr_format("%.*s" HOLE, (int)(ending - path), path),
+		  strtoull(basename(path), NULL, 10) & PR_ID_MASK, !strcmp(ending, RETIRED),
+		  text ? text : "");
 	return 0;
 }
 
@@ -157,8 +194,9 @@ int pr_catalog_read(const char *location, const char *vm, const char *series, js
 			   : pr_fail(-EINVAL, "an NBD target has no list of its VMs; name one");
 		return rc < 0 ? rc : slot_read(location, vm, 'b', points);
 	}
-	rc = glob(pr_format("%s/%s/%s/[1-9]*-" MANIFEST, location, vm[0] ? vm : "*", series), 0,
-		  is_fatal, &found);
+	rc = glob(pr_format("%s/%s/%s/[1-9]*-{" MANIFEST "," RETIRED "}", location,
+			    vm[0] ? vm : "*", series),
+		  GLOB_BRACE, is_fatal, &found);
 	if (rc)
 		return rc == GLOB_NOMATCH ? 0 : pr_fail(-EIO, "%s cannot be listed", location);
 	for (size_t i = 0; i < found.gl_pathc && rc == 0; i++)
@@ -189,6 +227,11 @@ int pr_catalog_confine(const char *location, const char *vm, const json_t *recor
 		       : pr_confine(record, NULL, PR_NBD_KEYS, NULL);
 }
 
+bool pr_backup_is_listed(const json_t *point)
+{
+	return pr_is(point, "state", "complete") || pr_is(point, "state", "unreadable");
+}
+
 bool pr_backup_is_good(const json_t *point)
 {
 	return pr_is(point, "state", "complete") && !pr_get(point, "problem");
@@ -205,29 +248,4 @@ json_t *pr_backup_parent(const json_t *points, const json_t *point, const json_t
 		    !strncmp(place, pr_text(parent, "place"), series_len))
 			break;
 	return parent;
-}
-
-int pr_target_list(const char *vm, const char *location, json_t *rows)
-{
-	json_auto_t *points = json_array();
-	const int rc = pr_catalog_read(location, vm, "*", points);
-	const json_t *point;
-
-	for (size_t i = 0; (point = json_array_get(points, i)); i++) {
-		const char *name =
-			vm[0] ? vm
-			      : pr_text(point, "place") +
-					MIN(strlen(location) + 1, strlen(pr_text(point, "place")));
-
-		if (pr_is(point, "state", "complete") || pr_is(point, "state", "unreadable"))
-			json_array_append_new(
-				rows, json_pack("{s:s% s:s s:I s:s s:s s:O*}", "vm", name,
-						strcspn(name, "/"), "id",
-						pr_format("%lu", pr_number(point, "id")), "time_ms",
-						(json_int_t)pr_number(point, "time_ms"),
-						"consistency", pr_text(point, "consistency"), "job",
-						pr_text(point, "job"), "problem",
-						pr_get(point, "problem")));
-	}
-	return rc;
 }

@@ -151,12 +151,31 @@ static int files_choose(void)
 	return files_create(directory);
 }
 
+/* The slots of an NBD target are named after the VM, and a backup overwrites one. */
+static int owner_check(void)
+{
+	const char *uuid = pr_text(pr_get(copy.source.manifest, "machine"), "uuid");
+	const json_t *point;
+
+	for (size_t i = 0; (point = json_array_get(copy.points, i)); i++)
+		if (!pr_backup_is_of(point, uuid))
+			return pr_fail(
+				-EEXIST,
+				"the target has backups of another VM named %s (%.36s of cluster "
+				"%.63s); use another target, or `backup-target delete`",
+				copy.order->name, pr_backup_uuid(point), pr_backup_cluster(point));
+	return 0;
+}
+
 static int point_open(void)
 {
 	const struct pr_backup_order *o = copy.order;
 	int rc = pr_catalog_read(o->location, o->name, o->series, copy.points = json_array());
 	const json_t *disk;
 
+	if (rc < 0)
+		return rc;
+	rc = owner_check();
 	if (rc < 0)
 		return rc;
 	copy.point = json_deep_copy(copy.source.manifest);
@@ -284,6 +303,9 @@ static int point_complete(struct pr_source *s)
 
 	shutdown(s->feed, SHUT_RDWR);
 	pr_set(copy.point, "time_ms", pr_wall_ms());
+	json_object_del(copy.point, "warning");
+	if (s->freeze_warning[0])
+		json_object_set_new(copy.point, "warning", json_string(s->freeze_warning));
 	rc = position_save();
 	for (size_t i = 0; rc == 0 && (disk = pr_disk_at(copy.point, i)); i++) {
 		pr_export_close(&copy.exports[i]);
@@ -308,7 +330,8 @@ int pr_backup_copy(void *order)
 	s->sync.to_copy = to_copy;
 	s->sync.throttle_after = THROTTLE_AFTER;
 	rc = pr_source_open(s);
-	rc = rc < 0 ? rc : pr_freezer_start(s, FREEZE_HOLD_MS);
+	if (rc == 0 && !pr_is(o->settings, "freeze", "off"))
+		rc = pr_freezer_start(s, FREEZE_HOLD_MS);
 	rc = rc < 0 ? rc : pr_catalog_confine(o->location, o->name, o->record);
 	rc = rc < 0 ? rc : point_open();
 	if (rc == 0)

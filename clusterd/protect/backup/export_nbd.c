@@ -19,15 +19,12 @@ static int checked(struct nbd_handle *export, int64_t result)
 	return pr_fail(code == ENOSPC ? -ENOSPC : -EIO, "%s: %s", name, pr_error);
 }
 
-int pr_export_open(const char *place, bool write, uint64_t size_bytes,
-		   struct nbd_handle **ret_export)
+static int export_open(const char *place, const char *mode, uint64_t size_bytes,
+		       struct nbd_handle **ret_export)
 {
-	const char *argv[] = { "qemu-nbd",
-			       "--format=qcow2",
-			       "--allocation-depth",
-			       write ? "--cache=writeback" : "--read-only",
-			       place,
-			       NULL };
+	const char *argv[] = {
+		"qemu-nbd", "--format=qcow2", "--allocation-depth", mode, place, NULL
+	};
 	PR_EXPORT_AUTO *export = nbd_create();
 	int rc;
 
@@ -49,6 +46,28 @@ int pr_export_open(const char *place, bool write, uint64_t size_bytes,
 			       nbd_get_size(export), size_bytes);
 	*ret_export = cl_steal_ptr(export);
 	return 0;
+}
+
+int pr_export_open(const char *place, bool write, uint64_t size_bytes,
+		   struct nbd_handle **ret_export)
+{
+	return export_open(place, write ? "--cache=writeback" : "--read-only", size_bytes,
+			   ret_export);
+}
+
+int pr_export_open_trimming(const char *file, struct nbd_handle **ret_export)
+{
+	return export_open(file, "--discard=unmap", 0, ret_export);
+}
+
+int pr_export_trim(struct nbd_handle *export, uint64_t offset, size_t len_bytes)
+{
+	return checked(export, nbd_trim(export, len_bytes, offset, 0));
+}
+
+bool pr_export_knows_depth(struct nbd_handle *export)
+{
+	return nbd_can_meta_context(export, DEPTH) == 1;
 }
 
 int pr_export_read(struct nbd_handle *export, uint64_t offset, void *data, size_t len_bytes)
@@ -82,7 +101,7 @@ int64_t pr_export_extent(struct nbd_handle *export, uint64_t offset, uint64_t en
 	uint32_t extent[2] = { STATUS_BYTES, 1 };
 	int rc = 0;
 
-	if (nbd_can_meta_context(export, DEPTH) == 1)
+	if (pr_export_knows_depth(export))
 		rc = checked(export,
 			     nbd_block_status(export, MIN(end - offset, STATUS_BYTES), offset,
 					      (nbd_extent_callback){ .callback = extent_take,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One VM's turn in a backup job: copy, verify if that is due, and remove what has expired. */
+/* One VM's turn in a backup job: retention, the copy, verification if due, and retention again. */
 #include "clusterd/protect/backup/backup.h"
 
 #define PATIENCE_MS 600000u /* for a VM that is being changed */
@@ -23,25 +23,48 @@ static int copy_complete(struct pr_backup_order *o)
 	return rc;
 }
 
+static int series_open(const struct pr_backup_order *o, json_t *points)
+{
+	const int rc = pr_catalog_confine(o->location, o->name, NULL);
+
+	return rc < 0 ? rc : pr_catalog_read(o->location, o->name, o->series, points);
+}
+
+static int expire(const struct pr_backup_order *o, json_t *points)
+{
+	if (!pr_is_directory(o->location))
+		return 0;
+	pr_retention_mark(points, o->settings);
+	return pr_retention_apply(points);
+}
+
+/* The backup that is about to be made does not count: if it fails, it has displaced nothing. */
+static int space_free(void *order)
+{
+	json_auto_t *points = json_array();
+	const int rc = series_open(order, points);
+
+	return rc < 0 ? rc : expire(order, points);
+}
+
 static int tend(void *order)
 {
 	const struct pr_backup_order *o = order;
 	json_auto_t *points = json_array(), *view = NULL;
 	int rc = pr_view(o->name, &view);
+	char error[PR_PATH];
 
 	pr_rate_set(pr_text(pr_settings(view, "backup-job", o->job), "limit"), 1);
-	rc = rc < 0 ? rc : pr_catalog_confine(o->location, o->name, NULL);
-	rc = rc < 0 ? rc : pr_catalog_read(o->location, o->name, o->series, points);
-	rc = rc < 0 ? rc : pr_retention_apply(points); /* what an interrupted run has left */
-	if (verifies || rc < 0) {
-		const int verified = pr_backups_verify(points, true);
-
-		rc = verified < 0 ? verified : rc;
-	}
-	if (rc < 0 || !pr_is_directory(o->location))
+	rc = rc < 0 ? rc : series_open(o, points);
+	rc = rc < 0 || !verifies ? rc : pr_backups_verify(points, true);
+	if (rc < 0)
 		return rc;
-	pr_retention_mark(points, o->settings);
-	return pr_retention_apply(points);
+	rc = expire(o, points);
+	pr_print(error, "%s", pr_error);
+	/* Damage may be the cause. Once it is recorded, the next run does not repeat that merge. */
+	if (rc < 0 && !verifies && pr_backups_verify(points, true) < 0)
+		return -EUCLEAN;
+	return rc < 0 ? pr_fail(rc, "%s", error) : 0;
 }
 
 static int result_report(const struct pr_backup_order *o)
@@ -50,23 +73,21 @@ static int result_report(const struct pr_backup_order *o)
 		    *values = json_pack("{s:s s:s}", "state", "ok", "text", "");
 	int rc = pr_catalog_read(o->location, o->name, o->series, points);
 	const json_t *point = json_array_get(points, json_array_size(points) - 1);
-	size_t good = 0;
+	const char *warning = pr_text(point, "warning");
 
-	for (size_t i = 0; i < json_array_size(points); i++)
-		good += pr_backup_is_good(json_array_get(points, i));
-	pr_set(values, "points", good);
-	pr_set(values, "point_ms", pr_number(point, "time_ms"));
+	pr_series_count(points, values);
+	json_object_set_new(values, "warning", json_string(warning));
 	pr_set(values, "read_bytes", pr_number(point, "read_bytes"));
 	pr_set(values, "sent_bytes", pr_number(point, "sent_bytes"));
 	if (verifies)
 		pr_set(values, "verified_ms", pr_wall_ms());
 	rc = rc < 0 ? rc : pr_report(o->record, json_incref(values));
 	if (rc == 0)
-		printf("backup %lu of VM %s: %lu MiB read, %lu MiB written; consistency: %s\n",
+		printf("backup %lu of VM %s: %lu MiB read, %lu MiB written; consistency: %s%s%s\n",
 		       pr_number(point, "id"), o->name,
 		       howmany(pr_number(point, "read_bytes"), 1u << 20),
 		       howmany(pr_number(point, "sent_bytes"), 1u << 20),
-		       pr_text(point, "consistency"));
+		       pr_text(point, "consistency"), warning[0] ? "; warning: " : "", warning);
 	return rc;
 }
 
@@ -93,7 +114,11 @@ int pr_backup_run(const char *name, const json_t *request)
 		   pr_wall_ms() - pr_number(o.record, "verified_ms") >=
 			   1000 * pr_number(o.settings, "verify_s");
 	rc = rc < 0 ? rc : pr_rate_open("job", o.job);
+	rc = rc < 0 ? rc : pr_series_follow(view, o.location, name);
 	rc = rc < 0 ? rc : pr_catalog_lock(o.location, name, LOCK_EX);
+	/* Any other failure must not cost the backup; tend() meets it again, and reports it. */
+	if (rc == 0 && pr_attempt(space_free, &o) == -ECANCELED)
+		return -ECANCELED;
 	rc = rc < 0 ? rc : copy_complete(&o);
 	rc = rc < 0 ? rc : pr_attempt(tend, &o);
 	return rc < 0 ? rc : pr_attempt(result_report_confined, &o);

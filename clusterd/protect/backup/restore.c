@@ -9,27 +9,92 @@ static struct {
 	struct pr_dir dir;
 } restore;
 
-static int point_select(const json_t *points)
+static const char *uuid_of(const json_t *vm)
 {
-	const char *wanted = pr_text(restore.request, "point");
+	return pr_text(pr_get(vm, "machine"), "uuid");
+}
 
-	for (size_t i = json_array_size(points); i--;) {
-		json_t *point = restore.point = json_array_get(points, i);
+static bool is_wanted(const json_t *request, const json_t *point)
+{
+	const char *wanted = pr_text(request, "point");
 
-		if (!pr_is(point, "state", "complete") && !pr_is(point, "state", "unreadable"))
-			continue;
-		if (wanted[0] && strcmp(wanted, "latest") != 0 &&
-		    !pr_is(point, "consistency", wanted) &&
-		    strcmp(wanted, pr_format("%lu", pr_number(point, "id"))) != 0)
-			continue;
-		return pr_is(point, "state", "complete")
-			       ? 0
-			       : pr_fail(-EUCLEAN, "backup %lu: %s; select another with --point",
-					 pr_number(point, "id"), pr_text(point, "problem"));
+	return pr_backup_is_listed(point) && pr_backup_is_of(point, pr_text(request, "uuid")) &&
+	       (!wanted[0] || !strcmp(wanted, "latest") || pr_is(point, "consistency", wanted) ||
+		!strcmp(wanted, pr_format("%lu", pr_number(point, "id"))));
+}
+
+/* A restored or failed-over VM keeps its UUID, so two clusters can back up diverging copies. */
+static int origin_check(const json_t *view, const json_t *wanted)
+{
+	const json_t *newest = json_array_get(wanted, json_array_size(wanted) - 1), *point;
+
+	if (pr_is(view, "cluster", pr_backup_cluster(newest)))
+		return 0;
+	for (size_t i = 0; (point = json_array_get(wanted, i)); i++)
+		if (pr_is(view, "cluster", pr_backup_cluster(point)))
+			return pr_fail(-EINVAL,
+				       "backup %lu by cluster %.63s is newer than this cluster's "
+				       "backups of the VM; select one with --point",
+				       pr_number(newest, "id"), pr_backup_cluster(newest));
+	return 0;
+}
+
+int pr_restore_select(const json_t *view, const json_t *request, const json_t *points,
+		      json_t **ret_point)
+{
+	const char *name = pr_text(request, "name"),
+		   *own = pr_flag(request, "replace") ? uuid_of(pr_get(view, "vm")) : "";
+	json_auto_t *wanted = json_array();
+	json_t *point, *other = NULL;
+	int rc;
+
+	for (size_t i = 0; (point = json_array_get(points, i)); i++)
+		if (is_wanted(request, point) && pr_backup_is_of(point, own))
+			json_array_append(wanted, point);
+		else if (is_wanted(request, point))
+			other = point;
+	point = *ret_point = json_array_get(wanted, json_array_size(wanted) - 1);
+	if (!point && other)
+		return pr_fail(-ESTALE,
+			       "backup %lu is of another VM named %s (%.36s of cluster %.63s), so "
+			       "nothing was replaced; restore it with --as",
+			       pr_number(other, "id"), name, pr_backup_uuid(other),
+			       pr_backup_cluster(other));
+	if (!point)
+		return pr_fail(
+			-ENOENT,
+			"target %s has no backup%s%.40s of VM %s%s; see `backup-target show`",
+			pr_text(request, "target"), pr_get(request, "point") ? " " : "",
+			pr_text(request, "point"), name,
+			pr_get(request, "uuid") ? " with that UUID" : "");
+	rc = pr_backups_identity_check(wanted, name);
+	if (rc == 0 && !pr_is(point, "state", "complete"))
+		return pr_fail(-EUCLEAN, "backup %lu: %s; select another with --point",
+			       pr_number(point, "id"), pr_text(point, "problem"));
+	return rc < 0 ? rc : origin_check(view, wanted);
+}
+
+/* The lock is that of the point's directory, which may still have the VM's former name. */
+static int point_lock(const json_t *view, json_t *points)
+{
+	const char *name = pr_text(restore.request, "name");
+	struct pr_place locked = { 0 }, place;
+	int rc;
+
+	for (bool first = true;; first = false) {
+		json_array_clear(points);
+		rc = pr_catalog_find(view, restore.location, name, points);
+		rc = rc < 0 ? rc : pr_restore_select(view, restore.request, points, &restore.point);
+		if (rc < 0)
+			return rc;
+		pr_backup_place(restore.point, &place);
+		if (!first && !strcmp(place.vm, locked.vm))
+			return 0;
+		locked = place;
+		rc = pr_catalog_lock(restore.location, locked.vm, LOCK_SH);
+		if (rc < 0)
+			return rc;
 	}
-	return pr_fail(-ENOENT, "%s has no backup%s%.40s of VM %s; see `backup-target show`",
-		       restore.location, wanted[0] ? " " : "", wanted,
-		       pr_text(restore.request, "name"));
 }
 
 static int request_check(void)
@@ -45,6 +110,9 @@ static int request_check(void)
 		return pr_fail(-EINVAL, "--replace needs an existing VM, and excludes --as");
 	if (vm && !replaces && !restore.only)
 		return pr_fail(-EEXIST, "VM %s exists; add --replace, or --as with a new name",
+			       restore.name);
+	if (replaces && strcmp(uuid_of(vm), uuid_of(restore.point)) != 0)
+		return pr_fail(-ESTALE, "VM %s was replaced by another VM during the restore",
 			       restore.name);
 	if (replaces && (pr_flag(vm, "active") || pr_flag(vm, "standby") ||
 			 json_array_size(pr_get(vm, "overlays"))))
@@ -200,26 +268,35 @@ static int place(void)
 	return rc;
 }
 
+/* The copy takes hours. Only the disks that the VM has at its end are replaced and deleted. */
+static int place_checked(void)
+{
+	json_auto_t *view = NULL;
+	int rc = pr_view(restore.name, &view);
+
+	restore.vm = pr_get(view, "vm");
+	rc = rc < 0 ? rc : request_check();
+	return rc < 0 ? rc : place();
+}
+
 int pr_restore_run(const char *name, const json_t *request)
 {
 	const bool file_only = pr_get(request, "only_disk") && !pr_flag(request, "replace");
 	json_auto_t *view = NULL, *points = json_array();
-	int rc = pr_view(name, &view);
+	int rc = pr_names_view(name, &view);
 
 	restore.name = name;
 	restore.request = request;
 	restore.vm = pr_get(view, "vm");
 	restore.location = pr_target_location(view, pr_text(request, "target"));
-	rc = rc < 0 ? rc : pr_catalog_lock(restore.location, pr_text(request, "name"), LOCK_SH);
-	rc = rc < 0 ? rc : pr_catalog_read(restore.location, pr_text(request, "name"), "*", points);
-	rc = rc < 0 ? rc : point_select(points);
+	rc = rc < 0 ? rc : point_lock(view, points);
 	rc = rc < 0 ? rc : request_check();
 	rc = rc < 0 ? rc : definition_check();
 	rc = rc < 0 ? rc : directory_create();
 	if (rc < 0)
 		return rc;
 	rc = files_create();
-	rc = rc < 0 || file_only ? rc : place();
+	rc = rc < 0 || file_only ? rc : place_checked();
 	if (rc == -ETIMEDOUT || rc == -ENOLINK) /* the log may have the VM all the same */
 		return pr_fail(rc, "%s; the restored files remain in %s", pr_error,
 			       restore.dir.path);
@@ -229,7 +306,10 @@ int pr_restore_run(const char *name, const json_t *request)
 		printf("the disk is restored as %s\n",
 		       pr_disk_file(json_array_get(restore.files, 0), 0));
 	else
-		printf("VM %s is restored from backup %lu, and is stopped\n", name,
-		       pr_number(restore.point, "id"));
+		printf("VM %s is restored from backup %lu of cluster %s, and is stopped\n", name,
+		       pr_number(restore.point, "id"),
+		       cl_name_valid(pr_backup_cluster(restore.point))
+			       ? pr_backup_cluster(restore.point)
+			       : "?");
 	return rc;
 }

@@ -93,6 +93,8 @@ int pr_verify_run(const char *name, const json_t *request)
 	const char *location = pr_target_location(view, pr_text(request, "name"));
 	size_t good = 0;
 
+	if (rc == 0) /* the target may be read-only */
+		(void)pr_series_follow(view, location, name);
 	rc = rc < 0 ? rc : pr_catalog_lock(location, name, LOCK_SH);
 	rc = rc < 0 ? rc : pr_catalog_confine(location, name, NULL);
 	rc = rc < 0 ? rc : pr_catalog_read(location, name, "*", points);

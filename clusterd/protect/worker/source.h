@@ -7,6 +7,8 @@
 #include "clusterd/protect/engine/sync.h"
 #include "clusterd/protect/worker/volume.h"
 
+#define PR_WARNING_BYTES sizeof(((struct core_protect *)0)->warning)
+
 enum pr_freeze { PR_THAWED, PR_FREEZING, PR_FROZEN, PR_FROZEN_CUT };
 
 struct pr_source {
@@ -18,6 +20,7 @@ struct pr_source {
 	bool live;
 	int feed, freezer;
 	enum pr_freeze freeze;
+	char freeze_warning[PR_WARNING_BYTES]; /* why the last freeze has failed, or "" */
 	struct pr_stream stream;
 	/* Of a stopped VM: */
 	struct cl_track_header header; /* id 0: no map can be trusted */

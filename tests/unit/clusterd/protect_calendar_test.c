@@ -27,7 +27,7 @@ static bool keeps(const char *settings_text, size_t damaged, const char *expecte
 	json_object_set_new(json_array_get(points, damaged), "problem", json_string("damaged"));
 	pr_retention_mark(points, settings);
 	for (size_t i = 0, len = 0; i < json_array_size(points); i++)
-		if (pr_is(json_array_get(points, i), "state", "complete"))
+		if (!pr_flag(json_array_get(points, i), "surplus"))
 			len += (size_t)sprintf(kept + len, " %zu%c", i / 2 + 1, "ab"[i % 2]);
 	return !strcmp(kept + 1, expected);
 }
@@ -43,7 +43,8 @@ int main(void)
 	EXPECT(core_rate_at("08-18=10M,100M", 18) == 10 * core_rate_at("08-18=10M,100M", 8));
 	EXPECT(core_rate_at("22-06=1M", 2) > 0 && core_rate_at("22-06=1M", 12) == 0);
 	EXPECT(keeps("{\"keep_last\":2}", 139, "69b 70a 70b"));
-	EXPECT(keeps("{\"keep_last\":1,\"keep_daily\":3}", 137, "68b 69a 70b"));
+	EXPECT(keeps("{\"keep_last\":1,\"keep_daily\":3}", 137, "68b 69a 69b 70b"));
+	EXPECT(keeps("{\"keep_last\":1,\"keep_monthly\":3}", 61, "31a 31b 60b 70b"));
 	EXPECT(keeps("{\"keep_last\":1,\"keep_weekly\":3,\"keep_monthly\":3}", 0,
 		     "31b 56b 60b 63b 70b"));
 	return failures;
