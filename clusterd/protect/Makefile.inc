@@ -23,7 +23,8 @@ protect_worker_sources = $(protect_engine_sources) \
 	%D%/replica/promote.c %D%/replica/receive.c %D%/replica/replica.h %D%/replica/send.c \
 	%D%/replica/sender.h %D%/backup/backup.h %D%/backup/catalog.c %D%/backup/copy.c \
 	%D%/backup/export_nbd.c %D%/backup/job.c %D%/backup/restore.c %D%/backup/retain.c \
-	%D%/backup/verify.c
+	%D%/backup/verify.c %D%/backup/prune.c %D%/backup/series.c %D%/backup/trim.c \
+	%D%/replica/reclaim.c %D%/replica/separate.c
 pkglibexec_PROGRAMS += %D%/protect-worker
 clusterd_protect_protect_worker_SOURCES = %D%/main.c clusterd/tasks/libc_paths.c $(protect_worker_sources)
 clusterd_protect_protect_worker_LDADD = libclusterd_io.a libclusterd_core.a libcsvlun_io.a libcsvlun.a $(IMAGES_LIBS) \
@@ -33,6 +34,18 @@ check_PROGRAMS += protect_calendar_test
 TESTS += protect_calendar_test
 protect_calendar_test_SOURCES = tests/unit/clusterd/protect_calendar_test.c $(protect_worker_sources)
 protect_calendar_test_LDADD = $(clusterd_protect_protect_worker_LDADD)
+
+check_PROGRAMS += protect_backup_test
+TESTS += protect_backup_test
+protect_backup_test_SOURCES = tests/unit/clusterd/protect_backup_test.c $(protect_worker_sources)
+protect_backup_test_LDADD = $(clusterd_protect_protect_worker_LDADD)
+protect_backup_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=rename,--wrap=unlink
+
+check_PROGRAMS += compat_protect_test
+TESTS += compat_protect_test
+compat_protect_test_SOURCES = tests/compat/protect_test.c $(protect_worker_sources)
+compat_protect_test_LDADD = $(clusterd_protect_protect_worker_LDADD)
+EXTRA_DIST += tests/compat/record-protect
 
 check_PROGRAMS += protect_batch_test track_map_test
 TESTS += protect_batch_test track_map_test
@@ -44,7 +57,7 @@ track_map_test_LDADD = $(COMMON_LIBS)
 check_PROGRAMS += tests/sim/protect/simulator
 TESTS += tests/sim/protect/simulator
 tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protect/main.c \
-	tests/sim/protect/data.c tests/sim/protect/primary.c tests/sim/protect/primary.h \
+	tests/sim/protect/history.c tests/sim/protect/data.c tests/sim/protect/primary.c tests/sim/protect/primary.h \
 	tests/sim/protect/simulator.h tests/sim/protect/sites.c tests/sim/protect/volume.c \
 	tests/sim/protect/volume.h common/track/layout.c vmm/track/capture.c vmm/track/feed.c \
 	vmm/track/heat.c vmm/track/map.c clusterd/core/protect/gate.c clusterd/core/protect/sites.c \

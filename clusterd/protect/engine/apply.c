@@ -16,9 +16,14 @@ struct step_end {
 	bool point;
 };
 
+uint64_t pr_store_unapplied(const struct pr_store *s)
+{
+	return s->committed - pr_number(s->state, "applied");
+}
+
 uint64_t pr_store_backlog(const struct pr_store *s)
 {
-	return s->frozen ? 0 : s->committed - pr_number(s->state, "applied");
+	return s->frozen ? 0 : pr_store_unapplied(s);
 }
 
 /* Saves the data that the step overwrites, and leaves the log at the step's end. */

@@ -28,6 +28,34 @@ static json_t *newest(const struct pr_store *s)
 	return point_at(s, json_array_size(s->points) - 1);
 }
 
+static bool has_expired(const struct pr_store *s, const json_t *point)
+{
+	return pr_number(point, "time_ms") + s->history_ms < s->now_ms;
+}
+
+/*
+ * Whether thinning removes a point of that time which follows `before`. A period keeps its first
+ * point and its first application-consistent one. It is thinned all at once.
+ */
+static bool is_surplus(const struct pr_store *s, const json_t *before, uint64_t time_ms,
+		       bool application)
+{
+	static const struct {
+		uint64_t age_ms, period_ms;
+	} tiers[] = { { 5 * MINUTE_MS, 5 * MINUTE_MS },
+		      { 120 * MINUTE_MS, 60 * MINUTE_MS },
+		      { 2880 * MINUTE_MS, 1440 * MINUTE_MS } };
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(tiers); i++) {
+		const uint64_t period = time_ms / tiers[i].period_ms;
+
+		if ((period + 1) * tiers[i].period_ms + tiers[i].age_ms <= s->now_ms &&
+		    pr_number(before, "time_ms") / tiers[i].period_ms == period)
+			return !application || pr_flag(before, "application");
+	}
+	return false;
+}
+
 /* The files go first, because the volume may have no room for the state. */
 int pr_points_drop(struct pr_store *s, size_t count)
 {
@@ -35,6 +63,8 @@ int pr_points_drop(struct pr_store *s, size_t count)
 
 	for (; count && point_at(s, 0); count--) {
 		pr_file_remove(s->dir, pr_log_name(UNDO, pr_number(point_at(s, 0), "id"), name));
+		if (!has_expired(s, point_at(s, 0)) && !CL_MUTANT(673))
+			pr_set(s->state, "dropped", pr_number(s->state, "dropped") + 1);
 		json_array_remove(s->points, 0);
 	}
 	s->merge_id = 0;
@@ -77,10 +107,17 @@ int pr_points_open(struct pr_store *s)
 	return rc < 0 ? rc : pr_points_sync(s);
 }
 
-/* The difference is large, too, if the clock was set back. */
+/*
+ * The difference is large, too, if the clock was set back. An old journal, as after a test
+ * failover, gets only the points that thinning would keep.
+ */
 bool pr_point_is_due(const struct pr_store *s, const struct cl_record *commit, bool written)
 {
-	return !newest(s) || commit->flags ||
+	if (!newest(s))
+		return true;
+	if (is_surplus(s, newest(s), commit->len, commit->flags) && !CL_MUTANT(674))
+		return false;
+	return commit->flags ||
 	       (written && commit->len - pr_number(newest(s), "time_ms") >= POINT_MS);
 }
 
@@ -208,27 +245,6 @@ int pr_point_read(struct pr_store *s, size_t index, json_t **ret_point)
 	return rc < 0 ? rc : pr_manifest_check(pr_get(*ret_point, "manifest"));
 }
 
-/* A period keeps its first point and its first application-consistent one. It is thinned all at
- * once. */
-static bool is_surplus(const struct pr_store *s, size_t index)
-{
-	static const struct {
-		uint64_t age_ms, period_ms;
-	} tiers[] = { { 5 * MINUTE_MS, 5 * MINUTE_MS },
-		      { 120 * MINUTE_MS, 60 * MINUTE_MS },
-		      { 2880 * MINUTE_MS, 1440 * MINUTE_MS } };
-	const json_t *point = point_at(s, index), *before = point_at(s, index - 1);
-
-	for (size_t i = 0; i < CL_ARRAY_LEN(tiers); i++) {
-		const uint64_t period = pr_number(point, "time_ms") / tiers[i].period_ms;
-
-		if ((period + 1) * tiers[i].period_ms + tiers[i].age_ms <= s->now_ms &&
-		    pr_number(before, "time_ms") / tiers[i].period_ms == period)
-			return !pr_flag(point, "application") || pr_flag(before, "application");
-	}
-	return false;
-}
-
 static int merged_append(void *arg, const struct cl_record *record)
 {
 	return CL_MUTANT(653) ? 0 : pr_log_append(arg, record);
@@ -273,10 +289,11 @@ int pr_points_thin(struct pr_store *s)
 	size_t index = 1;
 	int rc;
 
-	while (index + 1 < count && !is_surplus(s, index))
+	while (index + 1 < count &&
+	       !is_surplus(s, point_at(s, index - 1), pr_number(point_at(s, index), "time_ms"),
+			   pr_flag(point_at(s, index), "application")))
 		index++;
-	if (count > POINTS_MAX ||
-	    (count > 1 && pr_number(point_at(s, 0), "time_ms") + s->history_ms < s->now_ms))
+	if (count > POINTS_MAX || (count > 1 && has_expired(s, point_at(s, 0))))
 		rc = pr_points_drop(s, 1);
 	else if (index + 1 < count)
 		rc = merge_step(s, index);

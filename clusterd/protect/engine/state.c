@@ -34,6 +34,15 @@ int pr_store_save(struct pr_store *s)
 	return pr_file_replace(s->dir, STATE_FILE, text);
 }
 
+bool pr_state_is_disposable(const json_t *state)
+{
+	for (size_t i = 0; pr_disk_at(state, i); i++)
+		if (!pr_flag(pr_disk_at(state, i), "own"))
+			return false;
+	return pr_disk_at(state, 0) && !pr_number(state, "time_ms") &&
+	       !pr_number(state, "last_point");
+}
+
 static size_t index_of(const struct pr_store *s, uint64_t key)
 {
 	size_t i = 0;

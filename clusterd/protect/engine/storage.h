@@ -23,6 +23,10 @@ int pr_file_replace(struct pr_dir *dir, const char *name, const char *text);
 bool pr_file_remove(struct pr_dir *dir, const char *name);
 /* The volume is down to its reserve. */
 bool pr_dir_is_full(struct pr_dir *dir);
+/* The volume is down to twice its reserve. The difference is for the replicas that are complete. */
+bool pr_dir_is_low(struct pr_dir *dir);
+/* Deletes another replica's incomplete first copy. 1: done; 0: the volume has none; -errno. */
+int pr_dir_reclaim(struct pr_dir *dir);
 
 /* Creates a disk of zeros, and adds its place to `disk`. */
 int pr_dir_disk_create(struct pr_dir *dir, json_t *disk);

@@ -93,6 +93,17 @@ static int damage_repair(struct pr_store *s)
 	return pr_store_save(s);
 }
 
+static bool is_first_copy(const struct pr_store *s)
+{
+	return !pr_number(s->state, "time_ms") && !pr_number(s->state, "last_point");
+}
+
+/* 1: another replica's first copy was deleted. A first copy takes no space from others. */
+static int space_reclaim(struct pr_store *s)
+{
+	return is_first_copy(s) || CL_MUTANT(676) ? 0 : pr_dir_reclaim(s->dir);
+}
+
 int pr_store_open(struct pr_store *s, json_t *first)
 {
 	int rc = pr_store_state_read(s->dir, &s->state);
@@ -103,6 +114,8 @@ int pr_store_open(struct pr_store *s, json_t *first)
 		rc = first ? pr_store_save(s) : 0;
 	}
 	s->points = pr_get(s->state, "points");
+	/* A sender reconnects every few seconds, and must not write a little each time. */
+	s->unchecked_bytes = is_first_copy(s) && !CL_MUTANT(675) ? SPACE_CHECK_BYTES : 0;
 	rc = rc < 0 ? rc : pr_points_open(s);
 	rc = rc < 0 ? rc : journal_scan(s);
 	if (rc == 0 && s->committed < pr_number(s->state, "needed") && !CL_MUTANT(656))
@@ -138,7 +151,8 @@ void pr_store_shed(struct pr_store *s)
 	if (s->journal.buffer)
 		(void)journal_cut(s, committed);
 	pr_store_close(s);
-	if (pr_store_state_read(s->dir, &s->state) == 0 && (s->points = pr_get(s->state, "points")))
+	if (pr_store_state_read(s->dir, &s->state) == 0 &&
+	    (s->points = pr_get(s->state, "points")) && space_reclaim(s) == 0)
 		(void)pr_points_drop(s, SIZE_MAX);
 }
 
@@ -244,10 +258,14 @@ static int space_check(struct pr_store *s)
 		(void)journal_cut(s, s->committed);
 		return pr_fail(-ENOBUFS, "the guest writes faster than the link carries");
 	}
-	while (rc == 0 && pr_dir_is_full(s->dir))
-		rc = json_array_size(s->points) ? pr_points_drop(s, 1)
-						: pr_fail(-ENOSPC, "the replica's volume is full");
-	return rc;
+	if (is_first_copy(s) && pr_dir_is_low(s->dir) && !CL_MUTANT(677))
+		return pr_fail(-ENOSPC, "the replica's volume is full; the first copy is paused");
+	while (rc >= 0 && pr_dir_is_full(s->dir) && (rc = space_reclaim(s)) >= 0)
+		if (rc == 0)
+			rc = json_array_size(s->points)
+				     ? pr_points_drop(s, 1)
+				     : pr_fail(-ENOSPC, "the replica's volume is full");
+	return MIN(rc, 0);
 }
 
 static int write_take(struct pr_store *s, const struct cl_record *record)

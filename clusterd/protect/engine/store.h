@@ -44,6 +44,8 @@ struct pr_store {
 /* state.c. The stored state alone, or NULL in *ret_state if there is none. */
 int pr_store_state_read(struct pr_dir *dir, json_t **ret_state);
 int pr_store_save(struct pr_store *s);
+/* The replica has never had a recovery point, and all its files are its own. */
+bool pr_state_is_disposable(const json_t *state);
 int pr_store_image(struct pr_store *s, uint32_t key, struct pr_image **ret_image);
 int pr_store_write(struct pr_store *s, const struct cl_record *write);
 int pr_store_flush(struct pr_store *s);
@@ -59,6 +61,7 @@ bool pr_point_is_due(const struct pr_store *s, const struct cl_record *commit, b
 int pr_point_add(struct pr_store *s);
 int pr_points_preserve(struct pr_store *s, const struct cl_record *write);
 int pr_points_sync(struct pr_store *s);
+/* The oldest ones. The state's "dropped" counts those that the history still covers. */
 int pr_points_drop(struct pr_store *s, size_t count);
 /* 1: a step was done; 0: nothing is due. */
 int pr_points_thin(struct pr_store *s);
@@ -72,7 +75,9 @@ int pr_point_rewind(struct pr_store *s, size_t index,
 int pr_store_work(struct pr_store *s, bool eager);
 /* Applies every cut. */
 int pr_store_drain(struct pr_store *s);
+/* What pr_store_work() can apply; and the same, even while the store is frozen. */
 uint64_t pr_store_backlog(const struct pr_store *s);
+uint64_t pr_store_unapplied(const struct pr_store *s);
 
 /* store.c. first: members of the state of a store that has none yet, or NULL. */
 int pr_store_open(struct pr_store *s, json_t *first);
@@ -82,7 +87,10 @@ void pr_store_close(struct pr_store *s);
 int pr_store_take(struct pr_store *s, const struct cl_record *record, struct cl_record *ret_answer);
 /* For pr_sync_include(): what a standby has changed itself, and what a shrink has cut off. */
 json_t *pr_store_unknown(const struct pr_store *s);
-/* After -ENOSPC: gives up the points and what is no cut yet, but never the newest cut. */
+/*
+ * After -ENOSPC: drops what is no cut yet, and then another replica's first copy or else the
+ * points. Never the newest cut.
+ */
 void pr_store_shed(struct pr_store *s);
 
 #endif

@@ -177,6 +177,7 @@ int pr_sync_hashes(struct pr_sync *s, const struct cl_record *answer)
 	    answer->payload_bytes != hashes_bytes(&c->range))
 		return bad("the receiver");
 	memcpy(c->hashes, answer->payload, answer->payload_bytes);
+	s->blank = cl_is_zero(answer->payload, answer->payload_bytes);
 	if (!answer->flags) /* some hashes are unknown */
 		s->audit.len = 0;
 	s->hashed++;
@@ -266,6 +267,17 @@ int pr_sync_from_feed(struct pr_sync *s, const struct cl_record *record)
 	return 0;
 }
 
+/*
+ * A catch-up compares single blocks. Where the copy is empty, as in a new or grown disk, that would
+ * save nothing and allow only 8 MiB for each round trip.
+ */
+static uint16_t hash_shift(const struct pr_sync *s, const struct cl_record *range)
+{
+	if (!s->position.epoch || s->phase != PR_SYNC_COPY)
+		return 16;
+	return s->blank && range->len == CL_RECORD_MAX && !CL_MUTANT(678) ? 18 : 12;
+}
+
 static int window_fill(struct pr_sync *s)
 {
 	struct cl_record range;
@@ -277,7 +289,7 @@ static int window_fill(struct pr_sync *s)
 
 		range.kind = CL_RECORD_HASH;
 		range.len = MIN(range.len, d ? d->size - range.offset : 0);
-		range.flags = s->position.epoch && s->phase == PR_SYNC_COPY ? 12 : 16;
+		range.flags = hash_shift(s, &range);
 		range.payload = &s->seed;
 		range.payload_bytes = sizeof(s->seed);
 		s->window[s->asked++ % PR_SYNC_WINDOW].range = range;

@@ -15,7 +15,7 @@
 
 #include "clusterd/protect/engine/ranges.h"
 
-#define PR_SYNC_WINDOW 128u
+#define PR_SYNC_WINDOW 512u
 
 enum pr_sync_phase { PR_SYNC_IDLE, PR_SYNC_BEGIN, PR_SYNC_QUERY, PR_SYNC_COPY, PR_SYNC_STREAM };
 
@@ -37,6 +37,7 @@ struct pr_sync {
 	struct pr_position position;
 	uint64_t constants, pass_epoch, query_at, query_end;
 	bool streams, cutting;
+	bool blank; /* the copy had only zeros in the range that it has answered last */
 	struct pr_ranges discarded;
 	struct pr_sync_chunk {
 		struct cl_record range;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The tasks at the replica site: unplanned failover, test failover, and removal. */
+#include "clusterd/core/protect/syntax.h"
 #include "clusterd/protect/replica/replica.h"
 #include "clusterd/protect/worker/source.h"
 
@@ -15,34 +16,74 @@ static int lock(const char *name)
 	return pr_replica_lock(&replica);
 }
 
-static bool is_test_vm(const json_t *vm)
+static bool uses_test_files(const json_t *vm)
 {
 	const char *prefix = pr_format("%s/" PR_TEST_DIRECTORY "/", replica.dir.relative);
 
 	for (size_t i = 0; pr_disk_at(vm, i); i++)
-		if (!strncmp(pr_text(pr_disk_at(vm, i), "path"), prefix, strlen(prefix)))
+		if (pr_is(pr_disk_at(vm, i), "volume", replica.dir.volume) &&
+		    !strncmp(pr_text(pr_disk_at(vm, i), "path"), prefix, strlen(prefix)))
 			return true;
 	return false;
 }
 
-/* Looks at every VM, because the test VM may have been renamed. */
+static int test_vm_note(struct pr_dir *test, const char *name)
+{
+	json_auto_t *view = NULL;
+	const int rc = pr_view(name, &view);
+
+	return rc < 0 ? rc
+		      : pr_file_replace(test, PR_TEST_VM_FILE,
+					pr_text(pr_get(pr_get(view, "vm"), "machine"), "uuid"));
+}
+
+/* Without the file, the test was interrupted or begun by an older release. */
+static bool is_test_vm(const json_t *vm)
+{
+	char uuid[40] = "";
+
+	(void)pr_file_read(&replica.dir, PR_TEST_DIRECTORY "/" PR_TEST_VM_FILE, 0, uuid,
+			   sizeof(uuid) - 1);
+	return uuid[0] ? pr_is(pr_get(vm, "machine"), "uuid", uuid)
+		       : core_tags_meet(pr_text(vm, "tags"), CORE_TEST_TAG);
+}
+
+/* Looks at every VM: the test VM may have been renamed, and another VM may have one of its disks.
+ */
+static int test_vm_find(char out[PR_PATH])
+{
+	json_auto_t *status = NULL, *view = NULL;
+	int rc = pr_call(json_pack("{s:s}", "do", "status"), &status);
+	const json_t *vm;
+
+	for (size_t i = 0; rc == 0 && (vm = json_array_get(pr_get(status, "vms"), i)); i++) {
+		rc = pr_view(pr_text(vm, "name"), &view);
+		if (rc < 0 || !uses_test_files(pr_get(view, "vm")))
+			continue;
+		if (out[0] || !is_test_vm(pr_get(view, "vm")))
+			return pr_fail(
+				-EBUSY,
+				"VM %s has a disk of the test failover, which is to be deleted; "
+				"detach that disk first",
+				pr_text(vm, "name"));
+		pr_print(out, "%s", pr_text(vm, "name"));
+	}
+	return rc;
+}
+
 static int test_end(void)
 {
 	const char *directory = pr_format("%s/" PR_TEST_DIRECTORY, replica.dir.path);
-	json_auto_t *status = NULL, *view = NULL;
-	const json_t *vm;
+	char name[PR_PATH] = "";
 	int rc;
 
 	if (access(directory, F_OK) < 0)
 		return errno == ENOENT ? 0 : pr_errno(directory);
-	rc = pr_call(json_pack("{s:s}", "do", "status"), &status);
-	for (size_t i = 0; rc == 0 && (vm = json_array_get(pr_get(status, "vms"), i)); i++) {
-		rc = pr_view(pr_text(vm, "name"), &view);
-		if (rc < 0 || !is_test_vm(pr_get(view, "vm")))
-			continue;
-		(void)pr_change(json_pack("{s:s s:O s:b}", "do", "vm-stop", "name",
-					  pr_get(vm, "name"), "force", 1));
-		rc = pr_vm_change("vm-delete", pr_text(vm, "name"));
+	rc = test_vm_find(name);
+	if (rc == 0 && name[0]) {
+		(void)pr_change(
+			json_pack("{s:s s:s s:b}", "do", "vm-stop", "name", name, "force", 1));
+		rc = pr_vm_change("vm-delete", name);
 	}
 	if (rc == 0)
 		pr_files_remove(directory, "*");
@@ -91,6 +132,8 @@ int pr_failover_run(const char *name, const json_t *request)
 {
 	const json_t *manifest;
 	int rc = lock(name);
+	const bool loses_backups =
+		pr_flag(replica.record, "backed_up") && !pr_flag(replica.view, "backed_up");
 	bool runs;
 
 	rc = rc < 0 ? rc : test_end();
@@ -107,9 +150,10 @@ int pr_failover_run(const char *name, const json_t *request)
 	if (runs && pr_vm_change("vm-start", name) < 0)
 		return pr_fail(-EIO, "VM %s has failed over, but did not start: %s", name,
 			       pr_error);
-	printf("VM %s has failed over to the point of %s and %s%s\n", name, point_time(),
+	printf("VM %s has failed over to the point of %s and %s%s%s\n", name, point_time(),
 	       runs ? "is running" : "is stopped, as it was then",
-	       rc ? "; unmapped NICs are on " ISOLATED_NETWORK : "");
+	       rc ? "; unmapped NICs are on " ISOLATED_NETWORK : "",
+	       loses_backups ? "; warning: no backup job at this site includes the VM" : "");
 	return 0;
 }
 
@@ -130,6 +174,7 @@ int pr_test_run(const char *name, const json_t *request)
 		return pr_fail(-EBUSY, PR_TEST_RUNS);
 	rc = rc < 0 ? rc : pr_replica_lock(&replica);
 	rc = rc < 0 ? rc : point_select(request);
+	rc = rc < 0 ? rc : pr_separation_reset(&replica);
 	rc = rc < 0 ? rc
 		    : pr_dir_open(&test, replica.dir.volume,
 				  pr_format("%s/" PR_TEST_DIRECTORY, replica.dir.relative));
@@ -138,6 +183,7 @@ int pr_test_run(const char *name, const json_t *request)
 	rc = pr_promotion_files(&replica, &promotion, &test);
 	rc = rc < 0 ? rc
 		    : place(test_name, "test", network[0] ? network : TEST_NETWORK, !network[0]);
+	rc = rc < 0 ? rc : test_vm_note(&test, test_name);
 	rc = rc < 0 ? rc : pr_vm_change("vm-start", test_name);
 	if (rc < 0) {
 		const char *error = pr_format("%s", pr_error);

@@ -90,14 +90,17 @@ bool pr_replica_is_tested(const struct pr_replica *r)
 
 int pr_replica_open(struct pr_replica *r, const char *origin)
 {
+	const json_t *peer = pr_settings(r->view, "peer", pr_text(r->record, "peer"));
 	json_auto_t *state = NULL, *first = NULL;
 	int rc = pr_store_state_read(&r->dir, &state);
 
 	if (rc == 0 && !state && pr_get(r->view, "vm"))
 		rc = standby_adopt(r, origin, &first);
+	rc = rc < 0 ? rc : pr_separation_recover(r, state);
 	r->store = (struct pr_store){ .dir = &r->dir,
 				      .now_ms = pr_wall_ms(),
-				      .frozen = pr_replica_is_tested(r) };
+				      .history_ms = 1000 * pr_number(peer, "history_s"),
+				      .frozen = pr_replica_is_frozen(r) };
 	return rc < 0 ? rc : pr_store_open(&r->store, first);
 }
 
@@ -111,7 +114,8 @@ static bool is_taken(const json_t *vm, const json_t *disk)
 
 static void history_erase(const struct pr_replica *r)
 {
-	static const char *const history[] = { "state.json*", "journal*", "undo*", "lock" };
+	static const char *const history[] = { "state.json*", "journal*", "undo*", "separated-*",
+					       "lock" };
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(history); i++)
 		pr_files_remove(r->dir.path, history[i]);
@@ -162,8 +166,9 @@ static json_t *row_new(const char *name, const char *id, uint64_t time_ms, bool 
 			 "consistency", application ? "application" : "crash");
 }
 
-int pr_replica_list(const char *name, const char *unused, json_t *points)
+int pr_replica_list(const char *name, const char *unused, json_t *reply)
 {
+	json_t *points = pr_get(reply, "points");
 	static struct pr_replica r;
 	json_auto_t *state = NULL;
 	const json_t *point;

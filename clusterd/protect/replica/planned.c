@@ -126,6 +126,13 @@ static int attempt(void *arg)
 			       "%s` there: %s",
 			       s->peer, s->source.live ? "vm claim" : "replica failover --force",
 			       s->source.name, pr_error);
+	if (rc == 0)
+		printf("VM %s has failed over to site %s without loss, and is replicated back%s\n",
+		       s->source.name, s->peer,
+		       s->backed_up && !s->backed_up_there ? "; warning: backup jobs stay at their "
+							     "site, and none there is known to "
+							     "include the VM"
+							   : "");
 	return rc;
 }
 
@@ -140,8 +147,5 @@ int pr_planned_run(const char *name, const json_t *request)
 	s.planned = true;
 	while ((rc = pr_attempt(attempt, &s)) == -EAGAIN && ++s.attempts < 5)
 		poll(NULL, 0, 1000);
-	if (rc == 0)
-		printf("VM %s has failed over to site %s without loss, and is replicated back\n",
-		       name, s.peer);
 	return rc;
 }

@@ -20,7 +20,8 @@ static int point_find(const struct pr_replica *r, const char *wanted, size_t *re
 
 int pr_promotion_begin(struct pr_replica *r, const char *point, struct pr_promotion *p)
 {
-	int rc = r->store.frozen ? pr_fail(-EBUSY, PR_TEST_RUNS) : pr_store_drain(&r->store);
+	int rc = r->store.frozen || pr_replica_is_tested(r) ? pr_fail(-EBUSY, PR_TEST_RUNS)
+							    : pr_store_drain(&r->store);
 	const json_t *disk;
 
 	*p = (struct pr_promotion){ .index = SIZE_MAX,
@@ -75,8 +76,7 @@ static int disk_copy(json_t *disk, struct pr_dir *to)
 /* A second name lets the test VM have the file as a read-only base, whatever else names it. */
 static int disk_share(json_t *disk, struct pr_dir *test)
 {
-	const char *name =
-		pr_format("%lu-%s", pr_number(disk, "key"), basename(pr_text(disk, "path")));
+	const char *name = pr_format("%s", pr_test_link_name(disk));
 
 	json_object_del(disk, "layered");
 	if (pr_is(disk, "role", "nvram") || pr_disk_files(disk) > 1 ||

@@ -6,6 +6,7 @@
 #define IDLE_MS	      100
 #define BATCH_MS      200u
 #define STREAMING_MS  8000u
+#define TEST_WARN_S   86400
 #define BACKLOG_BYTES (1ull << 30) /* beyond it, applying goes before receiving */
 
 struct receiver {
@@ -21,8 +22,8 @@ struct receiver {
 /* 1: this site has the VM, and the sender was told so. */
 static int hello_take(struct receiver *c, const json_t *hello)
 {
-	static const char *const members[] = { "lineage", "vm_tags", "priority", "max_lag_s",
-					       "freeze_s" };
+	static const char *const members[] = { "lineage",   "vm_tags",	"priority",
+					       "max_lag_s", "freeze_s", "backed_up" };
 	struct pr_replica *r = &c->replica;
 	json_auto_t *key = json_pack("{s:s s:s s:s}", "kind", "incoming", "name", r->name, "peer",
 				     c->peer),
@@ -47,7 +48,8 @@ static int hello_take(struct receiver *c, const json_t *hello)
 		rc = pr_fail(-EAGAIN, "the former primary VM is being stopped and checkpointed");
 	rc = rc < 0 ? rc
 		    : pr_link_say(c->link, CL_RECORD_MESSAGE,
-				  json_pack("{s:b s:I s:b s:O}", "ok", 1, "challenge",
+				  json_pack("{s:b s:b s:I s:b s:O}", "ok", 1, "backed_up",
+					    pr_flag(r->view, "backed_up"), "challenge",
 					    (json_int_t)c->challenge, "superseded", superseded,
 					    "lineage", pr_get(record, "lineage")));
 	return rc < 0 ? rc : superseded;
@@ -86,23 +88,47 @@ static bool is_streaming(const struct receiver *c)
 	return c->cut_ms && cl_now_ms() - c->cut_ms < STREAMING_MS;
 }
 
+/* A test that an older release has begun is as old as its directory. */
+static const char *test_warning(const struct pr_replica *r)
+{
+	struct stat st;
+
+	if (stat(pr_format("%s/" PR_TEST_DIRECTORY "/" PR_TEST_VM_FILE, r->dir.path), &st) < 0 &&
+	    stat(pr_format("%s/" PR_TEST_DIRECTORY, r->dir.path), &st) < 0)
+		return "";
+	if (r->cramped)
+		return "the volume has no space for a separate copy of the tested replica, so a "
+		       "failover takes longer; end the test with `replica test --stop`";
+	return time(NULL) - st.st_mtime > TEST_WARN_S && pr_replica_is_tested(r)
+		       ? "a test failover has been running for over a day; end it with `replica "
+			 "test "
+			 "--stop`"
+		       : "";
+}
+
 static int report(struct receiver *c, const char *error)
 {
 	const struct pr_store *store = &c->replica.store;
-	json_t *values = json_pack("{s:s s:s}", "state",
-				   error	     ? "error"
-				   : is_streaming(c) ? "ok"
-						     : "copying",
-				   "text",
-				   error	   ? error
-				   : store->frozen ? "a test failover is running"
-						   : "");
+	json_t *values =
+		json_pack("{s:s s:s}", "state",
+			  error		    ? "error"
+			  : is_streaming(c) ? "ok"
+					    : "copying",
+			  "text",
+			  error				      ? error
+			  : pr_replica_is_tested(&c->replica) ? "a test failover is running"
+							      : "");
 
 	c->reported_ok = is_streaming(c);
+	if (store->state) {
+		json_object_set_new(values, "warning", json_string(test_warning(&c->replica)));
+		pr_set(values, "points", json_array_size(store->points));
+		pr_set(values, "oldest_ms", pr_number(json_array_get(store->points, 0), "time_ms"));
+		pr_set(values, "dropped_points", pr_number(store->state, "dropped"));
+	}
 	if (store->journal.buffer) {
 		pr_set(values, "point_ms", c->point_ms ? c->point_ms : store->time_ms);
-		pr_set(values, "points", json_array_size(store->points));
-		pr_set(values, "left_bytes", pr_store_backlog(store));
+		pr_set(values, "left_bytes", pr_store_unapplied(store));
 		pr_set(values, "repairs", pr_number(c->replica.record, "repairs") + store->damaged);
 	}
 	return pr_report(c->replica.record, values);
@@ -165,7 +191,10 @@ static int step(struct receiver *c)
 	for (const uint64_t end_ms = cl_now_ms() + LOOK_MS; store->state;) {
 		const uint64_t since_ms = cl_now_ms();
 
-		rc = pr_store_work(store, false);
+		/* The task that begins a test may still read the points. */
+		rc = store->frozen && pr_number(c->replica.view, "work") != CORE_WORK_TEST
+			     ? pr_separation_work(&c->replica)
+			     : pr_store_work(store, false);
 		c->work_ms = cl_now_ms() - since_ms;
 		if (rc <= 0 || cl_now_ms() > end_ms || pr_store_backlog(store) < BACKLOG_BYTES)
 			break;
@@ -186,7 +215,7 @@ static int session_run(struct receiver *c)
 	if (rc == 0 && pr_number(start, "challenge") != c->challenge)
 		return pr_fail(-EBADMSG, "the sender has replayed an earlier connection");
 	rc = rc < 0 ? rc : pr_replica_lock(r);
-	if (rc == 0 && task_needs(r, pr_replica_is_tested(r)))
+	if (rc == 0 && task_needs(r, pr_replica_is_frozen(r)))
 		return pr_fail(-EAGAIN, "a task has taken over the replica");
 	rc = rc < 0 ? rc : pr_replica_open(r, pr_text(start, "origin"));
 	rc = rc < 0 ? rc
@@ -215,8 +244,10 @@ int pr_receive(struct pr_link *link, const char *peer)
 	pr_print(error, "%s", pr_error_line());
 	if (rc < 0 && rc != -EAGAIN && c.replica.record)
 		(void)report(&c, error);
-	if (rc == -ENOSPC && c.replica.store.state)
+	if (rc == -ENOSPC && c.replica.store.state) {
 		pr_store_shed(&c.replica.store);
+		(void)report(&c, error);
+	}
 	pr_store_close(&c.replica.store);
 	if (c.replica.lock >= 0)
 		close(c.replica.lock);

@@ -8,6 +8,7 @@
 #include "clusterd/protect/worker/volume.h"
 
 #define PR_TEST_DIRECTORY "test"
+#define PR_TEST_VM_FILE	  "vm-uuid" /* in that directory */
 #define PR_TEST_RUNS	  "a test failover is running; end it with `replica test --stop`"
 
 struct pr_replica {
@@ -16,7 +17,8 @@ struct pr_replica {
 	struct pr_dir dir;
 	struct pr_store store;
 	int lock;
-	bool tests; /* for a test failover, beside which receivers come and go */
+	bool tests;	       /* for a test failover, beside which receivers come and go */
+	bool rewound, cramped; /* separate.c: has resumed its copies; lacks the space for them */
 };
 
 /* A VM that is being made from a replica. */
@@ -32,13 +34,24 @@ int pr_replica_find(struct pr_replica *r);
 int pr_replica_lock(struct pr_replica *r);
 /* origin: what the sender says of its first state, or NULL for a task. */
 int pr_replica_open(struct pr_replica *r, const char *origin);
-/* A test VM reads the replica's disks. */
+/* A test VM exists, or is being created. */
 bool pr_replica_is_tested(const struct pr_replica *r);
 /* Deletes the history, and the disks that no VM has taken. */
 void pr_replica_erase(struct pr_replica *r);
 /* Deletes the history that an interrupted failover has left. Disks stay: one may be detached. */
 void pr_replica_leftovers_erase(const char *name);
-int pr_replica_list(const char *name, const char *unused, json_t *points);
+int pr_replica_list(const char *name, const char *unused, json_t *reply);
+
+/* separate.c */
+/* The second name of a disk's file, in the test directory. Valid until the next call. */
+const char *pr_test_link_name(const json_t *disk);
+/* A test VM reads the replica's disks. */
+bool pr_replica_is_frozen(const struct pr_replica *r);
+/* For the receiver of a frozen store, which it finally unfreezes. Returns as pr_store_work(). */
+int pr_separation_work(struct pr_replica *r);
+/* With the lock: before a new test; and before the store is opened. */
+int pr_separation_reset(const struct pr_replica *r);
+int pr_separation_recover(const struct pr_replica *r, const json_t *state);
 
 /* promote.c */
 /* Applies the journal, and selects "" or "latest", "application", or a point's number. */

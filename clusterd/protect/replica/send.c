@@ -64,8 +64,9 @@ static int hello(struct pr_sender *s)
 {
 	const json_t *view = s->source.view, *vm = pr_get(view, "vm"),
 		     *settings = pr_get(s->record, "settings");
-	int rc = pr_sender_ask(s, json_pack("{s:i s:s s:O s:O s:O s:O s:O s:O}", "version",
-					    PR_VERSION, "name", s->source.name, "uuid",
+	int rc = pr_sender_ask(s, json_pack("{s:b s:i s:s s:O s:O s:O s:O s:O s:O}", "backed_up",
+					    pr_flag(view, "backed_up"), "version", PR_VERSION,
+					    "name", s->source.name, "uuid",
 					    pr_get(pr_get(vm, "machine"), "uuid"), "lineage",
 					    pr_get(s->record, "lineage"), "vm_tags",
 					    pr_get(vm, "tags"), "priority", pr_get(vm, "priority"),
@@ -74,6 +75,8 @@ static int hello(struct pr_sender *s)
 	json_auto_t *values =
 		json_pack("{s:I}", "lineage", (json_int_t)pr_number(s->reply, "lineage"));
 
+	s->backed_up = pr_flag(view, "backed_up");
+	s->backed_up_there = pr_flag(s->reply, "backed_up");
 	if (rc == 0 && pr_flag(s->reply, "superseded")) {
 		rc = pr_act("supersede", s->record, json_pack("{s:O}", "values", values));
 		return rc < 0 ? rc
@@ -106,6 +109,9 @@ int pr_sender_open(struct pr_sender *s)
 						 pr_text(s->record, "origin")));
 	if (rc < 0)
 		return rc;
+	if (source->freezer >= 0 && pr_number(pr_get(s->record, "settings"), "freeze_s"))
+		snprintf(source->freeze_warning, sizeof(source->freeze_warning), "%s",
+			 pr_text(s->record, "warning")); /* stands until a freeze succeeds */
 	source->sync.to_copy = to_copy;
 	pr_sync_init(&source->sync, source->manifest, source->basis,
 		     pr_number(s->record, "resyncs"),
@@ -146,7 +152,8 @@ static int report(struct pr_sender *s)
 	struct pr_sync *sync = &s->source.sync;
 	const uint64_t audit_bytes = roundup(pr_sync_size(sync) / AUDIT_ROUNDS + 1, PR_BLOCK);
 	json_auto_t *values =
-		json_pack("{s:s s:s}", "state", is_streaming(s) ? "ok" : "copying", "text", "");
+		json_pack("{s:s s:s s:s}", "state", is_streaming(s) ? "ok" : "copying", "text", "",
+			  "warning", s->source.freeze_warning);
 	int rc = is_streaming(s) ? 0 : pr_source_check(&s->source);
 
 	s->reported_ok = is_streaming(s);
@@ -191,7 +198,8 @@ static int look(struct pr_sender *s)
 	if (!is_wanted(s) || !pr_link_is(s->link, peer) ||
 	    !is_same(s->record, record_of(s), "session") ||
 	    !is_same(s->record, record_of(s), "settings") || !is_same(vm, source->vm, "tags") ||
-	    !is_same(vm, source->vm, "priority"))
+	    !is_same(vm, source->vm, "priority") ||
+	    (!s->planned && s->backed_up != pr_flag(source->view, "backed_up")))
 		return pr_fail(-EAGAIN, "the VM or its replication settings have changed");
 	pr_rate_set(pr_text(peer, "limit"), pr_number(source->view, "sending_nodes"));
 	freeze_keep(s);

@@ -10,6 +10,7 @@ struct pr_sender {
 	struct pr_source source; /* first */
 	const char *peer;
 	bool planned;
+	bool backed_up, backed_up_there; /* by a job of this site, and of the peer */
 	unsigned attempts;
 	json_t *record, *reply; /* as the connection began; the receiver's last message */
 	struct pr_link *link;

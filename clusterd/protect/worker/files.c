@@ -163,11 +163,22 @@ bool pr_file_remove(struct pr_dir *dir, const char *name)
 	return unlink(pr_format("%s/%s", dir->path, name)) == 0 && pr_path_sync(dir->path) == 0;
 }
 
-bool pr_dir_is_full(struct pr_dir *dir)
+bool pr_dir_lacks(struct pr_dir *dir, unsigned reserves, uint64_t bytes)
 {
 	struct statvfs fs;
 
 	return statvfs(dir->path, &fs) == 0 && fs.f_blocks &&
 	       fs.f_bavail * fs.f_frsize <
-		       MIN(RESERVE_MIN + fs.f_blocks * fs.f_frsize / 50, RESERVE_MAX);
+		       bytes + reserves * MIN(RESERVE_MIN + fs.f_blocks * fs.f_frsize / 50,
+					      RESERVE_MAX);
+}
+
+bool pr_dir_is_full(struct pr_dir *dir)
+{
+	return pr_dir_lacks(dir, 1, 0);
+}
+
+bool pr_dir_is_low(struct pr_dir *dir)
+{
+	return pr_dir_lacks(dir, 2, 0);
 }

@@ -24,6 +24,8 @@ struct pr_dir {
 int pr_dir_open(struct pr_dir *dir, const char *volume, const char *relative);
 /* Closes the files that it keeps open for writing. */
 void pr_dir_close(struct pr_dir *dir);
+/* The volume's free space is less than that many reserves, and `bytes`. */
+bool pr_dir_lacks(struct pr_dir *dir, unsigned reserves, uint64_t bytes);
 int pr_path_sync(const char *path);
 /* The files in a directory that match a shell pattern, and the directory if that leaves it empty.
  */

@@ -118,6 +118,7 @@ static void replica_check(void)
 	static struct picture newest, older;
 	struct pr_image *image;
 
+	store.frozen = false;
 	expect(pr_store_open(&store, NULL) == 0 && pr_store_drain(&store) == 0,
 	       "the replica does not open");
 	expect(store.time_ms || !w.acknowledged_ms, "the only point is lost");
@@ -178,6 +179,7 @@ static void link_begin(void)
 	CL_CLEANUP_FREE char *text = NULL;
 
 	expect(pr_store_open(&store, NULL) == 0, pr_error);
+	store.frozen = !w.calm && store.time_ms && w.now_ms % 8 == 0; /* a test failover */
 	primary_feed_open(!pick(4));
 	for (unsigned i = 0; i < DISKS; i++)
 		json_array_append_new(pr_get(manifest, "disks"),
@@ -335,6 +337,7 @@ const char *data_run(void)
 	for (unsigned i = 0; i < STEPS && !w.wrong; i++)
 		step();
 	w.calm = true;
+	store.frozen = false;
 	volume_fails_in = 0;
 	for (unsigned i = 0; i < STEPS / 8 && !w.wrong; i++)
 		step();

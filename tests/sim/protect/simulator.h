@@ -6,6 +6,8 @@
 extern unsigned long points_checked, failovers;
 
 const char *data_run(void);
+const char *growth_run(void);
+const char *history_run(void);
 const char *sites_run(void);
 
 #endif

@@ -182,6 +182,55 @@ static void repair(void)
 	expect(flow_vm("db")->track_seq != map, "a change map outlasts a repair of its volume");
 }
 
+static struct core_command *definition(uint8_t kind, const char *name, const char *place)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_PROTECT, name);
+
+	core_protect_init(&cmd->protect, kind, name, "");
+	memcpy(cmd->protect.place, place, strlen(place) + 1);
+	return cmd;
+}
+
+static int restore(const char *name, uint8_t mode, uint8_t uuid)
+{
+	struct core_command *cmd = flow_vm_cmd(name, 64);
+
+	cmd->kind = CORE_CMD_VM_PLACE;
+	cmd->level = mode;
+	cmd->adopt = true;
+	cmd->vm.uuid[0] = uuid;
+	return flow_apply(cmd);
+}
+
+/* Names are reused and changed; only the UUID says which VM's data is meant. */
+static void identities(void)
+{
+	struct core_command *cmd;
+
+	site = &sites[1];
+	expect(restore("mail", CORE_PLACE_NEW, 1) == 0, "a restore is refused");
+	flow_settle(0);
+	expect(restore("mail", CORE_PLACE_REPLACE, 2) != 0, "a restore replaces another VM");
+	expect(restore("mail", CORE_PLACE_REPLACE, 1) == 0, "a restore cannot replace its VM");
+	expect(restore("twin", CORE_PLACE_NEW, 1) != 0, "a restore duplicates a VM");
+	flow_apply(definition(CORE_PROTECT_TARGET, "nas", "/x"));
+	cmd = definition(CORE_PROTECT_JOB, "nightly", "manual");
+	memcpy(cmd->protect.storage, "nas", 4);
+	memcpy(cmd->protect.list, "mailer, mail", 13);
+	flow_apply(cmd);
+	cmd = flow_cmd(CORE_CMD_VM_RENAME, "mail");
+	memcpy(cmd->target, "post", 5);
+	expect(flow_apply(cmd) == 0, "the rename is refused");
+	cmd = flow_cmd(CORE_CMD_PROTECT, "post");
+	core_protect_init(&cmd->protect, CORE_PROTECT_INCOMING, "post", "peer");
+	cmd->level = CORE_PROTECT_ACCEPT;
+	expect(flow_apply(cmd) != 0, "a VM that is being renamed becomes another VM's standby");
+	flow_settle(0);
+	expect(!strcmp(core_protect_find(site, CORE_PROTECT_JOB, "nightly", NULL)->list,
+		       "mailer,post"),
+	       "a renamed VM leaves its backup job");
+}
+
 const char *sites_run(void)
 {
 	memset(&w, 0, sizeof(w));
@@ -191,9 +240,7 @@ const char *sites_run(void)
 		site = &sites[at];
 		flow_cluster();
 		flow_apply(flow_cmd(CORE_CMD_VM_STOP, "web"));
-		cmd = flow_cmd(CORE_CMD_PROTECT, "peer");
-		core_protect_init(&cmd->protect, CORE_PROTECT_PEER, "peer", "");
-		cmd->protect.place[0] = 'x';
+		cmd = definition(CORE_PROTECT_PEER, "peer", "x");
 		memset(cmd->protect.fingerprint, '1', 64);
 		flow_apply(cmd);
 	}
@@ -210,5 +257,6 @@ const char *sites_run(void)
 		if (!w.wrong)
 			(pick(2) ? planned : unplanned)();
 	}
+	identities();
 	return w.wrong;
 }

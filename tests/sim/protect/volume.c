@@ -15,6 +15,8 @@ struct pr_image {
 
 unsigned sim_random, volume_fails_in;
 int volume_failure;
+size_t volume_bytes, volume_other_copy;
+unsigned long volume_state_writes;
 static struct pr_image *files;
 static bool dead;
 static struct late_read {
@@ -94,6 +96,7 @@ static int settle(struct pr_image *f)
 void volume_reset(void)
 {
 	volume_fails_in = dead = false;
+	volume_bytes = volume_other_copy = 0;
 	while (files)
 		pr_file_remove(NULL, files->name);
 }
@@ -156,6 +159,7 @@ int pr_file_replace(struct pr_dir *dir, const char *name, const char *text)
 	const int rc = pr_file_truncate(dir, name, strlen(text));
 	struct pr_image *f = file(name);
 
+	volume_state_writes++;
 	if (rc == 0 && f->len)
 		memcpy(f->bytes, text, f->len);
 	return rc < 0 ? rc : settle(f);
@@ -174,9 +178,31 @@ bool pr_file_remove(struct pr_dir *dir, const char *name)
 	return true;
 }
 
+size_t volume_free(void)
+{
+	size_t used = volume_other_copy;
+
+	for (const struct pr_image *f = files; f; f = f->next)
+		used += f->len;
+	return volume_bytes ? volume_bytes - MIN(used, volume_bytes) : SIZE_MAX;
+}
+
 bool pr_dir_is_full(struct pr_dir *dir)
 {
-	return false;
+	return volume_free() < VOLUME_RESERVE;
+}
+
+bool pr_dir_is_low(struct pr_dir *dir)
+{
+	return volume_free() < 2 * VOLUME_RESERVE;
+}
+
+int pr_dir_reclaim(struct pr_dir *dir)
+{
+	const bool found = volume_other_copy;
+
+	volume_other_copy = 0;
+	return found;
 }
 
 int pr_dir_disk_create(struct pr_dir *dir, json_t *disk)
