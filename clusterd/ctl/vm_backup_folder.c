@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "clusterd/ctl/ovf.h"
+#include "clusterd/ctl/table.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/node_file.h"
 
@@ -56,7 +57,7 @@ static int last_read(struct ctl_backup *b)
 	path_of(b, ctl_text(b->vm, "name"), ".last", path);
 	last = json_load_file(path, 0, NULL);
 	ctl_clean_text(uuid, sizeof(uuid), ctl_text(last, "uuid"));
-	if (uuid[0] && strcmp(uuid, ctl_text(b->vm, "uuid")) != 0)
+	if (ctl_text(last, "uuid")[0] && strcmp(uuid, ctl_text(b->vm, "uuid")) != 0)
 		return ctl_error(b->ctl, CTL_FAILED, "EEXIST",
 				 "%.300s has backups of another VM named %s (UUID %s); use another directory, or move those backups and %s.last away",
 				 b->folder, ctl_text(b->vm, "name"), uuid, ctl_text(b->vm, "name"));

@@ -61,7 +61,7 @@ tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protec
 	tests/sim/protect/simulator.h tests/sim/protect/sites.c tests/sim/protect/volume.c \
 	tests/sim/protect/volume.h common/track/layout.c vmm/track/capture.c vmm/track/feed.c \
 	vmm/track/heat.c vmm/track/map.c clusterd/core/protect/gate.c clusterd/core/protect/sites.c \
-	clusterd/core/protect/records.c
+	clusterd/core/protect/records.c clusterd/core/protect/renaming.c clusterd/core/protect/promote.c
 tests_sim_protect_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 tests_sim_protect_simulator_LDADD = $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS)
 

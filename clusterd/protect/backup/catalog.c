@@ -182,6 +182,12 @@ static int is_fatal(const char *path, int error)
 	return error != ENOENT && error != ENOTDIR && !strstr(path, "lost+found");
 }
 
+/* A search for one series passes the directories of other users, which cannot hold that series. */
+static int is_fatal_in_search(const char *path, int error)
+{
+	return error != EACCES && is_fatal(path, error);
+}
+
 int pr_catalog_read(const char *location, const char *vm, const char *series, json_t *points)
 {
 	int rc = pr_target_check(location);
@@ -196,7 +202,8 @@ int pr_catalog_read(const char *location, const char *vm, const char *series, js
 	}
 	rc = glob(pr_format("%s/%s/%s/[1-9]*-{" MANIFEST "," RETIRED "}", location,
 			    vm[0] ? vm : "*", series),
-		  GLOB_BRACE, is_fatal, &found);
+		  GLOB_BRACE, vm[0] || !strcmp(series, "*") ? is_fatal : is_fatal_in_search,
+		  &found);
 	if (rc)
 		return rc == GLOB_NOMATCH ? 0 : pr_fail(-EIO, "%s cannot be listed", location);
 	for (size_t i = 0; i < found.gl_pathc && rc == 0; i++)

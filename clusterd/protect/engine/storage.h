@@ -23,6 +23,8 @@ int pr_file_replace(struct pr_dir *dir, const char *name, const char *text);
 bool pr_file_remove(struct pr_dir *dir, const char *name);
 /* The volume is down to its reserve. */
 bool pr_dir_is_full(struct pr_dir *dir);
+/* After a deletion: a file system frees the space a little later. Ends when it is not full. */
+void pr_dir_space_await(struct pr_dir *dir, unsigned timeout_ms);
 /* The volume is down to twice its reserve. The difference is for the replicas that are complete. */
 bool pr_dir_is_low(struct pr_dir *dir);
 /* Deletes another replica's incomplete first copy. 1: done; 0: the volume has none; -errno. */

@@ -10,6 +10,8 @@
 #endif
 #define MANIFEST_BYTES_MAX (128u << 10)
 #define SPACE_CHECK_BYTES  (8u << 20)
+#define POINT_FREED_MS	   300u
+#define COPY_FREED_MS	   30000u
 #define IDLE_MS		   10000u /* cuts without a write are stored only this often */
 
 static uint64_t address(const struct pr_log *log)
@@ -101,7 +103,11 @@ static bool is_first_copy(const struct pr_store *s)
 /* 1: another replica's first copy was deleted. A first copy takes no space from others. */
 static int space_reclaim(struct pr_store *s)
 {
-	return is_first_copy(s) || CL_MUTANT(676) ? 0 : pr_dir_reclaim(s->dir);
+	const int rc = is_first_copy(s) || CL_MUTANT(676) ? 0 : pr_dir_reclaim(s->dir);
+
+	if (rc > 0 && !CL_MUTANT(681))
+		pr_dir_space_await(s->dir, COPY_FREED_MS);
+	return rc;
 }
 
 int pr_store_open(struct pr_store *s, json_t *first)
@@ -260,11 +266,14 @@ static int space_check(struct pr_store *s)
 	}
 	if (is_first_copy(s) && pr_dir_is_low(s->dir) && !CL_MUTANT(677))
 		return pr_fail(-ENOSPC, "the replica's volume is full; the first copy is paused");
-	while (rc >= 0 && pr_dir_is_full(s->dir) && (rc = space_reclaim(s)) >= 0)
-		if (rc == 0)
-			rc = json_array_size(s->points)
-				     ? pr_points_drop(s, 1)
-				     : pr_fail(-ENOSPC, "the replica's volume is full");
+	while (rc >= 0 && pr_dir_is_full(s->dir) && (rc = space_reclaim(s)) >= 0) {
+		if (rc > 0)
+			continue;
+		if (!json_array_size(s->points))
+			return pr_fail(-ENOSPC, "the replica's volume is full");
+		rc = pr_points_drop(s, 1);
+		pr_dir_space_await(s->dir, POINT_FREED_MS);
+	}
 	return MIN(rc, 0);
 }
 

@@ -17,8 +17,9 @@ struct pr_replica {
 	struct pr_dir dir;
 	struct pr_store store;
 	int lock;
-	bool tests;	       /* for a test failover, beside which receivers come and go */
-	bool rewound, cramped; /* separate.c: has resumed its copies; lacks the space for them */
+	bool tests;	      /* for a test failover, beside which receivers come and go */
+	bool cramped;	      /* the volume has no space for a separation */
+	uint64_t separate_ms; /* of its next step; 0: there was none yet */
 };
 
 /* A VM that is being made from a replica. */

@@ -15,6 +15,7 @@
 
 #define JOURNAL_BYTES (1ull << 30) /* what a replica may also have without a test */
 #define STEP_BYTES    (32ul << 20)
+#define IDLE_MS	      1000u
 #define MARK	      "separated"
 
 static const char *test_file(const struct pr_replica *r, const char *name)
@@ -183,10 +184,13 @@ static int separation_step(struct pr_replica *r)
 
 int pr_separation_work(struct pr_replica *r)
 {
-	int rc = r->rewound ? 0 : copies_rewind(r);
+	int rc;
 
-	r->rewound = true;
+	if (cl_now_ms() < r->separate_ms)
+		return 0;
+	rc = r->separate_ms ? 0 : copies_rewind(r);
 	rc = rc < 0 ? rc : separation_step(r);
+	r->separate_ms = cl_now_ms() + (rc ? 0 : IDLE_MS);
 	return rc < 0 && !pr_replica_is_tested(r) ? pr_fail(-EAGAIN, "the test failover has ended")
 						  : rc;
 }

@@ -178,6 +178,13 @@ bool pr_dir_is_full(struct pr_dir *dir)
 	return pr_dir_lacks(dir, 1, 0);
 }
 
+void pr_dir_space_await(struct pr_dir *dir, unsigned timeout_ms)
+{
+	for (const uint64_t end_ms = cl_now_ms() + timeout_ms;
+	     pr_dir_is_full(dir) && cl_now_ms() < end_ms;)
+		poll(NULL, 0, 50);
+}
+
 bool pr_dir_is_low(struct pr_dir *dir)
 {
 	return pr_dir_lacks(dir, 2, 0);

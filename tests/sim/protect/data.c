@@ -332,6 +332,7 @@ const char *data_run(void)
 	primary_reset();
 	volume_reset();
 	sim_random = seed;
+	slow_reads = seed % 4 == 2;
 	w = (struct world){ .now_ms = 1000, .slowness = 1 };
 	store.history_ms = 1500000;
 	for (unsigned i = 0; i < STEPS && !w.wrong; i++)

@@ -30,6 +30,7 @@ static struct write {
 } writes[4];
 
 unsigned hot_spot;
+bool slow_reads;
 static unsigned n_ios, stamp;
 static bool powerless;
 
@@ -66,8 +67,10 @@ void primary_step(void)
 	struct io *slot = &ios[pick(MAX(n_ios, 1))], io = *slot;
 
 	if (n_ios && !io.performed) {
-		perform(io.device, io.req);
-		slot->performed = true;
+		slot->performed = !slow_reads || io.req->op != VMM_DISK_READ ||
+				  io.device == map_file || !pick(20);
+		if (slot->performed)
+			perform(io.device, io.req);
 	} else if (n_ios && io.delay) {
 		slot->delay--;
 	} else if (n_ios) {
@@ -186,9 +189,15 @@ void primary_feed_open(bool new_map)
 	while (!vmm_map_loaded(&capture.map))
 		primary_step();
 	if (capture.map.state == VMM_MAP_MEMORY || new_map) {
+		const bool first = !capture.map.header.id;
+
 		primary_quiesce();
 		map_erase();
 		vmm_map_move(&capture.map, &map_file->disk, keys, ++stamp);
+		if (first) { /* another reader may have advanced the new map beyond the old one */
+			capture.map.epoch += stamp;
+			capture.map.header.ceiling += stamp;
+		}
 	}
 	vmm_feed_open(capture.feeds, &capture.map, keys);
 	capture.feeds->limit_bytes = 40000;

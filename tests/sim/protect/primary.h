@@ -17,6 +17,7 @@ struct picture {
 };
 
 extern unsigned hot_spot; /* the sector near which the guest writes */
+extern bool slow_reads;	  /* the guest's writes overtake the reads of a copy */
 extern struct vmm_capture capture;
 extern struct vmm_disk *disks[CL_TRACK_DISKS];
 

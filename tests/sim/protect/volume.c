@@ -19,6 +19,7 @@ size_t volume_bytes, volume_other_copy;
 unsigned long volume_state_writes;
 static struct pr_image *files;
 static bool dead;
+static size_t unfreed_bytes; /* of deleted files */
 static struct late_read {
 	struct pr_image *image;
 	uint64_t offset;
@@ -96,7 +97,7 @@ static int settle(struct pr_image *f)
 void volume_reset(void)
 {
 	volume_fails_in = dead = false;
-	volume_bytes = volume_other_copy = 0;
+	volume_bytes = volume_other_copy = unfreed_bytes = 0;
 	while (files)
 		pr_file_remove(NULL, files->name);
 }
@@ -180,7 +181,7 @@ bool pr_file_remove(struct pr_dir *dir, const char *name)
 
 size_t volume_free(void)
 {
-	size_t used = volume_other_copy;
+	size_t used = volume_other_copy + unfreed_bytes;
 
 	for (const struct pr_image *f = files; f; f = f->next)
 		used += f->len;
@@ -192,6 +193,11 @@ bool pr_dir_is_full(struct pr_dir *dir)
 	return volume_free() < VOLUME_RESERVE;
 }
 
+void pr_dir_space_await(struct pr_dir *dir, unsigned timeout_ms)
+{
+	unfreed_bytes = 0;
+}
+
 bool pr_dir_is_low(struct pr_dir *dir)
 {
 	return volume_free() < 2 * VOLUME_RESERVE;
@@ -201,6 +207,7 @@ int pr_dir_reclaim(struct pr_dir *dir)
 {
 	const bool found = volume_other_copy;
 
+	unfreed_bytes += volume_other_copy;
 	volume_other_copy = 0;
 	return found;
 }
