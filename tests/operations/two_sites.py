@@ -12,14 +12,18 @@ import traceback
 from lab import LAB, Lab
 from native import backend
 from run import NAMESPACES, reap_orphans
-from sites import backups, console, cuts, large, lies, mixed, outside, replicas, upkeep
+from sites import (backups, console, cuts, identity, large, lies, mixed, outside, release,
+                   replicas, space, upkeep)
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
           for check in (*replicas.CHECKS, *backups.CHECKS, *cuts.CHECKS, *large.CHECKS,
-                        *upkeep.CHECKS, lies.lying_peer, mixed.random_operations,
+                        *upkeep.CHECKS, *identity.CHECKS, *space.CHECKS,
+                        lies.lying_peer, mixed.random_operations,
                         outside.outside_definitions)}
-ON_REQUEST = {"console": console.console}
+ON_REQUEST = {"console": console.console, "other_release": release.other_release,
+              "record": release.record}
+BUILD_RELEASE = f"{os.path.dirname(os.path.abspath(__file__))}/../compat/build-release"
 NODES = "n1", "n2", "n3", "n4"
 backend.LUNS = 4
 
@@ -31,8 +35,16 @@ class NativeSites(backend.Native):
     reach = staticmethod(backend.Native.address)
 
     def __init__(self, options):
-        super().__init__(options)
+        self.stages = dict.fromkeys(NODES, options.stage)
+        if options.primary_release:
+            built = subprocess.check_output([BUILD_RELEASE, options.primary_release], text=True)
+            self.stages |= dict.fromkeys(NODES[:3], f"{built.strip()}/stage")
+        super().__init__(argparse.Namespace(**vars(options)))
         backend.ip("link set lo up", *(f"address add {own}/24 dev br0" for own in self.own))
+
+    def power_on(self, node):
+        self.options.stage = self.stages.get(node, self.stages[DR])
+        super().power_on(node)
 
     def mapped_device(self, node, name):
         device = self.running[node][2].devices[name].dev
@@ -113,6 +125,8 @@ def main():
     parser.add_argument("--turn", type=int, help="adds one check")
     parser.add_argument("--upgrade-to", type=os.path.abspath, metavar="STAGE",
                         help="the first stage is that of a release")
+    parser.add_argument("--primary-release", metavar="COMMIT",
+                        help="the primary site runs that release; not with --lab")
     parser.add_argument("--lab", action="store_true")
     parser.add_argument("--nodes", type=int, default=3, help="of the primary site")
     parser.add_argument("--seed", type=int, default=1)

@@ -59,6 +59,9 @@ class Sites(Cluster):
         wait_until(self.patience_s / 3, "stuck", complaint)
         return seen[0]
 
+    def announced(self, node, text):
+        self.until(lambda: text in self.shell(node, "clusterctl events"))
+
     def trust(self, node, name, others):
         self.do(node, f"replica pair {name} --boot-directory {HOME} --address "
                       f"{','.join(map(self.backend.address, others))} --fingerprint "
