@@ -1,30 +1,72 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // Backup targets and jobs, their results, and restores.
 import { ask } from "/api.js";
-import { formDialog } from "/form.js";
-import { bytes } from "/format.js";
+import { h } from "/dom.js";
+import { formDialog, infoDialog } from "/form.js";
+import { bytes, count } from "/format.js";
 import { grid } from "/grid.js";
-import { change, submit } from "/plan.js";
-import { actions, definitions, health, pointField, when } from "/protection.js";
+import { change, confirm, submit } from "/plan.js";
+import { actions, definitions, health, note, pointField, when } from "/protection.js";
 import { loaded, query, refresh } from "/query.js";
-import { button, heading, link, notice, section } from "/widgets.js";
+import { button, heading, link, notice, section, table } from "/widgets.js";
 
 export const title = () => "Backups";
 
-async function restore(target, name) {
-  const { points } = await ask("backup-target-show", { name: target, vm: name });
-  if (!points.length) throw new Error(`Target ${target} has no backup of VM ${name}.`);
-  formDialog({ title: `Restore ${name}`, does: "Restore", danger: true, fields: [pointField(points),
+const POINTS_NAMED = 20;
+const failed = (e) => notice(e.message, "bad");
+
+// Names can be ambiguous on a target, so every request carries the UUID.
+async function pointsOf(target, { vm, uuid, job }) {
+  const { points } = await ask("backup-target-show", { name: target, vm });
+  const own = points.filter((p) => uuid.startsWith(p.uuid) && (!job || !p.job || p.job === job));
+  if (!own.length) throw new Error(`Target ${target} has no backup of VM ${vm}.`);
+  return own;
+}
+
+async function restore(target, series) {
+  const { vm: name, uuid } = series;
+  formDialog({ title: `Restore ${name}`, words: `UUID ${uuid}`, does: "Restore", danger: true, fields: [pointField(await pointsOf(target, series)),
     ...[["as", "As a copy named"], ["volume", "Volume"], ["map", "Network map (OLD=NEW)"], ["only_disk", "Only disk number", "integer"],
       ["allow", "Allow (/PATH,vlan=N,pci=POOL,mirror)"]]
       .map(([key, label, type]) => ({ key, label, type, optional: true })),
     { key: "replace", label: "Replace the stopped VM and delete its current disks", type: "boolean" }],
-  submit: (values) => submit("Restore", "vm-restore", { name, target, ...values }) });
+  submit: (values) => submit("Restore", "vm-restore", { name, target, uuid, ...values }) });
 }
 
+// Shows the plan, and deletes only after a second confirmation.
+async function removal(question, verb, members) {
+  const { points } = await ask(verb, { ...members, plan: true });
+  const named = points.slice(0, POINTS_NAMED).map((p) => `${p.vm} of ${when(p.time_ms)}`).join("; ");
+  confirm({ title: `${question}?`, verb, members, does: "Delete",
+    words: points.length ? `${count(points.length, "backup")} will be deleted: ${named}${points.length > POINTS_NAMED ? "; …" : "."}` : "No backup will be deleted." });
+}
+
+async function remove(target, series) {
+  const { vm, uuid, job } = series, field = pointField(await pointsOf(target, series));
+  formDialog({ title: `Delete backups of ${vm}`, does: "Continue", fields: [{ ...field, choices: [...field.choices, ["all", "All backups"]] }],
+    submit: ({ point }) => removal(`Delete backups of ${vm}`, "backup-target-delete", { name: target, vm, uuid, job: job || undefined, ...(point === "all" ? { all: true } : { point }) }) });
+}
+
+const prune = (target, { vm, uuid, job }) => formDialog({ title: `Prune backups of ${vm}`, does: "Continue",
+  fields: ["last", "daily", "weekly", "monthly"].map((rule, i) => ({ key: `keep_${rule}`, label: `Keep ${rule}`, type: "integer", required: !i, optional: i > 0 })),
+  submit: (settings) => removal(`Prune backups of ${vm}`, "backup-target-prune", { name: target, vm, uuid, job, settings }) });
+
+async function contents(target, vm) {
+  const { series, free_bytes: free } = await ask("backup-target-show", { name: target, vm });
+  infoDialog(`Backups on ${target}`, free === undefined ? null : h("p", null, `${bytes(free)} are free.`), table("Backups by VM", [
+    ["VM", (s) => s.vm], ["Job", (s) => s.job], ["Cluster", (s) => s.cluster], ["UUID", (s) => s.uuid, "why"],
+    ["Backups", (s) => s.points, "number"], ["Size", (s) => bytes(s.stored_bytes), "number"],
+    ["", (s) => actions(button("Restore…", () => restore(target, s).catch(failed)), button("Prune…", () => prune(target, s)),
+      button("Delete…", () => remove(target, s).catch(failed))), "controls"]], series, "None."));
+}
+
+// An NBD target has no list of its VMs.
+const browse = ({ name, settings }) => (settings.location.startsWith("/") ? contents(name).catch(failed)
+  : formDialog({ title: `Backups on ${name}`, does: "Continue", fields: [{ key: "vm", label: "VM", required: true }], submit: ({ vm }) => contents(name, vm) }));
+
 const TARGETS = { scope: "backup-target", noun: "target", label: "Targets", add: "backup-target-add", remove: "backup-target-remove", effect: "The backups are kept.",
-  more: ({ name }) => [button("Restore VM…", () => formDialog({ title: `Restore from ${name}`, does: "Continue",
-    fields: [{ key: "vm", label: "VM", required: true }], submit: ({ vm }) => restore(name, vm) }))] };
+  more: (target) => [button("Show backups…", () => browse(target)),
+    button("Apply retention…", () => removal(`Apply the jobs' retention rules on ${target.name}`, "backup-target-prune", { name: target.name }).catch(failed))] };
 const JOBS = { scope: "backup-job", noun: "job", label: "Jobs", add: "backup-job-create", set: "backup-job-set", remove: "backup-job-delete", effect: "The backups are kept.",
   more: ({ name }) => [button("Run now", () => change(name, "backup-job-run", { name }))] };
 
@@ -33,14 +75,14 @@ function rowActions(reply, { name: vm, job }) {
 
   return actions(button("Back up now", () => change("Backup", "backup-job-run", { name: job, vm })),
     button("Verify", () => change("Verification", "backup-target-verify", { name: target, vm })),
-    button("Restore…", () => restore(target, vm).catch((e) => notice(e.message, "bad"))));
+    button("Restore…", () => ask("vm-show", { name: vm }).then(({ vm: { uuid } }) => restore(target, { vm, uuid })).catch(failed)));
 }
 
 const results = (reply, rows) => section("VMs", "backups", grid({ label: "Backed-up VMs", rows, sort: 0, empty: "No job has run yet.",
   text: (b) => [b.name, b.job, b.state].join(" "), columns: [
     ["VM", (b) => link("vm", b.name), null, (b) => b.name], ["Job", (b) => b.job], ["State", health],
     ["Newest", (b) => when(b.point_ms), null, (b) => b.point_ms], ["Written", (b) => bytes(b.sent_bytes), "number"], ["Kept", (b) => b.points, "number"],
-    ["Verified", (b) => when(b.verified_ms)], ["Note", (b) => b.text, "why"], ["", (b) => rowActions(reply, b), "controls"]] }));
+    ["Size", (b) => bytes(b.stored_bytes), "number"], ["Verified", (b) => when(b.verified_ms)], ["Note", note, "why"], ["", (b) => rowActions(reply, b), "controls"]] }));
 
 export const view = ({ status: s, live }) => [heading(title(), button("Refresh", refresh)),
   loaded(query("backup-job-list", {}, live.events[0]?.id), (reply) => [results(reply, s.backups || []),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The whole cluster: what needs somebody, what protects it, and all that is in it.
 import { h } from "/dom.js";
-import { bytes, count, list, tone, unreachableSince } from "/format.js";
+import { bytes, count, list, span, tone, unreachableSince } from "/format.js";
 import { nodeTable } from "/nodes.js";
 import { isShutDown } from "/site.js";
 import { volumeTable } from "/storage.js";
@@ -10,7 +10,7 @@ import { facts, link, section } from "/widgets.js";
 
 export const title = () => "Overview";
 
-const ALERTS_SHOWN = 30;
+const ALERTS_SHOWN = 30, NAMES_SHOWN = 10;
 
 // Whatever is not as it should be, the worst first: [tone, where, why].
 export function concerns(s) {
@@ -42,9 +42,27 @@ export function concerns(s) {
     if (v.used !== null && v.used > 0.92 * (v.used + v.free)) add("warn", link("volume", v.name), `only ${bytes(v.free)} are free`);
   }
   for (const v of s.vms) if (!["good", "off"].includes(tone("vm", v))) add(tone("vm", v), link("vm", v.name), `${v.state.replaceAll("-", " ")}: ${v.reason}`);
+  for (const row of [...(s.backups || []), ...(s.replicas || [])]) {
+    const where = h("a", { href: row.job ? "#/backups" : "#/replicas" }, `${row.job ? "Backup" : "Replica"} of ${row.name}`);
+    const problem = protectionProblem(row);
+    if (problem) add(row.alarm ? "bad" : "warn", where, problem);
+    else if (row.warning) add("warn", where, row.warning);
+  }
   if (s.spare && s.spare.losses < s.spare.wanted) add("warn", "Failover capacity", spareWords(s.spare));
   const order = ["bad", "warn", "busy"];
   return all.sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));
+}
+
+function protectionProblem(row) {
+  if (row.state === "failed-over") return "the VM has failed over, and has no replica until replication is reversed";
+  if (row.state === "error") return `${row.job ? `job ${row.job} has failed` : `replication with site ${row.peer} has stopped`}: ${row.text}`;
+  if (!row.alarm) return "";
+  return `${row.job ? `job ${row.job} is overdue` : `replication with site ${row.peer} is lagging`}${row.lag_ms ? `; the newest copy is ${span(row.lag_ms)} old` : ""}`;
+}
+
+function unprotected(names) {
+  const shown = names.slice(0, NAMES_SHOWN).map((name, i) => [i ? ", " : "", link("vm", name)]);
+  return names.length ? [shown, names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : ""] : "none";
 }
 
 function spareWords(spare) {
@@ -80,6 +98,7 @@ function protection(s) {
         ["Reservations", s.volumes.length ? `on ${count(s.volumes.length, "volume")}` : "no volume yet"],
         ["Power fencing", powered.length ? `${powered.length} of ${count(s.nodes.length, "node")}` : "no fence device"],
         ["Leases", watched.length ? `${count(watched.length, "volume")}, ${dogs ? "with a watchdog" : "without a watchdog"}` : "none on this node"],
+        ["VMs without a backup or replica", unprotected(s.unprotected || [])],
       ])));
 }
 

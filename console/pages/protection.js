@@ -8,15 +8,19 @@ import { adminActions, badge, button, menu, section, table } from "/widgets.js";
 
 const NAME = { key: "name", label: "Name", required: true };
 
-export const health = (row) => badge(row.alarm || row.state === "error" ? "bad" : row.state === "ok" ? "good" : "warn", row.alarm && row.state === "ok" ? "overdue" : row.state);
+export const health = (row) => badge(row.alarm || row.state === "error" ? "bad" : row.state === "ok" && !row.warning ? "good" : "warn",
+  row.alarm && row.state === "ok" ? row.job ? "overdue" : "lagging" : row.state);
+export const note = (row) => [row.text, row.warning].filter(Boolean).join("; ");
 export const when = (ms) => (ms ? clock(ms) : "–");
 export const actions = (...buttons) => mayChange() && menu("Actions", ...buttons.filter(Boolean));
 
 export const settingFields = (reply, scope, settings = {}) => reply.fields.filter((row) => row.scope === scope)
   .map((row) => ({ ...row, value: settings[row.key] ?? (row.nullable ? null : row.default) }));
 
+const consistency = (p) => (p.problem ? "damaged" : p.consistency === "stopped" ? "VM stopped" : `${p.consistency}-consistent`);
+
 export const pointField = (points) => ({ key: "point", label: "Recovery point", type: "choice", required: true,
-  choices: points.map((p) => [p.id, `${p.id}: ${when(p.time_ms)}, ${p.problem ? "damaged" : p.consistency === "stopped" ? "VM stopped" : `${p.consistency}-consistent`}`]).reverse() });
+  choices: points.map((p) => [p.id, `${p.id}: ${when(p.time_ms)}, ${consistency(p)}${p.cluster ? `, by cluster ${p.cluster}` : ""}`]).reverse() });
 
 // Peers, targets or jobs. `add`, `set` and `remove` are verbs; `effect` says what a removal means.
 export function definitions(reply, objects, { scope, noun, label, add, set, remove, effect, more = () => [] }) {

@@ -6,7 +6,7 @@ import { formDialog, infoDialog } from "/form.js";
 import { bytes, span } from "/format.js";
 import { grid } from "/grid.js";
 import { confirm, submit } from "/plan.js";
-import { actions, definitions, health, pointField, settingFields } from "/protection.js";
+import { actions, definitions, health, note, pointField, settingFields, when } from "/protection.js";
 import { loaded, query, refresh } from "/query.js";
 import { adminActions, button, heading, link, notice, section, table } from "/widgets.js";
 
@@ -31,7 +31,7 @@ const group = () => formDialog({ title: "Several VMs", does: "Continue", danger:
     const [verb, more] = GROUPS[action], members = { ...more, ...(tags ? { tags } : { all: true }) };
     if (!plan) return submit(action, verb, members);
     const { steps } = await ask(verb, { ...members, plan });
-    infoDialog("Steps", table("Steps", [["VM", (s) => s.vm], ["Priority", (s) => s.priority], ["Problem", (s) => s.problem || "–", "why"]], steps));
+    infoDialog("Steps", table("Steps", [["VM", (s) => s.vm], ["Priority", (s) => s.priority], ["Problem", (s) => s.problem || s.warning || "–", "why"]], steps));
     throw new Error("Nothing was changed.");
   } });
 
@@ -60,7 +60,7 @@ const replicas = (reply, s) => section("Replicated VMs", "replicas",
     ["VM", (r) => (r.kind === "outgoing" ? link("vm", r.name) : r.name), null, (r) => r.name],
     ["Site", (r) => `${r.kind === "outgoing" ? "to" : "from"} ${r.peer}`], ["State", health],
     ["Lag", (r) => (r.lag_ms === null ? "–" : span(r.lag_ms)), "number", (r) => r.lag_ms], ["Backlog", (r) => bytes(r.left_bytes), "number"],
-    ["Note", (r) => r.text, "why"], ["", (r) => rowActions(reply, r), "controls"]] }));
+    ["Oldest point", (r) => when(r.oldest_ms)], ["Note", note, "why"], ["", (r) => rowActions(reply, r), "controls"]] }));
 
 export const view = ({ status: s, live }) => [heading(title(), button("Refresh", refresh)),
   loaded(query("replica-status", {}, live.events[0]?.id), (reply) => [replicas(reply, s), definitions(reply, reply.peers, PEERS),
