@@ -111,6 +111,35 @@ static const uint32_t withheld[CL_CPU_LEVELS][CL_CPU_WORDS] = {
 	[CL_CPU_V3] = { AFTER_V3, [CL_CPU_7_EBX] = AFTER_V3_7_EBX, [CL_CPU_D_EAX] = ~7u, [CL_CPU_81_ECX] = AFTER_V3_81_ECX },
 };
 
+#define BITS(first, last) (BIT(last) - BIT(first) + BIT(last))
+
+/*
+ * Frozen with machine version 5.  A feature belongs in the list of a later version once the vmm saves all of its state.  The words
+ * that are open here hold no state (IA32_ARCH_CAPABILITIES), or have a list of their own (vmm/cpu/hyperv_kvm.c).
+ */
+static const uint32_t permitted[CL_CPU_WORDS] = {
+	[CL_CPU_1_ECX] = BITS(0, 1) | BIT(5) | BIT(9) | BITS(12, 13) | BIT(17) | BITS(19, 26) | BITS(28, 30),
+	[CL_CPU_1_EDX] = BITS(0, 9) | BITS(11, 17) | BIT(19) | BITS(23, 27),
+	[CL_CPU_7_EBX] = BITS(0, 1) | BITS(3, 5) | BITS(7, 11) | BIT(14) | BITS(16, 21) | BITS(23, 24) | BITS(26, 31),
+	[CL_CPU_7_ECX] = BITS(1, 3) | BIT(6) | BITS(8, 12) | BIT(14) | BIT(16) | BIT(22) | BITS(24, 25) | BITS(27, 28),
+	[CL_CPU_7_EDX] = BITS(2, 4) | BIT(8) | BIT(10) | BIT(14) | BIT(16) | BIT(23) | BITS(26, 29) | BIT(31),
+	[CL_CPU_7_1_EAX] = BITS(0, 2) | BITS(4, 5) | BIT(7) | BITS(10, 12) | BIT(23) | BIT(26),
+	[CL_CPU_7_1_EDX] = BITS(4, 5) | BIT(10) | BIT(14),
+	[CL_CPU_7_2_EDX] = BITS(0, 5),
+	[CL_CPU_D_EAX] = BITS(0, 7) | BIT(9),
+	[CL_CPU_D_1_EAX] = BITS(0, 3),
+	[CL_CPU_81_ECX] = BITS(0, 2) | BITS(4, 9) | BIT(11) | BIT(16) | BITS(21, 22),
+	[CL_CPU_81_EDX] = BITS(0, 9) | BITS(11, 17) | BIT(20) | BITS(22, 27) | BITS(29, 31),
+	[CL_CPU_88_EBX] = BIT(0) | BIT(2) | BIT(9) | BIT(12) | BITS(14, 15) | BIT(17) | BITS(24, 26) | BITS(28, 30),
+	[CL_CPU_821_EAX] = BITS(0, 2) | BITS(5, 6) | BITS(8, 9) | BITS(27, 30),
+	[CL_CPU_KVM_EAX] = BITS(0, 1) | BIT(3) | BITS(5, 7) | BIT(9) | BITS(11, 13) | BIT(24),
+	[CL_CPU_ARCH] = ~0u,
+	[CL_CPU_ARCH_HIGH] = ~0u,
+	[CL_CPU_HV_3_EAX] = ~0u,
+	[CL_CPU_HV_3_EDX] = ~0u,
+	[CL_CPU_HV_4_EAX] = ~0u,
+};
+
 const char *cl_cpu_vendor_name(uint8_t vendor)
 {
 	return vendor < CL_CPU_VENDORS ? vendors[vendor].name : "?";
@@ -176,6 +205,19 @@ void cl_cpu_hide_emulated(struct cl_cpu *cpu)
 		return;
 	cpu->words[CL_CPU_7_EDX] &= ~BIT(29);
 	cpu->words[CL_CPU_ARCH] = cpu->words[CL_CPU_ARCH_HIGH] = 0;
+}
+
+void cl_cpu_permit(struct cl_cpu *cpu)
+{
+	for (unsigned i = 0; i < CL_CPU_WORDS; i++)
+		cpu->words[i] &= permitted[i];
+}
+
+void cl_cpu_hide_cet(struct cl_cpu *cpu)
+{
+	cpu->words[CL_CPU_7_ECX] &= ~BIT(7);
+	cpu->words[CL_CPU_7_EDX] &= ~BIT(20);
+	cpu->words[CL_CPU_D_1_ECX] &= ~BITS(11, 12);
 }
 
 bool cl_cpu_is(const struct cl_cpu *cpu, uint8_t level)

@@ -79,6 +79,10 @@ void cl_cpu_common(struct cl_cpu *cpu, const struct cl_cpu *other);
 void cl_cpu_hypervisor(struct cl_cpu *cpu, bool hyperv);
 /* Removes IA32_ARCH_CAPABILITIES on AMD and Hygon, where only KVM's emulation has it and some Windows builds crash on it. */
 void cl_cpu_hide_emulated(struct cl_cpu *cpu);
+/* Keeps only the features of machine version 5, so that a newer kernel or CPU adds none whose state the vmm does not migrate. */
+void cl_cpu_permit(struct cl_cpu *cpu);
+/* Removes shadow stacks and indirect branch tracking, which KVM offers from Linux 6.18.  The vmm does not migrate their state. */
+void cl_cpu_hide_cet(struct cl_cpu *cpu);
 /* cpu has everything without which it is not of that level. */
 bool cl_cpu_is(const struct cl_cpu *cpu, uint8_t level);
 /* What a VM of that level has no less than; words alone, without a vendor. */

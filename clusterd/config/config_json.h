@@ -26,7 +26,7 @@ struct cd_config_vm {
 	struct core_vm_spec config;
 	char volume_names[CORE_DISKS_MAX][CL_NAME_MAX];
 	struct core_layers_spec layers;
-	bool has_uuid, has_mac[CORE_NETS_MAX];
+	bool has_uuid, has_machine_type, has_mac[CORE_NETS_MAX];
 	struct core_vm_policy policy;
 	uint64_t policy_set;
 };

@@ -558,6 +558,7 @@ static void vm_read(struct reading *r, const json_t *vm, const char *base, struc
 		return;
 	snprintf(c->name, sizeof(c->name), "%s", name_get(r, vm, base, "name"));
 	out->has_uuid = uuid_get(r, vm, base, c->uuid);
+	out->has_machine_type = json_object_get(vm, "machine_type");
 	if (!c->kernel[0] && cd_boots_disk(r->cluster ? r->cluster->level : CORE_LEVEL, c->initrd, c->append,
 					   json_array_size(json_object_get(vm, "disks")), error, sizeof(error)) < 0)
 		MEMBER_PROBLEM(r, base, c->initrd[0] ? "initrd" : c->append[0] ? "append" : "disks", "%s", error);

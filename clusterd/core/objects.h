@@ -370,6 +370,7 @@ enum core_vm_option {
 	uint16_t cpus;                \
 	uint8_t options;              \
 	uint8_t os, clock;            \
+	uint8_t machine_type;         \
 	uint8_t sockets, threads;     \
 	uint8_t cd_drives, cpus_limit; \
 	uint32_t memory_limit_mib;    \

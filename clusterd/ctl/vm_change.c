@@ -10,6 +10,8 @@
 #include "common/cl_text.h"
 #include "common/cl_units.h"
 
+#define STATUS_MS 30000
+
 /* Later settings are left out at their defaults, because an older clusterd refuses members that it does not know. */
 static json_t *given_add(enum core_scope scope, const void *device, json_t *json)
 {
@@ -40,15 +42,28 @@ static json_t *disk_json(const struct ctl *ctl, const char *option, const char *
 				   cdrom ? json_true() : NULL, "first", cdrom && ctl->boot && strcmp(ctl->boot, "cdrom") == 0 ? json_true() : NULL));
 }
 
+/* A legacy VM without a guest OS has one CD drive, and the last --cdrom counts. */
+static bool has_one_drive(struct ctl *ctl)
+{
+	json_auto_t *status = NULL;
+
+	if (ctl->n_cdroms < 2 || ctl->hardware.os)
+		return !ctl->hardware.os;
+	if (ctl->hardware.machine_type)
+		return strcmp(ctl->hardware.machine_type, "legacy") == 0;
+	return ctl_connect(ctl) == CTL_OK && ctl_ask(ctl, json_pack("{s:s}", "do", "status"), STATUS_MS, &status) == 0 &&
+	       ctl_number(status, "level") < CORE_LEVEL_R4;
+}
+
 static int disks_request(struct ctl *ctl, json_t *request)
 {
+	const bool one_drive = has_one_drive(ctl);
 	json_t *disks = json_array(), *disk;
 
 	json_object_set_new(request, "disks", disks);
-	/* Without a guest OS there is one drive, and the last --cdrom counts. */
-	for (unsigned i = 0; i < ctl->n_disks + (ctl->hardware.os ? ctl->n_cdroms : ctl->cdrom != NULL); i++) {
+	for (unsigned i = 0; i < ctl->n_disks + (one_drive ? ctl->cdrom != NULL : ctl->n_cdroms); i++) {
 		disk = i < ctl->n_disks ? disk_json(ctl, "--disk", ctl->disks[i], false) :
-					  disk_json(ctl, "--cdrom", ctl->hardware.os ? ctl->cdroms[i - ctl->n_disks] : ctl->cdrom, true);
+					  disk_json(ctl, "--cdrom", one_drive ? ctl->cdrom : ctl->cdroms[i - ctl->n_disks], true);
 		if (!disk)
 			return CTL_USAGE;
 		json_array_append_new(disks, disk);

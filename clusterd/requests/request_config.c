@@ -18,6 +18,7 @@
 #include "clusterd/config/vm_mac.h"
 #include "clusterd/access/access.h"
 #include "clusterd/core/preview.h"
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/requests/import_disks.h"
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/vms/service.h"
@@ -253,6 +254,10 @@ static void vm_create(struct import *im, struct cd_config_vm *vm, const char *pa
 	struct core_command *cmd = &im->one;
 
 	cd_import_disks_check(&im->before, vm, im->restore, im->warnings, missing);
+	/* An export has the UUID, and names every type but the legacy one. */
+	if (!vm->has_machine_type && !vm->has_uuid)
+		vm->config.machine_type = core_machine_type_default(im->before.level);
+	core_machine_os_default(core_spec(&vm->config));
 	vm_command(im, CORE_CMD_VM_CREATE, vm);
 	cmd->adopt = true;
 	cmd->layers = vm->layers;
@@ -349,6 +354,9 @@ static void vm_change(struct import *im, const struct core_vm *have, struct cd_c
 
 	disks_grow(im, have, vm, path);
 	disks_limit(im, have, vm, path);
+	if (!vm->has_machine_type)
+		vm->config.machine_type = have->config.machine_type;
+	core_machine_os_default(core_spec(&vm->config));
 	/* A MAC that the document leaves out stays. */
 	for (uint8_t i = 0; i < vm->config.net_count; i++)
 		if (!vm->has_mac[i] && i < have->config.net_count)

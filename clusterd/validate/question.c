@@ -20,12 +20,13 @@
 #include "clusterd/vms/boot_keys.h"
 #include "clusterd/vms/firmware.h"
 #include "clusterd/vms/moves.h"
+#include "clusterd/vms/nmi.h"
 #include "clusterd/vms/usage.h"
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
 
 struct cd_question {
-	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS_LOCKS, ASKS_KEYS, ASKS_NETWORK, ASKS_FIRMWARE, ASKS } what;
+	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS_LOCKS, ASKS_KEYS, ASKS_NETWORK, ASKS_FIRMWARE, ASKS_NMI, ASKS } what;
 	struct cd_facts facts;
 	struct cd_usage *usage;
 	struct cd_moves *moves;
@@ -70,7 +71,7 @@ static bool is_empty(const struct cd *cd)
 struct cd_question *cd_question_new(const struct cd *cd, const json_t *request)
 {
 	static const char *const names[ASKS] = { "facts", "luns", "scratch-enter", "scratch-leave",
-						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves", "audit", "locks", "vm-keys", "network", "firmware" };
+						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves", "audit", "locks", "vm-keys", "network", "firmware", "vm-nmi" };
 	struct cd_question *q;
 	unsigned what = 0;
 
@@ -137,6 +138,8 @@ json_t *cd_question_answer(const struct cd_question *q)
 		return cd_operator_run(q->id, q->command, q->may_run);
 	if (q->what == ASKS_AGENT)
 		return cd_agent_ask(q->vm, q->action, q->time_ms);
+	if (q->what == ASKS_NMI)
+		return cd_nmi_send(q->vm);
 	if (q->what == ASKS_KEYS)
 		return cd_boot_keys_ask(q->vm, q->action, q->data ? q->data : "");
 	if (q->what == ASKS_FIRMWARE)

@@ -44,8 +44,10 @@ void core_pci_check(const struct core_state *st, const struct core_vm_config *c,
 	const unsigned count = core_pci_count(c, NULL);
 
 	if (count && (count > CORE_PCI_MAX || !c->os || c->memory_limit_mib))
-		CORE_REFUSE(ans, EINVAL, "VM ", c->name,
-			    ": PCI devices need --os and no --memory-limit; a VM can have 8");
+		CORE_REFUSE(
+			ans, EINVAL, "VM ", c->name,
+			c->os ? ": PCI devices need a VM without --memory-limit, and the limit is 8"
+			      : ": PCI devices need --machine-type v5");
 	pools_check(st, c->name, c->pci, ans);
 	for (uint8_t i = 0; i < c->net_count; i++) {
 		if (c->nets[i].vf[0] && core_nic_is_e1000e(c, c->nets[i].model))

@@ -6,6 +6,7 @@
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/disk_format.h"
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/settings/device_count.h"
 #include "clusterd/core/vm/settings/slots.h"
@@ -74,7 +75,7 @@ static void roles_sane(const struct core_state *st, const struct core_vm_config 
 		if (d->sealed && ((d->role && !d->tracked) || d->readonly))
 			REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", d->path, ": only a writable data disk can be sealed");
 		if (d->shared && (!c->os || d == c->disks))
-			REFUSE(ans, EINVAL, "VM ", c->name, ": shared disk ", d->path, " needs --os, and another disk as the VM's first");
+			REFUSE(ans, EINVAL, "VM ", c->name, ": shared disk ", d->path, c->os ? " needs another disk as the VM's first" : " needs --machine-type v5");
 		if (d->shared && (d->role || d->readonly || d->sealed || d->sectors_512 || core_disk_format(d->path) != CORE_DISK_FORMAT_RAW ||
 				  (d->bus && d->bus != CORE_BUS_SCSI + 1)))
 			REFUSE(ans, EINVAL, "VM ", c->name, ": disk ", d->path, ": a shared disk is a writable raw image or LUN on bus scsi, without 512e");
@@ -137,6 +138,9 @@ void core_vm_sane(const struct core_state *st, const struct core_vm_config *c, s
 		return;
 	if (c->options && (c->kernel[0] || st->level < CORE_LEVEL_R2))
 		REFUSE(ans, EINVAL, "VM ", c->name, ": a display needs firmware boot (no --kernel) and functional level 8");
+	core_machine_config_check(st->level, c, ans);
+	if (ans->err)
+		return;
 	core_pci_check(st, c, ans);
 	core_platform_check(c, ans);
 	if (!ans->err)

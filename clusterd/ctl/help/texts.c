@@ -133,6 +133,7 @@ static const struct {
 	{ "vm save", "Save VMs to disk; the next start continues them" },
 	{ "vm reboot", "Shut down guests and start them again" },
 	{ "vm reset", "Reset VMs without a guest shutdown" },
+	{ "vm nmi", "Send an NMI, so that a hung guest writes a crash dump" },
 	{ "vm migrate", "Move running VMs to another node or cluster" },
 	{ "vm receive", "Receive a VM (run by vm migrate --to-cluster)" },
 	{ "vm claim", "Take over a VM after an interrupted cluster move" },
@@ -337,8 +338,9 @@ static const struct {
 	{ "stop-time", "", "Timeout of a stop" },
 	{ "time", "", "With fsfreeze: thaw after this long" },
 	{ "timeout", "vm stop",
-	  "How long to wait (default 300). Between `vm stop` and --force: allow the "
-	  "guest this long to shut down first. No guest gets more than 120 s" },
+	  "How long to wait (default 900). Between `vm stop` and --force: allow the "
+	  "guest this long to shut down first" },
+	{ "timeout", "vm reboot", "How long to wait for the result (default 900)" },
 	{ "timeout", "", "How long to wait for the result (default 300)" },
 	{ "to", "notify", "Only this recipient" },
 	{ "to", "report", "Archive to write" },

@@ -2,6 +2,7 @@
 /* What a worker needs to know of one VM, and its reports. */
 #include "clusterd/config/policy_json.h"
 #include "clusterd/core/protect/syntax.h"
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/requests/outside.h"
 #include "clusterd/requests/protect/protect.h"
 #include "clusterd/system/node_file.h"
@@ -21,24 +22,37 @@ const char *cd_protect_live_problem(const struct core_vm *vm)
 		       : NULL;
 }
 
-/* The log's encoding has every setting. The policy repeats those that name nodes and groups. */
+static json_t *entry_json(const struct core_command *cmd)
+{
+	static char hex[2 * LOG_ENTRY_MAX + 1];
+	static uint8_t entry[LOG_ENTRY_MAX];
+	const long len = core_command_encode(cmd, entry, sizeof(entry));
+
+	cd_hex_encode(entry, len < 0 ? 0 : (size_t)len, hex);
+	return json_string(hex);
+}
+
+/*
+ * The log's encoding has every setting. `entry` is what level 9 can read; if the VM has more, all
+ * of it is in `entry_10`. The policy repeats the settings that name nodes and groups.
+ */
 static json_t *machine_json(const struct core_state *st, const struct core_vm *vm)
 {
 	CL_CLEANUP_FREE struct core_command *cmd = cd_request_command(CORE_CMD_VM_EXPECT);
-	static char hex[2 * LOG_ENTRY_MAX + 1];
-	static uint8_t entry[LOG_ENTRY_MAX];
+	json_auto_t *full = NULL;
 	char uuid[CD_UUID_TEXT], seal[CD_SEAL_TEXT];
-	long len;
+	bool reduced;
 
 	core_transfer_describe(st, vm, cmd);
 	cmd->tagged = true;
-	len = core_command_encode(cmd, entry, sizeof(entry));
-	cd_hex_encode(entry, len < 0 ? 0 : (size_t)len, hex);
+	full = entry_json(cmd);
+	reduced = core_machine_to_level_9(cmd);
 	cd_uuid_text(vm->config.uuid, uuid);
-	cd_outside_seal(hex, seal);
-	return json_pack("{s:s s:s s:s s:s s:I s:b s:o s:s}", "name", vm->config.name, "uuid", uuid,
-			 "cluster", st->name, "entry", hex, "reverts", (json_int_t)vm->reverts,
-			 "run", vm->run, "policy", cd_policy_json(st, &vm->policy), "seal", seal);
+	cd_outside_seal(json_string_value(full), seal);
+	return json_pack("{s:s s:s s:s s:o s:O* s:I s:b s:o s:s}", "name", vm->config.name, "uuid",
+			 uuid, "cluster", st->name, "entry", entry_json(cmd), "entry_10",
+			 reduced ? full : NULL, "reverts", (json_int_t)vm->reverts, "run", vm->run,
+			 "policy", cd_policy_json(st, &vm->policy), "seal", seal);
 }
 
 /* The numbers of the files that make up a disk, from the base upwards. */

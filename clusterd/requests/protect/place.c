@@ -26,9 +26,18 @@ struct placement {
 	char error[CORE_TEXT_MAX];
 };
 
+/* The seal must be checked against the same entry that is decoded. */
+static const char *entry_hex(const struct placement *p)
+{
+	const json_t *machine = json_object_get(p->request, "machine");
+	const bool full = p->st->level >= CORE_LEVEL_R4 && json_object_get(machine, "entry_10");
+
+	return cd_field_text(machine, full ? "entry_10" : "entry");
+}
+
 static int machine_read(struct placement *p, const char *name)
 {
-	const char *hex = cd_field_text(json_object_get(p->request, "machine"), "entry");
+	const char *hex = entry_hex(p);
 	const size_t len = strlen(hex) / 2;
 	struct core_command *cmd = p->cmd;
 	static uint8_t entry[LOG_ENTRY_MAX];
@@ -224,7 +233,7 @@ static int backup_check(struct placement *p, const char *name)
 	/* A seal counts only for the VM that was asked for: anyone can copy another's manifest. */
 	if ((!strcmp(p->origin, source) ||
 	     (vm && !memcmp(vm->config.uuid, p->origin_uuid, CL_UUID_BYTES))) &&
-	    cd_outside_is_sealed(cd_field_text(machine, "entry"), cd_field_text(machine, "seal"))) {
+	    cd_outside_is_sealed(entry_hex(p), cd_field_text(machine, "seal"))) {
 		json_t *disks = json_pack("{s:O*}", "luns", json_object_get(definition, "luns"));
 
 		json_decref(definition);

@@ -132,9 +132,9 @@ X(5, append, TEXT, "append", "append", "S|none", "Boot", "Kernel arguments", \
 X(6, options, BOOL, "display", "display", "", "Hardware", "Display", \
   "Provide a graphical display, keyboard and mouse", \
   .bit = CORE_SET_OPTIONS, .level = CORE_LEVEL_R2, .applies = CORE_AT_RESTART) \
-X(7, os, CHOICE, "os", "os", "windows|linux|none", "Hardware", "Guest OS", \
-  "Selects the full PC platform, and defaults for this system", .bit = 1u << 7, \
-  .choices = "none|linux|windows", \
+X(7, os, CHOICE, "os", "os", "windows|linux|bsd|other|none", "Hardware", "Guest OS", \
+  "Selects the defaults for this system", .bit = CORE_SET_OS, \
+  .choices = "none|linux|windows|bsd|other", \
   .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
 X(8, sockets, NUMBER, "sockets", "sockets", "N|auto", "Hardware", "Sockets", \
   "CPU sockets; by default one for each NUMA node", .bit = 1u << 8, \
@@ -196,6 +196,9 @@ X(24, nested, SWITCH, "nested", "nested", "on|off", "Hardware", "Nested virtuali
 X(25, pci, LINE, "pci", "pci", "POOLS|none", "Hardware", "PCI devices", \
   "A device from each of these pools, joined by +", .bit = CORE_SET_PCI, .unset = "none", \
   .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
+X(26, machine_type, CHOICE, "machine_type", "machine-type", "v5|legacy", "Hardware", "Machine type", \
+  "The virtual hardware; a new VM gets v5", .bit = CORE_SET_MACHINE_TYPE, \
+  .choices = "legacy|||||v5", .level = CORE_LEVEL_R4, .applies = CORE_AT_RESTART) \
 
 /* struct core_disk. The role is written as the JSON members nvram, cdrom and first. */
 #define CORE_DISK_FIELDS(X, PART) \
@@ -222,7 +225,7 @@ PART(9, sealed, BOOL, "sealed", "Disks", "Sealed", "The file is the base of link
 X(10, bus, CHOICE, "bus", "bus", "BUS", "Disks", "Bus", "By default the VM's disk bus", \
   .choices = "auto|virtio|scsi|sata|nvme", .level = CORE_LEVEL_R3, .applies = CORE_AT_CREATE) \
 X(11, slot, NUMBER, "slot", "slot", "N", "Disks", "Slot", \
-  "Position in a VM with a guest OS, or CD drive; by default the next", \
+  "Position in the VM, or CD drive; by default the next", \
   .min = 1, .max = CORE_DISK_SLOTS, .level = CORE_LEVEL_R3, .applies = CORE_AT_CREATE) \
 PART(12, tracked, BOOL, "tracked", "Disks", "Tracked", "Checkpoints include these UEFI variables", \
   .level = CORE_LEVEL_R3, .applies = CORE_AT_CREATE) \
@@ -247,7 +250,7 @@ X(4, queues, NUMBER, "queues", "queues", "N", "NICs", "Queues", \
 X(5, model, CHOICE, "model", "model", "MODEL", "NICs", "Model", "auto is e1000e for Windows", \
   .choices = "auto|virtio|e1000e", .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
 X(6, slot, NUMBER, "slot", "slot", "N", "NICs", "Slot", \
-  "Position in a VM with a guest OS; by default the next", \
+  "Position in the VM; by default the next", \
   .min = 1, .max = CORE_NETS_MAX, .level = CORE_LEVEL_R3, .applies = CORE_AT_RESTART) \
 X(7, vlan, NUMBER, "vlan", "vlan", "N", "NICs", "VLAN", "On a switch: the VLAN of untagged frames", \
   .min = 1, .max = CORE_VLAN_MAX, .nullable = true, .level = CORE_LEVEL_R3) \
