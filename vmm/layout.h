@@ -7,7 +7,7 @@
 #ifndef VMM_LAYOUT_H
 #define VMM_LAYOUT_H
 
-#define VMM_MACHINE_VERSION_MAX 4u /* docs/formats/machines.md */
+#define VMM_MACHINE_VERSION_MAX 5u /* docs/formats/machines.md */
 
 #define VMM_DISK_SLOTS 67u /* with "slots"; the CD drives follow */
 #define VMM_DRIVES_MAX 4u
@@ -38,6 +38,7 @@
 #define VMM_VGA_BYTES	   0x20000u
 #define VMM_GPA_ACPI	   0xe0000u /* RSDP and tables; reserved in e820 */
 #define VMM_ACPI_MAX	   0x10000u
+#define VMM_GPA_SMBIOS	   0xf0000u /* of direct-5; reserved in e820 */
 #define VMM_GPA_HIGH_LOAD  0x100000u
 
 /* RAM: [0, 3 GiB) and what is left from 4 GiB up. */

@@ -92,6 +92,7 @@ static int pci_add(struct vmm *vm, struct vmm_dev *dev, struct vmm_pci_func *pci
 	return r < 0 ? vmm_error(ret_error, -r, "%s: no PCI slot left", dev->name) : vmm_dev_add(vm, dev, ret_error);
 }
 
+/* Or a later type, with or without firmware. */
 static bool is_pc4(const struct vmm *vm)
 {
 	return vm->config->machine_version >= 4;
@@ -104,6 +105,31 @@ static int virtio_add(struct vmm *vm, struct vmm_virtio *vd, char **ret_error)
 	return pci_add(vm, &vd->dev, &vd->pci, ret_error);
 }
 
+static void vacancy_free(struct vmm_disk *disk)
+{
+	free(disk);
+}
+
+/* An empty slot that no disk can fill, so that a VM without a disk on a volume does not need csvd. */
+static int vacancy_new(struct vmm_disk **ret_disk, char **ret_error)
+{
+	static const struct vmm_disk_ops ops = { .free = vacancy_free };
+
+	*ret_disk = calloc(1, sizeof(**ret_disk));
+	if (!*ret_disk)
+		return vmm_error(ret_error, ENOMEM, "disks: out of memory");
+	**ret_disk = (struct vmm_disk){ .ops = &ops, .empty = true, .align_bytes = 512 };
+	return 0;
+}
+
+static bool uses_volumes(const struct vmm_config *c)
+{
+	for (unsigned i = 0; i < c->n_disks; i++)
+		if (c->disks[i].volume[0] || c->disks[i].bay)
+			return true;
+	return false;
+}
+
 static int disk_new(struct vmm *vm, unsigned i, char **ret_error)
 {
 	const struct vmm_config_disk *c = &vm->config->disks[i];
@@ -111,6 +137,8 @@ static int disk_new(struct vmm *vm, unsigned i, char **ret_error)
 	struct vmm_disk *disk = NULL;
 	int r = 0;
 
+	if (!c->file[0] && vm->config->machine_version >= 5 && !uses_volumes(vm->config))
+		return vacancy_new(&vm->disks[i], ret_error);
 	if (!c->file[0] && !m->csv)
 		r = vmm_csv_new(vm, vmm_on_fenced, &m->csv, ret_error);
 	if (r == 0)
@@ -218,7 +246,7 @@ static int bays_new(struct vmm *vm, char **ret_error)
 	struct vmm_machine *m = vm->machine;
 	int r;
 
-	if (vm->n_disks == vm->config->n_disks && !is_pc4(vm))
+	if (vm->n_disks == vm->config->n_disks && !vmm_config_has_pc_clocks(vm->config))
 		return 0;
 	vmm_bays_init(&m->bays, &vm->host, m->bus.fixed, VMM_GSI_BAYS, vmm_bay_ejected, vm);
 	m->bays.gpes |= (uint8_t)(is_pc4(vm) << VMM_GENID_GPE);
@@ -292,7 +320,6 @@ static int pc4_devices_new(struct vmm *vm, const struct vmm_acpi_machine *acpi, 
 
 	if (r < 0)
 		return vmm_error(ret_error, -r, "SMBIOS tables: %s", strerror(-r));
-	m->pci.has_intx = true;
 	vmm_rtc_init(&m->rtc, &vm->host, wall_ns, vm->config->clock_offset_s);
 	vmm_hpet_init(&m->hpet, &vm->host, cl_now_ns);
 	m->bus.rtc = &m->rtc;
@@ -434,7 +461,7 @@ static void on_genid_changed(void *arg)
 {
 	struct vmm *vm = arg;
 
-	if (is_pc4(vm))
+	if (vmm_config_has_pc_clocks(vm->config))
 		vmm_bays_raise(&vm->machine->bays, VMM_GENID_GPE);
 	else if (!vm->machine->bus.fixed)
 		vmm_pm_genid_changed(&vm->machine->pm);
@@ -528,6 +555,7 @@ int vmm_devices_new(struct vmm *vm, char **ret_error)
 	if (r < 0)
 		return r;
 	vmm_pci_bus_init(&m->pci, &vm->host);
+	m->pci.has_intx = is_pc4(vm);
 	vmm_serial_init(&m->serial, &vm->host, VMM_GSI_COM1, on_serial_out, on_serial_ready, vm);
 	vmm_pm_init(&m->pm, &vm->host, VMM_GSI_GED);
 	m->bus = (struct vmm_bus){ .serial = &m->serial, .pm = &m->pm, .pci = &m->pci };
@@ -545,6 +573,9 @@ int vmm_devices_new(struct vmm *vm, char **ret_error)
 		return r;
 	vmm_console_init(&m->console, &vm->host, on_console_out, on_console_ready, vm);
 	vmm_rng_init(&m->rng, &vm->host, random_fill);
+	/* FreeBSD uses MSI-X only if some function is PCI Express.  Every VM has this one, on the root bus. */
+	if (vm->config->machine_version >= 5)
+		vmm_pci_express_add(&m->rng.virtio.pci);
 	r = virtio_add(vm, &m->console.virtio, ret_error);
 	if (r == 0)
 		r = virtio_add(vm, &m->rng.virtio, ret_error);

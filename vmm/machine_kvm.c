@@ -190,7 +190,7 @@ static int memory_new(struct vmm *vm, char **ret_error)
 	if (rom_bytes)
 		vmm_mem_firmware_init(&vm->mem, host, bytes - dimms_bytes, rom_bytes, video_bytes, dirty);
 	else
-		vmm_mem_init(&vm->mem, host, bytes, dirty);
+		vmm_mem_init(&vm->mem, host, bytes - dimms_bytes, dirty);
 	if (dimms_bytes)
 		vmm_mem_dimms_add(&vm->mem, dimms_bytes);
 	vm->added_bytes = (uint64_t)vm->config->added_mib << 20;
@@ -593,6 +593,14 @@ void vmm_power_button(struct vmm *vm)
 		vmm_fixed_power_button(&vm->machine->fixed);
 	else
 		vmm_pm_power_button(&vm->machine->pm);
+	pthread_mutex_unlock(&vm->dev_lock);
+}
+
+void vmm_nmi(struct vmm *vm)
+{
+	/* An interrupt message with delivery mode NMI, to APIC 0 (Intel SDM volume 3, 11.11). */
+	pthread_mutex_lock(&vm->dev_lock);
+	vm->host.msi(vm->host.arg, VMM_GPA_LAPIC, 4u << 8);
 	pthread_mutex_unlock(&vm->dev_lock);
 }
 

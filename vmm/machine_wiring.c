@@ -89,6 +89,8 @@ struct vmm_blk *vmm_controller_new(struct vmm *vm, unsigned i)
 		vmm_blk_init(blk, &vm->host, name, vm->disks[i], &vm->generation);
 	if (bus == VMM_BUS_SCSI && vm->config->machine_version >= 4)
 		vmm_blk_scsi_counts_set(blk);
+	if (vm->config->machine_version >= 5)
+		vmm_blk_geometry_set(blk, vm->config->disks[i].sectors_512);
 	if (vm->config->disks[i].shared)
 		vmm_shared_init(blk, vm, vmm_on_fenced);
 	return blk;

@@ -57,19 +57,26 @@ void vmm_mem_firmware_init(struct vmm_mem *mem, uint8_t *host, uint64_t total_by
 void vmm_mem_dimms_add(struct vmm_mem *mem, uint64_t len_bytes)
 {
 	const uint64_t block = 2ull << 30, end = VMM_GPA_HOLE_END + vmm_mem_high_bytes(mem); /* Linux's largest memory block */
-	struct vmm_mem_region *rom = &mem->regions[mem->n_regions++], *dimms = rom - 1;
+	struct vmm_mem_region *last = &mem->regions[mem->n_regions++], *dimms = last;
+	uint64_t offset = mem->total_bytes;
 
-	*rom = *dimms;
+	if (last[-1].rom) { /* the firmware stays last */
+		*last = *--dimms;
+		offset = last->file_offset;
+		last->file_offset += len_bytes;
+		last->host += len_bytes;
+	}
 	*dimms = (struct vmm_mem_region){ .gpa = (end + block - 1) / block * block, .len_bytes = len_bytes,
-					  .file_offset = rom->file_offset, .host = rom->host, .dimms = true };
-	rom->file_offset += len_bytes;
-	rom->host += len_bytes;
+					  .file_offset = offset, .host = mem->regions[0].host + offset, .dimms = true };
 	mem->total_bytes += len_bytes;
 }
 
 const struct vmm_mem_region *vmm_mem_dimms(const struct vmm_mem *mem)
 {
-	return mem->n_regions > 2 && mem->regions[mem->n_regions - 2].dimms ? &mem->regions[mem->n_regions - 2] : NULL;
+	for (unsigned i = 0; i < mem->n_regions; i++)
+		if (mem->regions[i].dimms)
+			return &mem->regions[i];
+	return NULL;
 }
 
 uint64_t vmm_mem_high_bytes(const struct vmm_mem *mem)

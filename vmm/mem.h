@@ -50,7 +50,7 @@ void vmm_mem_init(struct vmm_mem *mem, uint8_t *host, uint64_t total_bytes, uint
  */
 void vmm_mem_firmware_init(struct vmm_mem *mem, uint8_t *host, uint64_t total_bytes, uint64_t rom_bytes, uint64_t video_bytes,
 			   uint64_t *dirty);
-/* Extends such a layout by len_bytes of the mapping, placed above the other RAM. */
+/* Extends either layout by len_bytes of the mapping, placed above the other RAM. */
 void vmm_mem_dimms_add(struct vmm_mem *mem, uint64_t len_bytes);
 /* NULL if there is no such region. */
 const struct vmm_mem_region *vmm_mem_dimms(const struct vmm_mem *mem);

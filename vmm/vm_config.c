@@ -468,14 +468,14 @@ static int machine_get(const struct reader *r, struct vmm_config *c)
 	c->machine_version = 1;
 	if (e < 0 || !c->machine[0])
 		return e;
-	for (; c->machine_version <= (c->firmware[0] ? VMM_MACHINE_VERSION_MAX : 3); c->machine_version++) {
+	for (; c->machine_version <= VMM_MACHINE_VERSION_MAX; c->machine_version++) {
 		char name[CL_NAME_MAX];
 
 		(void)snprintf(name, sizeof(name), "%s-%u", c->firmware[0] ? "pc" : "direct", c->machine_version);
-		if (strcmp(c->machine, name) == 0)
+		if (strcmp(c->machine, name) == 0 && (c->firmware[0] || c->machine_version != 4))
 			return 0;
 	}
-	return refuse(r, "machine", c->machine, "direct-1 to direct-3 with a kernel, pc-1 to pc-4 with firmware");
+	return refuse(r, "machine", c->machine, "direct-1 to direct-3 or direct-5 with a kernel, pc-1 to pc-5 with firmware");
 }
 
 /* A UEFI's variables and the one disk where they are kept go together. */

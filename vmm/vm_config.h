@@ -127,6 +127,12 @@ struct vmm_config {
 	char lease[PATH_MAX]; /* page of the node's lease; empty: runs without */
 };
 
+/* The settable real-time clock, the HPET and ACPI's general-purpose events.  direct-5 has none of them. */
+static inline bool vmm_config_has_pc_clocks(const struct vmm_config *c)
+{
+	return c->machine_version >= 4 && c->firmware[0];
+}
+
 /* True for a disk serial number that a guest can use in a device name, and for "". */
 bool vmm_config_serial_valid(const char *serial);
 /* A unicast address as 52:54:00:12:34:56, not all zeros. */

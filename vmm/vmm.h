@@ -292,6 +292,8 @@ void vmm_reset_over(struct vmm *vm);
 int64_t vmm_clock_offset_s(const struct vmm *vm);
 /* ACPI power button.  Any thread without dev_lock. */
 void vmm_power_button(struct vmm *vm);
+/* A non-maskable interrupt for the boot processor.  Likewise. */
+void vmm_nmi(struct vmm *vm);
 /* The taps that it inherited are its own now.  Any thread without dev_lock. */
 void vmm_net_own(struct vmm *vm);
 /*

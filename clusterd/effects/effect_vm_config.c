@@ -200,12 +200,19 @@ static void processors_put(const struct cd_effect *fx, json_t *json)
 		json_object_set_new(json, "enlightenments", json_true());
 }
 
+static unsigned machine_version(const struct cd_effect *fx)
+{
+	if (fx->vm.machine_type)
+		return fx->vm.machine_type;
+	return fx->vm.os ? 4 : fx->machine_version;
+}
+
 static void boot_put(const struct cd_effect *fx, json_t *json)
 {
 	const bool uefi = core_vm_nvram(core_spec(&fx->vm)), direct = fx->vm.kernel[0];
 
 	if (fx->typed)
-		json_object_set_new(json, "machine", json_sprintf("%s-%u", direct ? "direct" : "pc", fx->vm.os ? 4 : fx->machine_version));
+		json_object_set_new(json, "machine", json_sprintf("%s-%u", direct ? "direct" : "pc", machine_version(fx)));
 	json_object_set_new(json, direct ? "kernel" : "firmware", json_string(direct ? fx->vm.kernel : uefi ? CD_UEFI : CD_BIOS));
 	if (fx->vm.initrd[0])
 		json_object_set_new(json, "initrd", json_string(fx->vm.initrd));
@@ -216,7 +223,7 @@ static void boot_put(const struct cd_effect *fx, json_t *json)
 	if (fx->vm.secure_boot)
 		json_object_update_new(json, json_pack("{s:s s:s++}", "secure_boot", CD_UEFI_KEYS, "certificates", cd_path_dir(CD_DIR_STATE),
 						       "/", CD_CERTIFICATES));
-	if (fx->vm.os)
+	if (fx->vm.os && !direct)
 		cd_effect_boot_order_put(fx, json);
 	else if (fx->devices & CORE_GUEST_NETBOOT)
 		json_object_update_new(json, json_pack("{s:b s:s*}", "netboot", 1, "net_rom",

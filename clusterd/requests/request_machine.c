@@ -4,6 +4,9 @@
  * change.  What they name is looked for on this node, by a worker; whether the machine may change now is decided by the core.
  */
 #include "clusterd/access/access.h"
+#include "clusterd/core/vm/machine_type.h"
+#include "clusterd/core/vm/settings/pending.h"
+#include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/core/vm/settings/slots.h"
 #include "clusterd/requests/request.h"
 
@@ -191,6 +194,27 @@ static int kernel_none(const struct cd *cd, struct core_command *cmd, char *erro
 	return cd_boots_disk(cd_state(cd)->level, cmd->vm.initrd, cmd->vm.append, vm ? vm->config.disk_count : 1, error, cap_bytes);
 }
 
+/* The guest OS follows a change of the machine type, so that the way back leads to the former hardware. */
+static int machine_type_follow(const struct cd *cd, struct core_command *cmd, char *error, size_t cap_bytes)
+{
+	const struct core_vm *vm = core_vm_find(cd_state(cd), cmd->name, NULL);
+	struct core_vm_spec after;
+
+	/* Older nodes could not read the entry. */
+	if (cd_state(cd)->level < CORE_LEVEL_R4 && (cmd->machine & CORE_SET_MACHINE_TYPE || cmd->vm.os > CORE_OS_WINDOWS))
+		return cd_check_fail(error, cap_bytes, -ENOTSUP,
+				     "--machine-type, --os bsd and --os other need functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R4);
+	if (!vm || !(cmd->machine & (CORE_SET_MACHINE_TYPE | CORE_SET_OS)))
+		return 0;
+	core_fields_copy(CORE_SCOPE_VM, cmd->revert ? core_spec_copy(&after, &vm->config) : core_pending_config(vm, &after), &cmd->vm, cmd->machine);
+	core_machine_os_default(core_spec(&after));
+	if (!after.machine_type && !(cmd->machine & CORE_SET_OS) && (after.os > CORE_OS_WINDOWS || after.kernel[0]))
+		after.os = CORE_OS_NONE;
+	cmd->vm.os = after.os;
+	cmd->machine |= CORE_SET_OS;
+	return 0;
+}
+
 void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const char *name = cd_request_name(call, request, "name");
@@ -224,6 +248,8 @@ void cd_request_vm_set(struct cd *cd, struct cd_ipc_call *call, const json_t *re
 				   "changing the %s needs functional level %u: clusterctl cluster level --raise",
 				   set->cmd->machine & CORE_SET_OPTIONS ? "display" : "platform", CORE_LEVEL_R3);
 	set->cmd->revert = json_is_true(json_object_get(request, "revert"));
+	if (rc == 0)
+		rc = machine_type_follow(cd, set->cmd, set->error, sizeof(set->error));
 	if (rc == 0 && set->cmd->revert && cd_state(cd)->level < CORE_LEVEL_R3)
 		rc = cd_check_fail(set->error, sizeof(set->error), -ENOTSUP,
 				   "pending settings need functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R3);

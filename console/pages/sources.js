@@ -13,7 +13,7 @@ const PRIORITY = { key: "priority", label: "Restart priority", type: "choice", c
 const SIZE = { key: "size", label: "Disk size", type: "gib", value: 20 * 2 ** 30 };
 const LINKED = { key: "linked", label: "Linked clone", type: "boolean", help: "Ready at once, on the template's volume. Seals the template's disks" };
 const INSTANT = { key: "instant", label: "Instant full clone", type: "boolean", help: "Starts like a linked clone, and copies the disks while it runs" };
-const os = (s, unset) => (s.level >= 9 ? [{ key: "os", label: "Guest OS", type: "choice", optional: true, choices: [["", unset], ["windows", "Windows"], ["linux", "Linux"]] }] : []);
+const os = (s, unset) => (s.level >= 9 ? [{ key: "os", label: "Guest OS", type: "choice", optional: true, choices: [["", unset], ["windows", "Windows"], ["linux", "Linux"], ...(s.level >= 10 ? [["bsd", "BSD"]] : [])] }] : []);
 const thin = (s) => (s.level >= 9 ? [{ key: "thin", label: "Thin disk", type: "boolean", help: "Takes space as the guest writes" }] : []);
 
 function bridge(s) {
@@ -90,7 +90,7 @@ export const SOURCES = {
   },
   disk: {
     label: "A disk image on a volume, used in place",
-    steps: (s) => [["Image", fileFields(s, "Image file")], ["Hardware", [MEMORY, CPUS, FIRMWARE, bridge(s), PRIORITY]]],
+    steps: (s) => [["Image", fileFields(s, "Image file")], ["Hardware", [MEMORY, CPUS, ...os(s, "Other"), FIRMWARE, bridge(s), PRIORITY]]],
     create: (v) => complete("vm-create", { ...machine(v), display: true, disks: [sourceFile(v)] }),
   },
   kernel: {

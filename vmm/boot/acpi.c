@@ -45,6 +45,12 @@
 #define BOOT_NO_VGA	   (1u << 2)
 #define BOOT_NO_CMOS_CLOCK (1u << 5)
 
+/* The ISA bridge with the real-time clock, the HPET and the general-purpose events, from pc-4 on. */
+static bool is_full_pc(const struct vmm_acpi_machine *m)
+{
+	return m->version >= 4 && m->platform != VMM_PLATFORM_DIRECT;
+}
+
 static void put16(uint8_t *p, uint16_t v)
 {
 	p[0] = (uint8_t)v;
@@ -299,8 +305,8 @@ static void dsdt_bay(struct aml *a, unsigned bay)
 	aml_pkg_close(a, dev);
 }
 
-/* If (Local0 & event) { Notify ( */
-static size_t notify_open(struct aml *a, unsigned event)
+/* If (Local0 & event) { */
+static size_t event_open(struct aml *a, unsigned event)
 {
 	size_t block;
 
@@ -310,6 +316,14 @@ static size_t notify_open(struct aml *a, unsigned event)
 	aml_byte(a, 0x60);
 	aml_integer(a, event);
 	aml_byte(a, 0);
+	return block;
+}
+
+/* If (Local0 & event) { Notify ( */
+static size_t notify_open(struct aml *a, unsigned event)
+{
+	size_t block = event_open(a, event);
+
 	aml_byte(a, 0x86); /* Notify */
 	return block;
 }
@@ -467,7 +481,9 @@ static void dsdt_pci(struct aml *a, const struct vmm_acpi_machine *m)
 	if (m->version >= 4)
 		dsdt_pc4_windows(a);
 	aml_crs_close(a, crs);
-	if (m->version >= 4) { /* their ports are inside the bridge's windows */
+	if (m->version >= 4)
+		dsdt_pc4_routes(a);
+	if (is_full_pc(m)) { /* their ports are inside the bridge's windows */
 		size_t lpc = dsdt_pc4_bridge_open(a);
 
 		dsdt_isa(a, m->platform);
@@ -489,7 +505,7 @@ static void dsdt_notify(struct aml *a, unsigned event, const char *device)
 }
 
 /* Method (_EVT, 1, Serialized) { Local0 = EVTS  ... } */
-static void dsdt_events_method(struct aml *a)
+static void dsdt_events_method(struct aml *a, bool slots)
 {
 	size_t method = aml_method_open(a, "_EVT", 1, true);
 
@@ -498,6 +514,12 @@ static void dsdt_events_method(struct aml *a)
 	aml_byte(a, 0x60);
 	dsdt_notify(a, VMM_PM_EVENT_POWER, "PWRB");
 	dsdt_notify(a, VMM_PM_EVENT_GENID, "VGEN");
+	if (slots) {
+		size_t block = event_open(a, VMM_PM_EVENT_HOTPLUG);
+
+		aml_nameseg(a, DSDT_HOTPLUG_METHOD);
+		aml_pkg_close(a, block);
+	}
 	aml_pkg_close(a, method);
 }
 
@@ -522,7 +544,7 @@ static void dsdt_genid(struct aml *a, const char *id)
 	aml_pkg_close(a, dev);
 }
 
-static void dsdt_events(struct aml *a)
+static void dsdt_events(struct aml *a, bool slots)
 {
 	size_t dev = aml_device_open(a, "PWRB"), field;
 	struct aml_crs crs;
@@ -553,7 +575,7 @@ static void dsdt_events(struct aml *a)
 	aml_nameseg(a, "EVTS");
 	aml_byte(a, 8);
 	aml_pkg_close(a, field);
-	dsdt_events_method(a);
+	dsdt_events_method(a, slots);
 	aml_pkg_close(a, dev);
 }
 
@@ -566,20 +588,22 @@ static long dsdt_build(uint8_t *t, size_t cap_bytes, const struct vmm_acpi_machi
 	if (m->bays)
 		dsdt_bays(&a, platform);
 	dsdt_pci(&a, m);
-	if (m->version >= 4)
-		dsdt_pc4_system(&a, m->topology.cpus);
+	if (is_full_pc(m))
+		dsdt_pc4_hpet(&a);
 	else
 		dsdt_isa(&a, platform);
-	dsdt_genid(&a, m->version >= 4 ? "HDFT0001" : "VMGENCTR");
+	if (m->version >= 4)
+		dsdt_pc4_processors(&a, m->topology.cpus);
+	dsdt_genid(&a, is_full_pc(m) ? "HDFT0001" : "VMGENCTR");
 	if (platform == VMM_PLATFORM_DIRECT)
-		dsdt_events(&a);
+		dsdt_events(&a, m->slots);
 	aml_pkg_close(&a, scope);
 	if (m->bays && platform != VMM_PLATFORM_DIRECT) {
 		scope = aml_scope_open(&a, "\\_GPE");
 		bays_method(&a, "_E01", 0);
 		aml_pkg_close(&a, scope);
 	}
-	if (m->version >= 4)
+	if (is_full_pc(m))
 		dsdt_pc4_events(&a);
 	if (m->slots)
 		dsdt_hotplug(&a, m);
@@ -650,7 +674,7 @@ long vmm_acpi_build(void *out, size_t cap_bytes, uint64_t gpa, const struct vmm_
 	size_t facs = (fadt + FADT_BYTES + FACS_BYTES - 1) / FACS_BYTES * FACS_BYTES;
 	size_t madt = has_facs ? facs + FACS_BYTES : align16(fadt + FADT_BYTES);
 	size_t timers = align16(madt + HEADER_BYTES + 8 + 8ul * m->topology.cpus + 12 + 10);
-	size_t srat = timers + (m->version >= 4 ? HPET_BYTES + WAET_BYTES : 0) + (m->tpm ? TPM2_BYTES : 0);
+	size_t srat = timers + (is_full_pc(m) ? HPET_BYTES + WAET_BYTES : 0) + (m->tpm ? TPM2_BYTES : 0);
 	size_t slit = srat, dsdt = srat;
 	long len;
 
@@ -677,7 +701,7 @@ long vmm_acpi_build(void *out, size_t cap_bytes, uint64_t gpa, const struct vmm_
 		table_add(base + xsdt, &n_tables, gpa + srat);
 		table_add(base + xsdt, &n_tables, gpa + slit);
 	}
-	if (m->version >= 4) {
+	if (is_full_pc(m)) {
 		timer_tables_build(base + timers);
 		table_add(base + xsdt, &n_tables, gpa + timers);
 		table_add(base + xsdt, &n_tables, gpa + timers + HPET_BYTES);

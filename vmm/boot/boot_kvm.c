@@ -146,6 +146,7 @@ static int tables_load(struct vmm *vm, const struct vmm_bzimage *image,
 	uint8_t seed[VMM_BOOT_SEED_BYTES];
 	const struct vmm_acpi_machine m = vmm_acpi_machine_of(vm, VMM_PLATFORM_DIRECT);
 	void *acpi = vmm_mem_ptr_w(&vm->mem, VMM_GPA_ACPI, VMM_ACPI_MAX);
+	struct vmm_smbios *smbios = vmm_mem_ptr_w(&vm->mem, VMM_GPA_SMBIOS, sizeof(*smbios));
 	int r;
 
 	(void)!getrandom(seed, sizeof(seed), 0);
@@ -154,6 +155,8 @@ static int tables_load(struct vmm *vm, const struct vmm_bzimage *image,
 		return vmm_error(ret_error, EINVAL,
 				 "append: %zu bytes; this kernel allows at most %u",
 				 strlen(vm->config->append), image->cmdline_max);
+	if (r == 0 && m.version >= 5)
+		r = smbios ? vmm_smbios_place(smbios, VMM_GPA_SMBIOS, &m, &vm->config->identity) : -EFAULT;
 	if (r < 0 || !acpi || vmm_acpi_build(acpi, VMM_ACPI_MAX, VMM_GPA_ACPI, &m) < 0)
 		return vmm_error(ret_error, EIO, "the boot tables do not fit in guest memory");
 	return 0;

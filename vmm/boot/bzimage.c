@@ -131,7 +131,7 @@ static void e820_write(uint8_t *page, const struct vmm_mem *mem)
 	e820_add(page, 0, VMM_GPA_EBDA, E820_RAM);
 	e820_add(page, VMM_GPA_EBDA, VMM_GPA_HIGH_LOAD - VMM_GPA_EBDA, E820_RESERVED);
 	e820_add(page, VMM_GPA_HIGH_LOAD, mem->regions[0].len_bytes - VMM_GPA_HIGH_LOAD, E820_RAM);
-	if (mem->n_regions > 1)
+	if (vmm_mem_high_bytes(mem))
 		e820_add(page, mem->regions[1].gpa, mem->regions[1].len_bytes, E820_RAM);
 }
 

@@ -216,12 +216,10 @@ static void notifier(struct aml *a, const char *name, unsigned first, unsigned c
 	aml_pkg_close(a, method);
 }
 
-static void event_handler(struct aml *a)
+static void event_handler(struct aml *a, const char *name)
 {
-	size_t scope = aml_scope_open(a, "\\_GPE"), method = aml_method_open(a, "_E03", 0, false);
-	size_t loop;
+	size_t method = aml_method_open(a, name, 0, false), loop;
 
-	_Static_assert(VMM_HOTPLUG_GPE == 3, "the method's name");
 	EMIT(a, STORE "HEVT" LOCAL0);
 	loop = OPEN(a, WHILE);
 	EMIT(a, LOCAL0);
@@ -230,7 +228,6 @@ static void event_handler(struct aml *a)
 	EMIT(a, STORE "HEVT" LOCAL0);
 	aml_pkg_close(a, loop);
 	aml_pkg_close(a, method);
-	aml_pkg_close(a, scope);
 }
 
 void dsdt_hotplug(struct aml *a, const struct vmm_acpi_machine *m)
@@ -246,5 +243,13 @@ void dsdt_hotplug(struct aml *a, const struct vmm_acpi_machine *m)
 	notifier(a, "SNFY", 0, VMM_SLOTS);
 	notifier(a, "CNFY", VMM_HOTPLUG_CPU + present, m->absent_cpus);
 	notifier(a, "DNFY", VMM_HOTPLUG_DIMM, m->dimms_bytes ? VMM_DIMMS_MAX : 0);
-	event_handler(a);
+	if (m->platform == VMM_PLATFORM_DIRECT) {
+		event_handler(a, DSDT_HOTPLUG_METHOD);
+	} else {
+		size_t scope = aml_scope_open(a, "\\_GPE");
+
+		_Static_assert(VMM_HOTPLUG_GPE == 3, "the method's name");
+		event_handler(a, "_E03");
+		aml_pkg_close(a, scope);
+	}
 }

@@ -6,6 +6,9 @@
 #include "vmm/boot/acpi.h"
 #include "vmm/boot/aml.h"
 
+/* Without firmware: the method in the root scope that the generic event device calls. */
+#define DSDT_HOTPLUG_METHOD "HRUN"
+
 /* At the top level, after PCI0 and the processors. */
 void dsdt_hotplug(struct aml *a, const struct vmm_acpi_machine *m);
 

@@ -68,7 +68,6 @@ size_t dsdt_pc4_bridge_open(struct aml *a)
 	struct device d;
 	size_t bridge;
 
-	dsdt_pc4_routes(a);
 	bridge = aml_device_open(a, "LPC0");
 	aml_name(a, "_ADR");
 	aml_integer(a, 31u << 16);
@@ -86,12 +85,16 @@ size_t dsdt_pc4_bridge_open(struct aml *a)
 	return bridge;
 }
 
-void dsdt_pc4_system(struct aml *a, unsigned cpus)
+void dsdt_pc4_hpet(struct aml *a)
 {
 	struct device d = device_open(a, "HPET", "PNP0103");
 
 	aml_crs_registers(a, VMM_GPA_HPET, VMM_HPET_BYTES);
 	device_close(a, d);
+}
+
+void dsdt_pc4_processors(struct aml *a, unsigned cpus)
+{
 	for (unsigned i = 0; i < cpus; i++) {
 		const char name[] = { 'C', 'P', (char)('0' + i / 10), (char)('0' + i % 10), 0 };
 		size_t mark = aml_device_open(a, name);

@@ -7,10 +7,11 @@
 
 /* In the root bridge's _CRS. */
 void dsdt_pc4_windows(struct aml *a);
-/* In the root bridge: _PRT and the LPC bridge, which the caller closes after its own devices. */
+/* In the root bridge: the LPC bridge, which the caller closes after its own devices. */
 size_t dsdt_pc4_bridge_open(struct aml *a);
 /* In \_SB. */
-void dsdt_pc4_system(struct aml *a, unsigned cpus);
+void dsdt_pc4_hpet(struct aml *a);
+void dsdt_pc4_processors(struct aml *a, unsigned cpus);
 /* In the root scope. */
 void dsdt_pc4_events(struct aml *a);
 /* The _PRT of a bus. */

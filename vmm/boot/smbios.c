@@ -120,8 +120,9 @@ static void memory_put(struct builder *b, const struct vmm_acpi_machine *m)
 	range_put(b, VMM_GPA_HOLE_END, m->high_bytes);
 }
 
-int vmm_smbios_add(struct vmm_fwcfg *f, struct vmm_smbios *out, const struct vmm_acpi_machine *m,
-		   const struct vmm_identity *id)
+/* The length of the tables, or 0 if they do not fit. */
+static size_t build(struct vmm_smbios *out, const struct vmm_acpi_machine *m,
+		    const struct vmm_identity *id)
 {
 	struct builder b = { .w = { .data = out->tables, .cap_bytes = sizeof(out->tables) } };
 
@@ -135,8 +136,36 @@ int vmm_smbios_add(struct vmm_fwcfg *f, struct vmm_smbios *out, const struct vmm
 	vmm_le_put(out->entry + 8, b.longest, 2);
 	vmm_le_put(out->entry + 22, b.w.pos, 2);
 	vmm_le_put(out->entry + 28, b.count, 2);
-	if (b.w.bad ||
+	return b.w.bad ? 0 : b.w.pos;
+}
+
+static uint8_t checksum(const uint8_t *bytes, size_t len_bytes)
+{
+	uint8_t sum = 0;
+
+	while (len_bytes--)
+		sum -= *bytes++;
+	return sum;
+}
+
+int vmm_smbios_place(struct vmm_smbios *out, uint32_t gpa, const struct vmm_acpi_machine *m,
+		     const struct vmm_identity *id)
+{
+	if (!build(out, m, id))
+		return -ENOSPC;
+	vmm_le_put(out->entry + 24, gpa + offsetof(struct vmm_smbios, tables), 4);
+	out->entry[21] = checksum(out->entry + 16, sizeof(out->entry) - 16);
+	out->entry[4] = checksum(out->entry, sizeof(out->entry));
+	return 0;
+}
+
+int vmm_smbios_add(struct vmm_fwcfg *f, struct vmm_smbios *out, const struct vmm_acpi_machine *m,
+		   const struct vmm_identity *id)
+{
+	const size_t len_bytes = build(out, m, id);
+
+	if (!len_bytes ||
 	    vmm_fwcfg_add(f, "etc/smbios/smbios-anchor", out->entry, sizeof(out->entry)) < 0)
 		return -ENOSPC;
-	return vmm_fwcfg_add(f, "etc/smbios/smbios-tables", out->tables, (uint32_t)b.w.pos);
+	return vmm_fwcfg_add(f, "etc/smbios/smbios-tables", out->tables, (uint32_t)len_bytes);
 }

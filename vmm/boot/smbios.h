@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SMBIOS 2.8 tables.  The firmware adds its own, places them, and completes the entry point.  Pure.
- */
+/* SMBIOS 2.8 tables.  Pure. */
 #ifndef VMM_BOOT_SMBIOS_H
 #define VMM_BOOT_SMBIOS_H
 
@@ -21,7 +20,13 @@ struct vmm_smbios {
 	uint8_t tables[6144];
 };
 
-/* out is borrowed as long as the configuration device.  0 or -ENOSPC. */
+/* Without firmware: complete tables, for out at guest address gpa.  0 or -ENOSPC. */
+int vmm_smbios_place(struct vmm_smbios *out, uint32_t gpa, const struct vmm_acpi_machine *m,
+		     const struct vmm_identity *id);
+/*
+ * For a firmware, which adds its own tables, places all, and completes the entry point.
+ * out is borrowed as long as the configuration device.  0 or -ENOSPC.
+ */
 int vmm_smbios_add(struct vmm_fwcfg *f, struct vmm_smbios *out, const struct vmm_acpi_machine *m,
 		   const struct vmm_identity *id);
 

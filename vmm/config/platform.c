@@ -96,7 +96,7 @@ static int slots_get(const struct reader *r, struct vmm_config *c)
 		return e;
 	if (c->machine_version < 4 || json_object_get(r->object, "bays"))
 		return refuse(r, "slots", "true",
-			      "only with pc-4, as the only kind of hotplug slot");
+			      "from machine version 4, as the only kind of hotplug slot");
 	if ((addable | added) % VMM_DIMM_MIB || (addable && c->balloon))
 		return refuse(r, "addable_mib", "unusable", "multiples of 128, without a balloon");
 	for (unsigned i = 0; i < c->n_disks; i++)
@@ -122,7 +122,7 @@ static int security_get(const struct reader *r, struct vmm_config *c)
 	e = e < 0 ? e
 		  : path_get(r, "certificates", false, c->certificates, sizeof(c->certificates));
 	if (e == 0 && (c->tpm || c->secure_boot[0]) && (c->machine_version < 4 || !c->vars[0]))
-		return refuse(r, c->tpm ? "tpm" : "secure_boot", "set", "only with pc-4 and vars");
+		return refuse(r, c->tpm ? "tpm" : "secure_boot", "set", "from pc-4, with vars");
 	return e;
 }
 

@@ -5,11 +5,13 @@
 #include <stdio.h>
 
 #include "vmm/cpu/cpuid_kvm.h"
+#include "vmm/cpu/hyperv_kvm.h"
 
 #define LEAF_FEATURES	 0x7u
 #define LEAF_TOPOLOGY	 0xbu
 #define LEAF_XSAVE	 0xdu
 #define LEAF_TOPOLOGY_V2 0x1fu
+#define LEAF_HYPERV	 0x40000003u
 #define LEAF_EXTENDED	 0x80000001u
 #define LEAF_SVM	 0x8000000au
 #define LEAF_ADDRESS	 0x80000008u
@@ -18,11 +20,12 @@
 #define ECX_SVM (1u << 2)
 #define SVM_FEATURES                                                                               \
 	0xe9u /* NPT, next RIP, clean bits, flush by ASID, decode assists: every EPYC */
-#define EBX_ERMS	  (1u << 9)
-#define ECX_LA57	  (1u << 16)
-#define EDX_FSRM	  (1u << 4)
-#define MISC_FAST_STRINGS 1u
-#define PHYSICAL_BITS_MAX 46u /* Xeons from Haswell to Cascade Lake have no more */
+#define EBX_ERMS	   (1u << 9)
+#define ECX_LA57	   (1u << 16)
+#define EDX_FSRM	   (1u << 4)
+#define EDX_HYPERV_CPU_ADD (1u << 3) /* TLFS 2.4.4: dynamic partitioning */
+#define MISC_FAST_STRINGS  1u
+#define PHYSICAL_BITS_MAX  46u /* Xeons from Haswell to Cascade Lake have no more */
 
 static struct kvm_cpuid_entry2 *leaf_find(const struct kvm_cpuid2 *cpuid, uint32_t function,
 					  uint32_t index)
@@ -70,6 +73,56 @@ static void address_limit(struct kvm_cpuid2 *cpuid)
 	e->eax = linear << 8 | physical;
 }
 
+/* Clears the leaves and registers that describe features outside cl_cpu_permit()'s words. */
+static void unknown_hide(struct kvm_cpuid_entry2 *e)
+{
+	switch (e->function) {
+	case 0x0 ... 0x2:
+	case 0x4:
+	case 0x6:
+	case LEAF_TOPOLOGY:
+	case LEAF_TOPOLOGY_V2:
+	case VMM_HYPERV_LEAF_FIRST ... VMM_HYPERV_LEAF_LAST: /* or KVM's own */
+	case 0x80000000 ... LEAF_ADDRESS:
+	case LEAF_SVM:
+	case 0x80000019 ... 0x8000001a: /* TLBs, performance hints */
+	case 0x8000001d ... 0x8000001e: /* caches, topology */
+		return;
+	case LEAF_XSAVE:
+		if (e->index < 2)
+			e->edx = 0; /* components 32 and up */
+		return;
+	case LEAF_FEATURES:
+		if (e->index > 0)
+			e->ebx = e->ecx = 0;
+		if (e->index > 1)
+			e->eax = 0;
+		if (e->index > 2)
+			e->edx = 0;
+		return;
+	case 0x80000021:
+		e->ebx = e->ecx = e->edx = 0;
+		return;
+	default:
+		e->eax = e->ebx = e->ecx = e->edx = 0;
+	}
+}
+
+static void version5_apply(struct kvm_cpuid2 *cpuid)
+{
+	struct kvm_cpuid_entry2 *hyperv = leaf_find(cpuid, LEAF_HYPERV, 0);
+	struct cl_cpu cpu;
+
+	vmm_cpuid_read(cpuid, 0, &cpu);
+	cl_cpu_permit(&cpu);
+	vmm_cpuid_limit(cpuid, &cpu);
+	for (unsigned i = 0; i < cpuid->nent; i++)
+		unknown_hide(&cpuid->entries[i]);
+	/* Windows ignores an added vCPU without this bit, which KVM leaves to the monitor. */
+	if (hyperv && vmm_hyperv_is(cpuid))
+		hyperv->edx |= EDX_HYPERV_CPU_ADD;
+}
+
 void vmm_model_cpuid(struct kvm_cpuid2 *cpuid, unsigned machine_version)
 {
 	struct kvm_cpuid_entry2 *features = leaf_find(cpuid, LEAF_FEATURES, 0);
@@ -77,6 +130,8 @@ void vmm_model_cpuid(struct kvm_cpuid2 *cpuid, unsigned machine_version)
 
 	if (machine_version < 3)
 		return;
+	if (machine_version >= 5)
+		version5_apply(cpuid);
 	vmm_cpuid_read(cpuid, 0, &cpu);
 	cl_cpu_hide_emulated(&cpu);
 	if (features) {

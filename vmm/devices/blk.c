@@ -236,6 +236,13 @@ void vmm_blk_disk_changed(struct vmm_blk *blk)
 	(void)vmm_blk_size_set(blk, blk->disk->size_bytes, vmm_disk_sector_bytes(blk->disk));
 }
 
+void vmm_blk_geometry_set(struct vmm_blk *blk, bool emulates_512)
+{
+	blk->geometry = true;
+	blk->emulates_512 = emulates_512;
+	vmm_blk_disk_changed(blk);
+}
+
 void vmm_blk_setup(struct vmm_blk *blk, const struct vmm_host *host, const char *name, const struct vmm_blk_protocol *protocol,
 		   struct vmm_disk *disk)
 {
@@ -245,7 +252,7 @@ void vmm_blk_setup(struct vmm_blk *blk, const struct vmm_host *host, const char 
 	blk->disk = disk;
 	blk->share = NULL;
 	blk->n_busy = 0;
-	blk->cdrom = blk->counts = false;
+	blk->cdrom = blk->counts = blk->geometry = blk->emulates_512 = false;
 	for (unsigned i = 0; i < VMM_BLK_QUEUE_SIZE; i++) {
 		blk->reqs[i].busy = false;
 		blk->reqs[i].blk = blk;

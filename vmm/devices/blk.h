@@ -18,6 +18,8 @@
 
 #define VMM_BLK_QUEUE_SIZE 128u
 #define VMM_BLK_BLOCK_MAX  4096u
+/* With a smaller granularity, Windows' weekly retrim takes hours or fails. */
+#define VMM_BLK_DISCARD_BYTES (64u << 10)
 
 struct vmm_blk_protocol;
 
@@ -69,6 +71,7 @@ struct vmm_blk {
 	bool resized;	 /* SCSI: the guest is still to be told */
 	bool counts;	 /* SCSI: see vmm_blk_scsi_counts_set() */
 	bool cdrom;	 /* SCSI: it is a CD drive */
+	bool geometry, emulates_512; /* see vmm_blk_geometry_set() */
 	uint8_t pad[VMM_BLK_BLOCK_MAX / 2]; /* ... for the half of a disk's block that is not asked for */
 	struct vmm_blk_req reqs[VMM_BLK_QUEUE_SIZE];
 	struct vmm_changes changes;
@@ -80,6 +83,19 @@ void vmm_blk_init(struct vmm_blk *blk, const struct vmm_host *host, const char *
 void vmm_blk_scsi_init(struct vmm_blk *blk, const struct vmm_host *host, const char *name, struct vmm_disk *disk);
 /* Reports limits that suit vioscsi, which reads max_target and max_lun as counts and ignores seg_max. */
 void vmm_blk_scsi_counts_set(struct vmm_blk *blk);
+/*
+ * From machine version 5, on every bus: the disk reports its discard granularity and its physical sectors, and answers SCSI's VERIFY.
+ * emulates_512 must come from the configuration and not from the storage, so that a guest sees no change when the disk moves.
+ * Call before the guest sees the disk.
+ */
+void vmm_blk_geometry_set(struct vmm_blk *blk, bool emulates_512);
+
+/* The logical blocks in a physical sector, as a power of two. */
+static inline uint8_t vmm_blk_physical_shift(const struct vmm_blk *blk)
+{
+	return blk->emulates_512 && blk->block_bytes < VMM_BLK_BLOCK_MAX ? 3 : 0;
+}
+
 /* Ends share->command.  result: as in cl_reservation.h. */
 void vmm_blk_scsi_answer(struct vmm_blk *blk, uint32_t result, const uint8_t *data, size_t len_bytes);
 /* The same controller with a CD drive; disk is read-only, and may have its size later. */

@@ -203,7 +203,7 @@ static bool share_check(struct vmm_blk_share *share, uint8_t opcode, struct vmm_
 			a->sense = RESERVATIONS_CHANGED | share->attention;
 		return false;
 	}
-	if (a->io && share->access < (a->op == VMM_DISK_READ ? CL_PR_READ : CL_PR_WRITE))
+	if ((a->io || a->verify) && share->access < (a->op == VMM_DISK_READ ? CL_PR_READ : CL_PR_WRITE))
 		a->sense = CL_PR_CONFLICT;
 	return opcode == CL_PR_IN || opcode == CL_PR_OUT;
 }
@@ -213,7 +213,8 @@ static bool start(struct vmm_blk_req *req)
 	const struct vmm_blk *blk = req->blk;
 	const char *serial = blk->serial[0] ? blk->serial : blk->virtio.dev.name;
 	const struct vmm_scsi_disk disk = { serial, blk->size_told, blk->block_bytes, blk->disk->readonly && !blk->share,
-					    blk->disk->may_discard && !blk->share, blk->share };
+					    blk->disk->may_discard && !blk->share, blk->share,
+					    blk->geometry ? VMM_BLK_DISCARD_BYTES : 0, vmm_blk_physical_shift(blk) };
 	struct vmm_scsi_command command = { 0 };
 	struct vmm_scsi_answer a;
 	uint8_t lun[LUN_BYTES];

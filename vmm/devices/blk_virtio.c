@@ -13,6 +13,7 @@
 #define F_RO	   (1ull << 5)
 #define F_BLK_SIZE (1ull << 6)
 #define F_FLUSH	   (1ull << 9)
+#define F_TOPOLOGY (1ull << 10)
 #define F_DISCARD  (1ull << 13)
 #define F_ZEROES   (1ull << 14)
 
@@ -157,16 +158,23 @@ static void describe(struct vmm_blk *blk, bool resized)
 	memcpy(blk->virtio.config, &capacity_le, 8);
 	memcpy(blk->virtio.config + 12, &seg_max_le, 4);
 	memcpy(blk->virtio.config + 20, &blk->block_bytes, 4);
+	if (blk->emulates_512) { /* the exponent, and the smallest efficient request */
+		blk->virtio.config[24] = vmm_blk_physical_shift(blk);
+		blk->virtio.config[26] = (uint8_t)(1u << vmm_blk_physical_shift(blk));
+	}
 	if (resized)
 		vmm_virtio_config_changed(&blk->virtio);
 }
 
 static void offer(struct vmm_blk *blk)
 {
-	const uint32_t limits_le[] = { DISCARD_SECTORS_MAX, 1, 1, VMM_DISK_ZERO_MAX / SECTOR, 1, 1 };
+	const uint32_t alignment = blk->geometry ? VMM_BLK_DISCARD_BYTES / SECTOR : 1;
+	const uint32_t limits_le[] = { DISCARD_SECTORS_MAX, 1, alignment, VMM_DISK_ZERO_MAX / SECTOR, 1, 1 };
 	const struct vmm_disk *disk = blk->disk;
 
 	blk->virtio.features &= ~(F_RO | F_DISCARD | F_ZEROES);
+	if (blk->emulates_512)
+		blk->virtio.features |= F_TOPOLOGY;
 	if (disk->readonly)
 		blk->virtio.features |= F_RO;
 	if (disk->may_discard && !disk->readonly)

@@ -13,7 +13,10 @@
 void vmm_hotplug_notify(struct vmm_hotplug *h, unsigned object, enum vmm_hotplug_event event)
 {
 	h->s.events[object] = (uint8_t)event;
-	vmm_bays_raise(h->gpe, VMM_HOTPLUG_GPE);
+	if (h->gpe)
+		vmm_bays_raise(h->gpe, VMM_HOTPLUG_GPE);
+	else
+		vmm_pm_hotplug(h->ged);
 }
 
 uint64_t vmm_hotplug_mib(const struct vmm_hotplug *h, unsigned n)
@@ -136,10 +139,30 @@ void vmm_hotplug_init(struct vmm_hotplug *h, struct vmm_pci_bus *bus, struct vmm
 		.gpe = gpe,
 		.leaving = VMM_SLOTS
 	};
-	gpe->gpes |= 1u << VMM_HOTPLUG_GPE;
+	if (gpe)
+		gpe->gpes |= 1u << VMM_HOTPLUG_GPE;
 	bus->n_bridges = VMM_PCI_BRIDGES;
 	for (unsigned i = 0; i < VMM_PCI_BRIDGES; i++) {
 		bridge_init(&h->bridges[i], bus->dev.host, i == VMM_SLOT_NIC / VMM_PCI_SLOTS);
 		bus->funcs[VMM_PCI_SLOT_BAY + i] = &h->bridges[i];
 	}
+}
+
+/* The last bridge gets the rest of the root window, for the large BARs of assigned devices. */
+void vmm_hotplug_enumerate(struct vmm_hotplug *h)
+{
+	for (unsigned i = 0; i < VMM_PCI_BRIDGES; i++) {
+		struct vmm_pci_func *f = &h->bridges[i];
+		const uint32_t first = VMM_PCI_SLOT_GPA(VMM_PCI_SLOTS * (i + 1));
+		const uint32_t end = i + 1 < VMM_PCI_BRIDGES
+					     ? VMM_PCI_SLOT_GPA(VMM_PCI_SLOTS * (i + 2))
+					     : VMM_GPA_PCI + VMM_GPA_PCI_SIZE;
+
+		f->cfg[0x19] = f->cfg[0x1a] = (uint8_t)(i + 1); /* secondary and subordinate bus */
+		vmm_pci_set32(f, 0x20, first >> 16 | ((end - 1) & 0xfff00000));
+		vmm_pci_set16(f, 0x04, 6); /* memory space, bus master */
+	}
+	for (unsigned slot = VMM_PCI_SLOT_DRIVE; slot < vmm_pci_slots(h->bus); slot++)
+		if (h->bus->funcs[slot])
+			vmm_pci_bar_place(h->bus->funcs[slot], slot);
 }

@@ -9,6 +9,7 @@
 #include "common/cl_types.h"
 #include "vmm/devices/bays.h"
 #include "vmm/devices/pci.h"
+#include "vmm/devices/pm.h"
 
 #define VMM_HOTPLUG_GPE 3u
 #define VMM_DIMMS_MAX	64u
@@ -33,7 +34,8 @@ enum vmm_hotplug_register {
 struct vmm_hotplug {
 	struct vmm_dev dev;
 	struct vmm_pci_bus *bus;
-	struct vmm_bays *gpe;
+	struct vmm_bays *gpe; /* announces events; NULL without firmware */
+	struct vmm_pm *ged;   /* announces them instead */
 	struct vmm_pci_func bridges[VMM_PCI_BRIDGES];
 	unsigned leaving; /* the only slot that the guest can eject; VMM_SLOTS: none */
 	struct {
@@ -44,6 +46,11 @@ struct vmm_hotplug {
 };
 
 void vmm_hotplug_init(struct vmm_hotplug *h, struct vmm_pci_bus *bus, struct vmm_bays *gpe);
+/*
+ * Does a firmware's work: numbers the buses, opens the bridges' windows, and places the BARs of the
+ * devices that are plugged in.  Call before the guest runs.
+ */
+void vmm_hotplug_enumerate(struct vmm_hotplug *h);
 void vmm_hotplug_access(struct vmm_hotplug *h, unsigned reg, void *data, bool write);
 void vmm_hotplug_notify(struct vmm_hotplug *h, unsigned object, enum vmm_hotplug_event event);
 /* The size of the first n DIMMs. */

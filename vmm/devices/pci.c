@@ -25,7 +25,6 @@
 #define STATUS_INTX	0x08u
 #define CFG_CAP_PTR	0x34u
 #define CMD_MEMORY	0x0002u
-#define SLOT_BYTES	0x100000u /* larger BARs wait for a firmware to place them */
 #define CMD_WRITABLE	0x0406u /* memory, bus master, INTx disable */
 #define STATUS_CAP_LIST 0x0010u
 #define CAP_MSIX	0x11u
@@ -321,6 +320,14 @@ void vmm_pci_bus_unplug(struct vmm_pci_bus *bus, unsigned slot)
 	vmm_pci_lines_update(bus, false);
 }
 
+void vmm_pci_bar_place(struct vmm_pci_func *f, unsigned slot)
+{
+	if (f->bar_bytes > VMM_PCI_SLOT_BYTES)
+		return;
+	vmm_pci_set32(f, f->bar_at, VMM_PCI_SLOT_GPA(slot));
+	vmm_pci_set16(f, CFG_COMMAND, CMD_MEMORY);
+}
+
 int vmm_pci_bus_add(struct vmm_pci_bus *bus, struct vmm_pci_func *f)
 {
 	unsigned slot = 1;
@@ -330,10 +337,7 @@ int vmm_pci_bus_add(struct vmm_pci_bus *bus, struct vmm_pci_func *f)
 	if (slot == VMM_PCI_SLOT_BAY)
 		return -ENOSPC;
 	bar_writable(f);
-	if (f->bar_bytes <= SLOT_BYTES) {
-		vmm_pci_set32(f, f->bar_at, VMM_GPA_PCI + slot * SLOT_BYTES);
-		vmm_pci_set16(f, CFG_COMMAND, CMD_MEMORY);
-	}
+	vmm_pci_bar_place(f, slot);
 	f->bus = bus;
 	bus->funcs[slot] = f;
 	return 0;

@@ -14,6 +14,10 @@
 #define VMM_PCI_CFG_BYTES    256u
 #define VMM_MSIX_VECTORS_MAX 10u
 
+/* Where a slot's BAR lies until a firmware or the guest moves it. */
+#define VMM_PCI_SLOT_BYTES     0x100000u
+#define VMM_PCI_SLOT_GPA(slot) (VMM_GPA_PCI + (slot) * VMM_PCI_SLOT_BYTES)
+
 struct vmm_pci_func;
 
 struct vmm_pci_func_ops {
@@ -75,6 +79,8 @@ static inline unsigned vmm_pci_slots(const struct vmm_pci_bus *bus)
 void vmm_pci_bus_init(struct vmm_pci_bus *bus, const struct vmm_host *host);
 /* Puts f in the next free slot with BAR 0 at its default address, decoding on.  0 or -ENOSPC. */
 int vmm_pci_bus_add(struct vmm_pci_bus *bus, struct vmm_pci_func *f);
+/* Gives the BAR its default address, decoding on.  A larger BAR waits for a firmware. */
+void vmm_pci_bar_place(struct vmm_pci_func *f, unsigned slot);
 /* Puts f in that slot, which is free, as a device that was just plugged in: not decoding, the guest places it. */
 void vmm_pci_bus_plug(struct vmm_pci_bus *bus, struct vmm_pci_func *f, unsigned slot);
 /* What the slot holds is gone for the guest. */

@@ -18,23 +18,27 @@ enum opcode {
 	READ_CAPACITY_10 = 0x25,
 	READ_10 = 0x28,
 	WRITE_10 = 0x2a,
+	VERIFY_10 = 0x2f,
 	SYNCHRONIZE_CACHE_10 = 0x35,
 	UNMAP = 0x42,
 	MODE_SENSE_10 = 0x5a,
 	READ_16 = 0x88,
 	WRITE_16 = 0x8a,
+	VERIFY_16 = 0x8f,
 	SYNCHRONIZE_CACHE_16 = 0x91,
 	SERVICE_ACTION_IN = 0x9e,
 	REPORT_LUNS = 0xa0,
 	READ_12 = 0xa8,
 	WRITE_12 = 0xaa,
+	VERIFY_12 = 0xaf,
 };
 
-enum vpd_page { VPD_PAGES = 0x00, VPD_SERIAL = 0x80, VPD_IDENTITY = 0x83, VPD_LIMITS = 0xb0, VPD_PROVISIONING = 0xb2 };
+enum vpd_page { VPD_PAGES = 0x00, VPD_SERIAL = 0x80, VPD_IDENTITY = 0x83, VPD_LIMITS = 0xb0, VPD_MEDIUM = 0xb1, VPD_PROVISIONING = 0xb2 };
 
 #define VENDOR		 "HOLDFAST"
 #define READ_CAPACITY_16 0x10u
 #define FUA		 0x08u
+#define BYTCHK		 0x06u
 #define MODE_CACHING	 0x08u
 #define MODE_ALL	 0x3fu
 #define MODE_CHANGEABLE	 1u
@@ -60,13 +64,15 @@ static void data_end(struct vmm_scsi_answer *a, unsigned len_bytes, uint64_t all
 /* Fills in what follows the page's head; its length, or 0: there is no such page. */
 static unsigned vpd_page(const struct vmm_scsi_disk *disk, uint8_t page, uint8_t *p)
 {
-	static const uint8_t pages[] = { VPD_PAGES, VPD_SERIAL, VPD_IDENTITY, VPD_LIMITS, VPD_PROVISIONING };
-	unsigned serial = (unsigned)strlen(disk->serial);
+	static const uint8_t pages[] = { VPD_PAGES, VPD_SERIAL, VPD_IDENTITY, VPD_LIMITS, VPD_MEDIUM, VPD_PROVISIONING };
+	unsigned serial = (unsigned)strlen(disk->serial), n = 0;
 
 	switch (page) {
 	case VPD_PAGES:
-		memcpy(p + 4, pages, sizeof(pages));
-		return sizeof(pages);
+		for (unsigned i = 0; i < sizeof(pages); i++)
+			if (pages[i] != VPD_MEDIUM || disk->discard_bytes)
+				p[4 + n++] = pages[i];
+		return n;
 	case VPD_SERIAL:
 		memcpy(p + 4, disk->serial, serial);
 		return serial;
@@ -82,6 +88,17 @@ static unsigned vpd_page(const struct vmm_scsi_disk *disk, uint8_t page, uint8_t
 	case VPD_LIMITS:
 		vmm_be_put(p + 20, disk->may_discard ? UNMAP_BYTES_MAX / disk->block_bytes : 0, 4);
 		vmm_be_put(p + 24, disk->may_discard, 4);
+		if (disk->physical_shift) /* optimal transfer length granularity */
+			vmm_be_put(p + 6, 1u << disk->physical_shift, 2);
+		if (disk->may_discard && disk->discard_bytes) {
+			vmm_be_put(p + 28, disk->discard_bytes / disk->block_bytes, 4);
+			p[32] = 0x80; /* UGAVALID: aligned to block 0 */
+		}
+		return 60;
+	case VPD_MEDIUM: /* not rotating: defragmentation would inflate a thin disk */
+		if (!disk->discard_bytes)
+			return 0;
+		vmm_be_put(p + 4, 1, 2);
 		return 60;
 	case VPD_PROVISIONING: /* LBPU, thin */
 		vmm_be_put(p + 5, disk->may_discard ? 0x8002 : 0, 2);
@@ -137,6 +154,7 @@ static void capacity(const struct vmm_scsi_disk *disk, const uint8_t *cdb, struc
 	} else if ((cdb[1] & 0x1f) == READ_CAPACITY_16) {
 		vmm_be_put(a->data, last, 8);
 		vmm_be_put(a->data + 8, disk->block_bytes, 4);
+		a->data[13] = disk->physical_shift;
 		a->data[14] = disk->may_discard ? 0x80 : 0; /* LBPME */
 		data_end(a, 32, vmm_be_get(cdb + 10, 4));
 	} else {
@@ -176,6 +194,27 @@ static void read_write(const struct vmm_scsi_disk *disk, const uint8_t *cdb, str
 		range(disk, vmm_be_get(cdb + 2, 8), vmm_be_get(cdb + 10, 4), a);
 	else
 		range(disk, vmm_be_get(cdb + 2, 4), size == READ_10 ? vmm_be_get(cdb + 7, 2) : vmm_be_get(cdb + 6, 4), a);
+}
+
+/*
+ * Of each size, VERIFY is READ + 7.  The storage below checks its own medium, so only the range is checked.  A comparison with the
+ * guest's data is refused.
+ */
+static void verify(const struct vmm_scsi_disk *disk, const uint8_t *cdb, struct vmm_scsi_answer *a)
+{
+	uint8_t read[16];
+
+	memcpy(read, cdb, sizeof(read));
+	read[0] -= VERIFY_10 - READ_10;
+	if (!disk->discard_bytes)
+		a->sense = VMM_SCSI_BAD_OPCODE;
+	else if (cdb[1] & BYTCHK)
+		a->sense = VMM_SCSI_BAD_FIELD;
+	else
+		read_write(disk, read, a);
+	a->verify = a->io;
+	a->io = false;
+	a->len_bytes = 0;
 }
 
 static void unmap(const struct vmm_scsi_disk *disk, const struct vmm_scsi_command *c, struct vmm_scsi_answer *a)
@@ -228,6 +267,11 @@ void vmm_scsi_disk_answer(const struct vmm_scsi_disk *disk, const struct vmm_scs
 	case WRITE_12:
 	case WRITE_16:
 		read_write(disk, cdb, a);
+		break;
+	case VERIFY_10:
+	case VERIFY_12:
+	case VERIFY_16:
+		verify(disk, cdb, a);
 		break;
 	case SYNCHRONIZE_CACHE_10:
 	case SYNCHRONIZE_CACHE_16:

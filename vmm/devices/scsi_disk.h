@@ -28,6 +28,8 @@ struct vmm_scsi_disk {
 	uint32_t block_bytes;
 	bool readonly, may_discard;
 	bool naa; /* failover clustering wants a binary identifier */
+	uint32_t discard_bytes; /* granularity; 0: a disk of machine version 4 or older, which also lacks page B1h and VERIFY */
+	uint8_t physical_shift; /* logical blocks in a physical one, as a power of two */
 };
 
 struct vmm_scsi_command {
@@ -40,6 +42,7 @@ struct vmm_scsi_answer {
 	bool io;	/* the disk has to do op, within its size; else data is the whole answer */
 	enum vmm_disk_op op;
 	bool durable;
+	bool verify; /* needs no I/O, but a reservation treats it as a read */
 	uint64_t offset_bytes;
 	uint64_t len_bytes; /* of op, or of data */
 	uint8_t data[VMM_SCSI_DATA_MAX];

@@ -177,7 +177,8 @@ int vmm_slots_new(struct vmm *vm, char **ret_error)
 	int r;
 
 	m->vacant = (struct vmm_dev){ .ops = &vacant_ops, .name = "vacant" };
-	vmm_hotplug_init(&m->hotplug, &m->pci, &m->bays);
+	vmm_hotplug_init(&m->hotplug, &m->pci, m->bus.bays);
+	m->hotplug.ged = &m->pm;
 	m->hotplug.s.cpus = vm->n_vcpus - vm->n_absent;
 	m->hotplug.s.dimm_mib[0] = vm->config->added_mib;
 	m->bus.hotplug = &m->hotplug;
@@ -195,7 +196,12 @@ int vmm_slots_new(struct vmm *vm, char **ret_error)
 			r = nic_add(vm, i, ret_error);
 	}
 	r = r < 0 ? r : drives_new(vm, ret_error);
-	return r < 0 ? r : vmm_slots_boot_order(vm, ret_error);
+	if (r < 0)
+		return r;
+	if (vm->config->firmware[0])
+		return vmm_slots_boot_order(vm, ret_error);
+	vmm_hotplug_enumerate(&m->hotplug);
+	return 0;
 }
 
 int vmm_slot_disk_add(struct vmm *vm, unsigned i, const struct vmm_config_disk *c, char **ret_error)
@@ -209,6 +215,9 @@ int vmm_slot_disk_add(struct vmm *vm, unsigned i, const struct vmm_config_disk *
 	if (!vm->disks[i]->empty)
 		return vmm_error(ret_error, EBUSY, "slot %u holds disk %s/%s", i, now->volume,
 				 now->path);
+	if (!vm->machine->csv)
+		return vmm_error(ret_error, EOPNOTSUPP,
+				 "the VM was started without a disk on a volume; stop it first");
 	r = vmm_disk_replace(vm, i, c, ret_error);
 	if (r < 0)
 		return r;

@@ -7,20 +7,88 @@
 
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/settings/field.h"
+#include "clusterd/core/vm/settings/platform.h"
 
 #define ID_ATTACHED 0x80000000u /* keeps the ids of attached disks apart from positions */
 #define UUID_DIGITS 12u
+
+void core_machine_os_default(struct core_vm_config *c)
+{
+	if (c->machine_type && !c->os)
+		c->os = c->kernel[0] ? CORE_OS_LINUX : CORE_OS_OTHER;
+}
+
+void core_machine_config_check(uint32_t level, const struct core_vm_config *c,
+			       struct core_answer *ans)
+{
+	if (level < CORE_LEVEL_R4 && (c->machine_type || c->os > CORE_OS_WINDOWS))
+		CORE_REFUSE(ans, ENOTSUP, "VM ", c->name,
+			    ": machine type v5, --os bsd and --os other need functional level 10: "
+			    "clusterctl cluster level --raise");
+	if (!c->machine_type && c->os > CORE_OS_WINDOWS)
+		CORE_REFUSE(ans, EINVAL, "VM ", c->name,
+			    ": --os bsd and --os other need --machine-type v5");
+	if (c->machine_type && !c->os)
+		CORE_REFUSE(ans, EINVAL, "VM ", c->name,
+			    ": machine type v5 needs a guest OS, such as --os other");
+}
+
+/* Resets the fields that came after level 9, or those in `set`.  True if that changed one. */
+static bool fields_reset(enum core_scope scope, void *object, uint64_t set)
+{
+	bool changed = false;
+
+	for (const struct core_field *f = core_fields(scope); f->tag; f++) {
+		if ((f->level <= CORE_LEVEL_R3 && !(f->bit & set)) ||
+		    core_field_is_default(f, object))
+			continue;
+		if (core_field_is_number(f))
+			core_field_put(f, object, f->value);
+		else
+			memset(core_field_at(f, object), 0, f->size);
+		changed = true;
+	}
+	return changed;
+}
+
+bool core_machine_to_level_9(struct core_command *cmd)
+{
+	struct core_vm_config *c = core_spec(&cmd->vm);
+	const uint64_t known = core_fields_at_level(CORE_SCOPE_POLICY, CORE_LEVEL_R3);
+	bool changed = cmd->set & ~known;
+
+	/* The memory of a v5 guest is of no use there.  No node has this CPU, so a live move is
+	 * refused before the guest leaves; a cold start chooses the CPU again. */
+	if (c->machine_type)
+		cmd->cpu.vendor = CL_CPU_OTHER;
+	if (c->os > CORE_OS_WINDOWS)
+		c->os = CORE_OS_LINUX;
+	/* Level 9 has slots only with firmware. */
+	changed |= fields_reset(CORE_SCOPE_VM, c,
+				c->os && c->kernel[0] ? CORE_SET_PLATFORM | CORE_SET_IDENTITY : 0);
+	for (uint8_t i = 0; i < c->disk_count; i++)
+		changed |= fields_reset(CORE_SCOPE_DISK, &c->disks[i], 0);
+	for (uint8_t i = 0; i < c->net_count; i++)
+		changed |= fields_reset(CORE_SCOPE_NIC, &c->nets[i], 0);
+	cmd->set &= known;
+	return changed;
+}
 
 void core_machine_type_give(const struct core_state *st, struct core_vm *vm, uint32_t memory)
 {
 	if (st->level < CORE_LEVEL_R3)
 		return;
 	vm->machine_version = CORE_MACHINE_VERSION;
-	for (uint8_t i = 0; memory && i < vm->layers.count; i++)
+	for (uint8_t i = 0; memory && !vm->config.machine_type && i < vm->layers.count; i++)
 		if (vm->layers.list[i].memory == memory)
 			vm->machine_version = vm->layers.list[i].machine_version;
 	if (vm->machine_version)
 		cl_cpu_hide_emulated(&vm->cpu);
+	if (vm->config.machine_type)
+		cl_cpu_permit(&vm->cpu);
+	else if (st->level >= CORE_LEVEL_R4 && !memory) /* saved memory may need the features */
+		cl_cpu_hide_cet(&vm->cpu);
 }
 
 unsigned core_machine_version(const struct core_vm *vm)
@@ -43,6 +111,7 @@ void core_machine_type_check(const struct core_state *st, const struct core_comm
 			    ": clusterctl cluster level --raise");
 	if (needs_level && !core_disk_ids_unique(core_spec(&cmd->vm)))
 		CORE_REFUSE(ans, EINVAL, "VM ", cmd->vm.name, ": two disks have the same id");
+	core_machine_config_check(st->level, core_spec(&cmd->vm), ans);
 }
 
 void core_machine_type_code(struct coder *c, struct core_vm *vm)

@@ -250,7 +250,78 @@ static void new_settings_survive_encoding(void)
 	}
 }
 
-UNIT_MAIN("machine type", { "new settings survive encoding", new_settings_survive_encoding },
+static void cpu_features_are_listed(void)
+{
+	const uint32_t shstk = 1u << 7, unknown = 1u << 15, umip = 1u << 2;
+	struct core_vm *vm;
+
+	flow_cluster();
+	vm = (struct core_vm *)flow_web();
+	for (uint8_t id = 1; id <= 3; id++)
+		st.nodes[id].cpu = (struct cl_cpu){ CL_CPU_INTEL,
+						    { [CL_CPU_7_ECX] = shstk | unknown | umip } };
+	st.level = CORE_LEVEL_R3;
+	restart();
+	CU_ASSERT_EQUAL(vm->cpu.words[CL_CPU_7_ECX], shstk | unknown | umip);
+	st.level = CORE_LEVEL_R4;
+	restart();
+	CU_ASSERT_EQUAL(vm->cpu.words[CL_CPU_7_ECX], unknown | umip);
+	vm->config.machine_type = CORE_MACHINE_V5;
+	core_machine_os_default(&vm->config);
+	restart();
+	CU_ASSERT_EQUAL(vm->cpu.words[CL_CPU_7_ECX], umip);
+}
+
+static int create(uint8_t machine_type, uint8_t os)
+{
+	struct core_command *cmd = flow_vm_cmd("shop", 256);
+
+	cmd->vm.machine_type = machine_type;
+	cmd->vm.os = os;
+	return flow_apply(cmd);
+}
+
+static void v5_needs_the_level_and_an_os(void)
+{
+	flow_cluster();
+	st.level = CORE_LEVEL_R3;
+	CU_ASSERT_EQUAL(create(CORE_MACHINE_V5, CORE_OS_LINUX), -ENOTSUP);
+	CU_ASSERT_EQUAL(create(CORE_MACHINE_LEGACY, CORE_OS_BSD), -ENOTSUP);
+	st.level = CORE_LEVEL_R4;
+	CU_ASSERT_EQUAL(create(CORE_MACHINE_LEGACY, CORE_OS_BSD), -EINVAL);
+	CU_ASSERT_EQUAL(create(CORE_MACHINE_V5, CORE_OS_NONE), -EINVAL);
+	CU_ASSERT_EQUAL(create(CORE_MACHINE_V5, CORE_OS_BSD), 0);
+	snapshot_round_trip();
+	CU_ASSERT_EQUAL(core_vm_find(&st, "shop", NULL)->config.machine_type, CORE_MACHINE_V5);
+}
+
+static void level_9_can_boot_a_copy(void)
+{
+	flow_cluster();
+	st.level = CORE_LEVEL_R3;
+	for (int direct = 0; direct <= 1; direct++) {
+		struct core_command *cmd = flow_vm_cmd("shop", 256);
+		struct core_answer answer = { 0 };
+
+		CU_ASSERT_FALSE(core_machine_to_level_9(cmd));
+		cmd->vm.machine_type = CORE_MACHINE_V5;
+		cmd->vm.os = CORE_OS_OTHER;
+		cmd->vm.cpus_limit = 8;
+		if (!direct)
+			cmd->vm.kernel[0] = '\0';
+		CU_ASSERT_TRUE(core_machine_to_level_9(cmd));
+		core_vm_sane(&st, core_spec(&cmd->vm), &answer);
+		CU_ASSERT_EQUAL(answer.err, 0);
+		CU_ASSERT_EQUAL(cmd->vm.os, direct ? CORE_OS_NONE : CORE_OS_LINUX);
+		CU_ASSERT_EQUAL(cmd->vm.cpus_limit, direct ? 0 : 8);
+		CU_ASSERT_EQUAL(cmd->cpu.vendor, CL_CPU_OTHER);
+	}
+}
+
+UNIT_MAIN("machine type", { "CPU features are listed for each type", cpu_features_are_listed },
+	  { "v5 needs level 10 and a guest OS", v5_needs_the_level_and_an_os },
+	  { "level 9 can boot a copy of a v5 VM", level_9_can_boot_a_copy },
+	  { "new settings survive encoding", new_settings_survive_encoding },
 	  { "the disk bus changes at a cold start", bus_changes_at_a_cold_start },
 	  { "the clock's offset is kept", clock_offset_is_kept },
 	  { "version 3 at the next cold start", next_cold_start },

@@ -68,6 +68,15 @@ static void namespace_describe(const struct vmm_blk *blk, uint8_t *out)
 {
 	for (unsigned at = 0; at < 24; at += 8) /* size, capacity and use */
 		vmm_le_put(out + at, blk->size_told / blk->block_bytes, 8);
+	if (blk->geometry) { /* NVMe 1.4: preferred sizes in blocks, less one */
+		const uint32_t write = (1u << vmm_blk_physical_shift(blk)) - 1;
+		const uint32_t discard = VMM_BLK_DISCARD_BYTES / blk->block_bytes - 1;
+
+		out[24] = 0x10;				      /* OPTPERF */
+		vmm_le_put(out + 64, write << 16 | write, 4); /* granularity and alignment */
+		vmm_le_put(out + 68, discard << 16 | discard, 4);
+		vmm_le_put(out + 72, write, 2);
+	}
 	out[99] = blk->disk->readonly;
 	name_put(blk, out + 104);
 	out[130] = (uint8_t)__builtin_ctz(blk->block_bytes);

@@ -24,6 +24,7 @@ static void checksum_put(uint8_t *page)
 void vmm_sata_identify(const struct vmm_sata *d, uint8_t page[VMM_SATA_PAGE])
 {
 	const uint64_t blocks = d->blk.size_told / d->blk.block_bytes;
+	const uint8_t shift = vmm_blk_physical_shift(&d->blk);
 	const uint16_t words[VMM_SATA_PAGE / 2] = {
 		[0] = 0x0040,
 		[1] = (uint16_t)MIN(blocks / 16 / 63, 16383), /* cylinders, heads and sectors */
@@ -48,9 +49,12 @@ void vmm_sata_identify(const struct vmm_sata *d, uint8_t page[VMM_SATA_PAGE])
 		[87] = 0x4060,
 		[88] = (uint16_t)(0x3f | 0x100 << d->s.dma_mode % 8),
 		[105] = VMM_SATA_TRIM_PAGES,
-		[106] = d->blk.block_bytes > VMM_BLK_SECTOR ? 0x5000 : 0x4000,
+		[106] = d->blk.block_bytes > VMM_BLK_SECTOR ? 0x5000
+			: shift				    ? 0x6000 | shift
+							    : 0x4000,
 		[117] = (uint16_t)(d->blk.block_bytes / 2),
 		[169] = !d->blk.disk->readonly, /* TRIM */
+		[209] = shift ? 0x4000 : 0,	/* block 0 begins a physical sector */
 		[217] = 1,	/* solid state: defragmentation would inflate a thin disk */
 		[222] = 0x101f, /* SATA 2.6 */
 		[255] = 0xa5,

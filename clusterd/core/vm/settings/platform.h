@@ -9,7 +9,7 @@
 #define CORE_CLOCK_OFFSET_MAX_S (200ll * 366 * 86400)
 
 /* As the choices in fields.h. */
-enum core_os { CORE_OS_NONE, CORE_OS_LINUX, CORE_OS_WINDOWS };
+enum core_os { CORE_OS_NONE, CORE_OS_LINUX, CORE_OS_WINDOWS, CORE_OS_BSD, CORE_OS_OTHER };
 enum core_clock { CORE_CLOCK_AUTO, CORE_CLOCK_UTC, CORE_CLOCK_LOCAL };
 enum core_bus { CORE_BUS_VIRTIO, CORE_BUS_SCSI, CORE_BUS_SATA, CORE_BUS_NVME };
 enum core_nic_model { CORE_NIC_AUTO, CORE_NIC_VIRTIO, CORE_NIC_E1000E };

@@ -115,7 +115,7 @@ void core_slots_check(const struct core_vm_config *c, struct core_answer *ans)
 			CORE_REFUSE(ans, EINVAL, "VM ", c->name, ": UEFI variables have no slot");
 		if (cd && (++cds > core_cd_drives(c) || d->slot > core_cd_drives(c)))
 			CORE_REFUSE(ans, EINVAL, "VM ", c->name, " has no drive for CD ", d->path,
-				    "; a VM with --os has 2 drives, or up to 4 with --cd-drives");
+				    "; a VM has 2 drives, or up to 4 with --cd-drives");
 		if (d->slot && disk_in_slot(c, cd, d->slot) != d)
 			CORE_REFUSE(ans, EINVAL, "VM ", c->name, ": the slot of ", d->path,
 				    " is used by ", disk_in_slot(c, cd, d->slot)->path);

@@ -4,9 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/cl_types.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/vmm/cpu/servers.h"
 #include "vmm/cpu/cpuid_kvm.h"
+#include "vmm/cpu/hyperv_kvm.h"
 #include "vmm/cpu/model_kvm.h"
 #include "vmm/cpu/tsc.h"
 
@@ -289,7 +291,43 @@ static void tsc_round_trips(void)
 	}
 }
 
-UNIT_MAIN("server CPUs", { "every pair, with a common baseline", baseline_pairs },
+/* The input has all that the hardware has, as from a kernel that hides nothing. */
+static void version_5_features(void)
+{
+	for (unsigned server = 0; server < CL_ARRAY_LEN(servers); server++) {
+		const struct cl_cpu offer = offer_of(server);
+		struct cl_cpu has;
+		union table t;
+
+		(void)snprintf(context, sizeof(context), "%s", servers[server].name);
+		guest_new(server, &offer, 5, &t.cpuid);
+		check_guest(server, &t.cpuid);
+		vmm_cpuid_read(&t.cpuid, 0, &has);
+		CHECK(cl_cpu_is(&has, CL_CPU_V3));
+		CHECK(!(has.words[CL_CPU_7_ECX] & BIT(7)) && !(has.words[CL_CPU_7_EDX] & BIT(20)));
+		CHECK(!has.words[CL_CPU_D_1_ECX] && !leaf(&t.cpuid, 0xd, 11).eax);
+	}
+	CU_ASSERT_TRUE(offer_of(SAPPHIRE_RAPIDS).words[CL_CPU_7_ECX] & BIT(7));
+}
+
+static void version_5_leaves(void)
+{
+	for (unsigned version = 4; version <= 5; version++) {
+		union table t;
+
+		kvm_supported(ROME, &t.cpuid);
+		t.cpuid.entries[t.cpuid.nent++] =
+			(struct kvm_cpuid_entry2){ .function = 0x24, .ebx = 1 }; /* AVX10 */
+		vmm_hyperv_cpuid(&t.cpuid, &(struct kvm_cpuid2){ 0 });
+		vmm_model_cpuid(&t.cpuid, version);
+		CU_ASSERT_EQUAL(leaf(&t.cpuid, 0x24, 0).ebx, version == 4);
+		CU_ASSERT_EQUAL(leaf(&t.cpuid, 0x40000003, 0).edx, version == 5 ? BIT(3) : 0);
+	}
+}
+
+UNIT_MAIN("server CPUs", { "version 5 has only the permitted features", version_5_features },
+	  { "version 5 hides unknown leaves, and lets Windows add vCPUs", version_5_leaves },
+	  { "every pair, with a common baseline", baseline_pairs },
 	  { "every pair, with the host's features", host_pairs }, { "XSAVE layout", xsave_layout },
 	  { "released machine versions are unchanged", released_versions_unchanged },
 	  { "TSC there and back", tsc_round_trips })
