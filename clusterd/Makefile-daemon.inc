@@ -28,7 +28,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/validate/firmware.c %D%/validate/judge_firmware.c %D%/vms/firmware.c %D%/vms/firmware.h \
 	%D%/validate/judge_witness.c %D%/host/beacon.c %D%/requests/request_force.c \
 	%D%/host/ages.c %D%/host/measure.c %D%/host/membership.c %D%/host/peers.c %D%/host/peers.h %D%/host/start.c %D%/host/timing_warn.c %D%/host/witness.c \
-	%D%/vms/agent.c %D%/vms/boot_keys.c %D%/vms/boot_keys.h %D%/vms/signatures_gnutls.c %D%/vms/signatures.h %D%/vms/agent.h %D%/vms/clients.c %D%/vms/clients.h %D%/vms/console.c %D%/vms/console.h %D%/vms/guest.c %D%/vms/guest.h %D%/vms/guest_watch.c %D%/vms/lease.c %D%/vms/lease.h %D%/vms/logs.c %D%/vms/logs.h \
+	%D%/vms/agent.c %D%/vms/boot_keys.c %D%/vms/boot_keys.h %D%/vms/nmi.c %D%/vms/nmi.h %D%/vms/signatures_gnutls.c %D%/vms/signatures.h %D%/vms/agent.h %D%/vms/clients.c %D%/vms/clients.h %D%/vms/console.c %D%/vms/console.h %D%/vms/guest.c %D%/vms/guest.h %D%/vms/guest_watch.c %D%/vms/lease.c %D%/vms/lease.h %D%/vms/logs.c %D%/vms/logs.h \
 	%D%/vms/moves.c %D%/vms/moves.h %D%/vms/monitor_vmm.c %D%/vms/monitor_vmm.h %D%/vms/presence.c %D%/vms/presence.h %D%/vms/processor.c %D%/vms/processor.h %D%/vms/rundir.c %D%/vms/service.c %D%/vms/service.h \
 	%D%/vms/service_reset.c %D%/vms/service_reset.h %D%/validate/judge_pacemaker.c %D%/validate/pacemaker.c %D%/validate/pacemaker.h \
 	%D%/vms/rundir.h %D%/vms/successor.c %D%/vms/successor.h %D%/vms/tunnel.c %D%/vms/tunnel.h %D%/vms/usage.c %D%/vms/usage.h %D%/vms/vm_words.c %D%/vms/vm_words.h %D%/vms/vmproc.c \
@@ -71,7 +71,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/access/access.c %D%/access/access.h \
 	%D%/requests/import_disks.c %D%/requests/import_disks.h \
 	%D%/requests/audit.c %D%/requests/door.c %D%/requests/verb_class.c %D%/requests/verb_class.h \
-	%D%/requests/request_agent.c %D%/requests/request_boot_keys.c %D%/requests/request_run.c %D%/requests/request_unchanged.c %D%/requests/request_wait.c %D%/requests/request_witness.c \
+	%D%/requests/request_agent.c %D%/requests/request_boot_keys.c %D%/requests/request_nmi.c %D%/requests/request_run.c %D%/requests/request_unchanged.c %D%/requests/request_wait.c %D%/requests/request_witness.c \
 	%D%/requests/request_locks.c %D%/requests/request_volume_state.c %D%/requests/verb_table.h %D%/requests/view.c %D%/requests/view.h
 libclusterd_io_a_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(COROSYNC_CFLAGS) $(SQLITE_CFLAGS) \
 	$(JANSSON_CFLAGS) $(GNUTLS_CFLAGS) $(SANLOCK_CFLAGS)
@@ -138,7 +138,7 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/help/help.h %D%/ctl/help/help.c %D%/ctl/help/texts.c %D%/ctl/result.h %D%/ctl/result.c %D%/ctl/vm_stop.c \
 	%D%/ctl/luns.c %D%/ctl/report.c %D%/ctl/validate.c %D%/ctl/validate_with.c \
 	%D%/ctl/backup.c %D%/ctl/balance.c %D%/ctl/call.c %D%/ctl/display.c %D%/ctl/fence.c %D%/ctl/here.c %D%/ctl/notify.c %D%/ctl/quiet.c %D%/ctl/resource.c %D%/ctl/restore_resources.c %D%/ctl/scrape.c \
-	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c %D%/ctl/vm_keys.c \
+	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c %D%/ctl/vm_keys.c %D%/ctl/vm_nmi.c \
 	%D%/ctl/image_nbd.h %D%/ctl/image_nbd.c %D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vm_backup_folder.c %D%/ctl/vmm_stream.c %D%/ctl/volume_locks.c \
 	%D%/ctl/import.h %D%/ctl/import_chain.c %D%/ctl/import_disks.c %D%/ctl/import_helper.c %D%/ctl/import_machine.c %D%/ctl/import_nics.c %D%/ctl/import_platform.c \
 	%D%/ctl/import_drivers.c %D%/ctl/import_plan.c \

@@ -24,6 +24,7 @@ struct cd {
 	struct cd_pool *work;	     /* effects and other slow things */
 	struct cd_pool *fence;	     /* fencing and freezing: never behind the above */
 	struct cd_pool *volume_work; /* volumes and what csvd is told: VMs may wait for it in work */
+	struct cd_pool *stop_work; /* waits minutes for guests to shut down, which must not delay a failover */
 
 	struct cd_node_file *self; /* who this node is: create and join write it, all others read it */
 	struct cd_host *host;

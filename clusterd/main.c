@@ -52,6 +52,7 @@
 #define WORK_THREADS	 48u
 #define FENCE_THREADS	 64u
 #define VOLUME_THREADS	 24u
+#define STOP_THREADS	 128u
 #define FILES_MAX	 65536u
 #define EXIT_CONFIG	 78 /* EX_CONFIG: do not restart in a loop */
 
@@ -291,6 +292,8 @@ static int cd_run(struct cd *cd)
 		rc = cd_pool_new(cd->calls, FENCE_THREADS, &cd->fence);
 	if (rc == 0)
 		rc = cd_pool_new(cd->calls, VOLUME_THREADS, &cd->volume_work);
+	if (rc == 0)
+		rc = cd_pool_new(cd->calls, STOP_THREADS, &cd->stop_work);
 	if (rc == 0)
 		rc = qb_loop_poll_add(cd->loop, QB_LOOP_HIGH, cd_loop_calls_fd(cd->calls), POLLIN, cd, on_post);
 	if (rc == 0)

@@ -19,6 +19,7 @@ static const char *const operator_verbs[] = {
 	"vm-save",
 	"vm-reboot",
 	"vm-reset",
+	"vm-nmi",
 	"vm-migrate",
 	"vm-cancel",
 	"vm-agent",

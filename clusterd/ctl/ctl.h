@@ -135,6 +135,7 @@ int ctl_vm_export(struct ctl *ctl);
 int ctl_vm_backup(struct ctl *ctl);
 int ctl_vm_migrate(struct ctl *ctl);
 int ctl_vm_stop(struct ctl *ctl);
+int ctl_vm_nmi(struct ctl *ctl);
 int ctl_vm_receive(struct ctl *ctl);
 /* --limit in 10^6 bytes a second, 0 without it; an exit code. */
 int ctl_limit_get(const struct ctl *ctl, uint32_t *ret_mbps);

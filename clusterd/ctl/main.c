@@ -21,6 +21,7 @@
 #include "config.h"
 
 #define TIMEOUT_DEFAULT_S 300
+#define TIMEOUT_STOP_S 900 /* Windows has 600 s to shut down */
 
 /* ---- the table ------------------------------------------------------------------------------ */
 
@@ -349,6 +350,11 @@ static int dispatch(struct ctl *ctl, int argc, char **argv, const struct option 
 				 options[i].name);
 			return ctl_usage_error(ctl, what);
 		}
+	if (!ctl->timeout_s) {
+		const char *request = ctl->cmd->request ? ctl->cmd->request : "";
+
+		ctl->timeout_s = !strcmp(request, "vm-stop") || !strcmp(request, "vm-reboot") ? TIMEOUT_STOP_S : TIMEOUT_DEFAULT_S;
+	}
 	given = argc - w->count;
 	if (ctl_bulk_wanted(ctl, given))
 		return ctl_bulk(ctl, given, argv + w->count);
@@ -414,7 +420,7 @@ static bool timeout_follows_command(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-	struct ctl ctl = { .timeout_s = TIMEOUT_DEFAULT_S, .tty = isatty(2) };
+	struct ctl ctl = { .tty = isatty(2) };
 	struct option options[OPTIONS_MAX + 1];
 	bool used[OPTIONS_MAX] = { false }, help = false, syntax = false;
 	const struct ctl_words *w;

@@ -69,6 +69,7 @@ struct cd_effect {
 	struct core_op_nics old_nics; /* VM_NETS, where vm has the new ones */
 	uint32_t map_mib, grant_mib, reverts; /* as in struct core_vm */
 	unsigned machine_version;
+	uint32_t shutdown_ms; /* for its guest to power off */
 	uint64_t track_seq; /* as in struct core_vm */
 	char track_volume[CL_NAME_MAX];
 	uint8_t bus;	     /* enum core_bus */

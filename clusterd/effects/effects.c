@@ -16,6 +16,7 @@
 #include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/daemon.h"
 #include "clusterd/effects/effect.h"
+#include "clusterd/effects/effect_vm.h"
 #include "clusterd/effects/effect_share.h"
 #include "clusterd/effects/effect_watch.h"
 #include "clusterd/host/host.h"
@@ -35,7 +36,7 @@
 #define DEVICES_EVERY_MS 86400000u /* so often each fence device is asked, whatever happens */
 
 enum order { FREE, BY_VOLUME, BY_KIND, BY_SERVICE };
-enum pool { WORK, FENCE, VOLUMES };
+enum pool { WORK, FENCE, VOLUMES, STOPS };
 
 static const struct {
 	void (*run)(struct cd_effect *fx);
@@ -71,7 +72,7 @@ static const struct {
 	[CORE_FX_DISK_MIRROR] = { cd_effect_disk_mirror, WORK, FREE },
 	[CORE_FX_DISK_SETTLE] = { cd_effect_disk_settle, WORK, FREE },
 	[CORE_FX_VM_START] = { cd_effect_vm_start, WORK, FREE },
-	[CORE_FX_VM_STOP] = { cd_effect_vm_stop, WORK, FREE },
+	[CORE_FX_VM_STOP] = { cd_effect_vm_stop, STOPS, FREE },
 	[CORE_FX_VM_KILL] = { cd_effect_vm_kill, FENCE, FREE },
 	[CORE_FX_VM_INCOMING] = { cd_effect_vm_incoming, WORK, FREE },
 	[CORE_FX_VM_MIGRATE] = { cd_effect_vm_migrate, WORK, FREE },
@@ -268,6 +269,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		if (fx->track_seq)
 			memcpy(fx->track_volume, st->volumes[st->vms[e->vm].track_volume].name, CL_NAME_MAX);
 		fx->machine_version = core_machine_version(&st->vms[e->vm]);
+		fx->shutdown_ms = cd_effect_shutdown_ms(st, &st->vms[e->vm]);
 		fx->bus = core_bus_in_use(&st->vms[e->vm]);
 		fx->clock_basis = st->vms[e->vm].clock_basis;
 		fx->clock_offset_s = (int64_t)st->vms[e->vm].clock_offset_s;
@@ -458,6 +460,7 @@ void cd_effect_run(struct cd *cd, const struct core_effect *effect)
 	cl_info("%s %s%s ...", core_effect_name(effect->kind), fx->volume, subject(fx));
 	cd_pool_submit(table[effect->kind].pool == FENCE     ? cd->fence
 		       : table[effect->kind].pool == VOLUMES ? cd->volume_work
+		       : table[effect->kind].pool == STOPS   ? cd->stop_work
 							     : cd->work,
 		       &fx->job);
 }

@@ -145,6 +145,7 @@ void cd_request_node_run(struct cd *cd, struct cd_ipc_call *call, const json_t *
 /* ---- request_agent.c ---- */
 void cd_request_vm_agent(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_guest(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_vm_nmi(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_keys(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_keys_change(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_firmware_show(struct cd *cd, struct cd_ipc_call *call, const json_t *request);

@@ -56,6 +56,7 @@ enum {
 	CLASS(cd_request_vm_cdrom, CD_CHANGES),
 	CLASS(cd_request_vm_settings, CD_LOOKS),
 	CLASS(cd_request_vm_agent, CD_CHANGES),
+	CLASS(cd_request_vm_nmi, CD_CHANGES),
 	CLASS(cd_request_vm_keys, CD_LOOKS),
 	CLASS(cd_request_vm_keys_change, CD_CHANGES),
 	CLASS(cd_request_vm_firmware_show, CD_LOOKS),

@@ -136,8 +136,8 @@ CD_CHANGE("volume-grow", CORE_CMD_VOLUME_GROW, "name:s plan:b", ctl_volume_grow,
 
 CD_REQUEST("vm-create", false,
 	   "name:s memory_mib:i cpus:i kernel:s initrd:s append:s "
-	   "os:none|linux|windows sockets:i threads:i clock:auto|utc|local bios_uuid:s serial_number:s asset_tag:s manufacturer:s product:s"
-	   " cd_drives:i boot_order:s cpus_limit:i memory_limit_mib:i tpm:b secure_boot:b nested:b pci:s"
+	   "os:none|linux|windows|bsd|other sockets:i threads:i clock:auto|utc|local bios_uuid:s serial_number:s asset_tag:s manufacturer:s product:s"
+	   " cd_drives:i boot_order:s cpus_limit:i memory_limit_mib:i tpm:b secure_boot:b nested:b pci:s machine_type:legacy|v5"
 	   " disks:a nets:a policy:o display:b firmware:bios|uefi overlays:i",
 	   cd_request_vm_create)
 CTL_COMMAND(ctl_vm_create,
@@ -146,8 +146,8 @@ CTL_COMMAND(ctl_vm_create,
 	    " [what `vm set` takes]")
 CD_REQUEST("vm-check", false,
 	   "name:s memory_mib:i cpus:i kernel:s initrd:s append:s "
-	   "os:none|linux|windows sockets:i threads:i clock:auto|utc|local bios_uuid:s serial_number:s asset_tag:s manufacturer:s product:s"
-	   " cd_drives:i boot_order:s cpus_limit:i memory_limit_mib:i tpm:b secure_boot:b nested:b pci:s"
+	   "os:none|linux|windows|bsd|other sockets:i threads:i clock:auto|utc|local bios_uuid:s serial_number:s asset_tag:s manufacturer:s product:s"
+	   " cd_drives:i boot_order:s cpus_limit:i memory_limit_mib:i tpm:b secure_boot:b nested:b pci:s machine_type:legacy|v5"
 	   " disks:a nets:a policy:o display:b firmware:bios|uefi overlays:i",
 	   cd_request_vm_check)
 CD_REQUEST("vm-import", false,
@@ -165,8 +165,8 @@ CTL_COMMAND(ctl_vm_backup, "vm backup NAME DIRECTORY|URI [--full] [--since ID] [
 CD_REQUEST("vm-restore", false, "name:s target:s uuid:s point:s as:s replace:b only_disk:i volume:s map:s allow:s", cd_request_backup_read)
 CTL_COMMAND(ctl_protect, "vm restore NAME --target TARGET [--uuid UUID] [--point POINT] [--as NEW] [--replace] [--only-disk N] [--volume VOLUME] [--map MAP] [--allow LIST]")
 CD_REQUEST("vm-set", false, "name:s memory_mib:i cpus:i kernel:s initrd:s append:s "
-	   "os:none|linux|windows sockets:i threads:i clock:auto|utc|local bios_uuid:s serial_number:s asset_tag:s manufacturer:s product:s"
-	   " cd_drives:i boot_order:s cpus_limit:i memory_limit_mib:i tpm:b secure_boot:b nested:b pci:s"
+	   "os:none|linux|windows|bsd|other sockets:i threads:i clock:auto|utc|local bios_uuid:s serial_number:s asset_tag:s manufacturer:s product:s"
+	   " cd_drives:i boot_order:s cpus_limit:i memory_limit_mib:i tpm:b secure_boot:b nested:b pci:s machine_type:legacy|v5"
 	   " nets:a display:b firmware:bios|uefi policy:o revert:b digest:s plan:b", cd_request_vm_set)
 CD_REQUEST("vm-seed", false, "name:s volume:s path:s replaces:s", cd_request_vm_seed)
 CD_REQUEST("vm-cdrom", false, "name:s volume:s path:s slot:i first:b plan:b", cd_request_vm_cdrom)
@@ -221,6 +221,8 @@ CD_CHANGE("vm-resume", CORE_CMD_VM_POWER, "name:s", ctl_change_named, "vm resume
 CD_CHANGE("vm-save", CORE_CMD_VM_POWER, "name:s", ctl_change_named, "vm save NAME")
 CD_CHANGE("vm-reboot", CORE_CMD_VM_POWER, "name:s", ctl_change_named, "vm reboot NAME")
 CD_CHANGE("vm-reset", CORE_CMD_VM_POWER, "name:s", ctl_change_named, "vm reset NAME")
+CD_REQUEST("vm-nmi", false, "name:s", cd_request_vm_nmi)
+CTL_COMMAND(ctl_vm_nmi, "vm nmi NAME")
 CD_CHANGE("vm-update", CORE_CMD_VM_UPDATE, "name:s", ctl_change_named, "vm update NAME")
 CD_CHANGE("vm-cancel", CORE_CMD_VM_CANCEL, "name:s", ctl_change_named, "vm cancel NAME")
 CD_REQUEST("vm-list", false, "from:i", cd_request_vm_list)
