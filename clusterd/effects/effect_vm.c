@@ -8,8 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
+#include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_track.h"
 #include "clusterd/effects/effect_vm.h"
@@ -25,15 +27,21 @@
 #include "clusterd/vms/vmproc.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
+#include "common/cl_time.h"
 
 #define VMM_OWN_MIB   1024u /* the tables of very large images take most of it */
 #define VMM_TASKS_MAX 4096u /* with io_uring's workers */
 #define START_MS    120000
-#define SHUTDOWN_MS 120000 /* for a guest to power off, then it is ended */
 #define KILL_MS	    20000
 #define CALL_MS	    15000
 #define POLL_MS	    50
 #define PLUG_MS	    90000 /* the vmm gives its guest a minute */
+
+/* For a guest to power off, then it is ended.  Windows installs updates while it shuts down. */
+#define SHUTDOWN_MS	    120000u
+#define SHUTDOWN_WINDOWS_MS 600000u
+#define SECOND_PRESS_MS	    3000u
+#define NEXT_PRESS_MS	    20000u /* longer than the vmm waits before it asks the guest agent */
 
 #define DOWNTIME_MAX_US 3600000000
 
@@ -330,34 +338,67 @@ void cd_effect_vm_pause(struct cd_effect *fx)
 		cd_effect_unknown(fx, "VM %s on node %s: %.100s", fx->vm.name, fx->self, error ? error : strerror(-rc));
 }
 
+/* The vmm's exit is the only answer that counts. */
+static void vmm_tell(const struct cd_effect *fx, const char *verb)
+{
+	CL_CLEANUP_FREE char *error = NULL;
+	json_auto_t *result = NULL;
+
+	(void)cd_vmproc_call(fx->vm.name, verb, NULL, CALL_MS, &result, &error);
+}
+
+uint32_t cd_effect_shutdown_ms(const struct core_state *st, const struct core_vm *vm)
+{
+	/* A node's shutdown and Pacemaker have deadlines of their own, and missing one costs a fence. */
+	if (st->nodes[vm->node].shutdown || vm->policy.manager == CORE_MANAGER_PACEMAKER)
+		return SHUTDOWN_MS;
+	return vm->config.os == CORE_OS_WINDOWS ? SHUTDOWN_WINDOWS_MS : SHUTDOWN_MS;
+}
+
+/*
+ * Presses the power button until the guest is off: one press only wakes the display of an idle Windows, and a guest that is still
+ * booting misses it.  0, or -errno if a vmm may be left.
+ */
+static int guest_shut_down(struct cd_effect *fx)
+{
+	const uint64_t end_ms = cl_now_ms() + fx->shutdown_ms;
+	CL_CLEANUP_FREE char *ignored = NULL;
+	uint64_t wait_ms = SECOND_PRESS_MS;
+
+	(void)paused_set(fx, false, &ignored); /* a paused guest cannot shut down */
+	vmm_tell(fx, "shutdown");
+	for (uint64_t now_ms; (now_ms = cl_now_ms()) < end_ms; wait_ms = NEXT_PRESS_MS) {
+		int rc = cd_vmproc_wait(fx->vm.name, (int)MIN(wait_ms, end_ms - now_ms));
+
+		if (rc == 0)
+			return 0;
+		rc = cd_vmproc_same(fx->vm.name, fx->effect.generation, CALL_MS);
+		if (rc == -ESRCH) /* a reset has started another guest meanwhile */
+			return rc;
+		if (rc == 0 && !cancelled(fx))
+			vmm_tell(fx, "shutdown");
+	}
+	return -ETIMEDOUT;
+}
+
+static int vmm_quit(const struct cd_effect *fx)
+{
+	vmm_tell(fx, "quit");
+	return cd_vmproc_wait(fx->vm.name, CALL_MS);
+}
+
 void cd_effect_vm_stop(struct cd_effect *fx)
 {
-	bool force = fx->effect.flags & CORE_FLAG_FORCE;
 	int here = cd_effect_vmm_here(fx);
-	json_t *result;
-	char *error;
 
 	if (here < 0)
 		return;
-	if (here && !force) {
-		CL_CLEANUP_FREE char *ignored = NULL;
-
-		(void)paused_set(fx, false, &ignored); /* a paused guest cannot shut down */
-	}
-	if (here) {
-		cd_vmproc_call(fx->vm.name, force ? "quit" : "shutdown", NULL, CALL_MS, &result,
-			       &error);
-		json_decref(result);
-		free(error);
-		if (cd_vmproc_wait(fx->vm.name, force ? CALL_MS : SHUTDOWN_MS) < 0) {
-			if (fx->effect.flags & CORE_FLAG_KEEP) /* the cluster keeps the deadline */
-				cd_effect_failed(fx, ETIMEDOUT, "VM %s has not shut down yet", fx->vm.name);
-			else
-				cd_effect_vm_kill(fx); /* spares a later generation, which a reset may have started meanwhile */
-			return;
-		}
-	}
-	cd_effect_done(fx);
+	if (!here || (fx->effect.flags & CORE_FLAG_FORCE ? vmm_quit(fx) : guest_shut_down(fx)) == 0)
+		cd_effect_done(fx);
+	else if (fx->effect.flags & CORE_FLAG_KEEP) /* the cluster keeps the deadline */
+		cd_effect_failed(fx, ETIMEDOUT, "VM %s has not shut down yet", fx->vm.name);
+	else
+		cd_effect_vm_kill(fx); /* spares a later generation, which a reset may have started meanwhile */
 }
 
 void cd_effect_vm_kill(struct cd_effect *fx)

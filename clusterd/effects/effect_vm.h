@@ -12,6 +12,8 @@
 
 struct cd_effect;
 struct core_net;
+struct core_state;
+struct core_vm;
 
 /*
  * The VM's user, the same number on every node.  Above what is given to containers (useradd's subordinate ids end at
@@ -21,6 +23,8 @@ struct core_net;
 #define CD_VM_UID(index) (CD_VM_UID_BASE + (index))
 
 const char *cd_effect_vmm_path(void);
+/* How long a stop without a deadline waits for the guest before the power-off. */
+uint32_t cd_effect_shutdown_ms(const struct core_state *st, const struct core_vm *vm);
 /* Folder, configuration, process.  option NULL: a fresh start; value may be NULL.  0 or -errno. */
 int cd_effect_vmm_spawn(struct cd_effect *fx, const char *option, const char *value);
 /* The same beside the vmm that runs, whose VM it is to take over on stream_fd (borrowed). */

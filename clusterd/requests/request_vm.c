@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "clusterd/config/policy_json.h"
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/system/check.h"
 #include "clusterd/system/clock.h"
@@ -254,6 +255,9 @@ static int vm_config_read(const struct cd *cd, const json_t *request, struct cor
 		snprintf(error, cap_bytes, "memory_mib and cpus are needed");
 		return -EINVAL;
 	}
+	if (!(cmd->machine & CORE_SET_MACHINE_TYPE))
+		vm->machine_type = core_machine_type_default(cd_state(cd)->level);
+	core_machine_os_default(vm);
 	if (!vm->kernel[0] && cd_boots_disk(cd_state(cd)->level, vm->initrd, vm->append,
 					    json_array_size(json_object_get(request, "disks")), error, cap_bytes) < 0)
 		return -EINVAL;
@@ -301,6 +305,8 @@ static void create_go(struct vm_create *create, int rc)
 	struct core_answer answer = { 0 };
 
 	core_device_count_check(cd_state(create->cd)->level, core_spec(&create->cmd->vm), NULL, &answer);
+	if (!answer.err) /* before it is proposed: a node of an older release could not decode the entry */
+		core_machine_config_check(cd_state(create->cd)->level, core_spec(&create->cmd->vm), &answer);
 	if (rc == 0 && answer.err)
 		rc = cd_check_fail(create->error, sizeof(create->error), answer.err, "%s", answer.text);
 	for (uint8_t i = 0; i < create->cmd->vm.disk_count; i++) {

@@ -503,7 +503,7 @@ void vmm_agent_check(struct vmm_agent *a, const char *unit)
 
 void vmm_agent_shutdown_later(struct vmm_agent *a)
 {
-	if (!a)
+	if (!a || a->shutdown_ms) /* a repeated press does not postpone the request */
 		return;
 	a->shutdown_ms = cl_now_ms() + BUTTON_MS;
 	vmm_agent_service(a);

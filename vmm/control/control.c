@@ -240,7 +240,7 @@ int vmm_control_run(struct vmm_control *c)
 			       { .fd = vmm_agent_timer_poll(c->agent), .events = POLLIN },
 			       { .fd = c->vm->news_fd, .events = POLLIN },
 			       { .fd = c->vm->wake_fd, .events = POLLIN } };
-	const int clock_look_ms = c->vm->config->machine_version >= 4 ? 2000 : -1;
+	const int clock_look_ms = vmm_config_has_pc_clocks(c->vm->config) ? 2000 : -1;
 	int64_t clock_s = vmm_clock_offset_s(c->vm);
 	enum vmm_exit_reason reason;
 	int code;

@@ -171,7 +171,7 @@ json_t *vmm_status_json(struct vmm_control *c)
 	json_object_set_new(o, "generation", json_integer((json_int_t)vm->generation));
 	json_object_set_new(o, "uptime_ms", json_integer((json_int_t)(now_ms - vm->started_ms)));
 	json_object_set_new(o, "pid", json_integer(vm->run_dir->pid));
-	if (vm->config->machine_version >= 4)
+	if (vmm_config_has_pc_clocks(vm->config))
 		json_object_set_new(o, "clock_offset_s", json_integer(vmm_clock_offset_s(vm)));
 	if (vm->guard) {
 		json_object_set_new(o, "frozen", json_boolean(vmm_frozen(vm)));

@@ -612,6 +612,19 @@ static void do_shutdown(struct vmm_control *c, struct cl_ctl_request req, const 
 	cl_ctl_reply(c->server, req, NULL);
 }
 
+static void do_nmi(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
+{
+	enum vmm_state state = vmm_state_get(c->vm);
+
+	if (state != VMM_RUNNING && state != VMM_MIGRATING) {
+		refuse_state(c, req, "nmi", "running");
+		return;
+	}
+	cl_notice("VM %s: sending an NMI to vCPU 0", c->vm->config->name);
+	vmm_nmi(c->vm);
+	cl_ctl_reply(c->server, req, NULL);
+}
+
 static void do_agent(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
 {
 	if (c->agent)
@@ -693,6 +706,7 @@ static const struct {
 	{ "keys", .call = vmm_call_keys },
 	{ "firmware", .call = vmm_call_firmware },
 	{ "shutdown", .run = do_shutdown },
+	{ "nmi", .run = do_nmi },
 	{ "quit", .run = do_quit },
 	{ "events", .run = do_events },
 	{ "agent", .run = do_agent },

@@ -50,6 +50,12 @@ void vmm_pm_genid_changed(struct vmm_pm *pm)
 	events_raise(pm);
 }
 
+void vmm_pm_hotplug(struct vmm_pm *pm)
+{
+	pm->events |= VMM_PM_EVENT_HOTPLUG;
+	events_raise(pm);
+}
+
 static void pm_save(struct vmm_dev *dev, struct cl_writer *w)
 {
 	cl_write_u8(w, 1);
@@ -60,7 +66,7 @@ static int pm_restore(struct vmm_dev *dev, struct cl_reader *r)
 {
 	uint8_t version = cl_read_u8(r), events = cl_read_u8(r);
 
-	if (r->bad || version != 1 || (events & ~(VMM_PM_EVENT_POWER | VMM_PM_EVENT_GENID)))
+	if (r->bad || version != 1 || (events & ~(VMM_PM_EVENT_POWER | VMM_PM_EVENT_GENID | VMM_PM_EVENT_HOTPLUG)))
 		return -EBADMSG;
 	((struct vmm_pm *)dev)->events = events;
 	return 0;

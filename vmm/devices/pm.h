@@ -19,6 +19,7 @@
 #define VMM_PM_S5_TYPE	    5u
 #define VMM_PM_EVENT_POWER  0x01u /* power button */
 #define VMM_PM_EVENT_GENID  0x02u /* another generation ID */
+#define VMM_PM_EVENT_HOTPLUG 0x04u /* devices/hotplug.h has an event */
 
 struct vmm_pm {
 	struct vmm_dev dev; /* "pm0" */
@@ -31,5 +32,6 @@ uint8_t vmm_pm_read(struct vmm_pm *pm, unsigned offset);
 void vmm_pm_write(struct vmm_pm *pm, unsigned offset, uint8_t value);
 void vmm_pm_power_button(struct vmm_pm *pm);
 void vmm_pm_genid_changed(struct vmm_pm *pm);
+void vmm_pm_hotplug(struct vmm_pm *pm);
 
 #endif
