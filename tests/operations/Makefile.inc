@@ -37,7 +37,7 @@ operations: all operations-programs
 SITES_FLAGS = large_disk --steps 3 --turn $$(git -C $(srcdir) rev-list --count HEAD 2> /dev/null || echo 0)
 EXTRA_DIST += %D%/two_sites.py %D%/sites
 
-EXTRA_DIST += %D%/interrupts.py %D%/limits.py %D%/many_volumes.py
+EXTRA_DIST += %D%/interrupts.py %D%/machine_types.py %D%/limits.py %D%/many_volumes.py
 .PHONY: operations-limits
 operations-limits: all operations-programs csvtool
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
