@@ -39,6 +39,7 @@ class Guest:
         self.append = "console=ttyS0 quiet " + (f"hf.ip={self.address}/24 hf.ram_mib=1 hf.interval_ms=1000" if net else "hf.idle=1")
         self.disks = ([] if boot in ("bios", "uefi") else [f"{bench.dir}/disk{number}"]) + list(disks)
         self.dir = self.tap = None
+        self.as_created = False  # the machine that `vm create` gives, with its slots
         self.generation, self.clocks, self.inbox = 0, clocks, inbox
         bench.sh(f"truncate -s 16M {bench.dir}/disk{number}")
 
@@ -60,6 +61,8 @@ class Guest:
                   "disks": [{"file": disk} for disk in self.disks] + [{"file": f"{self.dir}/nvram", "nvram": True}] * (self.boot == "uefi"),
                   "nets": [{"tap": self.tap, "bridge": BRIDGE, "mac": self.mac, "offload": True, "queues": min(self.cpus, 4)}] * self.net,
                   "run_dir": f"{self.dir}/run"}
+        if self.as_created:
+            config.update(machine="direct-5" if "kernel" in boot else "pc-5", slots=True, cd_drives=2, generation_id=config["uuid"])
         if self.clocks:
             config["lease"] = f"{self.dir}/lease"
             self.bench.lab.put(self.bench.node, config["lease"], struct.pack("8s4Q4056x", b"HFLEASE1", 1 << 40, 0, 0, self.clocks - 1 << 40))

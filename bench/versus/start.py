@@ -9,6 +9,7 @@ PRIVATE = "awk '/^Size:/ { own = $2 < 262144 } /^Private_Dirty:/ && own { sum +=
 def boot(bench, which, **machine):
     """Milliseconds until init; MiB."""
     guest = bench.guest(which, net=False, **machine)
+    guest.as_created = True
     said = bench.sh(f"a=$(date +%s%N); {guest.launch()} && {{ tail --pid $(cat pid) -n +1 -F run/serial.log 2> /dev/null & }} |"
                     f" grep -aqm 1 'guest: init' || {{ cat out >&2; exit 1; }}; echo $((($(date +%s%N) - a) / 1000000)); sleep 2; {PRIVATE}",
                     seconds=900)

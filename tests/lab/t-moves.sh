@@ -37,7 +37,7 @@ ctl n3 status | grep '% *, .* sent' || fail "status: $(ctl n3 status)"
 wide
 wait_for 240 "it runs on n2" vm_is a "running n2"
 is null "$(progress)" "after the move there are no figures"
-is direct-3 "$(on n2 cat /run/holdfast/vm/a/config.json | jq -r .machine)" "its machine's type"
+is direct-5 "$(on n2 cat /run/holdfast/vm/a/config.json | jq -r .machine)" "its machine's type"
 
 say "back, with a cap instead of a narrow network"
 ctl n1 cluster set --migration-mbps 4 || fail "cluster set"

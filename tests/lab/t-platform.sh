@@ -3,7 +3,7 @@
 # lab: nodes=2 luns=1 cluster seconds=2400
 # lab-long: 8 minutes
 # lab-parts: messages pins firmware tools iso
-# pc-4 with the drivers of Linux, SeaBIOS, OVMF and iPXE: SATA, NVMe, e1000e, the USB tablet, clocks and tables.
+# pc-5 with the drivers of Linux, SeaBIOS, OVMF and iPXE: SATA, NVMe, e1000e, the USB tablet, clocks and tables.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=shell-guest.sh
 . "$LAB_DIR/shell-guest.sh"
@@ -166,7 +166,7 @@ iso() {
 platform() { ctl n1 vm show "$1" --json | jq -c '.vm | [.os, .threads, .clock, .asset_tag, .policy.disk_bus, .policy.enlightenments, .disks[].bus, .nets[].model]'; }
 copies() {
 	local before uuid
-	fails_with "need --os" n1 vm create a --disk vol1/a.img,size=1M --clock local
+	fails_with "need --machine-type v5" n1 vm create a --machine-type legacy --disk vol1/a.img,size=1M --clock local
 	ctl n1 vm create a --os windows --cpus 2 --threads 2 --clock utc --asset-tag '<"Büro" & Co>' --enlightenments none \
 		--disk vol1/a.img,size=1M --disk vol1/b.img,size=1M,bus=nvme --net vmbr0,model=virtio || fail "vm create"
 	fails_with "multiple of" n1 vm set a --cpus 3

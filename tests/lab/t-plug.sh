@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 cluster seconds=1200
 # lab-long: 4 minutes
-# A disk and a network come to a VM that runs, and leave it: a stock Linux guest finds and uses them, also where it moves meanwhile.
+# The legacy machine type: a disk and a network come to a VM that runs, and leave it: a stock Linux guest finds and uses them, also where it moves meanwhile.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -11,7 +11,7 @@ cluster_with_volume n1 n2 n3
 serial_has() { on "$1" grep -aq "$2" /run/holdfast/vm/hot/serial.log; }
 disks() { ctl n3 vm show hot --json | jq -c '[.vm.disks[].path]'; }
 
-ctl n1 vm create hot --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/hot.img,size=1M \
+ctl n1 vm create hot --machine-type legacy --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/hot.img,size=1M \
 	--append "console=ttyS0 hf.idle=1 hf.hot=1" || fail "vm create"
 ctl n1 vm start hot --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "its guest runs" serial_has n2 "guest: ready"
@@ -49,7 +49,7 @@ on n1 sh -c 'head -c 1M /dev/zero > /clusterstorage/vol1/hot.iso && echo "#cloud
 shown() { ctl n1 vm show hot --json | jq -c ".vm | $1"; }
 nics=(--net vmbr0 --net vmbr0 --net vmbr0)
 ctl n1 vm create hot --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --append "console=ttyS0 hf.idle=1 hf.hot=1" "${nics[@]}" \
-	--disk=vol1/hot{1..7}.img,size=1M --cdrom vol1/hot.iso --cloud-init /root/user-data --display-name 'Бухгалтерия' --tags prod,erp ||
+	--disk=vol1/hot{1..7}.img,size=1M --machine-type legacy --cdrom vol1/hot.iso --cloud-init /root/user-data --display-name 'Бухгалтерия' --tags prod,erp ||
 	fail "vm create"
 ctl n1 vm start hot --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "the guest runs" serial_has n2 "guest: ready"

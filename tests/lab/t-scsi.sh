@@ -3,7 +3,7 @@
 # lab: nodes=2 luns=1 cluster seconds=1500
 # lab-long: 5 minutes
 # Disks on virtio-scsi, with the stock drivers: a Linux guest writes stamps, moves live, and hears that its disk has grown; nothing that it
-# was told is written is lost. SeaBIOS and OVMF start GRUB from one, and from a CD there.
+# was told is written is lost. SeaBIOS and OVMF start GRUB from one, and from a CD there, which only the legacy machine type has.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -39,7 +39,7 @@ for firmware in bios uefi; do
 		ctl n1 vm start $firmware --to n2 --timeout 300 || fail "VM $firmware"
 	wait_for 400 "GRUB was started by $firmware" serial_said n2 $firmware 'grub>'
 	vm_discard $firmware
-	ctl n1 vm create cd --memory 128M --firmware $firmware --disk vol1/cd.img,size=4M --cdrom vol1/$firmware.img --boot cdrom --disk-bus scsi &&
+	ctl n1 vm create cd --machine-type legacy --memory 128M --firmware $firmware --disk vol1/cd.img,size=4M --cdrom vol1/$firmware.img --boot cdrom --disk-bus scsi &&
 		ctl n1 vm start cd --to n2 --timeout 300 || fail "VM cd"
 	on n2 grep -q scsi_cdrom /run/holdfast/vm/cd/config.json || fail "its CD is not on virtio-scsi"
 	wait_for 400 "GRUB was started from the CD by $firmware" serial_said n2 cd 'grub>'

@@ -9,6 +9,7 @@ import sys
 from types import SimpleNamespace
 
 import interrupts
+import machine_types
 from cluster import Cluster, NodeError, wait_until
 from native.backend import Native, unavailable
 from operations import MACHINE
@@ -168,6 +169,7 @@ def set_takes_devices(c):
 
 
 def pending_cd(c):
+    """Only a legacy VM has no drive that takes a CD at once."""
     def check(inserted, pending):
         vm = c.must(node, "vm", "show", "b")["vm"]
         assert [d["path"] for d in vm["disks"] if d["cdrom"]] == inserted, vm
@@ -175,7 +177,8 @@ def pending_cd(c):
 
     node = c.nodes[0]
     c.shell(node, f"cd /clusterstorage/vol1 && cp {IMAGE} 1.iso && cp {IMAGE} 2.iso")
-    c.must(node, "vm", "set", "b", "--cdrom", "vol1/1.iso")
+    c.must(node, "vm", "set", "b", "--machine-type", "legacy", "--bios-uuid", "",
+           "--cdrom", "vol1/1.iso")
     c.must(node, "vm", "start", "b")
     assert c.must(node, "why", "vm", "b")["reason_code"] == "VM_STARTED"
     assert c.ctl(node, "vm", "set", "b", "--cdrom", "vol1/3.iso").status == 1
@@ -292,7 +295,7 @@ def main():
                       cloud_init_of_a_clone,
                       set_takes_devices, pending_cd, pending_seed, cancel_new_files,
                       paused_migration_and_deadline, https, bad_input, cancel_and_restart,
-                      *interrupts.CHECKS):
+                      *interrupts.CHECKS, *machine_types.CHECKS):
             check(c)
             print(f"ok {check.__name__}")
         print(c.shell(c.nodes[0], "clusterctl task list"))

@@ -87,7 +87,7 @@ def disk_forms(p):
 
 
 def pending_forms(p):
-    """A running VM's CD changes at its reset; its firmware change is withdrawn."""
+    """A running VM's CD changes at once; its firmware change is withdrawn."""
     def hardware():
         now = vm(p, "inplace")
         return now["firmware"], [d["path"] for d in now["disks"] if d["cdrom"]], now["pending"]
@@ -99,15 +99,15 @@ def pending_forms(p):
     p.press("Start")
     in_state(p, "running")
     fill(p, "Insert CD…", "Insert CD", path="tools.iso")
-    p.says("pending CD: vol1/tools.iso")
+    done(p, "the CD is inserted", lambda: hardware() == ("bios", ["tools.iso"], {}))
     firmware_set(p, "uefi")
-    done(p, "both are pending", lambda: hardware() == (
-        "bios", [], {"cdrom": "vol1/tools.iso", "firmware": "uefi"}))
+    done(p, "the firmware is pending", lambda: hardware() == (
+        "bios", ["tools.iso"], {"firmware": "uefi"}))
     p.says("pending firmware: uefi")
     p.shots("pending-media")
     firmware_set(p, "bios")
     fill(p, "Reset…", "Reset")
-    done(p, "the CD is inserted", lambda: hardware() == ("bios", ["tools.iso"], {}))
+    done(p, "nothing is pending", lambda: hardware() == ("bios", ["tools.iso"], {}))
     in_state(p, "running")
     fill(p, "Stop with timeout…", "Stop with timeout", timeout_s="2")
     in_state(p, "stopped")

@@ -14,6 +14,7 @@
  *   6                               complete the burst at once; reply as for 5
  *   7 MILLISECONDS                  set the timer tick
  *   8 DISK SECTOR COUNT             discard and flush
+ *   9 COUNT                         ignore the next COUNT presses of the power button
  *
  * model.py describes the same sector contents and burst positions.
  */
@@ -33,14 +34,15 @@
 #define PM_EVENTS  0x604u
 #define LAPIC	   0xfee00000u
 #define IOAPIC	   0xfec00000u
-#define SLOT_BAYS  24u
+#define SLOTS	   99u /* the root bus, then the disk slots behind the bridges */
+#define HOT_BARS   0xd8000000u
 #define VIRTIO_BLK 0x10421af4u
 
 #define MMIO(bits, address) (*(volatile uint##bits##_t *)(uintptr_t)(address))
 
 enum { BLK_READ = 0, BLK_WRITE = 1, BLK_FLUSH = 4, BLK_DISCARD = 11, BLK_WRITE_ZEROES = 13 };
 enum { DESC_NEXT = 1, DESC_WRITE = 2 };
-enum { DO_SIZE = 1, DO_READ, DO_WRITE, DO_BURST, DO_PROGRESS, DO_FINISH, DO_TICK, DO_TRIM };
+enum { DO_SIZE = 1, DO_READ, DO_WRITE, DO_BURST, DO_PROGRESS, DO_FINISH, DO_TICK, DO_TRIM, DO_IGNORE };
 
 struct descriptor {
 	uint64_t address;
@@ -57,7 +59,7 @@ struct disk {
 
 static struct disk disks[DISKS_MAX];
 static unsigned n_disks;
-static uint32_t tick_ns;
+static uint32_t tick_ns, presses_ignored;
 static struct {
 	uint64_t stamp, count, span, stride, done, errors;
 } burst;
@@ -84,7 +86,7 @@ static uint8_t in8(uint16_t port)
 	return value;
 }
 
-/* Leaves the register selected for a write to port 0xcfc. */
+/* slot: 32 * bus + device.  Leaves the register selected for a write to port 0xcfc. */
 static uint32_t pci_read(unsigned slot, unsigned offset)
 {
 	uint32_t value;
@@ -123,7 +125,7 @@ static void interrupts_init(void)
 static void disk_init(struct disk *disk, unsigned slot)
 {
 	const uint32_t assigned = pci_read(slot, 0x10) & ~0xfu; /* not after a hot-plug */
-	const uint32_t bar = assigned ? assigned : disks[0].bar + slot * 0x8000;
+	const uint32_t bar = assigned ? assigned : HOT_BARS + slot * 0x8000;
 
 	disk->bar = bar;
 	out32(0xcfc, bar);
@@ -241,13 +243,16 @@ static void field_print(uint64_t value, char end)
 	out8(COM1, (uint8_t)end);
 }
 
-/* Polled, because this guest has no ACPI. */
-static void bays_scan(void)
+/* A new disk follows the others, in every machine type.  Polled, because this guest has no ACPI. */
+static void disks_scan(void)
 {
-	static unsigned slot = SLOT_BAYS;
+	static unsigned next;
 
-	while (slot < SLOT_BAYS + 2 && n_disks < DISKS_MAX && pci_read(slot, 0) == VIRTIO_BLK)
-		disk_init(&disks[n_disks++], slot++);
+	for (unsigned slot = next; slot < SLOTS && n_disks < DISKS_MAX; slot++)
+		if (pci_read(slot, 0) == VIRTIO_BLK) {
+			disk_init(&disks[n_disks++], slot);
+			next = slot + 1;
+		}
 }
 
 static void request_run(const uint64_t *field)
@@ -257,7 +262,7 @@ static void request_run(const uint64_t *field)
 
 	switch (field[1]) {
 	case DO_SIZE:
-		bays_scan();
+		disks_scan();
 		a = field[2] < n_disks ? MMIO(32, disk->bar + 0x2000) : 0;
 		b = n_disks;
 		break;
@@ -279,6 +284,9 @@ static void request_run(const uint64_t *field)
 		break;
 	case DO_TICK:
 		tick_ns = (uint32_t)field[2] * 1000000;
+		break;
+	case DO_IGNORE:
+		presses_ignored = (uint32_t)field[2];
 		break;
 	case DO_PROGRESS:
 	case DO_FINISH:
@@ -314,17 +322,23 @@ static void input_take(uint8_t c)
 	}
 }
 
+static void power_button(void)
+{
+	if (presses_ignored)
+		presses_ignored--;
+	else
+		out8(PM_SLEEP, 0x20 | 5 << 2); /* S5 */
+}
+
 void guest_main(void)
 {
 	interrupts_init();
-	for (unsigned slot = 1; slot < SLOT_BAYS && n_disks < DISKS_MAX; slot++)
-		if (pci_read(slot, 0) == VIRTIO_BLK)
-			disk_init(&disks[n_disks++], slot);
+	disks_scan();
 	for (;;) {
 		if (in8(COM1 + 5) & 1)
 			input_take(in8(COM1));
 		else if (in8(PM_EVENTS) & 1)
-			out8(PM_SLEEP, 0x20 | 5 << 2); /* S5 */
+			power_button();
 		else if (burst.done < burst.count && !MMIO(32, LAPIC + 0x390))
 			burst_step();
 		else
