@@ -27,6 +27,8 @@ static void sample(const struct core_field *f)
 
 	if (f->type == CORE_FIELD_NUMBER)
 		core_field_put(f, &object, f->max);
+	else if (f->choices && strstr(f->choices, "||")) /* not every number is a choice */
+		(void)core_field_choose(f, strrchr(f->choices, '|') + 1, &object);
 	else if (core_field_is_number(f))
 		core_field_put(f, &object, !f->value);
 	else if (f->valid)
