@@ -4,7 +4,7 @@ import json
 
 from operations import MACHINE
 
-DISK_SIZE, IGNORE_PRESSES = 1, 8  # requests of guest/guest.c
+DISK_SIZE, IGNORE_PRESSES = 1, 9  # requests of guest/guest.c
 FILLER = "/bin/sh"  # as an initrd: a migration needs 64 KiB of data to measure its bandwidth
 
 
