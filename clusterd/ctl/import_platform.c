@@ -263,6 +263,7 @@ void import_platform_set(struct import *im)
 	static const char *const policy_keys[] = { "guest_agent", "template", "description", "tags",
 						   "display_name" };
 	const char *enlightenments = import_stated(im, "enlightenments", 0);
+	const char *type = import_stated(im, "machine_type", 0);
 
 	given_take(im);
 	/* Without --firmware, clusterd would choose UEFI for these, and the guest would not boot.
@@ -270,7 +271,10 @@ void import_platform_set(struct import *im)
 	if (!im->ctl->firmware && (im->config.tpm || im->config.secure_boot) &&
 	    !strcmp(ctl_text(im->vm, "firmware"), "bios"))
 		im->ctl->firmware = "bios";
-	import_hardware_offer(im, "machine_type", import_stated(im, "machine_type", 0));
+	/* An export or backup without a type is of a legacy VM. */
+	if (!type && import_flag(im->vm, "native") && im->config.machine_type)
+		type = "legacy";
+	import_hardware_offer(im, "machine_type", type);
 	os_set(im);
 	/* The topology covers the vCPUs that can be added, so these come first. */
 	import_hardware_offer(im, "cpus_limit", import_stated(im, "cpus_limit", 0));
