@@ -42,7 +42,17 @@
 
 enum { BLK_READ = 0, BLK_WRITE = 1, BLK_FLUSH = 4, BLK_DISCARD = 11, BLK_WRITE_ZEROES = 13 };
 enum { DESC_NEXT = 1, DESC_WRITE = 2 };
-enum { DO_SIZE = 1, DO_READ, DO_WRITE, DO_BURST, DO_PROGRESS, DO_FINISH, DO_TICK, DO_TRIM, DO_IGNORE };
+enum {
+	DO_SIZE = 1,
+	DO_READ,
+	DO_WRITE,
+	DO_BURST,
+	DO_PROGRESS,
+	DO_FINISH,
+	DO_TICK,
+	DO_TRIM,
+	DO_IGNORE
+};
 
 struct descriptor {
 	uint64_t address;
