@@ -110,8 +110,8 @@ static void backup_open(const char *release)
 	char *sealed, *text;
 	size_t len;
 
-	CU_ASSERT_FATAL(
-		cd_file_read(reference(release, "backup.bin"), 1u << 20, &sealed, &len) == 0);
+	CU_ASSERT_FATAL(cd_file_read(reference(release, "backup.bin"), 1u << 20, &sealed, &len) ==
+			0);
 	CU_ASSERT_EQUAL_FATAL(cd_unseal("reference passphrase", sealed, len, &text), 0);
 	document = json_loads(text, 0, NULL);
 	config_valid(json_object_get(document, "config"));

@@ -28,7 +28,7 @@ static void say(int fd, const char *text)
 {
 	char message[PR_WARNING_BYTES] = "";
 
-	memcpy(message, text, MIN(strlen(text), sizeof(message) - 1));
+	snprintf(message, sizeof(message), "%.*s", (int)sizeof(message) - 1, text);
 	(void)send(fd, message, sizeof(message), MSG_NOSIGNAL);
 }
 
