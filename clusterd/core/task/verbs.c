@@ -134,15 +134,6 @@ static bool is_backup(uint8_t work)
 	return work == CORE_WORK_BACKUP || work == CORE_WORK_BACKUP_FULL;
 }
 
-const struct core_job *core_task_of(const struct core_state *st, const char *name)
-{
-	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++)
-		if (task->state == CORE_JOB_RUNNING && task->work &&
-		    task->work != CORE_WORK_GROUP && core_str_equal(task->name, name))
-			return task;
-	return NULL;
-}
-
 static void start_check(const struct core_state *st, const struct core_vm *vm,
 			const struct core_command *cmd, uint8_t work, struct core_answer *ans)
 {

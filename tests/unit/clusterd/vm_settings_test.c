@@ -31,6 +31,8 @@ static void sample(const struct core_field *f)
 		(void)core_field_choose(f, strrchr(f->choices, '|') + 1, &object);
 	else if (core_field_is_number(f))
 		core_field_put(f, &object, !f->value);
+	else if (f->valid && f->valid("00:00:5e:00:01:01"))
+		snprintf(at, f->size, "00:00:5e:00:01:01");
 	else if (f->valid)
 		memcpy(at, f->valid("1-9") ? "1-9" : f->valid("mac") ? "mac" : "::1", 4);
 	else if (core_field_is_text(f))
