@@ -8,11 +8,11 @@
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
 cluster_with_volume n1 n2 n3
-GUEST=10.77.3.90 MIB=1048576
+GUEST=10.77.3.90 MIB=1048576 BOOT="console=ttyS0 quiet cryptomgr.notests mitigations=off"
 ctl n1 vm create m --kernel $H/vmlinuz --initrd $H/initrd --memory 256M --disk vol1/m.img,size=32M --net vmbr0 \
-	--memory-min 128M --append "console=ttyS0 quiet hf.ip=$GUEST/24 hf.ram_mib=8 hf.touch_mib=100 hf.tell_every=20 hf.interval_ms=20" || fail "vm create"
+	--memory-min 128M --append "$BOOT hf.ip=$GUEST/24 hf.ram_mib=8 hf.touch_mib=100 hf.tell_every=20 hf.interval_ms=20" || fail "vm create"
 ctl n1 vm create u --kernel $H/vmlinuz --initrd $H/initrd --memory 128M --memory-max 384M \
-	--append "console=ttyS0 quiet hf.keep_mib=150 hf.idle=1" || fail "vm create"
+	--append "$BOOT hf.keep_mib=150 hf.idle=1" || fail "vm create"
 ctl n1 vm start m --to n1 && ctl n1 vm start u --to n2 || fail "vm start"
 granted() { ctl n1 vm show "$1" --json | jq -r .vm.granted_mib; }
 has_more() { [ "$(granted "$1")" -gt "$2" ]; }

@@ -104,6 +104,21 @@ def net_host(machine):
     return 2 if machine == "san" else 10 + int(machine[1:])
 
 
+def prioritize(pid):
+    """With autogroups each session has an equal share of the CPUs, whatever its nice value. A node with a
+    small share spends it on its guests' timer interrupts: they boot ten times slower, and cost more in all."""
+    for _ in range(20):  # the kernel may accept one change in 100 ms
+        try:
+            with open(f"/proc/{pid}/autogroup", "w", encoding="ascii") as f:
+                f.write("-7")
+        except BlockingIOError:
+            time.sleep(0.1)
+            continue
+        except OSError:  # no autogroups
+            pass
+        return
+
+
 def start(lab, state, machine, without=""):
     os.makedirs(lab.path(machine), exist_ok=True)
     disk = lab.path(machine, "disk.ext4")
@@ -121,6 +136,7 @@ def start(lab, state, machine, without=""):
     with open(log, "ab") as f:
         process = subprocess.Popen(command(lab, state, machine, without), stdin=subprocess.DEVNULL,
                                    stdout=f, stderr=f, cwd="/", start_new_session=True)
+    prioritize(process.pid)
 
     def up():
         if process.poll() is not None:
