@@ -9,6 +9,10 @@
  *
  * fuzz-sources: common/cl_types.c common/cl_units.c
  *
+ * fuzz-sources: clusterd/system/outside.c clusterd/system/field.c clusterd/core/network/syntax.c
+ *
+ * fuzz-sources: clusterd/core/explain/text.c
+ *
  * fuzz-flags: -lxml2 -larchive -lgnutls -ljansson -lz -lnbd
  */
 #include <stdio.h>

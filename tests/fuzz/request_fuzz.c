@@ -7,7 +7,8 @@
  * fuzz-sources: clusterd/access/access.c clusterd/requests/import_disks.c clusterd/system/layer_scan.c scsi3pr/alua.c scsi3pr/codec.c scsi3pr/device.c scsi3pr/fence.c scsi3pr/path_fence.c scsi3pr/path_choice.c scsi3pr/sense.c scsi3pr/vpd.c
  * fuzz-sources: clusterd/requests/protect tests/fuzz/protect_stubs.c clusterd/history/series.c clusterd/requests/task_view.c clusterd/tasks/location.c clusterd/tasks/disk_progress.c
  * fuzz-sources: clusterd/access/role.c clusterd/requests/request_listing.c clusterd/requests/network_view.c clusterd/network/plan*.c clusterd/network/rules.c clusterd/network/wanted.c
- * fuzz-flags: -ljansson
+ * fuzz-sources: clusterd/requests/outside.c clusterd/requests/seal_gnutls.c clusterd/system/outside.c
+ * fuzz-flags: -ljansson -lgnutls
  */
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/tokens.h"
