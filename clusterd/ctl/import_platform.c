@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/settings/field.h"
 #include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/ctl/import.h"
@@ -161,7 +162,7 @@ static const char *hardware_take(struct import *im, const struct core_field *f, 
 void import_hardware_offer(struct import *im, const char *key, const char *text)
 {
 	const struct core_field *f = core_field_find(CORE_SCOPE_VM, key);
-	const char *why = f && text && !*hardware_option(im, f) ? hardware_take(im, f, text) : NULL;
+	const char *why = text && !*hardware_option(im, f) ? hardware_take(im, f, text) : NULL;
 
 	if (why)
 		left_out(im, f, text, why);
@@ -171,11 +172,8 @@ void import_hardware_offer(struct import *im, const char *key, const char *text)
  * reported when the request is built. */
 static void given_take(struct import *im)
 {
-	const struct core_field *type = core_field_find(CORE_SCOPE_VM, "machine_type");
-
 	im->config = (struct core_vm_config){ 0 };
-	if (type && type->level <= import_level(im))
-		(void)core_field_choose(type, "v5", &im->config);
+	im->config.machine_type = core_machine_type_default(import_level(im));
 	for (const struct core_field *f = core_fields(CORE_SCOPE_VM); f->tag; f++) {
 		const char *text = f->option ? *hardware_option(im, f) : NULL;
 		struct core_vm_config next = im->config;
@@ -188,10 +186,8 @@ static void given_take(struct import *im)
 /* The older machine type knows only Linux and Windows, and gives both the full PC platform. */
 static void os_set(struct import *im)
 {
-	const struct core_field *f = core_field_find(CORE_SCOPE_VM, "os"),
-				*type = core_field_find(CORE_SCOPE_VM, "machine_type");
 	const json_t *boot_disk = json_array_get(json_object_get(im->vm, "disks"), 0);
-	const bool newest = type && core_field_get(type, &im->config);
+	const bool newest = im->config.machine_type == CORE_MACHINE_V5;
 	const char *os = import_stated(im, "os", 0), *given = im->given.hardware.os;
 
 	if (!os && !import_flag(im->vm, "native"))
@@ -204,7 +200,7 @@ static void os_set(struct import *im)
 	if (os && strcmp(os, "none") != 0)
 		import_hardware_offer(im, "os", os);
 	if (newest && !im->config.os)
-		(void)core_field_choose(f, "other", &im->config);
+		im->config.os = CORE_OS_OTHER;
 	if (!given && import_flag(im->vm, "os_assumed"))
 		import_line(im, "notes", "Hyper-V does not record the guest OS; without --os, %s",
 			    strcmp(im->os, "windows")
