@@ -77,6 +77,8 @@ int pr_catalog_find(const json_t *view, const char *location, const char *name, 
 int pr_backups_identity_check(const json_t *points, const char *name);
 /* A new object: the arrays of each series' points, by its directory. */
 json_t *pr_series_split(const json_t *points);
+/* The newest point whose manifest is readable, or else the oldest. */
+const json_t *pr_series_known(const json_t *series);
 /* Sets points, point_ms, oldest_ms and stored_bytes. */
 void pr_series_count(const json_t *points, json_t *values);
 /* Moves the series that the view's VM has under a former name to its directory. */

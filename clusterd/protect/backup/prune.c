@@ -30,16 +30,6 @@ static bool is_wanted_point(const struct prune *p, const json_t *point)
 	       pr_is(p->request, "point", pr_format("%lu", pr_number(point, "id")));
 }
 
-/* The newest point whose manifest is readable, or else the oldest. */
-static const json_t *newest_known(const json_t *series)
-{
-	size_t i = json_array_size(series) - 1;
-
-	while (i && !pr_get(json_array_get(series, i), "machine"))
-		i--;
-	return json_array_get(series, i);
-}
-
 static bool is_foreign(const struct prune *p, const json_t *point)
 {
 	return pr_get(point, "machine") && !pr_is(p->view, "cluster", pr_backup_cluster(point));
@@ -48,7 +38,7 @@ static bool is_foreign(const struct prune *p, const json_t *point)
 /* The request's rules, or those of the job if it still writes to this target; NULL: none. */
 static const json_t *rules_of(const struct prune *p, const json_t *series)
 {
-	const json_t *point = newest_known(series), *given = pr_get(p->request, "settings"),
+	const json_t *point = pr_series_known(series), *given = pr_get(p->request, "settings"),
 		     *job = pr_settings(p->view, "backup-job", pr_text(point, "job"));
 
 	if (json_object_size(given))
@@ -59,7 +49,7 @@ static const json_t *rules_of(const struct prune *p, const json_t *series)
 
 static bool is_selected(const struct prune *p, const json_t *series)
 {
-	const json_t *known = newest_known(series);
+	const json_t *known = pr_series_known(series);
 	bool has_point = !pr_get(p->request, "point");
 
 	for (size_t i = 0; i < json_array_size(series); i++)
@@ -102,7 +92,7 @@ static int series_select(struct prune *p)
 		if (!is_selected(p, series) || (by_jobs && !rules_of(p, series)))
 			continue;
 		json_object_set_nocheck(p->selected, json_object_iter_key(at), series);
-		json_array_append(newest_points, (json_t *)newest_known(series));
+		json_array_append(newest_points, (json_t *)pr_series_known(series));
 	}
 	if (rc == 0 && !deletes(p) && !pr_is_directory(p->location))
 		return pr_fail(-EOPNOTSUPP,
@@ -207,7 +197,7 @@ static bool has_point(const json_t *points, uint64_t id)
 /* The view is older than the count, so the report is refused if a backup has begun since. */
 static int series_recount(const struct prune *p, const json_t *before, struct tally *tally)
 {
-	const json_t *known = newest_known(before), *record, *point;
+	const json_t *known = pr_series_known(before), *record, *point;
 	json_auto_t *view = NULL, *after = json_array(), *values = json_object();
 	int rc = pr_view(pr_text(known, "vm"), &view);
 

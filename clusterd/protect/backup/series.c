@@ -171,6 +171,15 @@ json_t *pr_series_split(const json_t *points)
 	return all;
 }
 
+const json_t *pr_series_known(const json_t *series)
+{
+	size_t i = json_array_size(series) - 1;
+
+	while (i && !pr_get(json_array_get(series, i), "machine"))
+		i--;
+	return json_array_get(series, i);
+}
+
 void pr_series_count(const json_t *points, json_t *values)
 {
 	uint64_t good = 0, bytes = 0, oldest_ms = 0, newest_ms = 0;
@@ -244,11 +253,10 @@ json_t *pr_backup_row(const json_t *point)
 /* The space includes that of interrupted and expired backups. */
 static json_t *series_row(const json_t *series)
 {
-	const json_t *known = json_array_get(series, 0), *point;
+	const json_t *known = pr_series_known(series), *point;
 	uint64_t listed = 0, bytes = 0;
 
 	for (size_t i = 0; (point = json_array_get(series, i)); i++) {
-		known = pr_get(point, "machine") ? point : known;
 		listed += pr_backup_is_listed(point);
 		bytes += pr_backup_bytes(point);
 	}
