@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "common/cl_growth.h"
+#include "common/track/record.h"
 #include "images/image_int.h"
 
 #define SCAN_BYTES  (1ull << 30)   /* between two calls of proceed(), where only tables change */
@@ -13,11 +14,6 @@
 static bool is_thin(const struct img *img)
 {
 	return img->facts.format == IMG_VHDX && img->facts.kind != IMG_FIXED;
-}
-
-static bool is_zero(const uint8_t *data, size_t len_bytes)
-{
-	return data[0] == 0 && memcmp(data, data + 1, len_bytes - 1) == 0;
 }
 
 int img_merge_announce(struct img *upper, const struct img_facts *lower)
@@ -77,7 +73,7 @@ static int zeros_write(struct img_merge *m, uint64_t offset, uint64_t len)
 {
 	int r = img_read(m->lower, m->buffer, len, offset);
 
-	if (r < 0 || is_zero(m->buffer, len))
+	if (r < 0 || cl_is_zero(m->buffer, len))
 		return r;
 	memset(m->buffer, 0, len);
 	return img_write(m->lower, m->buffer, len, offset);
@@ -119,7 +115,7 @@ static int extent_merge(struct img_merge *m, uint64_t offset, const struct img_e
 	r = img_file_read(m->upper, m->buffer, e->len_bytes, e->file_offset_bytes, "data");
 	if (r < 0)
 		return r;
-	return is_zero(m->buffer, e->len_bytes)
+	return cl_is_zero(m->buffer, e->len_bytes)
 		       ? zeros_merge(m, offset, e->len_bytes, false)
 		       : img_write(m->lower, m->buffer, e->len_bytes, offset);
 }
