@@ -46,8 +46,8 @@ static bool is_whole(const struct ctl_backup *b, const json_t *last)
 }
 
 /*
- * Whatever is wrong with the last one, a full backup mends it.  But the files are named after the VM, so those of another VM of the
- * same name could not be told apart at a restore.
+ * If the last backup is unusable, the next is a full backup.  Backups of another VM of the same name are an error: the files are
+ * named after the VM, so a restore could not tell them apart.
  */
 static int last_read(struct ctl_backup *b)
 {

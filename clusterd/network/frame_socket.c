@@ -64,7 +64,7 @@ int net_frame_socket(void)
 		(void)descriptor_pass(connection, &fd, false);
 	if (fd < 0 && !warned)
 		cl_warning("guests cannot be announced after a team's failover; see "
-			   " `systemctl status holdfast-probes.socket`");
+			   "`systemctl status holdfast-probes.socket`");
 	warned = fd < 0;
 	return fd;
 }

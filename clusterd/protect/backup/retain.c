@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Retention. A surplus point is first retired, so that nobody restores it any more. If a later
+ * Retention. A surplus point is first retired, so that it cannot be restored. If a later
  * point is backed by it, the successor is committed into its file, which then takes the successor's
  * name. Each kept point reads the same at every moment, and each step can be repeated.
  */
