@@ -18,6 +18,7 @@ files() { on n1 ls -A $V | grep -v '^\.holdfast$' | xargs; }
 files_are() { [ "$(files)" = "$1" ]; }
 is_stopped() { [[ $(vm_at "$1") == stopped* ]]; }
 file_bytes() { on n1 stat -c %s "$V/$1"; }
+disk_bytes() { on n1 qemu-img info --output=json "$V/$1" | jq '."virtual-size"'; }
 acks() { on n2 grep -ac '^ack ' "$RUN/$1/serial.log"; }
 acks_above() { [ "$(acks "$1")" -gt "$2" ]; }
 keeps_writing() { wait_for 300 "the guest of $1 writes" acks_above "$1" $(($(acks "$1") + 3)); }
@@ -70,17 +71,19 @@ for night in 1 2 3 4 5 6; do
 done
 wait_for 120 "one file is left" files_are web.vhdx
 
-say "move-disk while it runs; grow while it is stopped"
+say "move-disk and grow while it runs; grow while it is stopped"
 must vm move-disk web web.vhdx vol1/moved.vhdx
 keeps_writing web
-refused_as "EBUSY VHDX*stopped" n1 vm disk grow web moved.vhdx 512M
+must vm disk grow web moved.vhdx 384M
+keeps_writing web
 must vm checkpoint create web last
 keeps_writing web
 stop web
 must vm checkpoint delete web last
 wait_for 120 "one file is left" files_are moved.vhdx
+is $((384 << 20)) "$(disk_bytes moved.vhdx)" "the disk's size after online growth"
 must vm disk grow web moved.vhdx 512M
-is $((512 << 20)) "$(on n1 qemu-img info --output=json $V/moved.vhdx | jq '."virtual-size"')" "the disk's size"
+is $((512 << 20)) "$(disk_bytes moved.vhdx)" "the disk's size"
 has_all_writes vhdx $V/moved.vhdx
 
 say "an older configuration comes back, which knows nothing of a checkpoint"
