@@ -131,7 +131,7 @@ libclusterctl_a_SOURCES = %D%/ctl/metrics.h %D%/ctl/metrics.c %D%/ctl/moved.c %D
 libclusterctl_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/ctl.h %D%/ctl/main.c %D%/ctl/verbs.c %D%/ctl/vm_change.c %D%/ctl/cluster_verbs.c %D%/ctl/config.c \
-	%D%/ctl/cluster_keys.c %D%/ctl/vm_firmware.c \
+	%D%/ctl/vm_firmware.c \
 	%D%/ctl/checkpoint.c %D%/ctl/show_plan.c \
 	%D%/ctl/policy_options.c %D%/ctl/vm_show.c %D%/ctl/text_file.h %D%/ctl/text_file.c \
 	%D%/ctl/bulk/bulk.h %D%/ctl/bulk/run.c %D%/ctl/bulk/select.c %D%/ctl/bulk/site.c \

@@ -551,7 +551,7 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 					     "disk_bus", "sockets", "threads", "clock_offset_s",
 					     "bios_uuid", "manufacturer", "product", "serial_number", "asset_tag",
 					     "slots", "absent_cpus", "addable_mib", "added_mib", "cd_drives", "boot_order",
-					     "tpm", "tpm_id", "secure_boot", "certificates", "nested", "pci", "track",
+					     "tpm", "tpm_id", "secure_boot", "nested", "pci", "track",
 					     NULL };
 	int e;
 

@@ -82,7 +82,6 @@ struct vmm_config {
 	bool tpm;
 	uint64_t tpm_id; /* a TPM state with another id is replaced; 0: any is used */
 	char secure_boot[PATH_MAX]; /* the variable store with the initial keys; empty: off */
-	char certificates[PATH_MAX]; /* directory with more of them (common/uefi/authorities.h); may be empty */
 	bool nested;
 	unsigned numa; /* nodes that processors and memory are divided into; divides cpus */
 	unsigned sockets; /* 0: one for each node */

@@ -162,7 +162,6 @@ int ctl_vm_keys_revoke(struct ctl *ctl);
 int ctl_vm_keys_remove(struct ctl *ctl);
 int ctl_vm_keys_reset(struct ctl *ctl);
 int ctl_vm_keys_enroll(struct ctl *ctl);
-int ctl_cluster_keys_enroll(struct ctl *ctl);
 int ctl_vm_firmware_show(struct ctl *ctl);
 int ctl_vm_firmware_update(struct ctl *ctl);
 /* Adds "guest" to a VM that runs: what its agent says; nothing where there is none. */

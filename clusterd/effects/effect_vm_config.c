@@ -221,8 +221,7 @@ static void boot_put(const struct cd_effect *fx, json_t *json)
 	if (fx->vm.tpm)
 		json_object_update_new(json, json_pack("{s:b s:I}", "tpm", 1, "tpm_id", (json_int_t)fx->vm.tpm_id));
 	if (fx->vm.secure_boot)
-		json_object_update_new(json, json_pack("{s:s s:s++}", "secure_boot", CD_UEFI_KEYS, "certificates", cd_path_dir(CD_DIR_STATE),
-						       "/", CD_CERTIFICATES));
+		json_object_set_new(json, "secure_boot", json_string(CD_UEFI_KEYS));
 	if (fx->vm.os && !direct)
 		cd_effect_boot_order_put(fx, json);
 	else if (fx->devices & CORE_GUEST_NETBOOT)

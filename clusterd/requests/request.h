@@ -150,7 +150,6 @@ void cd_request_vm_keys(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 void cd_request_vm_keys_change(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_firmware_show(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_vm_firmware_update(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
-void cd_request_node_keys_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
 /* ---- request_unchanged.c ---- */
 /*

@@ -72,18 +72,3 @@ void cd_request_vm_firmware_update(struct cd *cd, struct cd_ipc_call *call, cons
 {
 	firmware_ask(cd, call, request, "update");
 }
-
-void cd_request_node_keys_add(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
-{
-	const char *name = cd_request_name(call, request, "name");
-	const char *data = cd_field_text(request, "data");
-	const struct core_node *node = name ? core_node_find(cd_state(cd), name) : NULL;
-
-	if (name && !node)
-		cd_ipc_reply_error(call, ENOENT, "node %s: there is no such node", name);
-	else if (name && strlen(data) > CD_BOOT_KEYS_TEXT_MAX)
-		cd_ipc_reply_error(call, EINVAL, "expected up to %u characters of data",
-				   CD_BOOT_KEYS_TEXT_MAX);
-	else if (name)
-		cd_request_ask(cd, call, node, question("firmware", "", "store", data));
-}

@@ -61,7 +61,6 @@ enum {
 	CLASS(cd_request_vm_keys_change, CD_CHANGES),
 	CLASS(cd_request_vm_firmware_show, CD_LOOKS),
 	CLASS(cd_request_vm_firmware_update, CD_CHANGES),
-	CLASS(cd_request_node_keys_add, CD_CHANGES),
 	CLASS(cd_request_vm_guest, CD_LOOKS),
 	CLASS(cd_request_vm_clone, CD_CHANGES),
 	CLASS(cd_request_vm_check, CD_ROOTS),

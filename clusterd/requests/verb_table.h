@@ -38,8 +38,6 @@ CD_CHANGE("cluster-arm", CORE_CMD_CLUSTER_ARM, "who:s", ctl_change_named, "clust
 CTL_COMMAND(ctl_cluster_shutdown, "cluster shutdown")
 CTL_COMMAND(ctl_cluster_start, "cluster start [--force]")
 CD_CHANGE("cluster-level", CORE_CMD_CLUSTER_LEVEL, "who:s", ctl_cluster_level, "cluster level [--raise]")
-CD_REQUEST("node-keys-add", false, "name:s data:s", cd_request_node_keys_add)
-CTL_COMMAND(ctl_cluster_keys_enroll, "cluster keys enroll DIRECTORY [--all]")
 CD_REQUEST("cluster-balance", false, "plan:b", cd_request_balance)
 CTL_COMMAND(ctl_cluster_balance, "cluster balance [--plan]")
 CD_REQUEST("cluster-rekey", false, "", cd_request_cluster_rekey)

@@ -22,7 +22,6 @@ int cd_check_kernel(const char *path, char *error, size_t cap_bytes);
 #define CD_UEFI_KEYS  "/usr/share/OVMF/OVMF_VARS_4M.ms.fd"
 #define CD_UEFI_VARS  "/usr/share/OVMF/OVMF_VARS_4M.fd"
 #define CD_FIRMWARE_MAX (16u << 20) /* bytes of such a file */
-#define CD_CERTIFICATES "secure-boot" /* in the state directory; see common/uefi/authorities.h */
 int cd_check_boot(const char *kernel, bool uefi, char *error, size_t cap_bytes);
 /* A VM without a kernel: the cluster can have one, there is a disk to boot, and nothing is meant for a kernel.  0 or -EINVAL. */
 int cd_boots_disk(unsigned level, const char *initrd, const char *append, size_t n_disks, char *error, size_t cap_bytes);

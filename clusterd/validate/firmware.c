@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* This node's firmware files and Secure Boot certificates (docs/formats/join.md). */
+/* This node's firmware files (docs/formats/join.md). */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,6 @@
 #include "clusterd/system/paths.h"
 #include "clusterd/validate/validate_int.h"
 #include "common/cl_cleanup.h"
-#include "common/uefi/authorities.h"
 #include "common/uefi/code.h"
 #include "common/uefi/digest.h"
 
@@ -50,24 +49,9 @@ static json_t *file_fact(const char *path, bool uefi, bool used)
 	return fact;
 }
 
-static bool has_certificates(void)
-{
-	char directory[CD_PATH_MAX];
-	uint8_t data[CL_UEFI_LIST_MAX];
-
-	cd_path(directory, sizeof(directory), CD_DIR_STATE, CD_CERTIFICATES);
-	for (unsigned id = 0; id < CL_UEFI_AUTHORITIES_2023; id++) {
-		struct cl_writer list = { .data = data, .cap_bytes = sizeof(data) };
-
-		if (cl_uefi_authority_read(directory, id, &list) < 0)
-			return false;
-	}
-	return true;
-}
-
 json_t *cd_firmware_read(const struct cd_facts *ask)
 {
-	return json_pack("{s:o s:o s:{s:b s:b}}", "bios", file_fact(CD_BIOS, false, ask->bios_used),
+	return json_pack("{s:o s:o s:{s:b}}", "bios", file_fact(CD_BIOS, false, ask->bios_used),
 			 "uefi", file_fact(CD_UEFI, true, ask->uefi_used), "secure_boot", "used",
-			 ask->secure_boot_used, "certificates", has_certificates());
+			 ask->secure_boot_used);
 }

@@ -75,31 +75,12 @@ static void enforcement(json_t *lines, const json_t *node, bool used)
 	cd_line(lines, &about, verdict, seen);
 }
 
-static void certificates(json_t *lines, const json_t *node)
-{
-	const struct cd_about about = { "firmware", cd_said(node, "name"),
-					"Microsoft's 2023 certificates", "enrolled",
-					"run `clusterctl cluster keys enroll`: a VM that first "
-					"boots on this node refuses an "
-					"updated Windows" };
-	const json_t *enrolled = json_object_get(fact_of(node, "secure_boot"), "certificates");
-
-	if (json_is_boolean(enrolled))
-		cd_line(lines, &about, json_is_true(enrolled) ? CD_VERDICT_OK : CD_VERDICT_WARNING,
-			json_is_true(enrolled) ? "enrolled" : "missing");
-	else
-		cd_line(lines, &about, CD_VERDICT_UNKNOWN, "not known");
-}
-
 void cd_judge_firmware_lines(json_t *lines, const json_t *nodes)
 {
 	const bool secure_boot = is_used(nodes, "secure_boot");
 
 	compare(lines, nodes, "bios", "seabios");
 	compare(lines, nodes, "uefi", "ovmf");
-	for (size_t i = 0; i < json_array_size(nodes); i++) {
+	for (size_t i = 0; i < json_array_size(nodes); i++)
 		enforcement(lines, json_array_get(nodes, i), secure_boot);
-		if (secure_boot)
-			certificates(lines, json_array_get(nodes, i));
-	}
 }

@@ -9,12 +9,10 @@
 #include "clusterd/system/check.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/system/field.h"
-#include "clusterd/system/paths.h"
 #include "clusterd/vms/signatures.h"
 #include "clusterd/vms/vmproc.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
-#include "common/cl_hex.h"
 #include "common/uefi/authorities.h"
 
 #define CALL_MS 15000
@@ -93,25 +91,16 @@ static int change(struct keys *k, const char *action, const char *data)
 	return database_store(k, i);
 }
 
-/* Takes the certificate from the vmm's default keys, or else from this node's directory. */
+/* Takes the certificate from the vmm's default keys. */
 static bool authority_add(const struct keys *k, json_t *set, unsigned id)
 {
 	const struct cl_uefi_authority *authority = &cl_uefi_authorities[id];
-	uint8_t data[CL_UEFI_LIST_MAX];
-	struct cl_writer list = { .data = data, .cap_bytes = sizeof(data) };
 	json_auto_t *defaults = json_object();
-	CL_CLEANUP_FREE char *hex = NULL;
-	char directory[CD_PATH_MAX];
 
 	(void)cd_signatures_add(defaults, cd_field_text(json_object_get(k->stored, "default"),
 							authority->database));
-	if (json_object_set(set, authority->sha256, json_object_get(defaults, authority->sha256)) ==
-	    0)
-		return true;
-	cd_path(directory, sizeof(directory), CD_DIR_STATE, CD_CERTIFICATES);
-	if (cl_uefi_authority_read(directory, id, &list) == 0)
-		hex = cl_hex_text(data, list.pos);
-	return hex && cd_signatures_add(set, hex);
+	return !json_object_set(set, authority->sha256,
+				json_object_get(defaults, authority->sha256));
 }
 
 /* A database that has its certificates is not written, so what the TPM measures stays the same. */
@@ -125,10 +114,9 @@ static int enroll(struct keys *k, unsigned i)
 		if (!strcmp(cl_uefi_authorities[id].database, names[i]) &&
 		    !json_object_get(k->sets[i], cl_uefi_authorities[id].sha256) &&
 		    !authority_add(k, k->sets[i], id))
-			return refuse(
-				k, ENOENT,
-				"the VM's node lacks Microsoft's certificates; run `clusterctl "
-				"cluster keys enroll`");
+			return refuse(k, ENOENT,
+				      "the key template of the ovmf package on the VM's node lacks "
+				      "Microsoft's key exchange key of 2011");
 	return json_object_size(k->sets[i]) == before ? 0 : database_store(k, i);
 }
 

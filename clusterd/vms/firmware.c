@@ -14,7 +14,6 @@
 #include "clusterd/vms/boot_keys.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
-#include "common/cl_hex.h"
 #include "common/uefi/authorities.h"
 #include "common/uefi/digest.h"
 #include "common/uefi/nvram.h"
@@ -22,26 +21,6 @@
 static json_t *refusal(int rc, json_t *text)
 {
 	return json_pack("{s:b s:s s:o}", "ok", 0, "code", cl_errno_name(-rc), "error", text);
-}
-
-static json_t *certificate_store(const char *hex)
-{
-	CL_CLEANUP_FREE uint8_t *der = cl_hex_bytes(hex);
-	const size_t len = strlen(hex) / 2;
-	const unsigned id = der ? cl_uefi_authority_of(der, len) : CL_UEFI_AUTHORITIES;
-	char path[CD_PATH_MAX];
-	int rc;
-
-	if (id >= CL_UEFI_AUTHORITIES_2023)
-		return refusal(-EINVAL, json_string("expected one of Microsoft's Secure Boot "
-						    "certificates of 2023, as DER in hexadecimal"));
-	cd_path(path, sizeof(path), CD_DIR_STATE, CD_CERTIFICATES);
-	rc = cd_path_mkdirs(path, 0755);
-	cd_path(path, sizeof(path), CD_DIR_STATE, CD_CERTIFICATES "/%s.der",
-		cl_uefi_authorities[id].sha256);
-	rc = rc < 0 ? rc : cd_file_write(path, 0644, der, len);
-	return rc < 0 ? refusal(rc, json_sprintf("%s: %s", path, strerror(-rc)))
-		      : json_pack("{s:b s:s}", "ok", 1, "sha256", cl_uefi_authorities[id].sha256);
 }
 
 static int vmm_ask(const char *vm, bool release, json_t **ret_state)
@@ -83,8 +62,6 @@ static json_t *firmware_reply(const char *vm, bool release)
 
 json_t *cd_firmware_ask(const char *vm, const char *action, const char *data)
 {
-	if (!strcmp(action, "store"))
-		return certificate_store(data);
 	if (!strcmp(action, "enroll"))
 		return cd_boot_keys_ask(vm, action, data);
 	if (strcmp(action, "show") != 0 && strcmp(action, "update") != 0)

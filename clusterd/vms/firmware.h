@@ -9,10 +9,7 @@
 
 struct cd;
 
-/*
- * Worker.  action: "show" or "update" for a VM's firmware; "enroll" for its keys; "store" for the
- * certificate in `data`.  Returns the reply to the request.
- */
+/* Worker.  action: "show" or "update" for a VM's firmware, "enroll" for its keys. */
 json_t *cd_firmware_ask(const char *vm, const char *action, const char *data);
 
 /* What needs attention in a VM that has just booted. */

@@ -2,14 +2,10 @@
 /* See authorities.h. */
 #include "common/uefi/authorities.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
+#include <nettle/base64.h>
+#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "common/cl_cleanup.h"
 #include "common/uefi/digest.h"
 
 const struct cl_uefi_authority cl_uefi_authorities[CL_UEFI_AUTHORITIES] = {
@@ -49,28 +45,20 @@ enum cl_uefi_authority_id cl_uefi_authority_of(const void *der, size_t len_bytes
 	return id;
 }
 
-int cl_uefi_authority_read(const char *directory, enum cl_uefi_authority_id id,
-			   struct cl_writer *list)
+void cl_uefi_authority_write(enum cl_uefi_authority_id id, struct cl_writer *list)
 {
+	const char *text = cl_uefi_certificates[id];
 	uint8_t der[CL_UEFI_CERTIFICATE_MAX];
-	CL_CLEANUP_CLOSE int fd = -1;
-	char path[PATH_MAX];
-	ssize_t len;
+	struct base64_decode_ctx context;
+	size_t len = sizeof(der);
 
-	if (snprintf(path, sizeof(path), "%s/%s.der", directory, cl_uefi_authorities[id].sha256) >=
-	    (int)sizeof(path))
-		return -ENAMETOOLONG;
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	len = fd < 0 ? -1 : read(fd, der, sizeof(der));
-	if (len < 0)
-		return -errno;
-	if (cl_uefi_authority_of(der, (size_t)len) != id)
-		return -EBADMSG;
+	base64_decode_init(&context);
+	if (!base64_decode_update(&context, &len, der, strlen(text), text))
+		abort();
 	cl_write_bytes(list, CL_UEFI_TYPE_X509, sizeof(CL_UEFI_TYPE_X509) - 1);
 	cl_write_u32(list, CL_UEFI_LIST_HEAD + CL_UEFI_OWNER + (uint32_t)len);
 	cl_write_u32(list, 0);
 	cl_write_u32(list, CL_UEFI_OWNER + (uint32_t)len);
 	cl_write_bytes(list, owner, CL_UEFI_OWNER);
-	cl_write_bytes(list, der, (size_t)len);
-	return list->bad ? -ENOSPC : 0;
+	cl_write_bytes(list, der, len);
 }

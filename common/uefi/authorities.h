@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * Microsoft's Secure Boot certificates, known by their fingerprints.  A node keeps those that an
- * administrator has downloaded in one directory, each as SHA256.der.
- */
+/* Microsoft's Secure Boot certificates, known by their fingerprints. */
 #ifndef CL_UEFI_AUTHORITIES_H
 #define CL_UEFI_AUTHORITIES_H
 
@@ -34,14 +31,11 @@ struct cl_uefi_authority {
 };
 
 extern const struct cl_uefi_authority cl_uefi_authorities[CL_UEFI_AUTHORITIES];
+extern const char *const cl_uefi_certificates[CL_UEFI_AUTHORITIES_2023];
 
 /* CL_UEFI_AUTHORITIES: it is none of them. */
 enum cl_uefi_authority_id cl_uefi_authority_of(const void *der, size_t len_bytes);
-/*
- * Appends the directory's certificate as a signature list.  0 or -errno; -ENOENT: it was not
- * downloaded; -EBADMSG: the file has another fingerprint.
- */
-int cl_uefi_authority_read(const char *directory, enum cl_uefi_authority_id id,
-			   struct cl_writer *list);
+/* Appends a certificate of 2023 as a signature list of at most CL_UEFI_LIST_MAX bytes. */
+void cl_uefi_authority_write(enum cl_uefi_authority_id id, struct cl_writer *list);
 
 #endif

@@ -38,7 +38,7 @@ keys() {
 	wait_for 400 "both loaders are refused" refusals 2
 	fails_with "expected X.509" n2 vm keys trust u /etc/passwd
 	must vm keys trust u /root/cert
-	mentions "Microsoft*CN=Example" "$(ctl n2 vm keys list u)"
+	mentions "Windows UEFI CA 2023*CN=Example" "$(ctl n2 vm keys list u)"
 	boot_again
 	wait_for 400 "the signed loader starts" serial_said n1 u "started"
 	refusals 1 || fail "the unsigned loader was not refused"

@@ -132,6 +132,7 @@ for f in $(sources); do
 	read -r line < "$f"
 	case $line in
 	*'SPDX-License-Identifier: GPL-2.0-or-later'*) ;;
+	*'SPDX-License-Identifier: '*) grep -qx "Files: ${f#./}" debian/copyright || say "$f:1: a licence that debian/copyright does not list" ;;
 	*) say "$f:1: no SPDX licence line; allowed: GPL-2.0-or-later" ;;
 	esac
 	case $f in tests/* | bench/*) continue ;; esac

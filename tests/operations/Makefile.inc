@@ -51,9 +51,8 @@ operations-judges: all operations-programs
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
 	$(srcdir)/%D%/filesystem.py %D%/stage ping_pong stress_ng large_directory fragmented power_cuts
 
-# CERTIFICATES: a directory with Microsoft's certificates of 2023 (docs/guide/secure-boot.md).
 EXTRA_DIST += %D%/firmware.py
 .PHONY: operations-firmware
 operations-firmware: all operations-programs
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
-	$(srcdir)/%D%/firmware.py %D%/stage $(CERTIFICATES)
+	$(srcdir)/%D%/firmware.py %D%/stage

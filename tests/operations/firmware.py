@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Kept firmware and Secure Boot keys on native nodes. The guests need not execute.
 
-usage: firmware.py STAGE [CERTIFICATES]   in the build directory, as root. CERTIFICATES is a
-directory with Microsoft's certificates of 2023; without it, their enrolment is not tried.
+usage: firmware.py STAGE   in the build directory, as root
 """
 import hashlib
 import lzma
@@ -111,30 +110,21 @@ def enforced(c, code):
     install(c, "n3", code)
     boot(c, "s", "n3")
     assert "KEK CA 2011" in subjects(c, "s")
-    assert "lacks the Windows UEFI CA 2023" in c.shell("n3", "clusterctl events")
     print("ok: Secure Boot starts only on a firmware that enforces it")
 
 
-def enrolled(c, certificates):
-    subject = "n2", "Microsoft's 2023 certificates"
-    assert verdicts(c)[subject] == "warning"
-    assert "cluster keys enroll" in str(c.ctl("n1", "vm", "keys", "enroll", "b"))
-    assert "lacks the certificate" in str(c.ctl("n1", "cluster", "keys", "enroll", "/etc"))
-    if not certificates:
-        print("skipped: the enrolment, which needs Microsoft's certificates")
-        return
-    shutil.copytree(certificates, f"{c.backend.base}/shared/certificates")
-    c.must("n1", "cluster", "keys", "enroll", "/shared/certificates", "--all")
-    assert verdicts(c)[subject] == "ok"
-    vm(c, "create", "d", *SMALL, "--secure-boot", "on", "--disk", "vol1/d.img,size=1M")
-    for name in "b", "d":
-        boot(c, name, "n2")
+def enrolled(c):
+    assert "VM b: Secure Boot lacks" in c.shell("n3", "clusterctl events")
+    assert "CA 2023" not in subjects(c, "b")
+    vm(c, "keys", "enroll", "b")
+    for name in "b", "s":
+        boot(c, name, "n3")
         keys = subjects(c, name)
         assert keys.count("CA 2023") == 4 and "KEK CA 2011" in keys, keys
     print("ok: existing and new VMs get the certificates of 2023")
 
 
-def check(c, certificates):
+def check(c):
     c.create()
     shutil.copytree(OVMF, f"{c.backend.base}/shared/OVMF")
     code = Path(CODE).read_bytes()
@@ -145,10 +135,10 @@ def check(c, certificates):
     kept(c, old, new)
     released(c, old)
     enforced(c, code)
-    enrolled(c, certificates)
+    enrolled(c)
 
 
-def main(stage, certificates=None):
+def main(stage):
     options = SimpleNamespace(build=os.getcwd(), stage=os.path.abspath(stage), token_ms=10000,
                               root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
     if os.environ.get("FIRMWARE_INSIDE") is None:
@@ -160,7 +150,7 @@ def main(stage, certificates=None):
     reap_orphans()
     cluster = Cluster(backend.Native(options), f"{options.build}/tests/operations/guest.bzImage")
     try:
-        check(cluster, certificates)
+        check(cluster)
     finally:
         cluster.logs("operations-logs/firmware")
         cluster.close()

@@ -119,8 +119,6 @@ static int security_get(const struct reader *r, struct vmm_config *c)
 
 	e = e < 0 ? e : uint_get(r, "tpm_id", 0, INT64_MAX, false, &c->tpm_id);
 	e = e < 0 ? e : path_get(r, "secure_boot", false, c->secure_boot, sizeof(c->secure_boot));
-	e = e < 0 ? e
-		  : path_get(r, "certificates", false, c->certificates, sizeof(c->certificates));
 	if (e == 0 && (c->tpm || c->secure_boot[0]) && (c->machine_version < 4 || !c->vars[0]))
 		return refuse(r, c->tpm ? "tpm" : "secure_boot", "set", "from pc-4, with vars");
 	return e;

@@ -51,23 +51,20 @@ struct vmm_bytes vmm_keys_default(const struct vmm *vm)
 	return (struct vmm_bytes){ vm->machine->keys->initial, vm->machine->keys->initial_bytes };
 }
 
-/* Adds to the default keys those certificates of the node that the template lacks. */
+/* Adds to the default keys those certificates of 2023 that the template lacks. */
 static void certificates_add(struct vmm *vm)
 {
 	struct vmm_keys *k = vm->machine->keys;
 
-	for (unsigned id = 0; vm->config->certificates[0] && id < CL_UEFI_AUTHORITIES_2023; id++) {
+	for (unsigned id = 0; id < CL_UEFI_AUTHORITIES_2023; id++) {
 		const struct cl_uefi_authority *authority = &cl_uefi_authorities[id];
 		uint8_t data[CL_UEFI_LIST_MAX];
 		struct cl_writer list = { .data = data, .cap_bytes = sizeof(data) };
 		struct cl_writer out = scratch_of(k);
-		const int r = cl_uefi_authority_read(vm->config->certificates, id, &list);
 
-		if (r < 0 && r != -ENOENT)
-			cl_warning("certificate %s: %s", authority->name, strerror(-r));
-		if (r < 0 ||
-		    vmm_lists_have(vmm_keys_get(vmm_keys_default(vm), authority->database), id))
+		if (vmm_lists_have(vmm_keys_get(vmm_keys_default(vm), authority->database), id))
 			continue;
+		cl_uefi_authority_write(id, &list);
 		vmm_keys_append(vmm_keys_default(vm), authority->database,
 				(struct vmm_bytes){ data, list.pos }, &out);
 		if (out.bad)

@@ -16,7 +16,7 @@
 static const char facts_text[] =
 	"{'node':'%s','version':'1.0','level':3,'cpu':{'vendor':'AuthenticAMD','model':'EPYC','flags':'fpu svm cx16 "
 	"lahf_lm popcnt pni sse4_1 sse4_2 ssse3'},'kvm':'','clock_synced':true,'clock_ms':1000000,'host':'%s.lan',"
-	"'firmware':{'uefi':{'used':true,'sha256':'aa','enforces':true,'support':'enforces'},'secure_boot':{'used':true,'certificates':true}},"
+	"'firmware':{'uefi':{'used':true,'sha256':'aa','enforces':true,'support':'enforces'},'secure_boot':{'used':true}},"
 	"'kernel':'6.1','initiator':'iqn.%s','machine_id':'%s','address':'10.0.0.1','addresses':[{'address':'10.0.0.1','interface':'eth1'}],'watchdog':[{'name':'watchdog0','identity':'iTCO_wdt',"
 	"'timeout_s':30,'active':false}],'multipath':'right','programs':{'vmm':{'version':'1','processor':'" PROCESSOR("00982201") "'},'csvd':{'version':'1'},'corosync':"
 	"{'version':'3.1.7'},'mkfs.xfs':{'version':'6.1'},'sanlock':{'watchdog':true,'io_timeout_s':6}},'sanlock_io_s':6,'links':[{'peer':'%s','address':'10.0.0.2','link':0,"
@@ -173,12 +173,10 @@ static const struct {
 	{ "facts/firmware/uefi", "{'error':'not installed'}", "firmware", "ovmf", "warning", "n2: not installed" },
 	{ "facts/firmware/uefi", "{'error':'not installed'}", "firmware", "Secure Boot", "failed", "not installed" },
 	{ "facts/firmware/uefi", "{'enforces':false,'support':'lacks it'}", "firmware", "Secure Boot", "failed", "lacks it" },
-	{ "facts/firmware/secure_boot/certificates", "false", "firmware", "Microsoft's 2023 certificates", "warning", "missing" },
 	/* silence */
 	{ "facts/firmware", NULL, "firmware", "ovmf", "unknown", "n2: not known" },
 	{ "facts/firmware", NULL, "firmware", "Secure Boot", "unknown", "not known" },
 	{ "facts/firmware/uefi/enforces", "null", "firmware", "Secure Boot", "unknown", "" },
-	{ "facts/firmware/secure_boot", "7", "firmware", "Microsoft's 2023 certificates", "unknown", "not known" },
 	{ "facts", "null", "node", "answer", "unknown", "no answer" },
 	{ "facts", "null", "cpu", "vendor", "unknown", "not known for n2" },
 	{ "facts", "null", "cpu", "common baseline", "unknown", "x86-64-v2; not known for n2" },

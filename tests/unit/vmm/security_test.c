@@ -120,6 +120,20 @@ static void test_updates(void)
 	CU_ASSERT_FALSE(is_retained(keys, "dbx", (struct vmm_bytes){ many, sizeof(many) }));
 }
 
+static void test_certificates(void)
+{
+	const struct vmm_bytes keys = template_keys();
+
+	for (unsigned id = 0; id < CL_UEFI_AUTHORITIES_2023; id++) {
+		uint8_t data[CL_UEFI_LIST_MAX];
+		struct cl_writer list = { .data = data, .cap_bytes = sizeof(data) };
+
+		cl_uefi_authority_write(id, &list);
+		CU_ASSERT(vmm_lists_have(written(&list), id)); /* by its fingerprint */
+		CU_ASSERT_EQUAL(is_retained(keys, "db", written(&list)), id != CL_UEFI_KEK_2023);
+	}
+}
+
 static void test_removed_entry(void)
 {
 	static uint8_t data[3][KEYS_MAX];
@@ -158,4 +172,5 @@ static void test_boot_entry(void)
 }
 
 UNIT_MAIN("security", { "support", test_support }, { "updates", test_updates },
-	  { "removed entry", test_removed_entry }, { "boot entry", test_boot_entry })
+	  { "certificates", test_certificates }, { "removed entry", test_removed_entry },
+	  { "boot entry", test_boot_entry })
