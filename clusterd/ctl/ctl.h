@@ -69,6 +69,7 @@ struct ctl {
 	const char *agent, *secret_file, *level, *off_time, *delay;
 	const char *with, *possible, *start_time, *stop_time, *monitor_time, *every, *after[CORE_AFTER_MAX];
 	unsigned n_after;
+	const char *selected_uuid; /* of the VM in turn, in a command for several */
 	const char *sort, *period, *volume, *cloud_init, *network_config, *time, *limit, *to_cluster;
 	const char *disks[CTL_DISKS_MAX], *nets[CTL_NETS_MAX];
 	const char *nodes[CL_NODES_MAX], *parameters[CTL_PARAMETERS_MAX];

@@ -308,6 +308,12 @@ static bool name_is_reused(struct receive *r)
 	return uuid[0] && vm_look(r) && strcmp(uuid, r->uuid) != 0;
 }
 
+/* Acts on the VM that has arrived, not on another of its name. */
+static bool own_change(struct receive *r, const char *verb)
+{
+	return change(r, json_pack("{s:s s:s s:s*}", "do", verb, "name", r->name, "uuid", r->uuid[0] ? r->uuid : NULL));
+}
+
 static void undo(struct receive *r)
 {
 	for (unsigned i = 0; i < CTL_TRANSFER_FILES; i++)
@@ -319,7 +325,7 @@ static void undo(struct receive *r)
 		(void)unlinkat(r->saved_dir, SAVED_PART, 0);
 		(void)unlinkat(r->saved_dir, SAVED_NAME, 0);
 	}
-	if (r->created && !change(r, json_pack("{s:s s:s}", "do", "vm-delete", "name", r->name)))
+	if (r->created && !own_change(r, "vm-delete"))
 		return;
 	for (unsigned i = 0; i < r->n_disks; i++)
 		while (r->own[i]) {
@@ -338,7 +344,7 @@ static bool receive_run(struct receive *r)
 	if (answer(r, offer_take(r)) && answer(r, records_take(r)) && ctl_transfer_read(STDIN_FILENO, &word, 1, timeout_ms(r)) < 0)
 		return false;
 	if (word == CL_BACKUP_COMMIT)
-		return answer(r, change(r, json_pack("{s:s s:s}", "do", "vm-claim", "name", r->name)) && vm_look(r));
+		return answer(r, own_change(r, "vm-claim") && vm_look(r));
 	if (word == CL_BACKUP_ABORT)
 		undo(r);
 	return false;

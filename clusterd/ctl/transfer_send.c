@@ -351,7 +351,8 @@ static void remains_delete(struct send *s, char *error, size_t cap_bytes)
 
 	do {
 		json_decref(reply);
-		rc = ctl_ask(s->ctl, json_pack("{s:s s:s}", "do", "vm-delete", "name", s->name), ASK_MS, &reply);
+		rc = ctl_ask(s->ctl, json_pack("{s:s s:s s:s}", "do", "vm-delete", "name", s->name, "uuid", ctl_text(s->vm, "uuid")),
+			     ASK_MS, &reply);
 	} while (strcmp(ctl_text(reply, "code"), "EBUSY") == 0 && ctl_now_ms() < end_ms && poll(NULL, 0, 200) == 0);
 	snprintf(error, cap_bytes, "%s", rc < 0 ? "clusterd does not answer" : ctl_text(reply, "error"));
 	if (!error[0])

@@ -303,6 +303,8 @@ int ctl_change_named(struct ctl *ctl)
 		ctl_request_set(request, "method", ctl->live ? "live" : "quick");
 	if (strstr(ctl->cmd->members, "who:"))
 		ctl_request_set(request, "who", who());
+	if (strstr(ctl->cmd->members, "uuid:"))
+		ctl_request_set(request, "uuid", ctl->selected_uuid);
 	return ctl->plan ? ctl_plan(ctl, request) : ctl_change(ctl, request);
 }
 

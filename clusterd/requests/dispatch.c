@@ -61,6 +61,28 @@ static bool node_flags_check(struct cd *cd, struct cd_ipc_call *call, const json
 }
 
 /*
+ * The caller has looked at a VM, and means that one. From here on core_command_mean() carries the UUID.
+ * False: the error was sent.
+ */
+static bool uuid_check(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const char *name = cd_field_text(request, "name");
+	const struct core_vm *vm = core_vm_find(cd_state(cd), name, NULL);
+	uint8_t uuid[CL_UUID_BYTES];
+
+	if (!vm || !json_object_get(request, "uuid"))
+		return true;
+	if (cd_uuid_parse(cd_field_text(request, "uuid"), uuid) < 0)
+		cd_ipc_reply_error(call, EINVAL, "uuid: expected 36 characters");
+	else if (memcmp(uuid, vm->config.uuid, sizeof(uuid)) != 0)
+		cd_ipc_reply_error(call, ESTALE, "the name %s belongs to another VM than %s; nothing was changed", name,
+				   cd_field_text(request, "uuid"));
+	else
+		return true;
+	return false;
+}
+
+/*
  * A verb whose row has a kind: the request's members become the command's fields.  That only those of the row are
  * there was checked before.
  */
@@ -102,7 +124,7 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 				   cd_field_text(request, "do"), cd_state(cd)->level, CORE_LEVEL_R3);
 		return;
 	}
-	if (!node_flags_check(cd, call, request))
+	if (!node_flags_check(cd, call, request) || !uuid_check(cd, call, request))
 		return;
 	cmd = cd_request_command(kind);
 	copy(cmd->name, sizeof(cmd->name), kind == CORE_CMD_NODE_LEAVE ? cd->self->name : name);

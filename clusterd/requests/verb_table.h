@@ -183,7 +183,7 @@ CD_REQUEST("vm-clone", false, "name:s to:s volume:s linked:b instant:b plan:b", 
 CTL_COMMAND(ctl_vm_clone, "vm clone NAME NEW [--volume VOLUME] [--linked] [--instant] [--plan]")
 CD_CHANGE("vm-start", CORE_CMD_VM_START, "name:s to:s force:b", ctl_change_named,
 	  "vm start NAME [--to NODE] [--force]")
-CD_CHANGE("vm-stop", CORE_CMD_VM_STOP, "name:s force:b timeout_s:i plan:b", ctl_vm_stop, "vm stop NAME [--force] [--plan]")
+CD_CHANGE("vm-stop", CORE_CMD_VM_STOP, "name:s uuid:s force:b timeout_s:i plan:b", ctl_vm_stop, "vm stop NAME [--force] [--plan]")
 CD_CHANGE("vm-migrate", CORE_CMD_VM_MIGRATE, "name:s to:s method:live|quick|auto plan:b",
 	  ctl_vm_migrate, "vm migrate NAME [--to NODE] [--live|--quick] [--plan] [--to-cluster ADDRESS] [--volume VOLUME] [--limit 100M] [--keep]")
 CD_REQUEST("vm-offer", false, "name:s", cd_request_vm_offer)
@@ -191,16 +191,16 @@ CD_REQUEST("vm-expect", false, "name:s entry:s volume:s disks:a layers:a allow:s
 CD_REQUEST("vm-whole", false, "name:s uuid:s look:b", cd_request_vm_whole)
 CD_REQUEST("vm-leave", false, "name:s uuid:s generation:i cluster:s", cd_request_vm_leave)
 CTL_COMMAND(ctl_vm_receive, "vm receive [--volume VOLUME] [--allow LIST]")
-CD_CHANGE("vm-claim", CORE_CMD_VM_CLAIM, "name:s", ctl_change_named, "vm claim NAME")
+CD_CHANGE("vm-claim", CORE_CMD_VM_CLAIM, "name:s uuid:s", ctl_change_named, "vm claim NAME")
 CD_REQUEST("vm-disk-add", false, "name:s volume:s path:s size:i thin:b bus:auto|virtio|scsi|sata|nvme slot:i sectors_512:b shared:b readonly:b iops:i mbps:i nvram:b cdrom:b first:b plan:b", cd_request_vm_disk_add)
 CTL_COMMAND(ctl_vm_disk_add, "vm disk add NAME " CORE_DISK_USAGE " [--plan]")
-CD_CHANGE("vm-disk-remove", CORE_CMD_DISK_REMOVE, "name:s disk:s keep_disks:b plan:b", ctl_vm_disk_remove,
+CD_CHANGE("vm-disk-remove", CORE_CMD_DISK_REMOVE, "name:s uuid:s disk:s keep_disks:b plan:b", ctl_vm_disk_remove,
 	  "vm disk remove NAME DISK [--keep] [--plan]")
-CD_CHANGE("vm-move-disk", CORE_CMD_DISK_MOVE, "name:s disk:s volume:s path:s keep_disks:b mbps:i plan:b", ctl_vm_move_disk,
+CD_CHANGE("vm-move-disk", CORE_CMD_DISK_MOVE, "name:s uuid:s disk:s volume:s path:s keep_disks:b mbps:i plan:b", ctl_vm_move_disk,
 	  "vm move-disk NAME DISK VOLUME/PATH [--keep] [--limit 100M] [--plan]")
-CD_CHANGE("vm-disk-convert", CORE_CMD_DISK_CONVERT, "name:s disk:s volume:s path:s keep_disks:b mbps:i", ctl_vm_disk_convert,
+CD_CHANGE("vm-disk-convert", CORE_CMD_DISK_CONVERT, "name:s uuid:s disk:s volume:s path:s keep_disks:b mbps:i", ctl_vm_disk_convert,
 	  "vm disk convert NAME DISK VOLUME/PATH [--keep] [--limit 100M]")
-CD_CHANGE("vm-disk-shrink", CORE_CMD_DISK_SHRINK, "name:s disk:s size:i force:b", ctl_vm_disk_shrink,
+CD_CHANGE("vm-disk-shrink", CORE_CMD_DISK_SHRINK, "name:s uuid:s disk:s size:i force:b", ctl_vm_disk_shrink,
 	  "vm disk shrink NAME DISK SIZE [--force]")
 CD_CHANGE("vm-disk-grow", CORE_CMD_DISK_GROW, "name:s disk:s size:i plan:b", ctl_vm_disk_grow,
 	  "vm disk grow NAME DISK SIZE [--plan]")
@@ -208,9 +208,9 @@ CD_CHANGE("vm-disk-limit", CORE_CMD_DISK_LIMIT, "name:s disk:s iops:i mbps:i pla
 	  "vm disk limit NAME DISK [--iops N] [--mbps N] [--plan]")
 CD_CHANGE("vm-checkpoint-create", CORE_CMD_CHECKPOINT_CREATE, "name:s checkpoint:s with_memory:b plan:b", ctl_vm_checkpoint,
 	  "vm checkpoint create NAME [CHECKPOINT] [--with-memory] [--plan]")
-CD_CHANGE("vm-checkpoint-apply", CORE_CMD_CHECKPOINT_APPLY, "name:s checkpoint:s with_settings:b plan:b", ctl_vm_checkpoint,
+CD_CHANGE("vm-checkpoint-apply", CORE_CMD_CHECKPOINT_APPLY, "name:s uuid:s checkpoint:s with_settings:b plan:b", ctl_vm_checkpoint,
 	  "vm checkpoint apply NAME CHECKPOINT [--with-settings] [--plan]")
-CD_CHANGE("vm-checkpoint-delete", CORE_CMD_CHECKPOINT_DELETE, "name:s checkpoint:s plan:b", ctl_vm_checkpoint,
+CD_CHANGE("vm-checkpoint-delete", CORE_CMD_CHECKPOINT_DELETE, "name:s uuid:s checkpoint:s plan:b", ctl_vm_checkpoint,
 	  "vm checkpoint delete NAME CHECKPOINT [--plan]")
 CD_CHANGE("vm-checkpoint-merge", CORE_CMD_CHECKPOINT_DELETE, "name:s", ctl_change_named, "vm checkpoint merge NAME")
 CTL_COMMAND(ctl_vm_checkpoint_list, "vm checkpoint list NAME")
@@ -248,7 +248,7 @@ CTL_COMMAND(ctl_vm_agent, "vm agent NAME ping|shutdown|fsfreeze|fsthaw|addresses
 CTL_COMMAND(ctl_vm_display, "vm display NAME")
 CTL_COMMAND(ctl_vm_screenshot, "vm screenshot NAME FILE")
 CTL_COMMAND(ctl_vm_here, "vm here NAME [--kill]")
-CD_CHANGE("vm-delete", CORE_CMD_VM_DELETE, "name:s keep_disks:b plan:b", ctl_change_named,
+CD_CHANGE("vm-delete", CORE_CMD_VM_DELETE, "name:s uuid:s keep_disks:b plan:b", ctl_change_named,
 	  "vm delete NAME [--keep-disks] [--plan]")
 
 CD_REQUEST("network-create", false, "kind:switch|network|acl|host-network|pci-pool name:s settings:o force:b plan:b", cd_request_network_define)

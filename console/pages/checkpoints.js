@@ -10,7 +10,7 @@ import { button, section } from "/widgets.js";
 const children = (vm, on) => vm.checkpoints.filter((c) => c.on === on);
 
 function one(vm, c, below) {
-  const members = { name: vm.name, checkpoint: c.name };
+  const members = { name: vm.name, uuid: vm.uuid, checkpoint: c.name };
 
   return h("li", { "data-key": `checkpoint-${c.name}` },
     h("div", { class: "actions" }, h("strong", null, c.name), clock(c.ts_ms), c.memory && h("span", { class: "tag" }, "with memory"), c.name === vm.checkpoint && h("span", { class: "tag" }, "current parent"),

@@ -23,17 +23,18 @@ export function vmForm(vm, label, { verb, fields, members = (values) => values, 
 
 function diskActions(s, vm, d, rows) {
   const disk = `${d.volume}/${d.path}`, common = { words: disk, members: (values) => ({ disk, ...values }) };
+  const replacing = { words: disk, members: (values) => ({ uuid: vm.uuid, disk, ...values }) };
   const remove = (does, keep, words) => button(`${does}…`, () => confirm({ title: `${does} ${disk}?`, verb: "vm-disk-remove",
-    members: { name: vm.name, disk, keep_disks: keep }, planned: true, does, words }));
+    members: { name: vm.name, uuid: vm.uuid, disk, keep_disks: keep }, planned: true, does, words }));
 
   if (d.cdrom && s.level >= 9) return vmForm(vm, "Eject", { verb: "vm-cdrom", members: () => ({ slot: d.slot }), words: `The ISO file is kept. ${cdWords(vm)}` });
   if (d.cdrom) return remove("Eject", true, "The ISO file is kept.");
   return menu("Actions", !d.nvram && [
     vmForm(vm, "Grow", { ...common, verb: "vm-disk-grow", fields: [{ key: "size", label: "New size", type: "gib", value: d.size || null }] }),
-    s.level >= 9 && vmForm(vm, "Shrink", { ...common, verb: "vm-disk-shrink", fields: [{ key: "size", label: "New size", type: "gib", help: "Shrink the partitions in the guest, and stop the VM first" }] }),
-    s.level >= 9 && vmForm(vm, "Convert", { ...common, verb: "vm-disk-convert", fields: [volumeField(s), { ...PATH, help: "NAME.vhdx: thin. NAME.img: preallocated" }] }),
+    s.level >= 9 && vmForm(vm, "Shrink", { ...replacing, verb: "vm-disk-shrink", fields: [{ key: "size", label: "New size", type: "gib", help: "Shrink the partitions in the guest, and stop the VM first" }] }),
+    s.level >= 9 && vmForm(vm, "Convert", { ...replacing, verb: "vm-disk-convert", fields: [volumeField(s), { ...PATH, help: "NAME.vhdx: thin. NAME.img: preallocated" }] }),
     vmForm(vm, "Set I/O limits", { ...common, verb: "vm-disk-limit", fields: rows.filter((row) => ["iops", "mbps"].includes(row.key)).map((row) => ({ ...row, value: d[row.key] })) })],
-  vmForm(vm, "Move", { ...common, verb: "vm-move-disk", fields: [volumeField(s), { ...PATH, value: d.path }, { key: "keep_disks", label: "Keep the source file", type: "boolean" }] }),
+  vmForm(vm, "Move", { ...replacing, verb: "vm-move-disk", fields: [volumeField(s), { ...PATH, value: d.path }, { key: "keep_disks", label: "Keep the source file", type: "boolean" }] }),
   remove("Detach", true, "The image file is kept."), remove("Delete", false, "An image file that was created for this VM is deleted permanently."));
 }
 

@@ -52,7 +52,7 @@ const DESTINATION = { key: "to", label: "Destination", required: true, help: "VO
 
 function manage(s, vm) {
   const name = vm.name, to = { key: "to", label: "New name", required: true };
-  const remove = (label, keep) => button(label, () => confirm({ title: `Delete VM ${name}?`, verb: "vm-delete", members: { name, keep_disks: keep }, planned: true, does: "Delete" }), { class: "danger" });
+  const remove = (label, keep) => button(label, () => confirm({ title: `Delete VM ${name}?`, verb: "vm-delete", members: { name, uuid: vm.uuid, keep_disks: keep }, planned: true, does: "Delete" }), { class: "danger" });
 
   return menu("More",
     vmForm(vm, "Clone", { verb: "vm-clone", fields: [to, { ...volumeField(s), value: vm.disks[0]?.volume }] }),

@@ -21,13 +21,13 @@ let batch = null;
 addEventListener("hashchange", () => selected.clear());
 addEventListener("beforeunload", (e) => batch && e.preventDefault());
 
-async function runBatch(action, names, members) {
+async function runBatch(action, vms, members) {
   const failures = [];
-  batch = { label: action.label, queue: [...names], total: names.length, done: 0 };
+  batch = { label: action.label, queue: [...vms], total: vms.length, done: 0 };
   const worker = async () => {
     while (batch.queue.length) {
-      const name = batch.queue.shift();
-      await complete(action.verb, { name, ...action.members, ...members }).catch((e) => failures.push([name, e.message]));
+      const { name, uuid } = batch.queue.shift();
+      await complete(action.verb, { name, ...(action === DELETE && { uuid }), ...action.members, ...members }).catch((e) => failures.push([name, e.message]));
       batch.done++;
       redraw();
     }
@@ -35,7 +35,7 @@ async function runBatch(action, names, members) {
 
   redraw();
   await Promise.all(Array.from({ length: PARALLEL }, worker));
-  const summary = `${action.label}: ${batch.done - failures.length} of ${count(names.length, "VM")} succeeded`;
+  const summary = `${action.label}: ${batch.done - failures.length} of ${count(vms.length, "VM")} succeeded`;
   batch = null;
   redraw();
   if (failures.length) infoDialog(summary, facts(failures));
@@ -43,7 +43,7 @@ async function runBatch(action, names, members) {
 }
 
 function batchButton(s, action, chosen) {
-  const names = chosen.filter(action.applies).map((vm) => vm.name), skipped = chosen.length - names.length;
+  const vms = chosen.filter(action.applies), names = vms.map((vm) => vm.name), skipped = chosen.length - names.length;
   const target = { key: "to", label: "Destination node", type: "choice", optional: true,
     choices: [["", "Best node for each VM"], ...s.nodes.filter((n) => n.state === "up").map((n) => n.name)] };
 
@@ -51,7 +51,7 @@ function batchButton(s, action, chosen) {
     title: `${action.label} ${count(names.length, "VM")}?`, does: action.label, danger: action.warning, fields: action === MIGRATE ? [target] : [],
     words: [names.slice(0, NAMES_SHOWN).join(", "), names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more. ` : ". ",
       skipped ? `Skipped because of their state: ${count(skipped, "VM")}. ` : "", action.warning],
-    submit: (members) => { runBatch(action, names, members); },
+    submit: (members) => { runBatch(action, vms, members); },
   }), { disabled: !names.length || Boolean(batch) });
 }
 

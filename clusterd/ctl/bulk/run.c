@@ -155,6 +155,7 @@ static void vm_run(struct batch *b, const json_t *vm)
 
 	b->ctl->argv[0] = name;
 	b->ctl->argc = 1;
+	b->ctl->selected_uuid = ctl_text(vm, "uuid");
 	if (skip)
 		skip_add(b, name, skip);
 	else if (b->ctl->plan && !b->ctl->json)

@@ -50,23 +50,24 @@ static bool is_test_vm(const json_t *vm)
 
 /* Looks at every VM: the test VM may have been renamed, and another VM may have one of its disks.
  */
-static int test_vm_find(char out[PR_PATH])
+static int test_vm_find(json_t **ret_vm)
 {
 	json_auto_t *status = NULL, *view = NULL;
 	int rc = pr_call(json_pack("{s:s}", "do", "status"), &status);
-	const json_t *vm;
+	json_t *vm;
 
 	for (size_t i = 0; rc == 0 && (vm = json_array_get(pr_get(status, "vms"), i)); i++) {
 		rc = pr_view(pr_text(vm, "name"), &view);
 		if (rc < 0 || !uses_test_files(pr_get(view, "vm")))
 			continue;
-		if (out[0] || !is_test_vm(pr_get(view, "vm")))
+		if (*ret_vm || !is_test_vm(pr_get(view, "vm")))
 			return pr_fail(
 				-EBUSY,
 				"VM %s has a disk of the test failover, which is to be deleted; "
 				"detach that disk first",
 				pr_text(vm, "name"));
-		pr_print(out, "%s", pr_text(vm, "name"));
+		*ret_vm = json_pack("{s:O s:O}", "name", pr_get(vm, "name"), "uuid",
+				    pr_get(pr_get(pr_get(view, "vm"), "machine"), "uuid"));
 	}
 	return rc;
 }
@@ -74,16 +75,19 @@ static int test_vm_find(char out[PR_PATH])
 static int test_end(void)
 {
 	const char *directory = pr_format("%s/" PR_TEST_DIRECTORY, replica.dir.path);
-	char name[PR_PATH] = "";
+	json_auto_t *vm = NULL;
 	int rc;
 
 	if (access(directory, F_OK) < 0)
 		return errno == ENOENT ? 0 : pr_errno(directory);
-	rc = test_vm_find(name);
-	if (rc == 0 && name[0]) {
-		(void)pr_change(
-			json_pack("{s:s s:s s:b}", "do", "vm-stop", "name", name, "force", 1));
-		rc = pr_vm_change("vm-delete", name);
+	rc = test_vm_find(&vm);
+	if (rc == 0 && vm) {
+		json_t *stop = json_pack("{s:s s:b}", "do", "vm-stop", "force", 1);
+
+		json_object_update(stop, vm);
+		(void)pr_change(stop);
+		json_object_set_new(vm, "do", json_string("vm-delete"));
+		rc = pr_change(json_incref(vm));
 	}
 	if (rc == 0)
 		pr_files_remove(directory, "*");
