@@ -6,44 +6,46 @@
 #include "clusterd/protect/replica/replica.h"
 #include "clusterd/protect/replica/sender.h"
 #include "clusterd/tasks/confine.h"
-#include "clusterd/tasks/relay.h"
 
-/* For all that follows. `restored` is the VM that the process may define, or NULL. */
-static int catalog_confine(const char *location, const char *restored)
+/* For all that follows. `mode` is "list", "prune", or "restore" of the VM `name`. */
+static int catalog_confine(const char *location, const char *mode, const char *name)
 {
-	const char *volumes = restored ? cd_path_dir(CD_DIR_STORAGE) : NULL;
 	const bool directory = pr_is_directory(location);
-	json_auto_t *task = json_pack("{s:s s:s* s:s*}", "do", "catalog", "name", restored, "mode",
-				      restored ? "restore" : NULL);
-	int rc = cd_task_relay_start(task);
+	struct cd_confinement confinement = { .readable = { directory ? location : PR_NBD_KEYS },
+					      .network = !directory };
 
-	cd_task_disconnect();
-	rc = rc < 0 ? rc
-		    : cd_task_confine(&(struct cd_confinement){
-			      .readable = { directory ? location : PR_NBD_KEYS },
-			      .writable = { volumes },
-			      .network = !directory });
-	return rc < 0 ? pr_fail(rc, "cannot confine the worker, which needs Landlock: %s",
-				strerror(-rc))
-		      : 0;
+	if (!strcmp(mode, "restore"))
+		confinement.writable[0] = cd_path_dir(CD_DIR_STORAGE);
+	else if (!strcmp(mode, "prune") && directory)
+		confinement.writable[0] = location;
+	return pr_confine_as(json_pack("{s:s s:s s:s*}", "do", "catalog", "mode", mode, "name", name),
+			     &confinement);
+}
+
+static int target_confine(const char *target, const char *mode, const char *name)
+{
+	json_auto_t *view = NULL;
+	const int rc = pr_view("", &view);
+
+	return rc < 0 ? rc : catalog_confine(pr_target_location(view, target), mode, name);
 }
 
 static int restore_run(const char *name, const json_t *request)
 {
-	json_auto_t *view = NULL;
-	int rc = pr_view(name, &view);
+	const int rc = target_confine(pr_text(request, "target"), "restore", name);
 
-	rc = rc < 0 ? rc
-		    : catalog_confine(pr_target_location(view, pr_text(request, "target")), name);
 	return rc < 0 ? rc : pr_restore_run(name, request);
 }
 
 static int group_run(const char *name, const json_t *request)
 {
-	const bool prunes = pr_is(request, "do", "backup-target-prune") ||
-			    pr_is(request, "do", "backup-target-delete");
+	int rc;
 
-	return (prunes ? pr_prune_run : pr_group_run)(name, request);
+	if (!pr_is(request, "do", "backup-target-prune") &&
+	    !pr_is(request, "do", "backup-target-delete"))
+		return pr_group_run(name, request);
+	rc = target_confine(pr_text(request, "name"), "prune", NULL);
+	return rc < 0 ? rc : pr_prune_run(name, request);
 }
 
 static int task_run(const char *name, unsigned long work, const char *text)
@@ -102,7 +104,7 @@ int main(int argc, char **argv)
 	if (!strcmp(role, "track"))
 		return service_end(role, pr_tracking_tidy(argv[2]));
 	if ((!strcmp(role, "backups") || !strcmp(role, "prune-plan")) &&
-	    catalog_confine(argv[3], NULL) < 0) {
+	    catalog_confine(argv[3], "list", NULL) < 0) {
 		json_auto_t *reply = pr_reply_new(-EIO);
 
 		return json_dumpf(reply, stdout, JSON_COMPACT) < 0;

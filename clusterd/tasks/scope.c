@@ -49,8 +49,24 @@ static bool protect_allows(const json_t *task, const json_t *request)
 		(has(request, "do", "vm-whole") || has(request, "do", "vm-claim")));
 }
 
+/* What a deletion changes in a backup's record. The session identifies the record. */
+static bool is_recount(const json_t *request)
+{
+	static const char *const counts[] = { "points", "point_ms", "oldest_ms", "stored_bytes",
+					      "session" };
+	const json_t *values = json_object_get(request, "values");
+	size_t known = 0;
+
+	for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++)
+		known += json_object_get(values, counts[i]) != NULL;
+	return has(request, "do", "protect-act") && has(request, "action", "report") &&
+	       has(request, "kind", "backup") && known == json_object_size(values);
+}
+
 bool cd_task_scope_allows(const json_t *task, const json_t *request)
 {
+	if (has(task, "do", "catalog") && has(task, "mode", "prune") && is_recount(request))
+		return true;
 	if (has(task, "do", "catalog") && has(request, "do", "protect-vm"))
 		return true;
 	if (has(request, "do", "status") || has(request, "do", "volume-state") ||

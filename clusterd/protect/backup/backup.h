@@ -81,7 +81,7 @@ json_t *pr_series_split(const json_t *points);
 const json_t *pr_series_known(const json_t *series);
 /* Sets points, point_ms, oldest_ms and stored_bytes. */
 void pr_series_count(const json_t *points, json_t *values);
-/* Moves the series that the view's VM has under a former name to its directory. */
+/* Moves the series that the view's VM has under a former name, in a confined process. */
 int pr_series_follow(const json_t *view, const char *location, const char *name);
 json_t *pr_backup_row(const json_t *point);
 int pr_target_list(const char *request, const char *location, json_t *reply);

@@ -99,20 +99,6 @@ static int result_report_confined(void *order)
 	return rc < 0 ? rc : result_report(o);
 }
 
-/* Reads the manifests under other names, so it gets the whole target and nothing else. */
-static int series_follow(void *order)
-{
-	const struct pr_backup_order *o = order;
-	json_auto_t *view = NULL;
-	int rc;
-
-	if (!pr_is_directory(o->location))
-		return 0;
-	rc = pr_view(o->name, &view);
-	rc = rc < 0 ? rc : pr_confine(NULL, NULL, NULL, o->location);
-	return rc < 0 ? rc : pr_series_follow(view, o->location, o->name);
-}
-
 int pr_backup_run(const char *name, const json_t *request)
 {
 	struct pr_backup_order o = { .name = name, .job = pr_text(request, "job") };
@@ -128,7 +114,7 @@ int pr_backup_run(const char *name, const json_t *request)
 		   pr_wall_ms() - pr_number(o.record, "verified_ms") >=
 			   1000 * pr_number(o.settings, "verify_s");
 	rc = rc < 0 ? rc : pr_rate_open("job", o.job);
-	rc = rc < 0 ? rc : pr_attempt(series_follow, &o);
+	rc = rc < 0 ? rc : pr_series_follow(view, o.location, name);
 	rc = rc < 0 ? rc : pr_catalog_lock(o.location, name, LOCK_EX);
 	/* Any other failure must not cost the backup; tend() meets it again, and reports it. */
 	if (rc == 0 && pr_attempt(space_free, &o) == -ECANCELED)

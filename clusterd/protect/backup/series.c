@@ -219,24 +219,42 @@ static int series_move(const struct pr_place *from, const char *location, const 
 	return rc < 0 ? rc : pr_path_sync(former);
 }
 
-/* Another cluster may know the same VM by another name, and keeps its own series there. */
-int pr_series_follow(const json_t *view, const char *location, const char *name)
+struct follow {
+	const json_t *view;
+	const char *location, *name;
+};
+
+/*
+ * Reads the manifests under other names, so it gets the whole target. Another cluster may know the
+ * same VM by another name, and keeps its own series there.
+ */
+static int strays_move(void *arg)
 {
+	const struct follow *f = arg;
+	const char *uuid = pr_text(pr_get(pr_get(f->view, "vm"), "machine"), "uuid");
 	json_auto_t *strays = json_array(), *all = NULL;
-	int rc = strays_read(location, name, pr_text(pr_get(pr_get(view, "vm"), "machine"), "uuid"),
-			     strays);
+	int rc = pr_confine(NULL, NULL, NULL, f->location);
 	struct pr_place place;
 
+	rc = rc < 0 ? rc : strays_read(f->location, f->name, uuid, strays);
 	all = pr_series_split(strays);
 	for (void *at = json_object_iter(all); rc == 0 && at; at = json_object_iter_next(all, at)) {
 		const json_t *series = json_object_iter_value(at),
 			     *newest = json_array_get(series, json_array_size(series) - 1);
 
 		pr_backup_place(newest, &place);
-		if (!pr_get(newest, "machine") || pr_is(view, "cluster", pr_backup_cluster(newest)))
-			rc = series_move(&place, location, name);
+		if (!pr_get(newest, "machine") ||
+		    pr_is(f->view, "cluster", pr_backup_cluster(newest)))
+			rc = series_move(&place, f->location, f->name);
 	}
 	return rc;
+}
+
+int pr_series_follow(const json_t *view, const char *location, const char *name)
+{
+	return pr_is_directory(location)
+		       ? pr_attempt(strays_move, &(struct follow){ view, location, name })
+		       : 0;
 }
 
 json_t *pr_backup_row(const json_t *point)

@@ -80,24 +80,31 @@ int pr_attempt(int (*work)(void *arg), void *arg)
 		       : pr_fail(-EIO, "the worker has ended with signal %d", WTERMSIG(status));
 }
 
-int pr_confine(const json_t *record, const char *vmm, const char *readable, const char *writable)
+int pr_confine_as(json_t *task, const struct cd_confinement *confinement)
 {
-	json_auto_t *task =
-		json_pack("{s:s s:s s:s s:s}", "do", "protect", "name", pr_text(record, "name"),
-			  "kind", pr_text(record, "kind"), "other",
-			  pr_text(record, pr_get(record, "job") ? "job" : "peer"));
-	int rc = record ? cd_task_relay_start(task) : 0;
+	int rc = task ? cd_task_relay_start(task) : 0;
 
+	json_decref(task);
 	cd_task_disconnect();
-	rc = rc < 0 ? rc
-		    : cd_task_confine(&(struct cd_confinement){
-			      .readable = { cd_path_dir(CD_DIR_STORAGE), readable },
-			      .writable = { writable },
-			      .vmm = vmm,
-			      .network = readable && !strcmp(readable, PR_NBD_KEYS) });
+	rc = rc < 0 ? rc : cd_task_confine(confinement);
 	return rc < 0 ? pr_fail(rc, "cannot confine the worker, which needs Landlock: %s",
 				strerror(-rc))
 		      : 0;
+}
+
+int pr_confine(const json_t *record, const char *vmm, const char *readable, const char *writable)
+{
+	json_t *task =
+		record ? json_pack("{s:s s:s s:s s:s}", "do", "protect", "name",
+				   pr_text(record, "name"), "kind", pr_text(record, "kind"),
+				   "other", pr_text(record, pr_get(record, "job") ? "job" : "peer"))
+		       : NULL;
+
+	return pr_confine_as(task, &(struct cd_confinement){
+					   .readable = { cd_path_dir(CD_DIR_STORAGE), readable },
+					   .writable = { writable },
+					   .vmm = vmm,
+					   .network = readable && !strcmp(readable, PR_NBD_KEYS) });
 }
 
 /* On an overlay file system, a replaced file keeps its link count. */

@@ -47,6 +47,9 @@ int pr_attempt(int (*work)(void *arg), void *arg);
 /* From now on only requests for `record`, the socket of `vmm`, and these directories; all may be
  * NULL. */
 int pr_confine(const json_t *record, const char *vmm, const char *readable, const char *writable);
+struct cd_confinement;
+/* Takes over the task, which limits the requests to clusterd (tasks/scope.h); NULL: no new relay. */
+int pr_confine_as(json_t *task, const struct cd_confinement *confinement);
 /* An upgrade has replaced the program. */
 bool pr_is_outdated(void);
 /* True at most once in a period. */

@@ -65,6 +65,21 @@ static void catalogs(void)
 	CU_ASSERT_FALSE(cd_task_scope_allows(task, request));
 }
 
+static void prunes(void)
+{
+	json_auto_t *task = json_pack("{s:s s:s}", "do", "catalog", "mode", "prune");
+	json_auto_t *report =
+		json_pack("{s:s s:s s:s s:s s:{s:i}}", "do", "protect-act", "name", "web", "action",
+			  "report", "kind", "backup", "values", "points", 3);
+
+	CU_ASSERT_TRUE(cd_task_scope_allows(task, report));
+	json_object_set_new(task, "mode", json_string("list"));
+	CU_ASSERT_FALSE(cd_task_scope_allows(task, report));
+	json_object_set_new(task, "mode", json_string("prune"));
+	json_object_set_new(json_object_get(report, "values"), "state", json_string("ok"));
+	CU_ASSERT_FALSE(cd_task_scope_allows(task, report));
+}
+
 static void copies(void)
 {
 	CU_ASSERT_TRUE(allows("vm-export", "status", "", NULL));
@@ -76,4 +91,4 @@ static void copies(void)
 }
 
 UNIT_MAIN("task scope", { "imports", imports }, { "imported definitions", imported_definitions },
-	  { "catalogs", catalogs }, { "exports and backups", copies })
+	  { "catalogs", catalogs }, { "prunes", prunes }, { "exports and backups", copies })
