@@ -215,7 +215,7 @@ share() {
 	ctl n1 backup-job run all 2>&1 | grep 'is the share mounted' || fail "a backup without its share"
 	is 2 "$(ctl n2 backup-target show nas db --json | jq '.points | length')" "backups that are kept"
 	must n2 backup-target verify nas db
-	must n2 vm restore db --target nas
+	must n2 vm restore db --target nas --allow "$H"
 	stamps_check n2 '/clusterstorage/local/restored/*/*.vhdx' --acks "$W/safe"
 }
 
