@@ -2,10 +2,11 @@
 /* See authorities.h. */
 #include "common/uefi/authorities.h"
 
-#include <nettle/base64.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/cl_cleanup.h"
+#include "common/cl_hex.h"
 #include "common/uefi/digest.h"
 
 const struct cl_uefi_authority cl_uefi_authorities[CL_UEFI_AUTHORITIES] = {
@@ -47,13 +48,10 @@ enum cl_uefi_authority_id cl_uefi_authority_of(const void *der, size_t len_bytes
 
 void cl_uefi_authority_write(enum cl_uefi_authority_id id, struct cl_writer *list)
 {
-	const char *text = cl_uefi_certificates[id];
-	uint8_t der[CL_UEFI_CERTIFICATE_MAX];
-	struct base64_decode_ctx context;
-	size_t len = sizeof(der);
+	CL_CLEANUP_FREE uint8_t *der = cl_hex_bytes(cl_uefi_certificates[id]);
+	const size_t len = strlen(cl_uefi_certificates[id]) / 2;
 
-	base64_decode_init(&context);
-	if (!base64_decode_update(&context, &len, der, strlen(text), text))
+	if (!der)
 		abort();
 	cl_write_bytes(list, CL_UEFI_TYPE_X509, sizeof(CL_UEFI_TYPE_X509) - 1);
 	cl_write_u32(list, CL_UEFI_LIST_HEAD + CL_UEFI_OWNER + (uint32_t)len);
