@@ -228,6 +228,7 @@ def story(world):
     access_api.uploads(world, admin, access_api.tokens(world, admin), operator)
     access_api.browsing(world, admin)
     access_api.editing(world, admin)
+    access_api.identities(admin)
     access_api.two_nodes(world, admin)
     access_schema.check(EXCHANGES)
 

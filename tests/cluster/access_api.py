@@ -164,6 +164,20 @@ def editing(world, admin):
     print("ok: an unused file and an empty directory are deleted, a VM's files are not")
 
 
+def identities(admin):
+    """The name v0 has passed from another VM to the present one."""
+    before = expect(200, admin, "status", vm="v0")["vms"][0]
+    other = "11111111-1111-4111-8111-111111111111"
+    for verb, more in (("vm-delete", {}), ("vm-stop", {"force": True}),
+                       ("vm-disk-remove", {"disk": before["disks"][0]["path"]}),
+                       ("vm-checkpoint-apply", {"checkpoint": "one"})):
+        reply = admin.send(verb, {"name": "v0", "uuid": other, **more})[1]
+        check(f"{verb} of another VM is refused", reply.get("code") == "ESTALE", reply)
+    expect(400, admin, "vm-delete", name="v0", uuid="v0")
+    expect(200, admin, "vm-stop", name="v0", uuid=before["uuid"], plan=True)
+    print("ok: a request with another VM's UUID changes nothing")
+
+
 def two_nodes(world, admin):
     """Leaves n1 without quorum."""
     n1, n2 = world.nodes
