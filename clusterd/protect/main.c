@@ -18,8 +18,9 @@ static int catalog_confine(const char *location, const char *mode, const char *n
 		confinement.writable[0] = cd_path_dir(CD_DIR_STORAGE);
 	else if (!strcmp(mode, "prune") && directory)
 		confinement.writable[0] = location;
-	return pr_confine_as(json_pack("{s:s s:s s:s*}", "do", "catalog", "mode", mode, "name", name),
-			     &confinement);
+	return pr_confine_as(
+		json_pack("{s:s s:s s:s*}", "do", "catalog", "mode", mode, "name", name),
+		&confinement);
 }
 
 static int target_confine(const char *target, const char *mode, const char *name)

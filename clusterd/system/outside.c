@@ -85,8 +85,7 @@ static void refuse(const struct check *c, const char *key, long nic, json_t *tex
 		abort();
 }
 
-/* Also true of the directory itself. */
-static bool is_within(const char *path, const char *directory)
+bool cd_outside_is_within(const char *path, const char *directory)
 {
 	size_t len = strlen(directory);
 
@@ -104,7 +103,8 @@ static void boot_file_check(const struct check *c, const json_t *definition, con
 	if (!path[0] || !strcmp(path, cd_field_text(c->rules->known, key)))
 		return;
 	for (const char *rest = c->rules->allow; cd_outside_path_next(&rest, entry);)
-		if (!strcmp(path, entry) || (is_within(path, entry) && !strstr(path, "/..")))
+		if (!strcmp(path, entry) ||
+		    (cd_outside_is_within(path, entry) && !strstr(path, "/..")))
 			return;
 	refuse(c, key, -1, json_sprintf("the %s %s", key, path), json_string(path));
 }
@@ -117,10 +117,10 @@ static void file_check(const struct check *c, const char *path)
 	const bool found = realpath(path, real) && stat(real, &st) == 0;
 
 	if (found && S_ISREG(st.st_mode) && c->rules->directory &&
-	    is_within(real, c->rules->directory))
+	    cd_outside_is_within(real, c->rules->directory))
 		return;
 	for (const char *rest = c->rules->allow; found && cd_outside_path_next(&rest, entry);)
-		if (realpath(entry, entry_real) && is_within(real, entry_real))
+		if (realpath(entry, entry_real) && cd_outside_is_within(real, entry_real))
 			return;
 	refuse(c, "files", -1,
 	       found && S_ISBLK(st.st_mode)

@@ -38,5 +38,7 @@ void cd_outside_explain(const json_t *refusals, char *out, size_t cap_bytes);
 bool cd_outside_allow_valid(const char *allow, char *error, size_t cap_bytes);
 /* Takes the next path off the list, which may be NULL. */
 bool cd_outside_path_next(const char **allow, char ret_path[PATH_MAX]);
+/* By the names alone. Also true of the directory itself. */
+bool cd_outside_is_within(const char *path, const char *directory);
 
 #endif

@@ -89,13 +89,6 @@ static bool grant_next(const struct cd_confinement *c, struct grant *g)
 	return cd_outside_path_next(&g->rest, g->entry);
 }
 
-static bool is_within(const char *path, const char *directory)
-{
-	const size_t len = strlen(directory);
-
-	return !strncmp(path, directory, len) && (!path[len] || path[len] == '/');
-}
-
 /* ---- namespaces ----------------------------------------------------------------------------- */
 
 /* Makes the file behind fd visible at `path` again, if a mount has covered it. */
@@ -120,8 +113,8 @@ static int cover(const struct cd_confinement *c, const char *directory)
 	char real[PATH_MAX];
 
 	for (struct grant g = { 0 }; grant_next(c, &g);)
-		if (is_within(g.path, directory) ||
-		    (realpath(g.path, real) && is_within(real, directory)))
+		if (cd_outside_is_within(g.path, directory) ||
+		    (realpath(g.path, real) && cd_outside_is_within(real, directory)))
 			return 0;
 	if (mount("tmpfs", directory, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=64k") == 0)
 		return 1;
@@ -160,12 +153,17 @@ static int allow(int ruleset, const char *path, uint64_t access)
 {
 	CL_CLEANUP_CLOSE int fd = open(path, O_PATH | O_CLOEXEC);
 	struct landlock_path_beneath_attr rule = { .allowed_access = access, .parent_fd = fd };
+	struct statfs fs;
 	struct stat st;
 
 	if (fd < 0)
 		return errno == ENOENT || errno == ENOTDIR || errno == EACCES ? 0 : -errno;
 	if (fstat(fd, &st) == 0 && !S_ISDIR(st.st_mode))
 		rule.allowed_access &= OF_FILES;
+	/* A rule belongs to an inode, and an uncached 9p mount makes a new one for each lookup
+	 * unless the file is open. So a descriptor stays, also through execve(). */
+	if (fstatfs(fd, &fs) == 0 && fs.f_type == V9FS_MAGIC && dup(fd) < 0)
+		return -errno;
 	return syscall(SYS_landlock_add_rule, ruleset, LANDLOCK_RULE_PATH_BENEATH, &rule, 0) < 0
 		       ? -errno
 		       : 0;
@@ -227,7 +225,7 @@ static bool uses_share(const struct cd_confinement *c)
 	struct statfs fs;
 
 	for (struct grant g = { 0 }; grant_next(c, &g);) {
-		if (g.access == RUN || is_within(g.path, cd_path_dir(CD_DIR_STORAGE)) ||
+		if (g.access == RUN || cd_outside_is_within(g.path, cd_path_dir(CD_DIR_STORAGE)) ||
 		    statfs(g.path, &fs) < 0)
 			continue;
 		for (size_t i = 0; i < CL_ARRAY_LEN(types); i++)

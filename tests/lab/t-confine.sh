@@ -31,6 +31,12 @@ holds far.img
 must task wait "$(ctl n1 vm import $SHARE/vm/a.qcow2 --volume vol1 --name task --thin --background --json | jq .job)"
 holds task.vhdx
 
+say "9p without a cache"
+source=${LAB_CACHE:-$BUILD_DIR/lab}/run/${LAB_NAME:-holdfast}/share/source
+mkdir "$source" && lab pull n1 /root/a.qcow2 "$source/a.qcow2" || fail "the source"
+must vm import /lab/source/a.qcow2 --volume vol1 --name uncached
+holds uncached.img
+
 for squash in no_root_squash root_squash; do
 	say "backups with $squash"
 	on san sh -ec "sed -i 's/[a-z_]*root_squash/$squash/' /etc/exports; exportfs -ra" || fail exportfs
@@ -42,6 +48,9 @@ for squash in no_root_squash root_squash; do
 	is 1 "$(ctl n1 backup-target show $squash far --json | jq '.points | length')" "backups after a merge"
 	must vm restore far --target $squash --as $squash
 	holds "restored/$squash-*/*.vhdx"
+	must backup-target verify $squash far
+	must backup-target delete $squash far --all
+	is 0 "$(ctl n1 backup-target show $squash far --json | jq '.points | length')" "backups after the deletion"
 done
 
 say "FUSE without allow_other"

@@ -48,7 +48,8 @@ int pr_attempt(int (*work)(void *arg), void *arg);
  * NULL. */
 int pr_confine(const json_t *record, const char *vmm, const char *readable, const char *writable);
 struct cd_confinement;
-/* Takes over the task, which limits the requests to clusterd (tasks/scope.h); NULL: no new relay. */
+/* Takes over the task, which limits the requests to clusterd (tasks/scope.h); NULL: no new relay.
+ */
 int pr_confine_as(json_t *task, const struct cd_confinement *confinement);
 /* An upgrade has replaced the program. */
 bool pr_is_outdated(void);
