@@ -57,7 +57,7 @@ track_map_test_LDADD = $(COMMON_LIBS)
 check_PROGRAMS += tests/sim/protect/simulator
 TESTS += tests/sim/protect/simulator
 tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protect/main.c \
-	tests/sim/protect/history.c tests/sim/protect/data.c tests/sim/protect/primary.c tests/sim/protect/primary.h \
+	tests/sim/protect/cd.c tests/sim/protect/history.c tests/sim/protect/data.c tests/sim/protect/primary.c tests/sim/protect/primary.h \
 	tests/sim/protect/simulator.h tests/sim/protect/sites.c tests/sim/protect/volume.c \
 	tests/sim/protect/volume.h common/track/layout.c vmm/track/capture.c vmm/track/feed.c \
 	vmm/track/heat.c vmm/track/map.c clusterd/core/protect/gate.c clusterd/core/protect/sites.c \

@@ -28,6 +28,7 @@ void pr_sync_init(struct pr_sync *s, const json_t *manifest, uint64_t basis, uin
 			(struct pr_sync_disk){ (uint32_t)pr_number(disk, "key"),
 					       pr_number(disk, "size"), pr_disk_is_constant(disk) };
 		s->constants += pr_disk_is_constant(disk) ? pr_number(disk, "key") : 0;
+		s->defers_cds &= !pr_is(disk, "role", "readonly") || CL_MUTANT(682);
 	}
 	s->position = (struct pr_position){ .basis = basis, .resyncs = resyncs };
 	if ((have.basis == basis || CL_MUTANT(649)) && have.resyncs == resyncs &&
@@ -55,6 +56,18 @@ void pr_sync_include(struct pr_sync *s, const json_t *ranges)
 	}
 }
 
+bool pr_cd_is_incomplete(const json_t *disk, struct pr_position position)
+{
+	return pr_is(disk, "role", "cdrom") && !position.constants;
+}
+
+/* A first copy has no cuts to hold up. */
+static bool cds_wait(const struct pr_sync *s)
+{
+	return s->defers_cds && s->position.epoch && s->position.constants != s->constants &&
+	       !CL_MUTANT(683);
+}
+
 static int query_next(struct pr_sync *s)
 {
 	const struct pr_position *p = &s->position;
@@ -77,7 +90,7 @@ static int query_next(struct pr_sync *s)
 								  .disk = d->key,
 								  .offset = s->query_at,
 								  .len = since });
-		if (!d->constant || p->constants != s->constants)
+		if (!d->constant || (p->constants != s->constants && !cds_wait(s)))
 			pr_ranges_add(&s->todo, d->key, s->query_at, s->query_end - s->query_at);
 		s->query_at = s->query_end;
 	}
@@ -143,6 +156,7 @@ static int cut_take(struct pr_sync *s, const struct cl_record *record)
 		return 0;
 	if (is_drained(s)) {
 		s->position.epoch = s->discarded.blocks ? s->pass_epoch : record->offset;
+		s->position.constants = s->constants;
 		s->pass_epoch = record->offset;
 		pr_ranges_move(&s->todo, &s->discarded);
 	}
@@ -323,15 +337,25 @@ static int pass_begin(struct pr_sync *s)
 									      : CL_CUT_FOLLOW });
 }
 
+static void stream_begin(struct pr_sync *s)
+{
+	const bool waiting = cds_wait(s);
+
+	for (unsigned i = 0; waiting && i < s->n_disks; i++)
+		if (s->disks[i].constant)
+			pr_ranges_add(&s->todo, s->disks[i].key, 0, s->disks[i].size);
+	s->position =
+		(struct pr_position){ .basis = s->position.basis,
+				      .resyncs = s->position.resyncs,
+				      .constants = waiting && !CL_MUTANT(684) ? 0 : s->constants,
+				      .epoch = s->pass_epoch };
+	s->phase = PR_SYNC_STREAM;
+}
+
 int pr_sync_run(struct pr_sync *s)
 {
-	if (s->phase == PR_SYNC_COPY && is_drained(s)) {
-		s->position = (struct pr_position){ .basis = s->position.basis,
-						    .resyncs = s->position.resyncs,
-						    .constants = s->constants,
-						    .epoch = s->pass_epoch };
-		s->phase = PR_SYNC_STREAM;
-	}
+	if (s->phase == PR_SYNC_COPY && is_drained(s))
+		stream_begin(s);
 	if (s->phase == PR_SYNC_STREAM && !s->streams) {
 		pr_ranges_clear(&s->todo);
 		s->phase = is_drained(s) && !s->cutting ? PR_SYNC_IDLE : s->phase;

@@ -9,6 +9,9 @@
  *
  * After a lost write the pass is completed, and the next one begins. Discarded ranges have no
  * defined contents: they are copied during STREAM, and only hold the position back.
+ *
+ * A changed CD may be copied during STREAM too. Until it is complete, the cuts' positions have no
+ * `constants`. An added disk cannot wait: the guest may already keep a part of its data there.
  */
 #ifndef PROTECT_SYNC_H
 #define PROTECT_SYNC_H
@@ -24,6 +27,7 @@ struct pr_sync {
 	int (*to_feed)(struct pr_sync *s, const struct cl_record *record);
 	int (*to_copy)(struct pr_sync *s, const struct cl_record *record);
 	unsigned throttle_after; /* so many passes; 0: the guest never waits */
+	bool defers_cds; /* the copy knows pr_cd_is_incomplete(); set before pr_sync_init() */
 	uint64_t seed;
 	struct pr_ranges todo;
 
@@ -67,5 +71,7 @@ int pr_sync_save(struct pr_sync *s);
 /* If nothing else is due, compares len bytes although they should be equal. `at` wraps around. */
 void pr_sync_audit(struct pr_sync *s, uint64_t at, uint64_t len);
 uint64_t pr_sync_size(const struct pr_sync *s);
+/* The cut with that position came while the disk may still have been copied. */
+bool pr_cd_is_incomplete(const json_t *disk, struct pr_position position);
 
 #endif

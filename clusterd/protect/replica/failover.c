@@ -94,6 +94,29 @@ static int test_end(void)
 	return rc;
 }
 
+static int incomplete_cds_eject(const char *name)
+{
+	const json_t *disk;
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && (disk = pr_disk_at(promotion.files, i)); i++)
+		if (pr_flag(disk, "incomplete"))
+			rc = pr_change(json_pack("{s:s s:s s:s++}", "do", "vm-disk-remove", "name",
+						 name, "disk", pr_text(disk, "volume"), "/",
+						 pr_text(disk, "path")));
+	return rc;
+}
+
+/* For the result. */
+static const char *cds_note(int eject_rc)
+{
+	for (size_t i = 0; pr_disk_at(promotion.files, i); i++)
+		if (pr_flag(pr_disk_at(promotion.files, i), "incomplete"))
+			return eject_rc < 0 ? "; warning: its CD is incomplete, and was not ejected"
+					    : "; its CD was still being copied, and is ejected";
+	return "";
+}
+
 /* Defines the VM. 1: some NICs are on the isolated network, which is created unless the user chose
  * it. */
 static int place(const char *name, const char *mode, const char *isolated, bool create)
@@ -138,6 +161,7 @@ int pr_failover_run(const char *name, const json_t *request)
 	int rc = lock(name);
 	const bool loses_backups =
 		pr_flag(replica.record, "backed_up") && !pr_flag(replica.view, "backed_up");
+	const char *cds;
 	bool runs;
 
 	rc = rc < 0 ? rc : test_end();
@@ -146,6 +170,7 @@ int pr_failover_run(const char *name, const json_t *request)
 	rc = rc < 0 ? rc : place(name, "failover", ISOLATED_NETWORK, true);
 	if (rc < 0)
 		return rc;
+	cds = cds_note(incomplete_cds_eject(name));
 	manifest = pr_get(promotion.point, "manifest");
 	runs = pr_flag(pr_get(manifest, "machine"), "run");
 	(void)pr_tracking_begin(name, promotion.files,
@@ -154,9 +179,9 @@ int pr_failover_run(const char *name, const json_t *request)
 	if (runs && pr_vm_change("vm-start", name) < 0)
 		return pr_fail(-EIO, "VM %s has failed over, but did not start: %s", name,
 			       pr_error);
-	printf("VM %s has failed over to the point of %s and %s%s%s\n", name, point_time(),
+	printf("VM %s has failed over to the point of %s and %s%s%s%s\n", name, point_time(),
 	       runs ? "is running" : "is stopped, as it was then",
-	       rc ? "; unmapped NICs are on " ISOLATED_NETWORK : "",
+	       rc ? "; unmapped NICs are on " ISOLATED_NETWORK : "", cds,
 	       loses_backups ? "; warning: no backup job at this site includes the VM" : "");
 	return 0;
 }
@@ -188,6 +213,7 @@ int pr_test_run(const char *name, const json_t *request)
 	rc = rc < 0 ? rc
 		    : place(test_name, "test", network[0] ? network : TEST_NETWORK, !network[0]);
 	rc = rc < 0 ? rc : test_vm_note(&test, test_name);
+	rc = rc < 0 ? rc : incomplete_cds_eject(test_name);
 	rc = rc < 0 ? rc : pr_vm_change("vm-start", test_name);
 	if (rc < 0) {
 		const char *error = pr_format("%s", pr_error);

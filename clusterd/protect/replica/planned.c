@@ -111,6 +111,11 @@ static int attempt(void *arg)
 
 	if (rc == 0 && s->source.live && pr_get(s->source.vm, "live_problem"))
 		rc = pr_fail(-EBUSY, "%s", pr_text(s->source.vm, "live_problem"));
+	if (rc == 0 && s->source.live && pr_flag(s->source.vm, "v5") && !s->level_10_there)
+		rc = pr_fail(-EOPNOTSUPP,
+			     "site %s cannot resume machine type v5; upgrade that site and raise "
+			     "its functional level, or stop the VM first",
+			     s->peer);
 	rc = rc < 0 ? rc : cut_await(s);
 	rc = rc < 0 ? rc : prepare(s);
 	rc = rc < 0 || !s->source.live ? rc : memory_send(s, &vmm);

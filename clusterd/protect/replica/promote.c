@@ -45,7 +45,11 @@ int pr_promotion_begin(struct pr_replica *r, const char *point, struct pr_promot
 		json_t *file =
 			json_deep_copy(pr_disk_keyed(r->store.state, pr_number(disk, "key")));
 
-		if (pr_flag(file, "own"))
+		/* With the original's time, the other site would take it for the original. */
+		if (pr_flag(file, "own") &&
+		    pr_cd_is_incomplete(disk, pr_position_read(pr_get(p->point, "position"))))
+			json_object_set_new(file, "incomplete", json_true());
+		else if (pr_flag(file, "own"))
 			pr_disk_time_set(file, disk);
 		if (json_array_append_new(pr_get(p->files, "disks"), file) < 0)
 			rc = pr_fail(-EUCLEAN, "the replica lacks a disk of that point");

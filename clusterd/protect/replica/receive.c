@@ -48,7 +48,8 @@ static int hello_take(struct receiver *c, const json_t *hello)
 		rc = pr_fail(-EAGAIN, "the former primary VM is being stopped and checkpointed");
 	rc = rc < 0 ? rc
 		    : pr_link_say(c->link, CL_RECORD_MESSAGE,
-				  json_pack("{s:b s:b s:I s:b s:O}", "ok", 1, "backed_up",
+				  json_pack("{s:b s:O s:b s:I s:b s:O}", "ok", 1, "level",
+					    pr_get(r->view, "level"), "backed_up",
 					    pr_flag(r->view, "backed_up"), "challenge",
 					    (json_int_t)c->challenge, "superseded", superseded,
 					    "lineage", pr_get(record, "lineage")));

@@ -11,6 +11,7 @@ struct pr_sender {
 	const char *peer;
 	bool planned;
 	bool backed_up, backed_up_there; /* by a job of this site, and of the peer */
+	bool level_10_there;
 	unsigned attempts;
 	json_t *record, *reply; /* as the connection began; the receiver's last message */
 	struct pr_link *link;

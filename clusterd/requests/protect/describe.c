@@ -123,9 +123,9 @@ static json_t *vm_json(const struct cd *cd, const struct core_vm *vm)
 				tree, json_pack("[I I]", (json_int_t)l->list[i].file,
 						(json_int_t)l->list[l->list[i].below - 1].file));
 	return json_pack(
-		"{s:s s:I s:b s:b s:b s:b s:b s:s s:i s:s s:s* s:o* s:o s:I s:o s:o}", "state",
-		core_vm_state_name(vm->state), "generation", (json_int_t)vm->generation, "active",
-		vm->copies != 0, "busy",
+		"{s:b s:s s:I s:b s:b s:b s:b s:b s:s s:i s:s s:s* s:o* s:o s:I s:o s:o}", "v5",
+		vm->config.machine_type != 0, "state", core_vm_state_name(vm->state), "generation",
+		(json_int_t)vm->generation, "active", vm->copies != 0, "busy",
 		vm->op.step || vm->grow.size_bytes || st->now_ms < vm->hold_until_ms, "standby",
 		vm->transfer.step != 0, "asks", vm->cause.reason == CORE_WHY_REPLICA_ASKS, "agent",
 		(vm->devices & CORE_GUEST_AGENT) != 0, "tags", vm->policy.tags, "priority",
@@ -154,14 +154,15 @@ void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t
 			senders |= CORE_NODE_BIT(
 				cd_protect_runner(st, core_vm_find(st, p->name, NULL)));
 	}
-	cd_ipc_reply(call, json_pack("{s:b s:b s:s s:I s:b s:b s:b s:i s:i s:o s:o*}", "ok", 1,
-				     "backed_up", core_jobs_include(st, name, tags), "cluster",
-				     st->name, "seq", (json_int_t)st->applied_seq, "quorate",
-				     cd_host_status(cd).votes.quorate, "here",
-				     cd_protect_runner(st, vm) == cd->self->id, "tracked",
-				     cd_protect_tracks(st, name), "work", task ? task->work : 0,
-				     "sending_nodes", __builtin_popcount(senders), "records",
-				     records, "vm", vm ? vm_json(cd, vm) : NULL));
+	cd_ipc_reply(call,
+		     json_pack("{s:b s:i s:b s:s s:I s:b s:b s:b s:i s:i s:o s:o*}", "ok", 1,
+			       "level", st->level, "backed_up", core_jobs_include(st, name, tags),
+			       "cluster", st->name, "seq", (json_int_t)st->applied_seq, "quorate",
+			       cd_host_status(cd).votes.quorate, "here",
+			       cd_protect_runner(st, vm) == cd->self->id, "tracked",
+			       cd_protect_tracks(st, name), "work", task ? task->work : 0,
+			       "sending_nodes", __builtin_popcount(senders), "records", records,
+			       "vm", vm ? vm_json(cd, vm) : NULL));
 }
 
 uint8_t cd_choice_index(const char *choices, const char *word)

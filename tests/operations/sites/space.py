@@ -143,4 +143,27 @@ def growth(c):
     g.remove()
 
 
-CHECKS = full_target, crowded, long_test, growth
+def inserted_cd(c):
+    """Cuts continue while an ISO crosses a slow link, and no failover gets a part of it."""
+    def cds(name):
+        return [d for d in c.vm(DR, name)["disks"] if d.get("cdrom")]
+    g = replicated(c, "installing", "raw,size=8M")
+    g.rest()
+    c.shell(MAIN, "head -c 24M /dev/urandom > /clusterstorage/vol1/slow.iso")
+    c.do(MAIN, "replica pair dr --limit 300K")
+    for line in "stop installing", "set installing --cdrom vol1/slow.iso", "start installing":
+        c.do(MAIN, f"vm {line}")
+    last = g.write(20)
+    g.replicated()
+    c.do(DR, "replica test installing")
+    assert not cds("installing-test") and g.holds(DR, "installing-test") == last
+    c.do(DR, "replica test installing --stop")
+    assert "is ejected" in c.shell(DR, "clusterctl replica failover installing --force")
+    g.site = DR
+    assert not cds("installing") and g.holds() == last
+    c.do(MAIN, "replica pair dr --limit none")
+    g.remove()
+    c.shell(MAIN, "rm /clusterstorage/vol1/slow.iso")
+
+
+CHECKS = full_target, crowded, long_test, growth, inserted_cd

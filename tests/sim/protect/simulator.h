@@ -5,6 +5,7 @@
 
 extern unsigned long points_checked, failovers;
 
+const char *cd_run(void);
 const char *data_run(void);
 const char *growth_run(void);
 const char *history_run(void);
