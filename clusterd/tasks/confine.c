@@ -153,17 +153,12 @@ static int allow(int ruleset, const char *path, uint64_t access)
 {
 	CL_CLEANUP_CLOSE int fd = open(path, O_PATH | O_CLOEXEC);
 	struct landlock_path_beneath_attr rule = { .allowed_access = access, .parent_fd = fd };
-	struct statfs fs;
 	struct stat st;
 
 	if (fd < 0)
 		return errno == ENOENT || errno == ENOTDIR || errno == EACCES ? 0 : -errno;
 	if (fstat(fd, &st) == 0 && !S_ISDIR(st.st_mode))
 		rule.allowed_access &= OF_FILES;
-	/* A rule belongs to an inode, and an uncached 9p mount makes a new one for each lookup
-	 * unless the file is open. So a descriptor stays, also through execve(). */
-	if (fstatfs(fd, &fs) == 0 && fs.f_type == V9FS_MAGIC && dup(fd) < 0)
-		return -errno;
 	return syscall(SYS_landlock_add_rule, ruleset, LANDLOCK_RULE_PATH_BENEATH, &rule, 0) < 0
 		       ? -errno
 		       : 0;
@@ -207,8 +202,13 @@ static int files_restrict(const struct cd_confinement *c)
 
 	for (size_t i = 0; rc == 0 && i < CL_ARRAY_LEN(rules); i++)
 		rc = allow(ruleset, rules[i].path, rules[i].access & attr.handled_access_fs);
-	for (struct grant g = { 0 }; rc == 0 && grant_next(c, &g);)
+	for (struct grant g = { 0 }; rc == 0 && grant_next(c, &g);) {
+		/* A rule belongs to an inode, and an uncached 9p mount makes a new one for each
+		 * lookup unless the path is open. So this descriptor stays, also through execve().
+		 */
+		(void)open(g.path, O_PATH);
 		rc = allow(ruleset, g.path, g.access & attr.handled_access_fs);
+	}
 	if (rc == 0 && (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
 			syscall(SYS_landlock_restrict_self, ruleset, 0) < 0))
 		rc = -errno;

@@ -33,8 +33,8 @@ holds task.vhdx
 
 say "9p without a cache"
 source=${LAB_CACHE:-$BUILD_DIR/lab}/run/${LAB_NAME:-holdfast}/share/source
-mkdir "$source" && lab pull n1 /root/a.qcow2 "$source/a.qcow2" || fail "the source"
-must vm import /lab/source/a.qcow2 --volume vol1 --name uncached
+mkdir "$source" && lab pull n1 /root/data.raw "$source/a.raw" || fail "the source"
+must vm import /lab/source/a.raw --volume vol1 --name uncached
 holds uncached.img
 
 for squash in no_root_squash root_squash; do
