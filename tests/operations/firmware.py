@@ -87,7 +87,7 @@ def released(c, old):
        "vol1/b.img,size=1M", "--disk", "vol1/b.nvram,nvram")
     grows(c, "b", old)
     assert "KEK CA 2011" not in subjects(c, "b")
-    c.shell("n1", f"cmp -n {1 << 20} /shared/nvram {VOLUME}/b.nvram")
+    c.shell("n2", f"cmp -n {1 << 20} /shared/nvram {VOLUME}/b.nvram")
     vm(c, "create", "c", *SMALL, "--firmware", "uefi", "--disk", "vol1/c.img,size=1M")
     vm(c, "checkpoint", "create", "c", "before")
     vm(c, "set", "c", "--tpm", "on")
