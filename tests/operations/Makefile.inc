@@ -56,3 +56,8 @@ EXTRA_DIST += %D%/firmware.py
 operations-firmware: all operations-programs
 	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
 	$(srcdir)/%D%/firmware.py %D%/stage
+
+.PHONY: operations-release
+operations-release: all operations-programs
+	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
+	$(srcdir)/%D%/two_sites.py %D%/stage other_release release_replies --primary-release 64b78b61 --nodes 1

@@ -22,7 +22,7 @@ CHECKS = {check.__name__: check
                         lies.lying_peer, mixed.random_operations,
                         outside.outside_definitions)}
 ON_REQUEST = {"console": console.console, "other_release": release.other_release,
-              "record": release.record}
+              "release_replies": release.release_replies, "record": release.record}
 BUILD_RELEASE = f"{os.path.dirname(os.path.abspath(__file__))}/../compat/build-release"
 NODES = "n1", "n2", "n3", "n4"
 backend.LUNS = 4

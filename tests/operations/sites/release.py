@@ -2,14 +2,18 @@
 """With a release that has replicas: as the other site, and to record its reference files."""
 import json
 import os
+import runpy
 import shutil
 import time
 
+from cluster import HERE
+from operations import MACHINE
 from sites import backups
 from sites.replicas import MIB, fails, replicated
-from sites.world import DR, MAIN, Guest
+from sites.world import DR, MAIN, Existing, Guest
 
 ROUNDS = 4
+JSON_KEYS = runpy.run_path(f"{HERE}/../compat/json_keys.py")
 
 
 def other_release(c):
@@ -39,6 +43,39 @@ def other_release(c):
         assert g.tested(g.other) == last
     c.do(MAIN, "backup-job delete mixed")
     g.remove()
+
+
+def replies_of(c, site, other, vm):
+    """{command: (exit status, JSON keys)} of the backups and the replica of a new VM."""
+    def ask(*lines):
+        replies = {line: c.ctl(site, *line.format(vm=vm).split()) for line in lines}
+        return {line: (r.status, JSON_KEYS["keys"](r.body)) for line, r in replies.items()}
+    c.do(site, f"vm create {vm} {' '.join(MACHINE)} --disk vol1/{vm}.raw,size=1M")
+    c.do(site, f"vm start {vm}")
+    c.shell(site, f"mkdir -p {backups.PLACE}-keys")
+    found = ask(f"backup-target add keys --location {backups.PLACE}-keys", "backup-target list",
+                "backup-job create keys --target keys --vms {vm} --schedule manual",
+                "backup-job set keys --keep-last 2", "backup-job run keys", "backup-job list",
+                "backup-target show keys {vm}", "backup-target verify keys {vm}",
+                "vm restore {vm} --target keys --as {vm}-copy", "backup-job delete keys",
+                "replica enable {vm}")
+    for node in site, other:
+        c.until(lambda node=node: c.replica(node, vm).get("state") == "ok")
+    return found | ask("replica status", "replica failover {vm} --plan")
+
+
+def release_replies(c):
+    """Each site runs the same commands, and the newer one must answer with the release's keys."""
+    old, new = replies_of(c, MAIN, DR, "older"), replies_of(c, DR, MAIN, "newer")
+    for line, (status, keys) in old.items():
+        lost = JSON_KEYS["missing"](keys, new[line][1])
+        assert (status, new[line][0], lost) == (0, 0, []), (line, status, new[line][0], lost)
+    c.refused(DR, "replica failover newer", "cannot resume machine type v5")
+    for site, vm in (MAIN, "older"), (DR, "newer"):
+        g = Existing(c, vm)
+        g.site = site
+        g.remove()
+        c.do(site, f"vm delete {vm}-copy")
 
 
 def record(c):
