@@ -174,7 +174,7 @@ def identities(admin):
         reply = admin.send(verb, {"name": "v0", "uuid": other, **more})[1]
         check(f"{verb} of another VM is refused", reply.get("code") == "ESTALE", reply)
     expect(400, admin, "vm-delete", name="v0", uuid="v0")
-    expect(200, admin, "vm-stop", name="v0", uuid=before["uuid"], plan=True)
+    expect(200, admin, "vm-delete", name="v0", uuid=before["uuid"], plan=True)
     print("ok: a request with another VM's UUID changes nothing")
 
 
