@@ -27,13 +27,14 @@ TICK = 0.0005  # seconds between two stamps
 class World:
     """Three nodes, one volume, two VMs."""
 
-    def __init__(self, live_works=True, forgetful=False):
-        self.live_works, self.forgetful = live_works, forgetful
+    def __init__(self, live_works=True, forgetful=False, retypes=False):
+        self.live_works, self.forgetful, self.retypes = live_works, forgetful, retypes
         self.state = dict.fromkeys(("n1", "n2", "n3"), "up")
         self.keys = {n: f"c5ab0{i}0000000001" for i, n in enumerate(self.state)}
         self.at, self.owner = {"a": "n1", "b": "n2"}, "n1"
         self.generation, self.boot = {"a": 1, "b": 1}, {"a": "a0", "b": "b0"}
-        self.events, self.pids, self.new, self.level = [], {}, set(), 2
+        self.events, self.pids, self.new, self.level = [], {}, set(), 9
+        self.v5 = set()  # the VMs of that machine type
 
     def up(self, but=None):
         return next(n for n, s in self.state.items() if s == "up" and n != but)
@@ -109,6 +110,8 @@ class Lab:
                 if at == node and pid in argv:
                     WORLD.pids[(at, program)] = pid + "0"
                     WORLD.new.add((node, program))
+        elif argv[0] == "cat" and argv[1].endswith("/config.json"):
+            out = json.dumps({"machine": "direct-5" if argv[1].split("/")[-2] in WORLD.v5 else "direct-3"})
         elif argv[0].endswith("stampcheck"):
             code = int("/dev/2" in argv)
             out = json.dumps({"good": not code, "line": "so it is", "last_seq": 5, "acks_checked": 5, "acks_unreadable": 0,
@@ -133,12 +136,23 @@ class Cluster(cluster.Cluster):
         elif verb == ("volume", "move"):
             w.owner = args[3]
         elif verb == ("cluster", "level") and "--raise" in args:
-            w.level = 3
-        vms = [{"name": v, "state": "running", "node": n, "generation": w.generation[v]} for v, n in w.at.items()]
+            w.level = 10
+        elif verb == ("vm", "set") and "v5" in args and w.level < 10:
+            return {"exit": 1, "error": "needs functional level 10"}
+        elif verb == ("vm", "create") and w.level == 10:
+            w.at[args[2]], w.generation[args[2]] = w.up(), 1
+            w.v5.add(args[2])
+        elif verb == ("vm", "stop") and w.level == 10:
+            w.boot[args[2]] += "x"
+            w.v5 |= {args[2]} if w.retypes else set()
+        elif verb == ("vm", "show") and args[2] not in w.at:
+            return {"exit": 0, "vm": {"machine_type": "legacy"}}
+        vms = [{"name": v, "state": "running", "node": n, "generation": w.generation[v],
+                "machine_type": "v5" if v in w.v5 else "legacy", "os": "linux" if v in w.v5 else "none"} for v, n in w.at.items()]
         return {"exit": 0, "text": "", "address": "", "token": "", "quorate": True, "votes": {"total": 3, "expected": 3},
                 "vms": vms, "vm": next((v for v in vms if v["name"] == args[-1]), None), "level": w.level,
                 "volumes": [{"name": "vol1", "state": "active", "owner": w.owner, "term": 1, "attached": list(w.state)}],
-                "nodes": {n: 3 if (n, "csvd") in w.new else 2 for n in w.state} if verb == ("cluster", "level") else
+                "nodes": {n: 10 if (n, "csvd") in w.new else 9 for n in w.state} if verb == ("cluster", "level") else
                 [{"name": n, "state": s, "pr_key": w.keys[n]} for n, s in w.state.items()]}
 
 
@@ -221,6 +235,8 @@ with tempfile.TemporaryDirectory() as empty:
         check("it says how the VM moved", tale.how == dict.fromkeys(("old to new", "new to old"), "live" if live else "quick"), tale.how)
     tale, error = play(World(forgetful=True), upgrade.Upgrade, upgrade.STEPS)
     check("an upgrade that reboots the VM fails", error and "booted anew" in error, error)
+    tale, error = play(World(retypes=True), upgrade.Upgrade, upgrade.STEPS)
+    check("an upgrade that changes a VM's machine type fails", error and "VM b is" in error, error)
 if failed:
     print(tale.table())
 sys.exit(failed)
