@@ -24,15 +24,8 @@ static struct world {
 	bool arrived[ISO_CHUNKS], complete;
 	uint64_t epoch;
 	unsigned early_cuts;
-	const char *wrong;
 } w;
 static uint8_t iso[CL_RECORD_MAX];
-
-static void expect(bool condition, const char *otherwise)
-{
-	if (!condition && !w.wrong)
-		w.wrong = otherwise;
-}
 
 static void cut_store(const struct cl_record *commit)
 {
@@ -110,7 +103,7 @@ static void step(bool faults)
 		vmm_answer((struct cl_record){ .kind = CL_RECORD_LOST });
 }
 
-const char *cd_run(void)
+void cd_run(void)
 {
 	const bool cd = pick(5);
 	json_auto_t *manifest =
@@ -125,10 +118,9 @@ const char *cd_run(void)
 	/* An earlier ISO may have been complete. */
 	w.stored = (struct pr_position){ .basis = 1, .epoch = 1, .constants = pick(2) * 7ul };
 	reconnect();
-	for (unsigned i = 0; i < 1000 && !w.complete && !w.wrong; i++)
+	for (unsigned i = 0; i < 1000 && !w.complete && !wrong; i++)
 		step(i > 20 && i < 80);
 	expect(w.complete, "the read-only disk is never complete");
 	expect(w.early_cuts || !cd, "cuts wait for a CD");
 	pr_sync_free(&w.sync);
-	return w.wrong;
 }

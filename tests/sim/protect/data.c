@@ -34,7 +34,6 @@ static struct world {
 	uint64_t previous_end, previous_ms; /* of the cut before the newest one */
 	unsigned n_cuts, slowness;
 	struct cl_record request;
-	const char *wrong;
 } w;
 
 static long pipe_fill(void *arg, void *data, size_t cap_bytes)
@@ -79,12 +78,6 @@ static int to_feed(struct pr_sync *s, const struct cl_record *record)
 static int to_copy(struct pr_sync *s, const struct cl_record *record)
 {
 	return pipe_send(&forth, record);
-}
-
-static void expect(bool condition, const char *otherwise)
-{
-	if (!condition && !w.wrong)
-		w.wrong = otherwise;
 }
 
 static int picture_write(void *arg, const struct cl_record *record)
@@ -325,7 +318,7 @@ static void step(void)
 		fault();
 }
 
-const char *data_run(void)
+void data_run(void)
 {
 	const unsigned seed = sim_random;
 
@@ -335,17 +328,16 @@ const char *data_run(void)
 	slow_reads = seed % 4 == 2;
 	w = (struct world){ .now_ms = 1000, .slowness = 1 };
 	store.history_ms = 1500000;
-	for (unsigned i = 0; i < STEPS && !w.wrong; i++)
+	for (unsigned i = 0; i < STEPS && !wrong; i++)
 		step();
 	w.calm = true;
 	store.frozen = false;
 	volume_fails_in = 0;
-	for (unsigned i = 0; i < STEPS / 8 && !w.wrong; i++)
+	for (unsigned i = 0; i < STEPS / 8 && !wrong; i++)
 		step();
 	expect(w.acknowledged_ms + 30000 > store.now_ms, "the replica does not catch up");
 	for (unsigned i = 0; i < w.n_cuts; i++) /* discarded sectors are equal by now */
 		if (cuts[i].ms + SKEW_MS == store.time_ms)
 			primary_picture(&cuts[i].picture, true);
 	link_end(0);
-	return w.wrong;
 }

@@ -12,13 +12,6 @@
 #define GROWTH	   (4ull << 30)
 
 static struct pr_store store;
-static const char *wrong;
-
-static void expect(bool condition, const char *otherwise)
-{
-	if (!condition && !wrong)
-		wrong = otherwise;
-}
 
 static int take(struct cl_record record)
 {
@@ -202,7 +195,7 @@ static void vmm_answer(void)
 	}
 }
 
-const char *growth_run(void)
+void growth_run(void)
 {
 	json_auto_t *manifest = json_pack("{s:[{s:i s:I s:s}]}", "disks", "key", 1, "size",
 					  (json_int_t)GROWTH, "role", "disk");
@@ -210,7 +203,6 @@ const char *growth_run(void)
 	struct cl_record answer;
 	unsigned round_trips = 0;
 
-	wrong = NULL;
 	memset(&grown, 0, sizeof(grown));
 	grown.sync.to_copy = to_link;
 	grown.sync.to_feed = to_vmm;
@@ -225,15 +217,12 @@ const char *growth_run(void)
 	}
 	expect(pr_sync_may_cut(&grown.sync), "empty space takes too many round trips");
 	pr_sync_free(&grown.sync);
-	return wrong;
 }
 
-const char *history_run(void)
+void history_run(void)
 {
-	wrong = NULL;
 	first_copy_pauses();
 	volume_fills();
 	long_test_ends();
 	pr_store_close(&store);
-	return wrong;
 }

@@ -7,21 +7,27 @@
 
 int core_mutant;
 unsigned long points_checked, failovers;
+const char *wrong;
 
-static bool fails(const char *(*run)(void), unsigned seeds)
+void expect(bool condition, const char *otherwise)
+{
+	if (!condition && !wrong)
+		wrong = otherwise;
+}
+
+static bool fails(void (*run)(void), unsigned seeds)
 {
 	for (unsigned seed = 1; seed <= seeds; seed++) {
-		const char *wrong;
-
 		sim_random = seed * 2654435761u;
-		wrong = run();
+		wrong = NULL;
+		run();
 		if (wrong)
 			return printf("seed %u: %s\n", seed, wrong);
 	}
 	return false;
 }
 
-static int uncaught(const char *(*run)(void), int first, int last)
+static int uncaught(void (*run)(void), int first, int last)
 {
 	int count = 0;
 
@@ -36,7 +42,7 @@ static int uncaught(const char *(*run)(void), int first, int last)
 int main(int argc, char **argv)
 {
 	static const struct {
-		const char *(*run)(void);
+		void (*run)(void);
 		int first, last;
 	} bugs[] = { { data_run, 641, 659 },  { sites_run, 660, 665 },	 { data_run, 666, 669 },
 		     { sites_run, 670, 672 }, { history_run, 673, 677 }, { growth_run, 678, 678 },

@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each returns what went wrong, or NULL. */
+/* Each run reports what goes wrong through expect(). */
 #ifndef SIM_PROTECT_SIMULATOR_H
 #define SIM_PROTECT_SIMULATOR_H
 
-extern unsigned long points_checked, failovers;
+#include <stdbool.h>
 
-const char *cd_run(void);
-const char *data_run(void);
-const char *growth_run(void);
-const char *history_run(void);
-const char *sites_run(void);
+extern unsigned long points_checked, failovers;
+extern const char *wrong; /* the first failed expectation of this run, or NULL */
+
+void expect(bool condition, const char *otherwise);
+
+void cd_run(void);
+void data_run(void);
+void growth_run(void);
+void history_run(void);
+void sites_run(void);
 
 #endif

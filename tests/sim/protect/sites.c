@@ -18,14 +18,7 @@ static struct world {
 	uint64_t outage_seq[2];
 	unsigned owner;
 	bool split; /* a forced failover, while the primary runs */
-	const char *wrong;
 } w;
-
-static void expect(bool condition, const char *otherwise)
-{
-	if (!condition && !w.wrong)
-		w.wrong = otherwise;
-}
 
 static const struct core_protect *record(unsigned at, uint8_t kind)
 {
@@ -231,7 +224,7 @@ static void identities(void)
 	       "a renamed VM leaves its backup job");
 }
 
-const char *sites_run(void)
+void sites_run(void)
 {
 	memset(&w, 0, sizeof(w));
 	for (unsigned at = 2; at--;) {
@@ -246,7 +239,7 @@ const char *sites_run(void)
 	}
 	flow_create(flow_vm_cmd("db", 64));
 	flow_apply(action(0, CORE_PROTECT_DEFINE, CORE_PROTECT_OUTGOING));
-	for (unsigned i = 0; i < 8 && !w.wrong; i++) {
+	for (unsigned i = 0; i < 8 && !wrong; i++) {
 		if (!pick(4))
 			repair();
 		command(!w.owner, CORE_CMD_VM_START);
@@ -254,9 +247,8 @@ const char *sites_run(void)
 		talk(150);
 		expect(runs(w.owner) && record(!w.owner, CORE_PROTECT_INCOMING),
 		       "the sites do not agree on the primary");
-		if (!w.wrong)
+		if (!wrong)
 			(pick(2) ? planned : unplanned)();
 	}
 	identities();
-	return w.wrong;
 }
