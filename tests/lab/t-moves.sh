@@ -21,7 +21,8 @@ seen() { # a figure that makes sense: something is sent, and some is left
 
 ctl n1 vm create a --kernel $H/vmlinuz --initrd $H/initrd --memory 256M --append "console=ttyS0 quiet hf.idle=1 hf.ram_mib=120" || fail "vm create"
 ctl n1 vm start a --to n1 || fail "vm start"
-wait_for 600 "the guest has filled its memory" serial_said n1 a "guest: ready"
+wait_for 240 "it runs on n1" vm_is a "running n1"
+wait_for 600 "the guest has booted" serial_said n1 a "guest: ready"
 is null "$(progress)" "a VM that does not move has no figures"
 
 narrow 40mbit || fail "tc"

@@ -114,11 +114,11 @@ def enforced(c, code):
 
 
 def enrolled(c):
-    assert "VM b: Secure Boot lacks" in c.shell("n3", "clusterctl events")
+    assert "VM b: Secure Boot lacks the Windows UEFI CA 2023" in c.shell("n3", "clusterctl events")
     assert "CA 2023" not in subjects(c, "b")
     vm(c, "keys", "enroll", "b")
-    for name in "b", "s":
-        boot(c, name, "n3")
+    for name, node in ("b", "n2"), ("s", "n3"):
+        boot(c, name, node)
         keys = subjects(c, name)
         assert keys.count("CA 2023") == 4 and "KEK CA 2011" in keys, keys
     print("ok: existing and new VMs get the certificates of 2023")
