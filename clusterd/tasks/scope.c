@@ -6,6 +6,7 @@
 
 #include "clusterd/system/field.h"
 #include "clusterd/system/outside.h"
+#include "common/cl_types.h"
 
 static bool has(const json_t *object, const char *key, const char *value)
 {
@@ -57,7 +58,7 @@ static bool is_recount(const json_t *request)
 	const json_t *values = json_object_get(request, "values");
 	size_t known = 0;
 
-	for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++)
+	for (size_t i = 0; i < CL_ARRAY_LEN(counts); i++)
 		known += json_object_get(values, counts[i]) != NULL;
 	return has(request, "do", "protect-act") && has(request, "action", "report") &&
 	       has(request, "kind", "backup") && known == json_object_size(values);

@@ -143,7 +143,7 @@ json_t *cd_question_answer(const struct cd_question *q)
 	if (q->what == ASKS_KEYS)
 		return cd_boot_keys_ask(q->vm, q->action, q->data ? q->data : "");
 	if (q->what == ASKS_FIRMWARE)
-		return cd_firmware_ask(q->vm, q->action, q->data ? q->data : "");
+		return cd_firmware_ask(q->vm, q->action);
 	if (q->what == ASKS_ADDRESSES)
 		return json_pack("{s:b s:o}", "ok", 1, "addresses", cd_facts_addresses());
 	if (q->what == ASKS_ENTER && q->key)

@@ -60,10 +60,10 @@ static json_t *firmware_reply(const char *vm, bool release)
 			 "kept", digest_of(state, "kept"), "installed", installed.text);
 }
 
-json_t *cd_firmware_ask(const char *vm, const char *action, const char *data)
+json_t *cd_firmware_ask(const char *vm, const char *action)
 {
 	if (!strcmp(action, "enroll"))
-		return cd_boot_keys_ask(vm, action, data);
+		return cd_boot_keys_ask(vm, action, "");
 	if (strcmp(action, "show") != 0 && strcmp(action, "update") != 0)
 		return refusal(-EINVAL, json_string("unknown action"));
 	return firmware_reply(vm, !strcmp(action, "update"));

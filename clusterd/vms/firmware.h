@@ -10,7 +10,7 @@
 struct cd;
 
 /* Worker.  action: "show" or "update" for a VM's firmware, "enroll" for its keys. */
-json_t *cd_firmware_ask(const char *vm, const char *action, const char *data);
+json_t *cd_firmware_ask(const char *vm, const char *action);
 
 /* What needs attention in a VM that has just booted. */
 struct cd_firmware_notes {

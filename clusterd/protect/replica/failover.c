@@ -54,7 +54,7 @@ static int test_vm_find(json_t **ret_vm)
 {
 	json_auto_t *status = NULL, *view = NULL;
 	int rc = pr_call(json_pack("{s:s}", "do", "status"), &status);
-	json_t *vm;
+	const json_t *vm;
 
 	for (size_t i = 0; rc == 0 && (vm = json_array_get(pr_get(status, "vms"), i)); i++) {
 		rc = pr_view(pr_text(vm, "name"), &view);
