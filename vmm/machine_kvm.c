@@ -25,10 +25,12 @@
 #include "vmm/error.h"
 #include "vmm/handover.h"
 #include "vmm/machine.h"
+#include "vmm/migration/memfd.h"
 #include "vmm/track/track.h"
 #include "vmm/vfio/vfio.h"
 #include "vmm/vm_config.h"
 
+#define HUGE_PAGE_BYTES   (2u << 20)
 #define ANNOUNCE_WAIT_MS  50
 #define CPUID_ENTRIES_MAX 256u
 #define HYPERV_OFFER_MAX  64u
@@ -156,12 +158,6 @@ static int video_new(struct vmm *vm, char **ret_error)
 	return 0;
 }
 
-/* Frees the pages of the memfd itself, and takes them from the guest's page tables. */
-static bool discard(void *host, uint64_t len_bytes)
-{
-	return madvise(host, len_bytes, MADV_REMOVE) == 0;
-}
-
 static int memory_new(struct vmm *vm, char **ret_error)
 {
 	uint64_t bytes = (uint64_t)vm->config->memory_mib << 20, rom_bytes, video_bytes = vm->config->display ? VMM_VIDEO_BYTES : 0;
@@ -184,7 +180,8 @@ static int memory_new(struct vmm *vm, char **ret_error)
 	if (host == MAP_FAILED)
 		return vmm_error(ret_error, errno, "guest memory of %u MiB: %s",
 				 vm->config->memory_mib, strerror(errno));
-	(void)madvise(host, bytes, MADV_HUGEPAGE);
+	/* A huge page across the end of the file would spoil the block count that vmm_memfd_data() relies on. */
+	(void)madvise(host, bytes - bytes % HUGE_PAGE_BYTES, MADV_HUGEPAGE);
 	(void)madvise(host, bytes, MADV_DONTDUMP);
 	dirty = calloc(vmm_mem_dirty_words(bytes), sizeof(*dirty));
 	if (rom_bytes)
@@ -195,7 +192,7 @@ static int memory_new(struct vmm *vm, char **ret_error)
 		vmm_mem_dimms_add(&vm->mem, dimms_bytes);
 	vm->added_bytes = (uint64_t)vm->config->added_mib << 20;
 	vm->mem.released = calloc(vmm_mem_dirty_words(bytes), sizeof(*vm->mem.released));
-	vm->mem.discard = discard;
+	vm->mem.discard = vmm_memfd_discard;
 	if (!dirty || !vm->mem.released)
 		return vmm_error(ret_error, ENOMEM, "guest memory: out of memory");
 	r = vmm_paging_new(vm, ret_error);

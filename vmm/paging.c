@@ -53,11 +53,26 @@ uint64_t vmm_paged_bytes(const struct vmm *vm)
 	return __atomic_load_n(&vm->paged_bytes, __ATOMIC_ACQUIRE);
 }
 
+/*
+ * Like SEEK_DATA.  In allocated but unwritten space lseek() asks the page cache, and misses a page that the kernel is just moving
+ * (migration/memfd.h).  Such a page is dirty, so writing the seeming hole back turns it into data.
+ */
+static off_t data_seek(int fd, off_t at, off_t end)
+{
+	const off_t data = lseek(fd, at, SEEK_DATA);
+
+	if (data == at || (data < 0 && errno != ENXIO))
+		return data;
+	if (sync_file_range(fd, at, (data < 0 ? end : data) - at, SYNC_FILE_RANGE_WRITE_AND_WAIT) < 0)
+		return -1;
+	return lseek(fd, at, SEEK_DATA);
+}
+
 /* What the file holds; its holes were never written, or given back. */
 static int copy(int fd, uint8_t *to, const uint8_t *from, uint64_t bytes)
 {
 	for (off_t at = 0, hole; at < (off_t)bytes; at = hole) {
-		at = lseek(fd, at, SEEK_DATA);
+		at = data_seek(fd, at, (off_t)bytes);
 		if (at < 0)
 			return errno == ENXIO ? 0 : -errno;
 		hole = lseek(fd, at, SEEK_HOLE);

@@ -10,6 +10,7 @@ libvmm_migration_io_a_SOURCES = \
 	%D%/link.c %D%/file.c %D%/link.h \
 	%D%/send.c %D%/send.h \
 	%D%/recv.c %D%/recv.h \
+	%D%/memfd.c %D%/memfd.h \
 	%D%/outline.c %D%/outline.h \
 	%D%/demand.c %D%/demand.h \
 	%D%/throttle.c %D%/throttle.h \

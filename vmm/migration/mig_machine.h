@@ -52,15 +52,17 @@ struct vmm_mig_machine {
 	unsigned n_regions;
 	uint64_t pages;
 
-	/* Sets the bits of pages that may be other than zero. */
+	/* Sets the bits of pages that may be other than zero, in an empty bitmap. */
 	int (*allocated)(void *arg, uint64_t *bitmap);
 	/* The same of those that a successor on this host does not share with us. */
 	int (*unshared)(void *arg, uint64_t *bitmap);
 	/*
-	 * The end of a hole that begins at page, which was given back and holds nothing: reading it would allocate it.  Or page,
-	 * if nothing is known of it.  What is sent as a hole is asked after log_clear.  NULL: nothing is ever given back.
+	 * The end of a hole that seems to begin at page, which was given back: reading it through the mapping would allocate it.  Or
+	 * page, if nothing is known of it.  Only a hint (memfd.h).  NULL: nothing is ever given back.
 	 */
 	uint64_t (*hole)(void *arg, uint64_t page);
+	/* Confirms a page of such a hole without allocating it.  Asked after log_clear. */
+	bool (*is_zero)(void *arg, uint64_t page);
 	/* Gives memory back that shall hold zeros.  False: it could not.  NULL: likewise. */
 	bool (*discard)(void *host, uint64_t len_bytes);
 	/* From here on every write is seen by log_fetch. */

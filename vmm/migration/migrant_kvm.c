@@ -25,6 +25,7 @@
 #include "vmm/error.h"
 #include "vmm/hotplug/hotplug.h"
 #include "vmm/machine.h"
+#include "vmm/migration/memfd.h"
 #include "vmm/vm_config.h"
 #include "vmm/vmm.h"
 
@@ -39,28 +40,6 @@ struct vmm_migrant {
 	bool manual;	   /* log is cleared by KVM_CLEAR_DIRTY_LOG */
 };
 
-/* The pages of file [at, end) that have data; page is the number of the file's first. */
-static int data_pages(int fd, off_t at, off_t end, uint64_t page, uint64_t *bitmap)
-{
-	/* Holes of the memfd were never touched: reading them would allocate them. */
-	while (at < end) {
-		off_t data = lseek(fd, at, SEEK_DATA), hole;
-
-		if (data < 0 && errno == ENXIO)
-			return 0;
-		if (data < 0)
-			return -errno;
-		hole = lseek(fd, data, SEEK_HOLE);
-		if (hole < 0)
-			return -errno;
-		for (off_t p = data / VMM_PAGE_SIZE; p * VMM_PAGE_SIZE < hole && p * VMM_PAGE_SIZE < end;
-		     p++)
-			bitmap[(page + (uint64_t)p) / 64] |= 1ull << ((page + (uint64_t)p) % 64);
-		at = hole;
-	}
-	return 0;
-}
-
 static uint64_t hole(void *arg, uint64_t page)
 {
 	struct vmm_migrant *migrant = arg;
@@ -74,23 +53,29 @@ static uint64_t hole(void *arg, uint64_t page)
 	return (uint64_t)data / VMM_PAGE_SIZE;
 }
 
+static bool is_zero(void *arg, uint64_t page)
+{
+	return vmm_memfd_page_is_zero(((struct vmm_migrant *)arg)->vm->mem_fd, page);
+}
+
 /* What the display's file covers in the guest's memory. */
 static int unshared(void *arg, uint64_t *bitmap)
 {
 	const struct vmm *vm = ((struct vmm_migrant *)arg)->vm;
 	const struct vmm_mem_region *video = vmm_mem_video(&vm->mem);
-	int r = video ? data_pages(vm->video_fd, 0, VMM_VIDEO_BYTES, video->file_offset / VMM_PAGE_SIZE, bitmap) : 0;
+	int r;
 
-	if (r == 0 && video)
-		r = data_pages(vm->video_fd, VMM_VIDEO_VGA_AT, VMM_VIDEO_VGA_AT + VMM_VGA_BYTES,
-			       VMM_GPA_VGA / VMM_PAGE_SIZE - (uint64_t)VMM_VIDEO_VGA_AT / VMM_PAGE_SIZE, bitmap);
-	return r;
+	if (!video)
+		return 0;
+	r = vmm_memfd_read_data(vm->video_fd, 0, VMM_VIDEO_BYTES / VMM_PAGE_SIZE, video->file_offset / VMM_PAGE_SIZE, bitmap);
+	return r ? r : vmm_memfd_read_data(vm->video_fd, VMM_VIDEO_VGA_AT / VMM_PAGE_SIZE, VMM_VGA_BYTES / VMM_PAGE_SIZE,
+					   VMM_GPA_VGA / VMM_PAGE_SIZE, bitmap);
 }
 
 static int allocated(void *arg, uint64_t *bitmap)
 {
 	const struct vmm *vm = ((struct vmm_migrant *)arg)->vm;
-	int r = data_pages(vm->mem_fd, 0, (off_t)vm->mem.total_bytes, 0, bitmap);
+	int r = vmm_memfd_data(vm->mem_fd, vm->mem.total_bytes / VMM_PAGE_SIZE, bitmap);
 
 	return r ? r : unshared(arg, bitmap);
 }
@@ -375,6 +360,7 @@ int vmm_migrant_new(struct vmm *vm, const char *source, struct vmm_migrant **ret
 		.allocated = allocated,
 		.unshared = unshared,
 		.hole = hole,
+		.is_zero = is_zero,
 		.discard = vm->mem.discard,
 		.log_start = log_start,
 		.log_fetch = log_fetch,

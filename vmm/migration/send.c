@@ -236,10 +236,12 @@ static int send_pages(struct sender *s, bool logged)
 				uint64_t page = first + w * 64 + (uint64_t)__builtin_ctzll(words[w]);
 				const struct vmm_mig_region *reg = vmm_mig_region_of(m, page);
 				uint64_t at = (page - reg->first_page) * VMM_STREAM_PAGE_BYTES;
+				bool zero;
 
 				if (m->hole && page >= hole_end)
 					hole_end = m->hole(m->arg, page);
-				if (!vmm_ram_batch_add(&s->batch, reg->gpa + at, page < hole_end ? NULL : reg->host + at)) {
+				zero = page < hole_end && m->is_zero(m->arg, page);
+				if (!vmm_ram_batch_add(&s->batch, reg->gpa + at, zero ? NULL : reg->host + at)) {
 					r = batch_flush(s);
 					if (r)
 						return r;

@@ -143,6 +143,7 @@ static const struct {
 	{ SCMP_SYS(fallocate), W, ANY },
 	{ SCMP_SYS(fsync), W, ANY },
 	{ SCMP_SYS(fdatasync), W, ANY },
+	{ SCMP_SYS(sync_file_range), W, ANY }, /* the paging file */
 	/* what libraries ask about their process */
 	{ SCMP_SYS(sysinfo), C | W | T | P, ANY },
 	{ SCMP_SYS(uname), T | D, ANY },

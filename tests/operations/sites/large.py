@@ -61,6 +61,7 @@ def large_disk(c, gib=16, more=""):
     c.do(MAIN, "vm start huge")
     holds(MAIN, "huge", 4)
     c.do(MAIN, "backup-job delete huge")
+    c.do(MAIN, "backup-target delete nas huge --all")
     g.remove()
 
 

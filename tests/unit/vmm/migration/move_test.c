@@ -38,6 +38,7 @@ struct toy {
 	bool sloppy; /* a planted fault: a write that is not logged */
 	bool returns; /* after the first pass its guest gives GONE pages back */
 	bool gone;
+	bool hides; /* all memory seems to be a hole */
 	uint8_t loaded[8];
 	unsigned loads;
 };
@@ -78,11 +79,18 @@ static int toy_log_fetch(void *arg, uint64_t *bitmap)
 	return 0;
 }
 
+static bool toy_is_zero(void *arg, uint64_t page)
+{
+	const struct toy *t = arg;
+
+	return t->gone && page >= GONE_FIRST && page < GONE_FIRST + GONE;
+}
+
 static uint64_t toy_hole(void *arg, uint64_t page)
 {
 	struct toy *t = arg;
 
-	return t->gone && page >= GONE_FIRST && page < GONE_FIRST + GONE ? GONE_FIRST + GONE : page;
+	return t->hides ? PAGES : toy_is_zero(t, page) ? GONE_FIRST + GONE : page;
 }
 
 static unsigned discarded;
@@ -203,6 +211,7 @@ static struct toy *toy_new(bool with_guest)
 		.pages = PAGES,
 		.allocated = toy_allocated,
 		.hole = toy_hole,
+		.is_zero = toy_is_zero,
 		.discard = toy_discard,
 		.log_start = toy_log_start,
 		.log_fetch = toy_log_fetch,
@@ -381,6 +390,20 @@ static void holes_are_not_waited_for(void)
 	CU_ASSERT_EQUAL(move(a, b, &d, &(struct vmm_send_params){ .rounds_max = 3, .switch_anyway = true }, false, &error), VMM_SEND_READY);
 	CU_ASSERT_TRUE(a->gone);
 	CU_ASSERT_TRUE(most_left_bytes < GONE * PAGE);
+	toy_free(a);
+	toy_free(b);
+	free(d.error);
+}
+
+static void a_seeming_hole_is_sent(void)
+{
+	struct toy *a = toy_new(true), *b = toy_new(false);
+	struct destination d;
+	char *error;
+
+	a->hides = true;
+	CU_ASSERT_EQUAL(move(a, b, &d, &(struct vmm_send_params){ .rounds_max = 3, .switch_anyway = true }, false, &error), VMM_SEND_READY);
+	CU_ASSERT_EQUAL(memcmp(a->ram, b->ram, PAGES * PAGE), 0);
 	toy_free(a);
 	toy_free(b);
 	free(d.error);
@@ -605,6 +628,7 @@ static void files(void)
 UNIT_MAIN("migration", { "moves under load", moves_under_load },
 	  { "what is given back stays so", what_is_given_back_stays_so },
 	  { "holes are not waited for", holes_are_not_waited_for },
+	  { "a seeming hole is sent", a_seeming_hole_is_sent },
 	  { "a lost write is found", a_lost_write_is_found },
 	  { "failures before END leave the source running",
 	    failures_before_end_leave_the_source_running },
