@@ -65,6 +65,9 @@ env srcdir="$tmp" sh "$here/faults.sh" || {
 	echo "a page of faults that is right is refused" >&2
 	bad=1
 }
+printf 'age = cl_now_ms() - MIN(then, cl_now_ms());\n' >vmm/y.c
+must_fail "a clock that MIN() reads twice" env srcdir="$tmp" sh "$here/clocks.sh"
+rm vmm/y.c
 printf 'size_t f(void);\n' >common/h.h
 must_fail "header that does not compile alone" env srcdir="$tmp" sh "$here/headers.sh"
 printf '#include <stdio.h>\nint f(void);\nint f(void) { return puts("x"); }\n' >p.c

@@ -17,7 +17,11 @@ int pr_stream_next(struct pr_stream *s, struct cl_record *ret_record)
 		s->len += (size_t)count;
 	}
 	if (count < 0)
-		return pr_fail(-EBADMSG, "the stream has a damaged record");
+		return pr_fail(-EBADMSG,
+			       "the stream has a damaged record: kind %u, offset %lu, length %lu, "
+			       "payload of %u bytes",
+			       ret_record->kind, ret_record->offset, ret_record->len,
+			       ret_record->payload_bytes);
 	s->at += (size_t)count;
 	return 1;
 }

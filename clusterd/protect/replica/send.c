@@ -33,12 +33,14 @@ static int to_copy(struct pr_sync *sync, const struct cl_record *record)
 {
 	struct pr_sender *s = (struct pr_sender *)sync;
 	struct cl_record sent = *record;
+	uint64_t now_ms;
 	int rc;
 
 	if (sent.kind != CL_RECORD_COMMIT)
 		return pr_link_send(s->link, record);
 	sent.flags = pr_freeze_end(&s->source);
-	sent.len = cl_now_ms() - MIN(record->len, cl_now_ms());
+	now_ms = cl_now_ms();
+	sent.len = now_ms - MIN(record->len, now_ms);
 	s->cut_ms[sent.offset % CL_ARRAY_LEN(s->cut_ms)] = pr_wall_ms() - sent.len;
 	rc = pr_link_send(s->link, &sent);
 	return rc < 0 ? rc : pr_link_flush(s->link);
@@ -174,9 +176,11 @@ static void freeze_keep(struct pr_sender *s)
 {
 	const uint64_t period_ms = 1000 * pr_number(pr_get(s->record, "settings"), "freeze_s");
 
-	if (!s->frozen_ms)
-		s->frozen_ms = cl_now_ms() +
-			       MIN(period_ms, FREEZE_FIRST_MS + pr_random() % FREEZE_FIRST_MS);
+	if (!s->frozen_ms) {
+		const uint64_t first_ms = FREEZE_FIRST_MS + pr_random() % FREEZE_FIRST_MS;
+
+		s->frozen_ms = cl_now_ms() + MIN(period_ms, first_ms);
+	}
 	/* Behind a queue, the guest would stay frozen for nothing. */
 	if (period_ms && is_streaming(s) && pr_wall_ms() - s->point_ms < FREEZE_HOLD_MS &&
 	    pr_is_due(&s->frozen_ms, period_ms))
@@ -271,14 +275,16 @@ int pr_send(const char *name, const char *peer)
 		const int failure = pr_attempt(attempt, &s);
 		const char *text = pr_format("%s", pr_error_line());
 		const int rc = pr_view(name, &s.source.view);
+		uint64_t failed_ms;
 
 		if (rc < 0 || !is_wanted(&s))
 			return rc;
 		if (point_ms != pr_number(record_of(&s), "point_ms"))
 			failing_ms = cl_now_ms();
 		point_ms = pr_number(record_of(&s), "point_ms");
-		if (failure != -EAGAIN || cl_now_ms() - failing_ms > QUIET_MS)
+		failed_ms = cl_now_ms() - failing_ms;
+		if (failure != -EAGAIN || failed_ms > QUIET_MS)
 			failure_report(&s, text);
-		poll(NULL, 0, (int)MIN(200 + (cl_now_ms() - failing_ms) / 4, RETRY_MAX_MS));
+		poll(NULL, 0, (int)MIN(200 + failed_ms / 4, RETRY_MAX_MS));
 	}
 }
