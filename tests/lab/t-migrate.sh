@@ -94,6 +94,12 @@ hears_on() { # the guest's acknowledgements go on
 }
 address() { on "$1" sh -c "ip -4 -o addr show eth1 | sed 's/.*inet \([0-9.]*\).*/\1/'"; }
 
+# --- the node's kernel hides pages from SEEK_DATA while it merges them; the build machine's kernel may not -----------
+MEMFD_TEST=$BUILD_DIR/migration_memfd_test
+make -s -C "$BUILD_DIR" migration_memfd_test || fail "make migration_memfd_test"
+push $N1 "$MEMFD_TEST" $D/memfd_test && push $N1 "$(realpath "$(ldd "$MEMFD_TEST" | awk '/libcunit/ { print $3 }')")" $D/libcunit.so.1 || fail push
+on $N1 env LD_LIBRARY_PATH=$D MERGES_NEEDED=1 $D/memfd_test || fail "pages are lost while the kernel merges them"
+
 # --- boot, and what is left of its privileges -----------------------------------------------------------------------
 start a $N1 1
 A=$S
@@ -120,7 +126,6 @@ move() { # move FROM_NODE FROM_SOCK TO_NODE GENERATION PEER [more]: sets S; prin
 	# This test is the cluster: its commit is that it resumes the destination, in the node so that it costs no time.
 	on "$to" sh -c "$D/vmmctl --timeout 900 --until migration-ready,exit $S events , resume generation=$gen" > "$W/resumed" 2>&1 &
 	waiter=$!
-	before_migrate
 	out=$(ctl "$from" --until migration-switched,migration-failed --timeout 900 "$sock" migrate \
 		to="$(address "$to"):$PORT" peer="$peer" tls="$D/tls/tls-$(peer_of "$peer")" "$@") || fail "migrate: $out"
 	grep -q migration-switched <<< "$out" || fail "migration: $out"
@@ -133,25 +138,7 @@ move() { # move FROM_NODE FROM_SOCK TO_NODE GENERATION PEER [more]: sets S; prin
 	wait_for 200 "the source is gone" gone "$from" "$sock"
 }
 peer_of() { if [ "$1" = n1 ]; then echo n2; else echo n1; fi; }
-# khugepaged is kept in the middle of merging the guest's pages, which hides them from SEEK_DATA (vmm/migration/memfd.h).
-merging() { # merging SCHEDULER_OPTION SLEEP_MS
-	on $N1 sh -c "chrt $1 -p 0 \$(pgrep -x khugepaged) && echo $2 > /sys/kernel/mm/transparent_hugepage/khugepaged/scan_sleep_millisecs"
-}
-merged() { on $N1 cat /sys/kernel/mm/transparent_hugepage/khugepaged/pages_collapsed; }
-merged_more_than() { [ "$(merged)" -gt "$1" ]; }
-before_migrate() {
-	local before
-	before=$(merged)
-	on $N1 sh -c 'mountpoint -q /sys/kernel/debug || mount -t debugfs none /sys/kernel/debug; echo 1 > /sys/kernel/debug/split_huge_pages' ||
-		fail "cannot split huge pages"
-	hog=$(on $N1 sh -c 'setsid sh -c "while :; do :; done" < /dev/null > /dev/null 2>&1 & echo $!')
-	merging --idle 0 || fail "cannot tune khugepaged"
-	wait_for 200 "khugepaged merges pages" merged_more_than "$before"
-}
 move $N1 "$A" $N2 2 n2 verify=true
-on $N1 kill "$hog"
-merging --other 10000
-before_migrate() { :; }
 B=$S
 hears_on "on the destination"
 generation() { tail -n 3 "$W/acks" | sed -n 's/.* ack [0-9]* \([0-9]*\) .*/\1/p' | tail -n 1; }

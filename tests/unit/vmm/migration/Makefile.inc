@@ -18,7 +18,7 @@ migration_move_test_LDADD = $(VMM_MIGRATION_LIBS) $(COMMON_LIBS) $(CUNIT_LIBS) -
 migration_memfd_test_SOURCES = %D%/memfd_test.c
 migration_memfd_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
 migration_memfd_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=lseek64,--wrap=pread64
-migration_memfd_test_LDADD = $(VMM_MIGRATION_LIBS) libcommon.a $(CUNIT_LIBS)
+migration_memfd_test_LDADD = $(VMM_MIGRATION_LIBS) libcommon.a $(CUNIT_LIBS) -lpthread
 
 migration_frame_test_SOURCES = %D%/frame_test.c vmm/tunnel/frame_lz4.c
 migration_frame_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)

@@ -3,6 +3,9 @@
 #include "vmm/migration/memfd.h"
 #include "tests/unit/unit.h"
 
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -18,6 +21,10 @@
 #define HIDDEN	  1024u
 #define UNTOUCHED 2048u
 #define LAST	  (PAGES - 1)
+#define MERGES	  40u
+#ifndef MADV_COLLAPSE
+#define MADV_COLLAPSE 25
+#endif
 
 off_t __real_lseek64(int fd, off_t at, int whence);
 off_t __wrap_lseek64(int fd, off_t at, int whence);
@@ -155,9 +162,49 @@ static void pages_are_read(void)
 	check();
 }
 
+static atomic_uint merges_tried, merges_done;
+
+/* Splits the huge page by giving its last small page back, and has the kernel merge it again. */
+static void *merge(void *huge)
+{
+	for (; merges_tried < MERGES; merges_tried++) {
+		vmm_memfd_discard((uint8_t *)huge + (RUN - 1) * PAGE, PAGE);
+		((uint8_t *)huge)[RUN * PAGE - 1] = 1;
+		merges_done += madvise(huge, RUN * PAGE, MADV_COLLAPSE) == 0;
+	}
+	return NULL;
+}
+
+/* Before Linux 6.4, a third of these scans miss pages with SEEK_DATA alone. t-migrate runs this on
+ * a node. */
+static void while_the_kernel_merges(void)
+{
+	uint8_t *space =
+		mmap(NULL, 2 * (RUN * PAGE), PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	uint8_t *huge = space + (RUN * PAGE - (uintptr_t)space % (RUN * PAGE));
+	uint64_t bitmap[WORDS];
+	pthread_t thread;
+
+	begin(0, NULL);
+	CU_ASSERT_FATAL(space != MAP_FAILED && mmap(huge, RUN * PAGE, PROT_READ | PROT_WRITE,
+						    MAP_SHARED | MAP_FIXED, memory_fd, 0) == huge);
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, merge, huge), 0);
+	while (merges_tried < MERGES) {
+		usleep(3000);
+		CU_ASSERT_EQUAL(vmm_memfd_data(memory_fd, PAGES, bitmap), 0);
+		CU_ASSERT(vmm_mig_count(bitmap, RUN) >= RUN - 1);
+	}
+	pthread_join(thread, NULL);
+	CU_ASSERT(merges_done || !getenv("MERGES_NEEDED"));
+	munmap(space, 2 * (RUN * PAGE));
+	fill(FIRST, RUN);
+	check();
+}
+
 UNIT_MAIN("memfd", { "holes are not read", holes_are_not_read },
 	  { "hidden for a moment", hidden_for_a_moment },
 	  { "hidden from every scan", hidden_from_every_scan },
 	  { "other pages do not make up for hidden ones",
 	    other_pages_do_not_make_up_for_hidden_ones },
-	  { "pages are read", pages_are_read })
+	  { "pages are read", pages_are_read },
+	  { "while the kernel merges", while_the_kernel_merges })
