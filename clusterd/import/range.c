@@ -4,7 +4,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/file.h>
 
+#include "common/cl_cleanup.h"
 #include "images/bytes.h"
 
 /* QEMU locks this byte of an image while it may write to the image. */
@@ -28,6 +30,22 @@ static bool qemu_writes(int fd)
 	return fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK && lock.l_len;
 }
 
+/*
+ * NFS, SMB and 9p turn flock() into a byte-range lock on the whole file. qemu-img would take that
+ * lock for a user of the image, and refuse to read. A lock on the first byte excludes the same
+ * writers there, and is not in QEMU's way.
+ */
+static void lock_narrow(int fd, const char *path)
+{
+	CL_CLEANUP_CLOSE int other = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	struct flock seen = { .l_type = F_WRLCK, .l_len = 1 };
+
+	if (other < 0 || fcntl(other, F_OFD_GETLK, &seen) < 0 || seen.l_type == F_UNLCK)
+		return;
+	(void)flock(fd, LOCK_UN);
+	(void)fcntl(fd, F_OFD_SETLK, &(struct flock){ .l_type = F_RDLCK, .l_len = 1 });
+}
+
 int range_open(struct range *range, const char *path, uint64_t offset, uint64_t length_bytes,
 	       struct foreign_vm *vm)
 {
@@ -38,6 +56,7 @@ int range_open(struct range *range, const char *path, uint64_t offset, uint64_t 
 		return foreign_fail(vm, r, "%s: %s", path,
 				    r == -EBUSY ? range->whole.file.error : strerror(-r));
 	range->open = true;
+	lock_narrow(range->whole.fd, path);
 	if (qemu_writes(range->whole.fd))
 		return foreign_fail(vm, -EBUSY,
 				    "%s is in use by a running VM; shut that VM down first", path);

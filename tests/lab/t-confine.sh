@@ -31,11 +31,21 @@ holds far.img
 must task wait "$(ctl n1 vm import $SHARE/vm/a.qcow2 --volume vol1 --name task --thin --background --json | jq .job)"
 holds task.vhdx
 
-say "9p without a cache"
+say "9p without a cache, where flock() is a byte-range lock as on NFS and SMB"
 source=${LAB_CACHE:-$BUILD_DIR/lab}/run/${LAB_NAME:-holdfast}/share/source
-mkdir "$source" && lab pull n1 /root/data.raw "$source/a.raw" || fail "the source"
-must vm import /lab/source/a.raw --volume vol1 --name uncached
+mkdir "$source" && lab pull n1 /root/a.qcow2 "$source/a.qcow2" || fail "the source"
+must vm import /lab/source/a.qcow2 --volume vol1 --name uncached
 holds uncached.img
+
+say "NFS without delegations, so that the server judges each lock"
+on san sh -c 'echo 0 > /proc/sys/fs/leases-enable' || fail "leases-enable"
+on n1 sh -c "qemu-img convert -O qcow2 /root/data.raw $SHARE/vm/b.qcow2" || fail "the source"
+on n1 sh -c "qemu-nbd --fork --pid-file /run/nbd.pid --socket /run/nbd.sock $SHARE/vm/b.qcow2 > /dev/null 2>&1" || fail "qemu-nbd"
+refused "b.qcow2*running VM" n1 vm import $SHARE/vm/b.qcow2 --volume vol1 --name locked
+on n1 sh -c 'pid=$(cat /run/nbd.pid); kill $pid; tail --pid $pid -f /dev/null' || fail "qemu-nbd does not end"
+must vm import $SHARE/vm/b.qcow2 --volume vol1 --name locked
+holds locked.img
+on san sh -c 'echo 1 > /proc/sys/fs/leases-enable' || fail "leases-enable"
 
 for squash in no_root_squash root_squash; do
 	say "backups with $squash"
