@@ -27,7 +27,7 @@ TICK = 0.0005  # seconds between two stamps
 class World:
     """Three nodes, one volume, two VMs."""
 
-    def __init__(self, live_works=True, forgetful=False, retypes=False):
+    def __init__(self, live_works=True, forgetful=False, retypes=False, updates=True):
         self.live_works, self.forgetful, self.retypes = live_works, forgetful, retypes
         self.state = dict.fromkeys(("n1", "n2", "n3"), "up")
         self.keys = {n: f"c5ab0{i}0000000001" for i, n in enumerate(self.state)}
@@ -35,12 +35,14 @@ class World:
         self.generation, self.boot = {"a": 1, "b": 1}, {"a": "a0", "b": "b0"}
         self.events, self.pids, self.new, self.level = [], {}, set(), 9
         self.v5 = set()  # the VMs of that machine type
+        self.updates, self.new_vmm = updates, set()
 
     def up(self, but=None):
         return next(n for n, s in self.state.items() if s == "up" and n != but)
 
     def move(self, vm, node):
         self.at[vm] = node
+        self.new_vmm = self.new_vmm | {vm} if (node, "csvd") in self.new else self.new_vmm - {vm}
         self.generation[vm] += 1
         if self.forgetful:
             self.boot[vm] += "x"
@@ -99,6 +101,7 @@ class Lab:
             out = "1\n"
         elif "readlink" in line:
             out = "".join(f"{p} /{p}{'' if (node, p) in WORLD.new else ' (deleted)'}\n" for p in ("clusterd", "csvd"))
+            out += "".join(f"vmm /vmm{'' if vm in WORLD.new_vmm else ' (deleted)'}\n" for vm, at in WORLD.at.items() if at == node)
         return tools.Done([line], 0, out, "")
 
     def exec(self, node, *argv, **_):
@@ -126,6 +129,8 @@ class Cluster(cluster.Cluster):
             if "--live" in args and not w.live_works and len(w.new) < 6:
                 return {"exit": 1, "error": "the other side does not understand"}
             w.move(args[2], args[args.index("--to") + 1])
+        elif verb == ("vm", "update") and w.updates:
+            w.new_vmm.add(args[2])
         elif verb == ("node", "pause"):
             w.state[args[2]] = "paused"
             for vm in [v for v, n in w.at.items() if n == args[2]]:
@@ -235,6 +240,9 @@ with tempfile.TemporaryDirectory() as empty:
         check("it says how the VM moved", tale.how == dict.fromkeys(("old to new", "new to old"), "live" if live else "quick"), tale.how)
     tale, error = play(World(forgetful=True), upgrade.Upgrade, upgrade.STEPS)
     check("an upgrade that reboots the VM fails", error and "booted anew" in error, error)
+    upgrade.wait = lambda what, _, probe: tools.wait(what, 0, probe)
+    tale, error = play(World(updates=False), upgrade.Upgrade, upgrade.STEPS)
+    check("an upgrade that leaves an old vmm fails", error and "old vmm" in error, error)
     tale, error = play(World(retypes=True), upgrade.Upgrade, upgrade.STEPS)
     check("an upgrade that changes a VM's machine type fails", error and "VM b is" in error, error)
 if failed:
