@@ -33,9 +33,12 @@ holds task.vhdx
 
 say "9p without a cache, where flock() is a byte-range lock as on NFS and SMB"
 source=${LAB_CACHE:-$BUILD_DIR/lab}/run/${LAB_NAME:-holdfast}/share/source
-mkdir "$source" && lab pull n1 /root/a.qcow2 "$source/a.qcow2" || fail "the source"
-must vm import /lab/source/a.qcow2 --volume vol1 --name uncached
-holds uncached.img
+mkdir "$source" && lab pull n1 /root/data.raw "$source/a.raw" || fail "the source"
+lab pull n1 /root/a.qcow2 "$source/a.qcow2" || fail "the source"
+for format in raw qcow2; do
+	must vm import /lab/source/a.$format --volume vol1 --name uncached-$format
+	holds uncached-$format.img
+done
 
 say "NFS without delegations, so that the server judges each lock"
 on san sh -c 'echo 0 > /proc/sys/fs/leases-enable' || fail "leases-enable"
