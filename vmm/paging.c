@@ -60,12 +60,17 @@ uint64_t vmm_paged_bytes(const struct vmm *vm)
 static off_t data_seek(int fd, off_t at, off_t end)
 {
 	const off_t data = lseek(fd, at, SEEK_DATA);
+	off_t again;
 
 	if (data == at || (data < 0 && errno != ENXIO))
 		return data;
 	if (sync_file_range(fd, at, (data < 0 ? end : data) - at, SYNC_FILE_RANGE_WRITE_AND_WAIT) < 0)
 		return -1;
-	return lseek(fd, at, SEEK_DATA);
+	again = lseek(fd, at, SEEK_DATA);
+	if (again < 0 && errno != ENXIO)
+		return -1;
+	/* The page at data was not written back, so the second search can miss that one. */
+	return data >= 0 && (again < 0 || again > data) ? data : again;
 }
 
 /* What the file holds; its holes were never written, or given back. */
