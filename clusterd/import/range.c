@@ -33,17 +33,21 @@ static bool qemu_writes(int fd)
 /*
  * NFS, SMB and 9p turn flock() into a byte-range lock on the whole file. qemu-img would take that
  * lock for a user of the image, and refuse to read. A lock on the first byte excludes the same
- * writers there, and is not in QEMU's way.
+ * writers there, and is not in QEMU's way. Releasing the flock() releases every lock of fd on the
+ * server, so a second descriptor holds the byte meanwhile.
  */
-static void lock_narrow(int fd, const char *path)
+static int lock_narrow(int fd, const char *path)
 {
 	CL_CLEANUP_CLOSE int other = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	struct flock seen = { .l_type = F_WRLCK, .l_len = 1 };
+	struct flock first_byte = { .l_type = F_RDLCK, .l_len = 1 };
 
 	if (other < 0 || fcntl(other, F_OFD_GETLK, &seen) < 0 || seen.l_type == F_UNLCK)
-		return;
-	(void)flock(fd, LOCK_UN);
-	(void)fcntl(fd, F_OFD_SETLK, &(struct flock){ .l_type = F_RDLCK, .l_len = 1 });
+		return 0;
+	if (fcntl(other, F_OFD_SETLK, &first_byte) < 0 || flock(fd, LOCK_UN) < 0 ||
+	    fcntl(fd, F_OFD_SETLK, &first_byte) < 0)
+		return -errno;
+	return 0;
 }
 
 int range_open(struct range *range, const char *path, uint64_t offset, uint64_t length_bytes,
@@ -56,7 +60,9 @@ int range_open(struct range *range, const char *path, uint64_t offset, uint64_t 
 		return foreign_fail(vm, r, "%s: %s", path,
 				    r == -EBUSY ? range->whole.file.error : strerror(-r));
 	range->open = true;
-	lock_narrow(range->whole.fd, path);
+	r = lock_narrow(range->whole.fd, path);
+	if (r < 0)
+		return foreign_fail(vm, r, "%s: cannot lock the file: %s", path, strerror(-r));
 	if (qemu_writes(range->whole.fd))
 		return foreign_fail(vm, -EBUSY,
 				    "%s is in use by a running VM; shut that VM down first", path);
