@@ -55,6 +55,16 @@ is() {
 	[ "$1" = "$2" ] || fail "${3:-the result}: expected '$1', got '$2'"
 	say "ok: ${3:-the result}"
 }
+# lacks PATTERN WHAT CMD...: the command succeeds, and prints no line that grep matches.
+# A command that fails prints nothing either, so empty output alone proves no absence.
+lacks() {
+	local output
+	output=$(set -o pipefail && "${@:3}") || fail "$2: '${*:3}' ended with status $?${output:+: $output}"
+	output=$(grep -a -e "$1" <<< "$output")
+	[ $? = 1 ] || fail "$2: found '$output'"
+	say "ok: $2"
+}
+prints_nothing() { lacks . "$@"; }  # prints_nothing WHAT CMD...
 # poll_pause SECONDS_WAITED: each poll takes CPU time from the emulated node that is waited for
 poll_pause() { if [ "$1" -lt 8 ]; then sleep 0.5; else sleep 2; fi; }
 # wait_for SECONDS WHAT CMD...: until the command succeeds; HF_SLOW=3 waits three times as long

@@ -127,7 +127,7 @@ wire.send(bytes.fromhex("333300000001 020000000099 86dd 60000000 0030 3aff") + s
 own_switch() {
 	wait_for 60 "the uplink has an address from a router" advertise
 	must switch create own --uplinks eth3
-	is "" "$(root n1 'ip address show dev eth3; ip -6 route show dev eth3' | grep '2001:db8\|default via')" "the address and its routes are gone"
+	lacks '2001:db8\|default via' "the address and its routes are gone" root n1 'ip address show dev eth3; ip -6 route show dev eth3'
 	must network create fifty --switch own --vlan 50
 	wait_for 60 "probes cross a switch of Holdfast's own" states_are network fifty "up up"
 }

@@ -119,4 +119,4 @@ on n2 grep -a '^ack ' $LOG | tail -n 1 | tr -d '\r' > "$W/acks"
 ctl n1 --timeout 600 vm stop web --force || fail "vm stop"
 lab pull n2 $V/web.img "$W/web.img" && "$STAMPCHECK" "$W/web.img" --acks "$W/acks" || fail "stampcheck"
 ctl n1 vm delete web || fail "vm delete"
-is "" "$(files)" "what is left on the volume"
+prints_nothing "what is left on the volume" files

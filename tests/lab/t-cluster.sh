@@ -71,7 +71,8 @@ for node in n1 n2 n3; do
 		wait_for 240 "$node sees $other up" is_state $node $other up
 	done
 done
-is "" "$(on n2 sh -c 'cmp /var/lib/holdfast/tls/ca.pem /var/lib/holdfast/tls/node.pem >/dev/null && echo same')" "n2 has its own certificate"
+on n2 cmp -s /var/lib/holdfast/tls/ca.pem /var/lib/holdfast/tls/node.pem
+is 1 $? "n2 has its own certificate"
 is "600" "$(on n2 stat -c %a /var/lib/holdfast/tls/node.key)" "its key is its own"
 
 say "bad input changes nothing"

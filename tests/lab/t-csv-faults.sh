@@ -71,7 +71,7 @@ on n2 sh -c "n=0; while dd if=/dev/zero of=$MNT/long bs=64k count=4 oflag=direct
 	fail "a fenced node writes on"
 wait_for 120 "its csvd takes the volume down by itself" is_state n2 down
 wait_for 120 "the VM is told" on n2 grep -q "event fenced" /root/csv/hold.out
-is "" "$(on n2 sh -c "dmsetup table | grep '^hf-v1-.*linear'")" "no device of it can write any more"
+lacks '^hf-v1-.*linear' "no device of it can write any more" on n2 dmsetup table
 ctl n1 member-gone node=2 > /dev/null || fail "member-gone: $(cat "$tmp/err")"
 csvd_kill n2
 csvd_start n2

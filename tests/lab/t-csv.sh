@@ -23,7 +23,7 @@ is "on" "$(on n2 cat $MNT/d/e/h)" "truncate is seen"
 on n1 sh -c "df $MNT | grep -q holdfast:v1" || fail "df"
 is 1 "$(on n2 sh -c "cd $MNT && rmdir d 2> /dev/null; echo \$?")" "a folder that is not empty stays"
 is "hello" "$(on n1 sh -c "exec 5<>$MNT/open && echo hello >&5 && rm $MNT/open && cat < /proc/self/fd/5")" "an unlinked open file lives"
-is "" "$(on n2 ls $MNT/.holdfast/orphan)" "and is gone after its close"
+prints_nothing "and is gone after its close" on n2 ls $MNT/.holdfast/orphan
 
 step "random operations"
 on n1 /root/csv/fsx.py /tmp/planted 1 50 65536 49 2> /dev/null

@@ -30,7 +30,7 @@ holder=$(on n2 sh -c 'setsid unshare -m sleep 999 < /dev/null > /dev/null 2>&1 &
 wait_for 60 "another namespace has the mount" on n2 grep -q sleep "/proc/$holder/comm"
 ctl n1 volume move db n3 || fail "volume move"
 wait_for 120 "the stop fails" on n2 grep -rqs -D skip "still in use" /run/holdfast/resource/db
-is "" "$(on n3 findmnt /srv/db)" "n3 does not mount meanwhile"
+lacks ' /srv/db ' "n3 does not mount meanwhile" on n3 cat /proc/mounts
 on n2 kill "$holder"
 wait_for 120 "the disk is on n3" resource_on db n3
 on n3 sh -c 'echo two >> /srv/db/file && sync /srv/db/file' || fail write

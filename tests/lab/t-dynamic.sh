@@ -14,7 +14,7 @@ V=/clusterstorage/vol1
 RUN=/run/holdfast/vm
 
 must() { ctl n1 "$@" --timeout 600 || fail "$*: $(on n2 sh -c "tail -n 5 $RUN/*/vmm.log")"; }
-files() { on n1 ls -A $V | grep -v '^\.holdfast$' | xargs; }
+files() { on n1 ls -A $V | sed '/^\.holdfast$/d' | xargs; }
 files_are() { [ "$(files)" = "$1" ]; }
 is_stopped() { [[ $(vm_at "$1") == stopped* ]]; }
 file_bytes() { on n1 stat -c %s "$V/$1"; }
@@ -113,4 +113,4 @@ start web
 stop web
 must vm delete web
 on n1 rm -rf /root/away /root/d.vhdx /root/layer /root/check.img /root/monday.json $V/moved.vhdx
-is "" "$(files)" "what is left on the volume"
+prints_nothing "what is left on the volume" files

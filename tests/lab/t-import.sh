@@ -46,7 +46,7 @@ refused "bridge nosuch" n1 vm import /root/shop.ova --volume vol512 --net nosuch
 refused "n9" n1 vm import /root/shop.ova --volume vol512 --possible n9 --plan
 on n1 sh -c "cd /root && yes | head -c 4M > data.raw && hfimg convert data.raw small.vhdx && hfimg convert --sector 4096 data.raw large.vhdx" || fail hfimg
 mentions small "$(ctl n1 vm import /root/small.vhdx --volume vol4096 --plan)"
-is "" "$(files $V)$(files /clusterstorage/vol4096)" "files on the volumes"
+for volume in $V /clusterstorage/vol4096; do prints_nothing "no file on $volume" files "$volume"; done
 
 say "the OVA"
 ctl n1 vm import /root/shop.ova --volume vol512 --net vmbr0 --timeout 5m || fail "vm import"

@@ -42,7 +42,7 @@ elsewhere() { local now; now=$(place "$b"); [ -n "$now" ] && [ "$now" != "$a" ];
 wait_for 300 "the VM runs elsewhere" elsewhere
 ctl "$b" why node "$a" | tee "$W/why"
 grep -q "$(reason ENDED_VMS)" "$W/why" || fail "$a was not asked, or did not answer"
-is "" "$(vmm_pid "$a")" "vmms on $a"
+lacks vm/cut/config.json "no vmm runs on $a" on "$a" ps -eww -o args
 wait_for 300 "the VM answers" guest_answers "$GUEST"
 lab link "$a" cluster up || fail "link"
 wait_for 300 "$a is back" is_state "$b" "$a" up

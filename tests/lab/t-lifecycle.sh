@@ -66,7 +66,7 @@ say "save with a pending setting, and continue on another node"
 must vm set web --memory 160M
 must vm save web
 is "stopped true" "$(vm web '"\(.state) \(.saved)"')" "web is saved"
-is "" "$(holders)" "the saved VM holds no lease"
+for node in "${NODES[@]}"; do lacks '^r .*:vm0:.* p ' "the saved VM holds no lease on $node" on "$node" sanlock client status; done
 must vm start web --to n2
 is "running n2" "$(vm_at web)" "web runs on n2"
 guest_check same

@@ -75,7 +75,7 @@ lab unpause "$a" || fail "unpause"
 wait_for 600 "$a has ended its old copy" on "$a" sh -c "! kill -0 $old 2>/dev/null"
 wait_for 600 "all nodes are up" all_up "$b"
 unwatch
-is "" "$(cat "$W/frames")" "not one frame of the old copy left $a"
+prints_nothing "not one frame of the old copy left $a" cat "$W/frames"
 on "$a" grep -h "VM w: frozen" /var/log/clusterd.log /run/holdfast/vm/w/vmm.log* 2> /dev/null | tail -n 2
 wait_for 240 "the VM answers" guest_answers "$GUEST"
 

@@ -28,7 +28,7 @@ shell_ready
 disks_are 4
 
 say "tables and disks"
-is "" "$(guest 'dmesg | grep "t claim\|configuration invalid\|ACPI.*\(Error\|Warning\)\|nobody cared"')" "the kernel accepts the tables and the bridges"
+lacks 't claim\|configuration invalid\|ACPI.*\(Error\|Warning\)\|nobody cared' "the kernel accepts the tables and the bridges" guest dmesg
 is S-1 "$(guest 'cat /sys/class/dmi/id/product_serial')" "the SMBIOS serial number"
 is 0x1044 "$(guest 'cat $(dirname /sys/bus/pci/devices/0000:00:*/max_link_width)/device')" "a PCI Express function is on the root bus"
 is "512 512 65536" "$(queue 1 logical_block_size physical_block_size discard_granularity)" "virtio"

@@ -70,7 +70,7 @@ begin() {
 	say "a node that is cut off from the cluster releases the share"
 	lab link n3 cluster down
 	writes_on n2
-	is "" "$(on n3 losetup -a)" "n3 has no device"
+	prints_nothing "n3 has no device" on n3 losetup -a
 	lab link n3 cluster up
 	rejoins
 	ctl n1 volume move "$VOLUME" n2 || fail "volume move"
@@ -81,7 +81,8 @@ end() {
 	follower=''
 	ctl n1 vm stop w --force && ctl n1 vm delete w --keep-disks || fail "vm delete"
 	ctl n1 volume remove "$VOLUME" || fail "volume remove"
-	is "" "$(on n1 losetup -a)$(on n3 losetup -a)" "no device is left"
+	prints_nothing "no device is left on n1" on n1 losetup -a
+	prints_nothing "no device is left on n3" on n3 losetup -a
 	on san sh -ec "modprobe loop; d=\$(losetup -f --show -o 17M $1/v/volume.img); xfs_repair -n \$d; losetup -d \$d" > "$W/repair" 2>&1 || fail "$(cat "$W/repair")"
 	refused_as "EEXIST --import" n1 volume add "$VOLUME" --share "$DIR" --size 2G
 	ctl n1 volume add "$VOLUME" --share "$DIR" --import || fail import

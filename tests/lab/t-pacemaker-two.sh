@@ -41,7 +41,7 @@ fencer_ready() { soon 60 slowly knows_device "$1" || { on "$1" sh -c 'kill -KILL
 nudged() { soon 60 slowly "$@" || { option hf-nudge $SECONDS && false; }; }
 generation() { ctl n1 vm list --json | jq -r --arg n "$1" '.vms[] | select(.name == $n) | "\(.state) \(.node) \(.generation)"'; }
 
-is "" "$(verdict)" "without Pacemaker validate has no line on it"
+is 0 "$(ctl n1 validate --json | jq '[.lines[] | select(.check == "pacemaker")] | length')" "without Pacemaker validate has no line on it"
 for node in n1 n2; do pacemaker_start $node; done
 wait_for 400 "Pacemaker runs on both nodes" slowly online
 wait_for 200 "validate refuses the default policy" verdict_is failed

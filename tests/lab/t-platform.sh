@@ -50,11 +50,11 @@ load_end() {  # load_end NODE IMAGE...
 	local node=$1 disk
 	guest "touch /stop"
 	wait_for 200 "the I/O continues to its end" verified ended
-	is "" "$(guest 'cat /tmp/*.log | grep -v "good\|ended"')" "every read returned what was written"
+	prints_nothing "every read returned what was written" guest 'cat /tmp/*.log | grep -v "good\|ended"'
 	for disk in $DISKS; do
 		shift
 		is "$(guest "md5sum < /tmp/$disk")" "$(on "$node" sh -c "dd if=$V/$1.img bs=1M skip=2 count=1 status=none | md5sum")" "$1.img has the data"
-		is "" "$(guest "blkdiscard /dev/$disk")" "$1.img takes a discard"
+		prints_nothing "$1.img takes a discard" guest "blkdiscard /dev/$disk"
 	done
 }
 
@@ -69,7 +69,7 @@ moves_under_load() {
 	wait_for 120 "the guest has the new disk" guest_has 'cat /sys/block/*/size' ^14336
 	ctl n1 vm disk remove p hot.img --timeout 300 && ctl n1 vm disk grow p nvme.img 8M || fail "vm disk"
 	wait_for 120 "NVMe announces the new size" guest_has 'cat /sys/block/*/size' ^16384
-	is "" "$(guest 'dmesg | grep -i "I/O error\|exception Emask\|nobody cared\|Unit Hang\|nvme.*timeout\|xhci.*\(WARN\|ERROR\)\|ACPI.*\(Error\|Warning\)"')" "no driver complains"
+	prints_nothing "no driver complains" guest 'dmesg | grep -i "I/O error\|exception Emask\|nobody cared\|Unit Hang\|nvme.*timeout\|xhci.*\(WARN\|ERROR\)\|ACPI.*\(Error\|Warning\)"'
 }
 
 messages() {

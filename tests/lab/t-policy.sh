@@ -33,7 +33,7 @@ sed 's/"cpus": 1,/"cpus": 99,/' "$W/want.json" > "$W/bad.json"
 line=$(grep -n '"cpus": 99' "$W/bad.json" | head -n 1 | cut -d: -f1)
 for file in want bad; do push n1 "$W/$file.json" /root/$file.json || fail push; done
 refused "/root/bad.json:$line:" n1 config import /root/bad.json
-is "" "$(on_nodes)" "nothing was imported in part"
+prints_nothing "nothing was imported in part" on_nodes
 ctl n1 config import /root/want.json --plan > "$W/plan.txt" || fail "config import --plan: $(cat "$W/plan.txt")"
 is 0 "$(ctl n1 vm list --json | jq '.vms | length')" "a plan makes nothing"
 ctl n1 config import /root/want.json || fail "config import"

@@ -24,7 +24,8 @@ for node in n1 n2; do bmc_device $node "$W"; done
 # n3 is never lost here: it sees each node off
 wait_for 1200 "each BMC has answered, n3 as well" bmc_known n3
 ctl n3 fence device list
-on n3 grep -rq s3cret /var/lib/holdfast/state.db && fail "the password is in the log"
+on n3 sh -c 'grep -q s3cret /var/lib/holdfast/state.db*'
+is 1 $? "the password is neither in the log's database nor in its write-ahead log"
 is 600 "$(on n3 stat -c %a /var/lib/holdfast/fence/bmc-n1.secret)" "n3 has fetched the secret of n1's BMC, for root alone"
 
 ctl n1 vm create a --kernel $H/vmlinuz --initrd $H/initrd --memory 128M --disk vol1/a.img,size=16M --possible n1,n2 \

@@ -72,7 +72,7 @@ say "certificates of its old disk"
 move_to_n1() { ctl n1 volume move vol1 n1 > /dev/null 2>&1; [ "$(owner_of vol1)" = n1 ]; }
 wait_for 240 "n1 owns vol1" move_to_n1
 subject() { on "$1" cat "$2" | openssl x509 -noout -subject; }
-is "" "$(subject n1 $TLS/csvd.pem | grep serialNumber)" "the first node's certificate has no number"
+lacks serialNumber "the first node's certificate has no number" subject n1 $TLS/csvd.pem
 old=$(subject n3 /root/old/csvd.pem) new=$(subject n3 $TLS/csvd.pem)
 [ "$old" != "$new" ] || fail "the certificate of the old disk is as the new one: $new"
 on n3 sh -c "mkdir /root/new && cp $TLS/csvd.* /root/new && cp /root/old/csvd.* $TLS && kill -9 \$(pidof csvd)"

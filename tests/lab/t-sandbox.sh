@@ -29,19 +29,19 @@ confined() { # confined NODE: as the vmm there is
 		find /run/holdfast/vm/a -not -user 0 -o -perm /022 -not -type s
 		dmesg | grep "type=1326" | grep "comm=\"vmm" | tail -n 3'
 }
-is "" "$(confined n1)" "a vmm is confined"
+prints_nothing "a vmm is confined" confined n1
 moved() { # moved TO OPTION...: and it goes on
 	ctl n1 vm migrate a --to "$@" --timeout 900 || fail "vm migrate a --to $*"
 	vm_is a "running $1" || fail "it is $(vm_at a)"
 	wait_for 300 "the guest goes on at $1" serial_has "$1" '^ack '
-	is "" "$(confined "$1")" "it is confined there"
+	prints_nothing "it is confined there" confined "$1"
 	wait_for 240 "no tunnel is left" no_tunnel
 }
 no_tunnel() { [ "$(on n1 sh -c 'pgrep -x vmm-tunnel; echo none')$(on n2 sh -c 'pgrep -x vmm-tunnel; echo none')" = nonenone ]; }
 moved n2 --live
 moved n1 --live
 moved n2 --quick
-is "" "$(on n2 ls /clusterstorage/vol1/.holdfast/save)" "no saved VM is left"
+prints_nothing "no saved VM is left" on n2 ls /clusterstorage/vol1/.holdfast/save
 old=$(on n2 pgrep -x csvd)
 on n2 kill -9 "$old"
 another() { [ -n "$(on n2 pgrep -x csvd)" ] && [ "$(on n2 pgrep -x csvd)" != "$old" ]; }

@@ -45,7 +45,7 @@ node=$(vm_at a)
 on "${node#running }" grep -E "lease|vm-start a" /var/log/clusterd.log | tail -n 5
 is "${node#running }" "$(holders n1 n3)" "its new node alone holds the lease"
 ctl n1 vm stop a --force || fail "vm stop"
-is "" "$(holders n1 n3)" "a VM that has ended holds no lease"
+for node in n1 n3; do lacks '^r .*:vm0:.* p ' "a VM that has ended holds no lease on $node" on $node sanlock client status; done
 
 say "a stranger has it: the start is refused by name"
 stranger() { [ "$(holders n1 n3)" = n3 ]; }

@@ -53,7 +53,7 @@ rules() {
 	say "the kernel stops a vmm that does not cooperate"
 	vmm=$(on n2 pidof vmm)
 	on n2 kill -STOP "$vmm"
-	is "" "$(a persist -o -A -K a -S b -T 5)"
+	prints_nothing "a preempts b" a persist -o -A -K a -S b -T 5
 	is "error linear" "$(on n2 dmsetup table | awk '/^hf-gate/ { print $4 }' | sort | xargs)" "the gates of VM b"
 	on n2 kill -CONT "$vmm"
 	must vm migrate b --to n3 --live

@@ -25,7 +25,7 @@ fails_with "is used by" n1 vm disk add p vol1/x.img,size=1M,slot=2
 fails_with "no drive" n1 vm set p --cdrom vol1/new.iso --drive 3
 must vm start p --to n1
 shell_ready
-is "" "$(guest 'dmesg | grep "t claim\|configuration invalid"')" "the firmware has configured the bridges"
+lacks 't claim\|configuration invalid' "the firmware has configured the bridges" guest dmesg
 
 say CDs
 cd_has 1 one

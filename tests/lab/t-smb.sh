@@ -31,7 +31,7 @@ is 0 "$(grep -cE '^(failure|error):' <<< "$results")" "failures of smbtorture"
 mentions "success: overlap" "$results"
 
 ctl n1 node pause n3 --drain || fail drain
-is "" "$(on n3 ss -Hltn 'sport = 445')" "the drained node serves nothing"
+prints_nothing "the drained node serves nothing" on n3 ss -Hltn 'sport = 445'
 ctl n1 node resume n3 || fail resume
 wait_for 300 "n3 serves again" resource_on smb-n3 n3
 lab power-off n2

@@ -33,7 +33,7 @@ on n1 /run/t-pr_contract_lun lio "$d1" "$url?initiator=iqn.2026-11.test:b&isid=8
 	"$url?initiator=iqn.2026-11.test:c&isid=800000000c00" || fail "PR contract"
 push n1 "$(command -v iscsi-test-cu)" /run/iscsi-test-cu 2> /dev/null &&
 	push n1 "$LAB_DIR/../contract/pr_second.sh" /run/pr_second.sh || fail push
-is "" "$(on n1 env PATH="/run:$PATH" sh /run/pr_second.sh "$url")" "iscsi-test-cu finds no fault with LIO"
+prints_nothing "iscsi-test-cu finds no fault with LIO" on n1 env PATH="/run:$PATH" sh /run/pr_second.sh "$url"
 say "device-mapper"
 on n1 /run/t-csv_map_contract "$d1" || fail "map contract"
 say "LUN format, under a reservation"

@@ -34,13 +34,13 @@ is_off() { [ "$(machine "$1")" = off ]; }
 answers() { timeout 20 "$LAB" exec "$1" -- true 2> /dev/null; }
 settled() { case $(on "$1" systemctl is-system-running) in running | degraded) ;; *) return 1 ;; esac; }
 # The nodes have no watchdog, so wdmd may fail.
-failed() { on "$1" systemctl --failed --plain --no-legend --no-pager | cut -d' ' -f1 | grep -vxF wdmd.service | tr '\n' ' '; }
+failed() { on "$1" systemctl --failed --plain --no-legend --no-pager | cut -d' ' -f1 | sed '/^wdmd\.service$/d' | tr '\n' ' '; }
 
 "$LAB" down
 lab up --nodes 2 --luns 1 --init systemd || fail "up"
 for node in n1 n2; do
 	wait_for 600 "$node has booted" settled $node
-	is "" "$(failed $node)" "no unit of $node has failed"
+	prints_nothing "no unit of $node has failed" failed $node
 	is active "$(unit $node multipathd.service ActiveState)" "multipathd runs on $node"
 	install $node old
 	wait_for 120 "clusterd runs on $node" on $node sh -c "$UNCONFIGURED"
@@ -151,7 +151,7 @@ for node in n1 n2; do
 	forget $node
 	wait_for 600 "$node answers" answers $node
 done
-is "" "$(on n1 sh -c 'ls /dev/disk/by-id | grep wwn- || true')" "no LUN is there"
+lacks /wwn- "no LUN is there" on n1 find /dev/disk
 lab power-on san || fail "power-on san"
 wait_for 900 "the VM runs" guest_answers $GUEST
 wait_for 300 "all are up" all_up 2 n1
@@ -162,7 +162,7 @@ for other in network-online.target multipathd.service open-iscsi.service holdfas
 	[ "$(when $other)" -le "$began" ] || fail "clusterd started at $began, before $other at $(when $other)"
 done
 say "ok: the units started in their order"
-is "" "$(failed n1)" "no unit has failed"
+prints_nothing "no unit has failed" failed n1
 
 say "a node that has a watchdog is protected by it, without a setting"
 ctl n2 status | grep "hold no leases on this node" || fail "n2 has no watchdog, and does not say what is missing: $(ctl n2 status)"

@@ -68,6 +68,8 @@ env srcdir="$tmp" sh "$here/faults.sh" || {
 printf 'age = cl_now_ms() - MIN(then, cl_now_ms());\n' >vmm/y.c
 must_fail "a clock that MIN() reads twice" env srcdir="$tmp" sh "$here/clocks.sh"
 rm vmm/y.c
+printf '\tis "" "$(on n1 ls)" "no file"\n' >tests/lab/t-y.sh
+must_fail "a lab check that passes when its command fails" env srcdir="$tmp" sh "$here/absences.sh"
 printf 'size_t f(void);\n' >common/h.h
 must_fail "header that does not compile alone" env srcdir="$tmp" sh "$here/headers.sh"
 printf '#include <stdio.h>\nint f(void);\nint f(void) { return puts("x"); }\n' >p.c

@@ -75,12 +75,12 @@ guards() {
 	ctl n1 metrics | grep 'nic_blocked_frames_total{vm="a",nic="2"} [1-9][0-9]' || fail "no counter"
 	a '(while [ ! -e /stop ]; do arping -c 1 -s 192.168.0.9 -U -I eth1 192.168.0.9; done) < /dev/null > /dev/null 2>&1 & ip addr add 192.168.0.9/24 dev eth1'
 	capture n3-up1 must vm migrate a --to n3 --live
-	is "" "$(wire 'arp.src.proto_ipv4 == 192.168.0.9' frame.number)" "no forged frame passes during a migration"
+	prints_nothing "no forged frame passes during a migration" wire 'arp.src.proto_ipv4 == 192.168.0.9' frame.number
 	a 'touch /stop'
 	frames_pass forged n3 0
 	must vm set a --preferred n1
 	capture n1-up1 forging_failover
-	is "" "$(wire 'eth.src == 02:00:00:00:00:99' frame.number)" "nor after a failover"
+	prints_nothing "nor after a failover" wire 'eth.src == 02:00:00:00:00:99' frame.number
 	lab power-on n3
 	wait_for 300 "n3 is back" all_up 3 n1
 	healthy network ten
@@ -97,7 +97,7 @@ tenants() {
 	is 5001 "$(wire 'eth.src == 02:00:00:00:00:01' vxlan.vni)" "a's frames carry only its VNI"
 	a 'ip route add 10.77.1.11 dev eth1'
 	capture br-cluster separated "a tenant does not reach its node" 10.77.1.11
-	is "" "$(a 'ip neigh | grep "10.77.1.11.*lladdr"')" "not even by ARP"
+	lacks '10.77.1.11.*lladdr' "not even by ARP" a 'ip neigh'
 	nic b t1
 	wait_for 60 "one tenant at full MTU" reaches a 192.168.0.2 "-s 1422"
 	must vm migrate b --to n3 --live
@@ -124,7 +124,7 @@ shaping() {
 	is 2 "$(on n1 /sbin/tc -s qdisc | grep -A 1 'tbf.*rate 1Mbit' | grep -c 'Sent [1-9]')" "both directions pass the limit"
 	nic a mirror=none,max-mbit=none,min-mbit=none
 	nic b ten,vlan=none,mirror=none
-	is "" "$(on n1 /sbin/tc qdisc | grep 'tbf\|htb\|hfi-')" "nothing is left"
+	lacks 'tbf\|htb\|hfi-' "nothing is left" on n1 /sbin/tc qdisc
 	connected "without limits"
 }
 
