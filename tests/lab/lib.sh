@@ -32,6 +32,8 @@ guest_push() {  # guest_push NODE FOLDER: vmlinuz and initrd of the test guest i
 	on "$1" cp /lab-boot/vmlinuz-guest "$2/vmlinuz" && push "$1" "$W/initrd" "$2/initrd" && on "$1" sync "$2/vmlinuz" "$2/initrd"
 }
 say() { printf '%5d  %s\n' "$SECONDS" "$*"; }  # with the second of the test
+# The parts that this run of the test plays: those of LAB_PART, or all of its line "# lab-parts:".
+parts() { echo "${LAB_PART:-$(sed -n 's/^# lab-parts: *//p' "$LAB_DIR/${0##*/}")}"; }
 fail() {
 	echo "FAIL: $*"
 	exit 1

@@ -5,7 +5,7 @@
 # lab-parts: 0 1 2 3 4 5 6 7 8
 # A live migration through the cluster is held in each of its phases. There one side is killed, stopped or cut off, or a bit of the stream
 # is flipped. Afterwards one vmm runs the guest, and nothing that it was told is written is lost. The SAN's record shows that there never were two.
-# MATRIX="PHASE:FAULT ..." chooses cells, MATRIX_FROM and MATRIX_TO a range of all of them. Any nine in a row have every phase.
+# MATRIX="PHASE:FAULT ..." chooses cells. Each part has nine cells, one of each phase.
 # With MATRIX_MINUTES no cell begins after so many; what has run is judged.
 #
 #   starting   the target's vmm starts, and opens its disks   P0 P1 P4      state      the source is paused, and has sent all   P7 P8
@@ -21,7 +21,6 @@
 GUEST=10.77.3.76 PROGRAMS=/usr/libexec/holdfast follower=''
 PHASES=(starting connect config first later state ready committed told)
 FAULTS=(kill-target cut-source flip kill-source-clusterd stop-target kill-source cut-target kill-target-clusterd stop-source)
-[ -z "${LAB_PART:-}" ] || MATRIX_FROM=$((LAB_PART * 9)) MATRIX_TO=$((LAB_PART * 9 + 8))
 STOP_S=35 # longer than a vmm waits for its peer
 stampcheck_need
 cluster_with_volume n1 n2 n3
@@ -140,7 +139,7 @@ ip netns exec "$(lab netns)" python3 "$LAB_DIR/scenarios/story/follow_client.py"
 follower=$!
 wait_for 600 "it writes" settled
 
-cells=${MATRIX:-quick:kill-target-csvd $(for i in $(seq "${MATRIX_FROM:-0}" "${MATRIX_TO:-80}"); do echo "${PHASES[i % 9]}:${FAULTS[(i + i / 9) % 9]}"; done)}
+cells=${MATRIX:-quick:kill-target-csvd $(for part in $(parts); do for i in {0..8}; do echo "${PHASES[i]}:${FAULTS[(i + part) % 9]}"; done; done)}
 for one in $cells; do
 	[ -z "${MATRIX_MINUTES:-}" ] || [ $SECONDS -lt $((MATRIX_MINUTES * 60)) ] || { say "time is up before $one" && break; }
 	case $one in

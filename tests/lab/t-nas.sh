@@ -145,4 +145,4 @@ smb() {
 	end /var/lib/smb-witness
 }
 
-for part in ${LAB_PART:-nfs smb}; do $part; done
+for part in $(parts); do $part; done

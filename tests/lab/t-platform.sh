@@ -205,7 +205,7 @@ firmware() {
 	done
 }
 
-for part in ${LAB_PART:-messages pins firmware tools iso}; do
+for part in $(parts); do
 	$part
 	on n1 rm $V/p.img
 done

@@ -218,7 +218,7 @@ step_crash() {
 }
 
 setup
-for step in ${STEPS:-${LAB_PART:-reboot drain together update outage crash}}; do
+for step in ${STEPS:-$(parts)}; do
 	say "step $step"
 	guest=$(guest_boot)
 	"step_$step" || fail "step $step"

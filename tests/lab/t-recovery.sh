@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=2 fresh seconds=3600
+# lab: nodes=2 luns=2 fresh apart seconds=3600
 # lab-long: 15 minutes
 # lab-parts: stamps postgres devices share
 # The commands of docs/guide/disaster-recovery.md, on two sites with a round trip of 50 ms.
@@ -228,10 +228,5 @@ on n2 sh -c "modprobe loop && mkfs.ext4 -qF -E nodiscard $disk && mount -m $disk
 	tc qdisc replace dev \$(ip -o route get $(cluster_address n1) | cut -d' ' -f3) root netem delay 50ms" || fail "the replica site"
 runbook "Prepare the replica site"
 runbook "Pair the sites"
-case ${LAB_PART:-} in
-postgres) postgres ;;
-devices) devices ;;
-share) share ;;
-*) stamps ;;
-esac
+"$(parts)"
 say ok

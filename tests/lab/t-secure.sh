@@ -122,4 +122,4 @@ sealed() {
 	fails_with "state are damaged" n1 vm start restored --timeout 300
 }
 
-for part in ${LAB_PART:-keys sealed}; do $part; done
+for part in $(parts); do $part; done

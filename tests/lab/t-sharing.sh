@@ -120,6 +120,6 @@ online() { a debian 'crm_mon -1' | grep 'Online: \[ a b'; }
 # Pacemaker gives up if the agent takes more than 5 s to describe itself; a change makes it try again.
 unfenced() { registered 2 || { a debian "crm_attribute -n try -v $((SECONDS / 30))" && false; }; }
 
-for part in ${LAB_PART:-rules races pacemaker}; do $part; done
+for part in $(parts); do $part; done
 vm_discard a
 on n1 test -e $V/s.img || fail "the disk was deleted while VM b has it"

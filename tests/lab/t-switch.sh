@@ -23,4 +23,4 @@ must switch create sw --uplinks eth4
 must network create ten --switch sw --vlan 10
 healthy network ten
 guests_start
-for part in ${LAB_PART:-vlans guards tenants health teams mistakes drift hosts}; do $part; done
+for part in $(parts); do $part; done

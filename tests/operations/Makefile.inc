@@ -34,7 +34,7 @@ operations: all operations-programs
 	$(srcdir)/%D%/filesystem.py %D%/stage
 	$(srcdir)/%D%/two_sites.py %D%/stage $(SITES_FLAGS)
 
-SITES_FLAGS = large_disk --steps 3 --turn $$(git -C $(srcdir) rev-list --count HEAD 2> /dev/null || echo 0)
+SITES_FLAGS = large_disk --steps 3 --turn $$($(srcdir)/tests/commit-number)
 EXTRA_DIST += %D%/two_sites.py %D%/sites
 
 EXTRA_DIST += %D%/interrupts.py %D%/machine_types.py %D%/limits.py %D%/many_volumes.py

@@ -6,14 +6,27 @@ set -u
 cd "${top_srcdir:-..}/tests/lab" || exit 99
 fail() { echo "FAIL: $*" && exit 1; }
 
-count=$(./turns | wc -l)
-played=$(for ((turn = 0; turn < count; turn++)); do LAB_TURN=$turn ./turns --now; done | xargs -n 1 | sort)
+mapfile -t turns < <(./turns)
+count=${#turns[@]}
+for turn in 0 $((count - 1)) $((count + 1)); do
+	[ "$(LAB_TURN=$turn ./turns --now)" = "${turns[turn % count]}" ] || fail "LAB_TURN=$turn selects another turn"
+done
+played=$(tr ' ' '\n' <<< "${turns[*]}" | sort)
 expected=$(grep -sl '^# lab-long' t-*.sh scenarios/* | while read -r file; do
 	parts=$(sed -n 's/^# lab-parts://p' "$file")
 	[ -n "$parts" ] || echo "$file"
 	for part in $parts; do echo "$file:$part"; done
 done | sort)
 [ "$played" = "$expected" ] || fail "the turns are not the long tests: $played"
+long=$(./run-tests --list --long | while IFS=: read -r file part; do
+	grep -q '^# lab-long' "$file" || continue
+	parts=${part:-$(sed -n 's/^# lab-parts://p' "$file")}
+	[ -n "$parts" ] || echo "$file"
+	for part in $parts; do echo "$file:$part"; done
+done | sort)
+[ "$long" = "$expected" ] || fail "--long does not play each part once: $long"
+[ "$(./run-tests --list t-recovery | grep -c :)" = 4 ] || fail "the parts of t-recovery do not get a lab each"
+./run-tests --list t-recovery:stamp && fail "an unknown part is accepted"
 LAB_TURN=next ./turns --now && fail "LAB_TURN=next is accepted"
 never=$(grep -vE '^(#|(lab|check|sanitizers) [012] )' ../rotation)
 [ -z "$never" ] || fail "these lines of tests/rotation have no suite or turn: $never"
