@@ -180,7 +180,8 @@ build() {
 	else
 		tar -C "$top" --exclude=./build --exclude=./.git --exclude=./autom4te.cache -cf - . | tar -C "$at/holdfast" -xf - || fail "copy"
 	fi
-	(cd "$at/holdfast" && PATH=/usr/lib/ccache:$PATH dpkg-buildpackage -b -us -uc -j"${PACKAGE_JOBS:-$(nproc)}") > "$1/build.log" 2>&1 ||
+	# debhelper gives the build a home directory of its own, in which ccache would start empty
+	(cd "$at/holdfast" && CCACHE_DIR=$(ccache -k cache_dir 2> /dev/null) PATH=/usr/lib/ccache:$PATH dpkg-buildpackage -b -us -uc -j"${PACKAGE_JOBS:-$(nproc)}") > "$1/build.log" 2>&1 ||
 		fail "dpkg-buildpackage: $(tail -n 5 "$1/build.log")"
 	rm -rf "$at/holdfast"
 	mv "$at"/* "$1/"
