@@ -13,7 +13,8 @@ target_contract_LDADD = libmodel_lun.a libscsi3pr.a libcommon.a
 %C%_target_LDADD = libmodel_lun.a libscsi3pr.a libcommon.a
 
 # clusterd's own main and archives; host.c comes first and stands for the SCSI kernel.
-%C%_clusterd_SOURCES = clusterd/main.c %D%/host.c $(target_client)
+%C%_clusterd_SOURCES = clusterd/main.c %D%/host.c %D%/old_cluster.c $(target_client)
+%C%_clusterd_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=replica_bootstrap
 %C%_clusterd_CFLAGS = $(libclusterd_io_a_CFLAGS)
 %C%_clusterd_LDADD = $(CLUSTERD_LIBS)
 
@@ -28,7 +29,7 @@ fake_sources = %D%/fake.h %D%/fake.c $(target_client)
 %C%_libexec_csvd_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 %C%_libexec_csvd_LDADD = libclusterd_io.a libscsi3pr.a $(COMMON_LIBS)
 
-dist_check_SCRIPTS += %D%/cluster.py %D%/console.py %D%/console_display.py %D%/members.py %D%/schedule.py %D%/world.py %D%/network.py %D%/node.py %D%/oracle.py %D%/operate.py \
+dist_check_SCRIPTS += %D%/isolate %D%/cluster.py %D%/console.py %D%/console_display.py %D%/members.py %D%/schedule.py %D%/world.py %D%/network.py %D%/node.py %D%/oracle.py %D%/operate.py \
 	%D%/power.py %D%/quorum.py %D%/resources.py %D%/units.py
 EXTRA_DIST += %D%/README.md
 CLUSTER_SEEDS = 20

@@ -27,7 +27,7 @@ LIMIT_S = 700
 # A cluster that is set up needs a processor; later it mostly waits. Too many at once, and corosync's messages about its own delays take
 # what is left.
 SETTING_UP = threading.Semaphore((os.cpu_count() or 2) + 1)
-NAMESPACES = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--pid", "--net", "--ipc", "--uts", "--fork", "--kill-child=KILL", "--mount-proc", "--propagation", "private"]
+NAMESPACES = [f"{HERE}/isolate"]
 
 
 def skip(why):

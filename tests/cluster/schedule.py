@@ -375,9 +375,20 @@ def lies(world, operators, names):
 UP = "the cluster is up"  # cluster.py waits for that
 
 
+def large_task_ids(world):
+    """The task IDs of old_cluster.c have passed 2^32, and another node finds such a task."""
+    newest = max(task["id"] for task in world.nodes[0].ctl("task", "list")[1]["tasks"])
+    shown_task = world.nodes[1].ctl("task", "show", str(newest))[1].get("task", {})
+    if newest < 1 << 32 or shown_task.get("id") != newest:
+        raise oracle.Violation(f"the newest task of an old cluster is {newest}, and is shown as {shown_task}")
+
+
 def play(seed, root, build, base):
     world = worlds.World(root, build, base, NODES)
     began = time.monotonic()
+    old = seed % 2
+    if old:
+        open(f"{world.shared}/old-cluster", "wb").close()
     try:
         set_up(world)
         ready = time.monotonic()
@@ -402,6 +413,8 @@ def play(seed, root, build, base):
         names = {item["name"] for item in view["vms"]}
         oracle.history_check(operators.history, names)
         entries = oracle.logs_check([f"{base}/n{node.number}/state/state.db" for node in world.nodes])
+        if old:
+            large_task_ids(world)
         lies(world, operators, names)
         kinds = ",".join(sorted({kind.__name__ for kind in faults.kinds}))
         return (f"ok seed {seed}: set up {ready - began:.0f} s, converged {converged:.0f} s; {accepted} writes, {refused} refused; "

@@ -22,8 +22,7 @@ from operations import FORMATS, OPERATIONS
 from runner import Runner
 from shrink import shrink
 
-NAMESPACES = ("setpriv --pdeathsig KILL unshare --mount --pid --net --ipc --uts --fork "
-              "--kill-child=KILL --mount-proc --propagation private").split()
+NAMESPACES = [f"{os.path.dirname(os.path.abspath(__file__))}/../cluster/isolate"]
 SHRINK_PATIENCE_S = 10
 
 

@@ -41,6 +41,7 @@ static void attention_others(struct model_lun *lun, unsigned nexus, unsigned bit
 void model_lun_init(struct model_lun *lun)
 {
 	memset(lun, 0, sizeof(*lun));
+	lun->generation = UINT32_MAX - 3; /* it wraps within the first registrations */
 }
 
 unsigned model_lun_attention_take(struct model_lun *lun, unsigned nexus)

@@ -15,6 +15,21 @@
 
 #define BOOT_MS 1000u /* what a clock says when clusterd could first look */
 #define RTC_MS	1700000000000u
+#define WRAP_IN_MS 90000u
+#define WEEKS_TO_2038_MS (743 * 7 * 86400000ull) /* whole weeks: the hours of a policy stay the same */
+
+/* Two of three nodes have a clock that passes 2^31 or 2^32 ms soon after each boot. */
+static uint64_t boot_ms_of(uint8_t node)
+{
+	static const uint64_t starts[] = { BOOT_MS, (1ull << 31) - WRAP_IN_MS, (1ull << 32) - WRAP_IN_MS };
+
+	return starts[(sim.plan.world_seed + node) % 3];
+}
+
+static uint64_t date_ms(void)
+{
+	return RTC_MS + sim.plan.world_seed % 2 * WEEKS_TO_2038_MS + sim.now;
+}
 
 uint64_t sim_clock_lost(const struct sim_node *n)
 {
@@ -28,7 +43,7 @@ uint64_t sim_now(uint8_t node)
 	const struct sim_node *n = &sim.nodes[node];
 	uint64_t since = sim.now - n->booted_at - sim_clock_lost(n);
 
-	return BOOT_MS + since + (uint64_t)((int64_t)since * n->drift_ppm / 1000000);
+	return boot_ms_of(node) + since + (uint64_t)((int64_t)since * n->drift_ppm / 1000000);
 }
 
 void sim_clock_stall(uint8_t node, bool frozen)
@@ -42,7 +57,7 @@ void sim_clock_stall(uint8_t node, bool frozen)
 struct cl_moment sim_moment(uint8_t node, uint64_t ago_ms)
 {
 	/* The board's clock: of another phase on each node, and it runs on whatever happens. */
-	uint64_t boot_ms = sim_now(node), board_ms = RTC_MS + sim.now + 137u * node;
+	uint64_t boot_ms = sim_now(node), board_ms = date_ms() + 137u * node;
 	struct cl_moment m = { .boot_ms = boot_ms > ago_ms ? boot_ms - ago_ms : 0,
 			       .rtc_s = (board_ms - ago_ms) / 1000 };
 
@@ -51,7 +66,7 @@ struct cl_moment sim_moment(uint8_t node, uint64_t ago_ms)
 
 uint64_t sim_wall(uint8_t node)
 {
-	int64_t wall = 1700000000000 + (int64_t)sim.now + sim.nodes[node].wall_off_ms;
+	int64_t wall = (int64_t)date_ms() + sim.nodes[node].wall_off_ms;
 
 	return (uint64_t)wall;
 }

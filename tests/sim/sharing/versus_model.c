@@ -45,6 +45,8 @@ int main(void)
 	struct model_lun lun;
 
 	model_lun_init(&lun);
+	for (unsigned n = 0; n < VMS; n++)
+		r.initiators[n].generation = lun.generation; /* it soon wraps */
 	for (unsigned i = 0; i < COMMANDS; i++) {
 		const uint8_t vm = draw(VMS), action = draw(7), type = types[draw(6)],
 			      other = draw(KEYS);
@@ -52,14 +54,18 @@ int main(void)
 		const uint8_t command[CL_PR_COMMAND_BYTES] = {
 			CL_PR_OUT, action, type, [8] = 24, [17] = key, [25] = other
 		};
+		/* Like LIO, Holdfast does not count a registration that does nothing. */
+		const bool idle = (action == 0 || action == 6) && !other && !lun.registered[vm];
 		const uint32_t result = core_reservation_run(&r, vm, command);
 		const enum model_lun_status status = model_run(&lun, vm, command);
 		bool same = status == (!result			  ? MODEL_LUN_GOOD
 				       : result == CL_PR_CONFLICT ? MODEL_LUN_CONFLICT
 								  : MODEL_LUN_REFUSED);
 
+		lun.generation -= idle && status == MODEL_LUN_GOOD;
 		for (unsigned n = 0; n < VMS; n++)
-			same &= r.initiators[n].key == (lun.registered[n] ? lun.key[n] : 0) &&
+			same &= r.initiators[n].generation == lun.generation &&
+				r.initiators[n].key == (lun.registered[n] ? lun.key[n] : 0) &&
 				(int)core_reservation_access(&r, n) ==
 					model_lun_may_read(&lun, n) + model_lun_may_write(&lun, n);
 		if (!same) {

@@ -204,7 +204,7 @@ static unsigned rtc(unsigned reg)
 
 static void test_clock(void)
 {
-	static const int64_t times[] = { 0, 951782400 + 3599, 1709164800, 4107542399 };
+	static const int64_t times[] = { 0, 951782400 + 3599, 1709164800, INT32_MAX, INT32_MAX + 1ll, 4107542399, UINT32_MAX + 1ll };
 
 	machine_new(1);
 	for (size_t i = 0; i < sizeof(times) / sizeof(times[0]); i++) {

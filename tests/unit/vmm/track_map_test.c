@@ -24,6 +24,8 @@ static int submit(struct vmm_disk *to, struct vmm_disk_req *req)
 {
 	if (req->op == VMM_DISK_WRITE)
 		memcpy(stored + req->offset_bytes, req->iov->iov_base, req->len_bytes);
+	if (req->op == VMM_DISK_READ)
+		memcpy(req->iov->iov_base, stored + req->offset_bytes, req->len_bytes);
 	map_writes += req->op == VMM_DISK_WRITE;
 	queue[queued++] = req;
 	return 0;
@@ -190,6 +192,35 @@ static void growth_changes_nothing(void)
 	assert(changed(1, 0, disk.size_bytes) == (uint64_t)CL_TRACK_BLOCKS << map.header.shift);
 }
 
+static void reopen(void)
+{
+	vmm_map_free(&map);
+	map = (struct vmm_map){ .disks = disks };
+	vmm_map_open(&map, &file);
+	settle();
+}
+
+/* Epochs never wrap: a map that has passed 2^31 is dropped at the next start. Its readers then see
+ * another ID, and compare the whole disk. */
+static void epochs_end(void)
+{
+	struct cl_track_header header;
+
+	begin(TIB / 1024);
+	header = map.header;
+	header.ceiling = INT32_MAX - 10;
+	cl_track_header_encode(&header, stored);
+	reopen();
+	assert(map.header.id == header.id && map.epoch == header.ceiling);
+	for (unsigned tries = 0; map.epoch < INT32_MAX + 10u; tries++) {
+		assert(tries < 100);
+		(void)vmm_map_cut(&map);
+		settle();
+	}
+	reopen();
+	assert(!map.header.id && !vmm_map_cut(&map));
+}
+
 int main(void)
 {
 	const uint64_t size = getenv("ALL_POINTS") ? TIB : getenv("FEWER") ? TIB / 128 : TIB / 16;
@@ -207,6 +238,7 @@ int main(void)
 	expect("idle", run(60, 0, anywhere, 0), 0, 0);
 	history_survives_resizing();
 	growth_changes_nothing();
+	epochs_end();
 	vmm_map_free(&map);
 	return 0;
 }

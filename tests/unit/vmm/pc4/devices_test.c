@@ -244,6 +244,18 @@ static void the_rtc_is_set_and_interrupts(void)
 	CU_ASSERT(vmm_rtc_read(&rtc, 4) == 12 && vmm_rtc_read(&rtc, 8) == 4);
 }
 
+static void the_rtc_passes_2038(void)
+{
+	machine_new();
+	clock_ns = INT32_MAX * 1000000000ull; /* 19 January, 03:14:07 */
+	IS(vmm_rtc_read(&rtc, 0), 0x07);
+	clock_ns += 1000000000;
+	IS(vmm_rtc_read(&rtc, 0), 0x08);
+	IS(vmm_rtc_read(&rtc, VMM_RTC_CENTURY) << 8 | vmm_rtc_read(&rtc, 9), 0x2038);
+	vmm_rtc_write(&rtc, 9, 0x99);
+	IS(rtc.s.offset_s, (61 * 365 + 15) * 86400ll);
+}
+
 static void virtio_suits_virtio_win(void)
 {
 	static struct vmm_balloon balloon;
@@ -302,4 +314,5 @@ UNIT_MAIN("pc4", CASE(a_write_waits_for_the_lease_and_survives_a_move),
 	  CASE(nvme_follows_chained_lists_and_marks_pages), CASE(the_nic_sends_only_with_the_lease),
 	  CASE(the_nic_filters_and_waits_for_buffers), CASE(usb_reports_event_data_and_stalls),
 	  CASE(the_hpet_is_periodic_across_a_wrap), CASE(the_rtc_is_set_and_interrupts),
-	  CASE(virtio_suits_virtio_win), CASE(the_largest_machine_has_room_for_its_tables))
+	  CASE(the_rtc_passes_2038), CASE(virtio_suits_virtio_win),
+	  CASE(the_largest_machine_has_room_for_its_tables))

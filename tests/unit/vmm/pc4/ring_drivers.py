@@ -51,25 +51,42 @@ def e1000e(m, rng):
 
 
 class Rings:
-    """Long enough never to wrap."""
+    """Short, so that each ring wraps many times, also within a control transfer."""
+    TRBS = 17
 
     def __init__(self, m):
         self.m, self.at = m, {ring: ring for ring in (COMMANDS, EVENTS, CONTROL)}
+        self.cycle = dict.fromkeys(self.at, 1)
+
+    def advance(self, ring):
+        self.at[ring] += 16
+        if self.at[ring] == ring + 16 * self.TRBS:
+            self.at[ring] = ring
+            self.cycle[ring] ^= 1
+
+    def put(self, ring, kind, parameter, status, flags):
+        trb = struct.pack("<QII", parameter, status, kind << 10 | flags | self.cycle[ring])
+        self.m.write(self.at[ring], trb)
+        self.advance(ring)
 
     def run(self, ring, *trbs):
-        for kind, parameter, status, flags in trbs:
-            trb = struct.pack("<QII", parameter, status, kind << 10 | flags | 1)
-            self.m.write(self.at[ring], trb)
-            self.at[ring] += 16
+        for trb in trbs:
+            if self.at[ring] == ring + 16 * (self.TRBS - 1):
+                self.put(ring, 6, ring, 0, 2)  # a link that toggles the cycle bit
+            self.put(ring, *trb)
         self.m.set((0x2004, 1) if ring == CONTROL else (0x2000, 0))
         events = []
-        while (event := struct.unpack("<QII", self.m.read(self.at[EVENTS], 16)))[2] & 1:
-            self.at[EVENTS] += 16
+        while True:
+            event = struct.unpack("<QII", self.m.read(self.at[EVENTS], 16))
+            if event[2] & 1 != self.cycle[EVENTS]:
+                break
+            self.advance(EVENTS)
             if event[1] >> 24 == 6:  # QEMU blames a stall on the setup stage, which cannot stall
                 event = 6, event[2]
             elif event[1] >> 24 == 11:  # and does not repeat the number of an unknown slot
                 event = *event[:2], event[2] & 0xffffff
             events.append(tuple(map(hex, event)))
+        self.m.set((0x1038, self.at[EVENTS]))
         return events
 
     def command(self, kind, parameter=0, flags=0x1010000):
@@ -78,7 +95,7 @@ class Rings:
 
 def xhci(m, rng):
     """Commands and control transfers. The tablets' descriptors differ after the second byte."""
-    m.write(CONTEXTS, struct.pack("<8xQ48xQQ", CONTEXTS + 0x800, EVENTS, 1024))
+    m.write(CONTEXTS, struct.pack("<8xQ48xQQ", CONTEXTS + 0x800, EVENTS, Rings.TRBS))
     m.write(CONTEXTS + 0x400, struct.pack("<4xI24xII28xIQ", 3, 0x8100000, 1 << 16, 0x400026,
                                           CONTROL | 1))
     m.set((0x40, 2), (0x78, 1), (0x58, COMMANDS | 1), (0x5c, 0), (0x70, CONTEXTS), (0x1028, 1),
@@ -92,5 +109,6 @@ def xhci(m, rng):
                        (3, DATA, length, 0x10000 | rng.choice((0, 4, 0x20))), (4, 0, 0, 0x20))
         yield which, length, events, m.read(DATA, 2), m.read(CONTEXTS + 0x820, 1)
         if which == 0x7700 or not rng.randrange(4):  # reset a stalled endpoint, or stop it
-            yield r.command(14 if which == 0x7700 else 15), r.command(16, r.at[CONTROL] | 1)
+            yield (r.command(14 if which == 0x7700 else 15),
+                   r.command(16, r.at[CONTROL] | r.cycle[CONTROL]))
         yield r.command(14, flags=rng.choice((0x1010000, 0x2010000)))
