@@ -14,7 +14,7 @@ import termios
 import time
 import tty
 
-from . import accel, layer, net, qemu, record, shell, tsc
+from . import accel, forward, layer, net, qemu, record, shell, tsc
 from . import root as roottree
 from .config import (HERE, IQN, MAX_LUNS, MAX_NODES, NETS, SOURCE, UPLINKS, Lab, LabError, address,
                      check_machine, lun_id, lun_serial, machines, run, say, wait_until)
@@ -269,6 +269,13 @@ def cmd_netns(lab, _args):
     return 0
 
 
+def cmd_forward(lab, args):
+    need_root()
+    check_machine(lab.load(), args.machine)
+    print(f"127.0.0.1:{forward.start(lab.ns, (address(args.machine, 'mgmt'), args.port))}")
+    return 0
+
+
 # -- commands in machines ---------------------------------------------------------------------
 
 def cmd_exec(lab, args):
@@ -520,6 +527,8 @@ def parser():
     c.add_argument("--restart", action="store_true", help="end clusterd, which is started again")
     add("down", cmd_down, "end everything and leave nothing behind")
     add("netns", cmd_netns, "print the lab's network namespace, for ip netns exec")
+    c = add("forward", cmd_forward, "forward a local port to a node until `lab down`; prints the local address", True)
+    c.add_argument("port", type=ranged(1, 65535))
     c = add("build-root", cmd_build_root, "make the root tree of the nodes if it is not there")
     c.add_argument("--force", action="store_true", help="make it anew")
     c.add_argument("--init", choices=["busybox", "systemd"], default="busybox", help="systemd: also what such nodes need")

@@ -3,4 +3,4 @@ EXTRA_DIST += %D%/survive %D%/upgrade %D%/upgrade-first %D%/upgrade-second %D%/R
 	%D%/story/__init__.py %D%/story/cluster.py %D%/story/follow.py %D%/story/link.py %D%/story/follow_client.py \
 	%D%/story/steps_bench.py %D%/story/steps_double.py %D%/story/steps_faults.py \
 	%D%/story/steps_moves.py %D%/story/steps_setup.py %D%/story/story.py %D%/story/tools.py \
-	%D%/story/verify.py
+	%D%/story/short.py %D%/story/verify.py

@@ -16,7 +16,7 @@ import types
 sys.dont_write_bytecode = True
 SCENARIOS = os.path.join(os.environ["top_srcdir"], "tests/lab/scenarios")
 sys.path.insert(0, SCENARIOS)
-from story import cluster, follow, steps_double, steps_faults, steps_moves, steps_setup, story, tools  # noqa: E402
+from story import cluster, follow, short, steps_double, steps_faults, steps_moves, steps_setup, story, tools  # noqa: E402
 
 load = [importlib.machinery.SourceFileLoader(n, os.path.join(SCENARIOS, n)).load_module()
         for n in ("survive", "upgrade")]
@@ -234,6 +234,10 @@ with tempfile.TemporaryDirectory() as empty:
     check("each step has its time", all(r["step"][:46] in tale.times() for r in tale.rows))
     tale, error = play(World(forgetful=True), story.Story, survive.STEPS)
     check("a guest that boots anew in a move is no move", error and "booted anew" in error, error)
+    brief = [step for step in survive.STEPS if step[0] in short.STEPS]
+    tale, error = play(World(), short.Short, brief)
+    check("the short story comes to its end", error is None and len(tale.rows) == len(short.STEPS), error)
+    check("it judges the disk after the power cut", "acknowledged" in tale.rows[-1]["verified"][-1], tale.rows[-1])
     for live in (True, False):
         tale, error = play(World(live_works=live), upgrade.Upgrade, upgrade.STEPS)
         check("upgrade comes to its end", error is None, error)

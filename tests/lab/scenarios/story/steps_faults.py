@@ -137,8 +137,13 @@ def power_cut(story, row):
     row["verified"].append(f"{node} ran VM a and owned {VOLUME} when its power was cut")
     story.figures["power_cut"] = lose_node(
         story, row, node, lambda: story.lab.call("power-off", node), True)
-    c.wait_vm("b", "running")
-    come_back(story, row, node, lambda: story.lab.call("power-on", node))
+    for vm in story.vms:
+        c.wait_vm(vm, "running")
+    if story.lost_node_returns:
+        come_back(story, row, node, lambda: story.lab.call("power-on", node))
+    else:
+        story.follower("a").settle()
+        row["verified"].append(f"without {node}: " + "; ".join(story.check_disks()))
 
 
 def cluster_cut(story, row):

@@ -14,7 +14,7 @@ def lab_up(story, row):
     began = time.monotonic()
     story.lab.call("up", "--nodes", "3", "--luns", "2", "--keep-root", "--stage", story.stage, seconds=1800)
     row["measured"]["lab up"] = f"{time.monotonic() - began:.0f} s"
-    story.now("the package is installed")
+    story.now("Holdfast is installed")
     together(*[lambda n=n: story.install(n) for n in story.node_names])
     status = story.lab.status()
     story.figures["accel"] = status.get("accel")
@@ -62,18 +62,18 @@ def volume_add(story, row):
 
 
 def vm_boot(story, row):
-    for vm in ("a", "b"):
+    for vm in story.vms:
         story.now(f"vm create {vm}")
         story.vm_create(vm)
-    story.now("vm start a and b")
+    story.now("vm start " + " and ".join(story.vms))
     began = time.time()
-    for vm in ("a", "b"):
+    for vm in story.vms:
         story.cluster.ask("vm", "start", vm, "--no-wait", seconds=600)
-    for vm in ("a", "b"):
+    for vm in story.vms:
         story.cluster.wait_vm(vm, "running")
         first = story.follower(vm).wait_ack(began, what="the first stamp")
-        row["measured"][f"start of both to first stamp of {vm}"] = f"{first.heard - began:.1f} s"
-    for vm in ("a", "b"):
+        row["measured"][f"start to first stamp of {vm}"] = f"{first.heard - began:.1f} s"
+    for vm in story.vms:
         story.follower(vm).settle()
     row["verified"].append(story.check_all())
 
@@ -83,5 +83,5 @@ STEPS = [
     ("cluster", "cluster create, token, join", cluster_create),
     ("volume", "volume add", volume_add),
     ("link", "the migration link is measured", link.measure),
-    ("boot", "vm create, start: two guests write stamps", vm_boot),
+    ("boot", "vm create, start: guests write stamps", vm_boot),
 ]

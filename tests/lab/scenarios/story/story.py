@@ -24,6 +24,9 @@ OUTSIDE = ("tests/lab/checker/stampcheck", "bench/csvio")
 
 
 class Story:
+    vms = ("a", "b")
+    memory = "256M"
+    lost_node_returns = True
     stamp_ms = 100  # between two stamps of a guest: with less the emulated nodes have time for nothing else
     swaps = 4  # of two pages, for each stamp; link.py lowers the load on a slow machine
 
@@ -180,15 +183,28 @@ class Story:
         run(["bash", "-c", '. tests/lab/lib.sh; . tests/lab/console/start.sh; missing=$(console_missing)'
              '; [ -z "$missing" ] || { echo "$missing" >&2; exit 1; }; console_start n1 "$0"',
              f"admin:holdfast-admin:{password}"], 120, cwd=SOURCE)
-        lab = self.lab.status()
-        at = next(m for m in lab["machines"] if m["name"] == "n1")["addresses"]["mgmt"]
-        return f"https://{at}:7403, user admin, password {password}", f"ip netns exec {lab['netns']}"
+        self.display_vm_start()
+        return f"https://{self.lab.call('forward', 'n1', '7403').out.strip()}, user admin, password {password}"
+
+    def display_vm_start(self):
+        """The stampers have no display, so the console gets a VM that shows GRUB's prompt."""
+        if any(vm["name"] == "grub" for vm in self.cluster.status()["vms"]):
+            return
+        disk = os.path.join(self.work, "grub.img")
+        run([os.path.join(SOURCE, "tests/lab/guest/mkdisk"), "--prompt", disk])
+        with open(disk, "rb") as file:
+            self.lab.put(self.cluster.live[0], self.image("grub"), file.read())
+        self.cluster.ask("vm", "create", "grub", "--memory", "64M", "--disk", f"{VOLUME}/grub.img", "--display", seconds=600)
+        self.cluster.ask("vm", "start", "grub", seconds=600)
+
+    def cpus(self, vm):
+        return CPUS[vm]
 
     def vm_create(self, name):
         self.cluster.ask(
-            "vm", "create", name, "--memory", "256M", "--cpus", CPUS[name],
+            "vm", "create", name, "--memory", self.memory, "--cpus", self.cpus(name),
             "--kernel", f"{verify.TEST_DIR}/vmlinuz", "--initrd", f"{verify.TEST_DIR}/initrd",
-            "--append", f"console=ttyS0 quiet mitigations=off hf.ip={VMS[name]}/24 hf.interval_ms={self.stamp_ms} hf.swaps={self.swaps}",
+            "--append", f"console=ttyS0 quiet mitigations=off cryptomgr.notests hf.ip={VMS[name]}/24 hf.interval_ms={self.stamp_ms} hf.swaps={self.swaps}",
             "--disk", f"{VOLUME}/{name}.img,size={DISK_MIB}M", "--net", SWITCH, seconds=600)
 
     def attach(self):
