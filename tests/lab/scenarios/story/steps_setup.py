@@ -72,7 +72,8 @@ def vm_boot(story, row):
     for vm in story.vms:
         story.cluster.wait_vm(vm, "running")
         first = story.follower(vm).wait_ack(began, what="the first stamp")
-        row["measured"][f"start to first stamp of {vm}"] = f"{first.heard - began:.1f} s"
+        start = "start of both" if len(story.vms) == 2 else "start"
+        row["measured"][f"{start} to first stamp of {vm}"] = f"{first.heard - began:.1f} s"
     for vm in story.vms:
         story.follower(vm).settle()
     row["verified"].append(story.check_all())
