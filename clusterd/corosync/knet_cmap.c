@@ -39,6 +39,8 @@ static struct cd_knet_link stats_read(cmap_handle_t handle, unsigned id, unsigne
 
 	snprintf(key, sizeof(key), "stats.knet.node%u.link%u.connected", id, number);
 	link.known = cmap_get_uint8(handle, key, &connected) == CS_OK;
+	if (!link.known)
+		return link;
 	link.connected = connected != 0;
 	snprintf(key, sizeof(key), "stats.knet.node%u.link%u.latency_ave", id, number);
 	(void)cmap_get_uint32(handle, key, &link.latency_us);
@@ -63,13 +65,20 @@ struct cd_knet_link cd_knet_link_read(unsigned id, unsigned number)
 
 bool cd_knet_links_read(unsigned links, struct cd_knet_link ret_links[CL_NODES_MAX + 1][CD_KNET_LINKS])
 {
-	cmap_handle_t handle;
+	/* Kept between calls: for each new connection corosync allocates and clears 24 MiB. */
+	static cmap_handle_t handle;
+	static bool connected;
+	uint64_t tokens;
 
-	if (cmap_initialize_map(&handle, CMAP_MAP_STATS) != CS_OK)
+	if (connected && cmap_get_uint64(handle, "stats.srp.orf_token_rx", &tokens) != CS_OK) {
+		cmap_finalize(handle);
+		connected = false;
+	}
+	if (!connected && cmap_initialize_map(&handle, CMAP_MAP_STATS) != CS_OK)
 		return false;
+	connected = true;
 	for (unsigned id = 1; id <= CL_NODES_MAX; id++)
 		for (unsigned k = 0; k < links && k < CD_KNET_LINKS; k++)
 			ret_links[id][k] = stats_read(handle, id, k);
-	cmap_finalize(handle);
 	return true;
 }

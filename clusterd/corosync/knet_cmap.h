@@ -23,7 +23,8 @@ struct cd_knet_link cd_knet_link_read(unsigned id, unsigned number);
 
 /* The node's address on that link, as corosync runs; "": not known. */
 void cd_knet_address(unsigned id, unsigned number, char out[CD_ADDRESS_MAX]);
-/* The first `links` of corosync's links to every node, without addresses.  False: corosync does not tell. */
+/* The first `links` of corosync's links to every node, without addresses.  False: corosync does not tell.
+ * One caller at a time. */
 bool cd_knet_links_read(unsigned links, struct cd_knet_link ret_links[CL_NODES_MAX + 1][CD_KNET_LINKS]);
 
 #endif
