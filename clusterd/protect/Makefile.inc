@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-libclusterd_io_a_SOURCES += %D%/keeper.c %D%/keeper.h %D%/processes.c \
+libclusterd_io_a_SOURCES += %D%/calendar.c %D%/calendar.h %D%/keeper.c %D%/keeper.h %D%/processes.c \
 	clusterd/config/protect_json.c clusterd/config/protect_json.h \
 	clusterd/requests/protect/define.c clusterd/requests/protect/describe.c \
 	clusterd/requests/protect/operate.c clusterd/requests/protect/place.c \

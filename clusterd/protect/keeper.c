@@ -10,6 +10,7 @@
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
+#include "clusterd/protect/calendar.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
 #include "common/track/record.h"
@@ -99,13 +100,8 @@ static void permits_give(struct cd *cd)
 /* When the job was last due, at or before at_ms; 0: not since it exists. */
 static uint64_t due_ms(const struct core_protect *job, uint64_t at_ms)
 {
-	const time_t at = (time_t)(at_ms / 1000);
-	struct tm local;
-	int64_t due;
+	const int64_t due = cd_calendar_due(job->place, (time_t)(at_ms / 1000)) * 1000;
 
-	if (!localtime_r(&at, &local))
-		return 0;
-	due = (core_schedule_due(job->place, at + local.tm_gmtoff) - local.tm_gmtoff) * 1000;
 	return due > (int64_t)job->created_ms ? (uint64_t)due : 0;
 }
 
@@ -232,6 +228,7 @@ void cd_protect_keep(struct cd *cd)
 	if (cl_now_ms() < keeper.pass_ms || cd_protect_runner(st, NULL) != cd->self->id)
 		return;
 	keeper.pass_ms = cl_now_ms() + PASS_MS;
+	tzset(); /* localtime_r() keeps the zone of its first call */
 	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
 		if (p->kind == CORE_PROTECT_JOB) {
 			missing_vms_report(cd, p);

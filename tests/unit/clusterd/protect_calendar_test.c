@@ -2,6 +2,7 @@
 /* Schedules, bandwidth limits and retention, over more days than a cluster test can wait. */
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/protect/backup/backup.h"
+#include "clusterd/protect/calendar.h"
 
 #define HOUR		  3600l
 #define DAY		  (24 * HOUR)
@@ -32,9 +33,36 @@ static bool keeps(const char *settings_text, size_t damaged, const char *expecte
 	return !strcmp(kept + 1, expected);
 }
 
+/* How often a keeper that looks each minute starts the job in 2024, which has 366 days. */
+static unsigned runs_in_a_year(const char *schedule)
+{
+	time_t last = MONDAY;
+	unsigned runs = 0;
+
+	for (time_t at = MONDAY; at <= MONDAY + 366 * DAY; at += 60) {
+		const time_t due = cd_calendar_due(schedule, at);
+
+		failures += due > at;
+		if (due > last) {
+			last = at;
+			runs++;
+		}
+	}
+	return runs;
+}
+
 int main(void)
 {
+	setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
+	tzset();
+	EXPECT(runs_in_a_year("22:00") == 366);
+	EXPECT(runs_in_a_year("02:30") == 366);
+	EXPECT(runs_in_a_year("sat 23:00") == 52);
+	EXPECT(runs_in_a_year("every 1d") == 366);
+	EXPECT(runs_in_a_year("every 15m") == 366 * 96);
+	EXPECT(runs_in_a_year("manual") == 0);
 	setenv("TZ", "UTC", 1);
+	tzset();
 	EXPECT(core_schedule_due("22:00", MONDAY + 22 * HOUR) == MONDAY + 22 * HOUR);
 	EXPECT(core_schedule_due("mon-fri 12:00,22:00", MONDAY + HOUR) ==
 	       MONDAY - 3 * DAY + 22 * HOUR);
