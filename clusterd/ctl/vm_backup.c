@@ -38,6 +38,7 @@ struct run {
 	int fd;
 	struct ctl_image *images[CTL_DISKS_MAX];
 	uint64_t sizes[CTL_DISKS_MAX];
+	uint64_t data_ends[CTL_DISKS_MAX]; /* a new file without a backing file has only zeros from here on */
 	uint64_t taken_bytes;
 	bool ready, frozen;
 	char agent_error[256];
@@ -205,6 +206,10 @@ static int record_take(struct run *run, const struct cl_backup_record *r)
 		return fail(run, "ECANCELED", (const char *)run->data);
 	}
 	run->taken_bytes += r->len_bytes;
+	if (r->kind == CL_BACKUP_ZEROS && !run->uri && !run->b.disks[r->disk].incremental && r->offset_bytes >= run->data_ends[r->disk])
+		return CTL_OK;
+	if (r->kind == CL_BACKUP_DATA && r->offset_bytes + r->len_bytes > run->data_ends[r->disk])
+		run->data_ends[r->disk] = r->offset_bytes + r->len_bytes;
 	if (!ctl_image_write(run->images[r->disk], r->offset_bytes, r->kind == CL_BACKUP_DATA ? run->data : NULL, r->len_bytes))
 		return image_fail(run, r->disk);
 	return CTL_OK;

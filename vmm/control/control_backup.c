@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -92,19 +93,20 @@ static int piece_send(struct vmm_backup *b, unsigned i)
 {
 	struct vmm_disk_req *piece = vmm_copier_piece(b->copiers[i]);
 	const uint8_t *data;
-	bool zeros;
-	int r;
+	int r = 0;
 
 	if (!piece)
 		return 0;
-	data = piece->iov->iov_base;
-	zeros = !data[0] && memcmp(data, data + 1, piece->len_bytes - 1) == 0;
-	r = vmm_backup_record(b,
-			      (struct cl_backup_record){ .kind = zeros ? CL_BACKUP_ZEROS : CL_BACKUP_DATA,
-							 .disk = (uint8_t)i,
-							 .len_bytes = (uint32_t)piece->len_bytes,
-							 .offset_bytes = piece->offset_bytes },
-			      zeros ? NULL : data);
+	data = piece->iov ? piece->iov->iov_base : NULL;
+	if (data && !data[0] && memcmp(data, data + 1, piece->len_bytes - 1) == 0)
+		data = NULL;
+	for (uint64_t at = 0; r == 0 && at < piece->len_bytes; at += CL_BACKUP_DATA_MAX)
+		r = vmm_backup_record(b,
+				      (struct cl_backup_record){ .kind = data ? CL_BACKUP_DATA : CL_BACKUP_ZEROS,
+								 .disk = (uint8_t)i,
+								 .len_bytes = (uint32_t)MIN(piece->len_bytes - at, CL_BACKUP_DATA_MAX),
+								 .offset_bytes = piece->offset_bytes + at },
+				      data);
 	if (r < 0)
 		return r;
 	vmm_copier_piece_done(b->copiers[i], piece);

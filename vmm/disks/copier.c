@@ -20,6 +20,7 @@
 
 #define SLOTS	    4u
 #define FEW_BYTES   (8u << 20) /* copied while the guest waits */
+#define HOLE_BYTES  (64u << 20) /* passed over in one piece */
 #define LOOK_NS	    2000000u
 #define REST_NS	    100000000u
 #define SHARE_NS    2500000u /* a guest that is held back waits for some of eight of these */
@@ -180,6 +181,35 @@ static void on_flushed(struct vmm_disk_req *req, int res)
 		s->c->state = VMM_COPIER_SAME;
 }
 
+/* A raw target must get every byte, so only a reader and an image are told of holes. */
+static bool is_hole(const struct vmm_copier *c, uint64_t offset, uint64_t len)
+{
+	return (!c->to || c->to->file) && c->from->ops->is_hole && c->from->ops->is_hole(c->from, offset, len);
+}
+
+/* Joins the holes that follow to one that was taken.  They are not read, and count against no limit. */
+static void hole_begin(struct vmm_copier *c, struct slot *s, uint64_t offset, uint64_t len)
+{
+	uint64_t next, next_len;
+
+	while (len < HOLE_BYTES && vmm_blocks_take(&c->blocks, VMM_COPIER_PIECE_BYTES, &next, &next_len)) {
+		if (next != offset + len || !is_hole(c, next, next_len) || under_way(c, next, next_len)) {
+			vmm_blocks_mark(&c->blocks, next, next_len);
+			c->blocks.at = next / VMM_BLOCK_BYTES;
+			break;
+		}
+		len += next_len;
+	}
+	c->pass_bytes = c->pass_bytes > len ? c->pass_bytes - len : 0;
+	s->req = (struct vmm_disk_req){ .offset_bytes = offset, .len_bytes = len };
+	if (c->to) {
+		submit(s, c->to, VMM_DISK_ZERO, on_written);
+	} else {
+		s->busy = s->offered = true;
+		wake(c);
+	}
+}
+
 /* False: nothing more can begin now. */
 static bool slot_begin(struct vmm_copier *c, struct slot *s)
 {
@@ -194,6 +224,10 @@ static bool slot_begin(struct vmm_copier *c, struct slot *s)
 	if (under_way(c, offset, len)) {
 		vmm_blocks_mark(&c->blocks, offset, len);
 		return false;
+	}
+	if (is_hole(c, offset, len)) {
+		hole_begin(c, s, offset, len);
+		return c->state != VMM_COPIER_FAILED;
 	}
 	vmm_limit_take(&c->limit, now_ns, len);
 	c->pass_bytes = c->pass_bytes > len ? c->pass_bytes - len : 0;

@@ -58,7 +58,7 @@ int vmm_copier_convert(struct vmm_copier *c, struct vmm_disk *to, uint32_t mbps)
 int vmm_copier_offer(struct vmm_copier *c, const struct vmm_changes *only, int wake_fd, uint32_t mbps);
 /* The same for the file of an image, which may grow.  Its tables are complete only if the machine is paused at the end. */
 int vmm_copier_offer_file(struct vmm_copier *c, int wake_fd, uint32_t mbps);
-/* A range and its bytes, borrowed until vmm_copier_piece_done() or the end; NULL: none yet. */
+/* A range and its bytes, borrowed until vmm_copier_piece_done() or the end; NULL: none yet.  Without iov it is zeros, of any length. */
 struct vmm_disk_req *vmm_copier_piece(struct vmm_copier *c);
 void vmm_copier_piece_done(struct vmm_copier *c, struct vmm_disk_req *piece);
 void vmm_copier_finish(struct vmm_copier *c);
