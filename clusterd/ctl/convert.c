@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* qemu-img says what an image is; it copies one, and the terminal shows how far it is. */
+/* qemu-img says what an image is; a program copies one, and the terminal shows how far it is. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -55,26 +55,28 @@ json_t *ctl_image_info(const char *source, const char *format, char *why, size_t
 	return ctl_program_json(format ? file : described, why, cap_bytes);
 }
 
-/* qemu-img -p prints "    (12.34/100%)\r" at each percent.  Closes fd. */
-static void progress_follow(const struct ctl *ctl, int fd)
+/* Progress is "    (12/100%)\r"; any other text is copied to why.  Closes fd. */
+static void progress_follow(const struct ctl *ctl, int fd, char *why, size_t cap_bytes)
 {
 	FILE *said = fdopen(fd, "r");
 	CL_CLEANUP_FREE char *line = NULL;
 	uint64_t begin_ms = cl_now_ms();
 	char text[CL_PROGRESS_MAX];
-	size_t cap_bytes = 0;
+	size_t line_bytes = 0;
 
 	if (!said)
 		abort();
-	while (getdelim(&line, &cap_bytes, '\r', said) > 0)
-		if (strchr(line, '('))
+	while (getdelim(&line, &line_bytes, '\r', said) > 0)
+		if (strncmp(line, "    (", 5) == 0)
 			ctl_progress(ctl, "copying disk: %s",
 				     cl_progress_text(text, strtod(strchr(line, '(') + 1, NULL), 100, cl_now_ms() - begin_ms));
+		else if (why)
+			snprintf(why, cap_bytes, "%.*s", (int)strcspn(line, "\n"), line);
 	ctl_progress_end(ctl);
 	fclose(said);
 }
 
-int ctl_convert(const struct ctl *ctl, const char *const argv[])
+int ctl_convert(const struct ctl *ctl, const char *const argv[], char *why, size_t cap_bytes)
 {
 	struct sigaction ignore = { .sa_handler = SIG_IGN }, old;
 	posix_spawn_file_actions_t files;
@@ -87,6 +89,8 @@ int ctl_convert(const struct ctl *ctl, const char *const argv[])
 		return -EIO;
 	posix_spawn_file_actions_init(&files);
 	posix_spawn_file_actions_adddup2(&files, out[1], STDOUT_FILENO);
+	if (why)
+		posix_spawn_file_actions_adddup2(&files, out[1], STDERR_FILENO);
 	sigemptyset(&defaults);
 	sigaddset(&defaults, SIGINT);
 	posix_spawnattr_init(&attr);
@@ -95,7 +99,7 @@ int ctl_convert(const struct ctl *ctl, const char *const argv[])
 	sigaction(SIGINT, &ignore, &old);
 	rc = posix_spawnp(&pid, argv[0], &files, &attr, (char *const *)argv, environ);
 	close(out[1]);
-	progress_follow(ctl, out[0]);
+	progress_follow(ctl, out[0], why, cap_bytes);
 	while (rc == 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		;
 	sigaction(SIGINT, &old, NULL);

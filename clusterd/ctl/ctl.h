@@ -271,8 +271,8 @@ const char *ctl_program_failure(int rc, char *said);
 json_t *ctl_program_json(const char *const argv[], char *why, size_t cap_bytes);
 /* The same, of qemu-img about an image.  format NULL: source says it ("json:..."). */
 json_t *ctl_image_info(const char *source, const char *format, char *why, size_t cap_bytes);
-/* Runs qemu-img to its end, also when an interrupt ends it: 0 or -EIO, after it has said why.  With -p, progress is shown. */
-int ctl_convert(const struct ctl *ctl, const char *const argv[]);
+/* Runs a program to its end, also when an interrupt ends it, and shows its progress: 0 or -EIO.  Its error goes to why, or without why to stderr. */
+int ctl_convert(const struct ctl *ctl, const char *const argv[], char *why, size_t cap_bytes);
 
 /* ---- verbs.c ---- */
 /* The argument at i as a name, or NULL after the error was shown. */

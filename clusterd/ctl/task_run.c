@@ -177,7 +177,8 @@ static int download(const struct ctl *ctl, const char *url, const char *file)
 	if (asprintf(&text, "url = \"%s\"\n", url) < 0)
 		abort();
 	memory_file(text, config);
-	if (ctl_convert(ctl, argv) < 0) /* a message of curl comes first and becomes the result */
+	/* a message of curl comes first and becomes the result */
+	if (ctl_convert(ctl, argv, NULL, 0) < 0)
 		return ctl_error(ctl, CTL_FAILED, "EIO",
 				 "the download failed; check that curl is installed");
 	return CTL_OK;

@@ -105,7 +105,7 @@ static int still_check(const struct export *ex)
 	return rc;
 }
 
-/* qemu-img flushes nothing.  The OVF file comes last, so it never names a disk that is not stable. */
+/* hfimg flushes nothing.  The OVF file comes last, so it never names a disk that is not stable. */
 static int disks_sync(const struct export *ex)
 {
 	char path[PATH_MAX];

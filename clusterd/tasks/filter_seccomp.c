@@ -64,6 +64,8 @@ static const int unconditional[] = {
 	S(getpid), S(getppid), S(gettid), S(getpgrp), S(getuid), S(geteuid), S(getresuid),
 	S(getgid), S(getegid), S(getresgid), S(getgroups), S(capget), S(getrlimit), S(getrusage),
 	S(sched_getaffinity), S(getcpu), S(getrandom), S(uname), S(sysinfo),
+	/* hfimg adds a narrower filter of its own */
+	S(seccomp),
 #ifdef HF_SANITIZERS /* which search for leaks as a debugger does */
 	S(ptrace), S(personality), S(getdents),
 #endif

@@ -49,7 +49,7 @@ static int target_write(struct tool_options *o, const struct img_chain *source, 
 
 	if (r < 0)
 		return r;
-	r = tool_copy(o, from, &source->links[0]->file, to);
+	r = tool_copy(o, from, to);
 	r = r < 0 ? r : tool_finish(o, to, path);
 	img_close(to);
 	img_posix_close(&f);

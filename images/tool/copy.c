@@ -25,6 +25,23 @@ static bool hole(const struct img_posix *f, const struct img_extent *e)
 	return data < 0 ? errno == ENXIO : (uint64_t)data >= e->file_offset_bytes + e->len_bytes;
 }
 
+/* True only if the tables, or holes in the files, say so.  Each image's file is a struct img_posix. */
+bool tool_is_empty(const struct img *img, uint64_t offset_bytes, uint64_t len_bytes)
+{
+	for (; img; img = img_parent(img)) {
+		struct img_extent e;
+
+		if (offset_bytes + len_bytes > img_facts(img)->size_bytes)
+			return offset_bytes >= img_facts(img)->size_bytes;
+		img_map(img, offset_bytes, len_bytes, &e);
+		if (e.len_bytes != len_bytes)
+			return false;
+		if (e.where != IMG_PARENT)
+			return e.where == IMG_ZERO || hole((const struct img_posix *)img_file(img), &e);
+	}
+	return false;
+}
+
 static int piece_copy(struct img *from, struct img *to, uint8_t *buf, uint64_t offset, uint64_t len)
 {
 	int r = img_read(from, buf, len, offset);
@@ -44,8 +61,7 @@ static int failed(struct tool_options *o, int r, uint64_t at, struct img *from, 
 			 img_file(to)->error);
 }
 
-int tool_copy(struct tool_options *o, struct img *from, const struct img_posix *from_file,
-	      struct img *to)
+int tool_copy(struct tool_options *o, struct img *from, struct img *to)
 {
 	uint64_t size = img_facts(from)->size_bytes, at = 0;
 	uint8_t *buf = malloc(PIECE_BYTES);
@@ -55,7 +71,7 @@ int tool_copy(struct tool_options *o, struct img *from, const struct img_posix *
 		struct img_extent e;
 
 		img_map(from, at, size - at < PIECE_BYTES ? size - at : PIECE_BYTES, &e);
-		if (e.where != IMG_ZERO && !hole(from_file, &e))
+		if (!tool_is_empty(from, at, e.len_bytes))
 			r = piece_copy(from, to, buf, at, e.len_bytes);
 		at += e.len_bytes;
 		tool_progress(o, "copied", at, size);

@@ -42,7 +42,7 @@ int tool_fill(struct tool_options *o)
 	r = r < 0 ? r : layer_image_open(o, &to, IMG_WRITE);
 	if (r == 0 && img_facts(from.img)->size_bytes != img_facts(to.img)->size_bytes)
 		r = tool_fail(o, -EINVAL, "%s: the disk size differs from the source's", to.path);
-	r = r < 0 ? r : tool_copy(o, from.img, &from.file, to.img);
+	r = r < 0 ? r : tool_copy(o, from.img, to.img);
 	r = r < 0 ? r : tool_finish(o, to.img, to.path);
 	if (r == -ENOSPC || r == -EDQUOT)
 		o->status = TOOL_NO_SPACE;

@@ -55,8 +55,12 @@ int tool_target_make(struct tool_options *o, const char *path, const struct img_
 		     struct img_posix *f, struct img **ret_img);
 int tool_finish(struct tool_options *o, struct img *img, const char *path);
 /* Copies the whole disk to one that reads as zeros. */
-int tool_copy(struct tool_options *o, struct img *from, const struct img_posix *from_file,
-	      struct img *to);
+int tool_copy(struct tool_options *o, struct img *from, struct img *to);
+/* The range reads as zeros, and need not be read. */
+bool tool_is_empty(const struct img *img, uint64_t offset_bytes, uint64_t len_bytes);
+/* Writes the disk into an empty file as a compressed VMDK. */
+int tool_vmdk_write(struct tool_options *o, struct img *from, struct img_file *to, const char *path,
+		    void (*progress)(unsigned percent));
 /*
  * Merges what is in this image, and not in its parents, over the target's disk, and finishes the
  * target.  id: as for img_merge_finish().  Unless ret_truncation is NULL, compacts the target and
@@ -86,5 +90,6 @@ int tool_format(struct tool_options *o);
 int tool_layer_room(struct tool_options *o);
 int tool_layer_make(struct tool_options *o);
 int tool_layer_merge(struct tool_options *o);
+int tool_layer_export(struct tool_options *o);
 
 #endif

@@ -103,6 +103,26 @@ static bool has_no_log(const char *vhdx)
 	return system(line) == 0;
 }
 
+/* qemu-img reads the VMDK. */
+static void exported(const char *chain)
+{
+	static uint8_t buf[DISK_BYTES];
+	char line[400], out[300];
+	struct layer l;
+
+	snprintf(line, sizeof(line), "layer-export out.vmdk %s > /dev/null", chain);
+	CU_ASSERT_EQUAL_FATAL(hfimg(line, out, sizeof(out)), 0);
+	CU_ASSERT_NOT_EQUAL(hfimg(line, out, sizeof(out)), 0); /* the file exists */
+	snprintf(line, sizeof(line), "cd %s && qemu-img check -q out.vmdk && qemu-img convert -f vmdk out.vmdk out.img && rm out.vmdk", folder);
+	CU_ASSERT_EQUAL_FATAL(system(line), 0);
+	layer_open(&l, "out.img", false);
+	CU_ASSERT_EQUAL_FATAL(img_facts(l.img)->size_bytes, DISK_BYTES);
+	CU_ASSERT_EQUAL(img_read(l.img, buf, DISK_BYTES, 0), 0);
+	CU_ASSERT_EQUAL(memcmp(buf, shadow, DISK_BYTES), 0);
+	img_close(l.img);
+	img_posix_close(&l.file);
+}
+
 static void played(const char *base, const char *made_by, bool empty)
 {
 	char out[300], what[200];
@@ -115,6 +135,8 @@ static void played(const char *base, const char *made_by, bool empty)
 	used((const char *[]){ "1.avhdx", base }, 2, 2);
 	made("1.avhdx", "2.avhdx");
 	used((const char *[]){ "2.avhdx", "1.avhdx", base }, 3, 3);
+	snprintf(what, sizeof(what), "2.avhdx 1.avhdx %s", base);
+	exported(what);
 	/* The middle one goes: first into the base, then what stands on it. */
 	snprintf(what, sizeof(what), "layer-merge 1.avhdx %s", base);
 	CU_ASSERT_EQUAL(hfimg(what, out, sizeof(out)), 0);
