@@ -33,10 +33,9 @@ openapi: console/openapi
 
 # The wizards and forms in Chromium, on real volumes and VMs.
 .PHONY: operations-console
-operations-console: all operations-programs
-	$(MAKE) -s install DESTDIR=$(abs_builddir)/tests/operations/stage > /dev/null
-	$(srcdir)/tests/operations/web_console.py tests/operations/stage
-	$(srcdir)/tests/operations/two_sites.py tests/operations/stage console
+operations-console: operations-stage
+	$(srcdir)/tests/operations/web_console.py $(STAGE)
+	$(srcdir)/tests/operations/two_sites.py $(STAGE) console
 EXTRA_DIST += bench/console tests/cluster/console_scale.py tests/cluster/console_setup.py tests/lab/console/browser_protect.py tests/lab/console/browser_storage.py tests/operations/web_console.py
 
 pagesdir = $(pkgdatadir)/console

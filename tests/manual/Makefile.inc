@@ -10,6 +10,5 @@ EXTRA_DIST += %D%/README.md %D%/boot.S %D%/equipment.py %D%/example.py %D%/pages
 
 .PHONY: manual manual-programs
 manual-programs: operations-programs %D%/boot.bin
-manual: all manual-programs
-	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
-	$(srcdir)/%D%/walk.py --stage %D%/stage
+manual: operations-stage manual-programs
+	$(srcdir)/%D%/walk.py --stage $(STAGE)

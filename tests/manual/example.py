@@ -55,10 +55,6 @@ def bootable_cd(boot_sector):
 
 def bridge_add(cluster, node):
     cluster.shell(node, "ip link show vmbr0 || ip link add vmbr0 up type bridge")
-    # A native node's /sys lists only its LUNs.
-    cluster.shell(node, "[ -e /sys/class/net ] || { mkdir /run/sysfs && "
-                        "mount -r -t sysfs sysfs /run/sysfs && "
-                        "ln -s /run/sysfs/class/net /sys/class/net; }")
 
 
 def prepare(cluster, boot_sector):

@@ -8,7 +8,6 @@ import argparse
 import collections
 import os
 import re
-import subprocess
 import sys
 import time
 from pathlib import Path
@@ -20,8 +19,8 @@ import equipment  # noqa: E402
 import example  # noqa: E402
 from cluster import Cluster  # noqa: E402
 from lab import Lab  # noqa: E402
-from native.backend import Native, unavailable  # noqa: E402
-from run import NAMESPACES, reap_orphans  # noqa: E402
+from native import launch  # noqa: E402
+from native.backend import Native  # noqa: E402
 
 PLACEHOLDER = re.compile(r"(?<!\$)\b(ADDRESS\d|LUN\d|WITNESS_LUN|TOKEN|NEW_OWNER)\b")
 PLANTED = "    n1# clusterctl vm start never-created | cat\n"
@@ -36,11 +35,9 @@ def options_parse():
     add("--logs", default="manual-logs", help="directory for the nodes' logs after a failure")
     add("--keep-going", action="store_true", help="continue after a failed command")
     add("--verbose", action="store_true", help="print each command's output")
-    add("--inside", action="store_true", help=argparse.SUPPRESS)
-    parser.set_defaults(token_ms=None)
+    parser.set_defaults(**launch.defaults())
     options = parser.parse_args()
-    options.build, options.stage = os.getcwd(), os.path.abspath(options.stage)
-    options.root = os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root")
+    options.stage = os.path.abspath(options.stage)
     return options
 
 
@@ -123,13 +120,8 @@ def walk(names, options):
 def main():
     options = options_parse()
     sys.stdout.reconfigure(line_buffering=True)
-    if options.backend == "native" and not options.inside:
-        if reason := unavailable(options):
-            print(f"skipped: {reason}")
-            return 77
-        return subprocess.call([*NAMESPACES, sys.executable, "-B", *sys.argv, "--inside"])
-    if options.inside:
-        reap_orphans()
+    if options.backend == "native":
+        launch.isolate()
     counts, began = collections.Counter(), time.monotonic()
     if options.only != "guide":
         counts += walk(["README.md"], options)

@@ -10,54 +10,68 @@ operations_preload = %D%/native/preload.c %D%/native/kvm.c %D%/native/kvm_cpu.c 
 %D%/preload.so: $(operations_preload) tests/cluster/target.h
 	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -D_GNU_SOURCE -I$(srcdir) \
 		-shared -fPIC -o $@ $(filter %.c,$^)
-%D%/guest.bzImage: %D%/guest/guest.ld %D%/guest/start.S %D%/guest/guest.c
-	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -ffreestanding -fno-pic \
-		-mgeneral-regs-only -mno-red-zone -fno-stack-protector -fcf-protection=none \
-		-nostdlib -static -Wl,--build-id=none -o $@ -T $^
-CLEANFILES += %D%/preload.so %D%/guest.bzImage
+%D%/calendar.so: %D%/native/calendar.c
+	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Werror -D_GNU_SOURCE -shared -fPIC -o $@ $<
+tiny_machine = %D%/guest/guest.ld %D%/guest/start.S %D%/guest/machine.c %D%/guest/machine.h
+tiny_link = $(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -Wno-unused-parameter -D_GNU_SOURCE -I$(srcdir) \
+	-ffreestanding -fno-pic -mgeneral-regs-only -mno-red-zone -fno-stack-protector -fcf-protection=none \
+	-nostdlib -static -Wl,--build-id=none -o $@ -T $(filter-out %.h,$^)
+%D%/guest.bzImage: $(tiny_machine) %D%/guest/guest.c
+	$(AM_V_CCLD)$(tiny_link)
+tiny_stamper = $(addprefix tests/lab/guest/,tiny/main.c tiny/libc.c tiny/tcp.c tiny/tiny.h ring.c stamp.c ram.c)
+%D%/stamper.bzImage: $(tiny_machine) $(tiny_stamper) common/cl_wire.c common/cl_types.c
+	$(AM_V_CCLD)$(tiny_link)
+CLEANFILES += %D%/preload.so %D%/calendar.so %D%/guest.bzImage %D%/stamper.bzImage
 
 TESTS += %D%/selftest.py
 dist_check_SCRIPTS += %D%/run.py %D%/selftest.py
 EXTRA_DIST += %D%/README.md %D%/agent.py %D%/cluster.py %D%/faults.py %D%/generate.py %D%/lab.py \
 	%D%/model.py %D%/operations.py %D%/power.py %D%/runner.py %D%/script.py %D%/shrink.py %D%/vhdx.py %D%/scripts \
 	%D%/native/backend.py %D%/native/devmapper.py %D%/native/node.py $(operations_preload) \
-	%D%/guest/guest.c %D%/guest/guest.ld %D%/guest/start.S
+	%D%/native/calendar.c %D%/native/counters.py %D%/native/launch.py %D%/year.py \
+	%D%/guest/guest.c $(tiny_machine) $(tiny_stamper)
 
 OPERATIONS_SEEDS = 2
 OPERATIONS_FLAGS = $(srcdir)/%D%/scripts/*.ops
-.PHONY: operations operations-programs
-operations-programs: %D%/blockfs %D%/preload.so %D%/guest.bzImage tests/cluster/target
-operations: all operations-programs
-	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
-	$(srcdir)/%D%/run.py --stage %D%/stage --seeds $(OPERATIONS_SEEDS) $(OPERATIONS_FLAGS)
-	$(srcdir)/%D%/tasks.py %D%/stage
-	$(srcdir)/%D%/filesystem.py %D%/stage
-	$(srcdir)/%D%/two_sites.py %D%/stage $(SITES_FLAGS)
+.PHONY: operations operations-programs operations-stage
+operations-programs: %D%/blockfs %D%/preload.so %D%/calendar.so %D%/guest.bzImage %D%/stamper.bzImage tests/cluster/target
+# Targets that run at the same time get one installed tree: make operations STAGE=DIRECTORY.
+STAGE = %D%/stage
+operations-stage: all operations-programs
+	[ $(STAGE) != %D%/stage ] || { rm -rf $(STAGE) && $(MAKE) -s install DESTDIR=$(abs_builddir)/$(STAGE) > /dev/null; }
+operations: operations-stage
+	$(srcdir)/%D%/run.py --stage $(STAGE) --seeds $(OPERATIONS_SEEDS) $(OPERATIONS_FLAGS)
+	$(srcdir)/%D%/tasks.py $(STAGE)
+	$(srcdir)/%D%/filesystem.py $(STAGE)
+	$(srcdir)/%D%/two_sites.py $(STAGE) $(SITES_FLAGS)
 
 SITES_FLAGS = large_disk --steps 3 --turn $$($(srcdir)/tests/commit-number)
 EXTRA_DIST += %D%/two_sites.py %D%/sites
 
 EXTRA_DIST += %D%/interrupts.py %D%/machine_types.py %D%/limits.py %D%/many_volumes.py
 .PHONY: operations-limits
-operations-limits: all operations-programs csvtool
-	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
-	$(srcdir)/%D%/limits.py %D%/stage checkpoints 8
-	$(srcdir)/%D%/limits.py %D%/stage volumes 256
+operations-limits: operations-stage csvtool
+	$(srcdir)/%D%/limits.py $(STAGE) checkpoints 8
+	$(srcdir)/%D%/limits.py $(STAGE) volumes 256
 
 # Needs Debian's ctdb and stress-ng on the host.
 EXTRA_DIST += %D%/filesystem.py %D%/files
 .PHONY: operations-judges
-operations-judges: all operations-programs
-	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
-	$(srcdir)/%D%/filesystem.py %D%/stage ping_pong stress_ng large_directory fragmented power_cuts
+operations-judges: operations-stage
+	$(srcdir)/%D%/filesystem.py $(STAGE) ping_pong stress_ng large_directory fragmented power_cuts
 
 EXTRA_DIST += %D%/firmware.py
 .PHONY: operations-firmware
-operations-firmware: all operations-programs
-	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
-	$(srcdir)/%D%/firmware.py %D%/stage
+operations-firmware: operations-stage
+	$(srcdir)/%D%/firmware.py $(STAGE)
 
 .PHONY: operations-release
-operations-release: all operations-programs
-	rm -rf %D%/stage && $(MAKE) -s install DESTDIR=$(abs_builddir)/%D%/stage > /dev/null
-	$(srcdir)/%D%/two_sites.py %D%/stage other_release release_replies --primary-release 64b78b61 --nodes 1
+operations-release: operations-stage
+	$(srcdir)/%D%/two_sites.py $(STAGE) other_release release_replies --primary-release 64b78b61 --nodes 1
+
+.PHONY: operations-size operations-year
+operations-size: operations-stage
+	$(srcdir)/%D%/two_sites.py $(STAGE) raw_size thin_size --lun-gib 32
+YEAR_FLAGS = --vms 8
+operations-year: operations-stage
+	$(srcdir)/%D%/year.py $(STAGE) $(YEAR_FLAGS)

@@ -21,9 +21,9 @@ WINDOW, WINDOW_SECTORS = 0x800000, 8192  # guest/guest.c
 CHUNK = 1 << 16
 GARBAGE = -1
 # Stands in front of hfimg. Holding a merge gives a small disk the timing of a large one.
-HFIMG = f"""#!/bin/sh
+HFIMG = """#!/bin/sh
 while [ "$1" = layer-merge ] && [ -e /run/operations-hold ]; do sleep 0.05; done
-exec {HOME}/hfimg "$@"
+exec /usr/bin/hfimg-real "$@"
 """
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C"}
 
@@ -67,7 +67,7 @@ class Agent:
                 file.write(data)
         os.chmod(f"{HOME}/hfimg-wrapper", 0o755)
         if not os.path.samefile("/usr/bin/hfimg", f"{HOME}/hfimg-wrapper"):
-            tool("cp", "/usr/bin/hfimg", f"{HOME}/hfimg")
+            tool("cp", "/usr/bin/hfimg", "/usr/bin/hfimg-real")  # confined tasks run it too
             tool("mount", "--bind", f"{HOME}/hfimg-wrapper", "/usr/bin/hfimg")
 
     def spawn(self, argv):
@@ -137,7 +137,13 @@ class Agent:
                     return [int(word, 16) for word in line.split(tag)[1].split()]
         raise OSError("the vmm closed the serial socket")
 
-    def guest_disks(self, vm, seconds, windows=None):
+    def guest_requests(self, requests, seconds):
+        """Several requests, each as [VM, FIELD...]."""
+        for vm, *fields in requests:
+            if self.guest(vm, fields, seconds)[0]:
+                raise OSError(f"{vm}: I/O error in the request {fields}")
+
+    def guest_disks(self, vm, seconds, windows=None, window_sectors=WINDOW_SECTORS):
         """Every disk as the guest reads it. The bytes are taken from the guest's memory."""
         with open(f"/run/holdfast/vm/{vm}/vmm.pid", encoding="ascii") as file:
             pid = int(file.read())
@@ -149,7 +155,7 @@ class Agent:
             while sectors := self.guest(vm, [1, len(disks)], seconds)[1]:
                 runs = []
                 for at in windows or range(0, sectors, WINDOW_SECTORS):
-                    count = min(WINDOW_SECTORS, sectors - at)
+                    count = min(window_sectors, sectors - at)
                     if self.guest(vm, [2, len(disks), at, count], seconds)[0]:
                         raise OSError(f"I/O error reading disk {len(disks)} from sector {at}")
                     runs_add(runs, os.pread(memory.fileno(), count * 512, ram + WINDOW), at)

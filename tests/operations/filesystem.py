@@ -6,7 +6,6 @@ Run it in the build directory, as root. Without names, all tests but the long on
 """
 import argparse
 import os
-import subprocess
 import sys
 import time
 
@@ -14,8 +13,8 @@ from cluster import Cluster
 from files import calls, cuts, judges, locks, recovery, shared, thin
 from files.program import Directory
 from lab import Lab
-from native.backend import Native, unavailable
-from run import NAMESPACES, reap_orphans
+from native import launch
+from native.backend import Native
 
 SHORT = locks.TESTS + calls.TESTS + thin.TESTS + shared.TESTS + recovery.TESTS
 BY_NAME = {test.__name__: test for test in SHORT + judges.TESTS + cuts.TESTS}
@@ -26,17 +25,10 @@ def main():
     parser.add_argument("stage", type=os.path.abspath)
     parser.add_argument("names", nargs="*", help=" ".join(BY_NAME))
     parser.add_argument("--lab", action="store_true", help="use the nodes of tests/lab")
-    parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
-    parser.set_defaults(build=os.getcwd(), token_ms=None,
-                        root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
+    parser.set_defaults(**launch.defaults())
     options = parser.parse_args()
-    if options.inside:
-        reap_orphans()
-    elif not options.lab:
-        if reason := unavailable(options):
-            print(f"skipped: {reason}")
-            return 77
-        return subprocess.call([*NAMESPACES, sys.executable, "-B", *sys.argv, "--inside"])
+    if not options.lab:
+        launch.isolate()
     sys.stdout.reconfigure(line_buffering=True)
     cluster = Cluster((Lab if options.lab else Native)(options),
                       f"{options.build}/tests/operations/guest.bzImage")

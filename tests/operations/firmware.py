@@ -8,14 +8,11 @@ import hashlib
 import lzma
 import os
 import shutil
-import subprocess
 import sys
 from pathlib import Path
-from types import SimpleNamespace
 
 from cluster import HERE, Cluster, wait_until
-from native import backend
-from run import NAMESPACES, reap_orphans
+from native import backend, launch
 
 OVMF = "/usr/share/OVMF"
 CODE = f"{OVMF}/OVMF_CODE_4M.fd"
@@ -139,15 +136,7 @@ def check(c):
 
 
 def main(stage):
-    options = SimpleNamespace(build=os.getcwd(), stage=os.path.abspath(stage), token_ms=10000,
-                              root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
-    if os.environ.get("FIRMWARE_INSIDE") is None:
-        if reason := backend.unavailable(options) or (not os.path.exists(CODE) and "no ovmf"):
-            print(f"skipped: {reason}")
-            return 77
-        return subprocess.call([*NAMESPACES, sys.executable, "-Bu", *sys.argv],
-                               env={**os.environ, "FIRMWARE_INSIDE": "1"})
-    reap_orphans()
+    options = launch.isolated(stage, 10000, missing=not os.path.exists(CODE) and "no ovmf")
     cluster = Cluster(backend.Native(options), f"{options.build}/tests/operations/guest.bzImage")
     try:
         check(cluster)

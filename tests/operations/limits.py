@@ -5,18 +5,14 @@
 usage: limits.py STAGE checkpoints DISKS    64 checkpoints of a running VM
        limits.py STAGE volumes COUNT        csvd alone on two nodes (many_volumes.py)
 """
-import os
 import resource
 import signal
-import subprocess
 import sys
 import time
-from types import SimpleNamespace
 
 import many_volumes
 from cluster import Cluster
-from native import backend
-from run import NAMESPACES, reap_orphans
+from native import backend, launch
 from runner import Runner
 from script import parse
 
@@ -64,15 +60,8 @@ def checkpoints(cluster, disks):
           f"{runner.counts['sectors compared']} sectors compared")
 
 
-def main(stage, test, count, inside=False):
-    options = SimpleNamespace(build=os.getcwd(), stage=os.path.abspath(stage), token_ms=10000,
-                              root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
-    if not inside:
-        if reason := backend.unavailable(options):
-            print(f"skipped: {reason}")
-            return 77
-        return subprocess.call([*NAMESPACES, sys.executable, "-Bu", *sys.argv, "--inside"])
-    reap_orphans()
+def main(stage, test, count):
+    options = launch.isolated(stage, token_ms=10000)
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     backend.LUN_BYTES = 256 << 30 if test == "volumes" else 16 << 30
     cluster = Cluster(backend.Native(options), f"{options.build}/tests/operations/guest.bzImage")

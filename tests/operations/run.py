@@ -8,7 +8,6 @@ import argparse
 import collections
 import functools
 import os
-import subprocess
 import sys
 import time
 
@@ -17,12 +16,12 @@ import script
 from cluster import Cluster, NodeError
 from lab import Lab
 from model import Violation
-from native.backend import Native, unavailable
+from native import launch
+from native.backend import Native
 from operations import FORMATS, OPERATIONS
 from runner import Runner
 from shrink import shrink
 
-NAMESPACES = [f"{os.path.dirname(os.path.abspath(__file__))}/../cluster/isolate"]
 SHRINK_PATIENCE_S = 10
 
 
@@ -42,12 +41,11 @@ def options_parse():
     add("--patience", type=int, default=60, metavar="SECONDS", help="time limit for a step")
     add("--token-ms", type=int, help="corosync's token timeout")
     add("--verbose", action="store_true", help="print each step, and keep the logs")
-    add("--inside", action="store_true", help=argparse.SUPPRESS)
+    parser.set_defaults(**launch.defaults())
     options = parser.parse_args()
     if not options.scripts and not options.seeds:
         parser.error("give a script or --seeds")
-    options.build, options.stage = os.getcwd(), os.path.abspath(options.stage)
-    options.root = os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root")
+    options.stage = os.path.abspath(options.stage)
     return options
 
 
@@ -133,25 +131,11 @@ class Session:
         return False
 
 
-def reap_orphans():
-    """As process 1: a node's PID namespace ends only when all its processes have been reaped."""
-    child = os.fork()
-    while child:
-        pid, status = os.wait()
-        if pid == child:
-            sys.exit(os.waitstatus_to_exitcode(status) & 0xff)
-
-
 def main():
     options = options_parse()
     sys.stdout.reconfigure(line_buffering=True)
-    if options.backend == "native" and not options.inside:
-        if reason := unavailable(options):
-            print(f"skipped: {reason}")
-            return 77
-        return subprocess.call([*NAMESPACES, sys.executable, "-B", *sys.argv, "--inside"])
-    if options.inside:
-        reap_orphans()
+    if options.backend == "native":
+        launch.isolate()
     session, results, began = Session(options), [], time.monotonic()
     try:
         results.append(session.sequence("planted-write", Runner.planted_steps))

@@ -247,7 +247,8 @@ class Runner:
     def check(self, names):
         for name, vm in self.model.vms.items():
             if not self.listed(name)["kernel"]:  # an imported VM boots by firmware
-                self.cluster.must(self.cluster.nodes[0], "vm", "set", name, *MACHINE)
+                self.cluster.must(self.cluster.nodes[0], "vm", "set", name, *MACHINE,
+                                  "--disk-bus", "virtio")
                 self.status = self.cluster.status()
                 # vm delete treats imported disks like image files that were there before the VM.
                 self.model.kept |= set(disk_paths(self.listed(name)))

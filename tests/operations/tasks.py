@@ -1,19 +1,17 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Import, export and backup tasks on the native backend.  usage: tasks.py STAGE"""
-import os
 import shutil
 import signal
 import subprocess
 import sys
-from types import SimpleNamespace
 
 import interrupts
 import machine_types
 from cluster import Cluster, NodeError, wait_until
-from native.backend import Native, unavailable
+from native import launch
+from native.backend import Native
 from operations import MACHINE
-from run import NAMESPACES, reap_orphans
 
 IMAGE = "/clusterstorage/vol1/source.raw"
 URL = "http://127.0.0.1:8099"
@@ -82,6 +80,8 @@ def import_and_export(c):
     c.shell(c.nodes[0], "grep -q 'hostname: seeded' /clusterstorage/vol2/a-seed.img")
     done(c, start_import(c, done(c, start(c, "export", "a", "vol1/export"))["text"], "b"))
     imported(c, "b")
+    c.shell(c.nodes[0], "mkdir -p /srv/full && mount -t tmpfs -o size=1M tmpfs /srv/full")
+    assert "No space" in failed(c, start(c, "export", "a", "/srv/full/a"))["error"]
 
 
 def guest_cluster(c):
@@ -273,14 +273,7 @@ def cancel_and_restart(c):
 
 
 def main():
-    options = SimpleNamespace(build=os.getcwd(), stage=os.path.abspath(sys.argv[1]), token_ms=None,
-                              root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
-    if "--inside" not in sys.argv:
-        if reason := unavailable(options):
-            print(f"skipped: {reason}")
-            return 77
-        return subprocess.call([*NAMESPACES, sys.executable, "-Bu", *sys.argv, "--inside"])
-    reap_orphans()
+    options = launch.isolated(sys.argv[1])
     backend = Native(options)
     c = Cluster(backend, f"{options.build}/tests/operations/guest.bzImage")
     try:

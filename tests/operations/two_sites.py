@@ -2,18 +2,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Replicas and backup jobs on two clusters."""
 import argparse
-import ctypes
 import os
 import subprocess
 import sys
 import time
 import traceback
 
-from lab import LAB, Lab
-from native import backend
-from run import NAMESPACES, reap_orphans
+from lab import LAB, Lab, join
+from native import backend, launch
 from sites import (backups, console, cuts, identity, large, lies, mixed, outside, release,
-                   replicas, space, upkeep)
+                   replicas, size, space, upkeep)
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
@@ -22,7 +20,8 @@ CHECKS = {check.__name__: check
                         lies.lying_peer, mixed.random_operations,
                         outside.outside_definitions)}
 ON_REQUEST = {"console": console.console, "other_release": release.other_release,
-              "release_replies": release.release_replies, "record": release.record}
+              "release_replies": release.release_replies, "record": release.record,
+              "thin_size": size.thin_size, "raw_size": size.raw_size}
 BUILD_RELEASE = f"{os.path.dirname(os.path.abspath(__file__))}/../compat/build-release"
 NODES = "n1", "n2", "n3", "n4"
 backend.LUNS = 4
@@ -51,10 +50,6 @@ class NativeSites(backend.Native):
         return f"{os.major(device)} {os.minor(device)}"
 
 
-def namespace_enter(descriptor):
-    assert ctypes.CDLL(None).setns(descriptor, 0) == 0
-
-
 class LabSites(Lab):
     """With a round trip of 50 ms between the sites, also through a relay."""
     nodes, own = NODES, ("10.77.0.253", "10.77.0.254")
@@ -65,8 +60,7 @@ class LabSites(Lab):
         self.delay()
         name = subprocess.check_output([LAB, "netns"], text=True).strip()
         self.home = os.open("/proc/self/ns/net", os.O_RDONLY)
-        with open(f"/run/netns/{name}", "rb") as namespace:
-            namespace_enter(namespace.fileno())
+        join(f"/run/netns/{name}")
         backend.ip(*(f"address add {own}/32 dev lo" for own in self.own))
 
     @staticmethod
@@ -79,7 +73,7 @@ class LabSites(Lab):
             stdin=subprocess.DEVNULL, text=True).strip().replace(":", " ")
 
     def close(self):
-        namespace_enter(self.home)  # `lab down` ends all processes in the lab's namespace
+        join(f"/proc/self/fd/{self.home}")  # `lab down` ends all processes in the lab's namespace
         super().close()
 
     def delay(self):
@@ -129,21 +123,16 @@ def main():
                         help="the primary site runs that release; not with --lab")
     parser.add_argument("--lab", action="store_true")
     parser.add_argument("--nodes", type=int, default=3, help="of the primary site")
+    parser.add_argument("--lun-gib", type=int, default=2, help="not with --lab")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--steps", type=int, default=8)
-    parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
-    parser.set_defaults(build=os.getcwd(), token_ms=None,
-                        root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
+    parser.set_defaults(**launch.defaults())
     options = parser.parse_args()
     if options.turn is not None:
         options.checks += [list(CHECKS)[options.turn % len(CHECKS)]]
-    if options.inside:
-        reap_orphans()
-    elif not options.lab:
-        if reason := backend.unavailable(options):
-            print(f"skipped: {reason}")
-            return 77
-        return subprocess.call([*NAMESPACES, sys.executable, "-Bu", *sys.argv, "--inside"])
+    if not options.lab:
+        launch.isolate()
+        backend.LUN_BYTES = options.lun_gib << 30
     return int(not passes(options))
 
 

@@ -10,12 +10,11 @@ import random
 import shutil
 import subprocess
 import sys
-from types import SimpleNamespace
 
 import native.backend
 from cluster import Cluster, wait_until
-from native.backend import Native, ip, unavailable
-from run import NAMESPACES, reap_orphans
+from native import launch
+from native.backend import Native, ip
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../cluster"))
 import console_setup  # noqa: E402
@@ -57,14 +56,8 @@ def play(c):
 
 
 def main():
-    options = SimpleNamespace(build=os.getcwd(), stage=os.path.abspath(sys.argv[1]), token_ms=10000,
-                              root=os.path.realpath(f"{os.environ.get('LAB_CACHE', 'lab')}/root"))
-    if "--inside" not in sys.argv:
-        if reason := unavailable(options) or (not shutil.which("chromedriver") and "no Chromium"):
-            print(f"skipped: {reason}")
-            return 77
-        return subprocess.call([*NAMESPACES, sys.executable, "-Bu", *sys.argv, "--inside"])
-    reap_orphans()
+    options = launch.isolated(sys.argv[1], 10000,
+                              missing=not shutil.which("chromedriver") and "no Chromium")
     native.backend.LUNS = 3  # two volumes and a witness
     c = Cluster(Native(options), f"{options.build}/tests/operations/guest.bzImage")
     try:

@@ -11,7 +11,7 @@ from cluster import wait_until
 from files.thin import BLOCK_SECTORS, ThinVm
 
 LOG_MAGIC = bytes.fromhex("feedbabe")
-HEAD = struct.Struct("3Q")
+HEAD = struct.Struct("3Q488x")  # first sector, sectors, whether they are zeroed
 RECOVER = """cp --sparse=always prefix cut; device=$(losetup -f --show -o 17M cut)
     trap 'losetup -d $device' EXIT
     mount -o nouuid $device mounted
@@ -41,18 +41,18 @@ def recovered_sector(backend, sector):
 def power_cuts(d):
     backend, vm, cuts = d.cluster.backend, ThinVm(d, "cut", 1 << 30), 0
     vm.allocate(1)
-    backend.blockfs.send(f"{backend.base}/writes")
+    backend.blockfs.send(f"{backend.base}/writes", 0)
     subprocess.run("mkdir mounted; cp lun0 prefix", shell=True, cwd=backend.base, check=True)
     workload(vm)
-    backend.blockfs.send(os.devnull)
+    backend.blockfs.send(os.devnull, 0)
     vm.stop_and_compare()
     flushed = recovered_sector(backend, vm.sector(1))
     assert any(flushed)
     with open(f"{backend.base}/writes", "rb") as writes, \
             open(f"{backend.base}/prefix", "r+b") as lun:
         while head := writes.read(HEAD.size):
-            offset, length, present = HEAD.unpack(head)
-            data = writes.read(present) or bytes(length)
+            sector, count, zeroed = HEAD.unpack(head)
+            offset, data = sector * 512, bytes(count * 512) if zeroed else writes.read(count * 512)
             for part in b"", data:
                 os.pwrite(lun.fileno(), part, offset)
                 if data.startswith(LOG_MAGIC):

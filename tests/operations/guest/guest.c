@@ -18,30 +18,13 @@
  *
  * model.py describes the same sector contents and burst positions.
  */
-#include <stdbool.h>
-#include <stdint.h>
+#include "tests/operations/guest/machine.h"
 
 #define OUTPUT		0x400000u
 #define WINDOW		0x800000u
-#define DISKS_MAX	8u
-#define QUEUE_SIZE	4u
 #define REQUEST_SECTORS 2048u
 #define BURST_TICK_NS	8000000u
-#define VECTOR		0x30u
 
-#define COM1	   0x3f8u
-#define PM_SLEEP   0x600u
-#define PM_EVENTS  0x604u
-#define LAPIC	   0xfee00000u
-#define IOAPIC	   0xfec00000u
-#define SLOTS	   99u /* the root bus, then the disk slots behind the bridges */
-#define HOT_BARS   0xd8000000u
-#define VIRTIO_BLK 0x10421af4u
-
-#define MMIO(bits, address) (*(volatile uint##bits##_t *)(uintptr_t)(address))
-
-enum { BLK_READ = 0, BLK_WRITE = 1, BLK_FLUSH = 4, BLK_DISCARD = 11, BLK_WRITE_ZEROES = 13 };
-enum { DESC_NEXT = 1, DESC_WRITE = 2 };
 enum {
 	DO_SIZE = 1,
 	DO_READ,
@@ -54,143 +37,12 @@ enum {
 	DO_IGNORE
 };
 
-struct descriptor {
-	uint64_t address;
-	uint32_t len_bytes;
-	uint16_t flags, next;
-};
-
-struct disk {
-	_Alignas(16) volatile struct descriptor table[QUEUE_SIZE];
-	volatile uint16_t available[3 + QUEUE_SIZE];
-	_Alignas(4) volatile uint16_t used[3 + 4 * QUEUE_SIZE];
-	uint32_t bar;
-};
-
-static struct disk disks[DISKS_MAX];
-static unsigned n_disks;
 static uint32_t tick_ns, presses_ignored;
 static struct {
 	uint64_t stamp, count, span, stride, done, errors;
 } burst;
 
-void guest_main(void);
-void interrupt_wait(void);
-void interrupt_entry(void);
-
-static void out8(uint16_t port, uint8_t value)
-{
-	__asm__ volatile("outb %0, %1" : : "a"(value), "d"(port));
-}
-
-static void out32(uint16_t port, uint32_t value)
-{
-	__asm__ volatile("outl %0, %1" : : "a"(value), "d"(port));
-}
-
-static uint8_t in8(uint16_t port)
-{
-	uint8_t value;
-
-	__asm__ volatile("inb %1, %0" : "=a"(value) : "d"(port));
-	return value;
-}
-
-/* slot: 32 * bus + device.  Leaves the register selected for a write to port 0xcfc. */
-static uint32_t pci_read(unsigned slot, unsigned offset)
-{
-	uint32_t value;
-
-	out32(0xcf8, 0x80000000u | slot << 11 | offset);
-	__asm__ volatile("inl %1, %0" : "=a"(value) : "d"((uint16_t)0xcfc));
-	return value;
-}
-
-static void interrupts_init(void)
-{
-	static uint64_t idt[2 * (VECTOR + 1)];
-	const uint64_t entry = (uintptr_t)interrupt_entry;
-	const struct __attribute__((packed)) {
-		uint16_t limit;
-		uint64_t base;
-	} idtr = { sizeof(idt) - 1, (uintptr_t)idt };
-
-	idt[2 * (uint64_t)VECTOR] =
-		(entry & 0xffff) | 0x10u << 16 | 0x8eull << 40 | entry >> 16 << 48;
-	__asm__ volatile("lidt %0" : : "m"(idtr) : "memory");
-	out8(0x21, 0xff); /* mask both PICs */
-	out8(0xa1, 0xff);
-	MMIO(32, LAPIC + 0xf0) = 0x1ff;
-	MMIO(32, LAPIC + 0x3e0) = 0xb; /* timer: undivided, one-shot */
-	MMIO(32, LAPIC + 0x320) = VECTOR;
-	for (unsigned gsi = 4; gsi <= 9; gsi += 5) { /* COM1 and the power button */
-		MMIO(32, IOAPIC) = 0x10 + 2 * gsi;
-		MMIO(32, IOAPIC + 0x10) = VECTOR;
-	}
-	out8(COM1 + 4, 0x0b);
-	out8(COM1 + 1, 0x01);
-}
-
-/* Virtio 1.2, 3.1.1; the register offsets are those of vmm/devices/virtio_pci.c. */
-static void disk_init(struct disk *disk, unsigned slot)
-{
-	const uint32_t assigned = pci_read(slot, 0x10) & ~0xfu; /* not after a hot-plug */
-	const uint32_t bar = assigned ? assigned : HOT_BARS + slot * 0x8000;
-
-	disk->bar = bar;
-	out32(0xcfc, bar);
-	(void)pci_read(slot, 0x04);
-	out32(0xcfc, 6); /* memory space, bus master */
-	(void)pci_read(slot, 0x40);
-	out32(0xcfc, 0x80000000u); /* MSI-X */
-	MMIO(32, bar + 0x4000) = LAPIC;
-	MMIO(32, bar + 0x4008) = VECTOR;
-	MMIO(32, bar + 0x400c) = 0;
-	MMIO(8, bar + 20) = 3;
-	MMIO(32, bar + 12) = MMIO(32, bar + 4) & (1u << 9 | 1u << 13 | 1u << 14);
-	MMIO(32, bar + 8) = 1;
-	MMIO(32, bar + 12) = 1; /* VERSION_1 */
-	MMIO(8, bar + 20) = 11;
-	MMIO(16, bar + 24) = QUEUE_SIZE;
-	MMIO(16, bar + 26) = 0;
-	MMIO(32, bar + 32) = (uint32_t)(uintptr_t)disk->table;
-	MMIO(32, bar + 40) = (uint32_t)(uintptr_t)disk->available;
-	MMIO(32, bar + 48) = (uint32_t)(uintptr_t)disk->used;
-	MMIO(16, bar + 28) = 1;
-	MMIO(8, bar + 20) = 15;
-}
-
-static void descriptor_set(struct disk *disk, uint16_t index, uintptr_t address, uint32_t len_bytes,
-			   uint16_t flags)
-{
-	disk->table[index].address = address;
-	disk->table[index].len_bytes = len_bytes;
-	disk->table[index].flags = flags;
-	disk->table[index].next = (uint16_t)(index + 1);
-}
-
-/* Returns 1 if the device reports an error. */
-static unsigned disk_request(struct disk *disk, uint32_t type, uint64_t sector, uintptr_t data,
-			     uint32_t len_bytes)
-{
-	static volatile uint64_t header[2];
-	static volatile uint8_t status;
-	const uint16_t index = (uint16_t)(disk->available[1] + 1);
-
-	header[0] = type;
-	header[1] = sector;
-	status = 0xff;
-	descriptor_set(disk, 0, (uintptr_t)header, sizeof(header), DESC_NEXT);
-	descriptor_set(disk, 1, data, len_bytes, DESC_NEXT | (type == BLK_READ ? DESC_WRITE : 0));
-	descriptor_set(disk, len_bytes ? 2 : 1, (uintptr_t)&status, 1, DESC_WRITE);
-	disk->available[1] = index; /* every ring entry is 0, the head of the only chain */
-	MMIO(16, disk->bar + 0x3000) = 0;
-	while (disk->used[1] != index)
-		interrupt_wait();
-	return status != 0;
-}
-
-static unsigned disk_transfer(struct disk *disk, uint32_t type, uint64_t sector, uint64_t count)
+static unsigned disk_transfer(struct device *disk, uint32_t type, uint64_t sector, uint64_t count)
 {
 	const uintptr_t buffer = type == BLK_READ ? WINDOW : OUTPUT;
 	unsigned errors = 0;
@@ -204,7 +56,7 @@ static unsigned disk_transfer(struct disk *disk, uint32_t type, uint64_t sector,
 	return errors;
 }
 
-static unsigned disk_write(struct disk *disk, uint64_t sector, uint64_t count, uint64_t stamp)
+static unsigned disk_write(struct device *disk, uint64_t sector, uint64_t count, uint64_t stamp)
 {
 	static volatile uint64_t range[2];
 	unsigned errors;
@@ -221,7 +73,7 @@ static unsigned disk_write(struct disk *disk, uint64_t sector, uint64_t count, u
 	return errors + disk_request(disk, BLK_FLUSH, 0, 0, 0);
 }
 
-static unsigned disk_trim(struct disk *disk, uint64_t sector, uint64_t count)
+static unsigned disk_trim(struct device *disk, uint64_t sector, uint64_t count)
 {
 	static volatile uint64_t range[2];
 	unsigned errors;
@@ -239,7 +91,7 @@ static void burst_step(void)
 	burst.errors +=
 		disk_write(&disks[burst.done % n_disks], block * 8, 8, burst.stamp + burst.done);
 	burst.done++;
-	MMIO(32, LAPIC + 0x380) = tick_ns ? tick_ns : BURST_TICK_NS;
+	timer_set(tick_ns ? tick_ns : BURST_TICK_NS);
 }
 
 static void field_print(uint64_t value, char end)
@@ -253,27 +105,15 @@ static void field_print(uint64_t value, char end)
 	out8(COM1, (uint8_t)end);
 }
 
-/* A new disk follows the others, in every machine type.  Polled, because this guest has no ACPI. */
-static void disks_scan(void)
-{
-	static unsigned next;
-
-	for (unsigned slot = next; slot < SLOTS && n_disks < DISKS_MAX; slot++)
-		if (pci_read(slot, 0) == VIRTIO_BLK) {
-			disk_init(&disks[n_disks++], slot);
-			next = slot + 1;
-		}
-}
-
 static void request_run(const uint64_t *field)
 {
-	struct disk *disk = &disks[field[2] % DISKS_MAX];
+	struct device *disk = &disks[field[2] % DISKS_MAX];
 	uint64_t errors = 0, a = 0, b = 0;
 
 	switch (field[1]) {
 	case DO_SIZE:
 		disks_scan();
-		a = field[2] < n_disks ? MMIO(32, disk->bar + 0x2000) : 0;
+		a = field[2] < n_disks ? MMIO(32, disk->bar + DEVICE_CONFIG) : 0;
 		b = n_disks;
 		break;
 	case DO_READ:
@@ -337,7 +177,11 @@ static void power_button(void)
 	if (presses_ignored)
 		presses_ignored--;
 	else
-		out8(PM_SLEEP, 0x20 | 5 << 2); /* S5 */
+		power_off();
+}
+
+void disk_waits(void)
+{
 }
 
 void guest_main(void)
@@ -347,9 +191,9 @@ void guest_main(void)
 	for (;;) {
 		if (in8(COM1 + 5) & 1)
 			input_take(in8(COM1));
-		else if (in8(PM_EVENTS) & 1)
+		else if (power_button_pressed())
 			power_button();
-		else if (burst.done < burst.count && !MMIO(32, LAPIC + 0x390))
+		else if (burst.done < burst.count && timer_expired())
 			burst_step();
 		else
 			interrupt_wait();

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Nodes as namespaces of this machine. Assumes that run.py has entered namespaces of its own."""
+"""Nodes as namespaces of this machine. The caller has called launch.isolate()."""
 import contextlib
 import glob
 import os
 import shutil
 import signal
+import struct
 import subprocess
 import sys
+import time
 
 from native.devmapper import BlockFs, DeviceMapper
 
@@ -30,30 +32,20 @@ def process_tree(pid):
     return tree
 
 
-def unavailable(options):
-    """What this machine lacks, or ""."""
-    if os.getuid() != 0:
-        return "namespaces and loop devices need root"
-    if not os.path.exists(f"{options.root}/usr/sbin/corosync"):
-        return "no root tree (tests/lab/lab build-root creates it)"
-    for device in ("/dev/fuse", "/dev/net/tun", "/dev/loop-control"):
-        try:
-            os.close(os.open(device, os.O_RDWR))
-        except OSError as error:
-            return str(error)
-    return ""
-
-
 class Native:
     nodes = ("n1", "n2", "n3")
     remote = ()  # nodes whose I/O does not queue with that of the others
     patience = 1
 
-    def __init__(self, options):
+    def __init__(self, options, date_s=None):
+        """With date_s, the nodes' wall clock starts there, and date_set() moves it."""
         self.options, self.base, self.token_ms = options, "/mnt", options.token_ms or 2000
         self.running, self.boots = {}, 0
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=6g", "tmpfs", self.base], check=True)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=12g", "tmpfs", self.base], check=True)
         os.makedirs(f"{self.base}/shared")
+        if date_s:
+            self.calendar = os.open(f"{self.base}/calendar", os.O_WRONLY | os.O_CREAT, 0o644)
+            self.date_set(date_s)
         files = [f"{self.base}/lun{lun}" for lun in range(LUNS)]
         self.targets = []
         for lun, path in enumerate(files):
@@ -66,9 +58,26 @@ class Native:
                                files)
         self.arrays = {node: BlockFs(self.blockfs.process.args[0], f"{self.base}/block-{node}",
                                      files) for node in self.remote}
-        ip("link add br0 type bridge", "link set br0 up")
+        self.prepare()
         for node in self.nodes:
             self.power_on(node)
+
+    def prepare(self):
+        """Before the first boot."""
+        ip("link add br0 type bridge", "link set br0 up")
+
+    def plug(self, node):
+        """At each boot, before clusterd starts."""
+        pid = self.running[node][1]
+        # The kernel removes the veth of the previous boot some time later.
+        self.boots += 1
+        ip(f"link add v{self.boots} type veth peer name eth0 address 02:00:00:00:00:0{node[1:]} "
+           f"netns {pid}", f"link set v{self.boots} master br0 up")
+        ip("link set lo up", f"addr add {self.address(node)}/24 dev eth0", "link set eth0 up",
+           pid=pid)
+
+    def date_set(self, date_s):
+        os.pwrite(self.calendar, struct.pack("=q", int(date_s) - int(time.time())), 0)
 
     @staticmethod
     def address(node):
@@ -84,9 +93,10 @@ class Native:
                               f"{self.base}/shared/{node}.dm.sock")
         with open(f"{self.base}/{node}.log", "ab") as log:
             process = subprocess.Popen(
-                ["unshare", "--mount", "--pid", "--net", "--ipc", "--uts", "--fork",
-                 "--kill-child=KILL", sys.executable, "-B", f"{HERE}/node.py", node, options.root,
-                 options.stage, options.build, self.base, *(str(d.dev) for d in mapper.disks)],
+                ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--pid", "--net", "--ipc",
+                 "--uts", "--fork", "--kill-child=KILL", sys.executable, "-B", f"{HERE}/node.py",
+                 node, options.root, options.stage, options.build, self.base,
+                 *(str(d.dev) for d in mapper.disks)],
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log)
         if not process.stdout.readline():
             with open(f"{self.base}/{node}.log", encoding="utf-8") as log:
@@ -94,12 +104,7 @@ class Native:
         with open(f"/proc/{process.pid}/task/{process.pid}/children", encoding="ascii") as file:
             pid = int(file.read())
         self.running[node] = process, pid, mapper
-        # The kernel removes the veth of the previous boot some time later.
-        self.boots += 1
-        ip(f"link add v{self.boots} type veth peer name eth0 address 02:00:00:00:00:0{node[1:]} "
-           f"netns {pid}", f"link set v{self.boots} master br0 up")
-        ip("link set lo up", f"addr add {self.address(node)}/24 dev eth0", "link set eth0 up",
-           pid=pid)
+        self.plug(node)
         process.stdin.close()
         process.stdout.close()
 

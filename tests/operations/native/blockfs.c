@@ -8,7 +8,8 @@
  *
  *     DEVICE HELD [LENGTH LOWER-DEVICE OFFSET]...
  *
- * A line "/PATH" records the writes to the first LUN there: offset, length, bytes of data, data.
+ * "/PATH LUN" records the writes to that LUN there, as dm-log-writes does.
+ * "@SOCKET DEVICE NEXUS" makes the device ask that reservation model before each request.
  *
  * A device without segments fails all I/O.  A held device queues its I/O.  One thread serves both
  * inputs, so no request is in flight when a change is acknowledged.
@@ -23,10 +24,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
+
+#include "tests/cluster/target.h"
 
 #define DEVICES_MAX (1u << 20)
 #define INODE_FIRST 2u
+#define SECTOR	    512u
+#define LOG_DISCARD 4u
 
 struct segment {
 	uint64_t len_bytes, lower, offset;
@@ -34,6 +41,9 @@ struct segment {
 
 struct device {
 	int fd; /* of a LUN file; 0 for a mapped device */
+	FILE *recording;
+	int target; /* the socket of the model, or 0 */
+	uint32_t nexus;
 	bool held;
 	struct segment *segments;
 	size_t n_segments;
@@ -52,22 +62,44 @@ struct request {
 
 static struct device devices[DEVICES_MAX];
 static struct request *queued;
-static FILE *recording;
 
-static int lun_io(int fd, enum action action, uint64_t offset, uint64_t len_bytes, char *data)
+static void record(FILE *log, uint64_t offset, uint64_t len_bytes, const char *data)
 {
+	const uint64_t head[SECTOR / 8] = { offset / SECTOR, len_bytes / SECTOR,
+					    data ? 0 : LOG_DISCARD };
+
+	if (fwrite(head, sizeof(head), 1, log) != 1 ||
+	    (data && fwrite(data, 1, len_bytes, log) != len_bytes) || fflush(log) != 0)
+		abort();
+}
+
+/* An empty READ(10) or WRITE(10), which is repeated after a unit attention as the kernel does. */
+static bool is_allowed(const struct device *device, enum action action)
+{
+	static struct target_request request = { .cdb_bytes = 10 };
+	static struct target_answer answer;
+
+	request.nexus = device->nexus;
+	request.cdb[0] = action == READ ? 0x28 : 0x2a;
+	do
+		if (send(device->target, &request, TARGET_HEAD(target_request), MSG_NOSIGNAL) < 0 ||
+		    recv(device->target, &answer, sizeof(answer), 0) <= 0)
+			abort();
+	while (answer.sense_bytes);
+	return answer.status != SCSI3PR_STATUS_CONFLICT;
+}
+
+static int lun_io(const struct device *lun, enum action action, uint64_t offset, uint64_t len_bytes,
+		  char *data)
+{
+	const int fd = lun->fd;
 	ssize_t n = (ssize_t)len_bytes;
 
 	/* The LUN files are in memory, and most of what is written to them is zeros. */
 	if (action == WRITE && len_bytes && !data[0] && memcmp(data, data + 1, len_bytes - 1) == 0)
 		action = ZERO;
-	if (recording && fd == devices[0].fd && action >= WRITE) {
-		const uint64_t head[] = { offset, len_bytes, action == WRITE ? len_bytes : 0 };
-
-		if (fwrite(head, sizeof(head), 1, recording) != 1 ||
-		    fwrite(data, 1, head[2], recording) != head[2])
-			abort();
-	}
+	if (lun->recording && action >= WRITE)
+		record(lun->recording, offset, len_bytes, action == WRITE ? data : NULL);
 	if (action == READ)
 		n = pread(fd, data, len_bytes, (off_t)offset);
 	else if (action == WRITE)
@@ -83,9 +115,11 @@ static int device_io(const struct device *device, enum action action, uint64_t o
 		     uint64_t len_bytes, char *data)
 {
 	if (device->fd)
-		return lun_io(device->fd, action, offset, len_bytes, data);
+		return lun_io(device, action, offset, len_bytes, data);
 	if (device->held)
 		return -EAGAIN;
+	if (device->target && action != CHECK && !is_allowed(device, action))
+		return -EBADE;
 	for (size_t i = 0; i < device->n_segments && len_bytes; i++) {
 		const struct segment *segment = &device->segments[i];
 		uint64_t n;
@@ -226,12 +260,38 @@ static void device_define(char *line)
 	}
 }
 
-static void recording_switch(char *path)
+/* Ends the line's first word, and returns the device whose number follows. */
+static struct device *device_after_word(char *line, char **ret_rest)
 {
-	if (recording && fclose(recording) != 0)
+	char *space = line + strcspn(line, " ");
+
+	*space = 0;
+	return &devices[strtoul(space + 1, ret_rest, 10) % DEVICES_MAX];
+}
+
+static void recording_switch(char *line)
+{
+	struct device *lun = device_after_word(line, NULL);
+
+	if (lun->recording && fclose(lun->recording) != 0)
 		abort();
-	path[strcspn(path, "\n")] = 0;
-	recording = fopen(path, "we");
+	lun->recording = fopen(line, "we");
+	if (!lun->recording)
+		abort();
+	record(lun->recording, 0, 0, NULL); /* in place of the superblock */
+}
+
+static void target_connect(char *line)
+{
+	struct sockaddr_un address = { .sun_family = AF_UNIX };
+	char *rest;
+	struct device *device = device_after_word(line, &rest);
+
+	(void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", line + 1);
+	device->nexus = (uint32_t)strtoul(rest, NULL, 10);
+	device->target = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+	if (connect(device->target, (struct sockaddr *)&address, sizeof(address)) < 0)
+		abort();
 }
 
 static void serve(struct fuse_session *session)
@@ -246,7 +306,10 @@ static void serve(struct fuse_session *session)
 		if (fds[0].revents) {
 			if (getline(&line, &cap_bytes, stdin) <= 0)
 				break;
-			(line[0] == '/' ? recording_switch : device_define)(line);
+			if (line[0] == '@')
+				target_connect(line);
+			else
+				(line[0] == '/' ? recording_switch : device_define)(line);
 			if (write(STDOUT_FILENO, "\n", 1) != 1)
 				break;
 		} else if (fuse_session_receive_buf(session, &buffer) > 0) {

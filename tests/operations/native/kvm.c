@@ -96,7 +96,8 @@ static int slot_set(const struct kvm_userspace_memory_region *slot)
 	if (slot->slot >= SLOTS_MAX)
 		return refuse(EINVAL);
 	if (slot->guest_phys_addr == 0 && slot->memory_size && !slots[slot->slot].memory_size)
-		kvm_standin_memory_map((uint8_t *)(uintptr_t)slot->userspace_addr);
+		kvm_standin_memory_map((uint8_t *)(uintptr_t)slot->userspace_addr,
+				       slot->memory_size);
 	slots[slot->slot] = *slot;
 	return 0;
 }

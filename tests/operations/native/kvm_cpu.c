@@ -103,13 +103,13 @@ void kvm_standin_cpu_init(void)
 		abort();
 }
 
-void kvm_standin_memory_map(uint8_t *ram)
+void kvm_standin_memory_map(uint8_t *ram, uint64_t size_bytes)
 {
-	void *alias = mremap(ram + GUEST_FIRST, 0, GUEST_END - GUEST_FIRST,
-			     MREMAP_MAYMOVE | MREMAP_FIXED, (void *)GUEST_FIRST);
+	const size_t len = (size_bytes < FILLER_END ? size_bytes : FILLER_END) - GUEST_FIRST;
+	void *alias = mremap(ram + GUEST_FIRST, 0, len, MREMAP_MAYMOVE | MREMAP_FIXED,
+			     (void *)GUEST_FIRST);
 
-	if (alias == MAP_FAILED ||
-	    mprotect(alias, GUEST_END - GUEST_FIRST, PROT_READ | PROT_WRITE | PROT_EXEC) < 0)
+	if (alias == MAP_FAILED || mprotect(alias, len, PROT_READ | PROT_WRITE | PROT_EXEC) < 0)
 		abort();
 	guest_ram = ram;
 }
@@ -222,6 +222,10 @@ static bool memory_access(struct kvm_run *run, const void *written, unsigned len
 	run->mmio.is_write = written != NULL;
 	if (written)
 		memcpy(run->mmio.data, written, len_bytes);
+	if (!written && fault_address < GUEST_FIRST) {
+		memcpy(run->mmio.data, guest_ram + fault_address, len_bytes);
+		return false;
+	}
 	if (fault_address / PAGE != LAPIC / PAGE && fault_address / PAGE != IOAPIC / PAGE)
 		return true;
 	if (written && fault_address == TIMER_INITIAL) {

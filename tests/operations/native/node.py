@@ -6,6 +6,7 @@ usage: node.py NAME ROOT STAGE BUILD BASE DEVICE...   in new mount, PID, network
 namespaces. ROOT is the lab's root tree, STAGE holds the installed programs, and each DEVICE is the
 device number of a LUN.
 """
+import contextlib
 import ctypes
 import os
 import subprocess
@@ -30,13 +31,22 @@ def mount(*arguments):
     subprocess.run(["mount", "-n", *arguments], check=True)
 
 
+def bind(source, target):
+    """A file."""
+    if not os.path.exists(target):
+        write(target, "")
+    subprocess.run(["mount", "-n", "--bind", source, target], check=True)
+
+
 def lun_add(root, index, dev):
     """The device node of a LUN, and the sysfs attributes by which Holdfast identifies the LUN."""
-    name = f"sd{chr(ord('a') + index)}"
+    name, naa = f"sd{chr(ord('a') + index)}", f"6001405{index + 1:025x}"
     os.mknod(f"{root}/dev/{name}", 0o60600, dev)
     with open(f"{root}/dev/{name}", "rb") as device:
         sectors = device.seek(0, os.SEEK_END) // 512
-    page = bytes.fromhex(f"00830014010300106001405{index + 1:025x}")
+    page = bytes.fromhex(f"0083001401030010{naa}")
+    os.makedirs(f"{root}/dev/disk/by-id", exist_ok=True)
+    os.symlink(f"../../{name}", f"{root}/dev/disk/by-id/wwn-0x{naa}")
     for attribute, value in (("device/type", "0\n"), ("device/vpd_pg83", page),
                              ("device/vendor", "TEST\n"), ("device/model", "target\n"),
                              ("device/rescan", ""), ("device/state", "running\n"),
@@ -58,6 +68,9 @@ def root_build(name, lower, stage, build, base, luns):
     for directory in ("run", "sys", "dev", "dev/shm", "clusterstorage"):
         mount("-t", "tmpfs", "tmpfs", f"{root}/{directory}")
     mount("-t", "proc", "proc", f"{root}/proc")
+    mount("-t", "sysfs", "-o", "ro", "sysfs", f"{root}/sys/real")
+    os.mkdir(f"{root}/sys/class")
+    os.symlink("../real/class/net", f"{root}/sys/class/net")
     mount("--bind", f"{base}/shared", f"{root}/shared")
     os.mkdir(f"{root}/dev/net")
     for device, numbers in CHARACTER_DEVICES.items():
@@ -67,15 +80,26 @@ def root_build(name, lower, stage, build, base, luns):
     for index, dev in enumerate(luns):
         lun_add(root, index, dev)
     write(f"{home}/boot_id", f"{uuid.uuid4()}\n")
-    subprocess.run(["mount", "-n", "--bind", f"{home}/boot_id",
-                    f"{root}/proc/sys/kernel/random/boot_id"], check=True)
-    with open(f"{build}/tests/operations/preload.so", "rb") as library:
-        write(f"{root}/usr/lib/operations-preload.so", library.read())
-    write(f"{root}/etc/ld.so.preload", "/usr/lib/operations-preload.so\n")
+    bind(f"{home}/boot_id", f"{root}/proc/sys/kernel/random/boot_id")
+    bind(f"{base}/{name}.log", f"{root}/var/log/clusterd.log")
+    if os.path.exists(f"{root}/proc/sysrq-trigger"):
+        bind("/dev/null", f"{root}/proc/sysrq-trigger")
+    for link, target in (("fd", "/proc/self/fd"), ("stdin", "fd/0"), ("stdout", "fd/1"),
+                         ("stderr", "fd/2")):
+        os.symlink(target, f"{root}/dev/{link}")
+    libraries = ["preload.so"]
+    if os.path.exists(f"{base}/calendar"):
+        libraries.append("calendar.so")
+        bind(f"{base}/calendar", f"{root}/usr/lib/operations-calendar")
+    for library in libraries:
+        with open(f"{build}/tests/operations/{library}", "rb") as file:
+            write(f"{root}/usr/lib/operations-{library}", file.read())
+    write(f"{root}/etc/ld.so.preload", " ".join(f"/usr/lib/operations-{x}" for x in libraries))
     write(f"{root}/etc/hosts", "127.0.0.1 localhost\n")
     write(f"{root}/usr/local/sbin/service", SERVICE)
     os.chmod(f"{root}/usr/local/sbin/service", 0o755)
-    for directory in ("etc/corosync", "var/lib/corosync", "var/log/corosync", "run/lock"):
+    for directory in ("etc/corosync", "var/lib/corosync", "var/log/corosync", "run/lock",
+                      "run/lab"):
         os.makedirs(f"{root}/{directory}", exist_ok=True)
     subprocess.run(["hostname", name], check=True)
     # The vmm creates a mount namespace, which a chroot does not allow.
@@ -93,6 +117,10 @@ def main(name, lower, stage, build, base, *luns):
     sys.stdin.read()  # until the network is configured
     os.dup2(2, 1)
     while True:
+        while os.path.exists("/run/lab/no-clusterd"):  # as on a node of the lab
+            with contextlib.suppress(ChildProcessError):
+                os.waitpid(-1, os.WNOHANG)
+            time.sleep(0.1)
         clusterd = os.posix_spawn("/usr/sbin/clusterd", ["clusterd"], ENVIRONMENT)
         while (ended := os.wait())[0] != clusterd:
             pass

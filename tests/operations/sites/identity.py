@@ -19,7 +19,7 @@ def same_name(c):
     c.do(first.node(), f"vm backup twin {HOME}/once")
     first.remove()
     c.until(lambda: backups.record(c, "twin"), lambda b: b["alarm"] and not b["point_ms"])
-    c.announced(MAIN, "backup job twin lists this VM, which does not exist")
+    c.announced(MAIN, "BACKUP_VM_MISSING", "twin")
     g = Guest(c, "twin")
     last = g.write(10)
     c.until(lambda: not backups.record(c, "twin"))
@@ -77,11 +77,11 @@ def unfrozen(c):
     g.write(30)
     backups.job(c, "mute")
     assert "agent" in backups.back_up(c, "mute")["warning"]
-    c.announced(MAIN, "a backup is only crash-consistent; job mute: the freeze has failed")
+    c.announced(MAIN, "BACKUP_NOT_FROZEN", "mute: the freeze has failed")
     c.do(MAIN, "backup-job set mute --freeze off")
     assert not backups.back_up(c, "mute")["warning"]
     c.do(MAIN, "replica enable mute --freeze-every 2s")
-    c.announced(MAIN, "the replica gets no application-consistent points")
+    c.announced(MAIN, "REPLICA_NOT_FROZEN")
     assert "the freeze has failed" in c.shell(MAIN, "clusterctl status")
     c.do(MAIN, "replica enable mute --freeze-every 0")
     c.until(lambda: not c.replica(MAIN, "mute")["warning"])
@@ -97,7 +97,7 @@ def left_behind(c):
     step, = c.do(DR, "replica failover guarded --force --plan")["steps"]
     assert "no backup job" in step["warning"]
     assert "warning" in c.shell(MAIN, "clusterctl replica failover guarded")
-    c.announced(DR, "no backup job at this site includes the VM")
+    c.announced(DR, "BACKUP_LEFT_BEHIND")
     g.site = DR
     g.replicated()
     assert "warning" not in c.shell(DR, "clusterctl replica failover guarded")

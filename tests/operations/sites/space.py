@@ -88,7 +88,7 @@ def crowded(c):
     assert not c.replica(DR, "settled")["dropped_points"]
     fill(c, DR, VOLUME, reserve // 2)
     overwrite(g, 2, 16)
-    c.announced(DR, "recovery points were deleted early")
+    c.announced(DR, "REPLICA_POINTS_DROPPED")
     assert c.replica(DR, "settled")["oldest_ms"] != oldest
     c.shell(DR, f"rm {VOLUME}/ballast.*")
     newcomer = Existing(c, "newcomer")
@@ -115,7 +115,7 @@ def long_test(c):
         g.replicated()
     c.until(lambda: c.replica(DR, "drill"), lambda r: r["left_bytes"] < MIB and r["points"] > 1)
     c.shell(DR, f"touch -d '25 hours ago' {VOLUME}/replicas/drill-*/test/vm-uuid")
-    c.announced(DR, "a test failover has been running for over a day")
+    c.announced(DR, "REPLICA_TEST_OLD")
     c.refused(MAIN, "replica failover drill", "a test failover is running")
     for line in "stop drill-test --force", "start drill-test":
         c.do(DR, f"vm {line}")

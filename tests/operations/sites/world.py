@@ -59,8 +59,9 @@ class Sites(Cluster):
         wait_until(self.patience_s / 3, "stuck", complaint)
         return seen[0]
 
-    def announced(self, node, text):
-        self.until(lambda: text in self.shell(node, "clusterctl events"))
+    def announced(self, node, code, fact=""):
+        self.until(lambda: any(event.get("reason") == code and fact in event["text"]
+                               for event in self.do(node, "events")["events"]))
 
     def trust(self, node, name, others):
         self.do(node, f"replica pair {name} --boot-directory {HOME} --address "

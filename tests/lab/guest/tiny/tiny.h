@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The stamper without Linux (../README.md). */
+#ifndef LAB_GUEST_TINY_H
+#define LAB_GUEST_TINY_H
+
+#include <stddef.h>
+
+#include "tests/operations/guest/machine.h"
+
+#define LINE_BYTES 192u
+
+/* libc.c: to COM1.  The formats are %s, %u, %llu and %016llx. */
+__attribute__((format(printf, 1, 2))) void say(const char *format, ...);
+
+/* tcp.c: a line server on port 7777.  address: in the order of the wire. */
+void tcp_start(const uint8_t address[4]);
+void tcp_poll(void);
+/* Repeats what has not been acknowledged for some time. */
+void tcp_tick(unsigned elapsed_ms);
+/* To each client that follows. */
+void tcp_publish(const char *line);
+/* main.c: answers a client's line.  True: the client follows from now on. */
+bool request_answer(const char *line, char reply[LINE_BYTES]);
+
+#endif
