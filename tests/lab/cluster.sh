@@ -83,7 +83,11 @@ cluster_heal() { ip netns exec "$(lab netns)" nft delete table bridge cut || fai
 deploy_build() {  # deploy_build NODE...: they run what was built, also after a power cut
 	local stage node was=()
 	stage=$(mktemp -d)
-	make -s -C "$BUILD_DIR" install DESTDIR="$stage" > "$stage.log" 2>&1 || fail "make install: $(tail -n 1 "$stage.log")"
+	if [ -n "${LAB_STAGE:-}" ]; then
+		cp -a "$LAB_STAGE/." "$stage"
+	else
+		make -s -C "$BUILD_DIR" install DESTDIR="$stage" > "$stage.log" 2>&1 || fail "make install: $(tail -n 1 "$stage.log")"
+	fi
 	# usually the nodes booted with it
 	if diff -rq "$stage" "${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}/share/stage" > /dev/null 2>&1; then
 		rm -rf "$stage" "$stage.log"
@@ -198,7 +202,11 @@ guests_need() {  # the guest of a stamper, in $W, which goes with the test; $H: 
 	H=/var/lib/hftest
 	W=$(mktemp -d)
 	trap 'rm -rf "$W"' EXIT
-	"$LAB_DIR/guest/mkguest" --root "${LAB_CACHE:-$BUILD_DIR/lab}/root" --stamper "$STAMPER" --out "$W" || fail mkguest
+	if tiny_guest; then
+		cp "$BUILD_DIR/tests/operations/stamper.bzImage" "$W/vmlinuz" && echo unused > "$W/initrd" || fail "make operations-programs builds the tiny guest"
+	else
+		"$LAB_DIR/guest/mkguest" --root "${LAB_CACHE:-$BUILD_DIR/lab}/root" --stamper "$STAMPER" --out "$W" || fail mkguest
+	fi
 }
 
 guests_push() {  # guests_push NODE...
@@ -256,6 +264,7 @@ cluster_with_volume() {
 	guests_need
 	if cluster_again "$@"; then
 		say "ok: the cluster of the test before is like new"
+		guests_push "$@"
 		return
 	elif on n1 test -e "$H/new-config.json"; then
 		say "the cluster of the test before is not like new: another lab"

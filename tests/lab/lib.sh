@@ -14,9 +14,12 @@ lab() {
 }
 # on NODE CMD...: a command in a node. Like `lab exec`, which starts a Python each time, but by the kept connection where it is there.
 on() {
-	local node=$1 config=${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}/ssh_config word line=''
+	local node=$1 run=${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast} word line='' enter
+	local config=$run/ssh_config
 	shift
-	if [ $# -gt 0 ] && ssh -F "$config" -O check "$node" > /dev/null 2>&1 < /dev/null; then
+	if [ $# -gt 0 ] && mapfile -t enter 2> /dev/null < "$run/$node/enter"; then # a node in namespaces
+		"${enter[@]}" "$@"
+	elif [ $# -gt 0 ] && ssh -F "$config" -O check "$node" > /dev/null 2>&1 < /dev/null; then
 		for word in "$@"; do line+=" '${word//\'/\'\\\'\'}'"; done
 		# the proxy is for a connection that breaks just now: never one from outside the lab's namespace
 		ssh -F "$config" -o ControlMaster=no -o ProxyCommand=false -T "$node" -- "${line# }"
@@ -27,13 +30,15 @@ on() {
 push() {  # push NODE SOURCE TARGET: a file, as `lab push` does
 	on "$1" sh -c 'cat > "$0" && chmod "$1" "$0"' "$3" "$(stat -c %a "$2")" < "$2"
 }
-guest_push() {  # guest_push NODE FOLDER: vmlinuz and initrd of the test guest in $W; the kernel is there, and large
-	# on the disk, not in memory: the node may lose its power
-	on "$1" cp /lab-boot/vmlinuz-guest "$2/vmlinuz" && push "$1" "$W/initrd" "$2/initrd" && on "$1" sync "$2/vmlinuz" "$2/initrd"
+guest_push() {  # guest_push NODE FOLDER: vmlinuz and initrd of the test guest in $W; Linux's kernel is there, and large
+	if tiny_guest; then push "$1" "$W/vmlinuz" "$2/vmlinuz"; else on "$1" cp /lab-boot/vmlinuz-guest "$2/vmlinuz"; fi &&
+		# on the disk, not in memory: the node may lose its power
+		push "$1" "$W/initrd" "$2/initrd" && on "$1" sync "$2/vmlinuz" "$2/initrd"
 }
+tiny_guest() { grep -qsE '^# lab:.* (tiny|namespaces)\b' "$LAB_DIR/${0##*/}"; }
 say() { printf '%5d  %s\n' "$SECONDS" "$*"; }  # with the second of the test
 # The parts that this run of the test plays: those of LAB_PART, or all of its line "# lab-parts:".
-parts() { echo "${LAB_PART:-$(sed -n 's/^# lab-parts: *//p' "$LAB_DIR/${0##*/}")}"; }
+parts() { echo "${LAB_PART:-$("$LAB_DIR/turns" --parts "${0##*/}")}"; }
 fail() {
 	echo "FAIL: $*"
 	exit 1

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=1500
+# lab: nodes=2 luns=1 cluster
 # lab-long: 6 minutes
 # A guest with Debian's qemu-guest-agent and the stock drivers: asked from the other node, it tells addresses; its frozen file system goes on by itself,
 # also after a migration. Its service fails; it hangs, does not feed its watchdog and panics: it is started again, or stays down, and `why` knows. Deaf to its power button,

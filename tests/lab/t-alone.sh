@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=1200
-# lab-long: 4 minutes
+# lab: nodes=3 luns=1 namespaces
+# lab-long: 2 minutes
 # The network between the nodes fails whole: nobody has a majority, and the VM runs on by its node's keys. Then the two others find
 # each other and take it over; the first one has left its mark on the LUN, so they wait from their fence on.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=1500
-# lab-long: 6 minutes
+# lab: nodes=2 luns=1 namespaces
+# lab-long: 1 minute
 # Backups of a VM whose guest writes all the time: full, then only what has changed, also after a live move; to a folder and to NBD.
 # Each has all that the guest was told is written before it began. One that is interrupted leaves nothing, and a move does not wait for one.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=1800
-# lab-long: 6 minutes
+# lab: nodes=3 luns=1 namespaces
+# lab-long: 5 minutes
 # A node was drained and is back, empty: `cluster balance` gives it its share of the VMs, and so does the cluster by itself where
 # that is switched on. Then all is even, and nothing moves to and fro. It is about memory.
 . "$(dirname "$0")/lib.sh"

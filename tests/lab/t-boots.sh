@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=2400
-# lab-long: 10 minutes
+# lab: nodes=3 luns=1 cluster
+# lab-long: 20 minutes
 # What people boot, each known by the words on its display or serial port: GRUB by UEFI, which keeps its variables over a reboot, a clone and a move; GRUB's rescue CD,
 # iPXE, memtest86+, and Debian's installer up to its first question.  All of it from Debian's packages, as they are.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=1800
-# lab-long: 5 minutes
+# lab: nodes=3 luns=1 namespaces
+# lab-long: 2 minutes
 # What an administrator is told, on three nodes: why a VM does not start, why a migration did not move it, what is free on a
 # volume, that a VM stands still for want of space; each on a node that had no part in it.
 . "$(dirname "$0")/lib.sh"

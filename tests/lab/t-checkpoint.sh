@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=2400
-# lab-long: 10 minutes
+# lab: nodes=2 luns=1 namespaces
+# lab-long: 2 minutes
 # A VM has checkpoints: it runs and moves on them, goes back to one, and has the disk that it had when they are deleted.
 # It wakes from one with memory, and loses no write while they are merged under it.
 . "$(dirname "$0")/lib.sh"
@@ -96,11 +96,11 @@ goes_on n1
 stop
 ctl n1 vm checkpoint apply web awake --timeout 600 || fail "vm checkpoint apply"
 run_at n2
-on n2 grep -aq "Linux version" $LOG && fail "it has booted"
+on n2 grep -aq "guest: ready" $LOG && fail "it has booted"
 on n2 grep "memory restored" ${LOG%/*}/vmm.log || fail "it was not restored"
 stop
 run_at n2
-on n2 grep -aq "Linux version" $LOG || fail "the same memory was used again"
+on n2 grep -aq "guest: ready" $LOG || fail "the same memory was used again"
 
 say "merged while it runs: in the middle, at the bottom, at the top"
 for name in one two; do

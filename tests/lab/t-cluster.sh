@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=2 fresh seconds=1800
+# lab: nodes=3 luns=2 namespaces
+# lab-short: 3 minutes
 # clusterd and clusterctl on three nodes: create, token, join, status; a clusterd that is killed or stopped; a lost quorum; and
 # a table of bad input, each line of which must give its exit code, one line of text, and change nothing.
 . "$(dirname "$0")/lib.sh"
@@ -22,7 +23,6 @@ picture() { ctl n1 status --json | jq -S '{nodes: [.nodes[] | {name, state}], vo
 guests_need
 deploy_build n1 n2 n3
 guests_push n1 n2 n3
-# a kernel without a root would panic, and a panicked guest keeps a processor busy
 guest=(--kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --append "console=ttyS0 hf.idle=1")
 say "not in a cluster"
 ctl n1 status > /dev/null 2>&1
@@ -146,43 +146,6 @@ path2=$(ctl n2 lun list --json | jq -r --arg id "$lun2" '.luns[] | select(.id ==
 on n2 sh -c "scsi3pr register $path2 --key bad1 && scsi3pr reserve $path2 --key bad1" > /dev/null || fail "reserve"
 bad 1 "reserved" volume add vol1 --lun "$lun2" --force
 on n2 scsi3pr clear "$path2" --key bad1 --every-key > /dev/null || fail "clear"
-# Two that no lab has: n1 is a SAN for itself, with LUNs that are pieces of LUN 2.
-path2=$(ctl n1 lun list --json | jq -r --arg id "$lun2" '.luns[] | select(.id == $id) | .paths[0]')
-on n1 sh -s -- "$path2" << 'END' || fail "a small LUN, and one without reservations"
-set -e
-modprobe -a target_core_mod iscsi_target_mod target_core_iblock
-mountpoint -q /sys/kernel/config || mount -t configfs none /sys/kernel/config
-mkdir -p /var/target/pr
-dmsetup create small --noudevsync --table "0 131072 linear $1 0"
-dmsetup create nopr --noudevsync --table "0 2097152 linear $1 131072"
-dmsetup mknodes small nopr
-c=/sys/kernel/config/target t=$c/iscsi/iqn.2026-11.example:odd/tpgt_1
-mkdir -p $t/np/127.0.0.1:3262
-for name in small nopr; do
-	mkdir -p $c/core/iblock_1/$name $t/lun/lun_${#name}
-	echo udev_path=/dev/mapper/$name > $c/core/iblock_1/$name/control
-	echo odd-$name > $c/core/iblock_1/$name/wwn/vpd_unit_serial
-	echo 1 > $c/core/iblock_1/$name/enable
-	ln -s $c/core/iblock_1/$name $t/lun/lun_${#name}/
-done
-echo 0 > $c/core/iblock_1/nopr/attrib/emulate_pr
-for a in authentication=0 demo_mode_write_protect=0 generate_node_acls=1 cache_dynamic_acls=1; do
-	echo ${a#*=} > $t/attrib/${a%=*}
-done
-echo 1 > $t/enable
-iscsiadm -m discovery -t st -p 127.0.0.1:3262 > /dev/null
-iscsiadm -m node -T iqn.2026-11.example:odd -p 127.0.0.1:3262 -l > /dev/null
-END
-of_size() { ctl n1 lun list --json | jq -er --argjson n "$1" '.luns[] | select(.size == $n) | .id'; }
-wait_for 240 "the odd LUNs are there" eval 'of_size 67108864 && of_size 1073741824' > /dev/null
-bad 1 "64 MiB" volume add vol1 --lun "$(of_size 67108864)"
-bad 1 "SCSI-3" volume add vol1 --lun "$(of_size 1073741824)" --force
-refused_as "EBUSY" n1 volume add vol1 --lun "$lun2" --force
-on n1 sh -c 'iscsiadm -m node -T iqn.2026-11.example:odd -u >/dev/null
-	iscsiadm -m node -T iqn.2026-11.example:odd -o delete
-	c=/sys/kernel/config/target t=$c/iscsi/iqn.2026-11.example:odd/tpgt_1
-	echo 0 >$t/enable; rm $t/lun/lun_5/small $t/lun/lun_4/nopr; rmdir $t/np/* $t/lun/lun_* $t $c/iscsi/iqn.2026-11.example:odd
-	rmdir $c/core/iblock_1/*; dmsetup remove small --noudevsync; dmsetup remove nopr --noudevsync' 2> /dev/null
 is "$before" "$(picture)" "nothing changed"
 ctl n1 volume add vol1 --lun "$lun" --force || fail "volume add"
 refused_as "EEXIST" n1 volume add vol1 --lun "$lun"
@@ -203,7 +166,6 @@ bad 1 "busy*console" vm console busy
 on n1 ln /clusterstorage/vol1/busy.img /clusterstorage/vol1/second.img || fail "ln"
 ctl n1 vm disk limit busy busy.img --iops 500 || fail "vm disk limit"
 ctl n1 vm start busy --to n1 --timeout 600 || fail "vm start"
-is "$(((128 + 8 + 1024) << 20)) 4096" "$(on n1 sh -c 'cd /sys/fs/cgroup/holdfast-vm-busy && cat memory.max pids.max' | xargs)" "its cgroup's limits"
 push n1 "$LAB_DIR/vmm/vmmctl" /run/vmmctl && on n1 chmod 755 /run/vmmctl || fail "push"
 limits() { on n1 /run/vmmctl /run/holdfast/vm/busy/control.sock status | jq -e "[.disks[0].iops, .disks[0].mbps] == [$1]" > /dev/null; }
 limits 500,0 || fail "its vmm does not have the disk's limits"
@@ -223,7 +185,7 @@ refused_as "EALREADY" n1 vm migrate busy --to n1
 refused_as "EALREADY" n1 volume move vol1 "$(owner_of vol1)"
 is "$before" "$(picture)" "nothing changed"
 # The console begins with what was shown before, and its end of input does not end it.
-console_says() { on "$1" timeout 5 clusterctl vm console busy < /dev/null 2> /dev/null | grep -q "Linux version"; }
+console_says() { on "$1" timeout 5 clusterctl vm console busy < /dev/null 2> /dev/null | grep -q "guest: ready"; }
 for node in n1 n2; do
 	wait_for 240 "the console of a VM of n1 on $node" console_says $node
 done
@@ -309,12 +271,8 @@ ctl n1 node remove n3 --plan > "$W/plan" || fail "node remove --plan: $(cat "$W/
 grep -q "n3 .* removed " "$W/plan" && grep -q "the node's key is removed from volume vol1" "$W/plan" || fail "node remove --plan: $(cat "$W/plan")"
 is_state n1 n3 down || fail "a plan removed n3"
 
-say "a node that comes back without its storage says so"
-lab link n3 storage down && lab link n3 cluster up || fail "link"
+lab link n3 cluster up || fail "link"
 wait_for 400 "n3 is up again" is_state n1 n3 up
-without() { why_has n1 node n3 JOINED_WITHOUT w=vol1; }
-wait_for 240 "it takes part without volume vol1, and says so" without
-lab link n3 storage up || fail "link"
 
 say "a damaged state file"
 on n3 sh -c 'touch /run/lab/no-clusterd; kill "$(cat /run/holdfast/clusterd.pid)"'

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=1 luns=1 seconds=900 tsc_khz=2445378
+# lab: nodes=1 luns=1 tsc_khz=2445378
 # lab-long: 2 minutes
 # A VM of each released machine type, saved by the release's vmm, is restored and continues without booting again.
 . "$(dirname "$0")/lib.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=2400
+# lab: nodes=3 luns=1 cluster
 # lab-long: 10 minutes
 # The web console on a cluster, in a real Chromium: log in, create a VM, move it live while the page shows the progress, drain a node, cut a node's
 # power and read what happened and why. A wrong password, a viewer who tries to change something, a stale session, a text that is a script.

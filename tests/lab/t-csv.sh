@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=2 seconds=1500
+# lab: nodes=2 luns=2
+# lab-short: 8 minutes
 # csvd and libcsv on two nodes, driven by their sockets, no clusterd: one name space, layouts, the
 # exclusive opener, planned move, csvd killed, down, and the owner's power cut with a proven takeover.
 . "$(dirname "$0")/lib.sh"

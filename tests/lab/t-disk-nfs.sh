@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=2 fresh seconds=1500
+# lab: nodes=3 luns=2 fresh
 # lab-long: 5 minutes
 # A cluster disk and the NFS server, through a move and a power cut. n1 is the NFS client.
 . "$(dirname "$0")/lib.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=1 luns=1 seconds=900
+# lab: nodes=1 luns=1
 # lab-long: 4 minutes
 # One vmm on one node, no cluster, with disks that are not as usual: a sparse image on a file system without room for it, which stops
 # the guest until there is some; an image on a file system over 4096-byte sectors, which the guest is told; a read-only disk.

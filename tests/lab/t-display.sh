@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=1800
+# lab: nodes=3 luns=1 cluster
 # lab-long: 8 minutes
 # A VM's display, seen from another node: what the BIOS and GRUB write there, a key that is typed in a VNC viewer, a live move, a new vmm, and who may not look.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=2400
-# lab-long: 8 minutes
+# lab: nodes=2 luns=1 namespaces
+# lab-long: 1 minute
 # A dynamic VHDX that was copied onto a volume grows, takes six nightly checkpoints and their
 # merges, and is cloned, exported, moved and enlarged without losing an acknowledged write.
 # A checkpoint file that the log does not know stops the start and is never deleted.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=600
+# lab: nodes=3 luns=1 cluster
 # lab-long: 6 minutes
 # An operator changes a VM that is there, while it is stopped: its machine, its disks, as after an installation, and its name. Then there is another one like it.
 . "$(dirname "$0")/lib.sh"

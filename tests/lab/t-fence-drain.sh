@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=1 luns=1 seconds=900
+# lab: nodes=1 luns=1
+# lab-short: 2 minutes
 # A write under way when its host is fenced never lands after the proof (docs/design/fencing.md#scsi-fence). The
 # node is its own SAN: LIO over a dm-delay of 4 s for writes over LUN 1, which is destroyed.
 . "$(dirname "$0")/lib.sh"

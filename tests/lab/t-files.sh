@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own seconds=2400
+# lab: own
 # lab-long: 10 minutes
 # File locks, extended attributes, mappings and thin disks (tests/operations/filesystem.py) on lab
 # nodes, with Debian's kernel and real fencing.

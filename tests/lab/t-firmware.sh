@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 fresh seconds=1200
-# lab-long: 5 minutes
+# lab: nodes=2 luns=1 fresh
+# lab-long: 9 minutes
 # A VM that boots its own disk, as an installer leaves it: SeaBIOS, GRUB, Debian's kernel. It moves live, and obeys the power button
 # afterwards. Then the same disk comes as the OVA of another hypervisor.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=5 luns=1 record seconds=2400
-# lab-long: 8 minutes
+# lab: nodes=5 luns=1 record namespaces
+# lab-long: 2 minutes
 # Five nodes: two are split off with the VM and the volume, and come back. One is lost for ever and taken out. The four that are left
 # split evenly, and the tie-break decides.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=1800
-# lab-long: 5 minutes
+# lab: nodes=3 luns=1 namespaces
+# lab-long: 1 minute
 # The disk of a node with its own state fills up: all nodes are told, twice; the power goes and comes, and the
 # node starts with the full disk and says why; room is made, and it takes part by itself, and is not punished.
 . "$(dirname "$0")/lib.sh"

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=900
+# lab: nodes=3 luns=1 cluster tiny
+# lab-short: 4 minutes
 # A node loses its power: its VM starts elsewhere when its lease has surely ended, counted from the last beat that a majority
 # answered, not from the loss. Prints how long each part took.
 . "$(dirname "$0")/lib.sh"
@@ -15,6 +16,7 @@ ctl n1 vm start h || fail "vm start"
 place() { vm_place h "$1"; }
 wait_for 300 "the VM runs and answers" guest_answers "$GUEST"
 a=$(place n1)
+is "$(((128 + 8 + 1024) << 20)) 4096" "$(on "$a" sh -c 'cd /sys/fs/cgroup/holdfast-vm-h && cat memory.max pids.max' | xargs)" "its cgroup's limits"
 b=n1
 [ "$a" != n1 ] || b=n2
 ctl "$b" timing || fail "timing"

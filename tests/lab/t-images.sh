@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=900
-# lab-long: 5 minutes
+# lab: nodes=2 luns=1 namespaces
+# lab-long: 1 minute
 # VMs run from images on a volume: a VHDX that clusterd made, one that grows as it is written, and a thin raw file. They move while
 # their guests write, and what they were told is written is there afterwards, for every reader.
 . "$(dirname "$0")/lib.sh"
@@ -23,7 +23,7 @@ done
 acks() { on "$1" sh -c "grep -ac '^ack ' /run/holdfast/vm/$2/serial.log"; }
 writes() { [ "$(acks "$1" "$2")" -gt "${3:-3}" ]; }
 for vm in made grows thin; do wait_for 300 "the guest of $vm writes" writes n1 $vm; done
-on n1 grep -aq 'vda. 32768 512-byte logical blocks' /run/holdfast/vm/grows/serial.log || fail "the disk has another size than its image says"
+on n1 grep -aq 'a disk of 32768 sectors' /run/holdfast/vm/grows/serial.log || fail "the disk has another size than its image says"
 for vm in made grows thin; do
 	ctl n2 vm migrate $vm --to n2 --timeout 600 || fail "vm migrate $vm"
 	wait_for 300 "it writes there" writes n2 $vm

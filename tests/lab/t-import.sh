@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own seconds=1200
-# lab-long: 5 minutes
+# lab: own
+# lab-long: 9 minutes
 # A compressed OVA becomes a VM that boots, with its MAC address, disk bus, display and empty disk.
 # clusterd refuses wrong options before the copy, and sector sizes are matched to the volume.
 . "$(dirname "$0")/lib.sh"

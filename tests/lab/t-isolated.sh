@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 record seconds=1200
-# lab-long: 4 minutes
+# lab: nodes=3 luns=1 record namespaces
+# lab-long: 2 minutes
 # A node loses its cluster network and keeps the storage and its VM's clients. It is left alone, and is back as if nothing had been. Then
 # its VM may not stay: the node is asked on the LUN to end it, does, and the VM starts elsewhere without a hold.
 . "$(dirname "$0")/lib.sh"

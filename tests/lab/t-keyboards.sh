@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own seconds=600
+# lab: own namespaces
 # lab-long: 1 minute
 # German, French and Swiss keyboards through Debian's noVNC in Chromium (`make keyboards`). It starts no node.
 . "$(dirname "$0")/lib.sh"

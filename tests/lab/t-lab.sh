@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own seconds=1800
+# lab: own
+# lab-short: 4 minutes
 # The lab keeps its word: commands, exit status, state over a power cut, cables, freezing, the
 # SAN's reservations over its own power cut, and nothing left behind, not even after a crash.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 fresh seconds=1500
-# lab-long: 5 minutes
+# lab: nodes=3 namespaces
+# lab-long: 1 minute
 # A node leaves by its own wish, with a VM and the volume: they move, nothing is fenced, and it is in no cluster.  Then the second
 # of two leaves, and the first goes on alone.
 . "$(dirname "$0")/lib.sh"

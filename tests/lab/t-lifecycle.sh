@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 fresh seconds=1800
+# lab: nodes=3 luns=1 fresh
 # lab-long: 8 minutes
 # A Linux guest with a sanlock lease is paused, saved, rebooted, reset, exported and imported.
 # Then the whole site is shut down, loses power and starts again.

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab-long: 6 minutes
-# lab: nodes=1 luns=1 fresh seconds=1500
+# lab-long: 1 minute
+# lab: nodes=1 luns=1 namespaces
 # What runs is never overlooked: the vmm's program is renamed, clusterd is killed and starts without descriptors to spare, and
 # the VM is found again as the one that runs; a redirected VM goes on when csvd is killed.
 . "$(dirname "$0")/lib.sh"
@@ -39,13 +39,14 @@ wait_for 120 "it goes on" more_than "$seen"
 
 say "clusterd without a descriptor to spare does not take that for an empty node"
 daemon=$(on n1 cat /run/holdfast/clusterd.pid)
-limit() { on n1 python3 -c "import resource; resource.prlimit($daemon, resource.RLIMIT_NOFILE, ($1, 65536))" || fail prlimit; }
+hard=$(on n1 awk '/Max open files/ { print $5 }' "/proc/$daemon/limits")
+limit() { on n1 python3 -c "import resource; resource.prlimit($daemon, resource.RLIMIT_NOFILE, ($1, $hard))" || fail prlimit; }
 limit 3
 ctl n1 vm stop a --force > /dev/null 2>&1 &
 sleep 5
 on n1 kill -0 "$pid" || fail "the vmm ended"
 case $(vm_at a) in *" n1" | "") say "ok: nothing is claimed that is not so" ;; *) fail "a is: $(vm_at a)" ;; esac
-limit 65536
+limit "$hard"
 wait
 # The first may have given up while it was not let in.
 vm_is a "running n1" && ctl n1 vm stop a --force

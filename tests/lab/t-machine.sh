@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=1500
+# lab: nodes=2 luns=1 cluster
 # lab-long: 6 minutes
 # The default machine type with direct kernel boot, as Linux sees it: tables, disk geometry on each bus, hot-plug without a
 # firmware, an NMI, and a migration. t-platform and t-slots have the same type with firmware.

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own seconds=2400
-# lab-long: 10 minutes
+# lab: own
+# lab-long: 20 minutes
 # The commands of the README and the guide (tests/manual/README.md) on lab nodes.
 # shellcheck source=lib.sh
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 record seconds=10800
-# lab-long: 10 minutes for each part
+# lab: nodes=3 luns=1 record namespaces
+# lab-long: 3 minutes for each part
 # lab-parts: 0 1 2 3 4 5 6 7 8
 # A live migration through the cluster is held in each of its phases. There one side is killed, stopped or cut off, or a bit of the stream
 # is flipped. Afterwards one vmm runs the guest, and nothing that it was told is written is lost. The SAN's record shows that there never were two.
@@ -14,7 +14,7 @@
 #   first      the first pass                                 P5            told       it runs; the source has not heard yet    P12 P13 P14
 #   later      between passes                                 P6
 #
-# One more cell, "quick:kill-target-csvd": the guest runs at the target, and its saved memory is still being read.
+# t-matrix-kvm has one more cell, "quick:kill-target-csvd": the guest runs at the target, and its saved memory is still being read.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -57,6 +57,8 @@ reach() {  # reach PHASE FAULT: the migration from $source to $target stands the
 		wait_for 60 READY on "$source" test -e /run/hold/ready
 		;;
 	committed)
+		# The source's vmm would end at the commit, before the fault reaches it.
+		[[ $2 != @(kill|stop)-source ]] || { sleep 1 && signal "$source" STOP vmm; }
 		signal "$target" STOP csvd && release
 		wait_for 120 "the commit" vm_has ".node == \"$target\" and .migration != null"
 		;;
@@ -139,7 +141,7 @@ ip netns exec "$(lab netns)" python3 "$LAB_DIR/scenarios/story/follow_client.py"
 follower=$!
 wait_for 600 "it writes" settled
 
-cells=${MATRIX:-quick:kill-target-csvd $(for part in $(parts); do for i in {0..8}; do echo "${PHASES[i]}:${FAULTS[(i + part) % 9]}"; done; done)}
+cells=${MATRIX:-$(for part in $(parts); do for i in {0..8}; do echo "${PHASES[i]}:${FAULTS[(i + part) % 9]}"; done; done)}
 for one in $cells; do
 	[ -z "${MATRIX_MINUTES:-}" ] || [ $SECONDS -lt $((MATRIX_MINUTES * 60)) ] || { say "time is up before $one" && break; }
 	case $one in

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=900
-# lab-long: 6 minutes
+# lab: nodes=3 luns=1 cluster
+# lab-long: 7 minutes
 # What a guest frees goes back to its node, and stays there when the VM moves; `vm show`, `top` and `metrics` say so.  With
 # dynamic memory a guest that needs more gets it, and one that needs less gives it.
 . "$(dirname "$0")/lib.sh"

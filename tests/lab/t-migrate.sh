@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab-long: 5 minutes
-# lab: nodes=2 luns=1 seconds=900
+# lab-long: 11 minutes
+# lab: nodes=2 luns=1
 # One VM and the vmm alone, no cluster: it moves from n1 to n2 and back under load with one TCP connection kept open,
 # is saved and restored; and everything that must not work does not and leaves it running. MIG_NODES=1 plays both sides on n1.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=1500
-# lab-long: 6 minutes
+# lab: nodes=2 luns=1 namespaces
+# lab-long: 1 minute
 # A VM's disk goes to another file, while its guest writes and while it is stopped. What the guest was told is written is there
 # afterwards, also when its vmm is killed in the middle.
 . "$(dirname "$0")/lib.sh"

@@ -1,9 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=900
-# lab-long: 6 minutes
+# lab: nodes=3 luns=1 namespaces
+# lab-long: 1 minute
 # How far a move is, seen from a node that has no part in it: a live migration through a narrow network, then one with a cap.
-# At the end it prints how long a drain takes.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -51,6 +50,4 @@ say "a drain of two idle guests of 256 MiB"
 ctl n1 cluster set --migration-mbps 0 || fail "cluster set"
 ctl n1 vm create b --kernel $H/vmlinuz --initrd $H/initrd --memory 256M --append "console=ttyS0 quiet hf.idle=1" && ctl n1 vm start b --to n1 || fail "VM b"
 wait_for 300 "it has booted" serial_said n1 b "guest: ready"
-began=$SECONDS
 ctl n2 node pause n1 --drain --timeout 600 || fail "the drain"
-say "ok: drained in $((SECONDS - began)) s"

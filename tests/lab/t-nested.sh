@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=3600
+# lab: nodes=2 luns=1 cluster
 # lab-long: 4 minutes
 # A guest's guest counts through $MOVES live migrations.
 . "$(dirname "$0")/lib.sh"

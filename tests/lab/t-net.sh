@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=1 seconds=1200
+# lab: nodes=1
+# lab-short: 5 minutes
 # A VM's network without a cluster: a switch that is too small is refused; guest and host agree on offloads, MTU and queues;
 # packets pass unsegmented both ways and arrive whole; the kernel receives, but not for a VM that is paused; a VM that comes back
 # from a file tells its neighbours.

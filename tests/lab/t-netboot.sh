@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=1200
+# lab: nodes=2 luns=1 cluster
 # lab-long: 4 minutes
 # Firmware boots from the network before a disk that would boot: SeaBIOS by iPXE, which gets its address by DHCP and runs a script that it
 # fetches; OVMF begins PXE by its own driver. Both are of the default type, and read their tables by DMA.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own seconds=2400
+# lab: own
 # lab-long: 10 minutes
 # Random operations with a content oracle (tests/operations/README.md) on lab nodes, where
 # device-mapper and SCSI are real. OPERATIONS_SEEDS sets the number of random sequences.

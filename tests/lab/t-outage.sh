@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 fresh seconds=14400
+# lab: nodes=2 luns=1 fresh
 # lab-long: 10 minutes
 # A storage outage pauses guests and never reboots them: the same boot id, no guest I/O error, no fence, and no lost write.
 #
@@ -79,7 +79,7 @@ outage_shown() {
 	wait_for 120 "the guest is paused" paused_is true
 	text=$(ctl "$host" status && ctl "$owner" volume list && ctl "$owner" metrics)
 	for node in "${NODES[@]}"; do
-		grep -m 1 "the LUN is unreachable from node $node since 2" <<< "$text" || fail "status: $text"
+		grep -m 1 "$(reason STORAGE_MUTE n="$node") since 2" <<< "$text" || fail "status: $text"
 		grep "^holdfast_volume_unreachable_since_seconds{volume=\"vol1\",node=\"$node\"} [1-9]" <<< "$text" || fail "metrics: $text"
 	done
 	grep -m 1 "active, unreachable .* paused " <<< "$text" || fail "volume list: $text"

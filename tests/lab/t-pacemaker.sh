@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 fresh seconds=4500
+# lab: nodes=3 luns=1 fresh
 # lab-long: 30 minutes; each call of pcs takes most of one
 # A VM under a stock Pacemaker on the cluster's own corosync: ocf-tester, a live move, standby, a process that dies, a VM that is
 # stopped behind Pacemaker's back, constraints of pcs, and a power cut that fence_holdfast proves. Each time it runs once.

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=1800
-# lab-long: 8 minutes
+# lab: nodes=3 luns=1 cluster
+# lab-long: 10 minutes
 # A VM with dynamic memory dies while no node has its startup memory free: it boots with the least, the rest lies in a file, `why`
 # says so, and the file is gone when its guest has settled.
 . "$(dirname "$0")/lib.sh"

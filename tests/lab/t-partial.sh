@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=2 record seconds=1500
-# lab-long: 4 minutes
+# lab: nodes=3 luns=2 record namespaces
+# lab-long: 1 minute
 # A node dies, and its key is gone from one of two LUNs. The VM on the other LUN starts elsewhere; the one on that LUN waits for the operator.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh

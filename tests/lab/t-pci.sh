@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own seconds=2400
+# lab: own
 # lab-long: 6 minutes
 # VFIO behind QEMU's IOMMU: a whole e1000e, and the virtual functions of an NVMe controller.
 export LAB_HARDWARE=iommu

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=2400
+# lab: nodes=2 luns=1 cluster
 # lab-long: 8 minutes
 # lab-parts: messages pins firmware tools iso
 # pc-5 with the drivers of Linux, SeaBIOS, OVMF and iPXE: SATA, NVMe, e1000e, the USB tablet, clocks and tables.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=1200
+# lab: nodes=3 luns=1 cluster
 # lab-long: 4 minutes
 # The legacy machine type: a disk and a network come to a VM that runs, and leave it: a stock Linux guest finds and uses them, also where it moves meanwhile.
 . "$(dirname "$0")/lib.sh"

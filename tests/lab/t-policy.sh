@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=1800
-# lab-long: 6 minutes
+# lab: nodes=3 luns=1 namespaces
+# lab-long: 2 minutes
 # What operators decide, on three nodes: a configuration file, placement, plans that are what then happens (drain, power cut),
 # failback, a VM that fails too often, a cluster that is disarmed while a node dies, quarantine.
 . "$(dirname "$0")/lib.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 record seconds=2400
+# lab: nodes=3 luns=1 record
 # lab-long: 20 minutes on emulated processors, where one call of a fence agent takes one; tests/cluster/power.py takes two for all
 # A node that dies is proven dead by its BMC or by its LUNs, whichever can: with both, without the LUNs, without the BMC,
 # and when an operator says so. Its VM runs once more elsewhere, each time.

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own seconds=600
-# lab-long: 1 minutes
+# lab: own namespaces
+# lab-long: 1 minute
 # Network probes in namespaces; this test starts no lab.
 . "$(dirname "$0")/lib.sh"
 

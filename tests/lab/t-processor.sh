@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=900
+# lab: nodes=3 luns=1 cluster
 # lab-long: 6 minutes
 # Nodes with unequal processors: a node comes back without a feature; who runs with it cannot move there and hears why, who starts
 # from then on does without it and moves everywhere, here with eight processors in two nodes that see Hyper-V.

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab-long: 15 minutes for each part
 # lab-parts: reboot drain together update outage crash
-# lab: own seconds=7200
+# lab: own
 # Planned shutdowns of the most common cluster: two nodes with systemd and the package, a witness, BMCs, a resource and a VM.
 # No step powers a node off or leaves a VM stopped. STEPS selects some of:
 #   reboot    each node reboots while it has the VM and the resource

@@ -1,8 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=2 fresh apart seconds=3600
+# lab: nodes=2 luns=2 fresh apart
 # lab-long: 15 minutes
-# lab-parts: stamps postgres devices share
+# lab-parts: stamps postgres=29 devices share
 # The commands of docs/guide/disaster-recovery.md, on two sites with a round trip of 50 ms.
 #   stamps    the whole page; stampcheck across two disks on every point; one TCP connection through planned failovers
 #   postgres  PostgreSQL under pgbench starts clean from every point

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 record seconds=2400
+# lab: nodes=2 luns=1 record
 # lab-long: 10 minutes
 # A node loses both paths to its LUN, as the volume's owner and as a client, under a guest with a
 # sanlock lease and under fio --verify. Then an operator redirects the volume and repairs it.

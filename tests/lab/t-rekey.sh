@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 fresh seconds=1500
-# lab-long: 8 minutes
+# lab: nodes=3 luns=1 namespaces
+# lab-long: 3 minutes
 # The cluster changes its keys under a running VM.  A node that is off meanwhile is named and awaited; afterwards the
 # certificates of before are refused.
 . "$(dirname "$0")/lib.sh"

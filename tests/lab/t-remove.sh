@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 fresh seconds=1800
-# lab-long: 8 minutes
+# lab: nodes=3 namespaces
+# lab-long: 2 minutes
 # A node that never comes back is taken out: votes, corosync.conf, keys.  Its machine comes back with its old
 # disk and is no node; reinstalled, it joins under its old name.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 fresh seconds=1800
-# lab-long: 6 minutes
+# lab: nodes=3 luns=1 namespaces
+# lab-long: 2 minutes
 # An address and a second resource by Debian's own agents: added, moved, killed, drained, cut off, and after a power cut. Looked at from
 # outside: the address answers, and at no time from two nodes.
 . "$(dirname "$0")/lib.sh"
@@ -20,7 +20,7 @@ trap 'touch "$W/end"; wait; rm -rf "$W"' EXIT
 at() { ctl "${2:-n1}" resource list --json | jq -r --arg n "$1" '.resources[] | select(.name == $n) | "\(.state) \(.node)"'; }
 runs() { at "$1" "${2:-n1}" | sed -n 's/^running //p'; }
 is_at() { [ "$(runs "$1" "${3:-n1}")" = "$2" ]; }
-answers() { ns timeout 3 bash -c ": < /dev/tcp/$IP/22" 2> /dev/null; }
+answers() { ns "${LAB_CACHE:-$BUILD_DIR/lab}/root/bin/busybox" ping -c 1 -W 3 $IP > /dev/null; }
 
 fails_with "parameter ip" n1 resource add ip --agent ocf:heartbeat:IPaddr2
 fails_with "parameter*pi" n1 resource add ip --agent ocf:heartbeat:IPaddr2 --param ip=$IP --param pi=3

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=1500
+# lab: nodes=3 luns=1 cluster
 # lab-long: 5 minutes
 # Who is served and who is not, on three nodes: an image to its VM's node alone, a certificate of another role at csvd's port,
 # a user who fills csv.sock, strangers at csvd's port, logs without end, a node whose clock says 1970.

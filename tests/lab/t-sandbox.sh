@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab-long: 8 minutes
-# lab: nodes=3 luns=1 cluster seconds=1800
+# lab: nodes=3 luns=1 cluster
 # A VM with a disk on a volume whose vmm has no file, no process, no network and no key: what is left of the world to it; that it is moved
 # live there and back, and by save and restore, all the same; that csvd started anew is found again.
 . "$(dirname "$0")/lib.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=1500
+# lab: nodes=2 luns=1 cluster
 # lab-long: 5 minutes
 # Disks on virtio-scsi, with the stock drivers: a Linux guest writes stamps, moves live, and hears that its disk has grown; nothing that it
 # was told is written is lost. SeaBIOS and OVMF start GRUB from one, and from a CD there, which only the legacy machine type has.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=3600
+# lab: nodes=3 luns=1 cluster
 # lab-long: 9 minutes
 # lab-parts: keys sealed
 # Secure Boot with Debian's shim, and a LUKS key sealed to the TPM through migration, a power cut, a checkpoint and a restore.

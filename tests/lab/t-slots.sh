@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 cluster seconds=2400
+# lab: nodes=2 luns=1 cluster
 # lab-long: 9 minutes
 # Hot-plug of disks, NICs, CDs, vCPUs and memory, the boot order, and a VM with all slots in use.
 . "$(dirname "$0")/lib.sh"

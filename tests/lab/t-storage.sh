@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=2 seconds=900
+# lab: nodes=2 luns=2
+# lab-short: 4 minutes
 # Real parts under the storage code, on the last LUN (destroyed): the PR contract on LIO with the kernel's
 # initiator and two libiscsi ones; device-mapper; the LUN format; a fence of a node that is writing; SAN power loss.
 . "$(dirname "$0")/lib.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own seconds=4800
+# lab: own
 # lab-long: 10 minutes
 # lab-parts: vlans guards tenants health teams mistakes drift hosts
 # Virtual switches with real guests, against Open vSwitch, bind9 and the hosts' network managers.

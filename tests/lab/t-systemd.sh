@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab-long: 40 minutes, and a build of two packages
-# lab: own seconds=7200
+# lab: own
 # Hosts like anybody's: process 1 is Debian's systemd, with multipathd and open-iscsi, and Holdfast comes as a package, by apt. From the package of
 # the commit before (or of $BEFORE) to this one with a VM running; then what an administrator and systemd do to a node.
 . "$(dirname "$0")/lib.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=2 record seconds=5400
+# lab: nodes=2 luns=2 record
 # lab-long: 20 minutes
 # Two nodes and each kind of witness (KINDS="qnetd share disk"), lost in each order:
 #   a node, then the witness    the other node takes over, and goes on alone

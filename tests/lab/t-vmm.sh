@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=1 luns=1 seconds=900
+# lab: nodes=1 luns=1
+# lab-short: 5 minutes
 # One vmm on one node, no cluster: what cannot start says why; a stock kernel boots, writes its disk,
 # answers over the bridge, talks on serial port and console, obeys the power button; SIGTERM ends it.
 . "$(dirname "$0")/lib.sh"

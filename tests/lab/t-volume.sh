@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster seconds=1200
+# lab: nodes=3 luns=1 cluster
 # lab-long: 4 minutes
 # A VM's disk grows while its guest runs. A volume is taken out of the cluster while somebody still uses it, and comes back with what
 # is on it. Then its LUN dies, it is removed by force, and comes back once more. No node is given up for any of this.

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 fresh seconds=3600
-# lab-long: 15 minutes
+# lab: nodes=3 luns=1 fresh
+# lab-long: 29 minutes
 # A database server's week: import, checkpoint, live migration, backup, SAN outage, drain, power cut, restore.
 # The guest is Debian with systemd, ext4 and PostgreSQL under pgbench; its data disk is a dynamic VHDX. A client outside the cluster
 # records every acknowledged commit. None may be missing, and pg_amcheck and e2fsck must be clean, in the VM and in its restored backup.

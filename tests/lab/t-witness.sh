@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=2 record seconds=3600
+# lab: nodes=2 luns=2 record
 # lab-long: 15 minutes
 # Two nodes and a witness, a file on an NFS share and then a LUN: any one of the three may be lost. Of a split one side goes on, never both; and
 # a node that missed something does not win with the witness.

@@ -10,7 +10,8 @@ import sys
 from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1]
-FILES = ("lab/*.sh", "lab/scenarios/story/*.py", "cluster/*.py", "scenarios/*.scn")
+FILES = ("lab/*.sh", "lab/scenarios/story/*.py", "cluster/*.py", "scenarios/*.scn",
+         "operations/sites/*.py")
 CODE = re.compile(r"\b[A-Z][A-Z_]{3,}\b")
 # Where tests name codes, each with a planted fault.
 FORMS = {
@@ -18,6 +19,7 @@ FORMS = {
     r"(?:\$\(reason|\bwhy_has \S+ \S+ \S+) (\w+(?: \w=\S+)*)": "$(reason CREATED x=1)",
     r'(?:\["|\.)reason(?:"\])? (?:==|!=|in) ("\w+"|\(.*?\))': 'event["reason"] == "TYPO"',
     r'\.events\(("\w+")': 'n1.events("TYPO")',
+    r'\.announced\(\w+, ("\w+")': 'c.announced(DR, "TYPO")',
     r"(?m)^(?:expect|never) (?!node \d)(.*)": "never up -> lost: TYPO",
 }
 pattern = runpy.run_path(str(TESTS / "lab/reason"))["pattern"]

@@ -2,5 +2,5 @@
 # The Debian package: built, installed, upgraded, removed.
 EXTRA_DIST += %D%/package.sh $(wildcard $(srcdir)/debian/*) debian/source/format
 .PHONY: package-check
-package-check:
-	$(srcdir)/tests/package/package.sh
+package-check: all
+	$(srcdir)/tests/package/package.sh --packed

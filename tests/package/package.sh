@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # usage: package.sh, in the build folder; package.sh --build FOLDER [COMMIT] only builds, from this tree or a commit of it;
-# package.sh --pack FOLDER packs what the build folder has compiled, for tests of the installed product
+# package.sh --pack FOLDER packs what the build folder has compiled, for tests of the installed product; --packed tests such packages
 # Builds the Debian package from a copy of the source tree, looks at it with lintian, and installs, upgrades, removes and purges it in
 # an overlay of the lab's root tree, in a mount and pid namespace of its own. Needs root. Exit 77 names what is missing.
 set -u
@@ -14,7 +14,7 @@ fail() {
 	exit 1
 }
 skip() {
-	echo "skipped: $*"
+	echo "SKIP: $*"
 	exit 77
 }
 
@@ -215,12 +215,17 @@ if [ "${1:-}" = --build ]; then
 fi
 [ "$(id -u)" = 0 ] || skip "needs root"
 [ -x "$root/usr/bin/dpkg" ] || skip "no lab root tree (tests/lab/lab build-root makes it)"
-command -v lintian > /dev/null || skip "lintian is missing"
-build "$work"
-for name in holdfast holdfast-console; do
-	[ -e "$(echo "$work/$name"-dbgsym_*.deb)" ] || fail "no package with $name's debug symbols"
-done
+if [ "${1:-}" = --packed ]; then
+	work=$PWD/package-packed
+	pack "$work"
+else
+	command -v lintian > /dev/null || skip "lintian is missing"
+	build "$work"
+	for name in holdfast holdfast-console; do
+		[ -e "$(echo "$work/$name"-dbgsym_*.deb)" ] || fail "no package with $name's debug symbols"
+	done
+	lintian --fail-on error "$work"/holdfast_*.changes || fail "lintian"
+fi
 conffiles
 console_depends
-lintian --fail-on error "$work"/holdfast_*.changes || fail "lintian"
 unshare --mount --pid --fork --kill-child=KILL --mount-proc --propagation private "$0" --inside "$root" "$(echo "$work"/holdfast_*.deb)" "$(echo "$work"/holdfast-pacemaker_*.deb)" "$(echo "$work"/holdfast-console_*.deb)"

@@ -14,12 +14,18 @@ import termios
 import time
 import tty
 
-from . import accel, forward, layer, net, qemu, record, shell, tsc
+from . import accel, forward, layer, net, qemu, rack, record, shell, tsc
 from . import root as roottree
 from .config import (HERE, IQN, MAX_LUNS, MAX_NODES, NETS, SOURCE, UPLINKS, Lab, LabError, address,
                      check_machine, lun_id, lun_serial, machines, run, say, wait_until)
 
-STAGE = os.path.join(SOURCE, "build", "lab", "stage")
+STAGE = os.environ.get("LAB_STAGE") or os.path.join(SOURCE, "build", "lab", "stage")
+ONLY_VIRTUAL = {"pause", "unpause", "power-button", "grow-lun", "console", "deploy"}
+
+
+def hardware(state):
+    """The module that starts, finds and ends this lab's machines."""
+    return rack if state.get("namespaces") else qemu
 
 
 def size_bytes(text):
@@ -114,6 +120,8 @@ def warn_memory(args):
 
 def wait_ready(lab, state, names, seconds):
     """Until each answers and has its part of the storage."""
+    if state.get("namespaces"):
+        return
     for machine in names:
         shell.connect(lab, machine, seconds)
 
@@ -135,7 +143,9 @@ def cmd_up(lab, args):
         if is_up(lab):
             raise LabError(f"lab '{lab.name}' is up already, or left half up (lab down ends it; "
                            "LAB_NAME names another)")
-        root = roottree.build(lab)
+        root = roottree.build(lab, small=args.small)
+        if args.namespaces:
+            return rack.up(lab, root, args, args.stage or STAGE)
         how = accel.find(lab, root)
         warn_memory(args)
         state = {"name": lab.name, "nodes": args.nodes, "luns": args.luns,
@@ -170,6 +180,7 @@ def cmd_up(lab, args):
 def cmd_down(lab, _args):
     need_root()
     with lab.lock():
+        rack.down(lab)
         for machine in qemu.find_all(lab):
             qemu.cut(lab, machine)
         net.destroy(lab)
@@ -186,7 +197,7 @@ def cmd_build_root(lab, args):
     need_root()
     need_programs("mmdebstrap", "ssh-keygen", "mke2fs")
     began = time.monotonic()
-    root = roottree.build(lab, args.force)
+    root = roottree.build(lab, args.force, args.small)
     if args.init == "systemd":
         layer.image(lab, root)
     say(f"the root tree {root} is ready ({time.monotonic() - began:.0f} s)")
@@ -205,16 +216,16 @@ def cmd_status(lab, args):
               else f"lab {lab.name}: {word}")
         return 3
     rows = []
-    running = qemu.find_all(lab)
+    running = hardware(state).find_all(lab)
     for machine in machines(state):
         pid = running.get(machine)
         links = {n: state["links"].get(machine, {}).get(n, "up")
                  for n in net.nics(machine) if n != "mgmt"}
-        rows.append({"name": machine, "state": qemu.run_state(lab, machine), "pid": pid,
+        rows.append({"name": machine, "state": hardware(state).run_state(lab, machine), "pid": pid,
                      "uptime_s": round(qemu.uptime(pid), 1) if pid else None, "links": links,
                      "addresses": {n: address(machine, n) for n in net.nics(machine) if n != "vm"}})
-    luns = [{"lun": i, "id": lun_id(i), "bytes": os.path.getsize(lab.path(f"lun{i}.img")),
-             "device": "/dev/disk/by-id/wwn-0x" + lun_id(i)[4:]}
+    luns = [{"lun": i, "id": lun_id(state, i), "bytes": os.path.getsize(lab.path(f"lun{i}.img")),
+             "device": "/dev/disk/by-id/wwn-0x" + lun_id(state, i)[4:]}
             for i in range(1, state["luns"] + 1)]
     if args.json:
         print(json.dumps({"name": lab.name, "state": "up", "accel": state["accel"],
@@ -236,9 +247,12 @@ def cmd_status(lab, args):
 def plant(lab, lun, verdict):
     """A late write and a second boot, by the SAN's own disk, into the gap behind the partition table."""
     data = base64.b64encode(verdict.planted()).decode()
-    shell.connect(lab, "san")
-    shell.call(lab, "san", ["sh", "-c", f"echo {data} | base64 -d | dd of=/dev/vd{chr(ord('a') + lun)} bs=1k seek=512 "
-                            "iflag=fullblock oflag=direct"])
+    if lab.load().get("namespaces"):
+        rack.call(lab, "write", lun, 512 << 10, data)
+    else:
+        shell.connect(lab, "san")
+        shell.call(lab, "san", ["sh", "-c", f"echo {data} | base64 -d | dd of=/dev/vd{chr(ord('a') + lun)} bs=1k seek=512 "
+                                "iflag=fullblock oflag=direct"])
     caught = sorted(record.Verdict(lab.path(f"lun{lun}.img")).faults)
     if caught != ["double start", "late write"]:
         raise LabError(f"LUN {lun}: a double start and a late write were planted; the judge found {caught}")
@@ -295,6 +309,8 @@ def cmd_push(lab, args):
     if not os.path.lexists(args.source):
         raise LabError(f"{args.source} does not exist on this machine")
     shell.connect(lab, args.machine)
+    if state.get("namespaces"):
+        return rack.push(lab, args.machine, args.source, args.target)
     return scp(lab, [args.source], f"{args.machine}:{args.target}")
 
 
@@ -302,11 +318,13 @@ def cmd_pull(lab, args):
     state = lab.load()
     check_machine(state, args.machine)
     shell.connect(lab, args.machine)
+    if state.get("namespaces"):
+        return rack.pull(lab, args.machine, args.source, args.target)
     return scp(lab, [f"{args.machine}:{args.source}"], args.target)
 
 
 def scp(lab, sources, target):
-    line = [*shell.enter(lab), "scp", "-q", "-r", "-p", "-F", lab.path("ssh_config"), *sources,
+    line = [*net.enter(lab), "scp", "-q", "-r", "-p", "-F", lab.path("ssh_config"), *sources,
             target]
     return subprocess.run(line, check=False, stdin=subprocess.DEVNULL).returncode
 
@@ -339,7 +357,7 @@ def cmd_power_off(lab, args):
     state = lab.load()
     check_machine(state, args.machine)
     with lab.lock():
-        if not qemu.cut(lab, args.machine):
+        if not hardware(state).cut(lab, args.machine):
             raise LabError(f"{args.machine} is off already")
     shell.disconnect(lab, args.machine)
     return 0
@@ -357,10 +375,10 @@ def cmd_power_on(lab, args):
     state = lab.load()
     check_machine(state, args.machine)
     with lab.lock():
-        if qemu.is_running(lab, args.machine):
+        if hardware(state).is_running(lab, args.machine):
             raise LabError(f"{args.machine} is on already")
         shell.disconnect(lab, args.machine)
-        qemu.start(lab, state, args.machine, args.without)
+        hardware(state).start(lab, state, args.machine, args.without)
     if not args.no_wait:
         wait_ready(lab, state, [args.machine], args.timeout)
     return 0
@@ -392,8 +410,8 @@ def cmd_link(lab, args):
             links.pop(args.net, None)
         if not links:
             del state["links"][args.machine]
-        if qemu.is_running(lab, args.machine):
-            qemu.qmp(lab, args.machine, "set_link", name=f"nic-{args.net}", up=args.how == "up")
+        if hardware(state).is_running(lab, args.machine):
+            hardware(state).link_set(lab, args.machine, args.net, args.how)
         lab.save(state)
     return 0
 
@@ -484,6 +502,8 @@ def parser():
     c.add_argument("--san-memory", type=size_bytes, default=size_bytes("512M"), metavar="SIZE")
     c.add_argument("--init", choices=["busybox", "systemd"], default="busybox", help="process 1 of the "
                    "nodes: systemd is Debian's own, slower; they have no Holdfast files, install its packages")
+    c.add_argument("--namespaces", action="store_true", help="the nodes are namespaces of this machine, without a SAN")
+    c.add_argument("--small", action="store_true", help="use the small root tree, unless the whole one is there")
     c.add_argument("--keep-root", action="store_true", help="all that a node writes survives a power cut, installed packages too")
     c.add_argument("--tsc-khz", type=int, default=0, help="the TSC frequency that emulated nodes report (default: the host's)")
     c.add_argument("--record", action="store_true", help="the SAN records every write, for `lab judge`")
@@ -531,6 +551,7 @@ def parser():
     c.add_argument("port", type=ranged(1, 65535))
     c = add("build-root", cmd_build_root, "make the root tree of the nodes if it is not there")
     c.add_argument("--force", action="store_true", help="make it anew")
+    c.add_argument("--small", action="store_true", help="only what the demonstration needs, as root-small")
     c.add_argument("--init", choices=["busybox", "systemd"], default="busybox", help="systemd: also what such nodes need")
     return p
 
@@ -538,7 +559,10 @@ def parser():
 def main(argv):
     args = parser().parse_args(argv)
     try:
-        return args.func(Lab(), args)
+        lab = Lab()
+        if args.command in ONLY_VIRTUAL and lab.load().get("namespaces"):
+            raise LabError(f"'{args.command}' needs virtual nodes; this lab has namespaces")
+        return args.func(lab, args)
     except LabError as e:
         say(str(e))
         return 125 if args.command == "exec" else 1  # 1 may be the command's own

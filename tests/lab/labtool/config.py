@@ -42,7 +42,9 @@ def lun_serial(lun):
     return f"{lun:08x}-401d-fa57-0000-{lun:012x}"
 
 
-def lun_id(lun):
+def lun_id(state, lun):
+    if state.get("namespaces"):
+        return f"naa.6001405{lun:025x}"  # tests/operations/native/node.py
     return "naa.6001405" + lun_serial(lun).replace("-", "")[:25]
 
 
@@ -118,7 +120,7 @@ class Lab:
 
 
 def machines(state):
-    return ["san"] + [f"n{i}" for i in range(1, state["nodes"] + 1)]
+    return ["san"] * (not state.get("namespaces")) + [f"n{i}" for i in range(1, state["nodes"] + 1)]
 
 
 def check_machine(state, machine):

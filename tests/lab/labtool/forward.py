@@ -5,12 +5,11 @@ A socket stays in the network namespace in which it was created. So the relay li
 then enters the lab's namespace, where `lab down` finds and ends it.
 """
 import contextlib
-import ctypes
 import os
 import socket
 import threading
 
-from .config import LabError
+from .net import join
 
 
 def copy(source, sink):
@@ -37,9 +36,7 @@ def start(namespace, target):
         listener = socket.create_server(("127.0.0.1", target[1]))
     except OSError:
         listener = socket.create_server(("127.0.0.1", 0))
-    with open(f"/run/netns/{namespace}", "rb") as file:
-        if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0) < 0:
-            raise LabError(f"cannot enter {namespace}: {os.strerror(ctypes.get_errno())}")
+    join(f"/run/netns/{namespace}")
     if os.fork():
         return listener.getsockname()[1]
     os.setsid()

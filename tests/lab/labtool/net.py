@@ -4,6 +4,7 @@
 Everything lives inside the namespace and goes with it. The host side has an address on the
 management and on the VM network only.
 """
+import ctypes
 import os
 import signal
 import time
@@ -39,18 +40,29 @@ def create(lab, state):
         if net in ("mgmt", "vm"):
             lines.append(f"addr add {NET_BASE[net]}.1/24 dev {bridge}")
         lines.append(f"link set {bridge} up")
-    for machine in machines(state):
+    for machine in () if state.get("namespaces") else machines(state):
         for net in nics(machine):
             tap = tap_name(machine, net)
             lines.append(f"tuntap add dev {tap} mode tap")
             lines.append(f"link set {tap} master br-{net} up")
-    enter = ["ip", "netns", "exec", lab.ns]
-    run([*enter, "sysctl", "-qw", "net.ipv6.conf.all.disable_ipv6=1",
+    run([*enter(lab), "sysctl", "-qw", "net.ipv6.conf.all.disable_ipv6=1",
          "net.ipv6.conf.default.disable_ipv6=1"], check=False)
     batch = lab.path("ip.batch")
     with open(batch, "w", encoding="utf-8") as f:
         f.write("\n".join(lines) + "\n")
     run(["ip", "-n", lab.ns, "-b", batch])
+
+
+def enter(lab):
+    """The prefix of a command line that runs in the lab's namespace."""
+    return ["ip", "netns", "exec", lab.ns]
+
+
+def join(path):
+    """Moves this thread into the network namespace that the file stands for."""
+    with open(path, "rb") as file:
+        if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0) < 0:
+            raise LabError(f"cannot enter {path}: {os.strerror(ctypes.get_errno())}")
 
 
 def ancestors():

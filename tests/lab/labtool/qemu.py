@@ -147,8 +147,11 @@ def start(lab, state, machine, without=""):
 
     wait_until(f"QEMU of {machine}", 60, up, 0.05)
     for name, how in state["links"].get(machine, {}).items():
-        if how == "down":
-            qmp(lab, machine, "set_link", name=f"nic-{name}", up=False)
+        link_set(lab, machine, name, how)
+
+
+def link_set(lab, machine, name, how):
+    qmp(lab, machine, "set_link", name=f"nic-{name}", up=how == "up")
 
 
 def cut(lab, machine):

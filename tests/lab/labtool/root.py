@@ -31,6 +31,14 @@ nfs-kernel-server open-iscsi openssh-server pacemaker pacemaker-cli-utils pcs pr
 qemu-guest-agent qemu-system-x86 qemu-utils resource-agents sanlock sg3-utils socat sqlite3 strace sudo sysvinit-utils tcpdump tgt
 uuid-runtime xfsprogs gdb
 """.split()
+# The demonstration's tree, which takes a quarter of the time to build.
+SMALL_PACKAGES = """
+busybox-static corosync dmsetup e2fsprogs fuse3 iproute2 kmod libarchive13 libcmap4 libcpg4 libgnutls30
+libiscsi7 libjansson4 libnbd0 libpng16-16 libsanlock-client1 libseccomp2 libsqlite3-0 libtpms0 liburing2
+libvncserver1 libvotequorum8 linux-image-amd64 linux-image-cloud-amd64 nftables open-iscsi openssh-server
+procps seabios sg3-utils socat tiny-initramfs xfsprogs
+""".split()
+SMALL_LACKS = "sound drivers/gpu drivers/iio drivers/infiniband drivers/media drivers/net/ethernet drivers/net/wireless".split()
 SUITE = "bookworm"
 # What a node loads before it has its root; their dependencies are found in modules.dep.
 BOOT_MODULES = ("virtio_pci", "virtio_net", "virtio_blk", "virtio_rng", "9pnet_virtio", "9p",
@@ -38,9 +46,9 @@ BOOT_MODULES = ("virtio_pci", "virtio_net", "virtio_blk", "virtio_rng", "9pnet_v
 RECIPE = "4"  # raise it when this file changes what the tree holds
 
 
-def tree_path(lab):
+def tree_path(lab, small):
     """The tree's place carries a hash of what it holds, so another list makes another tree."""
-    text = RECIPE + SUITE + " ".join(sorted(PACKAGES))
+    text = RECIPE + SUITE + " ".join(sorted(SMALL_PACKAGES + SMALL_LACKS if small else PACKAGES))
     return os.path.join(lab.cache, "root-" + hashlib.sha256(text.encode()).hexdigest()[:12])
 
 
@@ -238,14 +246,16 @@ def node_initramfs(root, path):
         initramfs(root, path, kernel_version(root, False), BOOT_MODULES, f.read())
 
 
-def debootstrap(work, packages, log):
+def debootstrap(work, small, log):
+    packages = SMALL_PACKAGES if small else PACKAGES
     argv = ["mmdebstrap", "--variant=essential", "--mode=root", f"--include={','.join(packages)}",
             '--aptopt=APT::Install-Recommends "false"', *apt_options(),
             # the lab makes its own initramfs, so the kernels' packages need not
             "--essential-hook=mkdir -p \"$1/etc/initramfs-tools\" && "
             "echo update_initramfs=no > \"$1/etc/initramfs-tools/update-initramfs.conf\" && "
             "echo do_initrd = no > \"$1/etc/kernel-img.conf\"",
-            "--dpkgopt=force-confold", "--dpkgopt=path-exclude=/usr/share/doc/*",
+            *(f"--dpkgopt=path-exclude=/lib/modules/*/kernel/{path}/*" for path in SMALL_LACKS if small),
+            "--dpkgopt=force-unsafe-io", "--dpkgopt=force-confold", "--dpkgopt=path-exclude=/usr/share/doc/*",
             "--dpkgopt=path-exclude=/usr/share/man/*",
             "--dpkgopt=path-exclude=/usr/share/locale/*", SUITE, work, *apt_sources()]
     with open(log, "w", encoding="utf-8") as f:
@@ -256,14 +266,15 @@ def debootstrap(work, packages, log):
         raise LabError(f"mmdebstrap failed (see {log}): {(errors or ['no E: line'])[0]}")
 
 
-def build(lab, force=False):
-    """Make the tree if it is not there in the wanted form; return its path."""
-    tree = tree_path(lab)
+def build(lab, force=False, small=False):
+    """Make the tree if it is not there in the wanted form; return its path. The whole tree serves as a small one."""
+    whole = tree_path(lab, False)
+    tree = tree_path(lab, small and (force or not os.path.isdir(whole)))
     if not os.path.isdir(tree) or force:
         with build_lock(lab):
             if not os.path.isdir(tree) or force:
-                build_locked(lab, tree)
-    link = os.path.join(lab.cache, "root")
+                build_locked(lab, tree, tree != whole)
+    link = os.path.join(lab.cache, "root-small" if small else "root")
     if os.path.realpath(link) != tree and (os.path.islink(link) or not os.path.exists(link)):
         os.symlink(os.path.basename(tree), link + ".new")
         os.replace(link + ".new", link)
@@ -271,7 +282,7 @@ def build(lab, force=False):
     return tree
 
 
-def build_locked(lab, tree):
+def build_locked(lab, tree, small):
     if tree in trees_in_use(lab):
         raise LabError("labs run from the root tree: lab down them first")
     if not shutil.which("mmdebstrap"):
@@ -279,8 +290,8 @@ def build_locked(lab, tree):
     work = os.path.join(lab.cache, "root.new")
     remove_tree(work)
     log = os.path.join(lab.cache, "root.log")
-    say(f"building the nodes' root tree (once; about a minute and a half; log {log})")
-    debootstrap(work, PACKAGES, log)
+    say(f"building the nodes' root tree (once; log {log})")
+    debootstrap(work, small, log)
     fill(work)
     remove_tree(tree)
     remove_made(tree)

@@ -8,8 +8,9 @@ import socket
 import subprocess
 import time
 
-from . import qemu
+from . import qemu, rack
 from .config import LabError, address, machines, run
+from .net import enter
 
 
 def write_config(lab, state):
@@ -29,10 +30,6 @@ def write_config(lab, state):
         f.write("\n".join(lines) + "\n")
 
 
-def enter(lab):
-    return ["ip", "netns", "exec", lab.ns]
-
-
 def ssh(lab):
     return [*enter(lab), "ssh", "-F", lab.path("ssh_config")]
 
@@ -49,7 +46,7 @@ def is_connected(lab, machine):
 def connect(lab, machine, seconds=120):
     """See to it that the kept connection is there; wait for a machine that is still booting."""
     end = time.monotonic() + seconds
-    while not is_connected(lab, machine):
+    while not rack.is_running(lab, machine) and not is_connected(lab, machine):
         pid = qemu.is_running(lab, machine)
         if not pid:
             raise LabError(f"{machine} is off (lab power-on {machine} starts it)")
@@ -76,6 +73,8 @@ def disconnect(lab, machine):
 
 
 def exec_argv(lab, machine, argv, tty=False):
+    if rack.is_running(lab, machine):
+        return [*rack.enter(lab, machine), *(argv or ["bash"])]
     options = ["-tt"] if tty else ["-T"]
     remote = [shlex.join(argv)] if argv else []
     return [*ssh(lab), "-o", "ControlMaster=no", *options, machine, *(["--"] if remote else []),

@@ -54,7 +54,7 @@ int main(void)
 		const uint8_t command[CL_PR_COMMAND_BYTES] = {
 			CL_PR_OUT, action, type, [8] = 24, [17] = key, [25] = other
 		};
-		/* Like LIO, Holdfast does not count a registration that does nothing. */
+		/* Holdfast does not count a registration that does nothing. */
 		const bool idle = (action == 0 || action == 6) && !other && !lun.registered[vm];
 		const uint32_t result = core_reservation_run(&r, vm, command);
 		const enum model_lun_status status = model_run(&lun, vm, command);

@@ -1,26 +1,33 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Every long lab test, or each of its parts, has exactly one turn, and only a pass with the same sources is resumed.
+# Which long lab tests are due, that --long plays each part once, and that only a pass with the same sources is resumed.
 [ -n "${BASH_VERSION:-}" ] || exec bash "$0"
 set -u
 cd "${top_srcdir:-..}/tests/lab" || exit 99
 fail() { echo "FAIL: $*" && exit 1; }
 
-mapfile -t turns < <(./turns)
-count=${#turns[@]}
-for turn in 0 $((count - 1)) $((count + 1)); do
-	[ "$(LAB_TURN=$turn ./turns --now)" = "${turns[turn % count]}" ] || fail "LAB_TURN=$turn selects another turn"
-done
-played=$(tr ' ' '\n' <<< "${turns[*]}" | sort)
-expected=$(grep -sl '^# lab-long' t-*.sh scenarios/* | while read -r file; do
-	parts=$(sed -n 's/^# lab-parts://p' "$file")
-	[ -n "$parts" ] || echo "$file"
-	for part in $parts; do echo "$file:$part"; done
-done | sort)
-[ "$played" = "$expected" ] || fail "the turns are not the long tests: $played"
+due() { LAB_TURN=$1 LAB_CHANGED=$2 ./turns --now | tr ' ' '\n'; } # due TURN CHANGED_PATH
+expected=$(./turns | cut -d' ' -f1 | sort)
+[ "$(due 7 README.md)" != "$(due 8 README.md)" ] || fail "consecutive commits get the same tests"
+[ "$(due 7 vmm/vfio/x.c | head -n 1)" = t-pci.sh ] || fail "the test of a changed directory is not first"
+[ "$(due 7 tests/lab/t-smb.sh | head -n 1)" = t-smb.sh ] || fail "a changed test is not first"
+/usr/bin/python3 -B - << 'END' || fail "the subjects or the turns"
+import os, runpy
+turns = runpy.run_path("turns")
+runs, table = turns["long_runs"](), list(turns["subjects"]())
+named, tests = {test for _, tests in table for test in tests}, {run.test for run in runs}
+assert named == tests, f"in subjects, or long, but not both: {named ^ tests}"
+for start, _ in table:
+    directory, _, name = f"../../{start}".rpartition("/")
+    assert any(entry.startswith(name) for entry in os.listdir(directory)), f"no path {start}"
+for nodes, budget in turns["BUDGET"].items():
+    pool = [run for run in runs if run.nodes == nodes and run.minutes <= budget]
+    played = {name for n in range(len(pool)) for name in turns["due"](pool, set(), n, budget)}
+    assert played == {run.name for run in pool}, "a test never has its turn"
+END
 long=$(./run-tests --list --long | while IFS=: read -r file part; do
 	grep -q '^# lab-long' "$file" || continue
-	parts=${part:-$(sed -n 's/^# lab-parts://p' "$file")}
+	parts=${part:-$(sed -n '/^# lab-parts:/ { s/^[^:]*://; s/=[0-9]*//g; p }' "$file")}
 	[ -n "$parts" ] || echo "$file"
 	for part in $parts; do echo "$file:$part"; done
 done | sort)
@@ -34,7 +41,7 @@ twice=$(grep -v '^#' ../rotation | cut -d' ' -f3- | xargs -n 1 | sort | uniq -d)
 [ -z "$twice" ] || fail "tests/rotation lists these twice, so every turn skips them: $twice"
 
 # A cluster keeps writing to its LUNs, so the next test must not inherit that lab unawares.
-leaky=$(grep -lE 'cluster_make|cluster_with_volume' t-*.sh | xargs grep -LE '^# lab:.* (fresh|record|own|cluster)')
+leaky=$(grep -lE 'cluster_make|cluster_with_volume' t-*.sh | xargs grep -LE '^# lab:.* (fresh|record|own|cluster|namespaces)')
 [ -z "$leaky" ] || fail "these tests leave a cluster in a shared lab: $leaky"
 
 BUILD_DIR=$(mktemp -d) || exit 99
@@ -47,4 +54,4 @@ result_passed t-a || fail "a pass is forgotten"
 result_passed t-b && fail "a later failure does not count"
 result_passed t-c && fail "a skipped test has passed"
 SOURCES=other result_passed t-a && fail "a pass with other sources counts"
-echo "ok: $count turns"
+echo ok

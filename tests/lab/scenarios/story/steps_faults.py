@@ -103,6 +103,11 @@ def lose_node(story, row, lost, how, power):
     return figures
 
 
+def disks_check(story, row, lost):
+    story.follower("a").settle()
+    row["verified"].append(f"without {lost}: " + "; ".join(story.check_disks()))
+
+
 def come_back(story, row, lost, how):
     """The lost node becomes a member again, with a key of its new incarnation.
 
@@ -113,8 +118,7 @@ def come_back(story, row, lost, how):
     began = time.time()
     story.now(f"{lost} is let back")
     how()
-    story.follower("a").settle()
-    row["verified"].append(f"without {lost}: " + "; ".join(story.check_disks()))
+    disks_check(story, row, lost)
     story.now(f"{lost} comes back")
     c.wait_nodes("up", [lost], 600)
     c.live = [n for n in story.node_names if n in c.live or n == lost]
@@ -142,8 +146,7 @@ def power_cut(story, row):
     if story.lost_node_returns:
         come_back(story, row, node, lambda: story.lab.call("power-on", node))
     else:
-        story.follower("a").settle()
-        row["verified"].append(f"without {node}: " + "; ".join(story.check_disks()))
+        disks_check(story, row, node)
 
 
 def cluster_cut(story, row):

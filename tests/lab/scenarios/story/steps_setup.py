@@ -12,7 +12,7 @@ def lab_up(story, row):
     story.stage_build()
     story.now("three nodes and a SAN are starting")
     began = time.monotonic()
-    story.lab.call("up", "--nodes", "3", "--luns", "2", "--keep-root", "--stage", story.stage, seconds=1800)
+    story.lab.call("up", "--nodes", "3", "--luns", "2", *story.lab_options, "--stage", story.stage, seconds=1800)
     row["measured"]["lab up"] = f"{time.monotonic() - began:.0f} s"
     story.now("Holdfast is installed")
     together(*[lambda n=n: story.install(n) for n in story.node_names])

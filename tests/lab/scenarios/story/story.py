@@ -16,7 +16,6 @@ from .tools import SOURCE, Lab, Progress, StoryError, claim, run, together, wait
 VOLUME = "vol1"
 SWITCH = "vmbr0"
 VMS = {"a": "10.77.3.101", "b": "10.77.3.102"}
-CPUS = {"a": "2", "b": "1"}
 DISK_MIB = 12  # 24 000 stamps, forty minutes at one in 100 ms: more than a whole story writes; it is read after each step
 STORAGE = "/clusterstorage"
 GUEST = "tests/lab/guest/stamper"  # these are in no package
@@ -26,6 +25,9 @@ OUTSIDE = ("tests/lab/checker/stampcheck", "bench/csvio")
 class Story:
     vms = ("a", "b")
     memory = "256M"
+    cpus = {"a": "2", "b": "1"}
+    lab_options = ("--keep-root",)
+    root_tree = "root"
     lost_node_returns = True
     stamp_ms = 100  # between two stamps of a guest: with less the emulated nodes have time for nothing else
     swaps = 4  # of two pages, for each stamp; link.py lowers the load on a slow machine
@@ -172,7 +174,7 @@ class Story:
         root = os.environ.get("LAB_CACHE") or os.path.join(SOURCE, "build", "lab")
         target = os.path.join(self.stage, verify.TEST_DIR.lstrip("/"))
         os.makedirs(target, exist_ok=True)
-        run([os.path.join(SOURCE, "tests/lab/guest/mkguest"), "--root", os.path.join(root, "root"),
+        run([os.path.join(SOURCE, "tests/lab/guest/mkguest"), "--root", os.path.join(root, self.root_tree),
              "--stamper", os.path.join(self.build, GUEST), "--out", target])
         for program in OUTSIDE:
             shutil.copy(os.path.join(self.build, program), target)
@@ -197,12 +199,9 @@ class Story:
         self.cluster.ask("vm", "create", "grub", "--memory", "64M", "--disk", f"{VOLUME}/grub.img", "--display", seconds=600)
         self.cluster.ask("vm", "start", "grub", seconds=600)
 
-    def cpus(self, vm):
-        return CPUS[vm]
-
     def vm_create(self, name):
         self.cluster.ask(
-            "vm", "create", name, "--memory", self.memory, "--cpus", self.cpus(name),
+            "vm", "create", name, "--memory", self.memory, "--cpus", self.cpus[name],
             "--kernel", f"{verify.TEST_DIR}/vmlinuz", "--initrd", f"{verify.TEST_DIR}/initrd",
             "--append", f"console=ttyS0 quiet mitigations=off cryptomgr.notests hf.ip={VMS[name]}/24 hf.interval_ms={self.stamp_ms} hf.swaps={self.swaps}",
             "--disk", f"{VOLUME}/{name}.img,size={DISK_MIB}M", "--net", SWITCH, seconds=600)
