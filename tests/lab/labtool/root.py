@@ -31,12 +31,12 @@ nfs-kernel-server open-iscsi openssh-server pacemaker pacemaker-cli-utils pcs pr
 qemu-guest-agent qemu-system-x86 qemu-utils resource-agents sanlock sg3-utils socat sqlite3 strace sudo sysvinit-utils tcpdump tgt
 uuid-runtime xfsprogs gdb
 """.split()
-# The demonstration's tree, which takes a quarter of the time to build.
+# The demonstration's tree, which is faster to build.
 SMALL_PACKAGES = """
 busybox-static corosync dmsetup e2fsprogs fuse3 iproute2 kmod libarchive13 libcmap4 libcpg4 libgnutls30
 libiscsi7 libjansson4 libnbd0 libpng16-16 libsanlock-client1 libseccomp2 libsqlite3-0 libtpms0 liburing2
-libvncserver1 libvotequorum8 linux-image-amd64 linux-image-cloud-amd64 nftables open-iscsi openssh-server
-procps seabios sg3-utils socat tiny-initramfs xfsprogs
+libvncserver1 libvotequorum8 libwebsockets17 libxxhash0 linux-image-amd64 linux-image-cloud-amd64
+netcat-openbsd nftables open-iscsi openssh-server procps python3 qemu-utils seabios sg3-utils socat tiny-initramfs xfsprogs
 """.split()
 SMALL_LACKS = "sound drivers/gpu drivers/iio drivers/infiniband drivers/media drivers/net/ethernet drivers/net/wireless".split()
 SUITE = "bookworm"

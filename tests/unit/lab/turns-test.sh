@@ -20,10 +20,10 @@ assert named == tests, f"in subjects, or long, but not both: {named ^ tests}"
 for start, _ in table:
     directory, _, name = f"../../{start}".rpartition("/")
     assert any(entry.startswith(name) for entry in os.listdir(directory)), f"no path {start}"
-for nodes, budget in turns["BUDGET"].items():
-    pool = [run for run in runs if run.nodes == nodes and run.minutes <= budget]
-    played = {name for n in range(len(pool)) for name in turns["due"](pool, set(), n, budget)}
-    assert played == {run.name for run in pool}, "a test never has its turn"
+checks = [set(turns["due"](runs, set(), n)) for n in range(len(runs))]
+assert set().union(*checks) == {run.name for run in runs if turns["takes_turns"](run)}
+assert min(map(len, checks)) >= len(runs) / 8, "a check has less than an eighth of the runs"
+assert all(len(a & b) < len(a) / 2 for a, b in zip(checks, checks[1:])), "turns overlap"
 END
 long=$(./run-tests --list --long | while IFS=: read -r file part; do
 	grep -q '^# lab-long' "$file" || continue
