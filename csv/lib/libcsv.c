@@ -290,6 +290,7 @@ int csv_client_new(const char *sock_path, const char *vm, csv_event_fn fn, void 
 	if (!c)
 		return -ENOMEM;
 	c->sock = -1;
+	c->last_id = UINT32_MAX - 2; /* the IDs wrap at once, so every test covers the wrap */
 	c->fn = fn;
 	c->arg = arg;
 	c->address.sun_family = AF_UNIX;

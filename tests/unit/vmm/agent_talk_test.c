@@ -55,6 +55,22 @@ static void test_exchange(void)
 	CU_ASSERT_EQUAL(talk.state, VMM_TALK_DONE);
 }
 
+static void test_id_wraps(void)
+{
+	begin(NULL);
+	talk.id = UINT32_MAX - 1;
+	vmm_talk_begin(&talk, NULL);
+	CU_ASSERT_TRUE(sends("\"id\":4294967295}"));
+	says("\xff{\"return\": 4294967295}\n");
+	CU_ASSERT_EQUAL(talk.state, VMM_TALK_DONE);
+	vmm_talk_begin(&talk, NULL);
+	CU_ASSERT_TRUE(sends("\"id\":0}"));
+	says("\xff{\"return\": 4294967296}\n\xff{\"return\": {}}\n");
+	CU_ASSERT_EQUAL(talk.state, VMM_TALK_SYNC);
+	says("\xff{\"return\": 0}\n");
+	CU_ASSERT_EQUAL(talk.state, VMM_TALK_DONE);
+}
+
 static void test_hostile(void)
 {
 	char deep[64];
@@ -108,4 +124,4 @@ static void test_facts(void)
 	vmm_talk_clear(&talk);
 }
 
-UNIT_MAIN("agent_talk", { "exchange", test_exchange }, { "hostile", test_hostile }, { "facts", test_facts })
+UNIT_MAIN("agent_talk", { "exchange", test_exchange }, { "the ID wraps", test_id_wraps }, { "hostile", test_hostile }, { "facts", test_facts })

@@ -77,9 +77,36 @@ static void test_saved(void)
 	}
 }
 
+static uint64_t now_ns = 1;
+
 static uint64_t on_now(void)
 {
-	return 1;
+	return now_ns;
+}
+
+static uint32_t timer_at(struct vmm_fixed *fixed, uint64_t seconds)
+{
+	uint32_t ticks = 0;
+
+	now_ns = seconds * 1000000000;
+	for (unsigned i = 0; i < 4; i++)
+		ticks |= (uint32_t)vmm_fixed_read(fixed, VMM_FIXED_TIMER + i) << (8 * i);
+	return ticks;
+}
+
+/* Across the first wrap, and after ten years of uptime. */
+static void test_timer_wraps(void)
+{
+	static struct vmm_fixed fixed;
+	uint32_t before;
+
+	fresh();
+	vmm_fixed_init(&fixed, &guest_host, VMM_GSI_SCI, on_now);
+	before = timer_at(&fixed, 1199);
+	CU_ASSERT_TRUE(timer_at(&fixed, 1200) < before);
+	CU_ASSERT_EQUAL(timer_at(&fixed, 1200) - before, 3579545);
+	CU_ASSERT_EQUAL(timer_at(&fixed, 315360000) - before,
+			(uint32_t)((315360000ull - 1199) * 3579545));
 }
 
 /* With a firmware: a general-purpose event, on the line of the fixed hardware. */
@@ -170,4 +197,5 @@ static void test_net(void)
 	CU_ASSERT_FALSE(net.virtio.features & 1u << 3);
 }
 
-UNIT_MAIN("bays", { "events", test_events }, { "saved", test_saved }, { "a general-purpose event", test_general_event }, { "on the bus and off it", test_bus }, { "a network", test_net })
+UNIT_MAIN("bays", { "events", test_events }, { "saved", test_saved }, { "a general-purpose event", test_general_event }, { "the PM timer wraps", test_timer_wraps },
+	  { "on the bus and off it", test_bus }, { "a network", test_net })
