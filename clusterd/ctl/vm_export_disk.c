@@ -21,9 +21,9 @@ int ctl_export_disk(const struct ctl *ctl, const char *from, const json_t *chain
 		abort();
 	for (size_t i = json_array_size(chain); i > 1; i--) {
 		char *path = paths + (i - 1) * PATH_MAX;
+		const json_int_t file = json_integer_value(json_array_get(chain, i - 1));
 
-		(void)snprintf(path, PATH_MAX, "%.4000s.%lld" CORE_LAYER_END, from,
-			       (long long)json_integer_value(json_array_get(chain, i - 1)));
+		(void)core_layer_path(from, (uint32_t)file, path, PATH_MAX);
 		argv[argc++] = path;
 	}
 	argv[argc] = from;

@@ -44,6 +44,16 @@ refused() {  # refused FACTS NODE ARGS...: clusterctl exits with 1, and its stde
 	is 1 $? "$2: clusterctl ${*:3} ($text)"
 	mentions "$1" "$text"
 }
+# bad CODE WORD ARGS...: exits with CODE, WORD is in its one line of text
+bad() {
+	local code=$1 word=$2 text got
+	shift 2
+	text=$(ctl n1 "$@" --timeout 120 2>&1 > /dev/null)
+	got=$?
+	is "$code" "$got" "clusterctl $* exits $code ($text)"
+	is 1 "$(printf '%s\n' "$text" | wc -l)" "in one line"
+	mentions "$word" "$text"
+}
 fails_with() {  # fails_with FACTS NODE ARGS...: the same for any exit status but 0, and either stream
 	local text
 	text=$(ctl "${@:2}" 2>&1) && fail "clusterctl ${*:3} has not failed"

@@ -7,16 +7,6 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
-# bad CODE WORD ARGS...: exits with CODE, WORD is in its one line of text
-bad() {
-	local code=$1 word=$2 text got
-	shift 2
-	text=$(ctl n1 "$@" --timeout 120 2>&1 > /dev/null)
-	got=$?
-	is "$code" "$got" "clusterctl $* exits $code ($text)"
-	is 1 "$(printf '%s\n' "$text" | wc -l)" "in one line"
-	mentions "$word" "$text"
-}
 # What the cluster is made of, without what changes by itself.
 picture() { ctl n1 status --json | jq -S '{nodes: [.nodes[] | {name, state}], volumes: [.volumes[] | {name, state}], vms: [.vms[] | {name, state}]}'; }
 

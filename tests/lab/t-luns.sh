@@ -40,8 +40,8 @@ iscsiadm -m node -T iqn.2026-11.example:odd -p 127.0.0.1:3262 -l > /dev/null
 END
 of_size() { ctl n1 lun list --json | jq -er --argjson n "$1" '.luns[] | select(.size == $n) | .id'; }
 wait_for 240 "the odd LUNs are there" eval 'of_size 67108864 && of_size 1073741824' > /dev/null
-refused "64 MiB" n1 volume add vol2 --lun "$(of_size 67108864)"
-refused "SCSI-3" n1 volume add vol2 --lun "$(of_size 1073741824)" --force
+bad 1 "64 MiB" volume add vol2 --lun "$(of_size 67108864)"
+bad 1 "SCSI-3" volume add vol2 --lun "$(of_size 1073741824)" --force
 refused_as "EBUSY" n1 volume add vol2 --lun "$lun2" --force
 on n1 sh -c 'iscsiadm -m node -T iqn.2026-11.example:odd -u >/dev/null
 	iscsiadm -m node -T iqn.2026-11.example:odd -o delete

@@ -18,6 +18,7 @@
 
 #include "common/cl_log.h"
 #include "common/cl_time.h"
+#include "common/track/record.h"
 #include "vmm/disks/copier.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
@@ -98,7 +99,7 @@ static int piece_send(struct vmm_backup *b, unsigned i)
 	if (!piece)
 		return 0;
 	data = piece->iov ? piece->iov->iov_base : NULL;
-	if (data && !data[0] && memcmp(data, data + 1, piece->len_bytes - 1) == 0)
+	if (data && cl_is_zero(data, piece->len_bytes))
 		data = NULL;
 	for (uint64_t at = 0; r == 0 && at < piece->len_bytes; at += CL_BACKUP_DATA_MAX)
 		r = vmm_backup_record(b,
