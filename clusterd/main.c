@@ -24,6 +24,7 @@
 #include "clusterd/balance/memory.h"
 #include "clusterd/daemon.h"
 #include "clusterd/effects/effects.h"
+#include "clusterd/effects/leftovers.h"
 #include "clusterd/history/history.h"
 #include "clusterd/host/host.h"
 #include "clusterd/network/network.h"
@@ -234,6 +235,7 @@ static void on_timer(void *arg)
 		cd_grants_retry(cd);
 		cd_request_wake(cd);
 		cd_effects_timer(cd);
+		cd_leftovers_keep(cd);
 		cd_workers_keep(cd);
 		cd_protect_keep(cd);
 		cd_notices_keep(cd);

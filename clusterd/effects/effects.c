@@ -479,6 +479,14 @@ void cd_effect_void(struct cd *cd, uint64_t id)
 			call_off(&r->fx);
 }
 
+bool cd_effects_concern(const struct cd *cd, const char *vm)
+{
+	for (const struct running *r = cd->effects->running; r; r = r->next)
+		if (strcmp(r->fx.vm.name, vm) == 0)
+			return true;
+	return false;
+}
+
 void cd_effects_cut_off(struct cd *cd)
 {
 	for (struct running *r = cd->effects->running; r; r = r->next)

@@ -12,6 +12,8 @@ struct cd_effects *cd_effects_new(void);
 void cd_effect_run(struct cd *cd, const struct core_effect *effect);
 /* No longer wanted. */
 void cd_effect_void(struct cd *cd, uint64_t id);
+/* An effect for the VM of that name is queued or running. */
+bool cd_effects_concern(const struct cd *cd, const char *vm);
 /* This node is cut off: the others decide who is powered off. */
 void cd_effects_cut_off(struct cd *cd);
 /* After each change of the state: which LUNs are watched, since when VMs are being saved. */

@@ -242,6 +242,20 @@ pid_t cd_presence_process(const char *name)
 	return record.pid;
 }
 
+int cd_presence_forget(const char *name)
+{
+	char path[CD_PATH_MAX];
+	struct record record;
+	int rc = look(name, &record);
+
+	if (rc != 0)
+		return rc > 0 ? -EBUSY : rc;
+	if (record.cgroup[0])
+		(void)rmdir(record.cgroup);
+	lock_path(name, path);
+	return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
+}
+
 int cd_presence_each(int (*fn)(void *arg, const char *name), void *arg)
 {
 	char dir[CD_PATH_MAX];

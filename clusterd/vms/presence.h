@@ -41,6 +41,8 @@ pid_t cd_presence_process(const char *name);
 int cd_presence_look(const char *name);
 /* For each VM that is here: fn, which ends it by anything but 0. 0, fn's result or -errno: not all are known. */
 int cd_presence_each(int (*fn)(void *arg, const char *name), void *arg);
+/* Removes the lock file and the cgroup: 0 or -errno; -EBUSY if the VM is here.  The caller excludes a start. */
+int cd_presence_forget(const char *name);
 /* SIGKILL to all that was started for the VM and can be found.  0 or -errno of the first that failed. */
 int cd_presence_kill(const char *name);
 

@@ -136,6 +136,21 @@ int cd_rundir_next_promote(const char *name)
 	return rc == 0 && renameat(next, name, parent, name) < 0 ? -errno : rc;
 }
 
+int cd_rundir_forget(const char *name)
+{
+	static const char *const parents[] = { CD_RUNDIR_NEXT, "vm-old", CD_RUNDIR_NOW };
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < sizeof(parents) / sizeof(parents[0]); i++) {
+		CL_CLEANUP_CLOSE int parent = parent_open(parents[i]);
+
+		rc = parent < 0 ? parent : lock_ask(parent, name);
+		if (rc == 0)
+			rc = tree_remove(parent, name, DEPTH_MAX);
+	}
+	return rc;
+}
+
 int cd_rundir_held(const char *parent, const char *name)
 {
 	CL_CLEANUP_CLOSE int fd = parent_open(parent);

@@ -20,6 +20,8 @@ int cd_rundir_make(const char *name);
 int cd_rundir_next_make(const char *name);
 int cd_rundir_next_remove(const char *name);
 int cd_rundir_next_promote(const char *name);
+/* Removes all run directories of a VM: 0 or -errno; -EBUSY while a vmm holds the lock of one. */
+int cd_rundir_forget(const char *name);
 /* 1: a vmm holds the lock of RUN/PARENT/NAME, 0: none does, or -errno. */
 int cd_rundir_held(const char *parent, const char *name);
 /* Opens a regular file of root's in RUN/vm/NAME to read it: fd or -errno; never waits, never

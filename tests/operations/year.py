@@ -125,6 +125,7 @@ class Shop:
 
     def rename(self, vm):
         self.together([[f"vm stop {vm.name}", f"vm rename {vm.name} renamed", "vm start renamed"]])
+        self.traces_gone(vm.name)
         vm.name = "renamed"
 
     def delete(self, vm):
@@ -134,6 +135,12 @@ class Shop:
                         f"vm checkpoint delete {vm.name} {vm.checkpoint}", f"vm stop {vm.name}",
                         f"vm delete {vm.name}"]])
         self.c.until(lambda: vm.name not in self.records())
+        self.traces_gone(vm.name)
+
+    def traces_gone(self, name):
+        find = f"find /run/holdfast -ignore_readdir_race -regex '.*[-/:]{name}\\(:.*\\)?'"
+        for node in self.c.nodes:
+            self.c.until(lambda node=node: self.c.shell(node, find), lambda left: not left)
 
     def certificates_renew(self):
         """clusterd looks at them every six hours of its monotonic clock, and when it starts."""

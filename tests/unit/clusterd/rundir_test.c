@@ -138,8 +138,12 @@ static void one_that_runs(void)
 	CU_ASSERT_EQUAL(stat(folder, &before), 0);
 	CU_ASSERT_EQUAL(cd_rundir_make("web"), -EBUSY);
 	CU_ASSERT(stat(folder, &after) == 0 && before.st_ino == after.st_ino);
+	CU_ASSERT_EQUAL(cd_rundir_forget("web"), -EBUSY);
+	CU_ASSERT_EQUAL(access(lock, F_OK), 0);
 	close(fd);
 	made_anew();
+	CU_ASSERT_EQUAL(cd_rundir_forget("web"), 0);
+	CU_ASSERT_EQUAL(sh("test -z \"$(find %s -name web)\"%s", top, ""), 0);
 }
 
 static void users(void)
