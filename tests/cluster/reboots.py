@@ -6,8 +6,8 @@ usage: reboots.py PACKAGE [--steps reboot,drain,together,update,crash] [--logs D
 
 Run it in the build directory. No planned action may power a node off or leave a VM stopped; the
 step `crash` is the control. clusterd, corosync, systemd, the guards, the agents and
-fence_ipmilan are real; LUNs and guests are those of cluster.py. tests/lab/t-reboots.sh has the
-same steps with real LUNs and guests. Exit 77 names what is missing.
+fence_ipmilan are real; LUNs and guests are those of cluster.py. tests/lab/t-reboots.sh has
+reboots with real LUNs and guests. Exit 77 names what is missing.
 """
 import argparse
 import glob

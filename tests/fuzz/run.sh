@@ -4,6 +4,7 @@
 # Builds and runs each *_fuzz.c of this folder with libFuzzer, ASan and UBSan for SECONDS (30), FUZZ_JOBS (one a core) at
 # once.  A target names what it is linked with in a comment line "fuzz-sources: FILE|FOLDER..." (and "fuzz-flags: ..."), paths
 # from the top of the tree.  It begins with what corpus.c makes for it and with what earlier runs kept in build/fuzz/TARGET.
+# With 0 seconds only the sources are compiled, which fills ccache.
 set -u
 here=$(cd "$(dirname "$0")" && pwd) || exit 99
 top=$(cd "$here/../.." && pwd) || exit 99
@@ -16,7 +17,7 @@ if command -v ccache >/dev/null; then
 fi
 sanitizers=address,undefined
 # shellcheck disable=SC2089 # the quotes are for C
-cflags="-std=gnu17 -D_GNU_SOURCE -DCL_RECORD_MAX=8192u -g -O1 -I. -fno-sanitize-recover=undefined -DHF_LIBEXECDIR=\"/x\" -DHF_SBINDIR=\"/x\" $(pkg-config --cflags libxml-2.0)"
+cflags="-std=gnu17 -D_GNU_SOURCE -DCL_RECORD_MAX=8192u -gline-tables-only -O1 -I. -fno-sanitize-recover=undefined -DHF_LIBEXECDIR=\"/x\" -DHF_SBINDIR=\"/x\" $(pkg-config --cflags libxml-2.0)"
 
 # sources NAME...: what the targets are linked with, a line each
 sources() {
@@ -95,6 +96,7 @@ if ! sources corpus "$@" | sort -u | xargs -P "$(nproc)" -I '{}' sh "$here/run.s
 	echo "the sources FAILED to compile"
 	exit 1
 fi
+[ "$seconds" != 0 ] || exit 0
 if ! build corpus $sanitizers || ! "$out/corpus.bin" "$out/corpus"; then
 	echo "corpus: FAILED"
 	exit 1

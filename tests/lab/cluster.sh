@@ -20,6 +20,9 @@ volume_active() {  # volume_active NAME NODE...: one of these nodes owns it, as 
 	ctl "$2" volume list --json | jq -e '$ARGS.positional as $a | .volumes[] | select(.name == $a[0]) | .state == "active" and (.owner | IN($a[1:][]))' \
 		--args "$@" > /dev/null
 }
+volume_attached() {  # volume_attached N: so many nodes have the first volume, as n1 sees it
+	ctl n1 volume list --json | jq -e --argjson n "$1" '.volumes[0] | .state == "active" and (.attached | length) == $n' > /dev/null
+}
 vm_at() {  # "running n2", as seen from $2
 	ctl "${2:-n1}" vm list --json | jq -r --arg n "$1" '.vms[] | select(.name == $n) | "\(.state) \(.node)"'
 }
@@ -27,6 +30,7 @@ vm_place() {  # the node that runs VM $1, as seen from $2; empty: none does
 	vm_at "$1" "$2" | sed -n 's/^running //p'
 }
 guest_says() {  # the line with which the stamper at address $1 answers $2
+	polled guest
 	ip netns exec "$(lab netns)" timeout 5 bash -c "exec 3<>/dev/tcp/$1/7777; echo $2 >&3; read -r a <&3; echo \"\$a\"" 2> /dev/null
 }
 guest_answers() { [[ $(guest_says "$1" stamp) == stamp* ]]; }
@@ -175,17 +179,25 @@ sanlock_start() {  # sanlock_start NODE...: with a watchdog in software, until t
 	done
 }
 
+lockspace_joined() { ctl "$1" status --json | jq -e '.leases[0] | .state == "joined" and .watchdog' > /dev/null; }
+sanlock_join() {  # sanlock_join NODE...: one of them owns the volume, since only the owner creates its lockspace
+	local node
+	sanlock_start "$@"
+	for node in "$@"; do wait_for 300 "$node has joined the volume's lockspace" lockspace_joined "$node"; done
+}
+owner_make() { [ "$(owner_of vol1)" = "$1" ] || ctl n1 volume move vol1 "$1" || fail "volume move"; }
+
 serial_said() { on "$1" grep -aq "$3" "/run/holdfast/vm/$2/serial.log"; }  # serial_said NODE VM PATTERN
 vm_discard() { ctl n1 --timeout 120 vm stop "$1" --force && ctl n1 vm delete "$1" --timeout 120 || fail "VM $1 does not go"; }
 
-TIMER=/sys/module/kvm/parameters/min_timer_period_us TIMER_WAS=/run/min_timer_period_us
-uefi_ready() {  # uefi_ready NODE...: they have this machine's OVMF, and a timer too slow for iPXE until cluster_again
+TIMER=/sys/module/kvm/parameters/min_timer_period_us
+uefi_ready() {  # uefi_ready NODE...: they have this machine's OVMF, and a timer too slow for iPXE
 	local node file
 	for node in "$@"; do
 		on "$node" mkdir -p /usr/share/OVMF
 		for file in /usr/share/OVMF/OVMF_{CODE_4M,VARS_4M,VARS_4M.ms}.fd; do push "$node" "$file" "$file" || fail "OVMF on $node"; done
 		# docs/testing.md#lab: the lab's QEMU takes no interrupt while another is handled
-		on "$node" sh -c "[ -e $TIMER_WAS ] || cat $TIMER > $TIMER_WAS; echo 10000000 > $TIMER"
+		on "$node" sh -c "echo 10000000 > $TIMER"
 	done
 }
 
@@ -232,60 +244,16 @@ volume_make() {  # vol1 on the first LUN
 	ctl n1 volume add vol1 --lun "$(ctl n1 lun list --json | jq -r '[.luns[].id] | min')" || fail "volume add"
 }
 
-soon() {  # soon SECONDS CMD...: like wait_for, but says by its status whether it came
-	local end=$((SECONDS + $1 * ${HF_SLOW:-1}))
-	shift
-	until "$@"; do
-		[ "$SECONDS" -lt "$end" ] || return
-		sleep 0.5
-	done
-}
-
-# The cluster of the test before, made what it was when it was new: all nodes up, vol1 whole and empty, no VM, the
-# configuration of then. Its log has the events of before. Fails where one of it cannot be had.
-cluster_again() {
-	local node vm config=$H/new-config.json
-	on n1 test -s "$config" || return
-	for node in "$@"; do
-		case $(lab status --json | jq -r --arg n "$node" '.machines[] | select(.name == $n) | .state') in
-		running) ;;
-		off) lab power-on "$node" || return ;;
-		*) return 1 ;;
-		esac
-	done
-	for vm in $(ctl n1 vm list --json | jq -r '.vms[].name'); do
-		ctl n1 vm stop "$vm" --force > /dev/null 2>&1
-		ctl n1 vm delete "$vm" || return
-	done
-	for node in "$@"; do
-		case $(node_state n1 "$node") in paused | quarantined) ctl n1 node resume "$node" || return ;; esac
-	done
-	for node in "$@"; do soon 240 is_state n1 "$node" up || return; done
-	for node in "$@"; do on "$node" sh -c "[ ! -e $TIMER_WAS ] || cat $TIMER_WAS > $TIMER" || return; done
-	ctl n1 config import "$config" && on n1 sh -c 'rm -rf /clusterstorage/vol1/*' || return
-	ctl n1 config export | on n1 cmp - "$config" || return
-	whole() { ctl n1 volume list --json | jq -e --argjson n $# '.volumes[0] | .state == "active" and (.attached | length) == $n' > /dev/null; }
-	soon 240 whole "$@"
-}
-
-# cluster_with_volume NODE...: the programs of this build, the guest, a cluster, vol1; that of the test before where it will do
+# cluster_with_volume NODE...: the programs of this build, a cluster, vol1, and the guest. With "cluster" in its "# lab:" line
+# a test calls this before it changes a node: the first such test saves a snapshot here, and the others begin with that.
 cluster_with_volume() {
-	local pushed
 	guests_need
-	if cluster_again "$@"; then
-		say "ok: the cluster of the test before is like new"
-		guests_push "$@"
-		return
-	elif on n1 test -e "$H/new-config.json"; then
-		say "the cluster of the test before is not like new: another lab"
-		lab down
-		lab up --nodes $# --luns 1 || fail "up"
+	if ! on n1 test -e /run/lab/has-cluster; then
+		deploy_build "$@"
+		cluster_make "$@"
+		volume_make
+		wait_for 240 "all nodes have vol1" volume_attached $#
+		on n1 touch /run/lab/has-cluster && "$LAB" save || fail "lab save"
 	fi
-	deploy_build "$@"
-	guests_push "$@" &
-	pushed=$!
-	cluster_make "$@"
-	volume_make
-	wait "$pushed" || fail "push"
-	ctl n1 config export > "$W/new-config.json" && push n1 "$W/new-config.json" "$H/new-config.json" || fail "config export"
+	guests_push "$@"
 }

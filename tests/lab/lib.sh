@@ -16,6 +16,7 @@ lab() {
 on() {
 	local node=$1 run=${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast} word line='' enter
 	local config=$run/ssh_config
+	polled "$*"
 	shift
 	if [ $# -gt 0 ] && mapfile -t enter 2> /dev/null < "$run/$node/enter"; then # a node in namespaces
 		"${enter[@]}" "$@"
@@ -72,15 +73,47 @@ lacks() {
 	say "ok: $2"
 }
 prints_nothing() { lacks . "$@"; }  # prints_nothing WHAT CMD...
-# poll_pause SECONDS_WAITED: each poll takes CPU time from the emulated node that is waited for
-poll_pause() { if [ "$1" -lt 8 ]; then sleep 0.5; else sleep 2; fi; }
-# wait_for SECONDS WHAT CMD...: until the command succeeds; HF_SLOW=3 waits three times as long
-wait_for() {
-	local end=$((SECONDS + $1 * ${HF_SLOW:-1})) what=$2 wait_began=$SECONDS
-	shift 2
-	until "$@"; do
-		[ "$SECONDS" -lt "$end" ] || fail "gave up waiting for $what"
-		poll_pause $((SECONDS - wait_began))
+
+# Each poll takes a third of a second from an emulated node. So a condition that only reads the cluster's state is
+# checked again when the node that it asks has a new event, or after EVENT_WAIT_S. Any other condition is polled.
+EVENT_WAIT_S=6
+polled() { [ -z "${poll_log:-}" ] || echo "$1" >> "$poll_log"; }  # what a condition has asked
+events_file() {  # events_file NODE: prints the name of a file that grows with the node's events
+	local run=${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}
+	[ -e "$run/ssh_config" ] || return
+	setsid -f flock -n "$run/$1/events" ssh -F "$run/ssh_config" -o ProxyCommand=false -T "$1" -- clusterctl events --follow \
+		>> "$run/$1/events" 2> /dev/null < /dev/null
+	echo "$run/$1/events"
+}
+poll_pause() {  # poll_pause SECONDS_WAITED; the caller keeps $events_seen
+	local node='' file end=$((SECONDS + EVENT_WAIT_S))
+	grep -qvE '^n[0-9] clusterctl ((node|vm|volume|resource) list|events|why) ' "$poll_log" || read -r node _ < "$poll_log"
+	if [ "$1" -ge 2 ] && [ -n "$node" ] && file=$(events_file "$node"); then
+		while sleep 0.5 && [ "$(stat -c %s "$file")" = "$events_seen" ] && [ $SECONDS -lt $end ]; do :; done
+		events_seen=$(stat -c %s "$file")
+	elif [ "$1" -lt 8 ]; then
+		sleep 0.5
+	else
+		sleep 2
+	fi
+}
+# soon SECONDS CMD...: until the command succeeds; the status says whether it did. HF_SLOW=3 waits three times as long.
+soon() {
+	local soon_end=$((SECONDS + $1 * ${HF_SLOW:-1})) soon_began=$SECONDS soon_status=0 events_seen='' poll_log
+	poll_log=$(mktemp)
+	until : > "$poll_log" && "${@:2}"; do
+		[ "$SECONDS" -lt "$soon_end" ] || { soon_status=1 && break; }
+		poll_pause $((SECONDS - soon_began))
 	done
-	say "ok: $what"
+	rm -f "$poll_log"
+	return $soon_status
+}
+wait_for() {  # wait_for SECONDS WHAT CMD...
+	soon "$1" "${@:3}" || fail "gave up waiting for $2"
+	say "ok: $2"
+}
+# never WHAT CMD...: the command says no, by status 1. ssh's 255, or a missing program's 127, proves nothing.
+never() {
+	"${@:2}"
+	is 1 $? "not so: $1"
 }

@@ -6,7 +6,7 @@
 GUEST=10.77.3.61 V=/clusterstorage/vol1 CACHE=${LAB_CACHE:-$BUILD_DIR/lab}
 KERNEL_ARGUMENTS="console=ttyS0 loglevel=5 cryptomgr.notests"
 
-client() { ip netns exec "$(lab netns)" "$@"; }
+client() { polled guest && ip netns exec "$(lab netns)" "$@"; }
 guest() { client timeout "${GUEST_S:-200}" bash -c 'exec 3<> /dev/tcp/$0/23 && echo "exec 2>&1; $1; exit" >&3 && cat <&3' "$GUEST" "$1"; }
 guest_has() { guest "$1" 2> /dev/null | grep -a "$2"; }
 disk_of() { guest "basename \$(dirname \$(grep -lx $(($1 * 2048)) /sys/block/*/size))"; }  # by its size in MiB

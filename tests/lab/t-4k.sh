@@ -18,7 +18,7 @@ for bytes in 512 4096; do
 	[ -n "$lun" ] || fail "no LUN with blocks of $bytes bytes: $(ctl n1 lun list)"
 	ctl n1 volume add vol$bytes --lun "$lun" || fail "volume add"
 	ctl n1 vm create vm$bytes --kernel $H/vmlinuz --initrd $H/initrd --memory 128M --disk vol$bytes/vm$bytes.img,size=16M \
-		--append "console=ttyS0 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10" || fail "vm create"
+		--append "console=ttyS0 quiet hf.log=1 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10" || fail "vm create"
 	ctl n1 vm start vm$bytes --to n1 --timeout 600 || fail "vm start"
 done
 generation() { ctl n1 vm show "$1" --json | jq -r '.vm.generation'; }
@@ -43,7 +43,7 @@ for bytes in 512 4096; do
 	[ $bytes = 512 ] || why_has n1 vm $vm VM_WAITS n=n2 w='.*csvd.*' || fail "why vm $vm: $(ctl n1 why vm $vm)"
 	wait_for 240 "$vm runs on n2" vm_is $vm "running n2"
 	wait_for 300 "it writes there" serial_said n2 $vm "^ack [0-9]* $(generation $vm) "
-	serial_said n2 $vm "Linux version" && fail "$vm booted anew"
+	never "$vm has booted anew" serial_said n2 $vm "guest: init"
 	owner=$(owner_of vol$bytes)
 	ctl n1 volume move vol$bytes "n$((3 - ${owner#n}))" || fail "volume move"
 	on n2 sh -c ": > /run/holdfast/vm/$vm/serial.log"

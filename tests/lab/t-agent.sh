@@ -16,7 +16,7 @@ for n in n1 n2; do
 done
 on n1 mke2fs -q -t ext4 /clusterstorage/vol1/ga.img 32M || fail "mke2fs"
 ctl n1 vm create ga --kernel "$H/agent-vmlinuz" --initrd "$H/agent-initrd" --memory 256M --disk vol1/ga.img --net vmbr0,mac=52:54:00:00:00:61 \
-	--guest-agent on --failover-limit 9 --append "console=ttyS0 panic=-1 hf.idle=1 hf.write=1 hf.deaf=1 hf.ip=10.77.3.61/24" || fail "vm create"
+	--guest-agent on --failover-limit 9 --append "console=ttyS0 quiet panic=-1 hf.idle=1 hf.write=1 hf.deaf=1 hf.ip=10.77.3.61/24" || fail "vm create"
 
 log=/run/holdfast/vm/ga/serial.log
 at=n1
@@ -46,8 +46,7 @@ say "ok: vm show tells the guest's address, name and system"
 wait_for 60 "the guest writes" writes_on 0
 ctl n2 vm agent ga fsfreeze --time 60 || fail "fsfreeze"
 before=$(wrote)
-ctl n1 vm agent ga fsfreeze 2> "$W/twice" && fail "it is frozen twice"
-grep -q 'already frozen' "$W/twice" || fail "twice: $(cat "$W/twice")"
+refused 'already frozen' n1 vm agent ga fsfreeze
 ctl n2 vm agent ga ping || fail "a frozen guest's agent does not answer"
 [ "$(wrote)" -le $((before + 1)) ] || fail "a frozen file system was written: $before, $(wrote)"
 ctl n2 vm agent ga fsthaw || fail "fsthaw"
@@ -57,16 +56,14 @@ ctl n1 vm agent ga fsfreeze --time 5 || fail "fsfreeze"
 ctl n1 vm migrate ga --to n2 --live || fail "migrate"
 at=n2
 wait_for 120 "frozen, it has moved, and writes on without anybody's help" writes_on 0
-ctl n1 vm agent ga fsthaw 2> "$W/late" && fail "fsthaw says that it was frozen until now"
-grep -q 'were already thawed' "$W/late" || fail "late: $(cat "$W/late")"
-say "ok: who comes too late hears so"
+refused 'already thawed' n1 vm agent ga fsthaw
 
 # The guest has no systemd: this stands for `systemctl is-failed -q shop`, and counts its calls.
 guest_do 'printf "#!/bin/sh\\\\necho guest: asked \$* > /dev/console; test -e /failed\\\\n" > /bin/systemctl; chmod +x /bin/systemctl'
 ctl n1 vm set ga --service-check shop || fail "vm set"
 asked() { [ "$(on "$at" grep -ac '^guest: asked is-failed -q shop' $log)" -ge "$1" ]; }
 wait_for 200 "its service is checked, again and again" asked 5
-has_event n2 'VM_CHECK|VM_CHECK_STAYS' ga && fail "it was restarted, and its service is well"
+is 0 "$(event_count n2 'VM_CHECK|VM_CHECK_STAYS' ga)" "restarts while its service is well"
 guest_do 'touch /failed'
 wait_for 200 "a guest whose service has failed is started again" has_event n2 VM_CHECK ga n2
 guest_wait

@@ -127,7 +127,7 @@ refused "SCSI disk" n1 volume add vol1 --lun /dev/mapper/user
 on n1 dmsetup remove --retry user || fail "dmsetup remove"
 ctl n1 volume add vol1 --lun /dev/mapper/data || fail "volume add"
 wait_for 240 "both nodes have vol1" attached vol1
-{ has_map n1 "$lun1" || has_map n2 "$lun1"; } && fail "multipathd still has a map of LUN 1"
+for node in n1 n2; do lacks "^mpath-$(wwid "$lun1")" "$node's multipathd has no map of LUN 1" on $node sh -c 'cat /sys/block/dm-*/dm/uuid'; done
 # udevd probes a disk after each write to it, which is too much for emulated nodes.
 for node in n1 n2; do on $node udevadm control --exit; done
 both_via $B || fail "the data does not use the optimized path"

@@ -43,7 +43,7 @@ ctl n1 vm set uefi --firmware bios --timeout 120 || fail "vm set --firmware bios
 on n1 test ! -e /clusterstorage/vol1/uefi.nvram || fail "the variables of a BIOS are still there"
 ctl n1 vm set uefi --firmware uefi --timeout 120 || fail "vm set --firmware uefi"
 for vm in uefi twin; do ctl n1 vm delete $vm --timeout 120 || fail "vm delete"; done
-on n1 sh -c 'ls /clusterstorage/vol1/*.nvram' && fail "variables of VMs that are gone"
+lacks nvram "no variables of VMs that are gone" on n1 ls /clusterstorage/vol1
 
 say "from a CD: GRUB's rescue disk by a BIOS, and GRUB by UEFI; iPXE and memtest86+ from a disk"
 mkdir -p "$W/cd/boot/grub" && echo 'echo "grub from the CD"' > "$W/cd/boot/grub/grub.cfg" && grub-mkrescue -o "$W/both.img" "$W/cd" > "$W/mkrescue" 2>&1 ||

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own
+# lab: own tiny
 # lab-long: 6 minutes
 # The hosts' own networks: the guide's examples under real ifupdown, a plain bridge that loses its
 # link, and what the host's VLAN devices, firewall and IPv6 do to a switch. All cables are one LAN.
@@ -72,7 +72,7 @@ plain_bridges() {
 	wait_for 400 "the guest answers" guest_answers "$GUEST"
 	mentions fe:??:??:??:??:?? "$(root n1 'cat /sys/class/net/hf0.0/address')"
 	is "no-uplink no-uplink" "$(states switch alone)" "a bridge without an uplink"
-	event_says NET_FAULT 'vmbr30\|alone\|bond0' && fail "a false alarm"
+	lacks 'vmbr30\|alone\|bond0' "no false alarm" events_of n1 NET_FAULT
 	cables n1 down up1 up2
 	wait_for 60 "the bond is named" event_says NET_FAULT 'n1.*vmbr0.*bond0 has no link'
 	wait_for 60 "the VLAN device is named" event_says NET_FAULT 'n1.*vmbr30.*bond0.30 has no link'

@@ -166,8 +166,7 @@ on n1 sh -c 'cat > /root/second.json' << 'END'
 {"format": "holdfast-config", "version": 1,
  "vms": [{"name": "other", "memory_mib": 128, "cpus": 1, "kernel": "/lab-boot/vmlinuz-guest", "disks": [{"volume": "vol1", "path": "second.img"}]}]}
 END
-text=$(ctl n1 config import /root/second.json 2>&1) && fail "an import took the disk of VM busy"
-case $text in *"is a disk of VM busy, under this name or another"*) say "ok: nor does an import take it: $text" ;; *) fail "$text" ;; esac
+refused "VM busy" n1 config import /root/second.json
 before=$(picture)
 refused_as "EALREADY running" n1 vm start busy
 refused_as "EBUSY running" n1 vm delete busy
@@ -187,7 +186,7 @@ is "HTTP/1.0 200 OK" "$(printf 'GET /metrics HTTP/1.0\r\n\r\n' | on n1 clusterct
 is "HTTP/1.0 404 Not Found" "$(printf 'GET /etc/passwd HTTP/1.0\r\n\r\n' | on n1 clusterctl metrics --http | head -n 1 | tr -d '\r')" "and nothing else"
 on n1 clusterctl report --to /root/report.tar.gz > "$W/report" || fail "report"
 on n1 tar -tzf /root/report.tar.gz | grep -q config.json || fail "report: $(cat "$W/report")"
-on n1 sh -c 'tar -xzOf /root/report.tar.gz | grep -q "PRIVATE KEY"' && fail "a key is in the report"
+lacks "PRIVATE KEY" "no key is in the report" on n1 tar -xzOf /root/report.tar.gz
 
 say "a clusterd that is killed is back, and was only missed"
 pid=$(on n2 cat /run/holdfast/clusterd.pid)
@@ -205,7 +204,7 @@ vm_is l "running n2" || ctl n1 vm migrate l --to n2 || fail "vm migrate"
 wait_for 240 "the VM runs on n2" vm_is l "running n2"
 S=/run/holdfast/vm/l/control.sock
 frozen() { on n2 /run/vmmctl $S status | jq -e .frozen > /dev/null; }
-frozen && fail "it has no lease"
+never "it is frozen" frozen
 pid=$(on n2 cat /run/holdfast/clusterd.pid)
 old=$(on n2 cat /run/holdfast/vm/l/vmm.pid)
 on n2 kill -STOP "$pid"

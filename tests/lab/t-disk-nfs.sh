@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=2 fresh
+# lab: nodes=3 luns=2 cluster tiny
 # lab-long: 5 minutes
 # A cluster disk and the NFS server, through a move and a power cut. n1 is the NFS client.
 . "$(dirname "$0")/lib.sh"
@@ -10,9 +10,7 @@ IP=10.77.0.81 SHARE=/clusterstorage/vol1/export
 DISK=(--agent ocf:holdfast:disk --param directory=/srv/db --param partition=1)
 NFS=(--agent ocf:holdfast:nfs --param "address=$IP/24" --param clients=10.77.0.0/24 --possible 'n2,n3')
 
-deploy_build n1 n2 n3
-cluster_make n1 n2 n3
-volume_make
+cluster_with_volume n1 n2 n3
 device=$(lab status --json | jq -r '.luns[1].device')
 on n1 sh -ec "echo 2048,64M | sfdisk -q --no-tell-kernel --no-reread $device; mkfs.ext4 -qF -E offset=1048576 $device 64M" || fail mkfs
 ctl n1 volume add db --lun "$device" --pass-through || fail "volume add"

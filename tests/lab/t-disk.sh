@@ -32,7 +32,7 @@ on n1 sh -c "dd if=/dev/zero of=$D/disk.img bs=1M count=16 2>/dev/null; echo 'no
 config() { # config JSON-MEMBERS: over the usual ones
 	on n1 sh -c "cat > $D/config.json" << CONFIG
 {"name":"t","uuid":"5a3c2b10-0000-4000-8000-000000000078","generation":5,"uid":64078,
- "append":"console=ttyS0 panic=-1 hf.ip=$GUEST/24 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10",
+ "append":"console=ttyS0 quiet hf.log=1 panic=-1 hf.ip=$GUEST/24 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10",
  "nets":[{"tap":"t0","bridge":"vmbr0","mac":"52:54:00:4d:49:78"}],"run_dir":"$D/run",$1}
 CONFIG
 }

@@ -46,7 +46,7 @@ ctl n1 vm disk remove fresh setup.iso --timeout 600 || fail "vm disk remove"
 is '["fresh.img"]' "$(disks fresh)" "its disks"
 ctl n1 vm disk add edited vol1/setup.iso,readonly || fail "the ISO is free for another VM"
 ctl n1 vm disk remove edited vol1/more.img --timeout 600 || fail "vm disk remove"
-on n3 test -e /clusterstorage/vol1/more.img && fail "a disk that the cluster made is still there"
+lacks more.img "a disk that the cluster made is gone" on n3 ls /clusterstorage/vol1
 on n3 test -e /clusterstorage/vol1/setup.iso || fail "a file that was there before is gone"
 
 say "another name, and another VM like it"
@@ -74,11 +74,9 @@ on n1 rm -r /root/away /clusterstorage/vol1/back.img
 
 say "a clone that cannot be made"
 on n1 sh -c ': > /clusterstorage/vol1/half.img'
-ctl n1 vm clone shop half --timeout 600 && fail "a clone wrote to a file that was there"
+never "a clone writes to a file that was there" ctl n1 vm clone shop half --timeout 600
 is 0 "$(on n1 stat -c %s /clusterstorage/vol1/half.img)" "that file's size"
-ctl n1 vm show half > /dev/null 2>&1 && fail "half a clone is left"
+refused_as ENOENT n1 vm show half
 
 for vm in shop copy fresh; do ctl n1 vm delete $vm || fail "vm delete"; done
 is "half.img setup.iso" "$(on n1 ls /clusterstorage/vol1 | xargs)" "what is left on the volume"
-on n1 rm /clusterstorage/vol1/half.img
-on n1 rm /clusterstorage/vol1/setup.iso

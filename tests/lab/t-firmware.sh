@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 fresh
+# lab: nodes=2 luns=1 cluster
 # lab-long: 9 minutes
 # A VM that boots its own disk, as an installer leaves it: SeaBIOS, GRUB, Debian's kernel. It moves live, and obeys the power button
 # afterwards. Then the same disk comes as the OVA of another hypervisor.
@@ -9,12 +9,7 @@
 . "$LAB_DIR/cluster.sh"
 
 [ -e /usr/lib/grub/i386-pc/boot.img ] || skip "no GRUB for a BIOS here: package grub-pc-bin"
-guests_need
-deploy_build n1 n2
-cluster_make n1 n2
-volume_make
-both() { ctl n1 volume list --json | jq -e '.volumes[0] | .state == "active" and (.attached | length) == 2' > /dev/null; }
-wait_for 240 "both have the volume" both
+cluster_with_volume n1 n2
 "$LAB_DIR/guest/mkdisk" "$W/vmlinuz" "$W/initrd" "console=ttyS0 hf.idle=1" "$W/web.img" || fail mkdisk
 push n1 "$W/web.img" /clusterstorage/vol1/web.img || fail push
 

@@ -1,17 +1,14 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: own
+# lab: own tiny
 # lab-long: 5 minutes
 # A host like anybody's: udevd, LVM and mdadm run on it. A guest keeps a volume group on its whole first disk and a
 # RAID member on its second. Without our rules the host takes both for its own; with them it sees neither.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
-STAMPER=$BUILD_DIR/tests/lab/guest/stamper
-[ -x "$STAMPER" ] || skip "$STAMPER is not built"
-W=$(mktemp -d)
+guests_need
 trap '"$LAB" down; rm -rf "$W"' EXIT
-H=/var/lib/hftest
 RULES="11-holdfast.rules 61-holdfast.rules"
 
 "$LAB" down
@@ -19,9 +16,7 @@ lab up --nodes 1 --luns 1 || fail "up"
 on n1 sh -c 'command -v pvs mdadm udevadm blkid > /dev/null' || skip "the root tree has no lvm2, mdadm or udev"
 deploy_build n1
 on n1 grep -q HOLDFAST_DEVICE /usr/lib/udev/rules.d/11-holdfast.rules || fail "make install left no udev rules"
-"$LAB_DIR/guest/mkguest" --root "${LAB_CACHE:-$BUILD_DIR/lab}/root" --stamper "$STAMPER" --out "$W" || fail mkguest
-on n1 mkdir -p $H
-guest_push n1 $H || fail push
+guests_push n1
 
 say "udevd, first without our rules"
 on n1 sh -c "modprobe -a loop raid1; mkdir -p /run/t-rules; cd /usr/lib/udev/rules.d && mv $RULES /run/t-rules/"
@@ -98,15 +93,12 @@ for d in "${devices[@]}"; do
 	grep -q '^DEVLINKS=.*/dev/mapper/hf-vol1-' "$W/known" || fail "$d has not the name that filters go by: $(grep DEVLINKS "$W/known")"
 	say "ok: udev leaves $d alone"
 done
-sees_vg && fail "pvs sees the guest's volume group: $(on n1 pvs 2>&1)"
-on n1 vgscan > "$W/scan" 2>&1
-grep -q guestvg "$W/scan" && fail "vgscan: $(cat "$W/scan")"
+lacks guestvg "pvs does not see the guest's volume group" on n1 pvs
+lacks guestvg "nor does vgscan" on n1 vgscan
 on n1 vgchange -q -ay > "$W/vg" 2>&1
 on n1 pvscan --cache > "$W/pvscan" 2>&1
-say "ok: pvs, vgscan, pvscan see nothing"
 on n1 mdadm --assemble --scan > "$W/md" 2>&1
-md_on_guest && fail "mdadm assembled the guest's RAID: $(on n1 cat /proc/mdstat)"
-say "ok: mdadm --assemble --scan finds nothing"
+lacks 'dm-[0-9]' "mdadm --assemble --scan finds nothing" on n1 cat /proc/mdstat
 is 0 "$(writers)" "nothing lies on the guest's disks"
 on n1 sh -c "ls -l /dev/disk/by-uuid /dev/disk/by-id 2>/dev/null" | grep -E "$(IFS='|'; echo "${devices[*]}")\$" &&
 	fail "a link leads to a guest's disk"
@@ -123,6 +115,5 @@ for name in meta data; do
 	say "ok: nothing mounts the volume's partition $part (holdfast-$name)"
 done
 on n1 sh -c 'multipath -v2; multipath -ll' > "$W/multipath" 2>&1
-on n1 sh -c 'cat /sys/block/dm-*/dm/uuid' | grep -q '^mpath-' && fail "multipath made a map: $(cat "$W/multipath")"
-say "ok: multipath makes no map"
+lacks ^mpath- "multipath makes no map" on n1 sh -c 'cat /sys/block/dm-*/dm/uuid'
 stop

@@ -22,7 +22,7 @@ wait_for 120 "both volumes are mounted" mounted
 V=/clusterstorage/vol512
 MAC=00:50:56:01:02:03
 
-"$LAB_DIR/guest/mkdisk" "$W/vmlinuz" "$W/initrd" "console=ttyS0 hf.idle=1" "$W/shop.img" || fail mkdisk
+"$LAB_DIR/guest/mkdisk" "$W/vmlinuz" "$W/initrd" "console=ttyS0 quiet hf.idle=1" "$W/shop.img" || fail mkdisk
 qemu-img convert -O vmdk "$W/shop.img" "$W/shop.vmdk" || fail "qemu-img"
 cat > "$W/shop.ovf" << END
 <Envelope><References><File href="shop.vmdk" id="f"/></References>

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 fresh
+# lab: nodes=3 luns=1 cluster
 # lab-long: 8 minutes
 # A Linux guest with a sanlock lease is paused, saved, rebooted, reset, exported and imported.
 # Then the whole site is shut down, loses power and starts again.
@@ -13,7 +13,6 @@ IP=10.77.3.50
 must() { ctl n1 --timeout 600 "$@" || fail "clusterctl $*"; }
 vm() { ctl n1 vm show "$1" --json | jq -r ".vm | $2"; }  # vm NAME FILTER
 disk_sum() { on "$1" dd if="/clusterstorage/vol1/$2" iflag=direct bs=1M status=none | cksum; }
-lockspace_joined() { on "$1" sanlock client status | grep -q '^s hf-.*:0$'; }
 holders() {
 	local node
 	for node in "${NODES[@]}"; do
@@ -41,10 +40,9 @@ task_run() {  # starts a task on n2, waits on n3, and prints the result
 }
 
 stampcheck_need
-sanlock_start "${NODES[@]}"
 cluster_with_volume "${NODES[@]}"
+sanlock_join "${NODES[@]}"
 must cluster set --sanlock 2
-for node in "${NODES[@]}"; do wait_for 240 "$node has joined the lockspace" lockspace_joined "$node"; done
 stamper_create web $IP
 STAMPER_APPEND="console=ttyS0 quiet hf.idle=1 hf.deaf=1" stamper_create deaf 10.77.3.51
 must vm start web --to n1

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=2 record
+# lab: nodes=2 luns=2 record cluster tiny
 # lab-long: 8 minutes
 # Mistakes at the array and on the LUN: the lockspace is overwritten; the LUN becomes read-only; another LUN is shown under its number.
 # Each is said, the other LUN is not reserved, and the VM runs again when all is as it was.
@@ -16,10 +16,10 @@ n2_sees() {  # n2_sees LUN: as its number 1
 	on san sh -ec "cd $TPG; acl=\$(echo acls/*:n2); rm -f \$acl/lun_1/lun \$acl/lun_2/lun; ln -s \$PWD/lun/lun_$1 \$acl/lun_1/lun" || fail "the mapping"
 }
 
-sanlock_start n1 n2
 cluster_with_volume n1 n2
+sanlock_join n1 n2
 ctl n1 cluster set --quarantine-losses 0 || fail "cluster set"
-[ "$(owner_of vol1)" = n1 ] || ctl n1 volume move vol1 n1 || fail "volume move"
+owner_make n1
 stamper_create w $GUEST --failover-limit 20
 ctl n1 vm start w --to n2 || fail "vm start"
 wait_for 300 "the VM writes" well

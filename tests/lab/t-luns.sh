@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=2 fresh tiny
+# lab: nodes=3 luns=2 cluster tiny
 # lab-long: 5 minutes
 # LUNs that cannot become a volume, and a node that returns without its storage.
 . "$(dirname "$0")/lib.sh"

@@ -58,4 +58,3 @@ is 0 "$(guest 'dmesg | grep -c "NMI received"')" "no NMI yet"
 must vm nmi p
 wait_for 60 "the guest reports the NMI" guest_has dmesg "NMI received for unknown reason"
 vm_discard p
-on n1 rm $V/one.iso

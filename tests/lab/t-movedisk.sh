@@ -33,8 +33,7 @@ wait_for 300 "its guest writes there" writes "$((now + 2))"
 
 say "a move that is cancelled, and one whose vmm is killed"
 ctl n1 vm move-disk mover two.img vol1/three.img --limit 1M --no-wait || fail "move-disk"
-out=$(ctl n1 vm migrate mover --to n1 2>&1) && fail "it migrates while its disk moves"
-[[ $out == *"disk two.img is being moved"* ]] || fail "migrate: $out"
+refused_as "EBUSY two.img" n1 vm migrate mover --to n1
 ctl n1 vm cancel mover || fail "vm cancel"
 gone() { [ "$(files)" = "$1" ]; }
 wait_for 300 "nothing is left of the copy" gone two.img

@@ -39,6 +39,5 @@ say "UEFI"
 uefi_ready n1 n2
 run uefi --firmware uefi --disk vol1/uefi.img,size=8M
 wait_for 400 "OVMF begins PXE" serial_said n2 uefi "Start PXE over IPv4"
-serial_said n2 uefi "failed to load Boot.* Misc Device" && fail "it tried the disk first"
+never "it tried the disk first" serial_said n2 uefi "failed to load Boot.* Misc Device"
 vm_discard uefi
-on n1 sh -c "kill \$(cat /run/boot/udhcpd.pid /run/boot/httpd.pid); ip addr del $SERVER/24 dev vmbr0"

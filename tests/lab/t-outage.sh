@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 fresh
+# lab: nodes=2 luns=1 cluster
 # lab-long: 10 minutes
 # A storage outage pauses guests and never reboots them: the same boot id, no guest I/O error, no fence, and no lost write.
 #
@@ -42,7 +42,6 @@ paused_is() { [ "$(ctl "$owner" vm list --json | jq '.vms[0].paused')" = "$1" ];
 vmm_said() { on "$host" sh -c "cat /run/holdfast/vm*/w/vmm.log | grep -c '$1'"; }
 holds_lease() { on "$host" sanlock client status | grep -q '^r .*:vm0:.* p '; }
 lacks_lease() { ! holds_lease; }
-joined() { ctl "$1" status --json | jq -e '.leases[0] | .state == "joined" and .watchdog' > /dev/null; }
 guest_boot() { guest_says $GUEST stamp | cut -d' ' -f4 | grep .; }
 no_errors() { guest_says $GUEST status | grep 'ram_bad=0 read_bad=0 io_errors=0'; }
 # Changes with every fence, node reset, change of owner and VM start.
@@ -126,7 +125,7 @@ outage() { # outage FAULT SECONDS
 	wait_for 300 "the guest resumes" paused_is false
 	wait_for 120 "the guest writes" guest_writes $GUEST
 	if [ -n "$leases" ]; then
-		for node in "${NODES[@]}"; do wait_for 240 "$node is in the lockspace" joined "$node"; done
+		for node in "${NODES[@]}"; do wait_for 240 "$node is in the lockspace" lockspace_joined "$node"; done
 		wait_for 120 "the VM holds its lease" holds_lease
 		[ "$2" -lt 90 ] || is $((resumed + 1)) "$(vmm_said 'acquired again')" "the lease was acquired again"
 	fi
@@ -138,10 +137,8 @@ outage() { # outage FAULT SECONDS
 }
 
 sanlock_enable() {
-	local node
-	sanlock_start "${NODES[@]}"
 	[ -z "$boot" ] || ctl n1 vm stop w --force || fail "vm stop"
-	for node in "${NODES[@]}"; do wait_for 240 "$node is in the lockspace" joined "$node"; done
+	sanlock_join "${NODES[@]}"
 	vm_boot
 	holds_lease || fail "the VM has no lease"
 	leases=yes

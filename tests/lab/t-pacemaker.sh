@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 fresh
-# lab-long: 30 minutes; each call of pcs takes most of one
+# lab: nodes=3 luns=1 namespaces
+# lab-long: 4 minutes
 # A VM under a stock Pacemaker on the cluster's own corosync: ocf-tester, a live move, standby, a process that dies, a VM that is
 # stopped behind Pacemaker's back, constraints of pcs, and a power cut that fence_holdfast proves. Each time it runs once.
 . "$(dirname "$0")/lib.sh"
@@ -25,7 +25,7 @@ say "a start that is killed when the cluster has taken it; then two at once, on 
 agent n2 start sh -c '"$0" "$1" & until clusterctl vm list | grep -q "^web *\(starting\|running\)"; do sleep 0.2; done; pkill -KILL -P $!; kill -KILL $!; true'
 agent n3 start 2> /dev/null &
 agent n2 start || fail "a start after one that was killed"
-wait $! && fail "it was started on n3, too"
+never "it was started on n3, too" wait $!
 is "running n2 1" "$(vm_at web) $(copies)" "it runs once"
 say "clusterd does not answer: nothing is left unknown"
 on n2 sh -c 'touch /run/lab/no-clusterd; kill -KILL $(cat /run/holdfast/clusterd.pid)'

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=2 record
+# lab: nodes=3 luns=2 record cluster
 # lab-long: 7 minutes
 # A LUN that is passed through to a VM: the cluster writes nothing to it, and keeps strangers off. The guest writes stamps there, discards,
 # moves live, outlives a csvd, and starts elsewhere after its node was fenced from that LUN.

@@ -12,7 +12,7 @@ serial_has() { on "$1" grep -aq "$2" /run/holdfast/vm/hot/serial.log; }
 disks() { ctl n3 vm show hot --json | jq -c '[.vm.disks[].path]'; }
 
 ctl n1 vm create hot --machine-type legacy --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/hot.img,size=1M \
-	--append "console=ttyS0 hf.idle=1 hf.hot=1" || fail "vm create"
+	--append "console=ttyS0 quiet hf.idle=1 hf.hot=1" || fail "vm create"
 ctl n1 vm start hot --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "its guest runs" serial_has n2 "guest: ready"
 
@@ -26,8 +26,7 @@ ctl n1 vm migrate hot --to n1 --live --timeout 600 || fail "vm migrate"
 wait_for 60 "its guest writes to it there" serial_has n1 "guest: vdb wrote"
 
 say "it leaves, while the guest uses it; the one from which it started stays"
-text=$(ctl n1 vm disk remove hot hot.img 2>&1) && fail "its first disk was taken"
-[[ $text == *"at boot"* ]] || fail "$text"
+refused "at boot" n1 vm disk remove hot hot.img
 ctl n3 vm disk remove hot more.img --keep --timeout 600 || fail "vm disk remove"
 is '["hot.img"]' "$(disks)" "its disks"
 wait_for 60 "its guest is without it" serial_has n1 "guest: has now:\\."
@@ -38,7 +37,7 @@ ctl n1 vm set hot --net vmbr0 --timeout 600 || fail "vm set --net"
 wait_for 60 "its guest has it" serial_has n1 "guest: has now: eth0"
 on n1 sh -c 'ls /sys/class/net/vmbr0/brif' | grep -q '^hf' || fail "it is in no switch"
 ctl n1 vm set hot --net none --timeout 600 || fail "vm set --net none"
-on n1 sh -c 'ls /sys/class/net/vmbr0/brif' | grep -q '^hf' && fail "it is still in the switch"
+lacks ^hf "it has left the switch" on n1 ls /sys/class/net/vmbr0/brif
 
 ctl n1 --timeout 600 vm stop hot --force || fail "vm stop"
 ctl n1 vm delete hot || fail "vm delete"
@@ -48,7 +47,7 @@ say "8 disks, a CD, a cloud-init seed and 4 NICs; settings that wait for a cold 
 on n1 sh -c 'head -c 1M /dev/zero > /clusterstorage/vol1/hot.iso && echo "#cloud-config" > /root/user-data'
 shown() { ctl n1 vm show hot --json | jq -c ".vm | $1"; }
 nics=(--net vmbr0 --net vmbr0 --net vmbr0)
-ctl n1 vm create hot --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --append "console=ttyS0 hf.idle=1 hf.hot=1" "${nics[@]}" \
+ctl n1 vm create hot --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --append "console=ttyS0 quiet hf.idle=1 hf.hot=1" "${nics[@]}" \
 	--disk=vol1/hot{1..7}.img,size=1M --machine-type legacy --cdrom vol1/hot.iso --cloud-init /root/user-data --display-name 'Бухгалтерия' --tags prod,erp ||
 	fail "vm create"
 ctl n1 vm start hot --to n2 --timeout 600 || fail "vm start"
@@ -68,4 +67,3 @@ ctl n1 vm start hot --to n3 --timeout 600 || fail "vm start"
 is '[192,{}]' "$(shown '[.memory_mib, .pending]')" "the cold start has applied the change"
 wait_for 300 "the guest boots with all NICs" serial_has n3 "guest: has now:.* eth3"
 ctl n1 vm stop hot --force && ctl n1 vm delete hot || fail "vm delete"
-on n1 rm -f /clusterstorage/vol1/hot.iso /clusterstorage/vol1/hot-seed.img

@@ -44,7 +44,7 @@ jq -e 'any(.lines[]; .subject == "common baseline" and (.seen | test("n2 lowers.
 say "who starts now moves everywhere"
 ctl n1 vm stop rich --force || fail "vm stop rich"
 start poor n1 --cpus 8 --numa 2 --enlightenments hyperv
-has_aes poor n1 && fail "the guest was given what n2 lacks"
+never "the guest was given what n2 lacks" has_aes poor n1
 for line in "Brought up 2 nodes, 8 CPUs" "Hypervisor detected: Microsoft Hyper-V"; do
 	on n1 grep -aq "$line" /run/holdfast/vm/poor/serial.log || fail "its kernel does not say '$line'"
 done
@@ -52,5 +52,4 @@ ctl n1 vm migrate poor --to n2 --live --timeout 600 || fail "vm migrate poor"
 vm_is poor "running n2" || fail "poor is $(vm_at poor)"
 ctl n1 vm stop poor --timeout 300 || fail "vm stop"
 on n2 grep -aq guest-shutdown /run/holdfast/vm/poor/vmm.log || fail "the guest did not shut itself down"
-lab power-off n2 # the next test wants it as it was
 say "ok"

@@ -1,16 +1,10 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab-long: 15 minutes for each part
-# lab-parts: reboot drain together update outage crash
+# lab-long: 18 minutes
 # lab: own
 # Planned shutdowns of the most common cluster: two nodes with systemd and the package, a witness, BMCs, a resource and a VM.
-# No step powers a node off or leaves a VM stopped. STEPS selects some of:
-#   reboot    each node reboots while it has the VM and the resource
-#   drain     a node reboots during an operator's drain
-#   together  both nodes shut down at once, and one guest ignores the power button
-#   update    `cluster update` with reboots
-#   outage    a node reboots while it has no path to its LUNs
-#   crash     the control: a node that hangs with a VM on it is powered off
+# A node reboots while it has the VM and the resource, during an operator's drain, and without a path to its LUNs.
+# No step powers a node off or leaves a VM stopped. tests/cluster/reboots.py has the other kinds of shutdown.
 # PACKAGES names a directory with the result of `package.sh --pack`.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
@@ -120,16 +114,13 @@ node_setup() {
 }
 
 step_reboot() {
-	local node
-	for node in ${REBOOT_NODES:-n1 n2}; do
-		load_onto "$node"
-		mark "$node"
-		on "$node" systemctl reboot
-		boot_wait "$node"
-		complete "$(other "$node")"
-		wait_for 600 "the VM is back on $node" slowly vm_is web "running $node" "$node"
-		moved_off "$node"
-	done
+	load_onto n1
+	mark n1
+	on n1 systemctl reboot
+	boot_wait n1
+	complete n2
+	wait_for 600 "the VM is back on n1" slowly vm_is web "running n1"
+	moved_off n1
 }
 
 step_drain() {
@@ -148,54 +139,6 @@ step_drain() {
 	complete n1
 }
 
-step_together() {
-	local node
-	STAMPER_APPEND="console=ttyS0 quiet hf.idle=1 hf.deaf=1" stamper_create deaf 10.77.3.67 --priority none
-	node=$(vm_place web n1)
-	ctl n1 vm start deaf --to "$(other "$node")" --timeout 600 || fail "vm start"
-	for node in n1 n2; do
-		# A UPS that lasts less than the two minutes after which clusterd kills a guest
-		on $node sh -c 'printf "DRAIN_SECONDS=60\nGUEST_SECONDS=10\n" > /etc/default/holdfast'
-		mark $node
-	done
-	on n1 systemctl poweroff &
-	on n2 systemctl poweroff
-	wait $!
-	for node in n1 n2; do
-		wait_for 600 "$node is off" slowly is_off $node
-		console $node | grep -a 'drain-node'
-		forget $node
-	done
-	console_says n1 "goes down anyway.*deaf" || console_says n2 "goes down anyway.*deaf" || fail "no node went down with the deaf guest"
-	for node in n1 n2; do lab power-on $node --no-wait || fail "power-on"; done
-	for node in n1 n2; do boot_wait $node; done
-	complete n1
-	runs() { [ -n "$(vm_place "$1" n1)" ]; }
-	wait_for 600 "the deaf guest runs again" slowly runs deaf
-	wait_for 600 "the other guest answers" slowly guest_answers $GUEST
-	somewhere() { unit_runs n1 || unit_runs n2; }
-	wait_for 300 "the resource runs" slowly somewhere
-	nothing_bad_happened n1
-	events_of n1 VM_STOPPED web | jq 'any(.old == "stopping" and .new == "waiting")' | grep -q true || fail "web did not shut down before its node"
-	vm_discard deaf
-	for node in n1 n2; do on $node rm /etc/default/holdfast; done
-}
-
-step_update() {
-	mark n1
-	mark n2
-	# The connection ends with n1's own reboot.
-	timeout 1500 "$LAB" exec n1 -- clusterctl cluster update --reboot always --command true --timeout 900 | tee "$W/update"
-	grep -q "this node is rebooting" "$W/update" || fail "cluster update did not reach its own node"
-	boot_wait n2
-	boot_wait n1
-	ctl n1 cluster update --resume --timeout 900 || fail "cluster update --resume"
-	complete n1
-	is "$guest" "$(guest_boot)" "the guest has not rebooted"
-	unit_runs n1 || unit_runs n2 || fail "the resource is $(unit_at n1)"
-	nothing_bad_happened n1
-}
-
 step_outage() {
 	local node
 	node=$(other "$(vm_place web n1)")
@@ -210,15 +153,8 @@ step_outage() {
 	is "$guest" "$(guest_boot)" "the guest has not rebooted"
 }
 
-step_crash() {
-	local node
-	node=$(vm_place web n1)
-	lab link "$node" cluster down && lab pause "$node" || fail "lab pause"
-	wait_for 600 "$node is powered off by its BMC" slowly is_off "$node"
-}
-
 setup
-for step in ${STEPS:-$(parts)}; do
+for step in ${STEPS:-reboot drain outage}; do
 	say "step $step"
 	guest=$(guest_boot)
 	"step_$step" || fail "step $step"

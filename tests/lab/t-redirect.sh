@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 record
+# lab: nodes=2 luns=1 record tiny
 # lab-long: 10 minutes
 # A node loses both paths to its LUN, as the volume's owner and as a client, under a guest with a
 # sanlock lease and under fio --verify. Then an operator redirects the volume and repairs it.
@@ -38,7 +38,7 @@ undisturbed() {
 	for node in n1 n2; do on $node test ! -e /root/failed || fail "fio: $(on $node cat /root/fio.log)"; done
 }
 
-[ "$(owner_of vol1)" = n1 ] || ctl n1 volume move vol1 n1 || fail "volume move"
+owner_make n1
 stamper_create w $GUEST --possible n1
 ctl n1 vm start w || fail "vm start"
 wait_for 600 "the guest writes" guest_writes $GUEST
@@ -106,7 +106,8 @@ ctl n1 volume mode vol1 maintenance || fail "volume mode"
 on n2 dmsetup mknodes # lab nodes have no udev
 on n2 xfs_repair -n $DATA > "$W/repair" 2>&1 || fail "xfs_repair -n: $(cat "$W/repair")"
 on n2 sh -c "xfs_repair $DATA && mount -o ro $DATA /mnt" > "$W/repair" 2>&1 || fail "xfs_repair: $(cat "$W/repair")"
-ctl n1 volume mode vol1 direct --timeout 5 && fail "the maintenance ended while n2 had mounted the volume"
+ctl n1 volume mode vol1 direct --timeout 5
+is 4 $? "the maintenance does not end while n2 has mounted the volume"
 wait_for 60 "the volume waits for n2" why_has n1 volume vol1 MODE_WAITS n=n2
 on n2 umount /mnt || fail "umount"
 wait_for 200 "the volume is active" volume_active vol1 n1 n2

@@ -54,8 +54,7 @@ wait_for 240 "n3 is awaited in the second step" at_show
 told() { ctl n1 status | grep -q "2 of 4.* n3.*$(reason KEYS_FAILED n=n3)"; }
 wait_for 60 "status says why" told
 ctl n1 status
-ctl n1 cluster token > "$W/token" 2>&1 && fail "a token is given while the keys change"
-say "ok: $(cat "$W/token")"
+never "a token is given while the keys change" ctl n1 cluster token
 
 say "it is off"
 on n3 sh -c "touch /run/lab/no-clusterd; kill \$(cat /run/holdfast/clusterd.pid); rmdir $TLS/ca.key.new; sync"
@@ -72,7 +71,7 @@ wait_for 400 "the keys were changed" over
 for node in n1 n2 n3; do
 	is 1 "$(cas $node)" "$node trusts one CA"
 	is "$(ca n1)" "$(ca $node)" "$node has the new one"
-	on $node sh -c "ls $TLS | grep next" && fail "$node keeps the new CA beside"
+	lacks next "$node keeps no second copy of the new CA" on $node ls $TLS
 done
 [ "$old" != "$(ca n1)" ] || fail "the CA is the old one"
 is refused "$(peer 7401 /root/old csvd)" "csvd of n1 refuses a certificate of before"

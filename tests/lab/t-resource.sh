@@ -37,12 +37,16 @@ ctl n1 resource add dummy --agent ocf:heartbeat:Dummy --with volume:vol1 --after
 wait_for 300 "the second one is where its volume is" is_at dummy "$(owner_of vol1)"
 wait_for 300 "the address answers" answers
 
-# From now on somebody looks all the time: one address at one node
+# From now on somebody looks all the time. The nodes are asked in turn, and the address may move meanwhile: two have
+# had it at once only if the first still has it after the second.
+holds() { on "$1" ip -o addr show 2> /dev/null < /dev/null | grep -q " $IP/"; }
 (
-	while [ ! -e "$W/end" ]; do
-		n=0
+	while [ ! -e "$W/end" ] && sleep 0.1; do
+		n=0 first=''
 		for node in n1 n2 n3; do
-			timeout 5 "$LAB" exec $node -- sh -c "ip -o addr show | grep -q ' $IP/'" < /dev/null > /dev/null 2>&1 && n=$((n + 1))
+			holds $node || continue
+			[ -n "$first" ] && ! holds "$first" || n=$((n + 1))
+			first=$node
 		done
 		echo "$n" >> "$W/seen"
 	done
@@ -88,8 +92,7 @@ at=$(runs ip)
 lab link "$at" cluster down || fail "link"
 wait_for 300 "cut off, it moves" elsewhere
 # Where the agent is slower than the lease permits, the node has reset itself: then it has no address either
-on "$at" sh -c "ip -o addr show | grep -q ' $IP/'" && fail "$at has the address still"
-say "ok: $at has given it up"
+lacks " $IP/" "$at has given it up" on "$at" ip -o addr show
 lab link "$at" cluster up || fail "link"
 
 touch "$W/end"
@@ -111,8 +114,7 @@ ctl n1 resource set ip --possible "$at" --plan | grep 'the resource keeps runnin
 wait_for 300 "the one that comes after it runs again" is_at dummy "$(owner_of vol1)"
 say "ok: it has another address"
 
-ctl n1 resource remove ip && fail "removed, though dummy comes after it"
+refused dummy n1 resource remove ip
 ctl n1 resource remove dummy || fail "remove dummy"
 ctl n1 resource remove ip || fail "remove ip"
-answers && fail "it is removed, and answers"
-say "ok: removed"
+for node in n1 n2 n3; do lacks " $other/" "the address has left $node" on $node ip -o addr show; done

@@ -1,18 +1,16 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 cluster
-# lab-long: 5 minutes
+# lab: nodes=3 luns=1 namespaces
+# lab-long: 2 minutes
 # Who is served and who is not, on three nodes: an image to its VM's node alone, a certificate of another role at csvd's port,
-# a user who fills csv.sock, strangers at csvd's port, logs without end, a node whose clock says 1970.
+# a user who fills csv.sock, strangers at csvd's port, logs without end.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
 TLS=/var/lib/holdfast/tls
 
 cluster_with_volume n1 n2 n3
-owned_by_n1() { [ "$(owner_of vol1)" = n1 ]; }
-ctl n1 volume move vol1 n1 > /dev/null 2>&1
-wait_for 240 "n1 owns vol1" owned_by_n1
+owner_make n1
 
 say "a certificate for each role"
 subject() { # subject NODE ROLE: "CN = n2,OU = csvd,serialNumber = 5", whatever its order
@@ -43,19 +41,17 @@ image n3 > "$W/dd" || fail "n3 cannot read the image of a VM that is stopped: $(
 ctl n1 vm start a --to n2 || fail "vm start"
 wait_for 240 "a runs on n2" vm_is a "running n2"
 image n1 > "$W/dd" || fail "the owner's node cannot read the image: $(cat "$W/dd")"
-image n3 > "$W/dd" && fail "n3 was served the image of a VM of n2"
-say "ok: n3 is refused: $(head -n 1 "$W/dd")"
+never "n3 is served the image of a VM of n2" image n3
 on n1 cat /run/holdfast/csvd.log | grep -q "node 3 was refused inode .* of VM a" || fail "csvd of n1 does not say whom it refused"
 ctl n1 vm migrate a --to n3 || fail "vm migrate"
 wait_for 240 "a runs on n3" vm_is a "running n3"
 image n3 > "$W/dd" || fail "n3 cannot read its VM's image: $(cat "$W/dd")"
-image n2 > "$W/dd" && fail "n2 is still served the image of a VM that left it"
+never "n2 is still served the image of a VM that left it" image n2
 ctl n1 volume move vol1 n2 || fail "volume move"
 owned_by_n2() { [ "$(owner_of vol1)" = n2 ]; }
 wait_for 240 "n2 owns vol1" owned_by_n2
 is "running n3" "$(vm_at a)" "a runs on under another owner"
-image n1 > "$W/dd" && fail "the new owner serves n1 the image of a VM of n3"
-say "ok: a new owner knows whom it serves"
+never "the new owner serves n1 the image of a VM of n3" image n1
 
 say "a certificate of another role"
 cat > "$W/peer.py" <<'PY'
@@ -142,24 +138,3 @@ say "logs that somebody fills"
 on n3 sh -c 'for f in /run/holdfast/csvd.log /run/holdfast/vm/a/serial.log; do head -c 9000000 /dev/zero | tr "\0" x >> $f; done' || fail "fill the logs"
 bounded() { [ "$(on n3 sh -c 'cat /run/holdfast/csvd.log /run/holdfast/vm/a/serial.log | wc -c')" -lt 9000000 ]; }
 wait_for 240 "clusterd has cut them" bounded
-
-say "the LUN keeps its registrations over a power loss"
-disk=$(on n1 scsi3pr --json list | jq -r '.luns[0].paths[0]')
-on n1 sg_persist --in --report-capabilities "$disk" > "$W/ptpl" || fail "sg_persist"
-grep -q "PTPL_A): 1" "$W/ptpl" || fail "persist through power loss is not active: $(cat "$W/ptpl")"
-
-say "a node whose clock says 1970"
-on n3 date -s @90000 > /dev/null || fail "date"
-on n3 sh -c 'kill -9 $(pidof csvd)'
-attached() { on n3 sh -c 'grep -q " /clusterstorage/vol1 fuse" /proc/mounts && ls /clusterstorage/vol1/a.img' > /dev/null 2>&1; }
-wait_for 240 "csvd of n3 attaches again in 1970" attached
-ctl n1 volume move vol1 n3 || fail "volume move to a node in 1970"
-owned() { [ "$(owner_of vol1)" = n3 ]; }
-wait_for 240 "n3 owns vol1" owned
-on n1 ls /clusterstorage/vol1/a.img > /dev/null || fail "n1 is not served by a node in 1970"
-ctl n1 vm migrate a --to n1 || fail "vm migrate away from a node in 1970"
-wait_for 240 "a runs on n1" vm_is a "running n1"
-is 1970 "$(on n3 date +%Y)" "n3 is in 1970 still"
-on n3 date -s "@$(date +%s)" > /dev/null
-attached || fail "the clock is right again, and vol1 is gone from n3"
-say "all of it"

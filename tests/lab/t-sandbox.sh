@@ -1,9 +1,9 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab-long: 8 minutes
-# lab: nodes=3 luns=1 cluster
+# lab-long: 3 minutes
+# lab: nodes=3 luns=1 cluster tiny
 # A VM with a disk on a volume whose vmm has no file, no process, no network and no key: what is left of the world to it; that it is moved
-# live there and back, and by save and restore, all the same; that csvd started anew is found again.
+# live there and back, and by save and restore, all the same; that csvd started anew is found again. Then a node's clock says 1970.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -47,4 +47,21 @@ on n2 kill -9 "$old"
 another() { [ -n "$(on n2 pgrep -x csvd)" ] && [ "$(on n2 pgrep -x csvd)" != "$old" ]; }
 wait_for 300 "csvd is another" another
 moved n1 --live
-echo "all of it held"
+
+disk=$(on n1 scsi3pr --json list | jq -r '.luns[0].paths[0]')
+mentions "PTPL_A): 1" "$(on n1 sg_persist --in --report-capabilities "$disk")"
+say "ok: the LUN keeps its registrations over a power loss"
+
+say "a node whose clock says 1970"
+moved n3 --live
+on n3 date -s @90000 > /dev/null || fail "date"
+on n3 sh -c 'kill -9 $(pidof csvd)'
+attached() { on n3 sh -c 'grep -q " /clusterstorage/vol1 fuse" /proc/mounts && ls /clusterstorage/vol1/a.img' > /dev/null 2>&1; }
+wait_for 240 "csvd of n3 attaches again in 1970" attached
+owner_make n3
+wait_for 240 "n3 owns vol1" volume_active vol1 n3
+on n1 ls /clusterstorage/vol1/a.img > /dev/null || fail "n1 is not served by a node in 1970"
+moved n1 --live
+is 1970 "$(on n3 date +%Y)" "n3 is in 1970 still"
+on n3 date -s "@$(date +%s)" > /dev/null
+attached || fail "the clock is right again, and vol1 is gone from n3"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 fresh
+# lab: nodes=3 luns=1 cluster tiny
 # lab-long: 10 minutes
 # sanlock's lease of a running VM, the fourth lock: it starts with it, a stranger cannot take it and cannot be overrun, a live
 # migration hands it over, and a power cut costs no more time than without it.
@@ -16,12 +16,10 @@ holders() { # the nodes whose sanlock has a lease of VM 0 in the name of a proce
 }
 held_by() { [ "$(holders n1 n2 n3)" = "$1" ]; }
 lockspace() { on "$1" sanlock client status | sed -n 's/^s \(hf-[^:]*\):.*/\1/p'; }
-joined() { [ -n "$(lockspace "$1")" ]; }
 lease() { echo "$(lockspace "$1"):vm0:/dev/hf-vol1-lease:1048576"; } # as sanlock(8) writes it
 
-sanlock_start n1 n2 n3
 cluster_with_volume n1 n2 n3
-for node in n1 n2 n3; do wait_for 240 "$node has joined the volume's lockspace" joined $node; done
+sanlock_join n1 n2 n3
 
 say "a start, and strangers"
 ctl n1 vm create a --kernel $H/vmlinuz --initrd $H/initrd --memory 128M --append "console=ttyS0 quiet hf.idle=1" \
@@ -51,9 +49,8 @@ say "a stranger has it: the start is refused by name"
 stranger() { [ "$(holders n1 n3)" = n3 ]; }
 on n3 sh -c "setsid sanlock client command -r $(lease n3) -c /bin/sleep 100000 > /dev/null 2>&1 < /dev/null &"
 wait_for 60 "a stranger on n3 holds the lease" stranger
-text=$(ctl n1 vm start a --to n1 2>&1) && fail "it was started"
-ctl n1 events | grep -q "held by node id 3" || fail "nobody says who holds it: $text"
-say "ok: refused: $text"
+never "it starts" ctl n1 vm start a --to n1
+events_of n1 VM_START_FAILED a | grep "node id 3" || fail "nobody says who holds it"
 
 say "a sanlock that stands still: the watchdog resets the node"
 boot=$(on n3 cat /proc/sys/kernel/random/boot_id)

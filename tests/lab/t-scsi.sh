@@ -15,7 +15,7 @@ for node in n1 n2; do push $node "$W/scsi/initrd" "$H/scsi-initrd" || fail push;
 
 say "Linux"
 ctl n1 vm create s --kernel "$H/vmlinuz" --initrd "$H/scsi-initrd" --memory 128M --disk vol1/s.img,size=16M --disk-bus scsi \
-	--append "console=ttyS0 hf.generation=1 hf.size_mib=16 hf.ram_mib=4 hf.interval_ms=100 hf.tell_every=10" || fail "vm create"
+	--append "console=ttyS0 quiet hf.log=1 hf.generation=1 hf.size_mib=16 hf.ram_mib=4 hf.interval_ms=100 hf.tell_every=10" || fail "vm create"
 ctl n1 vm start s --to n1 --timeout 600 || fail "vm start"
 wait_for 300 "it has found its disk" serial_said n1 s 'sda. Write cache: enabled.*supports DPO and FUA'
 wait_for 300 "and writes" serial_said n1 s '^ack '

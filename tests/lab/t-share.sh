@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 record
+# lab: nodes=2 luns=1 record cluster tiny
 # lab-long: 10 minutes
 # Two nodes and a witness on the management network. STAGES selects:
 #   qnetd    after a split, `quorum force` on the loser is refused

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=2 luns=1 fresh
+# lab: nodes=2 luns=1 cluster
 # lab-long: 6 minutes
 # `vm update`: a guest that writes, with one TCP connection kept open, goes to new vmms: under sanlock's lease on n1, without on n2.
 # A new vmm that fails changes nothing, and neither does a clusterd that dies meanwhile.
@@ -10,7 +10,6 @@
 
 GUEST=10.77.3.61 VMM=/usr/libexec/holdfast/vmm follower=
 stampcheck_need
-sanlock_start n1
 cluster_with_volume n1 n2
 trap '[ -z "$follower" ] || kill "$follower"; rm -rf "$W"' EXIT
 acks() { grep -c ' ack ' "$W/acks"; }
@@ -34,14 +33,12 @@ instead() { # instead NODE LINE: the vmm's program is that line of shell, until 
 }
 vmm_back() { on "$1" sh -c "cp /root/vmm $VMM.new && mv $VMM.new $VMM"; }
 
-# Only a volume's owner creates its lockspace.
-if ctl n1 volume list | grep -q '^vol1 *active *n2 '; then
-	asks_for_sanlock() { ctl n1 status | grep -q 'sanlock must run there'; }
-	wait_for 60 "status says why n1 has no leases" asks_for_sanlock
-	ctl n1 volume move vol1 n1 --timeout 120 || fail "volume move"
-fi
-joined() { on n1 sanlock client status | grep '^s ' | grep -qv ADD; }
-wait_for 300 "n1 has joined the volume's lockspace" joined
+owner_make n2
+sanlock_start n1
+asks_for_sanlock() { ctl n1 status | grep -q 'sanlock must run there'; }
+wait_for 60 "status says that only the owner creates the lockspace" asks_for_sanlock
+owner_make n1
+wait_for 300 "n1 has joined the volume's lockspace" lockspace_joined n1
 stamper_create a $GUEST --cpus 2
 ctl n1 vm start a --to n1 || fail "vm start"
 touch "$W/acks"
@@ -58,8 +55,7 @@ is "$held" "$(lease)" "the same process has held the same lease all the time"
 say "a new vmm that fails"
 was=$(vmm_pid n1)
 instead n1 'echo "vmm error: no such library"; exit 1'
-text=$(ctl n1 vm update a --timeout 300 2>&1) && fail "it was updated: $text"
-say "$text"
+never "it is updated" ctl n1 vm update a --timeout 300
 vmm_back n1
 is "running n1 $was" "$(vm_at a) $(vmm_pid n1)" "it runs on in the old one"
 goes_on "there"

@@ -15,14 +15,13 @@ incarnations() { ctl n1 node list --json | jq -c '[.nodes[].incarnation]'; }
 before=$(incarnations)
 gone() { [ "$(ctl n1 volume list --json | jq '.volumes | length')" = 0 ]; }
 mounted() { on "$1" grep -c "/clusterstorage/vol1" /proc/mounts; }
-whole() { ctl n1 volume list --json | jq -e '.volumes[0] | .state == "active" and (.attached | length) == 3' > /dev/null; }
 
 say "its LUN gains room"
 size() { ctl n1 volume list --json | jq '.volumes[0].size / 1048576 | floor'; }
 room() { on "$1" df -BM --output=size /clusterstorage/vol1 | tail -n 1 | tr -dc 0-9; }
 old=$(size)
 had=$(room n3)
-ctl n1 volume grow vol1 > /dev/null 2>&1 && fail "it grew without room"
+never "it grows without room" ctl n1 volume grow vol1
 sum() { on "$1" sha256sum /clusterstorage/vol1/before; }
 on n2 dd if=/dev/urandom of=/clusterstorage/vol1/before bs=1M count=8 conv=fsync 2> /dev/null || fail "write"
 written=$(sum n2)
@@ -43,7 +42,7 @@ on n1 rm /clusterstorage/vol1/before /clusterstorage/vol1/big
 
 say "a VM has a disk there, which grows while the VM runs"
 ctl n1 vm create keeper --kernel "$H/vmlinuz" --initrd "$H/initrd" --memory 128M --disk vol1/keeper.img,size=16M \
-	--append "console=ttyS0 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10" || fail "vm create"
+	--append "console=ttyS0 quiet hf.log=1 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10" || fail "vm create"
 ctl n1 vm start keeper --to n2 --timeout 600 || fail "vm start"
 serial_has() { on n2 grep -aq "$1" /run/holdfast/vm/keeper/serial.log; }
 wait_for 300 "its guest sees 16 MiB" serial_has 'vda. 32768 512-byte logical blocks'
@@ -52,10 +51,9 @@ ctl n1 vm disk grow keeper keeper.img 32M --timeout 600 || fail "vm disk grow"
 wait_for 60 "its guest sees 32 MiB" serial_has 'vda. new size: 65536 512-byte logical blocks'
 is 33554432 "$(ctl n3 vm show keeper --json | jq '.vm.disks[0].size')" "the configuration has its size"
 is 33554432 "$(on n3 stat -c %s /clusterstorage/vol1/keeper.img)" "its image has it"
-ctl n1 vm disk grow keeper keeper.img 16M && fail "a disk became smaller"
+never "a disk becomes smaller" ctl n1 vm disk grow keeper keeper.img 16M
 ctl n1 vm stop keeper --timeout 600 || fail "vm stop"
-out=$(ctl n1 volume remove vol1 2>&1) && fail "it was removed"
-is "clusterctl: volume vol1: VM keeper has a disk there: keeper.img; delete the VM first" "$out" "refused"
+refused_as "EBUSY keeper*keeper.img" n1 volume remove vol1
 ctl n1 vm delete keeper || fail "vm delete"
 
 say "somebody uses it"
@@ -73,9 +71,9 @@ is 0 "$(on n1 /run/t-scsi3pr --json keys "$device" | jq '.keys | length')" "keys
 is "$before" "$(incarnations)" "no node was given up"
 
 say "it comes back"
-ctl n2 volume add vol1 --lun "$lun" > /dev/null 2>&1 && fail "it was formatted without --force"
+never "it is formatted without --force" ctl n2 volume add vol1 --lun "$lun"
 ctl n2 volume add vol1 --lun "$lun" --import || fail "volume add --import"
-wait_for 240 "all nodes have it" whole
+wait_for 240 "all nodes have it" volume_attached 3
 for node in n1 n2 n3; do is precious "$(on $node cat /clusterstorage/vol1/notes)" "$node reads what was on it"; done
 
 say "its LUN dies"
@@ -87,6 +85,6 @@ visible() { on n1 sh -c "dd if=$device of=/dev/null bs=4096 count=1 iflag=direct
 again() { ctl n1 volume add vol1 --lun "$lun" --import --force; }  # the nodes could not remove their keys
 wait_for 240 "it answers again" visible
 wait_for 240 "it comes back once more" again
-wait_for 240 "all nodes have it" whole
+wait_for 240 "all nodes have it" volume_attached 3
 is precious "$(on n3 cat /clusterstorage/vol1/notes)" "what was on it is still there"
 is "$before" "$(incarnations)" "no node was given up"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 record
+# lab: nodes=3 luns=1 record cluster tiny
 # lab-long: 12 minutes
 # sanlock's DEAD proves a node dead whose key is gone already. A host id that is taken, and a lockspace without room, refuse starts and
 # say why. When sanlock or wdmd dies or stands still, or a VM outlives the node's lease, the watchdog resets the node.
@@ -11,8 +11,9 @@ GUEST=10.77.3.69
 
 writes_not_on() { [[ $(vm_place w n1) == n[!$1] ]] && guest_writes $GUEST; }
 
-sanlock_start n1 n2
 cluster_with_volume n1 n2 n3
+owner_make n1
+sanlock_join n1 n2
 ctl n1 cluster set --sanlock 2 --quarantine-losses 0 || fail "cluster set"  # n3 is lost three times
 stamper_create w $GUEST
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab: nodes=3 luns=1 fresh
+# lab: nodes=3 luns=1 cluster
 # lab-long: 29 minutes
 # A database server's week: import, checkpoint, live migration, backup, SAN outage, drain, power cut, restore.
 # The guest is Debian with systemd, ext4 and PostgreSQL under pgbench; its data disk is a dynamic VHDX. A client outside the cluster
@@ -10,7 +10,8 @@
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
 GUEST=10.77.3.90 VOLUME_DIR=/clusterstorage/vol1
-W=$(mktemp -d) NETNS=$(lab netns) writer='' admin=n1
+NETNS=$(lab netns) writer='' admin=n1
+cluster_with_volume n1 n2 n3
 
 diagnose() {
 	local node
@@ -76,11 +77,8 @@ filesystems_check() {  # filesystems_check VM: it is shut down, then e2fsck read
 : > "$W/acknowledged"
 : > "$W/errors"
 disks=$("$LAB_DIR/guest/mkpostgres") || fail mkpostgres
-deploy_build n1 n2 n3
 # The nodes see this directory as /lab/disks.
 cp -r "$disks" "${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}/share/disks" || fail "copy of the disks"
-cluster_make n1 n2 n3
-volume_make
 
 say "import: the system disk by vm import, the data disk as a copied dynamic VHDX"
 must vm import /lab/disks/system.vhdx --volume vol1 --name db --memory 224M --disk-bus virtio --net vmbr0,model=virtio --timeout 900

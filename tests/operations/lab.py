@@ -2,11 +2,8 @@
 """The nodes of tests/lab as a backend: a stock kernel, iSCSI, LIO and device-mapper."""
 import os
 import subprocess
-import sys
 
 LAB = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lab/lab")
-sys.path.append(os.path.dirname(LAB))
-from labtool.net import join  # noqa: E402,F401
 
 
 def lab(*words):

@@ -8,7 +8,6 @@ import sys
 import time
 import traceback
 
-from lab import LAB, Lab, join
 from native import backend, launch
 from sites import (backups, console, cuts, identity, large, lies, mixed, outside, release,
                    replicas, size, space, upkeep)
@@ -50,48 +49,9 @@ class NativeSites(backend.Native):
         return f"{os.major(device)} {os.minor(device)}"
 
 
-class LabSites(Lab):
-    """With a round trip of 50 ms between the sites, also through a relay."""
-    nodes, own = NODES, ("10.77.0.253", "10.77.0.254")
-    tick_ms = 200  # a faster guest leaves an emulated node no time for anything else
-
-    def __init__(self, options):
-        super().__init__(options, 3)
-        self.delay()
-        name = subprocess.check_output([LAB, "netns"], text=True).strip()
-        self.home = os.open("/proc/self/ns/net", os.O_RDONLY)
-        join(f"/run/netns/{name}")
-        backend.ip(*(f"address add {own}/32 dev lo" for own in self.own))
-
-    @staticmethod
-    def reach(node):
-        return f"10.77.0.{10 + int(node[1:])}"
-
-    def mapped_device(self, node, name):
-        return subprocess.check_output(
-            [*self.command(node), "dmsetup", "info", "-c", "--noheadings", "-omajor,minor", name],
-            stdin=subprocess.DEVNULL, text=True).strip().replace(":", " ")
-
-    def close(self):
-        join(f"/proc/self/fd/{self.home}")  # `lab down` ends all processes in the lab's namespace
-        super().close()
-
-    def delay(self):
-        for address in self.address(MAIN), self.own[0]:
-            subprocess.run([*self.command(DR), "sh", "-c", "tc qdisc replace dev $(ip -o route get "
-                            f"{address} | cut -d' ' -f3) root netem delay 50ms"],
-                           stdin=subprocess.DEVNULL, check=True)
-
-    def power_on(self, node):
-        super().power_on(node)
-        if node == DR:
-            self.delay()
-
-
 def passes(options):
     name = "setup"
-    c = Sites((LabSites if options.lab else NativeSites)(options),
-              f"{options.build}/tests/operations/guest.bzImage")
+    c = Sites(NativeSites(options), f"{options.build}/tests/operations/guest.bzImage")
     c.seed, c.steps = options.seed, options.steps
     try:
         c.create(options.nodes)
@@ -120,19 +80,17 @@ def main():
     parser.add_argument("--upgrade-to", type=os.path.abspath, metavar="STAGE",
                         help="the first stage is that of a release")
     parser.add_argument("--primary-release", metavar="COMMIT",
-                        help="the primary site runs that release; not with --lab")
-    parser.add_argument("--lab", action="store_true")
+                        help="the primary site runs that release")
     parser.add_argument("--nodes", type=int, default=3, help="of the primary site")
-    parser.add_argument("--lun-gib", type=int, default=2, help="not with --lab")
+    parser.add_argument("--lun-gib", type=int, default=2)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--steps", type=int, default=8)
     parser.set_defaults(**launch.defaults())
     options = parser.parse_args()
     if options.turn is not None:
         options.checks += [list(CHECKS)[options.turn % len(CHECKS)]]
-    if not options.lab:
-        launch.isolate()
-        backend.LUN_BYTES = options.lun_gib << 30
+    launch.isolate()
+    backend.LUN_BYTES = options.lun_gib << 30
     return int(not passes(options))
 
 

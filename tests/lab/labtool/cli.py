@@ -14,7 +14,7 @@ import termios
 import time
 import tty
 
-from . import accel, forward, layer, net, qemu, rack, record, shell, tsc
+from . import accel, forward, layer, net, qemu, rack, record, shell, snapshot, tsc
 from . import root as roottree
 from .config import (HERE, IQN, MAX_LUNS, MAX_NODES, NETS, SOURCE, UPLINKS, Lab, LabError, address,
                      check_machine, lun_id, lun_serial, machines, run, say, wait_until)
@@ -168,12 +168,27 @@ def cmd_up(lab, args):
             with open(lab.path(f"lun{i}.img"), "wb") as f:
                 f.truncate(args.lun_size)
         net.create(lab, state)
-        for machine in machines(state):
-            qemu.start(lab, state, machine)
-        say(f"{args.nodes} nodes and the SAN are booting ({how})")
-        wait_ready(lab, state, machines(state), args.timeout)
+        if args.snapshot and how == "tcg" and not state["layer"]:  # with KVM a boot is fast
+            state["snapshot"] = snapshot.place(lab, state, args.snapshot, args.tsc_khz)
+            lab.save(state)
+        if os.path.isdir(state.get("snapshot", "")):
+            say(f"restoring snapshot {args.snapshot}")
+            snapshot.restore(lab, state)
+        else:
+            for machine in machines(state):
+                qemu.start(lab, state, machine, rtc="vm" if "snapshot" in state else "host")
+            say(f"{args.nodes} nodes and the SAN are booting ({how})")
+            wait_ready(lab, state, machines(state), args.timeout)
     say(f"up after {time.monotonic() - began:.0f} s: {' '.join(machines(state))}"
         + ("" if stage else "; no Holdfast files staged (lab deploy DIR)"))
+    return 0
+
+
+def cmd_save(lab, _args):
+    with lab.lock():
+        state = lab.load()
+        if "snapshot" in state:
+            snapshot.save(lab, state)
     return 0
 
 
@@ -391,6 +406,8 @@ def cmd_pause(lab, args):
     pausing = args.command == "pause"
     if now == "off":
         raise LabError(f"{args.machine} is off")
+    if "snapshot" in state and args.machine != "san":
+        raise LabError("in a lab with --snapshot a node's RTC would stop, too, unlike on real hypervisors")
     if now == ("paused" if pausing else "running"):
         raise LabError(f"{args.machine} is {now} already")
     qemu.qmp(lab, args.machine, "stop" if pausing else "cont")
@@ -507,6 +524,8 @@ def parser():
     c.add_argument("--keep-root", action="store_true", help="all that a node writes survives a power cut, installed packages too")
     c.add_argument("--tsc-khz", type=int, default=0, help="the TSC frequency that emulated nodes report (default: the host's)")
     c.add_argument("--record", action="store_true", help="the SAN records every write, for `lab judge`")
+    c.add_argument("--snapshot", metavar="NAME", help="restore what `lab save` has saved under this name with the same "
+                   "options and files; boot if there is nothing")
     c.add_argument("--stage", metavar="DIR", help="Holdfast files to install in the nodes "
                    f"(default {os.path.relpath(STAGE, SOURCE)} if it is there)")
     c.add_argument("--timeout", type=ranged(1, 3600), default=900, metavar="SECONDS")
@@ -545,6 +564,7 @@ def parser():
     c.add_argument("folder", nargs="?", metavar="DIR",
                    help=f"default {os.path.relpath(STAGE, SOURCE)}")
     c.add_argument("--restart", action="store_true", help="end clusterd, which is started again")
+    add("save", cmd_save, "save all machines as the snapshot that `up --snapshot` has named; does nothing without one, or with KVM")
     add("down", cmd_down, "end everything and leave nothing behind")
     add("netns", cmd_netns, "print the lab's network namespace, for ip netns exec")
     c = add("forward", cmd_forward, "forward a local port to a node until `lab down`; prints the local address", True)

@@ -49,7 +49,7 @@ IOMMU = ("-machine kernel-irqchip=split -device intel-iommu,intremap=on,aw-bits=
          " -device nvme,bus=slot1,serial=sriov,subsys=subsys,sriov_max_vfs=2,sriov_vq_flexible=4,sriov_vi_flexible=4").split()
 
 
-def command(lab, state, machine, without=""):
+def command(lab, state, machine, without, rtc):
     san = machine == "san"
     memory = state["san_memory"] if san else state["memory"]
     cpus = 1 if san else state["cpus"]
@@ -61,7 +61,7 @@ def command(lab, state, machine, without=""):
     iommu = "iommu" in HARDWARE and not san
     argv = ["ip", "netns", "exec", lab.ns, "qemu-system-x86_64", "-name", lab.tag(machine),
             "-M", "q35", *accel.options(state["accel"], without), "-smp", str(cpus), "-m", str(memory),
-            "-nodefaults", "-no-user-config", "-display", "none", "-rtc", "clock=host", *(IOMMU if iommu else ()),
+            "-nodefaults", "-no-user-config", "-display", "none", "-rtc", f"clock={rtc}", *(IOMMU if iommu else ()),
             "-kernel", roottree.node_kernel(lab, state["root"]),
             "-initrd", lab.path(machine, "initrd"),
             "-append", "console=ttyS0 quiet loglevel=4 net.ifnames=0 panic=5 mitigations=off "
@@ -119,7 +119,8 @@ def prioritize(pid):
         return
 
 
-def start(lab, state, machine, without=""):
+def start(lab, state, machine, without="", rtc="host", memory=""):
+    """rtc and memory are for snapshot.py."""
     os.makedirs(lab.path(machine), exist_ok=True)
     disk = lab.path(machine, "disk.ext4")
     if not os.path.exists(disk):
@@ -133,8 +134,9 @@ def start(lab, state, machine, without=""):
         if os.path.exists(f"{lab.sock}/{machine}.{kind}"):
             os.unlink(f"{lab.sock}/{machine}.{kind}")
     log = lab.path(machine, "qemu.log")
+    argv = command(lab, state, machine, without, rtc) + ["-incoming", f"exec:cat {memory}"] * bool(memory)
     with open(log, "ab") as f:
-        process = subprocess.Popen(command(lab, state, machine, without), stdin=subprocess.DEVNULL,
+        process = subprocess.Popen(argv, stdin=subprocess.DEVNULL,
                                    stdout=f, stderr=f, cwd="/", start_new_session=True)
     prioritize(process.pid)
 

@@ -65,6 +65,8 @@ def root_build(name, lower, stage, build, base, luns):
           f"lowerdir={lower},upperdir={home}/upper,workdir={home}/work", root)
     mount("-t", "overlay", "overlay", "-o", f"lowerdir={stage}/usr:{lower}/usr,"
           f"upperdir={home}/usr-upper,workdir={home}/usr-work", f"{root}/usr")
+    if os.path.isdir(f"{stage}/etc"):
+        subprocess.run(["cp", "-an", f"{stage}/etc", root], check=True)
     for directory in ("run", "sys", "dev", "dev/shm", "clusterstorage"):
         mount("-t", "tmpfs", "tmpfs", f"{root}/{directory}")
     mount("-t", "proc", "proc", f"{root}/proc")
