@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own
-# lab-long: 5 minutes
+# lab-long: 6 minutes
 # Two volumes, one on a LUN with blocks of 512 bytes and one on a LUN with blocks of 4096: the guest of a disk there is told so, writes in such
 # blocks, moves live and goes on, also under another owner of the volume, and when csvd ends again and again where it goes.
 . "$(dirname "$0")/lib.sh"

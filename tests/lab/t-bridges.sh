@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own tiny
-# lab-long: 6 minutes
+# lab-long: 3 minutes
 # The hosts' own networks: the guide's examples under real ifupdown, a plain bridge that loses its
 # link, and what the host's VLAN devices, firewall and IPv6 do to a switch. All cables are one LAN.
 export LAB_HARDWARE=uplinks

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 record cluster tiny
-# lab-long: 12 minutes
+# lab-long: 9 minutes
 # Faults below a VM that writes: each daemon killed, and stopped beyond the VM's lease; a network that works in one direction; a
 # key that a stranger removes; a target that restarts and has forgotten all keys. After each the cluster is whole and the VM writes,
 # without an operator. The SAN's record says whether it ever had two writers.

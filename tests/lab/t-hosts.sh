@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own tiny
-# lab-long: 5 minutes
+# lab-long: 2 minutes
 # A host like anybody's: udevd, LVM and mdadm run on it. A guest keeps a volume group on its whole first disk and a
 # RAID member on its second. Without our rules the host takes both for its own; with them it sees neither.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=2 record cluster tiny
-# lab-long: 8 minutes
+# lab-long: 3 minutes
 # Mistakes at the array and on the LUN: the lockspace is overwritten; the LUN becomes read-only; another LUN is shown under its number.
 # Each is said, the other LUN is not reserved, and the VM runs again when all is as it was.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 fresh tiny
-# lab-long: 10 minutes
+# lab-long: 6 minutes
 # lab-parts: nfs smb
 # A VM on a volume on a share: checkpoint, migration, growth, a server restart and each kind of fence.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 namespaces
-# lab-long: 4 minutes
+# lab-long: 5 minutes
 # A VM under a stock Pacemaker on the cluster's own corosync: ocf-tester, a live move, standby, a process that dies, a VM that is
 # stopped behind Pacemaker's back, constraints of pcs, and a power cut that fence_holdfast proves. Each time it runs once.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=1 record tiny
-# lab-long: 10 minutes
+# lab-long: 5 minutes
 # A LUN with two paths, one of which dies under load: first on the node that runs a VM, then on the owner of the volume. Neither
 # the guest nor a program that writes a file hears of it but by a pause; no node is lost and nothing is started anew. A path that returns is used again.
 . "$(dirname "$0")/lib.sh"

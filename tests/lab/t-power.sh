@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 record cluster tiny
-# lab-long: 5 minutes
+# lab-long: 2 minutes
 # A node loses its power while no LUN answers the others: fence_ipmilan alone proves it dead, and its VM starts once elsewhere.
 # tests/cluster/power.py has the other faults, and the checks of the secret.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=1 record tiny
-# lab-long: 10 minutes
+# lab-long: 8 minutes
 # A node loses both paths to its LUN, as the volume's owner and as a client, under a guest with a
 # sanlock lease and under fio --verify. Then an operator redirects the volume and repairs it.
 # shellcheck source=lib.sh

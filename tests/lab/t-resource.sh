@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 namespaces
-# lab-long: 2 minutes
+# lab-long: 3 minutes
 # An address and a second resource by Debian's own agents: added, moved, killed, drained, cut off, and after a power cut. Looked at from
 # outside: the address answers, and at no time from two nodes.
 . "$(dirname "$0")/lib.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# lab-long: 3 minutes
+# lab-long: 4 minutes
 # lab: nodes=3 luns=1 cluster tiny
 # A VM with a disk on a volume whose vmm has no file, no process, no network and no key: what is left of the world to it; that it is moved
 # live there and back, and by save and restore, all the same; that csvd started anew is found again. Then a node's clock says 1970.

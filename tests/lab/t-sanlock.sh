@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 cluster tiny
-# lab-long: 10 minutes
+# lab-long: 5 minutes
 # sanlock's lease of a running VM, the fourth lock: it starts with it, a stranger cannot take it and cannot be overrun, a live
 # migration hands it over, and a power cut costs no more time than without it.
 . "$(dirname "$0")/lib.sh"

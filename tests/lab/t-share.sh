@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=1 record cluster tiny
-# lab-long: 10 minutes
+# lab-long: 9 minutes
 # Two nodes and a witness on the management network. STAGES selects:
 #   qnetd    after a split, `quorum force` on the loser is refused
 #   nfs      the share hangs for one node: event, notification, status and metrics say so

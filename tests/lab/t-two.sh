@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=2 record cluster tiny
-# lab-long: 4 minutes
+# lab-long: 5 minutes
 # lab-parts: qnetd share disk
 # Two nodes and each kind of witness, lost in each order:
 #   a node, then the witness    the other node takes over, and goes on alone

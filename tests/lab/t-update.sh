@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=1 cluster
-# lab-long: 6 minutes
+# lab-long: 3 minutes
 # `vm update`: a guest that writes, with one TCP connection kept open, goes to new vmms: under sanlock's lease on n1, without on n2.
 # A new vmm that fails changes nothing, and neither does a clusterd that dies meanwhile.
 . "$(dirname "$0")/lib.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 record cluster tiny
-# lab-long: 12 minutes
+# lab-long: 18 minutes
 # sanlock's DEAD proves a node dead whose key is gone already. A host id that is taken, and a lockspace without room, refuse starts and
 # say why. When sanlock or wdmd dies or stands still, or a VM outlives the node's lease, the watchdog resets the node.
 . "$(dirname "$0")/lib.sh"

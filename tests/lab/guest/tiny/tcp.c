@@ -159,6 +159,12 @@ static void input_take(struct client *c, const uint8_t *data, unsigned len)
 	}
 }
 
+/* A follower never sends, so it would not learn that it has lost its connection. */
+static uint64_t dispensability(const struct client *c)
+{
+	return !c->port ? UINT64_MAX : (uint64_t)!c->following << 32 | c->quiet_ms;
+}
+
 /* The connection of the segment.  If there is none: an unused one, or else the longest idle. */
 static struct client *client_of(const uint8_t *frame, bool *ret_known)
 {
@@ -169,7 +175,7 @@ static struct client *client_of(const uint8_t *frame, bool *ret_known)
 			c->port == get(frame + TCP, 2) && !memcmp(c->address, frame + IP + 12, 4);
 		if (*ret_known)
 			return c;
-		if (spare->port && (!c->port || c->quiet_ms > spare->quiet_ms))
+		if (dispensability(c) > dispensability(spare))
 			spare = c;
 	}
 	return spare;
