@@ -112,8 +112,8 @@ wait_for() {  # wait_for SECONDS WHAT CMD...
 	soon "$1" "${@:3}" || fail "gave up waiting for $2"
 	say "ok: $2"
 }
-# never WHAT CMD...: the command says no, by status 1. ssh's 255, or a missing program's 127, proves nothing.
-never() {
+# refute WHAT CMD...: the command says no, by status 1. ssh's 255, or a missing program's 127, proves nothing.
+refute() {
 	"${@:2}"
 	is 1 $? "not so: $1"
 }

@@ -43,7 +43,7 @@ for bytes in 512 4096; do
 	[ $bytes = 512 ] || why_has n1 vm $vm VM_WAITS n=n2 w='.*csvd.*' || fail "why vm $vm: $(ctl n1 why vm $vm)"
 	wait_for 240 "$vm runs on n2" vm_is $vm "running n2"
 	wait_for 300 "it writes there" serial_said n2 $vm "^ack [0-9]* $(generation $vm) "
-	never "$vm has booted anew" serial_said n2 $vm "guest: init"
+	refute "$vm has booted anew" serial_said n2 $vm "guest: init"
 	owner=$(owner_of vol$bytes)
 	ctl n1 volume move vol$bytes "n$((3 - ${owner#n}))" || fail "volume move"
 	on n2 sh -c ": > /run/holdfast/vm/$vm/serial.log"

@@ -52,7 +52,7 @@ say "a move does not wait for one; what has changed moves with the VM"
 ctl n1 vm backup w /root/slow --limit 1M > "$W/slow" 2>&1 &
 wait_for 120 "it has begun" on n1 sh -c 'ls /root/slow/*-disk2.qcow2 2> /dev/null'
 ctl n1 vm migrate w --to n2 --live --timeout 600 || fail "vm migrate"
-never "the backup has outlived the move" wait $!
+refute "the backup has outlived the move" wait $!
 say "ok: $(cat "$W/slow")"
 on n1 tar -C /root -c backups | on n2 tar -C /root -x || fail "tar"
 backup n2 true $B

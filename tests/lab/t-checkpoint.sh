@@ -96,7 +96,7 @@ goes_on n1
 stop
 ctl n1 vm checkpoint apply web awake --timeout 600 || fail "vm checkpoint apply"
 run_at n2
-never "it has booted" on n2 grep -aq "guest: ready" $LOG
+refute "it has booted" on n2 grep -aq "guest: ready" $LOG
 on n2 grep "memory restored" ${LOG%/*}/vmm.log || fail "it was not restored"
 stop
 run_at n2

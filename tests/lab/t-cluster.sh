@@ -204,7 +204,7 @@ vm_is l "running n2" || ctl n1 vm migrate l --to n2 || fail "vm migrate"
 wait_for 240 "the VM runs on n2" vm_is l "running n2"
 S=/run/holdfast/vm/l/control.sock
 frozen() { on n2 /run/vmmctl $S status | jq -e .frozen > /dev/null; }
-never "it is frozen" frozen
+refute "it is frozen" frozen
 pid=$(on n2 cat /run/holdfast/clusterd.pid)
 old=$(on n2 cat /run/holdfast/vm/l/vmm.pid)
 on n2 kill -STOP "$pid"

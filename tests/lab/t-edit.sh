@@ -74,7 +74,7 @@ on n1 rm -r /root/away /clusterstorage/vol1/back.img
 
 say "a clone that cannot be made"
 on n1 sh -c ': > /clusterstorage/vol1/half.img'
-never "a clone writes to a file that was there" ctl n1 vm clone shop half --timeout 600
+refute "a clone writes to a file that was there" ctl n1 vm clone shop half --timeout 600
 is 0 "$(on n1 stat -c %s /clusterstorage/vol1/half.img)" "that file's size"
 refused_as ENOENT n1 vm show half
 

@@ -100,7 +100,7 @@ lease_set 32 0
 ctl pause > /dev/null || fail pause
 taken() { on n1 cat /sys/class/net/hft0/statistics/tx_packets; }
 before=$(taken)
-never "a paused VM answers" on n1 ping -q -c 9 -i 0.2 -W 1 $GUEST
+refute "a paused VM answers" on n1 ping -q -c 9 -i 0.2 -W 1 $GUEST
 more=$(($(taken) - before))
 [ "$more" -le 2 ] || fail "$more packets are taken for a paused VM" # the vmm holds one of each queue
 say "ok: nobody takes packets for a paused VM"

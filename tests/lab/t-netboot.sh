@@ -39,5 +39,5 @@ say "UEFI"
 uefi_ready n1 n2
 run uefi --firmware uefi --disk vol1/uefi.img,size=8M
 wait_for 400 "OVMF begins PXE" serial_said n2 uefi "Start PXE over IPv4"
-never "it tried the disk first" serial_said n2 uefi "failed to load Boot.* Misc Device"
+refute "it tried the disk first" serial_said n2 uefi "failed to load Boot.* Misc Device"
 vm_discard uefi

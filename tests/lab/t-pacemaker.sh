@@ -25,7 +25,7 @@ say "a start that is killed when the cluster has taken it; then two at once, on 
 agent n2 start sh -c '"$0" "$1" & until clusterctl vm list | grep -q "^web *\(starting\|running\)"; do sleep 0.2; done; pkill -KILL -P $!; kill -KILL $!; true'
 agent n3 start 2> /dev/null &
 agent n2 start || fail "a start after one that was killed"
-never "it was started on n3, too" wait $!
+refute "it was started on n3, too" wait $!
 is "running n2 1" "$(vm_at web) $(copies)" "it runs once"
 say "clusterd does not answer: nothing is left unknown"
 on n2 sh -c 'touch /run/lab/no-clusterd; kill -KILL $(cat /run/holdfast/clusterd.pid)'

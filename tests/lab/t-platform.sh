@@ -146,8 +146,8 @@ iso() {
 	local read_cd='dd if=/dev/sr0 bs=2k count=1 iflag=direct status=none | head -c 3'
 	on n1 sh -c "yes one | head -c 1M > $V/one.iso"
 	boot "" --cdrom vol1/one.iso
-	never "an ISO in use is deleted" on n2 rm $V/one.iso
-	never "an ISO in use is truncated" on n2 truncate -s 0 $V/one.iso
+	refute "an ISO in use is deleted" on n2 rm $V/one.iso
+	refute "an ISO in use is truncated" on n2 truncate -s 0 $V/one.iso
 	is one "$(guest "$read_cd")" "the guest still reads its CD"
 	must vm save p
 	on n1 mv $V/one.iso $V/away.iso || fail mv

@@ -44,7 +44,7 @@ jq -e 'any(.lines[]; .subject == "common baseline" and (.seen | test("n2 lowers.
 say "who starts now moves everywhere"
 ctl n1 vm stop rich --force || fail "vm stop rich"
 start poor n1 --cpus 8 --numa 2 --enlightenments hyperv
-never "the guest was given what n2 lacks" has_aes poor n1
+refute "the guest was given what n2 lacks" has_aes poor n1
 for line in "Brought up 2 nodes, 8 CPUs" "Hypervisor detected: Microsoft Hyper-V"; do
 	on n1 grep -aq "$line" /run/holdfast/vm/poor/serial.log || fail "its kernel does not say '$line'"
 done

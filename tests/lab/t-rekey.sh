@@ -54,7 +54,7 @@ wait_for 240 "n3 is awaited in the second step" at_show
 told() { ctl n1 status | grep -q "2 of 4.* n3.*$(reason KEYS_FAILED n=n3)"; }
 wait_for 60 "status says why" told
 ctl n1 status
-never "a token is given while the keys change" ctl n1 cluster token
+refute "a token is given while the keys change" ctl n1 cluster token
 
 say "it is off"
 on n3 sh -c "touch /run/lab/no-clusterd; kill \$(cat /run/holdfast/clusterd.pid); rmdir $TLS/ca.key.new; sync"

@@ -36,22 +36,23 @@ ctl n1 config export > "$W/empty.json" || fail "config export"
 jq --arg h $H '.vms = [{name: "a", disks: [{volume: "vol1", path: "a.img", size: 1048576}], memory_mib: 128, cpus: 1,
 	kernel: "\($h)/vmlinuz", initrd: "\($h)/initrd", append: "console=ttyS0 quiet hf.idle=1"}]' "$W/empty.json" > "$W/want.json"
 push n1 "$W/want.json" /root/want.json && ctl n1 config import /root/want.json || fail "config import"
+wait_for 120 "a is created" vm_is a "stopped null"
 image() { on "$1" dd if=/clusterstorage/vol1/a.img of=/dev/null bs=4096 count=1 iflag=direct 2>&1; }
 image n3 > "$W/dd" || fail "n3 cannot read the image of a VM that is stopped: $(cat "$W/dd")"
 ctl n1 vm start a --to n2 || fail "vm start"
 wait_for 240 "a runs on n2" vm_is a "running n2"
 image n1 > "$W/dd" || fail "the owner's node cannot read the image: $(cat "$W/dd")"
-never "n3 is served the image of a VM of n2" image n3
+refute "n3 is served the image of a VM of n2" image n3
 on n1 cat /run/holdfast/csvd.log | grep -q "node 3 was refused inode .* of VM a" || fail "csvd of n1 does not say whom it refused"
 ctl n1 vm migrate a --to n3 || fail "vm migrate"
 wait_for 240 "a runs on n3" vm_is a "running n3"
 image n3 > "$W/dd" || fail "n3 cannot read its VM's image: $(cat "$W/dd")"
-never "n2 is still served the image of a VM that left it" image n2
+refute "n2 is still served the image of a VM that left it" image n2
 ctl n1 volume move vol1 n2 || fail "volume move"
 owned_by_n2() { [ "$(owner_of vol1)" = n2 ]; }
 wait_for 240 "n2 owns vol1" owned_by_n2
 is "running n3" "$(vm_at a)" "a runs on under another owner"
-never "the new owner serves n1 the image of a VM of n3" image n1
+refute "the new owner serves n1 the image of a VM of n3" image n1
 
 say "a certificate of another role"
 cat > "$W/peer.py" <<'PY'

@@ -41,7 +41,7 @@ say "LUN format, under a reservation"
 k1=c5ffff0100000001 k2=c5ffff0200000001
 pr n1 register "$d1" --key $k1 && pr n1 reserve "$d1" --key $k1 || fail "reserve"
 on n1 /run/t-csv_lun_contract "$d1" || fail "LUN contract"
-never "a stranger formats a reserved LUN" on n2 /run/t-csv_lun_contract "$d2"
+refute "a stranger formats a reserved LUN" on n2 /run/t-csv_lun_contract "$d2"
 
 say "a fence of a node that writes"
 pr n2 register "$d2" --key $k2 || fail "n2 registers"

@@ -117,7 +117,7 @@ for kind in $(parts); do
 	lab power-off $b
 	boot $a
 	wait_for 120 "$a waits for $b" says $a "missing: $b"
-	never "$a goes on without what $b has changed" soon 15 quorate $a true
+	refute "$a goes on without what $b has changed" soon 15 quorate $a true
 	ctl $a quorum status
 	is 5 $? "the exit status says that there is no quorum"
 	[ "$kind" != disk ] || disk_forced

@@ -55,7 +55,7 @@ is "$held" "$(lease)" "the same process has held the same lease all the time"
 say "a new vmm that fails"
 was=$(vmm_pid n1)
 instead n1 'echo "vmm error: no such library"; exit 1'
-never "it is updated" ctl n1 vm update a --timeout 300
+refute "it is updated" ctl n1 vm update a --timeout 300
 vmm_back n1
 is "running n1 $was" "$(vm_at a) $(vmm_pid n1)" "it runs on in the old one"
 goes_on "there"

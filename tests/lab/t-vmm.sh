@@ -102,6 +102,6 @@ wait_for 400 "eight vCPUs boot" serial_has 'guest: ready'
 serial_has 'Brought up 1 node, 8 CPUs' || fail "the guest has not eight processors"
 on n1 sh -c "kill -TERM \$(cat $D/run/vmm.pid)"
 wait_for 240 "SIGTERM ends the VM" ended
-never "the tap is left behind" on n1 test -e /sys/class/net/t0
+refute "the tap is left behind" on n1 test -e /sys/class/net/t0
 say "ok: the tap is gone"
 on n1 losetup -d "$RO"

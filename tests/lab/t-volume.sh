@@ -21,7 +21,7 @@ size() { ctl n1 volume list --json | jq '.volumes[0].size / 1048576 | floor'; }
 room() { on "$1" df -BM --output=size /clusterstorage/vol1 | tail -n 1 | tr -dc 0-9; }
 old=$(size)
 had=$(room n3)
-never "it grows without room" ctl n1 volume grow vol1
+refute "it grows without room" ctl n1 volume grow vol1
 sum() { on "$1" sha256sum /clusterstorage/vol1/before; }
 on n2 dd if=/dev/urandom of=/clusterstorage/vol1/before bs=1M count=8 conv=fsync 2> /dev/null || fail "write"
 written=$(sum n2)
@@ -51,7 +51,7 @@ ctl n1 vm disk grow keeper keeper.img 32M --timeout 600 || fail "vm disk grow"
 wait_for 60 "its guest sees 32 MiB" serial_has 'vda. new size: 65536 512-byte logical blocks'
 is 33554432 "$(ctl n3 vm show keeper --json | jq '.vm.disks[0].size')" "the configuration has its size"
 is 33554432 "$(on n3 stat -c %s /clusterstorage/vol1/keeper.img)" "its image has it"
-never "a disk becomes smaller" ctl n1 vm disk grow keeper keeper.img 16M
+refute "a disk becomes smaller" ctl n1 vm disk grow keeper keeper.img 16M
 ctl n1 vm stop keeper --timeout 600 || fail "vm stop"
 refused_as "EBUSY keeper*keeper.img" n1 volume remove vol1
 ctl n1 vm delete keeper || fail "vm delete"
@@ -71,7 +71,7 @@ is 0 "$(on n1 /run/t-scsi3pr --json keys "$device" | jq '.keys | length')" "keys
 is "$before" "$(incarnations)" "no node was given up"
 
 say "it comes back"
-never "it is formatted without --force" ctl n2 volume add vol1 --lun "$lun"
+refute "it is formatted without --force" ctl n2 volume add vol1 --lun "$lun"
 ctl n2 volume add vol1 --lun "$lun" --import || fail "volume add --import"
 wait_for 240 "all nodes have it" volume_attached 3
 for node in n1 n2 n3; do is precious "$(on $node cat /clusterstorage/vol1/notes)" "$node reads what was on it"; done

@@ -17,6 +17,6 @@ refuses prints_nothing what broken_pipeline
 refuses lacks b what printf 'a\nb\n'
 refuses lacks b what sh -c 'echo a; exit 255'
 refuses lacks '\(' what echo a
-never what false
-refuses never what true
-refuses never what sh -c 'exit 255'
+refute what false
+refuses refute what true
+refuses refute what sh -c 'exit 255'
