@@ -198,13 +198,16 @@ class Pair:
         n1, n2 = self.n1, self.n2
         starts = power.starts(n1)
         update = ("--timeout", str(PATIENCE_S), "cluster", "update")
-        first = threading.Thread(target=n1.ctl, daemon=True, kwargs={"timeout": 3 * PATIENCE_S},
-                                 args=(*update, "--reboot", "always", "--command", "true"))
+        answers = []
+        first = threading.Thread(daemon=True, target=lambda: answers.append(
+            n1.ctl(*update, "--reboot", "always", "--command", "true", timeout=3 * PATIENCE_S)[1]))
         first.start()
         for node in (n2, n1):
             wait_for(f"{node.name} reboots", PATIENCE_S, node.gone)
             self.boot(node)
         first.join()
+        check("the command stops for its own node's reboot",
+              answers[0].get("ok") and answers[0]["finished"] is False, answers)
         status, answer = n1.ctl(*update, "--resume", timeout=2 * PATIENCE_S)
         check("cluster update has finished", status == 0 and answer.get("finished"), answer)
         self.complete()

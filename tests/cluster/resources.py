@@ -23,14 +23,14 @@ import oracle  # noqa: E402
 import schedule  # noqa: E402
 import world as worlds  # noqa: E402
 
-ADDRESS = "10.99.0.80"
+ADDRESS, OTHER = "10.99.0.80", "10.99.0.91"
 STUCK = "/usr/lib/ocf/resource.d/heartbeat/IPaddr2"
 
 
-def has(node):
+def has(node, address=ADDRESS):
     try:
         with open(f"/proc/{node.pid}/net/fib_trie", encoding="ascii") as file:
-            return f"|-- {ADDRESS}\n" in file.read()
+            return f"|-- {address}\n" in file.read()
     except OSError:
         return False
 
@@ -88,6 +88,25 @@ def refused(node, words, *args):
     print(f"ok: refused: {answer['error']}")
 
 
+def planned(node, words, *change):
+    plan = node.ctl("resource", "set", "ip", *change, "--plan")
+    if plan[0] != 0 or words not in str(plan[1]):
+        raise oracle.Violation(f"the plan of {' '.join(change)} lacks '{words}': {plan}")
+
+
+def readdress(world):
+    n1 = world.nodes[0]
+    planned(n1, "the resource is restarted with", "--param", f"ip={OTHER}")
+    if runs(world, n1) is not True:
+        raise oracle.Violation("a plan has changed the address")
+    schedule.must(n1, "resource", "set", "ip", "--param", f"ip={OTHER}")
+    if any(map(has, world.nodes)) or [node.name for node in world.nodes if has(node, OTHER)] != [place(n1)]:
+        raise oracle.Violation("the new address is not there alone")
+    planned(n1, "the resource keeps running", "--possible", place(n1))
+    schedule.wait_for("the one that comes after it runs again", 30, lambda: place(n1, "dummy") == n1.ctl("volume", "list")[1]["volumes"][0]["owner"])
+    print("ok: it has another address")
+
+
 def play(world, watch):
     n1, n2, n3 = world.nodes
     for node in world.nodes:
@@ -100,6 +119,7 @@ def play(world, watch):
     refused(n1, "needs parameter ip", "resource", "add", "ip", *agent[:2])
     refused(n1, "has no parameter 'pi'", "resource", "add", "ip", *agent, "--param", "pi=3")
     refused(n1, "there is no such agent", "resource", "add", "ip", "--agent", "ocf:heartbeat:Nothing")
+    refused(n1, "there is no such VM", "resource", "add", "ip", *agent, "--with", "vm:none")
     schedule.must(n1, "resource", "add", "ip", *agent, "--param", "cidr_netmask=24", "--param", "nic=eth0", "--every", "1s")
     schedule.must(n1, "resource", "add", "dummy", "--agent", "ocf:heartbeat:Dummy", "--with", "volume:data", "--after", "ip", "--every", "1s")
     schedule.wait_for("it answers", 30, lambda: runs(world, n1))
@@ -144,6 +164,8 @@ def play(world, watch):
     for other in (n1, n2):
         world.cut(n3, other)
     schedule.wait_for("it answers from another node", 90, lambda: runs(world, n1, "n3"))
+    if has(n3):
+        raise oracle.Violation("n3 has not given the address up")
     if watch.resets:
         raise oracle.Violation(f"{watch.resets} reset, though their agents stop it")
     print(f"ok: {time.monotonic() - began:.1f} s after its node was cut off it answers from another node")
@@ -162,15 +184,15 @@ def play(world, watch):
     n3.boot()
     schedule.wait_for("n3 is back", schedule.CONVERGE_S, lambda: schedule.all_up(world))
 
-    if n1.ctl("resource", "remove", "ip")[0] == 0:
-        raise oracle.Violation("removed, though another one comes after it")
+    readdress(world)
+    refused(n1, "dummy", "resource", "remove", "ip")
     schedule.must(n1, "resource", "remove", "dummy")
     schedule.must(n1, "resource", "remove", "ip")
     watch.over = True
     watch.join()
     if watch.twice:
         raise oracle.Violation(f"the address was on two nodes: {watch.twice[:5]}")
-    if any(has(node) for node in world.nodes) or watch.looks < 1000:
+    if any(has(node) or has(node, OTHER) for node in world.nodes) or watch.looks < 1000:
         raise oracle.Violation(f"it is removed and there; or nobody has looked ({watch.looks})")
     print(f"ok: looked {watch.looks} times, never on two nodes")
     oracle.writes_check(world.writes())

@@ -95,7 +95,8 @@ cluster_cut() {
 cluster_heal() { ip netns exec "$(lab netns)" nft delete table bridge cut || fail "nft"; }
 
 deploy_build() {  # deploy_build NODE...: they run what was built, also after a power cut
-	local stage node was=()
+	local stage node run was=()
+	run_dir run
 	stage=$(mktemp -d)
 	if [ -n "${LAB_STAGE:-}" ]; then
 		cp -a "$LAB_STAGE/." "$stage"
@@ -103,7 +104,7 @@ deploy_build() {  # deploy_build NODE...: they run what was built, also after a 
 		make -s -C "$BUILD_DIR" install DESTDIR="$stage" > "$stage.log" 2>&1 || fail "make install: $(tail -n 1 "$stage.log")"
 	fi
 	# usually the nodes booted with it
-	if diff -rq "$stage" "${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}/share/stage" > /dev/null 2>&1; then
+	if diff -rq "$stage" "$run/share/stage" > /dev/null 2>&1; then
 		rm -rf "$stage" "$stage.log"
 		for node in "$@"; do
 			wait_for 120 "clusterd runs on $node" on "$node" sh -c "$UNCONFIGURED"
@@ -179,11 +180,14 @@ sanlock_start() {  # sanlock_start NODE...: with a watchdog in software, until t
 	done
 }
 
-lockspace_joined() { ctl "$1" status --json | jq -e '.leases[0] | .state == "joined" and .watchdog' > /dev/null; }
+lockspace_joined() {  # as Holdfast sees it, and as sanlock does
+	ctl "$1" status --json | jq -e '.leases[0] | .state == "joined" and .watchdog' > /dev/null &&
+		on "$1" sanlock client status | grep '^s hf-' | grep -qv ADD
+}
 sanlock_join() {  # sanlock_join NODE...: one of them owns the volume, since only the owner creates its lockspace
 	local node
 	sanlock_start "$@"
-	for node in "$@"; do wait_for 300 "$node has joined the volume's lockspace" lockspace_joined "$node"; done
+	for node in "$@"; do wait_for 240 "$node has joined the volume's lockspace" lockspace_joined "$node"; done
 }
 owner_make() { [ "$(owner_of vol1)" = "$1" ] || ctl n1 volume move vol1 "$1" || fail "volume move"; }
 

@@ -12,9 +12,11 @@ lab() {
 	# Polls ask for the namespace: without a Python for each.
 	if [ "$*" = netns ]; then echo "lab-${LAB_NAME:-holdfast}"; else "$LAB" "$@"; fi
 }
+run_dir() { printf -v "$1" %s "${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}"; }  # run_dir VARIABLE: of this lab
 # on NODE CMD...: a command in a node. Like `lab exec`, which starts a Python each time, but by the kept connection where it is there.
 on() {
-	local node=$1 run=${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast} word line='' enter
+	local node=$1 run word line='' enter
+	run_dir run
 	local config=$run/ssh_config
 	polled "$*"
 	shift
@@ -79,7 +81,8 @@ prints_nothing() { lacks . "$@"; }  # prints_nothing WHAT CMD...
 EVENT_WAIT_S=6
 polled() { [ -z "${poll_log:-}" ] || echo "$1" >> "$poll_log"; }  # what a condition has asked
 events_file() {  # events_file NODE: prints the name of a file that grows with the node's events
-	local run=${LAB_CACHE:-$LAB_DIR/../../build/lab}/run/${LAB_NAME:-holdfast}
+	local run
+	run_dir run
 	[ -e "$run/ssh_config" ] || return
 	setsid -f flock -n "$run/$1/events" ssh -F "$run/ssh_config" -o ProxyCommand=false -T "$1" -- clusterctl events --follow \
 		>> "$run/$1/events" 2> /dev/null < /dev/null
@@ -110,6 +113,14 @@ soon() {
 }
 wait_for() {  # wait_for SECONDS WHAT CMD...
 	soon "$1" "${@:3}" || fail "gave up waiting for $2"
+	say "ok: $2"
+}
+throughout() {  # throughout SECONDS WHAT CMD...: the command succeeds each time
+	local end=$((SECONDS + $1))
+	while [ $SECONDS -lt $end ]; do
+		"${@:3}" || fail "not true all the time: $2"
+		sleep 0.5
+	done
 	say "ok: $2"
 }
 # refute WHAT CMD...: the command says no, by status 1. ssh's 255, or a missing program's 127, proves nothing.

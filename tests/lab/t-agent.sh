@@ -56,7 +56,7 @@ ctl n1 vm agent ga fsfreeze --time 5 || fail "fsfreeze"
 ctl n1 vm migrate ga --to n2 --live || fail "migrate"
 at=n2
 wait_for 120 "frozen, it has moved, and writes on without anybody's help" writes_on 0
-refused 'already thawed' n1 vm agent ga fsthaw
+refused 'were already thawed' n1 vm agent ga fsthaw
 
 # The guest has no systemd: this stands for `systemctl is-failed -q shop`, and counts its calls.
 guest_do 'printf "#!/bin/sh\\\\necho guest: asked \$* > /dev/console; test -e /failed\\\\n" > /bin/systemctl; chmod +x /bin/systemctl'
@@ -80,7 +80,7 @@ guest_wait
 guest_do 'echo c > /proc/sysrq-trigger'
 is_down() { [[ $(vm_at ga) == stopped* ]]; }
 wait_for 120 "one that panics stays down, if it is to" is_down
-ctl n2 why vm ga | grep -q panic || fail "why does not know: $(ctl n2 why vm ga)"
+why_has n2 vm ga VM_PANIC || fail "why does not know: $(ctl n2 why vm ga)"
 
 ctl n1 vm start ga || fail "vm start"
 guest_wait

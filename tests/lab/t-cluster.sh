@@ -166,7 +166,7 @@ on n1 sh -c 'cat > /root/second.json' << 'END'
 {"format": "holdfast-config", "version": 1,
  "vms": [{"name": "other", "memory_mib": 128, "cpus": 1, "kernel": "/lab-boot/vmlinuz-guest", "disks": [{"volume": "vol1", "path": "second.img"}]}]}
 END
-refused "VM busy" n1 config import /root/second.json
+refused "is a disk of VM busy, under this name or another" n1 config import /root/second.json
 before=$(picture)
 refused_as "EALREADY running" n1 vm start busy
 refused_as "EBUSY running" n1 vm delete busy

@@ -52,7 +52,7 @@ background n2 probe "while dd if=/dev/zero of=$MNT/long bs=64k count=32 oflag=di
 wait_for 240 "n2 writes by a layout" told n2 '"layouts": [1-9]'
 lab link n2 storage down
 wait_for 180 "n2's only path has failed" told n2 '"failed": true'
-ended n2 probe && fail "a write has failed instead of being held"
+refute "a write has failed instead of being held" ended n2 probe
 on n2 dmsetup message hf-v1-lun 0 fail_if_no_path || fail "dmsetup message" # as without a map
 wait_for 180 "n2 is block-redirected" is_state n2 block-redirected
 wait_for 240 "the write under way failed: it may still happen" ended n2 probe

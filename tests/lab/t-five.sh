@@ -12,11 +12,10 @@ GUEST=10.77.3.67
 split() { cluster_cut "$1" "$2" && cluster_cut "$2" "$1"; }
 runs_on() { [[ $(vm_place v n1) =~ ^n[$1]$ ]] && guest_writes $GUEST; }
 lacks_quorum() { ctl "$1" quorum status > "$W/quorum" 2>&1; [ $? = 5 ]; }
-attached() { ctl n1 volume list --json | jq -e --argjson n "$1" '.volumes[0].attached | length == $n' > /dev/null; }
 votes_are() { [ "$(ctl n1 quorum status --json | jq .votes.expected)" = "$1" ]; }
 
 cluster_with_volume n1 n2 n3 n4 n5
-wait_for 300 "all have the volume" attached 5
+wait_for 300 "all have the volume" volume_attached 5
 stamper_create v $GUEST --isolation 0
 [ "$(owner_of vol1)" = n4 ] || ctl n1 volume move vol1 n4 || fail "volume move"
 ctl n1 vm start v --to n5 || fail "vm start"
@@ -35,7 +34,7 @@ ctl n1 node remove n5 || fail "node remove"
 ctl n1 cluster set --tie-break 1 || fail "cluster set"
 wait_for 120 "four nodes have three votes" votes_are 3
 ctl n1 quorum status
-wait_for 300 "all have the volume" attached 4
+wait_for 300 "all have the volume" volume_attached 4
 ctl n1 vm stop v --force && ctl n1 vm start v --to n4 || fail "vm start"
 wait_for 300 "the VM writes on n4, which has no vote" runs_on 4
 split "n1 n2" "n3 n4"

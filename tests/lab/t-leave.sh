@@ -30,8 +30,7 @@ cluster_make n1 n2 n3
 volume_make
 lun=$(ctl n1 volume list --json | jq -r '.volumes[0].lun')
 path=$(ctl n1 lun list --json | jq -r --arg id "$lun" '.luns[] | select(.id == $id) | .paths[0]')
-whole() { ctl n1 volume list --json | jq -e '.volumes[0] | .state == "active" and (.attached | length) == 3' > /dev/null; }
-wait_for 240 "all have the volume" whole
+wait_for 240 "all have the volume" volume_attached 3
 [ "$(owner_of vol1)" = n3 ] || ctl n1 volume move vol1 n3 || fail "volume move"
 
 say "a VM that can go nowhere"

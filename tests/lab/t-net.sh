@@ -6,48 +6,15 @@
 # packets pass unsegmented both ways and arrive whole; the kernel receives, but not for a VM that is paused; a VM that comes back
 # from a file tells its neighbours.
 . "$(dirname "$0")/lib.sh"
-D=/root/nettest # in the node
-VMM=$BUILD_DIR/vmm/vmm
-STAMPER=$BUILD_DIR/tests/lab/guest/stamper
-for p in "$VMM" "$STAMPER"; do [ -x "$p" ] || skip "$p is not built"; done
-W=$(mktemp -d)
-GUEST=10.99.0.2
-clean_up() {
-	[ $? = 0 ] || on n1 tail -n 40 $D/run/vmm.log $D/run/serial.log $D/start.log
-	on n1 sh -c "kill -9 \$(cat $D/run/vmm.pid); ip link del hfnet0; ip link del nt0" 2> /dev/null
-	rm -rf "$W"
-}
-trap clean_up EXIT
+# shellcheck source=one-vmm.sh
+. "$LAB_DIR/one-vmm.sh"
+APPEND="hf.ram_mib=1 hf.interval_ms=1000" NIC='"mtu":9000,"offload":true,"queues":2'
+push n1 "$LAB_DIR/vmm/flow" $D/flow || fail push
 
-"$LAB_DIR/guest/mkguest" --root "${LAB_CACHE:-$BUILD_DIR/lab}/root" --stamper "$STAMPER" --out "$W" || fail mkguest
-on n1 sh -c "rm -rf $D; mkdir -p -m 700 $D/run; chmod 711 $D /root
-	modprobe kvm_amd 2>/dev/null; modprobe kvm_intel 2>/dev/null; modprobe tun 2>/dev/null; test -c /dev/kvm" ||
-	skip "n1 has no /dev/kvm"
-push n1 "$VMM" $D/vmm && guest_push n1 $D || fail push
-push n1 "$LAB_DIR/vmm/vmmctl" $D/vmmctl && push n1 "$LAB_DIR/vmm/flow" $D/flow || fail push
-# A switch of its own with one host at it.
-on n1 sh -c "chmod 755 $D/vmm $D/vmmctl $D/flow; truncate -s 16M $D/disk.img
-	ip link add hfnet0 type bridge && ip link add nt0 type veth peer name nt1 && ip link set nt1 master hfnet0 &&
-	ip addr add 10.99.0.1/24 dev nt0 && ip link set nt0 up && ip link set nt1 up && ip link set hfnet0 up" || fail "no switch"
-
-config() { # config MTU
-	on n1 sh -c "cat > $D/config.json" << CONFIG
-{"name":"t","uuid":"5a3c2b10-0000-4000-8000-000000000079","generation":5,"uid":64078,"cpus":2,"memory_mib":192,
- "kernel":"$D/vmlinuz","initrd":"$D/initrd","disks":[{"file":"$D/disk.img"}],
- "append":"console=ttyS0 panic=-1 hf.ip=$GUEST/24 hf.ram_mib=1 hf.interval_ms=1000",
- "nets":[{"tap":"hft0","bridge":"hfnet0","mac":"52:54:00:4d:49:79","mtu":$1,"offload":true,"queues":2}],"lease":"$D/lease","run_dir":"$D/run"}
-CONFIG
-}
-serial_has() { on n1 grep -aq "$1" $D/run/serial.log; }
-ended() { ! on n1 sh -c "kill -0 \$(cat $D/run/vmm.pid) 2>/dev/null"; }
-start() { # start [OPTION...]
-	on n1 sh -c "rm -f $D/run/*; cd / && setsid $D/vmm --config $D/config.json $* < /dev/null > $D/start.log 2>&1 &"
-}
 answers() { on n1 ping -q -c 1 -W 5 $GUEST > /dev/null; }
-ctl() { on n1 $D/vmmctl $D/run/control.sock "$@"; }
 # Frames above the MTU at the tap. Their share of all frames would depend on the speed, by which TCP sizes its bursts.
 large_frames_watch() { # src|dst
-	on n1 sh -c "tcpdump -n -s 96 -c 100 -i hft0 -q $1 host $GUEST and greater 9100 > $D/large-$1 2>&1 < /dev/null &"
+	on n1 sh -c "tcpdump -n -s 96 -c 100 -i t0 -q $1 host $GUEST and greater 9100 > $D/large-$1 2>&1 < /dev/null &"
 	wait_for 60 "tcpdump listens" on n1 grep -q listening "$D/large-$1"
 }
 large_frames_seen() { on n1 grep -q '^100 packets captured' "$D/large-$1"; }
@@ -66,17 +33,17 @@ transmitter_is() {
 
 on n1 sh -c "printf HFLEASE1 > $D/lease; truncate -s 4096 $D/lease"
 lease_set 8 1
-config 9000
+config "\"cpus\":2,\"memory_mib\":192,$K,\"disks\":[{\"file\":\"$D/disk.img\"}],\"lease\":\"$D/lease\""
 out=$(on n1 sh -c "timeout 60 $D/vmm --foreground --config $D/config.json < /dev/null 2>&1")
 case $out in *"mtu: 9000, but bridge hfnet0 carries only 1500"*) say "ok: refused: a jumbo guest on a small switch" ;; *) fail "a jumbo guest on a small switch: $out" ;; esac
 
-on n1 sh -c "ip link set nt0 mtu 9000; ip link set nt1 mtu 9000; ip link set hfnet0 mtu 9000"
-start
+on n1 sh -c "ip link set vt0 mtu 9000; ip link set vt1 mtu 9000; ip link set hfnet0 mtu 9000"
+spawn
 wait_for 240 "the guest answers" answers
 wait_for 60 "the guest has the MTU" serial_has 'eth0 mtu 9000'
 # features are bits from 0: CSUM GUEST_CSUM - MTU - MAC - GUEST_TSO4 GUEST_TSO6 GUEST_ECN - HOST_TSO4 HOST_TSO6 HOST_ECN - MRG_RXBUF STATUS CTRL_VQ --- ANNOUNCE MQ
 serial_has 'features 11010101110111011100011' || fail "offloads were not agreed on: $(on n1 grep -a 'eth0 mtu' $D/run/serial.log)"
-is 9000 "$(on n1 cat /sys/class/net/hft0/mtu)" "so has the tap"
+is 9000 "$(on n1 cat /sys/class/net/t0/mtu)" "so has the tap"
 on n1 ping -q -c 1 -W 20 -M 'do' -s 8972 $GUEST > /dev/null || fail "a packet of 9000 bytes does not pass"
 say "ok: a packet of 9000 bytes passes"
 large_frames_watch src
@@ -98,7 +65,7 @@ wait_for 60 "the vmm transmits when the lease needs a second clock" transmitter_
 lease_set 32 0
 
 ctl pause > /dev/null || fail pause
-taken() { on n1 cat /sys/class/net/hft0/statistics/tx_packets; }
+taken() { on n1 cat /sys/class/net/t0/statistics/tx_packets; }
 before=$(taken)
 refute "a paused VM answers" on n1 ping -q -c 9 -i 0.2 -W 1 $GUEST
 more=$(($(taken) - before))
@@ -110,9 +77,9 @@ is same "$(on n1 $D/flow $GUEST same 8)" "8 MiB arrive whole"
 
 on n1 sh -c "$D/vmmctl $D/run/control.sock save path=$D/saved" > /dev/null && ctl quit > /dev/null || fail save
 wait_for 60 "the saved VM's process ends" ended
-start --restore $D/saved
+spawn --restore $D/saved
 wait_for 240 "it is loaded" sh -c "'$LAB' exec n1 -- $D/vmmctl $D/run/control.sock status | grep -q '\"state\": \"ready\"'"
-on n1 sh -c "tcpdump -l -tt -n -i nt0 arp or rarp > $D/heard 2> $D/listens & until grep -q listening $D/listens; do sleep 0.1; done"
+on n1 sh -c "tcpdump -l -tt -n -i vt0 arp or rarp > $D/heard 2> $D/listens & until grep -q listening $D/listens; do sleep 0.1; done"
 resumed=$(on n1 sh -c "date +%s.%N; $D/vmmctl $D/run/control.sock resume generation=6 > /dev/null && date +%s.%N") || fail "resume"
 wait_for 60 "the vmm announces it (RARP)" on n1 grep -q 'Reverse Request who-is 52:54:00:4d:49:79' $D/heard
 wait_for 60 "it announces itself (ARP)" on n1 grep -Eq "ARP, (Request who-has $GUEST tell|Announcement) $GUEST|ARP, Reply $GUEST is-at" $D/heard

@@ -49,8 +49,7 @@ wait_for 240 "a runs on n3" vm_is a "running n3"
 image n3 > "$W/dd" || fail "n3 cannot read its VM's image: $(cat "$W/dd")"
 refute "n2 is still served the image of a VM that left it" image n2
 ctl n1 volume move vol1 n2 || fail "volume move"
-owned_by_n2() { [ "$(owner_of vol1)" = n2 ]; }
-wait_for 240 "n2 owns vol1" owned_by_n2
+wait_for 240 "n2 owns vol1" volume_active vol1 n2
 is "running n3" "$(vm_at a)" "a runs on under another owner"
 refute "the new owner serves n1 the image of a VM of n3" image n1
 

@@ -50,7 +50,7 @@ stranger() { [ "$(holders n1 n3)" = n3 ]; }
 on n3 sh -c "setsid sanlock client command -r $(lease n3) -c /bin/sleep 100000 > /dev/null 2>&1 < /dev/null &"
 wait_for 60 "a stranger on n3 holds the lease" stranger
 refute "it starts" ctl n1 vm start a --to n1
-events_of n1 VM_START_FAILED a | grep "node id 3" || fail "nobody says who holds it"
+events_of n1 VM_START_FAILED a | grep "held by node id 3" || fail "nobody says who holds it"
 
 say "a sanlock that stands still: the watchdog resets the node"
 boot=$(on n3 cat /proc/sys/kernel/random/boot_id)

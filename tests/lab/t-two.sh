@@ -117,7 +117,8 @@ for kind in $(parts); do
 	lab power-off $b
 	boot $a
 	wait_for 120 "$a waits for $b" says $a "missing: $b"
-	refute "$a goes on without what $b has changed" soon 15 quorate $a true
+	[ "$kind" != share ] || wait_for 120 "the witness tells $a why" says $a "only node $b has"
+	throughout 15 "$a does not go on without what $b has changed" quorate $a false
 	ctl $a quorum status
 	is 5 $? "the exit status says that there is no quorum"
 	[ "$kind" != disk ] || disk_forced

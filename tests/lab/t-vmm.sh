@@ -5,39 +5,11 @@
 # One vmm on one node, no cluster: what cannot start says why; a stock kernel boots, writes its disk,
 # answers over the bridge, talks on serial port and console, obeys the power button; SIGTERM ends it.
 . "$(dirname "$0")/lib.sh"
-D=/root/vmmtest # in the node
-VMM=$BUILD_DIR/vmm/vmm
-STAMPER=$BUILD_DIR/tests/lab/guest/stamper
-STAMPCHECK=$BUILD_DIR/tests/lab/checker/stampcheck
-for p in "$VMM" "$STAMPER" "$STAMPCHECK"; do [ -x "$p" ] || skip "$p is not built"; done
-W=$(mktemp -d)
-GUEST=10.77.3.78
-clean_up() {
-	on n1 sh -c "kill -9 \$(cat $D/run/vmm.pid)" 2> /dev/null
-	rm -rf "$W"
-}
-trap clean_up EXIT
+# shellcheck source=one-vmm.sh
+. "$LAB_DIR/one-vmm.sh"
+APPEND="hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10"
 
-"$LAB_DIR/guest/mkguest" --root "${LAB_CACHE:-$BUILD_DIR/lab}/root" --stamper "$STAMPER" --out "$W" || fail mkguest
-on n1 sh -c "rm -rf $D; mkdir -p -m 700 $D/run; chmod 711 $D /root
-	modprobe kvm_amd 2>/dev/null; modprobe kvm_intel 2>/dev/null; modprobe tun 2>/dev/null; test -c /dev/kvm" ||
-	skip "n1 has no /dev/kvm"
-push n1 "$VMM" $D/vmm && guest_push n1 $D || fail push
-on n1 chmod 755 $D/vmm
-missing=$(on n1 ldd $D/vmm | grep 'not found')
-[ -z "$missing" ] || skip "in the lab's root tree: $missing"
-on n1 sh -c "dd if=/dev/zero of=$D/disk.img bs=1M count=16 2>/dev/null; echo 'not a kernel' > $D/text; ip link set vmbr0 up
-	ip link add vt0 type veth peer name vt1; ip link set vt1 master vmbr0; ip link set vt1 up; ip addr add 10.77.3.79/24 dev vt0; ip link set vt0 up" 2> /dev/null
-
-config() { # config JSON-MEMBERS [COMMAND]: over the usual ones; and a command after that
-	on n1 sh -c "cat > $D/config.json${2:+ && $2}" << CONFIG
-{"name":"t","uuid":"5a3c2b10-0000-4000-8000-000000000078","generation":5,"uid":64078,
- "append":"console=ttyS0 panic=-1 hf.ip=$GUEST/24 hf.ram_mib=8 hf.tell_every=20 hf.interval_ms=10",
- "nets":[{"tap":"t0","bridge":"vmbr0","mac":"52:54:00:4d:49:78"}],"run_dir":"$D/run",$1}
-CONFIG
-}
-C="\"cpus\":1,\"memory_mib\":128"
-K="\"kernel\":\"$D/vmlinuz\",\"initrd\":\"$D/initrd\""
+on n1 sh -c "echo 'not a kernel' > $D/text"
 refused() { # refused WHAT TEXT-IN-THE-ERROR MEMBERS [WRAPPER]
 	local out
 	out=$(config "$3" "timeout 60 ${4:-} $D/vmm --foreground --config $D/config.json < /dev/null 2>&1")
@@ -68,15 +40,8 @@ refused "a truncated ISO" "$D/odd" "$C,\"firmware\":\"$BIOS\",\"disks\":[{\"file
 refused "a host without KVM" "/dev/kvm: No such file" "$C,$K" "unshare -m sh -c 'mount -t tmpfs none /dev && exec \"\$@\"' sh"
 refused "too many processors" "cpus: 65; allowed: an integer from 1 to 64" "\"cpus\":65,\"memory_mib\":128,$K"
 
-start() { # start CPUS
-	config "\"cpus\":$1,$K,\"memory_mib\":128,\"disks\":[{\"file\":\"$D/disk.img\"}]"
-	on n1 sh -c "rm -f $D/run/*; cd / && setsid $D/vmm --config $D/config.json < /dev/null > $D/start.log 2>&1 &"
-	wait_for 240 "the vmm answers ($1 vCPUs)" on n1 test -S $D/run/control.sock
-}
-serial_has() { on n1 grep -aq "$1" $D/run/serial.log; }
-ended() { ! on n1 sh -c "kill -0 \$(cat $D/run/vmm.pid) 2>/dev/null"; }
-
-start 3
+boot() { start "\"cpus\":$1,$K,\"memory_mib\":128,\"disks\":[{\"file\":\"$D/disk.img\"}]"; }  # boot CPUS
+boot 3
 wait_for 300 "a stamp of generation 5 is on the disk" serial_has '^ack [0-9]* 5 '
 serial_has 'Brought up 1 node, 3 CPUs' || fail "the guest has not three processors"
 wait_for 120 "the guest answers over the bridge" on n1 ping -q -c 1 -W 5 $GUEST
@@ -90,18 +55,15 @@ serial_has 'Linux version' && on n1 test -S $D/run/serial.sock -a -S $D/run/cons
 late=$(on n1 sh -c "timeout 20 socat -u -T 5 UNIX-CONNECT:$D/run/serial.sock - | grep -ac 'Linux version'")
 [ "$late" -ge 1 ] || fail "a late reader of serial.sock does not see the boot"
 say "ok: a late reader of the serial port sees the boot"
-push n1 "$LAB_DIR/vmm/vmmctl" $D/vmmctl && on n1 chmod 755 $D/vmmctl
-on n1 $D/vmmctl $D/run/control.sock shutdown || fail "shutdown"
+ctl shutdown || fail "shutdown"
 wait_for 240 "the power button ends the VM" ended
 on n1 grep -q 'guest-shutdown' $D/run/vmm.log || fail "vmm.log does not say guest-shutdown"
-lab pull n1 $D/disk.img "$W/disk.img" && "$STAMPCHECK" "$W/disk.img" > "$W/check" || fail "stampcheck: $(cat "$W/check")"
-say "ok: the chain of stamps on the disk is whole"
+stamps_whole $D/disk.img
 
-start 8
+boot 8
 wait_for 400 "eight vCPUs boot" serial_has 'guest: ready'
 serial_has 'Brought up 1 node, 8 CPUs' || fail "the guest has not eight processors"
 on n1 sh -c "kill -TERM \$(cat $D/run/vmm.pid)"
 wait_for 240 "SIGTERM ends the VM" ended
 refute "the tap is left behind" on n1 test -e /sys/class/net/t0
-say "ok: the tap is gone"
 on n1 losetup -d "$RO"

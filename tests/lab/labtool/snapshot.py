@@ -18,12 +18,14 @@ from .config import HARDWARE, HERE, LabError, machines, run, say, wait_until
 
 SHAPE = ("root", "nodes", "luns", "luns_4k", "lun_bytes", "memory", "cpus", "san_memory",
          "keep_root")
-MOUNT = "mount -t 9p -o trans=virtio,version=9p2000.L,msize=524288,cache=none,ro lab /lab"
+UNMOUNT = "grep ' /lab ' /proc/mounts > /run/lab/fstab && umount /lab"
+MOUNT = "read -r tag at type options rest < /run/lab/fstab && mount -t $type -o $options $tag $at"
 
 
 def place(lab, state, name, tsc_khz):
     """The directory of the snapshot. Its parent stands for all files that went into the nodes."""
-    files = hashlib.sha256(accel.boot_id().encode())
+    installed = os.stat(shutil.which("qemu-system-x86_64")).st_mtime
+    files = hashlib.sha256(f"{accel.boot_id()} {installed}".encode())
     for path in (*sorted(Path(lab.share, "stage").rglob("*")), *sorted(Path(HERE).glob("node/*")),
                  *sorted(Path(HERE).glob("labtool/*.py")), Path(HERE, "cluster.sh")):
         files.update(path.name.encode() + (path.read_bytes() if path.is_file() else b""))
@@ -80,7 +82,7 @@ def save(lab, state):
     target.parent.mkdir(parents=True, exist_ok=True)
     for other in set(target.parent.parent.iterdir()) - {target.parent}:
         shutil.rmtree(other, ignore_errors=True)
-    on_all(lab, state, "umount /lab")  # QEMU cannot save a mounted 9p share
+    on_all(lab, state, UNMOUNT)  # QEMU cannot save a mounted 9p share
     for machine in machines(state):
         shell.disconnect(lab, machine)
     for machine in machines(state):

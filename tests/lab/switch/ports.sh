@@ -148,7 +148,7 @@ with_other_features() {
 		# shellcheck disable=SC2086 # words
 		must vm $command
 		connected "after vm $command"
-		reaches a 192.168.0.2 "-I 192.168.0.8" && fail "the guard is gone"
+		separated "the guard holds after vm $command" "-I 192.168.0.8 192.168.0.2"
 	done
 	nic a guards=none,ip=none
 }
