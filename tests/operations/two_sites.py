@@ -27,10 +27,8 @@ backend.LUNS = 4
 
 
 class NativeSites(backend.Native):
-    """`own` are addresses of this process, and reach() those of the nodes as it sees them."""
+    """`own` are addresses of this process."""
     nodes, remote, own = NODES, (DR,), ("10.99.0.253", "10.99.0.254")
-    tick_ms = 8
-    reach = staticmethod(backend.Native.address)
 
     def __init__(self, options):
         self.stages = dict.fromkeys(NODES, options.stage)
@@ -43,10 +41,6 @@ class NativeSites(backend.Native):
     def power_on(self, node):
         self.options.stage = self.stages.get(node, self.stages[DR])
         super().power_on(node)
-
-    def mapped_device(self, node, name):
-        device = self.running[node][2].devices[name].dev
-        return f"{os.major(device)} {os.minor(device)}"
 
 
 def passes(options):

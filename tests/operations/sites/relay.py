@@ -119,7 +119,7 @@ class Relay:
 
     def connect(self, accepted, to, inward, outward):
         with (contextlib.suppress(OSError), accepted,
-              outward.wrap_socket(socket.create_connection((self.c.backend.reach(to), PORT), 20))
+              outward.wrap_socket(socket.create_connection((self.c.backend.address(to), PORT), 20))
               as receiver, inward.wrap_socket(accepted, server_side=True) as sender):
             self.carry(End(sender), End(receiver))
 

@@ -150,6 +150,12 @@ class Journey:
             self.holds()
         c.do(MAIN, "replica disable big")
 
+    def other_cluster(self):
+        for name, site in ("migration to another cluster", DR), ("migration back", MAIN):
+            self.verb(name, LINEAR, f"vm migrate big --to-cluster {site}", self.g.node())
+            self.g.site = site
+            self.holds()
+
     def stopped_vm(self):
         c = self.c
         c.do(MAIN, "vm checkpoint create big two")
@@ -192,8 +198,8 @@ class Journey:
             self.g.remove()
 
     def play(self):
-        for part in (self.running_vm, self.backups, self.replica, self.stopped_vm, self.trim,
-                     self.template):
+        for part in (self.running_vm, self.backups, self.replica, self.other_cluster,
+                     self.stopped_vm, self.trim, self.template):
             part()
         return self.work
 
@@ -213,8 +219,18 @@ def excesses(small, large, most_bytes):
                 yield text
 
 
+def ssh_replace(c):
+    """A TCP connection to `vm receive` stands in for SSH, which tests/lab/t-transfer.sh has."""
+    for node in *c.nodes, DR:
+        other = c.backend.address(MAIN if node == DR else DR)
+        c.shell(node, f"echo '#!/bin/sh\nexec socat -t 60 - TCP:{other}:22' > /usr/local/sbin/ssh &&"
+                      " chmod +x /usr/local/sbin/ssh && setsid -f socat -t 60 TCP-LISTEN:22,fork "
+                      f"EXEC:'clusterctl vm receive --volume vol1 --allow {HOME}' > /dev/null 2>&1")
+
+
 def compare(c, mib, places, thin):
     c.second_volume()
+    ssh_replace(c)
     small, large = (Journey(c, mib * n, places * n, thin).play() for n in (1, 10))
     found = list(excesses(small, large, thin and 10 * mib * MIB // THIN_SHARE))
     assert not found, "\n".join(found)

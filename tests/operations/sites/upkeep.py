@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Replicas and backups while the administrator repairs and upgrades the cluster."""
+import os
 import shutil
 import signal
 
@@ -13,7 +14,8 @@ PROGRAMS = "/usr/sbin/clusterd /usr/libexec/holdfast/protect-worker /usr/libexec
 
 def in_maintenance(c, line):
     c.do(MAIN, "volume mode vol1 maintenance")
-    c.shell(MAIN, f"mknod /dev/data b {c.backend.mapped_device(MAIN, 'hf-vol1-data')} && "
+    device = c.backend.running[MAIN][2].devices["hf-vol1-data"].dev
+    c.shell(MAIN, f"mknod /dev/data b {os.major(device)} {os.minor(device)} && "
                   f"mount -m -t xfs -o nouuid /dev/data /run/data && (cd /run/data && {line}) && "
                   "umount /run/data && rm /dev/data")
     c.do(MAIN, "volume mode vol1 direct")

@@ -8,6 +8,7 @@ from operations import MACHINE
 
 MAIN, DR = "n1", "n4"
 SPAN, STRIDE = 1021, 37  # in blocks of 4 KiB
+TICK_MS = 8
 
 
 class Sites(Cluster):
@@ -122,7 +123,7 @@ class Guest:
         """Goes on after what the disks have, which must be at rest."""
         first = self.holds() + 1
         self.bursts = [b for b in self.bursts if b[0] < first] + [(first, self.ask(1, 0)[1])]
-        self.ask(7, self.c.backend.tick_ms)
+        self.ask(7, TICK_MS)
         self.ask(4, first, count, SPAN, STRIDE)
         return sum(self.ask(6)) - 1 if count < 1 << 30 else None
 

@@ -217,7 +217,12 @@ static void cgroup_says(void)
 	unlink(events);
 	CU_ASSERT_EQUAL(mkdir(events, 0700), 0);
 	CU_ASSERT_EQUAL(cd_vmproc_look("c"), -EISDIR);
+	CU_ASSERT_EQUAL(cd_presence_forget("c"), -EISDIR); /* cannot look: nothing is removed */
+	CU_ASSERT_EQUAL(access(lock, F_OK), 0);
 	rmdir(events);
+	cd_path(events, sizeof(events), CD_DIR_RUN, "group");
+	CU_ASSERT_EQUAL(cd_presence_forget("c"), 0);
+	CU_ASSERT(access(events, F_OK) < 0 && access(lock, F_OK) < 0);
 }
 
 static void one_each(void)
