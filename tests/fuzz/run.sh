@@ -15,6 +15,7 @@ if command -v ccache >/dev/null; then
 	cc='ccache clang'
 	export CCACHE_BASEDIR="$top" CCACHE_NOHASHDIR=1
 fi
+lld=$(command -v ld.lld)
 sanitizers=address,undefined
 # shellcheck disable=SC2089 # the quotes are for C
 cflags="-std=gnu17 -D_GNU_SOURCE -DCL_RECORD_MAX=8192u -gline-tables-only -O1 -I. -fno-sanitize-recover=undefined -DHF_LIBEXECDIR=\"/x\" -DHF_SBINDIR=\"/x\" $(pkg-config --cflags libxml-2.0)"
@@ -38,7 +39,7 @@ compile() {
 # build NAME SANITIZERS
 build() {
 	# shellcheck disable=SC2046,SC2086,SC2090 # words
-	(cd "$top" && clang $cflags -fsanitize="$2" -o "$out/$1.bin" "$here/$1.c" \
+	(cd "$top" && clang $cflags ${lld:+-fuse-ld=lld} -fsanitize="$2" -o "$out/$1.bin" "$here/$1.c" \
 		$(sources "$1" | while read -r file; do object "$file"; done) \
 		$(sed -n 's,^.*fuzz-flags: *,,p' "$here/$1.c"))
 }
