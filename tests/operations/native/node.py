@@ -15,10 +15,13 @@ import time
 import uuid
 
 PIVOT_ROOT, MNT_DETACH = 155, 2
+# A KVM without VT-x or AMD-V emulates each instruction of the guest, and is far slower than kvm.c.
+with open("/proc/cpuinfo", encoding="ascii") as cpuinfo:
+    HAS_KVM = os.path.exists("/dev/kvm") and {"vmx", "svm"} & set(cpuinfo.read().split())
 CHARACTER_DEVICES = {"null": (1, 3), "zero": (1, 5), "random": (1, 8), "urandom": (1, 9),
                      "fuse": (10, 229), "net/tun": (10, 200),
                      # preload.c answers for a /dev/kvm that is the null device
-                     "kvm": (10, 232) if os.path.exists("/dev/kvm") else (1, 3)}
+                     "kvm": (10, 232) if HAS_KVM else (1, 3)}
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "LANG": "C",
                "HOLDFAST_RESET_FILE": "/run/reset"}  # never the host's /proc/sysrq-trigger
 # The existing namespace tests know how to run corosync without an init system.

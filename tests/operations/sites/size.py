@@ -223,8 +223,8 @@ def ssh_replace(c):
     """A TCP connection to `vm receive` stands in for SSH, which tests/lab/t-transfer.sh has."""
     for node in *c.nodes, DR:
         other = c.backend.address(MAIN if node == DR else DR)
-        c.shell(node, f"echo '#!/bin/sh\nexec socat -t 60 - TCP:{other}:22' > /usr/local/sbin/ssh &&"
-                      " chmod +x /usr/local/sbin/ssh && setsid -f socat -t 60 TCP-LISTEN:22,fork "
+        c.shell(node, f"cd /usr/local/sbin && echo '#!/bin/sh\nsocat -t 60 - TCP:{other}:22' > ssh "
+                      "&& chmod +x ssh && setsid -f socat -t 60 TCP-LISTEN:22,fork "
                       f"EXEC:'clusterctl vm receive --volume vol1 --allow {HOME}' > /dev/null 2>&1")
 
 
