@@ -7,7 +7,7 @@
  *   SG_IO on /dev/sdX goes to that LUN's reservation model (tests/cluster/target.h);
  *   KVM's ioctls go to kvm.c where /dev/kvm is not KVM.
  */
-#include <dirent.h>
+#undef _FILE_OFFSET_BITS /* it would rename open() */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/dm-ioctl.h>
@@ -51,62 +51,46 @@ static ssize_t exchange(const char *path, const void *request, size_t len_bytes,
 	return n;
 }
 
-/* By minor number: a descriptor of the device at the last scan, as pid << 32 | fd. */
-static _Atomic uint64_t holders[1 << 16];
+/*
+ * The loop driver does not report its openers.  So each open() of a mapped device locks a byte far
+ * beyond its end.  That lock lasts as long as the open file does, in whichever process.
+ */
+#define MARKS ((off_t)1 << 62)
 
-/* The minor number of the mapped device behind that descriptor, or -1. */
-static long minor_behind(uint64_t holder)
+int open(const char *path, int flags, ...)
 {
-	char path[64], target[32] = "";
+	struct flock mark = { .l_type = (flags & O_ACCMODE) == O_WRONLY ? F_WRLCK : F_RDLCK,
+			      .l_len = 1 };
+	va_list arguments;
+	int fd;
 
-	(void)snprintf(path, sizeof(path), "/proc/%u/fd/%u", (unsigned)(holder >> 32),
-		       (unsigned)holder);
-	if (readlink(path, target, sizeof(target) - 1) < 0 || strncmp(target, "/dev/dm-", 8) != 0 ||
-	    strchr(target, ' '))
-		return -1;
-	return strtol(target + 8, NULL, 10);
-}
-
-static bool process_opens(unsigned long pid, long wanted)
-{
-	const struct dirent *entry;
-	bool found = false;
-	char path[64];
-	DIR *fds;
-
-	(void)snprintf(path, sizeof(path), "/proc/%lu/fd", pid);
-	fds = opendir(path);
-	if (!fds)
-		return false;
-	while ((entry = readdir(fds))) {
-		uint64_t holder = pid << 32 | strtoul(entry->d_name, NULL, 10);
-		long number = minor_behind(holder);
-
-		if (number >= 0)
-			holders[(uint16_t)number] = holder;
-		found |= number == wanted;
+	va_start(arguments, flags);
+	fd = openat(AT_FDCWD, path, flags, __OPEN_NEEDS_MODE(flags) ? va_arg(arguments, int) : 0);
+	va_end(arguments);
+	if (fd >= 0 && strncmp(path, "/dev/dm-", 8) == 0) {
+		mark.l_start = MARKS | (off_t)getpid() << 32 | fd;
+		(void)fcntl(fd, F_OFD_SETLK, &mark);
 	}
-	closedir(fds);
-	return found;
+	return fd;
 }
 
-/* The loop driver does not report its openers, so this node's descriptors are searched. */
+/* What _FORTIFY_SOURCE calls instead. */
+int __open_2(const char *path, int flags) // NOLINT: glibc's name
+{
+	return open(path, flags, 0);
+}
+
+int open64(const char *path, int flags, ...) __attribute__((alias("open")));
+
 static bool is_open(dev_t device)
 {
-	const struct dirent *entry;
-	bool found = false;
-	DIR *processes;
+	struct flock marks = { .l_type = F_WRLCK, .l_start = MARKS };
+	CL_CLEANUP_CLOSE int fd = -1;
+	char path[32];
 
-	if (minor_behind(holders[(uint16_t)minor(device)]) == minor(device))
-		return true;
-	processes = opendir("/proc");
-	if (!processes)
-		abort();
-	while (!found && (entry = readdir(processes)))
-		if (entry->d_name[0] >= '1' && entry->d_name[0] <= '9')
-			found = process_opens(strtoul(entry->d_name, NULL, 10), minor(device));
-	closedir(processes);
-	return found;
+	(void)snprintf(path, sizeof(path), "/dev/dm-%u", minor(device));
+	fd = openat(AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
+	return fd >= 0 && fcntl(fd, F_OFD_GETLK, &marks) == 0 && marks.l_type != F_UNLCK;
 }
 
 /* The command goes out in io->padding, and the errno comes back in it. */
@@ -137,8 +121,7 @@ static int dm_ioctl(unsigned command, struct dm_ioctl *io)
 	if (dm_call(command, io) < 0)
 		return -1;
 	snprintf(device, sizeof(device), "/dev/dm-%u", minor(io->dev));
-	/* Searching is slow, and csvd reads the count only of a VM's disks. */
-	if (command == DM_TABLE_STATUS_CMD && strstr(io->uuid, "disk-"))
+	if (command == DM_TABLE_STATUS_CMD)
 		io->open_count = is_open(io->dev);
 	if (command != DM_DEV_CREATE_CMD)
 		return 0;
