@@ -103,5 +103,5 @@ for from in $(seq 0 50 550); do
 	ctl n1 config import /run/many.json > /dev/null || fail "config import"
 done
 stamper_create last $GUEST
-refute "it was started without a lease" ctl n1 vm start last --timeout 60
+ctl n1 vm start last --timeout 60 && fail "it was started without a lease"
 ctl n1 why vm last | grep "limit of [0-9]* leases" || fail "nobody says why: $(ctl n1 why vm last)"
