@@ -26,6 +26,7 @@ enum vmm_disk_op {
 	/* Where may_discard says so; no data, len_bytes only. */
 	VMM_DISK_DISCARD, /* the range need not be kept */
 	VMM_DISK_ZERO,	  /* the range reads as zeros; at most VMM_DISK_ZERO_MAX */
+	VMM_DISK_FORGET,  /* of an overlay: the range's whole blocks show the backing file again */
 };
 
 #define VMM_DISK_ZERO_MAX (4u << 20)

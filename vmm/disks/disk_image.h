@@ -12,6 +12,7 @@
 #include "vmm/disks/disk_uring.h"
 
 struct img;
+struct img_extent;
 struct vmm;
 
 bool vmm_disk_image_named(const struct vmm_config_disk *c);
@@ -46,6 +47,12 @@ uint64_t vmm_disk_file_bytes(const struct vmm_disk *disk);
 struct vmm_disk *vmm_disk_image_switch(struct vmm_disk *disk, struct vmm_disk *file);
 /* Of a disk that has a file, and is open.  dev_lock held. */
 const struct img *vmm_disk_image_img(const struct vmm_disk *disk);
+/*
+ * img_map() of one image.  0, -errno, or -EINPROGRESS: a table is being read; ask again after the waiter was notified.
+ * On the I/O thread.
+ */
+int vmm_disk_image_map(struct vmm_disk *disk, uint64_t offset_bytes, uint64_t len_bytes, struct img_extent *ret_extent,
+		       struct vmm_disk_waiter *waiter);
 
 /*
  * These four are for the merger, which writes the file of a backing image through an image of its own.

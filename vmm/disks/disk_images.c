@@ -17,7 +17,7 @@
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
 
-static int image_failed(struct image_disk *d, int r, const char *what, char **ret_error)
+int vmm_image_failed(struct image_disk *d, int r, const char *what, char **ret_error)
 {
 	return vmm_error(ret_error, -r, "image: %s%s", what, d->below.file.error);
 }
@@ -62,11 +62,7 @@ static int new_make(struct image_disk *d, bool *ret_made)
 	return img_create(f, &make);
 }
 
-/*
- * Opens a disk and its nearest `parents` backing files; the files below those must be open and
- * unchanged.
- */
-static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned parents, char **ret_error)
+int vmm_image_open(struct vmm_disk *disk, uint64_t generation, unsigned parents, char **ret_error)
 {
 	struct image_disk *d = (struct image_disk *)disk;
 	const struct img_facts *f;
@@ -77,7 +73,7 @@ static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned paren
 		return disk->ops->open(disk, generation, ret_error);
 	r = disk->file->ops->open(disk->file, generation, ret_error);
 	if (r == 0 && disk->parent && parents)
-		r = chain_open(disk->parent, generation, parents - 1, ret_error);
+		r = vmm_image_open(disk->parent, generation, parents - 1, ret_error);
 	if (r < 0)
 		return r;
 	img_close(d->img);
@@ -94,7 +90,7 @@ static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned paren
 	if (r == 0 && disk->parent && disk->parent->file)
 		r = img_parent_set(d->img, ((struct image_disk *)disk->parent)->img);
 	if (r < 0)
-		return image_failed(d, r, "", ret_error);
+		return vmm_image_failed(d, r, "", ret_error);
 	f = img_facts(d->img);
 	if (f->kind != IMG_DIFFERENCING && disk->parent)
 		return vmm_error(ret_error, EBADMSG, "image: a checkpoint overlay must be differencing, not %s", img_kind_name(f->kind));
@@ -117,7 +113,7 @@ static int chain_open(struct vmm_disk *disk, uint64_t generation, unsigned paren
 
 static int image_open(struct vmm_disk *disk, uint64_t generation, char **ret_error)
 {
-	return chain_open(disk, generation, UINT_MAX, ret_error);
+	return vmm_image_open(disk, generation, UINT_MAX, ret_error);
 }
 
 static int image_prepare(struct vmm_disk *disk, char **ret_error)
@@ -146,7 +142,7 @@ static int tables_write(struct vmm_disk *disk, void (*begin)(struct img *img), c
 		begin(d->img);
 		r = img_run(d->img);
 	}
-	return r < 0 ? image_failed(d, r, "cannot write the metadata: ", ret_error) : 0;
+	return r < 0 ? vmm_image_failed(d, r, "cannot write the metadata: ", ret_error) : 0;
 }
 
 static int image_settle(struct vmm_disk *disk, char **ret_error)
@@ -174,8 +170,8 @@ int vmm_disk_image_resize(struct vmm_disk *disk, uint64_t size_bytes, char **ret
 		return r;
 	r = img_resize(d->img, size_bytes);
 	if (r < 0)
-		(void)image_failed(d, r, "cannot grow: ", ret_error);
-	if (chain_open(disk, disk->generation, 0, &error) < 0) {
+		(void)vmm_image_failed(d, r, "cannot grow: ", ret_error);
+	if (vmm_image_open(disk, disk->generation, 0, &error) < 0) {
 		cl_error("%s", error);
 		vmm_stop(d->vm, VMM_EXIT_ERROR); /* the file is sound, and the next vmm reads it anew */
 	}
@@ -345,7 +341,7 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *
 	disk->parent = below;
 	r = vmm_disk_image_finish(below, ret_error);
 	below->readonly = true;
-	r = r < 0 ? r : chain_open(disk, below->generation, 1, ret_error);
+	r = r < 0 ? r : vmm_image_open(disk, below->generation, 1, ret_error);
 	if (r == 0 && (disk->size_bytes != below->size_bytes || disk->align_bytes != vmm_disk_sector_bytes(below)))
 		r = vmm_error(ret_error, EINVAL, "the new overlay has a disk size of %llu bytes; expected %llu", (unsigned long long)disk->size_bytes,
 			      (unsigned long long)below->size_bytes);
@@ -379,7 +375,7 @@ int vmm_disk_image_wrap(struct vmm *vm, const char *path, struct vmm_disk **disk
 	pthread_mutex_lock(&vm->dev_lock);
 	r = one_new(vm, img_format_named(path), file, false, disk, ret_error);
 	pthread_mutex_unlock(&vm->dev_lock);
-	return *disk ? chain_open(*disk, file->generation, 0, ret_error) : r;
+	return *disk ? vmm_image_open(*disk, file->generation, 0, ret_error) : r;
 }
 
 struct vmm_disk *vmm_disk_image_unwrap(struct vmm_disk *disk, bool finish)
@@ -425,118 +421,6 @@ struct vmm_disk *vmm_disk_image_switch(struct vmm_disk *disk, struct vmm_disk *f
 const struct img *vmm_disk_image_img(const struct vmm_disk *disk)
 {
 	return ((const struct image_disk *)disk)->img;
-}
-
-int vmm_disk_image_reload(struct vmm_disk *upper, uint64_t file_bytes, char **ret_error)
-{
-	struct image_disk *d = (struct image_disk *)upper->parent;
-	struct img *img = NULL, *old = d->img;
-	int r;
-
-	pthread_mutex_lock(&d->vm->dev_lock);
-	d->below.file.size_bytes = file_bytes;
-	pthread_mutex_unlock(&d->vm->dev_lock);
-	r = img_open(&d->below.file, d->format, 0, &img);
-	if (r < 0)
-		return image_failed(d, r, "", ret_error);
-	pthread_mutex_lock(&d->vm->dev_lock);
-	img_parent_replace(img, img_parent(old));
-	img_parent_replace(((struct image_disk *)upper)->img, img);
-	d->img = img;
-	vmm_image_parts_outdate(d);
-	pthread_mutex_unlock(&d->vm->dev_lock);
-	img_close(old);
-	return 0;
-}
-
-bool vmm_disk_image_reads_old(const struct vmm_disk *disk)
-{
-	return ((const struct image_disk *)disk)->outdated_parts != 0;
-}
-
-void vmm_disk_image_truncate(struct vmm_disk *disk, uint64_t size_bytes)
-{
-	struct image_disk *d = (struct image_disk *)disk;
-
-	disk->file->ops->shrink(disk->file, size_bytes);
-	if (disk->file->size_bytes != size_bytes)
-		return; /* csvd is busy or away; the next merge tries again */
-	d->below.file.size_bytes = size_bytes;
-	d->compaction.unconfirmed = true;
-}
-
-bool vmm_disk_image_shrinks(const struct vmm_disk *disk, bool *ret_unzeroed)
-{
-	const struct image_disk *d = (const struct image_disk *)disk;
-
-	*ret_unzeroed = d->compaction.unconfirmed && !disk->file->truncated_bytes;
-	return vmm_compaction_possible(d);
-}
-
-/* The topmost layer is emptied on the disk first: whoever starts with it finds what the guest writes below. */
-static int top_pop(struct vmm *vm, unsigned number, char **ret_error)
-{
-	struct vmm_disk *top = vm->disks[number], *below = top->parent, *file = below->file ? below->file : below;
-	struct image_disk *d = (struct image_disk *)top;
-	int r;
-
-	img_forget(d->img);
-	img_finish(d->img);
-	r = img_run(d->img);
-	if (r < 0)
-		return image_failed(d, r, "cannot empty the overlay: ", ret_error);
-	below->readonly = file->readonly = false;
-	below->may_discard = top->may_discard;
-	if (below->file)
-		((struct image_disk *)below)->keeps_id = true;
-	r = chain_open(below, top->generation, 0, ret_error);
-	if (r < 0)
-		return r;
-	pthread_mutex_lock(&vm->dev_lock);
-	below->meters = top->meters;
-	below->gate = top->gate;
-	below->sectors_512 = vm->config->disks[number].sectors_512;
-	vm->disks[number] = vm->machine->blks[number]->disk = below;
-	strcpy(((struct vmm_config_disk *)&vm->config->disks[number])->path, vmm_disk_csv_path(file));
-	if (below->file) /* the merge may have freed blocks, and the guest may be idle */
-		vmm_compaction_request((struct image_disk *)below);
-	pthread_mutex_unlock(&vm->dev_lock);
-	return 0;
-}
-
-/* Unlinks an overlay below the active one, and reads the tables of its two neighbours again. */
-static int middle_pop(struct vmm *vm, struct vmm_disk *top, struct vmm_disk *upper, char **ret_error)
-{
-	struct image_disk *grandchild = NULL;
-	struct vmm_disk *child = top;
-	int r;
-
-	for (; child->parent != upper; child = child->parent)
-		grandchild = (struct image_disk *)child;
-	pthread_mutex_lock(&vm->dev_lock);
-	child->parent = upper->parent;
-	pthread_mutex_unlock(&vm->dev_lock);
-	r = chain_open(child, top->generation, 1, ret_error);
-	if (r < 0 || !grandchild)
-		return r;
-	r = img_parent_set(grandchild->img, ((struct image_disk *)child)->img);
-	/* A merge that failed at its last step may have changed ids further up. */
-	return r < 0 ? image_open(top, top->generation, ret_error) : 0;
-}
-
-int vmm_disk_image_pop(struct vmm *vm, unsigned number, struct vmm_disk *upper, char **ret_error)
-{
-	struct vmm_disk *top = vm->disks[number], *file = upper->file;
-	int r = upper == top ? top_pop(vm, number, ret_error) : middle_pop(vm, top, upper, ret_error);
-
-	if (r < 0)
-		return r;
-	pthread_mutex_lock(&vm->dev_lock);
-	upper->parent = upper->file = NULL;
-	image_free(upper);
-	pthread_mutex_unlock(&vm->dev_lock);
-	vmm_disk_csv_close(file);
-	return 0;
 }
 
 int vmm_disk_image_new(struct vmm *vm, struct vmm_uring *ring, const struct vmm_config_disk *c,

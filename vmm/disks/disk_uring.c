@@ -144,6 +144,8 @@ static int issue(struct vmm_udisk *d, struct vmm_disk_req *req)
 		else
 			io_uring_prep_nop(sqe);
 		break;
+	case VMM_DISK_FORGET:
+		abort(); /* only an image takes this request */
 	}
 	req->priv[PRIV_FD] = (void *)d->fd_changes;
 	io_uring_sqe_set_data(sqe, req);

@@ -51,6 +51,11 @@ struct image_disk {
 	uint8_t *zeros;
 };
 
+/* Opens a disk and its nearest `parents` backing files; the files below those must be open and unchanged. */
+int vmm_image_open(struct vmm_disk *disk, uint64_t generation, unsigned parents, char **ret_error);
+/* Returns r, with the image's last error in ret_error. */
+int vmm_image_failed(struct image_disk *d, int r, const char *what, char **ret_error);
+
 /* Of struct vmm_disk_ops. */
 bool vmm_image_is_hole(const struct vmm_disk *disk, uint64_t offset, uint64_t len);
 int vmm_image_submit(struct vmm_disk *disk, struct vmm_disk_req *req);
