@@ -112,7 +112,8 @@ static int do_configure(struct request *r)
 	const char *name = text_of(r, "name"), *address = text_of(r, "address");
 	struct csvd *d = r->d;
 	const json_t *listen = json_object_get(json_object_get(r->msg, "routes"), "listen");
-	bool first, moved, rerouted = false;
+	unsigned level = (unsigned)json_integer_value(json_object_get(r->msg, "level"));
+	bool first, moved, raised, rerouted = false;
 	int rc;
 
 	if (r->error[0] || node < 1 || node > CL_NODES_MAX || !cl_name_valid(name) ||
@@ -151,7 +152,9 @@ static int do_configure(struct request *r)
 			csv_server_listen_also(d, json_string_value(json_array_get(listen, i)));
 	for (struct csv_vol *v = rerouted ? csvd_vol_next(d, NULL) : NULL; v; v = csvd_vol_next(d, v))
 		csv_link_renew(v, "volume traffic moves to another host network");
-	if (atomic_exchange(&d->posix, flag_of(r, "posix")) != flag_of(r, "posix"))
+	d->write_same = flag_of(r, "write_same");
+	raised = (atomic_exchange(&d->level, level) >= CSVD_LEVEL_R4) != (level >= CSVD_LEVEL_R4);
+	if (atomic_exchange(&d->posix, flag_of(r, "posix")) != flag_of(r, "posix") || raised)
 		for (struct csv_vol *v = csvd_vol_next(d, NULL); v; v = csvd_vol_next(d, v))
 			csv_link_renew(v, "the functional level has changed");
 	/* Last: no volume may be attached before csvd can talk to the other nodes. */

@@ -15,6 +15,7 @@
 #define CSVD_TEXT    512u /* an error message for people, with its NUL */
 #define CSVD_ADDRESS 64u
 #define CSVD_PATH    256u
+#define CSVD_LEVEL_R4 10u
 
 struct cl_ctl_server;
 struct cl_tls_creds;
@@ -40,6 +41,8 @@ struct csvd {
 	uint64_t instance;    /* a random number: another csvd on this node has another one */
 	uint64_t began_ms;
 	atomic_bool posix; /* the functional level allows the operations from CSV_OP_LOCK on */
+	atomic_uint level; /* the functional level; 0 from a clusterd that knows no level 10 */
+	atomic_bool write_same; /* the cluster setting, from CSVD_LEVEL_R4 on */
 	char run_dir[CSVD_PATH];
 	char state_dir[CSVD_PATH];
 	char storage_dir[CSVD_PATH];

@@ -58,6 +58,26 @@ static void owner_unanswered(void *arg, uint32_t nodes, struct csv_fh fh)
 		json_decref(list);
 }
 
+static void owner_warn(void *arg, const char *state, const char *text)
+{
+	struct csv_vol *v = arg;
+
+	cl_warning("volume %s: %s", v->name, text);
+	if (v->d->ctl)
+		cl_ctl_event(v->d->ctl, json_pack("{s:s,s:s,s:s,s:s}", "event", "volume-warning", "volume",
+						  v->name, "state", state, "reason", text));
+}
+
+/* A share's loop device offers the command, whether or not its server can zero a range. */
+static bool owner_write_same(void *arg)
+{
+	const struct csv_vol *v = arg;
+
+	if (strncmp(v->device, "/dev/loop", strlen("/dev/loop")) == 0)
+		return false;
+	return v->d->level >= CSVD_LEVEL_R4 ? v->d->write_same : v->offload;
+}
+
 int csvd_grants(struct csv_vol *v, struct csv_grants *grants)
 {
 	struct csv_grants *old;
@@ -137,6 +157,8 @@ int csvd_own(struct csv_vol *v, uint64_t term, uint32_t members, bool fresh, cha
 	c->members = members;
 	c->fresh = fresh;
 	c->offload = v->offload;
+	c->write_same = owner_write_same;
+	c->warn = owner_warn;
 	c->changed = owner_changed;
 	c->unanswered = owner_unanswered;
 	c->arg = v;

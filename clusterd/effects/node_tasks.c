@@ -176,11 +176,11 @@ void cd_node_configure(struct cd *cd)
 							st->nodes[id].address, "admission",
 							(json_int_t)st->nodes[id].admission));
 	csvd_send(cd, "configure", "",
-		  json_pack("{s:i s:s s:s s:I s:b s:b s:o s:o}", "node", (int)cd->self->id, "name",
+		  json_pack("{s:i s:s s:s s:I s:b s:b s:o s:o s:i s:b}", "node", (int)cd->self->id, "name",
 			    cd->self->name, "address", cd->self->address, "epoch",
 			    (json_int_t)cd_host_status(cd).epoch, "roleless",
 			    st->level < CORE_LEVEL_R2, "posix", st->level >= CORE_LEVEL_R3, "nodes", nodes,
-			    "routes", routes_json(cd)));
+			    "routes", routes_json(cd), "level", (int)st->level, "write_same", true));
 }
 
 static void volume_owner(struct cd *cd, const struct replica_task *task)

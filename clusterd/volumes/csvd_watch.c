@@ -237,7 +237,7 @@ static void csvd_listen(struct cd *cd)
 			break;
 		if (!event)
 			continue;
-		if (name && (strcmp(name, "volume-state") == 0 ||
+		if (name && (strcmp(name, "volume-state") == 0 || strcmp(name, "volume-warning") == 0 ||
 			     strcmp(name, "recall-unanswered") == 0)) {
 			notice_post(cd, false, event, NULL, NULL);
 			status_ask(cd, client);

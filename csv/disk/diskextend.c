@@ -21,7 +21,7 @@
 /* A raw disk never needs more than its file, so its vmm may not allocate space. */
 static bool is_image(const char *path)
 {
-	static const char *const suffixes[] = { ".vhdx", ".avhdx", ".vhd", ".avhd" };
+	static const char *const suffixes[] = { ".vhdx", ".avhdx", ".vhd", ".avhd", ".aqcow" };
 	const char *dot = strrchr(path, '.');
 
 	for (size_t i = 0; dot && i < CL_ARRAY_LEN(suffixes); i++)

@@ -23,21 +23,27 @@ static size_t linear_add(struct csv_dm_target *t, dev_t below, uint64_t from, ui
 	return from < to;
 }
 
-int csv_mountmap_load(const struct csv_mountmap *map, uint64_t off, uint64_t len_bytes)
+int csv_mountmap_load(const struct csv_mountmap *map, const struct csv_extent *dropped, size_t n)
 {
-	struct csv_dm_target targets[3];
-	uint64_t size_bytes = 0;
+	struct csv_dm_target targets[2 * CSV_MOUNTMAP_EXTENTS + 1];
+	uint64_t size_bytes = 0, at = 0;
+	size_t count = 0;
 	struct stat st;
-	size_t n;
 	int rc;
 
 	if (fstat(map->data_fd, &st) < 0 || ioctl(map->data_fd, BLKGETSIZE64, &size_bytes) < 0)
 		return -errno;
-	n = linear_add(targets, st.st_rdev, 0, off);
-	if (len_bytes)
-		targets[n++] = (struct csv_dm_target){ off, len_bytes, "zero", "" };
-	n += linear_add(targets + n, st.st_rdev, off + len_bytes, size_bytes);
-	rc = csv_dm_load_all(map->name, targets, n);
+	for (size_t i = 0; i < n; i++) {
+		const struct csv_extent *e = &dropped[i];
+
+		if (i == CSV_MOUNTMAP_EXTENTS || e->dev_off < at)
+			return -EINVAL;
+		count += linear_add(targets + count, st.st_rdev, at, e->dev_off);
+		targets[count++] = (struct csv_dm_target){ e->dev_off, e->len, "zero", "" };
+		at = e->dev_off + e->len;
+	}
+	count += linear_add(targets + count, st.st_rdev, at, size_bytes);
+	rc = csv_dm_load_all(map->name, targets, count);
 	return rc < 0 ? rc : csv_dm_simple(DM_DEV_SUSPEND, map->name, DM_SKIP_LOCKFS_FLAG);
 }
 
@@ -55,8 +61,10 @@ int csv_mountmap_open(const char *volume, const char *data_device, struct csv_mo
 	if (ret->data_fd < 0)
 		return -errno;
 	rc = csv_dm_create(ret->name, uuid, &dev);
+	if (rc == 0) /* never activated: fails if the kernel lacks this target */
+		rc = csv_dm_load(ret->name, 4096, "zero", "");
 	if (rc == 0)
-		rc = csv_mountmap_load(ret, 0, 0);
+		rc = csv_mountmap_load(ret, NULL, 0);
 	if (rc == 0)
 		rc = ret->fd = csv_map_open(ret->name, O_RDONLY);
 	if (rc >= 0)

@@ -15,6 +15,11 @@ struct csv_fs {
 	struct csv_fh root_fh;
 };
 
+struct csv_fs_file {
+	int direct;   /* O_RDWR | O_DIRECT */
+	int buffered; /* O_RDWR */
+};
+
 /* An fd of the inode. */
 int csv_fs_fd(struct csv_fs *fs, struct csv_fh fh, int flags);
 

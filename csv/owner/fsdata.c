@@ -31,11 +31,6 @@
 #define GENERATION_XATTR "trusted.holdfast.generation"
 #define SEALED_XATTR	 "trusted.holdfast.sealed"
 
-struct csv_fs_file {
-	int direct;   /* O_RDWR | O_DIRECT */
-	int buffered; /* O_RDWR */
-};
-
 int csv_fs_file_open(struct csv_fs *fs, struct csv_fh fh, struct csv_fs_file **ret_file)
 {
 	struct csv_fs_file *f;
@@ -265,15 +260,19 @@ int csv_fs_fallocate(struct csv_fs_file *file, int mode, uint64_t off, uint64_t 
 
 int csv_fs_zero(struct csv_fs_file *file, uint64_t off, uint64_t len)
 {
-	static const char zeros[1u << 20] __attribute__((aligned(CSV_FS_BLOCK)));
+	static char zeros[1u << 20] __attribute__((aligned(CSV_FS_BLOCK))); /* never written */
+	struct iovec pieces[16]; /* the kernel has all pieces of one call in flight together */
 	int rc = 0;
 
 	if ((off | len) % 512)
 		return -EINVAL;
 	while (len && !rc) {
-		size_t n = len < sizeof(zeros) ? (size_t)len : sizeof(zeros);
-		ssize_t done = pwrite(file->direct, zeros, n, (off_t)off);
+		unsigned n = 0;
+		ssize_t done;
 
+		for (uint64_t left = len; left && n < CL_ARRAY_LEN(pieces); left -= pieces[n++].iov_len)
+			pieces[n] = (struct iovec){ zeros, left < sizeof(zeros) ? left : sizeof(zeros) };
+		done = pwritev(file->direct, pieces, (int)n, (off_t)off);
 		if (done < 0 && errno == EINTR)
 			continue;
 		if (done <= 0)

@@ -15,7 +15,12 @@
 struct csv_lun;
 struct csv_offload;
 
-/* NULL: offload is off, or not available.  Borrows both arguments. */
+/* Of a file, in bytes: multiples of CSV_FS_BLOCK. */
+struct csv_span {
+	uint64_t off, len;
+};
+
+/* NULL: the mount's map is not available.  Borrows both arguments. */
 struct csv_offload *csv_offload_new(const struct csv_owner_config *config, struct csv_lun *lun);
 /* After the unmount.  This and the following take NULL. */
 void csv_offload_free(struct csv_offload *o);
@@ -25,6 +30,14 @@ const char *csv_offload_device(const struct csv_offload *o, const char *data_dev
 int csv_offload_resize(struct csv_offload *o);
 bool csv_offload_copies(const struct csv_offload *o);
 json_t *csv_offload_status(const struct csv_offload *o);
+
+/*
+ * Flushes the LUN, and has XFS record these disjoint ranges as written without changing their
+ * blocks.  The file grows to their end.  Repeatable, and durable after csv_fs_fsync().  Each call
+ * swaps the map's table twice.  -ENXIO: a range has a hole; -EOPNOTSUPP: o is NULL.
+ */
+int csv_offload_mark(struct csv_offload *o, struct csv_fs_file *file, const struct csv_span *ranges,
+		     size_t n);
 
 /* Both return the number of bytes that are done, or -errno. */
 int64_t csv_offload_zero(struct csv_offload *o, struct csv_fs_file *file, uint64_t off,

@@ -41,7 +41,11 @@ struct csv_owner_config {
 	uint64_t term;
 	uint32_t members; /* bit n-1: node n may reclaim; other clients were fenced with proof */
 	bool fresh;	  /* the record must say RELEASED */
-	bool offload;
+	bool offload;	  /* the array may copy */
+	/* Any thread calls these two.  May the array zero now?  NULL: never. */
+	bool (*write_same)(void *arg);
+	/* Raises an event for the administrator. */
+	void (*warn)(void *arg, const char *state, const char *text);
 	/*
 	 * Any thread calls it.  trouble NULL: the grace is over; else: the volume can no longer be
 	 * served.

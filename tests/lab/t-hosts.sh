@@ -41,7 +41,7 @@ done
 on n1 rm $H/pv.img $H/md.img
 
 guests() {  # the devices of the VM's disks: "dm-2 dm-3"
-	on n1 sh -c 'for d in /sys/block/dm-*; do read -r n < $d/dm/name; case $n in *-data | *-lun) ;; hf-vol1-*) echo ${d##*/};; esac; done'
+	on n1 sh -c 'for d in /sys/block/dm-*; do read -r n < $d/dm/name; case $n in *-data | *-lun | *-mount) ;; hf-vol1-*) echo ${d##*/};; esac; done'
 }
 start() {
 	ctl n1 vm start g || fail "vm start"

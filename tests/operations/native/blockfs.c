@@ -10,6 +10,8 @@
  *
  * "/PATH LUN" records the writes to that LUN there, as dm-log-writes does.
  * "@SOCKET DEVICE NEXUS" makes the device ask that reservation model before each request.
+ * "? LUN" is answered with the bytes read, written and zeroed, and the number of requests.
+ * "! LUN WRITE-SAME FULL RATE" sets the members of struct behavior.
  *
  * A device without segments fails all I/O.  A held device queues its I/O.  One thread serves both
  * inputs, so no request is in flight when a change is acknowledged.
@@ -18,6 +20,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fuse_lowlevel.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -26,11 +29,14 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "tests/cluster/target.h"
 
 #define DEVICES_MAX (1u << 20)
+#define ZERO_DEVICE (DEVICES_MAX - 1) /* drops writes */
+#define LUNS_MAX    256
 #define INODE_FIRST 2u
 #define SECTOR	    512u
 #define LOG_DISCARD 4u
@@ -52,12 +58,26 @@ struct device {
 
 enum action { CHECK, READ, WRITE, ZERO };
 
+enum write_same { HONEST, NOTHING, HEAD, TAIL, ENDS };
+
+struct behavior {
+	enum write_same write_same;
+	bool full;     /* a thin LUN without free space */
+	uint64_t rate; /* bytes of data a second; 0: unlimited */
+};
+
+static struct lun {
+	struct behavior behavior;
+	uint64_t bytes[ZERO + 1], requests;
+	uint64_t busy_until_ns;
+} luns[LUNS_MAX];
+
 struct request {
 	struct request *next;
 	fuse_req_t fuse;
 	enum action action;
 	uint64_t device, offset, len_bytes;
-	char data[];
+	char *data; /* follows the request, or is FUSE's buffer until the request is queued */
 };
 
 static struct device devices[DEVICES_MAX];
@@ -110,12 +130,60 @@ static int lun_io(const struct device *lun, enum action action, uint64_t offset,
 	return n == (ssize_t)len_bytes ? 0 : -EIO;
 }
 
+/* The link may fall 10 ms behind, so that this thread's other work does not lower the rate. */
+static void link_wait(struct lun *lun, uint64_t len_bytes)
+{
+	const uint64_t second_ns = 1000000000;
+	struct timespec t;
+	uint64_t earliest_ns;
+
+	clock_gettime(CLOCK_MONOTONIC, &t);
+	earliest_ns = (uint64_t)t.tv_sec * second_ns + (uint64_t)t.tv_nsec - second_ns / 100;
+	if (lun->busy_until_ns < earliest_ns)
+		lun->busy_until_ns = earliest_ns;
+	lun->busy_until_ns += len_bytes * second_ns / lun->behavior.rate;
+	t = (struct timespec){ (time_t)(lun->busy_until_ns / second_ns),
+			       (long)(lun->busy_until_ns % second_ns) };
+	clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &t, NULL);
+}
+
+static int array_io(const struct device *device, enum action action, uint64_t offset,
+		    uint64_t len_bytes, char *data)
+{
+	struct lun *lun = &luns[device - devices];
+	const enum write_same mode = lun->behavior.write_same;
+	const uint64_t part_bytes = (len_bytes / SECTOR * 49 / 100 + 1) * SECTOR;
+	int rc = 0;
+
+	if (action == CHECK)
+		return 0;
+	if (action == WRITE && lun->behavior.full &&
+	    lseek(device->fd, (off_t)offset, SEEK_HOLE) < (off_t)(offset + len_bytes))
+		return -ENOSPC;
+	lun->bytes[action] += len_bytes;
+	lun->requests++;
+	if (action != ZERO && lun->behavior.rate)
+		link_wait(lun, len_bytes);
+	if (action != ZERO || mode == HONEST)
+		return lun_io(device, action, offset, len_bytes, data);
+	if (mode == HEAD || mode == ENDS)
+		rc = lun_io(device, ZERO, offset, part_bytes, NULL);
+	if (!rc && (mode == TAIL || mode == ENDS))
+		rc = lun_io(device, ZERO, offset + len_bytes - part_bytes, part_bytes, NULL);
+	return rc;
+}
+
 /* -EAGAIN: this device or one below it is held. */
 static int device_io(const struct device *device, enum action action, uint64_t offset,
 		     uint64_t len_bytes, char *data)
 {
 	if (device->fd)
-		return lun_io(device, action, offset, len_bytes, data);
+		return array_io(device, action, offset, len_bytes, data);
+	if (device == &devices[ZERO_DEVICE]) {
+		if (action == READ)
+			memset(data, 0, len_bytes);
+		return 0;
+	}
 	if (device->held)
 		return -EAGAIN;
 	if (device->target && action != CHECK && !is_allowed(device, action))
@@ -148,6 +216,8 @@ static void request_run(struct request *r)
 	int rc = device_io(device, CHECK, r->offset, r->len_bytes, r->data);
 
 	if (rc == -EAGAIN) {
+		if (r->action == WRITE)
+			r->data = memmove(r + 1, r->data, r->len_bytes);
 		r->next = queued;
 		queued = r;
 		return;
@@ -170,8 +240,7 @@ static void request_new(const struct request *head, const char *data)
 	if (!r)
 		abort();
 	*r = *head;
-	if (data)
-		memcpy(r->data, data, r->len_bytes);
+	r->data = data ? (char *)data : (char *)(r + 1);
 	request_run(r);
 }
 
@@ -210,15 +279,17 @@ static void on_open(fuse_req_t req, fuse_ino_t inode, struct fuse_file_info *fil
 static void on_read(fuse_req_t req, fuse_ino_t inode, size_t len, off_t at,
 		    struct fuse_file_info *file)
 {
-	request_new(&(struct request){ NULL, req, READ, inode - INODE_FIRST, (uint64_t)at, len },
-		    NULL);
+	request_new(
+		&(struct request){ NULL, req, READ, inode - INODE_FIRST, (uint64_t)at, len, NULL },
+		NULL);
 }
 
 static void on_write(fuse_req_t req, fuse_ino_t inode, const char *data, size_t len, off_t at,
 		     struct fuse_file_info *file)
 {
-	request_new(&(struct request){ NULL, req, WRITE, inode - INODE_FIRST, (uint64_t)at, len },
-		    data);
+	request_new(
+		&(struct request){ NULL, req, WRITE, inode - INODE_FIRST, (uint64_t)at, len, NULL },
+		data);
 }
 
 /* The loop driver turns discard and write-zeroes into fallocate. */
@@ -226,7 +297,7 @@ static void on_fallocate(fuse_req_t req, fuse_ino_t inode, int mode, off_t at, o
 			 struct fuse_file_info *file)
 {
 	request_new(&(struct request){ NULL, req, ZERO, inode - INODE_FIRST, (uint64_t)at,
-				       (uint64_t)len },
+				       (uint64_t)len, NULL },
 		    NULL);
 }
 
@@ -294,6 +365,21 @@ static void target_connect(char *line)
 		abort();
 }
 
+static void lun_command(char *line)
+{
+	char *rest;
+	struct lun *lun = &luns[strtoul(line + 1, &rest, 10) % LUNS_MAX];
+
+	if (line[0] == '?') {
+		dprintf(STDOUT_FILENO, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64,
+			lun->bytes[READ], lun->bytes[WRITE], lun->bytes[ZERO], lun->requests);
+		return;
+	}
+	lun->behavior.write_same = (enum write_same)strtoul(rest, &rest, 10);
+	lun->behavior.full = strtoul(rest, &rest, 10);
+	lun->behavior.rate = strtoull(rest, NULL, 10);
+}
+
 static void serve(struct fuse_session *session)
 {
 	struct pollfd fds[2] = { { STDIN_FILENO, POLLIN, 0 },
@@ -308,6 +394,8 @@ static void serve(struct fuse_session *session)
 				break;
 			if (line[0] == '@')
 				target_connect(line);
+			else if (line[0] == '?' || line[0] == '!')
+				lun_command(line);
 			else
 				(line[0] == '/' ? recording_switch : device_define)(line);
 			if (write(STDOUT_FILENO, "\n", 1) != 1)
@@ -340,7 +428,9 @@ int main(int argc, char **argv)
 			return 1;
 		}
 	}
-	session = argc > 2 ? fuse_session_new(&args, &ops, sizeof(ops), NULL) : NULL;
+	session = argc > 2 && argc - 2 <= LUNS_MAX
+			  ? fuse_session_new(&args, &ops, sizeof(ops), NULL)
+			  : NULL;
 	if (!session || fuse_session_mount(session, argv[1]) != 0 ||
 	    fcntl(fuse_session_fd(session), F_SETFL, O_NONBLOCK) < 0) {
 		fprintf(stderr, "usage: blockfs MOUNTPOINT LUN-FILE...\n");

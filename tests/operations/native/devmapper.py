@@ -2,9 +2,10 @@
 """Device-mapper for a kernel that has none: the control ioctls of linux/dm-ioctl.h.
 
 preload.c forwards each ioctl of a node to that node's socket. A device is a loop device on a file
-of blockfs.c, which maps, holds or fails its I/O. The targets are linear, error, and multipath
-with one path that never fails.
+of blockfs.c, which maps, holds or fails its I/O. The targets are linear, zero, error, and
+multipath with one path that never fails.
 """
+import collections
 import errno
 import fcntl
 import itertools
@@ -21,6 +22,8 @@ TARGET = struct.Struct("=QQiI16s")
 LIST, CREATE, REMOVE, SUSPEND, STATUS, LOAD, CLEAR, TABLE, MESSAGE = 2, 3, 4, 6, 7, 9, 10, 12, 14
 SUSPEND_FLAG, TABLE_FLAG, BUFFER_FULL_FLAG, DEFERRED_FLAG = 1 << 1, 1 << 4, 1 << 8, 1 << 17
 LOOP_SET_CAPACITY, LOOP_CONFIGURE, LOOP_CTL_GET_FREE = 0x4C07, 0x4C0A, 0x4C82
+ZERO_DEVICE = (1 << 20) - 1
+WRITE_SAME = ("honest", "nothing", "head", "tail", "ends")  # what a LUN zeroes of each range
 LOOP_MAJOR, LO_FLAGS_AUTOCLEAR = 7, 4
 
 
@@ -48,8 +51,18 @@ class BlockFs:
     def send(self, *fields):
         with self.lock:
             self.process.stdin.write(" ".join(map(str, fields)).encode() + b"\n")
-            if not self.process.stdout.read(1):
+            if not (answer := self.process.stdout.readline()):
                 raise RuntimeError("blockfs has exited")
+            return answer
+
+    def counts(self, lun):
+        """What has reached the LUN: bytes, of which "zeroed" carry no data, and requests."""
+        return collections.Counter(dict(zip(("read", "written", "zeroed", "requests"),
+                                            map(int, self.send("?", lun).split()))))
+
+    def behave(self, lun, write_same="honest", full=False, rate=0):
+        """A full LUN refuses writes to blocks without data. rate: bytes of data a second."""
+        self.send("!", lun, WRITE_SAME.index(write_same), int(full), rate)
 
     def loop(self, number):
         """The descriptor of a new loop device, which detaches itself at its last close."""
@@ -152,6 +165,8 @@ class DeviceMapper:
             error = errno.ENXIO
         elif command == REMOVE and opens and not flags & DEFERRED_FLAG:
             error = errno.EBUSY
+        elif command == REMOVE and opens and device.uuid.startswith("HF-mount-"):
+            pass  # works until the next removal, because its last close is not reported
         elif command == REMOVE:
             self.devices.pop(text(name)).close()
         elif command == SUSPEND:
@@ -181,6 +196,8 @@ class DeviceMapper:
             device.resize()
 
     def segment(self, _start, sectors, kind, parameters):
+        if kind == "zero":
+            return sectors * 512, ZERO_DEVICE, 0
         major, minor, offset = re.search(r"(\d+):(\d+) ?(\d*)", parameters).groups()
         lower, = [device.number for device in [*self.disks, *self.devices.values()]
                   if device.dev == os.makedev(int(major), int(minor))]

@@ -76,6 +76,7 @@ def root_build(name, lower, stage, build, base, luns):
     mount("-t", "sysfs", "-o", "ro", "sysfs", f"{root}/sys/real")
     os.mkdir(f"{root}/sys/class")
     os.symlink("../real/class/net", f"{root}/sys/class/net")
+    os.makedirs(f"{root}/sys/devices/virtual/block")
     mount("--bind", f"{base}/shared", f"{root}/shared")
     os.mkdir(f"{root}/dev/net")
     for device, numbers in CHARACTER_DEVICES.items():

@@ -82,15 +82,18 @@ int __open_2(const char *path, int flags) // NOLINT: glibc's name
 
 int open64(const char *path, int flags, ...) __attribute__((alias("open")));
 
-static bool is_open(dev_t device)
+/* With O_EXCL in flags, a mount counts too. */
+static bool is_open(dev_t device, int flags)
 {
 	struct flock marks = { .l_type = F_WRLCK, .l_start = MARKS };
 	CL_CLEANUP_CLOSE int fd = -1;
 	char path[32];
 
 	(void)snprintf(path, sizeof(path), "/dev/dm-%u", minor(device));
-	fd = openat(AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
-	return fd >= 0 && fcntl(fd, F_OFD_GETLK, &marks) == 0 && marks.l_type != F_UNLCK;
+	fd = openat(AT_FDCWD, path, O_RDONLY | O_CLOEXEC | flags);
+	if (fd < 0)
+		return errno == EBUSY;
+	return fcntl(fd, F_OFD_GETLK, &marks) == 0 && marks.l_type != F_UNLCK;
 }
 
 /* The command goes out in io->padding, and the errno comes back in it. */
@@ -109,22 +112,27 @@ static int dm_call(unsigned command, struct dm_ioctl *io)
 
 static int dm_ioctl(unsigned command, struct dm_ioctl *io)
 {
-	char device[32];
+	char device[32], loop[48], attributes[48];
 
 	if (command == DM_DEV_REMOVE_CMD) {
 		struct dm_ioctl status = *io;
 
 		if (dm_call(DM_DEV_STATUS_CMD, &status) < 0)
 			return -1;
-		io->open_count = is_open(status.dev);
+		io->open_count = is_open(status.dev, O_EXCL);
 	}
 	if (dm_call(command, io) < 0)
 		return -1;
 	snprintf(device, sizeof(device), "/dev/dm-%u", minor(io->dev));
 	if (command == DM_TABLE_STATUS_CMD)
-		io->open_count = is_open(io->dev);
+		io->open_count = is_open(io->dev, 0);
 	if (command != DM_DEV_CREATE_CMD)
 		return 0;
+	(void)snprintf(loop, sizeof(loop), "/sys/real/block/loop%u", minor(io->dev));
+	(void)snprintf(attributes, sizeof(attributes), "/sys/devices/virtual/block/dm-%u",
+		       minor(io->dev));
+	if (symlink(loop, attributes) < 0 && errno != EEXIST)
+		return -1;
 	(void)unlink(device);
 	return mknod(device, S_IFBLK | 0600, io->dev);
 }
