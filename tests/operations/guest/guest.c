@@ -15,6 +15,11 @@
  *   7 MILLISECONDS                  set the timer tick
  *   8 DISK SECTOR COUNT             discard and flush
  *   9 COUNT                         ignore the next COUNT presses of the power button
+ *   a SECTOR MIB                    fill that many MiB of disk 0
+ *   b BLOCKS TICKS                  after the reply and until the next request: a random write of
+ *                                   4 KiB to disk 0 every TICKS of the TSC, and now and then a
+ * flush c                               A = ticks of that load's longest request, B = its writes d
+ * A = the TSC
  *
  * model.py describes the same sector contents and burst positions.
  */
@@ -24,6 +29,8 @@
 #define WINDOW		0x800000u
 #define REQUEST_SECTORS 2048u
 #define BURST_TICK_NS	8000000u
+#define LOAD_DEPTH	(QUEUE_SIZE / 2)
+#define LOAD_FLUSH	100u /* writes between two flushes */
 
 enum {
 	DO_SIZE = 1,
@@ -34,13 +41,22 @@ enum {
 	DO_FINISH,
 	DO_TICK,
 	DO_TRIM,
-	DO_IGNORE
+	DO_IGNORE,
+	DO_FILL,
+	DO_LOAD,
+	DO_LOAD_RESULT,
+	DO_CLOCK
 };
 
 static uint32_t tick_ns, presses_ignored;
 static struct {
 	uint64_t stamp, count, span, stride, done, errors;
 } burst;
+static struct {
+	uint64_t blocks, ticks, writes, longest, errors, random;
+	uint64_t began[LOAD_DEPTH]; /* 0: the slot is free */
+	volatile uint8_t status[LOAD_DEPTH];
+} load;
 
 static unsigned disk_transfer(struct device *disk, uint32_t type, uint64_t sector, uint64_t count)
 {
@@ -94,6 +110,64 @@ static void burst_step(void)
 	timer_set(tick_ns ? tick_ns : BURST_TICK_NS);
 }
 
+static unsigned disk_fill(uint64_t sector, uint64_t mib)
+{
+	unsigned errors = disk_write(disks, sector, REQUEST_SECTORS, 1);
+
+	for (uint64_t i = 1; i < mib; i++)
+		errors += disk_transfer(disks, BLK_WRITE, sector + i * REQUEST_SECTORS,
+					REQUEST_SECTORS);
+	return errors + disk_request(disks, BLK_FLUSH, 0, 0, 0);
+}
+
+/* The header and the data share one descriptor. */
+static void load_submit(uint16_t slot, bool flush)
+{
+	const uintptr_t header = OUTPUT + slot * 8192 + 4096 - 16;
+
+	load.random = load.random * 6364136223846793005ull + 1442695040888963407ull;
+	MMIO(64, header) = flush ? BLK_FLUSH : BLK_WRITE;
+	MMIO(64, header + 8) = flush ? 0 : (load.random >> 24) % load.blocks * 8;
+	MMIO(64, header + 16) = load.random;
+	descriptor_set(disks->queues, 2 * slot, header, flush ? 16 : 16 + 4096, DESC_NEXT);
+	descriptor_set(disks->queues, 2 * slot + 1, (uintptr_t)&load.status[slot], 1, DESC_WRITE);
+	load.writes += !flush;
+	load.began[slot] = __builtin_ia32_rdtsc();
+	queue_push(disks, 0, 2 * slot);
+}
+
+static void load_complete(uint16_t used)
+{
+	const unsigned slot = disks->queues->used[2 + 4 * (used % QUEUE_SIZE)] / 2;
+	const uint64_t ticks = __builtin_ia32_rdtsc() - load.began[slot];
+
+	load.longest = ticks > load.longest ? ticks : load.longest;
+	load.errors += load.status[slot] != 0;
+	load.began[slot] = 0;
+}
+
+/* Writes that had no free slot when they were due are made up for. */
+static void load_run(void)
+{
+	const struct queue *queue = disks->queues;
+	const uint64_t begin = __builtin_ia32_rdtsc();
+	uint16_t used = queue->used[1];
+
+	load.writes = load.longest = load.errors = 0;
+	for (uint64_t n = 0; load.ticks || used != queue->available[1];) {
+		timer_set(1000000);
+		interrupt_wait();
+		while (used != queue->used[1])
+			load_complete(used++);
+		if (in8(COM1 + 5) & 1)
+			load.ticks = 0;
+		for (uint16_t slot = 0; load.ticks && slot < LOAD_DEPTH; slot++)
+			if (!load.began[slot] &&
+			    __builtin_ia32_rdtsc() - begin >= load.writes * load.ticks)
+				load_submit(slot, ++n % (LOAD_FLUSH + 1) == 0);
+	}
+}
+
 static void field_print(uint64_t value, char end)
 {
 	int shift = 60;
@@ -137,6 +211,21 @@ static void request_run(const uint64_t *field)
 		break;
 	case DO_IGNORE:
 		presses_ignored = (uint32_t)field[2];
+		break;
+	case DO_FILL:
+		errors = disk_fill(field[2], field[3]);
+		break;
+	case DO_LOAD:
+		load.blocks = field[2];
+		load.ticks = field[3];
+		break;
+	case DO_LOAD_RESULT:
+		errors = load.errors;
+		a = load.longest;
+		b = load.writes;
+		break;
+	case DO_CLOCK:
+		a = __builtin_ia32_rdtsc();
 		break;
 	case DO_PROGRESS:
 	case DO_FINISH:
@@ -193,6 +282,8 @@ void guest_main(void)
 			input_take(in8(COM1));
 		else if (power_button_pressed())
 			power_button();
+		else if (load.ticks)
+			load_run();
 		else if (burst.done < burst.count && timer_expired())
 			burst_step();
 		else

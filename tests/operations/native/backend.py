@@ -14,6 +14,7 @@ from native.devmapper import BlockFs, DeviceMapper
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LUN_BYTES = 2 << 30
+LUN_DIRECTORY = None  # for LUNs that do not fit in memory
 LUNS = 2
 
 
@@ -46,7 +47,7 @@ class Native:
         if date_s:
             self.calendar = os.open(f"{self.base}/calendar", os.O_WRONLY | os.O_CREAT, 0o644)
             self.date_set(date_s)
-        files = [f"{self.base}/lun{lun}" for lun in range(LUNS)]
+        files = [f"{LUN_DIRECTORY or self.base}/lun{lun}" for lun in range(LUNS)]
         self.targets = []
         for lun, path in enumerate(files):
             with open(path, "wb") as file:
