@@ -33,9 +33,9 @@ libcsvd_a_SOURCES = \
 	%D%/client/locks.c %D%/client/locks.h %D%/client/held_locks.c %D%/client/held_locks.h \
 	%D%/owner/ownerlocks.c %D%/owner/ownerxattr.c %D%/owner/ownerrange.c %D%/owner/offload.c %D%/owner/offload.h %D%/owner/fsxattr.c %D%/rpc/xattr.h \
 	%D%/owner/owner.c %D%/owner/ownerrecall.c %D%/owner/ownerops.c %D%/owner/ownernames.c %D%/owner/ownerguard.c \
-	%D%/owner/ownerdata.c %D%/owner/ownergrow.c %D%/owner/ownerlayout.c %D%/owner/ownergrants.c %D%/owner/owner.h %D%/owner/owner_priv.h \
+	%D%/owner/ownerdata.c %D%/owner/ownergrow.c %D%/owner/ownerremount.c %D%/owner/ownerlayout.c %D%/owner/ownergrants.c %D%/owner/owner.h %D%/owner/owner_priv.h \
 	%D%/owner/fs.c %D%/owner/fsdata.c %D%/owner/fsgrow_xfs.c %D%/owner/fs.h %D%/owner/fs_priv.h \
-	%D%/disk/disk_dm.c %D%/disk/diskevent_dm.c %D%/disk/diskadopt_dm.c %D%/disk/diskgrow_dm.c %D%/disk/diskextend.c %D%/disk/diskswitch_dm.c %D%/disk/disk.h %D%/disk/disk_priv.h \
+	%D%/disk/disk_dm.c %D%/disk/diskevent_dm.c %D%/disk/diskadopt_dm.c %D%/disk/diskgrow_dm.c %D%/disk/diskextend.c %D%/disk/diskmap_dm.c %D%/disk/diskpin_dm.c %D%/disk/diskswitch_dm.c %D%/disk/disk.h %D%/disk/disk_priv.h \
 	%D%/disk/diskjournal.c %D%/disk/diskjournal.h %D%/disk/diskseal.c %D%/disk/diskseal.h \
 	%D%/disk/disksock.c %D%/disk/disksock.h
 libcsvd_a_CFLAGS = $(AM_CFLAGS) $(FUSE_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)

@@ -44,7 +44,7 @@ static int backing_find(struct csv_vol *v, char *error)
 		snprintf(error, CSVD_TEXT, "%s holds another volume ('%s')", v->device, super.name);
 		return -EBADMSG;
 	}
-	v->backing = (struct csv_map_backing){v->via, super.data_off, super.data_bytes};
+	v->backing = (struct csv_map_backing){.device = v->via, .base_bytes = super.data_off, .size_bytes = super.data_bytes};
 	return 0;
 }
 
@@ -203,7 +203,7 @@ int csvd_attach(struct csvd *d, const struct csv_attach *a, char *error)
 		free(v);
 		return rc;
 	}
-	v->backing = (struct csv_map_backing){v->via, 0, a->raw_bytes};
+	v->backing = (struct csv_map_backing){.device = v->via, .size_bytes = a->raw_bytes};
 	rc = v->state.raw ? 0 : backing_find(v, error);
 	if (!rc)
 		rc = csv_paths_open(v, a->paths, a->lanes, error);

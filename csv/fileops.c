@@ -236,6 +236,7 @@ int csv_file_grow(struct csv_vol *v, const char *path, const char *vm, uint64_t 
 	}
 	if (rc)
 		snprintf(error, CSVD_TEXT, "%s/%.200s: %llu bytes: %s", v->name, path, (unsigned long long)size,
+			 rc == -EFBIG ? "the file would have too many extents" :
 			 rc == -EPERM ? "the file is the disk of another VM" : strerror(-rc));
 	*ret_size = now;
 	return rc;

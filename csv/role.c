@@ -68,6 +68,11 @@ static void owner_warn(void *arg, const char *state, const char *text)
 						  v->name, "state", state, "reason", text));
 }
 
+static bool owner_at_r4(void *arg)
+{
+	return ((const struct csv_vol *)arg)->d->level >= CSVD_LEVEL_R4;
+}
+
 /* A share's loop device offers the command, whether or not its server can zero a range. */
 static bool owner_write_same(void *arg)
 {
@@ -75,7 +80,7 @@ static bool owner_write_same(void *arg)
 
 	if (strncmp(v->device, "/dev/loop", strlen("/dev/loop")) == 0)
 		return false;
-	return v->d->level >= CSVD_LEVEL_R4 ? v->d->write_same : v->offload;
+	return owner_at_r4(arg) ? v->d->write_same : v->offload;
 }
 
 int csvd_grants(struct csv_vol *v, struct csv_grants *grants)
@@ -158,6 +163,7 @@ int csvd_own(struct csv_vol *v, uint64_t term, uint32_t members, bool fresh, cha
 	c->fresh = fresh;
 	c->offload = v->offload;
 	c->write_same = owner_write_same;
+	c->at_r4 = owner_at_r4;
 	c->warn = owner_warn;
 	c->changed = owner_changed;
 	c->unanswered = owner_unanswered;

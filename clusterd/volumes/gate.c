@@ -36,9 +36,10 @@ int cd_gate_open(const uint8_t vm[CL_UUID_BYTES], unsigned slot, const char *dev
 		return rc;
 	(void)snprintf(name + len, sizeof(name) - len, "%llx", (unsigned long long)cl_now_ns());
 	(void)snprintf(path, sizeof(path), "/dev/dm-%u", minor(info.dev));
-	rc = csv_map_create(name, name + strlen("hf-"),
-			    &(struct csv_map_backing){ path, 0, info.size_bytes },
-			    &(struct csv_extent){ .len = info.size_bytes }, 1, NULL);
+	rc = csv_map_create(
+		name, name + strlen("hf-"),
+		&(struct csv_map_backing){ .device = path, .size_bytes = info.size_bytes },
+		&(struct csv_extent){ .len = info.size_bytes }, 1, NULL);
 	if (rc < 0)
 		return rc;
 	fd = csv_map_open(name, O_RDWR | O_DIRECT);

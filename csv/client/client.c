@@ -242,6 +242,10 @@ static int slot_call_remote(struct csv_vol *v, struct csv_slot *s, const struct 
 	 */
 	if (op == CSV_OP_XWRITE && !(s->knows & CSV_HELLO_XWRITE))
 		h->op = op = CSV_OP_WRITE;
+	if (op >= CSV_OP_MAP && !(s->knows & CSV_HELLO_R4)) {
+		x->status = -EOPNOTSUPP;
+		return 0;
+	}
 	rc = csv_rpc_send(s->tls, h, x->msg);
 	if (!rc)
 		rc = csv_rpc_recv(s->tls, h, x->reply);

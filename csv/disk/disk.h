@@ -26,6 +26,9 @@ struct csvd_disk {
 	char vm[CL_NAME_MAX];
 	char secret[CSV_SECRET_MAX];
 	char map[CSV_MAP_NAME_MAX]; /* its device; "": it has none */
+	struct csv_map_segment *segments; /* below the device (diskmap_dm.c) */
+	size_t n_segments;
+	atomic_bool pinned; /* not active, but the device may be readable (diskpin_dm.c) */
 	uint64_t size;
 	uint64_t generation;
 	/* Why the last XOPEN was refused; generation 0: it was not, or the owner did not say. */
@@ -58,6 +61,8 @@ uint32_t csvd_block_bytes(const struct csv_vol *v);
 /* Looks the file up and makes its device, which cannot be used yet. */
 int csvd_disk_prepare(struct csv_vol *v, const char *path, const char *vm, const char *secret,
 		      int timeout_ms, struct csvd_disk **ret_disk);
+/* Makes a prepared disk readable.  Returns a read-only descriptor or -errno. */
+int csvd_disk_pin(struct csvd_disk *disk, uint64_t generation, int timeout_ms);
 /* The owner admits the generation. *ret_fd is the caller's to close. */
 int csvd_disk_activate(struct csvd_disk *disk, uint64_t generation, int timeout_ms, int *ret_fd);
 void csvd_disk_close(struct csvd_disk *disk);

@@ -29,39 +29,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define BLOCK	  4096u
-#define EXTENTS_MAX CSV_RPC_EXTENTS_MAX
-
 static unsigned map_serial;
-
-int csvd_extents_get(const struct csv_vol *v, const struct csv_rpc_msg *r, struct csvd_extents *ret)
-{
-	struct csv_wire_extent *w = calloc(EXTENTS_MAX, sizeof(*w));
-	long n;
-
-	ret->e = NULL;
-	ret->n = 0;
-	if (!w)
-		return -ENOMEM;
-	n = csv_extents_decode(r->data, r->data_bytes, BLOCK, w, EXTENTS_MAX);
-	if (n > 0)
-		ret->e = calloc((size_t)n, sizeof(*ret->e));
-	if (n > 0 && !ret->e)
-		n = -ENOMEM;
-	for (long i = 0; i < n; i++) {
-		ret->e[i] = (struct csv_extent){w[i].file_off, w[i].dev_off, w[i].len};
-		if (w[i].dev_off + w[i].len > v->backing.size_bytes)
-			n = -EBADMSG;
-	}
-	free(w);
-	if (n < 0) {
-		free(ret->e);
-		ret->e = NULL;
-		return (int)n;
-	}
-	ret->n = (size_t)n;
-	return 0;
-}
 
 static void map_drop(struct csvd_disk *disk)
 {
@@ -94,16 +62,12 @@ static int map_make(struct csvd_disk *disk, const struct csvd_extents *x)
 	disk->cut = false;
 	if (disk->map[0]) {
 		rc = csv_map_suspend(disk->map);
-		if (!rc)
-			rc = csv_map_replace(disk->map, &v->backing, x->e, x->n);
-		if (!rc)
-			disk->size = csvd_extents_end(x);
-		return rc;
+		return rc ? rc : csvd_disk_table_load(disk, x, NULL);
 	}
 	csv_uuid_format(v->uuid, vol);
 	name_make(disk, disk->map);
 	snprintf(uuid, sizeof(uuid), "disk-%s-%s", vol, disk->map + 3 + strlen(v->name) + 1);
-	rc = csv_map_create(disk->map, uuid, &v->backing, x->e, x->n, NULL);
+	rc = csvd_disk_table_load(disk, x, uuid);
 	if (rc) {
 		disk->map[0] = 0;
 		return rc;
@@ -111,8 +75,6 @@ static int map_make(struct csvd_disk *disk, const struct csvd_extents *x)
 	rc = csv_map_suspend(disk->map);
 	if (rc)
 		map_drop(disk);
-	else
-		disk->size = csvd_extents_end(x);
 	return rc;
 }
 
@@ -120,6 +82,8 @@ void csvd_disk_free(struct csvd_disk *disk)
 {
 	if (disk->pidfd >= 0)
 		close(disk->pidfd);
+	csvd_segments_drop(disk, 0);
+	free(disk->segments);
 	pthread_mutex_destroy(&disk->dm);
 	free(disk);
 }
@@ -138,7 +102,7 @@ int csvd_disk_prepare(struct csv_vol *v, const char *path, const char *vm, const
 	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(2, sizeof(*m));
 	struct csvd_disk *disk = calloc(1, sizeof(*disk));
 	struct csv_rpc_msg *r = m + 1;
-	struct csvd_extents x;
+	CSVD_CLEANUP_EXTENTS struct csvd_extents x = {0};
 	int rc;
 
 	if (!m || !disk) {
@@ -170,12 +134,8 @@ int csvd_disk_prepare(struct csv_vol *v, const char *path, const char *vm, const
 	rc = csv_call_timeout(v, CSV_OP_PREPARE, m, r, timeout_ms);
 	if (!rc && r->attr.size % 512)
 		rc = -EINVAL;
-	if (!rc && (r->flags & CSV_LAYOUT_WHOLE) && csv_state_direct(&v->state) &&
-	    !csvd_extents_get(v, r, &x)) {
-		disk->version = r->version;
+	if (!rc && csv_state_direct(&v->state) && !csvd_extents_get(disk, r, timeout_ms, &x) && x.whole)
 		rc = map_make(disk, &x);
-		free(x.e);
-	}
 	if (rc)
 		goto close;
 	if (!disk->map[0])
@@ -236,30 +196,35 @@ int csvd_disk_redirected_open(struct csvd_disk *disk)
 }
 
 /* The owner's answer to XOPEN becomes a device that can be used, or none. */
-static int xopen_apply(struct csvd_disk *disk, const struct csv_rpc_msg *r, bool *ret_direct)
+static int xopen_apply(struct csvd_disk *disk, const struct csv_rpc_msg *r, int timeout_ms, bool *ret_direct)
 {
 	struct csv_vol *v = disk->v;
 	bool direct = false, made, recalled, down;
-	struct csvd_extents x;
+	CSVD_CLEANUP_EXTENTS struct csvd_extents x = {0};
 	int rc = 0;
 
 	if (disk->shared != !!(r->flags & CSV_LAYOUT_SHARED)) {
 		disk->shared = !disk->shared;
-		rc = csv_diskjournal_write(disk);
+		rc = disk->journal[0] ? csv_diskjournal_write(disk) : 0;
 		if (rc)
 			return rc;
+	}
+	if (!(r->flags & CSV_LAYOUT_SAME))
+		rc = disk->n_segments ? csvd_extents_fetch(disk, UINT64_MAX, timeout_ms, &x) : csvd_extents_get(disk, r, timeout_ms, &x);
+	if (rc && disk->held) { /* opened again: the device works on, so the layout stays held */
+		pthread_mutex_lock(&v->lock);
+		disk->seq = r->seq;
+		pthread_mutex_unlock(&v->lock);
+		return rc;
 	}
 	pthread_mutex_lock(&disk->dm);
 	if (r->flags & CSV_LAYOUT_SAME) {
 		direct = disk->map[0] != 0;
 		if (disk->version != r->version)
 			rc = -EAGAIN; /* the device was cut off meanwhile: ask for the map again */
-	} else if (r->flags & CSV_LAYOUT_WHOLE) {
-		rc = csvd_extents_get(v, r, &x);
+	} else if (!rc && x.whole) {
 		made = !disk->map[0];
-		if (!rc)
-			rc = map_make(disk, &x);
-		free(x.e);
+		rc = map_make(disk, &x);
 		/*
 		 * In the journal before it can be used: the next csvd must know what the device is.
 		 */
@@ -268,14 +233,13 @@ static int xopen_apply(struct csvd_disk *disk, const struct csv_rpc_msg *r, bool
 		if (rc && made)
 			map_drop(disk);
 		direct = !rc;
-		disk->version = direct ? r->version : 0;
 	} else {
 		disk->size = r->attr.size;
 	}
 	pthread_mutex_lock(&v->lock);
 	recalled = !disk->shared && disk->recall_seq > r->seq;
 	down = v->downed || v->state.down;
-	disk->sparse = !(r->flags & (CSV_LAYOUT_SAME | CSV_LAYOUT_WHOLE));
+	disk->sparse = !rc && !(r->flags & CSV_LAYOUT_SAME) && !x.whole;
 	direct = direct && !recalled && !down && !v->state.redirect && !v->state.path_lost;
 	disk->seq = r->seq;
 	disk->active = !recalled;
@@ -295,6 +259,9 @@ static int xopen_apply(struct csvd_disk *disk, const struct csv_rpc_msg *r, bool
 		if (disk->map[0])
 			(void)csv_map_down(disk->map);
 	}
+	/* The layout takes the place of the pin.  Without one the device must not stay readable. */
+	if (disk->pinned && (disk->held || csv_map_down(disk->map) == 0))
+		disk->pinned = false;
 	if (!rc && direct)
 		rc = csv_map_resume(disk->map);
 	pthread_mutex_unlock(&disk->dm);
@@ -318,6 +285,13 @@ static void refused_ask(struct csvd_disk *disk, const struct csv_rpc_msg *m, str
 		  (unsigned long long)m->generation, r->vm, (unsigned long long)r->generation);
 }
 
+static int journal_write(struct csvd_disk *disk)
+{
+	if (!disk->journal[0])
+		name_make(disk, disk->journal);
+	return csv_diskjournal_write(disk);
+}
+
 int csvd_disk_activate(struct csvd_disk *disk, uint64_t generation, int timeout_ms, int *ret_fd)
 {
 	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(2, sizeof(*m));
@@ -336,9 +310,8 @@ int csvd_disk_activate(struct csvd_disk *disk, uint64_t generation, int timeout_
 	snprintf(m->vm, sizeof(m->vm), "%s", disk->vm);
 	/* Even without a device: the next csvd must know whose disk this is. */
 	disk->generation = generation;
-	if (!disk->journal[0])
-		name_make(disk, disk->journal);
-	rc = csv_diskjournal_write(disk);
+	/* The next csvd would take a pinned disk for admitted, since its device is open. */
+	rc = disk->pinned ? 0 : journal_write(disk);
 	if (rc)
 		return rc;
 	asked_ms = cl_now_ms();
@@ -348,13 +321,15 @@ int csvd_disk_activate(struct csvd_disk *disk, uint64_t generation, int timeout_
 	if (rc)
 		return rc;
 	admitted_ms = cl_now_ms();
-	rc = xopen_apply(disk, r, &direct);
+	rc = xopen_apply(disk, r, timeout_ms, &direct);
 	if (rc == -EAGAIN) {
 		m->version = 0;
 		rc = csv_call_timeout(v, CSV_OP_XOPEN, m, r, timeout_ms);
 		if (!rc)
-			rc = xopen_apply(disk, r, &direct);
+			rc = xopen_apply(disk, r, timeout_ms, &direct);
 	}
+	if (!rc && !disk->journal[0])
+		rc = journal_write(disk);
 	if (rc)
 		return rc;
 	if (!direct) {

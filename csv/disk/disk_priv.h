@@ -7,16 +7,30 @@
 
 /* Where a file lies on the LUN. */
 struct csvd_extents {
-	struct csv_extent *e; /* the caller frees them */
+	size_t kept;	      /* so many of the disk's segments precede the extents */
+	struct csv_extent *e; /* freed by csvd_extents_clear(), also after an error */
 	size_t n;
+	uint64_t size, version;
+	bool whole; /* false: the file has a hole, and the extents are useless */
 };
 
-/* Those of the owner's reply; -EBADMSG: they make no sense, or are not on this volume. */
-int csvd_extents_get(const struct csv_vol *v, const struct csv_rpc_msg *r, struct csvd_extents *ret);
-static inline uint64_t csvd_extents_end(const struct csvd_extents *x)
-{
-	return x->n ? x->e[x->n - 1].file_off + x->e[x->n - 1].len : 0;
-}
+/* ---- diskmap_dm.c ---- */
+
+#define CSVD_CLEANUP_EXTENTS __attribute__((cleanup(csvd_extents_clear)))
+void csvd_extents_clear(struct csvd_extents *x);
+/*
+ * Those of the owner's reply and of its further pages.  -EBADMSG: they make no sense, or are not on this volume;
+ * -EAGAIN: the file or the owner changed between two pages.
+ */
+int csvd_extents_get(const struct csvd_disk *disk, const struct csv_rpc_msg *r, int timeout_ms, struct csvd_extents *ret);
+/* Asks the owner.  Keeps the segments that are still valid and end below that offset. */
+int csvd_extents_fetch(const struct csvd_disk *disk, uint64_t below, int timeout_ms, struct csvd_extents *ret);
+/* Under disk->dm: as csv_map_replace(), or with a uuid as csv_map_create().  Sets the disk's size and version. */
+int csvd_disk_table_load(struct csvd_disk *disk, const struct csvd_extents *x, const char *uuid);
+void csvd_segments_drop(struct csvd_disk *disk, size_t kept);
+
+/* diskpin_dm.c: a disk on this node pins the same file. */
+bool csvd_disk_pinned_here(const struct csvd_disk *disk);
 
 /* It is on no list any more.  Its device and its inode are the caller's affair. */
 void csvd_disk_free(struct csvd_disk *disk);

@@ -177,7 +177,7 @@ static bool map_known(const struct csv_vol *v, const char *map)
 static int strays_down(const struct adoption *a)
 {
 	CL_CLEANUP_FREE struct csv_map_info *list = NULL;
-	char uuid[CSV_LUN_UUID_TEXT], prefix[CSV_LUN_UUID_TEXT + 8];
+	char uuid[CSV_LUN_UUID_TEXT], prefix[CSV_LUN_UUID_TEXT + 8], segment[CSV_LUN_UUID_TEXT + 16];
 	struct csv_vol *v = a->v;
 	size_t n = 0;
 	int rc = csv_map_list(&list, &n);
@@ -186,7 +186,10 @@ static int strays_down(const struct adoption *a)
 		return adopt_fail(a, rc, "devices of volume", v->name);
 	csv_uuid_format(v->uuid, uuid);
 	snprintf(prefix, sizeof(prefix), "disk-%s-", uuid);
+	snprintf(segment, sizeof(segment), "segment-%s-", uuid);
 	for (size_t i = 0; i < n; i++) {
+		if (!strncmp(list[i].uuid, segment, strlen(segment))) /* csvd may have died while making it */
+			(void)csv_map_remove_deferred(list[i].name);
 		if (strncmp(list[i].uuid, prefix, strlen(prefix)) || map_known(v, list[i].name))
 			continue;
 		cl_warning("volume %s: device %s is not in the journal; removing the device", v->name, list[i].name);

@@ -215,7 +215,7 @@ static struct csvd_disk *untold(struct csv_vol *v)
 		/* A new owner counts its recalls and the versions of its maps from the start. */
 		k->recall_seq = 0;
 		k->version = 0;
-		if (!k->active)
+		if (!k->active && !k->pinned)
 			continue;
 		k->users++;
 		return k;
@@ -256,6 +256,21 @@ static int reclaim_one(struct csv_vol *v, struct csvd_disk *k, struct csv_rpc_ms
 	return 0;
 }
 
+/* The owner forgets pins when the reclaim is done.  The vmm's reads wait for the activation. */
+static int unpin(struct csvd_disk *disk)
+{
+	int rc = 0;
+
+	pthread_mutex_lock(&disk->dm);
+	if (disk->pinned) {
+		csvd_disk_announce(disk, CSV_EVENT_CHANGED, -1);
+		rc = cut_off_locked(disk);
+		disk->pinned = rc != 0;
+	}
+	pthread_mutex_unlock(&disk->dm);
+	return rc;
+}
+
 int csvd_disks_reclaim(struct csv_vol *v, csv_caller call)
 {
 	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(2, sizeof(*m));
@@ -268,7 +283,9 @@ int csvd_disks_reclaim(struct csv_vol *v, csv_caller call)
 		pthread_mutex_unlock(&v->lock);
 		if (!k)
 			break;
-		rc = reclaim_one(v, k, m, call);
+		rc = unpin(k);
+		if (!rc && k->active)
+			rc = reclaim_one(v, k, m, call);
 		csvd_disk_put(k);
 	}
 	return rc;

@@ -48,7 +48,7 @@ static int table_grow(struct csvd_disk *disk, const struct csvd_extents *x)
 		return rc;
 	if (info.suspended || info.is_down)
 		return -EAGAIN;
-	rc = csv_map_replace(disk->map, &disk->v->backing, x->e, x->n);
+	rc = csvd_disk_table_load(disk, x, NULL);
 	/* It may be suspended now: with the table that it had it goes on. */
 	if (rc && csv_map_resume(disk->map))
 		cl_error("volume %s: device %s of VM %s remains suspended: neither the new table "
@@ -62,16 +62,17 @@ int csvd_disk_table_shorten(struct csvd_disk *disk, struct csvd_extents *x, uint
 	bool held;
 	int rc;
 
-	if (!x->n || x->e[0].file_off || csvd_extents_end(x) < size_bytes)
+	if (!x->whole || x->size < size_bytes)
 		return -EBADMSG;
 	while (x->e[x->n - 1].file_off >= size_bytes)
 		x->n--;
-	if (csvd_extents_end(x) < size_bytes)
-		return -EBADMSG;
+	x->size = size_bytes;
 	x->e[x->n - 1].len = size_bytes - x->e[x->n - 1].file_off;
 	pthread_mutex_lock(&disk->dm);
 	rc = in_use(disk, &held) && held ? table_grow(disk, x) : -EAGAIN;
 	/* Also after a failure, which leaves either table: the next extension loads a new one. */
+	if (rc)
+		csvd_segments_drop(disk, x->kept);
 	disk->size = size_bytes;
 	disk->version = 0;
 	(void)csv_diskjournal_write(disk);
@@ -80,18 +81,16 @@ int csvd_disk_table_shorten(struct csvd_disk *disk, struct csvd_extents *x, uint
 }
 
 /* Under disk->dm. */
-static int size_take(struct csvd_disk *disk, const struct csv_rpc_msg *r, const struct csvd_extents *x)
+static int size_take(struct csvd_disk *disk, const struct csvd_extents *x)
 {
-	uint64_t size = r->attr.size;
+	uint64_t size = x->size, old = disk->size;
 	bool held;
 	int rc = 0;
 
 	if (!in_use(disk, &held))
 		return -EAGAIN;
-	if (held && !(r->flags & CSV_LAYOUT_WHOLE))
+	if (held && !x->whole)
 		return -EAGAIN;
-	if (held)
-		size = csvd_extents_end(x);
 	if (size < disk->size)
 		return -EBADMSG; /* a file shrinks only after its device */
 	if (size == disk->size)
@@ -101,10 +100,8 @@ static int size_take(struct csvd_disk *disk, const struct csv_rpc_msg *r, const 
 	if (rc)
 		return rc;
 	cl_notice("volume %s: %s of VM %s has grown from %llu to %llu bytes", disk->v->name, disk->path, disk->vm,
-		  (unsigned long long)disk->size, (unsigned long long)size);
+		  (unsigned long long)old, (unsigned long long)size);
 	disk->size = size;
-	if (held)
-		disk->version = r->version;
 	/* The next csvd learns the size of a direct disk from its device; of another it is told here. */
 	(void)csv_diskjournal_write(disk);
 	return 0;
@@ -132,24 +129,15 @@ static int cached_size_refresh(const struct csvd_disk *disk, uint64_t size)
 
 int csvd_disk_grow(struct csvd_disk *disk, int timeout_ms)
 {
-	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(2, sizeof(*m));
-	struct csv_rpc_msg *r = m + 1;
-	struct csvd_extents x;
-	int rc;
+	CSVD_CLEANUP_EXTENTS struct csvd_extents x = {0};
+	int rc = csvd_extents_fetch(disk, UINT64_MAX, timeout_ms, &x);
 
-	if (!m)
-		return -ENOMEM;
-	m->fh = disk->inode->fh;
-	rc = csv_call_timeout(disk->v, CSV_OP_PREPARE, m, r, timeout_ms);
-	if (!rc && disk->mode == CSV_DISK_REDIRECTED && r->attr.size > disk->size)
-		rc = cached_size_refresh(disk, r->attr.size);
-	if (!rc)
-		rc = csvd_extents_get(disk->v, r, &x);
+	if (!rc && disk->mode == CSV_DISK_REDIRECTED && x.size > disk->size)
+		rc = cached_size_refresh(disk, x.size);
 	if (rc)
 		return rc;
 	pthread_mutex_lock(&disk->dm);
-	rc = size_take(disk, r, &x);
+	rc = size_take(disk, &x);
 	pthread_mutex_unlock(&disk->dm);
-	free(x.e);
 	return rc;
 }

@@ -268,6 +268,7 @@ static int do_prepare(struct session *s, const struct csv_local_msg *m, struct c
 	listen_to(s, m->disk, disk);
 	r->size = disk->size;
 	r->event = csvd_block_bytes(v);
+	r->mode = s->d->level >= CSVD_LEVEL_R4 ? CSV_LOCAL_MAY_PIN : 0;
 	return 0;
 }
 
@@ -293,6 +294,34 @@ static int do_activate(struct session *s, const struct csv_local_msg *m, struct 
 	}
 	r->mode = (uint32_t)disk->mode;
 	r->size = disk->size;
+	return rc;
+}
+
+/* The seal's generation is the one that the cluster has issued for this node. */
+static int do_pin(struct session *s, const struct csv_local_msg *m, struct csv_local_msg *r, int *ret_fd)
+{
+	struct csvd_disk *disk = m->disk < DISKS_MAX ? s->disks[m->disk] : NULL;
+
+	if (!disk || !s->sealed)
+		return -EINVAL;
+	*ret_fd = csvd_disk_pin(disk, s->seal.generation, (int)m->timeout_ms);
+	r->size = disk->size;
+	return *ret_fd < 0 ? *ret_fd : 0;
+}
+
+/* The connection or csvd may have ended at any point since the pin. */
+static int do_resume_inactive(struct session *s, const struct csv_local_msg *m, struct csv_local_msg *r, int *ret_fd)
+{
+	int rc;
+
+	if (m->disk >= DISKS_MAX || s->disks[m->disk])
+		return do_activate(s, m, r, ret_fd);
+	rc = do_prepare(s, m, r);
+	if (rc)
+		return rc;
+	pthread_mutex_lock(&s->disks[m->disk]->changing);
+	rc = do_activate(s, m, r, ret_fd);
+	pthread_mutex_unlock(&s->disks[m->disk]->changing);
 	return rc;
 }
 
@@ -434,7 +463,9 @@ static void *session_thread(void *arg)
 		else if (m->type == CSV_LOCAL_ACTIVATE)
 			r->rc = do_activate(s, m, r, &fd);
 		else if (m->type == CSV_LOCAL_RESUME)
-			r->rc = do_resume(s, m, r, &fd);
+			r->rc = (m->mode == CSV_LOCAL_INACTIVE ? do_resume_inactive : do_resume)(s, m, r, &fd);
+		else if (m->type == CSV_LOCAL_PIN)
+			r->rc = do_pin(s, m, r, &fd);
 		else if (m->type == CSV_LOCAL_CLOSE)
 			r->rc = do_close(s, m);
 		else if (m->type == CSV_LOCAL_GROW || m->type == CSV_LOCAL_SHRINK)

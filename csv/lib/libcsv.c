@@ -35,6 +35,8 @@ struct csv_disk {
 	uint64_t generation; /* 0: not active */
 	uint64_t floor;	     /* of the last refusal */
 	char floor_vm[CL_NAME_MAX];
+	bool may_pin, pinned;
+	bool activating;     /* by csv_disk_activate_async() */
 	bool resume_due;     /* not yet announced on this connection */
 	uint32_t resume_id;  /* request under way, 0 none */
 	uint32_t grow_id;    /* likewise */
@@ -79,7 +81,7 @@ static void lost(struct csv_client *c)
 		if (!c->disks[i])
 			continue;
 		c->disks[i]->resume_id = 0;
-		c->disks[i]->resume_due = false;
+		c->disks[i]->resume_due = c->disks[i]->pinned = false;
 		if (c->disks[i]->grow_id)
 			c->disks[i]->grow_rc = -ECONNRESET;
 		c->disks[i]->grow_id = 0;
@@ -136,6 +138,7 @@ static void disk_changed(struct csv_client *c, struct csv_disk *d, uint32_t mode
 	int old = d->fd;
 
 	d->mode = mode;
+	d->activating = d->pinned = false;
 	d->fd = fd;
 	event(c, d, CSV_EVENT_CHANGED);
 	if (old >= 0)
@@ -152,6 +155,8 @@ static void on_event(struct csv_client *c, int fd)
 	}
 	if (fd >= 0)
 		close(fd);
+	if (d)
+		d->pinned = false;
 	if (d && (c->in.event == CSV_EVENT_FENCED || c->in.event == CSV_EVENT_DISPLACED))
 		event(c, d, (enum csv_event)c->in.event);
 }
@@ -163,6 +168,7 @@ static void resume_send(struct csv_client *c, struct csv_disk *d)
 
 	m->disk = d->number;
 	m->generation = d->generation;
+	m->mode = d->activating ? CSV_LOCAL_INACTIVE : 0;
 	m->timeout_ms = CALL_SLACK_MS;
 	snprintf(m->volume, sizeof(m->volume), "%s", d->volume);
 	snprintf(m->path, sizeof(m->path), "%s", d->path);
@@ -478,6 +484,7 @@ int csv_disk_prepare(struct csv_client *c, const char *volume, const char *path,
 	}
 	d->size = c->in.size;
 	d->block_bytes = c->in.event ? c->in.event : 512; /* 0: an older csvd */
+	d->may_pin = c->in.mode == CSV_LOCAL_MAY_PIN;
 	*ret_disk = d;
 	return 0;
 }
@@ -505,9 +512,44 @@ int csv_disk_activate(struct csv_disk *d, uint64_t generation, int timeout_ms)
 		close(d->fd);
 	d->fd = fd;
 	d->generation = generation;
+	d->pinned = false;
 	d->mode = c->in.mode;
 	d->size = c->in.size;
 	return 0;
+}
+
+int csv_disk_pin(struct csv_disk *d, int timeout_ms)
+{
+	struct csv_local_msg *m;
+	int rc;
+
+	if (!d->may_pin || d->fd >= 0)
+		return -EOPNOTSUPP;
+	if (!csv_client_settled(d->client))
+		return -ECONNREFUSED;
+	m = out_new(d->client, CSV_LOCAL_PIN);
+	m->disk = d->number;
+	m->timeout_ms = (uint32_t)timeout_ms;
+	d->pinned = true; /* the event that ends the pin may overtake the reply */
+	rc = call(d->client, timeout_ms, &d->fd);
+	d->pinned &= !rc && d->fd >= 0;
+	if (!d->pinned)
+		return rc ? rc : -EAGAIN;
+	d->size = d->client->in.size;
+	return 0;
+}
+
+bool csv_disk_pinned(const struct csv_disk *disk)
+{
+	return disk->pinned;
+}
+
+void csv_disk_activate_async(struct csv_disk *d, uint64_t generation)
+{
+	d->generation = generation;
+	d->activating = d->resume_due = true;
+	if (d->client->sock >= 0 && !d->client->hello_id)
+		resume_continue(d->client);
 }
 
 uint64_t csv_disk_generation_floor(const struct csv_disk *disk, const char **ret_vm)

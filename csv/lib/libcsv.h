@@ -100,6 +100,15 @@ int csv_disk_prepare(struct csv_client *client, const char *volume, const char *
  */
 int csv_disk_activate(struct csv_disk *disk, uint64_t generation, int timeout_ms);
 /*
+ * Makes a prepared disk of a sealed client readable while the VM still has the file on another node, and takes its current size.
+ * The caller must know that the contents no longer change.  Blocks.  -EOPNOTSUPP: not at this functional level, or not direct.
+ */
+int csv_disk_pin(struct csv_disk *disk, int timeout_ms);
+/* False once csvd or the owner has changed: reads may then fail until the activation. */
+bool csv_disk_pinned(const struct csv_disk *disk);
+/* Activates a disk in the background, with retries.  CHANGED or DISPLACED follows; until then the client is not settled. */
+void csv_disk_activate_async(struct csv_disk *disk, uint64_t generation);
+/*
  * After a refused csv_disk_activate(): the highest generation that the disk has had (a start needs
  * a higher one; 0: not known), and the VM whose disk it is ("": not known).  Borrowed.
  */

@@ -36,6 +36,13 @@ struct csv_extent {
 	uint64_t len;
 };
 
+/* A device with a part of a file: from the end of the previous segment, or 0, up to end. */
+struct csv_map_segment {
+	dev_t dev;
+	uint64_t end;
+	int fd; /* keeps the device */
+};
+
 /*
  * The LUN as this node sees it: the path ("/dev/sda" or a multipath device) and where its data
  * partition lies.
@@ -44,6 +51,8 @@ struct csv_map_backing {
 	const char *device;
 	uint64_t base_bytes;
 	uint64_t size_bytes; /* of the data partition: extents beyond are refused */
+	const struct csv_map_segment *segments; /* precede the extents in a table */
+	size_t n_segments;
 };
 
 /*
@@ -54,8 +63,8 @@ struct csv_map_backing {
 int csv_map_init(void);
 
 /*
- * Creates an active linear device of the extents, which must be sorted by file_off, start at 0 and
- * leave no hole.  uuid (without prefix) is what the caller finds it by after a restart.
+ * Creates an active linear device of the extents, which must be sorted by file_off, start at 0 or
+ * after the segments, and leave no hole.  uuid (without prefix) is what the caller finds it by after a restart.
  * ret_dev may be NULL.
  */
 int csv_map_create(const char *name, const char *uuid, const struct csv_map_backing *backing,

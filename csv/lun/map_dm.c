@@ -221,7 +221,7 @@ int csv_map_info(const char *name, struct csv_map_info *ret_info)
 static bool extents_valid(const struct csv_map_backing *backing, const struct csv_extent *extents,
 			  size_t n)
 {
-	uint64_t pos = 0;
+	uint64_t pos = backing->n_segments ? backing->segments[backing->n_segments - 1].end : 0;
 
 	if (n == 0 || n > CSV_MAP_EXTENTS_MAX || backing->base_bytes % SECTOR != 0)
 		return false;
@@ -253,17 +253,20 @@ static struct dm_target_spec *target_append(struct request *request, size_t *pos
 	return spec;
 }
 
-static int backing_params(const struct csv_map_backing *backing, uint64_t dev_off, char *out)
+static int backing_dev(const struct csv_map_backing *backing, dev_t *ret_dev)
 {
 	struct stat st;
 
 	if (stat(backing->device, &st) < 0)
 		return -errno;
-	if (!S_ISBLK(st.st_mode))
-		return -ENOTBLK;
-	snprintf(out, PARAMS_MAX, "%u:%u %llu", major(st.st_rdev), minor(st.st_rdev),
-		 (unsigned long long)((backing->base_bytes + dev_off) / SECTOR));
-	return 0;
+	*ret_dev = st.st_rdev;
+	return S_ISBLK(st.st_mode) ? 0 : -ENOTBLK;
+}
+
+static const char *linear_params(dev_t dev, uint64_t off, char *out)
+{
+	snprintf(out, PARAMS_MAX, "%u:%u %llu", major(dev), minor(dev), (unsigned long long)(off / SECTOR));
+	return out;
 }
 
 /* Loads the inactive table; the next resume puts it in place. */
@@ -273,12 +276,20 @@ static int linear_load(const char *name, const struct csv_map_backing *backing,
 	CLEANUP_REQUEST struct request request = { 0 };
 	size_t pos = sizeof(struct dm_ioctl);
 	char params[PARAMS_MAX];
+	dev_t lun = 0;
 	int ret;
 
 	if (!extents_valid(backing, extents, n))
 		return -EINVAL;
-	ret = request_init(&request, name, n * (sizeof(struct dm_target_spec) + PARAMS_MAX + 8),
-			   0);
+	ret = request_init(&request, name, (backing->n_segments + n) * (sizeof(struct dm_target_spec) + PARAMS_MAX + 8), 0);
+	if (ret == 0)
+		ret = backing_dev(backing, &lun);
+	for (size_t i = 0; i < backing->n_segments && ret == 0; i++) {
+		const struct csv_map_segment *s = &backing->segments[i];
+		uint64_t start = i ? s[-1].end : 0;
+
+		target_append(&request, &pos, start / SECTOR, (s->end - start) / SECTOR, "linear", linear_params(s->dev, 0, params));
+	}
 	for (size_t i = 0; i < n && ret == 0;) {
 		uint64_t len = extents[i].len;
 		size_t next = i + 1;
@@ -286,10 +297,8 @@ static int linear_load(const char *name, const struct csv_map_backing *backing,
 		/* Neighbours on the disk too become one target. */
 		while (next < n && extents[next].dev_off == extents[i].dev_off + len)
 			len += extents[next++].len;
-		ret = backing_params(backing, extents[i].dev_off, params);
-		if (ret == 0)
-			target_append(&request, &pos, extents[i].file_off / SECTOR, len / SECTOR,
-				      "linear", params);
+		target_append(&request, &pos, extents[i].file_off / SECTOR, len / SECTOR, "linear",
+			      linear_params(lun, backing->base_bytes + extents[i].dev_off, params));
 		i = next;
 	}
 	return ret < 0 ? ret : dm_call(DM_TABLE_LOAD, &request);
@@ -391,16 +400,17 @@ static int table_is(const char *name, const struct csv_map_backing *backing)
 	CLEANUP_REQUEST struct request table = { 0 };
 	const struct dm_target_spec *spec;
 	char params[PARAMS_MAX];
+	dev_t lun = 0;
 	int ret = table_read(name, &table);
 
 	if (ret == 0)
-		ret = backing_params(backing, 0, params);
+		ret = backing_dev(backing, &lun);
 	if (ret < 0)
 		return ret;
 	spec = table.io->target_count == 1 ? first_target(&table) : NULL;
 	return spec && strcmp(spec->target_type, "linear") == 0 &&
 	       spec->length == backing->size_bytes / SECTOR &&
-	       strcmp((const char *)(spec + 1), params) == 0;
+	       strcmp((const char *)(spec + 1), linear_params(lun, backing->base_bytes, params)) == 0;
 }
 
 int csv_map_create_data(const char *volume, const struct csv_map_backing *backing, dev_t *ret_dev)

@@ -23,7 +23,7 @@
 
 #define BLOCK		  4096u
 #define COMMAND_MIN_BYTES (1u << 20)
-#define COMMAND_MAX_BYTES (32u << 20) /* ends well within the command timeout */
+#define COMMAND_MAX_BYTES (16u << 20) /* a cancellation waits for the commands in flight */
 #define BUFFER_BYTES	  (1u << 20)
 #define THREADS		  4u
 #define PROBES		  3u
@@ -36,6 +36,7 @@ struct command {
 struct work {
 	int fd;
 	uint64_t command_bytes;
+	const struct csv_cancel *cancel;
 	pthread_mutex_t lock; /* all below */
 	const struct csv_extent *next, *end;
 	uint64_t taken_bytes; /* of next */
@@ -105,6 +106,8 @@ static bool command_take(struct work *w, int rc, struct command *ret)
 {
 	bool more;
 
+	if (!rc && w->cancel && w->cancel->wanted(w->cancel->arg))
+		rc = -ECANCELED;
 	pthread_mutex_lock(&w->lock);
 	if (rc && w->rc != -EILSEQ)
 		w->rc = rc;
@@ -133,10 +136,11 @@ static void *worker(void *arg)
 }
 
 int csv_writesame(int fd, const struct csv_extent *extents, size_t n, uint64_t command_bytes,
-		  bool audit)
+		  bool audit, const struct csv_cancel *cancel)
 {
 	struct work w = { .fd = fd,
 			  .command_bytes = command_bytes,
+			  .cancel = cancel,
 			  .lock = PTHREAD_MUTEX_INITIALIZER,
 			  .next = extents,
 			  .end = extents + n,

@@ -176,6 +176,38 @@ refused:
 	return rc;
 }
 
+bool csv_fs_is_shut_down(struct csv_fs *fs)
+{
+	struct stat st;
+
+	return fstat(fs->root, &st) < 0 && errno == EIO;
+}
+
+int csv_fs_remount(struct csv_fs *fs, char *error)
+{
+	CL_CLEANUP_CLOSE int nothing = open("/dev/null", O_PATH | O_CLOEXEC);
+	CL_CLEANUP_FREE struct csv_fs *fresh = NULL;
+	int fd = fs->orphan, rc;
+
+	fs->orphan = -1;
+	if (fd >= 0)
+		close(fd);
+	/* The root keeps its descriptor number, so a concurrent call only fails. */
+	if (nothing < 0 || dup3(nothing, fs->root, O_CLOEXEC) < 0)
+		return -errno;
+	/* While the old mount exists, a new one would share its state. */
+	fd = open(fs->device, O_RDONLY | O_EXCL | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	close(fd);
+	rc = csv_fs_mount(fs->device, &fresh, error);
+	if (!fresh)
+		return rc;
+	rc = dup3(fresh->root, fs->root, O_CLOEXEC) < 0 ? -errno : 0;
+	close(fresh->root);
+	return rc;
+}
+
 int csv_fs_sync(struct csv_fs *fs)
 {
 	return syncfs(fs->root) ? -errno : 0;

@@ -23,7 +23,6 @@
 
 #define CSV_FS_BLOCK 4096u
 #define CSV_FS_TEXT  256u
-#define CSV_FS_EXTENTS_MAX 16000u /* below CSV_RPC_EXTENTS_MAX */
 
 struct csv_fs;
 struct csv_fs_file; /* an open regular file of the owner */
@@ -36,6 +35,9 @@ int csv_fs_mount(const char *device, struct csv_fs **ret_fs, char *error);
  * fs is gone in any case.
  */
 int csv_fs_umount(struct csv_fs *fs, int timeout_ms);
+bool csv_fs_is_shut_down(struct csv_fs *fs);
+/* Unmounts and mounts again; no file is open.  After a failure, all calls fail until it succeeds. */
+int csv_fs_remount(struct csv_fs *fs, char *error);
 int csv_fs_sync(struct csv_fs *fs);
 /* As large as its device can hold, while it is used (fsgrow_xfs.c). */
 int csv_fs_expand(struct csv_fs *fs);
@@ -104,9 +106,10 @@ int csv_fs_fallocate(struct csv_fs_file *file, int mode, uint64_t off, uint64_t 
 int csv_fs_zero(struct csv_fs_file *file, uint64_t off, uint64_t len);
 /*
  * Reserves the blocks from the file's end up to size, which stays as it is.  -ENOSPC: they are not there, and nothing is reserved.
- * -EFBIG: likewise, because the file would have more than CSV_FS_EXTENTS_MAX extents.
  */
 int csv_fs_reserve(struct csv_fs_file *file, uint64_t size);
+/* As XFS counts them: at most 8 GiB each, reserved ones included. */
+int csv_fs_extent_count(struct csv_fs_file *file, uint32_t *ret_count);
 /*
  * Adds blocks behind the file's end, written with zeros, up to size, and step_bytes at most.  Never makes it smaller.  *ret_size:
  * what it is now, which is durable once it is size.
@@ -130,11 +133,11 @@ int csv_fs_edited(struct csv_fs_file *file);
 /*
  * The extents that may be used directly: fsync, drop of cached pages, FIEMAP twice with the same
  * answer (rules B7, B8, B9).  Only extents that are written, unshared, aligned and below the last
- * whole block of the file.  *ret_whole: they cover the whole file without a hole.  -E2BIG: more
- * than cap.
+ * whole block of the file.  At most cap of them, from an aligned offset on.  *ret_cover is
+ * CSV_LAYOUT_WHOLE, CSV_LAYOUT_MORE, or 0 if they leave a hole.
  */
-int csv_fs_map(struct csv_fs_file *file, struct csv_wire_extent *ret_extents, size_t cap,
-	       size_t *ret_n, uint64_t *ret_size, bool *ret_whole);
+int csv_fs_map(struct csv_fs_file *file, uint64_t from, struct csv_wire_extent *ret_extents, size_t cap,
+	       size_t *ret_n, uint64_t *ret_size, uint32_t *ret_cover);
 /* Where the start of a range lies.  1: written; 0: reserved; -ENXIO: neither. */
 int csv_fs_extent(struct csv_fs_file *file, uint64_t off, uint64_t len, struct csv_wire_extent *ret);
 

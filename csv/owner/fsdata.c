@@ -283,9 +283,18 @@ int csv_fs_zero(struct csv_fs_file *file, uint64_t off, uint64_t len)
 	return rc;
 }
 
-int csv_fs_reserve(struct csv_fs_file *file, uint64_t size)
+int csv_fs_extent_count(struct csv_fs_file *file, uint32_t *ret_count)
 {
 	struct fsxattr fsx;
+
+	if (ioctl(file->direct, FS_IOC_FSGETXATTR, &fsx))
+		return -errno;
+	*ret_count = fsx.fsx_nextents;
+	return 0;
+}
+
+int csv_fs_reserve(struct csv_fs_file *file, uint64_t size)
+{
 	uint64_t now = 0;
 	int rc = csv_fs_size(file, &now);
 
@@ -294,9 +303,6 @@ int csv_fs_reserve(struct csv_fs_file *file, uint64_t size)
 	if (now == size) /* frees a larger reservation */
 		return csv_fs_truncate(file, now);
 	rc = csv_fs_fallocate(file, FALLOC_FL_KEEP_SIZE, now, size - now);
-	/* A disk with more extents than a layout holds could not be opened again. */
-	if (!rc)
-		rc = ioctl(file->direct, FS_IOC_FSGETXATTR, &fsx) ? -errno : fsx.fsx_nextents > CSV_FS_EXTENTS_MAX ? -EFBIG : 0;
 	/* What it got before there was no more lies behind the end: a truncate to the same size frees that. */
 	if (rc)
 		(void)csv_fs_truncate(file, now);
@@ -419,11 +425,11 @@ int csv_fs_seal(struct csv_fs_file *file)
 	 FIEMAP_EXTENT_DATA_ENCRYPTED | FIEMAP_EXTENT_NOT_ALIGNED | FIEMAP_EXTENT_DATA_INLINE |    \
 	 FIEMAP_EXTENT_DATA_TAIL | FIEMAP_EXTENT_UNWRITTEN | FIEMAP_EXTENT_SHARED)
 
-static int map_once(int fd, uint64_t limit, struct csv_wire_extent *out, size_t cap, size_t *ret_n)
+static int map_once(int fd, uint64_t from, uint64_t limit, struct csv_wire_extent *out, size_t cap, size_t *ret_n)
 {
 	CL_CLEANUP_FREE struct fiemap *m =
 		calloc(1, sizeof(*m) + MAP_BATCH * sizeof(struct fiemap_extent));
-	uint64_t at = 0;
+	uint64_t at = from;
 	size_t n = 0;
 	bool last = false;
 
@@ -456,11 +462,15 @@ static int map_once(int fd, uint64_t limit, struct csv_wire_extent *out, size_t 
 				out[n - 1].len += len;
 				continue;
 			}
-			if (n == cap)
-				return -E2BIG;
+			if (n == cap) {
+				last = true;
+				break;
+			}
 			out[n++] = (struct csv_wire_extent){ e->fe_logical, e->fe_physical, len };
 		}
 	}
+	if (n && out->file_off < from)
+		*out = (struct csv_wire_extent){ from, out->dev_off + from - out->file_off, out->file_off + out->len - from };
 	*ret_n = n;
 	return 0;
 }
@@ -483,14 +493,14 @@ int csv_fs_extent(struct csv_fs_file *file, uint64_t off, uint64_t len, struct c
 	return !(e->fe_flags & FIEMAP_EXTENT_UNWRITTEN);
 }
 
-int csv_fs_map(struct csv_fs_file *file, struct csv_wire_extent *ret_extents, size_t cap,
-	       size_t *ret_n, uint64_t *ret_size, bool *ret_whole)
+int csv_fs_map(struct csv_fs_file *file, uint64_t from, struct csv_wire_extent *ret_extents, size_t cap,
+	       size_t *ret_n, uint64_t *ret_size, uint32_t *ret_cover)
 {
-	CL_CLEANUP_FREE struct csv_wire_extent *again = calloc(cap, sizeof(*again));
-	uint64_t covered = 0, limit;
+	CL_CLEANUP_FREE struct csv_wire_extent *again = reallocarray(NULL, cap, sizeof(*again));
+	uint64_t covered = from, limit;
 	struct fsxattr fsx;
 	struct stat st;
-	size_t n2;
+	size_t n2, k;
 	int rc;
 
 	if (!again)
@@ -503,17 +513,17 @@ int csv_fs_map(struct csv_fs_file *file, struct csv_wire_extent *ret_extents, si
 			return -errno;
 		(void)posix_fadvise(file->buffered, 0, 0, POSIX_FADV_DONTNEED);
 		limit = block_down((uint64_t)st.st_size);
-		rc = map_once(file->direct, limit, ret_extents, cap, ret_n);
+		rc = map_once(file->direct, from, limit, ret_extents, cap, ret_n);
 		if (!rc)
-			rc = map_once(file->direct, limit, again, cap, &n2);
+			rc = map_once(file->direct, from, limit, again, cap, &n2);
 		if (rc)
 			return rc;
 		if (*ret_n != n2 || memcmp(ret_extents, again, n2 * sizeof(*again)))
 			continue;
-		for (size_t k = 0; k < n2 && ret_extents[k].file_off == covered; k++)
+		for (k = 0; k < n2 && ret_extents[k].file_off == covered; k++)
 			covered += ret_extents[k].len;
 		*ret_size = (uint64_t)st.st_size;
-		*ret_whole = st.st_size && covered == (uint64_t)st.st_size;
+		*ret_cover = k && covered == *ret_size ? CSV_LAYOUT_WHOLE : k == cap ? CSV_LAYOUT_MORE : 0;
 		return 0;
 	}
 	return -EAGAIN;

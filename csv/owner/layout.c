@@ -144,6 +144,7 @@ bool csv_layout_close(struct csv_layouts *t, struct csv_fh fh, uint32_t node, bo
 		return false;
 	f->opens &= ~csv_node_bit(node);
 	f->sharers &= f->opens;
+	f->pins &= f->opens;
 	if (f->x_node != node)
 		hold_drop(f, node);
 	return file_put(t, f, ret_orphan);
@@ -157,7 +158,7 @@ enum csv_grant csv_layout_grant(struct csv_layouts *t, struct csv_fh fh, uint32_
 
 	if (!f || !(f->opens & csv_node_bit(node)))
 		return CSV_GRANT_NOT_OPEN;
-	if (f->x_node || (write && f->sharers && !CSV_MUTANT(27)))
+	if (f->x_node || (write && (f->sharers || f->pins) && !CSV_MUTANT(27)))
 		return CSV_GRANT_EXCLUSIVE;
 	if (!CSV_MUTANT(13) && (f->recalls || f->recalled || f->entering))
 		return CSV_GRANT_RECALLING;
@@ -281,6 +282,19 @@ enum csv_xopen csv_layout_share(struct csv_layouts *t, struct csv_fh fh, uint32_
 	return CSV_XOPEN_OK;
 }
 
+bool csv_layout_pin(struct csv_layouts *t, struct csv_fh fh, const struct csv_user *by)
+{
+	struct csv_lfile *f = csv_layout_find(t, fh);
+
+	if (!f || !(f->opens & csv_node_bit(by->node)))
+		return false;
+	/* In any other file, a change that frees blocks may have begun. */
+	if (f->x_node ? strcmp(f->x_vm, by->vm) != 0 && !CSV_MUTANT(50) : !f->sharers && !CSV_MUTANT(51))
+		return false;
+	f->pins |= csv_node_bit(by->node);
+	return true;
+}
+
 bool csv_layout_xclose(struct csv_layouts *t, struct csv_fh fh, uint32_t node, uint64_t generation,
 		       bool *ret_orphan)
 {
@@ -355,7 +369,7 @@ enum csv_change csv_layout_change_begin(struct csv_layouts *t, struct csv_fh fh,
 	 */
 	if (!CSV_MUTANT(11) && f->x_node && (f->writer || !is_opener(f, by)))
 		return CSV_CHANGE_EXCLUSIVE;
-	if (f->sharers && !CSV_MUTANT(29))
+	if ((f->sharers && !CSV_MUTANT(29)) || (f->pins && !f->x_node && !CSV_MUTANT(52)))
 		return CSV_CHANGE_EXCLUSIVE;
 	if (f->entering)
 		return CSV_CHANGE_WAIT;
@@ -399,7 +413,7 @@ bool csv_layout_shrink_allowed(struct csv_layouts *t, struct csv_fh fh, const st
 	if (!f || !is_opener(f, by) || !ticket || (ticket != f->shrink_ticket && !CSV_MUTANT(24)))
 		return false;
 	f->shrink_ticket = 0;
-	return true;
+	return !(f->pins & ~csv_node_bit(by->node)) || CSV_MUTANT(53);
 }
 
 uint64_t csv_layout_map_given(struct csv_layouts *t, struct csv_fh fh)
@@ -475,6 +489,25 @@ void csv_layout_map_changed(struct csv_layouts *t, struct csv_fh fh)
 
 	if (f && !CSV_MUTANT(17))
 		f->version++;
+	if (f)
+		f->growths = CSV_MUTANT(56) ? f->growths + 1 : 0;
+}
+
+void csv_layout_map_grown(struct csv_layouts *t, struct csv_fh fh)
+{
+	struct csv_lfile *f = csv_layout_find(t, fh);
+
+	if (!f)
+		return;
+	f->version++;
+	f->growths++;
+}
+
+bool csv_layout_map_extends(const struct csv_layouts *t, struct csv_fh fh, uint64_t version)
+{
+	const struct csv_lfile *f = csv_layout_find(t, fh);
+
+	return f && f->version - version <= f->growths;
 }
 
 void csv_layout_session_begin(struct csv_layouts *t, uint32_t node)
@@ -500,6 +533,7 @@ static void node_sweep(struct csv_layouts *t, uint32_t node, bool all,
 
 			if (!f->used)
 				continue;
+			f->pins &= ~bit;
 			if (all || !(f->confirmed & bit)) {
 				f->opens &= ~bit;
 				f->sharers &= ~bit;

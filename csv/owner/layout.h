@@ -16,7 +16,8 @@
  *   - a file with an exclusive opener has no layout but that opener's, of the highest generation;
  *   - generations of one VM are compared, never those of two: a file that is the disk of one VM is
  *     refused to every other by name;
- *   - while VMs share a file read-only nothing changes it, so their devices are never recalled.
+ *   - while VMs share a file read-only nothing changes it, so their devices are never recalled;
+ *   - no block of a pinned file is freed, except by the only node that pins it.
  *
  * Pure: the caller brings the memory, the lock and the time. Node ids are 1..CL_NODES_MAX.
  */
@@ -40,6 +41,7 @@ struct csv_lfile {
 	uint32_t confirmed; /* ... and said so since it reconnected */
 	uint32_t readers;   /* nodes that hold a read-only layout */
 	uint32_t sharers;   /* nodes whose VMs read it as a shared disk, until they close it */
+	uint32_t pins;	    /* nodes that may read it ahead of their exclusive open */
 	uint32_t writer;    /* node id that holds the read-write layout, or 0 */
 	uint32_t recalled;  /* nodes whose return is awaited */
 	uint32_t recalls;   /* recall_begin and change_begin calls without recall_end */
@@ -48,6 +50,7 @@ struct csv_lfile {
 	uint64_t hold_seq[CL_NODES_MAX];
 	uint64_t quiet_until_ms;
 	uint64_t version; /* one up at each change of the map */
+	uint64_t growths; /* so many of the latest changes have only appended blocks */
 	uint64_t shrink_ticket; /* 0: none */
 	uint32_t x_node;  /* exclusive opener or 0 */
 	uint64_t x_generation;
@@ -147,6 +150,11 @@ enum csv_xopen csv_layout_xopen(struct csv_layouts *t, struct csv_fh fh,
  * Node 0 only asks whether every writer has ended.
  */
 enum csv_xopen csv_layout_share(struct csv_layouts *t, struct csv_fh fh, uint32_t node);
+/*
+ * Pins a file that this VM has open on any node, or that is shared, until the node closes the file or reclaims.
+ * The exclusive opener keeps its layout.  False: refused.
+ */
+bool csv_layout_pin(struct csv_layouts *t, struct csv_fh fh, const struct csv_user *by);
 /* Gives it back if (node, generation) still has it. Returns as csv_layout_close(). */
 bool csv_layout_xclose(struct csv_layouts *t, struct csv_fh fh, uint32_t node, uint64_t generation,
 		       bool *ret_orphan);
@@ -212,6 +220,10 @@ int csv_layout_returned(struct csv_layouts *t, struct csv_fh fh, uint32_t node, 
 
 /* The file's version goes up: older maps are no longer valid. */
 void csv_layout_map_changed(struct csv_layouts *t, struct csv_fh fh);
+/* The version goes up, but older maps stay valid as far as they reach. */
+void csv_layout_map_grown(struct csv_layouts *t, struct csv_fh fh);
+/* True if the map of that version is a prefix of the current one. */
+bool csv_layout_map_extends(const struct csv_layouts *t, struct csv_fh fh, uint64_t version);
 
 /* A client reconnects: what it has not reclaimed by session_end is dropped. */
 void csv_layout_session_begin(struct csv_layouts *t, uint32_t node);

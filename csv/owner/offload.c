@@ -208,6 +208,12 @@ static int write_same_distrust(struct csv_offload *o)
 int64_t csv_offload_zero(struct csv_offload *o, struct csv_fs_file *file, uint64_t off,
 			 uint64_t len)
 {
+	return csv_offload_zero_unless(o, file, off, len, NULL);
+}
+
+int64_t csv_offload_zero_unless(struct csv_offload *o, struct csv_fs_file *file, uint64_t off,
+				uint64_t len, const struct csv_cancel *cancel)
+{
 	struct batch b = { 0 };
 	uint64_t command_bytes;
 	bool audit;
@@ -220,7 +226,7 @@ int64_t csv_offload_zero(struct csv_offload *o, struct csv_fs_file *file, uint64
 	if (!command_bytes || !target_reserve(file, off, MIN(len, CSV_OFFLOAD_STEP), &b))
 		return 0;
 	audit = o->zeroed_bytes >= o->audit_at_bytes;
-	rc = csv_writesame(o->map.data_fd, b.extents, b.n, command_bytes, audit);
+	rc = csv_writesame(o->map.data_fd, b.extents, b.n, command_bytes, audit, cancel);
 	if (rc == -EILSEQ || o->write_same_faulty)
 		return write_same_distrust(o);
 	rc = rc ? rc : batch_mark(o, file, &b);

@@ -12,6 +12,7 @@
 
 #define CSV_OFFLOAD_STEP (256ull << 20)
 
+struct csv_cancel;
 struct csv_lun;
 struct csv_offload;
 
@@ -39,7 +40,9 @@ json_t *csv_offload_status(const struct csv_offload *o);
 int csv_offload_mark(struct csv_offload *o, struct csv_fs_file *file, const struct csv_span *ranges,
 		     size_t n);
 
-/* Both return the number of bytes that are done, or -errno. */
+/* These return the number of bytes that are done, or -errno.  -ECANCELED: the file is unchanged. */
+int64_t csv_offload_zero_unless(struct csv_offload *o, struct csv_fs_file *file, uint64_t off,
+				uint64_t len, const struct csv_cancel *cancel);
 int64_t csv_offload_zero(struct csv_offload *o, struct csv_fs_file *file, uint64_t off,
 			 uint64_t len);
 /* from: a place on the data partition that stays written meanwhile. */

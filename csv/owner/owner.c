@@ -212,7 +212,7 @@ fail:
 	return rc;
 }
 
-static void files_forget(struct csv_owner *o)
+void csv_owner_files_forget(struct csv_owner *o)
 {
 	for (unsigned i = 0; i < OWNER_BUCKETS; i++) {
 		while (o->buckets[i]) {
@@ -253,7 +253,7 @@ int csv_owner_release(struct csv_owner *o, char *error)
 	users = csv_layout_users(&o->layouts) | csv_locks_nodes(&o->locks) | o->awaited;
 	pthread_mutex_unlock(&o->lock);
 	drained_ms = cl_now_ms();
-	files_forget(o);
+	csv_owner_files_forget(o);
 	rc = csv_fs_sync(o->fs);
 	rc2 = csv_fs_umount(o->fs, UMOUNT_MS);
 	unmounted_ms = cl_now_ms();
@@ -335,6 +335,8 @@ static int32_t session_begin(struct csv_owner *o, const struct csv_peer *peer, u
 		return CSV_STATUS_MOVED;
 	if (s->gone && key == s->key)
 		return -EACCES;
+	for (unsigned i = 0; i < CSV_RPC_SLOTS && s->instance != peer->instance; i++)
+		s->interrupted[i] = 0;
 	if (s->instance != peer->instance)
 		csv_locks_node_gone(&o->locks, peer->node);
 	s->instance = peer->instance;

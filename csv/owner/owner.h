@@ -42,7 +42,9 @@ struct csv_owner_config {
 	uint32_t members; /* bit n-1: node n may reclaim; other clients were fenced with proof */
 	bool fresh;	  /* the record must say RELEASED */
 	bool offload;	  /* the array may copy */
-	/* Any thread calls these two.  May the array zero now?  NULL: never. */
+	/* Any thread calls these three.  Is the functional level 10 or higher?  NULL: no. */
+	bool (*at_r4)(void *arg);
+	/* May the array zero now?  NULL: never. */
 	bool (*write_same)(void *arg);
 	/* Raises an event for the administrator. */
 	void (*warn)(void *arg, const char *state, const char *text);

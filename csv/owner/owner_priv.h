@@ -3,6 +3,7 @@
  * The inside of struct csv_owner, for csv/owner/owner*.c only.  Calls go down this list:
  *
  *   ownerops.c                                serves one operation
+ *   ownerremount.c, ownergrow.c               recovers from a shutdown of XFS; resizes disks
  *   ownerlocks.c, ownerxattr.c, ownerrange.c  file locks; extended attributes; seek and copy
  *   ownerlayout.c, ownerdata.c, ownergrants.c layouts and exclusive opens; data; whom the log names
  *   ownernames.c                              names and opens
@@ -39,6 +40,7 @@ struct csv_ofile {
 	struct csv_fh fh;
 	struct csv_fs_file *file;
 	unsigned refs;	     /* under owner->lock */
+	uint32_t warned_percent; /* under io: of the limit on extents */
 	pthread_rwlock_t io; /* write: size, map, or part of a block changes */
 };
 
@@ -51,6 +53,7 @@ struct csv_osession {
 	bool up;	 /* this and below under owner->lock: the session has begun */
 	unsigned inside; /* its operations that are being served */
 	bool reclaimed;	 /* it has said RECLAIM_DONE */
+	_Atomic uint64_t interrupted[CSV_RPC_SLOTS]; /* by a shutdown of XFS: the operation with this number may be done */
 };
 
 enum csv_owner_mode {
@@ -58,6 +61,8 @@ enum csv_owner_mode {
 	OWNER_ACTIVE,
 	OWNER_CLOSING, /* released or abandoned: everything is answered MOVED */
 };
+
+enum csv_owner_remount { OWNER_REMOUNT_NONE, OWNER_REMOUNT_RUNNING, OWNER_REMOUNT_FAILED };
 
 struct csv_owner {
 	struct csv_owner_config config;
@@ -71,6 +76,7 @@ struct csv_owner {
 	pthread_mutex_t lock;	 /* all below */
 	pthread_cond_t cond;
 	enum csv_owner_mode mode;
+	_Atomic enum csv_owner_remount remount;
 	bool abandoned;
 	bool unmounting;  /* nothing may enter */
 	unsigned inside;  /* operations being served */
@@ -96,6 +102,14 @@ struct csv_op_ctx {
 	void *buf;
 	bool retry;
 };
+
+static inline bool csv_owner_at_r4(const struct csv_owner *o)
+{
+	return o->config.at_r4 && o->config.at_r4(o->config.arg);
+}
+
+/* ownerremount.c.  After an operation.  True: it failed because XFS has shut down, and must be repeated. */
+bool csv_owner_remounts(struct csv_owner *o, int32_t status);
 
 /* ---- ownerrecall.c ---- */
 
@@ -132,6 +146,8 @@ void csv_owner_change_end(struct csv_owner *o, struct csv_fh fh, bool quiet);
 
 /* ---- owner.c ---- */
 
+/* Closes the owner's descriptors of all files.  No operation is in progress. */
+void csv_owner_files_forget(struct csv_owner *o);
 /* A client has reclaimed everything. */
 void csv_owner_reclaim_done(struct csv_owner *o, uint32_t node);
 
@@ -197,6 +213,8 @@ int csv_owner_op_copy(struct csv_op_ctx *c);
 int csv_owner_op_layoutget(struct csv_op_ctx *c);
 int csv_owner_op_layoutreturn(struct csv_op_ctx *c);
 int csv_owner_op_prepare(struct csv_op_ctx *c);
+int csv_owner_op_map(struct csv_op_ctx *c);
+int csv_owner_op_pin(struct csv_op_ctx *c);
 int csv_owner_op_xopen(struct csv_op_ctx *c);
 int csv_owner_op_xclose(struct csv_op_ctx *c);
 int csv_owner_op_xwhose(struct csv_op_ctx *c);

@@ -14,10 +14,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Puts the file's map and its version into the reply. */
-static int map_reply(struct csv_op_ctx *c, uint64_t *ret_size, bool *ret_whole)
+/* Puts the file's extents from an offset on, its size and the map's version into the reply. */
+static int map_reply(struct csv_op_ctx *c, uint64_t from)
 {
-	CL_CLEANUP_FREE struct csv_wire_extent *e = calloc(CSV_RPC_EXTENTS_MAX, sizeof(*e));
+	CL_CLEANUP_FREE struct csv_wire_extent *e = malloc(CSV_RPC_EXTENTS_MAX * sizeof(*e));
 	struct csv_ofile *f;
 	size_t n = 0;
 	long len;
@@ -31,13 +31,15 @@ static int map_reply(struct csv_op_ctx *c, uint64_t *ret_size, bool *ret_whole)
 	pthread_rwlock_rdlock(&f->io);
 	pthread_mutex_lock(&c->o->lock);
 	c->r->version = csv_layout_map_given(&c->o->layouts, c->m->fh);
+	if (from && c->m->version && !csv_layout_map_extends(&c->o->layouts, c->m->fh, c->m->version))
+		rc = -ESTALE;
 	pthread_mutex_unlock(&c->o->lock);
-	rc = csv_fs_map(f->file, e, CSV_RPC_EXTENTS_MAX, &n, ret_size, ret_whole);
+	if (!rc) /* the file may have shrunk since the open */
+		rc = csv_fs_map(f->file, from, e, CSV_RPC_EXTENTS_MAX, &n, &c->r->attr.size, &c->r->flags);
 	pthread_rwlock_unlock(&f->io);
 	csv_owner_file_put(c->o, f);
 	if (rc)
 		return rc;
-	c->r->attr.size = *ret_size; /* the file may have shrunk since the open */
 	len = csv_extents_encode(e, n, c->buf, CSV_RPC_DATA_MAX);
 	if (len < 0)
 		return (int)len;
@@ -49,7 +51,7 @@ static int map_reply(struct csv_op_ctx *c, uint64_t *ret_size, bool *ret_whole)
 int csv_owner_op_layoutget(struct csv_op_ctx *c)
 {
 	const struct csv_rpc_msg *m = c->m;
-	bool rw = m->flags & CSV_LAYOUT_RW, whole, conflict = false;
+	bool rw = m->flags & CSV_LAYOUT_RW, conflict = false;
 	enum csv_grant g;
 	uint64_t seq = 0;
 	int rc;
@@ -79,7 +81,8 @@ again:
 									   : CSV_STATUS_RECALL;
 	rc = rw ? csv_owner_writable(c->o, m->fh, true) : 0;
 	if (!rc)
-		rc = map_reply(c, &c->r->len, &whole);
+		rc = map_reply(c, 0);
+	c->r->len = rc ? 0 : c->r->attr.size;
 	if (rc)
 		csv_owner_returned(c->o, c->peer->node, m->fh, seq, 0);
 	c->r->seq = seq;
@@ -94,15 +97,27 @@ int csv_owner_op_layoutreturn(struct csv_op_ctx *c)
 
 int csv_owner_op_prepare(struct csv_op_ctx *c)
 {
-	uint64_t size;
-	bool whole = false;
-	int rc;
+	int rc = csv_owner_op_open(c);
 
-	rc = csv_owner_op_open(c);
-	if (!rc)
-		rc = map_reply(c, &size, &whole);
-	c->r->flags = whole ? CSV_LAYOUT_WHOLE : 0;
-	return rc;
+	return rc ? rc : map_reply(c, 0);
+}
+
+int csv_owner_op_map(struct csv_op_ctx *c)
+{
+	int rc = c->m->off % CSV_FS_BLOCK ? -EINVAL : csv_owner_op_getattr(c);
+
+	return rc ? rc : map_reply(c, c->m->off);
+}
+
+int csv_owner_op_pin(struct csv_op_ctx *c)
+{
+	const struct csv_user by = {c->peer->node, c->m->generation, c->m->vm};
+	bool pinned;
+
+	pthread_mutex_lock(&c->o->lock);
+	pinned = csv_layout_pin(&c->o->layouts, c->m->fh, &by);
+	pthread_mutex_unlock(&c->o->lock);
+	return pinned ? 0 : -EPERM;
 }
 
 /* This is the only exclusive open of the file until x_leave(). */
@@ -208,10 +223,9 @@ static bool map_same(struct csv_op_ctx *c, struct csv_ofile *file)
 
 static int xopen_entered(struct csv_op_ctx *c, struct csv_ofile *file, const struct timespec *until)
 {
-	uint64_t size, began_ms = cl_now_ms(), free_ms, kept_ms;
+	uint64_t began_ms = cl_now_ms(), free_ms, kept_ms;
 	const struct csv_rpc_msg *m = c->m;
 	struct csv_xrecord record;
-	bool whole = false;
 	int rc;
 
 	rc = csv_fs_writable(file->file);
@@ -232,9 +246,8 @@ static int xopen_entered(struct csv_op_ctx *c, struct csv_ofile *file, const str
 		(unsigned long long)(kept_ms - free_ms));
 	if (map_same(c, file))
 		return 0;
-	rc = map_reply(c, &size, &whole);
-	c->r->flags = whole ? CSV_LAYOUT_WHOLE : 0;
-	if (!whole)
+	rc = map_reply(c, 0);
+	if (!c->r->flags)
 		csv_owner_returned(c->o, c->peer->node, m->fh, c->r->seq, 0);
 	return rc;
 }
@@ -272,13 +285,11 @@ static bool is_shared(struct csv_op_ctx *c)
 
 static int share_entered(struct csv_op_ctx *c, const struct timespec *until)
 {
-	uint64_t size;
-	bool whole = false;
 	int rc = writers_end(c, c->peer->node, until);
 
 	if (!rc)
-		rc = map_reply(c, &size, &whole);
-	c->r->flags = CSV_LAYOUT_SHARED | (whole ? CSV_LAYOUT_WHOLE : 0);
+		rc = map_reply(c, 0);
+	c->r->flags |= CSV_LAYOUT_SHARED;
 	return rc;
 }
 

@@ -123,6 +123,10 @@ static int op_do(struct csv_op_ctx *c, enum csv_rpc_op op)
 		return csv_fs_resolve(c->o->fs, c->m->text, &c->r->attr);
 	case CSV_OP_PREPARE:
 		return csv_owner_op_prepare(c);
+	case CSV_OP_MAP:
+		return csv_owner_op_map(c);
+	case CSV_OP_PIN:
+		return csv_owner_op_pin(c);
 	case CSV_OP_XOPEN:
 		return csv_owner_op_xopen(c);
 	case CSV_OP_XCLOSE:
@@ -227,6 +231,7 @@ int32_t csv_owner_serve(struct csv_owner *o, const struct csv_peer *peer,
 {
 	struct csv_op_ctx c = { o, peer, msg, r, buf, hdr->flags & CSV_HDR_RETRY };
 	struct csv_osession *s = &o->sessions[peer->node - 1];
+	const int32_t repeat = csv_op_in_grace(hdr->op) ? CSV_STATUS_MOVED : CSV_STATUS_GRACE;
 	bool once = !csv_op_idempotent(hdr->op);
 	int32_t status = 0;
 
@@ -242,6 +247,8 @@ int32_t csv_owner_serve(struct csv_owner *o, const struct csv_peer *peer,
 		status = CSV_STATUS_MOVED;
 	else if (!csv_op_in_grace(hdr->op) && (o->mode == OWNER_GRACE || !s->reclaimed))
 		status = CSV_STATUS_GRACE;
+	else if (o->remount == OWNER_REMOUNT_RUNNING && (!csv_op_in_grace(hdr->op) || hdr->op == CSV_OP_RECLAIM))
+		status = repeat;
 	else {
 		o->inside++;
 		s->inside++;
@@ -263,7 +270,12 @@ int32_t csv_owner_serve(struct csv_owner *o, const struct csv_peer *peer,
 			break;
 		}
 	}
+	c.retry |= hdr->seq && s->interrupted[hdr->slot] == hdr->seq;
 	status = op_do(&c, hdr->op);
+	if (csv_owner_remounts(o, status)) {
+		s->interrupted[hdr->slot] = hdr->seq;
+		status = repeat;
+	}
 	/* The operation was still waiting, and has changed nothing. */
 	if (status == -ESHUTDOWN && o->mode == OWNER_CLOSING)
 		status = CSV_STATUS_MOVED;

@@ -94,6 +94,8 @@ static const struct op_desc ops[CSV_OP_COUNT] = {
 	[CSV_OP_SHRINK] = {"shrink", F_FH | F_VM | F_LEN | F_GEN | F_SEQ, F_SEQ, 0},
 	[CSV_OP_FIND] = {"find", F_FH | F_FLAGS, F_ATTR | F_FLAGS, 0},
 	[CSV_OP_SEAL] = {"seal", F_FH | F_VM, 0, 0},
+	[CSV_OP_MAP] = {"map", F_FH | F_OFF | F_VER, F_ATTR | F_FLAGS | F_VER | F_DATA, 0},
+	[CSV_OP_PIN] = {"pin", F_FH | F_VM | F_GEN, 0, 0},
 	[CSV_OP_RECALL] = {"recall", F_FH | F_FLAGS | F_SEQ, F_FH | F_FLAGS | F_SEQ, P_GRACE},
 };
 

@@ -93,6 +93,9 @@ enum csv_rpc_op {
 	CSV_OP_SHRINK, /* a VM's disk: seq 0 asks for a ticket; with the ticket, truncates to len */
 	CSV_OP_SEAL,   /* as XDISOWN, and the contents never change again */
 	CSV_OP_FIND,   /* a file by its inode number alone, or a directory's parent */
+	/* From here on only after CSV_HELLO_R4. */
+	CSV_OP_MAP, /* the extents from off on; -ESTALE unless version is 0, or the file has only grown since */
+	CSV_OP_PIN, /* no block of this VM's disk is freed until the node closes the file or reconnects */
 	CSV_OP_COUNT,
 };
 
@@ -159,6 +162,7 @@ static inline struct timespec csv_timespec(int64_t ns)
 #define CSV_HELLO_RECALL  (1u << 0) /* this connection is for recalls; it starts the session */
 #define CSV_HELLO_XWRITE  (1u << 1) /* request and reply: the sender knows XWRITE */
 #define CSV_HELLO_POSIX	  (1u << 2) /* reply: the owner knows the operations from CSV_OP_LOCK on */
+#define CSV_HELLO_R4	  (1u << 3) /* reply: the owner knows the operations from CSV_OP_MAP on */
 #define CSV_OPEN_CACHE	  (1u << 0) /* OPEN, CREATE: the reply may have CSV_MODE_CACHED */
 #define CSV_SEEK_HOLE	  (1u << 0) /* otherwise data */
 #define CSV_XATTR_TRUSTED (1u << 0) /* LISTXATTR: include trusted.* */
@@ -170,6 +174,7 @@ static inline struct timespec csv_timespec(int64_t ns)
 #define CSV_LAYOUT_WHOLE  (1u << 1) /* PREPARE, XOPEN reply: the extents cover the whole file */
 #define CSV_LAYOUT_SAME	  (1u << 2) /* XOPEN reply: as prepared */
 #define CSV_LAYOUT_SHARED (1u << 3) /* XOPEN reply: read-only, beside other VMs, until the node closes the file */
+#define CSV_LAYOUT_MORE	  (1u << 4) /* PREPARE, XOPEN, MAP reply: no hole so far, and MAP has more extents */
 #define CSV_FIND_PARENT	  (1u << 0)
 #define CSV_FIND_ROOT	  (1u << 0) /* reply */
 #define CSV_RECLAIM_OPEN  (1u << 0)

@@ -111,7 +111,7 @@ static int32_t hello(struct conn *c, const struct csv_rpc_hdr *h, const struct c
 		status = csv_owner_hello(c->vol->owner, &c->peer, h->key, h->term,
 					 *ret_recall ? &sink : NULL, &active);
 	pthread_rwlock_unlock(&c->vol->owner_lock);
-	r->flags = CSV_HELLO_XWRITE | CSV_HELLO_POSIX | (active ? 1u : 0u);
+	r->flags = CSV_HELLO_XWRITE | CSV_HELLO_POSIX | CSV_HELLO_R4 | (active ? 1u : 0u);
 	return status;
 }
 

@@ -120,7 +120,7 @@ static void a_path_fails(const char *device, int raw)
 	struct late late = { .result = 1 };
 	struct csv_pathmap map;
 	char via[32];
-	struct csv_map_backing backing = { via, MIB, 32 * MIB };
+	struct csv_map_backing backing = { .device = via, .base_bytes = MIB, .size_bytes = 32 * MIB };
 	pthread_t thread;
 
 	EXPECT("a map of a path", csv_pathmap_create("contract", 0, device) == 0);

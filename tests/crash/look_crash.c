@@ -400,7 +400,7 @@ static struct csvd_disk *disk_new(pid_t pid)
 	vol.d = &d;
 	vol.link = 1;
 	strcpy(vol.name, "vol");
-	vol.backing = (struct csv_map_backing){ "/fake/lun", 1 << 20, 64 << 20 };
+	vol.backing = (struct csv_map_backing){ .device = "/fake/lun", .base_bytes = 1 << 20, .size_bytes = 64 << 20 };
 	pthread_mutex_init(&vol.lock, NULL);
 	pthread_cond_init(&vol.cond, NULL);
 	k->v = &vol;

@@ -10,14 +10,16 @@ import sys
 import time
 
 from cluster import Cluster
-from files import calls, cuts, judges, locks, recovery, shared, thin
+from files import calls, cuts, judges, locks, pins, recovery, shared, space, thin
 from files.program import Directory
 from lab import Lab
 from native import launch
 from native.backend import Native
 
 SHORT = locks.TESTS + calls.TESTS + thin.TESTS + shared.TESTS + recovery.TESTS
-BY_NAME = {test.__name__: test for test in SHORT + judges.TESTS + cuts.TESTS}
+NATIVE = space.NATIVE + pins.NATIVE  # short, and only with the native backend
+LONG = judges.TESTS + cuts.TESTS + space.LONG + pins.LONG
+BY_NAME = {test.__name__: test for test in SHORT + NATIVE + LONG}
 
 
 def main():
@@ -34,7 +36,8 @@ def main():
                       f"{options.build}/tests/operations/guest.bzImage")
     try:
         cluster.create()
-        for test in [BY_NAME[name] for name in options.names] or SHORT:
+        short = SHORT if options.lab else NATIVE + SHORT
+        for test in [BY_NAME[name] for name in options.names] or short:
             began, directory = time.monotonic(), Directory(cluster, test.__name__)
             test(directory)
             directory.close()

@@ -12,6 +12,7 @@
 #include "vmm/control/control_int.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +23,7 @@
 #include "common/cl_tcp.h"
 #include "common/cl_time.h"
 #include "vmm/control/reboot.h"
+#include "vmm/disks/disk_csv.h"
 #include "vmm/error.h"
 #include "vmm/migration/demand.h"
 #include "vmm/migration/migrant_kvm.h"
@@ -225,29 +227,41 @@ static int await_stream(struct vmm_control *c)
 	return fd;
 }
 
+static bool disks_prepare(struct vmm *vm)
+{
+	CL_CLEANUP_FREE char *error = NULL;
+	int r = vmm_disks_prepare(vm, &error);
+
+	if (r)
+		cl_warning("VM %s: %s", vm->config->name, error ? error : "disks");
+	return r == 0;
+}
+
 static void job_do_incoming(struct vmm_control *c)
 {
 	const struct vmm_recv_params live = { .live = true };
 	CL_CLEANUP_CLOSE int fd = -1;
 	struct vmm_link link;
 	char *error = NULL;
+	bool prepared;
 	int r;
 
 	reboot_keep(c);
 	move_begin(c, false);
 	vmm_state_set(c->vm, VMM_INCOMING, "waiting for guest memory");
 	/* Done now, while the guest still runs at the source: opening the disks is quicker then. */
-	if (vmm_disks_prepare(c->vm, &error)) {
-		cl_warning("VM %s: %s", c->vm->config->name, error ? error : "disks");
-		free(error);
-		error = NULL;
-	}
+	prepared = disks_prepare(c->vm);
 	fd = await_stream(c);
 	if (fd < 0)
 		return;
 	cl_notice("VM %s: migrating from node %s", c->vm->config->name, c->peer);
 	phase_set(c, MOVE_COPYING);
 	cl_socket_timeout_set(fd, 0); /* if the source is gone, the stream ends */
+	/* The first bytes prove that the source has ended any merge.  It then waits for ACCEPT, and its guest runs on. */
+	if (prepared && poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, -1) == 1) {
+		vmm_csv_backing_pin(c->vm);
+		(void)disks_prepare(c->vm);
+	}
 	vmm_link_stream(&link, fd);
 	r = vmm_recv(vmm_migrant_port(c->migrant), &link, &live, &c->received, &error);
 	link_set(c, -1);
@@ -329,6 +343,7 @@ static void job_do_resume(struct vmm_control *c)
 	job_over(c);
 	vmm_state_set(c->vm, paused ? VMM_PAUSED : VMM_RUNNING, paused ? "kept paused" : reason);
 	reply_ok(c, came && !paused ? json_pack("{s:I}", "downtime_us", (json_int_t)c->stopped_us) : NULL);
+	vmm_csv_backing_claim(c->vm);
 }
 
 static void job_do_grow(struct vmm_control *c)

@@ -21,6 +21,15 @@ int vmm_csv_new(struct vmm *vm, void (*on_fenced)(struct vmm_udisk *d), struct v
 int vmm_csv_seal(struct vmm_csv *csv, uint64_t generation, char **ret_error);
 /* The disks are freed, the I/O thread has stopped. */
 void vmm_csv_free(struct vmm_csv *csv);
+/*
+ * On a migration's destination, once the source has stopped changing its backing files: makes as many of them readable as it can
+ * (state VMM_DISK_OPEN).  Their open() then costs nothing, and vmm_csv_backing_claim() must follow it.  Both block.
+ */
+void vmm_csv_backing_pin(struct vmm *vm);
+/* Opens the pinned files exclusively while the guest runs. */
+void vmm_csv_backing_claim(struct vmm *vm);
+/* Why writes to this file find no space, for the administrator.  Takes any disk.  dev_lock held. */
+const char *vmm_disk_no_space_cause(const struct vmm_disk *file);
 /* The next open gives up early, because events of the VM's other disks wait meanwhile. */
 void vmm_disk_csv_hurry(struct vmm_disk *disk);
 /* Without a volume it is empty.  Once the I/O thread runs: with dev_lock held. */

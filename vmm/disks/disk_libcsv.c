@@ -35,6 +35,8 @@
 #define FILL_TIMEOUT_MS	   8000 /* events of the VM's other disks wait meanwhile */
 #define CONNECT_TIMEOUT_MS 30000 /* clusterd restarts csvd */
 #define GROW_TIMEOUT_MS	   10000 /* clusterd asks again */
+#define PIN_MS		   10000u /* for all files; the source waits 30 s for its first answer */
+#define CLAIM_MS	   10000u /* the VM's next operation waits meanwhile */
 #define PATIENCE_MS	   30000u
 #define PATH_RETRY_MS	   2000u
 #define TICK_MS		   250
@@ -47,6 +49,7 @@ struct csv_vdisk {
 	struct csv_disk *handle; /* NULL until the first open */
 	bool changed;		 /* reported by the library since the last reissue */
 	bool path_error;	 /* the last error was the path's, not the disk's */
+	bool claim_due;		 /* open, but only pinned at csvd */
 	int open_ms;		 /* patience of an open */
 	struct vmm_extender extender;
 	char volume[CL_NAME_MAX];
@@ -355,7 +358,10 @@ static int csv_open(struct vmm_disk *disk, uint64_t generation, char **ret_error
 
 	if (disk->state == VMM_DISK_FENCED)
 		return vmm_error(ret_error, EBADE, "disk %s of volume %s: fenced", d->path, d->volume);
-	r = opened(d, generation);
+	pthread_mutex_lock(&d->csv->vm->dev_lock);
+	d->claim_due = !disk->generation && d->handle && csv_disk_pinned(d->handle);
+	pthread_mutex_unlock(&d->csv->vm->dev_lock);
+	r = d->claim_due ? 0 : opened(d, generation);
 	d->open_ms = OPEN_TIMEOUT_MS;
 	if (r < 0)
 		return volume_error(d, r, generation, ret_error);
@@ -479,6 +485,70 @@ static const struct vmm_disk_ops csv_ops = {
 	.submit = vmm_udisk_submit,
 	.free = csv_free,
 };
+
+/* From the base up, because an image is opened after its parent. */
+static void chain_pin(struct vmm_disk *disk, uint64_t end_ms)
+{
+	struct csv_vdisk *d = (struct csv_vdisk *)(disk->file ? disk->file : disk);
+	char *error = NULL;
+	int r;
+
+	if (disk->parent)
+		chain_pin(disk->parent, end_ms);
+	if (d->u.disk.ops != &csv_ops || !d->handle || cl_now_ms() >= end_ms)
+		return;
+	library_take(d->csv);
+	r = csv_disk_pin(d->handle, PREPARE_TIMEOUT_MS);
+	if (r == 0 && geometry_take(d, &error) == 0)
+		vmm_udisk_opened(&d->u, 0);
+	library_give(d->csv);
+	if (r < 0 && r != -EOPNOTSUPP)
+		cl_notice("disk %s/%s will be opened during the pause: %s", d->volume, d->path, strerror(-r));
+	free(error);
+}
+
+void vmm_csv_backing_pin(struct vmm *vm)
+{
+	const uint64_t end_ms = cl_now_ms() + PIN_MS;
+
+	for (unsigned i = 0; i < vm->n_disks; i++)
+		if (vm->disks[i]->parent)
+			chain_pin(vm->disks[i]->parent, end_ms);
+}
+
+void vmm_csv_backing_claim(struct vmm *vm)
+{
+	struct vmm_csv *csv = vm->machine->csv;
+	unsigned n = 0;
+
+	pthread_mutex_lock(&vm->dev_lock);
+	for (unsigned i = 0; csv && i < csv->n_disks; i++) {
+		struct csv_vdisk *d = csv->disks[i];
+
+		if (d->claim_due)
+			csv_disk_activate_async(d->handle, d->u.disk.generation);
+		n += d->claim_due;
+		d->claim_due = false;
+	}
+	pthread_mutex_unlock(&vm->dev_lock);
+	if (!n)
+		return;
+	cl_notice("VM %s: claiming %u backing files that were opened before the pause", vm->config->name, n);
+	csvd_await(csv, cl_now_ms() + CLAIM_MS);
+}
+
+const char *vmm_disk_no_space_cause(const struct vmm_disk *file)
+{
+	const struct csv_vdisk *d = (const struct csv_vdisk *)file;
+
+	if (file->ops != &csv_ops)
+		return "no space on the file system";
+	if (d->extender.refusal == -EFBIG || d->extender.refusal == -E2BIG)
+		return "too many extents in the file";
+	if (d->extender.refusal || !d->handle || csv_disk_mode_get(d->handle) != CSV_DISK_DIRECT)
+		return "no space on the file system or LUN";
+	return "no space on the thin LUN or share";
+}
 
 const char *vmm_disk_csv_path(const struct vmm_disk *disk)
 {

@@ -16,7 +16,9 @@ struct vmm_extender {
 	uint64_t ahead_bytes;		/* wanted without a waiter; 0: none */
 	uint64_t asked_bytes;		/* of the request in flight to csvd; 0: none */
 	bool shrinking;			/* that request */
-	uint64_t retry_ms;
+	uint64_t asked_ms, retry_ms;
+	unsigned doublings; /* of the step ahead */
+	int refusal;	    /* of the last request, as -errno; 0: it was not refused */
 };
 
 static inline bool vmm_extender_busy(const struct vmm_extender *e)

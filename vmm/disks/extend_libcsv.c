@@ -8,16 +8,21 @@
 #include "csv/lib/libcsv.h"
 
 #define RETRY_MS 1000u
-/* csvd serves one request of a vmm at a time, and new space is usable only after the reply. */
+/*
+ * csvd serves one request of a vmm at a time, and new space is usable only after the reply.  But
+ * each step briefly suspends the device, so steps double while they are quick, up to 1 GiB.
+ */
 #define AHEAD_STEP_BYTES (32ull << 20)
+#define DOUBLINGS_MAX	 5u
+#define QUICK_MS	 200u
+#define SLOW_MS		 600u
 
 int vmm_extender_set(struct vmm_extender *e, const struct vmm_disk *disk,
 		     const struct csv_disk *handle, uint64_t size_bytes,
 		     struct vmm_disk_waiter *waiter)
 {
-	*e = (struct vmm_extender){ .ahead_bytes = e->ahead_bytes,
-				    .asked_bytes = e->asked_bytes,
-				    .shrinking = e->shrinking };
+	e->wanted_bytes = e->retry_ms = 0;
+	e->waiter = NULL;
 	if (size_bytes <= disk->size_bytes)
 		return 0;
 	if (!handle)
@@ -34,10 +39,23 @@ static bool is_refusal(int rc)
 	       rc == -EINVAL || rc == -EOPNOTSUPP;
 }
 
+static void step_adapt(struct vmm_extender *e, uint64_t gained_bytes)
+{
+	const uint64_t took_ms = cl_now_ms() - e->asked_ms;
+
+	if (!gained_bytes)
+		e->doublings = 0;
+	else if (took_ms > SLOW_MS && e->doublings)
+		e->doublings--;
+	else if (took_ms < QUICK_MS && gained_bytes >= AHEAD_STEP_BYTES << e->doublings &&
+		 e->doublings < DOUBLINGS_MAX)
+		e->doublings++;
+}
+
 static void reply_take(struct vmm_extender *e, struct vmm_disk *disk, const struct csv_disk *handle)
 {
 	struct vmm_disk_waiter *waiter = e->waiter;
-	uint64_t asked_bytes = e->asked_bytes;
+	uint64_t asked_bytes = e->asked_bytes, old_bytes = disk->size_bytes;
 	int rc = csv_disk_grown(handle);
 
 	if (rc == -EINPROGRESS)
@@ -55,7 +73,9 @@ static void reply_take(struct vmm_extender *e, struct vmm_disk *disk, const stru
 	/* A csvd of an older release only reports the current size. */
 	if (rc == 0 && disk->size_bytes < asked_bytes)
 		rc = -EOPNOTSUPP;
-	if (is_refusal(rc))
+	step_adapt(e, disk->size_bytes - old_bytes);
+	e->refusal = is_refusal(rc) ? rc : 0;
+	if (e->refusal)
 		e->ahead_bytes = 0;
 	/* A waiter that came during a step ahead asks for itself: it may need less. */
 	if (e->wanted_bytes > disk->size_bytes && e->wanted_bytes != asked_bytes)
@@ -98,12 +118,15 @@ void vmm_extender_poll(struct vmm_extender *e, struct vmm_disk *disk, struct csv
 		reply_take(e, disk, handle);
 	if (e->ahead_bytes <= disk->size_bytes)
 		e->ahead_bytes = 0;
-	size_bytes = disk->size_bytes + AHEAD_STEP_BYTES;
+	size_bytes = disk->size_bytes + (AHEAD_STEP_BYTES << e->doublings);
 	if (size_bytes > e->ahead_bytes)
 		size_bytes = e->ahead_bytes;
-	if (e->wanted_bytes)
+	/* Where steps are quick, a guest that has caught up gains more from a full one. */
+	if (e->wanted_bytes && (!e->doublings || size_bytes < e->wanted_bytes))
 		size_bytes = e->wanted_bytes;
 	if (size_bytes && !e->asked_bytes && cl_now_ms() >= e->retry_ms &&
-	    csv_disk_extend(handle, size_bytes) == 0)
+	    csv_disk_extend(handle, size_bytes) == 0) {
 		e->asked_bytes = size_bytes;
+		e->asked_ms = cl_now_ms();
+	}
 }

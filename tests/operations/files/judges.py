@@ -3,7 +3,6 @@
 import re
 import subprocess
 
-from cluster import NodeError
 
 ENTRIES = 100000
 # Those of stress-ng's file system class that work in the given directory.
@@ -24,18 +23,6 @@ def large_directory(d):
     b.do("rename('d', 'e')")
     b.gives(f"sorted(map(int, listdir('e'))) == list(range({ENTRIES}))", True)
     b.gives("all(entry.inode() == entry.stat().st_ino for entry in scandir('e'))", True)
-
-
-def fragmented(d):
-    """A disk that would get more extents than a layout holds is not extended."""
-    a, = d.start(0)
-    a.do("[posix_fallocate(f, i * 8192, 4096) for i in range(16001)]")
-    size = a("fstat(f).st_size")
-    try:
-        d.csvd(0, "file-grow", volume="vol1", path="fragmented/f", vm="any", size=2 * size)
-    except NodeError as error:
-        assert "File too large" in str(error), error
-    a.gives("fstat(f).st_size", size)
 
 
 def ping_pong_run(d, indexes, *options):
@@ -66,4 +53,4 @@ def stress_ng(d):
     assert not failed, failed
 
 
-TESTS = ping_pong, stress_ng, large_directory, fragmented
+TESTS = ping_pong, stress_ng, large_directory

@@ -11,7 +11,7 @@
  * "/PATH LUN" records the writes to that LUN there, as dm-log-writes does.
  * "@SOCKET DEVICE NEXUS" makes the device ask that reservation model before each request.
  * "? LUN" is answered with the bytes read, written and zeroed, and the number of requests.
- * "! LUN WRITE-SAME FULL RATE" sets the members of struct behavior.
+ * "! LUN WRITE-SAME REFUSES RATE" sets the members of struct behavior.
  *
  * A device without segments fails all I/O.  A held device queues its I/O.  One thread serves both
  * inputs, so no request is in flight when a change is acknowledged.
@@ -60,10 +60,12 @@ enum action { CHECK, READ, WRITE, ZERO };
 
 enum write_same { HONEST, NOTHING, HEAD, TAIL, ENDS };
 
+enum refuses { NO_WRITES, NEW_BLOCKS, ALL_WRITES };
+
 struct behavior {
 	enum write_same write_same;
-	bool full;     /* a thin LUN without free space */
-	uint64_t rate; /* bytes of data a second; 0: unlimited */
+	enum refuses refuses; /* a thin LUN without free space */
+	uint64_t rate;	      /* bytes of data a second; 0: unlimited */
 };
 
 static struct lun {
@@ -157,7 +159,9 @@ static int array_io(const struct device *device, enum action action, uint64_t of
 
 	if (action == CHECK)
 		return 0;
-	if (action == WRITE && lun->behavior.full &&
+	if (action >= WRITE && lun->behavior.refuses == ALL_WRITES)
+		return -ENOSPC;
+	if (action == WRITE && lun->behavior.refuses == NEW_BLOCKS &&
 	    lseek(device->fd, (off_t)offset, SEEK_HOLE) < (off_t)(offset + len_bytes))
 		return -ENOSPC;
 	lun->bytes[action] += len_bytes;
@@ -376,7 +380,7 @@ static void lun_command(char *line)
 		return;
 	}
 	lun->behavior.write_same = (enum write_same)strtoul(rest, &rest, 10);
-	lun->behavior.full = strtoul(rest, &rest, 10);
+	lun->behavior.refuses = (enum refuses)strtoul(rest, &rest, 10);
 	lun->behavior.rate = strtoull(rest, NULL, 10);
 }
 

@@ -24,6 +24,7 @@ SUSPEND_FLAG, TABLE_FLAG, BUFFER_FULL_FLAG, DEFERRED_FLAG = 1 << 1, 1 << 4, 1 <<
 LOOP_SET_CAPACITY, LOOP_CONFIGURE, LOOP_CTL_GET_FREE = 0x4C07, 0x4C0A, 0x4C82
 ZERO_DEVICE = (1 << 20) - 1
 WRITE_SAME = ("honest", "nothing", "head", "tail", "ends")  # what a LUN zeroes of each range
+REFUSES = ("none", "new", "all")  # the writes that a LUN without free space fails
 LOOP_MAJOR, LO_FLAGS_AUTOCLEAR = 7, 4
 
 
@@ -60,9 +61,9 @@ class BlockFs:
         return collections.Counter(dict(zip(("read", "written", "zeroed", "requests"),
                                             map(int, self.send("?", lun).split()))))
 
-    def behave(self, lun, write_same="honest", full=False, rate=0):
-        """A full LUN refuses writes to blocks without data. rate: bytes of data a second."""
-        self.send("!", lun, WRITE_SAME.index(write_same), int(full), rate)
+    def behave(self, lun, write_same="honest", refuses="none", rate=0):
+        """rate: bytes of data a second."""
+        self.send("!", lun, WRITE_SAME.index(write_same), REFUSES.index(refuses), rate)
 
     def loop(self, number):
         """The descriptor of a new loop device, which detaches itself at its last close."""
@@ -115,6 +116,7 @@ class DeviceMapper:
 
     def __init__(self, blockfs, lun_sizes, socket_path):
         self.blockfs, self.devices, self.lock = blockfs, {}, threading.Lock()
+        self.failing = set()  # names of devices whose commands fail
         self.disks = [Device(blockfs, segments=[(size, lun, 0)])
                       for lun, size in enumerate(lun_sizes)]
         if os.path.exists(socket_path):
@@ -158,6 +160,8 @@ class DeviceMapper:
         device, error, data = self.devices.get(text(name)), 0, b""
         if command == LIST:
             data = self.names()
+        elif text(name) in self.failing:
+            error = errno.EIO
         elif command == CREATE:
             error = errno.EBUSY if device else 0
             device = self.devices[text(name)] = device or Device(self.blockfs, text(uuid))
@@ -165,8 +169,8 @@ class DeviceMapper:
             error = errno.ENXIO
         elif command == REMOVE and opens and not flags & DEFERRED_FLAG:
             error = errno.EBUSY
-        elif command == REMOVE and opens and device.uuid.startswith("HF-mount-"):
-            pass  # works until the next removal, because its last close is not reported
+        elif command == REMOVE and self.outlives_removal(device, opens):
+            pass
         elif command == REMOVE:
             self.devices.pop(text(name)).close()
         elif command == SUSPEND:
@@ -185,22 +189,29 @@ class DeviceMapper:
                            device.dev if device else 0, name,
                            device.uuid.encode() if device else b"") + data
 
+    def outlives_removal(self, device, opens):
+        """The last close is not reported, so a deferred device works until its next removal."""
+        return device.uuid.startswith(("HF-mount-", "HF-segment-")) and (opens or any(
+            lower == device.number for upper in self.devices.values()
+            for _, lower, _ in upper.segments))
+
     def suspend(self, device, suspended):
         device.suspended = suspended
         if not suspended and device.inactive:
             device.table, device.inactive = device.inactive, None
-            device.segments = [self.segment(*target) for target in device.table
+            numbers = {lower.dev: lower.number for lower in [*self.disks, *self.devices.values()]}
+            device.segments = [self.segment(numbers, *target) for target in device.table
                                if target[2] != "error"]
         device.publish()
         if not suspended:
             device.resize()
 
-    def segment(self, _start, sectors, kind, parameters):
+    @staticmethod
+    def segment(numbers, _start, sectors, kind, parameters):
         if kind == "zero":
             return sectors * 512, ZERO_DEVICE, 0
         major, minor, offset = re.search(r"(\d+):(\d+) ?(\d*)", parameters).groups()
-        lower, = [device.number for device in [*self.disks, *self.devices.values()]
-                  if device.dev == os.makedev(int(major), int(minor))]
+        lower = numbers[os.makedev(int(major), int(minor))]
         return sectors * 512, lower, int(offset) * 512 if kind == "linear" else 0
 
     @staticmethod

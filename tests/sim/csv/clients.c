@@ -187,6 +187,7 @@ static void act_start(int n, int f)
 	cf->asking = true;
 	o->vm = vm;
 	o->version = cf->version;
+	memcpy(o->prepared, cf->prepared, sizeof(o->prepared));
 	/* Sometimes a request of long ago. */
 	o->generation =
 		rnd(8) || w.generation[vm] < 2 ? ++w.generation[vm] : w.generation[vm] - rnd(2);
@@ -269,12 +270,37 @@ static void act_shrink(int n, int f)
 	if (!CSV_MUTANT(26))
 		cf->map[SHORT] = NONE;
 	ticket = csv_layout_shrink_ticket(&w.layouts, w.files[f].fh, &(struct csv_user){(uint32_t)n, cf->generation, vm_name(cf->vm)});
+	if (cf->pinned && !CSV_MUTANT(54))
+		return;
 	for (unsigned copy = 0; ticket && copy < 2 && (o = op_new(OP_SHRINK, n, f)); copy++) {
 		o->seq = ticket;
 		o->vm = cf->vm;
 		o->generation = cf->generation;
 		o->due += rnd(2) * rnd(200);
 	}
+}
+
+/* As csvd_disk_pin(), for a vmm of its own: pins the file, and fetches the map now or later. */
+static void act_pin(int n, int f)
+{
+	struct client_file *cf = &w.clients[n].f[f];
+	const struct file *file = &w.files[f];
+	const int vm = rnd(6) ? f : (int)rnd(FILES);
+
+	if (!cf->pinned && !file->nameless && !csv_layout_open(&w.layouts, file->fh, (uint32_t)n)) {
+		cf->open = true;
+		cf->pinned = csv_layout_pin(&w.layouts, file->fh, &(struct csv_user){(uint32_t)n, w.generation[vm], vm_name(vm)});
+		if (cf->pinned && file->vm != NONE && file->vm != vm && csv_layout_find(&w.layouts, file->fh)->x_node)
+			wrong("VM %s pins the disk of VM %s", vm_name(vm), vm_name(file->vm));
+		if (rnd(2))
+			return;
+	}
+	if (!cf->pinned || file->busy)
+		return;
+	(void)csv_layout_map_given(&w.layouts, file->fh);
+	memcpy(cf->pinned_map, file->map, sizeof(cf->pinned_map));
+	cf->reads_ahead = true;
+	w.done[CSV_SIM_PIN]++;
 }
 
 static void act_close(int n, int f)
@@ -414,6 +440,8 @@ static void act_reclaim(int n)
 		const struct csv_lfile *l;
 		struct csv_user by;
 
+		cf->pinned = false;
+		cf->reads_ahead &= CSV_MUTANT(55);
 		if (cf->open && csv_layout_open(&w.layouts, w.files[f].fh, (uint32_t)n))
 			cf->open = false;
 		if (cf->shares && cf->open && csv_layout_share(&w.layouts, w.files[f].fh, (uint32_t)n) != CSV_XOPEN_OK)
@@ -531,6 +559,8 @@ void act(void)
 		(void)op_new(OP_FILL, n, f);
 	else if (what < 90)
 		(void)op_new(OP_GROW, n, f);
+	else if (what < 91)
+		act_pin(n, f);
 	else if (!w.files[f].nameless && !csv_layout_open(&w.layouts, w.files[f].fh, (uint32_t)n)) {
 		c->f[f].open = true;
 		o = op_new(OP_GET, n, f);

@@ -20,6 +20,7 @@ static const char *const kinds[CSV_SIM_KINDS] = {
 	"exclusive opens",	    "fences",		"reclaims",
 	"changes of owner",	    "displaced redirected VMs' writes refused",
 	"disks of VMs that grew",	    "disks of VMs that shrank",
+	"pinned disks",
 };
 
 #ifdef HF_MUTANTS
@@ -56,6 +57,13 @@ static const struct {
 	{ 31, "a copy by the array outlives a LUN reset" },
 	{ 32, "a tool moves blocks while a layout is out" },
 	{ 33, "an extension is granted before it is in the journal" },
+	{ 50, "a VM pins the disk of another" },
+	{ 51, "a file is pinned beside a change that has begun" },
+	{ 52, "a pinned file is changed after its VM has closed it" },
+	{ 53, "a file that another node pins is truncated" },
+	{ 54, "a file that the same node pins is truncated" },
+	{ 55, "a pinned device outlives its session" },
+	{ 56, "any change of the map counts as a growth" },
 };
 
 /* In a process of its own: an assert that fails is as good as a violation. */

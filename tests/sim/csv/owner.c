@@ -178,7 +178,7 @@ static void change_finish(struct op *o)
 	}
 	sharers_look(o->file);
 	f->busy--;
-	csv_layout_map_changed(&w.layouts, o->fh);
+	(o->kind == OP_GROW ? csv_layout_map_grown : csv_layout_map_changed)(&w.layouts, o->fh);
 	w.done[CSV_SIM_CHANGE]++;
 	change_end(o);
 }
@@ -336,6 +336,10 @@ static void op_xopen(struct op *o)
 	w.files[o->file].record.generation = o->generation;
 	snprintf(w.files[o->file].record.vm, CL_NAME_MAX, "%s", vm_name(o->vm));
 	l = csv_layout_find(&w.layouts, o->fh);
+	/* The client keeps the prepared extents, and fetches only those behind them. */
+	for (int p = 0; p < PARTS && o->version && csv_layout_map_extends(&w.layouts, o->fh, o->version); p++)
+		if (o->prepared[p] != NONE && o->prepared[p] != w.files[o->file].map[p] && !w.clients[o->node].fenced)
+			wrong("node %d keeps an extent that file %d has lost", o->node, o->file);
 	w.done[CSV_SIM_XOPEN]++;
 	note("VM %s opens file %d on node %d, generation %llu", vm_name(o->vm), o->file, o->node,
 	     (unsigned long long)o->generation);

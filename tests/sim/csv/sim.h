@@ -22,6 +22,7 @@ enum csv_sim_kind {
 	CSV_SIM_STALE,
 	CSV_SIM_GROW,
 	CSV_SIM_SHRINK,
+	CSV_SIM_PIN,
 	CSV_SIM_KINDS,
 };
 

@@ -82,6 +82,13 @@ int block_take(int file)
 
 void block_free(int b)
 {
+	for (int n = 1; n <= NODES; n++) {
+		const struct client_file *cf = &w.clients[n].f[w.owner_of[b]];
+
+		for (int p = 0; p < PARTS && cf->reads_ahead && !w.clients[n].fenced; p++)
+			if (cf->pinned_map[p] == b)
+				wrong("block %d is freed while a pinned device on node %d has it", b, n);
+	}
 	w.owner_of[b] = NONE;
 	w.free_at = (unsigned)b;
 }

@@ -41,6 +41,8 @@ struct client_file {
 	int map[PARTS];
 	bool x;	     /* a VM runs on it here */
 	bool shares; /* a VM reads it as a shared disk */
+	bool pinned, reads_ahead; /* the owner has a pin; the device has pinned_map */
+	int pinned_map[PARTS];
 	bool asking; /* an exclusive open is on its way */
 	int vm;
 	uint64_t generation, version;
@@ -77,6 +79,7 @@ struct op {
 	uint64_t generation, version, seq;
 	struct csv_fh fh;
 	unsigned due;
+	int prepared[PARTS]; /* the map of that version */
 	uint32_t except;
 	struct csv_xrecord record;
 };

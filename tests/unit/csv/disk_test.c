@@ -140,7 +140,7 @@ static void world(void)
 	vol.downed = false;
 	snprintf(vol.name, sizeof(vol.name), "vol");
 	snprintf(vol.path, sizeof(vol.path), "%s/storage/vol", run_dir);
-	vol.backing = (struct csv_map_backing){ "/fake/lun", 1 << 20, 64 << 20 };
+	vol.backing = (struct csv_map_backing){ .device = "/fake/lun", .base_bytes = 1 << 20, .size_bytes = 64 << 20 };
 	file.fh = (struct csv_fh){ .ino = 0x83, .gen = 1 };
 }
 
