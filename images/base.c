@@ -66,6 +66,17 @@ void *img_alloc(struct img_file *file, uint64_t n, size_t size_bytes)
 	return p;
 }
 
+void *img_realloc(struct img_file *file, void *old, uint64_t n_old, uint64_t n, size_t size_bytes)
+{
+	void *p = img_alloc(file, n, size_bytes);
+
+	if (p && old) {
+		memcpy(p, old, n_old * size_bytes);
+		file->free(old);
+	}
+	return p;
+}
+
 const char *img_format_name(enum img_format format)
 {
 	static const char *const names[] = { "any", "raw", "vhdx", "vhd", "qcow2" };

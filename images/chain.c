@@ -64,6 +64,23 @@ static bool same_file(const struct img_link *a, const struct img_link *b)
 	       sa.st_dev == sb.st_dev && sa.st_ino == sb.st_ino;
 }
 
+/*
+ * A parent is an image by its format, whatever a guest wrote into it.  Only a file that is named like a checkpoint overlay may
+ * have a parent of another format, and only in its own directory.
+ */
+static enum img_format parent_format(const struct img_link *child, const char *path)
+{
+	const struct img_facts *f = img_facts(child->img);
+	const char *name = f->parent_name + (strncmp(f->parent_name, "./", 2) ? 0 : 2);
+
+	if (f->format == IMG_VHDX && img_format_named(path) == IMG_QCOW2)
+		return IMG_QCOW2;
+	if (f->format == IMG_QCOW2 && img_format_named(child->path) == IMG_QCOW2 && !strchr(name, '/') &&
+	    f->parent_format == img_format_named(path))
+		return f->parent_format;
+	return f->format;
+}
+
 static int parent_add(struct img_chain *c)
 {
 	struct img_link *child = c->links[c->n - 1], *parent;
@@ -74,8 +91,9 @@ static int parent_add(struct img_chain *c)
 		return failed(c, -EBADMSG, c->links[0]->path, "the backing chain has more than 128 images");
 	if (!img_chain_parent_path(child, path))
 		return failed(c, -ESTALE, child->path, "the image has no parent locator");
-	/* A parent is an image by its format, whatever a guest wrote into it. */
-	r = link_add(c, path, img_facts(child->img)->format, 0);
+	if (img_facts(child->img)->format == IMG_QCOW2 && img_facts(child->img)->parent_format != parent_format(child, path))
+		return failed(c, -EOPNOTSUPP, child->path, "the backing file is not qcow2; convert the image with qemu-img");
+	r = link_add(c, path, parent_format(child, path), 0);
 	if (r < 0)
 		return r == -ENOENT ? -ESTALE : r;
 	parent = c->links[c->n - 1];

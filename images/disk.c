@@ -63,10 +63,38 @@ void img_map(const struct img *img, uint64_t offset_bytes, uint64_t len_bytes,
 	img->ops->map(img, offset_bytes, len_bytes, ret_extent);
 }
 
-void img_fill(struct img *img, uint64_t offset_bytes)
+int img_claim(struct img *img, uint64_t offset_bytes, uint64_t len_bytes, struct img_extent *ret_extent)
+{
+	if (!(img->flags & IMG_WRITE))
+		return img_say(img->file, EROFS, "the image is not open for writing");
+	return img->ops->claim ? img->ops->claim(img, offset_bytes, len_bytes, ret_extent) : -EAGAIN;
+}
+
+int img_claim_end(struct img *img, uint64_t offset_bytes, uint64_t len_bytes, bool written)
+{
+	return img->ops->claim_end ? img->ops->claim_end(img, offset_bytes, len_bytes, written) : 0;
+}
+
+void img_fill_for(struct img *img, uint64_t offset_bytes, uint64_t len_bytes)
 {
 	assert(img->flags & IMG_WRITE && img->ops->fill);
+	img->covered = (struct img_range){ offset_bytes, len_bytes };
 	img->ops->fill(img, offset_bytes);
+}
+
+void img_fill(struct img *img, uint64_t offset_bytes)
+{
+	img_fill_for(img, offset_bytes, 0);
+}
+
+bool img_tables_changed(const struct img *img)
+{
+	return img->changed;
+}
+
+bool img_step_overlaps(const struct img *img)
+{
+	return img->step_overlaps;
 }
 
 void img_commit(struct img *img)
@@ -87,21 +115,12 @@ void img_finish(struct img *img)
 
 int img_next(struct img *img, int result, struct img_step *ret_step)
 {
+	img->step_overlaps = false;
 	if (img->ops->next)
-		return img->ops->next(img, result, ret_step);
+		return img->ops->next(img, img->error ? img->error : result, ret_step);
 	*ret_step = (struct img_step){ .kind = img->flushing ? IMG_STEP_FLUSH : IMG_STEP_DONE };
 	img->flushing = false;
 	return result;
-}
-
-uint64_t img_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes)
-{
-	return img->ops->discard ? img->ops->discard(img, offset_bytes, len_bytes) : 0;
-}
-
-void img_forget(struct img *img)
-{
-	img->ops->forget(img);
 }
 
 int img_resize(struct img *img, uint64_t size_bytes)
@@ -139,19 +158,20 @@ static int parent_read(struct img *img, void *data, uint64_t len_bytes, uint64_t
 struct incoming {
 	const uint8_t *data;
 	uint64_t offset_bytes, len_bytes;
+	uint64_t written_bytes; /* by the job */
 };
 
 /* What a write replaces is not read from the parent, so a merge writes whole blocks without opening the parent. */
 static int block_content_get(struct img *img, const struct img_step *s, const struct incoming *in)
 {
-	if (!in || s->offset_bytes < in->offset_bytes ||
+	if (s->offset_bytes < in->offset_bytes ||
 	    s->offset_bytes + s->len_bytes > in->offset_bytes + in->len_bytes)
 		return parent_read(img, s->data, s->len_bytes, s->offset_bytes);
 	memcpy(s->data, in->data + (s->offset_bytes - in->offset_bytes), s->len_bytes);
 	return 0;
 }
 
-static int job_run(struct img *img, const struct incoming *in)
+static int job_run(struct img *img, struct incoming *in)
 {
 	struct img_file *f = img->file;
 	struct img_step s;
@@ -167,6 +187,13 @@ static int job_run(struct img *img, const struct incoming *in)
 			break;
 		case IMG_STEP_READ:
 			result = img_file_read(f, s.data, s.len_bytes, s.offset_bytes, "block");
+			break;
+		case IMG_STEP_LOAD:
+			result = img_load_run(img, s.data);
+			break;
+		case IMG_STEP_DATA:
+			in->written_bytes = s.len_bytes;
+			result = img_file_write(f, in->data, s.len_bytes, s.offset_bytes, "data");
 			break;
 		case IMG_STEP_ZERO:
 			result = f->zero(f, s.len_bytes, s.offset_bytes);
@@ -186,7 +213,7 @@ static int job_run(struct img *img, const struct incoming *in)
 
 int img_run(struct img *img)
 {
-	return job_run(img, NULL);
+	return job_run(img, &(struct incoming){ 0 });
 }
 
 int img_read(struct img *img, void *data, size_t len_bytes, uint64_t offset_bytes)
@@ -198,6 +225,10 @@ int img_read(struct img *img, void *data, size_t len_bytes, uint64_t offset_byte
 		struct img_extent e;
 
 		img_map(img, offset_bytes, len_bytes, &e);
+		if (e.where == IMG_UNLOADED) {
+			r = img_tables_load(img, offset_bytes, false);
+			continue;
+		}
 		if (e.where == IMG_HERE)
 			r = img_file_read(img->file, to, e.len_bytes, e.file_offset_bytes, "data");
 		else if (e.where == IMG_PARENT)
@@ -213,24 +244,39 @@ int img_read(struct img *img, void *data, size_t len_bytes, uint64_t offset_byte
 	return r;
 }
 
+/* Writes the first part, or prepares that. */
+static int piece_write(struct img *img, struct incoming *in)
+{
+	struct img_extent e;
+	bool claimed;
+	int r = img_tables_load(img, in->offset_bytes, true), end;
+
+	if (r < 0)
+		return r;
+	img_map(img, in->offset_bytes, in->len_bytes, &e);
+	claimed = !e.writable;
+	r = claimed ? img_claim(img, in->offset_bytes, in->len_bytes, &e) : 0;
+	if (r == -EAGAIN) {
+		img_fill_for(img, in->offset_bytes, in->len_bytes);
+		return job_run(img, in);
+	}
+	if (r < 0)
+		return r;
+	in->written_bytes = e.len_bytes;
+	r = img_file_write(img->file, in->data, e.len_bytes, e.file_offset_bytes, "data");
+	end = claimed ? img_claim_end(img, in->offset_bytes, e.len_bytes, r == 0) : 0;
+	return r < 0 ? r : end;
+}
+
 int img_write(struct img *img, const void *data, size_t len_bytes, uint64_t offset_bytes)
 {
-	const uint8_t *from = data;
 	int r = 0;
 
-	while (len_bytes && r == 0) {
-		struct img_extent e;
+	for (size_t at = 0; at < len_bytes && r == 0;) {
+		struct incoming in = { (const uint8_t *)data + at, offset_bytes + at, len_bytes - at, 0 };
 
-		img_map(img, offset_bytes, len_bytes, &e);
-		if (!e.writable) {
-			img_fill(img, offset_bytes);
-			r = job_run(img, &(struct incoming){ from, offset_bytes, len_bytes });
-			continue;
-		}
-		r = img_file_write(img->file, from, e.len_bytes, e.file_offset_bytes, "data");
-		from += e.len_bytes;
-		offset_bytes += e.len_bytes;
-		len_bytes -= e.len_bytes;
+		r = piece_write(img, &in);
+		at += in.written_bytes;
 	}
 	return r;
 }

@@ -57,6 +57,8 @@ int img_create(struct img_file *file, const struct img_make *make)
 				       "a raw image has no parent; allowed: vhdx, vhd");
 		return file->resize ? file->resize(file, make->size_bytes) : 0;
 	default:
+		if (make->format == IMG_QCOW2 && make->kind == IMG_DIFFERENCING)
+			return img_qcow2_create(file, make);
 		return img_say(file, EOPNOTSUPP,
 			       "format %s cannot be created; allowed: raw, vhdx, vhd",
 			       img_format_name(make->format));

@@ -5,9 +5,10 @@
  *
  *   blocking   img_read(), img_write(), img_flush(): for tools, and for whoever may wait.
  *   by steps   img_map() says where a range lies, from memory.  What is writable there is read and
- * written in place, by the caller's own means.  Where it is not, img_fill() gives the block a place
- * first; img_commit() makes everything stable.  Both are jobs: img_next() names one step after the
- * other, and the caller carries it out.
+ * written in place, by the caller's own means.  Elsewhere a write claims a place first (img_claim()),
+ * which may need img_fill(); img_commit() makes everything stable.  Both are jobs: img_next() names one
+ * step after the other, and the caller carries it out.  With IMG_LAZY the caller also reads the tables
+ * (img_missing()).
  *
  * The order of writes, for each format: data and the file's new length are stable before any table
  * names them, and a table's change is stable before img_commit() is done.  So a crash leaves an
@@ -72,6 +73,8 @@ static inline enum img_format img_format_named(const char *path)
 
 	if (dot && (!strcasecmp(dot, ".vhdx") || !strcasecmp(dot, ".avhdx")))
 		return IMG_VHDX;
+	if (dot && !strcasecmp(dot, ".aqcow"))
+		return IMG_QCOW2;
 	return dot && (!strcasecmp(dot, ".vhd") || !strcasecmp(dot, ".avhd")) ? IMG_VHD : IMG_RAW;
 }
 
@@ -90,7 +93,7 @@ struct img_facts {
 	uint64_t size_bytes; /* of the virtual disk */
 	uint32_t sector_bytes, physical_bytes;
 	uint32_t block_bytes;	      /* the unit of allocation; 0: none */
-	uint64_t blocks, blocks_here; /* all, and those that have a place in this file */
+	uint64_t blocks, blocks_here; /* all, and those that have a place in this file; with IMG_LAZY an estimate */
 	uint64_t used_bytes;	      /* up to the end of the last structure */
 	uint64_t free_bytes; /* between structures: img_create() anew, without them, makes the file
 				smaller */
@@ -104,6 +107,7 @@ struct img_facts {
 	uint8_t parent_id_next[IMG_GUID_BYTES]; /* or this one, while a child is merged into it;
 						   zeros: none */
 	uint32_t parent_time_s; /* when the parent was last changed, since 1970; 0: not said */
+	enum img_format parent_format; /* as a qcow2 header states it */
 };
 
 #define IMG_WRITE                                                                                  \
@@ -112,6 +116,9 @@ struct img_facts {
 	(1u << 1) /* with IMG_WRITE: the disk's content stays as it is, so children may keep it as \
 		     their parent */
 #define IMG_UNZEROED (1u << 2) /* with IMG_WRITE, of a VHDX: what resize() adds may hold old data */
+/* Tables are read and validated on demand, and can be evicted.  The open does not depend on the disk's size. */
+#define IMG_LAZY  (1u << 3)
+#define IMG_CHECK (1u << 4) /* with IMG_LAZY: the block table of a VHDX, which has no checksums, is validated now */
 /*
  * Opens; reads nothing of parents.  0 or -errno: -EBADMSG no valid image; -EOPNOTSUPP a feature
  * that is not known; -EROFS a format that can only be read.  Blocking.
@@ -165,6 +172,7 @@ enum img_where {
 	IMG_ZERO,   /* nowhere: zeros */
 	IMG_PARENT, /* in the parent, at the same place of the disk; behind its end: zeros */
 	IMG_PACKED, /* compressed: img_read() knows */
+	IMG_UNLOADED, /* only with IMG_LAZY: see img_missing() */
 };
 struct img_extent {
 	enum img_where where;
@@ -176,6 +184,44 @@ struct img_extent {
 void img_map(const struct img *img, uint64_t offset_bytes, uint64_t len_bytes,
 	     struct img_extent *ret_extent);
 
+struct img_range {
+	uint64_t offset_bytes, len_bytes;
+};
+/* A page of a table: one or two ranges of the file, which are read into one buffer. */
+struct img_load {
+	uint64_t key; /* at most one read of a key may be in flight */
+	const char *what;
+	struct img_range parts[2];
+};
+static inline uint64_t img_load_bytes(const struct img_load *load)
+{
+	return load->parts[0].len_bytes + load->parts[1].len_bytes;
+}
+/* The next page that img_map() needs there; to_change: that a claim, fill, drop or compaction needs.  False: none. */
+bool img_missing(const struct img *img, uint64_t offset_bytes, bool to_change, struct img_load *ret_load);
+/* Takes the page's bytes.  -EBADMSG: the page is damaged. */
+int img_loaded(struct img *img, const struct img_load *load, const void *data);
+/* Both, until nothing is missing.  Blocking. */
+int img_tables_load(struct img *img, uint64_t offset_bytes, bool to_change);
+
+struct img_table_use {
+	uint64_t bytes;		/* without the block table of a writable VHDX, which stays in memory */
+	uint64_t changed_bytes; /* of them, kept until a commit */
+	uint64_t evictable_bytes;
+};
+struct img_table_use img_tables_use(const struct img *img);
+/* Frees the page that was used least recently, if one is evictable. */
+void img_tables_evict(struct img *img);
+/* A table has changed since the last commit began. */
+bool img_tables_changed(const struct img *img);
+
+/*
+ * A place for the beginning of a range that is not writable, without I/O and also during a job.  The caller writes the
+ * whole extent, and then calls img_claim_end() with its length.  -EAGAIN: img_fill() comes first.
+ */
+int img_claim(struct img *img, uint64_t offset_bytes, uint64_t len_bytes, struct img_extent *ret_extent);
+int img_claim_end(struct img *img, uint64_t offset_bytes, uint64_t len_bytes, bool written);
+
 enum img_step_kind {
 	IMG_STEP_DONE,	 /* the job is */
 	IMG_STEP_WRITE,	 /* data to the file */
@@ -184,6 +230,8 @@ enum img_step_kind {
 	IMG_STEP_RESIZE, /* img_file.resize(offset_bytes) */
 	IMG_STEP_PARENT, /* read the parent's disk into data; behind its end: zeros */
 	IMG_STEP_READ,	 /* the file into data */
+	IMG_STEP_LOAD,	 /* data is a struct img_load, as from img_missing() */
+	IMG_STEP_DATA,	 /* the first len_bytes of the write of img_fill_for(), to the file */
 };
 struct img_step {
 	enum img_step_kind kind;
@@ -193,6 +241,8 @@ struct img_step {
 /* One job at a time.  A place for the block at offset_bytes, where img_map() said that it is not
  * writable. */
 void img_fill(struct img *img, uint64_t offset_bytes);
+/* The same for a write.  The job may write the first part (IMG_STEP_DATA), which then need not be zeroed or copied. */
+void img_fill_for(struct img *img, uint64_t offset_bytes, uint64_t len_bytes);
 /* Makes stable what was written, filled and discarded before this call. */
 void img_commit(struct img *img);
 /* The same, and notes that the file was closed: others need not apply the log. */
@@ -203,21 +253,37 @@ void img_finish(struct img *img);
  * opened anew.
  */
 int img_next(struct img *img, int result, struct img_step *ret_step);
+/*
+ * The last step is a write, and the next step may begin before it has ended.  After the first step without this property,
+ * the caller waits for them all, and passes their first error to img_next().
+ */
+bool img_step_overlaps(const struct img *img);
 /* Carries a job out.  Blocking. */
 int img_run(struct img *img);
 
 /* The range need not be kept: whole blocks lose their place at the next commit and read as zeros.
- * Returns how many bytes read as zeros now, from the first on. */
+ * Returns how many bytes read as zeros now, from the first on.  Blocking. */
 uint64_t img_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes);
+/*
+ * One piece of that, without I/O and also during a job: the first *ret_bytes become IMG_ZERO or IMG_PARENT.  No I/O to them is in
+ * flight.  *ret_bytes is 0 unless the range begins with a whole block of a thin image.  -EAGAIN: img_fill() comes first.
+ */
+int img_drop(struct img *img, uint64_t offset_bytes, uint64_t len_bytes, enum img_where to, uint64_t *ret_bytes);
+
+/* A dynamic or differencing VHDX, or an overlay: blocks can be freed, and the file has a reserve and can be compacted. */
+bool img_is_thin(const struct img *img);
+/* Of a thin image: its blocks and tables, and the gaps that only a compaction makes usable. */
+uint64_t img_taken_bytes(const struct img *img);
 
 #define IMG_COMPACT_GAIN_BYTES (16u << 20) /* the least that is worth a truncation */
-/* Of a VHDX: the gaps, with those that the next commit frees, are worth a compaction. */
+/* Of a thin image: the gaps, with those that the next commit frees, are worth a compaction. */
 bool img_has_gaps(const struct img *img);
 /*
- * Compaction of a VHDX that is not fixed.  Begins a job that moves one block from the end of the file into a gap; the caller keeps
- * all I/O away from that block until the job is done.  The old place is free after the next commit.  False: no block can move.
+ * Compaction of a thin image.  Begins a job that moves img_move_bytes(), perhaps none, from the end of the file into a gap; the caller
+ * keeps all I/O away from that range until the job is done.  The old place is free after the next commit.  False: nothing more can move.
  */
 bool img_move(struct img *img, uint64_t *ret_offset_bytes);
+uint64_t img_move_bytes(const struct img *img);
 /* The shortest file that holds the image now. */
 uint64_t img_end_bytes(const struct img *img);
 /* Begins a commit after which the file may be truncated to that multiple of 1 MiB.  The caller lowers img_file.size_bytes. */
@@ -225,7 +291,7 @@ void img_trim(struct img *img, uint64_t size_bytes);
 /* The file was truncated to that size, and nothing has been written beyond it since. */
 void img_truncated(struct img *img, uint64_t size_bytes);
 
-/* Of a differencing VHDX whose parent has all that it has: every block is the parent's again, in the file from the next commit on. */
+/* Of an overlay whose parent has all that it has: every block is the parent's again, in the file from the next commit on.  Blocking. */
 void img_forget(struct img *img);
 
 /* Blocking; the range lies in the disk. */

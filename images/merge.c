@@ -11,11 +11,6 @@
 #define SCAN_BYTES  (1ull << 30)   /* between two calls of proceed(), where only tables change */
 #define SPARE_BYTES (48 * IMG_MIB) /* stay in a truncated file, as the next guest's reserve */
 
-static bool is_thin(const struct img *img)
-{
-	return img->facts.format == IMG_VHDX && img->facts.kind != IMG_FIXED;
-}
-
 int img_merge_announce(struct img *upper, const struct img_facts *lower)
 {
 	const struct img_facts facts = upper->facts;
@@ -38,7 +33,7 @@ static bool block_discard(struct img_merge *m, uint64_t offset)
 	uint64_t first, end;
 	struct img_extent e;
 
-	if (!is_thin(m->lower))
+	if (!img_is_thin(m->lower))
 		return false;
 	first = offset - offset % facts->block_bytes;
 	end = img_min(first + facts->block_bytes, facts->size_bytes);
@@ -57,9 +52,15 @@ int img_merge_discards(struct img_merge *m)
 	const uint64_t block_bytes = m->lower->facts.block_bytes;
 	int r = 0;
 
-	for (uint64_t at = 0; is_thin(m->lower) && at < m->size_bytes && r == 0;
-	     at += block_bytes) {
-		(void)block_discard(m, at);
+	for (uint64_t at = 0, len; img_is_thin(m->lower) && at < m->size_bytes && r == 0;
+	     at += len) {
+		struct img_extent e;
+
+		m->map(m, at, img_min(m->size_bytes - at, SCAN_BYTES - at % SCAN_BYTES), &e);
+		len = e.where == IMG_ZERO ? img_discard(m->lower, at, e.len_bytes) : e.len_bytes;
+		if (!len)
+			(void)block_discard(m, at);
+		len = img_round_up(len + !len, block_bytes);
 		r = at % SCAN_BYTES ? 0 : m->proceed(m, 0);
 	}
 	return r < 0 ? r : img_merge_commit(m);
@@ -84,6 +85,7 @@ static int zeros_merge(struct img_merge *m, uint64_t offset, uint64_t len, bool 
 {
 	struct img_file *file = m->lower->file;
 	const uint64_t end = offset + len;
+	const uint64_t block = img_is_thin(m->lower) ? m->lower->facts.block_bytes : UINT64_MAX;
 	int r = 0;
 
 	while (offset < end && r == 0) {
@@ -92,7 +94,7 @@ static int zeros_merge(struct img_merge *m, uint64_t offset, uint64_t len, bool 
 		offset += img_discard(m->lower, offset, end - offset);
 		if (offset == end)
 			break;
-		img_map(m->lower, offset, end - offset, &e);
+		img_map(m->lower, offset, img_min(end - offset, block - offset % block), &e);
 		if (e.where != IMG_ZERO && !block_discard(m, offset)) {
 			if (discarded && e.writable && file->unmap)
 				file->unmap(file, e.len_bytes, e.file_offset_bytes);
@@ -111,7 +113,7 @@ static int extent_merge(struct img_merge *m, uint64_t offset, const struct img_e
 		return 0;
 	if (e->where == IMG_ZERO)
 		return zeros_merge(m, offset, e->len_bytes, true);
-	assert(e->where == IMG_HERE); /* only qcow2 is compressed, and it is never merged */
+	assert(e->where == IMG_HERE); /* an overlay is not compressed */
 	r = img_file_read(m->upper, m->buffer, e->len_bytes, e->file_offset_bytes, "data");
 	if (r < 0)
 		return r;
@@ -123,9 +125,11 @@ static int extent_merge(struct img_merge *m, uint64_t offset, const struct img_e
 int img_merge_range(struct img_merge *m, uint64_t offset_bytes, uint64_t len_bytes)
 {
 	const uint64_t end = offset_bytes + len_bytes, block = m->lower->facts.block_bytes;
-	/* No piece spans two lower blocks, so a block of zeros beside data is not allocated. */
-	const uint64_t unit =
-		block ? img_min(block, IMG_MERGE_BUFFER_BYTES) : IMG_MERGE_BUFFER_BYTES;
+	/* No piece spans two large lower blocks, so a block of zeros beside data is not allocated.
+	 */
+	const uint64_t unit = block && m->lower->facts.format != IMG_QCOW2
+				      ? img_min(block, IMG_MERGE_BUFFER_BYTES)
+				      : IMG_MERGE_BUFFER_BYTES;
 	struct img_extent e;
 
 	for (uint64_t at = offset_bytes; at < end; at += e.len_bytes) {
@@ -156,7 +160,7 @@ int img_merge_compact(struct img_merge *m)
 	uint64_t offset;
 	int r = img_merge_commit(m);
 
-	if (r < 0 || !is_thin(m->lower) || !img_has_gaps(m->lower))
+	if (r < 0 || !img_is_thin(m->lower) || !img_has_gaps(m->lower))
 		return r;
 	while (r == 0 && img_move(m->lower, &offset)) {
 		r = img_run(m->lower);
@@ -182,7 +186,7 @@ uint64_t img_merge_truncation(const struct img_merge *m)
 {
 	uint64_t size;
 
-	if (!is_thin(m->lower))
+	if (!img_is_thin(m->lower))
 		return 0;
 	size = img_end_bytes(m->lower) + SPARE_BYTES;
 	size = img_round_up(size, cl_growth_step(size));

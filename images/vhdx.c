@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Opens a VHDX ([MS-VHDX]) and says where its blocks are.
+ * Opens a VHDX ([MS-VHDX]).
  *
- * Everything that says where something is in the file is read now and checked as a whole: no two
- * structures overlap, none lies outside the file.  Afterwards the file is asked for data only.  A
+ * No two structures may overlap, and none may lie outside the file; vhdx_table.c checks the blocks.  A
  * log that was not applied counts already: for a reader its changes are laid over what is read.
  */
 #include "images/vhdx_int.h"
@@ -23,8 +22,6 @@
 struct opening {
 	struct vhdx *v;
 	struct img_file *file;
-	struct vhdx_log log;
-	uint64_t file_bytes; /* with what the log adds */
 	uint8_t *table;
 	struct {
 		uint64_t offset;
@@ -32,41 +29,21 @@ struct opening {
 	} items[VHDX_ITEMS];
 };
 
-struct overlay {
-	uint8_t *data;
-	uint64_t len, offset;
-};
-
-static int overlay_fn(void *arg, const uint8_t *data, uint64_t len_bytes, uint64_t offset_bytes)
-{
-	struct overlay *o = arg;
-	uint64_t from = offset_bytes > o->offset ? offset_bytes : o->offset;
-	uint64_t to = img_min(offset_bytes + len_bytes, o->offset + o->len);
-
-	if (from >= to)
-		return 0;
-	if (data)
-		memcpy(o->data + (from - o->offset), data + (from - offset_bytes), to - from);
-	else
-		memset(o->data + (from - o->offset), 0, to - from);
-	return 0;
-}
-
 /* What the file has once its log is applied. */
 static int meta_read(struct opening *o, void *data, uint64_t len_bytes, uint64_t offset_bytes,
 		     const char *what)
 {
-	struct overlay over = { data, len_bytes, offset_bytes };
 	uint64_t there = offset_bytes < o->file->size_bytes
 				 ? img_min(len_bytes, o->file->size_bytes - offset_bytes)
 				 : 0;
 	int r;
 
-	if (!o->log.ring || there == len_bytes)
+	if (!o->v->log.ring || there == len_bytes)
 		r = img_file_read(o->file, data, len_bytes, offset_bytes, what);
 	else
 		r = there ? img_file_read(o->file, data, there, offset_bytes, what) : 0;
-	return r < 0 ? r : vhdx_log_each(&o->log, overlay_fn, &over);
+	vhdx_log_overlay(&o->v->log, data, len_bytes, offset_bytes);
+	return r;
 }
 
 static bool header_get(const uint8_t *p, struct vhdx_header *h)
@@ -124,24 +101,6 @@ static int header_read(struct opening *o, bool *ret_logged)
 	return 0;
 }
 
-/* A structure of whole MiB; what lies beyond the end or on another is refused. */
-static int take(struct opening *o, uint64_t offset_bytes, uint64_t len_bytes, const char *what,
-		uint64_t index)
-{
-	if (offset_bytes % IMG_MIB || offset_bytes < VHDX_HEADERS_END ||
-	    offset_bytes >= o->file_bytes || len_bytes > o->file_bytes - offset_bytes)
-		return img_say(o->file, EBADMSG,
-			       "%s %llu: %llu bytes at offset %llu exceed the file size %llu; the"
-			       " file may be truncated",
-			       what, (unsigned long long)index, (unsigned long long)len_bytes,
-			       (unsigned long long)offset_bytes, (unsigned long long)o->file_bytes);
-	if (!img_space_take(&o->v->space, offset_bytes / IMG_MIB,
-			    (len_bytes + IMG_MIB - 1) / IMG_MIB))
-		return img_say(o->file, EBADMSG, "%s %llu: overlaps other data at offset %llu",
-			       what, (unsigned long long)index, (unsigned long long)offset_bytes);
-	return 0;
-}
-
 static bool regions_valid(const uint8_t *t)
 {
 	static const uint8_t none[4];
@@ -173,7 +132,7 @@ static int regions_read(struct opening *o)
 		if (!bat && !metadata && img_le(e + 28, 4) & 1)
 			return img_say(o->file, EOPNOTSUPP,
 				       "required region %u is not supported", i);
-		r = take(o, offset, len, "region", i);
+		r = vhdx_take(o->v, offset, len, "region", i);
 		if (bat) {
 			o->v->bat_offset = offset;
 			o->v->bat_bytes = len;
@@ -341,76 +300,11 @@ static int facts_read(struct opening *o)
 	return f->kind == IMG_DIFFERENCING ? locator_read(o) : 0;
 }
 
-static int bitmap_read(struct opening *o, uint64_t chunk)
-{
-	struct vhdx *v = o->v;
-	uint64_t e = v->bat[chunk * (v->ratio + 1ull) + v->ratio];
-
-	if (v->bitmaps[chunk])
-		return 0;
-	if ((e & 7) != VHDX_PRESENT)
-		return img_say(
-			o->file, EBADMSG,
-			"chunk %llu: partially present blocks have no sector bitmap",
-			(unsigned long long)chunk);
-	v->bitmaps[chunk] = img_alloc(o->file, IMG_MIB, 1);
-	return v->bitmaps[chunk]
-		       ? meta_read(o, v->bitmaps[chunk], IMG_MIB, e >> 20 << 20, "sector bitmap")
-		       : -ENOMEM;
-}
-
-/* Only the disk's last block may be cut, where the file ends. */
-static int block_take(struct opening *o, uint64_t block, uint64_t offset)
-{
-	uint64_t len = o->v->img.facts.block_bytes;
-
-	if (block + 1 == o->v->n_blocks && offset < o->file_bytes && len > o->file_bytes - offset &&
-	    vhdx_block_bytes(o->v, block) <= o->file_bytes - offset)
-		len = o->file_bytes - offset;
-	return take(o, offset, len, "block", block);
-}
-
-static int block_check(struct opening *o, uint64_t block)
-{
-	struct vhdx *v = o->v;
-	struct img_facts *f = &v->img.facts;
-	uint64_t *e = &v->bat[vhdx_index(v, block)];
-	uint64_t state = *e & 7, offset = *e >> 20 << 20;
-	int r;
-
-	switch (state) {
-	case VHDX_ABSENT:
-	case VHDX_ZERO:
-		return 0;
-	case VHDX_UNDEFINED:
-	case VHDX_UNMAPPED:
-		/* It may keep a place; where that is not sound, it reads as zeros all the same. */
-		if (offset && block_take(o, block, offset) < 0)
-			*e = state;
-		return 0;
-	case VHDX_PARTIAL:
-		if (f->kind != IMG_DIFFERENCING)
-			break;
-		r = bitmap_read(o, block / v->ratio);
-		if (r < 0)
-			return r;
-		/* fall through */
-	case VHDX_PRESENT:
-		f->blocks_here++;
-		return block_take(o, block, offset);
-	}
-	return img_say(o->file, EBADMSG,
-		       "block %llu: state %llu; allowed for a %s disk: 0 to 3, 6%s",
-		       (unsigned long long)block, (unsigned long long)state, img_kind_name(f->kind),
-		       f->kind == IMG_DIFFERENCING ? ", 7" : "");
-}
-
 static int bat_read(struct opening *o)
 {
 	struct vhdx *v = o->v;
 	struct img_facts *f = &v->img.facts;
 	uint64_t chunks, entries;
-	int r;
 
 	v->n_blocks = f->blocks = (f->size_bytes + f->block_bytes - 1) / f->block_bytes;
 	v->ratio = (uint32_t)(VHDX_CHUNK_SECTORS * f->sector_bytes / f->block_bytes);
@@ -425,28 +319,7 @@ static int bat_read(struct opening *o)
 			(unsigned long long)o->v->bat_bytes, (unsigned long long)v->n_blocks,
 			(unsigned long long)BAT_MAX);
 	v->n_pages = (entries * 8 + VHDX_SECTOR - 1) / VHDX_SECTOR;
-	v->bat = img_alloc(o->file, v->n_pages, VHDX_SECTOR);
-	v->dirty = img_alloc(o->file, v->n_pages, 1);
-	v->bitmaps = f->kind == IMG_DIFFERENCING ? img_alloc(o->file, chunks, sizeof(*v->bitmaps))
-						 : NULL;
-	if (!v->bat || !v->dirty || (f->kind == IMG_DIFFERENCING && !v->bitmaps))
-		return -ENOMEM;
-	r = meta_read(o, v->bat, v->n_pages * VHDX_SECTOR, v->bat_offset, "block table");
-	for (uint64_t i = 0; i < v->n_pages * VHDX_PAGE_ENTRIES; i++)
-		if (v->bat[i])
-			v->bat[i] = img_le((const uint8_t *)&v->bat[i], 8);
-	for (uint64_t i = 0; f->kind == IMG_DIFFERENCING && i < chunks && r == 0; i++) {
-		uint64_t e = v->bat[i * (v->ratio + 1ull) + v->ratio];
-
-		r = (e & 7) == VHDX_PRESENT ? take(o, e >> 20 << 20, IMG_MIB, "sector bitmap", i) : 0;
-	}
-	for (uint64_t chunk = 0, i = 0; chunk < chunks; chunk++)
-		for (uint64_t end = img_min(i + v->ratio, v->n_blocks); i < end && r == 0; i++)
-			if (v->bat[i + chunk])
-				r = block_check(o, i);
-	f->used_bytes = img_space_end(&v->space) * IMG_MIB;
-	f->free_bytes = img_space_free_count(&v->space) * IMG_MIB;
-	return r;
+	return vhdx_tables_open(v);
 }
 
 static void vhdx_free(struct img *img)
@@ -454,10 +327,9 @@ static void vhdx_free(struct img *img)
 	struct vhdx *v = (struct vhdx *)img;
 	struct img_file *f = img->file;
 
-	for (uint64_t i = 0; v->bitmaps && i * v->ratio < v->n_blocks; i++)
-		f->free(v->bitmaps[i]);
-	f->free(v->bitmaps);
-	f->free(v->bat);
+	img_cache_free(img);
+	f->free(v->log.ring);
+	f->free(v->checked);
 	f->free(v->dirty);
 	f->free(v->images);
 	f->free(v->entry);
@@ -471,8 +343,13 @@ static const struct img_ops vhdx_ops = {
 	.fill = vhdx_fill,
 	.commit = vhdx_commit,
 	.next = vhdx_next,
-	.discard = vhdx_discard,
-	.forget = vhdx_forget,
+	.missing = vhdx_missing,
+	.loaded = vhdx_loaded,
+	.claim = vhdx_claim,
+	.drop = vhdx_drop,
+	.move = vhdx_move,
+	.trim = vhdx_trim,
+	.truncated = vhdx_truncated,
 	.resize = vhdx_resize,
 	.parent_note = vhdx_parent_note,
 	.id_renew = vhdx_id_renew,
@@ -486,21 +363,21 @@ static int structures_read(struct opening *o)
 	int r = header_read(o, &logged);
 
 	if (r == 0 && logged)
-		r = vhdx_log_read(o->file, &v->header, &o->log);
+		r = vhdx_log_read(o->file, &v->header, &o->v->log);
 	if (r < 0)
 		return r;
 	v->img.facts.log_pending = logged;
-	o->file_bytes =
-		o->file->size_bytes > o->log.last_offset ? o->file->size_bytes : o->log.last_offset;
-	if (o->file_bytes > VHDX_FILE_MAX)
+	v->file_bytes =
+		o->file->size_bytes > o->v->log.last_offset ? o->file->size_bytes : o->v->log.last_offset;
+	if (v->file_bytes > VHDX_FILE_MAX)
 		return img_say(o->file, EBADMSG, "a file of %llu bytes; allowed: at most %llu",
-			       (unsigned long long)o->file_bytes,
+			       (unsigned long long)v->file_bytes,
 			       (unsigned long long)VHDX_FILE_MAX);
-	r = img_space_grow(&v->space, (o->file_bytes + IMG_MIB - 1) / IMG_MIB);
+	r = img_space_grow(&v->space, (v->file_bytes + IMG_MIB - 1) / IMG_MIB);
 	if (r == 0 && !img_space_take(&v->space, 0, 1))
 		r = img_say(o->file, EBADMSG, "%llu bytes; allowed for a VHDX: more than 1 MiB",
-			    (unsigned long long)o->file_bytes);
-	r = r < 0 ? r : take(o, v->header.log_offset, v->header.log_bytes, "log", 0);
+			    (unsigned long long)v->file_bytes);
+	r = r < 0 ? r : vhdx_take(o->v, v->header.log_offset, v->header.log_bytes, "log", 0);
 	r = r < 0 ? r : regions_read(o);
 	r = r < 0 ? r : facts_read(o);
 	return r < 0 ? r : bat_read(o);
@@ -520,11 +397,11 @@ int img_vhdx_open(struct img_file *file, unsigned flags, struct img **ret_img)
 	v->img.file = file;
 	v->img.flags = flags;
 	v->space.file = file;
+	v->space.unit_bytes = IMG_MIB;
 	r = r < 0 ? r : structures_read(&o);
 	if (r == 0 && flags & IMG_WRITE)
-		r = vhdx_session_open(v, &o.log);
+		r = vhdx_session_open(v);
 	file->free(o.table);
-	file->free(o.log.ring);
 	if (r < 0)
 		vhdx_free(&v->img);
 	else

@@ -72,13 +72,12 @@ static int ends_clear(struct vhdx *v, uint64_t size_bytes)
 	int r = 0;
 
 	for (uint64_t i = keep; i < v->n_blocks; i++) {
-		e = vhdx_index(v, i);
-		if ((v->bat[e] & 7) >= VHDX_PRESENT)
-			img_space_give_up(&v->space, v->bat[e] >> 20, f->block_bytes / IMG_MIB);
-		v->bat[e] = VHDX_ABSENT;
-		v->dirty[e / VHDX_PAGE_ENTRIES] = 1;
+		e = vhdx_entry(v, i);
+		if ((e & 7) >= VHDX_PRESENT)
+			img_space_give_up(&v->space, e >> 20, f->block_bytes / IMG_MIB);
+		vhdx_entry_set(v, i, VHDX_ABSENT);
 	}
-	e = v->bat[vhdx_index(v, last)];
+	e = vhdx_entry(v, last);
 	if (size_bytes > f->size_bytes && in && (e & 7) >= VHDX_PRESENT)
 		r = v->img.file->zero(v->img.file, f->block_bytes - in, (e >> 20 << 20) + in);
 	vhdx_commit(&v->img, false);
@@ -126,15 +125,11 @@ static int table_grow(struct vhdx *v, uint64_t entries)
 	if (len <= v->bat_bytes) {
 		len = v->bat_bytes;
 	} else {
-		if (place == v->space.n)
-			place = img_space_end(&v->space);
 		at = place * IMG_MIB;
 		if (f->size_bytes < at + len)
 			r = img_file_resize(f, at + len);
 		for (uint64_t p = 0; p < v->n_pages && r == 0; p++) {
-			for (unsigned i = 0; i < VHDX_PAGE_ENTRIES; i++)
-				img_le_put(page + (size_t)i * 8, 8,
-					   v->bat[p * VHDX_PAGE_ENTRIES + i]);
+			vhdx_page_encode(v, p, page);
 			r = img_file_write(f, page, sizeof(page), at + p * VHDX_SECTOR,
 					   "block table");
 		}
@@ -159,7 +154,8 @@ int vhdx_resize(struct img *img, uint64_t size_bytes)
 			       (unsigned long long)size_bytes);
 	if (f->kind == IMG_DIFFERENCING && size_bytes < f->size_bytes)
 		return img_say(img->file, EINVAL, "a differencing disk cannot shrink");
-	r = ends_clear(v, size_bytes);
+	r = img_tables_load(img, 0, true);
+	r = r < 0 ? r : ends_clear(v, size_bytes);
 	v->n_changed = 0;
 	r = r < 0 ? r : table_grow(v, chunks * (v->ratio + 1ull));
 	img_le_put(size, 8, size_bytes);

@@ -3,29 +3,11 @@
  * Moves the last blocks of a VHDX into its gaps, so that the file can be truncated. A block is
  * copied before the table names its new place, and the old place stays intact until a commit.
  */
-#include <assert.h>
-
 #include "images/vhdx_int.h"
-
-#define GAPS_SHARE 20u /* blocks move when gaps exceed a twentieth of the space in use */
-
-static struct vhdx *vhdx_of(struct img *img)
-{
-	assert(img->facts.format == IMG_VHDX && img->flags & IMG_WRITE);
-	return (struct vhdx *)img;
-}
-
-bool img_has_gaps(const struct img *img)
-{
-	const uint64_t used = img_space_taken_count(&((const struct vhdx *)img)->space) * IMG_MIB;
-	const uint64_t gaps = img_end_bytes(img) - used;
-
-	return gaps >= IMG_COMPACT_GAIN_BYTES && gaps >= used / GAPS_SHARE;
-}
 
 static bool move_begin(struct vhdx *v, uint64_t block)
 {
-	uint64_t entry = v->bat[vhdx_index(v, block)], units = v->img.facts.block_bytes / IMG_MIB;
+	uint64_t entry = vhdx_entry(v, block), units = v->img.facts.block_bytes / IMG_MIB;
 
 	if ((entry & 7) < VHDX_PRESENT || (entry >> 20) < v->move_from ||
 	    (entry >> 20) + units > v->space.n)
@@ -42,20 +24,21 @@ static bool move_begin(struct vhdx *v, uint64_t block)
 	return true;
 }
 
-bool img_move(struct img *img, uint64_t *ret_offset_bytes)
+bool vhdx_move(struct img *img, uint64_t *ret_offset_bytes)
 {
-	struct vhdx *v = vhdx_of(img);
+	struct vhdx *v = (struct vhdx *)img;
 
 	if (!v->copy.buf)
 		v->copy.buf = img_alloc(img->file, 1, IMG_COPY_BYTES);
-	if (!v->copy.buf || v->failed || img->facts.kind == IMG_FIXED)
+	if (!v->copy.buf || v->failed)
 		return false;
 	if (!v->move_next)
-		v->move_from = img_space_end(&v->space) - img_space_free_count(&v->space);
+		v->move_from = v->space.end - v->space.gaps;
 	while (v->move_next < v->n_blocks) {
 		if (!move_begin(v, v->move_next++))
 			continue;
 		*ret_offset_bytes = v->block * img->facts.block_bytes;
+		img->move_bytes = img->facts.block_bytes;
 		return true;
 	}
 	v->move_next = 0;
@@ -64,7 +47,7 @@ bool img_move(struct img *img, uint64_t *ret_offset_bytes)
 
 void vhdx_move_next(struct vhdx *v, struct img_step *ret_step)
 {
-	uint64_t entry = v->bat[vhdx_index(v, v->block)], block_bytes = v->img.facts.block_bytes;
+	uint64_t entry = vhdx_entry(v, v->block), block_bytes = v->img.facts.block_bytes;
 	struct img_copy *c = &v->copy;
 
 	if (c->piece_bytes) {
@@ -84,28 +67,20 @@ void vhdx_move_next(struct vhdx *v, struct img_step *ret_step)
 	}
 }
 
-uint64_t img_end_bytes(const struct img *img)
+void vhdx_trim(struct img *img, uint64_t size_bytes)
 {
-	return img_space_end(&((const struct vhdx *)img)->space) * IMG_MIB;
-}
+	struct vhdx *v = (struct vhdx *)img;
 
-void img_trim(struct img *img, uint64_t size_bytes)
-{
-	struct vhdx *v = vhdx_of(img);
-
-	assert(size_bytes % IMG_MIB == 0 && size_bytes >= img_end_bytes(img) &&
-	       size_bytes <= img->file->size_bytes);
 	v->trim_bytes = size_bytes;
-	v->space.n = img_min(v->space.n, size_bytes / IMG_MIB);
 	/* A file shorter than the last log entry says counts as damaged, so one more entry is
 	 * needed. */
 	v->dirty[0] = 1;
 	vhdx_commit(img, false);
 }
 
-void img_truncated(struct img *img, uint64_t size_bytes)
+void vhdx_truncated(struct img *img, uint64_t size_bytes)
 {
-	struct vhdx *v = vhdx_of(img);
+	struct vhdx *v = (struct vhdx *)img;
 
 	v->fresh = img_min(v->fresh, size_bytes / IMG_MIB);
 }

@@ -175,6 +175,8 @@ static int headers_write(struct making *m)
 
 	m->file->random(h.file_write, 16);
 	m->file->random(h.data_write, 16);
+	if (m->make->zeroed && m->make->kind != IMG_FIXED)
+		vhdx_reserve_note(&h, (BAT_AT + m->bat_bytes) / IMG_MIB);
 	if (m->make->id)
 		memcpy(h.data_write, m->make->id, 16);
 	for (unsigned i = 0; i < 2 && r == 0; i++) {

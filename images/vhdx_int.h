@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One VHDX over several files ([MS-VHDX] 2): vhdx.c opens it and knows where blocks are, vhdx_log.c
+ * One VHDX over several files ([MS-VHDX] 2): vhdx.c opens it, vhdx_table.c reads its tables, vhdx_log.c
  * reads and writes the log, vhdx_write.c changes the block table, vhdx_create.c makes one.
  *
  * The jobs are one state machine. One object over several files: vhdx_compact.c vhdx_write.c.
@@ -23,6 +23,8 @@
 #define VHDX_PAGE_ENTRIES  (VHDX_SECTOR / 8)
 #define VHDX_PAGES_MAX	   32u		/* table pages that one entry of the log changes */
 #define VHDX_CHUNK_SECTORS (1ull << 23) /* that one map of sectors describes */
+#define VHDX_WINDOW_BYTES  0x10000u	/* of the block table or a sector bitmap, read at once */
+#define VHDX_WINDOW_SECTORS (VHDX_WINDOW_BYTES * 8ull)
 #define VHDX_LOCATOR_MAX   8192u
 #define VHDX_GUID_TEXT	   39u
 
@@ -58,7 +60,7 @@ struct vhdx_header {
 
 /* What a log has that was not applied. */
 struct vhdx_log {
-	uint8_t *ring; /* twice, so that each entry is in one piece; NULL: nothing */
+	uint8_t *ring; /* the active sequence; NULL: nothing */
 	uint32_t bytes;
 	uint32_t tail, head; /* first and last entry of the active sequence */
 	uint64_t sequence;   /* the head's */
@@ -68,7 +70,9 @@ struct vhdx_log {
 enum vhdx_phase {
 	VHDX_IDLE,
 	VHDX_FILL_SPACE,
-	VHDX_FILL_ZERO,
+	VHDX_FILL_HEAD,
+	VHDX_FILL_DATA,
+	VHDX_FILL_TAIL,
 	VHDX_FILL_COPY,
 	VHDX_MOVE,
 	VHDX_FILL_END,
@@ -88,12 +92,15 @@ struct vhdx {
 	unsigned slot; /* of the two headers, the current one */
 	uint64_t bat_offset, bat_bytes, metadata_offset, metadata_bytes;
 	uint64_t size_offset; /* of the item with the disk's size */
-	uint64_t *bat;	      /* whole pages of the table */
+	struct vhdx_log log;  /* of a reader; a writer has applied it */
+	uint64_t file_bytes;  /* at the open, with what the log adds */
+	bool *checked;	      /* each window of the table: its blocks have taken their space */
+	uint64_t unchecked;   /* the first window that is not */
+	bool has_partial, has_kept_places;
 	uint64_t n_pages;
 	uint8_t *dirty; /* of each page */
 	uint64_t n_blocks;
 	uint32_t ratio;	   /* payload blocks of a chunk */
-	uint8_t **bitmaps; /* of each chunk with blocks that are there in part; differencing only */
 	struct img_space space;
 	uint64_t fresh; /* the file's MiB from here on were never written */
 
@@ -103,6 +110,7 @@ struct vhdx {
 	uint64_t move_next, move_from; /* compaction: the next block to look at; the MiB from which blocks move */
 	uint64_t block, place;
 	struct img_copy copy;
+	struct img_load load;
 	uint64_t page; /* the next one that the commit looks at */
 	uint64_t pages[VHDX_PAGES_MAX];
 	unsigned n_changed, applied;
@@ -119,6 +127,8 @@ int vhdx_log_each(const struct vhdx_log *log,
 		  int (*fn)(void *arg, const uint8_t *data, uint64_t len_bytes,
 			    uint64_t offset_bytes),
 		  void *arg);
+/* Applies the changes to bytes that were read from the file. */
+void vhdx_log_overlay(const struct vhdx_log *log, void *data, uint64_t len_bytes, uint64_t offset_bytes);
 /* An entry that changes n sectors; returns its length.  It is a sequence of its own, at
  * offset_bytes of the log. */
 size_t vhdx_log_entry(uint8_t *out, const struct vhdx_header *h, uint32_t offset_bytes,
@@ -136,32 +146,63 @@ size_t vhdx_locator_encode(const struct img_make *make, uint8_t out[VHDX_LOCATOR
 int vhdx_resize(struct img *img, uint64_t size_bytes);
 int vhdx_parent_note(struct img *img, const struct img_make *make);
 int vhdx_id_renew(struct img *img, const uint8_t id[IMG_GUID_BYTES]);
-/* Headers, log and new ids, before anything else is written.  log: what is to be applied. */
-int vhdx_session_open(struct vhdx *v, const struct vhdx_log *log);
+/* Headers, log and new ids, before anything else is written. */
+int vhdx_session_open(struct vhdx *v);
+/* Records in the header that the file reads as zeros from that MiB on. */
+void vhdx_reserve_note(struct vhdx_header *h, uint64_t fresh);
+
+/* A structure of whole MiB; what lies beyond the end or on another is refused. */
+int vhdx_take(struct vhdx *v, uint64_t offset_bytes, uint64_t len_bytes, const char *what, uint64_t index);
+int vhdx_tables_open(struct vhdx *v);
+bool vhdx_missing(const struct img *img, uint64_t offset_bytes, bool to_change, struct img_load *ret_load);
+int vhdx_loaded(struct img *img, const struct img_load *load, const uint8_t *data);
+/* The entries from that index to the end of its page; the window of the sector bitmap around that offset.  NULL: not in memory. */
+uint64_t *vhdx_entries(const struct vhdx *v, uint64_t index);
+const uint8_t *vhdx_bitmap(const struct vhdx *v, uint64_t offset_bytes);
 
 static inline uint64_t vhdx_index(const struct vhdx *v, uint64_t block)
 {
 	return block + block / v->ratio;
 }
+static inline uint64_t vhdx_entry(const struct vhdx *v, uint64_t block)
+{
+	return *vhdx_entries(v, vhdx_index(v, block));
+}
+static inline void vhdx_page_encode(const struct vhdx *v, uint64_t page, uint8_t out[VHDX_SECTOR])
+{
+	const uint64_t *entries = vhdx_entries(v, page * VHDX_PAGE_ENTRIES);
+
+	for (unsigned i = 0; i < VHDX_PAGE_ENTRIES; i++)
+		img_le_put(out + (size_t)i * 8, 8, entries[i]);
+}
 static inline void vhdx_entry_set(struct vhdx *v, uint64_t block, uint64_t value)
 {
 	uint64_t i = vhdx_index(v, block);
 
-	v->bat[i] = value;
+	*vhdx_entries(v, i) = value;
+	v->img.changed = true;
 	v->dirty[i / VHDX_PAGE_ENTRIES] = 1;
 }
 
 void vhdx_move_next(struct vhdx *v, struct img_step *ret_step);
 
 /* The bytes of that block in the file: the last one may be cut where the disk ends. */
-uint64_t vhdx_block_bytes(const struct vhdx *v, uint64_t block);
+static inline uint64_t vhdx_block_bytes(const struct vhdx *v, uint64_t block)
+{
+	const struct img_facts *f = &v->img.facts;
+
+	return img_min(f->block_bytes, f->size_bytes - block * f->block_bytes);
+}
 
 void vhdx_map(const struct img *img, uint64_t offset_bytes, uint64_t len_bytes,
 	      struct img_extent *ret_extent);
 void vhdx_fill(struct img *img, uint64_t offset_bytes);
 void vhdx_commit(struct img *img, bool finish);
 int vhdx_next(struct img *img, int result, struct img_step *ret_step);
-void vhdx_forget(struct img *img);
-uint64_t vhdx_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes);
+int vhdx_claim(struct img *img, uint64_t offset_bytes, uint64_t len_bytes, struct img_extent *ret_extent);
+int vhdx_drop(struct img *img, uint64_t offset_bytes, uint64_t len_bytes, enum img_where to, uint64_t *ret_bytes);
+bool vhdx_move(struct img *img, uint64_t *ret_offset_bytes);
+void vhdx_trim(struct img *img, uint64_t size_bytes);
+void vhdx_truncated(struct img *img, uint64_t size_bytes);
 
 #endif

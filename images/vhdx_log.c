@@ -152,6 +152,20 @@ static int active_find(struct img_file *file, struct scan *s, struct vhdx_log *l
 	return 0;
 }
 
+/* A reader keeps the sequence for the tables that it reads later. */
+static int active_keep(struct img_file *file, const struct scan *s, struct vhdx_log *log)
+{
+	const uint8_t *first = s->ring + log->tail;
+
+	log->head = (log->head + s->bytes - log->tail) % s->bytes;
+	log->tail = 0;
+	log->bytes = log->head + (uint32_t)img_le(first + log->head + 8, 4);
+	log->ring = img_alloc(file, 1, log->bytes);
+	if (log->ring)
+		memcpy(log->ring, first, log->bytes);
+	return log->ring ? 0 : -ENOMEM;
+}
+
 int vhdx_log_read(struct img_file *file, const struct vhdx_header *h, struct vhdx_log *ret_log)
 {
 	struct scan s = { .h = h,
@@ -170,8 +184,8 @@ int vhdx_log_read(struct img_file *file, const struct vhdx_header *h, struct vhd
 		memcpy(s.ring + h->log_bytes, s.ring, h->log_bytes);
 		r = active_find(file, &s, ret_log);
 	}
-	ret_log->ring = s.ring;
-	ret_log->bytes = s.bytes;
+	r = r < 0 ? r : active_keep(file, &s, ret_log);
+	file->free(s.ring);
 	return r;
 }
 
@@ -213,6 +227,31 @@ int vhdx_log_each(const struct vhdx_log *log,
 		at = (at + (uint32_t)img_le(log->ring + at + 8, 4)) % log->bytes;
 	}
 	return r;
+}
+
+struct overlay {
+	uint8_t *data;
+	uint64_t len, offset;
+};
+
+static int overlay_fn(void *arg, const uint8_t *data, uint64_t len_bytes, uint64_t offset_bytes)
+{
+	struct overlay *o = arg;
+	uint64_t from = offset_bytes > o->offset ? offset_bytes : o->offset;
+	uint64_t to = img_min(offset_bytes + len_bytes, o->offset + o->len);
+
+	if (from >= to)
+		return 0;
+	if (data)
+		memcpy(o->data + (from - o->offset), data + (from - offset_bytes), to - from);
+	else
+		memset(o->data + (from - o->offset), 0, to - from);
+	return 0;
+}
+
+void vhdx_log_overlay(const struct vhdx_log *log, void *data, uint64_t len_bytes, uint64_t offset_bytes)
+{
+	(void)vhdx_log_each(log, overlay_fn, &(struct overlay){ data, len_bytes, offset_bytes });
 }
 
 size_t vhdx_log_entry(uint8_t *out, const struct vhdx_header *h, uint32_t offset_bytes,

@@ -25,13 +25,6 @@ const uint8_t vhdx_guid_items[VHDX_ITEMS][16] = {
 	  0x0c },
 };
 
-uint64_t vhdx_block_bytes(const struct vhdx *v, uint64_t block)
-{
-	const struct img_facts *f = &v->img.facts;
-
-	return img_min(f->block_bytes, f->size_bytes - block * f->block_bytes);
-}
-
 static bool bit(const uint8_t *map, uint64_t i)
 {
 	return map[i / 8] >> (i % 8) & 1;
@@ -41,10 +34,13 @@ static bool bit(const uint8_t *map, uint64_t i)
 static void partial_map(const struct vhdx *v, uint64_t offset, uint64_t len, struct img_extent *e)
 {
 	uint32_t sector = v->img.facts.sector_bytes;
-	const uint8_t *map = v->bitmaps[offset / v->img.facts.block_bytes / v->ratio];
-	uint64_t first = offset / sector % VHDX_CHUNK_SECTORS, i = first;
+	const uint8_t *map = vhdx_bitmap(v, offset);
+	uint64_t first = offset / sector % VHDX_WINDOW_SECTORS, i = first;
 	uint64_t end = first + (offset % sector + len + sector - 1) / sector;
 
+	e->where = IMG_UNLOADED;
+	if (!map)
+		return;
 	while (i < end && bit(map, i) == bit(map, first))
 		i++;
 	e->where = bit(map, first) ? IMG_HERE : IMG_PARENT;
@@ -57,12 +53,15 @@ void vhdx_map(const struct img *img, uint64_t offset_bytes, uint64_t len_bytes,
 	const struct vhdx *v = (const struct vhdx *)img;
 	uint64_t block = offset_bytes / img->facts.block_bytes,
 		 in = offset_bytes % img->facts.block_bytes;
-	uint64_t e = v->bat[vhdx_index(v, block)], state = e & 7;
+	const uint64_t *entry = vhdx_entries(v, vhdx_index(v, block));
+	uint64_t e = entry ? *entry : 0, state = e & 7;
 	struct img_extent x = { .where = IMG_ZERO,
 				.len_bytes = img_min(len_bytes, img->facts.block_bytes - in) };
 
 	x.file_offset_bytes = (e >> 20 << 20) + in;
-	if (state == VHDX_ABSENT && img->facts.kind == IMG_DIFFERENCING) {
+	if (!entry) {
+		x.where = IMG_UNLOADED;
+	} else if (state == VHDX_ABSENT && img->facts.kind == IMG_DIFFERENCING) {
 		x.where = IMG_PARENT;
 	} else if (state == VHDX_PRESENT) {
 		x.where = IMG_HERE;

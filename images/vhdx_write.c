@@ -73,33 +73,55 @@ static int log_apply(struct vhdx *v, const struct vhdx_log *log)
 	return r < 0 ? r : img_file_flush(f);
 }
 
+static uint32_t reserve_crc(const struct vhdx_header *h)
+{
+	return cl_crc32c(0x52535256, h->file_write, 12);
+}
+
+/*
+ * The note is part of the FileWriteGuid, which every program replaces before its first write ([MS-VHDX] 2.2.2).  So the note is
+ * gone as soon as it could be wrong, also after Hyper-V, QEMU or an older release has had the file.
+ */
+void vhdx_reserve_note(struct vhdx_header *h, uint64_t fresh)
+{
+	img_le_put(h->file_write + 8, 4, img_min(fresh, UINT32_MAX));
+	img_le_put(h->file_write + 12, 4, reserve_crc(h));
+}
+
+static uint64_t reserve_noted(const struct vhdx_header *h)
+{
+	return img_le(h->file_write + 12, 4) == reserve_crc(h) ? img_le(h->file_write + 8, 4) : UINT64_MAX;
+}
+
 /*
  * Behind the last structure may be what a crash left there: cut off, so that the file's new space
- * reads as zeros.  A file that cannot be cut has old bytes up to its end.
+ * reads as zeros.  A file that cannot be cut has old bytes up to its end, or up to the noted reserve.
  */
-static int end_set(struct vhdx *v)
+static int end_set(struct vhdx *v, uint64_t noted)
 {
 	struct img_file *f = v->img.file;
-	uint64_t end = img_space_end(&v->space), last = v->bat[vhdx_index(v, v->n_blocks - 1)];
+	uint64_t end = v->space.end, last = vhdx_entry(v, v->n_blocks - 1);
 	uint64_t units = v->img.facts.block_bytes / IMG_MIB, last_end = (last >> 20) + units;
 	int r = 0;
 
+	if (!v->img.space) /* the last structure is not known */
+		end = (f->size_bytes + IMG_MIB - 1) / IMG_MIB;
 	/* A last block that was cut becomes whole. */
 	if ((last & 7) >= VHDX_PRESENT && last_end > end)
 		end = last_end;
-	v->fresh = (f->size_bytes + IMG_MIB - 1) / IMG_MIB;
+	v->fresh = img_min(noted, (f->size_bytes + IMG_MIB - 1) / IMG_MIB);
 	if (f->resize && (v->img.facts.kind != IMG_FIXED || f->size_bytes < end * IMG_MIB))
 		r = f->resize(f, end * IMG_MIB);
 	if (r < 0)
 		return r;
 	if (f->size_bytes == end * IMG_MIB)
-		v->fresh = end;
+		v->fresh = img_min(v->fresh, end);
 	if (v->img.flags & IMG_UNZEROED)
 		v->fresh = UINT64_MAX;
 	v->space.n = img_min(v->space.n, f->size_bytes / IMG_MIB);
 	r = img_space_grow(&v->space, f->size_bytes / IMG_MIB);
 	if (r == 0 && (last & 7) >= VHDX_PRESENT)
-		memset(v->space.state + (last >> 20), 1, img_min(units, v->space.n - (last >> 20)));
+		img_space_cover(&v->space, last >> 20, units);
 	/* The log says how long the file surely is. */
 	return r < 0 ? r : img_file_flush(f);
 }
@@ -122,8 +144,9 @@ static int log_begin(struct vhdx *v)
 	return r < 0 ? r : vhdx_header_write(v);
 }
 
-int vhdx_session_open(struct vhdx *v, const struct vhdx_log *log)
+int vhdx_session_open(struct vhdx *v)
 {
+	const uint64_t noted = reserve_noted(&v->header);
 	struct img_file *f = v->img.file;
 	int r;
 
@@ -133,16 +156,19 @@ int vhdx_session_open(struct vhdx *v, const struct vhdx_log *log)
 		v->img.facts.kind == IMG_DIFFERENCING ? img_alloc(f, 1, IMG_COPY_BYTES) : NULL;
 	if (!v->images || !v->entry || (!v->copy.buf && v->img.facts.kind == IMG_DIFFERENCING))
 		return -ENOMEM;
-	f->random(v->header.file_write, 16);
+	if (!IMG_MUTANT(21))
+		f->random(v->header.file_write, 16);
 	if (!(v->img.flags & IMG_SAME))
 		f->random(v->header.data_write, 16);
 	memcpy(v->img.facts.id, v->header.data_write, 16);
 	r = vhdx_header_write(v);
-	if (r == 0 && log->ring)
-		r = log_apply(v, log);
+	if (r == 0 && v->log.ring)
+		r = log_apply(v, &v->log);
+	f->free(v->log.ring);
+	v->log.ring = NULL;
 	memset(v->header.log, 0, 16);
 	r = r < 0 ? r : vhdx_header_write(v);
-	r = r < 0 ? r : end_set(v);
+	r = r < 0 ? r : end_set(v, noted);
 	return r < 0 ? r : log_begin(v);
 }
 
@@ -169,6 +195,7 @@ void vhdx_commit(struct img *img, bool finish)
 {
 	struct vhdx *v = (struct vhdx *)img;
 
+	img->changed = false;
 	v->finishing = finish;
 	v->page = 0;
 	v->phase = VHDX_COMMIT_BEGIN;
@@ -182,52 +209,106 @@ static void step(struct img_step *s, enum img_step_kind kind, void *data, uint64
 }
 
 /* Its own place, if the table still has one, else a free one, else one behind the end. */
-static void place_find(struct vhdx *v, struct img_step *s)
+static uint64_t place_find(struct vhdx *v, uint64_t block)
 {
-	uint64_t e = v->bat[vhdx_index(v, v->block)], units = v->img.facts.block_bytes / IMG_MIB;
+	const uint64_t e = vhdx_entry(v, block);
 
-	v->phase = VHDX_FILL_ZERO;
-	v->place = (e & 7) ? e >> 20 : 0;
-	if (v->place && (e & 7) != VHDX_ZERO)
-		return;
-	v->place = img_space_find(&v->space, units);
-	if (v->place == v->space.n)
-		v->place = img_space_end(&v->space);
-	if ((v->place + units) * IMG_MIB > v->img.file->size_bytes)
-		step(s, IMG_STEP_RESIZE, NULL, 0, (v->place + units) * IMG_MIB);
+	if ((e & 7) && (e & 7) != VHDX_ZERO && e >> 20)
+		return e >> 20;
+	return img_space_find(&v->space, v->img.facts.block_bytes / IMG_MIB);
 }
 
-static int place_take(struct vhdx *v, struct img_step *s)
+static uint64_t place_end_bytes(const struct vhdx *v, uint64_t place)
 {
-	struct img_file *f = v->img.file;
-	uint64_t state = v->bat[vhdx_index(v, v->block)] & 7,
-		 units = v->img.facts.block_bytes / IMG_MIB;
-	bool from_parent = state == VHDX_PARTIAL ||
-			   (state == VHDX_ABSENT && v->img.facts.kind == IMG_DIFFERENCING);
-	int r = img_space_grow(&v->space, f->size_bytes / IMG_MIB);
+	return place * IMG_MIB + v->img.facts.block_bytes;
+}
+
+static bool needs_parent(const struct vhdx *v, uint64_t block)
+{
+	const uint64_t state = vhdx_entry(v, block) & 7;
+
+	return state == VHDX_PARTIAL || (state == VHDX_ABSENT && v->img.facts.kind == IMG_DIFFERENCING);
+}
+
+static int place_take(struct vhdx *v, uint64_t place)
+{
+	const uint64_t units = v->img.facts.block_bytes / IMG_MIB;
+	const int r = img_space_grow(&v->space, v->img.file->size_bytes / IMG_MIB);
 
 	if (r < 0)
 		return r;
-	(void)img_space_take(&v->space, v->place, units);
-	v->phase = from_parent ? VHDX_FILL_COPY : VHDX_FILL_END;
-	v->copy.offset_bytes = v->block * v->img.facts.block_bytes;
-	v->copy.len_bytes = vhdx_block_bytes(v, v->block);
-	v->copy.file_offset_bytes = v->place * IMG_MIB;
-	v->copy.done_bytes = v->copy.piece_bytes = 0;
-	if (!from_parent && v->place < v->fresh)
-		step(s, IMG_STEP_ZERO, NULL, units * IMG_MIB, v->place * IMG_MIB);
-	if (v->fresh < v->place + units)
-		v->fresh = v->place + units;
+	img_space_cover(&v->space, place, units);
+	if (v->fresh < place + units)
+		v->fresh = place + units;
 	return 0;
 }
 
-static void place_set(struct vhdx *v, struct img_step *s)
+static void place_set(struct vhdx *v, uint64_t block, uint64_t place)
 {
-	if ((v->bat[vhdx_index(v, v->block)] & 7) != VHDX_PARTIAL)
+	if ((vhdx_entry(v, block) & 7) < VHDX_PRESENT)
 		v->img.facts.blocks_here++;
-	vhdx_entry_set(v, v->block, v->place << 20 | VHDX_PRESENT);
-	v->phase = VHDX_IDLE;
-	step(s, IMG_STEP_DONE, NULL, 0, 0);
+	vhdx_entry_set(v, block, place << 20 | VHDX_PRESENT);
+}
+
+/* An untouched place reads as zeros, like the block before.  So the table may name it before the write has ended. */
+int vhdx_claim(struct img *img, uint64_t offset_bytes, uint64_t len_bytes, struct img_extent *ret_extent)
+{
+	struct vhdx *v = (struct vhdx *)img;
+	const uint64_t block = offset_bytes / img->facts.block_bytes, place = place_find(v, block);
+	const bool filling = v->phase != VHDX_IDLE && v->phase <= VHDX_FILL_END && v->block == block;
+	int r;
+
+	if (v->failed || (filling && !IMG_MUTANT(22)) || needs_parent(v, block) || (place < v->fresh && !IMG_MUTANT(23)) ||
+	    place_end_bytes(v, place) > img->file->size_bytes)
+		return -EAGAIN;
+	r = place_take(v, place);
+	if (r < 0)
+		return r;
+	place_set(v, block, place);
+	vhdx_map(img, offset_bytes, len_bytes, ret_extent);
+	return 0;
+}
+
+/* Runs again after a resize, because a claim may have taken the place meanwhile. */
+static int fill_begin(struct vhdx *v, struct img_step *s)
+{
+	const uint64_t block_bytes = v->img.facts.block_bytes;
+	struct img_range *covered = &v->img.covered;
+	bool is_ready;
+	int r;
+
+	v->place = place_find(v, v->block);
+	if (place_end_bytes(v, v->place) > v->img.file->size_bytes) {
+		step(s, IMG_STEP_RESIZE, NULL, 0, place_end_bytes(v, v->place));
+		return 0;
+	}
+	is_ready = v->place >= v->fresh || (vhdx_entry(v, v->block) & 7) == VHDX_PRESENT;
+	r = place_take(v, v->place);
+	if (r < 0)
+		return r;
+	covered->offset_bytes %= block_bytes;
+	covered->len_bytes = img_min(covered->len_bytes, block_bytes - covered->offset_bytes);
+	v->copy.offset_bytes = v->block * block_bytes;
+	v->copy.len_bytes = vhdx_block_bytes(v, v->block);
+	v->copy.file_offset_bytes = v->place * IMG_MIB;
+	v->copy.done_bytes = v->copy.piece_bytes = 0;
+	if (needs_parent(v, v->block))
+		v->phase = covered->len_bytes == block_bytes ? VHDX_FILL_DATA : VHDX_FILL_COPY;
+	else
+		v->phase = is_ready ? VHDX_FILL_END : VHDX_FILL_HEAD;
+	return 0;
+}
+
+/* A place with old data: zeros, the write, and zeros again.  The table names the place only afterwards. */
+static void fill_around(struct vhdx *v, struct img_step *s)
+{
+	const struct img_range *covered = &v->img.covered;
+	const uint64_t bounds[] = { 0, covered->offset_bytes, covered->offset_bytes + covered->len_bytes, v->img.facts.block_bytes };
+	const uint64_t *part = &bounds[v->phase - VHDX_FILL_HEAD];
+
+	if (part[0] < part[1] && !(IMG_MUTANT(24) && v->phase == VHDX_FILL_DATA))
+		step(s, v->phase == VHDX_FILL_DATA ? IMG_STEP_DATA : IMG_STEP_ZERO, NULL, part[1] - part[0], v->place * IMG_MIB + part[0]);
+	v->phase = v->phase == VHDX_FILL_TAIL ? VHDX_FILL_END : v->phase + 1;
 }
 
 /* Copies the next changed pages: what is changed from now on belongs to the next commit. */
@@ -240,8 +321,7 @@ static void pages_take(struct vhdx *v, struct img_step *s)
 		if (!v->dirty[v->page])
 			continue;
 		v->dirty[v->page] = 0;
-		for (unsigned i = 0; i < VHDX_PAGE_ENTRIES; i++)
-			img_le_put(to + (size_t)i * 8, 8, v->bat[v->page * VHDX_PAGE_ENTRIES + i]);
+		vhdx_page_encode(v, v->page, to);
 		v->pages[v->n_changed++] = v->bat_offset + v->page * VHDX_SECTOR;
 	}
 	v->stable_bytes = v->trim_bytes ? v->trim_bytes : v->img.file->size_bytes;
@@ -257,7 +337,7 @@ uint64_t vhdx_log_compose(struct vhdx *v, size_t *ret_len_bytes)
 	at = v->log_half * (v->header.log_bytes / 2);
 	*ret_len_bytes =
 		vhdx_log_entry(v->entry, &v->header, at, ++v->log_sequence, v->n_changed, v->images,
-			       v->pages, v->stable_bytes, img_space_end(&v->space) * IMG_MIB);
+			       v->pages, v->stable_bytes, img_end_bytes(&v->img));
 	return v->header.log_offset + at;
 }
 
@@ -300,19 +380,24 @@ static int advance(struct vhdx *v, struct img_step *s)
 		step(s, IMG_STEP_DONE, NULL, 0, 0);
 		break;
 	case VHDX_FILL_SPACE:
-		place_find(v, s);
+		return fill_begin(v, s);
+	case VHDX_FILL_HEAD:
+	case VHDX_FILL_DATA:
+	case VHDX_FILL_TAIL:
+		fill_around(v, s);
 		break;
-	case VHDX_FILL_ZERO:
-		return place_take(v, s);
 	case VHDX_FILL_COPY:
-		if (!img_copy_next(&v->img, &v->copy, s))
+		if (vhdx_missing(&v->img, v->copy.offset_bytes, false, &v->load))
+			step(s, IMG_STEP_LOAD, &v->load, 0, 0);
+		else if (!img_copy_next(&v->img, &v->copy, s))
 			v->phase = VHDX_FILL_END;
 		break;
 	case VHDX_MOVE:
 		vhdx_move_next(v, s);
 		break;
 	case VHDX_FILL_END:
-		place_set(v, s);
+		place_set(v, v->block, v->place);
+		v->phase = VHDX_IDLE;
 		break;
 	case VHDX_COMMIT_BEGIN:
 		pages_take(v, s);
@@ -333,6 +418,7 @@ static int advance(struct vhdx *v, struct img_step *s)
 		if (!v->finishing)
 			break;
 		memset(v->header.log, 0, 16);
+		vhdx_reserve_note(&v->header, v->fresh);
 		v->img.flags &= ~IMG_WRITE;
 		v->phase = VHDX_FINISH_HEADER;
 		header_step(v, s);
@@ -358,7 +444,7 @@ static int fail(struct vhdx *v, int result)
 {
 	if (v->phase > VHDX_FILL_END)
 		v->failed = true;
-	else if (v->phase > VHDX_FILL_ZERO && (v->bat[vhdx_index(v, v->block)] >> 20) != v->place)
+	else if (v->phase > VHDX_FILL_SPACE && (vhdx_entry(v, v->block) >> 20) != v->place)
 		img_space_put_back(&v->space, v->place, v->img.facts.block_bytes / IMG_MIB);
 	v->phase = VHDX_IDLE;
 	return result;
@@ -378,37 +464,20 @@ int vhdx_next(struct img *img, int result, struct img_step *ret_step)
 	return result < 0 ? fail(v, result) : 0;
 }
 
-uint64_t vhdx_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes)
+int vhdx_drop(struct img *img, uint64_t offset_bytes, uint64_t len_bytes, enum img_where to, uint64_t *ret_bytes)
 {
 	struct vhdx *v = (struct vhdx *)img;
-	uint64_t size = img->facts.block_bytes, block = offset_bytes / size, done = 0;
+	const uint64_t block = offset_bytes / img->facts.block_bytes, e = vhdx_entry(v, block);
 
-	/* A fixed one keeps its blocks. */
-	while (img->facts.kind != IMG_FIXED && offset_bytes % size == 0 && done < len_bytes &&
-	       len_bytes - done >= vhdx_block_bytes(v, block)) {
-		uint64_t e = v->bat[vhdx_index(v, block)];
-
-		if ((e & 7) >= VHDX_PRESENT) {
-			img_space_give_up(&v->space, e >> 20, size / IMG_MIB);
-			img->facts.blocks_here--;
-		}
-		/* A place that an unmapped block keeps stays its own. */
-		if ((e & 7) >= VHDX_PRESENT ||
-		    ((e & 7) == VHDX_ABSENT && img->facts.kind == IMG_DIFFERENCING))
-			vhdx_entry_set(v, block, VHDX_ZERO);
-		done += vhdx_block_bytes(v, block++);
+	if ((e & 7) >= VHDX_PRESENT) {
+		img_space_give_up(&v->space, e >> 20, img->facts.block_bytes / IMG_MIB);
+		img->facts.blocks_here--;
 	}
-	return done;
-}
-
-void vhdx_forget(struct img *img)
-{
-	struct vhdx *v = (struct vhdx *)img;
-
-	for (uint64_t block = 0; block < img->facts.blocks; block++) {
-		if (v->bat[vhdx_index(v, block)] == VHDX_ABSENT)
-			continue; /* its page of the table need not be written */
-		(void)vhdx_discard(img, block * img->facts.block_bytes, vhdx_block_bytes(v, block));
+	if (to == IMG_PARENT && e != VHDX_ABSENT)
 		vhdx_entry_set(v, block, VHDX_ABSENT);
-	}
+	/* A place that an unmapped block keeps stays its own. */
+	if (to == IMG_ZERO && ((e & 7) >= VHDX_PRESENT || needs_parent(v, block)))
+		vhdx_entry_set(v, block, VHDX_ZERO);
+	*ret_bytes = vhdx_block_bytes(v, block);
+	return 0;
 }

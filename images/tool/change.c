@@ -39,6 +39,10 @@ int tool_create(struct tool_options *o)
 			return tool_fail(o, r, "%s", parents.error);
 		r = tool_parent_set(o, parents.links[0], o->args[0], name, &make);
 		make.format = img_facts(parents.links[0]->img)->format;
+		if (img_format_named(o->args[0]) == IMG_QCOW2)
+			make.format = IMG_QCOW2;
+		else if (r == 0 && make.format == IMG_QCOW2)
+			r = tool_fail(o, -EOPNOTSUPP, "%s: the name of a qcow2 overlay must end with .aqcow", o->args[0]);
 	}
 	if (r == 0) {
 		r = img_posix_open(&f, o->args[0], IMG_POSIX_NEW);
@@ -125,7 +129,7 @@ static int compact(struct tool_options *o, struct img_chain *c, const char *part
 {
 	struct img_link *old = c->links[0];
 	const struct img_facts *f = img_facts(old->img);
-	struct img_facts parent = { .size_bytes = f->size_bytes, .sector_bytes = f->sector_bytes };
+	struct img_facts parent = { .format = f->parent_format, .size_bytes = f->size_bytes, .sector_bytes = f->sector_bytes };
 	struct img_make make = { .format = f->format,
 				 .kind = f->kind,
 				 .size_bytes = f->size_bytes,
@@ -173,7 +177,7 @@ int tool_compact(struct tool_options *o)
 	if (img_posix_claim(&c.links[0]->file) < 0)
 		r = tool_fail(o, -EBUSY, "%s: %s", o->args[0], c.links[0]->file.file.error);
 	else if (c.links[0]->file.device || img_facts(c.links[0]->img)->kind == IMG_FIXED ||
-		 img_facts(c.links[0]->img)->format == IMG_QCOW2)
+		 (img_facts(c.links[0]->img)->format == IMG_QCOW2 && img_format_named(o->args[0]) != IMG_QCOW2))
 		r = tool_fail(o, -EINVAL,
 			      "%s: only dynamic and differencing images can be compacted",
 			      o->args[0]);

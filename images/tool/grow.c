@@ -29,7 +29,7 @@ static int grow_open(struct tool_options *o, struct layer *l, enum img_posix_mod
 	if (r < 0)
 		return r;
 	facts = img_facts(l->img);
-	if (facts->format != IMG_VHDX)
+	if (facts->format != IMG_VHDX && !img_is_thin(l->img))
 		return tool_fail(o, -EOPNOTSUPP, "%s: allowed: a VHDX", l->path);
 	if (facts->size_bytes > *ret_size)
 		return tool_fail(o, -EINVAL, "the disk already has %llu bytes and can only grow",

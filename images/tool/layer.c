@@ -97,9 +97,11 @@ int tool_layer_make(struct tool_options *o)
 		layer_close(&layer);
 		return 0;
 	}
-	r = r < 0 ? r : layer_image_open(o, &below, 0);
+	r = r < 0 ? r : layer_image_open(o, &below, IMG_LAZY | IMG_CHECK);
 	if (r == 0) {
 		facts = *img_facts(below.img);
+		if ((o->to ? o->to : img_format_named(layer.path)) == IMG_QCOW2)
+			make.format = IMG_QCOW2;
 		make.sector_bytes = facts.format == IMG_RAW && o->sector_bytes ? (uint32_t)o->sector_bytes : facts.sector_bytes;
 		make.size_bytes = facts.size_bytes;
 		make.parent = &facts;
@@ -173,7 +175,7 @@ static int below_grow(struct tool_options *o, struct layer *below, uint64_t size
 {
 	int r;
 
-	if (img_facts(below->img)->format == IMG_VHDX)
+	if (img_facts(below->img)->format == IMG_VHDX || img_is_thin(below->img))
 		r = layer_grow(o, below, size_bytes, IMG_WRITE | IMG_SAME);
 	else if (img_facts(below->img)->format != IMG_RAW)
 		r = tool_fail(o, -EINVAL, "%s: the backing file is smaller than the overlay", below->path);

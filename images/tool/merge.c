@@ -151,7 +151,7 @@ int tool_rebase(struct tool_options *o)
  */
 static int id_announce(struct tool_options *o, struct img_link *parent)
 {
-	struct img_facts known = { 0 };
+	struct img_facts known = { .format = img_facts(parent->img)->format };
 	struct img_make make = { .kind = IMG_DIFFERENCING, .parent = &known };
 	uint8_t id[IMG_GUID_BYTES];
 	const struct img_facts *f;
@@ -212,7 +212,7 @@ int tool_commit(struct tool_options *o)
 			      c.links[1]->path,
 			      (unsigned long long)img_facts(c.links[0]->img)->size_bytes);
 	(void)snprintf(path, sizeof(path), "%s", c.links[c.n > 1]->path);
-	format = img_facts(c.links[0]->img)->format;
+	format = img_facts(c.links[c.n > 1]->img)->format;
 	img_chain_close(&c);
 	if (r < 0)
 		return r;

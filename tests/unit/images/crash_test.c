@@ -216,7 +216,7 @@ static int compact(struct img *img)
 			r = random_write(img);
 	}
 	r = r < 0 ? r : commit(img, false);
-	end = img_end_bytes(img);
+	end = (img_end_bytes(img) + (1u << 20) - 1) >> 20 << 20;
 	if (r < 0 || !disk.file.resize || end >= size)
 		return r;
 	img_trim(img, end);
@@ -272,7 +272,7 @@ static int session(unsigned writes, bool closed)
 			random_discard(img);
 		else
 			r = commit(img, false);
-		if (what == 7 && format == IMG_VHDX && sim_random(2))
+		if (what == 7 && format != IMG_VHD && sim_random(2))
 			r = compact(img);
 	}
 	r = r < 0 ? r : disk_check(img, true);
@@ -360,6 +360,15 @@ static void vhdx_differencing(void)
 	parent_end();
 }
 
+static void qcow2_overlay(void)
+{
+	moves = 0;
+	parent_make(IMG_VHDX);
+	run(IMG_QCOW2, IMG_DIFFERENCING, false, 3);
+	CU_ASSERT(moves > 0);
+	parent_end();
+}
+
 static void vhd_dynamic(void)
 {
 	run(IMG_VHD, IMG_DYNAMIC, false, 4);
@@ -379,5 +388,5 @@ static void vhd_differencing(void)
 }
 
 UNIT_MAIN("images: power failures", { "vhdx dynamic", vhdx_dynamic }, { "vhdx fixed", vhdx_fixed },
-	  { "vhdx differencing", vhdx_differencing }, { "vhd dynamic", vhd_dynamic },
+	  { "vhdx differencing", vhdx_differencing }, { "qcow2 overlay", qcow2_overlay }, { "vhd dynamic", vhd_dynamic },
 	  { "vhd fixed", vhd_fixed }, { "vhd differencing", vhd_differencing })
