@@ -52,7 +52,7 @@ libvmm_io_a_SOURCES = \
 	%D%/net/tap.h %D%/net/tap.c %D%/net/nic.c %D%/net/vhost.h %D%/net/vhost.c %D%/net/irqfd.h %D%/net/irqfd_kvm.c \
 	%D%/disks/disk_uring.h %D%/disks/disk_uring.c %D%/disks/disk_file.c %D%/disks/faults.c %D%/disks/silence.h %D%/disks/limits.c %D%/disks/blocks.h %D%/disks/blocks.c %D%/disks/copier.h %D%/disks/copier.c %D%/disks/nvram.c \
 	%D%/disks/disk_csv.h %D%/disks/disk_libcsv.c %D%/disks/extend.h %D%/disks/reserve.h %D%/disks/extend_libcsv.c \
-	%D%/disks/disk_image.h %D%/disks/disk_images.c %D%/disks/layers_images.c %D%/disks/compaction.h %D%/disks/compaction_images.c %D%/disks/requests_images.h %D%/disks/requests_images.c %D%/disks/image_file.h %D%/disks/image_file_images.c \
+	%D%/disks/disk_image.h %D%/disks/disk_images.c %D%/disks/layers_images.c %D%/disks/compaction.h %D%/disks/compaction_images.c %D%/disks/requests_images.h %D%/disks/requests_images.c %D%/disks/jobs_images.c %D%/disks/tables_images.c %D%/disks/image_file.h %D%/disks/image_file_images.c \
 	%D%/disks/merger.h %D%/disks/merger_images.c %D%/disks/chain.c %D%/disks/chain.h \
 	%D%/hotplug/hotplug.h %D%/hotplug/slots.c %D%/hotplug/boot_order.c %D%/hotplug/resize_kvm.c \
 	%D%/security/security.c %D%/security/security.h %D%/security/tpm.c %D%/security/exchange.h %D%/disks/nvram.h \

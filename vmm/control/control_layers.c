@@ -52,7 +52,7 @@ static int switched(struct vmm_control *c, struct vmm_disk *files[], char **ret_
 
 		if (!files[i])
 			continue;
-		r = vmm_disk_image_push(vm, files[i], vm->disks[i], vm->config->disks[i].path, &disk, ret_error);
+		r = vmm_disk_image_push(vm, files[i], c->job.files[i], vm->disks[i], vm->config->disks[i].path, &disk, ret_error);
 		if (r < 0)
 			break;
 		files[i] = NULL;

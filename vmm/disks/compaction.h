@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Returns the space of a thin disk's discarded blocks and unused reserve to the volume
- * (docs/design/disks.md#images). Chooses the jobs, which requests_images.c runs. dev_lock held.
+ * (docs/design/disks.md#images). Chooses the jobs, which jobs_images.c runs. dev_lock held.
  */
 #ifndef VMM_DISKS_COMPACTION_H
 #define VMM_DISKS_COMPACTION_H

@@ -13,8 +13,7 @@
 
 bool vmm_compaction_possible(const struct image_disk *d)
 {
-	return d->disk.file->ops->shrink && d->format == IMG_VHDX &&
-	       img_facts(d->img)->kind != IMG_FIXED &&
+	return d->disk.file->ops->shrink && img_is_thin(d->img) &&
 	       d->vm->config->machine_version >= FIRST_MACHINE_VERSION;
 }
 
@@ -52,8 +51,7 @@ bool vmm_compaction_begin(struct image_disk *d)
 {
 	struct vmm_compaction *c = &d->compaction;
 
-	if (d->vm->quiesced || d->vm->devs_frozen || d->disk.watch || d->disk.readonly ||
-	    d->discards.first)
+	if (d->disk.watch || d->drops)
 		return false;
 	if (c->step == VMM_COMPACT_IDLE) {
 		if (!c->due_ms || cl_now_ms() < c->due_ms)
@@ -79,8 +77,7 @@ void vmm_compaction_end(struct image_disk *d, int res)
 {
 	struct vmm_compaction *c = &d->compaction;
 	struct vmm_disk *file = d->disk.file;
-	uint64_t block = img_facts(d->img)->block_bytes,
-		 left = d->disk.size_bytes - c->offset_bytes;
+	uint64_t block = img_move_bytes(d->img), left = d->disk.size_bytes - c->offset_bytes;
 
 	/* A merge that began meanwhile may be reading the old place. */
 	if (c->moving && d->disk.watch)

@@ -92,6 +92,8 @@ struct vmm_disk_ops {
 	 * Blocking, as open; the disk stays open.
 	 */
 	int (*settle)(struct vmm_disk *disk, char **ret_error);
+	/* Does most of that ahead, while the guest runs.  May be NULL.  Blocking, for a limited time. */
+	void (*settle_ahead)(struct vmm_disk *disk);
 	/* The node has a lease again: what it held back goes on.  May be NULL.  dev_lock held. */
 	void (*thaw)(struct vmm_disk *disk);
 	/* The range is known to read as zeros.  May be NULL.  As submit. */

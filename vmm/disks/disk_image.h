@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A disk that is an image (VHDX, VHD) in another disk: the file.  The name says which disks are: a
+ * A disk that is an image (VHDX, VHD, a qcow2 overlay) in another disk: the file.  The name says which disks are: a
  * guest could write the beginning of any format onto a raw one, and would read its "parent" from
  * then on.
  */
@@ -27,9 +27,10 @@ int vmm_disk_image_new(struct vmm *vm, struct vmm_uring *ring, const struct vmm_
 /*
  * From now on the guest writes to file, which is open and all zeros; what it has written stays in below, which is written no more and
  * becomes the new disk's own.  The machine is paused.  On failure below is as it was, and file the caller's.  Blocking.
+ * path is the file's, and selects the format; name is that of below.
  */
-int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *below, const char *name, struct vmm_disk **ret_disk,
-			char **ret_error);
+int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, const char *path, struct vmm_disk *below, const char *name,
+			struct vmm_disk **ret_disk, char **ret_error);
 /*
  * The reverse: the file below `upper`, a layer of the VM's disk of that number, has all that upper has, and takes its place.  upper is
  * freed.  The machine is paused; after a failure it must not go on.  Blocking.
@@ -70,7 +71,7 @@ bool vmm_disk_image_shrinks(const struct vmm_disk *disk, bool *ret_unzeroed);
 /* Marks an idle image as closed cleanly; no write may follow before the next open. A raw disk is left alone. Blocking. */
 int vmm_disk_image_finish(struct vmm_disk *disk, char **ret_error);
 
-/* Enlarges a dynamic or differencing VHDX.  The machine is paused.  Blocking. */
+/* Enlarges a thin image.  The machine is paused.  Blocking. */
 int vmm_disk_image_resize(struct vmm_disk *disk, uint64_t size_bytes, char **ret_error);
 
 #endif

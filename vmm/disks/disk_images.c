@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Opens a VHDX or VHD as a disk, and keeps its chain of layers.  requests_images.c runs it. */
-#include <assert.h>
+/* Opens an image as a disk, and keeps its chain of layers.  requests_images.c runs it. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/cl_log.h"
+#include "common/cl_time.h"
 #include "images/chain.h"
 #include "vmm/disks/disk_csv.h"
 #include "vmm/disks/disk_image.h"
@@ -16,6 +16,12 @@
 #include "vmm/error.h"
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
+
+#define POLL_US	       200
+#define JOB_WAIT_MS    30000u
+#define AHEAD_WAIT_MS  5000u
+#define AHEAD_AGE_MS   20u /* younger changes are few enough for the pause */
+#define AHEAD_COMMITS  3u /* each has only what the guest changed during the one before */
 
 int vmm_image_failed(struct image_disk *d, int r, const char *what, char **ret_error)
 {
@@ -40,7 +46,7 @@ static int new_make(struct image_disk *d, bool *ret_made)
 	int r = 0;
 
 	*ret_made = false;
-	if (size < LOOK + HEAD + BLOCK || d->format != IMG_VHDX)
+	if (size < LOOK + HEAD + BLOCK || (d->format != IMG_VHDX && (d->format != IMG_QCOW2 || !parent)))
 		return 0;
 	buf = malloc(LOOK);
 	if (!buf)
@@ -62,11 +68,81 @@ static int new_make(struct image_disk *d, bool *ret_made)
 	return img_create(f, &make);
 }
 
+int vmm_image_load(struct image_disk *d, unsigned flags, struct img **ret_img)
+{
+	const struct vmm_disk *parent = d->disk.parent;
+	struct img *img = NULL;
+	bool made;
+	int r;
+
+	pthread_mutex_lock(&d->vm->dev_lock);
+	d->disk.file->truncated_bytes = 0;
+	vmm_image_file_init(&d->below, d->disk.file, d->below.grows, &d->vm->dev_lock);
+	if (d->format != IMG_VHD && flags & IMG_WRITE)
+		vmm_image_file_extendable(&d->below);
+	pthread_mutex_unlock(&d->vm->dev_lock);
+	/* Only a start validates whole tables.  Every other open may be part of a pause. */
+	flags |= IMG_LAZY | (d->opens || d->incoming ? 0 : IMG_CHECK);
+	r = flags & IMG_WRITE && !d->opens ? new_make(d, &made) : 0;
+	r = r < 0 ? r : img_open(&d->below.file, d->format, flags, &img);
+	/* A parent without an image is a raw disk, which has no id. */
+	if (r == 0 && parent && parent->file)
+		r = img_parent_set(img, ((const struct image_disk *)parent)->img);
+	if (r < 0)
+		img_close(img);
+	else
+		*ret_img = img;
+	return r;
+}
+
+void vmm_image_adopt(struct image_disk *d, struct img *img)
+{
+	const struct img_facts *f = img_facts(img);
+
+	img_close(d->img);
+	d->img = img;
+	d->opens++;
+	d->changed_ms = 0;
+	d->preloads = d->format == IMG_VHDX;
+	d->taken_bytes = img_taken_bytes(img);
+	d->compaction = (struct vmm_compaction){
+		.wanted = f->free_bytes >= IMG_COMPACT_GAIN_BYTES ||
+			  d->disk.file->size_bytes >= f->used_bytes + VMM_RESERVE_MIN_BYTES + IMG_COMPACT_GAIN_BYTES
+	};
+	d->disk.size_bytes = f->size_bytes;
+	d->disk.align_bytes = f->sector_bytes;
+}
+
+/* The file and the backing image are open. */
+static int layer_open(struct image_disk *d, char **ret_error)
+{
+	struct img *img = NULL;
+	int r = vmm_image_load(d, d->disk.readonly ? 0 : IMG_WRITE | (d->keeps_id ? IMG_SAME : 0), &img);
+
+	d->keeps_id = false;
+	pthread_mutex_lock(&d->vm->dev_lock);
+	if (r == 0) {
+		vmm_image_adopt(d, img);
+	} else {
+		img_close(d->img);
+		d->img = NULL;
+	}
+	pthread_mutex_unlock(&d->vm->dev_lock);
+	if (r < 0)
+		return vmm_image_failed(d, r, "", ret_error);
+	if (img_facts(img)->kind != IMG_DIFFERENCING && d->disk.parent)
+		return vmm_error(ret_error, EBADMSG, "image: a checkpoint overlay must be differencing, not %s", img_kind_name(img_facts(img)->kind));
+	if (img_facts(img)->kind == IMG_DIFFERENCING && !d->disk.parent)
+		return vmm_error(
+			ret_error, EOPNOTSUPP,
+			"image: differencing disks are not supported on a volume; merge the "
+			"parent with hfimg convert");
+	return 0;
+}
+
 int vmm_image_open(struct vmm_disk *disk, uint64_t generation, unsigned parents, char **ret_error)
 {
 	struct image_disk *d = (struct image_disk *)disk;
-	const struct img_facts *f;
-	bool made;
 	int r;
 
 	if (!disk->file)
@@ -74,38 +150,11 @@ int vmm_image_open(struct vmm_disk *disk, uint64_t generation, unsigned parents,
 	r = disk->file->ops->open(disk->file, generation, ret_error);
 	if (r == 0 && disk->parent && parents)
 		r = vmm_image_open(disk->parent, generation, parents - 1, ret_error);
+	if (r == 0 && !d->opened_ahead)
+		r = layer_open(d, ret_error);
 	if (r < 0)
 		return r;
-	img_close(d->img);
-	d->img = NULL;
-	disk->file->truncated_bytes = 0;
-	vmm_image_file_init(&d->below, disk->file, d->below.grows, &d->vm->dev_lock);
-	if (d->format == IMG_VHDX && !disk->readonly)
-		vmm_image_file_extendable(&d->below);
-	r = disk->readonly ? 0 : new_make(d, &made);
-	r = r < 0 ? r
-		  : img_open(&d->below.file, d->format, disk->readonly ? 0 : IMG_WRITE | (d->keeps_id ? IMG_SAME : 0), &d->img);
-	d->keeps_id = false;
-	/* A parent without an image is a raw disk, which has no id. */
-	if (r == 0 && disk->parent && disk->parent->file)
-		r = img_parent_set(d->img, ((struct image_disk *)disk->parent)->img);
-	if (r < 0)
-		return vmm_image_failed(d, r, "", ret_error);
-	f = img_facts(d->img);
-	if (f->kind != IMG_DIFFERENCING && disk->parent)
-		return vmm_error(ret_error, EBADMSG, "image: a checkpoint overlay must be differencing, not %s", img_kind_name(f->kind));
-	if (f->kind == IMG_DIFFERENCING && !disk->parent)
-		return vmm_error(
-			ret_error, EOPNOTSUPP,
-			"image: differencing disks are not supported on a volume; merge the "
-			"parent with hfimg convert");
-	d->tables_bytes = f->used_bytes - f->free_bytes - f->blocks_here * f->block_bytes;
-	d->compaction = (struct vmm_compaction){
-		.wanted = f->free_bytes >= IMG_COMPACT_GAIN_BYTES ||
-			  disk->file->size_bytes >= f->used_bytes + VMM_RESERVE_MIN_BYTES + IMG_COMPACT_GAIN_BYTES
-	};
-	disk->size_bytes = f->size_bytes;
-	disk->align_bytes = f->sector_bytes;
+	d->opened_ahead = false;
 	disk->generation = generation;
 	disk->state = VMM_DISK_OPEN;
 	return 0;
@@ -116,11 +165,28 @@ static int image_open(struct vmm_disk *disk, uint64_t generation, char **ret_err
 	return vmm_image_open(disk, generation, UINT_MAX, ret_error);
 }
 
+/* A backing file that is readable before the switch of a migration no longer changes.  After a failure the open tries again. */
+static void open_ahead(struct image_disk *d)
+{
+	const struct vmm_disk *parent = d->disk.parent;
+	char *ignored = NULL;
+
+	if (!d->img && d->disk.readonly && d->disk.file->state == VMM_DISK_OPEN &&
+	    (!parent || !parent->file || ((const struct image_disk *)parent)->opened_ahead))
+		d->opened_ahead = layer_open(d, &ignored) == 0;
+	free(ignored);
+}
+
 static int image_prepare(struct vmm_disk *disk, char **ret_error)
 {
 	int r = disk->file->ops->prepare ? disk->file->ops->prepare(disk->file, ret_error) : 0;
 
-	return r == 0 && disk->parent && disk->parent->ops->prepare ? disk->parent->ops->prepare(disk->parent, ret_error) : r;
+	((struct image_disk *)disk)->incoming = true;
+	if (r == 0 && disk->parent && disk->parent->ops->prepare)
+		r = disk->parent->ops->prepare(disk->parent, ret_error);
+	if (r == 0)
+		open_ahead((struct image_disk *)disk);
+	return r;
 }
 
 static int image_grow(struct vmm_disk *disk, char **ret_error)
@@ -128,21 +194,67 @@ static int image_grow(struct vmm_disk *disk, char **ret_error)
 	return disk->file->ops->grow ? disk->file->ops->grow(disk->file, ret_error) : 0;
 }
 
+/* Releases dev_lock for a moment.  False: the time is over. */
+static bool io_await(struct image_disk *d, uint64_t end_ms)
+{
+	pthread_mutex_unlock(&d->vm->dev_lock);
+	(void)usleep(POLL_US);
+	pthread_mutex_lock(&d->vm->dev_lock);
+	return cl_now_ms() < end_ms;
+}
+
+/* No request is in flight, but a job may still run in the background. */
 static int tables_write(struct vmm_disk *disk, void (*begin)(struct img *img), char **ret_error)
 {
+	const uint64_t end_ms = cl_now_ms() + JOB_WAIT_MS;
 	struct image_disk *d = (struct image_disk *)disk;
-	int r = 0;
+	int r;
 
-	if (d->img && !disk->readonly) {
-		assert(!d->job);
-		pthread_mutex_lock(&d->vm->dev_lock);
-		if (disk->file->ops->extend_ahead)
-			disk->file->ops->extend_ahead(disk->file, 0);
-		pthread_mutex_unlock(&d->vm->dev_lock);
-		begin(d->img);
-		r = img_run(d->img);
-	}
+	if (!d->img || disk->readonly)
+		return 0;
+	pthread_mutex_lock(&d->vm->dev_lock);
+	d->blocking = true;
+	while (d->job && io_await(d, end_ms))
+		;
+	d->blocking = !d->job;
+	if (disk->file->ops->extend_ahead)
+		disk->file->ops->extend_ahead(disk->file, 0);
+	pthread_mutex_unlock(&d->vm->dev_lock);
+	if (!d->blocking)
+		return vmm_error(ret_error, ETIMEDOUT, "image: cannot write the metadata: earlier I/O did not end within %u s", JOB_WAIT_MS / 1000);
+	begin(d->img);
+	r = img_run(d->img);
+	pthread_mutex_lock(&d->vm->dev_lock);
+	d->blocking = false;
+	d->changed_ms = 0;
+	if (begin == img_finish)
+		d->compaction = (struct vmm_compaction){ .unconfirmed = d->compaction.unconfirmed };
+	pthread_mutex_unlock(&d->vm->dev_lock);
 	return r < 0 ? vmm_image_failed(d, r, "cannot write the metadata: ", ret_error) : 0;
+}
+
+static bool has_backlog(const struct image_disk *d)
+{
+	const uint64_t since_ms = d->committing_ms ? d->committing_ms : d->changed_ms;
+
+	return since_ms && cl_now_ms() - since_ms > AHEAD_AGE_MS && vmm_image_runs_background(d);
+}
+
+static void image_settle_ahead(struct vmm_disk *disk)
+{
+	const uint64_t end_ms = cl_now_ms() + AHEAD_WAIT_MS;
+	struct image_disk *d = (struct image_disk *)disk;
+	uint64_t enough;
+
+	pthread_mutex_lock(&d->vm->dev_lock);
+	enough = d->commits_done + AHEAD_COMMITS;
+	d->hurries = true;
+	if (has_backlog(d))
+		vmm_image_wake(d);
+	while (has_backlog(d) && d->commits_done < enough && io_await(d, end_ms))
+		;
+	d->hurries = false;
+	pthread_mutex_unlock(&d->vm->dev_lock);
 }
 
 static int image_settle(struct vmm_disk *disk, char **ret_error)
@@ -161,7 +273,7 @@ int vmm_disk_image_resize(struct vmm_disk *disk, uint64_t size_bytes, char **ret
 	char *error = NULL;
 	int r;
 
-	if (!disk->file || disk->readonly || d->format != IMG_VHDX || img_facts(d->img)->kind == IMG_FIXED)
+	if (!disk->file || disk->readonly || !img_is_thin(d->img))
 		return vmm_error(ret_error, EINVAL, "a fixed VHDX can grow only while the VM is stopped");
 	if (size_bytes < disk->size_bytes)
 		return vmm_error(ret_error, EINVAL, "the disk already has %llu bytes and can only grow", (unsigned long long)disk->size_bytes);
@@ -199,6 +311,7 @@ static const struct vmm_disk_ops image_ops = {
 	.prepare = image_prepare,
 	.grow = image_grow,
 	.settle = image_settle,
+	.settle_ahead = image_settle_ahead,
 	.thaw = vmm_image_thaw,
 	.tick = vmm_image_tick,
 	.is_hole = vmm_image_is_hole,
@@ -232,16 +345,16 @@ static int one_new(struct vmm *vm, enum img_format format, struct vmm_disk *file
 	file->holds_image = true;
 	d->disk.readonly = file->readonly;
 	d->disk.align_bytes = 512;
+	TAILQ_INIT(&d->active);
 	d->vm = vm;
 	d->format = format;
-	d->disk.may_discard = format == IMG_VHDX && !file->readonly;
+	d->disk.may_discard = format != IMG_VHD && !file->readonly;
 	d->below.grows = grows;
 	d->ready_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	r = d->ready_fd < 0 ? -errno : 0;
 	if (r == 0) {
-		d->zeros = zeros;
 		for (unsigned i = 0; i < VMM_DISK_ZERO_MAX / ZERO_BYTES; i++)
-			d->zero_iov[i] = (struct iovec){ d->zeros, ZERO_BYTES };
+			d->zero_iov[i] = (struct iovec){ zeros, ZERO_BYTES };
 		r = vmm_io_add(vm->io, d->ready_fd, EPOLLIN, vmm_image_ready, d, &d->ready_item);
 	}
 	if (r < 0) {
@@ -275,7 +388,11 @@ static int parents_new(struct vmm *vm, struct vmm_uring *ring, const struct vmm_
 		strcpy(p->file, chain.links[i]->path);
 		p->readonly = true;
 		r = vmm_disk_file_new(ring, p, on_fenced, vm, &file, ret_error);
-		r = r < 0 ? r : one_new(vm, format, file, false, &child->parent, ret_error);
+		format = img_facts(chain.links[i]->img)->format;
+		if (r == 0 && format != IMG_RAW)
+			r = one_new(vm, format, file, false, &child->parent, ret_error);
+		else
+			child->parent = file;
 		child = child->parent;
 	}
 	img_chain_close(&chain);
@@ -324,15 +441,15 @@ static int volume_parents_new(struct vmm *vm, struct vmm_uring *ring, const stru
 	return r;
 }
 
-int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, struct vmm_disk *below, const char *name, struct vmm_disk **ret_disk,
-			char **ret_error)
+int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, const char *path, struct vmm_disk *below, const char *name,
+			struct vmm_disk **ret_disk, char **ret_error)
 {
 	struct vmm_disk *disk = NULL;
 	char *ignored = NULL;
 	int r;
 
 	pthread_mutex_lock(&vm->dev_lock);
-	r = one_new(vm, IMG_VHDX, file, false, &disk, ret_error);
+	r = one_new(vm, img_format_named(path) == IMG_QCOW2 ? IMG_QCOW2 : IMG_VHDX, file, false, &disk, ret_error);
 	pthread_mutex_unlock(&vm->dev_lock);
 	if (r < 0)
 		return r;
@@ -399,7 +516,9 @@ struct vmm_disk *vmm_disk_image_unwrap(struct vmm_disk *disk, bool finish)
 
 bool vmm_disk_image_busy(const struct vmm_disk *disk)
 {
-	return disk->file && (((const struct image_disk *)disk)->job || disk->extension_ms);
+	const struct image_disk *d = (const struct image_disk *)disk;
+
+	return disk->file && (d->job || disk->extension_ms || !LIST_EMPTY(&d->table_reads));
 }
 
 uint64_t vmm_disk_file_bytes(const struct vmm_disk *disk)

@@ -199,7 +199,7 @@ static void news(struct vmm_udisk *d, enum vmm_udisk_news what)
 		d->ring->news(d->ring->news_arg, &d->disk, what);
 }
 
-static void error_note(struct vmm_udisk *d, const struct vmm_disk_req *req, int res)
+void vmm_udisk_error_note(struct vmm_udisk *d, const struct vmm_disk_req *req, int res)
 {
 	d->disk.errors++;
 	d->disk.error = -res;
@@ -214,7 +214,7 @@ static int blocks_submit(struct vmm_disk *disk, struct vmm_disk_req *req)
 	int r;
 
 	if (d->fd < 0 || disk->state == VMM_DISK_CLOSED || req->len_bytes > REQUEST_MAX) {
-		error_note(d, req, -EIO);
+		vmm_udisk_error_note(d, req, -EIO);
 		return -EIO;
 	}
 	memset(req->priv, 0, sizeof(req->priv));
@@ -222,7 +222,7 @@ static int blocks_submit(struct vmm_disk *disk, struct vmm_disk_req *req)
 	req->priv[PRIV_DISK] = d;
 	r = bounce_make(d, req, false);
 	if (r < 0) {
-		error_note(d, req, r);
+		vmm_udisk_error_note(d, req, r);
 		return r;
 	}
 	if (d->disk.state == VMM_DISK_BLOCKED && d->held) {
@@ -232,7 +232,7 @@ static int blocks_submit(struct vmm_disk *disk, struct vmm_disk_req *req)
 		r = issue(d, req);
 		if (r < 0) {
 			bounce_end(req, false);
-			error_note(d, req, r);
+			vmm_udisk_error_note(d, req, r);
 			return r;
 		}
 	}
@@ -251,7 +251,7 @@ static void complete(struct vmm_udisk *d, struct vmm_disk_req *req, int res)
 	d->disk.in_flight--;
 	d->disk.oldest_ms = now_ns / 1000000u;
 	if (res < 0)
-		error_note(d, req, res);
+		vmm_udisk_error_note(d, req, res);
 	else if (d->disk.meters && req->op <= VMM_DISK_FLUSH)
 		cl_meter_add(&d->disk.meters[req->op], req->len_bytes, now_ns - req->begin_ns);
 	/* Only once all have completed: the next one may still find the file system full. */

@@ -66,6 +66,8 @@ int vmm_udisk_submit(struct vmm_disk *disk, struct vmm_disk_req *req);
 void vmm_udisk_flush(struct vmm_udisk *d);
 /* Issues held requests again, on d->fd.  I/O thread, dev_lock. */
 void vmm_udisk_reissue(struct vmm_udisk *d);
+/* Counts and reports an error that the guest is given. */
+void vmm_udisk_error_note(struct vmm_udisk *d, const struct vmm_disk_req *req, int res);
 /* Completes held requests with res. */
 void vmm_udisk_fail(struct vmm_udisk *d, int res);
 

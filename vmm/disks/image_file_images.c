@@ -206,7 +206,9 @@ static void *aligned(size_t n, size_t size_bytes)
 	size_t len;
 	void *p;
 
-	if (__builtin_mul_overflow(n, size_bytes, &len) || posix_memalign(&p, 4096, len))
+	if (__builtin_mul_overflow(n, size_bytes, &len) || len % 512)
+		return calloc(n, size_bytes); /* no buffer for I/O */
+	if (posix_memalign(&p, 4096, len))
 		return NULL;
 	return memset(p, 0, len);
 }

@@ -170,9 +170,14 @@ static int log_clear(void *arg, uint64_t first, uint64_t count, const uint64_t *
 
 int vmm_migrant_pause(struct vmm_migrant *migrant, int timeout_ms, char **ret_error)
 {
-	int r = vmm_pause(migrant->vm, timeout_ms);
+	struct vmm_disk *const *disks = migrant->vm->disks;
 	char space[400];
+	int r;
 
+	for (unsigned i = 0; i < migrant->vm->n_disks; i++)
+		if (disks[i]->ops->settle_ahead)
+			disks[i]->ops->settle_ahead(disks[i]);
+	r = vmm_pause(migrant->vm, timeout_ms);
 	if (r) {
 		vmm_resume(migrant->vm);
 		return vmm_error(ret_error, -r, "the VM cannot be stopped: %s",

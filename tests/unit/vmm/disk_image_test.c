@@ -269,6 +269,10 @@ static void child(void)
 	memcpy(before, shadow, DISK_BYTES);
 	image_make("image_test.avhdx", IMG_VHDX, "image_test.vhdx");
 	run("image_test.avhdx");
+	image_make("image_test.aqcow", IMG_QCOW2, "image_test.avhdx");
+	run("image_test.aqcow");
+	run("image_test.aqcow");
+	(void)unlink("image_test.aqcow");
 	memcpy(shadow, before, DISK_BYTES);
 	compare("image_test.vhdx");
 	free(before);
@@ -331,7 +335,7 @@ static void checkpoints(void)
 	CU_ASSERT_EQUAL_FATAL(vmm_io_start(vm.io, NULL), 0);
 	for (unsigned i = 0; i < 2; i++) {
 		struct vmm_disk *new = NULL, *file = file_of(i ? "image_test.2" : "image_test.1", DISK_BYTES + (20 << 20));
-		int r = vmm_disk_image_push(&vm, file, disk, "image_test", &new, &error);
+		int r = vmm_disk_image_push(&vm, file, i ? "2.aqcow" : "1.avhdx", disk, "image_test", &new, &error);
 
 		if (r < 0)
 			fprintf(stderr, "%s\n", error);
