@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Merges an overlay into the image below it. The vmm and hfimg both use this code. Blocking.
+ * Merges an overlay into the image below it. For hfimg; the vmm only announces. Blocking.
  *
  *   announce   the overlay accepts the id that the lower image will get
  *   discards   frees the lower blocks that the overlay has discarded, so that the copy reuses them
- *   range      copies; repeated for the ranges that a guest has changed since
+ *   range      copies
  *   compact    optional: moves the last blocks into the gaps
  *   finish     makes the result stable, and only then changes the id
  *
@@ -25,7 +25,7 @@
 #define IMG_MERGE_BUFFER_BYTES (2u << 20)
 
 struct img_merge {
-	/* img_map() of the overlay, under the caller's lock if a guest is writing. */
+	/* img_map() of the overlay. */
 	void (*map)(struct img_merge *m, uint64_t offset_bytes, uint64_t len_bytes,
 		    struct img_extent *ret_extent);
 	/* Called before each piece of work, with the position in the disk. May wait, or fail. */

@@ -73,6 +73,7 @@ static enum job_outcome outcome_await(struct vmm_control *c, char **ret_error)
 	enum job_outcome outcome;
 
 	for (;;) {
+		vmm_copier_limit(c->vm->machine->copiers[c->disk_move.disk], atomic_load(&c->copy_mbps));
 		vmm_copier_look(c->vm->machine->copiers[c->disk_move.disk], &p);
 		if (p.state == VMM_COPIER_FAILED) {
 			(void)vmm_error(ret_error, p.error, "cannot copy the disk: %s", strerror(p.error));
@@ -115,9 +116,8 @@ void vmm_job_disk_move(struct vmm_control *c)
 	int r = target_open(c, &to, &error);
 
 	r = r ? r : vmm_backing_open(c->vm, c->vm->disks[m->disk], &c->job.bay, &backing, &error);
-	if (r == 0 && (r = (m->convert ? vmm_copier_convert : vmm_copier_begin)(copier, to, m->mbps)) < 0)
-		(void)vmm_error(&error, -r, "%s", strerror(-r));
 	if (r == 0) {
+		(m->convert ? vmm_copier_convert : vmm_copier_begin)(copier, to, atomic_load(&c->copy_mbps));
 		outcome = outcome_await(c, &error);
 		if (outcome == OUTCOME_COMMITTED)
 			vmm_backing_switch(c->vm, c->vm->disks[m->disk], &backing);

@@ -55,6 +55,7 @@ void vmm_do_disk_move(struct vmm_control *c, struct cl_ctl_request req, const js
 	again = is_target(c, volume, path);
 	pthread_mutex_unlock(&c->lock);
 	if (again) {
+		atomic_store(&c->copy_mbps, (uint32_t)mbps);
 		cl_ctl_reply(c->server, req, NULL);
 		return;
 	}
@@ -78,7 +79,8 @@ void vmm_do_disk_move(struct vmm_control *c, struct cl_ctl_request req, const js
 	}
 	pthread_mutex_lock(&c->lock);
 	free(c->disk_move.error);
-	c->disk_move = (struct disk_move){ .disk = (unsigned)disk, .mbps = (uint32_t)mbps, .state = DISK_MOVE_OPENING };
+	c->disk_move = (struct disk_move){ .disk = (unsigned)disk, .state = DISK_MOVE_OPENING };
+	atomic_store(&c->copy_mbps, (uint32_t)mbps);
 	c->disk_move.convert = json_is_true(json_object_get(msg, "convert"));
 	strcpy(c->disk_move.volume, volume);
 	strcpy(c->disk_move.path, path);
@@ -132,12 +134,17 @@ void vmm_do_merge(struct vmm_control *c, struct cl_ctl_request req, const json_t
 {
 	const char *path = json_string_value(json_object_get(msg, "file"));
 	json_int_t disk = json_integer_value(json_object_get(msg, "disk"));
+	const json_t *limit = json_object_get(msg, "mbps");
+	json_int_t mbps = json_integer_value(limit);
+	json_t *reply;
 	enum job_kind running = vmm_job_running(c);
 	CL_CLEANUP_FREE char *error = NULL;
 	bool there = true, cancel = json_is_true(json_object_get(msg, "cancel"));
 
-	if (!path || disk < 0 || disk >= (json_int_t)c->vm->n_disks) {
-		cl_ctl_reply_error(c->server, req, EINVAL, "merge needs \"disk\" (0 to %d) and \"file\"", (int)c->vm->n_disks - 1);
+	if (!path || strlen(path) >= PATH_MAX || disk < 0 || disk >= (json_int_t)c->vm->n_disks || (limit && !json_is_integer(limit)) ||
+	    mbps < 0 || mbps > UINT32_MAX) {
+		cl_ctl_reply_error(c->server, req, EINVAL, "merge needs \"disk\" (0 to %d) and \"file\"; \"mbps\" is 0 to %u",
+				   (int)c->vm->n_disks - 1, UINT32_MAX);
 		return;
 	}
 	if (running != JOB_MERGE && (running != JOB_NONE || vmm_state_get(c->vm) != VMM_RUNNING)) {
@@ -161,10 +168,17 @@ void vmm_do_merge(struct vmm_control *c, struct cl_ctl_request req, const json_t
 		cl_ctl_reply_error(c->server, req, ECANCELED, "VM %s: merge cancelled", c->vm->config->name);
 		return;
 	}
+	atomic_store(&c->copy_mbps, (uint32_t)mbps);
 	if (there && running == JOB_NONE) {
-		c->job = (struct job){ .kind = JOB_MERGE, .fd = -1, .disk = (unsigned)disk, .files = { strdup(path) } };
-		if (c->job.files[0])
-			vmm_job_start(c);
+		c->job = (struct job){ .kind = JOB_MERGE, .fd = -1 };
+		c->merge.disk = (unsigned)disk;
+		c->merge.copied_bytes = c->merge.left_bytes = 0;
+		strcpy(c->merge.path, path);
+		vmm_job_start(c);
 	}
-	cl_ctl_reply(c->server, req, json_pack("{s:b}", "done", !there));
+	pthread_mutex_lock(&c->lock);
+	reply = there ? vmm_merge_json(c) : json_object();
+	pthread_mutex_unlock(&c->lock);
+	json_object_set_new(reply, "done", json_boolean(!there));
+	cl_ctl_reply(c->server, req, reply);
 }

@@ -85,7 +85,6 @@ struct disk_move {
 	enum disk_move_state state;
 	bool convert;
 	unsigned disk;
-	uint32_t mbps;
 	uint64_t copied_bytes, left_bytes;
 	char *error; /* FAILED; or NULL */
 	char volume[CL_NAME_MAX], path[PATH_MAX];
@@ -129,9 +128,9 @@ struct job {
 	bool overlays;		    /* TRANSFER: a disk with checkpoints is sent as its active overlay's file */
 	struct vmm_config_disk bay; /* PLUG; UNPLUG: only its number; DISK_MOVE: volume and parents.  The job frees the parents */
 	struct vmm_config_net net;  /* PLUG of VMM_BAY_NET */
-	unsigned disk; /* GROW, MERGE */
+	unsigned disk; /* GROW */
 	uint64_t size_bytes;
-	char *files[VMM_DISKS_MAX]; /* LAYERS: of each disk, or NULL; MERGE: the first; the worker frees them */
+	char *files[VMM_DISKS_MAX]; /* LAYERS: of each disk, or NULL; the worker frees them */
 	struct {
 		uint64_t id, since; /* since 0: a full one */
 		uint32_t mbps;
@@ -180,6 +179,11 @@ struct vmm_control {
 	struct vmm_recv_stats received;
 	uint64_t started_ns;
 	struct disk_move disk_move; /* the last one; where it goes changes only while no worker runs */
+	struct {
+		unsigned disk; /* this and the path change only while no worker runs */
+		char path[PATH_MAX];
+		uint64_t copied_bytes, left_bytes;
+	} merge;
 	/* At the destination: when all was loaded; then the times until resume, for opening disks, and
 	 * of the guest's whole pause. */
 	uint64_t ready_ns, waited_us, opened_us, stopped_us;
@@ -187,6 +191,7 @@ struct vmm_control {
 	bool failed; /* exit with an error, whatever the VM's exit reason */
 
 	atomic_bool cancel;
+	atomic_uint copy_mbps; /* the limit of the disk move or merge */
 
 	uint64_t shown_ns, shown_bytes; /* the worker's: at the last measurement of the rate */
 };
@@ -259,6 +264,8 @@ int vmm_job_resize(struct vmm_control *c, char **ret_error);
 bool vmm_layers_read(const struct vmm *vm, const json_t *list, char *files[VMM_DISKS_MAX], bool *ret_all);
 
 /* ---- control_merge.c ---- */
+/* lock held. */
+json_t *vmm_merge_json(struct vmm_control *c);
 /* On the worker. */
 void vmm_job_merge(struct vmm_control *c);
 

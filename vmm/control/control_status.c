@@ -99,25 +99,30 @@ static json_t *disks_json(struct vmm *vm, uint64_t now_ms)
 
 	pthread_mutex_lock(&vm->dev_lock);
 	for (unsigned i = 0; i < vm->n_disks; i++) {
-		const struct vmm_disk *d = vmm_disk_io(vm->disks[i]);
+		const struct vmm_disk *d = vmm_disk_io(vm->disks[i]), *failed = NULL;
+		uint64_t errors = 0;
 		json_t *o;
 
 		if (vm->disks[i]->empty)
 			continue;
+		for (const struct vmm_disk *layer = vm->disks[i]; layer; layer = layer->parent) {
+			errors += vmm_disk_io(layer)->errors;
+			failed = errors && !failed ? vmm_disk_io(layer) : failed;
+		}
 		o = json_pack("{s:s, s:s, s:I, s:i, s:I, s:I}", "name",
 				      vmm_disk_name(vm, i, name, sizeof(name)), "state",
 				      d->no_space ? "no-space" : names[d->state], "size",
 				      (json_int_t)vm->disks[i]->size_bytes, "in_flight", (int)d->in_flight,
 				      "waiting_ms",
 				      (json_int_t)(d->in_flight ? now_ms - d->oldest_ms : 0),
-				      "errors", (json_int_t)d->errors);
+				      "errors", (json_int_t)errors);
 
-		if (d->errors)
+		if (failed)
 			json_object_set_new(o, "last_error",
 					    json_pack("{s:s, s:s, s:I}", "error",
-						      strerror(d->error), "op", ops[d->error_op],
+						      strerror(failed->error), "op", ops[failed->error_op <= VMM_DISK_FLUSH ? failed->error_op : VMM_DISK_WRITE],
 						      "sector",
-						      (json_int_t)(d->error_offset_bytes / 512)));
+						      (json_int_t)(failed->error_offset_bytes / 512)));
 		if (d->readonly)
 			json_object_set_new(o, "readonly", json_true());
 		if (vm->disks[i]->gate) {
@@ -200,6 +205,8 @@ json_t *vmm_status_json(struct vmm_control *c)
 		json_object_set_new(o, "migration", move_json(c));
 	if (c->disk_move.state != DISK_MOVE_NONE)
 		json_object_set_new(o, "disk_move", vmm_disk_move_json(c));
+	if (c->running == JOB_MERGE)
+		json_object_set_new(o, "merge", vmm_merge_json(c));
 	pthread_mutex_unlock(&c->lock);
 	return o;
 }

@@ -5,18 +5,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define COUNT_MAX (1u << 25) /* more blocks than this become larger */
+
 int vmm_blocks_init(struct vmm_blocks *b, uint64_t size_bytes)
 {
-	uint64_t count = (size_bytes + VMM_BLOCK_BYTES - 1) / VMM_BLOCK_BYTES;
-
-	*b = (struct vmm_blocks){ .size_bytes = size_bytes, .count = count };
-	b->bits = calloc((size_t)(count / 64 + 1), sizeof(*b->bits));
+	*b = (struct vmm_blocks){ .size_bytes = size_bytes, .block_bytes = VMM_BLOCK_BYTES };
+	while (size_bytes / b->block_bytes > COUNT_MAX && b->block_bytes < VMM_BLOCK_MAX_BYTES)
+		b->block_bytes *= 2;
+	b->count = (size_bytes + b->block_bytes - 1) / b->block_bytes;
+	b->bits = calloc((size_t)(b->count / 64 + 1), sizeof(*b->bits));
 	return b->bits ? 0 : -ENOMEM;
 }
 
 int vmm_blocks_grow(struct vmm_blocks *b, uint64_t size_bytes)
 {
-	uint64_t count = (size_bytes + VMM_BLOCK_BYTES - 1) / VMM_BLOCK_BYTES, *bits;
+	uint64_t count = (size_bytes + b->block_bytes - 1) / b->block_bytes, *bits;
 	size_t old_words = (size_t)(b->count / 64 + 1), words = (size_t)(count / 64 + 1);
 
 	if (size_bytes <= b->size_bytes)
@@ -50,8 +53,8 @@ void vmm_blocks_mark(struct vmm_blocks *b, uint64_t offset_bytes, uint64_t len_b
 		return;
 	if (len_bytes > b->size_bytes - offset_bytes)
 		len_bytes = b->size_bytes - offset_bytes;
-	end = (offset_bytes + len_bytes - 1) / VMM_BLOCK_BYTES;
-	for (uint64_t i = offset_bytes / VMM_BLOCK_BYTES; i <= end; i++) {
+	end = (offset_bytes + len_bytes - 1) / b->block_bytes;
+	for (uint64_t i = offset_bytes / b->block_bytes; i <= end; i++) {
 		b->marked += !is_marked(b, i);
 		b->bits[i / 64] |= 1ull << i % 64;
 	}
@@ -80,11 +83,11 @@ bool vmm_blocks_take(struct vmm_blocks *b, uint64_t max_bytes, uint64_t *ret_off
 	do {
 		b->bits[(first + n) / 64] &= ~(1ull << (first + n) % 64);
 		n++;
-	} while (first + n < b->count && (n + 1) * VMM_BLOCK_BYTES <= max_bytes && is_marked(b, first + n));
+	} while (first + n < b->count && (n + 1) * b->block_bytes <= max_bytes && is_marked(b, first + n));
 	b->marked -= n;
 	b->at = first + n;
-	*ret_offset_bytes = first * VMM_BLOCK_BYTES;
-	*ret_len_bytes = n * VMM_BLOCK_BYTES;
+	*ret_offset_bytes = first * b->block_bytes;
+	*ret_len_bytes = n * b->block_bytes;
 	if (*ret_len_bytes > b->size_bytes - *ret_offset_bytes)
 		*ret_len_bytes = b->size_bytes - *ret_offset_bytes;
 	return true;

@@ -9,11 +9,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define VMM_BLOCK_BYTES (64u << 10)
+#define VMM_BLOCK_BYTES	    (64u << 10)
+#define VMM_BLOCK_MAX_BYTES (512u << 10) /* of disks above 8 TiB: the map of 64 TiB takes 16 MiB */
 
 struct vmm_blocks {
 	uint64_t *bits;
 	uint64_t size_bytes; /* of the disk */
+	uint64_t block_bytes;
 	uint64_t count;	     /* blocks; the last one may be a part */
 	uint64_t marked;     /* so many of them */
 	uint64_t at;	     /* where the next is looked for */

@@ -77,11 +77,7 @@ void vmm_compaction_end(struct image_disk *d, int res)
 {
 	struct vmm_compaction *c = &d->compaction;
 	struct vmm_disk *file = d->disk.file;
-	uint64_t block = img_move_bytes(d->img), left = d->disk.size_bytes - c->offset_bytes;
 
-	/* A merge that began meanwhile may be reading the old place. */
-	if (c->moving && d->disk.watch)
-		d->disk.watch->changed(d->disk.watch, c->offset_bytes, left < block ? left : block);
 	c->moving = false;
 	if (res < 0) {
 		c->step = VMM_COMPACT_IDLE;

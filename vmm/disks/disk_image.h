@@ -31,11 +31,6 @@ int vmm_disk_image_new(struct vmm *vm, struct vmm_uring *ring, const struct vmm_
  */
 int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, const char *path, struct vmm_disk *below, const char *name,
 			struct vmm_disk **ret_disk, char **ret_error);
-/*
- * The reverse: the file below `upper`, a layer of the VM's disk of that number, has all that upper has, and takes its place.  upper is
- * freed.  The machine is paused; after a failure it must not go on.  Blocking.
- */
-int vmm_disk_image_pop(struct vmm *vm, unsigned number, struct vmm_disk *upper, char **ret_error);
 /* Replaces an open file by the open image in it, if the name is an image's. Blocking. */
 int vmm_disk_image_wrap(struct vmm *vm, const char *path, struct vmm_disk **disk, char **ret_error);
 /* The reverse, also after a failure: returns the file of a disk that is idle. Blocking. */
@@ -54,19 +49,6 @@ const struct img *vmm_disk_image_img(const struct vmm_disk *disk);
  */
 int vmm_disk_image_map(struct vmm_disk *disk, uint64_t offset_bytes, uint64_t len_bytes, struct img_extent *ret_extent,
 		       struct vmm_disk_waiter *waiter);
-
-/*
- * These four are for the merger, which writes the file of a backing image through an image of its own.
- *
- * Reads the tables of the image below `upper` again while the guest runs; that image's file has file_bytes.  Blocking.
- */
-int vmm_disk_image_reload(struct vmm_disk *upper, uint64_t file_bytes, char **ret_error);
-/* A read that began before the last reload is in flight.  dev_lock held. */
-bool vmm_disk_image_reads_old(const struct vmm_disk *disk);
-/* Asks for the truncation of a backing image's file, and does not wait.  dev_lock held. */
-void vmm_disk_image_truncate(struct vmm_disk *disk, uint64_t size_bytes);
-/* Whether the file may be truncated; *ret_unzeroed: a truncation may have failed, so old data may follow its end.  dev_lock held. */
-bool vmm_disk_image_shrinks(const struct vmm_disk *disk, bool *ret_unzeroed);
 
 /* Marks an idle image as closed cleanly; no write may follow before the next open. A raw disk is left alone. Blocking. */
 int vmm_disk_image_finish(struct vmm_disk *disk, char **ret_error);

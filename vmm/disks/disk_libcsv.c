@@ -541,7 +541,7 @@ const char *vmm_disk_no_space_cause(const struct vmm_disk *file)
 {
 	const struct csv_vdisk *d = (const struct csv_vdisk *)file;
 
-	if (file->ops != &csv_ops)
+	if (file->ops->open != csv_open) /* a mirror replaces the table */
 		return "no space on the file system";
 	if (d->extender.refusal == -EFBIG || d->extender.refusal == -E2BIG)
 		return "too many extents in the file";
@@ -552,7 +552,7 @@ const char *vmm_disk_no_space_cause(const struct vmm_disk *file)
 
 const char *vmm_disk_csv_path(const struct vmm_disk *disk)
 {
-	return ((const struct csv_vdisk *)disk)->path;
+	return disk->ops->open == csv_open ? ((const struct csv_vdisk *)disk)->path : "";
 }
 
 bool vmm_disk_csv_is(const struct vmm_disk *disk, const char *path)

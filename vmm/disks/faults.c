@@ -27,6 +27,7 @@
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 #include "vmm/cpu/guard.h"
+#include "vmm/disks/disk_csv.h"
 #include "vmm/disks/silence.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
@@ -40,6 +41,7 @@
 struct disk_faults {
 	uint64_t logged_ms, told_ms; /* 0: never */
 	uint64_t logged_errors;	     /* disk.errors then */
+	char text[400];		     /* of the last error */
 	bool news;		     /* an error has to be reported */
 	bool no_space;		     /* as last reported */
 	struct vmm_silence silence, extension;
@@ -69,14 +71,14 @@ static const char *op_name(enum vmm_disk_op op)
 	return op == VMM_DISK_READ ? "read" : op == VMM_DISK_WRITE ? "write" : "flush";
 }
 
-static void error_text(const struct vmm *vm, unsigned i, char *out, size_t cap_bytes)
+static void error_text(const struct vmm *vm, unsigned i, const struct vmm_disk *d, char *out, size_t cap_bytes)
 {
-	const struct vmm_disk *d = vmm_disk_io(vm->disks[i]);
+	const char *backing = d == vmm_disk_io(vm->disks[i]) ? "" : vmm_disk_csv_path(d);
 	char name[160];
 
 	(void)snprintf(out, cap_bytes,
-		       "disk %s: %s at sector %llu: %s: reported to the guest (%llu so far)",
-		       vmm_disk_name(vm, i, name, sizeof(name)), op_name(d->error_op),
+		       "disk %s%s%.100s: %s at sector %llu: %s: reported to the guest (%llu so far)",
+		       vmm_disk_name(vm, i, name, sizeof(name)), backing[0] ? ", backing file " : "", backing, op_name(d->error_op),
 		       (unsigned long long)(d->error_offset_bytes / 512), strerror(d->error),
 		       (unsigned long long)d->errors);
 }
@@ -95,15 +97,14 @@ static void timer_set(struct vmm_faults *f, unsigned ms)
 	(void)timerfd_settime(f->tick_fd, 0, &t, NULL);
 }
 
-static void on_error(struct vmm_faults *f, unsigned i)
+static void on_error(struct vmm_faults *f, unsigned i, const struct vmm_disk *file)
 {
 	struct disk_faults *d = &f->disks[i];
 	uint64_t now_ms = cl_now_ms();
-	char text[400];
 
+	error_text(f->vm, i, file, d->text, sizeof(d->text));
 	if (!d->logged_ms || now_ms - d->logged_ms >= LOG_EVERY_MS) {
-		error_text(f->vm, i, text, sizeof(text));
-		cl_warning("%s", text);
+		cl_warning("%s", d->text);
 		d->logged_ms = now_ms;
 	}
 	if (!d->told_ms || now_ms - d->told_ms >= TELL_EVERY_MS) {
@@ -113,10 +114,18 @@ static void on_error(struct vmm_faults *f, unsigned i)
 	d->told_ms = now_ms; /* a series ends when no error comes for a while */
 }
 
+/* A file of the disk that has no space, or NULL.  A merge also writes to backing files. */
+static const struct vmm_disk *full_file(const struct vmm_disk *disk)
+{
+	while (disk && !vmm_disk_io(disk)->no_space)
+		disk = disk->parent;
+	return disk ? vmm_disk_io(disk) : NULL;
+}
+
 static bool any_no_space(const struct vmm *vm)
 {
 	for (unsigned i = 0; i < vm->n_disks; i++)
-		if (vmm_disk_io(vm->disks[i])->no_space)
+		if (full_file(vm->disks[i]))
 			return true;
 	return false;
 }
@@ -142,7 +151,7 @@ static void on_news(void *arg, struct vmm_disk *disk, enum vmm_udisk_news news)
 		return;
 	switch (news) {
 	case VMM_UDISK_ERROR:
-		on_error(f, i);
+		on_error(f, i, disk);
 		return;
 	case VMM_UDISK_NO_SPACE:
 		vmm_vcpus_stall(vm, true);
@@ -159,13 +168,13 @@ static void on_news(void *arg, struct vmm_disk *disk, enum vmm_udisk_news news)
 		vmm_vcpus_stall(vm, f->storage[0] != '\0');
 		break;
 	}
-	if (f->disks[i].no_space == disk->no_space)
+	if (f->disks[i].no_space == (full_file(vm->disks[i]) != NULL))
 		return;
-	f->disks[i].no_space = disk->no_space;
+	f->disks[i].no_space = full_file(vm->disks[i]);
 	vmm_disk_name(vm, i, name, sizeof(name));
-	if (disk->no_space)
-		cl_warning("disk %s: the file system is full: the guest is paused until there is space",
-			   name);
+	if (f->disks[i].no_space)
+		cl_warning("disk %s: %s: the guest is paused until there is space",
+			   name, vmm_disk_no_space_cause(disk));
 	else
 		cl_notice("disk %s: all pending writes completed%s", name,
 			  any_no_space(vm) ? "" : ": the guest resumes");
@@ -178,8 +187,9 @@ static void try_again(struct vmm_faults *f)
 	struct vmm *vm = f->vm;
 
 	for (unsigned i = 0; i < vm->n_disks && !vm->devs_frozen; i++)
-		if (vmm_disk_io(vm->disks[i])->no_space)
-			vmm_udisk_reissue((struct vmm_udisk *)vmm_disk_io(vm->disks[i]));
+		for (const struct vmm_disk *d = vm->disks[i]; d; d = d->parent)
+			if (vmm_disk_io(d)->no_space)
+				vmm_udisk_reissue((struct vmm_udisk *)vmm_disk_io(d));
 }
 
 static void on_tick(void *arg, uint32_t events)
@@ -267,9 +277,9 @@ bool vmm_no_space(struct vmm *vm, char *text, size_t cap_bytes)
 
 	pthread_mutex_lock(&vm->dev_lock);
 	for (unsigned i = 0; i < vm->n_disks && !found; i++) {
-		found = vmm_disk_io(vm->disks[i])->no_space;
+		found = full_file(vm->disks[i]);
 		if (found)
-			(void)snprintf(text, cap_bytes, "no space on the file system of disk %s",
+			(void)snprintf(text, cap_bytes, "%s of disk %s", vmm_disk_no_space_cause(full_file(vm->disks[i])),
 				       vmm_disk_name(vm, i, name, sizeof(name)));
 	}
 	pthread_mutex_unlock(&vm->dev_lock);
@@ -298,7 +308,7 @@ void vmm_faults_take(struct vmm *vm,
 		error = f->disks[i].news;
 		f->disks[i].news = false;
 		if (error)
-			error_text(vm, i, text, sizeof(text));
+			memcpy(text, f->disks[i].text, sizeof(text));
 		pthread_mutex_unlock(&vm->dev_lock);
 		if (error)
 			fn(arg, VMM_FAULT_ERROR, i, text);

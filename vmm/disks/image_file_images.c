@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/cl_time.h"
@@ -130,16 +129,6 @@ static int file_zero(struct img_file *file, uint64_t len_bytes, uint64_t offset_
 	return r;
 }
 
-/* Only on a block device, where a hole is an UNMAP.  A volume's file must keep its blocks. */
-static void file_unmap(struct img_file *file, uint64_t len_bytes, uint64_t offset_bytes)
-{
-	const int fd = fd_of((struct vmm_image_file *)file);
-	struct stat st;
-
-	if (fstat(fd, &st) == 0 && S_ISBLK(st.st_mode))
-		(void)fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset_bytes, (off_t)len_bytes);
-}
-
 static int file_flush(struct img_file *file)
 {
 	struct vmm_image_file *f = (struct vmm_image_file *)file;
@@ -226,7 +215,6 @@ void vmm_image_file_init(struct vmm_image_file *f, struct vmm_disk *disk, bool g
 				     .write = file_write,
 				     .zero = file_zero,
 				     .flush = file_flush,
-				     .unmap = file_unmap,
 				     .resize = grows ? file_resize : NULL,
 				     .alloc = aligned,
 				     .free = free,

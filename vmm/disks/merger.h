@@ -1,32 +1,42 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Merges one layer of a disk into the one below while the guest runs (docs/design/disks.md#checkpoints).
+ * Merges an overlay into its backing file while the guest runs (docs/design/disks.md#checkpoints).
  *
- * The files read the same together at every moment, so the VM may end or move whenever.  A layer that the guest writes to is
- * left empty before the guest goes on below it: the cluster's log may name it for some time yet.
+ * The chain reads correctly at every moment, so the VM may stop at any time, and the next merge
+ * continues with what the overlay still has. A merged overlay is empty, because the cluster's log
+ * may name it for some time yet.
  *
  * For one thread that may block, without dev_lock.
  */
 #ifndef VMM_DISK_MERGER_H
 #define VMM_DISK_MERGER_H
 
-#include <stdatomic.h>
-#include <stdbool.h>
+#include "vmm/disks/copier.h"
 
-struct vmm;
-struct vmm_disk;
-struct vmm_merger;
+struct vmm_merger {
+	struct vmm_copier_progress progress;
+	uint64_t held_ms; /* how long the guest's requests waited at the end */
 
-/* The layer of a VM's disk that lies in the file of that name; or NULL.  dev_lock held. */
+	struct vmm *vm;
+	unsigned disk;
+	struct vmm_copier *copier;
+	struct vmm_disk *child, *upper, *lower; /* no child: the guest writes to upper */
+	unsigned compactions;
+	uint64_t compaction_ms;
+};
+
+/* The overlay of a VM's disk in the file of that name; or NULL. dev_lock held. */
 struct vmm_disk *vmm_layer_find(const struct vmm *vm, unsigned disk, const char *path);
 
-/* These return 0, or -errno and a malloc'ed ret_error.  *ret_merger is to be freed in both cases. */
-int vmm_merger_new(struct vmm *vm, unsigned disk, const char *path, const atomic_bool *cancel, struct vmm_merger **ret_merger,
-		   char **ret_error);
-/* Until little is left.  The guest's I/O to this disk may be held from then on. */
-int vmm_merger_copy(struct vmm_merger *m, char **ret_error);
-/* The machine is paused.  On failure the disk is as it was, or the VM was stopped. */
-int vmm_merger_finish(struct vmm_merger *m, char **ret_error);
-void vmm_merger_free(struct vmm_merger *m);
+/* These return 0, or -errno and a malloc'ed ret_error. After 0, vmm_merger_end() follows. */
+int vmm_merger_begin(struct vmm_merger *m, struct vmm *vm, unsigned disk, struct vmm_disk *overlay,
+		     uint32_t mbps, char **ret_error);
+/* Updates the limit and the progress. False: the merge has nothing more to do, or has failed. */
+bool vmm_merger_poll(struct vmm_merger *m, uint32_t mbps);
+/*
+ * 0: the overlay has left the chain, and the caller closes its file. Otherwise the chain has the
+ * same files as before, or the VM was stopped. -ECANCELED: the merge was incomplete.
+ */
+int vmm_merger_end(struct vmm_merger *m, struct vmm_disk **ret_file, char **ret_error);
 
 #endif

@@ -145,7 +145,7 @@ static void on_work(void *arg, uint32_t events)
 	struct vmm_flash *f = n->flash;
 	const struct vmm_host *host = f->dev.host;
 	uint32_t first = f->first, end = f->end;
-	const bool held = f->dev.quiesced || (disk_of(n)->watch && disk_of(n)->watch->hold);
+	const bool switching = disk_of(n)->watch && disk_of(n)->watch->hold, held = f->dev.quiesced || switching;
 	uint64_t count;
 
 	(void)!read(n->work_fd, &count, sizeof(count));
@@ -153,7 +153,7 @@ static void on_work(void *arg, uint32_t events)
 		return;
 	if (n->read) {
 		submit(n, VMM_DISK_READ, n->read->to.iov_base, n->read->offset_bytes, n->read->offset_bytes + n->read->to.iov_len, on_loaded);
-	} else if (n->jobs && (!n->jobs->write || ((n->half || !held) && host->may_act(host->arg)))) {
+	} else if (n->jobs && (n->jobs->write ? (n->half || !held) && host->may_act(host->arg) : !switching)) {
 		job_submit(n, n->jobs);
 	} else if (first != end && !held && host->may_act(host->arg)) {
 		f->first = f->end = 0;

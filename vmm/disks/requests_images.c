@@ -34,7 +34,7 @@ struct part {
 	struct work *work;
 	LIST_ENTRY(part) link;
 	uint64_t disk_offset_bytes;
-	bool outdated, claimed;
+	bool claimed;
 	struct iovec iov[];
 };
 
@@ -215,19 +215,8 @@ static void on_part(struct vmm_disk_req *req, int res)
 	if (is_moving(d, p->disk_offset_bytes, req->len_bytes) && --d->move_waits == 0)
 		vmm_image_job_continue(d);
 	w->parts--;
-	d->outdated_parts -= p->outdated;
 	free(p);
 	work_look(w);
-}
-
-void vmm_image_parts_outdate(struct image_disk *d)
-{
-	struct part *p;
-
-	LIST_FOREACH(p, &d->sent, link) {
-		d->outdated_parts += !p->outdated;
-		p->outdated = true;
-	}
 }
 
 unsigned vmm_image_slice_cut(struct slice slice, struct iovec *out)

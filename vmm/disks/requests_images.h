@@ -65,7 +65,6 @@ struct image_disk {
 	struct queue delayed;	/* by a move, or until a commit has freed memory */
 	struct queue frozen;	/* until the node has a lease again */
 	LIST_HEAD(, part) sent; /* the parts under way */
-	unsigned outdated_parts; /* of them, mapped before the tables were read again */
 	LIST_HEAD(, table_read) table_reads;
 	uint64_t damaged_key; /* + 1, of the last page that was reported */
 	int ready_fd;
@@ -114,8 +113,6 @@ int vmm_image_failed(struct image_disk *d, int r, const char *what, char **ret_e
 /* requests_images.c */
 
 int vmm_image_submit(struct vmm_disk *disk, struct vmm_disk_req *req);
-/* Counts the parts under way in outdated_parts, until they complete. */
-void vmm_image_parts_outdate(struct image_disk *d);
 /* When ready_fd is readable; arg is the disk. */
 void vmm_image_ready(void *arg, uint32_t events);
 /* Has the I/O thread call that.  Any thread. */

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 vmm_tests = geometry_test pc4_test virtio_win_test pc4_storage_test cdrom_test firmware_test virtq_test virtio_pci_test blk_test scsi_test bays_test net_test serial_test acpi_test bzimage_test \
-	vm_config_test rundir_test mem_test disk_file_test tap_test port_test agent_talk_test cpuid_test balloon_test display_test small_test nic_test disk_image_test limit_test reserve_test copier_test tty_test
+	vm_config_test rundir_test mem_test disk_file_test tap_test port_test agent_talk_test cpuid_test balloon_test display_test small_test nic_test disk_image_test limit_test reserve_test copier_test merger_test tty_test
 check_PROGRAMS += $(vmm_tests) faults_test
 TESTS += $(vmm_tests)
 dist_check_SCRIPTS += %D%/disk_file-test.sh
@@ -95,6 +95,11 @@ limit_test_LDADD = $(VMM_TEST_LIBS)
 disk_image_test_SOURCES = %D%/disk_image_test.c
 disk_image_test_CFLAGS = $(VMM_TEST_CFLAGS)
 disk_image_test_LDADD = libvmm_io.a libvmm.a $(IMAGES_LIBS) $(LIBCSV_LIBS) $(COMMON_LIBS) $(CUNIT_LIBS) $(URING_LIBS) -lpthread
+check_PROGRAMS += tests/sim/mirror/simulator
+tests_sim_mirror_simulator_SOURCES = tests/sim/mirror/main.c tests/sim/mirror/disks.c tests/sim/mirror/disks.h \
+	vmm/disks/mirror.c vmm/disks/mirror_pieces.c vmm/disks/mirror_requests.c vmm/disks/limit.c
+tests_sim_mirror_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
+TESTS += tests/sim/mirror/simulator
 check_PROGRAMS += silence_test
 TESTS += silence_test
 silence_test_SOURCES = %D%/silence_test.c
@@ -109,6 +114,9 @@ tty_test_LDADD = libvmm_io.a libvmm.a $(COMMON_LIBS) $(CUNIT_LIBS) -lpthread
 copier_test_SOURCES = %D%/copier_test.c
 copier_test_CFLAGS = $(VMM_TEST_CFLAGS)
 copier_test_LDADD = libvmm_io.a libvmm.a $(IMAGES_LIBS) $(LIBCSV_LIBS) $(COMMON_LIBS) $(CUNIT_LIBS) $(URING_LIBS) -lpthread
+merger_test_SOURCES = %D%/merger_test.c
+merger_test_CFLAGS = $(VMM_TEST_CFLAGS)
+merger_test_LDADD = $(copier_test_LDADD)
 disk_file_test_SOURCES = %D%/disk_file_test.c
 disk_file_test_CFLAGS = $(VMM_TEST_CFLAGS)
 disk_file_test_LDADD = libvmm_io.a libvmm.a $(COMMON_LIBS) $(CUNIT_LIBS) $(URING_LIBS) -lpthread

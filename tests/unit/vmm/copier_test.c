@@ -172,7 +172,7 @@ static void moves_while_it_writes(void)
 	to = disk_new("copier_test.b");
 	for (unsigned i = 0; i < 50; i++)
 		guest_writes();
-	CU_ASSERT_EQUAL(vmm_copier_begin(copier, to, 0), 0);
+	vmm_copier_begin(copier, to, 0);
 	for (n_writes = 0; look().state != VMM_COPIER_SAME;)
 		guest_writes();
 	CU_ASSERT(n_writes > 0);
@@ -200,7 +200,7 @@ static void stays_where_it_is(void)
 	struct vmm_disk *to = disk_new("copier_test.a"), *mine = vm.disks[0];
 
 	for (unsigned same = 0; same < 2; same++) {
-		CU_ASSERT_EQUAL(vmm_copier_begin(copier, to, same ? 0 : 1), 0);
+		vmm_copier_begin(copier, to, same ? 0 : 1);
 		while (same ? look().state != VMM_COPIER_SAME : !look().copied_bytes)
 			guest_writes();
 		CU_ASSERT(same || look().left_bytes > 0); /* 1 MB a second */
@@ -308,7 +308,7 @@ static void an_image_moves(void)
 
 	shadow = calloc(1, DISK_BYTES);
 	vm.disks[0] = blk.disk = image;
-	CU_ASSERT_EQUAL(vmm_copier_begin(copier, file_open("copier_test.new", roomy, O_CREAT | O_TRUNC), 40), 0);
+	vmm_copier_begin(copier, file_open("copier_test.new", roomy, O_CREAT | O_TRUNC), 40);
 	while (look().copied_bytes < (uint64_t)tight)
 		(void)poll(NULL, 0, 1);
 	while (look().state != VMM_COPIER_SAME)
@@ -326,7 +326,7 @@ static void an_image_moves(void)
 	memset(shadow, 0, DISK_BYTES);
 	vm.disks[0] = blk.disk = image = image_new("copier_test.old", tight);
 	for (unsigned i = 0; i < 2; i++) {
-		CU_ASSERT_EQUAL(vmm_copier_begin(copier, file_open("copier_test.new", tight, O_TRUNC), 40), 0);
+		vmm_copier_begin(copier, file_open("copier_test.new", tight, O_TRUNC), 40);
 		while (look().state < VMM_COPIER_SAME)
 			guest_writes();
 		CU_ASSERT_EQUAL(look().error, 0);
@@ -344,7 +344,7 @@ static void an_image_moves(void)
 	vm.disks[0] = blk.disk = raw;
 
 	/* A raw disk needs a target of its own size, and a failed copy never replaces the disk. */
-	CU_ASSERT_EQUAL(vmm_copier_begin(copier, file_open("copier_test.new", tight, O_TRUNC), 1), 0);
+	vmm_copier_begin(copier, file_open("copier_test.new", tight, O_TRUNC), 1);
 	CU_ASSERT_EQUAL(look().error, EFBIG);
 	disk_free(vmm_copier_end(copier, true));
 	CU_ASSERT_PTR_EQUAL(vm.disks[0], raw);
@@ -361,7 +361,7 @@ static void waits_for_its_lease(void)
 	pthread_mutex_lock(&vm.dev_lock);
 	vm.devs_frozen = true;
 	pthread_mutex_unlock(&vm.dev_lock);
-	CU_ASSERT_EQUAL(vmm_copier_begin(copier, to, 0), 0);
+	vmm_copier_begin(copier, to, 0);
 	(void)poll(NULL, 0, 50);
 	before = look().copied_bytes;
 	CU_ASSERT_EQUAL(before, 0);
