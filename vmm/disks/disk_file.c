@@ -159,9 +159,16 @@ static int fd_open(struct file_disk *f, char **ret_error)
 static int file_open(struct vmm_disk *disk, uint64_t generation, char **ret_error)
 {
 	struct file_disk *f = (struct file_disk *)disk;
+	struct stat st;
 
 	if (disk->state == VMM_DISK_FENCED)
 		return vmm_error(ret_error, EBADE, "disk %s: fenced", f->path);
+	/* An image's file grows, also while the destination of a migration waits. */
+	if (disk->holds_image && !f->device) {
+		if (fstat(f->u.fd, &st) < 0)
+			return vmm_error(ret_error, errno, "disk %s: %s", f->path, strerror(errno));
+		disk->size_bytes = (uint64_t)st.st_size;
+	}
 	vmm_udisk_opened(&f->u, generation);
 	return 0;
 }

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/cl_table_memory.h"
 #include "images/chain.h"
 #include "tests/unit/unit.h"
 #include "vmm/disks/disk_image.h"
@@ -22,6 +23,7 @@
 #define DISK_BYTES (20u << 20)
 #define ZONES	   20u
 #define ZONE_BYTES (DISK_BYTES / ZONES)
+#define SCATTERED  800u
 #define REQUESTS   900u
 
 struct slot {
@@ -466,5 +468,81 @@ static void owner_away(void)
 	(void)unlink("image_test.vhdx");
 }
 
+/* Two rounds of one sector in every 32 GiB.  Returns the peak of the tables' memory. */
+static uint64_t scatter(struct vmm_disk *disk, enum vmm_disk_op op, void (*done)(struct vmm_disk_req *req, int res))
+{
+	uint64_t peak = 0;
+
+	for (uint64_t n = 0; n < SCATTERED; (void)usleep(100)) {
+		pthread_mutex_lock(&vm.dev_lock);
+		for (struct slot *s = slots; s < slots + ZONES && n < SCATTERED; s++) {
+			if (s->busy)
+				continue;
+			s->iov[0] = (struct iovec){ s->data, 512 };
+			s->req = (struct vmm_disk_req){ .op = op, .offset_bytes = n % (SCATTERED / 2) << 35 | n / (SCATTERED / 2) << 20,
+							.len_bytes = 512, .iov = s->iov, .n_iov = 1, .done = done };
+			*(uint64_t *)s->data = op == VMM_DISK_WRITE ? ~s->req.offset_bytes : 0;
+			s->busy = disk->ops->submit(disk, &s->req) == 0;
+			n++;
+		}
+		vmm_udisk_flush((struct vmm_udisk *)disk->file);
+		if (peak < img_tables_use(vmm_disk_image_img(disk)).bytes)
+			peak = img_tables_use(vmm_disk_image_img(disk)).bytes;
+		pthread_mutex_unlock(&vm.dev_lock);
+	}
+	settled(disk);
+	return peak;
+}
+
+static void on_scattered(struct vmm_disk_req *req, int res)
+{
+	struct slot *s = (struct slot *)req;
+
+	n_done += res == 0;
+	n_wrong += res == 0 && *(uint64_t *)s->data != ~req->offset_bytes;
+	s->busy = false;
+}
+
+/* 64 TiB with the cache of a small disk: pages are committed without a flush, evicted, and read again. */
+static void large_overlay(void)
+{
+	const struct img_make make = { .format = IMG_QCOW2, .kind = IMG_DIFFERENCING, .size_bytes = 64ull << 40, .zeroed = true,
+				       .parent = &(struct img_facts){ .format = IMG_RAW }, .parent_name = "image_test.raw" };
+	const uint64_t limit = cl_table_cache_bytes(DISK_BYTES) + ZONES * (17u << 10);
+	struct vmm_disk *disk;
+	struct img_posix f;
+	char *error = NULL;
+
+	CU_ASSERT_FATAL(img_posix_open(&f, "image_test.raw", IMG_POSIX_NEW) == 0 && f.file.resize(&f.file, DISK_BYTES) == 0);
+	img_posix_close(&f);
+	CU_ASSERT_FATAL(img_posix_open(&f, "image_test.aqcow", IMG_POSIX_NEW) == 0 && img_create(&f.file, &make) == 0);
+	img_posix_close(&f);
+	CU_ASSERT_EQUAL_FATAL(vmm_io_new(&vm.dev_lock, &vm.io), 0);
+	CU_ASSERT_EQUAL_FATAL(vmm_uring_new(vm.io, &ring), 0);
+	disk = open_disk("image_test.aqcow", &error);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(disk);
+	disk->size_bytes = DISK_BYTES;
+	CU_ASSERT_EQUAL_FATAL(vmm_io_start(vm.io, NULL), 0);
+	n_done = n_wrong = 0;
+	CU_ASSERT(scatter(disk, VMM_DISK_WRITE, on_scattered) <= limit);
+	CU_ASSERT(scatter(disk, VMM_DISK_READ, on_scattered) <= limit);
+	CU_ASSERT_EQUAL(n_done, 2 * SCATTERED);
+	CU_ASSERT_EQUAL(disk->ops->settle(disk, &error), 0);
+
+	/* A damaged page of the L1 table fails the two reads that need it, and is reported. */
+	f.fd = open("image_test.aqcow", O_WRONLY);
+	CU_ASSERT(pwrite(f.fd, (char[512]){ 0 }, 512, 16384) == 512 && fsync(f.fd) == 0 && close(f.fd) == 0);
+	CU_ASSERT_EQUAL_FATAL(disk->ops->open(disk, 2, &error), 0);
+	(void)scatter(disk, VMM_DISK_READ, on_scattered);
+	CU_ASSERT(n_done == 3 * SCATTERED - 2 && n_wrong == 0 && disk->file->error == EBADMSG);
+	vmm_io_stop(vm.io);
+	vmm_uring_free(ring);
+	disk->ops->free(disk);
+	vmm_io_free(vm.io);
+	(void)unlink("image_test.aqcow");
+	(void)unlink("image_test.raw");
+}
+
 UNIT_MAIN("vmm: disks of images", { "vhdx", vhdx }, { "a child", child }, { "vhd", vhd },
-	  { "a new file", new_file }, { "checkpoints while it is used", checkpoints }, { "the owner is away", owner_away })
+	  { "a new file", new_file }, { "checkpoints while it is used", checkpoints }, { "the owner is away", owner_away },
+	  { "a large overlay", large_overlay })
