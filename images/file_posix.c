@@ -70,7 +70,7 @@ static int file_write(struct img_file *file, const void *data, size_t len_bytes,
 
 static int zeros_write(struct img_file *file, uint64_t len_bytes, uint64_t offset_bytes)
 {
-	static uint8_t zeros[ZEROS_BYTES]; /* never written */
+	static _Alignas(4096) uint8_t zeros[ZEROS_BYTES]; /* never written */
 	int r = 0;
 
 	while (len_bytes && r == 0) {

@@ -108,7 +108,7 @@ static int tables_read(struct qcow2 *q)
 {
 	struct img_file *f = q->img.file;
 	uint64_t allowed = (f->size_bytes >> q->bits) + 1;
-	int r = q->summed ? qcow2_scan_begin(q) : 0;
+	int r = q->overlay ? qcow2_scan_begin(q) : 0;
 
 	q->img.facts.blocks_here = 0;
 	for (uint64_t i = 0; r == 0 && (i = qcow2_table_next(q, i, q->n_tables)) < q->n_tables; i++) {
@@ -116,7 +116,7 @@ static int tables_read(struct qcow2 *q)
 
 		r = img_tables_load(&q->img, i << q->table_bits << q->bits, false);
 		t = qcow2_table(q, i);
-		if (t && (!allowed-- || (q->summed && !qcow2_scan_table(q, t))))
+		if (t && (!allowed-- || (q->overlay && !qcow2_scan_table(q, t))))
 			r = img_say(f, EBADMSG, "L2 table %llu at offset %llu, or one of its clusters, overlaps other data",
 				    (unsigned long long)i, (unsigned long long)t->place_bytes);
 		for (uint32_t k = 0; t && k < t->n_runs; k++) {
@@ -127,6 +127,7 @@ static int tables_read(struct qcow2 *q)
 	}
 	if (r == 0 && q->summed)
 		qcow2_scan_end(q);
+	img_space_free(&q->compaction.named);
 	return r;
 }
 
@@ -134,20 +135,18 @@ static int tables_read(struct qcow2 *q)
 static int overlay_open(struct qcow2 *q)
 {
 	struct img_facts *f = &q->img.facts;
-	int r = 0;
+	int r;
 
 	if (!q->summed) {
-		r = tables_read(q);
 		q->end = img_round_up(q->img.file->size_bytes, QCOW2_CLUSTER) / QCOW2_CLUSTER;
-		q->used = img_min(q->end, f->blocks_here + 1);
-	} else {
-		f->blocks_here = img_min(f->blocks, q->used - img_min(q->used, 1 + qcow2_l1_clusters(q->n_tables)));
+		q->used = img_min(q->end, q->used);
 	}
-	r = r < 0 ? r : img_space_grow(&q->space, q->end);
+	f->blocks_here = img_min(f->blocks, q->used - img_min(q->used, 1 + qcow2_l1_clusters(q->n_tables)));
+	r = img_space_grow(&q->space, q->end);
 	img_space_cover(&q->space, 0, q->end);
 	q->space.hidden = q->end - q->used;
 	q->img.space = &q->space;
-	if (r == 0 && q->summed && !(q->img.flags & IMG_LAZY))
+	if (r == 0 && (!q->summed || !(q->img.flags & IMG_LAZY)))
 		r = tables_read(q);
 	if (r == 0 && q->img.flags & IMG_WRITE)
 		r = qcow2_session_open(q);

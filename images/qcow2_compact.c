@@ -20,7 +20,10 @@ int qcow2_scan_begin(struct qcow2 *q)
 	if (q->space.given_lost || img_space_grow(named, q->space.end) < 0)
 		return -ENOMEM;
 	img_space_cover(named, 0, 1);
-	img_space_cover(named, q->l1_offset / QCOW2_CLUSTER, qcow2_l1_clusters(q->n_tables));
+	/* Another program may have reused the clusters of the checksums. */
+	if (q->summed)
+		img_space_cover(named, q->l1_offset / QCOW2_CLUSTER,
+				qcow2_l1_clusters(q->n_tables));
 	/* The tables in the file still name these. */
 	for (uint64_t i = 0; i < q->space.n_given && !IMG_MUTANT(12); i++)
 		img_space_cover(named, q->space.given[i].first, q->space.given[i].n);
@@ -38,7 +41,8 @@ static bool name(struct img_space *named, uint64_t offset_bytes, uint64_t n)
 bool qcow2_scan_table(struct qcow2 *q, const struct qcow2_page *t)
 {
 	const struct qcow2_run *runs = t->page.data;
-	bool unique = name(&q->compaction.named, t->place_bytes, QCOW2_TABLE_CLUSTERS);
+	bool unique =
+		name(&q->compaction.named, t->place_bytes, q->summed ? QCOW2_TABLE_CLUSTERS : 1);
 
 	for (uint32_t i = 0; i < t->n_runs; i++)
 		if (runs[i].host)

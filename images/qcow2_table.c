@@ -151,7 +151,7 @@ static int runs_reserve(struct qcow2 *q, struct qcow2_page *t, uint32_t n)
 	const uint32_t cap = n + n / 4 + 2;
 	void *runs;
 
-	if (n <= t->cap_runs)
+	if (t->page.data && n <= t->cap_runs)
 		return 0;
 	runs = img_realloc(q->img.file, t->page.data, t->n_runs, cap, sizeof(struct qcow2_run));
 	if (!runs)

@@ -49,12 +49,14 @@ static void image_write(const char *path, struct img_make *make, bool closed)
 	if (make->kind != IMG_DIFFERENCING &&
 	    (img_write(img, "some data", 9, 1 << 20) < 0 || img_write(img, "more", 4, 0) < 0))
 		exit(1);
+	if (make->format == IMG_QCOW2 && (img_write(img, (char[1024]){ 1 }, 1024, 15872) < 0 || !img_discard(img, 1 << 20, 32768)))
+		exit(1);
 	closed ? img_finish(img) : img_commit(img);
 	if (img_run(img) < 0)
 		exit(1);
 	img_close(img);
 	corpus_write("image_fuzz", packed,
-		     pack(&f.file, make->format == IMG_VHDX ? 1 : 2, packed, sizeof(packed)));
+		     pack(&f.file, make->format == IMG_VHDX ? 1 : make->format == IMG_VHD ? 2 : 3, packed, sizeof(packed)));
 	img_posix_close(&f);
 	(void)unlink(path);
 }
@@ -101,6 +103,8 @@ void corpus_images(const char *path)
 	make.kind = IMG_FIXED;
 	image_write(path, &make, true);
 	make.kind = IMG_DIFFERENCING;
+	image_write(path, &make, true);
+	make.format = IMG_QCOW2;
 	image_write(path, &make, true);
 	make.format = IMG_VHD;
 	image_write(path, &make, true);

@@ -117,6 +117,23 @@ static void checksums(uint64_t size, enum img_format format)
 			crc_set(at, img_le(bytes + at + 8, 4) % (IMG_MIB + 1));
 }
 
+/* Of the first L1 page and L2 table of an overlay, where img_create() and a first write put them. */
+static void overlay_checksums(void)
+{
+	static const uint8_t zeros[512];
+
+	if (memcmp(bytes + 112, "HFO1", 4) != 0)
+		return;
+	img_be_put(bytes + 188, 4, cl_crc32c(cl_crc32c(0, bytes, 188), bytes + 192, 320));
+	for (uint32_t key = 0; key < 2; key++) {
+		uint8_t *page = bytes + (key ? 4 : 1) * 16384;
+
+		for (unsigned i = 0; i < 32; i++)
+			img_be_put(page + 16384 + i * 4, 4, memcmp(page + i * 512, zeros, 512) ? cl_crc32c(key, page + i * 512, 512) | 1 : 0);
+		mark(page + 16384 - bytes, 128);
+	}
+}
+
 static void disk_read(struct img *img)
 {
 	static uint8_t buf[1 << 16];
@@ -126,8 +143,11 @@ static void disk_read(struct img *img)
 	for (unsigned n = 0; n < 2000 && at < f->size_bytes; n++) {
 		struct img_extent e;
 
+		img_tables_evict(img);
+		if (img_tables_load(img, at, false) < 0)
+			return;
 		img_map(img, at, f->size_bytes - at, &e);
-		if (!e.len_bytes || e.len_bytes > f->size_bytes - at)
+		if (e.where == IMG_UNLOADED || !e.len_bytes || e.len_bytes > f->size_bytes - at)
 			abort();
 		if (e.where != IMG_PARENT &&
 		    img_read(img, buf, img_min(e.len_bytes, sizeof(buf)), at) < 0 &&
@@ -149,7 +169,7 @@ static void disk_write(struct img_file *file, enum img_format format)
 	if (img_open(file, format, IMG_WRITE, &img) < 0)
 		return;
 	size = img_facts(img)->size_bytes;
-	parent = img_facts(img)->kind == IMG_DIFFERENCING;
+	parent = img_facts(img)->kind == IMG_DIFFERENCING && img_facts(img)->format != IMG_QCOW2;
 	at[0] = 0;
 	at[1] = size / 2 / 4096 * 4096;
 	at[2] = size - img_facts(img)->sector_bytes;
@@ -208,6 +228,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	}
 	if (format != IMG_QCOW2)
 		checksums(f.size_bytes, format);
+	else
+		overlay_checksums();
+	if (img_open(&f, format, IMG_LAZY, &img) == 0) {
+		disk_read(img);
+		img_close(img);
+	}
+	f.error[0] = 0;
 	if (img_open(&f, format, 0, &img) == 0) {
 		disk_read(img);
 		img_close(img);

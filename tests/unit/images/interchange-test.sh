@@ -91,6 +91,8 @@ for seed in 1 2; do
 	theirs qcow2 old.qcow2 compat=0.10,cluster_size=4k
 	qemu-img convert -c -f raw -O qcow2 a.raw packed.qcow2
 	"$H" convert packed.qcow2 back.raw && cmp a.raw back.raw || fail "a compressed qcow2"
+	qemu-img convert -f raw -O qcow2 -o extended_l2=on a.raw extended.qcow2
+	"$H" convert --force extended.qcow2 back.raw && cmp a.raw back.raw || fail "a qcow2 with subclusters"
 done
 
 # 4096-byte sectors

@@ -1,0 +1,58 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# qemu-img reads the checkpoint overlays that hfimg writes, and hfimg goes on after QEMU has changed one.
+set -eu
+H=$PWD/images/tool/hfimg
+command -v qemu-io > /dev/null || { echo "skipped: qemu-io is missing"; exit 77; }
+W=$(mktemp -d /dev/shm/overlay.XXXXXX) || W=$(mktemp -d "$PWD/overlay.XXXXXX")
+trap 'rm -rf "$W"' EXIT
+trap 'echo "FAILED in line $LINENO"' ERR
+cd "$W"
+
+same() { # same IMAGE: both programs read the expected disk
+	qemu-img compare -q -f raw expected "$1"
+	"$H" convert --force "$1" back.raw
+	cmp expected back.raw
+}
+
+change() { # change OVERLAY WRITE...: QEMU writes to an overlay above it, which hfimg merges
+	local overlay=$1 write
+	shift
+	"$H" create --parent "$overlay" top.aqcow
+	for write; do
+		qemu-io -f raw -c "write -q $write" expected
+		qemu-io -f qcow2 -c "write -q $write" top.aqcow 2> /dev/null
+	done
+	same top.aqcow
+	"$H" commit top.aqcow
+	same "$overlay"
+}
+
+for base in base.img base.vhdx; do
+	rm -f ./*
+	head -c 3M /dev/urandom > expected
+	truncate -s $((40 * 1024 * 1024 + 512)) expected
+	"$H" convert expected $base
+	"$H" create --parent $base 1.aqcow
+	change 1.aqcow '-P 1 512 512' '-P 2 15872 17408' '-z 1M 80K' '-P 3 16380K 8K' '-P 4 40M 512'
+	"$H" create --parent 1.aqcow 2.aqcow
+	change 2.aqcow '-P 5 1028K 4K' '-z 16K 16K' '-z 2M 1K' '-P 6 20M 3M'
+	# A repair adds only reference counts.
+	qemu-img check -q -r all 2.aqcow 2> /dev/null
+	change 2.aqcow '-P 7 21M 1K'
+	"$H" compact 2.aqcow > /dev/null
+	same 2.aqcow
+	"$H" layer-merge --shrink 2.aqcow 1.aqcow $base
+	same 1.aqcow
+	"$H" layer-merge 1.aqcow $base
+	same $base
+done
+
+"$H" create --parent base.vhdx large.aqcow 64T
+qemu-io -r -f qcow2 -c 'read -q -P 4 40M 512' -c 'read -q -P 0 63T 4K' large.aqcow
+
+# Under another name, an overlay cannot make hfimg read a raw file.
+"$H" create --parent expected own.aqcow
+mv own.aqcow download.qcow2
+"$H" convert download.qcow2 stolen.raw 2> out || [ ! -e stolen.raw ]
+grep -q 'backing file is not qcow2' out
