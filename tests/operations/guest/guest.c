@@ -17,9 +17,11 @@
  *   9 COUNT                         ignore the next COUNT presses of the power button
  *   a SECTOR MIB                    fill that many MiB of disk 0
  *   b BLOCKS TICKS                  after the reply and until the next request: a random write of
- *                                   4 KiB to disk 0 every TICKS of the TSC, and now and then a
- * flush c                               A = ticks of that load's longest request, B = its writes d
- * A = the TSC
+ *                                   4 KiB to disk 0 every TICKS of the TSC, with some flushes
+ *   c                               A = ticks of that load's longest request, B = its writes
+ *   d                               A = the TSC
+ *   e FIRST COUNT STRIDE BLOCKS N   COUNT writes of 4 KiB to disk 0, 8 at a time, with a flush
+ *                                   after every N; write i goes to block i * STRIDE % BLOCKS
  *
  * model.py describes the same sector contents and burst positions.
  */
@@ -45,7 +47,8 @@ enum {
 	DO_FILL,
 	DO_LOAD,
 	DO_LOAD_RESULT,
-	DO_CLOCK
+	DO_CLOCK,
+	DO_SCATTER
 };
 
 static uint32_t tick_ns, presses_ignored;
@@ -121,13 +124,13 @@ static unsigned disk_fill(uint64_t sector, uint64_t mib)
 }
 
 /* The header and the data share one descriptor. */
-static void load_submit(uint16_t slot, bool flush)
+static void load_submit(uint16_t slot, bool flush, uint64_t block)
 {
 	const uintptr_t header = OUTPUT + slot * 8192 + 4096 - 16;
 
 	load.random = load.random * 6364136223846793005ull + 1442695040888963407ull;
 	MMIO(64, header) = flush ? BLK_FLUSH : BLK_WRITE;
-	MMIO(64, header + 8) = flush ? 0 : (load.random >> 24) % load.blocks * 8;
+	MMIO(64, header + 8) = flush ? 0 : block * 8;
 	MMIO(64, header + 16) = load.random;
 	descriptor_set(disks->queues, 2 * slot, header, flush ? 16 : 16 + 4096, DESC_NEXT);
 	descriptor_set(disks->queues, 2 * slot + 1, (uintptr_t)&load.status[slot], 1, DESC_WRITE);
@@ -164,8 +167,27 @@ static void load_run(void)
 		for (uint16_t slot = 0; load.ticks && slot < LOAD_DEPTH; slot++)
 			if (!load.began[slot] &&
 			    __builtin_ia32_rdtsc() - begin >= load.writes * load.ticks)
-				load_submit(slot, ++n % (LOAD_FLUSH + 1) == 0);
+				load_submit(slot, ++n % (LOAD_FLUSH + 1) == 0,
+					    (load.random >> 24) % load.blocks);
 	}
+}
+
+static unsigned scatter(uint64_t i, uint64_t end, uint64_t stride, uint64_t blocks)
+{
+	const struct queue *queue = disks->queues;
+	uint16_t used = queue->used[1];
+
+	load.errors = 0;
+	while (i < end || used != queue->available[1]) {
+		for (uint16_t slot = 0; i < end && slot < LOAD_DEPTH; slot++)
+			if (!load.began[slot])
+				load_submit(slot, false, i++ * stride % blocks);
+		if (used == queue->used[1])
+			interrupt_wait();
+		while (used != queue->used[1])
+			load_complete(used++);
+	}
+	return (unsigned)load.errors + disk_request(disks, BLK_FLUSH, 0, 0, 0);
 }
 
 static void field_print(uint64_t value, char end)
@@ -223,6 +245,10 @@ static void request_run(const uint64_t *field)
 		errors = load.errors;
 		a = load.longest;
 		b = load.writes;
+		break;
+	case DO_SCATTER:
+		for (uint64_t i = field[2]; i < field[2] + field[3]; i += field[6])
+			errors += scatter(i, i + field[6], field[4], field[5]);
 		break;
 	case DO_CLOCK:
 		a = __builtin_ia32_rdtsc();
