@@ -16,8 +16,8 @@ from typing import Callable
 MIB, PAGE, THREADS, SECONDS = 1 << 20, 4096, 4, 3
 SYSTEMS = "holdfast", "raw", "gfs2", "ocfs2", "nfs"
 GOALS: dict[str, dict[str, float]] = {
-    "overwrite": {"raw": 0.85}, "new-file": {"raw": 0.5}, "random-3": {"gfs2": 1, "nfs": 2},
-    "files": {"nfs": 1}, "ping_pong-2": {"gfs2": 1}, "ping_pong-3": {"gfs2": 1},
+    "overwrite": {"raw": 0.85}, "new-file": {"raw": 0.7}, "random-3": {"gfs2": 1, "nfs": 2},
+    "files": {"nfs": 1.2}, "ping_pong-2": {"gfs2": 1}, "ping_pong-3": {"gfs2": 1},
     "two-paths": {"raw": 1.8}, "new-on-owner": {}, "stall-s": {"gfs2": 1}}
 
 
@@ -92,18 +92,25 @@ def stall(path: str, seconds: int) -> float:
 
 def report(path: str) -> None:
     samples = collections.defaultdict(list)
+    traffic = collections.defaultdict(list)
     with open(path, encoding="ascii") as lines:
-        for row, system, *rates in map(str.split, lines):
-            samples[row, system].append(sum(map(float, rates)))
+        for row, system, *numbers in map(str.split, lines):
+            read, written, read_after, written_after, *rates = map(float, numbers)
+            samples[row, system].append(sum(rates))
+            traffic[row, system].append((read_after - read, written_after - written))
     median = {key: math.nan if math.isnan(sum(runs)) else statistics.median(runs)
               for key, runs in samples.items()}
-    median["new-file", "raw"] = median["overwrite", "raw"]
     print(" " * 12, *(f"{system:>9}" for system in SYSTEMS))
     for row, goals in GOALS.items():
+        if (row, "holdfast") not in median:
+            continue
         print(f"{row:12}",
               *(f"{median[row, s]:9.1f}" if (row, s) in median else " " * 9 for s in SYSTEMS),
               *(f" {median[row, 'holdfast'] / median[row, peer]:.2f} of {peer} (goal {goal})"
-                for peer, goal in goals.items()))
+                for peer, goal in goals.items() if (row, peer) in median))
+        print(" LUN MiB r/w", *("/".join(f"{statistics.median(way):.0f}"
+                                         for way in zip(*traffic[row, s])).rjust(9)
+                                for s in SYSTEMS))
 
 
 LOADS: dict[str, Callable[[str, int], float]] = {
