@@ -39,11 +39,12 @@ static bool away(int rc)
 /* from is -1: with zeros. */
 static int fill(const struct cd_effect *fx, int from, int to, uint64_t size)
 {
-	CL_CLEANUP_FREE char *data = calloc(1, STEP_BYTES);
+	CL_CLEANUP_FREE char *data = aligned_alloc(4096, STEP_BYTES); /* FUSE splits a write at the buffer's pages */
 	uint64_t at = 0;
 
 	if (!data)
 		return -ENOMEM;
+	memset(data, 0, STEP_BYTES);
 	/* All of it at once, so that a full volume is found at the beginning. */
 	if (fallocate(to, FALLOC_FL_KEEP_SIZE, 0, (off_t)size) < 0 && errno != EOPNOTSUPP)
 		return -errno;

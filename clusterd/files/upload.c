@@ -78,7 +78,7 @@ static int upload_begin(const struct part *p, int root)
 
 static int part_copy(const struct part *p, int fd)
 {
-	char *buffer = malloc(COPY_BYTES);
+	char *buffer = aligned_alloc(4096, COPY_BYTES);
 	int rc = buffer ? 0 : -ENOMEM;
 
 	for (json_int_t done = 0; rc == 0 && done < p->length; done += COPY_BYTES) {

@@ -76,7 +76,7 @@ static int vhdx_create(struct img_file *file, uint64_t size_bytes, uint64_t *ret
 /* Rewrites a range with its own content: a file with holes gets no direct I/O on a volume. */
 static int holes_fill(struct img_file *file, uint64_t from, uint64_t to)
 {
-	static uint8_t block[1 << 20];
+	static _Alignas(4096) uint8_t block[1 << 20];
 	int r = 0;
 
 	for (uint64_t at = from; r == 0 && at < to; at += sizeof(block)) {
@@ -110,7 +110,7 @@ static int preallocated_write(struct source *source, struct img_posix *target, c
 /* Writes zeros too, because a file with holes gets no direct I/O on a volume. */
 static int file_write(struct foreign_vm *vm, const char *path, struct img_posix *target)
 {
-	static uint8_t block[4 << 20];
+	static _Alignas(4096) uint8_t block[4 << 20];
 	struct img_posix from;
 	int r = img_posix_open(&from, path, IMG_POSIX_READ);
 	const uint64_t size = r < 0 ? 0 : from.file.size_bytes;

@@ -173,7 +173,7 @@ int source_read(struct source *source, void *data, size_t len_bytes, uint64_t of
 
 int source_copy(struct source *source, int fd, uint64_t offset, uint64_t len_bytes)
 {
-	static uint8_t block[COPY_BYTES];
+	static _Alignas(4096) uint8_t block[COPY_BYTES];
 
 	if (source->n_layers)
 		return source_qemu_copy(source, fd, offset, len_bytes);

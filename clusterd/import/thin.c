@@ -11,7 +11,7 @@
 
 #define BLOCK_BYTES (2u << 20)
 
-static uint8_t zeros[BLOCK_BYTES]; /* never written */
+static _Alignas(4096) uint8_t zeros[BLOCK_BYTES]; /* never written */
 
 static int extend_with_zeros(struct img_file *file, uint64_t size_bytes)
 {
@@ -43,7 +43,7 @@ static int target_failed(const struct source *source, const struct img_file *fil
 static int blocks_copy(struct reader *reader, struct img *img)
 {
 	const uint64_t size_bytes = reader->source->size_bytes;
-	static uint8_t block[BLOCK_BYTES];
+	static _Alignas(4096) uint8_t block[BLOCK_BYTES];
 	bool in_zeros = true;
 	int r = 0;
 

@@ -163,7 +163,7 @@ static int directory_create(void)
 static int range_copy(struct nbd_handle *from, struct pr_image *to, uint64_t at, uint64_t end,
 		      uint64_t *digest)
 {
-	static uint8_t data[CL_RECORD_MAX];
+	static _Alignas(4096) uint8_t data[CL_RECORD_MAX];
 	static uint64_t space_due_ms;
 	int rc = 0;
 

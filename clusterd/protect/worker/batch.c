@@ -28,9 +28,11 @@ struct run {
 };
 
 static struct {
+	/* FUSE splits a write at the buffer's pages, and only whole blocks go to the LUN directly.
+	 */
+	_Alignas(4096) uint8_t written[BATCH_BYTES];
 	struct request requests[REQUESTS_MAX];
 	struct run runs[REQUESTS_MAX];
-	uint8_t written[BATCH_BYTES];
 	unsigned n_requests, n_runs;
 	size_t bytes;
 	bool writes;
@@ -93,12 +95,13 @@ static int transfer(const struct run *run, uint8_t *data, bool write)
 
 static int run_perform(const struct run *run)
 {
-	uint8_t *data;
+	uint8_t *memory, *data;
 	int rc;
 
 	if (run->count == 1)
 		return transfer(run, run->first->data, batch.writes);
-	data = pr_alloc(run->end - run->offset);
+	memory = pr_alloc(run->end - run->offset + 4096);
+	data = memory + -(uintptr_t)memory % 4096;
 	rc = !batch.writes || run->gaps ? transfer(run, data, false) : 0;
 	qsort(run->first, run->count, sizeof(*run->first), by_order);
 	for (const struct request *r = run->first; r < run->first + run->count; r++)
@@ -107,7 +110,7 @@ static int run_perform(const struct run *run)
 		else
 			memcpy(r->data, data + (r->offset - run->offset), r->len);
 	rc = rc < 0 || !batch.writes ? rc : transfer(run, data, true);
-	free(data);
+	free(memory);
 	return rc;
 }
 
