@@ -8,6 +8,7 @@ libcsv_core_a_SOURCES = \
 	%D%/rpc/proto.c %D%/rpc/proto.h \
 	%D%/owner/layout.c %D%/owner/layout.h %D%/owner/mutant.h \
 	%D%/owner/grants.c %D%/owner/grants.h \
+	%D%/owner/leases.c %D%/owner/leases.h %D%/rpc/batch.c %D%/rpc/batch.h \
 	%D%/state.c %D%/state.h \
 	%D%/owner/replay.c %D%/owner/replay.h \
 	%D%/lib/local.c %D%/lib/local.h
@@ -30,6 +31,9 @@ libcsvd_a_SOURCES = \
 	%D%/client/client.c %D%/client/client.h %D%/client/inode.c %D%/client/inode.h \
 	%D%/client/front_fuse.c %D%/client/front_fuse.h %D%/client/mount_fuse.c %D%/client/workers_fuse.c %D%/client/front.h \
 	%D%/client/request_fuse.h %D%/client/locks_fuse.c %D%/client/xattr_fuse.c %D%/client/range_fuse.c \
+	%D%/client/cache.c %D%/client/cache.h %D%/client/lookup.c %D%/client/lookup.h %D%/writeback.c %D%/writeback.h \
+	%D%/client/stream.c %D%/client/stream.h %D%/client/stamp.c %D%/client/stamp.h %D%/client/payload.c %D%/client/payload.h \
+	%D%/owner/ownerleases.c %D%/owner/ownerwindow.c %D%/owner/fswindow.c %D%/owner/fswindow.h \
 	%D%/client/locks.c %D%/client/locks.h %D%/client/held_locks.c %D%/client/held_locks.h \
 	%D%/owner/ownerlocks.c %D%/owner/ownerxattr.c %D%/owner/ownerrange.c %D%/owner/offload.c %D%/owner/offload.h %D%/owner/fsxattr.c %D%/rpc/xattr.h \
 	%D%/owner/owner.c %D%/owner/ownerrecall.c %D%/owner/ownerops.c %D%/owner/ownernames.c %D%/owner/ownerguard.c \

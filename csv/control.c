@@ -25,6 +25,7 @@
 #include "csv/role.h"
 #include "csv/rpc/server.h"
 #include "csv/space.h"
+#include "csv/writeback.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -629,6 +630,7 @@ static json_t *vol_status(struct csv_vol *v, bool brief)
 		      v->device, "disks", brief ? NULL : csvd_disks_status(v));
 	csv_paths_status(v, j);
 	csv_lock_status(v, j);
+	csv_mount_status(v, j);
 	if (v->mounted)
 		json_object_set_new(j, "block_bytes", json_integer(csvd_block_bytes(v)));
 	json_object_set_new(j, "space", csv_space_status(v));

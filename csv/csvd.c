@@ -17,6 +17,7 @@
 #include "csv/lun/map.h"
 #include "csv/redirect.h"
 #include "csv/role.h"
+#include "csv/writeback.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -151,8 +152,10 @@ static void *tick_main(void *arg)
 	for (;;) {
 		usleep(TICK_MS * 1000);
 		csvd_tick(arg);
-		for (struct csv_vol *v = csvd_vol_next(arg, NULL); v; v = csvd_vol_next(arg, v))
+		for (struct csv_vol *v = csvd_vol_next(arg, NULL); v; v = csvd_vol_next(arg, v)) {
 			csvd_redirect_tick(v);
+			csv_writeback_tick(v);
+		}
 	}
 	return NULL;
 }

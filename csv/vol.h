@@ -9,6 +9,7 @@
  *   vol->access        one order of redirect.c at a time; or vol->switching, one switch of the disks
  *   vol->admin         one own, release or detach at a time; down does not wait
  *   inode->open_lock   one OPEN or CLOSE of a file at a time; or inode->locking, one lock request
+ *                      or stream.reserving, one RESERVE; then inode->stamping, one change of its time
  *   vol->owner_lock    write: the owner role begins or ends; read: a call of csv_owner_*()
  *   inode->io          write: the file's layout changes; read: direct I/O is in flight
  *   disk->dm           one change of a disk's device at a time
@@ -35,6 +36,7 @@
 #define CSV_VOL_BUCKETS 4096u
 
 struct csvd_disk;
+struct csv_cache;
 struct csv_grants;
 struct csv_inode;
 struct csv_opener;
@@ -84,6 +86,11 @@ struct csv_space {
 	uint64_t since_ms; /* 0: never */
 };
 
+/* Since the attach. */
+struct csv_counts {
+	_Atomic uint64_t requests, direct_bytes, redirected_bytes, commits, cache_hits, lease_recalls;
+};
+
 struct csv_vol {
 	struct csv_vol *next; /* under csvd->lock */
 	/* Set by the attach. */
@@ -122,6 +129,8 @@ struct csv_vol {
 	char owner_address[CSVD_ADDRESS];
 	uint64_t link; /* number of the connection: one up at each change */
 	bool posix;    /* this connection may use the operations from CSV_OP_LOCK on */
+	bool leasing;  /* this connection may use leases and windows */
+	struct csv_cache *cache; /* of this connection, or NULL */
 	struct cl_tls *recall_tls;
 	struct csv_slot slots[CSV_RPC_SLOTS];
 	pthread_t link_thread;
@@ -132,6 +141,9 @@ struct csv_vol {
 	unsigned n_opens, n_layouts;
 	struct csvd_disk *disks;
 	struct csv_opener *opening;
+	struct csv_counts counts;
+	atomic_bool writes_seen; /* an inode may have work for writeback.c */
+	bool writing_back;	 /* its thread runs */
 
 	/* This node's file locks (client/locks.c). Without posix this table alone decides. */
 	struct csv_locks locks;

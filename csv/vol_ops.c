@@ -12,10 +12,10 @@
 
 static int on_recall(struct csv_vol *v, struct csv_fh fh, uint64_t seq)
 {
-	bool wrote = csv_inode_recall(v, fh, seq);
+	int wrote = csv_inode_recall(v, fh, seq);
 	int rc = csvd_disks_recall(v, fh, seq);
 
-	return rc < 0 ? rc : wrote || rc;
+	return rc < 0 ? rc : wrote < 0 ? wrote : wrote || rc;
 }
 
 static int on_reclaim(struct csv_vol *v, csv_caller call)

@@ -60,6 +60,8 @@ function reach(v, n) {
   return h("span", { class: "state off" }, v.registered.includes(n.name) ? "registered, not attached" : "not attached");
 }
 
+const written = (t) => (t ? `${bytes(t.direct_bytes)} direct, ${bytes(t.redirected_bytes)} through the owner` : "");
+
 function detail(v, n) {
   const way = wayOf(v, n);
   if (!way) return h("span", { class: "quiet" }, states.silent[n.name] || states.error || "");
@@ -98,6 +100,7 @@ function summary(s, v, live, redraw) {
       ["Node", (n) => [link("node", n.name), n.name === v.owner ? h("span", { class: "tag" }, "owner") : null]],
       ["I/O mode", (n) => reach(v, n)],
       ["Paths in use", (n) => wayOf(v, n)?.path_map?.in_use?.join(", ") ?? ""],
+      ["Files written", (n) => written(wayOf(v, n)?.traffic)],
       ["Details", (n) => detail(v, n), "why"],
     ], s.nodes, "No nodes.")),
     section("Virtual machines", "vms", vmList(s, disks, "No VM has a disk on this volume.")),

@@ -12,6 +12,7 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
 #include "common/cl_tls.h"
+#include "csv/client/cache.h"
 #include "csv/owner/owner.h"
 #include "csv/rpc/buf.h"
 #include "csv/rpc/rpc.h"
@@ -31,6 +32,7 @@
 
 static __thread bool (*interrupt_fn)(void *arg);
 static __thread void *interrupt_arg;
+static __thread bool is_link_thread;
 
 void csv_call_interrupt_set(bool (*fn)(void *arg), void *arg)
 {
@@ -42,6 +44,8 @@ void csv_call_interrupt_set(bool (*fn)(void *arg), void *arg)
 static void link_cut(struct csv_vol *v)
 {
 	v->link++;
+	csv_cache_free(v->cache);
+	v->cache = NULL;
 	for (unsigned i = 0; i < CSV_RPC_SLOTS; i++)
 		if (v->slots[i].tls)
 			cl_tls_shutdown(v->slots[i].tls);
@@ -125,7 +129,7 @@ struct target {
 	uint32_t owner;
 	uint64_t term;
 	uint64_t link;
-	bool posix;
+	bool posix, leasing;
 	char address[CSVD_ADDRESS];
 	char name[CL_NAME_MAX];
 };
@@ -136,6 +140,7 @@ static void target_get(struct csv_vol *v, struct target *t)
 	t->term = v->state.term;
 	t->link = v->link;
 	t->posix = v->posix;
+	t->leasing = v->leasing;
 	memcpy(t->address, v->owner_address, sizeof(t->address));
 }
 
@@ -255,6 +260,24 @@ static int slot_call_remote(struct csv_vol *v, struct csv_slot *s, const struct 
 	return rc;
 }
 
+static int slot_call_leasing(struct csv_vol *v, struct csv_slot *s, const struct target *t,
+			     struct csv_rpc_hdr *h, struct exchange *x)
+{
+	const uint64_t sent_ms = cl_clock_ms(CLOCK_BOOTTIME);
+	int rc;
+
+	h->flags |= CSV_HDR_LEASES;
+	h->key = t->link;
+	rc = slot_call_remote(v, s, t, h, x);
+	if (rc || h->kind != CSV_RPC_REPLY || !x->reply->leases.count)
+		return rc;
+	pthread_mutex_lock(&v->lock);
+	if (v->link == t->link)
+		csv_cache_learn(v->cache, &(struct csv_answered){x->op, x->msg, x->reply, x->status, sent_ms});
+	pthread_mutex_unlock(&v->lock);
+	return 0;
+}
+
 static int slot_call(struct csv_vol *v, unsigned slot, const struct target *t, struct exchange *x)
 {
 	struct csv_slot *s = &v->slots[slot];
@@ -271,8 +294,9 @@ static int slot_call(struct csv_vol *v, unsigned slot, const struct target *t, s
 		x->status = -EOPNOTSUPP;
 		return 0;
 	}
+	v->counts.requests++;
 	if (t->owner != v->d->node)
-		return slot_call_remote(v, s, t, &h, x);
+		return (t->leasing ? slot_call_leasing : slot_call_remote)(v, s, t, &h, x);
 	x->status = CSV_STATUS_MOVED;
 	pthread_rwlock_rdlock(&v->owner_lock);
 	if (v->owner)
@@ -411,8 +435,7 @@ int csv_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_msg *ms
 
 /* ---- the link ---- */
 
-/* The link thread's own call, before the volume is active. */
-static int link_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_msg *m,
+int csv_link_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_msg *m,
 		     struct csv_rpc_msg *r)
 {
 	struct exchange x = {.op = op, .msg = m, .reply = r};
@@ -421,7 +444,8 @@ static int link_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc
 
 	pthread_mutex_lock(&v->lock);
 	target_get(v, &t);
-	rc = v->state.connected ? 0 : -ENOTCONN;
+	/* The slot's connection is the link thread's.  Only the recalls of a local owner have other threads. */
+	rc = v->state.connected && (is_link_thread || t.owner == v->d->node) ? 0 : -ENOTCONN;
 	v->slots[LINK_SLOT].seq++;
 	pthread_mutex_unlock(&v->lock);
 	if (!rc)
@@ -509,7 +533,7 @@ static int link_connect(struct csv_vol *v, struct target *t, const char **ret_wh
 	int rc;
 
 	if (t->owner == v->d->node) {
-		t->posix = true;
+		t->posix = t->leasing = true;
 		*ret_why = "this node has not mounted the volume yet";
 		pthread_rwlock_rdlock(&v->owner_lock);
 		if (v->owner)
@@ -522,6 +546,7 @@ static int link_connect(struct csv_vol *v, struct target *t, const char **ret_wh
 	if (rc)
 		return rc;
 	t->posix = knows & CSV_HELLO_POSIX;
+	t->leasing = knows & CSV_HELLO_R4;
 	pthread_mutex_lock(&v->lock);
 	old = v->recall_tls;
 	v->recall_tls = tls;
@@ -538,14 +563,22 @@ static int link_reclaim(struct csv_vol *v)
 
 	if (!m || !r)
 		return -ENOMEM;
-	rc = v->ops->reclaim(v, link_call);
+	rc = v->ops->reclaim(v, csv_link_call);
 	if (!rc)
-		rc = link_call(v, CSV_OP_RECLAIM_DONE, m, r);
+		rc = csv_link_call(v, CSV_OP_RECLAIM_DONE, m, r);
 	while (!rc && !r->flags) {
 		usleep(GRACE_NAP_US);
-		rc = link_call(v, CSV_OP_PING, m, r);
+		rc = csv_link_call(v, CSV_OP_PING, m, r);
 	}
 	return rc;
+}
+
+static void lease_return(struct csv_vol *v, const struct csv_rpc_msg *m)
+{
+	pthread_mutex_lock(&v->lock);
+	csv_cache_recall(v->cache, m->fh, m->seq);
+	pthread_mutex_unlock(&v->lock);
+	v->counts.lease_recalls++;
 }
 
 static void recalls_serve(struct csv_vol *v)
@@ -560,7 +593,9 @@ static void recalls_serve(struct csv_vol *v)
 			v->ops->wake(v, m->fh, m->seq);
 			continue;
 		}
-		if (recall_handle(v, m->fh, m->seq, &m->flags) < 0)
+		if (m->flags & CSV_RECALL_LEASE)
+			lease_return(v, m);
+		else if (recall_handle(v, m->fh, m->seq, &m->flags) < 0)
 			return; /* ends the connection: on the next one the owner asks again */
 		h.kind = CSV_RPC_REPLY;
 		if (csv_rpc_send(v->recall_tls, &h, m))
@@ -584,6 +619,9 @@ static void link_up(struct csv_vol *v, const struct target *t)
 	}
 	link = ++v->link;
 	v->posix = t->posix && v->d->posix;
+	v->leasing = t->leasing && v->posix && v->d->level >= CSVD_LEVEL_R4;
+	csv_cache_free(v->cache);
+	v->cache = v->leasing && t->owner != v->d->node ? csv_cache_new() : NULL;
 	(void)input_locked(v, CSV_IN_CONNECTED, 0, 0, NULL);
 	pthread_mutex_unlock(&v->lock);
 	tell(v);
@@ -612,6 +650,7 @@ static void *link_main(void *arg)
 {
 	struct csv_vol *v = arg;
 
+	is_link_thread = true;
 	for (;;) {
 		const char *why;
 		struct target t;
@@ -661,6 +700,8 @@ void csv_link_stop(struct csv_vol *v)
 	v->stopping = true;
 	link_cut(v);
 	pthread_cond_broadcast(&v->cond);
+	while (v->writing_back)
+		pthread_cond_wait(&v->cond, &v->lock);
 	pthread_mutex_unlock(&v->lock);
 	pthread_join(v->link_thread, NULL);
 	cl_tls_free(v->recall_tls);

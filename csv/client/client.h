@@ -30,6 +30,12 @@ int csv_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_msg *ms
 int csv_call_timeout(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_msg *msg,
 		     struct csv_rpc_msg *ret_reply, int timeout_ms);
 /*
+ * One attempt that needs no free slot, from ops->recall() or ops->reclaim().  -ENOTCONN: the owner
+ * has not answered.
+ */
+int csv_link_call(struct csv_vol *v, enum csv_rpc_op op, const struct csv_rpc_msg *msg,
+		  struct csv_rpc_msg *ret_reply);
+/*
  * Polled while this thread's calls wait for an owner; true ends the call with -EINTR. NULL: never.
  */
 void csv_call_interrupt_set(bool (*fn)(void *arg), void *arg);

@@ -12,7 +12,10 @@
 #include "common/cl_wire.h"
 #include "csv/client/client.h"
 #include "csv/client/locks.h"
+#include "csv/client/lookup.h"
 #include "csv/client/request_fuse.h"
+#include "csv/client/stamp.h"
+#include "csv/client/stream.h"
 
 #include "config.h"
 
@@ -131,7 +134,7 @@ static void front_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 		return;
 	}
 	p->m.fh = inode_of(v, parent)->fh;
-	reply_entry(req, v, p, csv_call(v, CSV_OP_LOOKUP, &p->m, &p->r));
+	reply_entry(req, v, p, csv_lookup(v, p->m.fh, name, &p->r.attr));
 }
 
 static void front_forget(fuse_req_t req, fuse_ino_t ino, uint64_t n)
@@ -169,12 +172,16 @@ static void reply_attr(fuse_req_t req, struct msgs *p, int rc)
 static void front_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct csv_vol *v = vol_of(req);
-	struct msgs *p = msgs_new(req);
+	struct csv_attr attr;
+	struct stat st;
+	int rc = csv_lookup(v, inode_of(v, ino)->fh, NULL, &attr);
 
-	if (!p)
+	if (rc) {
+		reply_status(req, rc);
 		return;
-	p->m.fh = inode_of(v, ino)->fh;
-	reply_attr(req, p, csv_call(v, CSV_OP_GETATTR, &p->m, &p->r));
+	}
+	stat_of(&attr, &st);
+	fuse_reply_attr(req, &st, 0);
 }
 
 static void front_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
@@ -212,7 +219,7 @@ static void front_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int t
 	p->m.attr.size = (uint64_t)st->st_size;
 	p->m.attr.atime_ns = st->st_atim.tv_sec * 1000000000ll + st->st_atim.tv_nsec;
 	p->m.attr.mtime_ns = st->st_mtim.tv_sec * 1000000000ll + st->st_mtim.tv_nsec;
-	reply_attr(req, p, csv_call(v, CSV_OP_SETATTR, &p->m, &p->r));
+	reply_attr(req, p, csv_stamp_setattr(v, inode_of(v, ino), &p->m, &p->r));
 }
 
 static void front_readlink(fuse_req_t req, fuse_ino_t ino)
@@ -501,9 +508,11 @@ static void front_fsyncdir(fuse_req_t req, fuse_ino_t ino, int datasync, struct 
 static void front_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct csv_vol *v = vol_of(req);
+	struct csv_inode *n = inode_of(v, ino);
+	int rc = csv_stream_flush(v, n, 0, UINT64_MAX);
 
-	csv_lock_descriptor_closed(v, inode_of(v, ino), fi->fh, fi->lock_owner);
-	fuse_reply_err(req, 0);
+	csv_lock_descriptor_closed(v, n, fi->fh, fi->lock_owner);
+	reply_status(req, rc);
 }
 
 static void front_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off,

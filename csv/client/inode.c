@@ -12,6 +12,9 @@
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 #include "csv/client/client.h"
+#include "csv/client/payload.h"
+#include "csv/client/stamp.h"
+#include "csv/client/stream.h"
 #include "csv/fairlock.h"
 #include "csv/rpc/buf.h"
 
@@ -76,6 +79,8 @@ struct csv_inode *csv_inode_get(struct csv_vol *v, struct csv_fh fh, uint64_t lo
 				n->id = (uintptr_t)n | CSV_ID_LOCAL;
 			pthread_mutex_init(&n->open_lock, NULL);
 			pthread_mutex_init(&n->locking, NULL);
+			pthread_mutex_init(&n->stamping, NULL);
+			pthread_mutex_init(&n->stream.reserving, NULL);
 			csv_fairlock_init(&n->io);
 			n->next = *bucket_of(v, fh);
 			*bucket_of(v, fh) = n;
@@ -89,9 +94,12 @@ struct csv_inode *csv_inode_get(struct csv_vol *v, struct csv_fh fh, uint64_t lo
 
 static void inode_free(struct csv_inode *n)
 {
+	free(n->stream.batch);
 	free(n->extents);
 	pthread_mutex_destroy(&n->open_lock);
 	pthread_mutex_destroy(&n->locking);
+	pthread_mutex_destroy(&n->stamping);
+	pthread_mutex_destroy(&n->stream.reserving);
 	pthread_rwlock_destroy(&n->io);
 	free(n);
 }
@@ -142,6 +150,8 @@ int csv_inode_open(struct csv_vol *v, struct csv_inode *n, bool opened)
 	 * twice does no harm.
 	 */
 	pthread_mutex_lock(&v->lock);
+	if (!n->opens && n->recall_link != v->link)
+		n->recall_seq = 0; /* of an earlier owner */
 	n->opens++;
 	v->n_opens++;
 	pthread_mutex_unlock(&v->lock);
@@ -151,6 +161,7 @@ int csv_inode_open(struct csv_vol *v, struct csv_inode *n, bool opened)
 		m->flags = CSV_OPEN_CACHE;
 		rc = csv_call(v, CSV_OP_OPEN, m, r);
 		n->cached = !rc && r->attr.mode & CSV_MODE_CACHED;
+		n->size_hint = r->attr.size;
 	}
 	if (!rc)
 		n->opened = true;
@@ -177,6 +188,7 @@ static bool layout_drop(struct csv_vol *v, struct csv_inode *n)
 		v->n_layouts--;
 		pthread_mutex_unlock(&v->lock);
 	}
+	n->stream.sealed = true;
 	n->wrote = false;
 	return wrote;
 }
@@ -192,18 +204,27 @@ void csv_inode_close(struct csv_vol *v, struct csv_inode *n)
 	last = n->opens == 1;
 	pthread_mutex_unlock(&v->lock);
 	if (last && n->opened && m && r) {
+		(void)csv_stream_commit(v, n, csv_call);
+		pthread_mutex_lock(&n->stamping);
 		pthread_rwlock_wrlock(&n->io);
 		wrote = layout_drop(v, n);
+		n->next_try_ms = 0;
 		pthread_rwlock_unlock(&n->io);
 		m->fh = n->fh;
 		m->flags = wrote ? CSV_IO_WROTE : 0;
 		(void)csv_call(v, CSV_OP_CLOSE, m, r);
 		n->opened = false;
+		n->stamped_ms = 0;
+		n->unstamped = false;
+		pthread_mutex_unlock(&n->stamping);
 	}
 	/* Uncounted after the owner has heard of it: until then a reclaim must name it. */
 	pthread_mutex_lock(&v->lock);
-	if (!--n->opens)
+	if (!--n->opens) {
 		n->lock_lost = false;
+		n->stream.error = 0;
+		n->stream.next_off = n->stream.credit_bytes = n->stream.backoff_bytes = 0;
+	}
 	v->n_opens--;
 	pthread_mutex_unlock(&v->lock);
 	pthread_mutex_unlock(&n->open_lock);
@@ -229,6 +250,29 @@ static struct reclaim_list open_list(struct csv_vol *v)
 	return l;
 }
 
+/* With one more lookup, which keeps it here; or NULL. */
+static struct csv_inode *inode_hold(struct csv_vol *v, struct csv_fh fh)
+{
+	struct csv_inode *n;
+
+	pthread_mutex_lock(&v->lock);
+	n = find_locked(v, fh);
+	if (n)
+		n->lookups++;
+	pthread_mutex_unlock(&v->lock);
+	return n;
+}
+
+static int batch_reclaim(struct csv_vol *v, struct csv_fh fh, csv_caller call)
+{
+	struct csv_inode *n = inode_hold(v, fh);
+	int rc = n ? csv_stream_commit(v, n, call) : 0;
+
+	if (n)
+		csv_inode_forget(v, n, 1);
+	return rc;
+}
+
 int csv_inodes_reclaim(struct csv_vol *v, csv_caller call)
 {
 	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(1, sizeof(*m));
@@ -245,7 +289,7 @@ int csv_inodes_reclaim(struct csv_vol *v, csv_caller call)
 		if (rc)
 			cl_error("volume %s: open inode %llx is lost: %s", v->name,
 				 (unsigned long long)l.fh[i].ino, strerror(-rc));
-		rc = 0;
+		rc = batch_reclaim(v, l.fh[i], call);
 	}
 	free(l.fh);
 	return rc;
@@ -253,26 +297,26 @@ int csv_inodes_reclaim(struct csv_vol *v, csv_caller call)
 
 /* ---- layouts ---- */
 
-bool csv_inode_recall(struct csv_vol *v, struct csv_fh fh, uint64_t seq)
+int csv_inode_recall(struct csv_vol *v, struct csv_fh fh, uint64_t seq)
 {
-	struct csv_inode *n;
+	struct csv_inode *n = inode_hold(v, fh);
 	bool wrote;
+	int rc;
 
-	pthread_mutex_lock(&v->lock);
-	n = find_locked(v, fh);
-	if (n)
-		n->lookups++; /* keeps it here */
-	pthread_mutex_unlock(&v->lock);
 	if (!n)
-		return false;
+		return 0;
 	pthread_rwlock_wrlock(&n->io);
 	wrote = layout_drop(v, n);
+	pthread_mutex_lock(&v->lock);
 	if (seq > n->recall_seq)
 		n->recall_seq = seq;
+	n->recall_link = v->link;
+	pthread_mutex_unlock(&v->lock);
 	n->next_try_ms = cl_now_ms() + TRY_AGAIN_MS;
 	pthread_rwlock_unlock(&n->io);
+	rc = csv_stream_commit(v, n, csv_link_call);
 	csv_inode_forget(v, n, 1);
-	return wrote;
+	return rc ? rc : wrote;
 }
 
 void csv_inodes_layouts_drop(struct csv_vol *v, bool renumber)
@@ -280,13 +324,8 @@ void csv_inodes_layouts_drop(struct csv_vol *v, bool renumber)
 	struct reclaim_list l = open_list(v);
 
 	for (size_t i = 0; i < l.n; i++) {
-		struct csv_inode *n;
+		struct csv_inode *n = inode_hold(v, l.fh[i]);
 
-		pthread_mutex_lock(&v->lock);
-		n = find_locked(v, l.fh[i]);
-		if (n)
-			n->lookups++;
-		pthread_mutex_unlock(&v->lock);
 		if (!n)
 			continue;
 		pthread_rwlock_wrlock(&n->io);
@@ -375,22 +414,31 @@ static size_t extent_at(const struct csv_inode *n, uint64_t off, size_t len, uin
 	return 0;
 }
 
+/* Under n->io. */
+static bool laid_out(const struct csv_inode *n, bool write, uint64_t off, size_t len)
+{
+	uint64_t dev;
+	size_t part;
+
+	if (!n->has_layout || (write && !n->rw))
+		return false;
+	while (len && (part = extent_at(n, off, len, &dev))) {
+		off += part;
+		len -= part;
+	}
+	return !len;
+}
+
 /* Whole range by direct I/O: 0 done, 1 not laid out (nothing done), or -errno. */
 static int direct_io(struct csv_vol *v, struct csv_inode *n, bool write, uint64_t off, void *buf,
 		     size_t len)
 {
-	uint64_t dev, at = off;
-	size_t left = len, part;
+	uint64_t dev = 0;
+	size_t part;
 	int rc = 1;
 
 	pthread_rwlock_rdlock(&n->io);
-	if (!n->has_layout || (write && !n->rw))
-		goto out;
-	while (left && (part = extent_at(n, at, left, &dev))) {
-		at += part;
-		left -= part;
-	}
-	if (left)
+	if (!laid_out(n, write, off, len))
 		goto out;
 	if (write)
 		n->wrote = true;
@@ -398,7 +446,7 @@ static int direct_io(struct csv_vol *v, struct csv_inode *n, bool write, uint64_
 		ssize_t done;
 
 		part = extent_at(n, off, len, &dev);
-		done = write ? pwrite(v->data_fd, buf, part, (off_t)dev)
+		done = write ? csv_payload_write(v->data_fd, buf, part, (off_t)dev)
 			     : pread(v->data_fd, buf, part, (off_t)dev);
 		if (done < 0 && errno == EINTR)
 			continue;
@@ -465,6 +513,9 @@ ssize_t csv_inode_read(struct csv_vol *v, struct csv_inode *n, uint64_t off, siz
 		return -EINVAL;
 	if (n->lock_lost)
 		return -EIO;
+	rc = csv_stream_flush(v, n, off, len);
+	if (rc)
+		return rc;
 	rc = direct_io(v, n, false, start, csv_thread_buf(CSV_BUF_DATA), span);
 	if (rc == 1 && direct_wanted(v, n, false))
 		rc = direct_io(v, n, false, start, csv_thread_buf(CSV_BUF_DATA), span);
@@ -499,6 +550,8 @@ static ssize_t owner_write(struct csv_vol *v, struct csv_inode *n, const struct 
 
 	if (!m)
 		return -ENOMEM;
+	if (csv_payload_load())
+		return -EIO;
 	m->fh = n->fh;
 	m->off = w->off;
 	m->data = w->data;
@@ -510,6 +563,7 @@ static ssize_t owner_write(struct csv_vol *v, struct csv_inode *n, const struct 
 		m->flags = w->append ? CSV_WRITE_APPEND : 0;
 	}
 	rc = csv_call(v, w->by ? CSV_OP_XWRITE : CSV_OP_WRITE, m, r);
+	v->counts.redirected_bytes += rc ? 0 : w->len;
 	return rc ? rc : (ssize_t)r->len;
 }
 
@@ -527,9 +581,78 @@ static void *aligned(const struct csv_write *w)
 	return (uintptr_t)w->data % BLOCK ? memcpy(csv_thread_buf(CSV_BUF_DATA), w->data, w->len) : (void *)w->data;
 }
 
+/* Bytes, 0: no layout covers the write, or the LUN's -errno.  ask: may request a layout. */
+static ssize_t overwrite(struct csv_vol *v, struct csv_inode *n, const struct csv_write *w, bool ask)
+{
+	bool covered;
+	int rc;
+
+	if (w->append || (w->off | w->len) % BLOCK)
+		return 0;
+	for (;; ask = false) {
+		pthread_rwlock_rdlock(&n->io);
+		covered = laid_out(n, true, w->off, w->len);
+		pthread_rwlock_unlock(&n->io);
+		if (covered || !ask || !direct_wanted(v, n, true))
+			break;
+	}
+	if (!covered || csv_stamp_write(v, n))
+		return 0;
+	rc = direct_io(v, n, true, w->off, aligned(w), w->len);
+	if (!rc && w->sync && fdatasync(v->data_fd))
+		rc = -errno;
+	if (rc)
+		return rc < 0 ? rc : 0;
+	v->counts.direct_bytes += w->len;
+	return (ssize_t)w->len;
+}
+
+/* Returns as overwrite(), and may shorten w to the part that the owner has to write. */
+static ssize_t outside_window_write(struct csv_vol *v, struct csv_inode *n, struct csv_write *w)
+{
+	const size_t head = (BLOCK - w->off % BLOCK) % BLOCK;
+	ssize_t done = overwrite(v, n, w, w->off + w->len <= n->size_hint);
+
+	if (done)
+		return done;
+	if (!csv_stream_wanted(v, n, w))
+		return overwrite(v, n, w, true);
+	if (head) {
+		w->len = head < w->len ? head : w->len;
+		return 0;
+	}
+	csv_stream_reserve(v, n, w->off);
+	return csv_stream_write(v, n, w);
+}
+
+/* Writes the start of w by the fastest way.  Bytes or -errno. */
+static ssize_t part_write(struct csv_vol *v, struct csv_inode *n, struct csv_write w)
+{
+	ssize_t done = csv_stream_write(v, n, &w);
+
+	if (!done) {
+		done = csv_stream_flush(v, n, w.off, w.len);
+		if (done)
+			return done;
+		done = outside_window_write(v, n, &w);
+	}
+	if (done > 0)
+		return done;
+	/* -EBUSY: the kernel allows no write to a device that this node has mounted, and has sent nothing. */
+	if (done < 0 && done != -EBUSY && !v->state.cut) { /* cut: a fence has ended the failed write */
+		direct_failed(v, (int)done);
+		/*
+		 * Not redirected: the target may still carry out the write that failed here, after
+		 * a redirected one (reference P).  The caller is told; later writes are redirected.
+		 */
+		return -EIO;
+	}
+	return owner_write(v, n, &w);
+}
+
 ssize_t csv_inode_write(struct csv_vol *v, struct csv_inode *n, const struct csv_write *w)
 {
-	int rc = 1;
+	struct csv_write rest = *w;
 
 	if (w->len > CSV_RPC_DATA_MAX || w->off + w->len < w->off)
 		return -EINVAL;
@@ -537,32 +660,26 @@ ssize_t csv_inode_write(struct csv_vol *v, struct csv_inode *n, const struct csv
 		return disk_write(v, n, w);
 	if (n->lock_lost)
 		return -EIO;
-	if (!w->append && w->len && !((w->off | w->len) % BLOCK)) {
-		rc = direct_io(v, n, true, w->off, aligned(w), w->len);
-		if (rc == 1 && direct_wanted(v, n, true))
-			rc = direct_io(v, n, true, w->off, aligned(w), w->len);
+	while (rest.len) {
+		ssize_t done = part_write(v, n, rest);
+
+		if (done <= 0 || (size_t)done > rest.len)
+			return done < 0 ? done : -EIO;
+		rest.off += (uint64_t)done;
+		rest.data = (const char *)rest.data + done;
+		rest.len -= (size_t)done;
 	}
-	if (!rc && w->sync && fdatasync(v->data_fd))
-		rc = -errno;
-	if (!rc)
-		return (ssize_t)w->len;
-	/* -EBUSY: the kernel allows no write to a device that this node has mounted, and has sent nothing. */
-	if (rc < 0 && rc != -EBUSY && !v->state.cut) { /* cut: a fence has ended the failed write */
-		direct_failed(v, rc);
-		/*
-		 * Not redirected: the target may still carry out the write that failed here, after
-		 * a redirected one (reference P).  The caller is told; later writes are redirected.
-		 */
-		return -EIO;
-	}
-	return owner_write(v, n, w);
+	return (ssize_t)w->len;
 }
 
 int csv_inode_fsync(struct csv_vol *v, struct csv_inode *n)
 {
 	CL_CLEANUP_FREE struct csv_rpc_msg *m = NULL;
+	int rc = csv_stream_flush(v, n, 0, UINT64_MAX);
 	bool direct;
 
+	if (rc)
+		return rc;
 	pthread_rwlock_rdlock(&n->io);
 	direct = n->has_layout && n->wrote;
 	pthread_rwlock_unlock(&n->io);

@@ -24,6 +24,17 @@ static inline uint64_t csv_id_of(struct csv_fh fh)
 	return ((uint64_t)fh.gen << CSV_ID_INODE_BITS | fh.ino) & ~CSV_ID_LOCAL;
 }
 
+/* See stream.h. */
+struct csv_stream {
+	pthread_mutex_t reserving;
+	struct csv_batch *batch; /* under inode->io; with a read lock, its contents under vol->lock */
+	bool sealed;
+	_Atomic uint64_t since_ms; /* 0: no batch */
+	atomic_int error;	   /* a commit has failed: so does all I/O, until the last close */
+	/* Under vol->lock: the end of the last write; bytes without a window, and how many are due. */
+	uint64_t next_off, credit_bytes, backoff_bytes;
+};
+
 struct csv_inode {
 	struct csv_inode *next;
 	struct csv_fh fh;
@@ -36,12 +47,18 @@ struct csv_inode {
 	atomic_bool lock_lost;	   /* a reclaim was refused: I/O fails until the last close */
 	pthread_mutex_t locking;   /* one lock request at a time; holders */
 	struct csv_lock_holder *holders;
+	struct csv_stream stream;
+	_Atomic uint64_t size_hint; /* below it, a write tries a layout before a window */
+	pthread_mutex_t stamping;
+	_Atomic uint64_t stamped_ms; /* 0: the next overwrite needs a new time first (stamp.h) */
+	atomic_bool unstamped;	     /* written since */
+	uint64_t stamped_generation; /* of a VM's disk; under vol->lock */
 	pthread_rwlock_t io;	   /* all below; read: direct I/O in flight */
 	bool has_layout;
 	bool rw;
 	bool wrote;   /* directly, since the owner was last told */
 	uint64_t seq; /* of the layout */
-	uint64_t recall_seq;
+	uint64_t recall_seq, recall_link;
 	uint64_t next_try_ms; /* no layout is asked for before */
 	struct csv_wire_extent *extents;
 	size_t n_extents;
@@ -82,9 +99,10 @@ ssize_t csv_inode_write(struct csv_vol *v, struct csv_inode *inode, const struct
 int csv_inode_fsync(struct csv_vol *v, struct csv_inode *inode);
 
 /*
- * Waits for the file's direct I/O and drops its layout. True if it wrote since the owner was told.
+ * Waits for the file's direct I/O, drops its layout and commits its batch.  1: it wrote since the
+ * owner was told; 0; -errno: the commit got no answer, so the recall must get none.
  */
-bool csv_inode_recall(struct csv_vol *v, struct csv_fh fh, uint64_t seq);
+int csv_inode_recall(struct csv_vol *v, struct csv_fh fh, uint64_t seq);
 /*
  * Of every file. renumber: before a reclaim, since a new owner counts its recalls from the start.
  */

@@ -239,6 +239,11 @@ int csv_fs_umount(struct csv_fs *fs, int timeout_ms)
 	}
 }
 
+struct csv_fh csv_fs_root_fh(const struct csv_fs *fs)
+{
+	return fs->root_fh;
+}
+
 int csv_fs_root(struct csv_fs *fs, struct csv_attr *ret_attr)
 {
 	return attr_of(fs->root, ret_attr);

@@ -44,6 +44,7 @@ int csv_fs_expand(struct csv_fs *fs);
 /* Discards the free space of one allocation group.  -ERANGE: there is no such group. */
 int csv_fs_trim(struct csv_fs *fs, unsigned part);
 
+struct csv_fh csv_fs_root_fh(const struct csv_fs *fs);
 int csv_fs_root(struct csv_fs *fs, struct csv_attr *ret_attr);
 int csv_fs_lookup(struct csv_fs *fs, struct csv_fh dir, const char *name, struct csv_attr *ret_attr);
 /* Walks a relative path without links and without leaving the volume. */

@@ -22,7 +22,7 @@ void csv_layouts_init(struct csv_layouts *t, struct csv_lfile *files, size_t cap
 	t->files = files;
 	t->capacity = capacity;
 	t->count = 0;
-	t->base = t->tickets = 0;
+	t->base = t->tickets = t->seq = 0;
 }
 
 struct csv_lfile *csv_layout_find(const struct csv_layouts *t, struct csv_fh fh)
@@ -54,6 +54,7 @@ static struct csv_lfile *file_get(struct csv_layouts *t, struct csv_fh fh)
 	f->used = true;
 	f->fh = fh;
 	f->version = t->base + 1;
+	f->seq = t->seq;
 	t->count++;
 	return f;
 }
@@ -65,6 +66,7 @@ void csv_layouts_move(struct csv_layouts *t, struct csv_lfile *files, size_t cap
 	csv_layouts_init(t, files, capacity);
 	t->base = old.base;
 	t->tickets = old.tickets;
+	t->seq = old.seq;
 	for (size_t i = 0; i < old.capacity; i++) {
 		struct csv_lfile *f;
 
@@ -82,6 +84,8 @@ static void file_remove(struct csv_layouts *t, struct csv_lfile *f)
 	size_t hole = (size_t)(f - t->files);
 	size_t i = hole;
 
+	if (f->seq > t->seq)
+		t->seq = f->seq;
 	t->files[hole].used = false;
 	t->count--;
 	for (;;) {
@@ -108,8 +112,10 @@ static uint32_t holders(const struct csv_lfile *f)
 static void hold_drop(struct csv_lfile *f, uint32_t node)
 {
 	f->readers &= ~csv_node_bit(node);
-	if (f->writer == node)
+	if (f->writer == node) {
 		f->writer = 0;
+		f->ticket = f->committed = 0;
+	}
 	f->recalled &= ~csv_node_bit(node);
 }
 
@@ -180,6 +186,57 @@ enum csv_grant csv_layout_grant(struct csv_layouts *t, struct csv_fh fh, uint32_
 	f->hold_seq[node - 1] = ++f->seq;
 	*ret_seq = f->seq;
 	return CSV_GRANT_OK;
+}
+
+enum csv_grant csv_layout_reserve(struct csv_layouts *t, struct csv_fh fh, uint32_t node,
+				  uint64_t now_ms, uint64_t *ret_seq, uint64_t *ret_ticket)
+{
+	struct csv_lfile *f = csv_layout_find(t, fh);
+	enum csv_grant g;
+
+	if (f && f->ticket && f->writer == node && !CSV_MUTANT(80))
+		return CSV_GRANT_CONFLICT;
+	g = csv_layout_grant(t, fh, node, true, now_ms, ret_seq);
+	if (f && g == CSV_GRANT_OK)
+		*ret_ticket = f->ticket = t->base + ++t->tickets;
+	return g;
+}
+
+uint64_t csv_layout_ticket(const struct csv_layouts *t, struct csv_fh fh)
+{
+	const struct csv_lfile *f = csv_layout_find(t, fh);
+
+	return f && !CSV_MUTANT(81) ? f->ticket : 0;
+}
+
+int csv_layout_commit_check(const struct csv_layouts *t, struct csv_fh fh, uint32_t node,
+			    uint64_t ticket, uint32_t awaited)
+{
+	const struct csv_lfile *f = csv_layout_find(t, fh);
+
+	if (awaited & csv_node_bit(node) && !CSV_MUTANT(82))
+		return 1;
+	if (!f || f->writer != node)
+		return CSV_MUTANT(83) ? 1 : -ESTALE;
+	if (ticket == f->committed && !CSV_MUTANT(84))
+		return 0;
+	return ticket == f->ticket ? 1 : -ESTALE;
+}
+
+void csv_layout_committed(struct csv_layouts *t, struct csv_fh fh, uint64_t ticket)
+{
+	struct csv_lfile *f = csv_layout_find(t, fh);
+
+	if (f && f->ticket == ticket) {
+		f->committed = ticket;
+		f->ticket = 0;
+	}
+}
+
+/* The nodes that a recall leaves out. */
+static uint32_t spared(const struct csv_lfile *f, uint32_t except)
+{
+	return !except || f->ticket || (f->committed && !CSV_MUTANT(85)) ? 0 : csv_node_bit(except);
 }
 
 static bool is_other_vm(const struct csv_lfile *f, const struct csv_xrecord *record, const char *vm)
@@ -438,8 +495,7 @@ uint32_t csv_layout_recall_begin(struct csv_layouts *t, struct csv_fh fh, enum c
 	who = s == CSV_RECALL_ALL && !CSV_MUTANT(20) ? holders(f)
 	      : f->writer			     ? csv_node_bit(f->writer)
 						     : 0;
-	if (except)
-		who &= ~csv_node_bit(except);
+	who &= ~spared(f, except);
 	tell = who & ~f->recalled;
 	if (!CSV_MUTANT(21))
 		f->recalled |= who;
@@ -453,7 +509,7 @@ uint32_t csv_layout_awaited(const struct csv_layouts *t, struct csv_fh fh, uint3
 {
 	const struct csv_lfile *f = csv_layout_find(t, fh);
 
-	return f ? f->recalled & ~(except ? csv_node_bit(except) : 0u) : 0;
+	return f ? f->recalled & ~spared(f, except) : 0;
 }
 
 bool csv_layout_recall_end(struct csv_layouts *t, struct csv_fh fh, uint64_t now_ms, bool quiet)

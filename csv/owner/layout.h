@@ -16,6 +16,8 @@
  *   - a file with an exclusive opener has no layout but that opener's, of the highest generation;
  *   - generations of one VM are compared, never those of two: a file that is the disk of one VM is
  *     refused to every other by name;
+ *   - once a writer has had a window, every change recalls its layout, a change by that node too:
+ *     the return proves that the node will not repeat a commit at the next owner;
  *   - while VMs share a file read-only nothing changes it, so their devices are never recalled;
  *   - no block of a pinned file is freed, except by the only node that pins it.
  *
@@ -52,6 +54,9 @@ struct csv_lfile {
 	uint64_t version; /* one up at each change of the map */
 	uint64_t growths; /* so many of the latest changes have only appended blocks */
 	uint64_t shrink_ticket; /* 0: none */
+	uint64_t ticket;	/* of the writer's uncommitted window, or 0 */
+	uint64_t committed;	/* the ticket of the writer's last commit, or 0 */
+	uint64_t overdue;	/* the ticket of a window whose recall has timed out */
 	uint32_t x_node;  /* exclusive opener or 0 */
 	uint64_t x_generation;
 	uint64_t x_highest; /* the highest generation ever admitted */
@@ -64,6 +69,7 @@ struct csv_layouts {
 	size_t count;
 	uint64_t base; /* of versions and tickets; the caller makes it differ from every earlier owner's */
 	uint64_t tickets;
+	uint64_t seq; /* the highest of all removed entries: a client remembers a recall after the close */
 };
 
 static inline uint32_t csv_node_bit(uint32_t node)
@@ -97,6 +103,19 @@ enum csv_grant {
 /* Gives node the layout if the rules allow it; *ret_seq is the grant's number. */
 enum csv_grant csv_layout_grant(struct csv_layouts *t, struct csv_fh fh, uint32_t node, bool write,
 				uint64_t now_ms, uint64_t *ret_seq);
+
+/* A grant to write, with the ticket for one window.  The node's own window conflicts too. */
+enum csv_grant csv_layout_reserve(struct csv_layouts *t, struct csv_fh fh, uint32_t node,
+				  uint64_t now_ms, uint64_t *ret_seq, uint64_t *ret_ticket);
+/* Not 0: completed writes may be missing from the file, so a reader must recall the writer first. */
+uint64_t csv_layout_ticket(const struct csv_layouts *t, struct csv_fh fh);
+/*
+ * 1: the commit is to be done; 0: it was done; -ESTALE: the node has no such window.  awaited: the
+ * nodes that the grace period waits for, whose windows an earlier owner may have granted.
+ */
+int csv_layout_commit_check(const struct csv_layouts *t, struct csv_fh fh, uint32_t node,
+			    uint64_t ticket, uint32_t awaited);
+void csv_layout_committed(struct csv_layouts *t, struct csv_fh fh, uint64_t ticket);
 
 /*
  * The record in the file itself, which outlives every owner: whose disk it is, and the highest

@@ -126,6 +126,7 @@ static void orphan_check(void *arg, struct csv_fh fh)
 /* Everybody has reclaimed (S9). Called without locks. */
 static void grace_end(struct csv_owner *o)
 {
+	struct csv_attr orphans;
 	int rc;
 
 	pthread_mutex_lock(&o->ns_lock);
@@ -133,6 +134,8 @@ static void grace_end(struct csv_owner *o)
 	if (rc)
 		cl_warning("volume %s: cannot read .holdfast/orphan: %s", o->config.volume,
 			   strerror(-rc));
+	if (!csv_fs_resolve(o->fs, ".holdfast/orphan", &orphans))
+		o->orphans = orphans.fh;
 	pthread_mutex_unlock(&o->ns_lock);
 	pthread_mutex_lock(&o->lun_lock);
 	rc = record_write(o, CSV_TERM_ACTIVE, o->record.clients);
@@ -178,6 +181,7 @@ int csv_owner_start(const struct csv_owner_config *config, struct csv_owner **re
 	csv_layouts_init(&o->layouts, o->files, OWNER_FILES_MIN);
 	o->layouts.base = config->term << 40 ^ cl_now_ns();
 	csv_replay_init(&o->replay);
+	csv_leases_init(&o->leases, config->members, start_ms);
 	rc = record_take(o, error);
 	if (rc)
 		goto fail;
@@ -192,6 +196,7 @@ int csv_owner_start(const struct csv_owner_config *config, struct csv_owner **re
 	/* A client that is no longer a member was fenced: its layouts ended with its key. */
 	o->awaited = o->record.clients & config->members;
 	o->mode = OWNER_GRACE;
+	o->root = csv_fs_root_fh(o->fs);
 	pthread_mutex_lock(&o->lun_lock);
 	if (o->record.clients != o->awaited)
 		rc = record_write(o, CSV_TERM_GRACE, o->awaited);
@@ -337,8 +342,11 @@ static int32_t session_begin(struct csv_owner *o, const struct csv_peer *peer, u
 		return -EACCES;
 	for (unsigned i = 0; i < CSV_RPC_SLOTS && s->instance != peer->instance; i++)
 		s->interrupted[i] = 0;
-	if (s->instance != peer->instance)
+	if (s->instance != peer->instance) {
 		csv_locks_node_gone(&o->locks, peer->node);
+		s->number = 0;
+	}
+	csv_leases_hello(&o->leases, peer->node);
 	s->instance = peer->instance;
 	s->key = key;
 	s->gone = false;

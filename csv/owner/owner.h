@@ -105,8 +105,8 @@ int32_t csv_owner_hello(struct csv_owner *owner, const struct csv_peer *peer, ui
 			uint64_t term, const struct csv_recall_sink *sink, bool *ret_active);
 /* The recall connection has ended; sink_arg names it. */
 void csv_owner_goodbye(struct csv_owner *owner, uint32_t node, const void *sink_arg);
-/* The reply to a recall. */
-void csv_owner_returned(struct csv_owner *owner, uint32_t node, struct csv_fh fh, uint64_t seq,
+/* The reply to a recall.  -errno: the file's new modification time was not stored. */
+int csv_owner_returned(struct csv_owner *owner, uint32_t node, struct csv_fh fh, uint64_t seq,
 			uint32_t flags);
 /*
  * The node was fenced, with proof.  Should its csvd still live, it is not let in again, not even to

@@ -4,15 +4,18 @@
  *
  *   ownerops.c                                serves one operation
  *   ownerremount.c, ownergrow.c               recovers from a shutdown of XFS; resizes disks
+ *   ownerwindow.c                             reserved blocks and their commit
  *   ownerlocks.c, ownerxattr.c, ownerrange.c  file locks; extended attributes; seek and copy
  *   ownerlayout.c, ownerdata.c, ownergrants.c layouts and exclusive opens; data; whom the log names
  *   ownernames.c                              names and opens
  *   ownerguard.c                              keeps the names of VMs' disks
+ *   ownerleases.c                             which leases an operation ends and grants
  *   owner.c                                   start, grace, sessions, release
  *   ownerrecall.c                             open files, recalls
  *
  * Locks, in the order in which a thread may take them: ns_lock, a file's io, lock.  lun_lock and a
- * session's send_lock are taken alone.  None is held while a recall is awaited.
+ * session's send_lock are taken alone.  None is held while the return of a layout is awaited; the
+ * wait for a lease, which expires, may hold ns_lock.
  */
 #ifndef CSV_OWNER_PRIV_H
 #define CSV_OWNER_PRIV_H
@@ -22,6 +25,7 @@
 #include "csv/owner/fs.h"
 #include "csv/owner/grants.h"
 #include "csv/owner/layout.h"
+#include "csv/owner/leases.h"
 #include "csv/owner/offload.h"
 #include "csv/owner/owner.h"
 #include "csv/owner/replay.h"
@@ -42,11 +46,14 @@ struct csv_ofile {
 	unsigned refs;	     /* under owner->lock */
 	uint32_t warned_percent; /* under io: of the limit on extents */
 	pthread_rwlock_t io; /* write: size, map, or part of a block changes */
+	struct csv_wire_extent spare;  /* under io: a window that was allocated for its ticket */
+	_Atomic uint64_t spare_ticket; /* 0: none */
 };
 
 struct csv_osession {
 	uint64_t instance;
 	uint64_t key;		     /* the client's; 0 before its first session */
+	uint64_t number;	     /* the highest session that this instance has named */
 	bool gone;		     /* fenced while it had that key */
 	struct csv_recall_sink sink; /* under send_lock; send NULL: not connected */
 	pthread_mutex_t send_lock;
@@ -84,6 +91,9 @@ struct csv_owner {
 	struct csv_layouts layouts;
 	struct csv_lfile *files;
 	struct csv_locks locks;
+	struct csv_leases leases;
+	struct csv_fh root, orphans; /* directories; constant once the owner is active */
+	_Atomic uint64_t commits;
 	struct csv_replay_cache replay;
 	struct csv_osession sessions[CL_NODES_MAX];
 	struct csv_ofile *buckets[OWNER_BUCKETS];
@@ -101,6 +111,12 @@ struct csv_op_ctx {
 	struct csv_rpc_msg *r;
 	void *buf;
 	bool retry;
+	uint64_t session;	 /* 0: the client wants no leases */
+	uint64_t epoch, commits; /* the node's and the owner's, when the operation began */
+	unsigned n_changes;
+	struct csv_lease_change changes[CSV_LEASES_MAX];
+	bool listed; /* a lease on this directory was granted before it was read */
+	struct csv_lease directory;
 };
 
 static inline bool csv_owner_at_r4(const struct csv_owner *o)
@@ -143,6 +159,31 @@ int csv_owner_change_begin(struct csv_op_ctx *c, struct csv_fh fh, const struct 
 /* The same before blocks are added behind its end: a VM that has the file keeps it. */
 int csv_owner_grow_begin(struct csv_op_ctx *c, struct csv_fh fh);
 void csv_owner_change_end(struct csv_owner *o, struct csv_fh fh, bool quiet);
+/* Frees the blocks of a window that has ended without a commit. */
+void csv_owner_spare_free(struct csv_owner *o, struct csv_fh fh);
+/*
+ * Before node changes an inode: recalls all leases but those of that session, and waits for their
+ * return or expiry.  0 or -ESHUTDOWN; csv_owner_lease_end() must follow both.
+ */
+int csv_owner_lease_recall(struct csv_owner *o, struct csv_fh fh, uint32_t node, uint64_t session,
+			   struct csv_lease_change *ret_change);
+void csv_owner_lease_end(struct csv_owner *o, const struct csv_lease_change *change);
+
+/* ---- ownerleases.c ---- */
+
+/* An operation that is not listed there counts as a change of its first file handle. */
+int csv_owner_leases_before(struct csv_op_ctx *c, enum csv_rpc_op op);
+/* The operation will also change this inode. */
+int csv_owner_lease_break(struct csv_op_ctx *c, struct csv_fh fh);
+void csv_owner_leases_after(struct csv_op_ctx *c, enum csv_rpc_op op, int32_t status);
+
+/* ---- ownerwindow.c ---- */
+
+int csv_owner_op_reserve(struct csv_op_ctx *c);
+int csv_owner_op_commit(struct csv_op_ctx *c);
+/* Both have the window committed whose writes the operation would otherwise miss. */
+int csv_owner_windows_before(struct csv_op_ctx *c, enum csv_rpc_op op);
+int csv_owner_windows_after(struct csv_op_ctx *c, enum csv_rpc_op op);
 
 /* ---- owner.c ---- */
 
@@ -210,6 +251,8 @@ int csv_owner_op_copy(struct csv_op_ctx *c);
 
 /* ---- ownerlayout.c ---- */
 
+/* Recalls what conflicts, and sets the reply's seq.  With ret_ticket, also for a window. */
+int csv_owner_layout_grant(struct csv_op_ctx *c, bool rw, uint64_t *ret_ticket);
 int csv_owner_op_layoutget(struct csv_op_ctx *c);
 int csv_owner_op_layoutreturn(struct csv_op_ctx *c);
 int csv_owner_op_prepare(struct csv_op_ctx *c);

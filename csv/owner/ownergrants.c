@@ -89,6 +89,7 @@ static enum csv_grants_say ask(struct csv_op_ctx *c, enum csv_rpc_op op, const c
 	case CSV_OP_SHRINK:
 	case CSV_OP_SEAL:
 	case CSV_OP_LAYOUTGET:
+	case CSV_OP_RESERVE:
 		/* The owner's own node makes and deletes images. */
 		return node == c->o->config.node ? CSV_GRANTS_YES :
 						   csv_grants_io(c->o->grants, m->fh, node, ret_vm);

@@ -48,17 +48,18 @@ static int map_reply(struct csv_op_ctx *c, uint64_t from)
 	return 0;
 }
 
-int csv_owner_op_layoutget(struct csv_op_ctx *c)
+int csv_owner_layout_grant(struct csv_op_ctx *c, bool rw, uint64_t *ret_ticket)
 {
 	const struct csv_rpc_msg *m = c->m;
-	bool rw = m->flags & CSV_LAYOUT_RW, conflict = false;
+	bool conflict = false;
 	enum csv_grant g;
 	uint64_t seq = 0;
 	int rc;
 
 again:
 	pthread_mutex_lock(&c->o->lock);
-	g = csv_layout_grant(&c->o->layouts, m->fh, c->peer->node, rw, cl_now_ms(), &seq);
+	g = ret_ticket ? csv_layout_reserve(&c->o->layouts, m->fh, c->peer->node, cl_now_ms(), &seq, ret_ticket)
+		       : csv_layout_grant(&c->o->layouts, m->fh, c->peer->node, rw, cl_now_ms(), &seq);
 	if (!g && conflict) {
 		/*
 		 * The node that has just lost it goes through the owner for a while: no ping-pong.
@@ -79,20 +80,29 @@ again:
 	if (g)
 		return g == CSV_GRANT_EXCLUSIVE || g == CSV_GRANT_NOT_OPEN ? -EPERM
 									   : CSV_STATUS_RECALL;
-	rc = rw ? csv_owner_writable(c->o, m->fh, true) : 0;
+	c->r->seq = seq;
+	return 0;
+}
+
+/* After a failure the grant stays until its recall: the node may use an earlier layout, or a window. */
+int csv_owner_op_layoutget(struct csv_op_ctx *c)
+{
+	bool rw = c->m->flags & CSV_LAYOUT_RW;
+	int rc = csv_owner_layout_grant(c, rw, NULL);
+
+	if (!rc && rw)
+		rc = csv_owner_writable(c->o, c->m->fh, true);
 	if (!rc)
 		rc = map_reply(c, 0);
 	c->r->len = rc ? 0 : c->r->attr.size;
-	if (rc)
-		csv_owner_returned(c->o, c->peer->node, m->fh, seq, 0);
-	c->r->seq = seq;
 	return rc;
 }
 
 int csv_owner_op_layoutreturn(struct csv_op_ctx *c)
 {
-	csv_owner_returned(c->o, c->peer->node, c->m->fh, c->m->seq, c->m->flags);
-	return 0;
+	int rc = csv_owner_returned(c->o, c->peer->node, c->m->fh, c->m->seq, c->m->flags & CSV_IO_WROTE);
+
+	return c->m->seq ? 0 : rc; /* number 0 only asks for the new time */
 }
 
 int csv_owner_op_prepare(struct csv_op_ctx *c)

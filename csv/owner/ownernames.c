@@ -121,21 +121,27 @@ int csv_owner_op_link(struct csv_op_ctx *c)
 	return rc;
 }
 
+/* Under ns_lock: only now is it certain which inode has the name. */
+static int named_break(struct csv_op_ctx *c, struct csv_fh dir, const char *name, struct csv_attr *ret_attr)
+{
+	int rc = csv_fs_lookup(c->o->fs, dir, name, ret_attr);
+
+	if (rc != -ENOENT)
+		return rc ? rc : csv_owner_lease_break(c, ret_attr->fh);
+	*ret_attr = (struct csv_attr){ 0 };
+	return 0;
+}
+
 /*
  * Under ns_lock, before a name is unlinked or replaced: keeps the inode if the file is open (rule
  * C3).
  */
-static int victim_keep(struct csv_op_ctx *c, struct csv_fh dir, const char *name,
-		       struct csv_fh *ret_kept)
+static int victim_keep(struct csv_op_ctx *c, struct csv_attr a, struct csv_fh *ret_kept)
 {
-	struct csv_attr a;
 	bool exclusive;
 	int rc;
 
 	ret_kept->ino = 0;
-	rc = csv_fs_lookup(c->o->fs, dir, name, &a);
-	if (rc)
-		return rc == -ENOENT ? 0 : rc;
 	if (!S_ISREG(a.mode) || a.nlink > 1 || !is_open(c->o, a.fh, &exclusive))
 		return 0;
 	if (exclusive)
@@ -174,12 +180,15 @@ static bool is_ours(const struct csv_op_ctx *c, struct csv_fh dir, const char *n
 int csv_owner_op_unlink(struct csv_op_ctx *c, bool directory)
 {
 	struct csv_fh kept = { 0 };
+	struct csv_attr victim;
 	int rc;
 
 	if (is_ours(c, c->m->fh, c->m->name))
 		return -EPERM;
 	pthread_mutex_lock(&c->o->ns_lock);
-	rc = directory ? 0 : victim_keep(c, c->m->fh, c->m->name, &kept);
+	rc = named_break(c, c->m->fh, c->m->name, &victim);
+	if (!rc && !directory)
+		rc = victim_keep(c, victim, &kept);
 	if (!rc) {
 		rc = csv_fs_unlink(c->o->fs, c->m->fh, c->m->name, directory);
 		victim_kept(c, kept, !rc);
@@ -192,6 +201,7 @@ int csv_owner_op_rename(struct csv_op_ctx *c)
 {
 	const struct csv_rpc_msg *m = c->m;
 	struct csv_fh kept = { 0 };
+	struct csv_attr source, victim;
 	bool same;
 	int rc;
 
@@ -203,8 +213,12 @@ int csv_owner_op_rename(struct csv_op_ctx *c)
 	rc = csv_owner_rename_guard(c, &same);
 	if (!rc && same)
 		goto out;
+	if (!rc)
+		rc = named_break(c, m->fh, m->name, &source);
+	if (!rc)
+		rc = named_break(c, m->fh2, m->name2, &victim);
 	if (!rc && !m->flags)
-		rc = victim_keep(c, m->fh2, m->name2, &kept);
+		rc = victim_keep(c, victim, &kept);
 	if (!rc) {
 		rc = csv_fs_rename(c->o->fs, m->fh, m->name, m->fh2, m->name2, m->flags);
 		victim_kept(c, kept, !rc);

@@ -117,6 +117,10 @@ static int op_do(struct csv_op_ctx *c, enum csv_rpc_op op)
 		return csv_owner_op_shrink(c);
 	case CSV_OP_LAYOUTGET:
 		return csv_owner_op_layoutget(c);
+	case CSV_OP_RESERVE:
+		return csv_owner_op_reserve(c);
+	case CSV_OP_COMMIT:
+		return csv_owner_op_commit(c);
 	case CSV_OP_LAYOUTRETURN:
 		return csv_owner_op_layoutreturn(c);
 	case CSV_OP_RESOLVE:
@@ -161,6 +165,18 @@ static int op_do(struct csv_op_ctx *c, enum csv_rpc_op op)
 	default:
 		return -EOPNOTSUPP;
 	}
+}
+
+/* Keeps what clients cache, and what they have yet to commit, coherent with the operation. */
+static int op_coherent(struct csv_op_ctx *c, enum csv_rpc_op op)
+{
+	int rc = csv_owner_windows_before(c, op);
+
+	if (!rc)
+		rc = csv_owner_leases_before(c, op);
+	if (!rc)
+		rc = op_do(c, op);
+	return rc ? rc : csv_owner_windows_after(c, op);
 }
 
 /* The previous owner did this operation: what it left is the answer. */
@@ -217,6 +233,7 @@ static void replay_finish(struct csv_owner *o, const struct csv_peer *peer,
 
 	h.kind = CSV_RPC_REPLY;
 	h.status = status;
+	h.flags = 0;
 	len = csv_rpc_encode(&h, r, kept, sizeof(kept));
 	pthread_mutex_lock(&o->lock);
 	csv_replay_finish(&o->replay, &op, len > 0 && status <= 0 ? kept : NULL,
@@ -229,7 +246,8 @@ int32_t csv_owner_serve(struct csv_owner *o, const struct csv_peer *peer,
 			const struct csv_rpc_hdr *hdr, const struct csv_rpc_msg *msg,
 			struct csv_rpc_msg *r, void *buf)
 {
-	struct csv_op_ctx c = { o, peer, msg, r, buf, hdr->flags & CSV_HDR_RETRY };
+	struct csv_op_ctx c = { .o = o, .peer = peer, .m = msg, .r = r, .buf = buf, .retry = hdr->flags & CSV_HDR_RETRY,
+				.session = hdr->flags & CSV_HDR_LEASES ? hdr->key : 0 };
 	struct csv_osession *s = &o->sessions[peer->node - 1];
 	const int32_t repeat = csv_op_in_grace(hdr->op) ? CSV_STATUS_MOVED : CSV_STATUS_GRACE;
 	bool once = !csv_op_idempotent(hdr->op);
@@ -241,17 +259,21 @@ int32_t csv_owner_serve(struct csv_owner *o, const struct csv_peer *peer,
 	r->seq = r->version = r->len = r->off = 0;
 	r->data = NULL;
 	r->data_bytes = 0;
+	r->leases.epoch = r->leases.renewed = r->leases.count = 0;
 	pthread_mutex_lock(&o->lock);
 	if (o->mode == OWNER_CLOSING || hdr->term != o->config.term || !s->up ||
-	    s->instance != peer->instance)
+	    s->instance != peer->instance || (c.session && c.session < s->number))
 		status = CSV_STATUS_MOVED;
 	else if (!csv_op_in_grace(hdr->op) && (o->mode == OWNER_GRACE || !s->reclaimed))
 		status = CSV_STATUS_GRACE;
-	else if (o->remount == OWNER_REMOUNT_RUNNING && (!csv_op_in_grace(hdr->op) || hdr->op == CSV_OP_RECLAIM))
+	else if (o->remount == OWNER_REMOUNT_RUNNING &&
+		 (!csv_op_in_grace(hdr->op) || hdr->op == CSV_OP_RECLAIM || hdr->op == CSV_OP_COMMIT))
 		status = repeat;
 	else {
 		o->inside++;
 		s->inside++;
+		s->number = c.session ? c.session : s->number;
+		c.epoch = o->leases.nodes[peer->node - 1].epoch;
 	}
 	pthread_mutex_unlock(&o->lock);
 	if (status)
@@ -271,7 +293,7 @@ int32_t csv_owner_serve(struct csv_owner *o, const struct csv_peer *peer,
 		}
 	}
 	c.retry |= hdr->seq && s->interrupted[hdr->slot] == hdr->seq;
-	status = op_do(&c, hdr->op);
+	status = op_coherent(&c, hdr->op);
 	if (csv_owner_remounts(o, status)) {
 		s->interrupted[hdr->slot] = hdr->seq;
 		status = repeat;
@@ -286,6 +308,7 @@ int32_t csv_owner_serve(struct csv_owner *o, const struct csv_peer *peer,
 	if (once)
 		replay_finish(o, peer, hdr, r, status);
 out:
+	csv_owner_leases_after(&c, hdr->op, status);
 	pthread_mutex_lock(&o->lock);
 	s->inside--;
 	pthread_mutex_unlock(&o->lock);

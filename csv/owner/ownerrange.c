@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* SEEK_DATA, SEEK_HOLE and copy_file_range(). A copy obeys every rule of reads and writes. */
 #include <errno.h>
+#include <sys/param.h>
 #include <unistd.h>
 
+#include "csv/owner/fswindow.h"
 #include "csv/owner/owner_priv.h"
 
 /* An owner change and a fence wait for the operation. */
@@ -28,7 +30,9 @@ int csv_owner_op_seek(struct csv_op_ctx *c)
 static long piece_copy(const struct csv_op_ctx *copy, uint64_t done)
 {
 	struct csv_rpc_msg m = { .fh = copy->m->fh, .off = copy->m->off + done }, r = { 0 };
-	struct csv_op_ctx c = { copy->o, copy->peer, &m, &r, copy->buf, false };
+	struct csv_op_ctx c = {
+		.o = copy->o, .peer = copy->peer, .m = &m, .r = &r, .buf = copy->buf
+	};
 	uint64_t left = copy->m->len - done;
 	int rc;
 
@@ -44,6 +48,23 @@ static long piece_copy(const struct csv_op_ctx *copy, uint64_t done)
 	return rc ? rc : (long)m.data_bytes;
 }
 
+/* Whole blocks, by the array or with one journal commit. Bytes, which may be 0, or -errno. */
+static int64_t blocks_copy(const struct csv_op_ctx *c, struct csv_wire_extent e,
+			   struct csv_fs_file *to)
+{
+	int64_t rc = 0;
+
+	e.file_off = c->m->off2;
+	if (csv_offload_copies(c->o->offload))
+		rc = csv_offload_copy(c->o->offload, e.dev_off, to, e.file_off, e.len);
+	if (rc || e.len < CSV_RPC_DATA_MAX)
+		return rc;
+	e.len = MIN(e.len - e.len % CSV_FS_BLOCK, COPY_BYTES_MAX);
+	rc = csv_fs_window_rewrite(to, c->o->config.data_device, e, c->buf);
+	rc = rc ? rc : csv_fs_fsync(to);
+	return rc ? rc : (int64_t)e.len;
+}
+
 /* The source is only tried for its lock: an opposite copy may hold it. */
 static int64_t extent_copy(const struct csv_op_ctx *c, struct csv_ofile *from, struct csv_ofile *to)
 {
@@ -57,7 +78,7 @@ static int64_t extent_copy(const struct csv_op_ctx *c, struct csv_ofile *from, s
 		if (csv_fs_size(from->file, &size) == 0 && m->off < size &&
 		    csv_fs_extent(from->file, m->off,
 				  size - m->off < m->len ? size - m->off : m->len, &e) == 1)
-			done = csv_offload_copy(c->o->offload, e.dev_off, to->file, m->off2, e.len);
+			done = blocks_copy(c, e, to->file);
 		pthread_rwlock_unlock(&from->io);
 	}
 	pthread_mutex_lock(&c->o->lock);
@@ -67,13 +88,13 @@ static int64_t extent_copy(const struct csv_op_ctx *c, struct csv_ofile *from, s
 	return done;
 }
 
-/* Bytes, 0 if the array did nothing, or -errno. */
-static int64_t array_copy(struct csv_op_ctx *c)
+/* Bytes, 0 if the range must be copied in pieces, or -errno. */
+static int64_t large_copy(struct csv_op_ctx *c)
 {
 	struct csv_ofile *from, *to;
 	int64_t done = 0;
 
-	if (!csv_offload_copies(c->o->offload) || c->m->off % CSV_FS_BLOCK ||
+	if (c->m->len < CSV_RPC_DATA_MAX || (c->m->off | c->m->off2) % CSV_FS_BLOCK ||
 	    csv_owner_file_get(c->o, c->m->fh, &from))
 		return 0;
 	if (csv_owner_file_get(c->o, c->m->fh2, &to) == 0) {
@@ -94,7 +115,7 @@ int csv_owner_op_copy(struct csv_op_ctx *c)
 
 	if ((c->m->off | c->m->off2 | c->m->len) > INT64_MAX)
 		return -EINVAL;
-	piece = array_copy(c);
+	piece = large_copy(c);
 	c->r->len = piece > 0 ? (uint64_t)piece : 0;
 	if (piece)
 		return piece < 0 ? (int)piece : 0;

@@ -8,8 +8,10 @@
 
 #include "common/cl_log.h"
 #include "csv/fairlock.h"
+#include "csv/owner/fswindow.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 bool csv_owner_enter(struct csv_owner *o)
@@ -102,7 +104,7 @@ static struct csv_ofile *file_reap(struct csv_owner *o, struct csv_fh fh)
 	while (*at && !csv_fh_equal((*at)->fh, fh))
 		at = &(*at)->next;
 	f = *at;
-	if (!f || f->refs || csv_layout_find(&o->layouts, fh))
+	if (!f || f->refs || f->spare_ticket || csv_layout_find(&o->layouts, fh))
 		return NULL;
 	*at = f->next;
 	return f;
@@ -128,10 +130,43 @@ void csv_owner_file_put(struct csv_owner *o, struct csv_ofile *f)
 	file_free(f);
 }
 
+/* Under lock. */
+static bool spare_abandoned(const struct csv_owner *o, const struct csv_ofile *f)
+{
+	return f && f->spare_ticket && f->spare_ticket != csv_layout_ticket(&o->layouts, f->fh);
+}
+
+void csv_owner_spare_free(struct csv_owner *o, struct csv_fh fh)
+{
+	struct csv_ofile *f;
+	bool abandoned;
+
+	pthread_mutex_lock(&o->lock);
+	for (f = *bucket_of(o, fh); f && !csv_fh_equal(f->fh, fh); f = f->next)
+		;
+	abandoned = spare_abandoned(o, f);
+	if (abandoned)
+		f->refs++;
+	pthread_mutex_unlock(&o->lock);
+	if (!abandoned)
+		return;
+	pthread_rwlock_wrlock(&f->io);
+	pthread_mutex_lock(&o->lock);
+	abandoned = spare_abandoned(o, f);
+	pthread_mutex_unlock(&o->lock);
+	if (abandoned) {
+		(void)csv_fs_window_free(f->file, f->spare.file_off, f->spare.len);
+		f->spare_ticket = 0;
+	}
+	pthread_rwlock_unlock(&f->io);
+	csv_owner_file_put(o, f);
+}
+
 void csv_owner_file_gone(struct csv_owner *o, struct csv_fh fh, bool orphan)
 {
 	struct csv_ofile *f;
 
+	csv_owner_spare_free(o, fh);
 	pthread_mutex_lock(&o->ns_lock);
 	pthread_mutex_lock(&o->lock);
 	f = file_reap(o, fh);
@@ -194,6 +229,8 @@ static int recall_wait(struct csv_owner *o, struct csv_fh fh, uint32_t tell, uin
 	if (rc == -ETIMEDOUT)
 		missing = csv_layout_awaited(&o->layouts, fh, except);
 	pthread_mutex_unlock(&o->lock);
+	if (!rc)
+		csv_owner_spare_free(o, fh);
 	if (missing)
 		o->config.unanswered(o->config.arg, missing, fh);
 	return rc;
@@ -291,24 +328,108 @@ void csv_owner_change_end(struct csv_owner *o, struct csv_fh fh, bool quiet)
 		csv_owner_file_gone(o, fh, true);
 }
 
-void csv_owner_returned(struct csv_owner *o, uint32_t node, struct csv_fh fh, uint64_t seq,
-			uint32_t flags)
+/* ---- leases ---- */
+
+static void ignored_report(struct csv_owner *o, const struct csv_lease_change *change)
 {
-	bool touch = flags & CSV_IO_WROTE && csv_owner_enter(o);
-	struct csv_ofile *f;
+	char text[CSV_OWNER_TEXT];
+
+	for (uint32_t node = 1; node <= CL_NODES_MAX; node++) {
+		if (!(change->ignored & csv_node_bit(node)))
+			continue;
+		snprintf(text, sizeof(text),
+			 "node %u did not return its lease on inode %llx; the lease has expired, and the node "
+			 "caches no names or attributes for %u s",
+			 node, (unsigned long long)change->fh.ino, CSV_LEASE_REFUSAL_MS / 1000);
+		o->config.warn(o->config.arg, "lease-unanswered", text);
+	}
+}
+
+/* Under lock.  Leases were recalled when the file got its writer or VM, and none was granted since. */
+static uint32_t possible_holders(const struct csv_owner *o, struct csv_fh fh, uint32_t node)
+{
+	const struct csv_lfile *f = csv_layout_find(&o->layouts, fh);
+
+	if (!f || !(f->writer || f->x_node))
+		return UINT32_MAX;
+	/* The reply that ends the writer's own lease may be on its way. */
+	return f->x_node || f->writer == node ? 0 : csv_node_bit(f->writer);
+}
+
+int csv_owner_lease_recall(struct csv_owner *o, struct csv_fh fh, uint32_t node, uint64_t session,
+			   struct csv_lease_change *ret_change)
+{
+	uint32_t nodes, wait_ms;
+	int rc = 0;
 
 	pthread_mutex_lock(&o->lock);
-	(void)csv_layout_returned(&o->layouts, fh, node, seq);
+	nodes = possible_holders(o, fh, node);
+	if (session && session == o->sessions[node - 1].number)
+		nodes &= ~csv_node_bit(node);
+	*ret_change = csv_leases_begin(&o->leases, fh, nodes, cl_now_ms());
+	pthread_mutex_unlock(&o->lock);
+	if (!nodes)
+		return 0;
+	csv_owner_recall_send(o, ret_change->awaited, fh, ret_change->version, CSV_RECALL_LEASE);
+	pthread_mutex_lock(&o->lock);
+	while (rc != -ESHUTDOWN && (wait_ms = csv_leases_wait_ms(&o->leases, ret_change, cl_now_ms()))) {
+		const struct timespec until = cl_now_after_ms(wait_ms);
+
+		rc = csv_owner_wait(o, &until);
+	}
+	pthread_mutex_unlock(&o->lock);
+	ignored_report(o, ret_change);
+	return rc == -ESHUTDOWN ? rc : 0;
+}
+
+void csv_owner_lease_end(struct csv_owner *o, const struct csv_lease_change *change)
+{
+	pthread_mutex_lock(&o->lock);
+	csv_leases_end(&o->leases, change);
+	pthread_mutex_unlock(&o->lock);
+}
+
+/* ---- returns ---- */
+
+static void return_count(struct csv_owner *o, uint32_t node, struct csv_fh fh, uint64_t seq, bool lease)
+{
+	pthread_mutex_lock(&o->lock);
+	if (lease)
+		csv_leases_returned(&o->leases, fh, node, seq);
+	else
+		(void)csv_layout_returned(&o->layouts, fh, node, seq);
 	pthread_cond_broadcast(&o->cond);
 	pthread_mutex_unlock(&o->lock);
-	/*
-	 * After the return is counted: it costs a write to the journal, and a VM may be standing
-	 * still between two nodes.
-	 */
-	if (touch && !csv_owner_file_get(o, fh, &f)) {
-		(void)csv_fs_touch(f->file);
+}
+
+int csv_owner_returned(struct csv_owner *o, uint32_t node, struct csv_fh fh, uint64_t seq,
+		       uint32_t flags)
+{
+	struct csv_lease_change change;
+	const struct csv_lfile *l;
+	struct csv_ofile *f;
+	bool disk;
+	int rc;
+
+	if (!(flags & CSV_IO_WROTE) || !csv_owner_enter(o)) {
+		return_count(o, node, fh, seq, flags & CSV_RECALL_LEASE);
+		return 0;
+	}
+	pthread_mutex_lock(&o->lock);
+	l = csv_layout_find(&o->layouts, fh);
+	disk = l && l->x_node;
+	pthread_mutex_unlock(&o->lock);
+	rc = csv_owner_lease_recall(o, fh, node, 0, &change);
+	/* The new time costs a write to the journal, and a VM may be paused between two nodes. */
+	if (disk)
+		return_count(o, node, fh, seq, false);
+	if (!rc && !(rc = csv_owner_file_get(o, fh, &f))) {
+		rc = csv_fs_writable(f->file) == -EPERM ? 0 : csv_fs_touch(f->file);
 		csv_owner_file_put(o, f);
 	}
-	if (touch)
-		csv_owner_leave(o);
+	csv_owner_lease_end(o, &change);
+	if (!disk)
+		return_count(o, node, fh, seq, false);
+	csv_owner_leave(o);
+	return rc;
 }

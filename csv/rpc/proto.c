@@ -30,6 +30,7 @@ enum {
 	F_OFF2 = 1u << 16,
 	F_LOCK = 1u << 17,
 	F_DATA = 1u << 18,
+	F_LEASES = 1u << 19,
 };
 
 enum {
@@ -96,6 +97,8 @@ static const struct op_desc ops[CSV_OP_COUNT] = {
 	[CSV_OP_SEAL] = {"seal", F_FH | F_VM, 0, 0},
 	[CSV_OP_MAP] = {"map", F_FH | F_OFF | F_VER, F_ATTR | F_FLAGS | F_VER | F_DATA, 0},
 	[CSV_OP_PIN] = {"pin", F_FH | F_VM | F_GEN, 0, 0},
+	[CSV_OP_RESERVE] = {"reserve", F_FH | F_OFF | F_LEN, F_SEQ | F_DATA, 0},
+	[CSV_OP_COMMIT] = {"commit", F_FH | F_DATA, 0, P_GRACE},
 	[CSV_OP_RECALL] = {"recall", F_FH | F_FLAGS | F_SEQ, F_FH | F_FLAGS | F_SEQ, P_GRACE},
 };
 
@@ -133,7 +136,7 @@ static uint32_t fields_of(const struct csv_rpc_hdr *hdr)
 		return 0;
 	if (hdr->kind == CSV_RPC_REQUEST)
 		return d->request;
-	return hdr->status ? 0 : d->reply;
+	return (hdr->status ? 0 : d->reply) | (hdr->flags & CSV_HDR_LEASES ? F_LEASES : 0);
 }
 
 static void fh_write(struct cl_writer *w, struct csv_fh fh)
@@ -209,6 +212,36 @@ static void lock_read(struct cl_reader *r, struct csv_lock *lock)
 		r->bad = true;
 }
 
+static void leases_write(struct cl_writer *w, const struct csv_lease_report *report)
+{
+	cl_write_u64(w, report->epoch);
+	cl_write_u8(w, report->renewed);
+	cl_write_u8(w, report->count);
+	for (const struct csv_lease *l = report->at; l < report->at + report->count; l++) {
+		fh_write(w, l->fh);
+		cl_write_u64(w, l->version);
+		cl_write_u8(w, l->flags);
+		if (l->flags & CSV_LEASE_GRANTED)
+			attr_write(w, &l->attr);
+	}
+}
+
+static void leases_read(struct cl_reader *r, struct csv_lease_report *report)
+{
+	report->epoch = cl_read_u64(r);
+	report->renewed = cl_read_u8(r);
+	report->count = cl_read_u8(r);
+	r->bad |= report->renewed > 1 || report->count > CSV_LEASES_MAX;
+	for (struct csv_lease *l = report->at; !r->bad && l < report->at + report->count; l++) {
+		l->fh = fh_read(r);
+		l->version = cl_read_u64(r);
+		l->flags = cl_read_u8(r);
+		r->bad |= l->flags > (CSV_LEASE_CHANGED | CSV_LEASE_GRANTED);
+		if (l->flags & CSV_LEASE_GRANTED)
+			attr_read(r, &l->attr);
+	}
+}
+
 static void body_write(struct cl_writer *w, uint32_t f, const struct csv_rpc_msg *m)
 {
 	if (f & F_FH)
@@ -262,6 +295,8 @@ static void body_write(struct cl_writer *w, uint32_t f, const struct csv_rpc_msg
 		if (m->data_bytes)
 			cl_write_bytes(w, m->data, m->data_bytes);
 	}
+	if (f & F_LEASES)
+		leases_write(w, &m->leases);
 }
 
 static void body_read(struct cl_reader *r, uint32_t f, struct csv_rpc_msg *m)
@@ -317,6 +352,8 @@ static void body_read(struct cl_reader *r, uint32_t f, struct csv_rpc_msg *m)
 		if (m->data_bytes)
 			m->data = cl_read_ref(r, m->data_bytes);
 	}
+	if (f & F_LEASES)
+		leases_read(r, &m->leases);
 }
 
 long csv_rpc_encode(struct csv_rpc_hdr *hdr, const struct csv_rpc_msg *msg, void *buf,

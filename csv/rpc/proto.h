@@ -96,6 +96,8 @@ enum csv_rpc_op {
 	/* From here on only after CSV_HELLO_R4. */
 	CSV_OP_MAP, /* the extents from off on; -ESTALE unless version is 0, or the file has only grown since */
 	CSV_OP_PIN, /* no block of this VM's disk is freed until the node closes the file or reconnects */
+	CSV_OP_RESERVE, /* a window for direct writes (batch.h) */
+	CSV_OP_COMMIT,	/* what was written there; ends the window */
 	CSV_OP_COUNT,
 };
 
@@ -110,6 +112,7 @@ enum csv_rpc_kind {
 #define CSV_STATUS_RECALL 3 /* a recall is in progress (RECALLCONFLICT): no layout now */
 
 #define CSV_HDR_RETRY (1u << 0) /* sent before; the reply was lost */
+#define CSV_HDR_LEASES (1u << 1) /* request: key is the client's session; reply: the body ends with leases */
 
 struct csv_rpc_hdr {
 	enum csv_rpc_kind kind;
@@ -182,12 +185,38 @@ static inline struct timespec csv_timespec(int64_t ns)
 #define CSV_RECLAIM_HELD  (1u << 2) /* and its layout is in use */
 #define CSV_RECLAIM_SHARED (1u << 3)
 #define CSV_RECALL_DISPLACED (1u << 0) /* a higher generation has the file now */
+#define CSV_RECALL_LEASE  (1u << 2) /* request and reply: of the leases in fh's slot below version `seq` */
 #define CSV_RECALL_WAKE	  (1u << 1) /* no recall and no reply: lock holder `seq` should ask again */
 
 #define CSV_MODE_CACHED (1u << 16) /* in attr.mode: the file uses the page cache */
 
 struct csv_statfs {
 	uint64_t bsize, blocks, bfree, bavail, files, ffree;
+};
+
+/* Leases on attributes and directory entries: csv/owner/leases.h. */
+#define CSV_LEASE_MS	  2000u
+#define CSV_LEASE_SLOTS	  16381u
+#define CSV_LEASES_MAX	  4u /* a rename changes so many inodes */
+#define CSV_LEASE_CHANGED (1u << 0) /* by this operation */
+#define CSV_LEASE_GRANTED (1u << 1) /* and attr is set */
+
+static inline unsigned csv_lease_slot(struct csv_fh fh)
+{
+	return (unsigned)(fh.ino % CSV_LEASE_SLOTS);
+}
+
+struct csv_lease {
+	struct csv_fh fh;
+	uint64_t version; /* of its slot */
+	uint8_t flags;
+	struct csv_attr attr;
+};
+
+struct csv_lease_report {
+	uint64_t epoch;
+	uint8_t renewed, count;
+	struct csv_lease at[CSV_LEASES_MAX];
 };
 
 /* The fields of all operations.  The table in proto.c says which ones an operation has. */
@@ -210,6 +239,7 @@ struct csv_rpc_msg {
 	uint64_t version; /* of the file's map */
 	uint64_t off2;	  /* in fh2 */
 	struct csv_lock lock;
+	struct csv_lease_report leases;
 	const void *data; /* borrowed */
 	uint32_t data_bytes;
 };

@@ -123,7 +123,7 @@ static int reply(struct conn *c, const struct csv_rpc_hdr *req, int32_t status,
 
 	h.kind = CSV_RPC_REPLY;
 	h.status = status;
-	h.flags = 0;
+	h.flags &= CSV_HDR_LEASES;
 	pthread_mutex_lock(&c->send_lock);
 	rc = csv_rpc_send(c->tls, &h, r);
 	pthread_mutex_unlock(&c->send_lock);
@@ -156,6 +156,7 @@ static void serve(struct conn *c, struct csv_rpc_msg *m, struct csv_rpc_msg *r)
 
 		if (h.kind != CSV_RPC_REQUEST || greeted == (h.op == CSV_OP_HELLO))
 			return;
+		r->leases = (struct csv_lease_report){ 0 };
 		if (!greeted) {
 			status = hello(c, &h, m, &recall, r);
 			greeted = true;

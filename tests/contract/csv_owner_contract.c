@@ -27,7 +27,8 @@ void *buf;
 unsigned recalls[3];
 static struct csv_fh recalled_fh;
 static uint64_t recalled_seq;
-static bool answers = true;
+unsigned lease_warnings;
+bool answers = true;
 static bool says_nothing; /* a csvd of the release before */
 static uint32_t unanswered_by;
 
@@ -78,6 +79,11 @@ static void on_unanswered(void *arg, uint32_t nodes, struct csv_fh fh)
 		unanswered_by = nodes;
 }
 
+static void on_warning(void *arg, const char *state, const char *text)
+{
+	lease_warnings += !strcmp(state, "lease-unanswered");
+}
+
 static int32_t ask_as(uint32_t node, enum csv_rpc_op op, uint64_t seq, uint32_t hdr_flags)
 {
 	struct csv_rpc_hdr h = {.kind = CSV_RPC_REQUEST, .op = op, .term = term, .slot = 1, .seq = seq,
@@ -118,6 +124,7 @@ static int start(bool fresh)
 	config.fresh = fresh;
 	config.changed = on_change;
 	config.unanswered = on_unanswered;
+	config.warn = on_warning;
 	config.recall_ms = 1500; /* a busy machine does its truncates in less */
 	config.grants_ms = 500;
 	rc = csv_owner_start(&config, &owner, error);
@@ -474,7 +481,7 @@ int main(void)
 	}
 	bad = start(true) ? 1
 			  : name_space() || image_make(&fh) || layouts(fh) ||
-				    deserted(fh) || under_way(fh) || renames() || granted(fh) ||
+				    deserted(fh) || under_way(fh) || renames() || keeps() || granted(fh) ||
 				    displaced_while_redirected(fh) || exclusive(fh) ||
 				    grows(fh) || takeover(fh);
 	printf("%s\n", bad ? "FAIL" : "ok");

@@ -11,6 +11,8 @@ extern struct csv_rpc_msg m, r; /* asked, answered */
 extern uint64_t keys[3], term;
 extern void *buf;
 extern unsigned recalls[3]; /* that a node was sent */
+extern unsigned lease_warnings;
+extern bool answers; /* the nodes answer recalls */
 
 int32_t ask(uint32_t node, enum csv_rpc_op op);
 void msg(struct csv_fh fh, const char *name);
@@ -26,5 +28,7 @@ int grows(struct csv_fh img);
 int renames(void);
 /* csv_owner_locks.c: as that; it changes the term. */
 int locks(struct csv_fh img);
+/* csv_owner_mount.c: as that. */
+int keeps(void);
 
 #endif

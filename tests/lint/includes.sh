@@ -67,7 +67,7 @@ third_party() {
 		# what the pure parts of clusterd (core, log, replica) and of the others may not see
 		ret='common/* clusterd/admission/* clusterd/balance/* clusterd/config/* clusterd/ctl/* clusterd/effects/*
 			clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/source_qemu.c clusterd/network/* clusterd/notices/* clusterd/protect/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
-			csv/lanes.h csv/multipath.h csv/space.h csv/lock_report.h csv/disk/disk.h csv/disk/diskjournal.h csv/owner/owner.h scsi3pr/tool_*.h vmm/vm_config.c vmm/config/* images/tool/* fencing/ask_json.c fencing/agent/main.c console/*'
+			csv/lanes.h csv/multipath.h csv/space.h csv/lock_report.h csv/writeback.h csv/disk/disk.h csv/disk/diskjournal.h csv/owner/owner.h scsi3pr/tool_*.h vmm/vm_config.c vmm/config/* images/tool/* fencing/ask_json.c fencing/agent/main.c console/*'
 		;;
 	qb/*) ret='clusterd/daemon.h clusterd/*_qb.c clusterd/*_qb.h clusterd/main.c clusterd/ctl/*_qb.c' ;;
 	*) ret='' ;;

@@ -45,6 +45,13 @@ check_PROGRAMS += tests/sim/locks/simulator
 tests_sim_locks_simulator_SOURCES = tests/sim/locks/main.c tests/sim/locks/world.c tests/sim/locks/world.h $(csv_lock_sources)
 tests_sim_locks_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 
+# The mount's leases and windows, likewise.
+check_PROGRAMS += tests/sim/mount/simulator
+tests_sim_mount_simulator_SOURCES = tests/sim/mount/main.c tests/sim/mount/names.c tests/sim/mount/windows.c tests/sim/mount/sim.h \
+	csv/owner/leases.c csv/owner/layout.c csv/client/cache.c csv/rpc/batch.c
+tests_sim_mount_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
+tests_sim_mount_simulator_LDADD = libcommon.a
+
 # Fencing on a share, likewise.
 check_PROGRAMS += tests/sim/share/simulator
 tests_sim_share_simulator_SOURCES = tests/sim/share/main.c clusterd/shares/claim.c
@@ -69,11 +76,12 @@ SEEDS = 2000
 MUTANT_SEEDS = 10000
 SIM_JOBS = 2
 .PHONY: sim mutants scenarios
-sim: tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/sim/locks/simulator tests/sim/share/simulator tests/sim/protect/simulator
+sim: tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/sim/locks/simulator tests/sim/mount/simulator tests/sim/share/simulator tests/sim/protect/simulator
 	tests/sim/simulator --seeds $(SEEDS) --jobs $(SIM_JOBS)
 	tests/sim/csv/simulator --seeds $(SEEDS)
 	tests/sim/path/simulator --seeds $(SEEDS)
 	tests/sim/locks/simulator --seeds $(SEEDS)
+	tests/sim/mount/simulator --seeds $$(($(SEEDS) / 10 + 1))
 	tests/sim/share/simulator --seeds $(SEEDS)
 	FEWER=1 tests/sim/protect/simulator --seeds $$(($(SEEDS) / 100))
 scenarios: tests/sim/simulator

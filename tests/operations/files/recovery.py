@@ -95,7 +95,7 @@ def csvd_killed(d):
 
 
 def level_set(d, index, posix):
-    """Repeats clusterd's `configure`, as it is below or at level 9."""
+    """Repeats clusterd's `configure`, as it is at level 8 or at the cluster's level."""
     nodes = d.cluster.status()["nodes"]
     this = next(node for node in nodes if node["name"] == d.nodes[index])
     for node in nodes:
@@ -103,7 +103,8 @@ def level_set(d, index, posix):
                                                 "-in /var/lib/holdfast/tls/csvd.pem")
         node["admission"] = int((subject.partition("serialNumber")[2] or "= 0").split()[1])
     d.csvd(index, "configure", node=this["id"], name=this["name"], address=this["address"],
-           epoch=d.csvd(index, "status")["epoch"], nodes=nodes, posix=posix)
+           epoch=d.csvd(index, "status")["epoch"], nodes=nodes, posix=posix, write_same=posix,
+           level=d.cluster.status()["level"] if posix else 8)
     wait_until(d.cluster.setup_s, "stuck", lambda: {"state": "direct", "cluster_locks": posix} != {
         key: value for key, value in d.access(index).items() if key in ("state", "cluster_locks")})
 

@@ -2,7 +2,9 @@
 """A program on a node: evaluates one line of Python at a time, and answers with repr()."""
 import errno
 import fcntl
+import mmap
 import os
+import re
 import signal
 import sqlite3
 import struct
@@ -16,6 +18,30 @@ FLOCK = "hhqqi4x"
 
 def rw(path):
     return os.open(path, os.O_RDWR | os.O_CREAT)
+
+
+def fill(fd, offset, count, byte, skew=16):
+    """From a buffer that begins `skew` bytes into a page."""
+    pages = mmap.mmap(-1, skew + count)
+    pages[skew:] = byte * count
+    assert os.pwrite(fd, memoryview(pages)[skew:], offset) == count
+
+
+def runs(fd):
+    """The file as (byte, count) pairs."""
+    data, found, at = os.pread(fd, 64 << 20, 0), [], 0
+    while byte := data[at:at + 1]:
+        found.append((byte, re.compile(re.escape(byte) + b"+").match(data, at).end() - at))
+        at += found[-1][1]
+    return found
+
+
+def attributes(path):
+    """All but the device, which differs between nodes."""
+    if not os.path.lexists(path):
+        return None
+    st = os.lstat(path)
+    return *st[:2], *st[3:7], st.st_mtime_ns, st.st_ctime_ns
 
 
 def lock(fd, kind, start=0, length=0, command=fcntl.F_SETLK):
@@ -89,7 +115,7 @@ def main():
     signal.signal(signal.SIGALRM, alarm)
     os.umask(0)
     os.chdir(sys.argv[1])
-    scope = {**vars(os), **vars(fcntl), **globals(), "mmap": __import__("mmap").mmap}
+    scope = {**vars(os), **vars(fcntl), **globals(), "mmap": mmap.mmap}
     for line in sys.stdin:
         try:
             answer = eval(line, scope)
