@@ -52,6 +52,14 @@ tests_sim_mount_simulator_SOURCES = tests/sim/mount/main.c tests/sim/mount/names
 tests_sim_mount_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 tests_sim_mount_simulator_LDADD = libcommon.a
 
+# Thin images with I/O in flight, likewise.
+check_PROGRAMS += tests/sim/images/simulator
+tests_sim_images_simulator_SOURCES = tests/sim/images/main.c tests/sim/images/world.c tests/sim/images/world.h \
+	tests/sim/images/file.c tests/sim/images/file.h images/space.c images/vhdx_table.c images/vhdx_write.c \
+	images/qcow2_table.c images/qcow2_write.c images/qcow2_commit.c images/qcow2_compact.c images/qcow2_change.c
+tests_sim_images_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
+tests_sim_images_simulator_LDADD = libimages.a libcommon.a
+
 # Fencing on a share, likewise.
 check_PROGRAMS += tests/sim/share/simulator
 tests_sim_share_simulator_SOURCES = tests/sim/share/main.c clusterd/shares/claim.c
@@ -76,7 +84,7 @@ SEEDS = 2000
 MUTANT_SEEDS = 10000
 SIM_JOBS = 2
 .PHONY: sim mutants scenarios
-sim: tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/sim/locks/simulator tests/sim/mount/simulator tests/sim/share/simulator tests/sim/protect/simulator
+sim: tests/sim/images/simulator tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/sim/locks/simulator tests/sim/mount/simulator tests/sim/share/simulator tests/sim/protect/simulator
 	tests/sim/simulator --seeds $(SEEDS) --jobs $(SIM_JOBS)
 	tests/sim/csv/simulator --seeds $(SEEDS)
 	tests/sim/path/simulator --seeds $(SEEDS)
@@ -84,6 +92,7 @@ sim: tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/
 	tests/sim/mount/simulator --seeds $$(($(SEEDS) / 10 + 1))
 	tests/sim/share/simulator --seeds $(SEEDS)
 	FEWER=1 tests/sim/protect/simulator --seeds $$(($(SEEDS) / 100))
+	tests/sim/images/simulator --seeds $$(($(SEEDS) / 50 + 1))
 scenarios: tests/sim/simulator
 	tests/sim/simulator --scenario $(srcdir)/tests/scenarios/*.scn
 mutants: tests/sim/simulator-mutants tests/sim/csv/simulator-mutants tests/sim/path/simulator-mutants
