@@ -24,6 +24,7 @@
 #define BLOCK		  4096u
 #define COMMAND_MIN_BYTES (1u << 20)
 #define COMMAND_MAX_BYTES (16u << 20) /* a cancellation waits for the commands in flight */
+#define AUDITED_BYTES	  (4u << 20)
 #define BUFFER_BYTES	  (1u << 20)
 #define THREADS		  4u
 #define PROBES		  3u
@@ -116,6 +117,8 @@ static bool command_take(struct work *w, int rc, struct command *ret)
 		*ret = (struct command){ w->next->dev_off + w->taken_bytes,
 					 MIN(w->next->len - w->taken_bytes, w->command_bytes),
 					 w->audit };
+		if (w->audit)
+			ret->len_bytes = MIN(ret->len_bytes, AUDITED_BYTES);
 		w->audit = false;
 		w->taken_bytes = (w->taken_bytes + ret->len_bytes) % w->next->len;
 		w->next += !w->taken_bytes;

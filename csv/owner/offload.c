@@ -22,7 +22,7 @@
 #define WORTH_BYTES (8u << 20) /* less is written faster than the map changes twice */
 #define FABRIC_S    10	       /* so long a command may be on its way */
 #define RESET_TRIES 6
-#define AUDIT_BYTES (4ull << 30) /* zeroed between two complete checks of a WRITE SAME */
+#define AUDIT_BYTES (1ull << 30) /* zeroed between two complete checks of a WRITE SAME */
 
 struct csv_offload {
 	const struct csv_owner_config *config;

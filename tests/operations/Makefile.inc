@@ -58,7 +58,17 @@ operations-limits: operations-stage csvtool
 EXTRA_DIST += %D%/filesystem.py %D%/files
 .PHONY: operations-judges
 operations-judges: operations-stage
-	$(srcdir)/%D%/filesystem.py $(STAGE) ping_pong stress_ng large_directory fragmented power_cuts
+	$(srcdir)/%D%/filesystem.py $(STAGE) ping_pong stress_ng large_directory power_cuts commit_cuts random_writes copies
+
+check_PROGRAMS += csv_extents_contract
+csv_extents_contract_SOURCES = tests/contract/csv_extents_contract.c
+csv_extents_contract_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
+csv_extents_contract_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=csv_fs_grow
+csv_extents_contract_LDADD = $(CSVD_LIBS)
+.PHONY: operations-space
+operations-space: operations-stage csv_extents_contract
+	./csv_extents_contract
+	$(srcdir)/%D%/filesystem.py $(STAGE) protected_lun fragmented extent_limit
 
 EXTRA_DIST += %D%/firmware.py
 .PHONY: operations-firmware

@@ -8,6 +8,7 @@ from agent import STORAGE
 from cluster import NodeError, wait_until
 from files.recovery import level_set
 from files.thin import MIB, ThinVm
+from files.thin_pool import thin_pool
 from operations import MACHINE
 
 # Runs in the owner's own mount, where each hole costs no round trip.
@@ -67,7 +68,7 @@ def faulty_write_same(d):
     d.move_to(0)
 
 
-def full_lun(d, refuses="new", seconds=0):
+def full_lun(d, meanwhile=None):
     """Guests with thin and preallocated disks pause, XFS shuts down, and all of it continues."""
     cluster, name = d.cluster, d.path.rpartition("/")[2].replace("_", "-")
     thin, (program,) = ThinVm(d, name, 1 << 30), d.start(2)
@@ -76,19 +77,24 @@ def full_lun(d, refuses="new", seconds=0):
     thin.allocate(3)
     program.do("pwrite(f, b'before', 0)")
     generations = [vm["generation"] for vm in cluster.status()["vms"]]
-    cluster.backend.blockfs.behave(0, refuses=refuses)
+    cluster.backend.blockfs.behave(0, refuses="new")
     with contextlib.suppress(NodeError):  # the guests do not answer
         cluster.call(d.nodes[0], "guest", "raw", [3, 0, 9000, 1, 7], 1)
     with contextlib.suppress(NodeError):
         thin.allocate(100, 1)
-    program.begin("[mkdir(str(i)) for i in range(200)] and None")
-    await_event(d, d.nodes[0], "remounting")
+    program.do("[mkdir(str(i)) for i in range(100)]")
+    reply = cluster.ctl("n1", "vm", "disk", "grow", "raw", "raw.img", "64M")
+    assert reply.status and "space" in str(reply), reply
 
     def complaint():
         vms = [vm for vm in cluster.status()["vms"] if vm["run"]]
-        return " ".join(vm["reason"] for vm in vms if not (vm["paused"] and "LUN" in vm["reason"]))
+        return [vm["reason"] for vm in vms if not (vm["paused"] and "LUN" in vm["reason"])]
     wait_until(cluster.setup_s, "stuck", complaint)
-    time.sleep(seconds)
+    cluster.backend.blockfs.behave(0, refuses="all")  # the journal, too
+    program.begin("[mkdir(str(i)) for i in range(100, 200)] and None")
+    await_event(d, d.nodes[0], "remounting")
+    if meanwhile:
+        meanwhile()
     cluster.backend.blockfs.behave(0)
     program.ends()
     d.settle()
@@ -102,8 +108,12 @@ def full_lun(d, refuses="new", seconds=0):
 
 
 def protected_lun(d):
-    """The same with an array that refuses every write once it is full, beyond all timeouts."""
-    full_lun(d, "all", 60)
+    """The same beyond all timeouts, and with an owner that restarts and cannot mount."""
+    def meanwhile():
+        time.sleep(60)
+        d.cluster.call(d.nodes[0], "send_signal", "csvd", signal.SIGKILL)
+        time.sleep(45)
+    full_lun(d, meanwhile)
 
 
 def fragmented(d, hole_bytes=4096):
@@ -154,5 +164,5 @@ def extent_limit(d):
     a.gives("fstat(f).st_size", size)
 
 
-NATIVE = faulty_write_same,
-LONG = write_same, full_lun, protected_lun, fragmented, segments, extent_limit
+NATIVE = faulty_write_same, full_lun
+LONG = write_same, thin_pool, protected_lun, fragmented, segments, extent_limit
