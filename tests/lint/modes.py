@@ -108,7 +108,7 @@ def on_request():
     import filesystem
     import two_sites
     return ({*two_sites.ON_REQUEST, *filesystem.BY_NAME}
-            - {"record", *(test.__name__ for test in filesystem.SHORT)})
+            - {"record", *(test.__name__ for test in filesystem.NATIVE + filesystem.SHORT)})
 
 
 def faults(tree, checks):

@@ -151,7 +151,7 @@ def extent_limit(d):
                size=a("fstat(f).st_size") + 4096)
 
     a, = d.start(0)
-    level_set(d, 0, True)
+    level_set(d, 0, False)
     a.do("[posix_fallocate(f, i * 8192, 4096) for i in range(12900)]")
     grow()
     await_event(d, d.nodes[0], "fragmented")
@@ -162,6 +162,8 @@ def extent_limit(d):
     except NodeError as error:
         assert "too many extents" in str(error), error
     a.gives("fstat(f).st_size", size)
+    level_set(d, 0, True)
+    grow()
 
 
 NATIVE = faulty_write_same, full_lun
