@@ -80,16 +80,13 @@ int csv_fs_fd(struct csv_fs *fs, struct csv_fh fh, int flags)
 	return fd < 0 ? -errno : fd;
 }
 
-static int attr_of(int fd, struct csv_attr *ret_attr)
+/* All but the handle. */
+static int stat_of(int fd, struct csv_attr *ret_attr)
 {
 	struct stat st;
-	int rc;
 
 	if (fstat(fd, &st))
 		return -errno;
-	rc = fh_of(fd, &ret_attr->fh, NULL);
-	if (rc)
-		return rc;
 	ret_attr->mode = st.st_mode;
 	ret_attr->nlink = (uint32_t)st.st_nlink;
 	ret_attr->uid = st.st_uid;
@@ -101,6 +98,13 @@ static int attr_of(int fd, struct csv_attr *ret_attr)
 	ret_attr->mtime_ns = st.st_mtim.tv_sec * 1000000000ll + st.st_mtim.tv_nsec;
 	ret_attr->ctime_ns = st.st_ctim.tv_sec * 1000000000ll + st.st_ctim.tv_nsec;
 	return 0;
+}
+
+static int attr_of(int fd, struct csv_attr *ret_attr)
+{
+	int rc = fh_of(fd, &ret_attr->fh, NULL);
+
+	return rc ? rc : stat_of(fd, ret_attr);
 }
 
 static int fs_wrap(int root, const char *device, struct csv_fs **ret_fs)
@@ -278,7 +282,8 @@ int csv_fs_getattr(struct csv_fs *fs, struct csv_fh fh, struct csv_attr *ret_att
 {
 	CL_CLEANUP_CLOSE int fd = csv_fs_fd(fs, fh, O_PATH);
 
-	return fd < 0 ? fd : attr_of(fd, ret_attr);
+	ret_attr->fh = fh.ino ? fh : fs->root_fh;
+	return fd < 0 ? fd : stat_of(fd, ret_attr);
 }
 
 int csv_fs_setattr(struct csv_fs *fs, struct csv_fh fh, const struct csv_attr *a, uint32_t valid)
@@ -383,19 +388,23 @@ static int entry_give(int dfd, const char *name, const struct csv_attr *a,
 		      struct csv_attr *ret_attr)
 {
 	CL_CLEANUP_CLOSE int fd = openat(dfd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	struct stat st, made;
+	int rc = fd < 0 ? -errno : attr_of(fd, ret_attr);
+	const struct csv_attr made = *ret_attr;
+	struct stat st = {0};
 	gid_t gid;
 
-	if (fd < 0 || fstat(dfd, &st) || fstat(fd, &made))
+	if (rc)
+		return rc;
+	if (made.gid != a->gid && fstat(dfd, &st))
 		return -errno;
-	gid = st.st_mode & S_ISGID ? made.st_gid : a->gid;
+	gid = st.st_mode & S_ISGID ? made.gid : a->gid;
 	/* Each change is a synchronous write to the journal. */
-	if (made.st_uid == a->uid && made.st_gid == gid)
-		return attr_of(fd, ret_attr);
+	if (made.uid == a->uid && made.gid == gid)
+		return 0;
 	if (fchownat(fd, "", a->uid, gid, AT_EMPTY_PATH))
 		return -errno;
 	/* chown() has cleared these bits. */
-	if (!S_ISDIR(made.st_mode) && made.st_mode & (S_ISUID | S_ISGID) && fchmodat(dfd, name, made.st_mode & 07777, 0))
+	if (!S_ISDIR(made.mode) && made.mode & (S_ISUID | S_ISGID) && fchmodat(dfd, name, made.mode & 07777, 0))
 		return -errno;
 	return attr_of(fd, ret_attr);
 }

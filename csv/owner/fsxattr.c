@@ -47,9 +47,12 @@ int csv_fs_xattr_set(struct csv_fs *fs, struct csv_fh fh, const char *name, cons
 	return 0;
 }
 
+/* Opening a regular file or a directory costs less than the way through /proc. */
 int csv_fs_cached(struct csv_fs *fs, struct csv_fh fh)
 {
-	long len = csv_fs_xattr_get(fs, fh, CSV_XATTR_CACHED, NULL);
+	CL_CLEANUP_CLOSE int fd = csv_fs_fd(fs, fh, O_RDONLY | O_NONBLOCK);
 
-	return len >= 0 ? 1 : len == -ENODATA ? 0 : (int)len;
+	if (fd < 0)
+		return fd;
+	return fgetxattr(fd, CSV_XATTR_CACHED, NULL, 0) >= 0 ? 1 : errno == ENODATA ? 0 : -errno;
 }

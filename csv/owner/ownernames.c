@@ -228,13 +228,11 @@ out:
 	return rc;
 }
 
-/* Under ns_lock, so that nobody unlinks the file before it is in the table. */
+/* Under ns_lock, so that nobody unlinks the file before it is in the table.  The reply has its attributes. */
 static int open_locked(struct csv_op_ctx *c, struct csv_fh fh)
 {
-	int rc = csv_fs_getattr(c->o->fs, fh, &c->r->attr);
+	int rc;
 
-	if (rc)
-		return rc;
 	if (!S_ISREG(c->r->attr.mode))
 		return S_ISDIR(c->r->attr.mode) ? -EISDIR : -EINVAL;
 	pthread_mutex_lock(&c->o->lock);
@@ -249,7 +247,9 @@ int csv_owner_op_open(struct csv_op_ctx *c)
 	int rc;
 
 	pthread_mutex_lock(&c->o->ns_lock);
-	rc = open_locked(c, c->m->fh);
+	rc = csv_fs_getattr(c->o->fs, c->m->fh, &c->r->attr);
+	if (!rc)
+		rc = open_locked(c, c->m->fh);
 	pthread_mutex_unlock(&c->o->ns_lock);
 	if (!rc)
 		orphan_adjust(c->o, &c->r->attr);
