@@ -58,7 +58,7 @@ operations-limits: operations-stage csvtool
 EXTRA_DIST += %D%/filesystem.py %D%/files
 .PHONY: operations-judges
 operations-judges: operations-stage
-	$(srcdir)/%D%/filesystem.py $(STAGE) ping_pong stress_ng large_directory power_cuts commit_cuts random_writes copies
+	$(srcdir)/%D%/filesystem.py $(STAGE) ping_pong stress_ng large_directory power_cuts commit_cuts random_writes copies busy_streams writer_crash
 
 check_PROGRAMS += csv_extents_contract
 csv_extents_contract_SOURCES = tests/contract/csv_extents_contract.c

@@ -46,6 +46,7 @@ certificates() {
 }
 stage() { # stage NODE: programs and certificates, by one archive
 	cp "$BUILD_DIR/csvd" "$BUILD_DIR/csvtool" "$BUILD_DIR/scsi3pr/scsi3pr" "$HERE/csvctl" "$HERE/fsx.py" "$tmp/$1/csv/"
+	[ "$1" != n1 ] || [ -z "${CSVD_N1:-}" ] || cp "$CSVD_N1" "$tmp/n1/csv/csvd" # another release's, as owner and as client
 	strip "$tmp/$1/csv/csvd" "$tmp/$1/csv/csvtool" "$tmp/$1/csv/scsi3pr"
 	tar -C "$tmp/$1" -cf "$tmp/$1.tar" csv tls
 	push "$1" "$tmp/$1.tar" /root/csv.tar
@@ -56,7 +57,7 @@ stage() { # stage NODE: programs and certificates, by one archive
 csvd_start() {
 	on "$1" sh -c 'setsid /root/csv/csvd >> /root/csv/csvd.log 2>&1 < /dev/null & echo $! > /root/csv/csvd.pid
 		i=0; until [ -S /run/holdfast/csvd.sock ] || [ $i -gt 300 ]; do sleep 0.1; i=$((i + 1)); done'
-	ctl "$1" configure node="${1#n}" name="$1" address="10.77.1.1${1#n}" epoch=1 nodes="$NODES" "${@:2}" > /dev/null ||
+	ctl "$1" configure node="${1#n}" name="$1" address="10.77.1.1${1#n}" epoch=1 posix=true level=10 nodes="$NODES" "${@:2}" > /dev/null ||
 		fail "configure $1: $(cat "$tmp/err")"
 }
 csvd_kill() { on "$1" sh -c 'kill -9 $(cat /root/csv/csvd.pid); rm -f /run/holdfast/csvd.sock'; }

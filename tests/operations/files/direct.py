@@ -5,6 +5,7 @@ import random
 import signal
 
 from cluster import wait_until
+from files.thin import ThinVm
 
 MIB = 1 << 20
 BACKUPS = "/clusterstorage/vol2/copies"
@@ -127,11 +128,15 @@ def cached_names(d):
         changer.do(change)
         seen = [program(look) for program in (watcher, changer, owner)]
         assert seen[0] == seen[1] == seen[2], (change, seen)
-    with traffic(d, 1) as grown:
-        changer.do("[close(rw(f'n{i}')) for i in range(100)]")
-        changer.do("[call(f'n{i}') for call in (stat, unlink) for i in range(100)]")
-    print(f"  {grown['requests']} requests for 100 files")
-    assert grown["requests"] < 400, grown
+
+    def too_many():
+        """A node that a busy machine has stalled gets no leases for a minute."""
+        with traffic(d, 1) as grown:
+            changer.do("[close(rw(f'n{i}')) for i in range(100)]")
+            changer.do("[call(f'n{i}') for call in (stat, unlink) for i in range(100)]")
+        print(f"  {grown['requests']} requests for 100 files")
+        return "" if grown["requests"] < 400 else str(grown)
+    wait_until(120, "stuck", too_many)
 
 
 def kept_lease(d):
@@ -174,5 +179,50 @@ def uncommitted(d):
     d.settle()
 
 
+def busy_streams(d):
+    """Parallel writers lose nothing while another node lists their files and the owner changes."""
+    *writers, watcher = d.start(0, 1, 1, 2)
+    for i, writer in enumerate(writers):
+        writer.do(f"name := 'w{i}', size := {(MIB, 300001, MIB // 2)[i]}, wrong := []")
+        writer.begin("repeat(lambda: [g := rw(name), in_threads(3, lambda t: [fill(g, k * size, "
+                     "size, bytes([1 + k]), 0) for k in range(t, 12, 3)]), fsync(g), "
+                     "runs(g) == [(bytes([1 + k]), size) for k in range(12)] or "
+                     "wrong.append(runs(g)), close(g), unlink(name)]) and wrong")
+    watcher.begin("repeat(lambda: [path.exists(name) for name in listdir()]) > 0")
+    for index in (1, 2, 0) * 3:
+        goal = d.access(1)["traffic"]["commits"] + 8
+        wait_until(d.cluster.setup_s, "stuck", lambda: "too few commits"
+                   * (d.access(1)["traffic"]["commits"] < goal))
+        d.move_to(index)
+    d.cluster.shell(watcher.node, f"touch {d.path}/stop")
+    watcher.ends(True)
+    for writer in writers:
+        writer.ends([])
+
+
+def writer_crash(d):
+    """An idle batch is committed unasked, a lost one is freed, and a VM's disk has a new time."""
+    (writer, reader), vm = d.start(1, 2), ThinVm(d, "stamped", 1 << 30)
+    vm.allocate(1)
+    vm.ctl("stop")
+    reader.do(f"utime('../stamped.vhdx', (0, {LONG_AGO}))")
+    vm.ctl("start", "--to", writer.node)
+    wait_until(d.cluster.setup_s, "stuck", lambda: "the disk has its old time"
+               * (reader("stat('../stamped.vhdx').st_mtime") == LONG_AGO))
+    vm.stop_and_compare()
+    secrets_leave(writer)
+    commits = d.access(1)["traffic"]["commits"]
+    writer.do("fill(f, 0, 5 << 20, b'a')")
+    wait_until(d.cluster.setup_s, "stuck", lambda: "no commit"
+               * (d.access(1)["traffic"]["commits"] == commits))
+    writer.do("fill(f, 5 << 20, 1 << 20, b'a')")
+    d.cluster.power_off(writer.node)
+    writer.process.kill()
+    assert reader("runs(f)") in ([(b"a", 5 * MIB)], [(b"a", 6 * MIB)])
+    assert reader("fstat(f).st_blocks") * 512 <= 6 * MIB
+    d.cluster.power_on(writer.node)
+    d.settle()
+
+
 TESTS = new_file, without_copy, cached_names, kept_lease, uncommitted
-LONG = random_writes, copies
+LONG = random_writes, copies, busy_streams, writer_crash

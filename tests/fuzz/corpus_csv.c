@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* For csv_proto_fuzz: a batch, and each operation's request and reply with leases. */
+#include "csv/rpc/batch.h"
+#include "tests/fuzz/corpus.h"
+
+void corpus_csv(void)
+{
+	static const struct csv_batch batch = {
+		.ticket = 1,
+		.window = { 0, 8192, 1 << 20 },
+		.count = 2,
+		.ranges = { { 0, 4096 }, { 8192, 16384 } },
+		.tail_bytes = 3,
+	};
+	static const struct csv_rpc_msg msg = {
+		.name = "a",
+		.name2 = "b",
+		.leases = { 1,
+			    1,
+			    2,
+			    { { .flags = CSV_LEASE_GRANTED }, { .flags = CSV_LEASE_CHANGED } } },
+	};
+	uint8_t wire[CSV_BATCH_WIRE_BYTES];
+
+	corpus_write("csv_proto_fuzz", wire, csv_batch_encode(&batch, wire));
+	for (unsigned op = CSV_OP_HELLO; op < CSV_OP_COUNT; op++) {
+		for (unsigned kind = CSV_RPC_REQUEST; kind <= CSV_RPC_REPLY; kind++) {
+			struct csv_rpc_hdr hdr = { .kind = kind,
+						   .op = op,
+						   .flags = CSV_HDR_LEASES };
+
+			corpus_write("csv_proto_fuzz", wire,
+				     csv_rpc_encode(&hdr, &msg, wire, sizeof(wire)));
+		}
+	}
+}
