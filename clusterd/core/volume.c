@@ -107,6 +107,15 @@ static void others_again(struct core_state *st, const struct core_volume *v)
 			st->nodes[id].retry_ms = 0;
 }
 
+/* The attempt's own duration is no reason to back off: one lost SCSI command takes a minute. */
+static uint64_t join_retry_at(const struct core_state *st, const struct core_volume *v, const struct core_effect *fx)
+{
+	const struct core_node *n = &st->nodes[fx->node];
+	const uint64_t since_ms = n->since_ms > v->since_ms ? n->since_ms : v->since_ms;
+
+	return core_retry_at(st, since_ms + (st->level >= CORE_LEVEL_R4 ? st->now_ms - fx->since_ms : 0));
+}
+
 static void join_result(struct core_state *st, struct core_volume *v, const struct core_effect *fx,
 			const struct core_result *result)
 {
@@ -146,7 +155,7 @@ static void join_result(struct core_state *st, struct core_volume *v, const stru
 	if (st->level < CORE_LEVEL_R2)
 		v->retry_ms = st->now_ms + st->timing.retry_ms;
 	else /* of the node, not of the volume: another node may own it meanwhile */
-		n->retry_ms = core_retry_at(st, n->since_ms > v->since_ms ? n->since_ms : v->since_ms);
+		n->retry_ms = join_retry_at(st, v, fx);
 }
 
 static void own_result(struct core_state *st, struct core_volume *v, const struct core_effect *fx,

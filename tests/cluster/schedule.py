@@ -280,6 +280,9 @@ def settled(world):
         states = {item["name"]: item["state"] for item in view["nodes"]}
         if any(state != "up" for state in states.values()):
             return f"{node.name} sees {states}"
+        for volume in view["volumes"]:  # a node whose attach has failed is up without the volume
+            if set(volume["attached"]) != set(states) or volume["mute"]:
+                return f"{volume['name']} is attached on {volume['attached']}, and unreachable from {volume['mute']}"
         moving = [job for job in view["jobs"] if job["state"] == "running"]
         if moving:
             return f"{node.name}: jobs run: {[(job['command'], job['name']) for job in moving]}"

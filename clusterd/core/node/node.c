@@ -501,6 +501,8 @@ void core_node_result(struct core_state *st, const struct core_effect *fx,
 static unsigned volumes_missing(const struct core_state *st, const struct core_node *n,
 				const struct core_volume **ret_first)
 {
+	/* An attach that starts over has not failed, and has not succeeded either. */
+	const bool retries = st->level >= CORE_LEVEL_R4 && n->cause.reason == CORE_WHY_JOINED_WITHOUT;
 	unsigned count = 0;
 
 	*ret_first = NULL;
@@ -508,7 +510,7 @@ static unsigned volumes_missing(const struct core_state *st, const struct core_n
 		const struct core_volume *v = &st->volumes[i];
 
 		if (v->state == CORE_VOLUME_UNUSED || v->state == CORE_VOLUME_ADDING || v->remove ||
-		    !(v->failed & ~v->attached & CORE_NODE_BIT(n->id)))
+		    !((retries ? ~0 : v->failed) & ~v->attached & CORE_NODE_BIT(n->id)))
 			continue;
 		if (!count++)
 			*ret_first = v;

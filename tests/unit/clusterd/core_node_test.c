@@ -845,6 +845,20 @@ static void without_a_volume(void)
 	CU_ASSERT_EQUAL(st.tick_ms, 0);
 }
 
+static void attach_times_out(void)
+{
+	n3_returns();
+	for (unsigned i = 0; i < 60; i++)
+		flow_tick(1000);
+	CU_ASSERT_TRUE(flow_answer(CORE_FX_VOL_JOIN, 3, CL_UNKNOWN, ETIMEDOUT));
+	CU_ASSERT_EQUAL(st.nodes[3].retry_ms, st.now_ms + st.timing.retry_ms);
+	flow_tick(st.timing.retry_ms);
+	CU_ASSERT_TRUE(flow_answer(CORE_FX_VOL_JOIN, 3, CL_FAILED, ENOKEY));
+	CU_ASSERT_EQUAL(st.nodes[3].cause.reason, CORE_WHY_JOINED_WITHOUT);
+	CU_ASSERT_TRUE(flow_answer(CORE_FX_VOL_JOIN, 3, CL_DONE, 0));
+	CU_ASSERT_EQUAL(st.nodes[3].cause.reason, CORE_WHY_JOINED);
+}
+
 /* The fence succeeds on the first LUN, and never on the second. */
 static void proof_on_one_lun(void)
 {
@@ -880,7 +894,8 @@ static void proof_on_one_lun(void)
 }
 
 UNIT_MAIN("core node", { "a key that comes late", a_key_that_comes_late }, { "a fence that stays wrong", a_fence_that_stays_wrong },
-	  { "a stop that gets no answer", a_stop_that_gets_no_answer }, { "without a volume", without_a_volume }, { "a word takes the keys", a_word_takes_the_keys }, { "csvd of before", csvd_of_before_is_noticed }, { "reset ends with the boot", reset_ends_with_the_boot },
+	  { "a stop that gets no answer", a_stop_that_gets_no_answer }, { "without a volume", without_a_volume },
+	  { "an attach times out", attach_times_out }, { "a word takes the keys", a_word_takes_the_keys }, { "csvd of before", csvd_of_before_is_noticed }, { "reset ends with the boot", reset_ends_with_the_boot },
 	  { "every record is rendered", every_record_is_rendered }, { "csvd dies on a silent node", csvd_dies_on_a_silent_node }, { "proof, hold, start", proof_then_hold_then_start },
 	  { "the hold counts from the last answer", hold_counts_from_the_last_answer },
 	  { "the hold with a witness", hold_with_a_witness },
