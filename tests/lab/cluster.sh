@@ -146,7 +146,11 @@ key_remover() {  # key_remover NODE OTHER: prints the command by which a strange
 dies_without_key() {  # the node, not n1, loses its power; its key is gone before it can be fenced
 	local remove
 	remove=$(key_remover "$1" n1)
-	lab power-off "$1" && on n1 sh -c "$remove" || fail "sg_persist"
+	# The key goes first: a slow power-off would let the cluster fence the node. While corosync answers nobody fences,
+	# and the stopped daemons cannot report the lost key.
+	on "$1" sh -c 'kill -STOP $(pidof clusterd csvd)' || fail "the daemons of $1 cannot be stopped"
+	on n1 sh -c "$remove" || fail "sg_persist: status $?; $1 is $(node_state n1 "$1")"
+	lab power-off "$1" || fail "power-off"
 }
 
 portal_add() {  # portal_add ADDRESS NODE...
