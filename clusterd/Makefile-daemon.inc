@@ -10,7 +10,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/system/exec.h %D%/system/field.c %D%/system/field.h %D%/system/ipc_client_qb.c %D%/system/ipc_qb.c \
 	%D%/system/ipc_qb.h %D%/system/loop_calls.c %D%/system/loop_calls.h %D%/system/meters.c %D%/system/meters.h %D%/system/meters_json.c %D%/system/multipath.c %D%/system/multipath.h %D%/system/node_file.c \
 	%D%/system/node_file.h %D%/system/paths.c %D%/system/paths.h %D%/system/state_pages.h %D%/system/pki_gnutls.c %D%/system/pki_gnutls.h \
-	%D%/system/layer_scan.c %D%/system/layer_scan.h \
+	%D%/system/layer_scan.c %D%/system/layer_scan.h %D%/system/disk_measure.c %D%/system/disk_measure.h \
 	%D%/system/pool.c %D%/system/pool.h %D%/system/power.c %D%/system/power.h \
 	%D%/system/sealed_gnutls.c %D%/system/sealed_gnutls.h %D%/system/thread.c %D%/system/thread.h \
 	%D%/config/config_at.c %D%/config/config_at.h %D%/config/config_json.h %D%/config/config_read.c \
@@ -32,7 +32,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/vms/moves.c %D%/vms/moves.h %D%/vms/monitor_vmm.c %D%/vms/monitor_vmm.h %D%/vms/presence.c %D%/vms/presence.h %D%/vms/processor.c %D%/vms/processor.h %D%/vms/rundir.c %D%/vms/service.c %D%/vms/service.h \
 	%D%/vms/service_reset.c %D%/vms/service_reset.h %D%/validate/judge_pacemaker.c %D%/validate/pacemaker.c %D%/validate/pacemaker.h \
 	%D%/vms/rundir.h %D%/vms/successor.c %D%/vms/successor.h %D%/vms/tunnel.c %D%/vms/tunnel.h %D%/vms/usage.c %D%/vms/usage.h %D%/vms/vm_words.c %D%/vms/vm_words.h %D%/vms/vmproc.c \
-	%D%/vms/vmproc.h %D%/vms/vms_int.h \
+	%D%/vms/vmproc.h %D%/vms/vms_int.h %D%/vms/disk_sizes.c %D%/vms/disk_sizes.h \
 	%D%/volumes/csvd.c %D%/volumes/csvd.h %D%/volumes/csvd_watch.c %D%/volumes/csvd_whose.c %D%/volumes/grants.c \
 	%D%/volumes/grants.h %D%/volumes/grants_push.c %D%/volumes/luns_scsi3pr.c %D%/volumes/luns_scsi3pr.h \
 	%D%/volumes/leases.h %D%/volumes/leases_sanlock.c %D%/volumes/heartbeat.c %D%/volumes/heartbeat.h %D%/volumes/mark.c %D%/volumes/mark.h %D%/volumes/multipath_keep.c \
@@ -56,7 +56,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/effects/effect_track.c %D%/effects/effect_track.h %D%/effects/effect_watch.c %D%/effects/effect_watch.h \
 	%D%/effects/effect.h %D%/effects/effect_adopt.c %D%/effects/effect_adopt.h %D%/effects/feeder.h %D%/effects/feeder.c %D%/effects/effect_chain.c %D%/effects/effect_convert.c %D%/effects/effect_fence.c %D%/effects/effect_redirect.c %D%/effects/effect_copy.c %D%/effects/effect_mirror.c %D%/effects/effect_layer.c %D%/effects/effect_layer_vmm.c %D%/effects/effect_start.c %D%/effects/effect_memory.c %D%/effects/effect_memory_files.c %D%/effects/effect_grow.c %D%/effects/effect_keys.c %D%/effects/effect_nets.c %D%/effects/effect_slots.c %D%/effects/effect_sharing.c \
 	%D%/vms/reservations.c %D%/vms/reservations.h %D%/volumes/gate.c %D%/volumes/gate.h %D%/effects/effect_boot_order.c \
-	%D%/effects/effect_format.c %D%/effects/thin.h %D%/effects/effect_grow_image.c %D%/effects/new_file.c %D%/effects/new_file.h \
+	%D%/effects/effect_format.c %D%/effects/thin.h %D%/effects/merge_watch.c %D%/effects/merge_watch.h %D%/effects/effect_grow_image.c %D%/effects/new_file.c %D%/effects/new_file.h \
 	%D%/effects/effect_lun.c %D%/effects/effect_migrate.c %D%/effects/effect_node.c %D%/effects/effect_paths.c %D%/effects/effect_paths.h \
 	%D%/effects/effect_power.c %D%/effects/effect_result.c %D%/effects/effect_save.c %D%/effects/effect_service.c %D%/effects/effect_update.c %D%/effects/effect_vm.c %D%/effects/effect_disk_files.c %D%/effects/effect_vm_config.c \
 	%D%/effects/effect_vm.h %D%/effects/effect_volume.c %D%/effects/leftovers.c %D%/effects/leftovers.h %D%/effects/effects.c %D%/effects/effects.h %D%/effects/node_tasks.c \

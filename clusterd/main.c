@@ -44,6 +44,7 @@
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/grants.h"
 #include "clusterd/volumes/heartbeat.h"
+#include "clusterd/vms/disk_sizes.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "config.h"
@@ -236,6 +237,7 @@ static void on_timer(void *arg)
 		cd_request_wake(cd);
 		cd_effects_timer(cd);
 		cd_leftovers_keep(cd);
+		cd_disk_sizes_keep(cd);
 		cd_workers_keep(cd);
 		cd_protect_keep(cd);
 		cd_notices_keep(cd);

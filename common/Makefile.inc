@@ -12,7 +12,7 @@ libcommon_a_SOURCES = \
 	%D%/track/layout.c %D%/track/layout.h %D%/track/mutant.h %D%/track/record.c %D%/track/record.h \
 	%D%/cl_cleanup.h
 libcommon_io_a_SOURCES = \
-	%D%/cl_log.c %D%/cl_log.h %D%/cl_tap.h %D%/cl_time.h %D%/cl_growth.h %D%/cl_table_memory.h \
+	%D%/cl_log.c %D%/cl_log.h %D%/cl_tap.h %D%/cl_time.h %D%/cl_growth.h %D%/cl_table_memory.h %D%/cl_merge_page.h \
 	%D%/cl_lease.c %D%/cl_lease.h %D%/cl_clocks.c \
 	%D%/cl_meters.c %D%/cl_hex.c %D%/cl_hex.h %D%/cl_reservation.h %D%/cl_meters.h \
 	%D%/cl_ctl.c %D%/cl_ctl_client.c %D%/cl_errno.c %D%/cl_ctl.h %D%/cl_ctl_limits.h \

@@ -518,12 +518,13 @@ static void layers_read(struct reading *r, const json_t *vm, const char *base, s
 	size_t i;
 
 	json_array_foreach(list_get(r, vm, base, "layers", CORE_LAYERS_MAX), i, layer) {
+		const json_t *qcow2 = json_object_get(layer, "qcow2");
 		char at[128];
 
 		snprintf(at, sizeof(at), "%.90s.layers[%zu]", base, i);
-		if (!members_known(r, layer, at, " file below checkpoint ts_ms current "))
+		if (!members_known(r, layer, at, " file qcow2 below checkpoint ts_ms current "))
 			continue;
-		l->list[i].file = (uint32_t)number_get(r, layer, at, "file", true, 0, UINT32_MAX - 1);
+		l->list[i].file = (uint32_t)number_get(r, layer, at, "file", true, 0, CORE_LAYER_QCOW2 / 2);
 		l->list[i].below = (uint8_t)number_get(r, layer, at, "below", true, 0, CORE_LAYERS_MAX);
 		l->list[i].wall_ms = (uint64_t)number_get(r, layer, at, "ts_ms", false, 0, INT64_MAX);
 		if (json_object_get(layer, "checkpoint"))
@@ -532,6 +533,10 @@ static void layers_read(struct reading *r, const json_t *vm, const char *base, s
 			l->current = (uint8_t)i;
 		if (l->last < l->list[i].file)
 			l->last = l->list[i].file;
+		if (qcow2 && (!json_is_true(qcow2) || !l->list[i].file || (r->cluster && r->cluster->level < CORE_LEVEL_R4)))
+			wrong(r, at, "qcow2", qcow2, "true, for an overlay, from functional level 10 on");
+		else if (qcow2)
+			l->list[i].file |= CORE_LAYER_QCOW2;
 		l->count = (uint8_t)(i + 1);
 	}
 	if (!core_layers_sound(l))

@@ -455,6 +455,13 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_limit8(c, &cmd->level, 100);
 		code_u64(c, &cmd->size_bytes);
 		break;
+	case CORE_CMD_MERGE_PROGRESS:
+		code_u64(c, &cmd->generation);
+		code_u64(c, &cmd->size_bytes);
+		code_u64(c, &cmd->seen_seq);
+		code_u32(c, &cmd->offset);
+		break;
+	case CORE_CMD_DISK_SIZE:
 	case CORE_CMD_DISK_SHRINK:
 	case CORE_CMD_DISK_GROW:
 		if (cmd->kind == CORE_CMD_DISK_SHRINK)
@@ -521,6 +528,11 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_bytes(c, cmd->uuid, sizeof(cmd->uuid));
 		if (cmd->kind == CORE_CMD_CHECKPOINT_APPLY) /* with its settings; from CORE_LEVEL_R3 on */
 			tail_flag(c, &cmd->keep);
+		if (cmd->kind == CORE_CMD_CHECKPOINT_DELETE && tail_begin(c, cmd->keep)) { /* from CORE_LEVEL_R4 on */
+			code_u32(c, &cmd->mbps);
+			if (c->r)
+				cmd->keep = true;
+		}
 		break;
 	case CORE_CMD_DISK_REMOVE:
 		CODE_STR(c, cmd->disk);

@@ -96,3 +96,5 @@ CORE_VERB(NET_DELETE, "network-delete", CORE_HAS_NAME, .run = core_op_net_delete
 CORE_VERB(NET_REPORT, "network-report", CORE_HAS_NAME | CORE_HAS_TEXT, .run = core_op_net_report)
 CORE_VERB(PROTECT, "vm-protect", CORE_HAS_NAME | CORE_HAS_FORCE | CORE_HAS_TEXT, .run = core_op_protect)
 CORE_VERB(VM_PLACE, "vm-place", CORE_HAS_VM | CORE_HAS_POLICY, .run = core_op_vm_place)
+CORE_VERB(MERGE_PROGRESS, "vm-merge-progress", CORE_HAS_NAME, .vm = core_op_merge_progress)
+CORE_VERB(DISK_SIZE, "vm-disk-size", CORE_HAS_NAME, .vm = core_op_disk_size)

@@ -334,7 +334,7 @@ enum core_command_kind {
 	CORE_CMD_DISK_LIMIT,	 /* name, uuid, disk, iops, mbps; from CORE_LEVEL_R2 on */
 	CORE_CMD_CHECKPOINT_CREATE, /* name, target: the checkpoint's; this and the next from CORE_LEVEL_R2 on */
 	CORE_CMD_CHECKPOINT_APPLY,  /* name, uuid, target */
-	CORE_CMD_CHECKPOINT_DELETE, /* name, uuid, target */
+	CORE_CMD_CHECKPOINT_DELETE, /* name, uuid, target; keep: mbps is the merge's new limit, from CORE_LEVEL_R4 on */
 	CORE_CMD_DISK_MOVE,	 /* name, uuid, disk; volume_names[0], vm.disks[0].path: where to; keep: its old file stays; mbps: at most, or 0; from CORE_LEVEL_R2 on */
 	CORE_CMD_VM_UPDATE,	 /* name; from CORE_LEVEL_R2 on */
 	CORE_CMD_VM_EXPECT,	 /* vm, policy, guest, cpu, generation; target: the other cluster; this and the next three from CORE_LEVEL_R2 on */
@@ -383,6 +383,9 @@ enum core_command_kind {
 	CORE_CMD_NET_REPORT, /* node, name, vlan, text; level: enum core_net_report; generation: of the round */
 	CORE_CMD_PROTECT, /* name, protect; level: enum core_protect_action */
 	CORE_CMD_VM_PLACE, /* as VM_EXPECT; level: enum core_place_mode; offset: a new overlay; keep: a disk has grown */
+	/* from CORE_LEVEL_R4 on */
+	CORE_CMD_MERGE_PROGRESS, /* name; generation: the effect's id; size_bytes: left; seen_seq: bytes copied; offset: KiB a second */
+	CORE_CMD_DISK_SIZE, /* name, uuid, disk; size_bytes: as measured */
 	CORE_CMD_KINDS,
 };
 

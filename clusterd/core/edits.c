@@ -62,8 +62,12 @@ static uint64_t policy_digest(const struct core_state *st, const struct core_vm_
 
 static uint64_t hardware_digest(const struct core_vm_config *v, uint64_t hash)
 {
-	for (uint8_t i = 0; i < v->disk_count; i++)
-		hash = core_fields_hash(CORE_SCOPE_DISK, &v->disks[i], hash);
+	for (uint8_t i = 0; i < v->disk_count; i++) {
+		struct core_disk configured = v->disks[i];
+
+		configured.virtual_bytes = 0;
+		hash = core_fields_hash(CORE_SCOPE_DISK, &configured, hash);
+	}
 	for (uint8_t i = 0; i < v->net_count; i++)
 		hash = core_fields_hash(CORE_SCOPE_NIC, &v->nets[i], hash);
 	return core_fields_hash(CORE_SCOPE_VM, v, hash);

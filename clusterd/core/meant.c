@@ -41,6 +41,7 @@ void core_command_mean(const struct core_state *st, struct core_command *cmd)
 	case CORE_CMD_DISK_LIMIT:
 	case CORE_CMD_DISK_REMOVE:
 	case CORE_CMD_DISK_SHRINK:
+	case CORE_CMD_DISK_SIZE:
 	case CORE_CMD_DISK_CONVERT:
 	case CORE_CMD_DISK_MOVE:
 	case CORE_CMD_VM_CLONE:
@@ -81,6 +82,7 @@ void core_meant_check(const struct core_state *st, const struct core_command *cm
 	case CORE_CMD_DISK_LIMIT:
 	case CORE_CMD_DISK_REMOVE:
 	case CORE_CMD_DISK_SHRINK:
+	case CORE_CMD_DISK_SIZE:
 	case CORE_CMD_DISK_CONVERT:
 	case CORE_CMD_DISK_MOVE:
 	case CORE_CMD_VM_CLONE:

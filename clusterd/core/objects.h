@@ -18,6 +18,7 @@
 #include "clusterd/core/vm/grow.h"
 #include "clusterd/core/vm/limits.h"
 #include "clusterd/core/vm/memory.h"
+#include "clusterd/core/vm/merge.h"
 #include "clusterd/core/vm/machine.h"
 #include "clusterd/core/vm/ops/vm_power.h"
 #include "clusterd/core/vm/pause.h"
@@ -61,7 +62,7 @@
 #define CORE_NONE	  0xffffu /* no such volume or VM */
 #define CORE_GENERATION_MAX (1ull << 62) /* what a disk says beyond it is no generation */
 #define CORE_LOSSES_MAX	  8u
-#define CORE_SETS_MAX	  32u
+#define CORE_SETS_MAX	  48u
 #define CORE_PART_MAX	  4096u		 /* bytes of a batch in one entry */
 #define CORE_BATCH_MAX	  (16u << 20) /* bytes of a whole batch */
 
@@ -340,6 +341,7 @@ struct core_disk {
 	uint16_t volume; /* index, or CORE_NONE: path is a file on every node (read-only use, tests) */
 	char path[CORE_PATH_MAX];
 	uint64_t size_bytes; /* create with this size; 0: it must exist */
+	uint64_t virtual_bytes; /* measured, for an image that existed (vm/disk_size.h); from CORE_LEVEL_R4 on */
 	bool readonly;	     /* from CORE_LEVEL_R2 on */
 	bool sealed;	     /* its own file never changes, and may be a hard link; from CORE_LEVEL_R3 on */
 	bool thin;	     /* created as a dynamic VHDX; from CORE_LEVEL_R3 on */
@@ -565,6 +567,8 @@ struct core_vm {
 	uint8_t machine_version; /* of the machine that was started last; 0: `devices` says it; from CORE_LEVEL_R3 on */
 	struct core_vm_op op;
 	struct core_layers layers; /* of its disks; from CORE_LEVEL_R2 on */
+	struct core_merge merge;   /* this and the next from CORE_LEVEL_R4 on */
+	uint64_t generation_r3;	   /* up to this generation, its vmm may be of a release before level 10 */
 	uint8_t clock_basis;	   /* the enum core_clock under which the next was recorded; 0: none */
 	uint64_t clock_offset_s;   /* of the guest's real-time clock from UTC; two's complement */
 	uint32_t reverts;	   /* how often a checkpoint was applied; from CORE_LEVEL_R2 on */

@@ -13,6 +13,7 @@
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/vm/sharing/sharing.h"
 #include "clusterd/core/volume/space.h"
+#include "clusterd/core/vm/disk_size.h"
 
 #include <errno.h>
 #include <string.h>
@@ -129,6 +130,10 @@ static void op_level(struct core_state *st, const struct core_command *cmd, stru
 	for (struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
 		if (p->kind == CORE_PROTECT_PEER && st->level < CORE_LEVEL_R4 && oldest->level >= CORE_LEVEL_R4)
 			core_str_copy(p->vlans, sizeof(p->vlans), "1-4094");
+	/* Every node has the new programs now, so every later generation gets a new vmm. */
+	for (uint16_t i = 0; i < st->vm_count && st->level < CORE_LEVEL_R4 && oldest->level >= CORE_LEVEL_R4; i++)
+		if (st->vms[i].state != CORE_VM_UNUSED)
+			st->vms[i].generation_r3 = st->vms[i].generation_last;
 	st->level = oldest->level;
 }
 

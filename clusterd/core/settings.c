@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define SETTINGS_LEVEL_2 11u /* so many are known at level 2 */
+#define SETTINGS_LEVEL_9 31u
 #define SETTINGS_LEVEL_8 24u
 
 const struct core_setting core_settings[] = {
@@ -23,6 +24,8 @@ static const size_t offsets[] = {
 #undef CORE_SETTING
 };
 
+_Static_assert(CL_ARRAY_LEN(offsets) <= CORE_SETS_MAX, "one command can name every setting");
+
 unsigned core_setting_count(void)
 {
 	return CL_ARRAY_LEN(offsets);
@@ -32,7 +35,9 @@ unsigned core_setting_count_at(uint32_t level)
 {
 	if (level < CORE_LEVEL_R2)
 		return SETTINGS_LEVEL_2;
-	return level < CORE_LEVEL_R3 ? SETTINGS_LEVEL_8 : core_setting_count();
+	if (level < CORE_LEVEL_R3)
+		return SETTINGS_LEVEL_8;
+	return level < CORE_LEVEL_R4 ? SETTINGS_LEVEL_9 : core_setting_count();
 }
 
 int core_setting_find(const char *name)

@@ -68,4 +68,6 @@ CORE_SETTING("overcommit-percent", settings.overcommit_percent, 0, 100000, 0, "%
 CORE_SETTING("share-watchdog", settings.share_watchdog, 0, 1, 0, "",
 	     "1: a node's hardware watchdog counts as its fence on SMB shares")
 CORE_SETTING("storage-offload", settings.storage_offload, 0, 1, 0, "",
-	     "1: the array zeroes new disks, and copies files on LUNs that pass a test when they are formatted")
+	     "1: the array copies files, on LUNs that pass a test when they are formatted")
+CORE_SETTING("storage-write-same", settings.storage_write_same, 0, 1, 1, "",
+	     "1: new disk space is zeroed by WRITE SAME on LUNs that support it")

@@ -242,6 +242,10 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 	core_pause_code(c, &vm->pause);
 	core_machine_type_code(c, vm);
 	core_ops_code(c, vm);
+	if (level < CORE_LEVEL_R4)
+		return;
+	code_u64(c, &vm->generation_r3);
+	core_merge_code(c, &vm->merge);
 }
 
 static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)

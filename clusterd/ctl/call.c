@@ -215,6 +215,8 @@ static void job_progress(const struct ctl *ctl, const json_t *reply, long since_
 		ctl_moved_all_text(vms, strcmp(ctl_text(job, "command"), "node-resume") == 0 ? "to come" : "left", moved, sizeof(moved));
 	else
 		ctl_moved_text(migration, moved, sizeof(moved));
+	if (strcmp(ctl_text(job, "command"), "vm-checkpoint-delete") == 0)
+		ctl_merge_text(object, moved, sizeof(moved));
 	/* What the first of them waits for says more than why the node is as it is. */
 	json_array_foreach(vms, i, vm)
 		if (!json_is_object(json_object_get(vm, "migration"))) {

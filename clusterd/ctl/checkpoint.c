@@ -5,15 +5,21 @@
 #include <time.h>
 
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/moved.h"
 
 int ctl_vm_checkpoint(struct ctl *ctl)
 {
+	uint32_t mbps = 0;
 	json_t *request;
 
 	for (int i = 0; i < ctl->argc; i++)
 		if (!ctl_name_arg(ctl, i))
 			return CTL_USAGE;
-	request = json_pack("{s:s s:s s:s}", "do", ctl->cmd->request, "name", ctl->argv[0], "checkpoint", ctl->argc > 1 ? ctl->argv[1] : "");
+	if (ctl->limit && strcmp(ctl->limit, "0") != 0 && ctl_limit_get(ctl, &mbps) != CTL_OK)
+		return CTL_USAGE;
+	request = json_pack("{s:s s:s s:s*}", "do", ctl->cmd->request, "name", ctl->argv[0], "checkpoint", ctl->argc > 1 ? ctl->argv[1] : NULL);
+	if (ctl->limit)
+		json_object_set_new(request, "mbps", json_integer(mbps));
 	if (ctl->with_settings)
 		json_object_set_new(request, "with_settings", json_true());
 	if (ctl->with_memory)
@@ -45,18 +51,22 @@ static void line(const json_t *list, const char *name, const char *now, unsigned
 int ctl_vm_checkpoint_list(struct ctl *ctl)
 {
 	json_t *status, *vm, *list;
+	char merge[CORE_TEXT_MAX];
 	int rc = ctl_vm_get(ctl, ctl->argv[0], &status, &vm);
 
 	if (rc != CTL_OK)
 		return rc;
 	list = json_object_get(vm, "checkpoints");
 	if (ctl->json)
-		rc = ctl_json(json_pack("{s:O s:O}", "checkpoints", list, "checkpoint", json_object_get(vm, "checkpoint")));
+		rc = ctl_json(json_pack("{s:O s:O s:O?}", "checkpoints", list, "checkpoint", json_object_get(vm, "checkpoint"), "merge", json_object_get(vm, "merge")));
 	else if (!json_array_size(list))
 		printf("VM %s has no checkpoints\n", ctl->argv[0]);
 	else
 		line(list, "", ctl_text(vm, "checkpoint"), 0);
-	if (!ctl->json && json_array_size(json_object_get(json_object_get(vm, "layers"), "files")) > json_array_size(list) + 1)
+	ctl_merge_text(vm, merge, sizeof(merge));
+	if (!ctl->json && merge[0])
+		printf("%s\n", merge);
+	else if (!ctl->json && json_array_size(json_object_get(json_object_get(vm, "layers"), "files")) > json_array_size(list) + 1)
 		printf("%s\n", json_is_true(json_object_get(json_object_get(vm, "layers"), "busy")) ?
 				       "checkpoint files are being created or merged" :
 				       "files of deleted checkpoints are not merged yet");

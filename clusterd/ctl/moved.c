@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "clusterd/ctl/parse.h"
+#include "clusterd/ctl/table.h"
 
 struct sum {
 	uint64_t pass, sent, left, rate;
@@ -52,6 +53,16 @@ void ctl_moved_text(const json_t *migration, char *out, size_t cap_bytes)
 	add(&sum, migration);
 	if (sum.pass)
 		print(&sum, out, cap_bytes);
+}
+
+void ctl_merge_text(const json_t *vm, char *out, size_t cap_bytes)
+{
+	const char *text = json_string_value(json_object_get(json_object_get(vm, "merge"), "text"));
+	char line[1024] = "";
+
+	if (text)
+		snprintf(line, sizeof(line), "merge %s", text);
+	ctl_clean_text(out, cap_bytes, line);
 }
 
 void ctl_moved_all_text(const json_t *vms, const char *what, char *out, size_t cap_bytes)

@@ -157,6 +157,9 @@ void ctl_show_vms(const json_t *vms)
 
 	json_array_foreach(vms, i, vm) {
 		ctl_moved_text(json_object_get(vm, "migration"), moved, sizeof(moved));
+		if (!moved[0])
+			ctl_merge_text(vm, moved, sizeof(moved));
+		moved[strcspn(moved, ";")] = '\0'; /* `why` has the advice */
 		ctl_table_add(&table, "%s", ctl_text(vm, "name"));
 		ctl_table_add(&table, "%s%s", ctl_text(vm, "state"),
 			      json_is_true(json_object_get(vm, "paused")) ? ", paused" : json_is_true(json_object_get(vm, "saved")) ? ", saved" : "");

@@ -107,6 +107,16 @@ bool ctl_transfer_is_layered(const json_t *offer, const json_t *disk)
 	return json_array_size(json_object_get(offer, "layers")) && ctl_disk_is_layered(disk);
 }
 
+int ctl_transfer_version(const json_t *offer)
+{
+	const json_t *layers = json_object_get(offer, "layers");
+
+	for (size_t i = 0; i < json_array_size(layers); i++)
+		if (json_integer_value(json_array_get(layers, i)) & CORE_LAYER_QCOW2)
+			return CTL_TRANSFER_VERSION_QCOW2;
+	return json_array_size(layers) ? CTL_TRANSFER_VERSION_LAYERS : CTL_TRANSFER_VERSION;
+}
+
 void ctl_transfer_layer_path(const json_t *offer, const json_t *disk, size_t entry, char out[CORE_PATH_MAX])
 {
 	json_int_t file = json_integer_value(json_array_get(json_object_get(offer, "layers"), entry));

@@ -206,7 +206,7 @@ static bool offer_take(struct receive *r)
 
 	if (ctl_transfer_hear(STDIN_FILENO, timeout_ms(r), &r->offer) < 0 ||
 	    (r->n_layers = json_array_size(json_object_get(r->offer, "layers"))) > CORE_LAYERS_MAX ||
-	    ctl_number(r->offer, "version") != (r->n_layers ? CTL_TRANSFER_VERSION_LAYERS : CTL_TRANSFER_VERSION) ||
+	    ctl_number(r->offer, "version") != ctl_transfer_version(r->offer) ||
 	    !cl_name_valid(ctl_text(r->offer, "name")))
 		return fail(r, "`vm receive` expects input from `vm migrate --to-cluster`, protocol version %d", CTL_TRANSFER_VERSION);
 	r->name = ctl_text(r->offer, "name");

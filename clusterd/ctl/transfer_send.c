@@ -111,6 +111,9 @@ static bool answer_take(struct send *s)
 	if (ok) {
 		snprintf(s->cluster, sizeof(s->cluster), "%s", ctl_text(answer, "cluster"));
 		ctl_clean_text(s->node, sizeof(s->node), ctl_text(answer, "node"));
+	} else if (ctl_transfer_version(s->offer) == CTL_TRANSFER_VERSION_QCOW2 && strstr(ctl_text(answer, "error"), "protocol version")) {
+		/* All that an older release says. */
+		fail(s, s->ctl->to_cluster, "qcow2 overlays need functional level 10 there; upgrade that cluster, or delete the checkpoints");
 	} else if (ctl_text(answer, "error")[0]) {
 		fail(s, s->ctl->to_cluster, ctl_text(answer, "error"));
 	} else {
@@ -302,7 +305,7 @@ static bool offer_make(struct send *s)
 						       "size", (json_int_t)s->sizes[i], "readonly", disk_is(s, i, "readonly"),
 						       "cdrom", disk_is(s, i, "cdrom"), "nvram", disk_is(s, i, "nvram")));
 	ctl_progress(s->ctl, "VM %s: %s is creating the disks ...", s->name, s->ctl->to_cluster);
-	(void)ctl_transfer_say(s->ssh_fd, json_pack("{s:i s:O* s:s s:s s:s* s:o}", "version", layered ? CTL_TRANSFER_VERSION_LAYERS : CTL_TRANSFER_VERSION,
+	(void)ctl_transfer_say(s->ssh_fd, json_pack("{s:i s:O* s:s s:s s:s* s:o}", "version", ctl_transfer_version(s->offer),
 						    "layers", layered ? layers : NULL, "name", s->name, "entry",
 						    ctl_text(s->offer, "entry"), "volume", s->ctl->volume, "disks", disks));
 	return answer_take(s);

@@ -44,18 +44,33 @@ static const json_t *layers_of(const json_t *vm, const char *member)
 	return json_object_get(json_object_get(vm, "layers"), member);
 }
 
+/* "files" or "chain" as ids, which include the format.  A new array. */
+static json_t *layer_ids(const json_t *vm, const char *member)
+{
+	json_t *ids = json_deep_copy(layers_of(vm, member)), *id, *qcow2;
+	size_t i, k;
+
+	json_array_foreach(ids, i, id)
+		json_array_foreach(layers_of(vm, "qcow2"), k, qcow2)
+			if (json_equal(id, qcow2))
+				json_integer_set(id, json_integer_value(id) | CORE_LAYER_QCOW2);
+	return ids;
+}
+
 static int layers_check(const json_t *vm, const json_t *disk, char *why, size_t cap_bytes)
 {
+	json_auto_t *files = layer_ids(vm, "files");
 	uint32_t known[CORE_LAYERS_MAX];
 
 	for (size_t i = 0; i < CORE_LAYERS_MAX; i++)
-		known[i] = (uint32_t)json_integer_value(json_array_get(layers_of(vm, "files"), i));
+		known[i] = (uint32_t)json_integer_value(json_array_get(files, i));
 	return cd_layers_check(ctl_text(disk, "volume"), ctl_text(disk, "path"), known, CORE_LAYERS_MAX, why, cap_bytes);
 }
 
 static int disk_export(struct export *ex, const json_t *disk)
 {
 	struct ctl_ovf_disk *made = &ex->disks[ex->made];
+	json_auto_t *chain = layer_ids(ex->vm, "chain");
 	char from[PATH_MAX], to[PATH_MAX], why[400];
 	bool layered = ctl_disk_is_layered(disk);
 	json_t *info;
@@ -70,7 +85,7 @@ static int disk_export(struct export *ex, const json_t *disk)
 		printf("disk %s/%s\n", ctl_text(disk, "volume"), ctl_text(disk, "path"));
 	fflush(stdout);
 	ex->made++;
-	if (ctl_export_disk(ex->ctl, from, layered ? layers_of(ex->vm, "chain") : NULL, to, why, sizeof(why)) < 0)
+	if (ctl_export_disk(ex->ctl, from, layered ? chain : NULL, to, why, sizeof(why)) < 0)
 		return ctl_error(ex->ctl, CTL_FAILED, "EIO", "disk %s/%s was not copied; the export was discarded: %s",
 				 ctl_text(disk, "volume"), ctl_text(disk, "path"), why);
 	snprintf(why, sizeof(why), "the image is empty");

@@ -142,7 +142,11 @@ static int cluster_check(struct import *im, json_t *request)
 	json_array_foreach(json_object_get(request, "disks"), i, disk)
 	{
 		if (i < im->n_disks && !im->disks[i].empty) {
-			json_object_set_new(disk, "size", json_integer(1 << 20));
+			/* overcommit-percent must refuse the import before the copy. */
+			const bool counts = import_level(im) >= CORE_LEVEL_R4 && !im->disks[i].nvram && !im->disks[i].shared &&
+					    !json_is_true(json_object_get(disk, "readonly")) && im->disks[i].size_bytes > 1 << 20;
+
+			json_object_set_new(disk, "size", json_integer(counts ? (json_int_t)(im->disks[i].size_bytes >> 20 << 20) : 1 << 20));
 			json_object_del(disk, "readonly");
 			if (im->ctl->thin && !im->disks[i].shared && !im->disks[i].nvram) /* for the check of the functional level */
 				json_object_set_new(disk, "thin", json_true());

@@ -159,6 +159,8 @@ static void state_rows(struct sheet *s)
 	for (size_t i = 0; i < CL_ARRAY_LEN(uses); i++)
 		if (json_is_integer(json_object_get(use, uses[i][0])))
 			size_add(s, "", ctl_number(use, uses[i][0]), uses[i][1]);
+	if (ctl_number(s->vm, "tables_mib"))
+		size_add(s, "up to ", ctl_number(s->vm, "tables_mib") << 20, " for block tables");
 	row(s, "Memory use");
 	if (!json_is_object(migration))
 		return;
@@ -181,6 +183,8 @@ static void device_rows(struct sheet *s)
 		add(s, "%s/%s", ctl_text(disk, "volume"), ctl_text(disk, "path"));
 		options_add(s, CORE_SCOPE_DISK, disk);
 		reservation_add(s, json_object_get(disk, "reservation"));
+		if (ctl_number(disk, "virtual_size"))
+			size_add(s, "virtual size ", ctl_number(disk, "virtual_size"), "");
 		if (ctl_number(disk, "grows_to"))
 			size_add(s, "growing to ", ctl_number(disk, "grows_to"), "");
 		if (to)
@@ -220,6 +224,7 @@ static void checkpoint_rows(struct sheet *s)
 								: " (parent of the current state)");
 		row(s, "Checkpoint");
 	}
+	text_row(s, "Merge", json_object_get(s->vm, "merge"), "text");
 }
 
 static void guest_rows(struct sheet *s)

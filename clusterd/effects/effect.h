@@ -11,6 +11,7 @@
 
 #include "clusterd/core/core.h"
 #include "clusterd/core/vm/sharing/sharing.h"
+#include "clusterd/effects/merge_watch.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/system/pool.h"
 #include "clusterd/vms/firmware.h"
@@ -89,6 +90,9 @@ struct cd_effect {
 	uint32_t layer_parents[CORE_LAYERS_MAX]; /* of each of layer_files, the file below */
 	uint32_t layer_files[CORE_LAYERS_MAX]; /* numbers of all files that the log knows, of other branches too */
 	uint32_t layer_last;		  /* the highest number that a file of them was given */
+	uint32_t link_file;		  /* DISK_COPY of a linked clone: the id of its overlay */
+	uint32_t tables_mib;		  /* core_tables_mib() */
+	struct cd_merge_watch merge;	  /* DISK_MERGE, VM_MERGE; owned */
 	bool layers_grow;		  /* the VM's vmm extends a layer's file, so a new layer is thin */
 	uint8_t layer_count;		  /* 0: the disk's own, alone */
 	uint32_t memories[CORE_LAYERS_MAX]; /* numbers of its checkpoints' memory; 0: none */
@@ -160,7 +164,6 @@ void cd_effect_disk_grow(struct cd_effect *fx);
 /* Runs hfimg: 0, or its exit status as -errno.  out gets its first line. */
 int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes);
 void cd_effect_disk_layer(struct cd_effect *fx);
-#define CD_MERGE_CANCELLED "merge cancelled; `vm checkpoint merge` starts the merge again"
 void cd_effect_disk_merge(struct cd_effect *fx);
 /* False, and the result is set, if the disk has a checkpoint file that the log does not know, or that cannot be checked. */
 bool cd_effect_layers_known(struct cd_effect *fx, const char *volume, const char *path);
@@ -207,6 +210,8 @@ void cd_effect_fence(struct cd_effect *fx);
 /* effect_start.c */
 void cd_effect_vm_start(struct cd_effect *fx);
 /* effect_vm.c */
+/* Raises the memory limit of the running vmm to what its disks need now. */
+void cd_effect_vmm_limit_raise(const struct cd_effect *fx);
 void cd_effect_vm_pause(struct cd_effect *fx);
 void cd_effect_vm_sharing(struct cd_effect *fx);
 void cd_effect_vm_stop(struct cd_effect *fx);

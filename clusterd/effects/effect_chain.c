@@ -54,14 +54,21 @@ static void failure_undo(struct cd_effect *fx)
 		fx->result = failure;
 }
 
+/* The log has forgotten the overlay of an unfinished linked clone, and with it the format. */
+static bool link_overlay_delete(struct cd_effect *fx)
+{
+	return file_run(fx, cd_effect_disk_delete, CORE_LINK_FILE, 0, CORE_FLAG_FRESH) &&
+	       file_run(fx, cd_effect_disk_delete, CORE_LINK_FILE | CORE_LAYER_QCOW2, 0,
+			CORE_FLAG_FRESH);
+}
+
 void cd_effect_chain_delete(struct cd_effect *fx)
 {
 	bool link = fx->vm.disks[fx->effect.disk].sealed && !fx->effect.term && fx->deleting;
 
 	if (fx->effect.flags & CORE_FLAG_EVERY)
 		files_delete(fx, fx->effect.flags);
-	else if (!link || fx->effect.flags & CORE_FLAG_KEEP ||
-		 file_run(fx, cd_effect_disk_delete, CORE_LINK_FILE, 0, CORE_FLAG_FRESH))
+	else if (!link || fx->effect.flags & CORE_FLAG_KEEP || link_overlay_delete(fx))
 		cd_effect_disk_delete(fx);
 }
 
@@ -127,7 +134,7 @@ static void clone_link(struct cd_effect *fx)
 		cd_effect_failed(fx, -rc, "node %s: %.120s: %s", fx->self, path, strerror(-rc));
 	else if (rc < 0)
 		cd_effect_unknown(fx, "node %s: %.120s: %s", fx->self, path, strerror(-rc));
-	else if (!file_run(fx, cd_effect_disk_layer, CORE_LINK_FILE, 0, 0) &&
+	else if (!file_run(fx, cd_effect_disk_layer, fx->link_file, 0, 0) &&
 		 fx->result.outcome == CL_FAILED && unlinkat(top, path, 0))
 		fx->result.outcome = CL_UNKNOWN;
 }

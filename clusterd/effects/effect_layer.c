@@ -24,7 +24,7 @@
 #include "images/image.h"
 
 #define FILE_MS	 3600000
-#define MERGE_MS 86400000
+#define MERGE_MS INT32_MAX /* 24 days: 2 TB at the lowest rate limit */
 #define HFIMG	 "hfimg"
 #define MIB	     (1u << 20)
 #define BLOCK_BYTES  (2u * MIB)
@@ -63,14 +63,19 @@ bool cd_effect_layers_known(struct cd_effect *fx, const char *volume, const char
 	return rc == 0;
 }
 
-int cd_hfimg_until(const char *const argv[], int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
+static int hfimg_run(const char *const argv[], int in_fd, int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
 {
 	/* By its exit status. */
 	static const int codes[] = { 0, EIO, EINVAL, EBADMSG, EBUSY, EOPNOTSUPP, EBADMSG, ENOSPC };
-	int rc = cd_exec_run_until(argv, timeout_ms, stop, out, cap_bytes);
+	int rc = cd_exec_run_until(argv, in_fd, timeout_ms, stop, out, cap_bytes);
 
 	out[strcspn(out, "\n")] = '\0';
 	return rc < 0 ? rc : (size_t)rc < CL_ARRAY_LEN(codes) ? -codes[rc] : -EIO;
+}
+
+int cd_hfimg_until(const char *const argv[], int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
+{
+	return hfimg_run(argv, -1, timeout_ms, stop, out, cap_bytes);
 }
 
 int cd_hfimg(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes)
@@ -82,18 +87,18 @@ int cd_layer_merge(const struct cd_effect *fx, char chain[][CD_PATH_MAX], unsign
 {
 	const char *layer = chain[0], *below = chain[1];
 	const enum img_format format = img_format_named(copy_of ? copy_of : below);
-	const char *argv[CORE_LAYERS_MAX + 8] = { HFIMG, "layer-merge", "--to", format == IMG_VHDX ? "vhdx" : format == IMG_VHD ? "vhd" : "raw" };
+	const char *argv[CORE_LAYERS_MAX + 8] = { HFIMG, "layer-merge", "--to",
+						  format == IMG_QCOW2 ? "qcow2" : format == IMG_VHDX ? "vhdx" : format == IMG_VHD ? "vhd" : "raw" };
 	const bool unedited = !copy_of && getxattr(layer, CL_TRACK_UNEDITED, NULL, 0) >= 0 && getxattr(below, CL_TRACK_UNEDITED, NULL, 0) >= 0;
 	unsigned argc = 4;
 	int rc;
 
-	if (copy_of)
-		argv[argc++] = "--force";
+	argv[argc++] = copy_of ? "--force" : "--steered";
 	if (fx->layers_grow) /* otherwise the next vmm may be unable to extend the file again */
 		argv[argc++] = "--shrink";
 	for (unsigned i = 0; i < n; i++)
 		argv[argc++] = chain[i];
-	rc = cd_hfimg_until(argv, MERGE_MS, copy_of ? &fx->cancelled : &fx->interrupted, error, cap_bytes);
+	rc = hfimg_run(argv, copy_of ? -1 : fx->merge.fd, MERGE_MS, copy_of ? &fx->cancelled : &fx->interrupted, error, cap_bytes);
 	if (rc == 0 && unedited) /* the guest reads what it read before, so its change map holds */
 		(void)setxattr(below, CL_TRACK_UNEDITED, "", 0, 0);
 	return rc;
@@ -148,6 +153,7 @@ static int room_look(const char *below, bool layer, uint64_t *ret_size)
 /* The size of a new layer's file.  0, or -errno and perhaps a line in out. */
 static int layer_size(const struct cd_effect *fx, const char *below, uint64_t *ret_size, char *out, size_t cap_bytes)
 {
+	const bool grows = fx->layers_grow || fx->effect.term & CORE_LAYER_QCOW2;
 	int rc;
 
 	if (img_format_named(below) == IMG_VHD) {
@@ -155,9 +161,9 @@ static int layer_size(const struct cd_effect *fx, const char *below, uint64_t *r
 		return -EOPNOTSUPP;
 	}
 	rc = room_look(below, fx->effect.generation != 0, ret_size);
-	if (fx->layers_grow && *ret_size > CD_THIN_FIRST_BYTES)
+	if (grows && *ret_size > CD_THIN_FIRST_BYTES)
 		*ret_size = CD_THIN_FIRST_BYTES;
-	if (rc < 0 || fx->layers_grow || fx->effect.flags & CORE_FLAG_FRESH)
+	if (rc < 0 || grows || fx->effect.flags & CORE_FLAG_FRESH)
 		return rc;
 	rc = cd_hfimg((const char *const[]){ HFIMG, "layer-room", below, NULL }, FILE_MS, out, cap_bytes);
 	*ret_size = rc == 0 ? strtoull(out, NULL, 10) : 0;
@@ -196,7 +202,10 @@ void cd_effect_disk_layer(struct cd_effect *fx)
 	(void)core_layer_path(disk, (uint32_t)fx->effect.term, name, sizeof(name));
 	cd_layer_path(volume, disk, (uint32_t)fx->effect.generation, below);
 	if (!keep) {
-		if (!name_free(fx, volume, name))
+		char twin[CORE_PATH_MAX]; /* the same number in the other format */
+
+		(void)core_layer_path(disk, (uint32_t)fx->effect.term ^ CORE_LAYER_QCOW2, twin, sizeof(twin));
+		if (!name_free(fx, volume, twin) || !name_free(fx, volume, name))
 			return;
 		cd_new_file_reset(fx, volume, name, temp);
 		rc = layer_size(fx, below, &size, out, sizeof(out));
@@ -205,7 +214,8 @@ void cd_effect_disk_layer(struct cd_effect *fx)
 	if (rc == 0)
 		rc = file_make(fx->effect.id, volume, file, size, sector, &error);
 	if (rc == 0 && !fresh) {
-		const char *argv[] = { HFIMG, "layer-make", "--sector", fx->vm.disks[fx->effect.disk].sectors_512 ? "512" : sector, below, path, NULL };
+		const char *argv[] = { HFIMG, "layer-make", "--to", fx->effect.term & CORE_LAYER_QCOW2 ? "qcow2" : "vhdx",
+				       "--sector", fx->vm.disks[fx->effect.disk].sectors_512 ? "512" : sector, below, path, NULL };
 
 		rc = cd_hfimg(argv, FILE_MS, out, sizeof(out));
 		fx->result.values[0] = rc == 0 ? strtoull(out, NULL, 10) : 0;
@@ -250,7 +260,7 @@ void cd_effect_disk_merge(struct cd_effect *fx)
 	if (rc == 0)
 		cd_effect_done(fx);
 	else if (rc == -ECANCELED)
-		cd_effect_failed(fx, ECANCELED, CD_MERGE_CANCELLED);
+		cd_effect_failed(fx, ECANCELED, CORE_MERGE_CANCELLED_TEXT);
 	else if (rc == -EBADMSG || rc == -EINVAL || rc == -EOPNOTSUPP || rc == -ENOSPC)
 		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, error);
 	else /* the volume may be away for a moment; whatever it was, both files together are as before */

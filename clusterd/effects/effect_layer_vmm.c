@@ -30,15 +30,18 @@ void cd_effect_vm_merge(struct cd_effect *fx)
 		rc = atomic_load(&fx->cancelled) ? -ECANCELED : cd_vmproc_same(fx->vm.name, fx->effect.generation, CALL_MS);
 		if (rc == 0)
 			rc = cd_vmproc_call(fx->vm.name, "merge",
-					    json_pack("{s:i s:s s:b}", "disk", core_disk_number(core_spec(&fx->vm), fx->effect.disk), "file", path, "cancel", atomic_load(&fx->interrupted)),
+					    json_pack("{s:i s:s s:I s:b}", "disk", core_disk_number(core_spec(&fx->vm), fx->effect.disk), "file", path,
+						      "mbps", (json_int_t)fx->merge.page->mbps, "cancel", atomic_load(&fx->interrupted)),
 					    CALL_MS, &result, &error);
 		done = json_is_true(json_object_get(result, "done"));
+		fx->merge.page->left_bytes = (uint64_t)json_integer_value(json_object_get(result, "left"));
+		fx->merge.page->copied_bytes = (uint64_t)json_integer_value(json_object_get(result, "copied"));
 		json_decref(result);
 		if (rc == 0 && !done)
 			(void)poll(NULL, 0, LOOK_MS);
 	}
 	if (rc == -ECANCELED && error) { /* the vmm's answer */
-		cd_effect_failed(fx, ECANCELED, CD_MERGE_CANCELLED);
+		cd_effect_failed(fx, ECANCELED, CORE_MERGE_CANCELLED_TEXT);
 		return;
 	}
 	if (rc == -EOPNOTSUPP || (rc == -EIO && error)) {

@@ -41,8 +41,8 @@ int cd_memory_checkpoint(struct cd_effect *fx, json_t *args, bool *ret_kept, cha
 	json_t *result = NULL;
 	int rc;
 
-	snprintf(name, sizeof(name), "%u", fx->layers[0]);
-	snprintf(part, sizeof(part), "%u.tmp", fx->layers[0]);
+	snprintf(name, sizeof(name), "%u", core_layer_number(fx->layers[0]));
+	snprintf(part, sizeof(part), "%u.tmp", core_layer_number(fx->layers[0]));
 	rc = dir < 0 ? dir : cd_effect_name_there(dir, name);
 	*ret_kept = rc == 1;
 	/* What could not be looked for may be the memory of that moment: a later one must not replace it. */

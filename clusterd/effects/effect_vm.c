@@ -29,7 +29,7 @@
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 
-#define VMM_OWN_MIB   1024u /* the tables of very large images take most of it */
+#define VMM_OWN_MIB   1024u /* without the disks' block tables */
 #define VMM_TASKS_MAX 4096u /* with io_uring's workers */
 #define START_MS    120000
 #define KILL_MS	    20000
@@ -79,7 +79,15 @@ static uint64_t memory_limit_bytes(const struct cd_effect *fx)
 
 	if (mib < fx->vm.memory_limit_mib)
 		mib = fx->vm.memory_limit_mib;
-	return (mib + mib / 16 + VMM_OWN_MIB) << 20;
+	return (mib + mib / 16 + VMM_OWN_MIB + fx->tables_mib) << 20;
+}
+
+void cd_effect_vmm_limit_raise(const struct cd_effect *fx)
+{
+	char cgroup[CL_NAME_MAX + 8];
+
+	snprintf(cgroup, sizeof(cgroup), "vm-%s", fx->vm.name);
+	cd_exec_memory_raise(cgroup, memory_limit_bytes(fx));
 }
 
 /* What differs between a VM's only vmm and a successor. */

@@ -83,6 +83,17 @@ static void query_done(struct cd_job *job)
 	cd_host_command(q->cd, cmd, 0, reported, NULL);
 }
 
+static void merge_report(struct cd *cd, struct cd_effect *fx)
+{
+	CL_CLEANUP_FREE struct core_command *cmd =
+		cd_merge_watch_poll(&fx->merge, cd_state(cd), &fx->effect);
+
+	if (!cmd)
+		return;
+	watch.queries++;
+	cd_host_command(cd, cmd, 0, reported, NULL);
+}
+
 bool cd_effect_watch_due(void)
 {
 	if (watch.queries || cd_now_ms() < watch.next_ms)
@@ -99,6 +110,8 @@ void cd_effect_watch(struct cd *cd, struct cd_effect *fx)
 	struct query *q;
 
 	atomic_store(&fx->interrupted, cancel);
+	if (fx->merge.page && !atomic_load(&fx->cancelled))
+		merge_report(cd, fx);
 	if (kind == CORE_FX_DISK_MERGE || kind == CORE_FX_VM_MERGE)
 		return; /* their threads read the flag */
 	if (!cancel && (!task || task->parts > 1 || kind == CORE_FX_VM_SAVE))

@@ -29,14 +29,16 @@
 #include "clusterd/volumes/grants.h"
 #include "clusterd/volumes/heartbeat.h"
 #include "clusterd/volumes/watch_scsi3pr.h"
+#include "clusterd/core/vm/disk_size.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 
+#define MERGE_THREADS 128u
 #define SERVICES_EVERY_MS 500u
 #define DEVICES_EVERY_MS 86400000u /* so often each fence device is asked, whatever happens */
 
 enum order { FREE, BY_VOLUME, BY_KIND, BY_SERVICE };
-enum pool { WORK, FENCE, VOLUMES, STOPS };
+enum pool { WORK, FENCE, VOLUMES, STOPS, MERGES };
 
 static const struct {
 	void (*run)(struct cd_effect *fx);
@@ -60,9 +62,9 @@ static const struct {
 	[CORE_FX_DISK_DELETE] = { cd_effect_chain_delete, WORK, FREE },
 	[CORE_FX_DISK_COPY] = { cd_effect_chain_copy, WORK, BY_KIND },
 	[CORE_FX_DISK_LAYER] = { cd_effect_disk_layer, WORK, FREE },
-	[CORE_FX_VM_MERGE] = { cd_effect_vm_merge, WORK, FREE },
+	[CORE_FX_VM_MERGE] = { cd_effect_vm_merge, MERGES, FREE },
 	[CORE_FX_VM_LAYERS] = { cd_effect_vm_layers, WORK, FREE },
-	[CORE_FX_DISK_MERGE] = { cd_effect_disk_merge, WORK, BY_KIND },
+	[CORE_FX_DISK_MERGE] = { cd_effect_disk_merge, MERGES, BY_KIND },
 	[CORE_FX_DISK_GROW] = { cd_effect_disk_grow, WORK, BY_VOLUME },
 	[CORE_FX_DISK_PLUG] = { cd_effect_disk_plug, WORK, FREE },
 	[CORE_FX_DISK_UNPLUG] = { cd_effect_disk_unplug, WORK, FREE },
@@ -104,6 +106,7 @@ struct running {
 
 struct cd_effects {
 	struct running *running;
+	struct cd_pool *merges;
 	struct cd_watch *watches[CORE_VOLUMES_MAX];
 	struct cd_heartbeat *heartbeats[CORE_VOLUMES_MAX]; /* one with each watch, but none on a pass-through LUN */
 	char devices[CORE_DEVICES_MAX][CL_NAME_MAX]; /* fence devices as they were */
@@ -166,6 +169,7 @@ static void source_copy(const struct core_state *st, const struct core_effect *e
 	memcpy(fx->copy_path, disk->path, CORE_PATH_MAX);
 	if (vm->from)
 		memcpy(fx->copy_vm, st->vms[vm->from - 1].config.name, CL_NAME_MAX);
+	fx->link_file = fx->layers[0];
 	fx->layer_count = 0;
 	if (vm->from && core_disk_layered(disk))
 		layers_copy(&st->vms[vm->from - 1].layers, fx);
@@ -264,6 +268,11 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->devices = st->vms[e->vm].devices;
 		/* A VM that was started below that level may still run in a vmm that cannot extend a file. */
 		fx->layers_grow = st->level >= CORE_LEVEL_R3 && (st->vms[e->vm].machine_version || !st->vms[e->vm].copies);
+		fx->tables_mib = core_tables_mib(&st->vms[e->vm]);
+		if (e->kind == CORE_FX_DISK_MERGE || e->kind == CORE_FX_VM_MERGE) {
+			cd_merge_watch_open(&fx->merge, &st->vms[e->vm]);
+			atomic_store(&fx->interrupted, core_effect_interrupted(st, e));
+		}
 		fx->reverts = st->vms[e->vm].reverts;
 		fx->track_seq = st->vms[e->vm].track_seq;
 		if (fx->track_seq)
@@ -322,12 +331,22 @@ static bool is_of_files(uint8_t kind)
 	return kind == CORE_FX_VOL_OWN || kind == CORE_FX_VOL_RELEASE || kind == CORE_FX_VOL_GONE || kind == CORE_FX_DISK_DELETE;
 }
 
+/* The running vmm opens more images, or larger ones. */
+static bool adds_tables(uint8_t kind)
+{
+	return kind == CORE_FX_VM_LAYERS || kind == CORE_FX_DISK_PLUG || kind == CORE_FX_DISK_TELL || kind == CORE_FX_DISK_MIRROR;
+}
+
 static void effect_run(struct cd_job *job)
 {
 	struct cd_effect *fx = (struct cd_effect *)job;
 
 	cd_effect_unknown(fx, "no result");
-	if (fx->raw && is_of_files(fx->effect.kind))
+	if (adds_tables(fx->effect.kind))
+		cd_effect_vmm_limit_raise(fx);
+	if (table[fx->effect.kind].pool == MERGES && !fx->merge.page)
+		cd_effect_unknown(fx, "node %s: out of memory or file descriptors", fx->self);
+	else if (fx->raw && is_of_files(fx->effect.kind))
 		cd_effect_done(fx);
 	else if (!core_is_share(fx->lun) || !cd_effect_on_share(fx))
 		table[fx->effect.kind].run(fx);
@@ -386,6 +405,7 @@ static void effect_done(struct cd_job *job)
 	json_decref(fx->pci);
 	json_decref(fx->trunks);
 	free(fx->shares);
+	cd_merge_watch_close(&fx->merge);
 	cd_power_free(fx->power);
 	free(running);
 }
@@ -428,6 +448,14 @@ static void effect_announce(struct cd *cd, const struct cd_effect *fx)
 	}
 }
 
+/* Limited merges take hours, and must not occupy the threads that start VMs. */
+static struct cd_pool *merge_pool(struct cd *cd)
+{
+	if (!cd->effects->merges && cd_pool_new(cd->calls, MERGE_THREADS, &cd->effects->merges) < 0)
+		return cd->work;
+	return cd->effects->merges;
+}
+
 void cd_effect_run(struct cd *cd, const struct core_effect *effect)
 {
 	struct running *running = calloc(1, sizeof(*running));
@@ -454,6 +482,8 @@ void cd_effect_run(struct cd *cd, const struct core_effect *effect)
 	/* A linked clone need not wait for other VMs' copies. */
 	if (table[effect->kind].order == BY_KIND && !(effect->kind == CORE_FX_DISK_COPY && fx->vm.disks[effect->disk].sealed))
 		fx->job.key = cd_pool_key(core_effect_name(effect->kind), "");
+	if (fx->merge.page && fx->merge.page->mbps) /* a limited merge must not hold up the others */
+		fx->job.key = 0;
 	if (table[effect->kind].order == BY_SERVICE)
 		fx->job.key = cd_pool_key("resource", fx->service.name);
 	effect_announce(cd, fx);
@@ -461,6 +491,7 @@ void cd_effect_run(struct cd *cd, const struct core_effect *effect)
 	cd_pool_submit(table[effect->kind].pool == FENCE     ? cd->fence
 		       : table[effect->kind].pool == VOLUMES ? cd->volume_work
 		       : table[effect->kind].pool == STOPS   ? cd->stop_work
+		       : table[effect->kind].pool == MERGES  ? merge_pool(cd)
 							     : cd->work,
 		       &fx->job);
 }

@@ -42,6 +42,19 @@ static uint32_t limit_get(const json_t *request, const char *key)
 	return !value ? CORE_LIMIT_SAME : n < 0 || n >= CORE_LIMIT_SAME ? CORE_LIMIT_SAME - 1 : (uint32_t)n;
 }
 
+/* False: the error was sent. */
+static bool merge_limit_check(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	if (cd_state(cd)->level < CORE_LEVEL_R4)
+		cd_ipc_reply_error(call, EOPNOTSUPP, "a rate limit for a merge needs functional level %u: clusterctl cluster level --raise", CORE_LEVEL_R4);
+	else if (limit_get(request, "mbps") > CORE_MBPS_MAX)
+		cd_ipc_reply_error(call, EINVAL, "rate limit of %lld MB/s: allowed are 1 to %u, or 0 for no limit",
+				   json_integer_value(json_object_get(request, "mbps")), CORE_MBPS_MAX);
+	else
+		return true;
+	return false;
+}
+
 /* An older release cannot decode an entry with one of these flags. False: the error was sent. */
 static bool node_flags_check(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
@@ -92,6 +105,7 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	const char *name = named ? cd_request_name(call, request, "name") : "";
 	const char *target = cd_field_text(request, "to"), *method = cd_field_text(request, "method");
 	const json_t *timeout = json_object_get(request, "timeout_s");
+	const bool limits_merge = kind == CORE_CMD_CHECKPOINT_DELETE && json_object_get(request, "mbps");
 	struct core_command *cmd;
 
 	/* For a VM the cluster can choose the node; a volume's new owner must be named. */
@@ -124,6 +138,8 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 				   cd_field_text(request, "do"), cd_state(cd)->level, CORE_LEVEL_R3);
 		return;
 	}
+	if (limits_merge && !merge_limit_check(cd, call, request))
+		return;
 	if (!node_flags_check(cd, call, request) || !uuid_check(cd, call, request))
 		return;
 	cmd = cd_request_command(kind);
@@ -145,7 +161,7 @@ static void change(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	cmd->keep_out = json_is_true(json_object_get(request, "keep_out"));
 	cmd->unfence = json_is_true(json_object_get(request, "unfence"));
 	cmd->keep = json_is_true(json_object_get(request, "keep_disks")) || json_is_true(json_object_get(request, "with_memory")) ||
-		    json_is_true(json_object_get(request, "with_settings"));
+		    json_is_true(json_object_get(request, "with_settings")) || limits_merge;
 	cmd->timeout_s = (uint32_t)json_integer_value(timeout);
 	cmd->vm_action = core_vm_action_find(cd_field_text(request, "do"));
 	cmd->method = strcmp(method, "live") == 0    ? CORE_METHOD_LIVE

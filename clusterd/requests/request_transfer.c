@@ -95,6 +95,7 @@ static bool disks_place(struct core_command *cmd, const char *volume, const json
 		snprintf(d->path, sizeof(d->path), "%s", cd_field_text(disk, "path"));
 		d->thin &= cmd->layers.count != 0;
 		d->sealed = false;
+		d->virtual_bytes = 0;
 		d->size_bytes = d->readonly ? 0 : ((uint64_t)size + CORE_DISK_UNIT - 1) / CORE_DISK_UNIT * CORE_DISK_UNIT;
 	}
 	return true;

@@ -21,6 +21,8 @@
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/core/vm/settings/device_count.h"
+#include "clusterd/core/vm/disk_size.h"
+#include "clusterd/system/disk_measure.h"
 #include "common/cl_cleanup.h"
 
 static void copy(char *to, size_t cap_bytes, const char *from)
@@ -38,6 +40,8 @@ struct vm_create {
 	struct core_command *cmd;
 	bool whose; /* owners can be asked whose disk a file is */
 	bool plan;
+	bool measures; /* the log records the sizes of existing images */
+	bool limited; /* by overcommit-percent, so that an unknown size is refused */
 	bool raw[CORE_DISKS_MAX]; /* that disk is a pass-through LUN */
 	int rc;
 	char error[1024];
@@ -104,6 +108,20 @@ static int overlays_seen(struct vm_create *create, uint8_t index)
 	return rc;
 }
 
+static int disk_measure(struct vm_create *create, uint8_t index)
+{
+	struct core_command *cmd = create->cmd;
+	struct core_disk *disk = &cmd->vm.disks[index];
+	char top[CORE_PATH_MAX];
+	int rc;
+
+	if (!create->measures || create->plan || !core_disk_is_unmeasured(disk) || (cmd->kind != CORE_CMD_VM_CREATE && cmd->kind != CORE_CMD_DISK_ADD))
+		return 0;
+	(void)core_layer_path(disk->path, cmd->layers.count && !disk->readonly ? cmd->layers.list[cmd->layers.current].file : 0, top, sizeof(top));
+	rc = cd_disk_measure(cmd->volume_names[index], top, &disk->virtual_bytes, create->error, sizeof(create->error));
+	return create->limited && !disk->readonly ? rc : 0;
+}
+
 static void vm_create_run(struct cd_job *job)
 {
 	struct vm_create *create = (struct vm_create *)job;
@@ -121,6 +139,8 @@ static void vm_create_run(struct cd_job *job)
 			create->rc = cd_disk_unclaimed(create->cmd->volume_names[i], &vm->disks[i],
 						     vm->name, create->error,
 						     sizeof(create->error));
+		if (create->rc == 0)
+			create->rc = disk_measure(create, i);
 	}
 }
 
@@ -293,6 +313,8 @@ static struct vm_create *create_new(struct cd *cd, struct cd_ipc_call *call, enu
 	create->cd = cd;
 	create->call = call;
 	create->cmd = cd_request_command(kind);
+	create->measures = cd_state(cd)->level >= CORE_LEVEL_R4;
+	create->limited = cd_state(cd)->settings.overcommit_percent != 0;
 	create->whose = cd_state(cd)->level >= CORE_LEVEL_R2;
 	copy(create->cmd->name, sizeof(create->cmd->name), name);
 	copy(create->cmd->vm.name, sizeof(create->cmd->vm.name), name);

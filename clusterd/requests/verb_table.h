@@ -210,9 +210,9 @@ CD_CHANGE("vm-checkpoint-create", CORE_CMD_CHECKPOINT_CREATE, "name:s checkpoint
 	  "vm checkpoint create NAME [CHECKPOINT] [--with-memory] [--plan]")
 CD_CHANGE("vm-checkpoint-apply", CORE_CMD_CHECKPOINT_APPLY, "name:s uuid:s checkpoint:s with_settings:b plan:b", ctl_vm_checkpoint,
 	  "vm checkpoint apply NAME CHECKPOINT [--with-settings] [--plan]")
-CD_CHANGE("vm-checkpoint-delete", CORE_CMD_CHECKPOINT_DELETE, "name:s uuid:s checkpoint:s plan:b", ctl_vm_checkpoint,
-	  "vm checkpoint delete NAME CHECKPOINT [--plan]")
-CD_CHANGE("vm-checkpoint-merge", CORE_CMD_CHECKPOINT_DELETE, "name:s", ctl_change_named, "vm checkpoint merge NAME")
+CD_CHANGE("vm-checkpoint-delete", CORE_CMD_CHECKPOINT_DELETE, "name:s uuid:s checkpoint:s mbps:i plan:b", ctl_vm_checkpoint,
+	  "vm checkpoint delete NAME CHECKPOINT [--limit 100M] [--plan]")
+CD_CHANGE("vm-checkpoint-merge", CORE_CMD_CHECKPOINT_DELETE, "name:s mbps:i", ctl_vm_checkpoint, "vm checkpoint merge NAME [--limit 100M]")
 CTL_COMMAND(ctl_vm_checkpoint_list, "vm checkpoint list NAME")
 CD_CHANGE("vm-pause", CORE_CMD_VM_POWER, "name:s", ctl_change_named, "vm pause NAME")
 CD_CHANGE("vm-resume", CORE_CMD_VM_POWER, "name:s", ctl_change_named, "vm resume NAME")

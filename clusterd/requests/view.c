@@ -30,6 +30,8 @@
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/leases.h"
 #include "clusterd/core/volume/space.h"
+#include "clusterd/core/vm/disk_size.h"
+#include "clusterd/core/explain/text.h"
 
 /* "" -> null */
 static json_t *text_or_null(const char *text)
@@ -204,6 +206,8 @@ static json_t *vm_disks(const struct core_state *st, const struct core_vm *vm)
 		for (const struct core_field *f = core_fields(CORE_SCOPE_DISK); f->tag; f++)
 			if (f->key)
 				json_object_set_new(json_array_get(list, i), f->key, cd_setting_json(st, f, d));
+		if (d->virtual_bytes)
+			json_object_set_new(json_array_get(list, i), "virtual_size", json_integer((json_int_t)d->virtual_bytes));
 		if (d->shared)
 			json_object_set_new(json_array_get(list, i), "reservation", reservation_json(st, d));
 		core_disk_serial(config, i, serial);
@@ -244,13 +248,35 @@ static json_t *vm_checkpoints(const struct core_layers *l)
 static json_t *vm_layers(const struct core_state *st, const struct core_vm *vm)
 {
 	const struct core_layers *l = &vm->layers;
-	json_t *files = json_array(), *chain = json_array();
+	json_t *files = json_array(), *chain = json_array(), *qcow2 = json_array();
 
-	for (uint8_t i = 0; i < l->count; i++)
-		json_array_append_new(files, json_integer(l->list[i].file));
+	for (uint8_t i = 0; i < l->count; i++) {
+		json_array_append_new(files, json_integer(core_layer_number(l->list[i].file)));
+		if (l->list[i].file & CORE_LAYER_QCOW2)
+			json_array_append(qcow2, json_array_get(files, i));
+	}
 	for (uint8_t at = l->current; at < l->count; at = core_layer_below(l, at))
-		json_array_insert_new(chain, 0, json_integer(l->list[at].file));
-	return json_pack("{s:o s:o s:b}", "files", files, "chain", chain, "busy", vm->op.step || vm->grow.size_bytes || core_vm_held(st, vm));
+		json_array_insert_new(chain, 0, json_integer(core_layer_number(l->list[at].file)));
+	return json_pack("{s:o s:o s:o s:b}", "files", files, "chain", chain, "qcow2", qcow2, "busy", vm->op.step || vm->grow.size_bytes || core_vm_held(st, vm));
+}
+
+static json_t *vm_merge(const struct core_state *st, const struct core_vm *vm)
+{
+	const enum core_merge_state state = core_merge_state(st, vm);
+	const struct core_merge *m = &vm->merge;
+	char text[CORE_TEXT_MAX + CORE_PATH_MAX];
+	struct core_text t;
+	json_t *json;
+
+	if (state == CORE_MERGE_NONE)
+		return json_null();
+	core_text_init(&t, text, sizeof(text));
+	core_merge_explain(&t, st, vm);
+	json = json_pack("{s:s s:I s:s}", "state", core_merge_state_name(state), "mbps", (json_int_t)m->mbps, "text", text);
+	if (core_merge_has_progress(vm))
+		json_object_update_new(json, json_pack("{s:i s:I s:I s:I}", "disk", m->disk, "total", (json_int_t)m->total_bytes, "left", (json_int_t)m->left_bytes,
+						       "rate", state == CORE_MERGE_RUNNING ? (json_int_t)m->rate_kib << 10 : 0));
+	return json;
 }
 
 static json_t *view_migration(const struct cd *cd, uint16_t index)
@@ -340,6 +366,8 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 			 c->kernel[0] ? "" : core_vm_nvram(c) ? "uefi" : "bios", "checkpoints", vm_checkpoints(&vm->layers), "checkpoint",
 			 vm->layers.count ? checkpoint_below(&vm->layers, vm->layers.current) : "", "layers", vm_layers(st, vm),
 			 "pending", vm_pending(st, vm), "reason_code", core_reason_code(&vm->cause));
+	json_object_set_new(json, "merge", vm_merge(st, vm));
+	json_object_set_new(json, "tables_mib", json_integer(core_tables_placed_mib(st, vm)));
 	json_object_update_new(json, cd_fields_json(st, CORE_SCOPE_VM, c, UINT64_MAX));
 	return json;
 }

@@ -151,14 +151,14 @@ static int run(const char *const argv[], int in_fd, int timeout_ms, const atomic
 
 int cd_exec_run(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes)
 {
-	return cd_exec_run_until(argv, timeout_ms, NULL, out, cap_bytes);
+	return cd_exec_run_until(argv, -1, timeout_ms, NULL, out, cap_bytes);
 }
 
-int cd_exec_run_until(const char *const argv[], int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
+int cd_exec_run_until(const char *const argv[], int in_fd, int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes)
 {
 	CL_CLEANUP_CLOSE int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
 
-	return null_fd < 0 ? -errno : run(argv, null_fd, timeout_ms, stop, out, cap_bytes);
+	return null_fd < 0 ? -errno : run(argv, in_fd < 0 ? null_fd : in_fd, timeout_ms, stop, out, cap_bytes);
 }
 
 int cd_exec_feed(const char *const argv[], const void *input, size_t len_bytes, int timeout_ms, char *out,
@@ -300,6 +300,19 @@ static void cgroup_limit(const char *cgroup, const char *file, uint64_t most)
 		return;
 	dprintf(fd, "%llu", (unsigned long long)most);
 	close(fd);
+}
+
+void cd_exec_memory_raise(const char *name, uint64_t bytes)
+{
+	char cgroup[800], path[900], now[32] = "";
+	CL_CLEANUP_CLOSE int fd = -1;
+
+	if (cd_exec_cgroup_path(name, cgroup, sizeof(cgroup)) < 0)
+		return;
+	snprintf(path, sizeof(path), "%s/memory.max", cgroup);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd >= 0 && read(fd, now, sizeof(now) - 1) > 0 && strncmp(now, "max", 3) != 0 && strtoull(now, NULL, 10) < bytes)
+		cgroup_limit(cgroup, "memory.max", bytes);
 }
 
 /*

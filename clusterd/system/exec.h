@@ -17,8 +17,8 @@
  * wrote to both outputs.  Its exit status (0..255), or -errno: -ETIMEDOUT after killing it.
  */
 int cd_exec_run(const char *const argv[], int timeout_ms, char *out, size_t cap_bytes);
-/* The same; -ECANCELED after killing the program because *stop was set.  stop may be NULL. */
-int cd_exec_run_until(const char *const argv[], int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes);
+/* The same; -ECANCELED after killing the program because *stop was set.  stop may be NULL.  in_fd: its input, or -1. */
+int cd_exec_run_until(const char *const argv[], int in_fd, int timeout_ms, const atomic_bool *stop, char *out, size_t cap_bytes);
 /* The same with these bytes as its standard input, which no other process sees. */
 int cd_exec_feed(const char *const argv[], const void *input, size_t len_bytes, int timeout_ms, char *out,
 		 size_t cap_bytes);
@@ -55,6 +55,9 @@ int cd_exec_unit(const char *verb, const char *unit, char *error, size_t cap_byt
 
 /* Folder of the cgroup of that name: 0, -EOPNOTSUPP (this node has no cgroup v2) or -errno. */
 int cd_exec_cgroup_path(const char *name, char *out, size_t cap_bytes);
+
+/* Raises the memory limit of that cgroup, if it has a lower one.  Best effort, as the limit itself. */
+void cd_exec_memory_raise(const char *name, uint64_t bytes);
 
 /* 1: pid is a process whose executable's base name is name; 0: it is none; -errno: not known. */
 int cd_exec_look(pid_t pid, const char *name);

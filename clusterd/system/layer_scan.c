@@ -21,15 +21,18 @@ static bool is_unknown_layer(const char *entry, const char *disk, const uint32_t
 	size_t len = strlen(disk);
 	unsigned long long number;
 	char *end;
+	bool qcow2;
 
 	if (strncmp(entry, disk, len) != 0 || entry[len] != '.' || entry[len + 1] < '1' ||
 	    entry[len + 1] > '9')
 		return false;
 	number = strtoull(entry + len + 1, &end, 10);
-	if (strcmp(end, CORE_LAYER_END) != 0)
+	qcow2 = strcmp(end, CORE_LAYER_END_QCOW2) == 0;
+	if (!qcow2 && strcmp(end, CORE_LAYER_END) != 0)
 		return false;
 	for (size_t i = 0; i < n_known; i++)
-		if (known[i] == number)
+		if (core_layer_number(known[i]) == number &&
+		    !(known[i] & CORE_LAYER_QCOW2) == !qcow2)
 			return false;
 	return true;
 }

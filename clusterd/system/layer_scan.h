@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 /*
- * Looks for PATH.NUMBER.avhdx on the volume with a number that is not in known[].  Returns 0 if
+ * Looks for PATH.NUMBER.aqcow or .avhdx on the volume whose id is not in known[].  Returns 0 if
  * there is none, -EEXIST if there is one, or another -errno if the directory could not be read.
  * On failure error holds a sentence for the operator.  Blocking.
  */

@@ -4,7 +4,7 @@ import { mayOperate } from "/api.js";
 import { vmForm } from "/devices.js";
 import { h } from "/dom.js";
 import { clock } from "/format.js";
-import { confirm } from "/plan.js";
+import { change, confirm } from "/plan.js";
 import { button, section } from "/widgets.js";
 
 const children = (vm, on) => vm.checkpoints.filter((c) => c.on === on);
@@ -31,10 +31,22 @@ function items(vm, on) {
 
 const tree = (vm, on) => children(vm, on).length > 0 && h("ul", { class: "before" }, items(vm, on));
 
+function merge(vm) {
+  const { state, text, mbps, total, left } = vm.merge, halted = ["cancelled", "failed"].includes(state);
+  const fields = [{ key: "mbps", label: "Rate limit", type: "integer", unit: "MB/s", value: mbps || undefined, optional: true, help: "0: no limit" }];
+
+  return h("div", { class: "progress", role: "group", "aria-label": "Merge", "data-key": "merge" },
+    total > 0 && h("progress", { max: total, value: total - left, "aria-label": "Merged data" }),
+    h("p", null, `Merge of a deleted checkpoint: ${text}.`),
+    mayOperate() && state !== "cancelling" && h("div", { class: "actions" },
+      vmForm(vm, halted ? "Resume merge" : "Limit merge", { verb: "vm-checkpoint-merge", fields }),
+      !halted && !vm.migration && button("Cancel merge", () => change(`VM ${vm.name}`, "vm-cancel", { name: vm.name }))));
+}
+
 export function checkpoints(s, vm) {
   const fields = [{ key: "checkpoint", label: "Name", optional: true, help: "Leave empty for a generated name" }];
   if (vm.state === "running") fields.push({ key: "with_memory", label: "Include memory", type: "boolean" });
 
   return section("Checkpoints", "checkpoints", mayOperate() && h("div", { class: "actions" }, vmForm(vm, "Create checkpoint", { verb: "vm-checkpoint-create", fields })),
-    tree(vm, "") || h("p", { class: "empty" }, "The VM has no checkpoints."));
+    vm.merge && merge(vm), tree(vm, "") || h("p", { class: "empty" }, "The VM has no checkpoints."));
 }

@@ -41,16 +41,19 @@ TYPE("BackupSeries", "vm:s uuid:s cluster:s job:s points:i stored_bytes:i")
 TYPE("GroupStep", "vm:s method:s request:o peer?:s priority?:s lag_ms?:~i problem?:~s warning?:s")
 TYPE("Location", "volume:s path:s")
 TYPE("Reservation", "key:s type:i access:none|read|write waits_for:s")
-TYPE("Disk", "@disk reservation?:Reservation volume?:~s nvram?:b cdrom?:b first?:b serial?:s grows_to?:i moves_to?:Location")
+TYPE("Disk", "@disk reservation?:Reservation volume?:~s nvram?:b cdrom?:b first?:b serial?:s virtual_size?:i grows_to?:i moves_to?:Location")
 TYPE("BootKey", "database:db|dbx|KEK sha256:s subject:s")
 TYPE("Pending", "@vm @policy nets?:[]Nic cdrom?:s seed?:s firmware?:bios|uefi")
 TYPE("Checkpoint", "name:s on:s ts_ms:i memory:b settings:b")
-TYPE("Layers", "files:[]i chain:[]i busy:b")
+TYPE("Layers", "files:[]i chain:[]i qcow2?:[]i busy:b")
+TYPE("Merge", "state:running|waiting|cancelling|cancelled|failed mbps:i text:s disk?:i total?:i"
+     " left?:i rate?:i")
 TYPE("Progress", "pass?:i sent?:i left?:i rate?:i")
 TYPE("Migration", "phase:s quick:b rung:s source:s target:s progress:~Progress")
 TYPE("Vm", "name:s uuid:s state:s run:b paused:b saved:b node:~s start_on:~s home:~s generation:i"
      " @vm disks:[]Disk nets:[]Nic policy:Policy pending:Pending reason:~s migration:~Migration"
      " since_ms:i failures:i processor:~s granted_mib:i firmware:s checkpoints:[]Checkpoint"
+     " merge?:~Merge tables_mib?:i"
      " checkpoint:s layers:~Layers paused_by_operator:b reason_code:s")
 TYPE("VmRow", "name:s uuid:s state:s node?:s cpus:i memory_mib:i reason:~s volumes:[]s"
      " policy:Policy run?:b saved?:b paused?:b paused_by_operator?:b migration?:Migration")
@@ -62,7 +65,9 @@ TYPE("Node", "id:i name:s address:s state:s self:b voter:b incarnation:i pr_key:
      " shutdown:b keep_out:b reason_code:s")
 TYPE("Unreachable", "redirected:b node:s since_s:~i")
 TYPE("VolumeAccess", "name?:s state:s reason?:~s since_ms?:i role?:s locks?:i lock_waiters?:i"
-     " cluster_locks?:b offload?:Offload")
+     " cluster_locks?:b offload?:Offload traffic?:VolumeTraffic")
+TYPE("VolumeTraffic", "requests:i direct_bytes:i redirected_bytes:i commits:i cache_hits:i"
+     " cache_bytes:i lease_recalls:i")
 TYPE("Offload", "xcopy:b zeroed:i copied:i")
 TYPE("FileLock", "volume:s inode:i path:~s pid:i command:~s type:s mode:s start:i end:~i waiting:b")
 TYPE("NodeLocks", "node:s locks:[]FileLock more:i")
@@ -126,7 +131,7 @@ TYPE("ConfigCluster", "name?:s uuid?:s level?:i settings?:ClusterSettings")
 TYPE("ConfigNode", "name:s id?:i address?:s vm_address?:s")
 TYPE("ConfigVolume", "name:s lun:s uuid?:s size?:i pass_through?:b")
 TYPE("ConfigDisk", "@disk volume:s nvram?:b cdrom?:b first?:b id?:i created?:b")
-TYPE("ConfigLayer", "file:i below:i checkpoint?:s ts_ms?:i current?:b")
+TYPE("ConfigLayer", "file:i qcow2?:b below:i checkpoint?:s ts_ms?:i current?:b")
 TYPE("ConfigVm", "name:s uuid?:s @vm disks?:[]ConfigDisk nets?:[]Nic policy?:Policy"
      " layers?:[]ConfigLayer")
 TYPE("ConfigFenceDevice", "name:s agent:s parameters?:s level?:i off_ms?:i delay_ms?:i"

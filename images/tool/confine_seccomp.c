@@ -21,7 +21,8 @@ static int filter_set(void)
 		SCMP_SYS(pread64),   SCMP_SYS(pwrite64),     SCMP_SYS(write),	     SCMP_SYS(lseek),	   SCMP_SYS(fdatasync),
 		SCMP_SYS(fallocate), SCMP_SYS(getrandom),    SCMP_SYS(brk),	     SCMP_SYS(mmap),	   SCMP_SYS(munmap),
 		SCMP_SYS(mremap),    SCMP_SYS(madvise),	     SCMP_SYS(close),	     SCMP_SYS(fstat),	   SCMP_SYS(newfstatat),
-		SCMP_SYS(futex),     SCMP_SYS(rt_sigreturn), SCMP_SYS(clock_gettime), SCMP_SYS(exit_group), SCMP_SYS(ftruncate)
+		SCMP_SYS(futex),     SCMP_SYS(rt_sigreturn), SCMP_SYS(clock_gettime), SCMP_SYS(exit_group), SCMP_SYS(ftruncate),
+		SCMP_SYS(clock_nanosleep), SCMP_SYS(restart_syscall)
 	};
 	scmp_filter_ctx f = seccomp_init(SCMP_ACT_KILL_PROCESS);
 	int r = f ? 0 : -ENOMEM;

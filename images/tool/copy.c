@@ -87,6 +87,7 @@ struct merging {
 	struct img_merge merge; /* first */
 	const struct tool_options *o;
 	const struct img *from;
+	struct tool_steer steer;
 	uint64_t at_bytes;
 };
 
@@ -101,6 +102,7 @@ static int progress_show(struct img_merge *merge, uint64_t offset_bytes)
 	struct merging *m = (struct merging *)merge;
 
 	m->at_bytes = offset_bytes;
+	tool_steer_to(&m->steer, offset_bytes);
 	if (offset_bytes < merge->size_bytes)
 		tool_progress(m->o, "copied", offset_bytes, merge->size_bytes);
 	return 0;
@@ -120,6 +122,7 @@ int tool_merge(struct tool_options *o, struct img *from, struct img *to, const u
 			     .from = from };
 	int r = m.merge.buffer ? img_merge_discards(&m.merge) : -ENOMEM;
 
+	tool_steer_begin(&m.steer, o, from, to);
 	r = r < 0 ? r : img_merge_range(&m.merge, 0, size);
 	if (r == 0 && ret_truncation)
 		r = img_merge_compact(&m.merge);

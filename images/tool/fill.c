@@ -10,11 +10,12 @@
 
 static int source_open(struct tool_options *o, struct layer *from, struct layer *to)
 {
+	const bool any_kind = o->force && !to; /* `size --force` */
 	int r = layer_files_open(o, from, IMG_POSIX_READ, to);
 
 	o->force = true; /* also a VHD */
 	r = r < 0 ? r : layer_image_open(o, from, 0);
-	if (r == 0 && img_facts(from->img)->kind == IMG_DIFFERENCING)
+	if (r == 0 && !any_kind && img_facts(from->img)->kind == IMG_DIFFERENCING)
 		return tool_fail(o, -EOPNOTSUPP, "%s: a differencing disk; use hfimg convert",
 				 from->path);
 	return r;

@@ -142,6 +142,7 @@ static int options_parse(int argc, char **argv, struct tool_options *o)
 		{ "sector", required_argument, NULL, 's' },
 		{ "help", no_argument, NULL, 'h' },
 		{ "shrink", no_argument, NULL, 'S' },
+		{ "steered", no_argument, NULL, 't' },
 		{ "parent", required_argument, NULL, 'p' },
 		{ "version", no_argument, NULL, 'V' },
 		{ NULL, 0, NULL, 0 },
@@ -162,6 +163,10 @@ static int options_parse(int argc, char **argv, struct tool_options *o)
 			break;
 		case 'S':
 			o->shrink = true;
+			break;
+		case 't':
+			if (tool_steer_map(o) < 0)
+				return -EINVAL;
 			break;
 		case 'p':
 			o->parent = optarg;

@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "common/cl_merge_page.h"
 #include "images/chain.h"
 #include "images/merge.h"
 
@@ -20,6 +21,7 @@ enum {
 
 struct tool_options {
 	bool json, fixed, force, shrink;
+	struct cl_merge_page *page; /* --steered; or NULL */
 	enum img_format from, to;
 	uint64_t block_bytes, sector_bytes;
 	const char *parent;
@@ -68,6 +70,19 @@ int tool_vmdk_write(struct tool_options *o, struct img *from, struct img_file *t
  */
 int tool_merge(struct tool_options *o, struct img *from, struct img *to, const uint8_t *id,
 	       uint64_t *ret_truncation);
+
+/* steer.c: the progress and the rate limit of a merge, through the page of --steered. */
+struct tool_steer {
+	struct cl_merge_page *page; /* NULL: tool_steer_to() does nothing */
+	const struct img *from;
+	bool writes_zeros;
+	uint64_t at_bytes, paid_ns;
+};
+
+int tool_steer_map(struct tool_options *o);
+void tool_steer_begin(struct tool_steer *s, const struct tool_options *o, const struct img *from, const struct img *to);
+/* The disk is merged up to that offset. Sleeps as long as the limit requires. */
+void tool_steer_to(struct tool_steer *s, uint64_t offset_bytes);
 
 /* The files that are open can be used from now on, and nothing else.  0, or said. */
 int tool_confine(struct tool_options *o);

@@ -37,7 +37,7 @@ stop
 before=$(sum web.img)
 ctl n1 vm checkpoint create web early --plan | grep "gets an overlay" || fail "the plan"
 ctl n1 vm checkpoint create web early --timeout 600 || fail "vm checkpoint create"
-is "web.img web.img.1.avhdx" "$(files)" "its files"
+is "web.img web.img.1.aqcow" "$(files)" "its files"
 
 say "it runs on the checkpoint, and moves"
 run_at n1

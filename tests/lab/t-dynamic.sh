@@ -92,23 +92,23 @@ push n1 "$W/monday.json" /root/monday.json || fail "push"
 must vm checkpoint create web tuesday
 start web
 stop web
-layer=$(on n1 sh -c "cd $V && ls *.avhdx")
+layer=$(on n1 sh -c "cd $V && ls *.aqcow")
 on n1 cp "$V/$layer" /root/layer || fail "cp"
 must vm checkpoint apply web tuesday
 must vm checkpoint delete web tuesday
 wait_for 120 "one file is left" files_are moved.vhdx
 must vm delete web --keep-disks
-on n1 cp /root/layer $V/moved.vhdx.1.avhdx || fail "cp"
+on n1 cp /root/layer $V/moved.vhdx.1.aqcow || fail "cp"
 ctl n1 config import /root/monday.json | grep "unknown checkpoint file" || fail "the import does not warn"
 wait_for 120 "the VM is defined" is_stopped web
 fails_with "unknown checkpoint file" n1 vm start web --timeout 600
 must vm stop web
 fails_with "unknown checkpoint file" n1 vm export web /root/away2
 fails_with "unknown checkpoint file" n1 vm checkpoint create web wednesday --timeout 600
-on n1 cmp /root/layer $V/moved.vhdx.1.avhdx || fail "the unknown layer was changed"
-on n1 hfimg layer-merge $V/moved.vhdx.1.avhdx $V/moved.vhdx || fail "hfimg layer-merge"
+on n1 cmp /root/layer $V/moved.vhdx.1.aqcow || fail "the unknown layer was changed"
+on n1 hfimg layer-merge $V/moved.vhdx.1.aqcow $V/moved.vhdx || fail "hfimg layer-merge"
 has_all_writes vhdx $V/moved.vhdx
-on n1 rm $V/moved.vhdx.1.avhdx
+on n1 rm $V/moved.vhdx.1.aqcow
 start web
 stop web
 must vm delete web

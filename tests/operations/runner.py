@@ -227,7 +227,8 @@ class Runner:
         """The files of a disk, the active one last."""
         layers, path = self.listed(name)["layers"], self.model.vms[name].paths[disk]
         numbers = sorted(layers["files"], key=lambda n: n == layers["chain"][-1]) or [0]
-        return [f"{STORAGE}/{path}" + (f".{n}.avhdx" if n else "") for n in numbers]
+        suffixes = {0: "", **{n: f".{n}.aqcow" for n in layers.get("qcow2", ())}}
+        return [f"{STORAGE}/{path}" + suffixes.get(n, f".{n}.avhdx") for n in numbers]
 
     def space_check(self, name):
         vm, layers = self.model.vms[name], self.listed(name)["layers"]
@@ -238,7 +239,7 @@ class Runner:
         for disk in range(len(vm.paths)):
             files = self.files_of(name, disk)
             images.update({file: [s[disk] for s in (vm.contents if file == files[-1] else states)]
-                           for file in files if file.endswith("vhdx")})
+                           for file in files if file.endswith(("vhdx", ".aqcow"))})
         tables = images and vhdx.call(self.cluster, self.cluster.nodes[0], vhdx.allocated, *images)
         for (file, disks), (block_sectors, allocated) in zip(images.items(), tables):
             space_check(file, block_sectors, allocated, disks, self.zeroed)

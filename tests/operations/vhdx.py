@@ -7,6 +7,7 @@ import base64
 import json
 import shlex
 import struct
+import subprocess
 import sys
 import uuid
 
@@ -35,10 +36,22 @@ def layout(file):
     return (table, *struct.unpack("<II", read(file, metadata + offset, 8)))
 
 
+def qcow2_allocated(path):
+    """As qemu-img sees the overlay alone, in the 2 MiB blocks of a VHDX overlay."""
+    image = {"driver": "qcow2", "backing": None, "file": {"driver": "file", "filename": path}}
+    extents = json.loads(subprocess.check_output(
+        ["qemu-img", "map", "-U", "--output=json", f"json:{json.dumps(image)}"]))
+    return 4096, sorted({block for e in extents if "offset" in e for block in range(
+        e["start"] // (2 * MIB), (e["start"] + e["length"] - 1) // (2 * MIB) + 1)})
+
+
 def allocated(*paths):
     """For each file: the sectors of a block, and the blocks that take space, unless fixed."""
     result = []
     for path in paths:
+        if path.endswith(".aqcow"):
+            result.append(qcow2_allocated(path))
+            continue
         with open(path, "rb", 0) as file:
             table, block_bytes, flags = layout(file)
             entries = struct.unpack(f"<{ENTRIES}Q", read(file, table, 8 * ENTRIES))

@@ -6,10 +6,13 @@
  *   I33  a checkpoint stays as it was taken; a guest that boots finds what was on its disk when it ended, or when the checkpoint was
  *        taken that was applied since
  *   I34  files are merged only while the VM does not run, or by its vmm
+ *   I34  also: once a merge has ended, its vmm writes to the file that the log names; only an operator changes a merge's rate limit, or
+ *        resumes a cancelled merge
  *   I33  also: a file that was there before a checkpoint wanted its name is never deleted
  *   I37  a guest that wakes with a checkpoint's memory finds the disk that it had when that was saved
  */
 #include "tests/sim/sim.h"
+#include "clusterd/core/internal.h"
 
 #include <errno.h>
 #include <stddef.h>
@@ -33,6 +36,7 @@ struct kept {
 
 static struct {
 	uint64_t next_at;
+	uint64_t cancelled; /* the last effect that merges_cancel() has chosen */
 	uint32_t stamp;
 	struct {
 		bool there[FILES];
@@ -45,6 +49,8 @@ static struct {
 		struct blocks memory[FILES]; /* its disk as each saved memory knows it */
 		uint32_t last;	    /* the last layer that became the current one */
 		uint64_t switched;  /* generation + 1 of the vmm that has the layer of the switch under way */
+		uint64_t merger;    /* generation + 1 of the vmm that has merged an active overlay */
+		struct core_merge asked; /* at the last commit */
 		uint32_t kept_count;
 		struct kept kept[FILES];
 	} vms[SIM_VMS];
@@ -92,6 +98,21 @@ static void guest_writes(int vm)
 	g.vms[vm].files[g.vms[vm].writes].stamp[b] = g.vms[vm].disk.stamp[b] = ++g.stamp;
 }
 
+/* Limits, cancels or resumes a merge. */
+static void merge_steer(const struct core_state *st, const struct core_vm *vm, struct core_command *cmd)
+{
+	if (st->level < CORE_LEVEL_R4)
+		return;
+	if (core_merge_is_due(vm) && below(13) < 6) {
+		cmd->kind = vm->merge.cancelled || below(17) < 4 ? CORE_CMD_CHECKPOINT_DELETE : CORE_CMD_VM_CANCEL;
+		memset(cmd->target, 0, sizeof(cmd->target));
+	}
+	if (cmd->kind == CORE_CMD_CHECKPOINT_DELETE) {
+		cmd->keep = true;
+		cmd->mbps = 1 + (uint32_t)(sim.now % CORE_MBPS_MAX); /* steering_check() knows a command by its new limit */
+	}
+}
+
 static bool command_choose(const struct core_vm *vm, struct core_command *cmd)
 {
 	static const uint8_t kinds[] = { CORE_CMD_CHECKPOINT_CREATE, CORE_CMD_CHECKPOINT_APPLY, CORE_CMD_CHECKPOINT_DELETE,
@@ -127,12 +148,29 @@ static bool command_choose(const struct core_vm *vm, struct core_command *cmd)
 	return vm->state == CORE_VM_STOPPED;
 }
 
+/* A merge is over too soon for the operator's usual pace, so one in three is cancelled at once. */
+static void merges_cancel(uint8_t node, struct core_command *cmd)
+{
+	struct core_state *st = &sim.nodes[node].r->st;
+	const struct core_effect *fx = core_effect_find(st, CORE_FX_VM_MERGE, 0, CORE_NONE, CORE_NONE);
+
+	if (st->level < CORE_LEVEL_R4 || !fx || fx->id <= g.cancelled || fx->id % 3)
+		return;
+	g.cancelled = fx->id;
+	memset(cmd, 0, offsetof(struct core_command, report));
+	cmd->kind = CORE_CMD_VM_CANCEL;
+	core_str_copy(cmd->name, sizeof(cmd->name), st->vms[fx->vm].config.name);
+	sim_command(node, PLAN_ACT_NONE, 0, false, cmd);
+}
+
 void sim_checkpoint_operate(uint8_t node)
 {
 	const struct core_state *st = &sim.nodes[node].r->st;
 	static struct core_command cmd;
 	const struct core_vm *vm;
 
+	if (here() && !sim.healed)
+		merges_cancel(node, &cmd);
 	if (!here() || sim.healed || sim.now < FROM_MS || sim.now < g.next_at || !st->vm_count)
 		return;
 	g.next_at = sim.now + EVERY_MS / 2 + below(EVERY_MS);
@@ -145,6 +183,7 @@ void sim_checkpoint_operate(uint8_t node)
 		return;
 	if (vm->policy.manager == CORE_MANAGER_PACEMAKER && (cmd.kind == CORE_CMD_VM_START || cmd.kind == CORE_CMD_VM_STOP || cmd.kind == CORE_CMD_VM_MIGRATE))
 		return; /* policy.c decides that */
+	merge_steer(st, vm, &cmd);
 	if (st->level >= CORE_LEVEL_R3 && vm->op.step == CORE_STEP_LAYER && sim.plan.world_seed % 5 == 0) {
 		cmd.kind = CORE_CMD_TASK;
 		cmd.task.id = vm->op.job;
@@ -323,6 +362,7 @@ uint16_t sim_layers_merge(uint8_t node, const struct sim_run *run)
 	if (g.vms[of].writes == file) {
 		memset(&g.vms[of].files[file], 0, sizeof(struct blocks));
 		g.vms[of].writes = g.vms[of].born[node] = under;
+		g.vms[of].merger = run->fx.generation + 1;
 	}
 	return 0;
 }
@@ -381,12 +421,27 @@ static void decided(int of, const struct core_vm *vm)
 		if (memcmp(&found, &kept_find(of, &l->list[i])->data, sizeof(found)) != 0)
 			sim_fail("I33: checkpoint %s of v%d is not what it was", l->list[i].name, of);
 	}
-	if (now->file <= g.vms[of].last || under >= l->count || !l->list[under].name[0])
+	if (core_layer_number(now->file) <= g.vms[of].last || under >= l->count || !l->list[under].name[0])
 		return;
-	g.vms[of].last = now->file;
+	g.vms[of].last = core_layer_number(now->file);
 	if (!settled(vm, under) || can_write(of))
 		return; /* taken, not applied */
 	g.vms[of].disk = kept_find(of, &l->list[under])->data;
+}
+
+static void steering_check(int of, const struct core_vm *vm)
+{
+	const struct core_merge before = g.vms[of].asked;
+
+	g.vms[of].asked = vm->merge;
+	if (vm->state == CORE_VM_RUNNING && !vm->op.step && g.vms[of].merger == vm->generation + 1 && g.vms[of].writes != current_file(&vm->layers))
+		sim_fail("I34: the merge of v%d has ended, and its vmm writes to file %u, not %u", of, g.vms[of].writes, current_file(&vm->layers));
+	if (!core_merge_is_due(vm))
+		return;
+	if (before.mbps && !vm->merge.mbps)
+		sim_fail("I34: the merge of v%d has lost its rate limit", of);
+	if (before.cancelled && !vm->merge.cancelled && before.mbps && before.mbps == vm->merge.mbps)
+		sim_fail("I34: the cancelled merge of v%d continues without a command", of);
 }
 
 void sim_checkpoint_commit(uint8_t node)
@@ -400,8 +455,10 @@ void sim_checkpoint_commit(uint8_t node)
 
 		if (of >= 0 && st->vms[i].op.step != CORE_STEP_SWITCH)
 			g.vms[of].switched = 0;
-		if (of >= 0)
+		if (of >= 0) {
 			deleted_forget(of, &st->vms[i].layers);
+			steering_check(of, &st->vms[i]);
+		}
 		if (of >= 0 && st->vms[i].state == CORE_VM_CREATING)
 			g.vms[of].last = g.vms[of].kept_count = 0;
 		else if (of >= 0 && st->vms[i].layers.count && st->vms[i].state != CORE_VM_DELETING)

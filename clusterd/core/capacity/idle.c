@@ -43,9 +43,9 @@ static bool has_nothing_to_do(const struct core_state *st, const struct core_vm 
 	       !core_restart_counts(st, vm);
 }
 
-static struct core_vm_summary summary_of(const struct core_vm *vm)
+static struct core_vm_summary summary_of(const struct core_state *st, const struct core_vm *vm)
 {
-	struct core_vm_summary summary = core_vm_summarize(vm);
+	struct core_vm_summary summary = core_vm_summarize(st, vm);
 	const struct core_disk *disks = vm->config.disks;
 
 	if (!summary.used)
@@ -63,7 +63,7 @@ void core_idle_update(struct core_state *st)
 	{
 		if (!has_nothing_to_do(st, &st->vms[i]))
 			continue;
-		st->summaries[i] = summary_of(&st->vms[i]);
+		st->summaries[i] = summary_of(st, &st->vms[i]);
 		st->idle[i / 64] |= 1ull << i % 64;
 	}
 }
@@ -77,7 +77,7 @@ const struct core_vm *core_idle_stale(const struct core_state *st)
 
 		if (!core_vm_is_idle(st, i))
 			continue;
-		now = summary_of(vm);
+		now = summary_of(st, vm);
 		now.digest = kept->digest ? core_vm_digest(st, vm) : 0;
 		if (!has_nothing_to_do(st, vm) || memcmp(&now, kept, sizeof(now)) != 0)
 			return vm;

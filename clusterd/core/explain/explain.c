@@ -3,6 +3,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/processor.h"
+#include "clusterd/core/vm/disk_size.h"
 
 static void add_need(struct core_text *t, const char *before, uint32_t need, const char *between,
 		     uint32_t have, const char *after)
@@ -44,6 +45,11 @@ static void add_verdict(struct core_text *t, const struct core_state *st, const 
 		break;
 	case CORE_FIT_MEMORY:
 		add_need(t, "", v->need, " MiB are needed, ", v->have, " MiB are free");
+		if (core_tables_placed_mib(st, vm)) {
+			core_text_add(t, " (the disks' block tables need ");
+			core_text_u64(t, core_tables_placed_mib(st, vm));
+			core_text_add(t, " MiB of that)");
+		}
 		break;
 	case CORE_FIT_CPUS:
 		add_need(t, "", v->need, " vCPUs are needed, ", v->have, " are free at ");

@@ -110,6 +110,11 @@ static void why_vm(struct core_text *t, const struct core_state *st, const struc
 	add_cause(t, from, st, &vm->cause);
 	add_requested(t, vm->run, vm->state == CORE_VM_RUNNING, vm->state == CORE_VM_STOPPED);
 	core_text_add(t, ".\n");
+	if (core_merge_state(st, vm)) {
+		core_text_add(t, "  Merge of a deleted checkpoint: ");
+		core_merge_explain(t, st, vm);
+		core_text_add(t, ".\n");
+	}
 	core_explain_vm(t, st, vm);
 }
 

@@ -33,7 +33,7 @@ static bool set_absorbed(const struct core_state *st, const struct core_room *al
 			    vm->state == CORE_VM_STOPPED || vm->state == CORE_VM_DELETING)
 				continue;
 			core_room_put(st, &room, i, 0);
-			core_room_size(&room, i, vm->config.memory_mib); /* it boots */
+			core_room_size(st, &room, i, vm->config.memory_mib); /* it boots */
 			node = core_room_place(st, &room, i, 0);
 			if (!node) {
 				*ret_vm = i;

@@ -90,6 +90,7 @@ void core_protect_guard(const struct core_state *st, const struct core_vm *vm, u
 	const struct core_protect *p = core_protect_find(st, CORE_PROTECT_INCOMING, name, NULL);
 
 	if (command == CORE_CMD_VM_STOP || command == CORE_CMD_VM_WHOLE ||
+	    command == CORE_CMD_DISK_SIZE ||
 	    (command == CORE_CMD_VM_CLAIM && vm->transfer.step == CORE_TRANSFER_WHOLE))
 		return;
 	if (p && vm->transfer.step)

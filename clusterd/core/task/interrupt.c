@@ -5,15 +5,6 @@
  */
 #include "clusterd/core/internal.h"
 
-/* Once a vmm has merged one disk, only merging the others makes its files match the log again. */
-static bool merge_may_stop(const struct core_vm *vm)
-{
-	for (uint8_t i = 0; vm->op.files.live && i < vm->op.disk; i++)
-		if (core_disk_layered(&vm->config.disks[i]))
-			return false;
-	return true;
-}
-
 static uint64_t task_id(const struct core_vm *vm, enum core_effect_kind kind)
 {
 	switch (kind) {
@@ -25,7 +16,8 @@ static uint64_t task_id(const struct core_vm *vm, enum core_effect_kind kind)
 		return vm->op.step == CORE_STEP_LAYER ? vm->op.job : 0;
 	case CORE_FX_DISK_MERGE:
 	case CORE_FX_VM_MERGE:
-		return vm->op.step == CORE_STEP_MERGE && merge_may_stop(vm) ? vm->op.job : 0;
+		return vm->op.step == CORE_STEP_MERGE && !core_merge_is_partial(vm) ? vm->op.job
+										    : 0;
 	case CORE_FX_DISK_GROW:
 		return vm->grow.there || vm->grow.shrinks ? 0 : vm->grow.job;
 	case CORE_FX_VM_SAVE:
@@ -53,6 +45,9 @@ bool core_effect_interrupted(const struct core_state *st, const struct core_effe
 	/* A cancelled creation has no task any more. */
 	if (fx->kind == CORE_FX_DISK_CREATE && st->level >= CORE_LEVEL_R3 &&
 	    fx->vm < st->vm_count && st->vms[fx->vm].state == CORE_VM_DELETING)
+		return true;
+	if ((fx->kind == CORE_FX_DISK_MERGE || fx->kind == CORE_FX_VM_MERGE) &&
+	    st->level >= CORE_LEVEL_R4 && fx->vm < st->vm_count && st->vms[fx->vm].merge.cancelled)
 		return true;
 	return task && task->cancel;
 }

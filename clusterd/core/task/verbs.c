@@ -31,17 +31,21 @@ enum cancel_method {
 	CANCEL_IMPOSSIBLE,
 	CANCEL_FLAG, /* the worker's node or the operation sees the task's flag */
 	CANCEL_MOVE,
+	CANCEL_MERGE,
 	CANCEL_CREATION,
 	CANCEL_START,
 	CANCEL_DRAIN,
 };
 
-static enum cancel_method vm_cancel_method(const struct core_vm *vm, const struct core_job *task)
+static enum cancel_method vm_cancel_method(const struct core_state *st, const struct core_vm *vm,
+					   const struct core_job *task)
 {
 	uint8_t phase = vm->migration.phase;
 
 	if (vm->op.job == task->id && vm->op.step == CORE_STEP_MOVE)
 		return vm->op.move.stage == CORE_MOVE_TELL ? CANCEL_IMPOSSIBLE : CANCEL_MOVE;
+	if (vm->op.job == task->id && vm->op.step == CORE_STEP_MERGE && st->level >= CORE_LEVEL_R4)
+		return CANCEL_MERGE;
 	if (core_task_is_interruptible(vm, task->id) ||
 	    (vm->op.job == task->id && core_ops_undoable(vm)))
 		return CANCEL_FLAG;
@@ -64,7 +68,7 @@ static enum cancel_method cancel_method(const struct core_state *st, const struc
 	if (task->work)
 		return CANCEL_FLAG;
 	if (task->object == CORE_OBJECT_VM && task->index < st->vm_count)
-		return vm_cancel_method(&st->vms[task->index], task);
+		return vm_cancel_method(st, &st->vms[task->index], task);
 	if (task->command != CORE_CMD_NODE_PAUSE || task->index > CL_NODES_MAX)
 		return CANCEL_IMPOSSIBLE;
 	n = &st->nodes[task->index];
@@ -111,6 +115,9 @@ static void cancel(struct core_state *st, struct core_job *task, const struct co
 		break;
 	case CANCEL_MOVE:
 		core_op_vm_cancel(st, &st->vms[task->index], cmd, ans);
+		break;
+	case CANCEL_MERGE:
+		(void)core_merge_cancel(st, &st->vms[task->index]);
 		break;
 	case CANCEL_CREATION:
 		creation_cancel(st, &st->vms[task->index]);

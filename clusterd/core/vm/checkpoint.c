@@ -24,27 +24,12 @@
 #include "clusterd/core/vm/file_error.h"
 #include "clusterd/core/vm/disk_format.h"
 #include "clusterd/core/vm/settings/recorded.h"
+#include "clusterd/core/vm/disk_size.h"
 
 #include <errno.h>
 #include <string.h>
 
 #define REFUSE CORE_REFUSE
-
-/* In core_layers.balked, with the VM's last generation: the merge failed while the VM was stopped. */
-#define BALKED_STOPPED (1ull << 63)
-
-/* So many stand on it; *ret_child: the last of them. */
-static unsigned children(const struct core_layers *l, uint8_t at, uint8_t *ret_child)
-{
-	unsigned n = 0;
-
-	for (uint8_t i = 0; i < l->count; i++)
-		if (core_layer_below(l, i) == at) {
-			*ret_child = i;
-			n++;
-		}
-	return n;
-}
 
 static uint8_t named(const struct core_layers *l, const char *name)
 {
@@ -155,7 +140,7 @@ static void layer_new(struct core_state *st, struct core_vm *vm, uint8_t below, 
 	}
 	core_vm_resize(st, vm);
 	memset(&l->list[l->count], 0, sizeof(l->list[0]));
-	l->list[l->count].file = ++l->last;
+	l->list[l->count].file = core_layer_id_new(st, vm, ++l->last);
 	l->list[l->count].below = (uint8_t)(below + 1);
 	begin(vm, CORE_STEP_LAYER, l->count++);
 	core_vm_resize(st, vm);
@@ -236,16 +221,6 @@ void core_op_checkpoint_apply(struct core_state *st, struct core_vm *vm, const s
 	layer_new(st, vm, named(&vm->layers, cmd->target), cmd, "", ans);
 }
 
-static bool merge_waits(const struct core_layers *l)
-{
-	uint8_t child;
-
-	for (uint8_t i = 0; i < l->count; i++)
-		if (!l->list[i].name[0] && children(l, i, &child) == 1)
-			return true;
-	return false;
-}
-
 static void name_delete(struct core_state *st, struct core_vm *vm, struct core_layer *layer)
 {
 	told(st, vm, CORE_WHY_CHECKPOINT_DELETED, layer->name);
@@ -260,6 +235,13 @@ static void delete_check(const struct core_state *st, const struct core_vm *vm, 
 {
 	uint8_t at = named(&vm->layers, cmd->target);
 
+	if (cmd->keep && (st->level < CORE_LEVEL_R4 || cmd->mbps > CORE_MBPS_MAX))
+		REFUSE(ans, EINVAL, "VM ", vm->config.name, ": the rate limit is out of range, or the functional level is below 10");
+	if (st->level >= CORE_LEVEL_R4 && !cmd->target[0] && vm->op.step == CORE_STEP_MERGE) {
+		if (core_merge_state(st, vm) == CORE_MERGE_CANCELLING)
+			REFUSE(ans, EBUSY, "VM ", vm->config.name, ": the merge is being cancelled; try again later");
+		return;
+	}
 	if (st->level < CORE_LEVEL_R2 || core_vm_conflict(st, vm, CORE_INTENT_CHECKPOINT_DELETE) || vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING) {
 		may(st, vm, false, "a checkpoint can be deleted", ans);
 		if (!ans->err)
@@ -274,7 +256,7 @@ static void delete_check(const struct core_state *st, const struct core_vm *vm, 
 	if (at < vm->layers.count && !vm->layers.list[at].file && core_disk_sealed(&vm->config))
 		REFUSE(ans, EROFS, "VM ", vm->config.name, ": checkpoint ", cmd->target, " is the sealed file ", core_disk_sealed(&vm->config)->path,
 		       "; `vm move-disk` makes a private copy");
-	if (at >= vm->layers.count && !merge_waits(&vm->layers))
+	if (at >= vm->layers.count && !core_merge_is_due(vm))
 		REFUSE(ans, ENOENT, "VM ", vm->config.name, " has no deleted checkpoint that can be merged");
 }
 
@@ -289,18 +271,35 @@ void core_checkpoint_check(const struct core_state *st, const struct core_vm *vm
 		delete_check(st, vm, cmd, ans);
 }
 
+static void merge_forget(struct core_vm *vm)
+{
+	if (!core_merge_is_due(vm))
+		memset(&vm->merge, 0, sizeof(vm->merge));
+}
+
 void core_op_checkpoint_delete(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
 {
+	const bool merging = vm->op.step == CORE_STEP_MERGE && !vm->merge.cancelled;
 	uint8_t at = named(&vm->layers, cmd->target);
 
 	if (at < vm->layers.count)
 		name_delete(st, vm, &vm->layers.list[at]);
 	if (st->level >= CORE_LEVEL_R3)
 		vm->layers.balked = 0;
+	vm->merge.cancelled = false;
+	if (cmd->keep)
+		vm->merge.mbps = cmd->mbps;
+	if (merging && cmd->keep) {
+		core_text_join(ans->text, sizeof(ans->text), "VM ", vm->config.name, ": the rate limit of the merge was changed", NULL);
+		return;
+	}
 	core_layers_tidy(st, vm);
-	if (!vm->op.step)
+	if (!vm->op.step) {
+		merge_forget(vm);
 		return; /* others stand on it, or it waits for the VM's stop */
-	vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
+	}
+	if (!vm->op.job)
+		vm->op.job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);
 	ans->job = vm->op.job;
 }
 
@@ -411,7 +410,7 @@ static void merged(struct core_vm *vm)
 	uint8_t at = vm->op.files.layer, child = 0;
 	uint32_t file = l->list[at].file;
 
-	(void)children(l, at, &child);
+	(void)core_layer_children(l, at, &child);
 	if (!CORE_MUTANT(272)) {
 		l->list[at].file = l->list[child].file;
 		l->list[child].file = file;
@@ -443,6 +442,7 @@ static void dropped(struct core_state *st, struct core_vm *vm)
 		l->count = l->current = 0;
 	}
 	core_vm_resize(st, vm);
+	merge_forget(vm);
 	core_job_end(st, &vm->op.job, true, "checkpoints updated; unused overlays deleted");
 	over(vm);
 }
@@ -459,16 +459,28 @@ static bool merges_live(const struct core_vm_op *a)
 static void merge_leave(struct core_state *st, struct core_vm *vm)
 {
 	core_effect_drop(st, core_effect_find(st, CORE_FX_VM_MERGE, 0, CORE_NONE, core_vm_index(st, vm)));
-	core_job_end(st, &vm->op.job, true, "checkpoint deleted; the overlays will be merged later");
+	core_job_end(st, &vm->op.job, !vm->merge.cancelled,
+		     vm->merge.cancelled ? CORE_MERGE_CANCELLED_TEXT : "checkpoint deleted; the overlays will be merged later");
+	if (CORE_MUTANT(702))
+		vm->merge.mbps = 0;
 	over(vm);
 }
 
-/* No disk before this one has layers, so its vmm has what the log names. */
-static bool first_layered(const struct core_vm *vm, uint8_t disk)
+/*
+ * True once a cancelled merge has come to rest.  A vmm that was asked to merge must answer first, because it may have switched files.
+ * After the first disk it has, so the step stays and blocks other changes for as long as that vmm runs.
+ */
+static bool merge_halts(struct core_state *st, struct core_vm *vm)
 {
-	while (disk--)
-		if (core_disk_layered(&vm->config.disks[disk]))
-			return false;
+	if (vm->op.step != CORE_STEP_MERGE || !vm->merge.cancelled)
+		return false;
+	if (!vm->op.files.live)
+		vm->op.again = false; /* hfimg ends with its effect */
+	if (core_merge_state(st, vm) == CORE_MERGE_CANCELLING && !CORE_MUTANT(700))
+		return false;
+	core_job_end(st, &vm->op.job, false, CORE_MERGE_CANCELLED_TEXT);
+	if (!core_merge_is_partial(vm))
+		over(vm);
 	return true;
 }
 
@@ -515,7 +527,7 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 		outcome = CL_DONE; /* planted */
 	if (outcome == CL_DONE && a->step == CORE_STEP_SWITCH) {
 		if (a->keep && result->values[0] == 1 && core_layer_below(l, a->files.layer) < l->count) {
-			l->list[core_layer_below(l, a->files.layer)].memory = l->list[a->files.layer].file;
+			l->list[core_layer_below(l, a->files.layer)].memory = core_layer_number(l->list[a->files.layer].file);
 			l->list[core_layer_below(l, a->files.layer)].machine_version = vm->machine_version;
 			a->keep = false;
 		}
@@ -527,9 +539,17 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 		if (a->step == CORE_STEP_LAYER && !a->files.name[0] && any_grown(l) && vm->config.disks[a->disk].size_bytes &&
 		    result->values[0] && result->values[0] <= CORE_DISK_MAX)
 			vm->config.disks[a->disk].size_bytes = result->values[0];
+		if (a->step == CORE_STEP_LAYER && !a->files.name[0] && any_grown(l))
+			core_disk_resized(st, &vm->config.disks[a->disk], result->values[0]);
+		if (a->step == CORE_STEP_MERGE && vm->merge.disk == a->disk)
+			vm->merge.total_bytes = vm->merge.left_bytes = 0;
 		a->again = false;
 		a->wrong_ms = 0;
 		a->disk++;
+		return;
+	}
+	if (a->step == CORE_STEP_MERGE && vm->merge.cancelled && outcome == CL_FAILED) {
+		a->again = false;
 		return;
 	}
 	if (!a->wrong_ms && outcome == CL_UNKNOWN)
@@ -552,10 +572,10 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 	}
 	if (a->step == CORE_STEP_REMAKE && core_file_error_final(st, result))
 		over(vm);
-	if (a->step == CORE_STEP_MERGE && st->level >= CORE_LEVEL_R3 && (!a->files.live || first_layered(vm, a->disk))) {
+	if (a->step == CORE_STEP_MERGE && st->level >= CORE_LEVEL_R3 && !core_merge_is_partial(vm)) {
 		core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 			       core_cause(CORE_WHY_MERGE_FAILED, fx->node, result->code, 0));
-		l->balked = a->files.live ? a->generation : vm->generation_last | BALKED_STOPPED;
+		l->balked = a->files.live ? a->generation : vm->generation_last | CORE_BALKED_STOPPED;
 		over(vm);
 	}
 	if (a->step == CORE_STEP_LAYER && st->level >= CORE_LEVEL_R3 && !CORE_MUTANT(441)) {
@@ -565,7 +585,7 @@ void core_layers_result(struct core_state *st, struct core_vm *vm, const struct 
 	}
 	if (a->step == CORE_STEP_LAYER)
 		over(vm); /* what was made of it is nobody's: tidy */
-	if (merges_live(a) && first_layered(vm, a->disk)) {
+	if (merges_live(a) && !core_merge_is_partial(vm)) {
 		l->balked = a->generation;
 		over(vm);
 	}
@@ -584,7 +604,7 @@ void core_layers_yield(struct core_state *st, struct core_vm *vm)
 
 static void vmm_merge_order(struct core_state *st, struct core_vm *vm)
 {
-	const struct core_vm_op *a = &vm->op;
+	struct core_vm_op *a = &vm->op;
 	uint16_t index = core_vm_index(st, vm);
 	struct core_effect *fx;
 	uint8_t child = 0;
@@ -594,10 +614,11 @@ static void vmm_merge_order(struct core_state *st, struct core_vm *vm)
 	fx = core_effect_new(st, CORE_FX_VM_MERGE, vm->node, CORE_NONE, index);
 	if (!fx)
 		return;
-	(void)children(&vm->layers, a->files.layer, &child);
+	(void)core_layer_children(&vm->layers, a->files.layer, &child);
 	fx->generation = a->generation;
 	fx->disk = a->disk;
 	fx->term = vm->layers.list[child].file;
+	a->again |= st->level >= CORE_LEVEL_R4; /* also if the effect is dropped without a result */
 }
 
 static void effect_order(struct core_state *st, struct core_vm *vm)
@@ -624,7 +645,7 @@ static void effect_order(struct core_state *st, struct core_vm *vm)
 		fx->generation = l->list[other].file;
 	} else if (a->step == CORE_STEP_MERGE) {
 		fx->generation = fx->term;
-		(void)children(l, a->files.layer, &other);
+		(void)core_layer_children(l, a->files.layer, &other);
 		fx->term = l->list[other].file;
 	} else if (a->generation) {
 		fx->flags = CORE_FLAG_FRESH;
@@ -644,13 +665,15 @@ void core_layers_reconcile(struct core_state *st, struct core_vm *vm)
 		}
 		if (merges_live(a) && ((vm->generation != a->generation && !CORE_MUTANT(299)) || !vm->copies)) {
 			merge_leave(st, vm);
+			vm->merge.cancelled &= !CORE_MUTANT(701);
 			core_layers_tidy(st, vm);
 			continue;
 		}
 		while (a->disk < vm->config.disk_count && !core_disk_layered(&vm->config.disks[a->disk]))
 			a->disk++;
 		if (a->disk < vm->config.disk_count) {
-			(merges_live(a) ? vmm_merge_order : effect_order)(st, vm);
+			if (!merge_halts(st, vm))
+				(merges_live(a) ? vmm_merge_order : effect_order)(st, vm);
 			return;
 		}
 		if (a->files.live && ended(vm)) {
@@ -700,7 +723,7 @@ void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 	    st->now_ms < vm->hold_until_ms) /* a node that was fenced may still be ending it, and its guest reads */
 		return;
 	for (uint8_t i = 0; i < l->count; i++) {
-		unsigned n = children(l, i, &child);
+		unsigned n = core_layer_children(l, i, &child);
 
 		if (l->list[i].name[0] || i == l->current || (n > 1 && !CORE_MUTANT(271)))
 			continue;
@@ -709,9 +732,11 @@ void core_layers_tidy(struct core_state *st, struct core_vm *vm)
 				return;
 			continue;
 		}
+		if (n && vm->merge.cancelled)
+			continue;
 		if (live && n && (!in_use(l, i) || l->balked == vm->generation || l->list[child].grown))
 			continue;
-		if (!live && n && l->balked == (vm->generation_last | BALKED_STOPPED))
+		if (!live && n && l->balked == (vm->generation_last | CORE_BALKED_STOPPED))
 			continue;
 		begin(vm, n ? CORE_STEP_MERGE : CORE_STEP_DROP, i);
 		vm->op.files.live = live && n;
@@ -729,6 +754,7 @@ bool core_layers_end(struct core_state *st, struct core_vm *vm)
 		core_job_end(st, &vm->op.job, false, "the VM is being deleted");
 		over(vm);
 	}
+	(void)core_merge_cancel(st, vm); /* the deletion does not wait for a limited merge */
 	for (uint8_t i = 0; i < l->count && !vm->op.step; i++)
 		if (l->list[i].file) {
 			begin(vm, CORE_STEP_DROP, i);

@@ -11,11 +11,13 @@
 #define CORE_CHECKPOINTS_MAX 64u
 #define CORE_LAYERS_MAX (CORE_CHECKPOINTS_MAX + 2u) /* with the active overlay, and a new one while a checkpoint is applied */
 #define CORE_LAYER_END	       ".avhdx" /* of their files' names, and of no disk's */
+#define CORE_LAYER_END_QCOW2   ".aqcow"
+#define CORE_LAYER_QCOW2       (1u << 31) /* in a file's id, beside its number; from CORE_LEVEL_R4 on */
 #define CORE_LINK_PREFIX       "_link." /* of an instant clone's files until they are private; no VM's name begins so */
 
 /* One file of each disk: what was written since the layer below it. */
 struct core_layer {
-	uint32_t file;		/* 0: the disk's own; else the number in the file's name */
+	uint32_t file;		/* id; 0: the disk's own; else the number in the file's name, and CORE_LAYER_QCOW2 */
 	uint8_t below;		/* its place in the list + 1; 0: it is the lowest */
 	char name[CL_NAME_MAX]; /* of the checkpoint that it ends with; "": none */
 	uint64_t wall_ms;	/* when that was taken */
@@ -58,6 +60,11 @@ static inline struct core_layers *core_layers_of(const struct core_layers_spec *
 	return &s->view;
 }
 
+static inline uint32_t core_layer_number(uint32_t file)
+{
+	return file & ~CORE_LAYER_QCOW2;
+}
+
 struct coder;
 struct core_answer;
 struct core_command;
@@ -74,8 +81,12 @@ bool core_disk_layered(const struct core_disk *disk);
 void core_nvram_track(struct core_vm_config *c);
 /* Any number of VMs may have this file. */
 bool core_disk_shareable(const struct core_state *st, const struct core_disk *disk);
-/* The name of a disk's file: PATH, or PATH.NUMBER.avhdx.  False: it does not fit. */
+/* The name of a disk's file: PATH, PATH.NUMBER.aqcow or PATH.NUMBER.avhdx.  False: it does not fit. */
 bool core_layer_path(const char *path, uint32_t file, char *out, size_t cap_bytes);
+/* The id of a new overlay: qcow2, unless a node or the running vmm may be unable to read that. */
+uint32_t core_layer_id_new(const struct core_state *st, const struct core_vm *vm, uint32_t number);
+/* So many layers have this one as their parent; *ret_child: the last of them. */
+unsigned core_layer_children(const struct core_layers *l, uint8_t at, uint8_t *ret_child);
 /* The layer below, or CORE_LAYERS_MAX. */
 uint8_t core_layer_below(const struct core_layers *layers, uint8_t at);
 

@@ -65,7 +65,7 @@ static void layers_make(struct core_state *st, struct core_vm *vm)
 	/* A checkpoint without a name is merged as soon as its files are private. */
 	if (memcmp(core_disk_sealed(&vm->config)->path, CORE_LINK_PREFIX, sizeof(CORE_LINK_PREFIX) - 1) == 0)
 		vm->layers.list[0] = (struct core_layer){ 0 };
-	vm->layers.list[1] = (struct core_layer){ .file = CORE_LINK_FILE, .below = 1 };
+	vm->layers.list[1] = (struct core_layer){ .file = core_layer_id_new(st, vm, CORE_LINK_FILE), .below = 1 };
 }
 
 void core_op_vm_clone(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,

@@ -17,6 +17,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/disk_format.h"
+#include "clusterd/core/vm/disk_size.h"
 #include "common/uefi/nvram.h"
 
 #include <errno.h>
@@ -164,6 +165,7 @@ static void there(struct core_state *st, struct core_vm *vm, const struct core_e
 	/* An image that was brought has none in the configuration: with one it would be made, where it is missing. */
 	if (disk->size_bytes)
 		disk->size_bytes = g->size_bytes;
+	core_disk_resized(st, disk, g->size_bytes);
 	core_trace_add(st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
 		       core_cause(g->shrinks ? CORE_WHY_DISK_SHRUNK : CORE_WHY_DISK_GROWN, fx->node, fx->disk, g->size_bytes >> 20));
 }

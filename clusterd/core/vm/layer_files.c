@@ -30,10 +30,29 @@ bool core_layer_path(const char *path, uint32_t file, char *out, size_t cap_byte
 	core_text_add(&t, path);
 	if (file) {
 		core_text_add(&t, ".");
-		core_text_u64(&t, file);
-		core_text_add(&t, CORE_LAYER_END);
+		core_text_u64(&t, core_layer_number(file));
+		core_text_add(&t, file & CORE_LAYER_QCOW2 ? CORE_LAYER_END_QCOW2 : CORE_LAYER_END);
 	}
 	return strlen(path) + (file ? sizeof("." CORE_LAYER_END) + 10 : 1) <= cap_bytes;
+}
+
+uint32_t core_layer_id_new(const struct core_state *st, const struct core_vm *vm, uint32_t number)
+{
+	const bool old_vmm = vm->copies && vm->generation <= vm->generation_r3;
+
+	return st->level >= CORE_LEVEL_R4 && !old_vmm ? number | CORE_LAYER_QCOW2 : number;
+}
+
+unsigned core_layer_children(const struct core_layers *l, uint8_t at, uint8_t *ret_child)
+{
+	unsigned n = 0;
+
+	for (uint8_t i = 0; i < l->count; i++)
+		if (core_layer_below(l, i) == at) {
+			*ret_child = i;
+			n++;
+		}
+	return n;
 }
 
 bool core_vmm_changes_chains(const struct core_state *st, const struct core_vm *vm)

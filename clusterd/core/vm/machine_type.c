@@ -109,6 +109,11 @@ void core_machine_type_check(const struct core_state *st, const struct core_comm
 		CORE_REFUSE(ans, ENOTSUP, "VM ", cmd->vm.name,
 			    ": the machine type needs functional level 9 in cluster ", st->name,
 			    ": clusterctl cluster level --raise");
+	for (uint8_t i = 0; i < cmd->layers.count && st->level < CORE_LEVEL_R4; i++)
+		if (cmd->layers.list[i].file & CORE_LAYER_QCOW2)
+			CORE_REFUSE(ans, ENOTSUP, "VM ", cmd->vm.name,
+				    ": qcow2 overlays need functional level 10 in cluster ",
+				    st->name, "; raise the level, or delete the checkpoints");
 	if (needs_level && !core_disk_ids_unique(core_spec(&cmd->vm)))
 		CORE_REFUSE(ans, EINVAL, "VM ", cmd->vm.name, ": two disks have the same id");
 	core_machine_config_check(st->level, core_spec(&cmd->vm), ans);

@@ -46,7 +46,7 @@ uint8_t core_memory_place(const struct core_state *st, struct core_room *room, c
 
 	if (!from || from > st->now_ms)
 		return 0;
-	core_room_size(room, core_vm_index(st, vm), core_memory_min(vm));
+	core_room_size(st, room, core_vm_index(st, vm), core_memory_min(vm));
 	return core_room_place(st, room, core_vm_index(st, vm), 0);
 }
 
@@ -61,7 +61,7 @@ static bool restarts_fit(const struct core_state *st, const struct core_vm *vm, 
 	struct core_room room;
 
 	core_room_fill(st, &room);
-	core_room_size(&room, core_vm_index(st, vm), mib);
+	core_room_size(st, &room, core_vm_index(st, vm), mib);
 	if (core_room_waits(st, &room))
 		return false;
 	core_room_spare(st, &room, losses, &spare);

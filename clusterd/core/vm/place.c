@@ -13,6 +13,7 @@
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/vm/processor.h"
+#include "clusterd/core/vm/disk_size.h"
 
 #include <string.h>
 
@@ -32,11 +33,11 @@ static uint16_t group_hash(const char *name)
 	return name[0] ? (uint16_t)(core_name_hash(name) | 0x8000u) : 0;
 }
 
-struct core_vm_summary core_vm_summarize(const struct core_vm *vm)
+struct core_vm_summary core_vm_summarize(const struct core_state *st, const struct core_vm *vm)
 {
 	if (vm->state == CORE_VM_UNUSED)
 		return (struct core_vm_summary){ 0 };
-	return (struct core_vm_summary){ .memory_mib = core_memory_mib(vm), .cpus = vm->config.cpus, .at = vm_nodes(vm), .used = 1,
+	return (struct core_vm_summary){ .memory_mib = core_memory_mib(vm) + core_tables_placed_mib(st, vm), .cpus = vm->config.cpus, .at = vm_nodes(vm), .used = 1,
 					 .groups = { group_hash(vm->policy.apart), group_hash(vm->policy.together) } };
 }
 
@@ -75,7 +76,7 @@ void core_room_fill(const struct core_state *st, struct core_room *room)
 	for (unsigned kind = APART; kind <= TOGETHER; kind++)
 		memset(room->group_first[kind], 0xff, room->buckets * sizeof(uint16_t));
 	for (i = st->vm_count; i--;) {
-		struct core_vm_summary vm = core_vm_is_idle(st, i) ? st->summaries[i] : core_vm_summarize(&st->vms[i]);
+		struct core_vm_summary vm = core_vm_is_idle(st, i) ? st->summaries[i] : core_vm_summarize(st, &st->vms[i]);
 
 		room->at[i] = vm.at;
 		room->need[i] = vm.memory_mib;
@@ -105,7 +106,7 @@ void core_room_copy(const struct core_state *st, struct core_room *to, const str
 
 void core_room_update(const struct core_state *st, struct core_room *room, uint16_t vm)
 {
-	core_room_size(room, vm, core_memory_mib(&st->vms[vm]));
+	core_room_size(st, room, vm, core_memory_mib(&st->vms[vm]));
 	core_room_put(st, room, vm, vm_nodes(&st->vms[vm]));
 }
 
@@ -119,10 +120,11 @@ struct core_room *core_pass_room(const struct core_state *st, struct core_pass *
 	return &pass->room;
 }
 
-void core_room_size(struct core_room *room, uint16_t vm, uint32_t mib)
+void core_room_size(const struct core_state *st, struct core_room *room, uint16_t vm, uint32_t mib)
 {
 	core_nodes nodes = room->at[vm];
 
+	mib += core_tables_placed_mib(st, &st->vms[vm]);
 	for (; nodes; nodes &= (core_nodes)(nodes - 1))
 		room->mib[__builtin_ctz(nodes) + 1] += mib - room->need[vm];
 	room->need[vm] = mib;
@@ -318,7 +320,7 @@ uint32_t core_node_used_mib(const struct core_state *st, uint8_t node)
 		if (core_vm_is_idle(st, i))
 			used += st->summaries[i].at & CORE_NODE_BIT(node) ? st->summaries[i].memory_mib : 0;
 		else if (vm->state != CORE_VM_UNUSED && (vm_nodes(vm) & CORE_NODE_BIT(node)))
-			used += core_memory_mib(vm);
+			used += core_memory_mib(vm) + core_tables_placed_mib(st, vm);
 	}
 	return used;
 }

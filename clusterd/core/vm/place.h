@@ -66,7 +66,7 @@ static inline void core_pass_begin(struct core_pass *pass)
 
 /* The room as it is now, when only this VM has changed since the room was last updated. */
 struct core_room *core_pass_room(const struct core_state *st, struct core_pass *pass, uint16_t vm);
-struct core_vm_summary core_vm_summarize(const struct core_vm *vm);
+struct core_vm_summary core_vm_summarize(const struct core_state *st, const struct core_vm *vm);
 void core_room_copy(const struct core_state *st, struct core_room *to, const struct core_room *from);
 /* Reads the VM's nodes and size from the state again. */
 void core_room_update(const struct core_state *st, struct core_room *room, uint16_t vm);
@@ -75,8 +75,8 @@ void core_room_fill(const struct core_state *st, struct core_room *ret_room);
 /* As if the VM were at these nodes. */
 void core_room_put(const struct core_state *st, struct core_room *room, uint16_t vm,
 		   core_nodes nodes);
-/* As if the VM needed so much. */
-void core_room_size(struct core_room *room, uint16_t vm, uint32_t mib);
+/* As if the VM needed so much for its guest; its block tables are added. */
+void core_room_size(const struct core_state *st, struct core_room *room, uint16_t vm, uint32_t mib);
 /* Could node take the VM?  What the VM itself uses does not count. */
 bool core_room_judge(const struct core_state *st, const struct core_room *room, uint16_t vm,
 		     uint8_t node, struct core_verdict *ret_verdict);

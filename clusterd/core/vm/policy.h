@@ -155,7 +155,7 @@ struct core_settings {
 	uint32_t overcommit; /* vCPUs for each CPU; 0: CPUs are not counted */
 	uint32_t storage_ms; /* a LUN that does not answer a node so long is lost to it */
 	uint32_t storage_grace_s, storage_limit_s; /* node/outage.c */
-	uint32_t storage_redirect, balance_volumes_s, overcommit_percent, share_watchdog, storage_offload; /* volume/ */
+	uint32_t storage_redirect, balance_volumes_s, overcommit_percent, share_watchdog, storage_offload, storage_write_same; /* volume/ */
 	uint32_t sanlock;    /* enum cd_leases_use: nothing that the core decides, like the next two */
 	uint32_t migration_streams, migration_compress;
 	uint32_t multipath;  /* each node keeps multipathd away from the cluster's LUNs */

@@ -215,6 +215,8 @@ uint16_t core_disk_check(const struct core_state *st, const char *vm, const char
 				   ": the path must be relative to the volume, and no component may begin with a dot", "");
 	if (st->level >= CORE_LEVEL_R2 && of_checkpoint(path))
 		return refuse_disk(ans, EINVAL, vm, ": disk ", path, ": the extension .avhdx is reserved for checkpoints", "");
+	if (st->level >= CORE_LEVEL_R4 && core_path_has_suffix(path, CORE_LAYER_END_QCOW2))
+		return refuse_disk(ans, EINVAL, vm, ": disk ", path, ": the extension .aqcow is reserved for checkpoints", "");
 	if (core_lookup_absent(st, key))
 		return index;
 	for (uint16_t i = 0; i < st->vm_count; i++) {

@@ -57,6 +57,8 @@ void core_transfer_describe(const struct core_state *st, const struct core_vm *v
 {
 	cmd->kind = CORE_CMD_VM_EXPECT;
 	core_spec_copy(&cmd->vm, &vm->config);
+	for (uint8_t i = 0; i < cmd->vm.disk_count; i++)
+		cmd->vm.disks[i].virtual_bytes = 0; /* the other cluster may not know the field, and measures its own files */
 	core_str_copy(cmd->target, sizeof(cmd->target), st->name);
 	cmd->policy = vm->policy;
 	/* Newer settings only where they are used: the other cluster may not know them. */

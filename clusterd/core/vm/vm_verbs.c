@@ -361,7 +361,7 @@ void core_op_vm_cancel(struct core_state *st, struct core_vm *vm, const struct c
 {
 	const struct core_migration *m = &vm->migration;
 
-	if (core_ops_cancel(vm, ans))
+	if (core_ops_cancel(vm, ans) || (!m->phase && core_merge_cancel(st, vm)))
 		return;
 	if (vm->state != CORE_VM_LIVE || (m->phase != CORE_MIG_INCOMING && m->phase != CORE_MIG_COPY))
 		REFUSE(ans, EINVAL, "VM ", cmd->name, " is ",

@@ -5,10 +5,16 @@
 #include <errno.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/vm/disk_size.h"
 
 #define FILLING_PERCENT	   80
 #define FULL_PERCENT	   95
 #define HYSTERESIS_PERCENT 3
+
+static uint64_t provisioned(const struct core_disk *disk)
+{
+	return disk->readonly ? disk->size_bytes : core_disk_bytes(disk);
+}
 
 uint64_t core_volume_provisioned(const struct core_state *st, uint16_t index)
 {
@@ -17,7 +23,7 @@ uint64_t core_volume_provisioned(const struct core_state *st, uint16_t index)
 	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
 		for (uint8_t d = 0; vm->state != CORE_VM_UNUSED && d < core_disks_held(vm); d++)
 			if (vm->config.disks[d].volume == index)
-				bytes += vm->config.disks[d].size_bytes;
+				bytes += provisioned(&vm->config.disks[d]);
 	return bytes;
 }
 
@@ -92,7 +98,7 @@ static void new_disks_check(const struct core_state *st, const struct core_comma
 
 		for (uint8_t other = 0; other < count; other++)
 			if (core_str_equal(cmd->volume_names[d], cmd->volume_names[other]))
-				bytes += cmd->vm.disks[other].size_bytes;
+				bytes += provisioned(&cmd->vm.disks[other]);
 		addition_check(st, core_volume_named(st, cmd->volume_names[d]), bytes, ans);
 	}
 }
@@ -104,17 +110,15 @@ static void changed_disk_check(const struct core_state *st, const struct core_co
 	uint8_t d = vm ? core_disk_find(st, &vm->config, cmd->disk) : 0;
 	const struct core_disk *disk =
 		vm && d < vm->config.disk_count ? &vm->config.disks[d] : NULL;
+	const uint64_t bytes = disk ? provisioned(disk) : 0;
 
-	if (!disk || !disk->size_bytes)
+	if (!bytes)
 		return;
 	if (cmd->kind == CORE_CMD_DISK_GROW)
-		addition_check(
-			st, disk->volume,
-			cmd->size_bytes > disk->size_bytes ? cmd->size_bytes - disk->size_bytes : 0,
-			ans);
+		addition_check(st, disk->volume,
+			       cmd->size_bytes > bytes ? cmd->size_bytes - bytes : 0, ans);
 	else if (core_volume_named(st, cmd->volume_names[0]) != disk->volume)
-		addition_check(st, core_volume_named(st, cmd->volume_names[0]), disk->size_bytes,
-			       ans);
+		addition_check(st, core_volume_named(st, cmd->volume_names[0]), bytes, ans);
 }
 
 bool core_overcommit_admit(const struct core_state *st, const struct core_command *cmd,

@@ -5,7 +5,7 @@
 
 #include "clusterd/core/core.h"
 
-/* The sum of the sizes in the VMs' configurations. An attached image has none there. */
+/* The sum of the virtual sizes of the VMs' writable disks. */
 uint64_t core_volume_provisioned(const struct core_state *st, uint16_t index);
 /* Whether VOLUME_SPACE with these figures would change anything. */
 bool core_volume_space_is_news(const struct core_state *st, uint16_t index, uint8_t percent,

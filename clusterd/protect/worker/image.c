@@ -99,9 +99,10 @@ int pr_dir_disk_create(struct pr_dir *dir, json_t *disk)
 int pr_disk_overlay(json_t *disk, uint64_t number)
 {
 	const size_t index = pr_disk_files(disk);
-	struct img_make make = { .format = IMG_VHDX,
+	const bool qcow2 = number & CORE_LAYER_QCOW2;
+	struct img_make make = { .format = qcow2 ? IMG_QCOW2 : IMG_VHDX,
 				 .kind = IMG_DIFFERENCING,
-				 .block_bytes = VHDX_BLOCK,
+				 .block_bytes = qcow2 ? 0 : VHDX_BLOCK,
 				 .sector_bytes = (uint32_t)pr_number(disk, "sector"),
 				 .parent_name =
 					 pr_format("%s", basename(pr_disk_file(disk, index - 1))) };
@@ -142,8 +143,10 @@ static int layer_open(struct pr_image *image, bool write)
 	int rc = file_open(&l->posix, path, write ? IMG_POSIX_WRITE : IMG_POSIX_READ);
 
 	rc = rc < 0 ? rc : file->read(file, head, sizeof(head), 0);
-	image->blank = rc == 0 && !write && !pr_flag(image->disk, "own") &&
-		       img_format_named(path) == IMG_VHDX && cl_is_zero(head, sizeof(head));
+	image->blank =
+		rc == 0 && !write && !pr_flag(image->disk, "own") &&
+		(img_format_named(path) == IMG_VHDX || img_format_named(path) == IMG_QCOW2) &&
+		cl_is_zero(head, sizeof(head));
 	if (image->blank && image->top)
 		return 0;
 	rc = rc < 0 ? rc

@@ -12,6 +12,7 @@
 #include "clusterd/system/check.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/pki_gnutls.h"
+#include "clusterd/core/vm/disk_size.h"
 
 struct placement {
 	const struct core_state *st;
@@ -123,6 +124,8 @@ static void disk_take(const struct placement *p, uint8_t index, const json_t *fi
 	d->shared = false;
 	d->size_bytes = d->readonly || !d->created || size % CORE_DISK_UNIT ? 0 : size;
 	d->thin = d->size_bytes && core_disk_format(d->path) == CORE_DISK_FORMAT_VHDX;
+	d->virtual_bytes = 0;
+	core_disk_resized(p->st, d, size);
 	p->cmd->keep |= json_is_true(json_object_get(file, "grown"));
 }
 

@@ -130,7 +130,7 @@ def checkpoint_forms(p):
         done(p, f"{name} is listed", lambda: p.texts(f"[data-key=checkpoint-{name}]"))
     p.shots("checkpoint-tree")
     p.until("overlays count as used", lambda: {"cloud"} == {
-        f["vm"] for f in p.api("volume-files", volume="vol1")["files"] if "avhdx" in f["name"]})
+        f["vm"] for f in p.api("volume-files", volume="vol1")["files"] if "aqcow" in f["name"]})
     fill(p, "Apply…", "Apply", "[data-key=checkpoint-first]")
     done(p, "first is applied", lambda: vm(p, "cloud")["checkpoint"] == "first")
     for name in ("second", "first"):

@@ -71,7 +71,7 @@ def terabyte(d):
     vm.allocate(20)  # within the reserve, the guest needs no owner
     cluster.call(d.nodes[0], "send_signal", "csvd", signal.SIGCONT)
     vm.ctl("checkpoint create", "first")
-    assert vm.used_mib(".*.avhdx") == 64
+    assert vm.used_mib(".*.aqcow") == 64
     vm.allocate(20)
     vm.ctl("migrate", "--to", d.nodes[2])
     vm.allocate(15)
@@ -167,6 +167,8 @@ def thin_import(d):
     reader, = d.start(1)
     reader.gives("lseek(rw('../imported.vhdx'), 0, SEEK_HOLE), stat('../copy.vhdx').st_size",
                  (8 * MIB, 8 * MIB))
+    for name in "imported", "copy":  # they overcommit the volume
+        cluster.must("n2", "vm", "delete", name)
 
 
 def conversion(d):

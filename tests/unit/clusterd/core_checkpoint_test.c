@@ -14,6 +14,8 @@
 _Static_assert(FILES_NEEDED <= VMM_FILES_MAX, "a vmm opens all files that the core allows");
 _Static_assert(FILES_NEEDED <= CSV_LOCAL_DISKS, "csvd gives a vmm all files that the core allows");
 
+#define QCOW2(number) ((number) | CORE_LAYER_QCOW2)
+
 static int checkpoint(uint8_t kind, const char *name)
 {
 	struct core_command *cmd = flow_cmd(kind, "web");
@@ -42,7 +44,7 @@ static void chain(unsigned n, const uint32_t *files)
 
 	for (unsigned i = 0; i < n; i++, at = core_layer_below(layers(), at)) {
 		CU_ASSERT_FATAL(at < layers()->count);
-		CU_ASSERT_EQUAL(layers()->list[at].file, files[i]);
+		CU_ASSERT_EQUAL(layers()->list[at].file, files[i] ? QCOW2(files[i]) : 0);
 	}
 	CU_ASSERT_EQUAL(at, CORE_LAYERS_MAX);
 }
@@ -58,7 +60,7 @@ static void taken_and_applied(void)
 	id = ans.job;
 	fx = flow_effect(CORE_FX_DISK_LAYER, 0);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(fx);
-	CU_ASSERT_EQUAL(fx->term, 1);
+	CU_ASSERT_EQUAL(fx->term, QCOW2(1));
 	CU_ASSERT_EQUAL(fx->generation, 0);
 	/* Until its file is there, nothing has changed, and the VM does not start. */
 	CU_ASSERT_EQUAL(layers()->current, 0);
@@ -127,7 +129,7 @@ static void a_failed_switch_leaves_no_checkpoint(void)
 	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_FAILED);
 	CHAIN(0);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(flow_effect(CORE_FX_DISK_DELETE, 0));
-	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, 1);
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, QCOW2(1));
 	flow_settle(0);
 	CU_ASSERT_EQUAL(layers()->count, 0);
 	for (unsigned i = 0; i < st.trace_next; i++)
@@ -186,7 +188,7 @@ static void merged_while_it_runs(void)
 		CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "live"), 0);
 		flow_settle(0);
 		CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_DELETE, "live"), 0);
-		CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_MERGE, 0)->term, 1);
+		CU_ASSERT_EQUAL(flow_effect(CORE_FX_VM_MERGE, 0)->term, QCOW2(1));
 		flow_answer(CORE_FX_VM_MERGE, 0, fails ? CL_FAILED : CL_DONE, 0);
 		flow_settle(0);
 		/* A vmm that cannot is not asked again, and is in nobody's way. */
@@ -208,12 +210,12 @@ static void deleted(void)
 	/* In the middle: what stands on it is merged into it, and goes on with its file. */
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_DELETE, "checkpoint-2"), 0);
 	id = ans.job;
-	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_MERGE, 0)->term, 2);
-	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_MERGE, 0)->generation, 1);
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_MERGE, 0)->term, QCOW2(2));
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_MERGE, 0)->generation, QCOW2(1));
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_START, "web")), -EBUSY);
 	flow_answer(CORE_FX_DISK_MERGE, 0, CL_DONE, 0);
 	CHAIN(3, 1, 0);
-	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, 2);
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, QCOW2(2));
 	flow_settle(0);
 	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_DONE);
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_DELETE, "checkpoint-2"), -ENOENT);
@@ -330,7 +332,7 @@ static void what_cannot_be_made_leaves_nothing(void)
 	id = ans.job;
 	flow_answer(CORE_FX_DISK_LAYER, 0, CL_FAILED, ENOSPC);
 	CU_ASSERT_EQUAL(core_job_find(&st, id)->state, CORE_JOB_FAILED);
-	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, 1);
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, QCOW2(1));
 	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->flags, CORE_FLAG_FRESH);
 	CU_ASSERT_EQUAL(core_op_file_tag(&flow_web()->op), id + 1);
 	flow_settle(0);
@@ -342,7 +344,7 @@ static void what_cannot_be_made_leaves_nothing(void)
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_DELETE, "web")), -EBUSY);
 	((struct core_vm *)flow_web())->config.disks[0].created = true;
 	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_DELETE, "web")), 0);
-	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, 2);
+	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, QCOW2(2));
 	flow_answer(CORE_FX_DISK_DELETE, 0, CL_DONE, 0);
 	CU_ASSERT_EQUAL(flow_effect(CORE_FX_DISK_DELETE, 0)->term, 0);
 	flow_settle(0);
@@ -380,6 +382,8 @@ static void what_is_refused(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "web has checkpoints"));
 	cmd = flow_vm_cmd("shop", 256);
 	strcpy(cmd->vm.disks[0].path, "web.img.1.avhdx");
+	CU_ASSERT_EQUAL(flow_apply(cmd), -EINVAL);
+	strcpy(cmd->vm.disks[0].path, "web.AQCOW");
 	CU_ASSERT_EQUAL(flow_apply(cmd), -EINVAL);
 	st.level = CORE_LEVEL_R1;
 	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, "one"), -ENOTSUP);
@@ -436,7 +440,33 @@ static void settings(void)
 	CU_ASSERT(apply_one(true) < 0 && flow_web()->config.net_count == 1);
 }
 
-UNIT_MAIN("core checkpoints", { "settings", settings }, { "taken and applied", taken_and_applied }, { "taken while it runs", taken_while_it_runs }, { "deleted", deleted },
+static void next_overlay_is(const char *name)
+{
+	char path[CORE_PATH_MAX];
+
+	CU_ASSERT_EQUAL(checkpoint(CORE_CMD_CHECKPOINT_CREATE, ""), 0);
+	flow_settle(0);
+	core_layer_path("d", layers()->list[layers()->current].file, path, sizeof(path));
+	CU_ASSERT_STRING_EQUAL(path, name);
+}
+
+static void an_old_vmm_gets_vhdx(void)
+{
+	flow_cluster();
+	st.level = CORE_LEVEL_R3;
+	next_overlay_is("d.1.avhdx");
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_CLUSTER_LEVEL, "")), 0);
+	next_overlay_is("d.2.avhdx");
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_UPDATE, "web")), 0);
+	flow_answer(CORE_FX_VM_UPDATE, 0, CL_DONE, 0);
+	next_overlay_is("d.3.aqcow");
+	/* A merge keeps the lower file, and so its format. */
+	checkpoint(CORE_CMD_CHECKPOINT_DELETE, "checkpoint-3");
+	flow_settle(0);
+	CU_ASSERT_EQUAL(layers()->list[layers()->current].file, 2);
+}
+
+UNIT_MAIN("core checkpoints", { "an old vmm gets VHDX", an_old_vmm_gets_vhdx }, { "settings", settings }, { "taken and applied", taken_and_applied }, { "taken while it runs", taken_while_it_runs }, { "deleted", deleted },
 	  { "a failed switch leaves no checkpoint", a_failed_switch_leaves_no_checkpoint },
 	  { "with memory", with_memory }, { "merged while it runs", merged_while_it_runs },
 	  { "a merge that fails keeps nobody from work", a_merge_that_fails_keeps_nobody_from_work },

@@ -193,6 +193,14 @@ void core_vm_conflict_check(const struct core_state *st, const struct core_vm *v
 {
 	const struct conflict *c = conflict_find(st, vm, intent);
 
+	if (c && c->activity & (CORE_ACTIVITY_LAYER_REMOVE | CORE_ACTIVITY_OFFLINE_MERGE) &&
+	    vm->op.step == CORE_STEP_MERGE && st->level >= CORE_LEVEL_R4)
+		CORE_REFUSE(ans, EBUSY, "VM ", vm->config.name,
+			    vm->merge.cancelled ? ": a cancelled merge is unfinished; see `why vm`"
+						: c->text,
+			    vm->merge.cancelled || (vm->op.files.live && vm->op.disk)
+				    ? ""
+				    : ", or run `vm cancel`");
 	if (c && c->activity & ON_ONE_DISK)
 		CORE_REFUSE(ans, EBUSY, "VM ", vm->config.name, ": disk ",
 			    vm->config.disks[busy_disk(vm, c->activity)].path, c->text);

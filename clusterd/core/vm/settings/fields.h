@@ -235,6 +235,8 @@ X(13, sectors_512, BOOL, "sectors_512", "512e", "", "Disks", "512-byte sectors",
 X(14, shared, BOOL, "shared", "shared", "", "Disks", "Shared", \
   "For a guest cluster: several VMs write the disk, with SCSI-3 reservations", \
   .level = CORE_LEVEL_R3, .applies = CORE_AT_CREATE) \
+PART(15, virtual_bytes, NUMBER, NULL, "Disks", "Virtual size", "As measured, of an existing image", \
+  .level = CORE_LEVEL_R4, .unit = "bytes", .max = 1ull << 46, .applies = CORE_AT_CREATE) \
 
 /* struct core_net */
 #define CORE_NIC_FIELDS(X, PART) \

@@ -101,7 +101,7 @@ bool core_command_needs_tags(const struct core_command *cmd)
 		     vm->net_count > CORE_NETS_R2 || has_new_field(CORE_SCOPE_VM, vm);
 
 	for (uint8_t i = 0; !needs && i < vm->disk_count; i++)
-		needs = has_new_field(CORE_SCOPE_DISK, &vm->disks[i]);
+		needs = has_new_field(CORE_SCOPE_DISK, &vm->disks[i]) || vm->disks[i].virtual_bytes;
 	for (uint8_t i = 0; !needs && i < vm->net_count; i++)
 		needs = has_new_field(CORE_SCOPE_NIC, &vm->nets[i]);
 	return needs;
