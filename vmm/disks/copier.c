@@ -17,6 +17,7 @@
 #define BATCH_BYTES	  (32u << 20)
 #define SPAN_BYTES	  (256u << 20)	/* a multiple of every block size */
 #define OWNER_WAIT_NS	  3000000000ull /* of a guest, for the extension of a merge's target */
+#define RESERVE_WAIT_NS	  2000000000u
 #define ABANDON_MS	  500u
 
 #define COPIER_OF(pointer, member)                                                                 \
@@ -49,10 +50,23 @@ static bool target_fits(struct vmm_copier *c)
 	return r == 0;
 }
 
+/*
+ * The guest allocates in the target of a merge, too, so the pass leaves it the end of the reserve.
+ * If no extension comes, the pass continues and finds the reason.
+ */
+static bool must_yield(struct vmm_copier *c)
+{
+	if (c->job == COPIER_MERGES && vmm_layer_reserve_is_low(c->to))
+		return c->mirror.now_ns - c->reserve_ns < RESERVE_WAIT_NS;
+	c->reserve_ns = c->mirror.now_ns;
+	return false;
+}
+
 static bool mirror_ready(struct vmm_mirror *m)
 {
 	struct vmm_copier *c = (struct vmm_copier *)m;
 
+	m->yields = must_yield(c);
 	return !c->vm->devs_frozen && target_fits(c);
 }
 
@@ -128,10 +142,14 @@ static bool is_held(struct vmm_copier *c)
 /* The machine watches only its own disks for a renewed lease and a full volume. */
 static void target_tend(struct vmm_copier *c)
 {
+	struct vmm_disk *file = c->to->file ? c->to->file : c->to;
+
 	if (c->to->file && !c->vm->devs_frozen)
 		c->to->ops->thaw(c->to);
-	if (vmm_disk_io(c->to)->no_space)
+	if (file->no_space)
 		vmm_mirror_fail(&c->mirror, ENOSPC);
+	if (c->mirror.error && file->state == VMM_DISK_BLOCKED)
+		vmm_udisk_fail((struct vmm_udisk *)file, -ECANCELED);
 }
 
 static void move_run(struct vmm_copier *c)
@@ -337,21 +355,15 @@ void vmm_copier_release(struct vmm_copier *c)
 	pthread_mutex_unlock(&c->vm->dev_lock);
 }
 
-/* Requests that wait for the target's volume are failed. */
 static void move_abort(struct vmm_copier *c)
 {
-	struct vmm_disk *file = c->to->file ? c->to->file : c->to;
-
 	vmm_mirror_fail(&c->mirror, ECANCELED);
 	copier_fail(c, ECANCELED);
 	if (c->attached)
 		vmm_mirror_detach(&c->mirror); /* the timer still runs what is in flight */
 	copier_wake(c, 0);
-	while (!vmm_mirror_idle(&c->mirror) || c->mapping || vmm_disk_image_busy(c->to)) {
-		if (file->state == VMM_DISK_BLOCKED || file->no_space)
-			vmm_udisk_fail((struct vmm_udisk *)file, -ECANCELED);
+	while (!vmm_mirror_idle(&c->mirror) || c->mapping || vmm_disk_image_busy(c->to))
 		unlocked_sleep(c);
-	}
 	c->attached = false;
 }
 

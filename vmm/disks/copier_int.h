@@ -30,6 +30,7 @@ struct vmm_copier {
 	struct vmm_disk *to;
 	enum { COPIER_MOVES, COPIER_CONVERTS, COPIER_MERGES } job;
 	uint32_t mbps;
+	uint64_t reserve_ns; /* when the target last had enough reserve */
 	bool attached;
 	struct vmm_disk_waiter extension, table;
 	bool extending, mapping;

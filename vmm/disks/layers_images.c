@@ -3,6 +3,7 @@
 #include "vmm/disks/layers.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "vmm/disks/disk_image.h"
 #include "vmm/disks/requests_images.h"
@@ -31,6 +32,21 @@ bool vmm_layer_is_thin(const struct vmm_disk *disk)
 uint32_t vmm_layer_block_bytes(const struct vmm_disk *overlay)
 {
 	return img_facts(vmm_disk_image_img(overlay))->block_bytes;
+}
+
+bool vmm_layer_reserve_is_low(const struct vmm_disk *disk)
+{
+	const struct image_disk *d = (const struct image_disk *)disk;
+	const struct img_facts *f;
+	uint64_t low_bytes;
+
+	if (!vmm_layer_is_thin(disk) || !d->reserve.current_bytes)
+		return false;
+	f = img_facts(d->img);
+	low_bytes = MAX(VMM_RESERVE_MIN_BYTES / 2,
+			MIN(d->reserve.current_bytes, VMM_RESERVE_MAX_BYTES) / 4);
+	return f->blocks_here + low_bytes / f->block_bytes < f->blocks &&
+	       disk->file->size_bytes < img_taken_bytes(d->img) + low_bytes;
 }
 
 void vmm_layer_extension_cancel(struct vmm_disk *disk)

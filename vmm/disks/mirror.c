@@ -5,8 +5,12 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define LOOKUPS_MAX 4096u	/* in one run, which delays the guest's requests */
-#define BATCH_NS    1000000000u /* the most work that a slow merge repeats after a crash */
+#define LOOKUPS_MAX    4096u /* in one run, which delays the guest's requests */
+#define YIELD_NS       2000000u
+#define GUEST_WAIT_NS  5000000u
+#define YIELDED_MAX_NS 300000000u
+#define PAIR_BYTES     (1u << 20)  /* two smaller pieces are in flight even on slow storage */
+#define BATCH_NS       1000000000u /* the most work that a slow merge repeats after a crash */
 
 void vmm_mirror_fail(struct vmm_mirror *m, int error)
 {
@@ -200,6 +204,24 @@ static void move_run(struct vmm_mirror *m)
 		target_flush(m);
 }
 
+/*
+ * A flush or a mirrored write takes several steps, and each would queue behind the copies. The pass
+ * therefore pauses for a request that has waited, but keeps at least a quarter of the time.
+ */
+static void guest_favor(struct vmm_mirror *m, uint64_t elapsed_ns)
+{
+	if (m->favors_guest)
+		m->yielded_ns = MIN(m->yielded_ns + elapsed_ns, 2 * YIELDED_MAX_NS);
+	else
+		m->yielded_ns -= MIN(m->yielded_ns, 3 * elapsed_ns);
+	m->favors_guest = m->yielded_ns < YIELDED_MAX_NS && vmm_mirror_waited_ns(m) > GUEST_WAIT_NS;
+}
+
+static bool has_window(const struct vmm_mirror *m)
+{
+	return m->pass_cost < m->window || (m->pass_pieces < 2 && m->pass_cost < PAIR_BYTES);
+}
+
 /* A merge stays at most two batches ahead of what it has released, which bounds every flush. */
 static void cursor_run(struct vmm_mirror *m)
 {
@@ -207,8 +229,10 @@ static void cursor_run(struct vmm_mirror *m)
 	const uint64_t end =
 		p->merge ? MIN(p->size_bytes, m->released + 2ull * p->span_bytes) : p->size_bytes;
 
-	while (m->cursor < end && (m->pass_pieces < 2 || m->pass_cost < m->window)) {
-		const uint64_t wait_ns = vmm_limit_wait_ns(&m->limit, m->now_ns);
+	while (m->cursor < end && has_window(m)) {
+		const uint64_t wait_ns = m->yields || m->favors_guest
+						 ? YIELD_NS
+						 : vmm_limit_wait_ns(&m->limit, m->now_ns);
 		uint64_t len;
 
 		if (m->phase != VMM_MIRROR_COPY && m->unflushed_bytes >= p->batch_bytes)
@@ -228,6 +252,8 @@ static void cursor_run(struct vmm_mirror *m)
 
 void vmm_mirror_run(struct vmm_mirror *m)
 {
+	const uint64_t before_ns = m->now_ns;
+
 	m->now_ns = m->plan.host->now_ns();
 	m->ready = m->plan.host->ready(m);
 	m->budget = LOOKUPS_MAX;
@@ -238,6 +264,7 @@ void vmm_mirror_run(struct vmm_mirror *m)
 	if (m->error && !m->io.busy)
 		m->phase = VMM_MIRROR_COPY; /* lifts the fence */
 	vmm_mirror_requests_run(m);
+	guest_favor(m, m->now_ns - before_ns);
 	if (m->ready && !m->error && !m->io.busy)
 		(m->plan.merge ? merge_run : move_run)(m);
 	if (m->ready && !m->stopping && m->phase != VMM_MIRROR_SURVEY)

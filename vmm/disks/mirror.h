@@ -90,6 +90,7 @@ struct vmm_mirror {
 
 	/* The host may change these. */
 	struct vmm_limit limit; /* of the pass, not of mirrored writes */
+	bool yields;		/* the cursor waits a moment */
 	bool stopping;		/* the cursor stays; a merge releases what has been copied */
 
 	/* The host may read these. */
@@ -114,8 +115,8 @@ struct vmm_mirror {
 	uint64_t pass_cost, mirror_cost, window; /* of the pieces in flight; pass_cost's limit */
 	unsigned pass_pieces, direct_writes;
 	unsigned budget; /* of table lookups, in this run */
-	uint64_t now_ns, wake_ns, batch_ns, progress_ns, slowed_ns;
-	bool ready, stalled, flushed;
+	uint64_t now_ns, wake_ns, batch_ns, progress_ns, slowed_ns, yielded_ns;
+	bool ready, stalled, flushed, favors_guest;
 };
 
 /* The source has no request in flight. Starts no I/O. */
