@@ -10,8 +10,8 @@ import sys
 import time
 
 from cluster import Cluster
-from files import (calls, cuts, direct, judges, locks, merge_control, pins, recovery, shared, space,
-                   thin)
+from files import (calls, cuts, direct, judges, locks, merge_control, merges, pins, recovery,
+                   shared, space, thin)
 from files.program import Directory
 from lab import Lab
 from native import launch
@@ -19,8 +19,8 @@ from native.backend import Native
 
 SHORT = (locks.TESTS + calls.TESTS + direct.TESTS + merge_control.TESTS + thin.TESTS + shared.TESTS
          + recovery.TESTS)
-NATIVE = space.NATIVE + pins.NATIVE  # short, and only with the native backend
-LONG = judges.TESTS + cuts.TESTS + direct.LONG + space.LONG + pins.LONG
+NATIVE = space.NATIVE + pins.NATIVE + merges.NATIVE  # short, and only with the native backend
+LONG = judges.TESTS + cuts.TESTS + direct.LONG + space.LONG + pins.LONG + merges.LONG
 BY_NAME = {test.__name__: test for test in SHORT + NATIVE + LONG}
 
 

@@ -1,0 +1,119 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Live merges that are interrupted, or run out of space, while the guest writes."""
+import itertools
+import signal
+
+from cluster import wait_until
+from files.thin import BLOCK_SECTORS, MIB, ThinVm
+
+DATA_MIB = 96  # more than the base file's reserve
+
+
+class MergingVm(ThinVm):
+    """The overlay has every other block. Its merge has begun, and is slow."""
+
+    def __init__(self, d):
+        super().__init__(d, d.path.rpartition("/")[2].replace("_", "-"), 1 << 30)
+        self.array, self.stamps = d.cluster.backend.blockfs, itertools.count(1)
+        self.ctl("checkpoint create", "c")
+        for block in range(0, DATA_MIB, 2):
+            self.write(block * BLOCK_SECTORS, BLOCK_SECTORS, next(self.stamps))
+        self.ctl("checkpoint delete", "c", "--limit", "1M", "--no-wait")
+
+    def log(self):
+        return self.cluster.shell(self.node, f"cat /run/holdfast/vm/{self.name}/vmm.log")
+
+    def left_mib(self):
+        return (self.shown()["merge"].get("left") or DATA_MIB * MIB) / MIB
+
+    def write_until(self, condition):
+        """At both ends of the data: behind the cursor and ahead of it."""
+        def complaint():
+            for block in 0, DATA_MIB - 2:
+                stamp = next(self.stamps)
+                self.write(block * BLOCK_SECTORS + stamp % 64, 8, stamp)
+            return "" if condition() else str(self.shown().get("merge"))
+        self.node = self.shown()["node"]
+        wait_until(self.cluster.setup_s, "stuck", complaint)
+
+    def advance(self, left_mib):
+        self.limit("8M")
+        self.write_until(lambda: self.left_mib() <= left_mib)
+        self.limit("1M")
+
+    def limit(self, rate):
+        self.ctl("checkpoint merge", "--limit", rate, "--no-wait")
+
+    def await_end(self):
+        self.write_until(lambda: not self.shown().get("merge"))
+
+
+def merge_continues(d):
+    """After a cancel, a migration and the vmm's death, only the rest is copied."""
+    vm = MergingVm(d)
+    vm.advance(DATA_MIB - 16)
+    vm.ctl("cancel")
+    vm.write_until(lambda: vm.shown()["merge"]["state"] == "cancelled")
+    vm.advance(DATA_MIB - 32)
+    vm.ctl("migrate", "--to", d.nodes[2])
+    vm.advance(DATA_MIB - 48)
+    generation = vm.shown()["generation"]
+    d.cluster.shell(vm.node, f"kill -9 $(cat /run/holdfast/vm/{vm.name}/vmm.pid)")
+    wait_until(d.cluster.setup_s, "stuck", lambda: "" if (
+        (shown := vm.shown())["generation"] > generation and shown["state"] == "running")
+        else "not restarted")
+    vm.limit("0")
+    vm.await_end()
+    copied = int(vm.log().rpartition("merged; ")[2].split()[0])
+    assert 0 < copied <= (DATA_MIB - 32) * MIB, copied
+    vm.stop_and_compare()
+
+
+def merge_full_volume(d):
+    """The merge fails, and the guest continues in its overlay."""
+    vm, (filler,) = MergingVm(d), d.start(0)
+    filler.do(f"s := statvfs('.'), posix_fallocate(f, 0, s.f_bavail * s.f_frsize - 4 * {MIB})")
+    vm.limit("0")
+    vm.write_until(lambda: "cannot be merged: No space" in vm.log())
+    vm.write_until(lambda: vm.shown()["merge"]["state"] != "running")
+    assert "guest is paused" not in vm.log()
+    filler.do("ftruncate(f, 0)")
+    vm.ctl("checkpoint merge")
+    vm.stop_and_compare()
+
+
+def merge_full_lun(d):
+    """A write of the merge finds the LUN full: the guest pauses, and both continue."""
+    vm = MergingVm(d)
+    vm.advance(DATA_MIB - 4)
+    vm.array.behave(0, refuses="new")
+    wait_until(d.cluster.setup_s, "stuck", lambda: "" if vm.shown()["paused"] else "not paused")
+    vm.array.behave(0)
+    vm.limit("0")
+    vm.await_end()
+    d.settle()
+    vm.stop_and_compare()
+
+
+def merge_owner_away(d):
+    """A first write behind the cursor returns to the overlay if the base file cannot grow."""
+    vm = MergingVm(d)
+    vm.advance(DATA_MIB - 4)
+    d.cluster.call(d.nodes[0], "send_signal", "csvd", signal.SIGSTOP)
+    vm.limit("0")
+    vm.write_until(lambda: vm.left_mib() <= DATA_MIB - 52)
+    blocks = itertools.cycle(range(1, 48, 2))
+
+    def gave_way():
+        vm.write(next(blocks) * BLOCK_SECTORS, 1, next(vm.stamps))
+        return "merge interrupted" in vm.log()
+    vm.write_until(gave_way)
+    assert "guest is paused" not in vm.log()
+    d.cluster.call(d.nodes[0], "send_signal", "csvd", signal.SIGCONT)
+    vm.await_end()
+    d.settle()
+    vm.stop_and_compare()
+
+
+NATIVE = (merge_full_volume,)
+LONG = merge_continues, merge_full_lun, merge_owner_away
