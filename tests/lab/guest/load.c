@@ -20,6 +20,7 @@
 #define DEPTH_MAX  32u
 #define SPAN_BYTES (64u << 20) /* of a disk */
 #define MIB	   (1u << 20)
+#define STRIDE_BYTES (20011ull << 16) /* a prime number of QEMU's clusters */
 #define TICK_MS	   20
 
 static void line_read(int fd, char *out, size_t cap_bytes)
@@ -31,8 +32,18 @@ static void line_read(int fd, char *out, size_t cap_bytes)
 	out[n] = '\0';
 }
 
-/* Keeps the requests in flight for that long.  Requests a second, or -errno. */
-static double requests_run(struct iocb *cbs, unsigned depth, unsigned ms)
+/* With disk_bytes, no place is used twice, in later runs either. */
+static uint64_t offset_next(uint64_t bytes, uint64_t sent, uint64_t disk_bytes)
+{
+	static uint64_t used;
+
+	if (disk_bytes)
+		return used++ * STRIDE_BYTES % disk_bytes;
+	return (bytes < MIB ? (uint64_t)random() : sent) % (SPAN_BYTES / bytes) * bytes;
+}
+
+/* Keeps the requests in flight for that long.  Requests a second, or -errno.  First writes include their flush. */
+static double requests_run(struct iocb *cbs, unsigned depth, unsigned ms, uint64_t disk_bytes, uint64_t *ret_requests)
 {
 	const uint64_t bytes = cbs[0].aio_nbytes, begin_ns = cl_now_ns();
 	struct io_event events[DEPTH_MAX];
@@ -48,7 +59,7 @@ static double requests_run(struct iocb *cbs, unsigned depth, unsigned ms)
 		free_ones[i] = &cbs[i];
 	while (!err && took_ns < ms * 1000000ull) {
 		for (long i = 0; i < n; i++, sent++)
-			free_ones[i]->aio_offset = (int64_t)((bytes < MIB ? (uint64_t)random() : sent) % (SPAN_BYTES / bytes) * bytes);
+			free_ones[i]->aio_offset = (int64_t)offset_next(bytes, sent, disk_bytes);
 		if (syscall(SYS_io_submit, context, n, free_ones) != n || (n = syscall(SYS_io_getevents, context, 1, depth, events, NULL)) < 0)
 			err = EIO;
 		for (long i = 0; !err && i < n; i++, done++) {
@@ -58,6 +69,12 @@ static double requests_run(struct iocb *cbs, unsigned depth, unsigned ms)
 		took_ns = cl_now_ns() - begin_ns;
 	}
 	(void)syscall(SYS_io_destroy, context);
+	if (disk_bytes && !err) {
+		err = fdatasync((int)cbs[0].aio_fildes) < 0 ? errno : 0;
+		took_ns = cl_now_ns() - begin_ns;
+		done = sent;
+	}
+	*ret_requests = done;
 	return err ? -err : (double)done * 1e9 / (double)took_ns;
 }
 
@@ -66,6 +83,8 @@ void load_disk(int fd)
 	struct iocb cbs[DEPTH_MAX];
 	char line[128], path[32], way;
 	unsigned bytes, depth, ms;
+	uint64_t requests = 0;
+	double rate;
 	CL_CLEANUP_FREE char *data = NULL;
 	CL_CLEANUP_CLOSE int disk = -1;
 
@@ -78,9 +97,10 @@ void load_disk(int fd)
 		return;
 	memset(data, 0x5a, (size_t)bytes * depth);
 	for (unsigned i = 0; i < depth; i++)
-		cbs[i] = (struct iocb){ .aio_fildes = (uint32_t)disk, .aio_lio_opcode = way == 'w' ? IOCB_CMD_PWRITE : IOCB_CMD_PREAD,
+		cbs[i] = (struct iocb){ .aio_fildes = (uint32_t)disk, .aio_lio_opcode = way != 'r' ? IOCB_CMD_PWRITE : IOCB_CMD_PREAD,
 					.aio_buf = (uintptr_t)(data + (size_t)i * bytes), .aio_nbytes = bytes };
-	dprintf(fd, "%.1f\n", requests_run(cbs, depth, ms));
+	rate = requests_run(cbs, depth, ms, way == 'f' ? (uint64_t)lseek(disk, 0, SEEK_END) : 0, &requests);
+	dprintf(fd, way == 'f' ? "%.1f %llu\n" : "%.1f\n", rate, (unsigned long long)requests);
 }
 
 void load_memory(int fd)

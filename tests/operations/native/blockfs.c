@@ -80,10 +80,12 @@ struct request {
 	enum action action;
 	uint64_t device, offset, len_bytes;
 	char *data; /* follows the request, or is FUSE's buffer until the request is queued */
+	bool discards;
 };
 
 static struct device devices[DEVICES_MAX];
 static struct request *queued;
+static bool discarding; /* the current request; a trim of the free space does not count as zeroed */
 
 static void record(FILE *log, uint64_t offset, uint64_t len_bytes, const char *data)
 {
@@ -164,7 +166,7 @@ static int array_io(const struct device *device, enum action action, uint64_t of
 	if (action == WRITE && lun->behavior.refuses == NEW_BLOCKS &&
 	    lseek(device->fd, (off_t)offset, SEEK_HOLE) < (off_t)(offset + len_bytes))
 		return -ENOSPC;
-	lun->bytes[action] += len_bytes;
+	lun->bytes[action] += discarding ? 0 : len_bytes;
 	lun->requests++;
 	if (action != ZERO && lun->behavior.rate)
 		link_wait(lun, len_bytes);
@@ -226,6 +228,7 @@ static void request_run(struct request *r)
 		queued = r;
 		return;
 	}
+	discarding = r->discards;
 	if (rc == 0)
 		rc = device_io(device, r->action, r->offset, r->len_bytes, r->data);
 	if (rc < 0 || r->action == ZERO)
@@ -283,17 +286,17 @@ static void on_open(fuse_req_t req, fuse_ino_t inode, struct fuse_file_info *fil
 static void on_read(fuse_req_t req, fuse_ino_t inode, size_t len, off_t at,
 		    struct fuse_file_info *file)
 {
-	request_new(
-		&(struct request){ NULL, req, READ, inode - INODE_FIRST, (uint64_t)at, len, NULL },
-		NULL);
+	request_new(&(struct request){ NULL, req, READ, inode - INODE_FIRST, (uint64_t)at, len,
+				       NULL, false },
+		    NULL);
 }
 
 static void on_write(fuse_req_t req, fuse_ino_t inode, const char *data, size_t len, off_t at,
 		     struct fuse_file_info *file)
 {
-	request_new(
-		&(struct request){ NULL, req, WRITE, inode - INODE_FIRST, (uint64_t)at, len, NULL },
-		data);
+	request_new(&(struct request){ NULL, req, WRITE, inode - INODE_FIRST, (uint64_t)at, len,
+				       NULL, false },
+		    data);
 }
 
 /* The loop driver turns discard and write-zeroes into fallocate. */
@@ -301,7 +304,7 @@ static void on_fallocate(fuse_req_t req, fuse_ino_t inode, int mode, off_t at, o
 			 struct fuse_file_info *file)
 {
 	request_new(&(struct request){ NULL, req, ZERO, inode - INODE_FIRST, (uint64_t)at,
-				       (uint64_t)len, NULL },
+				       (uint64_t)len, NULL, mode & FALLOC_FL_PUNCH_HOLE },
 		    NULL);
 }
 
