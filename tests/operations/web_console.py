@@ -13,13 +13,15 @@ import sys
 
 import native.backend
 from cluster import Cluster, wait_until
+from files import merge_control
+from files.program import Directory
 from native import launch
 from native.backend import Native, ip
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../cluster"))
 import console_setup  # noqa: E402
 
-PARTS = ("log_in", "from_iso", "from_cloud_image", "disk_forms", "pending_forms",
+PARTS = ("log_in", "merge_forms", "from_iso", "from_cloud_image", "disk_forms", "pending_forms",
          "checkpoint_forms", "vm_forms", "task_forms", "file_forms", "volume_forms",
          "cluster_forms", "witness_forms", "protection", "operator")
 IMAGE_BYTES = 9 << 20
@@ -46,6 +48,9 @@ def play(c):
     with open(image, "wb") as file:
         file.write(data)
     c.call("n2", "spawn", ["flock", "/clusterstorage/vol1/<i>nightly.lock", "sleep", "infinity"])
+    merging = merge_control.checkpointed(Directory(c, "merging"), "merging")
+    merging.ctl("stop")
+    c.shell("n1", "rmdir /clusterstorage/vol1/merging")
     browse(c, "n1", "--image", image, *PARTS)
     for name, disk in (("installer", 1), ("cloud", 0), ("imported", 0), ("renamed", 0)):
         path = "{volume}/{path}".format(**c.must("n2", "vm", "show", name)["vm"]["disks"][disk])

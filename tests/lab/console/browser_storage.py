@@ -138,6 +138,21 @@ def checkpoint_forms(p):
         done(p, f"{name} is deleted", lambda: not p.texts(f"[data-key=checkpoint-{name}]"))
 
 
+def merge_forms(p):
+    """The stopped VM "merging" has the checkpoint "a", and much data since."""
+    p.go("vm/merging/checkpoints")
+    p.api("vm-checkpoint-delete", name="merging", checkpoint="a", mbps=1)
+    p.says("MiB left")
+    p.shots("merge")
+    p.press("Cancel merge")
+    fill(p, "Resume merge…", "Resume merge", mbps="2")
+    p.says("limited to 2 MB/s")
+    fill(p, "Limit merge…", "Limit merge", mbps="0")
+    done(p, "the merge has ended", lambda: not p.texts("[data-key=merge]"))
+    p.api("vm-delete", name="merging")
+    idle(p)
+
+
 def vm_forms(p):
     p.go("vm/cloud")
     fill(p, "Export…", "Export", to="vol1/export")
@@ -251,5 +266,6 @@ def operator(p):
         "vm-export", name="cloud", to="vol1/mine")["error"])
 
 
-PARTS = [from_iso, from_cloud_image, disk_forms, checkpoint_forms, vm_forms, file_forms,
+PARTS = [from_iso, from_cloud_image, disk_forms, checkpoint_forms, merge_forms, vm_forms,
+         file_forms,
          volume_forms, cluster_forms, witness_forms, operator, pending_forms, task_forms]

@@ -53,6 +53,19 @@ static void labels_travel(void)
 	CU_ASSERT_STRING_EQUAL(policy->display_name, "Shop");
 }
 
+static void qcow2_needs_level_10(void)
+{
+	flow_cluster();
+	flow_apply(flow_cmd(CORE_CMD_CHECKPOINT_CREATE, "web"));
+	flow_settle(0);
+	st.level = CORE_LEVEL_R3;
+	CU_ASSERT_EQUAL(flow_apply(offer()), -ENOTSUP);
+	CU_ASSERT_PTR_NOT_NULL(strstr(ans.text, "qcow2"));
+	st.level = CORE_LEVEL_R4;
+	CU_ASSERT_EQUAL_FATAL(flow_apply(offer()), 0);
+	CU_ASSERT_EQUAL(st.vms[1].layers.list[1].file, 1 | CORE_LAYER_QCOW2);
+}
+
 static void leaves_once(void)
 {
 	uint64_t generation;
@@ -128,5 +141,5 @@ static void needs_a_node(void)
 }
 
 UNIT_MAIN("transfer", { "it leaves once, and does not start again", leaves_once },
-	  { "description, tags and display name travel", labels_travel }, { "it stays while it moves", stays_while_it_moves },
+	  { "description, tags and display name travel", labels_travel }, { "qcow2 needs level 10", qcow2_needs_level_10 }, { "it stays while it moves", stays_while_it_moves },
 	  { "it comes with its machine", comes_with_its_machine }, { "it needs a node that can take it", needs_a_node })
