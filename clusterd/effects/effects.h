@@ -25,7 +25,7 @@ void cd_effects_timer(struct cd *cd);
 void cd_node_task_run(struct cd *cd, const struct replica_task *task);
 /* Tells csvd who is who: after its start, and when the nodes have changed. */
 void cd_node_configure(struct cd *cd);
-/* Configures csvd again when the host networks for volume traffic have changed. */
+/* Configures csvd again when the host networks for volume traffic, or storage-write-same, have changed. */
 void cd_node_routes_keep(struct cd *cd);
 
 #endif

@@ -158,7 +158,7 @@ void cd_node_routes_keep(struct cd *cd)
 	static json_t *routes;
 	json_auto_t *before = routes;
 
-	routes = routes_json(cd);
+	routes = json_pack("[o i]", routes_json(cd), (int)cd_state(cd)->settings.storage_write_same);
 	if (before && !json_equal(before, routes))
 		cd_node_configure(cd);
 }
@@ -180,7 +180,7 @@ void cd_node_configure(struct cd *cd)
 			    cd->self->name, "address", cd->self->address, "epoch",
 			    (json_int_t)cd_host_status(cd).epoch, "roleless",
 			    st->level < CORE_LEVEL_R2, "posix", st->level >= CORE_LEVEL_R3, "nodes", nodes,
-			    "routes", routes_json(cd), "level", (int)st->level, "write_same", true));
+			    "routes", routes_json(cd), "level", (int)st->level, "write_same", st->settings.storage_write_same != 0));
 }
 
 static void volume_owner(struct cd *cd, const struct replica_task *task)

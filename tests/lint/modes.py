@@ -120,7 +120,9 @@ def faults(tree, checks):
         [code(tree["quickstart"]), makefiles.variable("TESTS"), recipes, *lab_tests]))
     programs = makefiles.variable("check_PROGRAMS").split() + [
         path for path, text in tree.items() if path.startswith("tests/") and text.startswith("#!")]
-    idle = [*(makefiles.phony - targets), *(checks - words(recipes)),
+    in_lab = " ".join(call for path in lab_tests
+                      for call in re.findall(r"filesystem\.py[^|\n]*", code(tree[path])))
+    idle = [*(makefiles.phony - targets), *(checks - words(recipes) - words(in_lab)),
             *(path for path in programs if Path(path).name not in used),
             *(path for path in tree
               if path.endswith("_test.c") and path.removesuffix(".c") not in makefiles.text)]

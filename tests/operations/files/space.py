@@ -51,6 +51,7 @@ def write_same(d):
     d.cluster.must("n1", "cluster", "set", "--storage-write-same", "0")
     wait_until(60, "stuck", lambda: "" if new_disk(d)["written"] >= 64 * MIB else "still on")
     d.cluster.must("n1", "cluster", "set", "--storage-write-same", "1")
+    wait_until(60, "stuck", lambda: "" if new_disk(d)["written"] < 20 * MIB else "still off")
 
 
 def faulty_write_same(d):
@@ -130,12 +131,12 @@ def fragmented(d, hole_bytes=4096):
     cluster.call(d.nodes[2], "send_signal", "csvd", signal.SIGKILL)
     d.settle()
     vm.allocate(25)
-    assert [disk["mode"] for disk in d.access(2, False)["disks"]] == ["direct"]
     for block in range(1, 51):
         vm.write(vm.sector(block) // 4096 * 4096, 4096, 0)
     wait_until(cluster.setup_s + 60, "stuck", lambda: "" if vm.used_mib() <= 176 else "too large")
     filler.do("ftruncate(f, 0)")
     vm.allocate(40)
+    assert [disk["mode"] for disk in d.access(2, False)["disks"]] == ["direct"]
     vm.stop_and_compare()
 
 
@@ -166,5 +167,5 @@ def extent_limit(d):
     grow()
 
 
-NATIVE = faulty_write_same, full_lun
-LONG = write_same, thin_pool, protected_lun, fragmented, segments, extent_limit
+NATIVE = write_same, faulty_write_same, full_lun
+LONG = thin_pool, protected_lun, fragmented, segments, extent_limit

@@ -614,6 +614,37 @@ static void strays(void)
 	CU_ASSERT_EQUAL(csvd_disks_adopt(&vol, error), -EIO);
 }
 
+/* The owner forgets a pin with the session, and may then free the file's blocks. */
+static void pin_ends_with_the_session(void)
+{
+	struct csvd_disk *k;
+
+	world();
+	k = disk_new(true);
+	k->active = k->held = false;
+	k->pinned = true;
+	fake_dm_fail(DM_DEV_SUSPEND, ENOMEM);
+	CU_ASSERT_EQUAL(csvd_disks_reclaim(&vol, csv_call), -ENOMEM);
+	fake_dm_fail(0, 0);
+	vol.link++;
+	CU_ASSERT_EQUAL(csvd_disks_reclaim(&vol, csv_call), 0);
+	CU_ASSERT_STRING_EQUAL(fake_dm_find(MAP)->table, "error");
+	CU_ASSERT_TRUE(!k->pinned && events && !asked[CSV_OP_RECLAIM]);
+}
+
+static void pin_prevents_truncation(void)
+{
+	struct csvd_disk *k = grown_file(true), *other = disk_new(false);
+
+	strcpy(k->path, "a.vhdx");
+	other->pinned = true;
+	CU_ASSERT_EQUAL(csvd_disk_shrink(k, 1 << 20, 0), -EAGAIN);
+	CU_ASSERT_EQUAL(asked[CSV_OP_SHRINK], 1); /* only the ticket */
+	other->pinned = false;
+	CU_ASSERT_EQUAL(csvd_disk_shrink(k, 1 << 20, 0), 0);
+	CU_ASSERT_EQUAL(asked[CSV_OP_SHRINK], 3);
+}
+
 static void end(void)
 {
 	char command[100];
@@ -628,7 +659,8 @@ UNIT_MAIN("csv disks, what cannot be asked", { "recall is answered", recall_answ
 	  { "recall without descriptors", recall_without_fds }, { "reclaim refused", reclaim_refused },
 	  { "redirect", redirect_not_told }, { "grows while it is used", grows_while_it_is_used },
 	  { "a dynamic image is extended", dynamic_image_is_extended },
-	  { "growth that fails", growth_that_fails }, { "growth resumes nothing", growth_resumes_nothing },
+	  { "growth that fails", growth_that_fails },
+	  { "a pin ends with the session", pin_ends_with_the_session }, { "a pin prevents a truncation", pin_prevents_truncation }, { "growth resumes nothing", growth_resumes_nothing },
 	  { "activate takes the size", activate_takes_the_size }, { "activate", activate_needs_the_journal },
 	  { "close", close_keeps_what_stays }, { "tidy", tidy_closes_no_live_disk },
 	  { "tidy closes all idle disks", tidy_closes_all_idle_disks },
