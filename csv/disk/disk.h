@@ -40,6 +40,7 @@ struct csvd_disk {
 	bool active;	     /* admitted by the owner */
 	bool held;	     /* the owner gave a layout: the device may be used */
 	bool shared;	     /* read-only, with no layout that could be recalled */
+	bool closing;	     /* under changing: its device is stopped for good */
 	bool sparse;	     /* the file has holes, so the disk cannot become direct */
 	atomic_bool fd_due;  /* a switch has failed, and the vmm may have no working descriptor */
 	pthread_mutex_t changing; /* before all other locks: a switch, or a request of the vmm and its reply */

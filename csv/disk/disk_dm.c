@@ -368,33 +368,26 @@ static void disk_unlink(struct csvd_disk *disk)
 }
 
 /*
- * True: the device is gone or can no longer write.  False: the disk is kept, and csvd_disks_tidy()
- * tries again.
+ * While the disk is still on the list: a recall that does not find it is answered at once.  False:
+ * the device may still write, so the disk is kept, and csvd_disks_tidy() tries again.
  */
-static bool device_end(struct csvd_disk *disk)
+static bool device_stop(struct csvd_disk *disk)
 {
-	struct csv_vol *v = disk->v;
 	int rc;
 
+	pthread_mutex_lock(&disk->changing);
 	pthread_mutex_lock(&disk->dm);
-	rc = disk->map[0] ? csv_map_remove(disk->map, true) : 0;
-	if (rc && rc != -ENXIO)
-		rc = csv_map_stop(disk->map);
-	if (!rc || rc == -ENXIO) {
-		disk->map[0] = 0;
-		disk->version = 0;
-		rc = 0;
-	}
+	rc = disk->map[0] ? csv_map_stop(disk->map) : 0;
+	disk->closing = !rc;
 	pthread_mutex_unlock(&disk->dm);
+	pthread_mutex_unlock(&disk->changing);
 	if (!rc)
 		return true;
-	cl_error("volume %s: device %s of VM %s cannot be removed: %s", v->name, disk->map, disk->vm,
+	cl_error("volume %s: device %s of VM %s cannot be stopped: %s", disk->v->name, disk->map, disk->vm,
 		 strerror(-rc));
-	pthread_mutex_lock(&v->lock);
-	disk->next = v->disks;
-	v->disks = disk;
+	pthread_mutex_lock(&disk->v->lock);
 	disk->adopted = true;
-	pthread_mutex_unlock(&v->lock);
+	pthread_mutex_unlock(&disk->v->lock);
 	return false;
 }
 
@@ -403,9 +396,10 @@ void csvd_disk_close(struct csvd_disk *disk)
 	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(2, sizeof(*m));
 	struct csv_vol *v = disk->v;
 
-	disk_unlink(disk);
-	if (!device_end(disk))
+	if (!device_stop(disk))
 		return;
+	disk_unlink(disk);
+	map_drop(disk);
 	if (disk->active && !disk->shared && m) {
 		m->fh = disk->inode->fh;
 		m->generation = disk->generation;

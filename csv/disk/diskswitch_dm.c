@@ -112,7 +112,7 @@ void csvd_disks_switch(struct csv_vol *v)
 
 		first = disk->redirect_next;
 		pthread_mutex_lock(&disk->changing);
-		if (disk->active)
+		if (disk->active && !disk->closing)
 			switch_one(disk);
 		pthread_mutex_unlock(&disk->changing);
 		csvd_disk_put(disk);

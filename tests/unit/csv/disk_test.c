@@ -645,6 +645,29 @@ static void pin_prevents_truncation(void)
 	CU_ASSERT_EQUAL(asked[CSV_OP_SHRINK], 3);
 }
 
+static void *closer(void *disk)
+{
+	csvd_disk_close(disk);
+	return NULL;
+}
+
+/* A recall that does not find a disk is answered at once. */
+static void closing_disk_stops_first(void)
+{
+	struct csvd_disk *k;
+	pthread_t thread;
+
+	world();
+	k = disk_new(true);
+	k->users = 1; /* holds the close up once the disk is off the list */
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, closer, k), 0);
+	while (__atomic_load_n(&vol.disks, __ATOMIC_SEQ_CST))
+		usleep(1000);
+	CU_ASSERT_FALSE(fake_dm_writes(MAP));
+	csvd_disk_put(k);
+	pthread_join(thread, NULL);
+}
+
 static void end(void)
 {
 	char command[100];
@@ -660,7 +683,8 @@ UNIT_MAIN("csv disks, what cannot be asked", { "recall is answered", recall_answ
 	  { "redirect", redirect_not_told }, { "grows while it is used", grows_while_it_is_used },
 	  { "a dynamic image is extended", dynamic_image_is_extended },
 	  { "growth that fails", growth_that_fails },
-	  { "a pin ends with the session", pin_ends_with_the_session }, { "a pin prevents a truncation", pin_prevents_truncation }, { "growth resumes nothing", growth_resumes_nothing },
+	  { "a pin ends with the session", pin_ends_with_the_session }, { "a pin prevents a truncation", pin_prevents_truncation },
+	  { "a closing disk stops before it leaves the list", closing_disk_stops_first }, { "growth resumes nothing", growth_resumes_nothing },
 	  { "activate takes the size", activate_takes_the_size }, { "activate", activate_needs_the_journal },
 	  { "close", close_keeps_what_stays }, { "tidy", tidy_closes_no_live_disk },
 	  { "tidy closes all idle disks", tidy_closes_all_idle_disks },
