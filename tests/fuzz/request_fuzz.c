@@ -25,6 +25,7 @@
 #include "clusterd/daemon.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/scratch.h"
+#include "clusterd/system/disk_measure.h"
 #include "clusterd/system/errand.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/volumes/luns_scsi3pr.h"
@@ -66,6 +67,12 @@ struct cd_ipc_call {
 	void (*replied)(void *arg, const json_t *reply);
 	void *arg;
 };
+
+int cd_disk_measure(const char *volume, const char *path, uint64_t *ret_bytes, char *error, size_t cap_bytes)
+{
+	*ret_bytes = 1ull << 40;
+	return 0;
+}
 
 uint8_t cd_moves_node(const struct core_vm *vm)
 {
