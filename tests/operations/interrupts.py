@@ -76,13 +76,13 @@ def interrupt_merge(c):
     for name in "live", "stopped":
         c.must("n1", "vm", "checkpoint", "create", "big", name)
         for block in range(64):
-            guest(c, 3, 0, block * 4096, 8, len(name) * 100 + block)
+            guest(c, 3, 0, block * 4096, 2048, len(name) * 100 + block)
         contents = c.call("n2", "guest_disks", "big", 60)
         if name == "stopped":
             c.must("n1", "vm", "stop", "big", "--force")
-        cancel(c, f"checkpoint delete big {name}")
+        cancel(c, f"checkpoint delete big {name} --limit 1M")
         assert has_overlay()
-        c.must("n1", "vm", "checkpoint", "merge", "big")
+        c.must("n1", "vm", "checkpoint", "merge", "big", "--limit", "0")
         if name == "stopped":
             c.must("n2", "vm", "start", "big", "--to", "n2")
         assert c.call("n2", "guest_disks", "big", 60) == contents and not has_overlay()
