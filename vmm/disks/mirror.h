@@ -116,6 +116,7 @@ struct vmm_mirror {
 	unsigned pass_pieces, direct_writes;
 	unsigned budget; /* of table lookups, in this run */
 	uint64_t now_ns, wake_ns, batch_ns, progress_ns, slowed_ns, yielded_ns;
+	uint64_t guest_ns; /* of the guest's last request */
 	bool ready, stalled, flushed, favors_guest;
 };
 

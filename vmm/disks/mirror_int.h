@@ -10,7 +10,7 @@
 #include "vmm/disks/mirror.h"
 
 /* A piece costs its length, but at least this, which limits the queue depth. */
-#define VMM_MIRROR_COST_MIN (128u << 10)
+#define VMM_MIRROR_COST_MIN (64u << 10)
 
 /* A request of the guest. */
 struct vmm_mirror_request {

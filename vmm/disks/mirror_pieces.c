@@ -19,6 +19,16 @@
 #define WINDOW_MAX (8u << 20)
 #define SLOW_NS	   20000000u /* for a piece; the guest's requests wait in the same queues */
 
+/* If the storage suddenly slows down, a guest waits for whatever is in flight. */
+#define SHARED_WINDOW_MAX  (1u << 20)
+#define SHARED_PIECE_BYTES (256u << 10)
+#define GUEST_IDLE_NS	   200000000u
+
+static bool guest_is_busy(const struct vmm_mirror *m)
+{
+	return m->guest_ns && m->now_ns < m->guest_ns + GUEST_IDLE_NS;
+}
+
 static bool is_sparse(const struct vmm_mirror *m)
 {
 	return m->plan.merge || m->plan.thin;
@@ -82,7 +92,8 @@ static bool piece_continue(struct vmm_mirror *m, struct vmm_mirror_piece *p)
 static void window_adjust(struct vmm_mirror *m, const struct vmm_mirror_piece *p)
 {
 	if (m->now_ns - p->begin_ns < SLOW_NS) {
-		m->window = MIN(m->window + VMM_MIRROR_COST_MIN / 4, WINDOW_MAX);
+		m->window = MIN(m->window + VMM_MIRROR_COST_MIN / 2,
+				guest_is_busy(m) ? SHARED_WINDOW_MAX : WINDOW_MAX);
 	} else if (p->begin_ns >= m->slowed_ns) {
 		m->window /= 2;
 		m->slowed_ns = m->now_ns;
@@ -200,6 +211,9 @@ uint64_t vmm_mirror_copy(struct vmm_mirror *m, struct vmm_mirror_request *reques
 		return 0;
 	if (e.kind == VMM_MIRROR_ABSENT)
 		return e.len_bytes;
+	/* Whole blocks spare a VHDX its zeroing or copying, so only slow storage gets less. */
+	if (e.kind == VMM_MIRROR_DATA && m->slowed_ns && guest_is_busy(m))
+		e.len_bytes = MIN(e.len_bytes, SHARED_PIECE_BYTES);
 	if (is_being_copied(m, offset, e.len_bytes))
 		return 0;
 	m->covered_end = MAX(m->covered_end, offset + e.len_bytes);

@@ -119,7 +119,7 @@ int vmm_mirror_submit(struct vmm_disk *disk, struct vmm_disk_req *req)
 		return -ENOMEM;
 	r->guest = req;
 	r->op = req->op;
-	r->begin_ns = m->plan.host->now_ns();
+	m->guest_ns = r->begin_ns = m->plan.host->now_ns();
 	TAILQ_INSERT_TAIL(&m->requests, r, link);
 	if (changes(r)) {
 		change_send(m, r);
