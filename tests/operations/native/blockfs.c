@@ -11,6 +11,7 @@
  * "/PATH LUN" records the writes to that LUN there, as dm-log-writes does.
  * "@SOCKET DEVICE NEXUS" makes the device ask that reservation model before each request.
  * "? LUN" is answered with the bytes read, written and zeroed, and the number of requests.
+ * "? LUN stall" is answered with the ns of the longest request since the last such question.
  * "! LUN WRITE-SAME REFUSES RATE" sets the members of struct behavior.
  *
  * A device without segments fails all I/O.  A held device queues its I/O.  One thread serves both
@@ -32,6 +33,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/cl_time.h"
 #include "tests/cluster/target.h"
 
 #define DEVICES_MAX (1u << 20)
@@ -85,6 +87,7 @@ struct request {
 
 static struct device devices[DEVICES_MAX];
 static struct request *queued;
+static uint64_t longest_ns;
 static bool discarding; /* the current request; a trim of the free space does not count as zeroed */
 
 static void record(FILE *log, uint64_t offset, uint64_t len_bytes, const char *data)
@@ -219,6 +222,7 @@ static int device_io(const struct device *device, enum action action, uint64_t o
 static void request_run(struct request *r)
 {
 	const struct device *device = &devices[r->device];
+	const uint64_t begin_ns = cl_now_ns();
 	int rc = device_io(device, CHECK, r->offset, r->len_bytes, r->data);
 
 	if (rc == -EAGAIN) {
@@ -231,6 +235,8 @@ static void request_run(struct request *r)
 	discarding = r->discards;
 	if (rc == 0)
 		rc = device_io(device, r->action, r->offset, r->len_bytes, r->data);
+	if (cl_now_ns() - begin_ns > longest_ns)
+		longest_ns = cl_now_ns() - begin_ns;
 	if (rc < 0 || r->action == ZERO)
 		fuse_reply_err(r->fuse, -rc);
 	else if (r->action == READ)
@@ -377,6 +383,11 @@ static void lun_command(char *line)
 	char *rest;
 	struct lun *lun = &luns[strtoul(line + 1, &rest, 10) % LUNS_MAX];
 
+	if (line[0] == '?' && strstr(rest, "stall")) {
+		dprintf(STDOUT_FILENO, "%" PRIu64, longest_ns);
+		longest_ns = 0;
+		return;
+	}
 	if (line[0] == '?') {
 		dprintf(STDOUT_FILENO, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64,
 			lun->bytes[READ], lun->bytes[WRITE], lun->bytes[ZERO], lun->requests);

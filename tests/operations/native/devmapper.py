@@ -61,6 +61,10 @@ class BlockFs:
         return collections.Counter(dict(zip(("read", "written", "zeroed", "requests"),
                                             map(int, self.send("?", lun).split()))))
 
+    def stall_ms(self):
+        """The longest single request since the last call. All others waited meanwhile."""
+        return int(self.send("?", 0, "stall")) / 1e6
+
     def behave(self, lun, write_same="honest", refuses="none", rate=0):
         """rate: bytes of data a second."""
         self.send("!", lun, WRITE_SAME.index(write_same), REFUSES.index(refuses), rate)
