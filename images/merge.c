@@ -40,7 +40,7 @@ static bool block_discard(struct img_merge *m, uint64_t offset)
 	if (end > m->size_bytes)
 		return false;
 	for (uint64_t at = first; at < end; at += e.len_bytes) {
-		m->map(m, at, end - at, &e);
+		img_map(m->upper, at, end - at, &e);
 		if (e.where != IMG_ZERO)
 			return false;
 	}
@@ -56,7 +56,8 @@ int img_merge_discards(struct img_merge *m)
 	     at += len) {
 		struct img_extent e;
 
-		m->map(m, at, img_min(m->size_bytes - at, SCAN_BYTES - at % SCAN_BYTES), &e);
+		img_map(m->upper, at, img_min(m->size_bytes - at, SCAN_BYTES - at % SCAN_BYTES),
+			&e);
 		len = e.where == IMG_ZERO ? img_discard(m->lower, at, e.len_bytes) : e.len_bytes;
 		if (!len)
 			(void)block_discard(m, at);
@@ -114,7 +115,7 @@ static int extent_merge(struct img_merge *m, uint64_t offset, const struct img_e
 	if (e->where == IMG_ZERO)
 		return zeros_merge(m, offset, e->len_bytes, true);
 	assert(e->where == IMG_HERE); /* an overlay is not compressed */
-	r = img_file_read(m->upper, m->buffer, e->len_bytes, e->file_offset_bytes, "data");
+	r = img_file_read(m->upper->file, m->buffer, e->len_bytes, e->file_offset_bytes, "data");
 	if (r < 0)
 		return r;
 	return cl_is_zero(m->buffer, e->len_bytes)
@@ -137,7 +138,7 @@ int img_merge_range(struct img_merge *m, uint64_t offset_bytes, uint64_t len_byt
 
 		if (r < 0)
 			return r;
-		m->map(m, at, img_min(end - at, unit - at % unit), &e);
+		img_map(m->upper, at, img_min(end - at, unit - at % unit), &e);
 		r = extent_merge(m, at, &e);
 		if (r < 0)
 			return r;

@@ -25,12 +25,9 @@
 #define IMG_MERGE_BUFFER_BYTES (2u << 20)
 
 struct img_merge {
-	/* img_map() of the overlay. */
-	void (*map)(struct img_merge *m, uint64_t offset_bytes, uint64_t len_bytes,
-		    struct img_extent *ret_extent);
 	/* Called before each piece of work, with the position in the disk. May wait, or fail. */
 	int (*proceed)(struct img_merge *m, uint64_t offset_bytes);
-	struct img_file *upper;
+	const struct img *upper;
 	uint64_t size_bytes; /* of the overlay's disk; the lower disk is at least as large */
 	struct img *lower;   /* open for writing */
 	uint8_t *buffer;     /* IMG_MERGE_BUFFER_BYTES */

@@ -86,16 +86,9 @@ int tool_copy(struct tool_options *o, struct img *from, struct img *to)
 struct merging {
 	struct img_merge merge; /* first */
 	const struct tool_options *o;
-	const struct img *from;
 	struct tool_steer steer;
 	uint64_t at_bytes;
 };
-
-static void overlay_map(struct img_merge *merge, uint64_t offset_bytes, uint64_t len_bytes,
-			struct img_extent *ret_extent)
-{
-	img_map(((struct merging *)merge)->from, offset_bytes, len_bytes, ret_extent);
-}
 
 static int progress_show(struct img_merge *merge, uint64_t offset_bytes)
 {
@@ -112,14 +105,12 @@ int tool_merge(struct tool_options *o, struct img *from, struct img *to, const u
 	       uint64_t *ret_truncation)
 {
 	const uint64_t size = img_facts(from)->size_bytes;
-	struct merging m = { .merge = { .map = overlay_map,
-					.proceed = progress_show,
-					.upper = img_file(from),
+	struct merging m = { .merge = { .proceed = progress_show,
+					.upper = from,
 					.size_bytes = size,
 					.lower = to,
 					.buffer = malloc(IMG_MERGE_BUFFER_BYTES) },
-			     .o = o,
-			     .from = from };
+			     .o = o };
 	int r = m.merge.buffer ? img_merge_discards(&m.merge) : -ENOMEM;
 
 	tool_steer_begin(&m.steer, o, from, to);

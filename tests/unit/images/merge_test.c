@@ -101,7 +101,7 @@ static bool reads(struct sim_file *f, bool with_upper)
 	if (r == 0 && base.img)
 		r = img_parent_set(below, base.img);
 	if (r == 0 && with_upper) {
-		r = img_open(&upper.sim.file, IMG_VHDX, 0, &top);
+		r = img_open(&upper.sim.file, upper.format, 0, &top);
 		r = r < 0 ? r : img_parent_set(top, below);
 	}
 	/* The overlay's id promises the overlay's contents. */
@@ -122,12 +122,6 @@ static void power_fails(struct sim_file *f)
 	wrong += !reads(&crashed, true);
 }
 
-static void upper_map(struct img_merge *m, uint64_t offset_bytes, uint64_t len_bytes,
-		      struct img_extent *ret_extent)
-{
-	img_map(upper.img, offset_bytes, len_bytes, ret_extent);
-}
-
 static int proceed(struct img_merge *m, uint64_t offset_bytes)
 {
 	return 0;
@@ -137,7 +131,7 @@ static int proceed(struct img_merge *m, uint64_t offset_bytes)
 static uint64_t merge(void (*on_change)(struct sim_file *f))
 {
 	static uint8_t buffer[IMG_MERGE_BUFFER_BYTES];
-	struct img_merge m = { upper_map, proceed, &upper.sim.file, disk_bytes, NULL, buffer };
+	struct img_merge m = { proceed, NULL, disk_bytes, NULL, buffer };
 
 	layer_open(&lower, IMG_WRITE | IMG_SAME, base.img ? &base : NULL);
 	layer_open(&upper, IMG_WRITE | IMG_SAME, &lower);
@@ -145,6 +139,7 @@ static uint64_t merge(void (*on_change)(struct sim_file *f))
 	layer_open(&upper, 0, &lower);
 	sim_new(&crashed, lower.sim.cap);
 	lower.sim.on_change = on_change;
+	m.upper = upper.img;
 	m.lower = lower.img;
 	CU_ASSERT_EQUAL_FATAL(img_merge_discards(&m), 0);
 	CU_ASSERT_EQUAL_FATAL(img_merge_range(&m, 0, disk_bytes), 0);
@@ -209,6 +204,29 @@ static void into_overlay(void)
 	overlays_make();
 	(void)merge(power_fails);
 	CU_ASSERT(crashes > 10 && wrong == 0);
+	CU_ASSERT_EQUAL(img_facts(lower.img)->blocks_here, 2);
+	end();
+}
+
+static void qcow2_overlays(void)
+{
+	const struct img_make qcow2 = { .format = IMG_QCOW2, .kind = IMG_DIFFERENCING };
+
+	begin(2);
+	layer_new(&base, vhdx(IMG_DYNAMIC, MIB), NULL);
+	put(&base, 0, MIB, 1);
+	layer_finish(&base);
+	layer_new(&lower, qcow2, &base);
+	put(&lower, 4096, 65536, 2);
+	layer_finish(&lower);
+	layer_new(&upper, qcow2, &lower);
+	put(&upper, 512, 4096, 3);	  /* over the base's sectors and the lower overlay's */
+	trim(&upper, 16384, 131072);	  /* likewise */
+	put(&upper, 32768 + 512, 512, 3); /* within the trimmed range */
+	put(&upper, MIB, 4096, 0);	  /* zeros over nothing */
+	layer_finish(&upper);
+	(void)merge(power_fails);
+	CU_ASSERT(crashes > 5 && wrong == 0);
 	CU_ASSERT_EQUAL(img_facts(lower.img)->blocks_here, 2);
 	end();
 }
@@ -296,5 +314,6 @@ static void base_shrinks(void)
 }
 
 UNIT_MAIN("images: merge", { "into an overlay, with partial blocks", into_overlay },
-	  { "a planted fault", planted }, { "into larger blocks", into_larger_blocks },
-	  { "into a raw disk", into_raw }, { "a base shrinks", base_shrinks })
+	  { "qcow2 overlays", qcow2_overlays }, { "a planted fault", planted },
+	  { "into larger blocks", into_larger_blocks }, { "into a raw disk", into_raw },
+	  { "a base shrinks", base_shrinks })
