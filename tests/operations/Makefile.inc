@@ -79,6 +79,7 @@ operations-firmware: operations-stage
 .PHONY: operations-release
 operations-release: operations-stage
 	$(srcdir)/%D%/two_sites.py $(STAGE) other_release release_replies --primary-release 64b78b61 --nodes 1
+	$(srcdir)/%D%/two_sites.py $(STAGE) upgraded_chains --primary-release 64b78b61
 
 .PHONY: operations-size operations-year
 operations-size: operations-stage

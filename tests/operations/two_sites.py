@@ -20,6 +20,7 @@ CHECKS = {check.__name__: check
                         outside.outside_definitions)}
 ON_REQUEST = {"console": console.console, "other_release": release.other_release,
               "release_replies": release.release_replies, "record": release.record,
+              "upgraded_chains": upkeep.upgraded_chains,
               "thin_size": size.thin_size, "raw_size": size.raw_size}
 BUILD_RELEASE = f"{os.path.dirname(os.path.abspath(__file__))}/../compat/build-release"
 NODES = "n1", "n2", "n3", "n4"

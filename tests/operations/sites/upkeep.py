@@ -4,7 +4,7 @@ import os
 import shutil
 import signal
 
-from agent import HOME
+from agent import STORAGE
 from sites import backups
 from sites.replicas import MIB, fails, replicated, sites_await
 from sites.world import DR, MAIN, Guest
@@ -72,21 +72,61 @@ def upgraded(c):
     g.remove()
 
 
-def from_release(c, stage):
-    """The clusters run a release without replicas. A VM of that release gets one without a boot."""
-    g, nodes = Guest(c, "veteran", "raw,size=64M vhdx,size=16M"), (DR, *c.nodes)
-    g.write()
+def upgrade(c, stage, nodes):
+    """Replaces the programs and restarts the daemons. Running VMs keep their vmm."""
     shutil.copytree(f"{stage}/usr", f"{c.backend.base}/shared/usr", symlinks=True)
     for node in nodes:
         c.shell(node, "cd /shared/usr && cp -a --remove-destination sbin lib* /usr && "
-                      f"cp bin/hfimg {HOME}")
+                      "cp --remove-destination bin/hfimg /usr/bin/hfimg-real")
         for program in "clusterd", "csvd":
             c.call(node, "send_signal", program, signal.SIGTERM)
             sites_await(c, node)
+
+
+def level_raise(c, site):
+    c.until(lambda: c.ctl(site, "cluster", "level", "--raise"), lambda reply: not reply.status)
+
+
+def upgraded_chains(c):
+    """The site "main" runs a release. A writing guest's checkpoints span the upgrade."""
+    g = Guest(c, "chain")
+
+    def checkpoint(verb, name, expected=None):
+        c.do(MAIN, f"vm checkpoint {verb} chain {name}")
+        files = c.shell(MAIN, f"ls {STORAGE}/vol1")
+        assert expected is None or (files.count(".avhdx"), files.count(".aqcow")) == expected, files
+
+    first = g.write(40)
+    checkpoint("create", "release", (2, 0))
+    g.write()
+    upgrade(c, c.backend.stages[DR], c.nodes)
+    checkpoint("create", "old-level", (4, 0))
+    level_raise(c, MAIN)
+    checkpoint("create", "old-vmm", (6, 0))
+    checkpoint("delete", "old-level", (4, 0))
+    c.do(MAIN, "vm update chain")
+    checkpoint("create", "new-vmm", (4, 2))
+    checkpoint("delete", "old-vmm", (2, 2))
+    checkpoint("delete", "new-vmm", (2, 0))
+    assert first < g.acknowledged() <= g.rest()
+    c.do(MAIN, "vm stop chain --force")
+    checkpoint("apply", "release")
+    c.do(MAIN, "vm start chain")
+    assert g.holds() == first
+    g.write()
+    checkpoint("delete", "release", (0, 0))
+    assert g.acknowledged() <= g.rest()
+    g.remove()
+
+
+def from_release(c, stage):
+    """The clusters run a release without replicas. A VM of that release gets one without a boot."""
+    g = Guest(c, "veteran", "raw,size=64M vhdx,size=16M")
+    g.write()
+    upgrade(c, stage, (DR, *c.nodes))
     c.refused(MAIN, "replica enable veteran", "level")
     for site in MAIN, DR:
-        c.until(lambda site=site: c.ctl(site, "cluster", "level", "--raise"),
-                lambda reply: not reply.status)
+        level_raise(c, site)
     c.pair(MAIN, DR)
     c.do(MAIN, "replica enable veteran")
     fails(c, g.name, "earlier release")
