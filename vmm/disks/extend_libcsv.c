@@ -10,10 +10,13 @@
 #define RETRY_MS 1000u
 /*
  * csvd serves one request of a vmm at a time, and new space is usable only after the reply.  But
- * each step briefly suspends the device, so steps double while they are quick, up to 1 GiB.
+ * each step briefly suspends the device, so steps double while they are quick, up to 256 MiB.
+ * A larger step is at most an eighth of the missing reserve: a short burst then leaves no long
+ * request for a migration or a checkpoint to wait for.
  */
 #define AHEAD_STEP_BYTES (32ull << 20)
-#define DOUBLINGS_MAX	 5u
+#define DOUBLINGS_MAX	 3u
+#define STEPS_MIN	 8u
 #define QUICK_MS	 200u
 #define SLOW_MS		 600u
 
@@ -118,6 +121,9 @@ void vmm_extender_poll(struct vmm_extender *e, struct vmm_disk *disk, struct csv
 		reply_take(e, disk, handle);
 	if (e->ahead_bytes <= disk->size_bytes)
 		e->ahead_bytes = 0;
+	while (e->doublings &&
+	       disk->size_bytes + STEPS_MIN * (AHEAD_STEP_BYTES << e->doublings) > e->ahead_bytes)
+		e->doublings--;
 	size_bytes = disk->size_bytes + (AHEAD_STEP_BYTES << e->doublings);
 	if (size_bytes > e->ahead_bytes)
 		size_bytes = e->ahead_bytes;
