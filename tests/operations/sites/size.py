@@ -8,7 +8,7 @@ import contextlib
 import math
 import time
 
-from agent import HOME
+from agent import HOME, STORAGE
 from cluster import wait_until
 from native.counters import counting
 from operations import MACHINE
@@ -19,6 +19,8 @@ MIB = 1 << 20
 SECTORS, CHANGED = 64, 8
 # What the job needs at ten times the size, as a multiple of its work at the first size.
 CONSTANT, LINEAR = 1, 10
+# A burst gets a reserve of its own size. The small disk has that reserve from its creation.
+WITH_RESERVE = 2 * LINEAR
 TOLERANCE = 1.5
 # Heartbeats, polling and the allocators' steps are in every count.
 NOISE = {"LUN bytes": 96 * MIB, "LUN requests": 2000, "file bytes": 160 * MIB,
@@ -77,13 +79,20 @@ class Journey:
     def merged(self, name="big"):
         self.c.until(lambda: self.c.vm(MAIN, name), lambda vm: not vm["layers"]["files"])
 
+    def extended(self):
+        """The reserve grows in the background, which must not count for the next verb."""
+        size = f"stat -c %s {STORAGE}/{self.path}"
+        self.c.until(lambda: self.c.shell(MAIN, f"{size}; sleep 1; {size}").split(),
+                     lambda sizes: sizes[0] == sizes[1])
+
     def running_vm(self):
         with self.step("create and start", CONSTANT if self.thin else LINEAR):
             self.g = Guest(self.c, "big", f"{self.extension},size={self.mib}M"
                            + ",thin" * self.thin)
             self.g.ready()
-        with self.step("first writes", LINEAR):
+        with self.step("first writes", WITH_RESERVE if self.thin else LINEAR):
             self.write(self.places)
+            self.extended()
         self.verb("live migration", CONSTANT, "vm migrate big")
         self.verb("quick migration", CONSTANT, "vm migrate big --quick")
         self.verb("checkpoint", CONSTANT, "vm checkpoint create big one")
