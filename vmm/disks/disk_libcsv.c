@@ -542,7 +542,7 @@ const char *vmm_disk_no_space_cause(const struct vmm_disk *file)
 	const struct csv_vdisk *d = (const struct csv_vdisk *)file;
 
 	if (file->ops->open != csv_open) /* a mirror replaces the table */
-		return "no space on the file system";
+		return VMM_CAUSE_FILE_SYSTEM;
 	if (d->extender.refusal == -EFBIG || d->extender.refusal == -E2BIG)
 		return "too many extents in the file";
 	if (d->extender.refusal || !d->handle || csv_disk_mode_get(d->handle) != CSV_DISK_DIRECT)

@@ -172,7 +172,11 @@ static void on_news(void *arg, struct vmm_disk *disk, enum vmm_udisk_news news)
 		return;
 	f->disks[i].no_space = full_file(vm->disks[i]);
 	vmm_disk_name(vm, i, name, sizeof(name));
-	if (f->disks[i].no_space)
+	if (f->disks[i].no_space &&
+	    strcmp(vmm_disk_no_space_cause(disk), VMM_CAUSE_FILE_SYSTEM) == 0)
+		cl_warning("disk %s: the file system is full: the guest is paused until there is space",
+			   name);
+	else if (f->disks[i].no_space)
 		cl_warning("disk %s: %s: the guest is paused until there is space",
 			   name, vmm_disk_no_space_cause(disk));
 	else
