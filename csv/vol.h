@@ -37,6 +37,7 @@
 
 struct csvd_disk;
 struct csv_cache;
+struct csv_carried;
 struct csv_grants;
 struct csv_inode;
 struct csv_opener;
@@ -131,6 +132,7 @@ struct csv_vol {
 	bool posix;    /* this connection may use the operations from CSV_OP_LOCK on */
 	bool leasing;  /* this connection may use leases and windows */
 	struct csv_cache *cache; /* of this connection, or NULL */
+	struct csv_carried *carried; /* a close that waits for a request, or NULL */
 	struct cl_tls *recall_tls;
 	struct csv_slot slots[CSV_RPC_SLOTS];
 	pthread_t link_thread;

@@ -84,6 +84,8 @@ static const struct metric metrics[] = {
 	  "local.traffic.cache_bytes", NUMBER, 1, false },
 	{ "volumes", "volume", "holdfast_volume_offload_zeroed_bytes", "Zeroed by offload since this node became the owner.", "local.offload.zeroed", NUMBER, 1, false },
 	{ "volumes", "volume", "holdfast_volume_offload_copied_bytes", "Copied by the array since this node became the owner.", "local.offload.copied", NUMBER, 1, false },
+	{ "volumes", "volume", "holdfast_volume_write_same_faulty", "Whether this owner found that WRITE SAME leaves old data.",
+	  "local.offload.write_same_faulty", FLAG, 1, false },
 	{ "leases", "volume", "holdfast_lockspace_state", "Whether this node can hold leases of VMs (sanlock) on each volume.", "state",
 	  STATE, 1, false },
 	{ "vms", "vm", "holdfast_vm_state", "The state that each VM is in, and its node.", "state", STATE, 1, false },

@@ -68,7 +68,7 @@ TYPE("VolumeAccess", "name?:s state:s reason?:~s since_ms?:i role?:s locks?:i lo
      " cluster_locks?:b offload?:Offload traffic?:VolumeTraffic")
 TYPE("VolumeTraffic", "requests:i direct_bytes:i redirected_bytes:i commits:i cache_hits:i"
      " cache_bytes:i lease_recalls:i")
-TYPE("Offload", "xcopy:b zeroed:i copied:i")
+TYPE("Offload", "xcopy:b zeroed:i copied:i write_same_faulty?:b")
 TYPE("FileLock", "volume:s inode:i path:~s pid:i command:~s type:s mode:s start:i end:~i waiting:b")
 TYPE("NodeLocks", "node:s locks:[]FileLock more:i")
 TYPE("NodeVolumes", "node:s volumes:[]VolumeAccess")

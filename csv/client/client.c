@@ -13,6 +13,7 @@
 #include "common/cl_time.h"
 #include "common/cl_tls.h"
 #include "csv/client/cache.h"
+#include "csv/client/carry.h"
 #include "csv/owner/owner.h"
 #include "csv/rpc/buf.h"
 #include "csv/rpc/rpc.h"
@@ -198,6 +199,7 @@ static int remote_connect(struct csv_vol *v, const struct target *t, uint32_t fl
 	if (rc)
 		goto fail;
 	cl_tls_timeout_set(tls, 0);
+	(void)cl_tls_bulk(tls);
 	*ret_knows = m->flags;
 	*ret_tls = tls;
 	return 0;
@@ -260,6 +262,26 @@ static int slot_call_remote(struct csv_vol *v, struct csv_slot *s, const struct 
 	return rc;
 }
 
+static int slot_call_carrying(struct csv_vol *v, struct csv_slot *s, const struct target *t,
+			      struct csv_rpc_hdr *h, struct exchange *x)
+{
+	struct csv_carried *carried = csv_carry_take(v, x->op);
+	const struct csv_rpc_msg *plain = x->msg;
+	struct csv_rpc_msg with_close;
+	int rc;
+
+	if (!carried)
+		return slot_call_remote(v, s, t, h, x);
+	with_close = *plain;
+	with_close.closed = carried->fh;
+	h->flags |= CSV_HDR_CLOSE;
+	x->msg = &with_close;
+	rc = slot_call_remote(v, s, t, h, x);
+	x->msg = plain;
+	csv_carry_end(v, carried, !rc && x->status <= 0);
+	return rc;
+}
+
 static int slot_call_leasing(struct csv_vol *v, struct csv_slot *s, const struct target *t,
 			     struct csv_rpc_hdr *h, struct exchange *x)
 {
@@ -268,7 +290,7 @@ static int slot_call_leasing(struct csv_vol *v, struct csv_slot *s, const struct
 
 	h->flags |= CSV_HDR_LEASES;
 	h->key = t->link;
-	rc = slot_call_remote(v, s, t, h, x);
+	rc = slot_call_carrying(v, s, t, h, x);
 	if (rc || h->kind != CSV_RPC_REPLY || !x->reply->leases.count)
 		return rc;
 	pthread_mutex_lock(&v->lock);

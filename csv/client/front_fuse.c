@@ -80,25 +80,25 @@ static void done(fuse_req_t req, struct msgs *p, int rc)
 	free(p);
 }
 
-static void reply_entry(fuse_req_t req, struct csv_vol *v, struct msgs *p, int rc)
+static void reply_found(fuse_req_t req, struct csv_vol *v, const struct csv_attr *attr, int rc)
 {
 	struct fuse_entry_param e = {0};
-	struct csv_inode *n;
+	struct csv_inode *n = rc ? NULL : csv_inode_get(v, attr->fh, 1);
 
-	if (rc) {
-		done(req, p, rc);
-		return;
-	}
-	n = csv_inode_get(v, p->r.attr.fh, 1);
 	if (!n) {
-		done(req, p, -ENOMEM);
+		reply_status(req, rc ? rc : -ENOMEM);
 		return;
 	}
 	e.ino = n->id;
-	e.generation = p->r.attr.fh.gen;
-	stat_of(&p->r.attr, &e.attr);
+	e.generation = attr->fh.gen;
+	stat_of(attr, &e.attr);
 	if (fuse_reply_entry(req, &e) == -ENOENT)
 		csv_inode_forget(v, n, 1);
+}
+
+static void reply_entry(fuse_req_t req, struct csv_vol *v, struct msgs *p, int rc)
+{
+	reply_found(req, v, &p->r.attr, rc);
 	free(p);
 }
 
@@ -125,16 +125,15 @@ static void handle_lookup(fuse_req_t req, struct csv_vol *v, struct msgs *p, fus
 static void front_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct csv_vol *v = vol_of(req);
-	struct msgs *p = msgs_new(req);
+	struct csv_attr attr;
+	struct msgs *p;
 
-	if (!p || !name_set(req, p, p->m.name, name))
-		return;
-	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) {
+	if (strlen(name) >= CSV_RPC_NAME_MAX)
+		fuse_reply_err(req, ENAMETOOLONG);
+	else if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
+		reply_found(req, v, &attr, csv_lookup(v, inode_of(v, parent)->fh, name, &attr));
+	else if ((p = msgs_new(req)))
 		handle_lookup(req, v, p, parent, name[1]);
-		return;
-	}
-	p->m.fh = inode_of(v, parent)->fh;
-	reply_entry(req, v, p, csv_lookup(v, p->m.fh, name, &p->r.attr));
 }
 
 static void front_forget(fuse_req_t req, fuse_ino_t ino, uint64_t n)
@@ -377,7 +376,7 @@ static void handle_close(struct csv_vol *v, struct csv_inode *n, const struct fu
 	/* No process waits for a release, so nothing can interrupt it. */
 	csv_call_interrupt_set(NULL, NULL);
 	csv_lock_handle_closed(v, n, fi->fh);
-	csv_inode_close(v, n);
+	csv_inode_release(v, n);
 	free((struct csv_handle *)(uintptr_t)fi->fh);
 }
 

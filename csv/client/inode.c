@@ -11,8 +11,8 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
+#include "csv/client/carry.h"
 #include "csv/client/client.h"
-#include "csv/client/payload.h"
 #include "csv/client/stamp.h"
 #include "csv/client/stream.h"
 #include "csv/fairlock.h"
@@ -154,6 +154,8 @@ int csv_inode_open(struct csv_vol *v, struct csv_inode *n, bool opened)
 		n->recall_seq = 0; /* of an earlier owner */
 	n->opens++;
 	v->n_opens++;
+	if (v->carried && csv_fh_equal(v->carried->fh, n->fh))
+		pthread_cond_broadcast(&v->cond);
 	pthread_mutex_unlock(&v->lock);
 	pthread_mutex_lock(&n->open_lock);
 	if (!opened && !n->opened) {
@@ -193,7 +195,7 @@ static bool layout_drop(struct csv_vol *v, struct csv_inode *n)
 	return wrote;
 }
 
-void csv_inode_close(struct csv_vol *v, struct csv_inode *n)
+static void inode_close(struct csv_vol *v, struct csv_inode *n, bool may_wait)
 {
 	CL_CLEANUP_FREE struct csv_rpc_msg *m = calloc(1, sizeof(*m));
 	CL_CLEANUP_FREE struct csv_rpc_msg *r = calloc(1, sizeof(*r));
@@ -212,7 +214,8 @@ void csv_inode_close(struct csv_vol *v, struct csv_inode *n)
 		pthread_rwlock_unlock(&n->io);
 		m->fh = n->fh;
 		m->flags = wrote ? CSV_IO_WROTE : 0;
-		(void)csv_call(v, CSV_OP_CLOSE, m, r);
+		if (wrote || !may_wait || n->lock_lost || n->stream.error || !csv_carry_offer(v, n))
+			(void)csv_call(v, CSV_OP_CLOSE, m, r);
 		n->opened = false;
 		n->stamped_ms = 0;
 		n->unstamped = false;
@@ -229,6 +232,16 @@ void csv_inode_close(struct csv_vol *v, struct csv_inode *n)
 	pthread_mutex_unlock(&v->lock);
 	pthread_mutex_unlock(&n->open_lock);
 	csv_inode_forget(v, n, 0);
+}
+
+void csv_inode_close(struct csv_vol *v, struct csv_inode *n)
+{
+	inode_close(v, n, false);
+}
+
+void csv_inode_release(struct csv_vol *v, struct csv_inode *n)
+{
+	inode_close(v, n, true);
 }
 
 struct reclaim_list {
@@ -446,7 +459,7 @@ static int direct_io(struct csv_vol *v, struct csv_inode *n, bool write, uint64_
 		ssize_t done;
 
 		part = extent_at(n, off, len, &dev);
-		done = write ? csv_payload_write(v->data_fd, buf, part, (off_t)dev)
+		done = write ? pwrite(v->data_fd, buf, part, (off_t)dev)
 			     : pread(v->data_fd, buf, part, (off_t)dev);
 		if (done < 0 && errno == EINTR)
 			continue;
@@ -550,8 +563,6 @@ static ssize_t owner_write(struct csv_vol *v, struct csv_inode *n, const struct 
 
 	if (!m)
 		return -ENOMEM;
-	if (csv_payload_load())
-		return -EIO;
 	m->fh = n->fh;
 	m->off = w->off;
 	m->data = w->data;

@@ -80,6 +80,8 @@ void csv_inode_forget(struct csv_vol *v, struct csv_inode *inode, uint64_t n);
 /* The first open tells the owner; opened: it knows already (CREATE, PREPARE). */
 int csv_inode_open(struct csv_vol *v, struct csv_inode *inode, bool opened);
 void csv_inode_close(struct csv_vol *v, struct csv_inode *inode);
+/* The same where no process waits: the next request may carry the close (carry.h). */
+void csv_inode_release(struct csv_vol *v, struct csv_inode *inode);
 
 /* Bytes or -errno. *ret_data is valid until this thread's next call. */
 ssize_t csv_inode_read(struct csv_vol *v, struct csv_inode *inode, uint64_t off, size_t len,

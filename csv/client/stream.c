@@ -10,7 +10,6 @@
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 #include "csv/client/client.h"
-#include "csv/client/payload.h"
 #include "csv/rpc/batch.h"
 #include "csv/rpc/buf.h"
 
@@ -35,8 +34,7 @@ static int step_write(struct csv_vol *v, const struct csv_batch *b,
 		memcpy(copy + step->lead, data, step->take);
 		data = copy;
 	}
-	done = TEMP_FAILURE_RETRY(
-		csv_payload_write(v->data_fd, data, len, csv_batch_place(b, step->off)));
+	done = TEMP_FAILURE_RETRY(pwrite(v->data_fd, data, len, csv_batch_place(b, step->off)));
 	if (done != (ssize_t)len)
 		return done < 0 ? -errno : -EIO;
 	v->counts.direct_bytes += len;

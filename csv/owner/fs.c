@@ -412,7 +412,7 @@ static int entry_give(int dfd, const char *name, const struct csv_attr *a,
 int csv_fs_make(struct csv_fs *fs, struct csv_fh dir, const char *name, const struct csv_attr *a,
 		struct csv_attr *ret_attr)
 {
-	CL_CLEANUP_CLOSE int dfd = csv_fs_fd(fs, dir, O_RDONLY | O_DIRECTORY);
+	CL_CLEANUP_CLOSE int dfd = csv_fs_fd(fs, dir, O_PATH | O_DIRECTORY);
 
 	if (dfd < 0)
 		return dfd;
@@ -425,7 +425,7 @@ int csv_fs_make(struct csv_fs *fs, struct csv_fh dir, const char *name, const st
 int csv_fs_symlink(struct csv_fs *fs, struct csv_fh dir, const char *name, const char *target,
 		   const struct csv_attr *a, struct csv_attr *ret_attr)
 {
-	CL_CLEANUP_CLOSE int dfd = csv_fs_fd(fs, dir, O_RDONLY | O_DIRECTORY);
+	CL_CLEANUP_CLOSE int dfd = csv_fs_fd(fs, dir, O_PATH | O_DIRECTORY);
 
 	if (dfd < 0)
 		return dfd;
@@ -438,7 +438,7 @@ int csv_fs_link(struct csv_fs *fs, struct csv_fh fh, struct csv_fh dir, const ch
 		struct csv_attr *ret_attr)
 {
 	CL_CLEANUP_CLOSE int fd = csv_fs_fd(fs, fh, O_PATH | O_NOFOLLOW);
-	CL_CLEANUP_CLOSE int dfd = csv_fs_fd(fs, dir, O_RDONLY | O_DIRECTORY);
+	CL_CLEANUP_CLOSE int dfd = csv_fs_fd(fs, dir, O_PATH | O_DIRECTORY);
 
 	if (fd < 0 || dfd < 0)
 		return fd < 0 ? fd : dfd;
@@ -449,7 +449,7 @@ int csv_fs_link(struct csv_fs *fs, struct csv_fh fh, struct csv_fh dir, const ch
 
 int csv_fs_unlink(struct csv_fs *fs, struct csv_fh dir, const char *name, bool directory)
 {
-	CL_CLEANUP_CLOSE int dfd = csv_fs_fd(fs, dir, O_RDONLY | O_DIRECTORY);
+	CL_CLEANUP_CLOSE int dfd = csv_fs_fd(fs, dir, O_PATH | O_DIRECTORY);
 
 	if (dfd < 0)
 		return dfd;

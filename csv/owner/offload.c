@@ -79,8 +79,9 @@ json_t *csv_offload_status(const struct csv_offload *o)
 {
 	if (!o)
 		return NULL;
-	return json_pack("{s:b s:I s:I}", "xcopy", csv_offload_copies(o), "zeroed",
-			 (json_int_t)o->zeroed_bytes, "copied", (json_int_t)o->copied_bytes);
+	return json_pack("{s:b s:I s:I s:b}", "xcopy", csv_offload_copies(o), "zeroed",
+			 (json_int_t)o->zeroed_bytes, "copied", (json_int_t)o->copied_bytes,
+			 "write_same_faulty", (int)o->write_same_faulty);
 }
 
 /* Under the lock.  Some blocks must not be given to another file, so XFS does nothing more. */

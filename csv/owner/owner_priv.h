@@ -111,6 +111,7 @@ struct csv_op_ctx {
 	struct csv_rpc_msg *r;
 	void *buf;
 	bool retry;
+	bool made_uncached; /* the operation has created the file, in a directory without the mark */
 	uint64_t session;	 /* 0: the client wants no leases */
 	uint64_t epoch, commits; /* the node's and the owner's, when the operation began */
 	unsigned n_changes;
@@ -230,6 +231,7 @@ int csv_owner_op_open(struct csv_op_ctx *c);
 /* ---- ownerdata.c ---- */
 
 int csv_owner_op_setattr(struct csv_op_ctx *c);
+void csv_owner_close(struct csv_op_ctx *c, struct csv_fh fh);
 int csv_owner_op_close(struct csv_op_ctx *c);
 int csv_owner_op_read(struct csv_op_ctx *c);
 /* x: it is an XWRITE, of a VM's redirected disk. */

@@ -77,10 +77,20 @@ int csv_owner_op_setattr(struct csv_op_ctx *c)
 	return rc ? rc : csv_owner_op_getattr(c);
 }
 
-int csv_owner_op_close(struct csv_op_ctx *c)
+void csv_owner_close(struct csv_op_ctx *c, struct csv_fh fh)
 {
 	bool gone, orphan;
 
+	pthread_mutex_lock(&c->o->lock);
+	gone = csv_layout_close(&c->o->layouts, fh, c->peer->node, &orphan);
+	pthread_cond_broadcast(&c->o->cond);
+	pthread_mutex_unlock(&c->o->lock);
+	if (gone)
+		csv_owner_file_gone(c->o, fh, orphan);
+}
+
+int csv_owner_op_close(struct csv_op_ctx *c)
+{
 	if (c->m->flags & CSV_IO_WROTE) {
 		struct csv_ofile *f;
 
@@ -89,12 +99,7 @@ int csv_owner_op_close(struct csv_op_ctx *c)
 			csv_owner_file_put(c->o, f);
 		}
 	}
-	pthread_mutex_lock(&c->o->lock);
-	gone = csv_layout_close(&c->o->layouts, c->m->fh, c->peer->node, &orphan);
-	pthread_cond_broadcast(&c->o->cond);
-	pthread_mutex_unlock(&c->o->lock);
-	if (gone)
-		csv_owner_file_gone(c->o, c->m->fh, orphan);
+	csv_owner_close(c, c->m->fh);
 	return 0;
 }
 

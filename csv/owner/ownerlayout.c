@@ -14,10 +14,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* An exclusive open may be part of a pause.  A client with more extents has segments, and asks only for the rest. */
+#define XOPEN_EXTENTS 1024u
+
 /* Puts the file's extents from an offset on, its size and the map's version into the reply. */
-static int map_reply(struct csv_op_ctx *c, uint64_t from)
+static int map_page_reply(struct csv_op_ctx *c, uint64_t from, size_t cap)
 {
-	CL_CLEANUP_FREE struct csv_wire_extent *e = malloc(CSV_RPC_EXTENTS_MAX * sizeof(*e));
+	CL_CLEANUP_FREE struct csv_wire_extent *e = malloc(cap * sizeof(*e));
 	struct csv_ofile *f;
 	size_t n = 0;
 	long len;
@@ -35,7 +38,7 @@ static int map_reply(struct csv_op_ctx *c, uint64_t from)
 		rc = -ESTALE;
 	pthread_mutex_unlock(&c->o->lock);
 	if (!rc) /* the file may have shrunk since the open */
-		rc = csv_fs_map(f->file, from, e, CSV_RPC_EXTENTS_MAX, &n, &c->r->attr.size, &c->r->flags);
+		rc = csv_fs_map(f->file, from, e, cap, &n, &c->r->attr.size, &c->r->flags);
 	pthread_rwlock_unlock(&f->io);
 	csv_owner_file_put(c->o, f);
 	if (rc)
@@ -46,6 +49,11 @@ static int map_reply(struct csv_op_ctx *c, uint64_t from)
 	c->r->data = c->buf;
 	c->r->data_bytes = (uint32_t)len;
 	return 0;
+}
+
+static int map_reply(struct csv_op_ctx *c, uint64_t from)
+{
+	return map_page_reply(c, from, CSV_RPC_EXTENTS_MAX);
 }
 
 int csv_owner_layout_grant(struct csv_op_ctx *c, bool rw, uint64_t *ret_ticket)
@@ -256,7 +264,7 @@ static int xopen_entered(struct csv_op_ctx *c, struct csv_ofile *file, const str
 		(unsigned long long)(kept_ms - free_ms));
 	if (map_same(c, file))
 		return 0;
-	rc = map_reply(c, 0);
+	rc = map_page_reply(c, 0, csv_owner_at_r4(c->o) ? XOPEN_EXTENTS : CSV_RPC_EXTENTS_MAX);
 	if (!c->r->flags)
 		csv_owner_returned(c->o, c->peer->node, m->fh, c->r->seq, 0);
 	return rc;

@@ -65,6 +65,7 @@ static int entry_make(struct csv_op_ctx *c, const struct csv_attr *a)
 
 	if (!rc && (S_ISREG(a->mode) || S_ISDIR(a->mode)))
 		rc = csv_fs_cached(c->o->fs, c->m->fh);
+	c->made_uncached = !rc;
 	return rc > 0 ? csv_fs_xattr_set(c->o->fs, c->r->attr.fh, CSV_XATTR_CACHED, "", 0, 0) : rc;
 }
 

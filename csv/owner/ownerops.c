@@ -54,7 +54,7 @@ static int op_statfs(struct csv_op_ctx *c)
 /* After an open that returned rc. The mark cannot change while the file is open. */
 static int cache_report(struct csv_op_ctx *c, int rc)
 {
-	if (rc || !(c->m->flags & CSV_OPEN_CACHE))
+	if (rc || !(c->m->flags & CSV_OPEN_CACHE) || c->made_uncached)
 		return rc;
 	rc = csv_fs_cached(c->o->fs, c->r->attr.fh);
 	if (rc > 0)
@@ -278,6 +278,8 @@ int32_t csv_owner_serve(struct csv_owner *o, const struct csv_peer *peer,
 	pthread_mutex_unlock(&o->lock);
 	if (status)
 		return status;
+	if (hdr->flags & CSV_HDR_CLOSE && csv_op_carries_close(hdr->op))
+		csv_owner_close(&c, msg->closed);
 	status = csv_owner_granted(&c, hdr->op);
 	if (status)
 		goto out;

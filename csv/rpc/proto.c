@@ -31,11 +31,13 @@ enum {
 	F_LOCK = 1u << 17,
 	F_DATA = 1u << 18,
 	F_LEASES = 1u << 19,
+	F_CLOSED = 1u << 20,
 };
 
 enum {
 	P_ONCE = 1u << 0,  /* must happen once: the reply is remembered */
 	P_GRACE = 1u << 1, /* allowed in grace */
+	P_CARRY = 1u << 2, /* may carry the close of another file */
 };
 
 struct op_desc {
@@ -58,11 +60,11 @@ static const struct op_desc ops[CSV_OP_COUNT] = {
 	[CSV_OP_MKDIR] = {"mkdir", F_FH | F_NAME | F_WHO, F_ATTR, P_ONCE},
 	[CSV_OP_SYMLINK] = {"symlink", F_FH | F_NAME | F_TEXT | F_WHO, F_ATTR, P_ONCE},
 	[CSV_OP_LINK] = {"link", F_FH | F_FH2 | F_NAME2, F_ATTR, P_ONCE},
-	[CSV_OP_UNLINK] = {"unlink", F_FH | F_NAME, 0, P_ONCE},
+	[CSV_OP_UNLINK] = {"unlink", F_FH | F_NAME, 0, P_ONCE | P_CARRY},
 	[CSV_OP_RMDIR] = {"rmdir", F_FH | F_NAME, 0, P_ONCE},
 	[CSV_OP_RENAME] = {"rename", F_FH | F_FH2 | F_NAME | F_NAME2 | F_FLAGS, 0, P_ONCE},
-	[CSV_OP_CREATE] = {"create", F_FH | F_NAME | F_WHO | F_FLAGS, F_ATTR, P_ONCE},
-	[CSV_OP_OPEN] = {"open", F_FH | F_FLAGS, F_ATTR, 0},
+	[CSV_OP_CREATE] = {"create", F_FH | F_NAME | F_WHO | F_FLAGS, F_ATTR, P_ONCE | P_CARRY},
+	[CSV_OP_OPEN] = {"open", F_FH | F_FLAGS, F_ATTR, P_CARRY},
 	[CSV_OP_CLOSE] = {"close", F_FH | F_FLAGS, 0, 0},
 	[CSV_OP_READ] = {"read", F_FH | F_OFF | F_LEN, F_DATA, 0},
 	[CSV_OP_WRITE] = {"write", F_FH | F_FLAGS | F_OFF | F_DATA, F_OFF | F_LEN, P_ONCE},
@@ -88,8 +90,8 @@ static const struct op_desc ops[CSV_OP_COUNT] = {
 	[CSV_OP_LOCK_RECLAIM] = {"lock-reclaim", F_FH | F_FLAGS | F_SEQ | F_LOCK, 0, P_GRACE},
 	[CSV_OP_GETXATTR] = {"getxattr", F_FH | F_TEXT, F_DATA, 0},
 	[CSV_OP_LISTXATTR] = {"listxattr", F_FH | F_FLAGS, F_DATA, 0},
-	[CSV_OP_SETXATTR] = {"setxattr", F_FH | F_TEXT | F_FLAGS | F_DATA, 0, P_ONCE},
-	[CSV_OP_REMOVEXATTR] = {"removexattr", F_FH | F_TEXT, 0, P_ONCE},
+	[CSV_OP_SETXATTR] = {"setxattr", F_FH | F_TEXT | F_FLAGS | F_DATA, 0, P_ONCE | P_CARRY},
+	[CSV_OP_REMOVEXATTR] = {"removexattr", F_FH | F_TEXT, 0, P_ONCE | P_CARRY},
 	[CSV_OP_SEEK] = {"seek", F_FH | F_FLAGS | F_OFF, F_OFF, 0},
 	[CSV_OP_COPY] = {"copy", F_FH | F_FH2 | F_OFF | F_LEN | F_OFF2, F_LEN, P_ONCE},
 	[CSV_OP_SHRINK] = {"shrink", F_FH | F_VM | F_LEN | F_GEN | F_SEQ, F_SEQ, 0},
@@ -121,6 +123,13 @@ bool csv_op_in_grace(enum csv_rpc_op op)
 	return d && (d->props & P_GRACE);
 }
 
+bool csv_op_carries_close(enum csv_rpc_op op)
+{
+	const struct op_desc *d = op_find(op);
+
+	return d && (d->props & P_CARRY);
+}
+
 bool csv_component_valid(const char *name)
 {
 	if (!name[0] || !strcmp(name, ".") || !strcmp(name, ".."))
@@ -135,7 +144,7 @@ static uint32_t fields_of(const struct csv_rpc_hdr *hdr)
 	if (!d)
 		return 0;
 	if (hdr->kind == CSV_RPC_REQUEST)
-		return d->request;
+		return d->request | (hdr->flags & CSV_HDR_CLOSE && d->props & P_CARRY ? F_CLOSED : 0);
 	return (hdr->status ? 0 : d->reply) | (hdr->flags & CSV_HDR_LEASES ? F_LEASES : 0);
 }
 
@@ -297,6 +306,8 @@ static void body_write(struct cl_writer *w, uint32_t f, const struct csv_rpc_msg
 	}
 	if (f & F_LEASES)
 		leases_write(w, &m->leases);
+	if (f & F_CLOSED)
+		fh_write(w, m->closed);
 }
 
 static void body_read(struct cl_reader *r, uint32_t f, struct csv_rpc_msg *m)
@@ -354,6 +365,8 @@ static void body_read(struct cl_reader *r, uint32_t f, struct csv_rpc_msg *m)
 	}
 	if (f & F_LEASES)
 		leases_read(r, &m->leases);
+	if (f & F_CLOSED)
+		m->closed = fh_read(r);
 }
 
 long csv_rpc_encode(struct csv_rpc_hdr *hdr, const struct csv_rpc_msg *msg, void *buf,

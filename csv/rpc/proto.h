@@ -113,6 +113,7 @@ enum csv_rpc_kind {
 
 #define CSV_HDR_RETRY (1u << 0) /* sent before; the reply was lost */
 #define CSV_HDR_LEASES (1u << 1) /* request: key is the client's session; reply: the body ends with leases */
+#define CSV_HDR_CLOSE (1u << 2) /* request: the owner first closes msg.closed */
 
 struct csv_rpc_hdr {
 	enum csv_rpc_kind kind;
@@ -240,6 +241,7 @@ struct csv_rpc_msg {
 	uint64_t off2;	  /* in fh2 */
 	struct csv_lock lock;
 	struct csv_lease_report leases;
+	struct csv_fh closed;
 	const void *data; /* borrowed */
 	uint32_t data_bytes;
 };
@@ -255,6 +257,8 @@ struct csv_wire_extent {
 bool csv_op_idempotent(enum csv_rpc_op op);
 /* True if a client may send it while the owner is in grace. */
 bool csv_op_in_grace(enum csv_rpc_op op);
+/* True if a request may have CSV_HDR_CLOSE.  These operations await no recall of a layout. */
+bool csv_op_carries_close(enum csv_rpc_op op);
 
 /* Header and body into buf; hdr->body_bytes is filled in. Bytes, or -EMSGSIZE / -EINVAL. */
 long csv_rpc_encode(struct csv_rpc_hdr *hdr, const struct csv_rpc_msg *msg, void *buf,

@@ -168,6 +168,8 @@ static void serve(struct conn *c, struct csv_rpc_msg *m, struct csv_rpc_msg *r)
 				recall_replies(c, m);
 				break;
 			}
+			/* Not for recalls: other threads may already be sending them. */
+			(void)cl_tls_bulk(c->tls);
 			continue;
 		}
 		pthread_rwlock_rdlock(&c->vol->owner_lock);

@@ -27,7 +27,7 @@ void corpus_csv(void)
 		for (unsigned kind = CSV_RPC_REQUEST; kind <= CSV_RPC_REPLY; kind++) {
 			struct csv_rpc_hdr hdr = { .kind = kind,
 						   .op = op,
-						   .flags = CSV_HDR_LEASES };
+						   .flags = CSV_HDR_LEASES | CSV_HDR_CLOSE };
 
 			corpus_write("csv_proto_fuzz", wire,
 				     csv_rpc_encode(&hdr, &msg, wire, sizeof(wire)));

@@ -66,6 +66,9 @@ def faulty_write_same(d):
         assert new_disk(d)["written"] >= 64 * MIB
         await_event(d, d.nodes[owner], "write-same-faulty", turn // 3 + 1)
         d.cluster.backend.blockfs.behave(0)
+    wait_until(d.cluster.setup_s, "stuck", lambda: "no metric" * (
+        'write_same_faulty{volume="vol1"} 1' not in d.cluster.shell(d.nodes[owner],
+                                                                    "clusterctl metrics")))
     d.move_to(0)
 
 
