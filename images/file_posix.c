@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -175,7 +176,8 @@ int img_posix_open(struct img_posix *f, const char *path, enum img_posix_mode mo
 	return r;
 }
 
-void img_posix_allocate_ahead(struct img_file *file, uint64_t size_bytes)
+/* A failure is left to the writes. */
+static void allocate_ahead(struct img_file *file, uint64_t size_bytes)
 {
 	uint64_t end = cl_growth_allocation(size_bytes);
 	struct img_posix *f = (struct img_posix *)file;
@@ -186,23 +188,59 @@ void img_posix_allocate_ahead(struct img_file *file, uint64_t size_bytes)
 	f->allocated_bytes = end;
 }
 
-/* With written zeros: a file with holes would lose its direct I/O. */
-static int file_extend(struct img_file *file, uint64_t size_bytes)
+static int dense_extend(struct img_file *file, uint64_t size_bytes)
 {
-	uint64_t old_bytes = file->size_bytes;
-	int r;
+	struct img_posix *f = (struct img_posix *)file;
 
-	img_posix_allocate_ahead(file, size_bytes);
-	r = size_bytes > old_bytes ? zeros_write(file, size_bytes - old_bytes, old_bytes) : 0;
-	if (r == 0 && size_bytes > old_bytes)
-		file->size_bytes = size_bytes;
+	if (size_bytes <= file->size_bytes)
+		return 0;
+	allocate_ahead(file, size_bytes);
+	f->owed_bytes += size_bytes - file->size_bytes;
+	file->size_bytes = size_bytes;
+	return 0;
+}
+
+int img_posix_settle(struct img_posix *f, uint64_t end_bytes)
+{
+	const uint64_t written = img_posix_written_bytes(f);
+
+	end_bytes = MIN(end_bytes, f->file.size_bytes);
+	return end_bytes > written ? zeros_write(&f->file, end_bytes - written, written) : 0;
+}
+
+static int dense_write(struct img_file *file, const void *data, size_t len_bytes, uint64_t offset_bytes)
+{
+	struct img_posix *f = (struct img_posix *)file;
+	const uint64_t end = MIN(offset_bytes + len_bytes, file->size_bytes);
+	int r = img_posix_settle(f, offset_bytes);
+
+	r = r < 0 ? r : file_write(file, data, len_bytes, offset_bytes);
+	if (r == 0)
+		f->owed_bytes = MIN(f->owed_bytes, file->size_bytes - end);
 	return r;
+}
+
+static int dense_read(struct img_file *file, void *data, size_t len_bytes, uint64_t offset_bytes)
+{
+	const int r = img_posix_settle((struct img_posix *)file, offset_bytes + len_bytes);
+
+	return r < 0 ? r : file_read(file, data, len_bytes, offset_bytes);
+}
+
+static int dense_flush(struct img_file *file)
+{
+	const int r = img_posix_settle((struct img_posix *)file, file->size_bytes);
+
+	return r < 0 ? r : file_flush(file);
 }
 
 /* Written, not punched: a node writes to the blocks of a volume's file directly, so they must stay. */
 void img_posix_no_holes(struct img_posix *f)
 {
-	f->file.resize = file_extend;
+	f->file.read = dense_read;
+	f->file.write = dense_write;
+	f->file.flush = dense_flush;
+	f->file.resize = dense_extend;
 	f->file.zero = zeros_write;
 }
 

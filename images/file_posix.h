@@ -8,7 +8,8 @@
 struct img_posix {
 	struct img_file file; /* first */
 	int fd;
-	uint64_t allocated_bytes; /* by img_posix_allocate_ahead() */
+	uint64_t allocated_bytes; /* ahead of the writes, which keeps the extents few */
+	uint64_t owed_bytes;	  /* the end of file.size_bytes that is not written yet */
 	bool device;
 };
 
@@ -22,10 +23,20 @@ enum img_posix_mode {
 int img_posix_open(struct img_posix *f, const char *path, enum img_posix_mode mode);
 /* A file that is open for reading: nobody else of this library has it from now on.  0 or -EBUSY. */
 int img_posix_claim(struct img_posix *f);
-/* Before writes extend the file to size_bytes: keeps its extents few.  A failure is left to the writes. */
-void img_posix_allocate_ahead(struct img_file *file, uint64_t size_bytes);
-/* For a file on a volume: zeros are written, and the file never shrinks. */
+/*
+ * For a file on a volume, which would lose its direct I/O with a hole.  Zeros are written, and the file never shrinks.  An extension
+ * is only noted, so that data need not overwrite zeros.  What no write has covered is zeroed before a write or read beyond that place,
+ * and at a flush.
+ */
 void img_posix_no_holes(struct img_posix *f);
+/* Before other I/O on the descriptor: writes the zeros that are owed below end_bytes. */
+int img_posix_settle(struct img_posix *f, uint64_t end_bytes);
+
+static inline uint64_t img_posix_written_bytes(const struct img_posix *f)
+{
+	return f->file.size_bytes - f->owed_bytes;
+}
+
 void img_posix_close(struct img_posix *f);
 
 #endif

@@ -13,27 +13,6 @@
 
 static _Alignas(4096) uint8_t zeros[BLOCK_BYTES]; /* never written */
 
-static int extend_with_zeros(struct img_file *file, uint64_t size_bytes)
-{
-	while (file->size_bytes < size_bytes) {
-		size_t len = img_min(sizeof(zeros), size_bytes - file->size_bytes);
-		int r = file->write(file, zeros, len, file->size_bytes);
-
-		if (r < 0)
-			return r;
-		file->size_bytes += len;
-	}
-	return 0;
-}
-
-/* For a block that is written whole next. */
-static int extend_by_write(struct img_file *file, uint64_t size_bytes)
-{
-	img_posix_allocate_ahead(file, size_bytes);
-	file->size_bytes = size_bytes;
-	return 0;
-}
-
 static int target_failed(const struct source *source, const struct img_file *file, int r)
 {
 	return r < 0 ? foreign_fail(source->vm, r, "the copy cannot be written: %s", file->error)
@@ -54,7 +33,6 @@ static int blocks_copy(struct reader *reader, struct img *img)
 		len = img_min(BLOCK_BYTES, size_bytes - at);
 		r = reader_read(reader, block, len, at);
 		in_zeros = memcmp(block, zeros, len) == 0;
-		img_file(img)->resize = len == BLOCK_BYTES ? extend_by_write : extend_with_zeros;
 		if (r == 0 && !in_zeros)
 			r = target_failed(reader->source, img_file(img),
 					  img_write(img, block, len, at));
@@ -77,7 +55,7 @@ int thin_write(struct source *source, struct img_posix *target, uint64_t size_by
 	struct reader reader;
 	int r = reader_open(&reader, source);
 
-	file->resize = extend_with_zeros;
+	img_posix_no_holes(target);
 	r = r < 0 ? r : target_failed(source, file, img_create(file, &make));
 	r = r < 0 ? r : target_failed(source, file, img_open(file, IMG_VHDX, IMG_WRITE, &img));
 	r = r < 0 ? r : blocks_copy(&reader, img);

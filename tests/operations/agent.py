@@ -105,17 +105,27 @@ class Agent:
     def csvd(self, request):
         return self.control("csvd", request)
 
-    def console(self, request):
+    def console(self, request, fds=()):
         """A request to clusterd as the web console makes it for an admin."""
-        reply = self.control("console", {"id": 1, "do": "ask", "admin": True, "request": request})
+        reply = self.control("console", {"id": 1, "do": "ask", "admin": True, "request": request},
+                             fds)
         if not reply["ok"]:
             raise OSError(str(reply))
         return reply
 
-    def control(self, name, request):
+    def upload(self, volume, path, parts):
+        """In parts of 4 MiB, as the browser sends them."""
+        request = {"do": "volume-upload", "volume": volume, "path": path, "size": parts << 22}
+        with open(os.memfd_create("part"), "wb", 0) as part:
+            part.write(b"u" * (4 << 20))
+            for index in range(parts):
+                reply = self.console({**request, "offset": index << 22}, [part.fileno()])
+                request["id"] = reply["id"]
+
+    def control(self, name, request, fds=()):
         with socket.socket(socket.AF_UNIX) as control:
             control.connect(f"/run/holdfast/{name}.sock")
-            control.sendall(json.dumps(request).encode() + b"\n")
+            socket.send_fds(control, [json.dumps(request).encode() + b"\n"], fds)
             reply = next(line for line in map(json.loads, control.makefile()) if "id" in line)
         if not reply["ok"]:
             raise OSError(str(reply))

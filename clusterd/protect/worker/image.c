@@ -65,6 +65,7 @@ static int file_create(const char *path, const struct img_make *make)
 	rc = rc < 0		       ? rc
 	     : make->format == IMG_RAW ? posix.file.resize(&posix.file, make->size_bytes)
 				       : img_create(&posix.file, make);
+	rc = rc < 0 ? rc : img_posix_settle(&posix, posix.file.size_bytes);
 	if (rc == 0 && fsync(posix.fd) < 0)
 		rc = -errno;
 	rc = checked(path, &posix.file, rc);
@@ -229,9 +230,17 @@ int pr_images_wait(void)
 	return batch_checked(pr_batch_wait());
 }
 
-static int fd_of(const struct img *img)
+static struct img_posix *file_of(const struct img *img)
 {
-	return ((const struct img_posix *)img_file(img))->fd;
+	return (struct img_posix *)img_file(img);
+}
+
+/* The batch bypasses the image's file, which may still owe zeros there. */
+static int extent_settle(const struct pr_image *image, const struct img *img,
+			 const struct img_extent *extent)
+{
+	return image_checked(image, img_posix_settle(file_of(img), extent->file_offset_bytes +
+									   extent->len_bytes));
 }
 
 /* The start of a range, in the file of the chain that has it: IMG_HERE or IMG_ZERO. */
@@ -270,11 +279,11 @@ int pr_image_read_later(struct pr_image *image, uint64_t offset, void *data, siz
 
 		if (extent.where == IMG_ZERO)
 			memset((char *)data + at, 0, extent.len_bytes);
-		else
-			rc = pr_batch_read(fd_of(img), extent.file_offset_bytes, (char *)data + at,
-					   extent.len_bytes);
+		else if ((rc = extent_settle(image, img, &extent)) == 0)
+			rc = batch_checked(pr_batch_read(file_of(img)->fd, extent.file_offset_bytes,
+							 (char *)data + at, extent.len_bytes));
 	}
-	return batch_checked(rc);
+	return rc;
 }
 
 int pr_image_read(struct pr_image *image, uint64_t offset, void *data, size_t len_bytes)
@@ -284,10 +293,10 @@ int pr_image_read(struct pr_image *image, uint64_t offset, void *data, size_t le
 	return rc < 0 ? rc : pr_images_wait();
 }
 
-/* A block that needs a place in the file has no write in the batch, so it can be written at once.
- */
+/* The batch has nothing for a new block or beyond the written end, so those are written at once. */
 int pr_image_write(struct pr_image *image, uint64_t offset, const void *data, size_t len_bytes)
 {
+	const struct img_posix *file = file_of(image->top);
 	const uint8_t *bytes = data ? data : pr_zeros;
 	struct img_extent extent;
 	int rc = 0;
@@ -300,12 +309,12 @@ int pr_image_write(struct pr_image *image, uint64_t offset, const void *data, si
 		if (extent.where == IMG_ZERO && cl_is_zero(bytes + at, extent.len_bytes))
 			continue;
 		image->dirty = true;
-		rc = extent.writable
-			     ? batch_checked(pr_batch_write(fd_of(image->top),
-							    extent.file_offset_bytes, bytes + at,
-							    extent.len_bytes))
-			     : image_checked(image, img_write(image->top, bytes + at,
-							      extent.len_bytes, offset + at));
+		if (!extent.writable || extent.file_offset_bytes >= img_posix_written_bytes(file))
+			rc = image_checked(image, img_write(image->top, bytes + at,
+							    extent.len_bytes, offset + at));
+		else if ((rc = extent_settle(image, image->top, &extent)) == 0)
+			rc = batch_checked(pr_batch_write(file->fd, extent.file_offset_bytes,
+							  bytes + at, extent.len_bytes));
 	}
 	return rc;
 }

@@ -44,7 +44,7 @@ def new_file(d):
     writer.do("unlink('f'), unlink('g')")
 
 
-def without_copy(d):
+def unaligned_buffers(d):
     """O_DIRECT from aligned and unaligned buffers: into a window, a layout, and to the owner."""
     writer, reader = d.start(1, 2)
     writer.do("close(f)")
@@ -57,19 +57,25 @@ def without_copy(d):
 
 
 def copies(d):
-    """Imports, clones from another volume and restores write directly, on whichever node."""
+    """Uploads, imports, clones from another volume and restores write directly, and once."""
     cluster, node = d.cluster, d.nodes[1]
 
     def ctl(line):
         cluster.must(node, *line.split())
 
-    def copy(line):
+    def counted(what, action):
         with traffic(d, 0, 1, 2) as grown:
-            ctl(f"vm {line} --volume vol1")
-        print(f"  {line}: {grown['direct_bytes'] // MIB} MiB direct, "
-              f"{grown['redirected_bytes'] // MIB} MiB through the owner")
-        assert grown["direct_bytes"] >= 40 * MIB > 5 * grown["redirected_bytes"], grown
+            action()
+        direct, redirected = grown["direct_bytes"] // MIB, grown["redirected_bytes"] // MIB
+        print(f"  {what}: {direct} MiB direct, {redirected} MiB through the owner")
+        assert direct >= 40 > 5 * redirected and direct + redirected < 60, grown
 
+    def copy(line):
+        before = d.provisioned()
+        counted(line, lambda: ctl(f"vm {line} --volume vol1"))
+        assert 48 <= (d.provisioned() - before) // MIB <= 52  # a full file has tables, too
+
+    counted("upload", lambda: cluster.call(node, "upload", "vol1", "copies/uploaded", 12))
     cluster.shell(node, f"yes | head -c 48M > /run/copied.raw; mkdir {BACKUPS}")
     ctl(f"backup-target add copies --location {BACKUPS}")
     for name, flag in ("fixed", ""), ("thin", "--thin"):
@@ -83,7 +89,7 @@ def copies(d):
         for suffix in "", 2, 3, 4:
             ctl(f"vm delete {name}{suffix}")
     ctl("backup-target remove copies")
-    cluster.shell(node, f"rm -r /run/copied.raw {BACKUPS}")
+    cluster.shell(node, f"rm -r /run/copied.raw {BACKUPS} {d.path}/uploaded")
 
 
 def random_writes(d):
@@ -135,8 +141,10 @@ def cached_names(d):
             changer.do("[close(rw(f'n{i}')) for i in range(100)]")
             changer.do("[call(f'n{i}') for call in (stat, unlink) for i in range(100)]")
         print(f"  {grown['requests']} requests for 100 files")
-        return "" if grown["requests"] < 400 else str(grown)
+        return "" if grown["requests"] < 300 else str(grown)
     wait_until(120, "stuck", too_many)
+    # A file whose close the owner had missed would have become an orphan.
+    wait_until(d.cluster.setup_s, "leak", lambda: owner("listdir('../.holdfast/orphan')"))
 
 
 def kept_lease(d):
@@ -224,5 +232,5 @@ def writer_crash(d):
     d.settle()
 
 
-TESTS = new_file, without_copy, cached_names, kept_lease, uncommitted
+TESTS = new_file, unaligned_buffers, cached_names, kept_lease, uncommitted
 LONG = random_writes, copies, busy_streams, writer_crash

@@ -81,14 +81,11 @@ def stopped_merge(d):
 
 def existing_sizes(d):
     """Imported, cloned and attached thin disks count, and so do those of a configuration."""
-    def provisioned():
-        return next(v["provisioned"] for v in c.status()["volumes"] if v["name"] == "vol1")
-
     def missing(disks):
-        return before + disks * (50 << 30) - provisioned()
+        return before + disks * (50 << 30) - d.provisioned()
 
     c, directory = d.cluster, d.path.removeprefix(f"{STORAGE}/")
-    before = provisioned()
+    before = d.provisioned()
     c.shell("n1", f"cd {d.path} && for name in a b c; do hfimg create $name.vhdx 50G; done")
     importing = "vm", "import", f"{d.path}/a.vhdx", "--name", "e1", "--volume", "vol1", "--thin"
     attaching = "vm", "create", "e2", *MACHINE, "--disk", f"{directory}/a.vhdx"

@@ -74,6 +74,10 @@ class Directory:
     def move_to(self, index):
         self.cluster.must(self.nodes[index], "volume", "move", VOLUME, self.nodes[index])
 
+    def provisioned(self):
+        return next(volume["provisioned"] for volume in self.cluster.status()["volumes"]
+                    if volume["name"] == VOLUME)
+
     def locks(self):
         return [{**lock, "node": report["node"]}
                 for report in self.cluster.must(self.nodes[0], "volume", "locks")["nodes"]

@@ -47,14 +47,17 @@ class ThinVm:
         size = self.cluster.shell(self.client, f"stat -c %s {STORAGE}/{self.path}{suffix}")
         return int(size) // MIB
 
-    def stop_and_compare(self):
+    def compare(self):
         """qemu-img reads what the guest wrote, and zeros in the rest of the last GiB."""
-        self.ctl("stop")
         self.cluster.call(self.client, "raw_make", self.disk)
         end = f"driver=raw,offset={self.disk.sectors * 512 - (1 << 30)}"
         self.cluster.shell(
             self.client, f"qemu-img compare --image-opts {end},file.filename=/run/image.raw "
                          f"{end},file.driver=vhdx,file.file.filename={STORAGE}/{self.path} >&2")
+
+    def stop_and_compare(self):
+        self.ctl("stop")
+        self.compare()
         self.ctl("delete")
 
 
@@ -180,7 +183,9 @@ def conversion(d):
     assert "No space" in reply.body["error"], reply
     filler.do("ftruncate(f, 0)")
     d.settle()
+    before = d.provisioned()
     vm.ctl("disk convert", vm.path, "vol1/second.vhdx")
+    assert d.provisioned() == before
     vm.path = "vol1/second.vhdx"
     vm.allocate(5)
     vm.stop_and_compare()

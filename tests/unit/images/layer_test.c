@@ -210,6 +210,41 @@ static void a_vhdx_grows(void)
 	}
 }
 
+static uint64_t written_bytes(void)
+{
+	FILE *f = fopen("/proc/self/io", "r");
+	unsigned long long bytes = 0;
+
+	CU_ASSERT_FATAL(f && fscanf(f, "rchar: %*u wchar: %llu", &bytes) == 1);
+	fclose(f);
+	return bytes;
+}
+
+/* With gaps inside blocks, and a read of what no write has reached. */
+static void written_once(void)
+{
+	static uint8_t buf[DISK_BYTES];
+	const unsigned piece = 256u << 10;
+	uint64_t before, size_before;
+	char out[300];
+	struct layer l;
+
+	CU_ASSERT_EQUAL_FATAL(hfimg("create once.vhdx 9M --block 2M", out, sizeof(out)), 0);
+	layer_open(&l, "once.vhdx", true);
+	img_posix_no_holes(&l.file);
+	memset(shadow, 0, sizeof(shadow));
+	size_before = l.file.file.size_bytes;
+	before = written_bytes();
+	for (unsigned at = piece; at + 2 * piece < DISK_BYTES; at += 3 * piece)
+		CU_ASSERT_EQUAL(img_write(l.img, memset(shadow + at, 7, 2 * piece), 2 * piece, at), 0);
+	CU_ASSERT(img_read(l.img, buf, DISK_BYTES, 0) == 0 && memcmp(buf, shadow, DISK_BYTES) == 0);
+	CU_ASSERT_EQUAL(l.file.file.flush(&l.file.file), 0);
+	CU_ASSERT_EQUAL(written_bytes() - before, l.file.file.size_bytes - size_before);
+	CU_ASSERT_EQUAL(lseek(l.file.fd, (off_t)size_before, SEEK_HOLE), (off_t)l.file.file.size_bytes);
+	img_close(l.img);
+	img_posix_close(&l.file);
+}
+
 /* A VHD takes no layer.  One that it has all the same can be merged into a copy, as a clone does. */
 static void on_a_vhd(void)
 {
@@ -229,5 +264,5 @@ static void on_a_vhd(void)
 }
 
 UNIT_MAIN("layers", { "on a raw disk", on_a_raw_disk }, { "on a VHDX", on_a_vhdx }, { "on a dynamic VHDX", on_a_dynamic_vhdx },
-	  { "into a layer", into_a_layer },
+	  { "into a layer", into_a_layer }, { "new space is written once", written_once },
 	  { "a VHDX grows", a_vhdx_grows }, { "on a VHD", on_a_vhd })
