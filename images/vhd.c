@@ -169,6 +169,36 @@ static int blocks_check(struct vhd *v, uint64_t table_bytes)
 	return r;
 }
 
+static uint64_t table_size(const struct vhd *v)
+{
+	return img_round_up(v->img.facts.blocks * 4, VHD_SECTOR);
+}
+
+static int table_decode(struct vhd *v, const uint8_t *data)
+{
+	for (uint64_t i = 0; i < table_size(v) / 4; i++)
+		v->places[i] = (uint32_t)img_be(data + 4 * i, 4);
+	v->img.facts.blocks_here = 0;
+	return blocks_check(v, table_size(v));
+}
+
+static bool vhd_missing(const struct img *img, uint64_t offset_bytes, bool to_change, struct img_load *ret_load)
+{
+	const struct vhd *v = (const struct vhd *)img;
+
+	*ret_load = (struct img_load){ .what = "block table", .parts = { { v->table_offset, table_size(v) } } };
+	return v->unloaded;
+}
+
+static int vhd_loaded(struct img *img, const struct img_load *load, const uint8_t *data)
+{
+	struct vhd *v = (struct vhd *)img;
+	const int r = v->unloaded ? table_decode(v, data) : 0;
+
+	v->unloaded = r < 0;
+	return r;
+}
+
 static int table_read(struct vhd *v, uint64_t entries)
 {
 	struct img_facts *f = &v->img.facts;
@@ -180,7 +210,7 @@ static int table_read(struct vhd *v, uint64_t entries)
 	if (entries < f->blocks)
 		return img_say(file, EBADMSG, "a table of %llu entries for %llu blocks",
 			       (unsigned long long)entries, (unsigned long long)f->blocks);
-	bytes = img_round_up(f->blocks * 4, VHD_SECTOR);
+	bytes = table_size(v);
 	end_move(v, v->table_offset + bytes);
 	end_move(v, v->footer.header_offset + VHD_HEADER_BYTES);
 	v->places = img_alloc(file, bytes, 1);
@@ -189,10 +219,13 @@ static int table_read(struct vhd *v, uint64_t entries)
 	v->maps = f->kind == IMG_DIFFERENCING ? img_alloc(file, f->blocks, sizeof(*v->maps)) : NULL;
 	if (!v->places || !v->dirty || !v->whole || (f->kind == IMG_DIFFERENCING && !v->maps))
 		return -ENOMEM;
+	/* A file that can be truncated is cut at the open, after its last block. */
+	v->unloaded = (v->img.flags & (IMG_LAZY | IMG_CHECK)) == IMG_LAZY && !v->maps && !file->resize &&
+		      v->table_offset + bytes <= v->footer_offset && !f->log_pending;
+	if (v->unloaded)
+		return 0;
 	r = img_file_read(file, v->places, bytes, v->table_offset, "block table");
-	for (uint64_t i = 0; i < bytes / 4; i++)
-		v->places[i] = (uint32_t)img_be((const uint8_t *)&v->places[i], 4);
-	r = r < 0 ? r : blocks_check(v, bytes);
+	r = r < 0 ? r : table_decode(v, (const uint8_t *)v->places);
 	for (uint64_t i = 0; v->maps && i < f->blocks && r == 0; i++)
 		if (v->places[i] != VHD_NONE)
 			r = map_read(v, i);
@@ -246,6 +279,8 @@ static void vhd_free(struct img *img)
 
 static const struct img_ops vhd_ops = {
 	.map = vhd_map,
+	.missing = vhd_missing,
+	.loaded = vhd_loaded,
 	.fill = vhd_fill,
 	.commit = vhd_commit,
 	.next = vhd_next,
@@ -294,6 +329,7 @@ int img_vhd_open(struct img_file *file, unsigned flags, struct img **ret_img)
 		return -ENOMEM;
 	v->img.ops = &vhd_ops;
 	v->img.file = file;
+	v->img.flags = flags & (IMG_LAZY | IMG_CHECK);
 	r = footer_read(v, &at_end);
 	r = r < 0 ? r : facts_set(v, at_end);
 	if (r == 0 && v->img.facts.kind != IMG_FIXED)

@@ -57,6 +57,7 @@ struct vhd {
 	uint64_t fresh;	    /* the file was never written from here on, but for the footer */
 
 	enum vhd_phase phase;
+	bool unloaded; /* with IMG_LAZY: the table, which is one page */
 	bool failed, finishing;
 	uint64_t block, place, old_footer, page;
 	struct img_copy copy;

@@ -30,7 +30,10 @@ void vhd_map(const struct img *img, uint64_t offset_bytes, uint64_t len_bytes,
 				.len_bytes = len_bytes };
 	uint64_t block, in;
 
-	if (img->facts.kind != IMG_FIXED) {
+	if (v->unloaded) {
+		x.where = IMG_UNLOADED;
+		x.writable = false;
+	} else if (img->facts.kind != IMG_FIXED) {
 		block = offset_bytes / img->facts.block_bytes;
 		in = offset_bytes % img->facts.block_bytes;
 		x.len_bytes = img_min(len_bytes, img->facts.block_bytes - in);

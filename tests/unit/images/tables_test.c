@@ -115,6 +115,27 @@ static void open_cost(void)
 	}
 }
 
+static void vhd_table(void)
+{
+	uint8_t seen[WRITE];
+
+	begin(IMG_VHD, 100 * GIB, 8);
+	put(99 * GIB, WRITE);
+	run(img_commit);
+	reopen(IMG_WRITE | IMG_LAZY);
+	CU_ASSERT(read_bytes < 4096);
+	run(img_commit); /* without the table */
+	memset(data, 0x33, WRITE);
+	put(0, WRITE);
+	run(img_commit);
+	reopen(IMG_LAZY);
+	CU_ASSERT(img_read(img, seen, WRITE, 99 * GIB) == 0 && seen[0] == 0x5a);
+	CU_ASSERT(img_read(img, seen, WRITE, 0) == 0 && seen[0] == 0x33);
+	memset(disk.now + 8192, 0, 4); /* a block on the header */
+	CU_ASSERT_EQUAL(look(&disk, IMG_LAZY, 0), -EBADMSG);
+	end();
+}
+
 /* The worst case: each write needs a new table, and is flushed. */
 static void first_write_cost(void)
 {
@@ -249,4 +270,4 @@ UNIT_MAIN("images: tables", { "the cost of an open", open_cost },
 	  { "the cost of a first write", first_write_cost },
 	  { "an untouched reserve", reserve_remembered }, { "damage", damage },
 	  { "growth and repair, with power cuts", changes_with_power_cuts },
-	  { "compaction", compaction })
+	  { "the table of a VHD", vhd_table }, { "compaction", compaction })
