@@ -135,6 +135,11 @@ int img_parent_note(struct img *img, const struct img_make *make)
 	return img->ops->parent_note(img, make);
 }
 
+int img_parent_rename(struct img *img, const char *name)
+{
+	return img->ops->parent_rename ? img->ops->parent_rename(img, name) : 0;
+}
+
 int img_id_renew(struct img *img, const uint8_t id[IMG_GUID_BYTES])
 {
 	return img->ops->id_renew ? img->ops->id_renew(img, id) : 0;

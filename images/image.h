@@ -118,7 +118,7 @@ struct img_facts {
 #define IMG_UNZEROED (1u << 2) /* with IMG_WRITE, of a VHDX: what resize() adds may hold old data */
 /* Tables are read and validated on demand, and can be evicted.  The open does not depend on the disk's size. */
 #define IMG_LAZY  (1u << 3)
-#define IMG_CHECK (1u << 4) /* with IMG_LAZY: the block table of a VHDX, which has no checksums, is validated now */
+#define IMG_CHECK (1u << 4) /* with IMG_LAZY: the block table of a VHDX or VHD, which has no checksums, is validated now */
 /*
  * Opens; reads nothing of parents.  0 or -errno: -EBADMSG no valid image; -EOPNOTSUPP a feature
  * that is not known; -EROFS a format that can only be read.  Blocking.
@@ -163,6 +163,11 @@ int img_create(struct img_file *file, const struct img_make *make);
 int img_resize(struct img *img, uint64_t size_bytes);
 /* Where the parent is: the parent's members of make. */
 int img_parent_note(struct img *img, const struct img_make *make);
+/*
+ * Of an overlay: records the backing file's new name, which also tells the format.  The image may be open read-only, and stays usable.
+ * No job runs.  Other images are left alone.  Blocking.
+ */
+int img_parent_rename(struct img *img, const char *name);
 /* The content will change: children know it by that id from now on.  A VHD's id never changes.
  * Blocking. */
 int img_id_renew(struct img *img, const uint8_t id[IMG_GUID_BYTES]);
@@ -293,6 +298,8 @@ void img_truncated(struct img *img, uint64_t size_bytes);
 
 /* Of an overlay whose parent has all that it has: every block is the parent's again, in the file from the next commit on.  Blocking. */
 void img_forget(struct img *img);
+/* The same for a range of whole blocks. */
+int img_forget_range(struct img *img, uint64_t offset_bytes, uint64_t len_bytes);
 
 /* Blocking; the range lies in the disk. */
 int img_read(struct img *img, void *data, size_t len_bytes, uint64_t offset_bytes);

@@ -123,6 +123,22 @@ static int extent_merge(struct img_merge *m, uint64_t offset, const struct img_e
 		       : img_write(m->lower, m->buffer, e->len_bytes, offset);
 }
 
+/* The overlay may forget a range only when the lower image has that range through a power cut. */
+static int release(struct img_merge *m, uint64_t offset, uint64_t len)
+{
+	int r = 0;
+
+	if (!IMG_MUTANT(30)) {
+		img_commit(m->lower);
+		r = img_run(m->lower);
+	}
+	r = r < 0 ? r : img_forget_range(m->upper, offset, len);
+	if (r < 0)
+		return r;
+	img_commit(m->upper);
+	return img_run(m->upper);
+}
+
 int img_merge_range(struct img_merge *m, uint64_t offset_bytes, uint64_t len_bytes)
 {
 	const uint64_t end = offset_bytes + len_bytes, block = m->lower->facts.block_bytes;
@@ -131,14 +147,22 @@ int img_merge_range(struct img_merge *m, uint64_t offset_bytes, uint64_t len_byt
 	const uint64_t unit = block && m->lower->facts.format != IMG_QCOW2
 				      ? img_min(block, IMG_MERGE_BUFFER_BYTES)
 				      : IMG_MERGE_BUFFER_BYTES;
+	uint64_t released = offset_bytes, copied = 0;
 	struct img_extent e;
 
 	for (uint64_t at = offset_bytes; at < end; at += e.len_bytes) {
 		int r = m->proceed(m, at);
 
+		if (r == 0 && m->release_bytes && copied >= m->release_bytes &&
+		    at % m->upper->facts.block_bytes == 0) {
+			r = release(m, released, at - released);
+			released = at;
+			copied = 0;
+		}
 		if (r < 0)
 			return r;
 		img_map(m->upper, at, img_min(end - at, unit - at % unit), &e);
+		copied += e.where == IMG_HERE ? e.len_bytes : 0;
 		r = extent_merge(m, at, &e);
 		if (r < 0)
 			return r;

@@ -4,7 +4,7 @@
  *
  *   announce   the overlay accepts the id that the lower image will get
  *   discards   frees the lower blocks that the overlay has discarded, so that the copy reuses them
- *   range      copies
+ *   range      copies, and may release from the overlay what is stable below
  *   compact    optional: moves the last blocks into the gaps
  *   finish     makes the result stable, and only then changes the id
  *
@@ -27,10 +27,15 @@
 struct img_merge {
 	/* Called before each piece of work, with the position in the disk. May wait, or fail. */
 	int (*proceed)(struct img_merge *m, uint64_t offset_bytes);
-	const struct img *upper;
+	struct img *upper;
 	uint64_t size_bytes; /* of the overlay's disk; the lower disk is at least as large */
 	struct img *lower;   /* open for writing */
 	uint8_t *buffer;     /* IMG_MERGE_BUFFER_BYTES */
+	/*
+	 * The overlay is open for writing, and is released after that much data, so that a repeated
+	 * merge copies only the rest. 0: the overlay is only read.
+	 */
+	uint64_t release_bytes;
 };
 
 /* The overlay is open for writing, and must be closed afterwards, as after img_parent_note(). */

@@ -99,6 +99,7 @@ static const struct img_ops qcow2_ops = {
 	.unpack = qcow2_unpack,
 	.resize = qcow2_resize,
 	.parent_note = qcow2_parent_note,
+	.parent_rename = qcow2_parent_rename,
 	.id_renew = qcow2_id_renew,
 	.free = qcow2_free,
 };

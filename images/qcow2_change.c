@@ -129,6 +129,21 @@ int qcow2_parent_note(struct img *img, const struct img_make *make)
 	return r < 0 ? r : qcow2_header_write((struct qcow2 *)img);
 }
 
+/* After another program's write, our header would claim checksums that are outdated. */
+int qcow2_parent_rename(struct img *img, const char *name)
+{
+	struct img_facts parent = { .format = img_format_named(name) };
+	uint8_t id_next[IMG_GUID_BYTES];
+
+	if (!((struct qcow2 *)img)->summed || strcmp(img->facts.parent_name, name) == 0)
+		return 0;
+	memcpy(parent.id, img->facts.parent_id, IMG_GUID_BYTES);
+	memcpy(id_next, img->facts.parent_id_next, IMG_GUID_BYTES);
+	return qcow2_parent_note(img, &(struct img_make){ .parent = &parent,
+							  .parent_id_next = id_next,
+							  .parent_name = name });
+}
+
 int qcow2_id_renew(struct img *img, const uint8_t id[IMG_GUID_BYTES])
 {
 	memcpy(img->facts.id, id, IMG_GUID_BYTES);

@@ -55,11 +55,16 @@ uint64_t img_discard(struct img *img, uint64_t offset_bytes, uint64_t len_bytes)
 	return done;
 }
 
-void img_forget(struct img *img)
+int img_forget_range(struct img *img, uint64_t offset_bytes, uint64_t len_bytes)
 {
 	uint64_t done;
 
-	img->error = range_drop(img, 0, img->facts.size_bytes, IMG_PARENT, &done);
+	return range_drop(img, offset_bytes, len_bytes, IMG_PARENT, &done);
+}
+
+void img_forget(struct img *img)
+{
+	img->error = img_forget_range(img, 0, img->facts.size_bytes);
 }
 
 uint64_t img_end_bytes(const struct img *img)

@@ -241,6 +241,24 @@ static uint32_t file_below(const struct cd_effect *fx, uint32_t file)
 	return 0;
 }
 
+/* The children of the merged overlay name their new backing file, for qemu-img.  After a failure the next vmm does that. */
+static void children_rename(const struct cd_effect *fx, const char *below)
+{
+	char path[CD_PATH_MAX], ignored[256];
+
+	for (unsigned i = 0; i < CORE_LAYERS_MAX; i++) {
+		bool unedited;
+
+		if (!(fx->layer_files[i] & CORE_LAYER_QCOW2) || fx->layer_parents[i] != fx->effect.term)
+			continue;
+		cd_layer_path(fx->disk_volumes[fx->effect.disk], fx->vm.disks[fx->effect.disk].path, fx->layer_files[i], path);
+		unedited = getxattr(path, CL_TRACK_UNEDITED, NULL, 0) >= 0;
+		(void)cd_hfimg((const char *const[]){ HFIMG, "layer-rename", "--", path, basename(below), NULL }, FILE_MS, ignored, sizeof(ignored));
+		if (unedited)
+			(void)setxattr(path, CL_TRACK_UNEDITED, "", 0, 0);
+	}
+}
+
 void cd_effect_disk_merge(struct cd_effect *fx)
 {
 	const char *volume = fx->disk_volumes[fx->effect.disk], *disk = fx->vm.disks[fx->effect.disk].path;
@@ -257,6 +275,8 @@ void cd_effect_disk_merge(struct cd_effect *fx)
 		cd_layer_path(volume, disk, files[i], chain[i]);
 	}
 	rc = cd_layer_merge(fx, chain, n, NULL, error, sizeof(error));
+	if (rc == 0)
+		children_rename(fx, chain[1]);
 	if (rc == 0)
 		cd_effect_done(fx);
 	else if (rc == -ECANCELED)

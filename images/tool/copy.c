@@ -8,6 +8,7 @@
 #include "images/tool/tool.h"
 
 #define PIECE_BYTES (2u << 20)
+#define RELEASE_BYTES (32u << 20)
 #define GRAIN_BYTES (64u << 10) /* zeros of that length are not written */
 
 static bool zero(const uint8_t *p, size_t len_bytes)
@@ -109,6 +110,7 @@ int tool_merge(struct tool_options *o, struct img *from, struct img *to, const u
 					.upper = from,
 					.size_bytes = size,
 					.lower = to,
+					.release_bytes = tool_merge_releases(o) ? RELEASE_BYTES : 0,
 					.buffer = malloc(IMG_MERGE_BUFFER_BYTES) },
 			     .o = o };
 	int r = m.merge.buffer ? img_merge_discards(&m.merge) : -ENOMEM;

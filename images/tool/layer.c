@@ -124,7 +124,8 @@ static int id_announce(struct tool_options *o, struct layer *layer, const struct
 
 	img_close(layer->img);
 	layer->img = NULL;
-	return r < 0 ? tool_fail(o, r, "%s: %s", layer->path, layer->file.file.error) : layer_image_open(o, layer, 0);
+	return r < 0 ? tool_fail(o, r, "%s: %s", layer->path, layer->file.file.error)
+		     : layer_image_open(o, layer, tool_merge_releases(o) ? IMG_WRITE | IMG_SAME : 0);
 }
 
 static int reopen(struct tool_options *o, struct layer *l, unsigned flags)

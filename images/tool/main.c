@@ -29,7 +29,7 @@ static const struct {
 	{ "layer-merge", tool_layer_merge, 2, IMG_CHAIN_MAX }, { "grow-room", tool_grow_room, 2, 2 },
 	{ "grow", tool_grow, 2, 2 }, { "format", tool_format, 1, 2 },
 	{ "shrink", tool_shrink, 2, 2 }, { "size", tool_disk_size, 1, 1 }, { "fill", tool_fill, 2, 2 },
-	{ "layer-export", tool_layer_export, 2, IMG_CHAIN_MAX },
+	{ "layer-export", tool_layer_export, 2, IMG_CHAIN_MAX }, { "layer-rename", tool_layer_rename, 2, 2 },
 };
 
 static void usage(void)

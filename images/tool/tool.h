@@ -71,6 +71,12 @@ int tool_vmdk_write(struct tool_options *o, struct img *from, struct img_file *t
 int tool_merge(struct tool_options *o, struct img *from, struct img *to, const uint8_t *id,
 	       uint64_t *ret_truncation);
 
+/* clusterd deletes the overlay of its own merges, so the overlay can record the progress. */
+static inline bool tool_merge_releases(const struct tool_options *o)
+{
+	return o->page && !o->force;
+}
+
 /* steer.c: the progress and the rate limit of a merge, through the page of --steered. */
 struct tool_steer {
 	struct cl_merge_page *page; /* NULL: tool_steer_to() does nothing */
@@ -105,6 +111,7 @@ int tool_format(struct tool_options *o);
 int tool_layer_room(struct tool_options *o);
 int tool_layer_make(struct tool_options *o);
 int tool_layer_merge(struct tool_options *o);
+int tool_layer_rename(struct tool_options *o);
 int tool_layer_export(struct tool_options *o);
 
 #endif

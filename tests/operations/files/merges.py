@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Live merges that are interrupted, or run out of space, while the guest writes."""
+"""Merges that are interrupted, or run out of space, while the guest writes."""
 import itertools
+import json
 import signal
 
+from agent import STORAGE
 from cluster import wait_until
 from files.thin import BLOCK_SECTORS, MIB, ThinVm
 
@@ -69,6 +71,29 @@ def merge_continues(d):
     vm.stop_and_compare()
 
 
+def stopped_merge_continues(d):
+    """After the owner's power cut, the overlay has only what the next owner must still copy."""
+    vm = MergingVm(d)
+    vm.ctl("stop")
+    left_mib = vm.left_mib()
+    vm.limit("8M")
+    wait_until(d.cluster.setup_s, "stuck", lambda: "too slow" * (vm.left_mib() > left_mib - 44))
+    vm.limit("1M")
+    d.cluster.power_off(d.nodes[0])
+    d.cluster.power_on(d.nodes[0])
+    vm.client = d.nodes[1]
+    wait_until(d.cluster.setup_s, "stuck",
+               lambda: d.cluster.ctl(vm.client, "vm", "cancel", vm.name).status)
+    d.settle()
+    ranges = json.loads(d.cluster.shell(
+        vm.client, "qemu-img map --output=json --image-opts "
+                   f"driver=qcow2,backing=,file.filename={STORAGE}/{vm.path}.1.aqcow"))
+    assert 0 < sum(r["length"] for r in ranges if r["data"]) <= (DATA_MIB - 32) * MIB, ranges
+    vm.ctl("checkpoint merge", "--limit", "0")
+    vm.compare()
+    vm.ctl("delete")
+
+
 def merge_full_volume(d):
     """The merge fails, and the guest continues in its overlay."""
     vm, (filler,) = MergingVm(d), d.start(0)
@@ -116,4 +141,4 @@ def merge_owner_away(d):
 
 
 NATIVE = (merge_full_volume,)
-LONG = merge_continues, merge_full_lun, merge_owner_away
+LONG = merge_continues, stopped_merge_continues, merge_full_lun, merge_owner_away

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * images/merge.h on files in memory. After every write to the lower file the power fails, and the
+ * images/merge.h on files in memory. After every write the power fails, and the
  * chain must read as before. The merge must free what the overlay has discarded.
  */
 #include "images/merge.h"
@@ -19,9 +19,10 @@ struct layer {
 	struct img *img;
 };
 
+int img_mutant;
 static struct layer base, lower, upper;
-static struct sim_file crashed;
-static uint64_t disk_bytes;
+static struct sim_file crashed, crashed_upper;
+static uint64_t disk_bytes, release_bytes;
 static uint8_t *expected, *seen;
 static unsigned crashes, wrong, unmaps;
 
@@ -101,7 +102,8 @@ static bool reads(struct sim_file *f, bool with_upper)
 	if (r == 0 && base.img)
 		r = img_parent_set(below, base.img);
 	if (r == 0 && with_upper) {
-		r = img_open(&upper.sim.file, upper.format, 0, &top);
+		r = img_open(release_bytes ? &crashed_upper.file : &upper.sim.file, upper.format, 0,
+			     &top);
 		r = r < 0 ? r : img_parent_set(top, below);
 	}
 	/* The overlay's id promises the overlay's contents. */
@@ -118,7 +120,9 @@ static void power_fails(struct sim_file *f)
 	if (wrong)
 		return;
 	crashes++;
-	sim_crash(f, &crashed);
+	sim_crash(&lower.sim, &crashed);
+	if (release_bytes)
+		sim_crash(&upper.sim, &crashed_upper);
 	wrong += !reads(&crashed, true);
 }
 
@@ -127,18 +131,19 @@ static int proceed(struct img_merge *m, uint64_t offset_bytes)
 	return 0;
 }
 
-/* Returns img_merge_truncation(). on_change: called for the lower file's changes, or NULL. */
+/* Returns img_merge_truncation(). on_change: called for each change of a file, or NULL. */
 static uint64_t merge(void (*on_change)(struct sim_file *f))
 {
 	static uint8_t buffer[IMG_MERGE_BUFFER_BYTES];
-	struct img_merge m = { proceed, NULL, disk_bytes, NULL, buffer };
+	struct img_merge m = { proceed, NULL, disk_bytes, NULL, buffer, release_bytes };
 
 	layer_open(&lower, IMG_WRITE | IMG_SAME, base.img ? &base : NULL);
 	layer_open(&upper, IMG_WRITE | IMG_SAME, &lower);
 	CU_ASSERT_EQUAL_FATAL(img_merge_announce(upper.img, img_facts(lower.img)), 0);
-	layer_open(&upper, 0, &lower);
+	layer_open(&upper, release_bytes ? IMG_WRITE | IMG_SAME : 0, &lower);
+	sim_new(&crashed_upper, upper.sim.cap);
 	sim_new(&crashed, lower.sim.cap);
-	lower.sim.on_change = on_change;
+	upper.sim.on_change = lower.sim.on_change = on_change;
 	m.upper = upper.img;
 	m.lower = lower.img;
 	CU_ASSERT_EQUAL_FATAL(img_merge_discards(&m), 0);
@@ -151,6 +156,7 @@ static uint64_t merge(void (*on_change)(struct sim_file *f))
 		wrong += !reads(&crashed, false);
 	}
 	sim_free(&crashed);
+	sim_free(&crashed_upper);
 	return img_merge_truncation(&m);
 }
 
@@ -229,6 +235,41 @@ static void qcow2_overlays(void)
 	CU_ASSERT(crashes > 5 && wrong == 0);
 	CU_ASSERT_EQUAL(img_facts(lower.img)->blocks_here, 2);
 	end();
+}
+
+/* Returns the number of power cuts that lost data. */
+static unsigned release_run(struct img_make overlay)
+{
+	struct img_extent e;
+
+	begin(3);
+	layer_new(&lower, vhdx(IMG_DYNAMIC, MIB), NULL);
+	put(&lower, 0, MIB, 1);
+	layer_finish(&lower);
+	layer_new(&upper, overlay, &lower);
+	trim(&upper, 0, MIB);
+	put(&upper, MIB + 512, 4096, 2);
+	put(&upper, 2 * MIB + 512, 4096, 3);
+	layer_finish(&upper);
+	release_bytes = 4096;
+	(void)merge(power_fails);
+	release_bytes = 0;
+	layer_open(&upper, 0, NULL);
+	img_map(upper.img, MIB + 512, 4096, &e);
+	CU_ASSERT_EQUAL(e.where, IMG_PARENT);
+	end();
+	return wrong;
+}
+
+static void releases(void)
+{
+	const struct img_make qcow2 = { .format = IMG_QCOW2, .kind = IMG_DIFFERENCING };
+
+	CU_ASSERT_EQUAL(release_run(qcow2), 0);
+	CU_ASSERT_EQUAL(release_run(vhdx(IMG_DIFFERENCING, MIB)), 0);
+	img_mutant = 30; /* the overlay forgets what is not stable below */
+	CU_ASSERT(release_run(qcow2) > 0);
+	img_mutant = 0;
 }
 
 static int flush_skip(struct img_file *file)
@@ -316,4 +357,4 @@ static void base_shrinks(void)
 UNIT_MAIN("images: merge", { "into an overlay, with partial blocks", into_overlay },
 	  { "qcow2 overlays", qcow2_overlays }, { "a planted fault", planted },
 	  { "into larger blocks", into_larger_blocks }, { "into a raw disk", into_raw },
-	  { "a base shrinks", base_shrinks })
+	  { "the overlay records the progress", releases }, { "a base shrinks", base_shrinks })
