@@ -42,7 +42,7 @@ tests_sim_path_simulator_mutants_LDADD = libmodel_lun.a libscsi3pr.a libcommon.a
 
 # File locks. Every run also tries the planted bugs.
 check_PROGRAMS += tests/sim/locks/simulator
-tests_sim_locks_simulator_SOURCES = tests/sim/locks/main.c tests/sim/locks/world.c tests/sim/locks/world.h $(csv_lock_sources)
+tests_sim_locks_simulator_SOURCES = tests/sim/seeds.h tests/sim/locks/main.c tests/sim/locks/world.c tests/sim/locks/world.h $(csv_lock_sources)
 tests_sim_locks_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 
 # The mount's leases and windows, likewise.

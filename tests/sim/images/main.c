@@ -1,21 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* simulator --seeds N: no seed has a violation, and each planted bug is caught by one. */
-#include <stdio.h>
-#include <stdlib.h>
-
-#include "common/cl_types.h"
+/* The simulator of thin images, and its planted bugs. */
 #include "tests/sim/images/world.h"
+#include "tests/sim/seeds.h"
 
 #define MUTANT_SEEDS 3000u
 #define VHDX_SHARE   16u /* a VHDX gets fewer seeds, because each open reads its log of 1 MiB */
-#define VHDX_FIRST   20
 
 int img_mutant;
 
-static const struct {
-	int number;
-	const char *what;
-} mutants[] = {
+static const struct sim_mutant qcow2_mutants[] = {
 	{ 1, "a freed cluster is reused before the commit" },
 	{ 2, "a commit frees the clusters that were given up after it began" },
 	{ 3, "new checksums do not accept the old table" },
@@ -30,62 +23,47 @@ static const struct {
 	{ 12, "a scan frees clusters that wait for a commit" },
 	{ 13, "a move forgets the writes that were in flight" },
 	{ 14, "checksums build on tables that the previous writer left unflushed" },
+	{ 0 },
+};
+
+static const struct sim_mutant vhdx_mutants[] = {
 	{ 20, "a block is allocated before the whole table is known" },
 	{ 21, "the note of an untouched reserve outlives the open" },
 	{ 22, "a block is claimed while a job fills it" },
 	{ 23, "a place with old data is claimed" },
 	{ 24, "the table names a block before the write that was to cover it" },
+	{ 0 },
 };
 
-/* The first seed with a violation, or 0. */
-static unsigned long search(enum img_format format, unsigned long seeds,
-			    struct image_sim_counts *counts, const char **ret_violation)
+static enum img_format format;
+static struct image_sim_counts n;
+
+static const char *run(unsigned long seed)
 {
-	for (unsigned long seed = 1; seed <= seeds; seed++)
-		if ((*ret_violation = image_sim_run(format, seed, counts)))
-			return seed;
-	return 0;
+	return image_sim_run(format, seed, &n);
 }
 
-static bool holds(enum img_format format, unsigned long seeds)
+static void counts_print(void)
 {
-	struct image_sim_counts n = { 0 };
-	const char *violation = NULL;
-	const unsigned long seed = search(format, seeds, &n, &violation);
+	printf("%llu writes, %llu drops, %llu commits, %llu moves, %llu truncations, %llu opens, "
+	       "%llu power cuts\n",
+	       n.writes, n.drops, n.commits, n.moves, n.truncations, n.opens, n.crashes);
+}
 
-	if (seed)
-		printf("%s: seed %lu: %s\n", img_format_name(format), seed, violation);
-	else
-		printf("%s: %lu seeds, 0 violations; %llu writes, %llu drops, %llu commits, %llu "
-		       "moves, "
-		       "%llu truncations, %llu opens, %llu power cuts\n",
-		       img_format_name(format), seeds, n.writes, n.drops, n.commits, n.moves,
-		       n.truncations, n.opens, n.crashes);
-	return !seed;
+static int format_judge(enum img_format f, const struct sim_mutant *mutants, unsigned long seeds)
+{
+	const struct sim_subject subject = { img_format_name(f), run,	  counts_print,
+					     &img_mutant,	 mutants, MUTANT_SEEDS };
+
+	format = f;
+	n = (struct image_sim_counts){ 0 };
+	return sim_judge(&subject, seeds);
 }
 
 int main(int argc, char **argv)
 {
-	const unsigned long seeds = argc == 3 ? strtoul(argv[2], NULL, 10) : 0;
-	int status = 0;
+	const unsigned long seeds = sim_seeds_read(argc, argv);
 
-	if (!seeds || strcmp(argv[1], "--seeds") != 0) {
-		fprintf(stderr, "usage: simulator --seeds N\n");
-		return 2;
-	}
-	if (!holds(IMG_QCOW2, seeds) || !holds(IMG_VHDX, seeds / VHDX_SHARE + 1))
-		return 1;
-	for (size_t i = 0; i < CL_ARRAY_LEN(mutants); i++) {
-		const char *violation = NULL;
-		unsigned long seed;
-
-		img_mutant = mutants[i].number;
-		seed = search(img_mutant < VHDX_FIRST ? IMG_QCOW2 : IMG_VHDX, MUTANT_SEEDS,
-			      &(struct image_sim_counts){ 0 }, &violation);
-		printf("image mutant %d %s by seed %lu: %s: %s\n", img_mutant,
-		       seed ? "caught" : "NOT caught", seed, mutants[i].what,
-		       seed ? violation : "");
-		status |= !seed;
-	}
-	return status;
+	return format_judge(IMG_QCOW2, qcow2_mutants, seeds) ||
+	       format_judge(IMG_VHDX, vhdx_mutants, seeds / VHDX_SHARE + 1);
 }

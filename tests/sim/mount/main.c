@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* simulator --seeds N: no seed has a violation, and each planted bug is caught by one. */
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/cl_types.h"
+/* The simulator of the mount's leases and windows, and its planted bugs. */
 #include "csv/owner/mutant.h"
 #include "tests/sim/mount/sim.h"
+#include "tests/sim/seeds.h"
 
 #define MUTANT_SEEDS	    5000u
 #define FIRST_WINDOW_MUTANT 75
@@ -14,10 +10,7 @@
 int csv_mutant;
 
 /* From 86 on they are in the model of the owner and the clients. */
-static const struct {
-	int number;
-	const char *what;
-} mutants[] = {
+static const struct sim_mutant mutants[] = {
 	{ 60, "a new owner ignores the leases of the previous one" },
 	{ 61, "a lease is granted during a change" },
 	{ 62, "a node that keeps a recalled lease gets renewals" },
@@ -47,49 +40,31 @@ static const struct {
 	{ 87, "a recall is answered before the commit" },
 	{ 88, "a window that a recall has overtaken is used" },
 	{ 89, "the modification time is stored only at the commit" },
+	{ 0 },
 };
 
-/* The first seed with a violation, or 0. */
-static unsigned long search(unsigned long seeds, struct mount_counts *n, const char **ret_violation)
+static struct mount_counts n;
+
+static const char *run(unsigned long seed)
 {
-	for (unsigned long seed = 1; seed <= seeds; seed++) {
-		if (csv_mutant < FIRST_WINDOW_MUTANT && (*ret_violation = names_run(seed, n)))
-			return seed;
-		if ((!csv_mutant || csv_mutant >= FIRST_WINDOW_MUTANT) &&
-		    (*ret_violation = windows_run(seed, n)))
-			return seed;
-	}
-	return 0;
+	const char *violation = csv_mutant < FIRST_WINDOW_MUTANT ? names_run(seed, &n) : NULL;
+
+	if (violation || (csv_mutant && csv_mutant < FIRST_WINDOW_MUTANT))
+		return violation;
+	return windows_run(seed, &n);
+}
+
+static void counts_print(void)
+{
+	printf("%llu cache hits, %llu changes, %llu ignored recalls, %llu commits, %llu reads, "
+	       "%llu crashes\n",
+	       n.hits, n.changes, n.ignored, n.commits, n.reads, n.crashes);
 }
 
 int main(int argc, char **argv)
 {
-	unsigned long seed, seeds = argc == 3 ? strtoul(argv[2], NULL, 10) : 0;
-	struct mount_counts n = { 0 };
-	const char *violation = NULL;
-	int status = 0;
+	const struct sim_subject subject = { "mount",	  run,	   counts_print,
+					     &csv_mutant, mutants, MUTANT_SEEDS };
 
-	if (!seeds || strcmp(argv[1], "--seeds") != 0) {
-		fprintf(stderr, "usage: simulator --seeds N\n");
-		return 2;
-	}
-	if ((seed = search(seeds, &n, &violation))) {
-		printf("mount: seed %lu: %s\n", seed, violation);
-		return 1;
-	}
-	printf("mount: %lu seeds, 0 violations; %llu cache hits, %llu changes, %llu ignored "
-	       "recalls, "
-	       "%llu commits, %llu reads, %llu crashes\n",
-	       seeds, n.hits, n.changes, n.ignored, n.commits, n.reads, n.crashes);
-	for (size_t i = 0; i < CL_ARRAY_LEN(mutants); i++) {
-		csv_mutant = mutants[i].number;
-		seed = search(MUTANT_SEEDS, &n, &violation);
-		if (seed)
-			printf("mount mutant %d caught by seed %lu: %s: %s\n", csv_mutant, seed,
-			       mutants[i].what, violation);
-		else
-			printf("mount mutant %d NOT caught: %s\n", csv_mutant, mutants[i].what);
-		status |= !seed;
-	}
-	return status;
+	return sim_judge(&subject, sim_seeds_read(argc, argv));
 }
