@@ -101,6 +101,7 @@ struct cd_effect {
 	bool adopts;			    /* an import declares existing files to be the VM's disks */
 	int sector_bytes; /* of a new VHDX; 0: by the disk and its volume */
 	bool deleting;			    /* the VM goes */
+	bool migrates;		       /* from level 10: a guest waits for this effect, and was not saved by an operator */
 	uint64_t saving_ms;	       /* CLOCK_MONOTONIC before which its save cannot have begun */
 	char save_volume[CL_NAME_MAX]; /* volume of the first disk on one, or "" */
 	struct cd_lease lease;

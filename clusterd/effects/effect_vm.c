@@ -453,8 +453,8 @@ void cd_effect_vm_resume(struct cd_effect *fx)
 		return;
 	/* At once: a guest stands still until then.  It is refused to one that runs already. */
 	rc = cd_vmproc_call(fx->vm.name, "resume",
-				json_pack("{s:I s:o*}", "generation",
-					  (json_int_t)fx->effect.generation, "paused", paused ? json_true() : NULL),
+				json_pack("{s:I s:o* s:b}", "generation",
+					  (json_int_t)fx->effect.generation, "paused", paused ? json_true() : NULL, "migrated", fx->migrates),
 				START_MS, &result, &error);
 
 	if (rc == 0 && !paused)

@@ -292,6 +292,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->migration_compress = st->settings.migration_compress;
 		fx->map_mib = st->vms[e->vm].map_mib;
 		fx->grant_mib = st->vms[e->vm].grant_mib;
+		fx->migrates = st->level >= CORE_LEVEL_R4 && st->vms[e->vm].migration.phase && !st->vms[e->vm].power.save.step;
 		fx->saving_ms = cd->effects->saving_ms[e->vm];
 		for (uint8_t i = 0; i < fx->vm.disk_count; i++) {
 			if (fx->vm.disks[i].volume >= CORE_VOLUMES_MAX)

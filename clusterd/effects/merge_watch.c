@@ -47,7 +47,7 @@ struct core_command *cd_merge_watch_poll(struct cd_merge_watch *w, const struct 
 	const struct core_vm *vm = &st->vms[effect->vm];
 	struct core_command *cmd;
 
-	if (w->page->mbps != vm->merge.mbps) { /* the rate so far says nothing any more */
+	if (w->page->mbps != vm->merge.mbps) { /* the rate so far no longer applies */
 		w->page->mbps = vm->merge.mbps;
 		w->reported_ms += elapsed_ms;
 		w->reported_bytes = copied;

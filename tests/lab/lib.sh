@@ -128,3 +128,10 @@ refute() {
 	"${@:2}"
 	is 1 $? "not so: $1"
 }
+# operations_run PROGRAM ARGUMENT...: a program of tests/operations, which starts a lab of its own.
+operations_run() {
+	export LAB_NAME=${LAB_NAME:-holdfast}-t
+	trap '"$LAB" down' EXIT
+	make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
+	env -C "$BUILD_DIR" "$(realpath "$LAB_DIR/../operations/$1")" "${@:2}" || fail "see $BUILD_DIR/operations-logs"
+}

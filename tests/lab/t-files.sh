@@ -6,10 +6,4 @@
 # nodes, with Debian's kernel and real fencing.
 # shellcheck source=lib.sh
 . "$(dirname "$0")/lib.sh"
-operations=$(realpath "$LAB_DIR/../operations")
-export LAB_NAME=${LAB_NAME:-holdfast}-t
-trap '"$LAB" down' EXIT
-
-make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
-cd "$BUILD_DIR" || fail "no build directory"
-"$operations/filesystem.py" lab/stage --lab || fail "see $BUILD_DIR/operations-logs"
+operations_run filesystem.py lab/stage --lab

@@ -6,11 +6,5 @@
 # device-mapper and SCSI are real. OPERATIONS_SEEDS sets the number of random sequences.
 # shellcheck source=lib.sh
 . "$(dirname "$0")/lib.sh"
-operations=$(realpath "$LAB_DIR/../operations")
-export LAB_NAME=${LAB_NAME:-holdfast}-t
-trap '"$LAB" down' EXIT
-
-make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
-cd "$BUILD_DIR" || fail "no build directory"
-"$operations/run.py" --backend lab --seeds "${OPERATIONS_SEEDS:-1}" --steps 15 --faults 0.1 \
-	"$operations"/scripts/{dynamic-after-copy,convert}.ops || fail "see $BUILD_DIR/operations-logs"
+operations_run run.py --backend lab --seeds "${OPERATIONS_SEEDS:-1}" --steps 15 --faults 0.1 \
+	"$(realpath "$LAB_DIR/../operations")"/scripts/{dynamic-after-copy,convert}.ops

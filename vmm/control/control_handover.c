@@ -20,6 +20,7 @@
 #include "common/cl_log.h"
 #include "common/cl_tcp.h"
 #include "common/cl_time.h"
+#include "vmm/disks/arrival.h"
 #include "vmm/error.h"
 #include "vmm/handover.h"
 #include "vmm/migration/migrant_kvm.h"
@@ -78,6 +79,8 @@ int vmm_job_take_over(struct vmm_control *c, char **ret_error)
 	char word = 0;
 	int r = vmm_disks_prepare(c->vm, ret_error);
 
+	if (r == 0) /* the previous vmm ended any merge before it sent its descriptors */
+		vmm_arrival_pin(c->vm);
 	vmm_link_stream(&link, c->job.fd);
 	r = r ? r : vmm_recv(vmm_migrant_port(c->migrant), &link, &live, &c->received, ret_error);
 	if (r < 0)
@@ -85,6 +88,7 @@ int vmm_job_take_over(struct vmm_control *c, char **ret_error)
 	if (link.read(&link, &word, 1) < 0 || word != COMMIT)
 		return vmm_error(ret_error, ECANCELED, "the previous vmm keeps the VM");
 	open_ns = cl_now_ns();
+	vmm_arrival_defer(c->vm);
 	r = vmm_disks_open(c->vm, c->vm->config->generation, ret_error);
 	if (r < 0)
 		return r;

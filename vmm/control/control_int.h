@@ -117,7 +117,7 @@ struct job {
 	bool has_req;
 	struct cl_ctl_request req;
 	bool has_generation;
-	bool stay_paused; /* resume */
+	bool stay_paused, migrated; /* resume */
 	uint64_t generation;
 	int fd; /* SAVE: the file; LAYERS: one for memory, or -1; MIGRATE, BACKUP, TRANSFER, HAND_OVER, TAKE_OVER: the stream; the worker closes it; else -1 */
 	bool outline; /* SAVE */

@@ -23,6 +23,7 @@
 #include "common/cl_tcp.h"
 #include "common/cl_time.h"
 #include "vmm/control/reboot.h"
+#include "vmm/disks/arrival.h"
 #include "vmm/disks/disk_csv.h"
 #include "vmm/error.h"
 #include "vmm/migration/demand.h"
@@ -258,10 +259,8 @@ static void job_do_incoming(struct vmm_control *c)
 	phase_set(c, MOVE_COPYING);
 	cl_socket_timeout_set(fd, 0); /* if the source is gone, the stream ends */
 	/* The first bytes prove that the source has ended any merge.  It then waits for ACCEPT, and its guest runs on. */
-	if (prepared && poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, -1) == 1) {
-		vmm_csv_backing_pin(c->vm);
-		(void)disks_prepare(c->vm);
-	}
+	if (prepared && poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, -1) == 1)
+		vmm_arrival_pin(c->vm);
 	vmm_link_stream(&link, fd);
 	r = vmm_recv(vmm_migrant_port(c->migrant), &link, &live, &c->received, &error);
 	link_set(c, -1);
@@ -301,6 +300,20 @@ static void job_do_pause(struct vmm_control *c)
 	reply_ok(c, NULL);
 }
 
+/* No other job may meet a disk without its backing files. */
+static void arrival_end(struct vmm_control *c, enum vmm_state state, const char *reason)
+{
+	const bool deferred = vmm_arrival_is_due(c->vm);
+
+	if (!deferred)
+		job_over(c);
+	vmm_state_set(c->vm, state, reason);
+	if (!deferred)
+		return;
+	vmm_arrival_complete(c->vm);
+	job_over(c);
+}
+
 /* From paused, saved or ready.  From ready it first opens the disks with the new generation. */
 static void job_do_resume(struct vmm_control *c)
 {
@@ -309,6 +322,8 @@ static void job_do_resume(struct vmm_control *c)
 	char reason[200] = "resumed", *error = NULL;
 	int r;
 
+	if (came && c->job.migrated && !paused)
+		vmm_arrival_defer(c->vm);
 	if (came) {
 		r = paused ? vmm_migrant_clock(c->migrant) : 0; /* as a pause does, for a later save */
 		if (!r)
@@ -340,8 +355,7 @@ static void job_do_resume(struct vmm_control *c)
 			 (unsigned long long)(c->opened_us / 1000));
 		pthread_mutex_unlock(&c->lock);
 	}
-	job_over(c);
-	vmm_state_set(c->vm, paused ? VMM_PAUSED : VMM_RUNNING, paused ? "kept paused" : reason);
+	arrival_end(c, paused ? VMM_PAUSED : VMM_RUNNING, paused ? "kept paused" : reason);
 	reply_ok(c, came && !paused ? json_pack("{s:I}", "downtime_us", (json_int_t)c->stopped_us) : NULL);
 	vmm_csv_backing_claim(c->vm);
 }
@@ -637,8 +651,8 @@ static void job_do_take_over(struct vmm_control *c)
 		return;
 	}
 	link_set(c, -1);
-	job_over(c);
-	vmm_state_set(c->vm, VMM_RUNNING, "taken over");
+	arrival_end(c, VMM_RUNNING, "taken over");
+	vmm_csv_backing_claim(c->vm);
 }
 
 /* The job is over only after the stop, as of a hand-over. */

@@ -100,6 +100,7 @@ static void do_resume(struct vmm_control *c, struct cl_ctl_request req, const js
 	}
 	job.has_generation = gen != NULL;
 	job.stay_paused = json_is_true(json_object_get(msg, "paused"));
+	job.migrated = json_is_true(json_object_get(msg, "migrated"));
 	job.generation = gen ? (uint64_t)json_integer_value(gen) : 0;
 	if (state == VMM_RUNNING && !gen) {
 		vmm_space_retry(c->vm);

@@ -4,7 +4,7 @@
  * (offer.c).
  *
  *   COPYING   the guest runs
- *   HOLDING   no request is taken from the guest's queue any more; what is under way ends, and the last few MiB are copied
+ *   HOLDING   no request is taken from the guest's queue; what is under way ends, and the last few MiB are copied
  *   SAME      both disks have the same bytes, stable, and the guest still waits: somebody has to say which one it goes on with
  *   FAILED    the guest goes on with its disk
  *

@@ -126,6 +126,7 @@ struct vmm_disk {
 	bool holds_image;
 	uint64_t truncated_bytes; /* a shrink to this size has succeeded; the image takes it and sets 0 */
 	uint64_t extension_ms;	  /* of an image: since when writes have waited for the volume's owner to extend the file; 0: none do */
+	uint64_t backing_due_ms;  /* of an image: since when its backing files are to be opened (arrival.h); 0: they are open */
 	bool compacting;	  /* has I/O in flight that no device waits for */
 	unsigned background;	  /* requests of change tracking in flight */
 	/* The logical block size, 512 or 4096.  A file emulates smaller requests (sectors.h). */

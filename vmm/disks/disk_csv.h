@@ -26,11 +26,12 @@ void vmm_csv_free(struct vmm_csv *csv);
  * (state VMM_DISK_OPEN).  Their open() then costs nothing, and vmm_csv_backing_claim() must follow it.  Both block.
  */
 void vmm_csv_backing_pin(struct vmm *vm);
+/* Takes any disk.  dev_lock held. */
+bool vmm_disk_csv_pinned(const struct vmm_disk *disk);
 /* Opens the pinned files exclusively while the guest runs. */
 void vmm_csv_backing_claim(struct vmm *vm);
 /* Why writes to this file find no space, for the administrator.  Takes any disk.  dev_lock held. */
 const char *vmm_disk_no_space_cause(const struct vmm_disk *file);
-#define VMM_CAUSE_FILE_SYSTEM "no space on the file system"
 /* The next open gives up early, because events of the VM's other disks wait meanwhile. */
 void vmm_disk_csv_hurry(struct vmm_disk *disk);
 /* Without a volume it is empty.  Once the I/O thread runs: with dev_lock held. */

@@ -83,10 +83,10 @@ int vmm_image_load(struct image_disk *d, unsigned flags, struct img **ret_img)
 	pthread_mutex_unlock(&d->vm->dev_lock);
 	/* Only a start validates whole tables.  Every other open may be part of a pause. */
 	flags |= IMG_LAZY | (d->opens || d->incoming ? 0 : IMG_CHECK);
-	r = flags & IMG_WRITE && !d->opens ? new_make(d, &made) : 0;
+	r = flags & IMG_WRITE && !d->opens && !d->disk.backing_due_ms ? new_make(d, &made) : 0;
 	r = r < 0 ? r : img_open(&d->below.file, d->format, flags, &img);
 	/* A parent without an image is a raw disk, which has no id. */
-	if (r == 0 && parent && parent->file)
+	if (r == 0 && parent && parent->file && !d->disk.backing_due_ms)
 		r = img_parent_set(img, ((const struct image_disk *)parent)->img);
 	if (r < 0)
 		img_close(img);
@@ -113,6 +113,12 @@ void vmm_image_adopt(struct image_disk *d, struct img *img)
 	d->disk.align_bytes = f->sector_bytes;
 }
 
+void vmm_image_parent_rename(struct image_disk *d)
+{
+	if (d->parent_name[0] && img_parent_rename(d->img, d->parent_name) < 0)
+		cl_warning("image: cannot record the name of the backing file %s: %s", d->parent_name, d->below.file.error);
+}
+
 /* The file and the backing image are open. */
 static int layer_open(struct image_disk *d, char **ret_error)
 {
@@ -137,7 +143,23 @@ static int layer_open(struct image_disk *d, char **ret_error)
 			ret_error, EOPNOTSUPP,
 			"image: differencing disks are not supported on a volume; merge the "
 			"parent with hfimg convert");
+	if (d->opens == 1 && !d->incoming)
+		vmm_image_parent_rename(d);
 	return 0;
+}
+
+/* False also for a blank overlay, which is formatted from its backing file. */
+static bool opens_alone(struct image_disk *d)
+{
+	char *ignored = NULL;
+
+	if (d->disk.backing_due_ms && layer_open(d, &ignored) < 0) {
+		pthread_mutex_lock(&d->vm->dev_lock);
+		d->disk.backing_due_ms = 0;
+		pthread_mutex_unlock(&d->vm->dev_lock);
+	}
+	free(ignored);
+	return d->disk.backing_due_ms;
 }
 
 int vmm_image_open(struct vmm_disk *disk, uint64_t generation, unsigned parents, char **ret_error)
@@ -148,10 +170,12 @@ int vmm_image_open(struct vmm_disk *disk, uint64_t generation, unsigned parents,
 	if (!disk->file)
 		return disk->ops->open(disk, generation, ret_error);
 	r = disk->file->ops->open(disk->file, generation, ret_error);
-	if (r == 0 && disk->parent && parents)
-		r = vmm_image_open(disk->parent, generation, parents - 1, ret_error);
-	if (r == 0 && !d->opened_ahead)
-		r = layer_open(d, ret_error);
+	if (r == 0 && !opens_alone(d)) {
+		if (disk->parent && parents)
+			r = vmm_image_open(disk->parent, generation, parents - 1, ret_error);
+		if (r == 0 && !d->opened_ahead)
+			r = layer_open(d, ret_error);
+	}
 	if (r < 0)
 		return r;
 	d->opened_ahead = false;
@@ -400,7 +424,7 @@ static int parents_new(struct vmm *vm, struct vmm_uring *ring, const struct vmm_
 	return r;
 }
 
-static void parent_name_set(struct image_disk *d, const char *path)
+void vmm_image_parent_name_set(struct image_disk *d, const char *path)
 {
 	const char *slash = strrchr(path, '/');
 
@@ -434,7 +458,7 @@ static int volume_parents_new(struct vmm *vm, struct vmm_uring *ring, const stru
 		else
 			child->parent = file;
 		if (child->file)
-			parent_name_set((struct image_disk *)child, c->parents[i]);
+			vmm_image_parent_name_set((struct image_disk *)child, c->parents[i]);
 		child = r == 0 ? child->parent : child;
 	}
 	free(p);
@@ -453,7 +477,7 @@ int vmm_disk_image_push(struct vmm *vm, struct vmm_disk *file, const char *path,
 	pthread_mutex_unlock(&vm->dev_lock);
 	if (r < 0)
 		return r;
-	parent_name_set((struct image_disk *)disk, name);
+	vmm_image_parent_name_set((struct image_disk *)disk, name);
 	disk->may_discard = below->may_discard; /* its guest was told so */
 	disk->parent = below;
 	r = vmm_disk_image_finish(below, ret_error);

@@ -359,7 +359,7 @@ static int csv_open(struct vmm_disk *disk, uint64_t generation, char **ret_error
 	if (disk->state == VMM_DISK_FENCED)
 		return vmm_error(ret_error, EBADE, "disk %s of volume %s: fenced", d->path, d->volume);
 	pthread_mutex_lock(&d->csv->vm->dev_lock);
-	d->claim_due = !disk->generation && d->handle && csv_disk_pinned(d->handle);
+	d->claim_due = (!disk->generation || d->claim_due) && vmm_disk_csv_pinned(disk);
 	pthread_mutex_unlock(&d->csv->vm->dev_lock);
 	r = d->claim_due ? 0 : opened(d, generation);
 	d->open_ms = OPEN_TIMEOUT_MS;
@@ -503,7 +503,7 @@ static void chain_pin(struct vmm_disk *disk, uint64_t end_ms)
 		vmm_udisk_opened(&d->u, 0);
 	library_give(d->csv);
 	if (r < 0 && r != -EOPNOTSUPP)
-		cl_notice("disk %s/%s will be opened during the pause: %s", d->volume, d->path, strerror(-r));
+		cl_notice("disk %s/%s cannot be opened before the pause: %s", d->volume, d->path, strerror(-r));
 	free(error);
 }
 
@@ -542,12 +542,19 @@ const char *vmm_disk_no_space_cause(const struct vmm_disk *file)
 	const struct csv_vdisk *d = (const struct csv_vdisk *)file;
 
 	if (file->ops->open != csv_open) /* a mirror replaces the table */
-		return VMM_CAUSE_FILE_SYSTEM;
+		return "no space on the file system";
 	if (d->extender.refusal == -EFBIG || d->extender.refusal == -E2BIG)
 		return "too many extents in the file";
 	if (d->extender.refusal || !d->handle || csv_disk_mode_get(d->handle) != CSV_DISK_DIRECT)
 		return "no space on the file system or LUN";
 	return "no space on the thin LUN or share";
+}
+
+bool vmm_disk_csv_pinned(const struct vmm_disk *disk)
+{
+	const struct csv_vdisk *d = (const struct csv_vdisk *)disk;
+
+	return disk->ops->open == csv_open && d->handle && csv_disk_pinned(d->handle);
 }
 
 const char *vmm_disk_csv_path(const struct vmm_disk *disk)

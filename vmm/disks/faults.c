@@ -44,7 +44,7 @@ struct disk_faults {
 	char text[400];		     /* of the last error */
 	bool news;		     /* an error has to be reported */
 	bool no_space;		     /* as last reported */
-	struct vmm_silence silence, extension;
+	struct vmm_silence silence, extension, backing;
 };
 
 /* All under dev_lock. */
@@ -172,8 +172,7 @@ static void on_news(void *arg, struct vmm_disk *disk, enum vmm_udisk_news news)
 		return;
 	f->disks[i].no_space = full_file(vm->disks[i]);
 	vmm_disk_name(vm, i, name, sizeof(name));
-	if (f->disks[i].no_space &&
-	    strcmp(vmm_disk_no_space_cause(disk), VMM_CAUSE_FILE_SYSTEM) == 0)
+	if (f->disks[i].no_space && !vmm_disk_csv_path(disk)[0])
 		cl_warning("disk %s: the file system is full: the guest is paused until there is space",
 			   name);
 	else if (f->disks[i].no_space)
@@ -239,9 +238,12 @@ static void on_sample(void *arg, uint32_t events)
 
 		disk_sample(vm->disks[i], &d->silence);
 		vmm_silence_sample(&d->extension, extension_ms != 0, extension_ms);
-		if ((d->silence.silent || d->extension.silent) && !f->storage[0])
+		vmm_silence_sample(&d->backing, vm->disks[i]->backing_due_ms != 0, vm->disks[i]->backing_due_ms);
+		if ((d->silence.silent || d->extension.silent || d->backing.silent) && !f->storage[0])
 			(void)snprintf(f->storage, sizeof(f->storage), "disk %s %s", vmm_disk_name(vm, i, name, sizeof(name)),
-				       d->silence.silent ? "does not respond" : "waits for the volume's owner");
+				       d->silence.silent ? "does not respond" :
+				       d->backing.silent ? "waits for its backing files; see the vmm's log" :
+							   "waits for the volume's owner");
 	}
 	if (!f->storage[0] && vmm_guard_revoked(vm->guard))
 		(void)snprintf(f->storage, sizeof(f->storage), "the VM's sanlock lease has expired");

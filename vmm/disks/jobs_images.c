@@ -364,7 +364,8 @@ static enum image_job background_begin(struct image_disk *d)
 		page_read(d, &load);
 		return JOB_PRELOAD;
 	}
-	if (d->fills.first || !vmm_compaction_begin(d))
+	/* After a truncation, a migration's destination would load all extents in the pause. */
+	if (d->fills.first || is_migrating(d->vm) || !vmm_compaction_begin(d))
 		return JOB_NONE;
 	d->move_waits = vmm_image_moving_parts(d);
 	return JOB_COMPACTION;

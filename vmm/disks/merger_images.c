@@ -177,7 +177,7 @@ bool vmm_merger_poll(struct vmm_merger *m, uint32_t mbps)
 	return continues;
 }
 
-/* Makes a file stable and read-only again: the guest's flushes will not reach it any more. */
+/* Makes a file stable and read-only again: the guest's flushes no longer reach the file. */
 static int backing_close(struct vmm_merger *m, struct vmm_disk *disk, char **ret_error)
 {
 	struct vmm_image_file raw;
@@ -225,6 +225,8 @@ static int middle_remove(struct vmm_merger *m, char **ret_error)
 	m->child->parent = m->lower;
 	img_parent_replace(image_of(m->child)->img, lower);
 	pthread_mutex_unlock(&m->vm->dev_lock);
+	vmm_image_parent_name_set(image_of(m->child), vmm_disk_csv_path(vmm_disk_io(m->lower)));
+	vmm_image_parent_rename(image_of(m->child));
 	return 0;
 }
 

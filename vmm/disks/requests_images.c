@@ -118,6 +118,8 @@ void vmm_image_ready(void *arg, uint32_t events)
 	uint64_t count;
 
 	(void)!read(d->ready_fd, &count, sizeof(count));
+	if (!d->disk.backing_due_ms)
+		vmm_image_works_resume(&d->unbacked, 0);
 	/* Without a request, the worker may be replacing images of the chain. */
 	if (d->ready.first)
 		vmm_image_tables_limit(d);
@@ -318,15 +320,18 @@ static int wait_in(struct queue *q, struct work *w)
 static int piece_read(struct work *w, uint64_t offset, uint64_t len)
 {
 	struct image_disk *d = w->d;
-	const uint64_t below = d->disk.parent ? d->disk.parent->size_bytes : 0;
 	struct img_extent e;
 	const int r = vmm_disk_image_map(&d->disk, offset, len, &e, &w->page);
+	uint64_t below;
 
 	if (r < 0)
 		return r;
 	if (e.where == IMG_HERE)
 		return part_send(w, d->disk.file, e.len_bytes, e.file_offset_bytes, false);
-	if (e.where == IMG_PARENT && offset < below)
+	if (e.where == IMG_PARENT && d->disk.backing_due_ms)
+		return wait_in(&d->unbacked, w);
+	below = e.where == IMG_PARENT && d->disk.parent ? d->disk.parent->size_bytes : 0;
+	if (offset < below)
 		return backing_read(w, e.len_bytes < below - offset ? e.len_bytes : below - offset, offset);
 	zeros_give(w, e.len_bytes);
 	return 0;
@@ -346,6 +351,8 @@ static int change_admit(struct work *w, uint64_t offset)
 
 static int fill_await(struct work *w, uint64_t write_bytes)
 {
+	if (w->d->disk.backing_due_ms) /* a fill may copy from the backing files */
+		return wait_in(&w->d->unbacked, w);
 	w->fill_bytes = write_bytes;
 	return vmm_image_reserve_adopt(w->d) ? 0 : wait_in(&w->d->fills, w);
 }
@@ -389,6 +396,8 @@ static int piece_drop(struct work *w, uint64_t offset, uint64_t len)
 	uint64_t alike = len, done = 0;
 	int r;
 
+	if (d->disk.backing_due_ms)
+		return wait_in(&d->unbacked, w);
 	if (!img_is_thin(d->img))
 		return rest_drop(w, offset, len);
 	if (offset % block || (len < block && offset + len < d->disk.size_bytes))

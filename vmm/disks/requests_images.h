@@ -53,7 +53,7 @@ struct image_disk {
 	struct vmm_image_file below;
 	struct img *img;
 	uint64_t opens; /* how often img was replaced */
-	bool keeps_id;	/* an empty layer still stands on it */
+	bool keeps_id;	/* an empty overlay still has this image as its parent */
 	bool incoming;	/* the source of a migration has validated the image */
 	bool opened_ahead;
 	char parent_name[NAME_MAX + 1]; /* for people: what a new image says of its parent */
@@ -64,6 +64,7 @@ struct image_disk {
 	struct queue fills, flushes, committed, ready;
 	struct queue delayed;	/* by a move, or until a commit has freed memory */
 	struct queue frozen;	/* until the node has a lease again */
+	struct queue unbacked;	/* until the backing files are open */
 	LIST_HEAD(, part) sent; /* the parts under way */
 	LIST_HEAD(, table_read) table_reads;
 	uint64_t damaged_key; /* + 1, of the last page that was reported */
@@ -107,6 +108,9 @@ int vmm_image_open(struct vmm_disk *disk, uint64_t generation, unsigned parents,
 int vmm_image_load(struct image_disk *d, unsigned flags, struct img **ret_img);
 /* Closes d->img, and goes on with img.  No job runs, and no write.  dev_lock held. */
 void vmm_image_adopt(struct image_disk *d, struct img *img);
+void vmm_image_parent_name_set(struct image_disk *d, const char *path);
+/* Records parent_name in an idle overlay, for other programs.  Blocking. */
+void vmm_image_parent_rename(struct image_disk *d);
 /* Returns r, with the image's last error in ret_error. */
 int vmm_image_failed(struct image_disk *d, int r, const char *what, char **ret_error);
 

@@ -189,7 +189,7 @@ int vmm_image_hole_find(struct vmm_disk *disk, uint64_t offset, uint64_t *len,
 		if (r < 0)
 			return r;
 		*len = e.len_bytes;
-		if (e.where != IMG_PARENT)
+		if (e.where != IMG_PARENT || disk->backing_due_ms)
 			return e.where == IMG_ZERO;
 	}
 	return disk != NULL;

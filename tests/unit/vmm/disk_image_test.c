@@ -16,6 +16,7 @@
 #include "common/cl_table_memory.h"
 #include "images/chain.h"
 #include "tests/unit/unit.h"
+#include "vmm/disks/arrival.h"
 #include "vmm/disks/disk_image.h"
 #include "vmm/machine.h"
 #include "vmm/vm_config.h"
@@ -38,7 +39,7 @@ static struct vmm_uring *ring;
 static struct slot slots[ZONES];
 static uint8_t *shadow;
 static unsigned n_done, n_wrong;
-static bool fixed;
+static bool fixed, arrives;
 static uint64_t seed = 7;
 
 static uint64_t any(uint64_t below)
@@ -172,6 +173,26 @@ static void frozen(struct vmm_disk *disk, const char *path)
 	settled(disk);
 }
 
+/* Requests of each kind meet a disk whose backing files are not open yet. */
+static void unbacked(struct vmm_disk *disk)
+{
+	char *error = NULL;
+
+	CU_ASSERT(disk->backing_due_ms && disk->parent->state == VMM_DISK_CLOSED);
+	for (bool all_wait = false; !all_wait; (void)poll(NULL, 0, 5)) {
+		pthread_mutex_lock(&vm.dev_lock);
+		all_wait = busy() == ZONES;
+		for (unsigned i = 0; i < ZONES; i++) {
+			n_wrong += disk->ops->is_hole(disk, (uint64_t)i * ZONE_BYTES, 512);
+			if (!slots[i].busy)
+				request(disk, i);
+		}
+		pthread_mutex_unlock(&vm.dev_lock);
+	}
+	CU_ASSERT_EQUAL_FATAL(vmm_arrival_disk_complete(disk, &error), 0);
+	settled(disk);
+}
+
 static struct vmm_disk *open_disk(const char *path, char **ret_error)
 {
 	static struct vmm_config_disk c;
@@ -182,6 +203,8 @@ static struct vmm_disk *open_disk(const char *path, char **ret_error)
 	CU_ASSERT_EQUAL_FATAL(vmm_disk_file_new(ring, &c, on_fenced, &vm, &file, ret_error), 0);
 	if (vmm_disk_image_new(&vm, ring, &c, file, on_fenced, &disk, ret_error) < 0)
 		return NULL;
+	if (arrives)
+		vmm_arrival_disk_defer(disk);
 	if (disk->ops->open(disk, 1, ret_error) == 0)
 		return disk;
 	disk->ops->free(disk);
@@ -215,6 +238,8 @@ static void run(const char *path)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(disk);
 	CU_ASSERT_EQUAL(disk->size_bytes, DISK_BYTES);
 	CU_ASSERT_EQUAL_FATAL(vmm_io_start(vm.io, NULL), 0);
+	if (arrives)
+		unbacked(disk);
 	frozen(disk, path);
 	play(disk);
 	CU_ASSERT_EQUAL(n_wrong, 0);
@@ -270,9 +295,11 @@ static void child(void)
 
 	memcpy(before, shadow, DISK_BYTES);
 	image_make("image_test.avhdx", IMG_VHDX, "image_test.vhdx");
+	arrives = true;
 	run("image_test.avhdx");
 	image_make("image_test.aqcow", IMG_QCOW2, "image_test.avhdx");
 	run("image_test.aqcow");
+	arrives = false;
 	run("image_test.aqcow");
 	(void)unlink("image_test.aqcow");
 	memcpy(shadow, before, DISK_BYTES);
