@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The workloads of bench/csv, each of which prints its rate, and its report."""
+"""The workloads of bench/csv, each of which prints its rates, and its report."""
 import collections
 import math
 import mmap
@@ -11,9 +11,10 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from typing import Callable
+from typing import Callable, Iterator
 
 MIB, PAGE, THREADS, SECONDS = 1 << 20, 4096, 4, 3
+TURN_MIB, TURN_FILES = 8, 50
 SYSTEMS = "holdfast", "raw", "gfs2", "ocfs2", "nfs"
 GOALS: dict[str, dict[str, float]] = {
     "overwrite": {"raw": 0.85}, "new-file": {"raw": 0.7}, "random-3": {"gfs2": 1, "nfs": 2},
@@ -27,24 +28,14 @@ def direct(path: str, block_bytes: int) -> tuple[int, mmap.mmap]:
     return os.open(path, os.O_RDWR | os.O_CREAT | os.O_DIRECT), block
 
 
-def write(path: str, mib: int, threads: int = 1) -> float:
-    fd, block = direct(path, MIB // threads)
+def parallel(path: str, mib: int) -> float:
+    fd, block = direct(path, MIB // (2 * THREADS))
     began = time.monotonic()
-    with ThreadPoolExecutor(threads) as pool:
+    with ThreadPoolExecutor(2 * THREADS) as pool:
         done = sum(pool.map(lambda at: os.pwrite(fd, block, at), range(0, mib * MIB, len(block))))
     os.fsync(fd)
     os.close(fd)
     return done / MIB / (time.monotonic() - began)
-
-
-def new(path: str, mib: int) -> float:
-    rate = write(path, mib)
-    os.unlink(path)
-    return rate
-
-
-def parallel(path: str, mib: int) -> float:
-    return write(path, mib, 2 * THREADS)
 
 
 def scattered(path: str, mib: int) -> float:
@@ -61,15 +52,38 @@ def scattered(path: str, mib: int) -> float:
         return sum(pool.map(work, range(THREADS))) / PAGE / SECONDS
 
 
-def files(directory: str, count: int) -> float:
-    names, began = [f"{directory}/f{i}" for i in range(count)], time.monotonic()
-    for name in names:
-        os.close(os.open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL))
-    for name in names:
-        os.stat(name)
-    for name in names:
-        os.unlink(name)
-    return count / (time.monotonic() - began)
+def write(path: str, mib: int) -> Iterator[None]:
+    fd, block = direct(path, MIB)
+    for at in range(mib):
+        if at % TURN_MIB == 0:
+            yield
+        assert os.pwrite(fd, block, at * MIB) == MIB
+    os.fsync(fd)
+    os.close(fd)
+
+
+def create(name: str) -> None:
+    os.close(os.open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL))
+
+
+def files(directory: str, count: int) -> Iterator[None]:
+    calls: list[Callable[[str], object]] = [create, os.stat, os.unlink]
+    for call in calls:
+        for i in range(count):
+            if i % TURN_FILES == 0:
+                yield
+            call(f"{directory}/f{i}")
+
+
+def in_turns(loads: list[Iterator[None]]) -> list[float]:
+    """The seconds of each load. All have the same number of turns."""
+    seconds, ended = [0.0] * len(loads), False
+    while not ended:
+        for index, load in enumerate(loads):
+            began = time.monotonic()
+            ended = bool(next(load, True))
+            seconds[index] += time.monotonic() - began
+    return seconds
 
 
 def locks(path: str, count: int) -> float:
@@ -114,10 +128,14 @@ def report(path: str) -> None:
 
 
 LOADS: dict[str, Callable[[str, int], float]] = {
-    "write": write, "new": new, "parallel": parallel, "random": scattered, "files": files,
-    "locks": locks, "stall": stall}
+    "parallel": parallel, "random": scattered, "locks": locks, "stall": stall}
+TURN_LOADS: dict[str, Callable[[str, int], Iterator[None]]] = {"write": write, "files": files}
 
 if sys.argv[1] == "report":
     report(sys.argv[2])
+elif sys.argv[1] in TURN_LOADS:
+    AMOUNT = int(sys.argv[-1])
+    print(*(f"{AMOUNT / spent:.2f}" for spent in in_turns(
+        [TURN_LOADS[sys.argv[1]](place, AMOUNT) for place in sys.argv[2:-1]])))
 else:
     print(f"{LOADS[sys.argv[1]](sys.argv[2], int(sys.argv[3])):.2f}")
