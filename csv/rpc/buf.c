@@ -4,6 +4,12 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+
+#define BUF_BYTES (CSV_BUF_BYTES + CSV_RPC_HEADER_BYTES)
+#define HUGE_PAGE (2u << 20)
+
+_Static_assert(BUF_BYTES <= HUGE_PAGE, "a buffer fits one huge page");
 
 static __thread void *bufs[CSV_BUF_COUNT];
 static pthread_key_t bufs_key;
@@ -23,12 +29,23 @@ static void bufs_init(void)
 		abort();
 }
 
+/* A write from a huge page is pinned in one step, and reaches the block layer as one segment. */
+static void *buf_new(bool huge)
+{
+	void *buf;
+
+	if (posix_memalign(&buf, huge ? HUGE_PAGE : 4096, huge ? HUGE_PAGE : BUF_BYTES))
+		abort();
+	if (huge)
+		(void)madvise(buf, HUGE_PAGE, MADV_HUGEPAGE);
+	return buf;
+}
+
 void *csv_thread_buf(enum csv_buf which)
 {
 	if (!bufs[which]) {
 		pthread_once(&bufs_once, bufs_init);
-		if (posix_memalign(&bufs[which], 4096, CSV_BUF_BYTES + CSV_RPC_HEADER_BYTES))
-			abort();
+		bufs[which] = buf_new(which == CSV_BUF_FUSE);
 		pthread_setspecific(bufs_key, bufs);
 	}
 	return bufs[which];
