@@ -101,17 +101,18 @@ must vm delete web --keep-disks
 on n1 cp /root/layer $V/moved.vhdx.1.aqcow || fail "cp"
 ctl n1 config import /root/monday.json | grep "unknown checkpoint file" || fail "the import does not warn"
 wait_for 120 "the VM is defined" is_stopped web
-for suffix in avhdx aqcow; do
-	on n1 sh -c "mv $V/moved.vhdx.1.* $V/moved.vhdx.1.$suffix" || fail "mv"
+# Each attempt at a checkpoint takes the next number, and must not replace a file that has this number.
+for suffix in 1.avhdx 2.aqcow; do
+	on n1 sh -c "mv $V/moved.vhdx.1.* $V/moved.vhdx.$suffix" || fail "mv"
 	fails_with "unknown checkpoint file" n1 vm start web --timeout 600
 	must vm stop web
 	fails_with "unknown checkpoint file" n1 vm export web /root/away2
 	fails_with "unknown checkpoint file" n1 vm checkpoint create web wednesday --timeout 600
-	on n1 cmp /root/layer $V/moved.vhdx.1.$suffix || fail "the unknown layer was changed"
+	on n1 cmp /root/layer $V/moved.vhdx.$suffix || fail "the unknown layer was changed"
 done
-on n1 hfimg layer-merge $V/moved.vhdx.1.aqcow $V/moved.vhdx || fail "hfimg layer-merge"
+on n1 hfimg layer-merge $V/moved.vhdx.2.aqcow $V/moved.vhdx || fail "hfimg layer-merge"
 has_all_writes vhdx $V/moved.vhdx
-on n1 rm $V/moved.vhdx.1.aqcow
+on n1 rm $V/moved.vhdx.2.aqcow
 start web
 stop web
 must vm delete web
