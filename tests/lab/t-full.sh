@@ -49,7 +49,7 @@ has_event n1 SPACE_BACK n3 || fail "no event of the room"
 
 say "full: the first write that fails costs the reserve, and the cluster goes on"
 fill 0
-write_all() { for _ in 1 2 3 4 5; do ctl n1 vm create "x$RANDOM" --kernel /bin/true --memory 64M > /dev/null; done; says "$(reason SPACE_NONE)"; }
+write_all() { for _ in 1 2 3 4 5; do ctl n1 vm create "x$RANDOM" --kernel /lab-boot/vmlinuz-guest --memory 64M > /dev/null; done; says "$(reason SPACE_NONE)"; }
 wait_for 120 "n1 is told" write_all
 is up "$(node_state n1 n3)" "n3 takes part all the same"
 on n3 test ! -e $V/reserve || fail "the reserve is there still"
