@@ -88,7 +88,7 @@ def crowded(c):
     assert not c.replica(DR, "settled")["dropped_points"]
     fill(c, DR, VOLUME, reserve // 2)
     overwrite(g, 2, 16)
-    c.announced(DR, "REPLICA_POINTS_DROPPED")
+    c.announced(DR, "REPLICA_POINTS_DROPPED", "settled")
     assert c.replica(DR, "settled")["oldest_ms"] != oldest
     c.shell(DR, f"rm {VOLUME}/ballast.*")
     newcomer = Existing(c, "newcomer")
