@@ -135,9 +135,9 @@ int img_parent_note(struct img *img, const struct img_make *make)
 	return img->ops->parent_note(img, make);
 }
 
-int img_parent_rename(struct img *img, const char *name)
+int img_parent_rename(struct img *img, const char *name, enum img_format format)
 {
-	return img->ops->parent_rename ? img->ops->parent_rename(img, name) : 0;
+	return img->ops->parent_rename ? img->ops->parent_rename(img, name, format) : 0;
 }
 
 int img_id_renew(struct img *img, const uint8_t id[IMG_GUID_BYTES])

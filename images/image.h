@@ -164,10 +164,10 @@ int img_resize(struct img *img, uint64_t size_bytes);
 /* Where the parent is: the parent's members of make. */
 int img_parent_note(struct img *img, const struct img_make *make);
 /*
- * Of an overlay: records the backing file's new name, which also tells the format.  The image may be open read-only, and stays usable.
+ * Of an overlay: records the backing file's new name and format.  The image may be open read-only, and stays usable.
  * No job runs.  Other images are left alone.  Blocking.
  */
-int img_parent_rename(struct img *img, const char *name);
+int img_parent_rename(struct img *img, const char *name, enum img_format format);
 /* The content will change: children know it by that id from now on.  A VHD's id never changes.
  * Blocking. */
 int img_id_renew(struct img *img, const uint8_t id[IMG_GUID_BYTES]);

@@ -30,7 +30,7 @@ struct img_ops {
 	int (*unpack)(struct img *img, void *data, size_t len_bytes, uint64_t offset_bytes);
 	int (*resize)(struct img *img, uint64_t size_bytes);
 	int (*parent_note)(struct img *img, const struct img_make *make);
-	int (*parent_rename)(struct img *img, const char *name); /* may be NULL */
+	int (*parent_rename)(struct img *img, const char *name, enum img_format format); /* may be NULL */
 	int (*id_renew)(struct img *img,
 			const uint8_t id[IMG_GUID_BYTES]); /* NULL: it has none that changes */
 	void (*free)(struct img *img);

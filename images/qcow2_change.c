@@ -130,9 +130,9 @@ int qcow2_parent_note(struct img *img, const struct img_make *make)
 }
 
 /* After another program's write, our header would claim checksums that are outdated. */
-int qcow2_parent_rename(struct img *img, const char *name)
+int qcow2_parent_rename(struct img *img, const char *name, enum img_format format)
 {
-	struct img_facts parent = { .format = img_format_named(name) };
+	struct img_facts parent = { .format = format };
 	uint8_t id_next[IMG_GUID_BYTES];
 
 	if (!((struct qcow2 *)img)->summed || strcmp(img->facts.parent_name, name) == 0)

@@ -115,7 +115,7 @@ void vmm_image_adopt(struct image_disk *d, struct img *img)
 
 void vmm_image_parent_rename(struct image_disk *d)
 {
-	if (d->parent_name[0] && img_parent_rename(d->img, d->parent_name) < 0)
+	if (d->parent_name[0] && img_parent_rename(d->img, d->parent_name, img_format_named(d->parent_name)) < 0)
 		cl_warning("image: cannot record the name of the backing file %s: %s", d->parent_name, d->below.file.error);
 }
 
