@@ -23,6 +23,7 @@ clusterd_core_sources = \
 	clusterd/core/node/address.c clusterd/core/node/csvd_lost.c clusterd/core/node/device.c clusterd/core/node/device.h \
 	clusterd/core/node/hold.c clusterd/core/node/hold.h clusterd/core/node/isolated.c clusterd/core/node/keys.c clusterd/core/node/leave.c clusterd/core/node/loss.c clusterd/core/node/partial.c \
 	clusterd/core/node/loss.h clusterd/core/node/node.c clusterd/core/node/power.c clusterd/core/node/powered.c \
+	clusterd/core/node/fast.c clusterd/core/node/fast.h clusterd/core/node/fast_mode.c \
 	clusterd/core/node/quarantine.c clusterd/core/node/shutdown.c clusterd/core/node/shutdown.h \
 	clusterd/core/node/remove.c clusterd/core/node/storage.c clusterd/core/node/watchdog.c clusterd/core/node/who.c \
 	clusterd/core/vm/attach.c clusterd/core/vm/attach.h clusterd/core/vm/balance.c clusterd/core/vm/balance.h clusterd/core/vm/checkpoint.c clusterd/core/vm/layer_files.c clusterd/core/vm/settings/platform.h clusterd/core/vm/settings/platform.c clusterd/core/vm/settings/slots.c clusterd/core/vm/settings/slots.h \

@@ -210,6 +210,11 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	case CORE_CMD_ANSWERED:
 		core_hold_said(st, cmd);
 		break;
+	case CORE_CMD_FAST_FACTS:
+	case CORE_CMD_FAST_REPORT:
+	case CORE_CMD_FAST_SUSPECT:
+		core_fast_apply(st, cmd);
+		break;
 	case CORE_CMD_TICK:
 		tick(st, cmd);
 		break;
@@ -277,6 +282,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 		break;
 	}
 	reconcile(st);
+	core_fast_reconcile(st);
 	core_tasks_reconcile(st, cmd);
 	if (st->vm_count >= IDLE_FROM_VMS)
 		core_idle_update(st);

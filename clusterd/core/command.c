@@ -710,6 +710,23 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_u64(c, &cmd->generation);
 		code_text(c, cmd->text);
 		break;
+	case CORE_CMD_FAST_FACTS:
+		code_node(c, &cmd->node, false);
+		code_u32(c, &cmd->incarnation);
+		code_u8(c, &cmd->level);
+		code_u64(c, &cmd->generation);
+		break;
+	case CORE_CMD_FAST_REPORT:
+		code_node(c, &cmd->node, false);
+		code_node(c, &cmd->peer, false);
+		code_u32(c, &cmd->incarnation);
+		code_u32(c, &cmd->delta_ms);
+		break;
+	case CORE_CMD_FAST_SUSPECT:
+		code_node(c, &cmd->node, false);
+		code_node(c, &cmd->peer, false);
+		code_bool(c, &cmd->force);
+		break;
 	case CORE_CMD_WATCHDOG:
 		code_node(c, &cmd->node, false);
 		code_u32(c, &cmd->incarnation);

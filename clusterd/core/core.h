@@ -28,6 +28,7 @@
 #include "clusterd/core/edits.h"
 #include "clusterd/core/network/network.h"
 #include "clusterd/core/node/device.h"
+#include "clusterd/core/node/fast.h"
 #include "clusterd/core/notice.h"
 #include "clusterd/core/objects.h"
 #include "clusterd/core/protect/protect.h"
@@ -239,6 +240,7 @@ struct core_state {
 	uint8_t device_count; /* high-water mark */
 	struct core_device devices[CORE_DEVICES_MAX];
 	struct core_hold holds[CL_NODES_MAX + 1];
+	struct core_fast fast;
 	struct core_notices notices;
 	struct core_edits edits;
 	struct core_balance balance;
@@ -365,7 +367,10 @@ enum core_command_kind {
 	CORE_CMD_SESSION,	 /* node, session, generation: the witness's id; from CORE_LEVEL_R2 on */
 	CORE_CMD_WATCHDOG,	 /* node, incarnation, volume name, generation: in its lockspace, or 0; from CORE_LEVEL_R2 on */
 	CORE_CMD_WITNESS_REACH,	 /* node, generation: the witness's id, text: why it is unreachable, or ""; from CORE_LEVEL_R3 on */
-	CORE_CMD_INTERNAL_LAST = CORE_CMD_WITNESS_REACH,
+	CORE_CMD_FAST_FACTS,	 /* node, incarnation; level: its facts; generation: the terms that it obeys, or 0; this and the next two from CORE_LEVEL_R4 on */
+	CORE_CMD_FAST_REPORT,	 /* node: peer (a fenced incarnation) has not renewed its short lease for delta_ms */
+	CORE_CMD_FAST_SUSPECT,	 /* node suspects peer; force: the suspect is heard again */
+	CORE_CMD_INTERNAL_LAST = CORE_CMD_FAST_SUSPECT,
 	/* further commands of operators; from CORE_LEVEL_R3 on */
 	CORE_CMD_SECOND_RANGE = 95,
 	CORE_CMD_VM_STOP_TIMED, /* name, timeout_s */

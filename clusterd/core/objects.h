@@ -569,6 +569,7 @@ struct core_vm {
 	struct core_layers layers; /* of its disks; from CORE_LEVEL_R2 on */
 	struct core_merge merge;   /* this and the next from CORE_LEVEL_R4 on */
 	uint64_t generation_r3;	   /* up to this generation, its vmm may be of a release before level 10 */
+	uint8_t fast_node;	   /* whose short lease can end hold_until_ms, or 0; from CORE_LEVEL_R4 on */
 	uint8_t clock_basis;	   /* the enum core_clock under which the next was recorded; 0: none */
 	uint64_t clock_offset_s;   /* of the guest's real-time clock from UTC; two's complement */
 	uint32_t reverts;	   /* how often a checkpoint was applied; from CORE_LEVEL_R2 on */

@@ -3,6 +3,7 @@
  * What `clusterctl cluster set` can change: CORE_SETTING(name, field, min, max, default, unit, text), field
  * being a uint32_t of struct core_state.  Snapshots, commands, `config export` and the command line
  * follow from this list.  Included several times.  Append only: the numbers are in entries.
+ * A unit of the form "a|b" names the values from 0 on.
  */
 #ifndef CORE_SETTING
 #define CORE_SETTING(name, field, min, max, value, unit, text)
@@ -71,3 +72,7 @@ CORE_SETTING("storage-offload", settings.storage_offload, 0, 1, 0, "",
 	     "1: the array copies files, on LUNs that pass a test when they are formatted")
 CORE_SETTING("storage-write-same", settings.storage_write_same, 0, 1, 1, "",
 	     "1: new disk space is zeroed by WRITE SAME on LUNs that support it")
+CORE_SETTING("fast-failover", settings.fast_failover, 0, 3, 0, "auto|off|observe|on",
+	     "on: a node is evicted after 1 s of silence on all channels; observe: such silences are only counted; auto: on where the channels are independent")
+CORE_SETTING("migration-encrypt", settings.migration_encrypt, 0, 1, 1, "",
+	     "1: live migrations encrypt guest memory (0: only for a trusted migration network)")

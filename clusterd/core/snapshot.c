@@ -246,6 +246,7 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 		return;
 	code_u64(c, &vm->generation_r3);
 	core_merge_code(c, &vm->merge);
+	code_node(c, &vm->fast_node, true);
 }
 
 static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)
@@ -568,6 +569,8 @@ static void code_state(struct coder *c, struct core_state *st)
 		core_edits_code(c, &st->edits);
 		code_balance(c, &st->balance);
 	}
+	if (st->level >= CORE_LEVEL_R4)
+		core_fast_code(c, &st->fast);
 }
 
 /* What points at other things must point at things that are there. */

@@ -161,6 +161,7 @@ void core_forced(struct core_state *st, uint64_t seq)
 	st->next_effect += FORCED_FAR;
 	/* Those that are away may go on by a majority of their own, until a fence: their VMs are held from there. */
 	st->timing_seq = seq;
+	core_fast_forget(st);
 	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
 		st->nodes[id].loose = true;
 	for (i = 0; i < st->volume_count; i++)

@@ -162,6 +162,8 @@ struct core_settings {
 	uint32_t balance;    /* this and the next: docs/design/services.md#balancing */
 	uint32_t balance_threshold, balance_busy, balance_hold_s, balance_gain, balance_rest_s;
 	uint32_t tie_break;
+	uint32_t fast_failover; /* enum core_fast_mode */
+	uint32_t migration_encrypt;
 	uint32_t migration_mbps; /* 10^6 bytes a second; nothing that the core decides */
 };
 

@@ -592,6 +592,10 @@ void core_vm_node_over(struct core_state *st, uint16_t index, const struct core_
 		return;
 	core_vm_wake(st, vm);
 	vm->copies &= (core_nodes)~bit;
+	/* Not if the VM also waits for another node, or had a vmm of another generation there. */
+	vm->fast_node = 0;
+	if (st->fast.nodes[n->id].confirmed && vm->hold_until_ms <= st->now_ms && vm->node == n->id && !core_fast_exclusion(st, vm))
+		vm->fast_node = n->id;
 	/* A target that was never told to run needs no hold. */
 	if (n->hold_until_ms > vm->hold_until_ms &&
 	    !(vm->state == CORE_VM_LIVE && vm->migration.target == n->id &&
