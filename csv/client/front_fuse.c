@@ -126,12 +126,13 @@ static void front_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct csv_vol *v = vol_of(req);
 	struct csv_attr attr;
+	char checked[CSV_RPC_NAME_MAX];
 	struct msgs *p;
 
-	if (strlen(name) >= CSV_RPC_NAME_MAX)
-		fuse_reply_err(req, ENAMETOOLONG);
-	else if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
-		reply_found(req, v, &attr, csv_lookup(v, inode_of(v, parent)->fh, name, &attr));
+	if (!name_set(req, NULL, checked, name))
+		return;
+	if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
+		reply_found(req, v, &attr, csv_lookup(v, inode_of(v, parent)->fh, checked, &attr));
 	else if ((p = msgs_new(req)))
 		handle_lookup(req, v, p, parent, name[1]);
 }
