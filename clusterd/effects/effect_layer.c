@@ -275,11 +275,12 @@ void cd_effect_disk_merge(struct cd_effect *fx)
 		cd_layer_path(volume, disk, files[i], chain[i]);
 	}
 	rc = cd_layer_merge(fx, chain, n, NULL, error, sizeof(error));
-	if (rc == 0)
+	if (rc == 0) {
 		children_rename(fx, chain[1]);
-	if (rc == 0)
 		cd_effect_done(fx);
-	else if (rc == -ECANCELED)
+		return;
+	}
+	if (rc == -ECANCELED)
 		cd_effect_failed(fx, ECANCELED, CORE_MERGE_CANCELLED_TEXT);
 	else if (rc == -EBADMSG || rc == -EINVAL || rc == -EOPNOTSUPP || rc == -ENOSPC)
 		cd_effect_failed(fx, -rc, "node %s: %.150s", fx->self, error);
