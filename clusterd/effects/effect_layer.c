@@ -183,7 +183,7 @@ static bool name_free(struct cd_effect *fx, const char *volume, const char *name
 		rc = cd_csvd_call("file-delete", json_pack("{s:s s:s}", "volume", volume, "path", name), FILE_MS, &result, &error);
 	json_decref(result);
 	if (rc == -EEXIST)
-		cd_effect_failed(fx, EEXIST, "unknown checkpoint file %.70s was kept; see UNKNOWN CHECKPOINT FILES in clusterctl(8)", name);
+		cd_effect_failed(fx, EEXIST, "unknown checkpoint file %.70s was kept; see UNKNOWN CHECKPOINT FILES in clusterctl-vm(8)", name);
 	else if (rc < 0 && rc != -ENOENT)
 		cd_effect_unknown(fx, "node %s: %.120s", fx->self, error ? error : strerror(-rc));
 	return rc == 0 || rc == -ENOENT;

@@ -83,7 +83,7 @@ int cd_layers_check(const char *volume, const char *path, const uint32_t *known,
 		(void)snprintf(
 			error, cap_bytes,
 			"unknown checkpoint file %s/%.*s%s may hold newer data than the disk; "
-			"see UNKNOWN CHECKPOINT FILES in clusterctl(8)",
+			"see UNKNOWN CHECKPOINT FILES in clusterctl-vm(8)",
 			volume, (int)(name - path), path, entry->d_name);
 	} else if (errno) {
 		rc = unreadable(volume, path, -errno, error, cap_bytes);
