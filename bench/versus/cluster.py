@@ -7,6 +7,7 @@ Makes a cluster of the two nodes if they are in none, and leaves it.
 import json
 import shlex
 import shutil
+from typing import Any
 
 from benchlab import SOURCE, StoryError
 from story.tools import run, wait
@@ -68,7 +69,7 @@ class Pair:
         return run(["ip", "netns", "exec", self.lab.netns(), "python3", f"{self.first.work.name}/mover", json.dumps(order)], 900).out.split()
 
 
-def measure(bench):
+def measure(bench: Any, loads: Any = live.LOADS) -> Any:
     if bench.node != "n1" or len(bench.lab.luns()) < 2:
         raise StoryError("needs --node n1, and a lab with two nodes and two LUNs")
     if bench.sh(f"wipefs -n {bench.lab.device(2)}"):
@@ -79,6 +80,6 @@ def measure(bench):
         pair = Pair([bench, other])
         try:
             pair.start()
-            return [row for what, load in live.LOADS for row in live.rows(bench, what, lambda which, load=load: pair.move(which, load))]
+            return [row for what, load in loads for row in live.rows(bench, what, lambda which, load=load: pair.move(which, load))]
         finally:
             bench.sh("clusterctl vm stop bench --force; clusterctl vm delete bench", check=False)
