@@ -132,6 +132,8 @@ static int vmm_start(struct cd_effect *fx, const struct start *how)
 	json_decref(fx->pci);
 	fx->pci = cd_pci_claim(fx->vm.name, fx->pci_wanted, fx->pci_problem, sizeof(fx->pci_problem));
 	rc = fx->pci ? cd_effect_vmm_config(fx, dir, config, how->option != NULL) : -ENODEV;
+	if (rc >= 0 && fx->migrates && fx->effect.kind == CORE_FX_VM_INCOMING)
+		rc = cd_rundir_uncommitted_mark(dir_fd, fx->effect.generation);
 	if (rc < 0 || !cd_vmproc_gate_enter(fx->effect.incarnation)) {
 		cd_presence_release(&presence);
 		return rc < 0 ? rc : -EPERM;
@@ -451,6 +453,12 @@ void cd_effect_vm_resume(struct cd_effect *fx)
 
 	if (!cd_effect_lease_take(fx))
 		return;
+	rc = cd_rundir_uncommitted_clear(fx->vm.name, fx->effect.generation);
+	if (rc < 0) {
+		cd_effect_unknown(fx, "VM %s on node %s: cannot record the commit in the run directory: %s", fx->vm.name,
+				  fx->self, strerror(-rc));
+		return;
+	}
 	/* At once: a guest stands still until then.  It is refused to one that runs already. */
 	rc = cd_vmproc_call(fx->vm.name, "resume",
 				json_pack("{s:I s:o* s:b}", "generation",

@@ -14,6 +14,7 @@
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 
+#define UNCOMMITTED "uncommitted-%llu" /* read by csv_seal_commit_check() */
 #define DEPTH_MAX 16u /* of what a vmm may have built there when the folder was still its own */
 
 /* A folder of root's that nobody else writes in. */
@@ -184,4 +185,22 @@ int cd_rundir_log(int dir_fd, const char *file)
 			O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
 
 	return fd < 0 ? -errno : fd;
+}
+
+int cd_rundir_uncommitted_mark(int dir_fd, uint64_t generation)
+{
+	CL_CLEANUP_CLOSE int fd = -1;
+	char file[40];
+
+	snprintf(file, sizeof(file), UNCOMMITTED, (unsigned long long)generation);
+	fd = cd_rundir_log(dir_fd, file);
+	return fd < 0 ? fd : 0;
+}
+
+int cd_rundir_uncommitted_clear(const char *name, uint64_t generation)
+{
+	char path[CD_PATH_MAX];
+
+	cd_path(path, sizeof(path), CD_DIR_RUN, CD_RUNDIR_NOW "/%s/" UNCOMMITTED, name, (unsigned long long)generation);
+	return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
 }

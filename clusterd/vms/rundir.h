@@ -7,6 +7,7 @@
 #define CD_RUNDIR_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 #define CD_RUNDIR_NOW  "vm"
 #define CD_RUNDIR_NEXT "vm-next" /* of a vmm's successor, until it has the VM */
@@ -29,5 +30,8 @@ int cd_rundir_held(const char *parent, const char *name);
 int cd_rundir_open(const char *name, const char *file);
 /* A new file to append to in a folder that cd_rundir_make() gave: fd or -errno. */
 int cd_rundir_log(int dir_fd, const char *file);
+/* csvd opens no disk for this generation between these two calls.  0 or -errno; the second may be repeated. */
+int cd_rundir_uncommitted_mark(int dir_fd, uint64_t generation);
+int cd_rundir_uncommitted_clear(const char *name, uint64_t generation);
 
 #endif

@@ -64,6 +64,8 @@ int csvd_disk_prepare(struct csv_vol *v, const char *path, const char *vm, const
 		      int timeout_ms, struct csvd_disk **ret_disk);
 /* Makes a prepared disk readable.  Returns a read-only descriptor or -errno. */
 int csvd_disk_pin(struct csvd_disk *disk, uint64_t generation, int timeout_ms);
+/* 0: the owner would admit the generation. */
+int csvd_disk_confirm(const struct csvd_disk *disk, uint64_t generation, int timeout_ms);
 /* The owner admits the generation. *ret_fd is the caller's to close. */
 int csvd_disk_activate(struct csvd_disk *disk, uint64_t generation, int timeout_ms, int *ret_fd);
 void csvd_disk_close(struct csvd_disk *disk);

@@ -285,6 +285,16 @@ static void refused_ask(struct csvd_disk *disk, const struct csv_rpc_msg *m, str
 		  (unsigned long long)m->generation, r->vm, (unsigned long long)r->generation);
 }
 
+int csvd_disk_confirm(const struct csvd_disk *disk, uint64_t generation, int timeout_ms)
+{
+	struct csv_rpc_msg request = { .fh = disk->inode->fh, .generation = generation }, reply;
+
+	if (disk->v->d->level < CSVD_LEVEL_R4)
+		return -EOPNOTSUPP;
+	snprintf(request.vm, sizeof(request.vm), "%s", disk->vm);
+	return csv_call_timeout(disk->v, CSV_OP_XCHECK, &request, &reply, timeout_ms);
+}
+
 static int journal_write(struct csvd_disk *disk)
 {
 	if (!disk->journal[0])

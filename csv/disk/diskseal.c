@@ -264,3 +264,14 @@ void csv_seals_tidy(const struct csvd *d)
 		cl_warning("%s/csvd: cannot check for stopped VMs: %s", d->run_dir,
 			   strerror(-rc));
 }
+
+int csv_seal_commit_check(const struct csvd *d, const struct csv_seal *seal)
+{
+	char path[CSVD_PATH + CL_NAME_MAX + 64];
+
+	snprintf(path, sizeof(path), "%s/vm/%s/uncommitted-%llu", d->run_dir, seal->vm,
+		 (unsigned long long)seal->generation);
+	if (access(path, F_OK) == 0)
+		return -EACCES;
+	return errno == ENOENT ? 0 : -errno;
+}

@@ -43,6 +43,11 @@ int csv_seal_find(const struct csvd *d, const char *vm, const char *secret,
  * name is sealed here; -errno.
  */
 int csv_seal_change(struct csvd *d, const char *vm, const char *volume, const char *path, bool may);
+/*
+ * 0: the seal's generation may open disks; -EACCES: it is a migration's destination, and the log has not committed;
+ * another -errno: not known.  clusterd marks such a generation in the VM's run directory (docs/formats/csv-local.md#seal).
+ */
+int csv_seal_commit_check(const struct csvd *d, const struct csv_seal *seal);
 /* Forgets those whose process is gone. */
 void csv_seals_tidy(const struct csvd *d);
 

@@ -287,6 +287,9 @@ static int do_activate(struct session *s, const struct csv_local_msg *m, struct 
 	if (s->sealed ? m->generation != s->seal.generation :
 			s->uid != 0 && m->generation != disk->generation)
 		return refuse(s, m, "a generation");
+	rc = s->sealed ? csv_seal_commit_check(s->d, &s->seal) : 0;
+	if (rc)
+		return rc == -EACCES ? refuse(s, m, "a disk before the migration's commit") : rc;
 	rc = csvd_disk_activate(disk, m->generation, (int)m->timeout_ms, ret_fd);
 	if (rc) {
 		r->generation = disk->refused.generation;
@@ -307,6 +310,13 @@ static int do_pin(struct session *s, const struct csv_local_msg *m, struct csv_l
 	*ret_fd = csvd_disk_pin(disk, s->seal.generation, (int)m->timeout_ms);
 	r->size = disk->size;
 	return *ret_fd < 0 ? *ret_fd : 0;
+}
+
+static int do_confirm(const struct session *s, const struct csv_local_msg *m)
+{
+	const struct csvd_disk *disk = m->disk < DISKS_MAX ? s->disks[m->disk] : NULL;
+
+	return disk && s->sealed ? csvd_disk_confirm(disk, s->seal.generation, (int)m->timeout_ms) : -EINVAL;
 }
 
 /* The connection or csvd may have ended at any point since the pin. */
@@ -466,6 +476,8 @@ static void *session_thread(void *arg)
 			r->rc = (m->mode == CSV_LOCAL_INACTIVE ? do_resume_inactive : do_resume)(s, m, r, &fd);
 		else if (m->type == CSV_LOCAL_PIN)
 			r->rc = do_pin(s, m, r, &fd);
+		else if (m->type == CSV_LOCAL_CONFIRM)
+			r->rc = do_confirm(s, m);
 		else if (m->type == CSV_LOCAL_CLOSE)
 			r->rc = do_close(s, m);
 		else if (m->type == CSV_LOCAL_GROW || m->type == CSV_LOCAL_SHRINK)

@@ -254,11 +254,11 @@ static int take(struct csv_client *c, uint32_t wait_id, int flags, int *ret_fd, 
 	return 0;
 }
 
-/* Sends c->out and waits; the reply is in c->in. */
-static int call(struct csv_client *c, int timeout_ms, int *ret_fd)
+/* Sends c->out and waits, with timeout_ms 0 for ever; the reply is in c->in.  A late reply is dropped. */
+static int call_within(struct csv_client *c, int timeout_ms, int *ret_fd)
 {
 	uint32_t id = c->out.id;
-	int64_t end = (int64_t)cl_now_ms() + timeout_ms + CALL_SLACK_MS;
+	int64_t end = (int64_t)cl_now_ms() + timeout_ms;
 	bool mine;
 	int rc;
 
@@ -283,6 +283,11 @@ static int call(struct csv_client *c, int timeout_ms, int *ret_fd)
 	}
 	lost(c);
 	return rc && rc != -EPIPE ? rc : -ECONNRESET;
+}
+
+static int call(struct csv_client *c, int timeout_ms, int *ret_fd)
+{
+	return call_within(c, timeout_ms > 0 ? timeout_ms + CALL_SLACK_MS : 0, ret_fd);
 }
 
 int csv_client_new(const char *sock_path, const char *vm, csv_event_fn fn, void *arg,
@@ -542,6 +547,24 @@ int csv_disk_pin(struct csv_disk *d, int timeout_ms)
 bool csv_disk_pinned(const struct csv_disk *disk)
 {
 	return disk->pinned;
+}
+
+int csv_disk_confirm(struct csv_disk *d, int timeout_ms)
+{
+	struct csv_local_msg *m;
+	int fd, rc;
+
+	if (!d->may_pin)
+		return -EOPNOTSUPP;
+	if (!csv_client_settled(d->client))
+		return -ECONNREFUSED;
+	m = out_new(d->client, CSV_LOCAL_CONFIRM);
+	m->disk = d->number;
+	m->timeout_ms = (uint32_t)timeout_ms;
+	rc = call_within(d->client, timeout_ms, &fd);
+	if (fd >= 0)
+		close(fd);
+	return rc;
 }
 
 void csv_disk_activate_async(struct csv_disk *d, uint64_t generation)

@@ -106,6 +106,11 @@ int csv_disk_activate(struct csv_disk *disk, uint64_t generation, int timeout_ms
 int csv_disk_pin(struct csv_disk *disk, int timeout_ms);
 /* False once csvd or the owner has changed: reads may then fail until the activation. */
 bool csv_disk_pinned(const struct csv_disk *disk);
+/*
+ * 0: the owner would admit a sealed client's generation to this prepared disk.  Grants nothing, and does not affect the file's
+ * current user.  Blocks for at most timeout_ms.  -EOPNOTSUPP: not at this functional level.
+ */
+int csv_disk_confirm(struct csv_disk *disk, int timeout_ms);
 /* Activates a disk in the background, with retries.  CHANGED or DISPLACED follows; until then the client is not settled. */
 void csv_disk_activate_async(struct csv_disk *disk, uint64_t generation);
 /*

@@ -31,10 +31,11 @@ enum csv_local_type {
 	CSV_LOCAL_GROW,	     /* disk, size (0, or the minimum to extend the file to); the reply has the size that the disk has now */
 	CSV_LOCAL_SHRINK,    /* disk, size */
 	CSV_LOCAL_PIN,	     /* disk, timeout_ms; the reply has a read-only fd.  A CHANGED event without an fd ends the pin */
+	CSV_LOCAL_CONFIRM,   /* disk, timeout_ms: would the owner admit the seal's generation? */
 	CSV_LOCAL_COUNT,
 };
 
-#define CSV_LOCAL_MAY_PIN  1u /* mode of the reply to PREPARE */
+#define CSV_LOCAL_MAY_PIN  1u /* mode of the reply to PREPARE: PIN and CONFIRM are known */
 #define CSV_LOCAL_INACTIVE 1u /* mode of RESUME: the client has only pinned the disk so far */
 
 struct csv_local_msg {

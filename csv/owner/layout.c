@@ -325,6 +325,18 @@ refuse:
 	return refused;
 }
 
+bool csv_layout_xcheck(const struct csv_layouts *t, struct csv_fh fh, const struct csv_user *by,
+		       const struct csv_xrecord *record)
+{
+	const struct csv_lfile *f = csv_layout_find(t, fh);
+
+	if (!f || f->sharers || (is_other_vm(f, record, by->vm) && !CSV_MUTANT(57)))
+		return false;
+	/* Only the record survives an owner; only the table has an admission that is being recorded. */
+	return (by->generation > record->generation || CSV_MUTANT(58)) &&
+	       (by->generation > f->x_highest || CSV_MUTANT(59));
+}
+
 enum csv_xopen csv_layout_share(struct csv_layouts *t, struct csv_fh fh, uint32_t node)
 {
 	struct csv_lfile *f = csv_layout_find(t, fh);

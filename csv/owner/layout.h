@@ -164,6 +164,9 @@ bool csv_layout_xopen_end(struct csv_layouts *t, struct csv_fh fh);
 enum csv_xopen csv_layout_xopen(struct csv_layouts *t, struct csv_fh fh,
 				const struct csv_user *by, const struct csv_xrecord *record,
 				uint64_t *ret_seq);
+/* True if the file is this VM's, and the generation is higher than every one admitted so far. */
+bool csv_layout_xcheck(const struct csv_layouts *t, struct csv_fh fh, const struct csv_user *by,
+		       const struct csv_xrecord *record);
 /*
  * Admits a node that has the file open as a sharer: OK, RECALLING, RECALL, or OTHER if a VM has the file exclusively.
  * Node 0 only asks whether every writer has ended.

@@ -259,6 +259,7 @@ int csv_owner_op_layoutget(struct csv_op_ctx *c);
 int csv_owner_op_layoutreturn(struct csv_op_ctx *c);
 int csv_owner_op_prepare(struct csv_op_ctx *c);
 int csv_owner_op_map(struct csv_op_ctx *c);
+int csv_owner_op_xcheck(struct csv_op_ctx *c);
 int csv_owner_op_pin(struct csv_op_ctx *c);
 int csv_owner_op_xopen(struct csv_op_ctx *c);
 int csv_owner_op_xclose(struct csv_op_ctx *c);

@@ -70,6 +70,7 @@ static enum csv_grants_say ask(struct csv_op_ctx *c, enum csv_rpc_op op, const c
 	switch (op) {
 	case CSV_OP_XOPEN:
 	case CSV_OP_PIN:
+	case CSV_OP_XCHECK:
 		return csv_grants_xopen(c->o->grants, m->fh, node, m->vm, m->generation, ret_vm);
 	case CSV_OP_RECLAIM:
 		return m->flags & CSV_RECLAIM_X ? csv_grants_xopen(c->o->grants, m->fh, node, m->vm,

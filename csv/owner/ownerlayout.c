@@ -332,6 +332,34 @@ int csv_owner_op_xopen(struct csv_op_ctx *c)
 	return rc;
 }
 
+static int record_get(struct csv_op_ctx *c, struct csv_xrecord *ret_record)
+{
+	struct csv_ofile *file;
+	int rc = csv_owner_file_get(c->o, c->m->fh, &file);
+
+	if (rc)
+		return rc;
+	rc = csv_fs_record_get(file->file, ret_record);
+	csv_owner_file_put(c->o, file);
+	return rc;
+}
+
+/* Part of a migration's pause, so it waits for no recall and for no change of the file. */
+int csv_owner_op_xcheck(struct csv_op_ctx *c)
+{
+	const struct csv_user by = {c->peer->node, c->m->generation, c->m->vm};
+	struct csv_xrecord record;
+	int rc = record_get(c, &record);
+
+	if (rc)
+		return rc;
+	pthread_mutex_lock(&c->o->lock);
+	if (!csv_grants_shared(c->o->grants, c->m->fh) && !csv_layout_xcheck(&c->o->layouts, c->m->fh, &by, &record))
+		rc = -ESTALE;
+	pthread_mutex_unlock(&c->o->lock);
+	return rc;
+}
+
 int csv_owner_op_xclose(struct csv_op_ctx *c)
 {
 	struct csv_ofile *f;
@@ -359,14 +387,8 @@ int csv_owner_op_xwhose(struct csv_op_ctx *c)
 {
 	struct csv_xrecord record;
 	const struct csv_lfile *l;
-	struct csv_ofile *file;
-	int rc;
+	int rc = record_get(c, &record);
 
-	rc = csv_owner_file_get(c->o, c->m->fh, &file);
-	if (rc)
-		return rc;
-	rc = csv_fs_record_get(file->file, &record);
-	csv_owner_file_put(c->o, file);
 	if (rc)
 		return rc;
 	pthread_mutex_lock(&c->o->lock);

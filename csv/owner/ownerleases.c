@@ -87,6 +87,7 @@ int csv_owner_leases_before(struct csv_op_ctx *c, enum csv_rpc_op op)
 	case CSV_OP_FIND:
 	case CSV_OP_MAP:
 	case CSV_OP_PIN:
+	case CSV_OP_XCHECK:
 	case CSV_OP_LAYOUTRETURN: /* see csv_owner_returned() */
 		return 0;
 	case CSV_OP_RECLAIM:

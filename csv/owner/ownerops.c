@@ -129,6 +129,8 @@ static int op_do(struct csv_op_ctx *c, enum csv_rpc_op op)
 		return csv_owner_op_prepare(c);
 	case CSV_OP_MAP:
 		return csv_owner_op_map(c);
+	case CSV_OP_XCHECK:
+		return csv_owner_op_xcheck(c);
 	case CSV_OP_PIN:
 		return csv_owner_op_pin(c);
 	case CSV_OP_XOPEN:

@@ -101,6 +101,7 @@ static const struct op_desc ops[CSV_OP_COUNT] = {
 	[CSV_OP_PIN] = {"pin", F_FH | F_VM | F_GEN, 0, 0},
 	[CSV_OP_RESERVE] = {"reserve", F_FH | F_OFF | F_LEN, F_SEQ | F_DATA, 0},
 	[CSV_OP_COMMIT] = {"commit", F_FH | F_DATA, 0, P_GRACE},
+	[CSV_OP_XCHECK] = {"xcheck", F_FH | F_VM | F_GEN, 0, 0},
 	[CSV_OP_RECALL] = {"recall", F_FH | F_FLAGS | F_SEQ, F_FH | F_FLAGS | F_SEQ, P_GRACE},
 };
 

@@ -98,6 +98,7 @@ enum csv_rpc_op {
 	CSV_OP_PIN, /* no block of this VM's disk is freed until the node closes the file or reconnects */
 	CSV_OP_RESERVE, /* a window for direct writes (batch.h) */
 	CSV_OP_COMMIT,	/* what was written there; ends the window */
+	CSV_OP_XCHECK,	/* would an XOPEN with this new generation be admitted?  Changes nothing */
 	CSV_OP_COUNT,
 };
 

@@ -69,7 +69,7 @@ csv_extents_contract_LDADD = $(CSVD_LIBS)
 operations-space: operations-stage csv_extents_contract
 	./csv_extents_contract
 	$(srcdir)/%D%/filesystem.py $(STAGE) merge_continues stopped_merge_continues merge_owner_away merge_full_lun
-	$(srcdir)/%D%/filesystem.py $(STAGE) pinned quick_chain backing_away
+	$(srcdir)/%D%/filesystem.py $(STAGE) pinned quick_chain backing_away held_faults uncommitted
 	$(srcdir)/%D%/filesystem.py $(STAGE) protected_lun fragmented extent_limit
 
 EXTRA_DIST += %D%/firmware.py

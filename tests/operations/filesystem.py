@@ -11,7 +11,7 @@ import time
 
 from cluster import Cluster
 from files import (calls, cuts, direct, judges, locks, merge_control, merges, pins, recovery,
-                   shared, space, thin)
+                   shared, space, switch, thin)
 from files.program import Directory
 from lab import Lab
 from native import launch
@@ -19,8 +19,9 @@ from native.backend import Native
 
 SHORT = (locks.TESTS + calls.TESTS + direct.TESTS + merge_control.TESTS + thin.TESTS + shared.TESTS
          + recovery.TESTS)
-NATIVE = space.NATIVE + pins.NATIVE + merges.NATIVE  # short, and only with the native backend
-LONG = judges.TESTS + cuts.TESTS + direct.LONG + space.LONG + pins.LONG + merges.LONG
+# Short, and only with the native backend.
+NATIVE = space.NATIVE + pins.NATIVE + switch.NATIVE + merges.NATIVE
+LONG = judges.TESTS + cuts.TESTS + direct.LONG + space.LONG + pins.LONG + merges.LONG + switch.LONG
 BY_NAME = {test.__name__: test for test in SHORT + NATIVE + LONG}
 
 

@@ -187,6 +187,8 @@ struct vmm_control {
 	/* At the destination: when all was loaded; then the times until resume, for opening disks, and
 	 * of the guest's whole pause. */
 	uint64_t ready_ns, waited_us, opened_us, stopped_us;
+	uint64_t held_us;      /* for which the running guest's disk requests were held */
+	uint64_t confirmed_ms; /* when the worker asked the owners, if they confirmed the generation; else 0 */
 	bool must_announce;
 	bool failed; /* exit with an error, whatever the VM's exit reason */
 

@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "common/cl_cleanup.h"
@@ -36,6 +37,7 @@
 
 #define STALL_MS 30000 /* before END, a link without progress for so long is lost */
 #define PAUSE_MS 10000
+#define CONFIRMED_MS 5000u /* the owners' confirmation is valid for so long */
 
 /*
  * Call it before the reply or event that reports the job's end: a client may answer with the next
@@ -282,6 +284,10 @@ static void job_do_incoming(struct vmm_control *c)
 				       "total_ms", (json_int_t)((c->received.end_ns - c->received.begin_ns) / 1000000),
 				       "load_us", (json_int_t)c->received.load_us, "generation",
 				       (json_int_t)c->received.generation));
+		/* That event starts the log's round.  A resume waits for the end of this job. */
+		c->confirmed_ms = cl_now_ms();
+		if (!prepared || !vmm_arrival_confirm(c->vm))
+			c->confirmed_ms = 0;
 	}
 }
 
@@ -314,37 +320,71 @@ static void arrival_end(struct vmm_control *c, enum vmm_state state, const char 
 	job_over(c);
 }
 
-/* From paused, saved or ready.  From ready it first opens the disks with the new generation. */
+/* Ends the pause of a guest that has arrived. */
+static void arrived_run(struct vmm_control *c, uint64_t asked_ns)
+{
+	uint64_t now_ns;
+
+	if (!c->job.stay_paused)
+		vmm_migrant_resume(c->migrant);
+	now_ns = cl_now_ns();
+	pthread_mutex_lock(&c->lock);
+	c->waited_us = (asked_ns - c->ready_ns) / 1000;
+	c->opened_us = (now_ns - asked_ns) / 1000;
+	c->stopped_us = (c->received.age_ns + now_ns - c->received.end_ns) / 1000;
+	c->must_announce = true;
+	pthread_mutex_unlock(&c->lock);
+	(void)eventfd_write(c->job_fd, 1); /* the MAC addresses are announced now, not after the job */
+}
+
+/*
+ * Opens the disks with the new generation, and runs the guest: beforehand, if the owners have confirmed that generation.
+ * The state stays READY meanwhile, so no verb meets a closed disk.  After a failure the guest is paused.
+ */
+static int arrived_open(struct vmm_control *c, char **ret_error)
+{
+	const uint64_t asked_ns = cl_now_ns();
+	const bool urgent = c->job.migrated && !c->job.stay_paused;
+	const bool early = urgent && c->confirmed_ms && cl_now_ms() - c->confirmed_ms < CONFIRMED_MS &&
+			   c->job.generation == c->vm->config->generation;
+	int r = c->job.stay_paused ? vmm_migrant_clock(c->migrant) : 0; /* as a pause does, for a later save */
+
+	c->confirmed_ms = 0;
+	if (urgent)
+		vmm_arrival_defer(c->vm);
+	if (early) {
+		vmm_arrival_hold(c->vm);
+		arrived_run(c, asked_ns);
+	}
+	r = r ? r : vmm_disks_open(c->vm, c->job.generation, ret_error);
+	if (r && early)
+		(void)vmm_pause(c->vm, 0); /* no disk request is in flight */
+	if (r)
+		return r;
+	vmm_migrant_generation(c->migrant, c->job.generation);
+	vmm_arrival_release(c->vm);
+	if (!early)
+		arrived_run(c, asked_ns);
+	pthread_mutex_lock(&c->lock);
+	c->held_us = early ? (cl_now_ns() - asked_ns) / 1000 - c->opened_us : 0;
+	c->phase = MOVE_DONE;
+	pthread_mutex_unlock(&c->lock);
+	return 0;
+}
+
+/* From paused, saved or ready. */
 static void job_do_resume(struct vmm_control *c)
 {
 	bool came = vmm_state_get(c->vm) == VMM_READY, paused = c->job.stay_paused;
-	uint64_t start = cl_now_ns(), now;
 	char reason[200] = "resumed", *error = NULL;
-	int r;
+	int r = came ? arrived_open(c, &error) : 0;
 
-	if (came && c->job.migrated && !paused)
-		vmm_arrival_defer(c->vm);
-	if (came) {
-		r = paused ? vmm_migrant_clock(c->migrant) : 0; /* as a pause does, for a later save */
-		if (!r)
-			r = vmm_disks_open(c->vm, c->job.generation, &error);
-		if (r) {
-			reply_error(c, -r, error);
-			free(error);
-			return;
-		}
-		vmm_migrant_generation(c->migrant, c->job.generation);
+	if (r) {
+		reply_error(c, -r, error);
+		free(error);
+		return;
 	}
-	if (!paused)
-		vmm_migrant_resume(c->migrant);
-	now = cl_now_ns();
-	if (came) {
-		pthread_mutex_lock(&c->lock);
-		c->waited_us = (start - c->ready_ns) / 1000;
-		c->opened_us = (now - start) / 1000;
-		c->stopped_us = (c->received.age_ns + now - c->received.end_ns) / 1000;
-		c->phase = MOVE_DONE;
-		c->must_announce = true;
+	if (came)
 		snprintf(reason, sizeof(reason),
 			 "resumed here; the guest was paused for %llu ms: transfer %llu, "
 			 "loading %llu, waiting for resume %llu, opening disks %llu",
@@ -353,8 +393,8 @@ static void job_do_resume(struct vmm_control *c)
 			 (unsigned long long)(c->received.load_us / 1000),
 			 (unsigned long long)(c->waited_us / 1000),
 			 (unsigned long long)(c->opened_us / 1000));
-		pthread_mutex_unlock(&c->lock);
-	}
+	else if (!paused)
+		vmm_migrant_resume(c->migrant);
 	arrival_end(c, paused ? VMM_PAUSED : VMM_RUNNING, paused ? "kept paused" : reason);
 	reply_ok(c, came && !paused ? json_pack("{s:I}", "downtime_us", (json_int_t)c->stopped_us) : NULL);
 	vmm_csv_backing_claim(c->vm);

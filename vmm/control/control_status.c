@@ -80,6 +80,7 @@ static json_t *move_json(struct vmm_control *c)
 		NUM("stopped_at_end_us", r->age_ns / 1000);
 		NUM("wait_us", c->waited_us);
 		NUM("disks_open_us", c->opened_us);
+		NUM("disks_held_us", c->held_us);
 		NUM("downtime_us", c->stopped_us);
 	}
 #undef NUM

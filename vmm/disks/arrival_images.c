@@ -27,6 +27,61 @@ void vmm_arrival_pin(struct vmm *vm)
 	}
 }
 
+bool vmm_arrival_confirm(struct vmm *vm)
+{
+	for (unsigned i = 0; i < vm->n_disks; i++)
+		if (!vm->disks[i]->empty && !vmm_disk_csv_confirm(vmm_disk_io(vm->disks[i])))
+			return false;
+	return true;
+}
+
+/* No request starts under this watch, so no change is ever reported to it. */
+static struct vmm_disk_watch arrival_watch = { .hold = true };
+
+void vmm_arrival_hold(struct vmm *vm)
+{
+	pthread_mutex_lock(&vm->dev_lock);
+	for (unsigned i = 0; i < vm->n_disks; i++) {
+		struct vmm_blk *blk = vm->machine->blks[i];
+
+		if (vm->disks[i]->empty)
+			continue;
+		vm->disks[i]->watch = &arrival_watch;
+		/* Until an image is open, its controller shows the geometry of the source. */
+		if (blk && blk->block_promised)
+			(void)vmm_blk_size_set(blk, blk->size_told, blk->block_promised);
+	}
+	pthread_mutex_unlock(&vm->dev_lock);
+}
+
+/* An absent device has no ops. A quiesced one is kicked when the VM continues. */
+static void controller_kick(struct vmm_dev *dev)
+{
+	if (dev->ops && !dev->quiesced)
+		dev->ops->kick_all(dev);
+}
+
+void vmm_arrival_release(struct vmm *vm)
+{
+	struct vmm_machine *m = vm->machine;
+
+	pthread_mutex_lock(&vm->dev_lock);
+	for (unsigned i = 0; i < vm->n_disks; i++) {
+		if (!vmm_arrival_is_held(vm->disks[i]))
+			continue;
+		vm->disks[i]->watch = NULL;
+		if (m->blks[i])
+			controller_kick(&m->blks[i]->dev);
+		else if (vm->config->disks[i].nvram)
+			controller_kick(&m->flash.dev);
+		else if (i >= VMM_DISK_SLOTS)
+			controller_kick(&m->drives[i - VMM_DISK_SLOTS].dev);
+		else
+			controller_kick(m->scsi_cdrom ? &m->scsi_cdrom->dev : &m->ahci.dev);
+	}
+	pthread_mutex_unlock(&vm->dev_lock);
+}
+
 /* A pin ends when csvd or the owner changes. dev_lock held. */
 static bool is_open_ahead(const struct vmm_disk *layer)
 {

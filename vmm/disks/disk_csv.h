@@ -28,6 +28,8 @@ void vmm_csv_free(struct vmm_csv *csv);
 void vmm_csv_backing_pin(struct vmm *vm);
 /* Takes any disk.  dev_lock held. */
 bool vmm_disk_csv_pinned(const struct vmm_disk *disk);
+/* Asks whether the owner would admit the VM's generation to this file.  Takes any disk.  Blocks. */
+bool vmm_disk_csv_confirm(const struct vmm_disk *file);
 /* Opens the pinned files exclusively while the guest runs. */
 void vmm_csv_backing_claim(struct vmm *vm);
 /* Why writes to this file find no space, for the administrator.  Takes any disk.  dev_lock held. */

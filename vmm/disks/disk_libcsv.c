@@ -37,6 +37,7 @@
 #define GROW_TIMEOUT_MS	   10000 /* clusterd asks again */
 #define PIN_MS		   10000u /* for all files; the source waits 30 s for its first answer */
 #define CLAIM_MS	   10000u /* the VM's next operation waits meanwhile */
+#define CONFIRM_MS	   1000 /* the guest is paused meanwhile */
 #define PATIENCE_MS	   30000u
 #define PATH_RETRY_MS	   2000u
 #define TICK_MS		   250
@@ -514,6 +515,22 @@ void vmm_csv_backing_pin(struct vmm *vm)
 	for (unsigned i = 0; i < vm->n_disks; i++)
 		if (vm->disks[i]->parent)
 			chain_pin(vm->disks[i]->parent, end_ms);
+}
+
+bool vmm_disk_csv_confirm(const struct vmm_disk *file)
+{
+	const struct csv_vdisk *d = (const struct csv_vdisk *)file;
+	int r;
+
+	if (file->ops != &csv_ops || !d->handle)
+		return false;
+	library_take(d->csv);
+	r = csv_disk_confirm(d->handle, CONFIRM_MS);
+	library_give(d->csv);
+	if (r < 0 && r != -EOPNOTSUPP)
+		cl_notice("disk %s/%s: the volume's owner did not confirm the new generation: %s", d->volume, d->path,
+			  strerror(-r));
+	return r == 0;
 }
 
 void vmm_csv_backing_claim(struct vmm *vm)

@@ -27,6 +27,7 @@
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 #include "vmm/cpu/guard.h"
+#include "vmm/disks/arrival.h"
 #include "vmm/disks/disk_csv.h"
 #include "vmm/disks/silence.h"
 #include "vmm/error.h"
@@ -237,7 +238,7 @@ static void on_sample(void *arg, uint32_t events)
 		struct disk_faults *d = &f->disks[i];
 
 		disk_sample(vm->disks[i], &d->silence);
-		vmm_silence_sample(&d->extension, extension_ms != 0, extension_ms);
+		vmm_silence_sample(&d->extension, extension_ms != 0 || vmm_arrival_is_held(vm->disks[i]), extension_ms);
 		vmm_silence_sample(&d->backing, vm->disks[i]->backing_due_ms != 0, vm->disks[i]->backing_due_ms);
 		if ((d->silence.silent || d->extension.silent || d->backing.silent) && !f->storage[0])
 			(void)snprintf(f->storage, sizeof(f->storage), "disk %s %s", vmm_disk_name(vm, i, name, sizeof(name)),

@@ -20,7 +20,7 @@ static const char *const kinds[CSV_SIM_KINDS] = {
 	"exclusive opens",	    "fences",		"reclaims",
 	"changes of owner",	    "displaced redirected VMs' writes refused",
 	"disks of VMs that grew",	    "disks of VMs that shrank",
-	"pinned disks",
+	"pinned disks",		    "confirmed generations",
 };
 
 #ifdef HF_MUTANTS
@@ -64,6 +64,9 @@ static const struct {
 	{ 54, "a file that the same node pins is truncated" },
 	{ 55, "a pinned device outlives its session" },
 	{ 56, "any change of the map counts as a growth" },
+	{ 57, "a generation is confirmed for the disk of another VM" },
+	{ 58, "a confirmation ignores the generation in the file" },
+	{ 59, "a confirmation ignores an admission that is not yet recorded" },
 };
 
 /* In a process of its own: an assert that fails is as good as a violation. */

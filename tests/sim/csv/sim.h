@@ -23,6 +23,7 @@ enum csv_sim_kind {
 	CSV_SIM_GROW,
 	CSV_SIM_SHRINK,
 	CSV_SIM_PIN,
+	CSV_SIM_XCHECK,
 	CSV_SIM_KINDS,
 };
 

@@ -306,6 +306,30 @@ static void table_look(void)
 	}
 }
 
+static bool is_confirmed(int f, int vm, uint64_t generation)
+{
+	const struct csv_user by = { 1 + w.now % NODES, generation, vm_name(vm) };
+
+	return csv_layout_xcheck(&w.layouts, w.files[f].fh, &by, &w.files[f].record);
+}
+
+/* A migration's destination may ask at any moment, and runs its guest if the owner confirms. */
+static void confirmations_check(int f)
+{
+	const int vm = w.files[f].vm;
+
+	if (w.grace || vm == NONE)
+		return;
+	if (is_confirmed(f, vm, w.files[f].active))
+		wrong("a generation that has had file %d is confirmed again", f);
+	if (is_confirmed(f, (vm + 1) % FILES, INT64_MAX))
+		wrong("the disk of VM %s is confirmed to another VM", vm_name(vm));
+	for (const struct op *o = w.ops; o < w.ops + OPS; o++)
+		if (o->used && o->file == f && o->state == ST_RECORD && is_confirmed(f, o->vm, o->generation))
+			wrong("a generation that is opening file %d is confirmed again", f);
+	w.done[CSV_SIM_XCHECK] += is_confirmed(f, vm, w.generation[vm] + 1);
+}
+
 bool csv_sim_run(uint64_t seed, bool trace, struct csv_sim_result *ret)
 {
 	int f, i;
@@ -330,6 +354,7 @@ bool csv_sim_run(uint64_t seed, bool trace, struct csv_sim_result *ret)
 			act();
 		orphans_look();
 		table_look();
+		confirmations_check((int)(w.now % FILES));
 	}
 	memcpy(ret->done, w.done, sizeof(ret->done));
 	memcpy(ret->why, w.why, sizeof(ret->why));

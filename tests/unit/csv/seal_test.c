@@ -338,6 +338,23 @@ static void vmm_waits(void)
 	NEED(displaced == 0);
 }
 
+/* Until clusterd has removed its mark, no csvd asks the owner for a disk. */
+static void vmm_uncommitted(void)
+{
+	const unsigned before = seen->xopens;
+	struct csv_client *c = sealed();
+	struct csv_disk *a;
+
+	NEED(csv_disk_prepare(c, "vol", "a.img", 1000, &a) == 0);
+	NEED(csv_disk_confirm(a, 1000) == -EOPNOTSUPP); /* this csvd is below level 10 */
+	NEED(csv_disk_activate(a, 7, 1000) == -EACCES);
+	csvd_anew();
+	NEED(activate_again(c, a, 7) == -EACCES);
+	csv_disk_activate_async(a, 7);
+	NEED(csv_client_wait(c, 100) == -ETIMEDOUT);
+	NEED(seen->xopens == before && csv_disk_fd(a) < 0);
+}
+
 /* The same deeds by a session that nobody sealed: they work, so the test would see a hole. */
 static void root_unsealed(void)
 {
@@ -436,6 +453,18 @@ static void own_disks_and_generation(void)
 	CU_ASSERT_EQUAL(seen->highest, 7);
 }
 
+static void no_disk_before_the_commit(void)
+{
+	char command[256];
+
+	snprintf(command, sizeof(command), "cd %s && mkdir -p vm/web && touch vm/web/uncommitted-7", run_dir);
+	CU_ASSERT_EQUAL_FATAL(system(command), 0);
+	vmm_run(vmm_uncommitted);
+	snprintf(command, sizeof(command), "cd %s/vm/web && mv uncommitted-7 uncommitted-6", run_dir);
+	CU_ASSERT_EQUAL_FATAL(system(command), 0);
+	vmm_run(vmm_prepared);
+}
+
 static void a_hole_would_be_seen(void)
 {
 	vmm_run(root_unsealed);
@@ -485,6 +514,7 @@ static void not_known_is_refused(void)
 
 static const struct unit_case cases[] = {
 	{ "a vmm has its own disks and generation", own_disks_and_generation },
+	{ "no disk before the commit", no_disk_before_the_commit },
 	{ "a hole would be seen", a_hole_would_be_seen },
 	{ "one disk more", one_disk_more },
 	{ "what cannot be looked at is not none", not_known_is_refused },

@@ -235,6 +235,22 @@ static void it_moves(void)
 	CU_ASSERT_EQUAL(reg(PORT + 0x38), 0);
 }
 
+/* After a migration the guest may run before the image is open. */
+static void held(void)
+{
+	static const uint8_t read[VMM_CDROM_CDB_BYTES] = { 0x28, [8] = 1 };
+	struct vmm_disk_watch watch = { .hold = true };
+
+	drive_new(512);
+	disk.watch = &watch;
+	issue(0xa0, read, VMM_CDROM_BLOCK);
+	CU_ASSERT_EQUAL(ahci.dev.ops->in_flight(&ahci.dev), 0);
+	disk.watch = NULL;
+	ahci.dev.ops->queue(&ahci.dev, 0);
+	disk_answer(0);
+	CU_ASSERT_EQUAL(moved(), VMM_CDROM_BLOCK);
+}
+
 static void nonsense(void)
 {
 	static const uint8_t read[VMM_CDROM_CDB_BYTES] = { 0x28, [8] = 1 };
@@ -254,4 +270,4 @@ static void nonsense(void)
 }
 
 UNIT_MAIN("cdrom", { "a driver finds it", a_driver_finds_it }, { "it reads", it_reads }, { "taken back", taken_back },
-	  { "link reset", link_reset }, { "in turn", in_turn }, { "it moves", it_moves }, { "nonsense", nonsense })
+	  { "link reset", link_reset }, { "in turn", in_turn }, { "it moves", it_moves }, { "held", held }, { "nonsense", nonsense })
