@@ -576,7 +576,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_u64(c, &cmd->generation);
 		break;
 	case CORE_CMD_PROTECT:
-		code_limit8(c, &cmd->level, CORE_PROTECT_BACKUP_START);
+		code_limit8(c, &cmd->level, CORE_PROTECT_MOVED);
 		code_node(c, &cmd->node, true);
 		code_u64(c, &cmd->generation);
 		core_protect_code(c, &cmd->protect);

@@ -246,6 +246,7 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 		return;
 	code_u64(c, &vm->generation_r3);
 	core_merge_code(c, &vm->merge);
+	code_limit8(c, &vm->transfer.arrival, CORE_ARRIVAL_ENDED);
 	code_node(c, &vm->fast_node, true);
 }
 

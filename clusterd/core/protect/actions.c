@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/arrival.h"
 #include "clusterd/core/vm/settings/field.h"
 
 #define PEERS_PER_VM 3u
@@ -221,6 +222,17 @@ static void backup_start(struct core_state *st, const struct core_command *cmd,
 		memcpy(p->uuid, vm->config.uuid, CL_UUID_BYTES);
 }
 
+static void moved(struct core_state *st, const struct core_command *cmd, struct core_answer *ans)
+{
+	const uint8_t turned = cmd->protect.kind == CORE_PROTECT_INCOMING ? CORE_PROTECT_OUTGOING
+									  : CORE_PROTECT_INCOMING;
+	struct core_protect *p = core_protect_find(st, turned, cmd->name, cmd->protect.other);
+
+	if (!p)
+		CORE_REFUSE(ans, ESTALE, "VM ", cmd->name, " has not failed over");
+	p->pause_ms = cmd->protect.pause_ms;
+}
+
 static void record_change(struct core_state *st, const struct core_command *cmd,
 			  struct core_answer *ans)
 {
@@ -259,10 +271,14 @@ void core_op_protect(struct core_state *st, const struct core_command *cmd, stru
 		[CORE_PROTECT_SEED] = core_protect_seed,
 		[CORE_PROTECT_LEAVE] = core_protect_leave,
 		[CORE_PROTECT_BACKUP_START] = backup_start,
+		[CORE_PROTECT_ARRIVE] = core_arrival_begin,
+		[CORE_PROTECT_MOVED] = moved,
 	};
 
 	if (!cl_name_valid(cmd->name) || strcmp(cmd->name, cmd->protect.name) != 0)
 		CORE_REFUSE(ans, EINVAL, "the name is not valid");
+	if (cmd->level >= CORE_PROTECT_ARRIVE && st->level < CORE_LEVEL_R4)
+		CORE_REFUSE(ans, EOPNOTSUPP, "the action needs functional level 10");
 	if (cmd->level == CORE_PROTECT_DEFINE)
 		define(st, &cmd->protect, ans);
 	else if (cmd->level == CORE_PROTECT_PERMIT)

@@ -96,7 +96,9 @@ PART(52, warning, LINE, "warning", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTE
 CORE_COUNTER(PART, 53, oldest_ms, CORE_REPORTED | CORE_FROM_R4) \
 CORE_COUNTER(PART, 54, dropped_points, CORE_REPORTED | CORE_FROM_R4) \
 CORE_COUNTER(PART, 55, stored_bytes, CORE_REPORTED | CORE_FROM_R4) \
-PART(56, backed_up, BOOL, "backed_up", "", "", "", .bit = CORE_FOR(INCOMING) | CORE_FROM_R4)
+PART(56, backed_up, BOOL, "backed_up", "", "", "", .bit = CORE_FOR(INCOMING) | CORE_FROM_R4) \
+PART(57, pause_ms, NUMBER, "pause_ms", "", "", "", \
+  .bit = CORE_FOR(OUTGOING) | CORE_FOR(INCOMING) | CORE_FROM_R4, .max = INT64_MAX)
 /* clang-format on */
 
 #endif

@@ -46,6 +46,7 @@ struct core_protect {
 	uint64_t left_bytes, read_bytes, sent_bytes, repairs, points;
 	char vlans[256];
 	uint64_t oldest_ms, stored_bytes;
+	uint64_t pause_ms; /* of the guest, in the planned failover that began this direction */
 	uint64_t dropped_points; /* recovery points that were deleted before their time */
 	uint64_t lineage;	 /* rises with each failover; 0: the sites have not met */
 	uint64_t session;	 /* the entry that admitted the worker that may report */
@@ -58,7 +59,7 @@ struct core_protect {
 /* The `level` of CORE_CMD_PROTECT. */
 #define CORE_PROTECT_ACTIONS                                                                       \
 	"define|delete|report|alarm|permit|track|accept|supersede|seed|reverse|resync|leave|"      \
-	"backup"
+	"backup|arrive|moved"
 enum core_protect_action {
 	CORE_PROTECT_DEFINE,
 	CORE_PROTECT_DELETE,
@@ -74,6 +75,9 @@ enum core_protect_action {
 	CORE_PROTECT_RESYNC,
 	CORE_PROTECT_LEAVE, /* commits a planned failover; generation; force: the VM runs */
 	CORE_PROTECT_BACKUP_START,
+	/* From CORE_LEVEL_R4 on: */
+	CORE_PROTECT_ARRIVE, /* starts the vmm of a planned failover on the proposing node */
+	CORE_PROTECT_MOVED,  /* records pause_ms, after the record has changed its direction */
 };
 
 /* The `level` of CORE_CMD_VM_PLACE, which defines a VM on files that a worker has written. */

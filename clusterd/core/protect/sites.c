@@ -108,7 +108,9 @@ static void incoming_check(const struct core_state *st, const struct core_protec
 	if (task && task->work >= CORE_WORK_FAILOVER && task->work != CORE_WORK_TEST)
 		CORE_REFUSE(ans, EAGAIN, "the replica is in use by a ",
 			    core_task_command_name(task), " task");
-	if (vm && (!core_vm_rests(vm) || vm->op.step || vm->grow.size_bytes))
+	/* The vmm of an abandoned planned failover has opened no disk. */
+	if (vm &&
+	    (!(core_vm_rests(vm) || vm->transfer.arrival) || vm->op.step || vm->grow.size_bytes))
 		CORE_REFUSE(ans, EAGAIN, "the standby VM has not stopped yet");
 	if (!p && !st->volume_count)
 		CORE_REFUSE(ans, ENODEV, "cluster ", st->name, " has no volume");

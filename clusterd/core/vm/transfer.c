@@ -10,6 +10,7 @@
  * VM_CLAIM is the word of whoever has seen the other log: clusterctl, or an operator.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/arrival.h"
 #include "clusterd/core/vm/settings/field.h"
 #include "clusterd/core/vm/machine_type.h"
 
@@ -94,6 +95,8 @@ void core_transfer_offer(const struct core_state *st, const struct core_vm *vm, 
 
 void core_transfer_left(struct core_state *st, struct core_vm *vm, const char *cluster)
 {
+	if (!CORE_MUTANT(743))
+		core_arrival_end(st, vm, "the planned failover was abandoned");
 	vm->run = false;
 	vm->force = true;
 	vm->retry_ms = vm->wrong_ms = 0;
@@ -134,6 +137,7 @@ void core_transfer_expect(struct core_state *st, struct core_vm *vm, const struc
 	if (vm->generation_last < cmd->generation)
 		vm->generation_last = cmd->generation;
 	core_str_copy(vm->transfer.cluster, sizeof(vm->transfer.cluster), cluster);
+	vm->transfer.arrival = CORE_ARRIVAL_NONE;
 	step_set(st, vm, CORE_TRANSFER_COMING);
 }
 
@@ -163,8 +167,10 @@ void core_op_vm_whole(struct core_state *st, struct core_vm *vm, const struct co
 
 	if (vm->transfer.step != CORE_TRANSFER_COMING || vm->state != CORE_VM_STOPPED)
 		REFUSE(ans, EINVAL, "VM ", vm->config.name, " is not being migrated from another cluster");
+	if (vm->transfer.arrival && vm->transfer.arrival != CORE_ARRIVAL_WAITING && !CORE_MUTANT(742))
+		REFUSE(ans, EIO, "VM ", vm->config.name, ": the vmm that received the memory has ended");
 	vm->saved = true; /* so that its grant counts, and not its startup memory */
-	node = core_place(st, vm, 0);
+	node = vm->transfer.arrival ? vm->node : core_place(st, vm, 0);
 	if (!node)
 		core_explain_nowhere(st, vm, 0, why, sizeof(why));
 	vm->saved = false;
@@ -172,11 +178,14 @@ void core_op_vm_whole(struct core_state *st, struct core_vm *vm, const struct co
 		REFUSE(ans, ENOMEM, "VM ", vm->config.name, ": no node can run the VM", why[0] ? ": " : "", why);
 	if (!cmd->look)
 		step_set(st, vm, CORE_TRANSFER_WHOLE);
+	if (!cmd->look && CORE_MUTANT(740)) /* planted: the destination does not wait for the source's log */
+		core_op_vm_claim(st, vm, cmd, ans);
 }
 
 void core_op_vm_claim(struct core_state *st, struct core_vm *vm, const struct core_command *cmd, struct core_answer *ans)
 {
 	const bool whole = vm->transfer.step == CORE_TRANSFER_WHOLE;
+	const uint8_t arrival = vm->transfer.arrival;
 	struct core_migration *m = &vm->migration;
 	struct core_cause cause = core_cause(CORE_WHY_TRANSFER_CLAIMED, 0, 0, 0);
 
@@ -188,12 +197,16 @@ void core_op_vm_claim(struct core_state *st, struct core_vm *vm, const struct co
 		REFUSE(ans, EBUSY, "VM ", vm->config.name, " is still being stopped; try again");
 	memcpy(cause.text, vm->transfer.cluster, sizeof(vm->transfer.cluster));
 	memset(&vm->transfer, 0, sizeof(vm->transfer));
-	/* From here on it is a quick migration whose source has saved it. */
 	if (whole) {
 		const struct core_protect *replica = core_protect_find(st, CORE_PROTECT_INCOMING, vm->config.name, NULL);
 
 		if (replica)
 			core_protect_turn(st, replica);
+		if (arrival && !(arrival == CORE_ARRIVAL_ENDED && CORE_MUTANT(741))) {
+			ans->job = core_arrival_claim(st, vm, arrival, cause);
+			return;
+		}
+		/* From here on it is a quick migration whose source has saved it. */
 		vm->run = vm->saved = true;
 		*m = (struct core_migration){ .phase = CORE_MIG_SAVED, .quick = true, .rung = CORE_RUNG_QUICK, .since_ms = st->now_ms };
 		ans->job = m->job = core_job_new(st, cmd->kind, CORE_OBJECT_VM, core_vm_index(st, vm), vm->config.name);

@@ -19,8 +19,17 @@ enum core_transfer_step {
 	CORE_TRANSFER_LEFT,   /* it is the other cluster's */
 };
 
+/* The vmm that receives the memory in a planned failover (protect/arrival.c). */
+enum core_arrival {
+	CORE_ARRIVAL_NONE = 0, /* memory comes as a saved VM */
+	CORE_ARRIVAL_STARTING,
+	CORE_ARRIVAL_WAITING,
+	CORE_ARRIVAL_ENDED,
+};
+
 struct core_transfer {
 	uint8_t step;		   /* enum core_transfer_step */
+	uint8_t arrival;	   /* enum core_arrival */
 	char cluster[CL_NAME_MAX]; /* the other one */
 };
 

@@ -16,6 +16,7 @@
  */
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/arrival.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/place.h"
@@ -434,7 +435,7 @@ void core_vm_result(struct core_state *st, const struct core_effect *fx,
 		kill_result(st, vm, fx, result);
 		break;
 	default:
-		if (!core_ops_result(st, vm, fx, result))
+		if (!core_ops_result(st, vm, fx, result) && !core_arrival_result(st, vm, fx, result))
 			core_migrate_result(st, vm, fx, result);
 		break;
 	}
@@ -491,6 +492,9 @@ void core_vm_exit(struct core_state *st, const struct core_command *cmd)
 	if (vm->node != cmd->node || vm->generation != cmd->generation)
 		return;
 	switch (vm->state) {
+	case CORE_VM_STOPPED:
+		core_arrival_end(st, vm, "the vmm has exited");
+		break;
 	case CORE_VM_STARTING:
 		vm->exited = true;
 		vm->exit = cmd->exit;
@@ -650,7 +654,7 @@ void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t i
 		if (vm->run)
 			core_vm_set(st, vm, CORE_VM_WAITING,
 				    core_cause(CORE_WHY_OPERATOR, 0, 0, 0));
-		else
+		else if (!core_arrival_reconcile(st, vm))
 			leftovers_kill(st, vm, 0);
 		break;
 	case CORE_VM_FAILED:
