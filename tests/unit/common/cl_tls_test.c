@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Who is let in and who is not: two CAs, nodes with and without a role, clocks that are wrong. */
 #include "common/cl_tls_gnutls.h"
+#include "common/cl_tls_aead.h"
 #include "tests/unit/unit.h"
 
 #include <errno.h>
@@ -375,6 +376,48 @@ static void *numbers_read(void *arg)
 	return NULL;
 }
 
+#define SEALED_BYTES (sizeof("page") + CL_TLS_TAG_BYTES)
+
+/* How many of the messages decrypt, in the order of these digits. */
+static size_t decrypted(struct cl_tls *tls, const char *label, unsigned per_key, const char *context, uint8_t sealed[][SEALED_BYTES], const char *order)
+{
+	struct cl_tls_aead *aead = cl_tls_aead_new(tls, label, per_key);
+	char plain[sizeof("page")];
+	size_t n = 0;
+
+	for (; order[n] && !cl_tls_aead_decrypt(aead, &(struct cl_tls_message){ context, 1, sealed[order[n] - '0'], plain, sizeof(plain) }); n++)
+		CU_ASSERT_STRING_EQUAL(plain, "page");
+	cl_tls_aead_free(aead);
+	return n;
+}
+
+static void exported_keys(void)
+{
+	struct cl_tls_creds *creds = load("n1");
+	struct side server = { .creds = load("n2") }, other = server;
+	struct cl_tls *tls = session(creds, &server), *second = session(creds, &other);
+	struct cl_tls_aead *aead = cl_tls_aead_new(tls, "a", 3);
+	uint8_t sealed[7][SEALED_BYTES];
+
+	for (unsigned i = 0; i < 7; i++)
+		CU_ASSERT_EQUAL(cl_tls_aead_encrypt(aead, &(struct cl_tls_message){ "x", 1, "page", sealed[i], sizeof("page") }), 0);
+	CU_ASSERT_EQUAL(decrypted(server.tls, "a", 3, "x", sealed, "0123456"), 7);
+	CU_ASSERT_EQUAL(decrypted(server.tls, "a", 9, "x", sealed, "0123456"), 3); /* the key has changed */
+	CU_ASSERT_EQUAL(decrypted(server.tls, "a", 3, "x", sealed, "00"), 1);
+	CU_ASSERT_EQUAL(decrypted(server.tls, "a", 3, "x", sealed, "02"), 1);
+	CU_ASSERT_EQUAL(decrypted(server.tls, "a", 3, "x", sealed, "0120"), 3);
+	CU_ASSERT_EQUAL(decrypted(server.tls, "a", 3, "y", sealed, "0"), 0);
+	CU_ASSERT_EQUAL(decrypted(server.tls, "b", 3, "x", sealed, "0"), 0);
+	CU_ASSERT_EQUAL(decrypted(other.tls, "a", 3, "x", sealed, "0"), 0);
+	cl_tls_aead_free(aead);
+	cl_tls_free(tls);
+	cl_tls_free(second);
+	cl_tls_free(server.tls);
+	cl_tls_free(other.tls);
+	cl_tls_creds_free(server.creds);
+	cl_tls_creds_free(creds);
+}
+
 /* Both directions pass GnuTLS's key update, each while the other direction's threads are at work. */
 static void key_updates_lose_nothing(void)
 {
@@ -480,6 +523,6 @@ UNIT_MAIN("cl_tls", { "friends talk", friends_talk }, { "strangers do not", stra
 	  { "another role is refused", another_role_is_refused },
 	  { "an admission has a number", an_admission_has_a_number },
 	  { "bulk holds nothing back", bulk_holds_nothing_back },
-	  { "key updates lose nothing", key_updates_lose_nothing },
+	  { "key updates lose nothing", key_updates_lose_nothing }, { "exported keys", exported_keys },
 	  { "keys change under sessions", keys_change_under_sessions },
 	  { "a readable key is refused", a_readable_key_is_refused }, { "clean up", clean_up })
