@@ -170,12 +170,14 @@ static int memory_new(struct vmm *vm, char **ret_error)
 		return r;
 	bytes += rom_bytes + video_bytes + dimms_bytes;
 	huge_pages_allow();
-	vm->mem_fd = vm->inherited ? vmm_inherited_memory(vm->inherited, bytes, ret_error) : memfd_create("guest-memory", MFD_CLOEXEC);
+	vm->mem_fd = vm->inherited ? vmm_inherited_memory(vm->inherited, bytes, ret_error) : memfd_create("guest-memory", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 	if (vm->mem_fd < 0 && vm->inherited)
 		return vm->mem_fd;
 	if (vm->mem_fd < 0 || (!vm->inherited && ftruncate(vm->mem_fd, (off_t)bytes) < 0))
 		return vmm_error(ret_error, errno, "memory_mib: %u; guest memory: %s",
 				 vm->config->memory_mib, strerror(errno));
+	/* A tunnel borrows only sealed memory.  Memory inherited from an older vmm cannot be sealed. */
+	(void)fcntl(vm->mem_fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL);
 	host = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_NORESERVE, vm->mem_fd, 0);
 	if (host == MAP_FAILED)
 		return vmm_error(ret_error, errno, "guest memory of %u MiB: %s",

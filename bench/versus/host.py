@@ -2,10 +2,11 @@
 """Live migration on this machine's own KVM, over the loopback of a private network namespace.
 
 Needs root and no lab. $GIB selects the guest sizes. The guest holds 450 MiB of random data for
-each GiB. Ours always uses TLS. The limit is one AES-128-GCM pass and one copy on one core.
+each GiB. The limit is one AES-128-GCM pass and one copy on one core.
 """
 import ctypes
 import itertools
+import mmap
 import os
 import runpy
 import select
@@ -19,7 +20,7 @@ from versus.host_peers import WAIT_S, Process, Qemu, Vmm
 from versus.peers import LAB
 
 TITLE = "Live migration on this machine's KVM; the gap is the longest silence of the serial port"
-COLUMNS = "vmm, TLS", "peer"
+COLUMNS = "vmm", "peer"
 CLONE_NEWNET = 0x40000000
 RATE_ADDRESS, DATA_ADDRESS = 0x500, 16 << 20
 LOADS = {"idle": 0, "dirties 31 MiB/s": 16}  # pages in each tick
@@ -38,6 +39,14 @@ def silence_ms(old: Process, new: Process) -> float:
     return longest * 1000
 
 
+def warm(mib: int) -> None:
+    """A virtual machine may have returned its free memory to its host. The first touch would then
+    cost twenty times as much, for whichever program comes first."""
+    with mmap.mmap(-1, mib << 20, mmap.MAP_PRIVATE) as memory:
+        memory.madvise(mmap.MADV_HUGEPAGE)
+        memory[::mmap.PAGESIZE] = bytes(len(memory) // mmap.PAGESIZE)
+
+
 class Guest:
     def __init__(self, process: Process) -> None:
         self.process = process
@@ -52,6 +61,7 @@ class Guest:
         old = self.process
         old.poke(RATE_ADDRESS, bytes([pages]))
         new = self.process = type(old)(old.top, old.mib, old.generation + 1)
+        warm(old.mib // 2)
         old.call(old.RESUME)
         with ThreadPoolExecutor() as pool:
             try:
@@ -81,13 +91,15 @@ def compare(top: str, gib: int, runs: int) -> list[dict[str, Any]]:
             guests.append(Guest(kind(top, gib << 10, 1)))
         for load, pages in LOADS.items():
             turns = [(*guests[0].move(True, pages), *guests[1].move(False, pages),
-                      *guests[1].move(True, pages), limit) for _ in range(runs)]
+                      *guests[1].move(True, pages), limit, *guests[0].move(False, pages))
+                     for _ in range(runs)]
             rows += [{"what": f"{gib} GiB, {load}: {what}", "unit": "ms", "more": False,
                       "goal": goal, "vmm": [t[ours] for t in turns],
                       "qemu": [t[theirs] for t in turns]}
                      for what, ours, theirs, goal in (
-                         ("total, QEMU clear", 0, 2, 0.6), ("total, QEMU TLS", 0, 4, 0.3),
-                         ("total, limit", 0, 6, 1), ("gap, QEMU clear", 1, 3, 0.5))]
+                         ("encrypted, QEMU clear", 0, 2, 1), ("encrypted, QEMU TLS", 0, 4, 0.35),
+                         ("clear, QEMU clear", 7, 2, 0.7), ("encrypted, limit", 0, 6, 1),
+                         ("gap, QEMU clear", 1, 3, 0.5))]
     finally:
         for guest in guests:
             guest.process.close()

@@ -93,8 +93,9 @@ class Vmm(Process):
     def migrate(self, target: Process, address: str, tls: bool) -> None:
         while target.call("status")["state"] != "incoming":
             time.sleep(0.001)
-        target.call("receive", peer="n1", at=address, tls=f"{self.top}/tls-n2")
-        self.call("migrate", peer="n2", to=address, tls=f"{self.top}/tls-n1", streams=STREAMS)
+        target.call("receive", peer="n1", at=address, tls=f"{self.top}/tls-n2", clear=not tls)
+        self.call("migrate", peer="n2", to=address, tls=f"{self.top}/tls-n1", streams=STREAMS,
+                  clear=not tls)
         target.wait("migration-ready")
         target.call("resume", generation=target.generation)
 

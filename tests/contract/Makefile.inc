@@ -17,10 +17,10 @@ pr_held_LDADD = $(SCSI3PR_LIBS) libcommon.a -lpthread
 # Two vmms on this machine's KVM with a guest of our own.
 # A sanitizer's run-time library makes system calls that the filters of vmm and vmm-tunnel kill.
 if !SANITIZERS
-TESTS += %D%/vmm/moves.py
+TESTS += %D%/vmm/moves.py %D%/vmm/tunnels.py %D%/vmm/lending.py
 endif
-dist_check_SCRIPTS += %D%/vmm/moves.py
-EXTRA_DIST += %D%/vmm/counter.S %D%/vmm/vectors.S %D%/vmm/certificates.py
+dist_check_SCRIPTS += %D%/vmm/moves.py %D%/vmm/tunnels.py %D%/vmm/lending.py
+EXTRA_DIST += %D%/vmm/counter.S %D%/vmm/vectors.S %D%/vmm/certificates.py %D%/vmm/lender.py
 # A csvd of our own, in folders of its own.
 check_PROGRAMS += csvd_doors_contract
 csvd_doors_contract_SOURCES = %D%/csvd_doors_contract.c %D%/check.h

@@ -6,6 +6,7 @@
 
 #include "common/cl_wire.h"
 #include "vmm/cpu/vcpu_state_int_kvm.h"
+#include "vmm/migration/page_list.h"
 #include "vmm/migration/stream.h"
 #include "vmm/tunnel/frame.h"
 
@@ -63,7 +64,7 @@ static void vcpu(void)
 }
 
 /* Words of 32 bits, then zeros. */
-static void section(uint8_t type, uint16_t len_bytes, const uint32_t *words, size_t words_bytes)
+static void section(uint16_t type, uint16_t len_bytes, const uint32_t *words, size_t words_bytes)
 {
 	cl_write_u16(&w, type);
 	cl_write_u16(&w, len_bytes);
@@ -82,6 +83,9 @@ static void stream(void)
 	section(VMM_SECTION_DEVICE, 4, one_page, 0);
 	section(VMM_SECTION_END, sizeof(totals), totals, sizeof(totals));
 	done("vmm_stream_fuzz");
+	cl_write_u8(&w, 9);
+	section(VMM_SECTION_RAM | VMM_RAM_LENT << 8, VMM_LIST_RUN_BYTES, (const uint32_t[]){ 30, 0, 4 }, VMM_LIST_RUN_BYTES);
+	done("vmm_stream_fuzz");
 }
 
 static void frames(void)
@@ -89,12 +93,25 @@ static void frames(void)
 	uint8_t greeting[VMM_GREETING_BYTES], head[VMM_FRAME_HEAD_BYTES], block[512];
 	uint32_t len_bytes = vmm_frame_compress(zeros, sizeof(block), block);
 
-	vmm_greeting_encode((struct vmm_greeting){ 0, 1 }, greeting);
+	vmm_greeting_encode((struct vmm_greeting){ 0, 1, VMM_PAGES_ENCRYPTED }, greeting);
 	vmm_frame_encode((struct vmm_frame){ sizeof(block), len_bytes }, head);
 	cl_write_bytes(&w, greeting, sizeof(greeting));
 	cl_write_bytes(&w, head, sizeof(head));
 	cl_write_bytes(&w, block, len_bytes);
 	done("vmm_frame_fuzz");
+
+	len_bytes = vmm_frame_compress(zeros, sizeof(zeros), block);
+	vmm_frame_encode((struct vmm_frame){ sizeof(zeros), len_bytes }, head);
+	cl_write_u8(&w, 1);
+	cl_write_u64(&w, 5);
+	cl_write_u32(&w, sizeof(zeros) / VMM_STREAM_PAGE_BYTES);
+	cl_write_bytes(&w, head, sizeof(head));
+	cl_write_bytes(&w, block, len_bytes);
+	done("vmm_pages_fuzz");
+	cl_write_u8(&w, 0);
+	for (uint32_t kind = VMM_LOAN_ACCEPTED; kind <= VMM_LOAN_RETURNED; kind++)
+		cl_write_bytes(&w, &(struct vmm_loan_reply){ kind, 8 }, sizeof(struct vmm_loan_reply));
+	done("vmm_pages_fuzz");
 }
 
 /* A relocatable 64-bit kernel of 1 MiB that wants 16 MiB at 16 MiB (Linux, Documentation/x86/boot.rst). */

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	struct vmm_frame f;
 	size_t at = VMM_GREETING_BYTES;
 
-	if (len >= at && vmm_greeting_decode(&g, data) == 0 && g.index >= VMM_STREAMS_MAX)
+	if (len >= at && vmm_greeting_decode(&g, data) == 0 && (g.count > VMM_STREAMS_MAX || g.index >= (g.mode ? 2 : 1) * g.count))
 		abort();
 	while (at + VMM_FRAME_HEAD_BYTES <= len && vmm_frame_decode(&f, data + at) == 0) {
 		uint8_t *out;

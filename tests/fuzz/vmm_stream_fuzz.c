@@ -7,6 +7,7 @@
  *
  * fuzz-sources: vmm/migration/stream.c vmm/migration/mig_machine.c vmm/migration/recv.c vmm/migration/explain.c
  * fuzz-sources: vmm/migration/demand.c vmm/migration/outline.c common/cl_wire.c common/cl_types.c common/cl_log.c
+ * fuzz-sources: vmm/migration/loan.c vmm/migration/page_list.c common/cl_tcp.c
  */
 #include "vmm/migration/recv.h"
 
@@ -14,9 +15,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "vmm/migration/demand.h"
+#include "vmm/migration/loan.h"
 #include "vmm/migration/outline.h"
 
 #define PAGES 64u
@@ -83,6 +86,29 @@ static void make(struct input *in, const uint8_t *data, size_t len)
 	in->len = (size_t)(out - in->made);
 }
 
+static bool lendable(void *arg, uint64_t page, uint64_t pages)
+{
+	if (page >= PAGES || pages > PAGES - page)
+		abort();
+	return page > 0;
+}
+
+/* A tunnel that accepts the memory and copies nothing.  Its stream is shut down, so no wait blocks. */
+static int offer(struct input *in)
+{
+	const struct vmm_loan_reply accepted = { VMM_LOAN_ACCEPTED, 1 };
+	int stream[2], channel[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM, 0, stream) || socketpair(AF_UNIX, SOCK_SEQPACKET, 0, channel) ||
+	    vmm_descriptor_send(stream[0], "x", 1, channel[1]) || write(channel[0], &accepted, sizeof(accepted)) < 0)
+		abort();
+	close(stream[0]);
+	close(channel[1]);
+	in->link.fd = stream[1];
+	in->link.is_socket = true;
+	return channel[0];
+}
+
 static void whole(void *arg)
 {
 }
@@ -101,20 +127,22 @@ static struct vmm_demand *demand_of(const struct vmm_mig_machine *m, const struc
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-	static uint8_t ram[PAGES * 4096];
+	static _Alignas(4096) uint8_t ram[PAGES * 4096];
 	struct vmm_mig_machine m = {
 		.config = { .name = "fuzz", .memory_bytes = PAGES * 4096, .cpus = 1, .devices = 1 },
 		.regions = { { 0, 0, PAGES / 2, ram },
 			     { 1ull << 32, PAGES / 2, PAGES / 2, ram + PAGES / 2 * 4096 } },
 		.n_regions = 2,
 		.pages = PAGES,
+		.lendable = lendable,
+		.memory_fd = STDERR_FILENO,
 		.load = load,
 	};
 	struct vmm_recv_stats stats = { 0 };
 	struct vmm_recv_params params = { 0 };
 	struct input *in = calloc(1, sizeof(*in));
 	char *error = NULL;
-	int r;
+	int r, channel_fd;
 
 	if (!in || !len) {
 		free(in);
@@ -127,7 +155,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		in->data = data + 1, in->len = len - 1;
 	params.live = !(data[0] & 2);
 	params.demand = data[0] & 4 ? demand_of(&m, in) : NULL;
+	channel_fd = data[0] & 8 && !params.demand ? offer(in) : -1;
 	r = vmm_recv(&m, &in->link, &params, &stats, &error);
+	if (channel_fd >= 0) {
+		close(channel_fd);
+		close(in->link.fd);
+	}
 	vmm_demand_free(params.demand);
 	if (r && !error)
 		abort(); /* a refusal always says why */

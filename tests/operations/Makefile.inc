@@ -81,6 +81,7 @@ operations-firmware: operations-stage
 operations-release: operations-stage
 	$(srcdir)/%D%/two_sites.py $(STAGE) other_release release_replies --primary-release 64b78b61 --nodes 1
 	$(srcdir)/%D%/two_sites.py $(STAGE) upgraded_chains --primary-release 64b78b61
+	top_builddir=$(abs_top_builddir) $(srcdir)/tests/contract/vmm/lending.py "$$($(srcdir)/tests/compat/build-release 64b78b61)" || [ $$? = 77 ]
 
 .PHONY: operations-size operations-year
 operations-size: operations-stage

@@ -112,8 +112,8 @@ static void move_failed(struct vmm_control *c, char *error, bool switched)
 
 	if (!switched)
 		job_over(c);
-	cl_ctl_event(c->server, json_pack("{s:s, s:s, s:s}", "event", "migration-failed", "error",
-					  error ? error : "out of memory", "state", state));
+	cl_ctl_event(c->server, json_pack("{s:s, s:s, s:s, s:b}", "event", "migration-failed", "error",
+					  error ? error : "out of memory", "state", state, "exhausted", c->sent.exhausted));
 	cl_warning("VM %s: migration failed, the VM is %s: %s", c->vm->config->name, state,
 		   error ? error : "out of memory");
 	pthread_mutex_lock(&c->lock);
@@ -432,14 +432,14 @@ static void hook_progress(void *arg, const struct vmm_send_stats *s)
 	c->sent = *s;
 	pthread_mutex_unlock(&c->lock);
 	vmm_progress_show(c, s->round + 1u, s->sent_bytes, s->remaining_bytes);
-	cl_ctl_event(c->server, json_pack("{s:s, s:i, s:I, s:I, s:I, s:I, s:I, s:i}", "event",
+	cl_ctl_event(c->server, json_pack("{s:s, s:i, s:I, s:I, s:I, s:I, s:I, s:i, s:I}", "event",
 					  "migration-progress", "round", (int)s->round, "sent",
 					  (json_int_t)s->sent_bytes, "remaining",
 					  (json_int_t)s->remaining_bytes, "dirty_bps",
 					  (json_int_t)s->dirty_bps, "bandwidth_bps",
 					  (json_int_t)s->bandwidth_bps, "est_downtime_ms",
 					  (json_int_t)(s->est_downtime_us / 1000), "throttle_pct",
-					  (int)s->throttle_pct));
+					  (int)s->throttle_pct, "eta_ms", (json_int_t)(s->eta_us / 1000)));
 }
 
 static void job_do_bay(struct vmm_control *c)

@@ -51,6 +51,8 @@ static json_t *move_json(struct vmm_control *c)
 		NUM("sent", s->sent_bytes);
 		NUM("remaining", s->remaining_bytes);
 		NUM("data_pages", s->data_pages);
+		NUM("lent_pages", s->lent_pages);
+		NUM("eta_ms", s->eta_us / 1000);
 		NUM("zero_pages", s->zero_pages);
 		NUM("dirty_bps", s->dirty_bps);
 		NUM("bandwidth_bps", s->bandwidth_bps);

@@ -234,11 +234,12 @@ static void do_migrate(struct vmm_control *c, struct cl_ctl_request req, const j
 	const char *peer = json_string_value(json_object_get(msg, "peer"));
 	const char *stall = json_string_value(json_object_get(msg, "on_stall"));
 	const json_t *throttle = json_object_get(msg, "throttle");
-	uint64_t downtime_ms = c->vm->config->downtime_ms, commit_ms = 0, bandwidth = 0, rounds = 0;
+	uint64_t downtime_ms = c->vm->config->downtime_ms, commit_ms = 0, bandwidth = 0, rounds = 0, escalate_ms = 0;
 	struct job job = { .kind = JOB_MIGRATE };
 
 	if (!is_stream(fd) || !peer || !cl_name_valid(peer) ||
 	    !number(msg, "downtime_ms", 3600000, &downtime_ms) ||
+	    !number(msg, "escalate_ms", 3600000, &escalate_ms) ||
 	    !number(msg, "commit_ms", 3600000, &commit_ms) ||
 	    !number(msg, "bandwidth_bps", UINT64_MAX / 2, &bandwidth) ||
 	    !number(msg, "rounds", 1000, &rounds) ||
@@ -247,7 +248,7 @@ static void do_migrate(struct vmm_control *c, struct cl_ctl_request req, const j
 		cl_ctl_reply_error(
 			c->server, req, EINVAL,
 			"migrate needs \"peer\" (node name) and the descriptor of a connected "
-			"Unix stream; \"downtime_ms\", \"commit_ms\", \"bandwidth_bps\", \"rounds\" are "
+			"Unix stream; \"downtime_ms\", \"escalate_ms\", \"commit_ms\", \"bandwidth_bps\", \"rounds\" are "
 			"numbers, \"on_stall\" is fail or switch, \"throttle\" true or false");
 		return;
 	}
@@ -261,12 +262,13 @@ static void do_migrate(struct vmm_control *c, struct cl_ctl_request req, const j
 	job.fd = cl_steal_fd(&fd);
 	job.send = (struct vmm_send_params){
 		.downtime_us = downtime_ms * 1000,
+		.downtime_max_us = escalate_ms * 1000,
 		.commit_us = commit_ms * 1000,
 		.bandwidth_bps = bandwidth,
 		.rounds_max = (uint32_t)rounds,
 		.switch_anyway = stall && strcmp(stall, "switch") == 0,
 		.intact = true,
-		.no_throttle = json_is_false(throttle),
+		.no_throttle = json_is_false(throttle) && !escalate_ms,
 		.verify = json_is_true(json_object_get(msg, "verify")),
 	};
 	job_request(c, req, &job);

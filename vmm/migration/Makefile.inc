@@ -4,10 +4,12 @@ noinst_LIBRARIES += libvmm_migration.a libvmm_migration_io.a
 pure_archives += libvmm_migration.a
 libvmm_migration_a_SOURCES = \
 	%D%/stream.c %D%/stream.h \
+	%D%/page_list.c %D%/page_list.h \
 	%D%/precopy.c %D%/precopy.h \
 	%D%/mig_machine.c %D%/mig_machine.h
 libvmm_migration_io_a_SOURCES = \
 	%D%/link.c %D%/file.c %D%/link.h \
+	%D%/loan.c %D%/loan.h \
 	%D%/send.c %D%/send.h \
 	%D%/recv.c %D%/recv.h \
 	%D%/memfd.c %D%/memfd.h \

@@ -49,5 +49,5 @@ static int stream_read(struct vmm_link *link, void *buf, size_t len_bytes)
 
 void vmm_link_stream(struct vmm_link *link, int fd)
 {
-	*link = (struct vmm_link){ .write = stream_write, .read = stream_read, .fd = fd };
+	*link = (struct vmm_link){ .write = stream_write, .read = stream_read, .fd = fd, .is_socket = true };
 }

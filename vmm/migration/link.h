@@ -14,6 +14,7 @@ struct vmm_link {
 	int (*write)(struct vmm_link *link, const void *buf, size_t len_bytes);
 	int (*read)(struct vmm_link *link, void *buf, size_t len_bytes);
 	int fd; /* borrowed */
+	bool is_socket; /* read() reads fd, on which a tunnel may offer to borrow memory (loan.h) */
 	struct vmm_file *file;
 	uint64_t written_bytes;
 };

@@ -52,6 +52,10 @@ struct vmm_mig_machine {
 	unsigned n_regions;
 	uint64_t pages;
 
+	/* Whether all these pages are in the memfd, where a tunnel can reach them.  NULL: memory cannot be lent. */
+	bool (*lendable)(void *arg, uint64_t page, uint64_t pages);
+	int memory_fd, readonly_fd; /* that memfd */
+
 	/* Sets the bits of pages that may be other than zero, in an empty bitmap. */
 	int (*allocated)(void *arg, uint64_t *bitmap);
 	/* The same of those that a successor on this host does not share with us. */

@@ -11,6 +11,7 @@
 #include "vmm/migration/migrant_kvm.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/kvm.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -70,6 +71,35 @@ static int unshared(void *arg, uint64_t *bitmap)
 	r = vmm_memfd_read_data(vm->video_fd, 0, VMM_VIDEO_BYTES / VMM_PAGE_SIZE, video->file_offset / VMM_PAGE_SIZE, bitmap);
 	return r ? r : vmm_memfd_read_data(vm->video_fd, VMM_VIDEO_VGA_AT / VMM_PAGE_SIZE, VMM_VGA_BYTES / VMM_PAGE_SIZE,
 					   VMM_GPA_VGA / VMM_PAGE_SIZE, bitmap);
+}
+
+static bool overlaps(uint64_t page, uint64_t pages, uint64_t offset_bytes, uint64_t len_bytes)
+{
+	return page * VMM_PAGE_SIZE < offset_bytes + len_bytes && offset_bytes < (page + pages) * VMM_PAGE_SIZE;
+}
+
+static bool lendable(void *arg, uint64_t page, uint64_t pages)
+{
+	const struct vmm *vm = ((struct vmm_migrant *)arg)->vm;
+	const struct vmm_mem_region *video = vmm_mem_video(&vm->mem);
+
+	if (vmm_paged_bytes(vm))
+		return false;
+	return !video || (!overlaps(page, pages, video->file_offset, VMM_VIDEO_BYTES) && !overlaps(page, pages, VMM_GPA_VGA, VMM_VGA_BYTES));
+}
+
+/* Before the sandbox, which has no /proc.  A failure leaves the slower way through the stream. */
+static void lending_prepare(struct vmm_mig_machine *port, const struct vmm *vm)
+{
+	char path[40];
+
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", vm->mem_fd);
+	port->memory_fd = vm->mem_fd;
+	port->readonly_fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (port->readonly_fd >= 0)
+		port->lendable = lendable;
+	else
+		cl_warning("%s: %s; live migration will be slower", path, strerror(errno));
 }
 
 static int allocated(void *arg, uint64_t *bitmap)
@@ -378,6 +408,7 @@ int vmm_migrant_new(struct vmm *vm, const char *source, struct vmm_migrant **ret
 		.clock_read_ns = port_clock_read_ns,
 		.load = port_load,
 	};
+	lending_prepare(port, vm);
 	for (unsigned i = 0; i < vm->mem.n_regions; i++) {
 		const struct vmm_mem_region *reg = &vm->mem.regions[i];
 
@@ -428,6 +459,8 @@ void vmm_migrant_free(struct vmm_migrant *migrant)
 	vmm_kvm_state_free(migrant->state);
 	for (unsigned i = 0; i < CL_VM_CPUS_MAX; i++)
 		free(migrant->cpuids[i]);
+	if (migrant->port.lendable)
+		close(migrant->port.readonly_fd);
 	free(migrant->scratch);
 	free(migrant);
 }

@@ -31,6 +31,7 @@ enum vmm_precopy_verdict {
 struct vmm_precopy {
 	/* set by the caller */
 	uint64_t downtime_us; /* target */
+	uint64_t downtime_max_us; /* becomes the target when throttling has failed, if it is longer */
 	uint64_t state_us;
 	uint64_t fixed_us;
 	uint64_t commit_us;
@@ -40,7 +41,9 @@ struct vmm_precopy {
 
 	/* kept by vmm_precopy_round() */
 	uint32_t round;
-	uint32_t stalls;
+	uint32_t stalls; /* in a row, with no more throttling to add */
+	uint64_t stalled_us; /* their duration */
+	bool exhausted; /* the verdict was GIVE_UP */
 	uint32_t state_bound; /* passes in a row after which only state and fixed time were too long */
 	uint32_t throttle_pct; /* how much of its time the guest is held back */
 	uint64_t bandwidth_bps; /* bytes a second, smoothed */
@@ -51,9 +54,7 @@ struct vmm_precopy {
 
 #define VMM_PRECOPY_ROUNDS_DEFAULT 40u
 #define VMM_PRECOPY_STATE_PASSES   3u
-#define VMM_PRECOPY_STALLS_PLAIN   3u /* in a row, without throttling: more passes will not help */
-#define VMM_PRECOPY_THROTTLE_FIRST 20u
-#define VMM_PRECOPY_THROTTLE_STEP  15u
+#define VMM_PRECOPY_STALLS_PLAIN   3u /* in a row: more passes will not help */
 #define VMM_PRECOPY_THROTTLE_MAX   95u
 
 /*
@@ -62,5 +63,9 @@ struct vmm_precopy {
  */
 enum vmm_precopy_verdict vmm_precopy_round(struct vmm_precopy *p, uint64_t sent_bytes,
 					   uint64_t elapsed_us, uint64_t pending_bytes);
+/* The first pass is still running: it has covered done_bytes, and the guest has dirtied dirty_bytes.  AGAIN or GIVE_UP. */
+enum vmm_precopy_verdict vmm_precopy_sample(struct vmm_precopy *p, uint64_t done_bytes, uint64_t elapsed_us, uint64_t dirty_bytes);
+/* The time until the switch-over, from this point of the current pass.  0: unknown, or the passes do not shrink. */
+uint64_t vmm_precopy_eta_us(const struct vmm_precopy *p, uint64_t done_bytes, uint64_t left_bytes);
 
 #endif

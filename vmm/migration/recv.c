@@ -13,11 +13,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
 #include "vmm/migration/demand.h"
 #include "vmm/migration/explain.h"
+#include "vmm/migration/loan.h"
 
 /* The guest's clock is moved on by at most this; see docs/formats/migration.md. */
 #define FILE_AGE_MAX_NS 300000000000ull
@@ -31,6 +33,7 @@ struct receiver {
 	struct vmm_recv_stats *stats;
 	struct vmm_stream stream;
 	struct vmm_stream replies;
+	struct vmm_loan loan;
 	uint8_t *payload;
 	uint64_t *seen; /* pages written so far: others are zero without a touch */
 	struct vmm_mig_state state;
@@ -81,7 +84,8 @@ static int take_config(struct receiver *rc, const struct vmm_section *sec, char 
 	}
 	rc->stats->generation = rc->theirs.generation;
 	snprintf(rc->stats->source, sizeof(rc->stats->source), "%s", rc->theirs.source);
-	return reply(rc, VMM_REPLY_ACCEPT, VMM_ROUND_ANSWERED | VMM_RAM_BLOCK, "");
+	vmm_loan_begin(&rc->loan, rc->m->memory_fd);
+	return reply(rc, VMM_REPLY_ACCEPT, VMM_ROUND_ANSWERED | VMM_RAM_BLOCK | (rc->loan.active ? VMM_RAM_LENT : 0), "");
 }
 
 /*
@@ -150,6 +154,43 @@ static int take_block(struct receiver *rc, const struct vmm_section *sec)
 	rc->stats->data_pages += VMM_BLOCK_PAGES;
 	rc->stream.offset += VMM_BLOCK_BYTES;
 	return rc->link->read(rc->link, reg->host + (page - reg->first_page) * VMM_STREAM_PAGE_BYTES, VMM_BLOCK_BYTES);
+}
+
+/* A page is charged to the cgroup that touches it first, which must be the VM's and not the tunnel's. */
+static int run_allocate(struct receiver *rc, uint64_t page, uint64_t end)
+{
+	while (page < end) {
+		const struct vmm_mig_region *reg = vmm_mig_region_of(rc->m, page);
+		const uint64_t first = page;
+		bool fresh = false;
+
+		for (; page < end && page < reg->first_page + reg->pages; page++) {
+			fresh |= !(rc->seen[page / 64] >> (page % 64) & 1);
+			rc->seen[page / 64] |= 1ull << (page % 64);
+		}
+		if (fresh && madvise(reg->host + (first - reg->first_page) * VMM_STREAM_PAGE_BYTES,
+				     (page - first) * VMM_STREAM_PAGE_BYTES, MADV_POPULATE_WRITE) < 0)
+			return -errno;
+	}
+	return 0;
+}
+
+static int take_list(struct receiver *rc, const struct vmm_section *sec)
+{
+	struct vmm_page_list list;
+	int r;
+
+	if (!sec->len_bytes)
+		return vmm_loan_wait(&rc->loan, 0);
+	r = vmm_page_list_decode(&list, rc->payload, sec->len_bytes, rc->m->pages);
+	if (r)
+		return bad(rc, r == -ERANGE ? "pages outside of the VM's memory" : "a page list is malformed");
+	for (const struct vmm_page_run *run = list.runs; run < list.runs + list.count && !r; run++)
+		r = rc->m->lendable(rc->m->arg, run->first, run->pages) ? run_allocate(rc, run->first, run->first + run->pages) :
+									  bad(rc, "a page list names pages that are not lent");
+	rc->stats->data_pages += list.pages;
+	rc->stream.offset += (uint64_t)list.pages * VMM_STREAM_PAGE_BYTES;
+	return r ? r : vmm_loan_submit(&rc->loan, &list);
 }
 
 static int take_state(struct receiver *rc, const struct vmm_section *sec)
@@ -227,6 +268,8 @@ static int take(struct receiver *rc, const struct vmm_section *sec, char **ret_e
 	case VMM_SECTION_CONFIG:
 		return take_config(rc, sec, ret_error);
 	case VMM_SECTION_RAM:
+		if (rc->loan.active && sec->instance == VMM_RAM_LENT)
+			return take_list(rc, sec);
 		return rc->params->live && sec->instance == VMM_RAM_BLOCK ? take_block(rc, sec) : take_ram(rc, sec);
 	case VMM_SECTION_ROUND:
 		rc->stats->rounds++;
@@ -273,13 +316,15 @@ static int receive(struct receiver *rc, char **ret_error)
 	uint64_t at = 0;
 	int r;
 
-	r = rc->link->read(rc->link, head, sizeof(head));
+	r = rc->link->is_socket && rc->m->lendable ? vmm_loan_open(&rc->loan, rc->link->fd) : 0;
+	r = r ? r : rc->link->read(rc->link, head, sizeof(head));
 	rc->stats->begin_ns = cl_now_ns();
 	r = r ? r : vmm_stream_header_decode(&rc->stream, head);
 	while (!r && !rc->stream.ended) {
 		at = rc->stream.offset;
 		sec.type = 0;
-		r = rc->link->read(rc->link, sh, sizeof(sh));
+		r = vmm_loan_wait_stream(&rc->loan);
+		r = r ? r : rc->link->read(rc->link, sh, sizeof(sh));
 		r = r ? r : vmm_section_open(&rc->stream, sh, &sec);
 		r = r ? r : payload_read(rc, &sec);
 		r = r ? r : take(rc, &sec, ret_error);
@@ -293,7 +338,11 @@ static int receive(struct receiver *rc, char **ret_error)
 		if (rc->link->read(rc->link, sh, 1) != -ENODATA)
 			r = bad(rc, "data after END");
 	}
-	if (r == -EBADMSG)
+	/* No other process may write the memory once it is verified and the devices have read it. */
+	r = r ? r : vmm_loan_end(&rc->loan);
+	if (rc->loan.why)
+		vmm_mig_explain(ret_error, "%s", rc->loan.why);
+	else if (r == -EBADMSG)
 		vmm_mig_explain(ret_error, "corrupt at offset %llu, section %s: %s", (unsigned long long)at,
 			sec.type ? vmm_section_type_name(sec.type) : "header", rc->stream.why);
 	else if (r == -ENODATA)
@@ -340,6 +389,7 @@ int vmm_recv(const struct vmm_mig_machine *m, struct vmm_link *link,
 		(void)reply(&rc, VMM_REPLY_READY, stats->load_us, "");
 	else
 		(void)reply(&rc, VMM_REPLY_FAIL, 0, *ret_error ? *ret_error : strerror(-r));
+	vmm_loan_close(&rc.loan);
 	free(rc.payload);
 	free(rc.seen);
 	free((void *)rc.state.vm.data);

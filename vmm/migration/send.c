@@ -15,12 +15,15 @@
 
 #include <endian.h>
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
+#include "vmm/migration/loan.h"
 #include "vmm/migration/outline.h"
 #include "vmm/migration/precopy.h"
 #include "vmm/migration/throttle.h"
@@ -33,6 +36,10 @@
 #define SAVE_PASSES	   4u
 #define SAVE_REST_PAGES	   512u /* what is not worth another pass */
 #define PACE_SLICE_NS	   50000000ull /* a cancel is heard within that */
+#define LISTS_PER_REST	   16u	/* lists shrink towards the end of a pass, so that all streams finish together */
+#define PACED_LISTS_PER_S  100u
+#define REFUSAL_MS	   200
+#define SAMPLE_NS	   3000000000ull /* into the first pass */
 
 struct sender {
 	const struct vmm_mig_machine *m;
@@ -44,6 +51,13 @@ struct sender {
 	struct vmm_stream stream, replies;
 	bool answers; /* the destination says when it has all of a pass */
 	bool blocks;  /* VMM_RAM_BLOCK is in use */
+	bool peer_lends;
+	struct vmm_loan loan;
+	struct vmm_page_list list; /* for the tunnel, not yet submitted */
+	struct vmm_precopy plan;
+	uint64_t pass_pages; /* data pages before this pass */
+	uint64_t sample_ns;  /* when the first pass began; 0: no sample is due */
+	uint64_t *sampled;   /* dirty pages that the sample took from the log, or NULL */
 	struct vmm_outline *outline; /* or NULL */
 	uint8_t *storage;  /* a section's header, then a batch */
 	struct vmm_ram_batch batch;
@@ -84,6 +98,8 @@ static int sender_init(struct sender *s)
 
 static void sender_fini(struct sender *s)
 {
+	vmm_loan_close(&s->loan);
+	free(s->sampled);
 	free(s->storage);
 	free(s->dirty);
 	free(s->state);
@@ -97,7 +113,7 @@ static int out_pages(struct sender *s, const void *buf, size_t len_bytes, uint32
 
 	if (s->outline)
 		vmm_outline_add(s->outline, buf, len_bytes - (size_t)pages * VMM_STREAM_PAGE_BYTES);
-	s->stats->sent_bytes = s->link->written_bytes;
+	s->stats->sent_bytes = s->link->written_bytes + s->stats->lent_pages * VMM_STREAM_PAGE_BYTES;
 	return r;
 }
 
@@ -140,6 +156,9 @@ static void tell(struct sender *s, bool always)
 	if (!s->hooks || (!always && now - s->told_ns < PROGRESS_PERIOD_NS))
 		return;
 	s->told_ns = now;
+	s->stats->dirty_bps = s->plan.dirty_bps;
+	s->stats->bandwidth_bps = s->plan.bandwidth_bps;
+	s->stats->eta_us = vmm_precopy_eta_us(&s->plan, (s->stats->data_pages - s->pass_pages) * VMM_STREAM_PAGE_BYTES, s->stats->remaining_bytes);
 	s->hooks->progress(s->hooks->arg, s->stats);
 }
 
@@ -158,13 +177,56 @@ static void pace(struct sender *s, size_t len_bytes)
 		sleep_ns(s->pace_ns - now < PACE_SLICE_NS ? s->pace_ns - now : PACE_SLICE_NS);
 }
 
+/* What is dirty and has to be copied; a hole goes as a few bytes, and a guest that frees memory makes new ones all the time. */
+static uint64_t pending_bytes(const struct sender *s, const uint64_t *dirty)
+{
+	const struct vmm_mig_machine *m = s->m;
+	uint64_t hole_end = 0, pages = 0;
+
+	for (size_t w = 0; w < vmm_mig_words(m->pages); w++) {
+		for (uint64_t word = dirty[w]; word; word &= word - 1) {
+			uint64_t page = w * 64 + (uint64_t)__builtin_ctzll(word);
+
+			if (m->hole && page >= hole_end)
+				hole_end = m->hole(m->arg, page);
+			pages += page >= hole_end;
+		}
+	}
+	return pages * VMM_STREAM_PAGE_BYTES;
+}
+
+/* The first pass of a large guest takes minutes.  One early look at the log gives an estimate, and may end a hopeless migration. */
+static int sample(struct sender *s)
+{
+	const uint64_t us = (cl_now_ns() - s->sample_ns) / 1000, pages = s->stats->data_pages + s->stats->zero_pages;
+	int r;
+
+	s->sample_ns = 0;
+	s->sampled = calloc(vmm_mig_words(s->m->pages), sizeof(*s->sampled));
+	r = s->sampled ? s->m->log_fetch(s->m->arg, s->sampled) : -ENOMEM;
+	if (r)
+		return r;
+	return vmm_precopy_sample(&s->plan, pages * VMM_STREAM_PAGE_BYTES, us, pending_bytes(s, s->sampled)) == VMM_PRECOPY_GIVE_UP ? -ETIME : 0;
+}
+
+/* After a pass.  The log does not repeat what the sample has fetched. */
+static int dirty_fetch(struct sender *s)
+{
+	s->sample_ns = 0;
+	for (size_t w = 0; s->sampled && w < vmm_mig_words(s->m->pages); w++)
+		s->dirty[w] |= s->sampled[w];
+	free(s->sampled);
+	s->sampled = NULL;
+	return s->m->log_fetch(s->m->arg, s->dirty);
+}
+
 static int pages_sent(struct sender *s, size_t len_bytes)
 {
 	if (s->cancel && atomic_load(s->cancel) && !s->stats->paused_ns)
 		return -ECANCELED;
 	pace(s, len_bytes);
 	tell(s, false);
-	return 0;
+	return s->sample_ns && cl_now_ns() - s->sample_ns >= SAMPLE_NS ? sample(s) : 0;
 }
 
 static int batch_flush(struct sender *s)
@@ -186,6 +248,69 @@ static int batch_flush(struct sender *s)
 	return r ? r : pages_sent(s, len_bytes);
 }
 
+/* The number of pages at which a list is submitted. */
+static uint64_t list_pages(const struct sender *s)
+{
+	uint64_t bytes = s->stats->remaining_bytes / LISTS_PER_REST;
+
+	if (s->params->bandwidth_bps)
+		bytes = MIN(bytes, s->params->bandwidth_bps / PACED_LISTS_PER_S);
+	return MAX(VMM_BLOCK_PAGES, MIN(bytes / VMM_STREAM_PAGE_BYTES, VMM_LIST_PAGES / 2));
+}
+
+/* The destination gets the list first: its tunnel reads no frame before it has the list. */
+static int list_flush(struct sender *s)
+{
+	const size_t len_bytes = (size_t)s->list.pages * VMM_STREAM_PAGE_BYTES;
+	uint8_t bytes[VMM_LIST_BYTES];
+	int r;
+
+	if (!len_bytes)
+		return 0;
+	s->stats->data_pages += s->list.pages;
+	s->stats->lent_pages += s->list.pages;
+	r = send_small(s, VMM_SECTION_RAM, VMM_RAM_LENT, bytes, vmm_page_list_encode(&s->list, bytes));
+	r = r ? r : vmm_loan_submit(&s->loan, &s->list);
+	r = r ? r : vmm_loan_wait(&s->loan, 2 * list_pages(s) * s->loan.streams);
+	s->list.count = s->list.pages = 0;
+	return r ? r : pages_sent(s, len_bytes);
+}
+
+static bool lends(const struct sender *s, uint64_t page, uint32_t pages)
+{
+	return s->loan.active && s->m->lendable(s->m->arg, page, pages);
+}
+
+static int list_add(struct sender *s, uint64_t page, uint32_t pages)
+{
+	vmm_page_list_add(&s->list, page, pages);
+	return s->list.count == VMM_LIST_RUNS || s->list.pages >= list_pages(s) ? list_flush(s) : 0;
+}
+
+/* Without the barrier, a page on a slow stream could overwrite its newer content at the destination. */
+static int lists_end(struct sender *s)
+{
+	int r = list_flush(s);
+
+	r = r ? r : send_small(s, VMM_SECTION_RAM, VMM_RAM_LENT, NULL, 0);
+	return r ? r : vmm_loan_wait(&s->loan, 0);
+}
+
+/* data is NULL for a hole. */
+static int page_send(struct sender *s, uint64_t page, uint64_t gpa, const void *data)
+{
+	int r = 0;
+
+	if (data && lends(s, page, 1)) {
+		if (!vmm_page_is_zero(data))
+			return list_add(s, page, 1);
+		data = NULL;
+	}
+	while (!r && !vmm_ram_batch_add(&s->batch, gpa, data))
+		r = batch_flush(s);
+	return r;
+}
+
 /* 1: sent; 0: the pages from this one are no block of data.  A page that the guest writes meanwhile is logged, and sent again. */
 static int block_send(struct sender *s, uint64_t page)
 {
@@ -198,6 +323,10 @@ static int block_send(struct sender *s, uint64_t page)
 	for (uint64_t i = 0; i < VMM_BLOCK_PAGES; i++)
 		if ((s->m->hole && s->m->hole(s->m->arg, page + i) > page + i) || vmm_page_is_zero(reg->host + at + i * VMM_STREAM_PAGE_BYTES))
 			return 0;
+	if (lends(s, page, VMM_BLOCK_PAGES)) {
+		r = list_add(s, page, VMM_BLOCK_PAGES);
+		return r ? r : 1;
+	}
 	s->stats->data_pages += VMM_BLOCK_PAGES;
 	r = send_small(s, VMM_SECTION_RAM, VMM_RAM_BLOCK, &gpa, sizeof(gpa));
 	r = r ? r : out(s, reg->host + at, VMM_BLOCK_BYTES);
@@ -241,37 +370,17 @@ static int send_pages(struct sender *s, bool logged)
 				if (m->hole && page >= hole_end)
 					hole_end = m->hole(m->arg, page);
 				zero = page < hole_end && m->is_zero(m->arg, page);
-				if (!vmm_ram_batch_add(&s->batch, reg->gpa + at, zero ? NULL : reg->host + at)) {
-					r = batch_flush(s);
-					if (r)
-						return r;
-					continue;
-				}
+				r = page_send(s, page, reg->gpa + at, zero ? NULL : reg->host + at);
+				if (r)
+					return r;
 				words[w] &= words[w] - 1;
 				pages_left--;
 			}
 		}
 	}
 	s->stats->remaining_bytes = 0;
-	return batch_flush(s);
-}
-
-/* What is dirty and has to be copied; a hole goes as a few bytes, and a guest that frees memory makes new ones all the time. */
-static uint64_t pending_bytes(const struct sender *s)
-{
-	const struct vmm_mig_machine *m = s->m;
-	uint64_t hole_end = 0, pages = 0;
-
-	for (size_t w = 0; w < vmm_mig_words(m->pages); w++) {
-		for (uint64_t word = s->dirty[w]; word; word &= word - 1) {
-			uint64_t page = w * 64 + (uint64_t)__builtin_ctzll(word);
-
-			if (m->hole && page >= hole_end)
-				hole_end = m->hole(m->arg, page);
-			pages += page >= hole_end;
-		}
-	}
-	return pages * VMM_STREAM_PAGE_BYTES;
+	r = batch_flush(s);
+	return r || !s->loan.active ? r : lists_end(s);
 }
 
 /*
@@ -382,6 +491,7 @@ static int accept_read(struct sender *s, char **ret_error)
 	}
 	s->answers = msg.load_us & VMM_ROUND_ANSWERED;
 	s->blocks |= s->params && s->params->intact && msg.load_us & VMM_RAM_BLOCK;
+	s->peer_lends = msg.load_us & VMM_RAM_LENT;
 	return r;
 }
 
@@ -415,57 +525,60 @@ static int dry_run(struct sender *s, uint32_t *lens, uint64_t *ret_us, char **re
 static int precopy(struct sender *s, uint32_t *lens, uint64_t rtt_us, struct vmm_throttle *t,
 		   char **ret_error)
 {
-	struct vmm_precopy p = {
+	struct vmm_precopy *p = &s->plan;
+	enum vmm_precopy_verdict verdict = VMM_PRECOPY_AGAIN;
+	const struct vmm_mig_machine *m = s->m;
+	int r = m->allocated(m->arg, s->dirty);
+
+	*p = (struct vmm_precopy){
 		.downtime_us = s->params->downtime_us,
+		.downtime_max_us = s->params->downtime_max_us,
 		.commit_us = s->params->commit_us,
 		.rounds_max = s->params->rounds_max ? s->params->rounds_max :
 						      VMM_PRECOPY_ROUNDS_DEFAULT,
 		.switch_anyway = s->params->switch_anyway,
 		.no_throttle = s->params->no_throttle,
 	};
-	enum vmm_precopy_verdict verdict = VMM_PRECOPY_AGAIN;
-	const struct vmm_mig_machine *m = s->m;
-	int r = m->allocated(m->arg, s->dirty);
-
+	s->sample_ns = cl_now_ns();
 	while (!r && verdict == VMM_PRECOPY_AGAIN) {
-		uint64_t start = cl_now_ns(), sent = s->stats->data_pages, us;
+		uint64_t start = cl_now_ns(), sent, us;
 
 		r = send_pages(s, true);
 		us = (cl_now_ns() - start) / 1000; /* without the wait for the answer: a short pass would measure latency */
 		r = r ? r : pass_end(s, ret_error);
 		if (r)
 			break;
-		sent = (s->stats->data_pages - sent) * VMM_STREAM_PAGE_BYTES;
-		if (p.round == 0 || p.state_bound) {
-			r = dry_run(s, lens, &p.state_us, ret_error);
+		sent = (s->stats->data_pages - s->pass_pages) * VMM_STREAM_PAGE_BYTES;
+		s->pass_pages = s->stats->data_pages;
+		if (p->round == 0 || p->state_bound) {
+			r = dry_run(s, lens, &p->state_us, ret_error);
 			/* The peer loads about as long as we serialise. */
-			p.fixed_us = FIXED_US_MIN + rtt_us + p.state_us;
+			p->fixed_us = FIXED_US_MIN + rtt_us + p->state_us;
 		}
-		r = r ? r : m->log_fetch(m->arg, s->dirty);
+		r = r ? r : dirty_fetch(s);
 		if (r)
 			break;
-		verdict = vmm_precopy_round(&p, sent, us, pending_bytes(s));
-		s->stats->round = p.round;
-		s->stats->remaining_bytes = p.pending_bytes;
-		s->stats->dirty_bps = p.dirty_bps;
-		s->stats->bandwidth_bps = p.bandwidth_bps;
-		s->stats->est_downtime_us = p.est_downtime_us;
-		s->stats->throttle_pct = p.throttle_pct;
-		vmm_throttle_set(t, p.throttle_pct);
+		verdict = vmm_precopy_round(p, sent, us, pending_bytes(s, s->dirty));
+		s->stats->round = p->round;
+		s->stats->remaining_bytes = p->pending_bytes;
+		s->stats->est_downtime_us = p->est_downtime_us;
+		s->stats->throttle_pct = p->throttle_pct;
+		vmm_throttle_set(t, p->throttle_pct);
 		tell(s, true);
 		if (atomic_load(s->cancel))
 			r = -ECANCELED;
 	}
-	if (!r && verdict == VMM_PRECOPY_GIVE_UP) {
+	if ((!r || r == -ETIME) && p->exhausted) {
+		s->stats->exhausted = true;
 		vmm_mig_explain(ret_error,
 			"the migration does not converge: after %u passes %llu KiB are still "
 			"dirty, the guest writes %llu KiB/s, the link carries %llu KiB/s; "
 			"expected downtime %llu ms, allowed %llu ms",
-			p.round, (unsigned long long)(p.pending_bytes >> 10),
-			(unsigned long long)(p.dirty_bps >> 10),
-			(unsigned long long)(p.bandwidth_bps >> 10),
-			(unsigned long long)(p.est_downtime_us / 1000),
-			(unsigned long long)(p.downtime_us / 1000));
+			p->round, (unsigned long long)(p->pending_bytes >> 10),
+			(unsigned long long)(p->dirty_bps >> 10),
+			(unsigned long long)(p->bandwidth_bps >> 10),
+			(unsigned long long)(p->est_downtime_us / 1000),
+			(unsigned long long)(p->downtime_us / 1000));
 		r = -ETIME;
 	}
 	return r;
@@ -498,11 +611,15 @@ static int greet(struct sender *s, uint64_t *ret_rtt_us, char **ret_error)
 	uint64_t start = cl_now_ns();
 	int r = send_head(s);
 
+	if (!r && s->params && s->link->is_socket && s->m->lendable)
+		r = vmm_loan_open(&s->loan, s->link->fd);
 	r = r ? r : accept_read(s, ret_error);
 	*ret_rtt_us = (cl_now_ns() - start) / 1000;
 	/* The destination answers only after preparing its disks, which is not part of the downtime. */
 	if (*ret_rtt_us > RTT_US_MAX)
 		*ret_rtt_us = RTT_US_MAX;
+	if (!r && s->peer_lends)
+		vmm_loan_begin(&s->loan, s->m->readonly_fd);
 	return r;
 }
 
@@ -585,15 +702,18 @@ out:
 		*ret_error = NULL;
 		r = -ECANCELED;
 	}
-	if (r)
-		vmm_mig_explain(ret_error, "%s", failure_text(r));
 	if (result == VMM_SEND_FAILED) {
 		if (paused)
 			m->resume(m->arg);
 		stats->paused_ns = 0;
 		if (logging)
 			m->log_stop(m->arg);
+		/* A destination that has rejected a frame says why. */
+		if (r == -EPIPE && s.loan.active && poll(&(struct pollfd){ .fd = link->fd, .events = POLLIN }, 1, REFUSAL_MS) == 1)
+			(void)accept_read(&s, ret_error);
 	}
+	if (r)
+		vmm_mig_explain(ret_error, "%s", s.loan.why ? s.loan.why : failure_text(r));
 	stats->total_us = (cl_now_ns() - start) / 1000;
 	vmm_throttle_fini(&t);
 	sender_fini(&s);
@@ -648,7 +768,7 @@ static int save_passes(struct sender *s)
 		r = r ? r : m->log_fetch(m->arg, s->dirty);
 		r = r ? r : send_small(s, VMM_SECTION_ROUND, 0, NULL, 0);
 		s->stats->round++;
-		left = pending_bytes(s) / VMM_STREAM_PAGE_BYTES;
+		left = pending_bytes(s, s->dirty) / VMM_STREAM_PAGE_BYTES;
 		s->stats->remaining_bytes = left * VMM_STREAM_PAGE_BYTES;
 		tell(s, true);
 	} while (!r && s->stats->round < SAVE_PASSES && left > SAVE_REST_PAGES && left < before / 2);

@@ -14,6 +14,7 @@
 
 struct vmm_send_params {
 	uint64_t downtime_us;
+	uint64_t downtime_max_us; /* the target once throttling has failed; 0 = no other */
 	uint64_t commit_us;	/* how long the cluster is expected to take for its decision */
 	uint64_t bandwidth_bps; /* cap, bytes a second; 0 = none */
 	uint32_t rounds_max;	/* 0 = default */
@@ -29,11 +30,14 @@ struct vmm_send_stats {
 	uint32_t throttle_pct;
 	uint64_t sent_bytes;	  /* on the wire, before TLS */
 	uint64_t data_pages;
+	uint64_t lent_pages;	  /* of these, read by the tunnel itself */
 	uint64_t zero_pages;
 	uint64_t remaining_bytes;
 	uint64_t dirty_bps;
 	uint64_t bandwidth_bps;
 	uint64_t est_downtime_us;
+	uint64_t eta_us;	  /* expected time until the switch-over; 0 = unknown, or never */
+	bool exhausted;		  /* it does not converge by any permitted means */
 	uint64_t state_us;	  /* of the dry run, then of the real one */
 	uint64_t state_bytes;
 	uint64_t pause_us;	  /* stopping vCPUs and devices */

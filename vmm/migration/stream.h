@@ -62,6 +62,11 @@ enum vmm_stream_reply {
 #define VMM_RAM_BLOCK	2u
 #define VMM_BLOCK_PAGES 64u
 #define VMM_BLOCK_BYTES ((size_t)VMM_BLOCK_PAGES * VMM_STREAM_PAGE_BYTES)
+/*
+ * In the first ACCEPT: the destination has lent its memory to its tunnel (loan.h), and takes RAM sections of this instance.  The
+ * payload is a page list.  An empty one is a barrier: all earlier lists are in memory before the next section is read.
+ */
+#define VMM_RAM_LENT 4u
 
 /* One direction, written or read. Start with vmm_stream_init(). */
 struct vmm_stream {

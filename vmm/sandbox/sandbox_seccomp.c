@@ -138,8 +138,9 @@ static const struct {
 	{ SCMP_SYS(newfstatat), I | C | W | T | D, OPEN_FD_3 },
 	{ SCMP_SYS(statx), I | C | W, OPEN_FD_2 },
 	{ SCMP_SYS(lseek), C | W | T, ANY },
-	{ SCMP_SYS(pread64), DEV, ANY }, /* the guard's clocks, too */
-	{ SCMP_SYS(pwrite64), W, ANY },
+	{ SCMP_SYS(pread64), DEV | T, ANY }, /* the guard's clocks, too */
+	{ SCMP_SYS(pwrite64), W | T, ANY },
+	{ SCMP_SYS(sendfile), T, ANY },
 	{ SCMP_SYS(fallocate), W, ANY },
 	{ SCMP_SYS(fsync), W, ANY },
 	{ SCMP_SYS(fdatasync), W, ANY },

@@ -15,8 +15,15 @@
 #define VMM_FRAME_HEAD_BYTES 8u
 #define VMM_FRAME_BYTES	     (256u << 10) /* of the vmm's stream in one frame, at most */
 
+enum vmm_page_mode {
+	VMM_PAGES_IN_STREAM,
+	VMM_PAGES_ENCRYPTED, /* on count more connections (pages.h), with the indexes from count on */
+	VMM_PAGES_CLEAR,
+};
+
 struct vmm_greeting {
 	uint8_t index, count; /* this connection among all */
+	uint8_t mode;	      /* enum vmm_page_mode */
 };
 
 struct vmm_frame {
@@ -24,6 +31,7 @@ struct vmm_frame {
 	uint32_t wire_bytes;  /* that follow the head; fewer than plain_bytes: an LZ4 block */
 };
 
+unsigned vmm_greeting_connections(struct vmm_greeting g);
 void vmm_greeting_encode(struct vmm_greeting g, uint8_t out[VMM_GREETING_BYTES]);
 int vmm_greeting_decode(struct vmm_greeting *ret, const uint8_t in[VMM_GREETING_BYTES]);
 void vmm_frame_encode(struct vmm_frame f, uint8_t out[VMM_FRAME_HEAD_BYTES]);

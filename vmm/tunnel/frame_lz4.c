@@ -12,13 +12,19 @@
 #define PROBE_EVERY 32u	  /* frames */
 #define SAMPLE_BYTES 16384u /* shorter frames say little about speed */
 
+unsigned vmm_greeting_connections(struct vmm_greeting g)
+{
+	return g.mode == VMM_PAGES_IN_STREAM ? g.count : 2u * g.count;
+}
+
 void vmm_greeting_encode(struct vmm_greeting g, uint8_t out[VMM_GREETING_BYTES])
 {
 	struct cl_writer w;
 
 	cl_writer_init(&w, out, VMM_GREETING_BYTES);
 	cl_write_u32(&w, MAGIC);
-	cl_write_u16(&w, VERSION);
+	cl_write_u8(&w, VERSION);
+	cl_write_u8(&w, g.mode);
 	cl_write_u8(&w, g.index);
 	cl_write_u8(&w, g.count);
 }
@@ -28,11 +34,12 @@ int vmm_greeting_decode(struct vmm_greeting *ret, const uint8_t in[VMM_GREETING_
 	struct cl_reader r;
 
 	cl_reader_init(&r, in, VMM_GREETING_BYTES);
-	if (cl_read_u32(&r) != MAGIC || cl_read_u16(&r) != VERSION)
+	if (cl_read_u32(&r) != MAGIC || cl_read_u8(&r) != VERSION)
 		return -EBADMSG;
+	ret->mode = cl_read_u8(&r);
 	ret->index = cl_read_u8(&r);
 	ret->count = cl_read_u8(&r);
-	return ret->count <= VMM_STREAMS_MAX && ret->index < ret->count ? 0 : -EBADMSG;
+	return ret->count <= VMM_STREAMS_MAX && ret->mode <= VMM_PAGES_CLEAR && ret->index < vmm_greeting_connections(*ret) ? 0 : -EBADMSG;
 }
 
 void vmm_frame_encode(struct vmm_frame f, uint8_t out[VMM_FRAME_HEAD_BYTES])

@@ -9,6 +9,7 @@
  * then becomes a user of its own and opens nothing more.
  *
  * With --framed the VM travels over several connections at once (stripes.h), and the replies over the first.
+ * With --pages the tunnel offers to borrow guest memory, and copies pages over as many further connections (pages.h).
  *
  * It ends when either side does, after delivering what the vmm wrote.
  */
@@ -33,8 +34,10 @@
 #include "common/cl_tls.h"
 #include "common/cl_types.h"
 #include "config.h"
+#include "vmm/migration/page_list.h"
 #include "vmm/sandbox/sandbox.h"
 #include "vmm/tunnel/accept.h"
+#include "vmm/tunnel/pages.h"
 #include "vmm/tunnel/stripes.h"
 
 #define EXIT_USAGE   2
@@ -50,15 +53,17 @@ struct options {
 	uint64_t admission; /* the number in the peer's certificate */
 	uid_t uid;
 	int stream_fd, report_fd, listen_fd; /* -1: not given */
-	bool roleless, framed, compress;
+	bool roleless, framed, compress, pages, clear;
 	unsigned streams;
 };
 
 struct tunnel {
 	const struct options *o;
 	struct vmm_stripes stripes; /* without frames: one connection */
+	struct vmm_pages pages;
+	struct vmm_greeting layout; /* count and mode */
 	unsigned accepted;
-	int over_fd; /* eventfd: one direction has ended */
+	int over_fd; /* eventfd: one direction, or the loan, has ended */
 };
 
 static int usage(FILE *to, int status)
@@ -80,6 +85,8 @@ static int usage(FILE *to, int status)
 		"  --framed                use the framed protocol\n"
 		"  --streams N             with --framed: number of parallel connections\n"
 		"  --compress              with --framed: compress with LZ4\n"
+		"  --pages                 with --framed: copy guest memory directly\n"
+		"  --clear                 with --pages: do not encrypt guest memory\n"
 		"  --help                  show this help\n"
 		"  --version               show the version\n");
 	return status;
@@ -138,6 +145,8 @@ static int options_parse(int argc, char **argv, struct options *o)
 					       { "framed", no_argument, NULL, 'f' },
 					       { "streams", required_argument, NULL, 'N' },
 					       { "compress", no_argument, NULL, 'z' },
+					       { "pages", no_argument, NULL, 'P' },
+					       { "clear", no_argument, NULL, 'C' },
 					       { "help", no_argument, NULL, 'h' },
 					       { "version", no_argument, NULL, 'V' },
 					       { 0 } };
@@ -182,6 +191,12 @@ static int options_parse(int argc, char **argv, struct options *o)
 		case 'z':
 			o->compress = true;
 			break;
+		case 'P':
+			o->pages = true;
+			break;
+		case 'C':
+			o->clear = true;
+			break;
 		case 'h':
 			exit(usage(stdout, EXIT_SUCCESS));
 		case 'V':
@@ -194,7 +209,7 @@ static int options_parse(int argc, char **argv, struct options *o)
 	o->uid = (uid_t)uid;
 	o->admission = admission;
 	o->streams = (unsigned)streams;
-	if (!streams || (!o->framed && (streams > 1 || o->compress)))
+	if (!streams || (!o->framed && (streams > 1 || o->compress || o->pages)) || (o->clear && !o->pages))
 		return -EINVAL;
 	if (r < 0 || optind != argc || !o->tls_dir || !o->peer || !cl_name_valid(o->peer) || !uid ||
 	    o->stream_fd < 0 || (o->listen_fd >= 0) == (o->address != NULL))
@@ -226,11 +241,16 @@ static bool confine(const struct options *o)
 	return false;
 }
 
+static struct cl_tls **connection(struct tunnel *t, unsigned index)
+{
+	return index < t->layout.count ? &t->stripes.tls[index] : &t->pages.tls[index - t->layout.count];
+}
+
 /* Takes over fd. */
 static bool handshake(struct tunnel *t, struct cl_tls_creds *creds, int fd, unsigned index)
 {
 	const struct options *o = t->o;
-	struct cl_tls **tls = &t->stripes.tls[index];
+	struct cl_tls **tls = connection(t, index);
 	uint8_t greeting[VMM_GREETING_BYTES];
 	int r = cl_tls_connect(creds, fd, HANDSHAKE_MS, tls);
 	char text[256];
@@ -250,7 +270,7 @@ static bool handshake(struct tunnel *t, struct cl_tls_creds *creds, int fd, unsi
 		return false;
 	}
 	/* If the peer has hung up, the vmm finds that out. */
-	vmm_greeting_encode((struct vmm_greeting){ (uint8_t)index, (uint8_t)o->streams }, greeting);
+	vmm_greeting_encode((struct vmm_greeting){ (uint8_t)index, t->layout.count, t->layout.mode }, greeting);
 	if (o->framed)
 		(void)cl_tls_write(*tls, greeting, sizeof(greeting));
 	return true;
@@ -259,10 +279,14 @@ static bool handshake(struct tunnel *t, struct cl_tls_creds *creds, int fd, unsi
 static bool connect_peer(struct tunnel *t, struct cl_tls_creds *creds)
 {
 	const struct options *o = t->o;
-	int fds[VMM_STREAMS_MAX];
+	int fds[2 * VMM_STREAMS_MAX];
+	unsigned count;
 	char text[256];
 
-	for (unsigned i = 0; i < o->streams; i++) {
+	t->layout.count = (uint8_t)o->streams;
+	t->layout.mode = o->clear ? VMM_PAGES_CLEAR : o->pages ? VMM_PAGES_ENCRYPTED : VMM_PAGES_IN_STREAM;
+	count = vmm_greeting_connections(t->layout);
+	for (unsigned i = 0; i < count; i++) {
 		fds[i] = cl_tcp_connect(o->address, o->port, CONNECT_MS);
 		if (fds[i] < 0) {
 			snprintf(text, sizeof(text), "cannot connect to %s port %u: %s", o->address,
@@ -273,7 +297,7 @@ static bool connect_peer(struct tunnel *t, struct cl_tls_creds *creds)
 	}
 	if (!confine(o))
 		return false;
-	for (unsigned i = 0; i < o->streams; i++)
+	for (unsigned i = 0; i < count; i++)
 		if (!handshake(t, creds, fds[i], i))
 			return false;
 	t->stripes.count = o->streams;
@@ -287,7 +311,7 @@ static void on_refused(void *arg, const char *text)
 }
 
 /* The first connection says how many there are. */
-static int greeting_read(const struct tunnel *t, struct cl_tls *tls, struct vmm_greeting *ret)
+static int greeting_read(struct tunnel *t, struct cl_tls *tls, struct vmm_greeting *ret)
 {
 	uint8_t bytes[VMM_GREETING_BYTES];
 	int r;
@@ -296,7 +320,7 @@ static int greeting_read(const struct tunnel *t, struct cl_tls *tls, struct vmm_
 	r = cl_tls_read(tls, bytes, sizeof(bytes));
 	cl_tls_timeout_set(tls, 0);
 	r = r ? r : vmm_greeting_decode(ret, bytes);
-	if (r == 0 && t->accepted && (ret->count != t->stripes.count || t->stripes.tls[ret->index]))
+	if (r == 0 && t->accepted && (ret->count != t->layout.count || ret->mode != t->layout.mode || *connection(t, ret->index)))
 		return -EBADMSG;
 	return r;
 }
@@ -304,7 +328,7 @@ static int greeting_read(const struct tunnel *t, struct cl_tls *tls, struct vmm_
 static bool on_accepted(void *arg, struct cl_tls *tls)
 {
 	struct tunnel *t = arg;
-	struct vmm_greeting g = { 0, 1 };
+	struct vmm_greeting g = { .count = 1 };
 	int r = t->o->framed ? greeting_read(t, tls, &g) : 0;
 
 	if (r) {
@@ -313,9 +337,10 @@ static bool on_accepted(void *arg, struct cl_tls *tls)
 		t->stripes.count = 0;
 		return true;
 	}
-	t->stripes.tls[g.index] = tls;
+	t->layout = g;
+	*connection(t, g.index) = tls;
 	t->stripes.count = g.count;
-	return ++t->accepted == g.count;
+	return ++t->accepted == vmm_greeting_connections(g);
 }
 
 static bool accept_peer(struct tunnel *t, struct cl_tls_creds *creds)
@@ -374,14 +399,14 @@ static void plain_send(const struct vmm_stripes *s)
 	}
 }
 
-static void plain_receive(const struct vmm_stripes *s)
+static void plain_receive(struct vmm_stripes *s)
 {
 	CL_CLEANUP_FREE char *buf = malloc(CHUNK_BYTES);
 
 	for (;;) {
 		ssize_t n = buf ? cl_tls_read_some(s->tls[0], buf, CHUNK_BYTES) : -EPIPE;
 
-		if (n <= 0 || cl_socket_send(s->stream_fd, buf, (size_t)n) < 0)
+		if (n <= 0 || vmm_stripes_deliver(s, buf, (size_t)n) < 0)
 			return;
 	}
 }
@@ -418,25 +443,61 @@ static void *down_main(void *arg)
 	if (r)
 		cl_error("node %s: %s", t->o->peer, r == -EBADMSG ? "a frame from the peer tunnel is malformed" : strerror(-r));
 	(void)shutdown(t->stripes.stream_fd, SHUT_RDWR);
+	vmm_pages_stop(&t->pages);
 	over(t);
 	return NULL;
+}
+
+static void *pages_main(void *arg)
+{
+	struct tunnel *t = arg;
+	struct vmm_pages *p = &t->pages;
+	int r = vmm_pages_serve(p);
+
+	if (r == -EBADF)
+		cl_notice("%s; the vmm copies the pages instead", vmm_loan_failure_text(-r));
+	else if (r && r != -EPIPE)
+		cl_error("node %s: %s", t->o->peer, vmm_loan_failure_text(-r) ? vmm_loan_failure_text(-r) : strerror(-r));
+	if (p->plain_bytes)
+		cl_notice("sent %llu bytes of guest memory as %llu, %s", (unsigned long long)p->plain_bytes,
+			  (unsigned long long)p->wire_bytes, p->clear ? "unencrypted" : "encrypted");
+	over(t);
+	return NULL;
+}
+
+/* Both sides must consent.  Without the offer, pages travel in the vmm's stream, under TLS. */
+static void pages_prepare(struct tunnel *t)
+{
+	const struct options *o = t->o;
+
+	t->pages.receives = !o->address;
+	t->pages.compress = o->compress;
+	t->pages.clear = t->layout.mode == VMM_PAGES_CLEAR;
+	if (t->pages.clear && !o->clear)
+		cl_warning("node %s offers unencrypted pages, which this node does not allow; using TLS", o->peer);
+	else if (o->pages && t->layout.mode != VMM_PAGES_IN_STREAM)
+		t->pages.count = t->layout.count;
+	if (!t->pages.count)
+		close(cl_steal_fd(&t->stripes.offer_fd));
+	for (unsigned i = 0; i < t->pages.count; i++)
+		tune(cl_tls_fd(t->pages.tls[i]));
 }
 
 static void carry(struct tunnel *t)
 {
 	/* stream_fd: only POLLHUP, which comes even while data is still unread. */
 	struct pollfd p[2] = { { .fd = t->stripes.stream_fd }, { .fd = t->over_fd, .events = POLLIN } };
-	pthread_t up, down;
+	pthread_t up, down, pages;
 	uint64_t n, ended = 0;
 
-	if (pthread_create(&up, NULL, up_main, t) || pthread_create(&down, NULL, down_main, t)) {
+	if (pthread_create(&up, NULL, up_main, t) || pthread_create(&down, NULL, down_main, t) || pthread_create(&pages, NULL, pages_main, t)) {
 		cl_error("cannot create a thread: %s", strerror(EAGAIN));
 		return;
 	}
 	while (poll(p, 2, -1) < 0 && errno == EINTR)
 		;
 	/* One side is gone.  The other has DRAIN_MS, so that a stalled network does not hold us up. */
-	while (ended < 2 && poll(&p[1], 1, DRAIN_MS) > 0)
+	while (ended < 3 && poll(&p[1], 1, DRAIN_MS) > 0)
 		if (read(t->over_fd, &n, sizeof(n)) == sizeof(n))
 			ended += n;
 }
@@ -447,6 +508,7 @@ int main(int argc, char **argv)
 	struct tunnel t = { .o = &o };
 	struct cl_tls_creds *creds;
 	char *error = NULL;
+	int channel[2];
 
 	cl_log_init("vmm-tunnel", CL_LOG_INFO);
 	(void)signal(SIGPIPE, SIG_IGN);
@@ -459,7 +521,12 @@ int main(int argc, char **argv)
 		return EXIT_FAILURE;
 	}
 	cl_tls_creds_roleless_set(creds, o.roleless);
-	t.stripes = (struct vmm_stripes){ .stream_fd = o.stream_fd, .compress = o.compress };
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, channel) < 0) {
+		report(&o, strerror(errno));
+		return EXIT_FAILURE;
+	}
+	t.pages.channel_fd = channel[0];
+	t.stripes = (struct vmm_stripes){ .stream_fd = o.stream_fd, .offer_fd = channel[1], .compress = o.compress };
 	t.over_fd = eventfd(0, EFD_CLOEXEC);
 	if (t.over_fd < 0 || !(o.address ? connect_peer(&t, creds) : accept_peer(&t, creds)))
 		return EXIT_FAILURE;
@@ -467,6 +534,7 @@ int main(int argc, char **argv)
 		tune(cl_tls_fd(t.stripes.tls[i]));
 		(void)cl_tls_bulk(t.stripes.tls[i]); /* without it the tunnel is slower */
 	}
+	pages_prepare(&t);
 	carry(&t);
 	return EXIT_SUCCESS;
 }

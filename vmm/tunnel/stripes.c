@@ -12,6 +12,7 @@
 #include "common/cl_tcp.h"
 #include "common/cl_time.h"
 #include "common/cl_tls.h"
+#include "vmm/migration/loan.h"
 
 #define BUFFER_BYTES (VMM_FRAME_HEAD_BYTES + VMM_FRAME_BYTES)
 
@@ -142,6 +143,13 @@ static int frame_receive(struct worker *w, struct vmm_frame *ret_frame)
 	return r ? r : vmm_frame_expand(*ret_frame, w->packed, w->plain);
 }
 
+int vmm_stripes_deliver(struct vmm_stripes *s, const void *data, size_t len_bytes)
+{
+	CL_CLEANUP_CLOSE int offer_fd = cl_steal_fd(&s->offer_fd);
+
+	return offer_fd < 0 ? cl_socket_send(s->stream_fd, data, len_bytes) : vmm_descriptor_send(s->stream_fd, data, len_bytes, offer_fd);
+}
+
 static void *receive_main(void *arg)
 {
 	struct worker *w = arg;
@@ -154,7 +162,7 @@ static void *receive_main(void *arg)
 		/* Also a connection's end waits for its turn: the others may have frames from before it. */
 		if (!turn_wait(w))
 			return NULL;
-		r = r ? r : cl_socket_send(c->s->stream_fd, w->plain, f.plain_bytes);
+		r = r ? r : vmm_stripes_deliver(c->s, w->plain, f.plain_bytes);
 		if (r) {
 			crew_break(c, r == -EBADMSG ? r : 0);
 			return NULL;

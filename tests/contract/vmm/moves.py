@@ -122,11 +122,12 @@ class Vm:
         os.chmod(self.dir, 0o711)
         self.config = os.path.join(self.dir, "config.json")
         with open(self.config, "w", encoding="ascii") as f:
-            json.dump({"name": "mig", "uuid": "5a3c2b10-0000-4000-8000-000000000077", "generation": generation,
+            members = {"name": "mig", "uuid": "5a3c2b10-0000-4000-8000-000000000077", "generation": generation,
                        "memory_mib": 64, "cpus": 2, "kernel": f"{top}/kernel", "uid": UID, "append": "", "disks": [],
                        "nets": [], "run_dir": run, "downtime_ms": 300, "agent": True, "panic": True, "watchdog": True,
                        "generation_id": "5a3c2b10-0000-4000-8000-000000000077",
-                       "paused": False, **config}, f)
+                       "paused": False, **config}
+            json.dump({key: value for key, value in members.items() if value is not None}, f)
         self.log = open(os.path.join(self.dir, "start.log"), "wb")  # noqa: SIM115
         self.proc = subprocess.Popen([VMM, "--config", self.config, "--foreground", *options], stdin=subprocess.DEVNULL,
                                      stdout=self.log, stderr=self.log, pass_fds=fds)
@@ -284,11 +285,11 @@ class Test:
             raise Failed(f"{role}: the vmm does not start: {v.text().strip()}")
         return v
 
-    def incoming(self, role, tls="n2", peer="n1", framed=True, **kw):
+    def incoming(self, role, tls="n2", peer="n1", framed=True, tunnel=None, **kw):
         self.port += 1
         v = self.started(role, options=["--incoming"], **kw)
         wait("the destination waits", lambda: v.state() == "incoming")
-        v.control.call("receive", log=v.log, at=f"127.0.0.1:{self.port}", peer=peer, tls=f"{self.top}/tls-{tls}", framed=framed)
+        v.control.call("receive", log=v.log, at=f"127.0.0.1:{self.port}", peer=peer, tls=f"{self.top}/tls-{tls}", framed=framed, **tunnel or {})
         return v
 
     def dismiss(self, v):
@@ -1137,21 +1138,25 @@ class Test:
         c.control.call("quit")
         need([v.ended() for v in (*vms, c)] == [0] * 4, "all end")
 
-    def run(self):
-        if os.environ.get("VMM_MOVES_ONLY"):  # one of them, by hand
-            getattr(self, os.environ["VMM_MOVES_ONLY"])()
-            return
+    def first(self):
         a = self.started("a")
         try:
             wait("the guest runs on this KVM", lambda: len(a.said) > 2000, 60)
         except Failed:
             skip(f"the guest does not run on this machine's KVM: {a.text().strip()[-200:]}")
+        return a
+
+    def run(self):
+        if os.environ.get("VMM_MOVES_ONLY"):  # one of them, by hand
+            getattr(self, os.environ["VMM_MOVES_ONLY"])()
+            return
+        a = self.first()
         self.sandbox(a)
         self.second(a)
         b = self.live(a, "n2", "n1", 2, verify=True, streams=8)
         c = self.live(b, "n1", "n2", 3, verify=True, streams=3, compress=True)
         d = self.live(c, "n2", "n1", 4, framed=False)
-        e = self.live(d, "n1", "n2", 5)
+        e = self.live(d, "n1", "n2", 5, pages=False, streams=3, compress=True)
         check_output("over four moves", a.said, b.said, c.said, d.said, e.said)
         self.must_fail(e)
         self.strangers(e)
@@ -1200,7 +1205,7 @@ def usable_kvm():
         skip(f"/dev/kvm: {e.strerror}")
 
 
-def main():
+def main(suite=Test):
     if os.geteuid() != 0:
         skip("needs root")
     for tool in ("openssl", "unshare", "ip", "objcopy"):
@@ -1209,11 +1214,11 @@ def main():
     usable_kvm()
     if os.environ.get("VMM_MOVES_INSIDE") != "1":
         os.environ["VMM_MOVES_INSIDE"] = "1"
-        os.execvp("unshare", ["unshare", "-n", sys.executable, os.path.realpath(__file__)])
+        os.execvp("unshare", ["unshare", "-n", sys.executable, *sys.argv])
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     top = tempfile.mkdtemp(prefix="vmm-moves.")
     os.chmod(top, 0o711)
-    test = Test(top)
+    test = suite(top)
     try:
         cc = os.environ.get("CC", "cc").split()
         for source, kernel in (("counter", "kernel"), ("vectors", "vectors")):
@@ -1236,4 +1241,5 @@ def main():
     return 0
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())

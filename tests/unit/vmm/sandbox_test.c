@@ -371,7 +371,6 @@ static void each_kind_is_confined(void)
 		{ VMM_THREAD_CONTROL, do_kvm_create },	{ VMM_THREAD_TUNNEL, do_kvm_create },
 		{ VMM_THREAD_VCPU, do_write_file },	{ VMM_THREAD_IO, do_write_file },
 		{ VMM_THREAD_GUARD, do_write_file },	{ VMM_THREAD_CONTROL, do_write_file },
-		{ VMM_THREAD_TUNNEL, do_write_file },
 	};
 
 	for (enum vmm_thread kind = 0; kind < VMM_THREADS && !SANITIZED; kind++)

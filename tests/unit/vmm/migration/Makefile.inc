@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-migration_tests = migration_stream_test migration_precopy_test migration_move_test migration_frame_test migration_memfd_test
+migration_tests = migration_stream_test migration_precopy_test migration_move_test migration_frame_test migration_memfd_test migration_loan_test
 check_PROGRAMS += $(migration_tests)
 TESTS += $(migration_tests)
 
@@ -14,6 +14,10 @@ migration_precopy_test_LDADD = libvmm_migration.a $(CUNIT_LIBS)
 migration_move_test_SOURCES = %D%/move_test.c
 migration_move_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
 migration_move_test_LDADD = $(VMM_MIGRATION_LIBS) $(COMMON_LIBS) $(CUNIT_LIBS) -lpthread
+
+migration_loan_test_SOURCES = %D%/loan_test.c
+migration_loan_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
+migration_loan_test_LDADD = $(migration_move_test_LDADD)
 
 migration_memfd_test_SOURCES = %D%/memfd_test.c
 migration_memfd_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)

@@ -12,7 +12,7 @@ static int greeting(uint8_t index, uint8_t count)
 	uint8_t bytes[VMM_GREETING_BYTES];
 	struct vmm_greeting g;
 
-	vmm_greeting_encode((struct vmm_greeting){ index, count }, bytes);
+	vmm_greeting_encode((struct vmm_greeting){ index, count, VMM_PAGES_IN_STREAM }, bytes);
 	return vmm_greeting_decode(&g, bytes);
 }
 
@@ -34,6 +34,9 @@ static void bounds(void)
 	CU_ASSERT_EQUAL(greeting(0, 9), -EBADMSG);
 	CU_ASSERT_EQUAL(greeting(0, 0), -EBADMSG);
 	CU_ASSERT_EQUAL(vmm_greeting_decode(&g, (const uint8_t *)"HFVMSTR\n"), -EBADMSG);
+	CU_ASSERT_EQUAL(vmm_greeting_decode(&g, (const uint8_t *)"HFTN\1\2\17\10"), 0);
+	CU_ASSERT_EQUAL(vmm_greeting_decode(&g, (const uint8_t *)"HFTN\1\1\20\10"), -EBADMSG);
+	CU_ASSERT_EQUAL(vmm_greeting_decode(&g, (const uint8_t *)"HFTN\1\3\0\1"), -EBADMSG);
 	CU_ASSERT_EQUAL(frame(VMM_FRAME_BYTES, VMM_FRAME_BYTES), 0);
 	CU_ASSERT_EQUAL(frame(VMM_FRAME_BYTES + 1, 1), -EBADMSG);
 	CU_ASSERT_EQUAL(frame(10, 11), -EBADMSG);

@@ -60,7 +60,7 @@ static void fast_writer_is_left_alone(void)
 
 	CU_ASSERT_EQUAL(run(&p, 1000 * MB, 400 * MB), VMM_PRECOPY_GIVE_UP);
 	CU_ASSERT_EQUAL(p.throttle_pct, 0);
-	CU_ASSERT(p.round <= 1 + VMM_PRECOPY_STALLS_PLAIN);
+	CU_ASSERT_EQUAL(p.round, 1);
 	/* One that converges by itself does not need it. */
 	p = (struct vmm_precopy){ .downtime_us = 300000, .rounds_max = 40, .no_throttle = true };
 	CU_ASSERT_EQUAL(run(&p, 1000 * MB, 50 * MB), VMM_PRECOPY_SWITCH);
@@ -72,11 +72,42 @@ static void hopeless(void)
 	struct vmm_precopy p = { .downtime_us = 10000, .rounds_max = 30 };
 
 	CU_ASSERT_EQUAL(run(&p, 1000 * MB, 4000 * MB), VMM_PRECOPY_GIVE_UP);
-	CU_ASSERT_EQUAL(p.round, 30);
+	CU_ASSERT_EQUAL(p.round, 4 + 1 + VMM_PRECOPY_STALLS_PLAIN);
 	CU_ASSERT_EQUAL(p.throttle_pct, VMM_PRECOPY_THROTTLE_MAX);
 	p = (struct vmm_precopy){ .downtime_us = 10000, .rounds_max = 30, .switch_anyway = true };
 	CU_ASSERT_EQUAL(run(&p, 1000 * MB, 4000 * MB), VMM_PRECOPY_SWITCH);
 	CU_ASSERT_EQUAL(p.round, 30);
+}
+
+static void escalates_in_one_stream(void)
+{
+	const struct vmm_precopy drain = { .downtime_us = 300000, .downtime_max_us = 10000000, .rounds_max = 40 };
+	struct vmm_precopy p = drain;
+
+	/* Throttling suffices, so the longer pause is not used. */
+	CU_ASSERT_EQUAL(run(&p, 25600 * MB, 95 * MB), VMM_PRECOPY_SWITCH);
+	CU_ASSERT(p.throttle_pct >= 45 && p.throttle_pct <= 52 && p.est_downtime_us <= 300000);
+	p = drain;
+	CU_ASSERT_EQUAL(run(&p, 500 * MB, 4000 * MB), VMM_PRECOPY_SWITCH);
+	CU_ASSERT(p.throttle_pct == VMM_PRECOPY_THROTTLE_MAX && p.est_downtime_us > 4900000 && p.round <= 8);
+	p = drain;
+	CU_ASSERT_EQUAL(run(&p, 2000 * MB, 4000 * MB), VMM_PRECOPY_GIVE_UP);
+	CU_ASSERT(p.exhausted);
+}
+
+static void sample_and_estimate(void)
+{
+	struct vmm_precopy p = { .downtime_us = 300000, .rounds_max = 40, .no_throttle = true };
+
+	CU_ASSERT_EQUAL(vmm_precopy_eta_us(&p, 0, 1000 * MB), 0);
+	/* 7 s of this pass, then 2 + 0.4 + ... */
+	CU_ASSERT_EQUAL(vmm_precopy_sample(&p, 300 * MB, 3000000, 60 * MB), VMM_PRECOPY_AGAIN);
+	CU_ASSERT_EQUAL(vmm_precopy_eta_us(&p, 300 * MB, 700 * MB) / 100000, 95);
+	CU_ASSERT_EQUAL(vmm_precopy_sample(&p, 300 * MB, 3000000, 310 * MB), VMM_PRECOPY_GIVE_UP);
+	CU_ASSERT_EQUAL(vmm_precopy_eta_us(&p, 300 * MB, 700 * MB), 0);
+	p.no_throttle = false;
+	CU_ASSERT_EQUAL(vmm_precopy_sample(&p, 300 * MB, 3000000, 310 * MB), VMM_PRECOPY_AGAIN);
+	CU_ASSERT_EQUAL(vmm_precopy_eta_us(&p, 300 * MB, 700 * MB) / 1000000, 17);
 }
 
 static void state_takes_too_long(void)
@@ -135,6 +166,7 @@ static void a_pass_too_short_to_time(void)
 UNIT_MAIN("migration precopy", { "slow writer", slow_writer }, { "idle guest", idle_guest },
 	  { "fast writer is throttled", fast_writer_is_throttled }, 
 	  { "fast writer is left alone", fast_writer_is_left_alone }, { "hopeless", hopeless },
+	  { "escalates in one stream", escalates_in_one_stream }, { "sample and estimate", sample_and_estimate },
 	  { "state takes too long", state_takes_too_long }, { "the commit counts", the_commit_counts },
 	  { "tiny passes do not measure", tiny_passes_do_not_measure },
 	  { "a pass too short to time", a_pass_too_short_to_time })
