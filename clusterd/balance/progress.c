@@ -98,6 +98,8 @@ json_t *cd_progress_json(const struct cd *cd, uint16_t vm)
 
 				json_object_set_new(out, keys[n], json_integer(json_integer_value(json_object_get(move, keys[n]))));
 			}
+			if (json_object_get(move, "estimate"))
+				json_object_set_new(out, "estimate", cd_moves_estimate_copy(json_object_get(move, "estimate")));
 			return out;
 		}
 	}

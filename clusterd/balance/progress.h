@@ -16,7 +16,7 @@ struct cd;
 
 /* Loop thread, all of them.  Asks, if a VM moves and what is known is old.  True: an answer is on its way. */
 bool cd_progress_look(struct cd *cd);
-/* {pass, sent, left, rate}, or null: that is not known. */
+/* {pass, sent, left, rate, estimate?}, or null: that is not known. */
 json_t *cd_progress_json(const struct cd *cd, uint16_t vm);
 
 #endif

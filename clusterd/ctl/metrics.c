@@ -106,6 +106,10 @@ static const struct metric metrics[] = {
 	{ "vms", "vm", "holdfast_vm_merge_size_bytes", "Data of the overlay that is being merged.", "merge.total", NUMBER, 1, false },
 	{ "vms", "vm", "holdfast_vm_merge_left_bytes", "Data of that overlay that is not merged yet.", "merge.left", NUMBER, 1, false },
 	{ "vms", "vm", "holdfast_vm_merge_limit_bytes_per_second", "The rate limit of a merge; 0: none.", "merge.mbps", NUMBER, 1000000, false },
+	{ "vms", "vm", "holdfast_vm_migration_remaining_seconds", "Expected time until a live migration switches over; 0: unknown.", "migration.progress.estimate.eta_ms", NUMBER, -1000, false },
+	{ "vms", "vm", "holdfast_vm_migration_downtime_seconds", "Expected downtime of a switch-over after the last complete pass.", "migration.progress.estimate.est_downtime_ms", NUMBER, -1000, false },
+	{ "vms", "vm", "holdfast_vm_migration_dirty_bytes_per_second", "Rate at which a migrating guest changes its memory.", "migration.progress.estimate.dirty_bps", NUMBER, 1, false },
+	{ "vms", "vm", "holdfast_vm_migration_throttle_ratio", "Share of the time for which a migration stops the vCPUs.", "migration.progress.estimate.throttle_pct", NUMBER, -100, false },
 	{ "vms", "vm", "holdfast_vm_state_age_seconds", "How long a VM has been in its state.", "since_ms", NUMBER, -1000, false },
 	{ "fence_devices", "device", "holdfast_fence_device_nodes_able", "Nodes that can reach a fence device.", "able", LENGTH, 1, false },
 };

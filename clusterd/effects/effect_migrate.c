@@ -16,6 +16,7 @@
 #include "clusterd/effects/effect_vm.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/vms/moves.h"
 #include "clusterd/vms/tunnel.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
@@ -28,7 +29,8 @@
 #define EVENT_SLICE_MS 1000
 #define COMMIT_MS      2000u /* a commit that takes longer is worth an event */
 #define COMMIT_POLL_MS 20
-#define MOVE_MS	       3600000u
+#define MOVE_MS	       3600000ull
+#define MOVE_MIB       32768u /* a migration gets MOVE_MS more for so much memory */
 #define PORT_FIRST     7410u
 #define PORT_LAST      7499u
 
@@ -82,12 +84,12 @@ static void sent_log(const struct cd_effect *fx, const json_t *event)
 
 /*
  * Until event `want` (or a state that says the same) or event migration-failed:
- * 0, -EIO failed (why), -EPIPE the vmm is gone, -ECANCELED, -ETIMEDOUT.
+ * 0, -EIO failed (why), -ETIME it does not converge (why), -EPIPE the vmm is gone, -ECANCELED, -ETIMEDOUT.
  */
 static int event_wait(struct cd_effect *fx, struct cl_ctl_client *client, const char *want,
 		      const char *want_state, char *why, size_t cap_bytes)
 {
-	uint64_t end = cd_now_ms() + MOVE_MS;
+	uint64_t end = cd_now_ms() + MOVE_MS * (1 + fx->vm.memory_mib / MOVE_MIB);
 	char state[24];
 
 	while (cd_now_ms() < end && !atomic_load(&fx->cancelled)) {
@@ -106,7 +108,9 @@ static int event_wait(struct cd_effect *fx, struct cl_ctl_client *client, const 
 			rc = 0;
 		} else if (name && strcmp(name, "migration-failed") == 0) {
 			snprintf(why, cap_bytes, "%s", error ? error : "no reason given");
-			rc = -EIO;
+			rc = json_is_true(json_object_get(event, "exhausted")) ? -ETIME : -EIO;
+		} else if (name && strcmp(name, "migration-progress") == 0 && fx->effect.kind == CORE_FX_VM_MIGRATE) {
+			cd_moves_estimate_set(fx->vm.name, event);
 		}
 		json_decref(event);
 		if (rc <= 0)
@@ -136,6 +140,8 @@ static struct cd_tunnel tunnel_of(const struct cd_effect *fx)
 				   .uid = TUNNEL_UID(fx->effect.vm),
 				   .roleless = fx->roleless,
 				   .framed = fx->framed,
+				   .pages = fx->lends,
+				   .clear = fx->clear_pages,
 				   .streams = fx->migration_streams,
 				   .compress = fx->migration_compress != 0 };
 }
@@ -226,7 +232,7 @@ void cd_effect_vm_incoming(struct cd_effect *fx)
 
 /* Connects, and lets the vmm begin; -EIO with why when there is no way to the peer. */
 static int migration_begin(struct cd_effect *fx, struct cl_ctl_client *client, char *why,
-			   size_t cap_bytes, char **ret_error)
+			   size_t cap_bytes, int *ret_stream, char **ret_error)
 {
 	const struct cd_tunnel tunnel = tunnel_of(fx);
 	CL_CLEANUP_CLOSE int stream =
@@ -238,11 +244,12 @@ static int migration_begin(struct cd_effect *fx, struct cl_ctl_client *client, c
 	/* The vmm was not asked: that is a failure whose outcome is known. */
 	if (stream < 0)
 		return -EIO;
-	call.args = json_pack("{s:s s:I s:I s:I s:b}", "peer", fx->peer, "downtime_ms", (json_int_t)fx->effect.pause_ms, "commit_ms",
+	call.args = json_pack("{s:s s:I s:I s:I s:b s:I}", "peer", fx->peer, "downtime_ms", (json_int_t)fx->effect.pause_ms, "commit_ms",
 			      (json_int_t)fx->round_ms, "bandwidth_bps", (json_int_t)fx->migration_mbps * 1000000, "throttle",
-			      (fx->effect.flags & CORE_FLAG_THROTTLE) != 0);
+			      (fx->effect.flags & CORE_FLAG_THROTTLE) != 0, "escalate_ms", (json_int_t)fx->escalate_ms);
 	rc = cl_ctl_client_call_fd(client, &call, &result, ret_error);
 	json_decref(result);
+	*ret_stream = cl_steal_fd(&stream);
 	return rc;
 }
 
@@ -269,6 +276,7 @@ void cd_effect_vm_migrate(struct cd_effect *fx)
 	struct cl_ctl_client *client = control_open(fx->vm.name);
 	char state[24] = "", why[CORE_TEXT_MAX] = "";
 	CL_CLEANUP_FREE char *error = NULL;
+	int stream = -1;
 	int rc = client ? state_get(fx, client, state, why, sizeof(why)) : -EPIPE;
 
 	/* Asked again after our restart: it may be under way or over. */
@@ -279,11 +287,19 @@ void cd_effect_vm_migrate(struct cd_effect *fx)
 	}
 	if (rc == 0 && strcmp(state, "migrating") != 0) {
 		why[0] = '\0';
-		rc = migration_begin(fx, client, why, sizeof(why), &error);
+		rc = migration_begin(fx, client, why, sizeof(why), &stream, &error);
 	}
 	if (rc == 0)
 		rc = event_wait(fx, client, "migration-switched", "switched", why, sizeof(why));
 	cl_ctl_client_free(client);
+	cd_moves_estimate_set(fx->vm.name, NULL);
+	if (rc == -ETIME)
+		fx->result.values[0] = fx->escalate_ms;
+	/* If the destination's "connection closed" reached the log before our result, a drain would repeat the copy. */
+	if (stream >= 0 && rc == -ETIME)
+		cd_tunnel_linger(stream);
+	else if (stream >= 0)
+		close(stream);
 	if (rc == 0)
 		switched(fx);
 	else if (rc == -EPIPE || rc == -ETIMEDOUT || rc == -ECANCELED)

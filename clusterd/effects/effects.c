@@ -13,6 +13,7 @@
 #include "clusterd/core/capacity/lease_slot.h"
 #include "clusterd/core/timing.h"
 #include "clusterd/core/vm/machine_type.h"
+#include "clusterd/core/vm/moves.h"
 #include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/daemon.h"
 #include "clusterd/effects/effect.h"
@@ -288,6 +289,9 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->ready_commits = st->level >= CORE_LEVEL_R2;
 		fx->round_ms = cd_host_round_ms(cd);
 		fx->framed = st->level >= CORE_LEVEL_R2;
+		fx->lends = st->level >= CORE_LEVEL_R4;
+		fx->clear_pages = fx->lends && !st->settings.migration_encrypt;
+		fx->escalate_ms = core_rung_escalate_ms(st, &st->vms[e->vm]);
 		fx->migration_streams = st->settings.migration_streams;
 		fx->migration_compress = st->settings.migration_compress;
 		fx->map_mib = st->vms[e->vm].map_mib;

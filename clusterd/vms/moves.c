@@ -2,6 +2,7 @@
 /* See moves.h. */
 #include "clusterd/vms/moves.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -49,6 +50,42 @@ static json_int_t number(uint64_t value)
 	return (json_int_t)(value & INT64_MAX);
 }
 
+static pthread_mutex_t estimates_lock = PTHREAD_MUTEX_INITIALIZER;
+static json_t *estimates; /* by VM name */
+
+json_t *cd_moves_estimate_copy(const json_t *estimate)
+{
+	static const char *const keys[] = { "eta_ms", "est_downtime_ms", "dirty_bps", "throttle_pct" };
+	json_t *copy = estimate ? json_object() : NULL;
+
+	for (size_t i = 0; copy && i < CL_ARRAY_LEN(keys); i++)
+		json_object_set_new(copy, keys[i], json_integer(number((uint64_t)json_integer_value(json_object_get(estimate, keys[i])))));
+	return copy;
+}
+
+void cd_moves_estimate_set(const char *vm, const json_t *event)
+{
+	pthread_mutex_lock(&estimates_lock);
+	if (!estimates)
+		estimates = json_object();
+	/* A vmm has no estimate before it has measured the bandwidth. */
+	if (json_integer_value(json_object_get(event, "bandwidth_bps")))
+		json_object_set_new(estimates, vm, cd_moves_estimate_copy(event));
+	else
+		json_object_del(estimates, vm);
+	pthread_mutex_unlock(&estimates_lock);
+}
+
+static json_t *estimate_of(const char *vm)
+{
+	json_t *copy;
+
+	pthread_mutex_lock(&estimates_lock);
+	copy = cd_moves_estimate_copy(json_object_get(estimates, vm));
+	pthread_mutex_unlock(&estimates_lock);
+	return copy;
+}
+
 json_t *cd_moves_read(const struct cd_moves *ask)
 {
 	json_t *vms = json_array();
@@ -59,9 +96,10 @@ json_t *cd_moves_read(const struct cd_moves *ask)
 
 		cd_path(path, sizeof(path), CD_DIR_RUN, "vm/%s/" CL_METERS_FILE, ask->vms[i]);
 		if (cl_meters_read(path, &m) == 0 && m.move.pass)
-			json_array_append_new(vms, json_pack("{s:s s:I s:I s:I s:I}", "name", ask->vms[i], "pass", number(m.move.pass),
+			json_array_append_new(vms, json_pack("{s:s s:I s:I s:I s:I s:o*}", "name", ask->vms[i], "pass", number(m.move.pass),
 							     "sent", number(m.move.sent_bytes), "left", number(m.move.left_bytes),
-							     "rate", cl_now_ns() - m.move.at_ns < STUCK_NS ? number(m.move.rate_bps) : 0));
+							     "rate", cl_now_ns() - m.move.at_ns < STUCK_NS ? number(m.move.rate_bps) : 0,
+							     "estimate", estimate_of(ask->vms[i])));
 	}
 	return json_pack("{s:s s:o}", "node", ask->node, "vms", vms);
 }

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -20,6 +21,9 @@
 #define REPORT_MS 45000 /* more than the tunnel takes to connect and for the handshake */
 #define CPUS_PER_STREAM	 4
 #define STREAMS_AUTO_MAX 4
+#define LINGER_MS	 10000
+/* A vmm could have its tunnel allocate guest pages, beyond the VM's own limit. */
+#define MEMORY_MAX_BYTES (512ull << 20)
 
 /* Numbers of what it is passed (exec.h). */
 #define STREAM_FD "3"
@@ -61,6 +65,10 @@ static int spawn(const struct cd_tunnel *t, const char *how, const char *where, 
 	}
 	if (t->framed && t->compress)
 		argv[n++] = "--compress";
+	if (t->pages)
+		argv[n++] = "--pages";
+	if (t->clear)
+		argv[n++] = "--clear";
 	snprintf(streams, sizeof(streams), "%u", streams_of(t));
 	cd_path_program(program, sizeof(program), "vmm-tunnel");
 	cd_path(tls, sizeof(tls), CD_DIR_STATE, "tls");
@@ -74,6 +82,7 @@ static int spawn(const struct cd_tunnel *t, const char *how, const char *where, 
 	return cd_exec_spawn(&(struct cd_exec){ .argv = argv,
 						.log_fd = log_fd,
 						.cgroup = cgroup,
+						.memory_max_bytes = MEMORY_MAX_BYTES,
 						.own_pids = true,
 						.pass_fds = { stream_fd, other_fd } },
 			     &pid);
@@ -158,4 +167,22 @@ int cd_tunnel_listen(const struct cd_tunnel *t, int listen_fd)
 	if (rc == 0)
 		rc = spawn(t, "--listen", OTHER_FD, NULL, its, listen_fd);
 	return rc < 0 ? rc : cl_steal_fd(&ours);
+}
+
+static void *linger_main(void *arg)
+{
+	CL_CLEANUP_CLOSE int fd = (int)(intptr_t)arg;
+
+	(void)poll(&(struct pollfd){ .fd = fd }, 1, LINGER_MS);
+	return NULL;
+}
+
+void cd_tunnel_linger(int stream_fd)
+{
+	pthread_t thread;
+
+	if (pthread_create(&thread, NULL, linger_main, (void *)(intptr_t)stream_fd) == 0)
+		pthread_detach(thread);
+	else
+		close(stream_fd);
 }

@@ -19,6 +19,7 @@ struct cd_tunnel {
 	bool framed;	       /* the peer's release knows frames; only then do the next two count, at the source */
 	unsigned streams;      /* 0: by this node's processors */
 	bool compress;
+	bool pages, clear; /* the tunnel borrows guest memory; and does not encrypt it */
 };
 
 /*
@@ -29,5 +30,7 @@ int cd_tunnel_connect(const struct cd_tunnel *t, const char *address, unsigned p
 		      size_t cap_bytes);
 /* The destination's side: it waits on listen_fd (borrowed).  The stream, or -errno. */
 int cd_tunnel_listen(const struct cd_tunnel *t, int listen_fd);
+/* Takes over a stream, and keeps its tunnel alive until the peer hangs up, or for some seconds.  Does not block. */
+void cd_tunnel_linger(int stream_fd);
 
 #endif

@@ -10,7 +10,7 @@ import { button, facts } from "/widgets.js";
 const GROUPS = {
   Failover: { "takeover-ms": "Takeover delay", "freeze-kill-ms": "Isolation timeout", "silent-ms": "clusterd timeout", "retry-ms": "Retry delay", "tie-break": "Tie-breaker" },
   Migration: { "migrations-out": "Outgoing per node", "migrations-in": "Incoming per node", "migration-mbps": "Bandwidth limit", "migration-streams": "Parallel streams",
-    "migration-compress": "Compression" },
+    "migration-compress": "Compression", "migration-encrypt": "Encrypt guest memory" },
   Storage: { "storage-ms": "LUN timeout", "storage-offload": "Copy in the array", "storage-write-same": "Zero by WRITE SAME", "share-watchdog": "Watchdog fences on SMB", "storage-redirect": "Redirect without a path", "balance-volumes-s": "Balance owners after", "overcommit-percent": "Overcommitment limit", "storage-grace-s": "Outage grace period", "storage-limit-s": "Outage limit", sanlock: "sanlock leases", multipath: "Exclude from multipathd" },
   "Load balancing": { balance: "Automatic balancing", "balance-threshold": "Imbalance threshold", "balance-busy": "Minimum load", "balance-hold-s": "Minimum duration",
     "balance-gain": "Minimum gain", "balance-rest-s": "Cooldown per VM" },

@@ -40,7 +40,10 @@ export function moved(vms) {
   const sum = (key) => all.reduce((n, progress) => n + progress[key], 0), sent = sum("sent"), left = sum("left"), rate = sum("rate");
   if (!all.length) return null;
 
-  const words = [`${bytes(sent)} sent`, `${bytes(left)} left`, rate ? `${bytes(rate)}/s` : "", rate && left ? `about ${span(left / rate * 1000)}` : "", all.length === 1 ? `pass ${all[0].pass}` : `${all.length} VMs at once`];
+  const worst = (key) => Math.max(...all.map((progress) => progress.estimate?.[key] || 0));
+  const downtime = worst("est_downtime_ms"), throttle = worst("throttle_pct");
+  const words = [`${bytes(sent)} sent`, `${bytes(left)} left`, rate ? `${bytes(rate)}/s` : "", rate && left ? `about ${span(Math.max(worst("eta_ms"), left / rate * 1000))}` : "", all.length === 1 ? `pass ${all[0].pass}` : `${all.length} VMs at once`,
+    downtime ? `downtime now ${downtime} ms` : "", throttle ? `throttled by ${throttle} %` : ""];
   return h("div", { class: "moved" },
     h("progress", { max: sent + left || 1, value: sent, "aria-label": `memory sent: ${Math.floor(sent * 100 / (sent + left || 1))} %` }),
     h("p", null, words.filter(Boolean).join(", ")));

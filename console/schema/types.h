@@ -48,7 +48,8 @@ TYPE("Checkpoint", "name:s on:s ts_ms:i memory:b settings:b")
 TYPE("Layers", "files:[]i chain:[]i qcow2?:[]i busy:b")
 TYPE("Merge", "state:running|waiting|cancelling|cancelled|failed mbps:i text:s disk?:i total?:i"
      " left?:i rate?:i")
-TYPE("Progress", "pass?:i sent?:i left?:i rate?:i")
+TYPE("MigrationEstimate", "eta_ms:i est_downtime_ms:i dirty_bps:i throttle_pct:i")
+TYPE("Progress", "pass?:i sent?:i left?:i rate?:i estimate?:MigrationEstimate")
 TYPE("Migration", "phase:s quick:b rung:s source:s target:s progress:~Progress")
 TYPE("Vm", "name:s uuid:s state:s run:b paused:b saved:b node:~s start_on:~s home:~s generation:i"
      " @vm disks:[]Disk nets:[]Nic policy:Policy pending:Pending reason:~s migration:~Migration"

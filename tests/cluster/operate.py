@@ -281,6 +281,23 @@ def moves(world):
         node.run("rm", "/run/holdfast/slow-copies")
 
 
+def restless(world):
+    """The live migration of a VM with this name never converges. A drain copies its memory once, and then saves it."""
+    n1 = world.nodes[0]
+    must(n1, "vm", "create", "restless", "--kernel", "/shared/kernel", "--memory", "64M", "--disk", "data/restless.img,size=1M")
+    must(n1, "vm", "start", "restless", "--to", "n3")
+    must(n1, "node", "pause", "n3", "--drain")
+
+    def reasons():
+        return [event["reason"] for event in n1.ctl("events")[1]["events"] if event["name"] == "restless"]
+
+    wait_for("the VM is restored", 30, lambda: "RESTORED" in reasons())
+    expect("one stream", 1, reasons().count("MIG_COPYING"))
+    must(n1, "vm", "stop", "restless")
+    must(n1, "vm", "delete", "restless")
+    must(n1, "node", "resume", "n3", "--failback")
+
+
 def resource(world):
     """One that runs gets another address; the guard that knows the old one is dead by then."""
     n1 = world.nodes[0]
@@ -389,7 +406,7 @@ def balance(world):
 
 def story(world):
     schedule.set_up(world)
-    for play in (notices, unchanged, moves, resource, watched, update, balance, restore):
+    for play in (notices, unchanged, moves, restless, resource, watched, update, balance, restore):
         if play.__name__ in os.environ.get("STEPS", play.__name__).split():
             play(world)
 

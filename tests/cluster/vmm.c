@@ -67,6 +67,8 @@ static void end(const char *reason, int status)
 	exit(status);
 }
 
+#define EXHAUSTED "the migration does not converge"
+
 static void migration_failed(const char *why)
 {
 	if (peer_fd >= 0)
@@ -74,8 +76,8 @@ static void migration_failed(const char *why)
 	peer_fd = -1;
 	if (is("migrating"))
 		state_set("running", why);
-	cl_ctl_event(server, json_pack("{s:s s:s s:s}", "event", "migration-failed", "error", why,
-				       "state", state));
+	cl_ctl_event(server, json_pack("{s:s s:s s:s s:b}", "event", "migration-failed", "error", why,
+				       "state", state, "exhausted", strcmp(why, EXHAUSTED) == 0));
 }
 
 /* ---- verbs ---------------------------------------------------------------------------------- */
@@ -202,6 +204,10 @@ static void source_step(void)
 		return;
 	}
 	meters->move.pass = 0;
+	if (strcmp(name, "restless") == 0) {
+		migration_failed(EXHAUSTED);
+		return;
+	}
 	len = snprintf(text, sizeof(text), "%s %llu\n", name, (unsigned long long)seq);
 	/* From here on only migrate-finish moves this side. */
 	state_set("switched", "everything was sent");

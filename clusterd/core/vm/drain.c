@@ -10,6 +10,7 @@
  *   live -> throttled -> longer pause -> quick -> shutdown
  *         (a rung that is not possible for the VM is passed over)
  *
+ * One stream climbs the three live rungs (core_rung_escalate_ms()).
  * A rung is left when the copy or the save itself failed, or after CORE_RUNG_TRIES other failures.  A VM whose
  * policy allows no further rung stays and says so; the ladder begins anew after CORE_DRAIN_AGAIN_MS.
  */

@@ -374,6 +374,9 @@ static void live_result(struct core_state *st, struct core_vm *vm, const struct 
 				return;
 			}
 			m->spent = fx->kind == CORE_FX_VM_MIGRATE && result->outcome == CL_FAILED;
+			/* See core_rung_escalate_ms(). */
+			if (st->level >= CORE_LEVEL_R4 && m->spent && m->drain && result->code == ETIME && result->values[0] && m->rung < CORE_RUNG_PAUSE)
+				m->rung = result->values[0] > CORE_PAUSE_MS ? CORE_RUNG_PAUSE : CORE_RUNG_THROTTLED;
 			core_migrate_abort(st, vm, CORE_WHY_MIG_ABORTED, m->source, result->code);
 			return;
 		}

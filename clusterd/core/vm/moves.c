@@ -91,3 +91,14 @@ void core_drain_forget(const struct core_state *st, struct core_vm *vm)
 	if (core_drain_cause(vm->cause.reason))
 		vm->cause = core_cause(CORE_WHY_VM_STARTED, vm->node, vm->generation, 0);
 }
+
+uint32_t core_rung_escalate_ms(const struct core_state *st, const struct core_vm *vm)
+{
+	const struct core_migration *m = &vm->migration;
+	const bool ordered = st->nodes[m->source].state == CORE_NODE_DRAINING ||
+			     (vm->home == m->target && st->nodes[m->target].failback && core_rung_last(vm) >= CORE_RUNG_QUICK);
+
+	if (st->level < CORE_LEVEL_R4 || !m->drain)
+		return 0;
+	return ordered && vm->policy.max_pause_ms > CORE_PAUSE_MS ? vm->policy.max_pause_ms : CORE_PAUSE_MS;
+}

@@ -20,5 +20,10 @@ bool core_vm_movable(const struct core_state *st, const struct core_vm *vm);
 uint8_t core_rung_next(const struct core_vm *vm);
 /* The last one that the VM's policy allows. */
 uint8_t core_rung_last(const struct core_vm *vm);
+/*
+ * Not 0: the current live migration covers the later live rungs in its own stream.  It may throttle, and then pause for so long.
+ * If that fails too, VM_MIGRATE fails with ETIME and this number as its first value.  An older vmm tries only its own rung.
+ */
+uint32_t core_rung_escalate_ms(const struct core_state *st, const struct core_vm *vm);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "clusterd/core/vm/moves.h"
 #include "tests/unit/unit.h"
 
 static uint8_t drain_start(void)
@@ -69,6 +70,22 @@ static void ladder_to_quick_and_home(void)
 	CU_ASSERT_EQUAL(flow_web()->node, source);
 	CU_ASSERT_EQUAL(flow_web()->home, 0);
 	CU_ASSERT_FALSE(st.nodes[source].failback);
+}
+
+static void one_stream_climbs_the_live_rungs(void)
+{
+	for (unsigned level = CORE_LEVEL_R3; level <= CORE_LEVEL_R4; level++) {
+		const bool escalates = level == CORE_LEVEL_R4;
+
+		flow_cluster();
+		st.level = (uint8_t)level;
+		drain_start();
+		flow_settle(CORE_FX_VM_MIGRATE);
+		CU_ASSERT_EQUAL(core_rung_escalate_ms(&st, flow_web()), escalates ? 10000u : 0);
+		flow_result(CORE_FX_VM_MIGRATE, 0, CL_FAILED, ETIME, 10000);
+		flow_answer(CORE_FX_VM_FINISH, 0, CL_DONE, 0);
+		CU_ASSERT_EQUAL(flow_web()->migration.rung, escalates ? CORE_RUNG_QUICK : CORE_RUNG_THROTTLED);
+	}
 }
 
 static void failback_covers_cleanup(void)
@@ -463,6 +480,7 @@ static void home_at_night(void)
 UNIT_MAIN("core drain", { "ladder to quick, and home", ladder_to_quick_and_home },
 	  { "ladder to shutdown", ladder_to_shutdown }, { "stuck and freed", stuck_and_freed },
 	  { "a failback ends when the old vmm has exited", failback_covers_cleanup },
+	  { "one stream climbs the live rungs", one_stream_climbs_the_live_rungs },
 	  { "stuck and lost", stuck_and_lost },
 	  { "a rung gets another chance", rung_is_kept }, { "caps and order", caps_and_order },
 	  { "goes on after everything", goes_on_after_everything }, { "no target", no_target },

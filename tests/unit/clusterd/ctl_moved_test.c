@@ -27,6 +27,8 @@ static void a_move(void)
 {
 	one(moving(2, 300 * MIB, 100 * MIB, 50 * MIB), "75%, 300 MiB sent, 100 MiB left, 50 MiB/s, about 2 s, pass 2");
 	one(moving(1, 0, 0, 0), "0%, 0 B sent, 0 B left, pass 1");
+	one(json_pack("{s:{s:i s:i s:i s:{s:i s:i s:i}}}", "progress", "pass", 2, "left", 100, "rate", 50, "estimate", "eta_ms", 4000, "est_downtime_ms", 2000, "throttle_pct", 50),
+	    "0%, 0 B sent, 100 B left, 50 B/s, about 4 s, pass 2, downtime now 2000 ms, throttled by 50%");
 	one(json_null(), "");
 	one(json_pack("{s:s s:n}", "phase", "incoming", "progress"), "");
 	one(json_pack("{s:s}", "phase", "copying"), ""); /* a clusterd of before */
