@@ -53,6 +53,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/balance/others.c %D%/balance/others.h %D%/balance/progress.c %D%/balance/progress.h \
 	%D%/balance/usages.c %D%/balance/usages.h \
 	%D%/notices/deliver.c %D%/notices/message.c %D%/notices/notices.c %D%/notices/notices.h %D%/notices/urgency.c \
+	%D%/effects/effect_arrival.c %D%/effects/effect_arrival.h \
 	%D%/effects/effect_track.c %D%/effects/effect_track.h %D%/effects/effect_watch.c %D%/effects/effect_watch.h \
 	%D%/effects/effect.h %D%/effects/effect_adopt.c %D%/effects/effect_adopt.h %D%/effects/feeder.h %D%/effects/feeder.c %D%/effects/effect_chain.c %D%/effects/effect_convert.c %D%/effects/effect_fence.c %D%/effects/effect_redirect.c %D%/effects/effect_copy.c %D%/effects/effect_mirror.c %D%/effects/effect_layer.c %D%/effects/effect_layer_vmm.c %D%/effects/effect_start.c %D%/effects/effect_memory.c %D%/effects/effect_memory_files.c %D%/effects/effect_grow.c %D%/effects/effect_keys.c %D%/effects/effect_nets.c %D%/effects/effect_slots.c %D%/effects/effect_sharing.c \
 	%D%/vms/reservations.c %D%/vms/reservations.h %D%/volumes/gate.c %D%/volumes/gate.h %D%/effects/effect_boot_order.c \

@@ -17,6 +17,7 @@
 #include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/daemon.h"
 #include "clusterd/effects/effect.h"
+#include "clusterd/effects/effect_arrival.h"
 #include "clusterd/effects/effect_vm.h"
 #include "clusterd/effects/effect_share.h"
 #include "clusterd/effects/effect_watch.h"
@@ -353,6 +354,8 @@ static void effect_run(struct cd_job *job)
 		cd_effect_unknown(fx, "node %s: out of memory or file descriptors", fx->self);
 	else if (fx->raw && is_of_files(fx->effect.kind))
 		cd_effect_done(fx);
+	else if (fx->effect.kind == CORE_FX_VM_INCOMING && fx->effect.flags & CORE_FLAG_KEEP)
+		cd_effect_vm_arrival(fx);
 	else if (!core_is_share(fx->lun) || !cd_effect_on_share(fx))
 		table[fx->effect.kind].run(fx);
 }
