@@ -205,7 +205,7 @@ static void error_send(const struct vmm_backup *b)
 	uint8_t record[CL_BACKUP_HEAD_BYTES + CL_BACKUP_ERROR_MAX];
 	uint32_t len = (uint32_t)strnlen(b->error, CL_BACKUP_ERROR_MAX);
 
-	cl_backup_encode(&(struct cl_backup_record){ .kind = CL_BACKUP_ERROR, .len_bytes = len }, record);
+	cl_backup_encode(&(struct cl_backup_record){ .kind = CL_BACKUP_ERROR, .len_bytes = len, .offset_bytes = b->exhausted }, record);
 	memcpy(record + CL_BACKUP_HEAD_BYTES, b->error, len);
 	(void)send(b->fd, record, CL_BACKUP_HEAD_BYTES + len, MSG_DONTWAIT | MSG_NOSIGNAL);
 }

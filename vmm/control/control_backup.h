@@ -21,6 +21,7 @@ struct vmm_backup {
 	bool near, same; /* all copiers are */
 	bool ready;	 /* READY was sent */
 	bool torn;	 /* a record was sent in part */
+	bool exhausted;	 /* the error is that a pre-copy does not converge */
 	char *error;
 };
 

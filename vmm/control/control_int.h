@@ -171,6 +171,7 @@ struct vmm_control {
 	int link_fd;	 /* of the running move, for shutdown; -1: none */
 	int incoming_fd; /* stream of the incoming VM until the worker takes it; -1: none yet */
 	bool incoming_had;
+	bool late_disks; /* a replica still writes the files of the incoming VM, so only resume may touch them */
 	char peer[CL_NAME_MAX]; /* the source of an incoming VM */
 	char *error;	    /* of the last move */
 	char *merge_error;  /* of the last merge, until somebody has heard of it */

@@ -252,11 +252,11 @@ static void job_do_incoming(struct vmm_control *c)
 	reboot_keep(c);
 	move_begin(c, false);
 	vmm_state_set(c->vm, VMM_INCOMING, "waiting for guest memory");
-	/* Done now, while the guest still runs at the source: opening the disks is quicker then. */
-	prepared = disks_prepare(c->vm);
 	fd = await_stream(c);
 	if (fd < 0)
 		return;
+	/* Done now, while the guest still runs at the source: opening the disks is quicker then. */
+	prepared = !c->late_disks && disks_prepare(c->vm);
 	cl_notice("VM %s: migrating from node %s", c->vm->config->name, c->peer);
 	phase_set(c, MOVE_COPYING);
 	cl_socket_timeout_set(fd, 0); /* if the source is gone, the stream ends */

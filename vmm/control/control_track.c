@@ -105,10 +105,10 @@ static json_t *feed_describe(const struct vmm *vm, const uint32_t *keys)
 						    "sector", vmm_disk_sector_bytes(d))
 					: json_null());
 	}
-	return json_pack("{s:I s:I s:I s:b s:b s:O}", "generation", (json_int_t)vm->generation,
-			 "map", (json_int_t)map->header.id, "seq", (json_int_t)vm->track->seq,
-			 "covered", covered, "stored", map->state != VMM_MAP_MEMORY, "disks",
-			 disks);
+	return json_pack("{s:b s:I s:I s:I s:b s:b s:O}", "precopy", 1, "generation",
+			 (json_int_t)vm->generation, "map", (json_int_t)map->header.id, "seq",
+			 (json_int_t)vm->track->seq, "covered", covered, "stored",
+			 map->state != VMM_MAP_MEMORY, "disks", disks);
 }
 
 void vmm_do_feed(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)

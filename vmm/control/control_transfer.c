@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The job of a move to another cluster: sends the disks as a backup does, and the saved VM as one more disk
- * (docs/formats/vm-transfer.md).
+ * (docs/formats/vm-transfer.md).  A planned site failover sends only memory, if possible by control_precopy.c.
  *
  * Who may run the guest after its last pause:
  *   before COMMIT   this vmm, by itself, when the reader goes away or takes too long.  The copy is worthless then.
@@ -18,6 +18,7 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
+#include "vmm/control/control_precopy.h"
 #include "vmm/disks/copier.h"
 #include "vmm/error.h"
 #include "vmm/migration/migrant_kvm.h"
@@ -127,16 +128,25 @@ static bool aborted(struct vmm_backup *b)
 	return word == CL_BACKUP_ABORT;
 }
 
+static void room_await(const struct vmm_backup *b)
+{
+	for (unsigned ms = 0; ms < HOLD_MAX_MS && !atomic_load(&b->c->cancel); ms += LOOK_MS)
+		if (poll(&(struct pollfd){ .fd = b->fd, .events = POLLOUT }, 1, LOOK_MS) != 0)
+			return;
+}
+
 bool vmm_job_transfer(struct vmm_control *c)
 {
 	CL_CLEANUP_FREE uint8_t *piece = malloc(CL_BACKUP_DATA_MAX);
 	CL_CLEANUP_FREE char *error = NULL;
 	struct transfer t = { .link.write = memory_write, .piece = piece };
+	const struct vmm_mig_machine *port = vmm_migrant_port(c->migrant);
+	const bool precopy = c->job.send.downtime_us != 0;
 	bool paused, stays = true;
 	int r = vmm_backup_begin(&t.b, c, HOLD_MAX_MS);
 
 	r = r ? r : !piece ? -ENOMEM : disks_send(&t.b, &t.b.near);
-	r = r ? r : vmm_send_save(vmm_migrant_port(c->migrant), &t.link, true, true, NULL, &t.stats, &error);
+	r = r ? r : precopy ? vmm_transfer_precopy(&t.b) : vmm_send_save(port, &t.link, true, true, NULL, &t.stats, &error);
 	paused = r == 0;
 	r = r ? r : rest_send(&t);
 	if (r == 0)
@@ -145,8 +155,12 @@ bool vmm_job_transfer(struct vmm_control *c)
 		(void)vmm_error(&t.b.error, ECANCELED, "%s", error ? error : r ? strerror(-r) : "the VM stays in this cluster");
 	if (stays)
 		cl_notice("VM %s: transfer to another cluster failed: %s", c->vm->config->name, t.b.error ? t.b.error : "out of memory");
+	if (t.b.exhausted) /* the link is slow, so the stream may be too full for the explanation */
+		room_await(&t.b);
 	vmm_backup_end(&t.b);
 	if (stays && paused)
 		vmm_migrant_resume(c->migrant);
+	if (stays && paused && precopy)
+		port->log_stop(port->arg);
 	return stays || quits(c);
 }

@@ -205,6 +205,7 @@ static void do_receive(struct vmm_control *c, struct cl_ctl_request req, const j
 		snprintf(c->peer, sizeof(c->peer), "%s", peer);
 		c->incoming_fd = cl_steal_fd(&fd);
 		c->incoming_had = true;
+		c->late_disks = json_is_false(json_object_get(msg, "disks"));
 		pthread_cond_broadcast(&c->wake);
 	}
 	pthread_mutex_unlock(&c->lock);
@@ -454,16 +455,19 @@ static void do_transfer(struct vmm_control *c, struct cl_ctl_request req, const 
 {
 	CL_CLEANUP_CLOSE int fd = cl_ctl_fd_take(c->server, req);
 	struct job job = { .kind = JOB_TRANSFER };
-	uint64_t mbps = 0, generation = 0;
+	uint64_t mbps = 0, generation = 0, downtime_ms = 0;
 
 	if (!is_stream(fd) || !number(msg, "generation", INT64_MAX, &generation) || !number(msg, "mbps", VMM_LIMIT_MBPS_MAX, &mbps)) {
 		cl_ctl_reply_error(c->server, req, EINVAL, "transfer needs \"generation\" and the descriptor of a connected Unix stream; "
 				   "\"mbps\" is a number up to %u", VMM_LIMIT_MBPS_MAX);
+	} else if (!number(msg, "downtime_ms", 60000, &downtime_ms) || (downtime_ms && !json_is_true(json_object_get(msg, "memory_only")))) {
+		cl_ctl_reply_error(c->server, req, EINVAL, "transfer: \"downtime_ms\" is a number up to 60000, and needs \"memory_only\"");
 	} else if (vmm_state_get(c->vm) != VMM_RUNNING) {
 		refuse_state(c, req, "transfer", "running");
 	} else if (generation != c->vm->generation) {
 		cl_ctl_reply_error(c->server, req, ESTALE, "VM %s was restarted or moved meanwhile", c->vm->config->name);
-	} else if (!refuse_no_space(c, req, "transfer")) {
+	} else if (!refuse_no_space(c, req, "transfer") && !refuse_paged(c, req, "transfer", ENOMEM)) {
+		job.send = (struct vmm_send_params){ .downtime_us = downtime_ms * 1000, .intact = true };
 		job.memory_only = json_is_true(json_object_get(msg, "memory_only"));
 		job.overlays = json_is_true(json_object_get(msg, "overlays"));
 		job.backup.mbps = (uint32_t)mbps;

@@ -29,6 +29,6 @@ libvmm_control_a_SOURCES = \
 	vmm/control/reboot.c vmm/control/reboot.h \
 	vmm/control/agent.c vmm/control/agent.h vmm/control/agent_talk.c vmm/control/agent_talk.h \
 	vmm/control/agent_facts.c vmm/control/agent_facts.h \
-	vmm/control/control_backup.c vmm/control/control_backup.h vmm/control/control_close.c vmm/control/control_transfer.c vmm/control/control_track.c vmm/control/control_handover.c vmm/control/control_disk.c vmm/control/control_disk_verbs.c vmm/control/control_worker.c vmm/control/control_jobs.c vmm/control/control_layers.c vmm/control/control_merge.c vmm/control/control_hotplug.c vmm/control/control_keys.c vmm/control/control_sharing.c vmm/control/control_progress.c vmm/control/control_restore.c vmm/control/control.h vmm/control/control_int.h
+	vmm/control/control_backup.c vmm/control/control_backup.h vmm/control/control_close.c vmm/control/control_transfer.c vmm/control/control_precopy.c vmm/control/control_precopy.h vmm/control/control_track.c vmm/control/control_handover.c vmm/control/control_disk.c vmm/control/control_disk_verbs.c vmm/control/control_worker.c vmm/control/control_jobs.c vmm/control/control_layers.c vmm/control/control_merge.c vmm/control/control_hotplug.c vmm/control/control_keys.c vmm/control/control_sharing.c vmm/control/control_progress.c vmm/control/control_restore.c vmm/control/control.h vmm/control/control_int.h
 libvmm_control_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS) $(SECCOMP_CFLAGS)
 VMM_CONTROL_LIBS = libvmm_control.a $(VMM_MIGRATION_LIBS) $(SECCOMP_LIBS)
