@@ -67,7 +67,7 @@ class Lending(moves.Test):
 
     def escalation(self, a):
         """No pass meets a target of 0, however fast or slow this machine is."""
-        hopeless = {"downtime_ms": 0, "rounds": 12, "throttle": False, "bandwidth_bps": 10**7}
+        hopeless = {"downtime_ms": 0, "rounds": 99, "throttle": False, "bandwidth_bps": 10**7}
         self.incoming("plain")
         self.migrate(a, **hopeless)
         event = a.control.event("migration-failed")
