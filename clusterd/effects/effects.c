@@ -198,6 +198,17 @@ static void ports_note(struct cd *cd, struct cd_effect *fx, struct core_net *nic
 		cd_network_changed(cd);
 }
 
+/* The cluster has a migration network, but this migration cannot use it.  The administrator's trust does not cover the fallback. */
+static bool migration_detours(const struct core_state *st, const struct core_effect *e)
+{
+	char address[CORE_ADDRESS_MAX];
+
+	for (unsigned i = 0; i < st->networks.count && e->kind == CORE_FX_VM_MIGRATE; i++)
+		if (core_list_has(st->netdefs[i].roles, "migration"))
+			return !core_role_address(st, "migration", e->node, e->peer, address);
+	return false;
+}
+
 static void effect_copy(struct cd *cd, struct cd_effect *fx)
 {
 	const struct core_state *st = cd_state(cd);
@@ -291,7 +302,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->round_ms = cd_host_round_ms(cd);
 		fx->framed = st->level >= CORE_LEVEL_R2;
 		fx->lends = st->level >= CORE_LEVEL_R4;
-		fx->clear_pages = fx->lends && !st->settings.migration_encrypt;
+		fx->clear_pages = fx->lends && !st->settings.migration_encrypt && !migration_detours(st, e);
 		fx->escalate_ms = core_rung_escalate_ms(st, &st->vms[e->vm]);
 		fx->migration_streams = st->settings.migration_streams;
 		fx->migration_compress = st->settings.migration_compress;

@@ -52,8 +52,17 @@ ctl n2 vm migrate a --to n1 --live --timeout 600 || fail "vm migrate"
 on n2 cat /var/log/clusterd.log | grep "VM a to node n1: .* estimated downtime .* (the log's part: [1-9]" || fail "the estimate lacks the log's round"
 wait_for 30 "unencrypted on request" on n2 grep 'of guest memory as .*, unencrypted' /run/holdfast/vm/a/tunnel.log
 
+say "only the migration network is trusted"
+ctl n1 cluster set --migration-mbps 0 || fail "cluster set"
+ctl n1 host-network create fast --addresses n1=10.77.1.11,n3=10.77.1.13 --roles migration || fail "host-network create"
+for hop in n1:n3:unencrypted n3:n2:encrypted n2:n1:encrypted; do
+	IFS=: read -r from to how <<< "$hop"
+	ctl n1 vm migrate a --to "$to" --live --timeout 600 || fail "vm migrate"
+	wait_for 30 "$how from $from to $to" on "$from" sh -c "grep 'of guest memory' /run/holdfast/vm/a/tunnel.log | tail -1 | grep ', $how'"
+done
+
 say "a drain of two idle guests of 256 MiB"
-ctl n1 cluster set --migration-mbps 0 --migration-encrypt 1 || fail "cluster set"
+ctl n1 cluster set --migration-encrypt 1 || fail "cluster set"
 ctl n1 vm create b --kernel $H/vmlinuz --initrd $H/initrd --memory 256M --append "console=ttyS0 quiet hf.idle=1" && ctl n1 vm start b --to n1 || fail "VM b"
 wait_for 300 "it has booted" serial_said n1 b "guest: ready"
 ctl n2 node pause n1 --drain --timeout 600 || fail "the drain"
