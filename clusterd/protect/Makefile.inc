@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 libclusterd_io_a_SOURCES += %D%/calendar.c %D%/calendar.h %D%/keeper.c %D%/keeper.h %D%/processes.c \
-	clusterd/config/protect_json.c clusterd/config/protect_json.h \
+	clusterd/vms/arrival_socket.h clusterd/config/protect_json.c clusterd/config/protect_json.h \
 	clusterd/requests/protect/define.c clusterd/requests/protect/describe.c \
 	clusterd/requests/protect/operate.c clusterd/requests/protect/place.c \
 	clusterd/requests/protect/protect.h
@@ -12,7 +12,7 @@ protect_engine_sources = \
 	%D%/engine/log.c %D%/engine/log.h %D%/engine/points.c %D%/engine/ranges.c \
 	%D%/engine/ranges.h %D%/engine/state.c %D%/engine/storage.h %D%/engine/store.c \
 	%D%/engine/store.h %D%/engine/stream.c %D%/engine/stream.h %D%/engine/sync.c \
-	%D%/engine/sync.h
+	%D%/engine/sync.h %D%/engine/settle.c %D%/engine/settle.h
 protect_worker_sources = $(protect_engine_sources) \
 	%D%/worker/batch.c %D%/worker/batch.h \
 	%D%/worker/cluster.c %D%/worker/files.c %D%/worker/freeze.c %D%/worker/group.c \
@@ -24,7 +24,8 @@ protect_worker_sources = $(protect_engine_sources) \
 	%D%/replica/sender.h %D%/backup/backup.h %D%/backup/catalog.c %D%/backup/copy.c \
 	%D%/backup/export_nbd.c %D%/backup/job.c %D%/backup/restore.c %D%/backup/retain.c \
 	%D%/backup/verify.c %D%/backup/prune.c %D%/backup/series.c %D%/backup/trim.c \
-	%D%/replica/reclaim.c %D%/replica/separate.c
+	%D%/replica/reclaim.c %D%/replica/separate.c %D%/replica/arrive.h %D%/replica/depart.c \
+	%D%/replica/depart.h %D%/replica/memory.c %D%/replica/memory.h
 pkglibexec_PROGRAMS += %D%/protect-worker
 clusterd_protect_protect_worker_SOURCES = %D%/main.c clusterd/tasks/libc_paths.c $(protect_worker_sources)
 clusterd_protect_protect_worker_LDADD = libclusterd_io.a libclusterd_core.a libcsvlun_io.a libcsvlun.a $(IMAGES_LIBS) \
@@ -61,7 +62,9 @@ tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protec
 	tests/sim/protect/simulator.h tests/sim/protect/sites.c tests/sim/protect/volume.c \
 	tests/sim/protect/volume.h common/track/layout.c vmm/track/capture.c vmm/track/feed.c \
 	vmm/track/heat.c vmm/track/map.c clusterd/core/protect/gate.c clusterd/core/protect/sites.c \
-	clusterd/core/protect/records.c clusterd/core/protect/renaming.c clusterd/core/protect/promote.c
+	clusterd/core/protect/records.c clusterd/core/protect/renaming.c clusterd/core/protect/promote.c \
+	clusterd/core/protect/arrival.c clusterd/core/vm/transfer.c tests/sim/protect/arrival.c \
+	tests/sim/protect/settle.c
 tests_sim_protect_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 tests_sim_protect_simulator_LDADD = $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS)
 

@@ -41,7 +41,12 @@ static bool protect_allows(const json_t *task, const json_t *request)
 	if (has(request, "do", "protect-act"))
 		return own && has(request, "kind", cd_field_text(task, "kind")) &&
 		       (has(request, "action", "report") ||
-			(has(request, "action", "leave") && !has(task, "kind", "backup")));
+			(has(request, "action", "arrive") && has(task, "kind", "incoming")) ||
+			((has(request, "action", "leave") || has(request, "action", "moved")) &&
+			 !has(task, "kind", "backup")));
+	if (has(request, "do",
+		"vm-start")) /* after `replica failover --shutdown`; without options */
+		return has(task, "kind", "incoming") && json_object_size(request) == 2;
 	if (has(request, "do", "protect-place"))
 		return has(task, "kind", "incoming") &&
 		       (has(request, "mode", "live") || has(request, "mode", "planned"));

@@ -15,8 +15,11 @@ export const title = () => "Replicas";
 const PEERS = { scope: "peer", noun: "peer", label: "Peers", add: "replica-pair", set: "replica-pair", remove: "replica-unpair",
   effect: "Replication ends in both directions. Existing replicas are kept." };
 const FORCE = { key: "force", label: "Even if the primary site is still sending", type: "boolean" };
+const PLANNED = [
+  { key: "max_pause_ms", label: "Maximum pause", unit: "ms", type: "integer", optional: true, help: "Empty: 1000. A guest that is too busy for this pause stays at this site." },
+  { key: "shutdown", label: "Shut the guest down, and start it at the other site", type: "boolean" }];
 const GROUPS = { "Test failover": ["replica-test"], "End tests": ["replica-test", { stop: true }], "Planned failover": ["replica-failover", { planned: true }],
-  "Unplanned failover": ["replica-failover"], "Reverse replication": ["replica-reverse"] };
+  "Shut down and fail over": ["replica-failover", { shutdown: true }], "Unplanned failover": ["replica-failover"], "Reverse replication": ["replica-reverse"] };
 const choice = (key, label, choices) => ({ key, label, choices, type: "choice", required: true });
 const names = (objects) => objects.map((o) => o.name);
 
@@ -48,7 +51,8 @@ function rowActions(reply, { name, peer, kind, state, settings }) {
       confirmed("Delete replica", "replica-disable", "All recovery points are deleted."));
   }
   return actions(state === "failed-over" ? confirmed("Reverse", "replica-reverse", `Site ${peer} keeps its own changes as a checkpoint, and becomes the replica.`)
-    : confirmed("Planned failover", "replica-failover", `The VM moves to site ${peer} without loss.`),
+    : button("Planned failover…", () => formDialog({ title: `Planned failover: ${name}`, words: `The VM moves to site ${peer} without loss.`,
+      does: "Fail over", fields: PLANNED, submit: (values) => submit("Planned failover", "replica-failover", { name, peer, ...values }) })),
   button("Edit…", () => enable(reply, [name], [peer], settings)),
   confirmed("Resynchronise", "replica-resync", "Both sites read all disks and compare them."),
   confirmed("Disable", "replica-disable", "The other site keeps its replica."));

@@ -217,6 +217,8 @@ static const struct {
 	{ "freeze", "", "Let the guest agent freeze the guest (default on)" },
 	{ "peer", "", "The other site; needed if there are several" },
 	{ "point", "", "A recovery point or backup; by default the newest" },
+	{ "max-pause", "replica failover", "Target for the guest's pause (default 1s)" },
+	{ "shutdown", "replica failover", "Shut the guest down and start it at the other site" },
 	{ "planned", "", "Select the VMs that this site sends" },
 	{ "as", "", "Restore as a copy with this name" },
 	{ "replace", "", "Replace the disks and settings of the stopped VM" },

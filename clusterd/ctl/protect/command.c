@@ -45,6 +45,8 @@ static int option_put(json_t *request, const struct option *option, const char *
 									  : cd_setting_default(f));
 	if (!strcmp(option->name, "only-disk"))
 		return json_object_set_new(request, "only_disk", number_or_text(text, NULL));
+	if (!strcmp(option->name, "max-pause"))
+		return json_object_set_new(request, "max_pause_ms", number_or_text(text, "ms"));
 	return json_object_set_new(request, option->name,
 				   option->has_arg ? json_string(text) : json_true());
 }

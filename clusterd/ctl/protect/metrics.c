@@ -21,6 +21,8 @@ static const struct metric {
 	  "Time of the oldest recovery point at this site." },
 	{ "replicas", "holdfast_replica_dropped_points_total", "counter", "dropped_points", 1,
 	  "Recovery points that were deleted before the end of the history." },
+	{ "replicas", "holdfast_replica_failover_pause_seconds", "gauge", "pause_ms", 1e-3,
+	  "Pause of the guest in the last planned failover; 0 if none was measured." },
 	{ "replicas", "holdfast_replica_warning", "gauge", "warning", 1,
 	  "Whether a freeze has failed, or a test failover is older than a day." },
 	{ "backups", "holdfast_backup_warning", "gauge", "warning", 1,

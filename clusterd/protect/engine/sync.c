@@ -154,7 +154,9 @@ static int cut_take(struct pr_sync *s, const struct cl_record *record)
 	}
 	if (!s->streams)
 		return 0;
-	if (is_drained(s)) {
+	if (s->defers_discards && CL_MUTANT(747))
+		pr_ranges_clear(&s->discarded);
+	if (is_drained(s) && !(s->defers_discards && s->discarded.blocks)) {
 		s->position.epoch = s->discarded.blocks ? s->pass_epoch : record->offset;
 		s->position.constants = s->constants;
 		s->pass_epoch = record->offset;
@@ -368,6 +370,11 @@ int pr_sync_run(struct pr_sync *s)
 bool pr_sync_may_cut(const struct pr_sync *s)
 {
 	return s->phase == PR_SYNC_STREAM && s->streams && !s->cutting;
+}
+
+bool pr_sync_only_streams(const struct pr_sync *s)
+{
+	return s->phase == PR_SYNC_STREAM && s->streams && is_drained(s);
 }
 
 int pr_sync_cut(struct pr_sync *s)

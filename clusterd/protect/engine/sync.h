@@ -27,7 +27,9 @@ struct pr_sync {
 	int (*to_feed)(struct pr_sync *s, const struct cl_record *record);
 	int (*to_copy)(struct pr_sync *s, const struct cl_record *record);
 	unsigned throttle_after; /* so many passes; 0: the guest never waits */
-	bool defers_cds; /* the copy knows pr_cd_is_incomplete(); set before pr_sync_init() */
+	bool defers_cds;      /* the copy knows pr_cd_is_incomplete(); set before pr_sync_init() */
+	bool defers_discards; /* a paused guest's vmm serves no reads, and a cut would wait for them
+			       */
 	uint64_t seed;
 	struct pr_ranges todo;
 
@@ -65,6 +67,8 @@ int pr_sync_hashes(struct pr_sync *s, const struct cl_record *answer);
 /* After each input. */
 int pr_sync_run(struct pr_sync *s);
 bool pr_sync_may_cut(const struct pr_sync *s);
+/* No write is lost, and nothing is being compared. */
+bool pr_sync_only_streams(const struct pr_sync *s);
 int pr_sync_cut(struct pr_sync *s);
 /* Sends the position, from which an interrupted pass continues. */
 int pr_sync_save(struct pr_sync *s);

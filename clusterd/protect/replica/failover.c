@@ -6,6 +6,7 @@
 
 #define TEST_NETWORK	 "dr-test"
 #define ISOLATED_NETWORK "dr-isolated"
+#define STANDBY_MS	 60000u
 
 static struct pr_replica replica;
 static struct pr_promotion promotion;
@@ -155,6 +156,24 @@ static int point_select(const json_t *request)
 	return rc < 0 ? rc : pr_promotion_begin(&replica, pr_text(request, "point"), &promotion);
 }
 
+/* The vmm of an interrupted planned failover is killed when this task begins, or fenced with its
+ * node. */
+static int standby_await(void)
+{
+	const uint64_t end_ms = cl_now_ms() + STANDBY_MS;
+	int rc = 0;
+
+	while (rc == 0 && pr_flag(pr_get(replica.view, "vm"), "active")) {
+		if (cl_now_ms() > end_ms)
+			return pr_fail(-EBUSY,
+				       "the standby VM has not stopped yet; see `why vm %s`",
+				       replica.name);
+		poll(NULL, 0, 100);
+		rc = pr_view(replica.name, &replica.view);
+	}
+	return rc;
+}
+
 int pr_failover_run(const char *name, const json_t *request)
 {
 	const json_t *manifest;
@@ -164,6 +183,7 @@ int pr_failover_run(const char *name, const json_t *request)
 	const char *cds;
 	bool runs;
 
+	rc = rc < 0 ? rc : standby_await();
 	rc = rc < 0 ? rc : test_end();
 	rc = rc < 0 ? rc : point_select(request);
 	rc = rc < 0 ? rc : pr_promotion_files(&replica, &promotion, NULL);

@@ -9,10 +9,14 @@
 #define PR_VERSION  1
 #define PR_REPLY_MS 300000u /* a receiver may have to read a long journal first */
 
+/* Of a waiting vmm's replies that may be on their way. */
+#define PR_MEMORY_REPLY_BYTES 2048u
+
 struct pr_link;
 
 /* peer: its settings. Tries each of its addresses, beginning with one that `spread` selects. */
 int pr_link_connect(const json_t *peer, uint64_t spread, struct pr_link **ret_link);
+size_t pr_link_addresses(const json_t *peer);
 /* The caller checks pr_link_is() before it reads. */
 int pr_link_accept(int fd, struct pr_link **ret_link);
 bool pr_link_is(const struct pr_link *link, const json_t *peer);

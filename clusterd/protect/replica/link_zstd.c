@@ -16,6 +16,7 @@
 #define LINGER_MS    3000u
 #define TLS_RECORD   16384u /* whole ones are read, so the socket shows whether more is there */
 #define WINDOW_LOG   21
+#define HOSTS_MAX    (2ul * CL_NODES_MAX)
 
 struct pr_link {
 	struct cl_tls *tls;
@@ -140,15 +141,29 @@ static int host_connect(const json_t *peer, const char *host, struct pr_link **r
 	return rc < 0 ? pr_fail(rc, "%s port %u: %s", host, PR_PORT, pr_error) : 0;
 }
 
-int pr_link_connect(const json_t *peer, uint64_t spread, struct pr_link **ret_link)
+static size_t hosts_list(const json_t *peer, char hosts[HOSTS_MAX][CORE_WORD_MAX])
 {
-	char hosts[2 * CL_NODES_MAX][CORE_WORD_MAX];
 	const char *list = pr_text(peer, "address");
-	int rc = pr_fail(-EINVAL, "the peer has no address");
 	size_t count = 0;
 
-	while (count < CL_ARRAY_LEN(hosts) && core_word_next(&list, ", ", hosts[count]))
+	while (count < HOSTS_MAX && core_word_next(&list, ", ", hosts[count]))
 		count++;
+	return count;
+}
+
+size_t pr_link_addresses(const json_t *peer)
+{
+	char hosts[HOSTS_MAX][CORE_WORD_MAX];
+
+	return hosts_list(peer, hosts);
+}
+
+int pr_link_connect(const json_t *peer, uint64_t spread, struct pr_link **ret_link)
+{
+	char hosts[HOSTS_MAX][CORE_WORD_MAX];
+	const size_t count = hosts_list(peer, hosts);
+	int rc = pr_fail(-EINVAL, "the peer has no address");
+
 	for (size_t i = 0; i < count && rc < 0; i++)
 		rc = host_connect(peer, hosts[(spread + i) % count], ret_link);
 	return rc;

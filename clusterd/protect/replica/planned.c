@@ -4,83 +4,64 @@
  * VM; this site's log gives the VM up; only then is the other site told to claim it.
  */
 #include <signal.h>
-#include <sys/socket.h>
 
-#include "clusterd/protect/replica/sender.h"
+#include "clusterd/protect/replica/depart.h"
 #include "common/cl_backup.h"
 #include "common/cl_tcp.h"
 
 #define THROTTLE_AFTER 3u
 #define LEAVE_MS       120000u /* the vmm waits longer */
-#define VMM_MS	       60000
+#define TARGET_MS      1000u
+#define RETRIES	       5u
 
-/* Waits until a cut that is asked for from now on is stable at the other site. */
-static int cut_await(struct pr_sender *s)
+/* Each attempt is a process with a copy of this. */
+struct failover {
+	struct pr_sender sender;
+	struct pr_departure departure;
+	bool insists;	  /* the administrator has named the pause target */
+	bool starts;	  /* the guest was shut down for the failover */
+	unsigned misfits; /* receivers whose nodes could not run the VM */
+};
+
+/* Why memory cannot go into a waiting vmm, or NULL. */
+static const char *precopy_obstacle(const struct failover *f)
 {
-	const struct pr_sync *sync = &s->source.sync;
-	const uint64_t wanted = sync->commits + 1 + sync->cutting;
-	int rc = 0;
+	const struct pr_sender *s = &f->sender;
 
-	while (rc == 0 && s->acknowledged < wanted) {
-		if (sync->commits < wanted)
-			s->cut_due_ms = 0;
-		rc = pr_sender_step(s, -1);
-	}
-	return rc;
+	if (!s->precopy_there || pr_number(s->source.view, "level") < CORE_LEVEL_R4)
+		return "functional level 10 at both sites";
+	if (!s->source.precopy)
+		return "this release's vmm (`vm update`)";
+	if (f->misfits >= pr_link_addresses(pr_settings(s->source.view, "peer", s->peer)))
+		return "the address of a node that can run the VM (`replica pair`)";
+	return NULL;
 }
 
-/* Passes on one record of the vmm's transfer, and returns its kind. */
-static int memory_pass(struct pr_sender *s, int vmm)
+static int method_choose(struct failover *f)
 {
-	static const uint64_t size = CL_RECORD_OFFSET_MAX;
-	static char data[CL_BACKUP_DATA_MAX];
-	uint8_t head[CL_BACKUP_HEAD_BYTES];
-	struct cl_backup_record r;
+	const struct pr_sender *s = &f->sender;
+	const char *obstacle = precopy_obstacle(f);
 
-	if (recv(vmm, head, sizeof(head), MSG_WAITALL) != sizeof(head) ||
-	    cl_backup_decode(head, &size, 1, &r) < 0 || r.kind == CL_BACKUP_ZEROS ||
-	    (r.len_bytes && recv(vmm, data, r.len_bytes, MSG_WAITALL) != r.len_bytes))
-		return pr_fail(-EPIPE, "the VM's vmm has ended the transfer");
-	if (r.kind == CL_BACKUP_ERROR)
-		return pr_fail(-EIO, "%.*s", (int)r.len_bytes, data);
-	if (r.kind == CL_BACKUP_DATA &&
-	    pr_link_send(s->link, &(struct cl_record){ .kind = CL_RECORD_MEMORY,
-						       .offset = r.offset_bytes,
-						       .payload = data,
-						       .payload_bytes = r.len_bytes }) < 0)
-		return -EPIPE;
-	pr_progress(r.offset_bytes, r.offset_bytes + r.left_bytes);
-	return r.kind;
+	if (!s->source.live)
+		return 0;
+	if (f->starts)
+		return pr_fail(-EBUSY, "the VM was started again");
+	if (pr_get(s->source.vm, "live_problem"))
+		return pr_fail(-EBUSY, "%s", pr_text(s->source.vm, "live_problem"));
+	if (pr_flag(s->source.vm, "v5") && !s->level_10_there)
+		return pr_fail(-EOPNOTSUPP,
+			       "site %s cannot resume machine type v5; upgrade that site and raise "
+			       "its functional level, or use --shutdown",
+			       s->peer);
+	if (obstacle && f->insists)
+		return pr_fail(-EOPNOTSUPP, "--max-pause needs %s", obstacle);
+	f->departure.method = obstacle ? PR_SAVED : PR_PRECOPY;
+	return 0;
 }
 
-/* Afterwards the guest is paused. It resumes by itself if this process ends. */
-static int memory_send(struct pr_sender *s, int *ret_vmm)
+static int stays(const struct failover *f, int rc)
 {
-	const int vmm =
-		pr_vmm_stream(s->source.name, "transfer",
-			      json_pack("{s:O s:b}", "generation",
-					pr_get(s->source.vm, "generation"), "memory_only", 1),
-			      NULL);
-	int rc = MIN(vmm, 0);
-
-	cl_socket_timeout_set(*ret_vmm = vmm, VMM_MS);
-	while (rc >= 0 && rc != CL_BACKUP_END) {
-		rc = pr_sender_step(s, vmm);
-		if (rc == 0 && poll(&(struct pollfd){ vmm, POLLIN, 0 }, 1, 0) > 0)
-			rc = memory_pass(s, vmm);
-	}
-	return rc < 0 ? rc : cut_await(s);
-}
-
-static int prepare(struct pr_sender *s)
-{
-	int rc = pr_link_say(s->link, CL_RECORD_MESSAGE,
-			     json_pack("{s:s s:b}", "do", "prepare", "live", s->source.live));
-
-	json_decref(cl_steal_ptr(s->reply));
-	while (rc == 0 && !s->reply)
-		rc = pr_sender_step(s, -1);
-	return rc;
+	return pr_fail(rc, "VM %s stays at this site: %s", f->sender.source.name, pr_error);
 }
 
 static int leave(struct pr_sender *s, int vmm)
@@ -88,9 +69,6 @@ static int leave(struct pr_sender *s, int vmm)
 	const uint64_t end_ms = cl_now_ms() + LEAVE_MS;
 	int rc;
 
-	if (vmm >= 0 && (cl_socket_send(vmm, &(char){ CL_BACKUP_COMMIT }, 1) < 0 ||
-			 memory_pass(s, vmm) != CL_BACKUP_READY))
-		return pr_fail(-EIO, "the guest was paused for too long, and stays at this site");
 	while ((rc = pr_act("leave", s->record,
 			    json_pack("{s:O s:b}", "generation", pr_get(s->source.vm, "generation"),
 				      "force", s->source.live))) < 0 &&
@@ -103,54 +81,133 @@ static int leave(struct pr_sender *s, int vmm)
 		       : rc;
 }
 
+static void result_print(const struct failover *f)
+{
+	const struct pr_sender *s = &f->sender;
+	const uint64_t pause_ms = pr_number(s->reply, "pause_ms");
+
+	if (f->departure.method == PR_PRECOPY)
+		pr_pause_report(s->record, pause_ms);
+	printf("VM %s has failed over to site %s without loss, and is replicated back",
+	       s->source.name, s->peer);
+	if (f->departure.method == PR_PRECOPY && pause_ms)
+		printf("; the guest was paused for %lu ms", pause_ms);
+	else if (f->departure.method == PR_PRECOPY)
+		printf("; warning: the vmm there has failed, so the guest boots from its disks");
+	else if (f->departure.method == PR_SAVED)
+		printf("; a pause target needs %s", precopy_obstacle(f));
+	else if (f->starts)
+		printf(pr_flag(s->reply, "starts") ? "; the VM is starting there"
+						   : "; run `vm start` there");
+	puts(s->backed_up && !s->backed_up_there ? "; warning: backup jobs stay at their site, and "
+						   "none there is known to include the VM"
+						 : "");
+}
+
 static int attempt(void *arg)
 {
-	struct pr_sender *s = arg;
-	CL_CLEANUP_CLOSE int vmm = -1;
+	struct failover *f = arg;
+	struct pr_departure *d = &f->departure;
+	struct pr_sender *s = &f->sender;
 	int rc = pr_sender_open(s);
+	uint64_t pause_ms;
 
-	if (rc == 0 && s->source.live && pr_get(s->source.vm, "live_problem"))
-		rc = pr_fail(-EBUSY, "%s", pr_text(s->source.vm, "live_problem"));
-	if (rc == 0 && s->source.live && pr_flag(s->source.vm, "v5") && !s->level_10_there)
-		rc = pr_fail(-EOPNOTSUPP,
-			     "site %s cannot resume machine type v5; upgrade that site and raise "
-			     "its functional level, or stop the VM first",
-			     s->peer);
-	rc = rc < 0 ? rc : cut_await(s);
-	rc = rc < 0 ? rc : prepare(s);
-	rc = rc < 0 || !s->source.live ? rc : memory_send(s, &vmm);
-	rc = rc < 0 ? rc : pr_sender_ask(s, json_pack("{s:s}", "do", "finish"));
+	rc = rc < 0 ? rc : method_choose(f);
+	rc = rc < 0 ? rc : pr_departure_prepare(d);
+	if (rc == -EHOSTDOWN && d->method == PR_PRECOPY)
+		return stays(f, rc);
+	rc = rc < 0 ? rc : pr_departure_copy(d);
+	pause_ms = d->paused_ms ? cl_now_ms() - d->paused_ms : 0;
 	rc = rc < 0 ? rc : pr_source_check(&s->source);
-	if (rc < 0)
-		return pr_fail(rc, "VM %s stays at this site: %s", s->source.name, pr_error);
 	signal(SIGINT, SIG_IGN);
-	rc = leave(s, vmm);
-	if (rc == 0 && pr_sender_ask(s, json_pack("{s:s}", "do", "claim")) < 0)
+	rc = rc < 0 ? rc : pr_departure_promise(d);
+	if (rc < 0)
+		return stays(f, rc == -EHOSTDOWN ? -EIO : rc);
+	rc = leave(s, d->vmm);
+	if (rc == 0 && pr_sender_ask(s, json_pack("{s:s s:I s:b}", "do", "claim", "pause_ms",
+						  (json_int_t)pause_ms, "start", f->starts)) < 0)
 		return pr_fail(-EIO,
 			       "the VM has left; if site %s still lists it as incoming, run `%s "
 			       "%s` there: %s",
 			       s->peer, s->source.live ? "vm claim" : "replica failover --force",
 			       s->source.name, pr_error);
 	if (rc == 0)
-		printf("VM %s has failed over to site %s without loss, and is replicated back%s\n",
-		       s->source.name, s->peer,
-		       s->backed_up && !s->backed_up_there ? "; warning: backup jobs stay at their "
-							     "site, and none there is known to "
-							     "include the VM"
-							   : "");
+		result_print(f);
 	return rc;
+}
+
+/* The guest is not shut down before the disks have caught up and the other site has agreed. */
+static int rehearsal(void *arg)
+{
+	struct failover *f = arg;
+	int rc = pr_sender_open(&f->sender);
+
+	rc = rc < 0 ? rc : pr_departure_prepare(&f->departure);
+	return rc < 0 ? stays(f, rc == -EHOSTDOWN ? -EIO : rc) : 0;
+}
+
+/* Each attempt begins with the peer's next address. */
+static int attempts_run(struct failover *f, int (*work)(void *arg))
+{
+	for (unsigned retries = 0;; f->sender.attempts++) {
+		const int rc = pr_attempt(work, f);
+
+		if (rc == -EHOSTDOWN)
+			f->misfits++;
+		else if (rc == -EAGAIN && ++retries < RETRIES)
+			poll(NULL, 0, 1000);
+		else
+			return rc;
+	}
+}
+
+static int guest_stop(void *arg)
+{
+	const struct failover *f = arg;
+	const int rc = pr_vm_change("vm-stop", f->sender.source.name);
+
+	return rc < 0 ? stays(f, rc) : 0;
+}
+
+/* The log orders the restart and the commit, and refuses whichever comes second. */
+static int shutdown_run(struct failover *f)
+{
+	int rc = attempts_run(f, rehearsal);
+
+	if (rc < 0)
+		return rc;
+	f->starts = true;
+	rc = pr_attempt(guest_stop, f);
+	rc = rc < 0 ? rc : attempts_run(f, attempt);
+	if (rc < 0) {
+		const char *error = pr_format("%s", pr_error);
+		const int started = pr_call(
+			json_pack("{s:s s:s}", "do", "vm-start", "name", f->sender.source.name),
+			NULL);
+
+		return pr_fail(rc, "%s%s", error,
+			       started < 0 ? "" : "; the VM is starting here again");
+	}
+	return 0;
 }
 
 int pr_planned_run(const char *name, const json_t *request)
 {
-	static struct pr_sender s;
-	int rc;
+	static struct failover f;
+	json_auto_t *view = NULL;
+	const int rc = pr_flag(request, "shutdown") ? pr_view(name, &view) : 0;
 
-	s.source.name = name;
-	s.source.sync.throttle_after = THROTTLE_AFTER;
-	s.peer = pr_text(request, "peer");
-	s.planned = true;
-	while ((rc = pr_attempt(attempt, &s)) == -EAGAIN && ++s.attempts < 5)
-		poll(NULL, 0, 1000);
-	return rc;
+	if (rc < 0)
+		return rc;
+	f.sender.source.name = name;
+	f.sender.source.sync.throttle_after = THROTTLE_AFTER;
+	f.sender.peer = pr_text(request, "peer");
+	f.sender.planned = true;
+	f.insists = pr_number(request, "max_pause_ms");
+	f.departure =
+		(struct pr_departure){ .sender = &f.sender,
+				       .vmm = -1,
+				       .target_ms = f.insists ? pr_number(request, "max_pause_ms")
+							      : TARGET_MS };
+	return pr_flag(pr_get(view, "vm"), "active") ? shutdown_run(&f) : attempts_run(&f, attempt);
 }

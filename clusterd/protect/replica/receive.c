@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* One connection of a paired site. The sender names a VM and disk keys, never a file. */
-#include "clusterd/protect/replica/replica.h"
+#include "clusterd/protect/replica/arrive.h"
 
 #define LOOK_MS	      1000u
 #define IDLE_MS	      100
@@ -11,6 +11,7 @@
 
 struct receiver {
 	struct pr_replica replica;
+	struct pr_arrival arrival;
 	struct pr_link *link;
 	const char *peer;
 	uint64_t look_due_ms, report_due_ms, cut_ms, point_ms;
@@ -78,7 +79,7 @@ static int look(struct receiver *c)
 			pr_get(pr_record(r->view, "incoming", c->peer), "session")) ||
 	    task_needs(r, r->store.frozen) || !pr_flag(r->view, "quorate") ||
 	    (r->store.frozen && !pr_replica_is_tested(r)) ||
-	    (pr_is_outdated() && !pr_arrival_has_begun()))
+	    (pr_is_outdated() && !c->arrival.begun))
 		return pr_fail(-EAGAIN, "a task or another connection has taken over the replica");
 	r->store.history_ms = 1000 * pr_number(peer, "history_s");
 	return 0;
@@ -138,11 +139,12 @@ static int report(struct receiver *c, const char *error)
 static int record_take(struct receiver *c, const struct cl_record *record)
 {
 	struct pr_store *store = &c->replica.store;
+	const uint64_t since_ms = cl_now_ms();
 	struct cl_record answer;
 	int rc;
 
 	if (record->kind == CL_RECORD_MESSAGE || record->kind == CL_RECORD_MEMORY || !store->state)
-		return pr_arrival_take(&c->replica, c->link, record);
+		return pr_arrival_take(&c->arrival, record);
 	if (record->kind == CL_RECORD_COMMIT && record->offset != ++c->commits)
 		return pr_fail(
 			-EBADMSG,
@@ -150,6 +152,7 @@ static int record_take(struct receiver *c, const struct cl_record *record)
 			c->commits, record->offset);
 	store->now_ms = pr_wall_ms();
 	rc = pr_store_take(store, record, &answer);
+	c->arrival.storage_ms += cl_now_ms() - since_ms;
 	if (rc < 0 || !answer.kind)
 		return rc;
 	rc = pr_link_send(c->link, &answer);
@@ -176,6 +179,15 @@ static int batch_take(struct receiver *c, bool *ret_idle)
 	return rc ? rc : pr_link_flush(c->link);
 }
 
+static void input_await(const struct receiver *c)
+{
+	const struct pr_memory *memory = &c->arrival.memory;
+	struct pollfd fds[] = { { pr_link_fd(c->link), POLLIN, 0 },
+				{ memory->connected ? memory->vmm : -1, POLLIN, 0 } };
+
+	poll(fds, CL_ARRAY_LEN(fds), IDLE_MS);
+}
+
 static int step(struct receiver *c)
 {
 	struct pr_store *store = &c->replica.store;
@@ -195,14 +207,17 @@ static int step(struct receiver *c)
 		/* The task that begins a test may still read the points. */
 		rc = store->frozen && pr_number(c->replica.view, "work") != CORE_WORK_TEST
 			     ? pr_separation_work(&c->replica)
-			     : pr_store_work(store, false);
+			     : pr_store_work(store, c->arrival.begun);
 		c->work_ms = cl_now_ms() - since_ms;
+		c->arrival.storage_ms += c->work_ms;
 		if (rc <= 0 || cl_now_ms() > end_ms || pr_store_backlog(store) < BACKLOG_BYTES)
 			break;
 	}
+	idle &= rc == 0;
+	rc = rc < 0 ? rc : pr_arrival_answer(&c->arrival);
 	if (rc == 0 && idle)
-		poll(&(struct pollfd){ pr_link_fd(c->link), POLLIN, 0 }, 1, IDLE_MS);
-	return MIN(rc, 0);
+		input_await(c);
+	return rc;
 }
 
 static int session_run(struct receiver *c)
@@ -221,7 +236,8 @@ static int session_run(struct receiver *c)
 	rc = rc < 0 ? rc : pr_replica_open(r, pr_text(start, "origin"));
 	rc = rc < 0 ? rc
 		    : pr_link_say(c->link, CL_RECORD_MESSAGE,
-				  json_pack("{s:b s:o s:o}", "ok", 1, "position",
+				  json_pack("{s:b s:b s:o s:o}", "ok", 1, "precopy",
+					    c->arrival.memory.listens, "position",
 					    pr_position_json(&r->store.position), "own_changes",
 					    pr_store_unknown(&r->store)));
 	while (rc == 0)
@@ -237,10 +253,14 @@ int pr_receive(struct pr_link *link, const char *peer)
 	char error[PR_PATH];
 
 	c = (struct receiver){ .replica = { .name = pr_text(hello, "name"), .lock = -1 },
+			       .arrival = { .replica = &c.replica, .link = link },
 			       .link = link,
 			       .peer = peer,
 			       .challenge = pr_random() };
 	rc = rc < 0 ? rc : hello_take(&c, hello);
+	if (rc == 0 && pr_flag(hello, "planned") &&
+	    pr_number(c.replica.view, "level") >= CORE_LEVEL_R4)
+		rc = pr_memory_listen(&c.arrival.memory, c.replica.name);
 	rc = rc ? rc : session_run(&c);
 	pr_print(error, "%s", pr_error_line());
 	if (rc < 0 && rc != -EAGAIN && c.replica.record)

@@ -63,10 +63,6 @@ int pr_promotion_files(struct pr_replica *r, struct pr_promotion *p, struct pr_d
 json_t *pr_promotion_request(const struct pr_replica *r, const struct pr_promotion *p,
 			     const char *mode);
 
-/* arrive.c: the receiver's part of a planned failover. 1: the VM is here. */
-int pr_arrival_take(struct pr_replica *r, struct pr_link *link, const struct cl_record *record);
-bool pr_arrival_has_begun(void);
-
 /* listen.c, receive.c */
 int pr_listen(void);
 int pr_receive(struct pr_link *link, const char *peer);

@@ -66,9 +66,9 @@ static int hello(struct pr_sender *s)
 {
 	const json_t *view = s->source.view, *vm = pr_get(view, "vm"),
 		     *settings = pr_get(s->record, "settings");
-	int rc = pr_sender_ask(s, json_pack("{s:b s:i s:s s:O s:O s:O s:O s:O s:O}", "backed_up",
-					    pr_flag(view, "backed_up"), "version", PR_VERSION,
-					    "name", s->source.name, "uuid",
+	int rc = pr_sender_ask(s, json_pack("{s:b s:b s:i s:s s:O s:O s:O s:O s:O s:O}", "planned",
+					    s->planned, "backed_up", pr_flag(view, "backed_up"),
+					    "version", PR_VERSION, "name", s->source.name, "uuid",
 					    pr_get(pr_get(vm, "machine"), "uuid"), "lineage",
 					    pr_get(s->record, "lineage"), "vm_tags",
 					    pr_get(vm, "tags"), "priority", pr_get(vm, "priority"),
@@ -104,7 +104,7 @@ int pr_sender_open(struct pr_sender *s)
 	rc = rc < 0 ? rc : hello(s);
 	rc = rc < 0 ? rc : pr_source_open(source);
 	rc = rc < 0 || s->planned ? rc : pr_freezer_start(source, FREEZE_HOLD_MS);
-	rc = rc < 0 || s->planned ? rc : pr_rate_open("peer", s->peer);
+	rc = rc < 0 ? rc : pr_rate_open("peer", s->peer);
 	rc = rc < 0 ? rc : pr_confine(s->record, s->planned ? source->name : NULL, NULL, NULL);
 	rc = rc < 0 ? rc
 		    : pr_sender_ask(s, json_pack("{s:O* s:s}", "challenge",
@@ -115,6 +115,7 @@ int pr_sender_open(struct pr_sender *s)
 	if (source->freezer >= 0 && pr_number(pr_get(s->record, "settings"), "freeze_s"))
 		snprintf(source->freeze_warning, sizeof(source->freeze_warning), "%s",
 			 pr_text(s->record, "warning")); /* stands until a freeze succeeds */
+	s->precopy_there = s->planned && pr_flag(s->reply, "precopy");
 	source->sync.to_copy = to_copy;
 	source->sync.defers_cds = s->level_10_there && !s->planned;
 	pr_sync_init(&source->sync, source->manifest, source->basis,
@@ -125,24 +126,55 @@ int pr_sender_open(struct pr_sender *s)
 	return pr_link_say(s->link, CL_RECORD_MANIFEST, json_incref(source->manifest));
 }
 
-static int answers_take(struct pr_sender *s)
+static bool memory_reply_add(struct pr_memory_reply *reply, const struct cl_record *record)
+{
+	if (reply->ended || record->payload_bytes > sizeof(reply->data) - reply->len_bytes)
+		return false;
+	reply->ended = !record->payload_bytes;
+	if (!reply->ended)
+		memcpy(reply->data + reply->len_bytes, record->payload, record->payload_bytes);
+	reply->len_bytes += record->payload_bytes;
+	return true;
+}
+
+static bool answer_take(struct pr_sender *s, const struct cl_record *record)
+{
+	if (record->kind == CL_RECORD_MEMORY)
+		return s->precopy_there && memory_reply_add(&s->memory, record);
+	if (record->kind == CL_RECORD_HASH)
+		return pr_sync_hashes(&s->source.sync, record) == 0;
+	if (record->kind != CL_RECORD_ACK || record->offset != s->acknowledged + 1 ||
+	    record->offset > s->source.sync.commits)
+		return false;
+	s->point_ms = s->cut_ms[++s->acknowledged % CL_ARRAY_LEN(s->cut_ms)];
+	return true;
+}
+
+static int answers_take(struct pr_sender *s, bool *ret_any)
 {
 	struct cl_record record;
 	int rc;
 
 	while ((rc = pr_link_next(s->link, &record)) > 0) {
+		*ret_any = true;
 		if (record.kind == CL_RECORD_MESSAGE) {
 			json_decref(s->reply);
 			s->reply = json_loadb(record.payload, record.payload_bytes, 0, NULL);
 			return reply_check(s);
 		}
-		if (record.kind == CL_RECORD_ACK && record.offset == s->acknowledged + 1 &&
-		    record.offset <= s->source.sync.commits)
-			s->point_ms = s->cut_ms[++s->acknowledged % CL_ARRAY_LEN(s->cut_ms)];
-		else if (record.kind != CL_RECORD_HASH ||
-			 pr_sync_hashes(&s->source.sync, &record) < 0)
+		if (!answer_take(s, &record))
 			return pr_fail(-EBADMSG, "site %s has sent an unexpected record", s->peer);
 	}
+	return rc;
+}
+
+int pr_sender_listen(struct pr_sender *s)
+{
+	bool answered = false;
+	const int rc = answers_take(s, &answered);
+
+	if (rc == 0 && !answered)
+		poll(&(struct pollfd){ pr_link_fd(s->link), POLLIN, 0 }, 1, IDLE_MS);
 	return rc;
 }
 
@@ -233,7 +265,8 @@ int pr_sender_step(struct pr_sender *s, int also)
 	struct pollfd fds[] = { { pr_link_fd(s->link), POLLIN, 0 },
 				{ also, POLLIN, 0 },
 				{ s->source.feed, POLLIN, 0 } };
-	int rc = answers_take(s);
+	bool answered = false;
+	int rc = answers_take(s, &answered);
 
 	if (rc == 0 && pr_is_due(&s->look_due_ms, LOOK_MS))
 		rc = look(s);
@@ -244,7 +277,7 @@ int pr_sender_step(struct pr_sender *s, int also)
 	rc = rc < 0 ? rc : pr_source_step(&s->source);
 	if (rc >= 0 && s->source.sync.hashed < s->source.sync.asked && pr_link_flush(s->link) < 0)
 		return -EPIPE;
-	if (rc == 0)
+	if (rc == 0 && !answered)
 		poll(fds, CL_ARRAY_LEN(fds), s->source.live ? IDLE_MS : 10 * IDLE_MS);
 	return MIN(rc, 0);
 }

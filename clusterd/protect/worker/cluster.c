@@ -107,11 +107,17 @@ int pr_act(const char *action, const json_t *record, json_t *members)
 				    pr_text(record, "kind"), "other", other_of(record));
 
 	json_object_update_new(request, members);
-	return pr_call(request, NULL);
+	return strcmp(action, "arrive") ? pr_call(request, NULL) : pr_change(request);
 }
 
 int pr_report(const json_t *record, json_t *values)
 {
 	pr_set(values, "session", pr_number(record, "session"));
 	return pr_act("report", record, json_pack("{s:o}", "values", values));
+}
+
+void pr_pause_report(const json_t *record, uint64_t pause_ms)
+{
+	(void)pr_act("moved", record,
+		     json_pack("{s:{s:I}}", "values", "pause_ms", (json_int_t)pause_ms));
 }

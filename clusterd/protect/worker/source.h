@@ -17,7 +17,7 @@ struct pr_source {
 	json_t *view, *manifest;
 	json_t *vm; /* as it was opened, with each disk's size, sector and final key */
 	uint64_t basis, signature;
-	bool live;
+	bool live, precopy; /* the VM runs; its vmm can send memory to a waiting vmm */
 	int feed, freezer;
 	enum pr_freeze freeze;
 	char freeze_warning[PR_WARNING_BYTES]; /* why the last freeze has failed, or "" */
@@ -55,6 +55,8 @@ int pr_vmm_stream(const char *name, const char *verb, json_t *args, json_t **ret
 int pr_feed_open(struct pr_source *s);
 /* Gives a VM that has never run on its files an empty map, at epoch 1. */
 int pr_tracking_begin(const char *name, const json_t *manifest, uint64_t map_id);
+/* Declares the disk's files, from number `first` on, to be as the map knows them. */
+void pr_tracking_mark(const json_t *disk, size_t first);
 /* Moves the map to the VM's volume, or ends tracking that nothing uses. */
 int pr_tracking_tidy(const char *name);
 

@@ -163,6 +163,7 @@ static int feed_try(struct pr_source *s)
 	    pr_number(feed, "seq") != pr_number(track, "seq"))
 		return 1;
 	s->basis = pr_basis(pr_number(feed, "map"), pr_number(pr_get(s->vm, "machine"), "reverts"));
+	s->precopy = pr_flag(feed, "precopy");
 	s->feed = cl_steal_fd(&fd);
 	return 0;
 }
@@ -189,6 +190,12 @@ int pr_feed_open(struct pr_source *s)
 	return rc > 0 ? pr_fail(-EAGAIN, "the VM's change map is not ready") : rc;
 }
 
+void pr_tracking_mark(const json_t *disk, size_t first)
+{
+	for (size_t n = first; !pr_disk_is_constant(disk) && n < pr_disk_files(disk); n++)
+		(void)setxattr(pr_disk_file(disk, n), CL_TRACK_UNEDITED, "", 0, 0);
+}
+
 int pr_tracking_begin(const char *name, const json_t *manifest, uint64_t map_id)
 {
 	json_auto_t *before = NULL, *after = NULL;
@@ -198,9 +205,7 @@ int pr_tracking_begin(const char *name, const json_t *manifest, uint64_t map_id)
 	if (rc < 0 || pr_flag(vm, "active"))
 		return rc;
 	for (size_t i = 0; (disk = pr_disk_at(vm, i)); i++)
-		for (size_t n = pr_flag(disk, "sealed");
-		     !pr_disk_is_constant(disk) && n < pr_disk_files(disk); n++)
-			(void)setxattr(pr_disk_file(disk, n), CL_TRACK_UNEDITED, "", 0, 0);
+		pr_tracking_mark(disk, pr_flag(disk, "sealed"));
 	rc = map_create(pr_get(vm, "track"), manifest, map_id);
 	rc = rc < 0 ? rc : pr_view(name, &after);
 	if (rc < 0 || pr_number(vm, "generation") != pr_number(pr_get(after, "vm"), "generation"))

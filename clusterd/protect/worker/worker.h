@@ -36,6 +36,8 @@ json_t *pr_record(const json_t *view, const char *kind, const char *name);
 json_t *pr_settings(const json_t *view, const char *kind, const char *name);
 int pr_act(const char *action, const json_t *record, json_t *members);
 int pr_report(const json_t *record, json_t *values);
+/* After a planned failover. record: as it was before. */
+void pr_pause_report(const json_t *record, uint64_t pause_ms);
 
 /* process.c */
 char *pr_print(char out[PR_PATH], const char *format, ...) __attribute__((format(printf, 2, 3)));

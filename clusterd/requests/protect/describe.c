@@ -16,7 +16,7 @@ const char *cd_protect_live_problem(const struct core_vm *vm)
 		return "the VM has pending settings; restart it, or discard them with `vm set "
 		       "--revert`";
 	if (core_pci_count(&vm->config, NULL))
-		return "the VM has PCI devices; stop it first";
+		return "the VM has PCI devices; stop it first, or use --shutdown";
 	return vm->policy.manager != CORE_MANAGER_CLUSTER
 		       ? "the VM is managed by Pacemaker; stop it first"
 		       : NULL;
@@ -193,6 +193,11 @@ void cd_request_protect_act(struct cd *cd, struct cd_ipc_call *call, const json_
 	cmd = cd_protect_command(
 		cd, cd_choice_index(CORE_PROTECT_ACTIONS, cd_field_text(request, "action")),
 		have ? have : &key);
+	if (cmd->level >= CORE_PROTECT_ARRIVE && cd_state(cd)->level < CORE_LEVEL_R4) {
+		/* A node of an older release could not decode the entry. */
+		cd_ipc_reply_error(call, EOPNOTSUPP, "the action needs functional level 10");
+		return;
+	}
 	cmd->force = json_is_true(json_object_get(request, "force"));
 	cmd->generation = (uint64_t)json_integer_value(json_object_get(request, "generation"));
 	if ((uuid[0] && cd_uuid_parse(uuid, cmd->protect.uuid) < 0) ||

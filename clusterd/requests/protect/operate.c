@@ -7,6 +7,9 @@
 #include "clusterd/system/outside.h"
 #include "common/cl_time.h"
 
+#define PAUSE_MIN_MS 100
+#define PAUSE_MAX_MS 30000 /* a vmm resumes its guest after 60 s */
+
 static bool flag(const json_t *request, const char *key)
 {
 	return json_is_true(json_object_get(request, key));
@@ -15,6 +18,13 @@ static bool flag(const json_t *request, const char *key)
 static bool is(const json_t *request, const char *verb)
 {
 	return !strcmp(cd_field_text(request, "do"), verb);
+}
+
+/* These options must never turn into an unplanned failover. */
+static bool is_planned(const json_t *request)
+{
+	return flag(request, "planned") || flag(request, "shutdown") ||
+	       json_object_get(request, "max_pause_ms");
 }
 
 static void task_start(struct cd *cd, struct cd_ipc_call *call, uint8_t work, const char *name,
@@ -71,6 +81,9 @@ static const char *outgoing_problem(const struct core_protect *p, const struct c
 		return "the VM is not being replicated; see `replica reverse`";
 	if (vm->saved)
 		return "the VM is saved; start it first";
+	if (flag(request, "shutdown") && vm->state == CORE_VM_RUNNING &&
+	    vm->policy.manager == CORE_MANAGER_CLUSTER)
+		return NULL;
 	return vm->copies ? cd_protect_live_problem(vm) : NULL;
 }
 
@@ -89,7 +102,7 @@ static bool is_selected(const struct core_protect *p, const struct core_vm *vm,
 	if (name[0])
 		return !strcmp(name, p->name);
 	if (is(request, "replica-reverse") ? p->state != CORE_PROTECT_FAILED_OVER
-					   : incoming == flag(request, "planned"))
+					   : incoming == is_planned(request))
 		return false;
 	return !tags[0] || core_tags_meet(tags, incoming ? p->list : vm ? vm->policy.tags : "");
 }
@@ -107,7 +120,7 @@ static json_t *step_new(const struct core_state *st, const struct core_protect *
 			const struct core_vm *vm, const json_t *request)
 {
 	const bool incoming = p->kind == CORE_PROTECT_INCOMING;
-	const char *problem = incoming && flag(request, "planned")
+	const char *problem = incoming && is_planned(request)
 				      ? "a planned failover is run at the primary site"
 			      : incoming ? incoming_problem(st, p, request)
 					 : outgoing_problem(p, vm, request);
@@ -185,6 +198,25 @@ static const char *ambiguous(const json_t *steps)
 	return NULL;
 }
 
+/* False: the error was sent. */
+static bool pause_check(const struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const json_t *pause = json_object_get(request, "max_pause_ms");
+	const json_int_t pause_ms = json_integer_value(pause);
+
+	if (pause && (pause_ms < PAUSE_MIN_MS || pause_ms > PAUSE_MAX_MS))
+		cd_ipc_reply_error(call, EINVAL, "--max-pause: %lld ms; allowed: %d ms to %d s",
+				   pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS / 1000);
+	else if (pause && flag(request, "shutdown"))
+		cd_ipc_reply_error(call, EINVAL, "expected either --max-pause or --shutdown");
+	else if ((pause || flag(request, "shutdown")) && cd_state(cd)->level < CORE_LEVEL_R4)
+		cd_ipc_reply_error(call, EOPNOTSUPP,
+				   "--max-pause and --shutdown need functional level 10");
+	else
+		return true;
+	return false;
+}
+
 void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const bool group = flag(request, "all") || cd_field_text(request, "tags")[0];
@@ -192,6 +224,8 @@ void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 	const struct core_protect *p = NULL;
 	json_auto_t *steps = steps_of(cd_state(cd), request, &p);
 
+	if (!pause_check(cd, call, request))
+		return;
 	if (group == (name[0] != 0))
 		cd_ipc_reply_error(call, EINVAL, "expected either a VM, or --tags or --all");
 	else if (!p && group)

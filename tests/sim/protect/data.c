@@ -220,6 +220,7 @@ static void sender_step(void)
 {
 	struct cl_record record;
 
+	sender.defers_discards = !w.calm && w.now_ms / 20000 % 4 == 1; /* a planned failover */
 	if (pr_stream_next(&back.stream, &record) > 0)
 		expect(pr_sync_hashes(&sender, &record) == 0, pr_error);
 	if (forth.len - forth.at < LINK_BYTES && pr_stream_next(&feed.stream, &record) > 0)

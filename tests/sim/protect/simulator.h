@@ -5,15 +5,20 @@
 
 #include <stdbool.h>
 
+#include "clusterd/core/core.h"
+
+extern struct core_state sites[2]; /* too large for each run to have its own */
 extern unsigned long points_checked, failovers;
 extern const char *wrong; /* the first failed expectation of this run, or NULL */
 
 void expect(bool condition, const char *otherwise);
 
+void arrival_run(void);
 void cd_run(void);
 void data_run(void);
 void growth_run(void);
 void history_run(void);
+void settle_run(void);
 void sites_run(void);
 
 #endif

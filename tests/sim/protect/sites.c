@@ -8,7 +8,7 @@
 #define st (*site) /* the helpers then act on the site that was entered */
 #include "tests/unit/clusterd/core_flow.h"
 
-static struct core_state sites[2];
+struct core_state sites[2];
 static struct world {
 	struct message {
 		unsigned from;

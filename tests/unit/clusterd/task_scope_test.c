@@ -80,6 +80,24 @@ static void prunes(void)
 	CU_ASSERT_FALSE(cd_task_scope_allows(task, report));
 }
 
+static void arrives(void)
+{
+	json_auto_t *task = json_pack("{s:s s:s s:s s:s}", "do", "protect", "name", "web", "kind",
+				      "incoming", "other", "main");
+	json_auto_t *start = json_pack("{s:s s:s}", "do", "vm-start", "name", "web");
+	json_auto_t *arrive = json_copy(task);
+
+	json_object_update_new(arrive,
+			       json_pack("{s:s s:s}", "do", "protect-act", "action", "arrive"));
+	CU_ASSERT_TRUE(cd_task_scope_allows(task, arrive) && cd_task_scope_allows(task, start));
+	json_object_set_new(start, "force", json_true());
+	CU_ASSERT_FALSE(cd_task_scope_allows(task, start));
+	json_object_del(start, "force");
+	json_object_set_new(task, "kind", json_string("outgoing"));
+	json_object_set_new(arrive, "kind", json_string("outgoing"));
+	CU_ASSERT_FALSE(cd_task_scope_allows(task, arrive) || cd_task_scope_allows(task, start));
+}
+
 static void copies(void)
 {
 	CU_ASSERT_TRUE(allows("vm-export", "status", "", NULL));
@@ -91,4 +109,5 @@ static void copies(void)
 }
 
 UNIT_MAIN("task scope", { "imports", imports }, { "imported definitions", imported_definitions },
-	  { "catalogs", catalogs }, { "prunes", prunes }, { "exports and backups", copies })
+	  { "catalogs", catalogs }, { "prunes", prunes }, { "planned failovers", arrives },
+	  { "exports and backups", copies })
