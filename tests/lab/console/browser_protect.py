@@ -55,6 +55,10 @@ def failovers(p):
     p.says("VM db has failed over")
     fill(p, "Reverse…", "Reverse")
     becomes("outgoing", "ok")
+    fill(p, "Planned failover…", "Fail over", max_pause_ms="5")
+    p.says("allowed: 100 ms to 30 s")
+    p.shots("planned-failover")
+    p.press("Cancel", "dialog")
     p.press("Several VMs…")
     p.pick("dialog [name=action]", "Planned failover")
     p.press("Continue", "dialog")
@@ -65,6 +69,7 @@ def failovers(p):
     p.press("Continue", "dialog")
     p.says("done for 1 VM")
     becomes("incoming", "ok")
+    p.says("the last failover paused the guest for")
 
 
 PARTS = [protection, failovers]

@@ -23,6 +23,8 @@ def other_release(c):
     backups.job(c, "mixed")
     for size in 12, 48:
         before = g.acknowledged()
+        if g.site == DR:
+            c.refused(DR, "replica failover mixed --max-pause 1s", "level 10 at both sites")
         c.do(g.site, "replica failover mixed")
         g.site = g.other
         assert g.replicated()["read_bytes"] < 40 * MIB and g.acknowledged() > before
@@ -71,10 +73,10 @@ def release_replies(c):
         lost = JSON_KEYS["missing"](keys, new[line][1])
         assert (status, new[line][0], lost) == (0, 0, []), (line, status, new[line][0], lost)
     c.refused(DR, "replica failover newer", "cannot resume machine type v5")
+    assert "run `vm start` there" in c.shell(DR, "clusterctl replica failover newer --shutdown")
+    c.do(MAIN, "vm start newer")
     for site, vm in (MAIN, "older"), (DR, "newer"):
-        g = Existing(c, vm)
-        g.site = site
-        g.remove()
+        Existing(c, vm).remove()
         c.do(site, f"vm delete {vm}-copy")
 
 

@@ -285,7 +285,8 @@ def owner_after_cut(c, g):
     assert len(owners) < 2
     if not owners:
         owners = [g.other]
-        c.do(owners[0], f"vm claim {g.name}")
+        reply = c.ctl(owners[0], "vm", "claim", g.name)
+        assert not reply.status or "already belongs" in str(reply), reply  # a late message
     return owners[0]
 
 

@@ -89,7 +89,7 @@ def level_raise(c, site):
 
 def upgraded_chains(c):
     """The site "main" runs a release. A writing guest's checkpoints span the upgrade."""
-    g = Guest(c, "chain")
+    g, legacy = Guest(c, "chain"), Guest(c, "legacy")
 
     def checkpoint(verb, name, expected=None):
         c.do(MAIN, f"vm checkpoint {verb} chain {name}")
@@ -117,6 +117,14 @@ def upgraded_chains(c):
     checkpoint("delete", "release", (0, 0))
     assert g.acknowledged() <= g.rest()
     g.remove()
+    # The release's vmm fails over through a saved VM, also between two sites at level 10.
+    last = legacy.write(40)
+    c.do(MAIN, "replica enable legacy")
+    legacy.replicated()
+    assert "`vm update`" in c.shell(MAIN, "clusterctl replica failover legacy")
+    legacy.site = DR
+    assert legacy.acknowledged() == legacy.holds() == last
+    legacy.remove()
 
 
 def from_release(c, stage):
