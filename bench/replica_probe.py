@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What bench/replica runs on a node: PROBE VM SECONDS."""
+import contextlib
 import glob
+import json
 import os
 import struct
 import sys
@@ -9,17 +11,45 @@ from pathlib import Path
 
 OUTPUT = 0x400000  # tests/operations/guest/guest.c
 HEAD, COMMIT = struct.Struct("<IHHIIQQ"), 11
+STOP = Path("/run/probe-stop")
 
 
 def vmm(vm: str) -> str:
     return "/proc/" + Path(f"/run/holdfast/vm/{vm}/vmm.pid").read_text("ascii").strip()
 
 
+def ram_address(vm: str) -> int:
+    maps = Path(f"{vmm(vm)}/maps").read_text("ascii").splitlines()
+    return next(int(line.split("-")[0], 16) for line in maps
+                if "guest-memory" in line and int(line.split()[2], 16) == 0)
+
+
+def fill(vm: str, _end: float) -> None:
+    """Gives the guest 32 MiB of memory that does not compress."""
+    with open(f"{vmm(vm)}/mem", "wb", 0) as memory:
+        os.pwrite(memory.fileno(), os.urandom(32 << 20), ram_address(vm) + (16 << 20))
+
+
+def stamps(vm: str, end: float) -> None:
+    """When each write's stamp appears in the guest's buffer, which is kept random, until STOP."""
+    seen: dict[int, float] = {}
+    while time.time() < end and not STOP.exists():
+        with contextlib.suppress(OSError, StopIteration, struct.error):
+            at = ram_address(vm) + OUTPUT
+            with open(f"{vmm(vm)}/mem", "r+b", 0) as memory:
+                while time.time() < end and not STOP.exists():
+                    stamp, = struct.unpack("<4xI", os.pread(memory.fileno(), 8, at))
+                    seen.setdefault(stamp, time.time())
+                    os.pwrite(memory.fileno(), os.urandom(4088), at + 8)
+                    time.sleep(0.002)
+        time.sleep(0.005)
+    STOP.unlink()
+    print(json.dumps(list(seen.items())))
+
+
 def scramble(vm: str, end: float) -> None:
     """Keeps the guest's buffer random, so that compression gains nothing."""
-    maps = Path(f"{vmm(vm)}/maps").read_text("ascii").splitlines()
-    ram = next(int(line.split("-")[0], 16) for line in maps
-               if "guest-memory" in line and int(line.split()[2], 16) == 0)
+    ram = ram_address(vm)
     with open(f"{vmm(vm)}/mem", "wb", 0) as memory:
         while time.time() < end:
             os.pwrite(memory.fileno(), os.urandom(4096), ram + OUTPUT)
