@@ -12,6 +12,7 @@
 #include "common/cl_cleanup.h"
 
 #define PAGE_BYTES 4096
+#define SHORT_OFFSET 64
 
 static int map(int fd, int prot, struct cl_lease **ret_lease)
 {
@@ -77,6 +78,11 @@ void cl_lease_close(const struct cl_lease *lease)
 {
 	if (lease)
 		munmap((void *)(uintptr_t)lease, PAGE_BYTES);
+}
+
+struct cl_short_lease *cl_lease_short(const struct cl_lease *page)
+{
+	return (struct cl_short_lease *)((uintptr_t)page + SHORT_OFFSET);
 }
 
 uint64_t cl_lease_until_ms(const struct cl_lease *lease)

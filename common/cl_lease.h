@@ -22,6 +22,8 @@ int cl_lease_open(const char *path, const struct cl_lease **ret_lease);
 /* NULL is fine. */
 void cl_lease_close(const struct cl_lease *lease);
 
+/* Of a mapped page; writable if the page is. */
+struct cl_short_lease *cl_lease_short(const struct cl_lease *page);
 uint64_t cl_lease_until_ms(const struct cl_lease *lease);
 uint64_t cl_lease_proof_ms(const struct cl_lease *lease);
 

@@ -44,6 +44,16 @@ uint64_t cl_lease_left_ms(const struct cl_lease *lease, const struct cl_moment *
 	return left_ms;
 }
 
+uint64_t cl_short_lease_left_ms(const struct cl_short_lease *page, const struct cl_moment *now)
+{
+	return word(&page->enforced) ? cl_lease_left_ms(&page->lease, now) : UINT64_MAX;
+}
+
+void cl_short_lease_enforce(struct cl_short_lease *page, bool enforced)
+{
+	word_set(&page->enforced, enforced);
+}
+
 /* Keeps the lowest rate of the TSC: when BOOTTIME stops, the rate looks higher than it is. */
 static void rate(struct cl_moments *past, const struct cl_moment *now)
 {

@@ -45,6 +45,16 @@ uint64_t cl_lease_left_ms(const struct cl_lease *lease, const struct cl_moment *
 bool cl_lease_wants_rtc(const struct cl_lease *lease);
 bool cl_lease_wants_tsc(const struct cl_lease *lease);
 
+/* In the same page. VMs obey both leases; resources and the watchdog only the first. */
+struct cl_short_lease {
+	uint64_t enforced;     /* clusterd writes this word */
+	struct cl_lease lease; /* pulsed writes this one; its magic is unused */
+};
+
+/* As cl_lease_left_ms(); UINT64_MAX while the lease is not enforced. */
+uint64_t cl_short_lease_left_ms(const struct cl_short_lease *page, const struct cl_moment *now);
+void cl_short_lease_enforce(struct cl_short_lease *page, bool enforced);
+
 /* Past moments: they translate the start of a lease from BOOTTIME to the other clocks. */
 #define CL_MOMENTS   256u
 #define CL_MOMENT_MS 200u /* least distance of two that are kept */

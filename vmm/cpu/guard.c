@@ -48,6 +48,7 @@
 struct vmm_guard {
 	struct vmm *vm;
 	const struct cl_lease *lease;
+	const struct cl_short_lease *short_lease;
 	struct cl_clocks clocks;
 	int timer_fd, stop_fd, look_fd;
 	atomic_bool missed;    /* vmm_guard_holds() said no since the last check */
@@ -68,13 +69,30 @@ static void timer_arm(struct vmm_guard *g, uint64_t now_ms, uint64_t until_ms)
 	(void)timerfd_settime(g->timer_fd, TFD_TIMER_ABSTIME, &t, NULL);
 }
 
+static bool wants_rtc(const struct vmm_guard *g)
+{
+	return cl_lease_wants_rtc(g->lease) || cl_lease_wants_rtc(&g->short_lease->lease);
+}
+
+static bool wants_tsc(const struct vmm_guard *g)
+{
+	return cl_lease_wants_tsc(g->lease) || cl_lease_wants_tsc(&g->short_lease->lease);
+}
+
+static uint64_t leases_left_ms(const struct vmm_guard *g, const struct cl_moment *now)
+{
+	uint64_t long_ms = cl_lease_left_ms(g->lease, now), short_ms = cl_short_lease_left_ms(g->short_lease, now);
+
+	return atomic_load(&g->revoked) ? 0 : long_ms < short_ms ? long_ms : short_ms;
+}
+
 /* Time left of the lease by every clock that it needs. */
 static uint64_t look(const struct vmm_guard *g, struct cl_moment *ret_now)
 {
-	(void)cl_clocks_read(&g->clocks, cl_lease_wants_rtc(g->lease), cl_lease_wants_tsc(g->lease),
+	(void)cl_clocks_read(&g->clocks, wants_rtc(g), wants_tsc(g),
 			     ret_now);
-	g->vm->machine->one_clock = !cl_lease_wants_rtc(g->lease) && !cl_lease_wants_tsc(g->lease);
-	return atomic_load(&g->revoked) ? 0 : cl_lease_left_ms(g->lease, ret_now);
+	g->vm->machine->one_clock = !wants_rtc(g) && !wants_tsc(g);
+	return leases_left_ms(g, ret_now);
 }
 
 void vmm_guard_revoke(struct vmm_guard *g, bool revoked)
@@ -92,7 +110,7 @@ bool vmm_guard_revoked(const struct vmm_guard *g)
 
 bool vmm_guard_holds(struct vmm_guard *g)
 {
-	bool rtc = cl_lease_wants_rtc(g->lease), tsc = cl_lease_wants_tsc(g->lease);
+	bool rtc = wants_rtc(g), tsc = wants_tsc(g);
 	struct cl_moment now;
 	uint64_t one = 1;
 
@@ -102,7 +120,7 @@ bool vmm_guard_holds(struct vmm_guard *g)
 		g->slow = now;
 	}
 	now.rtc_s = g->slow.rtc_s;
-	if (cl_lease_left_ms(g->lease, &now) && !atomic_load(&g->revoked))
+	if (leases_left_ms(g, &now))
 		return true;
 	if (!atomic_exchange(&g->missed, true))
 		(void)!write(g->look_fd, &one, sizeof(one));
@@ -120,9 +138,11 @@ static void change(struct vmm_guard *g, const struct cl_moment *now, bool frozen
 		snprintf(text, sizeof(text), "the node's lease is valid again");
 	else if (atomic_load(&g->revoked))
 		snprintf(text, sizeof(text), "frozen: the VM's sanlock lease has expired");
+	else if (cl_lease_left_ms(g->lease, now))
+		snprintf(text, sizeof(text), "frozen: the short lease has expired: no answer from the other nodes or the LUNs");
 	else if (cl_lease_until_ms(g->lease) > now_ms)
 		snprintf(text, sizeof(text),
-			 cl_lease_wants_rtc(g->lease) && !now->rtc_s
+			 wants_rtc(g) && !now->rtc_s
 				 ? "frozen: the node's real-time clock cannot be read"
 				 : "frozen: the node was paused, or its clock was set");
 	else if (!proof_ms || proof_ms > now_ms)
@@ -218,6 +238,7 @@ int vmm_guard_new(struct vmm *vm, const char *path, char **ret_error)
 	if (r < 0)
 		return vmm_error(ret_error, -r, "%s: %s", path,
 				 r == -EBADMSG ? "not a lease page" : strerror(-r));
+	g->short_lease = cl_lease_short(g->lease);
 	privileges(g);
 	if (!look(g, &now))
 		vmm_freeze(vm, true);

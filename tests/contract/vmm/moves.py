@@ -200,6 +200,12 @@ class Lease:
             f.seek(8)
             f.write(struct.pack("<QQQQQQ", now + int(seconds * 1000) if seconds else 0, now, *rtc, *tsc))
 
+    def short(self, seconds, enforced=True):
+        now = int(time.clock_gettime(time.CLOCK_BOOTTIME) * 1000)
+        with open(self.path, "r+b") as f:
+            f.seek(64)
+            f.write(struct.pack("<QQQ", enforced, 0, now + int(seconds * 1000)))
+
 
 class Volume:
     """The volume "vol", served by a csvd of its own in the folder run; vmms that start within a `with` find it there."""
@@ -620,6 +626,16 @@ class Test:
         lease.set(3600, rtc=(5059, 5069))
         c.control.event("lease")
         c.goes_on("with a lease that began after it")
+        lease.short(0)
+        need("short lease" in c.control.event("lease")["reason"], "the short lease freezes the VM")
+        self.frozen(c, "without a short lease")
+        lease.short(3600)
+        need(not c.control.event("lease")["frozen"], "its renewal thaws the VM")
+        lease.set(0)
+        need(c.control.event("lease")["frozen"], "the short lease does not extend the long one")
+        lease.short(0, enforced=False)
+        lease.set(3600)
+        need(not c.control.event("lease")["frozen"], "a short lease that is not enforced is ignored")
         c.control.call("quit")
         need(c.ended() == 0, "it ends")
 
