@@ -7,3 +7,5 @@ include clusterd/tasks/Makefile.inc
 include clusterd/history/Makefile.inc
 include clusterd/network/Makefile.inc
 include clusterd/protect/Makefile.inc
+include clusterd/pulse/Makefile.inc
+include clusterd/failover/Makefile.inc

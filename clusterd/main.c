@@ -25,6 +25,7 @@
 #include "clusterd/daemon.h"
 #include "clusterd/effects/effects.h"
 #include "clusterd/effects/leftovers.h"
+#include "clusterd/failover/keeper.h"
 #include "clusterd/history/history.h"
 #include "clusterd/host/host.h"
 #include "clusterd/network/network.h"
@@ -123,6 +124,7 @@ static void on_started(struct cd *cd)
 
 static void on_changed(struct cd *cd)
 {
+	cd_failover_changed(cd);
 	cd_network_changed(cd);
 	cd_node_routes_keep(cd);
 	cd_effects_changed(cd);
@@ -138,6 +140,7 @@ static const struct cd_host_ops host_ops = {
 	.effect = cd_effect_run,
 	.effect_void = cd_effect_void,
 	.task = cd_node_task_run,
+	.ring_changing = cd_failover_keep,
 	.changed = on_changed,
 };
 
@@ -232,6 +235,7 @@ static void on_timer(void *arg)
 	if (cd_state(cd)) {
 		cd_lease_look(cd); /* before beats are sent */
 		cd_monitor_retry(cd);
+		cd_failover_keep(cd);
 		cd_host_timer(cd);
 		cd_grants_retry(cd);
 		cd_request_wake(cd);
@@ -245,6 +249,7 @@ static void on_timer(void *arg)
 		cd_history_keep(cd);
 		cd_memory_keep(cd);
 		cd_network_keep(cd);
+		cd_heartbeats_stopped(cd_host_suspects(cd));
 		cd_host_serving(cd, cd_heartbeats_serving(cd_clients_reach(cd)));
 	}
 	cd_host_corosync_keep(cd);

@@ -262,6 +262,37 @@ static int integer_parse(const char *text, const char *optional_unit, uint64_t *
 	return 0;
 }
 
+size_t cl_choice_name(const char *choices, uint64_t value, const char **ret_name)
+{
+	const char *name = choices, *end = strchr(name, '|');
+
+	for (; value && end; value--) {
+		name = end + 1;
+		end = strchr(name, '|');
+	}
+	*ret_name = name;
+	if (value)
+		return 0;
+	return end ? (size_t)(end - name) : strlen(name);
+}
+
+static int choice_parse(const char *text, const char *choices, uint64_t *ret_value)
+{
+	const char *name;
+
+	for (size_t value = 0, len; (len = cl_choice_name(choices, value, &name)); value++) {
+		size_t same = 0;
+
+		while (same < len && (text[same] | 0x20) == name[same])
+			same++;
+		if (same == len && !text[len]) {
+			*ret_value = value;
+			return 0;
+		}
+	}
+	return -EINVAL;
+}
+
 int cl_quantity_parse(const char *text, const char *unit, uint64_t *ret_value)
 {
 	uint64_t value, per_unit;
@@ -281,6 +312,8 @@ int cl_quantity_parse(const char *text, const char *unit, uint64_t *ret_value)
 			value -= value % per_unit;
 	} else if (!strcmp(unit, "IOPS")) {
 		return cl_count_parse(text, ret_value);
+	} else if (strchr(unit, '|')) {
+		return choice_parse(text, unit, ret_value);
 	} else {
 		return integer_parse(text, !strcmp(unit, "%") ? "%" : "", ret_value);
 	}

@@ -12,6 +12,7 @@
 #ifndef CL_UNITS_H
 #define CL_UNITS_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 #define CL_MAC_BYTES	6u
@@ -38,9 +39,13 @@ int cl_count_parse(const char *text, uint64_t *ret_count);
 
 /*
  * A whole number of `unit`, which is "bytes", "MiB", "ms", "s", "MB/s", "IOPS" or "%": "2m" is 120
- * of "s".  With any other unit the text is a plain integer.
+ * of "s".  A unit such as "off|on" has names for the values from 0 on.  With any other unit the
+ * text is a plain integer.
  */
 int cl_quantity_parse(const char *text, const char *unit, uint64_t *ret_value);
+
+/* The value's name in such a list, which is not terminated: its length, or 0 if it has none. */
+size_t cl_choice_name(const char *choices, uint64_t value, const char **ret_name);
 
 /* "52:54:00:12:34:56", "00-15-5D-01-02-03", "00155D010203" or "0015.5d01.0203". */
 int cl_mac_parse(const char *text, uint8_t ret_mac[CL_MAC_BYTES]);

@@ -32,9 +32,12 @@ int cd_settings_read(const json_t *sets, struct core_command *cmd, const char **
 		    v > core_settings[setting].max) {
 			char *seen = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
 
-			snprintf(error, cap_bytes, "%s %.60s: allowed %u to %u%s", key,
-				 seen ? seen : "?", core_settings[setting].min,
-				 core_settings[setting].max, cd_type_cause(value, JSON_INTEGER));
+			if (strchr(core_settings[setting].unit, '|'))
+				snprintf(error, cap_bytes, "%s %.60s: allowed %s", key, seen ? seen : "?", core_settings[setting].unit);
+			else
+				snprintf(error, cap_bytes, "%s %.60s: allowed %u to %u%s", key,
+					 seen ? seen : "?", core_settings[setting].min,
+					 core_settings[setting].max, cd_type_cause(value, JSON_INTEGER));
 			free(seen);
 			return -EINVAL;
 		}

@@ -73,6 +73,32 @@ void core_settings_apply(struct core_state *st, const struct core_set *sets, uin
 		*core_setting_at(st, sets[i].setting) = sets[i].value;
 }
 
+static void add(struct core_text *t, const char *name, uint64_t ms, const char *after)
+{
+	core_text_add(t, name);
+	core_text_add(t, " ");
+	core_text_u64(t, ms);
+	core_text_add(t, after);
+}
+
+int core_timing_check(const struct core_timing *timing, uint32_t level, char *text, size_t cap_bytes)
+{
+	struct core_text t;
+
+	if (CORE_TIMING_SAFE(timing, level))
+		return 0;
+	core_text_init(&t, text, cap_bytes);
+	core_text_add(&t, "not safe: ");
+	add(&t, "freeze-kill-ms", timing->freeze_kill_ms, " + ");
+	add(&t, "kill", CORE_KILL_EXEC_MS, level < CORE_LEVEL_R2 ? " + " : " = ");
+	if (level < CORE_LEVEL_R2)
+		add(&t, "skew", CORE_SKEW_MS, " = ");
+	core_text_u64(&t, CORE_KILLED_MS(timing, level));
+	add(&t, " must not be more than takeover-ms", timing->takeover_ms,
+	    ": a VM could start elsewhere before the lost node has stopped it");
+	return -EINVAL;
+}
+
 int core_settings_check(const struct core_state *st, const struct core_set *sets, uint8_t count,
 			char *text, size_t cap_bytes)
 {

@@ -11,7 +11,7 @@
 CORE_SETTING("freeze-kill-ms", timing.freeze_kill_ms, 1000, 600000, CORE_FREEZE_KILL_MS, "ms",
 	     "an isolated node kills its VMs this long after pausing them")
 CORE_SETTING("takeover-ms", timing.takeover_ms, 3000, 1200000, CORE_TAKEOVER_MS, "ms",
-	     "takeover delay: minimum time before the VMs of a lost node start elsewhere")
+	     "takeover delay: time before the VMs of a lost node start elsewhere, unless fast failover applies")
 CORE_SETTING("silent-ms", timing.silent_ms, 5000, 3600000, CORE_SILENT_MS, "ms",
 	     "time before a node is fenced if only its clusterd stops responding")
 CORE_SETTING("retry-ms", timing.retry_ms, 100, 60000, CORE_RETRY_MS, "ms",

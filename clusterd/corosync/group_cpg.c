@@ -177,3 +177,21 @@ int cd_group_send(struct cd_group *group, const void *data, size_t len_bytes)
 		return -EAGAIN;
 	return translate(cpg_mcast_joined(group->handle, CPG_TYPE_AGREED, &iov, 1));
 }
+
+int cd_group_is_only(void)
+{
+	cpg_model_v1_data_t model = { .model = CPG_MODEL_V1 };
+	struct cpg_iteration_description_t found;
+	cpg_iteration_handle_t groups;
+	cpg_handle_t handle;
+	cs_error_t err = cpg_model_initialize(&handle, CPG_MODEL_V1, (cpg_model_data_t *)&model, NULL);
+	int only = 1;
+
+	if (err != CS_OK)
+		return translate(err);
+	err = cpg_iteration_initialize(handle, CPG_ITERATION_NAME_ONLY, NULL, &groups);
+	while (err == CS_OK && (err = cpg_iteration_next(groups, &found)) == CS_OK)
+		only &= found.group.length == strlen(GROUP_NAME) && memcmp(found.group.value, GROUP_NAME, strlen(GROUP_NAME)) == 0;
+	cpg_finalize(handle); /* ends the iteration, too */
+	return err == CS_ERR_NO_SECTIONS ? only : translate(err);
+}

@@ -46,5 +46,7 @@ uint32_t cd_group_local(const struct cd_group *group);
 int cd_group_dispatch(struct cd_group *group);
 /* 0 sent, -EAGAIN: corosync's flow control, again later; -EPIPE as above. */
 int cd_group_send(struct cd_group *group, const void *data, size_t len_bytes);
+/* Any thread; blocks.  1: no node has a group but ours; 0: there is another, such as Pacemaker's; or -errno. */
+int cd_group_is_only(void);
 
 #endif

@@ -8,6 +8,7 @@
 #include "clusterd/core/core.h"
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/system/node_file.h"
+#include "common/cl_units.h"
 
 #define QUESTION_MS 30000
 #define LEVEL_REPORT_MS 30000
@@ -28,7 +29,13 @@ static int settings_show(struct ctl *ctl)
 		ctl_json(json_pack("{s:O}", "settings", settings));
 	for (unsigned i = 0; i < core_setting_count() && !ctl->json; i++) {
 		const struct core_setting *s = &core_settings[i];
+		const char *name;
+		int len = (int)cl_choice_name(s->unit, (uint64_t)ctl_number(settings, s->name), &name);
 
+		if (strchr(s->unit, '|')) {
+			printf("%-22s %8.*s     (%s) %s\n", s->name, len, name, s->unit, s->text);
+			continue;
+		}
 		printf("%-22s %8lld %-2s  (%u; %u to %u) %s\n", s->name,
 		       (long long)ctl_number(settings, s->name), s->unit, s->value, s->min, s->max,
 		       s->text);
@@ -50,8 +57,11 @@ static json_t *settings_named(const struct ctl *ctl)
 			continue;
 		if (ctl_quantity_parse(ctl->sets[i], s->unit, s->min, s->max, &v) < 0) {
 			json_decref(sets);
-			ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.40s': allowed %u to %u", s->name,
-				  ctl->sets[i], s->min, s->max);
+			if (strchr(s->unit, '|'))
+				ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.40s': allowed %s", s->name, ctl->sets[i], s->unit);
+			else
+				ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s '%.40s': allowed %u to %u", s->name,
+					  ctl->sets[i], s->min, s->max);
 			return NULL;
 		}
 		json_object_set_new(sets, s->name, json_integer((json_int_t)v));
@@ -230,6 +240,20 @@ static int timing_request(const struct ctl *ctl, json_t **ret_request)
 	return CTL_OK;
 }
 
+static void fast_show(const json_t *reply)
+{
+	const json_t *node;
+	const char *name;
+
+	putchar('\n');
+	json_object_foreach(json_object_get(reply, "fast_failover"), name, node) {
+		printf("fast failover of %s: %s; %lld suspicions, %lld mistaken\n", name, ctl_text(node, "mode"),
+		       (long long)ctl_number(node, "suspicions"), (long long)ctl_number(node, "mistakes"));
+		if (ctl_text(node, "advice")[0])
+			printf("  to make it faster, %s\n", ctl_text(node, "advice"));
+	}
+}
+
 int ctl_timing(struct ctl *ctl)
 {
 	json_t *request, *reply = NULL, *item;
@@ -254,6 +278,7 @@ int ctl_timing(struct ctl *ctl)
 		       (long long)ctl_number(item, "ms"), ctl_text(item, "text"));
 	if (!json_is_true(json_object_get(reply, "corosync")))
 		printf("\ncorosync's timeouts are not known: the times below exclude them\n");
+	fast_show(reply);
 	terms_show(reply);
 	rules_show(reply);
 	json_decref(reply);

@@ -287,6 +287,10 @@ void cd_node_task_run(struct cd *cd, const struct replica_task *task)
 	case REPLICA_KEYS:
 		cd_lease_keys_give(cd, task->until_ms, task->proof_ms);
 		break;
+	case REPLICA_SHORT_ON:
+	case REPLICA_SHORT_OFF:
+		cd_lease_short_enforce(cd, task->kind == REPLICA_SHORT_ON);
+		break;
 	case REPLICA_THAW:
 		cd_host_event(cd, "local", cd->self->name, "frozen", "thawed",
 			      task->why ? task->why : "this node is a member again");

@@ -179,6 +179,21 @@ void cd_host_serving(struct cd *cd, core_nodes serving)
 	replica_serving(cd->host->replica, serving);
 }
 
+void cd_host_pulse(struct cd *cd, const struct pulse_view *view, uint8_t facts)
+{
+	replica_pulse(cd->host->replica, cd_now_ms(), view, facts);
+}
+
+bool cd_host_pulse_terms(const struct cd *cd, struct pulse_terms *ret_terms)
+{
+	return replica_pulse_terms(cd->host->replica, ret_terms);
+}
+
+core_nodes cd_host_suspects(const struct cd *cd)
+{
+	return replica_suspects(cd->host->replica);
+}
+
 void cd_host_key_lost(struct cd *cd, const char *volume)
 {
 	replica_key_lost(cd->host->replica, cd_now_ms(), volume);

@@ -27,6 +27,7 @@ struct cd_host_ops {
 	void (*effect)(struct cd *cd, const struct core_effect *effect); /* answer with cd_host_result() */
 	void (*effect_void)(struct cd *cd, uint64_t id);		  /* no longer wanted */
 	void (*task)(struct cd *cd, const struct replica_task *task);	  /* for this node alone: no answer */
+	void (*ring_changing)(struct cd *cd); /* before the replica learns of a membership */
 	void (*changed)(struct cd *cd);					  /* the committed state changed */
 };
 
@@ -75,6 +76,9 @@ void cd_host_end_asked(struct cd *cd, uint64_t key);
 /* Nodes whose heartbeats on the LUNs go on, and whose VMs' clients reach them. */
 void cd_host_serving(struct cd *cd, core_nodes serving);
 void cd_host_storage_mute(struct cd *cd, const char *volume, uint64_t for_ms, bool redirects);
+void cd_host_pulse(struct cd *cd, const struct pulse_view *view, uint8_t facts);
+bool cd_host_pulse_terms(const struct cd *cd, struct pulse_terms *ret_terms);
+core_nodes cd_host_suspects(const struct cd *cd);
 void cd_host_csvd_lost(struct cd *cd);
 void cd_host_certs(struct cd *cd, const struct core_certs *certs);
 void cd_host_processor(struct cd *cd, const struct cl_cpu *cpu);

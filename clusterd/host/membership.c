@@ -64,6 +64,7 @@ static void config(struct cd *cd)
 	/* Half a picture would look like a loss: a restarted clusterd would freeze its VMs. */
 	if (cd->host->link_up && (!cd->host->group_known || !cd->host->votes_known))
 		return;
+	cd->host->ops->ring_changing(cd);
 	replica_config(cd->host->replica, cd_now_ms(), members, cd->host->link_up ? cd->host->ring_nodes : 0,
 		       cd->host->link_up && cd->host->votes.quorate);
 	early_over(cd, cd->host->link_up);

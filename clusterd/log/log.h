@@ -193,6 +193,7 @@ struct log_witness {
 	bool needed;   /* the caller's word: without its answers this node is not sure to be heard */
 	bool announces; /* write the own slot each second, so that missing nodes see that the cluster runs here */
 	bool yields;	/* leave the witness to another node for now */
+	log_nodes suspects; /* do not wait to see whether these still write */
 	uint64_t op;   /* last one asked */
 	bool busy;     /* ... and not answered */
 	bool written;  /* ... with mine */
@@ -352,7 +353,7 @@ void log_votes_own(struct log *log, bool own);
  */
 void log_witness_use(struct log *log, uint64_t id, uint64_t voter_id, bool room, bool needed);
 /* Sets the fields of these names in struct log_witness; call it after log_witness_use(). */
-void log_witness_policy(struct log *log, bool announces, bool yields);
+void log_witness_policy(struct log *log, bool announces, bool yields, log_nodes suspects);
 /*
  * Answer to LOG_OUT_WITNESS: slots[id] of all nodes, read after the own one was durable.  NULL: it did not answer, and the
  * slot may have been written or not.

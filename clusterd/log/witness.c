@@ -159,7 +159,7 @@ static bool rival_writes(struct log *log)
 		w->rival_counter = counters;
 		w->rival_ms = log->now_ms;
 	}
-	if (log->members & LOG_NODE_BIT(last))
+	if ((log->members | w->suspects) & LOG_NODE_BIT(last))
 		return false;
 	return w->read_ms < w->rival_ms + (w->slots[last].held ? RIVAL_MS : FIRST_MS) + RANK_MS * log->self;
 }
@@ -410,8 +410,9 @@ void log_witness_use(struct log *log, uint64_t id, uint64_t voter_id, bool room,
 	w->needed = needed;
 }
 
-void log_witness_policy(struct log *log, bool announces, bool yields)
+void log_witness_policy(struct log *log, bool announces, bool yields, log_nodes suspects)
 {
 	log->witness.announces = announces;
 	log->witness.yields = yields;
+	log->witness.suspects = suspects;
 }

@@ -138,6 +138,14 @@ void replica_own_vms_rules(struct replica *r)
 	uint32_t kill_ms = r->st.timing.freeze_kill_ms ? r->st.timing.freeze_kill_ms :
 							 CORE_FREEZE_KILL_MS;
 
+	if (CORE_MUTANT(714) && r->fast.enforcement == REPLICA_SHORT_ON && r->fast.view.until_ms < r->now_ms)
+		kill_all(r, "planted: the short lease has expired");
+	/* A hurried ring is no partition yet. The last quarter of the lease is left for the no-quorum markers. */
+	if (!r->safe && !r->frozen && !r->by_keys && replica_is_hurried(r) &&
+	    r->now_ms + CORE_LEASE_MS(&r->st.timing) / 4 < r->lease_last_ms && !CORE_MUTANT(704)) {
+		r->cut_since_ms = r->alone_since_ms = r->now_ms;
+		return;
+	}
 	if (r->cut) {
 		if (!r->standing)
 			return;

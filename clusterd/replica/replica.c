@@ -67,6 +67,8 @@ static void proposal_over(struct replica *r, uint64_t cookie, bool lost)
 		r->answered_cookie = 0;
 	if (r->members_cookie == cookie)
 		r->members_cookie = 0;
+	if (r->fast.cookie == cookie)
+		r->fast.cookie = 0;
 	if (r->vote_cookie == cookie)
 		r->vote_cookie = 0;
 	if (r->hello_cookie == cookie) {
@@ -356,7 +358,7 @@ static void witness_use(struct replica *r, bool needed)
 {
 	log_witness_use(&r->log, r->st.witness.id, witness_at_end(r), core_witness_kind(&r->st.witness) == CORE_WITNESS_DISK, needed);
 	replica_arbiter_step(r);
-	log_witness_policy(&r->log, replica_announces(r), replica_witness_yields(r));
+	log_witness_policy(&r->log, replica_announces(r), replica_witness_yields(r), replica_suspects(r));
 }
 
 /* After every event: whatever has become possible. */
@@ -390,10 +392,12 @@ static void step(struct replica *r)
 		replica_emit(r, &changed);
 	}
 	nodes_tell(r);
+	replica_fast_rules(r);
 	replica_own_vms_rules(r);
 	if (!log_is_open(&r->log) || !r->safe)
 		return;
 	replica_issues_forget(r);
+	replica_fast_say(r);
 	replica_members_propose(r);
 	replica_arbiter_say(r);
 	replica_witness_reach_say(r);

@@ -12,6 +12,7 @@
 
 #include "clusterd/core/core.h"
 #include "clusterd/log/log.h"
+#include "clusterd/pulse/view.h"
 
 enum replica_out_kind {
 	REPLICA_MULTICAST = 1, /* data: CPG, agreed order */
@@ -76,6 +77,21 @@ enum replica_task_kind {
 	REPLICA_MARK,	      /* volume: mark its LUN: this node runs on by its key there; then replica_marked() */
 	REPLICA_END,	      /* kill every vmm of this node and start no more; then say so on its LUNs, for this key */
 	REPLICA_KEYS,	      /* at once: until until_ms this node may register keys that it may not have registered before */
+	REPLICA_SHORT_ON,     /* at once: the vmms obey the short lease, too */
+	REPLICA_SHORT_OFF,    /* at once: they do not */
+};
+
+/* pulses.c */
+struct replica_fast {
+	bool connected; /* replica_pulse() was called */
+	bool caught_up; /* this process knows all that an earlier one had applied */
+	uint8_t facts;
+	enum replica_task_kind enforcement; /* as ordered last; 0: the page is as an earlier process left it */
+	uint64_t terms, terms_ms;	    /* that the page enforces, and since when */
+	uint64_t steady_ms, unsteady_ms;    /* when the pulses last worked, and last did not */
+	uint64_t cookie;
+	struct pulse_view view;
+	struct pulse_counts logged;
 };
 
 struct replica_task {
@@ -197,6 +213,7 @@ struct replica {
 	uint8_t witness_by;			  /* who has spoken for it last */
 	uint64_t witness_heard[CL_NODES_MAX + 1]; /* heard, when the witness was asked last */
 
+	struct replica_fast fast;
 	struct replica_arbiter arbiter;
 	struct replica_witness_watch witness_watch;
 
@@ -285,6 +302,12 @@ void replica_witness_copy(struct replica *r, uint64_t now_ms, uint64_t op, const
 void replica_arbiter(struct replica *r, uint64_t now_ms, enum core_session session);
 /* Call at least every 100 ms; now_ms counts suspend too (CLOCK_BOOTTIME); wall_ms is the wall clock, for people only. */
 void replica_timer(struct replica *r, uint64_t now_ms, uint64_t wall_ms);
+/* Before each replica_timer() and replica_config(): pulsed's view, read before now_ms, and a set of enum core_fast_fact. */
+void replica_pulse(struct replica *r, uint64_t now_ms, const struct pulse_view *view, uint8_t facts);
+/* False: pulsed must keep the terms that it has. */
+bool replica_pulse_terms(const struct replica *r, struct pulse_terms *ret_terms);
+/* The nodes for which corosync was just hurried. */
+core_nodes replica_suspects(const struct replica *r);
 /* The result of an effect. */
 void replica_result(struct replica *r, uint64_t now_ms, const struct core_result *result);
 /* How long this node's latest results took from proposal to commit: the median; 0 if there was none. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Private to the files of the replica.
- * One object over several files: answered.c arbiter.c beat.c by_keys.c force.c hello.c issue.c own_vms.c replica.c report.c upkeep.c witness_watch.c.
+ * One object over several files: answered.c arbiter.c beat.c by_keys.c force.c hello.c issue.c own_vms.c pulses.c replica.c report.c upkeep.c witness_watch.c.
  */
 #ifndef CLUSTERD_CORE_REPLICA_INT_H
 #define CLUSTERD_CORE_REPLICA_INT_H
@@ -100,6 +100,12 @@ bool replica_runs_by_keys(struct replica *r, uint32_t kill_ms);
 /* Whom this node has answered until now is not known, or no longer says who made a majority. */
 void replica_answered_anew(struct replica *r);
 void replica_answered_say(struct replica *r);
+
+/* pulses.c: fast failover */
+void replica_fast_rules(struct replica *r);
+void replica_fast_say(struct replica *r);
+/* corosync's ring may lack healthy nodes, this one too, because it was hurried. */
+bool replica_is_hurried(const struct replica *r);
 
 /* beat.c: who hears whom */
 void replica_beat_config(struct replica *r, core_nodes members);

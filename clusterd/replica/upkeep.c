@@ -17,7 +17,7 @@ static bool lowest(const struct replica *r)
 /* Those that are lost now, or were and are left alone. */
 static core_nodes serving(const struct replica *r, core_nodes alive)
 {
-	core_nodes set = r->st.level < CORE_LEVEL_R2 ? 0 : (core_nodes)(r->serving & ~alive);
+	core_nodes set = r->st.level < CORE_LEVEL_R2 ? 0 : (core_nodes)(r->serving & ~alive & ~replica_suspects(r));
 	uint8_t id;
 
 	for (id = 1; id <= CL_NODES_MAX; id++)
@@ -26,9 +26,15 @@ static core_nodes serving(const struct replica *r, core_nodes alive)
 	return set;
 }
 
+/* A hurried ring may drop a slow node by mistake. That node gets corosync's usual time to return. */
+static core_nodes bystanders(const struct replica *r)
+{
+	return replica_is_hurried(r) && !CORE_MUTANT(703) ? r->st.alive & (core_nodes)~replica_suspects(r) : 0;
+}
+
 static void members(struct replica *r)
 {
-	core_nodes alive = (core_nodes)((r->alive | r->members) & ~core_nodes_out(&r->st));
+	core_nodes alive = (core_nodes)((r->alive | r->members | bystanders(r)) & ~core_nodes_out(&r->st));
 	core_nodes serve = serving(r, alive);
 	struct core_command *cmd;
 
@@ -168,7 +174,8 @@ void replica_ticks_propose(struct replica *r)
 		r->tick_base_seq = r->st.applied_seq;
 		return;
 	}
-	if (!lowest(r) || r->tick_cookie || now_ms - r->tick_base_ms < r->st.tick_ms)
+	if (!lowest(r) || r->tick_cookie ||
+	    (now_ms - r->tick_base_ms < r->st.tick_ms && now_ms - r->tick_base_ms < core_fast_left_ms(&r->st)))
 		return;
 	cmd = replica_fresh(r);
 	cmd->kind = CORE_CMD_TICK;

@@ -3,6 +3,7 @@
  * `plan` on a change, and `timing`: both run the core's own code on a copy of the state, in a worker, and
  * change nothing.
  */
+#include "clusterd/requests/failover_view.h"
 #include "clusterd/requests/request.h"
 
 #include <errno.h>
@@ -422,6 +423,16 @@ static json_t *terms_json(const struct core_timing_model *m, const struct core_p
 	return list;
 }
 
+static json_t *fast_json(const struct core_state *st)
+{
+	json_t *nodes = json_object();
+
+	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
+		if (core_fast_nodes(st) & CORE_NODE_BIT(id))
+			json_object_set_new(nodes, st->nodes[id].name, cd_failover_node_json(st, id));
+	return nodes;
+}
+
 static void timing_done(struct cd_job *job)
 {
 	struct ask *ask = (struct ask *)job;
@@ -437,6 +448,7 @@ static void timing_done(struct cd_job *job)
 	core_timing_model(&ask->before, &ask->totem, &pace, &model);
 	reply = model_json(&model);
 	json_object_set_new(reply, "terms", terms_json(&model, &pace));
+	json_object_set_new(reply, "fast_failover", fast_json(&ask->before));
 	json_object_set_new(reply, "refused", name_or_null(text));
 	cd_ipc_reply(ask->call, reply);
 	free(ask);

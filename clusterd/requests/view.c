@@ -25,6 +25,7 @@
 #include "clusterd/core/vm/settings/media.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
+#include "clusterd/requests/failover_view.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/volumes/csvd.h"
@@ -107,7 +108,7 @@ json_t *cd_view_node(struct cd *cd, uint8_t id)
 	const struct core_state *st = cd_state(cd);
 	const struct core_node *n = &st->nodes[id];
 
-	return json_pack("{s:i s:s s:s s:s s:b s:b s:I s:o s:s s:I s:I s:i s:o s:I s:b s:b s:b s:i s:i s:o s:I s:o s:o s:o s:b s:b s:s}",
+	return json_pack("{s:i s:s s:s s:s s:b s:b s:I s:o s:s s:I s:I s:i s:o s:I s:b s:b s:b s:i s:i s:o s:I s:o s:o s:o s:b s:b s:s s:o}",
 			 "id", id, "name", n->name, "address", n->address, "state",
 			 core_node_state_name(n->state), "self", id == cd->self->id, "voter",
 			 n->voter, "incarnation", (json_int_t)n->incarnation, "pr_key",
@@ -120,7 +121,8 @@ json_t *cd_view_node(struct cd *cd, uint8_t id)
 			 (int)n->losses, "space", n->space.reason ? cause_text(st, &n->space) : json_null(),
 			 "admission", (json_int_t)n->admission, "links", node_links(cd, id),
 			 "certificates", node_certs(&n->certs), "processor", view_processor(&n->cpu),
-			 "shutdown", n->shutdown != CORE_SHUTDOWN_NONE, "keep_out", n->keep_out, "reason_code", core_reason_code(&n->cause));
+			 "shutdown", n->shutdown != CORE_SHUTDOWN_NONE, "keep_out", n->keep_out, "reason_code", core_reason_code(&n->cause),
+			 "fast_failover", cd_failover_node_json(st, id));
 }
 
 static json_t *volume_local(const struct cd *cd, const char *name)
@@ -519,6 +521,7 @@ static json_t *view_cluster(struct cd *cd, bool spare)
 					   json_null());
 	json_object_set_new(status, "rekey", cd_view_rekey(cd));
 	json_object_set_new(status, "tasks_failed", cd_view_tasks_failed(cd));
+	json_object_set_new(status, "pulses", cd_failover_pulses_json(st));
 	json_object_set_new(status, "witness", view_witness(st, &here));
 	json_object_set_new(status, "tie_breaker", json_string(st->nodes[core_tie_breaker(st)].name));
 	json_object_set_new(status, "by_keys", json_boolean(here.by_keys));

@@ -29,6 +29,24 @@ static void witness_ask(const struct cd *cd, struct cd_facts *ask)
 	snprintf(ask->witness_error, sizeof(ask->witness_error), "%s", here.witness_error ? here.witness_error : "");
 }
 
+static void fast_ask(const struct core_state *st, uint8_t self, struct cd_facts *ask)
+{
+	if (st->level < CORE_LEVEL_R4)
+		return;
+	ask->fast_mode = core_fast_mode_name(core_fast_mode(st, self));
+	ask->fast_advice = core_fast_advice(st, self);
+	ask->fast_facts = st->fast.nodes[self].facts;
+}
+
+static json_t *fast_fact(const struct cd_facts *ask)
+{
+	if (!ask->fast_mode)
+		return json_null();
+	return json_pack("{s:s s:s s:b s:b s:b}", "mode", ask->fast_mode, "advice", ask->fast_advice,
+			 "storage_apart", ask->fast_facts & CORE_FACT_STORAGE_APART, "bmc_apart", ask->fast_facts & CORE_FACT_BMC_APART,
+			 "virtual", ask->fast_facts & CORE_FACT_VIRTUAL);
+}
+
 static json_t *witness_fact(const struct cd_facts *ask)
 {
 	if (!ask->witness)
@@ -48,6 +66,7 @@ void cd_facts_ask(const struct cd *cd, bool luns_only, struct cd_facts *ret_ask)
 	snprintf(ask->address, sizeof(ask->address), "%s", cd->self->address);
 	ask->key = st->nodes[cd->self->id].pr_key;
 	witness_ask(cd, ask);
+	fast_ask(st, (uint8_t)cd->self->id, ask);
 	cd_firmware_needs(st, ask);
 	ask->fence_device = core_power_can(st, (uint8_t)cd->self->id);
 	ask->sanlock_io_s = CORE_SANLOCK_IO_S(st->settings.storage_ms);
@@ -117,6 +136,7 @@ json_t *cd_facts_read(const struct cd_facts *ask)
 		json_object_set_new(facts, "multipath", json_string(multipath(ask)));
 		json_object_set_new(facts, "sanlock_io_s", json_integer(ask->sanlock_io_s));
 		json_object_set_new(facts, "witness", witness_fact(ask));
+		json_object_set_new(facts, "fast_failover", fast_fact(ask));
 		json_object_set_new(facts, "shares", cd_shares_read(ask));
 		json_object_set_new(facts, "networks", cd_network_facts());
 		json_object_set_new(facts, "firmware", cd_firmware_read(ask));

@@ -26,6 +26,8 @@ struct cd_facts {
 	bool arrays;	/* all nodes know the facts of array_facts.h */
 	bool multipath; /* the cluster says what multipathd is told */
 	uint64_t key; /* of this node's incarnation */
+	const char *fast_mode, *fast_advice; /* static; NULL: below CORE_LEVEL_R4 */
+	uint8_t fast_facts;
 	bool witness, witness_probed;
 	char witness_error[256];
 	const char *witness_mount; /* static; NULL: nothing is wrong */

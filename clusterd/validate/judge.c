@@ -460,6 +460,7 @@ json_t *cd_judge(const json_t *nodes, const json_t *volumes)
 		sanlock_timing(lines, cd_said(node, "name"), facts);
 		cd_judge_network_lines(lines, cd_said(node, "name"), facts);
 		cd_judge_share_lines(lines, cd_said(node, "name"), facts);
+		cd_judge_failover_line(lines, cd_said(node, "name"), facts);
 		cd_judge_witness_lines(lines, cd_said(node, "name"), facts);
 		multipath(lines, cd_said(node, "name"), facts);
 	}

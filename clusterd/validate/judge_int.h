@@ -50,6 +50,9 @@ void cd_judge_share_lines(json_t *lines, const char *node, const json_t *facts);
 /* ---- judge_witness.c ---- */
 void cd_judge_witness_lines(json_t *lines, const char *node, const json_t *facts);
 
+/* ---- judge_failover.c ---- */
+void cd_judge_failover_line(json_t *lines, const char *node, const json_t *facts);
+
 /* ---- judge_luns.c ---- */
 void cd_judge_lun_lines(json_t *lines, const json_t *nodes, const json_t *volumes);
 

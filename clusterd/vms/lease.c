@@ -71,6 +71,11 @@ void cd_lease_give(struct cd *cd, uint64_t until_ms, uint64_t proof_ms)
 	(void)cl_lease_give(cd->vms->lease->page, &cd->vms->lease->past, until_ms, proof_ms);
 }
 
+void cd_lease_short_enforce(struct cd *cd, bool enforced)
+{
+	cl_short_lease_enforce(cl_lease_short(cd->vms->lease->page), enforced);
+}
+
 void cd_lease_keys_give(struct cd *cd, uint64_t until_ms, uint64_t proof_ms)
 {
 	(void)cl_lease_give(&cd->vms->lease->keys, &cd->vms->lease->past, until_ms, proof_ms);

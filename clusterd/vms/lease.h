@@ -26,5 +26,7 @@ const struct cd_lease *cd_lease_of(const struct cd *cd);
 uint64_t cd_lease_left_ms(const struct cd *cd);
 /* For workers. */
 bool cd_lease_keys_hold(const struct cd_lease *lease);
+/* Whether the vmms obey the short lease, which pulsed renews. */
+void cd_lease_short_enforce(struct cd *cd, bool enforced);
 
 #endif

@@ -289,6 +289,16 @@ uint16_t cd_heartbeats_serving(bool own)
 	return set;
 }
 
+void cd_heartbeats_stopped(uint16_t nodes)
+{
+	pthread_mutex_lock(&lock);
+	for (struct cd_heartbeat *h = all; h && nodes; h = h->next)
+		for (unsigned id = 1; id <= CL_NODES_MAX; id++)
+			if (nodes & CORE_NODE_BIT(id))
+				h->seen[id].moved_ms = 0;
+	pthread_mutex_unlock(&lock);
+}
+
 uint16_t cd_heartbeats_alive(void)
 {
 	uint16_t set = 0;

@@ -40,6 +40,8 @@ void cd_heartbeat_ended(uint64_t key);
  * on and say the same, bit id - 1.
  */
 uint16_t cd_heartbeats_serving(bool own);
+/* Any thread. These nodes were just found silent on the pulse LUNs: no fence waits for their confirmation. */
+void cd_heartbeats_stopped(uint16_t nodes);
 /* Any thread. The nodes whose heartbeat advances on some LUN, bit id - 1. */
 uint16_t cd_heartbeats_alive(void);
 

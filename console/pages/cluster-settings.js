@@ -8,7 +8,7 @@ import { loaded, query } from "/query.js";
 import { button, facts } from "/widgets.js";
 
 const GROUPS = {
-  Failover: { "takeover-ms": "Takeover delay", "freeze-kill-ms": "Isolation timeout", "silent-ms": "clusterd timeout", "retry-ms": "Retry delay", "tie-break": "Tie-breaker" },
+  Failover: { "fast-failover": "Fast failover", "takeover-ms": "Takeover delay", "freeze-kill-ms": "Isolation timeout", "silent-ms": "clusterd timeout", "retry-ms": "Retry delay", "tie-break": "Tie-breaker" },
   Migration: { "migrations-out": "Outgoing per node", "migrations-in": "Incoming per node", "migration-mbps": "Bandwidth limit", "migration-streams": "Parallel streams",
     "migration-compress": "Compression", "migration-encrypt": "Encrypt guest memory" },
   Storage: { "storage-ms": "LUN timeout", "storage-offload": "Copy in the array", "storage-write-same": "Zero by WRITE SAME", "share-watchdog": "Watchdog fences on SMB", "storage-redirect": "Redirect without a path", "balance-volumes-s": "Balance owners after", "overcommit-percent": "Overcommitment limit", "storage-grace-s": "Outage grace period", "storage-limit-s": "Outage limit", sanlock: "sanlock leases", multipath: "Exclude from multipathd" },
@@ -19,6 +19,9 @@ const GROUPS = {
 };
 
 function fieldOf(key, label, value, { description, minimum, maximum, "x-unit": unit }) {
+  const names = unit.split("|");
+  if (names.length > 1) return { key, label, type: "choice", choices: names.map((name, i) => [String(i), name]), value: String(value), help: `${description}.`, shown: names[value] };
+
   const type = maximum === 1 ? "boolean" : "integer";
   const text = type === "boolean" ? description.replace(/^1: /, "").replace("(0:", "(off:") : `${description}. Range ${minimum} to ${maximum}`;
   const meaning = key.includes("limit") && !value ? "no limit" : description.match(new RegExp(`(?:\\(|, )${value}: ([^,)]+)`))?.[1];

@@ -60,10 +60,12 @@ TYPE("VmRow", "name:s uuid:s state:s node?:s cpus:i memory_mib:i reason:~s volum
      " policy:Policy run?:b saved?:b paused?:b paused_by_operator?:b migration?:Migration")
 TYPE("Link", "address:s connected:~b used:b latency_us:i")
 TYPE("Certificates", "end_s:i ca_end_s:i ca_key:b soon:b")
+TYPE("FastFailover", "mode:off|observe|on advice:s lease_ms:i confirmed:b suspicions:i mistakes:i")
+TYPE("Pulses", "running:b ready:b heard:[]s bmcs:[]s hurries:i rejected:i frozen_ms:i")
 TYPE("Node", "id:i name:s address:s state:s self:b voter:b incarnation:i pr_key:s proof:s"
      " memory_mib:i used_mib:i cpus:i reason:~s since_ms:i pause:b drain:b corosync:b level:i"
      " losses:i space:~s admission:i links:[]Link certificates:~Certificates processor:~s"
-     " shutdown:b keep_out:b reason_code:s")
+     " shutdown:b keep_out:b reason_code:s fast_failover?:FastFailover")
 TYPE("Unreachable", "redirected:b node:s since_s:~i")
 TYPE("VolumeAccess", "name?:s state:s reason?:~s since_ms?:i role?:s locks?:i lock_waiters?:i"
      " cluster_locks?:b offload?:Offload traffic?:VolumeTraffic")
@@ -164,7 +166,7 @@ REPLY("session", "user:s role:admin|operator|view csrf:s")
       " level?:i level_here?:i disarmed?:~Disarmed rekey?:~Rekey witness?:~Witness" \
       " tie_breaker?:s by_keys?:b missing?:s voters?:[]s present?:[]s outside?:~Exclusion" \
       " fence_devices?:[]FenceDevice resources?:[]Resource settings?:ClusterSettings" \
-      " spare?:Spare balance?:~Balancer leases?:[]Lease"
+      " spare?:Spare balance?:~Balancer leases?:[]Lease pulses?:Pulses"
 REPLY("status", STATUS)
 REPLY("summary", STATUS " bridges:{}b")
 REPLY("vm-list", "vms:[]VmRow next:~i")
@@ -219,7 +221,8 @@ REPLY("task-list", "tasks:[]Task more:b")
 REPLY("events", "newest:i events:[]Event")
 REPLY("why", "object:s name:s here?:s text:s missing:s reason_code:s")
 REPLY("timing", "corosync:b detect_ms:i fence_ms:i restart_ms:i restart_worst_ms:i"
-      " rows:[]TimingRow rules:[]TimingRule terms:[]Term refused:~s")
+      " rows:[]TimingRow rules:[]TimingRule terms:[]Term refused:~s"
+      " fast_failover?:{}FastFailover")
 REPLY("meters", "node?:s lease_ms?:~i proofs?:{}i measured?:Measurements"
       " nodes?:[]NodeMetrics silent?:{}s")
 REPLY("validate", "ts_ms?:i nodes?:[]s counts?:{}i lines?:[]Finding facts?:~Facts")

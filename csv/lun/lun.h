@@ -61,6 +61,7 @@ enum csv_note_kind {
 	CSV_NOTE_MARK, /* the node writes it before it runs on by its keys */
 	CSV_NOTE_MAIL, /* others write it to the node: it is to end its VMs */
 	CSV_NOTE_BEAT, /* the node writes it each second */
+	CSV_NOTE_PULSE, /* its pulsed writes it, up to ten times a second */
 	CSV_NOTE_KINDS,
 };
 

@@ -174,7 +174,7 @@ bool csv_term_equal(const struct csv_term *a, const struct csv_term *b)
 	       a->clients == b->clients && a->sequence == b->sequence;
 }
 
-static const char *const note_magic[CSV_NOTE_KINDS] = { "HFMARK01", "HFMAIL01", "HFBEAT01" };
+static const char *const note_magic[CSV_NOTE_KINDS] = { "HFMARK01", "HFMAIL01", "HFBEAT01", "HFPULSE1" };
 
 void csv_note_encode(enum csv_note_kind kind, const struct csv_note *note, uint8_t *buf)
 {
@@ -205,7 +205,7 @@ int csv_note_decode(enum csv_note_kind kind, const uint8_t *buf, struct csv_note
 	ret_note->count = cl_read_u64(&r);
 	if (block_rest(&r) < 0 || !ret_note->node || ret_note->node > CL_NODES_MAX ||
 	    ret_note->flags & ~(kind == CSV_NOTE_BEAT ? CSV_BEAT_FLAGS : 0u) ||
-	    (kind != CSV_NOTE_BEAT && ret_note->count))
+	    (kind < CSV_NOTE_BEAT && ret_note->count))
 		return -EBADMSG;
 	return 0;
 }

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Real clusterds on real corosync in namespaces (README.md): make cluster CLUSTER_SEEDS=20.
 check_PROGRAMS += target_contract %D%/target %D%/clusterd %D%/libexec/vmm %D%/libexec/csvd \
-	%D%/libexec/vmm-tunnel
+	%D%/libexec/vmm-tunnel %D%/libexec/pulsed
 TESTS += target_contract
 target_client = %D%/target.h %D%/target_client.c
 target_contract_SOURCES = %D%/target_contract.c %D%/target.c $(target_client) \
@@ -17,6 +17,9 @@ target_contract_LDADD = libmodel_lun.a libscsi3pr.a libcommon.a
 %C%_clusterd_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=replica_bootstrap
 %C%_clusterd_CFLAGS = $(libclusterd_io_a_CFLAGS)
 %C%_clusterd_LDADD = $(CLUSTERD_LIBS)
+%C%_libexec_pulsed_SOURCES = $(clusterd_pulse_pulsed_SOURCES) %D%/host.c $(target_client)
+%C%_libexec_pulsed_CFLAGS = $(libclusterd_io_a_CFLAGS)
+%C%_libexec_pulsed_LDADD = $(CLUSTERD_LIBS)
 
 fake_sources = %D%/fake.h %D%/fake.c $(target_client)
 %C%_libexec_vmm_SOURCES = %D%/vmm.c $(fake_sources)
@@ -35,10 +38,14 @@ EXTRA_DIST += %D%/README.md
 CLUSTER_SEEDS = 20
 CLUSTER_FIRST = 1
 .PHONY: cluster cluster-console cluster-members cluster-network cluster-operate cluster-power cluster-quorum cluster-resources cluster-programs cluster-services cluster-units
-cluster-programs: tests/cluster/target tests/cluster/clusterd tests/cluster/libexec/vmm \
+cluster-programs: tests/cluster/target tests/cluster/clusterd tests/cluster/libexec/vmm tests/cluster/libexec/pulsed \
 		tests/cluster/libexec/csvd tests/cluster/libexec/vmm-tunnel clusterd/ctl/clusterctl fencing/agent/fence-agent
 cluster-power: cluster-programs
 	$(srcdir)/tests/cluster/power.py
+dist_check_SCRIPTS += %D%/fast.py
+.PHONY: cluster-fast
+cluster-fast: cluster-programs
+	$(srcdir)/tests/cluster/fast.py
 cluster-network: cluster-programs
 	$(srcdir)/tests/cluster/network.py
 cluster-quorum: cluster-programs

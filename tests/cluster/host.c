@@ -137,7 +137,7 @@ int csv_lun_format(struct csv_lun *lun, const struct csv_lun_format *format, cha
 	return rc;
 }
 
-static const char *const note_names[CSV_NOTE_KINDS] = { "mark", "mail", "beat" };
+static const char *const note_names[CSV_NOTE_KINDS] = { "mark", "mail", "beat", "pulse" };
 
 static void note_path(const struct csv_lun *lun, enum csv_note_kind kind, uint32_t node, char *ret_path, size_t cap_bytes)
 {

@@ -109,11 +109,11 @@ class Faults:
         time.sleep(seconds)
 
     def kill(self, node, _hold):
-        name = self.dice.choice(("clusterd", "clusterd", "corosync", "csvd", "vmm"))
+        name = self.dice.choice(("clusterd", "clusterd", "corosync", "csvd", "vmm", "pulsed"))
         self.note(node, f"kill {name} ({node.signal(signal.SIGKILL, name)})")
 
     def pause(self, node, hold):
-        name = self.dice.choice(("clusterd", "corosync", "vmm", "csvd"))
+        name = self.dice.choice(("clusterd", "corosync", "vmm", "csvd", "pulsed"))
         self.note(node, f"pause {name} {hold:.1f} s")
         node.signal(signal.SIGSTOP, name)
         self.wait(hold)
@@ -394,6 +394,8 @@ def play(seed, root, build, base):
         open(f"{world.shared}/old-cluster", "wb").close()
     try:
         set_up(world)
+        if seed % 3 == 0:
+            must(world.nodes[0], "cluster", "set", "--fast-failover", "on")
         ready = time.monotonic()
         world.note(f"set up in {ready - began:.1f} s")
         print(UP, flush=True)

@@ -32,7 +32,8 @@ import world as worlds  # noqa: E402
 
 BEGAN = time.monotonic()
 # What takes the place of the package's programs
-PROGRAMS = {"usr/sbin/clusterd": "clusterd", "usr/libexec/holdfast/csvd": "libexec/csvd", "usr/libexec/holdfast/vmm": "libexec/vmm"}
+PROGRAMS = {"usr/sbin/clusterd": "clusterd", "usr/libexec/holdfast/csvd": "libexec/csvd", "usr/libexec/holdfast/vmm": "libexec/vmm",
+            "usr/libexec/holdfast/pulsed": "libexec/pulsed"}
 
 
 class Node(worlds.Node):

@@ -8,6 +8,7 @@
  * fuzz-sources: clusterd/requests/protect tests/fuzz/protect_stubs.c clusterd/history/series.c clusterd/requests/task_view.c clusterd/tasks/location.c clusterd/tasks/disk_progress.c
  * fuzz-sources: clusterd/access/role.c clusterd/requests/request_listing.c clusterd/requests/network_view.c clusterd/network/plan*.c clusterd/network/rules.c clusterd/network/wanted.c
  * fuzz-sources: clusterd/requests/outside.c clusterd/requests/seal_gnutls.c clusterd/system/outside.c
+ * fuzz-sources: clusterd/corosync/authkey_gnutls.c clusterd/requests/failover_view.c
  * fuzz-flags: -ljansson -lgnutls
  */
 #include "clusterd/access/audit_log.h"

@@ -265,3 +265,10 @@ cluster_with_volume() {
 	fi
 	guests_push "$@"
 }
+
+fast_failover_ready() {  # NODE...: every node has confirmed its short lease, and these find their LUNs prompt
+	local node
+	for node; do
+		ctl "$node" status --json | jq -e '.pulses.ready and all(.nodes[]; .fast_failover.confirmed)' > /dev/null || return
+	done
+}

@@ -79,7 +79,8 @@ room_may() {
 	case $1 in
 	log) ret='' ;;
 	core) ret='log' ;;
-	replica) ret='core log' ;;
+	pulse) ret='core system corosync' ;;
+	replica) ret='core log pulse' ;;
 	system) ret='core' ;;
 	import | shares) ret='system' ;;
 	config | corosync) ret='core system' ;;
@@ -87,6 +88,7 @@ room_may() {
 	daemon.h) ret='system' ;;
 	host) ret='core replica system store corosync daemon.h' ;;
 	network | tasks) ret='core system daemon.h host' ;;
+	failover) ret='core system corosync pulse daemon.h host' ;;
 	vms) ret='core system daemon.h host network' ;;
 	volumes) ret='shares core system daemon.h host vms' ;;
 	validate) ret='network shares access core system corosync daemon.h host vms volumes' ;;
@@ -98,7 +100,7 @@ room_may() {
 	access) ret='core system daemon.h host' ;;
 	files) ret='core system daemon.h host access' ;;
 	protect) ret='core system daemon.h host tasks vms volumes' ;;
-	requests) ret='protect network access files tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
+	requests) ret='failover protect network access files tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
 	ctl) ret='tasks core system config vms history requests' ;;
 	*) ret='nothing: it is not in the table' ;;
 	esac

@@ -2,6 +2,7 @@
 /* The steps of a plan: faults, operators' commands; building the cluster before, healing after. */
 #include "tests/sim/shutdown.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/pulses.h"
 
 #include <string.h>
 
@@ -474,7 +475,9 @@ void sim_step(uint32_t index, uint8_t where, uint8_t other)
 	SIM_SAY("-- step %u%s:", index, step->when ? " (triggered)" : "");
 	if (sim.opt.trace)
 		plan_step_print(step, stdout);
-	if (step->act >= PLAN_SERVICE_DIE)
+	if (step->act >= PLAN_PULSED)
+		sim_pulses_step(step, node);
+	else if (step->act >= PLAN_SERVICE_DIE)
 		sim_service_step(step, node, peer);
 	else if (step->act >= PLAN_WITNESS_LOST && step->act <= PLAN_WITNESS_OLD)
 		sim_witness_fault(step);

@@ -10,6 +10,7 @@
  * them queued.
  */
 #include "tests/sim/sim.h"
+#include "tests/sim/pulses.h"
 
 #include "clusterd/log/message.h"
 
@@ -158,6 +159,7 @@ static bool parted_tell(uint8_t node)
 
 	if (!n->daemon || !(n->r->members & ~n->came_with))
 		return true;
+	sim_pulses_timer(node);
 	sim_oracle_told(node, quorate(n->came_with));
 	replica_config(n->r, sim_now(node), n->r->members & n->came_with, n->came_with,
 		       quorate(n->came_with));

@@ -48,6 +48,8 @@ void sim_lun_check(void)
 	uint8_t node;
 	uint32_t vm;
 
+	if (sim.plan.plays & PLAN_PLAYS_BRIEF)
+		return; /* idle guests do not notice a fence, so only the leases stop them */
 	for (node = 1; node <= sim.count; node++)
 		for (vm = 0; vm < SIM_VMS; vm++)
 			if (sim.nodes[node].vms[vm].state == SIM_VM_RUNNING &&

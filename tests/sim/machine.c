@@ -3,6 +3,7 @@
 #include "clusterd/core/mutant.h"
 #include "tests/sim/level.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/pulses.h"
 
 #include <errno.h>
 #include <string.h>
@@ -74,7 +75,7 @@ bool sim_lease_held(uint8_t node, uint32_t stop_ms)
 
 bool sim_lease_holds(uint8_t node)
 {
-	return sim_lease_held(node, sim.plan.stop_ms);
+	return sim_pulses_permit(node, sim_lease_held(node, sim.plan.stop_ms));
 }
 
 bool sim_may_register(uint8_t node)
@@ -88,7 +89,6 @@ static void lease_page(uint8_t node, uint64_t until_ms, uint64_t proof_ms)
 {
 	struct sim_node *n = &sim.nodes[node];
 	bool held = sim_lease_holds(node);
-	uint32_t vm;
 
 	if (!until_ms && !n->lease_ended_at) {
 		n->lease_was = n->lease;
@@ -96,6 +96,14 @@ static void lease_page(uint8_t node, uint64_t until_ms, uint64_t proof_ms)
 	}
 	if (cl_lease_give(&n->lease, &n->moments, until_ms, proof_ms) && until_ms)
 		n->lease_ended_at = 0;
+	sim_lease_changed(node, held);
+}
+
+void sim_lease_changed(uint8_t node, bool held)
+{
+	struct sim_node *n = &sim.nodes[node];
+	uint32_t vm;
+
 	if (held == sim_lease_holds(node))
 		return;
 	SIM_SAY("node %u: its VMs %s", node, held ? "must stop" : "may run");
@@ -120,6 +128,7 @@ void sim_process_set(uint8_t node, uint32_t vm, uint8_t state, uint64_t generati
 	SIM_SAY("node %u v%u: process %u -> %u generation %llu%s", node, vm, p->state, state,
 		(unsigned long long)generation, sim_lease_holds(node) ? "" : " (frozen)");
 	if (state != SIM_VM_NONE && p->state == SIM_VM_NONE) {
+		p->old = n->r->st.level < CORE_LEVEL_R4;
 		sim_machine_made(node, vm);
 		sim_checkpoint_born(node, vm);
 		/* What is born on a node that was fenced already can harm nothing. */
@@ -288,6 +297,7 @@ void sim_power_off(uint8_t node)
 		return;
 	SIM_SAY("node %u: power cut", node);
 	sim_oracle_blame(node);
+	sim_pulses_power_off(node);
 	n->power = false;
 	sim_daemon_kill(node);
 	n->corosync = false;
@@ -470,6 +480,8 @@ void sim_sink(void *arg, const struct replica_out *out)
 			lease_page(node, out->task->until_ms, out->task->proof_ms);
 		else if (out->task->kind == REPLICA_KEYS)
 			(void)cl_lease_give(&n->keys, &n->moments, out->task->until_ms, out->task->proof_ms);
+		else if (out->task->kind == REPLICA_SHORT_ON || out->task->kind == REPLICA_SHORT_OFF)
+			sim_pulses_enforce(node, out->task->kind == REPLICA_SHORT_ON);
 		else if (out->task->kind == REPLICA_MARK)
 			sim_lun_mark(node, out->task->volume);
 		else if (out->task->kind <= REPLICA_KILL || out->task->kind == REPLICA_END) {

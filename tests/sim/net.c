@@ -79,7 +79,7 @@ static bool speaks(uint8_t node)
 }
 
 /* A packet of from arrives at to. */
-bool sim_reaches(uint8_t from, uint8_t to)
+bool sim_linked(uint8_t from, uint8_t to)
 {
 	const struct sim_node *a = &sim.nodes[from], *b = &sim.nodes[to];
 
@@ -89,6 +89,12 @@ bool sim_reaches(uint8_t from, uint8_t to)
 		return true;
 	return !a->isolated && !b->isolated && a->side == b->side &&
 	       !(b->deaf & CORE_NODE_BIT(from));
+}
+
+bool sim_reaches(uint8_t from, uint8_t to)
+{
+	return sim_linked(from, to) &&
+	       (from == to || (sim.nodes[from].ring_lag_until <= sim.now && sim.nodes[to].ring_lag_until <= sim.now));
 }
 
 bool sim_mutual(uint8_t a, uint8_t b)

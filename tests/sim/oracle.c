@@ -28,6 +28,7 @@
  */
 #include "clusterd/core/capacity/idle.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/pulses.h"
 #include "tests/sim/vm_power.h"
 #include "tests/sim/level.h"
 #include "tests/sim/outage.h"
@@ -85,6 +86,8 @@ static bool had_to_end(uint8_t node)
 
 	if (!sim.nodes[node].daemon || sim.excused_until[node] > sim.now)
 		return false;
+	if (!sim_pulses_permit(node, true))
+		return false; /* the short lease only freezes */
 	if (sim.told_at[node] && !r->st.disarmed && !r->by_keys)
 		return sim.now - sim.told_at[node] > exec_ms;
 	/* Given up a moment ago: its VMs' lease may have ended long before, so they may start elsewhere at once. */
@@ -137,7 +140,7 @@ void sim_oracle_start(uint8_t node, uint32_t vm, uint64_t generation, bool migra
 
 		/* A migration's target that was never told to run does not count. */
 		if (other != node && !migrated && (state == SIM_VM_RUNNING || state == SIM_VM_SENDING) &&
-		    sim_lease_holds(other))
+		    (sim.nodes[other].vms[vm].old ? sim_lease_held(other, sim.plan.stop_ms) : sim_lease_holds(other)))
 			sim_fail("I11: v%u starts on node %u while it may execute on node %u", vm, node,
 				 other);
 		if (other != node && !migrated && state && state != SIM_VM_INCOMING && state != SIM_VM_READY &&

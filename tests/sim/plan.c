@@ -69,6 +69,11 @@ static const char *const acts[PLAN_ACTS] = {
 	[PLAN_SERVICE_SWITCH] = "service-switch",
 	[PLAN_SERVICE_MOVE] = "service-move",
 	[PLAN_SERVICE_SET] = "service-set",
+	[PLAN_PULSED] = "pulsed",
+	[PLAN_PULSES_LATE] = "pulses-late",
+	[PLAN_BMC_MUTE] = "bmc-mute",
+	[PLAN_RING_LAG] = "ring-lag",
+	[PLAN_FAST_MODE] = "fast-mode",
 };
 
 static const char *const messages[] = { "none",	   "sync", "status", "epoch",	"propose",

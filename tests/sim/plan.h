@@ -101,6 +101,12 @@ enum plan_act {
 	PLAN_SERVICE_SWITCH, /* node; value 0: an operator stops it, 1: starts it */
 	PLAN_SERVICE_MOVE,   /* node, peer */
 	PLAN_SERVICE_SET,    /* node, peer; its parameters change, and with value it may not run on peer */
+	/* of fast failover */
+	PLAN_PULSED,	  /* node, for: its pulsed is dead */
+	PLAN_PULSES_LATE, /* node, for: its pulses take value ms, and are replayed */
+	PLAN_BMC_MUTE,	  /* node, for: its BMC answers no ping */
+	PLAN_RING_LAG,	  /* node, for: its corosync is not heard, but its pulses are; value 1: pulsed cannot tell */
+	PLAN_FAST_MODE,	  /* node; value: enum core_fast_mode */
 	PLAN_ACTS,
 };
 
@@ -128,7 +134,10 @@ enum plan_play {
 	PLAN_PLAYS_OUTAGE = 1 << 6,	 /* the only fault is a storage outage on all nodes (outage.c) */
 	PLAN_PLAYS_VM_POWER = 1 << 7,	 /* operators pause, save and restart VMs (vm_power.c) */
 	PLAN_PLAYS_REDIRECT = 1 << 8,	 /* csvd can redirect, and operators change modes (redirect.c) */
-	PLAN_PLAYS_ALL = (1 << 9) - 1,
+	PLAN_PLAYS_PULSES = 1 << 9,	 /* the nodes run pulsed (pulses.c) */
+	PLAN_PLAYS_BRIEF = 1 << 10,	 /* the run ends instead of healing */
+	PLAN_PLAYS_HARMLESS = 1 << 11,	 /* no fault but a power cut may cost a node */
+	PLAN_PLAYS_ALL = (1 << 12) - 1,
 };
 
 enum plan_witness { PLAN_NO_WITNESS, PLAN_SLOTS, PLAN_QNETD, PLAN_TIE_BREAK };

@@ -73,6 +73,7 @@ enum sim_event_kind {
 	SIM_EV_WATCHDOG, /* a: until when its node stands still */
 	SIM_EV_OFF, /* a BMC cuts the power */
 	SIM_EV_GUARD, /* services' guards look at the lease */
+	SIM_EV_PULSE, /* pulses.c */
 };
 
 struct sim_event {
@@ -98,6 +99,7 @@ struct sim_vm { /* one process on one node */
 	uint8_t state;
 	uint64_t generation;
 	bool executed; /* since its process began: one that was frozen from the first moment harms nobody */
+	bool old;      /* born below CORE_LEVEL_R4: it ignores the short lease */
 	uint32_t mib;  /* what its guest may use; this and the next three: memory.c */
 	uint32_t asked, asked_by; /* the last command about it, and whose */
 	uint64_t sure; /* it was granted by that entry, and nothing was asked since */
@@ -186,6 +188,7 @@ struct sim_node {
 	uint64_t csvd; /* instance */
 	uint8_t boot_id[CL_UUID_BYTES];
 	bool isolated;
+	uint64_t ring_lag_until; /* only its corosync is cut off */
 	core_nodes deaf; /* those whose packets do not arrive here */
 	uint8_t side;	 /* of a split */
 	int32_t drift_ppm;
@@ -485,7 +488,8 @@ struct cl_moment sim_moment(uint8_t node, uint64_t ago_ms);
 /* The node is about to stall, and its clock with it or not. */
 void sim_clock_stall(uint8_t node, bool frozen);
 uint64_t sim_clock_lost(const struct sim_node *n); /* what its clock has not counted since the boot */
-bool sim_reaches(uint8_t from, uint8_t to);
+bool sim_linked(uint8_t from, uint8_t to);
+bool sim_reaches(uint8_t from, uint8_t to); /* for corosync */
 bool sim_mutual(uint8_t a, uint8_t b);
 void sim_net_disturb(void); /* something of the network or a node changed */
 void sim_net_rings(void);   /* corosync has noticed */
@@ -586,7 +590,8 @@ void sim_vmm_die(uint8_t node, uint32_t vm);
 void sim_csvd_die(uint8_t node);
 bool sim_node_runs(uint8_t node); /* powered and not stalled */
 bool sim_lease_held(uint8_t node, uint32_t stop_ms); /* ... if its vmms take so long to stop */
-bool sim_lease_holds(uint8_t node);
+bool sim_lease_holds(uint8_t node); /* both leases */
+void sim_lease_changed(uint8_t node, bool held); /* held: sim_lease_holds() before the change */
 bool sim_may_register(uint8_t node); /* a key that it may not have registered before */
 int sim_vm_of(const char *name);
 uint32_t sim_volume_of(uint32_t vm);

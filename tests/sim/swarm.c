@@ -11,6 +11,7 @@
 #include "clusterd/log/message.h"
 #include "tests/sim/shutdown.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/pulses.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/redirect.h"
 
@@ -356,6 +357,10 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 	world_make(plan);
 	plan->level = seed % 23 == 5 ? 2 : seed % 23 == 6 ? 8 : seed % 23 == 7 ? 9 : 0;
 	plan->raise_ms = (uint32_t)(2000 + seed % 19 * 1000);
+	if (seed >= SIM_PULSE_SEEDS || seed % 31 == 30) {
+		sim_pulses_plan_brief(plan);
+		return;
+	}
 	if (seed % 64 == 37) {
 		sim_outage_plan(plan);
 		return;
@@ -430,4 +435,6 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 	sim_shutdown_plan(plan, seed, limit);
 	if (seed % 13 == 9)
 		sim_redirect_plan(plan);
+	if (seed % 7 == 4)
+		sim_pulses_plan_add(plan);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Virtual time: events in order, chance, and one run from a plan to its end. */
 #include "tests/sim/sim.h"
+#include "tests/sim/pulses.h"
 #include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/redirect.h"
@@ -194,11 +195,15 @@ static bool handle_world(const struct sim_event *ev)
 	case SIM_EV_GUARD:
 		sim_guard(ev->node, ev->a);
 		return true;
+	case SIM_EV_PULSE:
+		sim_pulses_event(ev);
+		return true;
 	case SIM_EV_BUILD:
 		sim_build();
 		return true;
 	case SIM_EV_HEAL:
 		sim_heal();
+		sim.converged = sim.plan.plays & PLAN_PLAYS_BRIEF;
 		return true;
 	case SIM_EV_CHECK:
 		sim_check();
@@ -235,6 +240,7 @@ static void handle(const struct sim_event *ev)
 		cl_moments_add(&n->moments, &moment);
 		replica_serving(n->r, sim_lun_serving(ev->node));
 		sim_witness_look(ev->node);
+		sim_pulses_timer(ev->node);
 		replica_timer(n->r, sim_now(ev->node), sim_wall(ev->node));
 		sim_qnetd_serve(ev->node);
 		sim_services_watch(ev->node);
@@ -320,6 +326,7 @@ bool sim_run(void)
 	sim_transfer_reset();
 	sim_vm_power_reset();
 	sim_checkpoint_reset();
+	sim_pulses_start();
 	sim_plan_start();
 	while (!sim.failed && !sim.converged && sim.heap_count) {
 		struct sim_event ev = pop();

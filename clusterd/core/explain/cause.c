@@ -3,6 +3,7 @@
 #include "clusterd/core/internal.h"
 
 #include <string.h>
+#include "common/cl_units.h"
 
 static const char *reason_text(uint16_t reason)
 {
@@ -23,6 +24,14 @@ static void add_number(struct core_text *t, uint64_t v)
 		core_text_hex(t, v);
 	else
 		core_text_u64(t, v);
+}
+
+static void add_choice(struct core_text *t, const char *choices, uint64_t value)
+{
+	const char *name;
+
+	for (size_t len = cl_choice_name(choices, value, &name); len; len--)
+		core_text_add(t, (char[]){ *name++, '\0' });
 }
 
 void core_text_node(struct core_text *t, const struct core_state *st, uint8_t node)
@@ -121,6 +130,8 @@ void core_text_cause(struct core_text *t, const struct core_state *st,
 		else if (*s == 's')
 			core_text_add(t, cause->n1 < core_setting_count() ?
 						 core_settings[cause->n1].name : "a setting");
+		else if (cause->reason == CORE_WHY_SETTING && cause->n1 < core_setting_count() && strchr(core_settings[cause->n1].unit, '|'))
+			add_choice(t, core_settings[cause->n1].unit, cause->n2);
 		else
 			add_number(t, *s == '1' ? cause->n1 : cause->n2);
 	}

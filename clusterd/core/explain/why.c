@@ -89,6 +89,17 @@ void core_trace_render(const struct core_state *st, const struct core_trace *tra
 
 /* ---- why ------------------------------------------------------------------------------------ */
 
+static void add_fast_failover(struct core_text *t, const struct core_state *st, uint8_t node)
+{
+	const char *advice = core_fast_advice(st, node);
+
+	core_text_add(t, "  Fast failover: ");
+	core_text_add(t, core_fast_mode_name(core_fast_mode(st, node)));
+	core_text_add(t, advice[0] ? ". To make failover faster, " : "");
+	core_text_add(t, advice);
+	core_text_add(t, ".\n");
+}
+
 static void why_vm(struct core_text *t, const struct core_state *st, const struct core_vm *vm)
 {
 	size_t from;
@@ -113,6 +124,11 @@ static void why_vm(struct core_text *t, const struct core_state *st, const struc
 	if (core_merge_state(st, vm)) {
 		core_text_add(t, "  Merge of a deleted checkpoint: ");
 		core_merge_explain(t, st, vm);
+		core_text_add(t, ".\n");
+	}
+	if ((vm->copies || vm->hold_until_ms > st->now_ms) && st->fast.nodes[vm->node].lease_ms && core_fast_exclusion(st, vm)) {
+		core_text_add(t, "  The VM keeps the long takeover delay: ");
+		core_text_add(t, core_fast_exclusion(st, vm));
 		core_text_add(t, ".\n");
 	}
 	core_explain_vm(t, st, vm);
@@ -152,6 +168,8 @@ static void why_node(struct core_text *t, const struct core_state *st, const str
 		core_text_add(t, ".\n");
 	}
 	core_explain_node(t, st, n);
+	if (st->level >= CORE_LEVEL_R4 && core_node_ok(st, n->id))
+		add_fast_failover(t, st, n->id);
 }
 
 static void why_volume(struct core_text *t, const struct core_state *st, const struct core_volume *v)

@@ -8,8 +8,11 @@
 
 #include "clusterd/core/forecast/pace.h"
 
-#define CORE_TIMING_ROWS_MAX  24u
+#define CORE_TIMING_ROWS_MAX  28u
 #define CORE_TIMING_RULES_MAX 4u
+
+/* From a node's death until the others have read its last pulse counter. */
+#define CORE_TIMING_COUNTER_MS 400u
 
 /* corosync's, as it runs here. */
 struct core_totem {
@@ -48,6 +51,8 @@ struct core_timing_term {
 	uint64_t ms;
 };
 
+/* Until the loss of that node is in the log, if corosync alone takes corosync_ms. */
+uint64_t core_timing_detect_ms(const struct core_state *st, uint8_t node, uint64_t corosync_ms);
 void core_timing_model(const struct core_state *st, const struct core_totem *totem, const struct core_pace *pace,
 		       struct core_timing_model *ret_model);
 void core_timing_terms(const struct core_timing_model *m, const struct core_pace *pace,

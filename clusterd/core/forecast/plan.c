@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "clusterd/core/forecast/model.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/forecast/plan.h"
 #include "clusterd/log/log.h"
@@ -260,6 +261,23 @@ static void votes_withdraw(struct run *run)
 	}
 }
 
+/* The survivors report that the fenced node has been silent since the plan's start. */
+static void silence_report(struct run *run, uint8_t fenced)
+{
+	for (uint8_t id = 1; id <= CL_NODES_MAX; id++) {
+		struct core_command *cmd;
+
+		if (!core_fast_asks(run->st, fenced, id) || !core_node_ok(run->st, id))
+			continue;
+		cmd = fresh(run, CORE_CMD_FAST_REPORT);
+		cmd->node = id;
+		cmd->peer = fenced;
+		cmd->incarnation = run->st->nodes[fenced].incarnation;
+		cmd->delta_ms = run->t_ms > CORE_TIMING_COUNTER_MS ? (uint32_t)run->t_ms - CORE_TIMING_COUNTER_MS : 0;
+		apply(run, cmd);
+	}
+}
+
 /* Until nothing is under way any more, or nothing comes of it. */
 static void go_on(struct run *run)
 {
@@ -271,6 +289,8 @@ static void go_on(struct run *run)
 		bool ticks;
 
 		votes_withdraw(run);
+		for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
+			silence_report(run, id);
 		fx = effect_next(run, &due_ms);
 		ticks = run->st->tick_ms == CORE_TICK_MS;
 		if ((!fx && !ticks) || run->t_ms - changed_ms > STUCK_MS)
@@ -423,7 +443,7 @@ static void fail(struct run *run, const struct core_plan_ask *ask)
 			       NULL);
 		return;
 	}
-	run->t_ms = run->tick_at_ms = ask->detect_ms;
+	run->t_ms = run->tick_at_ms = core_timing_detect_ms(run->st, ask->fail, ask->detect_ms);
 	apply(run, cmd);
 }
 

@@ -1,37 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which timings are refused, with the inequality in numbers.  timing.h says why it is what it is. */
-#include <errno.h>
-
+/* The timing model; see model.h. */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/forecast/model.h"
-
-static void add(struct core_text *t, const char *name, uint64_t ms, const char *after)
-{
-	core_text_add(t, name);
-	core_text_add(t, " ");
-	core_text_u64(t, ms);
-	core_text_add(t, after);
-}
-
-int core_timing_check(const struct core_timing *timing, uint32_t level, char *text, size_t cap_bytes)
-{
-	struct core_text t;
-
-	if (CORE_TIMING_SAFE(timing, level))
-		return 0;
-	core_text_init(&t, text, cap_bytes);
-	core_text_add(&t, "not safe: ");
-	add(&t, "freeze-kill-ms", timing->freeze_kill_ms, " + ");
-	add(&t, "kill", CORE_KILL_EXEC_MS, level < CORE_LEVEL_R2 ? " + " : " = ");
-	if (level < CORE_LEVEL_R2)
-		add(&t, "skew", CORE_SKEW_MS, " = ");
-	core_text_u64(&t, CORE_KILLED_MS(timing, level));
-	add(&t, " must not be more than takeover-ms", timing->takeover_ms,
-	    ": a VM could start elsewhere before the lost node has stopped it");
-	return -EINVAL;
-}
-
-/* ---- the model ------------------------------------------------------------------------------ */
 
 static void row(struct core_timing_model *m, const char *phase, const char *what, uint64_t ms,
 		const char *text)
@@ -77,13 +47,43 @@ static void other_rows(struct core_timing_model *m, const struct core_state *st)
 	row(m, "sanlock", "watchdog", CORE_WATCHDOG_MS, "then a node that still holds leases is reset and DEAD, which proves fencing if its key was already absent");
 }
 
+uint64_t core_timing_detect_ms(const struct core_state *st, uint8_t node, uint64_t corosync_ms)
+{
+	return core_fast_mode(st, node) == CORE_FAST_ON ? CORE_SUSPECT_MS + core_fast_gather_ms(st) : corosync_ms;
+}
+
+/* The node whose failover takes longest; 0: none is up. */
+static uint8_t slowest_node(const struct core_state *st)
+{
+	uint8_t slowest = 0;
+
+	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
+		if (core_fast_nodes(st) & CORE_NODE_BIT(id) && (!slowest || core_fast_mode(st, id) < core_fast_mode(st, slowest)))
+			slowest = id;
+	return slowest;
+}
+
+static void fast_rows(struct core_timing_model *m, const struct core_state *st, uint8_t node)
+{
+	if (core_fast_mode(st, node) == CORE_FAST_ON) {
+		row(m, "fast failover", "suspicion", CORE_SUSPECT_MS, "silence on the network, the LUNs and the BMC; replaces the token");
+		row(m, "fast failover", "gather", core_fast_gather_ms(st), "replaces the consensus");
+	}
+	if (core_fast_lease_ms(st, node)) {
+		row(m, "fast failover", "short lease", core_fast_lease_ms(st, node), "VMs freeze this long after the last answer of a majority or a LUN");
+		row(m, "fast failover", "stop", CORE_SHORT_STOP_MS, "with the short lease, replaces takeover-ms");
+	}
+}
+
 void core_timing_model(const struct core_state *st, const struct core_totem *totem, const struct core_pace *pace,
 		       struct core_timing_model *ret_model)
 {
 	const struct core_timing *t = &st->timing;
 	uint32_t level = st->level;
 	struct core_timing_model *m = ret_model;
-	uint64_t detect = totem->known ? (uint64_t)totem->token_ms + totem->consensus_ms : 0;
+	uint8_t node = slowest_node(st);
+	uint64_t corosync = totem->known ? (uint64_t)totem->token_ms + totem->consensus_ms : 0;
+	uint64_t detect = core_timing_detect_ms(st, node, corosync);
 	/* From the last beat that was answered, so from the node's death at worst; before, from its loss. */
 	uint64_t hold = (level < CORE_LEVEL_R2 ? detect : CORE_RATES_MS(t->takeover_ms)) + t->takeover_ms + CORE_TICK_MS;
 	uint64_t fence = CORE_FENCE_TRY_MS, own = pace->ms[CORE_PACE_OWN];
@@ -115,7 +115,10 @@ void core_timing_model(const struct core_state *st, const struct core_totem *tot
 	row(m, "restart", "start", pace->ms[CORE_PACE_START], "a VM's process starts");
 	if (st->device_count)
 		row(m, "restart", "power off", 0, "no takeover delay follows a power-off confirmed by a fence device");
+	fast_rows(m, st, node);
 	other_rows(m, st);
+	if (core_fast_lease_ms(st, node))
+		hold = CORE_TIMING_COUNTER_MS + core_fast_lease_ms(st, node) + CORE_SHORT_STOP_MS;
 	m->known = totem->known;
 	m->detect_ms = detect;
 	m->fence_ms = detect + fence;
@@ -127,7 +130,7 @@ void core_timing_model(const struct core_state *st, const struct core_totem *tot
 	     level < CORE_LEVEL_R2 ? "freeze-kill-ms + kill + skew <= takeover-ms" : "freeze-kill-ms + kill <= takeover-ms",
 	     "a VM could start elsewhere before the lost node has stopped it");
 	if (totem->known)
-		rule(m, false, detect + CORE_OPEN_MS + 2 * CORE_BEAT_OF(CORE_LEASE_MS(t)), CORE_LEASE_MS(t),
+		rule(m, false, corosync + CORE_OPEN_MS + 2 * CORE_BEAT_OF(CORE_LEASE_MS(t)), CORE_LEASE_MS(t),
 		     "token + consensus + log + 2 beats <= lease",
 		     "the VMs of healthy nodes would pause briefly whenever a node fails");
 }

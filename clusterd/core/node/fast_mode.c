@@ -46,6 +46,9 @@ static const char *lease_obstacle(const struct core_state *st, uint8_t node)
 		return "raise the functional level: `clusterctl cluster level --raise`";
 	if (is_off(st))
 		return "run `clusterctl cluster set --fast-failover auto`";
+	if (!(core_fast_nodes(st) & CORE_NODE_BIT(node)) &&
+	    st->nodes[node].state != CORE_NODE_ISOLATED)
+		return "bring the node up";
 	if (st->disarmed)
 		return "arm the cluster: `clusterctl cluster arm`";
 	if (st->keys.step)
@@ -67,8 +70,8 @@ static const char *detection_obstacle(const struct core_state *st, uint8_t node)
 	const uint8_t facts = st->fast.nodes[node].facts;
 
 	if (!(facts & CORE_FACT_OWN_COROSYNC))
-		return "stop Pacemaker and other users of corosync, and run corosync 3.1: no other "
-		       "corosync is hurried";
+		return "stop Pacemaker and other users of corosync: a shared corosync is never "
+		       "hurried";
 	if (st->settings.fast_failover == CORE_FAST_OBSERVE)
 		return "run `clusterctl cluster set --fast-failover auto`";
 	if (st->settings.fast_failover == CORE_FAST_ON)

@@ -89,12 +89,13 @@ static void cluster_settings_print(void)
 	printf("\nCluster settings:\n");
 	for (unsigned i = 0; i < core_setting_count(); i++) {
 		const struct core_setting *s = &core_settings[i];
+		const bool named = strchr(s->unit, '|');
 		char term[WIDTH], text[512];
 
-		snprintf(term, sizeof(term), "--%s N", s->name);
+		snprintf(term, sizeof(term), "--%s %s", s->name, named ? s->unit : "N");
 		snprintf(text, sizeof(text), "%s; %u to %u, default %u", s->text, s->min, s->max,
 			 s->value);
-		row(term, text);
+		row(term, named ? s->text : text);
 	}
 }
 

@@ -9,6 +9,7 @@
 #include "clusterd/admission/admission.h"
 #include "clusterd/balance/progress.h"
 #include "clusterd/corosync/totem_cmap.h"
+#include "clusterd/failover/keeper.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/vms/monitor_vmm.h"
@@ -99,6 +100,13 @@ uint64_t cd_now_ms(void)
 int64_t cd_wall_ms(void)
 {
 	return 1000;
+}
+
+const struct pulse_view *cd_failover_view(void)
+{
+	static const struct pulse_view view;
+
+	return &view;
 }
 
 #endif

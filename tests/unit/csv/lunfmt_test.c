@@ -62,7 +62,7 @@ static void term_round_trip(void)
 
 static void notes_round_trip(void)
 {
-	static const char *const magic[] = { "HFMARK01", "HFMAIL01", "HFBEAT01" };
+	static const char *const magic[] = { "HFMARK01", "HFMAIL01", "HFBEAT01", "HFPULSE1" };
 	uint8_t buf[CSV_LUN_BLOCK];
 
 	for (enum csv_note_kind kind = 0; kind < CSV_NOTE_KINDS; kind++) {

@@ -12,6 +12,7 @@
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/core/vm/settings/fields.h"
 #include "common/cl_text.h"
+#include "common/cl_units.h"
 
 #define INTERFACE_MAX  15u
 #define FAILBACK_BYTES 3u
@@ -103,16 +104,7 @@ void core_field_put(const struct core_field *f, void *object, uint64_t value)
 
 size_t core_field_choice(const struct core_field *f, uint64_t value, const char **ret_name)
 {
-	const char *name = f->choices, *end = strchr(name, '|');
-
-	for (; value && end; value--) {
-		name = end + 1;
-		end = strchr(name, '|');
-	}
-	*ret_name = name;
-	if (value)
-		return 0;
-	return end ? (size_t)(end - name) : strlen(name);
+	return cl_choice_name(f->choices, value, ret_name);
 }
 
 bool core_field_choose(const struct core_field *f, const char *text, void *object)
