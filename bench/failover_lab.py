@@ -16,7 +16,7 @@ import tempfile
 import time
 
 LAB = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests", "lab")
-WAYS = ("pr", "sanlock", "bmc")
+WAYS = ("fast", "pr", "sanlock", "bmc")
 # Of both clusters' guests. One emulated processor has to carry up to sixteen: they boot the cheap way, and after the first stamp write few.
 APPEND = "console=ttyS0 quiet cryptomgr.notests mitigations=off init_on_alloc=0 rodata=off nokaslr hf.size_mib=16 hf.ram_mib=1 hf.interval_ms=5000"
 AGENT = r"""#!/bin/sh
@@ -71,7 +71,7 @@ def back(address):
             pass
         time.sleep(0.2)
     sys.exit(f"the guest at {address} is not back")
-print(json.dumps([list(concurrent.futures.ThreadPoolExecutor(2).map(lambda side: max(map(back, side)), sides)), boots]))
+print(json.dumps([list(concurrent.futures.ThreadPoolExecutor(2).map(lambda side: max(map(back, side), default=0), sides)), boots]))
 """
 
 
@@ -91,7 +91,7 @@ class Cluster:
         self.options, self.folder, self.lun = options, folder, ""
         self.guests = [f"g{number}" for number in range(options.vms)]
         self.ours = [f"10.77.3.{100 + number}" for number in range(options.vms)]
-        self.theirs = [f"10.77.3.{150 + number}" for number in range(options.vms)]
+        self.theirs = []  # until Pacemaker runs
 
     def sh(self, script, text=""):
         """With the functions of the lab's tests; what it printed."""
@@ -115,6 +115,11 @@ class Cluster:
         self.lun = json.loads(self.sh("lab status --json"))["luns"][1]["device"]
         for name, address in zip(self.guests, self.ours):
             self.sh(f"STAMPER_APPEND='{APPEND}' stamper_create {name} {address} --possible n1,n3 --isolation 0 --failover-limit 100")
+        self.sh("ctl n1 cluster set --fast-failover on")
+
+    def pacemaker_set_up(self):
+        self.theirs = [f"10.77.3.{150 + number}" for number in range(self.options.vms)]
+        self.sh("ctl n1 cluster set --fast-failover observe")
         for node in ("n1", "n2", "n3"):
             self.sh(f'on {node} sh -c "cat > $H/fence"', FENCE)
             self.sh(f'for agent in fence_scsi fence_ipmilan; do $agent -o metadata 2> /dev/null | on {node} sh -c "cat > $H/$agent.xml"; done')
@@ -126,6 +131,10 @@ class Cluster:
 
     def fence_by(self, way, nvpairs):
         """Pacemaker's whole configuration, and what Holdfast has besides its reservations."""
+        if way == "fast":
+            return
+        if not self.theirs:
+            self.pacemaker_set_up()
         agent, meta = "fence_scsi", {"provides": "unfencing"}
         values = {"devices": self.lun, "pcmk_host_list": "n1 n2 n3"}
         self.sh(f"ctl n1 cluster set --sanlock {2 if way == 'sanlock' else 0}")
@@ -153,30 +162,36 @@ class Cluster:
                    [ "$(owner_of vol1)" = n3 ] || wait_for 120 'n3 owns the volume' ctl n1 volume move vol1 n3""")
         for name in self.guests:
             self.sh(f"wait_for 300 '{name} starts' ctl n1 vm start {name} --to n3")
-        self.sh(f"""wait_for 900 "Pacemaker's guests are on n3" on n3 sh -c 'sleep 2; [ $(cat /run/peer-*/pid 2> /dev/null | wc -l) = {len(self.guests)} ]'
-                    on n1 crm_resource --wait""")
+        if self.theirs:
+            self.sh(f"""wait_for 900 "Pacemaker's guests are on n3" on n3 sh -c 'sleep 2; [ $(cat /run/peer-*/pid 2> /dev/null | wc -l) = {len(self.guests)} ]'
+                        on n1 crm_resource --wait""")
         # More than one would take minutes on one emulated processor; they lose their power while they boot.
         return self.back({})[1] if len(self.guests) == 1 else {}
 
     def cut(self, way):
         """(events, the moment of the cut by their clock, milliseconds of ours, of Pacemaker's, the proof)"""
         boots = self.gather()
+        self.sh("wait_for 300 'the short lease is confirmed' fast_failover_ready n1 n2 n3")
         pid = next(machine["pid"] for machine in json.loads(self.sh("lab status --json"))["machines"] if machine["name"] == "n3")
         ahead = float(self.sh("on n1 date +%s.%N")) - time.time()
         began = power_cut(pid)
-        ours, theirs = (1000 * (seen - began) for seen in self.back(boots)[0])
+        ours, theirs = (seen and 1000 * (seen - began) for seen in self.back(boots)[0])
         events = json.loads(self.sh("ctl n1 events --json"))["events"]
         proof = next(node["proof"] for node in json.loads(self.sh("ctl n1 node list --json"))["nodes"] if node["name"] == "n3")
         self.sh(f"lab power-on n3 & for vm in {' '.join(self.guests)}; do ctl n1 vm stop $vm --force || exit; done; wait $!")
         if way == "sanlock":
             self.sh("sanlock_start n3")
         self.sh("wait_for 300 'n3 is up' is_state n1 n3 up")
+        if self.theirs:
+            self.pacemaker_restart()
+        return events, 1000 * (began + ahead), ours, theirs, proof
+
+    def pacemaker_restart(self):
         self.pacemaker_start("n3")
         # On a slow node Pacemaker's fencer can give up on its CIB. It then knows no device until it is started again.
         self.sh("""knows() { on n3 stonith_admin -L 2> /dev/null | grep -q _lab; }
                    soon 60 knows || { on n3 sh -c 'kill -KILL $(pgrep -P $(cat /run/bench-pacemakerd.pid) -f pacemaker-fenced$)'
                                       wait_for 120 "its fencer" knows && on n1 crm_resource --refresh; }""")
-        return events, 1000 * (began + ahead), ours, theirs, proof
 
 
 def cuts(options, nvpairs):
