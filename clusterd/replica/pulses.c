@@ -35,7 +35,8 @@ static void node_terms(const struct replica *r, uint8_t id, struct pulse_terms *
 	if (st->nodes[id].doomed)
 		return;
 	terms->keys[id] = st->nodes[id].pr_key;
-	if (mode != CORE_FAST_OFF)
+	/* In a planned shutdown pulsed stops before corosync. */
+	if (mode != CORE_FAST_OFF && !st->nodes[id].shutdown)
 		terms->watched |= CORE_NODE_BIT(id);
 	if (mode == CORE_FAST_ON)
 		terms->hurried |= CORE_NODE_BIT(id);
