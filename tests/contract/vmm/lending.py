@@ -83,7 +83,7 @@ class Lending(moves.Test):
         machine = {"kernel": None, "append": None, "firmware": f"{self.top}/bios", "display": True,
                    "machine": "pc-4", "slots": True, "addable_mib": 128}
         a = self.started("layout", **machine)
-        wait("the VM runs", lambda: a.state() == "running")
+        wait("the guest has set up its timer", lambda: a.said and a.state() == "running")
         a.control.call("hotplug", cpus=2, added_mib=128)
         need(scribble(a) >= 5, "data in RAM, in added memory and in both parts of the display")
         figures = self.commit(a, self.incoming("layout", added_mib=128, **machine), streams=2)
