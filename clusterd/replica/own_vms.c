@@ -25,6 +25,7 @@
 #include "clusterd/replica/replica_int.h"
 
 #define WITNESS_WAIT_MS 4000u /* a node that lost its peer has the witness by then, or will not get it */
+#define MERGE_MS	500u  /* taken from CORE_KILL_EXEC_MS */
 
 static void tell(struct replica *r, enum replica_task_kind kind, const char *why)
 {
@@ -163,6 +164,9 @@ void replica_own_vms_rules(struct replica *r)
 		    r->now_ms < r->lease_last_ms)
 			return;
 		replica_freeze(r, "this node is not part of a majority");
+		/* When a network returns, corosync can form a ring of one node just before it merges all. The VMs stay frozen. */
+		if (r->now_ms - r->cut_since_ms < MERGE_MS && replica_is_answered(r) && !CORE_MUTANT(719))
+			return;
 		/* At the lease's end at the latest: others count from its last renewal, not from the loss. */
 		if (r->now_ms - r->cut_since_ms >= kill_ms ||
 		    (r->now_ms >= r->lease_last_ms && !CORE_MUTANT(99)))

@@ -76,6 +76,11 @@ bool replica_pulse_terms(const struct replica *r, struct pulse_terms *ret_terms)
 	return true;
 }
 
+bool replica_is_answered(const struct replica *r)
+{
+	return r->fast.view.network_ms && r->fast.view.network_ms + ANSWERED_MS >= r->now_ms;
+}
+
 /* A node whose pulsed fails gives the short lease up, if possible before its VMs freeze. */
 static bool pulses_work(struct replica *r)
 {
@@ -84,7 +89,7 @@ static bool pulses_work(struct replica *r)
 	const bool expires = f->lease_ms && view->until_ms < r->now_ms + f->lease_ms * 2 / 5 &&
 			     (f->confirmed || r->fast.enforcement != REPLICA_SHORT_OFF);
 
-	if (expires || !view->network_ms || view->network_ms + ANSWERED_MS < r->now_ms)
+	if (expires || !replica_is_answered(r))
 		r->fast.unsteady_ms = r->now_ms;
 	else
 		r->fast.steady_ms = r->now_ms;

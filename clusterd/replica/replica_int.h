@@ -106,6 +106,7 @@ void replica_fast_rules(struct replica *r);
 void replica_fast_say(struct replica *r);
 /* corosync's ring may lack healthy nodes, this one too, because it was hurried. */
 bool replica_is_hurried(const struct replica *r);
+bool replica_is_answered(const struct replica *r); /* a majority answers this node's pulses */
 
 /* beat.c: who hears whom */
 void replica_beat_config(struct replica *r, core_nodes members);

@@ -77,7 +77,8 @@ def undisturbed(what, nodes):
     yield
     check(what, identity() == before and all(
         node.vmms().get(name) == pids for node, had in zip(nodes, vmms)
-        for name, pids in had.items()), f"{before} {identity()}")
+        for name, pids in had.items()),
+          f"{before} {vmms}; now {identity()} {[node.vmms() for node in nodes]}")
 
 
 def stall(node, seconds, name=None):
@@ -172,6 +173,8 @@ def harmless(world):
         with undisturbed(f"{tries} times {what}: no fence and no reboot", world.nodes):
             for number in range(tries):
                 fault(world.nodes[number % len(world.nodes)])
+                set_mode(world, "on")
+                time.sleep(1)  # knet can take a link down just after the fault has ended
                 set_mode(world, "on")
                 time.sleep(2)  # for two beats, which renew the long lease
     frozen, hurries = total(world, "frozen_ms") - before[0], total(world, "hurries") - before[1]

@@ -251,6 +251,7 @@ static const struct {
 	{ 716, "one report is enough for the short delay" },
 	{ 717, "the short delay applies to a vmm of an older release" },
 	{ 718, "corosync is hurried although a survivor's corosync stalls" },
+	{ 719, "a node kills its VMs in a transient ring, although a majority answers its pulses" },
 	{ 287, "a VM's disks are copied, or a checkpoint is finished, while a fenced node may still run it" },
 };
 
