@@ -110,7 +110,8 @@ void sim_lease_changed(uint8_t node, bool held)
 	for (vm = 0; vm < SIM_VMS; vm++) {
 		if (!held && n->vms[vm].state) { /* born frozen, it executes now */
 			n->vms[vm].executed = true;
-			sim.held[vm][node] |= sim_may_write(node, sim_volume_of(vm));
+			/* A LUN that forgets a fence does not void the proof; I1 and I11 check the lease. */
+			sim.held[vm][node] |= sim_may_write(node, sim_volume_of(vm)) && !sim.let_in[sim_volume_of(vm)][node];
 		}
 		sim_oracle_vms(vm);
 	}

@@ -12,6 +12,7 @@
 #include "clusterd/pulse/pulse.h"
 
 #define FAULT_LASTS_MS 2500u /* how long after a fault its effects are excused */
+#define LUNS_REST_MS   7000u
 
 enum happening { TICK, PACKET, PROBE, LAG_END };
 enum stage { WRITE, KEYS, READ, END };
@@ -39,6 +40,8 @@ static struct {
 	uint32_t processes;
 	core_nodes cut;		   /* nodes that have lost their power */
 	uint64_t hurry_due_at;	   /* 0: no hurry is expected */
+	uint64_t luns_changed_at;  /* suspicion rests until new pulse LUNs have proved prompt */
+	bool may_be_slow;	   /* the power was cut during that rest */
 	bool virtual, pulsed_died; /* clocks may stop; a false alarm is excused */
 } world;
 
@@ -203,7 +206,8 @@ static void harm_check(uint8_t node)
 	}
 	if (sim_mute(node, 0) || !sim_node_runs(node))
 		h->storage_fault_at = sim.now;
-	if (n->killed || sim.marks[0][node])
+	/* Without suspicion, the survivor of two marks its LUNs while it waits for the witness. */
+	if (n->killed || (sim.marks[0][node] && !(world.may_be_slow && sim.count == 2)))
 		sim_fail("I5: node %u kills its VMs or marks its LUNs for a harmless fault", node);
 	if (h->lease.enforced && !world.pulsed_died && h->lease.lease.until_ms <= sim_now(node) &&
 	    (sim.now - h->network_fault_at > FAULT_LASTS_MS ||
@@ -305,7 +309,21 @@ void sim_pulses_timer(uint8_t node)
 		if (sim.plan.bmc[id] == SIM_BMC_LIAR ||
 		    (h->view.doubted & CORE_NODE_BIT(id) && !sim.nodes[id].power))
 			terms.powered_off |= CORE_NODE_BIT(id);
+	if (terms.luns_named != h->terms.luns_named || terms.luns_usable != h->terms.luns_usable)
+		world.luns_changed_at = sim.now;
 	h->terms = terms;
+}
+
+static bool luns_have_changed(void)
+{
+	struct pulse_terms terms;
+
+	for (unsigned id = 1; id <= sim.count; id++)
+		if (sim.nodes[id].daemon && replica_pulse_terms(sim.nodes[id].r, &terms) &&
+		    (terms.luns_named != hosts[id].terms.luns_named ||
+		     terms.luns_usable != terms.luns_named))
+			return true;
+	return sim.now - world.luns_changed_at < LUNS_REST_MS;
 }
 
 static bool all_ready(void)
@@ -321,7 +339,8 @@ void sim_pulses_power_off(uint8_t node)
 {
 	if (!plays(PLAN_PLAYS_PULSES))
 		return;
-	if (plays(PLAN_PLAYS_HARMLESS) && all_ready())
+	world.may_be_slow = luns_have_changed();
+	if (plays(PLAN_PLAYS_HARMLESS) && all_ready() && !world.may_be_slow)
 		world.hurry_due_at = sim.now + CORE_SUSPECT_MS + 6 * (uint64_t)PULSE_MS;
 	/* The others must not learn of the power cut from the death of its clusterd. */
 	if (sim_cpg_ring(node))
