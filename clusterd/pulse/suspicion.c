@@ -76,7 +76,7 @@ static bool network_is_silent(const struct pulse *p, uint8_t id)
 
 static bool counter_moved(const struct pulse *p, const struct pulse_peer *peer)
 {
-	for (unsigned lun = 0; lun < CORE_PULSE_LUNS && !CORE_MUTANT(700); lun++)
+	for (unsigned lun = 0; lun < CORE_PULSE_LUNS && !CORE_MUTANT(720); lun++)
 		if (p->terms.luns_named & 1u << lun &&
 		    peer->counters[lun].since_ms > peer->heard_ms + FIRST_READ_MS)
 			return true;
@@ -87,7 +87,7 @@ static bool luns_are_silent(const struct pulse *p, const struct pulse_peer *peer
 {
 	if (!peer->prompt || counter_moved(p, peer))
 		return false;
-	if (CORE_MUTANT(701))
+	if (CORE_MUTANT(721))
 		return true;
 	for (unsigned lun = 0; lun < CORE_PULSE_LUNS; lun++)
 		if (p->terms.luns_named & 1u << lun &&
@@ -112,7 +112,7 @@ static void silent_node_check(struct pulse *p, uint8_t id)
 	if (p->terms.needs_bmc & bit && (!peer->bmc_ms || peer->bmc_ms + CALM_MS < peer->heard_ms))
 		return;
 	if (peer->bmc_ms > peer->heard_ms + BMC_LATE_MS && !(p->terms.powered_off & bit) &&
-	    !CORE_MUTANT(702)) {
+	    !CORE_MUTANT(722)) {
 		if (pulse_is_lowest(p, id))
 			p->view.doubted |= bit;
 		return;

@@ -232,9 +232,9 @@ static const struct {
 	{ 464, "a node without storage does not yield the witness" },
 	{ 465, "a node without storage makes an ordinary claim at qnetd" },
 	{ 286, "the witness has answered a lost node only when the node that has it now had its beat" },
-	{ 700, "a node is suspected for the silence of its network alone" },
-	{ 701, "a node is suspected although the observer's own LUN stalls" },
-	{ 702, "a node is suspected although its BMC answers" },
+	{ 720, "a node is suspected for the silence of its network alone" },
+	{ 721, "a node is suspected although the observer's own LUN stalls" },
+	{ 722, "a node is suspected although its BMC answers" },
 	{ 703, "a bystander that the hurried ring drops is evicted" },
 	{ 704, "a bystander that the hurried ring drops marks its LUNs or kills its VMs" },
 	{ 705, "the short lease counts from the answer to a pulse" },
@@ -297,6 +297,11 @@ int sim_mutants_run(int only, uint64_t seeds, char **files, int count)
 	unsigned i, hits = 0, all = 0;
 
 	for (i = 0; i < CL_ARRAY_LEN(mutants); i++) {
+		for (unsigned k = 0; k < i; k++)
+			if (mutants[k].number == mutants[i].number) {
+				printf("two planted bugs have the number %d\n", mutants[i].number);
+				return 1;
+			}
 		if (only && mutants[i].number != only)
 			continue;
 		all++;
