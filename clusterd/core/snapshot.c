@@ -527,6 +527,8 @@ static void code_state(struct coder *c, struct core_state *st)
 	}
 	for (i = 0; i < st->vm_count; i++) {
 		SLOT_BEGIN(c, &st->vms[i]);
+		if (c->r && CORE_MUTANT(254))
+			st->vms[i].effects = 0; /* a stale link would hang the simulator */
 		if (c->r)
 			core_vm_decode_begin(st, &st->vms[i]);
 		code_the_vm(c, &st->vms[i], st->level);
