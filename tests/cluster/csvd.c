@@ -252,7 +252,7 @@ int main(int argc, char **argv)
 	char path[CD_PATH_MAX];
 	uint64_t last_ms = 0;
 
-	if (fake_version(argc, argv))
+	if (fake_version(argc, argv) || (argc == 2 && strcmp(argv[1], "--disable-devices") == 0))
 		return 0;
 	signal(SIGPIPE, SIG_IGN);
 	if (lock_take() < 0) {
