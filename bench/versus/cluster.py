@@ -80,6 +80,6 @@ def measure(bench: Any, loads: Any = live.LOADS) -> Any:
         pair = Pair([bench, other])
         try:
             pair.start()
-            return [row for what, load in loads for row in live.rows(bench, what, lambda which, load=load: pair.move(which, load))]
+            return [row for what, load in loads for row in live.rows(bench, what, lambda which, load=load: pair.move(which, load), gap_goal=0.8)]
         finally:
             bench.sh("clusterctl vm stop bench --force; clusterctl vm delete bench", check=False)

@@ -38,8 +38,8 @@ def move(bench, guest, how, load, tls=False, compress=False):
     return bench.sh(f"{bench.dir}/mover {shlex.quote(json.dumps(order))}", seconds=900).split()
 
 
-def rows(bench, what, measured):
-    return bench.rows(measured, (f"{what}: total", "ms", False, 0.8), (f"{what}: gap", "ms", False, 0.5))
+def rows(bench, what, measured, gap_goal=0.5):
+    return bench.rows(measured, (f"{what}: total", "ms", False, 0.8), (f"{what}: gap", "ms", False, gap_goal))
 
 
 def measure(bench):
