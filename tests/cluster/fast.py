@@ -3,9 +3,11 @@
 """Fast failover on real pulsed, clusterd and corosync; run it in the build directory.
 
 STEPS="harmless power_cut" selects steps, and TRIES=100 repeats each harmless fault.
+FAULTS is a regular expression that selects among those faults.
 """
 import contextlib
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -170,6 +172,8 @@ def harmless(world):
     set_mode(world, "on")
     before, began = (total(world, "frozen_ms"), total(world, "hurries")), time.monotonic()
     for what, fault in faults.items():
+        if not re.search(os.environ.get("FAULTS", ""), what):
+            continue
         with undisturbed(f"{tries} times {what}: no fence and no reboot", world.nodes):
             for number in range(tries):
                 fault(world.nodes[number % len(world.nodes)])

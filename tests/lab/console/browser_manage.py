@@ -119,6 +119,13 @@ def cluster(p):
     p.until("every setting has a label", lambda: not p.texts("[data-key=Other]"))
     fill(p, "Edit…", "Save", "[data-key=Migration]", **{"migrations-in": "3"})
     p.until("the setting is stored", lambda: p.api("status")["settings"]["migrations-in"] == 3)
+    closed(p)
+    p.press("Edit…", "[data-key=Failover]")
+    p.pick("dialog [name=fast-failover]", "2")  # observe
+    p.press("Save", "dialog")
+    p.until("the choice is stored", lambda: p.api("status")["settings"]["fast-failover"] == 2)
+    p.go("node/n1")
+    p.says("For a faster failover")
     p.go("cluster/notifications")
     fill(p, "Add recipient…", "Add recipient", to="mail:root@localhost")
     p.says("Sent by")
