@@ -91,7 +91,8 @@ static void harmless_make(struct plan *plan, uint8_t node, uint32_t at_ms)
 		add(plan, PLAN_POWER, node, at_ms, 0);
 		if (plan->nodes == 2 || below(2))
 			break;
-		step = add(plan, PLAN_RING_LAG, node % plan->nodes + 1, at_ms, 500 + below(3000));
+		step = add(plan, PLAN_RING_LAG, node < plan->nodes ? node + 1 : 1, at_ms,
+			   500 + below(3000));
 		step->at_ms += 1 + below(1200);
 		step->value = (int32_t)below(2);
 	}

@@ -37,7 +37,7 @@ static int minimum_measure(struct relay *t, const struct vmm_mig_machine *m)
 	const uint64_t run_us =
 		t->b->c->job.send.downtime_us * (100 - VMM_PRECOPY_THROTTLE_MAX) / 100;
 	const size_t words = vmm_mig_words(m->pages);
-	CL_CLEANUP_FREE uint64_t *dirty = calloc(words, sizeof(*dirty));
+	uint64_t *dirty = calloc(words, sizeof(*dirty));
 	uint64_t since_us = cl_now_ns() / 1000;
 	int r = dirty ? m->log_start(m->arg) : -ENOMEM;
 
@@ -56,6 +56,7 @@ static int minimum_measure(struct relay *t, const struct vmm_mig_machine *m)
 		r = r ? r : vmm_backup_look(t->b);
 	}
 	m->log_stop(m->arg);
+	free(dirty);
 	return r;
 }
 
