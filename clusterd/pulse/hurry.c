@@ -5,14 +5,19 @@
  *
  *   all READY --expire the token--> all GATHERING --expire the consensus--> a ring without suspects
  */
+#include <sys/param.h>
+
 #include "clusterd/core/mutant.h"
 #include "clusterd/pulse/pulse.h"
 
 #define REST_MS 60000u /* after a hurry that evicted nobody */
 
+/* Both pulsed and corosync have real-time priority, so long polling can starve a slow node. */
 bool pulse_ring_is_wanted(const struct pulse *p, uint64_t now_ms)
 {
-	return pulse_silent(p, now_ms, PULSE_MISSING_MS, p->terms.grace_ms) & p->terms.hurried;
+	const uint32_t for_ms = MIN(p->terms.grace_ms, PULSE_WATCH_MS);
+
+	return pulse_silent(p, now_ms, PULSE_MISSING_MS, for_ms) & p->terms.hurried;
 }
 
 void pulse_ring_seen(struct pulse *p, uint64_t begun_ms, uint64_t joins, uint64_t commits)

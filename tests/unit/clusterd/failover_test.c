@@ -7,6 +7,7 @@
 
 #include "clusterd/failover/adapters.h"
 #include "clusterd/failover/bmc.h"
+#include "clusterd/pulse/pulse.h"
 #include "clusterd/system/exec.h"
 #include "common/cl_units.h"
 #include "tests/unit/unit.h"
@@ -150,5 +151,14 @@ static void bmcs(void)
 	CU_ASSERT_EQUAL(cd_bmc_of(st, 2).port, 623);
 }
 
+static void polling_ends(void)
+{
+	static const struct pulse p = { .terms = { .peers = 2, .hurried = 2, .grace_ms = 300000 },
+					.peers[2] = { .sent_ms = 1 } };
+
+	CU_ASSERT_TRUE(pulse_ring_is_wanted(&p, CORE_SUSPECT_MS));
+	CU_ASSERT_FALSE(pulse_ring_is_wanted(&p, PULSE_WATCH_MS));
+}
+
 UNIT_MAIN("failover", { "adapters", adapters }, { "modes", modes }, { "exclusions", exclusions },
-	  { "BMCs", bmcs })
+	  { "BMCs", bmcs }, { "polling of corosync ends", polling_ends })
