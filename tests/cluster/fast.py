@@ -234,8 +234,12 @@ def power_cut(world):
 def bystander(world):
     n1, n2, n3 = world.nodes
     set_mode(world, "on")
+    earlier = len(n1.events(new="not quorate"))  # a join can interrupt the quorum
+
+    def lost_quorum():
+        return len(n1.events(new="not quorate")) > earlier
     cut(world, n3, lambda: stall(n2, 2, "corosync"))
-    check("corosync is not hurried while it stalls on a survivor", not n1.events(new="not quorate"))
+    check("corosync is not hurried while it stalls on a survivor", not lost_quorum())
     restart(world, n3)
     set_mode(world, "on")
 
@@ -244,7 +248,7 @@ def bystander(world):
         worlds.sh("nft", "add table bridge joins; add chain bridge joins through "
                   "{ type filter hook forward priority 0; }; add rule bridge joins through "
                   "iifname v2 udp dport 5405 udp length > 100 drop")
-        schedule.wait_for("the ring drops n2", 30, lambda: bool(n1.events(new="not quorate")))
+        schedule.wait_for("the ring drops n2", 30, lost_quorum)
         worlds.sh("nft", "delete table bridge joins")
     cut(world, n3, joins_lost)
     print("ok: a node that the hurried ring dropped has returned")
