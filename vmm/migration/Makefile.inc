@@ -11,6 +11,7 @@ libvmm_migration_io_a_SOURCES = \
 	%D%/link.c %D%/file.c %D%/link.h \
 	%D%/loan.c %D%/loan.h \
 	%D%/send.c %D%/send.h \
+	%D%/send_pages.c %D%/send_pages.h \
 	%D%/recv.c %D%/recv.h \
 	%D%/memfd.c %D%/memfd.h \
 	%D%/outline.c %D%/outline.h \

@@ -13,69 +13,23 @@
  */
 #include "vmm/migration/send.h"
 
-#include <endian.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <time.h>
 
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
-#include "vmm/migration/loan.h"
-#include "vmm/migration/outline.h"
-#include "vmm/migration/precopy.h"
+#include "vmm/migration/send_pages.h"
 #include "vmm/migration/throttle.h"
 #include "vmm/migration/explain.h"
 
-#define CLEAR_PAGES	   262144u /* pages whose log is cleared at once: each clear stops all vCPUs for a moment */
 #define RTT_US_MAX 100000u
 #define FIXED_US_MIN	   5000u  /* scheduling and the peer's bookkeeping */
-#define PROGRESS_PERIOD_NS 500000000ull
 #define SAVE_PASSES	   4u
 #define SAVE_REST_PAGES	   512u /* what is not worth another pass */
-#define PACE_SLICE_NS	   50000000ull /* a cancel is heard within that */
-#define LISTS_PER_REST	   16u	/* lists shrink towards the end of a pass, so that all streams finish together */
-#define PACED_LISTS_PER_S  100u
 #define REFUSAL_MS	   200
-#define SAMPLE_NS	   3000000000ull /* into the first pass */
-
-struct sender {
-	const struct vmm_mig_machine *m;
-	struct vmm_link *link;
-	const struct vmm_send_params *params;
-	const struct vmm_send_hooks *hooks;
-	const atomic_bool *cancel;
-	struct vmm_send_stats *stats;
-	struct vmm_stream stream, replies;
-	bool answers; /* the destination says when it has all of a pass */
-	bool blocks;  /* VMM_RAM_BLOCK is in use */
-	bool peer_lends;
-	struct vmm_loan loan;
-	struct vmm_page_list list; /* for the tunnel, not yet submitted */
-	struct vmm_precopy plan;
-	uint64_t pass_pages; /* data pages before this pass */
-	uint64_t sample_ns;  /* when the first pass began; 0: no sample is due */
-	uint64_t *sampled;   /* dirty pages that the sample took from the log, or NULL */
-	struct vmm_outline *outline; /* or NULL */
-	uint8_t *storage;  /* a section's header, then a batch */
-	struct vmm_ram_batch batch;
-	uint64_t *dirty;
-	uint8_t *state;    /* pieces of state, one after the other */
-	uint8_t *state_out;
-	size_t state_cap;
-	uint64_t pace_ns;  /* when the next batch may go */
-	uint64_t told_ns;  /* last progress */
-};
-
-static void sleep_ns(uint64_t ns)
-{
-	struct timespec ts = { .tv_sec = (time_t)(ns / 1000000000ull),
-			       .tv_nsec = (long)(ns % 1000000000ull) };
-
-	nanosleep(&ts, NULL);
-}
 
 static int sender_init(struct sender *s)
 {
@@ -106,36 +60,6 @@ static void sender_fini(struct sender *s)
 	free(s->state_out);
 }
 
-/* The bytes end with the data of so many pages. */
-static int out_pages(struct sender *s, const void *buf, size_t len_bytes, uint32_t pages)
-{
-	int r = s->link->write(s->link, buf, len_bytes);
-
-	if (s->outline)
-		vmm_outline_add(s->outline, buf, len_bytes - (size_t)pages * VMM_STREAM_PAGE_BYTES);
-	s->stats->sent_bytes = s->link->written_bytes + s->stats->lent_pages * VMM_STREAM_PAGE_BYTES;
-	return r;
-}
-
-static int out(struct sender *s, const void *buf, size_t len_bytes)
-{
-	return out_pages(s, buf, len_bytes, 0);
-}
-
-/* Header and payload in one write; payload is at most 4096 bytes. */
-static int send_small(struct sender *s, unsigned type, unsigned instance, const void *payload,
-		      size_t len_bytes)
-{
-	uint8_t buf[VMM_SECTION_HEADER_BYTES + 4096];
-
-	if (len_bytes > sizeof(buf) - VMM_SECTION_HEADER_BYTES)
-		return -EMSGSIZE;
-	vmm_section_seal(&s->stream, type, instance, payload, len_bytes, buf);
-	if (len_bytes)
-		memcpy(buf + VMM_SECTION_HEADER_BYTES, payload, len_bytes);
-	return out(s, buf, VMM_SECTION_HEADER_BYTES + len_bytes);
-}
-
 static int send_head(struct sender *s)
 {
 	uint8_t head[VMM_STREAM_HEADER_BYTES], config[512];
@@ -145,242 +69,8 @@ static int send_head(struct sender *s)
 	if (n < 0)
 		return (int)n;
 	vmm_stream_header_encode(&s->stream, head);
-	r = out(s, head, sizeof(head));
-	return r ? r : send_small(s, VMM_SECTION_CONFIG, 0, config, (size_t)n);
-}
-
-static void tell(struct sender *s, bool always)
-{
-	uint64_t now = cl_now_ns();
-
-	if (!s->hooks || (!always && now - s->told_ns < PROGRESS_PERIOD_NS))
-		return;
-	s->told_ns = now;
-	s->stats->dirty_bps = s->plan.dirty_bps;
-	s->stats->bandwidth_bps = s->plan.bandwidth_bps;
-	s->stats->eta_us = vmm_precopy_eta_us(&s->plan, (s->stats->data_pages - s->pass_pages) * VMM_STREAM_PAGE_BYTES, s->stats->remaining_bytes);
-	s->hooks->progress(s->hooks->arg, s->stats);
-}
-
-/* Bandwidth cap: each batch waits until its time.  Not while the guest is paused. */
-static void pace(struct sender *s, size_t len_bytes)
-{
-	uint64_t now = cl_now_ns(), cost;
-
-	if (!s->params || !s->params->bandwidth_bps || s->stats->paused_ns)
-		return;
-	cost = (uint64_t)len_bytes * 1000000000ull / s->params->bandwidth_bps;
-	if (s->pace_ns < now)
-		s->pace_ns = now;
-	s->pace_ns += cost;
-	for (; now < s->pace_ns && !atomic_load(s->cancel); now = cl_now_ns())
-		sleep_ns(s->pace_ns - now < PACE_SLICE_NS ? s->pace_ns - now : PACE_SLICE_NS);
-}
-
-/* What is dirty and has to be copied; a hole goes as a few bytes, and a guest that frees memory makes new ones all the time. */
-static uint64_t pending_bytes(const struct sender *s, const uint64_t *dirty)
-{
-	const struct vmm_mig_machine *m = s->m;
-	uint64_t hole_end = 0, pages = 0;
-
-	for (size_t w = 0; w < vmm_mig_words(m->pages); w++) {
-		for (uint64_t word = dirty[w]; word; word &= word - 1) {
-			uint64_t page = w * 64 + (uint64_t)__builtin_ctzll(word);
-
-			if (m->hole && page >= hole_end)
-				hole_end = m->hole(m->arg, page);
-			pages += page >= hole_end;
-		}
-	}
-	return pages * VMM_STREAM_PAGE_BYTES;
-}
-
-/* The first pass of a large guest takes minutes.  One early look at the log gives an estimate, and may end a hopeless migration. */
-static int sample(struct sender *s)
-{
-	const uint64_t us = (cl_now_ns() - s->sample_ns) / 1000, pages = s->stats->data_pages + s->stats->zero_pages;
-	int r;
-
-	s->sample_ns = 0;
-	s->sampled = calloc(vmm_mig_words(s->m->pages), sizeof(*s->sampled));
-	r = s->sampled ? s->m->log_fetch(s->m->arg, s->sampled) : -ENOMEM;
-	if (r)
-		return r;
-	return vmm_precopy_sample(&s->plan, pages * VMM_STREAM_PAGE_BYTES, us, pending_bytes(s, s->sampled)) == VMM_PRECOPY_GIVE_UP ? -ETIME : 0;
-}
-
-/* After a pass.  The log does not repeat what the sample has fetched. */
-static int dirty_fetch(struct sender *s)
-{
-	s->sample_ns = 0;
-	for (size_t w = 0; s->sampled && w < vmm_mig_words(s->m->pages); w++)
-		s->dirty[w] |= s->sampled[w];
-	free(s->sampled);
-	s->sampled = NULL;
-	return s->m->log_fetch(s->m->arg, s->dirty);
-}
-
-static int pages_sent(struct sender *s, size_t len_bytes)
-{
-	if (s->cancel && atomic_load(s->cancel) && !s->stats->paused_ns)
-		return -ECANCELED;
-	pace(s, len_bytes);
-	tell(s, false);
-	return s->sample_ns && cl_now_ns() - s->sample_ns >= SAMPLE_NS ? sample(s) : 0;
-}
-
-static int batch_flush(struct sender *s)
-{
-	const uint8_t *payload;
-	uint8_t *head;
-	size_t len_bytes;
-	int r;
-
-	if (vmm_ram_batch_empty(&s->batch))
-		return 0;
-	len_bytes = vmm_ram_batch_finish(&s->batch, &payload);
-	head = s->storage + (payload - s->storage) - VMM_SECTION_HEADER_BYTES;
-	vmm_section_seal(&s->stream, VMM_SECTION_RAM, 0, payload, len_bytes, head);
-	r = out_pages(s, head, VMM_SECTION_HEADER_BYTES + len_bytes, s->batch.data_pages);
-	s->stats->data_pages += s->batch.data_pages;
-	s->stats->zero_pages += s->batch.zero_pages;
-	vmm_ram_batch_init(&s->batch, s->batch.buf);
-	return r ? r : pages_sent(s, len_bytes);
-}
-
-/* The number of pages at which a list is submitted. */
-static uint64_t list_pages(const struct sender *s)
-{
-	uint64_t bytes = s->stats->remaining_bytes / LISTS_PER_REST;
-
-	if (s->params->bandwidth_bps)
-		bytes = MIN(bytes, s->params->bandwidth_bps / PACED_LISTS_PER_S);
-	return MAX(VMM_BLOCK_PAGES, MIN(bytes / VMM_STREAM_PAGE_BYTES, VMM_LIST_PAGES / 2));
-}
-
-/* The destination gets the list first: its tunnel reads no frame before it has the list. */
-static int list_flush(struct sender *s)
-{
-	const size_t len_bytes = (size_t)s->list.pages * VMM_STREAM_PAGE_BYTES;
-	uint8_t bytes[VMM_LIST_BYTES];
-	int r;
-
-	if (!len_bytes)
-		return 0;
-	s->stats->data_pages += s->list.pages;
-	s->stats->lent_pages += s->list.pages;
-	r = send_small(s, VMM_SECTION_RAM, VMM_RAM_LENT, bytes, vmm_page_list_encode(&s->list, bytes));
-	r = r ? r : vmm_loan_submit(&s->loan, &s->list);
-	r = r ? r : vmm_loan_wait(&s->loan, 2 * list_pages(s) * s->loan.streams);
-	s->list.count = s->list.pages = 0;
-	return r ? r : pages_sent(s, len_bytes);
-}
-
-static bool lends(const struct sender *s, uint64_t page, uint32_t pages)
-{
-	return s->loan.active && s->m->lendable(s->m->arg, page, pages);
-}
-
-static int list_add(struct sender *s, uint64_t page, uint32_t pages)
-{
-	vmm_page_list_add(&s->list, page, pages);
-	return s->list.count == VMM_LIST_RUNS || s->list.pages >= list_pages(s) ? list_flush(s) : 0;
-}
-
-/* Without the barrier, a page on a slow stream could overwrite its newer content at the destination. */
-static int lists_end(struct sender *s)
-{
-	int r = list_flush(s);
-
-	r = r ? r : send_small(s, VMM_SECTION_RAM, VMM_RAM_LENT, NULL, 0);
-	return r ? r : vmm_loan_wait(&s->loan, 0);
-}
-
-/* data is NULL for a hole. */
-static int page_send(struct sender *s, uint64_t page, uint64_t gpa, const void *data)
-{
-	int r = 0;
-
-	if (data && lends(s, page, 1)) {
-		if (!vmm_page_is_zero(data))
-			return list_add(s, page, 1);
-		data = NULL;
-	}
-	while (!r && !vmm_ram_batch_add(&s->batch, gpa, data))
-		r = batch_flush(s);
-	return r;
-}
-
-/* 1: sent; 0: the pages from this one are no block of data.  A page that the guest writes meanwhile is logged, and sent again. */
-static int block_send(struct sender *s, uint64_t page)
-{
-	const struct vmm_mig_region *reg = vmm_mig_region_of(s->m, page);
-	const uint64_t at = (page - reg->first_page) * VMM_STREAM_PAGE_BYTES, gpa = htole64(reg->gpa + at);
-	int r;
-
-	if (vmm_mig_region_of(s->m, page + VMM_BLOCK_PAGES - 1) != reg)
-		return 0;
-	for (uint64_t i = 0; i < VMM_BLOCK_PAGES; i++)
-		if ((s->m->hole && s->m->hole(s->m->arg, page + i) > page + i) || vmm_page_is_zero(reg->host + at + i * VMM_STREAM_PAGE_BYTES))
-			return 0;
-	if (lends(s, page, VMM_BLOCK_PAGES)) {
-		r = list_add(s, page, VMM_BLOCK_PAGES);
-		return r ? r : 1;
-	}
-	s->stats->data_pages += VMM_BLOCK_PAGES;
-	r = send_small(s, VMM_SECTION_RAM, VMM_RAM_BLOCK, &gpa, sizeof(gpa));
-	r = r ? r : out(s, reg->host + at, VMM_BLOCK_BYTES);
-	r = r ? r : pages_sent(s, VMM_BLOCK_BYTES);
-	return r ? r : 1;
-}
-
-/* Sends every page set in s->dirty and clears the bits. */
-static int send_pages(struct sender *s, bool logged)
-{
-	const struct vmm_mig_machine *m = s->m;
-	uint64_t pages_left = vmm_mig_count(s->dirty, m->pages);
-	int r;
-
-	for (uint64_t first = 0; first < m->pages && pages_left; first += CLEAR_PAGES) {
-		uint64_t count = m->pages - first < CLEAR_PAGES ? m->pages - first : CLEAR_PAGES;
-		uint64_t *words = s->dirty + first / 64, hole_end = 0;
-
-		if (!vmm_mig_count(words, count))
-			continue;
-		if (logged) {
-			r = m->log_clear(m->arg, first, count, words);
-			if (r)
-				return r;
-		}
-		for (size_t w = 0; w < vmm_mig_words(count); w++) {
-			s->stats->remaining_bytes = pages_left * VMM_STREAM_PAGE_BYTES;
-			r = s->blocks && words[w] == UINT64_MAX && first + w * 64 >= hole_end ? block_send(s, first + w * 64) : 0;
-			if (r < 0)
-				return r;
-			if (r) {
-				words[w] = 0;
-				pages_left -= VMM_BLOCK_PAGES;
-			}
-			while (words[w]) {
-				uint64_t page = first + w * 64 + (uint64_t)__builtin_ctzll(words[w]);
-				const struct vmm_mig_region *reg = vmm_mig_region_of(m, page);
-				uint64_t at = (page - reg->first_page) * VMM_STREAM_PAGE_BYTES;
-				bool zero;
-
-				if (m->hole && page >= hole_end)
-					hole_end = m->hole(m->arg, page);
-				zero = page < hole_end && m->is_zero(m->arg, page);
-				r = page_send(s, page, reg->gpa + at, zero ? NULL : reg->host + at);
-				if (r)
-					return r;
-				words[w] &= words[w] - 1;
-				pages_left--;
-			}
-		}
-	}
-	s->stats->remaining_bytes = 0;
-	r = batch_flush(s);
-	return r || !s->loan.active ? r : lists_end(s);
+	r = vmm_sender_write(s, head, sizeof(head));
+	return r ? r : vmm_sender_section(s, VMM_SECTION_CONFIG, 0, config, (size_t)n);
 }
 
 /*
@@ -451,7 +141,7 @@ static int send_state(struct sender *s, const uint32_t *lens)
 	vmm_section_seal(&s->stream, VMM_SECTION_END, 0, end_buf, (size_t)n, to);
 	memcpy(to + VMM_SECTION_HEADER_BYTES, end_buf, (size_t)n);
 	to += VMM_SECTION_HEADER_BYTES + n;
-	return out(s, s->state_out, (size_t)(to - s->state_out));
+	return vmm_sender_write(s, s->state_out, (size_t)(to - s->state_out));
 }
 
 /* One REPLY; the peer's stream starts with its own header. */
@@ -498,7 +188,7 @@ static int accept_read(struct sender *s, char **ret_error)
 /* A pass ends when it has arrived: what is still in the buffers on the way would be sent while the guest is paused. */
 static int pass_end(struct sender *s, char **ret_error)
 {
-	int r = send_small(s, VMM_SECTION_ROUND, s->answers ? VMM_ROUND_ANSWERED : 0, NULL, 0);
+	int r = vmm_sender_section(s, VMM_SECTION_ROUND, s->answers ? VMM_ROUND_ANSWERED : 0, NULL, 0);
 
 	return r || !s->answers ? r : accept_read(s, ret_error);
 }
@@ -543,7 +233,7 @@ static int precopy(struct sender *s, uint32_t *lens, uint64_t rtt_us, struct vmm
 	while (!r && verdict == VMM_PRECOPY_AGAIN) {
 		uint64_t start = cl_now_ns(), sent, us;
 
-		r = send_pages(s, true);
+		r = vmm_sender_pages(s, true);
 		us = (cl_now_ns() - start) / 1000; /* without the wait for the answer: a short pass would measure latency */
 		r = r ? r : pass_end(s, ret_error);
 		if (r)
@@ -555,16 +245,16 @@ static int precopy(struct sender *s, uint32_t *lens, uint64_t rtt_us, struct vmm
 			/* The peer loads about as long as we serialise. */
 			p->fixed_us = FIXED_US_MIN + rtt_us + p->state_us;
 		}
-		r = r ? r : dirty_fetch(s);
+		r = r ? r : vmm_sender_dirty_fetch(s);
 		if (r)
 			break;
-		verdict = vmm_precopy_round(p, sent, us, pending_bytes(s, s->dirty));
+		verdict = vmm_precopy_round(p, sent, us, vmm_sender_pending_bytes(s, s->dirty));
 		s->stats->round = p->round;
 		s->stats->remaining_bytes = p->pending_bytes;
 		s->stats->est_downtime_us = p->est_downtime_us;
 		s->stats->throttle_pct = p->throttle_pct;
 		vmm_throttle_set(t, p->throttle_pct);
-		tell(s, true);
+		vmm_sender_progress(s, true);
 		if (atomic_load(s->cancel))
 			r = -ECANCELED;
 	}
@@ -591,7 +281,7 @@ static int final_copy(struct sender *s, uint32_t *lens, char **ret_error)
 	uint64_t pages = s->stats->data_pages + s->stats->zero_pages, begin = cl_now_ns(), start;
 	int r = m->log_fetch(m->arg, s->dirty);
 
-	r = r ? r : send_pages(s, true);
+	r = r ? r : vmm_sender_pages(s, true);
 	if (r)
 		return r;
 	start = cl_now_ns();
@@ -599,7 +289,7 @@ static int final_copy(struct sender *s, uint32_t *lens, char **ret_error)
 	s->stats->state_us = (cl_now_ns() - start) / 1000;
 	/* Serialising may have written guest memory. */
 	r = r ? r : m->log_fetch(m->arg, s->dirty);
-	r = r ? r : send_pages(s, true);
+	r = r ? r : vmm_sender_pages(s, true);
 	s->stats->final_us = (cl_now_ns() - begin) / 1000 - s->stats->state_us;
 	s->stats->final_pages = s->stats->data_pages + s->stats->zero_pages - pages;
 	return r;
@@ -737,7 +427,7 @@ int vmm_send_in_place(const struct vmm_mig_machine *m, struct vmm_link *link, co
 	paused = !r;
 	r = r ? r : serialise(&s, lens, ret_error);
 	r = r ? r : m->unshared(m->arg, s.dirty);
-	r = r ? r : send_pages(&s, false);
+	r = r ? r : vmm_sender_pages(&s, false);
 	r = r ? r : send_state(&s, lens);
 	r = r ? r : read_reply(&s, &msg);
 	if (!r && msg.code != VMM_REPLY_READY) {
@@ -764,13 +454,13 @@ static int save_passes(struct sender *s)
 
 	do {
 		before = left;
-		r = r ? r : send_pages(s, true);
+		r = r ? r : vmm_sender_pages(s, true);
 		r = r ? r : m->log_fetch(m->arg, s->dirty);
-		r = r ? r : send_small(s, VMM_SECTION_ROUND, 0, NULL, 0);
+		r = r ? r : vmm_sender_section(s, VMM_SECTION_ROUND, 0, NULL, 0);
 		s->stats->round++;
-		left = pending_bytes(s, s->dirty) / VMM_STREAM_PAGE_BYTES;
+		left = vmm_sender_pending_bytes(s, s->dirty) / VMM_STREAM_PAGE_BYTES;
 		s->stats->remaining_bytes = left * VMM_STREAM_PAGE_BYTES;
-		tell(s, true);
+		vmm_sender_progress(s, true);
 	} while (!r && s->stats->round < SAVE_PASSES && left > SAVE_REST_PAGES && left < before / 2);
 	return r;
 }
@@ -805,7 +495,7 @@ int vmm_send_save(const struct vmm_mig_machine *m, struct vmm_link *link, bool r
 		/* State first: serialising may write guest memory, which is read after it. */
 		r = serialise(&s, lens, ret_error);
 		r = r ? r : m->allocated(m->arg, s.dirty);
-		r = r ? r : send_pages(&s, false);
+		r = r ? r : vmm_sender_pages(&s, false);
 	}
 	r = r ? r : send_state(&s, lens);
 	if (!r && outlined)
