@@ -11,6 +11,7 @@
 #define MEASURE_MIN_BYTES (64u << 10)
 #define MEASURE_MIN_US	  1000u
 #define WORTH_A_PASS_US	  5000u
+#define WORTH_THROTTLING_US 50000u /* throttling itself stops the guest for almost as long */
 #define THROTTLE_ABOVE_PCT 60u
 #define STALL_ABOVE_PCT	  75u
 #define STALLED_PLAIN_US  5000000u  /* one stall of this length is no accident */
@@ -48,6 +49,20 @@ static void throttle(struct vmm_precopy *p, uint64_t sent_bytes)
 	if (runs_pct < before_pct / 4)
 		runs_pct = before_pct / 4;
 	p->throttle_pct = 100 - runs_pct > VMM_PRECOPY_THROTTLE_MAX ? VMM_PRECOPY_THROTTLE_MAX : (uint32_t)(100 - runs_pct);
+}
+
+/* The pass has met the target.  A guest that is throttled already is throttled further, as long as that shortens its pause. */
+static enum vmm_precopy_verdict shorten(struct vmm_precopy *p, uint64_t sent_bytes, uint64_t memory_us)
+{
+	if (memory_us <= WORTH_A_PASS_US || p->round >= p->rounds_max)
+		return VMM_PRECOPY_SWITCH;
+	if (p->pending_bytes <= sent_bytes / 2)
+		return VMM_PRECOPY_AGAIN;
+	/* Half of the passes stay in reserve, in case a later one misses the target again. */
+	if (!p->throttle_pct || p->throttle_pct == VMM_PRECOPY_THROTTLE_MAX || memory_us <= WORTH_THROTTLING_US || p->round > p->rounds_max / 2)
+		return VMM_PRECOPY_SWITCH;
+	throttle(p, sent_bytes / 2);
+	return VMM_PRECOPY_AGAIN;
 }
 
 /* The pass has missed the target. */
@@ -129,8 +144,7 @@ enum vmm_precopy_verdict vmm_precopy_round(struct vmm_precopy *p, uint64_t sent_
 	memory_us = transfer_us(p, pending_bytes);
 	p->est_downtime_us = memory_us + p->state_us + p->fixed_us + p->commit_us;
 	if (good_enough(p))
-		return memory_us > WORTH_A_PASS_US && pending_bytes <= sent_bytes / 2 && p->round < p->rounds_max ? VMM_PRECOPY_AGAIN :
-														    VMM_PRECOPY_SWITCH;
+		return shorten(p, sent_bytes, memory_us);
 	constant_us = p->state_us + p->fixed_us;
 	if (memory_us <= p->downtime_us / 2 || memory_us <= constant_us / 4)
 		p->state_bound += p->downtime_us && constant_us >= p->downtime_us / 2;

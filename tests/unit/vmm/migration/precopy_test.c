@@ -128,12 +128,33 @@ static void the_commit_counts(void)
 
 	CU_ASSERT_EQUAL(vmm_precopy_round(&p, 25 * MB, 250000, 25 * MB), VMM_PRECOPY_AGAIN);
 	CU_ASSERT(p.est_downtime_us > 340000 && p.est_downtime_us < 360000);
-	CU_ASSERT_EQUAL(vmm_precopy_round(&p, 25 * MB, 250000, 15 * MB), VMM_PRECOPY_SWITCH);
+	CU_ASSERT_EQUAL(vmm_precopy_round(&p, 5 * MB, 50000, 3 * MB), VMM_PRECOPY_SWITCH);
 	/* Nothing would shorten the pause in these two. */
 	plain.no_throttle = true;
 	CU_ASSERT_EQUAL(vmm_precopy_round(&plain, 25 * MB, 250000, 25 * MB), VMM_PRECOPY_SWITCH);
 	slow.commit_us = 2000000;
 	CU_ASSERT_EQUAL(vmm_precopy_round(&slow, 25 * MB, 250000, 25 * MB), VMM_PRECOPY_SWITCH);
+}
+
+/* Each pass leaves 55 %, so the target is met by a pause that is only just short enough. */
+static void throttling_shortens_the_pause(void)
+{
+	const struct vmm_precopy fresh = { .downtime_us = 300000, .rounds_max = 40 };
+	struct vmm_precopy p = fresh;
+
+	p.throttle_pct = 50;
+	CU_ASSERT_EQUAL(run(&p, 1000 * MB, 110 * MB), VMM_PRECOPY_SWITCH);
+	CU_ASSERT(p.est_downtime_us <= 5000 && p.throttle_pct < 80);
+	/* A guest that meets the target at full speed is not throttled. */
+	p = fresh;
+	CU_ASSERT_EQUAL(run(&p, 1000 * MB, 55 * MB), VMM_PRECOPY_SWITCH);
+	CU_ASSERT(p.est_downtime_us > 150000 && p.throttle_pct == 0);
+	/* Pages that are dirty at any speed cost two more passes. */
+	p = fresh;
+	p.throttle_pct = 50;
+	while (vmm_precopy_round(&p, 20 * MB, 200000, 20 * MB) == VMM_PRECOPY_AGAIN)
+		;
+	CU_ASSERT(p.round == 3 && !p.exhausted);
 }
 
 static void tiny_passes_do_not_measure(void)
@@ -168,5 +189,6 @@ UNIT_MAIN("migration precopy", { "slow writer", slow_writer }, { "idle guest", i
 	  { "fast writer is left alone", fast_writer_is_left_alone }, { "hopeless", hopeless },
 	  { "escalates in one stream", escalates_in_one_stream }, { "sample and estimate", sample_and_estimate },
 	  { "state takes too long", state_takes_too_long }, { "the commit counts", the_commit_counts },
+	  { "throttling shortens the pause", throttling_shortens_the_pause },
 	  { "tiny passes do not measure", tiny_passes_do_not_measure },
 	  { "a pass too short to time", a_pass_too_short_to_time })
