@@ -62,7 +62,7 @@ static void *corosync_run(void *arg)
 	return NULL;
 }
 
-/* False: this node needs no pulsed any more. */
+/* False: this node no longer needs pulsed. */
 static bool tick(struct pulsed *d)
 {
 	struct cl_moment now;

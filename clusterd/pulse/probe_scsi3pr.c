@@ -39,7 +39,7 @@ static bool key_is_registered(struct prober *p)
 	return scsi3pr_keys_read(p->dev, &keys) == 0 && scsi3pr_keys_have(&keys, p->note.key);
 }
 
-/* Without the key nothing is written: the terms may be old, and the LUN no volume any more. */
+/* Without the key nothing is written: the terms may be old, and the LUN no longer a volume. */
 static bool path_open(struct prober *p)
 {
 	char error[CSV_LUN_TEXT_MAX];

@@ -3,6 +3,7 @@
 #include "clusterd/requests/failover_view.h"
 
 #include "clusterd/failover/keeper.h"
+#include "clusterd/requests/view.h"
 #include "clusterd/system/clock.h"
 
 json_t *cd_failover_node_json(const struct core_state *st, uint8_t id)
@@ -17,25 +18,15 @@ json_t *cd_failover_node_json(const struct core_state *st, uint8_t id)
 			 (json_int_t)f->suspicions, "mistakes", (json_int_t)f->mistakes);
 }
 
-static json_t *names(const struct core_state *st, core_nodes nodes)
-{
-	json_t *list = json_array();
-
-	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
-		if (nodes & CORE_NODE_BIT(id))
-			json_array_append_new(list, json_string(st->nodes[id].name));
-	return list;
-}
-
 json_t *cd_failover_pulses_json(const struct core_state *st)
 {
 	const struct pulse_view *view = cd_failover_view();
 	const bool running = view->alive_ms && cd_now_ms() - view->alive_ms < CORE_SUSPECT_MS;
 
-	return json_pack("{s:b s:b s:o s:o s:I s:I s:I}", "running", running, "ready",
-			 running && view->prompt, "heard", names(st, running ? view->heard : 0),
-			 "bmcs", names(st, running ? view->bmcs : 0), "hurries",
-			 (json_int_t)view->counts.hurries, "rejected",
-			 (json_int_t)view->counts.rejected, "frozen_ms",
-			 (json_int_t)view->counts.expired_ms);
+	return json_pack(
+		"{s:b s:b s:o s:o s:I s:I s:I}", "running", running, "ready",
+		running && view->prompt, "heard", cd_view_node_names(st, running ? view->heard : 0),
+		"bmcs", cd_view_node_names(st, running ? view->bmcs : 0), "hurries",
+		(json_int_t)view->counts.hurries, "rejected", (json_int_t)view->counts.rejected,
+		"frozen_ms", (json_int_t)view->counts.expired_ms);
 }

@@ -45,16 +45,6 @@ static const char *node_name(const struct core_state *st, uint8_t id)
 	return id >= 1 && id <= CL_NODES_MAX ? st->nodes[id].name : "";
 }
 
-static json_t *node_set(const struct core_state *st, core_nodes set)
-{
-	json_t *list = json_array();
-
-	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
-		if (set & CORE_NODE_BIT(id))
-			json_array_append_new(list, json_string(st->nodes[id].name));
-	return list;
-}
-
 static json_t *cause_text(const struct core_state *st, const struct core_cause *cause)
 {
 	char text[2 * CORE_TEXT_MAX];
@@ -171,8 +161,8 @@ json_t *cd_view_volume(struct cd *cd, uint16_t index)
 		"uuid", uuid, "lun", v->lun, "size", (json_int_t)v->size_bytes, "used",
 		space_of(cd, v->name, true), "free", space_of(cd, v->name, false), "state",
 		core_volume_state_name(v->state), "owner", text_or_null(node_name(st, v->owner)),
-		"term", (json_int_t)v->term, "attached", node_set(st, v->attached), "registered",
-		node_set(st, v->registered), "mute", node_set(st, v->mute), "reason", cause_text(st, &v->cause), "since_ms",
+		"term", (json_int_t)v->term, "attached", cd_view_node_names(st, v->attached), "registered",
+		cd_view_node_names(st, v->registered), "mute", cd_view_node_names(st, v->mute), "reason", cause_text(st, &v->cause), "since_ms",
 		(json_int_t)cd_host_volume_age_ms(cd, index), "local", volume_local(cd, v->name), "pass_through", v->raw,
 		"unreachable", volume_unreachable(st, v), "outage", v->outage.total,
 		"reconnecting", st->level >= CORE_LEVEL_R3 && core_outage_waits(st, v), "reason_code", core_reason_code(&v->cause),
@@ -385,7 +375,7 @@ static json_t *view_spare(const struct core_state *st)
 	core_spare(st, CORE_NONE, (uint8_t)max, &spare);
 	return json_pack("{s:i s:I s:s s:o s:o}", "losses", (int)spare.losses, "wanted",
 			 (json_int_t)st->settings.spare, "limit", limits[spare.limit], "lost",
-			 node_set(st, spare.lost), "vm",
+			 cd_view_node_names(st, spare.lost), "vm",
 			 spare.vm == CORE_NONE ? json_null() :
 						 json_string(st->vms[spare.vm].config.name));
 }
@@ -399,7 +389,7 @@ json_t *cd_view_rekey(const struct cd *cd)
 	if (!st->keys.step)
 		return json_null();
 	return json_pack("{s:s s:o s:o}", "state", steps[st->keys.step], "awaited",
-			 node_set(st, core_keys_awaited(st)), "reason", cause_text(st, &st->keys.cause));
+			 cd_view_node_names(st, core_keys_awaited(st)), "reason", cause_text(st, &st->keys.cause));
 }
 
 /* The witness as this node sees it, or null. */
@@ -414,7 +404,7 @@ static json_t *view_witness(const struct core_state *st, const struct cd_host_st
 			 w->leaving ? "leaving" : here->witness_votes ? "yes" : "no", "here", here->witness_here, "copied",
 			 here->witness_copied, "reserved", here->witness_guarded, "trouble", here->witness_error,
 			 "lost", here->witness_error && here->witness_error[0], "unreachable_from",
-			 node_set(st, w->unreachable & st->members), "mount_problem", here->witness_mount);
+			 cd_view_node_names(st, w->unreachable & st->members), "mount_problem", here->witness_mount);
 }
 
 static json_t *view_device(const struct core_state *st, const struct core_device *d)
@@ -429,7 +419,7 @@ static json_t *view_device(const struct core_state *st, const struct core_device
 	return json_pack("{s:s s:s s:s s:b s:i s:I s:I s:o s:o s:o s:b}", "name", d->config.name, "agent",
 			 d->config.agent, "parameters", d->config.parameters, "secrets", d->config.secrets != 0,
 			 "level", (int)d->config.level, "off_ms", (json_int_t)d->config.timeout_ms, "delay_ms",
-			 (json_int_t)d->config.delay_ms, "nodes", nodes, "able", node_set(st, d->able), "reason",
+			 (json_int_t)d->config.delay_ms, "nodes", nodes, "able", cd_view_node_names(st, d->able), "reason",
 			 cause_text(st, &d->cause), "failing",
 			 d->cause.reason == CORE_WHY_DEVICE_FAILED || d->cause.reason == CORE_WHY_DEVICE_OFF);
 }
@@ -528,8 +518,8 @@ static json_t *view_cluster(struct cd *cd, bool spare)
 	if (!here.votes.quorate || !here.open || here.halted)
 		cd_request_quorum_text(cd, "", missing, sizeof(missing));
 	json_object_set_new(status, "missing", json_string(missing));
-	json_object_set_new(status, "voters", node_set(st, here.voters));
-	json_object_set_new(status, "present", node_set(st, here.ring_nodes));
+	json_object_set_new(status, "voters", cd_view_node_names(st, here.voters));
+	json_object_set_new(status, "present", cd_view_node_names(st, here.ring_nodes));
 	outside = cd_outside_text(cd, &sure);
 	json_object_set_new(status, "outside",
 			    outside[0] ? json_pack("{s:s s:b}", "text", outside, "sure",

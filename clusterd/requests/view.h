@@ -23,4 +23,14 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index);
 /* [{name, migration, reason}] of the VMs that are on that node; or of those that are away from it, their home. */
 json_t *cd_view_vms_of(const struct cd *cd, uint8_t node, bool away);
 
+static inline json_t *cd_view_node_names(const struct core_state *st, core_nodes set)
+{
+	json_t *list = json_array();
+
+	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
+		if (set & CORE_NODE_BIT(id))
+			json_array_append_new(list, json_string(st->nodes[id].name));
+	return list;
+}
+
 #endif

@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -16,6 +15,7 @@
 #include "clusterd/system/clock.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/system/thread.h"
 #include "common/cl_cleanup.h"
 
 #define REPORT_MS 45000 /* more than the tunnel takes to connect and for the handshake */
@@ -179,10 +179,6 @@ static void *linger_main(void *arg)
 
 void cd_tunnel_linger(int stream_fd)
 {
-	pthread_t thread;
-
-	if (pthread_create(&thread, NULL, linger_main, (void *)(intptr_t)stream_fd) == 0)
-		pthread_detach(thread);
-	else
+	if (cd_thread_start(linger_main, (void *)(intptr_t)stream_fd, 0) < 0)
 		close(stream_fd);
 }

@@ -71,7 +71,7 @@ const char *core_fast_exclusion(const struct core_state *st, const struct core_v
 
 /* ---- fast.c ---- */
 void core_fast_reconcile(struct core_state *st);
-/* No earlier confirmation counts any more. */
+/* Voids all earlier confirmations. */
 void core_fast_forget(struct core_state *st);
 /* CORE_CMD_FAST_FACTS, _REPORT and _SUSPECT. */
 void core_fast_apply(struct core_state *st, const struct core_command *cmd);

@@ -120,7 +120,7 @@ static bool has_lost_replica(const struct core_state *st, const struct core_vm *
 bool core_arrival_reconcile(struct core_state *st, struct core_vm *vm)
 {
 	if (is_wanted(vm) && has_lost_node(st, vm))
-		core_arrival_end(st, vm, "the node accepts no VMs any more");
+		core_arrival_end(st, vm, "the node no longer accepts VMs");
 	if (is_wanted(vm) && has_lost_replica(st, vm))
 		core_arrival_end(st, vm, "a task has taken over the replica");
 	return is_wanted(vm);
