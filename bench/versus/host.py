@@ -2,7 +2,8 @@
 """Live migration on this machine's own KVM, over the loopback of a private network namespace.
 
 Needs root and no lab. $GIB selects the guest sizes. The guest holds 450 MiB of random data for
-each GiB. The limit is one AES-128-GCM pass and one copy on one core.
+each GiB. The limit is one AES-128-GCM pass and one copy on one core. $CONGESTION selects the TCP
+congestion control of both programs; the default is Debian's, cubic, whatever this machine uses.
 """
 import ctypes
 import itertools
@@ -110,6 +111,8 @@ def measure(runs: int) -> list[dict[str, Any]]:
     if ctypes.CDLL(None).unshare(CLONE_NEWNET):
         raise StoryError("needs root")
     run("ip link set lo up".split())
+    congestion = os.environ.get("CONGESTION", "cubic")
+    run([*"ip route replace local 127.0.0.1 dev lo table local congctl".split(), congestion])
     with tempfile.TemporaryDirectory() as top:
         os.chmod(top, 0o711)
         runpy.run_path(f"{LAB}/../contract/vmm/certificates.py")["certificates"](top)
