@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Planted bugs for tests/sim/protect. The shipped objects contain nothing of them. */
+/* Planted bugs for simulators and models. The shipped objects contain nothing of them. */
 #ifndef CL_TRACK_MUTANT_H
 #define CL_TRACK_MUTANT_H
 

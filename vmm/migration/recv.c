@@ -17,6 +17,7 @@
 
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
+#include "common/track/mutant.h"
 #include "vmm/migration/demand.h"
 #include "vmm/migration/explain.h"
 #include "vmm/migration/loan.h"
@@ -165,7 +166,7 @@ static int run_allocate(struct receiver *rc, uint64_t page, uint64_t end)
 		bool fresh = false;
 
 		for (; page < end && page < reg->first_page + reg->pages; page++) {
-			fresh |= !(rc->seen[page / 64] >> (page % 64) & 1);
+			fresh |= !(rc->seen[page / 64] >> (page % 64) & 1) && !CL_MUTANT(3);
 			rc->seen[page / 64] |= 1ull << (page % 64);
 		}
 		if (fresh && madvise(reg->host + (first - reg->first_page) * VMM_STREAM_PAGE_BYTES,
@@ -181,7 +182,7 @@ static int take_list(struct receiver *rc, const struct vmm_section *sec)
 	int r;
 
 	if (!sec->len_bytes)
-		return vmm_loan_wait(&rc->loan, 0);
+		return CL_MUTANT(2) ? 0 : vmm_loan_wait(&rc->loan, 0);
 	r = vmm_page_list_decode(&list, rc->payload, sec->len_bytes, rc->m->pages);
 	if (r)
 		return bad(rc, r == -ERANGE ? "pages outside of the VM's memory" : "a page list is malformed");
@@ -339,7 +340,7 @@ static int receive(struct receiver *rc, char **ret_error)
 			r = bad(rc, "data after END");
 	}
 	/* No other process may write the memory once it is verified and the devices have read it. */
-	r = r ? r : vmm_loan_end(&rc->loan);
+	r = r || CL_MUTANT(4) ? r : vmm_loan_end(&rc->loan);
 	if (rc->loan.why)
 		vmm_mig_explain(ret_error, "%s", rc->loan.why);
 	else if (r == -EBADMSG)

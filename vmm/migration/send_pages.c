@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "common/cl_time.h"
+#include "common/track/mutant.h"
 
 /* Pages whose log is cleared at once: each clear stops all vCPUs for a moment. */
 #define CLEAR_PAGES	   262144u
@@ -126,7 +127,7 @@ static int sample(struct sender *s)
 int vmm_sender_dirty_fetch(struct sender *s)
 {
 	s->sample_ns = 0;
-	for (size_t w = 0; s->sampled && w < vmm_mig_words(s->m->pages); w++)
+	for (size_t w = 0; s->sampled && !CL_MUTANT(5) && w < vmm_mig_words(s->m->pages); w++)
 		s->dirty[w] |= s->sampled[w];
 	free(s->sampled);
 	s->sampled = NULL;
@@ -207,7 +208,8 @@ static int lists_end(struct sender *s)
 {
 	int r = list_flush(s);
 
-	r = r ? r : vmm_sender_section(s, VMM_SECTION_RAM, VMM_RAM_LENT, NULL, 0);
+	if (!r && !CL_MUTANT(1))
+		r = vmm_sender_section(s, VMM_SECTION_RAM, VMM_RAM_LENT, NULL, 0);
 	return r ? r : vmm_loan_wait(&s->loan, 0);
 }
 

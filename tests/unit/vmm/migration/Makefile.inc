@@ -15,8 +15,8 @@ migration_move_test_SOURCES = %D%/move_test.c
 migration_move_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
 migration_move_test_LDADD = $(VMM_MIGRATION_LIBS) $(COMMON_LIBS) $(CUNIT_LIBS) -lpthread
 
-migration_loan_test_SOURCES = %D%/loan_test.c
-migration_loan_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS)
+migration_loan_test_SOURCES = %D%/loan_test.c vmm/migration/send_pages.c vmm/migration/recv.c
+migration_loan_test_CFLAGS = $(AM_CFLAGS) -DHF_MUTANTS $(CUNIT_CFLAGS)
 migration_loan_test_LDADD = $(migration_move_test_LDADD)
 
 migration_memfd_test_SOURCES = %D%/memfd_test.c

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "common/cl_tcp.h"
+#include "common/track/mutant.h"
 #include "tests/unit/unit.h"
 #include "vmm/migration/memfd.h"
 #include "vmm/migration/recv.h"
@@ -25,7 +26,12 @@
 #define FREED_FIRST  128u /* the balloon takes 64 pages from here */
 #define IDLE_MS	     10
 #define LISTS	     64u
+#define TRIES	     50u /* on a busy machine, the model may write before both vmms wait */
+#define SAMPLED_BPS  (PAGES * PAGE * 10 / 31) /* stretches the first pass to over 3 s */
 
+int core_mutant;
+
+enum fault { NONE, STALE_PAGE, UNALLOCATED_PAGE, LOADED_WHILE_LENT };
 enum { SOURCE, TARGET };
 enum { VMM, TUNNEL };
 
@@ -42,7 +48,7 @@ static struct {
 	uint8_t *snapshots[LISTS];
 	unsigned written, fetches;
 	atomic_bool returned;
-	bool unallocated;
+	bool unallocated, loaded_while_lent;
 } model;
 
 static void reply(unsigned side, uint32_t kind, uint32_t value)
@@ -189,7 +195,8 @@ static uint64_t clock_read_ns(void *arg)
 
 static int load(void *arg, const struct vmm_mig_state *state, char **ret_error)
 {
-	return model.returned ? 0 : -1;
+	model.loaded_while_lent = !model.returned;
+	return 0;
 }
 
 static bool yes(void *arg)
@@ -244,7 +251,7 @@ static void *target_main(void *arg)
 	return NULL;
 }
 
-static void migrate(uint64_t bandwidth_bps, uint32_t rounds)
+static enum fault migrate(uint64_t bandwidth_bps, uint32_t rounds)
 {
 	static const atomic_bool cancel;
 	const struct vmm_send_hooks hooks = { NULL, progress, yes, yes, progress, &cancel };
@@ -271,24 +278,48 @@ static void migrate(uint64_t bandwidth_bps, uint32_t rounds)
 	close(link.fd);
 	pthread_join(target, NULL);
 	pthread_join(tunnels, NULL);
-	CU_ASSERT_EQUAL(memcmp(sides[SOURCE].ram, sides[TARGET].ram, PAGES * PAGE), 0);
-	CU_ASSERT_FALSE(model.unallocated);
 	CU_ASSERT_EQUAL(sent.lent_pages, sent.data_pages - VMM_BLOCK_PAGES);
 	CU_ASSERT_EQUAL(sent.sent_bytes, received.received_bytes);
+	if (model.loaded_while_lent)
+		return LOADED_WHILE_LENT;
+	if (model.unallocated)
+		return UNALLOCATED_PAGE;
+	return memcmp(sides[SOURCE].ram, sides[TARGET].ram, PAGES * PAGE) ? STALE_PAGE : NONE;
 }
 
 static void newest_content_wins(void)
 {
-	migrate(0, 1);
-	migrate(0, 2);
+	CU_ASSERT_EQUAL(migrate(0, 1), NONE);
+	CU_ASSERT_EQUAL(migrate(0, 2), NONE);
 }
 
-/* The limit stretches the first pass to over 3 s.  The switch-over fetches twice. */
+/* The switch-over fetches twice. */
 static void sample_loses_no_write(void)
 {
-	migrate(PAGES * PAGE * 10 / 31, 1);
+	CU_ASSERT_EQUAL(migrate(SAMPLED_BPS, 1), NONE);
 	CU_ASSERT_EQUAL(model.fetches, 4);
 }
 
+static bool is_caught(int mutant, uint64_t bandwidth_bps, enum fault expected)
+{
+	bool caught = false;
+
+	core_mutant = mutant;
+	for (unsigned i = 0; i < TRIES && !caught; i++)
+		caught = migrate(bandwidth_bps, 1) == expected;
+	core_mutant = 0;
+	return caught;
+}
+
+static void planted_bugs(void)
+{
+	CU_ASSERT(is_caught(1, 0, STALE_PAGE)); /* the source sends no barrier */
+	CU_ASSERT(is_caught(2, 0, STALE_PAGE)); /* the destination ignores the barrier */
+	CU_ASSERT(is_caught(3, 0, UNALLOCATED_PAGE));
+	CU_ASSERT(is_caught(4, 0, LOADED_WHILE_LENT));
+	CU_ASSERT(is_caught(5, SAMPLED_BPS, STALE_PAGE)); /* the sample's pages are forgotten */
+}
+
 UNIT_MAIN("migration loan", { "the newest content wins", newest_content_wins },
-	  { "the sample loses no write", sample_loses_no_write })
+	  { "the sample loses no write", sample_loses_no_write },
+	  { "planted bugs are caught", planted_bugs })
