@@ -59,7 +59,7 @@ check_PROGRAMS += tests/sim/protect/simulator
 TESTS += tests/sim/protect/simulator
 tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protect/main.c \
 	tests/sim/protect/cd.c tests/sim/protect/history.c tests/sim/protect/data.c tests/sim/protect/primary.c tests/sim/protect/primary.h \
-	tests/sim/protect/simulator.h tests/sim/protect/sites.c tests/sim/protect/volume.c \
+	tests/sim/protect/simulator.h tests/sim/protect/site_flow.h tests/sim/protect/sites.c tests/sim/protect/volume.c \
 	tests/sim/protect/volume.h common/track/layout.c vmm/track/capture.c vmm/track/feed.c \
 	vmm/track/heat.c vmm/track/map.c clusterd/core/protect/gate.c clusterd/core/protect/sites.c \
 	clusterd/core/protect/records.c clusterd/core/protect/renaming.c clusterd/core/protect/promote.c \

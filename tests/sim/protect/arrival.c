@@ -6,10 +6,8 @@
 #include "clusterd/core/core.h"
 #include "clusterd/core/timing.h"
 #include "tests/sim/protect/simulator.h"
+#include "tests/sim/protect/site_flow.h"
 #include "tests/sim/protect/volume.h"
-
-#define st (*site) /* the helpers then act on the site that was entered */
-#include "tests/unit/clusterd/core_flow.h"
 
 #define NODES 3u
 
@@ -30,18 +28,6 @@ static struct world {
 static const struct core_vm *vm_at(unsigned at)
 {
 	return core_vm_find(site = &sites[at], "db", NULL);
-}
-
-static struct core_command *action(unsigned at, uint8_t what, uint8_t kind)
-{
-	const struct core_protect *have = core_protect_find(site = &sites[at], kind, "db", NULL);
-	struct core_command *cmd = flow_cmd(CORE_CMD_PROTECT, "db");
-
-	core_protect_init(&cmd->protect, kind, "db", "peer");
-	if (have)
-		cmd->protect = *have;
-	cmd->level = what;
-	return cmd;
 }
 
 static bool command(unsigned at, uint8_t kind)

@@ -3,10 +3,8 @@
 #include "clusterd/core/core.h"
 #include "clusterd/core/timing.h"
 #include "tests/sim/protect/simulator.h"
+#include "tests/sim/protect/site_flow.h"
 #include "tests/sim/protect/volume.h"
-
-#define st (*site) /* the helpers then act on the site that was entered */
-#include "tests/unit/clusterd/core_flow.h"
 
 struct core_state sites[2];
 static struct world {
@@ -19,23 +17,6 @@ static struct world {
 	unsigned owner;
 	bool split; /* a forced failover, while the primary runs */
 } w;
-
-static const struct core_protect *record(unsigned at, uint8_t kind)
-{
-	return core_protect_find(site = &sites[at], kind, "db", NULL);
-}
-
-static struct core_command *action(unsigned at, uint8_t what, uint8_t kind)
-{
-	const struct core_protect *have = record(at, kind);
-	struct core_command *cmd = flow_cmd(CORE_CMD_PROTECT, "db");
-
-	core_protect_init(&cmd->protect, kind, "db", "peer");
-	if (have)
-		cmd->protect = *have;
-	cmd->level = what;
-	return cmd;
-}
 
 static bool runs(unsigned at)
 {
