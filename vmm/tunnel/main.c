@@ -31,6 +31,7 @@
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "common/cl_tcp.h"
+#include "common/cl_time.h"
 #include "common/cl_tls.h"
 #include "common/cl_types.h"
 #include "config.h"
@@ -63,7 +64,7 @@ struct tunnel {
 	struct vmm_pages pages;
 	struct vmm_greeting layout; /* count and mode */
 	unsigned accepted;
-	int over_fd; /* eventfd: one direction, or the loan, has ended */
+	int over_fd; /* eventfd: one direction has ended */
 };
 
 static int usage(FILE *to, int status)
@@ -448,6 +449,7 @@ static void *down_main(void *arg)
 	return NULL;
 }
 
+/* The stream continues when the loan has ended, or when there is none. */
 static void *pages_main(void *arg)
 {
 	struct tunnel *t = arg;
@@ -461,7 +463,6 @@ static void *pages_main(void *arg)
 	if (p->plain_bytes)
 		cl_notice("sent %llu bytes of guest memory as %llu, %s", (unsigned long long)p->plain_bytes,
 			  (unsigned long long)p->wire_bytes, p->clear ? "unencrypted" : "encrypted");
-	over(t);
 	return NULL;
 }
 
@@ -489,6 +490,7 @@ static void carry(struct tunnel *t)
 	struct pollfd p[2] = { { .fd = t->stripes.stream_fd }, { .fd = t->over_fd, .events = POLLIN } };
 	pthread_t up, down, pages;
 	uint64_t n, ended = 0;
+	struct timespec limit;
 
 	if (pthread_create(&up, NULL, up_main, t) || pthread_create(&down, NULL, down_main, t) || pthread_create(&pages, NULL, pages_main, t)) {
 		cl_error("cannot create a thread: %s", strerror(EAGAIN));
@@ -497,9 +499,13 @@ static void carry(struct tunnel *t)
 	while (poll(p, 2, -1) < 0 && errno == EINTR)
 		;
 	/* One side is gone.  The other has DRAIN_MS, so that a stalled network does not hold us up. */
-	while (ended < 3 && poll(&p[1], 1, DRAIN_MS) > 0)
+	while (ended < 2 && poll(&p[1], 1, DRAIN_MS) > 0)
 		if (read(t->over_fd, &n, sizeof(n)) == sizeof(n))
 			ended += n;
+	/* down_main() has stopped the loan, whose last line belongs in the log. */
+	limit = cl_clock_after(CLOCK_MONOTONIC, DRAIN_MS * 1000000ull);
+	if (ended == 2)
+		(void)pthread_clockjoin_np(pages, NULL, CLOCK_MONOTONIC, &limit);
 }
 
 int main(int argc, char **argv)

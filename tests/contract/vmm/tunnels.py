@@ -13,6 +13,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 
 sys.dont_write_bytecode = True
 from certificates import certificates  # noqa: E402
@@ -21,6 +22,7 @@ from lender import ACCEPTED, FAILED, PAGE, RETURNED, Relay, memory, read_only, t
 BUILD = os.environ.get("top_builddir") or f"{os.path.dirname(__file__)}/../../../build"
 TUNNEL = f"{BUILD}/vmm/tunnel/vmm-tunnel"
 PAGES = 8300  # more than a tunnel maps at once
+DRAIN_S = 5  # after which a tunnel that is ending exits
 DATA = (os.urandom(PAGE // 2) * 2 + os.urandom(PAGE)) * 50 + os.urandom(41 * PAGE) * 200
 LISTS = [[(0, 200)], [(300 + 3 * n, 2) for n in range(256)], [(2000, 1)],
          [(3000, 64), (8160, 140)], [(1500, 30), (1600, 100)]]
@@ -119,6 +121,26 @@ def bad_memory(top):
         assert target.end() == (RETURNED, 0) and received.read(64 * PAGE) == DATA[:64 * PAGE]
 
 
+@contextlib.contextmanager
+def stream_outlives_loan(top):
+    """The loan is not offered, not taken, refused or over. The other tests run meanwhile."""
+    with contextlib.ExitStack() as stack:
+        pairs = [stack.enter_context(pair(top, options))[:2]
+                 for options in (["--clear"], [], [], [])]
+        for side in pairs[1]:
+            side.channel.close()
+        assert all(side.lend(memory(0))[0] == FAILED for side in pairs[2])
+        lend(*pairs[3])
+        assert all(side.end()[0] == RETURNED for side in pairs[3])
+        end = time.monotonic() + DRAIN_S + 1
+        yield
+        time.sleep(max(0, end - time.monotonic()))
+        for source, target in pairs:
+            source.stream.sendall(b"y")
+            assert target.stream.recv(1) == b"y"
+    print("ok: stream_outlives_loan")
+
+
 def main():
     if os.geteuid() or not all(map(shutil.which, ("openssl", "unshare", "ip"))):
         print("skipped: needs root, openssl, unshare and ip")
@@ -128,9 +150,10 @@ def main():
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     with tempfile.TemporaryDirectory() as top:
         certificates(top)
-        for test in copies, clear_needs_consent, bad_frames, bad_lists, bad_memory:
-            test(top)
-            print(f"ok: {test.__name__}", flush=True)
+        with stream_outlives_loan(top):
+            for test in copies, clear_needs_consent, bad_frames, bad_lists, bad_memory:
+                test(top)
+                print(f"ok: {test.__name__}", flush=True)
     return 0
 
 

@@ -34,6 +34,7 @@ class World:
         self.at, self.owner = {"a": "n1", "b": "n2"}, "n1"
         self.generation, self.boot = {"a": 1, "b": 1}, {"a": "a0", "b": "b0"}
         self.events, self.pids, self.new, self.level = [], {}, set(), 9
+        self.old_level = self.level
         self.v5 = set()  # the VMs of that machine type
         self.updates, self.new_vmm = updates, set()
 
@@ -157,7 +158,7 @@ class Cluster(cluster.Cluster):
         return {"exit": 0, "text": "", "address": "", "token": "", "quorate": True, "votes": {"total": 3, "expected": 3},
                 "vms": vms, "vm": next((v for v in vms if v["name"] == args[-1]), None), "level": w.level,
                 "volumes": [{"name": "vol1", "state": "active", "owner": w.owner, "term": 1, "attached": list(w.state)}],
-                "nodes": {n: 10 if (n, "csvd") in w.new else 9 for n in w.state} if verb == ("cluster", "level") else
+                "nodes": {n: 10 if (n, "csvd") in w.new else w.old_level for n in w.state} if verb == ("cluster", "level") else
                 [{"name": n, "state": s, "pr_key": w.keys[n]} for n, s in w.state.items()]}
 
 
@@ -238,8 +239,12 @@ with tempfile.TemporaryDirectory() as empty:
     tale, error = play(World(), short.Short, brief)
     check("the short story comes to its end", error is None and len(tale.rows) == len(short.STEPS), error)
     check("it judges the disk after the power cut", "acknowledged" in tale.rows[-1]["verified"][-1], tale.rows[-1])
-    for live in (True, False):
-        tale, error = play(World(live_works=live), upgrade.Upgrade, upgrade.STEPS)
+    error = play(World(live_works=False), upgrade.Upgrade, upgrade.STEPS)[1]
+    check("the latest release must migrate live", "no live migration from old to new" in str(error), error)
+    for live, level in (True, 9), (False, 8):
+        world = World(live_works=live)
+        world.level = world.old_level = level
+        tale, error = play(world, upgrade.Upgrade, upgrade.STEPS)
         check("upgrade comes to its end", error is None, error)
         check("it says how the VM moved", tale.how == dict.fromkeys(("old to new", "new to old"), "live" if live else "quick"), tale.how)
     tale, error = play(World(forgetful=True), upgrade.Upgrade, upgrade.STEPS)
