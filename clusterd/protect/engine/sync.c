@@ -156,7 +156,7 @@ static int cut_take(struct pr_sync *s, const struct cl_record *record)
 		return 0;
 	if (s->defers_discards && CL_MUTANT(747))
 		pr_ranges_clear(&s->discarded);
-	if (is_drained(s) && !(s->defers_discards && s->discarded.blocks)) {
+	if (is_drained(s) && !(s->defers_discards && s->discarded.blocks && !CL_MUTANT(748))) {
 		s->position.epoch = s->discarded.blocks ? s->pass_epoch : record->offset;
 		s->position.constants = s->constants;
 		s->pass_epoch = record->offset;

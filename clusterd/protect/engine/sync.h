@@ -27,9 +27,9 @@ struct pr_sync {
 	int (*to_feed)(struct pr_sync *s, const struct cl_record *record);
 	int (*to_copy)(struct pr_sync *s, const struct cl_record *record);
 	unsigned throttle_after; /* so many passes; 0: the guest never waits */
-	bool defers_cds;      /* the copy knows pr_cd_is_incomplete(); set before pr_sync_init() */
-	bool defers_discards; /* a paused guest's vmm serves no reads, and a cut would wait for them
-			       */
+	bool defers_cds; /* the copy knows pr_cd_is_incomplete(); set before pr_sync_init() */
+	/* A paused guest's vmm serves no reads, and a cut would wait for them. */
+	bool defers_discards;
 	uint64_t seed;
 	struct pr_ranges todo;
 

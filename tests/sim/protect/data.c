@@ -223,8 +223,14 @@ static void sender_step(void)
 	sender.defers_discards = !w.calm && w.now_ms / 20000 % 4 == 1; /* a planned failover */
 	if (pr_stream_next(&back.stream, &record) > 0)
 		expect(pr_sync_hashes(&sender, &record) == 0, pr_error);
-	if (forth.len - forth.at < LINK_BYTES && pr_stream_next(&feed.stream, &record) > 0)
+	if (forth.len - forth.at < LINK_BYTES && pr_stream_next(&feed.stream, &record) > 0) {
+		const bool may_be_paused = sender.defers_discards && record.kind == CL_RECORD_CUT &&
+					   pr_sync_only_streams(&sender);
+
 		expect(pr_sync_from_feed(&sender, &record) == 0, pr_error);
+		expect(!may_be_paused || !sender.todo.blocks,
+		       "a cut needs reads from a paused guest's vmm");
+	}
 	pr_sync_run(&sender);
 	if (pr_sync_may_cut(&sender) && !pick(15))
 		pr_sync_cut(&sender);
