@@ -7,6 +7,7 @@ With the directory of a release (tests/compat/build-release): migration from and
 import os
 import pathlib
 import re
+import socket
 import subprocess
 import sys
 
@@ -89,6 +90,15 @@ class Lending(moves.Test):
         figures = self.commit(a, self.incoming("layout", added_mib=128, **machine), streams=2)
         need(0 < figures["lent_pages"] <= figures["data_pages"] - 64, "the display is not lent")
 
+    def paged(self):
+        """A copy of the memfd would miss the pages that are in the paging file."""
+        a = self.started("paged", balloon=True, paged_mib=16, paging_dir=self.top)
+        wait("the guest runs", lambda: a.state() == "running")
+        ours, theirs = socket.socketpair()
+        with ours:
+            self.refused("ENOMEM", "the transfer of a paged VM", lambda: a.control.call(
+                "transfer", fd=theirs.detach(), generation=a.control.call("status")["generation"]))
+
     def release(self, old):
         programs(old, old)
         a = self.started("old")
@@ -121,6 +131,7 @@ class Lending(moves.Test):
         self.damaged(a)
         self.escalation(a)
         moves.check_output("over all migrations", *(vm.said for vm in self.vms))
+        self.paged()
         with moves.Volume(f"{self.top}/slots") as volume:  # a VM with slots needs a csvd
             volume.serve()
             self.layout()
