@@ -101,6 +101,8 @@ static void do_migrate(struct cl_ctl_request req)
 	copy_until_ms = copy_from_ms + (access(slow, F_OK) == 0 ? 10000 : 100 + (uint64_t)(rand() % 1500));
 	state_set("migrating", "told to migrate");
 	cl_ctl_reply(server, req, NULL);
+	cl_ctl_event(server, json_pack("{s:s s:I s:i s:i}", "event", "migration-progress", "bandwidth_bps", (json_int_t)1000 * COPY_BPMS,
+				       "est_downtime_ms", 450, "throttle_pct", 30));
 }
 
 static void do_resume(struct cl_ctl_request req, const json_t *msg)

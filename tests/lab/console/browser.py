@@ -244,7 +244,8 @@ def migrate(p):
     p.shot("migrate-plan")
     p.progress(lambda: p.press("Migrate", "dialog"))
     if p.o.quick:  # copies take their time there, though there is no memory
-        p.says("MiB left, ")
+        p.until("the page shows what is left, and the estimate",
+                lambda: "MiB left, " in (text := p.text()) and "downtime now 450 ms, throttled by 30 %" in text)
     p.shots("migrate")
     p.until(f"the VM is on {to}", lambda: p.d.find_element(By.CSS_SELECTOR, ".facts dd a[href^='#/node/']").text == to
             and p.d.find_element(By.CSS_SELECTOR, ".title .state").text == "running", 300)
