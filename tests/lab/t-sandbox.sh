@@ -39,7 +39,11 @@ moved() { # moved TO OPTION...: and it goes on
 }
 no_tunnel() { [ "$(on n1 sh -c 'pgrep -x vmm-tunnel; echo none')$(on n2 sh -c 'pgrep -x vmm-tunnel; echo none')" = nonenone ]; }
 moved n2 --live
-moved n1 --live
+tunnel_limit() { on "$1" sh -c 'cat "/sys/fs/cgroup$(cut -d: -f3 "/proc/$(pgrep -nx vmm-tunnel)/cgroup")/memory.max"' | grep -x $((512 << 20)); }
+ctl n1 cluster set --migration-mbps 1 || fail "cluster set"
+moved n1 --live &
+for node in n1 n2; do wait_for 120 "the tunnel on $node has a memory limit" tunnel_limit $node; done
+wait $! && ctl n1 cluster set --migration-mbps 0 || fail "the slow migration"
 moved n2 --quick
 prints_nothing "no saved VM is left" on n2 ls /clusterstorage/vol1/.holdfast/save
 old=$(on n2 pgrep -x csvd)
