@@ -109,4 +109,7 @@ def kernel_options(accel, khz):
         return ""
     # norandmaps: code that is at another address in each process is translated anew for each. A program's start took
     # three to five times the processor time.
-    return "norandmaps tsc=reliable" + (f" tsc_early_khz={khz}" if khz else "")
+    # While corosync synchronises a ring, its main thread spins at real-time priority. On one CPU that starves knet's threads
+    # and ksoftirqd, the links go down, and the next ring begins. Short turns stand in for a server's other CPUs.
+    turns = " ".join(f"sysctl.kernel.sched_{setting}" for setting in ("rr_timeslice_ms=4", "rt_runtime_us=16000", "rt_period_us=24000"))
+    return f"{turns} norandmaps tsc=reliable" + (f" tsc_early_khz={khz}" if khz else "")
