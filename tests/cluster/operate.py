@@ -191,7 +191,8 @@ def ran(world):
 
 
 def boots(world, over):
-    """Boots each node that asks for it, until over()."""
+    """Boots each node that asks for it, until over(). Gives those nodes."""
+    booted = []
     while not over():
         for node in world.nodes:
             asked = f"{world.shared}/reboot.{node.name}"
@@ -199,7 +200,9 @@ def boots(world, over):
                 os.unlink(asked)
                 node.power_off()
                 node.boot()
+                booted.append(node)
         time.sleep(0.2)
+    return booted
 
 
 def update(world):
@@ -237,8 +240,9 @@ def update(world):
     before = {node["name"]: node["incarnation"] for node in n1.ctl("status")[1]["nodes"]}
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         run = pool.submit(n1.ctl, "cluster", "update", "--command", COMMAND, "--reboot", "always", timeout=400)
-        boots(world, run.done)
+        booted = boots(world, run.done)
         print(f"ok: {run.result()}")
+    wait_for("n1 asks for its reboot", 100, lambda: n1 in booted or os.path.exists(f"{world.shared}/reboot.n1"))
     boots(world, lambda: not os.path.exists(f"{world.shared}/reboot.n1"))
     wait_for("n1 is back", 100, lambda: "nodes" in n1.ctl("status")[1])
     status, answer = n1.ctl("cluster", "update", "--resume", timeout=200)
