@@ -4,6 +4,7 @@
 
 STEPS="harmless power_cut" selects steps, and TRIES=100 repeats each harmless fault.
 FAULTS is a regular expression that selects among those faults.
+STEADY_S=3600 makes the step `steady` last an hour.
 """
 import contextlib
 import os
@@ -186,6 +187,24 @@ def harmless(world):
           frozen == hurries == 0)
 
 
+def steady(world):
+    """Neither lease expires. An expiry of the long one is an event."""
+    def counts():
+        return (total(world, "frozen_ms"), total(world, "hurries"),
+                sum(len(node.events(new="frozen")) for node in world.nodes))
+    set_mode(world, "on")
+    before, began, loads = counts(), time.monotonic(), []
+    with undisturbed("bursts of load: no fence and no reboot", world.nodes):
+        while time.monotonic() - began < int(os.environ.get("STEADY_S", 1)):
+            load()
+            time.sleep(8)
+            loads.append(os.getloadavg()[0])
+    frozen, hurries, freezes = (now - then for now, then in zip(counts(), before))
+    check(f"in {time.monotonic() - began:.0f} s at a load of {sum(loads) / len(loads):.0f}: "
+          f"frozen for {frozen} ms, {freezes} freeze events, {hurries} hurries",
+          frozen == hurries == freezes == 0)
+
+
 def pulsed_fails(world):
     node = world.nodes[1]
     set_mode(world, "observe")
@@ -286,7 +305,7 @@ def with_bmc(world):
     check("a host whose BMC reports off is suspected", "SUSPECTED" in reasons, reasons)
 
 
-STEPS = (observe, harmless, pulsed_fails, power_cut, bystander, shared_corosync, with_bmc)
+STEPS = (observe, harmless, steady, pulsed_fails, power_cut, bystander, shared_corosync, with_bmc)
 
 
 def story(world):
