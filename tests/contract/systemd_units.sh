@@ -36,6 +36,12 @@ export XDG_RUNTIME_DIR=/run/user HOME=/run/user
 cp /usr/bin/systemctl /run/test/real
 cat >/run/test/systemctl <<'END'
 #!/bin/sh
+# A simple unit is active between its fork and its exec. This start returns when the exec has failed.
+if [ "$*" = "start -- nothing" ]; then
+	/run/test/real --user "$@" || exit
+	until /run/test/real --user --quiet is-failed nothing; do sleep 0.05; done
+	exit 0
+fi
 exec /run/test/real --user "$@"
 END
 chmod 755 /run/test/systemctl
