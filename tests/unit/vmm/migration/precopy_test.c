@@ -128,7 +128,8 @@ static void the_commit_counts(void)
 
 	CU_ASSERT_EQUAL(vmm_precopy_round(&p, 25 * MB, 250000, 25 * MB), VMM_PRECOPY_AGAIN);
 	CU_ASSERT(p.est_downtime_us > 340000 && p.est_downtime_us < 360000);
-	CU_ASSERT_EQUAL(vmm_precopy_round(&p, 5 * MB, 50000, 3 * MB), VMM_PRECOPY_SWITCH);
+	p.throttle_pct = 0;
+	CU_ASSERT_EQUAL(vmm_precopy_round(&p, 25 * MB, 250000, 15 * MB), VMM_PRECOPY_SWITCH);
 	/* Nothing would shorten the pause in these two. */
 	plain.no_throttle = true;
 	CU_ASSERT_EQUAL(vmm_precopy_round(&plain, 25 * MB, 250000, 25 * MB), VMM_PRECOPY_SWITCH);
