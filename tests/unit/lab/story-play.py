@@ -226,6 +226,12 @@ def check(what, ok, seen=""):
 
 with tempfile.TemporaryDirectory() as empty:
     story.SOURCE = upgrade.SOURCE = empty
+    places = []
+    for name in "one", "two":
+        os.environ["LAB_NAME"] = name
+        tale = upgrade.Upgrade(types.SimpleNamespace(build="."))
+        places += [tale.work, tale.stage, tale.new]
+    check("two labs share no directory", len(set(places)) == len(places), places)
     tale, error = play(World(), story.Story, survive.STEPS)
     check("survive comes to its end", error is None, error)
     moved = {k: (tale.figures.get(k) or {}).get("sent_bytes") for k in ("live_migration", "quick_migration")}

@@ -36,9 +36,10 @@ class Story:
         self.options = options
         self.build = os.path.abspath(options.build)
         self.packages = getattr(options, "packages", None)
-        self.stage = os.path.join(SOURCE, "build", "lab", "stage")
         self.logs = os.path.join(SOURCE, "build", "logs", "survive")
-        self.work = os.path.join(SOURCE, "build", "survive")
+        # One for each lab: a story replaces its stage and its acknowledgements while other labs use theirs.
+        self.work = os.path.join(SOURCE, "build", "stories", os.environ.get("LAB_NAME") or "holdfast")
+        self.stage = os.path.join(self.work, "stage")
         os.makedirs(self.work, exist_ok=True)
         self.lab = Lab()
         self.node_names = ["n1", "n2", "n3"]
