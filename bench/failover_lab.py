@@ -154,7 +154,7 @@ class Cluster:
         self.sh("on n1 cibadmin --replace -o resources --xml-pipe", f"<resources>{resources}</resources>")
         if way == "bmc":  # nobody registers n3 any more; an unfencing that is still under way would reserve the LUN again
             self.sh("on n1 crm_resource --wait")
-            self.sh(f"on n1 sh -c 'sg_persist -n -o -I -S 1 {self.lun} && sg_persist -n -o -C -K 1 {self.lun}'")
+            self.sh(f"sg_persist_on n1 -o -I -S 1 {self.lun} && sg_persist_on n1 -o -C -K 1 {self.lun}")
 
     def gather(self):
         """Brings all guests to n3.  The boot ids of those that were waited for."""

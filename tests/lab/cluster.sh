@@ -140,7 +140,7 @@ cluster_make() {  # cluster_make NODE...: create on the first, the others join; 
 
 node_field() { ctl n1 node list --json | jq -r --arg n "$1" ".nodes[] | select(.name == \$n) | .$2"; }  # node_field NODE MEMBER
 key_remover() {  # key_remover NODE OTHER: prints the command by which a stranger on OTHER removes NODE's key from the first LUN
-	echo "sg_persist -n --out --preempt --prout-type=8 --param-rk=$(node_field "$2" pr_key) --param-sark=$(node_field "$1" pr_key)" \
+	echo "sg_persist_on $2 --out --preempt --prout-type=8 --param-rk=$(node_field "$2" pr_key) --param-sark=$(node_field "$1" pr_key)" \
 		"$(lab status --json | jq -r '.luns[0].device')"
 }
 dies_without_key() {  # the node, not n1, loses its power; its key is gone before it can be fenced
@@ -149,7 +149,7 @@ dies_without_key() {  # the node, not n1, loses its power; its key is gone befor
 	# The key goes first: a slow power-off would let the cluster fence the node. While corosync answers nobody fences,
 	# and the stopped daemons cannot report the lost key.
 	on "$1" sh -c 'kill -STOP $(pidof clusterd csvd)' || fail "the daemons of $1 cannot be stopped"
-	on n1 sh -c "$remove" || fail "sg_persist: status $?; $1 is $(node_state n1 "$1")"
+	$remove || fail "sg_persist: status $?; $1 is $(node_state n1 "$1")"
 	lab power-off "$1" || fail "power-off"
 }
 

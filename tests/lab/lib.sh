@@ -33,6 +33,17 @@ on() {
 push() {  # push NODE SOURCE TARGET: a file, as `lab push` does
 	on "$1" sh -c 'cat > "$0" && chmod "$1" "$0"' "$3" "$(stat -c %a "$2")" < "$2"
 }
+# sg_persist_on NODE ARGUMENT...: every fence resets the LUN, so the next command of each other node gets a unit attention
+# and is not executed. The kernel repeats such a command; sg_persist exits with 6.
+sg_persist_on() {
+	local status _
+	for _ in 1 2 3 4 5; do
+		on "$1" sg_persist -n "${@:2}"
+		status=$?
+		[ $status = 6 ] || break
+	done
+	return $status
+}
 guest_push() {  # guest_push NODE FOLDER: vmlinuz and initrd of the test guest in $W; Linux's kernel is there, and large
 	if tiny_guest; then push "$1" "$W/vmlinuz" "$2/vmlinuz"; else on "$1" cp /lab-boot/vmlinuz-guest "$2/vmlinuz"; fi &&
 		# on the disk, not in memory: the node may lose its power

@@ -68,7 +68,8 @@ cluster_heal
 recovered
 
 say "a stranger removes the key of the VM's node"
-on "$other" sh -c "$(key_remover "$at" "$other")" || fail "sg_persist"
+remove=$(key_remover "$at" "$other")
+$remove || fail "sg_persist"
 wait_for 400 "the VM boots anew" booted_anew
 recovered
 
@@ -77,5 +78,5 @@ on san sh -c 'rm /var/target/pr/aptpl_* && sync' || fail "the target had kept no
 lab power-off san && lab power-on san || fail "power"
 wait_for 400 "the VM boots anew" booted_anew
 recovered
-is 3 "$(on n1 sg_persist -n --in --read-keys "$DEVICE" | grep -c '^ *0x')" "each node has a key again"
-on n1 sg_persist -n --in --read-reservation "$DEVICE" | grep "Exclusive Access, all registrants" || fail "the LUN is not reserved"
+is 3 "$(sg_persist_on n1 --in --read-keys "$DEVICE" | grep -c '^ *0x')" "each node has a key again"
+sg_persist_on n1 --in --read-reservation "$DEVICE" | grep "Exclusive Access, all registrants" || fail "the LUN is not reserved"

@@ -46,13 +46,13 @@ cmp "$data" "$data.back" || fail "push and pull change a file"
 say "ok: push and pull"
 
 dev=$(on n1 sh -c 'ls /dev/disk/by-id/wwn-* | head -n 1')
-on n1 sh -c "sg_persist -n --out --register-ignore --param-sark=abc1 --param-aptpl $dev &&
-	sg_persist -n --out --reserve --param-rk=abc1 --prout-type=8 $dev" || fail "reserving"
+sg_persist_on n1 --out --register-ignore --param-sark=abc1 --param-aptpl "$dev" &&
+	sg_persist_on n1 --out --reserve --param-rk=abc1 --prout-type=8 "$dev" || fail "reserving"
 lab power-off san || fail "SAN power-off"
 lab power-on san || fail "SAN power-on"
-reserved() { on n1 sg_persist -n -r "$dev" | grep -q 'Exclusive Access, all registrants'; }
+reserved() { sg_persist_on n1 -r "$dev" | grep -q 'Exclusive Access, all registrants'; }
 wait_for 120 "the reservation outlives the SAN's power cut" reserved
-on n1 sg_persist -n -k "$dev" | grep -q 0xabc1 || fail "the registration is gone"
+sg_persist_on n1 -k "$dev" | grep -q 0xabc1 || fail "the registration is gone"
 
 carrier_is() { [ "$(on n1 cat "/sys/class/net/$1/carrier")" = "$2" ]; }
 for net in cluster:eth1 storage:eth2 vm:eth3; do

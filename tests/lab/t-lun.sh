@@ -44,6 +44,6 @@ say "n2 is shown LUN 2 under the number of LUN 1"
 n2_sees 2
 refuses() { ctl n1 events | grep -m 1 "is another LUN now"; }
 wait_for 300 "n2 does not take it for the volume, and says why" refuses
-on n1 sg_persist -n -i -k "$(lab status --json | jq -r '.luns[1].device')" | grep "NO registered" || fail "n2 has registered a key on LUN 2"
+sg_persist_on n1 -i -k "$(lab status --json | jq -r '.luns[1].device')" | grep "NO registered" || fail "n2 has registered a key on LUN 2"
 n2_sees 1
 wait_for 400 "n2 has the volume again, and the VM writes" well

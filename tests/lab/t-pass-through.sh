@@ -17,7 +17,7 @@ device=$(lab status --json | jq -r '.luns[1].device')
 acks() { grep -c ' ack ' "$W/acks"; }
 more_than() { [ "$(acks)" -gt "$1" ]; }
 goes_on() { wait_for 300 "the guest goes on $1" more_than $(($(acks) + 5)); }
-keys() { on n1 sg_persist -n -i -k "$device" | grep -c '^ *0xc5'; }
+keys() { sg_persist_on n1 -i -k "$device" | grep -c '^ *0xc5'; }
 part() { on n1 dd if="$device" bs=1M skip="$1" count="$2" iflag=direct status=none; }  # part FROM_MIB MIB
 attached() { [ "$(ctl n1 volume list --json | jq '.volumes[] | select(.name == "sql") | .attached | length')" = 3 ]; }
 

@@ -53,7 +53,7 @@ wait_for 300 "csvd is another" another
 moved n1 --live
 
 disk=$(on n1 scsi3pr --json list | jq -r '.luns[0].paths[0]')
-mentions "PTPL_A): 1" "$(on n1 sg_persist --in --report-capabilities "$disk")"
+mentions "PTPL_A): 1" "$(sg_persist_on n1 --in --report-capabilities "$disk")"
 say "ok: the LUN keeps its registrations over a power loss"
 
 say "a node whose clock says 1970"

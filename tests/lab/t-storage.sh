@@ -59,9 +59,9 @@ pr n2 preempt-abort "$d2" --key $k2 --victim $k1
 is 6 $? "the key is absent the second time"
 pr n2 check "$d2" --key $k2
 is 0 $? "the survivor is healthy"
-is "$k2" "$(on n2 sg_persist --in --read-keys "$d2" | sed -n 's/^ *0x\(c5[0-9a-f]*\)$/\1/p')" \
+is "$k2" "$(sg_persist_on n2 --in --read-keys "$d2" | sed -n 's/^ *0x\(c5[0-9a-f]*\)$/\1/p')" \
 	"sg_persist agrees on the keys"
-on n2 sg_persist --in --read-reservation "$d2" | grep -q 'Exclusive Access, all registrants' ||
+sg_persist_on n2 --in --read-reservation "$d2" | grep -q 'Exclusive Access, all registrants' ||
 	fail "sg_persist sees another reservation"
 say "ok: sg_persist agrees on the reservation"
 

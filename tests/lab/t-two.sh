@@ -65,7 +65,7 @@ share_set() {
 	refused_as EEXIST n1 witness set share $SHARE
 }
 
-persist() { on n1 sg_persist -n "$@" "$device"; }
+persist() { sg_persist_on n1 "$@" "$device"; }
 keys() { persist -i -k | grep -o '0xc6[0-9a-f]\{14\}' | sort -u; }
 guarded() { [ "$(keys | wc -l)" = 2 ] && persist -i -r | grep -q "Write Exclusive, all registrants"; }
 unguarded() { persist -i -k | grep -q "NO registered"; }

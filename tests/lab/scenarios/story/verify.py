@@ -57,7 +57,9 @@ def disk_good(lab, node, vm, image, follower):
 def reservations(lab, node, device):
     """(type text or None, sorted list of keys) as sg_persist sees them."""
     quoted = shlex.quote(device)
-    keys, _, held = lab.shell(node, f"sg_persist -n -i -k {quoted} && echo ==== && "
+    # sg_turs takes the unit attentions of a fence's LUN reset, on which sg_persist would fail.
+    keys, _, held = lab.shell(node, f"sg_turs -n 4 {quoted} > /dev/null 2>&1; "
+                              f"sg_persist -n -i -k {quoted} && echo ==== && "
                               f"sg_persist -n -i -r {quoted}", seconds=60).out.partition("====\n")
     kind = re.search(r"type:\s*(.+)", held)
     return (kind.group(1).strip() if kind else None,
