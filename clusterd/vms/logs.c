@@ -86,11 +86,12 @@ static void vms_look(struct sweep *sweep, const char *name)
 
 static struct sweep sweep_run(uint64_t limit)
 {
+	static const char *const logs[] = { "csvd.log", "pulsed.log", "share-keeper.log" };
 	struct sweep sweep = { .limit = limit };
 	CL_CLEANUP_CLOSE int run = open(cd_path_dir(CD_DIR_RUN), O_DIRECTORY | O_CLOEXEC);
 
-	if (run >= 0)
-		log_look(&sweep, run, "csvd.log");
+	for (unsigned i = 0; run >= 0 && i < CL_ARRAY_LEN(logs); i++)
+		log_look(&sweep, run, logs[i]);
 	vms_look(&sweep, "vm");
 	vms_look(&sweep, "vm-old");
 	return sweep;

@@ -42,7 +42,7 @@ WRITES = re.compile(r"O_WRONLY|O_RDWR|O_CREAT|^(mkdir|unlink|rename|link|symlink
 # The log's database, the node's lease, libqb's buffers, the log files that clusterd rotates, the
 # disk heartbeat of these nodes, validate's probe of KVM, and the rescan in a plan of volume-grow.
 OWN_FILES = re.compile(r'"(/var/lib/holdfast/state\.db|/run/holdfast/lease|/dev/shm/qb-|/dev/null'
-                       r'|/var/lib/holdfast/history\.db'
+                       r'|/var/lib/holdfast/history\.db|share-keeper\.log"'
                        r'|/proc/self/oom_score_adj|[a-z]+\.log(\.1)?"|/shared/beat-1|/dev/kvm"'
                        r'|/sys/class/block/sda/device/rescan")')
 OPERATOR_VERBS = {f"vm-{word}" for word in """start stop pause resume save reboot reset nmi migrate

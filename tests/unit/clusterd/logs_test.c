@@ -91,6 +91,13 @@ static void all_have_a_share(void)
 	CU_ASSERT_EQUAL(size_of("vm/web/vmm.log"), 6300);
 }
 
+static void every_daemon_counts(void)
+{
+	close(log_make("pulsed.log", 5000));
+	close(log_make("share-keeper.log", 5000));
+	CU_ASSERT_EQUAL(cd_logs_bound(200000, 1u << 30), 2);
+}
+
 /* What lies there under the name of a log and is none. */
 static void links_are_left_alone(void)
 {
@@ -114,4 +121,4 @@ static void links_are_left_alone(void)
 }
 
 UNIT_MAIN("logs", { "one is cut", one_is_cut }, { "all have a share", all_have_a_share },
-	  { "links are left alone", links_are_left_alone })
+	  { "every daemon counts", every_daemon_counts }, { "links are left alone", links_are_left_alone })
