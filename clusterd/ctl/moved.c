@@ -67,10 +67,12 @@ void ctl_moved_text(const json_t *migration, char *out, size_t cap_bytes)
 void ctl_merge_text(const json_t *vm, char *out, size_t cap_bytes)
 {
 	const char *text = json_string_value(json_object_get(json_object_get(vm, "merge"), "text"));
-	char line[1024] = "";
+	char line[1024];
 
-	if (text)
-		snprintf(line, sizeof(line), "merge %s", text);
+	out[0] = '\0';
+	if (!text)
+		return;
+	snprintf(line, sizeof(line), "merge %s", text);
 	ctl_clean_text(out, cap_bytes, line);
 }
 

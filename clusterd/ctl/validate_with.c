@@ -68,8 +68,8 @@ static json_t *host_ask(const char *host)
 	line = strrchr(out, '\n') ? strrchr(out, '\n') + 1 : out;
 	if (rc == 0)
 		facts = json_loads(line, 0, NULL);
-	ctl_clean_text(clean, sizeof(clean), rc < 0 ? strerror(-rc) : line);
-	snprintf(error, sizeof(error), "by ssh: %s", clean[0] ? clean : "no answer");
+	ctl_clean_text(clean, sizeof(clean), rc < 0 ? strerror(-rc) : line[0] ? line : "no answer");
+	snprintf(error, sizeof(error), "by ssh: %s", clean);
 	return json_pack("{s:o? s:o s:I s:o}", "facts", facts, "error", json_string(facts ? "" : error) ?: json_string(""), "at_ms",
 			 (json_int_t)cd_wall_ms(), "address", address_of(host));
 }

@@ -156,6 +156,7 @@ bad 1 "busy*console" vm console busy
 on n1 ln /clusterstorage/vol1/busy.img /clusterstorage/vol1/second.img || fail "ln"
 ctl n1 vm disk limit busy busy.img --iops 500 || fail "vm disk limit"
 ctl n1 vm start busy --to n1 --timeout 600 || fail "vm start"
+is "$(ctl n1 vm show busy --json | jq -r .vm.reason)" "$(ctl n1 vm list | sed -n 's/^busy .*  //p')" "the column REASON of a running VM"
 push n1 "$LAB_DIR/vmm/vmmctl" /run/vmmctl && on n1 chmod 755 /run/vmmctl || fail "push"
 limits() { on n1 /run/vmmctl /run/holdfast/vm/busy/control.sock status | jq -e "[.disks[0].iops, .disks[0].mbps] == [$1]" > /dev/null; }
 limits 500,0 || fail "its vmm does not have the disk's limits"
