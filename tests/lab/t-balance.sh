@@ -4,6 +4,7 @@
 # lab-long: 5 minutes
 # A node was drained and is back, empty: `cluster balance` gives it its share of the VMs, and so does the cluster by itself where
 # that is switched on. Then all is even, and nothing moves to and fro. It is about memory.
+# A guest that writes faster than the link stays on its node.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -53,4 +54,14 @@ sleep 120
 is "n1=2 n2=2 n3=2" "$(counts)" "it stays so"
 is $((before + 2)) "$(moves)" "two moves were enough"
 ctl n1 status | grep '^balancing: .*4 VMs were moved' || fail "status: $(ctl n1 status | grep balancing)"
-say "ok"
+
+say "a migration that cannot converge ends after a few passes"
+ctl n1 cluster set --balance 0 --migration-mbps 1 || fail "cluster set"
+for vm in a b c d e f; do ctl n1 vm stop $vm --force || fail "vm stop $vm"; done
+for vm in g h i; do
+	ctl n1 vm create $vm --kernel $H/vmlinuz --initrd $H/initrd --memory "${size}M" --disk vol1/$vm.img,size=16M \
+		--append "console=ttyS0 quiet hf.interval_ms=1" && ctl n1 vm start $vm --to n2 || fail "VM $vm"
+	wait_for 300 "$vm writes" serial_said n2 $vm "stamper: boot"
+done
+refused "does not converge: after [0-9] passes" n1 cluster balance --timeout 900
+is "n2=3" "$(counts)" "the VMs stay on their node"
