@@ -30,6 +30,7 @@ FIRST_DAY = datetime(2037, 7, 1, tzinfo=ZoneInfo(ZONE))
 FOUNDED = datetime(2018, 6, 1, tzinfo=ZoneInfo(ZONE))  # certificates last 20 years
 TARGET = "/shared/backups"
 DISK = 8 * MIB  # sectors
+FILL_STAMP = 60000  # above those of the daily writes: the model needs a new stamp for each write
 KEEP_DAILY, KEEP_MONTHLY = 3, 3
 RENAME_DAY, DELETE_DAY, REKEY_DAY = 100, 130, 200
 SETTLING_MONTHS = 4
@@ -42,7 +43,7 @@ class Vm:
     def __init__(self, number):
         self.name, self.thin, self.disk = f"vm{number}", number % 2 == 0, Disk(DISK)
         self.path = f"{VOLUMES[number // 2 % 2]}/{self.name}.{'vhdx' if self.thin else 'raw'}"
-        self.checkpoint = None
+        self.checkpoint, self.trimmed = None, 0
         self.backups = {}  # by day: the disk
 
 
@@ -72,18 +73,38 @@ class Shop:
         self.together([f"vm create {vm.name} {' '.join(MACHINE)} --disk "
                        f"{vm.path},size={DISK // MIB}M{',thin' * vm.thin}", f"vm start {vm.name}"]
                       for vm in self.vms)
+        self.run_in()
         c.shell(MAIN, f"mkdir {TARGET}")
         c.do(MAIN, f"backup-target add nas --location {TARGET}")
         names = ",".join(vm.name for vm in self.vms)
         c.do(MAIN, f"backup-job create nightly --target nas --vms {names} --schedule 22:00 "
                    f"--keep-last 1 --keep-daily {KEEP_DAILY} --keep-monthly {KEEP_MONTHLY}")
 
+    def run_in(self):
+        """Reaches two limits that would take most of a year, and would look like leaks until then.
+
+        A node keeps the logs of a VM's last two runs, and a backup grows until the disk is full.
+        """
+        c, tours = self.c, []
+        for vm in self.vms:
+            home = c.vm(MAIN, vm.name)["node"]
+            c.call(home, "guest_requests", [[vm.name, 3, 0, 0, DISK, FILL_STAMP]], 60)
+            vm.disk = vm.disk.written(0, DISK, FILL_STAMP)
+            tour = [node for node in c.nodes if node != home] + [home]
+            tours.append([f"vm migrate {vm.name} --to {node} --live" for node in tour * 2])
+        for step in zip(*tours):
+            self.together([command] for command in step)
+
     def guests_work(self, day, trim):
         requests = collections.defaultdict(list)
         nodes = {vm["name"]: vm["node"] for vm in self.c.do(MAIN, "vm list")["vms"]}
         for vm in self.vms:
             if trim and vm.checkpoint:  # an overlay reads zeros afterwards, on any disk
-                at = self.dice.randrange(DISK // BLOCK) * BLOCK
+                # The guest reuses the block of its last trim, so the disk stays equally full.
+                stamp = FILL_STAMP + day
+                requests[nodes[vm.name]].append([vm.name, 3, 0, vm.trimmed, BLOCK, stamp])
+                vm.disk = vm.disk.written(vm.trimmed, BLOCK, stamp)
+                at = vm.trimmed = self.dice.randrange(DISK // BLOCK) * BLOCK
                 requests[nodes[vm.name]].append([vm.name, 8, 0, at, BLOCK])
                 vm.disk = vm.disk.written(at, BLOCK, 0)
             at = self.dice.randrange(DISK - 24)
