@@ -388,7 +388,7 @@ static void leave_run(struct cd_job *base)
 {
 	struct setup_job *job = (struct setup_job *)base;
 
-	job->rc = cd_node_clear(job->error, sizeof(job->error));
+	job->rc = cd_node_clear(true, job->error, sizeof(job->error));
 	if (job->rc == 0)
 		cd_setup_undo();
 }

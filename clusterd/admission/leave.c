@@ -31,7 +31,7 @@ static void go_run(struct cd_job *base)
 {
 	struct going *going = (struct going *)base;
 
-	going->rc = cd_node_clear(going->error, sizeof(going->error));
+	going->rc = cd_node_clear(true, going->error, sizeof(going->error));
 	if (going->rc == 0)
 		going->rc = cd_corosync_stop(going->error, sizeof(going->error));
 	if (going->rc == 0)

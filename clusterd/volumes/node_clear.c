@@ -69,11 +69,20 @@ int cd_csvd_put_down(char *error, size_t cap_bytes)
 	return rc;
 }
 
-int cd_node_clear(char *error, size_t cap_bytes)
+int cd_node_clear(bool proven, char *error, size_t cap_bytes)
 {
 	char left[CL_NAME_MAX] = "?";
 	int rc = cd_vmprocs_kill_all(KILL_MS);
 
+	/*
+	 * A killed vmm waits for its queued I/O, and a fenced node never reinstates a path.  So that I/O must fail.  Not before
+	 * the proof, though: success here would become the proof, while the array may still execute an unanswered write.
+	 */
+	if (rc == -ETIMEDOUT && proven) {
+		(void)cd_services_end(left, sizeof(left));
+		maps_down(false, NULL, 0);
+		rc = cd_vmprocs_kill_all(KILL_MS);
+	}
 	if (rc < 0) {
 		snprintf(error, cap_bytes, "cannot confirm that all vmms have exited: %s",
 			 rc == -ETIMEDOUT ? "a vmm cannot be killed" : strerror(-rc));

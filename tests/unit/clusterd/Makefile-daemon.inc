@@ -93,6 +93,12 @@ clusterd_presence_test_SOURCES = %D%/presence_test.c
 clusterd_presence_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_presence_test_LDADD = libclusterd_io.a $(COMMON_LIBS) $(JANSSON_LIBS) $(CUNIT_LIBS) -lpthread
 
+check_PROGRAMS += clusterd_node_clear_test
+TESTS += clusterd_node_clear_test
+clusterd_node_clear_test_SOURCES = %D%/node_clear_test.c clusterd/volumes/node_clear.c
+clusterd_node_clear_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS)
+clusterd_node_clear_test_LDADD = libclusterd_io.a $(COMMON_LIBS) $(CUNIT_LIBS)
+
 check_PROGRAMS += clusterd_grants_test
 TESTS += clusterd_grants_test
 clusterd_grants_test_SOURCES = %D%/grants_test.c
