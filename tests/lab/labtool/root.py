@@ -246,15 +246,14 @@ def node_initramfs(root, path):
         initramfs(root, path, kernel_version(root, False), BOOT_MODULES, f.read())
 
 
-def debootstrap(work, small, log):
-    packages = SMALL_PACKAGES if small else PACKAGES
+def debootstrap(work, packages, log, *, without_modules=()):
     argv = ["mmdebstrap", "--variant=essential", "--mode=root", f"--include={','.join(packages)}",
             '--aptopt=APT::Install-Recommends "false"', *apt_options(),
             # the lab makes its own initramfs, so the kernels' packages need not
             "--essential-hook=mkdir -p \"$1/etc/initramfs-tools\" && "
             "echo update_initramfs=no > \"$1/etc/initramfs-tools/update-initramfs.conf\" && "
             "echo do_initrd = no > \"$1/etc/kernel-img.conf\"",
-            *(f"--dpkgopt=path-exclude=/lib/modules/*/kernel/{path}/*" for path in SMALL_LACKS if small),
+            *(f"--dpkgopt=path-exclude=/lib/modules/*/kernel/{path}/*" for path in without_modules),
             "--dpkgopt=force-unsafe-io", "--dpkgopt=force-confold", "--dpkgopt=path-exclude=/usr/share/doc/*",
             "--dpkgopt=path-exclude=/usr/share/man/*",
             "--dpkgopt=path-exclude=/usr/share/locale/*", SUITE, work, *apt_sources()]
@@ -291,7 +290,7 @@ def build_locked(lab, tree, small):
     remove_tree(work)
     log = os.path.join(lab.cache, "root.log")
     say(f"building the nodes' root tree (once; log {log})")
-    debootstrap(work, small, log)
+    debootstrap(work, SMALL_PACKAGES if small else PACKAGES, log, without_modules=SMALL_LACKS if small else ())
     fill(work)
     remove_tree(tree)
     remove_made(tree)
