@@ -58,7 +58,7 @@ goes_on() {
 goes_on "on n2"
 ctl n1 resource move nfs n3 || fail "resource move"
 goes_on "after a move"
-ctl n1 volume move vol1 n3 || fail "volume move"
+owner_make n3
 lab power-off n3
 say "n3 has lost power, with both resources and the volume"
 wait_for 180 "the disk fails over" resource_on db 'n1|n2'
