@@ -179,12 +179,6 @@ class Vm:
         time.sleep(0.2)
         return n if len(self.said) == n else 0
 
-    def last(self):
-        """Counter and TSC of the last whole line."""
-        lines = self.said.split(b"\n")
-        counter, tsc = lines[-2].split()
-        return int(counter, 16), int(tsc, 16)
-
 
 class Lease:
     """The page that clusterd writes: until when VMs of this node may run, in ms of CLOCK_BOOTTIME."""
@@ -572,14 +566,15 @@ class Test:
 
     def reboot(self, a, what):
         """Inside the same process: the guest counts from the beginning, in memory that is empty again."""
-        counter, n = a.last()[0], len(a.said)
+        # The newline before the first line may be the last byte that has been read.
+        first, n = b"\n0000000000000400 ", len(a.said) - 1
         with socket.socket(socket.AF_UNIX) as s:
             s.connect(f"{a.path}/serial.sock")
             s.sendall(b"r")
-            wait(f"the guest reboots {what}", lambda: a.last()[0] < counter)
+            wait(f"the guest reboots {what}", lambda: first in a.said[n:])
         a.goes_on("after its reboot")
         need(a.proc.poll() is None and a.state() == "running", "in the same vmm")
-        begin = a.said.rindex(b"\n0000000000000400 ", n)
+        begin = a.said.rindex(first, n)
         check_output("since its reboot", a.said[begin:])
 
     def reboots(self):
@@ -668,7 +663,7 @@ class Test:
         a.control.event("lease")
         lease.set(0.3)
         a.control.event("lease")
-        self.board_clock(lease)
+        self.board_clock(Lease(f"{self.top}/lease3"))
         need(a.state() == "running", "its state is what it was")
         a.control.call("pause")
         a.control.call("resume")
