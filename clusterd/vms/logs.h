@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Logs in the run folder, which is memory: those of the daemons, and vmm.log and serial.log of each VM. Guests and peers must
+ * Logs in the run directory, which is memory: those of the daemons, and vmm.log and serial.log of each VM. Guests and peers must
  * not be able to fill it: disk journals, sockets and starting VMs need the room.
  */
 #ifndef CD_LOGS_H

@@ -20,7 +20,6 @@ from native.backend import Native
 SHORT = (locks.TESTS + calls.TESTS + direct.TESTS + merge_control.TESTS + thin.TESTS + shared.TESTS
          + recovery.TESTS)
 # Short, and only with the native backend.
-# merges fills the volume. It runs before switch, whose deleted disk frees its space seconds later.
 NATIVE = space.NATIVE + pins.NATIVE + merges.NATIVE + switch.NATIVE
 LONG = judges.TESTS + cuts.TESTS + direct.LONG + space.LONG + pins.LONG + merges.LONG + switch.LONG
 BY_NAME = {test.__name__: test for test in SHORT + NATIVE + LONG}

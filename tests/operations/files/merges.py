@@ -97,6 +97,9 @@ def stopped_merge_continues(d):
 def merge_full_volume(d):
     """The merge fails, and the guest continues in its overlay."""
     vm, (filler,) = MergingVm(d), d.start(0)
+    # A disk that an earlier test deleted keeps its space until its last close.
+    wait_until(d.cluster.setup_s, "leak", lambda: d.cluster.shell(
+        d.nodes[0], f"find {d.path}/../.holdfast -ignore_readdir_race -path '*/orphan/*'"))
     filler.do(f"s := statvfs('.'), posix_fallocate(f, 0, s.f_bavail * s.f_frsize - 4 * {MIB})")
     vm.limit("0")
     vm.write_until(lambda: "cannot be merged: No space" in vm.log())
