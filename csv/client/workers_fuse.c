@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
+#include "common/cl_time.h"
 #include "csv/client/front_fuse.h"
 #include "csv/rpc/buf.h"
 
@@ -21,48 +22,80 @@
 struct workers {
 	struct fuse_session *session;
 	pthread_mutex_t lock;
-	unsigned started,
-		busy; /* the caller of csv_front_serve() works too, and is not counted as started */
-	pthread_t threads[THREADS_MAX - 1];
+	pthread_cond_t exited;
+	unsigned extra; /* threads besides the caller of csv_front_serve() */
+	unsigned busy;
+	uint64_t needed_ms[THREADS_MAX + 1]; /* by number: when that many were last busy */
 };
 
-static void *worker_main(void *arg)
+static void *extra_main(void *arg);
+
+/* Keeps one thread free, because a request may wait for a later one. */
+static void request_begin(struct workers *w)
 {
-	struct workers *w = arg;
+	pthread_t thread;
+
+	pthread_mutex_lock(&w->lock);
+	if (++w->busy > w->extra && w->extra < THREADS_MAX - 1 &&
+	    pthread_create(&thread, NULL, extra_main, w) == 0) {
+		pthread_detach(thread);
+		w->extra++;
+	}
+	pthread_mutex_unlock(&w->lock);
+}
+
+/* Each thread has up to 5 MiB of buffers.  True if one can exit and still leave another free. */
+static bool has_surplus(const struct workers *w, uint64_t now_ms)
+{
+	return w->busy < w->extra && now_ms - w->needed_ms[w->extra] > CSV_BUF_IDLE_MS;
+}
+
+/* Returns with the lock held, so that a thread's exit is counted before the next decision. */
+static void requests_serve(struct workers *w, bool extra)
+{
 	char *memory = csv_thread_buf(CSV_BUF_FUSE);
 
 	for (;;) {
 		struct fuse_buf request = { .mem = memory + PAGE - WRITE_HEADERS };
 		int rc = fuse_session_receive_buf(w->session, &request);
+		uint64_t now_ms;
 
 		if (rc == -EINTR || rc == -EAGAIN)
 			continue;
 		if (rc <= 0)
 			break;
-		pthread_mutex_lock(&w->lock);
-		if (++w->busy > w->started && w->started < THREADS_MAX - 1)
-			w->started +=
-				pthread_create(&w->threads[w->started], NULL, worker_main, w) == 0;
-		pthread_mutex_unlock(&w->lock);
+		request_begin(w);
 		fuse_session_process_buf(w->session, &request);
 		pthread_mutex_lock(&w->lock);
-		w->busy--;
+		now_ms = cl_now_ms();
+		w->needed_ms[w->busy--] = now_ms;
+		if (extra && has_surplus(w, now_ms))
+			return;
 		pthread_mutex_unlock(&w->lock);
 	}
+	pthread_mutex_lock(&w->lock);
+}
+
+static void *extra_main(void *arg)
+{
+	struct workers *w = arg;
+
+	requests_serve(w, true);
+	w->extra--;
+	pthread_cond_signal(&w->exited);
+	pthread_mutex_unlock(&w->lock);
 	return NULL;
 }
 
 void *csv_front_serve(void *session)
 {
-	struct workers w = { .session = session, .lock = PTHREAD_MUTEX_INITIALIZER };
+	struct workers w = { .session = session,
+			     .lock = PTHREAD_MUTEX_INITIALIZER,
+			     .exited = PTHREAD_COND_INITIALIZER };
 
-	worker_main(&w);
-	pthread_mutex_lock(&w.lock);
-	for (unsigned i = 0; i < w.started; i++) {
-		pthread_mutex_unlock(&w.lock);
-		pthread_join(w.threads[i], NULL);
-		pthread_mutex_lock(&w.lock);
-	}
+	requests_serve(&w, false);
+	while (w.extra)
+		pthread_cond_wait(&w.exited, &w.lock);
 	pthread_mutex_unlock(&w.lock);
 	return NULL;
 }

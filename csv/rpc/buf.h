@@ -23,4 +23,9 @@ enum csv_buf {
 /* CSV_BUF_BYTES and a message's header.  No memory: aborts. */
 void *csv_thread_buf(enum csv_buf which);
 
+/* A burst's buffers and threads are freed once they have not been needed for this long. */
+#define CSV_BUF_IDLE_MS 1000
+/* Frees the calling thread's buffers. */
+void csv_thread_bufs_free(void);
+
 #endif

@@ -19,6 +19,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -179,6 +180,9 @@ static void serve(struct conn *c, struct csv_rpc_msg *m, struct csv_rpc_msg *r)
 		pthread_rwlock_unlock(&c->vol->owner_lock);
 		if (status == CSV_OWNER_NO_REPLY || reply(c, &h, status, r))
 			return;
+		/* The client sends its next request only after this reply, so TLS has not read ahead. */
+		if (poll(&(struct pollfd){ .fd = cl_tls_fd(c->tls), .events = POLLIN }, 1, CSV_BUF_IDLE_MS) == 0)
+			csv_thread_bufs_free();
 	}
 	if (recall && c->vol) {
 		pthread_rwlock_rdlock(&c->vol->owner_lock);
