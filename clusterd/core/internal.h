@@ -187,8 +187,6 @@ void core_remove_decide(struct core_state *st, struct core_node *n);
 /* leave.c */
 /* Nobody can call it back: it may have emptied its disk already. */
 bool core_node_left(const struct core_node *n);
-/* It is to leave, and has stopped everything: it will not be let in again. */
-bool core_node_leaves_over(const struct core_node *n);
 void core_leave_check(const struct core_state *st, const struct core_node *n, struct core_answer *ans);
 /* Its drain is over. */
 void core_leave_emptied(struct core_state *st, struct core_node *n);

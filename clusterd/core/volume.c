@@ -20,6 +20,13 @@
 
 #define ADOPT_FAR (1ull << 32) /* more terms than any cluster uses */
 
+/* A node that leaves has released its volumes, and a share has no LUN to reset. */
+static bool reset_needs_fence(const struct core_state *st, const struct core_volume *v, const struct core_node *n)
+{
+	return core_node_was_reset(st, n) && n->state != CORE_NODE_LEAVING && !core_is_share(v->lun) &&
+	       ((v->registered | v->maybe | v->stale) & ~v->fenced & CORE_NODE_BIT(n->id)) && !CORE_MUTANT(750);
+}
+
 void core_volume_node_over(struct core_state *st, uint16_t index, const struct core_node *n,
 			   enum core_proof proof)
 {
@@ -29,7 +36,7 @@ void core_volume_node_over(struct core_state *st, uint16_t index, const struct c
 
 	if (v->state == CORE_VOLUME_UNUSED)
 		return;
-	if (had && proof == CORE_PROOF_REBOOT)
+	if ((had && proof == CORE_PROOF_REBOOT) || (proof == CORE_PROOF_SELF && reset_needs_fence(st, v, n)))
 		v->stale |= bit;
 	else if (proof != CORE_PROOF_REBOOT)
 		v->stale &= (core_nodes)~bit;
@@ -41,6 +48,9 @@ void core_volume_node_over(struct core_state *st, uint16_t index, const struct c
 	v->registered &= (core_nodes)~bit;
 	v->maybe &= (core_nodes)~bit;
 	v->failed &= (core_nodes)~bit;
+	/* Its attach will time out, and the takeover must not wait for that: see old_key_left(). */
+	if (proof == CORE_PROOF_SELF)
+		v->failed |= v->stale & v->mute & bit;
 	v->fenced &= (core_nodes)~bit;
 	core_redirect_forget(v, n->id);
 	v->armed[n->id] = 0;
@@ -387,11 +397,11 @@ static bool held(const struct core_state *st, const struct core_volume *v, core_
 }
 
 /* Its key of the boot before is still there, and it will not remove it itself: it cannot reach the LUN, or is leaving. */
-static bool old_key_left(const struct core_volume *v, const struct core_node *n)
+static bool old_key_left(const struct core_state *st, const struct core_volume *v, const struct core_node *n)
 {
 	core_nodes bit = CORE_NODE_BIT(n->id);
 
-	return (v->stale & bit) && (n->doomed ? core_node_leaves_over(n) : (v->failed & bit) != 0);
+	return (v->stale & bit) && (n->doomed ? core_node_old_key_is_due(st, n) : (v->failed & bit) != 0);
 }
 
 static void join_reconcile(struct core_state *st, uint16_t index)
@@ -417,6 +427,7 @@ static void join_reconcile(struct core_state *st, uint16_t index)
 			return;
 		fx->pr_key = n->pr_key;
 		fx->pr_key_old = n->pr_key_old;
+		core_fence_abandoned_writes(st, v, n, fx);
 		if (held(st, v, bit))
 			fx->flags |= CORE_FLAG_HELD;
 		v->maybe |= bit;
@@ -427,7 +438,7 @@ static void join_reconcile(struct core_state *st, uint16_t index)
 		struct core_effect *fx;
 		uint8_t executor;
 
-		if (st->disarmed || !old_key_left(v, n) ||
+		if (st->disarmed || !old_key_left(st, v, n) ||
 		    st->now_ms < (st->level < CORE_LEVEL_R2 ? v->retry_ms : n->retry_ms) ||
 		    core_effect_find(st, CORE_FX_FENCE, 0, index, CORE_NONE))
 			continue;
@@ -437,6 +448,7 @@ static void join_reconcile(struct core_state *st, uint16_t index)
 			continue;
 		fx->peer = id;
 		fx->pr_key = n->pr_key_old;
+		core_fence_abandoned_writes(st, v, n, fx);
 	}
 }
 

@@ -68,7 +68,7 @@ void cd_effect_fence(struct cd_effect *fx)
 	rc = cd_paths_open(fx->lun, true, &paths, error, sizeof(error));
 	cd_path_keys_lock();
 	if (rc == 0 && fx->effect.pr_key_old)
-		rc = cd_paths_key_remove(&paths, fx->own_key, fx->effect.pr_key_old, error, sizeof(error));
+		rc = cd_paths_key_remove(&paths, fx->own_key, fx->effect.pr_key_old, fx->effect.flags & CORE_FLAG_RESET, error, sizeof(error));
 	if (rc == 0 && fx->effect.flags & CORE_FLAG_EVERY)
 		rc = cd_paths_keys_remove(&paths, fx->own_key, fx->effect.pr_key, CD_KEYS_OF_NODE, error,
 					  sizeof(error));

@@ -86,8 +86,8 @@ void cd_effect_vol_join(struct cd_effect *fx)
 		rc = atomic_load(&fx->cancelled) ? -ECANCELED :
 						   cd_admit_register(fx, &paths, error, sizeof(error));
 		if (rc == 0 && fx->effect.pr_key_old && fx->effect.pr_key_old != fx->effect.pr_key)
-			rc = cd_paths_key_remove(&paths, fx->effect.pr_key, fx->effect.pr_key_old, error,
-					    sizeof(error));
+			rc = cd_paths_key_remove(&paths, fx->effect.pr_key, fx->effect.pr_key_old,
+						 fx->effect.flags & CORE_FLAG_RESET, error, sizeof(error));
 		cd_path_keys_unlock();
 		if (rc == 0)
 			rc = cd_admit_choose(fx, &paths, error, sizeof(error));
@@ -188,7 +188,7 @@ void cd_effect_vol_format(struct cd_effect *fx)
 	if (rc == 0)
 		rc = cd_admit_choose(fx, &paths, error, sizeof(error));
 	if (rc == 0 && old && old != fx->effect.pr_key)
-		rc = cd_paths_key_remove(&paths, fx->effect.pr_key, old, error, sizeof(error));
+		rc = cd_paths_key_remove(&paths, fx->effect.pr_key, old, false, error, sizeof(error));
 	if (rc == 0)
 		rc = qualify(fx, &paths, error, sizeof(error));
 	if (rc == 0 && !fx->raw)

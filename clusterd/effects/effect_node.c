@@ -9,7 +9,7 @@ void cd_effect_node_reset(struct cd_effect *fx)
 	char error[CORE_TEXT_MAX] = "";
 
 	cd_vmproc_gate_close(fx->effect.incarnation);
-	if (cd_node_clear(fx->self_over, error, sizeof(error)) < 0)
+	if (cd_node_clear(fx->may_abandon, error, sizeof(error)) < 0)
 		cd_effect_unknown(fx, "node %s: %.140s", fx->self, error);
 	else
 		cd_effect_done(fx);

@@ -94,12 +94,14 @@ void cd_path_drop(struct cd_paths *paths, unsigned i)
 		(paths->n - i) * sizeof(paths->lun.path[0]));
 }
 
-int cd_paths_key_remove(struct cd_paths *paths, uint64_t key, uint64_t old, char *error, size_t cap_bytes)
+int cd_paths_key_remove(struct cd_paths *paths, uint64_t key, uint64_t old, bool reset, char *error, size_t cap_bytes)
 {
 	struct scsi3pr_fence fence;
 
 	(void)scsi3pr_fence_any(paths->dev, paths->n, key, old, &fence);
-	if (fence.proof == SCSI3PR_FENCED || fence.proof == SCSI3PR_KEY_ABSENT)
+	if (fence.proof == SCSI3PR_KEY_ABSENT && reset)
+		(void)scsi3pr_drain_any(paths->dev, paths->n, key, old, &fence);
+	if (fence.proof == SCSI3PR_FENCED || fence.proof == (reset ? SCSI3PR_DRAINED : SCSI3PR_KEY_ABSENT))
 		return 0;
 	snprintf(error, cap_bytes, "%.180s", fence.text);
 	return fence.error ? fence.error : -ETIMEDOUT;
@@ -126,6 +128,6 @@ int cd_paths_keys_remove(struct cd_paths *paths, uint64_t key, uint64_t stays, e
 	for (unsigned i = 0; i < keys.n && rc >= 0; i++)
 		if (keys.key[i] != stays && keys.key[i] != scsi3pr_second_key(stays) &&
 		    keys.key[i] >> of == stays >> of)
-			rc = cd_paths_key_remove(paths, key, keys.key[i], error, cap_bytes);
+			rc = cd_paths_key_remove(paths, key, keys.key[i], false, error, cap_bytes);
 	return rc;
 }

@@ -31,9 +31,9 @@ int cd_paths_keys_read(struct cd_paths *paths, struct scsi3pr_keys *ret_keys, ch
 
 /*
  * Removes a key of an incarnation that is over, by any path that answers and is registered with key; a path that
- * came back after the admission is not.
+ * came back after the admission is not.  The removal resets the LUN; with reset, so does an absent key.
  */
-int cd_paths_key_remove(struct cd_paths *paths, uint64_t key, uint64_t old, char *error, size_t cap_bytes);
+int cd_paths_key_remove(struct cd_paths *paths, uint64_t key, uint64_t old, bool reset, char *error, size_t cap_bytes);
 
 /* A key begins with cluster and node, whatever the incarnation: so many bits come after that part. */
 enum cd_keys_of { CD_KEYS_OF_NODE = 32, CD_KEYS_OF_CLUSTER = 40 };

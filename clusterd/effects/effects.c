@@ -217,7 +217,8 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 
 	memcpy(fx->self, cd->self->name, sizeof(fx->self));
 	memcpy(fx->cluster_uuid, cd->self->uuid, CL_UUID_BYTES);
-	fx->self_over = st->nodes[cd->self->id].over;
+	fx->may_abandon = st->nodes[cd->self->id].over ||
+			  (st->level >= CORE_LEVEL_R4 && st->nodes[cd->self->id].state != CORE_NODE_LEAVING);
 	fx->roleless = st->level < CORE_LEVEL_R2;
 	fx->offload = st->level >= CORE_LEVEL_R2;
 	fx->paths = st->level >= CORE_LEVEL_R2;

@@ -61,8 +61,8 @@ void cd_multipath_keep(struct cd *cd);
 /* ---- node_clear.c, blocking ---- */
 /* Stops all I/O, ends csvd and removes its devices.  0, or -errno with what does not go in error. */
 int cd_csvd_put_down(char *error, size_t cap_bytes);
-/* No vmm, no csvd and no device of ours is left; or -errno and one line in error.  proven: the cluster already has its proof. */
-int cd_node_clear(bool proven, char *error, size_t cap_bytes);
+/* No vmm, no csvd and no device of ours is left; or -errno and one line in error.  may_abandon: a vmm's queued I/O may be failed. */
+int cd_node_clear(bool may_abandon, char *error, size_t cap_bytes);
 /* The device that csvd has made over a pass-through LUN; if there is none, a name that cannot be opened.  Blocks. */
 void cd_csvd_raw_device(const char *volume, char *out, size_t cap_bytes);
 

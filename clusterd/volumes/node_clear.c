@@ -69,16 +69,16 @@ int cd_csvd_put_down(char *error, size_t cap_bytes)
 	return rc;
 }
 
-int cd_node_clear(bool proven, char *error, size_t cap_bytes)
+int cd_node_clear(bool may_abandon, char *error, size_t cap_bytes)
 {
 	char left[CL_NAME_MAX] = "?";
 	int rc = cd_vmprocs_kill_all(KILL_MS);
 
 	/*
-	 * A killed vmm waits for its queued I/O, and a fenced node never reinstates a path.  So that I/O must fail.  Not before
-	 * the proof, though: success here would become the proof, while the array may still execute an unanswered write.
+	 * A killed vmm waits for its queued I/O, and a fenced node never reinstates a path.  So that I/O must fail.  Below
+	 * level 10 not before the proof: a takeover would follow, while the array may still execute an unanswered write.
 	 */
-	if (rc == -ETIMEDOUT && proven) {
+	if (rc == -ETIMEDOUT && may_abandon) {
 		(void)cd_services_end(left, sizeof(left));
 		maps_down(false, NULL, 0);
 		rc = cd_vmprocs_kill_all(KILL_MS);

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=3 luns=1 record tiny
-# lab-long: 5 minutes
+# lab-long: 7 minutes
 # What a node can lose without anything of it breaking: its time (its hypervisor stops it for a minute), the paths to its LUN,
 # the session by which the LUN knows it. Each time the VM runs elsewhere in the end, and never in two places:
 # an outsider listens at the node's cable for frames of the VM.
@@ -91,11 +91,25 @@ wait_for 600 "all nodes are up" all_up "$b"
 attached() { ctl "$b" volume list --json | jq -e --arg n "$a" '.volumes[0].attached | index($n)' > /dev/null; }
 wait_for 600 "$a has the volume again" attached
 
+say "an owner loses its paths, and then its key without an abort"
+a=$(owner_of vol1 "$b")
+b=$(other_than "$a")
+owned_elsewhere() { local o; o=$(owner_of vol1 "$b"); [ -n "$o" ] && [ "$o" != null ] && [ "$o" != "$a" ]; }
+resets() { on san sh -c 'cat /sys/kernel/config/target/core/*/lun1/statistics/scsi_tgt_dev/resets'; }
+remove=$(key_remover "$a" "$b")
+lab link "$a" storage down || fail "link"
+$remove || fail "sg_persist"
+before=$(resets)
+wait_for 600 "another node owns the volume" owned_elsewhere
+[ "$(resets)" -gt "$before" ] || fail "the volume was taken over without a LUN reset"
+why_has "$b" node "$a" PROOF_SELF || fail "why node $a: $(ctl "$b" why node "$a")"
+lab link "$a" storage up || fail "link"
+wait_for 600 "$a has the volume again" attached
+
 say "a session that is made anew"
 a=$(owner_of vol1 "$b")
 b=$(other_than "$a")
 on "$a" sh -c 'iscsiadm -m node -u && iscsiadm -m node -l' > /dev/null || fail "logout and login"
-owned_elsewhere() { local o; o=$(owner_of vol1 "$b"); [ -n "$o" ] && [ "$o" != null ] && [ "$o" != "$a" ]; }
 wait_for 600 "another node owns the volume" owned_elsewhere
 wait_for 600 "all nodes are up" all_up "$b"
 running() { [ -n "$(place "$b")" ]; }

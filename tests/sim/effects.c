@@ -134,6 +134,8 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 			sim_process_end(node, i, true);
 		n->csvd++;
 		for (i = 0; i < SIM_VOLUMES; i++) {
+			sim.abandoned[i][node] |= n->mounted[i] && sim_mute(node, i) && !sim.barred[i][node] &&
+						  n->r->st.level >= CORE_LEVEL_R4;
 			n->attached[i] = n->mounted[i] = n->layouts[i] = false;
 			sim.mount_held[i][node] = false;
 		}
@@ -165,6 +167,8 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 						(fx->flags & CORE_FLAG_HELD) != 0);
 		if (code)
 			return code;
+		if (fx->flags & CORE_FLAG_RESET)
+			sim_lun_reset(fx->volume);
 		n->attached[fx->volume] = true;
 		sim_lease_join(node, fx->volume);
 		sim_redirect_attached(node, fx->volume);

@@ -75,6 +75,22 @@ static void writes_abort(uint32_t volume, uint8_t node)
 			sim.writes[i].used = false;
 }
 
+void sim_lun_reset(uint32_t volume)
+{
+	memset(sim.abandoned[volume], 0, sizeof(sim.abandoned[volume]));
+}
+
+/* As cd_paths_key_remove(). */
+static void key_remove(uint32_t volume, unsigned nexus, uint64_t key)
+{
+	struct model_lun *lun = &sim.luns[volume];
+
+	if (!key || !model_lun_have_key(lun, key))
+		return;
+	model_lun_preempt(lun, nexus, lun->key[nexus], key, 8, true, NULL);
+	sim_lun_reset(volume);
+}
+
 uint16_t sim_lun_register(uint8_t node, uint32_t volume, uint64_t key, uint64_t key_old, bool held)
 {
 	struct model_lun *lun = &sim.luns[volume];
@@ -94,8 +110,8 @@ uint16_t sim_lun_register(uint8_t node, uint32_t volume, uint64_t key, uint64_t 
 		return EIO;
 	if (!lun->held && model_lun_reserve(lun, nexus, key, 8) != MODEL_LUN_GOOD)
 		return EIO;
-	if (key_old && key_old != key && model_lun_have_key(lun, key_old))
-		model_lun_preempt(lun, nexus, key, key_old, 8, true, NULL);
+	if (key_old != key)
+		key_remove(volume, nexus, key_old);
 	return 0;
 }
 
@@ -112,8 +128,9 @@ uint16_t sim_lun_fence(uint8_t node, const struct core_effect *fx)
 	attentions_clear(lun, nexus);
 	if (!lun->registered[nexus])
 		return EACCES;
-	if (fx->pr_key_old && model_lun_have_key(lun, fx->pr_key_old))
-		model_lun_preempt(lun, nexus, lun->key[nexus], fx->pr_key_old, 8, true, &victims);
+	key_remove(fx->volume, nexus, fx->pr_key_old);
+	if (fx->flags & CORE_FLAG_RESET)
+		sim_lun_reset(fx->volume);
 	for (unsigned i = 0; i < MODEL_LUN_NEXUSES && fx->flags & CORE_FLAG_EVERY; i++)
 		if (lun->registered[i] && lun->key[i] != fx->pr_key && lun->key[i] >> 32 == fx->pr_key >> 32)
 			model_lun_preempt(lun, nexus, lun->key[nexus], lun->key[i], 8, true, &victims);
@@ -123,6 +140,7 @@ uint16_t sim_lun_fence(uint8_t node, const struct core_effect *fx)
 	if (!absent && model_lun_preempt(lun, nexus, lun->key[nexus], fx->pr_key, 8, true, &victims) != MODEL_LUN_GOOD)
 		return EIO;
 	writes_abort(fx->volume, fx->peer);
+	sim_lun_reset(fx->volume);
 	sim.barred[fx->volume][fx->peer] = true;
 	sim.taken[fx->volume][fx->peer] = fx->pr_key;
 	sim_lun_check();
@@ -247,6 +265,7 @@ void sim_lun_forget(uint32_t volume)
 
 	lun->aptpl = false;
 	model_lun_power_cycle(lun);
+	sim_lun_reset(volume);
 	for (node = 1; node <= sim.count; node++) {
 		writes_abort(volume, node);
 		sim_oracle_blame(node);

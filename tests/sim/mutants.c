@@ -232,6 +232,8 @@ static const struct {
 	{ 464, "a node without storage does not yield the witness" },
 	{ 465, "a node without storage makes an ordinary claim at qnetd" },
 	{ 286, "the witness has answered a lost node only when the node that has it now had its beat" },
+	{ 750, "a node's own reset counts as the end of its unanswered writes" },
+	{ 751, "after a node's own reset, its absent key saves the LUN reset" },
 	{ 720, "a node is suspected for the silence of its network alone" },
 	{ 721, "a node is suspected although the observer's own LUN stalls" },
 	{ 722, "a node is suspected although its BMC answers" },

@@ -165,6 +165,10 @@ void sim_oracle_mount(uint8_t node, uint32_t volume, core_nodes members)
 	for (other = 1; other <= sim.count; other++) {
 		struct sim_node *o = &sim.nodes[other];
 
+		/* After a reboot, a power-off or an operator's confirmation, the node's sessions have ended. */
+		if (sim.abandoned[volume][other] && sim.nodes[node].r->st.nodes[other].proof == CORE_PROOF_SELF)
+			sim_fail("I66: node %u takes volume %u, which may still execute a write of node %u", node, volume, other);
+		sim.abandoned[volume][other] = false;
 		/*
 		 * What a fence has barred and its target then forgot, the target has let in again: VMs are held
 		 * by their lease, a lost owner's mount by nothing (docs/testing.md#invariants).

@@ -406,6 +406,7 @@ struct sim {
 	uint64_t marks[SIM_VOLUMES][SIM_NODES + 1]; /* the key with which the node has marked the LUN */
 	uint64_t words[SIM_VOLUMES][SIM_NODES + 1]; /* the key with which the node has said there that its VMs have ended */
 	bool let_in[SIM_VOLUMES][SIM_NODES + 1]; /* ... which the target has forgotten */
+	bool abandoned[SIM_VOLUMES][SIM_NODES + 1]; /* the LUN may still execute a write of the node's former mount */
 	struct sim_lease leases[SIM_VMS];
 	bool image_there[SIM_VMS];
 	uint64_t image_taken[SIM_VMS]; /* generation that was restored from it, 0: none */
@@ -546,6 +547,7 @@ bool sim_registered(uint8_t node, uint32_t volume);
 /* No command of the node reaches that LUN. */
 bool sim_mute(uint8_t node, uint32_t volume);
 bool sim_mute_lately(uint8_t node, uint32_t volume, uint64_t for_ms); /* ... or was, for_ms ago */
+void sim_lun_reset(uint32_t volume);
 uint16_t sim_lun_register(uint8_t node, uint32_t volume, uint64_t key, uint64_t key_old, bool held);
 uint16_t sim_lun_fence(uint8_t node, const struct core_effect *fx);
 void sim_lun_check(void); /* running VMs notice that their LUN refuses them */

@@ -22,12 +22,7 @@
 /* It has stopped everything; what is left of it here is a vote, and a name. */
 static bool stopped(const struct core_node *n)
 {
-	return core_node_leaves_over(n) && (n->state == CORE_NODE_LEAVING || n->state == CORE_NODE_DOWN);
-}
-
-bool core_node_leaves_over(const struct core_node *n)
-{
-	return n->leave && n->over;
+	return n->leave && n->over && (n->state == CORE_NODE_LEAVING || n->state == CORE_NODE_DOWN);
 }
 
 bool core_node_left(const struct core_node *n)

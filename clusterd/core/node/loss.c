@@ -36,6 +36,25 @@ void core_node_give_up(struct core_state *st, struct core_node *n, enum core_rea
 	n->reset = true;
 }
 
+bool core_node_was_reset(const struct core_state *st, const struct core_node *n)
+{
+	return st->level >= CORE_LEVEL_R4 && n->proof == CORE_PROOF_SELF;
+}
+
+bool core_node_old_key_is_due(const struct core_state *st, const struct core_node *n)
+{
+	return n->over && (n->leave || core_node_was_reset(st, n));
+}
+
+void core_fence_abandoned_writes(const struct core_state *st, const struct core_volume *v,
+				 const struct core_node *n, struct core_effect *fx)
+{
+	if (!(v->stale & CORE_NODE_BIT(n->id)) || !core_node_was_reset(st, n) || core_is_share(v->lun) || CORE_MUTANT(751))
+		return;
+	fx->pr_key_old = n->pr_key_old;
+	fx->flags |= CORE_FLAG_RESET;
+}
+
 uint64_t core_fence_again_at(const struct core_state *st, const struct core_node *n)
 {
 	return core_retry_at(st, n->since_ms + takeover_ms(st, n));

@@ -30,4 +30,15 @@ void core_partial_release(struct core_state *st, struct core_node *n, unsigned o
 bool core_partial_released(const struct core_volume *v, uint8_t node);
 struct core_effect *core_fence_find(struct core_state *st, uint16_t volume, uint8_t victim);
 
+/*
+ * The node's last proof is its own NODE_RESET.  That stops its processes, but abandons the writes
+ * that a LUN has not answered.  The array can execute them until the LUN is reset.
+ */
+bool core_node_was_reset(const struct core_state *st, const struct core_node *n);
+/* Adds that LUN reset to a FENCE or VOL_JOIN, if the volume still waits for one. */
+void core_fence_abandoned_writes(const struct core_state *st, const struct core_volume *v,
+				 const struct core_node *n, struct core_effect *fx);
+/* An evicted node whose old keys other nodes remove: it leaves, or a quarantine may keep it out. */
+bool core_node_old_key_is_due(const struct core_state *st, const struct core_node *n);
+
 #endif

@@ -324,6 +324,7 @@ static void fence_reconcile(struct core_state *st, struct core_node *n)
 		fx->peer = n->id;
 		fx->pr_key = n->pr_key;
 		fx->pr_key_old = (v->stale & bit) ? n->pr_key_old : 0;
+		core_fence_abandoned_writes(st, v, n, fx);
 		fx->pause_ms = core_hold_ask_ms(st, n);
 		fx->generation = CORE_MUTANT(283) ? 1 : v->armed[n->id];
 		n->fence_tries++;
@@ -395,7 +396,7 @@ static void fence_result(struct core_state *st, const struct core_effect *fx,
 		core_remove_result(st, fx, result);
 		return;
 	}
-	if (v->stale & bit && fx->pr_key == n->pr_key_old && (!n->doomed || core_node_leaves_over(n))) {
+	if (v->stale & bit && fx->pr_key == n->pr_key_old && (!n->doomed || core_node_old_key_is_due(st, n))) {
 		/* The key of the boot before: the reboot was the proof, the key need not be there. */
 		if (result->outcome == CL_DONE ||
 		    (result->outcome == CL_FAILED && result->code == ENOKEY))
@@ -407,6 +408,9 @@ static void fence_result(struct core_state *st, const struct core_effect *fx,
 		return;
 	}
 	if (n->state != CORE_NODE_FENCING && n->state != CORE_NODE_LOST)
+		return;
+	/* The node was lost again meanwhile.  Its previous key proves nothing about this incarnation. */
+	if (st->level >= CORE_LEVEL_R4 && fx->pr_key != n->pr_key)
 		return;
 	n->fence_last = fx->node;
 	if (result->values[1] || CORE_MUTANT(151))
