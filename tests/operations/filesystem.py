@@ -39,6 +39,8 @@ def main():
                       f"{options.build}/tests/operations/guest.bzImage")
     try:
         cluster.create()
+        # The tests choose their nodes by the volume's owner.
+        cluster.must(cluster.nodes[0], "cluster", "set", "--balance-volumes-s", "0")
         short = SHORT if options.lab else NATIVE + SHORT
         for test in [BY_NAME[name] for name in options.names] or short:
             began, directory = time.monotonic(), Directory(cluster, test.__name__)
