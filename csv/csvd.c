@@ -22,6 +22,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
+#include <malloc.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -38,6 +39,7 @@
 #include "config.h"
 
 #define TICK_MS 2000
+#define MMAP_FROM_BYTES (256 << 10)
 #define DESCRIPTORS_MAX (1u << 20) /* the default of fs.nr_open */
 
 static int dir_from(char *ret, const char *variable, const char *standard, mode_t mode)
@@ -156,6 +158,7 @@ static void *tick_main(void *arg)
 			csvd_redirect_tick(v);
 			csv_writeback_tick(v);
 		}
+		(void)malloc_trim(0);
 	}
 	return NULL;
 }
@@ -243,6 +246,8 @@ int main(int argc, char **argv)
 	if (disable)
 		return devices_disable();
 	umask(0);
+	/* Unless this is fixed, glibc raises it, and each of its arenas (8 for each CPU) keeps twice that size free. */
+	(void)mallopt(M_MMAP_THRESHOLD, MMAP_FROM_BYTES);
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGINT);

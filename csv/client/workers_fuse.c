@@ -44,7 +44,7 @@ static void request_begin(struct workers *w)
 	pthread_mutex_unlock(&w->lock);
 }
 
-/* Each thread has up to 5 MiB of buffers.  True if one can exit and still leave another free. */
+/* Each thread has several MiB of buffers.  True if one can exit and still leave another free. */
 static bool has_surplus(const struct workers *w, uint64_t now_ms)
 {
 	return w->busy < w->extra && now_ms - w->needed_ms[w->extra] > CSV_BUF_IDLE_MS;

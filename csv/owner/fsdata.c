@@ -10,6 +10,7 @@
 #include "csv/owner/fs.h"
 #include "common/track/layout.h"
 #include "csv/owner/fs_priv.h"
+#include "csv/rpc/buf.h"
 
 #include "common/cl_cleanup.h"
 
@@ -190,7 +191,6 @@ static int write_partial(struct csv_fs_file *f, uint64_t off, const void *data, 
 int csv_fs_write(struct csv_fs_file *file, uint64_t off, const void *data, size_t len,
 		 bool *ret_map_changed)
 {
-	CL_CLEANUP_FREE void *copy = NULL;
 	uint64_t size, before;
 	struct stat st;
 	int rc = 0;
@@ -211,12 +211,8 @@ int csv_fs_write(struct csv_fs_file *file, uint64_t off, const void *data, size_
 		} else {
 			n = len - len % CSV_FS_BLOCK;
 			if ((uintptr_t)data % 512) {
-				if (posix_memalign(&copy, CSV_FS_BLOCK, n))
-					return -ENOMEM;
-				memcpy(copy, data, n);
-				rc = write_full(file->direct, copy, n, off);
-				free(copy);
-				copy = NULL;
+				n = n < CSV_RPC_DATA_MAX ? n : CSV_RPC_DATA_MAX;
+				rc = write_full(file->direct, memcpy(csv_thread_buf(CSV_BUF_ALIGNED), data, n), n, off);
 			} else {
 				rc = write_full(file->direct, data, n, off);
 			}

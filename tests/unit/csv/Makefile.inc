@@ -45,7 +45,7 @@ TESTS += csv_owner_contract
 csv_owner_contract_SOURCES = tests/contract/csv_owner_contract.c tests/contract/csv_owner_contract.h tests/contract/check.h \
 	tests/contract/csv_owner_beside.c tests/contract/csv_owner_grow.c tests/contract/csv_owner_locks.c tests/contract/csv_owner_rename.c tests/contract/csv_owner_mount.c \
 	csv/owner/owner.c csv/owner/ownerrecall.c csv/owner/ownerops.c csv/owner/ownernames.c csv/owner/ownerguard.c csv/owner/ownerdata.c csv/owner/ownergrow.c csv/owner/ownerremount.c \
-	csv/owner/ownerlayout.c csv/owner/ownergrants.c csv/owner/fs.c csv/owner/fsdata.c csv/owner/fsgrow_xfs.c \
+	csv/owner/ownerlayout.c csv/owner/ownergrants.c csv/owner/fs.c csv/owner/fsdata.c csv/rpc/buf.c csv/owner/fsgrow_xfs.c \
 	csv/owner/ownerleases.c csv/owner/ownerwindow.c csv/owner/fswindow.c \
 	csv/owner/ownerlocks.c csv/owner/ownerxattr.c csv/owner/ownerrange.c csv/owner/offload.c csv/owner/fsxattr.c $(csv_lock_sources)
 csv_owner_contract_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
