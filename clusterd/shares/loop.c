@@ -8,6 +8,7 @@
 #include <linux/loop.h>
 #include <stdalign.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/ioctl.h>
 
 #include "common/cl_cleanup.h"
@@ -85,16 +86,41 @@ static int device_open(const struct cd_loop *loop)
 	return sequence == loop->sequence ? cl_steal_fd(&fd) : -ENXIO;
 }
 
+static int attribute_read(const struct cd_loop *loop, const char *name, char *text,
+			  size_t cap_bytes)
+{
+	CL_CLEANUP_CLOSE int fd = -1;
+	char path[64];
+
+	(void)snprintf(path, sizeof(path), "/sys/block/loop%u/%s", (unsigned)loop->number, name);
+	memset(text, 0, cap_bytes);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	return fd < 0 || read(fd, text, cap_bytes - 1) < 0 ? -errno : 0;
+}
+
 int cd_loop_exists(const struct cd_loop *loop)
 {
-	char path[64], text[24] = "";
-	CL_CLEANUP_CLOSE int fd = -1;
+	char text[24];
+	int rc = attribute_read(loop, "diskseq", text, sizeof(text));
 
-	(void)snprintf(path, sizeof(path), "/sys/block/loop%u/diskseq", (unsigned)loop->number);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 || read(fd, text, sizeof(text) - 1) < 0)
-		return errno == ENOENT ? 0 : -errno;
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : rc;
 	return strtoull(text, NULL, 10) == loop->sequence;
+}
+
+int cd_loop_completed(const struct cd_loop *loop, uint64_t *ret_requests)
+{
+	enum { READS = 0, WRITES = 4 }; /* columns of the file */
+	uint64_t columns[WRITES + 1];
+	char text[128], *at = text;
+	int rc = attribute_read(loop, "stat", text, sizeof(text));
+
+	if (rc < 0)
+		return rc;
+	for (unsigned i = 0; i <= WRITES; i++)
+		columns[i] = strtoull(at, &at, 10);
+	*ret_requests = columns[READS] + columns[WRITES];
+	return 0;
 }
 
 int cd_loop_maps(const struct cd_loop *loop)

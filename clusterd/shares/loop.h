@@ -16,6 +16,8 @@ int cd_loop_create(int file_fd, struct cd_loop *ret_loop);
 int cd_loop_keep(int loop_fd);
 /* 1, 0 or -errno. */
 int cd_loop_exists(const struct cd_loop *loop);
+/* The reads and writes that have ended, including failed ones.  Contacts no server. */
+int cd_loop_completed(const struct cd_loop *loop, uint64_t *ret_requests);
 /* The number of csvd's maps on the device, or -errno. */
 int cd_loop_maps(const struct cd_loop *loop);
 /* Reads one block.  -ENXIO: the device is gone. */

@@ -129,6 +129,15 @@ void cd_share_health(const char *share, uint64_t key, struct scsi3pr_check *ret_
 		       loss ? loss : strerror(-rc));
 }
 
+bool cd_share_progressed(const char *share, uint64_t *requests)
+{
+	const uint64_t before = *requests;
+	struct cd_attachment a;
+
+	return cd_share_attachment(share, &a) == 0 && cd_loop_completed(&a.loop, requests) == 0 &&
+	       *requests != before;
+}
+
 static int keeper_start(const char *volume, const char *share, int lock_fd)
 {
 	char program[CD_PATH_MAX], log[CD_PATH_MAX];

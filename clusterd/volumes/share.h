@@ -16,6 +16,8 @@ int cd_share_prepare(const char *share, bool force, struct cd_lun_check *check, 
 int cd_share_unused(const char *share, uint64_t own_key, char *error);
 /* scsi3pr_check() for a share. */
 void cd_share_health(const char *share, uint64_t key, struct scsi3pr_check *ret_check);
+/* Whether I/O has ended since the call that last updated *requests.  Contacts no server. */
+bool cd_share_progressed(const char *share, uint64_t *requests);
 /* Starts share-keeper unless it runs.  watchdog: the setting share-watchdog. */
 void cd_share_keep(const char *volume, const char *share, bool watchdog);
 /* Declares a directory on a local disk usable for a volume. */

@@ -53,6 +53,7 @@ struct cd_watch {
 	atomic_bool stop, admits, spreads, watchdog;
 	atomic_int refs;
 	atomic_uint answers; /* successful checks on the data path */
+	atomic_bool share_failed; /* the last check of a share returned an error */
 };
 
 /* The thread's. */
@@ -445,13 +446,15 @@ static void *paths_thread(void *arg)
 static void *silence_thread(void *arg)
 {
 	struct cd_watch *watch = arg;
-	uint64_t silent_ms = 0;
+	uint64_t silent_ms = 0, requests = 0;
 	unsigned seen = 0;
 
 	while (rest(watch, CD_WATCH_MS)) {
 		unsigned answers = atomic_load(&watch->answers);
+		/* Each round trip of a share's check waits behind this node's own writes.  A busy share is still reachable. */
+		bool busy = core_is_share(watch->lun) && !atomic_load(&watch->share_failed) && cd_share_progressed(watch->lun, &requests);
 
-		silent_ms = answers == seen ? silent_ms + CD_WATCH_MS : 0;
+		silent_ms = answers == seen && !busy ? silent_ms + CD_WATCH_MS : 0;
 		seen = answers;
 		if (silent_ms > CD_WATCH_MS)
 			notice_post(watch, NOTICE_MUTE, silent_ms, "");
@@ -507,6 +510,7 @@ static void *share_thread(void *arg)
 
 		cd_share_keep(watch->volume, watch->lun, atomic_load(&watch->watchdog));
 		cd_share_health(watch->lun, watch->key, &check);
+		atomic_store(&watch->share_failed, check.health != SCSI3PR_HEALTHY);
 		(void)looked(watch, &s, now_ms, &check);
 	} while (rest(watch, CD_WATCH_MS));
 	watch_put(watch);

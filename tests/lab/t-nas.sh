@@ -43,7 +43,7 @@ rejoins() {
 }
 
 begin() {
-	local node
+	local node nic
 	refused_as "EMEDIUMTYPE mounted" n1 volume add "$VOLUME" --share "$DIR" --size 1G
 	for node in n1 n2 n3; do "${VOLUME}_mount" $node; done
 	refused_as "EINVAL --size" n1 volume add "$VOLUME" --share "$DIR"
@@ -51,7 +51,12 @@ begin() {
 	ctl n1 volume add "$VOLUME" --share "$DIR/" --size 1G || fail "volume add"
 	rejoins
 	volume_active "$VOLUME" n1 || ctl n1 volume move "$VOLUME" n1 || fail "volume move"
+	say "a new disk's zeros saturate the owner's link"
+	nic=$(on n1 ip -o route get $SERVER | cut -d' ' -f3)
+	on n1 tc qdisc add dev "$nic" root tbf rate 6mbit burst 128kb latency 200ms || fail tc
 	stamper_create w $GUEST --possible n2,n3 --isolation 0
+	on n1 tc qdisc del dev "$nic" root || fail tc
+	is 0 "$(events_of n1 LUN_NODE_DOWN | jq length)" "the busy share counts as reachable"
 	ctl n1 vm start w --to n2 || fail "vm start"
 	writes_on n2
 	rm -f "$W/acks"
