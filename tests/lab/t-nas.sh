@@ -56,7 +56,7 @@ begin() {
 	on n1 tc qdisc add dev "$nic" root tbf rate 6mbit burst 128kb latency 200ms || fail tc
 	stamper_create w $GUEST --possible n2,n3 --isolation 0
 	on n1 tc qdisc del dev "$nic" root || fail tc
-	is 0 "$(events_of n1 LUN_NODE_DOWN | jq length)" "the busy share counts as reachable"
+	is 0 "$(event_count n1 LUN_NODE_DOWN)" "the busy share counts as reachable"
 	ctl n1 vm start w --to n2 || fail "vm start"
 	writes_on n2
 	rm -f "$W/acks"
@@ -100,7 +100,7 @@ end() {
 
 nfs() {
 	VOLUME=nfs DIR=/mnt/nfs/v
-	LEASE=20 share_serve
+	LEASE=35 share_serve # outlasts the detection of a lost node, also on a loaded host
 	mount_refused soft soft
 	mount_refused vers=4.0 4.1
 	begin 'rpc.nfsd 0; sleep 15; rpc.nfsd -N 3 4'
