@@ -111,12 +111,15 @@ pacemaker() {
 		<operations><op id=\"s\" name=\"start\" interval=\"0\" timeout=\"600\"/></operations>
 		<meta_attributes id=\"m\"><nvpair id=\"p\" name=\"provides\" value=\"unfencing\"/></meta_attributes></primitive>'"
 	wait_for 900 "fence_scsi has registered both guests" unfenced
+	# An unfencing that guest b has yet to confirm would delay its fence by stonith-timeout.
+	wait_for 900 "the fence device has started" device_started
 	is yes "$(b writes member)"
 	b guest 'kill -KILL $(cat /debian/run/corosync.pid)'
 	wait_for 900 "guest a has fenced guest b" registered 1
 	is "no yes" "$(b writes fenced) $(a writes survivor)"
 }
 online() { a debian 'crm_mon -1' | grep 'Online: \[ a b'; }
+device_started() { a debian 'crm_mon -1' | grep 'scsi.*Started'; }
 # Pacemaker gives up if the agent takes more than 5 s to describe itself; a change makes it try again.
 unfenced() { registered 2 || { a debian "crm_attribute -n try -v $((SECONDS / 30))" && false; }; }
 
