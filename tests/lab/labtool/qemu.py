@@ -62,6 +62,8 @@ def command(lab, state, machine, without, rtc):
     argv = ["ip", "netns", "exec", lab.ns, "qemu-system-x86_64", "-name", lab.tag(machine),
             "-M", "q35", *accel.options(state["accel"], without), "-smp", str(cpus), "-m", str(memory),
             "-nodefaults", "-no-user-config", "-display", "none", "-rtc", f"clock={rtc}", *(IOMMU if iommu else ()),
+            # Emulation can lose a virtqueue notification. With event indexes, no other one follows.
+            "-global", "virtio-device.event_idx=off",
             "-kernel", roottree.node_kernel(lab, state["root"]),
             "-initrd", lab.path(machine, "initrd"),
             "-append", "console=ttyS0 quiet loglevel=4 net.ifnames=0 panic=5 mitigations=off "
