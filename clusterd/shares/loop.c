@@ -8,9 +8,9 @@
 #include <linux/loop.h>
 #include <stdalign.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/ioctl.h>
 
+#include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
 #include "csv/lun/map.h"
@@ -86,22 +86,18 @@ static int device_open(const struct cd_loop *loop)
 	return sequence == loop->sequence ? cl_steal_fd(&fd) : -ENXIO;
 }
 
-static int attribute_read(const struct cd_loop *loop, const char *name, char *text,
-			  size_t cap_bytes)
+static int attribute_read(const struct cd_loop *loop, const char *name, char **ret_text)
 {
-	CL_CLEANUP_CLOSE int fd = -1;
 	char path[64];
 
 	(void)snprintf(path, sizeof(path), "/sys/block/loop%u/%s", (unsigned)loop->number, name);
-	memset(text, 0, cap_bytes);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	return fd < 0 || read(fd, text, cap_bytes - 1) < 0 ? -errno : 0;
+	return cd_file_read(path, 4096, ret_text, NULL);
 }
 
 int cd_loop_exists(const struct cd_loop *loop)
 {
-	char text[24];
-	int rc = attribute_read(loop, "diskseq", text, sizeof(text));
+	CL_CLEANUP_FREE char *text = NULL;
+	int rc = attribute_read(loop, "diskseq", &text);
 
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
@@ -112,8 +108,9 @@ int cd_loop_completed(const struct cd_loop *loop, uint64_t *ret_requests)
 {
 	enum { READS = 0, WRITES = 4 }; /* columns of the file */
 	uint64_t columns[WRITES + 1];
-	char text[128], *at = text;
-	int rc = attribute_read(loop, "stat", text, sizeof(text));
+	CL_CLEANUP_FREE char *text = NULL;
+	int rc = attribute_read(loop, "stat", &text);
+	char *at = text;
 
 	if (rc < 0)
 		return rc;
