@@ -20,13 +20,6 @@
 
 #define ADOPT_FAR (1ull << 32) /* more terms than any cluster uses */
 
-/* A node that leaves has released its volumes, and a share has no LUN to reset. */
-static bool reset_needs_fence(const struct core_state *st, const struct core_volume *v, const struct core_node *n)
-{
-	return core_node_was_reset(st, n) && n->state != CORE_NODE_LEAVING && !core_is_share(v->lun) &&
-	       ((v->registered | v->maybe | v->stale) & ~v->fenced & CORE_NODE_BIT(n->id)) && !CORE_MUTANT(750);
-}
-
 void core_volume_node_over(struct core_state *st, uint16_t index, const struct core_node *n,
 			   enum core_proof proof)
 {
@@ -36,7 +29,7 @@ void core_volume_node_over(struct core_state *st, uint16_t index, const struct c
 
 	if (v->state == CORE_VOLUME_UNUSED)
 		return;
-	if ((had && proof == CORE_PROOF_REBOOT) || (proof == CORE_PROOF_SELF && reset_needs_fence(st, v, n)))
+	if ((had && proof == CORE_PROOF_REBOOT) || (proof == CORE_PROOF_SELF && core_lun_reset_follows(st, v, n)))
 		v->stale |= bit;
 	else if (proof != CORE_PROOF_REBOOT)
 		v->stale &= (core_nodes)~bit;
@@ -396,7 +389,7 @@ static bool held(const struct core_state *st, const struct core_volume *v, core_
 	return st->level >= CORE_LEVEL_R2 && ((v->registered | v->maybe) & bit) && !CORE_MUTANT(62);
 }
 
-/* Its key of the boot before is still there, and it will not remove it itself: it cannot reach the LUN, or is leaving. */
+/* The node's previous key blocks the volume, and the node will not remove it: it cannot reach the LUN, or stays evicted. */
 static bool old_key_left(const struct core_state *st, const struct core_volume *v, const struct core_node *n)
 {
 	core_nodes bit = CORE_NODE_BIT(n->id);

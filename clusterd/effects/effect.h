@@ -37,7 +37,7 @@ struct cd_effect {
 	bool array_offload;
 	uint64_t raw_bytes; /* ... and its size when it was added */
 	json_t *grants; /* VOL_OWN: cd_grants_json(), ours; or NULL */
-	bool may_abandon; /* NODE_RESET: a LUN reset has ended, or will end, this node's unanswered writes */
+	bool may_abandon; /* NODE_RESET: core_node_may_abandon_io() */
 	uint64_t live_keys[CL_NODES_MAX]; /* of the incarnations without a proof */
 	/* peer */
 	uint32_t peer_lease_ms; /* how long its lease can outlast its eviction */

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "clusterd/core/capacity/lease_slot.h"
+#include "clusterd/core/node/loss.h"
 #include "clusterd/core/timing.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/moves.h"
@@ -217,8 +218,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 
 	memcpy(fx->self, cd->self->name, sizeof(fx->self));
 	memcpy(fx->cluster_uuid, cd->self->uuid, CL_UUID_BYTES);
-	fx->may_abandon = st->nodes[cd->self->id].over ||
-			  (st->level >= CORE_LEVEL_R4 && st->nodes[cd->self->id].state != CORE_NODE_LEAVING);
+	fx->may_abandon = e->kind == CORE_FX_NODE_RESET && core_node_may_abandon_io(st, &st->nodes[cd->self->id]);
 	fx->roleless = st->level < CORE_LEVEL_R2;
 	fx->offload = st->level >= CORE_LEVEL_R2;
 	fx->paths = st->level >= CORE_LEVEL_R2;

@@ -75,8 +75,8 @@ int cd_node_clear(bool may_abandon, char *error, size_t cap_bytes)
 	int rc = cd_vmprocs_kill_all(KILL_MS);
 
 	/*
-	 * A killed vmm waits for its queued I/O, and a fenced node never reinstates a path.  So that I/O must fail.  Below
-	 * level 10 not before the proof: a takeover would follow, while the array may still execute an unanswered write.
+	 * A killed vmm waits for its queued I/O, and a fenced node never reinstates a path.  So that I/O must fail, but
+	 * only with may_abandon: otherwise a takeover would follow while the storage can still execute an unanswered write.
 	 */
 	if (rc == -ETIMEDOUT && may_abandon) {
 		(void)cd_services_end(left, sizeof(left));

@@ -36,20 +36,40 @@ void core_node_give_up(struct core_state *st, struct core_node *n, enum core_rea
 	n->reset = true;
 }
 
-bool core_node_was_reset(const struct core_state *st, const struct core_node *n)
+static bool is_unfenced(const struct core_volume *v, const struct core_node *n)
+{
+	return v->state != CORE_VOLUME_UNUSED && ((v->registered | v->maybe | v->stale) & ~v->fenced & CORE_NODE_BIT(n->id));
+}
+
+/* A node that leaves has released its volumes, and a share has no LUN to reset. */
+bool core_lun_reset_follows(const struct core_state *st, const struct core_volume *v, const struct core_node *n)
+{
+	return st->level >= CORE_LEVEL_R4 && n->state != CORE_NODE_LEAVING && !core_is_share(v->lun) && is_unfenced(v, n) &&
+	       !CORE_MUTANT(750);
+}
+
+bool core_node_may_abandon_io(const struct core_state *st, const struct core_node *n)
+{
+	for (uint16_t i = 0; i < st->volume_count && !n->over; i++)
+		if (is_unfenced(&st->volumes[i], n) && !core_lun_reset_follows(st, &st->volumes[i], n))
+			return false;
+	return true;
+}
+
+static bool was_reset(const struct core_state *st, const struct core_node *n)
 {
 	return st->level >= CORE_LEVEL_R4 && n->proof == CORE_PROOF_SELF;
 }
 
 bool core_node_old_key_is_due(const struct core_state *st, const struct core_node *n)
 {
-	return n->over && (n->leave || core_node_was_reset(st, n));
+	return n->over && (n->leave || was_reset(st, n));
 }
 
 void core_fence_abandoned_writes(const struct core_state *st, const struct core_volume *v,
 				 const struct core_node *n, struct core_effect *fx)
 {
-	if (!(v->stale & CORE_NODE_BIT(n->id)) || !core_node_was_reset(st, n) || core_is_share(v->lun) || CORE_MUTANT(751))
+	if (!(v->stale & CORE_NODE_BIT(n->id)) || !was_reset(st, n) || core_is_share(v->lun) || CORE_MUTANT(751))
 		return;
 	fx->pr_key_old = n->pr_key_old;
 	fx->flags |= CORE_FLAG_RESET;

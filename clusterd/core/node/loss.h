@@ -31,10 +31,12 @@ bool core_partial_released(const struct core_volume *v, uint8_t node);
 struct core_effect *core_fence_find(struct core_state *st, uint16_t volume, uint8_t victim);
 
 /*
- * The node's last proof is its own NODE_RESET.  That stops its processes, but abandons the writes
- * that a LUN has not answered.  The array can execute them until the LUN is reset.
+ * A NODE_RESET stops the node's processes, but abandons the writes that a LUN has not answered.  The
+ * array can execute them until the LUN is reset.  True if this volume's takeover would wait for that.
  */
-bool core_node_was_reset(const struct core_state *st, const struct core_node *n);
+bool core_lun_reset_follows(const struct core_state *st, const struct core_volume *v, const struct core_node *n);
+/* A NODE_RESET may fail the vmms' queued I/O: on each volume the node is fenced, or that LUN reset follows. */
+bool core_node_may_abandon_io(const struct core_state *st, const struct core_node *n);
 /* Adds that LUN reset to a FENCE or VOL_JOIN, if the volume still waits for one. */
 void core_fence_abandoned_writes(const struct core_state *st, const struct core_volume *v,
 				 const struct core_node *n, struct core_effect *fx);

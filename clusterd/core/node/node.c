@@ -397,7 +397,7 @@ static void fence_result(struct core_state *st, const struct core_effect *fx,
 		return;
 	}
 	if (v->stale & bit && fx->pr_key == n->pr_key_old && (!n->doomed || core_node_old_key_is_due(st, n))) {
-		/* The key of the boot before: the reboot was the proof, the key need not be there. */
+		/* The previous key need not be there: a reboot or the node's own reset was the proof. */
 		if (result->outcome == CL_DONE ||
 		    (result->outcome == CL_FAILED && result->code == ENOKEY))
 			v->stale &= (core_nodes)~bit;

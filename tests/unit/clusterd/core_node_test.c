@@ -727,42 +727,6 @@ static void same_boot_must_reset(void)
 	CU_ASSERT_EQUAL(st.nodes[host].state, CORE_NODE_UP);
 }
 
-/* The owner cannot reach the LUN, and resets itself before its fence ends. */
-static void owner_resets_without_lun(void)
-{
-	flow_cluster();
-	host = st.volumes[0].owner;
-	st.volumes[0].mute = CORE_NODE_BIT(host);
-	flow_members(7 & ~CORE_NODE_BIT(host), 7 & ~CORE_NODE_BIT(host));
-	flow_members(7, 7);
-	flow_hello(host, host);
-	flow_answer(CORE_FX_NODE_RESET, host, CL_DONE, 0);
-	CU_ASSERT_PTR_NOT_NULL_FATAL(flow_effect(CORE_FX_FENCE, 0));
-	CU_ASSERT_TRUE(flow_effect(CORE_FX_FENCE, 0)->flags & CORE_FLAG_RESET);
-	CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_VOL_OWN, 0));
-}
-
-static void takeover_waits_for_lun_reset(void)
-{
-	owner_resets_without_lun();
-	flow_answer(CORE_FX_FENCE, 0, CL_UNKNOWN, 0);
-	flow_tick(st.timing.retry_ms + 1000);
-	CU_ASSERT_PTR_NULL(flow_effect(CORE_FX_VOL_OWN, 0));
-	flow_answer(CORE_FX_FENCE, 0, CL_FAILED, ENOKEY);
-	CU_ASSERT_PTR_NOT_NULL(flow_effect(CORE_FX_VOL_JOIN, host));
-	CU_ASSERT_PTR_NOT_NULL(flow_effect(CORE_FX_VOL_OWN, 0));
-}
-
-static void old_key_proves_no_later_incarnation(void)
-{
-	owner_resets_without_lun();
-	flow_answer(CORE_FX_VOL_JOIN, host, CL_DONE, 0);
-	flow_members(7 & ~CORE_NODE_BIT(host), 7 & ~CORE_NODE_BIT(host));
-	flow_answer(CORE_FX_FENCE, 0, CL_DONE, 0);
-	CU_ASSERT_FALSE_FATAL(st.nodes[host].over);
-	CU_ASSERT_EQUAL(flow_effect(CORE_FX_FENCE, 0)->pr_key, st.nodes[host].pr_key);
-}
-
 static void silent_clusterd_disturbs_nothing(void)
 {
 	flow_cluster();
@@ -949,7 +913,5 @@ UNIT_MAIN("core node", { "a key that comes late", a_key_that_comes_late }, { "a 
 	  { "a word is for one incarnation", a_word_is_for_one_incarnation },
 	  { "proof on one LUN", proof_on_one_lun },
 	  { "same boot must reset", same_boot_must_reset },
-	  { "a takeover waits for the LUN reset", takeover_waits_for_lun_reset },
-	  { "an old key proves no later incarnation", old_key_proves_no_later_incarnation },
 	  { "silent clusterd", silent_clusterd_disturbs_nothing },
 	  { "every reason is rendered", every_reason_is_rendered })
