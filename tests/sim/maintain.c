@@ -221,6 +221,13 @@ static bool plan_begin(void)
 		m.cmd.name[1] = (char)('0' + sim_below(sim.vm_count));
 		break;
 	case 2:
+		/* With the spare LUN there are two volumes, and the order of their fences decides who gets which. */
+		if (st->volume_count > 1 && st->volumes[0].owner == node && st->volumes[1].owner == node)
+			return false;
+		/* A scenario's `never` is about the scenario's own faults. */
+		for (unsigned i = 0; i < sim.plan.expect_count; i++)
+			if (sim.plan.expect[i].never)
+				return false;
 		ask.cmd = NULL;
 		ask.fail = node;
 		break;
