@@ -51,9 +51,13 @@ void sim_lungrow_operate(uint8_t node)
 
 uint16_t sim_lungrow_join(uint8_t node, uint16_t volume)
 {
+	uint16_t index;
+	const struct core_volume *v = core_volume_find(&sim.nodes[node].r->st, "d0", &index);
+
 	if (volume != GROWS)
 		return 0;
-	sim.seen_bytes[node] = UINT64_MAX; /* not asked yet */
+	/* A node that attaches while the sizes are collected must be asked too. */
+	sim.seen_bytes[node] = v && v->grow == CORE_GROW_LOOK ? shown(node) : UINT64_MAX;
 	return shown(node) < sim.super_bytes ? EBADMSG : 0;
 }
 
