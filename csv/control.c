@@ -353,16 +353,22 @@ static int do_detach(struct request *r)
 	return v ? csvd_detach(v, flag_of(r, "force"), r->error) : -ENOENT;
 }
 
+/* A node can be fenced on one LUN and still write to another.  Older releases name neither volume nor key. */
 static int do_member_gone(struct request *r)
 {
+	const char *volume = json_string_value(json_object_get(r->msg, "volume"));
+	const char *key = json_string_value(json_object_get(r->msg, "prkey"));
+	uint64_t last_key = key ? strtoull(key, NULL, 16) : UINT64_MAX;
 	uint64_t node = number_of(r, "node");
 	int rc = 0, one;
 
 	if (r->error[0] || node < 1 || node > CL_NODES_MAX)
 		return -EINVAL;
 	for (struct csv_vol *v = csvd_vol_next(r->d, NULL); v; v = csvd_vol_next(r->d, v)) {
+		if (volume && strcmp(volume, v->name) != 0)
+			continue;
 		pthread_rwlock_rdlock(&v->owner_lock);
-		one = v->owner ? csv_owner_member_gone(v->owner, (uint32_t)node) : 0;
+		one = v->owner ? csv_owner_member_gone(v->owner, (uint32_t)node, last_key) : 0;
 		pthread_rwlock_unlock(&v->owner_lock);
 		if (!one)
 			continue;

@@ -127,7 +127,11 @@ void cd_effect_vol_release(struct cd_effect *fx)
 
 void cd_effect_vol_gone(struct cd_effect *fx)
 {
-	cd_csvd_result(fx, "member-gone", json_pack("{s:i}", "node", fx->effect.peer), CALL_MS, 0);
+	json_t *args = json_pack("{s:i s:s}", "node", fx->effect.peer, "volume", fx->volume);
+
+	if (fx->effect.pr_key)
+		json_object_set_new(args, "prkey", json_sprintf("%016llx", (unsigned long long)fx->effect.pr_key));
+	cd_csvd_result(fx, "member-gone", args, CALL_MS, 0);
 }
 
 /*

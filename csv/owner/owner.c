@@ -323,7 +323,7 @@ static int session_drain(struct csv_owner *o, const struct csv_osession *s)
 
 /* Under lock. */
 static int32_t session_begin(struct csv_owner *o, const struct csv_peer *peer, uint64_t key,
-			     uint64_t term)
+			     uint64_t term, unsigned evictions)
 {
 	struct csv_osession *s = &o->sessions[peer->node - 1];
 
@@ -340,6 +340,8 @@ static int32_t session_begin(struct csv_owner *o, const struct csv_peer *peer, u
 		return CSV_STATUS_MOVED;
 	if (s->gone && key == s->key)
 		return -EACCES;
+	if (s->evictions_begun != evictions)
+		return CSV_STATUS_MOVED;
 	for (unsigned i = 0; i < CSV_RPC_SLOTS && s->instance != peer->instance; i++)
 		s->interrupted[i] = 0;
 	if (s->instance != peer->instance) {
@@ -362,11 +364,13 @@ int32_t csv_owner_hello(struct csv_owner *o, const struct csv_peer *peer, uint64
 {
 	struct csv_osession *s;
 	int32_t status = 0;
+	unsigned evictions;
 
 	if (peer->node < 1 || peer->node > CL_NODES_MAX)
 		return -EINVAL;
 	s = &o->sessions[peer->node - 1];
 	pthread_mutex_lock(&o->lock);
+	evictions = s->evictions_ended;
 	if (s->gone && key == s->key)
 		status = -EACCES;
 	else if (!serves(o, term) || (!sink && (!s->up || s->instance != peer->instance)))
@@ -382,7 +386,7 @@ int32_t csv_owner_hello(struct csv_owner *o, const struct csv_peer *peer, uint64
 		status = CSV_STATUS_MOVED;
 	pthread_mutex_lock(&o->lock);
 	if (!status && sink)
-		status = session_begin(o, peer, key, term);
+		status = session_begin(o, peer, key, term, evictions);
 	*ret_active = o->mode == OWNER_ACTIVE;
 	pthread_mutex_unlock(&o->lock);
 	if (!status && sink) {
@@ -450,7 +454,7 @@ static void node_sweep(struct csv_owner *o, uint32_t node, bool *ret_end)
 	pthread_mutex_lock(&o->lock);
 }
 
-int csv_owner_member_gone(struct csv_owner *o, uint32_t node)
+int csv_owner_member_gone(struct csv_owner *o, uint32_t node, uint64_t last_key)
 {
 	struct csv_osession *s = &o->sessions[node - 1];
 	bool end, late_end = false;
@@ -459,6 +463,12 @@ int csv_owner_member_gone(struct csv_owner *o, uint32_t node)
 	if (!csv_owner_enter(o))
 		return 0; /* the whole owner is draining */
 	pthread_mutex_lock(&o->lock);
+	if (s->key > last_key) {
+		pthread_mutex_unlock(&o->lock);
+		csv_owner_leave(o);
+		return 0;
+	}
+	s->evictions_begun++;
 	s->up = false;
 	s->gone = true;
 	/*
@@ -477,6 +487,9 @@ int csv_owner_member_gone(struct csv_owner *o, uint32_t node)
 	if (!rc && o->record.clients & csv_node_bit(node))
 		(void)record_write(o, o->record.state, o->record.clients & ~csv_node_bit(node));
 	pthread_mutex_unlock(&o->lun_lock);
+	pthread_mutex_lock(&o->lock);
+	s->evictions_ended++;
+	pthread_mutex_unlock(&o->lock);
 	if (end || late_end)
 		grace_end(o);
 	if (rc)

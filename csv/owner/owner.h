@@ -110,12 +110,13 @@ int csv_owner_returned(struct csv_owner *owner, uint32_t node, struct csv_fh fh,
 			uint32_t flags);
 /*
  * The node was fenced, with proof.  Should its csvd still live, it is not let in again, not even to
- * write through the owner: the node comes back with the key of its next incarnation.
+ * write through the owner: the node comes back with the key of its next incarnation.  If it is back
+ * already, with a key above last_key, its session has replaced the fenced one and stays.
  *
  * 0: none of its operations is under way any more.  -EBUSY: one still is, a command of the owner
  * itself, which no fence ends.  Then ask again, and start nothing before that relies on its end.
  */
-int csv_owner_member_gone(struct csv_owner *owner, uint32_t node);
+int csv_owner_member_gone(struct csv_owner *owner, uint32_t node, uint64_t last_key);
 
 /*
  * clusterd's newest table, which is copied; an older one than the owner has changes nothing.  Until

@@ -60,6 +60,8 @@ struct csv_osession {
 	bool up;	 /* this and below under owner->lock: the session has begun */
 	unsigned inside; /* its operations that are being served */
 	bool reclaimed;	 /* it has said RECLAIM_DONE */
+	/* Calls of csv_owner_member_gone().  No session begins across one, which would sweep it or clear its bit in the record. */
+	unsigned evictions_begun, evictions_ended;
 	_Atomic uint64_t interrupted[CSV_RPC_SLOTS]; /* by a shutdown of XFS: the operation with this number may be done */
 };
 

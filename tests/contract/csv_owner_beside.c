@@ -177,12 +177,12 @@ static int start_beside_late_write(struct csv_fh fh)
 	strcpy(side.m.vm, "vm");
 	CHECK(aside_start(&side, 2, CSV_OP_XWRITE) == 0);
 	gate_reached();
-	CHECK(csv_owner_member_gone(owner, 2) == -EBUSY);
+	CHECK(csv_owner_member_gone(owner, 2, UINT64_MAX) == -EBUSY);
 	m.generation = 201;
 	CHECK(ask(1, CSV_OP_XOPEN) == -ETIMEDOUT);
 	gate_set(false);
 	pthread_join(side.thread, NULL);
-	CHECK(csv_owner_member_gone(owner, 2) == 0);
+	CHECK(csv_owner_member_gone(owner, 2, UINT64_MAX) == 0);
 	CHECK(ask(1, CSV_OP_XOPEN) == 0);
 	CHECK(ask(1, CSV_OP_XCLOSE) == 0);
 	keys[2]++;

@@ -234,7 +234,7 @@ static int deserted(struct csv_fh fh)
 	m.attr.size = 1u << 20;
 	CHECK(ask(1, CSV_OP_SETATTR) == -ETIMEDOUT);
 	CHECK(unanswered_by == 1u << 1);
-	CHECK(csv_owner_member_gone(owner, 2) == 0);
+	CHECK(csv_owner_member_gone(owner, 2, keys[2]) == 0);
 	CHECK(ask(1, CSV_OP_SETATTR) == 0 && r.attr.size == 1u << 20);
 	answers = true;
 	/* Its csvd lives on; its key does not. The next incarnation is let in. */
@@ -243,6 +243,9 @@ static int deserted(struct csv_fh fh)
 	keys[2]++;
 	CHECK(greet(2) == 0 && ask(2, CSV_OP_RECLAIM_DONE) == 0);
 	CHECK(ask(2, CSV_OP_OPEN) == 0);
+	/* A late or repeated report of the fence does not evict that incarnation. */
+	CHECK(csv_owner_member_gone(owner, 2, keys[2] - 1) == 0);
+	CHECK(ask(2, CSV_OP_PING) == 0);
 	return 0;
 }
 

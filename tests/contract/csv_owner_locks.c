@@ -55,7 +55,7 @@ int locks(struct csv_fh fh)
 	}
 	CHECK(!reconnect(2, fh, true));
 	CHECK(lock_ask(1, CSV_LOCK_TRY, fh) == -EAGAIN);
-	CHECK(csv_owner_member_gone(owner, 2) == 0);
+	CHECK(csv_owner_member_gone(owner, 2, UINT64_MAX) == 0);
 	CHECK(lock_ask(1, CSV_LOCK_TRY, fh) == 0);
 	return 0;
 }

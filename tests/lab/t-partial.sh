@@ -3,6 +3,7 @@
 # lab: nodes=3 luns=2 record namespaces
 # lab-long: 1 minute
 # A node dies, and its key is gone from one of two LUNs. The VM on the other LUN starts elsewhere; the one on that LUN waits for the operator.
+# An owner of both volumes releases what the node held only on the LUN where the node is fenced.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -27,3 +28,19 @@ has_event n1 FENCE_PARTIAL || fail "no event says what is missing"
 
 ctl n1 node confirm-dead n3 || fail "confirm-dead"
 wait_for 300 "after the operator's word the other VM writes, too" writes_elsewhere waits $WAITS
+
+say "another node owns both volumes"
+lab power-on n3 || fail "power-on"
+wait_for 300 "n3 is up" is_state n1 n3 up
+lock_free() { on n1 flock -n "/clusterstorage/$1/lock" true; }
+lock_held() { lock_free "$1"; [ $? = 1 ]; }
+for volume in vol1 vol2; do
+	[ "$(owner_of $volume)" = n1 ] || ctl n1 volume move $volume n1 || fail "volume move"
+	on n3 sh -c "setsid -f flock /clusterstorage/$volume/lock sleep infinity > /dev/null 2>&1 < /dev/null"
+	wait_for 60 "n3 holds a lock on $volume" lock_held $volume
+done
+dies_without_key n3
+wait_for 300 "the lock on the proven LUN is released" lock_free vol2
+lock_held vol1 || fail "the owner released a lock of a node that may still write to vol1"
+ctl n1 node confirm-dead n3 || fail "confirm-dead"
+wait_for 300 "the other lock is released" lock_free vol1
