@@ -61,6 +61,7 @@ enum core_effect_kind {
 #define CORE_FLAG_SHRINK    (1u << 8) /* DISK_GROW: to a smaller size */
 #define CORE_FLAG_CONVERT   (1u << 8) /* DISK_COPY, DISK_MIRROR: to another format. With FRESH, DISK_MIRROR only reports the size */
 #define CORE_FLAG_RESET	    (1u << 9) /* VOL_JOIN, FENCE: the LUN is reset even if pr_key_old is absent */
+#define CORE_FLAG_PROBE	    (1u << 8) /* VOL_JOIN: only checks that the storage answers */
 #define CORE_FLAG_EVERY	    (1u << 7) /* FENCE: the keys of every incarnation that peer ever had; DISK_*: every overlay of the disk */
 
 enum core_vm_seen {

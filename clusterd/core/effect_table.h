@@ -22,14 +22,15 @@ CORE_EFFECT(VOL_FORMAT, "volume-format")
  * volume: register pr_key on all paths (never in reaction to a loss: this incarnation was
  * admitted), preempt-abort pr_key_old if listed, check the reservation, csvd attach. Flag HELD:
  * pr_key must be registered already: carried out late, after a fence, it must not come back
- * (FAILED, ENOKEY). Without it: only while REPLICA_KEYS permits it (FAILED, ESTALE). DONE: values[0] = instance of the csvd
+ * (FAILED, ENOKEY). Without it: only while REPLICA_KEYS permits it (FAILED, ESTALE). DONE: values[0] = instance of the csvd.
+ * Flag PROBE: registers and attaches nothing; DONE if the storage answers
  */
 CORE_EFFECT(VOL_JOIN, "volume-join")
 /* volume, term, members, flags FRESH: csvd own. FAILED: not mounted */
 CORE_EFFECT(VOL_OWN, "volume-own")
 /* volume, term: csvd release. DONE also when it is not mounted here */
 CORE_EFFECT(VOL_RELEASE, "volume-release")
-/* volume, peer: csvd member-gone */
+/* volume, peer: csvd member-gone, for this volume.  pr_key: sessions with a later key stay; 0: none does */
 CORE_EFFECT(VOL_GONE, "volume-gone")
 /*
  * volume, peer: if its heartbeat there goes on, it is first asked to end its VMs, and may take pause_ms for

@@ -67,37 +67,42 @@ int cd_earlier_csvd_end(struct cd_effect *fx, char *error, size_t cap_bytes)
 	return -EAGAIN;
 }
 
-void cd_effect_vol_join(struct cd_effect *fx)
+static int join(struct cd_effect *fx, char *error, size_t cap_bytes)
 {
-	char error[CORE_TEXT_MAX] = "";
 	struct cd_paths paths;
 	bool several;
-	int rc = cd_earlier_csvd_end(fx, error, sizeof(error));
+	int rc = cd_earlier_csvd_end(fx, error, cap_bytes);
 
-	if (rc < 0) {
-		cd_effect_error(fx, -rc, error);
-		return;
-	}
-	rc = cd_paths_open(fx->lun, true, &paths, error, sizeof(error));
+	if (rc < 0)
+		return rc;
+	rc = cd_paths_open(fx->lun, true, &paths, error, cap_bytes);
 	if (rc == 0 && !(fx->effect.flags & CORE_FLAG_HELD))
-		rc = cd_multipath_release(&paths.lun, error, sizeof(error));
+		rc = cd_multipath_release(&paths.lun, error, cap_bytes);
 	if (rc == 0) {
 		cd_path_keys_lock();
 		rc = atomic_load(&fx->cancelled) ? -ECANCELED :
-						   cd_admit_register(fx, &paths, error, sizeof(error));
+						   cd_admit_register(fx, &paths, error, cap_bytes);
 		if (rc == 0 && fx->effect.pr_key_old && fx->effect.pr_key_old != fx->effect.pr_key)
 			rc = cd_paths_key_remove(&paths, fx->effect.pr_key, fx->effect.pr_key_old,
-						 fx->effect.flags & CORE_FLAG_RESET, error, sizeof(error));
+						 fx->effect.flags & CORE_FLAG_RESET, error, cap_bytes);
 		cd_path_keys_unlock();
 		if (rc == 0)
-			rc = cd_admit_choose(fx, &paths, error, sizeof(error));
+			rc = cd_admit_choose(fx, &paths, error, cap_bytes);
 		several = rc == 0 && fx->paths && paths.n > 1 && cd_admit_has_failover(&paths, fx->effect.pr_key);
 		for (unsigned i = 0; several && i < paths.n; i++)
 			cd_path_hasten(paths.lun.path[i]);
 		if (rc == 0)
-			rc = cd_csvd_attach(fx, paths.lun.path[0], several ? paths.lun.n_paths : 1, error, sizeof(error));
+			rc = cd_csvd_attach(fx, paths.lun.path[0], several ? paths.lun.n_paths : 1, error, cap_bytes);
 	}
 	cd_paths_close(&paths);
+	return rc;
+}
+
+void cd_effect_vol_join(struct cd_effect *fx)
+{
+	char error[CORE_TEXT_MAX] = "";
+	int rc = fx->effect.flags & CORE_FLAG_PROBE ? cd_paths_probe(fx->lun, error, sizeof(error)) : join(fx, error, sizeof(error));
+
 	if (rc < 0)
 		cd_effect_error(fx, -rc, error);
 	else

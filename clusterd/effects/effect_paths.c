@@ -131,3 +131,15 @@ int cd_paths_keys_remove(struct cd_paths *paths, uint64_t key, uint64_t stays, e
 			rc = cd_paths_key_remove(paths, key, keys.key[i], false, error, cap_bytes);
 	return rc;
 }
+
+int cd_paths_probe(const char *id, char *error, size_t cap_bytes)
+{
+	struct scsi3pr_keys keys;
+	struct cd_paths paths;
+	int rc = cd_paths_open(id, true, &paths, error, cap_bytes);
+
+	if (rc == 0)
+		rc = cd_paths_keys_read(&paths, &keys, error, cap_bytes);
+	cd_paths_close(&paths);
+	return rc;
+}

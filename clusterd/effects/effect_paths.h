@@ -26,6 +26,8 @@ int cd_path_say(char *error, size_t cap_bytes, int rc, struct scsi3pr_dev *dev, 
 int cd_path_size(struct scsi3pr_dev *dev, const char *path, uint64_t *ret_bytes, char *error, size_t cap_bytes);
 /* Asks the target: the kernel keeps the id that a path had when it was found.  -ENXIO: it is another LUN. */
 int cd_path_identity(struct scsi3pr_dev *dev, const char *id, char *error, size_t cap_bytes);
+/* 0 if a path of the LUN answers.  Needs no key, and changes nothing. */
+int cd_paths_probe(const char *id, char *error, size_t cap_bytes);
 /* READ KEYS on the first path that answers. */
 int cd_paths_keys_read(struct cd_paths *paths, struct scsi3pr_keys *ret_keys, char *error, size_t cap_bytes);
 

@@ -19,13 +19,8 @@ static json_t *order_new(const struct cd_effect *fx, json_t *members)
 static bool path_answers(const struct cd_effect *fx)
 {
 	char error[CORE_TEXT_MAX];
-	struct scsi3pr_keys keys;
-	struct cd_paths paths;
-	bool answers = cd_paths_open(fx->lun, true, &paths, error, sizeof(error)) == 0 &&
-		       cd_paths_keys_read(&paths, &keys, error, sizeof(error)) == 0;
 
-	cd_paths_close(&paths);
-	return answers;
+	return cd_paths_probe(fx->lun, error, sizeof(error)) == 0;
 }
 
 void cd_effect_vol_redirect(struct cd_effect *fx)

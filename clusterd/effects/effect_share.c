@@ -188,7 +188,7 @@ bool cd_effect_on_share(struct cd_effect *fx)
 	if (!step)
 		return false;
 	rc = step == leave ? 0 : cd_share_probe(fx->lun, &r.mount, r.error);
-	if (rc == 0)
+	if (rc == 0 && !(step == join && fx->effect.flags & CORE_FLAG_PROBE))
 		rc = step(&r);
 	if (rc == -ETIMEDOUT || rc == -EPIPE || rc == -ECONNRESET)
 		cd_effect_error(fx, -rc, r.error);

@@ -103,6 +103,8 @@ before=$(resets)
 wait_for 600 "another node owns the volume" owned_elsewhere
 [ "$(resets)" -gt "$before" ] || fail "the volume was taken over without a LUN reset"
 why_has "$b" node "$a" PROOF_SELF || fail "why node $a: $(ctl "$b" why node "$a")"
+serves() { ctl "$b" volume list --json | jq -e '.volumes[0].local.state == "direct"' > /dev/null; }
+wait_for 120 "the new owner does not wait for $a, which has rejoined without the LUN" serves
 lab link "$a" storage up || fail "link"
 wait_for 600 "$a has the volume again" attached
 

@@ -104,7 +104,7 @@ static void runs_over(struct sim_node *n, const struct core_effect *fx)
 static bool must_be_heard(uint8_t node, struct sim_run *run)
 {
 	bool registers = run->fx.kind == CORE_FX_VOL_FORMAT || run->fx.kind == CORE_FX_VOL_CLEAR ||
-			 (run->fx.kind == CORE_FX_VOL_JOIN && !(run->fx.flags & CORE_FLAG_HELD));
+			 (run->fx.kind == CORE_FX_VOL_JOIN && !(run->fx.flags & (CORE_FLAG_HELD | CORE_FLAG_PROBE)));
 
 	return registers && !sim_may_register(node) && run->waits++ < HEARD_TRIES;
 }
@@ -158,6 +158,10 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 	case CORE_FX_VOL_JOIN:
 		if (!sim.formatted[fx->volume])
 			sim_fail("node %u attaches volume %u, which is not formatted", node, fx->volume);
+		if (!sim_mute(node, fx->volume))
+			sim.reached_key[fx->volume][node] = fx->pr_key;
+		if (fx->flags & CORE_FLAG_PROBE)
+			return sim_mute(node, fx->volume) ? EIO : 0;
 		if (!(fx->flags & CORE_FLAG_HELD) && !sim_may_register(node))
 			return ESTALE;
 		runs_over(n, fx);
@@ -170,6 +174,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		if (fx->flags & CORE_FLAG_RESET)
 			sim_lun_reset(fx->volume);
 		n->attached[fx->volume] = true;
+		sim.client_key[fx->volume][node] = n->r->st.level >= CORE_LEVEL_R4 ? fx->pr_key : 0;
 		sim_lease_join(node, fx->volume);
 		sim_redirect_attached(node, fx->volume);
 		for (i = 1; i <= sim.count; i++)
@@ -190,6 +195,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		if (!n->mounted[fx->volume]) {
 			n->mounted[fx->volume] = true;
 			sim_oracle_mount(node, fx->volume, fx->members);
+			sim_oracle_grace(node, fx);
 		}
 		n->mount_term[fx->volume] = fx->term;
 		return 0;
@@ -216,7 +222,10 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 	case CORE_FX_VOL_GROW:
 		return sim_lungrow_do(node, run);
 	case CORE_FX_VOL_GONE:
-		return n->mounted[fx->volume] ? 0 : ENOENT;
+		if (!n->mounted[fx->volume])
+			return ENOENT;
+		sim_oracle_member_gone(node, fx);
+		return 0;
 	case CORE_FX_FENCE:
 		return sim_lun_fence(node, fx);
 	case CORE_FX_POWER_OFF:

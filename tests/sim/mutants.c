@@ -234,6 +234,8 @@ static const struct {
 	{ 286, "the witness has answered a lost node only when the node that has it now had its beat" },
 	{ 750, "a node's own reset counts as the end of its unanswered writes" },
 	{ 751, "after a node's own reset, its absent key saves the LUN reset" },
+	{ 752, "a node that rejoins without its LUN is a member for the next owner" },
+	{ 753, "a late member-gone evicts the node's next incarnation" },
 	{ 720, "a node is suspected for the silence of its network alone" },
 	{ 721, "a node is suspected although the observer's own LUN stalls" },
 	{ 722, "a node is suspected although its BMC answers" },

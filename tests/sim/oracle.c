@@ -192,6 +192,32 @@ void sim_oracle_mount(uint8_t node, uint32_t volume, core_nodes members)
 						    (members & CORE_NODE_BIT(other));
 }
 
+void sim_oracle_grace(uint8_t node, const struct core_effect *own)
+{
+	const struct core_state *st = &sim.nodes[node].r->st;
+	const struct core_volume *v = &st->volumes[own->volume];
+
+	for (uint8_t id = 1; id <= sim.count; id++) {
+		if (!(own->members & CORE_NODE_BIT(id)))
+			sim.client_key[own->volume][id] = 0;
+		if (sim.client_key[own->volume][id] && (own->members & v->maybe & ~v->gone & CORE_NODE_BIT(id)) &&
+		    sim.reached_key[own->volume][id] < st->nodes[id].pr_key && sim_mute(id, own->volume))
+			sim_fail("I67: the owner of volume %u waits for node %u, which rejoined without the LUN", own->volume, id);
+	}
+}
+
+void sim_oracle_member_gone(uint8_t node, const struct core_effect *gone)
+{
+	const struct core_node *peer = &sim.nodes[node].r->st.nodes[gone->peer];
+	uint64_t *key = &sim.client_key[gone->volume][gone->peer];
+
+	if (gone->pr_key && *key > gone->pr_key)
+		return;
+	if (gone->pr_key && (*key > peer->pr_key || (*key == peer->pr_key && !peer->doomed)))
+		sim_fail("I68: the owner of volume %u evicts node %u, which has rejoined", gone->volume, gone->peer);
+	*key = 0;
+}
+
 void sim_oracle_fenced(uint32_t volume, uint8_t node)
 {
 	uint32_t vm;

@@ -407,6 +407,8 @@ struct sim {
 	uint64_t words[SIM_VOLUMES][SIM_NODES + 1]; /* the key with which the node has said there that its VMs have ended */
 	bool let_in[SIM_VOLUMES][SIM_NODES + 1]; /* ... which the target has forgotten */
 	bool abandoned[SIM_VOLUMES][SIM_NODES + 1]; /* the LUN may still execute a write of the node's former mount */
+	uint64_t client_key[SIM_VOLUMES][SIM_NODES + 1]; /* the node's key at its last attach; 0: not in the term record */
+	uint64_t reached_key[SIM_VOLUMES][SIM_NODES + 1]; /* its key when the LUN last answered a VOL_JOIN */
 	struct sim_lease leases[SIM_VMS];
 	bool image_there[SIM_VMS];
 	uint64_t image_taken[SIM_VMS]; /* generation that was restored from it, 0: none */
@@ -713,6 +715,8 @@ void sim_oracle_fence(uint8_t executor, const struct core_effect *fx);
 /* corosync tells its clusterd whether it is part of a majority. */
 void sim_oracle_told(uint8_t node, bool quorate);
 void sim_oracle_blame(uint8_t node);
+void sim_oracle_grace(uint8_t node, const struct core_effect *own);
+void sim_oracle_member_gone(uint8_t node, const struct core_effect *gone);
 void sim_oracle_mount(uint8_t node, uint32_t volume, core_nodes members);
 void sim_oracle_commit(uint8_t node);
 void sim_oracle_state(uint8_t node);

@@ -36,6 +36,11 @@ void core_node_give_up(struct core_state *st, struct core_node *n, enum core_rea
 	n->reset = true;
 }
 
+bool core_partial_released(const struct core_volume *v, uint8_t node)
+{
+	return (v->fenced & ~(v->registered | v->maybe | v->stale) & CORE_NODE_BIT(node)) != 0;
+}
+
 static bool is_unfenced(const struct core_volume *v, const struct core_node *n)
 {
 	return v->state != CORE_VOLUME_UNUSED && ((v->registered | v->maybe | v->stale) & ~v->fenced & CORE_NODE_BIT(n->id));

@@ -12,11 +12,6 @@
 
 #define AFTER_MS 3000u /* a whole proof is there by then, unless something is wrong */
 
-bool core_partial_released(const struct core_volume *v, uint8_t node)
-{
-	return (v->fenced & ~(v->registered | v->maybe | v->stale) & CORE_NODE_BIT(node)) != 0;
-}
-
 static bool vm_proven(const struct core_state *st, const struct core_vm *vm, uint8_t node)
 {
 	bool any = false;

@@ -287,8 +287,8 @@ static void a_key_that_comes_late(void)
 	CU_ASSERT_TRUE(st.nodes[3].over);
 	/* The level before takes the first answer for the proof. */
 	flow_members(7, 7);
-	flow_hello(3, 100);
 	st.level = CORE_LEVEL_R1;
+	flow_hello(3, 100);
 	flow_members(3, 3);
 	CU_ASSERT_TRUE(flow_answer(CORE_FX_FENCE, 0, CL_DONE, 0));
 	CU_ASSERT_TRUE(st.nodes[3].over);
