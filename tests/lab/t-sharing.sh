@@ -95,16 +95,33 @@ races() {
 }
 
 registered() { [ "$(a persist -i -k | grep -c '^ *0x')" = "$1" ]; }
+# Pacemaker gives an agent 5 s to print its metadata, and Python starts more slowly in a nested, emulated guest.
+metadata_cache() {
+	debian 'fence_scsi -o metadata > /metadata && mv /usr/sbin/fence_scsi /fence_scsi && cat > /usr/sbin/fence_scsi << "END"
+#!/bin/sh
+input=$(cat)
+case $input in *action=metadata*) exec cat /metadata ;; esac
+echo "$input" | /fence_scsi
+END
+		chmod +x /usr/sbin/fence_scsi'
+}
+# A fencer that waited more than 10 s for the CIB never learns of any device. pacemakerd starts a new one.
+fencer_mend() {
+	debian 'sed -n "s/.*pacemaker-fenced *.\([0-9]*\). (setup_cib).*Could not connect.*/\1/p" /var/log/pacemaker/pacemaker.log |
+		while read -r pid; do kill -KILL "$pid"; done'
+}
 pacemaker() {
 	DISK=/dev/file
 	for vm in a b; do
 		$vm debian_mount
-		$vm debian "hostname $vm; fence_scsi -o metadata > /dev/null; mkdir -p /run/cluster /var/log/pacemaker
+		$vm metadata_cache
+		$vm debian "hostname $vm; mkdir -p /run/cluster /var/log/pacemaker
 			printf '%s\n' 'totem {' 'version: 2' 'cluster_name: guests' 'token: 30000' '}' 'quorum {' 'provider: corosync_votequorum' 'two_node: 1' '}' 'nodelist {' \
 				'node {' 'name: a' 'nodeid: 1' 'ring0_addr: 10.77.3.61' '}' 'node {' 'name: b' 'nodeid: 2' 'ring0_addr: 10.77.3.62' '}' '}' > /etc/corosync/corosync.conf
 			corosync; setsid pacemakerd > /dev/null 2>&1 &"
 	done
 	wait_for 600 "Pacemaker has both guests" online
+	for vm in a b; do $vm fencer_mend; done
 	a debian "crm_attribute -n stonith-timeout -v 600; cibadmin -C -o resources -X '<primitive id=\"scsi\" class=\"stonith\" type=\"fence_scsi\">
 		<instance_attributes id=\"i\"><nvpair id=\"d\" name=\"devices\" value=\"$DISK\"/><nvpair id=\"h\" name=\"pcmk_host_list\" value=\"a b\"/>
 		<nvpair id=\"r\" name=\"pcmk_reboot_action\" value=\"off\"/></instance_attributes>
@@ -120,7 +137,7 @@ pacemaker() {
 }
 online() { a debian 'crm_mon -1' | grep 'Online: \[ a b'; }
 device_started() { a debian 'crm_mon -1' | grep 'scsi.*Started'; }
-# Pacemaker gives up if the agent takes more than 5 s to describe itself; a change makes it try again.
+# Pacemaker gives up if its fencer does not have the device yet; a change makes it try again.
 unfenced() { registered 2 || { a debian "crm_attribute -n try -v $((SECONDS / 30))" && false; }; }
 
 for part in $(parts); do $part; done
