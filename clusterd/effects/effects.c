@@ -29,6 +29,7 @@
 #include "clusterd/vms/lease.h"
 #include "clusterd/vms/monitor_vmm.h"
 #include "clusterd/vms/service.h"
+#include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/grants.h"
 #include "clusterd/volumes/heartbeat.h"
 #include "clusterd/volumes/watch_scsi3pr.h"
@@ -417,6 +418,9 @@ static void effect_done(struct cd_job *job)
 	else
 		cl_warning("%s %s%s: %s: %s", core_effect_name(fx->effect.kind), fx->volume,
 			   subject(fx), cl_outcome_name(fx->result.outcome), fx->result.text);
+	/* csvd has missed its configuration, and would refuse every further attach too. */
+	if (fx->effect.kind == CORE_FX_VOL_JOIN && fx->result.outcome == CL_FAILED && fx->result.code == EAGAIN)
+		cd_csvd_configure(cd);
 	effect_follow(cd, fx);
 	cd_effect_count(fx);
 	cd_host_result(cd, &fx->result);

@@ -43,6 +43,8 @@ uint64_t cd_csvd_instance(int timeout_ms);
 struct cd_volumes *cd_volumes_new(void);
 /* From now on there is to be one: started, watched, started again.  started() after each start: it knows nothing yet. */
 void cd_csvd_keep(struct cd *cd, void (*started)(struct cd *cd));
+/* Calls started() of cd_csvd_keep() again. */
+void cd_csvd_configure(struct cd *cd);
 /* What it says of the volume, borrowed; NULL: nothing. */
 json_t *cd_csvd_volume(const struct cd *cd, const char *name);
 /* {node, volumes: [all of those]}, a copy. */

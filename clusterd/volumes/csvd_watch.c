@@ -252,12 +252,12 @@ static void *csvd_thread(void *arg)
 {
 	struct cd *cd = arg;
 	char error[256], last[256] = "";
-	bool late = false; /* one was started, and had not answered in time */
+	bool late = false; /* one was started, and seemed to fail: whichever answers next is new */
 
 	for (;;) {
 		int rc = cd_csvd_ensure(error, sizeof(error));
 
-		late |= rc == -ETIMEDOUT;
+		late |= rc == -ETIMEDOUT || rc == -EIO;
 		if (rc < 0) {
 			if (strcmp(error, last) != 0)
 				notice_post(cd, false, NULL, NULL, error);
@@ -282,4 +282,10 @@ void cd_csvd_keep(struct cd *cd, void (*started)(struct cd *cd))
 	cd->volumes->csvd_started = started;
 	if (cd_thread_start(csvd_thread, cd, 0) != 0)
 		cd->volumes->csvd_wanted = false;
+}
+
+void cd_csvd_configure(struct cd *cd)
+{
+	if (cd->volumes->csvd_started)
+		cd->volumes->csvd_started(cd);
 }

@@ -57,8 +57,9 @@ static void on_started(struct cd *cd)
 
 static void watch(int outcome)
 {
-	static struct cd all[2]; /* their threads stay */
-	struct cd *cd = &all[outcome == -ETIMEDOUT];
+	static struct cd all[3]; /* their threads stay */
+	static unsigned used;
+	struct cd *cd = &all[used++];
 
 	first = outcome;
 	asked = started = 0;
@@ -79,6 +80,8 @@ static void watch(int outcome)
 static void test_late(void)
 {
 	watch(-ETIMEDOUT);
+	CU_ASSERT_EQUAL(started, 1);
+	watch(-EIO);
 	CU_ASSERT_EQUAL(started, 1);
 }
 
