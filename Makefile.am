@@ -30,6 +30,7 @@ include csv/Makefile.inc
 include images/Makefile.inc
 include vmm/Makefile.inc
 include clusterd/Makefile.inc
+include protect/Makefile.inc
 include resources/Makefile.inc
 include console/Makefile.inc
 include conf/Makefile.inc

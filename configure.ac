@@ -56,6 +56,8 @@ PKG_CHECK_MODULES([PNG], [libpng])
 PKG_CHECK_MODULES([LZ4], [liblz4])
 PKG_CHECK_MODULES([ZSTD], [libzstd])
 PKG_CHECK_MODULES([XXHASH], [libxxhash])
+PKG_CHECK_MODULES([CRYPTO], [libcrypto >= 3])
+PKG_CHECK_MODULES([CURL], [libcurl])
 PKG_CHECK_MODULES([CUNIT], [cunit])
 
 AC_ARG_WITH([systemdsystemunitdir],

@@ -3,9 +3,9 @@
 #undef NDEBUG
 #include <assert.h>
 
-#include "clusterd/protect/backup/backup.h"
-#include "clusterd/protect/replica/replica.h"
-#include "clusterd/protect/worker/source.h"
+#include "protect/backup/backup.h"
+#include "protect/sites/sites.h"
+#include "protect/worker/source.h"
 
 #define DISK_BYTES (8u << 20)
 

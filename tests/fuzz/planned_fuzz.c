@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Both ends of a planned failover: what the other site and the vmm say, and failed requests.
- * fuzz-sources: clusterd/protect/replica/arrive.c clusterd/protect/replica/memory.c
- * fuzz-sources: clusterd/protect/replica/depart.c clusterd/protect/replica/send.c
- * fuzz-sources: clusterd/protect/engine/base.c clusterd/protect/engine/settle.c
+ * fuzz-sources: protect/sites/arrive.c protect/sites/memory.c
+ * fuzz-sources: protect/sites/depart.c protect/sites/send.c
+ * fuzz-sources: protect/engine/base.c protect/engine/settle.c
  * fuzz-sources: common/track/record.c common/cl_wire.c common/cl_backup.c common/cl_tcp.c
  * fuzz-flags: -ljansson
  */
@@ -11,8 +11,8 @@
 #include <stdarg.h>
 #include <sys/socket.h>
 
-#include "clusterd/protect/replica/arrive.h"
-#include "clusterd/protect/replica/depart.h"
+#include "protect/sites/arrive.h"
+#include "protect/sites/depart.h"
 #include "common/cl_backup.h"
 #include "common/cl_wire.h"
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A replica's stream and journal, a sender's feed, and the syntax of schedules, limits and maps.
- * fuzz-sources: clusterd/protect/engine common/track tests/sim/protect/volume.c common/cl_wire.c
+ * fuzz-sources: protect/engine common/track tests/sim/protect/volume.c common/cl_wire.c
  * fuzz-sources: common/cl_types.c common/cl_units.c common/cl_cpu.c common/cl_text.c
  * fuzz-sources: clusterd/core clusterd/log
  * fuzz-flags: -ljansson -lxxhash
  */
 #include "clusterd/core/protect/syntax.h"
-#include "clusterd/protect/engine/sync.h"
+#include "protect/engine/sync.h"
 #include "tests/sim/protect/volume.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);

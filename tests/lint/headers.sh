@@ -7,7 +7,7 @@ tmp=$(mktemp -d) || exit 99
 trap 'rm -rf "$tmp"' EXIT
 bad=0
 n=0
-for h in $(cd "$srcdir" && find common quorum images scsi3pr fencing csv vmm clusterd console resources -name '*.h' | sort); do
+for h in $(cd "$srcdir" && find common quorum images scsi3pr fencing csv vmm clusterd protect console resources -name '*.h' | sort); do
 	n=$((n + 1))
 	printf '#include "%s"\n#include "%s"\n' "$h" "$h" >"$tmp/h.c"
 	# shellcheck disable=SC2086 # flags are a list

@@ -17,7 +17,7 @@ say() {
 }
 
 sources() {
-	find common quorum images scsi3pr fencing services csv vmm clusterd resources console bench tests \
+	find common quorum images scsi3pr fencing services csv vmm clusterd protect resources console bench tests \
 		-name '*.[ch]' -type f 2>/dev/null | sort
 }
 
@@ -54,19 +54,21 @@ third_party() {
 	libwebsockets.h) ret='console/*_lws.c console/*_lws.h' ;;
 	security/pam*.h) ret='console/*_pam.c' ;;
 	rfb/*) ret='vmm/display/*_vnc.c' ;;
-	libnbd.h) ret='clusterd/ctl/*_nbd.c clusterd/import/*_nbd.c clusterd/protect/*_nbd.c' ;;
+	libnbd.h) ret='clusterd/ctl/*_nbd.c clusterd/import/*_nbd.c protect/*_nbd.c' ;;
 	lzma.h) ret='common/uefi/*_lzma.c' ;;
 	nettle/*) ret='common/uefi/*_nettle.c' ;;
+	openssl/*) ret='protect/*_openssl.c console/*' ;;
+	curl/*) ret='protect/*_curl.c' ;;
 	zstd.h) ret='*_zstd.c' ;;
 	xxhash.h) ret='*_xxhash.c' ;;
 	png.h) ret='vmm/display/*_png.c' ;;
 	libmnl/*) ret='*_mnl.c' ;;
 	lz4.h) ret='vmm/tunnel/*_lz4.c' ;;
-	libxml/*) ret='fencing/agent/*_xml.c services/agent/*_xml.c clusterd/import/*_xml.[ch]' ;;
+	libxml/*) ret='fencing/agent/*_xml.c services/agent/*_xml.c clusterd/import/*_xml.[ch] protect/*_xml.c' ;;
 	jansson.h)
 		# what the pure parts of clusterd (core, log, replica) and of the others may not see
 		ret='common/* clusterd/admission/* clusterd/balance/* clusterd/config/* clusterd/ctl/* clusterd/effects/*
-			clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/source_qemu.c clusterd/network/* clusterd/notices/* clusterd/protect/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
+			clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/source_qemu.c clusterd/network/* clusterd/notices/* clusterd/protect/* protect/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
 			csv/lanes.h csv/multipath.h csv/space.h csv/lock_report.h csv/writeback.h csv/disk/disk.h csv/disk/diskjournal.h csv/owner/owner.h scsi3pr/tool_*.h vmm/vm_config.c vmm/config/* images/tool/* fencing/ask_json.c fencing/agent/main.c console/*'
 		;;
 	qb/*) ret='clusterd/daemon.h clusterd/*_qb.c clusterd/*_qb.h clusterd/main.c clusterd/ctl/*_qb.c' ;;
@@ -157,6 +159,12 @@ for f in $(sources); do
 		console/*/clusterd/requests/verb_class.h | console/*/clusterd/vms/console.h) ;;
 		console/*.[ch]/clusterd/*) say "$f: includes $inc; of clusterd the console may include verb_class.h and vms/console.h" ;;
 		console/*.[ch]/?*/*) [ -z "$other" ] || say "$f: includes $inc; the console includes no leaf module" ;;
+		esac
+		case $f/$inc in
+		protect/*.[ch]/protect/* | protect/*.[ch]/clusterd/core/* | protect/*.[ch]/clusterd/system/*) ;;
+		protect/*.[ch]/clusterd/tasks/* | protect/*.[ch]/clusterd/vms/* | protect/*.[ch]/clusterd/volumes/*) ;;
+		protect/*.[ch]/clusterd/*) say "$f: includes $inc; of clusterd, protect may include: core system tasks vms volumes" ;;
+		*.[ch]/protect/*) say "$f: includes $inc; protect-worker is a program of its own" ;;
 		esac
 		case $f/$inc in clusterd/*.[ch]/clusterd/*) room_check "$f" "$inc" ;; esac
 		third_party "$inc"

@@ -10,8 +10,8 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-DIRECTORIES = ("clusterd common conf console csv docs fencing images quorum resources scsi3pr "
-               "services vmm").split()
+DIRECTORIES = ("clusterd common conf console csv docs fencing images protect quorum resources "
+               "scsi3pr services vmm").split()
 TABLE = "## One word for one thing"
 STRING = r'"(?:\\.|[^"\\\n])*"'
 QUOTED = r"'(?:\\.|[^'\\\n])*'"

@@ -25,7 +25,7 @@ bash busybox-static ca-certificates corosync corosync-qdevice corosync-qnetd cor
 e2fsprogs fdisk fence-agents fio fuse3 gdisk init-system-helpers ipmitool iproute2 iputils-ping jq kmod
 less libarchive13 libblkid1 libcmap4 libcpg4 libdevmapper1.02.1 libfuse3-3 libgnutls30 libiscsi-bin libiscsi7
 libjansson4 libqb100 libsanlock-client1 libseccomp2 libpng16-16 libsqlite3-0 liburing2 libvncserver1 libvotequorum8 libxml2-utils
-libtpms0 nftables
+libtpms0 nftables libcurl4 libnbd-bin restic
 linux-image-amd64 linux-image-cloud-amd64 lvm2 mdadm multipath-tools netcat-openbsd
 nfs-kernel-server open-iscsi openssh-server pacemaker pacemaker-cli-utils pcs procps psmisc
 qemu-guest-agent qemu-system-x86 qemu-utils resource-agents sanlock sg3-utils socat sqlite3 strace sudo sysvinit-utils tcpdump tgt
@@ -33,7 +33,7 @@ uuid-runtime xfsprogs gdb
 """.split()
 # The demonstration's tree, which is faster to build.
 SMALL_PACKAGES = """
-busybox-static corosync dmsetup e2fsprogs fuse3 iproute2 kmod libarchive13 libcmap4 libcpg4 libgnutls30
+busybox-static corosync dmsetup e2fsprogs fuse3 iproute2 kmod libarchive13 libcmap4 libcpg4 libcurl4 libgnutls30
 libiscsi7 libjansson4 libnbd0 libpng16-16 libsanlock-client1 libseccomp2 libsqlite3-0 libtpms0 liburing2
 libvncserver1 libvotequorum8 libwebsockets17 libxxhash0 linux-image-amd64 linux-image-cloud-amd64
 netcat-openbsd nftables open-iscsi openssh-server procps python3 qemu-utils seabios sg3-utils socat tiny-initramfs xfsprogs

@@ -3,7 +3,7 @@
  * An ISO is inserted into a replicated VM, over a link that carries one record in each step and is
  * interrupted. Cuts must continue, and none may present a read-only disk that is not all there.
  */
-#include "clusterd/protect/engine/sync.h"
+#include "protect/engine/sync.h"
 #include "tests/sim/protect/simulator.h"
 #include "tests/sim/protect/volume.h"
 

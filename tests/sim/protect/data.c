@@ -4,8 +4,8 @@
  * a dead sender has sent. Every point must equal the disks at its cut, and no acknowledged cut is
  * lost.
  */
-#include "clusterd/protect/engine/stream.h"
-#include "clusterd/protect/engine/sync.h"
+#include "protect/engine/stream.h"
+#include "protect/engine/sync.h"
 #include "tests/sim/protect/primary.h"
 #include "tests/sim/protect/simulator.h"
 

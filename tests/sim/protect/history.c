@@ -3,7 +3,7 @@
  * What a replica's history costs and survives: a volume that fills, a long test failover, and a
  * disk that grows. Work is counted, not timed.
  */
-#include "clusterd/protect/engine/sync.h"
+#include "protect/engine/sync.h"
 #include "tests/sim/protect/simulator.h"
 #include "tests/sim/protect/volume.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The rounds before a planned failover's pause, over the rates of guests, links and volumes. */
-#include "clusterd/protect/engine/settle.h"
+#include "protect/engine/settle.h"
 
 #include "tests/sim/protect/simulator.h"
 #include "tests/sim/protect/volume.h"

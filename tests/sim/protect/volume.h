@@ -3,7 +3,7 @@
 #ifndef SIM_PROTECT_VOLUME_H
 #define SIM_PROTECT_VOLUME_H
 
-#include "clusterd/protect/engine/store.h"
+#include "protect/engine/store.h"
 
 #define SECTOR 512ul
 

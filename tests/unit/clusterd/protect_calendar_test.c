@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Schedules, bandwidth limits and retention, over more days than a cluster test can wait. */
 #include "clusterd/core/protect/syntax.h"
-#include "clusterd/protect/backup/backup.h"
+#include "protect/backup/backup.h"
 #include "clusterd/protect/calendar.h"
 
 #define HOUR		  3600l

@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * `backup-target prune` and `delete`: selects series and marks their points, for the plan and for
+ * the task alike. Backups of another VM of the same name, or by another cluster, need --uuid.
+ */
+#include "protect/backup/backup.h"
+
+struct prune {
+	const json_t *request;
+	const char *location, *vm;
+	json_t *view, *selected; /* as from pr_series_split() */
+	struct pr_place place;	 /* of the series in work */
+	const json_t *rules;	 /* likewise; NULL for `delete` */
+};
+
+static void prune_free(struct prune *p)
+{
+	json_decref(p->view);
+	json_decref(p->selected);
+}
+
+static bool deletes(const struct prune *p)
+{
+	return pr_is(p->request, "do", "backup-target-delete");
+}
+
+static bool is_wanted_point(const struct prune *p, const json_t *point)
+{
+	return pr_backup_is_listed(point) &&
+	       pr_is(p->request, "point", pr_format("%lu", pr_number(point, "id")));
+}
+
+static bool is_foreign(const struct prune *p, const json_t *point)
+{
+	return pr_get(point, "machine") && !pr_is(p->view, "cluster", pr_backup_cluster(point));
+}
+
+/* The request's rules, or those of the job if it still writes to this target; NULL: none. */
+static const json_t *rules_of(const struct prune *p, const json_t *series)
+{
+	const json_t *point = pr_series_known(series), *given = pr_get(p->request, "settings"),
+		     *job = pr_settings(p->view, "backup-job", pr_text(point, "job"));
+
+	if (json_object_size(given))
+		return given;
+	return !is_foreign(p, point) && pr_is(job, "target", pr_text(p->request, "name")) ? job
+											  : NULL;
+}
+
+static bool is_selected(const struct prune *p, const json_t *series)
+{
+	const json_t *known = pr_series_known(series);
+	bool has_point = !pr_get(p->request, "point");
+
+	for (size_t i = 0; i < json_array_size(series); i++)
+		has_point |= is_wanted_point(p, json_array_get(series, i));
+	return has_point && pr_backup_is_of(known, pr_text(p->request, "uuid")) &&
+	       (!pr_get(p->request, "job") || pr_is(known, "job", pr_text(p->request, "job"))) &&
+	       (p->vm[0] || (pr_get(known, "machine") && !is_foreign(p, known)));
+}
+
+static int owner_check(const struct prune *p, const json_t *newest_points)
+{
+	const char *local = pr_text(pr_get(pr_get(p->view, "vm"), "machine"), "uuid");
+	const json_t *point;
+	const int rc = pr_backups_identity_check(newest_points, p->vm);
+
+	if (rc < 0 || pr_get(p->request, "uuid"))
+		return rc;
+	for (size_t i = 0; (point = json_array_get(newest_points, i)); i++)
+		if (is_foreign(p, point) || !pr_backup_is_of(point, local))
+			return pr_fail(
+				-EINVAL,
+				"these backups are not of this cluster's VM %s, but of %.36s in "
+				"cluster %.63s; confirm with --uuid",
+				p->vm, pr_backup_uuid(point), pr_backup_cluster(point));
+	return 0;
+}
+
+static int series_select(struct prune *p)
+{
+	json_auto_t *points = json_array(), *all = NULL, *newest_points = json_array();
+	/* Without rules of its own, `prune` does only what this cluster's jobs would do. */
+	const bool by_jobs = !deletes(p) && !json_object_size(pr_get(p->request, "settings"));
+	int rc = pr_catalog_find(p->view, p->location, p->vm, points);
+
+	all = pr_series_split(points);
+	p->selected = json_object();
+	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at)) {
+		json_t *series = json_object_iter_value(at);
+
+		if (!is_selected(p, series) || (by_jobs && !rules_of(p, series)))
+			continue;
+		json_object_set_nocheck(p->selected, json_object_iter_key(at), series);
+		json_array_append(newest_points, (json_t *)pr_series_known(series));
+	}
+	if (rc == 0 && !deletes(p) && !pr_is_directory(p->location))
+		return pr_fail(-EOPNOTSUPP,
+			       "an NBD target has two slots for a VM, and no retention");
+	if (rc == 0 && !json_object_size(p->selected) && (p->vm[0] || pr_get(p->request, "job")))
+		return pr_fail(
+			-ENOENT, "%s has no such backups%s; see `backup-target show`", p->location,
+			by_jobs ? " of an existing job; give the rules with --keep-last" : "");
+	return rc < 0 || !p->vm[0] ? rc : owner_check(p, newest_points);
+}
+
+/* An interrupted backup goes with any deletion, because it may be backed by the deleted point. */
+static int series_mark(const struct prune *p, const json_t *series)
+{
+	json_t *point;
+
+	if (!deletes(p))
+		pr_retention_mark(series, p->rules);
+	for (size_t i = 0; deletes(p) && (point = json_array_get(series, i)); i++)
+		if (pr_flag(p->request, "all") || is_wanted_point(p, point) ||
+		    pr_is(point, "state", "partial"))
+			json_object_set_new(point, "surplus", json_true());
+	if (pr_is_directory(p->location))
+		pr_retention_plan(series);
+	for (size_t i = 0; (point = json_array_get(series, i)); i++)
+		if (is_wanted_point(p, point) && !pr_flag(point, "surplus"))
+			return pr_fail(
+				-EBUSY,
+				"backup %lu cannot be merged into the next one, because one of "
+				"them is damaged; delete the later backups first",
+				pr_number(point, "id"));
+	return 0;
+}
+
+int pr_prune_plan(const char *request, const char *location, json_t *reply)
+{
+	json_auto_t *asked = json_loads(request, 0, NULL);
+	__attribute__((cleanup(prune_free))) struct prune p = { .request = asked,
+								.location = location,
+								.vm = pr_text(asked, "vm") };
+	int rc = pr_names_view(p.vm, &p.view);
+
+	rc = rc < 0 ? rc : series_select(&p);
+	for (void *at = json_object_iter(p.selected); rc == 0 && at;
+	     at = json_object_iter_next(p.selected, at)) {
+		const json_t *series = json_object_iter_value(at), *point;
+
+		p.rules = rules_of(&p, series);
+		rc = series_mark(&p, series);
+		for (size_t i = 0; (point = json_array_get(series, i)); i++)
+			if (pr_flag(point, "surplus") && pr_backup_is_listed(point))
+				json_array_append_new(pr_get(reply, "points"),
+						      pr_backup_row(point));
+	}
+	return rc;
+}
+
+static const char *directory_name(const struct prune *p)
+{
+	return p->place.vm[0] ? p->place.vm : p->vm;
+}
+
+/* In a process of its own, which holds the lock. A backup may have been added since the selection.
+ */
+static int series_prune(void *arg)
+{
+	const struct prune *p = arg;
+	json_auto_t *points = json_array();
+	int rc = pr_catalog_lock(p->location, directory_name(p), LOCK_EX);
+	const json_t *point;
+
+	rc = rc < 0 ? rc : pr_catalog_confine(p->location, directory_name(p), NULL);
+	rc = rc < 0 ? rc : pr_catalog_read(p->location, directory_name(p), p->place.series, points);
+	if (rc == 0 && !json_array_size(points))
+		return pr_fail(-EAGAIN, "%s was moved or deleted meanwhile; repeat the command",
+			       p->place.path);
+	rc = rc < 0 ? rc : series_mark(p, points);
+	if (rc == 0 && pr_is_directory(p->location)) {
+		rc = pr_retention_apply(points);
+		if (rc == 0 && !json_array_size(points))
+			pr_files_remove(p->place.path, "[1-9]*");
+		return rc;
+	}
+	for (size_t i = 0; rc == 0 && (point = json_array_get(points, i)); i++)
+		rc = pr_flag(point, "surplus") ? pr_backup_slot_clear(point) : 0;
+	return rc;
+}
+
+struct tally {
+	uint64_t deleted, waiting, bytes_before, bytes_after;
+};
+
+static bool has_point(const json_t *points, uint64_t id)
+{
+	for (size_t i = 0; i < json_array_size(points); i++)
+		if (pr_number(json_array_get(points, i), "id") == id &&
+		    pr_backup_is_listed(json_array_get(points, i)))
+			return true;
+	return false;
+}
+
+/* The view is older than the count, so the report is refused if a backup has begun since. */
+static int series_recount(const struct prune *p, const json_t *before, struct tally *tally)
+{
+	const json_t *known = pr_series_known(before), *record, *point;
+	json_auto_t *view = NULL, *after = json_array(), *values = json_object();
+	int rc = pr_view(pr_text(known, "vm"), &view);
+
+	rc = rc < 0 ? rc : pr_catalog_read(p->location, directory_name(p), p->place.series, after);
+	if (rc < 0)
+		return rc;
+	for (size_t i = 0; (point = json_array_get(before, i)); i++)
+		tally->deleted +=
+			pr_backup_is_listed(point) && !has_point(after, pr_number(point, "id"));
+	for (size_t i = 0; (point = json_array_get(after, i)); i++)
+		tally->waiting += pr_is(point, "state", "expired");
+	pr_series_count(after, values);
+	tally->bytes_after += pr_number(values, "stored_bytes");
+	record = pr_record(view, "backup", pr_text(known, "job"));
+	if (record && !pr_is(record, "state", "copying") &&
+	    pr_is(pr_settings(view, "backup-job", pr_text(known, "job")), "target",
+		  pr_text(p->request, "name")) &&
+	    pr_is(pr_get(pr_get(view, "vm"), "machine"), "uuid", pr_backup_uuid(known)))
+		(void)pr_report(record, json_incref(values));
+	return 0;
+}
+
+/* A series that fails does not keep the others from freeing their space. */
+int pr_prune_run(const char *name, const json_t *request)
+{
+	__attribute__((cleanup(prune_free))) struct prune p = { .request = request,
+								.vm = pr_text(request, "vm") };
+	int failure = 0, rc = pr_names_view(p.vm, &p.view);
+	struct tally tally = { 0 };
+	char error[PR_PATH] = "";
+	uint64_t done = 0;
+
+	p.location = pr_target_location(p.view, pr_text(request, "name"));
+	rc = rc < 0 ? rc : series_select(&p);
+	for (void *at = json_object_iter(p.selected); rc == 0 && at && failure != -ECANCELED;
+	     at = json_object_iter_next(p.selected, at)) {
+		const json_t *series = json_object_iter_value(at);
+		int pruned;
+
+		for (size_t i = 0; i < json_array_size(series); i++)
+			tally.bytes_before += pr_backup_bytes(json_array_get(series, i));
+		pr_backup_place(json_array_get(series, 0), &p.place);
+		p.rules = rules_of(&p, series);
+		pruned = pr_attempt(series_prune, &p);
+		if (pruned < 0) {
+			failure = pruned;
+			pr_print(error, "VM %s: %s", directory_name(&p), pr_error);
+		}
+		rc = series_recount(&p, series, &tally);
+		pr_progress(++done, json_object_size(p.selected));
+	}
+	if (rc < 0 || failure)
+		return rc < 0 ? rc
+			      : pr_fail(failure, "%s; backups deleted: %lu", error, tally.deleted);
+	printf("backups deleted: %lu; %lu MiB freed%s\n", tally.deleted,
+	       (tally.bytes_before - MIN(tally.bytes_after, tally.bytes_before)) >> 20,
+	       tally.waiting ? "; some files remain until the next backup can merge them" : "");
+	return 0;
+}

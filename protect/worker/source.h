@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A VM as the source of a copy: its vmm's feed while it runs, and its files while it is stopped. */
+#ifndef PROTECT_SOURCE_H
+#define PROTECT_SOURCE_H
+
+#include "protect/engine/stream.h"
+#include "protect/engine/sync.h"
+#include "protect/worker/volume.h"
+
+#define PR_WARNING_BYTES sizeof(((struct core_protect *)0)->warning)
+
+enum pr_freeze { PR_THAWED, PR_FREEZING, PR_FROZEN, PR_FROZEN_CUT };
+
+struct pr_source {
+	struct pr_sync sync; /* first */
+	const char *name;
+	json_t *view, *manifest;
+	json_t *vm; /* as it was opened, with each disk's size, sector and final key */
+	uint64_t basis, signature;
+	bool live, precopy; /* the VM runs; its vmm can send memory to a waiting vmm */
+	int feed, freezer;
+	enum pr_freeze freeze;
+	char freeze_warning[PR_WARNING_BYTES]; /* why the last freeze has failed, or "" */
+	struct pr_stream stream;
+	/* Of a stopped VM: */
+	struct cl_track_header header; /* id 0: no map can be trusted */
+	int map;
+	struct cl_record requests[64];
+	uint64_t asked, answered;
+	struct pr_image *image;
+	uint32_t image_key;
+};
+
+/* source.c. -EAGAIN: the VM is changing, and a new attempt may succeed. */
+int pr_source_open(struct pr_source *s);
+/* Reads the view again, and checks that the source is still what was opened. */
+int pr_source_check(struct pr_source *s);
+/* Passes on some of what is there. 0: there was nothing. */
+int pr_source_step(struct pr_source *s);
+uint64_t pr_source_left(const struct pr_source *s);
+uint64_t pr_basis(uint64_t map_id, uint64_t reverts);
+
+/* stopped.c */
+int pr_stopped_open(struct pr_source *s);
+int pr_stopped_next(struct pr_source *s, struct cl_record *ret_record);
+/* Changes with every write to the disks' files by anything but a vmm. */
+uint64_t pr_stopped_fingerprint(const json_t *vm);
+/* As pr_sync_include() takes them, coarse enough for one message. */
+json_t *pr_stopped_changes(struct pr_source *s, uint64_t since);
+
+/* tracking.c */
+/* Takes over args. Returns the descriptor of the stream. */
+int pr_vmm_stream(const char *name, const char *verb, json_t *args, json_t **ret_result);
+/* Opens the feed, after giving the vmm a map if it needs one. */
+int pr_feed_open(struct pr_source *s);
+/* Gives a VM that has never run on its files an empty map, at epoch 1. */
+int pr_tracking_begin(const char *name, const json_t *manifest, uint64_t map_id);
+/* Declares the disk's files, from number `first` on, to be as the map knows them. */
+void pr_tracking_mark(const json_t *disk, size_t first);
+/* Moves the map to the VM's volume, or ends tracking that nothing uses. */
+int pr_tracking_tidy(const char *name);
+
+/* freeze.c. Start before pr_confine(). The guest stays frozen for at most hold_ms. */
+int pr_freezer_start(struct pr_source *s, int hold_ms);
+void pr_freeze_ask(struct pr_source *s);
+/* Asks for a cut if one is due, or the guest has frozen. 1: asked. */
+int pr_freeze_cut(struct pr_source *s, bool due);
+/* At a COMMIT. True: the guest was frozen throughout that cut. */
+bool pr_freeze_end(struct pr_source *s);
+
+#endif
