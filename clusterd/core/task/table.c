@@ -23,8 +23,8 @@ static const struct core_job *ring_find(const struct core_state *st, uint64_t id
 const struct core_job *core_task_of(const struct core_state *st, const char *name)
 {
 	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++)
-		if (task->state == CORE_JOB_RUNNING && task->work &&
-		    task->work != CORE_WORK_GROUP && core_str_equal(task->name, name))
+		if (task->state == CORE_JOB_RUNNING && core_work_occupies_vm(task->work) &&
+		    core_str_equal(task->name, name))
 			return task;
 	return NULL;
 }

@@ -44,8 +44,24 @@ enum core_work {
 	CORE_WORK_PLANNED,
 	CORE_WORK_TEST,
 	CORE_WORK_REMOVE,
+	/* From CORE_LEVEL_R4 on. These run beside a VM's own task, and take nobody's place. */
+	CORE_WORK_PRUNE,
+	CORE_WORK_CHECK, /* the verification of a repository */
+	CORE_WORK_COPY,
+	CORE_WORK_REPAIR,
+	CORE_WORK_HOLD,
+	CORE_WORK_CONFIGURATION,
+	CORE_WORK_RESTORE_TEST,
+	CORE_WORK_FILES,
+	CORE_WORK_NBD_EXPORT,
 	CORE_WORKS,
 };
+
+/* The task's name is that of a VM, which can have only one such task at a time. */
+static inline bool core_work_occupies_vm(uint8_t work)
+{
+	return work && work != CORE_WORK_GROUP && work < CORE_WORK_PRUNE;
+}
 
 struct core_job {
 	uint64_t id;	 /* seq of the command's entry */

@@ -20,7 +20,16 @@ const char *core_task_command_name(const struct core_job *task)
 						       "replica-failover",
 						       "replica-failover",
 						       "replica-test",
-						       "replica-disable" };
+						       "replica-disable",
+						       "backup-target-prune",
+						       "backup-target-verify",
+						       "backup-target-copy",
+						       "backup-target-repair",
+						       "backup-target-hold",
+						       "backup-configuration",
+						       "backup-job-test",
+						       "backup-files",
+						       "backup-export" };
 
 	if (task->command == CORE_CMD_VM_POWER)
 		return core_vm_action_name(task->action);
@@ -148,7 +157,7 @@ static void start_check(const struct core_state *st, const struct core_vm *vm,
 
 	if (!work || !cl_name_valid(cmd->name))
 		CORE_REFUSE(ans, EINVAL, "a worker task needs a kind of work and a VM name");
-	if (task && work != CORE_WORK_GROUP)
+	if (task && core_work_occupies_vm(work))
 		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " already has a running ",
 			    core_task_command_name(task), " task");
 	if (work >= CORE_WORK_BACKUP_JOB)

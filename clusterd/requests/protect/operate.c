@@ -27,8 +27,8 @@ static bool is_planned(const json_t *request)
 	       json_object_get(request, "max_pause_ms");
 }
 
-static void task_start(struct cd *cd, struct cd_ipc_call *call, uint8_t work, const char *name,
-		       const json_t *request)
+void cd_protect_task_start(struct cd *cd, struct cd_ipc_call *call, uint8_t work, const char *name,
+			   const json_t *request)
 {
 	CL_CLEANUP_FREE struct core_command *cmd = cd_task_command(cd, call, CORE_TASK_START);
 
@@ -36,8 +36,13 @@ static void task_start(struct cd *cd, struct cd_ipc_call *call, uint8_t work, co
 		return;
 	cmd->task.work = work;
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
-	if (json_dumpb(request, cmd->text, sizeof(cmd->text) - 1, JSON_COMPACT) >=
-	    sizeof(cmd->text))
+	if (work >= CORE_WORK_PRUNE && cd_state(cd)->level < CORE_LEVEL_R4)
+		/* A node of an older release could not decode the entry. */
+		cd_ipc_reply_error(call, EOPNOTSUPP,
+				   "this command needs functional level 10: run `clusterctl "
+				   "cluster level --raise`");
+	else if (json_dumpb(request, cmd->text, sizeof(cmd->text) - 1, JSON_COMPACT) >=
+		 sizeof(cmd->text))
 		cd_ipc_reply_error(call, EINVAL, "the arguments exceed %zu bytes",
 				   sizeof(cmd->text) - 1);
 	else
@@ -171,13 +176,13 @@ static void replica_run(struct cd *cd, struct cd_ipc_call *call, const struct co
 		cd_ipc_reply_error(call, EBUSY, "VM %s: %s", p->name,
 				   cd_field_text(step, "problem"));
 	else if (p->kind == CORE_PROTECT_INCOMING)
-		task_start(cd, call,
-			   failover			 ? CORE_WORK_FAILOVER
-			   : is(request, "replica-test") ? CORE_WORK_TEST
-							 : CORE_WORK_REMOVE,
-			   p->name, request);
+		cd_protect_task_start(cd, call,
+				      failover			    ? CORE_WORK_FAILOVER
+				      : is(request, "replica-test") ? CORE_WORK_TEST
+								    : CORE_WORK_REMOVE,
+				      p->name, request);
 	else if (failover)
-		task_start(cd, call, CORE_WORK_PLANNED, p->name, request);
+		cd_protect_task_start(cd, call, CORE_WORK_PLANNED, p->name, request);
 	else
 		cd_protect_propose(cd, call,
 				   is(request, "replica-disable")   ? CORE_PROTECT_DELETE
@@ -242,7 +247,8 @@ void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 	else if (flag(request, "plan"))
 		cd_ipc_reply(call, json_pack("{s:b s:O}", "ok", 1, "steps", steps));
 	else if (group)
-		task_start(cd, call, CORE_WORK_GROUP, cd_field_text(request, "do"), request);
+		cd_protect_task_start(cd, call, CORE_WORK_GROUP, cd_field_text(request, "do"),
+				      request);
 	else
 		replica_run(cd, call, p, json_array_get(steps, 0));
 }
@@ -286,7 +292,7 @@ void cd_request_backup_run(struct cd *cd, struct cd_ipc_call *call, const json_t
 	else if (only[0])
 		cd_protect_propose(cd, call, CORE_PROTECT_BACKUP_START, &key);
 	else
-		task_start(cd, call, CORE_WORK_GROUP, job->name, request);
+		cd_protect_task_start(cd, call, CORE_WORK_GROUP, job->name, request);
 }
 
 /* False: the error was sent. */
@@ -322,7 +328,8 @@ void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_
 	else if (!cd_outside_allow_valid(cd_field_text(request, "allow"), error, sizeof(error)))
 		cd_ipc_reply_error(call, EINVAL, "%s", error);
 	else
-		task_start(cd, call, restore ? CORE_WORK_RESTORE : CORE_WORK_VERIFY, name, request);
+		cd_protect_task_start(cd, call, restore ? CORE_WORK_RESTORE : CORE_WORK_VERIFY,
+				      name, request);
 }
 
 /* What is wrong with the selection of `backup-target prune` or `delete`, or NULL. */
@@ -363,5 +370,6 @@ void cd_request_backup_prune(struct cd *cd, struct cd_ipc_call *call, const json
 	else if (flag(request, "plan"))
 		cd_protect_target_ask(cd, call, "prune-plan", target, request);
 	else
-		task_start(cd, call, CORE_WORK_GROUP, cd_field_text(request, "do"), request);
+		cd_protect_task_start(cd, call, CORE_WORK_GROUP, cd_field_text(request, "do"),
+				      request);
 }

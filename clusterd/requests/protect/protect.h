@@ -23,6 +23,9 @@ const struct core_protect *cd_protect_named(struct cd *cd, struct cd_ipc_call *c
 /* The request's "peer", or the only one. */
 const struct core_protect *cd_protect_peer(struct cd *cd, struct cd_ipc_call *call,
 					   const json_t *request);
+/* Starts protect-worker on this node. The request becomes the text of the task. */
+void cd_protect_task_start(struct cd *cd, struct cd_ipc_call *call, uint8_t work, const char *name,
+			   const json_t *request);
 void cd_protect_propose(struct cd *cd, struct cd_ipc_call *call, uint8_t action,
 			const struct core_protect *p);
 /* Answers the call with what protect-worker reads from the target in that role. */
