@@ -60,6 +60,8 @@ libprotect_a_SOURCES += %D%/backup/series.c
 libprotect_a_SOURCES += %D%/backup/trim.c
 libprotect_a_SOURCES += %D%/backup/verify.c
 
+include protect/export/Makefile.inc
+
 PROTECT_LIBS = libprotect.a libclusterd_io.a libclusterd_core.a libcsvlun_io.a libcsvlun.a \
 	$(IMAGES_LIBS) $(COMMON_LIBS) $(QB_LIBS) $(NBD_LIBS) $(ZSTD_LIBS) $(XXHASH_LIBS) \
 	$(SECCOMP_LIBS) $(CRYPTO_LIBS) $(CURL_LIBS) $(XML_LIBS)
