@@ -102,3 +102,4 @@ tests_sim_protect_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 tests_sim_protect_simulator_LDADD = $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS)
 
 EXTRA_DIST += %D%/README.md vmm/track/README.md
+include protect/storage/Makefile.inc

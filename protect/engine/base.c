@@ -9,7 +9,7 @@
 #define NVRAM_BYTES_MAX (64u << 20)
 #define WORDS		(PR_POSITION_BYTES / 8)
 
-char pr_error[512];
+_Thread_local char pr_error[512];
 static uint8_t zeros[CL_RECORD_MAX];
 const uint8_t *const pr_zeros = zeros;
 

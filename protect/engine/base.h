@@ -22,8 +22,8 @@
 _Static_assert(roundup(CL_RECORD_OFFSET_MAX, PR_BLOCK) == CL_RECORD_OFFSET_MAX,
 	       "offsets have 64 bits");
 
-/* The message of the last failure. The arguments of pr_fail() may include it. */
-extern char pr_error[512];
+/* The message of this thread's last failure. The arguments of pr_fail() may include it. */
+extern _Thread_local char pr_error[512];
 void pr_error_set(const char *format, ...) __attribute__((format(printf, 1, 2)));
 #define pr_fail(rc, ...)                                                                           \
 	__extension__({                                                                            \
