@@ -124,6 +124,22 @@ int pr_backend_load(struct pr_backend *backend, enum pr_object_type type, const 
 	return rc;
 }
 
+int pr_backend_compare(struct pr_backend *backend, enum pr_object_type type, const char *name,
+		       const void *data, size_t len_bytes)
+{
+	CL_CLEANUP_FREE void *stored = NULL;
+	char path[PR_OBJECT_PATH];
+	size_t stored_bytes;
+	const int rc = pr_backend_load(backend, type, name, len_bytes, &stored, &stored_bytes);
+
+	if (rc < 0 && rc != -EFBIG)
+		return rc;
+	if (stored && stored_bytes == len_bytes && (!len_bytes || !memcmp(stored, data, len_bytes)))
+		return 0;
+	return pr_fail(-EEXIST, "%s/%s exists with other contents", backend->location,
+		       pr_object_path(path, type, name));
+}
+
 int pr_backend_stat(struct pr_backend *backend, enum pr_object_type type, const char *name,
 		    struct pr_object *ret_object)
 {

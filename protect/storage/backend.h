@@ -124,6 +124,9 @@ int pr_backend_get(struct pr_backend *backend, enum pr_object_type type, const c
 /* The complete object, followed by a 0 byte. The caller frees *ret_data. */
 int pr_backend_load(struct pr_backend *backend, enum pr_object_type type, const char *name,
 		    size_t max_bytes, void **ret_data, size_t *ret_len_bytes);
+/* 0 if the object has these contents, and -EEXIST if it has others. */
+int pr_backend_compare(struct pr_backend *backend, enum pr_object_type type, const char *name,
+		       const void *data, size_t len_bytes);
 int pr_backend_stat(struct pr_backend *backend, enum pr_object_type type, const char *name,
 		    struct pr_object *ret_object);
 /*
