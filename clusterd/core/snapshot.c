@@ -248,6 +248,7 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 	core_merge_code(c, &vm->merge);
 	code_limit8(c, &vm->transfer.arrival, CORE_ARRIVAL_ENDED);
 	code_node(c, &vm->fast_node, true);
+	code_bool(c, &vm->track_kept);
 }
 
 static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)

@@ -57,6 +57,11 @@ int pr_feed_open(struct pr_source *s);
 int pr_tracking_begin(const char *name, const json_t *manifest, uint64_t map_id);
 /* Declares the disk's files, from number `first` on, to be as the map knows them. */
 void pr_tracking_mark(const json_t *disk, size_t first);
+/*
+ * Keeps the VM's change map without a job or replica, until `vm untrack`. Call before
+ * pr_source_open() and pr_confine(). Does nothing below functional level 10.
+ */
+int pr_tracking_keep(const char *name);
 /* Moves the map to the VM's volume, or ends tracking that nothing uses. */
 int pr_tracking_tidy(const char *name);
 

@@ -213,6 +213,20 @@ int pr_tracking_begin(const char *name, const json_t *manifest, uint64_t map_id)
 	return rc;
 }
 
+/* The lock lets a pr_tracking_tidy() finish that has already found the map unused. */
+int pr_tracking_keep(const char *name)
+{
+	json_auto_t *view = NULL, *record = json_pack("{s:s}", "name", name);
+	CL_CLEANUP_CLOSE int lock = readers_lock(name);
+	const int rc = lock < 0 ? lock : pr_view(name, &view);
+	const json_t *vm = pr_get(view, "vm");
+
+	if (rc < 0 || pr_number(view, "level") < CORE_LEVEL_R4 || pr_flag(vm, "track_kept") ||
+	    pr_text(vm, "problem")[0])
+		return rc;
+	return pr_act("keep", record, json_pack("{s:b}", "force", 1));
+}
+
 /* The log names the copy only if the VM has not started meanwhile. */
 static int map_follow(const char *name, const json_t *vm)
 {

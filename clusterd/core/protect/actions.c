@@ -199,6 +199,16 @@ static void track(struct core_state *st, const struct core_command *cmd, struct 
 		core_track_renew(st, vm);
 }
 
+static void track_keep(struct core_state *st, const struct core_command *cmd,
+		       struct core_answer *ans)
+{
+	struct core_vm *vm = (struct core_vm *)core_vm_find(st, cmd->name, NULL);
+
+	if (!vm)
+		CORE_REFUSE(ans, ENOENT, "VM ", cmd->name, " does not exist");
+	vm->track_kept = cmd->force;
+}
+
 static void backup_start(struct core_state *st, const struct core_command *cmd,
 			 struct core_answer *ans)
 {
@@ -272,6 +282,7 @@ void core_op_protect(struct core_state *st, const struct core_command *cmd, stru
 		[CORE_PROTECT_LEAVE] = core_protect_leave,
 		[CORE_PROTECT_BACKUP_START] = backup_start,
 		[CORE_PROTECT_ARRIVE] = core_arrival_begin,
+		[CORE_PROTECT_KEEP] = track_keep,
 		[CORE_PROTECT_MOVED] = moved,
 	};
 

@@ -42,7 +42,7 @@ bool core_track_stranded(const struct core_vm *vm)
 
 static bool has_readers(const struct core_state *st, const struct core_vm *vm)
 {
-	return vm->track_seq ||
+	return vm->track_seq || vm->track_kept ||
 	       core_protect_find(st, CORE_PROTECT_OUTGOING, vm->config.name, NULL) ||
 	       core_protect_find(st, CORE_PROTECT_BACKUP, vm->config.name, NULL);
 }

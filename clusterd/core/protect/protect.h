@@ -59,7 +59,7 @@ struct core_protect {
 /* The `level` of CORE_CMD_PROTECT. */
 #define CORE_PROTECT_ACTIONS                                                                       \
 	"define|delete|report|alarm|permit|track|accept|supersede|seed|reverse|resync|leave|"      \
-	"backup|arrive|moved"
+	"backup|arrive|keep|moved"
 enum core_protect_action {
 	CORE_PROTECT_DEFINE,
 	CORE_PROTECT_DELETE,
@@ -77,6 +77,7 @@ enum core_protect_action {
 	CORE_PROTECT_BACKUP_START,
 	/* From CORE_LEVEL_R4 on: */
 	CORE_PROTECT_ARRIVE, /* starts the vmm of a planned failover on the proposing node */
+	CORE_PROTECT_KEEP,   /* force: the VM keeps its change map without a job or replica */
 	CORE_PROTECT_MOVED,  /* records pause_ms, after the record has changed its direction */
 };
 

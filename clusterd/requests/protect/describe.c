@@ -123,9 +123,10 @@ static json_t *vm_json(const struct cd *cd, const struct core_vm *vm)
 				tree, json_pack("[I I]", (json_int_t)l->list[i].file,
 						(json_int_t)l->list[l->list[i].below - 1].file));
 	return json_pack(
-		"{s:b s:s s:I s:b s:b s:b s:b s:b s:s s:i s:s s:s* s:o* s:o s:I s:o s:o}", "v5",
-		vm->config.machine_type != 0, "state", core_vm_state_name(vm->state), "generation",
-		(json_int_t)vm->generation, "active", vm->copies != 0, "busy",
+		"{s:b s:b s:s s:I s:b s:b s:b s:b s:b s:s s:i s:s s:s* s:o* s:o s:I s:o s:o}",
+		"track_kept", vm->track_kept, "v5", vm->config.machine_type != 0, "state",
+		core_vm_state_name(vm->state), "generation", (json_int_t)vm->generation, "active",
+		vm->copies != 0, "busy",
 		vm->op.step || vm->grow.size_bytes || st->now_ms < vm->hold_until_ms, "standby",
 		vm->transfer.step != 0, "asks", vm->cause.reason == CORE_WHY_REPLICA_ASKS, "agent",
 		(vm->devices & CORE_GUEST_AGENT) != 0, "tags", vm->policy.tags, "priority",
