@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-libclusterd_io_a_SOURCES += %D%/calendar.c %D%/calendar.h %D%/keeper.c %D%/keeper.h %D%/processes.c \
+libclusterd_io_a_SOURCES += %D%/calendar.c %D%/calendar.h %D%/keeper.c %D%/keeper.h %D%/roles.c \
 	clusterd/vms/arrival_socket.h clusterd/config/protect_json.c clusterd/config/protect_json.h \
 	clusterd/requests/protect/define.c clusterd/requests/protect/describe.c \
 	clusterd/requests/protect/operate.c clusterd/requests/protect/place.c \
 	clusterd/requests/protect/protect.h
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/command.c clusterd/ctl/protect/metrics.c \
 	clusterd/ctl/protect/protect.h clusterd/ctl/protect/show.c
+libclusterd_io_a_SOURCES += clusterd/volumes/change_maps.c clusterd/volumes/change_maps.h
 
 check_PROGRAMS += protect_calendar_test
 TESTS += protect_calendar_test

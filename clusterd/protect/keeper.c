@@ -224,7 +224,7 @@ void cd_protect_keep(struct cd *cd)
 	if (!quorate || keeper.proposals || st->level < CORE_LEVEL_R3)
 		return;
 	permits_give(cd);
-	cd_protect_processes_keep(cd);
+	cd_protect_roles_keep(cd);
 	if (cl_now_ms() < keeper.pass_ms || cd_protect_runner(st, NULL) != cd->self->id)
 		return;
 	keeper.pass_ms = cl_now_ms() + PASS_MS;

@@ -13,8 +13,8 @@ void cd_protect_keep(struct cd *cd);
 struct core_command *cd_protect_command(const struct cd *cd, uint8_t action,
 					const struct core_protect *p);
 
-/* processes.c: starts this node's listener and senders, and deletes unused change maps. */
-void cd_protect_processes_keep(struct cd *cd);
+/* roles.c: which long-lived workers this node needs. */
+void cd_protect_roles_keep(struct cd *cd);
 /* The node that reads the VM's disks; for NULL, the node that keeps the schedules. */
 uint8_t cd_protect_runner(const struct core_state *st, const struct core_vm *vm);
 bool cd_protect_tracks(const struct core_state *st, const char *vm);

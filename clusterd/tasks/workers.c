@@ -18,6 +18,7 @@
 #include "clusterd/tasks/disk_progress.h"
 #include "clusterd/tasks/record.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_log.h"
 
 #define WORKERS_MAX 4u /* further tasks wait */
 #define PASS_MS	    250u
@@ -87,24 +88,35 @@ static void report(struct cd *cd, const struct core_job *task, uint8_t action, u
 
 struct launch {
 	struct cd_job job;
-	int fd; /* the locked record */
+	int fd; /* the locked file */
+	/* Without a role, the file is the record of a task. */
+	char role[CL_NAME_MAX], name[CL_NAME_MAX], other[CL_NAME_MAX];
 };
 
 static void launch_run(struct cd_job *job)
 {
-	static const char program[] = HF_SBINDIR "/clusterctl";
-	static const char *const argv[] = { program, "task", "worker", NULL };
+	const struct launch *l = (struct launch *)job;
+	const bool task = !l->role[0];
+	char program[CD_PATH_MAX] = HF_SBINDIR "/clusterctl";
+	const char *const task_argv[] = { program, "task", "worker", NULL };
+	const char *const role_argv[] = { program, l->role, l->name, l->other, NULL };
 	CL_CLEANUP_CLOSE int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
-	CL_CLEANUP_CLOSE int fd = ((struct launch *)job)->fd;
-	struct cd_exec exec = { .argv = argv,
-				.log_fd = null,
-				.cgroup = "task-workers",
-				.oom_score_adj = 800,
-				.pass_fds = { fd, -1 } };
+	CL_CLEANUP_CLOSE int fd = l->fd;
+	const struct cd_exec exec = { .argv = task ? task_argv : role_argv,
+				      .log_fd = task ? null : STDERR_FILENO,
+				      .cgroup = "task-workers",
+				      .oom_score_adj = task ? 800 : 700,
+				      .pass_fds = { fd, -1 } };
 	pid_t pid;
-	int rc = cd_exec_spawn(&exec, &pid);
+	int rc;
 
-	if (rc < 0 && lseek(fd, CD_TASK_AT(text), SEEK_SET) > 0)
+	if (!task)
+		cd_path_program(program, sizeof(program), "protect-worker");
+	rc = cd_exec_spawn(&exec, &pid);
+	if (rc >= 0)
+		return;
+	cl_error("cannot start %s: %s", program, strerror(-rc));
+	if (task && lseek(fd, CD_TASK_AT(text), SEEK_SET) > 0)
 		(void)dprintf(fd, "cannot start the worker: %s", strerror(-rc));
 }
 
@@ -113,22 +125,46 @@ static void launch_done(struct cd_job *job)
 	free(job);
 }
 
-static void launch(struct cd *cd, uint64_t id)
+/* Takes over fd. The worker inherits the lock, so the lock is never free in between. */
+static void launch(struct cd *cd, int fd, const char *role, const char *name, const char *other)
 {
-	struct launch *launch = calloc(1, sizeof(*launch));
+	struct launch *l = calloc(1, sizeof(*l));
 
-	if (!launch)
+	if (!l)
 		abort();
-	launch->job = (struct cd_job){ .run = launch_run, .done = launch_done };
-	launch->fd = record_open(id, 0);
-	if (launch->fd >= 0 && flock(launch->fd, LOCK_EX | LOCK_NB) == 0 &&
-	    cd_task_record_set(launch->fd, CD_TASK_AT(launched), 1)) {
-		cd_pool_submit(cd->work, &launch->job);
-		return;
-	}
-	if (launch->fd >= 0)
-		close(launch->fd);
-	free(launch);
+	l->job = (struct cd_job){ .run = launch_run, .done = launch_done };
+	l->fd = fd;
+	(void)snprintf(l->role, sizeof(l->role), "%s", role);
+	(void)snprintf(l->name, sizeof(l->name), "%s", name);
+	(void)snprintf(l->other, sizeof(l->other), "%s", other);
+	cd_pool_submit(cd->work, &l->job);
+}
+
+static bool lock_take(int fd)
+{
+	return fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0;
+}
+
+static void task_launch(struct cd *cd, uint64_t id)
+{
+	CL_CLEANUP_CLOSE int fd = record_open(id, 0);
+
+	if (lock_take(fd) && cd_task_record_set(fd, CD_TASK_AT(launched), 1))
+		launch(cd, cl_steal_fd(&fd), "", "", "");
+}
+
+void cd_worker_ensure(struct cd *cd, const char *role, const char *name, const char *other)
+{
+	char directory[CD_PATH_MAX], path[CD_PATH_MAX];
+	CL_CLEANUP_CLOSE int fd = -1;
+
+	cd_path(directory, sizeof(directory), CD_DIR_RUN, "protect");
+	cd_path(path, sizeof(path), CD_DIR_RUN, "protect/%s:%s:%s", role, name, other);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0 && cd_path_mkdirs(directory, 0700) == 0)
+		fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (lock_take(fd))
+		launch(cd, cl_steal_fd(&fd), role, name, other);
 }
 
 static void task_enqueue(struct cd *cd, const struct core_job *task)
@@ -162,7 +198,7 @@ static enum worker_state task_watch(struct cd *cd, const struct core_job *task, 
 			task_enqueue(cd, task);
 		return WORKER_NONE;
 	}
-	alive = flock(fd, LOCK_EX | LOCK_NB) < 0;
+	alive = !lock_take(fd);
 	(void)flock(fd, LOCK_UN); /* a concurrent fork may have copied fd */
 	if (cd_task_record_read(fd, &record) && !record.launched && !task->cancel)
 		return WORKER_QUEUED;
@@ -226,12 +262,12 @@ void cd_workers_keep(struct cd *cd)
 		state = task_watch(cd, task, progress_due);
 		alive += state == WORKER_ALIVE && task->work < CORE_WORK_RESTORE;
 		if (state == WORKER_QUEUED && task->work >= CORE_WORK_RESTORE)
-			launch(cd, task->id);
+			task_launch(cd, task->id);
 		else if (state == WORKER_QUEUED && (!next || task->id < next))
 			next = task->id;
 	}
 	if (next && alive < WORKERS_MAX)
-		launch(cd, next);
+		task_launch(cd, next);
 	records_sweep(st, cd->self->id);
 	cd_disk_progress_keep(cd);
 }

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The workers of this node: queued, launched, watched and reported to the log.  Loop thread only.
+/*
+ * The supervisor of this node's workers. Loop thread only.
+ *
+ * A worker holds the lock of a file in RUN for as long as it lives, as descriptor 3. Workers
+ * therefore outlive a restart of clusterd, and are never started twice. The worker of a task is
+ * queued, runs once, and is reported to the log. The worker of a role runs whenever it is needed.
  */
 #ifndef CD_TASK_WORKERS_H
 #define CD_TASK_WORKERS_H
@@ -11,6 +16,11 @@ struct cd;
 
 /* From the timer. */
 void cd_workers_keep(struct cd *cd);
+/*
+ * Starts `protect-worker ROLE NAME OTHER` unless that worker runs. Call in each pass while the role
+ * is needed; the worker ends by itself when it is not. Each word is a name, or "".
+ */
+void cd_worker_ensure(struct cd *cd, const char *role, const char *name, const char *other);
 /*
  * An import's request may hold secrets and stays out of the log.  Call expect before proposing the
  * task, and supply with the answer (id 0: refused).
