@@ -33,8 +33,8 @@ struct pr_copy {
 	struct pr_id pack;
 	/* Below pr_index_count(), for bitmaps. Valid until the index is read or written again. */
 	uint64_t number;
-	/* False: a damage record names the copy, pr_repo_begin() has not found the pack at its
-	 * size, or only the pack's header lists the blob. */
+	/* False: the filter refuses the pack, pr_repo_begin() has not found the pack at its size,
+	 * this process has found the copy damaged, or only the pack's header lists the blob. */
 	bool usable;
 };
 
@@ -86,6 +86,10 @@ int pr_index_file_write(struct pr_repo *repo, const struct pr_pack *packs, size_
 
 /* Makes the index that of the files which the target lists now. Damaged files are left out. */
 int pr_index_refresh(struct pr_repo *repo);
+/* Nothing is deduplicated against a pack that `usable` refuses. Any thread calls it, for each
+ * lookup, so it must be quick and must not use the index. NULL: no filter. */
+void pr_index_filter(struct pr_repo *repo, bool (*usable)(void *arg, const struct pr_id *pack),
+		     void *arg);
 uint64_t pr_index_count(struct pr_repo *repo);
 /* Changes whenever the copies get new numbers, also because the cache had to be rebuilt. */
 uint64_t pr_index_generation(struct pr_repo *repo);
@@ -107,26 +111,13 @@ int pr_blob_save(struct pr_repo *repo, enum pr_blob_type type, const void *data,
 /* 1: pr_blob_save() would store nothing; 0: it would. */
 int pr_blob_is_stored(struct pr_repo *repo, enum pr_blob_type type, const struct pr_id *id);
 /*
- * Adds encrypted bytes from a pack of `from`, which may be `repo`, whatever the index has. Only the
- * MAC is checked. copies: 1, or for a tree up to PR_TREE_COPIES, which go to different packs.
+ * Adds encrypted bytes from a pack of `from`, which may be `repo`, whatever the index has. Checks
+ * as pr_blob_decode() does. copies: 1, or for a tree up to PR_TREE_COPIES, which go to different
+ * packs.
  */
 int pr_blob_transfer(struct pr_repo *repo, struct pr_repo *from, const struct pr_blob *blob,
 		     const void *sealed, unsigned copies);
 /* Calls `each` for every pack that this process uploads, from any thread but one at a time. */
 void pr_repo_packs_watch(struct pr_repo *repo, pr_pack_fn *each, void *arg);
-
-/* ---- damage_record.c: copies that no backup may rely on ------------------------------------- */
-
-struct pr_damage {
-	struct pr_id pack;
-	uint32_t offset; /* of the blob */
-};
-
-/* Writes a record, unless all are known. Needs no exclusive lock, and removes nothing. */
-int pr_damage_record(struct pr_repo *repo, const struct pr_damage *damage, size_t count);
-/* As of pr_repo_begin(), and with this process's own records. */
-bool pr_damage_is_known(struct pr_repo *repo, const struct pr_id *pack, uint32_t offset);
-/* Removes the records that are unreadable, or whose packs are all gone. */
-int pr_damage_tidy(struct pr_repo *repo);
 
 #endif

@@ -69,8 +69,8 @@ struct pr_backend *pr_repo_backend(const struct pr_repo *repo);
 const struct pr_repo_counters *pr_repo_counters(const struct pr_repo *repo);
 
 /*
- * Call this after taking the lock and before storing anything. It lists the index, the packs and
- * the damage records, which decide what need not be stored again. Readers need no such call.
+ * Call this after taking the lock and before storing anything. It lists the index and the packs,
+ * which decide what need not be stored again. Readers need no such call.
  */
 int pr_repo_begin(struct pr_repo *repo);
 /* Uploads all open packs, and then an index file. Also worth calling when a backup is given up. */
