@@ -58,6 +58,21 @@ X(16, keep_monthly, NUMBER, "keep_monthly", "keep-monthly", "N", "", "Keep month
 X(17, verify_s, NUMBER, "verify_s", "verify-every", "TIME", "", "Verify every", \
   "How often all backups are read back; 0: never", \
   .bit = CORE_FOR(JOB), .unit = "s", .max = 366 * 86400ull, .value = 7 * 86400ull) \
+X(70, copy_to, NAME, "copy_to", "copy-to", "TARGET", "", "Copy to", \
+  "A second repository that receives a copy of each backup", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .nullable = true) \
+X(71, copy_keep_last, NUMBER, "copy_keep_last", "copy-keep-last", "N", "", \
+  "Copies: keep last", "Newest copies to keep; if all four are 0, the job's rules apply", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .max = 200) \
+X(72, copy_keep_daily, NUMBER, "copy_keep_daily", "copy-keep-daily", "N", "", \
+  "Copies: keep daily", "Days whose last copy is kept", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .max = 366) \
+X(73, copy_keep_weekly, NUMBER, "copy_keep_weekly", "copy-keep-weekly", "N", "", \
+  "Copies: keep weekly", "Weeks whose last copy is kept", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .max = 156) \
+X(74, copy_keep_monthly, NUMBER, "copy_keep_monthly", "copy-keep-monthly", "N", "", \
+  "Copies: keep monthly", "Months whose last copy is kept", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .max = 120) \
 X(18, freeze_s, NUMBER, "freeze_s", "freeze-every", "TIME", "", "Freeze every", \
   "Interval of application-consistent points, which need the guest agent; 0: none", \
   .bit = CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), .unit = "s", .max = 86400, .value = 3600) \

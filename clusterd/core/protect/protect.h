@@ -45,6 +45,8 @@ struct core_protect {
 	uint64_t created_ms, point_ms, verified_ms, reported_ms; /* this cluster's wall clock */
 	uint64_t left_bytes, read_bytes, sent_bytes, repairs, points;
 	char vlans[256];
+	char copy_to[CL_NAME_MAX];
+	uint16_t copy_keep_last, copy_keep_daily, copy_keep_weekly, copy_keep_monthly;
 	uint64_t oldest_ms, stored_bytes;
 	uint64_t pause_ms; /* of the guest, in the planned failover that began this direction */
 	uint64_t dropped_points; /* recovery points that were deleted before their time */
