@@ -10,9 +10,11 @@
 const char *pr_object_directory(enum pr_object_type type)
 {
 	static const char *const directories[PR_OBJECT_TYPES] = {
-		[PR_OBJECT_CONFIG] = ".",    [PR_OBJECT_KEY] = "keys",
-		[PR_OBJECT_LOCK] = "locks",  [PR_OBJECT_SNAPSHOT] = "snapshots",
-		[PR_OBJECT_INDEX] = "index", [PR_OBJECT_PACK] = "data",
+		[PR_OBJECT_CONFIG] = ".",      [PR_OBJECT_KEY] = "keys",
+		[PR_OBJECT_LOCK] = "locks",    [PR_OBJECT_SNAPSHOT] = "snapshots",
+		[PR_OBJECT_INDEX] = "index",   [PR_OBJECT_PACK] = "data",
+		[PR_OBJECT_NOTE] = "notes",    [PR_OBJECT_RESERVE] = "reserve",
+		[PR_OBJECT_DAMAGE] = "damage",
 	};
 
 	assert(type < PR_OBJECT_TYPES);
@@ -28,6 +30,11 @@ char *pr_object_path(char out[PR_OBJECT_PATH], enum pr_object_type type, const c
 	else
 		snprintf(out, PR_OBJECT_PATH, "%.9s/%.64s", pr_object_directory(type), name);
 	return out;
+}
+
+bool pr_object_is_retainable(enum pr_object_type type)
+{
+	return type <= PR_OBJECT_PACK && type != PR_OBJECT_LOCK;
 }
 
 bool pr_object_name_is_valid(const char *name)
@@ -170,7 +177,7 @@ int pr_backend_retain(struct pr_backend *backend, enum pr_object_type type, cons
 {
 	const int rc = name_check(type, &name);
 
-	assert(type != PR_OBJECT_LOCK);
+	assert(pr_object_is_retainable(type));
 	if (!backend->object_lock || !backend->ops->retain)
 		return pr_fail(-EOPNOTSUPP, "the target has no object lock");
 	backend->counters.retains++;

@@ -21,7 +21,8 @@
  * ask". A put or a removal that fails in that way may still have taken effect.
  *
  * In a bucket with object lock, all calls see the original of each object, whatever delete markers
- * and newer versions cover it. Lock files are the exception, and have no retention.
+ * and newer versions cover it. Lock files and Holdfast's own types are the exception, and have no
+ * retention.
  */
 #ifndef PROTECT_BACKEND_H
 #define PROTECT_BACKEND_H
@@ -38,6 +39,10 @@ enum pr_object_type {
 	PR_OBJECT_SNAPSHOT,
 	PR_OBJECT_INDEX,
 	PR_OBJECT_PACK,
+	/* Holdfast's own, in directories that restic ignores */
+	PR_OBJECT_NOTE,
+	PR_OBJECT_RESERVE,
+	PR_OBJECT_DAMAGE,
 	PR_OBJECT_TYPES
 };
 
@@ -155,6 +160,8 @@ uint64_t pr_backend_calls(const struct pr_backend *backend);
 char *pr_object_path(char out[PR_OBJECT_PATH], enum pr_object_type type, const char *name);
 /* Such as "data". */
 const char *pr_object_directory(enum pr_object_type type);
+/* Object lock applies to this type, because a restore needs its objects. */
+bool pr_object_is_retainable(enum pr_object_type type);
 bool pr_object_name_is_valid(const char *name);
 
 #endif
