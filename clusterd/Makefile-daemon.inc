@@ -116,7 +116,8 @@ libforeign_a_SOURCES = %D%/import/foreign.h %D%/import/foreign.c %D%/import/name
 	%D%/import/range.h %D%/import/range.c %D%/import/format.h %D%/import/format.c %D%/import/inspect.h %D%/import/inspect.c \
 	%D%/import/partitions.h %D%/import/partitions.c %D%/import/source.h %D%/import/source.c %D%/import/source_path.c %D%/import/source_qemu.c \
 	%D%/import/layer.c %D%/import/vmdk.h %D%/import/vmdk.c
-libforeign_a_SOURCES += %D%/import/efi_loader.h %D%/import/efi_loader.c %D%/import/reader.h %D%/import/reader_nbd.c
+libforeign_a_SOURCES += %D%/import/efi_loader.h %D%/import/efi_loader.c %D%/import/reader.h %D%/import/reader.c
+libclusterd_io_a_SOURCES += %D%/system/nbd.h %D%/system/client_nbd.c
 libforeign_a_CFLAGS = $(AM_CFLAGS) $(NBD_CFLAGS) $(XML_CFLAGS) $(ARCHIVE_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)
 FOREIGN_LIBS = libforeign.a libclusterd_io.a libclusterd_core.a $(IMAGES_LIBS) $(COMMON_LIBS) $(XML_LIBS) $(ARCHIVE_LIBS) $(NBD_LIBS)
 pkglibexec_PROGRAMS += clusterd/import/vm-describe clusterd/import/vm-disk-copy
