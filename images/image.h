@@ -108,6 +108,7 @@ struct img_facts {
 						   zeros: none */
 	uint32_t parent_time_s; /* when the parent was last changed, since 1970; 0: not said */
 	enum img_format parent_format; /* as a qcow2 header states it */
+	bool incomplete; /* the parent is a backup, from which an instant restore copies the absent blocks */
 };
 
 #define IMG_WRITE                                                                                  \
@@ -119,6 +120,9 @@ struct img_facts {
 /* Tables are read and validated on demand, and can be evicted.  The open does not depend on the disk's size. */
 #define IMG_LAZY  (1u << 3)
 #define IMG_CHECK (1u << 4) /* with IMG_LAZY: the block table of a VHDX or VHD, which has no checksums, is validated now */
+#define IMG_INCOMPLETE (1u << 5) /* without it, an incomplete image is refused with -ENODATA */
+/* The parent_name of an incomplete VHDX.  Other programs report it as a missing file. */
+#define IMG_PARENT_BACKUP "<instant restore in progress>"
 /*
  * Opens; reads nothing of parents.  0 or -errno: -EBADMSG no valid image; -EOPNOTSUPP a feature
  * that is not known; -EROFS a format that can only be read.  Blocking.
@@ -168,6 +172,8 @@ int img_parent_note(struct img *img, const struct img_make *make);
  * No job runs.  Other images are left alone.  Blocking.
  */
 int img_parent_rename(struct img *img, const char *name, enum img_format format);
+/* Makes an incomplete VHDX a dynamic one; img_close() follows.  -ENODATA: a block is absent.  Blocking. */
+int img_complete(struct img *img);
 /* The content will change: children know it by that id from now on.  A VHD's id never changes.
  * Blocking. */
 int img_id_renew(struct img *img, const uint8_t id[IMG_GUID_BYTES]);

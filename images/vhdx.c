@@ -261,6 +261,9 @@ static int locator_read(struct opening *o)
 	for (uint32_t i = 0; i < n && r == 0; i++)
 		r = locator_entry(o, item, len, item + 20 + (size_t)i * 12);
 	o->file->free(item);
+	o->v->img.facts.incomplete = !strcmp(o->v->img.facts.parent_name, IMG_PARENT_BACKUP);
+	if (r == 0 && o->v->img.facts.incomplete && !(o->v->img.flags & IMG_INCOMPLETE))
+		return img_say(o->file, ENODATA, "the disk is incomplete: an instant restore has not yet copied all data from the backup");
 	return r;
 }
 

@@ -201,3 +201,63 @@ int vhdx_parent_note(struct img *img, const struct img_make *make)
 	f->free(t);
 	return r < 0 ? r : apply(v);
 }
+
+/* A dynamic image would read an absent block as zeros. */
+static int absence_check(struct vhdx *v)
+{
+	for (uint64_t block = 0; block < v->n_blocks; block++) {
+		const uint64_t state = vhdx_entry(v, block) & 7;
+
+		if (state == VHDX_ABSENT || state == VHDX_PARTIAL)
+			return img_say(v->img.file, ENODATA, "block %llu has not been copied from the backup", (unsigned long long)block);
+	}
+	return 0;
+}
+
+/* Clears HasParent and removes the parent locator, which QEMU refuses even without that flag. */
+static int parent_remove(struct vhdx *v, uint8_t *table)
+{
+	static const uint8_t no_flags[4];
+	const size_t count = img_min(img_le(table + 10, 2), VHDX_TABLE_BYTES / 32 - 1);
+	uint8_t *entries = table + 32;
+	size_t kept = 0;
+	int r = 0;
+
+	for (size_t i = 0; i < count && r == 0; i++) {
+		const uint8_t *e = entries + i * 32;
+
+		if (!memcmp(e, vhdx_guid_items[VHDX_ITEM_PARAMETERS], 16))
+			r = put(v, no_flags, sizeof(no_flags), v->metadata_offset + img_le(e + 16, 4) + 4);
+		if (memcmp(e, vhdx_guid_items[VHDX_ITEM_PARENT], 16) != 0)
+			memmove(entries + kept++ * 32, e, 32);
+	}
+	memset(entries + kept * 32, 0, (count - kept) * 32);
+	img_le_put(table + 10, 2, kept);
+	return r < 0 ? r : put(v, table, 32 + count * 32, v->metadata_offset);
+}
+
+/* The block table is stable before the flag changes. */
+int img_complete(struct img *img)
+{
+	struct vhdx *v = (struct vhdx *)img;
+	struct img_file *f = img->file;
+	uint8_t *table;
+	int r;
+
+	if (!img->facts.incomplete || !(img->flags & IMG_WRITE))
+		return img_say(f, EINVAL, "the image is complete already, or not open for writing");
+	r = img_tables_load(img, 0, true);
+	r = r < 0 || IMG_MUTANT(806) ? r : absence_check(v);
+	if (r == 0 && !IMG_MUTANT(807)) {
+		img_commit(img);
+		r = img_run(img);
+	}
+	if (r < 0)
+		return r;
+	v->n_changed = 0;
+	table = img_alloc(f, 1, VHDX_TABLE_BYTES);
+	r = table ? img_file_read(f, table, VHDX_TABLE_BYTES, v->metadata_offset, "metadata") : -ENOMEM;
+	r = r < 0 ? r : parent_remove(v, table);
+	f->free(table);
+	return r < 0 ? r : apply(v);
+}

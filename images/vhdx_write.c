@@ -293,7 +293,7 @@ static int fill_begin(struct vhdx *v, struct img_step *s)
 	v->copy.file_offset_bytes = v->place * IMG_MIB;
 	v->copy.done_bytes = v->copy.piece_bytes = 0;
 	if (needs_parent(v, v->block))
-		v->phase = covered->len_bytes == block_bytes ? VHDX_FILL_DATA : VHDX_FILL_COPY;
+		v->phase = !covered->offset_bytes && covered->len_bytes >= v->copy.len_bytes ? VHDX_FILL_DATA : VHDX_FILL_COPY;
 	else
 		v->phase = is_ready ? VHDX_FILL_END : VHDX_FILL_HEAD;
 	return 0;
