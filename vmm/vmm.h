@@ -127,6 +127,7 @@ struct vmm {
 	struct vmm_disk *disks[VMM_DISKS_MAX];
 	unsigned n_disks;
 	struct vmm_track *track;
+	struct vmm_instant *instant;
 	pthread_cond_t idle_cond; /* dev_lock: something in flight completed */
 	bool quiesced;		  /* dev_lock: by vmm_pause() */
 	bool devs_frozen;	  /* dev_lock: by vmm_freeze() */

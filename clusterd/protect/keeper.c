@@ -235,7 +235,7 @@ void cd_protect_keep(struct cd *cd)
 			job_keep(cd, p, now_ms);
 		} else if (p->kind == CORE_PROTECT_BACKUP) {
 			backup_keep(cd, p, now_ms);
-		} else if (p->kind >= CORE_PROTECT_OUTGOING) {
+		} else if (p->kind == CORE_PROTECT_OUTGOING || p->kind == CORE_PROTECT_INCOMING) {
 			replica_keep(cd, p, now_ms);
 		}
 }

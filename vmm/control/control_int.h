@@ -106,6 +106,10 @@ vmm_call_fn vmm_call_hotplug, vmm_call_net_tap, vmm_call_net_link, vmm_call_keys
 /* control_track.c */
 void vmm_do_feed(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
 
+/* control_instant.c */
+void vmm_do_instant_feed(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
+vmm_call_fn vmm_call_instant_end;
+
 /* control_sharing.c */
 void vmm_reservations_announce(struct vmm_control *c);
 void vmm_do_disk_access(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);

@@ -350,3 +350,7 @@ CORE_WHY(HOLD_SHORT, "the short lease ends the takeover delay of %2 VMs in %1 ms
 CORE_WHY(ARRIVAL_BEGUN, "planned failover: a vmm on node %n receives the guest's memory")
 CORE_WHY(ARRIVAL_ENDED, "planned failover: the vmm on node %n has ended or is no longer needed")
 CORE_WHY(ARRIVAL_BOOTS, "planned failover: the guest's memory was lost; the VM boots from its complete disks")
+CORE_WHY(INSTANT_STALLED, "the instant restore cannot continue; target %w")
+CORE_WHY(INSTANT_CONTINUES, "the instant restore continues; target %w")
+CORE_WHY(INSTANT_COMPLETE, "the instant restore is complete, and the VM no longer needs target %w")
+CORE_WHY(INSTANT_DAMAGED, "the instant restore has ended with damaged data; target %w")

@@ -1,3 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 clusterd_core_sources += %D%/summary.c %D%/fields.h %D%/gate.c %D%/promote.c %D%/protect.h %D%/sites.c %D%/syntax.c \
 	%D%/syntax.h %D%/records.c %D%/actions.c %D%/renaming.c %D%/arrival.c %D%/arrival.h
+clusterd_core_sources += %D%/instant.c %D%/instant.h

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/instant.h"
 #include "clusterd/core/protect/arrival.h"
 #include "clusterd/core/vm/settings/field.h"
 
@@ -29,6 +30,8 @@ static void outgoing_check(const struct core_state *st, const struct core_protec
 	core_transfer_check(vm, ans);
 	if (!ans->err)
 		core_protect_eligible(vm, ans);
+	if (!ans->err)
+		core_instant_check(st, def->name, ans);
 }
 
 void core_protect_check(const struct core_state *st, const struct core_protect *def,
@@ -79,6 +82,10 @@ static void undefine(struct core_state *st, const struct core_protect *p,
 		if (job->kind == CORE_PROTECT_JOB && !strcmp(job->storage, def->name))
 			CORE_REFUSE(ans, EBUSY, "backup-target ", def->name,
 				    " is used by backup-job ", job->name);
+	if (def->kind == CORE_PROTECT_TARGET)
+		core_instant_target_check(st, def->name, ans);
+	if (ans->err)
+		return;
 	core_protect_remove(st, p);
 	for (unsigned i = st->protect_count; i--;) {
 		p = &st->protects[i];
@@ -290,7 +297,9 @@ void core_op_protect(struct core_state *st, const struct core_command *cmd, stru
 		CORE_REFUSE(ans, EINVAL, "the name is not valid");
 	if (cmd->level >= CORE_PROTECT_ARRIVE && st->level < CORE_LEVEL_R4)
 		CORE_REFUSE(ans, EOPNOTSUPP, "the action needs functional level 10");
-	if (cmd->level == CORE_PROTECT_DEFINE)
+	if (cmd->protect.kind == CORE_PROTECT_RESTORE)
+		core_instant_act(st, cmd, ans);
+	else if (cmd->level == CORE_PROTECT_DEFINE)
 		define(st, &cmd->protect, ans);
 	else if (cmd->level == CORE_PROTECT_PERMIT)
 		core_protect_confirm(st, cmd->name);

@@ -5,7 +5,7 @@
 #define CLUSTERD_CORE_PROTECT_FIELDS_H
 
 #define CORE_FOR(kind) (1u << CORE_PROTECT_##kind)
-#define CORE_FOR_VM    (CORE_FOR(OUTGOING) | CORE_FOR(INCOMING) | CORE_FOR(BACKUP))
+#define CORE_FOR_VM    (CORE_FOR(OUTGOING) | CORE_FOR(INCOMING) | CORE_FOR(BACKUP) | CORE_FOR(RESTORE))
 #define CORE_REPORTED  (1u << CORE_PROTECT_KINDS) /* by workers */
 /* Has its default below CORE_LEVEL_R4, so it is in no entry or snapshot of an older level. */
 #define CORE_FROM_R4 (2u << CORE_PROTECT_KINDS)
@@ -28,7 +28,8 @@ X(4, list, LINE, "map", "map", "THEIRS=OURS[,...]", "", "Network map", \
   .bit = CORE_FOR(PEER), .valid = core_network_map_valid, .nullable = true) \
 X(5, limit, LINE, "limit", "limit", "[HH-HH=]RATE[,...], as 08-18=10M,100M", "", "Bandwidth limit", \
   "Bytes a second by local hour, as 08-18=10M,100M", \
-  .bit = CORE_FOR(PEER) | CORE_FOR(JOB), .valid = core_rates_valid, .nullable = true) \
+  .bit = CORE_FOR(PEER) | CORE_FOR(JOB) | CORE_FOR(RESTORE), .valid = core_rates_valid, \
+  .nullable = true) \
 X(6, history_s, NUMBER, "history_s", "history", "TIME", "", "History", \
   "How long recovery points are kept here", \
   .bit = CORE_FOR(PEER), .unit = "s", .max = 366 * 86400ull, .value = 86400) \
@@ -39,7 +40,7 @@ X(8, place, LINE, "location", "location", "DIRECTORY|URI", "", "Location", \
   "A directory on a share that all nodes mount, or nbd://HOST/{name}", \
   .bit = CORE_FOR(TARGET), .required = true) \
 X(9, storage, NAME, "target", "target", "TARGET", "", "Target", "Where the backups are stored", \
-  .bit = CORE_FOR(JOB), .required = true) \
+  .bit = CORE_FOR(JOB) | CORE_FOR(RESTORE), .required = true) \
 X(10, list, LINE, "vms", "vms", "VM[,VM]...|*", "", "VMs", "Names, or * for all", \
   .bit = CORE_FOR(JOB), .nullable = true) \
 X(11, text, LINE, "tags", "tags", "TAG[,TAG]...", "", "Tags", "Also the VMs with any of these", \
@@ -80,6 +81,12 @@ X(19, max_lag_s, NUMBER, "max_lag_s", "max-lag", "TIME", "", "Maximum lag", \
   "A higher lag raises a notification", \
   .bit = CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), .unit = "s", .min = 5, .max = 7 * 86400ull, \
   .value = 300) \
+X(80, no_copy, CHOICE, "copy", "copy", "on|off", "", "Background copy", \
+  "Off: only the blocks that the guest uses are copied", \
+  .bit = CORE_FOR(RESTORE) | CORE_FROM_R4, .choices = "on|off") \
+X(81, accepts_damage, CHOICE, "damage", "damage", "fail|accept", "", "Damaged data", \
+  "fail: the guest gets I/O errors there; accept: zeros replace the data", \
+  .bit = CORE_FOR(RESTORE) | CORE_FROM_R4, .choices = "fail|accept") \
 X(21, vlans, LINE, "vlans", "vlans", "VLAN[-VLAN][+...] (1 to 4094)", "", "VLANs", \
   "VLANs that the peer's VMs may use on a mapped switch, as 10-20+30; by default none", \
   .bit = CORE_FOR(PEER) | CORE_FROM_R4, .valid = core_trunk_valid, .nullable = true) \
@@ -107,6 +114,14 @@ CORE_COUNTER(PART, 48, created_seq, 0) \
 CORE_COUNTER(PART, 49, created_ms, CORE_FOR(JOB)) \
 PART(50, list, LINE, "vm_tags", "", "", "", .bit = CORE_FOR(INCOMING)) \
 PART(51, priority, NUMBER, "priority", "", "", "", .bit = CORE_FOR(INCOMING), .max = 3) \
+PART(82, list, LINE, "point", "", "", "", .bit = CORE_FOR(RESTORE)) \
+PART(83, origin_uuid, LINE, "origin_uuid", "", "", "", .bit = CORE_FOR(RESTORE)) \
+PART(84, only_key, NUMBER, "only_key", "", "", "", .bit = CORE_FOR(RESTORE), .max = UINT32_MAX) \
+PART(85, total_bytes, NUMBER, "total_bytes", "", "", "", .bit = CORE_FOR(RESTORE), .max = INT64_MAX) \
+PART(86, zeroed_bytes, NUMBER, "zeroed_bytes", "", "", "", \
+  .bit = CORE_FOR(RESTORE) | CORE_REPORTED, .max = INT64_MAX) \
+PART(87, digest, NUMBER, "digest", "", "", "", .bit = CORE_FOR(RESTORE) | CORE_REPORTED, \
+  .max = INT64_MAX) \
 PART(52, warning, LINE, "warning", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED | CORE_FROM_R4) \
 CORE_COUNTER(PART, 53, oldest_ms, CORE_REPORTED | CORE_FROM_R4) \
 CORE_COUNTER(PART, 54, dropped_points, CORE_REPORTED | CORE_FROM_R4) \

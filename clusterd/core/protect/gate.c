@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/instant.h"
 
 uint32_t core_disk_key(const struct core_vm_config *c, uint8_t index)
 {
@@ -89,7 +90,8 @@ void core_protect_guard(const struct core_state *st, const struct core_vm *vm, u
 	const char *name = vm->config.name;
 	const struct core_protect *p = core_protect_find(st, CORE_PROTECT_INCOMING, name, NULL);
 
-	if (command == CORE_CMD_VM_STOP || command == CORE_CMD_VM_WHOLE ||
+	core_instant_guard(st, name, command, ans);
+	if (ans->err || command == CORE_CMD_VM_STOP || command == CORE_CMD_VM_WHOLE ||
 	    command == CORE_CMD_DISK_SIZE ||
 	    (command == CORE_CMD_VM_CLAIM && vm->transfer.step == CORE_TRANSFER_WHOLE))
 		return;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/instant.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/settings/slots.h"
 
@@ -134,6 +135,8 @@ void core_op_vm_place(struct core_state *st, const struct core_command *cmd,
 		CORE_REFUSE(ans, EINVAL, "the definition is not valid");
 	identity_check(st, vm, cmd, ans);
 	if (!ans->err)
+		core_instant_place_check(st, vm, cmd, ans);
+	if (!ans->err)
 		core_vms_fit_check(st, !vm, cmd->vm.disk_count, cmd->offset ? 2 : 0, cmd->vm.name,
 				   ans);
 	if (!ans->err && cmd->level == CORE_PLACE_LIVE)
@@ -153,6 +156,7 @@ void core_op_vm_place(struct core_state *st, const struct core_command *cmd,
 	vm->reverts = cmd->guest.reverts;
 	if (p)
 		promote(st, vm, p, cmd);
+	core_instant_placed(st, cmd);
 	core_vm_set(st, vm, CORE_VM_STOPPED, core_cause(CORE_WHY_CREATED, 0, 0, 0));
 	core_edit_add(st, cmd->kind, cmd->vm.name);
 }

@@ -21,6 +21,7 @@ enum core_protect_kind {
 	CORE_PROTECT_OUTGOING, /* name: a VM; other: the peer */
 	CORE_PROTECT_INCOMING, /* likewise; a local VM of that name is the replica's standby */
 	CORE_PROTECT_BACKUP,   /* name: a VM; other: the job */
+	CORE_PROTECT_RESTORE,  /* name: a VM whose disks are incomplete (instant.h) */
 	CORE_PROTECT_KINDS,
 };
 
@@ -54,6 +55,12 @@ struct core_protect {
 	uint64_t session;	 /* the entry that admitted the worker that may report */
 	uint64_t confirmed_seq;	 /* after this entry the peer still had only a replica */
 	uint64_t created_seq, resyncs;
+	/* Of an instant restore. */
+	uint8_t no_copy, accepts_damage;
+	uint32_t only_key; /* of the one restored disk; 0: all */
+	uint64_t total_bytes, zeroed_bytes;
+	char origin_uuid[37];
+	uint64_t digest; /* of the part of the backup that has been read */
 	char storage[CL_NAME_MAX], fingerprint[65], limit[128], text[256], place[320], list[1024];
 	char warning[192]; /* incoming: a forgotten test failover; otherwise a failed freeze */
 };

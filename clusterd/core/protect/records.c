@@ -9,9 +9,9 @@
 
 const char *core_protect_noun(uint8_t kind)
 {
-	static const char *const nouns[CORE_PROTECT_KINDS] = { "peer",	     "backup-target",
-							       "backup-job", "outgoing",
-							       "incoming",   "backup" };
+	static const char *const nouns[CORE_PROTECT_KINDS] = {
+		"peer", "backup-target", "backup-job", "outgoing", "incoming", "backup", "restore"
+	};
 
 	return nouns[kind];
 }

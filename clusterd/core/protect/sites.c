@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/instant.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "common/track/record.h"
 
@@ -80,6 +81,8 @@ static void failback_begin(struct core_state *st, struct core_vm *vm, const stru
 		CORE_REFUSE(ans, EREMOTE, "VM ", cmd->name, " has failed over to cluster ",
 			    st->name);
 	core_protect_supersede(st, cmd, ans);
+	if (!ans->err)
+		core_instant_check(st, cmd->name, ans);
 	if (!ans->err && divergence_kept(st, vm, p, ans))
 		core_protect_turn(st, p);
 }
@@ -171,6 +174,8 @@ void core_protect_seed(struct core_state *st, const struct core_command *cmd,
 		CORE_REFUSE(ans, vm ? EBUSY : ENOENT, "a seed needs a stopped VM named ", cmd->name,
 			    " that is not replicated");
 	core_protect_eligible(vm, ans);
+	if (!ans->err)
+		core_instant_check(st, vm->config.name, ans);
 	if (!ans->err && core_protect_get(st, CORE_PROTECT_INCOMING, cmd->name, peer, ans))
 		stand_by(st, vm, peer);
 }

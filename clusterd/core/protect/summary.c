@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A VM's replicas and backups in `why vm`. */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/instant.h"
 
 static void line_add(struct core_text *t, const struct core_protect *p)
 {
@@ -40,9 +41,11 @@ bool core_protect_explain(struct core_text *t, const struct core_state *st, cons
 {
 	const size_t before = t->len;
 
-	for (unsigned kind = CORE_PROTECT_OUTGOING; kind < CORE_PROTECT_KINDS; kind++)
+	for (unsigned kind = CORE_PROTECT_OUTGOING; kind <= CORE_PROTECT_BACKUP; kind++)
 		for (const struct core_protect *p = core_protect_find(st, (uint8_t)kind, vm, NULL);
 		     p; p = core_protect_next(st, p))
 			line_add(t, p);
+	if (core_instant_of(st, vm))
+		core_instant_explain(t, st, core_instant_of(st, vm));
 	return t->len != before;
 }

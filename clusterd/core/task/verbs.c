@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/instant.h"
 #include "clusterd/core/vm/ops/ops.h"
 
 const char *core_task_command_name(const struct core_job *task)
@@ -185,6 +186,8 @@ void core_task_start(struct core_state *st, const struct core_command *cmd, uint
 	    (is_backup(work) || work == CORE_WORK_BACKUP_JOB || work == CORE_WORK_PLANNED))
 		node = vm->node;
 	start_check(st, vm, cmd, work, ans);
+	if (!ans->err && (is_backup(work) || work == CORE_WORK_EXPORT))
+		core_instant_check(st, cmd->name, ans);
 	if (ans->err)
 		return;
 	if (!node || !core_node_ok(st, node))

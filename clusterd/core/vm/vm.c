@@ -16,6 +16,7 @@
  */
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/instant.h"
 #include "clusterd/core/protect/arrival.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/machine_type.h"
@@ -737,6 +738,7 @@ void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t i
 			core_cause(vm->cause.reason, vm->cause.node, vm->cause.n1, vm->cause.n2));
 		core_text_join(text, sizeof(text), "VM ", vm->config.name, " deleted", NULL);
 		core_job_end(st, &vm->job, true, text);
+		core_instant_forget(st, vm->config.name);
 		core_vm_clear(st, vm);
 		/* Its last node may yet turn out to have kept the lease: core_vm_node_over() must find this place then. */
 		if (st->level >= CORE_LEVEL_R2 && !CORE_MUTANT(122))

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Operators' commands on VMs; see operator.c. */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/instant.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/place.h"
@@ -340,6 +341,8 @@ void core_op_vm_delete(struct core_state *st, struct core_vm *vm, const struct c
 		REFUSE(ans, EBUSY, "VM ", cmd->name, " is ", core_vm_state_name(vm->state),
 		       ": stop the VM first");
 	core_vm_conflict_check(st, vm, CORE_INTENT_DELETE | (cmd->keep ? CORE_INTENT_KEEP_DISKS : 0), ans);
+	if (!ans->err && cmd->keep)
+		core_instant_check(st, cmd->name, ans);
 	if (ans->err)
 		return;
 	if (cmd->keep && vm->state == CORE_VM_CREATING)
