@@ -71,6 +71,10 @@ static void define(struct core_state *st, const struct core_protect *def, struct
 	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); p && f->option; f++)
 		if (f->bit >> p->kind & 1)
 			memcpy(core_field_at(f, p), core_field_at(f, def), f->size);
+	if (p && def->secrets_id) { /* an imported configuration has none, and keeps the key */
+		p->secrets_id = def->secrets_id;
+		p->sheet_pending = def->sheet_pending;
+	}
 }
 
 /* Replicas outlive their pairing, so that they can still fail over. */

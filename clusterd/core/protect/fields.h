@@ -37,8 +37,21 @@ X(7, text, PATH, "boot_directory", "boot-directory", "DIRECTORY", "", "Boot dire
   "Where the peer's VMs may take a kernel and initrd from; by default nowhere", \
   .bit = CORE_FOR(PEER), .nullable = true) \
 X(8, place, LINE, "location", "location", "DIRECTORY|URI", "", "Location", \
-  "A directory on a share that all nodes mount, or nbd://HOST/{name}", \
+  "A repository: repo:/DIRECTORY on a share that all nodes mount, or s3:https://HOST/BUCKET. " \
+  "Unencrypted images: /DIRECTORY, or nbd://HOST/{name}", \
   .bit = CORE_FOR(TARGET), .required = true) \
+X(60, region, NAME, "region", "region", "REGION", "", "S3 region", \
+  "By default the one that the server names", \
+  .bit = CORE_FOR(TARGET) | CORE_FROM_R4, .nullable = true) \
+X(61, ca_file, PATH, "ca_file", "ca-file", "FILE", "", "S3 CA file", \
+  "On every node: the certificates to trust in place of the system's", \
+  .bit = CORE_FOR(TARGET) | CORE_FROM_R4, .nullable = true) \
+X(65, s3_style, CHOICE, "s3_style", "s3-style", "auto|path|host", "", "S3 addressing", \
+  "Whether a request names the bucket in its path or in its host name", \
+  .bit = CORE_FOR(TARGET) | CORE_FROM_R4, .choices = "auto|path|host") \
+X(62, object_lock_s, NUMBER, "object_lock_s", "object-lock", "TIME", "", "S3 object lock", \
+  "How long nobody can delete a new backup; 0: no lock", \
+  .bit = CORE_FOR(TARGET) | CORE_FROM_R4, .unit = "s", .max = 3660 * 86400ull) \
 X(9, storage, NAME, "target", "target", "TARGET", "", "Target", "Where the backups are stored", \
   .bit = CORE_FOR(JOB) | CORE_FOR(RESTORE), .required = true) \
 X(10, list, LINE, "vms", "vms", "VM[,VM]...|*", "", "VMs", "Names, or * for all", \
@@ -95,6 +108,9 @@ X(20, no_freeze, CHOICE, "freeze", "freeze", "on|off", "", "Freeze", \
   .bit = CORE_FOR(JOB) | CORE_FROM_R4, .choices = "on|off") \
 PART(32, state, CHOICE, "state", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED, \
   .choices = "waiting|copying|ok|error|failed-over|superseded") \
+PART(63, secrets_id, NUMBER, "secrets_id", "", "", "", .bit = CORE_FOR(TARGET) | CORE_FROM_R4, \
+  .max = INT64_MAX) \
+PART(64, sheet_pending, BOOL, "sheet_pending", "", "", "", .bit = CORE_FOR(TARGET) | CORE_FROM_R4) \
 PART(33, text, LINE, "text", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED) \
 PART(34, place, LINE, "origin", "", "", "", .bit = CORE_FOR_VM) \
 PART(35, alarm, BOOL, "alarm", "", "", "", .bit = CORE_FOR_VM) \

@@ -46,6 +46,12 @@ struct core_protect {
 	uint64_t created_ms, point_ms, verified_ms, reported_ms; /* this cluster's wall clock */
 	uint64_t left_bytes, read_bytes, sent_bytes, repairs, points;
 	char vlans[256];
+	/* Of a repository: */
+	char region[CL_NAME_MAX], ca_file[192];
+	uint32_t object_lock_s;
+	uint8_t s3_style;
+	bool sheet_pending;  /* nobody has confirmed the receipt of the recovery sheet */
+	uint64_t secrets_id; /* names the nodes' file with the key and credentials; 0: none */
 	char copy_to[CL_NAME_MAX];
 	uint16_t copy_keep_last, copy_keep_daily, copy_keep_weekly, copy_keep_monthly;
 	uint64_t oldest_ms, stored_bytes;

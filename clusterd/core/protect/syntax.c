@@ -174,6 +174,13 @@ bool core_tags_meet(const char *a, const char *b)
 	return false;
 }
 
+const char *core_repository_location(const char *location)
+{
+	if (!strncmp(location, "repo:/", 6))
+		return location + 5;
+	return strncmp(location, "s3:", 3) ? NULL : location;
+}
+
 bool core_fingerprint_valid(const char *text)
 {
 	size_t n = 0;

@@ -13,6 +13,8 @@ int64_t core_rate_at(const char *text, unsigned hour);
 /* False: the map has no entry for the network. */
 bool core_network_map(const char *map, const char *from, char ret_to[CORE_WORD_MAX]);
 bool core_tags_meet(const char *a, const char *b);
+/* A target's location as restic takes it, or NULL if the target is no repository. */
+const char *core_repository_location(const char *location);
 
 bool core_schedule_valid(const char *text);
 bool core_rates_valid(const char *text);
