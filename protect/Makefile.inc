@@ -50,13 +50,18 @@ libprotect_a_SOURCES += %D%/sites/sites.h
 
 libprotect_a_SOURCES += %D%/backup/backup.h
 libprotect_a_SOURCES += %D%/backup/catalog.c
-libprotect_a_SOURCES += %D%/backup/copy.c
+libprotect_a_SOURCES += %D%/backup/copy.c %D%/backup/copy.h
+libprotect_a_SOURCES += %D%/backup/copy_image.c
 libprotect_a_SOURCES += %D%/backup/export_nbd.c
 libprotect_a_SOURCES += %D%/backup/job.c
 libprotect_a_SOURCES += %D%/backup/prune.c
-libprotect_a_SOURCES += %D%/backup/restore.c
+libprotect_a_SOURCES += %D%/backup/reader.c %D%/backup/reader.h
+libprotect_a_SOURCES += %D%/backup/restore.c %D%/backup/restore.h
+libprotect_a_SOURCES += %D%/backup/restore_fill.c
 libprotect_a_SOURCES += %D%/backup/retain.c
+libprotect_a_SOURCES += %D%/backup/select.c
 libprotect_a_SOURCES += %D%/backup/series.c
+libprotect_a_SOURCES += %D%/backup/target.c %D%/backup/target.h
 libprotect_a_SOURCES += %D%/backup/trim.c
 libprotect_a_SOURCES += %D%/backup/verify.c
 

@@ -5,55 +5,20 @@
 #include "protect/backup/backup.h"
 #include "protect/sites/sites.h"
 #include "protect/sites/sender.h"
-#include "clusterd/tasks/confine.h"
-
-/* For all that follows. `mode` is "list", "prune", or "restore" of the VM `name`. */
-static int catalog_confine(const char *location, const char *mode, const char *name)
-{
-	const bool directory = pr_is_directory(location);
-	struct cd_confinement confinement = { .readable = { directory ? location : PR_NBD_KEYS },
-					      .network = !directory };
-
-	if (!strcmp(mode, "restore"))
-		confinement.writable[0] = cd_path_dir(CD_DIR_STORAGE);
-	else if (!strcmp(mode, "prune") && directory)
-		confinement.writable[0] = location;
-	return pr_confine_as(
-		json_pack("{s:s s:s s:s*}", "do", "catalog", "mode", mode, "name", name),
-		&confinement);
-}
-
-static int target_confine(const char *target, const char *mode, const char *name)
-{
-	json_auto_t *view = NULL;
-	const int rc = pr_view("", &view);
-
-	return rc < 0 ? rc : catalog_confine(pr_target_location(view, target), mode, name);
-}
-
-static int restore_run(const char *name, const json_t *request)
-{
-	const int rc = target_confine(pr_text(request, "target"), "restore", name);
-
-	return rc < 0 ? rc : pr_restore_run(name, request);
-}
 
 static int group_run(const char *name, const json_t *request)
 {
-	int rc;
-
 	if (!pr_is(request, "do", "backup-target-prune") &&
 	    !pr_is(request, "do", "backup-target-delete"))
 		return pr_group_run(name, request);
-	rc = target_confine(pr_text(request, "name"), "prune", NULL);
-	return rc < 0 ? rc : pr_prune_run(name, request);
+	return pr_prune_run(name, request);
 }
 
 static int task_run(const char *name, unsigned long work, const char *text)
 {
 	static int (*const tasks[])(const char *, const json_t *) = {
 		[CORE_WORK_BACKUP_JOB] = pr_backup_run, [CORE_WORK_VERIFY] = pr_verify_run,
-		[CORE_WORK_RESTORE] = restore_run,	[CORE_WORK_GROUP] = group_run,
+		[CORE_WORK_RESTORE] = pr_restore_run,	[CORE_WORK_GROUP] = group_run,
 		[CORE_WORK_FAILOVER] = pr_failover_run, [CORE_WORK_PLANNED] = pr_planned_run,
 		[CORE_WORK_TEST] = pr_test_run,		[CORE_WORK_REMOVE] = pr_remove_run,
 	};
@@ -104,12 +69,6 @@ int main(int argc, char **argv)
 	}
 	if (!strcmp(role, "track"))
 		return service_end(role, pr_tracking_tidy(argv[2]));
-	if ((!strcmp(role, "backups") || !strcmp(role, "prune-plan")) &&
-	    catalog_confine(argv[3], "list", NULL) < 0) {
-		json_auto_t *reply = pr_reply_new(-EIO);
-
-		return json_dumpf(reply, stdout, JSON_COMPACT) < 0;
-	}
 	if (!strcmp(role, "prepare"))
 		return question_answer(pr_target_prepare, argv);
 	if (!strcmp(role, "backups"))

@@ -8,6 +8,7 @@
 #ifndef PROTECT_BACKUP_H
 #define PROTECT_BACKUP_H
 
+#include "protect/backup/target.h"
 #include "protect/worker/volume.h"
 
 #define PR_EXPORT_AUTO	  __attribute__((cleanup(pr_export_close))) struct nbd_handle
@@ -72,7 +73,7 @@ uint64_t pr_backup_bytes(const json_t *point);
 /* Replaces *view as pr_view() does, and adds "names": the name of each local VM by its UUID. */
 int pr_names_view(const char *name, json_t **view);
 /* The points of all VMs that are called `name`, here or on the target; "": of all. */
-int pr_catalog_find(const json_t *view, const char *location, const char *name, json_t *points);
+int pr_catalog_find(const json_t *view, struct pr_target *target, const char *name, json_t *points);
 /* Refuses points of several VMs. */
 int pr_backups_identity_check(const json_t *points, const char *name);
 /* A new object: the arrays of each series' points, by its directory. */
@@ -108,14 +109,7 @@ int pr_backup_trim(const json_t *point, const json_t *reader);
 int pr_prune_plan(const char *request, const char *location, json_t *reply);
 int pr_prune_run(const char *name, const json_t *request);
 
-/* copy.c: one attempt, which continues an interrupted one. */
-struct pr_backup_order {
-	const char *name, *job, *location, *series;
-	const json_t *record, *settings;
-};
-int pr_backup_copy(void *order);
-
-/* job.c, restore.c */
+/* job.c, select.c, restore.c */
 int pr_backup_run(const char *name, const json_t *request);
 /* The point that the request means, among those of pr_catalog_find(). */
 int pr_restore_select(const json_t *view, const json_t *request, const json_t *points,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* One VM's turn in a backup job: retention, the copy, verification if due, and retention again. */
 #include "protect/backup/backup.h"
+#include "protect/backup/copy.h"
 
 #define PATIENCE_MS 600000u /* for a VM that is being changed */
 
@@ -25,14 +26,14 @@ static int copy_complete(struct pr_backup_order *o)
 
 static int series_open(const struct pr_backup_order *o, json_t *points)
 {
-	const int rc = pr_catalog_confine(o->location, o->name, NULL);
+	const int rc = pr_catalog_confine(o->target->location, o->name, NULL);
 
-	return rc < 0 ? rc : pr_catalog_read(o->location, o->name, o->series, points);
+	return rc < 0 ? rc : pr_catalog_read(o->target->location, o->name, o->series, points);
 }
 
 static int expire(const struct pr_backup_order *o, json_t *points)
 {
-	if (!pr_is_directory(o->location))
+	if (!pr_is_directory(o->target->location))
 		return 0;
 	pr_retention_mark(points, o->settings);
 	return pr_retention_apply(points);
@@ -71,7 +72,7 @@ static int result_report(const struct pr_backup_order *o)
 {
 	json_auto_t *points = json_array(),
 		    *values = json_pack("{s:s s:s}", "state", "ok", "text", "");
-	int rc = pr_catalog_read(o->location, o->name, o->series, points);
+	int rc = pr_catalog_read(o->target->location, o->name, o->series, points);
 	const json_t *point = json_array_get(points, json_array_size(points) - 1);
 	const char *warning = pr_text(point, "warning");
 
@@ -94,28 +95,32 @@ static int result_report(const struct pr_backup_order *o)
 static int result_report_confined(void *order)
 {
 	const struct pr_backup_order *o = order;
-	const int rc = pr_catalog_confine(o->location, o->name, o->record);
+	const int rc = pr_catalog_confine(o->target->location, o->name, o->record);
 
 	return rc < 0 ? rc : result_report(o);
 }
 
 int pr_backup_run(const char *name, const json_t *request)
 {
-	struct pr_backup_order o = { .name = name, .job = pr_text(request, "job") };
+	PR_TARGET_AUTO target = { 0 };
+	struct pr_backup_order o = { .name = name,
+				     .target = &target,
+				     .destination = &pr_image_destination,
+				     .job = pr_text(request, "job") };
 	json_auto_t *view = NULL;
 	int rc = pr_view(name, &view);
 
 	o.record = pr_record(view, "backup", o.job);
 	o.settings = pr_settings(view, "backup-job", o.job);
-	o.location = pr_target_location(view, pr_text(o.settings, "target"));
+	rc = rc < 0 ? rc : pr_target_load(pr_text(o.settings, "target"), &target);
 	o.series =
 		pr_format("%s-%.8s", o.job, pr_text(pr_get(pr_get(view, "vm"), "machine"), "uuid"));
 	verifies = pr_number(o.settings, "verify_s") &&
 		   pr_wall_ms() - pr_number(o.record, "verified_ms") >=
 			   1000 * pr_number(o.settings, "verify_s");
 	rc = rc < 0 ? rc : pr_rate_open("job", o.job);
-	rc = rc < 0 ? rc : pr_series_follow(view, o.location, name);
-	rc = rc < 0 ? rc : pr_catalog_lock(o.location, name, LOCK_EX);
+	rc = rc < 0 ? rc : pr_series_follow(view, target.location, name);
+	rc = rc < 0 ? rc : pr_catalog_lock(target.location, name, LOCK_EX);
 	/* Any other failure must not cost the backup; tend() meets it again, and reports it. */
 	if (rc == 0 && pr_attempt(space_free, &o) == -ECANCELED)
 		return -ECANCELED;

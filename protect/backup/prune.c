@@ -7,7 +7,8 @@
 
 struct prune {
 	const json_t *request;
-	const char *location, *vm;
+	struct pr_target target;
+	const char *vm;
 	json_t *view, *selected; /* as from pr_series_split() */
 	struct pr_place place;	 /* of the series in work */
 	const json_t *rules;	 /* likewise; NULL for `delete` */
@@ -15,6 +16,7 @@ struct prune {
 
 static void prune_free(struct prune *p)
 {
+	pr_target_free(&p->target);
 	json_decref(p->view);
 	json_decref(p->selected);
 }
@@ -82,7 +84,7 @@ static int series_select(struct prune *p)
 	json_auto_t *points = json_array(), *all = NULL, *newest_points = json_array();
 	/* Without rules of its own, `prune` does only what this cluster's jobs would do. */
 	const bool by_jobs = !deletes(p) && !json_object_size(pr_get(p->request, "settings"));
-	int rc = pr_catalog_find(p->view, p->location, p->vm, points);
+	int rc = pr_catalog_find(p->view, &p->target, p->vm, points);
 
 	all = pr_series_split(points);
 	p->selected = json_object();
@@ -94,14 +96,24 @@ static int series_select(struct prune *p)
 		json_object_set_nocheck(p->selected, json_object_iter_key(at), series);
 		json_array_append(newest_points, (json_t *)pr_series_known(series));
 	}
-	if (rc == 0 && !deletes(p) && !pr_is_directory(p->location))
+	if (rc == 0 && !deletes(p) && !pr_is_directory(p->target.location))
 		return pr_fail(-EOPNOTSUPP,
 			       "an NBD target has two slots for a VM, and no retention");
 	if (rc == 0 && !json_object_size(p->selected) && (p->vm[0] || pr_get(p->request, "job")))
-		return pr_fail(
-			-ENOENT, "%s has no such backups%s; see `backup-target show`", p->location,
-			by_jobs ? " of an existing job; give the rules with --keep-last" : "");
+		return pr_fail(-ENOENT, "%s has no such backups%s; see `backup-target show`",
+			       p->target.location,
+			       by_jobs ? " of an existing job; give the rules with --keep-last"
+				       : "");
 	return rc < 0 || !p->vm[0] ? rc : owner_check(p, newest_points);
+}
+
+static int prune_begin(struct prune *p, const char *mode)
+{
+	int rc = pr_target_load(pr_text(p->request, "name"), &p->target);
+
+	rc = rc < 0 ? rc : pr_target_confine(&p->target, mode, NULL);
+	rc = rc < 0 ? rc : pr_names_view(p->vm, &p->view);
+	return rc < 0 ? rc : series_select(p);
 }
 
 /* An interrupted backup goes with any deletion, because it may be backed by the deleted point. */
@@ -115,7 +127,7 @@ static int series_mark(const struct prune *p, const json_t *series)
 		if (pr_flag(p->request, "all") || is_wanted_point(p, point) ||
 		    pr_is(point, "state", "partial"))
 			json_object_set_new(point, "surplus", json_true());
-	if (pr_is_directory(p->location))
+	if (pr_is_directory(p->target.location))
 		pr_retention_plan(series);
 	for (size_t i = 0; (point = json_array_get(series, i)); i++)
 		if (is_wanted_point(p, point) && !pr_flag(point, "surplus"))
@@ -131,11 +143,9 @@ int pr_prune_plan(const char *request, const char *location, json_t *reply)
 {
 	json_auto_t *asked = json_loads(request, 0, NULL);
 	__attribute__((cleanup(prune_free))) struct prune p = { .request = asked,
-								.location = location,
 								.vm = pr_text(asked, "vm") };
-	int rc = pr_names_view(p.vm, &p.view);
+	int rc = prune_begin(&p, "list");
 
-	rc = rc < 0 ? rc : series_select(&p);
 	for (void *at = json_object_iter(p.selected); rc == 0 && at;
 	     at = json_object_iter_next(p.selected, at)) {
 		const json_t *series = json_object_iter_value(at), *point;
@@ -161,16 +171,18 @@ static int series_prune(void *arg)
 {
 	const struct prune *p = arg;
 	json_auto_t *points = json_array();
-	int rc = pr_catalog_lock(p->location, directory_name(p), LOCK_EX);
+	int rc = pr_catalog_lock(p->target.location, directory_name(p), LOCK_EX);
 	const json_t *point;
 
-	rc = rc < 0 ? rc : pr_catalog_confine(p->location, directory_name(p), NULL);
-	rc = rc < 0 ? rc : pr_catalog_read(p->location, directory_name(p), p->place.series, points);
+	rc = rc < 0 ? rc : pr_catalog_confine(p->target.location, directory_name(p), NULL);
+	rc = rc < 0 ? rc
+		    : pr_catalog_read(p->target.location, directory_name(p), p->place.series,
+				      points);
 	if (rc == 0 && !json_array_size(points))
 		return pr_fail(-EAGAIN, "%s was moved or deleted meanwhile; repeat the command",
 			       p->place.path);
 	rc = rc < 0 ? rc : series_mark(p, points);
-	if (rc == 0 && pr_is_directory(p->location)) {
+	if (rc == 0 && pr_is_directory(p->target.location)) {
 		rc = pr_retention_apply(points);
 		if (rc == 0 && !json_array_size(points))
 			pr_files_remove(p->place.path, "[1-9]*");
@@ -201,7 +213,9 @@ static int series_recount(const struct prune *p, const json_t *before, struct ta
 	json_auto_t *view = NULL, *after = json_array(), *values = json_object();
 	int rc = pr_view(pr_text(known, "vm"), &view);
 
-	rc = rc < 0 ? rc : pr_catalog_read(p->location, directory_name(p), p->place.series, after);
+	rc = rc < 0 ? rc
+		    : pr_catalog_read(p->target.location, directory_name(p), p->place.series,
+				      after);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; (point = json_array_get(before, i)); i++)
@@ -225,13 +239,11 @@ int pr_prune_run(const char *name, const json_t *request)
 {
 	__attribute__((cleanup(prune_free))) struct prune p = { .request = request,
 								.vm = pr_text(request, "vm") };
-	int failure = 0, rc = pr_names_view(p.vm, &p.view);
+	int failure = 0, rc = prune_begin(&p, "prune");
 	struct tally tally = { 0 };
 	char error[PR_PATH] = "";
 	uint64_t done = 0;
 
-	p.location = pr_target_location(p.view, pr_text(request, "name"));
-	rc = rc < 0 ? rc : series_select(&p);
 	for (void *at = json_object_iter(p.selected); rc == 0 && at && failure != -ECANCELED;
 	     at = json_object_iter_next(p.selected, at)) {
 		const json_t *series = json_object_iter_value(at);

@@ -117,8 +117,9 @@ static json_t *local_name(const json_t *view, const json_t *point)
 	return NULL;
 }
 
-int pr_catalog_find(const json_t *view, const char *location, const char *name, json_t *points)
+int pr_catalog_find(const json_t *view, struct pr_target *target, const char *name, json_t *points)
 {
+	const char *location = target->location;
 	int rc = pr_catalog_read(location, name, "*", points);
 	struct pr_place place;
 
@@ -288,11 +289,14 @@ int pr_target_list(const char *request, const char *location, json_t *reply)
 {
 	json_auto_t *asked = json_loads(request, 0, NULL), *view = NULL, *points = json_array(),
 		    *all = NULL;
-	int rc = pr_names_view(pr_text(asked, "vm"), &view);
+	PR_TARGET_AUTO target = { 0 };
+	int rc = pr_target_load(pr_text(asked, "name"), &target);
 	const json_t *point;
 	struct statvfs fs;
 
-	rc = rc < 0 ? rc : pr_catalog_find(view, location, pr_text(asked, "vm"), points);
+	rc = rc < 0 ? rc : pr_target_confine(&target, "list", NULL);
+	rc = rc < 0 ? rc : pr_names_view(pr_text(asked, "vm"), &view);
+	rc = rc < 0 ? rc : pr_catalog_find(view, &target, pr_text(asked, "vm"), points);
 	for (size_t i = 0; (point = json_array_get(points, i)); i++)
 		if (pr_backup_is_listed(point))
 			json_array_append_new(pr_get(reply, "points"), pr_backup_row(point));

@@ -173,7 +173,8 @@ static uint64_t selected(const char *local_name, const char *options)
 				      local_name, "vm", "machine", "uuid", OWN);
 	json_t *point;
 
-	must(pr_catalog_find(view, location, pr_text(request, "name"), points));
+	must(pr_catalog_find(view, &(struct pr_target){ .location = location },
+			     pr_text(request, "name"), points));
 	return pr_restore_select(view, request, points, &point) < 0 ? 0 : pr_number(point, "id");
 }
 
