@@ -111,6 +111,7 @@ PART(32, state, CHOICE, "state", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED,
 PART(63, secrets_id, NUMBER, "secrets_id", "", "", "", .bit = CORE_FOR(TARGET) | CORE_FROM_R4, \
   .max = INT64_MAX) \
 PART(64, sheet_pending, BOOL, "sheet_pending", "", "", "", .bit = CORE_FOR(TARGET) | CORE_FROM_R4) \
+PART(66, resume, LINE, "resume", "", "", "", .bit = CORE_FOR(BACKUP) | CORE_REPORTED | CORE_FROM_R4) \
 PART(33, text, LINE, "text", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED) \
 PART(34, place, LINE, "origin", "", "", "", .bit = CORE_FOR_VM) \
 PART(35, alarm, BOOL, "alarm", "", "", "", .bit = CORE_FOR_VM) \

@@ -46,6 +46,7 @@ struct core_protect {
 	uint64_t created_ms, point_ms, verified_ms, reported_ms; /* this cluster's wall clock */
 	uint64_t left_bytes, read_bytes, sent_bytes, repairs, points;
 	char vlans[256];
+	char resume[65]; /* the tree in a repository from which an interrupted backup continues */
 	/* Of a repository: */
 	char region[CL_NAME_MAX], ca_file[192];
 	uint32_t object_lock_s;
