@@ -16,6 +16,27 @@ static bool is_exported(const struct core_field *f, const struct core_protect *p
 	return f->option && !(f->bit & CORE_FROM_R4 && core_field_is_default(f, p));
 }
 
+static const char *other_key(const struct core_protect *p)
+{
+	if (p->kind == CORE_PROTECT_ROUTINE)
+		return "routine";
+	return p->kind == CORE_PROTECT_BACKUP || p->kind == CORE_PROTECT_TEST ? "job" : "peer";
+}
+
+static const char *run_result(const struct core_protect *p)
+{
+	switch (p->state) {
+	case CORE_PROTECT_COPYING:
+		return "running";
+	case CORE_PROTECT_OK:
+		return p->kind == CORE_PROTECT_TEST ? "passed" : "ok";
+	case CORE_PROTECT_ERROR:
+		return p->warning[0] ? "inconclusive" : "failed";
+	default:
+		return "interrupted";
+	}
+}
+
 json_t *cd_protect_json(const struct core_protect *p, bool status)
 {
 	const uint64_t now_ms = cl_clock_ms(CLOCK_REALTIME);
@@ -26,15 +47,17 @@ json_t *cd_protect_json(const struct core_protect *p, bool status)
 					  ? p->reported_ms
 					  : now_ms;
 	json_t *settings = json_object();
-	json_t *json = json_pack("{s:s s:s s:s* s:o}", "kind", core_protect_noun(p->kind), "name",
-				 p->name, p->kind == CORE_PROTECT_BACKUP ? "job" : "peer",
-				 p->other[0] ? p->other : NULL, "settings", settings);
+	json_t *json =
+		json_pack("{s:s s:s s:s* s:o}", "kind", core_protect_noun(p->kind), "name", p->name,
+			  other_key(p), p->other[0] ? p->other : NULL, "settings", settings);
 
 	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); f->tag; f++)
 		if (f->bit >> p->kind & 1 && (status || is_exported(f, p)))
 			json_object_set_new(f->option ? settings : json, f->key,
 					    cd_setting_json(NULL, f, p));
-	if (status && p->kind >= CORE_PROTECT_OUTGOING)
+	if (status && p->kind >= CORE_PROTECT_ROUTINE)
+		json_object_set_new(json, "result", json_string(run_result(p)));
+	else if (status && p->kind >= CORE_PROTECT_OUTGOING)
 		json_object_set_new(
 			json, "lag_ms",
 			p->point_ms ? json_integer(until_ms > p->point_ms

@@ -576,6 +576,7 @@ struct core_vm {
 	uint64_t track_seq; /* names the file of its change map; 0: none.  This and the next from CORE_LEVEL_R3 on */
 	uint16_t track_volume;
 	bool track_kept; /* for readers that have no record, such as `vm backup`; from CORE_LEVEL_R4 on */
+	uint64_t test_task; /* the restore test that has created the VM (protect/runs.h), or 0; from CORE_LEVEL_R4 on */
 	struct core_transfer transfer; /* from CORE_LEVEL_R2 on */
 	struct core_vm_policy policy;
 	struct core_vm_config config;

@@ -76,3 +76,5 @@ CORE_SETTING("fast-failover", settings.fast_failover, 0, 3, 0, "auto|off|observe
 	     "on: a node is evicted after 1 s of silence on all channels; observe: such silences are only counted; auto: on where the channels are independent")
 CORE_SETTING("migration-encrypt", settings.migration_encrypt, 0, 1, 1, "",
 	     "1: live migrations encrypt guest memory (0: only for a trusted migration network)")
+CORE_SETTING("backup-report-hour", settings.backup_report_hour, 0, 24, 7, "",
+	     "local hour at which the daily backup report is sent (24: no report)")

@@ -249,6 +249,7 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 	code_limit8(c, &vm->transfer.arrival, CORE_ARRIVAL_ENDED);
 	code_node(c, &vm->fast_node, true);
 	code_bool(c, &vm->track_kept);
+	code_u64(c, &vm->test_task);
 }
 
 static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)

@@ -4,6 +4,7 @@ libclusterd_io_a_SOURCES += %D%/calendar.c %D%/calendar.h %D%/keeper.c %D%/keepe
 	clusterd/requests/protect/define.c clusterd/requests/protect/describe.c \
 	clusterd/requests/protect/operate.c clusterd/requests/protect/place.c \
 	clusterd/requests/protect/protect.h
+libclusterd_io_a_SOURCES += %D%/proposals.c %D%/proposals.h %D%/routines.c %D%/routines.h
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/command.c clusterd/ctl/protect/metrics.c \
 	clusterd/ctl/protect/protect.h clusterd/ctl/protect/show.c
 libclusterd_io_a_SOURCES += clusterd/volumes/change_maps.c clusterd/volumes/change_maps.h

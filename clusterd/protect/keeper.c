@@ -11,56 +11,21 @@
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/protect/calendar.h"
-#include "common/cl_cleanup.h"
+#include "clusterd/protect/routines.h"
 #include "common/cl_time.h"
 #include "common/track/record.h"
 
-#define PASS_MS	      1000u
-#define SETTLE_MS     2000u /* entries from before an outage may be applied this late */
-#define STALL_MS      10000u
-#define PROPOSALS_MAX 16u
-#define RETRY_MS      900000u
-#define OVERDUE_S     (12 * 3600l)
-#define VM_MISSING    "the job lists this VM, which does not exist"
+#define PASS_MS	   1000u
+#define SETTLE_MS  2000u /* entries from before an outage may be applied this late */
+#define STALL_MS   10000u
+#define RETRY_MS   (1000ull * CD_RETRY_S)
+#define OVERDUE_S  (12 * 3600l)
+#define VM_MISSING "the job lists this VM, which does not exist"
 
 static struct {
 	uint64_t outage_seq; /* this node has had quorum and storage since that entry */
 	uint64_t settled_ms, seen_ms, pass_ms;
-	unsigned proposals;
 } keeper;
-
-struct core_command *cd_protect_command(const struct cd *cd, uint8_t action,
-					const struct core_protect *p)
-{
-	struct core_command *cmd = calloc(1, sizeof(*cmd));
-
-	if (!cmd)
-		abort();
-	cmd->kind = CORE_CMD_PROTECT;
-	cmd->level = action;
-	cmd->node = (uint8_t)cd->self->id;
-	cmd->protect = *p;
-	memcpy(cmd->name, p->name, sizeof(cmd->name));
-	if (action == CORE_PROTECT_BACKUP_START)
-		snprintf(cmd->text, sizeof(cmd->text), "{\"job\":\"%s\"}", p->other);
-	return cmd;
-}
-
-static void answered(struct cd *cd, void *arg, int err, const struct core_answer *answer)
-{
-	keeper.proposals--;
-}
-
-static void propose(struct cd *cd, uint8_t action, const struct core_protect *p)
-{
-	CL_CLEANUP_FREE struct core_command *cmd = NULL;
-
-	if (keeper.proposals == PROPOSALS_MAX)
-		return;
-	cmd = cd_protect_command(cd, action, p);
-	keeper.proposals++;
-	cd_host_command(cd, cmd, 0, answered, NULL);
-}
 
 static void outage_watch(const struct cd *cd, bool quorate)
 {
@@ -93,7 +58,7 @@ static void permits_give(struct cd *cd)
 		if (vm && vm->state == CORE_VM_WAITING &&
 		    vm->cause.reason == CORE_WHY_REPLICA_ASKS &&
 		    !core_protect_unconfirmed(st, p->name, keeper.outage_seq))
-			propose(cd, CORE_PROTECT_PERMIT, p);
+			cd_keeper_propose(cd, CORE_PROTECT_PERMIT, p);
 	}
 }
 
@@ -124,7 +89,7 @@ static void job_keep(struct cd *cd, const struct core_protect *job, uint64_t now
 		    vm->op.step == CORE_STEP_RENAME || (vm->copies && vm->state != CORE_VM_RUNNING))
 			continue;
 		core_protect_init(&key, CORE_PROTECT_BACKUP, vm->config.name, job->name);
-		propose(cd, CORE_PROTECT_BACKUP_START, &key);
+		cd_keeper_propose(cd, CORE_PROTECT_BACKUP_START, &key);
 	}
 }
 
@@ -133,7 +98,7 @@ static void alarm_keep(struct cd *cd, struct core_protect p, bool alarm)
 	if (p.alarm == alarm)
 		return;
 	p.alarm = alarm;
-	propose(cd, CORE_PROTECT_ALARM, &p);
+	cd_keeper_propose(cd, CORE_PROTECT_ALARM, &p);
 }
 
 static void failure_report(struct cd *cd, struct core_protect p, const char *text)
@@ -142,7 +107,7 @@ static void failure_report(struct cd *cd, struct core_protect p, const char *tex
 	snprintf(p.text, sizeof(p.text), "%.255s", text);
 	for (char *c = p.text; *c; c++)
 		*c = (char)(*c < ' ' || *c > '~' ? '?' : *c);
-	propose(cd, CORE_PROTECT_REPORT, &p);
+	cd_keeper_propose(cd, CORE_PROTECT_REPORT, &p);
 }
 
 /* A backup record carries the alarm for a missing VM, until the VM exists or the job is changed. */
@@ -186,7 +151,7 @@ static void backup_keep(struct cd *cd, const struct core_protect *p, uint64_t no
 		return;
 	if (!job || !vm || !core_job_selects(job, vm) ||
 	    (p->state != CORE_PROTECT_COPYING && is_of_former_vm(p, vm))) {
-		propose(cd, CORE_PROTECT_DELETE, p);
+		cd_keeper_propose(cd, CORE_PROTECT_DELETE, p);
 		return;
 	}
 	late = due_ms(job, MAX(now_ms - OVERDUE_S * 1000, due_ms(job, now_ms)) - 1);
@@ -221,7 +186,7 @@ void cd_protect_keep(struct cd *cd)
 	const uint64_t now_ms = cl_clock_ms(CLOCK_REALTIME);
 
 	outage_watch(cd, quorate);
-	if (!quorate || keeper.proposals || st->level < CORE_LEVEL_R3)
+	if (!quorate || cd_keeper_is_proposing() || st->level < CORE_LEVEL_R3)
 		return;
 	permits_give(cd);
 	cd_protect_roles_keep(cd);
@@ -232,9 +197,12 @@ void cd_protect_keep(struct cd *cd)
 	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
 		if (p->kind == CORE_PROTECT_JOB) {
 			missing_vms_report(cd, p);
+			cd_routines_keep(cd, p, now_ms);
 			job_keep(cd, p, now_ms);
 		} else if (p->kind == CORE_PROTECT_BACKUP) {
 			backup_keep(cd, p, now_ms);
+		} else if (p->kind == CORE_PROTECT_TARGET || p->kind == CORE_PROTECT_ROUTINE) {
+			cd_routines_keep(cd, p, now_ms);
 		} else if (p->kind == CORE_PROTECT_OUTGOING || p->kind == CORE_PROTECT_INCOMING) {
 			replica_keep(cd, p, now_ms);
 		}

@@ -4,14 +4,12 @@
 #define CD_PROTECT_KEEPER_H
 
 #include "clusterd/core/core.h"
+#include "clusterd/protect/proposals.h"
 
 struct cd;
 
 /* keeper.c, from the timer: permits, schedules and alarms. */
 void cd_protect_keep(struct cd *cd);
-/* A CORE_CMD_PROTECT about this record; free() it. */
-struct core_command *cd_protect_command(const struct cd *cd, uint8_t action,
-					const struct core_protect *p);
 
 /* roles.c: which long-lived workers this node needs. */
 void cd_protect_roles_keep(struct cd *cd);

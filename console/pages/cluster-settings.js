@@ -14,6 +14,7 @@ const GROUPS = {
   Storage: { "storage-ms": "LUN timeout", "storage-offload": "Copy in the array", "storage-write-same": "Zero by WRITE SAME", "share-watchdog": "Watchdog fences on SMB", "storage-redirect": "Redirect without a path", "balance-volumes-s": "Balance owners after", "overcommit-percent": "Overcommitment limit", "storage-grace-s": "Outage grace period", "storage-limit-s": "Outage limit", sanlock: "sanlock leases", multipath: "Exclude from multipathd" },
   "Load balancing": { balance: "Automatic balancing", "balance-threshold": "Imbalance threshold", "balance-busy": "Minimum load", "balance-hold-s": "Minimum duration",
     "balance-gain": "Minimum gain", "balance-rest-s": "Cooldown per VM" },
+  Backups: { "backup-report-hour": "Hour of the daily report" },
   Capacity: { spare: "Reserved capacity", "cpu-overcommit": "vCPUs per host CPU" },
   Quarantine: { "quarantine-losses": "Failure threshold", "quarantine-period-s": "Counting period", "quarantine-s": "Duration" },
 };

@@ -9,20 +9,6 @@
 #include "clusterd/system/exec.h"
 #include "clusterd/system/pki_gnutls.h"
 
-struct core_command *cd_protect_command(const struct cd *cd, uint8_t action,
-					const struct core_protect *p)
-{
-	struct core_command *cmd = calloc(1, sizeof(*cmd));
-
-	if (!cmd)
-		abort();
-	*cmd = (struct core_command){
-		.kind = CORE_CMD_PROTECT, .level = action, .node = 1, .protect = *p
-	};
-	memcpy(cmd->name, p->name, sizeof(cmd->name));
-	return cmd;
-}
-
 uint8_t cd_protect_runner(const struct core_state *st, const struct core_vm *vm)
 {
 	return 1;

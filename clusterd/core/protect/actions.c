@@ -6,6 +6,8 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/protect/instant.h"
 #include "clusterd/core/protect/arrival.h"
+#include "clusterd/core/protect/exclusions.h"
+#include "clusterd/core/protect/runs.h"
 #include "clusterd/core/vm/settings/field.h"
 
 #define PEERS_PER_VM 3u
@@ -104,7 +106,10 @@ static void warnings_note(struct core_state *st, const struct core_protect *p,
 			  const struct core_protect *said)
 {
 	if (said->repairs > p->repairs)
-		core_protect_note(st, p->name, CORE_WHY_REPLICA_REPAIRED, p->other, "");
+		core_protect_note(st, p->name,
+				  p->kind == CORE_PROTECT_BACKUP ? CORE_WHY_BACKUP_REPAIRED
+								 : CORE_WHY_REPLICA_REPAIRED,
+				  p->other, "");
 	if (said->dropped_points > p->dropped_points)
 		core_protect_note(st, p->name, CORE_WHY_REPLICA_POINTS_DROPPED, p->other, "");
 	if (said->warning[0] && strcmp(said->warning, p->warning) != 0)
@@ -154,6 +159,16 @@ static void report(struct core_state *st, struct core_protect *p, const struct c
 		p->lineage = said->lineage;
 	if (said->confirmed_seq > p->confirmed_seq && said->confirmed_seq < st->applied_seq)
 		p->confirmed_seq = said->confirmed_seq;
+}
+
+/* The result itself is that of the task. */
+static void test_report(struct core_protect *p, const struct core_protect *said,
+			struct core_answer *ans)
+{
+	if (p->session != said->session || p->state != CORE_PROTECT_COPYING)
+		CORE_REFUSE(ans, ESTALE, "the restore test has ended");
+	memcpy(p->warning, said->warning, sizeof(p->warning));
+	memcpy(p->storage, said->storage, sizeof(p->storage));
 }
 
 static void alarm_set(struct core_state *st, struct core_protect *p,
@@ -274,6 +289,8 @@ static void record_change(struct core_state *st, const struct core_command *cmd,
 			    " ", said->name, " does not exist");
 	if (cmd->level == CORE_PROTECT_DELETE)
 		undefine(st, p, said, ans);
+	else if (p->kind >= CORE_PROTECT_ROUTINE)
+		test_report(p, said, ans);
 	else if (cmd->level == CORE_PROTECT_REPORT)
 		report(st, p, said, ans);
 	else if (cmd->level == CORE_PROTECT_ALARM)
@@ -294,6 +311,10 @@ void core_op_protect(struct core_state *st, const struct core_command *cmd, stru
 		[CORE_PROTECT_BACKUP_START] = backup_start,
 		[CORE_PROTECT_ARRIVE] = core_arrival_begin,
 		[CORE_PROTECT_KEEP] = track_keep,
+		[CORE_PROTECT_RUN] = core_run_start,
+		[CORE_PROTECT_EXCLUDE] = core_job_exclude,
+		[CORE_PROTECT_DAILY_REPORT] = core_daily_report,
+		[CORE_PROTECT_TEST_END] = core_test_vm_end,
 		[CORE_PROTECT_MOVED] = moved,
 	};
 

@@ -6,6 +6,7 @@
 
 #define CORE_FOR(kind) (1u << CORE_PROTECT_##kind)
 #define CORE_FOR_VM    (CORE_FOR(OUTGOING) | CORE_FOR(INCOMING) | CORE_FOR(BACKUP) | CORE_FOR(RESTORE))
+#define CORE_FOR_RUN   (CORE_FOR(ROUTINE) | CORE_FOR(TEST))
 #define CORE_REPORTED  (1u << CORE_PROTECT_KINDS) /* by workers */
 /* Has its default below CORE_LEVEL_R4, so it is in no entry or snapshot of an older level. */
 #define CORE_FROM_R4 (2u << CORE_PROTECT_KINDS)
@@ -106,25 +107,41 @@ X(21, vlans, LINE, "vlans", "vlans", "VLAN[-VLAN][+...] (1 to 4094)", "", "VLANs
 X(20, no_freeze, CHOICE, "freeze", "freeze", "on|off", "", "Freeze", \
   "Whether the guest agent freezes the file systems for a backup", \
   .bit = CORE_FOR(JOB) | CORE_FROM_R4, .choices = "on|off") \
-PART(32, state, CHOICE, "state", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED, \
+X(90, compare_s, NUMBER, "compare_s", "compare-every", "TIME", "", "Compare every", \
+  "How often a backup reads the whole disks instead of trusting the change map; 0: never", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .unit = "s", .max = 366 * 86400ull) \
+X(91, no_configuration, CHOICE, "configuration", "configuration", "on|off", "", "Configuration", \
+  "Whether the job also backs up the cluster's configuration", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .choices = "on|off") \
+X(92, test_schedule, LINE, "test_schedule", "test-schedule", \
+  "[DAYS] HH:MM[,HH:MM]..., every TIME, or manual", "", "Restore tests", \
+  "When each VM is started from its newest backup, as sun 06:00; by default never", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .valid = core_schedule_valid, .nullable = true) \
+X(93, test_timeout_s, NUMBER, "test_timeout_s", "test-timeout", "TIME", "", "Test timeout", \
+  "How long a restore test waits for the guest agent", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .unit = "s", .min = 1, .max = 7200, .value = 600) \
+X(94, excluded, LINE, "excluded", "excluded", "SERIAL[,SERIAL]...", "", "Excluded disks", \
+  "Serial numbers, as `backup-job exclude` sets them", \
+  .bit = CORE_FOR(JOB) | CORE_FROM_R4, .valid = core_serials_valid, .nullable = true) \
+PART(32, state, CHOICE, "state", "", "", "", .bit = CORE_FOR_VM | CORE_FOR_RUN | CORE_REPORTED, \
   .choices = "waiting|copying|ok|error|failed-over|superseded") \
 PART(63, secrets_id, NUMBER, "secrets_id", "", "", "", .bit = CORE_FOR(TARGET) | CORE_FROM_R4, \
   .max = INT64_MAX) \
 PART(64, sheet_pending, BOOL, "sheet_pending", "", "", "", .bit = CORE_FOR(TARGET) | CORE_FROM_R4) \
 PART(66, resume, LINE, "resume", "", "", "", .bit = CORE_FOR(BACKUP) | CORE_REPORTED | CORE_FROM_R4) \
-PART(33, text, LINE, "text", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED) \
+PART(33, text, LINE, "text", "", "", "", .bit = CORE_FOR_VM | CORE_FOR_RUN | CORE_REPORTED) \
 PART(34, place, LINE, "origin", "", "", "", .bit = CORE_FOR_VM) \
-PART(35, alarm, BOOL, "alarm", "", "", "", .bit = CORE_FOR_VM) \
-CORE_COUNTER(PART, 36, point_ms, CORE_REPORTED) \
+PART(35, alarm, BOOL, "alarm", "", "", "", .bit = CORE_FOR_VM | CORE_FOR_RUN) \
+CORE_COUNTER(PART, 36, point_ms, CORE_FOR_RUN | CORE_REPORTED) \
 CORE_COUNTER(PART, 37, verified_ms, CORE_REPORTED) \
 CORE_COUNTER(PART, 38, left_bytes, CORE_REPORTED) \
 CORE_COUNTER(PART, 39, read_bytes, CORE_REPORTED) \
 CORE_COUNTER(PART, 40, sent_bytes, CORE_REPORTED) \
 CORE_COUNTER(PART, 41, repairs, CORE_REPORTED) \
 CORE_COUNTER(PART, 42, points, CORE_REPORTED) \
-CORE_COUNTER(PART, 43, reported_ms, 0) \
+CORE_COUNTER(PART, 43, reported_ms, CORE_FOR_RUN) \
 CORE_COUNTER(PART, 44, lineage, 0) \
-CORE_COUNTER(PART, 45, session, 0) \
+CORE_COUNTER(PART, 45, session, CORE_FOR_RUN) \
 CORE_COUNTER(PART, 46, confirmed_seq, 0) \
 CORE_COUNTER(PART, 47, resyncs, 0) \
 CORE_COUNTER(PART, 48, created_seq, 0) \
@@ -139,11 +156,17 @@ PART(86, zeroed_bytes, NUMBER, "zeroed_bytes", "", "", "", \
   .bit = CORE_FOR(RESTORE) | CORE_REPORTED, .max = INT64_MAX) \
 PART(87, digest, NUMBER, "digest", "", "", "", .bit = CORE_FOR(RESTORE) | CORE_REPORTED, \
   .max = INT64_MAX) \
-PART(52, warning, LINE, "warning", "", "", "", .bit = CORE_FOR_VM | CORE_REPORTED | CORE_FROM_R4) \
+PART(52, warning, LINE, "warning", "", "", "", \
+  .bit = CORE_FOR_VM | CORE_FOR(TEST) | CORE_REPORTED | CORE_FROM_R4) \
 CORE_COUNTER(PART, 53, oldest_ms, CORE_REPORTED | CORE_FROM_R4) \
 CORE_COUNTER(PART, 54, dropped_points, CORE_REPORTED | CORE_FROM_R4) \
 CORE_COUNTER(PART, 55, stored_bytes, CORE_REPORTED | CORE_FROM_R4) \
 PART(56, backed_up, BOOL, "backed_up", "", "", "", .bit = CORE_FOR(INCOMING) | CORE_FROM_R4) \
+PART(95, compared_ms, NUMBER, "compared_ms", "", "", "", \
+  .bit = CORE_FOR(BACKUP) | CORE_REPORTED | CORE_FROM_R4, .max = INT64_MAX) \
+PART(96, started_ms, NUMBER, "started_ms", "", "", "", .bit = CORE_FOR_RUN, .max = INT64_MAX) \
+PART(97, day, NUMBER, "day", "", "", "", .bit = CORE_FOR(ROUTINE), .max = INT64_MAX) \
+PART(98, storage, NAME, "screenshot_volume", "", "", "", .bit = CORE_FOR(TEST), .nullable = true) \
 PART(57, pause_ms, NUMBER, "pause_ms", "", "", "", \
   .bit = CORE_FOR(OUTGOING) | CORE_FOR(INCOMING) | CORE_FROM_R4, .max = INT64_MAX)
 /* clang-format on */

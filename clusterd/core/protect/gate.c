@@ -84,6 +84,14 @@ bool core_protect_gate(struct core_state *st, struct core_vm *vm)
 	return true;
 }
 
+/* Nothing of a user's may become part of a VM that is deleted without being asked. */
+static bool test_vm_accepts(uint8_t command)
+{
+	return command == CORE_CMD_VM_START || command == CORE_CMD_VM_STOP_TIMED ||
+	       command == CORE_CMD_VM_DELETE || command == CORE_CMD_VM_CLOCK ||
+	       command == CORE_CMD_VM_MEMORY || CORE_MUTANT(813);
+}
+
 void core_protect_guard(const struct core_state *st, const struct core_vm *vm, uint8_t command,
 			struct core_answer *ans)
 {
@@ -95,6 +103,10 @@ void core_protect_guard(const struct core_state *st, const struct core_vm *vm, u
 	    command == CORE_CMD_DISK_SIZE ||
 	    (command == CORE_CMD_VM_CLAIM && vm->transfer.step == CORE_TRANSFER_WHOLE))
 		return;
+	if (vm->test_task && !test_vm_accepts(command))
+		CORE_REFUSE(
+			ans, EPERM, "VM ", name,
+			" belongs to a restore test and will be deleted; use `vm restore --as`");
 	if (p && vm->transfer.step)
 		CORE_REFUSE(ans, EREMOTE, "VM ", name, " is a replica of the VM at site ", p->other,
 			    "; use `replica failover` or `replica disable`");
@@ -118,6 +130,8 @@ void core_protect_eligible(const struct core_vm *vm, struct core_answer *ans)
 {
 	const struct core_vm_config *c = &vm->config;
 
+	if (vm->test_task)
+		CORE_REFUSE(ans, EINVAL, "VM ", c->name, " belongs to a restore test");
 	if (!c->disk_count)
 		CORE_REFUSE(ans, EINVAL, "VM ", c->name, " has no disk");
 	for (const struct core_disk *d = c->disks; d < c->disks + c->disk_count; d++)

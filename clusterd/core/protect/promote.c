@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/runs.h"
 #include "clusterd/core/protect/instant.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/settings/slots.h"
@@ -121,6 +122,24 @@ static void identity_check(const struct core_state *st, const struct core_vm *na
 				    vm->config.name, "; use that name, or restore with --as");
 }
 
+/* The command's `session` is then the test's task. */
+static bool is_test(const struct core_command *cmd)
+{
+	return !strcmp(cmd->protect.other, CORE_RESTORE_TEST);
+}
+
+/* A test never takes over an existing VM, and no restore goes into the VM of a test. */
+static void test_check(const struct core_state *st, const struct core_vm *named,
+		       const struct core_command *cmd, struct core_answer *ans)
+{
+	const bool test = is_test(cmd);
+
+	if (named && (test || named->test_task) && !CORE_MUTANT(814))
+		CORE_REFUSE(ans, EEXIST, "VM ", cmd->vm.name, " already exists");
+	if (test && !core_run_of(st, cmd->protect.session))
+		CORE_REFUSE(ans, ESTALE, "the restore test has ended");
+}
+
 void core_op_vm_place(struct core_state *st, const struct core_command *cmd,
 		      struct core_answer *ans)
 {
@@ -134,6 +153,8 @@ void core_op_vm_place(struct core_state *st, const struct core_command *cmd,
 	if (!cmd->adopt || cmd->layers.count || cmd->offset == UINT32_MAX)
 		CORE_REFUSE(ans, EINVAL, "the definition is not valid");
 	identity_check(st, vm, cmd, ans);
+	if (!ans->err)
+		test_check(st, vm, cmd, ans);
 	if (!ans->err)
 		core_instant_place_check(st, vm, cmd, ans);
 	if (!ans->err)
@@ -154,6 +175,8 @@ void core_op_vm_place(struct core_state *st, const struct core_command *cmd,
 		overlay_add(st, vm, cmd->offset);
 	/* A guest whose disks have gone back in time gets a new VM generation ID. */
 	vm->reverts = cmd->guest.reverts;
+	if (is_test(cmd))
+		vm->test_task = cmd->protect.session;
 	if (p)
 		promote(st, vm, p, cmd);
 	core_instant_placed(st, cmd);

@@ -22,6 +22,9 @@ enum core_protect_kind {
 	CORE_PROTECT_INCOMING, /* likewise; a local VM of that name is the replica's standby */
 	CORE_PROTECT_BACKUP,   /* name: a VM; other: the job */
 	CORE_PROTECT_RESTORE,  /* name: a VM whose disks are incomplete (instant.h) */
+	/* From CORE_LEVEL_R4 on; see runs.h. */
+	CORE_PROTECT_ROUTINE, /* name: a target, a job or the cluster; other: the routine */
+	CORE_PROTECT_TEST,    /* a restore test. name: a VM; other: the job */
 	CORE_PROTECT_KINDS,
 };
 
@@ -69,13 +72,18 @@ struct core_protect {
 	char origin_uuid[37];
 	uint64_t digest; /* of the part of the backup that has been read */
 	char storage[CL_NAME_MAX], fingerprint[65], limit[128], text[256], place[320], list[1024];
+	char excluded[2048]; /* exclusions.h */
+	char test_schedule[96];
+	uint32_t compare_s, test_timeout_s;
+	uint64_t compared_ms, started_ms, day;
+	uint8_t no_configuration;
 	char warning[192]; /* incoming: a forgotten test failover; otherwise a failed freeze */
 };
 
 /* The `level` of CORE_CMD_PROTECT. */
 #define CORE_PROTECT_ACTIONS                                                                       \
 	"define|delete|report|alarm|permit|track|accept|supersede|seed|reverse|resync|leave|"      \
-	"backup|arrive|keep|moved"
+	"backup|arrive|keep|run|exclude|daily-report|test-end|moved"
 enum core_protect_action {
 	CORE_PROTECT_DEFINE,
 	CORE_PROTECT_DELETE,
@@ -92,9 +100,13 @@ enum core_protect_action {
 	CORE_PROTECT_LEAVE, /* commits a planned failover; generation; force: the VM runs */
 	CORE_PROTECT_BACKUP_START,
 	/* From CORE_LEVEL_R4 on: */
-	CORE_PROTECT_ARRIVE, /* starts the vmm of a planned failover on the proposing node */
-	CORE_PROTECT_KEEP,   /* force: the VM keeps its change map without a job or replica */
-	CORE_PROTECT_MOVED,  /* records pause_ms, after the record has changed its direction */
+	CORE_PROTECT_ARRIVE,  /* starts the vmm of a planned failover on the proposing node */
+	CORE_PROTECT_KEEP,    /* force: the VM keeps its change map without a job or replica */
+	CORE_PROTECT_RUN,     /* starts a routine or a restore test; generation: enum core_work */
+	CORE_PROTECT_EXCLUDE, /* of a job; text: a disk's serial number; force: include it */
+	CORE_PROTECT_DAILY_REPORT, /* generation: the day; text: the summary; force: problems */
+	CORE_PROTECT_TEST_END,	   /* name: the VM of a restore test; text: why */
+	CORE_PROTECT_MOVED, /* records pause_ms, after the record has changed its direction */
 };
 
 /* The `level` of CORE_CMD_VM_PLACE, which defines a VM on files that a worker has written. */

@@ -10,7 +10,8 @@
 const char *core_protect_noun(uint8_t kind)
 {
 	static const char *const nouns[CORE_PROTECT_KINDS] = {
-		"peer", "backup-target", "backup-job", "outgoing", "incoming", "backup", "restore"
+		"peer",	  "backup-target", "backup-job", "outgoing",	"incoming",
+		"backup", "restore",	   "routine",	 "restore-test"
 	};
 
 	return nouns[kind];
@@ -144,7 +145,7 @@ static bool job_includes(const struct core_protect *job, const char *name, const
 bool core_job_selects(const struct core_protect *job, const struct core_vm *vm)
 {
 	return vm->state != CORE_VM_UNUSED && vm->state != CORE_VM_CREATING &&
-	       vm->state != CORE_VM_DELETING && !vm->transfer.step &&
+	       vm->state != CORE_VM_DELETING && !vm->transfer.step && !vm->test_task &&
 	       !core_tags_meet(vm->policy.tags, CORE_TEST_TAG) &&
 	       job_includes(job, vm->config.name, vm->policy.tags);
 }
@@ -169,7 +170,7 @@ bool core_vm_is_unprotected(const struct core_state *st, const struct core_vm *v
 	const struct core_protect *p;
 
 	if (vm->state == CORE_VM_UNUSED || !vm->config.disk_count || vm->transfer.step ||
-	    core_tags_meet(vm->policy.tags, CORE_TEST_TAG))
+	    vm->test_task || core_tags_meet(vm->policy.tags, CORE_TEST_TAG))
 		return false;
 	for (p = core_protect_find(st, CORE_PROTECT_OUTGOING, name, NULL); p;
 	     p = core_protect_next(st, p))

@@ -68,12 +68,13 @@ void core_protect_renamed(struct core_state *st, const char *from, const char *t
 	for (p = st->protects; p < st->protects + st->protect_count; p++)
 		if (lists(p, from) && list_rename(p->list, from, to, list))
 			core_str_copy(p->list, sizeof(p->list), list);
-	while ((p = core_protect_find(st, CORE_PROTECT_BACKUP, from, NULL))) {
+	while ((p = core_protect_find(st, CORE_PROTECT_BACKUP, from, NULL)) ||
+	       (p = core_protect_find(st, CORE_PROTECT_TEST, from, NULL))) {
 		struct core_protect moved = *p;
 
 		core_protect_remove(st, p);
 		core_str_copy(moved.name, sizeof(moved.name), to);
-		p = core_protect_get(st, CORE_PROTECT_BACKUP, to, moved.other, &ignored);
+		p = core_protect_get(st, moved.kind, to, moved.other, &ignored);
 		if (p)
 			*p = moved;
 	}

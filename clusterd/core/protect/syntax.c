@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "clusterd/core/vm/machine_type.h"
+
 #include "clusterd/core/explain/text.h"
 #include "common/cl_types.h"
 #include "common/cl_units.h"
@@ -188,4 +190,15 @@ bool core_fingerprint_valid(const char *text)
 	while (text[n] && strchr("0123456789abcdefABCDEF", text[n]))
 		n++;
 	return n == 64 && !text[n];
+}
+
+bool core_serials_valid(const char *text)
+{
+	char serial[CORE_WORD_MAX];
+
+	while (core_word_next(&text, ",", serial))
+		if (strlen(serial) != CORE_DISK_SERIAL_BYTES - 1 ||
+		    serial[strspn(serial, "0123456789abcdef")])
+			return false;
+	return true;
 }

@@ -20,5 +20,6 @@ bool core_schedule_valid(const char *text);
 bool core_rates_valid(const char *text);
 bool core_network_map_valid(const char *text);
 bool core_fingerprint_valid(const char *text);
+bool core_serials_valid(const char *text);
 
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/runs.h"
 
 #define EXPIRE_GROUP 32u
 
@@ -189,6 +190,8 @@ void core_job_end(struct core_state *st, uint64_t *job, bool done, const char *t
 		st->job_totals.running -= st->job_count != 0;
 	}
 	task->state = done && !task->failed ? CORE_JOB_DONE : CORE_JOB_FAILED;
+	if (task->work >= CORE_WORK_PRUNE)
+		core_run_end(st, task);
 }
 
 void core_job_end_reason(struct core_state *st, uint64_t *job, bool done, struct core_cause cause)
@@ -247,6 +250,8 @@ static void workers_fail(struct core_state *st, uint8_t node)
 	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++) {
 		uint64_t id = task->id;
 
+		if (task->work >= CORE_WORK_PRUNE && task->node == node)
+			core_run_interrupt(st, task, "interrupted by the failure of its node");
 		if (task->work && task->node == node)
 			core_job_end(st, &id, false,
 				     "the node that ran the task failed or restarted; partial "

@@ -386,7 +386,11 @@ void core_attach_check(const struct core_state *st, const struct core_vm *vm, co
 		struct core_answer *ans)
 {
 	if (cmd->kind == CORE_CMD_DISK_ADD)
-		add_check(st, core_vm_find(st, cmd->vm.name, NULL), cmd, ans);
+		vm = core_vm_find(st, cmd->vm.name, NULL);
+	if (vm && vm->test_task)
+		core_protect_guard(st, vm, cmd->kind, ans);
+	else if (cmd->kind == CORE_CMD_DISK_ADD)
+		add_check(st, vm, cmd, ans);
 	else
 		remove_check(st, vm, cmd, ans);
 }

@@ -122,8 +122,8 @@ static void start_reconcile(struct core_state *st, struct core_pass *pass, uint1
 		return;
 	}
 	node = start_place(st, core_pass_room(st, pass, index), vm, &why);
-	if (!node && vm->policy.manager == CORE_MANAGER_PACEMAKER) {
-		/* Pacemaker hears so, and decides anew. */
+	if (!node && (vm->policy.manager == CORE_MANAGER_PACEMAKER || vm->test_task)) {
+		/* Pacemaker hears so, and decides anew. No guest gives up memory for a restore test. */
 		vm->run = false;
 		vm->prefer = 0;
 		core_job_end_reason(st, &vm->job, false, core_cause(CORE_WHY_VM_NO_ROOM, 0, vm->config.memory_mib, 0));

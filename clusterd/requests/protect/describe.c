@@ -194,7 +194,8 @@ void cd_request_protect_act(struct cd *cd, struct cd_ipc_call *call, const json_
 	cmd = cd_protect_command(
 		cd, cd_choice_index(CORE_PROTECT_ACTIONS, cd_field_text(request, "action")),
 		have ? have : &key);
-	if (cmd->level >= CORE_PROTECT_ARRIVE && cd_state(cd)->level < CORE_LEVEL_R4) {
+	if ((cmd->level >= CORE_PROTECT_ARRIVE || kind >= CORE_PROTECT_ROUTINE) &&
+	    cd_state(cd)->level < CORE_LEVEL_R4) {
 		/* A node of an older release could not decode the entry. */
 		cd_ipc_reply_error(call, EOPNOTSUPP, "the action needs functional level 10");
 		return;

@@ -2,6 +2,7 @@
 /* Failovers, backups and restores: checked here, and run as tasks. A group runs the steps of its
  * plan. */
 #include "clusterd/core/protect/syntax.h"
+#include "clusterd/protect/routines.h"
 #include "clusterd/requests/protect/protect.h"
 #include "clusterd/requests/request_task.h"
 #include "clusterd/system/outside.h"
@@ -27,6 +28,34 @@ static bool is_planned(const json_t *request)
 	       json_object_get(request, "max_pause_ms");
 }
 
+/* A node of an older release could not decode the entry. */
+bool cd_protect_level_check(struct cd *cd, struct cd_ipc_call *call)
+{
+	if (cd_state(cd)->level >= CORE_LEVEL_R4)
+		return true;
+	cd_ipc_reply_error(
+		call, EOPNOTSUPP,
+		"this command needs functional level 10: run `clusterctl cluster level --raise`");
+	return false;
+}
+
+void cd_protect_routine_start(struct cd *cd, struct cd_ipc_call *call, const char *routine,
+			      const struct core_protect *subject, const json_t *request)
+{
+	CL_CLEANUP_FREE struct core_command *cmd = NULL;
+	struct core_protect key;
+
+	if (!cd_protect_level_check(cd, call))
+		return;
+	core_protect_init(&key, CORE_PROTECT_ROUTINE, subject->name, routine);
+	cmd = cd_run_command(cd, &key, cd_routine_find(routine)->work, request);
+	if (cmd)
+		cd_request_propose(cd, call, cmd);
+	else
+		cd_ipc_reply_error(call, EINVAL, "the arguments exceed %u bytes",
+				   CORE_TEXT_MAX - 1);
+}
+
 void cd_protect_task_start(struct cd *cd, struct cd_ipc_call *call, uint8_t work, const char *name,
 			   const json_t *request)
 {
@@ -36,13 +65,10 @@ void cd_protect_task_start(struct cd *cd, struct cd_ipc_call *call, uint8_t work
 		return;
 	cmd->task.work = work;
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
-	if (work >= CORE_WORK_PRUNE && cd_state(cd)->level < CORE_LEVEL_R4)
-		/* A node of an older release could not decode the entry. */
-		cd_ipc_reply_error(call, EOPNOTSUPP,
-				   "this command needs functional level 10: run `clusterctl "
-				   "cluster level --raise`");
-	else if (json_dumpb(request, cmd->text, sizeof(cmd->text) - 1, JSON_COMPACT) >=
-		 sizeof(cmd->text))
+	if (work >= CORE_WORK_PRUNE && !cd_protect_level_check(cd, call))
+		return;
+	if (json_dumpb(request, cmd->text, sizeof(cmd->text) - 1, JSON_COMPACT) >=
+	    sizeof(cmd->text))
 		cd_ipc_reply_error(call, EINVAL, "the arguments exceed %zu bytes",
 				   sizeof(cmd->text) - 1);
 	else

@@ -26,6 +26,11 @@ const struct core_protect *cd_protect_peer(struct cd *cd, struct cd_ipc_call *ca
 /* Starts protect-worker on this node. The request becomes the text of the task. */
 void cd_protect_task_start(struct cd *cd, struct cd_ipc_call *call, uint8_t work, const char *name,
 			   const json_t *request);
+/* Likewise for a row of protect/routines.c, whose result the cluster records. */
+void cd_protect_routine_start(struct cd *cd, struct cd_ipc_call *call, const char *routine,
+			      const struct core_protect *subject, const json_t *request);
+/* False: the cluster is below CORE_LEVEL_R4, and the error was sent. */
+bool cd_protect_level_check(struct cd *cd, struct cd_ipc_call *call);
 void cd_protect_propose(struct cd *cd, struct cd_ipc_call *call, uint8_t action,
 			const struct core_protect *p);
 /* Answers the call with what protect-worker reads from the target in that role. */

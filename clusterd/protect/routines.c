@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See routines.h. */
+#include "clusterd/protect/routines.h"
+
+#include <string.h>
+
+#include "clusterd/daemon.h"
+#include "clusterd/host/host.h"
+#include "clusterd/protect/calendar.h"
+#include "clusterd/protect/proposals.h"
+#include "common/cl_cleanup.h"
+
+#define CLOCK_SKEW_MS 900000u
+
+/* A time in the future is that of a clock that was wrong. */
+static uint64_t started_ms(const struct cd_routine_turn *turn)
+{
+	return turn->last && turn->last->started_ms < turn->now_ms + CLOCK_SKEW_MS
+		       ? turn->last->started_ms
+		       : 0;
+}
+
+uint64_t cd_routine_every(const struct cd_routine_turn *turn, uint32_t period_s)
+{
+	return period_s ? turn->now_ms - 1000ull * period_s : 0;
+}
+
+uint64_t cd_routine_at(const struct cd_routine_turn *turn, const char *schedule)
+{
+	const int64_t due_ms = cd_calendar_due(schedule, (time_t)(turn->now_ms / 1000)) * 1000;
+
+	return due_ms > (int64_t)turn->subject->created_ms ? (uint64_t)due_ms : 0;
+}
+
+/* An NBD target has exports only for VMs. */
+bool cd_job_has_configuration(const struct core_state *st, const struct core_protect *job)
+{
+	const struct core_protect *target =
+		core_protect_find(st, CORE_PROTECT_TARGET, job->storage, NULL);
+
+	return st->level >= CORE_LEVEL_R4 && !job->no_configuration && target &&
+	       strncmp(target->place, "nbd", 3) != 0;
+}
+
+static const struct cd_routine routines[] = {
+	{ NULL },
+};
+
+const struct cd_routine *cd_routine_find(const char *name)
+{
+	for (const struct cd_routine *r = routines; r->name; r++)
+		if (!strcmp(r->name, name))
+			return r;
+	return NULL;
+}
+
+bool cd_run_is_due(const struct cd_routine_turn *turn, uint64_t due_ms, uint32_t retry_s)
+{
+	const struct core_protect *last = turn->last;
+
+	if (!due_ms || due_ms > turn->now_ms || (last && last->state == CORE_PROTECT_COPYING))
+		return false;
+	if (!last || started_ms(turn) < due_ms)
+		return true;
+	if (last->state == CORE_PROTECT_WAITING)
+		retry_s = CD_RETRY_S;
+	return last->state != CORE_PROTECT_OK && retry_s &&
+	       turn->now_ms >= last->reported_ms + 1000ull * retry_s;
+}
+
+struct core_command *cd_run_command(const struct cd *cd, const struct core_protect *key,
+				    uint8_t work, const json_t *request)
+{
+	const struct core_protect *last =
+		core_protect_find(cd_state(cd), key->kind, key->name, key->other);
+	CL_CLEANUP_FREE struct core_command *cmd = cd_protect_command(cd, CORE_PROTECT_RUN, key);
+
+	cmd->protect.session = last ? last->session : 0;
+	cmd->generation = work;
+	if (json_dumpb(request, cmd->text, sizeof(cmd->text) - 1, JSON_COMPACT) >=
+	    sizeof(cmd->text))
+		return NULL;
+	return cl_steal_ptr(cmd);
+}
+
+static bool applies(const struct core_state *st, const struct cd_routine *r,
+		    const struct core_protect *subject)
+{
+	return subject && subject->kind == r->kind && (!r->applies || r->applies(st, subject));
+}
+
+static void routine_keep(struct cd *cd, const struct cd_routine *r,
+			 const struct core_protect *subject, uint64_t now_ms)
+{
+	const struct core_state *st = cd_state(cd);
+	const struct cd_routine_turn turn = {
+		.st = st,
+		.subject = subject,
+		.last = core_protect_find(st, CORE_PROTECT_ROUTINE, subject->name, r->name),
+		.now_ms = now_ms,
+	};
+	json_auto_t *request = NULL;
+	struct core_protect key;
+
+	if (!cd_run_is_due(&turn, r->due_ms(&turn), r->retry_s))
+		return;
+	request = json_pack("{s:s s:s s:b}", "do", r->verb, "name", subject->name, "scheduled", 1);
+	core_protect_init(&key, CORE_PROTECT_ROUTINE, subject->name, r->name);
+	cd_keeper_submit(cd, cd_run_command(cd, &key, r->work, request));
+}
+
+void cd_routines_keep(struct cd *cd, const struct core_protect *p, uint64_t now_ms)
+{
+	const struct core_state *st = cd_state(cd);
+	const struct cd_routine *r;
+
+	if (st->level < CORE_LEVEL_R4)
+		return;
+	for (r = routines; r->name; r++)
+		if (applies(st, r, p))
+			routine_keep(cd, r, p, now_ms);
+	r = p->kind == CORE_PROTECT_ROUTINE ? cd_routine_find(p->other) : NULL;
+	if (r && p->state != CORE_PROTECT_COPYING &&
+	    !applies(st, r, core_protect_find(st, r->kind, p->name, NULL)))
+		cd_keeper_propose(cd, CORE_PROTECT_DELETE, p);
+}
