@@ -71,7 +71,10 @@ static int stream(struct pr_copy *c)
 		rc = rc < 0 ? rc : pr_source_step(s);
 		if (rc == 0)
 			poll(&(struct pollfd){ s->feed, POLLIN, 0 }, 1, 20);
-		pr_progress(s->sync.read_bytes, s->sync.read_bytes + pr_source_left(s));
+		if (c->order->watch)
+			rc = rc < 0 ? rc : c->order->watch(c, rc == 0);
+		else
+			pr_progress(s->sync.read_bytes, s->sync.read_bytes + pr_source_left(s));
 	}
 	return rc == DONE ? 0 : rc;
 }
@@ -118,6 +121,8 @@ int pr_backup_copy(void *order)
 	int rc;
 
 	s->name = o->name;
+	s->omits = o->omits;
+	s->standalone = o->standalone;
 	s->sync.to_copy = to_copy;
 	s->sync.throttle_after = THROTTLE_AFTER;
 	rc = pr_source_open(s);
@@ -128,6 +133,7 @@ int pr_backup_copy(void *order)
 	rc = point_open(&copy);
 	rc = rc < 0 ? rc : stream(&copy);
 	rc = rc < 0 ? rc : point_complete(&copy);
+	pr_freezer_stop(s);
 	o->destination->close(&copy, rc);
 	return rc;
 }

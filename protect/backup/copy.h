@@ -6,11 +6,18 @@
 #include "protect/backup/target.h"
 #include "protect/worker/source.h"
 
+struct pr_copy;
+
 struct pr_backup_order {
 	const char *name; /* of the VM */
 	const struct pr_destination *destination;
 	void *arg;		/* for the destination */
 	const json_t *settings; /* of the job, or NULL */
+	/* These two are for struct pr_source. */
+	bool (*omits)(const struct pr_source *s, size_t index);
+	bool standalone;
+	/* After each step, in place of pr_progress(); may be NULL. A failure ends the attempt. */
+	int (*watch)(struct pr_copy *copy, bool idle);
 	/* All NULL without a job: */
 	const char *job, *series;
 	const json_t *record;

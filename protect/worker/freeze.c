@@ -87,6 +87,18 @@ int pr_freezer_start(struct pr_source *s, int hold_ms)
 	return 0;
 }
 
+void pr_freezer_stop(struct pr_source *s)
+{
+	char ignored[PR_WARNING_BYTES];
+
+	if (s->freeze == PR_THAWED)
+		return;
+	s->freeze = PR_THAWED;
+	shutdown(s->freezer, SHUT_WR);
+	while (hear(s->freezer, ignored))
+		continue;
+}
+
 void pr_freeze_ask(struct pr_source *s)
 {
 	if (s->freezer < 0 || s->freeze != PR_THAWED)

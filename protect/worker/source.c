@@ -69,6 +69,35 @@ static int constant_key_set(const json_t *vm, json_t *disk)
 	return 0;
 }
 
+static int disk_prepare(struct pr_source *s, size_t index)
+{
+	json_t *disk = pr_disk_at(s->vm, index);
+
+	if (s->omits && s->omits(s, index))
+		return json_object_set_new(disk, "omitted", json_true());
+	if (!pr_disk_is_constant(disk))
+		return 0;
+	if (pr_text(disk, "volume")[0])
+		return constant_key_set(s->vm, disk);
+	/* Outside the volumes, only the vmm that has the file open vouches for its contents. */
+	pr_set(disk, "key", pr_hash(s->signature, &index, sizeof(index)) >> 34 | CONSTANT_KEY);
+	return 0;
+}
+
+/* A map in memory covers any disk, but not one that an instant restore has yet to fill. */
+static bool is_refused(const struct pr_source *s)
+{
+	return pr_text(s->vm, "problem")[0] &&
+	       (!s->standalone || !s->live || pr_record(s->view, "restore", NULL));
+}
+
+static int vmm_open(struct pr_source *s)
+{
+	const int rc = pr_feed_open(s);
+
+	return rc == -EOPNOTSUPP && s->standalone ? pr_level_8_open(s) : rc;
+}
+
 static long feed_fill(void *arg, void *data, size_t cap_bytes)
 {
 	const ssize_t count = recv(((struct pr_source *)arg)->feed, data, cap_bytes, MSG_DONTWAIT);
@@ -94,11 +123,13 @@ static int manifest_make(struct pr_source *s)
 	json_t *disks = json_array(), *disk;
 
 	for (size_t i = 0; (disk = pr_disk_at(s->vm, i)); i++)
-		json_array_append_new(
-			disks, json_pack("{s:O s:O s:O? s:O? s:O*}", "key", pr_get(disk, "key"),
-					 "role", pr_get(disk, "role"), "size", pr_get(disk, "size"),
-					 "sector", pr_get(disk, "sector"), "modified_us",
-					 pr_get(disk, "modified_us")));
+		if (!pr_flag(disk, "omitted"))
+			json_array_append_new(
+				disks,
+				json_pack("{s:O s:O s:O? s:O? s:O*}", "key", pr_get(disk, "key"),
+					  "role", pr_get(disk, "role"), "size",
+					  pr_get(disk, "size"), "sector", pr_get(disk, "sector"),
+					  "modified_us", pr_get(disk, "modified_us")));
 	s->manifest = json_pack("{s:O s:o}", "machine", pr_get(s->vm, "machine"), "disks", disks);
 	return pr_manifest_check(s->manifest);
 }
@@ -106,7 +137,6 @@ static int manifest_make(struct pr_source *s)
 int pr_source_open(struct pr_source *s)
 {
 	int rc = pr_view(s->name, &s->view);
-	json_t *disk;
 
 	if (rc < 0)
 		return rc;
@@ -117,17 +147,29 @@ int pr_source_open(struct pr_source *s)
 	s->sync.seed = pr_random();
 	s->stream.fill = feed_fill;
 	s->stream.arg = s;
-	if (!s->vm || pr_text(s->vm, "problem")[0])
+	if (!s->vm || is_refused(s))
 		return pr_fail(-EINVAL, "%s",
 			       s->vm ? pr_text(s->vm, "problem") : "there is no such VM");
 	if (s->live ? !pr_flag(s->view, "here") : !rests(s->vm))
 		return changed();
 	s->signature = signature_of(s);
-	for (size_t i = 0; rc == 0 && (disk = pr_disk_at(s->vm, i)); i++)
-		rc = pr_disk_is_constant(disk) ? constant_key_set(s->vm, disk) : 0;
-	rc = rc < 0 ? rc : s->live ? pr_feed_open(s) : pr_stopped_open(s);
+	for (size_t i = 0; rc == 0 && pr_disk_at(s->vm, i); i++)
+		rc = disk_prepare(s, i);
+	rc = rc < 0 ? rc : s->live ? vmm_open(s) : pr_stopped_open(s);
 	rc = rc < 0 ? rc : manifest_make(s);
 	return pr_source_check(s) == -EAGAIN ? -EAGAIN : rc;
+}
+
+/* The feed carries the guest's writes to all disks. */
+static int record_take(struct pr_source *s, const struct cl_record *record)
+{
+	const bool written = record->kind == CL_RECORD_WRITE || record->kind == CL_RECORD_DISCARD;
+
+	if (written && s->omits && pr_flag(pr_disk_keyed(s->vm, record->disk), "omitted"))
+		return 0;
+	if (s->standalone && s->freeze == PR_THAWED)
+		pr_rate_wait(record->payload_bytes);
+	return pr_sync_from_feed(&s->sync, record);
 }
 
 int pr_source_step(struct pr_source *s)
@@ -136,13 +178,15 @@ int pr_source_step(struct pr_source *s)
 	struct cl_record record;
 	int rc, count = 0;
 
+	if (s->level_8)
+		return pr_level_8_step(s);
 	for (; (rc = pr_sync_run(&s->sync)) == 0 && count < STEP_RECORDS &&
 	       (!count || cl_now_ms() < end_ms);
 	     count++) {
 		rc = s->live ? pr_stream_next(&s->stream, &record) : pr_stopped_next(s, &record);
 		if (rc <= 0)
 			break;
-		rc = pr_sync_from_feed(&s->sync, &record);
+		rc = record_take(s, &record);
 		if (rc < 0)
 			break;
 	}
@@ -151,5 +195,7 @@ int pr_source_step(struct pr_source *s)
 
 uint64_t pr_source_left(const struct pr_source *s)
 {
+	if (s->level_8)
+		return s->level_8_left_bytes;
 	return s->sync.phase == PR_SYNC_STREAM ? 0 : s->sync.todo.blocks * PR_BLOCK;
 }

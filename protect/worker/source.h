@@ -14,14 +14,23 @@ enum pr_freeze { PR_THAWED, PR_FREEZING, PR_FROZEN, PR_FROZEN_CUT };
 struct pr_source {
 	struct pr_sync sync; /* first */
 	const char *name;
+	/* May be NULL. True: the copy leaves out the disk with that index in `vm`. */
+	bool (*omits)(const struct pr_source *s, size_t index);
+	/*
+	 * For `vm backup`, which works with every running VM: the change map may be in memory only,
+	 * and the vmm may be of level 8. The rate limit applies to what the vmm sends.
+	 */
+	bool standalone;
 	json_t *view, *manifest;
 	json_t *vm; /* as it was opened, with each disk's size, sector and final key */
 	uint64_t basis, signature;
 	bool live, precopy; /* the VM runs; its vmm can send memory to a waiting vmm */
+	bool level_8;	    /* the vmm has no feed, and sends every block */
 	int feed, freezer;
 	enum pr_freeze freeze;
 	char freeze_warning[PR_WARNING_BYTES]; /* why the last freeze has failed, or "" */
 	struct pr_stream stream;
+	uint64_t level_8_left_bytes;
 	/* Of a stopped VM: */
 	struct cl_track_header header; /* id 0: no map can be trusted */
 	int map;
@@ -39,6 +48,10 @@ int pr_source_check(struct pr_source *s);
 int pr_source_step(struct pr_source *s);
 uint64_t pr_source_left(const struct pr_source *s);
 uint64_t pr_basis(uint64_t map_id, uint64_t reverts);
+
+/* level_8.c */
+int pr_level_8_open(struct pr_source *s);
+int pr_level_8_step(struct pr_source *s);
 
 /* stopped.c */
 int pr_stopped_open(struct pr_source *s);
@@ -67,6 +80,8 @@ int pr_tracking_tidy(const char *name);
 
 /* freeze.c. Start before pr_confine(). The guest stays frozen for at most hold_ms. */
 int pr_freezer_start(struct pr_source *s, int hold_ms);
+/* After a failure: returns when the guest is thawed. */
+void pr_freezer_stop(struct pr_source *s);
 void pr_freeze_ask(struct pr_source *s);
 /* Asks for a cut if one is due, or the guest has frozen. 1: asked. */
 int pr_freeze_cut(struct pr_source *s, bool due);

@@ -2,6 +2,9 @@
 /*
  * Creates change maps. The log names a new file before a vmm uses it, so a restarted VM finds
  * either the map that was being kept, or none.
+ *
+ * A standalone reader makes do with a map in the vmm's memory, which ends with that vmm. Such a map
+ * never replaces a valid file that the log names: the file would miss the guest's writes.
  */
 #include <sys/socket.h>
 #include <sys/xattr.h>
@@ -123,14 +126,39 @@ static int log_track(const char *name, const json_t *vm, bool on)
 		      json_pack("{s:O s:b}", "generation", pr_get(vm, "generation"), "force", on));
 }
 
-static int map_renew(struct pr_source *s)
+/* Whether the cluster can name a file for the VM's map now. */
+static bool can_store(const json_t *view)
+{
+	const json_t *vm = pr_get(view, "vm");
+
+	return pr_flag(view, "quorate") && !pr_text(vm, "problem")[0] &&
+	       !pr_flag(pr_disk_at(vm, 0), "lun");
+}
+
+struct map_choice {
+	bool in_memory;
+	uint64_t vmm_seq; /* of the map that the vmm has */
+};
+
+static int memory_map_begin(const struct pr_source *s, struct map_choice *choice)
+{
+	choice->in_memory = true;
+	return vmm_track(s->name, json_pack("{s:I s:o}", "seq", (json_int_t)(choice->vmm_seq + 1),
+					    "keys", keys_of(s->vm, false)));
+}
+
+static int map_renew(struct pr_source *s, struct map_choice *choice)
 {
 	int rc = log_track(s->name, s->vm, true);
 	const json_t *track;
 
 	rc = rc < 0 ? rc : pr_source_check(s);
+	if (rc < 0)
+		return rc;
 	track = pr_get(pr_get(s->view, "vm"), "track");
-	rc = rc < 0 ? rc : map_create(track, s->vm, 0);
+	rc = map_create(track, s->vm, 0);
+	if (rc < 0 && s->standalone) /* as on a full volume; the new file has no header */
+		return memory_map_begin(s, choice);
 	rc = rc < 0 ? rc : map_allow(s->name, track);
 	return rc < 0 ? rc
 		      : vmm_track(s->name,
@@ -139,8 +167,14 @@ static int map_renew(struct pr_source *s)
 					    pr_get(track, "seq"), "keys", keys_of(s->vm, false)));
 }
 
+static bool is_stored(const json_t *feed, const json_t *track)
+{
+	return pr_flag(feed, "stored") && !pr_flag(track, "stranded") &&
+	       pr_number(feed, "seq") == pr_number(track, "seq");
+}
+
 /* 1: the vmm needs a new map. */
-static int feed_try(struct pr_source *s)
+static int feed_try(struct pr_source *s, struct map_choice *choice)
 {
 	const json_t *track = pr_get(pr_get(s->view, "vm"), "track");
 	json_auto_t *feed = NULL;
@@ -159,8 +193,8 @@ static int feed_try(struct pr_source *s)
 		pr_set(disk, "sector",
 		       pr_number(pr_disk_at(feed, pr_number(disk, "number")), "sector"));
 	}
-	if (!pr_flag(feed, "covered") || !pr_flag(feed, "stored") || pr_flag(track, "stranded") ||
-	    pr_number(feed, "seq") != pr_number(track, "seq"))
+	choice->vmm_seq = pr_number(feed, "seq");
+	if (!pr_flag(feed, "covered") || (!choice->in_memory && !is_stored(feed, track)))
 		return 1;
 	s->basis = pr_basis(pr_number(feed, "map"), pr_number(pr_get(s->vm, "machine"), "reverts"));
 	s->precopy = pr_flag(feed, "precopy");
@@ -181,12 +215,18 @@ int pr_feed_open(struct pr_source *s)
 {
 	CL_CLEANUP_CLOSE int lock = readers_lock(s->name);
 	int rc = lock < 0 ? lock : pr_source_check(s);
+	const bool named = pr_get(pr_get(s->view, "vm"), "track"),
+		   kept = pr_flag(s->view, "tracked");
+	struct map_choice choice = { .in_memory = s->standalone && !named &&
+						  !(kept && can_store(s->view)) };
 
-	rc = rc < 0 ? rc : feed_try(s);
+	if (rc == 0 && s->standalone && named && !kept)
+		return pr_fail(-EAGAIN, "the VM's change map is being removed");
+	rc = rc < 0 ? rc : feed_try(s, &choice);
 	if (rc <= 0)
 		return rc;
-	rc = map_renew(s);
-	rc = rc < 0 ? rc : feed_try(s);
+	rc = choice.in_memory ? memory_map_begin(s, &choice) : map_renew(s, &choice);
+	rc = rc < 0 ? rc : feed_try(s, &choice);
 	return rc > 0 ? pr_fail(-EAGAIN, "the VM's change map is not ready") : rc;
 }
 
@@ -222,7 +262,7 @@ int pr_tracking_keep(const char *name)
 	const json_t *vm = pr_get(view, "vm");
 
 	if (rc < 0 || pr_number(view, "level") < CORE_LEVEL_R4 || pr_flag(vm, "track_kept") ||
-	    pr_text(vm, "problem")[0])
+	    !can_store(view))
 		return rc;
 	return pr_act("keep", record, json_pack("{s:b}", "force", 1));
 }
@@ -261,6 +301,7 @@ int pr_tracking_tidy(const char *name)
 		return rc;
 	if (pr_flag(s.view, "tracked") && pr_flag(vm, "active")) {
 		close(cl_steal_fd(&lock));
+		s.standalone = pr_text(vm, "problem")[0]; /* it has got a shared disk since */
 		return pr_source_open(&s);
 	}
 	if (pr_flag(s.view, "tracked") && map_follow(name, vm) == 0)
