@@ -24,6 +24,7 @@ libprotect_a_SOURCES += %D%/worker/freeze.c
 libprotect_a_SOURCES += %D%/worker/group.c
 libprotect_a_SOURCES += %D%/worker/image.c
 libprotect_a_SOURCES += %D%/worker/level_8.c
+libprotect_a_SOURCES += %D%/worker/listener.c
 libprotect_a_SOURCES += %D%/worker/process.c
 libprotect_a_SOURCES += %D%/worker/rate.c
 libprotect_a_SOURCES += %D%/worker/source.c %D%/worker/source.h

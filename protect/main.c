@@ -2,6 +2,7 @@
 /* protect-worker, which clusterd starts: ROLE VM OTHER, or task NAME WORK REQUEST. */
 #include <signal.h>
 
+#include "protect/export/export.h"
 #include "protect/backup/backup.h"
 #include "protect/sites/sites.h"
 #include "protect/sites/sender.h"
@@ -17,10 +18,15 @@ static int group_run(const char *name, const json_t *request)
 static int task_run(const char *name, unsigned long work, const char *text)
 {
 	static int (*const tasks[])(const char *, const json_t *) = {
-		[CORE_WORK_BACKUP_JOB] = pr_backup_run, [CORE_WORK_VERIFY] = pr_verify_run,
-		[CORE_WORK_RESTORE] = pr_restore_run,	[CORE_WORK_GROUP] = group_run,
-		[CORE_WORK_FAILOVER] = pr_failover_run, [CORE_WORK_PLANNED] = pr_planned_run,
-		[CORE_WORK_TEST] = pr_test_run,		[CORE_WORK_REMOVE] = pr_remove_run,
+		[CORE_WORK_BACKUP_JOB] = pr_backup_run,
+		[CORE_WORK_VERIFY] = pr_verify_run,
+		[CORE_WORK_RESTORE] = pr_restore_run,
+		[CORE_WORK_GROUP] = group_run,
+		[CORE_WORK_FAILOVER] = pr_failover_run,
+		[CORE_WORK_PLANNED] = pr_planned_run,
+		[CORE_WORK_TEST] = pr_test_run,
+		[CORE_WORK_REMOVE] = pr_remove_run,
+		[CORE_WORK_NBD_EXPORT] = pr_nbd_export_run,
 	};
 	json_auto_t *request = json_loads(text, 0, NULL);
 	const int rc = work < CL_ARRAY_LEN(tasks) && tasks[work] ? tasks[work](name, request)

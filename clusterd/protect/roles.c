@@ -2,6 +2,7 @@
 /* See keeper.h. Decides which long-lived workers this node needs; tasks/workers.h runs them. */
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
+#include "clusterd/protect/exports.h"
 #include "clusterd/protect/keeper.h"
 #include "clusterd/tasks/workers.h"
 #include "clusterd/volumes/change_maps.h"
@@ -73,6 +74,8 @@ void cd_protect_roles_keep(struct cd *cd)
 		if (vm && !vm->transfer.step && cd_protect_runner(st, vm) == cd->self->id)
 			cd_worker_ensure(cd, "send", p->name, p->other);
 	}
+	if (cd_protect_runner(st, NULL) == cd->self->id)
+		cd_exports_keep(cd);
 	if (now_ms >= roles.maps_ms) {
 		roles.maps_ms = now_ms + MAPS_MS;
 		maps_keep(cd);

@@ -11,6 +11,7 @@
 #include "clusterd/admission/admission.h"
 #include "clusterd/balance/balance.h"
 #include "clusterd/balance/progress.h"
+#include "clusterd/config/export_json.h"
 #include "clusterd/config/protect_json.h"
 #include "clusterd/core/vm/sharing/sharing.h"
 #include "clusterd/vms/moves.h"
@@ -500,6 +501,7 @@ static json_t *view_cluster(struct cd *cd, bool spare)
 			 "trouble", here.trouble, "nodes", nodes, "volumes", volumes, "vms", vms,
 			 "jobs", jobs);
 	json_object_set_new(status, "level", json_integer(st->level));
+	json_object_set_new(status, "exports", cd_exports_json(st));
 	json_object_set_new(status, "replicas", cd_protects_json(st, CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), true));
 	json_object_set_new(status, "backups", cd_protects_json(st, CORE_FOR(BACKUP), true));
 	json_object_set_new(status, "unprotected", cd_unprotected_json(st));

@@ -86,6 +86,8 @@ bool cd_task_scope_allows(const json_t *task, const json_t *request)
 		return has(task, "mode", "restore") && has(request, "do", "protect-place") &&
 		       (has(request, "mode", "restore") || has(request, "mode", "replace") ||
 			has(request, "mode", "copy"));
+	if (has(task, "do", "backup-export"))
+		return has(request, "do", "protect-vm");
 	if (has(task, "do", "protect"))
 		return protect_allows(task, request);
 	if (has(task, "do", "vm-import"))

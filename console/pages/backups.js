@@ -2,6 +2,7 @@
 // Backup targets and jobs, their results, and restores.
 import { ask } from "/api.js";
 import { h } from "/dom.js";
+import { nbdExports } from "/exports.js";
 import { formDialog, infoDialog } from "/form.js";
 import { bytes, count } from "/format.js";
 import { grid } from "/grid.js";
@@ -86,4 +87,4 @@ const results = (reply, rows) => section("VMs", "backups", grid({ label: "Backed
 
 export const view = ({ status: s, live }) => [heading(title(), button("Refresh", refresh)),
   loaded(query("backup-job-list", {}, live.events[0]?.id), (reply) => [results(reply, s.backups || []),
-    definitions(reply, reply.jobs, JOBS), definitions(reply, reply.targets, TARGETS)])];
+    definitions(reply, reply.jobs, JOBS), definitions(reply, reply.targets, TARGETS), nbdExports(s.exports || [])])];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Accepts the connections of other sites, each in its own process, while the cluster has a peer. */
-#include <netinet/in.h>
 #include <signal.h>
+#include <sys/socket.h>
 
 #include "protect/sites/sites.h"
 
@@ -55,31 +55,13 @@ static int connection_start(int listener)
 	return token[0];
 }
 
-static int listener_open(int family)
-{
-	const struct sockaddr_in6 any = {
-		.sin6_family = (sa_family_t)family, .sin6_port = htons(PR_PORT)
-	}; /* begins as a sockaddr_in does */
-	CL_CLEANUP_CLOSE int fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-
-	if (fd < 0)
-		return pr_errno("socket");
-	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int));
-	setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){ 0 }, sizeof(int));
-	if (bind(fd, (const struct sockaddr *)&any, sizeof(any)) < 0 || listen(fd, SOMAXCONN) < 0)
-		return pr_errno("the replication port");
-	return cl_steal_fd(&fd);
-}
-
 int pr_listen(void)
 {
-	struct pollfd fds[1 + STRANGERS_MAX] = { { .fd = listener_open(AF_INET6) } };
+	struct pollfd fds[1 + STRANGERS_MAX] = { { .fd = pr_listener_open(PR_PORT) } };
 	json_auto_t *view = NULL;
 	uint64_t due_ms = 0;
 	nfds_t count = 1;
 
-	if (fds[0].fd < 0)
-		fds[0].fd = listener_open(AF_INET);
 	if (fds[0].fd < 0)
 		return fds[0].fd;
 	signal(SIGCHLD, SIG_IGN);

@@ -65,6 +65,9 @@ int pr_rate_open(const char *kind, const char *name);
 void pr_rate_set(const char *limits, uint64_t nodes);
 void pr_rate_wait(size_t bytes);
 
+/* listener.c. Returns a socket that does not block. */
+int pr_listener_open(unsigned port);
+
 /* group.c */
 int pr_group_run(const char *name, const json_t *request);
 

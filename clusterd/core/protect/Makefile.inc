@@ -4,3 +4,4 @@ clusterd_core_sources += %D%/summary.c %D%/fields.h %D%/gate.c %D%/promote.c %D%
 clusterd_core_sources += %D%/instant.c %D%/instant.h
 clusterd_core_sources += %D%/exclusions.c %D%/exclusions.h %D%/runs.c %D%/runs.h %D%/test_vms.c
 clusterd_core_sources += %D%/run_start.c
+clusterd_core_sources += %D%/export.c %D%/export.h

@@ -2,6 +2,7 @@
 /* CORE_CMD_TASK: cancels a task, starts a worker task, or records a worker's report. */
 #include <errno.h>
 
+#include "clusterd/core/protect/export.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/protect/instant.h"
 #include "clusterd/core/vm/ops/ops.h"
@@ -161,6 +162,13 @@ static void start_check(const struct core_state *st, const struct core_vm *vm,
 	if (task && core_work_occupies_vm(work))
 		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " already has a running ",
 			    core_task_command_name(task), " task");
+	if ((work == CORE_WORK_NBD_EXPORT || work == CORE_WORK_PLANNED) &&
+	    st->level >= CORE_LEVEL_R4 && vm &&
+	    (core_export_task(st, cmd->name) || core_export_checkpoint(vm)))
+		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name,
+			    " has an NBD export; see `backup-export list`");
+	if (work == CORE_WORK_NBD_EXPORT && task && task->work == CORE_WORK_PLANNED)
+		CORE_REFUSE(ans, EBUSY, "VM ", cmd->name, " is moving to another site");
 	if (work >= CORE_WORK_BACKUP_JOB)
 		return;
 	if (work == CORE_WORK_IMPORT && vm)
@@ -183,10 +191,12 @@ void core_task_start(struct core_state *st, const struct core_command *cmd, uint
 	struct core_job *task;
 
 	if (vm && vm->copies &&
-	    (is_backup(work) || work == CORE_WORK_BACKUP_JOB || work == CORE_WORK_PLANNED))
+	    (is_backup(work) || work == CORE_WORK_BACKUP_JOB || work == CORE_WORK_PLANNED ||
+	     work == CORE_WORK_NBD_EXPORT))
 		node = vm->node;
 	start_check(st, vm, cmd, work, ans);
-	if (!ans->err && (is_backup(work) || work == CORE_WORK_EXPORT))
+	if (!ans->err &&
+	    (is_backup(work) || work == CORE_WORK_EXPORT || work == CORE_WORK_NBD_EXPORT))
 		core_instant_check(st, cmd->name, ans);
 	if (ans->err)
 		return;

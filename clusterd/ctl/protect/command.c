@@ -45,6 +45,8 @@ static int option_put(json_t *request, const struct option *option, const char *
 									  : cd_setting_default(f));
 	if (!strcmp(option->name, "only-disk"))
 		return json_object_set_new(request, "only_disk", number_or_text(text, NULL));
+	if (!strcmp(option->name, "ttl"))
+		return json_object_set_new(request, "ttl_s", number_or_text(text, "s"));
 	if (!strcmp(option->name, "max-pause"))
 		return json_object_set_new(request, "max_pause_ms", number_or_text(text, "ms"));
 	return json_object_set_new(request, option->name,
@@ -90,6 +92,8 @@ int ctl_protect(struct ctl *ctl)
 		if (ctl->netdef[i] && option_put(request, &options[i], ctl->netdef[i]) < 0)
 			return ctl_error(ctl, CTL_USAGE, "EINVAL", "--%s: not UTF-8 text",
 					 options[i].name);
+	if (!strcmp(verb->name, "backup-export-start"))
+		return ctl_export_start(ctl, request);
 	return cd_verb_changes(verb, request) ? ctl_change(ctl, json_incref(request))
 					      : question(ctl, request);
 }

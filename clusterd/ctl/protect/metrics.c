@@ -63,6 +63,10 @@ void ctl_protect_metrics_print(FILE *out, const json_t *status)
 		}
 	}
 	fprintf(out,
+		"# HELP holdfast_backup_exports VMs that are exported to other backup products.\n"
+		"# TYPE holdfast_backup_exports gauge\nholdfast_backup_exports %zu\n",
+		json_array_size(json_object_get(status, "exports")));
+	fprintf(out,
 		"# HELP holdfast_vms_unprotected VMs that have neither a backup nor a replica.\n"
 		"# TYPE holdfast_vms_unprotected gauge\nholdfast_vms_unprotected %zu\n",
 		json_array_size(json_object_get(status, "unprotected")));

@@ -12,6 +12,7 @@
  * count. */
 unsigned ctl_protect_options(const struct ctl_command *cmd, int first, struct option *out);
 int ctl_protect(struct ctl *ctl);
+int ctl_export_start(struct ctl *ctl, json_t *request);
 void ctl_protect_show(const char *verb, const json_t *reply);
 /* Replicas, or the backups of VMs. */
 void ctl_protected_show(const json_t *list);

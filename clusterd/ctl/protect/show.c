@@ -134,6 +134,10 @@ void ctl_protect_show(const char *verb, const json_t *reply)
 			   "PROBLEM=problem WARNING=warning",
 			   "");
 		puts("Nothing was changed.");
+	} else if (!strcmp(verb, "backup-export-list")) {
+		table_show(json_object_get(reply, "exports"),
+			   "VM=name STATE=state STARTED=started_ms URI=uri CHANGE-ID=change_id",
+			   "No exports.");
 	} else if (!strcmp(verb, "replica-status")) {
 		printf("Fingerprint: %s\n\n", ctl_text(reply, "fingerprint"));
 		table_show(json_object_get(reply, "peers"),

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What a worker needs to know of one VM, and its reports. */
 #include "clusterd/config/policy_json.h"
+#include "clusterd/core/protect/export.h"
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/requests/outside.h"
@@ -123,7 +124,10 @@ static json_t *vm_json(const struct cd *cd, const struct core_vm *vm)
 				tree, json_pack("[I I]", (json_int_t)l->list[i].file,
 						(json_int_t)l->list[l->list[i].below - 1].file));
 	return json_pack(
-		"{s:b s:b s:s s:I s:b s:b s:b s:b s:b s:s s:i s:s s:s* s:o* s:o s:I s:o s:o}",
+		"{s:s* s:b s:b s:s s:I s:b s:b s:b s:b s:b s:s s:i s:s s:s* s:o* s:o s:I s:o s:o}",
+		"export",
+		core_vm_is_exported(st, vm) && !vm->transfer.step ? core_export_checkpoint(vm)
+								  : NULL,
 		"track_kept", vm->track_kept, "v5", vm->config.machine_type != 0, "state",
 		core_vm_state_name(vm->state), "generation", (json_int_t)vm->generation, "active",
 		vm->copies != 0, "busy",

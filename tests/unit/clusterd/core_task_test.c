@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/export.h"
 #include "tests/unit/clusterd/core_flow.h"
 #include "tests/unit/unit.h"
 
@@ -215,6 +216,41 @@ static void worker(void)
 	CU_ASSERT_EQUAL(state_of(id), CORE_JOB_FAILED);
 }
 
+static int export_checkpoint(enum core_command_kind kind)
+{
+	struct core_command *cmd = flow_cmd(kind, "web");
+
+	core_str_copy(cmd->target, sizeof(cmd->target), CORE_EXPORT_PREFIX "10809-1-1");
+	return flow_apply(cmd);
+}
+
+static void export_outlasts_its_readers(void)
+{
+	for (int lost = 0; lost < 2; lost++) {
+		uint64_t id;
+		uint8_t node;
+
+		flow_cluster();
+		node = flow_web()->node;
+		CU_ASSERT_EQUAL(start(CORE_WORK_NBD_EXPORT, "web", node), 0);
+		id = ans.job;
+		CU_ASSERT_EQUAL(start(CORE_WORK_NBD_EXPORT, "web", node), -EBUSY);
+		CU_ASSERT_EQUAL(start(CORE_WORK_PLANNED, "web", node), -EBUSY);
+		CU_ASSERT_EQUAL(export_checkpoint(CORE_CMD_CHECKPOINT_CREATE), 0);
+		flow_settle(0);
+		CU_ASSERT_EQUAL(export_checkpoint(CORE_CMD_CHECKPOINT_DELETE), -EBUSY);
+		CU_ASSERT_FALSE(core_export_is_over(&st, flow_web(), UINT64_MAX));
+		if (lost)
+			flow_lose(node);
+		else
+			CU_ASSERT_EQUAL(act(CORE_TASK_FAILED, id, node), 0);
+		flow_settle(0);
+		CU_ASSERT_EQUAL(core_export_is_over(&st, flow_web(), st.wall_ms), !lost);
+		CU_ASSERT(core_export_is_over(&st, flow_web(), st.wall_ms + CORE_EXPORT_GRACE_MS));
+		CU_ASSERT_EQUAL(export_checkpoint(CORE_CMD_CHECKPOINT_DELETE), 0);
+	}
+}
+
 UNIT_MAIN("core task", { "running tasks stay", running_tasks_stay },
 	  { "history is bounded", history_is_bounded },
 	  { "the released level keeps the ring", released_level_keeps_the_ring },
@@ -222,4 +258,4 @@ UNIT_MAIN("core task", { "running tasks stay", running_tasks_stay },
 	  { "a full table", full_table_drops_finished_tasks }, { "cancel", cancel },
 	  { "cancel a drain and a clone", cancel_drain_and_clone },
 	  { "cancel a new disk and a checkpoint", cancel_disk_and_checkpoint },
-	  { "worker", worker })
+	  { "worker", worker }, { "an export outlasts its readers", export_outlasts_its_readers })

@@ -2,6 +2,7 @@
 /* Which operations each activity blocks.  Nothing blocks `vm stop`. */
 #include "clusterd/core/vm/ops/conflicts.h"
 
+#include "clusterd/core/protect/export.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/vm/disk_format.h"
@@ -58,6 +59,8 @@ static const struct conflict {
 	{ CORE_ACTIVITY_OFFLINE_MERGE, CORE_INTENT_START, ": a checkpoint is being merged" LATER },
 	{ CORE_ACTIVITY_CLONE_SOURCE, DISK_CHANGES | CORE_INTENT_START | CORE_INTENT_DELETE,
 	  " is being cloned to VM " },
+	{ CORE_ACTIVITY_EXPORTED, DISK_CHANGES | CORE_INTENT_CHECKPOINT_DELETE | CORE_INTENT_DELETE,
+	  " has an NBD export" LATER ", or run `backup-export stop`" },
 	{ CORE_ACTIVITY_PAUSED_LOCAL, CORE_INTENT_MIGRATE,
 	  " is paused and has no disk on a volume; run `vm resume` first" },
 };
@@ -144,6 +147,8 @@ static bool derived(const struct core_state *st, const struct core_vm *vm,
 		       has_effect(st, vm, CORE_FX_DISK_MERGE) && !CORE_MUTANT(274);
 	case CORE_ACTIVITY_CLONE_SOURCE:
 		return clone_of(st, vm) && !CORE_MUTANT(233);
+	case CORE_ACTIVITY_EXPORTED:
+		return core_vm_is_exported(st, vm);
 	case CORE_ACTIVITY_PAUSED_LOCAL:
 		return vm->power.suspend.step &&
 		       (!vm->config.disk_count || vm->config.disks[0].volume == CORE_NONE);
