@@ -4,6 +4,7 @@ protect_engine_sources += %D%/engine/apply.c
 protect_engine_sources += %D%/engine/base.c %D%/engine/base.h
 protect_engine_sources += %D%/engine/hash_xxhash.c
 protect_engine_sources += %D%/engine/log.c %D%/engine/log.h
+protect_engine_sources += %D%/engine/patches.c %D%/engine/patches.h
 protect_engine_sources += %D%/engine/points.c
 protect_engine_sources += %D%/engine/ranges.c %D%/engine/ranges.h
 protect_engine_sources += %D%/engine/settle.c %D%/engine/settle.h

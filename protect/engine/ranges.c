@@ -51,13 +51,14 @@ static uint64_t bits_from(const struct pr_ranges_disk *d, uint64_t block)
 	return !l || !l->count ? 0 : l->bits ? l->bits[block % LEAF_BLOCKS / 64] >> block % 64 : 1;
 }
 
+/* One block, or the 64 blocks of a word. change: what that adds to the count. */
 static void flip(struct pr_ranges *r, struct pr_ranges_disk *d, uint64_t block, int change)
 {
 	struct leaf *l = &d->leaves[block / LEAF_BLOCKS];
 
 	if (!l->bits)
 		l->bits = memset(pr_alloc(LEAF_BYTES), l->count ? 0xff : 0, LEAF_BYTES);
-	l->bits[block % LEAF_BLOCKS / 64] ^= 1ull << block % 64;
+	l->bits[block % LEAF_BLOCKS / 64] ^= abs(change) == 64 ? UINT64_MAX : 1ull << block % 64;
 	l->count += (uint32_t)change;
 	r->blocks += (uint64_t)change;
 	if (l->count % LEAF_BLOCKS == 0)
@@ -106,10 +107,15 @@ bool pr_ranges_take(struct pr_ranges *r, struct cl_record *ret_range)
 			continue;
 		d->first += (unsigned)__builtin_ctzll(bits_from(d, d->first));
 		*ret_range = (struct cl_record){ .disk = d->key, .offset = d->first * PR_BLOCK };
-		for (; bits_from(d, d->first) & 1 &&
-		       (!ret_range->len || d->first % (CL_RECORD_MAX / PR_BLOCK));
-		     ret_range->len += PR_BLOCK)
-			flip(r, d, d->first++, -1);
+		do {
+			const bool word = bits_from(d, d->first) == UINT64_MAX &&
+					  CL_RECORD_MAX >= 64 * PR_BLOCK;
+			const unsigned blocks = word ? 64 : 1;
+
+			flip(r, d, d->first, -(int)blocks);
+			d->first += blocks;
+			ret_range->len += blocks * PR_BLOCK;
+		} while (bits_from(d, d->first) & 1 && d->first % (CL_RECORD_MAX / PR_BLOCK));
 		return true;
 	}
 	return false;

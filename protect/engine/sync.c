@@ -20,6 +20,20 @@ static const struct pr_sync_disk *disk_of(const struct pr_sync *s, uint64_t key)
 	return NULL;
 }
 
+static void chunks_add(const struct pr_sync *s, struct pr_ranges *ranges, uint32_t key,
+		       uint64_t offset, uint64_t len)
+{
+	const uint64_t grain = s->grain && len && !CL_MUTANT(790) ? s->grain : 1,
+		       start = offset - offset % grain;
+
+	pr_ranges_add(ranges, key, start, roundup(offset + len, grain) - start);
+}
+
+static void todo_add(struct pr_sync *s, uint32_t key, uint64_t offset, uint64_t len)
+{
+	chunks_add(s, &s->todo, key, offset, len);
+}
+
 void pr_sync_init(struct pr_sync *s, const json_t *manifest, uint64_t basis, uint64_t resyncs,
 		  struct pr_position have)
 {
@@ -51,8 +65,8 @@ void pr_sync_include(struct pr_sync *s, const json_t *ranges)
 		(void)json_unpack(json_array_get(ranges, i), "[III]", &key, &offset, &len);
 		d = disk_of(s, (uint64_t)key);
 		if (d && (uint64_t)offset < d->size)
-			pr_ranges_add(&s->todo, d->key, (uint64_t)offset,
-				      MIN((uint64_t)len, d->size - (uint64_t)offset));
+			todo_add(s, d->key, (uint64_t)offset,
+				 MIN((uint64_t)len, d->size - (uint64_t)offset));
 	}
 }
 
@@ -91,7 +105,7 @@ static int query_next(struct pr_sync *s)
 								  .offset = s->query_at,
 								  .len = since });
 		if (!d->constant || (p->constants != s->constants && !cds_wait(s)))
-			pr_ranges_add(&s->todo, d->key, s->query_at, s->query_end - s->query_at);
+			todo_add(s, d->key, s->query_at, s->query_end - s->query_at);
 		s->query_at = s->query_end;
 	}
 	s->phase = PR_SYNC_COPY;
@@ -109,8 +123,7 @@ static int changes_take(struct pr_sync *s, const struct cl_record *record)
 		const uint64_t offset = cl_read_u64(&r), len = cl_read_u64(&r);
 
 		if (offset < s->query_end)
-			pr_ranges_add(&s->todo, record->disk, offset,
-				      MIN(len, s->query_end - offset));
+			todo_add(s, record->disk, offset, MIN(len, s->query_end - offset));
 	}
 	s->query_at = MIN(record->offset, s->query_end);
 	return query_next(s);
@@ -245,7 +258,9 @@ static int read_take(struct pr_sync *s, const struct cl_record *record)
 
 	if (s->done == s->reading || !same_range(record, &c->range))
 		return bad("the vmm");
-	rc = differences_send(s, c, record->payload ? record->payload : pr_zeros);
+	rc = s->grain ? s->to_copy(s, record)
+		      : differences_send(s, c, record->payload ? record->payload : pr_zeros);
+	s->sparse = !record->payload;
 	s->done++;
 	s->hash_bytes -= hashes_bytes(&c->range);
 	s->reading_bytes -= record->len;
@@ -279,7 +294,7 @@ int pr_sync_from_feed(struct pr_sync *s, const struct cl_record *record)
 		return bad("the vmm");
 	if (record->kind != CL_RECORD_DISCARD)
 		return record->kind == CL_RECORD_WRITE ? write_send(s, *record) : bad("the vmm");
-	pr_ranges_add(&s->discarded, d->key, record->offset, record->len);
+	chunks_add(s, &s->discarded, d->key, record->offset, record->len);
 	return 0;
 }
 
@@ -310,10 +325,14 @@ static int window_fill(struct pr_sync *s)
 		range.payload_bytes = sizeof(s->seed);
 		s->window[s->asked++ % PR_SYNC_WINDOW].range = range;
 		s->hash_bytes += hashes_bytes(&range);
-		rc = s->to_copy(s, &range);
+		if (s->grain)
+			s->hashed++;
+		else
+			rc = s->to_copy(s, &range);
 	}
+	/* Holes take no space in the feed, which bounds its own answers. */
 	while (rc == 0 && s->reading < s->hashed && s->reading - s->done < READS_MAX &&
-	       s->reading_bytes < READ_WINDOW_BYTES) {
+	       (s->reading_bytes < READ_WINDOW_BYTES || (s->grain && s->sparse))) {
 		range = s->window[s->reading++ % PR_SYNC_WINDOW].range;
 		s->reading_bytes += range.len;
 		rc = s->to_feed(s, &(struct cl_record){ .kind = CL_RECORD_READ,
@@ -345,7 +364,7 @@ static void stream_begin(struct pr_sync *s)
 
 	for (unsigned i = 0; waiting && i < s->n_disks; i++)
 		if (s->disks[i].constant)
-			pr_ranges_add(&s->todo, s->disks[i].key, 0, s->disks[i].size);
+			todo_add(s, s->disks[i].key, 0, s->disks[i].size);
 	s->position =
 		(struct pr_position){ .basis = s->position.basis,
 				      .resyncs = s->position.resyncs,
@@ -406,5 +425,5 @@ void pr_sync_audit(struct pr_sync *s, uint64_t at, uint64_t len)
 	s->audit = (struct cl_record){ .disk = d->key,
 				       .offset = at,
 				       .len = MIN(roundup(len, PR_BLOCK), d->size - at) };
-	pr_ranges_add(&s->todo, d->key, at, s->audit.len);
+	todo_add(s, d->key, at, s->audit.len);
 }

@@ -30,6 +30,11 @@ struct pr_sync {
 	bool defers_cds; /* the copy knows pr_cd_is_incomplete(); set before pr_sync_init() */
 	/* A paused guest's vmm serves no reads, and a cut would wait for them. */
 	bool defers_discards;
+	/*
+	 * Not 0: nothing is compared. The copy gets READ records of whole, aligned chunks of this
+	 * size, and WRITE records only from the guest. Divides CL_RECORD_MAX.
+	 */
+	uint32_t grain;
 	uint64_t seed;
 	struct pr_ranges todo;
 
@@ -43,7 +48,8 @@ struct pr_sync {
 	struct pr_position position;
 	uint64_t constants, pass_epoch, query_at, query_end;
 	bool streams, cutting;
-	bool blank; /* the copy had only zeros in the range that it has answered last */
+	bool blank;  /* the copy had only zeros in the range that it has answered last */
+	bool sparse; /* the feed has answered the last read with a hole */
 	struct pr_ranges discarded;
 	struct pr_sync_chunk {
 		struct cl_record range;
