@@ -46,6 +46,7 @@ static const struct outcome {
 	{ "replica-resync", "is being resynchronised", false },
 	{ "replica-seed", "is the seed of its replica", false },
 	{ "backup-target-add", "added", false },
+	{ "backup-target-set", "changed", false },
 	{ "backup-target-remove", "removed", false },
 	{ "backup-job-create", "created", false },
 	{ "backup-job-set", "changed", false },

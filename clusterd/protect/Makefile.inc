@@ -8,6 +8,10 @@ libclusterd_io_a_SOURCES += %D%/proposals.c %D%/proposals.h %D%/routines.c %D%/r
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/command.c clusterd/ctl/protect/metrics.c \
 	clusterd/ctl/protect/protect.h clusterd/ctl/protect/show.c
 libclusterd_io_a_SOURCES += clusterd/volumes/change_maps.c clusterd/volumes/change_maps.h
+libclusterd_io_a_SOURCES += %D%/sheet.c %D%/sheet.h %D%/target_files.c
+libclusterd_io_a_SOURCES += %D%/target_secrets.c %D%/target_secrets.h
+libclusterd_io_a_SOURCES += clusterd/requests/protect/target_define.c
+clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/target.c
 
 check_PROGRAMS += protect_calendar_test
 TESTS += protect_calendar_test

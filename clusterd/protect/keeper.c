@@ -11,6 +11,7 @@
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/protect/calendar.h"
+#include "clusterd/protect/target_secrets.h"
 #include "clusterd/protect/routines.h"
 #include "common/cl_time.h"
 #include "common/track/record.h"
@@ -189,6 +190,7 @@ void cd_protect_keep(struct cd *cd)
 	if (!quorate || cd_keeper_is_proposing() || st->level < CORE_LEVEL_R3)
 		return;
 	permits_give(cd);
+	cd_target_files_keep(cd);
 	cd_protect_roles_keep(cd);
 	if (cl_now_ms() < keeper.pass_ms || cd_protect_runner(st, NULL) != cd->self->id)
 		return;

@@ -4,6 +4,7 @@
  * on a copy of the state.  Only then it is proposed, as one batch, which the core applies whole or not at all.  An
  * import creates and changes VMs and resources and changes settings; it removes nothing, and it cannot add nodes or volumes.
  */
+#include "clusterd/core/protect/syntax.h"
 #include "clusterd/requests/request.h"
 
 #include <errno.h>
@@ -209,13 +210,18 @@ static void protect_import(struct import *im, unsigned index)
 	const struct core_protect *want = &im->config->named->protects[index], *have = core_protect_find(&im->before, want->kind, want->name, NULL);
 	struct core_command *cmd = fresh(im, CORE_CMD_PROTECT);
 	const char *noun = core_protect_noun(want->kind);
+	const bool repository = want->kind == CORE_PROTECT_TARGET && core_repository_location(want->place);
 	char path[32];
 
 	snprintf(path, sizeof(path), "protection[%u]", index);
 	memcpy(cmd->name, want->name, sizeof(cmd->name));
 	cmd->protect = *want;
+	if (repository && !have)
+		json_array_append_new(im->warnings, json_sprintf("backup-target %s: supply its key with `backup-target set --sheet-file`", want->name));
 	if (im->before.level < CORE_LEVEL_R3)
 		cd_config_problem(im->config, path, "needs functional level 9: clusterctl cluster level --raise");
+	else if (repository && im->before.level < CORE_LEVEL_R4)
+		cd_config_problem(im->config, path, "needs functional level 10: clusterctl cluster level --raise");
 	else if (im->restore && want->kind == CORE_PROTECT_PEER) /* a restored cluster may have a new fingerprint, and has no replicas */
 		json_array_append_new(im->warnings, json_sprintf("peer %s: run `replica pair` at both sites, then `replica enable`", want->name));
 	else if ((!have || core_protect_digest(have) != core_protect_digest(want)) && take(im, cmd, path))

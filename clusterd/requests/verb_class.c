@@ -72,6 +72,8 @@ enum {
 	CLASS(cd_request_resource_add, CD_CHANGES),
 	CLASS(cd_request_resource_set, CD_CHANGES),
 	CLASS(cd_request_protect_define, CD_CHANGES),
+	CLASS(cd_request_target_define, CD_CHANGES),
+	CLASS(cd_request_target_sheet, CD_CHANGES),
 	CLASS(cd_request_protect_remove, CD_CHANGES),
 	CLASS(cd_request_replica, CD_CHANGES),
 	CLASS(cd_request_replica_seed, CD_CHANGES),

@@ -28,15 +28,16 @@ TYPE("PlainBridge", "kind:s name:s settings:o nodes:[]NetworkState")
 TYPE("AffectedPort", "node:s port:s")
 TYPE("NetworkPort", "vm:s nic:i node:s network:s vlan:i tap:s connected:b sent_frames:i"
      " received_frames:i sent_bytes:i received_bytes:i blocked_frames:i")
-TYPE("Protection", "kind:peer|backup-target|backup-job name:s settings:o created_ms?:i")
+TYPE("Protection", "kind:peer|backup-target|backup-job name:s settings:o secrets_id?:i"
+     " sheet_pending?:b created_ms?:i")
 TYPE("VmProtection", "kind:outgoing|incoming|backup name:s peer?:s job?:s settings:o"
      " state:waiting|copying|ok|error|failed-over|superseded text:s alarm:b lag_ms:~i point_ms:i"
      " verified_ms:i left_bytes:i read_bytes:i sent_bytes:i repairs:i points:i reported_ms:i"
-     " origin:s lineage:i session:i confirmed_seq:i resyncs:i created_seq:i created_ms:i"
+     " resume?:s origin:s lineage:i session:i confirmed_seq:i resyncs:i created_seq:i created_ms:i"
      " vm_tags?:s priority?:i warning?:s oldest_ms?:i dropped_points?:i stored_bytes?:i"
      " backed_up?:b")
 TYPE("RecoveryPoint", "vm:s id:s time_ms:i consistency:s job?:s problem?:s uuid?:s cluster?:s"
-     " stored_bytes?:i warning?:s")
+     " snapshot?:s expiring?:b stored_bytes?:i warning?:s")
 TYPE("BackupSeries", "vm:s uuid:s cluster:s job:s points:i stored_bytes:i")
 TYPE("GroupStep", "vm:s method:s request:o peer?:s priority?:s lag_ms?:~i problem?:~s warning?:s")
 TYPE("Location", "volume:s path:s")
@@ -184,7 +185,8 @@ REPLY("network-list", "objects:[]NetworkObject ports:[]NetworkPort warnings:[]Ne
       " bridges:[]PlainBridge settings:[]o silent:{}s")
 REPLY("replica-status", "fingerprint:s peers:[]Protection replicas:[]VmProtection fields:[]o")
 REPLY("replica-points", "points:[]RecoveryPoint")
-REPLY("backup-target-show", "points:[]RecoveryPoint series?:[]BackupSeries free_bytes?:i")
+REPLY("backup-target-show", "points:[]RecoveryPoint series?:[]BackupSeries free_bytes?:i warning?:s")
+REPLY("backup-target-sheet", "job?:i state?:s text?:s key?:s sheet?:s")
 REPLY("backup-target-prune", "job?:i state?:s text?:s points?:[]RecoveryPoint")
 REPLY("backup-target-delete", "job?:i state?:s text?:s points?:[]RecoveryPoint")
 REPLY("backup-target-list", "targets:[]Protection jobs:[]Protection backups:[]VmProtection"

@@ -53,6 +53,9 @@ void core_protect_check(const struct core_state *st, const struct core_protect *
 	if (def->kind == CORE_PROTECT_PEER && def->storage[0] &&
 	    !core_volume_find(st, def->storage, NULL))
 		CORE_REFUSE(ans, ENOENT, "volume ", def->storage, " does not exist");
+	if ((def->region[0] || def->ca_file[0] || def->s3_style || def->object_lock_s) &&
+	    st->level < CORE_LEVEL_R4)
+		CORE_REFUSE(ans, EOPNOTSUPP, "S3 settings need functional level 10");
 	if (def->vlans[0] && st->level < CORE_LEVEL_R4)
 		CORE_REFUSE(ans, EOPNOTSUPP, "--vlans needs functional level 10");
 	if (def->kind == CORE_PROTECT_JOB && !def->list[0] && !def->text[0])

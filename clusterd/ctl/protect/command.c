@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "clusterd/config/field_json.h"
+#include "clusterd/core/protect/syntax.h"
 #include "clusterd/ctl/protect/protect.h"
 #include "clusterd/requests/verb_class.h"
 
@@ -94,6 +95,13 @@ int ctl_protect(struct ctl *ctl)
 					 options[i].name);
 	if (!strcmp(verb->name, "backup-export-start"))
 		return ctl_export_start(ctl, request);
+	if (ctl_target_secrets_read(ctl, request) != CTL_OK)
+		return CTL_USAGE;
+	if (!strcmp(verb->name, "backup-target-sheet"))
+		return ctl_target_sheet(ctl, ctl_text(request, "name"));
+	if (!strcmp(verb->name, "backup-target-add") && !json_object_get(request, "key") &&
+	    core_repository_location(ctl_text(json_object_get(request, "settings"), "location")))
+		return ctl_target_create(ctl, request);
 	return cd_verb_changes(verb, request) ? ctl_change(ctl, json_incref(request))
 					      : question(ctl, request);
 }

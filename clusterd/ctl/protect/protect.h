@@ -13,6 +13,12 @@
 unsigned ctl_protect_options(const struct ctl_command *cmd, int first, struct option *out);
 int ctl_protect(struct ctl *ctl);
 int ctl_export_start(struct ctl *ctl, json_t *request);
+/* target.c. Replaces the members "sheet-file" and "credentials-file" by the files' secrets. */
+int ctl_target_secrets_read(struct ctl *ctl, json_t *request);
+/* Sends the request for a new repository, and shows the sheet. */
+int ctl_target_create(struct ctl *ctl, json_t *request);
+int ctl_target_sheet(struct ctl *ctl, const char *name);
+
 void ctl_protect_show(const char *verb, const json_t *reply);
 /* Replicas, or the backups of VMs. */
 void ctl_protected_show(const json_t *list);

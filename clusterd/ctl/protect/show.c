@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "clusterd/core/protect/syntax.h"
 #include "clusterd/ctl/protect/protect.h"
 #include "clusterd/ctl/table.h"
 
@@ -36,6 +37,10 @@ static void cell_add(struct ctl_table *table, const json_t *row, const char *key
 		detail_add(table, row);
 		return;
 	}
+	if (!value && !strcmp(key, "problem") && json_object_get(row, "expiring")) {
+		ctl_table_add(table, "expires with its object lock");
+		return;
+	}
 	if (!json_is_integer(value)) {
 		ctl_table_add(table, "%s",
 			      json_is_string(value) ? json_string_value(value)
@@ -53,6 +58,8 @@ static void cell_add(struct ctl_table *table, const json_t *row, const char *key
 						    : 36e5));
 	else if (n && strstr(key, "_ms") && localtime_r(&at, &tm))
 		(void)strftime(text, sizeof(text), "%F %T", &tm);
+	else if (n && !strcmp(key, "object_lock_s"))
+		snprintf(text, sizeof(text), "%.4g d", (double)n / 86400);
 	else if (n && strstr(key, "_bytes"))
 		ctl_size_text((uint64_t)n, text, sizeof(text));
 	else if (n)
@@ -109,6 +116,25 @@ void ctl_unprotected_show(const json_t *names)
 		putchar('\n');
 }
 
+static void targets_show(const json_t *targets)
+{
+	const json_t *t;
+
+	table_show(targets, "TARGET=name LOCATION=location OBJECT-LOCK=object_lock_s",
+		   "No targets.");
+	for (size_t i = 0; (t = json_array_get(targets, i)); i++)
+		if (json_is_true(json_object_get(t, "sheet_pending")))
+			printf("\nNobody has the recovery sheet: run `clusterctl backup-target "
+			       "sheet %s`.\n",
+			       ctl_text(t, "name"));
+		else if (!ctl_number(t, "secrets_id") &&
+			 core_repository_location(
+				 ctl_text(json_object_get(t, "settings"), "location")))
+			printf("\nA key is missing: run `clusterctl backup-target set %s "
+			       "--sheet-file FILE`.\n",
+			       ctl_text(t, "name"));
+}
+
 static void target_show(const json_t *reply)
 {
 	char size[24];
@@ -124,6 +150,8 @@ static void target_show(const json_t *reply)
 	ctl_size_text((uint64_t)ctl_number(reply, "free_bytes"), size, sizeof(size));
 	if (json_object_get(reply, "free_bytes"))
 		printf("\nFree space: %s\n", size);
+	if (ctl_text(reply, "warning")[0])
+		printf("\nWarning: %s\n", ctl_text(reply, "warning"));
 }
 
 void ctl_protect_show(const char *verb, const json_t *reply)
@@ -145,8 +173,7 @@ void ctl_protect_show(const char *verb, const json_t *reply)
 			   "No peers.");
 		ctl_protected_show(json_object_get(reply, "replicas"));
 	} else if (!strcmp(verb, "backup-target-list")) {
-		table_show(json_object_get(reply, "targets"), "TARGET=name LOCATION=location",
-			   "No targets.");
+		targets_show(json_object_get(reply, "targets"));
 	} else if (!strcmp(verb, "backup-job-list")) {
 		table_show(
 			json_object_get(reply, "jobs"),

@@ -59,41 +59,25 @@ void cd_protect_propose(struct cd *cd, struct cd_ipc_call *call, uint8_t action,
 	cd_request_propose(cd, call, cmd);
 }
 
-/* A question for protect-worker, which answers with a reply. */
-struct question {
-	struct cd_job job;
-	struct cd *cd;
-	struct cd_ipc_call *call;
-	const char *role;
-	struct core_protect record;
-	char *subject; /* a VM's name, or a request */
-	json_t *reply;
-};
-
 static unsigned questions;
 
 static void question_run(struct cd_job *job)
 {
-	struct question *q = (struct question *)job;
+	struct cd_protect_question *q = (struct cd_protect_question *)job;
 	CL_CLEANUP_FREE char *output = calloc(1, OUTPUT_BYTES);
 	char program[CD_PATH_MAX];
 	const char *const argv[] = { program, q->role, q->subject, q->record.place, NULL };
 
 	cd_path_program(program, sizeof(program), "protect-worker");
-	if (output && cd_exec_run(argv, WORKER_MS, output, OUTPUT_BYTES) >= 0)
+	q->reply = q->before ? q->before(q) : NULL;
+	if (!q->reply && output && cd_exec_run(argv, WORKER_MS, output, OUTPUT_BYTES) >= 0)
 		q->reply = json_loads(output, 0, NULL);
 }
 
-static void question_done(struct cd_job *job)
+static void question_end(struct cd_protect_question *q)
 {
-	struct question *q = (struct question *)job;
-
-	questions--;
-	if (!q->reply)
-		cd_ipc_reply_error(q->call, EIO, "the storage of %s did not answer",
-				   q->record.name);
-	else if (!strcmp(q->role, "prepare") && json_is_true(json_object_get(q->reply, "ok")))
-		cd_protect_propose(q->cd, q->call, CORE_PROTECT_DEFINE, &q->record);
+	if (q->answered)
+		q->answered(q);
 	else
 		cd_ipc_reply(q->call, json_incref(q->reply));
 	json_decref(q->reply);
@@ -101,26 +85,45 @@ static void question_done(struct cd_job *job)
 	free(q);
 }
 
+static void question_done(struct cd_job *job)
+{
+	struct cd_protect_question *q = (struct cd_protect_question *)job;
+
+	questions--;
+	if (!q->reply)
+		q->reply = json_pack("{s:b s:s s:s++}", "ok", 0, "code", "EIO", "error",
+				     "the storage of ", q->record.name, " did not answer");
+	question_end(q);
+}
+
+void cd_protect_question_ask(struct cd *cd, struct cd_ipc_call *call, struct cd_protect_question *q)
+{
+	if (!q->subject)
+		abort();
+	q->job = (struct cd_job){ .run = question_run, .done = question_done };
+	q->cd = cd;
+	q->call = call;
+	if (questions < WORKERS_MAX) {
+		questions++;
+		cd_pool_submit(cd->work, &q->job);
+		return;
+	}
+	q->reply = json_pack("{s:b s:s s:s}", "ok", 0, "code", "EBUSY", "error",
+			     "other requests are waiting for their storage; try again");
+	question_end(q);
+}
+
 static void question_ask(struct cd *cd, struct cd_ipc_call *call, const char *role,
 			 const struct core_protect *record, const char *subject)
 {
-	struct question *q = questions < WORKERS_MAX ? calloc(1, sizeof(*q)) : NULL;
+	struct cd_protect_question *q = calloc(1, sizeof(*q));
 
-	if (!q) {
-		cd_ipc_reply_error(call, EBUSY,
-				   "other requests are waiting for their storage; try again");
-		return;
-	}
-	*q = (struct question){ .job = { .run = question_run, .done = question_done },
-				.cd = cd,
-				.call = call,
-				.role = role,
-				.record = *record,
-				.subject = strdup(subject) };
-	if (!q->subject)
+	if (!q)
 		abort();
-	questions++;
-	cd_pool_submit(cd->work, &q->job);
+	q->role = role;
+	q->record = *record;
+	q->subject = strdup(subject);
+	cd_protect_question_ask(cd, call, q);
 }
 
 static uint8_t kind_of(const json_t *request)
@@ -191,7 +194,7 @@ void cd_request_protect_define(struct cd *cd, struct cd_ipc_call *call, const js
 	have = core_protect_find(cd_state(cd), kind, name, def.other);
 	if (have)
 		def = *have;
-	if (have && !sets && (kind == CORE_PROTECT_TARGET || kind == CORE_PROTECT_JOB))
+	if (have && !sets && kind == CORE_PROTECT_JOB)
 		cd_ipc_reply_error(call, EEXIST, "%s %s already exists", core_protect_noun(kind),
 				   name);
 	else if (cd_field_text(settings, "vlans")[0] && cd_state(cd)->level < CORE_LEVEL_R4)
@@ -205,8 +208,6 @@ void cd_request_protect_define(struct cd *cd, struct cd_ipc_call *call, const js
 		cd_ipc_reply_error(call, EOPNOTSUPP,
 				   "--freeze needs functional level 10: run `clusterctl cluster "
 				   "level --raise`");
-	else if (kind == CORE_PROTECT_TARGET)
-		question_ask(cd, call, "prepare", &def, "");
 	else
 		cd_protect_propose(cd, call, CORE_PROTECT_DEFINE, &def);
 }
@@ -216,7 +217,13 @@ void cd_request_protect_remove(struct cd *cd, struct cd_ipc_call *call, const js
 	const struct core_protect *p =
 		cd_protect_named(cd, call, kind_of(request), cd_field_text(request, "name"));
 
-	if (p)
+	if (p && p->secrets_id && !json_is_true(json_object_get(request, "force")))
+		cd_ipc_reply_error(
+			call, EBUSY,
+			"removing backup-target %s deletes its key, and only the recovery "
+			"sheet can then open its backups; find the sheet, and add --force",
+			p->name);
+	else if (p)
 		cd_protect_propose(cd, call, CORE_PROTECT_DELETE, p);
 }
 

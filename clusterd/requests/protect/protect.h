@@ -37,6 +37,29 @@ void cd_protect_propose(struct cd *cd, struct cd_ipc_call *call, uint8_t action,
 void cd_protect_target_ask(struct cd *cd, struct cd_ipc_call *call, const char *role,
 			   const struct core_protect *target, const json_t *request);
 
+/* A question for protect-worker, which answers with a reply. */
+struct cd_protect_question {
+	struct cd_job job;
+	struct cd *cd;
+	struct cd_ipc_call *call;
+	json_t *reply;
+	/* Set by the caller; the functions may be NULL. */
+	const char *role;
+	struct core_protect record;
+	char *subject; /* a VM's name, or JSON; other processes can see it */
+	/* In the pool. A result is the reply, and the worker is not asked. */
+	json_t *(*before)(struct cd_protect_question *q);
+	/* Answers the call. */
+	void (*answered)(struct cd_protect_question *q);
+};
+/* Takes over the question and its subject. */
+void cd_protect_question_ask(struct cd *cd, struct cd_ipc_call *call,
+			     struct cd_protect_question *q);
+
+/* target_define.c */
+void cd_request_target_define(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_target_sheet(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+
 /* operate.c */
 void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_replica_seed(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
