@@ -10,11 +10,10 @@
 const char *pr_object_directory(enum pr_object_type type)
 {
 	static const char *const directories[PR_OBJECT_TYPES] = {
-		[PR_OBJECT_CONFIG] = ".",      [PR_OBJECT_KEY] = "keys",
-		[PR_OBJECT_LOCK] = "locks",    [PR_OBJECT_SNAPSHOT] = "snapshots",
-		[PR_OBJECT_INDEX] = "index",   [PR_OBJECT_PACK] = "data",
-		[PR_OBJECT_NOTE] = "notes",    [PR_OBJECT_RESERVE] = "reserve",
-		[PR_OBJECT_DAMAGE] = "damage",
+		[PR_OBJECT_CONFIG] = ".",    [PR_OBJECT_KEY] = "keys",
+		[PR_OBJECT_LOCK] = "locks",  [PR_OBJECT_SNAPSHOT] = "snapshots",
+		[PR_OBJECT_INDEX] = "index", [PR_OBJECT_PACK] = "data",
+		[PR_OBJECT_NOTE] = "notes",
 	};
 
 	assert(type < PR_OBJECT_TYPES);

@@ -21,8 +21,7 @@
  * ask". A put or a removal that fails in that way may still have taken effect.
  *
  * In a bucket with object lock, all calls see the original of each object, whatever delete markers
- * and newer versions cover it. Lock files and Holdfast's own types are the exception, and have no
- * retention.
+ * and newer versions cover it. Locks and notes are the exception, and have no retention.
  */
 #ifndef PROTECT_BACKEND_H
 #define PROTECT_BACKEND_H
@@ -39,10 +38,7 @@ enum pr_object_type {
 	PR_OBJECT_SNAPSHOT,
 	PR_OBJECT_INDEX,
 	PR_OBJECT_PACK,
-	/* Holdfast's own, in directories that restic ignores */
-	PR_OBJECT_NOTE,
-	PR_OBJECT_RESERVE,
-	PR_OBJECT_DAMAGE,
+	PR_OBJECT_NOTE, /* Holdfast's own, in a directory that restic ignores */
 	PR_OBJECT_TYPES
 };
 
@@ -93,9 +89,12 @@ struct pr_backend {
 	const struct pr_backend_ops *ops;
 	const char *location; /* for messages */
 	unsigned parallel;    /* this many concurrent calls keep the target busy */
-	bool object_lock;     /* the bucket has it, whether or not retain_ms asks for it */
+	bool is_s3;
+	bool object_lock; /* the bucket has it, whether or not retain_ms asks for it */
 	/* A put is retained for this long; 0: not at all. May be raised if it is not 0. */
 	_Atomic uint64_t retain_ms;
+	/* Packs leave some of a directory's space free. Those of a prune may use most of that. */
+	_Atomic bool use_headroom;
 	struct pr_backend_counters counters;
 };
 
@@ -112,6 +111,7 @@ struct pr_backend_config {
 	const char *ca_pem;   /* certificates to trust in place of the system's */
 	const char *style;    /* "path" or "host"; default: "host" at Amazon, else "path" */
 	unsigned patience_ms; /* how long a request is retried; default: 5 minutes */
+	unsigned stall_s;     /* an attempt without progress ends; default: 60 */
 };
 
 /* backend_open.c. Confine first: S3 needs the network and no file. */

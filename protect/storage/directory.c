@@ -20,6 +20,7 @@
 #define TEMPORARY_PREFIX   "put-"
 #define LEFTOVER_AGE_S	   (24 * 3600) /* far above any put, and any error of a server's clock */
 #define PACK_DIRECTORIES   256u
+#define HEADROOM_MIN_BYTES (64ull << 20)
 #define HEADROOM_MAX_BYTES (1ull << 30)
 
 struct directory {
@@ -301,15 +302,20 @@ static int parents_ensure(struct directory *dir, enum pr_object_type type, const
 				   &dir->pack_ready[strtoul(pr_format("%.2s", name), NULL, 16)]);
 }
 
-/* Packs leave 1 % free, because a prune must write a lock and an index before it frees anything. */
+/* A prune must write a lock, packs and an index before it frees anything. */
 static bool pack_fits(const struct directory *dir, size_t len_bytes)
 {
+	uint64_t total_bytes, headroom_bytes;
 	struct statvfs fs;
 
 	if (fstatvfs(dir->fd, &fs) < 0 || !fs.f_blocks || fs.f_flag & ST_RDONLY)
 		return true; /* the write decides */
-	return fs.f_bavail * fs.f_frsize >=
-	       len_bytes + MIN(fs.f_blocks / 100 * fs.f_frsize, HEADROOM_MAX_BYTES);
+	total_bytes = fs.f_blocks * fs.f_frsize;
+	headroom_bytes = MAX(MIN(total_bytes / 10, HEADROOM_MIN_BYTES),
+			     MIN(total_bytes / 100, HEADROOM_MAX_BYTES));
+	if (dir->backend.use_headroom)
+		headroom_bytes /= 4;
+	return fs.f_bavail * fs.f_frsize >= len_bytes + headroom_bytes;
 }
 
 static int temporary_write(const struct directory *dir, const char *path, const void *data,
