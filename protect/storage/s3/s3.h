@@ -44,7 +44,7 @@ struct s3_request {
 	size_t body_bytes;
 	const char *body_sha256; /* NULL: not known yet */
 	bool if_absent;
-	uint64_t retain_until_ms;
+	uint64_t retain_ms; /* from the attempt, whose predecessor may have corrected the clock */
 	/* GET of a document */
 	s3_reader_fn *reader;
 	void *result;

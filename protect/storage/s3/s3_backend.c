@@ -143,7 +143,7 @@ static int bucket_put(struct pr_backend *backend, enum pr_object_type type, cons
 		.body_bytes = len_bytes,
 		/* Saves a pass over the data, and has the server check the name. */
 		.body_sha256 = type == PR_OBJECT_PACK ? name : NULL,
-		.retain_until_ms = retain_ms ? s3_now_ms(s3) + retain_ms : 0,
+		.retain_ms = retain_ms,
 	};
 	bool existed;
 	int rc;
@@ -158,7 +158,7 @@ static int bucket_put(struct pr_backend *backend, enum pr_object_type type, cons
 	if (rc < 0 || !retain_ms)
 		return rc;
 	if (existed)
-		return bucket_retain(backend, type, name, request.retain_until_ms);
+		return bucket_retain(backend, type, name, s3_now_ms(s3) + retain_ms);
 	return s3->retention_proven ? 0 : retention_prove(s3, type, name);
 }
 

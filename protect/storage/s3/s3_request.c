@@ -134,10 +134,10 @@ static int exchange(struct s3 *s3, struct s3_request *request, const struct dige
 				    request->offset + request->len_bytes - 1));
 	header_add(&message, "x-amz-content-sha256", digests->sha256);
 	header_add(&message, "x-amz-date", date);
-	if (request->retain_until_ms) {
+	if (request->retain_ms) {
 		header_add(&message, "x-amz-object-lock-mode", "COMPLIANCE");
 		header_add(&message, "x-amz-object-lock-retain-until-date",
-			   s3_time_text(until, request->retain_until_ms));
+			   s3_time_text(until, s3_now_ms(s3) + request->retain_ms));
 	}
 	s3_sign(authorization, &message, &s3->credentials, e->region);
 	header_add(&message, "authorization", authorization);

@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The contract on a directory, and what only a directory can suffer."""
+import errno
+import os
+import tempfile
+from pathlib import Path
+
+from contract import ABSENT, CONFIG, INDEX, LOCK, PACK, Case, Contract, path_of
+
+
+class Directory(Contract, Case):
+    many = 20
+
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.settings = {"location": str(self.root), "create": True}
+        self.open()
+
+    def plant(self, path):
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).touch()
+
+    def stored(self, path):
+        return (self.root / path).read_bytes()
+
+    def paths(self):
+        return sorted(str(path.relative_to(self.root))
+                      for path in self.root.rglob("*") if path.is_file())
+
+    def durability_check(self):
+        """A power cut loses what is unsynced: no named file's data, and nothing after the call."""
+        files, directories = set(), set()
+        for call, place, name in self.reply["trace"]:
+            if call == "write":
+                files.add(place)
+            elif call == "fsync":
+                files.discard(place)
+                directories.discard(place)
+            elif not name.startswith("tmp"):
+                self.assertFalse(files, "an object appears before its data is stable")
+                directories.add(os.path.dirname(f"{place}/{name}"))
+        self.assertTrue(self.reply["trace"])
+        self.assertFalse(directories, "a power cut would undo the call")
+
+    def test_power_cut(self):
+        for kind in PACK, CONFIG, PACK:
+            name = self.put(kind, b"data")
+            self.durability_check()
+        self.call("remove", PACK, name)
+        self.durability_check()
+
+    def test_shares_without_exclusive_rename_or_links(self):
+        nfs = {"renameat2": errno.EINVAL}
+        for fail in nfs, nfs | {"linkat": errno.EOPNOTSUPP}:
+            name = self.put(INDEX, b"first", fail=fail)
+            self.durability_check()
+            self.call("put", INDEX, name, data="00", fail=fail, error=errno.EEXIST)
+            self.assertEqual(self.load(INDEX, name), b"first")
+            self.call("remove", INDEX, name)
+        self.assertEqual(self.paths(), [])
+
+    def test_failed_put_leaves_nothing(self):
+        self.put(CONFIG, b"config")
+        for call in "write", "fsync", "renameat2":
+            for fault, error, says in ((errno.EDQUOT, errno.ENOSPC, "^the target is full"),
+                                       (errno.EROFS, errno.EROFS, "^the target is read-only"),
+                                       (errno.ENOENT, errno.EIO, "cannot write")):
+                self.put(INDEX, b"data", fail={call: fault}, error=error, says=says)
+                self.assertEqual(self.paths(), ["config"])
+
+    def test_full_target_has_space_for_a_prune(self):
+        self.put(PACK, b"backup", fail={"free_mib": 60}, error=errno.ENOSPC)
+        self.put(PACK, b"prune", fail={"free_mib": 60}, use_headroom=True)
+        self.put(PACK, b"more", fail={"free_mib": 10}, use_headroom=True, error=errno.ENOSPC)
+        self.put(LOCK, b"lock", fail={"free_mib": 10})
+
+    def test_unmounted_share_is_not_empty(self):
+        self.put(CONFIG, b"config")
+        (self.root / "config").unlink()
+        for do in "put", "load", "stat", "list", "remove":
+            self.call(do, PACK, ABSENT, error=errno.ENOTCONN, says="is the share mounted")
+        self.open(create=False, error=errno.ENOTCONN, says="is the share mounted")
+        self.open(location=f"{self.root}/absent", error=errno.ENOTCONN)
+        self.assertEqual(self.paths(), [])
+
+    def test_only_old_leftovers_are_deleted(self):
+        for name in "put-old", "other":
+            self.plant(f"tmp/{name}")
+            os.utime(self.root / "tmp" / name, (0, 0))
+        self.plant("tmp/put-new")
+        self.call("tidy")
+        self.assertEqual(self.paths(), ["tmp/other", "tmp/put-new"])
+
+    def test_special_files_are_damage(self):
+        self.put(CONFIG, b"config")
+        os.mkfifo(self.root / path_of(INDEX, ABSENT))
+        (self.root / path_of(LOCK, ABSENT)).symlink_to("../config")
+        for kind in INDEX, LOCK:
+            self.load(kind, ABSENT, error=errno.EUCLEAN, says="not a regular file")
+
+    def test_no_object_lock(self):
+        self.call("audit")
+        self.call("repair", error=errno.EINVAL)
+        self.open(retain_ms=1000, error=errno.EINVAL, says="needs an S3 bucket")
