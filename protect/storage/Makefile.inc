@@ -25,7 +25,7 @@ storage_driver_SOURCES = tests/contract/storage/driver.c clusterd/tasks/libc_pat
 storage_driver_SOURCES += %D%/directory.c %D%/s3/s3_audit.c %D%/s3/s3_backend.c %D%/s3/s3_originals.c
 storage_driver_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 storage_driver_LDADD = $(PROTECT_LIBS)
-storage_driver_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fsync,--wrap=write,--wrap=fstatvfs
+storage_driver_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fsync,--wrap=write,--wrap=fstatvfs,--wrap=renameat
 storage_driver_LDFLAGS += -Wl,--wrap=mkdirat,--wrap=unlinkat,--wrap=linkat,--wrap=renameat2
 TESTS += tests/contract/storage/suite.py tests/contract/storage/minio.sh
 dist_check_SCRIPTS += tests/contract/storage/suite.py tests/contract/storage/minio.sh

@@ -70,6 +70,17 @@ int pr_backend_put(struct pr_backend *backend, enum pr_object_type type, const c
 	return rc;
 }
 
+int pr_backend_replace(struct pr_backend *backend, enum pr_object_type type, const char *name,
+		       const void *data, size_t len_bytes)
+{
+	const int rc = name_check(type, &name);
+
+	if (backend->object_lock || !backend->ops->replace)
+		return pr_fail(-EOPNOTSUPP, "the target's objects cannot be replaced");
+	backend->counters.puts++;
+	return rc < 0 ? rc : backend->ops->replace(backend, type, name, data, len_bytes);
+}
+
 int pr_backend_get(struct pr_backend *backend, enum pr_object_type type, const char *name,
 		   uint64_t offset, void *data, size_t len_bytes)
 {

@@ -67,6 +67,8 @@ struct pr_backend_ops {
 	/* The others may be NULL. */
 	int (*load)(struct pr_backend *backend, enum pr_object_type type, const char *name,
 		    size_t max_bytes, void **ret_data, size_t *ret_len_bytes);
+	int (*replace)(struct pr_backend *backend, enum pr_object_type type, const char *name,
+		       const void *data, size_t len_bytes);
 	int (*retain)(struct pr_backend *backend, enum pr_object_type type, const char *name,
 		      uint64_t until_ms);
 	int (*retained)(struct pr_backend *backend, enum pr_object_type type, const char *name,
@@ -123,6 +125,9 @@ void pr_backend_close(struct pr_backend *backend);
 /* Durable on return. Repeating a put succeeds. */
 int pr_backend_put(struct pr_backend *backend, enum pr_object_type type, const char *name,
 		   const void *data, size_t len_bytes);
+/* Atomically gives a damaged object its true contents back. -EOPNOTSUPP with object lock. */
+int pr_backend_replace(struct pr_backend *backend, enum pr_object_type type, const char *name,
+		       const void *data, size_t len_bytes);
 /* Exactly this range. */
 int pr_backend_get(struct pr_backend *backend, enum pr_object_type type, const char *name,
 		   uint64_t offset, void *data, size_t len_bytes);

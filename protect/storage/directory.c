@@ -318,12 +318,15 @@ static bool pack_fits(const struct directory *dir, size_t len_bytes)
 	return fs.f_bavail * fs.f_frsize >= len_bytes + headroom_bytes;
 }
 
-static int temporary_write(const struct directory *dir, const char *path, const void *data,
+/* Chooses `path`, which the caller unlinks. */
+static int temporary_write(const struct directory *dir, char path[PR_PATH], const void *data,
 			   size_t len_bytes)
 {
 	const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
-	int fd = openat(dir->fd, path, flags, 0600), rc;
+	int fd, rc;
 
+	pr_print(path, TEMPORARY "/" TEMPORARY_PREFIX "%013lx", pr_random());
+	fd = openat(dir->fd, path, flags, 0600);
 	if (fd < 0 && errno == ENOENT &&
 	    (mkdirat(dir->fd, TEMPORARY, 0700) == 0 || errno == EEXIST))
 		fd = openat(dir->fd, path, flags, 0600);
@@ -358,8 +361,7 @@ static int directory_put(struct pr_backend *backend, enum pr_object_type type, c
 			 const void *data, size_t len_bytes)
 {
 	struct directory *dir = directory_of(backend);
-	const char *temporary = pr_format(TEMPORARY "/" TEMPORARY_PREFIX "%013lx", pr_random());
-	char path[PR_OBJECT_PATH];
+	char path[PR_OBJECT_PATH], temporary[PR_PATH] = "";
 	int rc = presence_check(dir);
 
 	if (rc < 0)
@@ -382,6 +384,21 @@ static int directory_put(struct pr_backend *backend, enum pr_object_type type, c
 	if (type == PR_OBJECT_CONFIG)
 		dir->has_config = true;
 	return 0;
+}
+
+static int directory_replace(struct pr_backend *backend, enum pr_object_type type, const char *name,
+			     const void *data, size_t len_bytes)
+{
+	const struct directory *dir = directory_of(backend);
+	char path[PR_OBJECT_PATH], temporary[PR_PATH];
+	int rc = temporary_write(dir, temporary, data, len_bytes);
+
+	pr_object_path(path, type, name);
+	if (rc == 0)
+		rc = renameat(dir->fd, temporary, dir->fd, path) < 0 ? -errno
+								     : parent_sync(dir, path);
+	(void)unlinkat(dir->fd, temporary, 0);
+	return rc < 0 ? failure(dir, rc, "replace", path) : 0;
 }
 
 /* Syncs after a missing file too, because its remover may have crashed before the sync. */
@@ -435,6 +452,7 @@ int pr_directory_backend_open(const struct pr_backend_config *config,
 		.stat = directory_stat,
 		.list = directory_list,
 		.remove = directory_remove,
+		.replace = directory_replace,
 		.tidy = directory_tidy,
 		.close = directory_close,
 	};

@@ -89,6 +89,8 @@ bool s3_history_covers(const struct s3_history *history, const struct s3_entry *
 /* Completes and runs a GET that has its range or limit. */
 int s3_version_get(struct s3 *s3, const char *path, const char *version,
 		   struct s3_request *request);
+/* A new current version, without retention. */
+int s3_version_add(struct s3 *s3, const char *path, const void *data, size_t len_bytes);
 int s3_version_retention(struct s3 *s3, const char *path, const char *version,
 			 struct s3_retention *ret_retention);
 int s3_version_retain(struct s3 *s3, const char *path, const char *version, uint64_t until_ms);

@@ -65,17 +65,6 @@ static int original_load(struct s3 *s3, const struct s3_history *history, const 
 	return 0;
 }
 
-static int copy_put(struct s3 *s3, const char *path, const struct s3_response *original)
-{
-	S3_REQUEST request = { .method = "PUT",
-			       .action = "write",
-			       .path = path,
-			       .body = original->body,
-			       .body_bytes = original->body_bytes };
-
-	return s3_request_run(s3, &request);
-}
-
 /* For an object with several versions. -EUCLEAN: Holdfast cannot read an original of it. */
 static int versions_repair(struct s3 *s3, const struct s3_history *history, const char *path)
 {
@@ -99,7 +88,7 @@ static int versions_repair(struct s3 *s3, const struct s3_history *history, cons
 		newer_stays |= rc == -EBUSY && entry < original;
 		older_stays |= rc == -EBUSY && entry > original;
 	}
-	rc = newer_stays ? copy_put(s3, path, &get.response) : 0;
+	rc = newer_stays ? s3_version_add(s3, path, get.response.body, get.response.body_bytes) : 0;
 	return rc == 0 && older_stays ? -EUCLEAN : rc;
 }
 

@@ -162,6 +162,14 @@ static int bucket_put(struct pr_backend *backend, enum pr_object_type type, cons
 	return s3->retention_proven ? 0 : retention_prove(s3, type, name);
 }
 
+static int bucket_replace(struct pr_backend *backend, enum pr_object_type type, const char *name,
+			  const void *data, size_t len_bytes)
+{
+	char path[PR_OBJECT_PATH];
+
+	return s3_version_add(s3_of(backend), pr_object_path(path, type, name), data, len_bytes);
+}
+
 /* ---- removing ------------------------------------------------------------------------------- */
 
 /* The original goes last, because a thief's version would otherwise take its place. */
@@ -272,6 +280,7 @@ int s3_backend_open(const struct pr_backend_config *config, struct pr_backend **
 		.list = bucket_list,
 		.remove = bucket_remove,
 		.load = bucket_load,
+		.replace = bucket_replace,
 		.retain = bucket_retain,
 		.retained = bucket_retained,
 		.now_ms = bucket_now_ms,

@@ -26,6 +26,17 @@ int s3_version_get(struct s3 *s3, const char *path, const char *version, struct 
 	return rc;
 }
 
+int s3_version_add(struct s3 *s3, const char *path, const void *data, size_t len_bytes)
+{
+	S3_REQUEST request = { .method = "PUT",
+			       .action = "write",
+			       .path = path,
+			       .body = data,
+			       .body_bytes = len_bytes };
+
+	return s3_request_run(s3, &request);
+}
+
 int s3_version_retention(struct s3 *s3, const char *path, const char *version,
 			 struct s3_retention *ret_retention)
 {

@@ -37,7 +37,7 @@ class Driver:
 
 class Case(unittest.TestCase):
     """setUp() provides `settings`. `reply` is that of the last call."""
-    driver, mutant = None, 0
+    driver, mutant, lock = None, 0, False
 
     def call(self, do, kind=CONFIG, name="", error=0, says="", **members):
         self.reply = self.driver.ask({"do": do, "type": kind, "name": name, **members})
@@ -115,6 +115,12 @@ class Contract:
             for other in b"other", b"longer one":
                 self.call("put", kind, name, data=other.hex(), error=errno.EEXIST)
             self.assertEqual(self.stored(path_of(kind, name)), b"first")
+
+    def test_replace_only_without_object_lock(self):
+        self.put(CONFIG, b"damaged")
+        self.call("replace", data=b"good".hex(), error=errno.EOPNOTSUPP if self.lock else 0)
+        self.assertEqual(self.load(CONFIG), b"damaged" if self.lock else b"good")
+        self.assertEqual(self.paths(), ["config"])
 
     def test_one_of_several_creators_wins(self):
         contents = [b"config %d" % number for number in range(4)]

@@ -43,6 +43,7 @@ WRAP(int, mkdirat, name, (int fd, const char *name, mode_t mode), fd, name, mode
 WRAP(int, unlinkat, name, (int fd, const char *name, int flags), fd, name, flags)
 WRAP(int, linkat, to, (int at, const char *from, int fd, const char *to, int flags), at, from, fd,
      to, flags)
+WRAP(int, renameat, to, (int at, const char *from, int fd, const char *to), at, from, fd, to)
 WRAP(int, renameat2, to, (int at, const char *from, int fd, const char *to, unsigned flags), at,
      from, fd, to, flags)
 
@@ -158,6 +159,10 @@ static int object_call(const json_t *request, json_t **value)
 		backend->use_headroom = pr_flag(request, "use_headroom");
 		data = cl_hex_bytes(hex);
 		return pr_backend_put(backend, type, name, data, strlen(hex) / 2);
+	}
+	if (pr_is(request, "do", "replace")) {
+		data = cl_hex_bytes(hex);
+		return pr_backend_replace(backend, type, name, data, strlen(hex) / 2);
 	}
 	if (pr_is(request, "do", "remove"))
 		return pr_backend_remove(backend, type, name);

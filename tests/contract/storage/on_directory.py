@@ -46,8 +46,9 @@ class Directory(Contract, Case):
         for kind in PACK, CONFIG, PACK:
             name = self.put(kind, b"data")
             self.durability_check()
-        self.call("remove", PACK, name)
-        self.durability_check()
+        for do in "replace", "remove":
+            self.call(do, PACK, name, data="00")
+            self.durability_check()
 
     def test_shares_without_exclusive_rename_or_links(self):
         nfs = {"renameat2": errno.EINVAL}

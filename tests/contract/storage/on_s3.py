@@ -13,7 +13,7 @@ NUMBERS = itertools.count()
 
 
 class S3Case(Case):
-    server, lock, retain_ms = None, False, 0
+    server, retain_ms = None, 0
 
     def setUp(self):
         self.server.reset()
