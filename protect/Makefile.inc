@@ -113,3 +113,4 @@ tests_sim_protect_simulator_LDADD = $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(XXHA
 EXTRA_DIST += %D%/README.md vmm/track/README.md
 include protect/storage/Makefile.inc
 include protect/repository/Makefile.inc
+include protect/upkeep/Makefile.inc

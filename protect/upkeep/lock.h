@@ -18,13 +18,13 @@ struct pr_lock;
 
 /*
  * For anything that adds a snapshot. Calls pr_repo_begin(), keeps deduplication away from retired
- * packs, and extends the object lock if that is due. -EBUSY: the restic program has held
+ * packs. -EBUSY: the restic program has held
  * the repository exclusively for too long.
  */
 int pr_lock_write(struct pr_repo *repo, struct pr_lock **ret_lock);
 /*
  * Confirms that no prune can have missed the saved snapshot; otherwise removes the snapshot and
- * returns -ESTALE.
+ * returns -ESTALE. Then extends the object lock of all that the snapshot needs.
  */
 int pr_lock_commit(struct pr_lock *lock, const struct pr_id *snapshot);
 /*

@@ -12,7 +12,7 @@
 
 /*
  * 0: the snapshot is removed. 1: object lock retains the snapshot. Its lock is no longer extended,
- * and the first prune after the lock's end removes the snapshot.
+ * and the first prune after the lock's end removes the snapshot. Skip those that are "expiring".
  */
 int pr_snapshot_forget(struct pr_repo *repo, const struct pr_id *id);
 /* A new object, by snapshot ID: "expiring" if forgotten; "problem" if verified as damaged. */
@@ -38,8 +38,12 @@ int pr_prune(struct pr_repo *repo, const struct pr_prune_options *options,
 
 /* ---- object_lock.c -------------------------------------------------------------------------- */
 
-/* Extends the object lock of all that backups need, where that is due. Cheap otherwise. */
-int pr_object_lock_extend(struct pr_repo *repo);
+/* Afterwards all that backups need is retained for the backend's period, if there is one. */
+int pr_object_lock_cover(struct pr_repo *repo);
+/* Likewise, and does the work of the next two days. */
+int pr_object_lock_advance(struct pr_repo *repo);
+/* Likewise, with a request for every object: trusts no record of earlier calls. */
+int pr_object_lock_renew(struct pr_repo *repo);
 
 /* ---- scrub.c -------------------------------------------------------------------------------- */
 
@@ -49,11 +53,14 @@ struct pr_verify_options {
 	pr_select_fn *select; /* NULL: the whole repository */
 	void *arg;
 	const char *scope; /* names the selection, so that an interrupted run is continued */
-	uint64_t fresh_ms; /* after a complete run as recent as this, reads only known damage */
+	bool known_only;   /* of the packs, reads only those with known damage */
+	uint64_t fresh_ms; /* likewise, if a complete run is as recent as this */
 };
 
 struct pr_verify_result {
 	uint64_t snapshots, read_bytes;
+	bool resumed;
+	uint64_t damaged_packs; /* that no prune has removed yet, also from earlier runs */
 	uint64_t faults;  /* damaged or missing files, whether or not a backup has lost data */
 	char fault[256];  /* the first of them */
 	json_t *problems; /* a line for each damaged snapshot, by its ID; the caller frees it */

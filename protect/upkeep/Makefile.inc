@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+protect_upkeep_sources =
+protect_upkeep_sources += %D%/assess.c
+protect_upkeep_sources += %D%/collect.c
+protect_upkeep_sources += %D%/duplicate.c
+protect_upkeep_sources += %D%/evacuate.c
+protect_upkeep_sources += %D%/forget.c
+protect_upkeep_sources += %D%/lock.h
+protect_upkeep_sources += %D%/lock_file.c
+protect_upkeep_sources += %D%/lock_file.h
+protect_upkeep_sources += %D%/lock_rules.c
+protect_upkeep_sources += %D%/notes.c
+protect_upkeep_sources += %D%/notes.h
+protect_upkeep_sources += %D%/object_lock.c
+protect_upkeep_sources += %D%/reindex.c
+protect_upkeep_sources += %D%/runtime.h
+protect_upkeep_sources += %D%/scrub.c
+protect_upkeep_sources += %D%/sets.c
+protect_upkeep_sources += %D%/sets.h
+protect_upkeep_sources += %D%/survey.c
+protect_upkeep_sources += %D%/survey.h
+protect_upkeep_sources += %D%/upkeep.h
+libprotect_a_SOURCES += $(protect_upkeep_sources)
+libprotect_a_SOURCES += %D%/runtime.c
