@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Objects as files. A put writes a file in tmp/, syncs it, gives it its name without replacing
- * anything, and syncs that directory. So a crash leaves only files in tmp/, which restic ignores.
+ * anything, and syncs that directory. So a crash leaves only temporary files, which restic ignores.
  *
  * The mount point of an unmounted share looks like an empty repository. Therefore "missing" and the
  * end of a listing are reported only while the config is there.
@@ -318,14 +318,20 @@ static bool pack_fits(const struct directory *dir, size_t len_bytes)
 	return fs.f_bavail * fs.f_frsize >= len_bytes + headroom_bytes;
 }
 
+/* A worker that restores may write only to locks/. */
+static const char *temporary_directory(enum pr_object_type type)
+{
+	return type == PR_OBJECT_LOCK ? pr_object_directory(type) : TEMPORARY;
+}
+
 /* Chooses `path`, which the caller unlinks. */
-static int temporary_write(const struct directory *dir, char path[PR_PATH], const void *data,
-			   size_t len_bytes)
+static int temporary_write(const struct directory *dir, enum pr_object_type type,
+			   char path[PR_PATH], const void *data, size_t len_bytes)
 {
 	const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
 	int fd, rc;
 
-	pr_print(path, TEMPORARY "/" TEMPORARY_PREFIX "%013lx", pr_random());
+	pr_print(path, "%s/" TEMPORARY_PREFIX "%013lx", temporary_directory(type), pr_random());
 	fd = openat(dir->fd, path, flags, 0600);
 	if (fd < 0 && errno == ENOENT &&
 	    (mkdirat(dir->fd, TEMPORARY, 0700) == 0 || errno == EEXIST))
@@ -370,7 +376,7 @@ static int directory_put(struct pr_backend *backend, enum pr_object_type type, c
 	if (type == PR_OBJECT_PACK && !pack_fits(dir, len_bytes))
 		return failure(dir, -ENOSPC, "write", path);
 	rc = parents_ensure(dir, type, name);
-	rc = rc < 0 ? rc : temporary_write(dir, temporary, data, len_bytes);
+	rc = rc < 0 ? rc : temporary_write(dir, type, temporary, data, len_bytes);
 	rc = rc < 0 ? rc : name_give(dir, temporary, path);
 	(void)unlinkat(dir->fd, temporary, 0);
 	if (rc == -EEXIST) { /* also the answer to a retransmitted request of our own */
@@ -391,7 +397,7 @@ static int directory_replace(struct pr_backend *backend, enum pr_object_type typ
 {
 	const struct directory *dir = directory_of(backend);
 	char path[PR_OBJECT_PATH], temporary[PR_PATH];
-	int rc = temporary_write(dir, temporary, data, len_bytes);
+	int rc = temporary_write(dir, type, temporary, data, len_bytes);
 
 	pr_object_path(path, type, name);
 	if (rc == 0)
@@ -431,10 +437,14 @@ static int leftover_visit(const struct walk *walk, int fd, const char *name)
 
 static int directory_tidy(struct pr_backend *backend)
 {
-	return walk_run(&(struct walk){ .dir = directory_of(backend),
-					.path = TEMPORARY,
-					.visit = leftover_visit,
-					.prefix = TEMPORARY_PREFIX });
+	struct walk walk = { .dir = directory_of(backend),
+			     .path = TEMPORARY,
+			     .visit = leftover_visit,
+			     .prefix = TEMPORARY_PREFIX };
+	const int rc = walk_run(&walk);
+
+	walk.path = temporary_directory(PR_OBJECT_LOCK);
+	return rc < 0 ? rc : walk_run(&walk);
 }
 
 static void directory_close(struct pr_backend *backend)

@@ -259,16 +259,19 @@ static int object_lock_detect(struct s3 *s3)
 	if (rc == -EREMOTE && s3_endpoint_relocate(&s3->endpoint, request.error.region))
 		rc = s3_request_run(s3, &request);
 	/* A key that was made for restic may not ask, and gets restic's view of the bucket. */
-	if ((rc == -EACCES || rc == -EINVAL) && !s3->backend.retain_ms)
-		return s3_histories_each(s3, PR_OBJECT_CONFIG, "", false, history_ignore, NULL);
-	if (rc < 0 && rc != -ENODATA && rc != -EOPNOTSUPP)
+	if (rc == -ENODATA || rc == -EOPNOTSUPP ||
+	    ((rc == -EACCES || rc == -EINVAL) && !s3->backend.retain_ms))
+		rc = 0;
+	if (rc < 0 || s3->backend.object_lock)
 		return rc;
-	if (s3->backend.retain_ms && !s3->backend.object_lock)
+	/* MinIO gives the same answer for a bucket that does not exist. */
+	rc = s3_histories_each(s3, PR_OBJECT_CONFIG, "", false, history_ignore, NULL);
+	if (rc == 0 && s3->backend.retain_ms)
 		return pr_fail(-EINVAL,
 			       "the bucket %s has no object lock, so backups cannot be locked; "
 			       "create a bucket with object lock enabled",
 			       s3->endpoint.bucket);
-	return 0;
+	return rc;
 }
 
 int s3_backend_open(const struct pr_backend_config *config, struct pr_backend **ret_backend)

@@ -48,6 +48,14 @@ class Case(unittest.TestCase):
     def open(self, **changes):
         self.call("open", mutant=self.mutant, **self.settings | changes)
 
+    def confine(self, writable):
+        self.driver = Driver()
+        self.addCleanup(self.driver.close)
+        reply = self.driver.ask({"do": "open", "confine": writable, **self.settings})
+        if reply["rc"] in (-errno.ENOSYS, -errno.EOPNOTSUPP) and "Landlock" in reply["error"]:
+            self.skipTest("needs Landlock")
+        self.assertEqual(reply["rc"], 0, reply["error"])
+
     def put(self, kind, data, **options):
         self.call("put", kind, sha256(data), data=data.hex(), **options)
         return sha256(data)
@@ -141,12 +149,7 @@ class Contract:
 
     def test_confined_worker(self):
         before = self.put(PACK, b"before")
-        self.driver = Driver()
-        self.addCleanup(self.driver.close)
-        reply = self.driver.ask({"do": "open", "confine": True, **self.settings})
-        if reply["rc"] in (-errno.ENOSYS, -errno.EOPNOTSUPP) and "Landlock" in reply["error"]:
-            self.skipTest("needs Landlock")
-        self.assertEqual(reply["rc"], 0, reply["error"])
+        self.confine(self.settings["location"])
         self.assertEqual(self.put_together(PACK, [b"a", b"a"]), [0, 0])
         self.assertEqual(self.load(PACK, before), b"before")
         self.call("remove", PACK, before)

@@ -112,10 +112,10 @@ static int sign_call(const json_t *request, json_t **value)
 static int open_call(const json_t *request)
 {
 	const struct pr_backend_config config = config_read(request);
-	const bool s3 = pr_location_is_s3(config.location);
-	const struct cd_confinement confinement = { .writable = { s3 ? NULL : config.location },
-						    .network = s3 };
-	const int rc = pr_flag(request, "confine") ? pr_confine_as(NULL, &confinement) : 0;
+	const struct cd_confinement confinement = { .readable = { config.location },
+						    .writable = { pr_text(request, "confine") },
+						    .network = pr_location_is_s3(config.location) };
+	const int rc = pr_get(request, "confine") ? pr_confine_as(NULL, &confinement) : 0;
 
 	core_mutant = (int)pr_number(request, "mutant");
 	pr_backend_close(cl_steal_ptr(backend));

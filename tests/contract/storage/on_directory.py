@@ -85,12 +85,18 @@ class Directory(Contract, Case):
         self.assertEqual(self.paths(), [])
 
     def test_only_old_leftovers_are_deleted(self):
-        for name in "put-old", "other":
-            self.plant(f"tmp/{name}")
-            os.utime(self.root / "tmp" / name, (0, 0))
+        for path in "tmp/put-old", "locks/put-old", "tmp/other":
+            self.plant(path)
+            os.utime(self.root / path, (0, 0))
         self.plant("tmp/put-new")
         self.call("tidy")
         self.assertEqual(self.paths(), ["tmp/other", "tmp/put-new"])
+
+    def test_reader_writes_only_locks(self):
+        self.put(CONFIG, b"config")
+        self.confine(f"{self.root}/locks")
+        self.call("remove", LOCK, self.put(LOCK, b"lock"))
+        self.put(PACK, b"data", error=errno.EACCES)
 
     def test_special_files_are_damage(self):
         self.put(CONFIG, b"config")

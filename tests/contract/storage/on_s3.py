@@ -38,8 +38,8 @@ class S3Case(Case):
 class Plain(Contract, S3Case):
     def test_wrong_settings(self):
         self.open(retain_ms=HOUR_MS, error=errno.EINVAL, says="has no object lock")
-        self.open(secret_key="wrong", error=errno.EKEYREJECTED, says="^the secret key is wrong")
-        self.open(access_key="wrong", error=errno.EKEYREJECTED, says="not know the access key")
+        self.open(secret_key="wrong", error=errno.EPERM, says="^the secret key is wrong")
+        self.open(access_key="wrong", error=errno.EPERM, says="not know the access key")
         self.open(access_key="", error=errno.EINVAL, says="access key is missing")
         self.open(access_key="a\r\nb: c", error=errno.EINVAL, says="one line")
         self.open(region="us-west-2", error=errno.EREMOTE, says="region eu-test-1, not us-west-2")
