@@ -5,7 +5,6 @@ noinst_LIBRARIES += libvmm.a libvmm_io.a
 pure_archives += libvmm.a
 libvmm_a_SOURCES = \
 	%D%/mem.c %D%/mem.h %D%/layout.h %D%/dev.h %D%/disks/disk.h %D%/disks/limit.h %D%/disks/limit.c \
-	%D%/disks/changes.h %D%/disks/changes.c \
 	%D%/bus.c %D%/bus.h \
 	%D%/boot/acpi.c %D%/boot/acpi.h %D%/boot/aml.c %D%/boot/aml.h \
 	%D%/boot/bytes.h %D%/boot/bzimage.c %D%/boot/bzimage.h %D%/boot/firmware.c %D%/boot/firmware.h \

@@ -11,7 +11,7 @@
  *
  * fuzz-sources: clusterd/system/outside.c clusterd/system/field.c clusterd/core/network/syntax.c
  *
- * fuzz-sources: clusterd/core/explain/text.c
+ * fuzz-sources: clusterd/core/explain/text.c clusterd/system/client_nbd.c
  *
  * fuzz-flags: -lxml2 -larchive -lgnutls -ljansson -lz -lnbd
  */

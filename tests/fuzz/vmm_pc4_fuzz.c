@@ -2,7 +2,7 @@
 /*
  * A hostile guest with NVMe, SATA, e1000e, xHCI, HPET and RTC.  machine.h checks every request.
  *
- * fuzz-sources: vmm/mem.c vmm/bus.c vmm/devices vmm/disks/changes.c
+ * fuzz-sources: vmm/mem.c vmm/bus.c vmm/devices
  * fuzz-sources: common/cl_wire.c common/cl_types.c
  */
 #include <errno.h>

@@ -51,7 +51,7 @@ static void guest_resume(void *arg) { run.paused = false; }
 static int save(void *arg, unsigned type, unsigned n, struct cl_writer *w, char **e) { return 0; }
 static uint64_t clock_read_ns(void *arg) { return 0; }
 int poll_at_once(struct pollfd *fds, nfds_t count, int timeout_ms) { return 1; }
-int vmm_backup_look(struct vmm_backup *b) { return next() == 0xff ? -ECANCELED : 0; }
+int vmm_outbound_look(struct vmm_outbound *b) { return next() == 0xff ? -ECANCELED : 0; }
 void vmm_progress_show(struct vmm_control *c, uint64_t pass, uint64_t sent, uint64_t left) {}
 /* clang-format on */
 
@@ -77,7 +77,7 @@ const struct vmm_mig_machine *vmm_migrant_port(const struct vmm_migrant *migrant
 }
 
 /* The worker answers READY with a frame of any length, and may exit in the middle of it. */
-int vmm_backup_record(struct vmm_backup *b, struct cl_backup_record record, const void *data)
+int vmm_outbound_record(struct vmm_outbound *b, struct cl_backup_record record, const void *data)
 {
 	const size_t left_bytes = run.len_bytes - run.sent_bytes;
 	uint8_t head[2];
@@ -131,7 +131,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	static struct vmm_control control = {
 		.job.send = { .rounds_max = 2, .switch_anyway = true, .no_throttle = true }
 	};
-	struct vmm_backup backup = { .c = &control };
+	struct vmm_outbound backup = { .c = &control };
 	uint8_t byte;
 
 	memset(&run, 0, sizeof(run));

@@ -2,7 +2,7 @@
 /*
  * Any command to a disk or CD on virtio-scsi.  Each is answered, and the disk is asked only for whole blocks that it has, in the guest's buffer.
  *
- * fuzz-sources: vmm/mem.c vmm/bus.c vmm/devices vmm/disks/changes.c vmm/display/screen.c common/cl_wire.c common/cl_types.c
+ * fuzz-sources: vmm/mem.c vmm/bus.c vmm/devices vmm/display/screen.c common/cl_wire.c common/cl_types.c
  */
 #include "tests/unit/vmm/scsi_guest.h"
 

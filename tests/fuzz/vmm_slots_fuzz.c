@@ -3,7 +3,7 @@
  * A hostile guest at the TPM's registers, the hot-plug registers and the bridges; damaged states of
  * them.
  *
- * fuzz-sources: vmm/mem.c vmm/bus.c vmm/devices vmm/disks/changes.c
+ * fuzz-sources: vmm/mem.c vmm/bus.c vmm/devices
  * fuzz-sources: common/cl_wire.c common/cl_types.c
  */
 #include <stdlib.h>

@@ -42,7 +42,6 @@ enum job_kind {
 	JOB_UNPLUG,
 	JOB_LAYERS,
 	JOB_DISK_MOVE,
-	JOB_BACKUP,
 	JOB_HAND_OVER,
 	JOB_TAKE_OVER,
 	JOB_MERGE,
@@ -123,7 +122,7 @@ struct job {
 	bool has_generation;
 	bool stay_paused, migrated; /* resume */
 	uint64_t generation;
-	int fd; /* SAVE: the file; LAYERS: one for memory, or -1; MIGRATE, BACKUP, TRANSFER, HAND_OVER, TAKE_OVER: the stream; the worker closes it; else -1 */
+	int fd; /* SAVE: the file; LAYERS: one for memory, or -1; MIGRATE, TRANSFER, HAND_OVER, TAKE_OVER: the stream; the worker closes it; else -1 */
 	bool outline; /* SAVE */
 	char peer[CL_NAME_MAX];
 	struct vmm_send_params send;
@@ -135,10 +134,7 @@ struct job {
 	unsigned disk; /* GROW */
 	uint64_t size_bytes;
 	char *files[VMM_DISKS_MAX]; /* LAYERS: of each disk, or NULL; the worker frees them */
-	struct {
-		uint64_t id, since; /* since 0: a full one */
-		uint32_t mbps;
-	} backup;
+	uint32_t transfer_mbps;
 };
 
 struct vmm_control {
@@ -218,9 +214,6 @@ json_t *vmm_disk_move_json(const struct vmm_control *c);
 /* On the worker. */
 void vmm_job_disk_move(struct vmm_control *c);
 
-/* ---- control_backup.c, on the worker ---- */
-void vmm_job_backup(struct vmm_control *c);
-
 /* ---- control_transfer.c, on the worker ---- */
 /* False: the guest is paused for good, and nobody has told the vmm to quit. */
 bool vmm_job_transfer(struct vmm_control *c);
@@ -245,7 +238,7 @@ json_t *vmm_status_json(struct vmm_control *c);
 
 /* ---- control_worker.c, for the control thread ---- */
 enum job_kind vmm_job_running(struct vmm_control *c);
-/* The same for who has a job to start: a backup, a transfer or a merge is ended first, which takes some milliseconds unless a disk hangs. */
+/* The same for who has a job to start: a transfer or a merge is ended first, which takes some milliseconds unless a disk hangs. */
 enum job_kind vmm_job_in_the_way(struct vmm_control *c);
 /* "a migration". */
 const char *vmm_job_name(enum job_kind kind);

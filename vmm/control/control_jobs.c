@@ -765,9 +765,6 @@ void vmm_job_run(struct vmm_control *c)
 	case JOB_DISK_MOVE:
 		vmm_job_disk_move(c);
 		break;
-	case JOB_BACKUP:
-		vmm_job_backup(c);
-		break;
 	case JOB_HAND_OVER:
 		job_do_hand_over(c);
 		break;

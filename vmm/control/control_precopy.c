@@ -24,7 +24,7 @@
 
 struct relay {
 	struct vmm_link link; /* first */
-	struct vmm_backup *b;
+	struct vmm_outbound *b;
 	struct vmm_send_stats stats;
 	uint64_t minimum_bytes; /* that the pause must carry, however the guest is throttled */
 	uint64_t sending_us;
@@ -53,7 +53,7 @@ static int minimum_measure(struct relay *t, const struct vmm_mig_machine *m)
 		t->minimum_bytes = MIN(t->minimum_bytes, pages * VMM_STREAM_PAGE_BYTES);
 		since_us = now_us;
 		r = r ? r : m->log_clear(m->arg, 0, m->pages, dirty);
-		r = r ? r : vmm_backup_look(t->b);
+		r = r ? r : vmm_outbound_look(t->b);
 	}
 	m->log_stop(m->arg);
 	free(dirty);
@@ -85,24 +85,24 @@ static int stream_write(struct vmm_link *link, const void *buf, size_t len_bytes
 	struct relay *t = (struct relay *)link;
 	const uint64_t since_ns = cl_now_ns();
 	struct cl_backup_record record = { .kind = CL_BACKUP_DATA };
-	int r = vmm_backup_look(t->b);
+	int r = vmm_outbound_look(t->b);
 
 	for (size_t at = 0; r == 0 && at < len_bytes; at += record.len_bytes) {
 		record.len_bytes = (uint32_t)MIN(len_bytes - at, CL_BACKUP_DATA_MAX);
 		record.offset_bytes = link->written_bytes;
 		t->b->left_bytes = t->stats.remaining_bytes;
-		r = vmm_backup_record(t->b, record, (const uint8_t *)buf + at);
+		r = vmm_outbound_record(t->b, record, (const uint8_t *)buf + at);
 		link->written_bytes += record.len_bytes;
 	}
 	t->sending_us += (cl_now_ns() - since_ns) / 1000;
 	return r ? r : forecast_check(t);
 }
 
-static int bytes_take(struct vmm_backup *b, uint8_t *data, size_t len_bytes)
+static int bytes_take(struct vmm_outbound *b, uint8_t *data, size_t len_bytes)
 {
 	int r = 0;
 
-	while (len_bytes && (r = vmm_backup_look(b)) == 0) {
+	while (len_bytes && (r = vmm_outbound_look(b)) == 0) {
 		ssize_t n;
 
 		if (poll(&(struct pollfd){ .fd = b->fd, .events = POLLIN }, 1, LOOK_MS) <= 0)
@@ -125,7 +125,7 @@ static int stream_read(struct vmm_link *link, void *buf, size_t len_bytes)
 		if (!t->reply_bytes) {
 			uint16_t len_le = 0;
 
-			r = vmm_backup_record(
+			r = vmm_outbound_record(
 				t->b, (struct cl_backup_record){ .kind = CL_BACKUP_READY }, NULL);
 			r = r ? r : bytes_take(t->b, (uint8_t *)&len_le, sizeof(len_le));
 			t->reply_bytes = le16toh(len_le);
@@ -145,23 +145,24 @@ static void progress(void *arg, const struct vmm_send_stats *s)
 
 static bool may_continue(void *arg)
 {
-	struct vmm_backup *b = ((struct relay *)arg)->b;
+	struct vmm_outbound *b = ((struct relay *)arg)->b;
 
 	if (!b->held_ms)
 		b->held_ms = cl_now_ms();
-	return vmm_backup_look(b) == 0;
+	return vmm_outbound_look(b) == 0;
 }
 
 /* After a failure, the read of the destination's reply fails too. */
 static void switched(void *arg, const struct vmm_send_stats *s)
 {
-	(void)vmm_backup_record(((struct relay *)arg)->b,
-				(struct cl_backup_record){ .kind = CL_BACKUP_END,
-							   .offset_bytes = s->paused_ns / 1000000 },
-				NULL);
+	(void)vmm_outbound_record(
+		((struct relay *)arg)->b,
+		(struct cl_backup_record){ .kind = CL_BACKUP_END,
+					   .offset_bytes = s->paused_ns / 1000000 },
+		NULL);
 }
 
-int vmm_transfer_precopy(struct vmm_backup *b)
+int vmm_transfer_precopy(struct vmm_outbound *b)
 {
 	const struct vmm_mig_machine *m = vmm_migrant_port(b->c->migrant);
 	struct relay t = { .link = { .write = stream_write, .read = stream_read, .fd = -1 },

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The job of a move to another cluster: sends the disks as a backup does, and the saved VM as one more disk
+ * The job of a move to another cluster: sends the disks while the guest writes, and the saved VM as one more disk
  * (docs/formats/vm-transfer.md).  A planned site failover sends only memory, if possible by control_precopy.c.
  *
  * Who may run the guest after its last pause:
  *   before COMMIT   this vmm, by itself, when the reader goes away or takes too long.  The copy is worthless then.
  *   after COMMIT    this vmm only if the reader says ABORT.  Otherwise it ends, and the log knows whether the VM has left.
  */
-#include "vmm/control/control_backup.h"
+#include "vmm/control/control_outbound.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -30,7 +30,7 @@
 
 struct transfer {
 	struct vmm_link link; /* first */
-	struct vmm_backup b;
+	struct vmm_outbound b;
 	struct vmm_send_stats stats;
 	uint8_t *piece; /* whole ones, because the reader writes them to a volume */
 	uint32_t piece_bytes;
@@ -45,13 +45,13 @@ static int piece_send(struct transfer *t)
 
 	if (t->stats.paused_ns && !t->b.held_ms)
 		t->b.held_ms = cl_now_ms();
-	r = vmm_backup_look(&t->b);
+	r = vmm_outbound_look(&t->b);
 	t->b.left_bytes += t->stats.remaining_bytes;
 	if (r == 0 && t->piece_bytes)
-		r = vmm_backup_record(&t->b, record, t->piece);
+		r = vmm_outbound_record(&t->b, record, t->piece);
 	t->offset_bytes += t->piece_bytes;
 	t->piece_bytes = 0;
-	return r ? r : vmm_backup_step(&t->b, false);
+	return r ? r : vmm_outbound_step(&t->b, false);
 }
 
 static int memory_write(struct vmm_link *link, const void *buf, size_t len_bytes)
@@ -70,17 +70,17 @@ static int memory_write(struct vmm_link *link, const void *buf, size_t len_bytes
 	return r;
 }
 
-static int disks_send(struct vmm_backup *b, const bool *until)
+static int disks_send(struct vmm_outbound *b, const bool *until)
 {
 	int r;
 
-	while ((r = vmm_backup_look(b)) == 0 && !*until && (r = vmm_backup_step(b, true)) == 0)
+	while ((r = vmm_outbound_look(b)) == 0 && !*until && (r = vmm_outbound_step(b, true)) == 0)
 		;
 	return r;
 }
 
 /* The reader's next byte; 0: none yet; -EPIPE: it has gone. */
-static int word_take(const struct vmm_backup *b)
+static int word_take(const struct vmm_outbound *b)
 {
 	struct pollfd p = { .fd = b->fd, .events = POLLIN };
 	uint8_t word;
@@ -93,16 +93,16 @@ static int word_take(const struct vmm_backup *b)
 /* The guest is paused, and its memory is sent.  0: the reader has said COMMIT. */
 static int rest_send(struct transfer *t)
 {
-	struct vmm_backup *b = &t->b;
+	struct vmm_outbound *b = &t->b;
 	int r = piece_send(t), word = 0;
 
 	for (unsigned i = 0; i < b->n; i++)
 		vmm_copier_finish(b->copiers[i]);
 	r = r ? r : disks_send(b, &b->same);
-	r = r ? r : vmm_backup_record(b, (struct cl_backup_record){ .kind = CL_BACKUP_END }, NULL);
+	r = r ? r : vmm_outbound_record(b, (struct cl_backup_record){ .kind = CL_BACKUP_END }, NULL);
 	while (r == 0 && (word = word_take(b)) == 0)
-		r = vmm_backup_look(b);
-	return r || word == CL_BACKUP_COMMIT ? r : vmm_error(&b->error, EPIPE, "the backup client disconnected");
+		r = vmm_outbound_look(b);
+	return r || word == CL_BACKUP_COMMIT ? r : vmm_error(&b->error, EPIPE, "the transfer client disconnected");
 }
 
 static bool quits(struct vmm_control *c)
@@ -116,10 +116,10 @@ static bool quits(struct vmm_control *c)
 }
 
 /* True: the reader knows that the log has refused. */
-static bool aborted(struct vmm_backup *b)
+static bool aborted(struct vmm_outbound *b)
 {
 	uint64_t end_ms = cl_now_ms() + LOG_MAX_MS;
-	int word = vmm_backup_record(b, (struct cl_backup_record){ .kind = CL_BACKUP_READY }, NULL);
+	int word = vmm_outbound_record(b, (struct cl_backup_record){ .kind = CL_BACKUP_READY }, NULL);
 
 	if (word)
 		return true; /* it has not heard the promise, so it asks the log nothing */
@@ -128,7 +128,7 @@ static bool aborted(struct vmm_backup *b)
 	return word == CL_BACKUP_ABORT;
 }
 
-static void room_await(const struct vmm_backup *b)
+static void room_await(const struct vmm_outbound *b)
 {
 	for (unsigned ms = 0; ms < HOLD_MAX_MS && !atomic_load(&b->c->cancel); ms += LOOK_MS)
 		if (poll(&(struct pollfd){ .fd = b->fd, .events = POLLOUT }, 1, LOOK_MS) != 0)
@@ -143,7 +143,7 @@ bool vmm_job_transfer(struct vmm_control *c)
 	const struct vmm_mig_machine *port = vmm_migrant_port(c->migrant);
 	const bool precopy = c->job.send.downtime_us != 0;
 	bool paused, stays = true;
-	int r = vmm_backup_begin(&t.b, c, HOLD_MAX_MS);
+	int r = vmm_outbound_begin(&t.b, c, HOLD_MAX_MS);
 
 	r = r ? r : !piece ? -ENOMEM : disks_send(&t.b, &t.b.near);
 	r = r ? r : precopy ? vmm_transfer_precopy(&t.b) : vmm_send_save(port, &t.link, true, true, NULL, &t.stats, &error);
@@ -157,7 +157,7 @@ bool vmm_job_transfer(struct vmm_control *c)
 		cl_notice("VM %s: transfer to another cluster failed: %s", c->vm->config->name, t.b.error ? t.b.error : "out of memory");
 	if (t.b.exhausted) /* the link is slow, so the stream may be too full for the explanation */
 		room_await(&t.b);
-	vmm_backup_end(&t.b);
+	vmm_outbound_end(&t.b);
 	if (stays && paused)
 		vmm_migrant_resume(c->migrant);
 	if (stays && paused && precopy)

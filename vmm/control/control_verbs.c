@@ -27,7 +27,7 @@
  * job->fd. */
 static void job_request(struct vmm_control *c, struct cl_ctl_request req, struct job *job)
 {
-	enum job_kind running = job->kind == JOB_BACKUP || job->kind == JOB_TRANSFER ? vmm_job_running(c) : vmm_job_in_the_way(c);
+	enum job_kind running = job->kind == JOB_TRANSFER ? vmm_job_running(c) : vmm_job_in_the_way(c);
 
 	if (running != JOB_NONE) {
 		if (job->fd >= 0)
@@ -427,30 +427,6 @@ static void do_checkpoint(struct vmm_control *c, struct cl_ctl_request req, cons
 		cl_ctl_reply_error(c->server, req, EBUSY, "VM %s: %s is in progress", c->vm->config->name, vmm_job_name(vmm_job_running(c)));
 }
 
-static void do_backup(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
-{
-	CL_CLEANUP_CLOSE int fd = cl_ctl_fd_take(c->server, req);
-	struct job job = { .kind = JOB_BACKUP };
-	uint64_t mbps = 0;
-
-	if (!is_stream(fd) || !number(msg, "backup", INT64_MAX, &job.backup.id) || !job.backup.id ||
-	    !number(msg, "since", INT64_MAX, &job.backup.since) || !number(msg, "mbps", VMM_LIMIT_MBPS_MAX, &mbps)) {
-		cl_ctl_reply_error(c->server, req, EINVAL,
-				   "backup needs \"backup\" (a number above 0) and the descriptor of a connected Unix stream; "
-				   "\"since\" and \"mbps\" (up to %u) are numbers", VMM_LIMIT_MBPS_MAX);
-		return;
-	}
-	if (vmm_state_get(c->vm) != VMM_RUNNING) {
-		refuse_state(c, req, "backup", "running");
-		return;
-	}
-	if (refuse_no_space(c, req, "backup"))
-		return;
-	job.backup.mbps = (uint32_t)mbps;
-	job.fd = cl_steal_fd(&fd);
-	job_request(c, req, &job);
-}
-
 static void do_transfer(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
 {
 	CL_CLEANUP_CLOSE int fd = cl_ctl_fd_take(c->server, req);
@@ -470,7 +446,7 @@ static void do_transfer(struct vmm_control *c, struct cl_ctl_request req, const 
 		job.send = (struct vmm_send_params){ .downtime_us = downtime_ms * 1000, .intact = true };
 		job.memory_only = json_is_true(json_object_get(msg, "memory_only"));
 		job.overlays = json_is_true(json_object_get(msg, "overlays"));
-		job.backup.mbps = (uint32_t)mbps;
+		job.transfer_mbps = (uint32_t)mbps;
 		job.fd = cl_steal_fd(&fd);
 		job_request(c, req, &job);
 	}
@@ -690,7 +666,6 @@ static const struct {
 	{ "disk-grow", .run = do_disk_grow },
 	{ "checkpoint", .run = do_checkpoint },
 	{ "merge", .run = vmm_do_merge },
-	{ "backup", .run = do_backup },
 	{ "transfer", .run = do_transfer },
 	{ "track", .call = vmm_call_track },
 	{ "feed", .run = vmm_do_feed },

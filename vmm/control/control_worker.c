@@ -35,7 +35,7 @@ enum job_kind vmm_job_running(struct vmm_control *c)
 
 static bool gives_way(enum job_kind kind)
 {
-	return kind == JOB_BACKUP || kind == JOB_TRANSFER || kind == JOB_MERGE;
+	return kind == JOB_TRANSFER || kind == JOB_MERGE;
 }
 
 enum job_kind vmm_job_in_the_way(struct vmm_control *c)
@@ -58,7 +58,7 @@ const char *vmm_job_name(enum job_kind kind)
 					     "a disk resize", "a reboot",
 					     "reading memory from the paging file",
 					     "a device hotplug", "a device removal", "a checkpoint", "a disk move",
-					     "a backup", "a hand-over", "a take-over", "a checkpoint merge",
+					     "a hand-over", "a take-over", "a checkpoint merge",
 					     "a move to another cluster", "closing the disks", "a hardware change" };
 
 	return names[kind];

@@ -15,7 +15,6 @@ static void release(struct vmm_blk_req *req)
 
 void vmm_blk_written(struct vmm_blk *blk, const struct vmm_disk_req *disk_req)
 {
-	vmm_changes_mark(&blk->changes, disk_req->offset_bytes, disk_req->len_bytes);
 	if (blk->disk->watch)
 		blk->disk->watch->changed(blk->disk->watch, disk_req->offset_bytes, disk_req->len_bytes);
 }
@@ -161,11 +160,11 @@ void vmm_blk_save(struct vmm_virtio *vd, struct cl_writer *w)
 	}
 	cl_write_u64(w, blk->size_told);
 	/* Without this field the block size is 512: older vmms neither write nor expect it. */
-	if (blk->block_bytes != VMM_BLK_SECTOR || blk->changes.since)
+	if (blk->block_bytes != VMM_BLK_SECTOR)
 		cl_write_u32(w, blk->block_bytes);
-	if (blk->changes.since)
-		vmm_changes_save(&blk->changes, w);
 }
+
+#define OLD_MAP_BYTES (8u + 8u + 32768u) /* the ID of a backup, the size of the disk, a bitmap */
 
 static bool block_ok(uint32_t block_bytes)
 {
@@ -190,9 +189,9 @@ int vmm_blk_restore(struct vmm_virtio *vd, struct cl_reader *r)
 	blk->block_promised = blk->size_promised ? VMM_BLK_SECTOR : 0; /* 0: no guest has seen it */
 	if (cl_reader_left(r))
 		blk->block_promised = cl_read_u32(r);
-	/* A reboot loads the state of before the first backup: what is tracked stays. */
+	/* A vmm up to level 9 appends its own map for `vm backup`.  No backup continues from that map. */
 	if (cl_reader_left(r))
-		vmm_changes_restore(&blk->changes, r);
+		(void)cl_read_ref(r, OLD_MAP_BYTES);
 	/* An empty bay has no driver: nobody could have begun one. */
 	if (blk->disk->empty && (vd->status || blk->size_promised))
 		return -EBADMSG;
@@ -232,7 +231,6 @@ void vmm_blk_disk_changed(struct vmm_blk *blk)
 	blk->size_told = blk->size_promised = 0;
 	blk->block_promised = 0;
 	blk->resized = blk->wants_idle = false;
-	blk->changes.since = 0;
 	(void)vmm_blk_size_set(blk, blk->disk->size_bytes, vmm_disk_sector_bytes(blk->disk));
 }
 

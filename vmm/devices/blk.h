@@ -12,7 +12,6 @@
 
 #include "common/cl_reservation.h"
 #include "vmm/devices/virtio.h"
-#include "vmm/disks/changes.h"
 #include "vmm/disks/disk.h"
 #include "vmm/layout.h"
 
@@ -74,7 +73,6 @@ struct vmm_blk {
 	bool geometry, emulates_512; /* see vmm_blk_geometry_set() */
 	uint8_t pad[VMM_BLK_BLOCK_MAX / 2]; /* ... for the half of a disk's block that is not asked for */
 	struct vmm_blk_req reqs[VMM_BLK_QUEUE_SIZE];
-	struct vmm_changes changes;
 };
 
 /* disk has its size and alignment; it may be closed until the VM runs. */

@@ -27,7 +27,7 @@ void vmm_blk_setup(struct vmm_blk *blk, const struct vmm_host *host, const char 
 /* The request's data: len_bytes of the chain's in or out part, after skip_bytes.  They are there. */
 void vmm_blk_data(struct vmm_blk_req *req, bool in, uint64_t skip_bytes, uint64_t len_bytes);
 
-/* Tells backups and copies that a request other than a read has ended. */
+/* Tells a copier that a request other than a read has ended. */
 void vmm_blk_written(struct vmm_blk *blk, const struct vmm_disk_req *disk_req);
 
 /* For struct vmm_virtio_ops. */

@@ -14,7 +14,6 @@
 #ifndef VMM_DISK_COPIER_H
 #define VMM_DISK_COPIER_H
 
-#include "vmm/disks/changes.h"
 #include "vmm/disks/disk.h"
 
 #define VMM_COPIER_PIECE_BYTES (512u << 10) /* at least VMM_BLOCK_MAX_BYTES */
@@ -55,10 +54,10 @@ void vmm_copier_convert(struct vmm_copier *c, struct vmm_disk *to, uint32_t mbps
 /* Changes the limit of a move, a conversion or a merge. */
 void vmm_copier_limit(struct vmm_copier *c, uint32_t mbps);
 /*
- * The same without another disk: the caller takes the pieces.  only: these blocks instead of all; or NULL.  wake_fd, an eventfd, is
+ * The same without another disk: the caller takes the pieces.  wake_fd, an eventfd, is
  * written to when there is a piece, and when it is SAME.  It stays COPYING until vmm_copier_finish(), so that several disks end together.
  */
-int vmm_copier_offer(struct vmm_copier *c, const struct vmm_changes *only, int wake_fd, uint32_t mbps);
+int vmm_copier_offer(struct vmm_copier *c, int wake_fd, uint32_t mbps);
 /* The same for the file of an image, which may grow.  Its tables are complete only if the machine is paused at the end. */
 int vmm_copier_offer_file(struct vmm_copier *c, int wake_fd, uint32_t mbps);
 /* A range and its bytes, borrowed until vmm_copier_piece_done() or the end; NULL: none yet.  Without iov it is zeros, of any length. */

@@ -218,11 +218,10 @@ static struct vmm_offer *offer_new(uint64_t size_bytes)
 	return NULL;
 }
 
-static int begin(struct vmm_copier *c, const struct vmm_changes *only, int wake_fd, uint32_t mbps,
-		 bool of_file)
+static int begin(struct vmm_copier *c, int wake_fd, uint32_t mbps, bool of_file)
 {
 	struct vmm_disk *disk = c->vm->disks[c->disk];
-	uint64_t offset, len, size_bytes;
+	uint64_t size_bytes;
 	struct vmm_offer *o;
 
 	pthread_mutex_lock(&c->vm->dev_lock);
@@ -231,16 +230,13 @@ static int begin(struct vmm_copier *c, const struct vmm_changes *only, int wake_
 	o = offer_new(size_bytes);
 	if (!o)
 		return -ENOMEM;
-	if (!only)
-		vmm_blocks_mark(&o->blocks, 0, size_bytes);
+	vmm_blocks_mark(&o->blocks, 0, size_bytes);
 	pthread_mutex_lock(&c->vm->dev_lock);
 	if (of_file && vmm_disk_file_bytes(disk) < size_bytes) { /* compacted meanwhile */
 		pthread_mutex_unlock(&c->vm->dev_lock);
 		vmm_offer_free(o);
-		return begin(c, only, wake_fd, mbps, of_file);
+		return begin(c, wake_fd, mbps, of_file);
 	}
-	for (uint32_t at = 0; only && vmm_changes_next(only, &at, &offset, &len);)
-		vmm_blocks_mark(&o->blocks, offset, len);
 	o->copier = c;
 	o->from = of_file ? disk->file : disk;
 	o->wake_fd = wake_fd;
@@ -261,15 +257,14 @@ static int begin(struct vmm_copier *c, const struct vmm_changes *only, int wake_
 	return 0;
 }
 
-int vmm_copier_offer(struct vmm_copier *c, const struct vmm_changes *only, int wake_fd,
-		     uint32_t mbps)
+int vmm_copier_offer(struct vmm_copier *c, int wake_fd, uint32_t mbps)
 {
-	return begin(c, only, wake_fd, mbps, false);
+	return begin(c, wake_fd, mbps, false);
 }
 
 int vmm_copier_offer_file(struct vmm_copier *c, int wake_fd, uint32_t mbps)
 {
-	return begin(c, NULL, wake_fd, mbps, true);
+	return begin(c, wake_fd, mbps, true);
 }
 
 struct vmm_disk_req *vmm_copier_piece(struct vmm_copier *c)

@@ -731,40 +731,36 @@ class Test:
         volume.permit(a, "a.img", "b.img")
 
     @staticmethod
-    def backup_begin(vm, backup, since):
-        """The stream, and for each disk whether only its changes come."""
+    def stream(vm, verb, **members):
+        """The verb's stream, and its result."""
         ours, theirs = socket.socketpair()
         ours.settimeout(WAIT)
         with theirs:
-            disks = vm.control.call("backup", fd=os.dup(theirs.fileno()), backup=backup, since=since)["disks"]
-        return ours, [disk["incremental"] for disk in disks]
-
-    def backup(self, vm, backup, since):
-        """Whether it was incremental, and {(disk, offset): bytes} of what was sent."""
-        line, incremental = self.backup_begin(vm, backup, since)
-        sent = {}
-        with line, line.makefile("rb") as stream:
-            while True:
-                kind, disk, length, offset, _ = struct.unpack("<BBIQQ", stream.read(22))
-                if kind in (1, 2):
-                    sent[disk, offset] = stream.read(length) if kind == 1 else bytes(length)
-                elif kind == 3:
-                    line.sendall(b"F")
-                else:
-                    need(kind == 4, f"the backup ends: {stream.read()}")
-                    return incremental, sent
+            return ours, vm.control.call(verb, fd=os.dup(theirs.fileno()), **members)
 
     def backups(self, a, volume):
-        incremental, sent = self.backup(a, 1, 99)
-        with open(volume.file("b.img"), "rb") as f:
-            need(incremental == [False] * 2 and b"".join(sent[at] for at in sorted(sent) if at[0] == 1) == f.read(), "a full backup")
-        need(self.backup(a, 2, 1) == ([True] * 2, {}), "nothing has changed since")
-        line, _ = self.backup_begin(a, 3, 0)
-        with line:
-            self.refused("EBUSY", "a second backup", lambda: self.backup_begin(a, 4, 0))
-            a.control.call("pause")
-            need(a.state() == "paused", "one whose reader reads nothing gives way")
-            a.control.call("resume")
+        """By the feed, with a change map in memory."""
+        read, changes, cut = 2, 3, 4
+
+        def ask(kind, disk=0, length=0):
+            line.sendall(struct.pack("<IHHIIQQ", 0, kind, 0, disk, 0, 0, length))
+            _, answered, _, _, size, offset, _ = struct.unpack("<IHHIIQQ", answers.read(32))
+            need(answered == kind, f"the feed answers request {kind} with {answered}")
+            return offset, answers.read(size)
+
+        a.control.call("track", seq=1, keys=[1, 2])
+        line, feed = self.stream(a, "feed", keys=[1, 2])
+        need(feed["covered"] and not feed["stored"], f"the map is in memory: {feed}")
+        with line, line.makefile("rb") as answers, open(volume.file("b.img"), "rb") as f:
+            epoch, _ = ask(cut)
+            need((ask(read, 2, 1 << 20)[1] or bytes(1 << 20)) == f.read(), "a full backup")
+            need([ask(changes, key, epoch) for key in (1, 2)] == [(3 << 20, b""), (1 << 20, b"")], "nothing has changed since")
+            line.sendall(struct.pack("<IHHIIQQ", 0, read, 0, 1, 0, 0, 1 << 20) * 16)
+            with self.stream(a, "transfer", generation=1)[0]:
+                self.refused("EBUSY", "a second transfer", lambda: self.stream(a, "transfer", generation=1))
+                a.control.call("pause")
+                need(a.state() == "paused", "a backup and a transfer whose readers read nothing give way")
+                a.control.call("resume")
 
     def csvd_away(self):
         """csvd is started anew just when a VM needs it: nothing fails, the VM waits and says for what. Its disks grow meanwhile."""
@@ -798,7 +794,9 @@ class Test:
             a.control.call("migrate-finish", outcome="committed")
             b.goes_on("with its disks")
             need(sizes(b) == [3 << 20, 2 << 20], f"as large as they are now: {sizes(b)}")
-            need(self.backup(b, 5, 2)[0] == [True, False], "changes are still tracked, but not those of a disk that has grown")
+            line, feed = self.stream(b, "feed", keys=[1, 2])
+            line.close()
+            need(not feed["covered"], "a change map in memory does not migrate")
             need(a.ended() == 0, "the source has ended")
             b.control.call("quit")
             need(b.ended() == 0, "it ends")

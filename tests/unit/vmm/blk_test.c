@@ -409,72 +409,75 @@ static void test_gate(void)
 	CU_ASSERT_EQUAL(guest_ram[STATUS], 0);
 }
 
-static unsigned changed_ranges(void)
-{
-	uint64_t offset, len;
-	unsigned n = 0;
+static unsigned n_tracked, n_watched;
 
-	for (uint32_t at = 0; vmm_changes_next(&blk.changes, &at, &offset, &len);)
-		n++;
-	return n;
+static int on_tracked(void *arg, struct vmm_disk *to, struct vmm_disk_req *req)
+{
+	n_tracked++;
+	return to->ops->submit(to, req);
 }
 
-static void state_load(const struct cl_writer *w)
+static void on_watched(struct vmm_disk_watch *watch, uint64_t offset_bytes, uint64_t len_bytes)
+{
+	n_watched++;
+}
+
+/* The change map and a copier learn of each write, because a write that failed may have changed the disk too. */
+static void test_changes(void)
+{
+	struct vmm_disk_watch watch = { .changed = on_watched };
+	const struct vmm_host *plain;
+	struct vmm_host tracking;
+
+	fresh(F_FLUSH);
+	plain = blk.virtio.dev.host;
+	tracking = *plain;
+	tracking.disk_write = on_tracked;
+	blk.virtio.dev.host = &tracking;
+	blk.disk->watch = &watch;
+	request(0, 3, 512);
+	answer(0);
+	CU_ASSERT(n_tracked == 0 && n_watched == 0);
+	request(1, 3, 512);
+	answer(-EIO);
+	CU_ASSERT(n_tracked == 1 && n_watched == 1);
+	blk.disk->watch = NULL;
+	blk.virtio.dev.host = plain;
+}
+
+static bool state_loads(const uint8_t *state, size_t len_bytes)
 {
 	struct cl_reader r;
 
-	cl_reader_init(&r, w->data, w->pos);
-	CU_ASSERT_EQUAL(blk.virtio.dev.ops->restore(&blk.virtio.dev, &r), 0);
-	CU_ASSERT_EQUAL(cl_reader_done(&r), 0);
+	fresh(F_FLUSH);
+	cl_reader_init(&r, state, len_bytes);
+	return blk.virtio.dev.ops->restore(&blk.virtio.dev, &r) == 0 && cl_reader_done(&r) == 0;
 }
 
-/* A write that failed may have changed the disk, too.  What is tracked outlives a move and a reboot, but not its disk. */
-static void test_changes(void)
+/* As a release saves a disk after `vm backup`.  The map is not passed on, since it would lack the later writes. */
+static void test_map_of_a_release(void)
 {
-	static uint8_t bytes[2][VMM_DEV_STATE_MAX];
-	struct cl_writer at_boot, moved_state;
+	static uint8_t state[VMM_DEV_STATE_MAX], bitmap[32768] = { 1 };
+	struct cl_writer w;
+	size_t plain_bytes;
 
 	fresh(F_FLUSH);
-	cl_writer_init(&at_boot, bytes[0], sizeof(bytes[0]));
-	blk.virtio.dev.ops->save(&blk.virtio.dev, &at_boot);
-	CU_ASSERT_FALSE(vmm_changes_known(&blk.changes, 0, 0));
-	vmm_changes_begin(&blk.changes, 7, DISK_BYTES);
-	request(0, 3, 512);
-	answer(0);
-	CU_ASSERT_EQUAL(changed_ranges(), 0);
-	request(1, 3, 512);
-	answer(-EIO);
-	CU_ASSERT_EQUAL(changed_ranges(), 1);
-	cl_writer_init(&moved_state, bytes[1], sizeof(bytes[1]));
-	blk.virtio.dev.ops->save(&blk.virtio.dev, &moved_state);
-	memset(&blk.changes, 0, sizeof(blk.changes));
-	fresh(F_FLUSH);
-	state_load(&moved_state);
-	state_load(&at_boot);
-	CU_ASSERT_EQUAL(changed_ranges(), 1);
-	CU_ASSERT_TRUE(vmm_changes_known(&blk.changes, 7, DISK_BYTES));
-	CU_ASSERT_FALSE(vmm_changes_known(&blk.changes, 8, DISK_BYTES));
-	CU_ASSERT_FALSE(vmm_changes_known(&blk.changes, 7, 2 * DISK_BYTES));
-	vmm_blk_disk_changed(&blk);
-	CU_ASSERT_FALSE(vmm_changes_known(&blk.changes, 7, DISK_BYTES));
+	cl_writer_init(&w, state, sizeof(state));
+	blk.virtio.dev.ops->save(&blk.virtio.dev, &w);
+	plain_bytes = w.pos;
+	cl_write_u32(&w, 512);
+	cl_write_u64(&w, 7);
+	cl_write_u64(&w, DISK_BYTES);
+	cl_write_bytes(&w, bitmap, sizeof(bitmap));
+	CU_ASSERT_FALSE(state_loads(state, w.pos - 1));
+	CU_ASSERT_FALSE(state_loads(state, w.pos + 1));
+	CU_ASSERT_TRUE(state_loads(state, w.pos));
+	cl_writer_init(&w, state, sizeof(state));
+	blk.virtio.dev.ops->save(&blk.virtio.dev, &w);
+	CU_ASSERT_EQUAL(w.pos, plain_bytes);
 }
 
-static void test_changes_of_a_large_disk(void)
-{
-	const uint64_t size = (1ull << 40) + 512;
-	uint64_t offset, len;
-	uint32_t at = 0;
-
-	vmm_changes_begin(&blk.changes, 1, size);
-	vmm_changes_mark(&blk.changes, size - 512, UINT64_MAX);
-	vmm_changes_mark(&blk.changes, size, 512);
-	CU_ASSERT_EQUAL(changed_ranges(), 1);
-	CU_ASSERT_TRUE(vmm_changes_next(&blk.changes, &at, &offset, &len));
-	CU_ASSERT_EQUAL(offset, 1ull << 40);
-	CU_ASSERT_EQUAL(len, 8u << 20);
-}
-
-UNIT_MAIN("blk", { "changes", test_changes }, { "changes of a large disk", test_changes_of_a_large_disk },
+UNIT_MAIN("blk", { "changes", test_changes }, { "the change map of a release", test_map_of_a_release },
 	  { "discard and zero", test_ranges }, { "limits", test_gate }, { "read, write, flush", test_read_write },
 	  { "writes are stable without FLUSH", test_write_through },
 	  { "the device id names the generation", test_device_id },

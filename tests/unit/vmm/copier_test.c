@@ -62,7 +62,6 @@ static void on_done(struct vmm_disk_req *req, int res)
 	struct slot *s = (struct slot *)req;
 
 	CU_ASSERT_EQUAL(res, 0);
-	vmm_changes_mark(&blk.changes, req->offset_bytes, req->len_bytes);
 	if (blk.disk->watch)
 		blk.disk->watch->changed(blk.disk->watch, req->offset_bytes, req->len_bytes);
 	s->busy = false;
@@ -224,35 +223,34 @@ static void pieces_take(uint8_t *copy)
 	}
 }
 
-/* All of it, then twice what has changed: each time the reader has the disk as it is while the guest waits. */
+/* With a busy guest, an idle one, and a busy one again: each time the reader has the disk as it is while the guest waits. */
 static void is_offered_to_a_reader(void)
 {
 	uint8_t *copy = malloc(DISK_BYTES);
 	int wake_fd = eventfd(0, EFD_NONBLOCK);
 
-	memset(copy, 0xee, DISK_BYTES);
-	for (unsigned backup = 1; backup <= 3; backup++) {
-		CU_ASSERT_EQUAL(vmm_copier_offer(copier, backup > 1 ? &blk.changes : NULL, wake_fd, 0), 0);
+	for (unsigned round = 1; round <= 3; round++) {
+		memset(copy, 0xee, DISK_BYTES);
+		CU_ASSERT_EQUAL(vmm_copier_offer(copier, wake_fd, 0), 0);
 		for (; !look().near; pieces_take(copy))
-			if (backup != 2)
+			if (round != 2)
 				guest_writes();
-		for (n_writes = 0; backup != 2 && n_writes < 50; pieces_take(copy))
+		for (n_writes = 0; round != 2 && n_writes < 50; pieces_take(copy))
 			guest_writes();
 		CU_ASSERT_EQUAL(look().state, VMM_COPIER_COPYING);
 		vmm_copier_finish(copier);
 		for (; look().state != VMM_COPIER_SAME; pieces_take(copy))
-			if (backup != 2)
+			if (round != 2)
 				guest_writes();
 		CU_ASSERT_EQUAL(memcmp(copy, shadow, DISK_BYTES), 0);
-		CU_ASSERT(backup != 2 || look().copied_bytes < DISK_BYTES / 2);
-		vmm_changes_begin(&blk.changes, backup, DISK_BYTES);
+		CU_ASSERT(round != 2 || look().copied_bytes == DISK_BYTES);
 		CU_ASSERT_PTR_NULL(vmm_copier_end(copier, false));
 		for (n_writes = 0; n_writes < 10;)
 			guest_writes();
 		guest_rests();
 	}
 	/* A reader that takes nothing does not keep it from ending. */
-	CU_ASSERT_EQUAL(vmm_copier_offer(copier, NULL, wake_fd, 0), 0);
+	CU_ASSERT_EQUAL(vmm_copier_offer(copier, wake_fd, 0), 0);
 	while (!vmm_copier_piece(copier))
 		guest_writes();
 	CU_ASSERT_PTR_NULL(vmm_copier_end(copier, false));

@@ -192,6 +192,22 @@ static void growth_changes_nothing(void)
 	assert(changed(1, 0, disk.size_bytes) == (uint64_t)CL_TRACK_BLOCKS << map.header.shift);
 }
 
+static uint64_t last_sector(void)
+{
+	return disk.size_bytes - 512;
+}
+
+/* The last block is incomplete. Another disk in the same slot has no history. */
+static void end_of_a_disk(void)
+{
+	begin(TIB + 512);
+	run(1, 1, last_sector, 512);
+	run(700, 0, last_sector, 0);
+	assert(changed(1, 0, TIB) == 0 && changed(1, TIB, disk.size_bytes) == 512);
+	vmm_map_forget(&map, 0);
+	assert(!vmm_map_covers(&map, 0, keys[0]) && changed(1, 0, TIB) == TIB);
+}
+
 static void reopen(void)
 {
 	vmm_map_free(&map);
@@ -238,6 +254,7 @@ int main(void)
 	expect("idle", run(60, 0, anywhere, 0), 0, 0);
 	history_survives_resizing();
 	growth_changes_nothing();
+	end_of_a_disk();
 	epochs_end();
 	vmm_map_free(&map);
 	return 0;
