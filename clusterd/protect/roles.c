@@ -53,7 +53,6 @@ static void maps_keep(struct cd *cd)
 		if (vm->track_seq && cd_protect_runner(st, vm) == cd->self->id &&
 		    (core_track_stranded(vm) || !is_tracked(st, vm)))
 			cd_worker_ensure(cd, "track", vm->config.name, "");
-	cd_change_maps_sweep(cd);
 }
 
 void cd_protect_roles_keep(struct cd *cd)
@@ -76,8 +75,9 @@ void cd_protect_roles_keep(struct cd *cd)
 	}
 	if (cd_protect_runner(st, NULL) == cd->self->id)
 		cd_exports_keep(cd);
+	maps_keep(cd);
 	if (now_ms >= roles.maps_ms) {
 		roles.maps_ms = now_ms + MAPS_MS;
-		maps_keep(cd);
+		cd_change_maps_sweep(cd);
 	}
 }
