@@ -31,6 +31,7 @@ include images/Makefile.inc
 include vmm/Makefile.inc
 include clusterd/Makefile.inc
 include protect/Makefile.inc
+include protect/once/Makefile.inc
 include resources/Makefile.inc
 include console/Makefile.inc
 include conf/Makefile.inc

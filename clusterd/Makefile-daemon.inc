@@ -141,11 +141,11 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/luns.c %D%/ctl/report.c %D%/ctl/validate.c %D%/ctl/validate_with.c \
 	%D%/ctl/backup.c %D%/ctl/balance.c %D%/ctl/call.c %D%/ctl/display.c %D%/ctl/fence.c %D%/ctl/here.c %D%/ctl/notify.c %D%/ctl/quiet.c %D%/ctl/resource.c %D%/ctl/restore_resources.c %D%/ctl/scrape.c \
 	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c %D%/ctl/vm_keys.c %D%/ctl/vm_nmi.c \
-	%D%/ctl/image_nbd.h %D%/ctl/image_nbd.c %D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vm_backup_folder.c %D%/ctl/vmm_stream.c %D%/ctl/volume_locks.c \
+	%D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vmm_stream.c %D%/ctl/volume_locks.c \
 	%D%/ctl/import.h %D%/ctl/import_chain.c %D%/ctl/import_disks.c %D%/ctl/import_helper.c %D%/ctl/import_machine.c %D%/ctl/import_nics.c %D%/ctl/import_platform.c \
 	%D%/ctl/import_drivers.c %D%/ctl/import_plan.c \
 	%D%/ctl/vm_export.h %D%/ctl/vm_export_disk.c \
 	%D%/ctl/transfer.h %D%/ctl/transfer_line.c %D%/ctl/transfer_receive.c %D%/ctl/transfer_send.c \
 	%D%/ctl/ovf.h %D%/ctl/ovf.c %D%/ctl/convert.c %D%/ctl/vm_export.c %D%/ctl/vm_import.c %D%/ctl/vm_seed.c
-clusterd_ctl_clusterctl_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(JANSSON_CFLAGS) $(NBD_CFLAGS)
+clusterd_ctl_clusterctl_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_ctl_clusterctl_LDADD = libclusterctl.a libclusterd_io.a libclusterd_core.a $(COMMON_LIBS) $(QB_LIBS) $(SECCOMP_LIBS)

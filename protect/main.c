@@ -4,6 +4,7 @@
 
 #include "protect/export/export.h"
 #include "protect/backup/backup.h"
+#include "protect/once/once.h"
 #include "protect/sites/sites.h"
 #include "protect/sites/sender.h"
 
@@ -73,6 +74,8 @@ int main(int argc, char **argv)
 		pr_replica_leftovers_erase(argv[2]);
 		return service_end(role, pr_send(argv[2], argv[3]));
 	}
+	if (!strcmp(role, "once"))
+		return pr_once_run(argv[2], argv[3]);
 	if (!strcmp(role, "track"))
 		return service_end(role, pr_tracking_tidy(argv[2]));
 	if (!strcmp(role, "prepare"))

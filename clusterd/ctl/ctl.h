@@ -25,7 +25,6 @@ enum ctl_exit {
 
 #define CTL_DISKS_MAX 128u
 #define CTL_NETS_MAX  32u
-#define CTL_CHAIN_MAX 64 /* backups that stand on each other */
 #define CTL_NETDEF_TAGS 32u
 #define CTL_TAGS_MAX 32u
 #define CTL_PARAMETERS_MAX 64u

@@ -29,6 +29,7 @@ static const struct outcome {
 	{ "vm-set", "changed", false },
 	{ "vm-start", "started", false },
 	{ "vm-stop", "stopped", false },
+	{ "vm-untrack", "is now tracked only for its backup jobs and replicas", false },
 	{ "vm-migrate", "migrated", false },
 	{ "node-pause", "paused", false },
 	{ "node-resume", "resumed", false },

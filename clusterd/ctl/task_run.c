@@ -12,6 +12,7 @@
 
 #include "clusterd/core/vm/settings/field.h"
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/vm_backup.h"
 #include "clusterd/system/paths.h"
 #include "clusterd/tasks/confine.h"
 #include "clusterd/tasks/location.h"
@@ -276,15 +277,15 @@ int ctl_task_run(struct ctl *ctl, const json_t *request)
 	if (strcmp(verb, "vm-import") == 0)
 		return import_run(ctl, request);
 	rc = locate(ctl, ctl_text(request, "to"), &to);
-	confinement.writable[0] = to.parent;
-	confinement.vmm = strcmp(verb, "vm-backup") == 0 ? ctl_text(request, "name") : NULL;
-	if (rc == CTL_OK)
-		rc = confine(ctl, &confinement);
 	if (rc != CTL_OK)
 		return rc;
 	ctl->argc = 2;
 	ctl->argv[0] = ctl_text(request, "name");
 	ctl->argv[1] = to.path;
 	ctl->full = json_is_true(json_object_get(request, "full"));
-	return strcmp(verb, "vm-export") == 0 ? ctl_vm_export(ctl) : ctl_vm_backup(ctl);
+	if (strcmp(verb, "vm-backup") == 0)
+		return ctl_vm_backup_confined(ctl, to.parent);
+	confinement.writable[0] = to.parent;
+	rc = confine(ctl, &confinement);
+	return rc == CTL_OK ? ctl_vm_export(ctl) : rc;
 }

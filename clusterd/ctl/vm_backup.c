@@ -1,361 +1,298 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * `vm backup`: the disks of a VM that runs here, at one moment, to a folder or to NBD exports (docs/design/disks.md#backup).
- * Nothing in the cluster changes.  The vmm may be its guest's: whatever it says is checked, and reaches only this backup's images.
+ * `vm backup`: checks the command line, lets protect-worker copy the disks, writes the OVF file and
+ * shows the result. protect/once/once.c describes the messages between the two programs.
  */
 #include "clusterd/ctl/vm_backup.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#include "clusterd/ctl/image_nbd.h"
 #include "clusterd/ctl/ovf.h"
 #include "clusterd/ctl/parse.h"
 #include "clusterd/ctl/table.h"
-#include "common/cl_backup.h"
-#include "common/cl_cleanup.h"
-#include "common/cl_ctl.h"
+#include "clusterd/ctl/transfer.h"
+#include "clusterd/system/paths.h"
+#include "clusterd/tasks/confine.h"
 #include "common/cl_progress.h"
 
-#define ASK_MS	       60000
-#define FREEZE_MS      60000
-#define PROGRESS_MS    200
-#define DISK_BYTES_MAX (64ull << 40)
-#define NUMBER_MAX     (CORE_DISK_SLOTS + 1)
-#define ID_MASK	       ((1ull << 52) - 1) /* so that any reader of JSON keeps it */
-#define DISK_TOKEN     "{disk}"
+#define ID_MAX ((1ull << 52) - 1) /* so that any reader of JSON keeps it */
 
 struct run {
-	struct ctl_backup b;
+	struct ctl *ctl;
 	const char *name;
-	const char *uri; /* NULL: to a folder */
-	int fd;
-	struct ctl_image *images[CTL_DISKS_MAX];
-	uint64_t sizes[CTL_DISKS_MAX];
-	uint64_t data_ends[CTL_DISKS_MAX]; /* a new file without a backing file has only zeros from here on */
-	uint64_t taken_bytes;
-	bool ready, frozen;
-	char agent_error[256];
-	uint8_t data[CL_BACKUP_DATA_MAX];
+	const char *writable; /* NULL: in the foreground */
+	json_t *vm;	      /* as `status` shows it; borrowed */
+	bool to_nbd;
+	uint64_t since;
+	uint32_t mbps;
+	char description[PATH_MAX]; /* the OVF file */
 };
 
-static volatile sig_atomic_t interrupted;
+static volatile sig_atomic_t interrupted, line = -1; /* the socket to the worker */
 
 static void on_signal(int number)
 {
 	interrupted = 1;
+	(void)shutdown(line, SHUT_WR);
 }
 
-/* text may be the vmm's. */
 static int fail(const struct run *run, const char *code, const char *text)
 {
-	char clean[512];
-
-	ctl_clean_text(clean, sizeof(clean), text);
-	ctl_progress_end(run->b.ctl);
-	return ctl_error(run->b.ctl, CTL_FAILED, code, "VM %s: no backup: %s", run->name, clean);
+	return ctl_error(run->ctl, CTL_FAILED, code, "VM %s: no backup: %s", run->name, text);
 }
 
-static int image_fail(const struct run *run, unsigned disk)
+/* Returns the process, or -1 with errno. */
+static pid_t worker_start(const struct run *run)
 {
-	char text[800];
+	char program[CD_PATH_MAX];
+	int pair[2];
+	pid_t pid;
 
-	snprintf(text, sizeof(text), "%.300s: %s", run->b.disks[disk].place, ctl_image_error());
-	return fail(run, "EIO", text);
-}
-
-/* ---- the beginning -------------------------------------------------------------------------- */
-
-static bool disks_take(struct run *run, const json_t *disks)
-{
-	struct ctl_backup *b = &run->b;
-	json_int_t before = -1;
-	const json_t *disk;
-	size_t i;
-
-	if (json_array_size(disks) > CTL_DISKS_MAX)
-		return false;
-	json_array_foreach(disks, i, disk) {
-		json_int_t index = ctl_number(disk, "disk"), size = ctl_number(disk, "size");
-		bool incremental = json_is_true(json_object_get(disk, "incremental"));
-
-		if (index <= before || index >= NUMBER_MAX || size <= 0 || (uint64_t)size > DISK_BYTES_MAX || (incremental && !b->since))
-			return false;
-		before = index;
-		run->sizes[i] = (uint64_t)size;
-		b->disks[b->n_disks++] = (struct ctl_backup_disk){ (unsigned)index + 1, (uint64_t)size, incremental, "" };
+	cd_path_program(program, sizeof(program), "protect-worker");
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
+		return -1;
+	pid = fork();
+	if (pid == 0) {
+		if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && dup2(pair[1], STDIN_FILENO) == 0)
+			execl(program, program, "once", run->name, run->ctl->argv[1], NULL);
+		perror(program);
+		_exit(CTL_FAILED);
 	}
-	/* A disk added since the status was read could be taken for the UEFI variables. */
-	return b->n_disks && (!ctl_ovf_source(b->vm, 0) || (ctl_ovf_source(b->vm, b->n_disks - 1) && !ctl_ovf_source(b->vm, b->n_disks)));
+	close(pair[1]);
+	line = pair[0];
+	return pid;
 }
 
-static int vmm_ask(struct run *run, uint32_t mbps)
+static json_t *options_json(const struct run *run)
 {
-	json_t *args = json_pack("{s:I s:I s:I}", "backup", (json_int_t)run->b.id, "since", (json_int_t)run->b.since, "mbps", (json_int_t)mbps);
-	struct timeval silence = { .tv_sec = run->b.ctl->timeout_s };
-	CL_CLEANUP_FREE char *error = NULL;
-	json_t *reply = NULL;
-	int fd = ctl_vmm_stream(run->name, "backup", args, &reply, &error);
-	bool ok;
+	const json_t *all = json_object_get(run->vm, "disks"), *disk;
+	json_t *disks = json_array();
 
-	if (fd == -EOPNOTSUPP)
-		return fail(run, "EOPNOTSUPP", "the vmm is from an older release; migrate or restart the VM to update the vmm");
-	if (fd < 0)
-		return fail(run, cl_errno_name(-fd), error ? error : strerror(-fd));
-	run->fd = fd;
-	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof(silence));
-	ok = disks_take(run, json_object_get(reply, "disks"));
-	json_decref(reply);
-	return ok ? CTL_OK : fail(run, "EBADMSG", "invalid disk list from the vmm");
+	for (size_t i = 0; (disk = json_array_get(all, i)); i++)
+		json_array_append_new(disks,
+				      json_pack("{s:s s:b}", "path", ctl_text(disk, "path"),
+						"included", ctl_ovf_includes(run->vm, disk)));
+	return json_pack("{s:s s:o s:b s:b s:I s:I s:I s:s}", "uuid", ctl_text(run->vm, "uuid"),
+			 "disks", disks, "nbd", run->to_nbd, "full", run->ctl->full, "since",
+			 (json_int_t)run->since, "mbps", (json_int_t)run->mbps, "timeout_s",
+			 (json_int_t)run->ctl->timeout_s, "writable",
+			 run->writable ? run->writable : "");
 }
 
-static int exports_name(struct run *run)
+static void progress_show(const struct run *run, const json_t *progress, long took_ms)
 {
-	const char *at = strstr(run->uri, DISK_TOKEN);
-
-	if (!at && run->b.n_disks > 1)
-		return fail(run, "EINVAL", "the VM has several disks: the URI needs " DISK_TOKEN " as a placeholder for the disk number");
-	for (struct ctl_backup_disk *d = run->b.disks; d < run->b.disks + run->b.n_disks; d++)
-		if (at)
-			snprintf(d->place, sizeof(d->place), "%.*s%u%s", (int)(at - run->uri), run->uri, d->number, at + strlen(DISK_TOKEN));
-		else
-			snprintf(d->place, sizeof(d->place), "%s", run->uri);
-	return CTL_OK;
-}
-
-static int images_open(struct run *run)
-{
-	int rc = run->uri ? exports_name(run) : ctl_backup_folder_images(&run->b);
-
-	for (unsigned i = 0; i < run->b.n_disks && rc == CTL_OK; i++) {
-		run->images[i] = ctl_image_open(run->b.disks[i].place, run->sizes[i]);
-		if (!run->images[i])
-			rc = image_fail(run, i);
-	}
-	return rc;
-}
-
-/* ---- the stream ----------------------------------------------------------------------------- */
-
-static int bytes_take(const struct run *run, uint8_t *out, size_t len_bytes)
-{
-	while (len_bytes) {
-		ssize_t n = interrupted ? -1 : read(run->fd, out, len_bytes);
-
-		if (interrupted)
-			return fail(run, "EINTR", "interrupted");
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0 && errno == EAGAIN)
-			return fail(run, "ETIMEDOUT", "the vmm stopped sending data (--timeout)");
-		if (n <= 0)
-			return fail(run, "EPIPE", "the vmm aborted the backup: the VM has moved or stopped, or the target is too slow");
-		out += n;
-		len_bytes -= (size_t)n;
-	}
-	return CTL_OK;
-}
-
-/* True: the guest's agent has frozen its file systems; or, of fsthaw, they were frozen until now. */
-static bool agent_ask(struct run *run, bool freeze)
-{
-	json_t *request = json_pack("{s:s s:s s:s}", "do", "vm-agent", "name", run->name, "action", freeze ? "fsfreeze" : "fsthaw");
-	json_t *reply;
-	bool done;
-
-	if (freeze)
-		json_object_set_new(request, "time_ms", json_integer(FREEZE_MS));
-	(void)ctl_ask(run->b.ctl, request, ASK_MS, &reply);
-	done = json_is_true(freeze ? json_object_get(reply, "ok") : json_object_get(json_object_get(reply, "guest"), "held"));
-	if (!done)
-		ctl_clean_text(run->agent_error, sizeof(run->agent_error),
-			       ctl_text(reply, "error")[0] ? ctl_text(reply, "error") : "the guest did not stay frozen");
-	json_decref(reply);
-	return done;
-}
-
-static int finish_ask(struct run *run)
-{
-	const char word = CL_BACKUP_FINISH;
-
-	if (run->ready)
-		return fail(run, "EBADMSG", "invalid data from the vmm");
-	run->ready = true;
-	run->frozen = json_is_true(json_object_get(json_object_get(run->b.vm, "policy"), "guest_agent")) && agent_ask(run, true);
-	/* If the vmm has gone, the stream says why. */
-	(void)send(run->fd, &word, 1, MSG_NOSIGNAL);
-	return CTL_OK;
-}
-
-static int record_take(struct run *run, const struct cl_backup_record *r)
-{
-	int rc = r->kind == CL_BACKUP_ZEROS ? CTL_OK : bytes_take(run, run->data, r->len_bytes);
-
-	if (rc != CTL_OK || r->kind == CL_BACKUP_END)
-		return rc;
-	if (r->kind == CL_BACKUP_READY)
-		return finish_ask(run);
-	if (r->kind == CL_BACKUP_ERROR) {
-		run->data[r->len_bytes] = '\0';
-		return fail(run, "ECANCELED", (const char *)run->data);
-	}
-	run->taken_bytes += r->len_bytes;
-	if (r->kind == CL_BACKUP_ZEROS && !run->uri && !run->b.disks[r->disk].incremental && r->offset_bytes >= run->data_ends[r->disk])
-		return CTL_OK;
-	if (r->kind == CL_BACKUP_DATA && r->offset_bytes + r->len_bytes > run->data_ends[r->disk])
-		run->data_ends[r->disk] = r->offset_bytes + r->len_bytes;
-	if (!ctl_image_write(run->images[r->disk], r->offset_bytes, r->kind == CL_BACKUP_DATA ? run->data : NULL, r->len_bytes))
-		return image_fail(run, r->disk);
-	return CTL_OK;
-}
-
-static void progress_show(const struct run *run, uint64_t left_bytes, long took_ms)
-{
-	double taken = (double)run->taken_bytes;
+	const double done = (double)ctl_number(progress, "bytes"),
+		     total = done + (double)ctl_number(progress, "left");
 	char text[CL_PROGRESS_MAX];
 
-	if (run->taken_bytes)
-		ctl_progress(run->b.ctl, "VM %s: backup, %.0f MiB of disk data, %s", run->name, taken / (1 << 20),
-			     cl_progress_text(text, taken, taken + (double)left_bytes, (uint64_t)took_ms));
+	ctl_progress(run->ctl, "VM %s: backup, %.0f MiB of disk data, %s", run->name,
+		     done / (1 << 20), cl_progress_text(text, done, total, (uint64_t)took_ms));
 }
 
-static int stream_take(struct run *run)
+/* Shows the worker's progress up to its next other message. The caller frees that in any case. */
+static int message_await(const struct run *run, json_t **ret_message)
 {
-	long began_ms = ctl_now_ms(), shown_ms = began_ms;
-	struct cl_backup_record record = { 0 };
-	uint8_t head[CL_BACKUP_HEAD_BYTES];
-	int rc = CTL_OK;
+	const long began_ms = ctl_now_ms();
+	char error[512];
 
-	while (rc == CTL_OK && record.kind != CL_BACKUP_END) {
-		rc = bytes_take(run, head, sizeof(head));
-		if (rc == CTL_OK && cl_backup_decode(head, run->sizes, run->b.n_disks, &record) < 0)
-			rc = fail(run, "EBADMSG", "invalid data from the vmm");
-		if (rc == CTL_OK)
-			rc = record_take(run, &record);
-		if (rc == CTL_OK && ctl_now_ms() - shown_ms > PROGRESS_MS) {
-			shown_ms = ctl_now_ms();
-			progress_show(run, record.left_bytes, shown_ms - began_ms);
-		}
+	while (ctl_transfer_hear(line, -1, ret_message) == 0 &&
+	       json_object_get(*ret_message, "left")) {
+		progress_show(run, *ret_message, ctl_now_ms() - began_ms);
+		json_decref(*ret_message);
 	}
-	run->frozen = run->frozen && agent_ask(run, false);
-	for (unsigned i = 0; i < run->b.n_disks && rc == CTL_OK; i++)
-		if (!ctl_image_flush(run->images[i]))
-			rc = image_fail(run, i);
-	ctl_progress_end(run->b.ctl);
-	return rc;
+	ctl_progress_end(run->ctl);
+	if (*ret_message && !json_object_get(*ret_message, "error"))
+		return CTL_OK;
+	if (interrupted)
+		return fail(run, "EINTR", "interrupted");
+	if (!*ret_message)
+		return fail(run, "EIO", "protect-worker has ended without a result");
+	ctl_clean_text(error, sizeof(error), ctl_text(*ret_message, "error"));
+	return ctl_error(run->ctl, CTL_FAILED, ctl_text(*ret_message, "code"), "%s", error);
 }
 
-/* ---- the command ---------------------------------------------------------------------------- */
-
-static int result_show(struct run *run)
+/* Also turns the names of the result's files into paths. */
+static int description_write(struct run *run, const json_t *result)
 {
-	struct ctl_backup *b = &run->b;
-	json_t *disks = json_array();
-	char size[24];
+	const json_t *copied = json_object_get(result, "disks");
+	struct ctl_ovf_disk disks[CTL_DISKS_MAX];
+	char directory[PATH_MAX], path[PATH_MAX + CTL_OVF_NAME_MAX];
+	unsigned n = 0;
+	int rc;
 
-	for (const struct ctl_backup_disk *d = b->disks; d < b->disks + b->n_disks; d++) {
-		json_array_append_new(disks, json_pack("{s:s s:I s:b}", "to", d->place, "size", (json_int_t)d->size_bytes, "incremental",
-						       d->incremental));
-		if (!b->ctl->json)
-			printf("%s: %s\n", d->place, d->incremental ? "changes since the last backup" : "the whole disk");
+	if (!realpath(run->ctl->argv[1], directory))
+		return ctl_error(run->ctl, CTL_FAILED, "EIO", "%.300s: %m", run->ctl->argv[1]);
+	for (json_t *disk; n < CTL_DISKS_MAX && (disk = json_array_get(copied, n)); n++) {
+		disks[n] =
+			(struct ctl_ovf_disk){ .format = CTL_OVF_QCOW2,
+					       .source = ctl_ovf_source(run->vm, n),
+					       .size_bytes = (uint64_t)ctl_number(disk, "size") };
+		snprintf(disks[n].file, sizeof(disks[n].file), "%s", ctl_text(disk, "to"));
+		snprintf(path, sizeof(path), "%s/%.127s", directory, disks[n].file);
+		json_object_set_new(disk, "to", json_string_nocheck(path));
 	}
-	if (b->ctl->json)
-		return ctl_json(json_pack("{s:b s:s* s:I s:s* s:I s:b s:o}", "ok", 1, "warning", run->agent_error[0] ? run->agent_error : NULL,
-					  "id", (json_int_t)b->id, "file", run->uri ? NULL : b->description,
-					  "bytes", (json_int_t)run->taken_bytes, "frozen", run->frozen, "disks", disks));
-	json_decref(disks);
-	ctl_ovf_left_out(b->vm);
-	ctl_size_text(run->taken_bytes, size, sizeof(size));
-	printf("%s were read; %s\n", size,
-	       run->frozen ? "the guest's file systems were frozen" : "no guest agent froze the file systems: the backup is crash-consistent");
-	if (run->agent_error[0])
-		printf("warning: %s\n", run->agent_error);
-	if (run->uri)
-		printf("next time: --since %llu\n", (unsigned long long)b->id);
-	else if (b->ctl->cmd->run == ctl_task_worker) /* the last line is the task's result */
-		printf("%s\n", b->description);
-	else
-		printf("to restore: clusterctl vm import %s --volume VOLUME\n", b->description);
+	snprintf(run->description, sizeof(run->description), "%.3000s/%.200s.ovf", directory,
+		 ctl_text(result, "stem"));
+	umask(077);
+	rc = ctl_ovf_write(run->description, run->vm, disks, n);
+	if (rc < 0)
+		return ctl_error(run->ctl, CTL_FAILED, "EIO", "%.300s: %s", run->description,
+				 strerror(-rc));
 	return CTL_OK;
 }
 
-static int backup_run(struct run *run, uint32_t mbps)
+static int result_show(const struct run *run, const json_t *result)
 {
-	struct sigaction action = { .sa_handler = on_signal };
-	int rc = run->uri ? CTL_OK : ctl_backup_folder_open(&run->b, run->b.ctl->argv[1]);
+	const bool frozen = json_is_true(json_object_get(result, "frozen"));
+	json_t *disks = json_object_get(result, "disks"), *disk;
+	char size[24], warning[256] = "";
 
-	sigaction(SIGINT, &action, NULL);
-	sigaction(SIGTERM, &action, NULL);
-	if (rc == CTL_OK && getrandom(&run->b.id, sizeof(run->b.id), 0) < 0)
-		rc = fail(run, "EIO", strerror(errno));
-	run->b.id = (run->b.id & ID_MASK) | 1;
-	if (rc == CTL_OK)
-		rc = vmm_ask(run, mbps);
-	if (rc == CTL_OK)
-		rc = images_open(run);
-	if (rc == CTL_OK)
-		rc = stream_take(run);
-	if (run->fd >= 0)
-		close(run->fd);
-	for (unsigned i = 0; i < run->b.n_disks; i++)
-		ctl_image_close(run->images[i]);
-	if (rc == CTL_OK && !run->uri)
-		rc = ctl_backup_folder_keep(&run->b);
-	ctl_backup_folder_close(&run->b);
-	return rc == CTL_OK ? result_show(run) : rc;
+	if (json_object_get(result, "warning"))
+		ctl_clean_text(warning, sizeof(warning), ctl_text(result, "warning"));
+	if (run->ctl->json)
+		return ctl_json(
+			json_pack("{s:b s:s* s:I s:s* s:I s:b s:O}", "ok", 1, "warning",
+				  warning[0] ? warning : NULL, "id", ctl_number(result, "id"),
+				  "file", run->to_nbd ? NULL : run->description, "bytes",
+				  ctl_number(result, "bytes"), "frozen", frozen, "disks", disks));
+	for (size_t i = 0; (disk = json_array_get(disks, i)); i++)
+		printf("%s: %s\n", ctl_text(disk, "to"),
+		       json_is_true(json_object_get(disk, "incremental"))
+			       ? "changes since the last backup"
+			       : "the whole disk");
+	ctl_ovf_left_out(run->vm);
+	ctl_size_text((uint64_t)ctl_number(result, "bytes"), size, sizeof(size));
+	printf("%s were read; %s\n", size,
+	       frozen ? "the guest's file systems were frozen"
+		      : "no guest agent froze the file systems: the backup is crash-consistent");
+	if (warning[0])
+		printf("warning: %s\n", warning);
+	if (run->to_nbd)
+		printf("next time: --since %lld\n", ctl_number(result, "id"));
+	else if (run->writable) /* the last line is the task's result */
+		printf("%s\n", run->description);
+	else
+		printf("to restore: clusterctl vm import %s --volume VOLUME\n", run->description);
+	return CTL_OK;
 }
 
-static int options_take(struct run *run, uint32_t *ret_mbps)
+/* The worker confines itself later, because it may have to create a change map first. */
+static int confine(const struct run *run)
 {
-	const struct ctl *ctl = run->b.ctl;
-
-	if (strncmp(ctl->argv[1], "nbd", 3) == 0 && strstr(ctl->argv[1], "://"))
-		run->uri = ctl->argv[1];
-	if (ctl->since && (!run->uri || ctl->full))
-		return ctl_usage_error(ctl, "--since requires an NBD URI and excludes --full; a directory records its last backup");
-	if (ctl->since && ctl_number_parse(ctl->since, 1, ID_MASK, &run->b.since) < 0)
-		return ctl_usage_error(ctl, "--since: expected the number printed by the last backup");
-	return ctl_limit_get(ctl, ret_mbps);
+	if (!run->writable ||
+	    cd_task_confine(&(struct cd_confinement){ .writable = { run->writable } }) == 0)
+		return CTL_OK;
+	return fail(run, "EIO",
+		    "cannot confine the worker (Landlock of Linux 5.19 or later is required)");
 }
 
-static int backup_here(struct ctl *ctl)
+static int worker_follow(struct run *run)
 {
-	CL_CLEANUP_FREE struct run *run = calloc(1, sizeof(*run));
-	const char *state, *node;
-	json_t *status;
-	uint32_t mbps = 0;
-	int rc;
+	json_auto_t *result = NULL, *end = NULL;
+	int rc = confine(run);
 
-	if (!run)
-		abort();
-	run->b.ctl = ctl;
-	run->fd = -1;
-	run->name = ctl_name_arg(ctl, 0);
-	rc = run->name ? options_take(run, &mbps) : CTL_USAGE;
-	if (rc == CTL_OK)
-		rc = ctl_vm_get(ctl, run->name, &status, &run->b.vm);
 	if (rc != CTL_OK)
 		return rc;
-	state = ctl_text(run->b.vm, "state");
-	node = ctl_text(run->b.vm, "node");
+	if (ctl_transfer_say(line, options_json(run)) < 0)
+		(void)shutdown(line, SHUT_WR);
+	rc = message_await(run, &result);
+	if (rc == CTL_OK && !run->to_nbd)
+		rc = description_write(run, result);
+	if (rc != CTL_OK)
+		return rc;
+	(void)ctl_transfer_say(line, json_object());
+	rc = message_await(run, &end);
+	/* An interrupted worker may have removed the disks before the OVF file existed. */
+	if (rc != CTL_OK && !strcmp(ctl_text(end, "code"), "EINTR") && !run->to_nbd)
+		(void)unlink(run->description);
+	return rc == CTL_OK ? result_show(run, result) : rc;
+}
+
+static int backup_run(struct run *run)
+{
+	const pid_t worker = worker_start(run);
+	int rc;
+
+	if (worker < 0)
+		return fail(run, "EIO", strerror(errno));
+	signal(SIGPIPE, SIG_IGN);
+	signal(SIGINT, on_signal);
+	signal(SIGTERM, on_signal);
+	rc = worker_follow(run);
+	/* The worker removes an incomplete backup before it ends. */
+	close(line);
+	(void)waitpid(worker, NULL, 0);
+	return rc;
+}
+
+static int options_take(struct run *run)
+{
+	const struct ctl *ctl = run->ctl;
+
+	run->to_nbd = strncmp(ctl->argv[1], "nbd", 3) == 0 && strstr(ctl->argv[1], "://");
+	if (ctl->since && (!run->to_nbd || ctl->full))
+		return ctl_usage_error(ctl, "--since requires an NBD URI and excludes --full; a "
+					    "directory records its last backup");
+	if (ctl->since && ctl_number_parse(ctl->since, 1, ID_MAX, &run->since) < 0)
+		return ctl_usage_error(ctl,
+				       "--since: expected the number printed by the last backup");
+	return ctl_limit_get(ctl, &run->mbps);
+}
+
+static bool has_disk(const json_t *vm)
+{
+	const json_t *disk;
+
+	for (size_t i = 0; (disk = json_array_get(json_object_get(vm, "disks"), i)); i++)
+		if (ctl_ovf_includes(vm, disk))
+			return true;
+	return false;
+}
+
+static int vm_check(const struct run *run, const json_t *status)
+{
+	const char *state = ctl_text(run->vm, "state"), *node = ctl_text(run->vm, "node");
+
 	if (strcmp(state, "running") != 0)
-		rc = ctl_error(ctl, CTL_FAILED, "EBUSY", "VM %s is %s: `vm backup` is for a running VM, `vm export` for a stopped one", run->name,
-			       state);
-	else if (strcmp(node, ctl_text(status, "node")) != 0)
-		rc = ctl_error(ctl, CTL_FAILED, "EREMOTE", "VM %s runs on node %s: run the backup there", run->name, node);
-	else
-		rc = backup_run(run, mbps);
+		return ctl_error(run->ctl, CTL_FAILED, "EBUSY",
+				 "VM %s is %s: `vm backup` is for a running VM, `vm export` for a "
+				 "stopped one",
+				 run->name, state);
+	if (strcmp(node, ctl_text(status, "node")) != 0)
+		return ctl_error(run->ctl, CTL_FAILED, "EREMOTE",
+				 "VM %s runs on node %s: run the backup there", run->name, node);
+	return has_disk(run->vm) ? CTL_OK : fail(run, "ENODEV", "the VM has no disk");
+}
+
+int ctl_vm_backup_confined(struct ctl *ctl, const char *writable)
+{
+	struct run run = { .ctl = ctl, .name = ctl_name_arg(ctl, 0), .writable = writable };
+	int rc = run.name ? options_take(&run) : CTL_USAGE;
+	json_t *status;
+
+	if (rc == CTL_OK)
+		rc = ctl_vm_get(ctl, run.name, &status, &run.vm);
+	if (rc != CTL_OK)
+		return rc;
+	rc = vm_check(&run, status);
+	if (rc == CTL_OK)
+		rc = backup_run(&run);
 	json_decref(status);
 	return rc;
 }
 
 int ctl_vm_backup(struct ctl *ctl)
 {
-	return ctl->background ? ctl_task_submit_copy(ctl, "vm-backup") : backup_here(ctl);
+	return ctl->background ? ctl_task_submit_copy(ctl, "vm-backup")
+			       : ctl_vm_backup_confined(ctl, NULL);
 }

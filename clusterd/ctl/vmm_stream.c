@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Asks a vmm on this node for a stream of records (common/cl_backup.h): a backup, or a move to another cluster. */
+/* Asks a vmm on this node for a stream of records (common/cl_backup.h): a move to another cluster. */
 #include <errno.h>
 #include <sys/socket.h>
 #include <unistd.h>

@@ -94,6 +94,7 @@ enum {
 	CLASS(cd_request_vm_export, CD_CHANGES),
 	CLASS(cd_request_vm_cloud_init, CD_CHANGES),
 	CLASS(cd_request_vm_backup, CD_CHANGES),
+	CLASS(cd_request_vm_untrack, CD_CHANGES),
 	CLASS(cd_request_task_cancel, CD_CHANGES),
 	CLASS(cd_request_job, CD_LOOKS),
 	CLASS(cd_request_events, CD_LOOKS),

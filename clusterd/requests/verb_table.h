@@ -158,6 +158,8 @@ CTL_COMMAND(ctl_vm_import,
 	    "vm import FILE --volume VOLUME [--name NAME]" CORE_HARDWARE_USAGE " [--disk " CORE_DISK_USAGE "]... [--drive N] [--net " CORE_NIC_USAGE "|none]... [--cloud-init FILE] [--network-config FILE]"
 	    " [--format FORMAT] [--firmware bios|uefi] [--display|--no-display] [--cdrom VOLUME/PATH] [--boot disk|cdrom] [--scratch DIRECTORY] [--thin] [--keep-chain] [--map SOURCE=NETWORK,...] [--background] [--force] [--plan]"
 	    " [--allow LIST] [what `vm set` takes]")
+CD_REQUEST("vm-untrack", false, "name:s", cd_request_vm_untrack)
+CTL_COMMAND(ctl_protect, "vm untrack NAME")
 CTL_COMMAND(ctl_vm_export, "vm export NAME DIRECTORY [--background]")
 CTL_COMMAND(ctl_vm_backup, "vm backup NAME DIRECTORY|URI [--full] [--since ID] [--limit 100M] [--background]")
 CD_REQUEST("vm-restore", false, "name:s target:s uuid:s point:s as:s replace:b salvage:b only_disk:i volume:s map:s allow:s", cd_request_backup_read)

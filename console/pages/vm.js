@@ -57,6 +57,8 @@ function manage(s, vm) {
   return menu("More",
     vmForm(vm, "Clone", { verb: "vm-clone", fields: [to, { ...volumeField(s), value: vm.disks[0]?.volume }] }),
     vm.state === "running" && vmForm(vm, "Back up", { verb: "vm-backup", fields: [DESTINATION, { key: "full", label: "Force a full backup", type: "boolean" }] }),
+    button("Stop tracking changes…", () => confirm({ title: `Stop tracking the changes of VM ${name}?`, verb: "vm-untrack", members: { name }, does: "Stop tracking",
+      words: "The next single backup or NBD export reads all blocks. Backup jobs and replicas are not affected." })),
     vm.state === "stopped" && vmForm(vm, "Export", { verb: "vm-export", fields: [DESTINATION] }),
     button("Rename…", () => formDialog({ title: `Rename VM ${name}`, does: "Rename", fields: [to], submit: async (values) => {
       await complete("vm-rename", { name, ...values });

@@ -44,6 +44,8 @@ int pr_catalog_read(const char *location, const char *vm, const char *series, js
 void pr_catalog_insert(json_t *points, json_t *point);
 /* Valid until the next call. disk NULL: the manifest. */
 const char *pr_backup_file(const json_t *point, const json_t *disk);
+/* Adds the point of one manifest file, unless that file is missing. */
+int pr_backup_load(const char *path, json_t *points);
 int pr_backup_save(const json_t *point);
 /* Hides the point for good, which needs no free space. Its files are still there. */
 int pr_backup_retire(json_t *point);

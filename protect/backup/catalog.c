@@ -57,11 +57,21 @@ static const char *hole_fill(const char *place, const char *name)
 		    : "";
 }
 
+/* `vm backup` names an image by the disk's number. The URI of a single disk needs no number. */
+static const char *numbered_file(const char *place, uint64_t number)
+{
+	if (pr_is_directory(place))
+		return hole_fill(place, pr_format("disk%lu.qcow2", number));
+	return strstr(place, HOLE) ? hole_fill(place, pr_format("%lu", number)) : place;
+}
+
 const char *pr_backup_file(const json_t *point, const json_t *disk)
 {
 	const char *place = pr_text(point, "place");
 	size_t index = 0;
 
+	if (pr_get(disk, "image"))
+		return numbered_file(place, pr_number(disk, "image"));
 	if (pr_is_directory(place))
 		return hole_fill(place, disk ? pr_format("disk-%lu.qcow2", pr_number(disk, "key"))
 					: pr_flag(point, "retired") ? RETIRED
@@ -142,9 +152,10 @@ static void point_add(json_t *points, const char *place, uint64_t id, bool retir
 				  "its manifest is damaged, or from a newer release");
 	}
 	json_object_del(point, "surplus");
+	json_object_del(point, "once");
 	json_object_update_new(point, json_pack("{s:b s:s*}", "retired", retired, "state",
 						retired ? "expired" : NULL));
-	json_object_set_new(point, "place", json_string(place));
+	json_object_set_new(point, "place", json_string_nocheck(place));
 	pr_catalog_insert(points, point);
 }
 
@@ -162,7 +173,7 @@ static int slot_read(const char *location, const char *vm, char slot, json_t *po
 	return rc;
 }
 
-static int file_read(const char *path, json_t *points)
+int pr_backup_load(const char *path, json_t *points)
 {
 	const char *ending = strrchr(path, '-') + 1;
 	CL_CLEANUP_FREE char *text = NULL;
@@ -207,7 +218,7 @@ int pr_catalog_read(const char *location, const char *vm, const char *series, js
 	if (rc)
 		return rc == GLOB_NOMATCH ? 0 : pr_fail(-EIO, "%s cannot be listed", location);
 	for (size_t i = 0; i < found.gl_pathc && rc == 0; i++)
-		rc = file_read(found.gl_pathv[i], points);
+		rc = pr_backup_load(found.gl_pathv[i], points);
 	globfree(&found);
 	return rc;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which backup a request means. A name that fits several VMs is refused. */
 #include "protect/backup/backup.h"
+#include "protect/once/once.h"
 #include "protect/backup/reader.h"
 
 static bool is_wanted(const json_t *request, const json_t *point)
@@ -73,6 +74,7 @@ static int point_lock(struct pr_target *target, const json_t *view, const json_t
 	for (;;) {
 		json_array_clear(points);
 		rc = pr_catalog_find(view, target, pr_text(request, "name"), points);
+		rc = rc < 0 ? rc : pr_once_points_add(target, pr_text(request, "name"), points);
 		rc = rc < 0 ? rc : pr_restore_select(view, request, points, ret_point);
 		if (rc < 0 || target->kind != PR_TARGET_DIRECTORY)
 			return rc;

@@ -6,6 +6,7 @@
 #include <sys/statvfs.h>
 
 #include "protect/backup/backup.h"
+#include "protect/once/once.h"
 
 #define UUID_DIGITS 8 /* in the name of a series */
 
@@ -15,7 +16,7 @@ void pr_backup_place(const json_t *point, struct pr_place *ret)
 	char above[PR_PATH];
 
 	ret->path[0] = ret->vm[0] = ret->series[0] = 0;
-	if (!pr_is_directory(place))
+	if (!pr_is_directory(place) || pr_flag(point, "once")) /* `vm backup` has no series */
 		return;
 	pr_print(ret->path, "%.*s", (int)(basename(place) - place - 1), place);
 	pr_print(ret->series, "%s", basename(ret->path));
@@ -297,10 +298,11 @@ int pr_target_list(const char *request, const char *location, json_t *reply)
 	rc = rc < 0 ? rc : pr_target_confine(&target, "list", NULL);
 	rc = rc < 0 ? rc : pr_names_view(pr_text(asked, "vm"), &view);
 	rc = rc < 0 ? rc : pr_catalog_find(view, &target, pr_text(asked, "vm"), points);
+	all = pr_series_split(points);
+	rc = rc < 0 ? rc : pr_once_points_add(&target, pr_text(asked, "vm"), points);
 	for (size_t i = 0; (point = json_array_get(points, i)); i++)
 		if (pr_backup_is_listed(point))
 			json_array_append_new(pr_get(reply, "points"), pr_backup_row(point));
-	all = pr_series_split(points);
 	json_object_set_new(reply, "series", json_array());
 	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
 		json_array_append_new(pr_get(reply, "series"),

@@ -12,12 +12,12 @@
 
 #define RECORD_MS 60000
 
-_Static_assert(CL_BACKUP_DATA_MAX <= CL_RECORD_MAX, "a record fits the buffer of the source");
-
 /* In the order of the vmm's reply. */
 static uint64_t sizes[CL_TRACK_DISKS];
 static uint32_t keys[CL_TRACK_DISKS];
 static unsigned disk_count;
+
+static uint8_t payload[CL_BACKUP_DATA_MAX];
 
 static int invalid(void)
 {
@@ -83,7 +83,7 @@ static int write_pass(struct pr_source *s, const struct cl_backup_record *r)
 					 .disk = keys[r->disk],
 					 .offset = r->offset_bytes,
 					 .len = r->len_bytes,
-					 .payload = data ? s->stream.data : NULL,
+					 .payload = data ? payload : NULL,
 					 .payload_bytes = data ? r->len_bytes : 0 };
 
 	s->level_8_left_bytes = MIN(r->left_bytes, pr_sync_size(&s->sync));
@@ -106,7 +106,7 @@ static int record_pass(struct pr_source *s, const struct cl_backup_record *r)
 			return invalid();
 		return s->sync.to_copy(&s->sync, &(struct cl_record){ .kind = CL_RECORD_COMMIT });
 	case CL_BACKUP_ERROR:
-		return pr_fail(-ECANCELED, "%.*s", (int)r->len_bytes, (const char *)s->stream.data);
+		return pr_fail(-ECANCELED, "%.*s", (int)r->len_bytes, (const char *)payload);
 	default:
 		return write_pass(s, r);
 	}
@@ -125,7 +125,7 @@ int pr_level_8_step(struct pr_source *s)
 		return rc;
 	if (cl_backup_decode(head, sizes, disk_count, &record) < 0)
 		return invalid();
-	rc = bytes_take(s, s->stream.data, record.kind == CL_BACKUP_ZEROS ? 0 : record.len_bytes);
+	rc = bytes_take(s, payload, record.kind == CL_BACKUP_ZEROS ? 0 : record.len_bytes);
 	rc = rc < 0 ? rc : record_pass(s, &record);
 	return rc < 0 ? rc : 1;
 }

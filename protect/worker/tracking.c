@@ -157,7 +157,7 @@ static int map_renew(struct pr_source *s, struct map_choice *choice)
 		return rc;
 	track = pr_get(pr_get(s->view, "vm"), "track");
 	rc = map_create(track, s->vm, 0);
-	if (rc < 0 && s->standalone) /* as on a full volume; the new file has no header */
+	if (rc == -ENOSPC && s->standalone) /* the new file has no header */
 		return memory_map_begin(s, choice);
 	rc = rc < 0 ? rc : map_allow(s->name, track);
 	return rc < 0 ? rc

@@ -54,7 +54,7 @@ third_party() {
 	libwebsockets.h) ret='console/*_lws.c console/*_lws.h' ;;
 	security/pam*.h) ret='console/*_pam.c' ;;
 	rfb/*) ret='vmm/display/*_vnc.c' ;;
-	libnbd.h) ret='clusterd/ctl/*_nbd.c clusterd/system/client_nbd.c' ;;
+	libnbd.h) ret='clusterd/system/client_nbd.c' ;;
 	lzma.h) ret='common/uefi/*_lzma.c' ;;
 	nettle/*) ret='common/uefi/*_nettle.c' ;;
 	openssl/*) ret='protect/*_openssl.c console/*' ;;

@@ -81,6 +81,8 @@ operations-firmware: operations-stage
 operations-release: operations-stage
 	$(srcdir)/%D%/two_sites.py $(STAGE) other_release release_replies --primary-release 64b78b61 --nodes 1
 	$(srcdir)/%D%/two_sites.py $(STAGE) upgraded_chains --primary-release 64b78b61
+	$(srcdir)/%D%/two_sites.py $(STAGE) once_upgraded --primary-release 64b78b61 --nodes 1
+	$(srcdir)/%D%/two_sites.py $(STAGE) once_upgraded --primary-release 59ed8097 --nodes 1
 	top_builddir=$(abs_top_builddir) $(srcdir)/tests/contract/vmm/lending.py "$$($(srcdir)/tests/compat/build-release 64b78b61)" || [ $$? = 77 ]
 
 .PHONY: operations-size operations-year

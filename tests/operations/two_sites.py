@@ -11,6 +11,7 @@ import traceback
 from native import backend, launch
 from sites import (backups, console, cuts, exports, identity, large, lies, mixed, outside, planned,
                    release, replicas, size, space, upkeep)
+from sites import once
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
@@ -23,6 +24,8 @@ ON_REQUEST = {"console": console.console, "other_release": release.other_release
               "release_replies": release.release_replies, "record": release.record,
               "upgraded_chains": upkeep.upgraded_chains,
               "thin_size": size.thin_size, "raw_size": size.raw_size}
+CHECKS |= {check.__name__: check for check in once.CHECKS}
+ON_REQUEST["once_upgraded"] = once.once_upgraded
 BUILD_RELEASE = f"{os.path.dirname(os.path.abspath(__file__))}/../compat/build-release"
 NODES = "n1", "n2", "n3", "n4"
 backend.LUNS = 4
@@ -54,7 +57,8 @@ def passes(options):
         if options.upgrade_to:
             upkeep.from_release(c, options.upgrade_to)
             print("ok from_release")
-        c.pair(MAIN, DR)
+        if c.status()["level"] >= 9:
+            c.pair(MAIN, DR)
         for name in dict.fromkeys(options.checks or CHECKS):
             since = time.monotonic()
             (CHECKS | ON_REQUEST)[name](c)

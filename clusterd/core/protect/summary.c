@@ -39,6 +39,7 @@ static void line_add(struct core_text *t, const struct core_protect *p)
 
 bool core_protect_explain(struct core_text *t, const struct core_state *st, const char *vm)
 {
+	const struct core_vm *found = core_vm_find(st, vm, NULL);
 	const size_t before = t->len;
 
 	for (unsigned kind = CORE_PROTECT_OUTGOING; kind <= CORE_PROTECT_BACKUP; kind++)
@@ -47,5 +48,8 @@ bool core_protect_explain(struct core_text *t, const struct core_state *st, cons
 			line_add(t, p);
 	if (core_instant_of(st, vm))
 		core_instant_explain(t, st, core_instant_of(st, vm));
+	if (found && found->track_kept)
+		core_text_add(t, "Changed blocks are tracked for `vm backup` or an NBD export, "
+				 "until `vm untrack`.\n");
 	return t->len != before;
 }

@@ -123,6 +123,7 @@ static const struct {
 	{ "vm import", "Import a VM from another hypervisor or a backup" },
 	{ "vm export", "Export a stopped VM as OVF" },
 	{ "vm backup", "Back up the disks of a running VM" },
+	{ "vm untrack", "Stop tracking changed blocks for vm backup and NBD exports" },
 	{ "vm set", "Change the settings of VMs" },
 	{ "vm rename", "Rename a VM" },
 	{ "vm cloud-init", "Set the cloud-init data of a VM" },

@@ -227,6 +227,22 @@ void cd_request_protect_remove(struct cd *cd, struct cd_ipc_call *call, const js
 		cd_protect_propose(cd, call, CORE_PROTECT_DELETE, p);
 }
 
+void cd_request_vm_untrack(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const char *name = cd_request_name(call, request, "name");
+	struct core_protect key;
+
+	if (!name)
+		return;
+	core_protect_init(&key, CORE_PROTECT_BACKUP, name, "");
+	if (cd_state(cd)->level < CORE_LEVEL_R4)
+		cd_ipc_reply_error(call, EOPNOTSUPP,
+				   "`vm untrack` needs functional level 10; below that level, the "
+				   "tracking for `vm backup` ends when the VM stops or migrates");
+	else
+		cd_protect_propose(cd, call, CORE_PROTECT_KEEP, &key);
+}
+
 void cd_request_protect_list(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const struct core_state *st = cd_state(cd);

@@ -13,6 +13,7 @@
 
 /* define.c */
 void cd_request_protect_define(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_vm_untrack(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_protect_remove(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_protect_list(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_protect_points(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
