@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What a vmm sends of its disks during a backup (docs/formats/vm-backup.md).  The reader does not trust the vmm.  Pure.
+ * What a vmm sends of a VM that leaves the cluster, and a vmm of level 8 during a backup (docs/formats/vm-transfer.md).
+ * The reader does not trust the vmm.  Pure.
  */
 #ifndef CL_BACKUP_H
 #define CL_BACKUP_H

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `vm backup`: one run of the backup engine, without a job or target (docs/formats/vm-backup.md).
- */
+/* `vm backup`: one run of the backup engine, without a job (docs/formats/vm-backup.md). */
 #ifndef PROTECT_ONCE_H
 #define PROTECT_ONCE_H
 

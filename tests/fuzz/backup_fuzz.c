@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What a vmm sends during a backup.  A record that is taken lies within its disk and its buffer, and is coded as it came.
+ * What a vmm sends during a transfer.  A record that is taken lies within its disk and its buffer, and is coded as it came.
  *
  * fuzz-sources: common/cl_backup.c common/cl_wire.c
  */

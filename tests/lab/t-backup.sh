@@ -80,11 +80,13 @@ backup n2 true "$uri" --since "$(said .id)"
 on n2 sh -c 'kill $(cat /run/nbd1.pid /run/nbd2.pid); while pgrep -x qemu-nbd > /dev/null; do sleep 0.2; done; truncate -s 16M /root/nbd1.img'
 has_all n2 raw /root/nbd1.img
 
-say "after a stop nothing is known; a VHDX is exported as the disk in it"
+say "the changes are known after a stop; a VHDX is exported as the disk in it"
 ctl n1 vm stop w --force || fail "vm stop"
 ctl n2 vm export w /root/away || fail "vm export"
 is "$second" "$(on n2 qemu-img info --output=json /root/away/w-disk2.vmdk | jq '."virtual-size"')" "its size"
 ctl n1 vm start w --to n2 --timeout 600 || fail "vm start"
 wait_for 300 "the VM writes" guest_writes $GUEST
-backup n2 false $B
+backup n2 true $B
+[ "$(said .bytes)" -lt $((full / 4)) ] || fail "$(said .bytes) bytes were read, of $full"
+has_all n2 qcow2 "$(said '.disks[0].to')"
 for node in n1 n2; do on $node rm -rf $B /root/slow /root/away /root/nbd1.img /root/nbd2.img /run/check.img; done
