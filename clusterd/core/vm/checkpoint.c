@@ -243,7 +243,7 @@ static void delete_check(const struct core_state *st, const struct core_vm *vm, 
 		return;
 	}
 	if (st->level < CORE_LEVEL_R2 || core_vm_conflict(st, vm, CORE_INTENT_CHECKPOINT_DELETE) || vm->state == CORE_VM_CREATING || vm->state == CORE_VM_DELETING) {
-		may(st, vm, false, "a checkpoint can be deleted", ans);
+		may(st, vm, st->level >= CORE_LEVEL_R4, "a checkpoint can be deleted", ans);
 		if (!ans->err)
 			ans->err = -EBUSY;
 		return;
