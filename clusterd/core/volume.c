@@ -15,8 +15,8 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/node/loss.h"
 #include "clusterd/core/volume/join.h"
+#include "clusterd/core/volume/successor.h"
 
-#include <errno.h>
 #include <string.h>
 
 #define ADOPT_FAR (1ull << 32) /* more terms than any cluster uses */
@@ -227,48 +227,6 @@ void core_volume_result(struct core_state *st, const struct core_effect *fx,
 
 /* ---- reconcile ------------------------------------------------------------------------------ */
 
-static unsigned owned_by(const struct core_state *st, uint8_t node)
-{
-	unsigned count = 0;
-	uint16_t i;
-
-	for (i = 0; i < st->volume_count; i++)
-		if (st->volumes[i].state != CORE_VOLUME_UNUSED && st->volumes[i].owner == node)
-			count++;
-	return count;
-}
-
-/* The wanted node, else of those that are up (or else paused) the one that owns least, in turn. */
-static uint8_t owner_choose(const struct core_state *st, const struct core_volume *v)
-{
-	uint8_t pass, id, best = 0, tried = 0;
-
-	if (v->want && core_node_ok(st, v->want) &&
-	    ((v->attached & ~v->mute) & CORE_NODE_BIT(v->want)))
-		return v->want;
-	for (pass = 0; pass < 2 && !best; pass++) {
-		core_nodes skip = 0;
-
-		for (tried = 0; tried <= v->tries % 4; tried++) {
-			uint8_t pick = 0;
-
-			for (id = 1; id <= CL_NODES_MAX; id++) {
-				if (!((v->attached & ~v->mute) & CORE_NODE_BIT(id)) ||
-				    (skip & CORE_NODE_BIT(id)) ||
-				    !(pass ? core_node_ok(st, id) : core_node_up(st, id)))
-					continue;
-				if (!pick || owned_by(st, id) < owned_by(st, pick))
-					pick = id;
-			}
-			if (!pick)
-				break;
-			best = pick;
-			skip |= CORE_NODE_BIT(pick);
-		}
-	}
-	return best;
-}
-
 static void own_start(struct core_state *st, uint16_t index, uint8_t node)
 {
 	struct core_volume *v = &st->volumes[index];
@@ -309,7 +267,7 @@ static void owner_reconcile(struct core_state *st, uint16_t index)
 					   (uint8_t)(__builtin_ctz(unproven) + 1), 0, 0));
 		return;
 	}
-	node = owner_choose(st, v);
+	node = core_owner_choose(st, v);
 	if (!node) {
 		core_volume_set(st, v, v->state, core_cause(CORE_WHY_NO_OWNER, 0, 0, 0));
 		return;

@@ -203,7 +203,7 @@ static bool plan_begin(void)
 	struct core_plan_ask ask = { .cmd = &m.cmd, .detect_ms = 1500 };
 	uint8_t node = (uint8_t)(1 + sim_below(sim.count));
 
-	if (!sim_chance(25) || sim.volume_count > 1 || sim.count < 3 || !vms_calm(st) || st->tick_ms == CORE_TICK_MS)
+	if (!sim_chance(25) || sim.count < 3 || !vms_calm(st) || st->tick_ms == CORE_TICK_MS)
 		return false;
 	memset(&m.cmd, 0, sizeof(m.cmd));
 	switch (sim_below(3)) {
@@ -221,9 +221,6 @@ static bool plan_begin(void)
 		m.cmd.name[1] = (char)('0' + sim_below(sim.vm_count));
 		break;
 	case 2:
-		/* With the spare LUN there are two volumes, and the order of their fences decides who gets which. */
-		if (st->volume_count > 1 && st->volumes[0].owner == node && st->volumes[1].owner == node)
-			return false;
 		/* A scenario's `never` is about the scenario's own faults. */
 		for (unsigned i = 0; i < sim.plan.expect_count; i++)
 			if (sim.plan.expect[i].never)

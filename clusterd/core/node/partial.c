@@ -9,6 +9,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/node/hold.h"
 #include "clusterd/core/node/loss.h"
+#include "clusterd/core/volume/successor.h"
 
 #define AFTER_MS 3000u /* a whole proof is there by then, unless something is wrong */
 
@@ -49,6 +50,8 @@ static bool any_proven(const struct core_state *st, const struct core_node *n)
 
 static void volume_release(struct core_state *st, struct core_node *n, uint16_t index)
 {
+	if (st->level >= CORE_LEVEL_R4 && st->volumes[index].owner == n->id)
+		core_successors_choose(st, n->id);
 	core_effects_drop(st, 0, n->id, index, CORE_NONE);
 	core_volume_node_over(st, index, n, CORE_PROOF_PR);
 	st->volumes[index].fenced |= CORE_NODE_BIT(n->id);
