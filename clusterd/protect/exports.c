@@ -3,12 +3,14 @@
 #include "clusterd/protect/exports.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "clusterd/core/protect/export.h"
 #include "clusterd/core/vm/ops/conflicts.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_log.h"
 #include "common/cl_time.h"
 
 #define REFUSED_MS 30000u
@@ -21,8 +23,11 @@ static struct {
 static void answered(struct cd *cd, void *arg, int err, const struct core_answer *answer)
 {
 	exports.proposals--;
-	if (err)
-		exports.due_ms = cl_now_ms() + REFUSED_MS;
+	if (!err)
+		return;
+	cl_warning("cannot delete the checkpoint of an NBD export: %s",
+		   answer ? answer->text : strerror(-err));
+	exports.due_ms = cl_now_ms() + REFUSED_MS;
 }
 
 static void checkpoint_delete(struct cd *cd, const struct core_vm *vm)
@@ -34,6 +39,7 @@ static void checkpoint_delete(struct cd *cd, const struct core_vm *vm)
 	cmd->kind = CORE_CMD_CHECKPOINT_DELETE;
 	snprintf(cmd->name, sizeof(cmd->name), "%s", vm->config.name);
 	snprintf(cmd->target, sizeof(cmd->target), "%s", core_export_checkpoint(vm));
+	memcpy(cmd->uuid, vm->config.uuid, sizeof(cmd->uuid));
 	exports.proposals++;
 	cd_host_command(cd, cmd, 0, answered, NULL);
 }

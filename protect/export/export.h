@@ -6,6 +6,8 @@
 #include "protect/export/server.h"
 #include "protect/worker/source.h"
 
+#define PR_EXPORT_MOVED "the VM has moved to another node; start the export again"
+
 /* export_task.c */
 int pr_nbd_export_run(const char *name, const json_t *request);
 

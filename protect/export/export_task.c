@@ -96,8 +96,7 @@ static int attempts_run(int (*work)(void *arg), struct task *t)
 		poll(NULL, 0, RETRY_MS);
 		if (pr_view(t->name, &view) == 0 && pr_is(pr_get(view, "vm"), "state", "running") &&
 		    !pr_flag(view, "here"))
-			return pr_fail(rc,
-				       "the VM has moved to another node; start the export again");
+			return pr_fail(rc, PR_EXPORT_MOVED);
 	}
 	return rc;
 }

@@ -46,8 +46,10 @@ static int disk_read(void *arg, uint64_t offset, void *data, size_t len_bytes)
 		const int rc =
 			pr_image_read(d->image, start, blocks, roundup(stop - start, PR_BLOCK));
 
-		if (rc < 0)
+		if (rc < 0) {
+			printf("%s\n", pr_error_line());
 			return rc;
+		}
 		memcpy((char *)data + (at - offset), blocks + (at - start), stop - at);
 		at = stop;
 	}
@@ -154,6 +156,9 @@ static int lease_renew(const struct pr_point *p)
 		return 0;
 	if (!pr_is(pr_get(view, "vm"), "export", p->checkpoint))
 		return pr_fail(-ESTALE, "the export's checkpoint is no longer reserved");
+	/* csvd lets only the VM's own node read its disks. */
+	if (pr_flag(pr_get(view, "vm"), "active") && !pr_flag(view, "here"))
+		return pr_fail(-EXDEV, PR_EXPORT_MOVED);
 	*server.lease_end_ms = asked_ms + CORE_EXPORT_LEASE_MS;
 	return 0;
 }

@@ -8,6 +8,7 @@
  * Decides nothing that is needed for safety.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/protect/export.h"
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/vm/moves.h"
 #include "clusterd/core/vm/place.h"
@@ -80,7 +81,7 @@ void core_balance_stays(const struct core_state *st, const struct core_vm *vm, c
 		why = "the VM is paused";
 	else if (vm->config.pci[0])
 		why = "the VM has PCI devices";
-	else if (!core_vm_movable(st, vm))
+	else if (!core_vm_movable(st, vm) || core_vm_is_exported(st, vm))
 		why = vm->state == CORE_VM_RUNNING ? "an operation on the VM is in progress" : "the VM is not running";
 	else if (vm->cause.reason == CORE_WHY_VM_NO_SPACE || vm->cause.reason == CORE_WHY_VM_WAITS)
 		why = "the VM is paused";

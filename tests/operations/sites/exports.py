@@ -47,7 +47,7 @@ class Export:
 
 
 def merged(g):
-    g.c.until(lambda: not g.c.do(MAIN, "backup-export list")["exports"])
+    g.c.until(lambda: g.c.do(MAIN, "backup-export list")["exports"], lambda rows: not rows)
     g.c.until(lambda: g.c.shell(MAIN, f"find /clusterstorage/vol1 -name '{g.name}.*.a*'"),
               lambda overlays: not overlays)
 
@@ -78,8 +78,6 @@ def nbd_export(c):
     for line in (f"vm checkpoint delete pulled {checkpoint}", "vm checkpoint create pulled",
                  "vm disk grow pulled vol1/pulled.vhdx 12M", "backup-export start pulled"):
         c.refused(MAIN, line, "NBD export")
-    if len(c.nodes) > 1:
-        c.do(MAIN, "vm migrate pulled")
     g.write(20)
     assert e.holds() == last
     e.stop()
@@ -88,7 +86,9 @@ def nbd_export(c):
     e = Export(g, e.since)
     newest = g.rest()
     assert e.manifest["incremental"] and e.patch()[1] < size
-    e.stop()
+    c.do(MAIN, "vm migrate pulled")
+    merged(g)
+    assert "moved to another node" in str(c.ctl(MAIN, "task", "show", str(e.row["task"])).body)
     e = Export(g, e.since)
     assert e.manifest["incremental"] and e.patch()[0] == newest
     e.stop()
