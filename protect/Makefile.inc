@@ -57,6 +57,7 @@ libprotect_a_SOURCES += %D%/backup/copy.c %D%/backup/copy.h
 libprotect_a_SOURCES += %D%/backup/copy_image.c
 libprotect_a_SOURCES += %D%/backup/export_nbd.c
 libprotect_a_SOURCES += %D%/backup/image_writer.c %D%/backup/image_writer.h
+libprotect_a_SOURCES += %D%/backup/in_use.c
 libprotect_a_SOURCES += %D%/backup/job.c
 libprotect_a_SOURCES += %D%/backup/prune.c
 libprotect_a_SOURCES += %D%/backup/reader.c %D%/backup/reader.h
@@ -70,6 +71,7 @@ libprotect_a_SOURCES += %D%/backup/trim.c
 libprotect_a_SOURCES += %D%/backup/verify.c
 
 include protect/export/Makefile.inc
+include protect/instant/Makefile.inc
 
 PROTECT_LIBS = libprotect.a libclusterd_io.a libclusterd_core.a libcsvlun_io.a libcsvlun.a \
 	$(IMAGES_LIBS) $(COMMON_LIBS) $(QB_LIBS) $(NBD_LIBS) $(ZSTD_LIBS) $(XXHASH_LIBS) \

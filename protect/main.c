@@ -5,6 +5,7 @@
 #include "protect/export/export.h"
 #include "protect/backup/backup.h"
 #include "protect/once/once.h"
+#include "protect/instant/instant.h"
 #include "protect/sites/sites.h"
 #include "protect/sites/sender.h"
 
@@ -16,12 +17,17 @@ static int group_run(const char *name, const json_t *request)
 	return pr_prune_run(name, request);
 }
 
+static int restore_run(const char *name, const json_t *request)
+{
+	return (pr_flag(request, "instant") ? pr_instant_begin : pr_restore_run)(name, request);
+}
+
 static int task_run(const char *name, unsigned long work, const char *text)
 {
 	static int (*const tasks[])(const char *, const json_t *) = {
 		[CORE_WORK_BACKUP_JOB] = pr_backup_run,
 		[CORE_WORK_VERIFY] = pr_verify_run,
-		[CORE_WORK_RESTORE] = pr_restore_run,
+		[CORE_WORK_RESTORE] = restore_run,
 		[CORE_WORK_GROUP] = group_run,
 		[CORE_WORK_FAILOVER] = pr_failover_run,
 		[CORE_WORK_PLANNED] = pr_planned_run,
@@ -76,6 +82,8 @@ int main(int argc, char **argv)
 	}
 	if (!strcmp(role, "once"))
 		return pr_once_run(argv[2], argv[3]);
+	if (!strcmp(role, "instant"))
+		return service_end(role, pr_instant_steer(argv[2]));
 	if (!strcmp(role, "track"))
 		return service_end(role, pr_tracking_tidy(argv[2]));
 	if (!strcmp(role, "prepare"))

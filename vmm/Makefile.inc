@@ -84,3 +84,4 @@ include vmm/migration/Makefile.inc
 libvmm_io_a_SOURCES += %D%/config/track.c %D%/track/capture.c %D%/track/capture.h %D%/track/feed.c \
 	%D%/track/feed.h %D%/track/heat.c %D%/track/heat.h \
 	%D%/track/map.c %D%/track/map.h %D%/track/track.c %D%/track/track.h
+libvmm_io_a_SOURCES += %D%/disks/refill.c %D%/disks/refill.h %D%/disks/instant.h %D%/disks/instant_images.c

@@ -24,6 +24,7 @@
 #include "vmm/disks/copier.h"
 #include "vmm/disks/disk_csv.h"
 #include "vmm/disks/disk_image.h"
+#include "vmm/disks/instant.h"
 #include "vmm/disks/shared.h"
 #include "vmm/error.h"
 #include "vmm/hotplug/hotplug.h"
@@ -543,6 +544,7 @@ int vmm_devices_new(struct vmm *vm, char **ret_error)
 	if (!m->meters)
 		return vmm_error(ret_error, ENOMEM, "devices: out of memory");
 	r = vmm_track_new(vm, ret_error);
+	r = r < 0 ? r : vmm_instant_new(vm, ret_error);
 	if (r < 0)
 		return r;
 	r = vmm_uring_new(vm->io, &m->uring);
@@ -630,6 +632,7 @@ void vmm_devices_free(struct vmm *vm)
 		vmm_nic_free(m->nics[i]);
 	vmm_uring_free(m->uring);
 	vmm_track_free(cl_steal_ptr(vm->track));
+	vmm_instant_free(cl_steal_ptr(vm->instant));
 	for (unsigned i = 0; i < VMM_DISKS_MAX; i++) {
 		if (vm->disks[i])
 			vm->disks[i]->ops->free(vm->disks[i]);

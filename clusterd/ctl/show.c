@@ -462,6 +462,7 @@ void ctl_show_status(const json_t *status)
 		printf("\n");
 		ctl_show_resources(json_object_get(status, "resources"));
 	}
+	ctl_restores_show(json_object_get(status, "restores"));
 	ctl_protected_show(json_object_get(status, "replicas"));
 	ctl_protected_show(json_object_get(status, "backups"));
 	ctl_unprotected_show(json_object_get(status, "unprotected"));

@@ -19,3 +19,4 @@ protect_calendar_test_SOURCES = tests/unit/clusterd/protect_calendar_test.c
 protect_calendar_test_LDADD = $(PROTECT_LIBS)
 
 EXTRA_DIST += %D%/README.md
+libclusterd_io_a_SOURCES += clusterd/requests/protect/request_instant.c

@@ -55,6 +55,13 @@ static void maps_keep(struct cd *cd)
 			cd_worker_ensure(cd, "track", vm->config.name, "");
 }
 
+static bool has_vmm_here(const struct cd *cd, const char *name)
+{
+	const struct core_vm *vm = core_vm_find(cd_state(cd), name, NULL);
+
+	return vm && vm->copies & CORE_NODE_BIT(cd->self->id);
+}
+
 void cd_protect_roles_keep(struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
@@ -68,6 +75,8 @@ void cd_protect_roles_keep(struct cd *cd)
 		const struct core_vm *vm =
 			core_protect_sends(p) ? core_vm_find(st, p->name, NULL) : NULL;
 
+		if (p->kind == CORE_PROTECT_RESTORE && has_vmm_here(cd, p->name))
+			cd_worker_ensure(cd, "instant", p->name, "");
 		if (p->kind == CORE_PROTECT_PEER)
 			cd_worker_ensure(cd, "listen", "", "");
 		if (vm && !vm->transfer.step && cd_protect_runner(st, vm) == cd->self->id)

@@ -502,6 +502,7 @@ static json_t *view_cluster(struct cd *cd, bool spare)
 			 "jobs", jobs);
 	json_object_set_new(status, "level", json_integer(st->level));
 	json_object_set_new(status, "exports", cd_exports_json(st));
+	json_object_set_new(status, "restores", cd_protects_json(st, CORE_FOR(RESTORE), true));
 	json_object_set_new(status, "replicas", cd_protects_json(st, CORE_FOR(OUTGOING) | CORE_FOR(INCOMING), true));
 	json_object_set_new(status, "backups", cd_protects_json(st, CORE_FOR(BACKUP), true));
 	json_object_set_new(status, "unprotected", cd_unprotected_json(st));

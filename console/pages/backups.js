@@ -9,6 +9,7 @@ import { grid } from "/grid.js";
 import { change, confirm, submit } from "/plan.js";
 import { actions, definitions, health, note, pointField, when } from "/protection.js";
 import { loaded, query, refresh } from "/query.js";
+import { restores } from "/restores.js";
 import { button, heading, link, notice, section, table } from "/widgets.js";
 
 export const title = () => "Backups";
@@ -30,6 +31,7 @@ async function restore(target, series) {
     ...[["as", "As a copy named"], ["volume", "Volume"], ["map", "Network map (OLD=NEW)"], ["only_disk", "Only disk number", "integer"],
       ["allow", "Allow (/PATH,vlan=N,pci=POOL,mirror)"]]
       .map(([key, label, type]) => ({ key, label, type, optional: true })),
+    { key: "instant", label: "Start the VM at once, and copy its disks while it runs", type: "boolean" },
     { key: "replace", label: "Replace the stopped VM and delete its current disks", type: "boolean" }],
   submit: (values) => submit("Restore", "vm-restore", { name, target, uuid, ...values }) });
 }
@@ -85,6 +87,6 @@ const results = (reply, rows) => section("VMs", "backups", grid({ label: "Backed
     ["Newest", (b) => when(b.point_ms), null, (b) => b.point_ms], ["Written", (b) => bytes(b.sent_bytes), "number"], ["Kept", (b) => b.points, "number"],
     ["Size", (b) => bytes(b.stored_bytes), "number"], ["Verified", (b) => when(b.verified_ms)], ["Note", note, "why"], ["", (b) => rowActions(reply, b), "controls"]] }));
 
-export const view = ({ status: s, live }) => [heading(title(), button("Refresh", refresh)),
+export const view = ({ status: s, live }) => [heading(title(), button("Refresh", refresh)), restores(s.restores || []),
   loaded(query("backup-job-list", {}, live.events[0]?.id), (reply) => [results(reply, s.backups || []),
     definitions(reply, reply.jobs, JOBS), definitions(reply, reply.targets, TARGETS), nbdExports(s.exports || [])])];

@@ -48,6 +48,7 @@ export function concerns(s) {
     if (problem) add(row.alarm ? "bad" : "warn", where, problem);
     else if (row.warning) add("warn", where, row.warning);
   }
+  for (const row of s.restores || []) add(row.alarm ? "bad" : "busy", h("a", { href: "#/backups" }, `Instant restore of ${row.name}`), row.text || `${bytes(row.left_bytes)} are left`);
   if (s.spare && s.spare.losses < s.spare.wanted) add("warn", "Failover capacity", spareWords(s.spare));
   const order = ["bad", "warn", "busy"];
   return all.sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));

@@ -104,6 +104,14 @@ void pr_retention_plan(const json_t *points);
 /* Removes the surplus points. Those that cannot be merged for lack of space stay as "expired". */
 int pr_retention_apply(json_t *points);
 
+/* in_use.c */
+/* The point is the backup of that record of an instant restore. */
+bool pr_backup_feeds(const json_t *point, const json_t *restore);
+/* Asks clusterd, right before points are marked as surplus. vm: any that the worker may view. */
+int pr_backups_in_use_load(const char *vm);
+/* The VM that is being restored from the point, or NULL. */
+const char *pr_backup_user(const json_t *point);
+
 /* trim.c: frees the parts of an expired point that `reader`, the next kept point, has replaced. */
 int pr_backup_trim(const json_t *point, const json_t *reader);
 

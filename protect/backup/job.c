@@ -26,8 +26,9 @@ static int copy_complete(struct pr_backup_order *o)
 
 static int series_open(const struct pr_backup_order *o, json_t *points)
 {
-	const int rc = pr_catalog_confine(o->target->location, o->name, NULL);
+	int rc = pr_backups_in_use_load(o->name);
 
+	rc = rc < 0 ? rc : pr_catalog_confine(o->target->location, o->name, NULL);
 	return rc < 0 ? rc : pr_catalog_read(o->target->location, o->name, o->series, points);
 }
 

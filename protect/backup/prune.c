@@ -116,11 +116,27 @@ static int prune_begin(struct prune *p, const char *mode)
 	return rc < 0 ? rc : series_select(p);
 }
 
+static int in_use_check(const struct prune *p, const json_t *series)
+{
+	const int rc = pr_backups_in_use_load("");
+	const json_t *point;
+
+	for (size_t i = 0; rc == 0 && (point = json_array_get(series, i)); i++)
+		if ((pr_flag(p->request, "all") || is_wanted_point(p, point)) &&
+		    pr_backup_user(point))
+			return pr_fail(-EBUSY, "backup %lu is used by the instant restore of VM %s",
+				       pr_number(point, "id"), pr_backup_user(point));
+	return rc;
+}
+
 /* An interrupted backup goes with any deletion, because it may be backed by the deleted point. */
 static int series_mark(const struct prune *p, const json_t *series)
 {
+	const int rc = in_use_check(p, series);
 	json_t *point;
 
+	if (rc < 0)
+		return rc;
 	if (!deletes(p))
 		pr_retention_mark(series, p->rules);
 	for (size_t i = 0; deletes(p) && (point = json_array_get(series, i)); i++)

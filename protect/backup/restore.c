@@ -91,7 +91,7 @@ int pr_restore_begin(struct pr_restore *r, const char *name, const json_t *reque
 	return rc < 0 ? rc : directory_create(r);
 }
 
-static int files_create(struct pr_restore *r)
+int pr_restore_create(struct pr_restore *r)
 {
 	json_t *disk, *file;
 	int rc = 0;
@@ -100,7 +100,8 @@ static int files_create(struct pr_restore *r)
 		if (r->only && disk != r->only)
 			continue;
 		json_array_append_new(r->files, file = json_copy(disk));
-		rc = pr_dir_disk_create(&r->dir, file);
+		rc = pr_dir_disk_prepare(&r->dir, file,
+					 pr_is(disk, "role", "disk") ? r->instant_id : 0);
 	}
 	return rc;
 }
@@ -127,6 +128,10 @@ static int place(struct pr_restore *r)
 		(json_int_t)(pr_random() >> 22), "map", pr_text(r->request, "map"));
 	json_object_update(request, r->members);
 	rc = pr_change(request);
+	/* The backup of an instant restore may yet turn out to be damaged, so usable disks stay. */
+	if (r->instant_id && (!pr_record(r->view, "restore", NULL) ||
+			      pr_number(pr_record(r->view, "restore", NULL), "only_key")))
+		return rc;
 	/* A disk that is newer than the backup is only detached. */
 	for (size_t i = 0; rc == 0 && (disk = pr_disk_at(r->vm, i)); i++)
 		if (is_replaced(r, disk) && pr_flag(disk, "created") && !pr_flag(disk, "sealed") &&
@@ -168,7 +173,7 @@ int pr_restore_run(const char *name, const json_t *request)
 
 	if (rc < 0)
 		return rc;
-	rc = files_create(&r);
+	rc = pr_restore_create(&r);
 	rc = rc < 0 ? rc : pr_restore_fill(&r, r.files);
 	rc = rc < 0 || file_only ? rc : pr_restore_place(&r);
 	if (rc < 0)

@@ -16,12 +16,15 @@ struct pr_restore {
 	const json_t *vm;   /* in the view: the existing VM, or NULL */
 	const json_t *only; /* in the point: the disk that --only-disk selects, or NULL */
 	struct pr_dir dir;
-	json_t *files;	 /* copies of the point's disks, each with its place in `dir` */
-	json_t *members; /* further members of `protect-place`, or NULL */
+	json_t *files;	     /* copies of the point's disks, each with its place in `dir` */
+	json_t *members;     /* further members of `protect-place`, or NULL */
+	uint64_t instant_id; /* not 0: the writable disks are created incomplete, with this id */
 };
 
 /* Confines the process, selects the backup, checks the request, and creates the directory. */
 int pr_restore_begin(struct pr_restore *r, const char *name, const json_t *request);
+/* Creates r->files, empty. */
+int pr_restore_create(struct pr_restore *r);
 /* Copies the backup into existing files, in a process of its own. files: any of r->files. */
 int pr_restore_fill(struct pr_restore *r, const json_t *files);
 /* Checks again, defines the VM on r->files, and deletes the disks that those replace. */

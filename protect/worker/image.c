@@ -2,6 +2,7 @@
 /* The disks of replicas and of stopped VMs. Only the files that the cluster names are opened. */
 #include "protect/worker/volume.h"
 #include "protect/worker/batch.h"
+#include "common/cl_refill.h"
 #include "images/file_posix.h"
 
 #define VHDX_BLOCK (2u << 20)
@@ -75,26 +76,39 @@ static int file_create(const char *path, const struct img_make *make)
 	return rc;
 }
 
-int pr_dir_disk_create(struct pr_dir *dir, json_t *disk)
+int pr_dir_disk_prepare(struct pr_dir *dir, json_t *disk, uint64_t backup_id)
 {
 	const char *extension = pr_is(disk, "role", "nvram")   ? "nvram"
 				: pr_is(disk, "role", "cdrom") ? "iso"
 							       : "vhdx";
 	const char *path =
 		pr_format("%s/disk-%lu.%s", dir->relative, pr_number(disk, "key"), extension);
-	const struct img_make make = { .format = img_format_named(path),
-				       .kind = IMG_DYNAMIC,
-				       .size_bytes = pr_number(disk, "size"),
-				       .sector_bytes = (uint32_t)pr_number(disk, "sector"),
-				       .block_bytes = VHDX_BLOCK };
+	struct img_facts backup = { 0 };
+	struct img_make make = { .format = img_format_named(path),
+				 .kind = IMG_DYNAMIC,
+				 .size_bytes = pr_number(disk, "size"),
+				 .sector_bytes = (uint32_t)pr_number(disk, "sector"),
+				 .block_bytes = VHDX_BLOCK };
 	int rc;
 
+	if (backup_id) {
+		cl_refill_id_make(backup_id, (uint32_t)pr_number(disk, "key"), backup.id);
+		make.kind = IMG_DIFFERENCING;
+		make.block_bytes = CL_REFILL_BLOCK;
+		make.parent = &backup;
+		make.parent_name = IMG_PARENT_BACKUP;
+	}
 	json_object_update_new(disk,
 			       json_pack("{s:s s:s s:b s:b s:[i]}", "volume", dir->volume, "path",
 					 path, "created", 1, "sealed", 0, "chain", 0));
 	rc = pr_dir_is_full(dir) ? pr_fail(-ENOSPC, "volume %s is full", dir->volume)
 				 : file_create(pr_disk_file(disk, 0), &make);
 	return rc < 0 ? rc : pr_path_sync(dir->path);
+}
+
+int pr_dir_disk_create(struct pr_dir *dir, json_t *disk)
+{
+	return pr_dir_disk_prepare(dir, disk, 0);
 }
 
 int pr_disk_overlay(json_t *disk, uint64_t number)

@@ -34,6 +34,8 @@ void pr_files_remove(const char *directory, const char *pattern);
 int pr_lock(const char *directory, int operation, uint64_t wait_ms);
 
 /* image.c */
+/* As pr_dir_disk_create(). With a backup_id the disk is incomplete (common/cl_refill.h). */
+int pr_dir_disk_prepare(struct pr_dir *dir, json_t *disk, uint64_t backup_id);
 size_t pr_disk_files(const json_t *disk);
 /* index: in the chain. Valid until the next call. */
 const char *pr_disk_file(const json_t *disk, size_t index);

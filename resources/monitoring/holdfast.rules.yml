@@ -158,3 +158,10 @@ groups:
         annotations:
           summary: "The backup of VM {{ $labels.vm }} has failed or is overdue"
           description: "`clusterctl backup-job list` shows the cause."
+      - alert: HoldfastRestoreStalled
+        expr: holdfast_restore_alarm == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The instant restore of VM {{ $labels.vm }} cannot continue"
+          description: "`clusterctl why vm` shows the cause."

@@ -12,12 +12,14 @@ from native import backend, launch
 from sites import (backups, console, cuts, exports, identity, large, lies, mixed, outside, planned,
                    release, replicas, size, space, upkeep)
 from sites import once
+from sites import instant
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
           for check in (*replicas.CHECKS, *backups.CHECKS, *cuts.CHECKS, *large.CHECKS,
                         *upkeep.CHECKS, *identity.CHECKS, *space.CHECKS, *planned.CHECKS,
                         *exports.CHECKS,
+                        *instant.CHECKS,
                         lies.lying_peer, mixed.random_operations,
                         outside.outside_definitions)}
 ON_REQUEST = {"console": console.console, "other_release": release.other_release,

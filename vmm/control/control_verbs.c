@@ -19,6 +19,7 @@
 #include "common/cl_log.h"
 #include "vmm/control/agent.h"
 #include "vmm/cpu/guard.h"
+#include "vmm/disks/instant.h"
 #include "vmm/disks/limit.h"
 #include "vmm/vm_config.h"
 #include "vmm/vmm.h"
@@ -669,6 +670,8 @@ static const struct {
 	{ "transfer", .run = do_transfer },
 	{ "track", .call = vmm_call_track },
 	{ "feed", .run = vmm_do_feed },
+	{ "instant-feed", .run = vmm_do_instant_feed },
+	{ "instant-end", .call = vmm_call_instant_end },
 	{ "disk-limit", .run = do_disk_limit },
 	{ "disk-resize", .run = do_disk_resize },
 	{ "disk-size", .run = vmm_do_disk_size },
@@ -695,16 +698,34 @@ static const struct {
 	{ "service-check", .run = do_service_check },
 };
 
+/* The cluster refuses these operations first, but some clients talk to the vmm directly. */
+static bool waits_for_restore(struct vmm *vm, const char *verb)
+{
+	static const char *const refused[] = { "checkpoint", "backup", "transfer", "feed", "disk-grow", "disk-resize", "disk-move" };
+	bool waits = false;
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(refused); i++) {
+		if (strcmp(verb, refused[i]) != 0)
+			continue;
+		pthread_mutex_lock(&vm->dev_lock);
+		waits = vmm_instant_is_active(vm);
+		pthread_mutex_unlock(&vm->dev_lock);
+	}
+	return waits;
+}
+
 void vmm_control_request(void *control, struct cl_ctl_request req, const char *verb,
 			 const json_t *msg, uid_t uid, pid_t pid)
 {
 	struct vmm_control *c = control;
-	char known[512] = "";
+	char known[640] = "";
 	size_t n = 0;
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(verbs); i++) {
 		if (strcmp(verb, verbs[i].name) == 0) {
-			if (verbs[i].run)
+			if (waits_for_restore(c->vm, verb))
+				cl_ctl_reply_error(c->server, req, ENODATA, "the disks are incomplete until the instant restore ends");
+			else if (verbs[i].run)
 				verbs[i].run(c, req, msg);
 			else if (vmm_state_get(c->vm) != VMM_RUNNING && (verbs[i].call != vmm_call_track || vmm_state_get(c->vm) != VMM_PAUSED))
 				refuse_state(c, req, verb, "running");

@@ -55,5 +55,7 @@ int vmm_disk_image_finish(struct vmm_disk *disk, char **ret_error);
 
 /* Enlarges a thin image.  The machine is paused.  Blocking. */
 int vmm_disk_image_resize(struct vmm_disk *disk, uint64_t size_bytes, char **ret_error);
+/* Detaches an incomplete image from its backup; -ENODATA if a block is absent.  The machine is paused.  Blocking. */
+int vmm_disk_image_complete(struct vmm_disk *disk, char **ret_error);
 
 #endif

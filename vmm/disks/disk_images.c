@@ -8,10 +8,12 @@
 #include <unistd.h>
 
 #include "common/cl_log.h"
+#include "common/cl_refill.h"
 #include "common/cl_time.h"
 #include "images/chain.h"
 #include "vmm/disks/disk_csv.h"
 #include "vmm/disks/disk_image.h"
+#include "vmm/disks/instant.h"
 #include "vmm/disks/requests_images.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
@@ -83,6 +85,8 @@ int vmm_image_load(struct image_disk *d, unsigned flags, struct img **ret_img)
 	pthread_mutex_unlock(&d->vm->dev_lock);
 	/* Only a start validates whole tables.  Every other open may be part of a pause. */
 	flags |= IMG_LAZY | (d->opens || d->incoming ? 0 : IMG_CHECK);
+	if (flags & IMG_WRITE && !parent && d->vm->instant)
+		flags |= IMG_INCOMPLETE;
 	r = flags & IMG_WRITE && !d->opens && !d->disk.backing_due_ms ? new_make(d, &made) : 0;
 	r = r < 0 ? r : img_open(&d->below.file, d->format, flags, &img);
 	/* A parent without an image is a raw disk, which has no id. */
@@ -138,7 +142,9 @@ static int layer_open(struct image_disk *d, char **ret_error)
 		return vmm_image_failed(d, r, "", ret_error);
 	if (img_facts(img)->kind != IMG_DIFFERENCING && d->disk.parent)
 		return vmm_error(ret_error, EBADMSG, "image: a checkpoint overlay must be differencing, not %s", img_kind_name(img_facts(img)->kind));
-	if (img_facts(img)->kind == IMG_DIFFERENCING && !d->disk.parent)
+	if (img_facts(img)->incomplete && img_facts(img)->block_bytes != CL_REFILL_BLOCK)
+		return vmm_error(ret_error, EBADMSG, "image: an incomplete disk has blocks of %u bytes; allowed: %u", img_facts(img)->block_bytes, CL_REFILL_BLOCK);
+	if (img_facts(img)->kind == IMG_DIFFERENCING && !d->disk.parent && !img_facts(img)->incomplete)
 		return vmm_error(
 			ret_error, EOPNOTSUPP,
 			"image: differencing disks are not supported on a volume; merge the "
@@ -291,10 +297,21 @@ int vmm_disk_image_finish(struct vmm_disk *disk, char **ret_error)
 	return disk->file ? tables_write(disk, img_finish, ret_error) : 0;
 }
 
+/* After a change of the metadata. */
+static void image_reopen(struct image_disk *d)
+{
+	char *error = NULL;
+
+	if (vmm_image_open(&d->disk, d->disk.generation, 0, &error) < 0) {
+		cl_error("%s", error);
+		vmm_stop(d->vm, VMM_EXIT_ERROR); /* the file is sound, and the next vmm reads it anew */
+	}
+	free(error);
+}
+
 int vmm_disk_image_resize(struct vmm_disk *disk, uint64_t size_bytes, char **ret_error)
 {
 	struct image_disk *d = (struct image_disk *)disk;
-	char *error = NULL;
 	int r;
 
 	if (!disk->file || disk->readonly || !img_is_thin(d->img))
@@ -307,11 +324,21 @@ int vmm_disk_image_resize(struct vmm_disk *disk, uint64_t size_bytes, char **ret
 	r = img_resize(d->img, size_bytes);
 	if (r < 0)
 		(void)vmm_image_failed(d, r, "cannot grow: ", ret_error);
-	if (vmm_image_open(disk, disk->generation, 0, &error) < 0) {
-		cl_error("%s", error);
-		vmm_stop(d->vm, VMM_EXIT_ERROR); /* the file is sound, and the next vmm reads it anew */
-	}
-	free(error);
+	image_reopen(d);
+	return r;
+}
+
+int vmm_disk_image_complete(struct vmm_disk *disk, char **ret_error)
+{
+	struct image_disk *d = (struct image_disk *)disk;
+	int r = image_settle(disk, ret_error);
+
+	if (r < 0)
+		return r;
+	r = img_complete(d->img);
+	if (r < 0)
+		(void)vmm_image_failed(d, r, "cannot complete the restore: ", ret_error);
+	image_reopen(d);
 	return r;
 }
 
@@ -339,7 +366,7 @@ static const struct vmm_disk_ops image_ops = {
 	.thaw = vmm_image_thaw,
 	.tick = vmm_image_tick,
 	.is_hole = vmm_image_is_hole,
-	.submit = vmm_image_submit,
+	.submit = vmm_instant_submit,
 	.free = image_free,
 };
 

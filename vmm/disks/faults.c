@@ -29,6 +29,7 @@
 #include "vmm/cpu/guard.h"
 #include "vmm/disks/arrival.h"
 #include "vmm/disks/disk_csv.h"
+#include "vmm/disks/instant.h"
 #include "vmm/disks/silence.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
@@ -54,6 +55,7 @@ struct vmm_faults {
 	int tick_fd, news_fd, sample_fd;
 	struct vmm_io_item *tick_item, *sample_item;
 	char storage[220]; /* why the guest waits for its storage; "": it does not */
+	struct vmm_silence backup; /* of an instant restore */
 	unsigned retry_ms; /* the pause that runs */
 	struct disk_faults disks[VMM_DISKS_MAX];
 };
@@ -228,7 +230,8 @@ static void on_sample(void *arg, uint32_t events)
 	struct vmm *vm = f->vm;
 	bool waited = f->storage[0] != '\0';
 	char name[160];
-	uint64_t count;
+	uint64_t count, progress;
+	const bool awaits_backup = vmm_instant_waits(vm->instant, &progress);
 
 	if (read(f->sample_fd, &count, sizeof(count)) < 0)
 		return;
@@ -248,6 +251,9 @@ static void on_sample(void *arg, uint32_t events)
 	}
 	if (!f->storage[0] && vmm_guard_revoked(vm->guard))
 		(void)snprintf(f->storage, sizeof(f->storage), "the VM's sanlock lease has expired");
+	vmm_silence_sample(&f->backup, awaits_backup, progress);
+	if (!f->storage[0] && f->backup.silent)
+		(void)snprintf(f->storage, sizeof(f->storage), "the instant restore gets no data from the backup");
 	if (waited == (f->storage[0] != '\0'))
 		return;
 	if (waited)

@@ -260,7 +260,10 @@ static void step_begin(struct image_disk *d)
 		d->fills.first->at_bytes += s->len_bytes;
 		break;
 	default:
-		parent_send(d);
+		if (d->disk.parent)
+			parent_send(d);
+		else /* refill.h writes an absent block only as a whole */
+			d->result = -EIO;
 	}
 }
 

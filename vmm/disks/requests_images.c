@@ -129,7 +129,7 @@ void vmm_image_ready(void *arg, uint32_t events)
 		struct vmm_disk_req *req = w->req;
 		int res = w->res;
 
-		if (res == 0 && d->disk.meters && req->op <= VMM_DISK_FLUSH)
+		if (res == 0 && d->disk.meters && req->op <= VMM_DISK_FLUSH && req != d->unmetered)
 			cl_meter_add(&d->disk.meters[req->op], req->len_bytes,
 				     cl_now_ns() - req->begin_ns);
 		free(w);
@@ -330,7 +330,9 @@ static int piece_read(struct work *w, uint64_t offset, uint64_t len)
 		return part_send(w, d->disk.file, e.len_bytes, e.file_offset_bytes, false);
 	if (e.where == IMG_PARENT && d->disk.backing_due_ms)
 		return wait_in(&d->unbacked, w);
-	below = e.where == IMG_PARENT && d->disk.parent ? d->disk.parent->size_bytes : 0;
+	if (e.where == IMG_PARENT && !d->disk.parent) /* refill.h lets no request reach an absent block */
+		return -EIO;
+	below = e.where == IMG_PARENT ? d->disk.parent->size_bytes : 0;
 	if (offset < below)
 		return backing_read(w, e.len_bytes < below - offset ? e.len_bytes : below - offset, offset);
 	zeros_give(w, e.len_bytes);

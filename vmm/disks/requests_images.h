@@ -68,6 +68,7 @@ struct image_disk {
 	LIST_HEAD(, part) sent; /* the parts under way */
 	LIST_HEAD(, table_read) table_reads;
 	uint64_t damaged_key; /* + 1, of the last page that was reported */
+	const struct vmm_disk_req *unmetered; /* an instant restore's, which is no I/O of the guest */
 	int ready_fd;
 	struct vmm_io_item *ready_item;
 	struct iovec zero_iov[VMM_DISK_ZERO_MAX / ZERO_BYTES];

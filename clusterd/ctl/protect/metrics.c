@@ -25,6 +25,12 @@ static const struct metric {
 	  "Pause of the guest in the last planned failover; 0 if none was measured." },
 	{ "replicas", "holdfast_replica_warning", "gauge", "warning", 1,
 	  "Whether a freeze has failed, or a test failover is older than a day." },
+	{ "restores", "holdfast_restore_size_bytes", "gauge", "total_bytes", 1,
+	  "Size of the disks of an instant restore." },
+	{ "restores", "holdfast_restore_left_bytes", "gauge", "left_bytes", 1,
+	  "Part of those disks that the background copy has not reached." },
+	{ "restores", "holdfast_restore_alarm", "gauge", "alarm", 1,
+	  "Whether an instant restore cannot continue." },
 	{ "backups", "holdfast_backup_warning", "gauge", "warning", 1,
 	  "Whether the guest could not be frozen for the newest backup." },
 	{ "backups", "holdfast_backup_stored_bytes", "gauge", "stored_bytes", 1,
@@ -54,6 +60,9 @@ void ctl_protect_metrics_print(FILE *out, const json_t *status)
 			fprintf(out, "%s{vm=\"%s\",", m->name, ctl_text(row, "name"));
 			if (json_object_get(row, "job"))
 				fprintf(out, "backup_job=\"%s\"", ctl_text(row, "job"));
+			else if (json_object_get(row, "origin_uuid"))
+				fprintf(out, "target=\"%s\"",
+					ctl_text(json_object_get(row, "settings"), "target"));
 			else
 				fprintf(out, "peer=\"%s\",direction=\"%s\"", ctl_text(row, "peer"),
 					ctl_text(row, "kind"));

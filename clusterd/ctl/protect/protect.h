@@ -22,6 +22,7 @@ int ctl_target_sheet(struct ctl *ctl, const char *name);
 void ctl_protect_show(const char *verb, const json_t *reply);
 /* Replicas, or the backups of VMs. */
 void ctl_protected_show(const json_t *list);
+void ctl_restores_show(const json_t *list);
 void ctl_unprotected_show(const json_t *names);
 void ctl_protect_metrics_print(FILE *out, const json_t *status);
 

@@ -103,6 +103,17 @@ void ctl_protected_show(const json_t *list)
 		   "");
 }
 
+void ctl_restores_show(const json_t *list)
+{
+	if (!json_array_size(list))
+		return;
+	putchar('\n');
+	table_show(list,
+		   "RESTORE=name TARGET=target POINT=point STATE=state SIZE=total_bytes "
+		   "LEFT=left_bytes LIMIT=limit DETAIL=text",
+		   "");
+}
+
 void ctl_unprotected_show(const json_t *names)
 {
 	const size_t count = json_array_size(names);

@@ -2,6 +2,7 @@
 /* What a worker needs to know of one VM, and its reports. */
 #include "clusterd/config/policy_json.h"
 #include "clusterd/core/protect/export.h"
+#include "clusterd/core/protect/instant.h"
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/requests/outside.h"
@@ -113,6 +114,7 @@ static json_t *vm_json(const struct cd *cd, const struct core_vm *vm)
 	char path[CORE_PATH_MAX];
 
 	core_protect_eligible(vm, &eligible);
+	core_instant_check(st, vm->config.name, &eligible);
 	core_track_path(vm->config.uuid, vm->track_seq, path);
 	if (vm->track_seq)
 		track = json_pack("{s:s s:s s:I s:b}", "volume", st->volumes[vm->track_volume].name,
@@ -124,7 +126,8 @@ static json_t *vm_json(const struct cd *cd, const struct core_vm *vm)
 				tree, json_pack("[I I]", (json_int_t)l->list[i].file,
 						(json_int_t)l->list[l->list[i].below - 1].file));
 	return json_pack(
-		"{s:s* s:b s:b s:s s:I s:b s:b s:b s:b s:b s:s s:i s:s s:s* s:o* s:o s:I s:o s:o}",
+		"{s:s* s:b s:b s:s s:I s:b s:b s:b s:b s:b s:s s:i s:s s:s* s:o* s:o s:I s:o s:o "
+		"s:b}",
 		"export",
 		core_vm_is_exported(st, vm) && !vm->transfer.step ? core_export_checkpoint(vm)
 								  : NULL,
@@ -136,7 +139,8 @@ static json_t *vm_json(const struct cd *cd, const struct core_vm *vm)
 		(vm->devices & CORE_GUEST_AGENT) != 0, "tags", vm->policy.tags, "priority",
 		vm->policy.priority, "problem", eligible.text, "live_problem",
 		cd_protect_live_problem(vm), "track", track, "overlays", tree, "last_overlay",
-		(json_int_t)l->last, "disks", disks_json(cd, vm), "machine", machine_json(st, vm));
+		(json_int_t)l->last, "disks", disks_json(cd, vm), "machine", machine_json(st, vm),
+		"local", (vm->copies & CORE_NODE_BIT(cd->self->id)) != 0);
 }
 
 void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
@@ -160,14 +164,15 @@ void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t
 				cd_protect_runner(st, core_vm_find(st, p->name, NULL)));
 	}
 	cd_ipc_reply(call,
-		     json_pack("{s:b s:i s:b s:s s:I s:b s:b s:b s:i s:i s:o s:o*}", "ok", 1,
+		     json_pack("{s:b s:i s:b s:s s:I s:b s:b s:b s:i s:i s:o s:o s:o*}", "ok", 1,
 			       "level", st->level, "backed_up", core_jobs_include(st, name, tags),
 			       "cluster", st->name, "seq", (json_int_t)st->applied_seq, "quorate",
 			       cd_host_status(cd).votes.quorate, "here",
 			       cd_protect_runner(st, vm) == cd->self->id, "tracked",
 			       cd_protect_tracks(st, name), "work", task ? task->work : 0,
 			       "sending_nodes", __builtin_popcount(senders), "records", records,
-			       "vm", vm ? vm_json(cd, vm) : NULL));
+			       "restores", cd_protects_json(st, CORE_FOR(RESTORE), true), "vm",
+			       vm ? vm_json(cd, vm) : NULL));
 }
 
 uint8_t cd_choice_index(const char *choices, const char *word)
@@ -198,7 +203,7 @@ void cd_request_protect_act(struct cd *cd, struct cd_ipc_call *call, const json_
 	cmd = cd_protect_command(
 		cd, cd_choice_index(CORE_PROTECT_ACTIONS, cd_field_text(request, "action")),
 		have ? have : &key);
-	if ((cmd->level >= CORE_PROTECT_ARRIVE || kind >= CORE_PROTECT_ROUTINE) &&
+	if ((cmd->level >= CORE_PROTECT_ARRIVE || kind >= CORE_PROTECT_RESTORE) &&
 	    cd_state(cd)->level < CORE_LEVEL_R4) {
 		/* A node of an older release could not decode the entry. */
 		cd_ipc_reply_error(call, EOPNOTSUPP, "the action needs functional level 10");

@@ -345,6 +345,7 @@ void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_
 	if (name && json_object_get(request, "as"))
 		name = cd_request_name(call, request, "as");
 	if (!name || !uuid_check(call, request) ||
+	    (restore && !cd_instant_request_check(cd, call, request)) ||
 	    (json_object_get(request, "volume") && !cd_request_name(call, request, "volume")) ||
 	    !cd_protect_named(cd, call, CORE_PROTECT_TARGET,
 			      cd_field_text(request, restore ? "target" : "name")))

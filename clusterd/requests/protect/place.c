@@ -59,6 +59,9 @@ static int machine_read(struct placement *p, const char *name)
 	cmd->guest.reverts = (uint32_t)json_integer_value(json_object_get(p->request, "reverts"));
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
 	snprintf(cmd->vm.name, sizeof(cmd->vm.name), "%s", name);
+	if (json_object_get(p->request, "instant"))
+		return cd_instant_record_read(p->st, p->request, &cmd->protect, p->error,
+					      sizeof(p->error));
 	core_protect_init(&cmd->protect, CORE_PROTECT_INCOMING, name, "");
 	return cd_protect_read(json_object_get(p->request, "values"), true, &cmd->protect, p->error,
 			       sizeof(p->error));

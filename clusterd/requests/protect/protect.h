@@ -68,6 +68,14 @@ void cd_request_backup_run(struct cd *cd, struct cd_ipc_call *call, const json_t
 void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_backup_prune(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
+/* request_instant.c */
+void cd_request_restore_set(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+/* Of `vm-restore`. False: the error was sent. */
+bool cd_instant_request_check(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+/* The record for a `protect-place` request that has the member "instant". */
+int cd_instant_record_read(const struct core_state *st, const json_t *place, struct core_protect *p,
+			   char *error, size_t cap_bytes);
+
 /* describe.c, place.c: for protect-worker */
 void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_protect_act(struct cd *cd, struct cd_ipc_call *call, const json_t *request);

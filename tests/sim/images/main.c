@@ -35,6 +35,12 @@ static const struct sim_mutant vhdx_mutants[] = {
 	{ 0 },
 };
 
+static const struct sim_mutant incomplete_mutants[] = {
+	{ 806, "an image with absent blocks is completed" },
+	{ 807, "an image is completed before its table is stable" },
+	{ 0 },
+};
+
 static enum img_format format;
 static struct image_sim_counts n;
 
@@ -60,10 +66,25 @@ static int format_judge(enum img_format f, const struct sim_mutant *mutants, uns
 	return sim_judge(&subject, seeds);
 }
 
+static const char *incomplete_run(unsigned long seed)
+{
+	return incomplete_sim_run(seed, &n);
+}
+
+static int incomplete_judge(unsigned long seeds)
+{
+	const struct sim_subject subject = { "incomplete vhdx", incomplete_run,	    counts_print,
+					     &img_mutant,	incomplete_mutants, MUTANT_SEEDS };
+
+	n = (struct image_sim_counts){ 0 };
+	return sim_judge(&subject, seeds);
+}
+
 int main(int argc, char **argv)
 {
 	const unsigned long seeds = sim_seeds_read(argc, argv);
 
 	return format_judge(IMG_QCOW2, qcow2_mutants, seeds) ||
-	       format_judge(IMG_VHDX, vhdx_mutants, seeds / VHDX_SHARE + 1);
+	       format_judge(IMG_VHDX, vhdx_mutants, seeds / VHDX_SHARE + 1) ||
+	       incomplete_judge(seeds / VHDX_SHARE + 1);
 }

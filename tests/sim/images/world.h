@@ -10,5 +10,7 @@ struct image_sim_counts {
 
 /* One run on a qcow2 overlay or a dynamic VHDX. Returns the first violation, or NULL. */
 const char *image_sim_run(enum img_format format, uint64_t seed, struct image_sim_counts *counts);
+/* incomplete.c */
+const char *incomplete_sim_run(unsigned long seed, struct image_sim_counts *counts);
 
 #endif

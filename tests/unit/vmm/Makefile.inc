@@ -100,6 +100,10 @@ tests_sim_mirror_simulator_SOURCES = tests/sim/mirror/main.c tests/sim/mirror/di
 	vmm/disks/mirror.c vmm/disks/mirror_pieces.c vmm/disks/mirror_requests.c vmm/disks/limit.c
 tests_sim_mirror_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 TESTS += tests/sim/mirror/simulator
+check_PROGRAMS += tests/sim/refill/simulator
+tests_sim_refill_simulator_SOURCES = tests/sim/refill/main.c tests/sim/refill/world.c tests/sim/refill/world.h vmm/disks/refill.c
+tests_sim_refill_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
+TESTS += tests/sim/refill/simulator
 check_PROGRAMS += silence_test
 TESTS += silence_test
 silence_test_SOURCES = %D%/silence_test.c
