@@ -472,6 +472,8 @@ void vmm_map_stamp(struct vmm_map *m, unsigned disk, uint64_t offset, uint64_t l
 {
 	uint64_t block, end;
 
+	if (CL_MUTANT(795) && !has_file(m))
+		return;
 	for (blocks_of(m, disk, offset, len, &block, &end); block < end;
 	     block++, m->written_blocks++)
 		m->pages[block / CL_TRACK_BLOCKS]->data.stamps[block % CL_TRACK_BLOCKS] = m->epoch;

@@ -47,7 +47,7 @@ int main(int argc, char **argv)
 	} bugs[] = { { data_run, 641, 659 },	{ sites_run, 660, 665 },   { data_run, 666, 669 },
 		     { sites_run, 670, 672 },	{ history_run, 673, 677 }, { growth_run, 678, 678 },
 		     { data_run, 679, 680 },	{ history_run, 681, 681 }, { cd_run, 682, 684 },
-		     { arrival_run, 740, 746 }, { data_run, 747, 748 } };
+		     { arrival_run, 740, 746 }, { data_run, 747, 748 },	   { data_run, 795, 795 } };
 	const bool brief = getenv("FEWER"); /* the sanitizers' run; the plain one plants the bugs */
 	const unsigned seeds = argc == 3 ? (unsigned)strtoul(argv[2], NULL, 10) : brief ? 4 : 30;
 	int missed = 0;

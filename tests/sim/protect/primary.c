@@ -190,10 +190,12 @@ void primary_feed_open(bool new_map)
 		primary_step();
 	if (capture.map.state == VMM_MAP_MEMORY || new_map) {
 		const bool first = !capture.map.header.id;
+		/* As for `vm backup` below level 10. The next reader moves that map to a file. */
+		const bool in_memory = first && !pick(4);
 
 		primary_quiesce();
 		map_erase();
-		vmm_map_move(&capture.map, &map_file->disk, keys, ++stamp);
+		vmm_map_move(&capture.map, in_memory ? NULL : &map_file->disk, keys, ++stamp);
 		if (first) { /* another reader may have advanced the new map beyond the old one */
 			capture.map.epoch += stamp;
 			capture.map.header.ceiling += stamp;
