@@ -64,7 +64,7 @@ int con_reply_status(const json_t *reply)
 		int status;
 	} map[] = { { "EINVAL", 400 },	  { "EBADMSG", 400 }, { "EMSGSIZE", 413 }, { "ENOENT", 404 },	 { "ENOSYS", 404 },
 		    { "EACCES", 403 },	  { "EPERM", 403 },   { "EAGAIN", 503 },   { "ENOLINK", 503 },	 { "ENOTCONN", 503 },
-		    { "ETIMEDOUT", 504 }, { "EPIPE", 502 },   { "ENOKEY", 401 } };
+		    { "ETIMEDOUT", 504 }, { "EPIPE", 502 },   { "ENOKEY", 401 },   { "EINPROGRESS", 503 } };
 	const char *code = json_string_value(json_object_get(reply, "code"));
 
 	if (json_is_true(json_object_get(reply, "ok")))
@@ -189,6 +189,25 @@ static void part_head(const struct con_head *head, struct con_order *order)
 		con_order_refuse(order, 400, "EINVAL", "%s", strdupa(order->error));
 }
 
+/* By GET, so that a browser can save the file as it arrives. The console chooses the offsets. */
+static void download_head(const struct con_head *head, struct con_order *order)
+{
+	if (head->method != CON_GET) {
+		method_wrong(order, head->path, "GET");
+		return;
+	}
+	if (!order->admin && !order->token[0]) {
+		con_order_refuse(order, 403, "EACCES", "%s requires the admin role", order->verb->name);
+		return;
+	}
+	order->download = true;
+	order->request = con_verb_args(order->verb, head->args, head->n_args, order->error, sizeof(order->error));
+	if (!order->request)
+		con_order_refuse(order, 400, "EINVAL", "%s", strdupa(order->error));
+	else if (json_object_get(order->request, "offset"))
+		con_order_refuse(order, 400, "EINVAL", "offset: a download always has the whole file");
+}
+
 static void call_head(struct con_edge *edge, const struct con_head *head, struct con_session *session, struct con_order *order)
 {
 	const struct cd_verb *verb = cd_verb_find(head->path + strlen(API));
@@ -199,6 +218,10 @@ static void call_head(struct con_edge *edge, const struct con_head *head, struct
 	}
 	order->kind = CON_CALL;
 	order->verb = verb;
+	if (strcmp(verb->name, "backup-file-download") == 0) {
+		download_head(head, order);
+		return;
+	}
 	if (head->method == CON_POST && strcmp(verb->name, "volume-upload") == 0 && head->n_args) {
 		part_head(head, order);
 		return;

@@ -61,6 +61,7 @@ struct con_order {
 	bool admin, body;  /* body: con_edge_body() decides when it is there */
 	bool operator;
 	bool part; /* the body is a part of an upload; request is complete without it */
+	bool download; /* CON_CALL: the reply is a file */
 	char token[CON_TOKEN_MAX]; /* in place of a session; only clusterd can check it */
 	char by[CON_USER_MAX + CON_ADDRESS_MAX + 2]; /* "alice@192.0.2.7" */
 	const struct cd_verb *verb;

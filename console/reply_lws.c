@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HEAD_BYTES 2048u
+#define HEAD_BYTES 4096u
 
 static int add(struct lws *wsi, const char *name, const char *value, unsigned char **p, unsigned char *end)
 {
@@ -36,6 +36,7 @@ int con_reply_begin(struct con_http *http, const struct con_reply *reply, const 
 	if (lws_add_http_header_status(wsi, (unsigned)reply->status, &p, end) || add(wsi, "content-type:", reply->type, &p, end) ||
 	    add(wsi, "cache-control:", reply->etag ? "no-cache" : "no-store", &p, end) ||
 	    (reply->etag && add(wsi, "etag:", reply->etag, &p, end)) || (reply->cookie && cookie_add(wsi, reply->cookie, &p, end)) ||
+	    (reply->disposition && add(wsi, "content-disposition:", reply->disposition, &p, end)) ||
 	    (!http->stream && lws_add_http_header_content_length(wsi, len_bytes, &p, end)) ||
 	    lws_finalize_write_http_header(wsi, start, &p, end))
 		return -1;

@@ -110,27 +110,19 @@ static unsigned token_asks(const struct con_server *server)
 	return count;
 }
 
-static int submit(struct con_server *server, struct con_http *http)
+/* Takes over request. False: too many are waiting. */
+static bool ask_send(struct con_server *server, struct con_http *http, struct con_session *session, json_t *request)
 {
-	struct con_session *session = con_session_get(&server->edge->sessions, http->order.session, cl_now_ms());
-	json_t *request = http->order.request;
 	char address[CON_ADDRESS_MAX];
 	bool taken;
 
-	http->order.request = NULL;
-	if (session && session->asks >= CON_ASKS_MAX) {
-		json_decref(request);
-		con_order_refuse(&http->order, 429, "EAGAIN", "this session has %u requests in progress: try again",
-				 CON_ASKS_MAX);
-		return con_reply_refusal(http);
-	}
 	if (http->order.kind == CON_LOGIN) {
 		(void)con_peer_address(lws_get_socket_fd(lws_get_network_wsi(http->wsi)), address, sizeof(address));
 		json_object_set_new(request, "from", json_string(address));
 		/* Until the answer it is known whose session it will be. */
 		snprintf(http->order.by, sizeof(http->order.by), "%s", json_string_value(json_object_get(request, "user")));
 		taken = con_ask_submit(server->ask, http->id, "login", request, -1);
-	} else if (http->order.token[0] && token_asks(server) >= CON_TOKEN_ASKS) {
+	} else if (http->order.token[0] && !http->download.offset && token_asks(server) >= CON_TOKEN_ASKS) {
 		json_decref(request);
 		taken = false;
 	} else if (http->order.token[0]) {
@@ -142,15 +134,56 @@ static int submit(struct con_server *server, struct con_http *http)
 				       json_pack("{s:s s:b s:b s:o}", "by", http->order.by, "admin", http->order.admin,
 						 "operator", http->order.operator, "request", request), cl_steal_fd(&http->part));
 	}
-	if (!taken) {
-		con_order_refuse(&http->order, 503, "EAGAIN", "too many requests wait for clusterd: try again");
-		return con_reply_refusal(http);
-	}
+	if (!taken)
+		return false;
 	http->asking = true;
 	if (session)
 		session->asks++;
 	lws_set_timeout(http->wsi, NO_PENDING_TIMEOUT, 0);
-	return 0;
+	return true;
+}
+
+static int submit(struct con_server *server, struct con_http *http)
+{
+	struct con_session *session = con_session_get(&server->edge->sessions, http->order.session, cl_now_ms());
+
+	if (session && session->asks >= CON_ASKS_MAX)
+		con_order_refuse(&http->order, 429, "EAGAIN", "this session has %u requests in progress: try again",
+				 CON_ASKS_MAX);
+	else if (!ask_send(server, http, session, cl_steal_ptr(http->order.request)))
+		con_order_refuse(&http->order, 503, "EAGAIN", "too many requests wait for clusterd: try again");
+	else
+		return 0;
+	con_download_end(&http->download);
+	return con_reply_refusal(http);
+}
+
+static int download_begin(struct con_server *server, struct con_http *http)
+{
+	unsigned count = 0;
+
+	for (const struct con_http *other = server->list; other; other = other->next)
+		count += other->download.request != NULL;
+	if (count >= CON_DOWNLOADS_MAX) {
+		con_order_refuse(&http->order, 503, "EAGAIN", "%u downloads are in progress: try again", count);
+		return con_reply_refusal(http);
+	}
+	http->download = (struct con_download){ .request = http->order.request, .part = -1 };
+	http->order.request = con_download_request(http);
+	lws_http_headers_detach(http->wsi); /* a connection may keep them only for some minutes */
+	return submit(server, http);
+}
+
+/* A download keeps its session from becoming idle, and ends with a logout. */
+static int download_ask(struct con_server *server, struct con_http *http)
+{
+	struct con_session *session = con_session_get(&server->edge->sessions, http->order.session, cl_now_ms());
+
+	if (session)
+		session->used_ms = cl_now_ms();
+	else if (!http->order.token[0])
+		return -1;
+	return ask_send(server, http, session, con_download_request(http)) ? 0 : -1;
 }
 
 static int carry_out(struct con_server *server, struct con_http *http)
@@ -169,7 +202,7 @@ static int carry_out(struct con_server *server, struct con_http *http)
 		return con_stream_begin(server, http);
 	case CON_CALL:
 	case CON_LOGIN:
-		return submit(server, http);
+		return http->order.download ? download_begin(server, http) : submit(server, http);
 	case CON_REFUSED:
 	case CON_LINE:
 		break;
@@ -270,6 +303,16 @@ int con_request_whole(struct lws *wsi, struct con_slot *slot)
 	return carry_out(server, http);
 }
 
+int con_request_more(struct con_server *server, struct con_http *http)
+{
+	int rc;
+
+	if (!http || !http->download.request)
+		return http && http->stream ? con_stream_more(server, http) : con_reply_more(http);
+	rc = con_download_more(http);
+	return rc == CON_DOWNLOAD_ASK ? download_ask(server, http) : rc;
+}
+
 static void http_free(struct con_server *server, struct con_http *http)
 {
 	struct con_http **at = &server->list;
@@ -284,6 +327,7 @@ static void http_free(struct con_server *server, struct con_http *http)
 	}
 	if (http->news)
 		con_news_put(server->watch, http->news);
+	con_download_end(&http->download);
 	con_order_clear(&http->order);
 	if (http->part >= 0)
 		close(http->part);
@@ -334,6 +378,7 @@ void con_answers_take(struct con_server *server)
 	while ((answer = con_ask_next(server->ask, &id))) {
 		struct con_http *http = server->list;
 		struct con_session *session;
+		struct lws *wsi;
 		int rc;
 
 		while (http && http->id != id)
@@ -351,9 +396,13 @@ void con_answers_take(struct con_server *server)
 			http_free(server, http);
 			continue;
 		}
+		wsi = http->wsi; /* an empty reply ends the request at once */
 		rc = http->order.kind == CON_LOGIN ? login_answer(server, http, answer) :
+		     http->download.request	   ? con_download_answer(http, answer) :
 						     con_reply_json(http, con_reply_status(answer), NULL, answer);
+		if (rc == CON_DOWNLOAD_ASK)
+			rc = download_ask(server, http);
 		if (rc)
-			lws_set_timeout(http->wsi, PENDING_TIMEOUT_KILLED_BY_PARENT, LWS_TO_KILL_ASYNC);
+			lws_set_timeout(wsi, PENDING_TIMEOUT_KILLED_BY_PARENT, LWS_TO_KILL_ASYNC);
 	}
 }

@@ -108,7 +108,7 @@ static int http_callback(struct lws *wsi, enum lws_callback_reasons reason, void
 	case LWS_CALLBACK_HTTP_BODY_COMPLETION:
 		return con_request_whole(wsi, slot);
 	case LWS_CALLBACK_HTTP_WRITEABLE:
-		return slot->http && slot->http->stream ? con_stream_more(server, slot->http) : con_reply_more(slot->http);
+		return con_request_more(server, slot->http);
 	case LWS_CALLBACK_HTTP_DROP_PROTOCOL:
 	case LWS_CALLBACK_CLOSED_HTTP:
 		if (slot)

@@ -3,7 +3,7 @@
  * Shared by the files that speak with browsers through libwebsockets.  All of it belongs to the one thread that serves; other
  * threads only wake it.
  *
- *   server_lws.c -- request_lws.c -- stream_lws.c -- reply_lws.c
+ *   server_lws.c -- request_lws.c -- stream_lws.c, download_lws.c -- reply_lws.c
  *               \-- serial_lws.c
  */
 #ifndef CON_SERVER_LWS_H
@@ -26,6 +26,15 @@
 #define CON_SEND_BYTES	 16384u
 #define CON_BEAT_MS	 15000u /* a quiet stream says that it lives */
 
+#define CON_DOWNLOADS_MAX 6u
+#define CON_DOWNLOAD_ASK  1 /* a result: clusterd must be asked for the next part */
+
+struct con_download {
+	json_t *request; /* NULL: none is in progress */
+	int part;	 /* a memory file with the bytes from part_start to part_end; or -1 */
+	int64_t size, offset, part_start, part_end;
+};
+
 /* One request and its reply. */
 struct con_http {
 	uint64_t id;
@@ -39,6 +48,7 @@ struct con_http {
 	const char *data; /* what goes, from here on */
 	char *own;	  /* the same if it is to be freed */
 	size_t left_bytes;
+	struct con_download download;
 	bool stream;
 	struct con_reader reader;
 	struct con_news *news; /* being sent */
@@ -88,13 +98,15 @@ int con_server_run(const struct con_options *options, volatile int *stop);
 /* ---- request_lws.c ---- */
 /* The head of a request as the edge wants it; text holds the copies.  False: it does not fit. */
 struct con_head_text {
-	char path[256], args[CON_ARGS_MAX][512], type[80], host[256], origin[256], cookie[1024], csrf[CON_SECRET_TEXT + 8],
+	char path[256], args[CON_ARGS_MAX][4200], type[80], host[256], origin[256], cookie[1024], csrf[CON_SECRET_TEXT + 8],
 		address[CON_ADDRESS_MAX], authorization[2 * CON_TOKEN_MAX];
 };
 bool con_head_read(struct lws *wsi, struct con_head_text *text, struct con_head *ret_head);
 int con_request_begin(struct lws *wsi, struct con_slot *slot);
 int con_request_body(struct lws *wsi, struct con_slot *slot, const void *data, size_t len_bytes);
 int con_request_whole(struct lws *wsi, struct con_slot *slot);
+/* The connection can take more.  Non-zero: hang up. */
+int con_request_more(struct con_server *server, struct con_http *http);
 void con_request_end(struct con_server *server, struct con_slot *slot);
 /* clusterd has answered. */
 void con_answers_take(struct con_server *server);
@@ -103,7 +115,7 @@ void con_answers_take(struct con_server *server);
 struct con_reply {
 	int status;
 	const char *type;
-	const char *cookie, *etag; /* or NULL */
+	const char *cookie, *etag, *disposition; /* or NULL */
 };
 /* Sends the head; data (borrowed until the request ends) or own (taken over) follows when there is room. Non-zero: hang up. */
 int con_reply_begin(struct con_http *http, const struct con_reply *reply, const char *data, char *own, size_t len_bytes);
@@ -118,6 +130,14 @@ int con_stream_begin(struct con_server *server, struct con_http *http);
 int con_stream_more(struct con_server *server, struct con_http *http);
 /* Each second, and when there is news. */
 void con_streams_wake(struct con_server *server);
+
+/* ---- download_lws.c ---- */
+/* The request for the next part, whose descriptor is then in http->part; or NULL. */
+json_t *con_download_request(struct con_http *http);
+/* These two return 0, CON_DOWNLOAD_ASK, or -1 to hang up.  The reply is taken over. */
+int con_download_answer(struct con_http *http, json_t *reply);
+int con_download_more(struct con_http *http);
+void con_download_end(struct con_download *d);
 
 /* ---- serial_lws.c ---- */
 struct con_serial {

@@ -119,6 +119,7 @@ static json_t *operation(const struct cd_verb *verb, bool get)
 	json_t *op = json_pack("{s:s+ s:s s:o}", "operationId", get ? "get-" : "", verb->name, "summary",
 			       verb->class == CD_LOOKS	   ? "Read-only"
 			       : verb->class == CD_PROBES  ? "Read-only, unless a scratch LUN is given"
+			       : strstr(verb->name, "backup-file-") ? "Accesses the files in a backup; requires the admin role"
 			       : strstr(verb->members, "plan:b") ? "Changes the cluster; plan: true makes a dry run"
 								 : "Changes the cluster",
 			       "responses", answers());
@@ -127,8 +128,8 @@ static json_t *operation(const struct cd_verb *verb, bool get)
 	char name[TYPE_MAX], type[TYPE_MAX];
 
 	while (member_next(&members, name, type)) {
-		/* The console says itself who asks. */
-		if (strcmp(name, "who") == 0)
+		/* The console says itself who asks, and which part of a download is next. */
+		if (strcmp(name, "who") == 0 || (strcmp(name, "offset") == 0 && strstr(verb->name, "-download")))
 			continue;
 		json_object_set_new(properties, name, schema_of(type));
 		if (strcmp(type, "o") != 0 && strcmp(type, "a") != 0)
@@ -174,6 +175,7 @@ json_t *con_verbs_openapi(void)
 	const struct cd_verb *verb;
 
 	for (unsigned i = 0; (verb = cd_verb_at(i)); i++) {
+		const bool download = strcmp(verb->name, "backup-file-download") == 0;
 		json_t *path = json_object();
 		char name[TYPE_MAX];
 
@@ -181,9 +183,10 @@ json_t *con_verbs_openapi(void)
 			json_decref(path);
 			continue;
 		}
-		if (verb->class != CD_CHANGES)
+		if (verb->class != CD_CHANGES || download)
 			json_object_set_new(path, "get", operation(verb, true));
-		json_object_set_new(path, "post", operation(verb, false));
+		if (!download)
+			json_object_set_new(path, "post", operation(verb, false));
 		snprintf(name, sizeof(name), "/%s", verb->name);
 		json_object_set_new(paths, name, path);
 	}

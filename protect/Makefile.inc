@@ -72,6 +72,7 @@ libprotect_a_SOURCES += %D%/backup/verify.c
 
 include protect/export/Makefile.inc
 include protect/instant/Makefile.inc
+include protect/files/Makefile.inc
 
 PROTECT_LIBS = libprotect.a libclusterd_io.a libclusterd_core.a libcsvlun_io.a libcsvlun.a \
 	$(IMAGES_LIBS) $(COMMON_LIBS) $(QB_LIBS) $(NBD_LIBS) $(ZSTD_LIBS) $(XXHASH_LIBS) \

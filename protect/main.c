@@ -6,6 +6,7 @@
 #include "protect/backup/backup.h"
 #include "protect/once/once.h"
 #include "protect/instant/instant.h"
+#include "protect/files/files.h"
 #include "protect/sites/sites.h"
 #include "protect/sites/sender.h"
 
@@ -92,6 +93,10 @@ int main(int argc, char **argv)
 		return question_answer(pr_target_list, argv);
 	if (!strcmp(role, "prune-plan"))
 		return question_answer(pr_prune_plan, argv);
+	if (!strcmp(role, "files-select"))
+		return question_answer(pr_files_select, argv);
+	if (!strcmp(role, "files"))
+		return pr_files_session(argv[2]);
 	if (!strcmp(role, "points"))
 		return question_answer(pr_replica_list, argv);
 	fputs("protect-worker is started by clusterd; see `clusterctl replica` and `clusterctl "

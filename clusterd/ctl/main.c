@@ -157,7 +157,7 @@ static void options_make(struct option *out, const struct ctl_command *cmd)
 	const bool policy = cmd && takes_policy(cmd);
 	unsigned n = 0;
 
-	if (cmd && cmd->run == ctl_protect)
+	if (cmd && (cmd->run == ctl_protect || cmd->run == ctl_backup_file))
 		n = ctl_protect_options(cmd, NETDEF_FIRST, out);
 	for (const struct core_field *f = core_fields(CORE_SCOPE_NETDEF); f->tag && cmd && cmd->run == ctl_network_change; f++)
 		out[n++] = (struct option){ f->option, required_argument, NULL, NETDEF_FIRST + f->tag };

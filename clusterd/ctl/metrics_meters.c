@@ -96,6 +96,22 @@ static void proofs_print(FILE *out, const json_t *proofs)
 		fprintf(out, "holdfast_node_proofs_total{proof=\"%.32s\"} %lld\n", proof, (long long)json_integer_value(count));
 }
 
+static void backup_files_print(FILE *out, const json_t *counts)
+{
+	static const struct {
+		const char *key, *name, *help, *type;
+	} rows[] = {
+		{ "open", "holdfast_backup_file_appliances", "Backups whose files are open on this node.", "gauge" },
+		{ "requests", "holdfast_backup_file_requests_total", "Requests for the files in backups.", "counter" },
+		{ "failures", "holdfast_backup_file_failures_total", "Requests that met damage, or a failure of the appliance or target.", "counter" },
+	};
+
+	for (unsigned i = 0; counts && i < CL_ARRAY_LEN(rows); i++) {
+		family(out, rows[i].name, rows[i].help, rows[i].type);
+		fprintf(out, "%s %lld\n", rows[i].name, (long long)json_integer_value(json_object_get(counts, rows[i].key)));
+	}
+}
+
 /* ---- VMs ------------------------------------------------------------------------------------ */
 
 /* Rows of one name follow each other: the first has its help. */
@@ -171,6 +187,7 @@ void ctl_metrics_meters_print(FILE *out, const json_t *meters)
 	}
 	tries_print(out, json_object_get(measured, "tries"));
 	proofs_print(out, json_object_get(meters, "proofs"));
+	backup_files_print(out, json_object_get(meters, "backup_files"));
 	family(out, "holdfast_lease_left_seconds", "Time this node's VMs may keep running without a lease renewal.",
 	       "gauge");
 	fprintf(out, "holdfast_lease_left_seconds %.15g\n", json_number_value(json_object_get(meters, "lease_ms")) / 1000);

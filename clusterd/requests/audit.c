@@ -12,12 +12,16 @@
 #include "clusterd/notices/notices.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/verb_class.h"
+#include "clusterd/system/guest_files.h"
 #include "common/cl_log.h"
 
+#define OBJECT_BYTES 1100
+
 struct record {
-	char by[200], what[400], object[256];
+	char by[200], what[OBJECT_BYTES + 200], object[OBJECT_BYTES];
 	const char *change; /* the verb; NULL for a plan */
-	bool later_part;    /* of an upload: only the last part and failures are recorded */
+	bool later_part;    /* of an upload or download: only the last part and failures are recorded */
+	bool files;	    /* of a backup */
 };
 
 /* The thing that the request names.  Never the others of its members: there are passwords and tokens among them. */
@@ -48,6 +52,8 @@ static void replied(void *arg, const json_t *reply)
 
 	if (!reply)
 		snprintf(outcome, sizeof(outcome), "the client disconnected before the reply");
+	else if (r->files && strcmp(cd_field_text(reply, "code"), "EINPROGRESS") == 0)
+		outcome[0] = '\0'; /* nothing was disclosed, and the client asks again */
 	else if (!json_is_true(json_object_get(reply, "ok")))
 		snprintf(outcome, sizeof(outcome), "not done (%s): %s", cd_field_text(reply, "code"),
 			 cd_field_text(reply, "error"));
@@ -55,6 +61,9 @@ static void replied(void *arg, const json_t *reply)
 		snprintf(outcome, sizeof(outcome), "accepted, job %lld", (long long)job);
 	else if (json_is_false(json_object_get(reply, "complete")))
 		snprintf(outcome, sizeof(outcome), "%s", r->later_part ? "" : "started");
+	if (r->files && outcome[0] && cd_field_text(reply, "point")[0])
+		snprintf(outcome + strlen(outcome), sizeof(outcome) - strlen(outcome), ", backup %.24s on %.63s",
+			 cd_field_text(reply, "point"), cd_field_text(reply, "target"));
 	if (outcome[0])
 		cl_notice("audit: %s: %s: %s", r->by, r->what, outcome);
 	if (outcome[0] && r->change)
@@ -65,7 +74,7 @@ static void replied(void *arg, const json_t *reply)
 void cd_audit(struct cd_ipc_call *call, const json_t *request)
 {
 	const struct cd_verb *verb = cd_verb_find(cd_field_text(request, "do"));
-	char place[CORE_CAUSE_MAX], file[256];
+	char place[CORE_CAUSE_MAX], file[OBJECT_BYTES];
 	const char *object = object_of(request), *to = target_of(request, place);
 	bool changes = verb && cd_verb_changes(verb, request);
 	struct record *r;
@@ -80,10 +89,18 @@ void cd_audit(struct cd_ipc_call *call, const json_t *request)
 		object = file;
 		r->later_part = cd_field_text(request, "id")[0];
 	}
+	r->files = strncmp(verb->name, "backup-file-", strlen("backup-file-")) == 0;
+	if (r->files) {
+		char path[CD_GUEST_TEXT_MAX];
+
+		snprintf(file, sizeof(file), "%.63s:%.1000s", object, cd_guest_path_normalize(cd_field_text(request, "path"), path) ? "?" : path);
+		object = file;
+		r->later_part = json_integer_value(json_object_get(request, "offset")) > 0;
+	}
 	r->change = changes ? verb->name : NULL;
 	snprintf(r->object, sizeof(r->object), "%s", object);
 	cd_ipc_call_by(call, r->by, sizeof(r->by));
-	snprintf(r->what, sizeof(r->what), "%s%s%s%.100s%s%.64s", changes ? "" : "plan of ", verb->name, object[0] ? " " : "",
-		 object, to[0] ? " to " : "", to);
+	snprintf(r->what, sizeof(r->what), "%s%s%s%.*s%s%.64s", changes ? "" : "plan of ", verb->name, object[0] ? " " : "",
+		 r->files ? (int)sizeof(file) : 100, object, to[0] ? " to " : "", to);
 	cd_ipc_call_watch(call, replied, r);
 }

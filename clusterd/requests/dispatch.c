@@ -17,6 +17,7 @@
 #include "clusterd/config/settings_json.h"
 #include "clusterd/files/files.h"
 #include "clusterd/requests/protect/nbd_export.h"
+#include "clusterd/requests/protect/backup_files.h"
 #include "clusterd/requests/protect/protect.h"
 #include "clusterd/requests/request_listing.h"
 #include "clusterd/requests/request.h"

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "clusterd/balance/usages.h"
+#include "clusterd/requests/protect/backup_files.h"
 #include "clusterd/system/meters.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/vms/lease.h"
@@ -24,6 +25,7 @@ static void gather_run(struct cd_job *job)
 
 	json_object_update(g->reply, found);
 	json_decref(found);
+	json_object_set_new(g->reply, "backup_files", cd_backup_files_meters());
 }
 
 static void gather_done(struct cd_job *job)

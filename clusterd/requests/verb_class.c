@@ -77,6 +77,8 @@ enum {
 	CLASS(cd_request_protect_remove, CD_CHANGES),
 	CLASS(cd_request_replica, CD_CHANGES),
 	CLASS(cd_request_replica_seed, CD_CHANGES),
+	CLASS(cd_request_backup_files, CD_CHANGES),
+	CLASS(cd_request_backup_extract, CD_ROOTS),
 	CLASS(cd_request_backup_run, CD_CHANGES),
 	CLASS(cd_request_backup_read, CD_CHANGES),
 	CLASS(cd_request_restore_set, CD_CHANGES),

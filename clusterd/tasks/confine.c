@@ -80,6 +80,8 @@ static bool grant_next(const struct cd_confinement *c, struct grant *g)
 			  : i < 2 * count ? c->writable[i - count]
 					  : c->program;
 		g->access = i < count ? READ : i < 2 * count ? WRITE : RUN;
+		if (c->hypervisor && g->access == WRITE)
+			g->access |= FS(MAKE_SOCK);
 		g->rest = c->allow;
 		if (g->path)
 			return true;
@@ -185,6 +187,7 @@ static int files_restrict(const struct cd_confinement *c)
 		{ "/etc/gnutls", READ },
 		{ "/dev/null", READ | FS(WRITE_FILE) },
 		{ "/dev/urandom", READ },
+		{ c->hypervisor ? "/dev/kvm" : "", READ | FS(WRITE_FILE) },
 		/* libnbd's socket for qemu-nbd */
 		{ "/tmp", FS(MAKE_DIR) | FS(MAKE_SOCK) | (tmp_is_private ? REMOVE : 0) },
 #ifdef HF_SANITIZERS
@@ -267,12 +270,23 @@ static int capabilities_keep(uint32_t set)
 	return 0;
 }
 
+/* Its only privilege is the group of /dev/kvm. */
+static int hypervisor_user_change(uid_t id)
+{
+	struct stat kvm;
+	const int rc = ids_set(id, stat("/dev/kvm", &kvm) == 0 && kvm.st_gid ? kvm.st_gid : id);
+
+	return rc < 0 ? rc : capabilities_keep(0);
+}
+
 static int user_change(const struct cd_confinement *c, bool share)
 {
 	const uid_t id = CD_WORKER_UID_BASE + (uid_t)getpid();
 	const unsigned visible = visible_count(c);
 	int rc = prctl(PR_SET_SECUREBITS, SECBIT_NO_SETUID_FIXUP | SECBIT_NOROOT) < 0 ? -errno : 0;
 
+	if (rc == 0 && c->hypervisor)
+		return hypervisor_user_change(id);
 	rc = rc < 0 ? rc : ids_set(id, share ? 0 : id);
 	(void)setfsuid(0);
 	(void)setfsgid(0);
@@ -297,7 +311,7 @@ static int preload_set(bool share)
 
 static int first_confine(const struct cd_confinement *c)
 {
-	const bool root = geteuid() == 0, share = root && uses_share(c);
+	const bool root = geteuid() == 0, share = root && !c->hypervisor && uses_share(c);
 	const int hidden = root ? sockets_hide(c) : 0;
 	const pid_t parent = getppid();
 	int rc = hidden < 0 ? hidden : preload_set(share), death_signal = 0;
@@ -314,6 +328,7 @@ static int first_confine(const struct cd_confinement *c)
 		&(struct cd_task_filter){ .unix_sockets = !c->network && (hidden || !root),
 					  .network = c->network,
 					  .signals = root && geteuid() != 0,
+					  .hypervisor = c->hypervisor,
 					  .user = geteuid() });
 }
 

@@ -8,6 +8,7 @@
 struct cd_task_filter {
 	bool unix_sockets, network;
 	bool signals; /* the user has no other processes */
+	bool hypervisor;
 	unsigned user;
 };
 

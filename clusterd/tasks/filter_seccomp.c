@@ -22,6 +22,7 @@
 #include "common/cl_types.h"
 
 #define SOCKET_TYPE_MASK 0xfu
+#define KVM_IOCTL_TYPE	 0xaeu
 #define NAMESPACES                                                                                 \
 	(CLONE_NEWNS | CLONE_NEWCGROUP | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWUSER |             \
 	 CLONE_NEWPID | CLONE_NEWNET)
@@ -132,6 +133,15 @@ static void files_allow(struct builder *b)
 	ALLOW(b, S(fsetxattr), IS_ZERO(3)); /* a value could be an ACL, which sets the mode */
 }
 
+/* QEMU interrupts its vCPU threads with SIGUSR1. */
+static void hypervisor_allow(struct builder *b)
+{
+	ALLOW(b, S(ioctl),
+	      BITS(1, _IOC_TYPEMASK << _IOC_TYPESHIFT, KVM_IOCTL_TYPE << _IOC_TYPESHIFT));
+	ALLOW(b, S(tgkill), INT_IS(2, SIGUSR1));
+	rule_add(b, SCMP_ACT_ALLOW, S(rt_sigpending), 0, NULL);
+}
+
 int cd_task_filter_load(const struct cd_task_filter *filter)
 {
 	struct builder b = { seccomp_init(SCMP_ACT_ERRNO(EPERM)), 0 };
@@ -155,6 +165,8 @@ int cd_task_filter_load(const struct cd_task_filter *filter)
 		ALLOW(&b, S(socket), INT_IS(0, AF_UNIX));
 	if (filter->network)
 		values_allow(&b, S(socket), 0, (const unsigned[]){ AF_INET, AF_INET6 }, 2);
+	if (filter->hypervisor)
+		hypervisor_allow(&b);
 	if (filter->signals) {
 		values_allow(&b, S(kill), 1, signals, CL_ARRAY_LEN(signals));
 		values_allow(&b, S(tgkill), 2, signals, CL_ARRAY_LEN(signals));

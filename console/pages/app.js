@@ -9,6 +9,7 @@ import { span } from "/format.js";
 import { live, start, stop } from "/live.js";
 import * as login from "/login.js";
 import * as networks from "/networks.js";
+import * as backupFiles from "/backup-files.js";
 import * as backups from "/backups.js";
 import * as replicas from "/replicas.js";
 import * as node from "/node.js";
@@ -26,10 +27,10 @@ import * as vms from "/vms.js";
 import * as volume from "/volume.js";
 import { button } from "/widgets.js";
 
-const pages = { "": overview, vms, vm, "new-vm": create, nodes, node, storage, volume, networks, backups, replicas, resources, tasks, events, cluster };
+const pages = { "": overview, vms, vm, "new-vm": create, nodes, node, storage, volume, networks, backups, "backup-files": backupFiles, replicas, resources, tasks, events, cluster };
 // A label, its page, and the pages below it.
 const NAVIGATION = [["Overview", ""], ["VMs", "vms", "vm", "new-vm"], ["Nodes", "nodes", "node"], ["Storage", "storage", "volume"],
-  ["Networks", "networks"], ["Backups", "backups"], ["Replicas", "replicas"],
+  ["Networks", "networks"], ["Backups", "backups", "backup-files"], ["Replicas", "replicas"],
   ["Resources", "resources"], ["Tasks", "tasks"], ["Events", "events"], ["Cluster", "cluster"]];
 const main = document.getElementById("main"), top = document.getElementById("top"), banner = document.getElementById("banner");
 let why = "", due = false;

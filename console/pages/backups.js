@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // Backup targets and jobs, their results, and restores.
 import { ask } from "/api.js";
+import { chooseBackup } from "/backup-files.js";
 import { h } from "/dom.js";
 import { nbdExports } from "/exports.js";
 import { formDialog, infoDialog } from "/form.js";
@@ -36,6 +37,8 @@ async function restore(target, series) {
   submit: (values) => submit("Restore", "vm-restore", { name, target, uuid, ...values }) });
 }
 
+const files = async (target, series) => chooseBackup(target, series, await pointsOf(target, series));
+
 // Shows the plan, and deletes only after a second confirmation.
 async function removal(question, verb, members) {
   const { points } = await ask(verb, { ...members, plan: true });
@@ -60,6 +63,7 @@ async function contents(target, vm) {
     ["VM", (s) => s.vm], ["Job", (s) => s.job], ["Cluster", (s) => s.cluster], ["UUID", (s) => s.uuid, "why"],
     ["Backups", (s) => s.points, "number"], ["Size", (s) => bytes(s.stored_bytes), "number"],
     ["", (s) => actions(button("Restore…", () => restore(target, s).catch(failed)), button("Prune…", () => prune(target, s)),
+      button("Browse files…", () => files(target, s).catch(failed)),
       button("Delete…", () => remove(target, s).catch(failed))), "controls"]], series, "None."));
 }
 
@@ -78,6 +82,7 @@ function rowActions(reply, { name: vm, job }) {
 
   return actions(button("Back up now", () => change("Backup", "backup-job-run", { name: job, vm })),
     button("Verify", () => change("Verification", "backup-target-verify", { name: target, vm })),
+    button("Browse files…", () => ask("vm-show", { name: vm }).then(({ vm: { uuid } }) => files(target, { vm, uuid })).catch(failed)),
     button("Restore…", () => ask("vm-show", { name: vm }).then(({ vm: { uuid } }) => restore(target, { vm, uuid })).catch(failed)));
 }
 

@@ -236,6 +236,9 @@ void con_schema_add(json_t *document)
 		}
 	}
 	upload_type(at(paths, "/volume-upload post"));
+	json_object_set_new(at(paths, "/backup-file-download get responses 200"), "content",
+			    json_pack("{s:{s:{s:s s:s}}}", "application/octet-stream", "schema",
+				      "type", "string", "format", "binary"));
 	json_object_update_new(at(paths, "/login post"),
 			       json_pack("{s:[] s:{s:{s:{s:o}}}}", "security", "requestBody",
 					 "content", "application/json", "schema",

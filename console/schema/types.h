@@ -79,6 +79,8 @@ TYPE("NodeVolumes", "node:s volumes:[]VolumeAccess")
 TYPE("Volume", "name:s uuid:s lun:s size:i used:~i free:~i state:s owner:~s term:i attached:[]s"
      " registered:[]s mute:[]s reason:~s since_ms:i local:~VolumeAccess pass_through:b"
      " unreachable:[]Unreachable outage:b reconnecting:b reason_code:s mode:s provisioned:i")
+TYPE("BackupFile", "name:s type:file|directory|link|special|unreadable size?:i modified_ms?:i"
+     " mode?:i uid?:i gid?:i inode?:i device?:i link?:s filesystem?:s label?:s warning?:s problem?:s")
 TYPE("Resource", "name:s agent:s parameters:{}s with:s after:[]s possible:[]s start_ms?:i"
      " stop_ms?:i monitor_ms?:i every_ms?:i state:s run:b node:s reason:~s reason_code:s")
 TYPE("Plug", "node:s plug?:s seen_on?:b")
@@ -206,6 +208,9 @@ REPLY("config-import", "state:done|plan|refused text:s changes:[]s warnings:[]s 
 REPLY("node-fail", "plan:b finished:b end_ms:i text:s items:[]PlanItem paces:[]Pace")
 REPLY("fence-agents", "agents?:[]s about?:s power?:b parameters?:[]AgentParameter")
 REPLY("luns", "nodes:[]s luns:[]Lun silent:{}s keys:{}s")
+REPLY("backup-file-list", "name:s target:s uuid:s point:s time_ms:i path:s entry:BackupFile"
+      " entries:[]BackupFile total:i more:b verified:b warning:s problem:s")
+REPLY("backup-file-close", "closed:i")
 REPLY("volume-files", "files:[]File more:b")
 REPLY("volume-upload", "id:s offset:i complete:b")
 REPLY("volume-locks", "nodes:[]NodeLocks silent:{}s")
@@ -225,7 +230,7 @@ REPLY("why", "object:s name:s here?:s text:s missing:s reason_code:s")
 REPLY("timing", "corosync:b detect_ms:i fence_ms:i restart_ms:i restart_worst_ms:i"
       " rows:[]TimingRow rules:[]TimingRule terms:[]Term refused:~s"
       " fast_failover?:{}FastFailover")
-REPLY("meters", "node?:s lease_ms?:~i proofs?:{}i measured?:Measurements"
+REPLY("meters", "node?:s lease_ms?:~i proofs?:{}i backup_files?:{}i measured?:Measurements"
       " nodes?:[]NodeMetrics silent?:{}s")
 REPLY("validate", "ts_ms?:i nodes?:[]s counts?:{}i lines?:[]Finding facts?:~Facts")
 REPLY("usage", "period:s step_s:i from_s:i to_s:i points:[]Sample totals:Totals"

@@ -31,7 +31,8 @@ def errors(document, body, value):
 def problems(document, verb, request, status, reply):
     if f"/{verb}" not in document["paths"]:
         return [] if status == 404 else ["not in the document"]
-    operation = document["paths"][f"/{verb}"]["post"]
+    methods = document["paths"][f"/{verb}"]
+    operation = methods.get("post") or methods["get"]
     responses = operation["responses"]
     if status != 200:
         return list(errors(document, responses["default"], reply))

@@ -46,6 +46,11 @@ static void call_check(const struct con_head *head, const struct con_order *orde
 	const char *verb = json_string_value(json_object_get(order->request, "do"));
 	bool changes = cd_verb_changes(order->verb, order->request);
 
+	if (order->download) { /* the one GET that needs the admin role */
+		if (strcmp(order->verb->name, "backup-file-download") != 0 || !(order->token[0] || (session && session->admin)))
+			abort();
+		changes = false;
+	}
 	if (order->token[0]) { /* clusterd decides, and must not be told a role */
 		if (order->session || order->admin || order->operator || (changes && head->method != CON_POST))
 			abort();

@@ -16,6 +16,7 @@ NOT_RUN = {
     r"^(apt|apt-get|dpkg-buildpackage|systemctl|adduser) ":
         "needs the packages and systemd; see make package-check and make cluster-units",
     r"^pcs ": "needs Pacemaker; see t-pacemaker in tests/lab",
+    r"^clusterctl backup-file ": "needs libguestfs; t-backup-files in tests/lab runs these",
     r"vm agent ": "the test guest has no agent",
     r"^xfs_repair |--agent ocf:holdfast:":
         "needs a kernel for each node; see t-redirect, t-disk-nfs and t-smb in tests/lab",

@@ -23,6 +23,7 @@ void ctl_protect_show(const char *verb, const json_t *reply);
 /* Replicas, or the backups of VMs. */
 void ctl_protected_show(const json_t *list);
 void ctl_restores_show(const json_t *list);
+int ctl_backup_file(struct ctl *ctl);
 void ctl_unprotected_show(const json_t *names);
 void ctl_protect_metrics_print(FILE *out, const json_t *status);
 

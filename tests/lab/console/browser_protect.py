@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Parts for browser.py: the pages Backups and Replicas."""
+import tempfile
+from pathlib import Path
+
 from browser_storage import fill
 
 
@@ -33,6 +36,34 @@ def protection(p):
     p.shots("replicas")
     fill(p, "Remove…", "Remove", "[data-key=peer]")
     p.until("the peer is removed", lambda: not p.api("replica-status")["peers"])
+
+
+def backup_files(p):
+    """On the disks of tests/operations/guest_files."""
+    def follow(*texts):
+        for text in texts:
+            p.until(f"{text} is followed",
+                    lambda text=text: p.d.find_element("link text", text).click() or True)
+
+    p.go("backups")
+    fill(p, "Browse files…", "Open")
+    p.says("encrypted with BitLocker")
+    p.shots("backup-file-systems")
+    follow("disk1-part2/", "tree/")
+    p.says("<img src=x> & 100%")
+    p.says("Windows was hibernated")
+    p.shots("backup-files")
+    with tempfile.TemporaryDirectory() as directory:
+        p.d.execute_cdp_cmd("Browser.setDownloadBehavior",
+                            {"behavior": "allow", "downloadPath": directory})
+        follow("Résumé 日本.txt")
+        p.until("the file is saved", lambda: [b"text\r\n" * 50000] == [
+            path.read_bytes() for path in Path(directory).glob("*.txt")])
+    follow("File systems", "hftest:data/", "many/")
+    p.press("Next page")
+    p.says("000999")
+    fill(p, "Go to…", "Go", prefix="070000")
+    p.until("the page begins there", lambda: p.texts("tbody th")[:1] == ["070000"])
 
 
 def failovers(p):
@@ -72,4 +103,4 @@ def failovers(p):
     p.says("the last failover paused the guest for")
 
 
-PARTS = [protection, failovers]
+PARTS = [backup_files, protection, failovers]

@@ -30,10 +30,38 @@ cp "$2"/cache/archives/*.deb "$2/tree/run/new/"
 chroot "$2/tree" env PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -ec '
 	# systemd-sysv is only unpacked once systemd is configured
 	dpkg --install /run/new/*.deb || dpkg --install /run/new/*.deb
-	systemctl mask $1
-	systemctl enable systemd-networkd.service
+	eval "$1"
 	rm -f /etc/machine-id /usr/sbin/policy-rc.d' sh "$3" < /dev/null
 """
+
+
+def install(root, work, packages, commands=""):
+    """Installs the packages over the tree, and runs the commands there. Returns the layer, a directory in work."""
+    roottree.remove_tree(work)
+    for part in ("upper", "work", "tree", "lists/partial", "cache/archives/partial", "sources"):
+        os.makedirs(os.path.join(work, part))
+    for source in roottree.apt_sources():
+        shutil.copy(source, os.path.join(work, "sources"))
+    apt = ["apt-get", "-q", "-y", "-o", f"Dir::State={work}", "-o", f"Dir::State::lists={work}/lists",
+           "-o", f"Dir::State::status={root}/var/lib/dpkg/status", "-o", f"Dir::Cache={work}/cache",
+           "-o", "Dir::Etc::sourcelist=/dev/null", "-o", f"Dir::Etc::sourceparts={work}/sources",
+           "-o", "APT::Install-Recommends=false", "-o", "APT::Sandbox::User=root"]
+    run([*apt, "update"])
+    run([*apt, "--download-only", "install", *packages])
+    run(["unshare", "--mount", "--pid", "--fork", "--kill-child=KILL", "--propagation", "private",
+         "sh", "-c", INSTALL, "sh", root, work, commands])
+    return os.path.join(work, "upper")
+
+
+def guestfs(lab, root):
+    """Another layer, as a directory: libguestfs, for the test of single files from backups."""
+    def make(path):
+        say("making the layer with libguestfs over the root tree (once)")
+        roottree.remove_tree(path)
+        os.rename(install(root, path + ".work", ["libguestfs-xfs"]), path)
+        roottree.remove_tree(path + ".work")
+
+    return roottree.made(lab, root + "-guestfs", make)
 
 
 def image(lab, root):
@@ -41,20 +69,8 @@ def image(lab, root):
     def make(path):
         say("making the layer with systemd over the root tree (once)")
         work = root + "-systemd.new"
-        roottree.remove_tree(work)
-        for part in ("upper", "work", "tree", "lists/partial", "cache/archives/partial", "sources"):
-            os.makedirs(os.path.join(work, part))
-        for source in roottree.apt_sources():
-            shutil.copy(source, os.path.join(work, "sources"))
-        apt = ["apt-get", "-q", "-y", "-o", f"Dir::State={work}", "-o", f"Dir::State::lists={work}/lists",
-               "-o", f"Dir::State::status={root}/var/lib/dpkg/status", "-o", f"Dir::Cache={work}/cache",
-               "-o", "Dir::Etc::sourcelist=/dev/null", "-o", f"Dir::Etc::sourceparts={work}/sources",
-               "-o", "APT::Install-Recommends=false", "-o", "APT::Sandbox::User=root"]
-        run([*apt, "update"])
-        run([*apt, "--download-only", "install", *PACKAGES])
-        run(["unshare", "--mount", "--pid", "--fork", "--kill-child=KILL", "--propagation", "private",
-             "sh", "-c", INSTALL, "sh", root, work, " ".join(MASKED)])
-        upper = os.path.join(work, "upper")
+        upper = install(root, work, PACKAGES,
+                        f"systemctl mask {' '.join(MASKED)}; systemctl enable systemd-networkd.service")
         roottree.remove_tree(root + "-systemd")
         size = int(run(["du", "-sm", upper]).stdout.split()[0])
         with open(path, "wb") as f:

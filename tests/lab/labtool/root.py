@@ -309,6 +309,7 @@ def remove_made(tree):
             os.unlink(tree + kind)
     remove_tree(tree + "-systemd")
     remove_tree(tree + "-postgres")
+    remove_tree(tree + "-guestfs")
 
 
 def remove_tree(path):
