@@ -40,7 +40,8 @@ int pr_disk_writer_read(struct pr_disk_writer *writer, uint64_t offset, void *da
 /* 1: the chunk at `offset` is zeros now; 0: it is not, or is missing. Asks nothing of the target.
  */
 int pr_disk_writer_is_zero(struct pr_disk_writer *writer, uint64_t offset);
-/* Stores the disk's trees, and adds the disk to `root`. -EBADMSG while a chunk is missing. */
+/* Stores the disk's trees, and adds the disk to `root`. -EBADMSG while a chunk is missing. More
+ * writes, and another call, may follow. */
 int pr_disk_writer_finish(struct pr_disk_writer *writer, struct pr_tree *root);
 /* NULL is fine. */
 void pr_disk_writer_close(struct pr_disk_writer *writer);

@@ -27,6 +27,8 @@ char *pr_id_print(char out[PR_ID_TEXT], const struct pr_id *id);
 /* Lives until the end of the enclosing block. */
 #define pr_id_text(id) pr_id_print((char[PR_ID_TEXT]){ 0 }, id)
 bool pr_id_parse(const char *text, struct pr_id *ret_id);
+/* The same for 64 characters, which need no terminator. */
+bool pr_id_decode(const char *digits, struct pr_id *ret_id);
 bool pr_id_equal(const struct pr_id *a, const struct pr_id *b);
 bool pr_id_is_null(const struct pr_id *id);
 /* For qsort() and bsearch(), on IDs or on structures that begin with one. */
