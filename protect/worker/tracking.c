@@ -137,13 +137,13 @@ static bool can_store(const json_t *view)
 
 struct map_choice {
 	bool in_memory;
-	uint64_t vmm_seq; /* of the map that the vmm has */
+	uint64_t next_seq; /* the lowest that the vmm takes for a new map */
 };
 
 static int memory_map_begin(const struct pr_source *s, struct map_choice *choice)
 {
 	choice->in_memory = true;
-	return vmm_track(s->name, json_pack("{s:I s:o}", "seq", (json_int_t)(choice->vmm_seq + 1),
+	return vmm_track(s->name, json_pack("{s:I s:o}", "seq", (json_int_t)choice->next_seq,
 					    "keys", keys_of(s->vm, false)));
 }
 
@@ -193,7 +193,7 @@ static int feed_try(struct pr_source *s, struct map_choice *choice)
 		pr_set(disk, "sector",
 		       pr_number(pr_disk_at(feed, pr_number(disk, "number")), "sector"));
 	}
-	choice->vmm_seq = pr_number(feed, "seq");
+	choice->next_seq = pr_number(feed, "seq") + 1;
 	if (!pr_flag(feed, "covered") || (!choice->in_memory && !is_stored(feed, track)))
 		return 1;
 	s->basis = pr_basis(pr_number(feed, "map"), pr_number(pr_get(s->vm, "machine"), "reverts"));

@@ -22,7 +22,7 @@
 
 #define LOOK_MS 20
 
-_Static_assert(VMM_COPIER_PIECE_BYTES <= CL_BACKUP_DATA_MAX, "a piece is one record");
+_Static_assert((size_t)VMM_COPIER_PIECE_BYTES <= CL_BACKUP_DATA_MAX, "a piece is one record");
 
 int vmm_outbound_look(struct vmm_outbound *b)
 {
