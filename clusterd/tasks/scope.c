@@ -94,8 +94,6 @@ bool cd_task_scope_allows(const json_t *task, const json_t *request)
 		return (has(request, "do", "vm-check") || has(request, "do", "vm-create")) &&
 		       stays_on_volume(request, cd_field_text(task, "volume")) &&
 		       definition_passes(task, request);
-	if (has(task, "do", "vm-backup"))
-		return has(request, "do", "protect-vm");
 	return has(task, "do", "vm-cloud-init") &&
 	       (has(request, "do", "vm-seed") || has(request, "do", "vm-disk-add") ||
 		has(request, "do", "vm-disk-remove"));

@@ -62,7 +62,8 @@ static int stream(struct pr_copy *c)
 	int rc = 0;
 
 	while (rc >= 0) {
-		if (pr_is_due(&save_due_ms, SAVE_MS))
+		/* A standalone run has no second attempt, so it must not depend on clusterd. */
+		if (!s->standalone && pr_is_due(&save_due_ms, SAVE_MS))
 			rc = position_save(c);
 		if (!asked && pr_sync_may_cut(&s->sync))
 			pr_freeze_ask(s);

@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """`vm backup`, as scripts use it."""
+import json
+import signal
+
 from sites import backups, upkeep
 from sites.backups import MIB
+from sites.replicas import sites_await
 from sites.world import DR, MAIN, Guest
 
 PLACE = "/clusterstorage/vol1/once"
@@ -73,16 +77,16 @@ def once_chain(c):
     remove(g)
 
 
-def slow_begin(g):
+def slow_begin(g, limit="1M"):
     node = g.node()
     g.c.call(node, "spawn", ["sh", "-c", "echo $$ > /run/backup.pid && exec clusterctl vm backup "
-                                         f"{g.name} {PLACE} --limit 1M --json"])
+                                         f"{g.name} {PLACE} --limit {limit} --json"])
     g.c.until(lambda: g.c.shell(node, f"ls {PLACE}/*-disk2.qcow2 2> /dev/null || true"))
     return node
 
 
 def once_failures(c):
-    """A backup that fails leaves neither files nor a change map."""
+    """A failed backup leaves neither files nor a change map. A crash of clusterd is harmless."""
     g, others = Guest(c, "failing"), maps(c)
     c.refused(g.node(), "vm backup failing /missing/directory", "No such file")
     c.refused(g.node(), "vm backup failing nbd+unix:///?socket=/run/none", "{disk}")
@@ -95,6 +99,13 @@ def once_failures(c):
         assert result[0] == 1 and code in str(result), result
         assert not c.shell(node, f"ls {PLACE}")
     c.until(lambda: maps(c) <= others)
+    c.do(MAIN, "vm start failing")
+    last = g.write(30)
+    node = slow_begin(g, "10M")
+    c.call(node, "send_signal", "clusterd", signal.SIGKILL)
+    status, said, _ = c.until(lambda: c.call(node, "collect", 0.1))
+    sites_await(c, node)
+    assert status == 0 and held_by(g, json.loads(said)["file"]) == last, said
     remove(g)
 
 
