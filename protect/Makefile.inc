@@ -52,6 +52,7 @@ libprotect_a_SOURCES += %D%/sites/separate.c
 libprotect_a_SOURCES += %D%/sites/sites.h
 
 libprotect_a_SOURCES += %D%/backup/backup.h
+libprotect_a_SOURCES += %D%/backup/bucket_repair.c
 libprotect_a_SOURCES += %D%/backup/catalog.c
 libprotect_a_SOURCES += %D%/backup/copy.c %D%/backup/copy.h
 libprotect_a_SOURCES += %D%/backup/copy_image.c

@@ -30,6 +30,7 @@ static int task_run(const char *name, unsigned long work, const char *text)
 		[CORE_WORK_VERIFY] = pr_verify_run,
 		[CORE_WORK_RESTORE] = restore_run,
 		[CORE_WORK_GROUP] = group_run,
+		[CORE_WORK_REPAIR] = pr_bucket_repair_run,
 		[CORE_WORK_FAILOVER] = pr_failover_run,
 		[CORE_WORK_PLANNED] = pr_planned_run,
 		[CORE_WORK_TEST] = pr_test_run,

@@ -82,6 +82,7 @@ enum {
 	CLASS(cd_request_backup_run, CD_CHANGES),
 	CLASS(cd_request_backup_read, CD_CHANGES),
 	CLASS(cd_request_restore_set, CD_CHANGES),
+	CLASS(cd_request_backup_repair, CD_CHANGES),
 	CLASS(cd_request_backup_prune, CD_CHANGES),
 	CLASS(cd_request_protect_list, CD_LOOKS),
 	CLASS(cd_request_protect_points, CD_LOOKS),

@@ -346,6 +346,8 @@ CD_REQUEST("backup-target-remove", false, "name:s force:b", cd_request_protect_r
 CTL_COMMAND(ctl_protect, "backup-target remove NAME [--force]")
 CD_REQUEST("backup-target-list", false, "", cd_request_protect_list)
 CTL_COMMAND(ctl_protect, "backup-target list")
+CD_REQUEST("backup-target-repair", false, "name:s", cd_request_backup_repair)
+CTL_COMMAND(ctl_protect, "backup-target repair NAME")
 CD_REQUEST("backup-target-show", false, "name:s vm:s", cd_request_protect_points)
 CTL_COMMAND(ctl_protect, "backup-target show NAME [VM]")
 CD_REQUEST("backup-target-verify", false, "name:s vm:s", cd_request_backup_read)

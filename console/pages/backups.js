@@ -73,6 +73,7 @@ const browse = ({ name, settings }) => (settings.location.startsWith("/") ? cont
 
 const TARGETS = { scope: "backup-target", noun: "target", label: "Targets", add: "backup-target-add", remove: "backup-target-remove", effect: "The backups are kept.",
   more: (target) => [button("Show backups…", () => browse(target)),
+    ...(target.settings.location.startsWith("s3:") ? [button("Repair bucket", () => change("Repair", "backup-target-repair", { name: target.name }))] : []),
     button("Apply retention…", () => removal(`Apply the jobs' retention rules on ${target.name}`, "backup-target-prune", { name: target.name }).catch(failed))] };
 const JOBS = { scope: "backup-job", noun: "job", label: "Jobs", add: "backup-job-create", set: "backup-job-set", remove: "backup-job-delete", effect: "The backups are kept.",
   more: ({ name }) => [button("Run now", () => change(name, "backup-job-run", { name }))] };

@@ -126,4 +126,7 @@ int pr_restore_select(const json_t *view, const json_t *request, const json_t *p
 		      json_t **ret_point);
 int pr_restore_run(const char *name, const json_t *request);
 
+/* bucket_repair.c */
+int pr_bucket_repair_run(const char *name, const json_t *request);
+
 #endif

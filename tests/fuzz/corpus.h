@@ -8,6 +8,7 @@
 void corpus_write(const char *target, const void *data, size_t len_bytes);
 /* path: a file to play with. */
 void corpus_images(const char *path);
+void corpus_s3(void);
 void corpus_vmm(void);
 void corpus_csv(void);
 

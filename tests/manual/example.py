@@ -26,6 +26,10 @@ NOT_RUN = {
     r"^clusterctl (replica |cluster create dr |volume add local |vm (start|checkpoint list) db)":
         "needs a second cluster; t-recovery in tests/lab runs that page",
 }
+PAGES_NOT_RUN = {
+    "docs/guide/ransomware.md":
+        "needs S3 and a second cluster; `two_sites.py STAGE ransomware` runs that page",
+}
 # How the reader ends an interactive command, or checks a script that has no useful exit status.
 AROUND = {
     r"vm console ": r"printf '\035' | %s",

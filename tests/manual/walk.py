@@ -82,6 +82,8 @@ def follow(cluster, commands, options):
         if event := events.pop(command.section, None):
             event(cluster)
         reasons = matching(example.NOT_RUN, command)
+        if command.page in example.PAGES_NOT_RUN:
+            reasons.append(example.PAGES_NOT_RUN[command.page])
         preparations = matching(equipment.BEFORE_COMMAND, command)
         if preparations and options.backend != "lab":
             reasons.append("needs the lab; see tests/lab/t-manual.sh")

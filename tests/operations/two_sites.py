@@ -13,6 +13,7 @@ from sites import (backups, console, cuts, exports, identity, large, lies, mixed
                    release, replicas, size, space, upkeep)
 from sites import once
 from sites import instant
+from sites.ransomware import ransomware
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
@@ -21,7 +22,7 @@ CHECKS = {check.__name__: check
                         *exports.CHECKS,
                         *instant.CHECKS,
                         lies.lying_peer, mixed.random_operations,
-                        outside.outside_definitions)}
+                        outside.outside_definitions, ransomware)}
 ON_REQUEST = {"console": console.console, "other_release": release.other_release,
               "release_replies": release.release_replies, "record": release.record,
               "upgraded_chains": upkeep.upgraded_chains,

@@ -47,6 +47,7 @@ static const struct {
 	{ "backup-target sheet", "Show a recovery sheet that nobody has received" },
 	{ "backup-target remove", "Remove a target; its backups are kept" },
 	{ "backup-target list", "List the backup targets" },
+	{ "backup-target repair", "Undo deletions and overwrites in a bucket with object lock" },
 	{ "backup-target show", "List the backups on a target" },
 	{ "backup-target verify", "Read a VM's backups and check their contents" },
 	{ "backup-target prune", "Apply retention rules to the backups on a target" },

@@ -359,6 +359,15 @@ void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_
 				      name, request);
 }
 
+void cd_request_backup_repair(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const struct core_protect *target =
+		cd_protect_named(cd, call, CORE_PROTECT_TARGET, cd_field_text(request, "name"));
+
+	if (target)
+		cd_protect_task_start(cd, call, CORE_WORK_REPAIR, target->name, request);
+}
+
 /* What is wrong with the selection of `backup-target prune` or `delete`, or NULL. */
 static const char *selection_problem(const json_t *request)
 {

@@ -66,6 +66,7 @@ void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 void cd_request_replica_seed(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_backup_run(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_backup_repair(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_backup_prune(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
 /* request_instant.c */
