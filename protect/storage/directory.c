@@ -127,42 +127,42 @@ static int object_open(const struct directory *dir, const char *path, struct sta
 	return cl_steal_fd(&fd);
 }
 
-/* EIO is a bad sector or a soft mount's timeout; ESTALE may be a removal by another client. */
-static int read_failure(const struct directory *dir, int rc, const char *path)
+/* -EUCLEAN or -ESTALE: the file opens, but cannot be read. */
+static int range_read(const struct directory *dir, const char *path, uint64_t offset, void *data,
+		      size_t len_bytes)
 {
 	struct stat st;
-	struct statvfs fs;
 	CL_CLEANUP_CLOSE int fd = object_open(dir, path, &st);
-
-	if (fd < 0)
-		return fd;
-	if ((rc == -EIO || rc == -EBADMSG || rc == -EUCLEAN) && fstatvfs(fd, &fs) == 0)
-		return pr_fail(-EUCLEAN, "%s: cannot read %s/%s", strerror(-rc), dir->location,
-			       path);
-	return failure(dir, rc, "read", path);
-}
-
-static int directory_get(struct pr_backend *backend, enum pr_object_type type, const char *name,
-			 uint64_t offset, void *data, size_t len_bytes)
-{
-	const struct directory *dir = directory_of(backend);
-	char path[PR_OBJECT_PATH];
-	struct stat st;
-	CL_CLEANUP_CLOSE int fd = object_open(dir, pr_object_path(path, type, name), &st);
 
 	if (fd < 0)
 		return fd;
 	for (size_t done = 0; done < len_bytes;) {
 		const ssize_t n = pread(fd, (char *)data + done, len_bytes - done, offset + done);
 
-		if (n < 0 && errno != EINTR)
-			return read_failure(dir, -errno, path);
-		if (n == 0)
+		if (n > 0)
+			done += n;
+		else if (n == 0)
 			return pr_fail(-ERANGE, "%s/%s has %ld bytes; expected at least %lu",
 				       dir->location, path, st.st_size, offset + len_bytes);
-		done += MAX(n, 0);
+		else if (errno == EIO || errno == EBADMSG || errno == EUCLEAN || errno == ESTALE)
+			return pr_fail(errno == ESTALE ? -ESTALE : -EUCLEAN,
+				       "%m: cannot read %s/%s", dir->location, path);
+		else if (errno != EINTR)
+			return failure(dir, -errno, "read", path);
 	}
 	return 0;
+}
+
+/* A second open tells a bad sector from a soft mount's timeout, or a removal by another client. */
+static int directory_get(struct pr_backend *backend, enum pr_object_type type, const char *name,
+			 uint64_t offset, void *data, size_t len_bytes)
+{
+	const struct directory *dir = directory_of(backend);
+	char path[PR_OBJECT_PATH];
+	const int rc = range_read(dir, pr_object_path(path, type, name), offset, data, len_bytes);
+
+	return rc == -EUCLEAN || rc == -ESTALE ? range_read(dir, path, offset, data, len_bytes)
+					       : rc;
 }
 
 static struct pr_object object_describe(const char *name, const struct stat *st)

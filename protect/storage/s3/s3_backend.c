@@ -27,6 +27,24 @@ static int bucket_get(struct pr_backend *backend, enum pr_object_type type, cons
 	return rc;
 }
 
+/*
+ * A thief can add a locked object that nobody can read: archived, or encrypted with another key.
+ * Callers load every key, index and snapshot, so such an object counts as damage, which they skip.
+ */
+static int refusal_evaluate(struct pr_backend *backend, enum pr_object_type type,
+			    const struct s3_request *request, int rc)
+{
+	char refusal[sizeof(pr_error)], byte;
+
+	if (!backend->object_lock || type == PR_OBJECT_CONFIG || type == PR_OBJECT_PACK ||
+	    !request->error.code[0] || (rc != -EACCES && rc != -EINVAL && rc != -ENOMEDIUM))
+		return rc;
+	memcpy(refusal, pr_error, sizeof(refusal));
+	if (bucket_get(backend, PR_OBJECT_CONFIG, "", 0, &byte, 1) == 0)
+		rc = -EUCLEAN;
+	return pr_fail(rc, "%s", refusal);
+}
+
 static int bucket_load(struct pr_backend *backend, enum pr_object_type type, const char *name,
 		       size_t max_bytes, void **ret_data, size_t *ret_len_bytes)
 {
@@ -34,7 +52,7 @@ static int bucket_load(struct pr_backend *backend, enum pr_object_type type, con
 	const int rc = s3_original_use(s3_of(backend), type, name, version_get, &request);
 
 	if (rc < 0)
-		return rc;
+		return refusal_evaluate(backend, type, &request, rc);
 	*ret_data = cl_steal_ptr(request.response.body);
 	*ret_len_bytes = request.response.body_bytes;
 	return 0;

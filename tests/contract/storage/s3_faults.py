@@ -7,7 +7,7 @@ import tempfile
 import threading
 from pathlib import Path
 
-from contract import INDEX, PACK, Case, path_of
+from contract import CONFIG, INDEX, PACK, Case, path_of
 from on_s3 import FOUND, HOUR_MS, S3Case
 from s3_client import lifecycle, sha256
 from s3_mock import Mock, error, tags
@@ -56,6 +56,16 @@ class Faults(S3Case):
             for do in "put", "get", "stat", "list":
                 self.server.faults = [fault] * 3
                 self.call(do, PACK, name, len=1, data=b"data".hex(), error=number, says=says)
+
+    def test_one_unreadable_object_is_damage(self):
+        self.put(CONFIG, b"config")
+        name = self.put(INDEX, b"data")
+        self.names(INDEX)
+        for fault in error(403, "InvalidObjectState"), error(400, "InvalidRequest"):
+            self.server.faults = [fault]
+            self.load(INDEX, name, error=errno.EUCLEAN, says=name)
+        self.server.faults = [error(403, "AccessDenied")] * 2
+        self.load(INDEX, name, error=errno.EACCES, says=name)
 
     def test_wrong_ranges(self):
         name = self.put(PACK, b"data")
