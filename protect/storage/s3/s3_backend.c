@@ -242,7 +242,7 @@ static void bucket_close(struct pr_backend *backend)
 	s3_originals_forget(s3);
 	pthread_mutex_destroy(&s3->originals_mutex);
 	s3_http_free(s3->http);
-	explicit_bzero(&s3->credentials, sizeof(s3->credentials));
+	explicit_bzero(s3->credentials.secret_key, sizeof(s3->credentials.secret_key));
 	free(s3);
 }
 
