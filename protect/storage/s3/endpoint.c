@@ -194,10 +194,11 @@ int s3_endpoint_parse(const struct pr_backend_config *config, struct s3_endpoint
 	struct s3_endpoint *e = ret_endpoint;
 	int rc;
 
-	*e = (struct s3_endpoint){ .region_given = config->region && *config->region };
+	*e = (struct s3_endpoint){ 0 };
 	rc = location_parse(config->location, e);
 	if (rc < 0)
 		return rc;
+	e->region_given = config->region && *config->region;
 	if (!e->region_given)
 		region_guess(e);
 	else if (region_set(e, config->region))

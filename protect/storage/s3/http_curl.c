@@ -124,7 +124,7 @@ static void connection_configure(const struct s3_http *http, CURL *curl)
 /* Returns the headers, which must outlive the transfer. */
 static struct curl_slist *message_configure(const struct s3_message *message, CURL *curl)
 {
-	struct curl_slist *headers = allocated(curl_slist_append(NULL, "Expect:"));
+	struct curl_slist *headers = NULL;
 	CL_CLEANUP_FREE char *url = NULL;
 
 	for (size_t i = 0; i < message->header_count; i++) {

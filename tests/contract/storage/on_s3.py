@@ -46,6 +46,11 @@ class Plain(Contract, S3Case):
         self.open(location=f"s3:http://{self.server.host}/absent", error=errno.ENOTCONN,
                   says="^the bucket does not exist")
 
+    def test_large_put_can_be_repeated(self):
+        data = bytes(1100000)
+        self.assertEqual(self.put(PACK, data), self.put(PACK, data))
+        self.assertEqual(self.reply["retries"], 0)
+
     def test_host_style(self):
         name = self.put(PACK, b"data")
         self.open(style="host",

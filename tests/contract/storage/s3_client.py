@@ -46,6 +46,11 @@ def locked_for(seconds):
             "x-amz-object-lock-retain-until-date": iso(time.time() + seconds)}
 
 
+def retention(mode, seconds):
+    return (f"<Retention><Mode>{mode}</Mode><RetainUntilDate>{iso(time.time() + seconds)}"
+            "</RetainUntilDate></Retention>").encode()
+
+
 def lifecycle(action, prefix=""):
     return ("<LifecycleConfiguration><Rule><ID>rule</ID><Status>Enabled</Status><Filter><Prefix>"
             f"{prefix}</Prefix></Filter>{action}</Rule></LifecycleConfiguration>").encode()
@@ -94,8 +99,7 @@ class Bucket:
 
     def ravage(self):
         """Deletes what can be deleted, and covers the rest in five ways. Returns the rest."""
-        shorter = ("<Retention><Mode>GOVERNANCE</Mode><RetainUntilDate>"
-                   f"{iso(time.time() + 5)}</RetainUntilDate></Retention>").encode()
+        shorter = retention("GOVERNANCE", 5)
         bypass = {"x-amz-bypass-governance-retention": "true"}
         for key, version in self.versions():
             if self.ask("DELETE", key, {"versionId": version}, headers=bypass)[0] >= 300:

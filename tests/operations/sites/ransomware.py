@@ -17,7 +17,7 @@ from sites.world import DR, MAIN, Guest
 sys.path += [str(Path(__file__).parents[2] / name) for name in ("manual", "contract/storage")]
 import pages  # noqa: E402
 import s3_minio  # noqa: E402
-from s3_client import ACCESS_KEY, SECRET_KEY, Bucket, lifecycle, locked_for, sha256  # noqa: E402
+from s3_client import ACCESS_KEY, SECRET_KEY, Bucket, lifecycle, retention, sha256  # noqa: E402
 from s3_mock import Mock  # noqa: E402
 
 PAGE = "docs/guide/ransomware.md"
@@ -82,7 +82,8 @@ def attack(book, guest):
     if book.real:
         expire = lifecycle("<Expiration><Days>1</Days></Expiration>")
         assert bucket.ask("PUT", query={"lifecycle": ""}, body=expire)[0] == 403
-        assert bucket.ask("PUT", "costly", headers=locked_for(1000 * 86400))[0] == 403
+        costly = retention("COMPLIANCE", 1000 * 86400)
+        assert bucket.ask("PUT", "config", {"retention": ""}, costly)[0] == 403
     left = bucket.ravage()
     assert {key.split("/")[0] for key in left} == {"config", "keys", "data", "index", "snapshots"}
     for key in PLANTED:
