@@ -89,7 +89,7 @@ int main(int argc, char **argv)
 	if (!strcmp(role, "track"))
 		return service_end(role, pr_tracking_tidy(argv[2]));
 	if (!strcmp(role, "prepare"))
-		return question_answer(pr_target_prepare, argv);
+		return question_answer(pr_target_add, argv);
 	if (!strcmp(role, "backups"))
 		return question_answer(pr_target_list, argv);
 	if (!strcmp(role, "prune-plan"))

@@ -76,6 +76,8 @@ uint64_t pr_backup_bytes(const json_t *point);
 int pr_names_view(const char *name, json_t **view);
 /* The points of all VMs that are called `name`, here or on the target; "": of all. */
 int pr_catalog_find(const json_t *view, struct pr_target *target, const char *name, json_t *points);
+/* One series of any kind of target, as pr_catalog_read() or pr_snapshot_series_read() has it. */
+int pr_series_read(struct pr_target *target, const char *vm, const char *series, json_t *points);
 /* Refuses points of several VMs. */
 int pr_backups_identity_check(const json_t *points, const char *name);
 /* A new object: the arrays of each series' points, by its directory. */

@@ -38,8 +38,8 @@ int pr_target_prepare(const char *unused, const char *location, json_t *none)
 					 strncmp(location, "nbds://", 7) != 0) ||
 						!strstr(location, HOLE))
 		return pr_fail(-EINVAL,
-			       "location '%s': expected an absolute directory without wildcards, "
-			       "or nbd://HOST/" HOLE,
+			       "location '%s': expected repo:/DIRECTORY, s3:https://HOST/BUCKET, "
+			       "an absolute directory without wildcards, or nbd://HOST/" HOLE,
 			       location);
 	rc = pr_target_check(location) == 0
 		     ? 0

@@ -111,6 +111,7 @@ static int point_open(struct pr_copy *c)
 	c->sent_bytes = pr_number(c->point, "sent_bytes");
 	pr_sync_init(&s->sync, s->manifest, s->basis, 0,
 		     pr_position_read(pr_get(c->point, "position")));
+	pr_sync_include(&s->sync, c->include);
 	return 0;
 }
 

@@ -30,6 +30,7 @@ struct pr_copy {
 	/* The source's manifest, with "state" and "job". The driver keeps "position" current. */
 	json_t *point;
 	uint64_t read_bytes, sent_bytes; /* by earlier attempts */
+	json_t *include; /* open() may set it: further ranges to read, for pr_sync_include() */
 };
 
 /* Each returns 0, or -errno with pr_error. */
@@ -52,6 +53,8 @@ struct pr_destination {
 
 /* copy_image.c: directory and NBD targets. */
 extern const struct pr_destination pr_image_destination;
+/* copy_repository.c. -ESTALE: chunks were lost meanwhile, which another attempt reads. */
+extern const struct pr_destination pr_repository_destination;
 
 /* One attempt, for pr_attempt(). -EAGAIN: the VM has changed, and another attempt may succeed. */
 int pr_backup_copy(void *order);

@@ -2,8 +2,11 @@
 /* One VM's turn in a backup job: retention, the copy, verification if due, and retention again. */
 #include "protect/backup/backup.h"
 #include "protect/backup/copy.h"
+#include "protect/backup/snapshot_points.h"
+#include "protect/upkeep/upkeep.h"
 
-#define PATIENCE_MS 600000u /* for a VM that is being changed */
+#define PATIENCE_MS   600000u /* for a VM that is being changed */
+#define STALE_RETRIES 2u
 
 static bool verifies;
 
@@ -28,16 +31,18 @@ static int series_open(const struct pr_backup_order *o, json_t *points)
 {
 	int rc = pr_backups_in_use_load(o->name);
 
-	rc = rc < 0 ? rc : pr_catalog_confine(o->target->location, o->name, NULL);
-	return rc < 0 ? rc : pr_catalog_read(o->target->location, o->name, o->series, points);
+	rc = rc < 0 ? rc : pr_target_job_confine(o->target, o->name, NULL);
+	return rc < 0 ? rc : pr_series_read(o->target, o->name, o->series, points);
 }
 
 static int expire(const struct pr_backup_order *o, json_t *points)
 {
-	if (!pr_is_directory(o->target->location))
+	if (o->target->kind == PR_TARGET_NBD)
 		return 0;
 	pr_retention_mark(points, o->settings);
-	return pr_retention_apply(points);
+	return o->target->kind == PR_TARGET_REPOSITORY
+		       ? pr_snapshot_points_forget(o->target, points)
+		       : pr_retention_apply(points);
 }
 
 /* The backup that is about to be made does not count: if it fails, it has displaced nothing. */
@@ -69,21 +74,23 @@ static int tend(void *order)
 	return rc < 0 ? pr_fail(rc, "%s", error) : 0;
 }
 
-static int result_report(const struct pr_backup_order *o)
+static int result_report(const struct pr_backup_order *o, const json_t *points)
 {
-	json_auto_t *points = json_array(),
-		    *values = json_pack("{s:s s:s}", "state", "ok", "text", "");
-	int rc = pr_catalog_read(o->target->location, o->name, o->series, points);
+	json_auto_t *values =
+		json_pack("{s:s s:s}", "state", "ok", "text", pr_target_warning(o->target));
 	const json_t *point = json_array_get(points, json_array_size(points) - 1);
 	const char *warning = pr_text(point, "warning");
+	int rc;
 
+	if (o->target->kind == PR_TARGET_REPOSITORY)
+		json_object_set_new(values, "resume", json_string(""));
 	pr_series_count(points, values);
 	json_object_set_new(values, "warning", json_string(warning));
 	pr_set(values, "read_bytes", pr_number(point, "read_bytes"));
 	pr_set(values, "sent_bytes", pr_number(point, "sent_bytes"));
 	if (verifies)
 		pr_set(values, "verified_ms", pr_wall_ms());
-	rc = rc < 0 ? rc : pr_report(o->record, json_incref(values));
+	rc = pr_report(o->record, json_incref(values));
 	if (rc == 0)
 		printf("backup %lu of VM %s: %lu MiB read, %lu MiB written; consistency: %s%s%s\n",
 		       pr_number(point, "id"), o->name,
@@ -93,12 +100,68 @@ static int result_report(const struct pr_backup_order *o)
 	return rc;
 }
 
-static int result_report_confined(void *order)
+/* A repository's retention runs here, so that one listing serves both. */
+static int finish(void *order)
 {
 	const struct pr_backup_order *o = order;
-	const int rc = pr_catalog_confine(o->target->location, o->name, o->record);
+	json_auto_t *points = json_array();
+	int rc = pr_target_job_confine(o->target, o->name, o->record);
 
-	return rc < 0 ? rc : result_report(o);
+	rc = rc < 0 ? rc : pr_series_read(o->target, o->name, o->series, points);
+	if (rc == 0 && o->target->kind == PR_TARGET_REPOSITORY) {
+		rc = pr_backups_in_use_load(o->name);
+		rc = rc < 0 ? rc : expire(o, points);
+	}
+	return rc < 0 ? rc : result_report(o, points);
+}
+
+static int images_back_up(struct pr_backup_order *o, const json_t *view)
+{
+	const uint64_t verify_ms = 1000 * pr_number(o->settings, "verify_s");
+	int rc = pr_series_follow(view, o->target->location, o->name);
+
+	o->destination = &pr_image_destination;
+	verifies = verify_ms && pr_wall_ms() - pr_number(o->record, "verified_ms") >= verify_ms;
+	rc = rc < 0 ? rc : pr_catalog_lock(o->target->location, o->name, LOCK_EX);
+	/* Any other failure must not cost the backup; tend() meets it again, and reports it. */
+	if (rc == 0 && pr_attempt(space_free, o) == -ECANCELED)
+		return -ECANCELED;
+	rc = rc < 0 ? rc : copy_complete(o);
+	return rc < 0 ? rc : pr_attempt(tend, o);
+}
+
+/* Also frees what the failed attempt has stored, which must not keep the space from other VMs. */
+static int packs_free(void *order)
+{
+	const struct pr_backup_order *o = order;
+	const struct pr_prune_options options = { .patience_ms = PATIENCE_MS };
+	struct pr_prune_result result;
+	const int rc = space_free(order);
+
+	return rc < 0 ? rc : pr_prune(o->target->repo, &options, &result);
+}
+
+static int repository_copy(struct pr_backup_order *o)
+{
+	int rc = copy_complete(o);
+	char error[PR_PATH];
+
+	for (unsigned retries = 0; rc == -ESTALE && retries < STALE_RETRIES; retries++)
+		rc = copy_complete(o);
+	if (rc != -ENOSPC)
+		return rc;
+	pr_print(error, "%s", pr_error);
+	return pr_attempt(packs_free, o) == -ECANCELED ? -ECANCELED : pr_fail(rc, "%s", error);
+}
+
+/* Verification and the regular prune are tasks of the target. */
+static int repository_back_up(struct pr_backup_order *o)
+{
+	int rc;
+
+	o->destination = &pr_repository_destination;
+	rc = repository_copy(o);
+	return rc == -ENOSPC ? repository_copy(o) : rc;
 }
 
 int pr_backup_run(const char *name, const json_t *request)
@@ -106,26 +169,24 @@ int pr_backup_run(const char *name, const json_t *request)
 	PR_TARGET_AUTO target = { 0 };
 	struct pr_backup_order o = { .name = name,
 				     .target = &target,
-				     .destination = &pr_image_destination,
 				     .job = pr_text(request, "job") };
 	json_auto_t *view = NULL;
 	int rc = pr_view(name, &view);
+	const json_t *machine = pr_get(pr_get(view, "vm"), "machine");
+	char series[PR_PATH];
 
 	o.record = pr_record(view, "backup", o.job);
 	o.settings = pr_settings(view, "backup-job", o.job);
 	rc = rc < 0 ? rc : pr_target_load(pr_text(o.settings, "target"), &target);
-	o.series =
-		pr_format("%s-%.8s", o.job, pr_text(pr_get(pr_get(view, "vm"), "machine"), "uuid"));
-	verifies = pr_number(o.settings, "verify_s") &&
-		   pr_wall_ms() - pr_number(o.record, "verified_ms") >=
-			   1000 * pr_number(o.settings, "verify_s");
 	rc = rc < 0 ? rc : pr_rate_open("job", o.job);
-	rc = rc < 0 ? rc : pr_series_follow(view, target.location, name);
-	rc = rc < 0 ? rc : pr_catalog_lock(target.location, name, LOCK_EX);
-	/* Any other failure must not cost the backup; tend() meets it again, and reports it. */
-	if (rc == 0 && pr_attempt(space_free, &o) == -ECANCELED)
-		return -ECANCELED;
-	rc = rc < 0 ? rc : copy_complete(&o);
-	rc = rc < 0 ? rc : pr_attempt(tend, &o);
-	return rc < 0 ? rc : pr_attempt(result_report_confined, &o);
+	if (rc < 0)
+		return rc;
+	if (target.kind == PR_TARGET_REPOSITORY) {
+		o.series = pr_snapshot_series(series, machine, o.job);
+		rc = repository_back_up(&o);
+	} else {
+		o.series = pr_print(series, "%s-%.8s", o.job, pr_text(machine, "uuid"));
+		rc = images_back_up(&o, view);
+	}
+	return rc < 0 ? rc : pr_attempt(finish, &o);
 }

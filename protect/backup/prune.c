@@ -4,6 +4,10 @@
  * the task alike. Backups of another VM of the same name, or by another cluster, need --uuid.
  */
 #include "protect/backup/backup.h"
+#include "protect/backup/snapshot_points.h"
+#include "protect/upkeep/upkeep.h"
+
+#define PATIENCE_MS 60000u /* for running backups, after which a later prune frees the space */
 
 struct prune {
 	const json_t *request;
@@ -86,6 +90,9 @@ static int series_select(struct prune *p)
 	const bool by_jobs = !deletes(p) && !json_object_size(pr_get(p->request, "settings"));
 	int rc = pr_catalog_find(p->view, &p->target, p->vm, points);
 
+	for (size_t i = json_array_size(points); i--;)
+		if (pr_flag(json_array_get(points, i), "expiring"))
+			json_array_remove(points, i);
 	all = pr_series_split(points);
 	p->selected = json_object();
 	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at)) {
@@ -96,7 +103,7 @@ static int series_select(struct prune *p)
 		json_object_set_nocheck(p->selected, json_object_iter_key(at), series);
 		json_array_append(newest_points, (json_t *)pr_series_known(series));
 	}
-	if (rc == 0 && !deletes(p) && !pr_is_directory(p->target.location))
+	if (rc == 0 && !deletes(p) && p->target.kind == PR_TARGET_NBD)
 		return pr_fail(-EOPNOTSUPP,
 			       "an NBD target has two slots for a VM, and no retention");
 	if (rc == 0 && !json_object_size(p->selected) && (p->vm[0] || pr_get(p->request, "job")))
@@ -111,6 +118,8 @@ static int prune_begin(struct prune *p, const char *mode)
 {
 	int rc = pr_target_load(pr_text(p->request, "name"), &p->target);
 
+	if (pr_flag(p->request, "plan"))
+		p->target.patience_ms = PR_QUESTION_PATIENCE_MS;
 	rc = rc < 0 ? rc : pr_target_confine(&p->target, mode, NULL);
 	rc = rc < 0 ? rc : pr_names_view(p->vm, &p->view);
 	return rc < 0 ? rc : series_select(p);
@@ -143,7 +152,7 @@ static int series_mark(const struct prune *p, const json_t *series)
 		if (pr_flag(p->request, "all") || is_wanted_point(p, point) ||
 		    pr_is(point, "state", "partial"))
 			json_object_set_new(point, "surplus", json_true());
-	if (pr_is_directory(p->target.location))
+	if (p->target.kind == PR_TARGET_DIRECTORY)
 		pr_retention_plan(series);
 	for (size_t i = 0; (point = json_array_get(series, i)); i++)
 		if (is_wanted_point(p, point) && !pr_flag(point, "surplus"))
@@ -209,6 +218,33 @@ static int series_prune(void *arg)
 	return rc;
 }
 
+/* Snapshots are independent of each other, so the selection needs no lock. */
+static int snapshots_prune(struct prune *p, const json_t *series)
+{
+	json_auto_t *points = json_copy((json_t *)series);
+	const int rc = series_mark(p, points);
+
+	return rc < 0 ? rc : pr_snapshot_points_forget(&p->target, points);
+}
+
+static int packs_prune(const struct prune *p, uint64_t deleted)
+{
+	const struct pr_prune_options options = { .patience_ms = PATIENCE_MS };
+	struct pr_prune_result result;
+	const int rc = pr_prune(p->target.repo, &options, &result);
+
+	if (rc < 0)
+		return pr_fail(rc, "backups deleted: %lu, but their space is not free: %s", deleted,
+			       pr_error);
+	printf("backups deleted: %lu; %lu MiB freed", deleted, result.freed_bytes >> 20);
+	if (result.waiting_bytes)
+		printf("; a later prune frees %lu MiB", howmany(result.waiting_bytes, 1u << 20));
+	puts(deleted && p->target.backend->object_lock
+		     ? "; a backup stays restorable until its object lock ends"
+		     : "");
+	return 0;
+}
+
 struct tally {
 	uint64_t deleted, waiting, bytes_before, bytes_after;
 };
@@ -223,15 +259,13 @@ static bool has_point(const json_t *points, uint64_t id)
 }
 
 /* The view is older than the count, so the report is refused if a backup has begun since. */
-static int series_recount(const struct prune *p, const json_t *before, struct tally *tally)
+static int series_recount(struct prune *p, const json_t *before, struct tally *tally)
 {
 	const json_t *known = pr_series_known(before), *record, *point;
 	json_auto_t *view = NULL, *after = json_array(), *values = json_object();
 	int rc = pr_view(pr_text(known, "vm"), &view);
 
-	rc = rc < 0 ? rc
-		    : pr_catalog_read(p->target.location, directory_name(p), p->place.series,
-				      after);
+	rc = rc < 0 ? rc : pr_series_read(&p->target, directory_name(p), p->place.series, after);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; (point = json_array_get(before, i)); i++)
@@ -269,7 +303,7 @@ int pr_prune_run(const char *name, const json_t *request)
 			tally.bytes_before += pr_backup_bytes(json_array_get(series, i));
 		pr_backup_place(json_array_get(series, 0), &p.place);
 		p.rules = rules_of(&p, series);
-		pruned = pr_attempt(series_prune, &p);
+		pruned = p.target.repo ? snapshots_prune(&p, series) : pr_attempt(series_prune, &p);
 		if (pruned < 0) {
 			failure = pruned;
 			pr_print(error, "VM %s: %s", directory_name(&p), pr_error);
@@ -280,6 +314,8 @@ int pr_prune_run(const char *name, const json_t *request)
 	if (rc < 0 || failure)
 		return rc < 0 ? rc
 			      : pr_fail(failure, "%s; backups deleted: %lu", error, tally.deleted);
+	if (p.target.repo)
+		return packs_prune(&p, tally.deleted);
 	printf("backups deleted: %lu; %lu MiB freed%s\n", tally.deleted,
 	       (tally.bytes_before - MIN(tally.bytes_after, tally.bytes_before)) >> 20,
 	       tally.waiting ? "; some files remain until the next backup can merge them" : "");

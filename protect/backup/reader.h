@@ -39,6 +39,8 @@ int64_t pr_reader_extent(struct pr_reader *reader, size_t disk, uint64_t offset,
  * whole disk, which must equal the disk's "digest" within PR_ID_MASK.
  */
 bool pr_reader_verifies(const struct pr_reader *reader);
+/* Frees the buffers of a disk that is not needed for now. */
+void pr_reader_release(struct pr_reader *reader, size_t disk);
 void pr_reader_close(struct pr_reader **reader);
 
 #endif

@@ -132,8 +132,8 @@ static int place(struct pr_restore *r)
 	if (r->instant_id && (!pr_record(r->view, "restore", NULL) ||
 			      pr_number(pr_record(r->view, "restore", NULL), "only_key")))
 		return rc;
-	/* A disk that is newer than the backup is only detached. */
-	for (size_t i = 0; rc == 0 && (disk = pr_disk_at(r->vm, i)); i++)
+	/* A disk that is newer than the backup is only detached, as are all after a salvage. */
+	for (size_t i = 0; rc == 0 && !r->damage[0] && (disk = pr_disk_at(r->vm, i)); i++)
 		if (is_replaced(r, disk) && pr_flag(disk, "created") && !pr_flag(disk, "sealed") &&
 		    !pr_disk_is_constant(disk) && pr_disk_keyed(r->point, pr_number(disk, "key")))
 			pr_disk_remove(disk);
@@ -165,6 +165,30 @@ void pr_restore_free(struct pr_restore *r)
 	json_decref(r->members);
 }
 
+static const char *warning_of(const struct pr_restore *r)
+{
+	if (r->target.unreadable_ms > pr_number(r->point, "time_ms"))
+		return "a newer backup is unreadable, and may be of this VM; see `backup-target "
+		       "show`";
+	return pr_target_warning(&r->target);
+}
+
+static int result_print(const struct pr_restore *r, bool file_only)
+{
+	const char *cluster = pr_backup_cluster(r->point), *warning = warning_of(r);
+
+	if (r->damage[0])
+		return pr_fail(-EUCLEAN, "%s %s is restored with damage: %s",
+			       file_only ? "the disk of VM" : "VM", r->name, r->damage);
+	if (file_only)
+		printf("the disk is restored as %s", pr_disk_file(json_array_get(r->files, 0), 0));
+	else
+		printf("VM %s is restored from backup %lu of cluster %s, and is stopped", r->name,
+		       pr_number(r->point, "id"), cl_name_valid(cluster) ? cluster : "?");
+	printf("%s%s\n", warning[0] ? "; warning: " : "", warning);
+	return 0;
+}
+
 int pr_restore_run(const char *name, const json_t *request)
 {
 	const bool file_only = pr_get(request, "only_disk") && !pr_flag(request, "replace");
@@ -176,14 +200,5 @@ int pr_restore_run(const char *name, const json_t *request)
 	rc = pr_restore_create(&r);
 	rc = rc < 0 ? rc : pr_restore_fill(&r, r.files);
 	rc = rc < 0 || file_only ? rc : pr_restore_place(&r);
-	if (rc < 0)
-		return pr_restore_undo(&r, rc);
-	if (file_only)
-		printf("the disk is restored as %s\n", pr_disk_file(json_array_get(r.files, 0), 0));
-	else
-		printf("VM %s is restored from backup %lu of cluster %s, and is stopped\n", name,
-		       pr_number(r.point, "id"),
-		       cl_name_valid(pr_backup_cluster(r.point)) ? pr_backup_cluster(r.point)
-								 : "?");
-	return 0;
+	return rc < 0 ? pr_restore_undo(&r, rc) : result_print(&r, file_only);
 }

@@ -19,6 +19,7 @@ struct pr_restore {
 	json_t *files;	     /* copies of the point's disks, each with its place in `dir` */
 	json_t *members;     /* further members of `protect-place`, or NULL */
 	uint64_t instant_id; /* not 0: the writable disks are created incomplete, with this id */
+	char damage[PR_PATH]; /* what --salvage has skipped, or "" */
 };
 
 /* Confines the process, selects the backup, checks the request, and creates the directory. */

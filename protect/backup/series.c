@@ -6,6 +6,7 @@
 #include <sys/statvfs.h>
 
 #include "protect/backup/backup.h"
+#include "protect/backup/snapshot_points.h"
 #include "protect/once/once.h"
 
 #define UUID_DIGITS 8 /* in the name of a series */
@@ -16,6 +17,11 @@ void pr_backup_place(const json_t *point, struct pr_place *ret)
 	char above[PR_PATH];
 
 	ret->path[0] = ret->vm[0] = ret->series[0] = 0;
+	if (!place[0] && pr_get(point, "snapshot")) {
+		pr_print(ret->path, "%s", pr_text(point, "series"));
+		pr_print(ret->series, "%s", ret->path);
+		pr_print(ret->vm, "%s", pr_text(point, "vm"));
+	}
 	if (!pr_is_directory(place) || pr_flag(point, "once")) /* `vm backup` has no series */
 		return;
 	pr_print(ret->path, "%.*s", (int)(basename(place) - place - 1), place);
@@ -52,7 +58,7 @@ bool pr_backup_is_of(const json_t *point, const char *uuid)
 
 uint64_t pr_backup_bytes(const json_t *point)
 {
-	uint64_t bytes = 0;
+	uint64_t bytes = pr_number(point, "added_bytes");
 	struct stat st;
 
 	for (size_t i = 0; pr_is_directory(pr_text(point, "place")) && pr_disk_at(point, i); i++)
@@ -118,9 +124,8 @@ static json_t *local_name(const json_t *view, const json_t *point)
 	return NULL;
 }
 
-int pr_catalog_find(const json_t *view, struct pr_target *target, const char *name, json_t *points)
+static int images_find(const json_t *view, const char *location, const char *name, json_t *points)
 {
-	const char *location = target->location;
 	int rc = pr_catalog_read(location, name, "*", points);
 	struct pr_place place;
 
@@ -138,6 +143,20 @@ int pr_catalog_find(const json_t *view, struct pr_target *target, const char *na
 			json_array_remove(points, i);
 	}
 	return rc;
+}
+
+int pr_catalog_find(const json_t *view, struct pr_target *target, const char *name, json_t *points)
+{
+	return target->kind == PR_TARGET_REPOSITORY
+		       ? pr_snapshot_points_find(view, target, name, points)
+		       : images_find(view, target->location, name, points);
+}
+
+int pr_series_read(struct pr_target *target, const char *vm, const char *series, json_t *points)
+{
+	return target->kind == PR_TARGET_REPOSITORY
+		       ? pr_snapshot_series_read(target, series, points)
+		       : pr_catalog_read(target->location, vm, series, points);
 }
 
 int pr_backups_identity_check(const json_t *points, const char *name)
@@ -261,13 +280,14 @@ int pr_series_follow(const json_t *view, const char *location, const char *name)
 
 json_t *pr_backup_row(const json_t *point)
 {
-	return json_pack("{s:s s:s s:I s:s s:s s:s s:s s:I s:O* s:O*}", "vm", pr_text(point, "vm"),
-			 "id", pr_format("%lu", pr_number(point, "id")), "time_ms",
-			 (json_int_t)pr_number(point, "time_ms"), "consistency",
+	return json_pack("{s:s s:s s:I s:s s:s s:s s:s s:I s:O* s:O* s:O* s:O*}", "vm",
+			 pr_text(point, "vm"), "id", pr_format("%lu", pr_number(point, "id")),
+			 "time_ms", (json_int_t)pr_number(point, "time_ms"), "consistency",
 			 pr_text(point, "consistency"), "job", pr_text(point, "job"), "uuid",
 			 pr_backup_uuid(point), "cluster", pr_backup_cluster(point), "stored_bytes",
 			 (json_int_t)pr_backup_bytes(point), "problem", pr_get(point, "problem"),
-			 "warning", pr_get(point, "warning"));
+			 "warning", pr_get(point, "warning"), "snapshot", pr_get(point, "snapshot"),
+			 "expiring", pr_get(point, "expiring"));
 }
 
 /* The space includes that of interrupted and expired backups. */
@@ -295,6 +315,7 @@ int pr_target_list(const char *request, const char *location, json_t *reply)
 	const json_t *point;
 	struct statvfs fs;
 
+	target.patience_ms = PR_QUESTION_PATIENCE_MS;
 	rc = rc < 0 ? rc : pr_target_confine(&target, "list", NULL);
 	rc = rc < 0 ? rc : pr_names_view(pr_text(asked, "vm"), &view);
 	rc = rc < 0 ? rc : pr_catalog_find(view, &target, pr_text(asked, "vm"), points);
@@ -307,7 +328,9 @@ int pr_target_list(const char *request, const char *location, json_t *reply)
 	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
 		json_array_append_new(pr_get(reply, "series"),
 				      series_row(json_object_iter_value(at)));
-	if (pr_is_directory(location) && statvfs(location, &fs) == 0)
+	if (pr_target_warning(&target)[0])
+		json_object_set_new(reply, "warning", json_string(pr_target_warning(&target)));
+	if (rc == 0 && pr_is_directory(target.location) && statvfs(target.location, &fs) == 0)
 		pr_set(reply, "free_bytes", fs.f_bavail * fs.f_frsize);
 	return rc;
 }

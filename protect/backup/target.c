@@ -2,7 +2,53 @@
 /* See target.h. */
 #include "protect/backup/target.h"
 
+#include "clusterd/core/protect/syntax.h"
+#include "clusterd/protect/target_secrets.h"
 #include "protect/backup/backup.h"
+#include "protect/repository/repository.h"
+
+#define SECRETS_WAIT_MS 10000u /* clusterd may be fetching them */
+#define CA_BYTES_MAX	(1u << 20)
+
+static int secrets_load(struct pr_target *t)
+{
+	const uint64_t id = pr_number(t->record, "secrets_id"),
+		       end_ms = cl_now_ms() + SECRETS_WAIT_MS;
+
+	while (id && !(t->secrets = cd_target_secrets_read(id))) {
+		if (cl_now_ms() >= end_ms)
+			return pr_fail(-EACCES,
+				       "no reachable node has the key of target %s; supply it with "
+				       "`backup-target set --sheet-file`",
+				       t->name);
+		poll(NULL, 0, 100);
+	}
+	return 0;
+}
+
+static int ca_load(struct pr_target *t)
+{
+	const char *path = pr_text(pr_get(t->record, "settings"), "ca_file");
+	const int rc = path[0] ? cd_file_read(path, CA_BYTES_MAX, &t->ca_pem, NULL) : 0;
+
+	if (rc < 0)
+		return pr_fail(rc, "CA file %s: %s; every node needs it", path, strerror(-rc));
+	return path[0] && !strstr(t->ca_pem, "-----BEGIN ")
+		       ? pr_fail(-EINVAL, "CA file %s has no certificate in PEM format", path)
+		       : 0;
+}
+
+static int repository_init(struct pr_target *t)
+{
+	const int rc = secrets_load(t);
+
+	pr_print(t->cache, "%s/" CD_TARGET_CACHES "/%s", cd_path_dir(CD_DIR_STATE), t->name);
+	if (!t->secrets || cd_path_mkdirs(t->cache, 0700) < 0)
+		t->cache[0] = 0;
+	if (pr_is_directory(t->location))
+		pr_print(t->locks, "%s/%s", t->location, pr_object_directory(PR_OBJECT_LOCK));
+	return rc < 0 ? rc : ca_load(t);
+}
 
 int pr_target_init(const json_t *record, struct pr_target *ret)
 {
@@ -10,7 +56,11 @@ int pr_target_init(const json_t *record, struct pr_target *ret)
 	ret->name = pr_text(ret->record, "name");
 	ret->location = pr_text(pr_get(ret->record, "settings"), "location");
 	ret->kind = pr_is_directory(ret->location) ? PR_TARGET_DIRECTORY : PR_TARGET_NBD;
-	return 0;
+	if (!core_repository_location(ret->location))
+		return 0;
+	ret->kind = PR_TARGET_REPOSITORY;
+	ret->location = core_repository_location(ret->location);
+	return repository_init(ret);
 }
 
 int pr_target_load(const char *name, struct pr_target *ret)
@@ -43,6 +93,10 @@ void pr_target_grant(const struct pr_target *target, bool write, struct cd_confi
 		c->network = true;
 	if (target->kind == PR_TARGET_NBD)
 		path_add(c->readable, PR_NBD_KEYS);
+	if (target->cache[0])
+		path_add(c->writable, target->cache);
+	if (target->locks[0] && !write)
+		path_add(c->writable, target->locks);
 }
 
 int pr_target_confine(const struct pr_target *target, const char *mode, const char *name)
@@ -57,13 +111,87 @@ int pr_target_confine(const struct pr_target *target, const char *mode, const ch
 		&confinement);
 }
 
+int pr_target_job_confine(const struct pr_target *target, const char *vm, const json_t *record)
+{
+	struct cd_confinement confinement = { .readable = { cd_path_dir(CD_DIR_STORAGE) } };
+
+	if (target->kind != PR_TARGET_REPOSITORY)
+		return pr_catalog_confine(target->location, vm, record);
+	pr_target_grant(target, true, &confinement);
+	return pr_confine_as(pr_record_scope(record), &confinement);
+}
+
+static int backend_open(struct pr_target *t, bool create)
+{
+	const json_t *settings = pr_get(t->record, "settings");
+	const struct pr_backend_config config = {
+		.location = t->location,
+		.create = create,
+		.retain_ms = pr_number(settings, "object_lock_s") * 1000,
+		.access_key = pr_text(t->secrets, "access_key"),
+		.secret_key = pr_text(t->secrets, "secret_key"),
+		.region = pr_text(settings, "region"),
+		.ca_pem = t->ca_pem,
+		.style = pr_is(settings, "s3_style", "auto") ? "" : pr_text(settings, "s3_style"),
+		.patience_ms = t->patience_ms,
+	};
+
+	return pr_backend_open(&config, &t->backend);
+}
+
+static int repository_open(struct pr_target *t, bool create)
+{
+	struct pr_repo_config config = { .password = pr_text(t->secrets, "key"),
+					 .cache = t->cache[0] ? t->cache : NULL,
+					 .random_password = true };
+	int rc;
+
+	if (!config.password[0])
+		return pr_fail(
+			-EACCES,
+			"target %s has no key; supply it with `backup-target set --sheet-file`",
+			t->name);
+	rc = backend_open(t, create);
+	if (rc < 0)
+		return rc;
+	config.backend = t->backend;
+	if (create)
+		rc = pr_repo_create(&config);
+	if (rc == 0 || rc == -EEXIST)
+		rc = pr_repo_open(&config, &t->repo);
+	if (rc < 0)
+		pr_target_close(t);
+	if (rc == -EKEYREJECTED && create)
+		return pr_fail(-EEXIST, "%s has a repository already; add --sheet-file to use it",
+			       t->location);
+	if (rc == -EKEYREJECTED)
+		return pr_fail(-EACCES,
+			       "the key does not open the repository %s; check that the recovery "
+			       "sheet is the right one",
+			       t->location);
+	return rc;
+}
+
 int pr_target_open(struct pr_target *target)
 {
-	return pr_target_check(target->location);
+	if (target->kind != PR_TARGET_REPOSITORY)
+		return pr_target_check(target->location);
+	return target->repo ? 0 : repository_open(target, false);
+}
+
+const char *pr_target_warning(const struct pr_target *target)
+{
+	return target->tampered || (target->backend && target->backend->counters.tampered)
+		       ? "objects in the bucket were deleted or overwritten, and the locked "
+			 "originals were used; run `backup-target repair`"
+		       : "";
 }
 
 void pr_target_close(struct pr_target *target)
 {
+	target->tampered = pr_target_warning(target)[0];
+	pr_repo_close(cl_steal_ptr(target->repo));
+	pr_backend_close(cl_steal_ptr(target->backend));
 }
 
 void pr_target_free(struct pr_target *target)
@@ -71,5 +199,26 @@ void pr_target_free(struct pr_target *target)
 	pr_target_close(target);
 	json_decref(target->record);
 	json_decref(target->secrets);
+	free(target->ca_pem);
 	*target = (struct pr_target){ 0 };
+}
+
+int pr_target_add(const char *record_text, const char *location, json_t *reply)
+{
+	json_auto_t *record = json_loads(record_text, 0, NULL);
+	const bool create = pr_flag(record, "create");
+	struct cd_confinement confinement = { 0 };
+	PR_TARGET_AUTO target = { 0 };
+	int rc;
+
+	if (!core_repository_location(location))
+		return pr_target_prepare("", location, reply);
+	rc = pr_target_init(record, &target);
+	if (rc < 0)
+		return rc;
+	target.patience_ms = PR_QUESTION_PATIENCE_MS;
+	target.cache[0] = 0;
+	pr_target_grant(&target, create, &confinement);
+	rc = pr_confine_as(NULL, &confinement);
+	return rc < 0 ? rc : repository_open(&target, create);
 }

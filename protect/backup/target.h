@@ -14,6 +14,8 @@
 #include "protect/worker/worker.h"
 
 #define PR_TARGET_AUTO __attribute__((cleanup(pr_target_free))) struct pr_target
+/* For a worker whose answer clusterd awaits. */
+#define PR_QUESTION_PATIENCE_MS 8000u
 
 enum pr_target_kind { PR_TARGET_DIRECTORY, PR_TARGET_NBD, PR_TARGET_REPOSITORY };
 
@@ -25,13 +27,19 @@ struct pr_target {
 	json_t *record;	      /* as `backup-target list` has it; owns the two texts */
 	/* Of a repository: */
 	json_t *secrets;
+	char *ca_pem;
 	char cache[PR_PATH], locks[PR_PATH]; /* directories */
+	unsigned patience_ms;		     /* as in struct pr_backend_config */
 	struct pr_backend *backend;	     /* both NULL unless it is open */
 	struct pr_repo *repo;
+	bool tampered; /* kept from the backend when the repository is closed */
+	uint64_t
+		unreadable_ms; /* the time of the newest damaged snapshot that a listing has seen */
 };
 
 int pr_target_load(const char *name, struct pr_target *ret);
-/* The same for a record that the cluster may not have yet. */
+/* The same for a record outside the cluster. Without its "secrets_id", the caller sets `secrets`.
+ */
 int pr_target_init(const json_t *record, struct pr_target *ret);
 /* Fills up to one free readable and two free writable entries, and may set `network`. */
 void pr_target_grant(const struct pr_target *target, bool write, struct cd_confinement *c);
@@ -40,10 +48,17 @@ void pr_target_grant(const struct pr_target *target, bool write, struct cd_confi
  * "prune", which writes to the target; or "restore" of the VM `name`, which writes to the volumes.
  */
 int pr_target_confine(const struct pr_target *target, const char *mode, const char *name);
+/* For a job: reads the volumes, writes the VM's backups, and reports to `record` unless NULL. */
+int pr_target_job_confine(const struct pr_target *target, const char *vm, const json_t *record);
 /* Opens a repository unless it is open, and takes no lock. Other kinds are only checked. */
 int pr_target_open(struct pr_target *target);
+/* A warning about the target for the task's result, or "". */
+const char *pr_target_warning(const struct pr_target *target);
 /* Ends the repository's threads and connections. The target can be opened again. */
 void pr_target_close(struct pr_target *target);
 void pr_target_free(struct pr_target *target);
+
+/* The role "prepare": checks a new or changed target. A record with "create" gets a repository. */
+int pr_target_add(const char *record_text, const char *location, json_t *reply);
 
 #endif

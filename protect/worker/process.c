@@ -92,13 +92,18 @@ int pr_confine_as(json_t *task, const struct cd_confinement *confinement)
 		      : 0;
 }
 
+json_t *pr_record_scope(const json_t *record)
+{
+	if (!record)
+		return NULL;
+	return json_pack("{s:s s:s s:s s:s}", "do", "protect", "name", pr_text(record, "name"),
+			 "kind", pr_text(record, "kind"), "other",
+			 pr_text(record, pr_get(record, "job") ? "job" : "peer"));
+}
+
 int pr_confine(const json_t *record, const char *vmm, const char *readable, const char *writable)
 {
-	json_t *task =
-		record ? json_pack("{s:s s:s s:s s:s}", "do", "protect", "name",
-				   pr_text(record, "name"), "kind", pr_text(record, "kind"),
-				   "other", pr_text(record, pr_get(record, "job") ? "job" : "peer"))
-		       : NULL;
+	json_t *task = pr_record_scope(record);
 
 	return pr_confine_as(task, &(struct cd_confinement){
 					   .readable = { cd_path_dir(CD_DIR_STORAGE), readable },

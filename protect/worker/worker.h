@@ -49,6 +49,8 @@ int pr_attempt(int (*work)(void *arg), void *arg);
 /* From now on only requests for `record`, the socket of `vmm`, and these directories; all may be
  * NULL. */
 int pr_confine(const json_t *record, const char *vmm, const char *readable, const char *writable);
+/* The task for pr_confine_as() that permits those requests; NULL for NULL. */
+json_t *pr_record_scope(const json_t *record);
 struct cd_confinement;
 /* Takes over the task, which limits the requests to clusterd (tasks/scope.h); NULL: no new relay.
  */
