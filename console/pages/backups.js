@@ -11,6 +11,7 @@ import { change, confirm, submit } from "/plan.js";
 import { actions, definitions, health, note, pointField, when } from "/protection.js";
 import { loaded, query, refresh } from "/query.js";
 import { restores } from "/restores.js";
+import { pendingSheets, targetEdit } from "/targets.js";
 import { button, heading, link, notice, section, table } from "/widgets.js";
 
 export const title = () => "Backups";
@@ -33,6 +34,7 @@ async function restore(target, series) {
       ["allow", "Allow (/PATH,vlan=N,pci=POOL,mirror)"]]
       .map(([key, label, type]) => ({ key, label, type, optional: true })),
     { key: "instant", label: "Start the VM at once, and copy its disks while it runs", type: "boolean" },
+    { key: "salvage", label: "Continue past damage", type: "boolean" },
     { key: "replace", label: "Replace the stopped VM and delete its current disks", type: "boolean" }],
   submit: (values) => submit("Restore", "vm-restore", { name, target, uuid, ...values }) });
 }
@@ -58,8 +60,9 @@ const prune = (target, { vm, uuid, job }) => formDialog({ title: `Prune backups 
   submit: (settings) => removal(`Prune backups of ${vm}`, "backup-target-prune", { name: target, vm, uuid, job, settings }) });
 
 async function contents(target, vm) {
-  const { series, free_bytes: free } = await ask("backup-target-show", { name: target, vm });
-  infoDialog(`Backups on ${target}`, free === undefined ? null : h("p", null, `${bytes(free)} are free.`), table("Backups by VM", [
+  const { series, free_bytes: free, warning } = await ask("backup-target-show", { name: target, vm });
+  infoDialog(`Backups on ${target}`, warning && h("p", { class: "error" }, warning),
+    free === undefined ? null : h("p", null, `${bytes(free)} are free.`), table("Backups by VM", [
     ["VM", (s) => s.vm], ["Job", (s) => s.job], ["Cluster", (s) => s.cluster], ["UUID", (s) => s.uuid, "why"],
     ["Backups", (s) => s.points, "number"], ["Size", (s) => bytes(s.stored_bytes), "number"],
     ["", (s) => actions(button("Restore…", () => restore(target, s).catch(failed)), button("Prune…", () => prune(target, s)),
@@ -68,10 +71,10 @@ async function contents(target, vm) {
 }
 
 // An NBD target has no list of its VMs.
-const browse = ({ name, settings }) => (settings.location.startsWith("/") ? contents(name).catch(failed)
+const browse = ({ name, settings }) => (!settings.location.startsWith("nbd") ? contents(name).catch(failed)
   : formDialog({ title: `Backups on ${name}`, does: "Continue", fields: [{ key: "vm", label: "VM", required: true }], submit: ({ vm }) => contents(name, vm) }));
 
-const TARGETS = { scope: "backup-target", noun: "target", label: "Targets", add: "backup-target-add", remove: "backup-target-remove", effect: "The backups are kept.",
+const TARGETS = { scope: "backup-target", noun: "target", label: "Targets", form: targetEdit, set: "backup-target-set", remove: "backup-target-remove", effect: "The backups are kept.",
   more: (target) => [button("Show backups…", () => browse(target)),
     ...(target.settings.location.startsWith("s3:") ? [button("Repair bucket", () => change("Repair", "backup-target-repair", { name: target.name }))] : []),
     button("Apply retention…", () => removal(`Apply the jobs' retention rules on ${target.name}`, "backup-target-prune", { name: target.name }).catch(failed))] };
@@ -94,5 +97,5 @@ const results = (reply, rows) => section("VMs", "backups", grid({ label: "Backed
     ["Size", (b) => bytes(b.stored_bytes), "number"], ["Verified", (b) => when(b.verified_ms)], ["Note", note, "why"], ["", (b) => rowActions(reply, b), "controls"]] }));
 
 export const view = ({ status: s, live }) => [heading(title(), button("Refresh", refresh)), restores(s.restores || []),
-  loaded(query("backup-job-list", {}, live.events[0]?.id), (reply) => [results(reply, s.backups || []),
+  loaded(query("backup-job-list", {}, live.events[0]?.id), (reply) => [...pendingSheets(reply.targets), results(reply, s.backups || []),
     definitions(reply, reply.jobs, JOBS), definitions(reply, reply.targets, TARGETS), nbdExports(s.exports || [])])];

@@ -56,6 +56,7 @@ export const read = (specs, draft) => Object.fromEntries(specs.map((spec) => [sp
 
 function control(spec, value, props) {
   if (spec.type === "boolean") return h("input", { ...props, type: "checkbox", checked: value });
+  if (spec.type === "password") return h("input", { ...props, type: "password", autocomplete: "new-password", value });
   if (spec.type === "choice") return h("select", props, options(spec).map(([key, text]) => h("option", { value: key, selected: key === value }, text)));
   if (["pairs", "prose"].includes(spec.type)) return h("textarea", { ...props, rows: 4 }, value);
   return [h("input", { ...props, value, inputmode: { integer: "numeric", gib: "decimal" }[spec.type], list: spec.suggestions && `${props.id}-list` }),

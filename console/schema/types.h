@@ -163,7 +163,8 @@ MEMBER("secrets", "{}s")
 
 REPLY("login", "user:s role:admin|operator|view csrf:s")
 REPLY("session", "user:s role:admin|operator|view csrf:s")
-#define STATUS "replicas?:[]VmProtection backups?:[]VmProtection unprotected?:[]s " \
+#define STATUS "backup_targets?:[]Protection " \
+	"replicas?:[]VmProtection backups?:[]VmProtection unprotected?:[]s " \
 	"state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s" \
       " node?:s node_id?:i quorate?:b members_stale?:b votes?:Votes log?:{}i store?:{}i frozen?:b trouble?:s" \
       " level?:i level_here?:i disarmed?:~Disarmed rekey?:~Rekey witness?:~Witness" \

@@ -34,7 +34,7 @@ static const struct metric {
 	{ "backups", "holdfast_backup_warning", "gauge", "warning", 1,
 	  "Whether the guest could not be frozen for the newest backup." },
 	{ "backups", "holdfast_backup_stored_bytes", "gauge", "stored_bytes", 1,
-	  "Space that the backups use on the target." },
+	  "Space that the backups use on the target; in a repository, the data that they added." },
 	{ "backups", "holdfast_backup_age_seconds", "gauge", "lag_ms", 1e-3,
 	  "Age of the newest backup." },
 	{ "backups", "holdfast_backup_alarm", "gauge", "alarm", 1,
@@ -45,8 +45,22 @@ static const struct metric {
 	  "When the backups were last verified." },
 };
 
+static void targets_print(FILE *out, const json_t *targets)
+{
+	const json_t *target;
+
+	fputs("# HELP holdfast_backup_target_sheet_pending Whether nobody has received the "
+	      "repository's recovery sheet.\n# TYPE holdfast_backup_target_sheet_pending gauge\n",
+	      out);
+	for (size_t i = 0; (target = json_array_get(targets, i)); i++)
+		fprintf(out, "holdfast_backup_target_sheet_pending{target=\"%s\"} %d\n",
+			ctl_text(target, "name"),
+			json_is_true(json_object_get(target, "sheet_pending")));
+}
+
 void ctl_protect_metrics_print(FILE *out, const json_t *status)
 {
+	targets_print(out, json_object_get(status, "backup_targets"));
 	for (const struct metric *m = metrics; m < metrics + CL_ARRAY_LEN(metrics); m++) {
 		const json_t *list = json_object_get(status, m->list);
 
