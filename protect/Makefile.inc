@@ -113,6 +113,7 @@ tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protec
 	clusterd/core/protect/records.c clusterd/core/protect/renaming.c clusterd/core/protect/promote.c \
 	clusterd/core/protect/arrival.c clusterd/core/vm/transfer.c tests/sim/protect/arrival.c \
 	tests/sim/protect/settle.c
+tests_sim_protect_simulator_SOURCES += tests/sim/protect/chunks.c
 tests_sim_protect_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 tests_sim_protect_simulator_LDADD = $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS)
 

@@ -18,5 +18,10 @@ TESTS += protect_calendar_test
 protect_calendar_test_SOURCES = tests/unit/clusterd/protect_calendar_test.c
 protect_calendar_test_LDADD = $(PROTECT_LIBS)
 
+check_PROGRAMS += protect_sheet_test
+TESTS += protect_sheet_test
+protect_sheet_test_SOURCES = tests/unit/clusterd/protect_sheet_test.c
+protect_sheet_test_LDADD = $(PROTECT_LIBS)
+
 EXTRA_DIST += %D%/README.md
 libclusterd_io_a_SOURCES += clusterd/requests/protect/request_instant.c

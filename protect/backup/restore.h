@@ -16,9 +16,9 @@ struct pr_restore {
 	const json_t *vm;   /* in the view: the existing VM, or NULL */
 	const json_t *only; /* in the point: the disk that --only-disk selects, or NULL */
 	struct pr_dir dir;
-	json_t *files;	     /* copies of the point's disks, each with its place in `dir` */
-	json_t *members;     /* further members of `protect-place`, or NULL */
-	uint64_t instant_id; /* not 0: the writable disks are created incomplete, with this id */
+	json_t *files;	      /* copies of the point's disks, each with its place in `dir` */
+	json_t *members;      /* further members of `protect-place`, or NULL */
+	uint64_t instant_id;  /* not 0: the writable disks are created incomplete, with this id */
 	char damage[PR_PATH]; /* what --salvage has skipped, or "" */
 };
 

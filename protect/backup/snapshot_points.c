@@ -97,7 +97,7 @@ static const char *vm_of(const struct walk *w, const struct pr_snapshot *snapsho
 
 static void manifest_merge(json_t *point, const char *text)
 {
-	static const char *const reserved[] = { "place",    "surplus", "retired", "once",
+	static const char *const reserved[] = { "place",    "surplus", "retired",	"once",
 						"expiring", "holds",   "hold_snapshots" };
 	json_auto_t *manifest = json_loads(text, 0, NULL);
 

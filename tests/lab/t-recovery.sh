@@ -2,12 +2,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=2 fresh apart
 # lab-long: 15 minutes
-# lab-parts: stamps postgres=29 devices share
+# lab-parts: stamps postgres=29 devices share repository
 # The commands of docs/guide/disaster-recovery.md, on two sites with a round trip of 50 ms.
 #   stamps    the whole page; stampcheck across two disks on every point; one TCP connection through planned failovers
 #   postgres  PostgreSQL under pgbench starts clean from every point
 #   devices   application-consistent points and backups; UEFI variables and TPM state
 #   share     backups on NFS through a restart of the server, restored by the other site
+#   repository  the same with a repository, which restic checks; the other site has the sheet and a read-only mount
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -165,6 +166,10 @@ devices() {
 	must n1 backup-target add here --location /srv
 	must n1 backup-job create all --target here --vms '*' --schedule manual
 	ctl n1 backup-job run all db | grep 'consistency: application' || fail "an application-consistent backup"
+	on n1 mkdir /srv/repository || fail "mkdir"
+	must n1 backup-target add vault --location repo:/srv/repository
+	must n1 backup-job create vault --target vault --vms '*' --schedule manual
+	ctl n1 backup-job run vault db | grep 'consistency: application' || fail "an application-consistent snapshot"
 	must n1 vm stop db --force
 
 	uefi_ready n1 n2
@@ -183,6 +188,9 @@ devices() {
 	must n1 backup-job run all u
 	must n1 vm restore u --target here --replace
 	is "$sum" "$(nvram n1 u)" "the NVRAM after a restore"
+	must n1 backup-job run vault u
+	must n1 vm restore u --target vault --replace
+	is "$sum" "$(nvram n1 u)" "the NVRAM after a restore from a repository"
 	must n1 vm start u
 
 	lab power-off n2 || fail "power-off"
@@ -191,16 +199,18 @@ devices() {
 	replicated n1
 }
 
-share() {
-	local node task
-	refused_as "EBUSY local" n2 cluster token
+share_ready() {
+	local node
 	guests_push n1 n2
 	share_serve
 	on san sh -c 'sed -i s/no_root_squash/root_squash/ /etc/exports && exportfs -ra' || fail "exportfs"
 	for node in n1 n2; do
 		wait_for 60 "$node has the share" share_mount $node
-		must $node backup-target add nas --location $SHARE
 	done
+}
+
+share_back_up() {
+	local task
 	writer_start
 	must n1 backup-job create all --target nas --vms '*' --schedule manual --keep-last 2
 	must n1 backup-job run all
@@ -213,10 +223,33 @@ share() {
 	must n1 backup-job run all
 	on n1 umount $SHARE || fail "umount"
 	ctl n1 backup-job run all 2>&1 | grep 'is the share mounted' || fail "a backup without its share"
+}
+
+share_restore() {
 	is 2 "$(ctl n2 backup-target show nas db --json | jq '.points | length')" "backups that are kept"
 	must n2 backup-target verify nas db
 	must n2 vm restore db --target nas --allow "$H"
 	stamps_check n2 '/clusterstorage/local/restored/*/*.vhdx' --acks "$W/safe"
+}
+
+share() {
+	refused_as "EBUSY local" n2 cluster token
+	share_ready
+	must n1 backup-target add nas --location $SHARE
+	must n2 backup-target add nas --location $SHARE
+	share_back_up
+	share_restore
+}
+
+repository() {
+	local key
+	share_ready
+	key=$(ctl n1 backup-target add nas --location "repo:$SHARE" --json | jq -er .key) || fail "a new repository"
+	share_back_up
+	on n2 sh -c "mount -o remount,ro $SHARE && echo $key > /run/sheet" || fail "a read-only share"
+	on n2 restic -r $SHARE -p /run/sheet --no-lock --no-cache check --read-data || fail "restic check"
+	must n2 backup-target add nas --location "repo:$SHARE" --sheet-file /run/sheet
+	share_restore
 }
 
 : > "$W/acks"

@@ -10,7 +10,7 @@ import traceback
 
 from native import backend, launch
 from sites import (backups, console, cuts, exports, identity, large, lies, mixed, outside, planned,
-                   release, replicas, size, space, upkeep)
+                   release, replicas, repository, size, space, upkeep)
 from sites import once
 from sites import instant
 from sites.ransomware import ransomware
@@ -21,6 +21,7 @@ CHECKS = {check.__name__: check
                         *upkeep.CHECKS, *identity.CHECKS, *space.CHECKS, *planned.CHECKS,
                         *exports.CHECKS,
                         *instant.CHECKS,
+                        *repository.CHECKS,
                         lies.lying_peer, mixed.random_operations,
                         outside.outside_definitions, ransomware)}
 ON_REQUEST = {"console": console.console, "other_release": release.other_release,

@@ -23,6 +23,7 @@ from cluster import VOLUMES, Cluster
 from model import BLOCK, MIB, Disk
 from native import backend, counters, launch
 from operations import MACHINE
+from sites.repository import Repository
 from sites.world import MAIN, Sites
 
 ZONE = "Europe/Berlin"
@@ -43,6 +44,7 @@ class Vm:
     def __init__(self, number):
         self.name, self.thin, self.disk = f"vm{number}", number % 2 == 0, Disk(DISK)
         self.path = f"{VOLUMES[number // 2 % 2]}/{self.name}.{'vhdx' if self.thin else 'raw'}"
+        self.target = "images" if number % 4 == 2 else "nas"  # also the name of its job
         self.checkpoint, self.trimmed = None, 0
         self.backups = {}  # by day: the disk
 
@@ -52,6 +54,7 @@ class Shop:
         self.c, self.options, self.dice = c, options, random.Random(1)
         self.vms, self.deleted = [Vm(n) for n in range(options.vms)], []
         self.months = []  # the figures on each first day
+        self.repository = None
 
     def clock(self, day, hour, minute=0):
         date = (FIRST_DAY + timedelta(day)).replace(hour=hour, minute=minute)
@@ -74,11 +77,16 @@ class Shop:
                        f"{vm.path},size={DISK // MIB}M{',thin' * vm.thin}", f"vm start {vm.name}"]
                       for vm in self.vms)
         self.run_in()
-        c.shell(MAIN, f"mkdir {TARGET}")
-        c.do(MAIN, f"backup-target add nas --location {TARGET}")
-        names = ",".join(vm.name for vm in self.vms)
-        c.do(MAIN, f"backup-job create nightly --target nas --vms {names} --schedule 22:00 "
-                   f"--keep-last 1 --keep-daily {KEEP_DAILY} --keep-monthly {KEEP_MONTHLY}")
+        c.shell(MAIN, f"mkdir -p {TARGET}/images")
+        c.do(MAIN, f"backup-target add images --location {TARGET}/images")
+        self.repository = Repository(c, "nas", path=f"{TARGET}/repository")
+        for job, names in self.jobs().items():
+            c.do(MAIN, f"backup-job create {job} --target {job} --vms {names} --schedule 22:00 "
+                       f"--keep-last 1 --keep-daily {KEEP_DAILY} --keep-monthly {KEEP_MONTHLY}")
+
+    def jobs(self):
+        return {vm.target: ",".join(x.name for x in self.vms if x.target == vm.target)
+                for vm in self.vms}
 
     def run_in(self):
         """Reaches two limits that would take most of a year, and would look like leaks until then.
@@ -152,7 +160,7 @@ class Shop:
     def delete(self, vm):
         self.vms.remove(vm)
         self.deleted.append(vm)
-        self.together([[f"backup-job set nightly --vms {','.join(x.name for x in self.vms)}",
+        self.together([[f"backup-job set {vm.target} --vms {self.jobs()[vm.target]}",
                         f"vm checkpoint delete {vm.name} {vm.checkpoint}", f"vm stop {vm.name}",
                         f"vm delete {vm.name}"]])
         self.c.until(lambda: vm.name not in self.records())
@@ -219,16 +227,18 @@ class Shop:
 
     def backups_restore(self):
         c = self.c
-        c.do(MAIN, "backup-job set nightly --schedule manual")
+        for job in self.jobs():
+            c.do(MAIN, f"backup-job set {job} --schedule manual")
         for vm in self.vms + self.deleted:
             days = sorted(vm.backups)
             monthly = {(FIRST_DAY + timedelta(day)).strftime("%Y%m"): day for day in days}
             expected = sorted({*days[-KEEP_DAILY:], *list(monthly.values())[-KEEP_MONTHLY:]})
-            points = c.do(MAIN, f"backup-target show nas {vm.name}")["points"]
+            points = c.do(MAIN, f"backup-target show {vm.target} {vm.name}")["points"]
             kept = [(datetime.fromtimestamp(p["time_ms"] / 1000, FIRST_DAY.tzinfo)
                      - FIRST_DAY).days for p in points]
             assert kept == expected, f"{vm.name} has the backups of days {kept}, not {expected}"
-            self.together([f"vm restore {vm.name} --target nas --point {p['id']} --as day{day}"
+            self.together([f"vm restore {vm.name} --target {vm.target} --point {p['id']}"
+                           f" --as day{day}"
                            + f" --allow {HOME}" * (day < REKEY_DAY),  # a rekey ends older seals
                            f"vm start day{day} --to {MAIN}"] for day, p in zip(kept, points))
             for day in kept:
@@ -236,6 +246,8 @@ class Shop:
             self.together([f"vm stop day{day} --force", f"vm delete day{day}"] for day in kept)
         for vm in self.vms:
             self.holds(c.vm(MAIN, vm.name)["node"], vm.name, vm.disk)
+        c.settle(c.nodes, c.setup_s)
+        self.repository.restic("check --read-data")
 
     def holds(self, node, name, disk):
         (sectors, runs), = self.c.call(node, "guest_disks", name, 60)

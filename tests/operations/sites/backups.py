@@ -92,6 +92,8 @@ def damaged(c):
     c.shell(MAIN, f"qemu-io -c 'write 9M 512' $(ls {PLACE}/rot/*/*.qcow2 | head -n 1)")
     c.do(MAIN, "vm stop rot")
     c.refused(MAIN, "vm restore rot --target nas --replace", "is damaged")
+    c.refused(MAIN, "vm restore rot --target nas --as saved --salvage", "disk 1 at unknown offsets")
+    c.do(MAIN, "vm delete saved")
     c.refused(MAIN, "backup-target verify nas rot", "checksum")
     back_up(c, "rot")
     assert copy_holds(g, "--target nas") == last

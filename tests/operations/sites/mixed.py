@@ -7,10 +7,11 @@ from model import narrowed
 from operations import FORMATS
 from runner import Runner, disks_of
 from sites import backups
+from sites.repository import Repository
 from sites.world import DR, MAIN, Existing
 
 
-def copies_check(c, name, vm):
+def copies_check(c, name, vm, repository):
     g = Existing(c, name)
     c.do(MAIN, f"replica enable {name}")
     g.replicated()
@@ -26,11 +27,15 @@ def copies_check(c, name, vm):
     files = f"{backups.PLACE}/{name}/*/{backups.points(c, name)[-1]}-*.qcow2"
     narrowed(vm.contents, disks_of(c.call(MAIN, "image_disks", files, "qcow2")),
              f"the backup of {name}")
+    c.do(MAIN, f"backup-job run {repository.name} {name}")
+    narrowed(vm.contents, disks_of(repository.disks(repository.points(name)[-1])),
+             f"the snapshot of {name}")
 
 
 def random_operations(c):
     c.second_volume()
     backups.job(c, "all", "--keep-last 2 --verify-every 1s", "*")
+    repository = Repository(c, "mixed", "*", "--keep-last 2")
     c.settle(c.nodes, c.setup_s)
     runner = Runner(c, lambda line: line[0] == " " or print(f"   {line}"))
     options = SimpleNamespace(formats=list(FORMATS), steps=2 * c.steps, faults=0.1)
@@ -42,6 +47,9 @@ def random_operations(c):
         runner.play(step)
         name = step.new or step.vm
         if name in runner.model.vms and not runner.holding:
-            copies_check(c, name, runner.model.vms[name])
+            copies_check(c, name, runner.model.vms[name], repository)
     runner.hold(False)
     c.do(MAIN, "backup-job delete all")
+    c.do(MAIN, "backup-target prune mixed")
+    repository.restic("check --read-data")
+    repository.remove()

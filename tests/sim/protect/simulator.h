@@ -15,6 +15,7 @@ void expect(bool condition, const char *otherwise);
 
 void arrival_run(void);
 void cd_run(void);
+void chunks_run(void);
 void data_run(void);
 void growth_run(void);
 void history_run(void);
