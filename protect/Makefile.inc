@@ -78,7 +78,7 @@ include protect/instant/Makefile.inc
 include protect/files/Makefile.inc
 
 PROTECT_LIBS = libprotect.a libclusterd_io.a libclusterd_core.a libcsvlun_io.a libcsvlun.a \
-	$(IMAGES_LIBS) $(COMMON_LIBS) $(QB_LIBS) $(NBD_LIBS) $(ZSTD_LIBS) $(XXHASH_LIBS) \
+	$(FENCING_LIBS) $(IMAGES_LIBS) $(COMMON_LIBS) $(QB_LIBS) $(NBD_LIBS) $(ZSTD_LIBS) $(XXHASH_LIBS) \
 	$(SECCOMP_LIBS) $(CRYPTO_LIBS) $(CURL_LIBS) $(XML_LIBS)
 pkglibexec_PROGRAMS += %D%/protect-worker
 protect_protect_worker_SOURCES = %D%/main.c clusterd/tasks/libc_paths.c
