@@ -18,6 +18,7 @@
 struct nbd_handle;
 
 /* export_nbd.c. place: a qcow2 file, or an NBD URI. */
+bool pr_is_directory(const char *place);
 int pr_export_open(const char *place, bool write, uint64_t size_bytes,
 		   struct nbd_handle **ret_export);
 /* A qcow2 file, for pr_export_trim(). */
@@ -35,7 +36,6 @@ int64_t pr_export_extent(struct nbd_handle *export, uint64_t offset, uint64_t en
 void pr_export_close(struct nbd_handle **export);
 
 /* catalog.c */
-bool pr_is_directory(const char *place);
 const char *pr_target_location(const json_t *view, const char *name);
 int pr_target_check(const char *location);
 int pr_target_prepare(const char *unused, const char *location, json_t *none);

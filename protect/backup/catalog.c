@@ -10,11 +10,6 @@
 #define RETIRED	       "expired.json"
 #define MANIFEST_BYTES (256u << 10)
 
-bool pr_is_directory(const char *place)
-{
-	return place[0] == '/';
-}
-
 const char *pr_target_location(const json_t *view, const char *name)
 {
 	return pr_text(pr_settings(view, "backup-target", name), "location");

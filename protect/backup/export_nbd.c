@@ -5,6 +5,11 @@
 
 #define STATUS_BYTES (1u << 30)
 
+bool pr_is_directory(const char *place)
+{
+	return place[0] == '/';
+}
+
 static int checked(int rc)
 {
 	return rc < 0 ? pr_fail(rc, "%s", cd_nbd_error()) : 0;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Opens, lists and erases a replica. A standby VM's own disks become the replica's. */
 #include <fnmatch.h>
-#include <glob.h>
 
 #include "protect/sites/sites.h"
 #include "protect/worker/source.h"
@@ -73,19 +72,6 @@ static int standby_adopt(const struct pr_replica *r, const char *origin, json_t 
 	if (standby.map >= 0)
 		close(standby.map);
 	return 0;
-}
-
-bool pr_replica_is_tested(const struct pr_replica *r)
-{
-	const char *pattern = pr_format("%s/" PR_TEST_DIRECTORY "/*" CORE_LAYER_END, r->dir.path);
-	glob_t found;
-	int rc;
-
-	if (access(pr_format("%s/" PR_TEST_DIRECTORY, r->dir.path), F_OK) < 0)
-		return errno != ENOENT;
-	rc = glob(pattern, GLOB_ERR, NULL, &found);
-	globfree(&found);
-	return rc != GLOB_NOMATCH;
 }
 
 int pr_replica_open(struct pr_replica *r, const char *origin)

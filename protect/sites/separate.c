@@ -11,6 +11,8 @@
  *   separated-KEY           is complete and stable; the original's name is removed next
  *   test/separated          all disks have been exchanged
  */
+#include <glob.h>
+
 #include "protect/sites/sites.h"
 
 #define JOURNAL_BYTES (1ull << 30) /* what a replica may also have without a test */
@@ -30,6 +32,19 @@ const char *pr_test_link_name(const json_t *disk)
 	static char name[PR_PATH];
 
 	return pr_print(name, "%lu-%s", pr_number(disk, "key"), basename(pr_text(disk, "path")));
+}
+
+bool pr_replica_is_tested(const struct pr_replica *r)
+{
+	const char *pattern = pr_format("%s/" PR_TEST_DIRECTORY "/*" CORE_LAYER_END, r->dir.path);
+	glob_t found;
+	int rc;
+
+	if (access(pr_format("%s/" PR_TEST_DIRECTORY, r->dir.path), F_OK) < 0)
+		return errno != ENOENT;
+	rc = glob(pattern, GLOB_ERR, NULL, &found);
+	globfree(&found);
+	return rc != GLOB_NOMATCH;
 }
 
 bool pr_replica_is_frozen(const struct pr_replica *r)

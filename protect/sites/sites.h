@@ -35,8 +35,6 @@ int pr_replica_find(struct pr_replica *r);
 int pr_replica_lock(struct pr_replica *r);
 /* origin: what the sender says of its first state, or NULL for a task. */
 int pr_replica_open(struct pr_replica *r, const char *origin);
-/* A test VM exists, or is being created. */
-bool pr_replica_is_tested(const struct pr_replica *r);
 /* Deletes the history, and the disks that no VM has taken. */
 void pr_replica_erase(struct pr_replica *r);
 /* Deletes the history that an interrupted failover has left. Disks stay: one may be detached. */
@@ -46,6 +44,8 @@ int pr_replica_list(const char *name, const char *unused, json_t *reply);
 /* separate.c */
 /* The second name of a disk's file, in the test directory. Valid until the next call. */
 const char *pr_test_link_name(const json_t *disk);
+/* A test VM exists, or is being created. */
+bool pr_replica_is_tested(const struct pr_replica *r);
 /* A test VM reads the replica's disks. */
 bool pr_replica_is_frozen(const struct pr_replica *r);
 /* For the receiver of a frozen store, which it finally unfreezes. Returns as pr_store_work(). */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A VM as the source of a copy: its vmm's feed while it runs, and its files while it is stopped. */
+/*
+ * A VM as the source of a copy: its vmm's feed while it runs, and its files while it is stopped.
+ * One object over several files: source.c level_8.c stopped.c tracking.c.
+ */
 #ifndef PROTECT_SOURCE_H
 #define PROTECT_SOURCE_H
 

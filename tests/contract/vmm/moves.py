@@ -750,7 +750,7 @@ class Test:
 
         a.control.call("track", seq=1, keys=[1, 2])
         line, feed = self.stream(a, "feed", keys=[1, 2])
-        need(feed["covered"] and not feed["stored"], f"the map is in memory: {feed}")
+        need(feed["covered"] and not feed["stored"], "the map is in memory")
         with line, line.makefile("rb") as answers, open(volume.file("b.img"), "rb") as f:
             epoch, _ = ask(cut)
             need((ask(read, 2, 1 << 20)[1] or bytes(1 << 20)) == f.read(), "a full backup")
