@@ -153,7 +153,8 @@ int pr_backend_retain(struct pr_backend *backend, enum pr_object_type type, cons
 /* The end of the object's retention in compliance mode, which may be past; 0: there is none. */
 int pr_backend_retained(struct pr_backend *backend, enum pr_object_type type, const char *name,
 			uint64_t *ret_until_ms);
-/* Deletes what interrupted puts have left. Safe beside writers. */
+/* Deletes what interrupted puts have left, and renews a directory's reserve. Safe beside writers.
+ */
 int pr_backend_tidy(struct pr_backend *backend);
 /* The S3 server's clock, which decides about retention; for a directory, this node's. */
 uint64_t pr_backend_now_ms(struct pr_backend *backend);

@@ -12,6 +12,7 @@
 #include "protect/storage/directory.h"
 
 #include <dirent.h>
+#include <sys/random.h>
 #include <sys/statvfs.h>
 
 #include "protect/worker/worker.h"
@@ -19,6 +20,8 @@
 #define TEMPORARY	   "tmp"
 #define TEMPORARY_PREFIX   "put-"
 #define LEFTOVER_AGE_S	   (24 * 3600) /* far above any put, and any error of a server's clock */
+#define RESERVE		   TEMPORARY "/reserve"
+#define RESERVE_BYTES	   (4u << 20)
 #define PACK_DIRECTORIES   256u
 #define HEADROOM_MIN_BYTES (64ull << 20)
 #define HEADROOM_MAX_BYTES (1ull << 30)
@@ -363,11 +366,50 @@ static int name_give(const struct directory *dir, const char *temporary, const c
 	return errno == ENOENT && renameat(dir->fd, temporary, dir->fd, path) == 0 ? 0 : -errno;
 }
 
+static int file_create(struct directory *dir, enum pr_object_type type, const char *name,
+		       const void *data, size_t len_bytes)
+{
+	char path[PR_OBJECT_PATH], temporary[PR_PATH];
+	int rc = parents_ensure(dir, type, name);
+
+	if (rc < 0)
+		return rc;
+	rc = temporary_write(dir, type, temporary, data, len_bytes);
+	rc = rc < 0 ? rc : name_give(dir, temporary, pr_object_path(path, type, name));
+	(void)unlinkat(dir->fd, temporary, 0);
+	return rc;
+}
+
+/*
+ * Other programs can fill the headroom of a share. A prune then deletes this file, whose random
+ * bytes take space on a compressing file system too. After a failure, the next tidy tries again.
+ */
+static void reserve_ensure(const struct directory *dir)
+{
+	CL_CLEANUP_FREE void *noise = NULL;
+	char temporary[PR_PATH];
+
+	if (faccessat(dir->fd, RESERVE, F_OK, AT_EACCESS) == 0 || !pack_fits(dir, RESERVE_BYTES))
+		return;
+	noise = pr_alloc(RESERVE_BYTES);
+	if (getrandom(noise, RESERVE_BYTES, 0) != RESERVE_BYTES)
+		return;
+	if (temporary_write(dir, PR_OBJECT_PACK, temporary, noise, RESERVE_BYTES) == 0)
+		(void)name_give(dir, temporary, RESERVE);
+	(void)unlinkat(dir->fd, temporary, 0);
+}
+
+/* A file system may free the space only with the sync. */
+static bool reserve_release(const struct directory *dir)
+{
+	return unlinkat(dir->fd, RESERVE, 0) == 0 && parent_sync(dir, RESERVE) == 0;
+}
+
 static int directory_put(struct pr_backend *backend, enum pr_object_type type, const char *name,
 			 const void *data, size_t len_bytes)
 {
 	struct directory *dir = directory_of(backend);
-	char path[PR_OBJECT_PATH], temporary[PR_PATH] = "";
+	char path[PR_OBJECT_PATH];
 	int rc = presence_check(dir);
 
 	if (rc < 0)
@@ -375,10 +417,10 @@ static int directory_put(struct pr_backend *backend, enum pr_object_type type, c
 	pr_object_path(path, type, name);
 	if (type == PR_OBJECT_PACK && !pack_fits(dir, len_bytes))
 		return failure(dir, -ENOSPC, "write", path);
-	rc = parents_ensure(dir, type, name);
-	rc = rc < 0 ? rc : temporary_write(dir, type, temporary, data, len_bytes);
-	rc = rc < 0 ? rc : name_give(dir, temporary, path);
-	(void)unlinkat(dir->fd, temporary, 0);
+	rc = file_create(dir, type, name, data, len_bytes);
+	if ((rc == -ENOSPC || rc == -EDQUOT) && backend->use_headroom && type != PR_OBJECT_PACK &&
+	    reserve_release(dir))
+		rc = file_create(dir, type, name, data, len_bytes);
 	if (rc == -EEXIST) { /* also the answer to a retransmitted request of our own */
 		rc = pr_backend_compare(backend, type, name, data, len_bytes);
 		if (rc < 0)
@@ -387,8 +429,10 @@ static int directory_put(struct pr_backend *backend, enum pr_object_type type, c
 	rc = rc < 0 || CL_MUTANT(761) ? rc : parent_sync(dir, path);
 	if (rc < 0)
 		return failure(dir, rc, "write", path);
-	if (type == PR_OBJECT_CONFIG)
+	if (type == PR_OBJECT_CONFIG) {
 		dir->has_config = true;
+		reserve_ensure(dir);
+	}
 	return 0;
 }
 
@@ -443,6 +487,8 @@ static int directory_tidy(struct pr_backend *backend)
 			     .prefix = TEMPORARY_PREFIX };
 	const int rc = walk_run(&walk);
 
+	if (presence_check(walk.dir) == 0)
+		reserve_ensure(walk.dir);
 	walk.path = temporary_directory(PR_OBJECT_LOCK);
 	return rc < 0 ? rc : walk_run(&walk);
 }

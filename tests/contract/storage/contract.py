@@ -22,9 +22,10 @@ def path_of(kind, name):
 
 
 class Driver:
-    def __init__(self):
-        self.process = subprocess.Popen(["./storage_driver"], stdin=subprocess.PIPE, text=True,
-                                        stdout=subprocess.PIPE, env=os.environ | {"no_proxy": "*"})
+    def __init__(self, *wrapper):
+        self.process = subprocess.Popen(
+            [*wrapper, "./storage_driver"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            text=True, env=os.environ | {"no_proxy": "*"})
 
     def ask(self, request):
         print(json.dumps(request), file=self.process.stdin, flush=True)

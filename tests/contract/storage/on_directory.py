@@ -2,10 +2,11 @@
 """The contract on a directory, and what only a directory can suffer."""
 import errno
 import os
+import subprocess
 import tempfile
 from pathlib import Path
 
-from contract import ABSENT, CONFIG, INDEX, LOCK, PACK, Case, Contract, path_of
+from contract import ABSENT, CONFIG, INDEX, LOCK, PACK, Case, Contract, Driver, path_of
 
 
 class Directory(Contract, Case):
@@ -25,7 +26,7 @@ class Directory(Contract, Case):
 
     def paths(self):
         return sorted(str(path.relative_to(self.root))
-                      for path in self.root.rglob("*") if path.is_file())
+                      for path in self.root.rglob("*") if path.is_file() and path.name != "reserve")
 
     def durability_check(self):
         """A power cut loses what is unsynced: no named file's data, and nothing after the call."""
@@ -74,6 +75,23 @@ class Directory(Contract, Case):
         self.put(PACK, b"prune", fail={"free_mib": 60}, use_headroom=True)
         self.put(PACK, b"more", fail={"free_mib": 10}, use_headroom=True, error=errno.ENOSPC)
         self.put(LOCK, b"lock", fail={"free_mib": 10})
+
+    def test_prune_on_a_share_that_others_have_filled(self):
+        mount = ["unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o size=6m tmpfs "$0" && exec "$@"',
+                 self.root]
+        if subprocess.run([*mount, "true"], capture_output=True).returncode:
+            self.skipTest("needs user and mount namespaces")
+        self.driver = Driver(*mount)
+        self.addCleanup(self.driver.close)
+        share = Path(f"/proc/{self.driver.process.pid}/root{self.root}")
+        self.open()
+        self.put(CONFIG, b"config")
+        self.assertRaises(OSError, (share / "other").write_bytes, bytes(6 << 20))
+        self.put(LOCK, b"backup", error=errno.ENOSPC, says="^the target is full")
+        self.put(LOCK, b"prune", use_headroom=True)
+        (share / "other").unlink()
+        self.call("tidy")
+        self.assertEqual(os.listdir(share / "tmp"), ["reserve"])
 
     def test_unmounted_share_is_not_empty(self):
         self.put(CONFIG, b"config")
