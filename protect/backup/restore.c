@@ -165,7 +165,7 @@ void pr_restore_free(struct pr_restore *r)
 	json_decref(r->members);
 }
 
-static const char *warning_of(const struct pr_restore *r)
+const char *pr_restore_warning(const struct pr_restore *r)
 {
 	if (r->target.unreadable_ms > pr_number(r->point, "time_ms"))
 		return "a newer backup is unreadable, and may be of this VM; see `backup-target "
@@ -175,7 +175,7 @@ static const char *warning_of(const struct pr_restore *r)
 
 static int result_print(const struct pr_restore *r, bool file_only)
 {
-	const char *cluster = pr_backup_cluster(r->point), *warning = warning_of(r);
+	const char *cluster = pr_backup_cluster(r->point), *warning = pr_restore_warning(r);
 
 	if (r->damage[0])
 		return pr_fail(-EUCLEAN, "%s %s is restored with damage: %s",

@@ -32,6 +32,8 @@ int pr_restore_fill(struct pr_restore *r, const json_t *files);
 int pr_restore_place(struct pr_restore *r);
 /* After the failure rc: deletes the files, unless the VM may have them. Returns rc. */
 int pr_restore_undo(struct pr_restore *r, int rc);
+/* What casts doubt on the choice of the backup, or "". */
+const char *pr_restore_warning(const struct pr_restore *r);
 void pr_restore_free(struct pr_restore *r);
 
 #endif

@@ -42,7 +42,7 @@ static int other_files_fill(struct pr_restore *r)
 	return json_array_size(files) ? pr_restore_fill(r, files) : 0;
 }
 
-/* In a confined process, which cannot start a VM. */
+/* In a confined process, which cannot start a VM. After a success, pr_error has any warning. */
 static int vm_define(void *arg)
 {
 	const struct task *task = arg;
@@ -57,10 +57,19 @@ static int vm_define(void *arg)
 		rc = pr_fail(-EOPNOTSUPP,
 			     "--instant: the next backup could overwrite this one on an "
 			     "NBD target; restore without --instant");
+	else if (pr_flag(r.point, "expiring"))
+		rc = pr_fail(
+			-ESTALE,
+			"--instant: backup %lu is deleted, and a prune may remove it during the "
+			"copy; restore without --instant",
+			pr_number(r.point, "id"));
 	rc = rc < 0 ? rc : pr_restore_create(&r);
 	rc = rc < 0 ? rc : other_files_fill(&r);
 	rc = rc < 0 ? rc : pr_restore_place(&r);
-	return rc < 0 ? pr_restore_undo(&r, rc) : 0;
+	if (rc < 0)
+		return pr_restore_undo(&r, rc);
+	pr_error_set("%s", pr_restore_warning(&r));
+	return 0;
 }
 
 /* The files of the replaced VM that are still there, as the end of a sentence. */
@@ -90,17 +99,19 @@ int pr_instant_begin(const char *name, const json_t *request)
 {
 	json_auto_t *before = NULL, *after = NULL;
 	int rc = pr_view(name, &before);
+	char warning[PR_PATH];
 
 	rc = rc < 0 ? rc : pr_attempt(vm_define, &(struct task){ name, request });
 	if (rc < 0)
 		return rc;
+	pr_print(warning, "%s%s", pr_error[0] ? "; warning: " : "", pr_error_line());
 	rc = pr_view(name, &after);
 	rc = rc < 0 ? rc : pr_vm_change("vm-start", name);
 	if (rc < 0 && rc != -EALREADY)
 		return pr_fail(rc, "VM %s is defined, and `vm start` continues the restore: %s",
 			       name, pr_error);
-	printf("VM %s runs from backup %s; `why vm %s` shows the progress of the copy%s\n", name,
-	       pr_text(pr_record(after, "restore", NULL), "point"), name,
+	printf("VM %s runs from backup %s; `why vm %s` shows the progress of the copy%s%s\n", name,
+	       pr_text(pr_record(after, "restore", NULL), "point"), name, warning,
 	       kept_disks(pr_get(before, "vm"), pr_get(after, "vm")));
 	return 0;
 }

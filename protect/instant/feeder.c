@@ -82,7 +82,7 @@ static int bytes_send(struct feeder *f, const uint8_t *data, size_t len_bytes)
 		const ssize_t count = send(writable.fd, data, len_bytes, MSG_DONTWAIT);
 
 		if (count < 0 && errno != EAGAIN)
-			return -ENOTCONN;
+			return -ESHUTDOWN;
 		if (count < 0) {
 			status_send(f);
 			poll(&writable, 1, PR_FEEDER_STATUS_MS);
@@ -118,7 +118,7 @@ static int block_read(struct feeder *f, const struct disk *d, const struct cl_re
 		pr_reader_read(f->plan->reader, d->index, m->offset_bytes, block, m->len_bytes);
 
 	f->status->read_bytes += rc == 0 ? m->len_bytes : 0;
-	return rc == -ENOTCONN ? -EIO : rc; /* that code stands for the vmm */
+	return rc;
 }
 
 /* Only the damaged chunks of the block become zeros. */
@@ -190,7 +190,7 @@ static int64_t zeros_measure(struct feeder *f, const struct disk *d, uint64_t of
 		return 0;
 	len = pr_reader_extent(f->plan->reader, d->index, offset, end, &data);
 	if (len < 0)
-		return len == -EUCLEAN ? 0 : -EIO;
+		return len == -EUCLEAN ? 0 : len;
 	if (!data)
 		return len - len % CL_REFILL_BLOCK;
 	f->data_end_bytes = d->first_bytes + offset + (uint64_t)len;
@@ -259,7 +259,7 @@ static int sweep_step(struct feeder *f)
 /* The guest is still served after a failure in the background. */
 static int background_checked(struct feeder *f, int rc)
 {
-	if (rc == 0 || rc == -ENOTCONN)
+	if (rc == 0 || rc == -ESHUTDOWN)
 		return rc;
 	problem_note(f);
 	f->end_ms = cl_now_ms() + (rc == -EUCLEAN ? DAMAGE_RETRY_MS : ERROR_RETRY_MS);
@@ -304,7 +304,7 @@ static int vmm_hear(struct feeder *f)
 	struct cl_refill m;
 
 	if (recv(f->plan->vmm_fd, head, sizeof(head), MSG_WAITALL) != sizeof(head))
-		return -ENOTCONN;
+		return -ESHUTDOWN;
 	m = cl_refill_decode(head);
 	for (const struct disk *d = f->disks; d < f->disks + f->n_disks; d++) {
 		if (d->key != m.key ||
@@ -325,7 +325,7 @@ static int parent_hear(struct feeder *f)
 	struct pr_feeder_order order;
 
 	if (recv(f->plan->parent_fd, &order, sizeof(order), 0) != sizeof(order))
-		return -ENOTCONN;
+		return -ESHUTDOWN;
 	if (order.bytes_per_s != f->plan->order.bytes_per_s)
 		f->step_due_us = 0;
 	if (order.accepts_damage && !f->plan->order.accepts_damage) {
@@ -367,6 +367,8 @@ int pr_feeder_run(struct pr_feeder_plan *plan)
 		f.disks[f.n_disks++] = (struct disk){ i, (uint32_t)pr_number(disk, "key"),
 						      f.total_bytes, pr_number(disk, "size") };
 		f.total_bytes += pr_number(disk, "size");
+		/* Opens the disk before a migrating guest arrives. A read repeats any failure. */
+		(void)pr_reader_extent(plan->reader, i, 0, 512, &(bool){ 0 });
 	}
 	while ((rc = turn(&f)) == 0)
 		status_send(&f);

@@ -46,7 +46,8 @@ struct pr_feeder_plan {
 bool pr_feeder_takes(const json_t *disk, uint64_t only_key);
 /* Identifies the backup of a restore's record, in the disk files and towards the vmm. */
 uint64_t pr_feeder_backup_id(const json_t *record);
-/* Returns -ENOTCONN when the vmm or the parent is gone; otherwise a new feeder should try again. */
+/* Returns -ESHUTDOWN when the vmm or the parent is gone; otherwise a new feeder should try again.
+ */
 int pr_feeder_run(struct pr_feeder_plan *plan);
 
 #endif

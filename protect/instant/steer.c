@@ -77,7 +77,7 @@ static int feed(struct steering *s, struct pr_target *target)
 	rc = rc < 0 ? rc : point_find(s, target, points, &s->plan.point);
 	rc = rc < 0 ? rc : pr_reader_open(target, s->plan.point, &s->plan.reader);
 	if (rc < 0)
-		return -EIO;
+		return rc;
 	rc = pr_feeder_run(&s->plan);
 	pr_reader_close(&s->plan.reader);
 	return rc;
@@ -90,7 +90,7 @@ static _Noreturn void feeder_main(struct steering *s, struct pr_target *target)
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	close(s->feeder_fd);
 	close(LOCK_FD); /* a feeder that hangs on a share must not block the next worker */
-	if (feed(s, target) != -ENOTCONN)
+	if (feed(s, target) != -ESHUTDOWN)
 		snprintf(status->problem, sizeof(status->problem), "%s", pr_error_line());
 	(void)send(s->plan.parent_fd, status, sizeof(*status), MSG_DONTWAIT);
 	_exit(0);
@@ -219,7 +219,7 @@ static void feeder_hear(struct steering *s)
 	if (count == 0 || errno != EAGAIN) {
 		feeder_stop(s);
 	} else if (cl_now_ms() - s->heard_ms > SILENCE_MS) {
-		pr_error_set("the target does not respond, or a backup has locked it");
+		pr_error_set("the target is slow or does not respond, or a backup has locked it");
 		problem_note(s);
 	}
 }
@@ -331,7 +331,10 @@ static int turn(struct steering *s)
 int pr_instant_steer(const char *name)
 {
 	struct steering s = { .name = name };
+	struct stat lock;
 
+	if (fstat(LOCK_FD, &lock) < 0 || !lock.st_nlink)
+		return 0; /* the previous worker has just removed that lock */
 	if (view_renew(&s, pr_view) == 0) {
 		steering_init(&s);
 		while (turn(&s) != -ESTALE)
@@ -339,6 +342,8 @@ int pr_instant_steer(const char *name)
 	}
 	if (s.feeder)
 		feeder_stop(&s);
+	/* Each restore test has a new name, so the locks would pile up. */
+	unlink(pr_format("%s/protect/instant:%s:", cd_path_dir(CD_DIR_RUN), name));
 	json_decref(s.view);
 	return 0;
 }

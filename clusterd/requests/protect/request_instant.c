@@ -25,10 +25,13 @@ bool cd_instant_request_check(struct cd *cd, struct cd_ipc_call *call, const jso
 	struct core_protect p;
 	char error[512];
 
-	if (instant && !cd_protect_level_check(cd, call))
-		return false;
 	core_protect_init(&p, CORE_PROTECT_RESTORE, "", "");
-	if (!instant && (json_object_get(request, "limit") || json_object_get(request, "copy")))
+	if (instant && cd_state(cd)->level < CORE_LEVEL_R4)
+		cd_ipc_reply_error(call, EOPNOTSUPP,
+				   "--instant needs functional level 10: run `clusterctl "
+				   "cluster level --raise`");
+	else if (!instant &&
+		 (json_object_get(request, "limit") || json_object_get(request, "copy")))
 		cd_ipc_reply_error(call, EINVAL, "--limit and --copy need --instant");
 	else if (instant && json_object_get(request, "only_disk") &&
 		 !json_is_true(json_object_get(request, "replace")))

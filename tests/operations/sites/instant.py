@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Instant restores. A small --limit keeps the disks incomplete for as long as a check needs."""
+import shutil
 import signal
 import time
 
+from firmware import OVMF
 from sites import backups
 from sites.world import MAIN, Existing, Guest
 
@@ -62,16 +64,22 @@ def explained(c, name, *facts):
             lambda text: all(fact in text for fact in facts))
 
 
-def backed_up(c, name, repository=False, disks="raw,size=31M"):
-    """The target has the VM's name. Each block but the third and fourth has data."""
-    model, place = Model(Guest(c, name, disks)), f"{STORAGE}/{name}-target"
-    for block in {*range(16)} - {2, 3}:
-        model.write(block * BLOCK + 8, 600, block + 1)
+def target_fill(c, name, repository):
+    """The target and the job have the VM's name."""
+    place = f"{STORAGE}/{name}-target"
     c.shell(MAIN, f"mkdir {place}")
     c.do(MAIN, f"backup-target add {name} --location {'repo:' * repository}{place}")
     c.do(MAIN, f"backup-job create {name} --target {name} --vms {name} --schedule manual "
                "--keep-last 1")
     backups.back_up(c, name)
+
+
+def backed_up(c, name, repository=False, disks="raw,size=31M"):
+    """Each block but the third and fourth has data."""
+    model = Model(Guest(c, name, disks))
+    for block in {*range(16)} - {2, 3}:
+        model.write(block * BLOCK + 8, 600, block + 1)
+    target_fill(c, name, repository)
     return model
 
 
@@ -84,7 +92,7 @@ def restored(original, options):
 def clean_up(c, name):
     for vm in name, "copy":
         Existing(c, vm).remove()
-    for line in f"backup-job delete {name}", f"backup-target remove {name}":
+    for line in f"backup-job delete {name}", f"backup-target remove {name} --force":
         c.do(MAIN, line)
     c.shell(MAIN, f"rm -r {STORAGE}/{name}-target")
 
@@ -96,7 +104,8 @@ def refusals_check(c, target):
         c.refused(MAIN, f"vm {line}", "instant restore")
     c.refused(MAIN, "replica enable copy", "instant restore")
     c.refused(MAIN, f"backup-target delete {target} {target} --all", "instant restore")
-    status, _, error = c.call(MAIN, "run", ["hfimg", "convert", disk_file(c, "copy"), "/run/x.raw"], 60)
+    convert = ["hfimg", "convert", disk_file(c, "copy"), "/run/converted.raw"]
+    status, _, error = c.call(MAIN, "run", convert, 60)
     assert status and "instant restore" in error, error
 
 
@@ -109,6 +118,9 @@ def instant(c, repository=False):
     copy.write(6 * BLOCK, 100, 0)
     copy.discard(7)
     copy.check(0, 2, 15)
+    assert "RESTORE" in c.shell(MAIN, "clusterctl status")
+    assert (f'holdfast_restore_left_bytes{{vm="copy",target="{name}"}} {63 << 20}'
+            in c.shell(MAIN, "clusterctl metrics"))
     c.refused(copy.g.node(), "vm backup copy /run/once", "instant restore")
     for line in "update", "pause", "resume", "save", "start":
         c.do(MAIN, f"vm {line} copy")
@@ -146,22 +158,24 @@ def instant_repository(c):
 def target_away(copy, place):
     """The request of the guest outlasts the outage, and has no error."""
     c, node = copy.c, copy.g.ready()
-    c.shell(MAIN, f"mv {place} {place}.away")
-    c.call(node, "send_signal", "protect-worker", signal.SIGKILL)
+    c.shell(MAIN, f"mkdir {place}.away && mv {place}/config {place}/data {place}.away")
     copy.g.ask(4, 11 * 512, 1, 12 * 512, 1)  # one write to block 11, after the reply
     explained(c, "copy", "gets no data from the backup", "is the share mounted")
     c.announced(MAIN, "INSTANT_STALLED")
-    c.shell(MAIN, f"mv {place}.away {place}")
+    c.call(node, "send_signal", "protect-worker", signal.SIGKILL)
+    c.shell(MAIN, f"cd {place} && mv {place}.away/data {place}.away/config . && rmdir {place}.away")
     assert copy.g.ask(6)[1] == 1
     copy.stamps[11 * BLOCK:11 * BLOCK + 8] = [11 * 512] * 8
     c.announced(MAIN, "INSTANT_CONTINUES")
 
 
 def instant_faults(c):
-    original = backed_up(c, "hit")
+    original = backed_up(c, "hit", repository=True)
     c.do(MAIN, "vm stop hit")
-    copy = restored(original, "--as copy --limit 10K")
+    copy = restored(original, "--as copy --copy off")
+    copy.check(0)
     target_away(copy, f"{STORAGE}/hit-target")
+    c.do(MAIN, "vm restore-set copy --copy on --limit 10K")
     node = copy.g.ready()
     c.call(node, "send_signal", "clusterd", signal.SIGKILL)
     assert not c.call(node, "guest", "copy", [2, 0, 15 * BLOCK, 8], 60)[0]
@@ -238,7 +252,64 @@ def instant_terabyte(c):
     (_, runs), = c.call(copy.g.ready(), "guest_disks", "copy", 60, places)
     assert runs == [*([at, at + 64, 1] for at in places), [places[-1] + 64, places[-1] + 72, 2]]
     copy.check(*range(16))
+    Existing(c, "copy").remove()
+
+    copy = restored(original, "--as copy --copy off")
+    c.do(MAIN, f"vm {'migrate' if c.nodes[1:] else 'update'} copy")  # tables are read on demand
+    (_, runs), = c.call(copy.g.ready(), "guest_disks", "copy", 60, places)
+    assert runs == [[at, at + 64, 1] for at in places]
     clean_up(c, "tera")
 
 
-CHECKS = instant, instant_repository, instant_faults, instant_damage, instant_terabyte
+def instant_busy(c):
+    """The guest writes all over its disk during the copy, a migration and a power cut."""
+    original, span, stride, first = backed_up(c, "busy"), 7927, 1543, 1000
+    copy = restored(original, "--as copy --limit 500K")
+    if copy.g.node() != MAIN:
+        c.do(MAIN, f"vm migrate copy --to {MAIN}")
+    copy.g.ask(7, 400)
+    copy.g.ask(4, first, span, span, stride)
+    c.do(MAIN, "vm migrate copy")
+    node = copy.g.node()
+    flushed = c.until(lambda: copy.g.ask(5)[1], lambda count: count > 5)
+    c.power_off(node)
+    c.until(copy.g.node, lambda now: now != node)
+    assert record(c, "copy")
+    c.power_on(node)
+    # The same sequence continues, so it also covers the writes that were not acknowledged.
+    copy.g.ask(7, 1)
+    later = first + flushed * stride
+    copy.g.ask(4, later, 2000, span, stride)
+    c.do(MAIN, "vm restore-set copy --limit none")
+    assert copy.g.ask(6)[1] == 2000
+    for stamp, count in (first, flushed), (later, 2000):
+        for done in range(count):
+            at = (stamp + done * stride) % span * 8
+            copy.stamps[at:at + 8] = [stamp + done] * 8
+    c.settle(c.nodes, c.setup_s)
+    copy.finish()
+    clean_up(c, "busy")
+
+
+def instant_firmware(c):
+    """Before a first boot, the vmm itself reads the disk. The guest need not execute."""
+    shutil.copytree(OVMF, f"{c.backend.base}/shared/OVMF", dirs_exist_ok=True)
+    for node in c.nodes:
+        c.shell(node, f"mkdir -p {OVMF} && cp /shared/OVMF/*_4M* {OVMF}")
+    c.shell(MAIN, f"head -c 1M /dev/urandom > {STORAGE}/efi.iso")
+    c.do(MAIN, "vm create efi --os linux --memory 64M --tpm on --secure-boot on "
+               "--disk vol1/efi.vhdx,size=8M,thin --cdrom vol1/efi.iso")
+    c.do(MAIN, "vm start efi")
+    keys = c.do(MAIN, "vm keys list efi")["keys"]
+    c.do(MAIN, "vm stop efi --force")
+    target_fill(c, "efi", True)
+    c.do(MAIN, "vm delete efi")
+    c.do(MAIN, "vm restore efi --target efi --instant")
+    assert keys and c.do(MAIN, "vm keys list efi")["keys"] == keys
+    c.shell(MAIN, f"cmp {STORAGE}/efi.iso {STORAGE}/restored/efi-*/*.iso")
+    c.announced(MAIN, "INSTANT_COMPLETE", "efi")
+    clean_up(c, "efi")
+
+
+CHECKS = (instant, instant_repository, instant_faults, instant_damage, instant_terabyte,
+          instant_busy, instant_firmware)
