@@ -9,6 +9,7 @@
 #include "protect/files/files.h"
 #include "protect/sites/sites.h"
 #include "protect/sites/sender.h"
+#include "protect/upkeep/tasks.h"
 
 static int group_run(const char *name, const json_t *request)
 {
@@ -28,6 +29,9 @@ static int task_run(const char *name, unsigned long work, const char *text)
 	static int (*const tasks[])(const char *, const json_t *) = {
 		[CORE_WORK_BACKUP_JOB] = pr_backup_run,
 		[CORE_WORK_VERIFY] = pr_verify_run,
+		[CORE_WORK_CHECK] = pr_verify_task,
+		[CORE_WORK_PRUNE] = pr_prune_task,
+		[CORE_WORK_COPY] = pr_copy_task,
 		[CORE_WORK_RESTORE] = restore_run,
 		[CORE_WORK_GROUP] = group_run,
 		[CORE_WORK_REPAIR] = pr_bucket_repair_run,

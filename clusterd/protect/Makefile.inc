@@ -5,6 +5,8 @@ libclusterd_io_a_SOURCES += %D%/calendar.c %D%/calendar.h %D%/keeper.c %D%/keepe
 	clusterd/requests/protect/operate.c clusterd/requests/protect/place.c \
 	clusterd/requests/protect/protect.h
 libclusterd_io_a_SOURCES += %D%/proposals.c %D%/proposals.h %D%/routines.c %D%/routines.h
+libclusterd_io_a_SOURCES += %D%/upkeep_schedule.c %D%/upkeep_schedule.h
+libclusterd_io_a_SOURCES += clusterd/requests/protect/upkeep_verbs.c
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/command.c clusterd/ctl/protect/metrics.c \
 	clusterd/ctl/protect/protect.h clusterd/ctl/protect/show.c
 libclusterd_io_a_SOURCES += clusterd/volumes/change_maps.c clusterd/volumes/change_maps.h

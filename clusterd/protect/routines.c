@@ -8,6 +8,7 @@
 #include "clusterd/host/host.h"
 #include "clusterd/protect/calendar.h"
 #include "clusterd/protect/proposals.h"
+#include "clusterd/protect/upkeep_schedule.h"
 #include "common/cl_cleanup.h"
 
 #define CLOCK_SKEW_MS 900000u
@@ -43,6 +44,14 @@ bool cd_job_has_configuration(const struct core_state *st, const struct core_pro
 }
 
 static const struct cd_routine routines[] = {
+	{ "prune", CORE_WORK_PRUNE, CORE_PROTECT_TARGET, "prune", cd_upkeep_daily_due_ms, 6 * 3600,
+	  cd_target_is_pruned },
+	{ "object-lock", CORE_WORK_PRUNE, CORE_PROTECT_TARGET, "object-lock",
+	  cd_upkeep_daily_due_ms, CD_RETRY_S, cd_target_has_object_lock },
+	{ "verify", CORE_WORK_CHECK, CORE_PROTECT_TARGET, "backup-target-verify",
+	  cd_upkeep_verify_due_ms, 24 * 3600, cd_target_is_repository },
+	{ "copy", CORE_WORK_COPY, CORE_PROTECT_JOB, "backup-target-copy", cd_upkeep_copy_due_ms,
+	  CD_RETRY_S, cd_job_has_copy },
 	{ NULL },
 };
 

@@ -80,6 +80,8 @@ enum {
 	CLASS(cd_request_backup_files, CD_CHANGES),
 	CLASS(cd_request_backup_extract, CD_ROOTS),
 	CLASS(cd_request_backup_run, CD_CHANGES),
+	CLASS(cd_request_backup_verify, CD_CHANGES),
+	CLASS(cd_request_backup_copy, CD_CHANGES),
 	CLASS(cd_request_backup_read, CD_CHANGES),
 	CLASS(cd_request_restore_set, CD_CHANGES),
 	CLASS(cd_request_backup_repair, CD_CHANGES),

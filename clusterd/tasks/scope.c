@@ -55,11 +55,11 @@ static bool protect_allows(const json_t *task, const json_t *request)
 		(has(request, "do", "vm-whole") || has(request, "do", "vm-claim")));
 }
 
-/* What a deletion changes in a backup's record. The session identifies the record. */
+/* What a deletion or verification changes in the backup record that the session identifies. */
 static bool is_recount(const json_t *request)
 {
-	static const char *const counts[] = { "points", "point_ms", "oldest_ms", "stored_bytes",
-					      "session" };
+	static const char *const counts[] = { "points",	      "point_ms",    "oldest_ms",
+					      "stored_bytes", "verified_ms", "session" };
 	const json_t *values = json_object_get(request, "values");
 	size_t known = 0;
 

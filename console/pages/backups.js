@@ -11,7 +11,7 @@ import { change, confirm, submit } from "/plan.js";
 import { actions, definitions, health, note, pointField, when } from "/protection.js";
 import { loaded, query, refresh } from "/query.js";
 import { restores } from "/restores.js";
-import { pendingSheets, targetEdit } from "/targets.js";
+import { isRepository, pendingSheets, targetEdit } from "/targets.js";
 import { button, heading, link, notice, section, table } from "/widgets.js";
 
 export const title = () => "Backups";
@@ -74,8 +74,21 @@ async function contents(target, vm) {
 const browse = ({ name, settings }) => (!settings.location.startsWith("nbd") ? contents(name).catch(failed)
   : formDialog({ title: `Backups on ${name}`, does: "Continue", fields: [{ key: "vm", label: "VM", required: true }], submit: ({ vm }) => contents(name, vm) }));
 
+async function copy(name) {
+  const { targets } = await ask("backup-target-list", {});
+  const choices = targets.filter((t) => isRepository(t.settings.location) && t.name !== name).map((t) => [t.name, t.name]);
+  if (!choices.length) throw new Error("Add a second repository first.");
+  formDialog({ title: `Copy backups from ${name}`, does: "Copy",
+    fields: [{ key: "to", label: "To", type: "choice", required: true, choices }, { key: "vm", label: "Only this VM", optional: true }],
+    submit: (values) => submit("Copy", "backup-target-copy", { name, ...values }) });
+}
+
+const upkeep = ({ name }) => [button("Verify all", () => change("Verification", "backup-target-verify", { name })),
+  button("Copy…", () => copy(name).catch(failed))];
+
 const TARGETS = { scope: "backup-target", noun: "target", label: "Targets", form: targetEdit, set: "backup-target-set", remove: "backup-target-remove", effect: "The backups are kept.",
   more: (target) => [button("Show backups…", () => browse(target)),
+    ...(isRepository(target.settings.location) ? upkeep(target) : []),
     ...(target.settings.location.startsWith("s3:") ? [button("Repair bucket", () => change("Repair", "backup-target-repair", { name: target.name }))] : []),
     button("Apply retention…", () => removal(`Apply the jobs' retention rules on ${target.name}`, "backup-target-prune", { name: target.name }).catch(failed))] };
 const JOBS = { scope: "backup-job", noun: "job", label: "Jobs", add: "backup-job-create", set: "backup-job-set", remove: "backup-job-delete", effect: "The backups are kept.",

@@ -12,7 +12,7 @@ const SECRETS = [
   { key: "secret_key", label: "S3 secret key", type: "password", optional: true },
   { key: "key", label: "Repository key", help: "Only for an existing repository: the key on its recovery sheet", optional: true }];
 
-const isRepository = (location) => /^(repo|s3):/.test(location);
+export const isRepository = (location) => /^(repo|s3):/.test(location);
 const failed = (e) => notice(e.message, "bad");
 
 // The cluster offers the sheet until its receipt is confirmed.

@@ -22,3 +22,8 @@ protect_upkeep_sources += %D%/survey.h
 protect_upkeep_sources += %D%/upkeep.h
 libprotect_a_SOURCES += $(protect_upkeep_sources)
 libprotect_a_SOURCES += %D%/runtime.c
+libprotect_a_SOURCES += %D%/task_copy.c
+libprotect_a_SOURCES += %D%/task_prune.c
+libprotect_a_SOURCES += %D%/task_verify.c
+libprotect_a_SOURCES += %D%/tasks.h
+include tests/sim/repository/Makefile.inc

@@ -114,9 +114,9 @@ static int young_since(struct prune *p, uint64_t *ret_ms)
 {
 	PR_HOLDERS_AUTO others = { 0 };
 	const int rc = pr_lock_others(p->lock, &others);
+	const uint64_t now_ms = pr_lock_now_ms(p->lock), spare_ms = p->options->spare_ms;
 
-	*ret_ms =
-		p->options->spare_ms ? pr_lock_now_ms(p->lock) - p->options->spare_ms : UINT64_MAX;
+	*ret_ms = spare_ms ? now_ms - MIN(now_ms, spare_ms) : UINT64_MAX;
 	for (size_t i = 0; i < others.count; i++)
 		if (others.list[i].role == PR_LOCK_WRITE)
 			*ret_ms = MIN(*ret_ms, others.list[i].since_ms);
@@ -145,7 +145,8 @@ static void packs_choose(struct prune *p, uint64_t young_ms, uint64_t budget_byt
 		struct pr_pack_state *pack = &s->packs[i];
 
 		live_bytes += pack->live_bytes;
-		if (pack->time_ms >= young_ms && !pr_id_map_get(&p->evacuation.written, &pack->id))
+		if (pack->present && pack->time_ms >= young_ms &&
+		    !pr_id_map_get(&p->evacuation.written, &pack->id))
 			continue;
 		if (!pack->live_bytes) {
 			pack->leaving |= pack->present || pack->listings;
@@ -261,8 +262,8 @@ static int packs_delete(struct prune *p)
 				p->batch[count++] = &s->packs[at];
 		rc = pr_lock_confirm(p->lock);
 		if (rc == 0)
-			rc = pr_runtime_spread(pr_repo_backend(p->repo)->parallel, count,
-					       pack_delete, p);
+			rc = pr_threads_each(pr_repo_backend(p->repo)->parallel, count, pack_delete,
+					     p);
 	}
 	for (size_t i = 0; i < s->present_count; i++) {
 		const struct pr_pack_state *pack = &s->packs[i];
@@ -334,6 +335,20 @@ static int trees_double(struct prune *p)
 	return rc < 0 ? rc : pr_repo_flush(p->repo);
 }
 
+static int prune_run(struct prune *p)
+{
+	int rc;
+
+	p->survey.notes = pr_lock_notes(p->lock);
+	rc = round_run(p, UINT64_MAX);
+	if (rc == -ENOSPC)
+		rc = full_target_prune(p);
+	else if (rc == 0)
+		rc = trees_double(p);
+	rc = rc < 0 ? rc : pr_notes_tidy(p->repo, p->survey.notes);
+	return rc < 0 ? rc : pr_object_lock_cover(p->repo);
+}
+
 int pr_prune(struct pr_repo *repo, const struct pr_prune_options *options,
 	     struct pr_prune_result *ret_result)
 {
@@ -347,24 +362,15 @@ int pr_prune(struct pr_repo *repo, const struct pr_prune_options *options,
 	int rc = pr_backend_tidy(backend);
 
 	*ret_result = (struct pr_prune_result){ 0 };
-	rc = rc < 0 ? rc : pr_lock_acquire(repo, PR_LOCK_PRUNE, options->patience_ms, &p.lock);
-	if (rc < 0)
-		return rc;
-	p.survey.notes = pr_lock_notes(p.lock);
 	backend->use_headroom = true;
-	rc = round_run(&p, UINT64_MAX);
-	if (rc == -ENOSPC)
-		rc = full_target_prune(&p);
-	else if (rc == 0)
-		rc = trees_double(&p);
-	backend->use_headroom = false;
-	rc = rc < 0 ? rc : pr_notes_tidy(repo, p.survey.notes);
-	rc = rc < 0 ? rc : pr_object_lock_cover(repo);
+	rc = rc < 0 ? rc : pr_lock_acquire(repo, PR_LOCK_PRUNE, options->patience_ms, &p.lock);
+	rc = rc < 0 ? rc : prune_run(&p);
 	ret_result->freed_bytes = freed_bytes(&p);
 	ret_result->repacked_bytes = p.evacuation.moved_bytes;
 	pr_survey_clear(&p.survey);
 	pr_id_map_clear(&p.snapshots);
 	pr_id_map_clear(&p.evacuation.written);
 	pr_lock_release(&p.lock);
-	return rc;
+	backend->use_headroom = false;
+	return rc < 0 ? rc : pr_backend_tidy(backend);
 }

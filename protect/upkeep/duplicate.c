@@ -9,7 +9,6 @@
 
 #define RUN_BYTES   (4ul << 20) /* of neighbouring blobs that one request reads */
 #define FLUSH_BYTES (1ul << 30) /* after which the progress is made durable */
-#define THREADS	    4u
 
 struct source {
 	struct pr_id id, original, tree;
@@ -97,7 +96,8 @@ static int chunks_copy(struct copier *c, struct pr_copy *copies, size_t count)
 			    (uint64_t)copies[i - 1].blob.offset + copies[i - 1].blob.length ||
 		    copies[i].blob.offset - copies[runs[run_count]].blob.offset > RUN_BYTES)
 			runs[++run_count] = i;
-	return pr_runtime_spread(THREADS, run_count, run_copy, &(struct chunks){ c, copies, runs });
+	return pr_threads_each(pr_repo_backend(c->from)->parallel, run_count, run_copy,
+			       &(struct chunks){ c, copies, runs });
 }
 
 static int file_copy(struct copier *c, const struct pr_node *file)

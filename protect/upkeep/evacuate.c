@@ -69,7 +69,6 @@ static int window_read(struct mover *m, const struct pr_id *pack, uint64_t start
 
 	free(m->window);
 	m->window = pr_alloc(end - start + 1);
-	pr_runtime_throttle(end - start);
 	rc = pr_backend_get(pr_repo_backend(m->survey->repo), PR_OBJECT_PACK, pr_id_text(pack),
 			    start, m->window, end - start);
 	m->window_start = start;

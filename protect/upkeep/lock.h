@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Locks on a repository (docs/design/backup.md#locks-and-prune). They are restic's lock files, but
- * no Holdfast lock excludes a backup or a restore, and no safety rule depends on a clock.
+ * Locks on a repository (docs/design/backup.md#locks-and-pruning). They are restic's lock files,
+ * but no Holdfast lock excludes a backup or a restore, and no safety rule depends on a clock.
  *
  * A backup takes its lock before it reads the index or selects its parent, saves its snapshot, and
  * reports success only after pr_lock_commit(). A thread refreshes the lock, so a lock must not be

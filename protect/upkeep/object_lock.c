@@ -48,7 +48,7 @@ static int object_extend(void *arg, size_t i)
 
 static int batch_extend(struct extension *e)
 {
-	const int rc = pr_runtime_spread(e->backend->parallel, e->due.count, object_extend, e);
+	const int rc = pr_threads_each(e->backend->parallel, e->due.count, object_extend, e);
 
 	pr_ids_clear(&e->due);
 	return rc;

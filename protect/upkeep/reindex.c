@@ -122,7 +122,7 @@ static int pack_recover(struct draft *d, struct pr_pack_state *pack, bool all)
 int pr_survey_recover(struct pr_survey *s)
 {
 	__attribute__((cleanup(draft_clear))) struct draft d = { .survey = s };
-	int rc = 0, recovered = 0;
+	int rc = 0, recovered = 0, lost = 0;
 
 	for (size_t i = 0; i < s->file_count; i++)
 		if (s->files[i].damaged && !s->files[i].released)
@@ -132,6 +132,7 @@ int pr_survey_recover(struct pr_survey *s)
 			continue;
 		rc = pack_recover(&d, &s->packs[i], d.replaced.count);
 		recovered += rc > 0;
+		lost += rc > 0 && !pr_fate_of(s->notes, &s->packs[i].id);
 		if (rc >= 0 && d.blob_count >= PR_INDEX_FILE_BLOBS)
 			rc = draft_write(&d);
 	}
@@ -143,7 +144,7 @@ int pr_survey_recover(struct pr_survey *s)
 	rc = rc < 0 ? rc : pr_survey_take(s);
 	for (size_t i = 0; rc == 0 && i < s->present_count; i++)
 		s->packs[i].unexamined = !s->packs[i].listings;
-	return rc < 0 ? rc : recovered;
+	return rc < 0 ? rc : lost;
 }
 
 static int listing_keep(void *draft, const struct pr_pack *listing)

@@ -4,11 +4,8 @@
 
 #include <pthread.h>
 #include <semaphore.h>
-#include <stdatomic.h>
 
 #include "protect/worker/worker.h"
-
-#define THREADS_MAX 32u
 
 uint64_t pr_runtime_ms(void)
 {
@@ -25,9 +22,24 @@ uint64_t pr_runtime_random(void)
 	return pr_random();
 }
 
+static const char *limit = "";
+
+void pr_runtime_limit(const char *rates)
+{
+	limit = rates;
+}
+
+/* The rate depends on the hour. */
 void pr_runtime_throttle(size_t bytes)
 {
+	static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+
+	if (!limit[0])
+		return;
+	pthread_mutex_lock(&mutex);
+	pr_rate_set(limit, 1);
 	pr_rate_wait(bytes);
+	pthread_mutex_unlock(&mutex);
 }
 
 void pr_runtime_progress(uint64_t done, uint64_t total)
@@ -102,42 +114,4 @@ void pr_ticker_stop(struct pr_ticker *ticker)
 	pthread_join(ticker->thread, NULL);
 	sem_destroy(&ticker->stop);
 	free(ticker);
-}
-
-struct spread {
-	int (*work)(void *arg, size_t i);
-	void *arg;
-	size_t count;
-	_Atomic size_t next;
-	_Atomic int rc;
-	char error[sizeof(pr_error)]; /* written by the thread that has set rc */
-};
-
-static void *spread_run(void *arg)
-{
-	struct spread *s = arg;
-
-	for (size_t i = s->next++; i < s->count && !s->rc; i = s->next++) {
-		const int rc = s->work(s->arg, i);
-		int none = 0;
-
-		if (rc < 0 && atomic_compare_exchange_strong(&s->rc, &none, rc))
-			memcpy(s->error, pr_error, sizeof(s->error));
-	}
-	return NULL;
-}
-
-int pr_runtime_spread(unsigned threads, size_t count, int (*work)(void *arg, size_t i), void *arg)
-{
-	struct spread s = { .work = work, .arg = arg, .count = count };
-	pthread_t helpers[THREADS_MAX];
-	size_t started = 0;
-
-	while (started + 1 < MIN(count, MIN(threads, THREADS_MAX)) &&
-	       pthread_create(&helpers[started], NULL, spread_run, &s) == 0)
-		started++;
-	spread_run(&s);
-	while (started)
-		pthread_join(helpers[--started], NULL);
-	return s.rc < 0 ? pr_fail(s.rc, "%s", s.error) : 0;
 }

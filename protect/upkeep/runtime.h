@@ -3,7 +3,7 @@
 #ifndef PROTECT_UPKEEP_RUNTIME_H
 #define PROTECT_UPKEEP_RUNTIME_H
 
-#include "protect/engine/base.h"
+#include "protect/repository/threads.h"
 
 #define PR_MINUTE_MS 60000ul
 #define PR_HOUR_MS   (60 * PR_MINUTE_MS)
@@ -13,6 +13,8 @@
 uint64_t pr_runtime_ms(void);
 void pr_runtime_sleep(uint64_t ms);
 uint64_t pr_runtime_random(void);
+/* Sets a job's bandwidth limit. The text is borrowed. */
+void pr_runtime_limit(const char *rates);
 /* Before a transfer: applies the bandwidth limit. */
 void pr_runtime_throttle(size_t bytes);
 void pr_runtime_progress(uint64_t done, uint64_t total);
@@ -27,8 +29,5 @@ struct pr_ticker;
 struct pr_ticker *pr_ticker_start(uint64_t period_ms, void (*tick)(void *arg), void *arg);
 /* Waits for a running call. NULL is fine. */
 void pr_ticker_stop(struct pr_ticker *ticker);
-
-/* Calls `work` for each number below `count`. The first failure ends that, and is returned. */
-int pr_runtime_spread(unsigned threads, size_t count, int (*work)(void *arg, size_t i), void *arg);
 
 #endif

@@ -118,16 +118,22 @@ static int index_verify(struct scrub *v)
 		if (!v->result->faults)
 			fault_add(v, PR_OBJECT_INDEX, &s->files[i].id, "is not valid");
 	}
-	rc = lacks ? pr_survey_recover(s) : 0;
+	rc = lacks ? pr_notes_read(v->repo, &v->notes) : 0; /* a prune may be the reason */
+	rc = rc < 0 || !lacks ? rc : pr_survey_recover(s);
 	if (pr_is_unwritable(rc))
 		return pr_fail(rc, "the index is incomplete, and cannot be rebuilt: %s", pr_error);
 	if (rc > 0)
 		fault_add(v, PR_OBJECT_INDEX, NULL,
 			  "was incomplete, and was rebuilt from the packs");
-	for (size_t i = s->present_count; i < s->pack_count; i++)
-		if (s->packs[i].listings && (s->packs[i].needed || !v->options->select))
+	for (size_t i = s->present_count; i < s->pack_count; i++) {
+		if (!s->packs[i].listings || (v->options->select && !s->packs[i].needed))
+			continue;
+		v->result->damaged_packs++;
+		/* After a reported loss, the question is only whether it was repaired. */
+		if (!pr_notes_record(&v->notes, "damage"))
 			fault_add(v, PR_OBJECT_PACK, &s->packs[i].id,
 				  "is in the index, but missing");
+	}
 	return MIN(rc, 0);
 }
 
@@ -213,7 +219,7 @@ static int batch_verify(struct scrub *v, size_t count)
 {
 	const uint64_t start_ms = pr_runtime_ms();
 	PR_IDS_AUTO damaged = { 0 };
-	int rc = pr_runtime_spread(THREADS, count, pack_verify, v);
+	int rc = pr_threads_each(MIN(THREADS, v->backend->parallel), count, pack_verify, v);
 	const uint64_t busy_ms = pr_runtime_ms() - start_ms;
 
 	for (size_t i = 0; rc == 0 && i < count; i++) {
@@ -352,9 +358,9 @@ static int scrub_run(struct scrub *v)
 {
 	int rc = pr_notes_read(v->repo, &v->notes);
 	const bool reads =
-		!v->options->known_only &&
 		!is_within(v, pr_notes_record(&v->notes, "verified"), v->options->fresh_ms);
 
+	v->result->skipped = !reads;
 	if (v->notes.unreadable.count)
 		fault_add(v, PR_OBJECT_NOTE, v->notes.unreadable.ids, "is damaged");
 	rc = rc < 0 ? rc : file_verify(v, PR_OBJECT_CONFIG, NULL);

@@ -64,7 +64,7 @@ int pr_copy_is_intact(struct pr_repo *repo, const struct pr_copy *copy);
 /* reindex.c */
 /*
  * Lists the packs again whose index file is lost or damaged, and removes damaged index files.
- * Returns how many packs had a needed blob that the index lacked. The survey stays current.
+ * Returns how many needed packs the index lacked, retired ones apart. The survey stays current.
  */
 int pr_survey_recover(struct pr_survey *s);
 struct pr_lock;

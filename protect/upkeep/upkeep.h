@@ -53,13 +53,12 @@ struct pr_verify_options {
 	pr_select_fn *select; /* NULL: the whole repository */
 	void *arg;
 	const char *scope; /* names the selection, so that an interrupted run is continued */
-	bool known_only;   /* of the packs, reads only those with known damage */
-	uint64_t fresh_ms; /* likewise, if a complete run is as recent as this */
+	uint64_t fresh_ms; /* after a complete run as recent as this, reads only known damage */
 };
 
 struct pr_verify_result {
 	uint64_t snapshots, read_bytes;
-	bool resumed;
+	bool resumed, skipped;	/* skipped: because of fresh_ms */
 	uint64_t damaged_packs; /* that no prune has removed yet, also from earlier runs */
 	uint64_t faults;  /* damaged or missing files, whether or not a backup has lost data */
 	char fault[256];  /* the first of them */

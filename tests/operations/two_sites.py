@@ -14,6 +14,7 @@ from sites import (backups, console, cuts, exports, identity, large, lies, mixed
 from sites import once
 from sites import instant
 from sites.ransomware import ransomware
+from sites import maintenance
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
@@ -22,6 +23,7 @@ CHECKS = {check.__name__: check
                         *exports.CHECKS,
                         *instant.CHECKS,
                         *repository.CHECKS,
+                        *maintenance.CHECKS,
                         lies.lying_peer, mixed.random_operations,
                         outside.outside_definitions, ransomware)}
 ON_REQUEST = {"console": console.console, "other_release": release.other_release,

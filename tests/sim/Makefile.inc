@@ -89,13 +89,14 @@ SIM_JOBS = 2
 PULSE_SEEDS = 1000000
 sim-pulses: tests/sim/simulator
 	tests/sim/simulator --first 5000000000 --seeds $(PULSE_SEEDS) --jobs $$(nproc)
-sim: tests/sim/images/simulator tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/sim/locks/simulator tests/sim/mount/simulator tests/sim/share/simulator tests/sim/protect/simulator
+sim: tests/sim/repository/simulator tests/sim/images/simulator tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/sim/locks/simulator tests/sim/mount/simulator tests/sim/share/simulator tests/sim/protect/simulator
 	tests/sim/simulator --seeds $(SEEDS) --jobs $(SIM_JOBS)
 	tests/sim/csv/simulator --seeds $(SEEDS)
 	tests/sim/path/simulator --seeds $(SEEDS)
 	tests/sim/locks/simulator --seeds $(SEEDS)
 	tests/sim/mount/simulator --seeds $$(($(SEEDS) / 10 + 1))
 	tests/sim/share/simulator --seeds $(SEEDS)
+	FEWER=1 tests/sim/repository/simulator --seeds $$(($(SEEDS) / 100))
 	FEWER=1 tests/sim/protect/simulator --seeds $$(($(SEEDS) / 100))
 	tests/sim/images/simulator --seeds $$(($(SEEDS) / 50 + 1))
 scenarios: tests/sim/simulator

@@ -8,6 +8,7 @@
 #include "clusterd/core/protect/arrival.h"
 #include "clusterd/core/protect/exclusions.h"
 #include "clusterd/core/protect/runs.h"
+#include "clusterd/core/protect/syntax.h"
 #include "clusterd/core/vm/settings/field.h"
 
 #define PEERS_PER_VM 3u
@@ -58,10 +59,24 @@ void core_protect_check(const struct core_state *st, const struct core_protect *
 		CORE_REFUSE(ans, EOPNOTSUPP, "S3 settings need functional level 10");
 	if (def->vlans[0] && st->level < CORE_LEVEL_R4)
 		CORE_REFUSE(ans, EOPNOTSUPP, "--vlans needs functional level 10");
+	if (def->copy_to[0] && !strcmp(def->copy_to, def->storage))
+		CORE_REFUSE(ans, EINVAL, "--copy-to needs a target other than ", def->storage);
 	if (def->kind == CORE_PROTECT_JOB && !def->list[0] && !def->text[0])
 		CORE_REFUSE(ans, EINVAL, noun, " ", def->name, " needs --vms or --tags");
 	if (def->kind == CORE_PROTECT_OUTGOING)
 		outgoing_check(st, def, ans);
+}
+
+static void copy_target_check(const struct core_state *st, const char *name,
+			      struct core_answer *ans)
+{
+	const struct core_protect *target = core_protect_find(st, CORE_PROTECT_TARGET, name, NULL);
+
+	if (!target)
+		CORE_REFUSE(ans, ENOENT, "backup-target ", name, " does not exist");
+	if (!core_repository_location(target->place))
+		CORE_REFUSE(ans, EINVAL, "--copy-to needs two repositories; backup-target ", name,
+			    " is not one");
 }
 
 static void define(struct core_state *st, const struct core_protect *def, struct core_answer *ans)
@@ -72,6 +87,10 @@ static void define(struct core_state *st, const struct core_protect *def, struct
 	if (!ans->err && def->kind == CORE_PROTECT_JOB &&
 	    !core_protect_find(st, CORE_PROTECT_TARGET, def->storage, NULL))
 		CORE_REFUSE(ans, ENOENT, "backup-target ", def->storage, " does not exist");
+	if (!ans->err && def->copy_to[0])
+		copy_target_check(st, def->storage, ans);
+	if (!ans->err && def->copy_to[0])
+		copy_target_check(st, def->copy_to, ans);
 	p = ans->err ? NULL : core_protect_get(st, def->kind, def->name, def->other, ans);
 	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); p && f->option; f++)
 		if (f->bit >> p->kind & 1)
@@ -88,7 +107,8 @@ static void undefine(struct core_state *st, const struct core_protect *p,
 {
 	for (const struct core_protect *job = st->protects;
 	     def->kind == CORE_PROTECT_TARGET && job < st->protects + st->protect_count; job++)
-		if (job->kind == CORE_PROTECT_JOB && !strcmp(job->storage, def->name))
+		if (job->kind == CORE_PROTECT_JOB &&
+		    (!strcmp(job->storage, def->name) || !strcmp(job->copy_to, def->name)))
 			CORE_REFUSE(ans, EBUSY, "backup-target ", def->name,
 				    " is used by backup-job ", job->name);
 	if (def->kind == CORE_PROTECT_TARGET)

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The daily upkeep of a repository. Jobs have deleted their expired snapshots already. */
+#include "protect/backup/target.h"
+#include "protect/upkeep/runtime.h"
+#include "protect/upkeep/tasks.h"
+#include "protect/upkeep/upkeep.h"
+
+static int space_free(struct pr_repo *repo)
+{
+	const struct pr_prune_options options = { .patience_ms = 12 * PR_HOUR_MS,
+						  .spare_ms = 2 * PR_DAY_MS,
+						  .unused_percent = 5 };
+	struct pr_prune_result result;
+	const int rc = pr_prune(repo, &options, &result);
+
+	if (rc == 0)
+		printf("%lu MiB freed, %lu MiB rewritten, %lu MiB stored, %lu MiB to be freed "
+		       "later\n",
+		       result.freed_bytes >> 20, result.repacked_bytes >> 20,
+		       result.stored_bytes >> 20, result.waiting_bytes >> 20);
+	return rc;
+}
+
+int pr_prune_task(const char *name, const json_t *request)
+{
+	PR_TARGET_AUTO target = { 0 };
+	int rc = pr_target_load(name, &target);
+
+	rc = rc < 0 ? rc : pr_target_confine(&target, "prune", NULL);
+	rc = rc < 0 ? rc : pr_target_open(&target);
+	if (rc < 0)
+		return rc;
+	if (!pr_is(request, "do", "object-lock"))
+		return space_free(target.repo);
+	rc = pr_object_lock_advance(target.repo);
+	if (rc == 0)
+		printf("objects whose lock was extended: %lu\n",
+		       (uint64_t)target.backend->counters.retains);
+	return rc;
+}
