@@ -114,10 +114,13 @@ tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protec
 	clusterd/core/protect/arrival.c clusterd/core/vm/transfer.c tests/sim/protect/arrival.c \
 	tests/sim/protect/settle.c
 tests_sim_protect_simulator_SOURCES += tests/sim/protect/chunks.c
+tests_sim_protect_simulator_SOURCES += tests/sim/protect/recurring.c clusterd/core/protect/runs.c
+tests_sim_protect_simulator_SOURCES += clusterd/core/protect/run_start.c clusterd/core/protect/test_vms.c
 tests_sim_protect_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 tests_sim_protect_simulator_LDADD = $(CLUSTERD_CORE_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS)
 
 EXTRA_DIST += %D%/README.md vmm/track/README.md
+include protect/jobs/Makefile.inc
 include protect/storage/Makefile.inc
 include protect/repository/Makefile.inc
 include protect/upkeep/Makefile.inc

@@ -7,6 +7,9 @@
 #include "protect/once/once.h"
 #include "protect/instant/instant.h"
 #include "protect/files/files.h"
+#include "protect/jobs/configuration.h"
+#include "protect/jobs/hold.h"
+#include "protect/jobs/restore_test.h"
 #include "protect/sites/sites.h"
 #include "protect/sites/sender.h"
 #include "protect/upkeep/tasks.h"
@@ -39,6 +42,9 @@ static int task_run(const char *name, unsigned long work, const char *text)
 		[CORE_WORK_PLANNED] = pr_planned_run,
 		[CORE_WORK_TEST] = pr_test_run,
 		[CORE_WORK_REMOVE] = pr_remove_run,
+		[CORE_WORK_HOLD] = pr_hold_run,
+		[CORE_WORK_CONFIGURATION] = pr_configuration_run,
+		[CORE_WORK_RESTORE_TEST] = pr_restore_test_run,
 		[CORE_WORK_NBD_EXPORT] = pr_nbd_export_run,
 	};
 	json_auto_t *request = json_loads(text, 0, NULL);
@@ -96,6 +102,10 @@ int main(int argc, char **argv)
 		return question_answer(pr_target_add, argv);
 	if (!strcmp(role, "backups"))
 		return question_answer(pr_target_list, argv);
+	if (!strcmp(role, "configuration"))
+		return question_answer(pr_configuration_fetch, argv);
+	if (!strcmp(role, "screenshot"))
+		return question_answer(pr_screenshot_read, argv);
 	if (!strcmp(role, "prune-plan"))
 		return question_answer(pr_prune_plan, argv);
 	if (!strcmp(role, "files-select"))

@@ -179,12 +179,14 @@ static int restore_take(struct setup_job *job, const json_t *restore)
 
 	if (!restore)
 		return 0;
-	if (!ca[0] || !ca_key[0] || cd_uuid_parse(cd_field_text(restore, "uuid"), job->setup->self.uuid) < 0) {
-		snprintf(job->error, sizeof(job->error), "the backup has no uuid, or no CA with its key");
+	if (!ca[0] != !ca_key[0] || cd_uuid_parse(cd_field_text(restore, "uuid"), job->setup->self.uuid) < 0) {
+		snprintf(job->error, sizeof(job->error), "the backup has no uuid, or a CA without its key");
 		return -EBADMSG;
 	}
-	job->setup->ca_cert = strdup(ca);
-	job->setup->ca_key = strdup(ca_key);
+	if (ca[0]) { /* an unencrypted backup has none */
+		job->setup->ca_cert = strdup(ca);
+		job->setup->ca_key = strdup(ca_key);
+	}
 	job->restored = true;
 	return 0;
 }

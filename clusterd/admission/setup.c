@@ -34,14 +34,15 @@ int cd_setup_create(struct cd_setup *setup)
 	int rc;
 
 	cd_pki_random(setup->authkey, sizeof(setup->authkey));
-	if (setup->ca_cert) {
-		rc = cd_pki_ca_check(setup->ca_cert, setup->ca_key);
-	} else {
+	if (!memcmp(uuid, (uint8_t[CL_UUID_BYTES]){ 0 }, CL_UUID_BYTES)) { /* not that of a backup */
 		cd_pki_random(uuid, CL_UUID_BYTES);
 		uuid[6] = (uuid[6] & 0x0f) | 0x40;
 		uuid[8] = (uuid[8] & 0x3f) | 0x80;
-		rc = cd_pki_ca_create(setup->self.cluster, &setup->ca_key, &setup->ca_cert);
 	}
+	if (setup->ca_cert)
+		rc = cd_pki_ca_check(setup->ca_cert, setup->ca_key);
+	else
+		rc = cd_pki_ca_create(setup->self.cluster, &setup->ca_key, &setup->ca_cert);
 	if (rc == 0)
 		rc = cd_roles_ask(setup->roles, setup->self.name, &csrs);
 	if (rc == 0)

@@ -145,7 +145,7 @@ json_t *cd_config_write(const struct core_state *st)
 							(json_int_t)v->size_bytes, "pass_through", v->raw ? json_true() : NULL));
 	}
 	for (i = 0; i < st->vm_count; i++)
-		if (st->vms[i].state != CORE_VM_UNUSED && st->vms[i].state != CORE_VM_DELETING)
+		if (st->vms[i].state != CORE_VM_UNUSED && st->vms[i].state != CORE_VM_DELETING && !st->vms[i].test_task)
 			json_array_append_new(vms, vm_json(st, &st->vms[i]));
 	for (i = 0; i < st->device_count; i++)
 		if (st->devices[i].config.name[0])

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "clusterd/config/field_json.h"
+#include "clusterd/core/protect/exclusions.h"
 #include "clusterd/system/field.h"
 #include "common/cl_time.h"
 
@@ -87,6 +88,40 @@ json_t *cd_unprotected_json(const struct core_state *st)
 		if (core_vm_is_unprotected(st, vm))
 			json_array_append_new(names, json_string(vm->config.name));
 	return names;
+}
+
+static void exclusions_add(const struct core_state *st, const struct core_protect *job,
+			   const struct core_vm_config *c, json_t *list)
+{
+	for (uint8_t i = 0; i < c->disk_count; i++) {
+		const struct core_disk *d = &c->disks[i];
+
+		if (core_job_excludes(job, c, i))
+			json_array_append_new(list, json_pack("{s:s s:s s:s++}", "name", c->name,
+							      "job", job->name, "disk",
+							      d->volume < st->volume_count
+								      ? st->volumes[d->volume].name
+								      : "",
+							      "/", d->path));
+	}
+}
+
+json_t *cd_exclusions_json(const struct core_state *st)
+{
+	json_t *list = json_array();
+
+	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
+		for (uint16_t i = 0; p->excluded[0] && i < st->vm_count; i++)
+			if (core_job_selects(p, &st->vms[i]))
+				exclusions_add(st, p, &st->vms[i].config, list);
+	return list;
+}
+
+void cd_job_results_add(const struct core_state *st, json_t *reply)
+{
+	json_object_set_new(reply, "routines", cd_protects_json(st, CORE_FOR(ROUTINE), true));
+	json_object_set_new(reply, "restore_tests", cd_protects_json(st, CORE_FOR(TEST), true));
+	json_object_set_new(reply, "excluded_disks", cd_exclusions_json(st));
 }
 
 uint8_t cd_protect_kind(const char *noun)

@@ -13,6 +13,9 @@ json_t *cd_protect_json(const struct core_protect *p, bool status);
 json_t *cd_protects_json(const struct core_state *st, unsigned kinds, bool status);
 /* The names of the VMs that have neither a backup nor a replica. */
 json_t *cd_unprotected_json(const struct core_state *st);
+json_t *cd_exclusions_json(const struct core_state *st);
+/* Adds "routines", "restore_tests" and "excluded_disks". */
+void cd_job_results_add(const struct core_state *st, json_t *reply);
 /* CORE_PROTECT_KINDS: there is no such kind. */
 uint8_t cd_protect_kind(const char *noun);
 /* Sets the named members of p. 0, or -EINVAL with a message. */

@@ -12,12 +12,12 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "clusterd/system/backup_document.h"
 #include "clusterd/config/config_json.h"
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/protect/protect.h"
 #include "clusterd/ctl/text_file.h"
-#include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
-#include "clusterd/system/pki_gnutls.h"
 #include "clusterd/system/sealed_gnutls.h"
 #include "common/cl_cleanup.h"
 
@@ -100,39 +100,6 @@ static int passphrase_get(const struct ctl *ctl, bool twice, char out[PASSPHRASE
 
 /* ---- backup --------------------------------------------------------------------------------- */
 
-/* All that the configuration does not have.  An exit code, after the error was shown. */
-static int keys_add(const struct ctl *ctl, json_t *backup)
-{
-	CL_CLEANUP_FREE char *error = NULL;
-	char path[CD_PATH_MAX], *ca = NULL, *key = NULL;
-	struct cd_node_file self;
-	int rc;
-
-	cd_path(path, sizeof(path), CD_DIR_STATE, "node.json");
-	rc = cd_node_file_read(path, &self, &error);
-	cd_path(path, sizeof(path), CD_DIR_STATE, "tls/ca.pem");
-	if (rc == 0)
-		rc = cd_file_read(path, CD_PEM_MAX, &ca, NULL);
-	cd_path(path, sizeof(path), CD_DIR_STATE, "tls/ca.key");
-	if (rc == 0)
-		rc = cd_file_read(path, CD_PEM_MAX, &key, NULL);
-	/* While the keys are being changed there are two CAs. */
-	if (rc == 0)
-		rc = cd_pki_ca_check(ca, key);
-	if (rc == 0) {
-		json_object_set_new(backup, "token_ms", json_integer(self.token_ms));
-		json_object_set_new(backup, "ca", json_string(ca));
-		json_object_set_new(backup, "ca_key", json_string(key));
-	} else {
-		ctl_error(ctl, CTL_FAILED, "ENOKEY",
-			  "this node has no CA with its key, or the keys are being changed: try later, or on another node (%s)",
-			  error ? error : strerror(-rc));
-	}
-	free(ca);
-	cl_secret_free(key);
-	return rc == 0 ? CTL_OK : CTL_FAILED;
-}
-
 static int backup_write(const struct ctl *ctl, const char *passphrase, const json_t *backup)
 {
 	char *text = json_dumps(backup, JSON_COMPACT);
@@ -152,42 +119,23 @@ static int backup_write(const struct ctl *ctl, const char *passphrase, const jso
 	return CTL_OK;
 }
 
-/* What no configuration has, because it depends on secrets or on what lies outside: `restore` names it. */
-static int rest_add(struct ctl *ctl, json_t *backup)
-{
-	json_t *status = NULL, *notify = NULL;
-	int rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
-
-	if (rc == CTL_OK)
-		rc = ctl_call(ctl, ctl_request_new("notify-list"), QUESTION_MS, &notify);
-	if (rc == CTL_OK) {
-		json_object_set(backup, "witness", json_object_get(status, "witness"));
-		json_object_set(backup, "receivers", json_object_get(notify, "receivers"));
-	}
-	json_decref(status);
-	json_decref(notify);
-	return rc;
-}
-
 int ctl_backup(struct ctl *ctl)
 {
-	char passphrase[PASSPHRASE_MAX];
-	json_t *reply = NULL, *backup = NULL;
+	json_auto_t *exported = NULL, *status = NULL, *notify = NULL, *backup = NULL;
+	char passphrase[PASSPHRASE_MAX], error[512];
 	int rc = passphrase_get(ctl, true, passphrase, NULL);
 
 	if (rc == CTL_OK)
-		rc = ctl_call(ctl, ctl_request_new("config-export"), QUESTION_MS, &reply);
+		rc = ctl_call(ctl, ctl_request_new("config-export"), QUESTION_MS, &exported);
+	if (rc == CTL_OK)
+		rc = ctl_call(ctl, ctl_request_new("status"), QUESTION_MS, &status);
+	if (rc == CTL_OK)
+		rc = ctl_call(ctl, ctl_request_new("notify-list"), QUESTION_MS, &notify);
 	if (rc == CTL_OK) {
-		backup = json_pack("{s:O}", "config", json_object_get(reply, "config"));
-		rc = keys_add(ctl, backup);
+		backup = cd_backup_document(&(struct cd_backup_sources){ exported, status, notify }, true, error, sizeof(error));
+		rc = backup ? backup_write(ctl, passphrase, backup) : ctl_error(ctl, CTL_FAILED, "ENOKEY", "%s", error);
 	}
-	if (rc == CTL_OK)
-		rc = rest_add(ctl, backup);
-	if (rc == CTL_OK)
-		rc = backup_write(ctl, passphrase, backup);
 	explicit_bzero(passphrase, sizeof(passphrase));
-	json_decref(reply);
-	json_decref(backup);
 	return rc;
 }
 
@@ -257,7 +205,7 @@ static int cluster_make(struct ctl *ctl, const json_t *backup, json_t **ret_stat
 	if (strcmp(ctl_text(status, "state"), "not-in-cluster") == 0) {
 		ctl_progress(ctl, "cluster %s ...", ctl_text(cluster, "name"));
 		rc = ctl_call(ctl,
-			      json_pack("{s:s s:s s:s* s:O s:{s:s s:O s:O}}", "do", "cluster-create", "name", ctl_text(cluster, "name"),
+			      json_pack("{s:s s:s s:s* s:O s:{s:s s:O* s:O*}}", "do", "cluster-create", "name", ctl_text(cluster, "name"),
 					"address", ctl->address, "token_ms", json_object_get(backup, "token_ms"), "restore", "uuid", uuid,
 					"ca", json_object_get(backup, "ca"), "ca_key", json_object_get(backup, "ca_key")),
 			      (int)(ctl->timeout_s * 1000), &reply);
@@ -355,7 +303,7 @@ static void by_hand(const json_t *config, const json_t *nodes, json_t *missing)
 		json_array_append_new(missing, json_sprintf("fence device %s: add the device and its secrets with `fence device add`", ctl_text(item, "name")));
 }
 
-/* What rest_add() has noted, unless the cluster has such a thing by now. */
+/* What the document only names, unless the cluster has such a thing by now. */
 static void rest_by_hand(struct ctl *ctl, const json_t *backup, const json_t *status, json_t *missing)
 {
 	const json_t *witness = json_object_get(backup, "witness"), *item;
@@ -364,6 +312,9 @@ static void rest_by_hand(struct ctl *ctl, const json_t *backup, const json_t *st
 
 	if (json_is_object(witness) && !json_is_object(json_object_get(status, "witness")))
 		json_array_append_new(missing, json_sprintf("the witness: `witness set %s %s`", ctl_text(witness, "kind"), ctl_text(witness, "place")));
+	json_array_foreach(json_object_get(backup, "omitted_resources"), i, item)
+		if (json_is_string(item) && !has_name(json_object_get(status, "resources"), json_string_value(item)))
+			json_array_append_new(missing, json_sprintf("resource %s: add the resource again; an unencrypted target has no resources", json_string_value(item)));
 	(void)ctl_ask(ctl, ctl_request_new("notify-list"), QUESTION_MS, &notify);
 	if (!json_array_size(json_object_get(notify, "receivers")))
 		json_array_foreach(json_object_get(backup, "receivers"), i, item)
@@ -371,13 +322,13 @@ static void rest_by_hand(struct ctl *ctl, const json_t *backup, const json_t *st
 	json_decref(notify);
 }
 
-static int result_show(const struct ctl *ctl, const char *rest, size_t resources, json_t *missing)
+static int result_show(const struct ctl *ctl, const char *point, const char *rest, size_t resources, json_t *missing)
 {
 	char text[300];
 	size_t i;
 	json_t *line;
 
-	snprintf(text, sizeof(text), "%s, %zu resources created", rest, resources);
+	snprintf(text, sizeof(text), "%s, %zu resources created%s%s", rest, resources, point[0] ? ", from point " : "", point);
 	ctl_progress_end(ctl);
 	if (ctl->json)
 		return ctl_json(json_pack("{s:b s:s s:o}", "ok", 1, "text", text, "missing", missing));
@@ -385,7 +336,7 @@ static int result_show(const struct ctl *ctl, const char *rest, size_t resources
 	json_array_foreach(missing, i, line)
 		printf("  not yet: %s\n", json_string_value(line));
 	if (json_array_size(missing))
-		printf("repeat the restore when the missing nodes and volumes are available\n");
+		printf("repeat the restore%s%s when the missing nodes and volumes are available\n", point[0] ? " with --point " : "", point);
 	json_decref(missing);
 	return CTL_OK;
 }
@@ -395,8 +346,12 @@ int ctl_restore(struct ctl *ctl)
 	json_t *backup = NULL, *status = NULL, *reply = NULL, *missing, *volumes;
 	const json_t *config, *nodes;
 	size_t resources = 0;
-	int rc = backup_read(ctl, &backup);
+	json_auto_t *access = NULL;
+	int rc;
 
+	if (!ctl->argc == !ctl->location || (ctl->argc && ctl->point))
+		return ctl_usage_error(ctl, "expected either FILE, or --location with its options");
+	rc = ctl->location ? ctl_configuration_fetch(ctl, &access, &backup) : backup_read(ctl, &backup);
 	if (rc == CTL_OK)
 		rc = cluster_make(ctl, backup, &status);
 	if (rc != CTL_OK) {
@@ -411,6 +366,8 @@ int ctl_restore(struct ctl *ctl)
 	rc = ctl_call(ctl, json_pack("{s:s s:b s:o}", "do", "config-import", "restore", 1, "config", rest_make(config, volumes, nodes, missing)),
 		      (int)(ctl->timeout_s * 1000), &reply);
 	json_array_extend(missing, json_object_get(reply, "warnings"));
+	if (rc == CTL_OK)
+		ctl_configuration_key_supply(ctl, access, missing);
 	by_hand(config, nodes, missing);
 	rest_by_hand(ctl, backup, status, missing);
 	if (rc == CTL_OK && json_array_size(json_object_get(reply, "problems"))) {
@@ -422,7 +379,7 @@ int ctl_restore(struct ctl *ctl)
 	if (rc == CTL_OK)
 		rc = ctl_restore_resources(ctl, config, nodes, missing, &resources);
 	if (rc == CTL_OK)
-		rc = result_show(ctl, ctl_text(reply, "text"), resources, missing);
+		rc = result_show(ctl, ctl_text(backup, "point"), ctl_text(reply, "text"), resources, missing);
 	else
 		json_decref(missing);
 	json_decref(volumes);

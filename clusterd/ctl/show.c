@@ -465,6 +465,7 @@ void ctl_show_status(const json_t *status)
 	ctl_restores_show(json_object_get(status, "restores"));
 	ctl_protected_show(json_object_get(status, "replicas"));
 	ctl_protected_show(json_object_get(status, "backups"));
+	ctl_job_results_show(status);
 	ctl_unprotected_show(json_object_get(status, "unprotected"));
 	if (json_array_size(json_object_get(status, "jobs"))) {
 		const json_t *job;

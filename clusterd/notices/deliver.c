@@ -113,6 +113,22 @@ static void option_write(FILE *out, const char *name, const char *value)
 	fputs("\"\n", out);
 }
 
+/* curl 7 reads lines of up to 100 KiB. It appends `json` to the data; a leading '@' would name a file. */
+static void body_write(FILE *out, const char *body)
+{
+	for (const char *name = "data-binary"; *body; name = "json") {
+		size_t len = strnlen(body, 32768);
+		CL_CLEANUP_FREE char *part = NULL;
+
+		len += strspn(body + len, "@");
+		part = strndup(body, len);
+		if (!part)
+			abort();
+		option_write(out, name, part);
+		body += len;
+	}
+}
+
 static int hook_send(const char *url, const struct cd_message *message, char error[CD_NOTICE_ERROR_MAX])
 {
 	static const char *const argv[] = { "curl", "-q", "--silent", "--show-error", "--globoff", "--proto", "=http,https",
@@ -128,7 +144,7 @@ static int hook_send(const char *url, const struct cd_message *message, char err
 	option_write(file, "url", url);
 	option_write(file, "header", "Content-Type: application/json");
 	option_write(file, "user-agent", "holdfast");
-	option_write(file, "data-binary", message->hook);
+	body_write(file, message->hook);
 	if (fclose(file))
 		abort();
 	rc = cd_exec_feed(argv, config, strlen(config), HOOK_MS, out, sizeof(out));

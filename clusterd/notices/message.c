@@ -44,6 +44,7 @@ static char *lines_make(const json_t *events, unsigned more)
 
 		time_text(json_integer_value(json_object_get(event, "ts_ms")), when);
 		fprintf(out, "%s  %s: %s\n", when, cd_field_text(event, "urgency"), cd_field_text(event, "text"));
+		fputs(cd_field_text(json_object_get(event, "report"), "text"), out);
 	}
 	if (more)
 		fprintf(out, "... and %u more: `clusterctl events` lists them all\n", more);

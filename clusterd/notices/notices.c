@@ -18,6 +18,7 @@
 #include "clusterd/admission/secrets.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
+#include "clusterd/protect/daily_report.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
 #include "common/cl_cleanup.h"
@@ -177,6 +178,11 @@ static bool is_about(const json_t *event, const struct core_receiver *r)
 	       json_integer_value(json_object_get(event, "n2")) == (json_int_t)r->id;
 }
 
+static bool is_report(const json_t *event)
+{
+	return strncmp(cd_field_text(event, "reason"), "BACKUP_REPORT", strlen("BACKUP_REPORT")) == 0;
+}
+
 enum worth { TELL, SKIP, LATER };
 
 static enum worth judge(const struct cd *cd, uint64_t id, const json_t *event, const struct core_receiver *r)
@@ -184,6 +190,9 @@ static enum worth judge(const struct cd *cd, uint64_t id, const json_t *event, c
 	enum cd_habit habit = cd_notice_habit(event);
 	json_int_t age_ms = cd_wall_ms() - ts_of(event);
 
+	/* A good report is sent too, so that a missing one means something. */
+	if (is_report(event) && r->urgency <= CORE_URGENCY_WARNING)
+		return TELL;
 	if (cd_notice_urgency(event) < r->urgency || is_about(event, r))
 		return SKIP;
 	if (habit != CD_HABIT_ONCE && is_repeated(cd, id, event))
@@ -224,7 +233,7 @@ static bool message_make(struct cd *cd, struct receiver *mine, struct sending *s
 		uint64_t number = cd_host_event_number(cd, id);
 		enum worth worth = number ? judge(cd, id, event, &s->receiver) : SKIP;
 
-		if (worth == LATER)
+		if (worth == LATER || (worth == TELL && is_report(event) && json_array_size(events)))
 			break;
 		if (number)
 			up_to = number;
@@ -240,6 +249,10 @@ static bool message_make(struct cd *cd, struct receiver *mine, struct sending *s
 		json_object_set_new(event, "number", json_integer((json_int_t)number));
 		json_object_set_new(event, "urgency", json_string(cd_urgency_name((uint8_t)cd_notice_urgency(event))));
 		json_array_append_new(events, event);
+		if (is_report(event)) { /* a message of its own, which EVENTS_MAX cannot cut off */
+			json_object_set_new(event, "report", cd_backup_report(cd_state(cd), (uint64_t)cd_wall_ms()));
+			break;
+		}
 	}
 	if (json_array_size(events))
 		s->message = cd_message_new(cd_state(cd)->name, cd->self->name, events, more, false);

@@ -7,6 +7,12 @@ libclusterd_io_a_SOURCES += %D%/calendar.c %D%/calendar.h %D%/keeper.c %D%/keepe
 libclusterd_io_a_SOURCES += %D%/proposals.c %D%/proposals.h %D%/routines.c %D%/routines.h
 libclusterd_io_a_SOURCES += %D%/upkeep_schedule.c %D%/upkeep_schedule.h
 libclusterd_io_a_SOURCES += clusterd/requests/protect/upkeep_verbs.c
+libclusterd_io_a_SOURCES += %D%/daily_report.c %D%/daily_report.h
+libclusterd_io_a_SOURCES += %D%/restore_tests.c %D%/restore_tests.h
+libclusterd_io_a_SOURCES += clusterd/requests/protect/backup_jobs.c
+libclusterd_io_a_SOURCES += clusterd/system/backup_document.c clusterd/system/backup_document.h
+clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/recover.c
+clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/job_commands.c
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/command.c clusterd/ctl/protect/metrics.c \
 	clusterd/ctl/protect/protect.h clusterd/ctl/protect/show.c
 libclusterd_io_a_SOURCES += clusterd/volumes/change_maps.c clusterd/volumes/change_maps.h

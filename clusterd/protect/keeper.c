@@ -12,6 +12,8 @@
 #include "clusterd/host/host.h"
 #include "clusterd/protect/calendar.h"
 #include "clusterd/protect/target_secrets.h"
+#include "clusterd/protect/daily_report.h"
+#include "clusterd/protect/restore_tests.h"
 #include "clusterd/protect/routines.h"
 #include "common/cl_time.h"
 #include "common/track/record.h"
@@ -196,6 +198,8 @@ void cd_protect_keep(struct cd *cd)
 		return;
 	keeper.pass_ms = cl_now_ms() + PASS_MS;
 	tzset(); /* localtime_r() keeps the zone of its first call */
+	cd_restore_tests_keep(cd, now_ms);
+	cd_backup_report_keep(cd, now_ms);
 	for (const struct core_protect *p = st->protects; p < st->protects + st->protect_count; p++)
 		if (p->kind == CORE_PROTECT_JOB) {
 			missing_vms_report(cd, p);

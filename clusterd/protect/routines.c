@@ -43,6 +43,11 @@ bool cd_job_has_configuration(const struct core_state *st, const struct core_pro
 	       strncmp(target->place, "nbd", 3) != 0;
 }
 
+static uint64_t configuration_due_ms(const struct cd_routine_turn *turn)
+{
+	return cd_routine_at(turn, turn->subject->place);
+}
+
 static const struct cd_routine routines[] = {
 	{ "prune", CORE_WORK_PRUNE, CORE_PROTECT_TARGET, "prune", cd_upkeep_daily_due_ms, 6 * 3600,
 	  cd_target_is_pruned },
@@ -52,6 +57,8 @@ static const struct cd_routine routines[] = {
 	  cd_upkeep_verify_due_ms, 24 * 3600, cd_target_is_repository },
 	{ "copy", CORE_WORK_COPY, CORE_PROTECT_JOB, "backup-target-copy", cd_upkeep_copy_due_ms,
 	  CD_RETRY_S, cd_job_has_copy },
+	{ "configuration", CORE_WORK_CONFIGURATION, CORE_PROTECT_JOB, "backup-job-run",
+	  configuration_due_ms, CD_RETRY_S, cd_job_has_configuration },
 	{ NULL },
 };
 
@@ -77,6 +84,15 @@ bool cd_run_is_due(const struct cd_routine_turn *turn, uint64_t due_ms, uint32_t
 	       turn->now_ms >= last->reported_ms + 1000ull * retry_s;
 }
 
+/* Not every node has the CA's key. */
+static uint8_t ca_holder(const struct core_state *st, uint8_t preferred)
+{
+	for (uint8_t id = 1; id <= CL_NODES_MAX && !st->nodes[preferred].certs.ca_key; id++)
+		if (st->nodes[id].certs.ca_key && st->nodes[id].state == CORE_NODE_UP)
+			return id;
+	return preferred;
+}
+
 struct core_command *cd_run_command(const struct cd *cd, const struct core_protect *key,
 				    uint8_t work, const json_t *request)
 {
@@ -86,6 +102,8 @@ struct core_command *cd_run_command(const struct cd *cd, const struct core_prote
 
 	cmd->protect.session = last ? last->session : 0;
 	cmd->generation = work;
+	if (work == CORE_WORK_CONFIGURATION)
+		cmd->node = ca_holder(cd_state(cd), cmd->node);
 	if (json_dumpb(request, cmd->text, sizeof(cmd->text) - 1, JSON_COMPACT) >=
 	    sizeof(cmd->text))
 		return NULL;

@@ -507,6 +507,7 @@ static json_t *view_cluster(struct cd *cd, bool spare)
 	json_object_set_new(status, "backups", cd_protects_json(st, CORE_FOR(BACKUP), true));
 	json_object_set_new(status, "backup_targets", cd_protects_json(st, CORE_FOR(TARGET), true));
 	json_object_set_new(status, "unprotected", cd_unprotected_json(st));
+	cd_job_results_add(st, status);
 	json_object_set_new(status, "members_stale", json_boolean(here.members_stale));
 	json_object_set_new(status, "level_here", json_integer(CORE_LEVEL));
 	json_object_set_new(status, "disarmed",

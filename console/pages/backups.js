@@ -2,6 +2,7 @@
 // Backup targets and jobs, their results, and restores.
 import { ask } from "/api.js";
 import { chooseBackup } from "/backup-files.js";
+import { holdButtons, jobButtons, jobResults, reportButton } from "/backup-jobs.js";
 import { h } from "/dom.js";
 import { nbdExports } from "/exports.js";
 import { formDialog, infoDialog } from "/form.js";
@@ -67,7 +68,7 @@ async function contents(target, vm) {
     ["Backups", (s) => s.points, "number"], ["Size", (s) => bytes(s.stored_bytes), "number"],
     ["", (s) => actions(button("Restore…", () => restore(target, s).catch(failed)), button("Prune…", () => prune(target, s)),
       button("Browse files…", () => files(target, s).catch(failed)),
-      button("Delete…", () => remove(target, s).catch(failed))), "controls"]], series, "None."));
+      ...holdButtons(target, s, pointsOf), button("Delete…", () => remove(target, s).catch(failed))), "controls"]], series, "None."));
 }
 
 // An NBD target has no list of its VMs.
@@ -92,12 +93,12 @@ const TARGETS = { scope: "backup-target", noun: "target", label: "Targets", form
     ...(target.settings.location.startsWith("s3:") ? [button("Repair bucket", () => change("Repair", "backup-target-repair", { name: target.name }))] : []),
     button("Apply retention…", () => removal(`Apply the jobs' retention rules on ${target.name}`, "backup-target-prune", { name: target.name }).catch(failed))] };
 const JOBS = { scope: "backup-job", noun: "job", label: "Jobs", add: "backup-job-create", set: "backup-job-set", remove: "backup-job-delete", effect: "The backups are kept.",
-  more: ({ name }) => [button("Run now", () => change(name, "backup-job-run", { name }))] };
+  more: ({ name }) => [button("Run now", () => change(name, "backup-job-run", { name })), ...jobButtons(name)] };
 
 function rowActions(reply, { name: vm, job }) {
   const target = reply.jobs.find((j) => j.name === job)?.settings.target;
 
-  return actions(button("Back up now", () => change("Backup", "backup-job-run", { name: job, vm })),
+  return actions(button("Back up now", () => change("Backup", "backup-job-run", { name: job, vm })), ...jobButtons(job, vm),
     button("Verify", () => change("Verification", "backup-target-verify", { name: target, vm })),
     button("Browse files…", () => ask("vm-show", { name: vm }).then(({ vm: { uuid } }) => files(target, { vm, uuid })).catch(failed)),
     button("Restore…", () => ask("vm-show", { name: vm }).then(({ vm: { uuid } }) => restore(target, { vm, uuid })).catch(failed)));
@@ -109,6 +110,6 @@ const results = (reply, rows) => section("VMs", "backups", grid({ label: "Backed
     ["Newest", (b) => when(b.point_ms), null, (b) => b.point_ms], ["Written", (b) => bytes(b.sent_bytes), "number"], ["Kept", (b) => b.points, "number"],
     ["Size", (b) => bytes(b.stored_bytes), "number"], ["Verified", (b) => when(b.verified_ms)], ["Note", note, "why"], ["", (b) => rowActions(reply, b), "controls"]] }));
 
-export const view = ({ status: s, live }) => [heading(title(), button("Refresh", refresh)), restores(s.restores || []),
+export const view = ({ status: s, live }) => [heading(title(), reportButton(), button("Refresh", refresh)), restores(s.restores || []),
   loaded(query("backup-job-list", {}, live.events[0]?.id), (reply) => [...pendingSheets(reply.targets), results(reply, s.backups || []),
-    definitions(reply, reply.jobs, JOBS), definitions(reply, reply.targets, TARGETS), nbdExports(s.exports || [])])];
+    ...jobResults(s), definitions(reply, reply.jobs, JOBS), definitions(reply, reply.targets, TARGETS), nbdExports(s.exports || [])])];

@@ -49,6 +49,9 @@ export function concerns(s) {
     else if (row.warning) add("warn", where, row.warning);
   }
   for (const row of s.restores || []) add(row.alarm ? "bad" : "busy", h("a", { href: "#/backups" }, `Instant restore of ${row.name}`), row.text || `${bytes(row.left_bytes)} are left`);
+  for (const row of [...(s.routines || []), ...(s.restore_tests || [])].filter((r) => r.alarm)) {
+    add("bad", h("a", { href: "#/backups" }, `${row.routine ? `Backup task ${row.routine}` : "Restore test"} of ${row.name}`), row.text);
+  }
   if (s.spare && s.spare.losses < s.spare.wanted) add("warn", "Failover capacity", spareWords(s.spare));
   const order = ["bad", "warn", "busy"];
   return all.sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));

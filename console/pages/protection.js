@@ -15,13 +15,13 @@ export const note = (row) => [row.text, row.warning, row.pause_ms && `the last f
 export const when = (ms) => (ms ? clock(ms) : "–");
 export const actions = (...buttons) => mayChange() && menu("Actions", ...buttons.filter(Boolean));
 
-export const settingFields = (reply, scope, settings = {}) => reply.fields.filter((row) => row.scope === scope)
+export const settingFields = (reply, scope, settings = {}) => reply.fields.filter((row) => row.scope === scope && row.key !== "excluded")
   .map((row) => ({ ...row, value: settings[row.key] ?? (row.nullable ? null : row.default) }));
 
 const consistency = (p) => (p.problem ? "damaged" : p.consistency === "stopped" ? "VM stopped" : `${p.consistency}-consistent`);
 
 export const pointField = (points) => ({ key: "point", label: "Recovery point", type: "choice", required: true,
-  choices: points.map((p) => [p.id, `${p.id}: ${when(p.time_ms)}, ${consistency(p)}${p.cluster ? `, by cluster ${p.cluster}` : ""}`]).reverse() });
+  choices: points.map((p) => [p.id, `${p.id}: ${when(p.time_ms)}, ${consistency(p)}${p.cluster ? `, by cluster ${p.cluster}` : ""}${p.holds ? ", held" : ""}`]).reverse() });
 
 // Peers, targets or jobs. `add`, `set` and `remove` are verbs; `effect` says what a removal means.
 // `form` replaces the dialog that adds and edits.

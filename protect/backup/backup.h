@@ -13,6 +13,7 @@
 
 #define PR_EXPORT_AUTO	  __attribute__((cleanup(pr_export_close))) struct nbd_handle
 #define PR_BACKUP_LOCK_MS (24 * 3600000ull)
+#define PR_HOLD_ENDING	  ".hold" /* of the file ID-LABEL.hold (jobs/hold.h) */
 #define PR_NBD_KEYS	  "/etc/pki/libnbd"
 
 struct nbd_handle;
@@ -53,6 +54,7 @@ int pr_backup_retire(json_t *point);
 int pr_backup_slot_clear(const json_t *point);
 bool pr_backup_is_listed(const json_t *point);
 bool pr_backup_is_good(const json_t *point);
+bool pr_backup_is_held(const json_t *point);
 /* The point whose file backs that disk of `point`, or NULL. */
 json_t *pr_backup_parent(const json_t *points, const json_t *point, const json_t *disk);
 /* Of all series in a VM's directory, until the process ends. */

@@ -78,7 +78,7 @@ const char *pr_backup_file(const json_t *point, const json_t *disk)
 
 int pr_backup_save(const json_t *point)
 {
-	static const char *const transient[] = { "place", "vm", "surplus", "retired" };
+	static const char *const transient[] = { "place", "vm", "surplus", "retired", "holds" };
 	json_auto_t *stored = json_copy((json_t *)point);
 	const char *file = pr_backup_file(point, NULL);
 	CL_CLEANUP_FREE char *text = pr_alloc(MANIFEST_BYTES);
@@ -147,6 +147,7 @@ static void point_add(json_t *points, const char *place, uint64_t id, bool retir
 				  "its manifest is damaged, or from a newer release");
 	}
 	json_object_del(point, "surplus");
+	json_object_del(point, "holds");
 	json_object_del(point, "once");
 	json_object_update_new(point, json_pack("{s:b s:s*}", "retired", retired, "state",
 						retired ? "expired" : NULL));
@@ -183,6 +184,25 @@ int pr_backup_load(const char *path, json_t *points)
 	return 0;
 }
 
+static void hold_read(const char *path, json_t *points)
+{
+	const char *label = strchr(basename(path), '-') + 1;
+	const char *place = pr_format("%.*s" HOLE, (int)(label - path), path),
+		   *name = pr_format("%.*s", (int)(strlen(label) - strlen(PR_HOLD_ENDING)), label);
+	json_t *point;
+
+	for (size_t i = 0; cl_name_valid(name) && (point = json_array_get(points, i)); i++)
+		if (pr_is(point, "place", place) && pr_backup_is_listed(point)) {
+			json_object_update_missing_new(point, json_pack("{s:[]}", "holds"));
+			json_array_append_new(pr_get(point, "holds"), json_string(name));
+		}
+}
+
+static bool is_hold(const char *path)
+{
+	return !strcmp(strrchr(path, '.'), PR_HOLD_ENDING);
+}
+
 static int is_fatal(const char *path, int error)
 {
 	return error != ENOENT && error != ENOTDIR && !strstr(path, "lost+found");
@@ -206,14 +226,17 @@ int pr_catalog_read(const char *location, const char *vm, const char *series, js
 			   : pr_fail(-EINVAL, "an NBD target has no list of its VMs; name one");
 		return rc < 0 ? rc : slot_read(location, vm, 'b', points);
 	}
-	rc = glob(pr_format("%s/%s/%s/[1-9]*-{" MANIFEST "," RETIRED "}", location,
-			    vm[0] ? vm : "*", series),
+	rc = glob(pr_format("%s/%s/%s/[1-9]*-{" MANIFEST "," RETIRED ",*" PR_HOLD_ENDING "}",
+			    location, vm[0] ? vm : "*", series),
 		  GLOB_BRACE, vm[0] || !strcmp(series, "*") ? is_fatal : is_fatal_in_search,
 		  &found);
 	if (rc)
 		return rc == GLOB_NOMATCH ? 0 : pr_fail(-EIO, "%s cannot be listed", location);
 	for (size_t i = 0; i < found.gl_pathc && rc == 0; i++)
-		rc = pr_backup_load(found.gl_pathv[i], points);
+		rc = is_hold(found.gl_pathv[i]) ? 0 : pr_backup_load(found.gl_pathv[i], points);
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		if (is_hold(found.gl_pathv[i]))
+			hold_read(found.gl_pathv[i], points);
 	globfree(&found);
 	return rc;
 }
@@ -248,6 +271,11 @@ bool pr_backup_is_listed(const json_t *point)
 bool pr_backup_is_good(const json_t *point)
 {
 	return pr_is(point, "state", "complete") && !pr_get(point, "problem");
+}
+
+bool pr_backup_is_held(const json_t *point)
+{
+	return json_array_size(pr_get(point, "holds")) != 0;
 }
 
 json_t *pr_backup_parent(const json_t *points, const json_t *point, const json_t *disk)

@@ -4,6 +4,8 @@
 
 #include <sys/socket.h>
 
+#include "protect/jobs/excluded.h"
+
 #define SAVE_MS	       5000u
 #define FREEZE_HOLD_MS 10000
 #define THROTTLE_AFTER 4u
@@ -39,6 +41,17 @@ static int to_copy(struct pr_sync *sync, const struct cl_record *record)
 	while (sync->disks[i].key != record->disk)
 		i++;
 	return c->order->destination->take(c, i, record);
+}
+
+static void feed_hear(struct pr_source *s, const struct cl_record *record)
+{
+	pr_compare_hear(&((struct pr_copy *)s)->compare, &s->sync, record);
+}
+
+void pr_copy_compared(struct pr_copy *copy)
+{
+	if (copy->order->compares)
+		pr_set(copy->point, "missed_bytes", pr_compare_end(&copy->compare));
 }
 
 static int position_save(struct pr_copy *c)
@@ -109,9 +122,13 @@ static int point_open(struct pr_copy *c)
 		return rc;
 	c->read_bytes = pr_number(c->point, "read_bytes");
 	c->sent_bytes = pr_number(c->point, "sent_bytes");
-	pr_sync_init(&s->sync, s->manifest, s->basis, 0,
+	pr_excluded_record(c->point, s->vm);
+	pr_sync_init(&s->sync, s->manifest, s->basis,
+		     c->order->job ? pr_excluded_digest(c->point) : 0,
 		     pr_position_read(pr_get(c->point, "position")));
 	pr_sync_include(&s->sync, c->include);
+	if (c->order->compares)
+		pr_compare_begin(&c->compare, &s->sync);
 	return 0;
 }
 
@@ -124,6 +141,7 @@ int pr_backup_copy(void *order)
 
 	s->name = o->name;
 	s->omits = o->omits;
+	s->hears = feed_hear;
 	s->standalone = o->standalone;
 	s->sync.to_copy = to_copy;
 	s->sync.throttle_after = THROTTLE_AFTER;

@@ -4,6 +4,7 @@
 #define PROTECT_COPY_H
 
 #include "protect/backup/target.h"
+#include "protect/jobs/compare.h"
 #include "protect/worker/source.h"
 
 struct pr_copy;
@@ -16,6 +17,7 @@ struct pr_backup_order {
 	/* These two are for struct pr_source. */
 	bool (*omits)(const struct pr_source *s, size_t index);
 	bool standalone;
+	bool compares; /* jobs/compare.h; the point gets "missed_bytes" */
 	/* After each step, in place of pr_progress(); may be NULL. A failure ends the attempt. */
 	int (*watch)(struct pr_copy *copy, bool idle);
 	/* All NULL without a job: */
@@ -30,6 +32,7 @@ struct pr_copy {
 	/* The source's manifest, with "state" and "job". The driver keeps "position" current. */
 	json_t *point;
 	uint64_t read_bytes, sent_bytes; /* by earlier attempts */
+	struct pr_compare compare;	 /* the destination adds the differences */
 	json_t *include; /* open() may set it: further ranges to read, for pr_sync_include() */
 };
 
@@ -58,6 +61,8 @@ extern const struct pr_destination pr_repository_destination;
 
 /* One attempt, for pr_attempt(). -EAGAIN: the VM has changed, and another attempt may succeed. */
 int pr_backup_copy(void *order);
+/* For complete(), when all differences are known. */
+void pr_copy_compared(struct pr_copy *copy);
 /* The present time as YYYYMMDDhhmmss, but above the ID of `newest`, which may be NULL. */
 uint64_t pr_backup_id_after(const json_t *newest);
 

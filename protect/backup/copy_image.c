@@ -150,6 +150,8 @@ static int image_take(struct pr_copy *c, size_t disk, const struct cl_record *re
 {
 	if (record->kind == CL_RECORD_WRITE && c->source.freeze == PR_THAWED)
 		pr_rate_wait(record->payload_bytes);
+	if (record->kind == CL_RECORD_WRITE)
+		pr_compare_differs(&c->compare, &c->source.sync, disk, record->offset, record->len);
 	return pr_images_take(&copy.images, &c->source, disk, record);
 }
 
@@ -166,6 +168,7 @@ static int image_complete(struct pr_copy *c)
 	uint64_t digest = 0;
 	json_t *disk;
 
+	pr_copy_compared(c);
 	pr_images_close(&copy.images);
 	for (size_t i = 0; rc == 0 && !copy.images.summed && (disk = pr_disk_at(c->point, i));
 	     i++) {

@@ -29,6 +29,9 @@ static struct {
 	 */
 	json_t *new_disks;
 	uint64_t base_epoch;
+	struct pr_id base_tree;
+	size_t base_numbers[CL_TRACK_DISKS]; /* of each disk in that tree, from 1; 0: the disk is
+						new */
 	bool unsaved; /* the writers have more than the last saved tree, and may be saved */
 	uint64_t save_due_ms, save_every_ms, paced_bytes;
 } copy;
@@ -108,6 +111,9 @@ static int writer_open(struct pr_copy *c, size_t index, const json_t *base)
 				 &copy.writers[index]);
 	if (rc < 0)
 		return rc;
+	copy.base_numbers[index] = inherits ? former + 1 : 0;
+	if (inherits)
+		copy.base_tree = tree;
 	if (!inherits ||
 	    pr_get(pr_get(base, "new_disks"), pr_format("%lu", pr_number(disk, "key"))))
 		new_disk_include(c, disk);
@@ -256,6 +262,41 @@ static int repository_save(struct pr_copy *c)
 	return progress_save(c);
 }
 
+static int disk_compare(struct pr_copy *c, size_t index, const struct pr_id *tree)
+{
+	struct pr_disk_reader *now = NULL, *before = NULL;
+	int rc = pr_disk_reader_open(copy.repo, tree, pr_snapshot_disk(index), &now);
+
+	if (rc == 0)
+		rc = pr_disk_reader_open(copy.repo, &copy.base_tree,
+					 pr_snapshot_disk(copy.base_numbers[index] - 1), &before);
+	for (uint64_t at = 0; rc == 0 && at < pr_disk_reader_size(before);) {
+		bool changed = false;
+		const int64_t len = pr_disk_reader_changes(now, before, at,
+							   pr_disk_reader_size(before), &changed);
+
+		if (len > 0 && changed)
+			pr_compare_differs(&c->compare, &c->source.sync, index, at, (uint64_t)len);
+		rc = (int)MIN(len, 0);
+		at += (uint64_t)len;
+	}
+	pr_disk_reader_close(now);
+	pr_disk_reader_close(before);
+	return rc == -EBADMSG ? 0 : rc; /* a damaged base is a matter for the verification */
+}
+
+/* The chunks' IDs show what differs from the base, so no data is read back. */
+static int disks_compare(struct pr_copy *c, struct pr_tree *root)
+{
+	struct pr_id tree;
+	int rc = pr_tree_save(copy.repo, root, &tree);
+
+	rc = rc < 0 ? rc : pr_repo_flush(copy.repo);
+	for (size_t i = 0; rc == 0 && pr_disk_at(c->point, i); i++)
+		rc = copy.base_numbers[i] ? disk_compare(c, i, &tree) : 0;
+	return rc;
+}
+
 static int repository_complete(struct pr_copy *c)
 {
 	PR_TREE_AUTO root = { 0 };
@@ -277,8 +318,11 @@ static int repository_complete(struct pr_copy *c)
 		(void)pr_repo_flush(copy.repo);
 		return -ESTALE;
 	}
+	if (rc == 0 && c->compare.judges)
+		rc = disks_compare(c, &root);
 	if (rc < 0)
 		return rc;
+	pr_copy_compared(c);
 	pace();
 	json_object_update_new(c->point, json_pack("{s:s s:i}", "state", "complete", "version", 1));
 	pr_snapshot_tags(tags, c->point);

@@ -3,6 +3,7 @@
 #include "protect/backup/backup.h"
 #include "protect/backup/copy.h"
 #include "protect/backup/snapshot_points.h"
+#include "protect/jobs/excluded.h"
 #include "protect/upkeep/upkeep.h"
 
 #define PATIENCE_MS   600000u /* for a VM that is being changed */
@@ -74,6 +75,21 @@ static int tend(void *order)
 	return rc < 0 ? pr_fail(rc, "%s", error) : 0;
 }
 
+static void comparison_report(const struct pr_backup_order *o, const json_t *point, json_t *values)
+{
+	const uint64_t missed_bytes = pr_number(point, "missed_bytes");
+
+	if (!pr_get(point, "missed_bytes"))
+		return;
+	pr_set(values, "compared_ms", pr_number(point, "time_ms"));
+	pr_set(values, "repairs", pr_number(o->record, "repairs") + (missed_bytes != 0));
+	if (missed_bytes && !pr_text(values, "text")[0])
+		json_object_set_new(
+			values, "text",
+			json_sprintf("copied changes in %lu KiB that the change map had missed",
+				     missed_bytes >> 10));
+}
+
 static int result_report(const struct pr_backup_order *o, const json_t *points)
 {
 	json_auto_t *values =
@@ -90,13 +106,16 @@ static int result_report(const struct pr_backup_order *o, const json_t *points)
 	pr_set(values, "sent_bytes", pr_number(point, "sent_bytes"));
 	if (verifies)
 		pr_set(values, "verified_ms", pr_wall_ms());
+	comparison_report(o, point, values);
 	rc = pr_report(o->record, json_incref(values));
 	if (rc == 0)
-		printf("backup %lu of VM %s: %lu MiB read, %lu MiB written; consistency: %s%s%s\n",
+		printf("backup %lu of VM %s: %lu MiB read, %lu MiB written; consistency: "
+		       "%s%s%s%s%s\n",
 		       pr_number(point, "id"), o->name,
 		       howmany(pr_number(point, "read_bytes"), 1u << 20),
 		       howmany(pr_number(point, "sent_bytes"), 1u << 20),
-		       pr_text(point, "consistency"), warning[0] ? "; warning: " : "", warning);
+		       pr_text(point, "consistency"), warning[0] ? "; warning: " : "", warning,
+		       pr_text(values, "text")[0] ? "; " : "", pr_text(values, "text"));
 	return rc;
 }
 
@@ -164,6 +183,20 @@ static int repository_back_up(struct pr_backup_order *o)
 	return rc == -ENOSPC ? repository_copy(o) : rc;
 }
 
+static bool is_excluded(const struct pr_source *s, size_t index)
+{
+	return pr_job_excludes(((const struct pr_copy *)s)->order->settings, s->vm, index);
+}
+
+/* A backup that starts a little earlier than the last comparison ended must not put it off. */
+static bool comparison_is_due(const struct pr_backup_order *o)
+{
+	const uint64_t period_ms = 1000 * pr_number(o->settings, "compare_s");
+
+	return period_ms &&
+	       pr_wall_ms() - pr_number(o->record, "compared_ms") >= period_ms - period_ms / 50;
+}
+
 int pr_backup_run(const char *name, const json_t *request)
 {
 	PR_TARGET_AUTO target = { 0 };
@@ -177,6 +210,8 @@ int pr_backup_run(const char *name, const json_t *request)
 
 	o.record = pr_record(view, "backup", o.job);
 	o.settings = pr_settings(view, "backup-job", o.job);
+	o.omits = is_excluded;
+	o.compares = pr_flag(request, "compare") || comparison_is_due(&o);
 	rc = rc < 0 ? rc : pr_target_load(pr_text(o.settings, "target"), &target);
 	rc = rc < 0 ? rc : pr_rate_open("job", o.job);
 	if (rc < 0)

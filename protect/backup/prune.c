@@ -152,6 +152,12 @@ static int series_mark(const struct prune *p, const json_t *series)
 		if (pr_flag(p->request, "all") || is_wanted_point(p, point) ||
 		    pr_is(point, "state", "partial"))
 			json_object_set_new(point, "surplus", json_true());
+	for (size_t i = 0; (point = json_array_get(series, i)); i++)
+		if (pr_flag(point, "surplus") && pr_backup_is_held(point))
+			return pr_fail(
+				-EBUSY, "backup %lu is held (%s); see `backup-target release`",
+				pr_number(point, "id"),
+				json_string_value(json_array_get(pr_get(point, "holds"), 0)));
 	if (p->target.kind == PR_TARGET_DIRECTORY)
 		pr_retention_plan(series);
 	for (size_t i = 0; (point = json_array_get(series, i)); i++)

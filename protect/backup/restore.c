@@ -3,6 +3,7 @@
 #include "protect/backup/restore.h"
 
 #include "protect/backup/backup.h"
+#include "protect/jobs/excluded.h"
 
 static const char *uuid_of(const json_t *vm)
 {
@@ -13,11 +14,13 @@ static int request_check(struct pr_restore *r)
 {
 	const bool replaces = pr_flag(r->request, "replace");
 	const json_t *vm = r->vm;
+	const int rc =
+		pr_get(r->request, "only_disk")
+			? pr_disk_numbered(r->point, pr_number(r->request, "only_disk"), &r->only)
+			: 0;
 
-	r->only = pr_disk_at(r->point, pr_number(r->request, "only_disk") - 1);
-	if (pr_get(r->request, "only_disk") && !r->only)
-		return pr_fail(-EINVAL, "--only-disk: the backup has the disks 1 to %zu",
-			       json_array_size(pr_get(r->point, "disks")));
+	if (rc < 0)
+		return rc;
 	if (replaces && (!vm || pr_get(r->request, "as")))
 		return pr_fail(-EINVAL, "--replace needs an existing VM, and excludes --as");
 	if (vm && !replaces && !r->only)
@@ -43,11 +46,12 @@ static int request_check(struct pr_restore *r)
 static int definition_check(struct pr_restore *r)
 {
 	return r->only ? 0
-		       : pr_call(json_pack("{s:s s:s s:s s:O s:O s:s s:b}", "do", "protect-place",
+		       : pr_call(json_pack("{s:s s:s s:s s:O s:o s:s s:b}", "do", "protect-place",
 					   "name", r->name, "mode", "restore", "machine",
 					   pr_get(r->point, "machine"), "disks",
-					   pr_get(r->point, "disks"), "map",
-					   pr_text(r->request, "map"), "look", 1),
+					   pr_excluded_merge(r->point, pr_get(r->point, "disks"),
+							     NULL),
+					   "map", pr_text(r->request, "map"), "look", 1),
 				 NULL);
 }
 
@@ -66,7 +70,11 @@ static int directory_create(struct pr_restore *r)
 		}
 	if (rc < 0 || !volume[0])
 		return rc < 0 ? rc : pr_fail(-ENODEV, "the cluster has no volume");
-	return pr_dir_open(&r->dir, volume, pr_format("restored/%s-%013lx", r->name, pr_random()));
+	/* jobs/test_files.c recognizes the directory of a restore test by its dot. */
+	return pr_dir_open(&r->dir, volume,
+			   pr_format("restored/%s%s-%013lx",
+				     pr_number(r->request, "test") ? "." : "", r->name,
+				     pr_random()));
 }
 
 static int view_check(struct pr_restore *r)
@@ -113,7 +121,7 @@ static bool is_replaced(const struct pr_restore *r, const json_t *disk)
 
 static int place(struct pr_restore *r)
 {
-	json_auto_t *disks = r->only ? json_array() : json_incref(r->files);
+	json_auto_t *disks = r->only ? json_array() : pr_excluded_merge(r->point, r->files, r->vm);
 	json_t *disk, *request;
 	int rc;
 
@@ -132,10 +140,12 @@ static int place(struct pr_restore *r)
 	if (r->instant_id && (!pr_record(r->view, "restore", NULL) ||
 			      pr_number(pr_record(r->view, "restore", NULL), "only_key")))
 		return rc;
-	/* A disk that is newer than the backup is only detached, as are all after a salvage. */
+	/* A disk that is newer than the backup is only detached, as are all after a salvage. So is
+	 * one that a job excludes, whose contents may be in no backup. */
 	for (size_t i = 0; rc == 0 && !r->damage[0] && (disk = pr_disk_at(r->vm, i)); i++)
 		if (is_replaced(r, disk) && pr_flag(disk, "created") && !pr_flag(disk, "sealed") &&
-		    !pr_disk_is_constant(disk) && pr_disk_keyed(r->point, pr_number(disk, "key")))
+		    !pr_disk_is_excluded(r->view, i) && !pr_disk_is_constant(disk) &&
+		    pr_disk_keyed(r->point, pr_number(disk, "key")))
 			pr_disk_remove(disk);
 	return rc;
 }
@@ -185,7 +195,8 @@ static int result_print(const struct pr_restore *r, bool file_only)
 	else
 		printf("VM %s is restored from backup %lu of cluster %s, and is stopped", r->name,
 		       pr_number(r->point, "id"), cl_name_valid(cluster) ? cluster : "?");
-	printf("%s%s\n", warning[0] ? "; warning: " : "", warning);
+	printf("%s%s%s\n", r->only ? "" : pr_excluded_note(r->point, r->vm),
+	       warning[0] ? "; warning: " : "", warning);
 	return 0;
 }
 

@@ -54,7 +54,8 @@ void pr_retention_mark(const json_t *points, const json_t *settings)
 	json_t *point;
 
 	for (size_t i = 0; (point = json_array_get(points, i)); i++)
-		if (pr_is(point, "state", "complete") && !pr_backup_user(point))
+		if (pr_is(point, "state", "complete") && !pr_backup_user(point) &&
+		    !pr_backup_is_held(point))
 			json_object_set_new(point, "surplus", json_true());
 	rules_apply(points, settings, false);
 	rules_apply(points, settings, true);

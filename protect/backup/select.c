@@ -58,7 +58,7 @@ int pr_restore_select(const json_t *view, const json_t *request, const json_t *p
 			pr_text(request, "point"), name,
 			pr_get(request, "uuid") ? " with that UUID" : "");
 	rc = pr_backups_identity_check(wanted, name);
-	if (rc == 0 && !pr_is(point, "state", "complete"))
+	if (rc == 0 && !pr_is(point, "state", "complete") && !pr_flag(request, "unreadable"))
 		return pr_fail(-EUCLEAN, "backup %lu: %s; select another with --point",
 			       pr_number(point, "id"), pr_text(point, "problem"));
 	return rc < 0 ? rc : origin_check(view, wanted);

@@ -7,6 +7,7 @@
 
 #include "protect/backup/backup.h"
 #include "protect/backup/snapshot_points.h"
+#include "protect/jobs/configuration.h"
 #include "protect/once/once.h"
 
 #define UUID_DIGITS 8 /* in the name of a series */
@@ -280,14 +281,15 @@ int pr_series_follow(const json_t *view, const char *location, const char *name)
 
 json_t *pr_backup_row(const json_t *point)
 {
-	return json_pack("{s:s s:s s:I s:s s:s s:s s:s s:I s:O* s:O* s:O* s:O*}", "vm",
+	return json_pack("{s:s s:s s:I s:s s:s s:s s:s s:I s:O* s:O* s:O* s:O* s:O* s:O*}", "vm",
 			 pr_text(point, "vm"), "id", pr_format("%lu", pr_number(point, "id")),
 			 "time_ms", (json_int_t)pr_number(point, "time_ms"), "consistency",
 			 pr_text(point, "consistency"), "job", pr_text(point, "job"), "uuid",
 			 pr_backup_uuid(point), "cluster", pr_backup_cluster(point), "stored_bytes",
 			 (json_int_t)pr_backup_bytes(point), "problem", pr_get(point, "problem"),
 			 "warning", pr_get(point, "warning"), "snapshot", pr_get(point, "snapshot"),
-			 "expiring", pr_get(point, "expiring"));
+			 "expiring", pr_get(point, "expiring"), "holds", pr_get(point, "holds"),
+			 "excluded", pr_get(point, "excluded"));
 }
 
 /* The space includes that of interrupted and expired backups. */
@@ -328,6 +330,8 @@ int pr_target_list(const char *request, const char *location, json_t *reply)
 	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
 		json_array_append_new(pr_get(reply, "series"),
 				      series_row(json_object_iter_value(at)));
+	if (rc == 0 && !pr_get(asked, "vm"))
+		rc = pr_configurations_show(&target, reply);
 	if (pr_target_warning(&target)[0])
 		json_object_set_new(reply, "warning", json_string(pr_target_warning(&target)));
 	if (rc == 0 && pr_is_directory(target.location) && statvfs(target.location, &fs) == 0)

@@ -4,8 +4,8 @@
 
 #include "protect/upkeep/upkeep.h"
 
-#define UNREADABLE_VM	       "unreadable"
-#define tag_of(snapshot, name) tag_read((char[CL_NAME_MAX]){ 0 }, snapshot, name)
+#define UNREADABLE_VM "unreadable"
+#define tag_of	      pr_snapshot_tag
 
 struct walk {
 	struct pr_target *target;
@@ -34,8 +34,8 @@ char *pr_snapshot_tags(char out[PR_PATH], const json_t *point)
 			pr_number(point, "sent_bytes"));
 }
 
-/* The value of NAME=VALUE; "" unless it has the form of a name. */
-static char *tag_read(char out[CL_NAME_MAX], const struct pr_snapshot *snapshot, const char *name)
+char *pr_snapshot_tag_read(char out[CL_NAME_MAX], const struct pr_snapshot *snapshot,
+			   const char *name)
 {
 	const size_t skip = strlen(name) + 1;
 

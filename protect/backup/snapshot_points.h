@@ -20,6 +20,13 @@
 /* A disk's name in the root, by its index in the manifest. Lives until the end of the block. */
 #define pr_snapshot_disk(index) pr_format("disk-%zu", (size_t)(index) + 1)
 
+struct pr_snapshot;
+
+/* The value of the tag NAME=VALUE; "" unless it has the form of a name. out must be zeroed. */
+char *pr_snapshot_tag_read(char out[CL_NAME_MAX], const struct pr_snapshot *snapshot,
+			   const char *name);
+#define pr_snapshot_tag(snapshot, name)                                                            \
+	pr_snapshot_tag_read((char[CL_NAME_MAX]){ 0 }, snapshot, name)
 char *pr_snapshot_series(char out[PR_PATH], const json_t *machine, const char *job);
 char *pr_snapshot_tags(char out[PR_PATH], const json_t *point);
 /* As pr_catalog_find(). A damaged snapshot is a point of the VM "unreadable". */

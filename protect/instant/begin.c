@@ -7,6 +7,7 @@
 #include "protect/backup/restore.h"
 #include "protect/instant/feeder.h"
 #include "protect/instant/instant.h"
+#include "protect/jobs/excluded.h"
 
 struct task {
 	const char *name;
@@ -42,7 +43,7 @@ static int other_files_fill(struct pr_restore *r)
 	return json_array_size(files) ? pr_restore_fill(r, files) : 0;
 }
 
-/* In a confined process, which cannot start a VM. After a success, pr_error has any warning. */
+/* In a confined process, which cannot start a VM. After success, pr_error has a note. */
 static int vm_define(void *arg)
 {
 	const struct task *task = arg;
@@ -68,7 +69,8 @@ static int vm_define(void *arg)
 	rc = rc < 0 ? rc : pr_restore_place(&r);
 	if (rc < 0)
 		return pr_restore_undo(&r, rc);
-	pr_error_set("%s", pr_restore_warning(&r));
+	pr_error_set("%s%s%s", r.only ? "" : pr_excluded_note(r.point, r.vm),
+		     pr_restore_warning(&r)[0] ? "; warning: " : "", pr_restore_warning(&r));
 	return 0;
 }
 
@@ -99,19 +101,19 @@ int pr_instant_begin(const char *name, const json_t *request)
 {
 	json_auto_t *before = NULL, *after = NULL;
 	int rc = pr_view(name, &before);
-	char warning[PR_PATH];
+	char note[PR_PATH];
 
 	rc = rc < 0 ? rc : pr_attempt(vm_define, &(struct task){ name, request });
 	if (rc < 0)
 		return rc;
-	pr_print(warning, "%s%s", pr_error[0] ? "; warning: " : "", pr_error_line());
+	pr_print(note, "%s", pr_error_line());
 	rc = pr_view(name, &after);
 	rc = rc < 0 ? rc : pr_vm_change("vm-start", name);
 	if (rc < 0 && rc != -EALREADY)
 		return pr_fail(rc, "VM %s is defined, and `vm start` continues the restore: %s",
 			       name, pr_error);
 	printf("VM %s runs from backup %s; `why vm %s` shows the progress of the copy%s%s\n", name,
-	       pr_text(pr_record(after, "restore", NULL), "point"), name, warning,
+	       pr_text(pr_record(after, "restore", NULL), "point"), name, note,
 	       kept_disks(pr_get(before, "vm"), pr_get(after, "vm")));
 	return 0;
 }

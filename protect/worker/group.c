@@ -42,7 +42,10 @@ int pr_group_run(const char *name, const json_t *request)
 	g.steps = pr_get(plan, "steps");
 	for (size_t i = 0; (step = json_array_get(g.steps, i)); i++) {
 		/* Guests that share the link for their memory would pause for longer. */
-		const size_t parallel = pr_is(step, "method", "planned") ? 1 : PARALLEL;
+		const size_t parallel =
+			pr_is(step, "method", "planned") || pr_is(step, "method", "restore-test")
+				? 1
+				: PARALLEL;
 
 		while (i - g.ended >= parallel ||
 		       strcmp(pr_text(step, "priority"),
@@ -52,9 +55,13 @@ int pr_group_run(const char *name, const json_t *request)
 	}
 	while (g.ended < json_array_size(g.steps))
 		step_await(&g);
+	if (pr_get(plan, "finally"))
+		rc = pr_change(json_incref(pr_get(plan, "finally")));
 	if (g.failed)
 		return pr_fail(-EIO, "%zu of %zu VMs failed; the first is %s", g.failed, g.ended,
 			       g.first_error);
+	if (rc < 0 && rc != -EBUSY) /* the schedule may have started the same task */
+		return pr_fail(rc, "the VMs are done, but not the configuration: %s", pr_error);
 	printf("%s: done for %zu VM%s\n", name, g.ended, g.ended == 1 ? "" : "s");
 	return 0;
 }

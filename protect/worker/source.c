@@ -189,6 +189,8 @@ int pr_source_step(struct pr_source *s)
 		rc = record_take(s, &record);
 		if (rc < 0)
 			break;
+		if (s->hears)
+			s->hears(s, &record);
 	}
 	return rc < 0 ? rc : count;
 }

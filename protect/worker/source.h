@@ -19,6 +19,8 @@ struct pr_source {
 	const char *name;
 	/* May be NULL. True: the copy leaves out the disk with that index in `vm`. */
 	bool (*omits)(const struct pr_source *s, size_t index);
+	/* May be NULL. Sees each record of the feed that the sync has accepted. */
+	void (*hears)(struct pr_source *s, const struct cl_record *record);
 	/*
 	 * For `vm backup`, which works with every running VM: the change map may be in memory only,
 	 * and the vmm may be of level 8. The rate limit applies to what the vmm sends.

@@ -9,7 +9,7 @@
  * fuzz-sources: clusterd/access/role.c clusterd/requests/request_listing.c clusterd/requests/network_view.c clusterd/network/plan*.c clusterd/network/rules.c clusterd/network/wanted.c
  * fuzz-sources: clusterd/requests/outside.c clusterd/requests/seal_gnutls.c clusterd/system/outside.c
  * fuzz-sources: clusterd/corosync/authkey_gnutls.c clusterd/requests/failover_view.c
- * fuzz-sources: clusterd/protect/calendar.c clusterd/protect/proposals.c clusterd/protect/routines.c
+ * fuzz-sources: clusterd/protect/calendar.c clusterd/protect/proposals.c clusterd/protect/routines.c clusterd/protect/daily_report.c clusterd/protect/restore_tests.c
  * fuzz-flags: -ljansson -lgnutls
  */
 #include "clusterd/access/audit_log.h"

@@ -18,6 +18,11 @@ tiny_link = $(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -Wno-unused-para
 	-nostdlib -static -Wl,--build-id=none -o $@ -T $(filter-out %.h,$^)
 %D%/guest.bzImage: $(tiny_machine) %D%/guest/guest.c
 	$(AM_V_CCLD)$(tiny_link)
+%D%/agent.bzImage: $(tiny_machine) %D%/guest/agent.c
+	$(AM_V_CCLD)$(tiny_link)
+operations-programs: %D%/agent.bzImage
+CLEANFILES += %D%/agent.bzImage
+EXTRA_DIST += %D%/guest/agent.c
 tiny_stamper = $(addprefix tests/lab/guest/,tiny/main.c tiny/libc.c tiny/tcp.c tiny/tiny.h ring.c stamp.c ram.c)
 %D%/stamper.bzImage: $(tiny_machine) $(tiny_stamper) common/cl_wire.c common/cl_types.c
 	$(AM_V_CCLD)$(tiny_link)

@@ -15,6 +15,7 @@ from sites import once
 from sites import instant
 from sites.ransomware import ransomware
 from sites import maintenance
+from sites import job_options, job_results
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
@@ -32,6 +33,7 @@ ON_REQUEST = {"console": console.console, "other_release": release.other_release
               "thin_size": size.thin_size, "raw_size": size.raw_size}
 CHECKS |= {check.__name__: check for check in once.CHECKS}
 ON_REQUEST["once_upgraded"] = once.once_upgraded
+CHECKS |= {check.__name__: check for check in (*job_options.CHECKS, *job_results.CHECKS)}
 BUILD_RELEASE = f"{os.path.dirname(os.path.abspath(__file__))}/../compat/build-release"
 NODES = "n1", "n2", "n3", "n4"
 backend.LUNS = 4
@@ -46,7 +48,9 @@ class NativeSites(backend.Native):
         if options.primary_release:
             built = subprocess.check_output([BUILD_RELEASE, options.primary_release], text=True)
             self.stages |= dict.fromkeys(NODES[:3], f"{built.strip()}/stage")
-        super().__init__(argparse.Namespace(**vars(options)))
+        moves_clock = any(CHECKS.get(name) in job_results.CHECKS
+                          for name in getattr(options, "checks", [None]) or CHECKS)
+        super().__init__(argparse.Namespace(**vars(options)), moves_clock and time.time())
         backend.ip("link set lo up", *(f"address add {own}/24 dev br0" for own in self.own))
 
     def power_on(self, node):

@@ -49,16 +49,13 @@ void core_protect_check(const struct core_state *st, const struct core_protect *
 		if (f->required && f->bit >> def->kind & 1 && core_field_is_default(f, def))
 			CORE_REFUSE(ans, EINVAL, noun, " ", def->name, " needs --", f->option, " ",
 				    f->syntax);
-	if (def->no_freeze && st->level < CORE_LEVEL_R4)
-		CORE_REFUSE(ans, EOPNOTSUPP, "--freeze needs functional level 10");
+	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); f->option; f++)
+		if (f->bit & CORE_FROM_R4 && f->bit >> def->kind & 1 && st->level < CORE_LEVEL_R4 &&
+		    !core_field_is_default(f, def))
+			CORE_REFUSE(ans, EOPNOTSUPP, "--", f->option, " needs functional level 10");
 	if (def->kind == CORE_PROTECT_PEER && def->storage[0] &&
 	    !core_volume_find(st, def->storage, NULL))
 		CORE_REFUSE(ans, ENOENT, "volume ", def->storage, " does not exist");
-	if ((def->region[0] || def->ca_file[0] || def->s3_style || def->object_lock_s) &&
-	    st->level < CORE_LEVEL_R4)
-		CORE_REFUSE(ans, EOPNOTSUPP, "S3 settings need functional level 10");
-	if (def->vlans[0] && st->level < CORE_LEVEL_R4)
-		CORE_REFUSE(ans, EOPNOTSUPP, "--vlans needs functional level 10");
 	if (def->copy_to[0] && !strcmp(def->copy_to, def->storage))
 		CORE_REFUSE(ans, EINVAL, "--copy-to needs a target other than ", def->storage);
 	if (def->kind == CORE_PROTECT_JOB && !def->list[0] && !def->text[0])

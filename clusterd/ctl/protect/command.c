@@ -48,6 +48,8 @@ static int option_put(json_t *request, const struct option *option, const char *
 		return json_object_set_new(request, "only_disk", number_or_text(text, NULL));
 	if (!strcmp(option->name, "ttl"))
 		return json_object_set_new(request, "ttl_s", number_or_text(text, "s"));
+	if (!strcmp(option->name, "only-configuration"))
+		return json_object_set_new(request, "only_configuration", json_true());
 	if (!strcmp(option->name, "max-pause"))
 		return json_object_set_new(request, "max_pause_ms", number_or_text(text, "ms"));
 	return json_object_set_new(request, option->name,

@@ -35,6 +35,18 @@ static const struct metric {
 	  "Whether the guest could not be frozen for the newest backup." },
 	{ "backups", "holdfast_backup_stored_bytes", "gauge", "stored_bytes", 1,
 	  "Space that the backups use on the target; in a repository, the data that they added." },
+	{ "backups", "holdfast_backup_compared_timestamp_seconds", "gauge", "compared_ms", 1e-3,
+	  "When a backup last compared the whole disks." },
+	{ "backups", "holdfast_backup_repairs_total", "counter", "repairs", 1,
+	  "Comparisons that found changes which the change map had missed." },
+	{ "routines", "holdfast_backup_task_alarm", "gauge", "alarm", 1,
+	  "Whether a recurring task of a target or job has failed." },
+	{ "routines", "holdfast_backup_task_success_timestamp_seconds", "gauge", "point_ms", 1e-3,
+	  "When that task last succeeded." },
+	{ "restore_tests", "holdfast_restore_test_alarm", "gauge", "alarm", 1,
+	  "Whether the last restore test has failed." },
+	{ "restore_tests", "holdfast_restore_test_passed_timestamp_seconds", "gauge", "point_ms",
+	  1e-3, "When a restore test last passed." },
 	{ "backups", "holdfast_backup_age_seconds", "gauge", "lag_ms", 1e-3,
 	  "Age of the newest backup." },
 	{ "backups", "holdfast_backup_alarm", "gauge", "alarm", 1,
@@ -71,8 +83,12 @@ void ctl_protect_metrics_print(FILE *out, const json_t *status)
 
 			if (json_is_null(value))
 				continue;
-			fprintf(out, "%s{vm=\"%s\",", m->name, ctl_text(row, "name"));
-			if (json_object_get(row, "job"))
+			fprintf(out, "%s{%s=\"%s\",", m->name,
+				json_object_get(row, "routine") ? "name" : "vm",
+				ctl_text(row, "name"));
+			if (json_object_get(row, "routine"))
+				fprintf(out, "task=\"%s\"", ctl_text(row, "routine"));
+			else if (json_object_get(row, "job"))
 				fprintf(out, "backup_job=\"%s\"", ctl_text(row, "job"));
 			else if (json_object_get(row, "origin_uuid"))
 				fprintf(out, "target=\"%s\"",
@@ -89,6 +105,10 @@ void ctl_protect_metrics_print(FILE *out, const json_t *status)
 		"# HELP holdfast_backup_exports VMs that are exported to other backup products.\n"
 		"# TYPE holdfast_backup_exports gauge\nholdfast_backup_exports %zu\n",
 		json_array_size(json_object_get(status, "exports")));
+	fprintf(out,
+		"# HELP holdfast_backup_excluded_disks Disks that a job does not back up.\n"
+		"# TYPE holdfast_backup_excluded_disks gauge\nholdfast_backup_excluded_disks %zu\n",
+		json_array_size(json_object_get(status, "excluded_disks")));
 	fprintf(out,
 		"# HELP holdfast_vms_unprotected VMs that have neither a backup nor a replica.\n"
 		"# TYPE holdfast_vms_unprotected gauge\nholdfast_vms_unprotected %zu\n",

@@ -19,11 +19,20 @@ int ctl_target_secrets_read(struct ctl *ctl, json_t *request);
 int ctl_target_create(struct ctl *ctl, json_t *request);
 int ctl_target_sheet(struct ctl *ctl, const char *name);
 
+/* recover.c: `restore --location`. *ret_access has the target's settings and secrets. */
+int ctl_configuration_fetch(struct ctl *ctl, json_t **ret_access, json_t **ret_backup);
+/* Gives the restored cluster the repository's key, or adds a line to `missing`. */
+void ctl_configuration_key_supply(struct ctl *ctl, const json_t *access, json_t *missing);
+
 void ctl_protect_show(const char *verb, const json_t *reply);
 /* Replicas, or the backups of VMs. */
 void ctl_protected_show(const json_t *list);
 void ctl_restores_show(const json_t *list);
 int ctl_backup_file(struct ctl *ctl);
+/* Routines, restore tests and excluded disks. */
+void ctl_job_results_show(const json_t *reply);
+int ctl_backup_exclude(struct ctl *ctl);
+int ctl_backup_screenshot(struct ctl *ctl);
 void ctl_unprotected_show(const json_t *names);
 void ctl_protect_metrics_print(FILE *out, const json_t *status);
 

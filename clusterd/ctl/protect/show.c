@@ -11,7 +11,7 @@
 #define NAMES_SHOWN 20u
 #define BACKUP_COLUMNS                                                                             \
 	"VM=vm POINT=id TIME=time_ms CONSISTENCY=consistency JOB=job CLUSTER=cluster UUID=uuid "   \
-	"SIZE=stored_bytes PROBLEM=problem"
+	"SIZE=stored_bytes HOLDS=holds PROBLEM=problem"
 
 /* The error or note, the meaning of the alarm, and the warning. */
 static void detail_add(struct ctl_table *table, const json_t *row)
@@ -21,6 +21,16 @@ static void detail_add(struct ctl_table *table, const json_t *row)
 	if (!text[0] && json_is_true(json_object_get(row, "alarm")))
 		text = json_object_get(row, "job") ? "overdue" : "lagging";
 	ctl_table_add(table, "%s%s%s", text, text[0] && warning[0] ? "; " : "", warning);
+}
+
+static void list_add(struct ctl_table *table, const json_t *names)
+{
+	char text[512] = "";
+
+	for (size_t i = 0, len = 0; i < json_array_size(names) && len < sizeof(text); i++)
+		len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%s", i ? "," : "",
+					json_string_value(json_array_get(names, i)));
+	ctl_table_add(table, "%s", text);
 }
 
 /* A key's ending says how its number is written. */
@@ -39,6 +49,10 @@ static void cell_add(struct ctl_table *table, const json_t *row, const char *key
 	}
 	if (!value && !strcmp(key, "problem") && json_object_get(row, "expiring")) {
 		ctl_table_add(table, "expires with its object lock");
+		return;
+	}
+	if (json_is_array(value)) {
+		list_add(table, value);
 		return;
 	}
 	if (!json_is_integer(value)) {
@@ -114,6 +128,26 @@ void ctl_restores_show(const json_t *list)
 		   "");
 }
 
+void ctl_job_results_show(const json_t *reply)
+{
+	static const char *const tables[][2] = {
+		{ "routines", "TASK=routine OF=name RESULT=result STARTED=started_ms "
+			      "SUCCEEDED=point_ms DETAIL=text" },
+		{ "restore_tests", "RESTORE TEST=name JOB=job RESULT=result STARTED=started_ms "
+				   "PASSED=point_ms DETAIL=text" },
+		{ "excluded_disks", "EXCLUDED DISK=disk VM=name JOB=job" },
+	};
+
+	for (size_t i = 0; i < CL_ARRAY_LEN(tables); i++) {
+		const json_t *list = json_object_get(reply, tables[i][0]);
+
+		if (!json_array_size(list))
+			continue;
+		putchar('\n');
+		table_show(list, tables[i][1], "");
+	}
+}
+
 void ctl_unprotected_show(const json_t *names)
 {
 	const size_t count = json_array_size(names);
@@ -151,6 +185,13 @@ static void target_show(const json_t *reply)
 	char size[24];
 
 	table_show(json_object_get(reply, "points"), BACKUP_COLUMNS, "No points.");
+	if (json_array_size(json_object_get(reply, "configurations"))) {
+		putchar('\n');
+		table_show(json_object_get(reply, "configurations"),
+			   "CONFIGURATION=cluster POINT=id TIME=time_ms JOB=job UUID=uuid "
+			   "PROBLEM=problem",
+			   "");
+	}
 	if (json_array_size(json_object_get(reply, "series"))) {
 		putchar('\n');
 		table_show(
@@ -192,6 +233,9 @@ void ctl_protect_show(const char *verb, const json_t *reply)
 			"WEEKLY=keep_weekly MONTHLY=keep_monthly FREEZE=freeze TAGS=tags VMS=vms",
 			"No jobs.");
 		ctl_protected_show(json_object_get(reply, "backups"));
+		ctl_job_results_show(reply);
+	} else if (!strcmp(verb, "backup-job-report")) {
+		printf("%s\n%s", ctl_text(reply, "summary"), ctl_text(reply, "text"));
 	} else if (!strcmp(verb, "backup-target-show")) {
 		target_show(reply);
 	} else if (verb[0] == 'b') {

@@ -176,6 +176,16 @@ static bool references_check(const struct core_state *st, const struct core_prot
 	return !error[0];
 }
 
+/* A node of an older release could not decode an entry with that option. NULL: there is none. */
+static const char *option_beyond_level(const struct core_state *st, const struct core_protect *def)
+{
+	for (const struct core_field *f = core_fields(CORE_SCOPE_PROTECT); f->option; f++)
+		if (st->level < CORE_LEVEL_R4 && f->bit & CORE_FROM_R4 && f->bit >> def->kind & 1 &&
+		    !core_field_is_default(f, def))
+			return f->option;
+	return NULL;
+}
+
 void cd_request_protect_define(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const char *name =
@@ -197,17 +207,14 @@ void cd_request_protect_define(struct cd *cd, struct cd_ipc_call *call, const js
 	if (have && !sets && kind == CORE_PROTECT_JOB)
 		cd_ipc_reply_error(call, EEXIST, "%s %s already exists", core_protect_noun(kind),
 				   name);
-	else if (cd_field_text(settings, "vlans")[0] && cd_state(cd)->level < CORE_LEVEL_R4)
-		cd_ipc_reply_error(call, EOPNOTSUPP,
-				   "--vlans needs functional level 10: run `clusterctl cluster "
-				   "level --raise`");
 	else if (cd_protect_read(settings, false, &def, error, sizeof(error)) < 0 ||
 		 !references_check(cd_state(cd), &def, settings, error, sizeof(error)))
 		cd_ipc_reply_error(call, EINVAL, "%s", error);
-	else if (def.no_freeze && cd_state(cd)->level < CORE_LEVEL_R4)
-		cd_ipc_reply_error(call, EOPNOTSUPP,
-				   "--freeze needs functional level 10: run `clusterctl cluster "
-				   "level --raise`");
+	else if (option_beyond_level(cd_state(cd), &def))
+		cd_ipc_reply_error(
+			call, EOPNOTSUPP,
+			"--%s needs functional level 10: run `clusterctl cluster level --raise`",
+			option_beyond_level(cd_state(cd), &def));
 	else
 		cd_protect_propose(cd, call, CORE_PROTECT_DEFINE, &def);
 }
@@ -256,11 +263,14 @@ void cd_request_protect_list(struct cd *cd, struct cd_ipc_call *call, const json
 					fields,
 					cd_field_describe(core_protect_noun((uint8_t)kind), f));
 	if (kind_of(request) != CORE_PROTECT_OUTGOING) {
-		cd_ipc_reply(call, json_pack("{s:b s:o s:o s:o s:o}", "ok", 1, "targets",
-					     cd_protects_json(st, CORE_FOR(TARGET), true), "jobs",
-					     cd_protects_json(st, CORE_FOR(JOB), true), "backups",
-					     cd_protects_json(st, CORE_FOR(BACKUP), true), "fields",
-					     fields));
+		json_t *reply =
+			json_pack("{s:b s:o s:o s:o s:o}", "ok", 1, "targets",
+				  cd_protects_json(st, CORE_FOR(TARGET), true), "jobs",
+				  cd_protects_json(st, CORE_FOR(JOB), true), "backups",
+				  cd_protects_json(st, CORE_FOR(BACKUP), true), "fields", fields);
+
+		cd_job_results_add(st, reply);
+		cd_ipc_reply(call, reply);
 		return;
 	}
 	fingerprint_get(fingerprint);

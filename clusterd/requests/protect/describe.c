@@ -143,6 +143,23 @@ static json_t *vm_json(const struct cd *cd, const struct core_vm *vm)
 		"local", (vm->copies & CORE_NODE_BIT(cd->self->id)) != 0);
 }
 
+/* For exclusions and restore tests. Only a data disk has an entry in "serials". */
+static json_t *job_facts_add(json_t *json, const struct core_vm *vm)
+{
+	char serial[CORE_DISK_SERIAL_BYTES];
+	json_t *serials = json_array();
+
+	for (uint8_t i = 0; i < vm->config.disk_count; i++) {
+		core_disk_serial(&vm->config, i, serial);
+		json_array_append_new(serials,
+				      vm->config.disks[i].role ? json_null() : json_string(serial));
+	}
+	json_object_update_new(json, json_pack("{s:o s:I s:b}", "serials", serials, "test_task",
+					       (json_int_t)vm->test_task, "display",
+					       vm->config.options & CORE_VM_DISPLAY));
+	return json;
+}
+
 void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const struct core_state *st = cd_state(cd);
@@ -172,7 +189,7 @@ void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t
 			       cd_protect_tracks(st, name), "work", task ? task->work : 0,
 			       "sending_nodes", __builtin_popcount(senders), "records", records,
 			       "restores", cd_protects_json(st, CORE_FOR(RESTORE), true), "vm",
-			       vm ? vm_json(cd, vm) : NULL));
+			       vm ? job_facts_add(vm_json(cd, vm), vm) : NULL));
 }
 
 uint8_t cd_choice_index(const char *choices, const char *word)

@@ -291,36 +291,6 @@ void cd_request_replica_seed(struct cd *cd, struct cd_ipc_call *call, const json
 	cd_protect_propose(cd, call, CORE_PROTECT_SEED, &key);
 }
 
-void cd_request_backup_run(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
-{
-	const struct core_protect *job =
-		cd_protect_named(cd, call, CORE_PROTECT_JOB, cd_field_text(request, "name"));
-	const char *only = cd_field_text(request, "vm");
-	const struct core_state *st = cd_state(cd);
-	json_auto_t *steps = json_array();
-	struct core_protect key;
-
-	if (!job)
-		return;
-	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
-		if (core_job_selects(job, vm) && (!only[0] || !strcmp(only, vm->config.name)))
-			json_array_append_new(steps,
-					      json_pack("{s:s s:s s:{s:s s:s s:s}}", "vm",
-							vm->config.name, "method", "backup",
-							"request", "do", "backup-job-run", "name",
-							job->name, "vm", vm->config.name));
-	core_protect_init(&key, CORE_PROTECT_BACKUP, only, job->name);
-	if (!json_array_size(steps))
-		cd_ipc_reply_error(call, ENOENT, "backup-job %s includes no VM%s%.64s", job->name,
-				   only[0] ? " named " : "", only);
-	else if (flag(request, "plan"))
-		cd_ipc_reply(call, json_pack("{s:b s:O}", "ok", 1, "steps", steps));
-	else if (only[0])
-		cd_protect_propose(cd, call, CORE_PROTECT_BACKUP_START, &key);
-	else
-		cd_protect_task_start(cd, call, CORE_WORK_GROUP, job->name, request);
-}
-
 /* False: the error was sent. */
 static bool uuid_check(struct cd_ipc_call *call, const json_t *request)
 {
@@ -384,6 +354,16 @@ static const char *selection_problem(const json_t *request)
 	if (json_object_size(rules) && !json_object_get(rules, "keep_last"))
 		return "retention rules need --keep-last";
 	return json_object_size(rules) && !vm && !job ? "retention rules need a VM or --job" : NULL;
+}
+
+void cd_request_backup_hold(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
+{
+	const char *vm = cd_request_name(call, request, "vm");
+
+	if (vm && uuid_check(call, request) &&
+	    (!json_object_get(request, "label") || cd_request_name(call, request, "label")) &&
+	    cd_protect_named(cd, call, CORE_PROTECT_TARGET, cd_field_text(request, "name")))
+		cd_protect_task_start(cd, call, CORE_WORK_HOLD, vm, request);
 }
 
 /* A group task, because it may concern many VMs. It takes the target's lock of each in turn. */

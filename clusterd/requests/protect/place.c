@@ -5,8 +5,10 @@
  */
 #include "clusterd/config/field_json.h"
 #include "clusterd/config/vm_mac.h"
+#include "clusterd/core/protect/runs.h"
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/core/vm/disk_format.h"
+#include "clusterd/core/vm/machine_type.h"
 #include "clusterd/requests/outside.h"
 #include "clusterd/requests/protect/protect.h"
 #include "clusterd/system/check.h"
@@ -24,6 +26,7 @@ struct placement {
 	char origin[CL_NAME_MAX]; /* the name and UUID in the definition */
 	uint8_t origin_uuid[CL_UUID_BYTES];
 	bool test, copy;
+	uint64_t test_task; /* of a restore test, or 0 */
 	char error[CORE_TEXT_MAX];
 };
 
@@ -254,6 +257,70 @@ static int backup_check(struct placement *p, const char *name)
 	return -EACCES;
 }
 
+/* The other disks keep their serial numbers and slots. */
+static void disks_omit(const struct placement *p)
+{
+	const json_t *files = json_object_get(p->request, "disks");
+	struct core_command *cmd = p->cmd;
+	uint8_t kept = 0;
+
+	for (uint8_t i = 0; i < cmd->vm.disk_count; i++) {
+		if (json_is_true(json_object_get(json_array_get(files, i), "omit")))
+			continue;
+		if (kept != i) {
+			cmd->vm.disks[kept] = cmd->vm.disks[i];
+			cmd->vm.disks[kept].id = core_disk_key(core_spec(&cmd->vm), i);
+			memcpy(cmd->volume_names[kept], cmd->volume_names[i], CL_NAME_MAX);
+		}
+		kept++;
+	}
+	cmd->vm.disk_count = kept;
+}
+
+/* The restore's task says whether it is a test, so the worker cannot avoid the isolation. */
+static void restore_test_detect(struct placement *p, const char *name)
+{
+	const struct core_job *task = core_task_of(p->st, name);
+	json_auto_t *order =
+		task && task->work == CORE_WORK_RESTORE ? json_loads(task->text, 0, NULL) : NULL;
+
+	p->test_task = (uint64_t)json_integer_value(json_object_get(order, "test"));
+	if (!p->test_task)
+		return;
+	p->test = true;
+	p->copy = false;
+	p->isolated = CORE_RESTORE_TEST;
+}
+
+/* A test VM reaches no network and no device, and is neither restarted nor preferred to others. */
+static int restore_test_isolate(struct placement *p)
+{
+	const struct core_netdef *network = core_netdef_find(p->st, CORE_RESTORE_TEST);
+	struct core_vm_policy *policy = &p->cmd->policy;
+	struct core_vm_spec *vm = &p->cmd->vm;
+
+	if (!network || network->kind != CORE_NETDEF_SWITCH || network->type != CORE_SWITCH_PRIVATE)
+		return cd_check_fail(p->error, sizeof(p->error), -EINVAL,
+				     "network " CORE_RESTORE_TEST " must be a private switch");
+	for (struct core_net *nic = vm->nets; nic < vm->nets + vm->net_count; nic++) {
+		nic_isolate(p, nic);
+		nic->vf[0] = 0;
+		nic->mirror = 0;
+	}
+	vm->pci[0] = 0;
+	strcpy(policy->tags, CORE_RESTORE_TEST);
+	snprintf(policy->display_name, sizeof(policy->display_name), "Restore test of %s",
+		 p->origin);
+	policy->together[0] = policy->check[0] = 0;
+	policy->priority = CORE_PRIORITY_NONE;
+	policy->manager = CORE_MANAGER_CLUSTER;
+	policy->on_panic = CORE_PANIC_PAUSE; /* for the screenshot */
+	policy->heartbeat_s = policy->memory_max_mib = 0;
+	strcpy(p->cmd->protect.other, CORE_RESTORE_TEST);
+	p->cmd->protect.session = p->test_task;
+	return 0;
+}
+
 static int placement_read(struct placement *p, const char *name)
 {
 	struct core_vm_spec *vm = &p->cmd->vm;
@@ -261,12 +328,17 @@ static int placement_read(struct placement *p, const char *name)
 
 	if (rc < 0)
 		return rc;
+	restore_test_detect(p, name);
 	policy_take(p);
 	identity_take(p);
 	for (uint8_t i = 0; i < vm->disk_count; i++)
 		disk_take(p, i, json_array_get(json_object_get(p->request, "disks"), i));
 	for (uint8_t i = 0; i < vm->net_count; i++)
 		nic_take(p, &vm->nets[i]);
+	disks_omit(p);
+	rc = p->test_task ? restore_test_isolate(p) : 0;
+	if (rc < 0)
+		return rc;
 	if (p->cmd->level >= CORE_PLACE_PLANNED && json_array_size(p->unmapped))
 		return cd_check_fail(
 			p->error, sizeof(p->error), -ENOENT,

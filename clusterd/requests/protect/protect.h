@@ -68,7 +68,7 @@ void cd_request_backup_copy(struct cd *cd, struct cd_ipc_call *call, const json_
 /* operate.c */
 void cd_request_replica(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_replica_seed(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
-void cd_request_backup_run(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_backup_hold(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_backup_read(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_backup_repair(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 void cd_request_backup_prune(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
@@ -80,6 +80,11 @@ bool cd_instant_request_check(struct cd *cd, struct cd_ipc_call *call, const jso
 /* The record for a `protect-place` request that has the member "instant". */
 int cd_instant_record_read(const struct core_state *st, const json_t *place, struct core_protect *p,
 			   char *error, size_t cap_bytes);
+/* backup_jobs.c */
+void cd_request_backup_run(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_backup_exclude(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_backup_report(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
+void cd_request_backup_screenshot(struct cd *cd, struct cd_ipc_call *call, const json_t *request);
 
 /* describe.c, place.c: for protect-worker */
 void cd_request_protect_vm(struct cd *cd, struct cd_ipc_call *call, const json_t *request);

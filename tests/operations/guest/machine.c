@@ -11,6 +11,8 @@
 #define HOT_BARS     0xd8000000u
 #define VIRTIO_NET   0x10411af4u
 #define VIRTIO_BLK   0x10421af4u
+#define VIRTIO_PORT  0x10431af4u
+#define MULTIPORT    (1u << 1)
 #define NET_FEATURES (1u << 5)			     /* MAC */
 #define BLK_FEATURES (1u << 9 | 1u << 13 | 1u << 14) /* FLUSH, DISCARD, WRITE_ZEROES */
 
@@ -146,6 +148,21 @@ bool nic_find(struct device *nic)
 	for (unsigned slot = 0; slot < 256; slot++)
 		if (pci_read(slot, 0) == VIRTIO_NET) {
 			device_init(nic, slot, NET_FEATURES, 2);
+			return true;
+		}
+	return false;
+}
+
+/* The virtio console is of the same type, but has no ports. */
+bool port_find(struct device *port)
+{
+	for (unsigned slot = 0; slot < 256; slot++)
+		if (pci_read(slot, 0) == VIRTIO_PORT) {
+			device_init(port, slot, MULTIPORT, 0);
+			MMIO(8, port->bar + 20) = 0; /* reset */
+			if (!MMIO(32, port->bar + DEVICE_CONFIG + 4))
+				continue;
+			device_init(port, slot, MULTIPORT, 4);
 			return true;
 		}
 	return false;

@@ -27,7 +27,7 @@ struct queue {
 };
 
 struct device {
-	struct queue queues[2];
+	struct queue queues[4];
 	uint32_t bar;
 };
 
@@ -57,6 +57,8 @@ unsigned disk_request(struct device *disk, uint32_t type, uint64_t sector, uintp
 		      uint32_t len_bytes);
 /* The first NIC, with a receive and a transmit queue.  False: there is none. */
 bool nic_find(struct device *nic);
+/* The guest agent's port, with its two control queues after those two. */
+bool port_find(struct device *port);
 void descriptor_set(struct queue *queue, uint16_t index, uintptr_t address, uint32_t len_bytes,
 		    uint16_t flags);
 /* Gives the device the chain that begins at that descriptor. */

@@ -19,6 +19,7 @@ void chunks_run(void);
 void data_run(void);
 void growth_run(void);
 void history_run(void);
+void recurring_run(void);
 void settle_run(void);
 void sites_run(void);
 
