@@ -49,10 +49,10 @@ static uint64_t configuration_due_ms(const struct cd_routine_turn *turn)
 }
 
 static const struct cd_routine routines[] = {
-	{ "prune", CORE_WORK_PRUNE, CORE_PROTECT_TARGET, "prune", cd_upkeep_daily_due_ms, 6 * 3600,
+	{ "prune", CORE_WORK_PRUNE, CORE_PROTECT_TARGET, "prune", cd_upkeep_prune_due_ms, 6 * 3600,
 	  cd_target_is_pruned },
-	{ "object-lock", CORE_WORK_PRUNE, CORE_PROTECT_TARGET, "object-lock",
-	  cd_upkeep_daily_due_ms, CD_RETRY_S, cd_target_has_object_lock },
+	{ "object-lock", CORE_WORK_PRUNE, CORE_PROTECT_TARGET, "object-lock", cd_upkeep_lock_due_ms,
+	  CD_RETRY_S, cd_target_has_object_lock },
 	{ "verify", CORE_WORK_CHECK, CORE_PROTECT_TARGET, "backup-target-verify",
 	  cd_upkeep_verify_due_ms, 24 * 3600, cd_target_is_repository },
 	{ "copy", CORE_WORK_COPY, CORE_PROTECT_JOB, "backup-target-copy", cd_upkeep_copy_due_ms,

@@ -40,12 +40,26 @@ bool cd_job_has_copy(const struct core_state *st, const struct core_protect *job
 	return job->copy_to[0];
 }
 
-/* Most jobs run at night. A new target has nothing to free or extend. */
-uint64_t cd_upkeep_daily_due_ms(const struct cd_routine_turn *turn)
+/* Also at once: the locks in an existing bucket may be about to end. */
+uint64_t cd_upkeep_lock_due_ms(const struct cd_routine_turn *turn)
 {
 	const uint64_t due_ms = cd_routine_at(turn, "12:00");
 
-	return due_ms > turn->subject->created_ms + 6 * HOUR_MS ? due_ms : 0;
+	return MAX(due_ms, turn->subject->created_ms);
+}
+
+/* Most jobs run at night. A prune reads all trees, so a long one runs only once a week. */
+uint64_t cd_upkeep_prune_due_ms(const struct cd_routine_turn *turn)
+{
+	const struct core_protect *last = turn->last, *target = turn->subject;
+	const struct core_protect *lock =
+		core_protect_find(turn->st, CORE_PROTECT_ROUTINE, target->name, "object-lock");
+	const bool slow = last && last->point_ms > last->started_ms + HOUR_MS / 6;
+	const uint64_t due_ms = cd_routine_at(turn, slow ? "sun 12:00" : "12:00");
+
+	if (lock && !lock->point_ms) /* its first run takes back an intruder's deletions */
+		return 0;
+	return due_ms > target->created_ms + 6 * HOUR_MS ? due_ms : 0;
 }
 
 struct activity {

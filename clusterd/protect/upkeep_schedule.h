@@ -11,7 +11,8 @@ bool cd_target_is_pruned(const struct core_state *st, const struct core_protect 
 bool cd_target_has_object_lock(const struct core_state *st, const struct core_protect *target);
 bool cd_job_has_copy(const struct core_state *st, const struct core_protect *job);
 
-uint64_t cd_upkeep_daily_due_ms(const struct cd_routine_turn *turn);
+uint64_t cd_upkeep_lock_due_ms(const struct cd_routine_turn *turn);
+uint64_t cd_upkeep_prune_due_ms(const struct cd_routine_turn *turn);
 uint64_t cd_upkeep_verify_due_ms(const struct cd_routine_turn *turn);
 uint64_t cd_upkeep_copy_due_ms(const struct cd_routine_turn *turn);
 

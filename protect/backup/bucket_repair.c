@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `backup-target repair`. Takes no lock, because the repair changes nothing that Holdfast reads. */
+/* `backup-target repair`. Takes no lock, because the repair removes nothing that a backup needs. */
 #include "protect/backup/backup.h"
 #include "protect/backup/target.h"
 #include "protect/storage/bucket.h"
+#include "protect/upkeep/upkeep.h"
 
 int pr_bucket_repair_run(const char *name, const json_t *request)
 {
@@ -17,6 +18,7 @@ int pr_bucket_repair_run(const char *name, const json_t *request)
 			       name);
 	rc = rc < 0 ? rc : pr_target_confine(&target, "list", NULL);
 	rc = rc < 0 ? rc : pr_target_open(&target);
+	rc = rc < 0 ? rc : pr_deletions_cancel(target.repo);
 	rc = rc < 0 ? rc : pr_bucket_repair(target.backend, &report);
 	if (rc != 0)
 		return rc < 0 ? rc : -EUCLEAN;

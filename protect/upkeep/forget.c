@@ -15,6 +15,18 @@ int pr_snapshot_forget(struct pr_repo *repo, const struct pr_id *id)
 	return rc < 0 ? rc : 1;
 }
 
+/* Retention and the next prune release again what they had released. */
+int pr_deletions_cancel(struct pr_repo *repo)
+{
+	PR_NOTES_AUTO notes = { 0 };
+	int rc = pr_notes_read(repo, &notes);
+
+	for (size_t i = 0; rc == 0 && i < notes.release_files.count; i++)
+		rc = pr_backend_remove(pr_repo_backend(repo), PR_OBJECT_NOTE,
+				       pr_id_text(&notes.release_files.ids[i]));
+	return rc < 0 ? rc : pr_object_lock_renew(repo);
+}
+
 int pr_snapshot_states(struct pr_repo *repo, json_t **ret_states)
 {
 	PR_NOTES_AUTO notes = { 0 };

@@ -13,6 +13,7 @@ void pr_notes_clear(struct pr_notes *notes)
 {
 	pr_id_map_clear(&notes->fates);
 	pr_ids_clear(&notes->fate_files);
+	pr_ids_clear(&notes->release_files);
 	pr_ids_clear(&notes->unreadable);
 	json_decref(cl_steal_ptr(notes->records));
 }
@@ -36,6 +37,8 @@ void pr_notes_take(struct pr_notes *notes, const struct pr_id *file, json_t *not
 		return;
 	}
 	pr_ids_add(&notes->fate_files, file);
+	if (pr_get(note, "released"))
+		pr_ids_add(&notes->release_files, file);
 	for (unsigned bit = 0; bit < CL_ARRAY_LEN(fate_keys); bit++) {
 		const json_t *names = pr_get(note, fate_keys[bit]), *name;
 		struct pr_id id;

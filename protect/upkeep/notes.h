@@ -8,7 +8,7 @@
 
 #include "protect/upkeep/sets.h"
 
-/* What a note says about objects. None is ever taken back while the object exists. */
+/* What a note says about objects. Only a release can be taken back. */
 enum pr_fate {
 	PR_RETIRED = 1u << 0,  /* a pack that no new backup may rely on */
 	PR_DAMAGED = 1u << 1,  /* likewise, because a verification has found a fault */
@@ -17,7 +17,7 @@ enum pr_fate {
 
 struct pr_notes {
 	struct pr_id_map fates;
-	struct pr_ids fate_files, unreadable;
+	struct pr_ids fate_files, release_files, unreadable;
 	json_t *records; /* the other notes, by the names of their files */
 };
 
@@ -44,7 +44,7 @@ int pr_notes_replace(struct pr_repo *repo, struct pr_notes *notes, const char *s
 /* The target has answered, and the data is bad or missing. */
 static inline bool pr_is_damage(int rc)
 {
-	return rc == -EBADMSG || rc == -ENOENT || rc == -ERANGE || rc == -EUCLEAN || rc == -EFBIG;
+	return rc == -EBADMSG || pr_backend_error_is_damage(rc);
 }
 
 static inline bool pr_is_unwritable(int rc)

@@ -33,23 +33,15 @@ bool pr_ids_have(const struct pr_ids *list, const struct pr_id *id)
 	return list->count && bsearch(id, list->ids, list->count, sizeof(*id), pr_id_compare);
 }
 
-static int name_add(void *list, const struct pr_object *object)
-{
-	struct pr_id id;
-
-	if (pr_id_parse(object->name, &id))
-		pr_ids_add(list, &id);
-	return 0;
-}
-
 int pr_ids_list(struct pr_repo *repo, enum pr_object_type type, struct pr_ids *list)
 {
-	int rc;
+	PR_BUFFER_AUTO files = { 0 };
+	const int rc = pr_repo_list(repo, type, &files);
+	const struct pr_listed *listed = files.data;
 
 	pr_ids_clear(list);
-	rc = pr_backend_list(pr_repo_backend(repo), type, name_add, list);
-	if (list->count)
-		qsort(list->ids, list->count, sizeof(*list->ids), pr_id_compare);
+	for (size_t i = 0; i < pr_buffer_count(&files, *listed); i++)
+		pr_ids_add(list, &listed[i].id);
 	return rc;
 }
 

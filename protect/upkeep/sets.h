@@ -3,7 +3,7 @@
 #ifndef PROTECT_UPKEEP_SETS_H
 #define PROTECT_UPKEEP_SETS_H
 
-#include "protect/repository/objects.h"
+#include "protect/repository/internal.h"
 
 /* Returns the array with space for one more element than `count`; that element is zeroed. */
 void *pr_array_extend(void *array, size_t count, size_t element_bytes);

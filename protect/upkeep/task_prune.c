@@ -21,6 +21,26 @@ static int space_free(struct pr_repo *repo)
 	return rc;
 }
 
+/* A cluster that is new to the bucket may be recovering from an attack, so it trusts no note. */
+static int lock_extend(const struct pr_target *target)
+{
+	json_auto_t *view = NULL;
+	int rc = pr_view(target->name, &view);
+	const json_t *record;
+	bool first = true;
+
+	for (size_t i = 0; (record = json_array_get(pr_get(view, "records"), i)); i++)
+		if (pr_is(record, "routine", "object-lock") && pr_is(record, "name", target->name))
+			first = !pr_number(record, "point_ms");
+	if (rc == 0)
+		rc = first ? pr_deletions_cancel(target->repo)
+			   : pr_object_lock_advance(target->repo);
+	if (rc == 0)
+		printf("objects whose lock was extended: %lu\n",
+		       (uint64_t)target->backend->counters.retains);
+	return rc;
+}
+
 int pr_prune_task(const char *name, const json_t *request)
 {
 	PR_TARGET_AUTO target = { 0 };
@@ -30,11 +50,5 @@ int pr_prune_task(const char *name, const json_t *request)
 	rc = rc < 0 ? rc : pr_target_open(&target);
 	if (rc < 0)
 		return rc;
-	if (!pr_is(request, "do", "object-lock"))
-		return space_free(target.repo);
-	rc = pr_object_lock_advance(target.repo);
-	if (rc == 0)
-		printf("objects whose lock was extended: %lu\n",
-		       (uint64_t)target.backend->counters.retains);
-	return rc;
+	return pr_is(request, "do", "object-lock") ? lock_extend(&target) : space_free(target.repo);
 }

@@ -15,6 +15,8 @@
  * and the first prune after the lock's end removes the snapshot. Skip those that are "expiring".
  */
 int pr_snapshot_forget(struct pr_repo *repo, const struct pr_id *id);
+/* Takes back each deletion that object lock has deferred, in case an intruder ordered it. */
+int pr_deletions_cancel(struct pr_repo *repo);
 /* A new object, by snapshot ID: "expiring" if forgotten; "problem" if verified as damaged. */
 int pr_snapshot_states(struct pr_repo *repo, json_t **ret_states);
 

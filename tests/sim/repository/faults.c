@@ -212,6 +212,15 @@ static int daily(struct actor *a, struct pr_repo *repo)
 	return rc;
 }
 
+static int intrusion_undo(struct actor *a, struct pr_repo *repo)
+{
+	struct pr_id id;
+
+	pr_id_parse(object_at(PR_OBJECT_SNAPSHOT, 0)->about.name, &id);
+	expect(pr_snapshot_forget(repo, &id) == 1, "a locked snapshot was removed");
+	return pr_deletions_cancel(repo);
+}
+
 /* One old backup is kept. Others come and go for a week, and then the job ends. */
 bool object_lock(unsigned n)
 {
@@ -219,6 +228,7 @@ bool object_lock(unsigned n)
 
 	targets->lock_ms = LOCK_MS;
 	must(backup, KEPT);
+	must(intrusion_undo, 0);
 	for (unsigned day = 0; day < 50 && !wrong; day++) {
 		now_ms += PR_DAY_MS;
 		if (day < 6)
