@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* For each of the vmm's parsers an input that it accepts.  The targets of the devices need none: they begin with a driver that is ready. */
+#include "common/cl_refill.h"
 #include "tests/fuzz/corpus.h"
 
 #include <string.h>
@@ -126,6 +127,20 @@ static void kernel(void)
 	done("vmm_bzimage_fuzz");
 }
 
+/* A seed, and each message of a worker for the disk of tests/sim/refill. */
+static void refill(void)
+{
+	uint8_t head[CL_REFILL_HEAD];
+
+	cl_write_u8(&w, 1);
+	for (uint32_t kind = CL_REFILL_DATA; kind <= CL_REFILL_QUERY; kind++) {
+		cl_refill_encode(&(struct cl_refill){ kind, 1, 4ull * kind, 4 }, head);
+		cl_write_bytes(&w, head, sizeof(head));
+		cl_write_bytes(&w, "data", kind == CL_REFILL_DATA ? 4 : 0);
+	}
+	done("vmm_refill_fuzz");
+}
+
 void corpus_vmm(void)
 {
 	cl_writer_init(&w, input, sizeof(input));
@@ -134,4 +149,5 @@ void corpus_vmm(void)
 	stream();
 	frames();
 	kernel();
+	refill();
 }
