@@ -221,7 +221,7 @@ def repository_sheet(c):
     last = g.write(30)
     other = Repository(c, "other")
     c.shell(MAIN, "mkdir /shared/heir && ! clusterctl backup-target add heir "
-                  "--location repo:/shared/heir > /dev/full")
+                  "--location repo:/shared/heir 1< /dev/null")  # cannot print
     sheet = c.shell(MAIN, "clusterctl backup-target sheet heir")
     key = re.search(r"Key: +(\S+)", sheet)[1]
     c.refused(MAIN, "backup-target sheet heir", "shown once")
