@@ -30,7 +30,6 @@ const char *core_task_command_name(const struct core_job *task)
 						       "backup-target-hold",
 						       "backup-configuration",
 						       "backup-job-test",
-						       "backup-files",
 						       "backup-export" };
 
 	if (task->command == CORE_CMD_VM_POWER)
