@@ -50,7 +50,7 @@ static void page_check(const char *name, json_t *changes, bool of_entry)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-	CL_CLEANUP_FREE char *text = strndup((const char *)data, len);
+	char *text = strndup((const char *)data, len);
 	const size_t skip = MIN(strlen(text) + 1, len);
 	json_auto_t *json = json_loadb((const char *)data + skip, len - skip, 0, NULL);
 
@@ -59,5 +59,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	page_check(text, json, true);
 	if (pr_files_read_is_valid(NULL, json, skip))
 		assert(pr_number(json, "size") >= skip);
+	free(text);
 	return 0;
 }
