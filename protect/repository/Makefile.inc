@@ -38,3 +38,20 @@ protect_repository_sources += %D%/threads.c
 protect_repository_sources += %D%/threads.h
 protect_repository_sources += %D%/tree.c
 libprotect_a_SOURCES += $(protect_repository_sources)
+
+repository_fixture = tests/unit/protect/repository/fixture.c tests/unit/protect/repository/fixture.h
+check_PROGRAMS += repository_damage_test repository_disk_test repository_restic_test
+TESTS += repository_damage_test repository_disk_test repository_restic_test
+repository_damage_test_SOURCES = tests/unit/protect/repository/damage_test.c $(repository_fixture)
+# The files with planted bugs.
+repository_damage_test_SOURCES += %D%/blob.c %D%/index_load.c %D%/index_lookup.c %D%/pack.c %D%/snapshot.c
+repository_damage_test_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
+repository_damage_test_LDADD = $(PROTECT_LIBS)
+repository_disk_test_SOURCES = tests/unit/protect/repository/disk_test.c $(repository_fixture)
+repository_disk_test_LDADD = $(PROTECT_LIBS)
+repository_restic_test_SOURCES = tests/unit/protect/repository/restic_test.c $(repository_fixture)
+repository_restic_test_LDADD = $(PROTECT_LIBS)
+
+.PHONY: repository-long
+repository-long: repository_disk_test repository_restic_test
+	./repository_disk_test 200 && ./repository_restic_test long

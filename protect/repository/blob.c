@@ -6,8 +6,8 @@
 #define ATTEMPTS_MAX 16u
 
 /* sealed: the copy's bytes, or empty to get them from the target. -ENOENT: the pack is missing. */
-static int copy_load(struct pr_repo *repo, const struct pr_copy *copy, bool only_copy,
-		     struct pr_buffer *sealed, void **ret_data, size_t *ret_len_bytes)
+static int copy_load(struct pr_repo *repo, const struct pr_copy *copy, struct pr_buffer *sealed,
+		     void **ret_data, size_t *ret_len_bytes)
 {
 	const size_t len = pr_blob_size(&copy->blob);
 	CL_CLEANUP_FREE char *data = pr_alloc_raw(len + 1);
@@ -17,7 +17,7 @@ static int copy_load(struct pr_repo *repo, const struct pr_copy *copy, bool only
 		rc = pr_backend_get(repo->backend, PR_OBJECT_PACK, pr_id_text(&copy->pack),
 				    copy->blob.offset, pr_buffer_reserve(sealed, copy->blob.length),
 				    copy->blob.length);
-	rc = rc < 0 ? rc : pr_blob_unpack(repo, &copy->blob, sealed->data, only_copy, data);
+	rc = rc < 0 ? rc : pr_blob_decode(repo, &copy->blob, sealed->data, data);
 	if (rc == 0) {
 		data[len] = 0;
 		*ret_data = cl_steal_ptr(data);
@@ -46,9 +46,8 @@ static int copies_try(struct pr_repo *repo, enum pr_blob_type type, const struct
 		return rc;
 	if (!count)
 		return pr_fail(-ENOENT, "blob %.8s is in no pack", pr_id_text(id));
-	for (size_t i = 0; i < count; i++) {
-		rc = copy_load(repo, &copies[i], count == 1 || CL_MUTANT(768), &sealed, ret_data,
-			       ret_len_bytes);
+	for (size_t i = 0; i < count && !(i && CL_MUTANT(768)); i++) {
+		rc = copy_load(repo, &copies[i], &sealed, ret_data, ret_len_bytes);
 		if (rc == 0) {
 			repo->counters.recovered += damaged;
 			return 0;
@@ -91,7 +90,7 @@ int pr_blob_load(struct pr_repo *repo, enum pr_blob_type type, const struct pr_i
 	int rc = pr_packer_find(repo->packer, type, id, &copy, &sealed);
 
 	if (rc == 1) {
-		rc = copy_load(repo, &copy, true, &sealed, ret_data, ret_len_bytes);
+		rc = copy_load(repo, &copy, &sealed, ret_data, ret_len_bytes);
 		if (rc == -ENOENT || rc == -EBADMSG)
 			return pr_fail(-EIO, "the target has lost data of this run: %s", pr_error);
 		return rc;
@@ -157,8 +156,7 @@ int pr_blob_transfer(struct pr_repo *repo, struct pr_repo *from, const struct pr
 	/* The compressed form is kept. A new nonce also gives the new pack a name of its own. */
 	if (!pr_unseal(&from->key, sealed, blob->length, buffer + PR_NONCE_BYTES))
 		abort();
-	pr_seal(&repo->key, &blob->id, buffer + PR_NONCE_BYTES, blob->length - PR_SEAL_BYTES,
-		buffer);
+	pr_seal(&repo->key, buffer + PR_NONCE_BYTES, blob->length - PR_SEAL_BYTES, buffer);
 	moved.offset = 0;
 	return pr_packer_add(repo->packer, &moved, 1, buffer, copies, true);
 }

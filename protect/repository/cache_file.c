@@ -4,11 +4,22 @@
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "protect/repository/internal.h"
 
 #define TEMPORARY     "tmp-"
 #define SWEEP_AFTER_S 60 /* covers the moment between creating a file and locking it */
+#define RESERVE_BYTES (1ul << 30)
+
+/* The cluster's log is on the same file system, and must not run out of space for a cache. */
+static bool is_nearly_full(int fd)
+{
+	struct statvfs fs;
+
+	return fstatvfs(fd, &fs) == 0 && fs.f_bavail < fs.f_blocks / 10 &&
+	       fs.f_bavail * fs.f_frsize < RESERVE_BYTES;
+}
 
 void pr_cache_open(struct pr_repo *repo, const char *directory)
 {
@@ -27,6 +38,8 @@ int pr_cache_temporary(struct pr_repo *repo, char ret_name[PR_CACHE_NAME])
 
 	pr_random_fill(&number, sizeof(number));
 	snprintf(ret_name, PR_CACHE_NAME, TEMPORARY "%016lx", number);
+	if (is_nearly_full(repo->cache_fd))
+		return -ENOSPC;
 	fd = openat(repo->cache_fd, ret_name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return -errno;
@@ -59,6 +72,8 @@ int pr_cache_lock(struct pr_repo *repo, const char *name, bool wait)
 
 int pr_cache_write(int fd, const void *data, size_t len_bytes, uint64_t offset)
 {
+	if (is_nearly_full(fd))
+		return -ENOSPC;
 	for (size_t at = 0; at < len_bytes;) {
 		const ssize_t done =
 			pwrite(fd, (const char *)data + at, len_bytes - at, (off_t)(offset + at));

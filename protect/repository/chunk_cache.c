@@ -131,8 +131,8 @@ static int neighbours_load(struct pr_repo *repo, struct item *items, size_t coun
 		struct item *item = &items[i];
 		const char *sealed = (const char *)buffer->data + (item->copy.blob.offset - start);
 
-		item->loaded = pr_blob_unpack(repo, &item->copy.blob, sealed, item->only_copy,
-					      item->slot->data) == 0;
+		item->loaded =
+			pr_blob_decode(repo, &item->copy.blob, sealed, item->slot->data) == 0;
 	}
 	/* With other copies, one unreachable pack is no failure yet. */
 	return rc < 0 && !pr_backend_error_is_damage(rc) && items->only_copy ? rc : (int)taken;

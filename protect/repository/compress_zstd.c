@@ -5,7 +5,9 @@
 
 #include "protect/repository/seal.h"
 
-#define LEVEL 1
+/* Level -1 omits Huffman coding, which takes half of the time. Hexadecimal IDs need it. */
+#define LEVEL_DATA (-1)
+#define LEVEL_JSON 1
 
 struct contexts {
 	ZSTD_CCtx *compress;
@@ -46,12 +48,12 @@ static struct contexts *contexts_get(void)
 	return contexts;
 }
 
-void pr_zstd_compress(const void *data, size_t len_bytes, struct pr_buffer *out)
+void pr_zstd_compress(const void *data, size_t len_bytes, bool json, struct pr_buffer *out)
 {
 	const size_t bound = ZSTD_compressBound(len_bytes);
 	const size_t done =
 		ZSTD_compressCCtx(contexts_get()->compress, pr_buffer_reserve(out, bound), bound,
-				  data, len_bytes, LEVEL);
+				  data, len_bytes, json ? LEVEL_JSON : LEVEL_DATA);
 
 	if (ZSTD_isError(done)) /* out of memory */
 		abort();

@@ -69,9 +69,6 @@ bool pr_blob_is_valid(const struct pr_blob *blob);
 /* Appends the sealed blob to `out`. blob has its ID and type, and gets its place in `out`. */
 void pr_blob_encode(struct pr_repo *repo, struct pr_blob *blob, const void *data, size_t len_bytes,
 		    struct pr_buffer *out);
-/* As pr_blob_decode(). only_copy: a nonce that is bound to the ID saves computing the hash. */
-int pr_blob_unpack(struct pr_repo *repo, const struct pr_blob *blob, const void *sealed,
-		   bool only_copy, void *out);
 void pr_pack_header_append(struct pr_repo *repo, const struct pr_pack *pack, struct pr_buffer *out);
 
 /* index_file.c */

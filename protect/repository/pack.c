@@ -28,7 +28,7 @@ void pr_blob_encode(struct pr_repo *repo, struct pr_blob *blob, const void *data
 	uint8_t *sealed;
 
 	pr_buffer_add(out, pr_zeros, PR_NONCE_BYTES);
-	pr_zstd_compress(data, len_bytes, out);
+	pr_zstd_compress(data, len_bytes, blob->type == PR_BLOB_TREE, out);
 	compressed = out->len - start - PR_NONCE_BYTES;
 	pr_buffer_reserve(out, PR_SEAL_BYTES);
 	sealed = (uint8_t *)out->data + start;
@@ -36,7 +36,7 @@ void pr_blob_encode(struct pr_repo *repo, struct pr_blob *blob, const void *data
 	blob->offset = (uint32_t)start;
 	blob->length = (uint32_t)MIN(compressed, len_bytes) + PR_SEAL_BYTES;
 	blob->plain_length = compressed < len_bytes ? (uint32_t)len_bytes : 0;
-	pr_seal(&repo->key, &blob->id, blob->plain_length ? sealed + PR_NONCE_BYTES : data,
+	pr_seal(&repo->key, blob->plain_length ? sealed + PR_NONCE_BYTES : data,
 		blob->length - PR_SEAL_BYTES, sealed);
 	out->len = start + blob->length;
 }
@@ -46,8 +46,7 @@ static int blob_damaged(const struct pr_blob *blob, const char *problem)
 	return pr_fail(-EBADMSG, "blob %.8s %s", pr_id_text(&blob->id), problem);
 }
 
-int pr_blob_unpack(struct pr_repo *repo, const struct pr_blob *blob, const void *sealed,
-		   bool only_copy, void *out)
+int pr_blob_decode(struct pr_repo *repo, const struct pr_blob *blob, const void *sealed, void *out)
 {
 	CL_CLEANUP_FREE void *frame = blob->plain_length ? pr_alloc_raw(blob->length) : NULL;
 	struct pr_id actual;
@@ -56,16 +55,11 @@ int pr_blob_unpack(struct pr_repo *repo, const struct pr_blob *blob, const void 
 		return blob_damaged(blob, "fails authentication");
 	if (frame && !pr_zstd_expand(frame, blob->length - PR_SEAL_BYTES, out, blob->plain_length))
 		return blob_damaged(blob, "cannot be decompressed");
-	/* A thief with the key can bind a nonce too, but object lock makes that a second copy. */
-	if (only_copy && (pr_seal_is_bound(&repo->key, sealed, &blob->id) || CL_MUTANT(765)))
-		return 0;
+	/* The MAC does not say which blob this is. */
 	pr_sha256(out, pr_blob_size(blob), &actual);
-	return pr_id_equal(&actual, &blob->id) ? 0 : blob_damaged(blob, "has the wrong contents");
-}
-
-int pr_blob_decode(struct pr_repo *repo, const struct pr_blob *blob, const void *sealed, void *out)
-{
-	return pr_blob_unpack(repo, blob, sealed, false, out);
+	if (!pr_id_equal(&actual, &blob->id) && !CL_MUTANT(765))
+		return blob_damaged(blob, "has the wrong contents");
+	return 0;
 }
 
 static size_t entries_size(const struct pr_pack *pack)
@@ -103,7 +97,7 @@ void pr_pack_header_append(struct pr_repo *repo, const struct pr_pack *pack, str
 			cl_write_u32(&w, blob->plain_length);
 		cl_write_bytes(&w, &blob->id, PR_ID_BYTES);
 	}
-	pr_seal(&repo->key, NULL, header + PR_NONCE_BYTES, len, header);
+	pr_seal(&repo->key, header + PR_NONCE_BYTES, len, header);
 	cl_writer_init(&w, header + sealed_len, LENGTH_BYTES);
 	cl_write_u32(&w, (uint32_t)sealed_len);
 	out->len += sealed_len + LENGTH_BYTES;

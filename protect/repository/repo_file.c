@@ -156,9 +156,9 @@ int pr_repo_text_save(struct pr_repo *repo, enum pr_object_type type, const void
 		return pr_fail(-EFBIG, "a file for %s/ has %zu bytes; the maximum is %zu",
 			       pr_object_directory(type), len_bytes, size_limit(type));
 	pr_buffer_add(&file, start, sizeof(start));
-	pr_zstd_compress(text, len_bytes, &file);
+	pr_zstd_compress(text, len_bytes, true, &file);
 	pr_buffer_add(&file, pr_zeros, PR_SEAL_BYTES - PR_NONCE_BYTES);
-	pr_seal(&repo->key, NULL, (char *)file.data + PR_NONCE_BYTES, file.len - PR_SEAL_BYTES,
+	pr_seal(&repo->key, (char *)file.data + PR_NONCE_BYTES, file.len - PR_SEAL_BYTES,
 		file.data);
 	*ret_file = (struct pr_listed){ .size_bytes = file.len };
 	pr_sha256(file.data, file.len, &ret_file->id);

@@ -36,7 +36,7 @@ static void json_seal(const struct pr_seal_key *key, json_t *json, struct pr_buf
 	char *text = json_dumps(json, JSON_COMPACT);
 	const size_t len = strlen(text);
 
-	pr_seal(key, NULL, text, len, pr_buffer_reserve(out, len + PR_SEAL_BYTES));
+	pr_seal(key, text, len, pr_buffer_reserve(out, len + PR_SEAL_BYTES));
 	out->len += len + PR_SEAL_BYTES;
 	cl_secret_free(text);
 	json_decref(json);
@@ -240,7 +240,9 @@ static int keys_try(struct pr_repo *repo, const struct pr_listed *keys, size_t c
 {
 	bool fits = false, rejected = false;
 
-	pr_error_set("the repository at %s has no key file", repo->backend->location);
+	if (!count)
+		return pr_fail(-EBADMSG, "the repository at %s has no key file",
+			       repo->backend->location);
 	for (size_t i = 0; i < MIN(count, KEYS_TRIED_MAX); i++) {
 		const int rc = key_try(repo, &keys[i].id, password, recover);
 

@@ -20,14 +20,8 @@ void pr_random_fill(void *out, size_t len_bytes);
 void pr_seal_key_derive(const struct pr_seal_key *key, const char *purpose, struct pr_id *ret);
 bool pr_seal_key_stretch(const char *password, const struct pr_buffer *salt, uint64_t n, uint64_t r,
 			 uint64_t p, struct pr_seal_key *ret_key);
-/*
- * `out` gets len_bytes + PR_SEAL_BYTES; plain may be out + PR_NONCE_BYTES. With an ID, the nonce is
- * bound to it: half is random, and half is an HMAC of the first half and the ID.
- */
-void pr_seal(const struct pr_seal_key *key, const struct pr_id *id, const void *plain,
-	     size_t len_bytes, void *out);
-/* Of an authentic message: a holder of the key has sealed it as the blob with this ID. */
-bool pr_seal_is_bound(const struct pr_seal_key *key, const void *sealed, const struct pr_id *id);
+/* `out` gets len_bytes + PR_SEAL_BYTES; plain may be out + PR_NONCE_BYTES. */
+void pr_seal(const struct pr_seal_key *key, const void *plain, size_t len_bytes, void *out);
 bool pr_seal_is_authentic(const struct pr_seal_key *key, const void *sealed, size_t len_bytes);
 /* False: not authentic. `out` may be sealed + PR_NONCE_BYTES. */
 bool pr_unseal(const struct pr_seal_key *key, const void *sealed, size_t len_bytes, void *out);
@@ -37,7 +31,7 @@ bool pr_base64_read(const char *text, struct pr_buffer *out);
 
 /* compress_zstd.c */
 /* Appends one frame to `out`. */
-void pr_zstd_compress(const void *data, size_t len_bytes, struct pr_buffer *out);
+void pr_zstd_compress(const void *data, size_t len_bytes, bool json, struct pr_buffer *out);
 /* False unless the result has exactly out_bytes. */
 bool pr_zstd_expand(const void *data, size_t len_bytes, void *out, size_t out_bytes);
 /* For an unknown length. Appends to `out`. */

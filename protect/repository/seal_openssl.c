@@ -7,8 +7,7 @@
 
 #include "protect/repository/seal.h"
 
-#define MAC_BYTES    16u
-#define RANDOM_BYTES (PR_NONCE_BYTES / 2)
+#define MAC_BYTES 16u
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static EVP_CIPHER *aes_256_ctr, *aes_128;
@@ -87,40 +86,14 @@ static void mac_compute(const struct pr_seal_key *key, const uint8_t *sealed, si
 	explicit_bzero(one_time, sizeof(one_time));
 }
 
-/* Replaces the second half of the nonce. */
-static void nonce_bind(const struct pr_seal_key *key, const struct pr_id *id, uint8_t *nonce)
-{
-	uint8_t message[RANDOM_BYTES + PR_ID_BYTES];
-	struct pr_id secret, tag;
-
-	pr_seal_key_derive(key, "holdfast nonce", &secret);
-	memcpy(message, nonce, RANDOM_BYTES);
-	memcpy(message + RANDOM_BYTES, id, PR_ID_BYTES);
-	require(HMAC(sha256, &secret, sizeof(secret), message, sizeof(message), tag.bytes, NULL));
-	memcpy(nonce + RANDOM_BYTES, &tag, PR_NONCE_BYTES - RANDOM_BYTES);
-	explicit_bzero(&secret, sizeof(secret));
-}
-
-void pr_seal(const struct pr_seal_key *key, const struct pr_id *id, const void *plain,
-	     size_t len_bytes, void *out)
+void pr_seal(const struct pr_seal_key *key, const void *plain, size_t len_bytes, void *out)
 {
 	uint8_t *nonce = out, *text = nonce + PR_NONCE_BYTES;
 
 	pthread_once(&once, algorithms_fetch);
 	pr_random_fill(nonce, PR_NONCE_BYTES);
-	if (id)
-		nonce_bind(key, id, nonce);
 	cipher_apply(aes_256_ctr, key->encrypt, nonce, plain, len_bytes, text);
 	mac_compute(key, nonce, len_bytes, text + len_bytes);
-}
-
-bool pr_seal_is_bound(const struct pr_seal_key *key, const void *sealed, const struct pr_id *id)
-{
-	uint8_t nonce[PR_NONCE_BYTES];
-
-	memcpy(nonce, sealed, sizeof(nonce));
-	nonce_bind(key, id, nonce);
-	return CRYPTO_memcmp(nonce, sealed, sizeof(nonce)) == 0;
 }
 
 bool pr_seal_is_authentic(const struct pr_seal_key *key, const void *sealed, size_t len_bytes)

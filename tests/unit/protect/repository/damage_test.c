@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Damage to each kind of file, and to the cache. Each planted bug must make its case fail. */
+#include <sys/wait.h>
+
+#include "tests/unit/protect/repository/fixture.h"
+
+static struct pr_id root, next;
+
+static void start(void)
+{
+	fixture_reset();
+	backup(NULL, &root);
+}
+
+static void survives(bool keep_cache)
+{
+	OK(reopen("repo", keep_cache));
+	CHECK(snapshots_count() > 0);
+	OK(restore(&root, -1));
+}
+
+static void flips_survived(const char *pattern, long offset, bool keep_cache)
+{
+	glob_t found;
+
+	OK(glob(pattern, 0, NULL, &found));
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		bit_flip(found.gl_pathv[i], offset);
+	survives(keep_cache);
+	for (size_t i = 0; i < found.gl_pathc && !keep_cache; i++)
+		bit_flip(found.gl_pathv[i], offset);
+	globfree(&found);
+}
+
+static void flipped_bits(void)
+{
+	static const char *const patterns[] = { "repo/config", "repo/keys/*", "repo/snapshots/*",
+						"repo/index/*" };
+
+	start();
+	for (size_t i = 0; i < CL_ARRAY_LEN(patterns); i++) {
+		flips_survived(patterns[i], 40, false);
+		CHECK(repo->counters.recovered > 0);
+	}
+	flips_survived("repo/data/*/*", -30, false); /* headers */
+	flips_survived("cache/*/index-*", 5, true);
+	flips_survived("cache/*/index-*", -60, true);
+	flips_survived("cache/*/index-*", -30, true);
+	flips_survived("cache/*/snapshots", -5, true);
+	config.cache = "repo/config/impossible";
+	survives(true);
+}
+
+static void damaged_trees(void)
+{
+	struct pr_copy copies[PR_COPIES_MAX];
+
+	start();
+	CHECK(pr_index_find(repo, PR_BLOB_TREE, &root, copies) == 2);
+	bit_flip(pack_path(&copies[0]), copies[0].blob.offset + 20);
+	survives(true);
+	CHECK(backup(&root, &next) == 0);
+	CHECK(pr_index_find(repo, PR_BLOB_TREE, &root, copies) == 3);
+
+	for (size_t i = 0; i < 3; i++)
+		OK(unlink(pack_path(&copies[i])));
+	CHECK(restore(&root, -1) == -EBADMSG);
+	CHECK(backup(&root, &next) == DISK_SIZE);
+	survives(false);
+}
+
+static void damaged_chunk(void)
+{
+	struct pr_disk_writer *writer;
+	PR_TREE_AUTO unused = { 0 };
+	struct pr_copy copy;
+	char byte;
+
+	start();
+	copy = chunk_copy(2);
+	bit_flip(pack_path(&copy), copy.blob.offset + 100);
+	CHECK(restore(&root, 2) == -EBADMSG);
+	CHECK(strstr(pr_error, "bytes 524288 to 786431 of disk-1 are damaged"));
+
+	OK(reopen("repo", true));
+	OK(pr_disk_writer_open(repo, &root, DISK, DISK_SIZE, &writer));
+	CHECK(pr_disk_writer_read(writer, 2 * CHUNK, &byte, 1) == -EBADMSG);
+	CHECK(pr_disk_writer_finish(writer, &unused) == -EBADMSG);
+	OK(pr_disk_writer_write(writer, 2 * CHUNK, image + 2 * CHUNK, CHUNK));
+	OK(commit(writer, &next));
+	survives(true);
+}
+
+static bool is_other_pack(void *pack, const struct pr_id *id)
+{
+	return !pr_id_equal(pack, id);
+}
+
+static void lost_packs(void)
+{
+	struct pr_copy missing, truncated, retired;
+
+	start();
+	missing = chunk_copy(0);
+	truncated = chunk_copy(1);
+	retired = chunk_copy(3);
+	OK(unlink(pack_path(&missing)));
+	CHECK(restore(&root, 0) == -EBADMSG);
+	OK(shell("chmod u+w %1$s && truncate -s 99 %1$s", pack_path(&truncated)));
+	OK(reopen("repo", true));
+	pr_index_filter(repo, is_other_pack, &retired.pack);
+	CHECK(backup(&root, &next) == 3 * CHUNK);
+	survives(true);
+}
+
+static void old_index(void)
+{
+	start();
+	OK(shell("cp -r repo/index old"));
+	data_fill(image, CHUNK, 50);
+	backup(NULL, &root);
+	OK(shell("rm -f repo/index/* && cp old/* repo/index"));
+	survives(true);
+	/* restic reads no pack headers, so the new backup must not depend on them. */
+	CHECK(backup(&root, &next) == CHUNK);
+	OK(reopen("repo", false));
+	CHECK(chunk_copy(0).usable);
+}
+
+static void loss_during_backup(void)
+{
+	struct pr_disk_writer *writer;
+
+	start();
+	OK(pr_disk_writer_open(repo, &root, DISK, DISK_SIZE, &writer));
+	OK(shell("rm -f repo/index/*"));
+	CHECK(commit(writer, &next) == -ESTALE);
+	CHECK(snapshots_count() == 1);
+}
+
+/* Both chunks are incompressible, so their packs have the same layout. */
+static void swapped_pack(void)
+{
+	struct pr_copy one, three;
+
+	start();
+	one = chunk_copy(1);
+	three = chunk_copy(3);
+	CHECK(one.blob.length == three.blob.length && one.blob.offset == three.blob.offset);
+	OK(link(pack_path(&three), "pack"));
+	OK(rename("pack", pack_path(&one)));
+	CHECK(restore(&root, 1) == -EBADMSG);
+}
+
+/* More copies with wrong contents than pr_index_find() returns, which all sort first. */
+static void forged_copies(void)
+{
+	PR_BUFFER_AUTO sealed = { 0 };
+	struct pr_copy real;
+
+	start();
+	real = chunk_copy(1);
+	pr_blob_encode(repo, &real.blob, pr_zeros, CHUNK, &sealed);
+	for (unsigned i = 0; i <= PR_COPIES_MAX; i++)
+		OK(pr_packer_add(repo->packer, &real.blob, 1, sealed.data, 1, true));
+	OK(pr_repo_flush(repo));
+	pr_index_filter(repo, is_other_pack, &real.pack);
+	OK(restore(&root, -1));
+}
+
+static int failing_get(struct pr_backend *backend, enum pr_object_type type, const char *name,
+		       uint64_t offset, void *data, size_t len_bytes)
+{
+	return pr_fail(-ETIMEDOUT, "no answer");
+}
+
+static int failing_put(struct pr_backend *backend, enum pr_object_type type, const char *name,
+		       const void *data, size_t len_bytes)
+{
+	return pr_fail(-ENOSPC, "full");
+}
+
+static void failing_target(void)
+{
+	static struct pr_backend_ops ops, real;
+	struct pr_disk_writer *writer;
+	struct pr_disk_reader *reader;
+	uint8_t byte;
+
+	start();
+	ops = real = *config.backend->ops;
+	config.backend->ops = &ops;
+	OK(pr_disk_reader_open(repo, &root, DISK, &reader));
+	for (size_t at = 0; at <= CHUNK; at += CHUNK) { /* at a tree, then at a chunk */
+		ops.get = failing_get;
+		CHECK(pr_disk_reader_read(reader, at, &byte, 1) == -ETIMEDOUT);
+		CHECK(pr_disk_writer_open(repo, &root, DISK, DISK_SIZE, &writer) == -ETIMEDOUT);
+		ops = real;
+		CHECK(pr_disk_reader_read(reader, at, &byte, 1) == 0 && byte == image[at]);
+	}
+	pr_disk_reader_close(reader);
+
+	ops.put = failing_put;
+	data_fill(image, CHUNK, 50);
+	OK(pr_disk_writer_open(repo, &root, DISK, DISK_SIZE, &writer));
+	OK(pr_disk_writer_write(writer, 0, image, CHUNK));
+	CHECK(commit(writer, &next) == -ENOSPC && pr_repo_flush(repo) == -ENOSPC);
+	ops = real;
+	CHECK(snapshots_count() == 1);
+	backup(NULL, &root);
+	survives(true);
+}
+
+static void keys_and_config(void)
+{
+	start();
+	CHECK(pr_repo_create(&config) == -EEXIST);
+	/* The keys that the loser of a concurrent creation may leave behind. */
+	config.password = "other";
+	CHECK(reopen("repo", true) == -EKEYREJECTED && reopen("other", true) == -ENOENT);
+	OK(pr_repo_create(&config));
+	OK(shell("f=%s; rm -f $f; echo junk > $f", first_match("repo/keys/*")));
+	OK(shell("cp other/keys/* repo/keys"));
+	CHECK(reopen("repo", true) == -EBADMSG);
+
+	OK(shell("sed 's/\"N\":16/\"N\":1073741824/' %s > key && rm -f other/keys/* && "
+		 "mv key other/keys/$(sha256sum key | cut -c-64)",
+		 first_match("other/keys/*")));
+	CHECK(reopen("other", true) == -EBADMSG && strstr(pr_error, "N=1073741824"));
+
+	config.password = PASSWORD;
+	OK(shell("rm -f repo/config && touch repo/config"));
+	survives(true);
+}
+
+static void bug_caught(int number, void (*test)(void))
+{
+	int status;
+
+	test();
+	pr_repo_close(cl_steal_ptr(repo));
+	if (!fork()) {
+		core_mutant = number;
+		test();
+		_exit(0);
+	}
+	CHECK(wait(&status) > 0 && WEXITSTATUS(status) == 1);
+}
+
+int main(void)
+{
+	flipped_bits();
+	damaged_trees();
+	damaged_chunk();
+	failing_target();
+	keys_and_config();
+	bug_caught(765, swapped_pack);	     /* the MAC alone identifies a blob */
+	bug_caught(766, old_index);	     /* the cache outlives an index file */
+	bug_caught(767, lost_packs);	     /* an indexed pack is assumed to exist */
+	bug_caught(768, forged_copies);	     /* only the first copy is tried */
+	bug_caught(769, loss_during_backup); /* a commit ignores removed index files */
+	return 0;
+}
