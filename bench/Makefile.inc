@@ -22,3 +22,7 @@ noinst_PROGRAMS += %D%/changes
 %C%_changes_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(JANSSON_CFLAGS) -pthread
 %C%_changes_LDFLAGS = -pthread
 %C%_changes_LDADD = libclusterd_io.a $(COMMON_LIBS) $(QB_LIBS) $(JANSSON_LIBS)
+noinst_PROGRAMS += %D%/repository
+%C%_repository_SOURCES = %D%/repository.c
+%C%_repository_LDADD = $(PROTECT_LIBS)
+EXTRA_DIST += %D%/backup %D%/backup_data.py %D%/backup_peers.py %D%/backup_site.py
