@@ -63,7 +63,8 @@ bool pr_repo_bit_correct(struct pr_repo *repo, const struct pr_id *id, uint8_t *
 	if (len_bytes > CORRECTION_FILE_BYTES)
 		return false;
 	for (size_t bit = 0; bit < 8 * len_bytes; bit++) {
-		if ((repo->correction_bytes += len_bytes) > CORRECTION_TOTAL_BYTES)
+		repo->correction_bytes += len_bytes;
+		if (repo->correction_bytes > CORRECTION_TOTAL_BYTES)
 			return false;
 		data[bit / 8] ^= 1u << bit % 8;
 		if (id ? has_hash(id, data, len_bytes)
