@@ -13,7 +13,7 @@ void pr_scan_fail(struct pr_scan *s)
 static inline char peek(struct pr_scan *s)
 {
 	for (; s->at < s->end; s->at++)
-		if (*s->at > ' ' || !memchr(" \n\r\t", *s->at, 4))
+		if (*s->at > ' ' || !*s->at || !strchr(" \n\r\t", *s->at))
 			return *s->at;
 	return 0;
 }
