@@ -9,6 +9,7 @@ protect_upkeep_sources += %D%/lock.h
 protect_upkeep_sources += %D%/lock_file.c
 protect_upkeep_sources += %D%/lock_file.h
 protect_upkeep_sources += %D%/lock_rules.c
+protect_upkeep_sources += %D%/manifests.c
 protect_upkeep_sources += %D%/notes.c
 protect_upkeep_sources += %D%/notes.h
 protect_upkeep_sources += %D%/object_lock.c

@@ -314,6 +314,7 @@ static int losses_find(struct scrub *v)
 		PR_IDS_AUTO files = { 0 };
 		int rc = v->outdated ? pr_survey_take(&v->survey) : 0;
 
+		rc = rc < 0 ? rc : pr_manifests_restore(&v->survey);
 		rc = rc < 0 ? rc : pr_repo_begin(v->repo);
 		rc = rc < 0 ? rc : snapshots_assess(v);
 		if (rc < 0 || !json_object_size(v->result->problems))

@@ -81,6 +81,9 @@ struct pr_evacuation {
 /* Gives each needed blob of the leaving packs its copies elsewhere, or sets `stuck`. */
 int pr_evacuate(struct pr_evacuation *e);
 
+/* manifests.c. Stores each lost manifest.json again, from its snapshot. */
+int pr_manifests_restore(struct pr_survey *s);
+
 /* assess.c */
 struct pr_assessment {
 	struct pr_survey *survey;

@@ -88,13 +88,16 @@ static bool damage_remove(struct pr_repo *repo)
 static int result_report(struct pr_target *target, const char *vm, const json_t *points,
 			 const struct pr_verify_result *result)
 {
-	const bool remains = result->damaged_packs && !json_object_size(result->problems) &&
-			     !damage_remove(target->repo);
-	int rc = damage_report(points, result);
+	int rc = pr_bucket_audit(target->backend, NULL); /* tampering explains other damage */
+	bool remains;
 
-	rc = rc < 0 ? rc : pr_bucket_audit(target->backend, NULL);
 	if (rc)
 		return rc < 0 ? rc : -EUCLEAN;
+	remains = result->damaged_packs && !json_object_size(result->problems) &&
+		  !damage_remove(target->repo);
+	rc = damage_report(points, result);
+	if (rc < 0)
+		return rc;
 	if (result->skipped) {
 		puts("no backup is damaged; the data was not read, as its last verification is "
 		     "recent");

@@ -31,7 +31,7 @@ def digests(r, vm):
 
 
 def routine(c, name, task):
-    return next((row for row in c.do(MAIN, "backup-job list")["routines"]
+    return next((row for row in c.status()["routines"]
                  if (row["name"], row["routine"]) == (name, task)), {})
 
 

@@ -17,7 +17,7 @@ static void bit_flip(struct object *o)
 	o->data[bit / 8] ^= 1u << bit % 8;
 }
 
-/* Each file in turn. A pack is also cut short, and lost. The second target repairs every other. */
+/* Each file in turn. A pack is also cut short, and lost. Odd cases are repaired by a copy. */
 bool file_damaged(unsigned n)
 {
 	struct object *o = &targets->objects[n / 3];
