@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 #include <semaphore.h>
+#include <signal.h>
 
 #include "protect/worker/worker.h"
 
@@ -71,7 +72,7 @@ bool pr_runtime_has_ended(const json_t *lock)
 	return pr_is(lock, "hostname", pr_text(self, "hostname")) &&
 	       json_equal(pr_get(lock, "pid_space"), pr_get(self, "pid_space")) &&
 	       pr_number(lock, "boot_ms") - pr_number(self, "boot_ms") + 2 <= 4 && pid &&
-	       pid <= INT32_MAX && getpgid((pid_t)pid) < 0 && errno == ESRCH;
+	       pid <= INT32_MAX && kill((pid_t)pid, 0) < 0 && errno == ESRCH;
 }
 
 struct pr_ticker {
