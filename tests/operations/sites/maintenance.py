@@ -36,7 +36,7 @@ def routine(c, name, task):
 
 
 def files(r, directory):
-    return r.c.shell(MAIN, f"find {r.path} -path '*/{directory}/*' -type f -name '[0-9a-f]*'").split()
+    return r.c.shell(MAIN, f"find {r.path} -path '*/{directory}/[0-9a-f]*' -type f").split()
 
 
 def repository_repair(c):
@@ -101,8 +101,8 @@ def repository_shared(c):
     assert "already locked" in c.shell(MAIN, f"{restic} prune 2>&1 || true")
     c.do(MAIN, f"task cancel {task}")
     c.until(lambda: record(c, "ours")["state"] != "copying")
-    for line in "backup-job set both --limit none", "backup-job run both", "backup-target prune both":
-        c.do(MAIN, line)
+    for line in "job set both --limit none", "job run both", "target prune both":
+        c.do(MAIN, f"backup-{line}")
     assert not files(r, "locks") and not files(r, "notes")
     assert "unused" not in r.restic("check --read-data --check-unused").replace("-unused", "")
     assert digests(r, ours) == [ours.digest] and digests(r, theirs) == [theirs.digest]
