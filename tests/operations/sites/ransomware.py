@@ -69,6 +69,11 @@ class Runbook:
         return output
 
 
+def expiring(c, site):
+    points = c.do(site, "backup-target show vault web")["points"]
+    return [bool(point.get("expiring")) for point in points]
+
+
 def attack(book, guest):
     """Through the cluster first, and then with the cluster's credentials."""
     c, bucket = book.c, book.stolen
@@ -76,6 +81,7 @@ def attack(book, guest):
     c.do(MAIN, "backup-job run offsite")
     c.do(MAIN, "backup-target delete vault web --all")
     c.do(MAIN, "backup-target prune vault")
+    assert expiring(c, MAIN) == [True, True]
     c.do(MAIN, "backup-job delete offsite")
     guest.remove()
     c.do(MAIN, "backup-target remove vault --force")
@@ -84,10 +90,12 @@ def attack(book, guest):
         assert bucket.ask("PUT", query={"lifecycle": ""}, body=expire)[0] == 403
         costly = retention("COMPLIANCE", 1000 * 86400)
         assert bucket.ask("PUT", "config", {"retention": ""}, costly)[0] == 403
+    # The notes record the deletions, so the thief wants them back.
+    notes = {key: bucket.must("GET", key) for key, _ in bucket.versions("notes/")}
     left = bucket.ravage()
     assert {key.split("/")[0] for key in left} == {"config", "keys", "data", "index", "snapshots"}
-    for key in PLANTED:
-        bucket.must("PUT", key, body=JUNK)
+    for key, data in (notes | dict.fromkeys(PLANTED, JUNK)).items():
+        bucket.must("PUT", key, body=data)
     return len(left)
 
 
@@ -112,6 +120,7 @@ def rehearse(c, book):
             book.admin.must("DELETE", key, {"versionId": version})
     output = book.follow("Repair the bucket")
     assert "tampering since" in output and f"repaired: {covered}" in output
+    assert expiring(c, DR) == [False, False]
     assert not book.commands
     guest.remove()
     c.do(DR, "backup-target remove vault --force")
