@@ -2,7 +2,7 @@
 /*
  * What an S3 server sends, and S3 locations. Whatever is accepted is safe in a URL or a header.
  *
- * fuzz-sources: protect/storage/backend.c protect/storage/s3/endpoint.c
+ * fuzz-sources: protect/storage/backend.c protect/storage/s3/endpoint.c protect/repository/id.c
  * fuzz-sources: protect/storage/s3/replies_xml.c protect/engine/base.c common/cl_wire.c
  * fuzz-flags: -lxml2 -ljansson
  */

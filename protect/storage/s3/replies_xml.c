@@ -7,7 +7,8 @@
 
 #include <ctype.h>
 #include <libxml/parser.h>
-#include <time.h>
+
+#include "protect/repository/objects.h"
 
 #define PAGE_ENTRIES_MAX 10000u /* ten times what is asked for */
 #define DOCUMENT	 __attribute__((cleanup(document_free))) xmlNode
@@ -93,23 +94,6 @@ static bool number_take(const char **text, char end, uint64_t *ret_number)
 	return true;
 }
 
-/* ISO 8601 in UTC, such as 2009-10-12T17:50:30.000Z. */
-static bool time_read(const char *text, uint64_t *ret_ms)
-{
-	struct tm tm = { 0 };
-	const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
-
-	if (!rest)
-		return false;
-	*ret_ms = tm.tm_year < 70 ? 0 : timegm(&tm) * 1000ull;
-	if (*rest == '.') {
-		rest++;
-		for (unsigned unit_ms = 100; isdigit((unsigned char)*rest); unit_ms /= 10)
-			*ret_ms += (*rest++ - '0') * unit_ms;
-	}
-	return !strcmp(rest, "Z") || !strcmp(rest, "+00:00");
-}
-
 bool s3_content_range_read(const char *text, struct s3_range *ret_range)
 {
 	if (strncmp(text, "bytes ", strlen("bytes ")) != 0)
@@ -167,7 +151,7 @@ static bool entry_add(struct s3_page *page, const xmlNode *node, enum s3_escape 
 		page->has_other_keys = true;
 		return *key;
 	}
-	if (!time_read(child_text(node, "LastModified"), &entry.object.time_ms) ||
+	if (!pr_time_parse(child_text(node, "LastModified"), &entry.object.time_ms) ||
 	    (!entry.is_marker && !number_take(&size, 0, &entry.object.size_bytes)))
 		return false;
 	if (page->versions && (!s3_escape(entry.version, sizeof(entry.version),
@@ -254,7 +238,7 @@ bool s3_retention_read(const char *text, size_t len_bytes, void *result)
 	struct s3_retention *retention = result;
 
 	*retention = (struct s3_retention){ .compliance = child_is(root, "Mode", "COMPLIANCE") };
-	return root && (!*until || time_read(until, &retention->until_ms));
+	return root && (!*until || pr_time_parse(until, &retention->until_ms));
 }
 
 /* Holdfast sets no tags, so a rule that needs a tag matches nothing. */

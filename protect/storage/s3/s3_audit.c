@@ -4,20 +4,19 @@
  * the object's name. The config has no such name, so none of its versions is deleted. Where a
  * version must stay, a copy of the original goes on top. That copy needs no retention.
  */
+#include "protect/repository/threads.h"
 #include "protect/storage/bucket.h"
 #include "protect/storage/s3/s3.h"
 #include "protect/worker/worker.h"
 
 #define OBJECT_MAX_BYTES (256u << 20) /* twice restic's largest pack size */
-#define SHARDS		 8u	      /* threads, which divide the packs by their first digit */
+/* The work is divided by type, and the packs by their first digit. */
+#define SHARDS (PR_OBJECT_TYPES + 16u)
 
 struct shard {
 	struct s3 *s3;
-	unsigned index;
 	bool repair;
 	struct pr_bucket_report report;
-	int rc;
-	char error[sizeof(pr_error)];
 };
 
 int s3_lifecycle_check(struct s3 *s3, struct s3_lifecycle *ret_lifecycle)
@@ -139,40 +138,28 @@ static int history_examine(struct s3 *s3, const struct s3_history *history, void
 	return rc == -EUCLEAN ? 0 : rc;
 }
 
-static void *shard_run(void *arg)
+static int shard_run(void *shards, size_t i)
 {
-	struct shard *shard = arg;
-	int rc = 0;
+	struct shard *shard = (struct shard *)shards + i;
 
-	for (unsigned type = shard->index; rc == 0 && type < PR_OBJECT_TYPES; type += SHARDS)
-		if (type != PR_OBJECT_PACK && pr_object_is_retainable(type))
-			rc = s3_histories_each(shard->s3, type, "", true, history_examine, shard);
-	for (unsigned digit = shard->index; rc == 0 && digit < 16; digit += SHARDS)
-		rc = s3_histories_each(shard->s3, PR_OBJECT_PACK, pr_format("%x", digit), true,
-				       history_examine, shard);
-	shard->rc = rc;
-	memcpy(shard->error, pr_error, sizeof(shard->error));
-	return NULL;
+	if (i >= PR_OBJECT_TYPES)
+		return s3_histories_each(shard->s3, PR_OBJECT_PACK,
+					 pr_format("%zx", i - PR_OBJECT_TYPES), true,
+					 history_examine, shard);
+	if (i == PR_OBJECT_PACK || !pr_object_is_retainable(i))
+		return 0;
+	return s3_histories_each(shard->s3, i, "", true, history_examine, shard);
 }
 
 static int objects_examine(struct s3 *s3, bool repair, struct pr_bucket_report *report)
 {
 	struct shard shards[SHARDS];
-	pthread_t threads[SHARDS];
-	bool started[SHARDS];
-	int rc = 0;
+	int rc;
 
+	for (unsigned i = 0; i < SHARDS; i++)
+		shards[i] = (struct shard){ .s3 = s3, .repair = repair };
+	rc = pr_threads_each(s3->backend.parallel, SHARDS, shard_run, shards);
 	for (unsigned i = 0; i < SHARDS; i++) {
-		shards[i] = (struct shard){ .s3 = s3, .index = i, .repair = repair };
-		started[i] = pthread_create(&threads[i], NULL, shard_run, &shards[i]) == 0;
-		if (!started[i])
-			shard_run(&shards[i]);
-	}
-	for (unsigned i = 0; i < SHARDS; i++) {
-		if (started[i])
-			pthread_join(threads[i], NULL);
-		if (shards[i].rc < 0)
-			rc = pr_fail(shards[i].rc, "%s", shards[i].error);
 		report->objects += shards[i].report.objects;
 		report->covered += shards[i].report.covered;
 		report->lost += shards[i].report.lost;

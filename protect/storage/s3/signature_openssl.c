@@ -7,30 +7,18 @@
 #include <openssl/hmac.h>
 #include <stdio.h>
 
-#include "common/cl_hex.h"
+#include "protect/repository/objects.h"
 
-#define ALGORITHM    "AWS4-HMAC-SHA256"
-#define SHA256_BYTES 32u
-#define MD5_BYTES    16u
-#define NAMES_BYTES  400u
-
-static void hex_write(char out[S3_SHA256_TEXT], const uint8_t digest[SHA256_BYTES])
-{
-	char *text = cl_hex_text(digest, SHA256_BYTES);
-
-	if (!text)
-		abort();
-	memcpy(out, text, S3_SHA256_TEXT);
-	free(text);
-}
+#define ALGORITHM   "AWS4-HMAC-SHA256"
+#define MD5_BYTES   16u
+#define NAMES_BYTES 400u
 
 void s3_sha256_hex(char out[S3_SHA256_TEXT], const void *data, size_t len_bytes)
 {
-	uint8_t digest[SHA256_BYTES];
+	struct pr_id digest;
 
-	if (!EVP_Digest(data, len_bytes, digest, NULL, EVP_sha256(), NULL))
-		abort();
-	hex_write(out, digest);
+	pr_sha256(data, len_bytes, &digest);
+	pr_id_print(out, &digest);
 }
 
 void s3_md5_base64(char out[S3_MD5_TEXT], const void *data, size_t len_bytes)
@@ -85,7 +73,7 @@ void s3_sign(char out[S3_AUTHORIZATION_BYTES], const struct s3_message *message,
 	/* The HMAC of each step is the key of the next, and the last is the signature. */
 	const char *const steps[] = { day, region, "s3", "aws4_request", to_sign };
 	int key_bytes = snprintf(key, sizeof(key), "AWS4%s", credentials->secret_key);
-	uint8_t mac[SHA256_BYTES];
+	struct pr_id mac;
 
 	canonical_hash(message, hash, names);
 	snprintf(day, sizeof(day), "%.8s", time);
@@ -93,13 +81,13 @@ void s3_sign(char out[S3_AUTHORIZATION_BYTES], const struct s3_message *message,
 	snprintf(to_sign, sizeof(to_sign), ALGORITHM "\n%.16s\n%s\n%s", time, scope, hash);
 	for (size_t i = 0; i < CL_ARRAY_LEN(steps); i++) {
 		if (!HMAC(EVP_sha256(), key, key_bytes, (const uint8_t *)steps[i], strlen(steps[i]),
-			  mac, NULL))
+			  mac.bytes, NULL))
 			abort();
-		memcpy(key, mac, sizeof(mac));
+		memcpy(key, mac.bytes, sizeof(mac));
 		key_bytes = sizeof(mac);
 	}
 	explicit_bzero(key, sizeof(key));
-	hex_write(hash, mac);
+	pr_id_print(hash, &mac);
 	snprintf(out, S3_AUTHORIZATION_BYTES,
 		 ALGORITHM " Credential=%s/%s, SignedHeaders=%s, Signature=%s",
 		 credentials->access_key, scope, names, hash);
