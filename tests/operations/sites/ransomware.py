@@ -17,7 +17,8 @@ from sites.world import DR, MAIN, Guest
 sys.path += [str(Path(__file__).parents[2] / name) for name in ("manual", "contract/storage")]
 import pages  # noqa: E402
 import s3_minio  # noqa: E402
-from s3_client import ACCESS_KEY, SECRET_KEY, Bucket, lifecycle, retention, sha256  # noqa: E402
+from s3_client import (ACCESS_KEY, SECRET_KEY, Bucket, lifecycle, locked_for,  # noqa: E402
+                       retention, sha256)
 from s3_mock import Mock  # noqa: E402
 
 PAGE = "docs/guide/ransomware.md"
@@ -94,9 +95,23 @@ def attack(book, guest):
     notes = {key: bucket.must("GET", key) for key, _ in bucket.versions("notes/")}
     left = bucket.ravage()
     assert {key.split("/")[0] for key in left} == {"config", "keys", "data", "index", "snapshots"}
-    for key, data in (notes | dict.fromkeys(PLANTED, JUNK)).items():
+    for key, data in notes.items():
         bucket.must("PUT", key, body=data)
     return len(left)
+
+
+def restore_beside_junk(book, guest, held):
+    """Locked objects under new names stop no restore. The guide says how to hide them."""
+    c = book.c
+    for key in PLANTED:
+        book.admin.must("PUT", key, body=JUNK, headers=locked_for(3600))
+    guest.remove()
+    c.do(DR, f"vm restore web --target vault --point {book.values['POINT']} --allow {HOME}")
+    c.do(DR, "vm start web")
+    assert guest.holds(DR) == held
+    c.refused(DR, "backup-target verify vault web", "damaged")
+    for key in PLANTED:
+        book.admin.must("DELETE", key)
 
 
 def rehearse(c, book):
@@ -115,12 +130,11 @@ def rehearse(c, book):
     output = book.follow("Restore in a new cluster")
     assert book.values["POINT"] in output and "deleted or overwritten" in output
     assert guest.holds(DR) == held
-    for key, version in book.admin.versions():
-        if key in PLANTED:
-            book.admin.must("DELETE", key, {"versionId": version})
     output = book.follow("Repair the bucket")
     assert "tampering since" in output and f"repaired: {covered}" in output
     assert expiring(c, DR) == [False, False]
+    restore_beside_junk(book, guest, held)
+    book.follow("Read the bucket with restic")
     assert not book.commands
     guest.remove()
     c.do(DR, "backup-target remove vault --force")
