@@ -15,7 +15,7 @@ from s3_mock import Mock
 MUTANTS = {
     760: Directory("test_power_cut"),  # a file is named before it is synced
     761: Directory("test_power_cut"),  # its directory is not synced
-    762: ObjectLock("test_flood_of_versions"),  # the current version is read
+    762: ObjectLock("test_junk_never_replaces_a_removed_object"),  # the current version is read
     763: ObjectLock("test_junk_never_replaces_a_removed_object"),  # the original is deleted first
     764: ObjectLock("test_repair_keeps_the_only_good_version"),  # a repair checks no hash
 }
