@@ -22,6 +22,8 @@ struct cl_ctl_client {
 	json_t *events; /* array, oldest first */
 	char *buf;	/* bytes after the last whole line */
 	size_t len_bytes, cap_bytes, line_max_bytes;
+	size_t queued_bytes; /* of the events since the queue was empty */
+	size_t late_bytes;   /* received after the deadline of this call or wait */
 };
 
 int cl_ctl_client_connect(const char *path, struct cl_ctl_client **ret_client)
@@ -176,7 +178,8 @@ static int read_message(struct cl_ctl_client *client, int64_t deadline_ms, json_
 		}
 		if (client->len_bytes == client->cap_bytes && (rc = grow(client)))
 			return rc;
-		rc = wait_fd(client->fd, POLLIN, deadline_ms);
+		/* What has arrived in time still counts, but a server that never pauses must not hold the caller. */
+		rc = client->late_bytes > client->line_max_bytes ? -ETIMEDOUT : wait_fd(client->fd, POLLIN, deadline_ms);
 		if (rc)
 			return rc;
 		n = recv(client->fd, client->buf + client->len_bytes,
@@ -188,7 +191,20 @@ static int read_message(struct cl_ctl_client *client, int64_t deadline_ms, json_
 		if (n < 0)
 			return errno == ECONNRESET ? -EPIPE : -errno;
 		client->len_bytes += (size_t)n;
+		if ((int64_t)cl_now_ms() > deadline_ms)
+			client->late_bytes += (size_t)n;
 	}
+}
+
+/* A guest may have taken over the server, so a flood costs the older events and not the node's memory. */
+static void event_queue(struct cl_ctl_client *client, json_t *event)
+{
+	if (client->queued_bytes > client->line_max_bytes)
+		json_array_clear(client->events);
+	if (!json_array_size(client->events))
+		client->queued_bytes = 0;
+	client->queued_bytes += json_dumpb(event, NULL, 0, JSON_COMPACT);
+	json_array_append_new(client->events, event);
 }
 
 static int take_reply(json_t *msg, json_t **ret_result, char **ret_error)
@@ -225,6 +241,7 @@ int cl_ctl_client_call_fd(struct cl_ctl_client *client, const struct cl_ctl_call
 	char *text;
 	int rc;
 
+	client->late_bytes = 0;
 	if (ret_result)
 		*ret_result = NULL;
 	if (ret_error)
@@ -246,7 +263,7 @@ int cl_ctl_client_call_fd(struct cl_ctl_client *client, const struct cl_ctl_call
 		if (rc)
 			break;
 		if (json_object_get(msg, "event")) {
-			json_array_append_new(client->events, msg);
+			event_queue(client, msg);
 			continue;
 		}
 		if (json_integer_value(json_object_get(msg, "id")) == id) {
@@ -265,6 +282,7 @@ json_t *cl_ctl_client_event(struct cl_ctl_client *client, int timeout_ms)
 	json_t *msg;
 	int rc;
 
+	client->late_bytes = 0;
 	if (json_array_size(client->events)) {
 		msg = json_incref(json_array_get(client->events, 0));
 		json_array_remove(client->events, 0);

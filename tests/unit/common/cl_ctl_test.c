@@ -179,7 +179,41 @@ static void every_error_arrives(void)
 	CU_ASSERT_STRING_EQUAL(cl_errno_name(100000), "EIO");
 }
 
-UNIT_MAIN("cl_ctl", { "every error arrives", every_error_arrives }, { "call and event", call_and_event },
+static void *flood(void *fd)
+{
+	static const char reply[] = "{\"id\":1,\"ok\":true}\n";
+
+	for (int i = 0; i < 4096; i++)
+		dprintf(*(int *)fd, "{\"event\":\"%01024d\"}\n", i);
+	(void)!write(*(int *)fd, reply, strlen(reply));
+	return NULL;
+}
+
+static void a_flood_of_events_is_bounded(void)
+{
+	struct cl_ctl_client *client = NULL;
+	unsigned queued = 0;
+	pthread_t sender;
+	int pair[2];
+
+	start();
+	CU_ASSERT_EQUAL_FATAL(cl_ctl_client_connect(socket_path, &client), 0);
+	CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
+	dup2(pair[0], cl_ctl_client_fd(client));
+	pthread_create(&sender, NULL, flood, &pair[1]);
+	CU_ASSERT_EQUAL(cl_ctl_client_call(client, "echo", NULL, WAIT_MS, NULL, NULL), 0);
+	pthread_join(sender, NULL);
+	for (json_t *event; (event = cl_ctl_client_event(client, 0)); queued++)
+		json_decref(event);
+	CU_ASSERT(queued > 0 && queued <= CL_CTL_LINE_MAX / 1024);
+	close(pair[0]);
+	close(pair[1]);
+	cl_ctl_client_free(client);
+	finish();
+}
+
+UNIT_MAIN("cl_ctl", { "a flood of events is bounded", a_flood_of_events_is_bounded },
+	  { "every error arrives", every_error_arrives }, { "call and event", call_and_event },
 	  { "errors have a name and a text", errors_have_a_name_and_a_text },
 	  { "bad bytes disconnect only that client", bad_bytes_disconnect_only_that_client },
 	  { "an endless line is cut", an_endless_line_is_cut },
