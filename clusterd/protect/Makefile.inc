@@ -16,8 +16,8 @@ clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/job_commands.c
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/command.c clusterd/ctl/protect/metrics.c \
 	clusterd/ctl/protect/protect.h clusterd/ctl/protect/show.c
 libclusterd_io_a_SOURCES += clusterd/volumes/change_maps.c clusterd/volumes/change_maps.h
-libclusterd_io_a_SOURCES += %D%/sheet.c %D%/sheet.h %D%/target_files.c
-libclusterd_io_a_SOURCES += %D%/target_secrets.c %D%/target_secrets.h
+libclusterd_io_a_SOURCES += clusterd/system/sheet.c clusterd/system/sheet.h %D%/target_files.c
+libclusterd_io_a_SOURCES += clusterd/system/target_secrets.c clusterd/system/target_secrets.h
 libclusterd_io_a_SOURCES += clusterd/requests/protect/target_define.c
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/target.c
 

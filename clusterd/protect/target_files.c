@@ -13,7 +13,7 @@
 #include "clusterd/admission/secrets.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
-#include "clusterd/protect/target_secrets.h"
+#include "clusterd/system/target_secrets.h"
 #include "clusterd/system/field.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"

@@ -3,7 +3,7 @@
 #include "protect/backup/target.h"
 
 #include "clusterd/core/protect/syntax.h"
-#include "clusterd/protect/target_secrets.h"
+#include "clusterd/system/target_secrets.h"
 #include "protect/backup/backup.h"
 #include "protect/repository/repository.h"
 

@@ -95,13 +95,13 @@ room_may() {
 	volumes) ret='shares core system daemon.h host vms' ;;
 	validate) ret='network shares access core system corosync daemon.h host vms volumes' ;;
 	admission) ret='core system corosync daemon.h host vms volumes validate' ;;
-	notices) ret='core system daemon.h host admission' ;;
+	notices) ret='core system daemon.h host admission protect' ;;
 	balance) ret='core system daemon.h host vms admission' ;;
 	history) ret='core system daemon.h host vms balance' ;;
 	effects) ret='network shares core replica system corosync daemon.h host vms volumes admission' ;;
 	access) ret='core system daemon.h host' ;;
 	files) ret='core system daemon.h host access' ;;
-	protect) ret='core system daemon.h host tasks vms volumes' ;;
+	protect) ret='core system config daemon.h host tasks vms volumes admission' ;;
 	requests) ret='failover protect network access files tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
 	ctl) ret='tasks core system config vms history requests' ;;
 	*) ret='nothing: it is not in the table' ;;

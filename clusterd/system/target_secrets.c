@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See target_secrets.h. */
-#include "clusterd/protect/target_secrets.h"
+#include "clusterd/system/target_secrets.h"
 
 #include <stdio.h>
 

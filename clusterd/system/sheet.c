@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See sheet.h. */
-#include "clusterd/protect/sheet.h"
+#include "clusterd/system/sheet.h"
 
 #include <ctype.h>
 #include <stdio.h>
