@@ -9,31 +9,22 @@ import time
 import traceback
 
 from native import backend, launch
-from sites import (backups, console, cuts, exports, identity, large, lies, mixed, outside, planned,
-                   release, replicas, repository, size, space, upkeep)
-from sites import once
-from sites import instant
-from sites.ransomware import ransomware
-from sites import maintenance
-from sites import job_options, job_results
+from sites import (backups, console, cuts, exports, identity, instant, job_options, job_results,
+                   large, lies, maintenance, mixed, once, outside, planned, ransomware, release,
+                   replicas, repository, size, space, upkeep)
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
           for check in (*replicas.CHECKS, *backups.CHECKS, *cuts.CHECKS, *large.CHECKS,
                         *upkeep.CHECKS, *identity.CHECKS, *space.CHECKS, *planned.CHECKS,
-                        *exports.CHECKS,
-                        *instant.CHECKS,
-                        *repository.CHECKS,
-                        *maintenance.CHECKS,
-                        lies.lying_peer, mixed.random_operations,
-                        outside.outside_definitions, ransomware)}
+                        *exports.CHECKS, *instant.CHECKS, *repository.CHECKS, *maintenance.CHECKS,
+                        lies.lying_peer, mixed.random_operations, outside.outside_definitions,
+                        ransomware.ransomware, *once.CHECKS, *job_options.CHECKS,
+                        *job_results.CHECKS)}
 ON_REQUEST = {"console": console.console, "other_release": release.other_release,
               "release_replies": release.release_replies, "record": release.record,
-              "upgraded_chains": upkeep.upgraded_chains,
+              "upgraded_chains": upkeep.upgraded_chains, "once_upgraded": once.once_upgraded,
               "thin_size": size.thin_size, "raw_size": size.raw_size}
-CHECKS |= {check.__name__: check for check in once.CHECKS}
-ON_REQUEST["once_upgraded"] = once.once_upgraded
-CHECKS |= {check.__name__: check for check in (*job_options.CHECKS, *job_results.CHECKS)}
 BUILD_RELEASE = f"{os.path.dirname(os.path.abspath(__file__))}/../compat/build-release"
 NODES = "n1", "n2", "n3", "n4"
 backend.LUNS = 4
