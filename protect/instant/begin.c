@@ -109,6 +109,8 @@ int pr_instant_begin(const char *name, const json_t *request)
 	pr_print(note, "%s", pr_error_line());
 	rc = pr_view(name, &after);
 	rc = rc < 0 ? rc : pr_vm_change("vm-start", name);
+	if (rc < 0 && pr_number(request, "test")) /* that VM will be deleted */
+		return rc;
 	if (rc < 0 && rc != -EALREADY)
 		return pr_fail(rc, "VM %s is defined, and `vm start` continues the restore: %s",
 			       name, pr_error);

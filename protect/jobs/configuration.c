@@ -28,8 +28,8 @@ static int series_read(struct pr_target *target, const char *uuid, const char *j
 	return rc;
 }
 
-int pr_configurations_expire(struct pr_target *target, const char *uuid, const char *job,
-			     const json_t *rules)
+static int series_expire(struct pr_target *target, const char *uuid, const char *job,
+			 const json_t *rules)
 {
 	json_auto_t *points = json_array();
 	const int rc = series_read(target, uuid, job, points);
@@ -79,8 +79,7 @@ int pr_configuration_run(const char *job, const json_t *request)
 			  (json_int_t)pr_backup_id_after(newest_of(points)), "cluster",
 			  pr_text(cluster, "name"), "uuid", pr_text(cluster, "uuid"), "job", job);
 	rc = pr_configuration_save(&target, point, document);
-	rc = rc < 0 ? rc
-		    : pr_configurations_expire(&target, pr_text(cluster, "uuid"), job, settings);
+	rc = rc < 0 ? rc : series_expire(&target, pr_text(cluster, "uuid"), job, settings);
 	if (rc == 0)
 		printf("configuration %lu is on target %s%s\n", pr_number(point, "id"), target.name,
 		       target.repo ? ""

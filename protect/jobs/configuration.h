@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The cluster's configuration on a backup target (docs/formats/backup.md). A point of it has "id",
- * "time_ms", "cluster", the cluster's "uuid" and "job"; and "file", or "tree" and "snapshots".
+ * "time_ms", "cluster", the cluster's "uuid" and "job"; and "file", or the members of
+ * snapshot_points.h.
  */
 #ifndef PROTECT_CONFIGURATION_H
 #define PROTECT_CONFIGURATION_H
@@ -17,9 +18,6 @@ int pr_configuration_save(struct pr_target *target, const json_t *point, json_t 
 int pr_configuration_load(struct pr_target *target, const json_t *point, json_t **ret_document);
 
 /* configuration.c */
-/* Applies the keep_* rules to the points of one job in the cluster with that UUID. */
-int pr_configurations_expire(struct pr_target *target, const char *uuid, const char *job,
-			     const json_t *rules);
 int pr_configuration_run(const char *job, const json_t *request);
 /*
  * For `clusterctl restore`, without a cluster. Standard input has the target's "settings" and

@@ -57,15 +57,18 @@ static int files_read(const char *location, json_t *points)
 
 static int snapshot_take(void *points, const struct pr_snapshot *snapshot)
 {
-	if (!snapshot->damaged && pr_snapshot_has_tag(snapshot, "configuration"))
-		point_add(points,
-			  json_pack("{s:s s:s s:s s:s s:[s]}", "cluster",
-				    pr_snapshot_tag(snapshot, "cluster"), "uuid",
-				    pr_snapshot_tag(snapshot, "cluster-uuid"), "job",
-				    pr_snapshot_tag(snapshot, "job"), "tree",
-				    pr_id_text(&snapshot->tree), "snapshots",
-				    pr_id_text(&snapshot->id)),
-			  pr_snapshot_tag(snapshot, "point"));
+	const char *id = pr_id_text(&snapshot->id), *uuid, *job;
+
+	if (snapshot->damaged || !pr_snapshot_has_tag(snapshot, "configuration"))
+		return 0;
+	uuid = pr_snapshot_tag(snapshot, "cluster-uuid");
+	job = pr_snapshot_tag(snapshot, "job");
+	point_add(points,
+		  json_pack("{s:s s:s s:s s:s+ s:s s:s s:[s]}", "cluster",
+			    pr_snapshot_tag(snapshot, "cluster"), "uuid", uuid, "job", job,
+			    "series", uuid, job, "tree", pr_id_text(&snapshot->tree), "snapshot",
+			    id, "snapshots", id),
+		  pr_snapshot_tag(snapshot, "point"));
 	return 0;
 }
 
@@ -78,9 +81,7 @@ static int snapshots_read(struct pr_repo *repo, json_t *points)
 
 	rc = rc < 0 ? rc : pr_snapshots_each(repo, snapshot_take, points);
 	for (size_t i = 0; (point = json_array_get(points, i)); i++)
-		json_object_update_missing(point,
-					   pr_get(states, json_string_value(json_array_get(
-								  pr_get(point, "snapshots"), 0))));
+		json_object_update_missing(point, pr_get(states, pr_text(point, "snapshot")));
 	return rc;
 }
 

@@ -20,12 +20,11 @@ struct test {
 
 static int restore(const struct test *t, const json_t *source)
 {
-	const int rc = pr_change(json_pack("{s:s s:s s:s s:{s:s}}", "do", "network-create", "kind",
-					   "switch", "name", CORE_RESTORE_TEST, "settings", "type",
-					   "private"));
-
-	if (rc < 0 && rc != -EEXIST)
-		return rc;
+	/* The switch usually exists. If it does not, clusterd refuses the VM and says why. */
+	if (pr_number(source, "nics"))
+		(void)pr_change(json_pack("{s:s s:s s:s s:{s:s}}", "do", "network-create", "kind",
+					  "switch", "name", CORE_RESTORE_TEST, "settings", "type",
+					  "private"));
 	return pr_change(json_pack("{s:s s:s s:s s:s s:s s:b s:I}", "do", "vm-restore", "name",
 				   pr_text(t->record, "name"), "target",
 				   pr_text(t->settings, "target"), "uuid",

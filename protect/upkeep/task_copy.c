@@ -6,6 +6,7 @@
  */
 #include "protect/backup/backup.h"
 #include "protect/backup/snapshot_points.h"
+#include "protect/jobs/configuration.h"
 #include "protect/upkeep/runtime.h"
 #include "protect/upkeep/tasks.h"
 #include "protect/upkeep/upkeep.h"
@@ -41,52 +42,27 @@ static json_t *rules_of(json_t *job)
 	return json_incref(sum ? own : job);
 }
 
-struct listing {
-	const struct order *order;
-	json_t *states, *points;
-};
-
-/* Backups of the cluster's configuration are one more series. */
-static int configuration_add(void *arg, const struct pr_snapshot *snapshot)
-{
-	const struct listing *l = arg;
-	const struct order *o = l->order;
-	const char *id = pr_id_text(&snapshot->id);
-	json_auto_t *point = NULL;
-
-	if (snapshot->damaged || !pr_snapshot_has_tag(snapshot, "configuration") ||
-	    pr_flag(pr_get(l->states, id), "expiring") ||
-	    (o->job[0] && !pr_snapshot_has_tag(snapshot, pr_format("job=%s", o->job))) ||
-	    (o->rules &&
-	     !pr_snapshot_has_tag(snapshot, pr_format("cluster=%s", pr_text(o->view, "cluster")))))
-		return 0;
-	point = json_pack("{s:s s:s s:s s:[s] s:O*}", "state", "complete", "series",
-			  "configuration", "snapshot", id, "snapshots", id, "problem",
-			  pr_get(pr_get(l->states, id), "problem"));
-	pr_set(point, "id", snapshot->time_ms);
-	pr_set(point, "time_ms", snapshot->time_ms);
-	pr_catalog_insert(l->points, point);
-	return 0;
-}
-
 /* A copy by hand includes expiring backups, which rescues what an intruder has deleted. */
 static int points_read(const struct order *o, struct pr_target *target, json_t *points)
 {
-	json_auto_t *all = json_array(), *states = NULL;
+	json_auto_t *all = json_array(), *configurations = json_array();
 	int rc = pr_snapshot_points_find(o->view, target, o->vm, all);
 	json_t *point;
 
-	for (size_t i = 0; (point = json_array_get(all, i)); i++)
+	if (rc == 0 && !o->vm[0])
+		rc = pr_configurations_read(target, configurations);
+	for (size_t i = 0; (point = json_array_get(configurations, i)); i++)
+		pr_catalog_insert(all, point);
+	for (size_t i = 0; (point = json_array_get(all, i)); i++) {
+		const char *cluster = pr_get(point, "machine") ? pr_backup_cluster(point)
+							       : pr_text(point, "cluster");
+
 		if ((!o->job[0] || pr_is(point, "job", o->job)) &&
-		    (!o->rules || (pr_is(o->view, "cluster", pr_backup_cluster(point)) &&
-				   !pr_flag(point, "expiring"))))
+		    (!o->rules ||
+		     (pr_is(o->view, "cluster", cluster) && !pr_flag(point, "expiring"))))
 			json_array_append(points, point);
-	if (rc < 0 || o->vm[0])
-		return rc;
-	rc = pr_snapshot_states(target->repo, &states);
-	return rc < 0 ? rc
-		      : pr_snapshots_each(target->repo, configuration_add,
-					  &(struct listing){ o, states, points });
+	}
+	return rc;
 }
 
 static void surplus_mark(const struct order *o, const json_t *points)
@@ -115,6 +91,7 @@ static int outcome_mark(struct order *o, const json_t *points)
 			json_object_set_new(point, "surplus", json_true());
 			continue;
 		}
+		json_object_del(point, "holds"); /* a hold applies to one target */
 		json_array_append(outcome, point);
 		json_object_set_new(keys, key_print(key, point), json_true());
 	}

@@ -4,7 +4,7 @@
 # lab-long: 5 minutes
 # lab-parts: agent screen=2
 # Restore tests. agent: Debian's qemu-guest-agent freezes the guest for a backup, and answers in the
-# test VM. screen: a guest without an agent does not pass, and its last screen is kept.
+# test VM. screen: a guest without an agent is isolated, does not pass, and leaves its last screen.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
@@ -31,11 +31,17 @@ part_agent() {
 	ctl n2 backup-job test ga ga --timeout 1900 | grep 'the guest agent answered' || fail "the test did not pass"
 }
 
+is_isolated() { ctl n1 --json vm show "$1" | grep '"network": *"restore-test"' > /dev/null; }
+
 part_screen() {
-	ctl n1 vm create blank --memory 64M --display --guest-agent off --disk vol1/blank.raw,size=8M || fail "vm create"
+	ctl n1 vm create blank --memory 64M --display --net vmbr0 --guest-agent off --disk vol1/blank.raw,size=8M || fail "vm create"
 	ctl n1 backup-job create blank --target nas --vms blank --schedule manual --test-timeout 10s || fail "backup-job create"
 	ctl n1 backup-job run blank blank || fail "backup-job run"
-	for n in n1 n2; do refused 'has no guest agent' $n backup-job test blank blank; done
+	refused 'has no guest agent' n1 backup-job test blank blank
+	ctl n1 backup-job set blank --test-timeout 40s || fail "backup-job set"
+	task=$(ctl n2 --json backup-job test blank blank --no-wait | sed -n 's/.*"job": *\([0-9]*\).*/\1/p')
+	wait_for 120 "the test VM's NIC is on the private switch" is_isolated "restore-test-$task"
+	refused 'has no guest agent' n1 task wait "$task"
 	ctl n1 backup-job screenshot blank blank /run/screen.png || fail "backup-job screenshot"
 	is PNG "$(on n1 dd if=/run/screen.png bs=1 skip=1 count=3 status=none)" "the screenshot's format"
 	is 1 "$(on n1 ls $VOLUME/.holdfast/restore-tests | wc -l)" "screenshots after two tests"

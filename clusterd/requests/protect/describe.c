@@ -154,9 +154,10 @@ static json_t *job_facts_add(json_t *json, const struct core_vm *vm)
 		json_array_append_new(serials,
 				      vm->config.disks[i].role ? json_null() : json_string(serial));
 	}
-	json_object_update_new(json, json_pack("{s:o s:I s:b}", "serials", serials, "test_task",
-					       (json_int_t)vm->test_task, "display",
-					       vm->config.options & CORE_VM_DISPLAY));
+	json_object_update_new(json,
+			       json_pack("{s:i s:o s:I s:b}", "nics", vm->config.net_count,
+					 "serials", serials, "test_task", (json_int_t)vm->test_task,
+					 "display", vm->config.options & CORE_VM_DISPLAY));
 	return json;
 }
 

@@ -299,9 +299,12 @@ static int restore_test_isolate(struct placement *p)
 	struct core_vm_policy *policy = &p->cmd->policy;
 	struct core_vm_spec *vm = &p->cmd->vm;
 
-	if (!network || network->kind != CORE_NETDEF_SWITCH || network->type != CORE_SWITCH_PRIVATE)
-		return cd_check_fail(p->error, sizeof(p->error), -EINVAL,
-				     "network " CORE_RESTORE_TEST " must be a private switch");
+	if (vm->net_count && (!network || network->kind != CORE_NETDEF_SWITCH ||
+			      network->type != CORE_SWITCH_PRIVATE))
+		return cd_check_fail(
+			p->error, sizeof(p->error), -EINVAL,
+			"the test needs a private switch: `switch create " CORE_RESTORE_TEST
+			" --type private`");
 	for (struct core_net *nic = vm->nets; nic < vm->nets + vm->net_count; nic++) {
 		nic_isolate(p, nic);
 		nic->vf[0] = 0;

@@ -22,12 +22,11 @@ def boot_sector_set(c, name, text):
 
 
 def agent_vm(c, name, boot_sector):
-    """Its guest is guest/agent.c."""
+    """Its guest is guest/agent.c. A switch needs VLAN filtering, so t-restore-test has NICs."""
     shutil.copy(f"{c.backend.options.build}/tests/operations/agent.bzImage",
                 f"{c.backend.base}/shared")
-    c.ctl(MAIN, "switch", "create", "office", "--type", "private")
     c.do(MAIN, f"vm create {name} --kernel /shared/agent.bzImage --memory 64M --guest-agent on "
-               f"--net office --disk vol1/{name}.raw,size=8M")
+               f"--disk vol1/{name}.raw,size=8M")
     boot_sector_set(c, name, boot_sector)
     return Existing(c, name)
 
@@ -92,7 +91,6 @@ def restore_test_interrupted(c):
     c.do(MAIN, f"backup-job set {name} --vms *")
 
     task, vm = test_begin(c, name)
-    assert [nic["network"] for nic in vm["nets"]] == ["restore-test"]
     assert vm["name"] not in c.status()["unprotected"]
     for line in f"backup-job run {name} --plan", "backup-job report", "config export":
         assert vm["name"] not in str(c.do(MAIN, line)), line
