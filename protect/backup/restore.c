@@ -70,10 +70,10 @@ static int directory_create(struct pr_restore *r)
 		}
 	if (rc < 0 || !volume[0])
 		return rc < 0 ? rc : pr_fail(-ENODEV, "the cluster has no volume");
-	/* jobs/test_files.c recognizes the directory of a restore test by its dot. */
+	/* jobs/test_files.c recognizes the directory of a restore test by its prefix. */
 	return pr_dir_open(&r->dir, volume,
 			   pr_format("restored/%s%s-%013lx",
-				     pr_number(r->request, "test") ? "." : "", r->name,
+				     pr_number(r->request, "test") ? "_" : "", r->name,
 				     pr_random()));
 }
 

@@ -11,8 +11,8 @@
 #define SCREENSHOTS	 ".holdfast/restore-tests"
 #define SCREENSHOT_BYTES (7u << 20)
 #define SCREENSHOT_MS	 30000
-/* No VM's name begins with a dot, so no other restore has such a directory. */
-#define DISKS_PREFIX "." CORE_RESTORE_TEST "-"
+/* No VM's name begins with an underscore, so no other restore has such a directory. */
+#define DISKS_PREFIX "_" CORE_RESTORE_TEST "-"
 
 struct shot {
 	const char *vm, *file;
@@ -83,7 +83,7 @@ static const json_t *test_of(const json_t *list, uint64_t task)
 static void path_sweep(const char *path, const json_t *list, uint64_t seq)
 {
 	const char *name = basename(path);
-	const bool disks = name[0] == '.';
+	const bool disks = name[0] == DISKS_PREFIX[0];
 	const uint64_t task = strtoull(name + (disks ? strlen(DISKS_PREFIX) : 0), NULL, 10);
 	const json_t *test = test_of(list, task);
 	json_auto_t *view = NULL;

@@ -131,6 +131,9 @@ def webhook_start(c, reports):
             self.send_response_only(204)
             self.end_headers()
 
+    shutil.copy("/usr/bin/curl", f"{c.backend.base}/shared")  # the nodes have only libcurl
+    for node in c.nodes:
+        c.shell(node, "cp /shared/curl /usr/bin")
     server = http.server.HTTPServer((c.backend.own[0], 0), Hook)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     c.do(MAIN, f"notify add http://{c.backend.own[0]}:{server.server_port}/reports")
