@@ -37,7 +37,7 @@ TYPE("VmProtection", "kind:outgoing|incoming|backup name:s peer?:s job?:s settin
      " vm_tags?:s priority?:i warning?:s oldest_ms?:i dropped_points?:i stored_bytes?:i"
      " backed_up?:b")
 TYPE("RecoveryPoint", "vm:s id:s time_ms:i consistency:s job?:s problem?:s uuid?:s cluster?:s"
-     " snapshot?:s expiring?:b stored_bytes?:i warning?:s")
+     " stored_ms?:i snapshot?:s expiring?:b stored_bytes?:i warning?:s")
 TYPE("BackupSeries", "vm:s uuid:s cluster:s job:s points:i stored_bytes:i")
 TYPE("GroupStep", "vm:s method:s request:o peer?:s priority?:s lag_ms?:~i problem?:~s warning?:s")
 TYPE("Location", "volume:s path:s")

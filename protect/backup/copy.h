@@ -45,8 +45,7 @@ struct pr_destination {
 	int (*open)(struct pr_copy *copy);
 	/* A record of engine/sync.h for the disk with that index. The guest may be frozen. */
 	int (*take)(struct pr_copy *copy, size_t disk, const struct cl_record *record);
-	/* Every few seconds, never in a freeze: stores the data, and then the point. May be NULL.
-	 */
+	/* Every few seconds, never in a freeze: stores the data, then the point. May be NULL. */
 	int (*save)(struct pr_copy *copy);
 	/* After the thaw. The point has "time_ms", "consistency", and perhaps "warning". */
 	int (*complete)(struct pr_copy *copy);

@@ -25,13 +25,11 @@ static struct {
 	struct pr_disk_writer *writers[CL_TRACK_DISKS];
 	struct pr_patches patches;
 	uint64_t newest_id; /* of the series */
-	/* The keys of the disks that the position says nothing about, until its epoch has changed.
-	 */
+	/* By key: the disks that the position does not cover while it has this epoch. */
 	json_t *new_disks;
 	uint64_t base_epoch;
 	struct pr_id base_tree;
-	size_t base_numbers[CL_TRACK_DISKS]; /* of each disk in that tree, from 1; 0: the disk is
-						new */
+	size_t base_numbers[CL_TRACK_DISKS]; /* in that tree, from 1; 0: a new disk */
 	bool unsaved; /* the writers have more than the last saved tree, and may be saved */
 	uint64_t save_due_ms, save_every_ms, paced_bytes;
 } copy;
@@ -234,8 +232,7 @@ static int resume_file_add(const struct pr_copy *c, struct pr_tree *root)
 	return pr_tree_file_add(copy.repo, root, RESUME_FILE, text, strlen(text));
 }
 
-/* While chunks are missing there is no tree. The next attempt then at least uploads nothing twice.
- */
+/* While chunks are missing there is no tree, but the next attempt uploads nothing twice. */
 static int progress_save(struct pr_copy *c)
 {
 	PR_TREE_AUTO root = { 0 };
@@ -313,8 +310,7 @@ static int repository_complete(struct pr_copy *c)
 
 	copy.unsaved = false; /* the point has the cut's position now */
 	rc = rc < 0 ? rc : disks_finish(c, &root);
-	if (rc ==
-	    -EBADMSG) { /* the guest has written to that chunk, so the next attempt reads it */
+	if (rc == -EBADMSG) { /* the chunk has changed, so the next attempt reads it */
 		(void)pr_repo_flush(copy.repo);
 		return -ESTALE;
 	}

@@ -21,7 +21,8 @@ static int origin_check(const json_t *view, const json_t *wanted)
 	if (pr_is(view, "cluster", pr_backup_cluster(newest)))
 		return 0;
 	for (size_t i = 0; (point = json_array_get(wanted, i)); i++)
-		if (pr_is(view, "cluster", pr_backup_cluster(point)))
+		if (pr_is(view, "cluster", pr_backup_cluster(point)) &&
+		    pr_number(point, "id") != pr_number(newest, "id"))
 			return pr_fail(-EINVAL,
 				       "backup %lu by cluster %.63s is newer than this cluster's "
 				       "backups of the VM; select one with --point",

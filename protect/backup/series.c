@@ -281,15 +281,16 @@ int pr_series_follow(const json_t *view, const char *location, const char *name)
 
 json_t *pr_backup_row(const json_t *point)
 {
-	return json_pack("{s:s s:s s:I s:s s:s s:s s:s s:I s:O* s:O* s:O* s:O* s:O* s:O*}", "vm",
-			 pr_text(point, "vm"), "id", pr_format("%lu", pr_number(point, "id")),
+	return json_pack("{s:s s:s s:I s:s s:s s:s s:s s:I s:O* s:O* s:O* s:O* s:O* s:O* s:O*}",
+			 "vm", pr_text(point, "vm"), "id", pr_format("%lu", pr_number(point, "id")),
 			 "time_ms", (json_int_t)pr_number(point, "time_ms"), "consistency",
 			 pr_text(point, "consistency"), "job", pr_text(point, "job"), "uuid",
 			 pr_backup_uuid(point), "cluster", pr_backup_cluster(point), "stored_bytes",
 			 (json_int_t)pr_backup_bytes(point), "problem", pr_get(point, "problem"),
 			 "warning", pr_get(point, "warning"), "snapshot", pr_get(point, "snapshot"),
 			 "expiring", pr_get(point, "expiring"), "holds", pr_get(point, "holds"),
-			 "excluded", pr_get(point, "excluded"));
+			 "excluded", pr_get(point, "excluded"), "stored_ms",
+			 pr_get(point, "stored_ms"));
 }
 
 /* The space includes that of interrupted and expired backups. */

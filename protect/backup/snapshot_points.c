@@ -13,7 +13,8 @@ struct walk {
 	const char *name, *series; /* what is wanted; one of them is NULL */
 	json_t *states;
 	json_t *names;	/* {name, id} of the newest backup, by CLUSTER/UUID */
-	json_t *points; /* by SERIES/ID/TREE */
+	json_t *points; /* by SERIES/ID/TREE/MANIFEST */
+	uint64_t seed;
 	json_t *newest;
 	char *newest_manifest;
 };
@@ -125,6 +126,7 @@ static json_t *point_new(struct walk *w, const struct pr_snapshot *snapshot, con
 
 	pr_set(point, "id", tag_number(snapshot, "point"));
 	pr_set(point, "time_ms", snapshot->time_ms);
+	pr_set(point, "stored_ms", snapshot->stored_ms);
 	pr_set(point, "added_bytes", tag_number(snapshot, "added"));
 	json_object_set_new(point, "expiring", json_true()); /* until a snapshot is not */
 	if (w->name) {
@@ -141,6 +143,8 @@ static void snapshot_attach(json_t *point, const struct pr_snapshot *snapshot, c
 {
 	const char *id = pr_id_text(&snapshot->id), *hold = tag_of(snapshot, "hold");
 
+	if (snapshot->stored_ms < pr_number(point, "stored_ms"))
+		pr_set(point, "stored_ms", snapshot->stored_ms);
 	if (pr_get(state, "problem"))
 		json_object_set(point, "problem", pr_get(state, "problem"));
 	if (pr_get(state, "expiring"))
@@ -191,7 +195,9 @@ static int snapshot_take(void *arg, const struct pr_snapshot *snapshot)
 	state = pr_get(w->states, pr_id_text(&snapshot->id));
 	if (w->series && pr_get(state, "expiring"))
 		return 0;
-	pr_print(key, "%s/%s/%s", series, tag_of(snapshot, "point"), pr_id_text(&snapshot->tree));
+	pr_print(key, "%s/%s/%s/%lx", series, tag_of(snapshot, "point"),
+		 pr_id_text(&snapshot->tree),
+		 pr_hash(w->seed, snapshot->manifest, strlen(snapshot->manifest)));
 	if (!pr_get(w->points, key))
 		json_object_set_new(w->points, key, point_new(w, snapshot, series));
 	snapshot_attach(pr_get(w->points, key), snapshot, state);
@@ -199,14 +205,17 @@ static int snapshot_take(void *arg, const struct pr_snapshot *snapshot)
 }
 
 struct ranked {
-	uint64_t id;
+	uint64_t id, stored_ms;
 	json_t *point;
 };
 
+/* Of equal IDs the first stored comes last, and is selected: an intruder can add the others. */
 static int by_id(const void *left, const void *right)
 {
 	const struct ranked *a = left, *b = right;
 
+	if (a->id == b->id)
+		return (a->stored_ms < b->stored_ms) - (a->stored_ms > b->stored_ms);
 	return (a->id > b->id) - (a->id < b->id);
 }
 
@@ -218,7 +227,8 @@ static void points_sort(json_t *found, json_t *points)
 	for (void *at = json_object_iter(found); at; at = json_object_iter_next(found, at)) {
 		json_t *point = json_object_iter_value(at);
 
-		all[count++] = (struct ranked){ pr_number(point, "id"), point };
+		all[count++] = (struct ranked){ pr_number(point, "id"),
+						pr_number(point, "stored_ms"), point };
 	}
 	qsort(all, count, sizeof(*all), by_id);
 	for (size_t i = 0; i < count; i++)
@@ -229,6 +239,7 @@ static int walk_run(struct walk w, json_t *points)
 {
 	int rc = pr_target_open(w.target);
 
+	w.seed = pr_random();
 	w.names = json_object();
 	w.points = json_object();
 	rc = rc < 0 ? rc : pr_snapshot_states(w.target->repo, &w.states);

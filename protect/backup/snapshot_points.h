@@ -8,6 +8,7 @@
  *   "snapshots"        the IDs of all that are no holds
  *   "holds"            their names, if it has any; "hold_snapshots" has the ID for each name
  *   "added_bytes"      the data that was new to the repository, before compression
+ *   "stored_ms"        when the target received it, by the target's clock
  *   "expiring"         it was deleted, but object lock keeps it restorable
  *
  * These functions open the target.

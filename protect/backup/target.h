@@ -32,14 +32,12 @@ struct pr_target {
 	unsigned patience_ms;		     /* as in struct pr_backend_config */
 	struct pr_backend *backend;	     /* both NULL unless it is open */
 	struct pr_repo *repo;
-	bool tampered; /* kept from the backend when the repository is closed */
-	uint64_t
-		unreadable_ms; /* the time of the newest damaged snapshot that a listing has seen */
+	bool tampered;		/* kept from the backend when the repository is closed */
+	uint64_t unreadable_ms; /* the time of the newest damaged snapshot in a listing */
 };
 
 int pr_target_load(const char *name, struct pr_target *ret);
-/* The same for a record outside the cluster. Without its "secrets_id", the caller sets `secrets`.
- */
+/* The same for any record. If the record has no "secrets_id", the caller sets `secrets`. */
 int pr_target_init(const json_t *record, struct pr_target *ret);
 /* Fills up to one free readable and two free writable entries, and may set `network`. */
 void pr_target_grant(const struct pr_target *target, bool write, struct cd_confinement *c);

@@ -168,8 +168,7 @@ int pr_patches_take(struct pr_patches *p, size_t disk, const struct cl_record *r
 		    bool freezing)
 {
 	if (record->kind == CL_RECORD_READ) {
-		/* The read has the earlier writes, and perhaps later ones that the feed has lost.
-		 */
+		/* The read has the earlier writes, and those that the feed has lost. */
 		for (uint64_t at = 0; at < record->len && !CL_MUTANT(794); at += p->sync->grain)
 			patch_drop(p, patch_find(p, disk, record->offset + at));
 		return p->write(disk, record->offset, record->payload, record->len);

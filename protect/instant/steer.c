@@ -56,7 +56,9 @@ static int point_find(const struct steering *s, struct pr_target *target, json_t
 
 		if (rc < 0)
 			return rc;
-		for (size_t i = 0; (*ret_point = json_array_get(points, i)); i++)
+		/* The last of equal IDs, as in pr_restore_select(). */
+		for (size_t i = json_array_size(points);
+		     i && (*ret_point = json_array_get(points, i - 1)); i--)
 			if (pr_is(*ret_point, "state", "complete") &&
 			    pr_backup_feeds(*ret_point, s->record))
 				return 0;

@@ -116,6 +116,7 @@ struct pr_snapshot {
 	struct pr_id id, tree;
 	struct pr_id original; /* the first ID of a snapshot that was copied or changed; else id */
 	uint64_t time_ms;
+	uint64_t stored_ms; /* by the target's clock; only from pr_snapshots_each() */
 	const char *hostname;
 	const char *tags;     /* separated by commas */
 	const char *manifest; /* JSON text; "" in a snapshot of another program */

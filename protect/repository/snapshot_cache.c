@@ -54,12 +54,13 @@ static int record_encode(void *out, const struct pr_snapshot *s)
 	return 0;
 }
 
-static int record_report(const struct walk *w, const struct record *r)
+static int record_report(const struct walk *w, const struct record *r, uint64_t stored_ms)
 {
 	struct pr_snapshot s = {
 		.id = r->id, .tree = r->tree, .original = r->original, .time_ms = r->time_ms
 	};
 
+	s.stored_ms = stored_ms;
 	s.hostname = r->texts;
 	s.tags = s.hostname + strlen(s.hostname) + 1;
 	s.manifest = s.tags + strlen(s.tags) + 1;
@@ -134,7 +135,7 @@ static int cache_walk(const struct walk *w)
 		}
 		live++;
 		listed->taken = true;
-		rc = record_report(w, record.data);
+		rc = record_report(w, record.data, listed->time_ms);
 	}
 	if (rc == 0 && (got < 0 || dead > live))
 		cache_rewrite(w, file);
@@ -157,6 +158,7 @@ static int download_report(const struct walk *w, const struct download *d, int *
 		.id = d->file->id,
 		.original = d->file->id,
 		.time_ms = d->file->time_ms,
+		.stored_ms = d->file->time_ms,
 		.hostname = "",
 		.tags = "",
 		.manifest = "",
@@ -169,7 +171,7 @@ static int download_report(const struct walk *w, const struct download *d, int *
 	r->checksum = record_checksum(w->repo, &d->record);
 	if (*cache_fd >= 0 && write(*cache_fd, r, d->record.len) != (ssize_t)d->record.len)
 		close(cl_steal_fd(cache_fd));
-	return record_report(w, r);
+	return record_report(w, r, d->file->time_ms);
 }
 
 static int group_walk(struct walk *w)

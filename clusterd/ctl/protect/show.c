@@ -11,7 +11,7 @@
 #define NAMES_SHOWN 20u
 #define BACKUP_COLUMNS                                                                             \
 	"VM=vm POINT=id TIME=time_ms CONSISTENCY=consistency JOB=job CLUSTER=cluster UUID=uuid "   \
-	"SIZE=stored_bytes HOLDS=holds PROBLEM=problem"
+	"SIZE=stored_bytes STORED=stored_ms HOLDS=holds PROBLEM=problem"
 
 /* The error or note, the meaning of the alarm, and the warning. */
 static void detail_add(struct ctl_table *table, const json_t *row)

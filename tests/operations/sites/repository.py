@@ -120,6 +120,31 @@ def repository_names(c):
     g.remove()
 
 
+def repository_forged(c):
+    """Somebody with the key gives later backups the ID of the first."""
+    g = Guest(c, "real")
+    held = g.write(30)
+    r = Repository(c, "real", "real")
+    back_up(c, "real")
+    first, = r.points("real")
+    for cluster in "main", "other":
+        g.write(10)
+        back_up(c, "real")
+        r.restic(f"tag --set holdfast,uuid={first['uuid']},job=real,cluster={cluster},"
+                 f"point={first['id']} {r.points('real')[-1]['snapshot']}")
+    *forged, chosen = r.points("real")
+    assert [point["id"] for point in forged] == [first["id"]] * 2 and chosen == first
+    assert all(point["stored_ms"] > first["stored_ms"] for point in forged)
+    for option in "", "--instant":
+        c.do(MAIN, f"vm restore real --target real --as copy --point {first['id']} {option}")
+        c.ctl(MAIN, "vm", "start", "copy")
+        assert g.holds(MAIN, "copy") == held
+        for line in "vm stop copy --force", "vm delete copy":
+            c.do(MAIN, line)
+    r.remove()
+    g.remove()
+
+
 def repository_interrupted(c):
     """The backup continues after the VM has stopped, and on another node if there is one."""
     g = Guest(c, "long")
@@ -169,7 +194,7 @@ def repository_damage(c):
     assert r.points("worn")[0]["problem"]
     assert CHUNK <= back_up(c, "worn")["read_bytes"] < 20 * MIB
     assert copy_holds(g, "--target worn") == last
-    r.flip(f"snapshots/{r.points('worn')[-1]['snapshot']}", 40)
+    c.shell(MAIN, f"truncate -s 100 {r.path}/snapshots/{r.points('worn')[-1]['snapshot']}")
     for node in c.nodes:
         c.shell(node, "rm -rf /var/lib/holdfast/backup-cache/worn")
     assert "a newer backup is unreadable" in c.shell(
@@ -259,4 +284,4 @@ def repository_sheet(c):
 
 
 CHECKS = (repository_nights, repository_names, repository_interrupted, repository_damage,
-          repository_full, repository_sheet)
+          repository_forged, repository_full, repository_sheet)
