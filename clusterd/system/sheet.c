@@ -182,11 +182,16 @@ json_t *cd_sheet_text(const char *cluster, const struct core_protect *target, co
 	return sheet;
 }
 
-/* The rest of the line without blanks and quotes around it; NULL if that is empty or no UTF-8. */
+/* The rest of the line without comment, blanks and quotes; NULL if that is empty or no UTF-8. */
 static json_t *value_new(const char *value)
 {
 	size_t len = strcspn(value, "\r\n");
+	const char *quote =
+		len && strchr("\"'", *value) ? memchr(value + 1, *value, len - 1) : NULL;
 
+	for (size_t i = quote ? (size_t)(quote - value) : 1; i < len; i++)
+		if (strchr("#;", value[i]) && strchr(BLANKS, value[i - 1]))
+			len = i;
 	while (len && strchr(BLANKS, value[len - 1]))
 		len--;
 	if (len >= 2 && strchr("\"'", value[0]) && value[len - 1] == value[0]) {

@@ -9,17 +9,16 @@ import time
 import traceback
 
 from native import backend, launch
-from sites import (backups, console, cuts, exports, identity, instant, job_options, job_results,
-                   large, lies, maintenance, mixed, once, outside, planned, ransomware, release,
-                   replicas, repository, size, space, upkeep)
-from sites.credentials import rotated_credentials
+from sites import (backups, console, credentials, cuts, exports, identity, instant, job_options,
+                   job_results, large, lies, maintenance, mixed, once, outside, planned,
+                   ransomware, release, replicas, repository, size, space, upkeep)
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
           for check in (*replicas.CHECKS, *backups.CHECKS, *cuts.CHECKS, *large.CHECKS,
                         *upkeep.CHECKS, *identity.CHECKS, *space.CHECKS, *planned.CHECKS,
                         *exports.CHECKS, *instant.CHECKS, *repository.CHECKS,
-                        rotated_credentials, *maintenance.CHECKS,
+                        credentials.rotated_credentials, *maintenance.CHECKS,
                         lies.lying_peer, mixed.random_operations, outside.outside_definitions,
                         ransomware.ransomware, *once.CHECKS, *job_options.CHECKS,
                         *job_results.CHECKS)}

@@ -72,6 +72,7 @@ int main(void)
 	assert(cd_key_parse("0000G-00005-0000N-0000A-0000T-0000F-0000Z", parsed, error));
 	assert(credentials("export AWS_ACCESS_KEY_ID='id'\r\nAWS_SECRET_ACCESS_KEY=\"a/b=\" "));
 	assert(credentials("[default]\n\naws_secret_access_key = a/b=\naws_access_key_id = id\n"));
+	assert(credentials("AWS_ACCESS_KEY_ID=id  # new\nAWS_SECRET_ACCESS_KEY='a/b=' # Bob's"));
 	assert(!credentials("AWS_SECRET_ACCESS_KEY=a/b=\n") && !credentials("a/b=\n"));
 	assert(!credentials(
 		"AWS_ACCESS_KEY_ID=x\nAWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=a/b="));
