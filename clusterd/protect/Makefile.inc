@@ -20,6 +20,7 @@ libclusterd_io_a_SOURCES += clusterd/system/sheet.c clusterd/system/sheet.h %D%/
 libclusterd_io_a_SOURCES += clusterd/system/target_secrets.c clusterd/system/target_secrets.h
 libclusterd_io_a_SOURCES += clusterd/requests/protect/target_define.c
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/target.c
+libclusterd_io_a_SOURCES += %D%/routine_times.c
 
 check_PROGRAMS += protect_calendar_test
 TESTS += protect_calendar_test

@@ -6,7 +6,6 @@
 
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
-#include "clusterd/protect/calendar.h"
 #include "clusterd/protect/proposals.h"
 #include "clusterd/protect/upkeep_schedule.h"
 #include "common/cl_cleanup.h"
@@ -19,18 +18,6 @@ static uint64_t started_ms(const struct cd_routine_turn *turn)
 	return turn->last && turn->last->started_ms < turn->now_ms + CLOCK_SKEW_MS
 		       ? turn->last->started_ms
 		       : 0;
-}
-
-uint64_t cd_routine_every(const struct cd_routine_turn *turn, uint32_t period_s)
-{
-	return period_s ? turn->now_ms - 1000ull * period_s : 0;
-}
-
-uint64_t cd_routine_at(const struct cd_routine_turn *turn, const char *schedule)
-{
-	const int64_t due_ms = cd_calendar_due(schedule, (time_t)(turn->now_ms / 1000)) * 1000;
-
-	return due_ms > (int64_t)turn->subject->created_ms ? (uint64_t)due_ms : 0;
 }
 
 /* An NBD target has exports only for VMs. */
