@@ -158,10 +158,7 @@ static int browser_call(const struct cl_ctl_call *call, json_t **ret_result)
 	CL_CLEANUP_FREE char *error = NULL;
 	int rc;
 
-	/* The call's own limit does not stop a peer that keeps sending. */
-	alarm((unsigned)(call->timeout_ms + CLOSE_MS) / 1000);
 	rc = cl_ctl_client_call_fd(session.browser, call, ret_result, &error);
-	alarm(0);
 	if (report_read(0) < 0)
 		return -ESHUTDOWN;
 	if (rc == 0)
