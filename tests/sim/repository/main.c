@@ -6,7 +6,10 @@
  */
 #include "tests/sim/repository/simulator.h"
 
+#define VARIANTS 12u
+
 int core_mutant;
+static uint64_t variant; /* gives a case other object names, and so another order of requests */
 
 static const struct scenario {
 	const char *name;
@@ -66,7 +69,7 @@ static unsigned cases_run(bool (*run)(unsigned n), unsigned n, unsigned last, un
 {
 	for (;; n += step) {
 		world_reset();
-		random_state = (uint64_t)n << 32;
+		random_state = variant << 56 | (uint64_t)n << 32;
 		if (!run(n) || wrong || n >= last)
 			return n;
 	}
@@ -74,12 +77,14 @@ static unsigned cases_run(bool (*run)(unsigned n), unsigned n, unsigned last, un
 
 static bool is_caught(const struct bug *bug)
 {
-	unsigned n;
+	unsigned n = 0;
 
 	core_mutant = bug->number;
-	n = cases_run(bug->run, bug->first, UINT32_MAX, 1);
-	if (!wrong)
-		n = cases_run(bug->run, 0, bug->first, 1);
+	wrong = NULL;
+	for (variant = 0; !wrong && variant < VARIANTS; variant++)
+		n = cases_run(bug->run, bug->first, bug->first + 8, 1);
+	for (variant = 0; !wrong && variant < VARIANTS; variant++)
+		n = cases_run(bug->run, 0, UINT32_MAX, 1);
 	printf("planted bug %d (%s): case %u: %s\n", bug->number, bug->what, n,
 	       wrong ? wrong : "NOT CAUGHT");
 	return wrong;
