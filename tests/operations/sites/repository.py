@@ -267,6 +267,7 @@ def repository_sheet(c):
     for line in add, "vm restore heir --target heir", "vm start heir":
         c.do(DR, line)
     assert g.holds(DR) == last
+    c.do(DR, "backup-target verify heir heir")
 
     c.shell(DR, f"clusterctl config export > {HOME}/exported")
     c.refused(DR, "backup-target remove heir", "deletes its key")
