@@ -31,7 +31,7 @@ part_agent() {
 	ctl n2 backup-job test ga ga --timeout 1900 | grep 'the guest agent answered' || fail "the test did not pass"
 }
 
-is_isolated() { ctl n1 --json vm show "$1" | grep '"network": *"restore-test"' > /dev/null; }
+is_isolated() { ctl n1 --json vm show "$1" | grep '"switch": *"restore-test"' > /dev/null; }
 
 part_screen() {
 	ctl n1 vm create blank --memory 64M --display --net vmbr0 --guest-agent off --disk vol1/blank.raw,size=8M || fail "vm create"
