@@ -31,13 +31,13 @@ static int slot_open(unsigned slot, int flags, struct cd_file_session *s)
 
 	cd_path(path, sizeof(path), CD_DIR_RUN, "files/%u", slot);
 	cd_path(s->socket, sizeof(s->socket), CD_DIR_RUN, "files/%u.sock", slot);
-	return open(path, O_RDWR | O_CLOEXEC | flags, 0600);
+	return open(path, O_CLOEXEC | flags, 0600);
 }
 
 /* False: the slot is free. */
 static bool slot_read(unsigned slot, struct cd_file_session *s)
 {
-	CL_CLEANUP_CLOSE int fd = slot_open(slot, 0, s);
+	CL_CLEANUP_CLOSE int fd = slot_open(slot, O_RDONLY, s);
 
 	json_decref(cl_steal_ptr(s->backup));
 	if (fd < 0)
@@ -110,7 +110,7 @@ static int slot_take(json_t *backup, struct cd_file_session *s)
 	cd_path(directory, sizeof(directory), CD_DIR_RUN, "files");
 	(void)cd_path_mkdirs(directory, 0700);
 	for (unsigned slot = 0; slot < SLOTS; slot++) {
-		CL_CLEANUP_CLOSE int lock = slot_open(slot, O_CREAT, s);
+		CL_CLEANUP_CLOSE int lock = slot_open(slot, O_RDWR | O_CREAT, s);
 
 		if (lock < 0)
 			return fail(s, -EIO, "%.200s: %m", directory);

@@ -46,7 +46,7 @@ static const struct cd_routine routines[] = {
 	  CD_RETRY_S, cd_job_has_copy },
 	{ "configuration", CORE_WORK_CONFIGURATION, CORE_PROTECT_JOB, "backup-job-run",
 	  configuration_due_ms, CD_RETRY_S, cd_job_has_configuration },
-	{ NULL },
+	{ 0 },
 };
 
 const struct cd_routine *cd_routine_find(const char *name)

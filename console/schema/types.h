@@ -38,6 +38,10 @@ TYPE("VmProtection", "kind:outgoing|incoming|backup name:s peer?:s job?:s settin
      " backed_up?:b")
 TYPE("RecoveryPoint", "vm:s id:s time_ms:i consistency:s job?:s problem?:s uuid?:s cluster?:s"
      " stored_ms?:i snapshot?:s expiring?:b stored_bytes?:i warning?:s")
+TYPE("NbdExport", "name:s state:starting|ready|stopping task?:i node?:s started_ms?:i uri?:s"
+     " port?:i change_id?:s")
+TYPE("ReportRow", "name:s job?:s text?:s")
+TYPE("ReportSection", "key:s title:s problem:b rows:[]ReportRow")
 TYPE("BackupSeries", "vm:s uuid:s cluster:s job:s points:i stored_bytes:i")
 TYPE("GroupStep", "vm:s method:s request:o peer?:s priority?:s lag_ms?:~i problem?:~s warning?:s")
 TYPE("Location", "volume:s path:s")
@@ -163,7 +167,7 @@ MEMBER("secrets", "{}s")
 
 REPLY("login", "user:s role:admin|operator|view csrf:s")
 REPLY("session", "user:s role:admin|operator|view csrf:s")
-#define STATUS "backup_targets?:[]Protection " \
+#define STATUS "backup_targets?:[]Protection exports?:[]NbdExport " \
 	"replicas?:[]VmProtection backups?:[]VmProtection unprotected?:[]s " \
 	"state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s" \
       " node?:s node_id?:i quorate?:b members_stale?:b votes?:Votes log?:{}i store?:{}i frozen?:b trouble?:s" \
@@ -200,6 +204,11 @@ REPLY("replica-test", "job?:i state?:s text?:s steps?:[]GroupStep")
 REPLY("replica-failover", "job?:i state?:s text?:s steps?:[]GroupStep")
 REPLY("replica-reverse", "job?:i state?:s text?:s steps?:[]GroupStep")
 REPLY("backup-job-run", "job?:i state?:s text?:s steps?:[]GroupStep")
+REPLY("backup-job-report", "summary:s problems:i sections:[]ReportSection text:s")
+REPLY("backup-job-screenshot", "png_hex:s")
+REPLY("backup-job-test", "job?:i state?:s text?:s steps?:[]GroupStep")
+REPLY("backup-export-start", "task:i token:s")
+REPLY("backup-export-list", "exports:[]NbdExport")
 REPLY("token-create", "name:s role:viewer|operator|admin token:s")
 REPLY("token-list", "tokens:[]Token")
 REPLY("audit", "entries:[]AuditEntry damaged:i silent:{}s")

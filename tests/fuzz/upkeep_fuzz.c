@@ -58,7 +58,8 @@ static json_t *value_make(uint8_t kind, uint8_t n)
 	case 3:
 		return json_pack("{s:s}", name, "%s\n");
 	case 4:
-		return json_integer((json_int_t)(now_ms + (n - 128) * PR_HOUR_MS));
+		return json_integer((json_int_t)now_ms +
+				    ((json_int_t)n - 128) * (json_int_t)PR_HOUR_MS);
 	case 5:
 		return json_integer((json_int_t)((1ul << n % 64) - n / 64));
 	default:

@@ -64,7 +64,7 @@ static unsigned questions;
 static void question_run(struct cd_job *job)
 {
 	struct cd_protect_question *q = (struct cd_protect_question *)job;
-	CL_CLEANUP_FREE char *output = calloc(1, OUTPUT_BYTES);
+	char *output = calloc(1, OUTPUT_BYTES);
 	char program[CD_PATH_MAX];
 	const char *const argv[] = { program, q->role, q->subject, q->record.place, NULL };
 
@@ -72,6 +72,7 @@ static void question_run(struct cd_job *job)
 	q->reply = q->before ? q->before(q) : NULL;
 	if (!q->reply && output && cd_exec_run(argv, WORKER_MS, output, OUTPUT_BYTES) >= 0)
 		q->reply = json_loads(output, 0, NULL);
+	free(output);
 }
 
 static void question_end(struct cd_protect_question *q)

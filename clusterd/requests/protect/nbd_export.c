@@ -91,25 +91,30 @@ void cd_request_export_start(struct cd *cd, struct cd_ipc_call *call, const json
 		   *since = cd_field_text(request, "since");
 	const json_t *ttl = json_object_get(request, "ttl_s");
 	const json_int_t ttl_s = ttl ? json_integer_value(ttl) : TTL_S;
-	CL_CLEANUP_FREE struct start *s = calloc(1, sizeof(*s));
+	struct start *s;
 	CL_CLEANUP_FREE struct core_command *cmd = NULL;
 	uint8_t random[16];
-	char nonce[2 * sizeof(random) + 1];
+	char nonce[2 * sizeof(random) + 1], token[TOKEN_TEXT];
 
-	if (!s || getrandom(random, sizeof(random), 0) != sizeof(random))
+	if (getrandom(random, sizeof(random), 0) != sizeof(random))
 		abort();
 	cd_hex_encode(random, sizeof(random), nonce);
 	if (!name || !start_check(cd_state(cd), call, name, since, ttl_s) ||
-	    !cd_request_quorate(cd, call) || !token_derive(call, nonce, s->token))
+	    !cd_request_quorate(cd, call) || !token_derive(call, nonce, token))
 		return;
 	cmd = cd_task_command(cd, call, CORE_TASK_START);
 	cmd->task.work = CORE_WORK_NBD_EXPORT;
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
 	snprintf(cmd->text, sizeof(cmd->text), "{\"nonce\":\"%s\",\"since\":\"%s\",\"ttl_s\":%lld}",
 		 nonce, since, ttl_s);
+	s = calloc(1, sizeof(*s));
+	if (!s)
+		abort();
 	s->call = call;
+	memcpy(s->token, token, sizeof(token));
+	explicit_bzero(token, sizeof(token));
 	cd_task_user_set(cd, call, cmd);
-	cd_host_command(cd, cmd, 0, started, cl_steal_ptr(s));
+	cd_host_command(cd, cmd, 0, started, s);
 }
 
 void cd_request_export_stop(struct cd *cd, struct cd_ipc_call *call, const json_t *request)

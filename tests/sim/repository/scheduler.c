@@ -44,6 +44,8 @@ static void freeze(uint64_t ms)
 	a->wake_ms = now_ms + ms;
 	turn_pass();
 	sem_wait(&a->turn);
+	if (current != a)
+		abort();
 }
 
 static void tickers_run(void)

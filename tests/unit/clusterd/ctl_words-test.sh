@@ -32,7 +32,7 @@ for program in clusterctl scsi3pr; do
 			grep -qw -e "$word" "$completion" || echo "$completion: '$word' is missing"
 		done
 	done > missing-words.$$
-	for option in $({ "$path" --help; "$path" --usage 2> /dev/null; } | grep -o -e '--[a-z][a-z-]*' | sort -u); do
+	for option in $({ "$path" --help; "$path" --usage 2> /dev/null; } | grep -o -e '--[a-z][a-z0-9-]*' | sort -u); do
 		printf '%s\n' "$page" | grep -q -e "$option\b" || echo "docs/man/$program.8: $option is missing"
 		[ "$program" = clusterctl ] || grep -q -e "$option\b" "$completion" || echo "$completion: $option is missing"
 	done >> missing-words.$$
@@ -86,7 +86,7 @@ completion_lacks() {
 		[[ $verb =~ ^[a-z][a-z-]*$ ]] || verb=
 		nouns+=" $noun" verbs[$noun]+=" $verb"
 		COMP_WORDS=(clusterctl "$noun" $verb --)
-		offers $(grep -o -e "--[a-z][a-z-]*" <<<"$usage")
+		offers $(grep -o -e "--[a-z][a-z0-9-]*" <<<"$usage")
 	done
 	COMP_WORDS=(clusterctl "")
 	offers $nouns
@@ -123,7 +123,7 @@ cat "$src"/docs/man/clusterctl*.8 > pages.$$
 holds page_lacks pages.$$ '/^\.BI "vm migrate /s/quick/slow/'
 holds page_lacks pages.$$ '/^\.BI.*max.-pause/d'
 rm -f pages.$$
-holds completion_lacks "$src/conf/completion/clusterctl" 's/\[a-z-\]\*/[a-z]*/'
+holds completion_lacks "$src/conf/completion/clusterctl" 's/\[a-z0-9-\]\*/[a-z]*/'
 holds requests_lack "$src/docs/formats/ipc.md" '/^| `vm-migrate`/s/`method?`//'
 
 # refused PROGRAM WORD ARGS...
@@ -147,7 +147,7 @@ faults=$({ echo; usages; } | while read -r usage; do
 	# shellcheck disable=SC2086 # several words
 	help=$("$ctl" $words --help)
 	printf '%s\n' "$help" | grep -E '.{81}|undocumented' | sed "s/^/$words--help: /"
-	for option in $(printf '%s\n' "$usage" | grep -o -e '--[a-z][a-z-]*'); do
+	for option in $(printf '%s\n' "$usage" | grep -o -e '--[a-z][a-z0-9-]*'); do
 		case $help in *"  $option"*) ;; *) echo "$words--help lacks $option" ;; esac
 	done
 done)

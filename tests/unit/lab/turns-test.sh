@@ -32,7 +32,7 @@ long=$(./run-tests --list --long | while IFS=: read -r file part; do
 	for part in $parts; do echo "$file:$part"; done
 done | sort)
 [ "$long" = "$expected" ] || fail "--long does not play each part once: $long"
-[ "$(./run-tests --list t-recovery | grep -c :)" = 4 ] || fail "the parts of t-recovery do not get a lab each"
+[ "$(./run-tests --list t-recovery | grep -c :)" = 5 ] || fail "the parts of t-recovery do not get a lab each"
 ./run-tests --list t-recovery:stamp && fail "an unknown part is accepted"
 LAB_TURN=next ./turns --now && fail "LAB_TURN=next is accepted"
 never=$(grep -vE '^(#|(lab|check|sanitizers) [012] )' ../rotation)
