@@ -6,7 +6,7 @@ if !SANITIZERS
 TESTS += $(lint_scripts)
 endif
 EXTRA_DIST += $(lint_scripts) %D%/style-exempt %D%/eslint.json .clang-tidy .flake8
-dist_check_SCRIPTS += %D%/style.sh %D%/style-can-fail.sh
+dist_check_SCRIPTS += %D%/due %D%/style.sh %D%/style-can-fail.sh
 TEST_EXTENSIONS = .sh
 SH_LOG_COMPILER = $(SHELL)
 AM_TESTS_ENVIRONMENT = srcdir='$(srcdir)'; export srcdir; \

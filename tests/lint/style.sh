@@ -30,13 +30,22 @@ for file in "${python[@]}"; do
 	[[ $file == tests/* ]] || typed+=("$file")
 done
 
+# A line for each file. The path-sensitive analyzer is five sixths of clang-tidy's time, so it takes turns.
+tidy_arguments() {
+	local due
+	due=$("$here/due" "$@")
+	[ -z "$due" ] || echo "$due"
+	printf '%s\n' "$@" | grep -vxF "$due" | sed 's/^/--checks=-clang-analyzer-* /'
+}
+
 tidy() {
 	local flags headers
 	read -ra flags < <(pkg-config --cflags "$LIBRARIES")
 	# A header is checked through the files that include it.
 	headers=$(printf '%s\n' "${c[@]}" | sed -n 's/\.h$/\\.h$/p' | paste -sd'|')
-	printf '%s\0' "$@" | xargs -0 -P "$(nproc)" -I{} clang-tidy --quiet --config-file="$top/.clang-tidy" \
-		--header-filter="${headers:-^\$}" {} -- -Xclang -analyzer-config -Xclang max-nodes=20000 -std=gnu17 -I. -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 \
+	# shellcheck disable=SC2016 # for the inner shell
+	tidy_arguments "$@" | xargs -P "$(nproc)" -I{} sh -fc 'exec clang-tidy $0 "$@"' {} --quiet --config-file="$top/.clang-tidy" \
+		--header-filter="${headers:-^\$}" -- -Xclang -analyzer-config -Xclang max-nodes=20000 -std=gnu17 -I. -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 \
 		-DHF_SYSCONFDIR='"/etc"' -DHF_LIBEXECDIR='"/usr/libexec/holdfast"' -DHF_SBINDIR='"/usr/sbin"' "${flags[@]}" \
 		2> >(grep -v ' generated\.$' >&2)
 }
