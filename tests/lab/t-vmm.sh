@@ -41,8 +41,9 @@ refused "a host without KVM" "/dev/kvm: No such file" "$C,$K" "unshare -m sh -c 
 refused "too many processors" "cpus: 65; allowed: an integer from 1 to 64" "\"cpus\":65,\"memory_mib\":128,$K"
 
 boot() { start "\"cpus\":$1,$K,\"memory_mib\":128,\"disks\":[{\"file\":\"$D/disk.img\"}]"; }  # boot CPUS
+guest_prints() { serial_has "$1" || { ended && fail "the vmm has ended before the guest printed '$1'"; }; }
 boot 3
-wait_for 300 "a stamp of generation 5 is on the disk" serial_has '^ack [0-9]* 5 '
+wait_for 300 "a stamp of generation 5 is on the disk" guest_prints '^ack [0-9]* 5 '
 serial_has 'Brought up 1 node, 3 CPUs' || fail "the guest has not three processors"
 wait_for 120 "the guest answers over the bridge" on n1 ping -q -c 1 -W 5 $GUEST
 is 64078 "$(on n1 sh -c "stat -c %u /proc/\$(cat $D/run/vmm.pid)")" "the vmm is a user of its own"
@@ -61,7 +62,7 @@ on n1 grep -q 'guest-shutdown' $D/run/vmm.log || fail "vmm.log does not say gues
 stamps_whole $D/disk.img
 
 boot 8
-wait_for 400 "eight vCPUs boot" serial_has 'guest: ready'
+wait_for 400 "eight vCPUs boot" guest_prints 'guest: ready'
 serial_has 'Brought up 1 node, 8 CPUs' || fail "the guest has not eight processors"
 on n1 sh -c "kill -TERM \$(cat $D/run/vmm.pid)"
 wait_for 240 "SIGTERM ends the VM" ended
