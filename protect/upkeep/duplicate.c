@@ -180,7 +180,7 @@ static int snapshot_copy(struct copier *c, const struct source *source)
 		json_object_del(json, "parent");
 		json_object_set_new(json, "original", json_string(pr_id_text(&source->original)));
 		rc = pr_repo_json_save(c->to, PR_OBJECT_SNAPSHOT, json, &id);
-		rc = rc < 0 ? rc : pr_lock_commit(c->lock, &id);
+		rc = rc < 0 ? rc : pr_lock_snapshot_confirm(c->lock, &id);
 		pr_id_map_set(&c->present, &key, PRESENT);
 	}
 	c->result->copied += rc == 0;
@@ -236,13 +236,8 @@ static int sources_copy(struct copier *c)
 			rc = 0;
 		}
 	}
-	if (rc == 0 && c->result->damaged)
-		rc = pr_fail(-EBADMSG,
-			     "backups copied: %lu; not copied because of damage: %lu; run "
-			     "`backup-target verify` on the source",
-			     c->result->copied, c->result->damaged);
 	if (rc == 0)
-		return 0;
+		return pr_repo_flush(c->to); /* the intact part of a damaged backup */
 	memcpy(error, pr_error, sizeof(error));
 	(void)pr_repo_flush(c->to); /* for the next attempt */
 	return pr_fail(rc, "%s", error);
@@ -262,8 +257,14 @@ int pr_snapshots_copy(struct pr_repo *from, struct pr_repo *to, pr_select_fn *se
 	rc = rc < 0 ? rc : pr_snapshots_each(to, presence_take, &c);
 	rc = rc < 0 ? rc : pr_snapshots_each(from, source_take, &c);
 	rc = rc < 0 || !c.source_count ? rc : sources_copy(&c);
-	/* Repairs add packs, and an earlier attempt may have ended before this step. */
+	/* Once, since this lists all packs. Also for repairs, and for an earlier attempt's copies.
+	 */
 	rc = rc < 0 ? rc : pr_object_lock_cover(to);
+	if (rc == 0 && ret_result->damaged)
+		rc = pr_fail(-EBADMSG,
+			     "backups copied: %lu; not copied because of damage: %lu; run "
+			     "`backup-target verify` on the source",
+			     ret_result->copied, ret_result->damaged);
 	ret_result->sent_bytes = pr_repo_counters(to)->stored_bytes - before_bytes;
 	pr_lock_release(&c.lock);
 	json_decref(c.states);

@@ -24,8 +24,10 @@ struct pr_lock;
 int pr_lock_write(struct pr_repo *repo, struct pr_lock **ret_lock);
 /*
  * Confirms that no prune can have missed the saved snapshot; otherwise removes the snapshot and
- * returns -ESTALE. Then extends the object lock of all that the snapshot needs.
+ * returns -ESTALE.
  */
+int pr_lock_snapshot_confirm(struct pr_lock *lock, const struct pr_id *snapshot);
+/* The same, and then extends the object lock of all that the snapshot needs. */
 int pr_lock_commit(struct pr_lock *lock, const struct pr_id *snapshot);
 /*
  * Keeps everything below `tree`, even if its snapshot is deleted meanwhile. Never waits. NULL if

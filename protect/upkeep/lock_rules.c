@@ -105,16 +105,23 @@ int pr_lock_write(struct pr_repo *repo, struct pr_lock **ret_lock)
 }
 
 /* A prune that removes this lock after the check lists the snapshots later still. */
-int pr_lock_commit(struct pr_lock *lock, const struct pr_id *snapshot)
+int pr_lock_snapshot_confirm(struct pr_lock *lock, const struct pr_id *snapshot)
 {
 	const int rc = CL_MUTANT(777) ? 0 : pr_lock_confirm(lock);
 	char error[sizeof(pr_error)];
 
 	if (rc == 0)
-		return pr_object_lock_cover(pr_lock_repo(lock));
+		return 0;
 	memcpy(error, pr_error, sizeof(error));
 	(void)pr_snapshot_forget(pr_lock_repo(lock), snapshot);
 	return pr_fail(rc, "%s", error);
+}
+
+int pr_lock_commit(struct pr_lock *lock, const struct pr_id *snapshot)
+{
+	const int rc = pr_lock_snapshot_confirm(lock, snapshot);
+
+	return rc < 0 ? rc : pr_object_lock_cover(pr_lock_repo(lock));
 }
 
 struct pr_lock *pr_lock_read(struct pr_repo *repo, const struct pr_id *tree)

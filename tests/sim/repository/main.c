@@ -19,6 +19,7 @@ static const struct scenario {
 	{ "backup_cut", backup_cut, 1 },
 	{ "prune_cut", prune_cut, 1 },
 	{ "copy_cut", copy_cut, 1 },
+	{ "copy_locked", copy_locked, 1 },
 	{ "writer_frozen", writer_frozen, 3 },
 	{ "writer_slow", writer_slow, 5 },
 	{ "pruner_frozen", pruner_frozen, 17 },

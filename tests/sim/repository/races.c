@@ -42,6 +42,20 @@ bool copy_cut(unsigned n)
 	return cut.writes >= cut.cut;
 }
 
+/* A listing of a large bucket takes minutes, so its number must not follow that of the backups. */
+bool copy_locked(unsigned n)
+{
+	targets[1].lock_ms = PR_DAY_MS;
+	must(copy, 0); /* creates the destination */
+	targets[1].pack_listings = targets[1].retains = 0;
+	for (unsigned mask = 1; mask <= 10; mask++)
+		must(backup, mask);
+	must(copy, 0);
+	expect(targets[1].pack_listings <= 2, "a copy lists the packs for each backup");
+	expect(targets[1].retains > 10, "a copy extends no object lock");
+	return false;
+}
+
 /* The first actor stalls at a request, and the others start meanwhile, a minute apart. */
 static bool stall_run(struct actor *actors, size_t count, unsigned n, bool frozen)
 {

@@ -27,7 +27,7 @@ struct object {
 
 struct target {
 	struct object objects[OBJECTS_MAX]; /* data NULL: free */
-	size_t count, retains;
+	size_t count, retains, pack_listings;
 	uint64_t pack_space_bytes; /* 0: unlimited */
 	uint64_t lock_ms;
 	bool read_only;
@@ -105,6 +105,7 @@ void history_make(void);
 bool backup_cut(unsigned n);
 bool prune_cut(unsigned n);
 bool copy_cut(unsigned n);
+bool copy_locked(unsigned n);
 bool writer_frozen(unsigned n);
 bool writer_slow(unsigned n);
 bool pruner_frozen(unsigned n);

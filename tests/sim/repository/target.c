@@ -147,10 +147,11 @@ static int model_stat(struct pr_backend *backend, enum pr_object_type type, cons
 static int model_list(struct pr_backend *backend, enum pr_object_type type, pr_object_fn *each,
 		      void *arg)
 {
-	const struct target *t = target_of(backend);
+	struct target *t = target_of(backend);
 	const uint64_t start_ms = now_ms;
 	int rc = request_begin(type, false);
 
+	t->pack_listings += type == PR_OBJECT_PACK;
 	for (const struct object *o = t->objects; rc == 0 && o < t->objects + t->count; o++)
 		if (o->data && o->type == type && o->about.time_ms <= start_ms) {
 			const struct pr_object about = o->about;
