@@ -114,6 +114,7 @@ tests_sim_protect_simulator_SOURCES = $(protect_engine_sources) tests/sim/protec
 	clusterd/core/protect/arrival.c clusterd/core/vm/transfer.c tests/sim/protect/arrival.c \
 	tests/sim/protect/settle.c
 tests_sim_protect_simulator_SOURCES += tests/sim/protect/chunks.c
+tests_sim_protect_simulator_SOURCES += tests/sim/protect/exports.c clusterd/core/protect/export.c
 tests_sim_protect_simulator_SOURCES += tests/sim/protect/recurring.c clusterd/core/protect/runs.c
 tests_sim_protect_simulator_SOURCES += clusterd/core/protect/run_start.c clusterd/core/protect/test_vms.c
 tests_sim_protect_simulator_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS

@@ -53,6 +53,7 @@ void cd_exports_keep(struct cd *cd)
 		return;
 	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
 		if (core_export_is_over(st, vm, wall_ms) &&
-		    !core_vm_conflict(st, vm, CORE_INTENT_CHECKPOINT_DELETE))
+		    (core_export_pins_disks(st, vm) || /* only an entry advances the core's clock */
+		     !core_vm_conflict(st, vm, CORE_INTENT_CHECKPOINT_DELETE)))
 			checkpoint_delete(cd, vm);
 }

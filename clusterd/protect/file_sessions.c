@@ -11,6 +11,7 @@
 #include "clusterd/system/exec.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/unix_socket.h"
+#include "clusterd/tasks/workers.h"
 #include "common/cl_cleanup.h"
 
 #define SLOTS	     4u
@@ -40,12 +41,8 @@ static bool slot_read(unsigned slot, struct cd_file_session *s)
 	CL_CLEANUP_CLOSE int fd = slot_open(slot, O_RDONLY, s);
 
 	json_decref(cl_steal_ptr(s->backup));
-	if (fd < 0)
+	if (fd < 0 || !cd_worker_is_alive(fd))
 		return false;
-	if (flock(fd, LOCK_EX | LOCK_NB) == 0) {
-		flock(fd, LOCK_UN); /* a fork() in another thread may have copied fd */
-		return false;
-	}
 	s->backup = json_loadfd(fd, 0, NULL);
 	return true;
 }
@@ -81,22 +78,17 @@ static int session_spawn(unsigned slot, int lock, json_t *backup, struct cd_file
 {
 	CL_CLEANUP_FREE char *text = json_dumps(backup, JSON_COMPACT);
 	CL_CLEANUP_CLOSE int listener = cd_socket_listen(s->socket, 0600);
-	char program[CD_PATH_MAX], cgroup[32];
-	const char *const argv[] = { program, "files", text, "", NULL };
-	const struct cd_exec exec = { .argv = argv,
-				      .log_fd = STDERR_FILENO,
-				      .cgroup = cgroup,
+	char cgroup[32];
+	const struct cd_exec exec = { .cgroup = cgroup,
 				      .memory_max_bytes = MEMORY_BYTES,
 				      .tasks_max = TASKS_MAX,
 				      .oom_score_adj = 900,
 				      .pass_fds = { lock, listener } };
 	int rc = !text ? -ENOMEM : ftruncate(lock, 0) < 0 ? -errno : listener;
-	pid_t pid;
 
 	snprintf(cgroup, sizeof(cgroup), "backup-files-%u", slot);
-	cd_path_program(program, sizeof(program), "protect-worker");
 	rc = rc < 0 ? rc : cd_write_all(lock, text, strlen(text));
-	rc = rc < 0 ? rc : cd_exec_spawn(&exec, &pid);
+	rc = rc < 0 ? rc : cd_worker_spawn("files", text, "", exec);
 	if (rc < 0)
 		return fail(s, -EIO, "cannot start protect-worker: %s", strerror(-rc));
 	s->backup = json_incref(backup);

@@ -19,13 +19,36 @@ struct core_command *cd_restore_test_command(const struct cd *cd, const char *vm
 	return cd_run_command(cd, &key, CORE_WORK_RESTORE_TEST, request);
 }
 
+/* By index, the VMs that lacked capacity while no test VM existed, and have done so ever since. */
+static char unplaceable[CORE_VMS_MAX][CL_NAME_MAX];
+
+static bool lacks_capacity(const struct core_state *st, const struct core_vm *vm)
+{
+	return !vm->test_task && vm->run &&
+	       (vm->cause.reason == CORE_WHY_VM_NO_ROOM ||
+		(vm->cause.reason == CORE_WHY_DRAIN_NO_TARGET && st->nodes[vm->node].drain));
+}
+
+static void unplaceable_note(const struct core_state *st)
+{
+	bool testing = false;
+
+	for (uint16_t i = 0; i < st->vm_count; i++)
+		testing |= st->vms[i].test_task != 0;
+	for (uint16_t i = 0; i < st->vm_count; i++)
+		if (!lacks_capacity(st, &st->vms[i]))
+			unplaceable[i][0] = 0;
+		else if (!testing)
+			memcpy(unplaceable[i], st->vms[i].config.name, CL_NAME_MAX);
+}
+
+/* A VM that does not fit without a test either must not prevent all tests. */
 static const struct core_vm *vm_without_capacity(const struct core_state *st)
 {
-	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
-		if (!vm->test_task && vm->run &&
-		    (vm->cause.reason == CORE_WHY_VM_NO_ROOM ||
-		     (vm->cause.reason == CORE_WHY_DRAIN_NO_TARGET && st->nodes[vm->node].drain)))
-			return vm;
+	for (uint16_t i = 0; i < st->vm_count; i++)
+		if (lacks_capacity(st, &st->vms[i]) &&
+		    strcmp(unplaceable[i], st->vms[i].config.name) != 0)
+			return &st->vms[i];
 	return NULL;
 }
 
@@ -96,6 +119,7 @@ void cd_restore_tests_keep(struct cd *cd, uint64_t now_ms)
 
 	if (st->level < CORE_LEVEL_R4)
 		return;
+	unplaceable_note(st);
 	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
 		if (vm->test_task && vm->state != CORE_VM_DELETING)
 			test_vm_keep(cd, vm);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "clusterd/balance/progress.h"
+#include "clusterd/core/protect/first_backups.h"
 #include "clusterd/host/host.h"
 #include "clusterd/requests/request_task.h"
 #include "clusterd/tasks/disk_progress.h"
@@ -17,6 +18,20 @@ static json_t *text_json(const char *text)
 	while (!json && len)
 		json = json_stringn(text, --len);
 	return json;
+}
+
+/* While a task of protect-worker runs, its text is the worker's request. */
+static json_t *task_text_json(const struct core_state *st, const struct core_job *task)
+{
+	const struct core_job *awaited;
+
+	if (task->state != CORE_JOB_RUNNING || task->work < CORE_WORK_BACKUP_JOB)
+		return text_json(task->text);
+	awaited = task->progress == CORE_PROGRESS_UNKNOWN
+			  ? core_backup_awaited(st, task, st->clock_ms)
+			  : NULL;
+	return awaited ? json_sprintf("waits for the first backup of VM %s", awaited->name)
+		       : json_string("");
 }
 
 static json_t *time_json(uint64_t ms)
@@ -61,18 +76,14 @@ json_t *cd_view_job(struct cd *cd, const struct core_job *task)
 	const struct core_state *st = cd_state(cd);
 	uint8_t node = !task->work && runs_on_vm(st, task) ? st->vms[task->index].node : task->node;
 
-	return json_pack(
-		"{s:I s:s s:s s:s s:o s:o s:s? s:o s:o s:o s:b s:b}", "id", (json_int_t)task->id,
-		"command", core_task_command_name(task), "name", task->name, "state",
-		states[task->state], "text",
-		text_json(task->state == CORE_JOB_RUNNING && task->work >= CORE_WORK_BACKUP_JOB
-				  ? ""
-				  : task->text),
-		"user", text_json(task->user), "node", node ? st->nodes[node].name : NULL,
-		"progress", progress_json(cd, task), "started_ms", time_json(task->started_ms),
-		"ended_ms", time_json(task->ended_ms), "cancellable",
-		core_task_cancellable(st, task), "cancelled",
-		task->cancel && task->state != CORE_JOB_DONE);
+	return json_pack("{s:I s:s s:s s:s s:o s:o s:s? s:o s:o s:o s:b s:b}", "id",
+			 (json_int_t)task->id, "command", core_task_command_name(task), "name",
+			 task->name, "state", states[task->state], "text", task_text_json(st, task),
+			 "user", text_json(task->user), "node", node ? st->nodes[node].name : NULL,
+			 "progress", progress_json(cd, task), "started_ms",
+			 time_json(task->started_ms), "ended_ms", time_json(task->ended_ms),
+			 "cancellable", core_task_cancellable(st, task), "cancelled",
+			 task->cancel && task->state != CORE_JOB_DONE);
 }
 
 json_t *cd_view_tasks_failed(const struct cd *cd)

@@ -59,7 +59,8 @@ static bool protect_allows(const json_t *task, const json_t *request)
 static bool is_recount(const json_t *request)
 {
 	static const char *const counts[] = { "points",	      "point_ms",    "oldest_ms",
-					      "stored_bytes", "verified_ms", "session" };
+					      "stored_bytes", "verified_ms", "held_points",
+					      "session" };
 	const json_t *values = json_object_get(request, "values");
 	size_t known = 0;
 

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/file.h>
 
+#include "clusterd/core/protect/first_backups.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/exec.h"
@@ -19,14 +20,15 @@
 #include "clusterd/tasks/record.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
+#include "common/cl_time.h"
 
 #define WORKERS_MAX 4u /* further tasks wait */
-#define PASS_MS	    250u
+#define SWEEP_MS    250u
 #define PROGRESS_MS 5000u /* each progress report is a log entry */
 
 static struct {
 	unsigned expected, reporting;
-	uint64_t pass_ms, progress_ms;
+	uint64_t sweep_ms, progress_ms;
 } workers;
 
 static int record_open(uint64_t id, int flags)
@@ -93,30 +95,38 @@ struct launch {
 	char role[CL_NAME_MAX], name[CL_NAME_MAX], other[CL_NAME_MAX];
 };
 
-static void launch_run(struct cd_job *job)
+int cd_worker_spawn(const char *role, const char *name, const char *other, struct cd_exec exec)
 {
-	const struct launch *l = (struct launch *)job;
-	const bool task = !l->role[0];
+	const bool task = !role[0];
 	char program[CD_PATH_MAX] = HF_SBINDIR "/clusterctl";
 	const char *const task_argv[] = { program, "task", "worker", NULL };
-	const char *const role_argv[] = { program, l->role, l->name, l->other, NULL };
+	const char *const role_argv[] = { program, role, name, other, NULL };
 	CL_CLEANUP_CLOSE int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
-	CL_CLEANUP_CLOSE int fd = l->fd;
-	const struct cd_exec exec = { .argv = task ? task_argv : role_argv,
-				      .log_fd = task ? null : STDERR_FILENO,
-				      .cgroup = "task-workers",
-				      .oom_score_adj = task ? 800 : 700,
-				      .pass_fds = { fd, -1 } };
 	pid_t pid;
 	int rc;
 
 	if (!task)
 		cd_path_program(program, sizeof(program), "protect-worker");
+	exec.argv = task ? task_argv : role_argv;
+	exec.log_fd = task ? null : STDERR_FILENO;
+	if (!exec.cgroup) {
+		exec.cgroup = "task-workers";
+		exec.oom_score_adj = task ? 800 : 700;
+	}
 	rc = cd_exec_spawn(&exec, &pid);
-	if (rc >= 0)
-		return;
-	cl_error("cannot start %s: %s", program, strerror(-rc));
-	if (task && lseek(fd, CD_TASK_AT(text), SEEK_SET) > 0)
+	if (rc < 0)
+		cl_error("cannot start %s: %s", program, strerror(-rc));
+	return rc;
+}
+
+static void launch_run(struct cd_job *job)
+{
+	const struct launch *l = (struct launch *)job;
+	CL_CLEANUP_CLOSE int fd = l->fd;
+	const int rc = cd_worker_spawn(l->role, l->name, l->other,
+				       (struct cd_exec){ .pass_fds = { fd, -1 } });
+
+	if (rc < 0 && !l->role[0] && lseek(fd, CD_TASK_AT(text), SEEK_SET) > 0)
 		(void)dprintf(fd, "cannot start the worker: %s", strerror(-rc));
 }
 
@@ -145,6 +155,14 @@ static bool lock_take(int fd)
 	return fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0;
 }
 
+bool cd_worker_is_alive(int lock_fd)
+{
+	const bool alive = !lock_take(lock_fd);
+
+	(void)flock(lock_fd, LOCK_UN); /* a concurrent fork may have copied the descriptor */
+	return alive;
+}
+
 static void task_launch(struct cd *cd, uint64_t id)
 {
 	CL_CLEANUP_CLOSE int fd = record_open(id, 0);
@@ -167,7 +185,7 @@ void cd_worker_ensure(struct cd *cd, const char *role, const char *name, const c
 		launch(cd, cl_steal_fd(&fd), role, name, other);
 }
 
-static void task_enqueue(struct cd *cd, const struct core_job *task)
+static bool task_enqueue(struct cd *cd, const struct core_job *task)
 {
 	json_auto_t *request = json_pack("{s:s s:s s:s s:b}", "do", core_task_command_name(task),
 					 "name", task->name, "to", task->text, "full",
@@ -177,12 +195,13 @@ static void task_enqueue(struct cd *cd, const struct core_job *task)
 	if (task->work >= CORE_WORK_BACKUP_JOB)
 		json_object_set_new(request, "work", json_integer(task->work));
 	if (supplied && workers.expected)
-		return;
-	if (supplied || task->progress != CORE_PROGRESS_UNKNOWN ||
-	    !record_create(task->id, request))
-		report(cd, task, CORE_TASK_FAILED, 0,
-		       "the node lost the task's request or could not store it; start the task "
-		       "again");
+		return false;
+	if (!supplied && task->progress == CORE_PROGRESS_UNKNOWN &&
+	    record_create(task->id, request))
+		return true;
+	report(cd, task, CORE_TASK_FAILED, 0,
+	       "the node lost the task's request or could not store it; start the task again");
+	return false;
 }
 
 enum worker_state { WORKER_NONE, WORKER_QUEUED, WORKER_ALIVE };
@@ -193,13 +212,10 @@ static enum worker_state task_watch(struct cd *cd, const struct core_job *task, 
 	struct cd_task_record record = { 0 };
 	bool alive;
 
-	if (fd < 0) {
-		if (errno == ENOENT)
-			task_enqueue(cd, task);
-		return WORKER_NONE;
-	}
-	alive = !lock_take(fd);
-	(void)flock(fd, LOCK_UN); /* a concurrent fork may have copied fd */
+	if (fd < 0)
+		return errno == ENOENT && task_enqueue(cd, task) && !task->cancel ? WORKER_QUEUED
+										  : WORKER_NONE;
+	alive = cd_worker_is_alive(fd);
 	if (cd_task_record_read(fd, &record) && !record.launched && !task->cancel)
 		return WORKER_QUEUED;
 	if (alive) {
@@ -249,9 +265,8 @@ void cd_workers_keep(struct cd *cd)
 	bool progress_due = now_ms >= workers.progress_ms;
 	unsigned alive = 0;
 
-	if (now_ms < workers.pass_ms || workers.reporting || !cd_host_status(cd).votes.quorate)
+	if (workers.reporting || !cd_host_status(cd).votes.quorate)
 		return;
-	workers.pass_ms = now_ms + PASS_MS;
 	if (progress_due)
 		workers.progress_ms = now_ms + PROGRESS_MS;
 	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++) {
@@ -263,11 +278,15 @@ void cd_workers_keep(struct cd *cd)
 		alive += state == WORKER_ALIVE && task->work < CORE_WORK_RESTORE;
 		if (state == WORKER_QUEUED && task->work >= CORE_WORK_RESTORE)
 			task_launch(cd, task->id);
-		else if (state == WORKER_QUEUED && (!next || task->id < next))
+		else if (state == WORKER_QUEUED && (!next || task->id < next) &&
+			 !core_backup_awaited(st, task, cl_clock_ms(CLOCK_REALTIME)))
 			next = task->id;
 	}
 	if (next && alive < WORKERS_MAX)
 		task_launch(cd, next);
+	if (now_ms < workers.sweep_ms)
+		return;
+	workers.sweep_ms = now_ms + SWEEP_MS;
 	records_sweep(st, cd->self->id);
 	cd_disk_progress_keep(cd);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The supervisor of this node's workers. Loop thread only.
+ * The supervisor of this node's workers. Loop thread only, unless stated.
  *
  * A worker holds the lock of a file in RUN for as long as it lives, as descriptor 3. Workers
  * therefore outlive a restart of clusterd, and are never started twice. The worker of a task is
@@ -10,9 +10,20 @@
 #define CD_TASK_WORKERS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
+#include "clusterd/system/exec.h"
+
 struct cd;
+
+/* Any thread. lock_fd: the worker's file. */
+bool cd_worker_is_alive(int lock_fd);
+/*
+ * Blocks. Starts `protect-worker ROLE NAME OTHER`, or the worker of a task if the role is "".
+ * `exec` has the locked file as its first descriptor, and may have a cgroup with limits.
+ */
+int cd_worker_spawn(const char *role, const char *name, const char *other, struct cd_exec exec);
 
 /* From the timer. */
 void cd_workers_keep(struct cd *cd);

@@ -35,9 +35,9 @@ TYPE("VmProtection", "kind:outgoing|incoming|backup name:s peer?:s job?:s settin
      " verified_ms:i left_bytes:i read_bytes:i sent_bytes:i repairs:i points:i reported_ms:i"
      " resume?:s origin:s lineage:i session:i confirmed_seq:i resyncs:i created_seq:i created_ms:i"
      " vm_tags?:s priority?:i warning?:s oldest_ms?:i dropped_points?:i stored_bytes?:i"
-     " backed_up?:b")
+     " backed_up?:b compared_ms?:i held_points?:i tampered?:b")
 TYPE("RecoveryPoint", "vm:s id:s time_ms:i consistency:s job?:s problem?:s uuid?:s cluster?:s"
-     " stored_ms?:i snapshot?:s expiring?:b stored_bytes?:i warning?:s")
+     " stored_ms?:i snapshot?:s expiring?:b stored_bytes?:i warning?:s holds?:[]s excluded?:[]o")
 TYPE("NbdExport", "name:s state:starting|ready|stopping task?:i node?:s started_ms?:i uri?:s"
      " port?:i change_id?:s")
 TYPE("ReportRow", "name:s job?:s text?:s")

@@ -88,6 +88,8 @@ json_t *pr_series_split(const json_t *points);
 const json_t *pr_series_known(const json_t *series);
 /* Sets points, point_ms, oldest_ms and stored_bytes. */
 void pr_series_count(const json_t *points, json_t *values);
+/* Reads the series of `known` into `points` after a change, and updates the job's record. */
+int pr_series_recount(struct pr_target *target, const json_t *known, json_t *points);
 /* Moves the series that the view's VM has under a former name, in a confined process. */
 int pr_series_follow(const json_t *view, const char *location, const char *name);
 json_t *pr_backup_row(const json_t *point);

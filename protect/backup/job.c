@@ -6,7 +6,7 @@
 #include "protect/jobs/excluded.h"
 #include "protect/upkeep/upkeep.h"
 
-#define PATIENCE_MS   600000u /* for a VM that is being changed */
+#define PATIENCE_MS   600000u /* for other backups, before a full repository is pruned */
 #define STALE_RETRIES 2u
 
 static bool verifies;
@@ -14,18 +14,7 @@ static bool verifies;
 /* The task fails if the VM moves; the cluster then starts it again on the VM's node. */
 static int copy_complete(struct pr_backup_order *o)
 {
-	json_auto_t *view = NULL;
-	int rc;
-
-	for (uint64_t waited_ms = 0;
-	     (rc = pr_attempt(pr_backup_copy, o)) == -EAGAIN && waited_ms < PATIENCE_MS;
-	     waited_ms += 500) {
-		poll(NULL, 0, 500);
-		if (pr_view(o->name, &view) < 0 ||
-		    (pr_is(pr_get(view, "vm"), "state", "running") && !pr_flag(view, "here")))
-			break;
-	}
-	return rc;
+	return pr_vm_attempts(o->name, pr_backup_copy, o);
 }
 
 static int series_open(const struct pr_backup_order *o, json_t *points)
@@ -99,7 +88,8 @@ static int result_report(const struct pr_backup_order *o, const json_t *points)
 	int rc;
 
 	if (o->target->kind == PR_TARGET_REPOSITORY)
-		json_object_set_new(values, "resume", json_string(""));
+		json_object_update_new(values, json_pack("{s:s s:b}", "resume", "", "tampered",
+							 pr_target_warning(o->target)[0]));
 	pr_series_count(points, values);
 	json_object_set_new(values, "warning", json_string(warning));
 	pr_set(values, "read_bytes", pr_number(point, "read_bytes"));

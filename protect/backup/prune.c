@@ -5,6 +5,7 @@
  */
 #include "protect/backup/backup.h"
 #include "protect/backup/snapshot_points.h"
+#include "protect/jobs/configuration.h"
 #include "protect/upkeep/upkeep.h"
 
 #define PATIENCE_MS 60000u /* for running backups, after which a later prune frees the space */
@@ -14,6 +15,7 @@ struct prune {
 	struct pr_target target;
 	const char *vm;
 	json_t *view, *selected; /* as from pr_series_split() */
+	json_t *configurations;	 /* of the job, if the request is for all its backups */
 	struct pr_place place;	 /* of the series in work */
 	const json_t *rules;	 /* likewise; NULL for `delete` */
 };
@@ -23,6 +25,7 @@ static void prune_free(struct prune *p)
 	pr_target_free(&p->target);
 	json_decref(p->view);
 	json_decref(p->selected);
+	json_decref(p->configurations);
 }
 
 static bool deletes(const struct prune *p)
@@ -83,6 +86,25 @@ static int owner_check(const struct prune *p, const json_t *newest_points)
 	return 0;
 }
 
+/* Without this, the configurations of a deleted job would stay, and with them the CA's key. */
+static int configurations_select(struct prune *p)
+{
+	const json_t *rules = pr_get(p->request, "settings");
+	int rc;
+
+	p->configurations = json_array();
+	if (p->vm[0] || pr_get(p->request, "uuid") || !pr_get(p->request, "job") ||
+	    !(deletes(p) ? pr_flag(p->request, "all") : json_object_size(rules)))
+		return 0;
+	rc = pr_configuration_series_read(&p->target, pr_text(p->view, "cluster_uuid"),
+					  pr_text(p->request, "job"), p->configurations);
+	if (!deletes(p))
+		pr_retention_mark(p->configurations, rules);
+	for (size_t i = 0; deletes(p) && i < json_array_size(p->configurations); i++)
+		json_object_set_new(json_array_get(p->configurations, i), "surplus", json_true());
+	return rc;
+}
+
 static int series_select(struct prune *p)
 {
 	json_auto_t *points = json_array(), *all = NULL, *newest_points = json_array();
@@ -106,7 +128,9 @@ static int series_select(struct prune *p)
 	if (rc == 0 && !deletes(p) && p->target.kind == PR_TARGET_NBD)
 		return pr_fail(-EOPNOTSUPP,
 			       "an NBD target has two slots for a VM, and no retention");
-	if (rc == 0 && !json_object_size(p->selected) && (p->vm[0] || pr_get(p->request, "job")))
+	rc = rc < 0 ? rc : configurations_select(p);
+	if (rc == 0 && !json_object_size(p->selected) && !json_array_size(p->configurations) &&
+	    (p->vm[0] || pr_get(p->request, "job")))
 		return pr_fail(-ENOENT, "%s has no such backups%s; see `backup-target show`",
 			       p->target.location,
 			       by_jobs ? " of an existing job; give the rules with --keep-last"
@@ -170,6 +194,15 @@ static int series_mark(const struct prune *p, const json_t *series)
 	return 0;
 }
 
+static void surplus_list(const json_t *series, json_t *rows)
+{
+	const json_t *point;
+
+	for (size_t i = 0; (point = json_array_get(series, i)); i++)
+		if (pr_flag(point, "surplus") && pr_backup_is_listed(point))
+			json_array_append_new(rows, pr_backup_row(point));
+}
+
 int pr_prune_plan(const char *request, const char *location, json_t *reply)
 {
 	json_auto_t *asked = json_loads(request, 0, NULL);
@@ -179,15 +212,13 @@ int pr_prune_plan(const char *request, const char *location, json_t *reply)
 
 	for (void *at = json_object_iter(p.selected); rc == 0 && at;
 	     at = json_object_iter_next(p.selected, at)) {
-		const json_t *series = json_object_iter_value(at), *point;
+		const json_t *series = json_object_iter_value(at);
 
 		p.rules = rules_of(&p, series);
 		rc = series_mark(&p, series);
-		for (size_t i = 0; (point = json_array_get(series, i)); i++)
-			if (pr_flag(point, "surplus") && pr_backup_is_listed(point))
-				json_array_append_new(pr_get(reply, "points"),
-						      pr_backup_row(point));
+		surplus_list(series, pr_get(reply, "points"));
 	}
+	surplus_list(p.configurations, pr_get(reply, "points"));
 	return rc;
 }
 
@@ -264,29 +295,21 @@ static bool has_point(const json_t *points, uint64_t id)
 	return false;
 }
 
-/* The view is older than the count, so the report is refused if a backup has begun since. */
-static int series_recount(struct prune *p, const json_t *before, struct tally *tally)
+static int series_tally(struct prune *p, const json_t *before, struct tally *tally)
 {
-	const json_t *known = pr_series_known(before), *record, *point;
-	json_auto_t *view = NULL, *after = json_array(), *values = json_object();
-	int rc = pr_view(pr_text(known, "vm"), &view);
+	json_auto_t *after = json_array();
+	const int rc = pr_series_recount(&p->target, pr_series_known(before), after);
+	const json_t *point;
 
-	rc = rc < 0 ? rc : pr_series_read(&p->target, directory_name(p), p->place.series, after);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; (point = json_array_get(before, i)); i++)
 		tally->deleted +=
 			pr_backup_is_listed(point) && !has_point(after, pr_number(point, "id"));
-	for (size_t i = 0; (point = json_array_get(after, i)); i++)
+	for (size_t i = 0; (point = json_array_get(after, i)); i++) {
 		tally->waiting += pr_is(point, "state", "expired");
-	pr_series_count(after, values);
-	tally->bytes_after += pr_number(values, "stored_bytes");
-	record = pr_record(view, "backup", pr_text(known, "job"));
-	if (record && !pr_is(record, "state", "copying") &&
-	    pr_is(pr_settings(view, "backup-job", pr_text(known, "job")), "target",
-		  pr_text(p->request, "name")) &&
-	    pr_is(pr_get(pr_get(view, "vm"), "machine"), "uuid", pr_backup_uuid(known)))
-		(void)pr_report(record, json_incref(values));
+		tally->bytes_after += pr_backup_bytes(point);
+	}
 	return 0;
 }
 
@@ -314,8 +337,13 @@ int pr_prune_run(const char *name, const json_t *request)
 			failure = pruned;
 			pr_print(error, "VM %s: %s", directory_name(&p), pr_error);
 		}
-		rc = series_recount(&p, series, &tally);
+		rc = series_tally(&p, series, &tally);
 		pr_progress(++done, json_object_size(p.selected));
+	}
+	if (rc == 0 && !failure) {
+		tally.deleted += json_array_size(p.configurations);
+		rc = pr_configurations_remove(&p.target, p.configurations);
+		tally.deleted -= json_array_size(p.configurations);
 	}
 	if (rc < 0 || failure)
 		return rc < 0 ? rc

@@ -177,10 +177,14 @@ void pr_restore_free(struct pr_restore *r)
 
 const char *pr_restore_warning(const struct pr_restore *r)
 {
-	if (r->target.unreadable_ms > pr_number(r->point, "time_ms"))
-		return "a newer backup is unreadable, and may be of this VM; see `backup-target "
-		       "show`";
-	return pr_target_warning(&r->target);
+	const char *tampering = pr_target_warning(&r->target);
+
+	if (r->target.unreadable_ms <= pr_number(r->point, "time_ms"))
+		return tampering;
+	return tampering[0] ? "objects in the bucket were deleted or overwritten, and a newer "
+			      "backup is unreadable; see `backup-target show`"
+			    : "a newer backup is unreadable, and may be of this VM; see "
+			      "`backup-target show`";
 }
 
 static int result_print(const struct pr_restore *r, bool file_only)

@@ -181,6 +181,7 @@ static int files_fill(void *arg)
 	for (size_t i = 0; rc == 0 && i < json_array_size(f->files); i++)
 		rc = disk_fill(f, json_array_get(f->files, i));
 	pr_reader_close(&f->reader);
+	pr_target_close(&r->target);
 	return rc < 0 ? rc : damage_report(f);
 }
 

@@ -79,7 +79,8 @@ int pr_names_view(const char *name, json_t **view)
 			json_object_set(names, pr_text(vm, "uuid"), pr_get(vm, "name"));
 	rc = rc < 0 ? rc : pr_view(name, view);
 	if (rc == 0)
-		json_object_set(*view, "names", names);
+		json_object_update_new(*view, json_pack("{s:O s:s}", "names", names, "cluster_uuid",
+							pr_text(status, "uuid")));
 	return rc;
 }
 
@@ -204,11 +205,12 @@ const json_t *pr_series_known(const json_t *series)
 
 void pr_series_count(const json_t *points, json_t *values)
 {
-	uint64_t good = 0, bytes = 0, oldest_ms = 0, newest_ms = 0;
+	uint64_t good = 0, held = 0, bytes = 0, oldest_ms = 0, newest_ms = 0;
 	const json_t *point;
 
 	for (size_t i = 0; (point = json_array_get(points, i)); i++) {
 		bytes += pr_backup_bytes(point);
+		held += pr_backup_is_held(point);
 		if (!pr_backup_is_good(point))
 			continue;
 		newest_ms = pr_number(point, "time_ms");
@@ -218,6 +220,28 @@ void pr_series_count(const json_t *points, json_t *values)
 	pr_set(values, "point_ms", newest_ms);
 	pr_set(values, "oldest_ms", oldest_ms);
 	pr_set(values, "stored_bytes", bytes);
+	pr_set(values, "held_points", held);
+}
+
+/* The view is older than the count, so the report is refused if a backup has begun since. */
+int pr_series_recount(struct pr_target *target, const json_t *known, json_t *points)
+{
+	const char *vm = pr_text(known, "vm"), *job = pr_text(known, "job");
+	json_auto_t *view = NULL, *values = json_object();
+	int rc = pr_view(vm, &view);
+	const json_t *record = pr_record(view, "backup", job);
+	struct pr_place place;
+
+	pr_backup_place(known, &place);
+	rc = rc < 0 ? rc
+		    : pr_series_read(target, place.vm[0] ? place.vm : vm, place.series, points);
+	pr_series_count(points, values);
+	if (rc == 0 && record && !pr_is(record, "state", "copying") &&
+	    pr_is(pr_settings(view, "backup-job", job), "target", target->name) &&
+	    (!target->repo || pr_is(view, "cluster", pr_backup_cluster(known))) &&
+	    pr_is(pr_get(pr_get(view, "vm"), "machine"), "uuid", pr_backup_uuid(known)))
+		(void)pr_report(record, json_incref(values));
+	return rc;
 }
 
 /* One rename, so a series is whole at every moment. A series of that name at the destination stays.

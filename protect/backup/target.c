@@ -2,6 +2,8 @@
 /* See target.h. */
 #include "protect/backup/target.h"
 
+#include <sys/mman.h>
+
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/system/target_secrets.h"
 #include "protect/backup/backup.h"
@@ -42,6 +44,7 @@ static int repository_init(struct pr_target *t)
 {
 	const int rc = secrets_load(t);
 
+	t->tampered = pr_shared_alloc(sizeof(*t->tampered));
 	pr_print(t->cache, "%s/" CD_TARGET_CACHES "/%s", cd_path_dir(CD_DIR_STATE), t->name);
 	if (!t->secrets || cd_path_mkdirs(t->cache, 0700) < 0)
 		t->cache[0] = 0;
@@ -181,7 +184,8 @@ int pr_target_open(struct pr_target *target)
 
 const char *pr_target_warning(const struct pr_target *target)
 {
-	return target->tampered || (target->backend && target->backend->counters.tampered)
+	return (target->tampered && *target->tampered) ||
+			       (target->backend && target->backend->counters.tampered)
 		       ? "objects in the bucket were deleted or overwritten, and the locked "
 			 "originals were used; run `backup-target repair`"
 		       : "";
@@ -189,7 +193,8 @@ const char *pr_target_warning(const struct pr_target *target)
 
 void pr_target_close(struct pr_target *target)
 {
-	target->tampered = pr_target_warning(target)[0];
+	if (target->tampered && pr_target_warning(target)[0])
+		*target->tampered = true;
 	pr_repo_close(cl_steal_ptr(target->repo));
 	pr_backend_close(cl_steal_ptr(target->backend));
 }
@@ -200,6 +205,8 @@ void pr_target_free(struct pr_target *target)
 	json_decref(target->record);
 	json_decref(target->secrets);
 	free(target->ca_pem);
+	if (target->tampered)
+		munmap(target->tampered, sizeof(*target->tampered));
 	*target = (struct pr_target){ 0 };
 }
 

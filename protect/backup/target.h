@@ -32,7 +32,7 @@ struct pr_target {
 	unsigned patience_ms;		     /* as in struct pr_backend_config */
 	struct pr_backend *backend;	     /* both NULL unless it is open */
 	struct pr_repo *repo;
-	bool tampered;		/* kept from the backend when the repository is closed */
+	bool *tampered; /* of a repository; shared with the attempts, which see most objects */
 	uint64_t unreadable_ms; /* the time of the newest damaged snapshot in a listing */
 };
 

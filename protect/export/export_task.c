@@ -9,16 +9,12 @@
  * That ID is older than its point, and the query is newer than this point, so the answer covers
  * each write between the two points.
  */
-#include <sys/mman.h>
-
 #include "clusterd/core/protect/export.h"
 #include "clusterd/tasks/confine.h"
 #include "protect/export/export.h"
 
-#define PORT_FIRST  10809u
-#define PORTS	    64u
-#define PATIENCE_MS 600000u /* for a merge, such as that of the previous export */
-#define RETRY_MS    1000u
+#define PORT_FIRST 10809u
+#define PORTS	   64u
 
 struct task {
 	const char *name;
@@ -85,22 +81,6 @@ static int point_serve(void *arg)
 	return pr_point_serve(&t->point);
 }
 
-static int attempts_run(int (*work)(void *arg), struct task *t)
-{
-	json_auto_t *view = NULL;
-	int rc;
-
-	for (unsigned waited_ms = 0;
-	     (rc = pr_attempt(work, t)) == -EAGAIN && waited_ms < PATIENCE_MS;
-	     waited_ms += RETRY_MS) {
-		poll(NULL, 0, RETRY_MS);
-		if (pr_view(t->name, &view) == 0 && pr_is(pr_get(view, "vm"), "state", "running") &&
-		    !pr_flag(view, "here"))
-			return pr_fail(rc, PR_EXPORT_MOVED);
-	}
-	return rc;
-}
-
 static int checkpoint_create(struct task *t)
 {
 	snprintf(t->change_id, sizeof(t->change_id), "%013lx-%u", t->cut->basis,
@@ -132,15 +112,14 @@ int pr_nbd_export_run(const char *name, const json_t *request)
 
 	t.point.token = pr_text(reply, "token");
 	t.point.checkpoint = t.checkpoint;
-	t.cut = mmap(NULL, sizeof(*t.cut), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1,
-		     0);
-	if (t.cut == MAP_FAILED)
-		return pr_errno("mmap");
+	t.cut = pr_shared_alloc(sizeof(*t.cut));
 	rc = rc < 0 ? rc : port_open(&t);
 	rc = rc < 0 ? rc : pr_tracking_keep(name);
-	rc = rc < 0 ? rc : attempts_run(cut_make, &t);
+	rc = rc < 0 ? rc : pr_vm_attempts(name, cut_make, &t);
 	rc = rc < 0 ? rc : checkpoint_create(&t);
-	rc = rc < 0 ? rc : attempts_run(point_serve, &t);
+	rc = rc < 0 ? rc : pr_vm_attempts(name, point_serve, &t);
+	if (rc == -EXDEV)
+		return pr_fail(rc, PR_EXPORT_MOVED);
 	if (rc < 0 && rc != -ECANCELED)
 		return rc;
 	printf("the export of VM %s %s\n", name, rc ? "was stopped" : "has expired");

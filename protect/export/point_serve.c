@@ -7,7 +7,6 @@
 #include <netinet/tcp.h>
 #include <signal.h>
 #include <stdatomic.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
@@ -200,10 +199,7 @@ int pr_point_serve(const struct pr_point *p)
 	int rc = exports_open(p);
 
 	server.point = p;
-	server.lease_end_ms = mmap(NULL, sizeof(*server.lease_end_ms), PROT_READ | PROT_WRITE,
-				   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	if (server.lease_end_ms == MAP_FAILED)
-		return pr_errno("mmap");
+	server.lease_end_ms = pr_shared_alloc(sizeof(*server.lease_end_ms));
 	rc = rc < 0 ? rc : pr_confine_as(NULL, &(struct cd_confinement){ 0 });
 	if (rc == 0)
 		pr_progress(1, 1);

@@ -339,7 +339,8 @@ int pr_instant_steer(const char *name)
 		return 0; /* the previous worker has just removed that lock */
 	if (view_renew(&s, pr_view) == 0) {
 		steering_init(&s);
-		while (turn(&s) != -ESTALE)
+		/* The guest depends on a connected feeder, so an upgrade waits for the next vmm. */
+		while (turn(&s) != -ESTALE && (s.feeder || !pr_is_outdated()))
 			continue;
 	}
 	if (s.feeder)

@@ -14,37 +14,14 @@ static json_t *newest_of(const json_t *points)
 	return json_array_get(points, json_array_size(points) - 1);
 }
 
-static int series_read(struct pr_target *target, const char *uuid, const char *job, json_t *points)
-{
-	const int rc = pr_configurations_read(target, points);
-
-	for (size_t i = json_array_size(points); i--;) {
-		const json_t *point = json_array_get(points, i);
-
-		if (!pr_is(point, "uuid", uuid) || !pr_is(point, "job", job) ||
-		    pr_get(point, "expiring"))
-			json_array_remove(points, i);
-	}
-	return rc;
-}
-
 static int series_expire(struct pr_target *target, const char *uuid, const char *job,
 			 const json_t *rules)
 {
 	json_auto_t *points = json_array();
-	const int rc = series_read(target, uuid, job, points);
-	const json_t *point;
+	const int rc = pr_configuration_series_read(target, uuid, job, points);
 
-	if (rc < 0)
-		return rc;
 	pr_retention_mark(points, rules);
-	if (target->repo)
-		return pr_snapshot_points_forget(target, points);
-	for (size_t i = 0; (point = json_array_get(points, i)); i++)
-		if (pr_flag(point, "surplus") && unlink(pr_text(point, "file")) < 0 &&
-		    errno != ENOENT)
-			return pr_errno(pr_text(point, "file"));
-	return 0;
+	return rc < 0 ? rc : pr_configurations_remove(target, points);
 }
 
 static int document_make(bool secrets, json_t **ret_document)
@@ -72,7 +49,8 @@ int pr_configuration_run(const char *job, const json_t *request)
 	rc = rc < 0 ? rc : document_make(target.kind == PR_TARGET_REPOSITORY, &document);
 	rc = rc < 0 ? rc : pr_target_confine(&target, "prune", NULL);
 	cluster = pr_get(pr_get(document, "config"), "cluster");
-	rc = rc < 0 ? rc : series_read(&target, pr_text(cluster, "uuid"), job, points);
+	rc = rc < 0 ? rc
+		    : pr_configuration_series_read(&target, pr_text(cluster, "uuid"), job, points);
 	if (rc < 0)
 		return rc;
 	point = json_pack("{s:I s:s s:s s:s}", "id",

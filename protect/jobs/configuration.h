@@ -12,6 +12,11 @@
 /* configuration_store.c. These open the target. */
 /* Appends the points of all clusters, oldest first. */
 int pr_configurations_read(struct pr_target *target, json_t *points);
+/* Only those of one cluster's job that are not deleted. */
+int pr_configuration_series_read(struct pr_target *target, const char *uuid, const char *job,
+				 json_t *points);
+/* Deletes the surplus points, and takes them out of the array. */
+int pr_configurations_remove(struct pr_target *target, json_t *points);
 /* Adds "configurations" to the reply of `backup-target show`. */
 int pr_configurations_show(struct pr_target *target, json_t *reply);
 int pr_configuration_save(struct pr_target *target, const json_t *point, json_t *document);

@@ -24,6 +24,7 @@ static void point_add(json_t *points, json_t *found, const char *id)
 	utc.tm_sec = (int)(pr_number(point, "id") % 100);
 	pr_set(point, "time_ms", 1000 * (uint64_t)timegm(&utc));
 	json_object_set_new(point, "state", json_string("complete"));
+	json_object_set_new(point, "vm", json_sprintf("cluster:%s", pr_text(point, "cluster")));
 	pr_catalog_insert(points, point);
 }
 
@@ -93,6 +94,37 @@ int pr_configurations_read(struct pr_target *target, json_t *points)
 		return rc;
 	return target->repo ? snapshots_read(target->repo, points)
 			    : files_read(target->location, points);
+}
+
+int pr_configuration_series_read(struct pr_target *target, const char *uuid, const char *job,
+				 json_t *points)
+{
+	const int rc = pr_configurations_read(target, points);
+
+	for (size_t i = json_array_size(points); i--;) {
+		const json_t *point = json_array_get(points, i);
+
+		if (!pr_is(point, "uuid", uuid) || !pr_is(point, "job", job) ||
+		    pr_get(point, "expiring"))
+			json_array_remove(points, i);
+	}
+	return rc;
+}
+
+int pr_configurations_remove(struct pr_target *target, json_t *points)
+{
+	if (target->repo)
+		return pr_snapshot_points_forget(target, points);
+	for (size_t i = json_array_size(points); i--;) {
+		const json_t *point = json_array_get(points, i);
+
+		if (!pr_flag(point, "surplus"))
+			continue;
+		if (unlink(pr_text(point, "file")) < 0 && errno != ENOENT)
+			return pr_errno(pr_text(point, "file"));
+		json_array_remove(points, i);
+	}
+	return 0;
 }
 
 int pr_configurations_show(struct pr_target *target, json_t *reply)

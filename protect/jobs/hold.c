@@ -76,7 +76,7 @@ int pr_hold_run(const char *name, const json_t *request)
 {
 	const char *label = pr_get(request, "label") ? pr_text(request, "label") : "admin";
 	const bool holds = pr_is(request, "do", "backup-target-hold");
-	json_auto_t *point = NULL,
+	json_auto_t *point = NULL, *series = json_array(),
 		    *wanted = json_pack("{s:s s:O* s:O* s:b}", "name", name, "uuid",
 					pr_get(request, "uuid"), "point", pr_get(request, "point"),
 					"unreadable", !holds);
@@ -96,8 +96,10 @@ int pr_hold_run(const char *name, const json_t *request)
 			       pr_number(point, "id"), label);
 	if (holds != has_hold(point, label))
 		rc = hold_set(&target, point, label, holds);
-	if (rc == 0)
-		printf("backup %lu of VM %s: the hold '%s' is %s\n", pr_number(point, "id"), name,
-		       label, holds ? "set" : "released");
-	return rc;
+	if (rc < 0)
+		return rc;
+	(void)pr_series_recount(&target, point, series); /* the next backup counts too */
+	printf("backup %lu of VM %s: the hold '%s' is %s\n", pr_number(point, "id"), name, label,
+	       holds ? "set" : "released");
+	return 0;
 }

@@ -79,7 +79,7 @@ static const json_t *test_of(const json_t *list, uint64_t task)
 	return test;
 }
 
-/* seq: the list is at least as new. A test that has ended cannot get a VM any more. */
+/* seq: the list is at least as new. A test that has ended can no longer get a VM. */
 static void path_sweep(const char *path, const json_t *list, uint64_t seq)
 {
 	const char *name = basename(path);

@@ -4,7 +4,9 @@
 #include "clusterd/tasks/relay.h"
 #include "common/cl_ctl.h"
 
-#define CALL_MS 60000
+#define CALL_MS	    60000
+#define PATIENCE_MS 600000u
+#define RETRY_MS    500u
 
 int pr_reply_check(const json_t *reply)
 {
@@ -76,6 +78,24 @@ int pr_vm_change(const char *verb, const char *name)
 int pr_view(const char *name, json_t **view)
 {
 	return pr_call(json_pack("{s:s s:s}", "do", "protect-vm", "name", name), view);
+}
+
+int pr_vm_attempts(const char *name, int (*work)(void *arg), void *arg)
+{
+	json_auto_t *view = NULL;
+	int rc;
+
+	for (unsigned waited_ms = 0;
+	     (rc = pr_attempt(work, arg)) == -EAGAIN && waited_ms < PATIENCE_MS;
+	     waited_ms += RETRY_MS) {
+		poll(NULL, 0, RETRY_MS);
+		rc = pr_view(name, &view);
+		if (rc < 0)
+			return rc;
+		if (pr_is(pr_get(view, "vm"), "state", "running") && !pr_flag(view, "here"))
+			return -EXDEV;
+	}
+	return rc;
 }
 
 static const char *other_of(const json_t *record)

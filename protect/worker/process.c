@@ -51,14 +51,23 @@ static void interrupt_pass(int number)
 	kill(child, number);
 }
 
+void *pr_shared_alloc(size_t bytes)
+{
+	void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+	if (memory == MAP_FAILED)
+		abort();
+	return memory;
+}
+
 int pr_attempt(int (*work)(void *arg), void *arg)
 {
-	char *message = mmap(NULL, sizeof(pr_error), PROT_READ | PROT_WRITE,
-			     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	char *message = pr_shared_alloc(sizeof(pr_error));
 	int status = 0;
 
 	fflush(stdout);
-	if (message == MAP_FAILED || (child = fork()) < 0)
+	child = fork();
+	if (child < 0)
 		return pr_errno("fork");
 	if (!child) {
 		prctl(PR_SET_PDEATHSIG, SIGKILL);

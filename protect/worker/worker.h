@@ -36,6 +36,11 @@ json_t *pr_record(const json_t *view, const char *kind, const char *name);
 json_t *pr_settings(const json_t *view, const char *kind, const char *name);
 int pr_act(const char *action, const json_t *record, json_t *members);
 int pr_report(const json_t *record, json_t *values);
+/*
+ * Repeats pr_attempt() after -EAGAIN, for up to 10 minutes, such as during a merge. -EXDEV, with
+ * the last attempt's pr_error: the VM runs on another node now.
+ */
+int pr_vm_attempts(const char *name, int (*work)(void *arg), void *arg);
 /* After a planned failover. record: as it was before. */
 void pr_pause_report(const json_t *record, uint64_t pause_ms);
 
@@ -44,6 +49,8 @@ char *pr_print(char out[PR_PATH], const char *format, ...) __attribute__((format
 uint64_t pr_random(void);
 /* pr_error as one line that the cluster's log accepts. */
 const char *pr_error_line(void);
+/* Zeroed memory that later children share. */
+void *pr_shared_alloc(size_t bytes);
 /* Runs work in a child, whose end releases everything. -ECANCELED after SIGINT. */
 int pr_attempt(int (*work)(void *arg), void *arg);
 /* From now on only requests for `record`, the socket of `vmm`, and these directories; all may be

@@ -158,6 +158,13 @@ groups:
         annotations:
           summary: "The backup of VM {{ $labels.vm }} has failed or is overdue"
           description: "`clusterctl backup-job list` shows the cause."
+      - alert: HoldfastBackupTampered
+        expr: holdfast_backup_tampered == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Objects in the bucket of job {{ $labels.backup_job }} were deleted or overwritten"
+          description: "`clusterctl backup-target verify` shows when the tampering began."
       - alert: HoldfastRestoreStalled
         expr: holdfast_restore_alarm == 1
         for: 1m

@@ -5,3 +5,4 @@ clusterd_core_sources += %D%/instant.c %D%/instant.h
 clusterd_core_sources += %D%/exclusions.c %D%/exclusions.h %D%/runs.c %D%/runs.h %D%/test_vms.c
 clusterd_core_sources += %D%/run_start.c
 clusterd_core_sources += %D%/export.c %D%/export.h
+clusterd_core_sources += %D%/first_backups.c %D%/first_backups.h

@@ -130,6 +130,8 @@ static void warnings_note(struct core_state *st, const struct core_protect *p,
 				  p->kind == CORE_PROTECT_BACKUP ? CORE_WHY_BACKUP_REPAIRED
 								 : CORE_WHY_REPLICA_REPAIRED,
 				  p->other, "");
+	if (said->tampered && !p->tampered)
+		core_protect_note(st, p->name, CORE_WHY_BACKUP_TAMPERED, p->other, "");
 	if (said->dropped_points > p->dropped_points)
 		core_protect_note(st, p->name, CORE_WHY_REPLICA_POINTS_DROPPED, p->other, "");
 	if (said->warning[0] && strcmp(said->warning, p->warning) != 0)

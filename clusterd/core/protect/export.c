@@ -6,6 +6,8 @@
 
 #include "clusterd/core/internal.h"
 
+#define CLOCK_ERROR_MS 3600000u /* an end this far ahead is by a clock that was wrong */
+
 static bool exports(const struct core_job *task, const char *vm)
 {
 	return task->work == CORE_WORK_NBD_EXPORT && core_str_equal(task->name, vm);
@@ -39,17 +41,30 @@ static bool may_read(const struct core_state *st, const struct core_job *task, u
 	const struct core_node *n = &st->nodes[task->node];
 
 	if (task->state != CORE_JOB_FAILED)
-		return task->state == CORE_JOB_RUNNING;
-	return (!core_node_ok(st, task->node) || n->incarnation != task->incarnation) &&
+		return task->state == CORE_JOB_RUNNING && !CORE_MUTANT(815);
+	return ((!core_node_ok(st, task->node) && !CORE_MUTANT(816)) ||
+		n->incarnation != task->incarnation) &&
+	       task->ended_ms < wall_ms + CLOCK_ERROR_MS &&
 	       wall_ms < task->ended_ms + CORE_EXPORT_GRACE_MS;
+}
+
+static bool has_reader(const struct core_state *st, const struct core_vm *vm, uint64_t wall_ms)
+{
+	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++)
+		if (exports(task, vm->config.name) && may_read(st, task, wall_ms))
+			return true;
+	return false;
+}
+
+bool core_export_pins_disks(const struct core_state *st, const struct core_vm *vm)
+{
+	if (CORE_MUTANT(817))
+		return core_vm_is_exported(st, vm);
+	return core_export_checkpoint(vm) && has_reader(st, vm, st->clock_ms);
 }
 
 bool core_export_is_over(const struct core_state *st, const struct core_vm *vm, uint64_t wall_ms)
 {
-	if (st->level < CORE_LEVEL_R4 || !core_export_checkpoint(vm))
-		return false;
-	for (const struct core_job *task = st->jobs; task < st->jobs + st->job_count; task++)
-		if (exports(task, vm->config.name) && may_read(st, task, wall_ms))
-			return false;
-	return true;
+	return st->level >= CORE_LEVEL_R4 && core_export_checkpoint(vm) &&
+	       !has_reader(st, vm, wall_ms);
 }

@@ -21,6 +21,8 @@ const struct core_job *core_export_task(const struct core_state *st, const char 
 /* The checkpoint's name, also if its task has ended; or NULL. */
 const char *core_export_checkpoint(const struct core_vm *vm);
 bool core_vm_is_exported(const struct core_state *st, const struct core_vm *vm);
+/* At the time of the last entry, a worker may read the checkpoint, even on a lost node. */
+bool core_export_pins_disks(const struct core_state *st, const struct core_vm *vm);
 /* The VM has an export's checkpoint, and no worker can still read it. */
 bool core_export_is_over(const struct core_state *st, const struct core_vm *vm, uint64_t wall_ms);
 

@@ -164,6 +164,10 @@ CORE_COUNTER(PART, 55, stored_bytes, CORE_REPORTED | CORE_FROM_R4) \
 PART(56, backed_up, BOOL, "backed_up", "", "", "", .bit = CORE_FOR(INCOMING) | CORE_FROM_R4) \
 PART(95, compared_ms, NUMBER, "compared_ms", "", "", "", \
   .bit = CORE_FOR(BACKUP) | CORE_REPORTED | CORE_FROM_R4, .max = INT64_MAX) \
+PART(99, held_points, NUMBER, "held_points", "", "", "", \
+  .bit = CORE_FOR(BACKUP) | CORE_REPORTED | CORE_FROM_R4, .max = UINT32_MAX) \
+PART(100, tampered, BOOL, "tampered", "", "", "", \
+  .bit = CORE_FOR(BACKUP) | CORE_REPORTED | CORE_FROM_R4) \
 PART(96, started_ms, NUMBER, "started_ms", "", "", "", .bit = CORE_FOR_RUN, .max = INT64_MAX) \
 PART(97, day, NUMBER, "day", "", "", "", .bit = CORE_FOR(ROUTINE), .max = INT64_MAX) \
 PART(98, storage, NAME, "screenshot_volume", "", "", "", .bit = CORE_FOR(TEST), .nullable = true) \

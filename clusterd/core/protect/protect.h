@@ -77,6 +77,8 @@ struct core_protect {
 	uint32_t compare_s, test_timeout_s;
 	uint64_t compared_ms, started_ms, day;
 	uint8_t no_configuration;
+	uint32_t held_points;
+	bool tampered;	   /* the newest backup found locked objects deleted or overwritten */
 	char warning[192]; /* incoming: a forgotten test failover; otherwise a failed freeze */
 };
 

@@ -272,8 +272,9 @@ static int close_run(struct ctl *ctl, json_t *request)
 		return rc;
 	if (ctl->json)
 		return ctl_json(json_incref(reply));
-	printf("No backup of VM %s is open on this node%s\n", ctl->argv[0],
-	       ctl_number(reply, "closed") ? " any more" : "");
+	printf(ctl_number(reply, "closed") ? "The backups of VM %s are closed on this node\n"
+					   : "No backup of VM %s is open on this node\n",
+	       ctl->argv[0]);
 	return CTL_OK;
 }
 

@@ -98,13 +98,10 @@ static bool request_check(struct cd *cd, struct cd_ipc_call *call, const json_t 
 {
 	const char *problem = cd_guest_path_normalize(cd_field_text(request, "path"), path);
 
-	if (!cd_request_name(call, request, "name"))
+	if (!cd_request_name(call, request, "name") ||
+	    !cd_protect_level_check(cd, call, "reading files from a backup"))
 		return false;
-	if (cd_state(cd)->level < CORE_LEVEL_R4)
-		cd_ipc_reply_error(call, EOPNOTSUPP,
-				   "reading files from a backup needs functional level 10: run "
-				   "`clusterctl cluster level --raise`");
-	else if (problem)
+	if (problem)
 		cd_ipc_reply_error(call, EINVAL, "path: %s", problem);
 	else if (is(request, "backup-file-download") && cd_access_data() < 0)
 		cd_ipc_reply_error(call, EINVAL,

@@ -21,6 +21,17 @@ bool cd_protect_ready(struct cd *cd, struct cd_ipc_call *call)
 	return false;
 }
 
+/* A node of an older release could not decode the entry. */
+bool cd_protect_level_check(struct cd *cd, struct cd_ipc_call *call, const char *what)
+{
+	if (cd_state(cd)->level >= CORE_LEVEL_R4)
+		return true;
+	cd_ipc_reply_error(call, EOPNOTSUPP,
+			   "%s needs functional level 10: run `clusterctl cluster level --raise`",
+			   what);
+	return false;
+}
+
 const struct core_protect *cd_protect_named(struct cd *cd, struct cd_ipc_call *call, uint8_t kind,
 					    const char *name)
 {

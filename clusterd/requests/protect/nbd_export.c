@@ -53,11 +53,7 @@ static bool start_check(const struct core_state *st, struct cd_ipc_call *call, c
 {
 	const struct core_vm *vm = core_vm_find(st, name, NULL);
 
-	if (st->level < CORE_LEVEL_R4)
-		cd_ipc_reply_error(call, EOPNOTSUPP,
-				   "NBD exports need functional level 10: run `clusterctl cluster "
-				   "level --raise`");
-	else if (!vm)
+	if (!vm)
 		cd_ipc_reply_error(call, ENOENT, "VM %s does not exist", name);
 	else if (since[0] && !change_id_valid(since))
 		cd_ipc_reply_error(call, EINVAL,
@@ -99,8 +95,9 @@ void cd_request_export_start(struct cd *cd, struct cd_ipc_call *call, const json
 	if (getrandom(random, sizeof(random), 0) != sizeof(random))
 		abort();
 	cd_hex_encode(random, sizeof(random), nonce);
-	if (!name || !start_check(cd_state(cd), call, name, since, ttl_s) ||
-	    !cd_request_quorate(cd, call) || !token_derive(call, nonce, token))
+	if (!name || !cd_protect_level_check(cd, call, "an NBD export") ||
+	    !start_check(cd_state(cd), call, name, since, ttl_s) || !cd_request_quorate(cd, call) ||
+	    !token_derive(call, nonce, token))
 		return;
 	cmd = cd_task_command(cd, call, CORE_TASK_START);
 	cmd->task.work = CORE_WORK_NBD_EXPORT;

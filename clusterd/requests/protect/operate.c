@@ -28,24 +28,13 @@ static bool is_planned(const json_t *request)
 	       json_object_get(request, "max_pause_ms");
 }
 
-/* A node of an older release could not decode the entry. */
-bool cd_protect_level_check(struct cd *cd, struct cd_ipc_call *call)
-{
-	if (cd_state(cd)->level >= CORE_LEVEL_R4)
-		return true;
-	cd_ipc_reply_error(
-		call, EOPNOTSUPP,
-		"this command needs functional level 10: run `clusterctl cluster level --raise`");
-	return false;
-}
-
 void cd_protect_routine_start(struct cd *cd, struct cd_ipc_call *call, const char *routine,
 			      const struct core_protect *subject, const json_t *request)
 {
 	CL_CLEANUP_FREE struct core_command *cmd = NULL;
 	struct core_protect key;
 
-	if (!cd_protect_level_check(cd, call))
+	if (!cd_protect_level_check(cd, call, "this command"))
 		return;
 	core_protect_init(&key, CORE_PROTECT_ROUTINE, subject->name, routine);
 	cmd = cd_run_command(cd, &key, cd_routine_find(routine)->work, request);
@@ -65,7 +54,7 @@ void cd_protect_task_start(struct cd *cd, struct cd_ipc_call *call, uint8_t work
 		return;
 	cmd->task.work = work;
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
-	if (work >= CORE_WORK_PRUNE && !cd_protect_level_check(cd, call))
+	if (work >= CORE_WORK_PRUNE && !cd_protect_level_check(cd, call, "this command"))
 		return;
 	if (json_dumpb(request, cmd->text, sizeof(cmd->text) - 1, JSON_COMPACT) >=
 	    sizeof(cmd->text))

@@ -26,12 +26,9 @@ bool cd_instant_request_check(struct cd *cd, struct cd_ipc_call *call, const jso
 	char error[512];
 
 	core_protect_init(&p, CORE_PROTECT_RESTORE, "", "");
-	if (instant && cd_state(cd)->level < CORE_LEVEL_R4)
-		cd_ipc_reply_error(call, EOPNOTSUPP,
-				   "--instant needs functional level 10: run `clusterctl "
-				   "cluster level --raise`");
-	else if (!instant &&
-		 (json_object_get(request, "limit") || json_object_get(request, "copy")))
+	if (instant && !cd_protect_level_check(cd, call, "--instant"))
+		return false;
+	if (!instant && (json_object_get(request, "limit") || json_object_get(request, "copy")))
 		cd_ipc_reply_error(call, EINVAL, "--limit and --copy need --instant");
 	else if (instant && json_object_get(request, "only_disk") &&
 		 !json_is_true(json_object_get(request, "replace")))

@@ -169,13 +169,12 @@ void cd_request_target_define(struct cd *cd, struct cd_ipc_call *call, const jso
 		cd_ipc_reply_error(call, EINVAL, "%s", error);
 		return;
 	}
+	if (core_repository_location(def.place) &&
+	    !cd_protect_level_check(cd, call, "a repository"))
+		return;
 	creates = !sets && core_repository_location(def.place) && !json_object_get(given, "key");
 	if (problem_of(&def, have, given))
 		cd_ipc_reply_error(call, EINVAL, "%s", problem_of(&def, have, given));
-	else if (core_repository_location(def.place) && cd_state(cd)->level < CORE_LEVEL_R4)
-		cd_ipc_reply_error(call, EOPNOTSUPP,
-				   "a repository needs functional level 10: run `clusterctl "
-				   "cluster level --raise`");
 	else if (creates && creating)
 		cd_ipc_reply_error(call, EBUSY, "another repository is being created; try again");
 	else if (cd_request_quorate(cd, call))

@@ -5,6 +5,7 @@
 
 #include "clusterd/core/internal.h"
 #include "clusterd/core/protect/export.h"
+#include "clusterd/core/protect/first_backups.h"
 #include "tests/unit/clusterd/core_flow.h"
 #include "tests/unit/unit.h"
 
@@ -247,7 +248,58 @@ static void export_outlasts_its_readers(void)
 		flow_settle(0);
 		CU_ASSERT_EQUAL(core_export_is_over(&st, flow_web(), st.wall_ms), !lost);
 		CU_ASSERT(core_export_is_over(&st, flow_web(), st.wall_ms + CORE_EXPORT_GRACE_MS));
+		flow_wall_ms = st.wall_ms + (lost ? CORE_EXPORT_GRACE_MS : 0);
 		CU_ASSERT_EQUAL(export_checkpoint(CORE_CMD_CHECKPOINT_DELETE), 0);
+	}
+}
+
+static void protect_apply(uint8_t action, uint8_t kind, const char *name, const char *other,
+			  const char *place)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_PROTECT, name);
+
+	core_protect_init(&cmd->protect, kind, name, other);
+	core_str_copy(cmd->protect.place, sizeof(cmd->protect.place), place);
+	if (kind == CORE_PROTECT_JOB) {
+		core_str_copy(cmd->protect.storage, sizeof(cmd->protect.storage), "nas");
+		core_str_copy(cmd->protect.list, sizeof(cmd->protect.list), "*");
+	}
+	cmd->level = action;
+	cmd->node = 1;
+	CU_ASSERT_EQUAL_FATAL(flow_apply(cmd), 0);
+}
+
+static const struct core_job *backup_start(const char *vm, const char *job)
+{
+	flow_create(flow_vm_cmd(vm, 64));
+	protect_apply(CORE_PROTECT_BACKUP_START, CORE_PROTECT_BACKUP, vm, job, "");
+	return core_job_find(&st, ans.job);
+}
+
+static void first_backups_take_turns(void)
+{
+	for (int repository = 0; repository < 2; repository++) {
+		const struct core_job *a, *b, *c;
+
+		flow_cluster();
+		protect_apply(CORE_PROTECT_DEFINE, CORE_PROTECT_TARGET, "nas", "",
+			      repository ? "repo:/nas" : "/nas");
+		protect_apply(CORE_PROTECT_DEFINE, CORE_PROTECT_JOB, "daily", "", "manual");
+		protect_apply(CORE_PROTECT_DEFINE, CORE_PROTECT_JOB, "other", "", "manual");
+		a = backup_start("a", "daily");
+		b = backup_start("b", "daily");
+		c = backup_start("c", "daily");
+		CU_ASSERT_PTR_NULL(core_backup_awaited(&st, a, st.wall_ms));
+		CU_ASSERT_PTR_NULL(
+			core_backup_awaited(&st, backup_start("d", "other"), st.wall_ms));
+		CU_ASSERT_PTR_EQUAL(core_backup_awaited(&st, b, st.wall_ms), repository ? a : NULL);
+		CU_ASSERT_PTR_NULL(
+			core_backup_awaited(&st, b, st.wall_ms + CORE_FIRST_BACKUP_LEAD_MS));
+		CU_ASSERT_EQUAL(act(CORE_TASK_FAILED, a->id, a->node), 0);
+		CU_ASSERT_PTR_NULL(core_backup_awaited(&st, b, st.wall_ms));
+		CU_ASSERT_PTR_EQUAL(core_backup_awaited(&st, c, st.wall_ms), repository ? b : NULL);
+		core_protect_find(&st, CORE_PROTECT_BACKUP, "c", "daily")->point_ms = 1;
+		CU_ASSERT_PTR_NULL(core_backup_awaited(&st, c, st.wall_ms));
 	}
 }
 
@@ -258,4 +310,5 @@ UNIT_MAIN("core task", { "running tasks stay", running_tasks_stay },
 	  { "a full table", full_table_drops_finished_tasks }, { "cancel", cancel },
 	  { "cancel a drain and a clone", cancel_drain_and_clone },
 	  { "cancel a new disk and a checkpoint", cancel_disk_and_checkpoint },
-	  { "worker", worker }, { "an export outlasts its readers", export_outlasts_its_readers })
+	  { "worker", worker }, { "an export outlasts its readers", export_outlasts_its_readers },
+	  { "first backups take turns", first_backups_take_turns })

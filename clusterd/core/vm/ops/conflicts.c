@@ -148,7 +148,7 @@ static bool derived(const struct core_state *st, const struct core_vm *vm,
 	case CORE_ACTIVITY_CLONE_SOURCE:
 		return clone_of(st, vm) && !CORE_MUTANT(233);
 	case CORE_ACTIVITY_EXPORTED:
-		return core_vm_is_exported(st, vm);
+		return core_export_pins_disks(st, vm);
 	case CORE_ACTIVITY_PAUSED_LOCAL:
 		return vm->power.suspend.step &&
 		       (!vm->config.disk_count || vm->config.disks[0].volume == CORE_NONE);
