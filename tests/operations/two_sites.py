@@ -19,10 +19,11 @@ CHECKS = {check.__name__: check
                         *upkeep.CHECKS, *identity.CHECKS, *space.CHECKS, *planned.CHECKS,
                         *exports.CHECKS, *instant.CHECKS, *repository.CHECKS,
                         credentials.rotated_credentials, *maintenance.CHECKS,
-                        lies.lying_peer, mixed.random_operations, outside.outside_definitions,
+                        lies.lying_peer, outside.outside_definitions,
                         ransomware.ransomware, *once.CHECKS, *job_options.CHECKS,
-                        *job_results.CHECKS)}
-ON_REQUEST = {"console": console.console, "other_release": release.other_release,
+                        *job_results.CHECKS, mixed.random_operations)}  # the last leaves its VMs
+ON_REQUEST = {"console": console.console, "console_backups": console.console_backups,
+              "other_release": release.other_release,
               "release_replies": release.release_replies, "record": release.record,
               "upgraded_chains": upkeep.upgraded_chains, "once_upgraded": once.once_upgraded,
               "thin_size": size.thin_size, "raw_size": size.raw_size}

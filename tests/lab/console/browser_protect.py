@@ -49,6 +49,52 @@ def protection(p):
     p.until("the peer is removed", lambda: not p.api("replica-status")["peers"])
 
 
+def backup_jobs(p):
+    """On the VM "shop" with two disks, which its job has backed up to "a"; "b" is empty."""
+    def listed(key):
+        return p.api("status").get(key, [])
+
+    def done(act):
+        def newest():
+            return max(p.api("task-list")["tasks"], key=lambda task: task["id"])
+        before = newest()["id"]
+        act()
+        p.until("the task is done", lambda: (t := newest())["id"] > before and t["state"] == "done")
+
+    def on_target(opener, does, **values):
+        p.press("Show backups…")
+        done(lambda: fill(p, opener, does, "dialog", **values))
+        p.d.refresh()
+
+    vms, restores, exports = (f"[data-key={key}]" for key in ("backups", "restores", "exports"))
+    p.go("backups")
+    done(lambda: p.press("Back up and compare", vms))
+    assert listed("backups")[0]["compared_ms"]
+    done(lambda: p.press("Verify all"))
+    done(lambda: fill(p, "Copy…", "Copy"))
+    on_target("Hold…", "Hold", label="audit")
+    assert listed("backups")[0]["held_points"] == 1
+    on_target("Release…", "Release")
+    assert listed("backups")[0]["held_points"] == 0
+    p.press("Test restore", vms)
+    p.until("the test has passed", lambda: "passed" in p.texts("[data-key=restore-tests] td"))
+    fill(p, "Exclude disk…", "Exclude")
+    p.says("vol1/shop.raw")
+    fill(p, "Start export…", "Start", name="shop")
+    p.says("Copy the token now")
+    p.press("Close", "dialog")
+    p.says("nbds://")
+    p.shots("backup-jobs")
+    p.press("Include")
+    fill(p, "Stop…", "Stop", exports)
+    p.until("both have ended", lambda: not listed("exports") + listed("excluded_disks"))
+    fill(p, "Limit…", "Save", restores, limit="100M")
+    p.press("Continue the copy")
+    p.until("the instant restore has ended", lambda: not listed("restores"))
+    fill(p, "Add target…", "Save", name="images", location="/shared/images")
+    p.says("Location: /shared/images")
+
+
 def backup_files(p):
     """On the disks of tests/operations/guest_files."""
     def follow(*texts):
@@ -114,4 +160,4 @@ def failovers(p):
     p.says("the last failover paused the guest for")
 
 
-PARTS = [backup_files, protection, failovers]
+PARTS = [backup_files, backup_jobs, protection, failovers]

@@ -152,7 +152,7 @@ def cmd_up(lab, args):
                  "luns_4k": args.luns_4k, "lun_bytes": args.lun_size, "memory": args.memory >> 20,
                  "cpus": args.cpus or accel.cpus(how),
                  "san_memory": args.san_memory >> 20, "accel": how, "root": root, "links": {},
-                 "layer": layer.image(lab, root) if args.init == "systemd" else None,
+                 "layer": layer.image(lab, root, args.package) if args.init == "systemd" else None,
                  "tsc_khz": args.tsc_khz or tsc.measure_khz(), "record": args.record, "keep_root": args.keep_root,
                  "since": qemu.wall()}
         os.makedirs(lab.share)
@@ -519,6 +519,7 @@ def parser():
     c.add_argument("--san-memory", type=size_bytes, default=size_bytes("512M"), metavar="SIZE")
     c.add_argument("--init", choices=["busybox", "systemd"], default="busybox", help="process 1 of the "
                    "nodes: systemd is Debian's own, slower; they have no Holdfast files, install its packages")
+    c.add_argument("--package", action="append", default=[], help="with --init systemd: another Debian package for the nodes")
     c.add_argument("--namespaces", action="store_true", help="the nodes are namespaces of this machine, without a SAN")
     c.add_argument("--small", action="store_true", help="use the small root tree, unless the whole one is there")
     c.add_argument("--keep-root", action="store_true", help="all that a node writes survives a power cut, installed packages too")

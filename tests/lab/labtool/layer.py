@@ -64,20 +64,22 @@ def guestfs(lab, root):
     return roottree.made(lab, root + "-guestfs", make)
 
 
-def image(lab, root):
+def image(lab, root, packages=()):
     """The layer as a read-only disk image, to be laid over that of the root tree."""
+    name = "-".join([root, "systemd", *packages])
+
     def make(path):
         say("making the layer with systemd over the root tree (once)")
-        work = root + "-systemd.new"
-        upper = install(root, work, PACKAGES,
+        work = name + ".new"
+        upper = install(root, work, [*PACKAGES, *packages],
                         f"systemctl mask {' '.join(MASKED)}; systemctl enable systemd-networkd.service")
-        roottree.remove_tree(root + "-systemd")
+        roottree.remove_tree(name)
         size = int(run(["du", "-sm", upper]).stdout.split()[0])
         with open(path, "wb") as f:
             f.truncate((size * 5 // 4 + 32) << 20)
         run(["mke2fs", "-q", "-t", "ext4", "-F", "-L", "lab-systemd", "-m", "0", "-O", "^has_journal",
              "-E", "nodiscard,root_owner=0:0", "-d", upper, path])
-        os.rename(upper, root + "-systemd")  # for nodes in namespaces (tests/cluster/units.py)
+        os.rename(upper, name)  # for nodes in namespaces (tests/cluster/units.py)
         roottree.remove_tree(work)
 
-    return roottree.made(lab, root + "-systemd.ext4", make)
+    return roottree.made(lab, name + ".ext4", make)

@@ -100,6 +100,8 @@ def held_backup(c):
         held = points(c, name, name)[-1]
         for label in "admin", "admin", "audit":
             c.do(MAIN, f"backup-target hold {series} --label {label}")
+        assert f'holdfast_backup_held{{vm="{name}",backup_job="{name}"}} 1' in c.shell(
+            MAIN, "clusterctl metrics")
         for _ in range(3):
             last = g.write(10)
             back_up(c, name)
@@ -117,6 +119,7 @@ def held_backup(c):
         assert copy_holds(g, f"--target {name} --point {held}") == kept
 
         c.do(MAIN, f"backup-target release {series} --point {held} --label audit")
+        assert record(c, name)["held_points"] == 0
         c.do(MAIN, f"backup-target prune {series} --keep-last 1")
         assert points(c, name, name) == [listed[-1]["id"]]
         assert copy_holds(g, f"--target {name}") == last
@@ -191,7 +194,13 @@ def configuration(c):
         assert (c.do(DR, "replica status")["fingerprint"] == fingerprint) == encrypted
         c.do(DR, f"vm restore {name} --target {name} --replace")
         c.do(DR, f"backup-job run {name}")
-        for line in "backup-job delete", "backup-target remove --force", "vm delete":
+        c.do(DR, f"backup-job delete {name}")
+        c.do(DR, f"backup-target delete {name} {name} --all")
+        for line, left in (f"prune {name} --keep-last 1", 1), (f"delete {name} --all", 0):
+            assert len(c.do(DR, f"backup-target {line} --job {name} --plan")["points"]) == 1
+            c.do(DR, f"backup-target {line} --job {name}")
+            assert len(c.do(DR, f"backup-target show {name}")["configurations"]) == left
+        for line in "backup-target remove --force", "vm delete":
             c.do(DR, f"{line} {name}")
     c.pair(MAIN, DR)
 

@@ -81,6 +81,19 @@ def restore_test(c):
     c.backend.date_set(time.time())
 
 
+def unplaceable_beside_test(c, name, waiter, node):
+    """The waiter's only node is paused and drained, which a test on another node cannot change."""
+    c.until(lambda: not test_vms(c))
+    c.do(MAIN, f"node pause {node} --drain --no-wait")
+    c.announced(MAIN, "DRAIN_NO_TARGET", waiter.name)
+    c.do(MAIN, f"backup-job set {name} --test-timeout 5s")
+    c.until(lambda: c.ctl(MAIN, "backup-job", "test", name, name) and result(c, name),
+            lambda test: "did not answer" in test["text"])
+    c.do(MAIN, f"backup-job set {name} --test-timeout 10m")
+    c.do(MAIN, f"vm stop {waiter.name} --force")
+    c.do(MAIN, f"node resume {node}")
+
+
 def restore_test_interrupted(c):
     """The guest never answers, so each test lasts until something ends it."""
     name, _ = next(targets(c, "hang"))
@@ -106,7 +119,7 @@ def restore_test_interrupted(c):
     c.do(MAIN, f"vm set {twin.name} --cpus {cpus} --possible {vm['node']}")
     c.do(MAIN, f"vm start {twin.name}")
     assert "needs the capacity" in result(c, name)["text"] and not result(c, name)["alarm"]
-    c.do(MAIN, f"vm stop {twin.name} --force")
+    unplaceable_beside_test(c, name, twin, vm["node"])
     c.do(MAIN, "cluster set --cpu-overcommit 8")
     c.until(lambda: not test_vms(c))
 

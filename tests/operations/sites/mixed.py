@@ -32,6 +32,16 @@ def copies_check(c, name, vm, repository):
              f"the snapshot of {name}")
 
 
+def restore_check(c, name, vm, instant):
+    c.do(MAIN, f"vm restore {name} --target mixed --as back {'--instant' * instant}")
+    if not instant:
+        c.do(MAIN, "vm start back")
+    seen = c.call(Existing(c, "back").ready(), "guest_disks", "back", 60)
+    narrowed(vm.contents, disks_of(seen), f"the restore of {name}")
+    for line in "vm stop back --force", "vm delete back":
+        c.do(MAIN, line)
+
+
 def random_operations(c):
     c.second_volume()
     backups.job(c, "all", "--keep-last 2 --verify-every 1s", "*")
@@ -48,6 +58,7 @@ def random_operations(c):
         name = step.new or step.vm
         if name in runner.model.vms and not runner.holding:
             copies_check(c, name, runner.model.vms[name], repository)
+            restore_check(c, name, runner.model.vms[name], len(runner.done) % 2)
     runner.hold(False)
     c.do(MAIN, "backup-job delete all")
     c.do(MAIN, "backup-target prune mixed")

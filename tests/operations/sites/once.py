@@ -6,6 +6,7 @@ import signal
 from sites import backups, upkeep
 from sites.backups import MIB
 from sites.replicas import sites_await
+from sites.repository import Repository
 from sites.world import DR, MAIN, Guest
 
 PLACE = "/clusterstorage/vol1/once"
@@ -172,12 +173,17 @@ def once_upgraded(c):
     c.do(MAIN, "vm update scripted")  # the release's vmm hands over its own kind of map
     night(True)
     assert night(True)[0]["bytes"] < 20 * MIB and not maps(c)
+    c.refused(MAIN, "backup-target add new --location repo:/shared", "functional level")
     upkeep.level_raise(c, MAIN)
     reply, last = night(True)
     assert reply["bytes"] < 20 * MIB and maps(c)
     assert imported(g, old["file"]) == held
     c.do(MAIN, f"backup-target add once --location {PLACE}")
     assert backups.copy_holds(g, "--target once") == last
+    repository = Repository(c, "new", g.name)
+    c.do(MAIN, "backup-job run new")
+    assert repository.newest_holds(g) == g.holds()
+    repository.remove()
     remove(g)
 
 

@@ -79,7 +79,11 @@ def attack(book, guest):
     """Through the cluster first, and then with the cluster's credentials."""
     c, bucket = book.c, book.stolen
     guest.write(30)
+    bucket.must("DELETE", next(key for key, _ in bucket.versions("data/")))
     c.do(MAIN, "backup-job run offsite")
+    c.announced(MAIN, "BACKUP_TAMPERED", "offsite")
+    assert 'holdfast_backup_tampered{vm="web",backup_job="offsite"} 1' in c.shell(
+        MAIN, "clusterctl metrics")
     c.do(MAIN, "backup-target delete vault web --all")
     c.do(MAIN, "backup-target prune vault")
     assert expiring(c, MAIN) == [True, True]

@@ -120,6 +120,26 @@ def repository_names(c):
     g.remove()
 
 
+def repository_clones(c):
+    """The first run of a job stores the common image once, though each backup takes a while."""
+    names = [f"twin{n}" for n in range(4)]
+    c.shell(MAIN, "cd /clusterstorage/vol1 && head -c 8M /dev/urandom | tee "
+                  f"{' '.join(f'{name}.raw' for name in names)} | wc -c && sync twin*")
+    for name in names:
+        c.do(MAIN, f"vm create {name} --disk vol1/{name}.raw")
+    r = Repository(c, "twins", ",".join(names), "--limit 1M")
+    tasks = [c.do(c.nodes[n % len(c.nodes)], f"backup-job run twins {name} --no-wait")["job"]
+             for n, name in enumerate(names)]
+    for task in tasks:
+        c.do(MAIN, f"task wait {task}")
+    assert len(r.points()) == len(names)
+    assert int(c.shell(MAIN, f"cat {r.path}/data/*/* | wc -c")) < 9 * MIB
+    r.remove()
+    for name in names:
+        c.do(MAIN, f"vm delete {name}")
+    c.shell(MAIN, "rm /clusterstorage/vol1/twin?.raw")
+
+
 def repository_forged(c):
     """Somebody with the key gives later backups the ID of the first."""
     g = Guest(c, "real")
@@ -285,4 +305,4 @@ def repository_sheet(c):
 
 
 CHECKS = (repository_nights, repository_names, repository_interrupted, repository_damage,
-          repository_forged, repository_full, repository_sheet)
+          repository_forged, repository_full, repository_sheet, repository_clones)

@@ -7,6 +7,7 @@ import signal
 from agent import STORAGE
 from sites import backups
 from sites.replicas import MIB, fails, replicated, sites_await
+from sites.repository import Repository
 from sites.world import DR, MAIN, Guest
 
 PROGRAMS = "/usr/sbin/clusterd /usr/libexec/holdfast/protect-worker /usr/libexec/holdfast/vmm"
@@ -55,12 +56,16 @@ def upgraded(c):
     g = replicated(c, "upgraded")
     backups.job(c, g.name)
     backups.back_up(c, g.name)
+    repository = Repository(c, "chunks", g.name)
+    c.do(MAIN, "backup-job run chunks")
+    c.do(MAIN, "vm restore upgraded --target chunks --as lazy --instant --copy off")
     read, nodes = g.replicated()["read_bytes"], (DR, *c.nodes)
     for node in nodes:
         c.shell(node, f"for f in {PROGRAMS}; do cp -p $f $f.new && mv $f.new $f || exit; done")
         c.call(node, "send_signal", "clusterd", signal.SIGTERM)
         sites_await(c, node)
-    c.do(MAIN, "vm update upgraded")
+    for name in "upgraded", "lazy":
+        c.do(MAIN, f"vm update {name}")
     for node in nodes:
         c.until(lambda node=node: c.shell(node, "ls -l /proc/*/exe 2>&1 | grep deleted || true"),
                 lambda old: not old)
@@ -68,7 +73,13 @@ def upgraded(c):
     assert g.replicated()["read_bytes"] - read < 60 * MIB
     assert g.acknowledged() > before
     assert g.rest() == g.prefix(copies(g))
-    assert backups.record(c, g.name)["read_bytes"] < 40 * MIB
+    assert g.holds(MAIN, "lazy") == repository.newest_holds(g)
+    for line in "vm stop lazy --force", "vm delete lazy", "backup-job run chunks":
+        c.do(MAIN, line)
+    assert repository.newest_holds(g) == g.holds()
+    assert all(row["read_bytes"] < 40 * MIB for row in c.status()["backups"]
+               if row["name"] == g.name)
+    repository.remove()
     g.remove()
 
 
