@@ -30,6 +30,13 @@ def image_write(path: Path, mib: int) -> None:
         os.fsync(file)
 
 
+def image_change(path: Path, offsets: list[int]) -> None:
+    with path.open("r+b") as file:
+        for offset in offsets:
+            os.pwrite(file.fileno(), block(), offset)
+        os.fsync(file)
+
+
 def night(mib: int) -> list[int]:
     """The offsets of 1 % of the blocks, drawn at random."""
     offsets = range(0, mib * MIB, BLOCK)
