@@ -77,8 +77,8 @@ def upgraded(c):
     for line in "vm stop lazy --force", "vm delete lazy", "backup-job run chunks":
         c.do(MAIN, line)
     assert repository.newest_holds(g) == g.holds()
-    assert all(row["read_bytes"] < 40 * MIB for row in c.status()["backups"]
-               if row["name"] == g.name)
+    rows = [row for row in c.status()["backups"] if row["name"] == g.name]
+    assert len(rows) == 2 and all(row["read_bytes"] < 40 * MIB for row in rows), rows
     repository.remove()
     g.remove()
 
