@@ -86,7 +86,7 @@ int pr_backups_identity_check(const json_t *points, const char *name);
 json_t *pr_series_split(const json_t *points);
 /* The newest point whose manifest is readable, or else the oldest. */
 const json_t *pr_series_known(const json_t *series);
-/* Sets points, point_ms, oldest_ms and stored_bytes. */
+/* Sets points, held_points, point_ms, oldest_ms and stored_bytes. */
 void pr_series_count(const json_t *points, json_t *values);
 /* Reads the series of `known` into `points` after a change, and updates the job's record. */
 int pr_series_recount(struct pr_target *target, const json_t *known, json_t *points);

@@ -89,10 +89,9 @@ int pr_vm_attempts(const char *name, int (*work)(void *arg), void *arg)
 	     (rc = pr_attempt(work, arg)) == -EAGAIN && waited_ms < PATIENCE_MS;
 	     waited_ms += RETRY_MS) {
 		poll(NULL, 0, RETRY_MS);
-		rc = pr_view(name, &view);
-		if (rc < 0)
-			return rc;
-		if (pr_is(pr_get(view, "vm"), "state", "running") && !pr_flag(view, "here"))
+		/* If clusterd is restarting, the next attempt decides. */
+		if (pr_view(name, &view) == 0 && pr_is(pr_get(view, "vm"), "state", "running") &&
+		    !pr_flag(view, "here"))
 			return -EXDEV;
 	}
 	return rc;
