@@ -8,10 +8,11 @@
 #include "clusterd/core/protect/syntax.h"
 #include "common/cl_cleanup.h"
 
-#define GROUP_DIGITS 5ul /* the last is the check */
-#define KEY_DIGITS   (CD_KEY_GROUPS * GROUP_DIGITS)
-#define BLANKS	     " \t"
-#define refuse(...)  (snprintf(error, CD_SHEET_ERROR_BYTES, __VA_ARGS__), false)
+#define GROUP_DIGITS   5ul /* the last is the check */
+#define KEY_DIGITS     (CD_KEY_GROUPS * GROUP_DIGITS)
+#define BLANKS	       " \t"
+#define NO_BREAK_SPACE "\xc2\xa0" /* in text that was copied from a web page */
+#define refuse(...)    (snprintf(error, CD_SHEET_ERROR_BYTES, __VA_ARGS__), false)
 
 static const char alphabet[] = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
@@ -56,15 +57,22 @@ static const char *line_next(const char *line)
 	return *line ? line + 1 : NULL;
 }
 
+static const char *blanks_skip(const char *text)
+{
+	for (text += strspn(text, BLANKS); !strncmp(text, NO_BREAK_SPACE, 2);)
+		text += 2 + strspn(text + 2, BLANKS);
+	return text;
+}
+
 /* What follows "name:" or "name=" at the start of the line, or NULL. */
 static const char *value_of(const char *line, const char *name)
 {
-	line += strspn(line, BLANKS);
+	line = blanks_skip(line);
 	if (strncasecmp(line, name, strlen(name)) != 0)
 		return NULL;
 	line += strlen(name);
-	line += strspn(line, BLANKS);
-	return *line == ':' || *line == '=' ? line + 1 + strspn(line + 1, BLANKS) : NULL;
+	line = blanks_skip(line);
+	return *line == ':' || *line == '=' ? blanks_skip(line + 1) : NULL;
 }
 
 /* Of a letter or digit; -1: not in the alphabet. */
@@ -192,8 +200,9 @@ static json_t *value_new(const char *value)
 	for (size_t i = quote ? (size_t)(quote - value) : 1; i < len; i++)
 		if (strchr("#;", value[i]) && strchr(BLANKS, value[i - 1]))
 			len = i;
-	while (len && strchr(BLANKS, value[len - 1]))
-		len--;
+	for (size_t i = 0; i < len; i++)
+		if (blanks_skip(value + i) >= value + len)
+			len = i;
 	if (len >= 2 && strchr("\"'", value[0]) && value[len - 1] == value[0]) {
 		value++;
 		len -= 2;
@@ -208,7 +217,7 @@ bool cd_credentials_parse(const char *text, json_t *secrets, char error[CD_SHEET
 	for (const char *line = text; line; line = line_next(line), number++) {
 		const char *access, *secret, *member;
 
-		line += strspn(line, BLANKS);
+		line = blanks_skip(line);
 		if (strchr("#;[\r\n", *line)) /* also the end of the text */
 			continue;
 		if (!strncasecmp(line, "export ", 7))
