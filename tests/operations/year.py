@@ -8,6 +8,8 @@ time, and the expiry of the cluster's certificates. Run it in the build director
 """
 import argparse
 import collections
+import contextlib
+import glob
 import os
 import random
 import shutil
@@ -60,6 +62,12 @@ class Shop:
         date = (FIRST_DAY + timedelta(day)).replace(hour=hour, minute=minute)
         self.c.backend.date_set(date.timestamp())
         return int(date.timestamp() * 1000)
+
+    def packs_age(self):
+        """By a day. A prune spares new packs by the target's clock, which does not jump."""
+        for path in glob.glob(f"{self.c.backend.base}{TARGET}/repository/data/*/*"):
+            with contextlib.suppress(FileNotFoundError):
+                os.utime(path, (0, os.stat(path).st_mtime - 86400))
 
     def together(self, lines):
         """Each line is a list of commands; as many lines run at once as a script would start."""
@@ -213,6 +221,7 @@ class Shop:
                   DELETE_DAY: lambda: self.delete(self.vms[1]), REKEY_DAY: self.certificates_renew}
         for day in range(self.options.nights):
             date = FIRST_DAY + timedelta(day)
+            self.packs_age()
             self.clock(day, 12)
             if date.month != month:
                 month = date.month
