@@ -26,8 +26,8 @@ def full_target(c):
     g, place = Guest(c, "fat", "raw,size=8M"), "/srv/small"
     node = g.node()
 
-    def listed():
-        return [p["id"] for p in c.do(node, "backup-target show small")["points"]]
+    def listed(kind="points"):
+        return [p["id"] for p in c.do(node, "backup-target show small")[kind]]
 
     def planned(line):
         return [p["id"] for p in c.do(node, f"backup-target {line} --plan")["points"]]
@@ -61,8 +61,9 @@ def full_target(c):
     c.refused(node, "backup-target prune small fat", "--keep-last")
     c.do(node, "backup-target prune small --job fat --keep-last 1")
     assert [holds(p) for p in listed()] == [[[0, 16384, 6]]]
-    assert planned("delete small --job fat --all") == listed()
+    assert planned("delete small --job fat --all") == listed() + listed("configurations")
     c.do(node, "backup-target delete small --job fat --all")
+    assert not listed("configurations")
     assert c.shell(node, f"ls {place}/fat").split() == ["lock"]
     c.do(node, "backup-target remove small")
     c.shell(node, f"umount {place}")
