@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The contents of bench/backup's disks, and a night's changes."""
 import functools
+import hashlib
 import os
 import random
 from pathlib import Path
@@ -35,6 +36,11 @@ def image_change(path: Path, offsets: list[int]) -> None:
         for offset in offsets:
             os.pwrite(file.fileno(), block(), offset)
         os.fsync(file)
+
+
+def image_digest(path: Path) -> bytes:
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "blake2b").digest()
 
 
 def night(mib: int) -> list[int]:
