@@ -96,6 +96,12 @@ compat_protect_test_SOURCES = tests/compat/protect_test.c
 compat_protect_test_LDADD = $(PROTECT_LIBS)
 EXTRA_DIST += tests/compat/record-protect
 
+check_PROGRAMS += protect_attempts_test
+TESTS += protect_attempts_test
+protect_attempts_test_SOURCES = tests/unit/protect/attempts_test.c
+protect_attempts_test_LDADD = $(PROTECT_LIBS)
+protect_attempts_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=cd_task_call
+
 check_PROGRAMS += protect_batch_test track_map_test
 TESTS += protect_batch_test track_map_test
 protect_batch_test_SOURCES = tests/unit/protect/batch_test.c %D%/worker/batch.c %D%/engine/base.c
