@@ -132,3 +132,11 @@ bool cl_utf8_valid(const char *text)
 			return false;
 	return true;
 }
+
+size_t cl_no_break_bytes(const char *text)
+{
+	const char *end = text;
+	const int32_t c = *text ? cl_utf8_next(&end) : 0;
+
+	return c == 0xa0 || c == 0x2007 || c == 0x202f ? (size_t)(end - text) : 0;
+}

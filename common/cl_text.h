@@ -20,5 +20,7 @@ int cl_text_decode(const void *data, size_t len_bytes, char *out, size_t *ret_le
 /* Decodes the UTF-8 character at *text and advances; -1 and one byte further if it is invalid. */
 int32_t cl_utf8_next(const char **text);
 bool cl_utf8_valid(const char *text);
+/* The length of the no-break space at the start of the text, or 0. Pasted text has such spaces. */
+size_t cl_no_break_bytes(const char *text);
 
 #endif

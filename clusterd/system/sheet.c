@@ -7,12 +7,12 @@
 
 #include "clusterd/core/protect/syntax.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_text.h"
 
-#define GROUP_DIGITS   5ul /* the last is the check */
-#define KEY_DIGITS     (CD_KEY_GROUPS * GROUP_DIGITS)
-#define BLANKS	       " \t"
-#define NO_BREAK_SPACE "\xc2\xa0" /* in text that was copied from a web page */
-#define refuse(...)    (snprintf(error, CD_SHEET_ERROR_BYTES, __VA_ARGS__), false)
+#define GROUP_DIGITS 5ul /* the last is the check */
+#define KEY_DIGITS   (CD_KEY_GROUPS * GROUP_DIGITS)
+#define BLANKS	     " \t"
+#define refuse(...)  (snprintf(error, CD_SHEET_ERROR_BYTES, __VA_ARGS__), false)
 
 static const char alphabet[] = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
@@ -59,8 +59,8 @@ static const char *line_next(const char *line)
 
 static const char *blanks_skip(const char *text)
 {
-	for (text += strspn(text, BLANKS); !strncmp(text, NO_BREAK_SPACE, 2);)
-		text += 2 + strspn(text + 2, BLANKS);
+	for (size_t len; (len = strspn(text, BLANKS) + cl_no_break_bytes(text));)
+		text += len;
 	return text;
 }
 
@@ -200,9 +200,9 @@ static json_t *value_new(const char *value)
 	for (size_t i = quote ? (size_t)(quote - value) : 1; i < len; i++)
 		if (strchr("#;", value[i]) && strchr(BLANKS, value[i - 1]))
 			len = i;
-	for (size_t i = 0; i < len; i++)
-		if (blanks_skip(value + i) >= value + len)
-			len = i;
+	for (const char *c = value, *next; c < value + len; c = next + 1)
+		if ((next = blanks_skip(c)) >= value + len)
+			len = (size_t)(c - value);
 	if (len >= 2 && strchr("\"'", value[0]) && value[len - 1] == value[0]) {
 		value++;
 		len -= 2;

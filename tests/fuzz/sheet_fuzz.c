@@ -2,7 +2,7 @@
 /*
  * Recovery sheets and S3 credentials. An accepted key is accepted again as it is spelled.
  *
- * fuzz-sources: clusterd/system/sheet.c
+ * fuzz-sources: clusterd/system/sheet.c common/cl_text.c
  * fuzz-flags: -ljansson
  */
 #include <stdlib.h>

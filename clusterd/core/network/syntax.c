@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "clusterd/core/explain/text.h"
+#include "common/cl_text.h"
 #include "common/cl_types.h"
 #include "common/cl_units.h"
 
@@ -211,17 +212,14 @@ static bool rule_parse(const char *text, struct core_rule *rule)
 /* Lower case, and blanks for the no-break spaces of pasted text. True: there was such a space. */
 static bool line_normalize(char *line)
 {
-	static const char spaces[][4] = { "\xc2\xa0", "\xe2\x80\x87", "\xe2\x80\xaf" };
 	bool replaced = false;
 
 	for (char *c = line; *c; c++) {
+		const size_t len = cl_no_break_bytes(c);
+
 		if (*c >= 'A' && *c <= 'Z')
 			*c += 'a' - 'A';
-		for (size_t i = 0; i < CL_ARRAY_LEN(spaces); i++) {
-			const size_t len = strlen(spaces[i]);
-
-			if (strncmp(c, spaces[i], len) != 0)
-				continue;
+		if (len) {
 			memmove(c + 1, c + len, strlen(c + len) + 1);
 			*c = ' ';
 			replaced = true;

@@ -74,6 +74,7 @@ int main(void)
 	assert(credentials("[default]\n\naws_secret_access_key = a/b=\naws_access_key_id = id\n"));
 	assert(credentials("AWS_ACCESS_KEY_ID=id  # new\nAWS_SECRET_ACCESS_KEY='a/b=' # Bob's"));
 	assert(credentials("AWS_ACCESS_KEY_ID=\u00a0id\u00a0\nAWS_SECRET_ACCESS_KEY\u00a0= a/b="));
+	assert(credentials("AWS_ACCESS_KEY_ID=\u202fid \u2007 \nAWS_SECRET_ACCESS_KEY=a/b="));
 	assert(!credentials("AWS_SECRET_ACCESS_KEY=a/b=\n") && !credentials("a/b=\n"));
 	assert(!credentials(
 		"AWS_ACCESS_KEY_ID=x\nAWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=a/b="));
