@@ -14,7 +14,8 @@
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_ctl.h"
 
-#define CALL_MS 60000
+#define CALL_MS	   60000
+#define STEP_BYTES (4u << 20)
 
 /* Frees error. */
 static int call_checked(int rc, const char *verb, const char *program, char *error)
@@ -267,20 +268,40 @@ int pr_tracking_keep(const char *name)
 	return pr_act("keep", record, json_pack("{s:b}", "force", 1));
 }
 
+/* In steps, because a map has about 140 MiB for each TiB of disk. */
+static int map_copy(const char *from, const struct pr_dir *dir)
+{
+	const char *to = pr_format("%s/%s", dir->path, basename(from)),
+		   *partial = pr_format("%s.new", to);
+	CL_CLEANUP_FREE void *step = pr_alloc(STEP_BYTES);
+	CL_CLEANUP_CLOSE int in = open(from, O_RDONLY | O_CLOEXEC);
+	CL_CLEANUP_CLOSE int out = -1;
+	ssize_t len = -1;
+
+	unlink(partial);
+	out = in < 0 ? -1 : open(partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	while (out >= 0 && (len = read(in, step, STEP_BYTES)) > 0 &&
+	       cd_write_all(out, step, (size_t)len) == 0)
+		;
+	if (len != 0 || fsync(out) < 0 || rename(partial, to) < 0) {
+		const int rc = pr_errno(to);
+
+		unlink(partial);
+		return rc;
+	}
+	return pr_path_sync(dir->path);
+}
+
 /* The log names the copy only if the VM has not started meanwhile. */
 static int map_follow(const char *name, const json_t *vm)
 {
 	const char *volume = pr_text(pr_disk_at(vm, 0), "volume"),
 		   *from = pr_format("%s", pr_disk_file(pr_get(vm, "track"), 0));
 	json_auto_t *record = json_pack("{s:s s:s}", "name", name, "peer", volume);
-	CL_CLEANUP_FREE char *map = NULL;
 	struct pr_dir dir;
-	size_t len;
-	int rc = cd_file_read(from, (size_t)(CL_TRACK_PAGES_MAX + 1) * CL_TRACK_PAGE, &map, &len);
+	int rc = pr_dir_open(&dir, volume, CORE_TRACK_DIRECTORY);
 
-	rc = rc < 0 ? rc : pr_dir_open(&dir, volume, CORE_TRACK_DIRECTORY);
-	rc = rc < 0 ? rc
-		    : cd_file_write(pr_format("%s/%s", dir.path, basename(from)), 0600, map, len);
+	rc = rc < 0 ? rc : map_copy(from, &dir);
 	rc = rc < 0 ? rc
 		    : pr_act("track", record,
 			     json_pack("{s:O}", "generation", pr_get(vm, "generation")));

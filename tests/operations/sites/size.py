@@ -109,7 +109,11 @@ class Journey:
         self.holds()
 
     def move(self, name, verb, path):
-        self.verb(name, LINEAR, f"vm {verb} big {self.path} {path}")
+        """The change map follows to the other volume, which must not count for the next verb."""
+        maps = f"find /clusterstorage/{self.path.split('/')[0]} -path '*/.holdfast/track/*'"
+        with self.step(name, LINEAR):
+            self.c.do(MAIN, f"vm {verb} big {self.path} {path}")
+            self.c.until(lambda: not self.c.shell(MAIN, maps))
         self.path = path
 
     def backups(self):
