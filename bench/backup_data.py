@@ -4,6 +4,7 @@ import functools
 import hashlib
 import os
 import random
+import struct
 from pathlib import Path
 
 BLOCK, MIB = 64 << 10, 1 << 20
@@ -32,9 +33,13 @@ def image_write(path: Path, mib: int) -> None:
 
 
 def image_change(path: Path, offsets: list[int]) -> None:
+    """As the guest writes: with the sector's number and the stamp 1 at both ends of a sector."""
     with path.open("r+b") as file:
         for offset in offsets:
-            os.pwrite(file.fileno(), block(), offset)
+            data = bytearray(block())
+            for at in (*range(0, BLOCK, 512), *range(504, BLOCK, 512)):
+                struct.pack_into("<II", data, at, (offset + at) // 512, 1)
+            os.pwrite(file.fileno(), data, offset)
         os.fsync(file)
 
 
