@@ -31,6 +31,7 @@
 #include "clusterd/network/network.h"
 #include "clusterd/notices/notices.h"
 #include "clusterd/protect/keeper.h"
+#include "clusterd/requests/access/access_requests.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
@@ -245,6 +246,7 @@ static void on_timer(void *arg)
 		cd_workers_keep(cd);
 		cd_protect_keep(cd);
 		cd_notices_keep(cd);
+		cd_certificate_keep(cd);
 		cd_balance_keep(cd);
 		cd_history_keep(cd);
 		cd_memory_keep(cd);

@@ -10,7 +10,8 @@ libconsole_a_SOURCES = %D%/address.c %D%/address.h %D%/ask.c %D%/ask.h %D%/edge.
 	%D%/verbs.c %D%/verbs.h %D%/watch.c %D%/watch.h
 libconsole_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 
-libconsole_lws_a_SOURCES = %D%/download_lws.c %D%/reply_lws.c %D%/request_lws.c %D%/serial_lws.c %D%/server_lws.c %D%/server_lws.h %D%/stream_lws.c
+libconsole_lws_a_SOURCES = %D%/download_lws.c %D%/reply_lws.c %D%/request_lws.c %D%/serial_lws.c %D%/server_lws.c %D%/server_lws.h %D%/stream_lws.c \
+	%D%/certificate.c %D%/certificate.h %D%/upkeep_lws.c
 libconsole_lws_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS) $(WEBSOCKETS_CFLAGS)
 
 console_holdfast_console_SOURCES = %D%/main.c

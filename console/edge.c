@@ -130,6 +130,9 @@ static bool session_need(struct con_edge *edge, const struct con_head *head, uin
 		con_order_refuse(order, 401, "EKEYREVOKED",
 				 "the session was closed because the client address changed: log in again");
 		break;
+	case CON_REVOKED:
+		con_order_refuse(order, 401, "EKEYREVOKED", "the session was closed: %s", (*ret_session)->revoked);
+		break;
 	case CON_NONE:
 		con_order_refuse(order, 401, "ENOKEY", "log in first");
 		break;
@@ -329,6 +332,8 @@ void con_edge_head(struct con_edge *edge, const struct con_head *head, uint64_t 
 		}
 		con_session_end(session);
 		ret_order->kind = CON_LOGOUT;
+	} else if (strcmp(what, "stream") == 0 && session->limited) {
+		con_order_refuse(ret_order, 403, "EACCES", "the stream has all VMs, and your role is limited to tags");
 	} else if (strcmp(what, "session") == 0 || strcmp(what, "stream") == 0) {
 		ret_order->kind = what[1] == 'e' ? CON_SESSION : CON_STREAM;
 		if (head->method != CON_GET)
@@ -377,15 +382,24 @@ static json_t *body_read(struct con_order *order, const char *body, size_t len_b
 	return NULL;
 }
 
+/* A directory's names have spaces, and the forms alice@example.com and EXAMPLE\alice. */
+static bool user_valid(const char *user)
+{
+	for (const char *c = user; *c; c++)
+		if ((unsigned char)*c < ' ' || strchr(":/\x7f", *c))
+			return false;
+	return user[0] && strlen(user) < CON_USER_MAX;
+}
+
 static void login_body(struct con_order *order, json_t *members)
 {
 	const char *user = json_string_value(json_object_get(members, "user"));
 	const char *password = json_string_value(json_object_get(members, "password"));
 
 	order->request = members;
-	if (json_object_size(members) != 2 || !user || !password)
-		con_order_refuse(order, 400, "EINVAL", "expected user and password, both strings");
-	else if (!user[0] || strlen(user) >= CON_USER_MAX || strpbrk(user, "@:/ \n") || !password[0])
+	if (json_object_size(members) != 2u + json_is_string(json_object_get(members, "code")) || !user || !password)
+		con_order_refuse(order, 400, "EINVAL", "expected user and password, both strings, and optionally code");
+	else if (!user_valid(user) || !password[0])
 		con_order_refuse(order, 403, "EACCES", "incorrect user name or password");
 }
 
@@ -416,7 +430,8 @@ void con_edge_body(struct con_edge *edge, struct con_order *order, const char *b
 		con_order_refuse(order, 400, "EINVAL", "'do' belongs in the URL: " API "%s", order->verb->name);
 		return;
 	}
-	if (!order->admin && !order->operator && !order->token[0] && cd_verb_changes(order->verb, members)) {
+	if (!order->admin && !order->operator && !order->token[0] && cd_verb_changes(order->verb, members) &&
+	    !cd_verb_is_personal(order->verb)) {
 		con_order_refuse(order, 403, "EACCES", "%s is not allowed: the viewer role is read-only",
 				 order->verb->name);
 		return;

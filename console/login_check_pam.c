@@ -3,10 +3,15 @@
  * login-check: is this password right, and what may the user do?  clusterd runs it as root, since nobody else may check
  * another user's password; the web console, which the network reaches, never sees a hash.
  *
- * Standard input: user, password and the address that they came from, each ended by a NUL.  Standard output: "admin", "operator" or "view",
- * or one line that says why not.  Exit status: 0 right, 1 refused, 2 it could not be checked.  A refusal takes two seconds.
+ * Arguments: --password, or --account to check all but the password; then groups.
+ * Standard input: user, password and the address that they came from, each ended by a NUL.
+ * Standard output: a line with the role by the built-in groups (admin, operator, view or none), a line with the account's name, and a line
+ * with 1 or 0 for each group; or one line that says why not.
+ * Exit status: 0 right, 1 refused, 2 it could not be checked.  A refusal takes two seconds.
  */
 #include <grp.h>
+#include <limits.h>
+#include <nss.h>
 #include <pwd.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -18,7 +23,7 @@
 
 #define SERVICE	   "holdfast"
 #define DELAY_US   2000000u
-#define GROUPS_MAX 256
+#define ADMINS	   "holdfast-admin"
 
 struct asked {
 	char text[2048];
@@ -62,46 +67,80 @@ static int converse(int n, const struct pam_message **messages, struct pam_respo
 	return PAM_SUCCESS;
 }
 
-static bool member(const char *user, gid_t own, const char *group)
+static bool is_local_admin(const char *user)
+{
+	FILE *users = fopen("/etc/passwd", "re"), *groups = fopen("/etc/group", "re");
+	const struct passwd *pw = NULL;
+	const struct group *g = NULL;
+	bool admin = false;
+
+	while (users && (pw = fgetpwent(users)) && strcmp(pw->pw_name, user) != 0)
+		;
+	while (pw && groups && (g = fgetgrent(groups)) && strcmp(g->gr_name, ADMINS) != 0)
+		;
+	for (unsigned i = 0; g && g->gr_mem[i]; i++)
+		admin |= strcmp(g->gr_mem[i], user) == 0;
+	admin |= g && g->gr_gid == pw->pw_gid;
+	if (users)
+		fclose(users);
+	if (groups)
+		fclose(groups);
+	return admin;
+}
+
+/* A local administrator must not wait for a directory server, which may be a stopped VM of this cluster. */
+static void lookups_configure(const char *user)
+{
+	static const char *const databases[] = { "passwd", "shadow", "group", "initgroups", NULL };
+
+	setenv("SSS_NSS_USE_MEMCACHE", "NO", 1); /* that cache hides a change of groups for minutes */
+	if (is_local_admin(user))
+		for (unsigned i = 0; databases[i]; i++)
+			__nss_configure_lookup(databases[i], "files");
+}
+
+static gid_t gids[NGROUPS_MAX];
+static int gid_count = NGROUPS_MAX;
+
+static bool member(const char *group)
 {
 	const struct group *g = getgrnam(group);
-	gid_t list[GROUPS_MAX], wanted = g ? g->gr_gid : 0;
-	int n = GROUPS_MAX;
 
-	if (!g || getgrouplist(user, own, list, &n) < 0)
-		return false;
-	for (int i = 0; i < n; i++)
-		if (list[i] == wanted)
+	for (int i = 0; g && i < gid_count; i++)
+		if (gids[i] == g->gr_gid)
 			return true;
 	return false;
 }
 
-static int role_say(const char *user)
+static int role_say(const char *user, char **groups)
 {
 	const struct passwd *pw = getpwnam(user);
-	gid_t own = pw ? pw->pw_gid : 0;
+	const char *name = pw ? strdupa(pw->pw_name) : NULL;
 
-	if (pw && member(user, own, "holdfast-admin"))
-		return puts("admin") < 0 ? 2 : 0;
-	if (pw && member(user, own, "holdfast-operator"))
-		return puts("operator") < 0 ? 2 : 0;
-	if (pw && member(user, own, "holdfast-view"))
-		return puts("view") < 0 ? 2 : 0;
-	puts("you are in none of the groups holdfast-admin, holdfast-operator and holdfast-view on this node");
-	return 1;
+	if (!pw || getgrouplist(name, pw->pw_gid, gids, &gid_count) < 0) {
+		puts("the account's groups could not be read");
+		return 2;
+	}
+	printf("%s\n%s\n", member(ADMINS) ? "admin" : member("holdfast-operator") ? "operator" : member("holdfast-view") ? "view" : "none", name);
+	for (; *groups; groups++)
+		putchar(member(*groups) ? '1' : '0');
+	return puts("") < 0 ? 2 : 0;
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
+	const bool password = argc < 2 || strcmp(argv[1], "--account") != 0;
 	static struct asked asked;
 	const struct pam_conv conv = { converse, &asked };
 	pam_handle_t *pam = NULL;
+	bool known;
 	int rc;
 
 	if (!asked_read(&asked)) {
-		fputs("usage: printf 'USER\\0PASSWORD\\0ADDRESS\\0' | login-check\n", stderr);
+		fputs("usage: printf 'USER\\0PASSWORD\\0ADDRESS\\0' | login-check --password|--account [GROUP]...\n", stderr);
 		return 2;
 	}
+	lookups_configure(asked.user);
 	rc = pam_start(SERVICE, asked.user, &conv, &pam);
 	if (rc == PAM_SUCCESS)
 		rc = pam_set_item(pam, PAM_RHOST, asked.from);
@@ -110,15 +149,22 @@ int main(void)
 		return 2;
 	}
 	(void)pam_fail_delay(pam, DELAY_US);
-	rc = pam_authenticate(pam, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
-	if (rc == PAM_SUCCESS)
+	if (password)
+		rc = pam_authenticate(pam, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
+	known = rc == PAM_SUCCESS;
+	if (known)
 		rc = pam_acct_mgmt(pam, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
 	pam_end(pam, rc);
 	explicit_bzero(asked.text + (asked.password - asked.text), strlen(asked.password));
 	if (rc == PAM_SUCCESS)
-		return role_say(asked.user);
+		return role_say(asked.user, argv + (argc < 2 ? argc : 2));
+	if (known && (rc == PAM_AUTHINFO_UNAVAIL || rc == PAM_SYSTEM_ERR)) {
+		puts("the account could not be checked; see the logs of SSSD");
+		return 2;
+	}
 	/* The same words whether there is such a user or not. */
 	puts(rc == PAM_ACCT_EXPIRED || rc == PAM_NEW_AUTHTOK_REQD ? "the account or its password has expired" :
+	     known						  ? "the account is disabled, or may not log in to this node" :
 								    "incorrect user name or password");
 	return 1;
 }

@@ -104,6 +104,7 @@ int main(int argc, char **argv)
 	if (!o.keys)
 		o.keys = "/var/lib/holdfast/tls";
 	cd_console_keys_from(o.keys);
+	o.fixed_certificate = o.certificate != NULL;
 	if (!o.certificate) {
 		snprintf(certificate, sizeof(certificate), "%s/console.pem", o.keys);
 		snprintf(key, sizeof(key), "%s/console.key", o.keys);

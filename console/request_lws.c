@@ -97,7 +97,7 @@ static int page_send(struct con_server *server, struct con_http *http)
 
 static json_t *session_view(const struct con_session *session)
 {
-	return json_pack("{s:b s:s s:s s:s}", "ok", 1, "user", session->user, "role",
+	return json_pack("{s:b s:s s:b s:s s:s s:s}", "ok", 1, "user", session->user, "limited", session->limited, "totp", session->totp, "role",
 			 session->admin ? "admin" : session->operator ? "operator" : "view", "csrf", session->csrf);
 }
 
@@ -119,10 +119,11 @@ static bool ask_send(struct con_server *server, struct con_http *http, struct co
 	if (http->order.kind == CON_LOGIN) {
 		(void)con_peer_address(lws_get_socket_fd(lws_get_network_wsi(http->wsi)), address, sizeof(address));
 		json_object_set_new(request, "from", json_string(address));
+		json_object_set_new(request, "rights", json_string("")); /* none yet; this console keeps them */
 		/* Until the answer it is known whose session it will be. */
 		snprintf(http->order.by, sizeof(http->order.by), "%s", json_string_value(json_object_get(request, "user")));
 		taken = con_ask_submit(server->ask, http->id, "login", request, -1);
-	} else if (http->order.token[0] && !http->download.offset && token_asks(server) >= CON_TOKEN_ASKS) {
+	} else if (http->order.token[0] ? !http->download.offset && token_asks(server) >= CON_TOKEN_ASKS : !session) {
 		json_decref(request);
 		taken = false;
 	} else if (http->order.token[0]) {
@@ -131,7 +132,8 @@ static bool ask_send(struct con_server *server, struct con_http *http, struct co
 						 "request", request), cl_steal_fd(&http->part));
 	} else {
 		taken = con_ask_submit(server->ask, http->id, "ask",
-				       json_pack("{s:s s:b s:b s:o}", "by", http->order.by, "admin", http->order.admin,
+				       json_pack("{s:s s:s s:s s:b s:b s:o}", "by", http->order.by, "user", session->user,
+						 "rights", session->rights, "admin", http->order.admin,
 						 "operator", http->order.operator, "request", request), cl_steal_fd(&http->part));
 	}
 	if (!taken)
@@ -352,19 +354,27 @@ void con_request_end(struct con_server *server, struct con_slot *slot)
 static int login_answer(struct con_server *server, struct con_http *http, json_t *answer)
 {
 	struct con_login login = { .user = http->order.by, .admin = json_is_true(json_object_get(answer, "admin")) };
-	const struct con_session *session;
+	json_auto_t *accepted = NULL;
+	const char *rights = "", *totp = "off";
+	struct con_session *session;
 	char address[CON_ADDRESS_MAX];
 	int rc;
 
 	if (!json_is_true(json_object_get(answer, "ok")))
 		return con_reply_json(http, con_reply_status(answer), NULL, answer);
 	login.operator = json_is_true(json_object_get(answer, "operator"));
-	json_decref(answer);
+	accepted = answer;
+	if (json_unpack(accepted, "{s?s s?s s?s}", "user", &login.user, "rights", &rights, "totp", &totp) < 0 || strlen(rights) >= CON_RIGHTS_MAX)
+		return -1;
 	if (getrandom(login.random, sizeof(login.random), 0) != (ssize_t)sizeof(login.random))
 		return -1;
 	(void)con_peer_address(lws_get_socket_fd(lws_get_network_wsi(http->wsi)), address, sizeof(address));
 	login.address = address;
 	session = con_session_begin(&server->edge->sessions, &login, cl_now_ms());
+	session->operates_by_tags = json_is_true(json_object_get(accepted, "by_tags"));
+	session->limited = json_is_true(json_object_get(accepted, "limited"));
+	snprintf(session->rights, sizeof(session->rights), "%s", rights);
+	snprintf(session->totp, sizeof(session->totp), "%s", totp);
 	rc = con_reply_json(http, 200, session->cookie, session_view(session));
 	explicit_bzero(&login, sizeof(login));
 	return rc;
@@ -381,6 +391,8 @@ void con_answers_take(struct con_server *server)
 		struct lws *wsi;
 		int rc;
 
+		if (id >= CON_UPKEEP_ID)
+			con_upkeep_answer(server, id, answer);
 		while (http && http->id != id)
 			http = http->next;
 		if (!http) {

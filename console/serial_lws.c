@@ -81,13 +81,18 @@ int con_serial_callback(struct lws *wsi, enum lws_callback_reasons reason, void 
 {
 	struct con_serial *serial = user;
 	struct con_server *server = lws_context_user(lws_get_context(wsi));
+	const struct con_session *session;
 
 	switch (reason) {
 	case LWS_CALLBACK_FILTER_PROTOCOL_CONNECTION:
 		return admit(server, wsi, serial);
 	case LWS_CALLBACK_ESTABLISHED:
+		session = con_session_get(&server->edge->sessions, serial->session, cl_now_ms());
+		if (!session)
+			return -1;
 		cl_notice("VM %s: %s opened the %s", serial->vm, serial->by, serial->display ? "display" : "console");
 		serial->terminal = con_terminal_open(&(struct con_terminal_ask){
+			.rights = session->operates_by_tags ? session->rights : NULL,
 			.socket = server->socket, .vm = serial->vm, .display = serial->display, .by = serial->by, .ready = wake, .arg = server->context });
 		lws_callback_on_writable(wsi);
 		break;

@@ -93,6 +93,9 @@ static int http_callback(struct lws *wsi, enum lws_callback_reasons reason, void
 	if (!server)
 		return 0;
 	switch (reason) {
+	case LWS_CALLBACK_OPENSSL_LOAD_EXTRA_SERVER_VERIFY_CERTS:
+		con_certificate_offer(&server->upkeep.certificate, user);
+		return 0;
 	case LWS_CALLBACK_FILTER_NETWORK_CONNECTION:
 		return peer_filter(server, (int)(intptr_t)in);
 	case LWS_CALLBACK_SERVER_NEW_CLIENT_INSTANTIATED:
@@ -140,6 +143,7 @@ static void each_second(lws_sorted_usec_list_t *sul)
 {
 	struct con_server *server = lws_container_of(sul, struct con_server, second);
 
+	con_upkeep_ask(server);
 	con_streams_wake(server);
 	lws_callback_on_writable_all_protocol_vhost(server->vhost, lws_vhost_name_to_protocol(server->vhost, SERIAL_NAME));
 	lws_sul_schedule(server->context, 0, &server->second, each_second, LWS_US_PER_SEC);
@@ -246,6 +250,7 @@ int con_server_run(const struct con_options *options, volatile int *stop)
 		rc = files_load(server, options);
 	if (rc == 0) {
 		server->socket = options->socket;
+		server->upkeep.certificate_ms = options->fixed_certificate ? UINT64_MAX : 0;
 		rc = listen_start(server, options);
 	}
 	if (rc == 0)

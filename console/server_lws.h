@@ -13,6 +13,7 @@
 
 #include "console/address.h"
 #include "console/ask.h"
+#include "console/certificate.h"
 #include "console/edge.h"
 #include "console/files.h"
 #include "console/watch.h"
@@ -69,6 +70,13 @@ struct con_peer {
 struct con_options {
 	const char *socket, *address, *certificate, *key, *keys, *pages, *novnc, *xterm, *chart;
 	int port;
+	bool fixed_certificate; /* by --certificate, which overrides an installed one */
+};
+
+struct con_upkeep {
+	struct con_certificate certificate;
+	uint64_t certificate_ms; /* when to ask for it next */
+	unsigned rechecks;	 /* in progress */
 };
 
 struct con_server {
@@ -83,6 +91,7 @@ struct con_server {
 	uint64_t last_id;
 	unsigned streams;
 	struct con_peer peers[CON_PEERS_MAX];
+	struct con_upkeep upkeep;
 	lws_sorted_usec_list_t second;
 };
 
@@ -138,6 +147,11 @@ json_t *con_download_request(struct con_http *http);
 int con_download_answer(struct con_http *http, json_t *reply);
 int con_download_more(struct con_http *http);
 void con_download_end(struct con_download *d);
+
+/* ---- upkeep_lws.c ---- */
+#define CON_UPKEEP_ID (1ull << 63) /* of its questions; a check of a session adds the session's id */
+void con_upkeep_ask(struct con_server *server);
+void con_upkeep_answer(struct con_server *server, uint64_t id, const json_t *answer);
 
 /* ---- serial_lws.c ---- */
 struct con_serial {

@@ -24,7 +24,7 @@ bool con_secret_same(const char *a, const char *b)
 
 static bool over(const struct con_session *session, uint64_t now_ms)
 {
-	return now_ms - session->begin_ms >= CON_LIFE_MS || now_ms - session->used_ms >= CON_IDLE_MS;
+	return now_ms - session->begin_ms >= CON_LIFE_MS || now_ms - session->used_ms >= CON_IDLE_MS || session->revoked[0];
 }
 
 void con_session_end(struct con_session *session)
@@ -43,6 +43,7 @@ struct con_session *con_session_begin(struct con_sessions *s, const struct con_l
 				break;
 		}
 	*place = (struct con_session){ .id = ++s->last_id, .admin = login->admin, .begin_ms = now_ms, .used_ms = now_ms };
+	place->rechecked_ms = place->confirmed_ms = now_ms;
 	place->operator = login->operator;
 	snprintf(place->user, sizeof(place->user), "%s", login->user);
 	snprintf(place->address, sizeof(place->address), "%s", login->address);
@@ -64,6 +65,10 @@ enum con_found con_session_find(struct con_sessions *s, const char *cookie, cons
 			found = &s->list[i];
 	if (!found)
 		return CON_NONE;
+	if (found->revoked[0]) {
+		*ret_session = found;
+		return CON_REVOKED;
+	}
 	if (over(found, now_ms) || strcmp(found->address, address) != 0) {
 		enum con_found why = over(found, now_ms) ? CON_OVER : CON_ELSEWHERE;
 
@@ -81,4 +86,21 @@ struct con_session *con_session_get(struct con_sessions *s, uint64_t id, uint64_
 		if (s->list[i].id == id)
 			return over(&s->list[i], now_ms) ? NULL : &s->list[i];
 	return NULL;
+}
+
+struct con_session *con_session_due(struct con_sessions *s, uint64_t now_ms)
+{
+	struct con_session *due = NULL;
+
+	for (struct con_session *one = s->list; one < s->list + CON_SESSIONS_MAX; one++) {
+		if (!one->id || over(one, now_ms))
+			continue;
+		if (now_ms - one->confirmed_ms >= CON_UNCHECKED_MS)
+			snprintf(one->revoked, sizeof(one->revoked), "the account could not be checked for ten minutes");
+		else if (now_ms - one->rechecked_ms >= CON_RECHECK_MS && (!due || one->rechecked_ms < due->rechecked_ms))
+			due = one;
+	}
+	if (due)
+		due->rechecked_ms = now_ms;
+	return due;
 }

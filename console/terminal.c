@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <jansson.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,20 +14,24 @@
 
 #include "clusterd/vms/console.h"
 #include "common/cl_ctl.h"
+#include "common/cl_time.h"
 #include "console/ask.h"
+#include "console/sessions.h"
 
 #define WAITS_MAX 65536u
 #define ANSWER_MS 20000
+#define PERMIT_MS 5000 /* between two checks of the VM's tags */
 
 struct con_terminal {
 	const char *socket;
-	char vm[CL_NAME_MAX], by[160];
+	char vm[CL_NAME_MAX], by[160], rights[CON_RIGHTS_MAX];
 	bool display;
 	void (*ready)(void *arg);
 	void *arg;
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t taken;
 	int fd; /* -1: not connected */
+	uint64_t permit_ms; /* when the next check is due */
 	bool closed, ended;
 	char error[400];
 	char waits[WAITS_MAX];
@@ -64,6 +69,36 @@ static const json_t *named(const json_t *list, const char *name)
 		if (strcmp(text_of(item, "name"), name) == 0)
 			return item;
 	return NULL;
+}
+
+/* False with a sentence in t->error. */
+static bool permitted(struct con_terminal *t)
+{
+	struct cl_ctl_client *client = NULL;
+	json_auto_t *answer = NULL;
+
+	if (!t->rights[0] || cl_now_ms() < t->permit_ms)
+		return true;
+	answer = con_ask_once(t->socket, &client, "may-operate", json_pack("{s:s s:s}", "rights", t->rights, "name", t->vm), ANSWER_MS);
+	cl_ctl_client_free(client);
+	if (!json_is_true(json_object_get(answer, "ok"))) {
+		snprintf(t->error, sizeof(t->error), "%s", text_of(answer, "error"));
+		return false;
+	}
+	pthread_mutex_lock(&t->lock);
+	t->permit_ms = cl_now_ms() + PERMIT_MS;
+	pthread_mutex_unlock(&t->lock);
+	return true;
+}
+
+static bool readable(struct con_terminal *t)
+{
+	struct pollfd p = { .fd = t->fd, .events = POLLIN };
+
+	while (permitted(t))
+		if (poll(&p, 1, PERMIT_MS) > 0)
+			return true;
+	return false;
 }
 
 /* The console's socket, or -errno with a sentence in t->error. */
@@ -126,18 +161,18 @@ static bool keep(struct con_terminal *t, const char *data, size_t len_bytes)
 static void *carry(void *arg)
 {
 	struct con_terminal *t = arg;
-	int fd = reach(t);
+	int fd = permitted(t) ? reach(t) : -EACCES;
 	char data[CD_CONSOLE_CHUNK];
 	ssize_t n = 0;
 
 	pthread_mutex_lock(&t->lock);
 	t->fd = fd;
 	pthread_mutex_unlock(&t->lock);
-	while (fd >= 0 && ((n = read(fd, data, sizeof(data))) > 0 || (n < 0 && errno == EINTR)))
+	while (fd >= 0 && readable(t) && ((n = read(fd, data, sizeof(data))) > 0 || (n < 0 && errno == EINTR)))
 		if (n > 0 && !keep(t, data, (size_t)n))
 			break;
 	pthread_mutex_lock(&t->lock);
-	if (fd >= 0)
+	if (fd >= 0 && !t->error[0])
 		snprintf(t->error, sizeof(t->error), "the %s of VM %s was closed: the VM stopped or migrated", t->display ? "display" : "console", t->vm);
 	t->ended = true;
 	if (!t->closed)
@@ -163,6 +198,7 @@ struct con_terminal *con_terminal_open(const struct con_terminal_ask *ask)
 	t->display = ask->display;
 	snprintf(t->vm, sizeof(t->vm), "%s", ask->vm);
 	snprintf(t->by, sizeof(t->by), "%s", ask->by);
+	snprintf(t->rights, sizeof(t->rights), "%s", ask->rights ? ask->rights : "");
 	pthread_mutex_init(&t->lock, NULL);
 	pthread_cond_init(&t->taken, NULL);
 	if (pthread_create(&thread, NULL, carry, t) != 0) {
@@ -194,7 +230,8 @@ long con_terminal_read(struct con_terminal *t, char *out, size_t cap_bytes)
 void con_terminal_write(struct con_terminal *t, const void *data, size_t len_bytes)
 {
 	pthread_mutex_lock(&t->lock);
-	if (t->fd >= 0)
+	/* A browser that does not read holds up the thread, and with it the checks. */
+	if (t->fd >= 0 && !t->ended && (!t->rights[0] || cl_now_ms() < t->permit_ms + ANSWER_MS))
 		(void)send(t->fd, data, len_bytes, MSG_DONTWAIT | MSG_NOSIGNAL);
 	pthread_mutex_unlock(&t->lock);
 }

@@ -15,6 +15,7 @@ struct con_terminal;
 
 struct con_terminal_ask {
 	const char *socket, *vm, *by; /* socket: borrowed for ever */
+	const char *rights;	      /* of a session whose access depends on the VM's tags, or NULL */
 	bool display;		      /* not the serial line */
 	void (*ready)(void *arg);     /* from the thread, when there is something to read */
 	void *arg;

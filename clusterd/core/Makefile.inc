@@ -56,4 +56,5 @@ libclusterd_log_a_SOURCES = $(clusterd_log_sources)
 CLUSTERD_CORE_LIBS = libclusterd_core.a libclusterd_log.a libcommon.a
 include clusterd/core/network/Makefile.inc
 include clusterd/core/protect/Makefile.inc
+include clusterd/core/access/Makefile.inc
 include clusterd/core/token/Makefile.inc

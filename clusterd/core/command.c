@@ -605,6 +605,14 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		break;
 	case CORE_CMD_TOKEN_CREATE:
 		core_token_grant_code(c, &cmd->token);
+		if (tail_begin(c, cmd->token.tags[0])) { /* from CORE_LEVEL_R4 on */
+			CODE_STR(c, cmd->token.tags);
+			tail_end(c, cmd->token.tags[0]);
+		}
+		break;
+	case CORE_CMD_ACCESS:
+		code_limit8(c, &cmd->level, CORE_ACCESS_WARN);
+		core_access_code(c, &cmd->access);
 		break;
 	case CORE_CMD_NOTIFY_ADD:
 		code_u8(c, &cmd->level);

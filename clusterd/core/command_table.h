@@ -33,6 +33,7 @@ CORE_VERB(QUORUM_FORCED, "quorum-force", CORE_HAS_TEXT, .run = core_op_quorum_fo
 CORE_VERB(TASK, "task", CORE_HAS_NAME | CORE_HAS_TEXT, .run = core_op_task)
 CORE_VERB(TOKEN_CREATE, "token-create", CORE_HAS_NAME, .run = core_op_token_create)
 CORE_VERB(TOKEN_REVOKE, "token-revoke", CORE_HAS_NAME, .run = core_op_token_revoke)
+CORE_VERB(ACCESS, "access", 0, .run = core_op_access)
 CORE_VERB(BATCH_PART, "batch-part", 0, .run = core_batch_part)
 CORE_VERB(BATCH_APPLY, "batch-apply", 0, .run = op_batch_apply)
 CORE_VERB(NODE_ADD, "node-add", 0, .run = op_node_add)

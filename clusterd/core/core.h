@@ -22,6 +22,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "clusterd/core/access/record.h"
 #include "clusterd/core/capacity/lookup.h"
 #include "clusterd/core/capacity/maxima.h"
 #include "clusterd/core/capacity/pools.h"
@@ -251,6 +252,7 @@ struct core_state {
 	uint16_t vm_count;
 	uint16_t effect_count;
 	uint16_t token_count;
+	uint16_t access_count;
 	uint16_t protect_count;
 	uint16_t service_count;
 	uint32_t job_count; /* 0 while the table is a ring (task/task.h) */
@@ -271,6 +273,7 @@ struct core_state {
 	struct core_job jobs[CORE_TASKS_MAX];
 	struct core_trace trace[CORE_TRACE_MAX]; /* ring */
 	struct core_token tokens[CORE_TOKENS_MAX];
+	struct core_access_record accesses[CORE_ACCESS_MAX];
 	struct core_netdef netdefs[CORE_NETDEFS_MAX], netdef_tried;
 	struct core_net_fault net_faults[CORE_NET_FAULTS_MAX];
 	struct core_protect protects[CORE_PROTECTS_MAX];
@@ -393,6 +396,7 @@ enum core_command_kind {
 	/* from CORE_LEVEL_R4 on */
 	CORE_CMD_MERGE_PROGRESS, /* name; generation: the effect's id; size_bytes: left; seen_seq: bytes copied; offset: KiB a second */
 	CORE_CMD_DISK_SIZE, /* name, uuid, disk; size_bytes: as measured */
+	CORE_CMD_ACCESS, /* access; level: enum core_access_action */
 	CORE_CMD_KINDS,
 };
 
@@ -499,6 +503,7 @@ struct core_command {
 	char user[CORE_USER_MAX]; /* who asked; from CORE_LEVEL_R3 on */
 	struct core_task_command task;
 	struct core_token_grant token;
+	struct core_access_record access;
 	uint16_t vlan;
 	struct core_result result;
 	uint64_t batch;

@@ -545,6 +545,7 @@ static void code_state(struct coder *c, struct core_state *st)
 	}
 	core_tasks_code(c, st);
 	core_tokens_code(c, st);
+	core_accesses_code(c, st);
 	core_networks_code(c, st);
 	core_protects_code(c, st);
 	code_u32(c, &st->trace_next);

@@ -9,5 +9,15 @@ int ctl_token_create(struct ctl *ctl);
 int ctl_token_list(struct ctl *ctl);
 int ctl_token_revoke(struct ctl *ctl);
 int ctl_audit(struct ctl *ctl);
+int ctl_role_grant(struct ctl *ctl);
+int ctl_role_revoke(struct ctl *ctl);
+int ctl_role_list(struct ctl *ctl);
+int ctl_totp_enroll(struct ctl *ctl);
+int ctl_totp_confirm(struct ctl *ctl);
+int ctl_totp_reset(struct ctl *ctl);
+int ctl_totp_list(struct ctl *ctl);
+int ctl_certificate_set(struct ctl *ctl);
+int ctl_certificate_show(struct ctl *ctl);
+int ctl_certificate_remove(struct ctl *ctl);
 
 #endif

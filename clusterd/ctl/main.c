@@ -94,7 +94,11 @@ static const struct {
 	TEXT("firmware", firmware), TEXT("drive", drive), TEXT("boot", boot), FLAG("full", full), FLAG("facts", facts),
 	TEXT("allow", allow), TEXT("format", format), FLAG("no-display", no_display), FLAG("revert", revert),
 	FLAG("with-memory", with_memory), FLAG("with-settings", with_settings), TEXT("to-cluster", to_cluster), FLAG("pass-through", pass_through),
+	TEXT("tags", role_tags), FLAG("require-totp", require_totp), TEXT("deadline", deadline), TEXT("save", save), FLAG("unattended", unattended),
 };
+
+/* The last so many exist only for their own commands, so that abbreviations such as --ta and --de stay unambiguous. */
+#define SCOPED_OPTIONS 5u
 
 /* Options that do something else, or may be given several times. */
 static const struct option other_options[] = {
@@ -169,7 +173,10 @@ static void options_make(struct option *out, const struct ctl_command *cmd)
 	for (unsigned i = 0; i < CL_ARRAY_LEN(other_options); i++)
 		out[n++] = other_options[i];
 	for (unsigned i = 0; i < CL_ARRAY_LEN(plain_options); i++)
-		if (!policy || (strcmp(plain_options[i].name, "drain") != 0 &&
+		if (i >= CL_ARRAY_LEN(plain_options) - SCOPED_OPTIONS &&
+		    (!cmd || policy || cmd->run == ctl_protect || !ctl_usage_names(cmd->usage, plain_options[i].name)))
+			continue;
+		else if (!policy || (strcmp(plain_options[i].name, "drain") != 0 &&
 				strcmp(plain_options[i].name, "failback") != 0 &&
 				strcmp(plain_options[i].name, "possible") != 0))
 			out[n++] = (struct option){ plain_options[i].name, plain_options[i].has_arg,

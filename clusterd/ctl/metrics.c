@@ -30,6 +30,8 @@ static const struct metric metrics[] = {
 	  FLAG, 1, false },
 	{ NULL, NULL, "holdfast_jobs", "Operator commands in progress.", "jobs", LENGTH, 1, false },
 	{ NULL, NULL, "holdfast_tasks_failed", "Failed tasks in the task list, without cancelled tasks.", "tasks_failed", NUMBER, 1, false },
+	{ "certificate", NULL, "holdfast_console_certificate_end_seconds", "When the console's installed certificate expires (Unix time).", "expires_ms",
+	  NUMBER, -1000, false },
 	{ "votes", NULL, "holdfast_votes_expected", "Total votes in the cluster.", "expected", NUMBER, 1, false },
 	{ "votes", NULL, "holdfast_votes_present", "Votes present.", "total", NUMBER, 1, false },
 	{ "votes", NULL, "holdfast_votes_needed", "Votes needed for quorum.", "needed", NUMBER, 1, false },

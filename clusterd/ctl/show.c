@@ -441,6 +441,8 @@ void ctl_show_status(const json_t *status)
 	balance_print(json_object_get(status, "balance"));
 	leases_print(json_object_get(status, "leases"));
 	certificates_print(json_object_get(status, "nodes"));
+	if (json_is_true(json_object_get(json_object_get(status, "certificate"), "soon")))
+		printf("*** the web console's certificate must be renewed: `clusterctl certificate show` ***\n");
 	rekey_print(json_object_get(status, "rekey"));
 	if (json_is_true(json_object_get(status, "by_keys")))
 		printf("no side has a majority: this node's VMs keep running, and nothing is started or moved\n");

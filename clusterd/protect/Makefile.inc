@@ -17,7 +17,7 @@ clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/command.c clusterd/ctl/p
 	clusterd/ctl/protect/protect.h clusterd/ctl/protect/show.c
 libclusterd_io_a_SOURCES += clusterd/volumes/change_maps.c clusterd/volumes/change_maps.h
 libclusterd_io_a_SOURCES += clusterd/system/sheet.c clusterd/system/sheet.h %D%/target_files.c
-libclusterd_io_a_SOURCES += clusterd/system/target_secrets.c clusterd/system/target_secrets.h
+libclusterd_io_a_SOURCES += clusterd/system/shared_secrets.c clusterd/system/shared_secrets.h
 libclusterd_io_a_SOURCES += clusterd/requests/protect/target_define.c
 clusterd_ctl_clusterctl_SOURCES += clusterd/ctl/protect/target.c
 libclusterd_io_a_SOURCES += %D%/routine_times.c

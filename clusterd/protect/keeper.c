@@ -11,7 +11,7 @@
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/protect/calendar.h"
-#include "clusterd/system/target_secrets.h"
+#include "clusterd/system/shared_secrets.h"
 #include "clusterd/protect/daily_report.h"
 #include "clusterd/protect/restore_tests.h"
 #include "clusterd/protect/routines.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Makes this node's files match the cluster's repositories: fetches missing secrets from the other
- * members, and deletes the secrets and caches that no target uses.
+ * Makes this node's files match the cluster's repositories and access records: fetches missing
+ * secrets from the other members, and deletes the secrets and caches that nothing uses.
  *
  * A secret is written before its log entry. So an unused secret goes only if this process has seen
  * it in use, or after an hour; and none goes while one is missing, since it may have the same key.
@@ -13,7 +13,7 @@
 #include "clusterd/admission/secrets.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
-#include "clusterd/system/target_secrets.h"
+#include "clusterd/system/shared_secrets.h"
 #include "clusterd/system/field.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
@@ -55,21 +55,21 @@ static bool secrets_fetch(void)
 	     at = json_object_iter_next(files.targets, at)) {
 		const char *location = cd_field_text(json_object_iter_value(at), "location");
 
-		cd_target_secrets_name(id_at(at), &file);
-		if (cd_secrets_ensure(&file, (const char(*)[CORE_ADDRESS_MAX])files.addresses,
-				      error))
-			cd_target_secrets_remove(cd_target_secrets_new_id(location));
-		else
+		cd_shared_secrets_name(id_at(at), &file);
+		if (!cd_secrets_ensure(&file, (const char(*)[CORE_ADDRESS_MAX])files.addresses,
+				       error))
 			complete = false;
+		else if (location[0])
+			cd_shared_secrets_remove(cd_target_secrets_new_id(location));
 	}
 	return complete;
 }
 
 static void secret_sweep(const char *path, const char *name)
 {
-	const size_t len = strlen(CD_TARGET_SECRETS_PREFIX);
+	const size_t len = strlen(CD_SHARED_SECRETS_PREFIX);
 	const uint64_t id =
-		strncmp(name, CD_TARGET_SECRETS_PREFIX, len) ? 0 : strtoull(name + len, NULL, 16);
+		strncmp(name, CD_SHARED_SECRETS_PREFIX, len) ? 0 : strtoull(name + len, NULL, 16);
 	struct stat st;
 
 	if (!id || id & CD_TARGET_SECRETS_NEW || has_id(files.targets, id))
@@ -77,7 +77,7 @@ static void secret_sweep(const char *path, const char *name)
 	if (has_id(files.former, id) ||
 	    (cl_now_ms() - files.started_ms >= ORPHAN_S * 1000 && stat(path, &st) == 0 &&
 	     time(NULL) - st.st_mtime >= ORPHAN_S))
-		cd_target_secrets_remove(id);
+		cd_shared_secrets_remove(id);
 }
 
 static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *walk)
@@ -136,6 +136,15 @@ static json_t *targets_of(const struct core_state *st)
 			json_object_set_new(targets, p->name,
 					    json_pack("{s:I s:s}", "id", (json_int_t)p->secrets_id,
 						      "location", p->place));
+	for (unsigned i = 0; i < st->access_count; i++) {
+		char key[16]; /* no target has such a name */
+
+		snprintf(key, sizeof(key), "/%u", i);
+		if (st->accesses[i].secrets_id)
+			json_object_set_new(
+				targets, key,
+				json_pack("{s:I}", "id", (json_int_t)st->accesses[i].secrets_id));
+	}
 	return targets;
 }
 

@@ -4,7 +4,7 @@
  * protocol (common/cl_ctl.h).  Not libqb's service, which shares memory with its clients: whoever takes the console over can ask
  * for what its users may ask for, and reach nothing else of clusterd (docs/design/security.md#console).
  *
- * `ask` passes a request of verb_table.h on for a user, `ask-token` for an API token; `login` has a password checked.
+ * `ask` passes a request of verb_table.h on for a user, `ask-token` for an API token; docs/formats/ipc.md has the other verbs.
  */
 #include <errno.h>
 #include <poll.h>
@@ -17,10 +17,11 @@
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/tokens.h"
 #include "clusterd/access/access.h"
+#include "clusterd/requests/access/access_requests.h"
+#include "clusterd/requests/login.h"
 #include "clusterd/requests/outside.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/verb_class.h"
-#include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_ctl.h"
@@ -30,14 +31,12 @@
 #define DOOR_USER     "holdfast-console"
 #define DOOR_LOOK_MS  10000u /* until the user is there: its package may come later */
 #define DOOR_ASKS_MAX 64u
-#define LOGINS_MAX    4u
-#define LOGIN_MS      20000
 
 static struct {
 	struct cl_ctl_server *server;
 	uint64_t look_ms;
 	uid_t uid; /* 0: only root so far */
-	unsigned asks, logins;
+	unsigned asks;
 	bool failed; /* said so */
 } door;
 
@@ -46,6 +45,9 @@ static struct {
 struct asked {
 	struct cl_ctl_request req;
 	struct cd_access access;
+	const struct cd *cd;
+	const char *verb;
+	struct cd_rights rights;
 };
 
 static void asked_answer(void *arg, json_t *reply)
@@ -55,24 +57,52 @@ static void asked_answer(void *arg, json_t *reply)
 	door.asks--;
 	if (asked->access.unchecked)
 		json_object_set_new(reply, "unchecked", json_string(asked->access.unchecked));
+	if (reply && !asked->rights.global)
+		reply = cd_limit_reply(&asked->rights, cd_state(asked->cd), asked->verb, reply);
 	cl_ctl_reply(door.server, asked->req, reply);
 	free(asked);
 }
 
 struct caller {
 	char by[160];
-	enum cd_role role;
+	struct cd_rights rights;
+	const char *user; /* of a session, or "" */
 	bool token;
 	bool unnamed; /* a console that names no role has refused a viewer's changes itself, but not the plans */
 };
 
+static struct cd_ipc_call *asked_new(struct cd *cd, struct cl_ctl_request req, const struct caller *caller, struct asked **ret_asked)
+{
+	struct asked *own = malloc(sizeof(*own));
+	struct cd_ipc_call *call = own ? cd_ipc_call_new(caller->by, asked_answer, own) : NULL;
+
+	if (!call)
+		abort();
+	*own = (struct asked){ .req = req, .cd = cd, .verb = "", .rights = caller->rights };
+	*ret_asked = own;
+	door.asks++;
+	return call;
+}
+
+static void ask_personal(struct cd *cd, struct cd_ipc_call *call, json_t *request, const char *user)
+{
+	if (!user[0] || (json_object_get(request, "name") && strcmp(cd_field_text(request, "name"), user) != 0)) {
+		cd_audit(call, request);
+		cd_ipc_reply_error(call, EACCES, "a user who is logged in can set up only their own second factor");
+		return;
+	}
+	json_object_set_new(request, "name", json_string(user));
+	cd_request(cd, call, request);
+}
+
 static void ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg, const struct caller *caller)
 {
-	const json_t *request = json_object_get(msg, "request");
+	json_t *request = json_object_get(msg, "request");
 	CL_CLEANUP_CLOSE int data = cl_ctl_fd_take(door.server, req);
 	struct asked *own;
 	const struct cd_verb *verb;
 	struct cd_ipc_call *call;
+	enum cd_role role = caller->rights.role;
 	bool changes, admin;
 	char why[256];
 
@@ -87,15 +117,20 @@ static void ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg, con
 		cl_ctl_reply_error(door.server, req, EACCES, "%s: only for root on a node, with clusterctl", verb->name);
 		return;
 	}
-	own = malloc(sizeof(*own));
-	call = own ? cd_ipc_call_new(caller->by, asked_answer, own) : NULL;
-	if (!call)
-		abort();
+	call = asked_new(cd, req, caller, &own);
+	own->verb = verb ? verb->name : "";
+	if (verb && cd_verb_is_personal(verb)) {
+		ask_personal(cd, call, request, caller->user);
+		return;
+	}
+	if (!caller->rights.global && !cd_limit_admits(&caller->rights, cd_state(cd), call, request))
+		return;
+	if (role == CD_ROLE_VIEWER && cd_rights_reach(&caller->rights, CD_ROLE_OPERATOR, cd_state(cd), cd_field_text(request, "name")))
+		role = CD_ROLE_OPERATOR;
 	changes = verb && cd_verb_changes(verb, request);
-	admin = caller->role == CD_ROLE_ADMIN || (changes && caller->unnamed);
-	*own = (struct asked){ req, { .restricted = !admin, .data = data } };
-	door.asks++;
-	if (changes && !admin && !cd_role_may_change(caller->role, verb->name)) {
+	admin = role == CD_ROLE_ADMIN || (changes && caller->unnamed);
+	own->access = (struct cd_access){ .restricted = !admin, .data = data };
+	if (changes && !admin && !cd_role_may_change(role, verb->name)) {
 		cd_audit(call, request);
 		cd_ipc_reply_error(call, EACCES, "%s requires the %s role", verb->name,
 				   cd_role_may_change(CD_ROLE_OPERATOR, verb->name) ? "operator or admin" : "admin");
@@ -119,12 +154,14 @@ static void ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg, con
 static void do_ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
 {
 	const char *user = cd_field_text(msg, "by");
-	struct caller caller = { .role = CD_ROLE_VIEWER };
+	struct caller caller = { .rights.global = true, .user = cd_field_text(msg, "user") };
 
-	if (json_is_true(json_object_get(msg, "admin")))
-		caller.role = CD_ROLE_ADMIN;
+	if (cd_field_text(msg, "rights")[0])
+		cd_rights_parse(cd_field_text(msg, "rights"), &caller.rights);
+	else if (json_is_true(json_object_get(msg, "admin")))
+		caller.rights.role = CD_ROLE_ADMIN;
 	else if (json_is_true(json_object_get(msg, "operator")))
-		caller.role = CD_ROLE_OPERATOR;
+		caller.rights.role = CD_ROLE_OPERATOR;
 	else
 		caller.unnamed = !json_object_get(msg, "admin");
 	snprintf(caller.by, sizeof(caller.by), "%.128s by the web console", user[0] ? user : "nobody");
@@ -134,7 +171,7 @@ static void do_ask(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
 static void do_ask_token(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
 {
 	json_t *request = json_object_get(msg, "request");
-	struct caller caller = { .token = true };
+	struct caller caller = { .token = true, .user = "" };
 	const struct core_token *token = cd_api_token_find(cd, cd_field_text(msg, "token"));
 	const struct cd_verb *verb = cd_verb_find(cd_field_text(request, "do"));
 	bool current = cd_api_tokens_current(cd);
@@ -150,85 +187,31 @@ static void do_ask_token(struct cd *cd, struct cl_ctl_request req, const json_t 
 							 "the API token is unknown, revoked or expired"));
 		return;
 	}
-	caller.role = current ? (enum cd_role)token->grant.role : CD_ROLE_VIEWER;
+	(void)cd_rights_add(&caller.rights, current ? (enum cd_role)token->grant.role : CD_ROLE_VIEWER, token->grant.tags);
 	snprintf(caller.by, sizeof(caller.by), "token:%s@%.64s", token->name, cd_field_text(msg, "by"));
 	if (json_object_get(request, "who"))
 		json_object_set_new(request, "who", json_string(caller.by));
 	ask(cd, req, msg, &caller);
 }
 
-/* ---- login ---------------------------------------------------------------------------------- */
-
-struct login {
-	struct cd_job job;
-	struct cl_ctl_request req;
-	char user[64], from[64], input[1200], answer[200];
-	size_t len;
-	int status;
-};
-
-static void login_run(struct cd_job *job)
+/* Whether a session may use the VM's serial console and display. */
+static void do_may_operate(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
 {
-	struct login *login = (struct login *)job;
-	char program[CD_PATH_MAX];
-	const char *const argv[] = { program, NULL };
+	struct cd_rights rights;
 
-	cd_path_program(program, sizeof(program), "login-check");
-	login->status = cd_exec_feed(argv, login->input, login->len, LOGIN_MS, login->answer, sizeof(login->answer));
-	explicit_bzero(login->input, sizeof(login->input));
-	login->answer[strcspn(login->answer, "\n")] = '\0';
+	cd_rights_parse(cd_field_text(msg, "rights"), &rights);
+	if (cd_rights_reach(&rights, CD_ROLE_OPERATOR, cd_state(cd), cd_field_text(msg, "name")))
+		cl_ctl_reply(door.server, req, json_pack("{s:b}", "ok", 1));
+	else
+		cl_ctl_reply_error(door.server, req, EACCES, "the VM does not exist, or you lack the operator role for its tags");
 }
 
-static void login_done(struct cd_job *job)
+static void do_certificate(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
 {
-	struct login *login = (struct login *)job;
-	const char *role = login->status == 0 ? login->answer : "";
-	bool admin = strcmp(role, "admin") == 0, operator = strcmp(role, "operator") == 0;
-	char by[160];
+	struct asked *own;
 
-	door.logins--;
-	snprintf(by, sizeof(by), "%s@%s by the web console", login->user, login->from);
-	cd_audit_log_add(by, "login", "", role[0] ? role : "refused");
-	if (admin || operator || strcmp(role, "view") == 0) {
-		cl_notice("audit: %s@%s by the web console: login: %s", login->user, login->from, role);
-		cl_ctl_reply(door.server, login->req, json_pack("{s:b s:b s:b}", "ok", 1, "admin", admin, "operator", operator));
-	} else {
-		const char *why = login->status == 1 && login->answer[0] ? login->answer :
-				  login->status == 127			 ? "login-check is not installed on this node" :
-				  login->status == -ETIMEDOUT ? "the password could not be checked in time" :
-								"the password could not be checked; see clusterd's log";
-
-		cl_notice("audit: %s@%s by the web console: login: refused: %s (%d)", login->user, login->from,
-			  login->answer[0] ? login->answer : why, login->status);
-		cl_ctl_reply_error(door.server, login->req, login->status == 1 ? EACCES : EIO, "%s", why);
-	}
-	free(login);
-}
-
-static void do_login(struct cd *cd, struct cl_ctl_request req, const json_t *msg)
-{
-	const char *user = cd_field_text(msg, "user"), *password = cd_field_text(msg, "password");
-	const char *from = cd_field_text(msg, "from");
-	struct login *login;
-
-	if (!user[0] || strlen(user) >= sizeof(login->user) || strlen(password) > 1000 || strlen(from) >= sizeof(login->from)) {
-		cl_ctl_reply_error(door.server, req, EACCES, "incorrect user name or password");
-		return;
-	}
-	if (door.logins >= LOGINS_MAX) {
-		cl_ctl_reply_error(door.server, req, EAGAIN, "too many logins at once: try again in a few seconds");
-		return;
-	}
-	login = calloc(1, sizeof(*login));
-	if (!login)
-		abort();
-	login->job = (struct cd_job){ .run = login_run, .done = login_done };
-	login->req = req;
-	strcpy(login->user, user);
-	strcpy(login->from, from);
-	login->len = (size_t)snprintf(login->input, sizeof(login->input), "%s%c%s%c%s", user, 0, password, 0, from) + 1;
-	door.logins++;
-	cd_pool_submit(cd->work, &login->job);
+	cd_certificate_give(cd, asked_new(cd, req, &(struct caller){ .rights.global = true }, &own),
+			    (uint64_t)json_integer_value(json_object_get(msg, "known")));
 }
 
 /* ---- the socket ----------------------------------------------------------------------------- */
@@ -242,10 +225,14 @@ static void on_request(void *arg, struct cl_ctl_request req, const char *verb, c
 		do_ask(arg, req, msg);
 	else if (strcmp(verb, "ask-token") == 0)
 		do_ask_token(arg, req, msg);
-	else if (strcmp(verb, "login") == 0)
-		do_login(arg, req, msg);
+	else if (strcmp(verb, "login") == 0 || strcmp(verb, "recheck") == 0)
+		cd_login(arg, door.server, req, msg, strcmp(verb, "recheck") == 0);
+	else if (strcmp(verb, "may-operate") == 0)
+		do_may_operate(arg, req, msg);
+	else if (strcmp(verb, "certificate") == 0)
+		do_certificate(arg, req, msg);
 	else
-		cl_ctl_reply_error(door.server, req, ENOSYS, "verb '%.40s': known are ask, ask-token and login", verb);
+		cl_ctl_reply_error(door.server, req, ENOSYS, "verb '%.40s': known are ask, ask-token, login, recheck, may-operate and certificate", verb);
 }
 
 static int32_t on_readable(int32_t fd __attribute__((unused)), int32_t events __attribute__((unused)),

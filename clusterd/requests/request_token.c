@@ -7,6 +7,7 @@
 
 #include "clusterd/access/access.h"
 #include "clusterd/access/tokens.h"
+#include "clusterd/requests/access/access_requests.h"
 #include "clusterd/requests/request.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
@@ -60,6 +61,7 @@ void cd_request_token_create(struct cd *cd, struct cd_ipc_call *call, const json
 		command_new(cd, call, request, CORE_CMD_TOKEN_CREATE);
 	json_int_t days = json_integer_value(json_object_get(request, "days"));
 	json_int_t expires_ms = json_integer_value(json_object_get(request, "expires_ms"));
+	enum cd_role role = CD_ROLE_VIEWER;
 	struct creation *c;
 
 	if (!cmd || !cd_request_quorate(cd, call))
@@ -77,13 +79,15 @@ void cd_request_token_create(struct cd *cd, struct cd_ipc_call *call, const json
 			(long long)expires_ms);
 		return;
 	}
+	(void)cd_role_parse(cd_field_text(request, "role"), &role);
+	if (!cd_request_role_tags(cd, call, request, (uint8_t)role, cmd->token.tags))
+		return;
 	c = calloc(1, sizeof(*c));
 	if (!c)
 		abort();
 	c->call = call;
 	memcpy(c->name, cmd->name, sizeof(c->name));
-	if (cd_role_parse(cd_field_text(request, "role"), &c->role) < 0)
-		c->role = CD_ROLE_VIEWER;
+	c->role = role;
 	cd_api_token_new(c->secret, cmd->token.hash);
 	cmd->token.role = (uint8_t)c->role;
 	cmd->token.expires_ms =
@@ -105,10 +109,11 @@ static json_t *token_view(const struct core_token *token)
 {
 	json_int_t expires_ms = (json_int_t)token->grant.expires_ms;
 
-	return json_pack("{s:s s:s s:o? s:I s:o}", "name", token->name, "role",
-			 cd_role_name((enum cd_role)token->grant.role), "user",
-			 json_string(token->user), "created_ms", (json_int_t)token->created_ms,
-			 "expires_ms", expires_ms ? json_integer(expires_ms) : json_null());
+	return json_pack("{s:s s:s s:s s:o? s:I s:o}", "name", token->name, "tags",
+			 token->grant.tags, "role", cd_role_name((enum cd_role)token->grant.role),
+			 "user", json_string(token->user), "created_ms",
+			 (json_int_t)token->created_ms, "expires_ms",
+			 expires_ms ? json_integer(expires_ms) : json_null());
 }
 
 void cd_request_token_list(struct cd *cd, struct cd_ipc_call *call, const json_t *request)

@@ -32,6 +32,16 @@ enum {
 	CLASS(cd_request_token_create, CD_CHANGES),
 	CLASS(cd_request_token_list, CD_LOOKS),
 	CLASS(cd_request_token_revoke, CD_CHANGES),
+	CLASS(cd_request_role_grant, CD_CHANGES),
+	CLASS(cd_request_role_revoke, CD_CHANGES),
+	CLASS(cd_request_role_list, CD_LOOKS),
+	CLASS(cd_request_totp_enroll, CD_CHANGES),
+	CLASS(cd_request_totp_confirm, CD_CHANGES),
+	CLASS(cd_request_totp_reset, CD_CHANGES),
+	CLASS(cd_request_totp_list, CD_LOOKS),
+	CLASS(cd_request_certificate_set, CD_CHANGES),
+	CLASS(cd_request_certificate_show, CD_LOOKS),
+	CLASS(cd_request_certificate_remove, CD_CHANGES),
 	CLASS(cd_request_network_define, CD_CHANGES),
 	CLASS(cd_request_network_delete, CD_CHANGES),
 	CLASS(cd_request_network_list, CD_LOOKS),
@@ -135,6 +145,11 @@ const struct cd_verb *cd_verb_find(const char *name)
 		if (strcmp(verbs[i].name, name) == 0)
 			return &verbs[i];
 	return NULL;
+}
+
+bool cd_verb_is_personal(const struct cd_verb *verb)
+{
+	return strcmp(verb->name, "totp-enroll") == 0 || strcmp(verb->name, "totp-confirm") == 0;
 }
 
 bool cd_verb_changes(const struct cd_verb *verb, const json_t *request)

@@ -26,6 +26,7 @@
 #include "clusterd/core/vm/settings/media.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
+#include "clusterd/requests/access/access_requests.h"
 #include "clusterd/requests/failover_view.h"
 #include "clusterd/requests/request.h"
 #include "clusterd/system/node_file.h"
@@ -514,6 +515,7 @@ static json_t *view_cluster(struct cd *cd, bool spare)
 			    st->disarmed ? json_pack("{s:s s:I}", "by", st->disarmed_by, "ts_ms",
 						     (json_int_t)st->disarmed_wall_ms) :
 					   json_null());
+	json_object_set_new(status, "certificate", cd_view_certificate(st));
 	json_object_set_new(status, "rekey", cd_view_rekey(cd));
 	json_object_set_new(status, "tasks_failed", cd_view_tasks_failed(cd));
 	json_object_set_new(status, "pulses", cd_failover_pulses_json(st));

@@ -24,7 +24,7 @@ async function call(path, options) {
   if (response.ok && reply.ok !== false) return reply;
   if (response.status === 401 && me.user) {
     forget();
-    dispatchEvent(new Event("logged-out"));
+    dispatchEvent(new CustomEvent("logged-out", { detail: reply.code === "EKEYREVOKED" && reply.error }));
   }
   throw new Refused(reply, response.status);
 }
@@ -44,15 +44,15 @@ function forget() {
 }
 
 function remember(reply) {
-  Object.assign(me, { user: reply.user, role: reply.role, csrf: reply.csrf });
+  Object.assign(me, { user: reply.user, role: reply.role, csrf: reply.csrf, limited: reply.limited, totp: reply.totp });
 }
 
 export async function resume() {
   remember(await call("session"));
 }
 
-export async function login(user, password) {
-  remember(await post("login", { user, password }));
+export async function login(user, password, code) {
+  remember(await post("login", { user, password, code }));
 }
 
 export async function logout() {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The frame around the pages: who is logged in, which page the address names, and drawing it again when something has changed.
+import * as account from "/account.js";
 import { logout, me, resume } from "/api.js";
 import * as cluster from "/cluster.js";
 import * as create from "/create.js";
@@ -27,7 +28,10 @@ import * as vms from "/vms.js";
 import * as volume from "/volume.js";
 import { button } from "/widgets.js";
 
-const pages = { "": overview, vms, vm, "new-vm": create, nodes, node, storage, volume, networks, backups, "backup-files": backupFiles, replicas, resources, tasks, events, cluster };
+const pages = { "": overview, vms, vm, "new-vm": create, nodes, node, storage, volume, networks, backups, "backup-files": backupFiles, replicas, resources, tasks, events, cluster, account };
+// For a role that is limited to tags.
+const LIMITED_PAGES = ["vms", "vm", "tasks", "events", "account"];
+const permitted = (id) => !me.limited || LIMITED_PAGES.includes(id);
 // A label, its page, and the pages below it.
 const NAVIGATION = [["Overview", ""], ["VMs", "vms", "vm", "new-vm"], ["Nodes", "nodes", "node"], ["Storage", "storage", "volume"],
   ["Networks", "networks"], ["Backups", "backups", "backup-files"], ["Replicas", "replicas"],
@@ -41,6 +45,7 @@ function route() {
   try {
     decoded = decodeURIComponent(name || "");
   } catch { /* an address that somebody typed */ }
+  if (!permitted(page)) return me.totp === "required" ? { id: "account", page: account } : { id: "vms", page: vms };
   return { id: page, page: pages[page] || overview, name: decoded, tab };
 }
 
@@ -51,8 +56,8 @@ function frame(where) {
 
   patch(top, me.user ? wrap(
     h("a", { class: "brand", href: "#/" }, h("img", { src: "/holdfast.svg", alt: "", width: 24, height: 24 }), live.status?.cluster || "Holdfast"),
-    h("nav", { "aria-label": "Pages" }, NAVIGATION.map(item)),
-    h("div", { class: "user" }, h("span", null, me.user, me.role === "admin" ? "" : me.role === "operator" ? " (operator)" : " (read-only)"),
+    h("nav", { "aria-label": "Pages" }, NAVIGATION.filter(([, id]) => permitted(id)).map(item)),
+    h("div", { class: "user" }, h("span", null, h("a", { href: "#/account" }, me.user), me.role === "admin" ? "" : me.role === "operator" ? " (operator)" : " (read-only)"),
       button("Log out", async () => { await logout(); leave("You are logged out."); }))) : []);
 }
 
@@ -78,7 +83,7 @@ function draw() {
     return;
   }
   document.title = `${where.page.title(where)} – ${s?.cluster || "Holdfast"}`;
-  patch(main, wrap(!s ? connecting() : ["not-in-cluster", "no-room"].includes(s.state) ? outsider(s)
+  patch(main, wrap(where.page === account ? account.view() : !s ? connecting() : ["not-in-cluster", "no-room"].includes(s.state) ? outsider(s)
     : where.page.view({ status: s, live, name: where.name, tab: where.tab, redraw })));
 }
 
@@ -107,7 +112,7 @@ function leave(text) {
 }
 
 addEventListener("redraw", redraw);
-addEventListener("logged-out", () => leave("The session has expired. Log in again."));
+addEventListener("logged-out", (e) => leave(e.detail || "The session has expired. Log in again."));
 addEventListener("stream-broke", () => me.user && resume().catch(() => {}));
 addEventListener("hashchange", () => {
   hangUp();

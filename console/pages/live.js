@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // What the cluster says of itself, as it changes: one stream of server-sent events for all pages, opened again when it breaks.
+import { logout, look, me } from "/api.js";
 
 export const live = {
   status: null, // the newest that clusterd gave
@@ -40,6 +41,25 @@ function broke() {
   timer = setTimeout(open, RETRY_MS[Math.min(tries++, RETRY_MS.length - 1)]);
 }
 
+const POLL_MS = 2000, IDLE_MS = 30 * 60000;
+let usedAt = 0;
+for (const type of ["keydown", "pointerdown"]) addEventListener(type, () => { usedAt = Date.now(); }, true);
+
+// The stream has all VMs, so a limited role polls. That keeps its session alive, so the page applies the idle limit.
+async function poll(session, since) {
+  if (Date.now() - usedAt > IDLE_MS) {
+    await logout();
+    dispatchEvent(new Event("logged-out"));
+    return;
+  }
+  const [status, news] = await Promise.all([look("status"), look("events", { since })]).catch((e) => [{ error: e.message }, { events: [] }]);
+  if (me.csrf !== session) return;
+  take(status);
+  news.events.forEach(happened);
+  const next = news.newest < since ? 0 : Math.max(news.last || since, (news.newest || 0) - EVENTS_KEPT);
+  timer = setTimeout(poll, POLL_MS, session, next);
+}
+
 function open() {
   source = new EventSource("/api/v1/stream");
   source.addEventListener("status", (e) => take(JSON.parse(e.data)));
@@ -58,7 +78,9 @@ function open() {
 export function start(onChange) {
   stop();
   changed = onChange;
-  open();
+  usedAt = Date.now();
+  if (me.limited) poll(me.csrf, 0);
+  else open();
 }
 
 export function stop() {

@@ -26,7 +26,9 @@ export function concerns(s) {
   }
   if (s.outside) add("bad", `Node ${s.node}`, s.outside.text);
   if (s.trouble) add("bad", `Node ${s.node}`, s.trouble);
-  if (isShutDown(s)) add("warn", h("a", { href: "#/cluster" }, "Cluster"), "shut down; choose Start cluster when the nodes and the storage are on");
+  if (s.certificate?.soon) add("warn", h("a", { href: "#/cluster/certificate" }, "Certificate"), "the console's certificate must be renewed");
+  if (s.disarmed?.by === "power-failure") add("warn", h("a", { href: "#/cluster" }, "Cluster"), "shut down for a power failure; the VMs start when the UPS has line power and is charged");
+  else if (isShutDown(s)) add("warn", h("a", { href: "#/cluster" }, "Cluster"), "shut down; choose Start cluster when the nodes and the storage are on");
   else if (s.disarmed) add("warn", "Disarmed", `${s.disarmed.by} disabled automatic starts, migrations and fencing`);
   if (s.rekey) add("busy", "Keys", `key rotation is waiting for ${list(s.rekey.awaited)}`);
   for (const n of s.nodes) {

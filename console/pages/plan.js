@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // Changes: what will happen is shown first, and nothing is done before somebody has agreed; then the job is followed to its end.
-import { ask } from "/api.js";
+import { ask, me } from "/api.js";
 import { h } from "/dom.js";
 import { span } from "/format.js";
 import { refresh } from "/query.js";
@@ -60,7 +60,8 @@ function planShow(plan) {
 // { title, verb, members, does, words, planned, gentle }: `words` say what the change means, `planned` that clusterd can make a
 // plan of it, `does` is on the button (without it there is nothing to do but to read), `gentle` that nobody notices it. Resolves
 // to clusterd's reply, or null.
-export function confirm({ title, verb, members, words, planned, does, gentle }) {
+export function confirm({ title, verb, members, words, planned: hasPlan, does, gentle }) {
+  const planned = hasPlan && !me.limited; // a plan lists other VMs
   return new Promise((resolve) => {
     const body = h("div", { "aria-live": "polite" }, words ? h("p", null, words) : null);
     const go = button(does || "", () => dialog.close("go"), { class: gentle ? "primary" : "danger", disabled: planned });

@@ -105,7 +105,10 @@ TYPE("Plan", "ok:b plan:b finished:b end_ms:i text:s items:[]PlanItem paces:[]Pa
 TYPE("Change", "ok:b job:i state:running|done text:s")
 TYPE("Recipient", "number:i to:s level:info|warning|error node:s tries:i trouble:s error?:s")
 TYPE("Problem", "path:s text:s")
-TYPE("Token", "name:s role:viewer|operator|admin user:~s created_ms:i expires_ms:~i")
+TYPE("Token", "name:s role:viewer|operator|admin user:~s created_ms:i expires_ms:~i tags:s")
+TYPE("GroupRole", "name:s role:viewer|operator|admin tags:s require_totp:b")
+TYPE("SecondFactor", "name:s confirmed:b failures:i recovery_codes:i")
+TYPE("ConsoleCertificate", "names:s expires_ms:i soon:b")
 TYPE("AuditEntry", "time_ms:i user:s node:s command:s name:s text:s")
 TYPE("File", "name:s directory:b size:i modified_ms:i vm:~s")
 TYPE("Setting", "scope:vm|policy|disk|nic key:s option:~s label:s group:s type:s unit:s"
@@ -151,7 +154,7 @@ TYPE("ConfigResource", "name:s agent:s parameters?:{}s with?:s after?:[]s possib
 TYPE("Config", "format:s version:i digest?:s cluster?:ConfigCluster nodes?:[]ConfigNode"
      " volumes?:[]ConfigVolume vms?:[]ConfigVm fence_devices?:[]ConfigFenceDevice"
      " resources?:[]ConfigResource networking?:[]NetworkObject protection?:[]Protection")
-TYPE("Login", "user:s password:s")
+TYPE("Login", "user:s password:s code?:s")
 
 MEMBER("config", "Config")
 MEMBER("settings", "o")
@@ -165,8 +168,8 @@ MEMBER("after", "[]s")
 MEMBER("possible", "[]s")
 MEMBER("secrets", "{}s")
 
-REPLY("login", "user:s role:admin|operator|view csrf:s")
-REPLY("session", "user:s role:admin|operator|view csrf:s")
+REPLY("login", "user:s role:admin|operator|view csrf:s limited:b totp:off|on|required")
+REPLY("session", "user:s role:admin|operator|view csrf:s limited:b totp:off|on|required")
 #define STATUS "backup_targets?:[]Protection exports?:[]NbdExport " \
 	"replicas?:[]VmProtection backups?:[]VmProtection unprotected?:[]s " \
 	"state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s" \
@@ -174,7 +177,8 @@ REPLY("session", "user:s role:admin|operator|view csrf:s")
       " level?:i level_here?:i disarmed?:~Disarmed rekey?:~Rekey witness?:~Witness" \
       " tie_breaker?:s by_keys?:b missing?:s voters?:[]s present?:[]s outside?:~Exclusion" \
       " fence_devices?:[]FenceDevice resources?:[]Resource settings?:ClusterSettings" \
-      " spare?:Spare balance?:~Balancer leases?:[]Lease pulses?:Pulses"
+      " spare?:Spare balance?:~Balancer leases?:[]Lease pulses?:Pulses" \
+      " certificate?:~ConsoleCertificate"
 REPLY("status", STATUS)
 REPLY("summary", STATUS " bridges:{}b")
 REPLY("vm-list", "vms:[]VmRow next:~i")
@@ -210,6 +214,10 @@ REPLY("backup-job-test", "job?:i state?:s text?:s steps?:[]GroupStep")
 REPLY("backup-export-start", "task:i token:s")
 REPLY("backup-export-list", "exports:[]NbdExport")
 REPLY("token-create", "name:s role:viewer|operator|admin token:s")
+REPLY("role-list", "groups:[]GroupRole")
+REPLY("totp-enroll", "key:s uri:s recovery_codes:[]s")
+REPLY("totp-list", "users:[]SecondFactor")
+REPLY("certificate-show", "certificate:~ConsoleCertificate")
 REPLY("token-list", "tokens:[]Token")
 REPLY("audit", "entries:[]AuditEntry damaged:i silent:{}s")
 REPLY("config-export", "config:Config")
@@ -234,8 +242,8 @@ REPLY("vm-firmware", "running:s kept:s installed:s")
 REPLY("vm-firmware-update", "running:s kept:s installed:s")
 REPLY("vm-guest", "guest:Guest")
 REPLY("job", "job:Task object:Vm/Volume/Node/~Rekey")
-REPLY("task-list", "tasks:[]Task more:b")
-REPLY("events", "newest:i events:[]Event")
+REPLY("task-list", "last?:i tasks:[]Task more:b")
+REPLY("events", "last?:i newest:i events:[]Event")
 REPLY("why", "object:s name:s here?:s text:s missing:s reason_code:s")
 REPLY("timing", "corosync:b detect_ms:i fence_ms:i restart_ms:i restart_worst_ms:i"
       " rows:[]TimingRow rules:[]TimingRule terms:[]Term refused:~s"

@@ -5,7 +5,7 @@
 #include <sys/mman.h>
 
 #include "clusterd/core/protect/syntax.h"
-#include "clusterd/system/target_secrets.h"
+#include "clusterd/system/shared_secrets.h"
 #include "protect/backup/backup.h"
 #include "protect/repository/repository.h"
 
@@ -17,7 +17,7 @@ static int secrets_load(struct pr_target *t)
 	const uint64_t id = pr_number(t->record, "secrets_id"),
 		       end_ms = cl_now_ms() + SECRETS_WAIT_MS;
 
-	while (id && !(t->secrets = cd_target_secrets_read(id))) {
+	while (id && !(t->secrets = cd_shared_secrets_read(id))) {
 		if (cl_now_ms() >= end_ms)
 			return pr_fail(-EACCES,
 				       "no reachable node has the key of target %s; supply it with "

@@ -101,7 +101,12 @@ class Trace:
         self.process.send_signal(signal.SIGINT)
         self.process.communicate()
         with open(self.path, encoding="utf-8", errors="replace") as file:
-            self.calls = [line.split(None, 1)[1].strip() for line in file]
+            lines = [line.strip().split(None, 1) for line in file]
+        # The console has PAM check each session's account on a timer, whatever the user sends.
+        rechecks = {pid for pid, call in lines
+                    if re.match(r'execve.*login-check", "--account', call)}
+        self.calls = [call for pid, call in lines
+                      if not (pid in rechecks and '"/etc/shadow", O_RDONLY' in call)]
 
     def faults(self):
         """{kind: calls} of what a viewer must not cause."""

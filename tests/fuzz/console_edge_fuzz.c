@@ -58,7 +58,7 @@ static void call_check(const struct con_head *head, const struct con_order *orde
 	}
 	if (!session || order->session != session->id || !verb || strcmp(verb, order->verb->name) != 0)
 		abort();
-	if (changes && (!session->admin || head->method != CON_POST || strcmp(head->csrf, session->csrf) != 0))
+	if (changes && (!(session->admin || cd_verb_is_personal(order->verb)) || head->method != CON_POST || strcmp(head->csrf, session->csrf) != 0))
 		abort();
 }
 

@@ -10,7 +10,7 @@
 #include "clusterd/shares/share.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/pki_gnutls.h"
-#include "clusterd/system/target_secrets.h"
+#include "clusterd/system/shared_secrets.h"
 #include "clusterd/system/pool.h"
 
 uint8_t cd_protect_runner(const struct core_state *st, const struct core_vm *vm)
@@ -66,17 +66,17 @@ unsigned cd_file_sessions_count(void)
 	return 0;
 }
 
-json_t *cd_target_secrets_read(uint64_t id)
+json_t *cd_shared_secrets_read(uint64_t id)
 {
 	return NULL;
 }
 
-int cd_target_secrets_write(uint64_t id, json_t *secrets, char error[FENCING_LINE_MAX])
+int cd_shared_secrets_write(uint64_t id, json_t *secrets, char error[FENCING_LINE_MAX])
 {
 	return 0;
 }
 
-void cd_target_secrets_remove(uint64_t id)
+void cd_shared_secrets_remove(uint64_t id)
 {
 }
 

@@ -162,6 +162,7 @@ void core_state_copy(struct core_state *to, const struct core_state *from)
 	if (from->networks.round.node)
 		to->netdef_tried = from->netdef_tried;
 	COPY(tokens, from->token_count);
+	COPY(accesses, from->access_count);
 	COPY(protects, from->protect_count);
 	COPY(services, from->service_count);
 	COPY(effects, from->effect_count);

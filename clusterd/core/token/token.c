@@ -34,6 +34,8 @@ void core_op_token_create(struct core_state *st, const struct core_command *cmd,
 
 	if (st->level < CORE_LEVEL_R3)
 		CORE_REFUSE(ans, EOPNOTSUPP, "API tokens require functional level 9");
+	if (cmd->token.tags[0] && st->level < CORE_LEVEL_R4)
+		CORE_REFUSE(ans, EOPNOTSUPP, "tags need functional level 10");
 	if (!cl_name_valid(cmd->name))
 		CORE_REFUSE(ans, EINVAL, "the name of the API token is not valid");
 	if (token_find(st, cmd->name))
@@ -87,5 +89,7 @@ void core_tokens_code(struct coder *c, struct core_state *st)
 		CODE_STR(c, t->user);
 		code_u64(c, &t->created_ms);
 		core_token_grant_code(c, &t->grant);
+		if (st->level >= CORE_LEVEL_R4)
+			CODE_STR(c, t->grant.tags);
 	}
 }

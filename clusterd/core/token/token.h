@@ -11,6 +11,7 @@
 
 #define CORE_TOKENS_MAX	      1024u
 #define CORE_TOKEN_HASH_BYTES 32u
+#define CORE_TAGS_MAX	      256u
 
 struct coder;
 struct core_answer;
@@ -23,7 +24,8 @@ enum core_token_role { CORE_TOKEN_VIEWER, CORE_TOKEN_OPERATOR, CORE_TOKEN_ADMIN 
 struct core_token_grant {
 	uint8_t hash[CORE_TOKEN_HASH_BYTES];
 	uint8_t role;
-	uint64_t expires_ms; /* wall clock; 0: never */
+	uint64_t expires_ms;	  /* wall clock; 0: never */
+	char tags[CORE_TAGS_MAX]; /* as in struct core_access_record; from CORE_LEVEL_R4 on */
 };
 
 struct core_token {

@@ -6,7 +6,7 @@
  */
 #include "clusterd/core/protect/syntax.h"
 #include "clusterd/system/sheet.h"
-#include "clusterd/system/target_secrets.h"
+#include "clusterd/system/shared_secrets.h"
 #include "clusterd/requests/protect/protect.h"
 #include "clusterd/system/pki_gnutls.h"
 
@@ -22,7 +22,7 @@ static bool creating; /* two requests at once could generate two keys for one lo
 static int key_generate(const char *location, json_t *secrets, char error[FENCING_LINE_MAX])
 {
 	const uint64_t id = cd_target_secrets_new_id(location);
-	json_auto_t *kept = cd_target_secrets_read(id);
+	json_auto_t *kept = cd_shared_secrets_read(id);
 	uint8_t random[CD_KEY_RANDOM_BYTES];
 	char key[CD_KEY_TEXT];
 	int rc = 0;
@@ -31,7 +31,7 @@ static int key_generate(const char *location, json_t *secrets, char error[FENCIN
 		cd_pki_random(random, sizeof(random));
 		cd_key_make(random, key);
 		kept = json_pack("{s:s}", "key", key);
-		rc = cd_target_secrets_write(id, kept, error);
+		rc = cd_shared_secrets_write(id, kept, error);
 	}
 	json_object_update(secrets, kept);
 	return rc;
@@ -40,7 +40,7 @@ static int key_generate(const char *location, json_t *secrets, char error[FENCIN
 static json_t *secrets_store(struct cd_protect_question *q)
 {
 	const struct definition *d = (struct definition *)q;
-	json_auto_t *former = cd_target_secrets_read(d->former_id);
+	json_auto_t *former = cd_shared_secrets_read(d->former_id);
 	char error[FENCING_LINE_MAX] = "this node lacks the repository's key; add --sheet-file";
 
 	if (q->record.secrets_id == d->former_id)
@@ -48,7 +48,7 @@ static json_t *secrets_store(struct cd_protect_question *q)
 	json_object_update_missing(d->given, former);
 	if ((d->creates && key_generate(q->record.place, d->given, error) < 0) ||
 	    !json_object_get(d->given, "key") ||
-	    cd_target_secrets_write(q->record.secrets_id, d->given, error) < 0)
+	    cd_shared_secrets_write(q->record.secrets_id, d->given, error) < 0)
 		return json_pack("{s:b s:s s:s}", "ok", 0, "code", "EINVAL", "error", error);
 	return NULL;
 }
@@ -69,7 +69,7 @@ static void prepared(struct cd_protect_question *q)
 		return;
 	}
 	if (q->record.secrets_id != d->former_id)
-		cd_target_secrets_remove(q->record.secrets_id);
+		cd_shared_secrets_remove(q->record.secrets_id);
 	if (ok)
 		cd_ipc_reply_error(q->call, EBUSY, "backup-target %s was changed meanwhile",
 				   q->record.name);
@@ -205,7 +205,7 @@ void cd_request_target_sheet(struct cd *cd, struct cd_ipc_call *call, const json
 				   target->name);
 		return;
 	}
-	secrets = cd_target_secrets_read(target->secrets_id);
+	secrets = cd_shared_secrets_read(target->secrets_id);
 	key = cd_field_text(secrets, "key");
 	if (key[0])
 		cd_ipc_reply(call, json_pack("{s:b s:s s:o}", "ok", 1, "key", key, "sheet",

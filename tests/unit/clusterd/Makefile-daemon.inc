@@ -247,7 +247,7 @@ clusterd_class_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_class_test_LDADD = libclusterd_io.a $(JANSSON_LIBS) $(CUNIT_LIBS)
 clusterd_door_test_SOURCES = %D%/door_test.c
 clusterd_door_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS) $(QB_CFLAGS)
-clusterd_door_test_LDADD = libclusterd_io.a $(COMMON_LIBS) $(QB_LIBS) $(CUNIT_LIBS) -lpthread
+clusterd_door_test_LDADD = $(CLUSTERD_LIBS) $(CUNIT_LIBS)
 
 check_PROGRAMS += clusterd_measure_test
 TESTS += clusterd_measure_test

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The web console's socket: who may come in, on whose behalf it asks, how a password is checked, and what the log says then. */
 #include "clusterd/access/tokens.h"
+#include "clusterd/requests/access/access_requests.h"
 #include "clusterd/requests/outside.h"
 #include "clusterd/requests/request.h"
 #include "common/cl_ctl.h"
@@ -34,6 +35,22 @@ bool cd_api_tokens_current(const struct cd *daemon)
 const struct core_state *cd_state(const struct cd *daemon)
 {
 	return NULL;
+}
+
+struct cd_host_status cd_host_status(const struct cd *daemon)
+{
+	return (struct cd_host_status){ 0 };
+}
+
+/* These two need a cluster: tests/operations/integrations.py. */
+void cd_totp_try(struct cd *daemon, struct cd_ipc_call *call, const char *user, const char *code)
+{
+	abort();
+}
+
+void cd_certificate_give(struct cd *daemon, struct cd_ipc_call *call, uint64_t known_id)
+{
+	abort();
 }
 
 /* tests/operations/sites/outside.py checks an operator's checkpoint on a real cluster. */

@@ -1,25 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* See target_secrets.h. */
-#include "clusterd/system/target_secrets.h"
+/* See shared_secrets.h. */
+#include "clusterd/system/shared_secrets.h"
 
 #include <stdio.h>
 
 #include "common/cl_cleanup.h"
 
-void cd_target_secrets_name(uint64_t id, struct core_device_config *ret)
+void cd_shared_secrets_name(uint64_t id, struct core_device_config *ret)
 {
 	memset(ret, 0, sizeof(*ret));
-	snprintf(ret->name, sizeof(ret->name), CD_TARGET_SECRETS_PREFIX "%016lx", id);
+	snprintf(ret->name, sizeof(ret->name), CD_SHARED_SECRETS_PREFIX "%016lx", id);
 	ret->secrets = id;
 }
 
-json_t *cd_target_secrets_read(uint64_t id)
+json_t *cd_shared_secrets_read(uint64_t id)
 {
 	struct core_device_config file;
 	char *text = NULL;
 	json_t *secrets;
 
-	cd_target_secrets_name(id, &file);
+	cd_shared_secrets_name(id, &file);
 	if (cd_power_secrets_give(file.name, id, &text) < 0)
 		return NULL;
 	secrets = json_object();
@@ -34,7 +34,7 @@ json_t *cd_target_secrets_read(uint64_t id)
 	return secrets;
 }
 
-int cd_target_secrets_write(uint64_t id, json_t *secrets, char error[FENCING_LINE_MAX])
+int cd_shared_secrets_write(uint64_t id, json_t *secrets, char error[FENCING_LINE_MAX])
 {
 	struct fencing_parameter list[FENCING_PARAMETERS_MAX];
 	struct core_device_config file;
@@ -45,15 +45,15 @@ int cd_target_secrets_write(uint64_t id, json_t *secrets, char error[FENCING_LIN
 		list[count++] =
 			(struct fencing_parameter){ json_object_iter_key(at),
 						    json_string_value(json_object_iter_value(at)) };
-	cd_target_secrets_name(id, &file);
+	cd_shared_secrets_name(id, &file);
 	return cd_power_secrets_write(&file, list, count, error);
 }
 
-void cd_target_secrets_remove(uint64_t id)
+void cd_shared_secrets_remove(uint64_t id)
 {
 	struct core_device_config file;
 
-	cd_target_secrets_name(id, &file);
+	cd_shared_secrets_name(id, &file);
 	cd_power_secrets_remove(file.name);
 }
 

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The certificate of `clusterctl certificate set`. A client gets it if it is valid for the name or
+ * address that the client has asked for. Other clients get the node's certificate, so scripts that
+ * trust the cluster's CA keep working.
+ */
+#ifndef CON_CERTIFICATE_H
+#define CON_CERTIFICATE_H
+
+#include <jansson.h>
+#include <openssl/ssl.h>
+
+struct con_certificate {
+	json_int_t id; /* clusterd's; 0: none */
+	EVP_PKEY *key;
+	X509 *leaf;
+	STACK_OF(X509) * issuers;
+};
+
+/* The context borrows c. */
+void con_certificate_offer(struct con_certificate *c, SSL_CTX *context);
+/* Takes clusterd's answer to `certificate`. Open connections are not affected. */
+void con_certificate_update(struct con_certificate *c, const json_t *answer);
+
+#endif

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the console asks clusterd by itself: the rights of its sessions, and its certificate. */
+#include <string.h>
+
+#include "common/cl_time.h"
+#include "console/server_lws.h"
+
+#define CERTIFICATE_MS 3000u
+#define RECHECKS_MAX   2u
+
+void con_upkeep_ask(struct con_server *server)
+{
+	struct con_upkeep *u = &server->upkeep;
+	const uint64_t now_ms = cl_now_ms();
+	const struct con_session *s;
+
+	if (now_ms >= u->certificate_ms &&
+	    con_ask_submit(server->ask, CON_UPKEEP_ID, "certificate",
+			   json_pack("{s:I}", "known", u->certificate.id), -1))
+		u->certificate_ms = UINT64_MAX;
+	while (u->rechecks < RECHECKS_MAX && (s = con_session_due(&server->edge->sessions, now_ms)))
+		u->rechecks += con_ask_submit(server->ask, CON_UPKEEP_ID + s->id, "recheck",
+					      json_pack("{s:s s:s s:s}", "user", s->user, "from",
+							s->address, "rights", s->rights),
+					      -1);
+}
+
+static void recheck_take(struct con_session *session, const json_t *answer)
+{
+	const char *code = json_string_value(json_object_get(answer, "code"));
+	const char *error = json_string_value(json_object_get(answer, "error"));
+
+	/* ENOSYS: an older clusterd, which checks rights only at the login. */
+	if (!code || !strcmp(code, "ENOSYS"))
+		session->confirmed_ms = cl_now_ms();
+	else if (!strcmp(code, "EACCES"))
+		snprintf(session->revoked, sizeof(session->revoked), "%s", error ? error : code);
+}
+
+void con_upkeep_answer(struct con_server *server, uint64_t id, const json_t *answer)
+{
+	struct con_upkeep *u = &server->upkeep;
+	struct con_session *session =
+		con_session_get(&server->edge->sessions, id - CON_UPKEEP_ID, cl_now_ms());
+
+	if (id == CON_UPKEEP_ID) {
+		con_certificate_update(&u->certificate, answer);
+		u->certificate_ms = cl_now_ms() + CERTIFICATE_MS;
+		return;
+	}
+	if (session)
+		recheck_take(session, answer);
+	u->rechecks--;
+	con_upkeep_ask(server);
+}
