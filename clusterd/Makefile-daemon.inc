@@ -136,7 +136,7 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/vm_firmware.c \
 	%D%/ctl/checkpoint.c %D%/ctl/show_plan.c \
 	%D%/ctl/policy_options.c %D%/ctl/vm_show.c %D%/ctl/text_file.h %D%/ctl/text_file.c \
-	%D%/ctl/bulk/bulk.h %D%/ctl/bulk/run.c %D%/ctl/bulk/select.c %D%/ctl/bulk/site.c \
+	%D%/ctl/bulk/bulk.h %D%/ctl/bulk/deadline.c %D%/ctl/bulk/run.c %D%/ctl/bulk/select.c %D%/ctl/bulk/site.c \
 	%D%/ctl/help/help.h %D%/ctl/help/help.c %D%/ctl/help/texts.c %D%/ctl/result.h %D%/ctl/result.c %D%/ctl/vm_stop.c \
 	%D%/ctl/luns.c %D%/ctl/report.c %D%/ctl/validate.c %D%/ctl/validate_with.c \
 	%D%/ctl/backup.c %D%/ctl/balance.c %D%/ctl/call.c %D%/ctl/display.c %D%/ctl/fence.c %D%/ctl/here.c %D%/ctl/notify.c %D%/ctl/quiet.c %D%/ctl/resource.c %D%/ctl/restore_resources.c %D%/ctl/scrape.c \

@@ -16,7 +16,7 @@ let progress = "";
 addEventListener("beforeunload", (e) => progress && e.preventDefault());
 
 const marked = (vm) => (vm.policy.tags || []).includes(MARKER);
-export const isShutDown = (s) => s.disarmed?.by === MARKER;
+export const isShutDown = (s) => [MARKER, "power-failure"].includes(s.disarmed?.by);
 
 // Status 429 means that the request was not passed on.
 const send = (verb, members) => ask(verb, members).catch((e) => {

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Planned shutdowns of two nodes with systemd, the package, a witness, BMCs, resources and VMs.
 
-usage: reboots.py PACKAGE [--steps reboot,drain,together,update,crash] [--logs DIR]
+usage: reboots.py PACKAGE [--steps reboot,drain,together,ups,update,crash] [--logs DIR]
 
 Run it in the build directory. No planned action may power a node off or leave a VM stopped; the
 step `crash` is the control. clusterd, corosync, systemd, the guards, the agents and
@@ -79,7 +79,7 @@ class Pair:
         self.set_up()
         watch = resources.Watch(self.world)
         watch.start()
-        for step in steps or ("reboot", "drain", "together", "update", "crash"):
+        for step in steps or ("reboot", "drain", "together", "ups", "update", "crash"):
             print(f"step {step}")
             getattr(self, f"step_{step}")()
         check("the address was never on two nodes, and no guard reset a node",
@@ -126,7 +126,8 @@ class Pair:
     def shut_down(self, verb, *nodes):
         """Returns what their consoles said."""
         marks = [len(node.console()) for node in nodes]
-        for process in [subprocess.Popen(node.inside("systemctl", verb)) for node in nodes]:
+        for process in [subprocess.Popen(node.inside("systemctl", *verb.split()))
+                        for node in nodes]:
             process.wait(PATIENCE_S)
         for node in nodes:
             wait_for(f"{node.name} is down", PATIENCE_S, node.gone)
@@ -155,6 +156,17 @@ class Pair:
                      lambda: all_run(other, "vms", schedule.VMS, (node.name,)))
             self.complete()
             check("no guest has rebooted", power.starts(other) == starts)
+
+    def step_ups(self):
+        """The two units under systemd. t-integrations has NUT."""
+        nodes = self.world.nodes
+        for node in nodes:
+            node.must("sh", "-c", "echo UPS_WAIT_SECONDS=20 >> /etc/default/holdfast")
+        said = self.shut_down("start --no-block holdfast-ups-shutdown", *nodes)
+        check("both nodes have shut the cluster down, and drained nothing",
+              said.count("Cluster demo is shut down") == said.count("nothing moves") == 2, said)
+        self.boot(*nodes)
+        self.complete()
 
     def step_drain(self):
         """One VM cannot leave, so the operator's drain has not ended."""

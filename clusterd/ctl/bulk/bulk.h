@@ -6,6 +6,9 @@
 #include "clusterd/ctl/ctl.h"
 
 #define CTL_BULK_PARALLEL 16
+/* The tag of the VMs to start again, and the name under which a planned shutdown disarms. */
+#define CTL_SITE_MARKER	  "cluster-shutdown"
+#define CTL_POWER_FAILURE "power-failure" /* that name, with --deadline */
 
 struct ctl_bulk_action {
 	const char *verb;
@@ -24,6 +27,8 @@ bool ctl_bulk_selects(const struct ctl_command *cmd);
 bool ctl_bulk_wanted(const struct ctl *ctl, int name_count);
 int ctl_bulk(struct ctl *ctl, int name_count, char **names);
 bool ctl_vm_has_tag(const json_t *vm, const char *tag);
+/* The `vm-set` that adds or removes CTL_SITE_MARKER. */
+json_t *ctl_site_marker_request(const json_t *vm, bool on);
 /* The status of a node that is in a cluster; the caller frees it. */
 int ctl_bulk_status(struct ctl *ctl, json_t **ret_status);
 
@@ -34,8 +39,13 @@ int ctl_bulk_status(struct ctl *ctl, json_t **ret_status);
  */
 int ctl_bulk_run(struct ctl *ctl, const struct ctl_bulk_action *action, int (*run)(struct ctl *ctl),
 		 const json_t *vms, json_t *results);
+/* 0 to CORE_PRIORITY_HIGH: when the VM's class has its turn. */
+unsigned ctl_bulk_turn(const json_t *vm, bool low_first);
 /* Ends the output with the JSON document or the number of failures; returns code. */
 int ctl_bulk_report(const struct ctl *ctl, int code, json_t *results);
+
+/* deadline.c */
+int ctl_site_shutdown_by_deadline(struct ctl *ctl);
 
 /* site.c */
 int ctl_cluster_shutdown(struct ctl *ctl);

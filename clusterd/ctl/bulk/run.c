@@ -165,8 +165,7 @@ static void vm_run(struct batch *b, const json_t *vm)
 	children_wait(b, b->action->parallel - 1);
 }
 
-/* 0 to CORE_PRIORITY_HIGH: when the VM's class has its turn. */
-static unsigned turn_of(const json_t *vm, bool low_first)
+unsigned ctl_bulk_turn(const json_t *vm, bool low_first)
 {
 	static const char *const classes[] = { "none", "low", "medium" };
 	const char *priority = ctl_text(json_object_get(vm, "policy"), "priority");
@@ -192,7 +191,7 @@ int ctl_bulk_run(struct ctl *ctl, const struct ctl_bulk_action *action, int (*ru
 	for (unsigned turn = 0; turn <= CORE_PRIORITY_HIGH; turn++) {
 		json_array_foreach(vms, i, vm)
 		{
-			if (!b.usage_error && turn_of(vm, action->low_first) == turn)
+			if (!b.usage_error && ctl_bulk_turn(vm, action->low_first) == turn)
 				vm_run(&b, vm);
 		}
 		children_wait(&b, 0);

@@ -210,3 +210,19 @@ int ctl_bulk(struct ctl *ctl, int name_count, char **names)
 		return rc;
 	return action ? act(ctl, *action, vms) : list(ctl, vms);
 }
+
+json_t *ctl_site_marker_request(const json_t *vm, bool on)
+{
+	json_t *tags = json_array(), *tag;
+	size_t i;
+
+	json_array_foreach(json_object_get(json_object_get(vm, "policy"), "tags"), i, tag)
+	{
+		if (strcmp(json_string_value(tag), CTL_SITE_MARKER) != 0)
+			json_array_append(tags, tag);
+	}
+	if (on)
+		json_array_append_new(tags, json_string(CTL_SITE_MARKER));
+	return json_pack("{s:s s:s s:{s:o}}", "do", "vm-set", "name", ctl_text(vm, "name"),
+			 "policy", "tags", tags);
+}

@@ -14,8 +14,6 @@
 
 #include "clusterd/ctl/bulk/bulk.h"
 
-/* The tag of the VMs to start again, and the name under which the cluster is disarmed. */
-#define MARKER	"cluster-shutdown"
 #define POLL_MS 500
 
 static bool is_set(const json_t *json, const char *key)
@@ -44,21 +42,9 @@ static int step(struct ctl *ctl, json_t *request)
 
 static int marker_set(struct ctl *ctl, const json_t *vm, bool on)
 {
-	json_t *tags, *tag;
-	size_t i;
-
-	if (ctl_vm_has_tag(vm, MARKER) == on)
-		return CTL_OK;
-	tags = json_array();
-	json_array_foreach(json_object_get(json_object_get(vm, "policy"), "tags"), i, tag)
-	{
-		if (strcmp(json_string_value(tag), MARKER) != 0)
-			json_array_append(tags, tag);
-	}
-	if (on)
-		json_array_append_new(tags, json_string(MARKER));
-	return step(ctl, json_pack("{s:s s:s s:{s:o}}", "do", "vm-set", "name",
-				   ctl_text(vm, "name"), "policy", "tags", tags));
+	return ctl_vm_has_tag(vm, CTL_SITE_MARKER) == on
+		       ? CTL_OK
+		       : step(ctl, ctl_site_marker_request(vm, on));
 }
 
 static int status_refresh(struct ctl *ctl, json_t **status)
@@ -122,7 +108,8 @@ static int nodes_prepare(struct ctl *ctl, const json_t *status)
 	size_t i;
 
 	if (!json_is_object(json_object_get(status, "disarmed")))
-		rc = step(ctl, json_pack("{s:s s:s}", "do", "cluster-disarm", "who", MARKER));
+		rc = step(ctl,
+			  json_pack("{s:s s:s}", "do", "cluster-disarm", "who", CTL_SITE_MARKER));
 	json_array_foreach(json_object_get(status, "nodes"), i, node)
 	{
 		/* Nothing runs there, and `cluster start` must not end the maintenance. */
@@ -145,6 +132,10 @@ int ctl_cluster_shutdown(struct ctl *ctl)
 
 	if (ctl->no_wait)
 		return ctl_usage_error(ctl, "--no-wait does not belong to this command");
+	if (ctl->deadline)
+		return ctl_site_shutdown_by_deadline(ctl);
+	if (ctl->save)
+		return ctl_usage_error(ctl, "--save needs --deadline");
 	rc = status_refresh(ctl, &status);
 	if (rc == CTL_OK)
 		rc = shutdown_select(ctl, status, vms);
@@ -196,7 +187,7 @@ static int nodes_wait(struct ctl *ctl, json_t **status)
 		bool current = is_set(*status, "quorate") && in_state(*status, "open") &&
 			       !is_set(*status, "members_stale");
 
-		if (current && !node)
+		if (current && (!node || (ctl->unattended && ctl_now_ms() >= end_ms)))
 			break;
 		if (ctl_now_ms() >= end_ms && !current)
 			return ctl_error(ctl, CTL_NO_QUORUM, "ENOLINK",
@@ -230,8 +221,10 @@ static int nodes_resume(struct ctl *ctl, const json_t *status)
 			rc = step(ctl, json_pack("{s:s s:s}", "do", "node-resume", "name",
 						 ctl_text(node, "name")));
 	}
-	if (rc == CTL_OK && strcmp(disarmed_by, MARKER) == 0)
-		return step(ctl, json_pack("{s:s s:s}", "do", "cluster-arm", "who", MARKER));
+	if (rc == CTL_OK &&
+	    (!strcmp(disarmed_by, CTL_SITE_MARKER) || !strcmp(disarmed_by, CTL_POWER_FAILURE)))
+		return step(ctl,
+			    json_pack("{s:s s:s}", "do", "cluster-arm", "who", CTL_SITE_MARKER));
 	if (rc == CTL_OK && !ctl->json)
 		printf("The cluster stays disarmed by %s: clusterctl cluster arm\n", disarmed_by);
 	return rc;
@@ -264,13 +257,20 @@ int ctl_cluster_start(struct ctl *ctl)
 	if (ctl->no_wait)
 		return ctl_usage_error(ctl, "--no-wait does not belong to this command");
 	rc = nodes_wait(ctl, &status);
+	if (rc == CTL_OK && ctl->unattended &&
+	    !strcmp(ctl_text(json_object_get(status, "disarmed"), "by"), CTL_SITE_MARKER)) {
+		if (!ctl->json)
+			printf("The shutdown was planned, so nothing is started: clusterctl "
+			       "cluster start\n");
+		return ctl_bulk_report(ctl, CTL_OK, results);
+	}
 	if (rc == CTL_OK)
 		rc = nodes_resume(ctl, status);
 	if (rc != CTL_OK)
 		return rc;
 	json_array_foreach(json_object_get(status, "vms"), i, vm)
 	{
-		if (ctl_vm_has_tag(vm, MARKER))
+		if (ctl_vm_has_tag(vm, CTL_SITE_MARKER))
 			json_array_append(vms, vm);
 	}
 	start_rc = ctl_bulk_run(ctl, &start, vm_start, vms, results);

@@ -66,7 +66,7 @@ want "clusterd does not answer" 0 - no
 run lost stopping stop
 want "a node that is out has nothing to move" 0 - no
 echo 4 > "$dir/pause-status"
-echo DRAIN_SECONDS=99999 > "$dir/etc/default/holdfast"
+printf '\357\273\277DRAIN_SECONDS=99999\r\n' > "$dir/etc/default/holdfast"
 run up stopping stop
 want "a drain that does not end is told, within the most that is allowed" 1 "node pause n2 --drain --timeout 1800" yes
 rm -f "$dir/pause-status"
