@@ -12,3 +12,28 @@ dist_sudoers_DATA = %D%/alert/holdfast-pacemaker
 monitoringdir = $(datadir)/holdfast/monitoring
 dist_monitoring_DATA = %D%/monitoring/holdfast.rules.yml %D%/monitoring/dashboard.json
 EXTRA_DIST += %D%/monitoring/holdfast.rules.test.yml
+
+# The Ansible collection, for `ansible-galaxy collection install`.
+collectiondir = $(pkgdatadir)
+nobase_dist_collection_DATA = \
+	%D%/ansible/README.md \
+	%D%/ansible/examples/holdfast.yml \
+	%D%/ansible/examples/maintenance.yml \
+	%D%/ansible/examples/site.yml \
+	%D%/ansible/galaxy.yml \
+	%D%/ansible/meta/runtime.yml \
+	%D%/ansible/plugins/__init__.py \
+	%D%/ansible/plugins/doc_fragments/__init__.py \
+	%D%/ansible/plugins/doc_fragments/api.py \
+	%D%/ansible/plugins/inventory/__init__.py \
+	%D%/ansible/plugins/inventory/vms.py \
+	%D%/ansible/plugins/module_utils/__init__.py \
+	%D%/ansible/plugins/module_utils/api.py \
+	%D%/ansible/plugins/module_utils/fields.py \
+	%D%/ansible/plugins/module_utils/plan.py \
+	%D%/ansible/plugins/modules/__init__.py \
+	%D%/ansible/plugins/modules/backup_job.py \
+	%D%/ansible/plugins/modules/network.py \
+	%D%/ansible/plugins/modules/node.py \
+	%D%/ansible/plugins/modules/vm.py \
+	%D%/ansible/plugins/modules/volume.py

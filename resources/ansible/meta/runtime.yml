@@ -1,0 +1,5 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+---
+requires_ansible: ">=2.14.0"
+action_groups:
+  all: [backup_job, network, node, vm, volume]
