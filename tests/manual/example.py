@@ -27,6 +27,8 @@ NOT_RUN = {
         "needs a second cluster; t-recovery in tests/lab runs that page",
 }
 PAGES_NOT_RUN = {
+    **{f"docs/guide/{name}.md": "needs other programs; t-integrations in tests/lab runs that page"
+       for name in ("ansible", "certificate", "login", "ups")},
     "docs/guide/ransomware.md":
         "needs S3 and a second cluster; `two_sites.py STAGE ransomware` runs that page",
 }

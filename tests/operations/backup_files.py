@@ -48,7 +48,7 @@ class OneNode(Native):
 def main():
     if not launch.unavailable():  # the download needs the network, which isolation takes away
         os.environ.setdefault("LAB_CACHE", os.path.abspath("lab"))
-        layer.guestfs(config.Lab(), launch.defaults()["root"])
+        layer.directory(config.Lab(), launch.defaults()["root"], "guestfs", ["libguestfs-xfs"])
     options = launch.isolated(sys.argv[1], 10000)
     c = world.World(OneNode(options), f"{options.build}/tests/operations/guest.bzImage")
     known, failed = {check.__name__: check for check in CHECKS}, False

@@ -18,6 +18,7 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
+import browser_access
 import browser_manage
 import browser_protect
 import browser_storage
@@ -319,7 +320,8 @@ def stale(p):
     p.says("The session has expired. Log in again.", 60)
 
 
-PARTS = [wrong_password, log_in, look, keyboard, create, migrate, drain, serial, cut, viewer, stale, *browser_manage.PARTS, *browser_storage.PARTS, *browser_protect.PARTS]
+PARTS = [wrong_password, log_in, look, keyboard, create, migrate, drain, serial, cut, viewer, stale, *browser_manage.PARTS, *browser_storage.PARTS, *browser_protect.PARTS,
+         *browser_access.PARTS]
 
 
 def play(p, part):

@@ -53,15 +53,15 @@ def install(root, work, packages, commands=""):
     return os.path.join(work, "upper")
 
 
-def guestfs(lab, root):
-    """Another layer, as a directory: libguestfs, for the test of single files from backups."""
+def directory(lab, root, name, packages):
+    """Another layer, as the directory ROOT-NAME, for native nodes."""
     def make(path):
-        say("making the layer with libguestfs over the root tree (once)")
+        say(f"making the layer {name} over the root tree (once)")
         roottree.remove_tree(path)
-        os.rename(install(root, path + ".work", ["libguestfs-xfs"]), path)
+        os.rename(install(root, path + ".work", packages), path)
         roottree.remove_tree(path + ".work")
 
-    return roottree.made(lab, root + "-guestfs", make)
+    return roottree.made(lab, f"{root}-{name}", make)
 
 
 def image(lab, root, packages=()):

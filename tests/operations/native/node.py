@@ -81,6 +81,7 @@ def root_build(name, lower, stage, build, base, luns):
     os.mkdir(f"{root}/dev/net")
     for device, numbers in CHARACTER_DEVICES.items():
         os.mknod(f"{root}/dev/{device}", 0o20666, os.makedev(*numbers))
+    os.chmod(f"{root}/dev/null", 0o666)  # for daemons with a user of their own
     write(f"{root}/dev/mapper/control", "")
     os.symlink(f"/shared/{name}.dm.sock", f"{root}/dev/mapper/socket")
     for index, dev in enumerate(luns):

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The collection's examples with ansible-playbook, each twice."""
+import json
+import re
+
+from agent import HOME
+
+ENVIRONMENT = "export HOME=/root LC_ALL=C.UTF-8 ANSIBLE_PIPELINING=1"
+TEMPLATE = "{{ 6 * 7 }}"
+
+
+def run(c, line):
+    """The first URL has no console."""
+    return c.shell("n1", f"{ENVIRONMENT}; cd /root; . ./holdfast.env; "
+                         "cd holdfast-ansible/examples; "
+                         f"HOLDFAST_URLS=https://n1:1,$HOLDFAST_URLS {line} 2>&1 | cat")
+
+
+def play(c, arguments, changes):
+    out = run(c, f"ansible-playbook --diff {arguments}")
+    assert re.search(rf"changed={changes} +unreachable=0 +failed=0", out), out
+    return out
+
+
+def twice(c, arguments, changes):
+    out = play(c, arguments, changes)
+    play(c, arguments, 0)
+    return out
+
+
+def tasks(c, *steps):
+    """Each step is a module, its options, and perhaps the text of its expected failure."""
+    c.write("n1", "/root/tasks.yml", json.dumps([{
+        "hosts": "localhost", "gather_facts": False,
+        "tasks": [{f"holdfast.cluster.{module}": options, "register": "result",
+                   **{"failed_when": f"'{text}' not in result.msg" for text in failure}}
+                  for module, options, *failure in steps]}]))
+    return "/root/tasks.yml"
+
+
+def ansible(c):
+    c.guide("ansible.md", "Install the collection", before=ENVIRONMENT)
+    c.shell("n1", "mkdir -p /shared/nas; clusterctl backup-target add nas --location /shared/nas")
+    twice(c, tasks(c, ("vm", {"name": "debian", "disks": [
+        {"volume": "vol1", "path": "debian.raw", "size": "8M"}], "settings": {
+        "kernel": f"{HOME}/kernel", "template": "on"}})), 1)
+    site = f"site.yml -e lun={max(lun['id'] for lun in c.do('n1', 'lun list')['luns'])}"
+    before = c.do("n1", "config export")
+    play(c, f"{site} --check", 4)
+    assert c.do("n1", "config export") == before
+    twice(c, site, 4)
+    assert '+    "memory_mib": 128' in twice(c, f"{site} -e memory_mib=128 -e size=2G", 1)
+    vm = c.vm("n1", "app1")
+    assert (vm["state"], vm["pending"], vm["disks"][-1]["size"]) == (
+        "running", {"memory_mib": 128}, 2 << 30), vm
+    for state in "drained", "active":
+        twice(c, f"maintenance.yml -e node={vm['node']} -e state={state}", 1)
+        assert (c.vm("n1", "app1")["node"] == vm["node"]) == (state == "active")
+
+    c.must("n1", "vm", "set", "app1", "--display-name", TEMPLATE)
+    out = run(c, "ansible -i holdfast.yml 'tag_app:&state_running' -m debug "
+                 "-a 'msg={{holdfast.policy.display_name}}'")
+    assert "app1 | SUCCESS" in out and TEMPLATE in out, out
+    small = {"volume": "apps", "path": "app1-data.vhdx", "size": "1G"}
+    play(c, tasks(c, ("vm", {"name": "app1", "disks": [small]}, "cannot become"),
+                  ("vm", {"name": "app1", "state": "absent"}, "stop the VM first"),
+                  ("vm", {"name": "app1", "settings": {"memory": 1}}, "is not known"),
+                  ("vm", {"name": "app1", "token": "hf_0"}, "revoked or expired"),
+                  ("vm", {"name": "app1", "urls": ["https://localhost"]}, "VERIFY_FAILED"),
+                  ("volume", {"name": "apps", "lun": "other"}, "not on other"),
+                  ("backup_job", {"name": "apps", "settings": {"schedule": 1320}}, "in quotes")), 0)
+    absent = {"state": "absent"}
+    twice(c, tasks(c, ("backup_job", {"name": "apps", **absent}),
+                   ("vm", {"name": "app1", "force": True, **absent}),
+                   ("network", {"name": "backend", **absent}),
+                   ("volume", {"name": "apps", **absent})), 4)

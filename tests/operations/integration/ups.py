@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Power failures with NUT: its dummy UPS and server on n1, and upsmon on every node."""
+import glob
+import shutil
+
+NUT = {"nut.conf": "MODE=netserver\n", "upsd.conf": "LISTEN 10.99.0.1\n",
+       "ups.conf": "pollinterval = 1\n[ups]\ndriver = dummy-ups\nport = /shared/ups.seq\n",
+       "upsd.users": "[node]\npassword = secret\nupsmon primary\n"}
+UPSMON = "MONITOR ups@10.99.0.1 1 node secret %s\nPOLLFREQ 1\nPOLLFREQALERT 1\nFINALDELAY 0\n"
+SETTINGS = "\ufeffUPS_SECONDS=%d\r\nUPS_SAVE=keep\r\nUPS_WAIT_SECONDS=%d\r\n"
+VMS = {"low": "--priority low", "kept": "--tags keep", "high": "--priority high"}
+
+
+def ups_set(c, status, charge):
+    c.shell("n1", f"printf 'battery.charge: {charge}\\nups.status: {status}\\n' > /shared/new; "
+                  "mv /shared/new /shared/ups.seq")
+
+
+def nut_start(c, nodes, deadline_s, wait_s):
+    for name, text in NUT.items():
+        c.write("n1", f"/etc/nut/{name}", text)
+    c.shell("n1", "exec > /shared/logs/nut.log 2>&1; install -d -o nut /run/nut && "
+                  "/lib/nut/dummy-ups -a ups && upsd")
+    c.until(lambda: "OL" in c.shell("n1", "upsc ups@10.99.0.1 || true"))
+    for node in nodes:
+        c.write(node, "/etc/default/holdfast", SETTINGS % (deadline_s, wait_s))
+        c.write(node, "/etc/nut/nut.conf", NUT["nut.conf"])
+        c.write(node, "/etc/nut/upsmon.conf", UPSMON % ("primary" if node == "n1" else "secondary"))
+        c.guide("ups.md", "Connect NUT", node)
+
+
+def nodes_go_down(c, nodes, how):
+    """Returns the VMs as they were then."""
+    for node in nodes:
+        seen = c.until(lambda node=node: c.shell(node, "cat /run/going-down || true"))
+        assert seen.strip() == how, (node, seen)
+    vms = {name: c.vm("n1", name) for name in VMS}
+    for node in nodes:
+        c.power_off(node)
+    return vms
+
+
+def nodes_boot(c, nodes, deadline_s, wait_s):
+    for node in nodes:
+        c.power_on(node)
+    nut_start(c, nodes, deadline_s, wait_s)
+    for node in nodes:
+        c.shell(node, "test -e /var/lib/holdfast/power-failure && "
+                      "{ systemctl start holdfast-ups-start > /dev/null 2>&1 & }")
+
+
+def running(c):
+    return {vm["name"] for vm in c.status().get("vms", ()) if vm["state"] == "running"}
+
+
+def all_back(c, nodes, before):
+    for node in nodes:
+        c.until(lambda node=node: "power-failure" not in c.shell(node, "ls /var/lib/holdfast"))
+    c.until(lambda: running(c), lambda now: now == before)
+    assert not c.status()["disarmed"] and c.vm("n1", "kept")["policy"]["tags"] == ["keep"]
+
+
+def power_failure(c):
+    unit, = glob.glob(f"{c.backend.options.stage}/**/holdfast-ups-start.service", recursive=True)
+    shutil.copytree(unit.rpartition("/")[0], f"{c.shared}/units")
+    c.vm_add("idle")
+    for (name, options), node in zip(VMS.items(), c.nodes):
+        c.vm_add(name, options)
+        c.do("n1", f"vm start {name} --to {node}")
+    before, since = running(c), c.do("n1", "events")["events"][-1]["id"]
+    ups_set(c, "OL", 100)
+    nut_start(c, c.nodes, 600, 600)
+
+    ups_set(c, "OB LB", 9)
+    vms = nodes_go_down(c, c.nodes, "poweroff")
+    assert [(vm["state"], vm["saved"]) for vm in vms.values()] == [
+        ("stopped", name == "kept") for name in VMS], vms
+    with open(f"{c.shared}/ups.seq", "w", encoding="ascii") as file:
+        file.write("battery.charge: 10\nups.status: OL CHRG\n")
+    nodes_boot(c, c.nodes, 60, 600)
+    c.until(lambda: [len(v["attached"]) for v in c.status().get("volumes", ())
+                     if v["local"] and v["state"] == "active"][:1] == [3])
+    assert not running(c), "the battery is still empty"
+    ups_set(c, "OL CHRG", 35)
+    all_back(c, c.nodes, before)
+    events = c.do("n1", f"events --since {since}")["events"]
+    for state, order in ("stopped", list(VMS)), ("running", list(VMS)[::-1]):
+        assert [e["name"] for e in events if e["new"] == state != e["old"]
+                and e["name"] in VMS] == order, events
+    assert not [e for e in events if e["new"] in ("lost", "fencing", "live-migrating")], events
+
+    # A vmm hangs, a node dies early and stays off, and the power returns halfway.
+    for name, node in ("low", "n2"), ("kept", "n1"), ("high", "n3"):
+        if c.vm("n1", name)["node"] != node:
+            c.do("n1", f"vm migrate {name} --to {node}")
+    c.shell("n2", "kill -STOP $(cat /run/holdfast/vm/low/vmm.pid)")
+    ups_set(c, "OB LB", 9)
+    c.until(lambda: c.status()["disarmed"])
+    c.power_off("n3")
+    ups_set(c, "OL CHRG", 50)
+    nodes_go_down(c, c.nodes[:2], "reboot")
+    nodes_boot(c, c.nodes[:2], 60, 20)
+    all_back(c, c.nodes[:2], before)
+
+    c.power_on("n3")
+    c.settle(c.nodes, c.setup_s)
+    c.do("n1", "cluster shutdown")
+    c.shell("n3", "systemctl start holdfast-ups-start")
+    assert not running(c), "a late node has ended a planned shutdown"
