@@ -22,6 +22,7 @@ struct record {
 	const char *change; /* the verb; NULL for a plan */
 	bool later_part;    /* of an upload or download: only the last part and failures are recorded */
 	bool files;	    /* of a backup */
+	bool personal;	    /* a viewer can repeat it, and must not push other entries out of the stored log */
 };
 
 /* The thing that the request names.  Never the others of its members: there are passwords and tokens among them. */
@@ -66,7 +67,7 @@ static void replied(void *arg, const json_t *reply)
 			 cd_field_text(reply, "point"), cd_field_text(reply, "target"));
 	if (outcome[0])
 		cl_notice("audit: %s: %s: %s", r->by, r->what, outcome);
-	if (outcome[0] && r->change)
+	if (outcome[0] && r->change && (!r->personal || (!strcmp(r->change, "totp-confirm") && !strcmp(outcome, "done"))))
 		cd_audit_log_add(r->by, r->change, r->object, outcome);
 	free(r);
 }
@@ -97,6 +98,7 @@ void cd_audit(struct cd_ipc_call *call, const json_t *request)
 		object = file;
 		r->later_part = json_integer_value(json_object_get(request, "offset")) > 0;
 	}
+	r->personal = cd_verb_is_personal(verb);
 	r->change = changes ? verb->name : NULL;
 	snprintf(r->object, sizeof(r->object), "%s", object);
 	cd_ipc_call_by(call, r->by, sizeof(r->by));
