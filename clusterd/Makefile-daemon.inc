@@ -115,7 +115,7 @@ libforeign_a_SOURCES = %D%/import/foreign.h %D%/import/foreign.c %D%/import/name
 	%D%/import/stream.h %D%/import/stream_archive.c %D%/import/manifest.h %D%/import/manifest_gnutls.c %D%/import/locate.h %D%/import/locate.c \
 	%D%/import/range.h %D%/import/range.c %D%/import/format.h %D%/import/format.c %D%/import/inspect.h %D%/import/inspect.c \
 	%D%/import/partitions.h %D%/import/partitions.c %D%/import/source.h %D%/import/source.c %D%/import/source_path.c %D%/import/source_qemu.c \
-	%D%/import/layer.c %D%/import/vmdk.h %D%/import/vmdk.c
+	%D%/import/source_snapshot.c %D%/import/layer.c %D%/import/vmdk.h %D%/import/vmdk.c
 libforeign_a_SOURCES += %D%/import/efi_loader.h %D%/import/efi_loader.c %D%/import/reader.h %D%/import/reader.c
 libclusterd_io_a_SOURCES += %D%/system/nbd.h %D%/system/client_nbd.c
 libforeign_a_CFLAGS = $(AM_CFLAGS) $(NBD_CFLAGS) $(XML_CFLAGS) $(ARCHIVE_CFLAGS) $(JANSSON_CFLAGS) $(GNUTLS_CFLAGS)
@@ -124,7 +124,8 @@ pkglibexec_PROGRAMS += clusterd/import/vm-describe clusterd/import/vm-disk-copy
 clusterd_import_vm_describe_SOURCES = %D%/import/main.c
 clusterd_import_vm_describe_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_import_vm_describe_LDADD = $(FOREIGN_LIBS)
-clusterd_import_vm_disk_copy_SOURCES = %D%/import/copy_main.c %D%/import/thin.c %D%/import/thin.h
+clusterd_import_vm_disk_copy_SOURCES = %D%/import/copy_main.c %D%/import/pass.c %D%/import/pass.h \
+	%D%/import/target.c %D%/import/target.h %D%/import/warm.c %D%/import/warm.h
 clusterd_import_vm_disk_copy_CFLAGS = $(AM_CFLAGS) $(NBD_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_import_vm_disk_copy_LDADD = $(FOREIGN_LIBS) $(NBD_LIBS)
 
@@ -143,7 +144,7 @@ clusterd_ctl_clusterctl_SOURCES = \
 	%D%/ctl/show.c %D%/ctl/support.c %D%/ctl/terminal.c %D%/ctl/top.c %D%/ctl/update.c %D%/ctl/vm_agent.c %D%/ctl/vm_keys.c %D%/ctl/vm_nmi.c \
 	%D%/ctl/vm_backup.h %D%/ctl/vm_backup.c %D%/ctl/vmm_stream.c %D%/ctl/volume_locks.c \
 	%D%/ctl/import.h %D%/ctl/import_chain.c %D%/ctl/import_disks.c %D%/ctl/import_helper.c %D%/ctl/import_machine.c %D%/ctl/import_nics.c %D%/ctl/import_platform.c \
-	%D%/ctl/import_drivers.c %D%/ctl/import_plan.c \
+	%D%/ctl/import_drivers.c %D%/ctl/import_plan.c %D%/ctl/import_warm.c \
 	%D%/ctl/vm_export.h %D%/ctl/vm_export_disk.c \
 	%D%/ctl/transfer.h %D%/ctl/transfer_line.c %D%/ctl/transfer_receive.c %D%/ctl/transfer_send.c \
 	%D%/ctl/ovf.h %D%/ctl/ovf.c %D%/ctl/convert.c %D%/ctl/vm_export.c %D%/ctl/vm_import.c %D%/ctl/vm_seed.c

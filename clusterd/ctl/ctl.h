@@ -52,7 +52,7 @@ struct ctl {
 	const char *format, *map, *allow;
 	bool import, keep_disks, paths, kill, http, watch, resume, display, full, facts, with_memory, with_settings, pass_through;
 	bool shutdown, keep_out, unfence;
-	bool require_totp, unattended;
+	bool require_totp, unattended, warm;
 	const char *role_tags, *deadline, *save;
 	long timeout_s;
 	bool command_timeout; /* --timeout follows the command's words and precedes --force */

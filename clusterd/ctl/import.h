@@ -19,7 +19,9 @@ struct import_disk {
 	uint64_t size_bytes;	   /* 0: not known until the source is unpacked */
 	bool empty;		   /* there is nothing to copy */
 	bool vhdx, published;
-	unsigned overlays; /* so many were created */
+	bool warm;	      /* copied in passes */
+	uint64_t taken_bytes; /* on the volume, by earlier passes */
+	unsigned overlays;    /* so many were created */
 };
 
 struct import {
@@ -31,6 +33,7 @@ struct import {
 	uint32_t block_bytes; /* of the volume; 0: not known */
 	struct import_disk disks[CORE_DISKS_MAX];
 	unsigned n_disks;
+	uint64_t warm_bytes; /* read by this pass */
 	char name[CL_NAME_MAX], memory[24], cpus[24], nets[CTL_NETS_MAX][1024];
 	char boot_order[16], cdrom[1024];
 	struct core_vm_config config; /* the hardware settings that are decided so far */
@@ -84,6 +87,18 @@ int import_chain_copy(struct import *im, struct import_disk *d);
 /* Gives a published disk without a chain empty overlays. */
 int import_chain_pad(struct import *im, struct import_disk *d);
 void import_chain_remove(struct import_disk *d);
+
+/* ---- import_warm.c ---- */
+
+/* Sets d->warm and d->taken_bytes. */
+int import_warm_plan(struct import *im, struct import_disk *d);
+/* Brings d->partial up to date. format: as vm-disk-copy takes it. */
+int import_warm_copy(struct import *im, struct import_disk *d, const char *format);
+int import_warm_report(struct import *im);
+/* Keeps the copy from import_disks_remove(): after a failure, for the next attempt. */
+void import_warm_settle(struct import_disk *d, bool failed);
+/* The VM exists. */
+void import_warm_end(struct import *im);
 
 /* ---- import_outside.c ---- */
 /* Refuses a `vm-create` with boot files, PCI pools, mirrors or VLANs that no option names. */

@@ -255,10 +255,12 @@ int import_disks_plan(struct import *im)
 			continue;
 		}
 		rc = disk_plan(im, d, i);
+		rc = rc != CTL_OK || d->empty ? rc : import_warm_plan(im, d);
 		if (rc != CTL_OK)
 			return rc;
 		if (__builtin_add_overflow(needed_bytes, d->size_bytes, &needed_bytes))
 			needed_bytes = UINT64_MAX;
+		needed_bytes -= d->taken_bytes < d->size_bytes ? d->taken_bytes : d->size_bytes;
 		ctl->disks[i] = d->option;
 	}
 	rc = given_disks_add(im);
@@ -306,6 +308,8 @@ static int disk_copy(struct import *im, struct import_disk *d)
 	const char *const argv[] = { "vm-disk-copy", copy_format(im, d), d->partial, size, NULL };
 	int fd;
 
+	if (d->warm)
+		return import_warm_copy(im, d, copy_format(im, d));
 	cd_path(d->partial, sizeof(d->partial), CD_DIR_STORAGE, "%s.import-XXXXXX", d->name);
 	fd = mkostemp(d->partial, O_CLOEXEC);
 	if (fd < 0) {
@@ -343,7 +347,7 @@ int import_disks_copy(struct import *im)
 		if (!im->disks[i].empty)
 			rc = disk_copy(im, &im->disks[i]);
 	for (unsigned i = 0; i < im->n_disks && rc == CTL_OK; i++)
-		if (!im->disks[i].empty)
+		if (!im->disks[i].empty && !im->ctl->warm)
 			rc = disk_publish(im, &im->disks[i]);
 	if (rc != CTL_OK)
 		return rc;
@@ -366,6 +370,8 @@ static int entry_remove(const char *path, const struct stat *st, int type, struc
 void import_disks_remove(struct import *im, bool targets)
 {
 	for (struct import_disk *d = im->disks; d < im->disks + im->n_disks; d++) {
+		if (d->warm)
+			import_warm_settle(d, targets);
 		if (d->partial[0])
 			(void)entry_remove(d->partial, NULL, 0, NULL);
 		if (targets)

@@ -95,10 +95,11 @@ static const struct {
 	TEXT("allow", allow), TEXT("format", format), FLAG("no-display", no_display), FLAG("revert", revert),
 	FLAG("with-memory", with_memory), FLAG("with-settings", with_settings), TEXT("to-cluster", to_cluster), FLAG("pass-through", pass_through),
 	TEXT("tags", role_tags), FLAG("require-totp", require_totp), TEXT("deadline", deadline), TEXT("save", save), FLAG("unattended", unattended),
+	FLAG("warm", warm),
 };
 
 /* The last so many exist only for their own commands, so that abbreviations such as --ta and --de stay unambiguous. */
-#define SCOPED_OPTIONS 5u
+#define SCOPED_OPTIONS 6u
 
 /* Options that do something else, or may be given several times. */
 static const struct option other_options[] = {
@@ -174,7 +175,7 @@ static void options_make(struct option *out, const struct ctl_command *cmd)
 		out[n++] = other_options[i];
 	for (unsigned i = 0; i < CL_ARRAY_LEN(plain_options); i++)
 		if (i >= CL_ARRAY_LEN(plain_options) - SCOPED_OPTIONS &&
-		    (!cmd || policy || cmd->run == ctl_protect || !ctl_usage_names(cmd->usage, plain_options[i].name)))
+		    (!cmd || (policy && !strcmp(plain_options[i].name, "tags")) || cmd->run == ctl_protect || !ctl_usage_names(cmd->usage, plain_options[i].name)))
 			continue;
 		else if (!policy || (strcmp(plain_options[i].name, "drain") != 0 &&
 				strcmp(plain_options[i].name, "failback") != 0 &&

@@ -135,6 +135,7 @@ static void options_take(struct ctl *ctl, const json_t *request, struct options 
 	ctl->firmware = json_string_value(json_object_get(request, "firmware"));
 	ctl->map = json_string_value(json_object_get(request, "map"));
 	ctl->keep_chain = json_is_true(json_object_get(request, "keep_chain"));
+	ctl->warm = json_is_true(json_object_get(request, "warm"));
 	ctl->thin = json_is_true(json_object_get(request, "thin"));
 	ctl->force = json_is_true(json_object_get(request, "force"));
 	ctl->display = json_is_true(json_object_get(request, "display"));
@@ -257,7 +258,7 @@ static int import_run(struct ctl *ctl, const json_t *request)
 	ctl->argc = 1;
 	ctl->argv[0] = from.path;
 	rc = url ? url_import(ctl, source, scratch.path, &confinement) : ctl_vm_import(ctl);
-	if (rc == CTL_OK)
+	if (rc == CTL_OK && !ctl->warm)
 		printf("VM %s imported\n", ctl_text(request, "name"));
 	return rc;
 }

@@ -79,6 +79,8 @@ int ctl_task_submit_import(struct ctl *ctl)
 	ctl_request_set(request, "allow", ctl->allow);
 	if (ctl->keep_chain)
 		json_object_set_new(request, "keep_chain", json_true());
+	if (ctl->warm)
+		json_object_set_new(request, "warm", json_true());
 	if (ctl->thin)
 		json_object_set_new(request, "thin", json_true());
 	if (!ctl->hardware.cpus)

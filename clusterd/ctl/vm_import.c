@@ -4,7 +4,8 @@
  *
  *   describe -> check -> [unpack, verify checksums -> check] -> copy and sync -> create the VM
  *
- * A plan ends after the first check.  Any failure before the last step leaves nothing behind.
+ * A plan ends after the first check.  Any failure before the last step leaves nothing behind,
+ * except the files of a warm import (import_warm.c).
  */
 #include <errno.h>
 #include <stdio.h>
@@ -31,7 +32,7 @@ static int describe(struct import *im)
 					   { "--allow", given->allow },
 					   { "--system", given->name },
 					   { "--scratch", im->scratch[0] ? im->scratch : NULL } };
-	const char *argv[16] = { "vm-describe" };
+	const char *argv[17] = { "vm-describe" };
 	unsigned n = 1, count = 0;
 
 	while (import_disk_attached(given, count))
@@ -45,6 +46,8 @@ static int describe(struct import *im)
 	}
 	if (given->force)
 		argv[n++] = "--force";
+	if (given->warm)
+		argv[n++] = "--warm";
 	argv[n++] = "--";
 	argv[n] = given->argv[0];
 	json_decref(cl_steal_ptr(im->vm));
@@ -235,11 +238,15 @@ static int import_run(struct import *im)
 	}
 	if (rc != CTL_OK)
 		return rc;
+	if (im->ctl->warm)
+		return import_warm_report(im);
 	cd_ipc_client_free(cl_steal_ptr(im->ctl->client)); /* clusterd may have restarted */
 	rc = ctl_vm_create(im->ctl);
 	/* After a time-out the VM may have been made. */
 	if (rc != CTL_OK && rc != CTL_TIMEOUT)
 		import_disks_remove(im, true);
+	else
+		import_warm_end(im);
 	return rc;
 }
 

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * vm-disk-copy raw|vhdx|thin-512|thin-4096|file-N TARGET SIZE < DISK
+ * vm-disk-copy raw|vhdx|thin-512|thin-4096|file-N TARGET SIZE [warm|last RECORD] < DISK
  *
  * DISK is one disk of vm-describe's JSON.  Copies it to TARGET, an existing empty file, as a disk
  * of SIZE bytes, and syncs the file.  "vhdx" is a fixed VHDX with 4096-byte sectors, and "thin" a
  * dynamic one.  "file-N" is the Nth file of a chain from the top, unchanged.  Prints progress
- * lines, then {} or {"error": LINE}.
+ * lines, then an object, or {"error": LINE}. With a RECORD, TARGET may hold earlier passes
+ * (warm.h), and the answer has "bytes", and perhaps "restart".
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +16,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "clusterd/import/thin.h"
+#include "clusterd/import/pass.h"
+#include "clusterd/import/warm.h"
 
 static const char *text_of(const json_t *json, const char *key)
 {
@@ -43,68 +45,6 @@ static struct foreign_disk *disk_read(const json_t *json, struct foreign_vm *vm)
 	json_array_foreach(json_object_get(json, "other_files"), i, file) if (json_is_string(file))
 		foreign_list_add(&vm->trusted, json_string_value(file));
 	return disk;
-}
-
-/* The blocks of a new fixed VHDX are consecutive, so the disk is one range of the file. */
-static int vhdx_create(struct img_file *file, uint64_t size_bytes, uint64_t *ret_offset)
-{
-	struct img_make make = { .format = IMG_VHDX,
-				 .kind = IMG_FIXED,
-				 .size_bytes = size_bytes,
-				 .sector_bytes = 4096,
-				 .time_s = (uint32_t)time(NULL) };
-	struct img *img = NULL;
-	int r = img_create(file, &make);
-
-	r = r < 0 ? r : img_open(file, IMG_VHDX, 0, &img);
-	for (uint64_t at = 0; r == 0 && at < size_bytes;) {
-		struct img_extent extent;
-
-		img_map(img, at, size_bytes - at, &extent);
-		if (!at)
-			*ret_offset = extent.file_offset_bytes;
-		if (extent.where != IMG_HERE || extent.file_offset_bytes != *ret_offset + at) {
-			FOREIGN_COPY(file->error, "the blocks of the new VHDX are not consecutive");
-			r = -EIO;
-		}
-		at += extent.len_bytes;
-	}
-	img_close(img);
-	return r;
-}
-
-/* Rewrites a range with its own content: a file with holes gets no direct I/O on a volume. */
-static int holes_fill(struct img_file *file, uint64_t from, uint64_t to)
-{
-	static _Alignas(4096) uint8_t block[1 << 20];
-	int r = 0;
-
-	for (uint64_t at = from; r == 0 && at < to; at += sizeof(block)) {
-		size_t len = to - at < sizeof(block) ? (size_t)(to - at) : sizeof(block);
-
-		r = file->read(file, block, len, at);
-		r = r < 0 ? r : file->write(file, block, len, at);
-	}
-	return r;
-}
-
-static int preallocated_write(struct source *source, struct img_posix *target, const char *path,
-			      uint64_t size_bytes, bool vhdx)
-{
-	uint64_t offset = 0;
-	int r = vhdx ? vhdx_create(&target->file, size_bytes, &offset)
-		     : target->file.resize(&target->file, size_bytes);
-
-	/* Concurrent imports would interleave their extents.  If this fails, a write will say why.
-	 */
-	if (r == 0)
-		(void)fallocate(target->fd, 0, 0, (off_t)target->file.size_bytes);
-	r = r < 0 ? r : holes_fill(&target->file, 0, offset);
-	r = r < 0 ? r
-		  : holes_fill(&target->file, offset + source->size_bytes, target->file.size_bytes);
-	if (r < 0)
-		return foreign_fail(source->vm, r, "%s: %s", path, target->file.error);
-	return source_copy(source, target->fd, offset, source->size_bytes);
 }
 
 /* Writes zeros too, because a file with holes gets no direct I/O on a volume. */
@@ -140,28 +80,34 @@ static int chain_file_write(struct source *source, unsigned long depth, struct i
 			  target);
 }
 
-static int target_write(struct source *source, const char *format, const char *path,
-			uint64_t size_bytes)
+static int cold_copy(struct source *source, struct target *t)
 {
-	struct img_posix target;
-	int r = img_posix_open(&target, path, IMG_POSIX_WRITE);
+	int r;
 
-	if (r == 0 && (target.device || target.file.size_bytes)) {
-		FOREIGN_COPY(target.file.error, "not an empty file");
-		r = -EEXIST;
-	}
-	if (r < 0)
-		foreign_fail(source->vm, r, "%s: %s", path, target.file.error);
-	else if (!strncmp(format, "file-", strlen("file-")))
-		r = chain_file_write(source, strtoul(format + strlen("file-"), NULL, 10), &target);
-	else if (!strncmp(format, "thin-", strlen("thin-")))
-		r = thin_write(source, &target, size_bytes,
-			       !strcmp(format, "thin-4096") ? 4096 : 512);
-	else
-		r = preallocated_write(source, &target, path, size_bytes, !strcmp(format, "vhdx"));
-	if (r == 0 && fsync(target.fd) < 0)
-		r = foreign_fail(source->vm, -errno, "%s: sync: %s", path, strerror(errno));
-	img_posix_close(&target);
+	if (!strncmp(t->format, "file-", strlen("file-")))
+		return chain_file_write(source, strtoul(t->format + strlen("file-"), NULL, 10),
+					&t->file);
+	r = target_create(t, source->size_bytes);
+	if (r == 0 && !target_is_thin(t))
+		return source_copy(source, t->file.fd, t->offset, source->size_bytes);
+	r = r < 0 ? r : target_open(t);
+	return r < 0 ? r : pass_run(&(struct pass){ .target = t }, source);
+}
+
+static int target_write(struct source *source, struct target *t, struct warm_request *warm)
+{
+	int r = target_checked(t, img_posix_open(&t->file, t->path, IMG_POSIX_WRITE));
+
+	if (r == 0 && (t->file.device || (t->file.file.size_bytes && !warm->record)))
+		r = foreign_fail(t->vm, -EEXIST, "%s: not an empty file", t->path);
+	if (r == 0)
+		r = warm->record ? warm_copy(warm, source, t) : cold_copy(source, t);
+	if (r == 0 && t->img)
+		r = target_finish(t);
+	if (r == 0 && fsync(t->file.fd) < 0)
+		r = foreign_fail(t->vm, -errno, "%s: sync: %s", t->path, strerror(errno));
+	img_close(t->img);
+	img_posix_close(&t->file);
 	return r;
 }
 
@@ -170,24 +116,37 @@ int main(int argc, char **argv)
 	static struct foreign_vm vm;
 	struct source *source = NULL;
 	struct foreign_disk *disk;
+	struct warm_request warm = { 0 };
 	uint64_t size_bytes;
 	json_t *json;
 	int r;
 
-	if (argc != 4 || cl_size_parse(argv[3], 1, &size_bytes) < 0) {
-		(void)fputs("usage: vm-disk-copy raw|vhdx|thin-512|thin-4096|file-N TARGET SIZE < "
-			    "DISK\n",
+	if ((argc != 4 && argc != 6) || cl_size_parse(argv[3], 1, &size_bytes) < 0) {
+		(void)fputs("usage: vm-disk-copy raw|vhdx|thin-512|thin-4096|file-N TARGET SIZE "
+			    "[warm|last RECORD] < DISK\n",
 			    stderr);
 		return 2;
 	}
 	json = json_loadf(stdin, 0, NULL);
 	disk = disk_read(json, &vm);
 	json_decref(json);
+	if (argc == 6)
+		warm = (struct warm_request){ .record = argv[5],
+					      .last = !strcmp(argv[4], "last"),
+					      .files_stamp = warm_files_stamp(&vm, disk) };
 	r = source_open(disk, &vm, &source);
 	if (r == 0 && (source->size_bytes != disk->size_bytes || size_bytes < disk->size_bytes))
 		r = foreign_fail(&vm, -ESTALE, "the image has changed since it was inspected");
-	r = r < 0 ? r : target_write(source, argv[1], argv[2], size_bytes);
-	json = r < 0 ? json_pack("{s:s}", "error", vm.error) : json_object();
+	r = r < 0 ? r
+		  : target_write(source,
+				 &(struct target){ .vm = &vm,
+						   .format = argv[1],
+						   .path = argv[2],
+						   .size_bytes = size_bytes },
+				 &warm);
+	json = r < 0 ? json_pack("{s:s}", "error", vm.error)
+		     : json_pack("{s:I s:s*}", "bytes", (json_int_t)warm.read_bytes, "restart",
+				 warm.restart);
 	(void)json_dumpf(json, stdout, JSON_COMPACT);
 	json_decref(json);
 	source_free(source);

@@ -91,6 +91,7 @@ struct foreign_options {
 	const char *system;  /* selects one VM of an OVF that has several; may be NULL */
 	const char *scratch; /* an empty directory; NULL: unpack nothing, verify no checksum */
 	bool skip_manifest;  /* --force; also accepts a raw disk that seems truncated */
+	bool warm; /* the disks are what lies below their newest snapshot */
 	unsigned attached;   /* so many shared disks are already on a volume */
 };
 

@@ -197,18 +197,34 @@ static void order_guess(struct foreign_vm *vm)
 			     vm->disks[0].name);
 }
 
-int inspect_disks(struct foreign_vm *vm, const struct foreign_options *options)
+static int all_inspect(struct foreign_vm *vm, const struct foreign_options *options, bool below)
 {
-	for (unsigned i = 0; i < vm->n_disks; i++) {
-		struct foreign_disk *disk = &vm->disks[i];
-		int r = disk->reference[0] ? disk_inspect(disk, options, vm) : 0;
+	struct foreign_options effective = *options;
 
+	if (below)
+		effective.format = NULL; /* the image states the format of its backing file */
+	for (struct foreign_disk *disk = vm->disks; disk < vm->disks + vm->n_disks; disk++) {
+		int r = disk->reference[0] && below ? source_step_down(disk, options->format, vm)
+						    : 0;
+
+		if (r == 0 && disk->reference[0])
+			r = disk_inspect(disk, &effective, vm);
 		if (r < 0)
 			return foreign_fail(vm, r, "disk %s: %s", disk->name, vm->error);
 	}
-	if (vm->unordered)
-		order_guess(vm);
-	return vm->unordered ? branches_check(vm) : 0;
+	return 0;
+}
+
+/* Without a description, only the whole chains show which files are the disks. */
+int inspect_disks(struct foreign_vm *vm, const struct foreign_options *options)
+{
+	int r = all_inspect(vm, options, options->warm && !vm->unordered);
+
+	if (r < 0 || !vm->unordered)
+		return r;
+	order_guess(vm);
+	r = branches_check(vm);
+	return r == 0 && options->warm ? all_inspect(vm, options, true) : r;
 }
 
 /* Hyper-V names a checkpoint's disk NAME_GUID.avhdx, and VMware a snapshot's NAME-000001.vmdk. */

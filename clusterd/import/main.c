@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * vm-describe [--format FORMAT] [--system NAME] [--scratch DIRECTORY] [--attached N] [--force] PATH
+ * vm-describe [--format FORMAT] [--system NAME] [--scratch DIRECTORY] [--attached N] [--force] [--warm] PATH
  *
  * Prints what is there as JSON, or {"error": LINE} and exit 1.  Progress lines, each ended by CR,
  * may come first.
@@ -78,7 +78,7 @@ static bool options_parse(int argc, char **argv, struct foreign_options *options
 					       { "system", required_argument, NULL, 'n' },
 					       { "scratch", required_argument, NULL, 's' },
 					       { "attached", required_argument, NULL, 'a' },
-					       { "force", no_argument, NULL, 'F' },
+					       { "force", no_argument, NULL, 'F' }, { "warm", no_argument, NULL, 'w' },
 					       { 0 } };
 	int c;
 
@@ -93,6 +93,8 @@ static bool options_parse(int argc, char **argv, struct foreign_options *options
 			options->scratch = optarg;
 		else if (c == 'a')
 			options->attached = (unsigned)strtoul(optarg, NULL, 10);
+		else if (c == 'w')
+			options->warm = true;
 		else if (c == 'F')
 			options->skip_manifest = true;
 		else
@@ -110,7 +112,7 @@ int main(int argc, char **argv)
 
 	if (!options_parse(argc, argv, &options)) {
 		fputs("usage: vm-describe [--format FORMAT] [--system NAME] [--scratch DIRECTORY] "
-		      "[--attached N] [--force] PATH\n",
+		      "[--attached N] [--force] [--warm] PATH\n",
 		      stderr);
 		return 2;
 	}

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 
 #include "common/cl_cleanup.h"
 #include "images/bytes.h"
@@ -63,7 +64,7 @@ int range_open(struct range *range, const char *path, uint64_t offset, uint64_t 
 	r = lock_narrow(range->whole.fd, path);
 	if (r < 0)
 		return foreign_fail(vm, r, "%s: cannot lock the file: %s", path, strerror(-r));
-	if (qemu_writes(range->whole.fd))
+	if (!range->live && qemu_writes(range->whole.fd))
 		return foreign_fail(vm, -EBUSY,
 				    "%s is in use by a running VM; shut that VM down first", path);
 	if (offset > size_bytes || length_bytes > size_bytes - offset)
@@ -94,4 +95,22 @@ void range_close(struct range *range)
 	if (range->open)
 		img_posix_close(&range->whole);
 	range->open = false;
+}
+
+/* FNV-1a */
+uint64_t range_hash(uint64_t hash, const void *data, size_t len_bytes)
+{
+	for (size_t i = 0; i < len_bytes; i++)
+		hash = (hash ^ ((const uint8_t *)data)[i]) * 0x100000001b3;
+	return hash;
+}
+
+uint64_t range_stamp(uint64_t hash, int fd, const char *path)
+{
+	struct stat st = { 0 };
+
+	(void)fstat(fd, &st);
+	hash = range_hash(hash, basename(path), strlen(basename(path)));
+	hash = range_hash(hash, &st.st_size, sizeof(st.st_size));
+	return range_hash(hash, &st.st_mtim, sizeof(st.st_mtim));
 }

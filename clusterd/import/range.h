@@ -13,6 +13,7 @@ struct range {
 	uint64_t offset;
 	const struct img_signature *signature; /* NULL: none */
 	bool open;
+	bool live; /* set before range_open(): a running QEMU may write the file */
 };
 
 /* length_bytes 0: the whole file.  Refuses a file that a running QEMU writes. */
@@ -22,6 +23,11 @@ int range_open(struct range *range, const char *path, uint64_t offset, uint64_t 
 int range_read(struct range *range, void *data, size_t len_bytes, uint64_t offset);
 /* A zeroed range is fine. */
 void range_close(struct range *range);
+
+/* Continues a hash, which is not cryptographic. */
+uint64_t range_hash(uint64_t hash, const void *data, size_t len_bytes);
+/* Continues a hash with the file's name, size and modification time. */
+uint64_t range_stamp(uint64_t hash, int fd, const char *path);
 
 #define RANGE_AUTO __attribute__((cleanup(range_close))) struct range
 

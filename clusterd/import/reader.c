@@ -13,8 +13,11 @@ int reader_open(struct reader *reader, struct source *source)
 {
 	CL_CLEANUP_FREE char *image = NULL;
 	int r = source->n_layers ? source_qemu_argument(source, &image) : 0;
-	const char *const argv[] = { "qemu-nbd", "--read-only", image, NULL };
-	const struct cd_nbd_server server = { .argv = argv, .context = CD_NBD_ALLOCATION };
+	const char *const argv[] = { "qemu-nbd", "--read-only", "--allocation-depth", image, NULL };
+	const struct cd_nbd_server server = { .argv = argv,
+					      .context = source->upper_images
+								 ? "qemu:allocation-depth"
+								 : CD_NBD_ALLOCATION };
 
 	*reader = (struct reader){ .source = source };
 	if (!image)
@@ -60,4 +63,40 @@ uint64_t reader_zeros(struct reader *reader, uint64_t offset)
 		return 0;
 	img_map(reader->source->img, offset, len, &extent);
 	return extent.where == IMG_ZERO ? extent.len_bytes : 0;
+}
+
+static bool images_define(const struct source *view, uint64_t offset, uint64_t *len)
+{
+	const struct img *img = view->img;
+
+	for (unsigned i = 0; i < view->upper_images; i++, img = img_parent(img)) {
+		struct img_extent extent;
+
+		if (offset >= img_facts(img)->size_bytes)
+			return true; /* as zeros */
+		img_map(img, offset, img_min(*len, img_facts(img)->size_bytes - offset), &extent);
+		*len = extent.len_bytes;
+		if (extent.where != IMG_PARENT)
+			return true;
+	}
+	return false;
+}
+
+int reader_has_data(struct reader *reader, uint64_t offset, uint64_t *ret_end)
+{
+	uint64_t len = img_min(reader->source->size_bytes - offset, STATUS_BYTES_MAX);
+	struct cd_nbd_extent extent;
+
+	if (!reader->nbd) {
+		const bool defined = images_define(reader->source, offset, &len);
+
+		*ret_end = offset + len;
+		return defined;
+	}
+	if (cd_nbd_extent(reader->nbd, offset, (uint32_t)len, &extent) < 0)
+		return foreign_fail(reader->source->vm, -EIO,
+				    "the changes at %llu cannot be read: %s",
+				    (unsigned long long)offset, cd_nbd_error());
+	*ret_end = offset + extent.len_bytes;
+	return extent.value != 0;
 }

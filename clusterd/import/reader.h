@@ -16,5 +16,7 @@ void reader_close(struct reader *reader);
 int reader_read(struct reader *reader, void *data, size_t len_bytes, uint64_t offset);
 /* At least this many bytes from offset on are zeros. */
 uint64_t reader_zeros(struct reader *reader, uint64_t offset);
+/* Of a view: 1 if its upper images define the range up to *ret_end, 0 if they do not, or -errno. */
+int reader_has_data(struct reader *reader, uint64_t offset, uint64_t *ret_end);
 
 #endif

@@ -31,20 +31,24 @@ static int layer_open(struct source *s, struct layer *layer)
 
 	layer->device = range.whole.device;
 	r = r < 0 ? r : layer_header_read(layer, &range, s->vm);
-	return r < 0 ? r : layer_verify(s, layer, &range);
+	r = r < 0 ? r : layer_verify(s, layer, &range);
+	if (r == 0 && layer->descriptor_fd < 0)
+		layer->stamp = range_stamp(0, range.whole.fd, layer->path);
+	return r;
 }
 
-static int parent_open(struct source *s, const struct layer *child)
+int source_parent_find(struct source *s, const struct layer *child, char path[PATH_MAX],
+		       const char **ret_format)
 {
 	const char *format = child->parent_format[0] ? file_format_canonical(child->parent_format)
 						     : file_name_format(child->parent);
-	char path[PATH_MAX];
-	struct layer *parent;
 	int r = source_resolve(s, child, child->parent, path);
 
 	if (r < 0)
 		return r;
-	if (!format || !format[0] || !strcmp(format, "vpc") || !strcmp(format, "vhdx"))
+	if (!format || !format[0] ||
+	    ((!strcmp(format, "vpc") || !strcmp(format, "vhdx")) &&
+	     strcmp(format, child->format) != 0))
 		return foreign_fail(s->vm, -ENOTSUP,
 				    "the format of the backing file %s is not recorded, or not "
 				    "supported there; flatten the image with qemu-img convert",
@@ -57,6 +61,19 @@ static int parent_open(struct source *s, const struct layer *child)
 				    "the image needs another file, %s, as a raw backing file; "
 				    "allowed is one named .raw or .img",
 				    path);
+	*ret_format = format;
+	return 0;
+}
+
+static int parent_open(struct source *s, const struct layer *child)
+{
+	const char *format = "";
+	char path[PATH_MAX];
+	struct layer *parent;
+	int r = source_parent_find(s, child, path, &format);
+
+	if (r < 0)
+		return r;
 	for (unsigned i = 0; i < s->n_layers; i++)
 		if (!strcmp(s->layers[i]->path, path) || s->n_layers == SOURCE_LAYERS_MAX)
 			return foreign_fail(s->vm, -ELOOP,

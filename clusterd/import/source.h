@@ -17,6 +17,7 @@ struct layer {
 	uint64_t offset, length_bytes;
 	char format[FOREIGN_FORMAT_MAX];
 	bool device;
+	uint64_t stamp;	       /* of the files with its data */
 	char parent[PATH_MAX]; /* as the image names it; "": none */
 	char parent_format[FOREIGN_FORMAT_MAX];
 	uint32_t cid, parent_cid; /* VMDK's content IDs */
@@ -34,15 +35,29 @@ struct source {
 	struct img_chain chain;
 	struct layer *layers[SOURCE_LAYERS_MAX]; /* the disk first; none unless qemu-img reads it */
 	unsigned n_layers;
+	unsigned upper_images; /* of a view: only the data of so many images counts; 0: of all */
 };
 
 /* -EXDEV: the disk is within an archive, and needs other files of the archive. */
 int source_open(struct foreign_disk *disk, struct foreign_vm *vm, struct source **ret_source);
 void source_free(struct source *source);
+/* The path and format of an image's backing file, if that may be read. */
+int source_parent_find(struct source *s, const struct layer *child, char path[PATH_MAX],
+		       const char **ret_format);
 /* Only without layers. */
 int source_read(struct source *source, void *data, size_t len_bytes, uint64_t offset);
 /* Writes the first len_bytes of the disk, zeros too, to an open file at that offset.  No fsync. */
 int source_copy(struct source *source, int fd, uint64_t offset, uint64_t len_bytes);
+
+/* ---- source_snapshot.c: an image's depth is the number of images above it ---- */
+
+unsigned source_images(const struct source *source);
+/* Changes when that image or one below it is written. Never 0. */
+uint64_t source_id(const struct source *source, unsigned depth);
+/* `count` images from that depth on; 0: all. Borrows everything, and is not freed. */
+void source_view(const struct source *source, unsigned depth, unsigned count, struct source *ret);
+/* Replaces the disk by its backing file, which no VM writes. option: --format, or NULL. */
+int source_step_down(struct foreign_disk *disk, const char *option, struct foreign_vm *vm);
 
 /* ---- source_path.c ---- */
 /* The description lists the file with this real path. */

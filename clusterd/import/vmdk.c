@@ -240,6 +240,7 @@ static int extent_add(struct source *s, struct layer *layer, const struct extent
 	r = r < 0 ? r : range_open(&range, path, 0, 0, s->vm);
 	if (r < 0)
 		return r;
+	layer->stamp = range_stamp(layer->stamp, range.whole.fd, path);
 	if (strlen(path) > EXTENT_PATH_MAX || strpbrk(path, "\"\r\n"))
 		return foreign_fail(s->vm, -EINVAL,
 				    "the path of the extent %s is too long or has a quotation mark",

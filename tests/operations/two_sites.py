@@ -11,7 +11,7 @@ import traceback
 from native import backend, launch
 from sites import (backups, console, credentials, cuts, exports, identity, instant, job_options,
                    job_results, large, lies, maintenance, mixed, once, outside, planned,
-                   ransomware, release, replicas, repository, size, space, upkeep)
+                   ransomware, release, replicas, repository, size, space, upkeep, warm)
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
@@ -19,7 +19,7 @@ CHECKS = {check.__name__: check
                         *upkeep.CHECKS, *identity.CHECKS, *space.CHECKS, *planned.CHECKS,
                         *exports.CHECKS, *instant.CHECKS, *repository.CHECKS,
                         credentials.rotated_credentials, *maintenance.CHECKS,
-                        lies.lying_peer, outside.outside_definitions,
+                        lies.lying_peer, outside.outside_definitions, warm.warm_import,
                         ransomware.ransomware, *once.CHECKS, *job_options.CHECKS,
                         *job_results.CHECKS, mixed.random_operations)}  # the last leaves its VMs
 ON_REQUEST = {"console": console.console, "console_backups": console.console_backups,

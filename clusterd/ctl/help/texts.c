@@ -384,6 +384,7 @@ static const struct {
 	{ "scratch", "validate", "Test fencing on this empty LUN" },
 	{ "on-all-nodes", "", "Add one resource NAME-NODE for each node that has none" },
 	{ "instant", "", "Start on the template's disks, and copy them while running" },
+	{ "warm", "", "Only copy what lies below the running VM's snapshot" },
 	{ "keep-chain", "", "Keep differencing VHDX files, as checkpoints" },
 	{ "linked", "", "Share the template's disks instead of copying them" },
 	{ "thin", "", "Create dynamic VHDX files, without the blocks of zeros" },
