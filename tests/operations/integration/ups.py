@@ -30,9 +30,9 @@ def nut_start(c, nodes, deadline_s, wait_s):
 
 
 def nodes_go_down(c, nodes, how):
-    """Returns the VMs as they were then."""
+    """Returns the VMs as they were then. A hung vmm takes the whole deadline."""
     for node in nodes:
-        seen = c.until(lambda node=node: c.shell(node, "cat /run/going-down || true"))
+        seen = c.shell(node, "until grep -s . /run/going-down; do sleep 0.2; done")
         assert seen.strip() == how, (node, seen)
     vms = {name: c.vm("n1", name) for name in VMS}
     for node in nodes:
