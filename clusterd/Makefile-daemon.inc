@@ -106,7 +106,7 @@ clusterd_share_trial_LDADD = $(CLUSTERD_LIBS)
 
 # Reads other hypervisors' descriptions of VMs, for `clusterctl vm import`.
 noinst_LIBRARIES += libforeign.a
-libforeign_a_SOURCES = %D%/import/foreign.h %D%/import/foreign.c %D%/import/name.c %D%/import/read.c \
+libforeign_a_SOURCES = %D%/import/foreign.h %D%/import/foreign.c %D%/import/read.c \
 	%D%/import/file_name.h %D%/import/file_name.c %D%/import/settings.h %D%/import/settings.c %D%/import/vmx.c %D%/import/vmcx.c %D%/import/hyperv.c %D%/import/proxmox.c \
 	%D%/import/hardware.h %D%/import/hardware.c %D%/import/encoding_gnutls.c %D%/import/vmx.h %D%/import/hyperv.h %D%/import/hyperv_xml.c \
 	%D%/import/tree_xml.h %D%/import/tree_xml.c %D%/import/ovf_xml.c %D%/import/ovf_disk_xml.h %D%/import/ovf_disk_xml.c \

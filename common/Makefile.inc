@@ -7,7 +7,7 @@ libcommon_a_SOURCES = \
 	%D%/cl_backup.c %D%/cl_backup.h \
 	%D%/cl_cpu.c %D%/cl_cpu.h \
 	%D%/cl_moment.c %D%/cl_moment.h %D%/cl_progress.c %D%/cl_progress.h \
-	%D%/cl_text.c %D%/cl_text.h %D%/cl_units.c %D%/cl_units.h \
+	%D%/cl_name.c %D%/cl_name.h %D%/cl_text.c %D%/cl_text.h %D%/cl_units.c %D%/cl_units.h \
 	%D%/cl_wire.c %D%/cl_wire.h \
 	%D%/track/layout.c %D%/track/layout.h %D%/track/mutant.h %D%/track/record.c %D%/track/record.h \
 	%D%/cl_cleanup.h

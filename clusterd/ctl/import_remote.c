@@ -14,6 +14,7 @@
 #include "clusterd/ctl/import.h"
 #include "clusterd/ctl/import_source.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_name.h"
 
 #define SHUTDOWN_DEFAULT_S 600
 #define SHUTDOWN_MAX_S	   86400
@@ -21,6 +22,7 @@
 static struct {
 	json_t *opened; /* has `vm`, as `import-source show` describes it */
 	json_t *view;	/* the latest reply with `vmx` */
+	char name[CL_NAME_MAX];
 	bool stopped, snapshots_left;
 } remote;
 
@@ -75,6 +77,26 @@ int import_remote_options_check(const struct ctl *ctl, uint64_t *ret_timeout_s)
 	return CTL_OK;
 }
 
+/* The volume and the new VM's name mark the import's snapshots. */
+static int job_begin(struct ctl *ctl, uint64_t timeout_s)
+{
+	json_t *vm = json_object_get(remote.opened, "vm");
+
+	cl_name_derive(ctl_text(vm, "id"), remote.name);
+	cl_name_derive(ctl_text(vm, "name"), remote.name);
+	json_object_set_new(vm, "suggested_name", json_string(remote.name));
+	if (!ctl->name)
+		ctl->name = remote.name;
+	if (!ctl->name[0])
+		return ctl_usage_error(ctl, "--name is needed");
+	return ask(ctl,
+		   json_pack("{s:s s:s s:s s:b s:b s:b s:b s:I}", "do", "begin", "volume",
+			     ctl->volume, "name", ctl->name, "plan", ctl->plan, "warm", ctl->warm,
+			     "shutdown", ctl->shutdown, "power_off", ctl->power_off, "timeout_s",
+			     (json_int_t)timeout_s),
+		   NULL);
+}
+
 int import_remote_connect(struct ctl *ctl)
 {
 	uint64_t timeout_s;
@@ -85,18 +107,11 @@ int import_remote_connect(struct ctl *ctl)
 	rc = import_link_start(ctl);
 	if (rc != CTL_OK)
 		return rc;
-	rc = ask(ctl,
-		 json_pack("{s:s s:s s:s s:s? s:b s:b s:b s:b s:I}", "do", "open", "vm",
-			   ctl->argv[0], "volume", ctl->volume, "name", ctl->name, "plan",
-			   ctl->plan, "warm", ctl->warm, "shutdown", ctl->shutdown, "power_off",
-			   ctl->power_off, "timeout_s", (json_int_t)timeout_s),
-		 &remote.opened);
+	rc = ask(ctl, json_pack("{s:s s:s}", "do", "open", "vm", ctl->argv[0]), &remote.opened);
+	rc = rc != CTL_OK ? rc : job_begin(ctl, timeout_s);
 	if (rc != CTL_OK)
 		import_link_end();
-	if (rc != CTL_OK || ctl->name)
-		return rc;
-	ctl->name = ctl_text(json_object_get(remote.opened, "vm"), "suggested_name");
-	return cl_name_valid(ctl->name) ? CTL_OK : ctl_usage_error(ctl, "--name is needed");
+	return rc;
 }
 
 int import_remote_inspect(struct import *im)

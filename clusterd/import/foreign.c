@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/cl_name.h"
 #include "common/cl_text.h"
 
 #define LINE_MAX_BYTES 1024u
@@ -236,4 +237,13 @@ int foreign_number(struct foreign_vm *vm, const char *what, const char *text, co
 				    what, text);
 	*ret_value = value;
 	return 0;
+}
+
+void foreign_name(struct foreign_vm *vm, const char *text)
+{
+	if (*text) {
+		FOREIGN_COPY(vm->title, text);
+		foreign_sanitize(vm->title);
+	}
+	cl_name_derive(text, vm->name);
 }

@@ -138,7 +138,7 @@ void foreign_disks_sort(struct foreign_vm *vm);
 /* A positive number in `unit` of cl_quantity_parse().  An empty text leaves *ret_value alone. */
 int foreign_number(struct foreign_vm *vm, const char *what, const char *text, const char *unit,
 		   uint64_t *ret_value);
-/* Derives a valid VM name; keeps the present one if nothing is left of text.  (name.c) */
+/* Derives a valid VM name; keeps the present one if nothing is left of text. */
 void foreign_name(struct foreign_vm *vm, const char *text);
 
 /* Replaces control characters and invalid UTF-8, in place. */

@@ -6,6 +6,7 @@
  * fuzz-sources: clusterd/import/[d-ln-z]*.c clusterd/import/contents.c images/[a-z]*.c
  *
  * fuzz-sources: clusterd/import/manifest_gnutls.c clusterd/system/paths.c common/cl_text.c
+ * fuzz-sources: common/cl_name.c
  *
  * fuzz-sources: common/cl_types.c common/cl_units.c
  *

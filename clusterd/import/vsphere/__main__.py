@@ -68,7 +68,7 @@ class Source:
 
             control = ShellControl(self.session, machine, self.shell)
         self.mount = Mount(self.shell or FolderFiles(self.session, machine), FUSE_FD, SPOOL_FD)
-        self.job = Job(machine, control, self.mount.files, request, self.mount.publish)
+        self.machine, self.control = machine, control
         return {"vm": machine.facts}
 
     def answer(self, request: Json) -> Json:
@@ -82,6 +82,10 @@ class Source:
             return about | inventory.page(request["vm"], request["after"])
         if verb == "open":
             return self.open(request)
+        if verb == "begin":
+            self.job = Job(self.machine, self.control, self.mount.files, request,
+                           self.mount.publish)
+            return {}
         if self.mount.failure:
             raise self.mount.failure
         if verb == "status":

@@ -2,7 +2,6 @@
 """The VMs of a source, with their disks, networks and risks. Changes nothing."""
 import contextlib
 import re
-import unicodedata
 from typing import Any, Iterator
 
 from pyVmomi import vim  # type: ignore
@@ -25,11 +24,6 @@ Switch = vim.dvs.VmwareDistributedVirtualSwitch
 def unescape(name: str) -> str:
     """The API escapes the slash, the backslash and the percent sign in names."""
     return re.sub("(?i)%(2f|5c|25)", lambda match: chr(int(match[1], 16)), name)
-
-
-def name_suggest(name: str) -> str:
-    plain = unicodedata.normalize("NFKD", name).encode("ascii", "ignore").decode()
-    return re.sub(r"[^\w.-]+", "-", plain).strip("._-")[:63]
 
 
 def snapshots_of(trees: list[Any]) -> Iterator[Snapshot]:
@@ -169,7 +163,6 @@ class Inventory:
         ours = sum(snapshot.name == SNAPSHOT_NAME for snapshot in state.snapshots)
         datacenter, path = self.place(vm_id)
         facts = {"id": printable(vm_id), "name": self.name(vm_id), "path": path,
-                 "suggested_name": name_suggest(self.name(vm_id)) or name_suggest(vm_id),
                  "uuid": printable(config.uuid or ""), "power": state.power, "tools": state.tools,
                  "os": printable(config.guestFullName or ""), "cpus": config.numCpu or 0,
                  "memory_mib": config.memorySizeMB or 0,

@@ -28,8 +28,7 @@ class Job:
                  publish: Callable[[Directory], None]) -> None:
         self.machine, self.control, self.files = machine, control, files
         self.options, self.publish = options, publish
-        name = options["name"] or machine.facts["suggested_name"]
-        self.mark = f"vm import --volume {options['volume']} --name {name}"
+        self.mark = f"vm import --volume {options['volume']} --name {options['name']}"
         self.relied_on: dict[str, list[Image]] = {}  # by drive; must not change during the copy
 
     def ours(self) -> list[Snapshot]:

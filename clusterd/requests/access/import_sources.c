@@ -12,6 +12,7 @@
 #include "clusterd/system/paths.h"
 #include "clusterd/system/shared_secrets.h"
 #include "common/cl_cleanup.h"
+#include "common/cl_name.h"
 
 #define QUESTIONS_MAX 4u
 #define ANSWER_MS     110000
@@ -32,6 +33,18 @@ struct question {
 static struct cd_pool *pool;
 static unsigned questions;
 
+static void names_suggest(const json_t *vms)
+{
+	for (size_t i = 0; i < json_array_size(vms); i++) {
+		json_t *vm = json_array_get(vms, i);
+		char name[CL_NAME_MAX] = "";
+
+		cl_name_derive(cd_field_text(vm, "id"), name);
+		cl_name_derive(cd_field_text(vm, "name"), name);
+		json_object_set_new(vm, "suggested_name", json_string(name));
+	}
+}
+
 static void question_run(struct cd_job *job)
 {
 	struct question *q = (struct question *)job;
@@ -44,6 +57,7 @@ static void question_run(struct cd_job *job)
 	    cd_exec_feed((const char *[]){ program, id, NULL }, input, strlen(input), ANSWER_MS,
 			 output, ANSWER_BYTES) >= 0)
 		q->reply = json_loads(output, 0, NULL);
+	names_suggest(json_object_get(q->reply, "vms"));
 	cl_secret_free(input);
 	free(output);
 }

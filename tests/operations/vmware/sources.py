@@ -111,7 +111,7 @@ def risks(c):
 
 def names(c):
     c.esx.reset()
-    name = "a/b \\ \"c\" 'd' $(e) 100%2f <ü>"
+    name = "a/b \\ \"c\" 'd' $(e) 100%2f <üßø>"
     vm = c.esx.vm(name, folder="Shop", disks=[2, Disk(store=SECOND)],
                   nics=["Office", "DMZ/24", "Trunk", "VM Network"])
     twin = c.esx.vm(name, folder="Lab")
@@ -126,7 +126,9 @@ def names(c):
     assert f"[{SECOND}]" in c.shell("n1", f"clusterctl import-source show vc id:{vm.id}")
     assert not set(CHANGES) & set(c.esx.requests)
     c.must("n1", *words, "--shutdown")
-    c.imported(vm, "a-b-c-d-e-100-2f-u")
+    listed, = c.do("n1", f"import-source show vc id:{vm.id}")["vms"]
+    assert listed["suggested_name"] == "a-b-c-d-e-100-2f-usso", listed
+    c.imported(vm, listed["suggested_name"])
     assert twin.power == "on"
 
 

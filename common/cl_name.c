@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Turns another hypervisor's display name into a VM name, independently of the locale. */
+/* See cl_name.h. */
+#include "common/cl_name.h"
+
 #include <string.h>
 
-#include "clusterd/import/foreign.h"
 #include "common/cl_text.h"
 
 #define LATIN_FIRST 0xc0
@@ -40,16 +41,12 @@ static const char *transliterate(int32_t c, char letter[2])
 	return letter;
 }
 
-void foreign_name(struct foreign_vm *vm, const char *text)
+void cl_name_derive(const char *text, char out[CL_NAME_MAX])
 {
 	char name[CL_NAME_MAX], letter[2];
 	bool ascii = true;
 	size_t len = 0;
 
-	if (*text) {
-		FOREIGN_COPY(vm->title, text);
-		foreign_sanitize(vm->title);
-	}
 	while (*text) {
 		uint8_t byte = (uint8_t)*text;
 		int32_t c = cl_utf8_next(&text);
@@ -68,5 +65,5 @@ void foreign_name(struct foreign_vm *vm, const char *text)
 	name[len] = '\0';
 	/* Of a name in another script, only digits may be left. */
 	if (len && (ascii || name[strspn(name, "0123456789._-")]))
-		FOREIGN_COPY(vm->name, name);
+		memcpy(out, name, len + 1);
 }
