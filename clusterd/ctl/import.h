@@ -121,6 +121,8 @@ void import_chain_remove(struct import_disk *d);
 
 /* ---- import_warm.c ---- */
 
+/* d->target exists. Fails with the way to resume, if the file is the copy of earlier passes. */
+int import_warm_leftover_check(const struct import *im, const struct import_disk *d);
 /* Sets d->warm and d->taken_bytes. */
 int import_warm_plan(struct import *im, struct import_disk *d);
 /* After all disks are planned: checks the level, the options and the source's lock file. */

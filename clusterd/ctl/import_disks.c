@@ -205,12 +205,15 @@ static int disk_plan(struct import *im, struct import_disk *d, size_t index)
 	options_plan(im, d, index);
 	json_object_set_new(d->source, "target", json_string(d->name));
 	cd_path(d->target, sizeof(d->target), CD_DIR_STORAGE, "%s", d->name);
-	if (lstat(d->target, &st) == 0)
-		return ctl_error(im->ctl, CTL_FAILED, "EEXIST",
-				 "disk %s: the file already exists; use another --name", d->name);
-	return errno == ENOENT ? CTL_OK
-			       : ctl_error(im->ctl, CTL_FAILED, "EIO", "%s: %s", d->target,
-					   strerror(errno));
+	if (lstat(d->target, &st) < 0)
+		return errno == ENOENT ? CTL_OK
+				       : ctl_error(im->ctl, CTL_FAILED, "EIO", "%s: %s", d->target,
+						   strerror(errno));
+	rc = import_warm_leftover_check(im, d);
+	if (rc != CTL_OK)
+		return rc;
+	return ctl_error(im->ctl, CTL_FAILED, "EEXIST",
+			 "disk %s: the file already exists; use another --name", d->name);
 }
 
 /* The disks of the command line follow those of the source. */

@@ -79,6 +79,18 @@ int import_warm_check(const struct import *im)
 	return warm && !ctl->warm && !ctl->plan && !ctl->from ? stopped_check(im) : CTL_OK;
 }
 
+/* Not undone here: only the operator knows whether a VM has written to the file since. */
+int import_warm_leftover_check(const struct import *im, const struct import_disk *d)
+{
+	if (access(RECORD(d), F_OK) < 0 || access(COPY(d), F_OK) == 0 ||
+	    belongs_to_other(d, im->name))
+		return CTL_OK;
+	return ctl_error(im->ctl, CTL_FAILED, "EEXIST",
+			 "disk %s: an earlier import was interrupted just as it created VM %s. If "
+			 "no VM has used this file, rename the file to %s and repeat the command",
+			 d->name, im->name, COPY(d));
+}
+
 int import_warm_plan(struct import *im, struct import_disk *d)
 {
 	const struct ctl *ctl = im->ctl;

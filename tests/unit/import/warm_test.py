@@ -194,6 +194,16 @@ class Warm(ImportCase):
         self.assertEqual(self.warm(), 8 * MIB)
         self.finish(data)
 
+    def test_crash_before_the_vm_is_created(self):
+        source = self.prepared()
+        self.answer("vm-create", ok=False, code="EEXIST", error="refused")
+        self.fails("refused")
+        disk = (self.volume / "crm.img.warm").rename(self.volume / "crm.img")
+        self.answer("vm-create", ok=True)
+        self.fails("was interrupted")
+        disk.rename(re.search(r"rename the file to (\S+)", self.said)[1])
+        self.finish(source.data)
+
     def test_refusals_keep_the_copy(self):
         source = self.prepared()
         self.fails("other options", "--thin")
