@@ -58,15 +58,13 @@ static int remote_add(const struct ctl *ctl, json_t *request)
 
 static int file_add(const struct ctl *ctl, json_t *request, const char *key, const char *path)
 {
-	CL_CLEANUP_FREE char *data = NULL, *text = NULL;
+	CL_CLEANUP_FREE char *text = NULL;
 	size_t len_bytes = 0;
 	int rc;
 
 	if (!path)
 		return CTL_OK;
-	rc = cd_file_read(path, CTL_SEED_BYTES, &data, &len_bytes);
-	if (rc == 0)
-		rc = ctl_text_decode(data, len_bytes, &text, &len_bytes);
+	rc = ctl_text_file_read(path, CTL_SEED_BYTES, &text, &len_bytes);
 	if (rc < 0 || json_object_set_new(request, key, json_string(len_bytes ? text : "\n")) < 0)
 		return ctl_error(ctl, CTL_FAILED, "EIO", "%.300s: %s", path,
 				 rc < 0 ? ctl_text_file_error(rc) : "expected UTF-8 text");
