@@ -19,24 +19,29 @@
 	"bytes_per_s:i updated_ms:i"
 #define OPEN_FLAGS (O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
 
+json_t *cd_import_record_parse(const char *text, size_t len_bytes)
+{
+	json_auto_t *record = json_loadb(text, len_bytes, 0, NULL);
+	char error[256];
+
+	if (json_unpack_ex(record, NULL, JSON_VALIDATE_ONLY, "{s:s s:s s:[] s:I s:I s:I}", "from",
+			   "source", "disks", "passes", "bytes", "updated_ms") < 0 ||
+	    !cd_members_check(record, MEMBERS, error, sizeof(error)) ||
+	    !cl_name_valid(cd_field_text(record, "name")))
+		return NULL;
+	return json_incref(record);
+}
+
 int cd_import_record_read(const char *path, json_t **ret_record)
 {
 	char text[RECORD_BYTES];
 	CL_CLEANUP_CLOSE int fd = open(path, OPEN_FLAGS);
 	const ssize_t len = fd < 0 ? -1 : read(fd, text, RECORD_BYTES);
-	json_auto_t *record = NULL;
-	char error[256];
 
 	if (len < 0)
 		return -errno;
-	record = json_loadb(text, (size_t)len, 0, NULL);
-	if (json_unpack_ex(record, NULL, JSON_VALIDATE_ONLY, "{s:s s:s s:[] s:I s:I s:I}", "from",
-			   "source", "disks", "passes", "bytes", "updated_ms") < 0 ||
-	    !cd_members_check(record, MEMBERS, error, sizeof(error)) ||
-	    !cl_name_valid(cd_field_text(record, "name")))
-		return -EBADMSG;
-	*ret_record = json_incref(record);
-	return 0;
+	*ret_record = cd_import_record_parse(text, (size_t)len);
+	return *ret_record ? 0 : -EBADMSG;
 }
 
 /* Only queries the lock: taking it could refuse a command that begins at this moment. */

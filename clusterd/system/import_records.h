@@ -7,7 +7,7 @@
  *   .holdfast/imported/UUID.json    the first file, renamed once the VM with that UUID exists
  *
  * No disk's content depends on a record. Confined workers write them, so readers trust nothing.
- * All functions block.
+ * The reading functions block.
  */
 #ifndef CD_IMPORT_RECORDS_H
 #define CD_IMPORT_RECORDS_H
@@ -18,6 +18,8 @@
 #define CD_IMPORTING   ".holdfast/importing"
 #define CD_IMPORTED    ".holdfast/imported"
 
+/* NULL if the text is not a valid record. */
+json_t *cd_import_record_parse(const char *text, size_t len_bytes);
 /* 0, -EBADMSG or another -errno. */
 int cd_import_record_read(const char *path, json_t **ret_record);
 /*

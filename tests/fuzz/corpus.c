@@ -290,6 +290,8 @@ static void texts_write(void)
 		"M\n/api/v1/cluster-disarm\n\napplication/json; charset=utf-8\nn1\n\nC\nT\n{\"who\":\"me\",\"wait_ms\":99999999}",
 		"@\n/index.html\n\n\n\n\n\n\n",
 	};
+	static const char import[] = "{\"name\":\"crm\",\"from\":\"esx\",\"source\":\"id:7\",\"disks\":[\"v/crm.img\"],"
+				     "\"ready\":true,\"passes\":1,\"bytes\":2,\"updated_ms\":3}";
 	static const char node[] =
 		"{\"id\":1,\"name\":\"n1\",\"address\":\"10.0.0.1\",\"cluster\":\"demo\",\"uuid\":"
 		"\"01020304-0506-0708-090a-0b0c0d0e0f10\",\"token_ms\":3000}";
@@ -349,6 +351,7 @@ static void texts_write(void)
 	for (unsigned i = 0; i < sizeof(browsers) / sizeof(browsers[0]); i++)
 		corpus_write("console_edge_fuzz", browsers[i], strlen(browsers[i]));
 	corpus_write("node_file_fuzz", node, sizeof(node) - 1);
+	corpus_write("import_record_fuzz", import, sizeof(import) - 1);
 	corpus_write("judge_fuzz", facts, sizeof(facts) - 1);
 	corpus_write("fence_metadata_fuzz", agent, sizeof(agent) - 1);
 	for (unsigned i = 0; i < sizeof(foreign) / sizeof(foreign[0]); i++)
