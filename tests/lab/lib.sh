@@ -146,3 +146,10 @@ operations_run() {
 	make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
 	env -C "$BUILD_DIR" "$(realpath "$LAB_DIR/../operations/$1")" "${@:2}" || fail "see $BUILD_DIR/operations-logs"
 }
+# native_run PROGRAM: a program of tests/operations that runs the installed product on native nodes.
+native_run() {
+	make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
+	env -C "$BUILD_DIR" "$(realpath "$LAB_DIR/../operations/$1")" "${LAB_STAGE:-lab/stage}" && return
+	[ $? != 77 ] || skip "native nodes need /dev/fuse and /dev/loop-control"
+	fail "see $BUILD_DIR/operations-logs"
+}

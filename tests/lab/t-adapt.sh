@@ -5,11 +5,5 @@
 # An import with virt-v2v, on a native node (tests/operations/README.md).
 # shellcheck source=lib.sh
 . "$(dirname "$0")/lib.sh"
-operations=$(realpath "$LAB_DIR/../operations")
 
-make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
-cd "$BUILD_DIR" || fail "no build directory"
-status=0
-"$operations/adapt.py" "${LAB_STAGE:-lab/stage}" || status=$?
-[ $status != 77 ] || skip "native nodes need /dev/fuse and /dev/loop-control"
-[ $status = 0 ] || fail "see $BUILD_DIR/operations-logs/adapt"
+native_run adapt.py

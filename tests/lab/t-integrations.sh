@@ -5,12 +5,6 @@
 # Samba, SSSD, oathtool, certbot, pebble, Ansible and NUT, on native nodes (tests/operations/README.md).
 # shellcheck source=lib.sh
 . "$(dirname "$0")/lib.sh"
-operations=$(realpath "$LAB_DIR/../operations")
 command -v chromedriver > /dev/null || skip "chromedriver is missing"
 
-make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
-cd "$BUILD_DIR" || fail "no build directory"
-status=0
-"$operations/integrations.py" "${LAB_STAGE:-lab/stage}" || status=$?
-[ $status != 77 ] || skip "native nodes need /dev/fuse and /dev/loop-control"
-[ $status = 0 ] || fail "see $BUILD_DIR/operations-logs/integrations"
+native_run integrations.py

@@ -22,14 +22,10 @@ DATASTORE = f"""for n in $(seq {COUNT}); do
 done"""
 
 
-def with_delta(what, answer):
-    """The simulator lists no delta files. This gives each VM one of 1 GiB."""
-    layout = (b'<name>layoutEx</name><val xsi:type="VirtualMachineFileLayoutEx"><file><key>2</key>'
-              b"<name>delta</name><type>diskExtent</type><size>1073741824</size></file>"
-              b"<disk><key>1</key><chain><fileKey>1</fileKey></chain>"
-              b"<chain><fileKey>2</fileKey></chain></disk></val>")
+def sizes_inflate(what, answer):
+    """Lists every file with 1 GiB, so that a copy of the delta would take several seconds."""
     reply = answer()
-    return reply._replace(body=re.sub(b"(?s)<name>layoutEx</name>.*?</val>", layout, reply.body))
+    return reply._replace(body=re.sub(rb"<size>\d+<", b"<size>%d<" % 2 ** 30, reply.body))
 
 
 def bridge_add(c):
@@ -92,8 +88,8 @@ def remote(c):
     assert seen["b-large"] == "copying", seen
     assert states(c).items() >= {"b-1": "ready", "b-large": "interrupted"}.items()
     assert 'holdfast_import_passes_total{vm="b-1"} 1' in c.shell("n2", "clusterctl metrics")
-    c.esx.hook = with_delta
     small.write()
+    c.esx.hook = sizes_inflate
     ready, interrupted = c.do("n2", f"{line} --shutdown --plan")["vms"]
     assert ready.get("downtime_s") == math.ceil(2 ** 30 / ready["bytes_per_s"]), ready
     assert "downtime_s" not in interrupted, interrupted
