@@ -98,7 +98,8 @@ static int silent(void)
 {
 	for (uint64_t end = boot_ms() + LONG_MS; boot_ms() < end && !strstr(last.words, "stop action failed"); poll(NULL, 0, 20))
 		CHECK(service_status_read(dir, &last) != 0 || last.state != SERVICE_STOPPED);
-	CHECK(says("stop action failed: Failed to connect to "));
+	CHECK(says("stop action failed: Failed to connect to bus") ||
+	      says("stop action failed: Failed to connect to user scope bus"));
 	for (uint64_t end = boot_ms() + 3000; boot_ms() < end; poll(NULL, 0, 20))
 		CHECK(service_status_read(dir, &last) == 0 && last.state == SERVICE_STOPPING);
 	return 0;

@@ -68,7 +68,9 @@ guard() {
 check systemd:good 'systemd:good: this node does not run systemd'
 guard fails good 'this node does not run systemd'
 mkdir /run/systemd/system
-check systemd:good 'Failed to connect to '
+bus=bus
+[ "$(systemctl --version | awk '{ print $2; exit }')" -lt 257 ] || bus='user scope bus'
+check systemd:good "Failed to connect to $bus"
 guard silent good
 
 units=$HOME/.config/systemd/user

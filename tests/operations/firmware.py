@@ -111,7 +111,7 @@ def enforced(c, code):
     vm(c, "create", "s", *SMALL, "--secure-boot", "on", "--disk", "vol1/s.img,size=1M",
        "--possible", "n3")
     for firmware, cause, verdict in (
-            (build(1, SECURE_BOOT, SMM), "system management", "failed"),
+            (Path(SMM_CODE).read_bytes(), "system management", "failed"),
             (build(1), "built without Secure Boot", "failed"),
             (bytes(4096) + code[4096:], "could not be checked", "unknown")):
         install(c, "n3", firmware)
