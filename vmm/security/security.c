@@ -10,6 +10,7 @@
 
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
+#include "common/track/mutant.h"
 #include "common/uefi/authorities.h"
 #include "vmm/disks/boot_entry.h"
 #include "vmm/disks/nvram.h"
@@ -206,12 +207,14 @@ static int record_store(struct vmm *vm, uint64_t id)
  */
 static int keys_store(struct vmm *vm, const uint8_t *store, bool changed, char **ret_error)
 {
-	const bool protects = vm->mem.has_smram && vm->config->secure_boot[0];
+	const bool protects = (vm->mem.has_smram || CL_MUTANT(841)) && vm->config->secure_boot[0];
 	const uint64_t id = VMM_KEYS_IMPOSED | (protects ? VMM_KEYS_PROTECTED : 0);
 	const struct vmm_keys *k = vm->machine->keys;
 	const bool current = !changed && !k->updated && k->job.record.id == id;
-	int r = current ? 0 : record_store(vm, VMM_KEYS_IMPOSED);
+	int r = 0;
 
+	if (!current && !CL_MUTANT(842))
+		r = record_store(vm, CL_MUTANT(843) ? id : VMM_KEYS_IMPOSED);
 	if (r == 0)
 		variables_replace(vm, store);
 	if (r == 0 && k->job.record.id != id) {

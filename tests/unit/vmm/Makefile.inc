@@ -139,6 +139,13 @@ security_test_SOURCES = %D%/security_test.c
 security_test_CFLAGS = $(VMM_TEST_CFLAGS)
 security_test_LDADD = libvmm_io.a libvmm.a $(COMMON_LIBS) $(CUNIT_LIBS)
 
+check_PROGRAMS += keys_crash_test
+TESTS += keys_crash_test
+keys_crash_test_SOURCES = %D%/keys_crash_test.c vmm/security/security.c
+keys_crash_test_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
+keys_crash_test_CFLAGS = $(VMM_TEST_CFLAGS)
+keys_crash_test_LDADD = libvmm_io.a libvmm.a $(COMMON_LIBS) $(CUNIT_LIBS)
+
 check_PROGRAMS += smm_test
 TESTS += smm_test
 smm_test_SOURCES = %D%/smm_test.c %D%/smm_machine.h vmm/devices/smm.c vmm/bus.c vmm/mem.c
