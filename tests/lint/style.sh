@@ -62,7 +62,8 @@ lint() { # lint NAME COUNT COMMAND...
 lint clang-format ${#c[@]} clang-format-19 --style="file:$top/.clang-format" --dry-run -Werror "${c[@]}"
 lint clang-tidy ${#units[@]} tidy "${units[@]}"
 lint flake8 ${#python[@]} /usr/bin/flake8 --config "$top/.flake8" "${python[@]}"
-lint mypy ${#typed[@]} /usr/bin/mypy --strict --scripts-are-modules --follow-imports=silent --cache-dir=/dev/null "${typed[@]}"
+# The result must not depend on the optional libraries that the host has.
+lint mypy ${#typed[@]} /usr/bin/mypy --strict --no-site-packages --scripts-are-modules --follow-imports=silent --cache-dir=/dev/null "${typed[@]}"
 lint eslint ${#js[@]} env NODE_PATH=/usr/share/nodejs /usr/bin/eslint --format unix --no-eslintrc --config "$here/eslint.json" "${js[@]}"
 [ ${#failed[@]} = 0 ] || echo "failed: ${failed[*]}"
 [ ${#failed[@]} = 0 ]
