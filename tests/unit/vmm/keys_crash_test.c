@@ -154,7 +154,7 @@ static bool boot(enum mode mode, int end)
 
 static bool histories_hold(unsigned boots)
 {
-	CL_CLEANUP_FREE struct file *before = malloc(sizeof(*before));
+	struct file *before = malloc(sizeof(*before));
 	bool holds = true;
 
 	if (!before)
@@ -166,6 +166,7 @@ static bool histories_hold(unsigned boots)
 		holds = boot(i / ENDS, i % ENDS) && (boots == 1 || histories_hold(boots - 1));
 		file = *before;
 	}
+	free(before);
 	return holds;
 }
 
