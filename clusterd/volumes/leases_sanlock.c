@@ -486,12 +486,12 @@ static bool keeper_settled(const char *volume, const atomic_bool *cancelled, str
 	return found;
 }
 
-struct resource {
+union resource {
 	struct sanlk_resource r;
-	struct sanlk_disk disk; /* r.disks[0] */
+	char with_one_disk[sizeof(struct sanlk_resource) + sizeof(struct sanlk_disk)];
 };
 
-static void resource_fill(const struct cd_lease *lease, const struct sanlk_lockspace *space, struct resource *ret)
+static void resource_fill(const struct cd_lease *lease, const struct sanlk_lockspace *space, union resource *ret)
 {
 	memset(ret, 0, sizeof(*ret));
 	memcpy(ret->r.lockspace_name, space->name, SANLK_NAME_LEN);
@@ -499,14 +499,14 @@ static void resource_fill(const struct cd_lease *lease, const struct sanlk_locks
 	ret->r.num_disks = 1;
 	ret->r.flags = SANLK_RES_ALIGN1M |
 		       (space->flags & SANLK_LSF_SECTOR4K ? SANLK_RES_SECTOR4K : SANLK_RES_SECTOR512);
-	memcpy(ret->disk.path, space->host_id_disk.path, SANLK_PATH_LEN);
-	ret->disk.offset = (uint64_t)(lease->slot + 1u) * CSV_LEASE_STEP;
+	memcpy(ret->r.disks[0].path, space->host_id_disk.path, SANLK_PATH_LEN);
+	ret->r.disks[0].offset = (uint64_t)(lease->slot + 1u) * CSV_LEASE_STEP;
 }
 
 /*
  * 1: the VM has a lease, and resource says which; 0: it goes without; -errno.
  */
-static int lease_find(const struct cd_lease *lease, const atomic_bool *cancelled, struct resource *resource,
+static int lease_find(const struct cd_lease *lease, const atomic_bool *cancelled, union resource *resource,
 		      struct cd_leases *keeper, char *error, size_t cap_bytes)
 {
 	struct sanlk_lockspace space;
@@ -535,7 +535,7 @@ static int lease_find(const struct cd_lease *lease, const atomic_bool *cancelled
 }
 
 /* Lays the lease out as nobody's. */
-static int lease_clear(struct resource *resource)
+static int lease_clear(union resource *resource)
 {
 	return sanlock_write_resource(&resource->r, 0, CL_NODES_MAX, 0);
 }
@@ -544,12 +544,12 @@ static int lease_clear(struct resource *resource)
  * 0: it can be taken; the host id of who holds it; or an error of sanlock's.  A lease of a node that is gone, with proof,
  * is laid out anew.
  */
-static int lease_look(const struct cd_lease *lease, uint8_t self, struct resource *resource)
+static int lease_look(const struct cd_lease *lease, uint8_t self, union resource *resource)
 {
 	struct sanlk_host *owners = NULL, *hosts = NULL;
 	int n_owners = 0, n_hosts = 0, rv, holder;
 	uint32_t flags = 0;
-	struct resource seen = *resource;
+	union resource seen = *resource;
 
 	rv = sanlock_read_resource_owners(&resource->r, 0, &owners, &n_owners);
 	/* Where none was laid out yet it only says that the arguments are wrong. */
@@ -577,7 +577,7 @@ static int lease_look(const struct cd_lease *lease, uint8_t self, struct resourc
 }
 
 static int lease_wait(const struct cd_lease *lease, const atomic_bool *cancelled, uint8_t self,
-		      struct resource *resource, char *error, size_t cap_bytes)
+		      union resource *resource, char *error, size_t cap_bytes)
 {
 	uint64_t end = cd_now_ms() + HELD_MS;
 	int rv, pause_ms = 5; /* a migration's source is just giving it back, and the guest stands still */
@@ -599,7 +599,7 @@ int cd_lease_ready(const struct cd_lease *lease, bool later, const atomic_bool *
 		   char ret_arg[CD_LEASE_ARG_MAX], char *error, size_t cap_bytes)
 {
 	struct cd_leases keeper;
-	struct resource resource;
+	union resource resource;
 	int rc = lease_find(lease, cancelled, &resource, &keeper, error, cap_bytes);
 
 	ret_arg[0] = '\0';
@@ -612,7 +612,7 @@ int cd_lease_ready(const struct cd_lease *lease, bool later, const atomic_bool *
 		return rc;
 	snprintf(ret_arg, CD_LEASE_ARG_MAX, "%s:%.48s:%.48s:%.100s:%llu", resource.r.flags & SANLK_RES_SECTOR4K ? "4096" : "512",
 		 resource.r.lockspace_name, resource.r.name,
-		 resource.disk.path, (unsigned long long)resource.disk.offset);
+		 resource.r.disks[0].path, (unsigned long long)resource.r.disks[0].offset);
 	return 1;
 }
 
@@ -627,7 +627,7 @@ static pid_t holder_of(const char *vm)
 int cd_lease_take(const struct cd_lease *lease, const char *vm, char *error, size_t cap_bytes)
 {
 	struct cd_leases keeper;
-	struct resource resource;
+	union resource resource;
 	struct sanlk_resource *list[] = { &resource.r };
 	pid_t pid = holder_of(vm);
 	int rc;
