@@ -103,8 +103,9 @@ class Trace:
         with open(self.path, encoding="utf-8", errors="replace") as file:
             lines = [line.strip().split(None, 1) for line in file]
         # The console has PAM check each session's account on a timer, whatever the user sends.
-        rechecks = {pid for pid, call in lines
-                    if re.match(r'execve.*login-check", "--account', call)}
+        # Debian 13's pam_unix leaves that to a helper.
+        recheck = r'execve.*(login-check", "--account|/unix_chkpwd", "\w+", "chkexpiry")'
+        rechecks = {pid for pid, call in lines if re.match(recheck, call)}
         self.calls = [call for pid, call in lines
                       if not (pid in rechecks and '"/etc/shadow", O_RDONLY' in call)]
 
