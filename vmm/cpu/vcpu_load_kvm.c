@@ -199,17 +199,15 @@ static int msrs_load(int fd, unsigned index, const struct kvm_msr_entry *entries
 	return 0;
 }
 
-static const struct kvm_msr_entry *msr_find(const struct pieces *p, uint32_t index)
+/* A struct kvm_msr_entry in the stream, which is not aligned: copy it before use. */
+static const void *msr_find(const struct pieces *p, uint32_t index)
 {
-	const struct kvm_msr_entry *e = (const void *)p->data[TAG_MSRS];
-	uint32_t n = p->len[TAG_MSRS] / sizeof(*e);
+	struct kvm_msr_entry copy;
 
-	for (uint32_t i = 0; i < n; i++) {
-		struct kvm_msr_entry copy;
-
-		memcpy(&copy, e + i, sizeof(copy));
+	for (size_t at = 0; at + sizeof(copy) <= p->len[TAG_MSRS]; at += sizeof(copy)) {
+		memcpy(&copy, p->data[TAG_MSRS] + at, sizeof(copy));
 		if (copy.index == index)
-			return e + i;
+			return p->data[TAG_MSRS] + at;
 	}
 	return NULL;
 }
@@ -226,7 +224,7 @@ static bool has_paravirtual_clock(const struct pieces *p)
 	static const uint32_t clocks[] = { 0x12, 0x4b564d01, 0x40000021 };
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(clocks); i++) {
-		const struct kvm_msr_entry *msr = msr_find(p, clocks[i]);
+		const void *msr = msr_find(p, clocks[i]);
 		struct kvm_msr_entry entry = { 0 };
 
 		if (msr)
@@ -263,7 +261,7 @@ static int tsc_load(struct vmm_kvm_state *st, int fd, unsigned index, const stru
 	struct kvm_device_attr attr = { .group = KVM_VCPU_TSC_CTRL,
 					.attr = KVM_VCPU_TSC_OFFSET,
 					.addr = (uint64_t)(uintptr_t)&plan.offset };
-	const struct kvm_msr_entry *msr = msr_find(p, MSR_TSC);
+	const void *msr = msr_find(p, MSR_TSC);
 	struct kvm_msr_entry entry;
 	struct cl_reader r;
 	int rc;
@@ -320,7 +318,7 @@ static int sregs_load(const struct vmm_kvm_state *st, int fd, unsigned index, co
 static int vmx_load(int fd, unsigned index, const struct pieces *p, char **ret_error)
 {
 	for (uint32_t msr = MSR_VMX_FIRST; msr <= MSR_VMX_LAST; msr++) {
-		const struct kvm_msr_entry *found = msr_find(p, msr);
+		const void *found = msr_find(p, msr);
 		struct kvm_msr_entry entry;
 		uint64_t now;
 
@@ -349,7 +347,7 @@ static int vcpu_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, 
 	CL_CLEANUP_FREE uint8_t *big = calloc(1, XSAVE_BYTES_MAX);
 	uint32_t n_msrs = p->len[TAG_MSRS] / sizeof(struct kvm_msr_entry);
 	CL_CLEANUP_FREE struct kvm_msr_entry *msrs = calloc(n_msrs ? n_msrs : 1, sizeof(*msrs));
-	const struct kvm_msr_entry *deadline = msr_find(p, MSR_TSC_DEADLINE);
+	const void *deadline = msr_find(p, MSR_TSC_DEADLINE);
 	struct kvm_vcpu_events events;
 	struct kvm_msr_entry entry;
 	int fd = load->vcpu_fds[index], r;
