@@ -21,8 +21,10 @@ static int file_add(const struct ctl *ctl, json_t *request, const char *key, con
 	size_t len = 0;
 	const int rc = ctl_text_file_read(path, FILE_BYTES, &text, &len);
 
-	while (rc == 0 && len && text[len - 1] == '\n')
-		len--;
+	/* Without blank lines at the end. Spaces in a password's own line belong to it. */
+	for (size_t at = len; rc == 0 && at && strchr(" \t\n", text[at - 1]); at--)
+		if (text[at - 1] == '\n')
+			len = at - 1;
 	if (rc < 0)
 		problem = ctl_text_file_error(rc);
 	else if (!len)

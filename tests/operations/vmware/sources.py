@@ -32,7 +32,7 @@ def trust(c):
     for line in pinned, f"{ADD_SSH} --fingerprint {c.host_key}":
         c.refused("n1", f"{line} --password-file /root/wrong", "rejects the user name or password")
     assert esx.requests.count("Login") == 1
-    c.write("n1", "/root/notepad", f"\ufeff{PASSWORD}\r\n")
+    c.write("n1", "/root/notepad", f"\ufeff{PASSWORD}\r\n \r\n")
     c.do("n1", f"{pinned} --password-file /root/notepad")
 
     esx.reset()
