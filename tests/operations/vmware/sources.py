@@ -7,6 +7,7 @@ from vmware.world import ADDRESS, LOGIN
 
 ADD = f"import-source add new https://{ADDRESS} {LOGIN}"
 ADD_SSH = ADD.replace("https", "ssh")
+SYSTEM_CAS = "/etc/ssl/certs/ca-certificates.crt"
 
 
 def trust(c):
@@ -43,8 +44,9 @@ def trust(c):
         assert not esx.requests
     finally:
         esx.present("server")
-    c.shell("n1", "cat /root/ca.pem >> /etc/ssl/certs/ca-certificates.crt")
+    c.shell("n1", f"cp {SYSTEM_CAS} /root/system.pem && cat /root/ca.pem >> {SYSTEM_CAS}")
     c.do("n1", ADD)
+    c.shell("n1", f"cp /root/system.pem {SYSTEM_CAS}")
     c.do("n2", "import-source remove new")
     c.refused("n1", "vm import x --from new --volume vol1", "does not exist")
 
