@@ -199,17 +199,19 @@ static int msrs_load(int fd, unsigned index, const struct kvm_msr_entry *entries
 	return 0;
 }
 
-/* A struct kvm_msr_entry in the stream, which is not aligned: copy it before use. */
-static const void *msr_find(const struct pieces *p, uint32_t index)
+/* Entries are copied, because the stream is not aligned. */
+static bool msr_find(const struct pieces *p, uint32_t index, uint64_t *ret_value)
 {
-	struct kvm_msr_entry copy;
+	struct kvm_msr_entry entry;
 
-	for (size_t at = 0; at + sizeof(copy) <= p->len[TAG_MSRS]; at += sizeof(copy)) {
-		memcpy(&copy, p->data[TAG_MSRS] + at, sizeof(copy));
-		if (copy.index == index)
-			return p->data[TAG_MSRS] + at;
+	for (size_t at = 0; at + sizeof(entry) <= p->len[TAG_MSRS]; at += sizeof(entry)) {
+		memcpy(&entry, p->data[TAG_MSRS] + at, sizeof(entry));
+		if (entry.index == index) {
+			*ret_value = entry.data;
+			return true;
+		}
 	}
-	return NULL;
+	return false;
 }
 
 /* One reading of the node's TSC for all vCPUs and how long the guest has been stopped at it. */
@@ -224,12 +226,9 @@ static bool has_paravirtual_clock(const struct pieces *p)
 	static const uint32_t clocks[] = { 0x12, 0x4b564d01, 0x40000021 };
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(clocks); i++) {
-		const void *msr = msr_find(p, clocks[i]);
-		struct kvm_msr_entry entry = { 0 };
+		uint64_t value;
 
-		if (msr)
-			memcpy(&entry, msr, sizeof(entry));
-		if (entry.data & 1)
+		if (msr_find(p, clocks[i], &value) && value & 1)
 			return true;
 	}
 	return false;
@@ -261,15 +260,11 @@ static int tsc_load(struct vmm_kvm_state *st, int fd, unsigned index, const stru
 	struct kvm_device_attr attr = { .group = KVM_VCPU_TSC_CTRL,
 					.attr = KVM_VCPU_TSC_OFFSET,
 					.addr = (uint64_t)(uintptr_t)&plan.offset };
-	const void *msr = msr_find(p, MSR_TSC);
-	struct kvm_msr_entry entry;
 	struct cl_reader r;
 	int rc;
 
-	if (!msr)
+	if (!msr_find(p, MSR_TSC, &saved.counter))
 		return vmm_kvm_fail(ret_error, EINVAL, "vCPU %u has no TSC", index);
-	memcpy(&entry, msr, sizeof(entry));
-	saved.counter = entry.data;
 	cl_reader_init(&r, p->data[TAG_TSC], p->len[TAG_TSC]);
 	saved.khz = cl_read_u32(&r);
 	saved.offset_valid = cl_read_u32(&r) != 0;
@@ -318,14 +313,11 @@ static int sregs_load(const struct vmm_kvm_state *st, int fd, unsigned index, co
 static int vmx_load(int fd, unsigned index, const struct pieces *p, char **ret_error)
 {
 	for (uint32_t msr = MSR_VMX_FIRST; msr <= MSR_VMX_LAST; msr++) {
-		const void *found = msr_find(p, msr);
-		struct kvm_msr_entry entry;
-		uint64_t now;
+		uint64_t saved, now;
 
-		if (!found)
+		if (!msr_find(p, msr, &saved))
 			continue;
-		memcpy(&entry, found, sizeof(entry));
-		if ((msr_get(fd, msr, &now) < 0 || now != entry.data) && msr_set(fd, msr, entry.data) < 0)
+		if ((msr_get(fd, msr, &now) < 0 || now != saved) && msr_set(fd, msr, saved) < 0)
 			return vmm_kvm_fail(ret_error, EOPNOTSUPP, "vCPU %u uses VMX capabilities (MSR %#x) that this node lacks", index, msr);
 	}
 	return 0;
@@ -347,9 +339,8 @@ static int vcpu_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, 
 	CL_CLEANUP_FREE uint8_t *big = calloc(1, XSAVE_BYTES_MAX);
 	uint32_t n_msrs = p->len[TAG_MSRS] / sizeof(struct kvm_msr_entry);
 	CL_CLEANUP_FREE struct kvm_msr_entry *msrs = calloc(n_msrs ? n_msrs : 1, sizeof(*msrs));
-	const void *deadline = msr_find(p, MSR_TSC_DEADLINE);
 	struct kvm_vcpu_events events;
-	struct kvm_msr_entry entry;
+	uint64_t deadline;
 	int fd = load->vcpu_fds[index], r;
 	bool smi_pending;
 
@@ -397,11 +388,8 @@ static int vcpu_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, 
 	r = r ? r : tsc_load(st, fd, index, p, base, load, ret_error);
 	if (r)
 		return r;
-	if (deadline) {
-		memcpy(&entry, deadline, sizeof(entry));
-		if (entry.data && msr_set(fd, MSR_TSC_DEADLINE, entry.data) < 0)
-			return vmm_kvm_fail(ret_error, EINVAL, "timer deadline of vCPU %u cannot be set", index);
-	}
+	if (msr_find(p, MSR_TSC_DEADLINE, &deadline) && deadline && msr_set(fd, MSR_TSC_DEADLINE, deadline) < 0)
+		return vmm_kvm_fail(ret_error, EINVAL, "timer deadline of vCPU %u cannot be set", index);
 	/* KVM_SET wants the SIPI vector only with that state; the others as they were read. */
 	events.flags &= ~(uint32_t)KVM_VCPUEVENT_VALID_SIPI_VECTOR;
 	events.flags |= KVM_VCPUEVENT_VALID_NMI_PENDING;
