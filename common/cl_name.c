@@ -67,3 +67,10 @@ void cl_name_derive(const char *text, char out[CL_NAME_MAX])
 	if (len && (ascii || name[strspn(name, "0123456789._-")]))
 		memcpy(out, name, len + 1);
 }
+
+void cl_name_suggest(const char *title, const char *id, char out[CL_NAME_MAX])
+{
+	out[0] = '\0';
+	cl_name_derive(id, out);
+	cl_name_derive(title, out);
+}

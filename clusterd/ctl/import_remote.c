@@ -82,8 +82,7 @@ static int job_begin(struct ctl *ctl, uint64_t timeout_s)
 {
 	json_t *vm = json_object_get(remote.opened, "vm");
 
-	cl_name_derive(ctl_text(vm, "id"), remote.name);
-	cl_name_derive(ctl_text(vm, "name"), remote.name);
+	cl_name_suggest(ctl_text(vm, "name"), ctl_text(vm, "id"), remote.name);
 	json_object_set_new(vm, "suggested_name", json_string(remote.name));
 	if (!ctl->name)
 		ctl->name = remote.name;

@@ -37,10 +37,9 @@ static void names_suggest(const json_t *vms)
 {
 	for (size_t i = 0; i < json_array_size(vms); i++) {
 		json_t *vm = json_array_get(vms, i);
-		char name[CL_NAME_MAX] = "";
+		char name[CL_NAME_MAX];
 
-		cl_name_derive(cd_field_text(vm, "id"), name);
-		cl_name_derive(cd_field_text(vm, "name"), name);
+		cl_name_suggest(cd_field_text(vm, "name"), cd_field_text(vm, "id"), name);
 		json_object_set_new(vm, "suggested_name", json_string(name));
 	}
 }
