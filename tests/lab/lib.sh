@@ -139,17 +139,19 @@ refute() {
 	"${@:2}"
 	is 1 $? "not so: $1"
 }
+operations_program() {
+	make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
+	env -C "$BUILD_DIR" "$(realpath "$LAB_DIR/../operations/$1")" "${@:2}"
+}
 # operations_run PROGRAM ARGUMENT...: a program of tests/operations, which starts a lab of its own.
 operations_run() {
 	export LAB_NAME=${LAB_NAME:-holdfast}-t
 	trap '"$LAB" down' EXIT
-	make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
-	env -C "$BUILD_DIR" "$(realpath "$LAB_DIR/../operations/$1")" "${@:2}" || fail "see $BUILD_DIR/operations-logs"
+	operations_program "$@" || fail "see $BUILD_DIR/operations-logs"
 }
 # native_run PROGRAM: a program of tests/operations that runs the installed product on native nodes.
 native_run() {
-	make -s -C "$BUILD_DIR" operations-programs || fail "make operations-programs"
-	env -C "$BUILD_DIR" "$(realpath "$LAB_DIR/../operations/$1")" "${LAB_STAGE:-lab/stage}" && return
+	operations_program "$1" "${LAB_STAGE:-lab/stage}" && return
 	[ $? != 77 ] || skip "native nodes need /dev/fuse and /dev/loop-control"
 	fail "see $BUILD_DIR/operations-logs"
 }
