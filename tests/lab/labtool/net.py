@@ -39,6 +39,8 @@ def create(lab, state):
         lines.append(f"link add {bridge} type bridge stp_state 0 forward_delay 0 mcast_snooping 0")
         if net in ("mgmt", "vm"):
             lines.append(f"addr add {NET_BASE[net]}.1/24 dev {bridge}")
+            # Otherwise the bridge takes another port's address when a node's power is cut.
+            lines.append(f"link set {bridge} address 02:77:00:00:00:01")
         lines.append(f"link set {bridge} up")
     for machine in () if state.get("namespaces") else machines(state):
         for net in nics(machine):
