@@ -21,6 +21,7 @@ include tests/fuzz/Makefile.inc
 include tests/unit/conf/Makefile.inc
 include tests/unit/import/Makefile.inc
 include tests/sim/import/Makefile.inc
+include tests/sim/tolerance/Makefile.inc
 include tests/unit/resources/Makefile.inc
 include tests/unit/lab/Makefile.inc
 include tests/lab/Makefile.inc

@@ -81,6 +81,7 @@ pkglibexec_PROGRAMS += vmm/vmm-tpm
 vmm_vmm_tpm_SOURCES = %D%/security/main_libtpms.c
 vmm_vmm_tpm_LDADD = $(VMM_CONTROL_LIBS) libvmm_io.a $(COMMON_LIBS) $(TPMS_LIBS)
 include vmm/migration/Makefile.inc
+include vmm/tolerance/Makefile.inc
 
 libvmm_io_a_SOURCES += %D%/config/track.c %D%/track/capture.c %D%/track/capture.h %D%/track/feed.c \
 	%D%/track/feed.h %D%/track/heat.c %D%/track/heat.h \

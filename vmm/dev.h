@@ -38,6 +38,18 @@ enum vmm_exit_reason {
 	VMM_EXIT_REPLACED, /* its successor has the VM */
 };
 
+typedef void vmm_output_fn(void *arg, const uint8_t *data, size_t len_bytes);
+
+/* Bytes that leave the machine other than to a disk. */
+struct vmm_output {
+	enum { VMM_OUTPUT_FRAME, VMM_OUTPUT_CONSOLE, VMM_OUTPUT_AGENT } kind;
+	const struct iovec *iov;
+	unsigned n_iov;
+	size_t len_bytes;
+	vmm_output_fn *deliver;
+	void *arg;
+};
+
 /* The world as a device sees it.  arg comes back as the first argument. */
 struct vmm_host {
 	void *arg;
@@ -62,14 +74,36 @@ struct vmm_host {
 	void (*kick_after)(void *arg, struct vmm_dev *dev, uint64_t after_ns);
 	/* Submits a request that changes a disk.  NULL: changes are not tracked. */
 	int (*disk_write)(void *arg, struct vmm_disk *disk, struct vmm_disk_req *req);
+	/* Only with a standby (tolerance/hold.h): these take every request and output.  output() gives -EAGAIN when it is full. */
+	int (*disk_request)(void *arg, struct vmm_disk *disk, struct vmm_disk_req *req);
+	int (*output)(void *arg, const struct vmm_output *output);
+	bool disks_held; /* no disk request is taken from the guest's queues, which are run again later */
 };
 
-/* Every request of the guest goes to its disk this way. */
-static inline int vmm_host_submit(const struct vmm_host *host, struct vmm_disk *disk, struct vmm_disk_req *req)
+/* Below the journal of a fault-tolerant VM, so that change tracking sees only released writes. */
+static inline int vmm_host_issue(const struct vmm_host *host, struct vmm_disk *disk, struct vmm_disk_req *req)
 {
 	if (host->disk_write && req->len_bytes && req->op != VMM_DISK_READ && req->op != VMM_DISK_FLUSH)
 		return host->disk_write(host->arg, disk, req);
 	return disk->ops->submit(disk, req);
+}
+
+/* Every request of the guest goes to its disk this way. */
+static inline int vmm_host_submit(const struct vmm_host *host, struct vmm_disk *disk, struct vmm_disk_req *req)
+{
+	return host->disk_request ? host->disk_request(host->arg, disk, req) : vmm_host_issue(host, disk, req);
+}
+
+/* Every byte of a console or of the agent leaves this way.  Bytes that overflow the queue are lost. */
+static inline void vmm_host_emit(const struct vmm_host *host, unsigned kind, vmm_output_fn *deliver, void *arg, const uint8_t *data,
+				 size_t len_bytes)
+{
+	const struct iovec iov = { (void *)data, len_bytes };
+
+	if (host->output)
+		(void)host->output(host->arg, &(struct vmm_output){ kind, &iov, 1, len_bytes, deliver, arg });
+	else
+		deliver(arg, data, len_bytes);
 }
 
 struct vmm_dev_ops {

@@ -73,10 +73,7 @@ static bool on_may_act(void *arg)
 
 static void on_stop(void *arg, enum vmm_exit_reason reason)
 {
-	if (reason == VMM_EXIT_GUEST_RESET)
-		vmm_reset(arg);
-	else
-		vmm_stop(arg, reason);
+	vmm_guest_stop(arg, reason);
 }
 
 void vmm_host_init(struct vmm *vm)

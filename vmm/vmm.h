@@ -30,6 +30,7 @@
  * Locks, in the order in which they may be taken:
  *   op_lock    one blocking operation at a time (pause, resume, save, migrate); taken by the caller.
  *   dev_lock   all device state, disks' in-flight counts, devs[].  Never held across anything that blocks.
+ *              Recursive, only so that the machine can be saved during vmm_standstill_begin().
  *   run_lock   vcpus_run, vcpus_held, frozen, quit, parked counts, state, exit_reason, generation.
  */
 #ifndef VMM_VMM_H
@@ -73,6 +74,7 @@ enum vmm_state {
 	VMM_SAVING, /* running, and paused for the last part */
 	VMM_SAVED,
 	VMM_STOPPED,
+	VMM_STANDBY, /* between incoming and ready: receives checkpoints (tolerance/standby.h) */
 };
 
 const char *vmm_state_name(enum vmm_state state);
@@ -133,6 +135,8 @@ struct vmm {
 	pthread_cond_t idle_cond; /* dev_lock: something in flight completed */
 	bool quiesced;		  /* dev_lock: by vmm_pause() */
 	bool devs_frozen;	  /* dev_lock: by vmm_freeze() */
+	struct vmm_hold *hold;	  /* dev_lock: NULL unless output waits for a standby */
+	void (*hold_run)(struct vmm *vm); /* likewise; called after each round of the I/O thread */
 	struct vmm_host host;
 	struct vmm_io *io;
 	struct vmm_guard *guard;     /* NULL: no lease is needed */
@@ -146,6 +150,9 @@ struct vmm {
 	pthread_cond_t park_cond; /* a vCPU parked */
 	bool vcpus_run;
 	bool vcpus_held; /* parked for a moment, whatever vcpus_run says */
+	bool standstill;  /* parked for a checkpoint */
+	bool defers_stop; /* the guest's power-off or reset only parks it, and is noted in the next */
+	enum vmm_exit_reason deferred_stop;
 	bool stalled;	 /* parked as long as a disk has no space or does not respond */
 	unsigned n_stalls; /* how often */
 	bool reboots;	 /* a reset of the guest's does not end this process */
@@ -245,6 +252,12 @@ void vmm_resume(struct vmm *vm);
  */
 void vmm_vcpus_hold(struct vmm *vm, bool on);
 /*
+ * Parks the vCPUs, takes dev_lock, and waits for the devices' requests; false: some are still in flight.  Unlike a pause, this is
+ * invisible to the devices: they raise no interrupts afterwards, lose no input, and background I/O continues.  Blocking.
+ */
+bool vmm_standstill_begin(struct vmm *vm, int timeout_ms);
+void vmm_standstill_end(struct vmm *vm);
+/*
  * On: stops vCPUs and devices, whatever else is going on, and returns when no vCPU executes any more; does not
  * wait for requests in flight.  Off: lets them run if nothing else holds them.
  * Called by the guard's thread, with neither dev_lock nor run_lock held.
@@ -287,8 +300,11 @@ enum vmm_state vmm_state_get(struct vmm *vm);
 void vmm_stop(struct vmm *vm, enum vmm_exit_reason reason);
 /* The guest's kernel panicked: nothing of it runs any more, or (dumps) its crash kernel does.  Any thread; dev_lock may be held. */
 void vmm_crash(struct vmm *vm, bool dumps);
-/* The guest asked for a reset.  Any thread; dev_lock may be held. */
-void vmm_reset(struct vmm *vm);
+/* The guest has powered off or reset its machine, or the watchdog has expired.  Any thread; dev_lock may be held. */
+void vmm_guest_stop(struct vmm *vm, enum vmm_exit_reason reason);
+/* While this is on, such a stop only parks the guest.  Off carries the stop out. */
+void vmm_guest_stops_defer(struct vmm *vm, bool on);
+bool vmm_guest_has_stopped(struct vmm *vm);
 /* The machine is as new and may run. */
 void vmm_reset_over(struct vmm *vm);
 /* The guest's real-time clock less UTC; from machine version 4.  Any thread. */
@@ -335,7 +351,7 @@ int vmm_mem_added_set(struct vmm *vm, uint64_t len_bytes);
 /* Something holds the guest up, and for more than a moment (vcpus_held).  run_lock held. */
 static inline bool vmm_vcpus_stand(const struct vmm *vm)
 {
-	return !vm->vcpus_run || vm->stalled || vm->crashed || vm->resetting || vm->storing || vm->frozen;
+	return !vm->vcpus_run || vm->stalled || vm->crashed || vm->resetting || vm->storing || vm->frozen || vm->deferred_stop;
 }
 
 /* What its ACPI tables say. */

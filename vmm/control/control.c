@@ -131,6 +131,7 @@ int vmm_control_new(const struct vmm_control_params *params, struct vmm_control 
 	r = vmm_migrant_new(params->vm, "", &c->migrant, ret_error);
 	if (r)
 		goto fail;
+	vmm_primary_init(&c->primary, c->vm, c->migrant, vmm_primary_notify, c);
 	r = c->first == JOB_RESTORE ? vmm_restore_open(c, params->restore_path, ret_error) : 0;
 	if (r)
 		goto fail;
@@ -296,6 +297,7 @@ void vmm_control_free(struct vmm_control *c)
 	if (!c)
 		return;
 	vmm_restore_fini(&c->restore);
+	vmm_hold_free(c->replay);
 	vmm_guard_stop(c->vm->guard);
 	c->vm->on_state = NULL;
 	c->vm->on_frozen = NULL;

@@ -20,6 +20,7 @@
 #include "vmm/migration/recv.h"
 #include "vmm/layout.h"
 #include "vmm/migration/send.h"
+#include "vmm/tolerance/primary.h"
 #include "vmm/vm_config.h"
 
 struct vmm_agent;
@@ -145,6 +146,8 @@ struct vmm_control {
 	struct cl_ctl_server *server;
 	struct vmm_agent *agent; /* NULL: the VM has no port for one */
 	struct restore restore;
+	struct vmm_primary primary;
+	struct vmm_hold *replay; /* the worker's: a standby's journal, until the takeover; or NULL */
 	int job_fd;	 /* eventfd: the worker is done */
 	int announce_fd; /* timerfd */
 	int signal_fd;	 /* borrowed */
@@ -171,6 +174,7 @@ struct vmm_control {
 	int link_fd;	 /* of the running move, for shutdown; -1: none */
 	int incoming_fd; /* stream of the incoming VM until the worker takes it; -1: none yet */
 	bool incoming_had;
+	bool standby; /* checkpoints follow the incoming VM */
 	bool late_disks; /* a replica still writes the files of the incoming VM, so only resume may touch them */
 	char peer[CL_NAME_MAX]; /* the source of an incoming VM */
 	char *error;	    /* of the last move */
@@ -232,6 +236,21 @@ int vmm_job_restore(struct vmm_control *c, struct vmm_recv_stats *ret_stats, cha
 void vmm_do_restore_file(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
 /* Waits until memory is whole. */
 void vmm_restore_fini(struct restore *restore);
+
+/* ---- control_standby.c ---- */
+
+vmm_call_fn vmm_call_standby_begin, vmm_call_standby_estimate;
+void vmm_do_standby_end(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg);
+/* NULL: the VM has never had a standby. */
+json_t *vmm_primary_json(struct vmm_control *c);
+void vmm_primary_notify(void *control);
+bool vmm_job_keeps_standby(const struct job *job);
+/* On the worker: receives checkpoints until the link ends.  0: the last one is loaded. */
+int vmm_job_standby(struct vmm_control *c, struct vmm_link *link, char **ret_error);
+/* control_worker.c: ends that job, and waits a moment for the state READY. */
+void vmm_standby_promote(struct vmm_control *c);
+/* On the worker, with the disks open: repeats the writes that the primary may not have finished. */
+int vmm_standby_replay(struct vmm_control *c);
 
 /* ---- control_status.c ---- */
 json_t *vmm_status_json(struct vmm_control *c);

@@ -242,7 +242,6 @@ static bool disks_prepare(struct vmm *vm)
 
 static void job_do_incoming(struct vmm_control *c)
 {
-	const struct vmm_recv_params live = { .live = true };
 	CL_CLEANUP_CLOSE int fd = -1;
 	struct vmm_link link;
 	char *error = NULL;
@@ -264,7 +263,9 @@ static void job_do_incoming(struct vmm_control *c)
 	if (prepared && poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, -1) == 1)
 		vmm_arrival_pin(c->vm);
 	vmm_link_stream(&link, fd);
-	r = vmm_recv(vmm_migrant_port(c->migrant), &link, &live, &c->received, &error);
+	r = vmm_recv(vmm_migrant_port(c->migrant), &link, &(struct vmm_recv_params){ .live = true, .trial = c->standby }, &c->received, &error);
+	if (!r && c->standby)
+		r = vmm_job_standby(c, &link, &error);
 	link_set(c, -1);
 	if (r) {
 		cl_error("VM %s: incoming migration failed: %s", c->vm->config->name,
@@ -344,7 +345,7 @@ static void arrived_run(struct vmm_control *c, uint64_t asked_ns)
 static int arrived_open(struct vmm_control *c, char **ret_error)
 {
 	const uint64_t asked_ns = cl_now_ns();
-	const bool urgent = c->job.migrated && !c->job.stay_paused;
+	const bool urgent = c->job.migrated && !c->job.stay_paused && !c->standby;
 	const bool early = urgent && c->confirmed_ms && cl_now_ms() - c->confirmed_ms < CONFIRMED_MS &&
 			   c->job.generation == c->vm->config->generation;
 	int r = c->job.stay_paused ? vmm_migrant_clock(c->migrant) : 0; /* as a pause does, for a later save */
@@ -357,6 +358,7 @@ static int arrived_open(struct vmm_control *c, char **ret_error)
 		arrived_run(c, asked_ns);
 	}
 	r = r ? r : vmm_disks_open(c->vm, c->job.generation, ret_error);
+	r = r ? r : vmm_standby_replay(c);
 	if (r && early)
 		(void)vmm_pause(c->vm, 0); /* no disk request is in flight */
 	if (r)

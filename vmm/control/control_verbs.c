@@ -28,7 +28,8 @@
  * job->fd. */
 static void job_request(struct vmm_control *c, struct cl_ctl_request req, struct job *job)
 {
-	enum job_kind running = job->kind == JOB_TRANSFER ? vmm_job_running(c) : vmm_job_in_the_way(c);
+	const bool polite = job->kind == JOB_TRANSFER || job->call == vmm_call_standby_begin || job->call == vmm_call_standby_estimate;
+	enum job_kind running = polite ? vmm_job_running(c) : vmm_job_in_the_way(c);
 
 	if (running != JOB_NONE) {
 		if (job->fd >= 0)
@@ -103,6 +104,10 @@ static void do_resume(struct vmm_control *c, struct cl_ctl_request req, const js
 	job.stay_paused = json_is_true(json_object_get(msg, "paused"));
 	job.migrated = json_is_true(json_object_get(msg, "migrated"));
 	job.generation = gen ? (uint64_t)json_integer_value(gen) : 0;
+	if (state == VMM_STANDBY && job.generation == c->vm->config->generation) {
+		vmm_standby_promote(c);
+		state = vmm_state_get(c->vm);
+	}
 	if (state == VMM_RUNNING && !gen) {
 		vmm_space_retry(c->vm);
 		cl_ctl_reply(c->server, req, NULL);
@@ -206,7 +211,8 @@ static void do_receive(struct vmm_control *c, struct cl_ctl_request req, const j
 		snprintf(c->peer, sizeof(c->peer), "%s", peer);
 		c->incoming_fd = cl_steal_fd(&fd);
 		c->incoming_had = true;
-		c->late_disks = json_is_false(json_object_get(msg, "disks"));
+		c->standby = json_is_true(json_object_get(msg, "standby"));
+		c->late_disks = c->standby || json_is_false(json_object_get(msg, "disks"));
 		pthread_cond_broadcast(&c->wake);
 	}
 	pthread_mutex_unlock(&c->lock);
@@ -274,6 +280,18 @@ static void do_migrate(struct vmm_control *c, struct cl_ctl_request req, const j
 		.verify = json_is_true(json_object_get(msg, "verify")),
 	};
 	job_request(c, req, &job);
+}
+
+static void do_standby_begin(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
+{
+	CL_CLEANUP_CLOSE int fd = cl_ctl_fd_take(c->server, req);
+
+	if (!is_stream(fd))
+		cl_ctl_reply_error(c->server, req, EINVAL, "standby-begin needs the descriptor of a connected Unix stream");
+	else if (vmm_state_get(c->vm) != VMM_RUNNING)
+		refuse_state(c, req, "standby-begin", "running");
+	else if (!refuse_no_space(c, req, "standby-begin"))
+		job_request(c, req, &(struct job){ .kind = JOB_CALL, .call = vmm_call_standby_begin, .msg = json_deep_copy(msg), .fd = cl_steal_fd(&fd) });
 }
 
 static void do_hand_over(struct vmm_control *c, struct cl_ctl_request req, const json_t *msg)
@@ -664,6 +682,9 @@ static const struct {
 	{ "save-cancel", .run = do_save_cancel },
 	{ "migrate-finish", .run = do_finish },
 	{ "hand-over", .run = do_hand_over },
+	{ "standby-begin", .run = do_standby_begin },
+	{ "standby-end", .run = vmm_do_standby_end },
+	{ "standby-estimate", .call = vmm_call_standby_estimate },
 	{ "disk-grow", .run = do_disk_grow },
 	{ "checkpoint", .run = do_checkpoint },
 	{ "merge", .run = vmm_do_merge },
@@ -701,7 +722,7 @@ static const struct {
 /* The cluster refuses these operations first, but some clients talk to the vmm directly. */
 static bool waits_for_restore(struct vmm *vm, const char *verb)
 {
-	static const char *const refused[] = { "checkpoint", "backup", "transfer", "feed", "disk-grow", "disk-resize", "disk-move" };
+	static const char *const refused[] = { "checkpoint", "backup", "transfer", "feed", "disk-grow", "disk-resize", "disk-move", "standby-begin" };
 	bool waits = false;
 
 	for (size_t i = 0; i < CL_ARRAY_LEN(refused); i++) {

@@ -20,6 +20,7 @@
 #include "vmm/vm_config.h"
 #include "vmm/vmm.h"
 
+#define PROMOTE_MS 5000u /* for a standby to load its last checkpoint */
 #define END_WAIT_S 10
 #define GIVE_WAY_MS 5000
 
@@ -109,6 +110,8 @@ static void *worker_main(void *arg)
 			break;
 		c->worker_go = false;
 		pthread_mutex_unlock(&c->lock);
+		if (!vmm_job_keeps_standby(&c->job) && !vmm_primary_yield(&c->primary, vmm_job_name(c->job.kind)))
+			c->job.kind = JOB_NONE; /* the vmm exits, and the disks lack some of the guest's writes */
 		(c->vm->config->n_pci ? job_run_with_functions : vmm_job_run)(c);
 		pthread_mutex_lock(&c->lock);
 		c->worker_busy = false;
@@ -153,6 +156,10 @@ void vmm_worker_end(struct vmm_control *c, int code)
 	vmm_job_link_shutdown(c);
 	pthread_cond_broadcast(&c->wake);
 	pthread_mutex_unlock(&c->lock);
+	if (!vmm_primary_end(&c->primary, END_WAIT_S * 1000)) {
+		cl_warning("VM %s: a disk blocks the copy to the standby; exiting without waiting", c->vm->config->name);
+		_exit(code ? code : 1);
+	}
 	for (int s = 0; s < END_WAIT_S && vmm_job_running(c) != JOB_NONE; s++)
 		if (poll(&p, 1, 1000) > 0 && read(c->job_fd, &one, sizeof(one)) < 0)
 			cl_debug("eventfd: %s", strerror(errno));
@@ -167,4 +174,15 @@ void vmm_worker_end(struct vmm_control *c, int code)
 	pthread_mutex_unlock(&c->lock);
 	pthread_join(c->worker, NULL);
 	c->worker_made = false;
+}
+
+void vmm_standby_promote(struct vmm_control *c)
+{
+	const uint64_t end_ms = cl_now_ms() + PROMOTE_MS;
+
+	pthread_mutex_lock(&c->lock);
+	vmm_job_link_shutdown(c);
+	pthread_mutex_unlock(&c->lock);
+	while (vmm_state_get(c->vm) == VMM_STANDBY && cl_now_ms() < end_ms)
+		(void)poll(NULL, 0, 1);
 }

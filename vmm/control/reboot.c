@@ -14,6 +14,7 @@
 #include "vmm/error.h"
 #include "vmm/machine.h"
 #include "vmm/migration/migrant_kvm.h"
+#include "vmm/migration/recv.h"
 #include "vmm/vm_config.h"
 #include "vmm/vmm.h"
 
@@ -30,7 +31,6 @@ static int piece_keep(const struct vmm_mig_machine *port, unsigned type, unsigne
 	CL_CLEANUP_FREE uint8_t *bytes = malloc(VMM_MIG_STATE_MAX);
 	char *error = NULL;
 	struct cl_writer w;
-	void *copy;
 	int r;
 
 	if (!bytes)
@@ -40,12 +40,7 @@ static int piece_keep(const struct vmm_mig_machine *port, unsigned type, unsigne
 	free(error);
 	if (r < 0 || cl_writer_done(&w) < 0)
 		return -EIO;
-	copy = malloc(w.pos);
-	if (!copy)
-		return -ENOMEM;
-	memcpy(copy, bytes, w.pos);
-	*ret_blob = (struct vmm_mig_blob){ copy, (uint32_t)w.pos };
-	return 0;
+	return vmm_mig_blob_set(ret_blob, bytes, (uint32_t)w.pos);
 }
 
 struct vmm_reboot *vmm_reboot_keep(struct vmm *vm, struct vmm_migrant *migrant)
@@ -81,11 +76,7 @@ void vmm_reboot_free(struct vmm_reboot *reboot)
 {
 	if (!reboot)
 		return;
-	free((void *)reboot->state.vm.data);
-	for (unsigned i = 0; i < VMM_STREAM_CPUS_MAX; i++)
-		free((void *)reboot->state.vcpus[i].data);
-	for (unsigned i = 0; i < VMM_STREAM_DEVICES_MAX; i++)
-		free((void *)reboot->state.devices[i].data);
+	vmm_mig_state_free(&reboot->state);
 	free(reboot);
 }
 

@@ -18,7 +18,7 @@
 const char *vmm_state_name(enum vmm_state state)
 {
 	static const char *const names[] = { "starting",  "running",  "paused", "incoming", "ready",
-					     "migrating", "switched", "saving", "saved",	  "stopped" };
+					     "migrating", "switched", "saving", "saved",	  "stopped", "standby" };
 
 	return names[state];
 }
@@ -166,7 +166,7 @@ void vmm_crash(struct vmm *vm, bool dumps)
 	(void)!write(vm->news_fd, &one, sizeof(one));
 }
 
-void vmm_reset(struct vmm *vm)
+static void vmm_reset(struct vmm *vm)
 {
 	uint64_t one = 1;
 	bool here, first;
@@ -190,6 +190,7 @@ void vmm_reset_over(struct vmm *vm)
 {
 	pthread_mutex_lock(&vm->run_lock);
 	vm->resetting = false;
+	vm->deferred_stop = VMM_EXIT_NONE;
 	pthread_mutex_unlock(&vm->run_lock);
 }
 
@@ -210,15 +211,61 @@ void vmm_stop(struct vmm *vm, enum vmm_exit_reason reason)
 		(void)!write(vm->exit_fd, &one, sizeof(one));
 }
 
+void vmm_guest_stop(struct vmm *vm, enum vmm_exit_reason reason)
+{
+	bool deferred;
+
+	pthread_mutex_lock(&vm->run_lock);
+	deferred = vm->defers_stop;
+	if (deferred && !vm->deferred_stop) {
+		vm->deferred_stop = reason;
+		vmm_vcpus_kick(vm);
+	}
+	pthread_mutex_unlock(&vm->run_lock);
+	if (!deferred && reason == VMM_EXIT_GUEST_RESET)
+		vmm_reset(vm);
+	else if (!deferred)
+		vmm_stop(vm, reason);
+}
+
+void vmm_guest_stops_defer(struct vmm *vm, bool on)
+{
+	enum vmm_exit_reason reason;
+
+	pthread_mutex_lock(&vm->run_lock);
+	vm->defers_stop = on;
+	reason = vm->deferred_stop; /* it keeps the vCPUs parked until vmm_reset_over() */
+	pthread_mutex_unlock(&vm->run_lock);
+	if (reason && !on)
+		vmm_guest_stop(vm, reason);
+}
+
+bool vmm_guest_has_stopped(struct vmm *vm)
+{
+	bool stopped;
+
+	pthread_mutex_lock(&vm->run_lock);
+	stopped = vm->deferred_stop || vm->resetting || vm->quit;
+	pthread_mutex_unlock(&vm->run_lock);
+	return stopped;
+}
+
 /* ---- with the devices --------------------------------------------------------------------------- */
 
-static unsigned in_flight(const struct vmm *vm)
+static unsigned devices_in_flight(const struct vmm *vm)
 {
 	unsigned n = 0;
 
 	for (unsigned i = 0; i < vm->n_devs; i++)
 		if (vm->devs[i]->ops->in_flight)
 			n += vm->devs[i]->ops->in_flight(vm->devs[i]);
+	return n;
+}
+
+static unsigned in_flight(const struct vmm *vm)
+{
+	unsigned n = devices_in_flight(vm);
+
 	for (unsigned i = 0; i < vm->n_disks; i++)
 		n += vm->disks[i]->compacting + vm->disks[i]->background;
 	return n + (vm->track ? vm->track->capture.map.in_flight : 0);
@@ -228,7 +275,9 @@ void vmm_idle_look(void *arg)
 {
 	struct vmm *vm = arg;
 
-	if (vm->quiesced && in_flight(vm) == 0)
+	if (vm->hold_run)
+		vm->hold_run(vm);
+	if (vm->quiesced ? in_flight(vm) == 0 : vm->hold && devices_in_flight(vm) == 0)
 		pthread_cond_broadcast(&vm->idle_cond);
 }
 
@@ -304,4 +353,25 @@ void vmm_resume(struct vmm *vm)
 	devices_go_on(vm);
 	pthread_mutex_unlock(&vm->dev_lock);
 	vmm_vcpus_run(vm);
+}
+
+bool vmm_standstill_begin(struct vmm *vm, int timeout_ms)
+{
+	const struct timespec until = cl_clock_after(CLOCK_MONOTONIC, (uint64_t)timeout_ms * 1000000);
+	int r = 0;
+
+	pthread_mutex_lock(&vm->run_lock);
+	vm->standstill = true;
+	all_park(vm);
+	pthread_mutex_unlock(&vm->run_lock);
+	pthread_mutex_lock(&vm->dev_lock);
+	while (devices_in_flight(vm) && r == 0)
+		r = pthread_cond_timedwait(&vm->idle_cond, &vm->dev_lock, &until);
+	return devices_in_flight(vm) == 0;
+}
+
+void vmm_standstill_end(struct vmm *vm)
+{
+	pthread_mutex_unlock(&vm->dev_lock);
+	hold_set(vm, &vm->standstill, false);
 }

@@ -31,7 +31,7 @@ static void on_kick(int signal)
 /* run_lock held. */
 static bool may_run(const struct vmm *vm)
 {
-	return !vmm_vcpus_stand(vm) && !vm->vcpus_held && !vm->quit;
+	return !vmm_vcpus_stand(vm) && !vm->vcpus_held && !vm->standstill && !vm->quit;
 }
 
 /* Waits until the vCPU may run (true) or the end. */
@@ -130,10 +130,10 @@ static void exit_handle(struct vmm_vcpu *v)
 	case KVM_EXIT_SHUTDOWN: /* some guests reboot this way on purpose */
 		cl_notice("vCPU %u: triple fault, resetting", v->index);
 		log_registers(v);
-		vmm_reset(vm);
+		vmm_guest_stop(vm, VMM_EXIT_GUEST_RESET);
 		break;
 	case KVM_EXIT_SYSTEM_EVENT:
-		vmm_reset(vm);
+		vmm_guest_stop(vm, VMM_EXIT_GUEST_RESET);
 		break;
 	case KVM_EXIT_INTERNAL_ERROR:
 		cl_error("vCPU %u: KVM internal error %u", v->index, run->internal.suberror);

@@ -354,6 +354,16 @@ static int vcpu_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, 
 			return vmm_kvm_fail(ret_error, errno, #request " of vCPU %u", index);              \
 	} while (0)
 	r = load->again ? 0 : cpuid_load(st, fd, index, p, load->cpuids[index], ret_error);
+	if (!r && p->len[TAG_XSAVE] > st->xsave_bytes)
+		return vmm_kvm_fail(ret_error, EOPNOTSUPP,
+			    "XSAVE area of vCPU %u has %u bytes, this node supports %u", index,
+			    p->len[TAG_XSAVE], st->xsave_bytes);
+	if (load->trial) {
+		uint32_t khz;
+
+		memcpy(&khz, p->data[TAG_TSC], sizeof(khz));
+		return r ? r : tsc_khz_load(st, fd, khz, base, load, ret_error);
+	}
 	if (!r && !load->again && vmm_model_nesting(load->cpuids[index]).vmx)
 		r = vmx_load(fd, index, p, ret_error);
 	memcpy(&events, p->data[TAG_EVENTS], sizeof(events));
@@ -375,10 +385,6 @@ static int vcpu_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, 
 	}
 	SET(KVM_SET_REGS, TAG_REGS);
 	memset(big, 0, XSAVE_BYTES_MAX);
-	if (p->len[TAG_XSAVE] > st->xsave_bytes)
-		return vmm_kvm_fail(ret_error, EOPNOTSUPP,
-			    "XSAVE area of vCPU %u has %u bytes, this node supports %u", index,
-			    p->len[TAG_XSAVE], st->xsave_bytes);
 	SET(KVM_SET_XSAVE, TAG_XSAVE);
 	if (p->data[TAG_XCRS])
 		SET(KVM_SET_XCRS, TAG_XCRS);
@@ -471,5 +477,5 @@ int vmm_kvm_load(struct vmm_kvm_state *st, const struct vmm_kvm_load *load, char
 	base.dst_host_tsc = __rdtsc();
 	for (unsigned i = 0; i < load->n_vcpus && !r; i++)
 		r = vcpu_load(st, load, i, &vcpus[i], &base, ret_error);
-	return r ? r : vm_load(st, &vm, load, ret_error);
+	return r || load->trial ? r : vm_load(st, &vm, load, ret_error);
 }

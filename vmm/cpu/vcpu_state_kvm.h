@@ -57,6 +57,7 @@ struct vmm_kvm_load {
 	uint64_t age_ns;
 	uint64_t received_ns;
 	bool again; /* the vCPUs have run: KVM lets nobody change their CPUID any more */
+	bool trial; /* only what can fail on another host: CPUID, the size of the XSAVE area, the TSC frequency */
 	/* Called for differences that are no reason to refuse; may be NULL. */
 	void (*warn)(const char *text);
 };

@@ -116,7 +116,7 @@ void vmm_blk_queue(struct vmm_virtio *vd, unsigned i)
 		for (;;) {
 			struct vmm_disk_gate *gate = blk->disk->gate;
 			bool held = (blk->disk->watch && blk->disk->watch->hold) || (blk->share && blk->share->hold) ||
-				    (blk->wants_idle && !blk->before_reset);
+				    (blk->wants_idle && !blk->before_reset) || vd->dev.host->disks_held;
 			struct vmm_blk_req *req = held || (gate && !gate->may_take(gate)) ? NULL : req_take(blk);
 
 			full = !req;

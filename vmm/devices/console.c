@@ -47,7 +47,7 @@ static void tx_run(struct vmm_console *con)
 				const struct vmm_seg *s = &con->chain.segs[i];
 				uint32_t n = s->len_bytes < left ? s->len_bytes : left;
 
-				con->out(con->arg, s->host, n);
+				vmm_host_emit(vd->dev.host, VMM_OUTPUT_CONSOLE, con->out, con->arg, s->host, n);
 				left -= n;
 			}
 			vmm_virtio_push(vd, Q_TX, con->chain.head, 0);

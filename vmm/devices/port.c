@@ -151,7 +151,7 @@ static void bytes_take(struct vmm_port *port)
 		const struct vmm_seg *s = &port->chain.segs[i];
 		uint32_t n = s->len_bytes < left ? s->len_bytes : left;
 
-		port->ops->out(port->arg, s->host, n);
+		vmm_host_emit(port->virtio.dev.host, VMM_OUTPUT_AGENT, port->ops->out, port->arg, s->host, n);
 		left -= n;
 	}
 }

@@ -135,7 +135,7 @@ static void data_write(struct vmm_serial *s, uint8_t value)
 {
 	s->thre_pending = true;
 	if (!(s->mcr & MCR_LOOP)) {
-		s->out(s->arg, &value, 1);
+		vmm_host_emit(s->dev.host, VMM_OUTPUT_CONSOLE, s->out, s->arg, &value, 1);
 	} else if (s->fifo_len < VMM_SERIAL_FIFO) {
 		s->fifo[s->fifo_len++] = value;
 	} else {

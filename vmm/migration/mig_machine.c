@@ -33,11 +33,21 @@ const struct vmm_mig_region *vmm_mig_region_of(const struct vmm_mig_machine *m, 
 	return NULL;
 }
 
+size_t vmm_mig_word_next(const uint64_t *bitmap, size_t from, size_t words)
+{
+	static const uint64_t zeros[256];
+	const size_t block = CL_ARRAY_LEN(zeros);
+
+	while (from < words && !bitmap[from])
+		from += from % block == 0 && words - from >= block && !memcmp(bitmap + from, zeros, sizeof(zeros)) ? block : 1;
+	return from;
+}
+
 uint64_t vmm_mig_count(const uint64_t *bitmap, uint64_t pages)
 {
 	uint64_t n = 0;
 
-	for (size_t i = 0; i < vmm_mig_words(pages); i++)
+	VMM_MIG_EACH_WORD(i, bitmap, vmm_mig_words(pages))
 		for (uint64_t w = bitmap[i]; w; w &= w - 1)
 			n++;
 	return n;
@@ -77,4 +87,22 @@ void vmm_mig_config_differs(const struct vmm_stream_config *theirs,
 			 "the VM's devices (%u) do not match the configured devices (%u): disks, "
 			 "NICs or their addresses differ",
 			 theirs->devices, ours->devices);
+}
+
+struct vmm_mig_piece vmm_mig_piece_at(const struct vmm_stream_config *c, unsigned index)
+{
+	if (index == 0)
+		return (struct vmm_mig_piece){ VMM_SECTION_VM, 0 };
+	if (index <= c->cpus)
+		return (struct vmm_mig_piece){ VMM_SECTION_VCPU, index - 1 };
+	return (struct vmm_mig_piece){ VMM_SECTION_DEVICE, index - 1 - c->cpus };
+}
+
+struct vmm_mig_blob *vmm_mig_blob_of(struct vmm_mig_state *state, const struct vmm_stream_config *c, struct vmm_mig_piece piece)
+{
+	if (piece.type == VMM_SECTION_VM && piece.instance == 0)
+		return &state->vm;
+	if (piece.type == VMM_SECTION_VCPU && piece.instance < c->cpus)
+		return &state->vcpus[piece.instance];
+	return piece.type == VMM_SECTION_DEVICE && piece.instance < c->devices ? &state->devices[piece.instance] : NULL;
 }

@@ -43,6 +43,7 @@ struct vmm_mig_state {
 	uint64_t age_ns;
 	uint64_t received_ns;
 	bool again; /* into a machine that has run: its processors stay what they are */
+	bool trial; /* only checks that this host can run the vCPUs; another load follows */
 };
 
 struct vmm_mig_machine {
@@ -103,11 +104,23 @@ static inline size_t vmm_mig_words(uint64_t pages)
 {
 	return (size_t)((pages + 63) / 64);
 }
+/* The first word from `from` on that has a bit, or `words`.  Fast on a sparse bitmap, as that of a checkpoint is. */
+size_t vmm_mig_word_next(const uint64_t *bitmap, size_t from, size_t words);
+#define VMM_MIG_EACH_WORD(w, bitmap, words) for (size_t w = 0; ((w) = vmm_mig_word_next(bitmap, w, words)) < (words); (w)++)
 uint64_t vmm_mig_count(const uint64_t *bitmap, uint64_t pages);
 /* Over all memory; never 0. */
 uint64_t vmm_mig_ram_hash(const struct vmm_mig_machine *m);
 /* "" or what differs between the machine that comes and the one that is here. */
 void vmm_mig_config_differs(const struct vmm_stream_config *theirs,
 			    const struct vmm_stream_config *ours, char *ret_text, size_t cap_bytes);
+
+struct vmm_mig_piece {
+	unsigned type, instance;
+};
+
+/* The pieces of state in the order of a stream: the VM, the vCPUs, the devices. */
+struct vmm_mig_piece vmm_mig_piece_at(const struct vmm_stream_config *c, unsigned index);
+/* NULL: the machine has no such piece. */
+struct vmm_mig_blob *vmm_mig_blob_of(struct vmm_mig_state *state, const struct vmm_stream_config *c, struct vmm_mig_piece piece);
 
 #endif

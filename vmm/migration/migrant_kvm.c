@@ -172,10 +172,11 @@ static int log_fetch(void *arg, uint64_t *bitmap)
 		if (rc == 0)
 			continue;
 		/* A region starts at a multiple of 64 pages, see region_init(). */
-		for (size_t w = 0; w < vmm_mig_words(vmm_mem_slot_bytes(vm, i) / VMM_PAGE_SIZE); w++)
+		VMM_MIG_EACH_WORD(w, migrant->scratch, vmm_mig_words(vmm_mem_slot_bytes(vm, i) / VMM_PAGE_SIZE))
 			bitmap[slot_first / 64 + w] |= migrant->scratch[w];
 	}
-	for (size_t w = 0; w < vmm_mem_dirty_words(vm->mem.total_bytes); w++)
+	/* A bit that a device sets behind this search stays for the next fetch. */
+	VMM_MIG_EACH_WORD(w, vm->mem.dirty, vm->mem.dirty ? vmm_mem_dirty_words(vm->mem.total_bytes) : 0)
 		bitmap[w] |= vmm_mem_dirty_take(&vm->mem, w);
 	return 0;
 }
@@ -339,6 +340,7 @@ static int port_load(void *arg, const struct vmm_mig_state *s, char **ret_error)
 		.age_ns = s->age_ns,
 		.received_ns = s->received_ns,
 		.again = s->again,
+		.trial = s->trial,
 		.warn = warn,
 	};
 
@@ -348,6 +350,8 @@ static int port_load(void *arg, const struct vmm_mig_state *s, char **ret_error)
 		bytes[i] = s->vcpus[i].len_bytes;
 	}
 	r = vmm_kvm_load(migrant->state, &load, ret_error);
+	if (s->trial)
+		return r;
 	/* Devices last: they may raise interrupts, which loading the controllers would wipe out. */
 	for (unsigned i = 0; i < vm->n_devs && !r; i++)
 		r = device_load(vm, i, &s->devices[i], ret_error);

@@ -44,26 +44,29 @@ struct receiver {
 	struct vmm_stream_end end;
 };
 
-static int reply(struct receiver *rc, unsigned code, uint64_t load_us, const char *text)
+int vmm_reply_write(struct vmm_link *link, struct vmm_stream *replies, unsigned code, uint64_t load_us, const char *text)
 {
 	struct vmm_stream_reply_msg msg = { .code = (uint16_t)code, .load_us = load_us };
 	uint8_t buf[VMM_STREAM_HEADER_BYTES + VMM_SECTION_HEADER_BYTES + VMM_STREAM_TEXT_MAX + 32];
 	uint8_t *at = buf, *body;
 	long n;
 
-	if (!rc->params->live)
-		return 0;
 	snprintf(msg.text, sizeof(msg.text), "%s", text);
-	if (!rc->replies.begun) {
-		vmm_stream_header_encode(&rc->replies, at);
+	if (!replies->begun) {
+		vmm_stream_header_encode(replies, at);
 		at += VMM_STREAM_HEADER_BYTES;
 	}
 	body = at + VMM_SECTION_HEADER_BYTES;
 	n = vmm_stream_reply_encode(&msg, body, VMM_STREAM_TEXT_MAX + 32);
 	if (n < 0)
 		return (int)n;
-	vmm_section_seal(&rc->replies, VMM_SECTION_REPLY, 0, body, (size_t)n, at);
-	return rc->link->write(rc->link, buf, (size_t)(body + n - buf));
+	vmm_section_seal(replies, VMM_SECTION_REPLY, 0, body, (size_t)n, at);
+	return link->write(link, buf, (size_t)(body + n - buf));
+}
+
+static int reply(struct receiver *rc, unsigned code, uint64_t load_us, const char *text)
+{
+	return rc->params->live ? vmm_reply_write(rc->link, &rc->replies, code, load_us, text) : 0;
 }
 
 static int bad(struct receiver *rc, const char *why)
@@ -93,18 +96,33 @@ static int take_config(struct receiver *rc, const struct vmm_section *sec, char 
  * Pages that hold zeros.  One that never held anything does so already: touching it would allocate it.  What its guest gave
  * back at the source after it was sent is given back here, too.
  */
-static void take_zeros(struct receiver *rc, uint64_t page, uint64_t pages, uint8_t *host)
+static void take_zeros(const struct vmm_mig_machine *m, uint64_t *seen, uint64_t page, uint64_t pages, uint8_t *host)
 {
-	bool gone = pages >= DISCARD_PAGES && rc->m->discard && rc->m->discard(host, pages * VMM_STREAM_PAGE_BYTES);
+	bool gone = pages >= DISCARD_PAGES && m->discard && m->discard(host, pages * VMM_STREAM_PAGE_BYTES);
 
 	for (uint64_t p = page; p < page + pages; p++) {
 		uint64_t bit = 1ull << (p % 64);
 
-		if (gone)
-			rc->seen[p / 64] &= ~bit;
-		else if (rc->seen[p / 64] & bit)
+		if (gone && seen)
+			seen[p / 64] &= ~bit;
+		else if (!gone && (!seen || seen[p / 64] & bit))
 			memset(host + (p - page) * VMM_STREAM_PAGE_BYTES, 0, VMM_STREAM_PAGE_BYTES);
 	}
+}
+
+void vmm_ram_run_store(const struct vmm_mig_machine *m, const struct vmm_ram_run *run, uint64_t *seen)
+{
+	const uint64_t page = vmm_mig_page_of(m, run->gpa, run->pages);
+	const struct vmm_mig_region *reg = vmm_mig_region_of(m, page);
+	uint8_t *host = reg->host + (page - reg->first_page) * VMM_STREAM_PAGE_BYTES;
+
+	if (run->kind == VMM_RAM_ZERO) {
+		take_zeros(m, seen, page, run->pages, host);
+		return;
+	}
+	memcpy(host, run->data, (size_t)run->pages * VMM_STREAM_PAGE_BYTES);
+	for (uint64_t p = page; seen && p < page + run->pages; p++)
+		seen[p / 64] |= 1ull << (p % 64);
 }
 
 static int take_ram(struct receiver *rc, const struct vmm_section *sec)
@@ -116,8 +134,6 @@ static int take_ram(struct receiver *rc, const struct vmm_section *sec)
 		return bad(rc, "runs of pages are malformed");
 	while (vmm_ram_reader_next(&reader, &run)) {
 		uint64_t page = vmm_mig_page_of(rc->m, run.gpa, run.pages);
-		const struct vmm_mig_region *reg;
-		uint8_t *host;
 
 		if (page == UINT64_MAX)
 			return bad(rc, "pages outside of the VM's memory");
@@ -127,15 +143,7 @@ static int take_ram(struct receiver *rc, const struct vmm_section *sec)
 				return -ENOMEM;
 			continue;
 		}
-		reg = vmm_mig_region_of(rc->m, page);
-		host = reg->host + (page - reg->first_page) * VMM_STREAM_PAGE_BYTES;
-		if (run.kind == VMM_RAM_ZERO) {
-			take_zeros(rc, page, run.pages, host);
-			continue;
-		}
-		memcpy(host, run.data, (size_t)run.pages * VMM_STREAM_PAGE_BYTES);
-		for (uint64_t p = page; p < page + run.pages; p++)
-			rc->seen[p / 64] |= 1ull << (p % 64);
+		vmm_ram_run_store(rc->m, &run, rc->seen);
 	}
 	return 0;
 }
@@ -194,29 +202,38 @@ static int take_list(struct receiver *rc, const struct vmm_section *sec)
 	return r ? r : vmm_loan_submit(&rc->loan, &list);
 }
 
+int vmm_mig_blob_set(struct vmm_mig_blob *blob, const void *data, uint32_t len_bytes)
+{
+	/* One byte more, so that empty state is there too. */
+	void *copy = realloc((void *)blob->data, len_bytes + 1);
+
+	if (!copy)
+		return -ENOMEM;
+	*blob = (struct vmm_mig_blob){ memcpy(copy, data, len_bytes), len_bytes };
+	return 0;
+}
+
+void vmm_mig_state_free(struct vmm_mig_state *state)
+{
+	free((void *)state->vm.data);
+	for (unsigned i = 0; i < VMM_STREAM_CPUS_MAX; i++)
+		free((void *)state->vcpus[i].data);
+	for (unsigned i = 0; i < VMM_STREAM_DEVICES_MAX; i++)
+		free((void *)state->devices[i].data);
+}
+
 static int take_state(struct receiver *rc, const struct vmm_section *sec)
 {
-	const struct vmm_stream_config *c = &rc->m->config;
-	struct vmm_mig_blob *blob;
+	struct vmm_mig_blob *blob = vmm_mig_blob_of(&rc->state, &rc->m->config, (struct vmm_mig_piece){ sec->type, sec->instance });
 
-	if (sec->type == VMM_SECTION_VM && sec->instance == 0)
-		blob = &rc->state.vm;
-	else if (sec->type == VMM_SECTION_VCPU && sec->instance < c->cpus)
-		blob = &rc->state.vcpus[sec->instance];
-	else if (sec->type == VMM_SECTION_DEVICE && sec->instance < c->devices)
-		blob = &rc->state.devices[sec->instance];
-	else
+	if (!blob)
 		return bad(rc, "state of an unknown device or vCPU");
 	if (blob->data)
 		return bad(rc, "duplicate state");
 	if (sec->len_bytes > VMM_MIG_STATE_MAX)
 		return bad(rc, "state is too long");
-	/* One byte more, so that empty state is there too. */
-	blob->data = malloc(sec->len_bytes + 1);
-	if (!blob->data)
+	if (vmm_mig_blob_set(blob, rc->payload, sec->len_bytes) < 0)
 		return -ENOMEM;
-	memcpy((void *)blob->data, rc->payload, sec->len_bytes);
-	blob->len_bytes = sec->len_bytes;
 	rc->vcpus += sec->type == VMM_SECTION_VCPU;
 	rc->devices += sec->type == VMM_SECTION_DEVICE;
 	return 0;
@@ -284,7 +301,7 @@ static int take(struct receiver *rc, const struct vmm_section *sec, char **ret_e
 	case VMM_SECTION_END:
 		return take_end(rc, sec);
 	default:
-		return bad(rc, "unexpected reply");
+		return bad(rc, sec->type == VMM_SECTION_REPLY ? "unexpected reply" : "a checkpoint, but this vmm is no standby");
 	}
 }
 
@@ -361,7 +378,7 @@ int vmm_recv(const struct vmm_mig_machine *m, struct vmm_link *link,
 	     const struct vmm_recv_params *params,
 	     struct vmm_recv_stats *stats, char **ret_error)
 {
-	struct receiver rc = { .m = m, .link = link, .params = params, .stats = stats };
+	struct receiver rc = { .m = m, .link = link, .params = params, .stats = stats, .state.trial = params->trial };
 	int r = 0;
 
 	vmm_stream_init(&rc.stream);
@@ -393,10 +410,6 @@ int vmm_recv(const struct vmm_mig_machine *m, struct vmm_link *link,
 	vmm_loan_close(&rc.loan);
 	free(rc.payload);
 	free(rc.seen);
-	free((void *)rc.state.vm.data);
-	for (unsigned i = 0; i < VMM_STREAM_CPUS_MAX; i++)
-		free((void *)rc.state.vcpus[i].data);
-	for (unsigned i = 0; i < VMM_STREAM_DEVICES_MAX; i++)
-		free((void *)rc.state.devices[i].data);
+	vmm_mig_state_free(&rc.state);
 	return r;
 }

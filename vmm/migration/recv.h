@@ -28,6 +28,7 @@ struct vmm_recv_stats {
 
 struct vmm_recv_params {
 	bool live; /* answers on the link: ACCEPT, then READY or FAIL */
+	bool trial; /* for a standby: see struct vmm_mig_state */
 	/*
 	 * A file's: CLOCK_MONOTONIC of this node before which the guest cannot have stopped, 0 = not known.  Its
 	 * clock is not moved on by more than the time since, whatever the wall clocks of the nodes say.
@@ -47,5 +48,13 @@ struct vmm_recv_params {
 int vmm_recv(const struct vmm_mig_machine *m, struct vmm_link *link,
 	     const struct vmm_recv_params *params,
 	     struct vmm_recv_stats *stats, char **ret_error);
+
+/* The parts that a standby uses, too. */
+int vmm_reply_write(struct vmm_link *link, struct vmm_stream *replies, unsigned code, uint64_t load_us, const char *text);
+/* The run is within the machine's memory.  seen: the pages that were ever written, or NULL if any may have been. */
+void vmm_ram_run_store(const struct vmm_mig_machine *m, const struct vmm_ram_run *run, uint64_t *seen);
+/* Replaces the blob with a malloc'ed copy.  0 or -ENOMEM. */
+int vmm_mig_blob_set(struct vmm_mig_blob *blob, const void *data, uint32_t len_bytes);
+void vmm_mig_state_free(struct vmm_mig_state *state);
 
 #endif

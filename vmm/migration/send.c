@@ -31,7 +31,7 @@
 #define SAVE_REST_PAGES	   512u /* what is not worth another pass */
 #define REFUSAL_MS	   200
 
-static int sender_init(struct sender *s)
+int vmm_sender_init(struct sender *s)
 {
 	const struct vmm_stream_config *c = &s->m->config;
 
@@ -50,7 +50,7 @@ static int sender_init(struct sender *s)
 	return 0;
 }
 
-static void sender_fini(struct sender *s)
+void vmm_sender_fini(struct sender *s)
 {
 	vmm_loan_close(&s->loan);
 	free(s->sampled);
@@ -60,7 +60,7 @@ static void sender_fini(struct sender *s)
 	free(s->state_out);
 }
 
-static int send_head(struct sender *s)
+int vmm_sender_head(struct sender *s)
 {
 	uint8_t head[VMM_STREAM_HEADER_BYTES], config[512];
 	long n = vmm_stream_config_encode(&s->m->config, config, sizeof(config));
@@ -76,7 +76,7 @@ static int send_head(struct sender *s)
 /*
  * All state into s->state, one piece after the other, lens[] in order VM, vCPUs, devices.
  */
-static int serialise(struct sender *s, uint32_t *lens, char **ret_error)
+int vmm_sender_serialise(struct sender *s, uint32_t *lens, char **ret_error)
 {
 	const struct vmm_stream_config *c = &s->m->config;
 	struct cl_writer w;
@@ -84,18 +84,15 @@ static int serialise(struct sender *s, uint32_t *lens, char **ret_error)
 
 	s->stats->state_bytes = 0;
 	for (unsigned i = 0; i < 1 + c->cpus + c->devices; i++) {
-		unsigned type = i == 0		 ? VMM_SECTION_VM :
-				i < 1 + c->cpus ? VMM_SECTION_VCPU :
-						  VMM_SECTION_DEVICE;
-		unsigned instance = i == 0 ? 0 : i < 1 + c->cpus ? i - 1 : i - 1 - c->cpus;
+		const struct vmm_mig_piece piece = vmm_mig_piece_at(c, i);
 		long len;
 		int r;
 
 		cl_writer_init(&w, s->state + s->stats->state_bytes, VMM_MIG_STATE_MAX);
-		r = s->m->save(s->m->arg, type, instance, &w, ret_error);
+		r = s->m->save(s->m->arg, piece.type, piece.instance, &w, ret_error);
 		len = r ? r : cl_writer_done(&w);
 		if (len < 0) {
-			vmm_mig_explain(ret_error, "state of %s %u: %s", vmm_section_type_name(type), instance,
+			vmm_mig_explain(ret_error, "state of %s %u: %s", vmm_section_type_name(piece.type), piece.instance,
 				strerror((int)-len));
 			return (int)len;
 		}
@@ -120,12 +117,9 @@ static int send_state(struct sender *s, const uint32_t *lens)
 	long n;
 
 	for (unsigned i = 0; i < 1 + c->cpus + c->devices; i++) {
-		unsigned type = i == 0		 ? VMM_SECTION_VM :
-				i < 1 + c->cpus ? VMM_SECTION_VCPU :
-						  VMM_SECTION_DEVICE;
-		unsigned instance = i == 0 ? 0 : i < 1 + c->cpus ? i - 1 : i - 1 - c->cpus;
+		const struct vmm_mig_piece piece = vmm_mig_piece_at(c, i);
 
-		vmm_section_seal(&s->stream, type, instance, from, lens[i], to);
+		vmm_section_seal(&s->stream, piece.type, piece.instance, from, lens[i], to);
 		memcpy(to + VMM_SECTION_HEADER_BYTES, from, lens[i]);
 		to += VMM_SECTION_HEADER_BYTES + lens[i];
 		from += lens[i];
@@ -145,27 +139,26 @@ static int send_state(struct sender *s, const uint32_t *lens)
 }
 
 /* One REPLY; the peer's stream starts with its own header. */
-static int read_reply(struct sender *s, struct vmm_stream_reply_msg *msg)
+int vmm_reply_read(struct vmm_link *link, struct vmm_stream *peer, struct vmm_stream_reply_msg *msg)
 {
-	struct vmm_stream *peer = &s->replies;
 	uint8_t head[VMM_STREAM_HEADER_BYTES], sh[VMM_SECTION_HEADER_BYTES];
 	uint8_t payload[VMM_STREAM_TEXT_MAX + 32];
 	struct vmm_section sec;
 	int r;
 
 	if (!peer->begun) {
-		r = s->link->read(s->link, head, sizeof(head));
+		r = link->read(link, head, sizeof(head));
 		r = r ? r : vmm_stream_header_decode(peer, head);
 		if (r)
 			return r;
 	}
-	r = s->link->read(s->link, sh, sizeof(sh));
+	r = link->read(link, sh, sizeof(sh));
 	r = r ? r : vmm_section_open(peer, sh, &sec);
 	if (r)
 		return r;
 	if (sec.type != VMM_SECTION_REPLY || sec.len_bytes > sizeof(payload))
 		return -EBADMSG;
-	r = s->link->read(s->link, payload, sec.len_bytes);
+	r = link->read(link, payload, sec.len_bytes);
 	r = r ? r : vmm_section_check(peer, &sec, payload);
 	return r ? r : vmm_stream_reply_decode(msg, payload, sec.len_bytes);
 }
@@ -173,7 +166,7 @@ static int read_reply(struct sender *s, struct vmm_stream_reply_msg *msg)
 static int accept_read(struct sender *s, char **ret_error)
 {
 	struct vmm_stream_reply_msg msg = { 0 };
-	int r = read_reply(s, &msg);
+	int r = vmm_reply_read(s->link, &s->replies, &msg);
 
 	if (!r && msg.code != VMM_REPLY_ACCEPT) {
 		vmm_mig_explain(ret_error, "refused by the destination: %s", msg.text);
@@ -202,7 +195,7 @@ static int dry_run(struct sender *s, uint32_t *lens, uint64_t *ret_us, char **re
 	if (r)
 		return r;
 	s->stats->pause_us = (cl_now_ns() - start) / 1000;
-	r = serialise(s, lens, ret_error);
+	r = vmm_sender_serialise(s, lens, ret_error);
 	s->m->resume(s->m->arg);
 	took_us = (cl_now_ns() - start) / 1000;
 	/* The best of all runs: what disturbed one of them need not disturb the real one. */
@@ -285,7 +278,7 @@ static int final_copy(struct sender *s, uint32_t *lens, char **ret_error)
 	if (r)
 		return r;
 	start = cl_now_ns();
-	r = serialise(s, lens, ret_error);
+	r = vmm_sender_serialise(s, lens, ret_error);
 	s->stats->state_us = (cl_now_ns() - start) / 1000;
 	/* Serialising may have written guest memory. */
 	r = r ? r : m->log_fetch(m->arg, s->dirty);
@@ -299,7 +292,7 @@ static int final_copy(struct sender *s, uint32_t *lens, char **ret_error)
 static int greet(struct sender *s, uint64_t *ret_rtt_us, char **ret_error)
 {
 	uint64_t start = cl_now_ns();
-	int r = send_head(s);
+	int r = vmm_sender_head(s);
 
 	if (!r && s->params && s->link->is_socket && s->m->lendable)
 		r = vmm_loan_open(&s->loan, s->link->fd);
@@ -339,7 +332,7 @@ enum vmm_send_result vmm_send_live(const struct vmm_mig_machine *m, struct vmm_l
 	struct vmm_stream_reply_msg msg = { 0 };
 	uint64_t start = cl_now_ns(), rtt_us = 0;
 	bool logging = false, paused = false;
-	int r = sender_init(&s);
+	int r = vmm_sender_init(&s);
 
 	vmm_throttle_init(&t, m);
 	lens = calloc(1 + m->config.cpus + m->config.devices, sizeof(*lens));
@@ -374,7 +367,7 @@ enum vmm_send_result vmm_send_live(const struct vmm_mig_machine *m, struct vmm_l
 	stats->sent_ns = cl_now_ns();
 	stats->total_us = (stats->sent_ns - start) / 1000;
 	hooks->switched(hooks->arg, stats);
-	r = read_reply(&s, &msg);
+	r = vmm_reply_read(link, &s.replies, &msg);
 	if (r)
 		goto out;
 	if (msg.code == VMM_REPLY_READY) {
@@ -406,7 +399,7 @@ out:
 		vmm_mig_explain(ret_error, "%s", s.loan.why ? s.loan.why : failure_text(r));
 	stats->total_us = (cl_now_ns() - start) / 1000;
 	vmm_throttle_fini(&t);
-	sender_fini(&s);
+	vmm_sender_fini(&s);
 	return result;
 }
 
@@ -418,18 +411,18 @@ int vmm_send_in_place(const struct vmm_mig_machine *m, struct vmm_link *link, co
 	struct vmm_stream_reply_msg msg = { 0 };
 	uint64_t rtt_us;
 	bool paused;
-	int r = lens ? sender_init(&s) : -ENOMEM;
+	int r = lens ? vmm_sender_init(&s) : -ENOMEM;
 
 	r = r ? r : greet(&s, &rtt_us, ret_error);
 	if (!r && !hooks->may_switch(hooks->arg))
 		r = -ECANCELED;
 	r = r ? r : m->pause(m->arg, ret_error);
 	paused = !r;
-	r = r ? r : serialise(&s, lens, ret_error);
+	r = r ? r : vmm_sender_serialise(&s, lens, ret_error);
 	r = r ? r : m->unshared(m->arg, s.dirty);
 	r = r ? r : vmm_sender_pages(&s, false);
 	r = r ? r : send_state(&s, lens);
-	r = r ? r : read_reply(&s, &msg);
+	r = r ? r : vmm_reply_read(link, &s.replies, &msg);
 	if (!r && msg.code != VMM_REPLY_READY) {
 		vmm_mig_explain(ret_error, "the new vmm cannot load the state: %s", msg.text);
 		r = -ECONNREFUSED;
@@ -438,7 +431,7 @@ int vmm_send_in_place(const struct vmm_mig_machine *m, struct vmm_link *link, co
 		vmm_mig_explain(ret_error, "%s", r == -ETIMEDOUT ? "the new vmm does not answer" : r == -EPIPE ? "the new vmm exited" : failure_text(r));
 	if (r && paused)
 		m->resume(m->arg);
-	sender_fini(&s);
+	vmm_sender_fini(&s);
 	return r;
 }
 
@@ -475,11 +468,11 @@ int vmm_send_save(const struct vmm_mig_machine *m, struct vmm_link *link, bool r
 		calloc(1 + m->config.cpus + m->config.devices, sizeof(*lens));
 	uint64_t start = cl_now_ns();
 	bool logging = false, paused = false;
-	int r = sender_init(&s);
+	int r = vmm_sender_init(&s);
 
 	if (!r && !lens)
 		r = -ENOMEM;
-	r = r ? r : send_head(&s);
+	r = r ? r : vmm_sender_head(&s);
 	if (!r && runs) {
 		r = m->log_start(m->arg);
 		logging = !r;
@@ -493,7 +486,7 @@ int vmm_send_save(const struct vmm_mig_machine *m, struct vmm_link *link, bool r
 		r = r ? r : final_copy(&s, lens, ret_error);
 	} else if (!r) {
 		/* State first: serialising may write guest memory, which is read after it. */
-		r = serialise(&s, lens, ret_error);
+		r = vmm_sender_serialise(&s, lens, ret_error);
 		r = r ? r : m->allocated(m->arg, s.dirty);
 		r = r ? r : vmm_sender_pages(&s, false);
 	}
@@ -509,6 +502,6 @@ int vmm_send_save(const struct vmm_mig_machine *m, struct vmm_link *link, bool r
 		m->log_stop(m->arg);
 	if (r && paused)
 		m->resume(m->arg);
-	sender_fini(&s);
+	vmm_sender_fini(&s);
 	return r;
 }

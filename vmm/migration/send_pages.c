@@ -93,7 +93,7 @@ uint64_t vmm_sender_pending_bytes(const struct sender *s, const uint64_t *dirty)
 	const struct vmm_mig_machine *m = s->m;
 	uint64_t hole_end = 0, pages = 0;
 
-	for (size_t w = 0; w < vmm_mig_words(m->pages); w++) {
+	VMM_MIG_EACH_WORD (w, dirty, vmm_mig_words(m->pages)) {
 		for (uint64_t word = dirty[w]; word; word &= word - 1) {
 			uint64_t page = w * 64 + (uint64_t)__builtin_ctzll(word);
 

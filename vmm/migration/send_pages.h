@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One pass over guest memory: in batches, in blocks, or as lists for the tunnel.  For send.c. */
+/* One pass over guest memory: in batches, in blocks, or as lists for the tunnel.  For send.c and
+ * checkpoints. */
 #ifndef VMM_MIGRATION_SEND_PAGES_H
 #define VMM_MIGRATION_SEND_PAGES_H
 
@@ -48,5 +49,15 @@ uint64_t vmm_sender_pending_bytes(const struct sender *s, const uint64_t *dirty)
 int vmm_sender_dirty_fetch(struct sender *s);
 /* Sends every page set in s->dirty and clears the bits. */
 int vmm_sender_pages(struct sender *s, bool logged);
+
+/* send.c.  The caller has set m, link and stats. */
+int vmm_sender_init(struct sender *s);
+void vmm_sender_fini(struct sender *s);
+/* The stream's header and CONFIG. */
+int vmm_sender_head(struct sender *s);
+/* Saves all pieces into s->state, and their lengths into lens. */
+int vmm_sender_serialise(struct sender *s, uint32_t *lens, char **ret_error);
+int vmm_reply_read(struct vmm_link *link, struct vmm_stream *peer,
+		   struct vmm_stream_reply_msg *msg);
 
 #endif

@@ -45,6 +45,8 @@ enum vmm_section_type {
 	VMM_SECTION_DEVICE = 6, /* instance = device; once each */
 	VMM_SECTION_END = 7,	/* totals; nothing follows */
 	VMM_SECTION_REPLY = 8,	/* destination to source */
+	VMM_SECTION_WRITE = 9,	/* only to a standby, as the next; instance = disk */
+	VMM_SECTION_COMMIT = 10, /* ends a checkpoint */
 };
 
 enum vmm_stream_reply {

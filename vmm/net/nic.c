@@ -33,11 +33,22 @@ static void events_set(struct vmm_nic_pair *p, uint32_t events)
 	}
 }
 
+/* A frame that has waited for its checkpoint.  If the tap is full, it is dropped. */
+static void held_frame_send(void *arg, const uint8_t *packet, size_t len_bytes)
+{
+	const struct vmm_nic_pair *p = arg;
+
+	if (write(p->tap_fd, packet, len_bytes) >= 0)
+		cl_meter_add(&p->nic->meters[CL_METER_OUT], len_bytes - VMM_NET_HDR_BYTES, 0);
+}
+
 static int on_tx(void *arg, unsigned pair, const struct iovec *iov, unsigned n_iov, size_t len_bytes)
 {
 	struct vmm_nic *nic = arg;
 	struct vmm_nic_pair *p = &nic->pairs[pair];
 
+	if (nic->vm->host.output)
+		return nic->vm->host.output(nic->vm, &(struct vmm_output){ VMM_OUTPUT_FRAME, iov, n_iov, len_bytes, held_frame_send, p });
 	if (writev(p->tap_fd, iov, (int)n_iov) >= 0) {
 		if (!nic->n_given[1])
 			cl_meter_add(&nic->meters[CL_METER_OUT], len_bytes - VMM_NET_HDR_BYTES, 0);

@@ -45,7 +45,7 @@ void vmm_dma_text(uint8_t *out, size_t len_bytes, const char *text)
 static bool may_continue(const struct vmm_blk *blk)
 {
 	return vmm_pci_is_master(&blk->pci) && !blk->disk->empty && vmm_dev_may_run(&blk->dev) &&
-	       !(blk->disk->watch && blk->disk->watch->hold);
+	       !(blk->disk->watch && blk->disk->watch->hold) && !blk->dev.host->disks_held;
 }
 
 bool vmm_dma_may_start(const struct vmm_blk *blk)

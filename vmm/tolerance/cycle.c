@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See cycle.h. */
+#include "vmm/tolerance/cycle.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+
+#include "common/cl_time.h"
+#include "vmm/migration/explain.h"
+#include "vmm/tolerance/checkpoint.h"
+#include "vmm/vmm.h"
+
+#define MS		 1000000ull
+#define WATCH_MS	 10u  /* between two looks at the dirty log */
+#define DEVICES_MS	 100  /* a checkpoint waits so long for reads, and is then postponed */
+#define RUN_PER_PAUSE	 5u   /* the guest runs this much longer than a checkpoint stops it */
+#define RUN_MAX_MS	 100u /* ... but no longer than this while output waits */
+#define MESSAGE_SILENCES 15u  /* for a standby that accepts a few bytes at a time */
+#define REPORT_MS	 2000u
+#define SLOWED_MAX_PCT	 25u
+
+struct totals {
+	uint64_t checkpoints, bytes, pause_ns, cycle_ns, slowed_ns;
+};
+
+struct cycle {
+	struct vmm_link link; /* first */
+	const struct vmm_cycle_params *params;
+	struct vmm_hold *hold;
+	struct vmm *vm;
+	struct vmm_checkpoint checkpoint;
+	uint64_t dirty_bytes;
+	uint64_t watched_ns, taken_ns, earliest_ns, message_ns, answered_ns, reported_ns;
+	uint64_t slowed_ns; /* since when the vCPUs are held; 0: they are not */
+	struct totals totals;
+	bool protected;
+};
+
+static void guest_slow(struct cycle *c, bool on)
+{
+	if (on == (c->slowed_ns != 0))
+		return;
+	vmm_vcpus_hold(c->vm, on);
+	c->totals.slowed_ns += on ? 0 : cl_now_ns() - c->slowed_ns;
+	c->slowed_ns = on ? cl_now_ns() : 0;
+}
+
+/* Called during every wait.  A guest that is too far ahead stops, which bounds a checkpoint's size.
+ */
+static int watch(struct cycle *c)
+{
+	struct sender *sender = &c->checkpoint.sender;
+	int r;
+
+	if (atomic_load(c->params->cancel) || vmm_guest_has_stopped(c->vm))
+		return -ECANCELED;
+	if (cl_now_ns() - c->watched_ns < WATCH_MS * MS)
+		return 0;
+	r = vmm_sender_dirty_fetch(sender);
+	c->dirty_bytes = vmm_sender_pending_bytes(sender, sender->dirty);
+	c->watched_ns = cl_now_ns();
+	guest_slow(c, c->dirty_bytes >= 2 * VMM_CYCLE_DUE_BYTES);
+	return r;
+}
+
+static int transfer(struct cycle *c, short direction, uint8_t *bytes, size_t len_bytes)
+{
+	const int fd = c->params->fd;
+	uint64_t progress_ns = cl_now_ns();
+	int r = 0;
+
+	while (len_bytes && !r) {
+		const uint64_t now_ns = cl_now_ns();
+		const ssize_t n = direction == POLLIN
+					  ? recv(fd, bytes, len_bytes, MSG_DONTWAIT)
+					  : send(fd, bytes, len_bytes, MSG_DONTWAIT | MSG_NOSIGNAL);
+
+		if (n > 0) {
+			bytes += n;
+			len_bytes -= (size_t)n;
+			progress_ns = now_ns;
+		} else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
+			return -EPIPE;
+		} else if (now_ns - progress_ns > c->params->silence_ms * MS ||
+			   now_ns - c->message_ns > MS * MESSAGE_SILENCES * c->params->silence_ms) {
+			return -ETIMEDOUT;
+		} else {
+			(void)poll(&(struct pollfd){ .fd = fd, .events = direction }, 1, WATCH_MS);
+		}
+		r = len_bytes ? watch(c) : 0;
+	}
+	return r;
+}
+
+static int link_read(struct vmm_link *link, void *buf, size_t len_bytes)
+{
+	return transfer((struct cycle *)link, POLLIN, buf, len_bytes);
+}
+
+/* Sends the message that was begun, and releases what its acknowledgement covers. */
+static int exchange(struct cycle *c, char **ret_error)
+{
+	const struct vmm_buffer *buffer = &c->checkpoint.buffer;
+	int r = vmm_checkpoint_seal(&c->checkpoint);
+
+	c->message_ns = cl_now_ns();
+	c->totals.bytes += buffer->len_bytes;
+	r = r ? r : transfer(c, POLLOUT, buffer->bytes, buffer->len_bytes);
+	r = r ? r : vmm_checkpoint_await(&c->checkpoint, &c->link, ret_error);
+	if (r)
+		return r;
+	pthread_mutex_lock(&c->vm->dev_lock);
+	vmm_checkpoint_release(&c->checkpoint);
+	c->hold->needs = 0; /* until the I/O thread has looked again */
+	pthread_mutex_unlock(&c->vm->dev_lock);
+	c->answered_ns = cl_now_ns();
+	(void)eventfd_write(c->hold->run_fd, 1);
+	return 0;
+}
+
+static int checkpoint_send(struct cycle *c, char **ret_error)
+{
+	const uint64_t begin_ns = cl_now_ns();
+	const bool idle = vmm_standstill_begin(c->vm, DEVICES_MS);
+	uint64_t pause_ns;
+	/* A guest that has stopped would continue behind its power-off on the standby. */
+	int r = vmm_guest_has_stopped(c->vm) ? -ECANCELED : 0;
+
+	if (!r && idle) {
+		r = vmm_migrant_clock(c->params->migrant);
+		r = r ? r : vmm_checkpoint_take(&c->checkpoint, ret_error);
+	}
+	vmm_standstill_end(c->vm);
+	pause_ns = cl_now_ns() - begin_ns;
+	c->earliest_ns = begin_ns + MAX(VMM_CYCLE_MIN_MS * MS,
+					pause_ns + MIN(RUN_PER_PAUSE * pause_ns, RUN_MAX_MS * MS));
+	c->totals.pause_ns += pause_ns;
+	if (r || !idle)
+		return r;
+	c->dirty_bytes = 0;
+	c->taken_ns = c->watched_ns = cl_now_ns();
+	guest_slow(c, false);
+	r = exchange(c, ret_error);
+	c->totals.checkpoints++;
+	c->totals.cycle_ns += cl_now_ns() - begin_ns;
+	return r;
+}
+
+static int report(struct cycle *c)
+{
+	const uint64_t ms = (cl_now_ns() - c->reported_ns) / MS + 1;
+	const struct totals t = c->totals;
+	const uint64_t checkpoints = MAX(t.checkpoints, 1);
+	struct vmm_outputs *o = &c->hold->outputs;
+	struct vmm_cycle_figures figures = {
+		.checkpoints_per_s = (t.checkpoints * 1000 + ms / 2) / ms,
+		.bandwidth_bps = t.bytes * 1000 / ms,
+		.pause_us = t.pause_ns / checkpoints / 1000,
+		.slowed_pct = MIN(t.slowed_ns / MS * 100 / ms, 100),
+	};
+
+	if (c->protected ? ms < REPORT_MS : !t.checkpoints)
+		return 0;
+	pthread_mutex_lock(&c->vm->dev_lock);
+	figures.latency_us =
+		(o->delivered ? o->delay_ns / o->delivered : t.cycle_ns / checkpoints) / 1000;
+	o->delivered = o->delay_ns = 0;
+	pthread_mutex_unlock(&c->vm->dev_lock);
+	c->params->report(c->params->arg, c->protected ? &figures : NULL);
+	c->totals = (struct totals){ 0 };
+	c->reported_ns = cl_now_ns();
+	c->protected = true;
+	return c->params->may_slow || figures.slowed_pct <= SLOWED_MAX_PCT ? 0 : -ETIME;
+}
+
+/* The standby sends nothing between messages, so input means that the connection has ended. */
+static int rest(const struct cycle *c, uint64_t ms)
+{
+	struct pollfd p[] = { { .fd = c->hold->need_fd, .events = POLLIN },
+			      { .fd = c->params->fd, .events = POLLIN } };
+	eventfd_t count;
+
+	if (poll(p, CL_ARRAY_LEN(p), (int)MIN(ms, WATCH_MS)) > 0 && p[0].revents)
+		(void)eventfd_read(c->hold->need_fd, &count);
+	return p[1].revents ? -EPIPE : 0;
+}
+
+static int step(struct cycle *c, char **ret_error)
+{
+	const uint64_t now_ns = cl_now_ns();
+	bool wanted, trim;
+
+	pthread_mutex_lock(&c->vm->dev_lock);
+	wanted = c->hold->needs & VMM_NEEDS_CHECKPOINT || c->dirty_bytes >= VMM_CYCLE_DUE_BYTES ||
+		 now_ns - c->taken_ns >= VMM_CYCLE_IDLE_MS * MS;
+	/* A database overwrites one block many times, and each time needs a trim.  With a
+	 * checkpoint between the trims, one reply would wait for dozens of checkpoints. */
+	if (vmm_journal_is_waiting(&c->hold->journal))
+		wanted = c->slowed_ns || now_ns - c->answered_ns >= VMM_CYCLE_IDLE_MS * MS;
+	trim = c->hold->needs & VMM_NEEDS_TRIM;
+	if (trim)
+		vmm_checkpoint_trim(&c->checkpoint);
+	pthread_mutex_unlock(&c->vm->dev_lock);
+	if (trim)
+		return exchange(c, ret_error);
+	if (wanted && (now_ns >= c->earliest_ns || c->slowed_ns))
+		return checkpoint_send(c, ret_error);
+	return rest(c, wanted ? (c->earliest_ns - now_ns + MS - 1) / MS : WATCH_MS);
+}
+
+static const char *failure_text(int r)
+{
+	switch (r) {
+	case -EPIPE:
+		return "the connection to the standby has ended";
+	case -ETIMEDOUT:
+		return "the standby does not answer";
+	case -EBADMSG:
+		return "the standby's answer is invalid";
+	case -ETIME:
+	case -EMSGSIZE:
+		return "the guest changes its memory faster than the link carries it";
+	default:
+		return strerror(-r);
+	}
+}
+
+int vmm_cycle_run(const struct vmm_cycle_params *params, char **ret_error)
+{
+	struct cycle c = { .link.read = link_read,
+			   .params = params,
+			   .hold = params->hold,
+			   .vm = params->hold->vm,
+			   .reported_ns = cl_now_ns() };
+	int r = vmm_checkpoint_init(&c.checkpoint, vmm_migrant_port(params->migrant),
+				    &c.hold->journal, &c.hold->outputs);
+
+	while (!r) {
+		r = watch(&c);
+		r = r ? r : step(&c, ret_error);
+		r = r ? r : report(&c);
+	}
+	guest_slow(&c, false);
+	vmm_checkpoint_fini(&c.checkpoint);
+	vmm_mig_explain(ret_error, "%s", failure_text(r));
+	return r;
+}
