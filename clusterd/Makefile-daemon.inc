@@ -28,7 +28,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/validate/firmware.c %D%/validate/smm_kvm.c %D%/validate/judge_firmware.c %D%/vms/firmware.c %D%/vms/firmware.h \
 	%D%/validate/judge_witness.c %D%/host/beacon.c %D%/requests/request_force.c \
 	%D%/host/ages.c %D%/host/measure.c %D%/host/membership.c %D%/host/peers.c %D%/host/peers.h %D%/host/start.c %D%/host/timing_warn.c %D%/host/witness.c \
-	%D%/vms/agent.c %D%/vms/boot_keys.c %D%/vms/boot_keys.h %D%/vms/nmi.c %D%/vms/nmi.h %D%/vms/signatures_gnutls.c %D%/vms/signatures.h %D%/vms/agent.h %D%/vms/clients.c %D%/vms/clients.h %D%/vms/console.c %D%/vms/console.h %D%/vms/guest.c %D%/vms/guest.h %D%/vms/guest_watch.c %D%/vms/lease.c %D%/vms/lease.h %D%/vms/logs.c %D%/vms/logs.h \
+	%D%/vms/agent.c %D%/vms/boot_keys.c %D%/vms/boot_keys.h %D%/vms/primary.c %D%/vms/primary.h %D%/vms/primary_figures.c %D%/vms/nmi.c %D%/vms/nmi.h %D%/vms/signatures_gnutls.c %D%/vms/signatures.h %D%/vms/agent.h %D%/vms/clients.c %D%/vms/clients.h %D%/vms/console.c %D%/vms/console.h %D%/vms/guest.c %D%/vms/guest.h %D%/vms/guest_watch.c %D%/vms/lease.c %D%/vms/lease.h %D%/vms/logs.c %D%/vms/logs.h \
 	%D%/vms/moves.c %D%/vms/moves.h %D%/vms/monitor_vmm.c %D%/vms/monitor_vmm.h %D%/vms/presence.c %D%/vms/presence.h %D%/vms/processor.c %D%/vms/processor.h %D%/vms/rundir.c %D%/vms/service.c %D%/vms/service.h \
 	%D%/vms/service_reset.c %D%/vms/service_reset.h %D%/validate/judge_pacemaker.c %D%/validate/pacemaker.c %D%/validate/pacemaker.h \
 	%D%/vms/rundir.h %D%/vms/successor.c %D%/vms/successor.h %D%/vms/tunnel.c %D%/vms/tunnel.h %D%/vms/usage.c %D%/vms/usage.h %D%/vms/vm_words.c %D%/vms/vm_words.h %D%/vms/vmproc.c \
@@ -55,7 +55,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/notices/deliver.c %D%/notices/message.c %D%/notices/notices.c %D%/notices/notices.h %D%/notices/urgency.c \
 	%D%/effects/effect_arrival.c %D%/effects/effect_arrival.h \
 	%D%/effects/effect_track.c %D%/effects/effect_track.h %D%/effects/effect_watch.c %D%/effects/effect_watch.h \
-	%D%/effects/effect.h %D%/effects/effect_adopt.c %D%/effects/effect_adopt.h %D%/effects/feeder.h %D%/effects/feeder.c %D%/effects/effect_chain.c %D%/effects/effect_convert.c %D%/effects/effect_fence.c %D%/effects/effect_redirect.c %D%/effects/effect_copy.c %D%/effects/effect_mirror.c %D%/effects/effect_layer.c %D%/effects/effect_layer_vmm.c %D%/effects/effect_start.c %D%/effects/effect_memory.c %D%/effects/effect_memory_files.c %D%/effects/effect_grow.c %D%/effects/effect_keys.c %D%/effects/effect_nets.c %D%/effects/effect_slots.c %D%/effects/effect_sharing.c \
+	%D%/effects/effect.h %D%/effects/effect_adopt.c %D%/effects/effect_adopt.h %D%/effects/feeder.h %D%/effects/feeder.c %D%/effects/effect_chain.c %D%/effects/effect_convert.c %D%/effects/effect_fence.c %D%/effects/effect_redirect.c %D%/effects/effect_copy.c %D%/effects/effect_mirror.c %D%/effects/effect_layer.c %D%/effects/effect_layer_vmm.c %D%/effects/effect_start.c %D%/effects/effect_memory.c %D%/effects/effect_memory_files.c %D%/effects/effect_grow.c %D%/effects/effect_keys.c %D%/effects/effect_nets.c %D%/effects/effect_slots.c %D%/effects/effect_standby.c %D%/effects/effect_standby.h %D%/effects/effect_sharing.c \
 	%D%/vms/reservations.c %D%/vms/reservations.h %D%/volumes/gate.c %D%/volumes/gate.h %D%/effects/effect_boot_order.c \
 	%D%/effects/effect_format.c %D%/effects/thin.h %D%/effects/merge_watch.c %D%/effects/merge_watch.h %D%/effects/effect_grow_image.c %D%/effects/new_file.c %D%/effects/new_file.h \
 	%D%/effects/effect_lun.c %D%/effects/effect_migrate.c %D%/effects/effect_node.c %D%/effects/effect_paths.c %D%/effects/effect_paths.h \
@@ -63,7 +63,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/effects/effect_vm.h %D%/effects/effect_volume.c %D%/effects/leftovers.c %D%/effects/leftovers.h %D%/effects/effects.c %D%/effects/effects.h %D%/effects/node_tasks.c \
 	%D%/requests/dispatch.c %D%/requests/request_balance.c %D%/requests/request.c %D%/requests/request_address.c %D%/requests/request.h %D%/requests/request_config.c \
 	%D%/requests/request_fence.c %D%/requests/request_keys.c %D%/requests/request_meters.c %D%/requests/request_notify.c \
-	%D%/requests/request_plan.c %D%/requests/request_resource.c %D%/requests/request_scratch.c \
+	%D%/requests/request_plan.c %D%/requests/tolerance_view.c %D%/requests/tolerance_view.h %D%/requests/request_resource.c %D%/requests/request_scratch.c \
 	%D%/requests/scratch.h %D%/requests/request_validate.c %D%/requests/request_clone.c %D%/requests/request_transfer.c %D%/requests/request_firmware.c %D%/requests/machine_changes.c %D%/requests/request_machine.c %D%/requests/request_vm.c \
 	%D%/shares/attach.c %D%/shares/claim.c %D%/shares/claim.h %D%/shares/files.c %D%/shares/loop.c %D%/shares/loop.h \
 	%D%/shares/mount.c %D%/shares/mount.h %D%/shares/probe.c %D%/shares/share.h %D%/volumes/share.c %D%/volumes/share.h \
@@ -130,7 +130,7 @@ clusterd_import_vm_disk_copy_SOURCES = %D%/import/copy_main.c %D%/import/pass.c 
 clusterd_import_vm_disk_copy_CFLAGS = $(AM_CFLAGS) $(NBD_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_import_vm_disk_copy_LDADD = $(FOREIGN_LIBS) $(NBD_LIBS)
 
-libclusterctl_a_SOURCES = %D%/ctl/metrics.h %D%/ctl/metrics.c %D%/ctl/moved.c %D%/ctl/moved.h %D%/ctl/page.h %D%/ctl/page.c %D%/ctl/parse.h %D%/ctl/parse.c %D%/ctl/table.h %D%/ctl/table.c \
+libclusterctl_a_SOURCES = %D%/ctl/metrics.h %D%/ctl/metrics.c %D%/ctl/tolerance.c %D%/ctl/tolerance.h %D%/ctl/moved.c %D%/ctl/moved.h %D%/ctl/page.h %D%/ctl/page.c %D%/ctl/parse.h %D%/ctl/parse.c %D%/ctl/table.h %D%/ctl/table.c \
 	%D%/ctl/settings/device.c %D%/ctl/settings/device.h %D%/ctl/seed.h %D%/ctl/seed.c %D%/ctl/metrics_meters.c %D%/ctl/top_view.h %D%/ctl/top_view.c
 libclusterctl_a_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_ctl_clusterctl_SOURCES = \

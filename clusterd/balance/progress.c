@@ -6,11 +6,13 @@
 #include <string.h>
 
 #include "clusterd/balance/others.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/vms/moves.h"
+#include "clusterd/vms/primary.h"
 
 #define FRESH_MS 900u  /* clients look once a second */
 #define OLD_MS	 4000u /* figures that are older are shown to nobody */
@@ -48,6 +50,13 @@ static void look_done(struct cd_job *job)
 	free(look);
 }
 
+static uint8_t primary_node(const struct core_state *st, uint16_t index)
+{
+	const struct core_vm *vm = &st->vms[index];
+
+	return core_vm_is_protected(vm) && st->members & CORE_NODE_BIT(vm->node) ? vm->node : 0;
+}
+
 bool cd_progress_look(struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
@@ -59,7 +68,7 @@ bool cd_progress_look(struct cd *cd)
 		return cd_now_ms() - looking_ms < CD_PROGRESS_MS;
 	for (uint16_t i = 0; st && i < st->vm_count; i++)
 		if (st->vms[i].state != CORE_VM_UNUSED)
-			senders |= CORE_NODE_BIT(cd_moves_node(&st->vms[i]));
+			senders |= CORE_NODE_BIT(cd_moves_node(&st->vms[i])) | CORE_NODE_BIT(primary_node(st, i));
 	if (!senders || (nodes && cd_now_ms() - nodes_ms < FRESH_MS))
 		return false;
 	look = calloc(1, sizeof(*look));
@@ -104,4 +113,18 @@ json_t *cd_progress_json(const struct cd *cd, uint16_t vm)
 		}
 	}
 	return json_null();
+}
+
+json_t *cd_progress_tolerance(const struct cd *cd, uint16_t vm)
+{
+	const struct core_state *st = cd_state(cd);
+	const uint8_t from = primary_node(st, vm);
+
+	for (size_t i = 0; from && cd_now_ms() - nodes_ms <= OLD_MS && i < json_array_size(nodes); i++) {
+		const json_t *node = json_array_get(nodes, i);
+
+		if (strcmp(cd_field_text(node, "node"), st->nodes[from].name) == 0)
+			return cd_primary_figures_copy(json_object_get(json_object_get(node, "tolerance"), st->vms[vm].config.name));
+	}
+	return NULL;
 }

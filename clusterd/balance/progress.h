@@ -18,5 +18,7 @@ struct cd;
 bool cd_progress_look(struct cd *cd);
 /* {pass, sent, left, rate, estimate?}, or null: that is not known. */
 json_t *cd_progress_json(const struct cd *cd, uint16_t vm);
+/* The figures of a protected VM's primary, which are asked for in the same way; or NULL. */
+json_t *cd_progress_tolerance(const struct cd *cd, uint16_t vm);
 
 #endif

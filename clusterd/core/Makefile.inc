@@ -58,3 +58,4 @@ include clusterd/core/network/Makefile.inc
 include clusterd/core/protect/Makefile.inc
 include clusterd/core/access/Makefile.inc
 include clusterd/core/token/Makefile.inc
+include clusterd/core/tolerance/Makefile.inc

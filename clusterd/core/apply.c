@@ -11,6 +11,7 @@
 #include "clusterd/core/vm/settings/pending.h"
 #include "clusterd/core/node/hold.h"
 #include "clusterd/core/service/services.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/volume/space.h"
 
 #include <errno.h>
@@ -269,6 +270,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	case CORE_CMD_NET_REPORT:
 	case CORE_CMD_DISK_RESERVE:
 	case CORE_CMD_VM_CLOCK:
+	case CORE_CMD_STANDBY_LOST:
 	case CORE_CMD_MERGE_PROGRESS:
 	case CORE_CMD_DISK_SIZE:
 	case CORE_CMD_ACCESS:
@@ -307,7 +309,8 @@ static bool vm_near(const struct core_state *st, const struct core_vm *vm)
 	       vm->hold_until_ms > st->now_ms ||
 	       (vm->doubt && retry_near(st, vm->doubt_ms)) ||
 	       (vm->avoid && vm->state == CORE_VM_RUNNING) ||
-	       (vm->state == CORE_VM_WAITING && vm->cause.reason == CORE_WHY_VM_WAIT_CLASS) || core_memory_waits(st, vm);
+	       (vm->state == CORE_VM_WAITING && vm->cause.reason == CORE_WHY_VM_WAIT_CLASS) || core_memory_waits(st, vm) ||
+	       retry_near(st, core_standby_due_ms(st, vm));
 }
 
 /* One that is further away. */
@@ -334,7 +337,7 @@ static bool retry_far(const struct core_state *st)
 static bool vm_far(const struct core_state *st, const struct core_vm *vm)
 {
 	return st->level >= CORE_LEVEL_R2 &&
-	       (vm->retry_ms > st->now_ms || core_ops_retry_ms(st, vm) || (vm->doubt && vm->doubt_ms > st->now_ms));
+	       (vm->retry_ms > st->now_ms || core_ops_retry_ms(st, vm) || core_standby_due_ms(st, vm) || (vm->doubt && vm->doubt_ms > st->now_ms));
 }
 
 /* The pace that the VMs need.  One pass: with thousands of busy VMs, each visit misses the TLB. */

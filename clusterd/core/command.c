@@ -448,6 +448,7 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_bytes(c, cmd->reservation, sizeof(cmd->reservation));
 		/* fall through */
 	case CORE_CMD_VM_CLOCK:
+	case CORE_CMD_STANDBY_LOST:
 		code_u64(c, &cmd->generation);
 		code_u64(c, &cmd->size_bytes);
 		break;

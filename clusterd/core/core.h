@@ -63,6 +63,7 @@ enum core_effect_kind {
 #define CORE_FLAG_CONVERT   (1u << 8) /* DISK_COPY, DISK_MIRROR: to another format. With FRESH, DISK_MIRROR only reports the size */
 #define CORE_FLAG_RESET	    (1u << 9) /* VOL_JOIN, FENCE: the LUN is reset even if pr_key_old is absent */
 #define CORE_FLAG_PROBE	    (1u << 8) /* VOL_JOIN: only checks that the storage answers */
+#define CORE_FLAG_STANDBY   (1u << 8) /* VM_INCOMING */
 #define CORE_FLAG_EVERY	    (1u << 7) /* FENCE: the keys of every incarnation that peer ever had; DISK_*: every overlay of the disk */
 
 enum core_vm_seen {
@@ -397,6 +398,7 @@ enum core_command_kind {
 	CORE_CMD_MERGE_PROGRESS, /* name; generation: the effect's id; size_bytes: left; seen_seq: bytes copied; offset: KiB a second */
 	CORE_CMD_DISK_SIZE, /* name, uuid, disk; size_bytes: as measured */
 	CORE_CMD_ACCESS, /* access; level: enum core_access_action */
+	CORE_CMD_STANDBY_LOST, /* name, generation, text; size_bytes: the standby's generation; force: on purpose.  From the VM's node */
 	CORE_CMD_KINDS,
 };
 

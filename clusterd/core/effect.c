@@ -107,7 +107,7 @@ bool core_effect_steps(struct core_state *st, uint8_t node, uint16_t vm)
 		const struct core_effect *fx = &st->effects[link - 1];
 
 		if (fx->kind && fx->kind != CORE_FX_DISK_GROW && fx->kind != CORE_FX_DISK_LIMIT && fx->kind != CORE_FX_DISK_MIRROR &&
-		    fx->kind != CORE_FX_VM_SHARING && fx->node == node && fx->vm == vm)
+		    fx->kind != CORE_FX_VM_SHARING && fx->kind != CORE_FX_STANDBY_RELEASE && fx->node == node && fx->vm == vm)
 			return true;
 	}
 	return false;

@@ -58,7 +58,7 @@ CORE_EFFECT(VM_START, "vm-start")
 CORE_EFFECT(VM_STOP, "vm-stop")
 /* vm, generation: no process with a generation <= this remains */
 CORE_EFFECT(VM_KILL, "vm-kill")
-/* vm, generation: start a waiting vmm. values[0] = port */
+/* vm, generation: start a waiting vmm; with flag STANDBY, as the standby of the one at peer. values[0] = port */
 CORE_EFFECT(VM_INCOMING, "vm-incoming")
 /*
  * vm, peer, port, pause_ms, flag THROTTLE: copy. DONE: paused here, everything sent; values: bytes
@@ -194,3 +194,10 @@ CORE_EFFECT(VOL_MODE, "volume-mode")
  * is granted; values[0] = the vmm has everything
  */
 CORE_EFFECT(VM_SHARING, "vm-sharing")
+/*
+ * vm, generation, peer, port, flag THROTTLE; term: the standby's generation.  DONE: the standby has a checkpoint, and the vmm
+ * holds all later output for that standby until STANDBY_RELEASE
+ */
+CORE_EFFECT(STANDBY_SYNC, "standby-sync")
+/* vm, term.  DONE: no vmm here waits for a standby up to that generation, or will */
+CORE_EFFECT(STANDBY_RELEASE, "standby-release")

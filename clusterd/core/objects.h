@@ -304,6 +304,7 @@ enum core_migration_phase {
 	CORE_MIG_RESTORE,  /* quick: target restores; the image may be used once */
 	CORE_MIG_UNSAVE,   /* quick, not committed: source resumes */
 	CORE_MIG_UPDATE,   /* to a new vmm on the same node (update.c) */
+	CORE_MIG_TAKEOVER, /* the source has ended, and its standby waits (tolerance/takeover.c) */
 };
 
 struct core_migration {
@@ -577,6 +578,8 @@ struct core_vm {
 	uint16_t track_volume;
 	bool track_kept; /* for readers that have no record, such as `vm backup`; from CORE_LEVEL_R4 on */
 	uint64_t test_task; /* the restore test that has created the VM (protect/runs.h), or 0; from CORE_LEVEL_R4 on */
+	struct core_standby standby; /* this and the next from CORE_LEVEL_R4 on */
+	struct core_cause standby_cause;
 	struct core_transfer transfer; /* from CORE_LEVEL_R2 on */
 	struct core_vm_policy policy;
 	struct core_vm_config config;

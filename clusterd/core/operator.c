@@ -11,6 +11,7 @@
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/node/shutdown.h"
 #include "clusterd/core/service/services.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/sharing/sharing.h"
 #include "clusterd/core/volume/space.h"
 #include "clusterd/core/vm/disk_size.h"

@@ -9,6 +9,7 @@
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/service/services.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/processor.h"
 #include "clusterd/core/vm/settings/pending.h"
 #include "clusterd/core/vm/settings/tagged.h"
@@ -175,7 +176,7 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 
 static void code_migration(struct coder *c, struct core_migration *m, bool texts)
 {
-	code_limit8(c, &m->phase, CORE_MIG_UPDATE);
+	code_limit8(c, &m->phase, CORE_MIG_TAKEOVER);
 	code_bool(c, &m->quick);
 	code_bool(c, &m->drain);
 	code_bool(c, &m->switched);
@@ -250,6 +251,9 @@ static void code_machine(struct coder *c, struct core_vm *vm, uint32_t level)
 	code_node(c, &vm->fast_node, true);
 	code_bool(c, &vm->track_kept);
 	code_u64(c, &vm->test_task);
+	core_standby_code(c, &vm->standby);
+	if (vm->standby.used)
+		code_cause(c, &vm->standby_cause, true);
 }
 
 static void code_the_vm(struct coder *c, struct core_vm *vm, uint32_t level)

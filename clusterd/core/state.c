@@ -173,7 +173,7 @@ const char *core_vm_state_name(uint8_t state)
 const char *core_migration_phase_name(uint8_t phase)
 {
 	static const char *const names[] = { "none",   "incoming", "copying", "aborting", "committed",
-					     "saving", "saved",	   "restoring", "resuming", "updating" };
+					     "saving", "saved",	   "restoring", "resuming", "updating", "takeover" };
 
 	return NAME_OF(names, phase);
 }

@@ -7,6 +7,7 @@
  * entries that are applied here.  What the witness is for the log: log/witness.c.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/tolerance/tolerance.h"
 
 #include <errno.h>
 #include <string.h>
@@ -168,6 +169,9 @@ void core_forced(struct core_state *st, uint64_t seq)
 		st->volumes[i].term += FORCED_MANY;
 	for (i = 0; i < st->vm_count; i++)
 		st->vms[i].generation_last += FORCED_FAR;
+	/* An entry that this log lacks may have let the primary continue alone. */
+	for (i = 0; i < st->vm_count; i++)
+		core_standby_discard(st, &st->vms[i], CORE_WHY_STANDBY_SUSPENDED, "quorum was forced");
 }
 
 void core_op_quorum_forced(struct core_state *st, const struct core_command *cmd, struct core_answer *ans __attribute__((unused)))

@@ -12,7 +12,7 @@
 #define MIB   1048576
 #define TOTAL "_total"
 
-enum kind { NUMBER, FLAG, STATE, SET, LENGTH, ACCESS, SINCE };
+enum kind { NUMBER, FLAG, OPTIONAL_FLAG, STATE, SET, LENGTH, ACCESS, SINCE };
 
 struct metric {
 	const char *list;  /* of the status: one sample for each object; NULL: of the status itself */
@@ -113,6 +113,12 @@ static const struct metric metrics[] = {
 	{ "vms", "vm", "holdfast_vm_memory_bytes", "Memory with which a VM boots.", "memory_mib", NUMBER, MIB, false },
 	{ "vms", "vm", "holdfast_vm_memory_granted_bytes", "Memory that a VM may use now.", "granted_mib", NUMBER, MIB, false },
 	{ "vms", "vm", "holdfast_vm_memory_tables_bytes", "Memory that placement counts for a VM's block tables.", "tables_mib", NUMBER, MIB, false },
+	{ "vms", "vm", "holdfast_vm_tolerance_protected", "Whether a fault-tolerant VM has a standby that can take over.", "tolerance.protected", OPTIONAL_FLAG, 1, false },
+	{ "vms", "vm", "holdfast_vm_tolerance_since_timestamp_seconds", "Since when the VM is protected, or unprotected.", "tolerance.since_ts_ms", NUMBER, -1000, false },
+	{ "vms", "vm", "holdfast_vm_tolerance_checkpoints_per_second", "Checkpoints sent to the standby.", "tolerance.figures.checkpoints_per_s", NUMBER, 1, false },
+	{ "vms", "vm", "holdfast_vm_tolerance_latency_seconds", "Average time for which the guest's output is held.", "tolerance.figures.latency_us", NUMBER, -1000000, false },
+	{ "vms", "vm", "holdfast_vm_tolerance_bytes_per_second", "Checkpoint traffic, before compression.", "tolerance.figures.bandwidth_bps", NUMBER, 1, false },
+	{ "vms", "vm", "holdfast_vm_tolerance_slowed_ratio", "Share of the time in which the guest waits for the link.", "tolerance.figures.slowed_pct", NUMBER, -100, false },
 	{ "vms", "vm", "holdfast_vm_merge_state", "The state of the merge of a VM's deleted checkpoints.", "merge.state", STATE, 1, false },
 	{ "vms", "vm", "holdfast_vm_merge_size_bytes", "Data of the overlay that is being merged.", "merge.total", NUMBER, 1, false },
 	{ "vms", "vm", "holdfast_vm_merge_left_bytes", "Data of that overlay that is not merged yet.", "merge.left", NUMBER, 1, false },
@@ -179,7 +185,7 @@ static void sample(FILE *out, const struct metric *m, const json_t *object)
 					(long long)json_integer_value(json_object_get(node, "since_s")));
 		return;
 	}
-	if (m->kind == STATE && !json_is_string(value))
+	if ((m->kind == STATE && !json_is_string(value)) || (m->kind == OPTIONAL_FLAG && !value))
 		return;
 	if (m->kind == STATE) {
 		fprintf(out, "%s{%s,state=\"%.32s\"%s%.64s%s} 1\n", m->name, labels, json_string_value(value), at[0] ? ",node=\"" : "", at,

@@ -8,6 +8,7 @@
 #include "clusterd/ctl/moved.h"
 #include "clusterd/ctl/protect/protect.h"
 #include "clusterd/ctl/table.h"
+#include "clusterd/ctl/tolerance.h"
 
 #define SIZE_CAP 32
 
@@ -459,6 +460,7 @@ void ctl_show_status(const json_t *status)
 	if (json_array_size(json_object_get(status, "vms"))) {
 		printf("\n");
 		ctl_show_vms(json_object_get(status, "vms"));
+		ctl_tolerance_print(json_object_get(status, "vms"));
 	}
 	if (json_array_size(json_object_get(status, "resources"))) {
 		printf("\n");

@@ -11,6 +11,8 @@ static const char *method_words(const char *method, const json_t *item)
 {
 	if (strcmp(method, "live") == 0)
 		return "live migration";
+	if (strcmp(method, "takeover") == 0)
+		return "takeover by the standby";
 	if (strcmp(method, "quick") == 0)
 		return "save and restore";
 	if (strcmp(method, "restart") == 0)

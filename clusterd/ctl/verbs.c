@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "clusterd/ctl/ctl.h"
+#include "clusterd/ctl/tolerance.h"
 #include "clusterd/system/ipc_qb.h"
 
 #define QUESTION_MS    30000
@@ -631,6 +632,8 @@ int ctl_why(struct ctl *ctl)
 	if (ctl->json)
 		return ctl_json(reply);
 	why_print(ctl_text(reply, "text"));
+	if (strstr(ctl_text(reply, "text"), "Fault tolerance:"))
+		ctl_tolerance_cost_print(ctl, ctl->argv[1]);
 	if (ctl_text(reply, "here")[0])
 		printf("  on this node: %s\n", ctl_text(reply, "here"));
 	if (ctl_text(reply, "missing")[0])

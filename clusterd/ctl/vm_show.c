@@ -8,6 +8,7 @@
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/moved.h"
 #include "clusterd/ctl/table.h"
+#include "clusterd/ctl/tolerance.h"
 
 struct sheet {
 	const json_t *vm;
@@ -153,6 +154,8 @@ static void state_rows(struct sheet *s)
 	text_row(s, "Reason", s->vm, "reason");
 	text_row(s, "Node", s->vm, "node");
 	text_row(s, "Failback node", s->vm, "home");
+	add(s, "%s", ctl_tolerance_text(s->vm, (char[CTL_TOLERANCE_TEXT_MAX]){ 0 }));
+	row(s, "Standby");
 	text_row(s, "Guest CPU", s->vm, "processor");
 	if (granted_mib && granted_mib != ctl_number(s->vm, "memory_mib"))
 		size_add(s, "", granted_mib << 20, " assigned");

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_vm.h"
 #include "clusterd/system/clock.h"
@@ -132,7 +133,7 @@ static int event_wait(struct cd_effect *fx, struct cl_ctl_client *client, const 
 /* Users of tunnels: one for each VM, above those of the VMs. */
 #define TUNNEL_UID(index) (CD_VM_UID(index) + 0x10000u)
 
-static struct cd_tunnel tunnel_of(const struct cd_effect *fx)
+struct cd_tunnel cd_effect_tunnel(const struct cd_effect *fx)
 {
 	return (struct cd_tunnel){ .vm = fx->vm.name,
 				   .peer = fx->peer,
@@ -168,7 +169,7 @@ static int port_choose(const struct cd_effect *fx, unsigned *ret_port)
 /* The vmm waits: it gets the stream on which the VM comes. */
 static int stream_hand_in(struct cd_effect *fx, int listen_fd, char *why, size_t cap_bytes)
 {
-	const struct cd_tunnel tunnel = tunnel_of(fx);
+	const struct cd_tunnel tunnel = cd_effect_tunnel(fx);
 	CL_CLEANUP_CLOSE int stream = cd_tunnel_listen(&tunnel, listen_fd);
 	CL_CLEANUP_FREE char *error = NULL;
 	struct cl_ctl_call call = { .verb = "receive", .fd = stream, .timeout_ms = CALL_MS };
@@ -176,7 +177,7 @@ static int stream_hand_in(struct cd_effect *fx, int listen_fd, char *why, size_t
 	int rc = stream;
 
 	if (rc >= 0) {
-		call.args = json_pack("{s:s}", "peer", fx->peer);
+		call.args = json_pack("{s:s s:b}", "peer", fx->peer, "standby", core_effect_starts_standby(&fx->effect));
 		rc = cd_vmproc_call_fd(fx->vm.name, &call, &result, &error);
 	}
 	json_decref(result);
@@ -234,7 +235,7 @@ void cd_effect_vm_incoming(struct cd_effect *fx)
 static int migration_begin(struct cd_effect *fx, struct cl_ctl_client *client, char *why,
 			   size_t cap_bytes, int *ret_stream, char **ret_error)
 {
-	const struct cd_tunnel tunnel = tunnel_of(fx);
+	const struct cd_tunnel tunnel = cd_effect_tunnel(fx);
 	CL_CLEANUP_CLOSE int stream =
 		cd_tunnel_connect(&tunnel, fx->peer_address, fx->effect.port, why, cap_bytes);
 	struct cl_ctl_call call = { .verb = "migrate", .fd = stream, .timeout_ms = CALL_MS };

@@ -11,6 +11,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/settings/platform.h"
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_track.h"
@@ -132,7 +133,7 @@ static int vmm_start(struct cd_effect *fx, const struct start *how)
 	json_decref(fx->pci);
 	fx->pci = cd_pci_claim(fx->vm.name, fx->pci_wanted, fx->pci_problem, sizeof(fx->pci_problem));
 	rc = fx->pci ? cd_effect_vmm_config(fx, dir, config, how->option != NULL) : -ENODEV;
-	if (rc >= 0 && fx->migrates && fx->effect.kind == CORE_FX_VM_INCOMING)
+	if (rc >= 0 && (core_effect_starts_standby(&fx->effect) || (fx->migrates && fx->effect.kind == CORE_FX_VM_INCOMING)))
 		rc = cd_rundir_uncommitted_mark(dir_fd, fx->effect.generation);
 	if (rc < 0 || !cd_vmproc_gate_enter(fx->effect.incarnation)) {
 		cd_presence_release(&presence);

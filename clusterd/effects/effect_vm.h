@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 
+#include "clusterd/vms/tunnel.h"
 #include "clusterd/vms/vmproc.h"
 
 struct cd_effect;
@@ -57,6 +58,9 @@ void cd_effect_mac_text(const uint8_t mac[6], char out[20]);
 int cd_effect_disk_permit(const struct cd_effect *fx, const char *volume, const char *path, bool may, char **ret_error);
 /* Something comes to the guest or leaves it: the vmm's answer says what became of it; without one it is asked again.  Takes args. */
 void cd_effect_bay_call(struct cd_effect *fx, const char *verb, json_t *args);
+/* effect_migrate.c: the tunnel to or from the effect's peer.  Points into fx. */
+struct cd_tunnel cd_effect_tunnel(const struct cd_effect *fx);
+
 /* enum core_vm_seen of a vmm's state name. */
 uint8_t cd_effect_vmm_seen(const char *state);
 

@@ -13,6 +13,7 @@
 #include "clusterd/core/capacity/lease_slot.h"
 #include "clusterd/core/node/loss.h"
 #include "clusterd/core/timing.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/moves.h"
 #include "clusterd/core/vm/settings/platform.h"
@@ -34,6 +35,7 @@
 #include "clusterd/volumes/heartbeat.h"
 #include "clusterd/volumes/watch_scsi3pr.h"
 #include "clusterd/core/vm/disk_size.h"
+#include "clusterd/effects/effect_standby.h"
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 
@@ -90,6 +92,8 @@ static const struct {
 	[CORE_FX_VM_UPDATE] = { cd_effect_vm_update, WORK, BY_KIND },
 	[CORE_FX_VM_PAUSE] = { cd_effect_vm_pause, WORK, FREE },
 	[CORE_FX_VM_SHARING] = { cd_effect_vm_sharing, FENCE, FREE },
+	[CORE_FX_STANDBY_SYNC] = { cd_effect_standby_sync, WORK, FREE },
+	[CORE_FX_STANDBY_RELEASE] = { cd_effect_standby_release, FENCE, FREE },
 	[CORE_FX_VM_DISCARD] = { cd_effect_vm_discard, WORK, FREE },
 	[CORE_FX_VM_QUERY] = { cd_effect_vm_query, WORK, FREE },
 	[CORE_FX_KEYS] = { cd_effect_keys, WORK, BY_KIND },
@@ -128,7 +132,7 @@ struct cd_effects *cd_effects_new(void)
 /* The other node; the effect that awaits a VM does not name it, but the state says from where it comes. */
 static uint8_t other_node(const struct core_state *st, const struct core_effect *e)
 {
-	return e->kind == CORE_FX_VM_INCOMING && e->vm < CORE_VMS_MAX ?
+	return e->kind == CORE_FX_VM_INCOMING && !e->peer && e->vm < CORE_VMS_MAX ?
 		       st->vms[e->vm].migration.source :
 		       e->peer;
 }
@@ -200,12 +204,17 @@ static void ports_note(struct cd *cd, struct cd_effect *fx, struct core_net *nic
 		cd_network_changed(cd);
 }
 
+static bool sends_memory(const struct core_effect *e)
+{
+	return e->kind == CORE_FX_VM_MIGRATE || e->kind == CORE_FX_STANDBY_SYNC;
+}
+
 /* The cluster has a migration network, but this migration cannot use it.  The administrator's trust does not cover the fallback. */
 static bool migration_detours(const struct core_state *st, const struct core_effect *e)
 {
 	char address[CORE_ADDRESS_MAX];
 
-	for (unsigned i = 0; i < st->networks.count && e->kind == CORE_FX_VM_MIGRATE; i++)
+	for (unsigned i = 0; i < st->networks.count && sends_memory(e); i++)
 		if (core_list_has(st->netdefs[i].roles, "migration"))
 			return !core_role_address(st, "migration", e->node, e->peer, address);
 	return false;
@@ -241,7 +250,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		       peer->vm_address[0] && e->kind != CORE_FX_KEYS ? peer->vm_address
 								      : peer->address,
 		       CORE_ADDRESS_MAX);
-		if (e->kind == CORE_FX_VM_MIGRATE)
+		if (sends_memory(e))
 			(void)core_role_address(st, "migration", (uint8_t)cd->self->id, other, fx->peer_address);
 	}
 	for (unsigned i = 0; i < st->networks.count && e->kind == CORE_FX_VM_INCOMING; i++)
@@ -597,7 +606,7 @@ static void watches_keep(struct cd *cd)
 static void slots_count(const struct core_state *st, uint8_t node, uint16_t slots[CORE_VOLUMES_MAX])
 {
 	for (uint16_t i = 0; i < st->vm_count; i++) {
-		uint16_t volume = st->vms[i].copies & CORE_NODE_BIT(node) ? core_lease_volume(&st->vms[i]) : CORE_NONE;
+		uint16_t volume = core_vmm_nodes(&st->vms[i]) & CORE_NODE_BIT(node) ? core_lease_volume(&st->vms[i]) : CORE_NONE;
 
 		if (volume != CORE_NONE && core_lease_slot(st, i) >= slots[volume])
 			slots[volume] = core_lease_slot(st, i) + 1;

@@ -2,6 +2,7 @@
 /* The loop thread's side: publishes the wanted state, and proposes what the node finds. */
 #include <stdlib.h>
 
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/network/findings.h"
@@ -31,7 +32,7 @@ static uint64_t inputs_of(const struct core_state *st)
 
 	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
 		hash = (hash ^
-			(vm->generation << 32 | (uint64_t)vm->copies << 16 |
+			(vm->generation << 32 | (uint64_t)core_vmm_nodes(vm) << 16 |
 			 (unsigned)vm->node << 8 | vm->op.step) ^
 			vm->op.job << 40) *
 		       0x100000001b3u;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the replicated state asks of one node's networking. */
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/network/model.h"
 #include "clusterd/network/network.h"
 #include "common/cl_units.h"
@@ -304,11 +305,11 @@ static void nic_add(const struct builder *b, const struct core_vm *vm, const str
 	/* Also on the nodes without the VM, which may have to take it over. */
 	if (!def)
 		json_object_set_new(net_child(b->root, "bridges"), nic->network, json_true());
-	if (!def && !(vm->copies & CORE_NODE_BIT(b->node)))
+	if (!def && !(core_vmm_nodes(vm) & CORE_NODE_BIT(b->node)))
 		return;
 	cl_mac_format(nic->mac, mac);
 	if (def) {
-		segment_add(b, def, nic, vm->copies);
+		segment_add(b, def, nic, core_vmm_nodes(vm));
 		if (def->isolation) {
 			sets_add(b, def, mac);
 			sets_add(b, def, nic->macs);
@@ -316,7 +317,7 @@ static void nic_add(const struct builder *b, const struct core_vm *vm, const str
 		if (def->vni && vm->copies && vm->node)
 			route_add(b, object_of(b, def), mac, vm->node);
 	}
-	if (!(vm->copies & CORE_NODE_BIT(b->node)))
+	if (!(core_vmm_nodes(vm) & CORE_NODE_BIT(b->node)))
 		return;
 	snprintf(tap, sizeof(tap), "hf%u.%u", (unsigned)(vm - b->st->vms), number);
 	port = port_json(b, nic, mac);

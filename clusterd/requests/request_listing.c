@@ -113,6 +113,7 @@ void cd_request_vm_show(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 
 	if (!name)
 		return;
+	cd_progress_look(cd);
 	if (core_vm_find(cd_state(cd), name, &index))
 		cd_ipc_reply(call, json_pack("{s:b s:o}", "ok", 1, "vm", cd_view_vm(cd, index)));
 	else

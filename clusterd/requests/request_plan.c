@@ -3,6 +3,7 @@
  * `plan` on a change, and `timing`: both run the core's own code on a copy of the state, in a worker, and
  * change nothing.
  */
+#include "clusterd/admission/join.h"
 #include "clusterd/requests/failover_view.h"
 #include "clusterd/requests/request.h"
 
@@ -16,6 +17,7 @@
 #include "clusterd/core/forecast/plan.h"
 #include "clusterd/corosync/corosync_conf.h"
 #include "clusterd/corosync/totem_cmap.h"
+#include "clusterd/requests/tolerance_view.h"
 #include "clusterd/volumes/csvd.h"
 
 struct ask {
@@ -25,6 +27,8 @@ struct ask {
 	struct core_state before, copy;
 	struct core_command scratch[2], cmd;
 	bool command;
+	bool protects; /* the command turns fault tolerance on */
+	json_t *estimate; /* of its cost, or NULL */
 	uint8_t fail;
 	struct core_totem totem;
 	struct core_plan plan;
@@ -326,6 +330,7 @@ static void plan_done(struct cd_job *job)
 	struct ask *ask = (struct ask *)job;
 	const struct core_plan *plan = &ask->plan;
 	json_t *items = json_array();
+	json_auto_t *estimate = ask->estimate;
 
 	if (plan->err) {
 		json_decref(items);
@@ -343,6 +348,8 @@ static void plan_done(struct cd_job *job)
 		json_array_append_new(items, set_json(ask));
 	if (ask->command && sets(ask->cmd.kind))
 		json_array_append_new(items, vm_set_json(ask));
+	if (ask->protects)
+		cd_tolerance_plan_add(json_array_get(items, json_array_size(items) - 1), &ask->copy, core_vm_find(&ask->copy, ask->cmd.name, NULL), estimate);
 	cd_ipc_reply(ask->call, json_pack("{s:b s:b s:b s:I s:s s:o s:o}", "ok", 1, "plan", 1,
 					  "finished", plan->finished, "end_ms",
 					  (json_int_t)plan->end_ms, "text", plan->text, "items",
@@ -350,13 +357,27 @@ static void plan_done(struct cd_job *job)
 	free(ask);
 }
 
+static void on_estimate(void *arg, json_t *answer)
+{
+	struct ask *ask = arg;
+
+	ask->estimate = json_incref(answer);
+	cd_pool_submit(ask->cd->work, &ask->job);
+}
+
 void cd_request_plan(struct cd *cd, struct cd_ipc_call *call, const struct core_command *cmd)
 {
 	struct ask *ask = ask_new(cd, call, plan_run, plan_done);
+	const struct core_vm *vm = sets(cmd->kind) ? core_vm_find(&ask->before, cmd->name, NULL) : NULL;
 
 	ask->command = true;
 	ask->cmd = *cmd;
-	cd_pool_submit(cd->work, &ask->job);
+	ask->protects = vm && !vm->policy.tolerance && cmd->set & CORE_SET_TOLERANCE && cmd->policy.tolerance;
+	if (ask->protects && vm->state == CORE_VM_RUNNING)
+		cd_request_inquire(cd, &ask->before.nodes[vm->node],
+				   json_pack("{s:i s:s s:s}", "version", CD_JOIN_VERSION, "ask", "vm-tolerance", "vm", cmd->name), on_estimate, ask);
+	else
+		cd_pool_submit(cd->work, &ask->job);
 }
 
 void cd_request_node_fail(struct cd *cd, struct cd_ipc_call *call, const json_t *request)

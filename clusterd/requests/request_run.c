@@ -16,6 +16,8 @@
 struct run {
 	struct cd_job job;
 	struct cd_ipc_call *call;
+	void (*answered)(void *arg, json_t *answer); /* instead of a reply to call */
+	void *arg;
 	struct cd_question *here; /* or NULL: at address */
 	char address[CORE_ADDRESS_MAX];
 	json_t *question, *answer;
@@ -49,7 +51,9 @@ static void run_done(struct cd_job *job)
 {
 	struct run *run = (struct run *)job;
 
-	if (!json_is_true(json_object_get(run->answer, "ok")))
+	if (run->answered)
+		run->answered(run->arg, run->answer);
+	else if (!json_is_true(json_object_get(run->answer, "ok")))
 		cd_ipc_reply_error(run->call, error_of(run->answer), "%s",
 				   run->answer ? cd_field_text(run->answer, "error") : run->error);
 	else
@@ -60,19 +64,29 @@ static void run_done(struct cd_job *job)
 	free(run);
 }
 
-void cd_request_ask(struct cd *cd, struct cd_ipc_call *call, const struct core_node *n, json_t *question)
+static void run_submit(struct cd *cd, const struct run *receiver, const struct core_node *n, json_t *question)
 {
 	struct run *run = calloc(1, sizeof(*run));
 
 	if (!run)
 		abort();
+	*run = *receiver;
 	run->job = (struct cd_job){ .run = run_run, .done = run_done };
-	run->call = call;
 	run->question = question;
 	snprintf(run->address, sizeof(run->address), "%s", n->address);
 	if (n->id == cd->self->id)
 		run->here = cd_question_new(cd, question);
 	cd_pool_submit(cd->work, &run->job);
+}
+
+void cd_request_ask(struct cd *cd, struct cd_ipc_call *call, const struct core_node *n, json_t *question)
+{
+	run_submit(cd, &(struct run){ .call = call }, n, question);
+}
+
+void cd_request_inquire(struct cd *cd, const struct core_node *n, json_t *question, void (*answered)(void *arg, json_t *answer), void *arg)
+{
+	run_submit(cd, &(struct run){ .answered = answered, .arg = arg }, n, question);
 }
 
 void cd_request_node_run(struct cd *cd, struct cd_ipc_call *call, const json_t *request)

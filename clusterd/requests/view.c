@@ -35,6 +35,7 @@
 #include "clusterd/core/volume/space.h"
 #include "clusterd/core/vm/disk_size.h"
 #include "clusterd/core/explain/text.h"
+#include "clusterd/requests/tolerance_view.h"
 
 /* "" -> null */
 static json_t *text_or_null(const char *text)
@@ -361,6 +362,7 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 			 vm->layers.count ? checkpoint_below(&vm->layers, vm->layers.current) : "", "layers", vm_layers(st, vm),
 			 "pending", vm_pending(st, vm), "reason_code", core_reason_code(&vm->cause));
 	json_object_set_new(json, "merge", vm_merge(st, vm));
+	json_object_set_new(json, "tolerance", cd_tolerance_json(st, vm, cd_progress_tolerance(cd, index)));
 	json_object_set_new(json, "tables_mib", json_integer(core_tables_placed_mib(st, vm)));
 	json_object_update_new(json, cd_fields_json(st, CORE_SCOPE_VM, c, UINT64_MAX));
 	return json;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "clusterd/access/audit_log.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/network/network.h"
@@ -21,12 +22,13 @@
 #include "clusterd/vms/firmware.h"
 #include "clusterd/vms/moves.h"
 #include "clusterd/vms/nmi.h"
+#include "clusterd/vms/primary.h"
 #include "clusterd/vms/usage.h"
 #include "clusterd/volumes/csvd.h"
 #include "common/cl_cleanup.h"
 
 struct cd_question {
-	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS_LOCKS, ASKS_KEYS, ASKS_NETWORK, ASKS_FIRMWARE, ASKS_NMI, ASKS } what;
+	enum { ASKS_FACTS, ASKS_LUNS, ASKS_ENTER, ASKS_LEAVE, ASKS_SECRET, ASKS_ADDRESSES, ASKS_USAGE, ASKS_RUN, ASKS_AGENT, ASKS_MOVES, ASKS_AUDIT, ASKS_LOCKS, ASKS_KEYS, ASKS_NETWORK, ASKS_FIRMWARE, ASKS_NMI, ASKS_TOLERANCE, ASKS } what;
 	struct cd_facts facts;
 	struct cd_usage *usage;
 	struct cd_moves *moves;
@@ -60,7 +62,7 @@ static bool is_empty(const struct cd *cd)
 	core_nodes self = CORE_NODE_BIT(cd->self->id);
 
 	for (uint16_t i = 0; i < st->vm_count; i++)
-		if (st->vms[i].state != CORE_VM_UNUSED && (st->vms[i].copies & self))
+		if (st->vms[i].state != CORE_VM_UNUSED && (core_vmm_nodes(&st->vms[i]) & self))
 			return false;
 	for (uint16_t i = 0; i < st->volume_count; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED && st->volumes[i].owner == cd->self->id)
@@ -71,7 +73,7 @@ static bool is_empty(const struct cd *cd)
 struct cd_question *cd_question_new(const struct cd *cd, const json_t *request)
 {
 	static const char *const names[ASKS] = { "facts", "luns", "scratch-enter", "scratch-leave",
-						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves", "audit", "locks", "vm-keys", "network", "firmware", "vm-nmi" };
+						 "fence-secret", "addresses", "usage", "run", "vm-agent", "moves", "audit", "locks", "vm-keys", "network", "firmware", "vm-nmi", "vm-tolerance" };
 	struct cd_question *q;
 	unsigned what = 0;
 
@@ -140,6 +142,8 @@ json_t *cd_question_answer(const struct cd_question *q)
 		return cd_agent_ask(q->vm, q->action, q->time_ms);
 	if (q->what == ASKS_NMI)
 		return cd_nmi_send(q->vm);
+	if (q->what == ASKS_TOLERANCE)
+		return cd_primary_estimate(q->vm);
 	if (q->what == ASKS_KEYS)
 		return cd_boot_keys_ask(q->vm, q->action, q->data ? q->data : "");
 	if (q->what == ASKS_FIRMWARE)

@@ -15,6 +15,7 @@
 #include "clusterd/system/paths.h"
 #include "clusterd/system/thread.h"
 #include "clusterd/vms/guest.h"
+#include "clusterd/vms/primary.h"
 #include "clusterd/vms/reservations.h"
 #include "clusterd/vms/vmproc.h"
 #include "clusterd/vms/vms_int.h"
@@ -275,6 +276,8 @@ static void event_take(struct cd_vm_monitor *m, json_t *event, struct monitor_no
 		signs_post(m, &(struct cd_guest_signs){ .silent_ms = count_of(event, "silent_ms"), .idle_ms = count_of(event, "idle_ms") });
 	} else if (name && strcmp(name, "reservation") == 0) {
 		cd_reservation_post(m->cd, m->vm, event);
+	} else if (name && strcmp(name, "tolerance") == 0) {
+		cd_primary_event(m->cd, m->vm, event);
 	} else if (name && strcmp(name, "clock") == 0) {
 		clock_post(m, event);
 	} else if (name && strcmp(name, "agent-answers") == 0) {
@@ -346,6 +349,7 @@ static void *monitor_thread(void *arg)
 		if (end->exit != CORE_EXIT_ERROR)
 			cd_vmproc_wait(m->vm, ENDING_MS);
 	} while (cd_vmproc_look(m->vm) != 0);
+	cd_primary_event(m->cd, m->vm, NULL);
 	end_words(m, end);
 	cd_loop_calls_add(m->cd->calls, notice_run, end);
 	return NULL;

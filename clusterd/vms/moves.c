@@ -9,6 +9,7 @@
 #include "clusterd/host/host.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/vms/primary.h"
 #include "clusterd/vms/vms_int.h"
 #include "common/cl_meters.h"
 #include "common/cl_time.h"
@@ -101,5 +102,5 @@ json_t *cd_moves_read(const struct cd_moves *ask)
 							     "rate", cl_now_ns() - m.move.at_ns < STUCK_NS ? number(m.move.rate_bps) : 0,
 							     "estimate", estimate_of(ask->vms[i])));
 	}
-	return json_pack("{s:s s:o}", "node", ask->node, "vms", vms);
+	return json_pack("{s:s s:o s:o*}", "node", ask->node, "vms", vms, "tolerance", cd_primary_figures());
 }

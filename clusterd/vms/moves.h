@@ -18,7 +18,7 @@ uint8_t cd_moves_node(const struct core_vm *vm);
 
 /* Loop thread: whose VM is on its way; free(). */
 struct cd_moves *cd_moves_ask(const struct cd *cd);
-/* Worker: {node, vms: [{name, pass, sent, left, rate, estimate?}]} (docs/formats/join.md).  What cannot be read is not there. */
+/* Worker: {node, vms: [{name, pass, sent, left, rate, estimate?}], tolerance?} (docs/formats/join.md).  What cannot be read is not there. */
 json_t *cd_moves_read(const struct cd_moves *ask);
 /* Any thread: keeps the estimate of a vmm's event migration-progress for cd_moves_read().  NULL forgets it. */
 void cd_moves_estimate_set(const char *vm, const json_t *event);

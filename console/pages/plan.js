@@ -9,6 +9,7 @@ import { button, notice } from "/widgets.js";
 const METHODS = {
   live: "migrates live", quick: "is saved, moved and restored", restart: "restarts on another node", stop: "stops", delete: "is deleted",
   owner: "gets another owner", remove: "is removed", grow: "gets a larger disk", set: "changes", stays: "cannot move", waits: "must wait",
+  takeover: "continues on its standby",
 };
 
 // Resolves to the result text of the task that `reply` names, and throws if the task fails.

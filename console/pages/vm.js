@@ -6,7 +6,7 @@ import { devices, vmForm } from "/devices.js";
 import { h } from "/dom.js";
 import { eventList, eventsOf } from "/events.js";
 import { formDialog } from "/form.js";
-import { age, bytes, list, mib, stateFor } from "/format.js";
+import { age, bytes, clock, list, mib, stateFor } from "/format.js";
 import { guestFacts } from "/guest.js";
 import { change, complete, confirm } from "/plan.js";
 import { POWER } from "/power.js";
@@ -121,6 +121,7 @@ function summary(s, vm, live, redraw) {
       section("Details", "facts", facts([
         ["Node", link("node", vm.node), vm.home && vm.home !== vm.node ? `, home is ${vm.home}` : ""],
         ["State", stateFor("vm", vm)],
+        vm.tolerance && ["Fault tolerance", h("div", null, `Since ${clock(vm.tolerance.since_ts_ms)} ${vm.tolerance.reason}`), vm.tolerance.cost || ""],
         vm.policy.display_name && ["Display name", vm.policy.display_name],
         vm.policy.description && ["Description", vm.policy.description],
         ["Size", `${mib(vm.memory_mib)}, ${vm.cpus} ${vm.cpus === 1 ? "vCPU" : "vCPUs"}`],

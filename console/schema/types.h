@@ -53,13 +53,16 @@ TYPE("Checkpoint", "name:s on:s ts_ms:i memory:b settings:b")
 TYPE("Layers", "files:[]i chain:[]i qcow2?:[]i busy:b")
 TYPE("Merge", "state:running|waiting|cancelling|cancelled|failed mbps:i text:s disk?:i total?:i"
      " left?:i rate?:i")
+TYPE("ToleranceFigures", "checkpoints_per_s:i bandwidth_bps:i latency_us:i pause_us:i slowed_pct:i")
+TYPE("Tolerance", "protected:b since_ts_ms:i standby:~s reason:~s reason_code:s"
+     " figures:~ToleranceFigures cost:~s")
 TYPE("MigrationEstimate", "eta_ms:i est_downtime_ms:i dirty_bps:i throttle_pct:i")
 TYPE("Progress", "pass?:i sent?:i left?:i rate?:i estimate?:MigrationEstimate")
 TYPE("Migration", "phase:s quick:b rung:s source:s target:s progress:~Progress")
 TYPE("Vm", "name:s uuid:s state:s run:b paused:b saved:b node:~s start_on:~s home:~s generation:i"
      " @vm disks:[]Disk nets:[]Nic policy:Policy pending:Pending reason:~s migration:~Migration"
      " since_ms:i failures:i processor:~s granted_mib:i firmware:s checkpoints:[]Checkpoint"
-     " merge?:~Merge tables_mib?:i"
+     " merge?:~Merge tolerance?:~Tolerance tables_mib?:i"
      " checkpoint:s layers:~Layers paused_by_operator:b reason_code:s")
 TYPE("VmRow", "name:s uuid:s state:s node?:s cpus:i memory_mib:i reason:~s volumes:[]s"
      " policy:Policy run?:b saved?:b paused?:b paused_by_operator?:b migration?:Migration")
@@ -99,7 +102,7 @@ TYPE("Task", "id:i command:s name:s state:s text:s user?:~s node?:~s progress?:~
      " ended_ms?:~i cancellable?:b cancelled?:b")
 TYPE("Event", "id:i ts_ms:i seq:i object:s name:s old:s new:s reason:s node:s text:s")
 TYPE("PlanItem", "object:s name:s method:s from:~s to:~s before:s after:s begin_ms:i end_ms:i"
-     " measured:b blocker:~s steps?:[]s disks?:[]Disk")
+     " measured:b blocker:~s steps?:[]s disks?:[]Disk tolerance_estimate?:~ToleranceFigures")
 TYPE("Pace", "what:s ms:i measured:i")
 TYPE("Plan", "ok:b plan:b finished:b end_ms:i text:s items:[]PlanItem paces:[]Pace unchecked?:s")
 TYPE("Change", "ok:b job:i state:running|done text:s")

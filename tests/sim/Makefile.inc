@@ -14,7 +14,7 @@ simulator_sources = \
 	tests/sim/oracle.c tests/sim/plan.c tests/sim/plan.h tests/sim/policy.c tests/sim/power.c tests/sim/processor.c tests/sim/qnetd.c tests/sim/quarantine.c tests/sim/service.c \
 	tests/sim/shrink.c tests/sim/shutdown.c tests/sim/shutdown.h tests/sim/spare.c tests/sim/lungrow.c tests/sim/sim.h \
 	tests/sim/pulses.c tests/sim/pulses.h tests/sim/pulses_plan.c \
-	tests/sim/force.c tests/sim/swarm.c tests/sim/outage.c tests/sim/outage.h tests/sim/redirect.c tests/sim/redirect.h tests/sim/vm_power.c tests/sim/vm_power.h tests/sim/witness.c tests/sim/world.c
+	tests/sim/standby.c tests/sim/standby.h tests/sim/force.c tests/sim/swarm.c tests/sim/outage.c tests/sim/outage.h tests/sim/redirect.c tests/sim/redirect.h tests/sim/vm_power.c tests/sim/vm_power.h tests/sim/witness.c tests/sim/world.c
 tests_sim_simulator_SOURCES = $(simulator_sources)
 tests_sim_simulator_LDADD = $(CLUSTERD_CORE_LIBS) libmodel_lun.a
 tests_sim_simulator_mutants_SOURCES = $(simulator_sources) $(clusterd_core_sources) \
@@ -89,13 +89,14 @@ SIM_JOBS = 2
 PULSE_SEEDS = 1000000
 sim-pulses: tests/sim/simulator
 	tests/sim/simulator --first 5000000000 --seeds $(PULSE_SEEDS) --jobs $$(nproc)
-sim: tests/sim/import/simulator tests/sim/repository/simulator tests/sim/images/simulator tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/sim/locks/simulator tests/sim/mount/simulator tests/sim/share/simulator tests/sim/protect/simulator
+sim: tests/sim/tolerance/simulator tests/sim/import/simulator tests/sim/repository/simulator tests/sim/images/simulator tests/sim/simulator tests/sim/csv/simulator tests/sim/path/simulator tests/sim/locks/simulator tests/sim/mount/simulator tests/sim/share/simulator tests/sim/protect/simulator
 	tests/sim/simulator --seeds $(SEEDS) --jobs $(SIM_JOBS)
 	tests/sim/csv/simulator --seeds $(SEEDS)
 	tests/sim/path/simulator --seeds $(SEEDS)
 	tests/sim/locks/simulator --seeds $(SEEDS)
 	tests/sim/mount/simulator --seeds $$(($(SEEDS) / 10 + 1))
 	tests/sim/share/simulator --seeds $(SEEDS)
+	tests/sim/tolerance/simulator --seeds $$(($(SEEDS) / 4 + 1))
 	FEWER=1 tests/sim/repository/simulator --seeds $$(($(SEEDS) / 100))
 	FEWER=1 tests/sim/protect/simulator --seeds $$(($(SEEDS) / 100))
 	tests/sim/images/simulator --seeds $$(($(SEEDS) / 50 + 1))

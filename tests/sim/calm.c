@@ -59,6 +59,7 @@ static const struct calm_case cases[] = {
 	    { .act = PLAN_NODE_PAUSE, .node = 1, .peer = 3, .value = 1 } } },
 	{ "a guest does not listen, and gives no answer", STUCK(CORE_FX_VM_STOP, SIM_FATE_LOST_NOT), 300,
 	  { { .act = PLAN_VM_STOP, .node = 1 } } },
+	{ "no standby can be created", { .kinds = { CORE_FX_STANDBY_SYNC }, .fate = SIM_FATE_FAIL }, 300, { { 0 } } },
 	{ "a node cannot change its keys", STUCK(CORE_FX_KEYS, SIM_FATE_FAIL), 250,
 	  { { .act = PLAN_REKEY, .node = 1 } } },
 	{ "a node that was given up cannot be emptied", STUCK(CORE_FX_NODE_RESET, SIM_FATE_LOST_NOT), 350,
@@ -78,6 +79,7 @@ static void plan_of(const struct calm_case *c)
 	plan->vms = 2;
 	plan->volumes = 1;
 	plan->services = core_effect_of_service(c->calm.kinds[0]);
+	plan->plays = c->calm.kinds[0] == CORE_FX_STANDBY_SYNC ? PLAN_PLAYS_STANDBY : 0;
 	plan->heal_ms = 4 * HOUR_MS; /* never */
 	for (; plan->count < CL_ARRAY_LEN(c->steps) && c->steps[plan->count].act; plan->count++) {
 		plan->steps[plan->count] = c->steps[plan->count];

@@ -5,8 +5,10 @@
  */
 #include "clusterd/core/mutant.h"
 #include "clusterd/core/service/services.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "tests/sim/redirect.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/standby.h"
 #include "tests/sim/vm_power.h"
 
 #include <errno.h>
@@ -286,6 +288,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 			sim_processor_boots(node, (uint32_t)vm, fx->vm);
 			sim_checkpoint_boots(node, fx->vm, (uint32_t)fx->term);
 		}
+		p->pairing.is_standby = core_effect_starts_standby(fx);
 		sim_process_set(node, (uint32_t)vm,
 			    fx->kind == CORE_FX_VM_START ? SIM_VM_RUNNING : SIM_VM_INCOMING,
 			    fx->generation);
@@ -311,7 +314,9 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 			return EBUSY;
 		if (p->state == SIM_VM_INCOMING)
 			sim_fail("I7: v%d is told to run on node %u before all of it has arrived", vm, node);
-		if (p->state == SIM_VM_READY)
+		if (p->pairing.is_standby)
+			sim_standby_promote(node, (uint32_t)vm);
+		else if (p->state == SIM_VM_READY)
 			sim_oracle_start(node, (uint32_t)vm, fx->generation, true);
 		sim_processor_goes_on(node, (uint32_t)vm);
 		if (fx->flags & CORE_FLAG_KEEP && p->state != SIM_VM_RUNNING && p->state != SIM_VM_SENDING)
@@ -336,6 +341,9 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 			return EBUSY;
 		sim_process_set(node, (uint32_t)vm, SIM_VM_RUNNING, p->generation);
 		return 0;
+	case CORE_FX_STANDBY_SYNC:
+	case CORE_FX_STANDBY_RELEASE:
+		return sim_standby_do(node, (uint32_t)vm, fx);
 	case CORE_FX_VM_PAUSE:
 		return sim_vm_power_pause(node, (uint32_t)vm, fx);
 	case CORE_FX_VM_DISCARD:
@@ -390,7 +398,7 @@ static uint16_t migrate_switch(uint8_t node, struct sim_run *run)
 	if (p->state != SIM_VM_SENDING)
 		return ESRCH;
 	/* A target's tunnel admits only the node that it was told of. */
-	if (!sim_mutual(node, peer) || q->state != SIM_VM_INCOMING || (q->from && q->from != node)) {
+	if (!sim_mutual(node, peer) || q->state != SIM_VM_INCOMING || q->pairing.is_standby || (q->from && q->from != node)) {
 		sim_process_set(node, (uint32_t)vm, SIM_VM_RUNNING, p->generation);
 		return EPIPE;
 	}

@@ -108,7 +108,7 @@ void sim_lease_changed(uint8_t node, bool held)
 		return;
 	SIM_SAY("node %u: its VMs %s", node, held ? "must stop" : "may run");
 	for (vm = 0; vm < SIM_VMS; vm++) {
-		if (!held && n->vms[vm].state) { /* born frozen, it executes now */
+		if (!held && n->vms[vm].state && !n->vms[vm].pairing.is_standby) { /* born frozen, it executes now */
 			n->vms[vm].executed = true;
 			/* A LUN that forgets a fence does not void the proof; I1 and I11 check the lease. */
 			sim.held[vm][node] |= sim_may_write(node, sim_volume_of(vm)) && !sim.let_in[sim_volume_of(vm)][node];
@@ -133,7 +133,7 @@ void sim_process_set(uint8_t node, uint32_t vm, uint8_t state, uint64_t generati
 		sim_machine_made(node, vm);
 		sim_checkpoint_born(node, vm);
 		/* What is born on a node that was fenced already can harm nothing. */
-		if (sim_may_write(node, sim_volume_of(vm)) && !sim.let_in[sim_volume_of(vm)][node] && sim_lease_holds(node))
+		if (sim_may_write(node, sim_volume_of(vm)) && !sim.let_in[sim_volume_of(vm)][node] && sim_lease_holds(node) && !p->pairing.is_standby)
 			sim.held[vm][node] = true;
 		sim.held_generation[vm][node] = generation;
 	}
@@ -146,6 +146,8 @@ void sim_process_set(uint8_t node, uint32_t vm, uint8_t state, uint64_t generati
 		sim_disk_opened(node, vm);
 		sim_checkpoint_runs(node, vm);
 	}
+	if (!state)
+		p->pairing = (struct sim_pairing){ 0 };
 	p->state = state;
 	p->generation = generation;
 	sim_memory_process(node, vm, before);

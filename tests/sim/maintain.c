@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "clusterd/core/forecast/plan.h"
+#include "tests/sim/standby.h"
 
 static struct {
 	uint64_t traces; /* records that were looked at */
@@ -75,6 +76,7 @@ void sim_keys_watch(uint8_t node)
 	sim_edit_operate(node);
 	sim_transfer_operate(node);
 	sim_vm_power_operate(node);
+	sim_standby_operate(node);
 	sim_checkpoint_operate(node);
 	for (uint16_t i = 0; i < n->r->st.volume_count; i++) {
 		const struct core_volume *volume = &n->r->st.volumes[i];

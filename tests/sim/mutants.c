@@ -257,6 +257,12 @@ static const struct {
 	{ 718, "corosync is hurried although a survivor's corosync stalls" },
 	{ 719, "a node kills its VMs in a transient ring, although a majority answers its pulses" },
 	{ 287, "a VM's disks are copied, or a checkpoint is finished, while a fenced node may still run it" },
+	{ 852, "a standby replays its journal and takes over before the fence" },
+	{ 854, "a discarded standby takes over" },
+	{ 861, "a standby takes over before it has a checkpoint" },
+	{ 862, "a standby takes over before the takeover delay has ended" },
+	{ 863, "a standby outlives an operation that changes the VM" },
+	{ 864, "the primary is released while the log keeps its standby" },
 };
 
 /* What seeds meet less than once in a few hundred runs has a scenario that names it. */

@@ -38,6 +38,7 @@
 
 #include "clusterd/log/internal.h"
 #include "tests/sim/shutdown.h"
+#include "tests/sim/standby.h"
 
 bool sim_executes(uint8_t node, uint32_t vm)
 {
@@ -695,6 +696,8 @@ bool sim_oracle_converged(bool say, bool all)
 		if (vm->power.suspend.step == CORE_SUSPEND_PAUSED ? sim.nodes[vm->node].vms[index].state != SIM_VM_PAUSED :
 		    vm->run && !sim_executes(vm->node, (uint32_t)index))
 			WAITS("VM %s should run on node %u and does not", vm->config.name, vm->node);
+		if (sim_standby_waits(vm))
+			WAITS("VM %s: %s: %s", vm->config.name, sim_standby_waits(vm), cause_text(&vm->standby_cause));
 		if (!sim_guest_knows(vm))
 			WAITS("I23: VM %s: a disk has grown, and its guest does not know", vm->config.name);
 	}

@@ -137,7 +137,8 @@ enum plan_play {
 	PLAN_PLAYS_PULSES = 1 << 9,	 /* the nodes run pulsed (pulses.c) */
 	PLAN_PLAYS_BRIEF = 1 << 10,	 /* the run ends instead of healing */
 	PLAN_PLAYS_HARMLESS = 1 << 11,	 /* no fault but a power cut may cost a node */
-	PLAN_PLAYS_ALL = (1 << 12) - 1,
+	PLAN_PLAYS_STANDBY = 1 << 12,	 /* VMs are fault-tolerant (standby.c) */
+	PLAN_PLAYS_ALL = (1 << 13) - 1,
 };
 
 enum plan_witness { PLAN_NO_WITNESS, PLAN_SLOTS, PLAN_QNETD, PLAN_TIE_BREAK };

@@ -94,7 +94,16 @@ enum sim_vm_state {
 	SIM_VM_PAUSED,
 };
 
+struct sim_pairing { /* standby.c */
+	bool is_standby, outdated;
+	uint64_t primary; /* the generation that a standby has copied */
+	uint64_t standby, released, report_at; /* this line and the next two are a primary's */
+	uint8_t peer;
+	bool waiting;
+};
+
 struct sim_vm { /* one process on one node */
+	struct sim_pairing pairing;
 	uint8_t from; /* INCOMING: the node that it is to come from */
 	uint8_t state;
 	uint64_t generation;

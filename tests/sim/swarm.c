@@ -14,6 +14,7 @@
 #include "tests/sim/pulses.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/redirect.h"
+#include "tests/sim/standby.h"
 
 static uint64_t state;
 
@@ -437,4 +438,6 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 		sim_redirect_plan(plan);
 	if (seed % 7 == 4)
 		sim_pulses_plan_add(plan);
+	if (seed % 11 == 10 || seed >= SIM_STANDBY_SEEDS)
+		sim_standby_plan(plan);
 }

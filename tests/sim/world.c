@@ -5,6 +5,7 @@
 #include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/redirect.h"
+#include "tests/sim/standby.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -325,6 +326,7 @@ bool sim_run(void)
 	sim_edit_reset();
 	sim_transfer_reset();
 	sim_vm_power_reset();
+	sim_standby_reset();
 	sim_checkpoint_reset();
 	sim_pulses_start();
 	sim_plan_start();

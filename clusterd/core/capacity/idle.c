@@ -36,8 +36,9 @@ static bool has_nothing_to_do(const struct core_state *st, const struct core_vm 
 	if (down ? vm->copies || vm->pending.set || vm->pending.policy_set
 		 : vm->state != CORE_VM_RUNNING || !runs_undisturbed(st, vm))
 		return false;
-	return !vm->job && !vm->cleanup_job && !core_vm_paused(vm) && vm->retry_ms <= st->now_ms &&
-	       vm->hold_until_ms <= st->now_ms && vm->doubt_ms <= st->now_ms &&
+	return !vm->job && !vm->standby.used && !vm->cleanup_job && !core_vm_paused(vm) &&
+	       vm->retry_ms <= st->now_ms && vm->hold_until_ms <= st->now_ms &&
+	       vm->doubt_ms <= st->now_ms &&
 	       !(core_vm_activities(vm) & ~(unsigned)CORE_ACTIVITY_LAYERS) &&
 	       !has_overlay_to_merge(&vm->layers) && !core_ops_retry_ms(st, vm) &&
 	       !core_restart_counts(st, vm);

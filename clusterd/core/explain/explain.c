@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Details of `why`: node by node why a VM fits nowhere, and what a draining node still has.  Decides nothing. */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/processor.h"
 #include "clusterd/core/vm/disk_size.h"
@@ -129,12 +130,30 @@ static void add_home(struct core_text *t, const struct core_state *st, const str
 	core_text_add(t, "\n");
 }
 
+static void add_tolerance(struct core_text *t, const struct core_state *st, const struct core_vm *vm)
+{
+	char nodes[CORE_TEXT_MAX] = "";
+
+	if (!vm->policy.tolerance || !vm->standby.used)
+		return;
+	if (vm->standby_cause.reason == CORE_WHY_STANDBY_NO_NODE)
+		core_explain_nowhere(st, vm, vm->copies, nodes, sizeof(nodes));
+	core_text_add(t, "  Fault tolerance: since ");
+	core_text_time(t, vm->standby.since_wall_ms);
+	core_text_add(t, " ");
+	core_text_cause(t, st, &vm->standby_cause);
+	core_text_add(t, nodes[0] ? "; " : "");
+	core_text_add(t, nodes);
+	core_text_add(t, ".\n");
+}
+
 void core_explain_vm(struct core_text *t, const struct core_state *st, const struct core_vm *vm)
 {
 	struct core_verdict verdict;
 	struct core_room room;
 	uint8_t id;
 
+	add_tolerance(t, st, vm);
 	add_home(t, st, vm);
 	if (vm->cause.reason != CORE_WHY_VM_NO_ROOM && vm->cause.reason != CORE_WHY_DRAIN_NO_TARGET)
 		return;
@@ -162,9 +181,9 @@ void core_explain_node(struct core_text *t, const struct core_state *st, const s
 	for (i = 0; i < st->vm_count; i++) {
 		const struct core_vm *vm = &st->vms[i];
 
-		if (vm->state == CORE_VM_UNUSED || !(vm->copies & CORE_NODE_BIT(n->id)))
+		if (vm->state == CORE_VM_UNUSED || !(core_vmm_nodes(vm) & CORE_NODE_BIT(n->id)))
 			continue;
-		core_text_add(t, "  remaining: VM ");
+		core_text_add(t, vm->copies & CORE_NODE_BIT(n->id) ? "  remaining: VM " : "  remaining: the standby of VM ");
 		core_text_add(t, vm->config.name);
 		core_text_add(t, ", ");
 		core_text_add(t, core_vm_state_name(vm->state));

@@ -126,7 +126,7 @@ static bool look(struct run *run)
 		changed = true;
 		touch(item, run->t_ms);
 		if (state == CORE_VM_LIVE)
-			item->method = CORE_PLAN_LIVE;
+			item->method = vm->migration.first.reason == CORE_WHY_TAKEOVER ? CORE_PLAN_TAKEOVER : CORE_PLAN_LIVE;
 		else if (state == CORE_VM_QUICK)
 			item->method = CORE_PLAN_QUICK;
 		else if (state == CORE_VM_STARTING)
@@ -508,7 +508,7 @@ void core_plan_run(struct core_state *copy, struct core_command scratch[2],
 const char *core_plan_method_name(uint8_t method)
 {
 	static const char *const names[] = { "stays", "live",	"quick", "restart",
-					     "stop",  "delete", "waits", "owner", "remove" };
+					     "stop",  "delete", "waits", "owner", "remove", "takeover" };
 
 	return method < CL_ARRAY_LEN(names) ? names[method] : "?";
 }

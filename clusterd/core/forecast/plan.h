@@ -22,6 +22,7 @@ enum core_plan_method {
 	CORE_PLAN_WAITS, /* it should run and runs nowhere: text says why */
 	CORE_PLAN_OWNER, /* a volume: another node becomes owner */
 	CORE_PLAN_REMOVE, /* a node: it is taken out of the cluster */
+	CORE_PLAN_TAKEOVER, /* by the standby */
 };
 
 struct core_plan_item {

@@ -9,6 +9,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/node/hold.h"
 #include "clusterd/core/node/loss.h"
+#include "clusterd/core/tolerance/tolerance.h"
 
 /* Nobody else waits for anything of it: it owns no volume, and those that it uses have an owner that is well. */
 static bool volumes_go_on(const struct core_state *st, core_nodes bit)
@@ -51,6 +52,9 @@ static uint32_t patience_ms(const struct core_state *st, const struct core_node 
 			continue;
 		/* One that is to be changed, moved or stopped waits for its node. */
 		if (vm->state != CORE_VM_RUNNING || !vm->run || !vm->policy.isolation_s)
+			return 0;
+		/* Its output waits for a standby or for the log, and it may reach neither. */
+		if (vm->standby.phase || vm->standby.releasing)
 			return 0;
 		if (!least_s || vm->policy.isolation_s < least_s)
 			least_s = vm->policy.isolation_s;

@@ -17,6 +17,7 @@
 
 #include "clusterd/core/internal.h"
 #include "clusterd/core/service/services.h"
+#include "clusterd/core/tolerance/tolerance.h"
 
 void core_op_node_shutdown(struct core_state *st, struct core_node *n,
 			   const struct core_command *cmd, struct core_answer *ans)
@@ -77,7 +78,7 @@ static bool is_quiet(const struct core_state *st, const struct core_node *n)
 {
 	for (uint16_t i = 0; i < st->vm_count; i++)
 		if (st->vms[i].state != CORE_VM_UNUSED &&
-		    (st->vms[i].copies & CORE_NODE_BIT(n->id)))
+		    (core_vmm_nodes(&st->vms[i]) & CORE_NODE_BIT(n->id)))
 			return false;
 	for (uint16_t i = 0; i < st->volume_count; i++)
 		if (st->volumes[i].state != CORE_VOLUME_UNUSED && st->volumes[i].owner == n->id &&

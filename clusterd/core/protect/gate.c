@@ -100,7 +100,7 @@ void core_protect_guard(const struct core_state *st, const struct core_vm *vm, u
 
 	core_instant_guard(st, name, command, ans);
 	if (ans->err || command == CORE_CMD_VM_STOP || command == CORE_CMD_VM_WHOLE ||
-	    command == CORE_CMD_DISK_SIZE ||
+	    command == CORE_CMD_DISK_SIZE || command == CORE_CMD_STANDBY_LOST ||
 	    (command == CORE_CMD_VM_CLAIM && vm->transfer.step == CORE_TRANSFER_WHOLE))
 		return;
 	if (vm->test_task && !test_vm_accepts(command))

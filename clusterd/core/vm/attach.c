@@ -15,6 +15,7 @@
  * of its new disk is there.  An outcome that is not known leads to the same effect again, as for the disks of a new VM (disk.c).
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/disk_format.h"
 #include "clusterd/core/vm/ops/kinds.h"
 #include "clusterd/core/vm/machine_type.h"
@@ -128,6 +129,7 @@ static void add_check(const struct core_state *st, const struct core_vm *vm, con
 	if (!vm)
 		REFUSE(ans, ENOENT, "VM ", cmd->vm.name, ": there is no such VM");
 	may_change(st, vm, ans);
+	core_tolerance_check(vm, &vm->policy, cmd, ans);
 	if (ans->err)
 		return;
 	if (cmd->vm.disk_count != 1 || !cmd->volume_names[0][0])

@@ -81,6 +81,8 @@ void core_balance_stays(const struct core_state *st, const struct core_vm *vm, c
 		why = "the VM is paused";
 	else if (vm->test_task)
 		why = "the VM belongs to a restore test";
+	else if (vm->policy.tolerance)
+		why = "a migration would interrupt the fault tolerance";
 	else if (vm->config.pci[0])
 		why = "the VM has PCI devices";
 	else if (!core_vm_movable(st, vm) || core_vm_is_exported(st, vm))

@@ -4,6 +4,7 @@
  * the VM waits for a new start, rests, or is given up after too many failures.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/tolerance/tolerance.h"
 
 #include <string.h>
 
@@ -72,6 +73,8 @@ void core_vm_copy_ended(struct core_state *st, struct core_vm *vm, uint8_t node,
 {
 	vm->copies &= (core_nodes)~CORE_NODE_BIT(node);
 	vm->retry_ms = 0; /* whatever was waited for there, such as a drain's next try */
+	if (node == vm->node && core_takeover_begin(st, vm, why, failure))
+		return;
 	if (failure && vm->run && !core_restart_never(vm, why)) {
 		vm->avoid = node;
 		/* At one pace: the limit ends it, and a restart is to be quick. */

@@ -17,6 +17,7 @@
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
 #include "clusterd/core/service/services.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/moves.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/processor.h"
@@ -138,7 +139,7 @@ static void drain_step(struct core_state *st, struct core_node *n)
 		CORE_EACH_BUSY_VM(st, i) {
 			struct core_vm *vm = &st->vms[i];
 
-			if (vm->state == CORE_VM_UNUSED || !(vm->copies & here))
+			if (vm->state == CORE_VM_UNUSED || !(core_vmm_nodes(vm) & here))
 				continue;
 			left = true;
 			if (vm->policy.manager == CORE_MANAGER_PACEMAKER && !CORE_MUTANT(162)) {

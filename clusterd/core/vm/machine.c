@@ -7,6 +7,7 @@
  * are kept for the next cold start (settings/pending.h).
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/settings/pending.h"
 
 #include <errno.h>
@@ -154,6 +155,7 @@ void core_vm_change_check(const struct core_state *st, const struct core_command
 		    c->disks[d].readonly != vm->config.disks[d].readonly || c->disks[d].role != vm->config.disks[d].role ||
 		    !core_str_equal(c->disks[d].path, vm->config.disks[d].path))
 			REFUSE(ans, EINVAL, "VM ", c->name, ": an import cannot add, remove or replace the disks of an existing VM");
+	core_tolerance_check(vm, &vm->policy, cmd, ans);
 }
 
 void core_op_vm_change(struct core_state *st, const struct core_command *cmd,

@@ -18,6 +18,7 @@
  * both copies are paused or the source runs, and to asking again after it.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/processor.h"
 
@@ -111,7 +112,8 @@ int core_migrate_start(struct core_state *st, struct core_vm *vm, uint8_t target
 		return 0;
 	}
 	m->generation = vm->generation_last + 1;
-	if (!mig_effect(st, vm, CORE_FX_VM_INCOMING, target, m->generation))
+	/* A standby on the target has to exit first. */
+	if (!(core_standby_nodes(vm) & CORE_NODE_BIT(target)) && !mig_effect(st, vm, CORE_FX_VM_INCOMING, target, m->generation))
 		return -EAGAIN;
 	vm->generation_last++;
 	copy_begins(st, vm, target);
@@ -159,6 +161,8 @@ static void mig_end(struct core_state *st, struct core_vm *vm, bool moved, enum 
 	bool drain = m->drain, spent = m->spent;
 	struct core_cause first = m->first;
 
+	if (first.reason == CORE_WHY_TAKEOVER)
+		why = CORE_WHY_TAKEOVER_DONE;
 	core_cleanup_begin(st, vm);
 	job_end(st, vm, moved, why, n1);
 	memset(m, 0, sizeof(*m));
@@ -226,6 +230,8 @@ static void mig_commit(struct core_state *st, struct core_vm *vm)
 		vm->home = m->source;
 	mig_phase(st, vm, CORE_MIG_COMMIT, CORE_WHY_MIG_COMMITTED, vm->node, vm->generation);
 	mig_effect(st, vm, CORE_FX_VM_RESUME, m->target, m->generation);
+	if (m->first.reason == CORE_WHY_TAKEOVER)
+		return;
 	fx = mig_effect(st, vm, CORE_FX_VM_FINISH, m->source, before);
 	if (fx)
 		fx->flags = CORE_FLAG_COMMITTED;
@@ -571,6 +577,10 @@ void core_migrate_seen(struct core_state *st, struct core_vm *vm, uint8_t node, 
 		if (none)
 			vm->copies &= (core_nodes)~CORE_NODE_BIT(node);
 		break;
+	case CORE_MIG_TAKEOVER:
+		if (none && node == m->target)
+			core_vm_copy_ended(st, vm, node, CORE_WHY_VM_DIED, false, 0);
+		break;
 	case CORE_MIG_UPDATE:
 		if (none && node == vm->node) {
 			mig_drop(st, vm, CORE_FX_VM_UPDATE);
@@ -596,6 +606,10 @@ void core_migrate_node_over(struct core_state *st, struct core_vm *vm, const str
 		} else if (m->phase != CORE_MIG_ABORT) {
 			core_migrate_abort(st, vm, CORE_WHY_MIG_TARGET_LOST, n->id, 0);
 		}
+		break;
+	case CORE_MIG_TAKEOVER:
+		if (n->id == m->target)
+			core_vm_copy_ended(st, vm, n->id, CORE_WHY_VM_HOST_PROVEN, false, 0);
 		break;
 	case CORE_MIG_COMMIT:
 	case CORE_MIG_UPDATE:
@@ -657,6 +671,14 @@ void core_migrate_reconcile(struct core_state *st, struct core_vm *vm)
 		else
 			core_vm_query(st, vm, vm->node);
 		m->ready = false;
+		break;
+	case CORE_MIG_INCOMING:
+		if (st->level >= CORE_LEVEL_R4 && core_node_ok(st, m->target) && !(core_standby_nodes(vm) & CORE_NODE_BIT(m->target)))
+			mig_effect(st, vm, CORE_FX_VM_INCOMING, m->target, m->generation);
+		break;
+	case CORE_MIG_TAKEOVER:
+		if (core_takeover_is_due(st, vm))
+			mig_commit(st, vm);
 		break;
 	case CORE_MIG_UPDATE:
 		core_update_reconcile(st, vm);

@@ -12,6 +12,7 @@
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/processor.h"
 #include "clusterd/core/vm/disk_size.h"
 
@@ -21,7 +22,7 @@ enum { APART, TOGETHER };
 
 static core_nodes vm_nodes(const struct core_vm *vm)
 {
-	core_nodes at = vm->copies;
+	core_nodes at = core_vmm_nodes(vm);
 
 	if (vm->state == CORE_VM_QUICK && vm->migration.target)
 		at |= CORE_NODE_BIT(vm->migration.target);

@@ -5,6 +5,7 @@
  * moved or stopped because of it.
  */
 #include "clusterd/core/internal.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/settings/field.h"
 #include "clusterd/core/vm/settings/pending.h"
@@ -149,6 +150,9 @@ int core_policy_take(const struct core_state *st, struct core_vm_policy *policy,
 		core_text_join(ans->text, sizeof(ans->text), "VM ", name, wrong, NULL);
 		return -EINVAL;
 	}
+	core_tolerance_check(vm, &merged, cmd, ans);
+	if (ans->err)
+		return -EINVAL;
 	*policy = merged;
 	return 0;
 }

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "clusterd/core/tolerance/state.h"
 #include "common/cl_types.h"
 
 enum core_priority {
@@ -109,6 +110,7 @@ struct core_vm_policy {
 	bool template;			 /* it is there to be cloned, and does not start */
 	bool netboot;			 /* its firmware tries the first network first, from its next start on */
 	uint8_t scsi;			 /* enum core_bus of its disks, from its next start on */
+	uint8_t tolerance; /* enum core_tolerance; from CORE_LEVEL_R4 on */
 	char check[CL_NAME_MAX];	 /* restarted when this unit of systemd in its guest has failed; "": none */
 	char description[1024];
 	char tags[256];

@@ -18,6 +18,7 @@
 #include "clusterd/core/internal.h"
 #include "clusterd/core/protect/instant.h"
 #include "clusterd/core/protect/arrival.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/ops/ops.h"
 #include "clusterd/core/vm/machine_type.h"
 #include "clusterd/core/vm/place.h"
@@ -411,6 +412,8 @@ void core_vm_result(struct core_state *st, const struct core_effect *fx,
 	if (fx->vm >= st->vm_count || st->vms[fx->vm].state == CORE_VM_UNUSED)
 		return;
 	vm = &st->vms[fx->vm];
+	if (core_standby_result(st, vm, fx, result))
+		return;
 	switch (fx->kind) {
 	case CORE_FX_DISK_COPY:
 	case CORE_FX_DISK_CREATE:
@@ -475,6 +478,8 @@ void core_vm_exit(struct core_state *st, const struct core_command *cmd)
 	struct core_vm *vm = (struct core_vm *)core_vm_find(st, cmd->name, &index);
 	core_nodes bit = CORE_NODE_BIT(cmd->node);
 
+	if (vm && vm->standby.node == cmd->node && vm->standby.generation == cmd->generation)
+		core_standby_discard(st, vm, CORE_WHY_STANDBY_LOST, cmd->text[0] ? cmd->text : "its vmm has exited");
 	if (!vm || !(vm->copies & bit) || st->nodes[cmd->node].incarnation != cmd->incarnation)
 		return;
 	if (vm->state == CORE_VM_LIVE || vm->state == CORE_VM_QUICK) {
@@ -527,7 +532,7 @@ void core_vm_reported(struct core_state *st, uint8_t node, const struct core_com
 		for (k = 0; k < hello->report_count && !seen; k++)
 			if (hello->report[k].name_hash == hash)
 				seen = &hello->report[k];
-		if (seen && !(vm->copies & bit)) {
+		if (seen && !(core_vmm_nodes(vm) & bit)) {
 			/* It should not be there at all. */
 			core_trace_add(
 				st, CORE_OBJECT_VM, vm->config.name, vm->state, vm->state,
@@ -593,6 +598,7 @@ void core_vm_node_over(struct core_state *st, uint16_t index, const struct core_
 		vm->lapsed |= bit;
 	if (st->level >= CORE_LEVEL_R3)
 		st->lapsed |= vm->lapsed;
+	core_standby_node_over(st, vm, n->id);
 	if (vm->state == CORE_VM_UNUSED || !(vm->copies & bit))
 		return;
 	core_vm_wake(st, vm);
@@ -638,6 +644,7 @@ void core_vm_reconcile(struct core_state *st, struct core_pass *pass, uint16_t i
 	struct core_vm *vm = &st->vms[index];
 	char text[CORE_TEXT_MAX];
 
+	core_standby_reconcile(st, pass, vm);
 	if (vm->cleanup_job)
 		core_cleanup_reconcile(st, vm);
 	core_pause_reconcile(st, vm);

@@ -42,6 +42,12 @@ struct cd_ipc_call {
 	int unused;
 };
 
+void cd_request_inquire(struct cd *d, const struct core_node *n, json_t *question, void (*answered)(void *arg, json_t *answer), void *arg)
+{
+	json_decref(question);
+	answered(arg, NULL);
+}
+
 void cd_ipc_reply(struct cd_ipc_call *call, json_t *json)
 {
 	json_decref(reply);

@@ -87,6 +87,11 @@ bool cd_progress_look(struct cd *d)
 	return false;
 }
 
+json_t *cd_progress_tolerance(const struct cd *d, uint16_t vm)
+{
+	return NULL;
+}
+
 json_t *cd_progress_json(const struct cd *d, uint16_t vm)
 {
 	return json_null();

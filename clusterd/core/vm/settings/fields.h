@@ -112,6 +112,9 @@ X(30, tags, TAGS, "tags", "tags", "T1,T2|none", "General", "Tags", \
   "Labels for selecting VMs", .bit = 1ull << 27, .level = CORE_LEVEL_R3, .unset = "none") \
 X(31, display_name, LINE, "display_name", "display-name", "TEXT", "General", "Display name", \
   "A name for people, in any script", .bit = 1ull << 28, .level = CORE_LEVEL_R3, .nullable = true) \
+X(32, tolerance, CHOICE, "fault_tolerance", "fault-tolerance", "on|best-effort|off", "Availability", \
+  "Fault tolerance", "Keep a standby on another node; best-effort gives it up rather than slow the guest", \
+  .bit = CORE_SET_TOLERANCE, .level = CORE_LEVEL_R4, .choices = "off|on|best-effort") \
 
 /* struct core_vm_config */
 #define CORE_VM_FIELDS(X, PART) \

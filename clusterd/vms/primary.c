@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See primary.h. */
+#include "clusterd/vms/primary.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "clusterd/daemon.h"
+#include "clusterd/host/host.h"
+#include "clusterd/system/field.h"
+#include "clusterd/system/node_file.h"
+#include "clusterd/system/pool.h"
+#include "clusterd/vms/vmproc.h"
+#include "common/cl_cleanup.h"
+
+#define ESTIMATE_MS 8000
+#define REPORT_MS   500u /* at least, between two entries for one VM */
+
+struct loss {
+	struct cd *cd;
+	struct core_command cmd;
+};
+
+struct cd_primary cd_primary_parse(const json_t *report)
+{
+	const char *state = cd_field_text(report, "state");
+	struct cd_primary p = { .standby = (uint64_t)json_integer_value(
+					json_object_get(report, "standby")),
+				.copying = !strcmp(state, "copying"),
+				.protected = !strcmp(state, "protected"),
+				.waiting = !strcmp(state, "waiting"),
+				.planned = json_is_true(json_object_get(report, "planned")) };
+
+	snprintf(p.reason, sizeof(p.reason), "%s", cd_field_text(report, "reason"));
+	for (char *c = p.reason; *c; c++)
+		if (*c < ' ' || *c > '~')
+			*c = '?';
+	return p;
+}
+
+/* The vmm repeats its event until it is released. */
+static void on_answer(struct cd *cd, void *arg, int err, const struct core_answer *answer)
+{
+}
+
+static void loss_propose(void *arg)
+{
+	CL_CLEANUP_FREE struct loss *loss = arg;
+	const struct core_state *st = cd_state(loss->cd);
+	const struct core_vm *vm = st ? core_vm_find(st, loss->cmd.name, NULL) : NULL;
+
+	if (!vm || st->level < CORE_LEVEL_R4 || vm->node != loss->cd->self->id ||
+	    vm->standby.releasing)
+		return;
+	loss->cmd.generation = vm->generation;
+	cd_host_command(loss->cd, &loss->cmd, 0, on_answer, NULL);
+}
+
+static void loss_post(struct cd *cd, const char *vm, const struct cd_primary *primary)
+{
+	static _Thread_local uint64_t posted_ms; /* each VM has its own monitor thread */
+	struct loss *loss = cd_now_ms() - posted_ms < REPORT_MS ? NULL : calloc(1, sizeof(*loss));
+
+	if (!loss)
+		return;
+	posted_ms = cd_now_ms();
+	loss->cd = cd;
+	loss->cmd.kind = CORE_CMD_STANDBY_LOST;
+	loss->cmd.size_bytes = primary->standby;
+	loss->cmd.force = primary->planned;
+	snprintf(loss->cmd.name, sizeof(loss->cmd.name), "%s", vm);
+	snprintf(loss->cmd.text, sizeof(loss->cmd.text), "%s", primary->reason);
+	cd_loop_calls_add(cd->calls, loss_propose, loss);
+}
+
+void cd_primary_event(struct cd *cd, const char *vm, const json_t *event)
+{
+	const struct cd_primary primary = cd_primary_parse(event);
+
+	cd_primary_figures_set(vm, json_object_get(event, "figures"));
+	if (primary.waiting)
+		loss_post(cd, vm, &primary);
+}
+
+json_t *cd_primary_estimate(const char *vm)
+{
+	CL_CLEANUP_FREE char *error = NULL;
+	json_auto_t *result = NULL;
+	const int rc = cd_vmproc_call(vm, "standby-estimate", NULL, ESTIMATE_MS, &result, &error);
+
+	if (rc < 0)
+		return json_pack("{s:b s:s}", "ok", 0, "error", strerror(-rc));
+	return json_pack("{s:b s:o*}", "ok", 1, "figures", cd_primary_figures_copy(result));
+}

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* clusterd/core/tolerance: placement and the rules that the simulator rarely meets. */
+#include "clusterd/core/tolerance/tolerance.h"
+#include "tests/unit/clusterd/core_flow.h"
+#include "tests/unit/unit.h"
+
+static int setting_change(const char *name, uint8_t mode)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_VM_SET, name);
+
+	cmd->tagged = true;
+	cmd->set = CORE_SET_TOLERANCE;
+	cmd->policy.tolerance = mode;
+	return flow_apply(cmd);
+}
+
+static const struct core_vm *protected_web(void)
+{
+	flow_cluster();
+	CU_ASSERT_EQUAL(setting_change("web", CORE_TOLERANCE_ON), 0);
+	flow_settle(0);
+	CU_ASSERT(core_vm_is_protected(flow_vm("web")));
+	return flow_vm("web");
+}
+
+static void seconds_pass(unsigned seconds)
+{
+	while (seconds--) {
+		flow_settle(0);
+		flow_tick(1000);
+	}
+}
+
+static void primary_exit(const struct core_vm *vm, uint8_t exit)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_VM_EXIT, vm->config.name);
+
+	cmd->node = vm->node;
+	cmd->incarnation = st.nodes[vm->node].incarnation;
+	cmd->generation = vm->generation;
+	cmd->exit = exit;
+	flow_apply(cmd);
+}
+
+static void memory(void)
+{
+	const struct core_vm *vm = protected_web();
+	const uint8_t standby = vm->standby.node;
+
+	CU_ASSERT_NOT_EQUAL(standby, vm->node);
+	CU_ASSERT_EQUAL(core_node_used_mib(&st, standby), 1024);
+	flow_apply(flow_vm_cmd("big", 4000));
+	flow_settle(0);
+	flow_apply(flow_cmd(CORE_CMD_VM_START, "big"));
+	setting_change("big", CORE_TOLERANCE_ON);
+	flow_settle(0);
+	CU_ASSERT_EQUAL(flow_vm("big")->standby_cause.reason, CORE_WHY_STANDBY_NO_NODE);
+	setting_change("web", CORE_TOLERANCE_OFF);
+	flow_settle(0);
+	CU_ASSERT(core_vm_is_protected(flow_vm("big")) && !vm->standby.used);
+	CU_ASSERT_EQUAL(core_node_used_mib(&st, standby), 4000);
+}
+
+/* The release waits neither for the fence of the standby's node nor for its takeover delay. */
+static void restart_before_standby(void)
+{
+	const struct core_vm *vm = protected_web();
+	const core_nodes left = 7 & ~CORE_NODE_BIT(vm->standby.node);
+	struct core_command *cmd = flow_vm_cmd("other", 3072);
+
+	cmd->set = CORE_SET_POSSIBLE | CORE_SET_PREFERRED;
+	cmd->policy.possible = 7 & ~CORE_NODE_BIT(vm->node);
+	cmd->policy.preferred[0] = vm->standby.node;
+	flow_apply(cmd);
+	flow_settle(0);
+	flow_apply(flow_cmd(CORE_CMD_VM_START, "other"));
+	flow_settle(0);
+	st.nodes[6 - vm->node - vm->standby.node].memory_mib = 3500;
+	flow_members(left, left);
+	CU_ASSERT_PTR_NOT_NULL(flow_effect(CORE_FX_STANDBY_RELEASE, vm->node));
+	seconds_pass(60);
+	CU_ASSERT_EQUAL(flow_vm("other")->state, CORE_VM_RUNNING);
+	CU_ASSERT_EQUAL(vm->standby_cause.reason, CORE_WHY_STANDBY_NO_NODE);
+}
+
+static void anti_affinity(void)
+{
+	static const char *const names[] = { "dc1", "dc2" };
+
+	flow_cluster();
+	for (size_t i = 0; i < CL_ARRAY_LEN(names); i++) {
+		struct core_command *cmd = flow_vm_cmd(names[i], 512);
+
+		cmd->set = CORE_SET_POSSIBLE | CORE_SET_APART;
+		cmd->policy =
+			(struct core_vm_policy){ .possible = 3, .apart = "dc", .apart_hard = true };
+		flow_apply(cmd);
+		flow_settle(0);
+		setting_change(names[i], CORE_TOLERANCE_ON);
+		flow_apply(flow_cmd(CORE_CMD_VM_START, names[i]));
+		seconds_pass(5);
+		CU_ASSERT_EQUAL(flow_vm(names[i])->state, CORE_VM_RUNNING);
+		CU_ASSERT_EQUAL(core_vm_is_protected(flow_vm("dc1")), i == 0);
+	}
+}
+
+static void forced_quorum(void)
+{
+	const struct core_vm *vm = protected_web();
+
+	core_forced(&st, st.applied_seq);
+	primary_exit(vm, CORE_EXIT_ERROR);
+	CU_ASSERT_EQUAL(vm->state, CORE_VM_WAITING);
+}
+
+static void guest_crash(void)
+{
+	const struct core_vm *vm = protected_web();
+
+	primary_exit(vm, CORE_EXIT_PANIC);
+	seconds_pass(10);
+	CU_ASSERT(vm->cause.reason == CORE_WHY_VM_STARTED && core_vm_is_protected(vm));
+	primary_exit(vm, CORE_EXIT_ERROR);
+	seconds_pass(10);
+	CU_ASSERT(vm->cause.reason == CORE_WHY_TAKEOVER_DONE && core_vm_is_protected(vm));
+	primary_exit(vm, CORE_EXIT_ERROR);
+	seconds_pass(10);
+	CU_ASSERT(vm->state == CORE_VM_FAILED && !core_vmm_nodes(vm));
+}
+
+static void older_release(void)
+{
+	flow_cluster();
+	st.level = CORE_LEVEL_R3;
+	CU_ASSERT_NOT_EQUAL(setting_change("web", CORE_TOLERANCE_ON), 0);
+	st.level = CORE_LEVEL_R4;
+	st.vms[0].generation_r3 = st.vms[0].generation;
+	CU_ASSERT_EQUAL(setting_change("web", CORE_TOLERANCE_ON), 0);
+	CU_ASSERT_EQUAL(flow_vm("web")->standby_cause.reason, CORE_WHY_STANDBY_EXCLUDED);
+	flow_apply(flow_cmd(CORE_CMD_VM_UPDATE, "web"));
+	flow_settle(0);
+	CU_ASSERT(core_vm_is_protected(flow_vm("web")));
+}
+
+UNIT_MAIN("core tolerance", { "memory", memory },
+	  { "restart before standby", restart_before_standby }, { "anti-affinity", anti_affinity },
+	  { "forced quorum", forced_quorum }, { "guest crash", guest_crash },
+	  { "older release", older_release })
