@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: nodes=2 luns=1 cluster
 # lab-long: 8 minutes
-# lab-parts: messages pins firmware tools iso
+# lab-parts: messages pins firmware tools iso takeover
 # pc-5 with the drivers of Linux, SeaBIOS, OVMF and iPXE: SATA, NVMe, e1000e, the USB tablet, clocks and tables.
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=shell-guest.sh
 . "$LAB_DIR/shell-guest.sh"
+# shellcheck source=tolerance.sh
+. "$LAB_DIR/tolerance.sh"
 UUID=00112233-4455-6677-8899-aabbccddeeff
 cluster_with_volume n1 n2
 
@@ -70,6 +72,29 @@ moves_under_load() {
 	ctl n1 vm disk remove p hot.img --timeout 300 && ctl n1 vm disk grow p nvme.img 8M || fail "vm disk"
 	wait_for 120 "NVMe announces the new size" guest_has 'cat /sys/block/*/size' ^16384
 	prints_nothing "no driver complains" guest 'dmesg | grep -i "I/O error\|exception Emask\|nobody cared\|Unit Hang\|nvme.*timeout\|xhci.*\(WARN\|ERROR\)\|ACPI.*\(Error\|Warning\)"'
+}
+
+# The last part: it leaves a switch on vmbr0.
+takeover() {
+	local VM=p
+	boot ""
+	on n2 sh -ec 'ip link add link vmbr0 vlan5 up type vlan id 5; ip addr add 10.77.5.1/24 dev vlan5' || fail vlan
+	must switch create lan --bridge vmbr0 --force
+	must vm nic set p 1 "lan,vlan=1,trunk=5,guards=all,ip=$GUEST+10.77.5.2"
+	guest 'vconfig add eth0 5; ip addr add 10.77.5.2/24 dev eth0.5; ip addr add 10.77.5.3/24 dev eth0.5; ip link set eth0.5 up'
+	emulation_allow
+	must vm set p --fault-tolerance on
+	protected
+	wait_for 60 "the standby's node reaches the primary on a VLAN" on n2 ping -c 1 10.77.5.2
+	load_start
+	echoes &
+	primary_crash
+	wait $! || fail "the connection has not survived"
+	wait_for 60 "the VLAN works after the takeover" on n2 ping -c 1 10.77.5.2
+	refute "the guards pass another address" on n2 ping -c 3 -W 3 10.77.5.3
+	load_end n2 sata nvme scsi
+	prints_nothing "no driver complains" guest 'dmesg | grep -i "I/O error\|exception Emask\|Unit Hang\|nvme.*timeout"'
+	vm_discard p
 }
 
 messages() {

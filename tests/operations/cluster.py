@@ -65,6 +65,9 @@ def unsettled(status, merging):
     pending += [f"VM {vm['name']} is {vm['state']}: {vm['reason']}" for vm in status["vms"]
                 if vm["state"] not in ("running" if vm["run"] else "stopped", "failed")
                 or vm["migration"] or vm["paused"] != vm.get("paused_by_operator", False)]
+    pending += [f"VM {vm['name']} is {vm['tolerance']['reason']}" for vm in status["vms"]
+                if vm.get("tolerance") and not vm["tolerance"]["protected"]
+                and not (merging or vm["paused"] or len(status["nodes"]) == 1)]
     return "; ".join(pending)
 
 

@@ -371,6 +371,13 @@ OPERATIONS = {
         1, "running",
         lambda dice, _: {"stamp": dice.stamp(), "how": dice.choice(("reboot", "reset"))},
         prepare=power.restart),
+    "tolerance": Operation(
+        2, "any", lambda dice, _: {"how": dice.choice(("on", "on", "best-effort", "off"))},
+        lambda c: ["vm", "set", c.step.vm, "--fault-tolerance", c.step.how]),
+    "takeover": Operation(
+        1, "running",
+        lambda dice, _: {"stamp": dice.stamp(), "how": dice.choice(("vmm", "vmm", "power"))},
+        prepare=power.takeover),
     "migrate": Operation(
         4, "running",
         lambda dice, _: {"hop": dice.choice((1, 2)), "how": dice.choice(("live", "live", "quick"))},

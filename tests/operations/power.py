@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Power operations. Each step leaves the VM running and checks what became of its memory."""
-from cluster import NodeError
-from model import Violation
+from cluster import NodeError, wait_until
+from model import BURST_STRIDE, BURST_WRITES, Violation, burst_prefixes, burst_span
 
 
 def run(c, verb, *options, **expected):
@@ -51,3 +51,22 @@ def restart(c):
     begin(c)
     run(c, c.step.how, state="running", paused=False, node=c.vm_node)
     expect_memory(c, False)
+
+
+def takeover(c):
+    """The primary fails during a burst. The guest must complete the burst on its standby."""
+    cluster, name, span = c.cluster, c.step.vm, burst_span(c.vm.contents)
+    run(c, "set", "--fault-tolerance", "on")
+    primary, standby = c.vm_node, c.runner.listed(name)["tolerance"]["standby"]
+    c.guest(4, c.step.stamp, BURST_WRITES, span, BURST_STRIDE)
+    if c.step.how == "power":
+        cluster.power_off(primary)
+        cluster.power_on(primary)
+    else:
+        cluster.shell(primary, f"kill -KILL $(cat /run/holdfast/vm/{name}/vmm.pid)")
+    wait_until(cluster.setup_s, "stuck", lambda: "" if cluster.must(
+        standby, "vm", "show", name)["vm"]["node"] == standby else f"no takeover by {standby}")
+    c.runner.settle(True)
+    expect_memory(c, True)
+    c.guest(6)
+    c.vm.contents = frozenset(burst_prefixes(c.vm.contents, c.step.stamp, span)[BURST_WRITES])

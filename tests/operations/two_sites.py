@@ -11,14 +11,14 @@ import traceback
 from native import backend, launch
 from sites import (backups, console, credentials, cuts, exports, identity, instant, job_options,
                    job_results, large, lies, maintenance, mixed, once, outside, planned,
-                   ransomware, release, replicas, repository, size, space, upkeep, warm)
+                   ransomware, release, replicas, repository, size, space, tolerance, upkeep, warm)
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
           for check in (*replicas.CHECKS, *backups.CHECKS, *cuts.CHECKS, *large.CHECKS,
                         *upkeep.CHECKS, *identity.CHECKS, *space.CHECKS, *planned.CHECKS,
                         *exports.CHECKS, *instant.CHECKS, *repository.CHECKS,
-                        credentials.rotated_credentials, *maintenance.CHECKS,
+                        credentials.rotated_credentials, tolerance.takeovers, *maintenance.CHECKS,
                         lies.lying_peer, outside.outside_definitions, warm.warm_import,
                         ransomware.ransomware, *once.CHECKS, *job_options.CHECKS,
                         *job_results.CHECKS, mixed.random_operations)}  # the last leaves its VMs

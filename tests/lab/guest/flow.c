@@ -47,6 +47,18 @@ static void back(int fd, char *buf)
 		}
 }
 
+/* A fixed amount of work on a table of 1 MiB. */
+static void compute(int fd)
+{
+	uint64_t table[1 << 17] = { 0 }, x = 1;
+
+	for (unsigned i = 0; i < 200000000; i++) {
+		x = x * 6364136223846793005u + 1442695040888963407u;
+		table[x >> 47] += x;
+	}
+	(void)send(fd, table, sizeof(*table), MSG_NOSIGNAL);
+}
+
 static void *conn_run(void *arg)
 {
 	int fd = (int)(intptr_t)arg, one = 1;
@@ -64,6 +76,8 @@ static void *conn_run(void *arg)
 			load_disk(fd);
 		else if (what == 'm')
 			load_memory(fd);
+		else if (what == 'c')
+			compute(fd);
 	}
 	free(buf);
 	close(fd);
