@@ -83,34 +83,42 @@ bool cd_progress_look(struct cd *cd)
 	return true;
 }
 
+/* The node's answer, or NULL if there is no recent one. */
+static const json_t *node_answer(const struct core_state *st, uint8_t from)
+{
+	const json_t *node;
+	size_t i;
+
+	if (!from || cd_now_ms() - nodes_ms > OLD_MS)
+		return NULL;
+	json_array_foreach(nodes, i, node) {
+		if (strcmp(cd_field_text(node, "node"), st->nodes[from].name) == 0)
+			return node;
+	}
+	return NULL;
+}
+
 /* Only from the node that sends or reads now: another one's figures are of the step before. */
 json_t *cd_progress_json(const struct cd *cd, uint16_t vm)
 {
 	const struct core_state *st = cd_state(cd);
-	uint8_t from = cd_moves_node(&st->vms[vm]);
-	const json_t *node, *move;
-	size_t i, k;
+	const json_t *node = node_answer(st, cd_moves_node(&st->vms[vm])), *move;
+	size_t k;
 
-	if (!from || !nodes || cd_now_ms() - nodes_ms > OLD_MS)
-		return json_null();
-	json_array_foreach(nodes, i, node) {
-		if (strcmp(cd_field_text(node, "node"), st->nodes[from].name) != 0)
+	json_array_foreach(json_object_get(node, "vms"), k, move) {
+		json_t *out;
+
+		if (strcmp(cd_field_text(move, "name"), st->vms[vm].config.name) != 0)
 			continue;
-		json_array_foreach(json_object_get(node, "vms"), k, move) {
-			json_t *out;
+		out = json_object();
+		for (unsigned n = 0; n < 4; n++) {
+			static const char *const keys[] = { "pass", "sent", "left", "rate" };
 
-			if (strcmp(cd_field_text(move, "name"), st->vms[vm].config.name) != 0)
-				continue;
-			out = json_object();
-			for (unsigned n = 0; n < 4; n++) {
-				static const char *const keys[] = { "pass", "sent", "left", "rate" };
-
-				json_object_set_new(out, keys[n], json_integer(json_integer_value(json_object_get(move, keys[n]))));
-			}
-			if (json_object_get(move, "estimate"))
-				json_object_set_new(out, "estimate", cd_moves_estimate_copy(json_object_get(move, "estimate")));
-			return out;
+			json_object_set_new(out, keys[n], json_integer(json_integer_value(json_object_get(move, keys[n]))));
 		}
+		if (json_object_get(move, "estimate"))
+			json_object_set_new(out, "estimate", cd_moves_estimate_copy(json_object_get(move, "estimate")));
+		return out;
 	}
 	return json_null();
 }
@@ -118,13 +126,7 @@ json_t *cd_progress_json(const struct cd *cd, uint16_t vm)
 json_t *cd_progress_tolerance(const struct cd *cd, uint16_t vm)
 {
 	const struct core_state *st = cd_state(cd);
-	const uint8_t from = primary_node(st, vm);
+	const json_t *node = node_answer(st, primary_node(st, vm));
 
-	for (size_t i = 0; from && cd_now_ms() - nodes_ms <= OLD_MS && i < json_array_size(nodes); i++) {
-		const json_t *node = json_array_get(nodes, i);
-
-		if (strcmp(cd_field_text(node, "node"), st->nodes[from].name) == 0)
-			return cd_primary_figures_copy(json_object_get(json_object_get(node, "tolerance"), st->vms[vm].config.name));
-	}
-	return NULL;
+	return cd_primary_figures_copy(json_object_get(json_object_get(node, "tolerance"), st->vms[vm].config.name));
 }
