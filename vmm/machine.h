@@ -226,7 +226,7 @@ void vmm_vcpus_stall(struct vmm *vm, bool on);
 void vmm_vcpus_store(struct vmm *vm, bool on);
 /* run_lock held. */
 void vmm_vcpus_kick(struct vmm *vm);
-/* After each round of the I/O thread, dev_lock held: runs the hold, and tells a vmm_pause() that nothing is in flight any more. */
+/* After each round of the I/O thread, dev_lock held: runs the hold, and wakes vmm_pause() when no request is in flight. */
 void vmm_idle_look(void *vm);
 
 /* slots_kvm.c: the guest has moved its framebuffer.  dev_lock held. */

@@ -167,7 +167,7 @@ static void *primary_main(void *arg)
 
 	pthread_mutex_lock(&p->lock);
 	interrupt(p, error ? error : "out of memory or file descriptors", false);
-	cl_notice("VM %s: no standby any more: %s", p->vm->config->name, p->status.reason);
+	cl_notice("VM %s: the standby has ended: %s", p->vm->config->name, p->status.reason);
 	close(p->fd);
 	p->incomplete = !complete;
 	p->status.state = VMM_PRIMARY_NONE;

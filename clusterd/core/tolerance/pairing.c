@@ -3,8 +3,8 @@
  * The record of a standby, and its two possible ends.  Both clear the phase, so the first of
  * these entries in the log excludes the other:
  *
- *   discard    the primary is told to release its output, and the standby is killed
- *   takeover   the standby becomes the VM's copy, and the primary is never told anything
+ *   discard    the primary releases its output, and the standby is killed
+ *   takeover   the standby becomes the VM's copy, and the primary is never released
  */
 #include "clusterd/core/coder.h"
 #include "clusterd/core/internal.h"

@@ -19,7 +19,7 @@
 
 #define NODE_FAILED "the node has failed"
 
-/* What keeps the VM from having a standby for now, or NULL. */
+/* The temporary condition that prevents a standby, or NULL. */
 static const char *interruption(const struct core_vm *vm)
 {
 	if (!vm->policy.tolerance || vm->test_task)
