@@ -3,6 +3,7 @@
 
 The tree itself stays as it is: all other tests boot it with a process 1 that costs an emulated node no seconds.
 """
+import hashlib
 import os
 
 from . import debian
@@ -46,15 +47,20 @@ def install(root, work, packages, commands=""):
     return os.path.join(work, "upper")
 
 
+def directory_path(root, name, packages):
+    """Another list of packages makes another layer."""
+    return f"{root}-{name}-{hashlib.sha256(' '.join(sorted(packages)).encode()).hexdigest()[:8]}"
+
+
 def directory(lab, root, name, packages):
-    """Another layer, as the directory ROOT-NAME, for native nodes."""
+    """Another layer, as a directory, for native nodes."""
     def make(path):
         say(f"making the layer {name} over the root tree (once)")
         roottree.remove_tree(path)
         os.rename(install(root, path + ".work", packages), path)
         roottree.remove_tree(path + ".work")
 
-    return roottree.made(lab, f"{root}-{name}", make)
+    return roottree.made(lab, directory_path(root, name, packages), make)
 
 
 def image(lab, root, packages=()):

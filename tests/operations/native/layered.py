@@ -23,9 +23,9 @@ class Nodes(backend.Native):
     def prepare(self):
         super().prepare()
         self.tree, self.options.root = self.options.root, f"{self.base}/root"
-        subprocess.run(["mount", "--mkdir", "-t", "overlay", "-o",
-                        f"lowerdir={self.tree}-{self.layer}:{self.tree}", "overlay",
-                        self.options.root], check=True)
+        upper = layer.directory_path(self.tree, self.layer, self.packages)
+        subprocess.run(["mount", "--mkdir", "-t", "overlay", "-o", f"lowerdir={upper}:{self.tree}",
+                        "overlay", self.options.root], check=True)
 
 
 def main(nodes, world, checks, logs):
