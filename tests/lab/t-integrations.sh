@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: own
 # lab-long: 15 minutes
-# Samba, SSSD, oathtool, certbot, pebble, Ansible and NUT, on native nodes (tests/operations/README.md).
+# Samba, OpenLDAP, SSSD, oathtool, certbot, pebble, Ansible and NUT, on native nodes (tests/operations/README.md).
 # shellcheck source=lib.sh
 . "$(dirname "$0")/lib.sh"
 command -v chromedriver > /dev/null || skip "chromedriver is missing"

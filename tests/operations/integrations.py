@@ -10,9 +10,11 @@ from integration import certificates, directory, logins, playbooks, ups, world
 from native import backend, layered
 
 PACKAGES = """adcli ansible-core certbot libnss-sss libpam-sss libwebsockets17 nut-client nut-server
-    oathtool pebble samba-ad-dc samba-ad-provision sssd-ad""".split()
+    ldap-utils oathtool pamtester pebble samba-ad-dc samba-ad-provision slapd sssd-ad
+    sssd-ldap""".split()
 CHECKS = (logins.tags, logins.second_factor, logins.browser, certificates.own_ca,
-          certificates.acme, directory.active_directory, playbooks.ansible, ups.power_failure)
+          certificates.acme, directory.active_directory, directory.ldap, playbooks.ansible,
+          ups.power_failure)
 
 
 class Nodes(layered.Nodes):

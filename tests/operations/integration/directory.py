@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Logins through SSSD, with Samba on n3 as the domain controller."""
+"""Logins through SSSD, with Samba or OpenLDAP on n3."""
 from integration.logins import code
 from integration.world import Client
 
@@ -15,6 +15,58 @@ samba-tool group addmembers 'Web Team' Interns,eve
 samba-tool group addmembers Interns bob
 mkdir -p /run/samba; samba -D --option='prefork children = 1' > /dev/null 2>&1"""
 TYPIST = f'adcli() {{ printf {SECRET} | command adcli "$@" --stdin-password; }}'
+SSSD = "$(cat /run/sssd.pid) $(ps -o pid= --ppid $(cat /run/sssd.pid))"
+
+BASE = "dc=example,dc=com"
+SLAPD = f"""include /etc/ldap/schema/core.schema
+include /etc/ldap/schema/cosine.schema
+include /etc/ldap/schema/nis.schema
+moduleload back_mdb
+moduleload ppolicy
+pidfile /run/slapd.pid
+TLSCertificateFile /shared/ldap.pem
+TLSCertificateKeyFile /root/ldap.key
+database mdb
+directory /root
+suffix {BASE}
+rootdn gidNumber=0+uidNumber=0,cn=peercred,cn=external,cn=auth
+overlay ppolicy
+ppolicy_default cn=policy,{BASE}
+"""
+SLAPD_START = """set -e; mkdir -p /run/slapd
+openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=ldap.example.com \\
+    -keyout /root/ldap.key -out /shared/ldap.pem
+slapd -f /root/slapd.conf -h 'ldaps:// ldapi://'"""
+ENTRIES = (
+    f"dn: {BASE}|objectClass: domain",
+    f"dn: cn=policy,{BASE}|objectClass: device|objectClass: pwdPolicy|pwdAttribute: userPassword|"
+    "pwdLockout: TRUE",
+    f"dn: cn=vm admins,{BASE}|objectClass: posixGroup|gidNumber: 7001",
+    f"dn: cn=web team,{BASE}|objectClass: posixGroup|gidNumber: 7002|memberUid: bob|memberUid: eve",
+    *(f"dn: uid={user},{BASE}|objectClass: account|objectClass: posixAccount|cn: {user}|"
+      f"uidNumber: {uid}|gidNumber: 100|homeDirectory: /|userPassword: {SECRET}"
+      for uid, user in enumerate(("bob", "eve"), 7000)))
+
+
+def operators_login(c):
+    """bob and eve get into the console, and no shell."""
+    Client(c).expect(403, "login", "incorrect", user="bob@example.com", password="wrong")
+    bob, eve = (Client(c).login(f"{name}@example.com", SECRET) for name in ("bob", "eve"))
+    assert bob.session["limited"] and bob.session["role"] == "operator", bob.session
+    for service in "sshd", "login":
+        c.shell("n1", f"pamtester {service} alice acct_mgmt")
+        said = c.shell("n1", f"pamtester {service} bob@example.com acct_mgmt 2>&1 | cat")
+        assert "Permission denied" in said, (service, said)
+    return bob, eve
+
+
+def outage(c, server_pid_file, nodes):
+    """The worst one: SSSD accepts connections and never answers."""
+    c.shell("n3", f"kill $(cat {server_pid_file})")
+    c.shell("n1", f"kill -STOP {SSSD}")
+    assert Client(c).login("alice").session["role"] == "admin"
+    for node in nodes:
+        c.shell(node, f"kill -KILL {SSSD} && rm /run/sssd.pid /var/lib/sss/db/* /var/lib/sss/mc/*")
 
 
 def active_directory(c):
@@ -35,17 +87,38 @@ def active_directory(c):
         Client(c, "n2").expect(401, "login", "enter the code", user=spelling, password=SECRET)
     ada = Client(c, "n2").login("EXAMPLE\\Ada", SECRET, code=code(c, key, 1)).session
     assert (ada["user"], ada["role"]) == ("ada@example.com", "admin"), ada
-    Client(c).expect(403, "login", "incorrect", user="bob@example.com", password="wrong")
-    bob, eve = (Client(c).login(f"{name}@example.com", SECRET) for name in ("bob", "eve"))
-    assert bob.session["limited"] and bob.session["role"] == "operator", bob.session
+    bob, eve = operators_login(c)
     c.shell("n3", "samba-tool group removemembers Interns bob && samba-tool user disable eve")
     bob.ends("none of your groups")
     eve.ends("disabled")
     c.never_shown(SECRET)
+    outage(c, "/run/samba/samba.pid", ("n1", "n2"))
 
-    # The worst outage: SSSD accepts connections and never answers.
-    c.shell("n3", "kill $(cat /run/samba/samba.pid)")
-    c.shell("n1", "kill -STOP $(cat /run/sssd.pid) $(ps -o pid= --ppid $(cat /run/sssd.pid))")
-    assert Client(c).login("alice").session["role"] == "admin"
-    for node in "n1", "n2":
-        c.shell(node, "kill -KILL $(cat /run/sssd.pid) $(ps -o pid= --ppid $(cat /run/sssd.pid))")
+
+def ldap_apply(c, *records):
+    """Each record is LDIF, with | between its lines."""
+    c.write("n3", "/root/change.ldif", "\n\n".join(records).replace("|", "\n") + "\n")
+    c.shell("n3", "ldapadd -Q -Y EXTERNAL -H ldapi:// -f /root/change.ldif")
+
+
+def ldap(c):
+    c.until(lambda: not c.shell("n3", "ss -Hlnt sport :636"))  # Samba has ended
+    c.write("n3", "/root/slapd.conf", SLAPD)
+    c.shell("n3", SLAPD_START)
+    ldap_apply(c, *ENTRIES)
+    c.shell("n1", "echo 10.99.0.3 ldap.example.com >> /etc/hosts && "
+                  "cp /shared/ldap.pem /etc/sssd/ldap-ca.pem")
+    c.guide("login.md", "Use another LDAP server")
+    c.until(lambda: ":7000:" in c.shell("n1", "getent passwd bob@example.com || true"))
+    c.guide("login.md", "Give a group a role")
+
+    bob, eve = operators_login(c)
+    # The guide's warning: only its PAM line keeps LDAP users out.
+    c.shell("n1", "sed -i '$d' /etc/pam.d/sshd && pamtester sshd bob@example.com acct_mgmt")
+    ldap_apply(c, f"dn: cn=web team,{BASE}|changetype: modify|delete: memberUid|memberUid: bob",
+               f"dn: uid=eve,{BASE}|changetype: modify|add: pwdAccountLockedTime|"
+               "pwdAccountLockedTime: 000001010000Z")
+    bob.ends("none of your groups")
+    eve.ends("disabled")
+    c.never_shown(SECRET)
+    outage(c, "/run/slapd.pid", ("n1",))
