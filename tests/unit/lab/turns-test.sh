@@ -54,4 +54,19 @@ result_passed t-a || fail "a pass is forgotten"
 result_passed t-b && fail "a later failure does not count"
 result_passed t-c && fail "a skipped test has passed"
 SOURCES=other result_passed t-a && fail "a pass with other sources counts"
+
+cat > "$BUILD_DIR/t-endless.sh" << 'END'
+#!/bin/sh
+# lab: own
+# lab-short: 1 minute
+echo $$ > "$BUILD_DIR/started"
+sleep 100
+touch "$BUILD_DIR/finished"
+END
+chmod +x "$BUILD_DIR/t-endless.sh" && mkfifo "$BUILD_DIR/started" || exit 99
+export BUILD_DIR
+LAB_NAME=turns-$$ LAB_CACHE=$BUILD_DIR LAB_STAGE=$BUILD_DIR ./run-tests "$(realpath --relative-to=. "$BUILD_DIR/t-endless.sh")" &
+read -rt 300 pid <> "$BUILD_DIR/started" || fail "run-tests starts no test"
+kill $! && wait $!
+[ ! -e "/proc/$pid" ] && [ ! -e "$BUILD_DIR/finished" ] || fail "an interrupted run-tests lets its test continue"
 echo ok
