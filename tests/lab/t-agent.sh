@@ -8,6 +8,9 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
+# shellcheck source=console/start.sh
+. "$LAB_DIR/console/start.sh"
+command -v ansible-inventory > /dev/null || skip "ansible-core is missing"
 
 cluster_with_volume n1 n2
 "$LAB_DIR/guest/mkguest" --root "${LAB_CACHE:-$BUILD_DIR/lab}/root" --stamper "$STAMPER" --out "$W/agent" --agent yes || fail mkguest
@@ -42,6 +45,16 @@ shows_guest() {  # the agent is asked for one thing after the other
 }
 soon 60 shows_guest || fail "vm show does not tell '$what': $(cat "$W/show")"
 say "ok: vm show tells the guest's address, name and system"
+
+console_start n2 && on n2 cat /run/console-keys/ca.pem > "$W/ca.pem" && token=$(ctl n2 token create inventory viewer 1) || fail "the console"
+collection=$W/ansible_collections/holdfast/cluster
+mkdir -p "${collection%/*}" && cp -r "$LAB_DIR/../../resources/ansible" "$collection" && echo "10.77.0.12 n2" > "$W/hosts" || fail "the collection"
+inventory_has_address() {  # `ip netns exec` gives the command its own mounts
+	HOME=$W LC_ALL=C.UTF-8 ANSIBLE_COLLECTIONS_PATH=$W HOLDFAST_URLS=https://n2:7403 HOLDFAST_CA_FILE=$W/ca.pem HOLDFAST_TOKEN=$token no_proxy=n2 \
+		ip netns exec "$(lab netns)" sh -c 'mount --bind "$0" /etc/hosts && ansible-inventory -i "$1" --host ga' "$W/hosts" "$collection/examples/holdfast.yml" |
+		jq -e '.ansible_host == "10.77.3.61"'
+}
+wait_for 60 "Ansible's inventory has the guest's address" inventory_has_address
 
 wait_for 60 "the guest writes" writes_on 0
 ctl n2 vm agent ga fsfreeze --time 60 || fail "fsfreeze"
