@@ -78,6 +78,7 @@ struct vmm_host {
 	int (*disk_request)(void *arg, struct vmm_disk *disk, struct vmm_disk_req *req);
 	int (*output)(void *arg, const struct vmm_output *output);
 	bool disks_held; /* no disk request is taken from the guest's queues, which are run again later */
+	bool streams_held; /* the same for the bytes of a virtio console or of the agent's port */
 };
 
 /* Below the journal of a fault-tolerant VM, so that change tracking sees only released writes. */
@@ -94,7 +95,7 @@ static inline int vmm_host_submit(const struct vmm_host *host, struct vmm_disk *
 	return host->disk_request ? host->disk_request(host->arg, disk, req) : vmm_host_issue(host, disk, req);
 }
 
-/* Every byte of a console or of the agent leaves this way.  Bytes that overflow the queue are lost. */
+/* Every byte of a console or of the agent leaves this way.  streams_held is set long before output() is full. */
 static inline void vmm_host_emit(const struct vmm_host *host, unsigned kind, vmm_output_fn *deliver, void *arg, const uint8_t *data,
 				 size_t len_bytes)
 {

@@ -151,6 +151,7 @@ struct vmm {
 	bool vcpus_run;
 	bool vcpus_held; /* parked for a moment, whatever vcpus_run says */
 	bool standstill;  /* parked for a checkpoint */
+	bool congested;	  /* parked until the queue of held output has room */
 	bool defers_stop; /* the guest's power-off or reset only parks it, and is noted in the next */
 	enum vmm_exit_reason deferred_stop;
 	bool stalled;	 /* parked as long as a disk has no space or does not respond */
@@ -251,6 +252,8 @@ void vmm_resume(struct vmm *vm);
  * migration slows a guest down with it.  Independent of vmm_pause(). Any thread.
  */
 void vmm_vcpus_hold(struct vmm *vm, bool on);
+/* The same while output that waits for a standby fills its queue.  dev_lock may be held. */
+void vmm_vcpus_congest(struct vmm *vm, bool on);
 /*
  * Parks the vCPUs, takes dev_lock, and waits for the devices' requests; false: some are still in flight.  Unlike a pause, this is
  * invisible to the devices: they raise no interrupts afterwards, lose no input, and background I/O continues.  Blocking.

@@ -138,6 +138,11 @@ void vmm_vcpus_hold(struct vmm *vm, bool on)
 	hold_set(vm, &vm->vcpus_held, on);
 }
 
+void vmm_vcpus_congest(struct vmm *vm, bool on)
+{
+	hold_set(vm, &vm->congested, on);
+}
+
 void vmm_vcpus_stall(struct vmm *vm, bool on)
 {
 	pthread_mutex_lock(&vm->run_lock);

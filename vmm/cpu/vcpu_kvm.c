@@ -31,7 +31,7 @@ static void on_kick(int signal)
 /* run_lock held. */
 static bool may_run(const struct vmm *vm)
 {
-	return !vmm_vcpus_stand(vm) && !vm->vcpus_held && !vm->standstill && !vm->quit;
+	return !vmm_vcpus_stand(vm) && !vm->vcpus_held && !vm->standstill && !vm->congested && !vm->quit;
 }
 
 /* Waits until the vCPU may run (true) or the end. */

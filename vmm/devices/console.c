@@ -40,7 +40,7 @@ static void tx_run(struct vmm_console *con)
 
 	do {
 		vmm_virtq_notify_set(&vd->queues[Q_TX], mem, false);
-		while (vmm_virtio_pop(vd, Q_TX, &con->chain)) {
+		while (!vd->dev.host->streams_held && vmm_virtio_pop(vd, Q_TX, &con->chain)) {
 			uint32_t left = CHAIN_BYTES_MAX;
 
 			for (unsigned i = 0; i < con->chain.n_out && left; i++) {
@@ -52,7 +52,7 @@ static void tx_run(struct vmm_console *con)
 			}
 			vmm_virtio_push(vd, Q_TX, con->chain.head, 0);
 		}
-	} while (vmm_virtio_may_run(vd) && vmm_virtq_notify_set(&vd->queues[Q_TX], mem, true));
+	} while (!vd->dev.host->streams_held && vmm_virtio_may_run(vd) && vmm_virtq_notify_set(&vd->queues[Q_TX], mem, true));
 	vmm_virtio_flush(vd, Q_TX);
 }
 

@@ -135,11 +135,11 @@ static void drain(struct vmm_port *port, unsigned queue, void (*take)(struct vmm
 
 	do {
 		vmm_virtq_notify_set(&vd->queues[queue], mem, false);
-		while (vmm_virtio_pop(vd, queue, &port->chain)) {
+		while (!vd->dev.host->streams_held && vmm_virtio_pop(vd, queue, &port->chain)) {
 			take(port);
 			vmm_virtio_push(vd, queue, port->chain.head, 0);
 		}
-	} while (vmm_virtio_may_run(vd) && vmm_virtq_notify_set(&vd->queues[queue], mem, true));
+	} while (!vd->dev.host->streams_held && vmm_virtio_may_run(vd) && vmm_virtq_notify_set(&vd->queues[queue], mem, true));
 	vmm_virtio_flush(vd, queue);
 }
 

@@ -43,11 +43,20 @@ static int on_request(void *arg, struct vmm_disk *disk, struct vmm_disk_req *req
 	return rc;
 }
 
+/* A UART has no queue in which its bytes could stay, so the vCPUs wait too. */
+static void streams_hold(struct vmm *vm, bool on)
+{
+	if (on != vm->host.streams_held)
+		vmm_vcpus_congest(vm, on);
+	vm->host.streams_held = on;
+}
+
 static int on_output(void *arg, const struct vmm_output *output)
 {
 	struct vmm_hold *h = ((struct vmm *)arg)->hold;
 	const int rc = vmm_outputs_add(&h->outputs, &h->journal, output, cl_now_ns());
 
+	streams_hold(h->vm, vmm_outputs_congested(&h->outputs));
 	needs_update(h);
 	return rc;
 }
@@ -64,7 +73,7 @@ static void after_round(struct vmm *vm)
 	struct vmm_hold *h = vm->hold;
 	struct vmm_journal *j = &h->journal;
 	const uint64_t head = h->outputs.head;
-	bool held, ended;
+	bool held, congested, ended;
 
 	vmm_journal_run(j);
 	if (j->error) {
@@ -80,11 +89,14 @@ static void after_round(struct vmm *vm)
 	ended = j->alone && vmm_journal_is_empty(j) && h->outputs.head == h->outputs.tail;
 	/* A guest that kept writing would never let the journal drain. */
 	held = j->alone ? !ended : vmm_journal_is_full(j);
-	if ((vm->host.disks_held && !held) || (h->outputs.refused && h->outputs.head != head)) {
+	congested = vmm_outputs_congested(&h->outputs);
+	if ((vm->host.disks_held && !held) || (vm->host.streams_held && !congested) ||
+	    (h->outputs.refused && h->outputs.head != head)) {
 		h->outputs.refused = false;
 		queues_kick(vm);
 	}
 	vm->host.disks_held = held;
+	streams_hold(vm, congested);
 	if (!ended)
 		return;
 	vm->host.disk_request = NULL;

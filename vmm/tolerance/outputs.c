@@ -61,6 +61,12 @@ int vmm_outputs_add(struct vmm_outputs *o, const struct vmm_journal *j,
 	return 0;
 }
 
+/* The last sixth takes what the devices and the vCPUs have already begun. */
+bool vmm_outputs_congested(const struct vmm_outputs *o)
+{
+	return o->tail - o->head > o->ring_bytes / 6 * 5 && !CL_MUTANT(865);
+}
+
 void vmm_outputs_run(struct vmm_outputs *o, const struct vmm_journal *j, uint64_t now_ns)
 {
 	while (o->head < (j->alone || CL_MUTANT(859) ? o->tail : o->released)) {

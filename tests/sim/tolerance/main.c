@@ -22,7 +22,7 @@ static struct run {
 	struct toy guest, copy;
 	struct vmm_journal journal, replay;
 	struct vmm_outputs outputs;
-	uint64_t ring[160], said;
+	uint64_t ring[320], said;
 	struct vmm_checkpoint checkpoint;
 	struct vmm_standby standby;
 	struct toy_link link;
@@ -106,8 +106,12 @@ static void guest_step(void)
 
 	if (disk < DISKS && !run.requests[disk].busy && !vmm_journal_is_full(&run.journal))
 		guest_request(disk, text[0]);
-	else if (disk == DISKS && vmm_outputs_add(&run.outputs, &run.journal, &output, 0) == 0)
+	else if (disk != DISKS || vmm_outputs_congested(&run.outputs))
+		return;
+	else if (vmm_outputs_add(&run.outputs, &run.journal, &output, 0) == 0)
 		run.said = text[0];
+	else
+		expect(output.kind == VMM_OUTPUT_FRAME, "bytes of a console or the agent are lost");
 }
 
 /* The message is cut short, damaged or reordered, or a standby answers without having read it. */
@@ -292,6 +296,7 @@ int main(int argc, char **argv)
 		{ 858, "a write reaches the disk before the acknowledgement" },
 		{ 859, "output leaves before the acknowledgement" },
 		{ 860, "an acknowledgement of another message is accepted" },
+		{ 865, "a console keeps writing into a full queue" },
 		{ 0 },
 	};
 	static const struct sim_subject subject = { "tolerance",  seed_run, counts_print,
