@@ -134,6 +134,7 @@ struct vmm_machine {
 	struct vmm_ps2 ps2;
 	struct vmm_tablet tablet;
 	struct vmm_screen *screen;
+	uint64_t viewer_input_ms; /* of the last key or pointer movement; 0: none yet */
 	struct vmm_message messages[VMM_IRQFDS_MAX]; /* that the kernel sends */
 	struct vmm_ahci ahci; /* with a CD */
 	uint8_t *ahci_buffer; /* malloc'ed */

@@ -19,6 +19,7 @@
 #include "common/cl_time.h"
 #include "vmm/boot/firmware.h"
 #include "vmm/cpu/cpuid_kvm.h"
+#include "vmm/cpu/dirty_ring.h"
 #include "vmm/cpu/guard.h"
 #include "vmm/cpu/hyperv_kvm.h"
 #include "vmm/cpu/model_kvm.h"
@@ -149,7 +150,7 @@ static int video_new(struct vmm *vm, char **ret_error)
 	} parts[] = { { video->host, VMM_VIDEO_BYTES, 0 }, { vm->mem.regions[0].host + VMM_GPA_VGA, VMM_VGA_BYTES, VMM_VIDEO_VGA_AT } };
 
 	vm->video_fd = memfd_create("display", MFD_CLOEXEC);
-	if (vm->video_fd < 0 || ftruncate(vm->video_fd, VMM_VIDEO_FILE_BYTES) < 0)
+	if (vm->video_fd < 0 || ftruncate(vm->video_fd, VMM_VIDEO_MEMFD_BYTES) < 0)
 		return vmm_error(ret_error, errno, "display memory: %s", strerror(errno));
 	for (unsigned i = 0; i < CL_ARRAY_LEN(parts); i++)
 		if (mmap(parts[i].at, parts[i].len_bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, vm->video_fd,
@@ -194,8 +195,9 @@ static int memory_new(struct vmm *vm, char **ret_error)
 		vmm_mem_dimms_add(&vm->mem, dimms_bytes);
 	vm->added_bytes = (uint64_t)vm->config->added_mib << 20;
 	vm->mem.released = calloc(vmm_mem_dirty_words(bytes), sizeof(*vm->mem.released));
+	vm->mem.summary = calloc(vmm_mem_dirty_words(bytes) / 64 + 1, sizeof(*vm->mem.summary));
 	vm->mem.discard = vmm_memfd_discard;
-	if (!dirty || !vm->mem.released)
+	if (!dirty || !vm->mem.released || !vm->mem.summary)
 		return vmm_error(ret_error, ENOMEM, "guest memory: out of memory");
 	r = vmm_paging_new(vm, ret_error);
 	if (r < 0)
@@ -343,11 +345,18 @@ static int vm_create(struct vmm *vm, char **ret_error)
 		return vmm_error(ret_error, errno, "interrupt controllers: %s", strerror(errno));
 	vm->smm_capable = vm->config->smm_firmware[0] && vm->config->memory_mib >= VMM_SMM_MEMORY_MIB_MIN &&
 			  ioctl(vm->vm_fd, KVM_CHECK_EXTENSION, KVM_CAP_X86_SMM) > 0;
+	r = vm->config->dirty_ring ? vmm_dirty_rings_enable(vm) : 0;
+	if (r < 0)
+		return vmm_error(ret_error, -r, "dirty_ring: KVM_CAP_DIRTY_LOG_RING: %s", strerror(-r));
 	r = vmm_mem_slot_flags(vm, 0);
 	if (r < 0)
 		return vmm_error(ret_error, -r, "memory_mib: %u; KVM_SET_USER_MEMORY_REGION: %s",
 				 vm->config->memory_mib, strerror(-r));
-	return vmm_vcpus_new(vm, ret_error);
+	r = vmm_vcpus_new(vm, ret_error);
+	if (r < 0)
+		return r;
+	r = vmm_dirty_rings_map(vm);
+	return r < 0 ? vmm_error(ret_error, -r, "dirty_ring: cannot map a vCPU's ring: %s", strerror(-r)) : 0;
 }
 
 static void locks_init(struct vmm *vm)
@@ -424,10 +433,12 @@ void vmm_free(struct vmm *vm)
 	vmm_vfio_free(vm);
 	vmm_devices_free(vm);
 	vmm_io_free(vm->io);
+	vmm_dirty_rings_free(vm);
 	vmm_vcpus_free(vm);
 	if (vm->mem.n_regions)
 		munmap(vm->mem.regions[0].host, vm->mem.total_bytes);
 	free(vm->mem.dirty);
+	free(vm->mem.summary);
 	free(vm->mem.released);
 	free(vm->cpuid);
 	if (vm->mem_fd >= 0)

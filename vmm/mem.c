@@ -195,7 +195,19 @@ static const struct vmm_mem_region *dma_region_find(const struct vmm_mem *mem, u
 	return r;
 }
 
-static void region_mark(uint64_t *bitmap, const struct vmm_mem_region *r, uint64_t gpa, uint64_t len_bytes)
+/* Most bits are set already: avoid the locked write. */
+static bool bit_set(uint64_t *bitmap, uint64_t number)
+{
+	const uint64_t bit = 1ull << (number % 64);
+
+	if (__atomic_load_n(&bitmap[number / 64], __ATOMIC_SEQ_CST) & bit)
+		return false;
+	__atomic_fetch_or(&bitmap[number / 64], bit, __ATOMIC_SEQ_CST);
+	return true;
+}
+
+/* The word is written before the summary, and taken after it, so no bit stays behind a cleared summary. */
+static void region_mark(uint64_t *bitmap, uint64_t *summary, const struct vmm_mem_region *r, uint64_t gpa, uint64_t len_bytes)
 {
 	uint64_t first, last;
 
@@ -203,19 +215,15 @@ static void region_mark(uint64_t *bitmap, const struct vmm_mem_region *r, uint64
 		return;
 	first = (r->file_offset + (gpa - r->gpa)) / VMM_PAGE_SIZE;
 	last = (r->file_offset + (gpa - r->gpa) + len_bytes - 1) / VMM_PAGE_SIZE;
-	for (uint64_t page = first; page <= last; page++) {
-		uint64_t bit = 1ull << (page % 64), *word = &bitmap[page / 64];
-
-		/* Most pages are marked already: avoid the locked write. */
-		if (!(__atomic_load_n(word, __ATOMIC_RELAXED) & bit))
-			__atomic_fetch_or(word, bit, __ATOMIC_SEQ_CST);
-	}
+	for (uint64_t page = first; page <= last; page++)
+		if (bit_set(bitmap, page) && summary)
+			(void)bit_set(summary, page / 64);
 }
 
 static void region_dirty(const struct vmm_mem *mem, const struct vmm_mem_region *r, uint64_t gpa,
 			 uint64_t len_bytes)
 {
-	region_mark(mem->dirty, r, gpa, len_bytes);
+	region_mark(mem->dirty, mem->summary, r, gpa, len_bytes);
 }
 
 const void *vmm_mem_ptr(const struct vmm_mem *mem, uint64_t gpa, uint64_t len_bytes)
@@ -279,7 +287,7 @@ int vmm_mem_release(const struct vmm_mem *mem, uint64_t gpa, uint64_t len_bytes)
 	if (!mem->discard || !mem->discard(r->host + begin, end - begin))
 		return -EIO;
 	/* In this order: who finds a page dirty knows that it may be gone, and who took it clean before takes it again. */
-	region_mark(mem->released, r, r->gpa + begin, end - begin);
+	region_mark(mem->released, NULL, r, r->gpa + begin, end - begin);
 	region_dirty(mem, r, r->gpa + begin, end - begin);
 	return 0;
 }
@@ -303,4 +311,21 @@ uint64_t vmm_mem_dirty_take(const struct vmm_mem *mem, size_t i)
 	if (!mem->dirty || !__atomic_load_n(&mem->dirty[i], __ATOMIC_RELAXED))
 		return 0;
 	return __atomic_exchange_n(&mem->dirty[i], 0, __ATOMIC_SEQ_CST);
+}
+
+void vmm_mem_dirty_visit(const struct vmm_mem *mem, vmm_dirty_fn *fn, void *arg)
+{
+	const size_t groups = (vmm_mem_dirty_words(mem->total_bytes) + 63) / 64;
+
+	for (size_t g = 0; g < groups; g++) {
+		if (!__atomic_load_n(&mem->summary[g], __ATOMIC_RELAXED))
+			continue;
+		for (uint64_t words = __atomic_exchange_n(&mem->summary[g], 0, __ATOMIC_SEQ_CST); words; words &= words - 1) {
+			const size_t word = g * 64 + (unsigned)__builtin_ctzll(words);
+			const uint64_t bits = vmm_mem_dirty_take(mem, word);
+
+			if (bits)
+				fn(arg, word, bits);
+		}
+	}
 }

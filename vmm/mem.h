@@ -38,6 +38,7 @@ struct vmm_mem {
 	bool has_smram; /* devices cannot reach vmm_mem_smram(); set before any of them runs */
 	uint64_t total_bytes;
 	uint64_t *dirty; /* one bit a page, vmm_mem_dirty_words() words; NULL = not kept */
+	uint64_t *summary; /* one bit for each word of `dirty` that may be other than 0; NULL = not kept */
 	uint64_t *released; /* likewise: given back at some time, and perhaps in use again */
 	/* Gives whole pages back to the host.  False: it could not.  NULL: nothing can be given back. */
 	bool (*discard)(void *host, uint64_t len_bytes);
@@ -94,5 +95,8 @@ uint64_t vmm_mem_released_pages(const struct vmm_mem *mem);
 bool vmm_mem_was_released(const struct vmm_mem *mem, uint64_t page);
 /* Takes and clears word i of the bitmap. */
 uint64_t vmm_mem_dirty_take(const struct vmm_mem *mem, size_t i);
+typedef void vmm_dirty_fn(void *arg, size_t word, uint64_t bits);
+/* Takes and clears the words that have a bit, by the summary.  A bit that is set meanwhile may stay for the next call. */
+void vmm_mem_dirty_visit(const struct vmm_mem *mem, vmm_dirty_fn *fn, void *arg);
 
 #endif

@@ -56,8 +56,7 @@ uint64_t vmm_mem_slot_bytes(const struct vmm *vm, unsigned region)
 	return region_bytes(vm, region) - pieces_bytes(vm, region);
 }
 
-/* Hidden SMRAM has the length 0.  dev_lock held. */
-static struct slot piece_slot(const struct vmm *vm, unsigned piece)
+static struct slot piece_whole(const struct vmm *vm, unsigned piece)
 {
 	const unsigned number = VMM_MEM_REGIONS_MAX + piece, above = VMM_GPA_SMBASE + VMM_SMBASE_BYTES;
 	struct vmm_mem_region smram;
@@ -67,7 +66,31 @@ static struct slot piece_slot(const struct vmm *vm, unsigned piece)
 	if (piece == PIECE_ABOVE)
 		return (struct slot){ number, 0, above, SLOT_0_OFFSET - above };
 	smram = vmm_mem_smram(&vm->mem, piece);
-	return (struct slot){ number, 0, smram.gpa, vm->smram_hidden[piece] ? 0 : smram.len_bytes };
+	return (struct slot){ number, 0, smram.gpa, smram.len_bytes };
+}
+
+/* Hidden SMRAM has the length 0.  dev_lock held. */
+static struct slot piece_slot(const struct vmm *vm, unsigned piece)
+{
+	struct slot s = piece_whole(vm, piece);
+
+	if (piece < VMM_SMRAMS && vm->smram_hidden[piece])
+		s.len_bytes = 0;
+	return s;
+}
+
+/* A slot's number stands for the same memory, wherever the guest has that slot by now. */
+void vmm_mem_slot_dirty(const struct vmm *vm, uint32_t slot, uint64_t page)
+{
+	struct slot s = { .region = slot & ~SMM_SPACE };
+
+	if (s.region < vm->mem.n_regions)
+		s.offset = slot & SMM_SPACE ? 0 : vmm_mem_slot_offset(vm, s.region);
+	else if (vm->smm_capable && slot >= VMM_MEM_REGIONS_MAX && slot < VMM_MEM_SLOTS)
+		s = piece_whole(vm, slot - VMM_MEM_REGIONS_MAX);
+	else
+		return;
+	vmm_mem_dirty(&vm->mem, vm->mem.regions[s.region].gpa + s.offset + page * VMM_PAGE_SIZE, VMM_PAGE_SIZE);
 }
 
 static int slot_write(struct vmm *vm, struct slot s)

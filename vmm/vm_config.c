@@ -552,7 +552,7 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 					     "disk_bus", "sockets", "threads", "clock_offset_s",
 					     "bios_uuid", "manufacturer", "product", "serial_number", "asset_tag",
 					     "slots", "absent_cpus", "addable_mib", "added_mib", "cd_drives", "boot_order",
-					     "tpm", "tpm_id", "secure_boot", "nested", "pci", "track",
+					     "tpm", "tpm_id", "secure_boot", "nested", "pci", "track", "dirty_ring",
 					     NULL };
 	int e;
 
@@ -578,6 +578,8 @@ static int config_get(const struct reader *r, struct vmm_config *c)
 		e = bool_get(r, "paused", &c->paused);
 	if (e == 0)
 		e = bool_get(r, "agent", &c->agent);
+	if (e == 0)
+		e = bool_get(r, "dirty_ring", &c->dirty_ring);
 	if (e == 0)
 		e = bool_get(r, "enlightenments", &c->enlightenments);
 	if (e == 0)

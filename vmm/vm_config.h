@@ -84,6 +84,7 @@ struct vmm_config {
 	char secure_boot[PATH_MAX]; /* the variable store with the initial keys; empty: off */
 	char smm_firmware[PATH_MAX]; /* preferred for Secure Boot, and may be missing; empty: no system management mode */
 	bool nested;
+	bool dirty_ring; /* where KVM has it; the guest sees no difference */
 	unsigned numa; /* nodes that processors and memory are divided into; divides cpus */
 	unsigned sockets; /* 0: one for each node */
 	bool smt;

@@ -115,6 +115,7 @@ struct vmm {
 	int paged_fd;	      /* paging.c: the file in which a part of it lies, or -1 */
 	uint64_t paged_from;  /* ... from this offset of the memfd on */
 	uint64_t paged_bytes; /* ... so much; 0: all of it is memory.  Atomic */
+	struct vmm_dirty_rings *dirty_rings; /* NULL: KVM logs into bitmaps */
 	uint32_t slot_flags; /* dev_lock: KVM_MEM_* of every slot, see vmm_mem_slot_flags() */
 	uint64_t added_bytes; /* of the region for DIMMs; the worker's */
 	unsigned n_vcpus;
@@ -348,6 +349,8 @@ uint64_t vmm_mem_slot_bytes(const struct vmm *vm, unsigned region);
  * largest region.  0 or -errno.  Without dev_lock.
  */
 int vmm_mem_smm_logs_take(struct vmm *vm, bool manual, uint64_t *scratch);
+/* Marks a page of a slot, both as a dirty ring names them, in mem.dirty.  Any thread. */
+void vmm_mem_slot_dirty(const struct vmm *vm, uint32_t slot, uint64_t page);
 /* Sets added_bytes, while the VM is paused.  0 or -errno. */
 int vmm_mem_added_set(struct vmm *vm, uint64_t len_bytes);
 

@@ -94,6 +94,7 @@ struct cd_effect {
 	uint32_t layer_files[CORE_LAYERS_MAX]; /* numbers of all files that the log knows, of other branches too */
 	uint32_t layer_last;		  /* the highest number that a file of them was given */
 	uint32_t link_file;		  /* DISK_COPY of a linked clone: the id of its overlay */
+	bool tolerant;			  /* the VM has the setting --fault-tolerance */
 	uint32_t tables_mib;		  /* core_tables_mib() */
 	struct cd_merge_watch merge;	  /* DISK_MERGE, VM_MERGE; owned */
 	bool layers_grow;		  /* the VM's vmm extends a layer's file, so a new layer is thin */

@@ -56,7 +56,7 @@ static bool copy_begin(struct cd_effect *fx)
 			      (fx->effect.flags & CORE_FLAG_THROTTLE) != 0, "bandwidth_bps",
 			      (json_int_t)fx->migration_mbps * 1000000);
 	rc = cd_vmproc_call_fd(fx->vm.name, &call, &result, &error);
-	if (rc == -EOPNOTSUPP && (!error || !strstr(error, "fault tolerance")))
+	if (rc == -EOPNOTSUPP) /* an unknown verb */
 		cd_effect_failed(fx, -rc, "the vmm is from an older release; run `vm update`");
 	else if (rc < 0)
 		cd_effect_unknown(fx, "the vmm on node %s: %s", fx->self,

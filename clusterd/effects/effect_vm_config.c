@@ -198,6 +198,8 @@ static void processors_put(const struct cd_effect *fx, json_t *json)
 		json_object_set_new(json, "threads", json_integer(fx->vm.threads));
 	if (fx->hyperv)
 		json_object_set_new(json, "enlightenments", json_true());
+	if (fx->tolerant)
+		json_object_set_new(json, "dirty_ring", json_true());
 }
 
 static unsigned machine_version(const struct cd_effect *fx)

@@ -293,6 +293,7 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		fx->devices = st->vms[e->vm].devices;
 		/* A VM that was started below that level may still run in a vmm that cannot extend a file. */
 		fx->layers_grow = st->level >= CORE_LEVEL_R3 && (st->vms[e->vm].machine_version || !st->vms[e->vm].copies);
+		fx->tolerant = st->vms[e->vm].policy.tolerance;
 		fx->tables_mib = core_tables_mib(&st->vms[e->vm]);
 		if (e->kind == CORE_FX_DISK_MERGE || e->kind == CORE_FX_VM_MERGE) {
 			cd_merge_watch_open(&fx->merge, &st->vms[e->vm]);

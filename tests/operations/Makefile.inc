@@ -6,7 +6,7 @@ check_PROGRAMS += %D%/blockfs
 %C%_blockfs_LDADD = $(FUSE_LIBS)
 
 # Neither file may have the build's CFLAGS: a sanitizer runs neither in a guest nor preloaded.
-operations_preload = %D%/native/preload.c %D%/native/kvm.c %D%/native/kvm_cpu.c %D%/native/kvm.h
+operations_preload = %D%/native/preload.c %D%/native/kvm.c %D%/native/kvm_cpu.c %D%/native/kvm_log.c %D%/native/kvm.h
 %D%/preload.so: $(operations_preload) tests/cluster/target.h
 	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -D_GNU_SOURCE -I$(srcdir) \
 		-shared -fPIC -o $@ $(filter %.c,$^)
@@ -23,7 +23,7 @@ tiny_link = $(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -Wno-unused-para
 operations-programs: %D%/agent.bzImage
 CLEANFILES += %D%/agent.bzImage
 EXTRA_DIST += %D%/guest/agent.c
-tiny_stamper = $(addprefix tests/lab/guest/,tiny/multiboot.S tiny/main.c tiny/libc.c tiny/tcp.c tiny/tpm.c tiny/tiny.h ring.c stamp.c ram.c)
+tiny_stamper = $(addprefix tests/lab/guest/,tiny/multiboot.S tiny/main.c tiny/libc.c tiny/load.c tiny/tcp.c tiny/tpm.c tiny/tiny.h ring.c stamp.c ram.c)
 %D%/stamper.bzImage: $(tiny_machine) $(tiny_stamper) common/cl_wire.c common/cl_types.c
 	$(AM_V_CCLD)$(tiny_link)
 CLEANFILES += %D%/preload.so %D%/calendar.so %D%/guest.bzImage %D%/stamper.bzImage

@@ -83,7 +83,7 @@ int vmm_call_standby_begin(struct vmm_control *c, const json_t *msg, json_t **re
 		return vmm_error(ret_error, EINVAL,
 				 "standby-begin needs \"standby\", a generation above the VM's");
 	if (excluded)
-		return vmm_error(ret_error, EOPNOTSUPP, "%s prevents fault tolerance", excluded);
+		return vmm_error(ret_error, EPERM, "%s prevents fault tolerance", excluded);
 	vmm_demand_wait(c->restore.demand);
 	r = vmm_primary_begin(&c->primary, (uint64_t)standby, c->job.fd, &send,
 			      (unsigned)MIN(MAX(silence_ms, SILENCE_MIN_MS), SILENCE_MAX_MS));

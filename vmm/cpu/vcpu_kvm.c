@@ -17,6 +17,7 @@
 #include "common/cl_log.h"
 #include "common/cl_time.h"
 #include "vmm/cpu/cpuid_kvm.h"
+#include "vmm/cpu/dirty_ring.h"
 #include "vmm/cpu/hyperv_kvm.h"
 #include "vmm/cpu/model_kvm.h"
 #include "vmm/error.h"
@@ -121,6 +122,13 @@ static void exit_handle(struct vmm_vcpu *v)
 		break;
 	case KVM_EXIT_INTR:
 	case KVM_EXIT_IRQ_WINDOW_OPEN:
+		break;
+	case KVM_EXIT_DIRTY_RING_FULL:
+		vmm_dirty_rings_collect(vm);
+		if (vmm_dirty_rings_reset(vm) < 0) {
+			cl_error("vCPU %u: its dirty ring cannot be reset", v->index);
+			vmm_stop(vm, VMM_EXIT_ERROR);
+		}
 		break;
 	case KVM_EXIT_HYPERV:
 		/* The guest set its interrupt controller up, or calls a host that is none. */

@@ -20,6 +20,12 @@
 #define VMM_VIDEO_VGA_AT     VMM_VIDEO_BYTES
 #define VMM_VIDEO_REGS_AT    (VMM_VIDEO_VGA_AT + VMM_VGA_BYTES)
 #define VMM_VIDEO_FILE_BYTES (VMM_VIDEO_REGS_AT + VMM_PAGE_SIZE)
+/*
+ * A second copy of all that follows in the memfd, and takes no memory until a standby exists (vmm/tolerance/picture.h).  Viewers
+ * show that copy while this byte is set.
+ */
+#define VMM_VIDEO_HELD_AT     (VMM_VIDEO_FILE_BYTES - 1)
+#define VMM_VIDEO_MEMFD_BYTES (2ul * VMM_VIDEO_FILE_BYTES)
 
 /* Registers of the Bochs display interface, by index. */
 enum vmm_dispi {

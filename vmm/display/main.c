@@ -124,7 +124,7 @@ int main(int argc, char **argv)
 		return EXIT_USAGE;
 	}
 	(void)signal(SIGPIPE, SIG_IGN);
-	file = mmap(NULL, VMM_VIDEO_FILE_BYTES, PROT_READ, MAP_SHARED, VMM_DISPLAY_MEMORY, 0);
+	file = mmap(NULL, VMM_VIDEO_MEMFD_BYTES, PROT_READ, MAP_SHARED, VMM_DISPLAY_MEMORY, 0);
 	if (file == MAP_FAILED) {
 		cl_error("display memory: %s", strerror(errno));
 		return EXIT_FAILURE;

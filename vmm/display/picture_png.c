@@ -52,6 +52,7 @@ void vmm_picture_serve(int fd, const uint8_t *file)
 
 	if (!line_read(fd, what, sizeof(what)))
 		return;
+	file = vmm_screen_shown(file);
 	vmm_screen_look(file, &view);
 	if (strcmp(what, "png") == 0)
 		png_send(fd, file, &view);

@@ -107,6 +107,11 @@ static void text_look(const struct vmm_vga_regs *r, struct vmm_screen_view *v)
 	}
 }
 
+const uint8_t *vmm_screen_shown(const uint8_t *memfd)
+{
+	return memfd + (__atomic_load_n(memfd + VMM_VIDEO_HELD_AT, __ATOMIC_ACQUIRE) ? VMM_VIDEO_FILE_BYTES : 0);
+}
+
 void vmm_screen_look(const uint8_t *file, struct vmm_screen_view *v)
 {
 	struct vmm_vga_regs r;

@@ -33,6 +33,8 @@ struct vmm_screen_view {
 	uint32_t colors[256];
 };
 
+/* The copy in the memfd that viewers may see now. */
+const uint8_t *vmm_screen_shown(const uint8_t *memfd);
 /* file: VMM_VIDEO_FILE_BYTES. */
 void vmm_screen_look(const uint8_t *file, struct vmm_screen_view *ret_view);
 /* Draws lines [first, first + n) as width pixels of 0x00RRGGBB each. */

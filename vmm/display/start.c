@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "common/cl_cleanup.h"
+#include "common/cl_time.h"
 #include "vmm/display/input.h"
 #include "vmm/error.h"
 #include "vmm/machine.h"
@@ -61,6 +62,7 @@ static void on_input(void *arg, uint32_t events)
 			return;
 		if (n != sizeof(in) || m->ps2.dev.quiesced)
 			continue;
+		m->viewer_input_ms = cl_now_ms();
 		if (in.kind == VMM_INPUT_KEY)
 			vmm_ps2_key(&m->ps2, in.code, in.buttons & 1);
 		else if (in.kind == VMM_INPUT_POINTER)

@@ -157,10 +157,11 @@ static void sized(struct viewer *v)
 /* Brings the picture up to date and says what changed. */
 static void look(struct viewer *v)
 {
+	const uint8_t *file = vmm_screen_shown(v->file);
 	unsigned width = v->view.width, height = v->view.height;
 	bool same = true;
 
-	vmm_screen_look(v->file, &v->view);
+	vmm_screen_look(file, &v->view);
 	if (v->view.width != width || v->view.height != height)
 		sized(v);
 	width = v->view.width;
@@ -169,7 +170,7 @@ static void look(struct viewer *v)
 		uint32_t *have = v->pixels + (size_t)y * width;
 		unsigned left = width, right = 0;
 
-		vmm_screen_draw(v->file, &v->view, y, n, v->band);
+		vmm_screen_draw(file, &v->view, y, n, v->band);
 		if (memcmp(have, v->band, (size_t)n * width * sizeof(*have)) == 0)
 			continue;
 		for (unsigned i = 0; i < n; i++)
@@ -202,7 +203,7 @@ void vmm_viewer_serve(int fd, const uint8_t *file, int input_fd)
 	v->input_fd = input_fd;
 	v->keyboard = (struct vmm_keyboard){ .send = key_send, .arg = v };
 	rfbRegisterProtocolExtension(&extended_keys);
-	vmm_screen_look(file, &v->view);
+	vmm_screen_look(vmm_screen_shown(file), &v->view);
 	s = rfbGetScreen(NULL, NULL, (int)v->view.width, (int)v->view.height, 8, 3, 4);
 	if (!s)
 		return;

@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "common/cl_wire.h"
+#include "vmm/mem.h"
 #include "vmm/migration/stream.h"
 
 #define VMM_MIG_REGIONS_MAX 5u
@@ -74,6 +75,8 @@ struct vmm_mig_machine {
 	int (*log_start)(void *arg);
 	/* Adds the bits of pages written since the last fetch. */
 	int (*log_fetch)(void *arg, uint64_t *bitmap);
+	/* The same, word by word and in any order, for a caller that must not scan a bitmap.  A bit may come again until log_clear. */
+	int (*log_visit)(void *arg, vmm_dirty_fn *fn, void *fn_arg);
 	/*
 	 * The sender is about to read the pages set in bitmap among [first, first + count): writes
 	 * from here on must be fetched again.  first is a multiple of 64.

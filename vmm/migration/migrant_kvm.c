@@ -5,6 +5,7 @@
  * A page is dirty if KVM's log says so (vCPUs, kvmclock) or the VMM's own bitmap does (devices).
  * With KVM_CAP_MANUAL_DIRTY_LOG_PROTECT2 the log is read without write-protecting again, which is
  * done in small ranges right before they are read; without it, reading does both.
+ * Dirty rings (cpu/dirty_ring.h) take the same two steps.
  * INITIALLY_SET is not used: the first pass sends only what memory has allocated, and pages beyond that
  * must not appear as dirty.
  */
@@ -21,6 +22,7 @@
 
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
+#include "vmm/cpu/dirty_ring.h"
 #include "vmm/cpu/vcpu_state_kvm.h"
 #include "vmm/devices/vga.h"
 #include "vmm/error.h"
@@ -110,6 +112,10 @@ static int allocated(void *arg, uint64_t *bitmap)
 	return r ? r : unshared(arg, bitmap);
 }
 
+static void word_drop(void *arg, size_t word, uint64_t bits)
+{
+}
+
 static int log_start(void *arg)
 {
 	struct vmm_migrant *migrant = arg;
@@ -117,12 +123,18 @@ static int log_start(void *arg)
 	int offered = ioctl(vm->vm_fd, KVM_CHECK_EXTENSION, KVM_CAP_MANUAL_DIRTY_LOG_PROTECT2);
 	struct kvm_enable_cap cap = { .cap = KVM_CAP_MANUAL_DIRTY_LOG_PROTECT2,
 				      .args = { KVM_DIRTY_LOG_MANUAL_PROTECT_ENABLE } };
+	int r = 0;
 
-	if (!migrant->manual && offered > 0 && (offered & KVM_DIRTY_LOG_MANUAL_PROTECT_ENABLE))
+	if (vm->dirty_rings) { /* an earlier log may have left entries */
+		vmm_dirty_rings_collect(vm);
+		r = vmm_dirty_rings_reset(vm);
+	} else if (!migrant->manual && offered > 0 && (offered & KVM_DIRTY_LOG_MANUAL_PROTECT_ENABLE)) {
 		migrant->manual = ioctl(vm->vm_fd, KVM_ENABLE_CAP, &cap) == 0;
+	}
+	if (r < 0)
+		return r;
 	vmm_net_logged(vm, true);
-	for (size_t i = 0; i < vmm_mem_dirty_words(vm->mem.total_bytes); i++)
-		(void)vmm_mem_dirty_take(&vm->mem, i);
+	vmm_mem_dirty_visit(&vm->mem, word_drop, NULL);
 	return vmm_mem_slot_flags(vm, KVM_MEM_LOG_DIRTY_PAGES);
 }
 
@@ -154,9 +166,8 @@ static uint64_t slot_first_page(const struct vmm_migrant *migrant, unsigned regi
 	return migrant->port.regions[region].first_page + vmm_mem_slot_offset(migrant->vm, region) / VMM_PAGE_SIZE;
 }
 
-static int log_fetch(void *arg, uint64_t *bitmap)
+static int bitmaps_visit(struct vmm_migrant *migrant, vmm_dirty_fn *fn, void *fn_arg)
 {
-	struct vmm_migrant *migrant = arg;
 	struct vmm *vm = migrant->vm;
 	const int r = vmm_mem_smm_logs_take(vm, migrant->manual, migrant->scratch);
 
@@ -173,18 +184,41 @@ static int log_fetch(void *arg, uint64_t *bitmap)
 			continue;
 		/* A region starts at a multiple of 64 pages, see region_init(). */
 		VMM_MIG_EACH_WORD(w, migrant->scratch, vmm_mig_words(vmm_mem_slot_bytes(vm, i) / VMM_PAGE_SIZE))
-			bitmap[slot_first / 64 + w] |= migrant->scratch[w];
+			fn(fn_arg, slot_first / 64 + w, migrant->scratch[w]);
 	}
-	/* A bit that a device sets behind this search stays for the next fetch. */
-	VMM_MIG_EACH_WORD(w, vm->mem.dirty, vm->mem.dirty ? vmm_mem_dirty_words(vm->mem.total_bytes) : 0)
-		bitmap[w] |= vmm_mem_dirty_take(&vm->mem, w);
 	return 0;
+}
+
+static int log_visit(void *arg, vmm_dirty_fn *fn, void *fn_arg)
+{
+	struct vmm_migrant *migrant = arg;
+	int r = 0;
+
+	if (migrant->vm->dirty_rings)
+		vmm_dirty_rings_collect(migrant->vm);
+	else
+		r = bitmaps_visit(migrant, fn, fn_arg);
+	if (r == 0)
+		vmm_mem_dirty_visit(&migrant->vm->mem, fn, fn_arg);
+	return r;
+}
+
+static void word_add(void *bitmap, size_t word, uint64_t bits)
+{
+	((uint64_t *)bitmap)[word] |= bits;
+}
+
+static int log_fetch(void *arg, uint64_t *bitmap)
+{
+	return log_visit(arg, word_add, bitmap);
 }
 
 static int log_clear(void *arg, uint64_t first, uint64_t count, const uint64_t *bitmap)
 {
 	struct vmm_migrant *migrant = arg;
 
+	if (migrant->vm->dirty_rings)
+		return vmm_dirty_rings_reset(migrant->vm);
 	if (!migrant->manual)
 		return 0;
 	for (unsigned i = 0; i < migrant->port.n_regions; i++) {
@@ -411,6 +445,7 @@ int vmm_migrant_new(struct vmm *vm, const char *source, struct vmm_migrant **ret
 		.discard = vm->mem.discard,
 		.log_start = log_start,
 		.log_fetch = log_fetch,
+		.log_visit = log_visit,
 		.log_clear = log_clear,
 		.log_stop = log_stop,
 		.pause = port_pause,

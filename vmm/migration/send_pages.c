@@ -143,7 +143,7 @@ static int pages_sent(struct sender *s, size_t len_bytes)
 	return s->sample_ns && cl_now_ns() - s->sample_ns >= SAMPLE_NS ? sample(s) : 0;
 }
 
-static int batch_flush(struct sender *s)
+int vmm_sender_flush(struct sender *s)
 {
 	const uint8_t *payload;
 	uint8_t *head;
@@ -213,8 +213,7 @@ static int lists_end(struct sender *s)
 	return r ? r : vmm_loan_wait(&s->loan, 0);
 }
 
-/* data is NULL for a hole. */
-static int page_send(struct sender *s, uint64_t page, uint64_t gpa, const void *data)
+int vmm_sender_page(struct sender *s, uint64_t page, uint64_t gpa, const void *data)
 {
 	int r = 0;
 
@@ -224,7 +223,7 @@ static int page_send(struct sender *s, uint64_t page, uint64_t gpa, const void *
 		data = NULL;
 	}
 	while (!r && !vmm_ram_batch_add(&s->batch, gpa, data))
-		r = batch_flush(s);
+		r = vmm_sender_flush(s);
 	return r;
 }
 
@@ -292,7 +291,8 @@ int vmm_sender_pages(struct sender *s, bool logged)
 				if (m->hole && page >= hole_end)
 					hole_end = m->hole(m->arg, page);
 				zero = page < hole_end && m->is_zero(m->arg, page);
-				r = page_send(s, page, reg->gpa + at, zero ? NULL : reg->host + at);
+				r = vmm_sender_page(s, page, reg->gpa + at,
+						    zero ? NULL : reg->host + at);
 				if (r)
 					return r;
 				words[w] &= words[w] - 1;
@@ -301,6 +301,6 @@ int vmm_sender_pages(struct sender *s, bool logged)
 		}
 	}
 	s->stats->remaining_bytes = 0;
-	r = batch_flush(s);
+	r = vmm_sender_flush(s);
 	return r || !s->loan.active ? r : lists_end(s);
 }

@@ -49,6 +49,9 @@ uint64_t vmm_sender_pending_bytes(const struct sender *s, const uint64_t *dirty)
 int vmm_sender_dirty_fetch(struct sender *s);
 /* Sends every page set in s->dirty and clears the bits. */
 int vmm_sender_pages(struct sender *s, bool logged);
+/* Adds one page to the batch, which a flush sends.  data is NULL for zeros. */
+int vmm_sender_page(struct sender *s, uint64_t page, uint64_t gpa, const void *data);
+int vmm_sender_flush(struct sender *s);
 
 /* send.c.  The caller has set m, link and stats. */
 int vmm_sender_init(struct sender *s);

@@ -114,6 +114,8 @@ const char *vmm_section_type_name(unsigned type)
 		return "WRITE";
 	case VMM_SECTION_COMMIT:
 		return "COMMIT";
+	case VMM_SECTION_DELTA:
+		return "DELTA";
 	default:
 		return "?";
 	}
@@ -211,7 +213,7 @@ int vmm_section_open(struct vmm_stream *s, const uint8_t *in, struct vmm_section
 	chain = vmm_stream_hash(s->chain, in, 32);
 	if (cl_read_u64(&r) != chain)
 		return bad(s, "hash of a section's header: altered, missing or out of order");
-	if (ret->type < VMM_SECTION_CONFIG || ret->type > VMM_SECTION_COMMIT)
+	if (ret->type < VMM_SECTION_CONFIG || ret->type > VMM_SECTION_DELTA)
 		return bad(s, "section of an unknown type");
 	if (reserved)
 		return bad(s, "reserved bits in a section's header");

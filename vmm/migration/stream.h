@@ -47,6 +47,7 @@ enum vmm_section_type {
 	VMM_SECTION_REPLY = 8,	/* destination to source */
 	VMM_SECTION_WRITE = 9,	/* only to a standby, as the next; instance = disk */
 	VMM_SECTION_COMMIT = 10, /* ends a checkpoint */
+	VMM_SECTION_DELTA = 11,	 /* only to a standby: the changed lines of pages */
 };
 
 enum vmm_stream_reply {

@@ -162,6 +162,7 @@ static const struct {
 	{ KVM_RUN, V },		  { KVM_GET_REGS, V },	   { KVM_GET_SREGS, V },
 	{ KVM_SIGNAL_MSI, DEV },  { KVM_IRQ_LINE, DEV },   { KVM_IOEVENTFD, V | I },
 	{ KVM_SET_USER_MEMORY_REGION, V }, /* the framebuffer goes where the guest puts it */
+	{ KVM_RESET_DIRTY_RINGS, V },
 	{ KVM_KVMCLOCK_CTRL, G | V }, { BLKGETSIZE64, I | W }, { BLKSSZGET, I | W },
 	{ BLKPBSZGET, I | W },	  { BLKIOOPT, I | W },	   { BLKROGET, I | W },
 	{ TUNSETOFFLOAD, DEV },	  { TUNSETQUEUE, DEV },

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One checkpoint in memory: before the primary sends it, and before the standby applies it. */
+/* A checkpoint or a part of it, until the primary has sent it or the standby applies it. */
 #ifndef VMM_TOLERANCE_BUFFER_H
 #define VMM_TOLERANCE_BUFFER_H
 

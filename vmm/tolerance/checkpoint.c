@@ -12,17 +12,17 @@
 #include "vmm/migration/recv.h"
 
 int vmm_checkpoint_init(struct vmm_checkpoint *c, const struct vmm_mig_machine *m,
-			struct vmm_journal *journal, struct vmm_outputs *outputs)
+			struct vmm_link *link, size_t cache_pages, struct vmm_journal *journal,
+			struct vmm_outputs *outputs)
 {
 	int r;
 
-	*c = (struct vmm_checkpoint){
-		.sender = { .m = m, .link = &c->buffer.link, .stats = &c->stats },
-		.journal = journal,
-		.outputs = outputs
-	};
-	vmm_buffer_init(&c->buffer);
+	*c = (struct vmm_checkpoint){ .sender = { .m = m, .link = link, .stats = &c->stats },
+				      .journal = journal,
+				      .outputs = outputs };
+	vmm_buffer_init(&c->section);
 	r = vmm_sender_init(&c->sender);
+	r = r ? r : vmm_changes_init(&c->changes, &c->sender, cache_pages);
 	return r ? r : vmm_sender_head(&c->sender);
 }
 
@@ -30,13 +30,13 @@ void vmm_checkpoint_fini(struct vmm_checkpoint *c)
 {
 	vmm_sender_fini(&c->sender);
 	vmm_mig_state_free(&c->previous);
-	free(c->buffer.bytes);
+	vmm_changes_fini(&c->changes);
+	free(c->section.bytes);
 }
 
 void vmm_checkpoint_trim(struct vmm_checkpoint *c)
 {
 	c->kind = VMM_COMMIT_TRIM;
-	c->first = NULL;
 	c->stable = c->journal->stable;
 }
 
@@ -51,8 +51,7 @@ int vmm_checkpoint_take(struct vmm_checkpoint *c, char **ret_error)
 	c->stable = c->journal->stable;
 	c->journal->unsent = NULL;
 	c->outputs->sent = c->outputs->tail;
-	r = r ? r : vmm_sender_dirty_fetch(&c->sender);
-	return r ? r : vmm_sender_pages(&c->sender, true);
+	return r ? r : vmm_changes_take(&c->changes);
 }
 
 /* The payload is a head, and optionally data after it. */
@@ -60,8 +59,10 @@ static int section_add(struct vmm_checkpoint *c, unsigned type, unsigned instanc
 		       struct iovec head, struct iovec data)
 {
 	const size_t len_bytes = head.iov_len + data.iov_len;
-	uint8_t *to = vmm_buffer_extend(&c->buffer, VMM_SECTION_HEADER_BYTES + len_bytes), *payload;
+	uint8_t *to, *payload;
 
+	vmm_buffer_clear(&c->section);
+	to = vmm_buffer_extend(&c->section, VMM_SECTION_HEADER_BYTES + len_bytes);
 	if (!to)
 		return -EMSGSIZE;
 	payload = to + VMM_SECTION_HEADER_BYTES;
@@ -69,7 +70,7 @@ static int section_add(struct vmm_checkpoint *c, unsigned type, unsigned instanc
 	if (data.iov_len)
 		memcpy(payload + head.iov_len, data.iov_base, data.iov_len);
 	vmm_section_seal(&c->sender.stream, type, instance, payload, len_bytes, to);
-	return 0;
+	return vmm_sender_write(&c->sender, to, c->section.len_bytes);
 }
 
 /* Most devices do not change between two checkpoints, and are left out. */
@@ -117,14 +118,18 @@ static int writes_add(struct vmm_checkpoint *c)
 	return r;
 }
 
-int vmm_checkpoint_seal(struct vmm_checkpoint *c)
+int vmm_checkpoint_send(struct vmm_checkpoint *c)
 {
 	const struct vmm_mig_machine *m = c->sender.m;
 	uint8_t commit[3 * sizeof(uint64_t)];
 	struct cl_writer w;
-	int r = c->kind == VMM_COMMIT_CHECKPOINT ? state_add(c) : 0;
+	int r = 0;
 
-	r = r ? r : writes_add(c);
+	if (c->kind == VMM_COMMIT_CHECKPOINT) {
+		r = vmm_changes_send(&c->changes);
+		r = r ? r : state_add(c);
+		r = r ? r : writes_add(c);
+	}
 	cl_writer_init(&w, commit, sizeof(commit));
 	cl_write_u64(&w, c->last);
 	cl_write_u64(&w, c->stable);
@@ -136,12 +141,11 @@ int vmm_checkpoint_seal(struct vmm_checkpoint *c)
 
 /* The answer repeats the chain hash, which a standby knows only when it has the complete message.
  */
-int vmm_checkpoint_await(struct vmm_checkpoint *c, struct vmm_link *link, char **ret_error)
+int vmm_checkpoint_await(struct vmm_checkpoint *c, char **ret_error)
 {
 	struct vmm_stream_reply_msg reply;
-	const int r = vmm_reply_read(link, &c->sender.replies, &reply);
+	const int r = vmm_reply_read(c->sender.link, &c->sender.replies, &reply);
 
-	vmm_buffer_clear(&c->buffer);
 	if (r)
 		return r;
 	if (reply.code == VMM_REPLY_ACCEPT)

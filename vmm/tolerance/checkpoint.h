@@ -3,15 +3,14 @@
  * The primary's half of the checkpoint stream (docs/formats/migration.md#checkpoints).  One message
  * is under way at a time:
  *
- *   take or trim -> seal -> the caller sends `buffer` -> await -> release
+ *   take or trim -> send -> await -> release
  *
  * Functions return 0, or -errno and perhaps a malloc'ed message.  A failure ends the stream.
  */
 #ifndef VMM_TOLERANCE_CHECKPOINT_H
 #define VMM_TOLERANCE_CHECKPOINT_H
 
-#include "vmm/migration/send_pages.h"
-#include "vmm/tolerance/buffer.h"
+#include "vmm/tolerance/changes.h"
 #include "vmm/tolerance/outputs.h"
 
 #define VMM_WRITE_HEAD_BYTES 24u
@@ -20,7 +19,8 @@ enum vmm_commit_kind { VMM_COMMIT_CHECKPOINT, VMM_COMMIT_TRIM };
 struct vmm_checkpoint {
 	struct sender sender;
 	struct vmm_send_stats stats;
-	struct vmm_buffer buffer;
+	struct vmm_changes changes;
+	struct vmm_buffer section;
 	struct vmm_journal *journal;
 	struct vmm_outputs *outputs;
 	uint32_t lens[1 + VMM_STREAM_CPUS_MAX + VMM_STREAM_DEVICES_MAX];
@@ -33,16 +33,17 @@ struct vmm_checkpoint {
 
 /* The machine's dirty log is on, and the standby has all memory from before that. */
 int vmm_checkpoint_init(struct vmm_checkpoint *c, const struct vmm_mig_machine *m,
-			struct vmm_journal *journal, struct vmm_outputs *outputs);
+			struct vmm_link *link, size_t cache_pages, struct vmm_journal *journal,
+			struct vmm_outputs *outputs);
 void vmm_checkpoint_fini(struct vmm_checkpoint *c);
 
 /* Needs dev_lock, stopped vCPUs and idle devices. */
 int vmm_checkpoint_take(struct vmm_checkpoint *c, char **ret_error);
 /* A message that only reports the stable writes.  Needs dev_lock. */
 void vmm_checkpoint_trim(struct vmm_checkpoint *c);
-/* Completes the message while the guest runs. */
-int vmm_checkpoint_seal(struct vmm_checkpoint *c);
-int vmm_checkpoint_await(struct vmm_checkpoint *c, struct vmm_link *link, char **ret_error);
+/* Writes the message to the link, while the guest runs. */
+int vmm_checkpoint_send(struct vmm_checkpoint *c);
+int vmm_checkpoint_await(struct vmm_checkpoint *c, char **ret_error);
 /* Needs dev_lock. */
 void vmm_checkpoint_release(struct vmm_checkpoint *c);
 

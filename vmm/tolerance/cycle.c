@@ -4,15 +4,16 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/param.h>
 #include <sys/socket.h>
 
 #include "common/cl_time.h"
+#include "vmm/machine.h"
 #include "vmm/migration/explain.h"
 #include "vmm/tolerance/checkpoint.h"
-#include "vmm/vmm.h"
 
 #define MS		 1000000ull
 #define WATCH_MS	 10u  /* between two looks at the dirty log */
@@ -21,6 +22,9 @@
 #define RUN_MAX_MS	 100u /* ... but no longer than this while output waits */
 #define MESSAGE_SILENCES 15u  /* for a standby that accepts a few bytes at a time */
 #define REPORT_MS	 2000u
+#define VIEWED_MS	 5000u	     /* after a viewer's input, the display is updated ... */
+#define PICTURE_MS	 40u	     /* ... this often */
+#define WRITE_BYTES	 (64u << 10) /* smaller sections are sent together */
 #define SLOWED_MAX_PCT	 25u
 
 struct totals {
@@ -33,7 +37,7 @@ struct cycle {
 	struct vmm_hold *hold;
 	struct vmm *vm;
 	struct vmm_checkpoint checkpoint;
-	uint64_t dirty_bytes;
+	struct vmm_buffer unsent;
 	uint64_t watched_ns, taken_ns, earliest_ns, message_ns, answered_ns, reported_ns;
 	uint64_t slowed_ns; /* since when the vCPUs are held; 0: they are not */
 	struct totals totals;
@@ -53,17 +57,20 @@ static void guest_slow(struct cycle *c, bool on)
  */
 static int watch(struct cycle *c)
 {
-	struct sender *sender = &c->checkpoint.sender;
+	struct vmm_changes *changes = &c->checkpoint.changes;
 	int r;
 
 	if (atomic_load(c->params->cancel) || vmm_guest_has_stopped(c->vm))
 		return -ECANCELED;
 	if (cl_now_ns() - c->watched_ns < WATCH_MS * MS)
 		return 0;
-	r = vmm_sender_dirty_fetch(sender);
-	c->dirty_bytes = vmm_sender_pending_bytes(sender, sender->dirty);
+	pthread_mutex_lock(&c->vm->dev_lock);
+	if (!c->slowed_ns && vmm_journal_waits_for_link(&c->hold->journal))
+		c->totals.slowed_ns += cl_now_ns() - c->watched_ns;
+	pthread_mutex_unlock(&c->vm->dev_lock);
+	r = vmm_changes_collect(changes);
 	c->watched_ns = cl_now_ns();
-	guest_slow(c, c->dirty_bytes >= 2 * VMM_CYCLE_DUE_BYTES);
+	guest_slow(c, changes->pending_bytes >= 2 * VMM_CYCLE_DUE_BYTES);
 	return r;
 }
 
@@ -91,9 +98,26 @@ static int transfer(struct cycle *c, short direction, uint8_t *bytes, size_t len
 		} else {
 			(void)poll(&(struct pollfd){ .fd = fd, .events = direction }, 1, WATCH_MS);
 		}
-		r = len_bytes ? watch(c) : 0;
+		r = len_bytes || direction == POLLOUT ? watch(c) : 0;
 	}
 	return r;
+}
+
+static int unsent_flush(struct cycle *c)
+{
+	const int r = transfer(c, POLLOUT, c->unsent.bytes, c->unsent.len_bytes);
+
+	c->totals.bytes += c->unsent.len_bytes;
+	vmm_buffer_clear(&c->unsent);
+	return r;
+}
+
+static int link_write(struct vmm_link *link, const void *buf, size_t len_bytes)
+{
+	struct cycle *c = (struct cycle *)link;
+	const int r = c->unsent.link.write(&c->unsent.link, buf, len_bytes);
+
+	return r || c->unsent.len_bytes < WRITE_BYTES ? r : unsent_flush(c);
 }
 
 static int link_read(struct vmm_link *link, void *buf, size_t len_bytes)
@@ -104,13 +128,12 @@ static int link_read(struct vmm_link *link, void *buf, size_t len_bytes)
 /* Sends the message that was begun, and releases what its acknowledgement covers. */
 static int exchange(struct cycle *c, char **ret_error)
 {
-	const struct vmm_buffer *buffer = &c->checkpoint.buffer;
-	int r = vmm_checkpoint_seal(&c->checkpoint);
+	int r;
 
 	c->message_ns = cl_now_ns();
-	c->totals.bytes += buffer->len_bytes;
-	r = r ? r : transfer(c, POLLOUT, buffer->bytes, buffer->len_bytes);
-	r = r ? r : vmm_checkpoint_await(&c->checkpoint, &c->link, ret_error);
+	r = vmm_checkpoint_send(&c->checkpoint);
+	r = r ? r : unsent_flush(c);
+	r = r ? r : vmm_checkpoint_await(&c->checkpoint, ret_error);
 	if (r)
 		return r;
 	pthread_mutex_lock(&c->vm->dev_lock);
@@ -131,6 +154,7 @@ static int checkpoint_send(struct cycle *c, char **ret_error)
 	int r = vmm_guest_has_stopped(c->vm) ? -ECANCELED : 0;
 
 	if (!r && idle) {
+		vmm_picture_take(c->params->picture);
 		r = vmm_migrant_clock(c->params->migrant);
 		r = r ? r : vmm_checkpoint_take(&c->checkpoint, ret_error);
 	}
@@ -141,10 +165,11 @@ static int checkpoint_send(struct cycle *c, char **ret_error)
 	c->totals.pause_ns += pause_ns;
 	if (r || !idle)
 		return r;
-	c->dirty_bytes = 0;
 	c->taken_ns = c->watched_ns = cl_now_ns();
 	guest_slow(c, false);
 	r = exchange(c, ret_error);
+	if (r == 0)
+		vmm_picture_release(c->params->picture, &c->checkpoint.changes);
 	c->totals.checkpoints++;
 	c->totals.cycle_ns += cl_now_ns() - begin_ns;
 	return r;
@@ -189,14 +214,23 @@ static int rest(const struct cycle *c, uint64_t ms)
 	return p[1].revents ? -EPIPE : 0;
 }
 
+/* dev_lock held. */
+static uint64_t idle_ms(const struct cycle *c)
+{
+	const uint64_t input_ms = c->vm->machine->viewer_input_ms;
+
+	return input_ms && cl_now_ms() - input_ms < VIEWED_MS ? PICTURE_MS : VMM_CYCLE_IDLE_MS;
+}
+
 static int step(struct cycle *c, char **ret_error)
 {
 	const uint64_t now_ns = cl_now_ns();
 	bool wanted, trim;
 
 	pthread_mutex_lock(&c->vm->dev_lock);
-	wanted = c->hold->needs & VMM_NEEDS_CHECKPOINT || c->dirty_bytes >= VMM_CYCLE_DUE_BYTES ||
-		 now_ns - c->taken_ns >= VMM_CYCLE_IDLE_MS * MS;
+	wanted = c->hold->needs & VMM_NEEDS_CHECKPOINT ||
+		 c->checkpoint.changes.pending_bytes >= VMM_CYCLE_DUE_BYTES ||
+		 now_ns - c->taken_ns >= idle_ms(c) * MS;
 	/* A database overwrites one block many times, and each time needs a trim.  With a
 	 * checkpoint between the trims, one reply would wait for dozens of checkpoints. */
 	if (vmm_journal_is_waiting(&c->hold->journal))
@@ -223,7 +257,8 @@ static const char *failure_text(int r)
 		return "the standby's answer is invalid";
 	case -ETIME:
 	case -EMSGSIZE:
-		return "the guest changes its memory faster than the link carries it";
+		return "the guest changes its memory or disks faster than the link carries the "
+		       "changes";
 	default:
 		return strerror(-r);
 	}
@@ -231,14 +266,17 @@ static const char *failure_text(int r)
 
 int vmm_cycle_run(const struct vmm_cycle_params *params, char **ret_error)
 {
-	struct cycle c = { .link.read = link_read,
+	struct cycle c = { .link = { .read = link_read, .write = link_write },
 			   .params = params,
 			   .hold = params->hold,
 			   .vm = params->hold->vm,
+			   .watched_ns = cl_now_ns(),
 			   .reported_ns = cl_now_ns() };
-	int r = vmm_checkpoint_init(&c.checkpoint, vmm_migrant_port(params->migrant),
-				    &c.hold->journal, &c.hold->outputs);
+	int r;
 
+	vmm_buffer_init(&c.unsent);
+	r = vmm_checkpoint_init(&c.checkpoint, vmm_migrant_port(params->migrant), &c.link,
+				VMM_CHANGES_CACHE_PAGES, &c.hold->journal, &c.hold->outputs);
 	while (!r) {
 		r = watch(&c);
 		r = r ? r : step(&c, ret_error);
@@ -246,6 +284,7 @@ int vmm_cycle_run(const struct vmm_cycle_params *params, char **ret_error)
 	}
 	guest_slow(&c, false);
 	vmm_checkpoint_fini(&c.checkpoint);
+	free(c.unsent.bytes);
 	vmm_mig_explain(ret_error, "%s", failure_text(r));
 	return r;
 }

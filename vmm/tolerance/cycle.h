@@ -7,6 +7,7 @@
 
 #include "vmm/migration/migrant_kvm.h"
 #include "vmm/tolerance/hold.h"
+#include "vmm/tolerance/picture.h"
 
 #define VMM_CYCLE_MIN_MS    5u		/* from one checkpoint to the next, while output waits */
 #define VMM_CYCLE_IDLE_MS   500u	/* without output */
@@ -21,7 +22,8 @@ struct vmm_cycle_figures {
 };
 
 struct vmm_cycle_params {
-	struct vmm_hold *hold; /* begun */
+	struct vmm_hold *hold;	     /* begun */
+	struct vmm_picture *picture; /* held */
 	struct vmm_migrant *migrant;
 	int fd;
 	unsigned silence_ms; /* the standby is then reported as lost */

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Counts the checkpoints that a running guest would cause, and their bytes.  See cycle.h. */
-#include <errno.h>
 #include <poll.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "common/cl_meters.h"
 #include "common/cl_time.h"
 #include "vmm/machine.h"
+#include "vmm/tolerance/changes.h"
 #include "vmm/tolerance/cycle.h"
 
 #define SAMPLE_MS	  2000u
@@ -36,36 +34,44 @@ static struct activity activity_read(struct vmm *vm)
 	return a;
 }
 
-static int sample(struct vmm *vm, const struct vmm_mig_machine *m, uint64_t *dirty,
-		  struct vmm_cycle_figures *f)
+static int bytes_count(struct vmm_link *link, const void *buf, size_t len_bytes)
+{
+	link->written_bytes += len_bytes;
+	return 0;
+}
+
+/* The pages are encoded as for a standby.  The guest keeps running meanwhile. */
+static int sample(struct vmm *vm, struct vmm_changes *changes, struct vmm_cycle_figures *f)
 {
 	const struct activity first = activity_read(vm);
 	const uint64_t begin_ms = cl_now_ms();
-	uint64_t taken_ms = begin_ms, checkpoints = 0, memory_bytes = 0, bytes;
+	uint64_t taken_ms = begin_ms, checkpoints = 0, copied_bytes = 0, bytes;
 	struct activity taken = first;
 
 	while (!checkpoints || taken_ms - begin_ms < SAMPLE_MS) {
 		int r;
 
 		(void)poll(NULL, 0, VMM_CYCLE_MIN_MS);
-		r = m->log_fetch(m->arg, dirty);
-		bytes = vmm_mig_count(dirty, m->pages) * VMM_STREAM_PAGE_BYTES;
-		if (!r && activity_read(vm).frames == taken.frames && bytes < VMM_CYCLE_DUE_BYTES &&
+		r = vmm_changes_collect(changes);
+		if (!r && activity_read(vm).frames == taken.frames &&
+		    changes->pending_bytes < VMM_CYCLE_DUE_BYTES &&
 		    cl_now_ms() - taken_ms < VMM_CYCLE_IDLE_MS)
 			continue;
-		r = r ? r : m->log_clear(m->arg, 0, m->pages, dirty);
+		r = r ? r : vmm_changes_take(changes);
+		r = r ? r : vmm_changes_send(changes);
 		if (r)
 			return r;
-		memset(dirty, 0, vmm_mig_words(m->pages) * sizeof(*dirty));
-		memory_bytes += bytes + (uint64_t)vm->n_vcpus * VCPU_STATE_BYTES;
+		copied_bytes += changes->data.len_bytes;
 		checkpoints++;
 		taken = activity_read(vm);
 		taken_ms = cl_now_ms();
 	}
-	bytes = memory_bytes + taken.written_bytes - first.written_bytes;
+	bytes = changes->sender->link->written_bytes +
+		checkpoints * vm->n_vcpus * VCPU_STATE_BYTES + taken.written_bytes -
+		first.written_bytes;
 	f->checkpoints_per_s = (checkpoints * 1000 + SAMPLE_MS / 2) / (taken_ms - begin_ms);
 	f->bandwidth_bps = bytes * 1000 / (taken_ms - begin_ms);
-	f->pause_us = memory_bytes / checkpoints / COPY_BYTES_PER_US +
+	f->pause_us = copied_bytes / checkpoints / COPY_BYTES_PER_US +
 		      (uint64_t)vm->n_vcpus * VCPU_STATE_US;
 	f->latency_us = VMM_CYCLE_MIN_MS * 1000 / 2 + f->pause_us +
 			bytes / checkpoints / LINK_BYTES_PER_US + ROUND_TRIP_US;
@@ -77,14 +83,17 @@ int vmm_cycle_estimate(struct vmm *vm, struct vmm_migrant *migrant,
 		       struct vmm_cycle_figures *ret_figures)
 {
 	const struct vmm_mig_machine *m = vmm_migrant_port(migrant);
-	uint64_t *dirty = calloc(vmm_mig_words(m->pages), sizeof(*dirty));
-	int r;
+	struct vmm_link link = { .write = bytes_count };
+	struct vmm_send_stats stats = { 0 };
+	struct sender sender = { .m = m, .link = &link, .stats = &stats };
+	struct vmm_changes changes = { 0 };
+	int r = vmm_sender_init(&sender);
 
-	if (!dirty)
-		return -ENOMEM;
-	r = m->log_start(m->arg);
-	r = r ? r : sample(vm, m, dirty, ret_figures);
+	r = r ? r : vmm_changes_init(&changes, &sender, VMM_CHANGES_CACHE_PAGES);
+	r = r ? r : m->log_start(m->arg);
+	r = r ? r : sample(vm, &changes, ret_figures);
 	m->log_stop(m->arg);
-	free(dirty);
+	vmm_changes_fini(&changes);
+	vmm_sender_fini(&sender);
 	return r;
 }

@@ -338,6 +338,11 @@ bool vmm_journal_is_full(const struct vmm_journal *j)
 	return j->bytes >= VMM_JOURNAL_FULL_BYTES || j->serial >= SERIAL_MAX;
 }
 
+bool vmm_journal_waits_for_link(const struct vmm_journal *j)
+{
+	return j->bytes >= VMM_JOURNAL_FULL_BYTES && j->done == j->released && !j->in_flight;
+}
+
 bool vmm_journal_is_empty(const struct vmm_journal *j)
 {
 	return TAILQ_EMPTY(&j->entries) && !j->in_flight;

@@ -77,6 +77,8 @@ int vmm_journal_submit(struct vmm_journal *j, struct vmm_disk *disk, struct vmm_
 void vmm_journal_run(struct vmm_journal *j);
 
 bool vmm_journal_is_full(const struct vmm_journal *j);
+/* The guest's writes wait for the standby, and not for the disks. */
+bool vmm_journal_waits_for_link(const struct vmm_journal *j);
 bool vmm_journal_is_empty(const struct vmm_journal *j);
 bool vmm_journal_needs_checkpoint(const struct vmm_journal *j);
 /* The standby should learn `stable` now. */

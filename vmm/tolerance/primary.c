@@ -96,8 +96,10 @@ static bool copy(struct vmm_primary *p, struct vmm_hold *hold, char **ret_error)
 	cl_socket_timeout_set(p->fd, COPY_STALL_MS);
 	vmm_link_stream(&link, p->fd);
 	result = vmm_send_live(m, &link, &p->send, &hooks, &stats, ret_error);
-	if (result == VMM_SEND_READY)
+	if (result == VMM_SEND_READY) {
 		vmm_hold_begin(hold);
+		vmm_picture_hold(&p->picture);
+	}
 	if (result != VMM_SEND_FAILED)
 		m->resume(m->arg);
 	if (result == VMM_SEND_UNKNOWN)
@@ -129,6 +131,7 @@ static bool protect(struct vmm_primary *p, struct vmm_hold *hold, char **ret_err
 {
 	const struct vmm_mig_machine *m = vmm_migrant_port(p->migrant);
 	const struct vmm_cycle_params params = { .hold = hold,
+						 .picture = &p->picture,
 						 .migrant = p->migrant,
 						 .fd = p->fd,
 						 .silence_ms = p->silence_ms,
@@ -148,6 +151,7 @@ static bool protect(struct vmm_primary *p, struct vmm_hold *hold, char **ret_err
 	pthread_mutex_unlock(&p->lock);
 	if (!released || vmm_hold_end(hold) < 0)
 		return false;
+	vmm_picture_unhold(&p->picture);
 	/* Last: without the dirty log, the kernel sends frames past the queue. */
 	m->log_stop(m->arg);
 	return true;
@@ -161,8 +165,9 @@ static void *primary_main(void *arg)
 	bool complete = true;
 
 	pthread_setname_np(pthread_self(), "vmm-primary");
-	if (hold && copy(p, hold, &error))
+	if (vmm_picture_init(&p->picture, p->vm) == 0 && hold && copy(p, hold, &error))
 		complete = protect(p, hold, &error);
+	vmm_picture_fini(&p->picture);
 	vmm_hold_free(hold);
 
 	pthread_mutex_lock(&p->lock);

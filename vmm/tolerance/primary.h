@@ -44,6 +44,7 @@ struct vmm_primary {
 	void (*notify)(void *arg);
 	void *arg;
 
+	struct vmm_picture picture; /* the thread's */
 	struct vmm_send_params send;
 	unsigned silence_ms;
 	atomic_bool cancel;

@@ -10,6 +10,7 @@
 #include "common/cl_time.h"
 #include "common/track/mutant.h"
 #include "vmm/migration/recv.h"
+#include "vmm/tolerance/delta.h"
 
 #define AGE_MAX_NS 60000000000ull
 
@@ -95,6 +96,18 @@ static const char *pages_check(const struct vmm_standby *s, const struct vmm_sec
 	return NULL;
 }
 
+static const char *deltas_check(const struct vmm_standby *s, const struct vmm_section *sec,
+				const uint8_t *payload)
+{
+	struct vmm_delta delta;
+	struct cl_reader r;
+	bool valid = !sec->instance;
+
+	for (cl_reader_init(&r, payload, sec->len_bytes); valid && cl_reader_left(&r);)
+		valid = vmm_delta_decode(&r, s->m, &delta);
+	return valid ? NULL : "changes of pages are malformed";
+}
+
 /* The first checkpoint has every piece, in order. */
 static const char *state_check(struct vmm_standby *s, const struct vmm_section *sec)
 {
@@ -145,6 +158,8 @@ static const char *section_check(struct vmm_standby *s, const struct vmm_section
 		return config_check(s, sec, payload);
 	case VMM_SECTION_RAM:
 		return pages_check(s, sec, payload);
+	case VMM_SECTION_DELTA:
+		return deltas_check(s, sec, payload);
 	case VMM_SECTION_WRITE:
 		return write_check(s, sec, payload);
 	case VMM_SECTION_COMMIT:
@@ -176,6 +191,8 @@ static void section_apply(struct vmm_standby *s, const struct vmm_section *sec,
 	struct vmm_journal_change change;
 	struct vmm_ram_reader reader;
 	struct vmm_ram_run run;
+	struct vmm_delta delta;
+	struct cl_reader r;
 
 	switch (sec->type) {
 	case VMM_SECTION_CONFIG:
@@ -184,6 +201,11 @@ static void section_apply(struct vmm_standby *s, const struct vmm_section *sec,
 		(void)vmm_ram_reader_init(&reader, payload, sec->len_bytes);
 		while (vmm_ram_reader_next(&reader, &run))
 			vmm_ram_run_store(s->m, &run, NULL);
+		break;
+	case VMM_SECTION_DELTA:
+		cl_reader_init(&r, payload, sec->len_bytes);
+		while (vmm_delta_decode(&r, s->m, &delta))
+			vmm_delta_apply(s->m, &delta);
 		break;
 	case VMM_SECTION_WRITE:
 		(void)write_decode(sec, payload, &change);
@@ -215,7 +237,7 @@ static int section_stage(struct vmm_standby *s, struct vmm_link *link, struct vm
 	if (r)
 		return r;
 	s->stream.why = section_check(s, sec, payload);
-	if (CL_MUTANT(853) && !s->stream.why && sec->type == VMM_SECTION_RAM)
+	if (CL_MUTANT(853) && !s->stream.why && sec->type == VMM_SECTION_DELTA)
 		section_apply(s, sec, payload);
 	return s->stream.why ? -EBADMSG : 0;
 }

@@ -18,6 +18,7 @@
 #define VCPUS_MAX 64u
 #define SLOTS_MAX 16u
 #define RUN_BYTES 8192
+#define RING_AT	  ((off_t)KVM_DIRTY_LOG_PAGE_OFFSET * 4096)
 #define MSR_TSC	  0x10u
 #define TSC_KHZ	  2000000
 
@@ -32,6 +33,7 @@ static struct vcpu {
 	uint8_t xsave[sizeof(struct kvm_xsave)];
 } vcpus[VCPUS_MAX];
 static unsigned n_vcpus;
+static bool has_rings;
 static struct kvm_userspace_memory_region slots[2][SLOTS_MAX]; /* by address space */
 static struct kvm_irqchip chips[3] = { { .chip_id = 0 }, { .chip_id = 1 }, { .chip_id = 2 } };
 static struct kvm_pit_state2 pit;
@@ -57,6 +59,8 @@ static int extension(long cap)
 	case KVM_CAP_ADJUST_CLOCK:
 	case KVM_CAP_X86_SMM: /* only its memory slots: no firmware executes here */
 		return 1;
+	case KVM_CAP_DIRTY_LOG_RING:
+		return RING_BYTES;
 	default:
 		return cap == KVM_CAP_MAX_VCPUS ? VCPUS_MAX : 0;
 	}
@@ -82,11 +86,13 @@ static int vcpu_create(void)
 	struct vcpu *v = &vcpus[n_vcpus];
 
 	v->fd = memfd_create("vcpu", MFD_CLOEXEC);
-	if (v->fd < 0 || ftruncate(v->fd, RUN_BYTES) < 0)
+	if (v->fd < 0 || ftruncate(v->fd, RING_AT + RING_BYTES) < 0)
 		return -1;
-	v->run = mmap(NULL, RUN_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, v->fd, 0);
+	v->run = mmap(NULL, RING_AT + RING_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, v->fd, 0);
 	if (v->run == MAP_FAILED)
 		return -1;
+	if (n_vcpus == 0 && has_rings)
+		kvm_standin_ring_init((void *)((uint8_t *)v->run + RING_AT));
 	if (n_vcpus++ == 0)
 		kvm_standin_cpu_init();
 	return v->fd;
@@ -108,6 +114,8 @@ static int slot_set(const struct kvm_userspace_memory_region *slot)
 	if (slot->slot == 0 && slot->guest_phys_addr == 0 && slot->memory_size && !old->memory_size)
 		kvm_standin_memory_map((uint8_t *)(uintptr_t)slot->userspace_addr,
 				       slot->memory_size);
+	if (slot->slot == 0)
+		kvm_standin_log_enable(slot->flags & KVM_MEM_LOG_DIRTY_PAGES);
 	*old = *slot;
 	return 0;
 }
@@ -116,11 +124,13 @@ static int dirty_log_get(const struct kvm_dirty_log *log)
 {
 	const struct kvm_userspace_memory_region *slot = slot_of(log->slot);
 
+	if (has_rings)
+		return refuse(ENXIO);
 	if (!slot || !(slot->flags & KVM_MEM_LOG_DIRTY_PAGES))
 		return refuse(ENOENT);
 	memset(log->dirty_bitmap, 0, (slot->memory_size / 4096 + 63) / 64 * 8);
 	if (slot->guest_phys_addr == 0)
-		kvm_standin_dirty_pages(log->dirty_bitmap);
+		kvm_standin_log_get(log->dirty_bitmap);
 	return 0;
 }
 
@@ -204,6 +214,14 @@ int kvm_standin_ioctl(int fd, unsigned long request, void *argument)
 		return slot_set(argument);
 	case KVM_GET_DIRTY_LOG:
 		return dirty_log_get(argument);
+	case KVM_ENABLE_CAP:
+		if (((const struct kvm_enable_cap *)argument)->cap != KVM_CAP_DIRTY_LOG_RING ||
+		    n_vcpus)
+			return refuse(EINVAL);
+		has_rings = true;
+		return 0;
+	case KVM_RESET_DIRTY_RINGS:
+		return has_rings ? kvm_standin_ring_reset() : refuse(EINVAL);
 	case KVM_GET_CLOCK:
 	case KVM_SET_CLOCK:
 		return clock_access(argument, request == KVM_SET_CLOCK);

@@ -9,7 +9,8 @@
 
 /*
  * The guest's code, stack and data are from GUEST_FIRST to GUEST_END.  The guest may read what the
- * boot loader has put below, and write once, when it boots, to memory up to FILLER_END.
+ * boot loader has put below, and write to memory up to FILLER_END, unless it was restored from a
+ * file.
  */
 #define GUEST_FIRST 0x100000ul
 #define GUEST_END   0x800000ul
@@ -31,7 +32,21 @@ void kvm_standin_memory_map(uint8_t *ram, uint64_t size_bytes);
 /* KVM_RUN. cpu->regs is NULL for another vCPU, which the guest never starts. */
 int kvm_standin_cpu_run(const struct kvm_standin_cpu *cpu);
 void kvm_standin_interrupt(void);
-/* Sets the bits of the pages that the guest may have changed. */
-void kvm_standin_dirty_pages(uint64_t *bitmap);
+/* Whether the guest has executed anything since the last call. */
+bool kvm_standin_has_run(void);
+
+/* kvm_log.c: the dirty log of the guest's memory, as a bitmap or as the first vCPU's ring. */
+#define RING_BYTES (8192 * sizeof(struct kvm_dirty_gfn))
+
+void kvm_standin_log_init(const uint8_t *ram, uint64_t end);
+void kvm_standin_log_enable(bool on);
+void kvm_standin_log_get(uint64_t *bitmap);
+/* The guest has faulted at that address.  True: it was the log's write protection. */
+bool kvm_standin_log_fault(uint64_t address);
+void kvm_standin_ring_init(struct kvm_dirty_gfn *gfns);
+/* KVM_RUN has been interrupted. */
+void kvm_standin_ring_flush(void);
+bool kvm_standin_ring_is_full(void);
+int kvm_standin_ring_reset(void);
 
 #endif

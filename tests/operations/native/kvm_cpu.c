@@ -112,20 +112,12 @@ void kvm_standin_memory_map(uint8_t *ram, uint64_t size_bytes)
 	if (alias == MAP_FAILED || mprotect(alias, len, PROT_READ | PROT_WRITE | PROT_EXEC) < 0)
 		abort();
 	guest_ram = ram;
+	kvm_standin_log_init(ram, GUEST_FIRST + len);
 }
 
-/* If the guest has run, each page that has held data counts as changed: there are only a few. */
-void kvm_standin_dirty_pages(uint64_t *bitmap)
+bool kvm_standin_has_run(void)
 {
-	static const uint8_t zeros[PAGE];
-	static bool used[GUEST_END / PAGE];
-
-	if (!atomic_exchange(&has_run, false))
-		return;
-	for (uint64_t page = GUEST_FIRST / PAGE; page < GUEST_END / PAGE; page++) {
-		used[page] = used[page] || memcmp(guest_ram + page * PAGE, zeros, PAGE) != 0;
-		bitmap[page / 64] |= (uint64_t)used[page] << page % 64;
-	}
+	return atomic_exchange(&has_run, false);
 }
 
 void kvm_standin_interrupt(void)
@@ -349,6 +341,8 @@ int kvm_standin_cpu_run(const struct kvm_standin_cpu *cpu)
 		if (cpu->regs)
 			load_complete();
 		if (__atomic_load_n(&cpu->run->immediate_exit, __ATOMIC_SEQ_CST)) {
+			if (cpu->regs)
+				kvm_standin_ring_flush();
 			errno = EINTR;
 			return -1;
 		}
@@ -360,10 +354,14 @@ int kvm_standin_cpu_run(const struct kvm_standin_cpu *cpu)
 			power_button_poll(cpu->run);
 			return 0;
 		}
+		if (kvm_standin_ring_is_full()) {
+			cpu->run->exit_reason = KVM_EXIT_DIRTY_RING_FULL;
+			return 0;
+		}
 		thread_prepare();
 		guest = cpu->regs;
 		guest_enter();
-		if (emulate(cpu))
+		if (!kvm_standin_log_fault(fault_address) && emulate(cpu))
 			return 0;
 	}
 }

@@ -8,6 +8,7 @@
  *   KVM's ioctls go to kvm.c where /dev/kvm is not KVM.
  */
 #undef _FILE_OFFSET_BITS /* it would rename open() */
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/dm-ioctl.h>
@@ -81,6 +82,19 @@ int __open_2(const char *path, int flags) // NOLINT: glibc's name
 }
 
 int open64(const char *path, int flags, ...) __attribute__((alias("open")));
+
+/* From /proc/meminfo, so that a file mounted there gives a node more memory than the host has. */
+long sysconf(int name)
+{
+	FILE *file = name == _SC_PHYS_PAGES ? fopen("/proc/meminfo", "re") : NULL;
+	char line[64] = "";
+
+	if (!file)
+		return ((long (*)(int))dlsym(RTLD_NEXT, "sysconf"))(name);
+	(void)!fgets(line, sizeof(line), file);
+	(void)fclose(file);
+	return strtol(line + strlen("MemTotal:"), NULL, 10) / 4;
+}
 
 /* With O_EXCL in flags, a mount counts too. */
 static bool is_open(dev_t device, int flags)

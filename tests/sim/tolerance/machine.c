@@ -4,11 +4,11 @@
 
 #include <string.h>
 
-static int log_fetch(void *arg, uint64_t *bitmap)
+static int log_visit(void *arg, vmm_dirty_fn *fn, void *fn_arg)
 {
 	struct toy *toy = arg;
 
-	*bitmap |= toy->dirty;
+	fn(fn_arg, 0, toy->dirty);
 	toy->dirty = 0;
 	return 0;
 }
@@ -20,7 +20,10 @@ static int log_clear(void *arg, uint64_t first, uint64_t count, const uint64_t *
 
 static int save(void *arg, unsigned type, unsigned instance, struct cl_writer *w, char **ret_error)
 {
-	cl_write_u64(w, type == VMM_SECTION_VCPU ? ((struct toy *)arg)->steps : 0);
+	const struct toy *toy = arg;
+
+	cl_write_u64(w, type == VMM_SECTION_VCPU ? toy->steps : 0);
+	cl_write_u64(w, type == VMM_SECTION_VCPU ? vmm_mig_ram_hash(&toy->port) : 0);
 	return 0;
 }
 
@@ -41,30 +44,30 @@ void toy_init(struct toy *toy)
 		.regions = { { 0, 0, TOY_PAGES, (uint8_t *)toy->ram } },
 		.n_regions = 1,
 		.pages = TOY_PAGES,
-		.log_fetch = log_fetch,
+		.log_visit = log_visit,
 		.log_clear = log_clear,
 		.save = save,
 		.clock_read_ns = clock_read_ns,
 	};
 }
 
-void toy_step(struct toy *toy, unsigned page)
+void toy_step(struct toy *toy, unsigned page, unsigned line, bool clears)
 {
 	toy->steps++;
-	toy->ram[page][0]++;
+	if (clears)
+		memset(toy->ram[page], 0, sizeof(toy->ram[page]));
+	else
+		toy->ram[page][line * 8 + line % 8] ^= 1;
 	toy->dirty |= 1u << page;
 }
 
 bool toy_load(struct toy *toy, const struct vmm_mig_state *state)
 {
 	struct cl_reader r;
-	uint64_t sum = 0;
 
 	cl_reader_init(&r, state->vcpus[0].data, state->vcpus[0].len_bytes);
 	toy->steps = cl_read_u64(&r);
-	for (unsigned page = 0; page < TOY_PAGES; page++)
-		sum += toy->ram[page][0];
-	return sum == toy->steps;
+	return cl_read_u64(&r) == vmm_mig_ram_hash(&toy->port);
 }
 
 static int link_read(struct vmm_link *link, void *buf, size_t len_bytes)
@@ -76,7 +79,7 @@ static int link_read(struct vmm_link *link, void *buf, size_t len_bytes)
 
 static int link_write(struct vmm_link *link, const void *buf, size_t len_bytes)
 {
-	struct vmm_link *out = &((struct toy_link *)link)->replies.link;
+	struct vmm_link *out = &((struct toy_link *)link)->out.link;
 
 	return out->write(out, buf, len_bytes);
 }
@@ -84,5 +87,5 @@ static int link_write(struct vmm_link *link, const void *buf, size_t len_bytes)
 void toy_link_init(struct toy_link *l, struct vmm_buffer *in)
 {
 	*l = (struct toy_link){ .link = { .read = link_read, .write = link_write }, .in = in };
-	vmm_buffer_init(&l->replies);
+	vmm_buffer_init(&l->out);
 }

@@ -10,19 +10,20 @@
 
 struct toy {
 	struct vmm_mig_machine port;
-	uint64_t steps; /* the vCPU's state; equals the sum of the pages' first words */
+	uint64_t steps; /* the vCPU's state, with a hash of the memory */
 	uint64_t dirty;
 	_Alignas(64) uint64_t ram[TOY_PAGES][VMM_STREAM_PAGE_BYTES / sizeof(uint64_t)];
 };
 
-/* The standby's end: reads `in`, and writes `replies`. */
+/* One end of the connection. */
 struct toy_link {
 	struct vmm_link link;
-	struct vmm_buffer *in, replies;
+	struct vmm_buffer *in, out;
 };
 
 void toy_init(struct toy *toy);
-void toy_step(struct toy *toy, unsigned page);
+/* Flips a bit in one of the page's 64 lines, or clears the page. */
+void toy_step(struct toy *toy, unsigned page, unsigned line, bool clears);
 /* False: the state and the memory are not of one moment. */
 bool toy_load(struct toy *toy, const struct vmm_mig_state *state);
 void toy_link_init(struct toy_link *l, struct vmm_buffer *in);

@@ -15,6 +15,7 @@
 #include "vmm/tolerance/standby.h"
 
 #define DRAIN_ROUNDS 5000u
+#define CACHE_PAGES  (TOY_PAGES - 1)
 
 int core_mutant;
 
@@ -25,7 +26,7 @@ static struct run {
 	uint64_t ring[320], said;
 	struct vmm_checkpoint checkpoint;
 	struct vmm_standby standby;
-	struct toy_link link;
+	struct toy_link link, primary_link;
 	enum { IDLE, TAKEN, SEALED, ANSWERED, BROKEN } message;
 	struct request {
 		struct vmm_disk_req req;
@@ -47,7 +48,7 @@ static uint64_t step_begin(void)
 {
 	const uint64_t step = run.guest.steps + 1;
 
-	toy_step(&run.guest, below(TOY_PAGES));
+	toy_step(&run.guest, below(TOY_PAGES), (62 + below(5)) % 64, !below(8));
 	world.written[step] = world.written[step - 1];
 	world.flushed[step] = world.flushed[step - 1];
 	return step;
@@ -117,7 +118,7 @@ static void guest_step(void)
 /* The message is cut short, damaged or reordered, or a standby answers without having read it. */
 static void message_spoil(void)
 {
-	struct vmm_buffer *b = &run.checkpoint.buffer;
+	struct vmm_buffer *b = &run.primary_link.out;
 	const unsigned at = below((unsigned)b->len_bytes), how = below(4);
 
 	refusals++;
@@ -160,7 +161,8 @@ static void message_step(bool faults)
 		message_begin(!run.standby.checkpoints || (faults && !below(8)));
 		break;
 	case TAKEN:
-		expect(!vmm_checkpoint_seal(&run.checkpoint), "no checkpoint");
+		expect(!vmm_changes_collect(&run.checkpoint.changes), "no dirty log");
+		expect(!vmm_checkpoint_send(&run.checkpoint), "no checkpoint");
 		run.message = SEALED;
 		break;
 	case SEALED:
@@ -172,9 +174,8 @@ static void message_step(bool faults)
 		run.message = ANSWERED;
 		break;
 	case ANSWERED:
-		run.message = vmm_checkpoint_await(&run.checkpoint, &run.link.replies.link, &error)
-				      ? BROKEN
-				      : IDLE;
+		run.message = vmm_checkpoint_await(&run.checkpoint, &error) ? BROKEN : IDLE;
+		vmm_buffer_clear(&run.primary_link.out);
 		if (run.message == IDLE)
 			vmm_checkpoint_release(&run.checkpoint);
 		free(error);
@@ -206,7 +207,8 @@ static void take_over(void)
 	disks_crash();
 	takeovers++;
 	replayed += run.replay.last - run.replay.done;
-	expect(toy_load(&run.copy, &run.standby.state), "the standby has parts of two checkpoints");
+	expect(toy_load(&run.copy, &run.standby.state),
+	       "the standby's memory is not that of its checkpoint");
 	expect(run.copy.steps >= world.heard,
 	       "a client has a reply that the standby does not know");
 	journal_drain(&run.replay, run.copy.steps);
@@ -238,10 +240,12 @@ static void run_init(void)
 	vmm_journal_init(&run.replay, &host, disks, DISKS);
 	run.outputs =
 		(struct vmm_outputs){ .ring = (uint8_t *)run.ring, .ring_bytes = sizeof(run.ring) };
-	if (vmm_checkpoint_init(&run.checkpoint, &run.guest.port, &run.journal, &run.outputs))
+	toy_link_init(&run.link, &run.primary_link.out);
+	toy_link_init(&run.primary_link, &run.link.out);
+	if (vmm_checkpoint_init(&run.checkpoint, &run.guest.port, &run.primary_link.link,
+				CACHE_PAGES, &run.journal, &run.outputs))
 		abort();
 	vmm_standby_init(&run.standby, &run.copy.port, &run.replay);
-	toy_link_init(&run.link, &run.checkpoint.buffer);
 	while (!run.standby.checkpoints && !world.violation)
 		message_step(false);
 }
@@ -274,7 +278,8 @@ static const char *seed_run(unsigned long seed)
 	vmm_standby_fini(&run.standby);
 	vmm_journal_fini(&run.journal);
 	vmm_journal_fini(&run.replay);
-	free(run.link.replies.bytes);
+	free(run.link.out.bytes);
+	free(run.primary_link.out.bytes);
 	return world.violation;
 }
 
@@ -297,6 +302,8 @@ int main(int argc, char **argv)
 		{ 859, "output leaves before the acknowledgement" },
 		{ 860, "an acknowledgement of another message is accepted" },
 		{ 865, "a console keeps writing into a full queue" },
+		{ 866, "a page stays in the cache after it was sent as zeros" },
+		{ 867, "a page is sent as its difference to another page" },
 		{ 0 },
 	};
 	static const struct sim_subject subject = { "tolerance",  seed_run, counts_print,

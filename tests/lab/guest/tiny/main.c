@@ -11,7 +11,6 @@
 #define PAGE		4096u
 #define PATTERN		0x200000u /* above the stack */
 #define PATTERN_PAGES	256u
-#define FILLER		0x800000u
 #define RESET_CONTROL	0xcf9u
 #define READ_BACK_EVERY 16
 
@@ -52,10 +51,30 @@ static uint64_t generation(void)
 	return (uint64_t)in32(VMM_PORT_GENERATION + 4) << 32 | in32(VMM_PORT_GENERATION);
 }
 
+static bool load_answer(const char *line, char reply[LINE_BYTES])
+{
+	const char *argument = line + strlen("churn ");
+
+	if (!memcmp(line, "churn ", 6))
+		churn_set(number_take(&argument));
+	else if (!memcmp(line, "spill ", 6))
+		spill_set(number_take(&argument));
+	else if (!memcmp(line, "flood ", 6))
+		flood_add(number_take(&argument));
+	else if (!memcmp(line, "print ", 6))
+		text_show(argument);
+	else if (memcmp(line, "load", 5) != 0)
+		return false;
+	load_tell(reply);
+	return true;
+}
+
 bool request_answer(const char *line, char reply[LINE_BYTES])
 {
 	const bool follows = !memcmp(line, "follow", 7);
 
+	if (load_answer(line, reply))
+		return false;
 	if (!memcmp(line, "reboot", 7))
 		out8(RESET_CONTROL, 6);
 	if (!memcmp(line, "stamp", 6))
@@ -155,7 +174,7 @@ void guest_main(void)
 			stamp_write(tell_every);
 			tcp_tick(interval_ms);
 			timer_set(interval_ms * 1000000);
-		} else {
+		} else if (!load_step()) {
 			interrupt_wait();
 		}
 	}

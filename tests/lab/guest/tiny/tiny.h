@@ -8,6 +8,7 @@
 #include "tests/operations/guest/machine.h"
 
 #define LINE_BYTES 192u
+#define FILLER	   0x800000u /* memory from here on has no other use */
 
 /* libc.c: to COM1.  The formats are %s, %u, %llu and %016llx. */
 __attribute__((format(printf, 1, 2))) void say(const char *format, ...);
@@ -21,6 +22,16 @@ void tcp_tick(unsigned elapsed_ms);
 void tcp_publish(const char *line);
 /* tpm.c: the command and the response are in hexadecimal. */
 void tpm_command(const char *hex, char reply[LINE_BYTES]);
+/* load.c.  Rewrites and checks so much memory from now on. */
+void churn_set(unsigned mib);
+/* Instead, rewrites so much of the second disk. */
+void spill_set(unsigned mib);
+void load_tell(char reply[LINE_BYTES]);
+void flood_add(unsigned lines);
+/* At the top left of a BIOS's text screen. */
+void text_show(const char *text);
+/* Does a little of each load.  False: there is nothing to do. */
+bool load_step(void);
 /* main.c: answers a client's line.  True: the client follows from now on. */
 bool request_answer(const char *line, char reply[LINE_BYTES]);
 
