@@ -162,7 +162,7 @@ void ctl_show_vms(const json_t *vms)
 			ctl_merge_text(vm, moved, sizeof(moved));
 		moved[strcspn(moved, ";")] = '\0'; /* `why` has the advice */
 		ctl_table_add(&table, "%s", ctl_text(vm, "name"));
-		ctl_table_add(&table, "%s%s", ctl_text(vm, "state"),
+		ctl_table_add(&table, "%s%s", ctl_vm_state_text(vm),
 			      json_is_true(json_object_get(vm, "paused")) ? ", paused" : json_is_true(json_object_get(vm, "saved")) ? ", saved" : "");
 		ctl_table_add(&table, "%s", ctl_text(vm, "node"));
 		ctl_table_add(&table, "%lld MiB", (long long)ctl_number(vm, "memory_mib"));

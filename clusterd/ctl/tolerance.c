@@ -3,12 +3,20 @@
 #include "clusterd/ctl/tolerance.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/table.h"
 
 #define STATUS_MS 10000
+
+const char *ctl_vm_state_text(const json_t *vm)
+{
+	const char *phase = ctl_text(json_object_get(vm, "migration"), "phase");
+
+	return strcmp(phase, "takeover") == 0 ? "failing-over" : ctl_text(vm, "state");
+}
 
 const char *ctl_tolerance_text(const json_t *vm, char out[CTL_TOLERANCE_TEXT_MAX])
 {

@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "clusterd/core/explain/reason_code.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/settings/fields.h"
 #include "clusterd/access/audit_log.h"
 #include "clusterd/access/tokens.h"
@@ -249,6 +250,7 @@ static void do_why(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 				strcmp(object, "vm") == 0     ? CORE_OBJECT_VM :
 				strcmp(object, "resource") == 0 ? CORE_OBJECT_SERVICE :
 								  0;
+	const struct core_vm *vm = name && kind == CORE_OBJECT_VM ? core_vm_find(cd_state(cd), name, NULL) : NULL;
 	char *text, path[200], missing[1024] = "";
 
 	if (!name)
@@ -266,12 +268,13 @@ static void do_why(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 	if (core_why(cd_state(cd), kind, name, text, 32768) < 0)
 		cd_ipc_reply_error(call, ENOENT, "there is no %s %s", object, name);
 	else
-		cd_ipc_reply(call, json_pack("{s:b s:s s:s s:s* s:s s:s s:s}", "ok", 1, "object", object,
+		cd_ipc_reply(call, json_pack("{s:b s:s s:s s:s* s:s s:s s:s s:o*}", "ok", 1, "object", object,
 					     "name", name, "here",
 					     kind == CORE_OBJECT_VOLUME ?
 						     path_text(cd, name, path, sizeof(path)) :
 						     here_text(cd, kind, name),
-					     "text", text, "missing", missing, "reason_code", core_why_code(cd_state(cd), kind, name)));
+					     "text", text, "missing", missing, "reason_code", core_why_code(cd_state(cd), kind, name),
+					     "protected", vm && vm->policy.tolerance ? json_boolean(core_vm_is_protected(vm)) : NULL));
 	free(text);
 }
 

@@ -54,9 +54,10 @@ void cd_tolerance_plan_add(json_t *item, const struct core_state *st, const stru
 
 	core_cause_render(st, &vm->standby_cause, reason, sizeof(reason));
 	if (core_vm_is_protected(vm))
-		json_array_append_new(steps,
-				      json_sprintf("the VM is %s, which reserves %u MiB there",
-						   reason, vm->config.memory_mib));
+		json_array_append_new(
+			steps,
+			json_sprintf("the VM is %s, which reserves %u MiB there", reason,
+				     vm->config.memory_mib + core_tolerance_buffers_mib(vm)));
 	else if (vm->standby.used)
 		json_array_append_new(steps, json_sprintf("WARNING: the VM is %s", reason));
 	if (figures)

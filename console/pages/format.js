@@ -56,6 +56,7 @@ export function tone(object, thing) {
 }
 
 export function stateWords(thing) {
+  if (thing.migration && thing.migration.phase === "takeover") return "failing over";
   return thing.state.replaceAll("-", " ") + (thing.paused ? ", paused" : "") + (thing.saved && thing.state === "stopped" ? ", saved" : "") + (thing.outage ? ", unreachable" : "");
 }
 

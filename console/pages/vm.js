@@ -32,6 +32,10 @@ function migration(vm) {
     return h("section", { class: "progress", "aria-labelledby": "moving", "data-key": "moving" },
       h("h2", { id: "moving" }, "Moving a disk"), moved([vm]), h("p", { class: "quiet" }, "The guest keeps running."),
       mayOperate() ? button("Cancel migration", () => change(`VM ${vm.name}`, "vm-cancel", { name: vm.name })) : null);
+  if (m.phase === "takeover")
+    return h("section", { class: "progress", "aria-labelledby": "moving", "data-key": "moving" },
+      h("h2", { id: "moving" }, `Failing over from ${m.source} to the standby on ${m.target}`), h("progress", { "aria-label": m.phase }),
+      h("p", { class: "quiet" }, "The guest continues without a reboot when the failed node can no longer write."));
   const steps = m.quick ? QUICK : LIVE, at = steps.findIndex(([phase]) => phase === m.phase);
 
   return h("section", { class: "progress", "aria-labelledby": "moving", "data-key": "moving" },

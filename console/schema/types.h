@@ -270,7 +270,7 @@ REPLY("vm-guest", "guest:Guest")
 REPLY("job", "job:Task object:Vm/Volume/Node/~Rekey")
 REPLY("task-list", "last?:i tasks:[]Task more:b")
 REPLY("events", "last?:i newest:i events:[]Event")
-REPLY("why", "object:s name:s here?:s text:s missing:s reason_code:s")
+REPLY("why", "object:s name:s here?:s text:s missing:s reason_code:s protected?:b")
 REPLY("timing", "corosync:b detect_ms:i fence_ms:i restart_ms:i restart_worst_ms:i"
       " rows:[]TimingRow rules:[]TimingRule terms:[]Term refused:~s"
       " fast_failover?:{}FastFailover")

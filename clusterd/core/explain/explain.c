@@ -51,6 +51,11 @@ static void add_verdict(struct core_text *t, const struct core_state *st, const 
 			core_text_u64(t, core_tables_placed_mib(st, vm));
 			core_text_add(t, " MiB of that)");
 		}
+		if (core_tolerance_buffers_mib(vm)) {
+			core_text_add(t, " (fault tolerance needs ");
+			core_text_u64(t, core_tolerance_buffers_mib(vm));
+			core_text_add(t, " MiB of that for buffers)");
+		}
 		break;
 	case CORE_FIT_CPUS:
 		add_need(t, "", v->need, " vCPUs are needed, ", v->have, " are free at ");

@@ -108,8 +108,8 @@ static void why_vm(struct core_text *t, const struct core_state *st, const struc
 	core_text_add(t, vm->config.name);
 	core_text_add(t, " is ");
 	from = t->len;
-	core_text_add(t, core_vm_state_name(vm->state));
-	if (vm->node && vm->copies) {
+	core_text_add(t, vm->migration.phase == CORE_MIG_TAKEOVER ? "failing over to its standby" : core_vm_state_name(vm->state));
+	if (vm->node && vm->copies && vm->migration.phase != CORE_MIG_TAKEOVER) {
 		core_text_add(t, " on node ");
 		core_text_node(t, st, vm->node);
 		if (!core_node_ok(st, vm->node)) {

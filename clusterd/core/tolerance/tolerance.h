@@ -5,6 +5,8 @@
 
 #include "clusterd/core/core.h"
 
+#define CORE_TOLERANCE_BUFFERS_MIB 160u
+
 struct coder;
 struct core_pass;
 
@@ -18,6 +20,13 @@ static inline core_nodes core_standby_nodes(const struct core_vm *vm)
 static inline core_nodes core_vmm_nodes(const struct core_vm *vm)
 {
 	return vm->copies | core_standby_nodes(vm);
+}
+
+/* What each side may need besides the guest's memory: a checkpoint, the journal, the queue, the
+ * cache. */
+static inline uint32_t core_tolerance_buffers_mib(const struct core_vm *vm)
+{
+	return vm->policy.tolerance ? CORE_TOLERANCE_BUFFERS_MIB : 0;
 }
 
 static inline bool core_vm_is_protected(const struct core_vm *vm)

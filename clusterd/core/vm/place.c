@@ -34,11 +34,16 @@ static uint16_t group_hash(const char *name)
 	return name[0] ? (uint16_t)(core_name_hash(name) | 0x8000u) : 0;
 }
 
+static uint32_t overhead_mib(const struct core_state *st, const struct core_vm *vm)
+{
+	return core_tables_placed_mib(st, vm) + core_tolerance_buffers_mib(vm);
+}
+
 struct core_vm_summary core_vm_summarize(const struct core_state *st, const struct core_vm *vm)
 {
 	if (vm->state == CORE_VM_UNUSED)
 		return (struct core_vm_summary){ 0 };
-	return (struct core_vm_summary){ .memory_mib = core_memory_mib(vm) + core_tables_placed_mib(st, vm), .cpus = vm->config.cpus, .at = vm_nodes(vm), .used = 1,
+	return (struct core_vm_summary){ .memory_mib = core_memory_mib(vm) + overhead_mib(st, vm), .cpus = vm->config.cpus, .at = vm_nodes(vm), .used = 1,
 					 .groups = { group_hash(vm->policy.apart), group_hash(vm->policy.together) } };
 }
 
@@ -125,7 +130,7 @@ void core_room_size(const struct core_state *st, struct core_room *room, uint16_
 {
 	core_nodes nodes = room->at[vm];
 
-	mib += core_tables_placed_mib(st, &st->vms[vm]);
+	mib += overhead_mib(st, &st->vms[vm]);
 	for (; nodes; nodes &= (core_nodes)(nodes - 1))
 		room->mib[__builtin_ctz(nodes) + 1] += mib - room->need[vm];
 	room->need[vm] = mib;
@@ -321,7 +326,7 @@ uint32_t core_node_used_mib(const struct core_state *st, uint8_t node)
 		if (core_vm_is_idle(st, i))
 			used += st->summaries[i].at & CORE_NODE_BIT(node) ? st->summaries[i].memory_mib : 0;
 		else if (vm->state != CORE_VM_UNUSED && (vm_nodes(vm) & CORE_NODE_BIT(node)))
-			used += core_memory_mib(vm) + core_tables_placed_mib(st, vm);
+			used += core_memory_mib(vm) + overhead_mib(st, vm);
 	}
 	return used;
 }

@@ -48,8 +48,9 @@ static void memory(void)
 	const uint8_t standby = vm->standby.node;
 
 	CU_ASSERT_NOT_EQUAL(standby, vm->node);
-	CU_ASSERT_EQUAL(core_node_used_mib(&st, standby), 1024);
-	flow_apply(flow_vm_cmd("big", 4000));
+	CU_ASSERT_EQUAL(core_node_used_mib(&st, standby), 1024 + CORE_TOLERANCE_BUFFERS_MIB);
+	CU_ASSERT_EQUAL(core_node_used_mib(&st, vm->node), 1024 + CORE_TOLERANCE_BUFFERS_MIB);
+	flow_apply(flow_vm_cmd("big", 4000 - CORE_TOLERANCE_BUFFERS_MIB));
 	flow_settle(0);
 	flow_apply(flow_cmd(CORE_CMD_VM_START, "big"));
 	setting_change("big", CORE_TOLERANCE_ON);
@@ -66,7 +67,7 @@ static void restart_before_standby(void)
 {
 	const struct core_vm *vm = protected_web();
 	const core_nodes left = 7 & ~CORE_NODE_BIT(vm->standby.node);
-	struct core_command *cmd = flow_vm_cmd("other", 3072);
+	struct core_command *cmd = flow_vm_cmd("other", 3072 - CORE_TOLERANCE_BUFFERS_MIB);
 
 	cmd->set = CORE_SET_POSSIBLE | CORE_SET_PREFERRED;
 	cmd->policy.possible = 7 & ~CORE_NODE_BIT(vm->node);
