@@ -29,9 +29,9 @@ vm_at() {  # "running n2", as seen from $2
 vm_place() {  # the node that runs VM $1, as seen from $2; empty: none does
 	vm_at "$1" "$2" | sed -n 's/^running //p'
 }
-guest_says() {  # the line with which the stamper at address $1 answers $2
+guest_says() {  # the line with which the stamper at address $1 answers $2, within $3 seconds or 5
 	polled guest
-	ip netns exec "$(lab netns)" timeout 5 bash -c "exec 3<>/dev/tcp/$1/7777; echo $2 >&3; read -r a <&3; echo \"\$a\"" 2> /dev/null
+	ip netns exec "$(lab netns)" timeout "${3:-5}" bash -c "exec 3<>/dev/tcp/$1/7777; echo $2 >&3; read -r a <&3; echo \"\$a\"" 2> /dev/null
 }
 guest_answers() { [[ $(guest_says "$1" stamp) == stamp* ]]; }
 vm_is() { [ "$(vm_at "$1" "${3:-n1}")" = "$2" ]; }

@@ -53,14 +53,12 @@ drains() {
 # Only the log releases output: while no clusterd can tell the primary, the client hears nothing.
 stalls() {
 	local count
-	protected
-	must cluster set --takeover-ms 5m # the lease must not be what silences the guest
-	on "$primary" sh -c 'kill -STOP $(cat /run/holdfast/clusterd.pid)'
-	vmm_signal "$standby" STOP
+	must cluster set --takeover-ms 5m
+	output_hold
 	wait_for 30 "the guest is silent" eval "! guest_answers $GUEST"
 	count=$(wc -l < "$W/acks")
 	throughout 3 "no timeout releases output" eval "! counted_over $count"
-	on "$primary" sh -c 'kill -KILL $(cat /run/holdfast/clusterd.pid)'
+	output_release
 	counter_continues "a stalled standby and a restart of clusterd"
 }
 

@@ -32,6 +32,26 @@ taken_over() {
 
 primary_crash() { protected && vmm_signal "$primary" KILL && taken_over; }
 
+# output_hold: the standby stalls, and the primary's clusterd cannot report that, so the log releases nothing until output_release.
+# The lease must not be what silences the guest, so the cluster needs a long --takeover-ms.
+output_hold() { protected && on "$primary" sh -c 'kill -STOP $(cat /run/holdfast/clusterd.pid)' && vmm_signal "$standby" STOP; }
+output_release() { on "$primary" sh -c 'kill -KILL $(cat /run/holdfast/clusterd.pid)'; }
+
+# A connection that exists before output_hold still carries requests to the guest. client_open ADDRESS; echo LINE >&"${client[1]}"
+client_open() {
+	coproc client { exec ip netns exec "$(lab netns)" bash -c 'exec 3<> "/dev/tcp/$0/7777"; echo connected; exec cat >&3' "$1"; }
+	read -rt 60 -u "${client[0]}" _ || fail "no connection to $1"
+}
+
+# The tiny guest's loads (guest/README.md).
+load_set() { [[ $(guest_says "$GUEST" "$1" 120) == load* ]] || fail "the guest has not answered '$1'"; }
+load_of() { guest_says "$GUEST" load 120 | sed -n "s/.* $1=\([0-9]*\).*/\1/p"; }
+load_over() { [ "$(load_of "$1")" -gt "$2" ]; }
+load_continues() {  # load_continues pages|mib AMOUNT
+	wait_for 300 "the guest has written $2 $1 more" load_over "$1" $(($(load_of "$1") + $2))
+	is 0 "$(load_of bad)" "wrong words and failed writes"
+}
+
 counter_start() {  # counter_start ADDRESS
 	wait_for 300 "the guest writes" guest_writes "$1"
 	touch "$W/acks" "$W/gaps"

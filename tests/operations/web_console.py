@@ -22,8 +22,8 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../clu
 import console_setup  # noqa: E402
 
 PARTS = ("log_in", "merge_forms", "from_iso", "from_cloud_image", "disk_forms", "pending_forms",
-         "checkpoint_forms", "vm_forms", "task_forms", "file_forms", "volume_forms",
-         "cluster_forms", "witness_forms", "protection", "operator")
+         "checkpoint_forms", "vm_forms", "task_forms", "fault_tolerance", "file_forms",
+         "volume_forms", "cluster_forms", "witness_forms", "protection", "operator")
 IMAGE_BYTES = 9 << 20
 
 

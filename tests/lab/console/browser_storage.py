@@ -170,6 +170,28 @@ def vm_forms(p):
         == [("vm-checkpoint-delete", "merging")])
 
 
+def fault_tolerance(p):
+    def setting_pick(value):
+        p.go("vm/installer/settings")
+        p.press("Edit…", "[data-key=Availability]")
+        p.pick("[name=fault_tolerance]", value)
+        p.press("Save", "dialog")
+        idle(p)
+        p.go("vm/installer")
+
+    setting_pick("on")
+    p.press("Start")
+    p.until("the VM is protected", lambda: (vm(p, "installer")["tolerance"] or {}).get("protected"))
+    p.says(f"protected by a standby on node {vm(p, 'installer')['tolerance']['standby']}")
+    for words in ("Since", "checkpoints/s", "ms added latency", "Mbit/s"):
+        p.says(words)
+    p.shots("fault-tolerance")
+    setting_pick("off")
+    p.until("the page has no such row", lambda: "Fault tolerance" not in p.texts("dt"))
+    fill(p, "Power off…", "Power off")
+    in_state(p, "stopped")
+
+
 def file_forms(p):
     p.go("volume/vol1/locks")
     p.says("<i>nightly.lock")
@@ -268,5 +290,5 @@ def operator(p):
 
 
 PARTS = [from_iso, from_cloud_image, disk_forms, checkpoint_forms, merge_forms, vm_forms,
-         file_forms,
+         fault_tolerance, file_forms,
          volume_forms, cluster_forms, witness_forms, operator, pending_forms, task_forms]
