@@ -25,4 +25,4 @@ noinst_PROGRAMS += %D%/changes
 noinst_PROGRAMS += %D%/repository
 %C%_repository_SOURCES = %D%/repository.c
 %C%_repository_LDADD = $(PROTECT_LIBS)
-EXTRA_DIST += %D%/backup %D%/backup_data.py %D%/backup_peers.py %D%/backup_site.py %D%/import %D%/tolerance %D%/tolerance_probe.py
+EXTRA_DIST += %D%/backup %D%/backup_data.py %D%/backup_peers.py %D%/backup_site.py %D%/import %D%/tolerance %D%/tolerance_colo.py %D%/tolerance_probe.py
