@@ -56,7 +56,7 @@ guest_has_drawn() {  # in the text memory of the display's file (vmm/devices/vga
 display() {
 	for node in n1 n2 n3; do on $node sh -c "echo 200000 > $TIMER"; done
 	"$LAB_DIR/guest/mkdisk" "$W/vmlinuz" "" "$OPTIONS" "$W/boot" || fail mkdisk
-	firmware_vm_create --memory 64M
+	firmware_vm_create --memory 64M --display
 	must cluster set --takeover-ms 5m
 	must vm start $VM --to n2
 	wait_for 400 "the guest answers" guest_answers $GUEST
