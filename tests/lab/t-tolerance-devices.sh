@@ -135,9 +135,11 @@ writes_on() { on "$1" grep -aq '^guest: wrote' /run/holdfast/vm/$VM/serial.log; 
 
 agent() {
 	"$LAB_DIR/guest/mkguest" --root "$CACHE/root" --stamper "$STAMPER" --out "$W/agent" --agent yes || fail mkguest
-	for node in n1 n2 n3; do push $node "$W/agent/initrd" $H/agent-initrd || fail push; done
+	for node in n1 n2 n3; do
+		for file in vmlinuz initrd; do push $node "$W/agent/$file" $H/agent-$file || fail push; done
+	done
 	on n1 mke2fs -q -t ext4 $V/$VM.img 32M || fail mke2fs
-	must vm create $VM --kernel /lab-boot/vmlinuz-guest --initrd $H/agent-initrd --memory 192M --disk vol1/$VM.img --net vmbr0 \
+	must vm create $VM --kernel $H/agent-vmlinuz --initrd $H/agent-initrd --memory 256M --disk vol1/$VM.img --net vmbr0 \
 		--guest-agent on --append "console=ttyS0 quiet hf.idle=1 hf.write=1 hf.ip=$GUEST/24"
 	must vm start $VM --to n2
 	wait_for 400 "the agent answers" ctl n1 vm agent $VM ping
