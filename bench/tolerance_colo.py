@@ -26,7 +26,7 @@ def qmp(command: str, arguments: dict[str, Any] | None = None) -> Any:
             monitor.sendall(json.dumps({"execute": name, "arguments": members}).encode())
         replies = (r for r in map(json.loads, monitor.makefile()) if {"return", "error"} & set(r))
         next(replies)
-        reply = next(replies, {"return": None})
+        reply: dict[str, Any] = next(replies, {"return": None})
     if "error" in reply:
         sys.exit(f"{command}: {reply['error']['desc']}")
     return reply["return"]
@@ -68,13 +68,14 @@ def pair(primary: str, secondary: str) -> None:
         socket_add(f"{name}-a", "127.0.0.1", port, True)
         socket_add(f"{name}-b", "127.0.0.1", port, False)
     time.sleep(3)  # the secondary tries to connect once a second
-    for number, (kind, members) in enumerate((
-            ("filter-mirror", {"netdev": "n", "queue": "tx", "outdev": "input"}),
-            ("filter-redirector", {"netdev": "n", "queue": "rx", "indev": "released-a"}),
-            ("filter-redirector", {"netdev": "n", "queue": "rx", "outdev": "ours-a"}),
-            ("iothread", {}),
-            ("colo-compare", {"primary_in": "ours-b", "secondary_in": "theirs",
-                              "outdev": "released-b", "iothread": "o3"}))):
+    objects: list[tuple[str, dict[str, str]]] = [
+        ("filter-mirror", {"netdev": "n", "queue": "tx", "outdev": "input"}),
+        ("filter-redirector", {"netdev": "n", "queue": "rx", "indev": "released-a"}),
+        ("filter-redirector", {"netdev": "n", "queue": "rx", "outdev": "ours-a"}),
+        ("iothread", {}),
+        ("colo-compare", {"primary_in": "ours-b", "secondary_in": "theirs",
+                          "outdev": "released-b", "iothread": "o3"})]
+    for number, (kind, members) in enumerate(objects):
         qmp("object-add", {"qom-type": kind, "id": f"o{number}", **members})
     qmp("migrate-set-capabilities", {"capabilities": [{"capability": "x-colo", "state": True}]})
     qmp("migrate", {"uri": f"tcp:{secondary}:{MIGRATION_PORT}"})
