@@ -72,7 +72,8 @@ def ahci(m, rng):
         m.write(PAGE + 32 * slot, struct.pack("<HH4xQ", 5 | writes << 6, len(regions), 3 * PAGE))
         m.set((0x110, 0xffffffff), (0x134, queued << slot), (0x138, 1 << slot))
         # QEMU clears PxCI before a PIO command has ended. QEMU 10 signals an error only by TFES.
-        ended = (8 if queued else 1) | 1 << 30
+        # QEMU 7.2 repeats the previous command's error when it accepts a queued command.
+        ended = 8 if queued else 1 | 1 << 30
         until(lambda: m.get(0x110) & ended and not m.get(0x120) & 0x88)
         failed = m.get(0x120) & 1
         yield opcode, block, count, failed or m.read(PAGE + 32 * slot + 4, 4), m.digest()
