@@ -12,9 +12,10 @@
 #include <stdint.h>
 #include <time.h>
 
+/* 0 for the CPU clock of a thread that has ended. */
 static inline uint64_t cl_clock_ns(clockid_t clock)
 {
-	struct timespec ts;
+	struct timespec ts = { 0 };
 
 	clock_gettime(clock, &ts);
 	return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;

@@ -91,6 +91,7 @@ struct vmm_vcpu {
 	struct kvm_run *run;
 	size_t run_bytes;
 	pthread_t thread;
+	clockid_t cpu_clock; /* the thread's CPU time; reading fails once the thread has ended */
 	bool thread_made;
 	bool parked; /* run_lock: outside KVM_RUN, its pending I/O completed */
 };

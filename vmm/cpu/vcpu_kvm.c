@@ -287,6 +287,7 @@ int vmm_vcpus_start(struct vmm *vm, char **ret_error)
 		r = pthread_create(&v->thread, NULL, vcpu_main, v);
 		if (r)
 			return vmm_error(ret_error, r, "thread of vCPU %u: %s", i, strerror(r));
+		(void)pthread_getcpuclockid(v->thread, &v->cpu_clock);
 		v->thread_made = true;
 	}
 	return 0;

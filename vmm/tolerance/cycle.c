@@ -14,13 +14,12 @@
 #include "vmm/machine.h"
 #include "vmm/migration/explain.h"
 #include "vmm/tolerance/checkpoint.h"
+#include "vmm/tolerance/pace.h"
 
 #define MS		 1000000ull
-#define WATCH_MS	 10u  /* between two looks at the dirty log */
-#define DEVICES_MS	 100  /* a checkpoint waits so long for reads, and is then postponed */
-#define RUN_PER_PAUSE	 5u   /* the guest runs this much longer than a checkpoint stops it */
-#define RUN_MAX_MS	 100u /* ... but no longer than this while output waits */
-#define MESSAGE_SILENCES 15u  /* for a standby that accepts a few bytes at a time */
+#define WATCH_MS	 10u /* between two looks at the dirty log */
+#define DEVICES_MS	 100 /* a checkpoint waits so long for reads, and is then postponed */
+#define MESSAGE_SILENCES 15u /* for a standby that accepts a few bytes at a time */
 #define REPORT_MS	 2000u
 #define VIEWED_MS	 5000u	     /* after a viewer's input, the display is updated ... */
 #define PICTURE_MS	 40u	     /* ... this often */
@@ -38,7 +37,11 @@ struct cycle {
 	struct vmm *vm;
 	struct vmm_checkpoint checkpoint;
 	struct vmm_buffer unsent;
-	uint64_t watched_ns, taken_ns, earliest_ns, message_ns, answered_ns, reported_ns;
+	uint64_t watched_ns, taken_ns, message_ns, answered_ns, reported_ns;
+	struct {
+		uint64_t length_ns, end_ns;
+		uint64_t cpu_ns[CL_VM_CPUS_MAX]; /* each vCPU's clock */
+	} pause;				 /* the latest */
 	uint64_t slowed_ns; /* since when the vCPUs are held; 0: they are not */
 	struct totals totals;
 	bool protected;
@@ -145,11 +148,34 @@ static int exchange(struct cycle *c, char **ret_error)
 	return 0;
 }
 
+static void pause_end(struct cycle *c, uint64_t begin_ns)
+{
+	for (unsigned i = 0; i < c->vm->n_vcpus; i++)
+		c->pause.cpu_ns[i] = cl_clock_ns(c->vm->vcpus[i].cpu_clock);
+	/* Before the vCPUs wake up: one of them may take this thread's CPU. */
+	c->pause.end_ns = cl_now_ns();
+	vmm_standstill_end(c->vm);
+	c->pause.length_ns = c->pause.end_ns - begin_ns;
+	c->totals.pause_ns += c->pause.length_ns;
+}
+
+static uint64_t next_pause_ns(const struct cycle *c)
+{
+	uint64_t busy_ns = 0;
+
+	for (unsigned i = 0; i < c->vm->n_vcpus; i++) {
+		const uint64_t cpu_ns = cl_clock_ns(c->vm->vcpus[i].cpu_clock);
+
+		if (cpu_ns > c->pause.cpu_ns[i] + busy_ns)
+			busy_ns = cpu_ns - c->pause.cpu_ns[i];
+	}
+	return c->pause.end_ns + vmm_pace_run_ns(c->pause.length_ns, busy_ns);
+}
+
 static int checkpoint_send(struct cycle *c, char **ret_error)
 {
 	const uint64_t begin_ns = cl_now_ns();
 	const bool idle = vmm_standstill_begin(c->vm, DEVICES_MS);
-	uint64_t pause_ns;
 	/* A guest that has stopped would continue behind its power-off on the standby. */
 	int r = vmm_guest_has_stopped(c->vm) ? -ECANCELED : 0;
 
@@ -158,11 +184,7 @@ static int checkpoint_send(struct cycle *c, char **ret_error)
 		r = vmm_migrant_clock(c->params->migrant);
 		r = r ? r : vmm_checkpoint_take(&c->checkpoint, ret_error);
 	}
-	vmm_standstill_end(c->vm);
-	pause_ns = cl_now_ns() - begin_ns;
-	c->earliest_ns = begin_ns + MAX(VMM_CYCLE_MIN_MS * MS,
-					pause_ns + MIN(RUN_PER_PAUSE * pause_ns, RUN_MAX_MS * MS));
-	c->totals.pause_ns += pause_ns;
+	pause_end(c, begin_ns);
 	if (r || !idle)
 		return r;
 	c->taken_ns = c->watched_ns = cl_now_ns();
@@ -225,6 +247,7 @@ static uint64_t idle_ms(const struct cycle *c)
 static int step(struct cycle *c, char **ret_error)
 {
 	const uint64_t now_ns = cl_now_ns();
+	uint64_t due_ns;
 	bool wanted, trim;
 
 	pthread_mutex_lock(&c->vm->dev_lock);
@@ -241,9 +264,12 @@ static int step(struct cycle *c, char **ret_error)
 	pthread_mutex_unlock(&c->vm->dev_lock);
 	if (trim)
 		return exchange(c, ret_error);
-	if (wanted && (now_ns >= c->earliest_ns || c->slowed_ns))
+	if (!wanted)
+		return rest(c, WATCH_MS);
+	due_ns = next_pause_ns(c);
+	if (now_ns >= due_ns || c->slowed_ns)
 		return checkpoint_send(c, ret_error);
-	return rest(c, wanted ? (c->earliest_ns - now_ns + MS - 1) / MS : WATCH_MS);
+	return rest(c, (due_ns - now_ns + MS - 1) / MS);
 }
 
 static const char *failure_text(int r)

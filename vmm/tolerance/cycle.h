@@ -9,8 +9,7 @@
 #include "vmm/tolerance/hold.h"
 #include "vmm/tolerance/picture.h"
 
-#define VMM_CYCLE_MIN_MS    5u		/* from one checkpoint to the next, while output waits */
-#define VMM_CYCLE_IDLE_MS   500u	/* without output */
+#define VMM_CYCLE_IDLE_MS   500u	/* between two checkpoints without output */
 #define VMM_CYCLE_DUE_BYTES (16u << 20) /* so much changed memory does not wait for output */
 
 /* Averages over the last few seconds. */

@@ -8,6 +8,7 @@
 #include "vmm/machine.h"
 #include "vmm/tolerance/changes.h"
 #include "vmm/tolerance/cycle.h"
+#include "vmm/tolerance/pace.h"
 
 #define SAMPLE_MS	  2000u
 #define LINK_BYTES_PER_US 1100u /* 10 Gbit/s, less headers */
@@ -51,7 +52,7 @@ static int sample(struct vmm *vm, struct vmm_changes *changes, struct vmm_cycle_
 	while (!checkpoints || taken_ms - begin_ms < SAMPLE_MS) {
 		int r;
 
-		(void)poll(NULL, 0, VMM_CYCLE_MIN_MS);
+		(void)poll(NULL, 0, VMM_PACE_MIN_MS);
 		r = vmm_changes_collect(changes);
 		if (!r && activity_read(vm).frames == taken.frames &&
 		    changes->pending_bytes < VMM_CYCLE_DUE_BYTES &&
@@ -73,7 +74,7 @@ static int sample(struct vmm *vm, struct vmm_changes *changes, struct vmm_cycle_
 	f->bandwidth_bps = bytes * 1000 / (taken_ms - begin_ms);
 	f->pause_us = copied_bytes / checkpoints / COPY_BYTES_PER_US +
 		      (uint64_t)vm->n_vcpus * VCPU_STATE_US;
-	f->latency_us = VMM_CYCLE_MIN_MS * 1000 / 2 + f->pause_us +
+	f->latency_us = VMM_PACE_MIN_MS * 1000 / 2 + f->pause_us +
 			bytes / checkpoints / LINK_BYTES_PER_US + ROUND_TRIP_US;
 	f->slowed_pct = 100 - MIN(LINK_BYTES_PER_US * 100000000ull / (f->bandwidth_bps + 1), 100);
 	return 0;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 vmm_tests = geometry_test pc4_test virtio_win_test pc4_storage_test cdrom_test firmware_test virtq_test virtio_pci_test blk_test scsi_test bays_test net_test serial_test acpi_test bzimage_test \
-	vm_config_test rundir_test mem_test disk_file_test tap_test port_test agent_talk_test cpuid_test balloon_test display_test small_test nic_test disk_image_test limit_test reserve_test copier_test merger_test tty_test
+	vm_config_test rundir_test mem_test disk_file_test tap_test port_test agent_talk_test cpuid_test balloon_test display_test small_test nic_test disk_image_test limit_test reserve_test copier_test merger_test tty_test pace_test
 check_PROGRAMS += $(vmm_tests) faults_test
 TESTS += $(vmm_tests)
 dist_check_SCRIPTS += %D%/disk_file-test.sh
@@ -29,6 +29,9 @@ scsi_test_LDADD = $(VMM_TEST_LIBS)
 geometry_test_SOURCES = %D%/geometry_test.c
 geometry_test_CFLAGS = $(VMM_TEST_CFLAGS)
 geometry_test_LDADD = $(VMM_TEST_LIBS)
+pace_test_SOURCES = %D%/pace_test.c
+pace_test_CFLAGS = $(VMM_TEST_CFLAGS)
+pace_test_LDADD = libvmm_control.a $(VMM_TEST_LIBS)
 balloon_test_SOURCES = %D%/balloon_test.c %D%/guest.h
 balloon_test_CFLAGS = $(VMM_TEST_CFLAGS)
 balloon_test_LDADD = $(VMM_TEST_LIBS)
