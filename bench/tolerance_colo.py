@@ -35,7 +35,8 @@ def qmp(command: str, arguments: dict[str, Any] | None = None) -> Any:
 def start(directory: str, append: str, options: str) -> None:
     with open(DISK, "wb") as disk:
         disk.truncate(16 << 20)
-    machine = (f"-M q35 -accel {os.environ.get('COLO_ACCEL', 'kvm -cpu host')} -smp 2 -m 128"
+    # With q35, the secondary of QEMU 7.2 aborts when it loads a checkpoint.
+    machine = (f"-M pc -accel {os.environ.get('COLO_ACCEL', 'kvm -cpu host')} -smp 2 -m 128"
                f" -nodefaults -display none -serial null -kernel {directory}/vmlinuz"
                f" -initrd {directory}/initrd -drive if=none,id=d,file={DISK},format=raw"
                " -device virtio-blk-pci,drive=d,serial=gen-1"
