@@ -42,6 +42,7 @@ struct cycle {
 		uint64_t length_ns, end_ns;
 		uint64_t cpu_ns[CL_VM_CPUS_MAX]; /* each vCPU's clock */
 	} pause;				 /* the latest */
+	uint64_t cycle_ns;  /* of the latest checkpoint, up to its acknowledgement */
 	uint64_t slowed_ns; /* since when the vCPUs are held; 0: they are not */
 	struct totals totals;
 	bool protected;
@@ -193,7 +194,8 @@ static int checkpoint_send(struct cycle *c, char **ret_error)
 	if (r == 0)
 		vmm_picture_release(c->params->picture, &c->checkpoint.changes);
 	c->totals.checkpoints++;
-	c->totals.cycle_ns += cl_now_ns() - begin_ns;
+	c->cycle_ns = cl_now_ns() - begin_ns;
+	c->totals.cycle_ns += c->cycle_ns;
 	return r;
 }
 
@@ -204,13 +206,14 @@ static int report(struct cycle *c)
 	const uint64_t checkpoints = MAX(t.checkpoints, 1);
 	struct vmm_outputs *o = &c->hold->outputs;
 	struct vmm_cycle_figures figures = {
-		.checkpoints_per_s = (t.checkpoints * 1000 + ms / 2) / ms,
+		.checkpoints_per_s = MAX((t.checkpoints * 1000 + ms / 2) / ms, t.checkpoints != 0),
 		.bandwidth_bps = t.bytes * 1000 / ms,
 		.pause_us = t.pause_ns / checkpoints / 1000,
 		.slowed_pct = MIN(t.slowed_ns / MS * 100 / ms, 100),
 	};
 
-	if (c->protected ? ms < REPORT_MS : !t.checkpoints)
+	/* Without a checkpoint there are no figures, but an overload must still be noticed. */
+	if (c->protected ? ms < REPORT_MS || !(t.checkpoints || t.slowed_ns) : !t.checkpoints)
 		return 0;
 	pthread_mutex_lock(&c->vm->dev_lock);
 	figures.latency_us =
@@ -237,11 +240,12 @@ static int rest(const struct cycle *c, uint64_t ms)
 }
 
 /* dev_lock held. */
-static uint64_t idle_ms(const struct cycle *c)
+static uint64_t idle_ns(const struct cycle *c)
 {
 	const uint64_t input_ms = c->vm->machine->viewer_input_ms;
 
-	return input_ms && cl_now_ms() - input_ms < VIEWED_MS ? PICTURE_MS : VMM_CYCLE_IDLE_MS;
+	return input_ms && cl_now_ms() - input_ms < VIEWED_MS ? PICTURE_MS * MS
+							      : vmm_pace_idle_ns(c->cycle_ns);
 }
 
 static int step(struct cycle *c, char **ret_error)
@@ -253,11 +257,11 @@ static int step(struct cycle *c, char **ret_error)
 	pthread_mutex_lock(&c->vm->dev_lock);
 	wanted = c->hold->needs & VMM_NEEDS_CHECKPOINT ||
 		 c->checkpoint.changes.pending_bytes >= VMM_CYCLE_DUE_BYTES ||
-		 now_ns - c->taken_ns >= idle_ms(c) * MS;
+		 now_ns - c->taken_ns >= idle_ns(c);
 	/* A database overwrites one block many times, and each time needs a trim.  With a
 	 * checkpoint between the trims, one reply would wait for dozens of checkpoints. */
 	if (vmm_journal_is_waiting(&c->hold->journal))
-		wanted = c->slowed_ns || now_ns - c->answered_ns >= VMM_CYCLE_IDLE_MS * MS;
+		wanted = c->slowed_ns || now_ns - c->answered_ns >= VMM_PACE_IDLE_MS * MS;
 	trim = c->hold->needs & VMM_NEEDS_TRIM;
 	if (trim)
 		vmm_checkpoint_trim(&c->checkpoint);

@@ -9,7 +9,6 @@
 #include "vmm/tolerance/hold.h"
 #include "vmm/tolerance/picture.h"
 
-#define VMM_CYCLE_IDLE_MS   500u	/* between two checkpoints without output */
 #define VMM_CYCLE_DUE_BYTES (16u << 20) /* so much changed memory does not wait for output */
 
 /* Averages over the last few seconds. */

@@ -56,7 +56,7 @@ static int sample(struct vmm *vm, struct vmm_changes *changes, struct vmm_cycle_
 		r = vmm_changes_collect(changes);
 		if (!r && activity_read(vm).frames == taken.frames &&
 		    changes->pending_bytes < VMM_CYCLE_DUE_BYTES &&
-		    cl_now_ms() - taken_ms < VMM_CYCLE_IDLE_MS)
+		    cl_now_ms() - taken_ms < VMM_PACE_IDLE_MS)
 			continue;
 		r = r ? r : vmm_changes_take(changes);
 		r = r ? r : vmm_changes_send(changes);

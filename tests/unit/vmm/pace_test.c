@@ -41,6 +41,14 @@ static void long_pause(void)
 	CU_ASSERT_EQUAL(run_us(900000, 0, 100, 0), 100000);
 }
 
+static void without_output(void)
+{
+	CU_ASSERT_EQUAL(vmm_pace_idle_ns(3000 * US), 500000 * US);
+	CU_ASSERT_EQUAL(vmm_pace_idle_ns(150000 * US), 3000000 * US);
+	CU_ASSERT_EQUAL(vmm_pace_idle_ns(60000000 * US), 5000000 * US);
+}
+
 UNIT_MAIN("checkpoint pace", { "a waiting guest's reply is not delayed", waiting_guest },
 	  { "a computing guest keeps its speed, also on a shared CPU", computing_guest },
-	  { "output waits at most 100 ms after a pause", long_pause })
+	  { "output waits at most 100 ms after a pause", long_pause },
+	  { "slow checkpoints are rare while no output waits", without_output })
