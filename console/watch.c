@@ -103,7 +103,7 @@ static json_t *ask(struct con_watch *watch, json_t *request)
 /* What changes without anything having happened: ages, counters, latencies. */
 static bool restless(const char *key)
 {
-	static const char *const keys[] = { "since_ms", "age_ms", "latency_us", "log", "store", "used", "free" };
+	static const char *const keys[] = { "since_ms", "age_ms", "latency_us", "log", "store", "used", "free", "figures", "cost" };
 
 	for (unsigned i = 0; i < CL_ARRAY_LEN(keys); i++)
 		if (strcmp(keys[i], key) == 0)
@@ -123,6 +123,8 @@ static uint64_t digest_of(uint64_t seed, const json_t *json)
 		json_object_foreach((json_t *)json, key, value)
 			if (!restless(key))
 				seed = digest_of(cl_hash64(seed, key, strlen(key)), value);
+			else /* a first value is sent at once */
+				seed += json_is_null(value);
 		return seed;
 	case JSON_ARRAY:
 		json_array_foreach(json, i, value)
@@ -138,10 +140,11 @@ static uint64_t digest_of(uint64_t seed, const json_t *json)
 	}
 }
 
-static bool any_migrating(const json_t *vms)
+/* Figures change without a log entry. */
+static bool any_has_figures(const json_t *vms)
 {
 	for (size_t i = 0; i < json_array_size(vms); i++)
-		if (json_is_object(json_object_get(json_array_get(vms, i), "migration")))
+		if (json_is_object(json_object_get(json_array_get(vms, i), "migration")) || json_object_get(json_array_get(vms, i), "tolerance"))
 			return true;
 	return false;
 }
@@ -172,7 +175,7 @@ static json_t *summary_read(struct con_watch *watch)
 	json_t *summary = ask(watch, json_pack("{s:s}", "do", "summary")), *error;
 	const json_t *commit = json_object_get(json_object_get(summary, "log"), "commit");
 
-	if (commit && watch->vms && json_integer_value(commit) == watch->vms_commit && !any_migrating(watch->vms))
+	if (commit && watch->vms && json_integer_value(commit) == watch->vms_commit && !any_has_figures(watch->vms))
 		return summary;
 	json_decref(watch->vms);
 	watch->vms = NULL;

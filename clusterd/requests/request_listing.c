@@ -7,6 +7,7 @@
 
 #include "clusterd/balance/progress.h"
 #include "clusterd/requests/request.h"
+#include "clusterd/requests/tolerance_view.h"
 #include "clusterd/requests/view.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/vms/moves.h"
@@ -64,6 +65,7 @@ static json_t *vm_brief(struct cd *cd, uint16_t index, size_t *bytes)
 	const struct core_vm *vm = &st->vms[index];
 	const struct core_vm_config *c = &vm->config;
 	json_auto_t *full = vm->migration.phase || cd_moves_node(vm) ? cd_view_vm(cd, index) : NULL;
+	json_auto_t *tolerance = cd_tolerance_json(st, vm, cd_progress_tolerance(cd, index));
 	json_t *volumes = json_array();
 	char uuid[CD_UUID_TEXT], reason[512];
 
@@ -74,14 +76,17 @@ static json_t *vm_brief(struct cd *cd, uint16_t index, size_t *bytes)
 	core_cause_render(st, &vm->cause, reason, sizeof(reason));
 	*bytes += ROW_BYTES + json_array_size(volumes) * (CL_NAME_MAX + 3) +
 		  6 * (strlen(reason) + strlen(vm->policy.tags) + strlen(vm->policy.display_name));
-	return json_pack("{s:s s:s s:s s:s* s:i s:I s:o? s:o s:o s:o* s:o* s:o* s:o* s:O*}", "name",
-			 c->name, "uuid", uuid, "state", core_vm_state_name(vm->state), "node",
-			 vm->node ? st->nodes[vm->node].name : NULL, "cpus", c->cpus, "memory_mib",
-			 (json_int_t)c->memory_mib, "reason", json_string(reason), "volumes",
-			 volumes, "policy", policy_brief(&vm->policy), "run", flag(vm->run),
-			 "saved", flag(vm->saved), "paused", flag(cd_view_vm_paused(vm)),
-			 "paused_by_operator", flag(vm->power.suspend.step == CORE_SUSPEND_PAUSED),
-			 "migration", json_object_get(full, "migration"));
+	*bytes += json_dumpb(tolerance, NULL, 0, 0);
+	return json_pack("{s:s s:s s:s s:s* s:i s:I s:o? s:o s:o s:o* s:o* s:o* s:o* s:O* s:O*}",
+			 "name", c->name, "uuid", uuid, "state", core_vm_state_name(vm->state),
+			 "node", vm->node ? st->nodes[vm->node].name : NULL, "cpus", c->cpus,
+			 "memory_mib", (json_int_t)c->memory_mib, "reason", json_string(reason),
+			 "volumes", volumes, "policy", policy_brief(&vm->policy), "run",
+			 flag(vm->run), "saved", flag(vm->saved), "paused",
+			 flag(cd_view_vm_paused(vm)), "paused_by_operator",
+			 flag(vm->power.suspend.step == CORE_SUSPEND_PAUSED), "migration",
+			 json_object_get(full, "migration"), "tolerance",
+			 json_is_null(tolerance) ? NULL : tolerance);
 }
 
 void cd_request_vm_list(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
@@ -97,7 +102,7 @@ void cd_request_vm_list(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 				   (long long)slot);
 		return;
 	}
-	/* Does not wait: the progress of migrations is in the following listing. */
+	/* Does not wait: the figures of migrations and standbys are in the following listing. */
 	cd_progress_look(cd);
 	for (vms = json_array(); slot < st->vm_count && bytes < PAGE_BYTES; slot++)
 		if (st->vms[slot].state != CORE_VM_UNUSED)

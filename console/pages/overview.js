@@ -44,6 +44,7 @@ export function concerns(s) {
     if (v.used !== null && v.used > 0.92 * (v.used + v.free)) add("warn", link("volume", v.name), `only ${bytes(v.free)} are free`);
   }
   for (const v of s.vms) if (!["good", "off"].includes(tone("vm", v))) add(tone("vm", v), link("vm", v.name), `${v.state.replaceAll("-", " ")}: ${v.reason}`);
+  for (const v of s.vms) if (v.tolerance && !v.tolerance.protected) add("warn", link("vm", v.name), v.tolerance.reason);
   for (const row of [...(s.backups || []), ...(s.replicas || [])]) {
     const where = h("a", { href: row.job ? "#/backups" : "#/replicas" }, `${row.job ? "Backup" : "Replica"} of ${row.name}`);
     const problem = protectionProblem(row);

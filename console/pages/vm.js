@@ -99,11 +99,12 @@ function policyWords(p) {
 export function view(page) {
   const { status: s, name, live } = page, row = s.vms.find((x) => x.name === name);
   if (!row) return [h("h1", { tabindex: -1 }, `VM ${name} does not exist`), h("p", null, h("a", { href: "#/vms" }, "All VMs"))];
-  const version = JSON.stringify([row, eventsOf(live.events, "vm", name)[0]?.id, s.jobs.filter((job) => job.name === name)]);
+  const { tolerance, ...steady } = row; // new figures must not cause a request, which would keep the session alive
+  const version = JSON.stringify([steady, eventsOf(live.events, "vm", name)[0]?.id, s.jobs.filter((job) => job.name === name)]);
   const { reply, error, previous } = query("vm-show", { name }, version);
   // A failed refresh must not close the VM's console.
   return [error && h("p", { class: "error", role: "alert", "data-key": "error" }, error),
-    (reply || previous) ? details(page, (reply || previous).vm) : !error && h("p", { class: "empty" }, "Loading…")];
+    (reply || previous) ? details(page, { ...(reply || previous).vm, tolerance }) : !error && h("p", { class: "empty" }, "Loading…")];
 }
 
 function details({ status: s, name, tab, live, redraw }, vm) {

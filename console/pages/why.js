@@ -15,7 +15,7 @@ function localTime(line) {
 }
 
 export function why(object, thing, redraw) {
-  const key = [object, thing.name, thing.state, thing.reason, thing.node, thing.owner].join("\n");
+  const key = [object, thing.name, thing.state, thing.reason, thing.node, thing.owner, thing.tolerance?.reason].join("\n");
 
   if (key !== asked) {
     if (asked.split("\n")[1] !== thing.name) text = "";

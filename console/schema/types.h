@@ -65,7 +65,8 @@ TYPE("Vm", "name:s uuid:s state:s run:b paused:b saved:b node:~s start_on:~s hom
      " merge?:~Merge tolerance?:~Tolerance tables_mib?:i"
      " checkpoint:s layers:~Layers paused_by_operator:b reason_code:s")
 TYPE("VmRow", "name:s uuid:s state:s node?:s cpus:i memory_mib:i reason:~s volumes:[]s"
-     " policy:Policy run?:b saved?:b paused?:b paused_by_operator?:b migration?:Migration")
+     " policy:Policy run?:b saved?:b paused?:b paused_by_operator?:b migration?:Migration"
+     " tolerance?:Tolerance")
 TYPE("Link", "address:s connected:~b used:b latency_us:i")
 TYPE("Certificates", "end_s:i ca_end_s:i ca_key:b soon:b")
 TYPE("FastFailover", "mode:off|observe|on advice:s lease_ms:i confirmed:b suspicions:i mistakes:i")

@@ -179,8 +179,22 @@ def fault_tolerance(p):
         idle(p)
         p.go("vm/installer")
 
+    def explains(words):
+        p.until(f"the explanation says '{words}'", lambda: any(
+            line.startswith("Fault tolerance") and words in line for line in p.texts(".before li")))
+
     setting_pick("on")
+    for node in ("n1", "n3"):  # no node can take a standby
+        p.api("node-pause", name=node)
     p.press("Start")
+    in_state(p, "running")
+    p.go("")
+    p.until("the overview warns", lambda: "unprotected" in " ".join(p.texts(".concerns li")))
+    p.go("vm/installer")
+    explains("unprotected")
+    for node in ("n1", "n3"):
+        p.api("node-resume", name=node)
+    explains("protected by a standby")
     p.until("the VM is protected", lambda: (vm(p, "installer")["tolerance"] or {}).get("protected"))
     p.says(f"protected by a standby on node {vm(p, 'installer')['tolerance']['standby']}")
     for words in ("Since", "checkpoints/s", "ms added latency", "Mbit/s"):
