@@ -6,6 +6,8 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=cluster.sh
 . "$LAB_DIR/cluster.sh"
+# An emulated takeover takes half a minute. The client's TCP backoff and the guest's scheduler each add as much, or more.
+export LEDGER_TIMEOUT_S=600
 # shellcheck source=postgres.sh
 . "$LAB_DIR/postgres.sh"
 # shellcheck source=tolerance.sh
