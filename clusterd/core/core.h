@@ -261,6 +261,7 @@ struct core_state {
 	struct core_task_totals job_totals;
 	uint32_t trace_next;
 	uint64_t trace_total;
+	uint64_t track_named; /* the latest track_seq of any VM, even a deleted one; not in snapshots */
 	const char *told; /* what came with the entry being applied, or NULL; not in snapshots */
 	uint64_t idle[(CORE_VMS_MAX + 63) / 64]; /* capacity/idle.h; this and the next three are not in snapshots */
 	uint16_t volume_effects[CORE_VOLUMES_MAX]; /* effect.c */

@@ -89,10 +89,15 @@ void cd_change_maps_sweep(struct cd *cd)
 		s->used[s->n_used++] = vm->track_seq;
 		s->digest = cl_hash64(s->digest, &vm->track_seq, sizeof(vm->track_seq));
 	}
-	for (const struct core_volume *v = st->volumes; v < st->volumes + st->volume_count; v++)
-		if (v->state == CORE_VOLUME_ACTIVE && v->owner == cd->self->id && !v->raw)
-			memcpy(s->volumes[s->n_volumes++], v->name, CL_NAME_MAX);
-	/* A volume may have missed a sweep while another node owned it. */
+	/* A map may have been created and ended since the last call. */
+	s->digest = cl_hash64(s->digest, &st->track_named, sizeof(st->track_named));
+	for (const struct core_volume *v = st->volumes; v < st->volumes + st->volume_count; v++) {
+		if (v->state != CORE_VOLUME_ACTIVE || v->owner != cd->self->id || v->raw)
+			continue;
+		memcpy(s->volumes[s->n_volumes++], v->name, CL_NAME_MAX);
+		/* The volume may have missed a sweep while another node owned it. */
+		s->digest = cl_hash64(s->digest, &v->term, sizeof(v->term));
+	}
 	s->digest = cl_hash64(s->digest, s->volumes, s->n_volumes * sizeof(s->volumes[0]));
 	if (sweeping || s->digest == swept) {
 		free(s);

@@ -25,12 +25,14 @@ void core_track_path(const uint8_t uuid[CL_UUID_BYTES], uint64_t seq, char out[C
 	core_text_hex(&t, cl_hash64(0, uuid, CL_UUID_BYTES));
 }
 
-void core_track_renew(const struct core_state *st, struct core_vm *vm)
+void core_track_renew(struct core_state *st, struct core_vm *vm)
 {
 	const bool possible = vm->config.disk_count && vm->config.disks[0].volume != CORE_NONE;
 
 	vm->track_seq = possible ? st->applied_seq + st->forced : 0;
 	vm->track_volume = possible ? vm->config.disks[0].volume : 0;
+	if (possible)
+		st->track_named = vm->track_seq;
 }
 
 bool core_track_stranded(const struct core_vm *vm)

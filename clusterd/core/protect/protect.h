@@ -156,7 +156,7 @@ void core_protect_note(struct core_state *st, const char *vm, enum core_reason w
 /* Names a disk in the change map, in replicas and in backups. */
 uint32_t core_disk_key(const struct core_vm_config *c, uint8_t index);
 void core_track_path(const uint8_t uuid[CL_UUID_BYTES], uint64_t seq, char out[CORE_PATH_MAX]);
-void core_track_renew(const struct core_state *st, struct core_vm *vm);
+void core_track_renew(struct core_state *st, struct core_vm *vm);
 bool core_track_stranded(const struct core_vm *vm);
 /* Names new, missing maps for the volume's VMs: a repair or an array snapshot bypasses tracking. */
 void core_track_distrust(struct core_state *st, uint16_t volume);
