@@ -46,6 +46,8 @@ memory() {
 link_narrow() { on "$primary" tc qdisc add dev eth1 root tbf rate 160mbit burst 256kb latency 50ms || fail tc; }
 link_widen() { on "$primary" tc qdisc del dev eth1 root || fail tc; }
 is_slowed() { tolerance '.tolerance | .protected and .figures.slowed_pct > 25'; }
+# Each figure covers two seconds, and in some of them a guest on a busy machine does not reach the link's limit.
+status_says_slowed() { [[ $(must status) == *"waits for the link"* ]]; }
 losses() { event_count n1 STANDBY_LOST $VM; }
 lost_since() { [ "$(losses)" -gt "$1" ]; }
 
@@ -57,7 +59,7 @@ overload() {  # overload LOAD
 	link_narrow
 	load_set "$1 48"
 	wait_for 120 "$1: the guest is slowed down" is_slowed
-	mentions "waits for the link" "$(must status)"
+	wait_for 120 "$1: status reports the slowdown" status_says_slowed
 	throughout 5 "$1: the guest stays protected" tolerance .tolerance.protected
 	is "$before" "$(losses)" "$1: standbys lost"
 	load_set "$1 0"

@@ -17,8 +17,9 @@
  * The result grows with busy_ns, so the caller asks again when the time has passed. */
 uint64_t vmm_pace_run_ns(uint64_t pause_ns, uint64_t busy_ns);
 
-/* The time between checkpoints for which no output waits.  They only refresh the display and test
- * the standby, so they become rarer if the previous one took long, up to its acknowledgement. */
+/* The time between checkpoints for which no output waits.  They refresh the display, test the
+ * standby, and release disk writes of which no client has learned yet.  They become rarer if the
+ * previous one took long, up to its acknowledgement. */
 uint64_t vmm_pace_idle_ns(uint64_t cycle_ns);
 
 #endif
