@@ -17,7 +17,7 @@ static void rules_apply(const json_t *points, const json_t *settings, bool damag
 	struct {
 		const char *key;
 		uint64_t kept;
-		int period;
+		int64_t period; /* a manifest's time can be millions of years ahead */
 	} rules[] = { { .key = "keep_daily" },
 		      { .key = "keep_weekly" },
 		      { .key = "keep_monthly" } };
@@ -34,10 +34,10 @@ static void rules_apply(const json_t *points, const json_t *settings, bool damag
 		localtime_r(&at, &local);
 		newer += counts;
 		for (size_t n = 0; n < CL_ARRAY_LEN(rules) && counts; n++) {
-			const int period = n == 0 ? local.tm_year * 366 + local.tm_yday
-					   : n == 1
-						   ? (int)(((at + local.tm_gmtoff) / 86400 + 3) / 7)
-						   : local.tm_year * 12 + local.tm_mon;
+			const int64_t year = local.tm_year;
+			const int64_t period = n == 0	? year * 366 + local.tm_yday
+					       : n == 1 ? ((at + local.tm_gmtoff) / 86400 + 3) / 7
+							: year * 12 + local.tm_mon;
 
 			keep |= period != rules[n].period &&
 				rules[n].kept++ < pr_number(settings, rules[n].key);

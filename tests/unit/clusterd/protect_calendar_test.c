@@ -33,6 +33,18 @@ static bool keeps(const char *settings_text, size_t damaged, const char *expecte
 	return !strcmp(kept + 1, expected);
 }
 
+/* A manifest can state any time. These two weeks have the same number in 32 bits. */
+static bool keeps_distant_weeks(void)
+{
+	json_auto_t *settings = json_pack("{s:i}", "keep_weekly", 2), *points = json_array();
+
+	for (json_int_t i = 0; i < 2; i++)
+		json_array_append_new(points, json_pack("{s:s s:I}", "state", "complete", "time_ms",
+							(MONDAY + (i << 32) * 7 * DAY) * 1000));
+	pr_retention_mark(points, settings);
+	return !pr_flag(json_array_get(points, 0), "surplus");
+}
+
 /* How often a keeper that looks each minute starts the job in 2024, which has 366 days. */
 static unsigned runs_in_a_year(const char *schedule)
 {
@@ -75,5 +87,6 @@ int main(void)
 	EXPECT(keeps("{\"keep_last\":1,\"keep_monthly\":3}", 61, "31a 31b 60b 70b"));
 	EXPECT(keeps("{\"keep_last\":1,\"keep_weekly\":3,\"keep_monthly\":3}", 0,
 		     "31b 56b 60b 63b 70b"));
+	EXPECT(keeps_distant_weeks());
 	return failures;
 }
