@@ -27,10 +27,11 @@
 #include "common/cl_cpu.h"
 #include "common/cl_types.h"
 
-#define CORE_LEVEL	  10u /* functional level of this build: the newest that it knows */
-#define CORE_LEVEL_RELEASED 9u /* the newest level whose formats and rules are frozen */
+#define CORE_LEVEL	  11u /* functional level of this build: the newest that it knows */
+#define CORE_LEVEL_RELEASED 10u /* the newest level whose formats and rules are frozen */
 #define CORE_LEVEL_R3	  9u /* gates every rule and field that the third release adds */
-#define CORE_LEVEL_R4	  10u /* likewise for the fourth release, which is in development */
+#define CORE_LEVEL_R4	  10u /* likewise for the fourth release */
+#define CORE_LEVEL_R5	  11u /* likewise for the fifth release, which is in development */
 #define CORE_LEVEL_QUARANTINE 2u /* from this level on nodes are put into quarantine */
 #define CORE_CPUS_OLD	      4u
 #define CORE_RAW_PATH	  "lun" /* the one disk of such a volume */
