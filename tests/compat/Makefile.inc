@@ -9,7 +9,7 @@ compat_stored_test_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 compat_stored_test_LDADD = $(CLUSTERD_LIBS) $(CUNIT_LIBS)
 dist_check_SCRIPTS += %D%/build-release %D%/disks_test.py %D%/counter_kernel.py %D%/interface.py \
 	%D%/interface-test.sh %D%/record %D%/record-lab.sh %D%/replies.py
-EXTRA_DIST += %D%/json_keys.py %D%/README.md %D%/withdrawn.txt %D%/counter.sh %D%/record_log.c %D%/record_texts.c %D%/92eca6f %D%/59ed8097 %D%/64b78b61
+EXTRA_DIST += %D%/json_keys.py %D%/README.md %D%/withdrawn.txt %D%/counter.sh %D%/record_log.c %D%/record_texts.c %D%/92eca6f %D%/59ed8097 %D%/64b78b61 %D%/bc8deb61
 check_PROGRAMS += compat_nvram_test
 TESTS += compat_nvram_test
 compat_nvram_test_SOURCES = %D%/nvram_test.c

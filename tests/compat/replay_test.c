@@ -117,5 +117,10 @@ static void third_release(void)
 	replay("64b78b61/log", 9, true);
 }
 
+static void fourth_release(void)
+{
+	replay("bc8deb61/log", 10, true);
+}
+
 UNIT_MAIN("logs of releases", { "92eca6f", first_release }, { "59ed8097", second_release },
-	  { "64b78b61", third_release })
+	  { "64b78b61", third_release }, { "bc8deb61", fourth_release })

@@ -7,8 +7,29 @@
 #include "tests/sim/sim.h"
 
 #define RETRY_MS 1000u
+/* In each period, one seed for each released level, from this one on. */
+#define SEED_PERIOD 23u
+#define SEED_FIRST  5u
+
+static const uint8_t released[] = { CORE_LEVEL_R1, CORE_LEVEL_R2, CORE_LEVEL_R3, CORE_LEVEL_R4 };
+_Static_assert(CORE_LEVEL_RELEASED == CORE_LEVEL_R4, "add the new release's level");
 
 static uint64_t raise_at;
+
+bool sim_level_is_released(long level)
+{
+	for (size_t i = 0; i < CL_ARRAY_LEN(released); i++)
+		if (released[i] == level)
+			return true;
+	return false;
+}
+
+uint8_t sim_level_of_seed(uint64_t seed)
+{
+	const uint64_t i = seed % SEED_PERIOD - SEED_FIRST; /* wraps below SEED_FIRST */
+
+	return i < CL_ARRAY_LEN(released) ? released[i] : 0;
+}
 
 bool sim_level_is_first_release(void)
 {

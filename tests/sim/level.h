@@ -9,6 +9,9 @@
 
 struct core_state;
 
+bool sim_level_is_released(long level);
+/* The released level at which this seed's cluster is created; 0: this build's level. */
+uint8_t sim_level_of_seed(uint64_t seed);
 /* True if this seed's cluster is created at level 2. */
 bool sim_level_is_first_release(void);
 /* For the cluster's first entry. */

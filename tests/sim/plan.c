@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/level.h"
 #include "tests/sim/sim.h"
 
 static const char *const whens[PLAN_WHENS] = { "now", "begin", "done", "answer", "send", "deliver",
@@ -272,7 +273,7 @@ static int world_read(struct reading *rd, struct plan *plan, char **save)
 			plan->services = (uint8_t)v;
 		else if (strcmp(key, "plays") == 0 && v <= PLAN_PLAYS_ALL)
 			plan->plays = (uint16_t)v;
-		else if (strcmp(key, "level") == 0 && (v == 2 || v == 8 || v == 9))
+		else if (strcmp(key, "level") == 0 && sim_level_is_released(v))
 			plan->level = (uint8_t)v;
 		else if (strcmp(key, "raise") == 0)
 			plan->raise_ms = (uint32_t)v;

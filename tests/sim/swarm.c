@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "clusterd/log/message.h"
+#include "tests/sim/level.h"
 #include "tests/sim/shutdown.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/pulses.h"
@@ -356,7 +357,7 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 	plan->nodes = (uint8_t)(nodes ? nodes : chance(60) ? 3 : 2 + below(4));
 	plan->heal_ms = limit;
 	world_make(plan);
-	plan->level = seed % 23 == 5 ? 2 : seed % 23 == 6 ? 8 : seed % 23 == 7 ? 9 : 0;
+	plan->level = sim_level_of_seed(seed);
 	plan->raise_ms = (uint32_t)(2000 + seed % 19 * 1000);
 	if (seed >= SIM_PULSE_SEEDS || seed % 31 == 30) {
 		sim_pulses_plan_brief(plan);
