@@ -94,7 +94,7 @@ check_PROGRAMS += compat_protect_test
 TESTS += compat_protect_test
 compat_protect_test_SOURCES = tests/compat/protect_test.c
 compat_protect_test_LDADD = $(PROTECT_LIBS)
-EXTRA_DIST += tests/compat/record-protect
+EXTRA_DIST += tests/compat/record-volume
 
 check_PROGRAMS += protect_attempts_test
 TESTS += protect_attempts_test

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Reference files of the releases (README.md).
 check_PROGRAMS += compat_replay_test compat_stored_test
-TESTS += compat_replay_test compat_stored_test %D%/interface-test.sh %D%/disks_test.py
+TESTS += compat_replay_test compat_stored_test %D%/interface-test.sh %D%/disks_test.py %D%/imports_test.py
 compat_replay_test_SOURCES = %D%/replay_test.c %D%/replay.h
 compat_replay_test_LDADD = $(CLUSTERD_CORE_LIBS) $(CUNIT_LIBS)
 compat_stored_test_SOURCES = %D%/stored_test.c
 compat_stored_test_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 compat_stored_test_LDADD = $(CLUSTERD_LIBS) $(CUNIT_LIBS)
-dist_check_SCRIPTS += %D%/build-release %D%/disks_test.py %D%/counter_kernel.py %D%/interface.py \
+dist_check_SCRIPTS += %D%/build-release %D%/disks_test.py %D%/imports_test.py %D%/counter_kernel.py %D%/interface.py \
 	%D%/interface-test.sh %D%/record %D%/record-lab.sh %D%/replies.py
 EXTRA_DIST += %D%/json_keys.py %D%/README.md %D%/withdrawn.txt %D%/counter.sh %D%/record_log.c %D%/record_texts.c %D%/92eca6f %D%/59ed8097 %D%/64b78b61 %D%/bc8deb61
 check_PROGRAMS += compat_nvram_test

@@ -9,7 +9,8 @@ counter_hardware() { # members of the vmm's configuration for the type $MACHINE;
 	local bios='"firmware":"/usr/share/seabios/bios-256k.bin"' devices='"balloon":true,"agent":true,"panic":true,"watchdog":true'
 	case ${MACHINE:-} in
 	'') echo "\"kernel\":\"$D/kernel\"" ;;
-	direct-*) echo "\"kernel\":\"$D/kernel\",\"machine\":\"$MACHINE\",$devices" ;;
+	direct-[123]) echo "\"kernel\":\"$D/kernel\",\"machine\":\"$MACHINE\",$devices" ;;
+	direct-*) echo "\"kernel\":\"$D/kernel\",\"machine\":\"$MACHINE\",$devices,\"slots\":true" ;;
 	pc-[123]) echo "$bios,\"machine\":\"$MACHINE\",$devices" ;;
 	*) echo "$bios,\"machine\":\"$MACHINE\",$devices,\"slots\":true,\"cd_drives\":1,\"disk_bus\":\"sata\"" ;;
 	esac

@@ -18,7 +18,7 @@ def matches(image, checksum_file):
 
 
 class Level8(ImportCase):
-    release = "59ed8097"
+    release, overlay = "59ed8097", "avhdx"
 
     def setUp(self):
         super().setUp()
@@ -27,7 +27,7 @@ class Level8(ImportCase):
     def test_checkpoints_merge(self):
         for layer in 1, 2:
             self.assertFalse(matches("chain/web.img", "chain.sha256"))
-            run(HFIMG, "layer-merge", f"chain/web.img.{layer}.avhdx", "chain/web.img")
+            run(HFIMG, "layer-merge", f"chain/web.img.{layer}.{self.overlay}", "chain/web.img")
         self.assertTrue(matches("chain/web.img", "chain.sha256"))
 
     def test_incremental_backup_is_restored(self):
@@ -42,6 +42,23 @@ class Level9(Level8):
         run(HFIMG, "check", "thin.vhdx")
         run(HFIMG, "convert", "thin.vhdx", "thin.img")
         self.assertTrue(matches("thin.img", "chain.sha256"))
+
+
+class Level10(Level9):
+    release, overlay = "bc8deb61", "aqcow"
+
+    def test_overlays_pass_their_checksums(self):
+        overlays = sorted(Path("chain").glob("*.aqcow"))
+        self.assertEqual(len(overlays), 4)
+        for overlay in overlays:
+            run(HFIMG, "check", overlay)
+
+    def test_each_checkpoint_of_a_thin_disk_reads(self):
+        for layer, state in enumerate(("first", "second", "last")):
+            if layer:
+                run(HFIMG, "layer-merge", f"chain/slim.vhdx.{layer}.aqcow", "chain/slim.vhdx")
+            run(HFIMG, "convert", "chain/slim.vhdx", f"{state}.img")
+            self.assertTrue(matches(f"{state}.img", f"slim-{state}.sha256"), state)
 
 
 if __name__ == "__main__":

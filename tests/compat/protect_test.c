@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A release's replica, change map and backup series open whole (record-protect). */
+/* A release's replica, change map, backup series and repository open whole (record-volume). */
 #undef NDEBUG
 #include <assert.h>
 
 #include "protect/backup/backup.h"
+#include "protect/backup/reader.h"
+#include "protect/backup/snapshot_points.h"
+#include "protect/jobs/configuration.h"
+#include "protect/repository/repository.h"
 #include "protect/sites/sites.h"
 #include "protect/worker/source.h"
 
@@ -14,7 +18,7 @@ struct disks {
 	uint8_t bytes[2][DISK_BYTES];
 };
 
-static char top[] = "/tmp/compat_protect_test.XXXXXX";
+static char top[PR_PATH]; /* the unpacked archive */
 static struct disks newest, older;
 static json_t *facts;
 
@@ -58,10 +62,12 @@ static int rewound_write(void *arg, const struct cl_record *record)
 static void replica_check(void)
 {
 	static struct pr_dir dir;
-	static struct pr_store store = { .dir = &dir };
+	static struct pr_store store;
 	const json_t *points = pr_get(facts, "points");
 	struct pr_image *image;
 
+	dir = (struct pr_dir){ 0 };
+	store = (struct pr_store){ .dir = &dir };
 	pr_print(dir.path, "%s/vol1/%s", top, pr_text(facts, "replica"));
 	must(pr_store_open(&store, NULL));
 	assert(!store.damaged && pr_store_backlog(&store));
@@ -160,22 +166,79 @@ static void series_check(void)
 	map_check(json_array_get(points, 0), count);
 }
 
-int main(void)
+/* Each run of a job has also stored the cluster's configuration. */
+static void configurations_check(struct pr_target *target)
+{
+	json_auto_t *points = json_array();
+
+	must(pr_configurations_read(target, points));
+	assert(json_array_size(points) == pr_number(facts, "rounds") - 1);
+	for (size_t i = 0; i < json_array_size(points); i++) {
+		json_auto_t *document = NULL;
+		const json_t *vm;
+
+		must(pr_configuration_load(target, json_array_get(points, i), &document));
+		vm = json_array_get(pr_get(pr_get(document, "config"), "vms"), 0);
+		assert(!strcmp(pr_text(vm, "uuid"), pr_text(facts, "uuid")));
+	}
+}
+
+/* The same rounds as in the series. The key comes from the node's secret file. */
+static void repository_check(const json_t *record)
+{
+	json_auto_t *points = json_array(), *moved = json_deep_copy(record);
+	PR_TARGET_AUTO target = { 0 };
+
+	json_object_set_new(json_object_get(moved, "settings"), "location",
+			    json_sprintf("repo:%s/repository", top));
+	must(pr_target_init(moved, &target));
+	assert(!strcmp(pr_text(target.secrets, "key"), pr_text(facts, "key")));
+	must(pr_snapshot_points_find(NULL, &target, "old", points));
+	assert(json_array_size(points) == pr_number(facts, "rounds") - 1);
+	for (size_t i = 0; i < json_array_size(points); i++) {
+		const json_t *point = json_array_get(points, i);
+		PR_READER_AUTO *reader = NULL;
+
+		assert(!strcmp(pr_backup_uuid(point), pr_text(facts, "uuid")));
+		assert(!strcmp(pr_backup_cluster(point), "main"));
+		assert(json_array_size(pr_get(point, "holds")) == (i == 0));
+		must(pr_reader_open(&target, point, &reader));
+		for (size_t disk = 0; disk < CL_ARRAY_LEN(older.bytes); disk++)
+			must(pr_reader_read(reader, disk, 0, older.bytes[disk], DISK_BYTES));
+		assert(is_round(&older, i + 1));
+	}
+	configurations_check(&target);
+	assert(pr_repo_counters(target.repo)->recovered == 0);
+}
+
+static void release_check(const char *release, bool has_repository)
 {
 	const char *source = getenv("top_srcdir");
 
-	setlinebuf(stdout);
-	if (pr_run((const char *[]){ "qemu-nbd", "--version", NULL }) < 0)
-		return puts("skipped: qemu-utils is missing") < 0 ? 1 : 77;
+	pr_print(top, "/tmp/compat_protect_test.XXXXXX");
 	assert(mkdtemp(top));
 	must(pr_run((const char *[]){
 		"tar", "-xof",
-		pr_format("%s/tests/compat/64b78b61/protect.tar.xz", source ? source : ".."), "-C",
-		top, NULL }));
+		pr_format("%s/tests/compat/%s/protect.tar.xz", source ? source : "..", release),
+		"-C", top, NULL }));
 	setenv("HOLDFAST_STORAGE_DIR", top, 1);
+	setenv("HOLDFAST_STATE_DIR", top, 1);
 	facts = json_load_file(pr_format("%s/facts.json", top), 0, NULL);
 	replica_check();
 	series_check();
+	if (has_repository)
+		repository_check(pr_get(facts, "repository"));
 	json_decref(facts);
-	return pr_run((const char *[]){ "rm", "-r", top, NULL }) < 0;
+	must(pr_run((const char *[]){ "rm", "-r", top, NULL }));
+	printf("ok: %s\n", release);
+}
+
+int main(void)
+{
+	setlinebuf(stdout);
+	if (pr_run((const char *[]){ "qemu-nbd", "--version", NULL }) < 0)
+		return puts("skipped: qemu-utils is missing") < 0 ? 1 : 77;
+	release_check("64b78b61", false);
+	release_check("bc8deb61", true);
+	return 0;
 }

@@ -5,9 +5,11 @@
 usage: replies.py [--logs DIR]      in the build directory; the nodes are those of tests/cluster
 
 With RECORD_TO=DIR, in a release's build directory, it records replies.json instead, and keeps the
-state database, configuration export and encrypted backup that the release wrote.
+state database, configuration export, encrypted backup and secrets that the release wrote.
 """
+import base64
 import glob
+import hmac
 import json
 import lzma
 import os
@@ -15,6 +17,8 @@ import shlex
 import shutil
 import sqlite3
 import sys
+import tarfile
+import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, f"{HERE}/../cluster")
@@ -82,6 +86,26 @@ network list
 backup-target list
 backup-job list
 replica status
+role grant 'vm admins@example.com' admin --require-totp --force
+role grant web operator --tags prod,sql --force
+role grant gone viewer --force
+role revoke gone
+role list
+totp enroll nobody
+totp reset nobody
+totp enroll root
+totp confirm root {{code}}
+totp confirm root {{recovery}}
+totp confirm root 1
+totp list
+token create monitor viewer --tags prod
+token list
+certificate show
+import-source list
+import status
+backup-export list
+vm set db --fault-tolerance best-effort
+vm show db
 config export
 vm stop web
 vm delete web --plan
@@ -102,17 +126,41 @@ def create_cluster(world):
         file.write(PASSPHRASE + "\n")
 
 
-def play(world):
-    """[{command, status, keys}]; a command that this release lacks is left out."""
+def totp_code(key, time_s):
+    """RFC 6238, as an authenticator computes it."""
+    mac = hmac.digest(base64.b32decode(key), (time_s // 30).to_bytes(8, "big"), "sha1")
+    word = int.from_bytes(mac[mac[-1] & 15:][:4], "big") & 0x7fffffff
+    return f"{word % 1000000:06}"
+
+
+def play(world, issued):
+    """[{command, status, keys}]. `issued` gets the secrets that the replies show."""
     replies = []
     for command in SCRIPT:
+        line = command
+        if command.startswith("totp confirm"):
+            line = command.format(code=totp_code(issued["key"], int(time.time())),
+                                  recovery=issued["recovery_codes"][0])
         if command.startswith("volume move"):  # either node may have become the first owner
             world.nodes[0].ctl("--timeout", "120", "volume", "move", "data", "n1", timeout=130)
-        status, reply = world.nodes[0].ctl("--timeout", "120", *shlex.split(command), timeout=130)
+        status, reply = world.nodes[0].ctl("--timeout", "120", *shlex.split(line), timeout=130)
         world.note(f"{command}: {status} {reply}")
-        if status != 2:
+        if command.startswith(("totp enroll", "token create")):
+            issued.update(reply)
+        if status != 2:  # the release lacks the command
             replies.append({"command": command, "status": status, "keys": sorted(keys(reply))})
     return replies
+
+
+def record_access(world, issued):
+    """The node's secret files, and what a user of the release has in hand (stored_test.c)."""
+    time_s = 2_000_000_000
+    facts = {name: issued[name] for name in ("key", "recovery_codes", "token")}
+    with open(f"{world.shared}/facts.json", "w", encoding="ascii") as file:
+        json.dump(facts | {"time_s": time_s, "code": totp_code(issued["key"], time_s)}, file)
+    with tarfile.open(f"{RECORD_TO}/access.tar.xz", "w:xz") as archive:
+        archive.add(f"{world.base}/n1/state/fence", "fence")
+        archive.add(f"{world.shared}/facts.json", "facts.json")
 
 
 def record(world, replies):
@@ -153,9 +201,11 @@ def story(world):
     if missing([".a[].b:number"], keys({"a": [{"b": "1"}]})) != [".a[].b:number"]:
         raise Violation("a key that changed its type is not noticed")
     create_cluster(world)
-    replies = play(world)
+    issued = {}
+    replies = play(world, issued)
     if RECORD_TO:
         record(world, replies)
+        record_access(world, issued)
     else:
         for path in sorted(glob.glob(f"{HERE}/*/replies.json")):
             compare(path, replies)

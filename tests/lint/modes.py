@@ -17,7 +17,7 @@ NO_TESTS = {
     "tests/compat/record": "records the files of a release",
     "tests/compat/record-lab.sh": "the same",
     "tests/compat/record-nvram.sh": "the same",
-    "tests/compat/record-protect": "the same",
+    "tests/compat/record-volume": "the same",
     "tests/unit/vmm/pc4/record.py": "records traces of drivers",
     "tests/cluster/console_scale.py": "the benchmark bench/console",
 }
@@ -108,7 +108,8 @@ def on_request():
     import filesystem
     import two_sites
     return ({*two_sites.ON_REQUEST, *filesystem.BY_NAME}
-            - {"record", *(test.__name__ for test in filesystem.NATIVE + filesystem.SHORT)})
+            - {"record_disks", "record_protect",
+               *(test.__name__ for test in filesystem.NATIVE + filesystem.SHORT)})
 
 
 def faults(tree, checks):

@@ -24,7 +24,8 @@ CHECKS = {check.__name__: check
                         *job_results.CHECKS, mixed.random_operations)}  # the last leaves its VMs
 ON_REQUEST = {"console": console.console, "console_backups": console.console_backups,
               "other_release": release.other_release,
-              "release_replies": release.release_replies, "record": release.record,
+              "release_replies": release.release_replies, "record_protect": release.record_protect,
+              "record_disks": release.record_disks,
               "upgraded_chains": upkeep.upgraded_chains, "once_upgraded": once.once_upgraded,
               "thin_size": size.thin_size, "raw_size": size.raw_size}
 BUILD_RELEASE = f"{os.path.dirname(os.path.abspath(__file__))}/../compat/build-release"

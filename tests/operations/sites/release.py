@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """With a release that has replicas: as the other site, and to record its reference files."""
 import json
+import lzma
 import os
 import runpy
 import shutil
@@ -10,6 +11,7 @@ from cluster import HERE
 from operations import MACHINE
 from sites import backups
 from sites.replicas import MIB, fails, replicated
+from sites.repository import SECRETS, Repository
 from sites.world import DR, MAIN, Existing, Guest
 
 ROUNDS = 4
@@ -23,7 +25,7 @@ def other_release(c):
     backups.job(c, "mixed")
     for size in 12, 48:
         before = g.acknowledged()
-        if g.site == DR:
+        if g.site == DR and c.status(MAIN)["level"] < 10:
             c.refused(DR, "replica failover mixed --max-pause 1s", "level 10 at both sites")
         c.do(g.site, "replica failover mixed")
         g.site = g.other
@@ -54,7 +56,7 @@ def replies_of(c, site, other, vm):
         return {line: (r.status, JSON_KEYS["keys"](r.body)) for line, r in replies.items()}
     c.do(site, f"vm create {vm} {' '.join(MACHINE)} --disk vol1/{vm}.raw,size=1M")
     c.do(site, f"vm start {vm}")
-    c.shell(site, f"mkdir -p {backups.PLACE}-keys")
+    c.shell(site, f"mkdir -p {backups.PLACE}-keys {backups.PLACE}-sealed")
     found = ask(f"backup-target add keys --location {backups.PLACE}-keys", "backup-target list",
                 "backup-job create keys --target keys --vms {vm} --schedule manual",
                 "backup-job set keys --keep-last 2", "backup-job run keys", "backup-job list",
@@ -63,6 +65,14 @@ def replies_of(c, site, other, vm):
                 "replica enable {vm}")
     for node in site, other:
         c.until(lambda node=node: c.replica(node, vm).get("state") == "ok")
+    if c.status(MAIN)["level"] >= 10:
+        found |= ask(f"backup-target add sealed --location repo:{backups.PLACE}-sealed",
+                     "backup-job create sealed --target sealed --vms {vm} --schedule manual",
+                     "backup-job run sealed --plan", "backup-job run sealed",
+                     "backup-target show sealed {vm}", "backup-target hold sealed {vm}",
+                     "backup-target release sealed {vm}", "backup-target verify sealed",
+                     "backup-target prune sealed {vm} --keep-last 1 --plan",
+                     "backup-job report", "backup-job delete sealed")
     return found | ask("replica status", "replica failover {vm} --plan")
 
 
@@ -72,20 +82,24 @@ def release_replies(c):
     for line, (status, keys) in old.items():
         lost = JSON_KEYS["missing"](keys, new[line][1])
         assert (status, new[line][0], lost) == (0, 0, []), (line, status, new[line][0], lost)
-    c.refused(DR, "replica failover newer", "cannot resume machine type v5")
-    assert "run `vm start` there" in c.shell(DR, "clusterctl replica failover newer --shutdown")
-    c.do(MAIN, "vm start newer")
+    if c.status(MAIN)["level"] < 10:
+        c.refused(DR, "replica failover newer", "cannot resume machine type v5")
+        assert "run `vm start` there" in c.shell(DR, "clusterctl replica failover newer --shutdown")
+        c.do(MAIN, "vm start newer")
+    else:
+        c.do(DR, "replica failover newer")
     for site, vm in (MAIN, "older"), (DR, "newer"):
         Existing(c, vm).remove()
         c.do(site, f"vm delete {vm}-copy")
 
 
-def record(c):
+def record_protect(c):
     """Writes $RECORD_TO/protect.tar.xz, as tests/compat/protect_test.c reads it."""
     g, top = Guest(c, "old", "raw,size=8M vhdx,size=8M,thin"), "/shared/record"
     c.shell(MAIN, f"mkdir -p {top}/target {top}/vol1/replicas")
     c.do(MAIN, f"backup-target add nas --location {top}/target")
     c.do(MAIN, "backup-job create nightly --target nas --vms old --schedule manual")
+    repository = Repository(c, "chunks", "old", path=f"{top}/repository")
 
     def link_cut():
         c.do(MAIN, f"replica pair dr --fingerprint {'2' * 64}")
@@ -100,6 +114,7 @@ def record(c):
             c.do(DR, "replica test old")  # keeps the last round in the journal
         else:
             c.do(MAIN, "backup-job run nightly")
+            c.do(MAIN, "backup-job run chunks")
         c.pair(MAIN)
         c.do(MAIN, "replica enable old")
         g.replicated()
@@ -110,8 +125,42 @@ def record(c):
     c.shell(MAIN, f"cp /clusterstorage/vol1/.holdfast/track/* {top}/map")
     c.shell(DR, f"cp -r /clusterstorage/vol1/replicas/old-* {top}/vol1/replicas && "
                 f"rm -r {top}/vol1/replicas/*/test")
+    c.do(MAIN, f"backup-target hold chunks old --point {repository.points()[0]['id']}")
+    c.do(MAIN, "backup-target verify chunks")  # leaves a note
+    c.shell(MAIN, f"cp -r {SECRETS} {top} && rm {top}/repository/tmp/reserve")  # 4 MiB of noise
+    target, = (t for t in c.do(MAIN, "backup-target list")["targets"] if t["name"] == "chunks")
     facts = {"rounds": ROUNDS, "points": [1, 2, 3], "uuid": c.vm(MAIN, "old")["uuid"],
+             "repository": target, "key": repository.key,
              "replica": c.shell(DR, f"cd {top}/vol1 && echo replicas/*").strip()}
     with open(f"{c.backend.base}{top}/facts.json", "w", encoding="ascii") as file:
         json.dump(facts, file)
     shutil.make_archive(f"{os.environ['RECORD_TO']}/protect", "xztar", f"{c.backend.base}{top}")
+
+
+def record_disks(c):
+    """Writes $RECORD_TO/lun-head.xz, and disks.tar.xz as tests/compat/disks_test.py reads it."""
+    to, top, volume = os.environ["RECORD_TO"], "/shared/record", "/clusterstorage/vol1"
+    with open(f"{c.backend.base}/lun0", "rb") as lun, lzma.open(f"{to}/lun-head.xz", "wb") as head:
+        head.write(lun.read(2 * MIB))
+    c.shell(MAIN, f"mkdir -p {top}/chain {top}/backup")
+
+    def write(g, name):
+        """NAME.sha256 is the checksum of the disk as the guest reads it afterwards."""
+        g.write(8)
+        c.call(MAIN, "raw_make", *c.call(g.ready(), "guest_disks", g.name, 60))
+        c.shell(MAIN, f"sha256sum < /run/image.raw > {top}/{name}.sha256")
+    web, slim = Guest(c, "web", "img,size=4M"), Guest(c, "slim", "vhdx,size=4M,thin")
+    for step in "first", "second":
+        write(slim, f"slim-{step}")
+        c.do(MAIN, f"vm checkpoint create slim {step}")
+        web.write(8)
+        c.do(MAIN, f"vm checkpoint create web {step}")
+        write(web, "backup")
+        c.do(MAIN, f"vm backup web {top}/backup")
+    write(web, "chain")
+    write(slim, "slim-last")
+    for line in ("stop web slim --force", "clone web flat",
+                 "disk convert flat flat.img vol1/thin.vhdx"):
+        c.do(MAIN, f"vm {line}")
+    c.shell(MAIN, f"cd {volume} && cp web.img* slim.vhdx* {top}/chain && cp thin.vhdx {top}")
+    shutil.make_archive(f"{to}/disks", "xztar", f"{c.backend.base}{top}")
