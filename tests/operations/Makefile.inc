@@ -86,6 +86,8 @@ operations-firmware: operations-stage
 
 .PHONY: operations-release
 operations-release: operations-stage
+	$(srcdir)/%D%/two_sites.py $(STAGE) rolling_upgrade --primary-release bc8deb61
+	$(srcdir)/%D%/two_sites.py $(STAGE) other_release release_replies --primary-release bc8deb61 --nodes 1
 	$(srcdir)/%D%/two_sites.py $(STAGE) other_release release_replies --primary-release 64b78b61 --nodes 1
 	$(srcdir)/%D%/two_sites.py $(STAGE) upgraded_chains --primary-release 64b78b61
 	$(srcdir)/%D%/two_sites.py $(STAGE) once_upgraded --primary-release 64b78b61 --nodes 1

@@ -11,7 +11,8 @@ import traceback
 from native import backend, launch
 from sites import (backups, console, credentials, cuts, exports, identity, instant, job_options,
                    job_results, large, lies, maintenance, mixed, once, outside, planned,
-                   ransomware, release, replicas, repository, size, space, tolerance, upkeep, warm)
+                   ransomware, release, replicas, repository, rolling, size, space, tolerance,
+                   upkeep, warm)
 from sites.world import DR, MAIN, Sites
 
 CHECKS = {check.__name__: check
@@ -25,7 +26,7 @@ CHECKS = {check.__name__: check
 ON_REQUEST = {"console": console.console, "console_backups": console.console_backups,
               "other_release": release.other_release,
               "release_replies": release.release_replies, "record_protect": release.record_protect,
-              "record_disks": release.record_disks,
+              "record_disks": release.record_disks, "rolling_upgrade": rolling.rolling_upgrade,
               "upgraded_chains": upkeep.upgraded_chains, "once_upgraded": once.once_upgraded,
               "thin_size": size.thin_size, "raw_size": size.raw_size}
 BUILD_RELEASE = f"{os.path.dirname(os.path.abspath(__file__))}/../compat/build-release"

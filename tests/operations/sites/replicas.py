@@ -274,7 +274,7 @@ def sites_await(c, *sites):
         c.until(lambda node=node: "/clusterstorage/vol1" in c.shell(node, "cat /proc/mounts"))
     for node in nodes:
         c.until(lambda node=node: c.status(node), lambda s: s.get("quorate") and not s["jobs"]
-                and all(n["state"] == "up" for n in s["nodes"])
+                and all(n["state"] == ("paused" if n["pause"] else "up") for n in s["nodes"])
                 and s["volumes"][0]["state"] == "active")
 
 

@@ -85,7 +85,8 @@ def upgraded(c):
 
 def upgrade(c, stage, nodes):
     """Replaces the programs and restarts the daemons. Running VMs keep their vmm."""
-    shutil.copytree(f"{stage}/usr", f"{c.backend.base}/shared/usr", symlinks=True)
+    if not os.path.exists(f"{c.backend.base}/shared/usr"):
+        shutil.copytree(f"{stage}/usr", f"{c.backend.base}/shared/usr", symlinks=True)
     for node in nodes:
         c.shell(node, "cd /shared/usr && cp -a --remove-destination sbin lib* /usr && "
                       "cp --remove-destination bin/hfimg /usr/bin/hfimg-real")

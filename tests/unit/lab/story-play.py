@@ -23,6 +23,8 @@ load = [importlib.machinery.SourceFileLoader(n, os.path.join(SCENARIOS, n)).load
 survive, upgrade = load
 TICK = 0.0005  # seconds between two stamps
 
+LEVEL = 11  # of the build that the upgrade installs
+
 
 class World:
     """Three nodes, one volume, two VMs."""
@@ -142,13 +144,13 @@ class Cluster(cluster.Cluster):
         elif verb == ("volume", "move"):
             w.owner = args[3]
         elif verb == ("cluster", "level") and "--raise" in args:
-            w.level = 10
+            w.level = LEVEL
         elif verb == ("vm", "set") and "v5" in args and w.level < 10:
             return {"exit": 1, "error": "needs functional level 10"}
-        elif verb == ("vm", "create") and w.level == 10:
+        elif verb == ("vm", "create") and w.level == LEVEL:
             w.at[args[2]], w.generation[args[2]] = w.up(), 1
             w.v5.add(args[2])
-        elif verb == ("vm", "stop") and w.level == 10:
+        elif verb == ("vm", "stop") and w.level == LEVEL:
             w.boot[args[2]] += "x"
             w.v5 |= {args[2]} if w.retypes else set()
         elif verb == ("vm", "show") and args[2] not in w.at:
@@ -158,7 +160,7 @@ class Cluster(cluster.Cluster):
         return {"exit": 0, "text": "", "address": "", "token": "", "quorate": True, "votes": {"total": 3, "expected": 3},
                 "vms": vms, "vm": next((v for v in vms if v["name"] == args[-1]), None), "level": w.level,
                 "volumes": [{"name": "vol1", "state": "active", "owner": w.owner, "term": 1, "attached": list(w.state)}],
-                "nodes": {n: 10 if (n, "csvd") in w.new else w.old_level for n in w.state} if verb == ("cluster", "level") else
+                "nodes": {n: LEVEL if (n, "csvd") in w.new else w.old_level for n in w.state} if verb == ("cluster", "level") else
                 [{"name": n, "state": s, "pr_key": w.keys[n]} for n, s in w.state.items()]}
 
 
@@ -250,9 +252,10 @@ with tempfile.TemporaryDirectory() as empty:
     check("it judges the disk after the power cut", "acknowledged" in tale.rows[-1]["verified"][-1], tale.rows[-1])
     error = play(World(live_works=False), upgrade.Upgrade, upgrade.STEPS)[1]
     check("the latest release must migrate live", "no live migration from old to new" in str(error), error)
-    for live, level in (True, 9), (False, 8):
+    for live, level in (True, 10), (True, 9), (False, 8):
         world = World(live_works=live)
         world.level = world.old_level = level
+        world.v5 = set(world.at) if level >= upgrade.V5_LEVEL else set()
         tale, error = play(world, upgrade.Upgrade, upgrade.STEPS)
         check("upgrade comes to its end", error is None, error)
         check("it says how the VM moved", tale.how == dict.fromkeys(("old to new", "new to old"), "live" if live else "quick"), tale.how)
