@@ -29,7 +29,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/validate/judge_witness.c %D%/host/beacon.c %D%/requests/request_force.c \
 	%D%/host/ages.c %D%/host/measure.c %D%/host/membership.c %D%/host/peers.c %D%/host/peers.h %D%/host/start.c %D%/host/timing_warn.c %D%/host/witness.c \
 	%D%/vms/agent.c %D%/vms/boot_keys.c %D%/vms/boot_keys.h %D%/vms/primary.c %D%/vms/primary.h %D%/vms/primary_figures.c %D%/vms/nmi.c %D%/vms/nmi.h %D%/vms/signatures_gnutls.c %D%/vms/signatures.h %D%/vms/agent.h %D%/vms/clients.c %D%/vms/clients.h %D%/vms/console.c %D%/vms/console.h %D%/vms/guest.c %D%/vms/guest.h %D%/vms/guest_watch.c %D%/vms/lease.c %D%/vms/lease.h %D%/vms/logs.c %D%/vms/logs.h \
-	%D%/vms/moves.c %D%/vms/moves.h %D%/vms/monitor_vmm.c %D%/vms/monitor_vmm.h %D%/vms/presence.c %D%/vms/presence.h %D%/vms/processor.c %D%/vms/processor.h %D%/vms/rundir.c %D%/vms/service.c %D%/vms/service.h \
+	%D%/vms/freezes.c %D%/vms/freezes.h %D%/vms/moves.c %D%/vms/moves.h %D%/vms/monitor_vmm.c %D%/vms/monitor_vmm.h %D%/vms/presence.c %D%/vms/presence.h %D%/vms/processor.c %D%/vms/processor.h %D%/vms/rundir.c %D%/vms/service.c %D%/vms/service.h \
 	%D%/vms/service_reset.c %D%/vms/service_reset.h %D%/validate/judge_pacemaker.c %D%/validate/pacemaker.c %D%/validate/pacemaker.h \
 	%D%/vms/rundir.h %D%/vms/successor.c %D%/vms/successor.h %D%/vms/tunnel.c %D%/vms/tunnel.h %D%/vms/usage.c %D%/vms/usage.h %D%/vms/vm_words.c %D%/vms/vm_words.h %D%/vms/vmproc.c \
 	%D%/vms/vmproc.h %D%/vms/vms_int.h %D%/vms/disk_sizes.c %D%/vms/disk_sizes.h \
@@ -73,7 +73,8 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/requests/import_disks.c %D%/requests/import_disks.h \
 	%D%/requests/audit.c %D%/requests/door.c %D%/requests/verb_class.c %D%/requests/verb_class.h \
 	%D%/requests/request_agent.c %D%/requests/request_boot_keys.c %D%/requests/request_nmi.c %D%/requests/request_run.c %D%/requests/request_unchanged.c %D%/requests/request_wait.c %D%/requests/request_witness.c \
-	%D%/requests/request_locks.c %D%/requests/request_volume_state.c %D%/requests/verb_table.h %D%/requests/view.c %D%/requests/view.h
+	%D%/requests/request_locks.c %D%/requests/request_volume_state.c %D%/requests/verb_table.h %D%/requests/view.c %D%/requests/view.h \
+	%D%/requests/vm_condition.c %D%/requests/vm_condition.h
 libclusterd_io_a_CFLAGS = $(AM_CFLAGS) $(QB_CFLAGS) $(COROSYNC_CFLAGS) $(SQLITE_CFLAGS) \
 	$(JANSSON_CFLAGS) $(GNUTLS_CFLAGS) $(SANLOCK_CFLAGS)
 

@@ -252,7 +252,7 @@ static void on_timer(void *arg)
 		cd_memory_keep(cd);
 		cd_network_keep(cd);
 		cd_heartbeats_stopped(cd_host_suspects(cd));
-		cd_host_serving(cd, cd_heartbeats_serving(cd_clients_reach(cd)));
+		cd_host_heartbeats(cd, cd_heartbeats_alive(), cd_heartbeats_serving(cd_clients_reach(cd)));
 	}
 	cd_host_corosync_keep(cd);
 	logs_keep(cd);

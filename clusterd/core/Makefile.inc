@@ -44,7 +44,7 @@ clusterd_core_sources = \
 	clusterd/core/service/config.c clusterd/core/service/place.c clusterd/core/service/storage_agents.c clusterd/core/service/service.c clusterd/core/service/service.h \
 	clusterd/core/service/services.h clusterd/core/service/service_verbs.c \
 	clusterd/replica/answered.c clusterd/replica/arbiter.c clusterd/replica/beat.c clusterd/replica/by_keys.c clusterd/replica/hello.c \
-	clusterd/replica/force.c clusterd/replica/witness_watch.c \
+	clusterd/replica/force.c clusterd/replica/rejoin.c clusterd/replica/witness_watch.c \
 	clusterd/replica/issue.c clusterd/replica/own_vms.c clusterd/replica/replica.c \
 	clusterd/replica/replica.h clusterd/replica/replica_int.h clusterd/replica/report.c clusterd/replica/upkeep.c
 clusterd_log_sources = \

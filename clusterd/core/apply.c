@@ -190,7 +190,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	core_command_wake(st, cmd);
 	switch (cmd->kind) {
 	case CORE_CMD_MEMBERS:
-		core_node_members(st, cmd->members, cmd->alive, cmd->serving);
+		core_node_members(st, cmd);
 		break;
 	case CORE_CMD_HELLO:
 		core_node_hello(st, cmd);
@@ -243,6 +243,9 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 		break;
 	case CORE_CMD_SPACE:
 		core_node_space(st, cmd);
+		break;
+	case CORE_CMD_THAWED:
+		core_node_thawed(st, cmd);
 		break;
 	case CORE_CMD_CERTS:
 		core_node_certs(st, cmd);

@@ -634,9 +634,15 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_u16(c, &cmd->members);
 		code_u16(c, &cmd->alive);
 		/* From CORE_LEVEL_R2 on: nobody proposes it before. */
-		if (tail_begin(c, cmd->serving != 0)) {
+		if (tail_begin(c, cmd->serving || cmd->awaited.nodes)) {
 			code_u16(c, &cmd->serving);
-			tail_end(c, cmd->serving != 0);
+			if (tail_begin(c, cmd->awaited.nodes != 0)) { /* from CORE_LEVEL_R5 on */
+				code_u16(c, &cmd->awaited.nodes);
+				code_bool(c, &cmd->awaited.outage);
+				code_u32(c, &cmd->awaited.wait_ms);
+				tail_end(c, cmd->awaited.nodes != 0);
+			}
+			tail_end(c, cmd->serving || cmd->awaited.nodes);
 		}
 		break;
 	case CORE_CMD_HELLO:
@@ -735,6 +741,11 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_node(c, &cmd->node, false);
 		code_node(c, &cmd->peer, false);
 		code_bool(c, &cmd->force);
+		break;
+	case CORE_CMD_THAWED:
+		code_node(c, &cmd->node, false);
+		code_u32(c, &cmd->delta_ms);
+		code_text(c, cmd->text);
 		break;
 	case CORE_CMD_WATCHDOG:
 		code_node(c, &cmd->node, false);

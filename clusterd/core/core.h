@@ -170,7 +170,7 @@ core_nodes core_voters(const struct core_state *st);
 void core_votes_count(const struct core_state *st, core_nodes side, unsigned *ret_all, unsigned *ret_here);
 
 struct core_timing {
-	uint32_t freeze_kill_ms;  /* an isolated node kills its VMs this long after it froze them */
+	uint32_t freeze_kill_ms;  /* below CORE_LEVEL_R5: an isolated node kills its VMs this long after it froze them */
 	uint32_t takeover_ms;	  /* its VMs start elsewhere not sooner after it was seen lost */
 	uint32_t silent_ms;	  /* a node without clusterd is left alone this long */
 	uint32_t retry_ms;	  /* pause before a failed effect is tried again */
@@ -184,6 +184,13 @@ struct core_hold {
 	bool witness;	   /* ... and it was said of the witness; from CORE_LEVEL_R2 on */
 	uint32_t votes;	   /* all votes of the log that they know of: bit (voter - 1) */
 	uint64_t until_ms; /* by their answers it has ended then, and the VMs have stopped */
+};
+
+/* Lost nodes that are expected back (replica/rejoin.c); from CORE_LEVEL_R5 on. */
+struct core_awaited {
+	core_nodes nodes;
+	bool outage;	  /* the proposer was cut off, too; this and the next only explain the wait */
+	uint32_t wait_ms;
 };
 
 struct core_quarantine {
@@ -227,6 +234,7 @@ struct core_state {
 	core_nodes members; /* clusterds in the configuration */
 	core_nodes alive;   /* nodes that corosync sees */
 	core_nodes serving; /* ... those that it has lost, but that still write to their LUNs, with VMs that clients reach */
+	core_nodes awaited; /* ... and those that are expected back; from CORE_LEVEL_R5 on */
 	uint64_t outage_epoch; /* of the log: a majority was there again, after an outage of the whole site */
 	core_nodes removed; /* ids of nodes that were taken out, and not given to another since */
 	core_nodes lapsed;  /* nodes that any VM has ever had in its `lapsed`; from CORE_LEVEL_R3 on */
@@ -354,7 +362,7 @@ enum core_command_kind {
 	CORE_CMD_VM_POWER,	 /* name, vm_action; from CORE_LEVEL_R3 on */
 	CORE_CMD_LAST = CORE_CMD_VM_POWER,
 	/* what daemons tell each other; never from an operator */
-	CORE_CMD_MEMBERS = 64,	 /* members, alive, serving */
+	CORE_CMD_MEMBERS = 64,	 /* members, alive, serving, awaited */
 	CORE_CMD_HELLO,		 /* node: boot id, memory, cpus, report of what runs */
 	CORE_CMD_VOTE,		 /* node, or the witness (CORE_WITNESS; generation: its id), becomes a voter */
 	CORE_CMD_TICK,		 /* delta_ms */
@@ -377,7 +385,8 @@ enum core_command_kind {
 	CORE_CMD_FAST_FACTS,	 /* node, incarnation; level: its facts; generation: the terms that it obeys, or 0; this and the next two from CORE_LEVEL_R4 on */
 	CORE_CMD_FAST_REPORT,	 /* node: peer (a fenced incarnation) has not renewed its short lease for delta_ms */
 	CORE_CMD_FAST_SUSPECT,	 /* node suspects peer; force: the suspect is heard again */
-	CORE_CMD_INTERNAL_LAST = CORE_CMD_FAST_SUSPECT,
+	CORE_CMD_THAWED,	 /* node: VMs there were frozen for delta_ms, because of text; from CORE_LEVEL_R5 on */
+	CORE_CMD_INTERNAL_LAST = CORE_CMD_THAWED,
 	/* further commands of operators; from CORE_LEVEL_R3 on */
 	CORE_CMD_SECOND_RANGE = 95,
 	CORE_CMD_VM_STOP_TIMED, /* name, timeout_s */
@@ -483,6 +492,7 @@ struct core_command {
 	uint8_t level; /* HELLO; INIT: with which the cluster begins */
 	core_nodes members, alive;
 	core_nodes serving; /* MEMBERS, from CORE_LEVEL_R2 on */
+	struct core_awaited awaited;
 	uint16_t cpus;
 	uint32_t memory_mib;
 	uint32_t incarnation;

@@ -97,7 +97,7 @@ void core_effect_drop(struct core_state *st, struct core_effect *fx);
 void core_effects_drop(struct core_state *st, uint8_t kind, uint8_t node, uint16_t volume, uint16_t vm);
 
 /* node.c */
-void core_node_members(struct core_state *st, core_nodes members, core_nodes alive, core_nodes serving);
+void core_node_members(struct core_state *st, const struct core_command *cmd);
 void core_node_hello(struct core_state *st, const struct core_command *cmd);
 /* storage.c: nodes whose paths to a LUN are gone */
 void core_storage_said(struct core_state *st, const struct core_command *cmd);
@@ -132,10 +132,12 @@ void core_node_timing_changed(struct core_state *st, uint32_t before_ms);
 
 /* isolated.c */
 /* corosync has lost it: true if it is left alone for now. */
-bool core_isolated_begin(struct core_state *st, struct core_node *n);
+bool core_isolated_begin(struct core_state *st, struct core_node *n, const struct core_awaited *awaited);
+bool core_isolated_is_awaited(const struct core_node *n);
 /* It is, and for how long is counted. */
 bool core_isolated_waits(const struct core_state *st, const struct core_node *n);
 void core_isolated_reconcile(struct core_state *st, struct core_node *n);
+void core_node_thawed(struct core_state *st, const struct core_command *cmd);
 
 /* csvd_lost.c */
 void core_node_csvd_lost(struct core_state *st, const struct core_command *cmd);

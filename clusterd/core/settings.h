@@ -9,7 +9,7 @@
 #define CORE_SETTING(name, field, min, max, value, unit, text)
 #endif
 CORE_SETTING("freeze-kill-ms", timing.freeze_kill_ms, 1000, 600000, CORE_FREEZE_KILL_MS, "ms",
-	     "an isolated node kills its VMs this long after pausing them")
+	     "only below functional level 11: an isolated node kills its VMs this long after freezing them")
 CORE_SETTING("takeover-ms", timing.takeover_ms, 3000, 1200000, CORE_TAKEOVER_MS, "ms",
 	     "takeover delay: time before the VMs of a lost node start elsewhere, unless fast failover applies")
 CORE_SETTING("silent-ms", timing.silent_ms, 5000, 3600000, CORE_SILENT_MS, "ms",
@@ -57,7 +57,7 @@ CORE_SETTING("migration-streams", settings.migration_streams, 0, 8, 0, "",
 CORE_SETTING("migration-compress", settings.migration_compress, 0, 1, 0, "",
 	     "1: live migrations compress memory with LZ4 while that is faster than sending it uncompressed")
 CORE_SETTING("storage-grace-s", settings.storage_grace_s, 0, 86400, CORE_STORAGE_GRACE_S, "s",
-	     "after a storage outage, no node is evicted for this long after the first node has recovered")
+	     "after an outage of the storage or the network, no node is evicted for up to this long after the first nodes have recovered")
 CORE_SETTING("storage-limit-s", settings.storage_limit_s, 0, 604800, 0, "s",
 	     "VMs are powered off when no node has reached their LUN for this long (0: they stay paused)")
 CORE_SETTING("storage-redirect", settings.storage_redirect, 0, 1, 1, "",

@@ -581,6 +581,8 @@ static void code_state(struct coder *c, struct core_state *st)
 	}
 	if (st->level >= CORE_LEVEL_R4)
 		core_fast_code(c, &st->fast);
+	if (st->level >= CORE_LEVEL_R5)
+		code_u16(c, &st->awaited);
 }
 
 /* What points at other things must point at things that are there. */

@@ -15,10 +15,10 @@
  *   P           a beat is sent
  *   A >= P      answered: the vmms may run until P + lease
  *   >= P        clusterd stops, or is cut off, or all of the node stands still
- *   P + 7       corosync: no quorum: FREEZE           corosync: node gone: LOST, fencing starts
+ *   P + 7       corosync: no quorum                   corosync: node gone: LOST, fencing starts
  *   P + 7.3                                           PREEMPT AND ABORT answered: its disks refuse it
- *   P + 10      every vmm freezes itself (lease); a clusterd that runs and is cut off kills them
- *   P + 12      ... and that is done (CORE_LEASE_STOP_MS, CORE_KILL_EXEC_MS)
+ *   P + 10      every vmm freezes itself (lease); clusterd kills them when it learns of the fence
+ *   P + 12      ... and they are frozen (CORE_LEASE_STOP_MS)
  *   A + 12                                            takeover_ms: its VMs may start elsewhere
  *
  * Safe if     lease + CORE_LEASE_STOP_MS <= takeover_ms and lease + CORE_KILL_EXEC_MS <= takeover_ms, whatever the

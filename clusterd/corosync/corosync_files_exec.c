@@ -19,6 +19,7 @@
 
 #define OURS	   "# Written by Holdfast"
 #define SERVICE_MS 90000
+#define START_AGAIN_TICKS 20 /* of 100 ms */
 #define ANSWER_S   30
 
 static void conf_path(char out[CD_PATH_MAX], const char *name)
@@ -138,6 +139,9 @@ int cd_corosync_start(bool restart, char *error, size_t cap_bytes)
 		if (answers())
 			return 0;
 		poll(NULL, 0, 100);
+		/* The first start did nothing if corosync was just exiting, and the other nodes wait only for seconds. */
+		if (i == START_AGAIN_TICKS)
+			(void)cd_exec_run((const char *const[]){ "service", "corosync", "start", NULL }, SERVICE_MS, out, sizeof(out));
 	}
 	snprintf(error, cap_bytes,
 		 "corosync was started but does not answer after %d s; see /var/log/corosync", ANSWER_S);

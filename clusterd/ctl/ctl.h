@@ -310,6 +310,8 @@ void ctl_show_nodes(const json_t *nodes);
 void ctl_show_volumes(const json_t *volumes);
 void ctl_show_volume_states(const json_t *reply);
 void ctl_show_vms(const json_t *vms);
+/* What follows a VM's state: ", frozen", ", unreachable", ", paused" or "". */
+const char *ctl_vm_condition_text(const json_t *vm);
 /* (vm_show.c) defaults: also the settings that have their default values. */
 void ctl_vm_print(const json_t *vm, bool defaults);
 void ctl_show_event(const json_t *event);

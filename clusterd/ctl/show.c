@@ -148,6 +148,15 @@ void ctl_show_volume_states(const json_t *reply)
 	ctl_table_print(&table, stdout);
 }
 
+const char *ctl_vm_condition_text(const json_t *vm)
+{
+	if (json_is_true(json_object_get(vm, "frozen")))
+		return ", frozen";
+	if (json_is_true(json_object_get(vm, "unreachable")))
+		return ", unreachable";
+	return json_is_true(json_object_get(vm, "paused")) ? ", paused" : "";
+}
+
 void ctl_show_vms(const json_t *vms)
 {
 	static const char *const heads[] = { "VM", "STATE", "NODE", "MEMORY", "VCPUS", "REASON" };
@@ -163,7 +172,7 @@ void ctl_show_vms(const json_t *vms)
 		moved[strcspn(moved, ";")] = '\0'; /* `why` has the advice */
 		ctl_table_add(&table, "%s", ctl_text(vm, "name"));
 		ctl_table_add(&table, "%s%s", ctl_vm_state_text(vm),
-			      json_is_true(json_object_get(vm, "paused")) ? ", paused" : json_is_true(json_object_get(vm, "saved")) ? ", saved" : "");
+			      ctl_vm_condition_text(vm)[0] ? ctl_vm_condition_text(vm) : json_is_true(json_object_get(vm, "saved")) ? ", saved" : "");
 		ctl_table_add(&table, "%s", ctl_text(vm, "node"));
 		ctl_table_add(&table, "%lld MiB", (long long)ctl_number(vm, "memory_mib"));
 		ctl_table_add(&table, "%lld", (long long)ctl_number(vm, "cpus"));
@@ -446,9 +455,10 @@ void ctl_show_status(const json_t *status)
 		printf("*** the web console's certificate must be renewed: `clusterctl certificate show` ***\n");
 	rekey_print(json_object_get(status, "rekey"));
 	if (json_is_true(json_object_get(status, "by_keys")))
-		printf("no side has a majority: this node's VMs keep running, and nothing is started or moved\n");
+		printf("no majority answers: this node's VMs keep running on its reservations, and nothing is started or moved\n");
 	if (json_is_true(json_object_get(status, "frozen")))
-		printf("this node is cut off: its VMs are frozen\n");
+		printf("*** this node's VMs are frozen: %s ***\n",
+		       ctl_text(status, "frozen_reason")[0] ? ctl_text(status, "frozen_reason") : "the node is cut off");
 	if (trouble[0])
 		printf("the state cannot be written: %s\n", trouble);
 	printf("\n");

@@ -148,7 +148,7 @@ static void state_rows(struct sheet *s)
 		     *use = json_object_get(s->vm, "memory_use");
 	json_int_t granted_mib = ctl_number(s->vm, "granted_mib");
 
-	add(s, "%s%s%s", ctl_vm_state_text(s->vm), flag(s->vm, "paused") ? ", paused" : "",
+	add(s, "%s%s%s", ctl_vm_state_text(s->vm), ctl_vm_condition_text(s->vm),
 	    flag(s->vm, "saved") ? ", saved" : "");
 	row(s, "State");
 	text_row(s, "Reason", s->vm, "reason");

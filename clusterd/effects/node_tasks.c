@@ -276,6 +276,9 @@ void cd_node_task_run(struct cd *cd, const struct replica_task *task)
 	struct task_job *job;
 
 	switch (task->kind) {
+	case REPLICA_CUT_OFF:
+		cd_effects_cut_off(cd);
+		break;
 	case REPLICA_FREEZE:
 		cd_effects_cut_off(cd);
 		cd_host_event(cd, "local", cd->self->name, "thawed", "frozen",
@@ -297,8 +300,8 @@ void cd_node_task_run(struct cd *cd, const struct replica_task *task)
 		gate_submit(cd, open_run, task);
 		break;
 	case REPLICA_KILL:
-		cd_host_event(cd, "local", cd->self->name, "frozen", "killed",
-			      task->why ? task->why : "the isolation deadline has expired");
+		cd_host_event(cd, "local", cd->self->name, "frozen", "killed", task->why);
+		cd_monitor_kill_cause(cd, task->why);
 		gate_submit(cd, kill_run, task);
 		break;
 	case REPLICA_END:

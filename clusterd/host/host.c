@@ -82,7 +82,8 @@ struct cd_host_status cd_host_status(const struct cd *cd)
 	status.members_stale = host->replica->st.alive & ~(host->replica->alive | host->replica->members);
 	status.safe = host->replica->safe;
 	status.may_go = replica_may_go(host->replica);
-	status.frozen = host->replica->frozen;
+	status.frozen_why = replica_frozen_why(host->replica);
+	status.frozen = status.frozen_why != NULL;
 	status.by_keys = host->replica->by_keys;
 	status.epoch = host->replica->log.epoch;
 	status.last_seq = host->replica->log.last.seq;
@@ -151,6 +152,11 @@ void cd_host_vm_trouble(struct cd *cd, const char *name, uint64_t generation, en
 	cd_host_notify(cd);
 }
 
+void cd_host_thawed(struct cd *cd, uint64_t for_ms, const char *cause)
+{
+	replica_thawed(cd->host->replica, cd_now_ms(), for_ms, cause);
+}
+
 void cd_host_service_failed(struct cd *cd, const char *name, uint64_t generation, const char *text)
 {
 	replica_service_failed(cd->host->replica, cd_now_ms(), name, generation, text);
@@ -174,8 +180,9 @@ void cd_host_end_asked(struct cd *cd, uint64_t key)
 	cd_host_notify(cd);
 }
 
-void cd_host_serving(struct cd *cd, core_nodes serving)
+void cd_host_heartbeats(struct cd *cd, core_nodes beating, core_nodes serving)
 {
+	replica_heartbeats(cd->host->replica, beating);
 	replica_serving(cd->host->replica, serving);
 }
 
@@ -260,12 +267,10 @@ void cd_host_command(struct cd *cd, const struct core_command *cmd, unsigned tim
 		answer(cd, arg, rc, NULL);
 }
 
-int cd_host_force(struct cd *cd, core_nodes heartbeats)
+int cd_host_force(struct cd *cd)
 {
-	int rc;
+	int rc = replica_force(cd->host->replica, cd_now_ms());
 
-	replica_heartbeats(cd->host->replica, heartbeats);
-	rc = replica_force(cd->host->replica, cd_now_ms());
 	cd_host_notify(cd);
 	return rc;
 }

@@ -56,8 +56,8 @@ const struct core_state *cd_state(const struct cd *cd);
 void cd_host_command(struct cd *cd, const struct core_command *cmd, unsigned timeout_ms,
 		     void (*answer)(struct cd *cd, void *arg, int err, const struct core_answer *answer),
 		     void *arg);
-/* Opens the log without a majority (replica_force()). heartbeats: see replica_heartbeats().  0 or -errno. */
-int cd_host_force(struct cd *cd, core_nodes heartbeats);
+/* Opens the log without a majority (replica_force()).  0 or -errno. */
+int cd_host_force(struct cd *cd);
 /* What the rooms above have found out; replica.h says more of each. */
 void cd_host_result(struct cd *cd, const struct core_result *result);
 void cd_host_hello(struct cd *cd, const struct replica_inventory *here);
@@ -67,14 +67,15 @@ void cd_host_vm_exit(struct cd *cd, const char *name, uint64_t generation, enum 
 void cd_host_service_failed(struct cd *cd, const char *name, uint64_t generation, const char *text);
 void cd_host_vm_trouble(struct cd *cd, const char *name, uint64_t generation, enum core_trouble trouble,
 			const char *text);
+void cd_host_thawed(struct cd *cd, uint64_t for_ms, const char *cause);
 void cd_host_key_seen(struct cd *cd, const char *volume, uint64_t looked_ms);
 void cd_host_key_lost(struct cd *cd, const char *volume);
 /* This node's mark with that key is on the volume's LUN (volumes/mark.c). */
 void cd_host_marked(struct cd *cd, const char *volume, uint64_t key);
 /* Others ask this node, on a LUN, to end its VMs, as long as that is its key (volumes/heartbeat.c). */
 void cd_host_end_asked(struct cd *cd, uint64_t key);
-/* Nodes whose heartbeats on the LUNs go on, and whose VMs' clients reach them. */
-void cd_host_serving(struct cd *cd, core_nodes serving);
+/* Nodes whose heartbeats on the LUNs go on, and those of them whose VMs' clients reach them. */
+void cd_host_heartbeats(struct cd *cd, core_nodes beating, core_nodes serving);
 void cd_host_storage_mute(struct cd *cd, const char *volume, uint64_t for_ms, bool redirects);
 void cd_host_pulse(struct cd *cd, const struct pulse_view *view, uint8_t facts);
 bool cd_host_pulse_terms(const struct cd *cd, struct pulse_terms *ret_terms);
@@ -106,8 +107,9 @@ struct cd_host_status {
 	/* the log; 0 until member */
 	enum log_state log_state;
 	bool open, safe, frozen;
+	const char *frozen_why; /* static; NULL: it is not */
 	bool may_go;  /* it has left, and nobody needs it any more */
-	bool by_keys; /* nobody has a majority, and its keys let its VMs run on */
+	bool by_keys; /* no majority answers it, and its keys let its VMs run on */
 	bool halted; /* this node has changes that the cluster has not: it must be joined anew */
 	uint64_t epoch, last_seq, commit_seq, malformed;
 	struct cd_store_counts stored;

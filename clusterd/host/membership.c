@@ -7,13 +7,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/core/timing.h"
 #include "clusterd/corosync/corosync_files_exec.h"
+#include "clusterd/corosync/hurry_cmap.h"
 #include "clusterd/host/host_int.h"
 #include "clusterd/system/node_file.h"
 #include "common/cl_log.h"
 #include "common/cl_tcp.h"
 
 #define COROSYNC_WAIT_MS 10000u
+#define COROSYNC_CONNECT_MS 2000u
 
 /*
  * Messages between the group's first configuration and the first vote counts belong to that configuration: a SYNC
@@ -211,6 +214,9 @@ int cd_membership_start(struct cd *cd)
 
 #define STUCK_TICKS	 600u /* of 100 ms */
 #define STUCK_RANK_TICKS 100u
+#define GATHER_TICKS	 150u
+#define GATHER_RANK_TICKS 20u
+#define GATHER_MS	 5000u
 
 struct start_job {
 	struct cd_job job;
@@ -240,13 +246,20 @@ static void start_done(struct cd_job *base)
 		cl_warning("%s", job->error);
 	snprintf(job->cd->host->corosync_trouble, sizeof(job->cd->host->corosync_trouble), "%.500s",
 		 job->rc < 0 ? job->error : "");
-	job->cd->host->corosync_try_ms = cd_now_ms() + COROSYNC_WAIT_MS;
+	job->cd->host->corosync_try_ms = cd_now_ms() + (job->rc < 0 ? COROSYNC_WAIT_MS : COROSYNC_CONNECT_MS);
 	free(job);
 }
 
 void cd_host_corosync_leave(struct cd *cd, bool leave)
 {
 	cd->host->corosync_try_ms = leave ? UINT64_MAX : cd_now_ms();
+}
+
+static unsigned lease_ticks(const struct cd *cd)
+{
+	const struct core_timing *timing = &cd_state(cd)->timing;
+
+	return timing->takeover_ms ? (unsigned)(CORE_LEASE_MS(timing) / 100) : STUCK_TICKS;
 }
 
 /*
@@ -262,8 +275,31 @@ static bool is_stuck(struct cd *cd)
 		host->undelivered = 0;
 	else
 		host->undelivered++;
-	return host->undelivered > STUCK_TICKS + STUCK_RANK_TICKS * cd->self->id &&
-	       cd_now_ms() > host->replica->lease_last_ms;
+	/* The lease covers corosync's own timeouts. */
+	return host->undelivered > STUCK_TICKS + STUCK_RANK_TICKS * cd->self->id && host->undelivered > lease_ticks(cd);
+}
+
+static void gather_run(struct cd_job *job)
+{
+	cl_warning("corosync delivers no messages, so a new membership is requested: %s",
+		   cd_corosync_timer_expire(cd_now_ms() + GATHER_MS));
+}
+
+static void gather_done(struct cd_job *job)
+{
+	free(job);
+}
+
+/* The milder cure comes first: one expiry of the token forms a new ring of the same nodes. */
+static void gather_keep(struct cd *cd)
+{
+	const unsigned ticks = cd->host->undelivered, first = ticks ? lease_ticks(cd) + GATHER_RANK_TICKS * cd->self->id : 1;
+	struct cd_job *job;
+
+	if (ticks < first || (ticks - first) % GATHER_TICKS || !(job = calloc(1, sizeof(*job))))
+		return;
+	*job = (struct cd_job){ .run = gather_run, .done = gather_done, .key = cd_pool_key("corosync", "") };
+	cd_pool_submit(cd->work, job);
 }
 
 void cd_host_corosync_keep(struct cd *cd)
@@ -271,6 +307,7 @@ void cd_host_corosync_keep(struct cd *cd)
 	bool stuck = is_stuck(cd);
 	struct start_job *job;
 
+	gather_keep(cd);
 	/* Also for a node whose own state has no room: its vote counts. */
 	if ((!cd->host->member && !cd->host->no_room) || (cd->host->link_up && !stuck) || cd_now_ms() < cd->host->corosync_try_ms)
 		return;

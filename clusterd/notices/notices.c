@@ -21,6 +21,7 @@
 #include "clusterd/protect/daily_report.h"
 #include "clusterd/system/field.h"
 #include "clusterd/system/node_file.h"
+#include "clusterd/vms/freezes.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 
@@ -47,6 +48,7 @@ struct receiver {
 struct cd_notices {
 	struct cd_pool *pool;
 	struct receiver receivers[CORE_RECEIVERS_MAX];
+	uint64_t freeze_told_ms; /* the start of the last freeze that was notified without the log */
 };
 
 struct cd_notices *cd_notices_new(void)
@@ -376,11 +378,54 @@ static void receiver_keep(struct cd *cd, struct receiver *mine, const struct cor
 	submit(cd, s);
 }
 
+/* One event, past the log and without retries. */
+static void send_direct(struct cd *cd, struct sending *s, const char *object, const char *name, enum core_urgency urgency,
+			const char *text, bool test)
+{
+	json_t *events = json_pack("[{s:I s:s s:s s:s s:s}]", "ts_ms", (json_int_t)cd_wall_ms(), "object", object, "name", name,
+				   "urgency", cd_urgency_name(urgency), "text", text);
+
+	s->message = cd_message_new(cd_state(cd)->name, cd->self->name, events, 0, test);
+	json_decref(events);
+	submit(cd, s);
+}
+
+static void freeze_sent(void *arg, const char *error)
+{
+	if (error[0])
+		cl_warning("a recipient could not be notified of the frozen VMs: %s", error);
+}
+
+/* The log is closed while a node is cut off, but the network to the recipients may work. */
+static void freeze_notify(struct cd *cd)
+{
+	const struct core_receiver *receivers = cd_state(cd)->notices.receivers;
+	const char *cause;
+	const uint64_t since_ms = cd_freeze_since_ms(cd, &cause);
+	char text[CD_FREEZE_TEXT_MAX + 200];
+
+	if (!since_ms || since_ms == cd->notices->freeze_told_ms || cd_now_ms() - since_ms < SETTLE_MS || !pool_of(cd))
+		return;
+	cd->notices->freeze_told_ms = since_ms;
+	snprintf(text, sizeof(text), "node %s: VMs are frozen: %s; they continue when the cluster network or the storage returns",
+		 cd->self->name, cause);
+	for (const struct core_receiver *r = receivers; r < receivers + CORE_RECEIVERS_MAX; r++) {
+		struct sending *s = r->id ? sending_new(cd, r) : NULL;
+
+		if (!s)
+			continue;
+		s->done = freeze_sent;
+		send_direct(cd, s, "node", cd->self->name, CORE_URGENCY_ERROR, text, false);
+	}
+}
+
 void cd_notices_keep(struct cd *cd)
 {
 	const struct core_state *st = cd_state(cd);
 	struct cd_host_status status = cd_host_status(cd);
 
+	if (status.frozen)
+		freeze_notify(cd);
 	if (!status.open || !status.safe || !pool_of(cd))
 		return;
 	for (unsigned i = 0; i < CORE_RECEIVERS_MAX; i++)
@@ -394,14 +439,9 @@ void cd_notices_test(struct cd *cd, const struct core_receiver *receiver, void (
 {
 	struct sending *s = sending_new(cd, receiver);
 	char text[200];
-	json_t *events;
 
 	snprintf(text, sizeof(text), "test notification sent by node %s", cd->self->name);
-	events = json_pack("[{s:I s:s s:s s:s s:s}]", "ts_ms", (json_int_t)cd_wall_ms(), "object", "cluster", "name",
-			   cd_state(cd)->name, "urgency", "info", "text", text);
-	s->message = cd_message_new(cd_state(cd)->name, cd->self->name, events, 0, true);
-	json_decref(events);
 	s->done = done;
 	s->arg = arg;
-	submit(cd, s);
+	send_direct(cd, s, "cluster", cd_state(cd)->name, CORE_URGENCY_INFO, text, true);
 }

@@ -41,6 +41,7 @@
 #define BEAT_MAGIC   0x4248u /* "HB" */
 #define BEAT_VERSION 1u
 
+#define THAW_BEAT_MS	200u
 #define PROOF_OLD_MS	3000u /* three beats: a member that stands still is in the configuration for long */
 /*
  * The witness has not heard us for so long: somebody else may have it.  That one begins to count the takeover after that, so
@@ -83,8 +84,16 @@ void replica_beat_witness(struct replica *r, const uint64_t heard[CL_NODES_MAX +
 	beat_send(r, LOG_WITNESS, 0, heard);
 }
 
+bool replica_beat_is_due(const struct replica *r)
+{
+	return r->epoch && r->now_ms - r->epoch_ms < PROOF_OLD_MS;
+}
+
 static uint32_t beat_every_ms(const struct replica *r)
 {
+	/* Frozen VMs wait for the first answer. */
+	if (r->lapsed && replica_beat_is_due(r))
+		return THAW_BEAT_MS;
 	return CORE_BEAT_OF(CORE_LEASE_MS(&r->st.timing));
 }
 

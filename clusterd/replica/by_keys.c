@@ -16,7 +16,10 @@
  *   1          its keys are still there: marks are written
  *   1.1        they are on all LUNs: the lease goes on
  *
- * Decides: whether a node that is cut off ends its VMs.  Never: starts one.
+ * From CORE_LEVEL_R5 on the same proof also thaws VMs whose lease has expired, however long ago, and renews the lease while
+ * corosync delivers nothing.  A mark slows a later failover of the node, so it is written only when the lease is about to end.
+ *
+ * Decides: whether the keys renew the lease.  Never: starts a VM.
  */
 #include <string.h>
 
@@ -45,7 +48,7 @@ uint64_t replica_keys_proof_ms(const struct replica *r)
 			continue;
 		if (!r->key_seen_ms[i])
 			return 0;
-		if (!proof_ms || r->key_seen_ms[i] < proof_ms)
+		if (!proof_ms || (CORE_MUTANT(1172) ? r->key_seen_ms[i] > proof_ms : r->key_seen_ms[i] < proof_ms))
 			proof_ms = r->key_seen_ms[i];
 		markable |= !r->st.volumes[i].raw;
 	}
@@ -100,11 +103,49 @@ bool replica_runs_by_keys(struct replica *r, uint32_t kill_ms)
 	return r->by_keys || alone_ms < kill_ms;
 }
 
+/*
+ * How much of the lease is left when the marks are begun.  While corosync detects a dead node it delivers nothing for most of
+ * the lease, so a hang is certain only at the lease's end.  A hurried ring is no partition yet.
+ */
+static uint64_t marking_ms(const struct replica *r)
+{
+	const uint64_t lease_ms = CORE_LEASE_MS(&r->st.timing);
+
+	if (r->safe)
+		return CORE_BEAT_OF(lease_ms) * 3 / 4;
+	if (replica_is_hurried(r))
+		return CORE_MUTANT(704) ? lease_ms : lease_ms / 4;
+	return lease_ms * 2 / 5;
+}
+
+uint64_t replica_keys_renewal_ms(struct replica *r)
+{
+	const uint64_t lease_ms = CORE_LEASE_MS(&r->st.timing), alone_ms = r->now_ms - r->alone_since_ms;
+	const uint64_t left_ms = r->lease_last_ms > r->now_ms ? r->lease_last_ms - r->now_ms : 0;
+	uint64_t proof_ms;
+
+	/* A majority answers again.  Volumes may change from now on, so the next marks are written afresh. */
+	if (r->mark_asked_ms && r->safe && replica_beat_proof_ms(r) + lease_ms / 2 > r->now_ms) {
+		replica_alone(r);
+		r->mark_asked_ms = 0;
+	}
+	if (r->safe && CORE_MUTANT(1179))
+		return 0;
+	if (!r->by_keys && (left_ms >= marking_ms(r) || (!r->safe && alone_ms < FENCED_MS && alone_ms < left_ms)))
+		return 0;
+	proof_ms = replica_keys_proof_ms(r);
+	/* No mark is tried for a proof that is too old: the write would only wait for the LUN. */
+	if (!proof_ms || proof_ms + lease_ms <= r->now_ms || !(marked(r) || (r->lapsed && CORE_MUTANT(1170))))
+		return 0;
+	r->by_keys = true;
+	return proof_ms;
+}
+
 void replica_marked(struct replica *r, uint64_t now_ms, const char *volume, uint64_t key)
 {
 	uint16_t index;
 
 	r->now_ms = now_ms;
-	if (core_volume_find(&r->st, volume, &index))
+	if (r->mark_asked_ms && core_volume_find(&r->st, volume, &index))
 		r->marked_key[index] = key;
 }

@@ -6,26 +6,26 @@
  *           the vmm freezes itself.  It is extended with every proof (beat.c) while the log does not say that
  *           this incarnation was given up.  It needs no clusterd to end, and ends before anybody else
  *           may start the VMs.
- *   FREEZE  a majority was there and may now be without this node, or a registration is gone: the
- *           lease ends now
- *   KILL    no majority until the deadline, or the cluster has given this incarnation up or taken the node out
+ *   FREEZE  the lease has expired; or a registration is gone, and the lease ends now
+ *   KILL    this node knows that its VMs are lost to it: the cluster has evicted this incarnation or removed the node, or
+ *           a key is gone and there is no majority to ask
  *   END     whoever fences this node asks it on a LUN: as KILL, and it says when that is done
- *   THAW    a member in good standing: the lease goes on
+ *   THAW    a fresh proof has renewed the lease
  *
- * While the cluster is disarmed, or nobody has a majority, being cut off ends nothing: the lease is extended with every look
- * that finds the own keys on the LUNs (by_keys.c).
+ * No deadline kills: a frozen VM executes nothing, so it may stay frozen for any time.  While the cluster is disarmed, or no
+ * majority answers, the lease is extended with every look that finds the own keys on the LUNs (by_keys.c).
+ * Below CORE_LEVEL_R5 a node that is cut off and has no such proof ends its lease at once, and kills at a deadline.
  *
- * A clusterd that has just started neither freezes nor kills for want of a majority: the lease of the
- * one before it stands, and ends by itself.  It kills when it learns that the incarnation was given up.
+ * A clusterd that has just started may hold an old state, so it renews nothing and kills nothing before it has caught up.
+ * The lease of the one before it stands, and ends by itself.
  */
-#include <string.h>
-
 #include "clusterd/core/internal.h"
 #include "clusterd/core/mutant.h"
 #include "clusterd/replica/replica_int.h"
 
 #define WITNESS_WAIT_MS 4000u /* a node that lost its peer has the witness by then, or will not get it */
 #define MERGE_MS	500u  /* taken from CORE_KILL_EXEC_MS */
+#define BY_DISARMING	"cut off, but the cluster is disarmed and the node's reservation keys are intact"
 
 static void tell(struct replica *r, enum replica_task_kind kind, const char *why)
 {
@@ -53,6 +53,7 @@ void replica_freeze(struct replica *r, const char *why)
 	if (r->frozen)
 		return;
 	r->frozen = true;
+	r->frozen_why = why;
 	replica_hello_anew(r);
 	lease_set(r, 0, 0, why);
 	tell(r, REPLICA_FREEZE, why);
@@ -75,8 +76,8 @@ static void lease_renew(struct replica *r, const struct core_node *n, uint64_t p
 	uint32_t takeover_ms = r->st.timing.takeover_ms;
 	uint64_t until_ms;
 
-	if (r->frozen || r->ended_key == n->pr_key || !proof_ms || n->state == CORE_NODE_UNUSED || n->doomed || n->over ||
-	    !n->incarnation || memcmp(n->boot_id, r->boot_id, sizeof(n->boot_id)) != 0)
+	if (r->frozen || (r->ended_key == n->pr_key && !CORE_MUTANT(1174)) || !proof_ms || n->state == CORE_NODE_UNUSED || n->doomed || n->over ||
+	    !replica_is_this_boot(r, n))
 		return;
 	until_ms = proof_ms + CORE_LEASE_MS(&r->st.timing);
 	if (CORE_MUTANT(22))
@@ -86,6 +87,10 @@ static void lease_renew(struct replica *r, const struct core_node *n, uint64_t p
 		return;
 	r->lease_takeover_ms = takeover_ms;
 	lease_set(r, until_ms, proof_ms, why);
+	if (!r->lapsed || until_ms <= r->now_ms)
+		return;
+	r->lapsed = false;
+	tell(r, REPLICA_THAW, why);
 }
 
 /*
@@ -133,52 +138,106 @@ static bool runs_on(struct replica *r, uint32_t kill_ms)
 	return on;
 }
 
-void replica_own_vms_rules(struct replica *r)
+/* Below CORE_LEVEL_R5.  False: a majority is there. */
+static bool deadline_rules(struct replica *r)
 {
-	const struct core_node *n = &r->st.nodes[r->self];
 	uint32_t kill_ms = r->st.timing.freeze_kill_ms ? r->st.timing.freeze_kill_ms :
 							 CORE_FREEZE_KILL_MS;
 
-	if (CORE_MUTANT(714) && r->fast.enforcement == REPLICA_SHORT_ON && r->fast.view.until_ms < r->now_ms)
-		kill_all(r, "planted: the short lease has expired");
 	/* A hurried ring is no partition yet. The last quarter of the lease is left for the no-quorum markers. */
 	if (!r->safe && !r->frozen && !r->by_keys && replica_is_hurried(r) &&
 	    r->now_ms + CORE_LEASE_MS(&r->st.timing) / 4 < r->lease_last_ms && !CORE_MUTANT(704)) {
 		r->cut_since_ms = r->alone_since_ms = r->now_ms;
-		return;
+		return true;
 	}
 	if (r->cut) {
 		if (!r->standing)
-			return;
+			return true;
 		if (r->st.disarmed && !r->frozen) {
 			/* Its deadlines count from the moment in which the cluster is armed again. */
 			r->cut_since_ms = r->alone_since_ms = r->now_ms;
-			lease_renew(r, n, replica_keys_proof_ms(r),
-				    "cut off, but the cluster is disarmed and the node's reservation keys are intact");
-			return;
+			lease_renew(r, &r->st.nodes[r->self], replica_keys_proof_ms(r), BY_DISARMING);
+			return true;
 		}
 		if (runs_on(r, kill_ms))
-			return;
+			return true;
 		/* It is being asked for the witness: without its answer the lease ends by itself. */
 		if (r->st.witness.id && r->now_ms - r->cut_since_ms < WITNESS_WAIT_MS && r->now_ms - r->cut_since_ms < kill_ms &&
 		    r->now_ms < r->lease_last_ms)
-			return;
+			return true;
 		replica_freeze(r, "this node is not part of a majority");
 		/* When a network returns, corosync can form a ring of one node just before it merges all. The VMs stay frozen. */
 		if (r->now_ms - r->cut_since_ms < MERGE_MS && replica_is_answered(r) && !CORE_MUTANT(719))
-			return;
+			return true;
 		/* At the lease's end at the latest: others count from its last renewal, not from the loss. */
 		if (r->now_ms - r->cut_since_ms >= kill_ms ||
 		    (r->now_ms >= r->lease_last_ms && !CORE_MUTANT(99)))
 			kill_all(r, "no majority until the deadline");
-		return;
+		return true;
 	}
 	/* Nobody else can have one, but what renews the lease is missing all the same. */
 	if (!r->safe && r->standing) {
 		(void)runs_on(r, kill_ms);
-		return;
+		return true;
 	}
 	r->by_keys = false;
+	return false;
+}
+
+const char *replica_frozen_why(const struct replica *r)
+{
+	if (r->frozen)
+		return r->frozen_why;
+	if (!r->lapsed)
+		return NULL;
+	if (replica_storage_lost(r))
+		return r->safe ? "corosync delivers no messages, and no LUN responds" :
+				 "this node is not part of a majority, and no LUN responds";
+	return r->safe ? "no majority has answered this node, and its keys are not confirmed on all LUNs" :
+			 "this node is not part of a majority, and its keys are not confirmed on all LUNs";
+}
+
+/* From CORE_LEVEL_R5 on, after the beats have had their turn. */
+static void freeze_rules(struct replica *r)
+{
+	const struct core_node *n = &r->st.nodes[r->self];
+
+	if (!r->standing)
+		return;
+	if (!r->cut) {
+		r->cut_told = false;
+	} else if (!r->cut_told && (!r->st.witness.id || r->now_ms - r->cut_since_ms >= WITNESS_WAIT_MS)) {
+		r->cut_told = true;
+		tell(r, REPLICA_CUT_OFF, "this node is not part of a majority");
+	}
+	/* With a majority the log decides: the key may have been removed with its volume. */
+	if (r->key_gone && !r->safe)
+		kill_all(r, "this node's key is gone from a LUN: the other nodes have fenced it, or the array has lost its registrations");
+	if (r->frozen || n->doomed) {
+		r->by_keys = false;
+		return;
+	}
+	if (r->lapsed && r->quorate && CORE_MUTANT(1173))
+		lease_renew(r, n, r->now_ms, "planted: corosync has quorum");
+	if (replica_beat_is_due(r) && !r->by_keys)
+		return;
+	if (r->cut && r->st.disarmed)
+		lease_renew(r, n, replica_keys_proof_ms(r), BY_DISARMING);
+	else
+		lease_renew(r, n, replica_keys_renewal_ms(r), "no majority answers, but nobody has taken this node's keys");
+	if (r->now_ms < r->lease_last_ms || r->lapsed)
+		return;
+	r->lapsed = true;
+	r->by_keys = false;
+	tell(r, REPLICA_FREEZE, replica_frozen_why(r));
+	if (!r->safe && CORE_MUTANT(1176))
+		kill_all(r, "planted: no majority until the deadline");
+}
+
+static void member_rules(struct replica *r)
+{
+	const struct core_node *n = &r->st.nodes[r->self];
+
 	if (!r->safe || !log_is_open(&r->log))
 		return;
 	/* Nobody resets it: it stood still, or its clusterd was gone, while it was taken out. */
@@ -188,21 +247,31 @@ void replica_own_vms_rules(struct replica *r)
 		return;
 	}
 	/* Also when it is over already: its VMs may be elsewhere. */
-	if (n->state != CORE_NODE_UNUSED && n->doomed && n->incarnation &&
-	    memcmp(n->boot_id, r->boot_id, sizeof(n->boot_id)) == 0) {
-		replica_freeze(r, "the cluster has given this incarnation up");
-		kill_all(r, "the cluster has given this incarnation up");
+	if (n->state != CORE_NODE_UNUSED && n->doomed && replica_is_this_boot(r, n)) {
+		replica_freeze(r, "the cluster has evicted this node");
+		kill_all(r, "the cluster has evicted this node");
 		return;
 	}
 	if (!(r->st.members & CORE_NODE_BIT(r->self)))
 		return;
 	/* At first also: to be known as a member, and what an earlier clusterd closed is opened. */
 	if (r->hello_done && core_node_ok(&r->st, r->self) && r->ended_key != n->pr_key && (r->frozen || !r->standing)) {
-		r->frozen = r->killed = false;
+		r->frozen = r->killed = r->lapsed = r->key_gone = false;
 		r->standing = true;
 		tell(r, REPLICA_THAW, "this node is a member in good standing");
 	}
 	lease_renew(r, n, replica_beat_proof_ms(r), "a majority hears this node");
+}
+
+void replica_own_vms_rules(struct replica *r)
+{
+	if (CORE_MUTANT(714) && r->fast.enforcement == REPLICA_SHORT_ON && r->fast.view.until_ms < r->now_ms)
+		kill_all(r, "planted: the short lease has expired");
+	if (r->st.level < CORE_LEVEL_R5 && deadline_rules(r))
+		return;
+	member_rules(r);
+	if (r->st.level >= CORE_LEVEL_R5)
+		freeze_rules(r);
 }
 
 /*
@@ -221,7 +290,7 @@ void replica_end_asked(struct replica *r, uint64_t now_ms, uint64_t key)
 	if (r->ended_key != key)
 		replica_over_say(r, "");
 	r->ended_key = key;
-	if (!CORE_MUTANT(150)) {
+	if (!CORE_MUTANT(150) && !(r->lapsed && CORE_MUTANT(1174))) {
 		replica_freeze(r, why);
 		kill_all(r, why);
 	}

@@ -20,8 +20,7 @@ static bool is_admitted(const struct replica *r)
 {
 	const struct core_node *n = &r->st.nodes[r->self];
 
-	return n->incarnation && !n->doomed &&
-	       memcmp(n->boot_id, r->boot_id, sizeof(n->boot_id)) == 0;
+	return !n->doomed && replica_is_this_boot(r, n);
 }
 
 static void node_terms(const struct replica *r, uint8_t id, struct pulse_terms *terms)

@@ -221,6 +221,11 @@ struct core_command *replica_fresh(struct replica *r)
 	return &r->scratch;
 }
 
+bool replica_is_this_boot(const struct replica *r, const struct core_node *n)
+{
+	return n->incarnation && memcmp(n->boot_id, r->boot_id, sizeof(n->boot_id)) == 0;
+}
+
 static void withdraw(struct replica *r, uint64_t *cookie)
 {
 	if (*cookie)
@@ -316,6 +321,7 @@ static void majority_follow(struct replica *r)
 		r->epoch = 0;
 	} else if (!r->epoch && r->log.state == LOG_STATE_OPEN) {
 		r->epoch = r->log.epoch;
+		r->epoch_ms = r->now_ms;
 		replica_hello_anew(r);
 	}
 }
@@ -386,6 +392,7 @@ static void step(struct replica *r)
 	r->cut = cut;
 	r->safe = safe;
 	majority_follow(r);
+	replica_rejoin_step(r);
 	traces_emit(r);
 	if (r->changed_seq != r->st.applied_seq) {
 		r->changed_seq = r->st.applied_seq;
@@ -465,6 +472,7 @@ int replica_start(struct replica *r, uint64_t now_ms, uint64_t commit_hint)
 	r->cut_since_ms = now_ms;
 	r->traced = r->st.trace_total;
 	r->started = true;
+	replica_rejoin_start(r);
 	log_votes_own(&r->log, core_votes_own(&r->st));
 	witness_use(r, false);
 	return 0;
@@ -492,6 +500,7 @@ void replica_config(struct replica *r, uint64_t now_ms, core_nodes members, core
 		r->tick_armed = false;
 		replica_beat_config(r, members);
 	}
+	replica_rejoin_config(r, members, alive);
 	r->members = members;
 	r->alive = alive;
 	r->quorate = quorate;

@@ -67,9 +67,9 @@ struct replica_witness_watch {
 };
 
 enum replica_task_kind {
-	REPLICA_FREEZE = 1,   /* this node is cut off (the lease was ended just before): no new starts */
-	REPLICA_THAW,	      /* a member in good standing: starts may go on */
-	REPLICA_KILL,	      /* kill every vmm of this node, now: the deadline is here */
+	REPLICA_FREEZE = 1,   /* this node's lease has expired, or was ended just before */
+	REPLICA_THAW,	      /* the lease is renewed again: starts may go on */
+	REPLICA_KILL,	      /* kill every vmm of this node, now */
 	REPLICA_CONFIGURE,    /* csvd configure: the nodes or their addresses changed */
 	REPLICA_VOLUME_OWNER, /* volume, term, owner (0: nobody): csvd owner */
 	REPLICA_LIST,	      /* look what runs here and call replica_hello() */
@@ -79,6 +79,17 @@ enum replica_task_kind {
 	REPLICA_KEYS,	      /* at once: until until_ms this node may register keys that it may not have registered before */
 	REPLICA_SHORT_ON,     /* at once: the vmms obey the short lease, too */
 	REPLICA_SHORT_OFF,    /* at once: they do not */
+	REPLICA_CUT_OFF,      /* others may decide without this node: it must not power a node off */
+};
+
+/* rejoin.c */
+struct replica_rejoin {
+	uint64_t seen_ms[CL_NODES_MAX + 1]; /* when each node was last in the ring */
+	core_nodes lives;		    /* missing nodes with another sign of life than their disk heartbeat */
+	core_nodes proposed;		    /* missing nodes that this node has named as awaited */
+	uint64_t outage_since_ms;	    /* 0: this node has a majority and its storage */
+	uint64_t grace_until_ms;
+	bool blind; /* during the outage this node could not read the disk heartbeats */
 };
 
 /* pulses.c */
@@ -174,9 +185,14 @@ struct replica {
 	/* local rules, see core/timing.h */
 	bool cut;  /* a majority may be there without this node */
 	bool safe; /* part of a majority */
-	bool frozen, killed;
+	bool frozen, killed; /* frozen: this node has ended its lease, and only a HELLO lets it be renewed */
+	const char *frozen_why;
+	bool lapsed;	     /* the lease has expired by itself; any proof renews it */
+	bool key_gone;	     /* a LUN has answered without this node's key */
+	bool cut_told;	     /* REPLICA_CUT_OFF was given since the last majority */
 	bool standing; /* this process was a member in good standing once */
 	uint64_t epoch;	 /* of the log, since which it is with a majority; 0: it is not */
+	uint64_t epoch_ms; /* ... and when it found that majority */
 	uint64_t cut_since_ms;
 	uint64_t ended_key; /* others asked this node to end its VMs for as long as this is its key */
 	uint64_t lease_ms; /* the VMs' lease as this process gave it; 0: none or ended */
@@ -213,12 +229,14 @@ struct replica {
 	uint8_t witness_by;			  /* who has spoken for it last */
 	uint64_t witness_heard[CL_NODES_MAX + 1]; /* heard, when the witness was asked last */
 
+	struct replica_rejoin rejoin;
 	struct replica_fast fast;
 	struct replica_arbiter arbiter;
 	struct replica_witness_watch witness_watch;
 
-	/* force.c */
 	core_nodes heartbeats; /* nodes whose disk heartbeat advances */
+
+	/* force.c */
 	uint64_t force_cookie; /* the client's, of the CORE_CMD_QUORUM_FORCED that is pending; 0: none is */
 
 	/* answered.c */
@@ -286,7 +304,7 @@ void replica_durable(struct replica *r, uint64_t now_ms, uint64_t op);
  * its disk heartbeat; -EAGAIN: the witness has not been observed for long enough.
  */
 int replica_force(struct replica *r, uint64_t now_ms);
-/* The nodes whose disk heartbeat advances on some LUN.  Call it before replica_force(). */
+/* The nodes whose disk heartbeat advances on some LUN.  Call it often. */
 void replica_heartbeats(struct replica *r, core_nodes nodes);
 /* The result of the latest attempt to reach the cluster's witness; "": it answered in time. */
 void replica_witness_reach(struct replica *r, uint64_t now_ms, const char *error);
@@ -335,6 +353,10 @@ void replica_service_failed(struct replica *r, uint64_t now_ms, const char *name
  */
 void replica_vm_trouble(struct replica *r, uint64_t now_ms, const char *name, uint64_t generation,
 			enum core_trouble trouble, const char *text);
+/* VMs of this node were frozen for so long, and run again.  For people, like replica_vm_trouble(). */
+void replica_thawed(struct replica *r, uint64_t now_ms, uint64_t for_ms, const char *text);
+/* Why this node's lease is not renewed; NULL: it is.  Static. */
+const char *replica_frozen_why(const struct replica *r);
 /* How much room this node has for its own state; the log is told when that changes. */
 /* Until when this node's certificates are good, and whether it has the CA's key. */
 void replica_certs(struct replica *r, uint64_t now_ms, const struct core_certs *certs);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Private to the files of the replica.
- * One object over several files: answered.c arbiter.c beat.c by_keys.c force.c hello.c issue.c own_vms.c pulses.c replica.c report.c upkeep.c witness_watch.c.
+ * One object over several files: answered.c arbiter.c beat.c by_keys.c force.c hello.c issue.c own_vms.c pulses.c rejoin.c replica.c report.c upkeep.c witness_watch.c.
  */
 #ifndef CLUSTERD_CORE_REPLICA_INT_H
 #define CLUSTERD_CORE_REPLICA_INT_H
@@ -17,6 +17,8 @@ void replica_emit_task(struct replica *r, const struct replica_task *task);
 struct core_command *replica_fresh(struct replica *r);
 /* Its cookie; 0: not now. */
 uint64_t replica_propose(struct replica *r, struct core_command *cmd, uint8_t voter_add);
+/* The log's incarnation of n began in this boot. */
+bool replica_is_this_boot(const struct replica *r, const struct core_node *n);
 void replica_witness_take(struct replica *r, uint64_t op, const struct log_slot *slots);
 
 /* arbiter.c: qnetd as the witness */
@@ -95,6 +97,15 @@ uint64_t replica_keys_proof_ms(const struct replica *r);
  * is being found out.
  */
 bool replica_runs_by_keys(struct replica *r, uint32_t kill_ms);
+/* From CORE_LEVEL_R5 on: replica_keys_proof_ms() if the keys are to renew the lease now, else 0. */
+uint64_t replica_keys_renewal_ms(struct replica *r);
+
+/* rejoin.c: lost nodes that are expected back */
+void replica_rejoin_start(struct replica *r);
+/* Before the new configuration is stored. */
+void replica_rejoin_config(struct replica *r, core_nodes members, core_nodes alive);
+void replica_rejoin_step(struct replica *r);
+struct core_awaited replica_awaited(const struct replica *r, core_nodes alive);
 
 /* answered.c: what the hold of a lost node's VMs counts from */
 /* Whom this node has answered until now is not known, or no longer says who made a majority. */
@@ -111,6 +122,8 @@ bool replica_is_answered(const struct replica *r); /* a majority answers this no
 /* beat.c: who hears whom */
 void replica_beat_config(struct replica *r, core_nodes members);
 void replica_beat_timer(struct replica *r);
+/* A majority was found moments ago, and its first answers are on their way. */
+bool replica_beat_is_due(const struct replica *r);
 bool replica_beat_is(const void *data, size_t len_bytes);
 int replica_beat_take(struct replica *r, uint8_t node, const void *data, size_t len_bytes);
 /* Members whose clusterd speaks; self included. */

@@ -199,6 +199,20 @@ void replica_vm_trouble(struct replica *r, uint64_t now_ms, const char *name, ui
 		replica_notes_propose(r);
 }
 
+void replica_thawed(struct replica *r, uint64_t now_ms, uint64_t for_ms, const char *text)
+{
+	struct core_command *cmd = replica_fresh(r);
+
+	r->now_ms = now_ms;
+	if (r->st.level < CORE_LEVEL_R5)
+		return;
+	cmd->kind = CORE_CMD_THAWED;
+	cmd->node = r->self;
+	cmd->delta_ms = for_ms < UINT32_MAX ? (uint32_t)for_ms : UINT32_MAX;
+	core_str_copy(cmd->text, CORE_CAUSE_MAX, text);
+	note_add(r, cmd);
+}
+
 /* volume "": it has ended its VMs for good, because it was asked to. */
 void replica_over_say(struct replica *r, const char *volume)
 {
@@ -221,6 +235,7 @@ void replica_key_lost(struct replica *r, uint64_t now_ms, const char *volume)
 	/* This node has removed it itself, to let go of the volume. */
 	if ((!v || core_volume_unregisters(&r->st, v)) && !CORE_MUTANT(174))
 		return;
+	r->key_gone = true;
 	replica_freeze(r, "this node's registration or the reservation is gone");
 	replica_over_say(r, volume);
 }
@@ -265,6 +280,8 @@ void replica_key_seen(struct replica *r, uint64_t now_ms, const char *volume, ui
 	uint16_t index;
 
 	r->now_ms = now_ms;
+	if (CORE_MUTANT(1171))
+		looked_ms = now_ms;
 	if (core_volume_find(&r->st, volume, &index) && looked_ms > r->key_seen_ms[index])
 		r->key_seen_ms[index] = looked_ms;
 	storage_say(r, volume, false, false);

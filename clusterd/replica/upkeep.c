@@ -36,16 +36,21 @@ static void members(struct replica *r)
 {
 	core_nodes alive = (core_nodes)((r->alive | r->members | bystanders(r)) & ~core_nodes_out(&r->st));
 	core_nodes serve = serving(r, alive);
+	struct core_awaited awaited;
 	struct core_command *cmd;
 
-	if (!lowest(r) || r->members_cookie ||
-	    (r->st.members == r->present && r->st.alive == alive && r->st.serving == serve))
+	if (!lowest(r) || r->members_cookie)
+		return;
+	awaited = replica_awaited(r, alive);
+	if (r->st.members == r->present && r->st.alive == alive && r->st.serving == serve && r->st.awaited == awaited.nodes)
 		return;
 	cmd = replica_fresh(r);
 	cmd->kind = CORE_CMD_MEMBERS;
 	cmd->members = r->present;
 	cmd->alive = alive;
 	cmd->serving = serve;
+	cmd->awaited = awaited;
+	r->rejoin.proposed |= awaited.nodes;
 	r->members_cookie = replica_propose(r, cmd, 0);
 }
 

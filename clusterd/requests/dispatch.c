@@ -25,6 +25,7 @@
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/request_network.h"
 #include "clusterd/requests/view.h"
+#include "clusterd/requests/vm_condition.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/pki_gnutls.h"
 #include "clusterd/vms/monitor_vmm.h"
@@ -200,15 +201,19 @@ static void do_cluster_set(struct cd *cd, struct cd_ipc_call *call, const json_t
 /* ---- questions ------------------------------------------------------------------------------ */
 
 /* What only this node knows of a VM or of itself, or NULL. */
-static const char *here_text(struct cd *cd, enum core_object kind, const char *name)
+static const char *here_text(struct cd *cd, enum core_object kind, const char *name, char text[CD_CONDITION_TEXT_MAX])
 {
+	const struct core_vm *vm = kind == CORE_OBJECT_VM ? core_vm_find(cd_state(cd), name, NULL) : NULL;
 	const char *frozen;
 
 	if (kind == CORE_OBJECT_NODE && strcmp(name, cd->self->name) == 0 && cd_outside_text(cd, NULL)[0])
 		return cd_outside_text(cd, NULL);
-	if (kind != CORE_OBJECT_VM)
+	if (kind == CORE_OBJECT_NODE && strcmp(name, cd->self->name) == 0)
+		return cd_host_status(cd).frozen_why;
+	if (!vm)
 		return NULL;
-	frozen = cd_monitor_frozen(cd, name);
+	/* A standby, or the target of a migration, can be frozen too. */
+	frozen = cd_vm_condition(cd, vm, text) ? text : cd_monitor_frozen(cd, name);
 	return frozen ? frozen : cd_monitor_stalled(cd, name);
 }
 
@@ -251,7 +256,7 @@ static void do_why(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 				strcmp(object, "resource") == 0 ? CORE_OBJECT_SERVICE :
 								  0;
 	const struct core_vm *vm = name && kind == CORE_OBJECT_VM ? core_vm_find(cd_state(cd), name, NULL) : NULL;
-	char *text, path[200], missing[1024] = "";
+	char *text, path[CD_CONDITION_TEXT_MAX], missing[1024] = "";
 
 	if (!name)
 		return;
@@ -272,7 +277,7 @@ static void do_why(struct cd *cd, struct cd_ipc_call *call, const json_t *reques
 					     "name", name, "here",
 					     kind == CORE_OBJECT_VOLUME ?
 						     path_text(cd, name, path, sizeof(path)) :
-						     here_text(cd, kind, name),
+						     here_text(cd, kind, name, path),
 					     "text", text, "missing", missing, "reason_code", core_why_code(cd_state(cd), kind, name),
 					     "protected", vm && vm->policy.tolerance ? json_boolean(core_vm_is_protected(vm)) : NULL));
 	free(text);

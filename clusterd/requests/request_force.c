@@ -11,7 +11,6 @@
 
 #include "clusterd/requests/request.h"
 #include "clusterd/system/field.h"
-#include "clusterd/volumes/heartbeat.h"
 
 #define RETRY_US  500000u
 #define TRIES_MAX 30u /* a clusterd that has just started needs two reads of the witness */
@@ -75,7 +74,7 @@ static void probe_done(struct cd_job *job)
 	if (f->beacon)
 		rc = cd_host_status(cd).safe ? -EALREADY : -EBUSY;
 	else
-		rc = cd_host_force(cd, cd_heartbeats_alive());
+		rc = cd_host_force(cd);
 	if (rc == -EAGAIN && f->tries < TRIES_MAX) {
 		cd_pool_submit(cd->work, job);
 		return;

@@ -9,6 +9,7 @@
 #include "clusterd/requests/request.h"
 #include "clusterd/requests/tolerance_view.h"
 #include "clusterd/requests/view.h"
+#include "clusterd/requests/vm_condition.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/vms/moves.h"
 
@@ -89,6 +90,16 @@ static json_t *vm_brief(struct cd *cd, uint16_t index, size_t *bytes)
 			 json_is_null(tolerance) ? NULL : tolerance);
 }
 
+static json_t *vm_row(struct cd *cd, uint16_t index, size_t *bytes)
+{
+	json_t *row =
+		cd_vm_condition_add(cd, &cd_state(cd)->vms[index], vm_brief(cd, index, bytes));
+
+	if (json_object_get(row, "frozen") || json_object_get(row, "unreachable"))
+		*bytes += CD_CONDITION_TEXT_MAX;
+	return row;
+}
+
 void cd_request_vm_list(struct cd *cd, struct cd_ipc_call *call, const json_t *request)
 {
 	const struct core_state *st = cd_state(cd);
@@ -106,7 +117,7 @@ void cd_request_vm_list(struct cd *cd, struct cd_ipc_call *call, const json_t *r
 	cd_progress_look(cd);
 	for (vms = json_array(); slot < st->vm_count && bytes < PAGE_BYTES; slot++)
 		if (st->vms[slot].state != CORE_VM_UNUSED)
-			json_array_append_new(vms, vm_brief(cd, (uint16_t)slot, &bytes));
+			json_array_append_new(vms, vm_row(cd, (uint16_t)slot, &bytes));
 	cd_ipc_reply(call, json_pack("{s:b s:o s:o?}", "ok", 1, "vms", vms, "next",
 				     slot < st->vm_count ? json_integer(slot) : NULL));
 }

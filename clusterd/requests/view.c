@@ -4,6 +4,7 @@
  * that may not fit into a double, such as keys, are hex strings.
  */
 #include "clusterd/requests/view.h"
+#include "clusterd/requests/vm_condition.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -365,7 +366,7 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 	json_object_set_new(json, "tolerance", cd_tolerance_json(st, vm, cd_progress_tolerance(cd, index)));
 	json_object_set_new(json, "tables_mib", json_integer(core_tables_placed_mib(st, vm)));
 	json_object_update_new(json, cd_fields_json(st, CORE_SCOPE_VM, c, UINT64_MAX));
-	return json;
+	return cd_vm_condition_add(cd, vm, json);
 }
 
 /* How many node losses the cluster can absorb, and what prevents more. */
@@ -523,6 +524,7 @@ static json_t *view_cluster(struct cd *cd, bool spare)
 	json_object_set_new(status, "pulses", cd_failover_pulses_json(st));
 	json_object_set_new(status, "witness", view_witness(st, &here));
 	json_object_set_new(status, "tie_breaker", json_string(st->nodes[core_tie_breaker(st)].name));
+	json_object_set_new(status, "frozen_reason", text_or_null(here.frozen_why));
 	json_object_set_new(status, "by_keys", json_boolean(here.by_keys));
 	if (!here.votes.quorate || !here.open || here.halted)
 		cd_request_quorum_text(cd, "", missing, sizeof(missing));

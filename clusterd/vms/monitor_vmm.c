@@ -35,6 +35,7 @@ struct cd_vm_monitor {
 	char vm[CL_NAME_MAX];
 	uint64_t generation;
 	bool expected;
+	const char *killed; /* why clusterd kills it, static; NULL: it does not */
 	bool unwatched;     /* there was no thread for it: nobody would see its end */
 	char frozen[96];   /* by its lease: in words; "": it is not */
 	char stalled[128]; /* for want of space, or because something does not answer, as it was told */
@@ -104,9 +105,11 @@ static void notice_run(void *arg)
 		bool was = m->frozen[0] != '\0';
 
 		snprintf(m->frozen, sizeof(m->frozen), "%.95s", notice->frozen ? notice->text : "");
-		if (was != notice->frozen)
+		if (was != notice->frozen) {
 			cd_host_event(cd, "local", m->vm, was ? "frozen" : "thawed",
 				      was ? "thawed" : "frozen", notice->text);
+			cd_freeze_note(cd, was ? NULL : notice->text);
+		}
 		free(notice);
 		return;
 	}
@@ -134,6 +137,10 @@ static void notice_run(void *arg)
 		/* A new copy was started meanwhile, or we cannot tell now. */
 		cd_monitor_add(cd, m->vm, m->generation);
 	} else if (!m->expected && notice->exit) {
+		if (m->killed && notice->exit == CORE_EXIT_ERROR) {
+			snprintf(notice->text, sizeof(notice->text), "killed: %s", m->killed);
+			snprintf(notice->words, sizeof(notice->words), "killed: %s", m->killed);
+		}
 		cd_host_event(cd, "local", m->vm, "running", "ended", notice->text);
 		cd_host_vm_exit(cd, m->vm, m->generation, notice->exit, notice->words);
 	}
@@ -369,8 +376,10 @@ void cd_monitor_add(struct cd *cd, const char *vm, uint64_t generation)
 	struct cd_vm_monitor *m = monitor_find(cd, vm);
 
 	if (m) {
-		if (m->generation != generation)
+		if (m->generation != generation) {
 			cd_guest_watch(cd, vm, generation, &m->guest);
+			m->killed = NULL;
+		}
 		m->generation = generation;
 		m->expected = false;
 		return;
@@ -402,12 +411,22 @@ static void pause_retell(struct cd_vm_monitor *m)
 
 void cd_monitor_retry(struct cd *cd)
 {
+	bool frozen = false;
+
 	for (struct cd_vm_monitor *m = cd->vms->monitors; m; m = m->next) {
+		frozen = frozen || m->frozen[0];
 		if (m->unwatched)
 			monitor_start(m);
 		cd_guest_see(&m->guest);
 		pause_retell(m);
 	}
+	cd_freezes_keep(cd, frozen);
+}
+
+void cd_monitor_kill_cause(struct cd *cd, const char *why)
+{
+	for (struct cd_vm_monitor *m = cd->vms->monitors; m; m = m->next)
+		m->killed = why;
 }
 
 void cd_monitor_expect_exit(struct cd *cd, const char *vm)
@@ -420,7 +439,7 @@ void cd_monitor_expect_exit(struct cd *cd, const char *vm)
 
 const char *cd_monitor_frozen(struct cd *cd, const char *vm)
 {
-	struct cd_vm_monitor *m = monitor_find(cd, vm);
+	struct cd_vm_monitor *m = cd->vms->freezes.since_ms ? monitor_find(cd, vm) : NULL; /* asked for every VM of a list */
 
 	return m && m->frozen[0] ? m->frozen : NULL;
 }

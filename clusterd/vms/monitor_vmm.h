@@ -14,6 +14,8 @@ struct cd;
 void cd_monitor_add(struct cd *cd, const char *vm, uint64_t generation);
 /* An effect is about to end this VM here: its exit is expected and not reported. */
 void cd_monitor_expect_exit(struct cd *cd, const char *vm);
+/* All VMs of this node are about to be killed; their events name this cause, which is static. */
+void cd_monitor_kill_cause(struct cd *cd, const char *why);
 /* Why that VM is frozen here, or NULL; borrowed until the loop goes on. */
 const char *cd_monitor_frozen(struct cd *cd, const char *vm);
 /* Why that VM is paused here, or NULL: no space, or something does not answer. Borrowed likewise. */

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "clusterd/daemon.h"
+#include "clusterd/vms/freezes.h"
 #include "common/cl_types.h"
 
 struct cd_bridge {
@@ -17,6 +18,7 @@ struct cd_bridge {
 struct cd_vms {
 	struct cd_lease *lease;		/* lease.c */
 	struct cd_vm_monitor *monitors; /* monitor_vmm.c */
+	struct cd_freezes freezes;	/* freezes.c */
 	/* clients.c */
 	struct cd_bridge *bridges;
 	size_t bridge_count;

@@ -25,6 +25,7 @@ export function concerns(s) {
     if (s.witness.mount_problem) add("warn", "Witness", `on ${s.node}, ${s.witness.mount_problem}`);
   }
   if (s.outside) add("bad", `Node ${s.node}`, s.outside.text);
+  if (s.frozen_reason) add("bad", `Node ${s.node}`, `the VMs are frozen: ${s.frozen_reason}`);
   if (s.trouble) add("bad", `Node ${s.node}`, s.trouble);
   if (s.certificate?.soon) add("warn", h("a", { href: "#/cluster/certificate" }, "Certificate"), "the console's certificate must be renewed");
   if (s.disarmed?.by === "power-failure") add("warn", h("a", { href: "#/cluster" }, "Cluster"), "shut down for a power failure; the VMs start when the UPS has line power and is charged");

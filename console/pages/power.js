@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The power actions of a VM, for its page and for the VM list. An action with a warning needs confirmation.
-const executing = (vm) => vm.state === "running" && !vm.paused;
+const executing = (vm) => vm.state === "running" && !vm.paused && !vm.frozen;
 
 export const POWER = [
   { label: "Start", verb: "vm-start", primary: true, applies: (vm) => (!vm.run || vm.state === "failed") && !vm.policy.template },

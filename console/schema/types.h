@@ -63,8 +63,9 @@ TYPE("Vm", "name:s uuid:s state:s run:b paused:b saved:b node:~s start_on:~s hom
      " @vm disks:[]Disk nets:[]Nic policy:Policy pending:Pending reason:~s migration:~Migration"
      " since_ms:i failures:i processor:~s granted_mib:i firmware:s checkpoints:[]Checkpoint"
      " merge?:~Merge tolerance?:~Tolerance tables_mib?:i"
-     " checkpoint:s layers:~Layers paused_by_operator:b reason_code:s")
+     " checkpoint:s layers:~Layers paused_by_operator:b reason_code:s frozen?:b unreachable?:b")
 TYPE("VmRow", "name:s uuid:s state:s node?:s cpus:i memory_mib:i reason:~s volumes:[]s"
+     " frozen?:b unreachable?:b"
      " policy:Policy run?:b saved?:b paused?:b paused_by_operator?:b migration?:Migration"
      " tolerance?:Tolerance")
 TYPE("Link", "address:s connected:~b used:b latency_us:i")
@@ -194,7 +195,7 @@ REPLY("session", "user:s role:admin|operator|view csrf:s limited:b totp:off|on|r
 	"state:s nodes:[]Node volumes:[]Volume vms:[]Vm jobs:[]Task cluster?:s uuid?:s" \
       " node?:s node_id?:i quorate?:b members_stale?:b votes?:Votes log?:{}i store?:{}i frozen?:b trouble?:s" \
       " level?:i level_here?:i disarmed?:~Disarmed rekey?:~Rekey witness?:~Witness" \
-      " tie_breaker?:s by_keys?:b missing?:s voters?:[]s present?:[]s outside?:~Exclusion" \
+      " tie_breaker?:s by_keys?:b frozen_reason?:~s missing?:s voters?:[]s present?:[]s outside?:~Exclusion" \
       " fence_devices?:[]FenceDevice resources?:[]Resource settings?:ClusterSettings" \
       " spare?:Spare balance?:~Balancer leases?:[]Lease pulses?:Pulses" \
       " certificate?:~ConsoleCertificate"

@@ -392,7 +392,7 @@ void cd_others_free(struct cd_others *others)
 {
 }
 
-int cd_host_force(struct cd *d, core_nodes heartbeats)
+int cd_host_force(struct cd *d)
 {
 	return 0;
 }
@@ -400,11 +400,6 @@ int cd_host_force(struct cd *d, core_nodes heartbeats)
 bool cd_beacon_probe(const char *address, const uint8_t cluster[CL_UUID_BYTES])
 {
 	return false;
-}
-
-uint16_t cd_heartbeats_alive(void)
-{
-	return 0;
 }
 
 json_t *cd_leases_json(void)

@@ -13,6 +13,7 @@ simulator_sources = \
 	tests/sim/keys.c tests/sim/lease.c tests/sim/level.c tests/sim/level.h tests/sim/lun.c tests/sim/machine.c tests/sim/main.c tests/sim/maintain.c tests/sim/mutants.c tests/sim/net.c \
 	tests/sim/oracle.c tests/sim/plan.c tests/sim/plan.h tests/sim/policy.c tests/sim/power.c tests/sim/processor.c tests/sim/qnetd.c tests/sim/quarantine.c tests/sim/service.c \
 	tests/sim/shrink.c tests/sim/shutdown.c tests/sim/shutdown.h tests/sim/spare.c tests/sim/lungrow.c tests/sim/sim.h \
+	tests/sim/harm.c tests/sim/harm.h tests/sim/year.c \
 	tests/sim/pulses.c tests/sim/pulses.h tests/sim/pulses_plan.c \
 	tests/sim/standby.c tests/sim/standby.h tests/sim/force.c tests/sim/swarm.c tests/sim/outage.c tests/sim/outage.h tests/sim/redirect.c tests/sim/redirect.h tests/sim/vm_power.c tests/sim/vm_power.h tests/sim/witness.c tests/sim/world.c
 tests_sim_simulator_SOURCES = $(simulator_sources)

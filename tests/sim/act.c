@@ -103,6 +103,21 @@ static void fault_node(const struct plan_step *step, uint8_t node)
 	}
 }
 
+static void fault_corosync(const struct plan_step *step, uint8_t node)
+{
+	if (step->act == PLAN_SYNC_HANG) {
+		sim.sync_hang_until = sim.now + step->for_ms;
+		return;
+	}
+	if (!sim.nodes[node].corosync)
+		return;
+	SIM_SAY("node %u: corosync stops", node);
+	if (step->value)
+		sim_daemon_kill(node);
+	sim_push(sim.now + (step->value ? 100 : 0), SIM_EV_COROSYNC, node, false, 0);
+	sim_push(sim.now + 100 + step->for_ms, SIM_EV_COROSYNC, node, true, (uint32_t)step->value);
+}
+
 static void mend(void)
 {
 	uint8_t id;
@@ -475,7 +490,9 @@ void sim_step(uint32_t index, uint8_t where, uint8_t other)
 	SIM_SAY("-- step %u%s:", index, step->when ? " (triggered)" : "");
 	if (sim.opt.trace)
 		plan_step_print(step, stdout);
-	if (step->act >= PLAN_PULSED)
+	if (step->act >= PLAN_COROSYNC)
+		fault_corosync(step, node);
+	else if (step->act >= PLAN_PULSED)
 		sim_pulses_step(step, node);
 	else if (step->act >= PLAN_SERVICE_DIE)
 		sim_service_step(step, node, peer);

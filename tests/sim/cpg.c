@@ -116,7 +116,7 @@ void sim_cpg_order(const struct sim_event *ev)
 
 	if (!sim.nodes[ev->node].corosync)
 		return;
-	if (!ring || ring->frozen || !(ring->group & CORE_NODE_BIT(ev->node))) {
+	if (!ring || ring->frozen || !(ring->group & CORE_NODE_BIT(ev->node)) || sim.sync_hang_until > sim.now) {
 		/* Queued in the library until there is a ring again. */
 		if (sim.nodes[ev->node].daemon)
 			sim_push(sim.now + 20, SIM_EV_ORDER, again.node, again.a, 0);
@@ -246,6 +246,25 @@ void sim_cpg_leave(uint8_t node)
 	ring->group &= (core_nodes)~CORE_NODE_BIT(node);
 	if (!ring->frozen)
 		config_add(ring, node);
+}
+
+void sim_cpg_stop(uint8_t node)
+{
+	struct sim_node *n = &sim.nodes[node];
+	struct sim_ring *ring = sim_cpg_ring(node);
+
+	n->corosync = false;
+	n->ring = n->next_ring = 0;
+	if (n->daemon) {
+		sim_oracle_told(node, false);
+		replica_config(n->r, sim_now(node), 0, 0, false);
+		sim_after(node);
+	}
+	if (!ring)
+		return;
+	/* The others wait for no timeout. */
+	ring->frozen = true;
+	sim_push(sim.now + 20 + sim_below(100), SIM_EV_RING, 0, 0, 0);
 }
 
 struct sim_ring *sim_cpg_ring(uint8_t node)

@@ -6,6 +6,7 @@
 #include "clusterd/core/mutant.h"
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/tolerance/tolerance.h"
+#include "tests/sim/harm.h"
 #include "tests/sim/redirect.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/standby.h"
@@ -44,6 +45,8 @@ static void run_answer(uint8_t node, struct sim_run *run, enum cl_outcome outcom
 
 	if (!run->used)
 		return;
+	if (outcome != CL_DONE && run->fx.vm != CORE_NONE && sim_vm_of(run->name) >= 0)
+		sim_harm_fault((uint32_t)sim_vm_of(run->name));
 	result.values[0] = v0;
 	result.values[1] = v1;
 	SIM_SAY("node %u: effect %llu %s %s -> %s %u", node, (unsigned long long)run->fx.id,
@@ -140,6 +143,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 						  n->r->st.level >= CORE_LEVEL_R4;
 			n->attached[i] = n->mounted[i] = n->layouts[i] = false;
 			sim.mount_held[i][node] = false;
+			sim_lun_queue_drop(node, i);
 		}
 		n->frozen = n->killed = false;
 		n->session++;
@@ -302,10 +306,12 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 			return ETIMEDOUT; /* this guest ignores the power button */
 		if (fx->generation > n->killed_up_to[vm])
 			n->killed_up_to[vm] = fx->generation;
-		if (p->state && p->generation <= fx->generation)
+		if (p->state && p->generation <= fx->generation) {
+			sim_harm_effect(node, (uint32_t)vm, fx);
 			sim_process_end(node, (uint32_t)vm, true);
-		else if (!p->state)
+		} else if (!p->state) {
 			sim.held[vm][node] = false;
+		}
 		return 0;
 	case CORE_FX_VM_RESUME:
 		if (!p->state || p->generation != fx->generation || n->killed)
@@ -397,8 +403,8 @@ static uint16_t migrate_switch(uint8_t node, struct sim_run *run)
 		return 0;
 	if (p->state != SIM_VM_SENDING)
 		return ESRCH;
-	/* A target's tunnel admits only the node that it was told of. */
-	if (!sim_mutual(node, peer) || q->state != SIM_VM_INCOMING || q->pairing.is_standby || (q->from && q->from != node)) {
+	/* A target's tunnel admits only the node that it was told of.  Requests in flight cannot migrate. */
+	if (!sim_mutual(node, peer) || sim_writes_queued(node, (uint32_t)vm) || q->state != SIM_VM_INCOMING || q->pairing.is_standby || (q->from && q->from != node)) {
 		sim_process_set(node, (uint32_t)vm, SIM_VM_RUNNING, p->generation);
 		return EPIPE;
 	}
@@ -642,7 +648,9 @@ void sim_run_step(uint8_t node, uint32_t index)
 		}
 		return;
 	}
-	if (must_be_heard(node, run)) {
+	/* In the plans of year.c it is the fence's own LUN reset that stalls the LUN. */
+	if (must_be_heard(node, run) ||
+	    (sim.plan.plays & PLAN_PLAYS_YEAR && run->fx.kind == CORE_FX_FENCE && sim_mute(node, run->fx.volume))) {
 		sim_push(sim.now + 100, SIM_EV_RUN, node, index, 0);
 		return;
 	}

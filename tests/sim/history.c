@@ -13,6 +13,7 @@
  *
  * A command without an answer may have happened or not.
  */
+#include "tests/sim/harm.h"
 #include "tests/sim/sim.h"
 
 #include <errno.h>
@@ -29,6 +30,7 @@ void sim_command(uint8_t node, uint8_t act, uint8_t subject, bool flag, const st
 	if (!node || !sim.nodes[node].daemon || !sim_node_runs(node) ||
 	    sim.nodes[node].daemon_stalled > sim.now)
 		return;
+	sim_harm_command(cmd);
 	if (sim.history_count < SIM_HISTORY) {
 		cookie = ++sim.history_count; /* its place + 1 */
 		h = &sim.history[cookie - 1];

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define NEXUS_SECOND 16u
+#define PATH_BACK_MS 2000u /* csvd reinstates a path so long after its return */
 
 unsigned sim_nexus(uint8_t node, uint32_t volume)
 {
@@ -70,7 +71,7 @@ static void writes_abort(uint32_t volume, uint8_t node)
 	uint32_t i;
 
 	for (i = 0; i < SIM_WRITES; i++)
-		if (sim.writes[i].used && sim.writes[i].node == node &&
+		if (sim.writes[i].used && !sim.writes[i].queued && sim.writes[i].node == node &&
 		    sim_volume_of(sim.writes[i].vm) == volume)
 			sim.writes[i].used = false;
 }
@@ -228,6 +229,18 @@ core_nodes sim_lun_serving(uint8_t node)
 	return set;
 }
 
+core_nodes sim_lun_heartbeats(uint8_t node)
+{
+	const bool visible = sim.plan.plays & PLAN_PLAYS_HEARTBEATS;
+	core_nodes set = 0;
+
+	for (uint8_t id = 1; visible && id <= sim.count; id++)
+		for (uint32_t volume = 0; volume < sim.volume_count; volume++)
+			if (reads(node, volume) && reads(id, volume))
+				set |= CORE_NODE_BIT(id);
+	return set;
+}
+
 void sim_lun_mail(uint8_t node, uint32_t volume, uint32_t incarnation)
 {
 	uint64_t key = sim.nodes[node].r->st.nodes[node].pr_key;
@@ -300,7 +313,8 @@ void sim_write(uint8_t node, uint32_t vm, uint32_t generation)
 		return;
 	if (sim.writes_late_until[volume] > sim.now)
 		delay += sim_below((uint32_t)(sim.writes_late_until[volume] - sim.now) + 1);
-	sim.writes[i] = (struct sim_write){ true, node, (uint8_t)vm, p->generation };
+	sim.writes[i] = (struct sim_write){ true, sim.plan.plays & PLAN_PLAYS_YEAR && sim_mute(node, volume), node, (uint8_t)vm,
+					    p->generation };
 	sim_push(sim.now + delay, SIM_EV_LAND, 0, i, 0);
 }
 
@@ -314,10 +328,44 @@ static void land(struct sim_write *w)
 	sim.landed_generation[w->vm] = w->generation;
 }
 
+/*
+ * A write that waits in its node outlives a freeze, a fence and its vmm. It is sent when the path
+ * is reinstated, under whatever key the node has then.
+ */
+static void queued_send(uint32_t index)
+{
+	struct sim_write *w = &sim.writes[index];
+	const uint32_t volume = sim_volume_of(w->vm);
+
+	if (sim_mute_lately(w->node, volume, PATH_BACK_MS))
+		sim_push(sim.now + 1000, SIM_EV_LAND, 0, index, 0);
+	else if (sim_may_write(w->node, volume))
+		land(w);
+	else
+		w->used = false;
+}
+
 void sim_land(uint32_t index)
 {
-	if (sim.writes[index].used && !sim_outage_holds(index))
+	if (sim.writes[index].used && sim.writes[index].queued)
+		queued_send(index);
+	else if (sim.writes[index].used && !sim_outage_holds(index))
 		land(&sim.writes[index]);
+}
+
+bool sim_writes_queued(uint8_t node, uint32_t vm)
+{
+	for (uint32_t i = 0; i < SIM_WRITES; i++)
+		if (sim.writes[i].used && sim.writes[i].queued && sim.writes[i].node == node && sim.writes[i].vm == vm)
+			return true;
+	return false;
+}
+
+void sim_lun_queue_drop(uint8_t node, uint32_t volume)
+{
+	for (uint32_t i = 0; i < SIM_WRITES; i++)
+		if (sim.writes[i].queued && sim.writes[i].node == node && sim_volume_of(sim.writes[i].vm) == volume)
+			sim.writes[i].used = false;
 }
 
 /* The process ends or is paused for good by its own node: what it wrote is waited for, or lost with the power. */
@@ -326,6 +374,6 @@ void sim_writes_end(uint8_t node, uint32_t vm, bool lost)
 	uint32_t i;
 
 	for (i = 0; i < SIM_WRITES && !lost; i++)
-		if (sim.writes[i].used && sim.writes[i].node == node && sim.writes[i].vm == vm)
+		if (sim.writes[i].used && !sim.writes[i].queued && sim.writes[i].node == node && sim.writes[i].vm == vm)
 			land(&sim.writes[i]);
 }

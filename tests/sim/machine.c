@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The model of a node's machine: power, clusterd, vmm processes and their lease, csvd. */
 #include "clusterd/core/mutant.h"
+#include "tests/sim/harm.h"
 #include "tests/sim/level.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/pulses.h"
@@ -194,6 +195,7 @@ void sim_vmm_die(uint8_t node, uint32_t vm)
 
 	if (!sim_node_runs(node) || !n->vms[vm].state)
 		return;
+	sim_harm_fault(vm);
 	sim_process_end(node, vm, n->daemon && n->r->safe);
 	if (n->daemon) {
 		replica_vm_exit(n->r, sim_now(node), name, generation, CORE_EXIT_ERROR, "");
@@ -302,6 +304,9 @@ void sim_power_off(uint8_t node)
 	sim_oracle_blame(node);
 	sim_pulses_power_off(node);
 	n->power = false;
+	/* Nobody is told that clusterd went first. Earlier levels cannot tell the difference. */
+	if (n->r->st.level >= CORE_LEVEL_R5 && sim_cpg_ring(node))
+		sim_cpg_ring(node)->frozen = true;
 	sim_daemon_kill(node);
 	n->corosync = false;
 	n->ring = n->next_ring = 0;
@@ -311,6 +316,7 @@ void sim_power_off(uint8_t node)
 	for (v = 0; v < SIM_VOLUMES; v++) {
 		n->attached[v] = n->mounted[v] = n->layouts[v] = false;
 		n->mount_term[v] = 0;
+		sim_lun_queue_drop(node, v);
 	}
 	memset(n->killed_up_to, 0, sizeof(n->killed_up_to));
 	n->frozen = n->killed = false;
@@ -395,7 +401,7 @@ void sim_local(uint8_t node, uint32_t kind)
 		n->frozen = n->killed = false;
 		break;
 	case REPLICA_END:
-		if (CORE_MUTANT(150)) {
+		if (CORE_MUTANT(150) || (CORE_MUTANT(1174) && !n->r->killed)) {
 			sim_lun_word(node); /* planted: it speaks first, and its VMs have their lease */
 			return;
 		}
@@ -476,6 +482,8 @@ void sim_sink(void *arg, const struct replica_out *out)
 				n->runs[i].used = false;
 		break;
 	case REPLICA_TASK:
+		if (out->task->kind == REPLICA_KILL)
+			sim_harm_kill(node);
 		if (out->task->kind == REPLICA_LIST)
 			sim_push((n->local_at > sim.now ? n->local_at : sim.now) + sim_below(50),
 				 SIM_EV_LIST, node, (uint32_t)out->task->round, 0); /* behind what was asked before */

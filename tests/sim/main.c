@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * simulator [--seeds N] [--first N] [--seed S] [--trace] [--nodes N] [--fault-ms MS] [--jobs N]
+ * simulator [--seeds N] [--first N] [--seed S] [--trace] [--nodes N] [--fault-ms MS] [--jobs N] [--level N]
  *           [--print] [--shrink FILE] [--snapshot FILE] [--scenario FILE...] [--mutants [FILE...]] [--mutant N] [--calm]
  *
  * Runs N seeds, on --jobs processes, and prints the rate; ends with 1 at the first violation, naming the seed,
  * which replays it.  --print shows a seed's plan, --shrink writes a shorter one that fails
  * alike to a scenario file.  --scenario runs such files.  --mutants [FILE...]: planted bugs, each until a
- * seed catches it, or else the scenario that names it.
+ * seed catches it, or else the scenario that names it.  --level keeps every cluster at a released functional level.
  */
+#include "tests/sim/level.h"
 #include "tests/sim/sim.h"
 
 #include <getopt.h>
@@ -21,7 +22,7 @@
 #define TWIN_EVERY 64u
 
 struct tally {
-	uint64_t seeds, entries, steps;
+	uint64_t seeds, entries, steps, needless;
 	double simulated, longest;
 	uint64_t short_runs; /* less than 60 simulated seconds */
 	uint64_t failed;     /* seeds */
@@ -30,7 +31,7 @@ struct tally {
 /* Clocks that people set decide nothing: the same run without their steps decides alike, to the letter. */
 static bool twin(uint64_t seed)
 {
-	uint64_t decisions = sim.decisions;
+	uint64_t decisions = sim.decisions, needless = sim.needless;
 	uint32_t i;
 	bool ok;
 
@@ -39,6 +40,7 @@ static bool twin(uint64_t seed)
 		if (sim.plan.steps[i].act == PLAN_WALL)
 			sim.plan.steps[i].value = 0;
 	ok = sim_run();
+	sim.needless = needless;
 	if (ok && decisions != sim.decisions)
 		sim_fail("M11: other decisions when nobody sets a wall clock");
 	return !sim.failed;
@@ -63,6 +65,7 @@ static void seeds_of(struct tally *t, uint64_t first, uint64_t end, unsigned eve
 			t->longest = (double)sim.now / 1000;
 	}
 	t->entries = sim.entries;
+	t->needless = sim.needless;
 }
 
 static int seeds_run(uint64_t first, uint64_t count, unsigned jobs)
@@ -94,6 +97,7 @@ static int seeds_run(uint64_t first, uint64_t count, unsigned jobs)
 		all.seeds += one.seeds;
 		all.entries += one.entries;
 		all.steps += one.steps;
+		all.needless += one.needless;
 		all.simulated += one.simulated;
 		all.short_runs += one.short_runs;
 		if (one.longest > all.longest)
@@ -104,18 +108,20 @@ static int seeds_run(uint64_t first, uint64_t count, unsigned jobs)
 		;
 	spent = sim_clock_s() - start;
 	printf("%llu seeds, %llu violations, %.0f s: %.0f seeds/s on %u processes; each %.0f simulated seconds"
-	       " (%llu below 60, longest %.0f), %.0f x real time; %llu faults and commands, %.0f entries/s\n",
+	       " (%llu below 60, longest %.0f), %.0f x real time; %llu faults and commands, %.0f entries/s;"
+	       " %llu needless restarts\n",
 	       (unsigned long long)all.seeds, (unsigned long long)all.failed, spent,
 	       (double)all.seeds / spent, jobs,
 	       all.simulated / (double)all.seeds, (unsigned long long)all.short_runs, all.longest,
-	       all.simulated / spent, (unsigned long long)all.steps, (double)all.entries / spent);
+	       all.simulated / spent, (unsigned long long)all.steps, (double)all.entries / spent,
+	       (unsigned long long)all.needless);
 	return all.failed ? 1 : 0;
 }
 
 static int usage(void)
 {
 	fprintf(stderr, "usage: simulator [--seeds N] [--first N] [--seed S] [--trace] [--nodes N]"
-			" [--fault-ms MS] [--jobs N]\n                 [--print] [--shrink FILE] [--snapshot FILE]"
+			" [--fault-ms MS] [--jobs N] [--level N]\n                 [--print] [--shrink FILE] [--snapshot FILE]"
 			" [--scenario FILE...] [--mutants [FILE...]] [--mutant N] [--calm]\n");
 	return 2;
 }
@@ -143,7 +149,7 @@ int main(int argc, char **argv)
 		{ "shrink", required_argument, NULL, 'S' },   { "scenario", no_argument, NULL, 'c' },
 		{ "mutants", no_argument, NULL, 'M' },	      { "mutant", required_argument, NULL, 'm' },
 		{ "calm", no_argument, NULL, 'C' },	      { "snapshot", required_argument, NULL, 'w' },
-		{ NULL, 0, NULL, 0 },
+		{ "level", required_argument, NULL, 'l' },    { NULL, 0, NULL, 0 },
 	};
 	uint64_t seeds = 2000, first = 1;
 	bool mutants = false, print = false, scenario = false;
@@ -175,6 +181,11 @@ int main(int argc, char **argv)
 			break;
 		case 'f':
 			sim.opt.fault_ms = (uint32_t)strtoul(optarg, NULL, 10);
+			break;
+		case 'l':
+			sim.opt.level = (uint8_t)strtoul(optarg, NULL, 10);
+			if (!sim_level_is_released(sim.opt.level))
+				return usage();
 			break;
 		case 'j':
 			jobs = (unsigned)strtoul(optarg, NULL, 10);

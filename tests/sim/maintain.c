@@ -5,6 +5,7 @@
  *   I12  while the cluster is disarmed no node is fenced
  *   I14  what a plan says is what then happens, if nothing else does
  */
+#include "tests/sim/harm.h"
 #include "tests/sim/level.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/vm_power.h"
@@ -22,6 +23,7 @@ static struct {
 	uint64_t watch_ms[SIM_NODES + 1];
 	bool told[SIM_NODES + 1][SIM_VOLUMES];
 	uint64_t answer_ms[SIM_NODES + 1][SIM_VOLUMES]; /* the LUN's last */
+	uint64_t looked_ms[SIM_NODES + 1][SIM_VOLUMES]; /* ... on the node's clock */
 
 	enum { PLAN_NONE, PLAN_RUNS, PLAN_OVER } plan_state;
 	uint8_t plan_fail;
@@ -36,6 +38,7 @@ void sim_maintain_reset(void)
 	m.traces = m.disarm_key = m.disarm_effect = 0;
 	memset(m.watch_ms, 0, sizeof(m.watch_ms));
 	memset(m.told, 0, sizeof(m.told));
+	memset(m.looked_ms, 0, sizeof(m.looked_ms));
 	memset(m.answer_ms, 0, sizeof(m.answer_ms));
 	m.plan_state = PLAN_NONE;
 	sim_quarantine_reset();
@@ -65,6 +68,7 @@ void sim_keys_watch(uint8_t node)
 	m.watch_ms[node] = sim.now;
 	space_watch(node);
 	sim_outage_watch(node);
+	sim_harm_watch(node);
 	sim_redirect_operate(node);
 	sim_processor_say(node);
 	sim_spare_operate(node);
@@ -86,11 +90,18 @@ void sim_keys_watch(uint8_t node)
 			continue;
 		if (sim_mute(node, v)) {
 			replica_storage_mute(n->r, sim_now(node), volume->name,
-					     sim.now - m.answer_ms[node][v], sim.plan.plays & PLAN_PLAYS_REDIRECT);
+					     sim.now - m.answer_ms[node][v], sim.plan.plays & (PLAN_PLAYS_REDIRECT | PLAN_PLAYS_YEAR));
 			sim_after(node);
 			continue;
 		}
+		/* The reply to the last check before an outage can arrive after it. */
+		if (sim.plan.plays & PLAN_PLAYS_YEAR && m.looked_ms[node][v] && n->mute_until[v] > m.answer_ms[node][v]) {
+			m.answer_ms[node][v] = sim.now;
+			replica_key_seen(n->r, sim_now(node), volume->name, m.looked_ms[node][v]);
+			continue;
+		}
 		m.answer_ms[node][v] = sim.now;
+		m.looked_ms[node][v] = sim_now(node);
 		if (sim_registered(node, v) && sim.luns[v].key[sim_nexus(node, v)] == self->pr_key) {
 			m.told[node][v] = false;
 			sim_lease_watch(node, i, v);

@@ -263,6 +263,16 @@ static const struct {
 	{ 862, "a standby takes over before the takeover delay has ended" },
 	{ 863, "a standby outlives an operation that changes the VM" },
 	{ 864, "the primary is released while the log keeps its standby" },
+	{ 1170, "frozen VMs thaw by the keys before the no-quorum markers are written" },
+	{ 1171, "a check of the keys counts from its reply" },
+	{ 1172, "the key on one LUN thaws the VMs" },
+	{ 1173, "corosync's quorum thaws the VMs before the log is read" },
+	{ 1174, "a frozen node confirms the end of its VMs, and thaws them by its keys" },
+	{ 1175, "an evicted node rejoins with the I/O that its frozen VMs had queued" },
+	{ 1176, "a node kills its frozen VMs at a deadline" },
+	{ 1177, "a node whose corosync restarts is evicted" },
+	{ 1178, "the first majority after an outage evicts the other nodes" },
+	{ 1179, "the keys do not renew the lease while corosync hangs" },
 };
 
 /* What seeds meet less than once in a few hundred runs has a scenario that names it. */

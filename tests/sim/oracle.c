@@ -12,7 +12,7 @@
  *       that dies and comes back, a lost reply, a slow disk, a clock are no reason.  None when all is well
  *   I6  after healing everything that should run runs, within a bound, and then nothing stirs
  *   I11 before a VM starts elsewhere the lost node's copy can execute no more, whatever is stopped or
- *       dead there (its vmm's lease); and a clusterd that runs has ended it
+ *       dead there (its vmm's lease); and a clusterd that knows of it has ended it
  *   I16 who is taken out of the cluster is proven dead, leaves no key, and starts nothing more
  *   I19 a node's addresses change so that one of its links stays as it was
  *   I20 a node that leaves the cluster moves its VMs: none is ended for it
@@ -27,6 +27,7 @@
  *   I7  a migration's target runs only when it has all, and the source is paused for good; an image is used once
  */
 #include "clusterd/core/capacity/idle.h"
+#include "tests/sim/harm.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/pulses.h"
 #include "tests/sim/vm_power.h"
@@ -89,7 +90,9 @@ static bool had_to_end(uint8_t node)
 		return false;
 	if (!sim_pulses_permit(node, true))
 		return false; /* the short lease only freezes */
-	if (sim.told_at[node] && !r->st.disarmed && !r->by_keys)
+	if (r->st.level >= CORE_LEVEL_R5 && (!r->st.nodes[node].doomed || !r->safe))
+		return false; /* it does not know yet, so its VMs are only frozen (I74) */
+	if (sim.told_at[node] && !r->st.disarmed && !r->by_keys && r->st.level < CORE_LEVEL_R5)
 		return sim.now - sim.told_at[node] > exec_ms;
 	/* Given up a moment ago: its VMs' lease may have ended long before, so they may start elsewhere at once. */
 	if (r->st.nodes[node].doomed && sim.now - sim.sound_at[node] <= exec_ms)
@@ -579,6 +582,7 @@ void sim_oracle_trace(uint8_t node, const struct core_trace *trace)
 		return;
 	sim.decided_count = number;
 	sim_outage_trace(node, trace);
+	sim_harm_trace(node, trace);
 	lost(node, trace);
 	decided(node, trace);
 }

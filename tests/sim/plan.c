@@ -75,6 +75,8 @@ static const char *const acts[PLAN_ACTS] = {
 	[PLAN_BMC_MUTE] = "bmc-mute",
 	[PLAN_RING_LAG] = "ring-lag",
 	[PLAN_FAST_MODE] = "fast-mode",
+	[PLAN_COROSYNC] = "corosync",
+	[PLAN_SYNC_HANG] = "sync-hang",
 };
 
 static const char *const messages[] = { "none",	   "sync", "status", "epoch",	"propose",

@@ -107,6 +107,9 @@ enum plan_act {
 	PLAN_BMC_MUTE,	  /* node, for: its BMC answers no ping */
 	PLAN_RING_LAG,	  /* node, for: its corosync is not heard, but its pulses are; value 1: pulsed cannot tell */
 	PLAN_FAST_MODE,	  /* node; value: enum core_fast_mode */
+	/* of corosync */
+	PLAN_COROSYNC,	/* node, for: it is restarted; value 1: clusterd, too */
+	PLAN_SYNC_HANG, /* for: the rings stay, and deliver nothing */
 	PLAN_ACTS,
 };
 
@@ -138,7 +141,9 @@ enum plan_play {
 	PLAN_PLAYS_BRIEF = 1 << 10,	 /* the run ends instead of healing */
 	PLAN_PLAYS_HARMLESS = 1 << 11,	 /* no fault but a power cut may cost a node */
 	PLAN_PLAYS_STANDBY = 1 << 12,	 /* VMs are fault-tolerant (standby.c) */
-	PLAN_PLAYS_ALL = (1 << 13) - 1,
+	PLAN_PLAYS_YEAR = 1 << 13,	 /* the only fault is an ordinary event (year.c) */
+	PLAN_PLAYS_HEARTBEATS = 1 << 14, /* a lost node whose disk heartbeat advances is awaited; else it is fenced at once */
+	PLAN_PLAYS_ALL = (1 << 15) - 1,
 };
 
 enum plan_witness { PLAN_NO_WITNESS, PLAN_SLOTS, PLAN_QNETD, PLAN_TIE_BREAK };

@@ -163,7 +163,7 @@ void sim_pulses_plan_brief(struct plan *plan)
 	if (below(3)) {
 		hostile_make(plan, node, at_ms);
 	} else {
-		plan->level = 0;
+		plan->level = sim.opt.level;
 		harmless_make(plan, node, at_ms);
 	}
 }

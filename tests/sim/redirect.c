@@ -147,6 +147,7 @@ static void switch_to_owner(uint8_t node, uint32_t volume)
 {
 	if (sim_registered(node, volume))
 		sim_fail("I63: node %u redirects volume %u without a fence", node, volume);
+	sim_lun_queue_drop(node, volume); /* csvd takes back what waits in the node */
 	for (uint32_t i = 0; i < SIM_WRITES; i++)
 		if (sim.writes[i].used && sim.writes[i].node == node &&
 		    sim_volume_of(sim.writes[i].vm) == volume)

@@ -74,6 +74,7 @@ enum sim_event_kind {
 	SIM_EV_OFF, /* a BMC cuts the power */
 	SIM_EV_GUARD, /* services' guards look at the lease */
 	SIM_EV_PULSE, /* pulses.c */
+	SIM_EV_COROSYNC, /* it stops; a: it starts again, b: and clusterd */
 };
 
 struct sim_event {
@@ -277,6 +278,7 @@ struct sim_ring {
 
 struct sim_write { /* in a target's queue: its initiator can take it back no more */
 	bool used;
+	bool queued; /* not yet: it waits in its node for the LUN */
 	uint8_t node, vm;
 	uint64_t generation;
 };
@@ -351,6 +353,7 @@ struct sim_options {
 	bool trace;
 	uint32_t fault_ms; /* how long faults happen */
 	uint32_t nodes;	   /* 0: by seed */
+	uint8_t level;	   /* the cluster stays at this released level; 0: by seed */
 };
 
 struct sim {
@@ -377,6 +380,7 @@ struct sim {
 
 	struct model_lun luns[SIM_VOLUMES];
 	uint64_t lun_term[SIM_VOLUMES];
+	uint64_t sync_hang_until;
 	uint64_t writes_late_until[SIM_VOLUMES];
 	bool formatted[SIM_VOLUMES];
 	struct sim_write writes[SIM_WRITES];
@@ -461,6 +465,7 @@ struct sim {
 	uint64_t cookies[SIM_ENTRIES]; /* of committed entries, to find one that is there twice */
 	uint32_t cookie_count;
 	uint64_t entries;
+	uint64_t needless; /* guests that were restarted without need, in all runs (harm.c) */
 };
 
 extern struct sim sim;
@@ -513,6 +518,7 @@ void sim_cpg_order(const struct sim_event *ev);
 void sim_cpg_deliver(uint8_t node);
 void sim_cpg_join(uint8_t node);  /* a clusterd joins the group */
 void sim_cpg_leave(uint8_t node); /* it died; corosync lives */
+void sim_cpg_stop(uint8_t node);  /* its corosync leaves the ring, and says so */
 void sim_cpg_arm(uint8_t node);
 bool sim_cpg_ring_new(core_nodes want); /* a ring of these forms */
 void sim_cpg_votes(uint8_t node); /* its corosync looks whether the votes have changed */
@@ -570,11 +576,15 @@ bool sim_lun_ask(uint8_t node, struct sim_run *run);
 /* In some worlds a node that is lost can be left alone for a while. */
 bool sim_lun_serves(void);
 core_nodes sim_lun_serving(uint8_t node); /* as the node reads on the LUNs */
+core_nodes sim_lun_heartbeats(uint8_t node);
+/* What the node has queued for the LUN is failed. */
+void sim_lun_queue_drop(uint8_t node, uint32_t volume);
 void sim_lun_mail(uint8_t node, uint32_t volume, uint32_t incarnation);
 void sim_lun_word(uint8_t node);
 void sim_lun_key_gone(uint8_t node, uint32_t volume);
 void sim_write(uint8_t node, uint32_t vm, uint32_t generation);
 void sim_land(uint32_t index);
+bool sim_writes_queued(uint8_t node, uint32_t vm);
 void sim_writes_end(uint8_t node, uint32_t vm, bool lost);
 
 /* lease.c */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "clusterd/log/message.h"
+#include "tests/sim/harm.h"
 #include "tests/sim/level.h"
 #include "tests/sim/shutdown.h"
 #include "tests/sim/sim.h"
@@ -359,8 +360,16 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 	world_make(plan);
 	plan->level = sim_level_of_seed(seed);
 	plan->raise_ms = (uint32_t)(2000 + seed % 19 * 1000);
+	if (sim.opt.level) {
+		plan->level = sim.opt.level;
+		plan->raise_ms = UINT32_MAX;
+	}
 	if (seed >= SIM_PULSE_SEEDS || seed % 31 == 30) {
 		sim_pulses_plan_brief(plan);
+		return;
+	}
+	if (seed % 32 == 20) {
+		sim_year_plan(plan);
 		return;
 	}
 	if (seed % 64 == 37) {
@@ -376,6 +385,8 @@ void plan_make(struct plan *plan, uint64_t seed, uint32_t nodes, uint32_t fault_
 		      seed % 16 == 11 && plan->volumes == 2 ? PLAN_PLAYS_RAW : 0;
 	if (seed / 16 % 8 == 1)
 		plan->plays |= PLAN_PLAYS_VM_POWER;
+	if (seed / 7 % 4 == 1)
+		plan->plays |= PLAN_PLAYS_HEARTBEATS;
 	if (seed % 5 == 3)
 		plan->managed = (uint8_t)(1u << seed / 5 % plan->vms);
 	for (act = 1; act <= PLAN_FAULTS_LAST; act++)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Virtual time: events in order, chance, and one run from a plan to its end. */
 #include "tests/sim/sim.h"
+#include "tests/sim/harm.h"
 #include "tests/sim/pulses.h"
 #include "tests/sim/vm_power.h"
 #include "tests/sim/outage.h"
@@ -153,6 +154,21 @@ static void wake(uint8_t node)
 	sim_net_disturb();
 }
 
+static void corosync_switch(const struct sim_event *ev)
+{
+	if (!sim.nodes[ev->node].power)
+		return;
+	if (!ev->a) {
+		sim_cpg_stop(ev->node);
+		return;
+	}
+	sim.nodes[ev->node].corosync = true;
+	/* A join waits for knet's links, and for no timeout. */
+	sim_push(sim.now + 500 + sim_below(2000), SIM_EV_RING, 0, 0, 0);
+	if (ev->b)
+		sim_daemon_start(ev->node);
+}
+
 /* Events of the world, or of a machine whatever its clusterd does.  False: it is of a clusterd. */
 static bool handle_world(const struct sim_event *ev)
 {
@@ -199,6 +215,9 @@ static bool handle_world(const struct sim_event *ev)
 	case SIM_EV_PULSE:
 		sim_pulses_event(ev);
 		return true;
+	case SIM_EV_COROSYNC:
+		corosync_switch(ev);
+		return true;
 	case SIM_EV_BUILD:
 		sim_build();
 		return true;
@@ -240,6 +259,7 @@ static void handle(const struct sim_event *ev)
 		moment = sim_moment(ev->node, 0);
 		cl_moments_add(&n->moments, &moment);
 		replica_serving(n->r, sim_lun_serving(ev->node));
+		replica_heartbeats(n->r, sim_lun_heartbeats(ev->node));
 		sim_witness_look(ev->node);
 		sim_pulses_timer(ev->node);
 		replica_timer(n->r, sim_now(ev->node), sim_wall(ev->node));
@@ -320,6 +340,7 @@ bool sim_run(void)
 	sim.witness.rng = sim.plan.world_seed ^ 0x5851f42d4c957f2du;
 	sim_maintain_reset();
 	sim_outage_reset();
+	sim_harm_reset();
 	sim_redirect_reset();
 	sim_grow_reset();
 	sim_processor_reset();

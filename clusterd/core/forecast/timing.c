@@ -102,6 +102,7 @@ void core_timing_model(const struct core_state *st, const struct core_totem *tot
 	row(m, "the lost node", "lease", CORE_LEASE_MS(t),
 	    "VMs pause themselves this long after the node last confirmed quorum");
 	row(m, "the lost node", "freeze-kill-ms", t->freeze_kill_ms,
+	    level >= CORE_LEVEL_R5 ? "not used: frozen VMs are killed only when the node learns that it was evicted or fenced" :
 	    "an isolated clusterd pauses its VMs at once, and kills them after this time or when the lease expires");
 	row(m, "fencing", "preempt-and-abort", pace->ms[CORE_PACE_FENCE],
 	    pace->samples[CORE_PACE_FENCE] ? "as measured here" : "assumed, nothing was measured");

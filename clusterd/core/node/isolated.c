@@ -3,6 +3,8 @@
  * A node that corosync has lost, but that is alive: it still writes to its LUNs, and says there that the clients of its VMs reach
  * them.  To take its VMs over would end what works.  So it is left alone for as long as the policy of each of its VMs permits.
  *
+ * From CORE_LEVEL_R5 on, a node that MEMBERS names as awaited is not evicted either, whatever it holds (replica/rejoin.c).
+ *
  * Decides: whether a lost node is given up at once.  Never needed for safety: nothing of the node starts elsewhere before it was
  * given up and fenced (docs/design/fencing.md#disk-heartbeat).
  */
@@ -62,7 +64,7 @@ static uint32_t patience_ms(const struct core_state *st, const struct core_node 
 	return least_s * 1000;
 }
 
-bool core_isolated_begin(struct core_state *st, struct core_node *n)
+static bool leave_alone(struct core_state *st, struct core_node *n)
 {
 	uint32_t ms = patience_ms(st, n);
 
@@ -74,19 +76,66 @@ bool core_isolated_begin(struct core_state *st, struct core_node *n)
 	return true;
 }
 
+bool core_isolated_begin(struct core_state *st, struct core_node *n, const struct core_awaited *awaited)
+{
+	if (leave_alone(st, n))
+		return true;
+	if (!(st->awaited & CORE_NODE_BIT(n->id)))
+		return false;
+	n->hold_until_ms = 0;
+	core_node_set(st, n, CORE_NODE_ISOLATED,
+		      core_cause(awaited->outage ? CORE_WHY_AWAITED_OUTAGE : CORE_WHY_AWAITED_RESTART, 0,
+				 (awaited->wait_ms + 999ull) / 1000, 0));
+	return true;
+}
+
+bool core_isolated_is_awaited(const struct core_node *n)
+{
+	return n->state == CORE_NODE_ISOLATED &&
+	       (n->cause.reason == CORE_WHY_AWAITED_OUTAGE || n->cause.reason == CORE_WHY_AWAITED_RESTART);
+}
+
 bool core_isolated_waits(const struct core_state *st, const struct core_node *n)
 {
-	return n->state == CORE_NODE_ISOLATED && n->cause.reason == CORE_WHY_LEFT_ALONE && !st->disarmed;
+	return n->state == CORE_NODE_ISOLATED && !st->disarmed &&
+	       (n->cause.reason == CORE_WHY_LEFT_ALONE || (core_isolated_is_awaited(n) && n->hold_until_ms));
+}
+
+/* The wait is over: the node has either returned, and must say HELLO within silent_ms, or stayed away. */
+static void awaited_reconcile(struct core_state *st, struct core_node *n)
+{
+	if (!(st->alive & CORE_NODE_BIT(n->id))) {
+		if (!leave_alone(st, n))
+			core_node_lost(st, n, CORE_WHY_NODE_GONE, 0);
+	} else if (!n->hold_until_ms) {
+		n->hold_until_ms = core_hold_from_now(st, st->timing.silent_ms);
+	} else if (st->now_ms >= n->hold_until_ms) {
+		core_node_lost(st, n, CORE_WHY_DAEMON_HOLD_OVER, st->timing.silent_ms);
+	}
 }
 
 void core_isolated_reconcile(struct core_state *st, struct core_node *n)
 {
-	if (st->disarmed)
+	if (st->disarmed || (st->awaited & CORE_NODE_BIT(n->id)))
 		return;
-	if (n->cause.reason != CORE_WHY_LEFT_ALONE)
+	if (core_isolated_is_awaited(n))
+		awaited_reconcile(st, n);
+	else if (n->cause.reason != CORE_WHY_LEFT_ALONE)
 		core_node_lost(st, n, CORE_WHY_NODE_GONE, 0);
 	else if (st->now_ms >= n->hold_until_ms)
 		core_node_lost(st, n, CORE_WHY_ALONE_LONG, 0);
 	else if (!(st->alive & CORE_NODE_BIT(n->id)) && !patience_ms(st, n)) /* else it is back, and will say HELLO */
 		core_node_lost(st, n, CORE_WHY_ALONE_NO_MORE, 0);
+}
+
+void core_node_thawed(struct core_state *st, const struct core_command *cmd)
+{
+	const struct core_node *n = &st->nodes[cmd->node];
+
+	if (st->level < CORE_LEVEL_R5 || n->state == CORE_NODE_UNUSED)
+		return;
+	st->told = cmd->text;
+	core_trace_add(st, CORE_OBJECT_NODE, n->name, n->state, n->state,
+		       core_cause(CORE_WHY_VMS_THAWED, 0, (cmd->delta_ms + 999ull) / 1000, 0));
+	st->told = NULL;
 }

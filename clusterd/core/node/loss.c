@@ -12,6 +12,7 @@ void core_node_lost(struct core_state *st, struct core_node *n, enum core_reason
 
 	n->doomed = true;
 	st->serving &= (core_nodes)~CORE_NODE_BIT(n->id);
+	st->awaited &= (core_nodes)~CORE_NODE_BIT(n->id);
 	n->seen = false;
 	n->expired = false;
 	n->fence_tries = 0;

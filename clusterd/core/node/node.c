@@ -100,18 +100,19 @@ static void node_silent(struct core_state *st, struct core_node *n)
 }
 
 /* corosync does not see it any more. */
-static void node_gone(struct core_state *st, struct core_node *n)
+static void node_gone(struct core_state *st, struct core_node *n, const struct core_awaited *awaited)
 {
 	if (!st->disarmed) {
-		if (!core_isolated_begin(st, n))
+		if (!core_isolated_begin(st, n, awaited))
 			core_node_lost(st, n, CORE_WHY_NODE_GONE, 0);
 		return;
 	}
 	core_node_set(st, n, CORE_NODE_ISOLATED, core_cause(CORE_WHY_ISOLATED, 0, 0, 0));
 }
 
-void core_node_members(struct core_state *st, core_nodes members, core_nodes alive, core_nodes serving)
+void core_node_members(struct core_state *st, const struct core_command *cmd)
 {
+	core_nodes members = cmd->members, alive = cmd->alive;
 	uint8_t id;
 
 	/* Who collected it may be gone; who is there begins anew. */
@@ -123,7 +124,8 @@ void core_node_members(struct core_state *st, core_nodes members, core_nodes ali
 	}
 	st->members = members;
 	st->alive = alive | members;
-	st->serving = serving & (core_nodes)~st->alive;
+	st->serving = cmd->serving & (core_nodes)~st->alive;
+	st->awaited = st->level >= CORE_LEVEL_R5 ? cmd->awaited.nodes & (core_nodes)~st->alive : 0;
 	for (id = 1; id <= CL_NODES_MAX; id++) {
 		struct core_node *n = &st->nodes[id];
 
@@ -138,11 +140,11 @@ void core_node_members(struct core_state *st, core_nodes members, core_nodes ali
 			if (st->alive & CORE_NODE_BIT(id))
 				node_silent(st, n);
 			else
-				node_gone(st, n);
+				node_gone(st, n, &cmd->awaited);
 			break;
 		case CORE_NODE_SILENT:
 			if (!(st->alive & CORE_NODE_BIT(id)))
-				node_gone(st, n);
+				node_gone(st, n, &cmd->awaited);
 			break;
 		case CORE_NODE_ISOLATED:
 			if (st->alive & CORE_NODE_BIT(id))
@@ -151,7 +153,7 @@ void core_node_members(struct core_state *st, core_nodes members, core_nodes ali
 		case CORE_NODE_LEAVING:
 			/* Once it has stopped everything its end is expected. */
 			if (!(st->alive & CORE_NODE_BIT(id)) && !n->over)
-				node_gone(st, n);
+				node_gone(st, n, &cmd->awaited);
 			break;
 		}
 	}
@@ -188,13 +190,13 @@ void core_node_hello(struct core_state *st, const struct core_command *cmd)
 		return;
 	}
 	if (n->doomed) {
-		n->reset = true;
+		n->reset = !CORE_MUTANT(1175);
 		if (n->state != CORE_NODE_LEAVING)
 			core_node_set(st, n, n->state,
 				      core_cause(CORE_WHY_HELLO_DOOMED, 0, n->incarnation, 0));
 		return;
 	}
-	if (n->state == CORE_NODE_SILENT || n->cause.reason == CORE_WHY_LEFT_ALONE)
+	if (n->state == CORE_NODE_SILENT || n->cause.reason == CORE_WHY_LEFT_ALONE || core_isolated_is_awaited(n))
 		n->hold_until_ms = 0;
 	if (n->state == CORE_NODE_SILENT || n->state == CORE_NODE_ISOLATED ||
 	    n->state == CORE_NODE_JOINING) {
