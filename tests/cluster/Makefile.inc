@@ -46,6 +46,10 @@ dist_check_SCRIPTS += %D%/fast.py
 .PHONY: cluster-fast
 cluster-fast: cluster-programs
 	$(srcdir)/tests/cluster/fast.py
+dist_check_SCRIPTS += %D%/freeze.py
+.PHONY: cluster-freeze
+cluster-freeze: cluster-programs
+	$(srcdir)/tests/cluster/freeze.py
 cluster-network: cluster-programs
 	$(srcdir)/tests/cluster/network.py
 cluster-quorum: cluster-programs

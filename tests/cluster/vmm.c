@@ -24,6 +24,7 @@
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_cpu.h"
+#include "common/cl_lease.h"
 #include "common/cl_meters.h"
 #include "common/cl_time.h"
 #include "tests/cluster/fake.h"
@@ -36,7 +37,9 @@ static char name[64], state[16] = "starting";
 static uint64_t generation, seq, copy_from_ms, copy_until_ms, ready_ns;
 static struct cl_meters *meters;
 static int peer_fd = -1;
-static bool stopping;
+static bool stopping, frozen;
+static const struct cl_lease *lease;
+static struct cl_clocks clocks;
 static struct cl_ctl_server *server;
 static struct scsi3pr_dev *dev;
 
@@ -156,7 +159,7 @@ static void handle(void *arg, struct cl_ctl_request req, const char *verb, const
 {
 	if (strcmp(verb, "status") == 0) {
 		cl_ctl_reply(server, req,
-			     json_pack("{s:s s:s s:I s:i}", "name", name, "state", state,
+			     json_pack("{s:s s:s s:b s:I s:i}", "name", name, "state", state, "frozen", frozen,
 				       "generation", (json_int_t)generation, "pid", (int)getpid()));
 	} else if (strcmp(verb, "pause") == 0) {
 		if (is("migrating"))
@@ -241,6 +244,19 @@ static void target_step(void)
 	ready_ns = cl_now_ns();
 	state_set("ready", "everything came");
 	event("migration-ready");
+}
+
+/* Only a VM whose name begins with "leased" obeys the lease, so that all others try the fence alone. */
+static void lease_step(void)
+{
+	struct cl_moment now;
+
+	if (!lease || !cl_clocks_read(&clocks, cl_lease_wants_rtc(lease), cl_lease_wants_tsc(lease), &now) ||
+	    frozen == !cl_lease_left_ms(lease, &now))
+		return;
+	frozen = !frozen;
+	cl_ctl_event(server, json_pack("{s:s s:b s:s}", "event", "lease", "frozen", frozen, "reason",
+				       frozen ? "frozen: the node has no lease" : "the node's lease is valid again"));
 }
 
 static void guest_step(void)
@@ -351,6 +367,10 @@ int main(int argc, char **argv)
 	fake_say("VM %s generation %llu instance %s", name, (unsigned long long)generation,
 		 fake_instance());
 	meters_begin();
+	cd_path(path, sizeof(path), CD_DIR_RUN, "lease");
+	cl_clocks_open(&clocks);
+	if (!strncmp(name, "leased", 6) && cl_lease_open(path, &lease) < 0)
+		end("error", 1);
 	state_set(began, "started");
 	while (!stopping) {
 		struct pollfd pfd = { .fd = cl_ctl_server_fd(server), .events = POLLIN };
@@ -361,7 +381,8 @@ int main(int argc, char **argv)
 			source_step();
 		if (is("incoming"))
 			target_step();
-		if (is("running") || is("migrating"))
+		lease_step();
+		if (!frozen && (is("running") || is("migrating")))
 			guest_step();
 	}
 	end("quit", 0);
