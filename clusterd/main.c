@@ -49,6 +49,7 @@
 #include "clusterd/vms/disk_sizes.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
+#include "csv/lun/lun.h"
 #include "config.h"
 #include "csv/lun/map.h"
 
@@ -227,6 +228,13 @@ static void no_room_keep(struct cd *cd)
 	qb_loop_stop(cd->loop);
 }
 
+static void heartbeats_keep(struct cd *cd)
+{
+	cd_heartbeats_stopped(cd_host_suspects(cd));
+	cd_heartbeats_announce((cd_clients_reach(cd) ? CSV_BEAT_SERVES : 0) | (cd_host_status(cd).restarts ? CSV_BEAT_RESTARTS : 0));
+	cd_host_heartbeats(cd, cd_heartbeats_alive(0), cd_heartbeats_alive(CSV_BEAT_SERVES), cd_heartbeats_alive(CSV_BEAT_RESTARTS));
+}
+
 static void on_timer(void *arg)
 {
 	struct cd *cd = arg;
@@ -251,8 +259,7 @@ static void on_timer(void *arg)
 		cd_history_keep(cd);
 		cd_memory_keep(cd);
 		cd_network_keep(cd);
-		cd_heartbeats_stopped(cd_host_suspects(cd));
-		cd_host_heartbeats(cd, cd_heartbeats_alive(), cd_heartbeats_serving(cd_clients_reach(cd)));
+		heartbeats_keep(cd);
 	}
 	cd_host_corosync_keep(cd);
 	logs_keep(cd);

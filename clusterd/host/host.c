@@ -84,6 +84,7 @@ struct cd_host_status cd_host_status(const struct cd *cd)
 	status.may_go = replica_may_go(host->replica);
 	status.frozen_why = replica_frozen_why(host->replica);
 	status.frozen = status.frozen_why != NULL;
+	status.restarts = replica_restarts(host->replica);
 	status.by_keys = host->replica->by_keys;
 	status.epoch = host->replica->log.epoch;
 	status.last_seq = host->replica->log.last.seq;
@@ -180,9 +181,10 @@ void cd_host_end_asked(struct cd *cd, uint64_t key)
 	cd_host_notify(cd);
 }
 
-void cd_host_heartbeats(struct cd *cd, core_nodes beating, core_nodes serving)
+void cd_host_heartbeats(struct cd *cd, core_nodes beating, core_nodes serving, core_nodes restarting)
 {
 	replica_heartbeats(cd->host->replica, beating);
+	replica_restarting(cd->host->replica, restarting);
 	replica_serving(cd->host->replica, serving);
 }
 

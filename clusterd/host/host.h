@@ -74,8 +74,8 @@ void cd_host_key_lost(struct cd *cd, const char *volume);
 void cd_host_marked(struct cd *cd, const char *volume, uint64_t key);
 /* Others ask this node, on a LUN, to end its VMs, as long as that is its key (volumes/heartbeat.c). */
 void cd_host_end_asked(struct cd *cd, uint64_t key);
-/* Nodes whose heartbeats on the LUNs go on, and those of them whose VMs' clients reach them. */
-void cd_host_heartbeats(struct cd *cd, core_nodes beating, core_nodes serving);
+/* Nodes whose heartbeats on the LUNs go on, those of them whose VMs' clients reach them, and those whose corosync restarts. */
+void cd_host_heartbeats(struct cd *cd, core_nodes beating, core_nodes serving, core_nodes restarting);
 void cd_host_storage_mute(struct cd *cd, const char *volume, uint64_t for_ms, bool redirects);
 void cd_host_pulse(struct cd *cd, const struct pulse_view *view, uint8_t facts);
 bool cd_host_pulse_terms(const struct cd *cd, struct pulse_terms *ret_terms);
@@ -108,6 +108,7 @@ struct cd_host_status {
 	enum log_state log_state;
 	bool open, safe, frozen;
 	const char *frozen_why; /* static; NULL: it is not */
+	bool restarts; /* replica_restarts() */
 	bool may_go;  /* it has left, and nobody needs it any more */
 	bool by_keys; /* no majority answers it, and its keys let its VMs run on */
 	bool halted; /* this node has changes that the cluster has not: it must be joined anew */

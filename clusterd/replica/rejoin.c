@@ -4,15 +4,17 @@
  * (docs/design/fencing.md#waiting-for-a-node). Every node keeps these times on its own clock;
  * the node that proposes MEMBERS puts its result into the log.
  *
- *   restart  The node shows a sign of life, as during a restart of corosync.
- *            It gets takeover_ms from its loss.
- *   outage   This node itself lost the majority or all its LUNs, so the fault was shared, and
- *            switch ports return one by one. Missing nodes get ten times the outage's length
- *            after its end, at most storage-grace-s. If this node could read the disk heartbeats
- *            throughout, only nodes that show a sign of life get that time.
+ *   restart  The node shows a sign of life, and gets takeover_ms from its loss. If its disk
+ *            heartbeat says that corosync restarts, it gets silent_ms, as for a restart of
+ * clusterd. outage   This node itself lost the majority or all its LUNs, so the fault was shared,
+ * and switch ports return one by one. Missing nodes get ten times the outage's length after its
+ * end, at most storage-grace-s. If this node could read the disk heartbeats throughout, only nodes
+ * that show a sign of life get that time.
  *
  * Never needed for safety: waiting only postpones an eviction.
  */
+#include <sys/param.h>
+
 #include "clusterd/core/internal.h"
 #include "clusterd/replica/replica_int.h"
 
@@ -73,17 +75,31 @@ static bool majority_is_out(const struct replica *r)
 
 void replica_rejoin_start(struct replica *r)
 {
+	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
+		r->rejoin.seen_ms[id] = r->now_ms;
 	if (!is_same_boot(r))
 		return;
 	/* An upgrade may restart the daemons of several nodes at once. */
-	r->rejoin.blind = true;
+	r->rejoin.blind = r->rejoin.restarts = true;
 	r->rejoin.grace_until_ms = r->now_ms + r->st.timing.takeover_ms;
+}
+
+bool replica_restarts(const struct replica *r)
+{
+	return r->rejoin.restarts && r->st.level >= CORE_LEVEL_R5;
+}
+
+void replica_restarting(struct replica *r, core_nodes nodes)
+{
+	/* The wait outlasts a heartbeat that stalls. */
+	r->rejoin.restarting = (r->rejoin.restarting | nodes) & (core_nodes)~r->members;
 }
 
 void replica_rejoin_config(struct replica *r, core_nodes members, core_nodes alive)
 {
 	struct replica_rejoin *j = &r->rejoin;
 
+	j->restarts |= !(members & CORE_NODE_BIT(r->self));
 	/* In a planned restart clusterd, which writes the disk heartbeat, may stop first. */
 	j->lives = (j->lives | (r->members & alive)) & (core_nodes)~members;
 	j->proposed &= (core_nodes)~members;
@@ -100,6 +116,7 @@ void replica_rejoin_step(struct replica *r)
 	const bool storage = counts && storage_is_out(r);
 	uint64_t grace_ms;
 
+	j->restarts &= !r->safe;
 	/* Should this node take over the proposing, it trusts the signs of life that another one
 	 * saw. */
 	j->lives |= r->st.awaited & (core_nodes) ~(j->proposed | r->members);
@@ -126,9 +143,12 @@ void replica_rejoin_step(struct replica *r)
 static uint64_t awaited_until_ms(const struct replica *r, uint8_t id)
 {
 	const struct replica_rejoin *j = &r->rejoin;
-	const bool lives = (r->heartbeats | j->lives) & ~replica_suspects(r) & CORE_NODE_BIT(id);
-	const uint64_t restart_ms =
-		lives && !CORE_MUTANT(1177) ? j->seen_ms[id] + r->st.timing.takeover_ms : 0;
+	const bool lives = (r->heartbeats | j->lives | j->restarting) & ~replica_suspects(r) &
+			   CORE_NODE_BIT(id);
+	const uint32_t wait_ms = j->restarting & CORE_NODE_BIT(id) && !CORE_MUTANT(1180)
+					 ? MAX(r->st.timing.silent_ms, r->st.timing.takeover_ms)
+					 : r->st.timing.takeover_ms;
+	const uint64_t restart_ms = lives && !CORE_MUTANT(1177) ? j->seen_ms[id] + wait_ms : 0;
 	const uint64_t outage_ms =
 		(lives || j->blind) && !CORE_MUTANT(1178) ? j->grace_until_ms : 0;
 

@@ -87,6 +87,8 @@ struct replica_rejoin {
 	uint64_t seen_ms[CL_NODES_MAX + 1]; /* when each node was last in the ring */
 	core_nodes lives;		    /* missing nodes with another sign of life than their disk heartbeat */
 	core_nodes proposed;		    /* missing nodes that this node has named as awaited */
+	core_nodes restarting;		    /* their disk heartbeat says that their corosync restarts */
+	bool restarts;			    /* so does this node's */
 	uint64_t outage_since_ms;	    /* 0: this node has a majority and its storage */
 	uint64_t grace_until_ms;
 	bool blind; /* during the outage this node could not read the disk heartbeats */
@@ -306,6 +308,10 @@ void replica_durable(struct replica *r, uint64_t now_ms, uint64_t op);
 int replica_force(struct replica *r, uint64_t now_ms);
 /* The nodes whose disk heartbeat advances on some LUN.  Call it often. */
 void replica_heartbeats(struct replica *r, core_nodes nodes);
+/* This node's corosync has stopped, and has not found a majority since.  Its disk heartbeat is to say so. */
+bool replica_restarts(const struct replica *r);
+/* The nodes whose disk heartbeat says that.  Call it often. */
+void replica_restarting(struct replica *r, core_nodes nodes);
 /* The result of the latest attempt to reach the cluster's witness; "": it answered in time. */
 void replica_witness_reach(struct replica *r, uint64_t now_ms, const char *error);
 /* This node leads a cluster with a missing node, and is to show that on the witness. */

@@ -34,7 +34,8 @@
 struct seen {
 	uint64_t key, count;
 	uint64_t moved_ms; /* when the count was seen to change; 0: never */
-	bool ended, serves;
+	bool ended;
+	uint32_t flags;
 	uint64_t asked; /* key of the node that is to end its VMs; 0: nobody waits for that */
 };
 
@@ -54,7 +55,7 @@ struct cd_heartbeat {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards all, each one's seen[] and ended_key */
 static struct cd_heartbeat *all;
 static uint64_t ended_key;
-static atomic_bool serves; /* the clients of this node's VMs reach them */
+static atomic_uint own_flags; /* CSV_BEAT_SERVES and CSV_BEAT_RESTARTS */
 
 static void wake(struct cd_heartbeat *h)
 {
@@ -121,7 +122,7 @@ static void others_read(struct cd_heartbeat *h)
 		s->key = note->key;
 		s->count = note->count;
 		s->ended = note->flags & CSV_BEAT_ENDED;
-		s->serves = note->flags & CSV_BEAT_SERVES;
+		s->flags = note->flags;
 	}
 	pthread_mutex_unlock(&lock);
 }
@@ -154,8 +155,7 @@ static int beat_write(struct cd_heartbeat *h, uint64_t count)
 	if (ended_key == h->at.key)
 		note.flags |= CSV_BEAT_ENDED;
 	pthread_mutex_unlock(&lock);
-	if (atomic_load(&serves))
-		note.flags |= CSV_BEAT_SERVES;
+	note.flags |= atomic_load(&own_flags);
 	return csv_lun_note_write(h->lun, CSV_NOTE_BEAT, &note);
 }
 
@@ -275,18 +275,9 @@ static bool moves(const struct seen *s)
 	return s->moved_ms && cd_now_ms() - s->moved_ms < CORE_HEARTBEAT_ALIVE_MS;
 }
 
-uint16_t cd_heartbeats_serving(bool own)
+void cd_heartbeats_announce(uint32_t flags)
 {
-	uint16_t set = 0;
-
-	atomic_store(&serves, own);
-	pthread_mutex_lock(&lock);
-	for (struct cd_heartbeat *h = all; h; h = h->next)
-		for (unsigned id = 1; id <= CL_NODES_MAX; id++)
-			if (h->seen[id].serves && !h->seen[id].ended && moves(&h->seen[id]))
-				set |= (uint16_t)(1u << (id - 1));
-	pthread_mutex_unlock(&lock);
-	return set;
+	atomic_store(&own_flags, flags);
 }
 
 void cd_heartbeats_stopped(uint16_t nodes)
@@ -299,14 +290,14 @@ void cd_heartbeats_stopped(uint16_t nodes)
 	pthread_mutex_unlock(&lock);
 }
 
-uint16_t cd_heartbeats_alive(void)
+uint16_t cd_heartbeats_alive(uint32_t flags)
 {
 	uint16_t set = 0;
 
 	pthread_mutex_lock(&lock);
 	for (struct cd_heartbeat *h = all; h; h = h->next)
 		for (unsigned id = 1; id <= CL_NODES_MAX; id++)
-			if (moves(&h->seen[id]))
+			if (moves(&h->seen[id]) && (h->seen[id].flags & flags) == flags && !(flags && h->seen[id].ended))
 				set |= (uint16_t)(1u << (id - 1));
 	pthread_mutex_unlock(&lock);
 	return set;

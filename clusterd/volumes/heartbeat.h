@@ -35,15 +35,12 @@ void cd_heartbeat_stop(struct cd_heartbeat *heartbeat);
 /* Any thread. This node has ended its VMs for good, as long as it has that key: its heartbeats say so from now on. */
 void cd_heartbeat_ended(uint64_t key);
 
-/*
- * Any thread. own: the clients of this node's VMs reach them, as its heartbeats will say. Returns the nodes whose heartbeats go
- * on and say the same, bit id - 1.
- */
-uint16_t cd_heartbeats_serving(bool own);
+/* Any thread. What this node's heartbeats say from now on: CSV_BEAT_SERVES and CSV_BEAT_RESTARTS. */
+void cd_heartbeats_announce(uint32_t flags);
 /* Any thread. These nodes were just found silent on the pulse LUNs: no fence waits for their confirmation. */
 void cd_heartbeats_stopped(uint16_t nodes);
-/* Any thread. The nodes whose heartbeat advances on some LUN, bit id - 1. */
-uint16_t cd_heartbeats_alive(void);
+/* Any thread. The nodes whose heartbeat advances on some LUN and has these flags, bit id - 1. */
+uint16_t cd_heartbeats_alive(uint32_t flags);
 
 /*
  * Worker. If node's heartbeat with that key goes on there: asks it to end its VMs, and waits for that for up to wait_ms, or until

@@ -67,7 +67,8 @@ enum csv_note_kind {
 
 #define CSV_BEAT_ENDED	(1u << 0) /* the node was asked by mail, and has ended its VMs */
 #define CSV_BEAT_SERVES (1u << 1) /* the clients of its VMs reach them, as far as it can see */
-#define CSV_BEAT_FLAGS	(CSV_BEAT_ENDED | CSV_BEAT_SERVES)
+#define CSV_BEAT_RESTARTS (1u << 2) /* its corosync has stopped, and has not found a majority again; from level 11 on */
+#define CSV_BEAT_FLAGS	(CSV_BEAT_ENDED | CSV_BEAT_SERVES | CSV_BEAT_RESTARTS)
 
 struct csv_note {
 	uint8_t volume_uuid[CL_UUID_BYTES];

@@ -128,6 +128,9 @@ def restarts(world):
         check("no VM was frozen", len(node.events(new="frozen")) == known)
     owner = world.nodes[0].ctl("status")[1]["volumes"][0]["owner"]
     node = next(node for node in world.nodes if node.name == owner)
+    with harmless(world, "corosync of the volume's owner needs 20 s to restart"):
+        slow = "mv /usr/sbin/corosync /tmp; {}; sleep 20; mv /tmp/corosync /usr/sbin"
+        node.run("sh", "-c", slow.format(STOP) + "; service corosync start", timeout=90)
     with harmless(world, "clusterd and corosync restart together on the volume's owner"):
         node.run("sh", "-c", f"kill $(pidof clusterd); {STOP}", timeout=60)
         wait_for("the node is back", 60, lambda: node.ctl(

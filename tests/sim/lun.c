@@ -241,6 +241,16 @@ core_nodes sim_lun_heartbeats(uint8_t node)
 	return set;
 }
 
+core_nodes sim_lun_restarting(uint8_t node)
+{
+	core_nodes set = sim_lun_heartbeats(node);
+
+	for (uint8_t id = 1; set && id <= sim.count; id++)
+		if (!replica_restarts(sim.nodes[id].r))
+			set &= (core_nodes)~CORE_NODE_BIT(id);
+	return set;
+}
+
 void sim_lun_mail(uint8_t node, uint32_t volume, uint32_t incarnation)
 {
 	uint64_t key = sim.nodes[node].r->st.nodes[node].pr_key;

@@ -273,6 +273,7 @@ static const struct {
 	{ 1177, "a node whose corosync restarts is evicted" },
 	{ 1178, "the first majority after an outage evicts the other nodes" },
 	{ 1179, "the keys do not renew the lease while corosync hangs" },
+	{ 1180, "a node that reports the restart of its corosync gets only takeover-ms" },
 };
 
 /* What seeds meet less than once in a few hundred runs has a scenario that names it. */

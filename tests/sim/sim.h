@@ -577,6 +577,7 @@ bool sim_lun_ask(uint8_t node, struct sim_run *run);
 bool sim_lun_serves(void);
 core_nodes sim_lun_serving(uint8_t node); /* as the node reads on the LUNs */
 core_nodes sim_lun_heartbeats(uint8_t node);
+core_nodes sim_lun_restarting(uint8_t node);
 /* What the node has queued for the LUN is failed. */
 void sim_lun_queue_drop(uint8_t node, uint32_t volume);
 void sim_lun_mail(uint8_t node, uint32_t volume, uint32_t incarnation);

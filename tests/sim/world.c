@@ -260,6 +260,7 @@ static void handle(const struct sim_event *ev)
 		cl_moments_add(&n->moments, &moment);
 		replica_serving(n->r, sim_lun_serving(ev->node));
 		replica_heartbeats(n->r, sim_lun_heartbeats(ev->node));
+		replica_restarting(n->r, sim_lun_restarting(ev->node));
 		sim_witness_look(ev->node);
 		sim_pulses_timer(ev->node);
 		replica_timer(n->r, sim_now(ev->node), sim_wall(ev->node));

@@ -65,10 +65,11 @@ static void corosync_restarts(struct plan *plan)
 
 	for (uint32_t node = 1; node <= plan->nodes; node++) {
 		const uint32_t at_ms = BEGIN_MS + below(plan, 3000);
+		const bool both = below(plan, 2);
+		const uint32_t for_ms = 200 + below(plan, both || below(plan, 2) ? 2000 : 40000);
 
 		if (node == only || !only || only > plan->nodes)
-			add(plan, PLAN_COROSYNC, node, at_ms, 200 + below(plan, 2000))->value =
-				(int32_t)below(plan, 2);
+			add(plan, PLAN_COROSYNC, node, at_ms, for_ms)->value = both;
 	}
 }
 
