@@ -182,7 +182,7 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		n->attached[fx->volume] = true;
 		sim.client_key[fx->volume][node] = n->r->st.level >= CORE_LEVEL_R4 ? fx->pr_key : 0;
 		sim_lease_join(node, fx->volume);
-		sim_redirect_attached(node, fx->volume);
+		sim_redirect_attached(node, fx);
 		for (i = 1; i <= sim.count; i++)
 			/* An owner grants layouts to those whom its clusterd has told it of. */
 			n->layouts[fx->volume] |= sim.nodes[i].mounted[fx->volume] &&

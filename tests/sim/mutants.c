@@ -236,6 +236,8 @@ static const struct {
 	{ 751, "after a node's own reset, its absent key saves the LUN reset" },
 	{ 752, "a node that rejoins without its LUN is a member for the next owner" },
 	{ 753, "a late member-gone evicts the node's next incarnation" },
+	{ 1150, "a redirected node whose csvd exits attaches again under its running VMs" },
+	{ 1151, "a redirected node whose csvd exits counts as reaching the LUN" },
 	{ 720, "a node is suspected for the silence of its network alone" },
 	{ 721, "a node is suspected although the observer's own LUN stalls" },
 	{ 722, "a node is suspected although its BMC answers" },

@@ -217,7 +217,8 @@ void sim_oracle_member_gone(uint8_t node, const struct core_effect *gone)
 
 	if (gone->pr_key && *key > gone->pr_key)
 		return;
-	if (gone->pr_key && (*key > peer->pr_key || (*key == peer->pr_key && !peer->doomed)))
+	/* A node that was removed has no key, and the next one under its id gets a higher key. */
+	if (gone->pr_key && peer->pr_key && (*key > peer->pr_key || (*key == peer->pr_key && !peer->doomed)))
 		sim_fail("I68: the owner of volume %u evicts node %u, which has rejoined", gone->volume, gone->peer);
 	*key = 0;
 }

@@ -21,7 +21,8 @@
 static struct {
 	struct {
 		bool held;
-		uint64_t effect; /* csvd refuses an older one */
+		uint64_t effect;     /* csvd refuses an older one */
+		uint64_t fenced_key; /* removed for a redirection, and not registered since */
 	} io[SIM_NODES + 1][SIM_VOLUMES];
 	uint64_t command_ms, repair_until_ms;
 	uint8_t repairer;
@@ -75,9 +76,26 @@ bool sim_redirect_stays(const struct core_state *st, const struct core_vm *vm)
 	       !core_place(st, vm, CORE_NODE_BIT(vm->node));
 }
 
-void sim_redirect_attached(uint8_t node, uint32_t volume)
+/*
+ * After csvd's exit, an attach takes the place of REGISTER and RESTORE. A key that an eviction has
+ * taken is not given back this way: I15 still applies to that key.
+ */
+void sim_redirect_attached(uint8_t node, const struct core_effect *join)
 {
+	const uint32_t volume = join->volume;
+	const bool returns = world.io[node][volume].fenced_key == join->pr_key;
+
 	world.io[node][volume].held = false;
+	world.io[node][volume].fenced_key = 0;
+	if (!returns)
+		return;
+	for (uint32_t vm = 0; vm < sim.vm_count; vm++)
+		if (sim_volume_of(vm) == volume && sim_executes(node, vm))
+			sim_fail("I64: v%u on node %u resumes direct I/O before the log knows the "
+				 "key",
+				 vm, node);
+	sim.taken[volume][node] = 0;
+	sim.barred[volume][node] = sim.let_in[volume][node] = false;
 }
 
 static uint32_t operated_volume(void)
@@ -165,8 +183,8 @@ static uint16_t key_register(uint8_t node, const struct core_effect *fx)
 				? sim_lun_register(node, fx->volume, fx->pr_key, 0, false)
 				: ESTALE;
 
-	if (!code)
-		sim.taken[fx->volume][node] = 0; /* the log has given the key back */
+	if (!code) /* the log has given the key back */
+		sim.taken[fx->volume][node] = world.io[node][fx->volume].fenced_key = 0;
 	return code;
 }
 
@@ -214,6 +232,7 @@ uint16_t sim_redirect_do(uint8_t node, const struct core_effect *fx)
 		return 0;
 	case CORE_REDIRECT_SWITCH:
 		switch_to_owner(node, fx->volume);
+		world.io[node][fx->volume].fenced_key = fx->pr_key;
 		return 0;
 	case CORE_REDIRECT_PROBE:
 		return sim_mute(node, fx->volume) ? EIO : 0;

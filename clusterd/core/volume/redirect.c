@@ -13,6 +13,10 @@
  *
  * Direct I/O resumes only after the log has recorded the key, so a REGISTER that arrives after an
  * eviction lets no write through. The node stays in core_volume.mute throughout.
+ *
+ * If csvd exits during PROBE, an ordinary attach registers the same key again. That is safe only
+ * while nothing on the node uses the volume: no I/O is held, and the new csvd writes nothing before
+ * the log has recorded the attach. A node that uses the volume is evicted.
  */
 #include "clusterd/core/volume/redirect.h"
 
@@ -284,10 +288,15 @@ void core_redirect_csvd_lost(struct core_state *st, uint16_t index, uint8_t node
 
 	if (!step || st->nodes[node].doomed)
 		return;
-	if (step == CORE_REDIRECT_PROBE && !core_storage_used(st, index, node))
-		core_redirect_forget(v, node);
-	else
+	if (step != CORE_REDIRECT_PROBE ||
+	    (core_storage_used(st, index, node) && !CORE_MUTANT(1150))) {
 		core_node_give_up(st, &st->nodes[node], CORE_WHY_STORAGE_LOST, index);
+		return;
+	}
+	core_redirect_forget(v, node);
+	/* The LUN counts as unreachable until an attach succeeds, so old leases may be broken. */
+	if (st->level >= CORE_LEVEL_R5 && !CORE_MUTANT(1151))
+		v->mute |= CORE_NODE_BIT(node);
 }
 
 uint64_t core_redirect_due_ms(const struct core_state *st, const struct core_volume *v)
