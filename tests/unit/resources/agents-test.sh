@@ -48,9 +48,9 @@ case "$1 $2" in
 	printf '{"node":"n1","level":%s,"nodes":[{"name":"n1","state":"%s","incarnation":1},' "$level" "$own"
 	printf '{"name":"n2","state":"%s","incarnation":%s,"proof":"%s","keep_out":%s}],' "$nstate" "$incarnation" "${proof:-none}" \
 		"$([ -e "$DIR/kept-out" ] && echo true || echo false)"
-	printf '"volumes":[{"name":"vol1","state":"active","attached":["n1","n2"],"mute":%s}],' "$(cat "$DIR/mute")"
-	printf '"vms":[{"name":"web",%s"state":"%s","node":"%s","paused":%s,"reason":"no space on vol1","policy":{"managed_by":"%s"}}]}\n' \
-		"${start_on:+\"run\":true,\"start_on\":\"$start_on\",}" "$state" "$node" "$paused" "$manager" ;;
+	printf '"volumes":[{"name":"vol1","state":"%s","attached":["n1","n2"],"mute":%s}],' "${VOLUME_STATE:-active}" "$(cat "$DIR/mute")"
+	printf '"vms":[{"name":"web",%s"state":"%s","node":"%s","paused":%s,"reason":"no space on vol1","reason_code":"%s","policy":{"managed_by":"%s"}}]}\n' \
+		"${start_on:+\"run\":true,\"start_on\":\"$start_on\",}" "$state" "$node" "$paused" "${REASON:-VM_NO_SPACE}" "$manager" ;;
 "vm start") echo "running ${start_on:-n1} false $manager" > "$DIR/vm.$$" && mv "$DIR/vm.$$" "$DIR/vm" ;;
 "vm stop") [ -e "$DIR/deaf" ] && [ "$4" != --force ] && { echo "the guest did not shut down" >&2; exit 1; }
 	echo "stopped n1 false $manager" > "$DIR/vm" ;;
@@ -100,6 +100,7 @@ not_asked "vm stop"
 world "running n1 true pacemaker"
 expect 1 "it stands still for want of space" vm monitor
 grep -q "no space on vol1" "$dir/out" || { echo "the monitor does not say why"; bad=1; }
+REASON=VM_STORAGE_PAUSED OCF_RESKEY_check=false OCF_CHECK_LEVEL=10 expect 0 "it waits for its storage" vm monitor
 world "running n1 false pacemaker" 3 0
 expect 0 "clusterd is away, its process is here" vm monitor
 world "running n1 false pacemaker" 3 1
@@ -186,7 +187,16 @@ echo '["n1","n2"],"outage":true' > "$dir/mute"
 expect 0 "a volume in a storage outage" csv monitor
 echo '["n1"],"reconnecting":true' > "$dir/mute"
 expect 0 "a volume in the grace period after an outage" csv monitor
+echo '["n1"],"unreachable":[{"node":"n1","redirected":true}]' > "$dir/mute"
+expect 0 "a volume whose I/O is redirected" csv monitor
+echo '["n1"],"unreachable":[{"node":"n1","redirected":false},{"node":"n2","redirected":true}]' > "$dir/mute"
+expect 1 "a volume that is redirected only on another node" csv monitor
+echo '[],"mode":"maintenance"' > "$dir/mute"
+VOLUME_STATE=offline expect 1 "a volume in maintenance" csv monitor
+echo '[]' > "$dir/mute"
+VOLUME_STATE=recovering expect 0 "a volume whose owner changes" csv monitor
 expect 0 "a volume, stopped" csv stop
+VOLUME_STATE=recovering OCF_RESKEY_CRM_meta_timeout=5000 expect 1 "start of a volume without an owner" csv start
 OCF_RESKEY_volume=vol9 expect 6 "a volume that does not exist" csv validate-all
 OCF_RESKEY_volume='' expect 6 "no volume is named" csv start
 PATH=$dir/few expect 5 "a volume's probe with nothing installed" "$src/resources/csv/csv" monitor
