@@ -24,4 +24,6 @@ votes() { quorum "$1" | jq -r '"\(.votes.total) of \(.votes.expected)"'; }
 votes_are() { [ "$(votes "$1")" = "$2" ]; }
 quorate() { [ "$(quorum "$1" | jq -r .quorate)" = "$2" ]; }
 says() { ctl "$1" quorum status 2>&1 | grep -q "$2"; }  # says NODE TEXT
-one_quorate() { quorate n1 true && quorate n2 false || { quorate n1 false && quorate n2 true; }; }
+# One node notices a split first, and for a moment the other looks like the winner. Only the real winner can log the loss.
+has_won() { [[ $(node_state "$1" "$2") =~ ^(isolated|lost|fencing|fenced|down)$ ]] && quorate "$1" true && quorate "$2" false; }
+one_quorate() { has_won n1 n2 || has_won n2 n1; }
