@@ -93,7 +93,7 @@ clusterd_vmm_lease_LDADD = libcommon_io.a libcommon.a $(SANLOCK_LIBS) $(JANSSON_
 
 # For wdmd: does a VM outlive the node's lease?
 pkglibexec_PROGRAMS += clusterd/watchdog-check
-clusterd_watchdog_check_SOURCES = %D%/vms/watchdog_check.c
+clusterd_watchdog_check_SOURCES = %D%/vms/watchdog_check.c %D%/vms/vcpu_activity.c %D%/vms/vcpu_activity.h
 clusterd_watchdog_check_CFLAGS = $(AM_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_watchdog_check_LDADD = libclusterd_io.a $(COMMON_LIBS)
 

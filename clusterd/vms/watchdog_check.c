@@ -2,8 +2,9 @@
 /*
  * watchdog-check: wdmd runs it every ten seconds, and lets the watchdog reset the node when it has failed for a minute.
  *
- * It fails while the node's lease is over and a VM does not say that it is frozen: then neither clusterd, which would have ended
- * that VM, nor the vmm's guard runs (docs/design/fencing.md#sanlock).  Only VMs that hold a lease of sanlock's count, so
+ * It fails while the node's lease is over and a VM has a vCPU that is not parked, and does not say that it is frozen: then the
+ * vmm's guard does not run (docs/design/fencing.md#sanlock).  A vmm that merely does not answer is no reason: in a long
+ * outage, one that is starting or exiting waits for its storage beside healthy frozen VMs.  Only VMs that hold a lease of sanlock's count, so
  * `cluster set --sanlock 0` turns it off.
  *
  * Never fails because it could not look: a reset ends every VM of the node, and no proof depends on this one.
@@ -14,6 +15,7 @@
 #include "clusterd/system/exec.h"
 #include "clusterd/vms/lease_page.h"
 #include "clusterd/vms/presence.h"
+#include "clusterd/vms/vcpu_activity.h"
 #include "clusterd/vms/vmproc.h"
 
 #define ASK_MS 3000
@@ -27,7 +29,7 @@ static int vm_look(void *arg, const char *name)
 	bool frozen;
 	int rc;
 
-	if (pid <= 0 || cd_exec_look(pid, "vmm-lease") != 1)
+	if (pid <= 0 || cd_exec_look(pid, "vmm-lease") != 1 || !cd_vcpu_activity_has(arg, pid))
 		return 0;
 	rc = cd_vmproc_call(name, "status", NULL, ASK_MS, &status, &error);
 	frozen = json_is_true(json_object_get(status, "frozen"));
@@ -41,5 +43,10 @@ static int vm_look(void *arg, const char *name)
 
 int main(void)
 {
-	return cd_lease_page_holds() == 0 && cd_presence_each(vm_look, NULL) == 1 ? EXIT_FAILURE : EXIT_SUCCESS;
+	static struct cd_vcpu_activity activity;
+
+	if (cd_lease_page_holds() != 0)
+		return EXIT_SUCCESS;
+	cd_vcpu_activity_read(&activity);
+	return cd_presence_each(vm_look, &activity) == 1 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

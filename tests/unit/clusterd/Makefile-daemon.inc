@@ -93,6 +93,12 @@ clusterd_presence_test_SOURCES = %D%/presence_test.c
 clusterd_presence_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS)
 clusterd_presence_test_LDADD = libclusterd_io.a $(COMMON_LIBS) $(JANSSON_LIBS) $(CUNIT_LIBS) -lpthread
 
+check_PROGRAMS += clusterd_vcpu_activity_test
+TESTS += clusterd_vcpu_activity_test
+clusterd_vcpu_activity_test_SOURCES = %D%/vcpu_activity_test.c clusterd/vms/vcpu_activity.c
+clusterd_vcpu_activity_test_CFLAGS = $(AM_CFLAGS) $(CUNIT_CFLAGS) $(JANSSON_CFLAGS)
+clusterd_vcpu_activity_test_LDADD = $(CUNIT_LIBS) -lpthread
+
 check_PROGRAMS += clusterd_node_clear_test
 TESTS += clusterd_node_clear_test
 clusterd_node_clear_test_SOURCES = %D%/node_clear_test.c clusterd/volumes/node_clear.c
