@@ -619,6 +619,7 @@ static json_t *vol_status(struct csv_vol *v, bool brief)
 {
 	struct csv_volume_state s;
 	unsigned opens, layouts;
+	uint32_t awaited;
 	json_t *j, *offload, *role = NULL;
 	bool owner;
 
@@ -630,6 +631,7 @@ static json_t *vol_status(struct csv_vol *v, bool brief)
 	pthread_rwlock_rdlock(&v->owner_lock);
 	owner = v->owner != NULL;
 	offload = owner ? csv_owner_offload(v->owner) : NULL;
+	awaited = owner ? csv_owner_awaited(v->owner) : 0;
 	if (owner && !brief)
 		role = csv_owner_status(v->owner);
 	pthread_rwlock_unlock(&v->owner_lock);
@@ -644,6 +646,7 @@ static json_t *vol_status(struct csv_vol *v, bool brief)
 	csv_mount_status(v, j);
 	if (v->mounted)
 		json_object_set_new(j, "block_bytes", json_integer(csvd_block_bytes(v)));
+	json_object_set_new(j, "awaited", json_integer(awaited));
 	json_object_set_new(j, "space", csv_space_status(v));
 	json_object_set_new(j, "prkey", json_sprintf("%016llx", (unsigned long long)v->prkey));
 	if (role)

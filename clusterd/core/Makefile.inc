@@ -8,10 +8,10 @@ clusterd_core_sources = \
 	clusterd/core/identity.c clusterd/core/internal.h clusterd/core/level.h clusterd/core/meant.c clusterd/core/mutant.h clusterd/core/notice.c clusterd/core/notice.h clusterd/core/objects.h \
 	clusterd/core/operator.c clusterd/core/preview.h clusterd/core/settings.c clusterd/core/settings.h clusterd/core/snapshot.c \
 	clusterd/core/state.c clusterd/core/timing.h clusterd/core/volume.c clusterd/core/volume_remove.c clusterd/core/volume_grow.c \
-	clusterd/core/volume/redirect.c clusterd/core/volume/redirect.h clusterd/core/volume/evacuate.c clusterd/core/volume/space.c clusterd/core/volume/space.h clusterd/core/volume/join.c clusterd/core/volume/successor.c clusterd/core/volume/successor.h clusterd/core/volume/join.h clusterd/core/volume/mode.c clusterd/core/volume/mode.h clusterd/core/volume/owner_balance.c \
+	clusterd/core/volume/redirect.c clusterd/core/volume/redirect.h clusterd/core/volume/evacuate.c clusterd/core/volume/space.c clusterd/core/volume/space.h clusterd/core/volume/grace.c clusterd/core/volume/grace.h clusterd/core/volume/join.c clusterd/core/volume/successor.c clusterd/core/volume/successor.h clusterd/core/volume/join.h clusterd/core/volume/mode.c clusterd/core/volume/mode.h clusterd/core/volume/owner_balance.c \
 	clusterd/core/witness.c \
 	clusterd/core/explain/cause.c clusterd/core/explain/explain.c clusterd/core/explain/reasons.h \
-	clusterd/core/explain/text.c clusterd/core/explain/text.h clusterd/core/explain/reason_code.h clusterd/core/explain/why.c \
+	clusterd/core/explain/text.c clusterd/core/explain/text.h clusterd/core/explain/reason_code.h clusterd/core/explain/waits.c clusterd/core/explain/waits.h clusterd/core/explain/why.c \
 	clusterd/core/explain/words.c clusterd/core/compat/policy_positional.c clusterd/core/compat/vm_positional.c clusterd/core/compat/vm_positional.h \
 	clusterd/core/vm/settings/field.c clusterd/core/vm/settings/field.h clusterd/core/vm/settings/fields.h clusterd/core/vm/settings/device_count.c clusterd/core/vm/settings/device_count.h \
 	clusterd/core/vm/settings/pending_policy.c clusterd/core/vm/settings/media.c clusterd/core/vm/settings/media.h \

@@ -277,6 +277,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	case CORE_CMD_MERGE_PROGRESS:
 	case CORE_CMD_DISK_SIZE:
 	case CORE_CMD_ACCESS:
+	case CORE_CMD_VOLUME_GRACE:
 	case CORE_CMD_VOLUME_SPACE: /* neither a task nor an edit */
 		core_operator(st, cmd, ret_answer);
 		break;

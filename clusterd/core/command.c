@@ -456,6 +456,10 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_limit8(c, &cmd->level, 100);
 		code_u64(c, &cmd->size_bytes);
 		break;
+	case CORE_CMD_VOLUME_GRACE:
+		code_u64(c, &cmd->generation);
+		code_u16(c, &cmd->members);
+		break;
 	case CORE_CMD_MERGE_PROGRESS:
 		code_u64(c, &cmd->generation);
 		code_u64(c, &cmd->size_bytes);
@@ -773,8 +777,11 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_node(c, &cmd->node, false);
 		code_u32(c, &cmd->incarnation);
 		CODE_STR(c, cmd->name);
-		if (cmd->kind == CORE_CMD_STORAGE)
-			tail_flag(c, &cmd->redirects);
+		if (cmd->kind == CORE_CMD_STORAGE && tail_begin(c, cmd->redirects || cmd->reconnects)) {
+			code_bool(c, &cmd->redirects);
+			tail_flag(c, &cmd->reconnects);
+			tail_end(c, cmd->redirects || cmd->reconnects);
+		}
 		break;
 	default:
 		if (verb)

@@ -81,6 +81,7 @@ CORE_VERB(DISK_CONVERT, "vm-disk-convert", CORE_HAS_NAME, .vm = core_op_disk_mov
 CORE_VERB(DISK_RESERVE, "vm-disk-reserve", CORE_HAS_NAME, .vm = core_op_disk_reserve)
 CORE_VERB(VM_CLOCK, "vm-clock", CORE_HAS_NAME, .vm = core_op_vm_clock)
 CORE_VERB(VOLUME_SPACE, "volume-space", CORE_HAS_NAME, .run = core_op_volume_space)
+CORE_VERB(VOLUME_GRACE, "volume-grace", CORE_HAS_NAME, .run = core_op_volume_grace)
 CORE_VERB(DISK_MOVE, "vm-move-disk", CORE_HAS_NAME, .vm = core_op_disk_move)
 CORE_VERB(VM_MACHINE, "vm-machine", CORE_HAS_VM | CORE_HAS_POLICY, .run = core_op_vm_machine)
 CORE_VERB(DISK_LIMIT, "vm-disk-limit", CORE_HAS_NAME, .vm = core_op_disk_limit)

@@ -409,6 +409,8 @@ enum core_command_kind {
 	CORE_CMD_DISK_SIZE, /* name, uuid, disk; size_bytes: as measured */
 	CORE_CMD_ACCESS, /* access; level: enum core_access_action */
 	CORE_CMD_STANDBY_LOST, /* name, generation, text; size_bytes: the standby's generation; force: on purpose.  From the VM's node */
+	/* from CORE_LEVEL_R5 on */
+	CORE_CMD_VOLUME_GRACE, /* name; generation: the term; members: whom the grace period waits for. From the volume's owner */
 	CORE_CMD_KINDS,
 };
 
@@ -533,6 +535,7 @@ struct core_command {
 	bool adopt; /* VM_CREATE: disks that are there already are its own; VOLUME_ADD: so is the volume */
 	struct core_guest guest;
 	bool raw;   /* VOLUME_ADD: pass-through */
+	bool reconnects; /* STORAGE: the node was without a majority while the LUN was silent; from CORE_LEVEL_R5 on */
 	bool redirects; /* STORAGE: csvd can redirect the volume; from CORE_LEVEL_R3 on */
 	bool look;  /* VOLUME_GROW, VM_WHOLE: nothing is changed */
 	bool stopped; /* SERVICE_ADD: it is not started */
@@ -697,6 +700,9 @@ void core_cause_render(const struct core_state *st, const struct core_cause *cau
 /* One line for a trace record, or the answer to "why": written to text with a NUL, cut if too long. */
 void core_trace_render(const struct core_state *st, const struct core_trace *trace, char *text,
 		       size_t cap_bytes);
+/* The same for a journal that stamps the line with now_wall_ms: an older record begins with its own time. */
+void core_trace_render_at(const struct core_state *st, const struct core_trace *trace, uint64_t now_wall_ms, char *text,
+			  size_t cap_bytes);
 /*
  * Why the object is as it is: a sentence, then the records that led there (newest last), one a line.
  * 0 or -ENOENT.

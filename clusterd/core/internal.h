@@ -420,6 +420,8 @@ bool core_restart_queue(const struct core_state *st, struct core_pass *pass, con
 			uint64_t *ret_left_ms);
 /* Since when the VM should have started; UINT64_MAX: it waits for no start. */
 uint64_t core_restart_due_ms(const struct core_vm *vm);
+/* Until when VMs of lower priority wait for this one; 0: they do not. */
+uint64_t core_restart_blocks_ms(const struct core_vm *vm);
 
 /* vm_verbs.c */
 void core_op_vm_create(struct core_state *st, const struct core_command *cmd, struct core_answer *ans);

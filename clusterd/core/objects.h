@@ -261,6 +261,8 @@ struct core_volume {
 	core_nodes fenced;     /* node in FENCING: this LUN is dealt with */
 	core_nodes failed;     /* nodes whose attach or own failed last; tried again at retry_ms */
 	core_nodes mute;       /* nodes that say that the LUN does not answer them */
+	core_nodes newcomers;  /* nodes whose incarnation has not met an owner yet (volume/grace.c); this and the next from CORE_LEVEL_R5 on */
+	core_nodes awaited;    /* nodes that the owner's grace period waits for, as the owner has reported */
 	uint8_t grow;	       /* enum core_lun_grow */
 	bool look;	       /* ... and only whether it can */
 	core_nodes grown;      /* nodes that have done this step of it */

@@ -13,6 +13,7 @@
 #include "clusterd/core/service/services.h"
 #include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/sharing/sharing.h"
+#include "clusterd/core/volume/grace.h"
 #include "clusterd/core/volume/space.h"
 #include "clusterd/core/vm/disk_size.h"
 

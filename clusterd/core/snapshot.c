@@ -172,6 +172,10 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 		code_limit8(c, &v->fullness, 2);
 		code_bool(c, &v->overcommitted);
 	}
+	if (level >= CORE_LEVEL_R5) {
+		code_u16(c, &v->newcomers);
+		code_u16(c, &v->awaited);
+	}
 }
 
 static void code_migration(struct coder *c, struct core_migration *m, bool texts)

@@ -14,6 +14,7 @@
  */
 #include "clusterd/core/internal.h"
 #include "clusterd/core/node/loss.h"
+#include "clusterd/core/volume/grace.h"
 #include "clusterd/core/volume/join.h"
 #include "clusterd/core/volume/successor.h"
 
@@ -47,6 +48,7 @@ void core_volume_node_over(struct core_state *st, uint16_t index, const struct c
 		v->failed |= v->stale & v->mute & bit;
 	v->fenced &= (core_nodes)~bit;
 	core_redirect_forget(v, n->id);
+	core_grace_node_over(st, v, n->id);
 	v->armed[n->id] = 0;
 	if (v->want == n->id && st->level >= CORE_LEVEL_R3)
 		core_job_end(st, &v->job, false, "the volume was not moved: the new owner was lost");
@@ -231,19 +233,11 @@ static void own_start(struct core_state *st, uint16_t index, uint8_t node)
 {
 	struct core_volume *v = &st->volumes[index];
 	struct core_effect *fx = core_effect_new(st, CORE_FX_VOL_OWN, node, index, CORE_NONE);
-	uint8_t id;
 
 	if (!fx)
 		return;
 	fx->term = v->term;
-	/*
-	 * Whoever may have it attached may hold layouts, whether its answer arrived or not; so does a node that
-	 * was given up and not proven dead, when the same owner is asked again.
-	 */
-	fx->members = v->attached | v->registered | v->maybe;
-	for (id = 1; id <= CL_NODES_MAX; id++)
-		if (CORE_MUTANT(4) ? st->nodes[id].doomed : st->nodes[id].over)
-			fx->members &= (core_nodes)~CORE_NODE_BIT(id);
+	fx->members = core_grace_members(st, v);
 	fx->flags = v->fresh ? CORE_FLAG_FRESH : 0;
 	fx->pr_key = st->nodes[node].pr_key;
 }
@@ -315,6 +309,7 @@ void core_volume_reconcile(struct core_state *st, uint16_t index)
 
 	if (v->state == CORE_VOLUME_UNUSED || v->state == CORE_VOLUME_FAILED)
 		return;
+	core_grace_reconcile(v);
 	core_storage_reconcile(st, index);
 	if (v->owner && st->nodes[v->owner].doomed && !st->nodes[v->owner].over &&
 	    v->state != CORE_VOLUME_RECOVERING)

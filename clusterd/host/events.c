@@ -92,7 +92,7 @@ void cd_event_log(const struct core_state *st, const struct core_trace *trace)
 {
 	char text[2 * CORE_TEXT_MAX];
 
-	core_trace_render(st, trace, text, sizeof(text));
+	core_trace_render_at(st, trace, cd_wall_ms(), text, sizeof(text));
 	if (!cl_log_event(core_object_name(trace->object), trace->name, core_object_state_name(trace->object, trace->after),
 			  reason_name(&trace->cause), text))
 		cl_notice("%s", text);

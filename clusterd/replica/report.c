@@ -240,9 +240,11 @@ void replica_key_lost(struct replica *r, uint64_t now_ms, const char *volume)
 	replica_over_say(r, volume);
 }
 
-/* Reports whether the volume's LUN answers, if the log says otherwise. */
-static void storage_say(struct replica *r, const char *volume, bool mute, bool redirects)
+/* Reports whether the volume's LUN answers, if the log says otherwise; and once more if the silence has outlasted a loss of the majority. */
+static void storage_say(struct replica *r, const char *volume, uint64_t silent_ms, bool redirects)
 {
+	const bool mute = silent_ms != 0;
+	const bool reconnects = mute && r->st.level >= CORE_LEVEL_R5 && r->alone_since_ms && r->now_ms - r->epoch_ms <= silent_ms;
 	struct core_command *cmd;
 	const struct core_volume *v;
 	uint16_t index;
@@ -250,7 +252,7 @@ static void storage_say(struct replica *r, const char *volume, bool mute, bool r
 	v = core_volume_find(&r->st, volume, &index);
 	if (!v || r->st.level < CORE_LEVEL_R2 ||
 	    !((v->attached | v->registered) & CORE_NODE_BIT(r->self)) ||
-	    !!(v->mute & CORE_NODE_BIT(r->self)) == mute || !log_is_open(&r->log) ||
+	    (!!(v->mute & CORE_NODE_BIT(r->self)) == mute && !(reconnects && r->storage_ms[index] <= r->epoch_ms)) || !log_is_open(&r->log) ||
 	    (r->storage_ms[index] && r->now_ms - r->storage_ms[index] < REPLICA_AGAIN_MS))
 		return;
 	r->storage_ms[index] = r->now_ms;
@@ -260,6 +262,7 @@ static void storage_say(struct replica *r, const char *volume, bool mute, bool r
 	cmd->incarnation = r->st.nodes[r->self].incarnation;
 	cmd->force = mute;
 	cmd->redirects = redirects && r->st.level >= CORE_LEVEL_R3;
+	cmd->reconnects = reconnects;
 	core_str_copy(cmd->name, sizeof(cmd->name), volume);
 	note_add(r, cmd);
 	replica_notes_propose(r);
@@ -284,7 +287,7 @@ void replica_key_seen(struct replica *r, uint64_t now_ms, const char *volume, ui
 		looked_ms = now_ms;
 	if (core_volume_find(&r->st, volume, &index) && looked_ms > r->key_seen_ms[index])
 		r->key_seen_ms[index] = looked_ms;
-	storage_say(r, volume, false, false);
+	storage_say(r, volume, 0, false);
 }
 
 void replica_watchdog(struct replica *r, uint64_t now_ms, uint16_t volume, uint64_t generation)
@@ -312,7 +315,7 @@ void replica_storage_mute(struct replica *r, uint64_t now_ms, const char *volume
 {
 	r->now_ms = now_ms;
 	if (for_ms >= core_outage_report_ms(&r->st))
-		storage_say(r, volume, true, redirects);
+		storage_say(r, volume, for_ms, redirects);
 }
 
 bool replica_csvd_lost(struct replica *r, uint64_t now_ms)

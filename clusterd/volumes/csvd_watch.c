@@ -16,6 +16,7 @@
 #include "clusterd/system/thread.h"
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/volumes_int.h"
+#include "clusterd/core/volume/grace.h"
 #include "clusterd/core/volume/space.h"
 #include "common/cl_ctl.h"
 #include "common/cl_log.h"
@@ -26,6 +27,7 @@
 #define FULL_PERCENT 10 /* less is free: it fills up */
 #define ROOM_PERCENT 15 /* so much is free again */
 #define REFRESH_MS   30000
+#define GRACE_MS     3000 /* an ordinary grace period is over by then, and costs no log entry */
 
 struct cd_volumes *cd_volumes_new(void)
 {
@@ -158,6 +160,34 @@ static void filling_tell(struct cd *cd)
 	}
 }
 
+/* A lost report is repeated at csvd's next status. */
+static void grace_reported(struct cd *cd, void *arg, int err, const struct core_answer *answer)
+{
+}
+
+static void graces_report(struct cd *cd)
+{
+	const struct core_state *st = cd_state(cd);
+
+	for (uint16_t i = 0; i < st->volume_count; i++) {
+		const struct core_volume *v = &st->volumes[i];
+		const json_t *status = v->owner == cd->self->id ? cd_csvd_volume(cd, v->name) : NULL;
+		uint64_t term = (uint64_t)json_integer_value(json_object_get(status, "term"));
+		core_nodes awaited = (core_nodes)json_integer_value(json_object_get(status, "awaited"));
+		struct core_command *cmd;
+
+		if (!status || !core_grace_is_news(st, v, term, awaited) || (awaited && cd_host_volume_age_ms(cd, i) < GRACE_MS) ||
+		    !(cmd = calloc(1, sizeof(*cmd))))
+			continue;
+		cmd->kind = CORE_CMD_VOLUME_GRACE;
+		memcpy(cmd->name, v->name, CL_NAME_MAX);
+		cmd->generation = term;
+		cmd->members = awaited;
+		cd_host_command(cd, cmd, 0, grace_reported, NULL);
+		free(cmd);
+	}
+}
+
 static void notice_run(void *arg)
 {
 	struct csvd_notice *notice = arg;
@@ -173,6 +203,7 @@ static void notice_run(void *arg)
 		json_decref(cd->volumes->csvd_volumes);
 		cd->volumes->csvd_volumes = json_incref(json_object_get(notice->status, "volumes"));
 		filling_tell(cd);
+		graces_report(cd);
 	} else if (notice->event) {
 		const char *volume = json_string_value(json_object_get(notice->event, "volume"));
 		const char *name = json_string_value(json_object_get(notice->event, "event"));
@@ -203,14 +234,30 @@ static void notice_post(struct cd *cd, bool started, json_t *event, json_t *stat
 	cd_loop_calls_add(cd->calls, notice_run, notice);
 }
 
-static void status_ask(struct cd *cd, struct cl_ctl_client *client)
+static bool in_grace(const json_t *status)
+{
+	const json_t *volume;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "volumes"), i, volume)
+		if (json_integer_value(json_object_get(volume, "awaited")))
+			return true;
+	return false;
+}
+
+/* Returns when to ask again. */
+static uint64_t status_ask(struct cd *cd, struct cl_ctl_client *client)
 {
 	json_t *status = NULL;
 	char *error = NULL;
+	bool soon = false;
 
-	if (cl_ctl_client_call(client, "status", json_pack("{s:b}", "brief", 1), STATUS_MS, &status, &error) == 0 && status)
+	if (cl_ctl_client_call(client, "status", json_pack("{s:b}", "brief", 1), STATUS_MS, &status, &error) == 0 && status) {
+		soon = in_grace(status);
 		notice_post(cd, false, NULL, status, NULL);
+	}
 	free(error);
+	return cd_now_ms() + (soon ? AGAIN_MS : REFRESH_MS);
 }
 
 static void csvd_listen(struct cd *cd)
@@ -227,10 +274,8 @@ static void csvd_listen(struct cd *cd)
 		json_t *event;
 
 		/* By the clock: where events never cease there would be no pause to ask in. */
-		if (cd_now_ms() >= ask_ms) {
-			status_ask(cd, client);
-			ask_ms = cd_now_ms() + REFRESH_MS;
-		}
+		if (cd_now_ms() >= ask_ms)
+			ask_ms = status_ask(cd, client);
 		event = cl_ctl_client_event(client, (int)(ask_ms - cd_now_ms()));
 		name = json_string_value(json_object_get(event, "event"));
 		if (!event && errno != ETIMEDOUT)
@@ -240,7 +285,7 @@ static void csvd_listen(struct cd *cd)
 		if (name && (strcmp(name, "volume-state") == 0 || strcmp(name, "volume-warning") == 0 ||
 			     strcmp(name, "recall-unanswered") == 0)) {
 			notice_post(cd, false, event, NULL, NULL);
-			status_ask(cd, client);
+			ask_ms = status_ask(cd, client);
 		} else {
 			json_decref(event);
 		}

@@ -530,6 +530,16 @@ json_t *csv_owner_offload(struct csv_owner *o)
 	return csv_offload_status(o->offload);
 }
 
+uint32_t csv_owner_awaited(struct csv_owner *o)
+{
+	uint32_t awaited;
+
+	pthread_mutex_lock(&o->lock);
+	awaited = o->awaited;
+	pthread_mutex_unlock(&o->lock);
+	return awaited;
+}
+
 json_t *csv_owner_status(struct csv_owner *o)
 {
 	static const char *const modes[] = { "grace", "active", "closing" };

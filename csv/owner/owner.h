@@ -137,6 +137,8 @@ int csv_owner_grow(struct csv_owner *owner);
 /* As csv_fs_trim(); -EAGAIN during the grace period. */
 int csv_owner_trim(struct csv_owner *owner, unsigned part);
 
+/* The nodes that the grace period waits for: bit (id - 1). */
+uint32_t csv_owner_awaited(struct csv_owner *owner);
 /* {state, term, grace:[nodes awaited], files:[{ino, opens, layout, exclusive...}]} */
 json_t *csv_owner_status(struct csv_owner *owner);
 /* {xcopy, zeroed, copied}, or NULL without offload. */

@@ -75,7 +75,7 @@ operations-space: operations-stage csv_extents_contract
 	./csv_extents_contract
 	$(srcdir)/%D%/filesystem.py $(STAGE) merge_continues stopped_merge_continues merge_owner_away merge_full_lun
 	$(srcdir)/%D%/filesystem.py $(STAGE) pinned quick_chain backing_away held_faults uncommitted
-	$(srcdir)/%D%/filesystem.py $(STAGE) protected_lun fragmented extent_limit
+	$(srcdir)/%D%/filesystem.py $(STAGE) protected_lun fragmented extent_limit rebooted_client_cannot_attach
 
 EXTRA_DIST += %D%/integrations.py %D%/integration tests/lab/console/browser_access.py
 

@@ -20,8 +20,9 @@ from native.backend import Native
 SHORT = (locks.TESTS + calls.TESTS + direct.TESTS + merge_control.TESTS + thin.TESTS + shared.TESTS
          + recovery.TESTS + removal.TESTS)
 # Short, and only with the native backend.
-NATIVE = space.NATIVE + pins.NATIVE + merges.NATIVE + switch.NATIVE
-LONG = judges.TESTS + cuts.TESTS + direct.LONG + space.LONG + pins.LONG + merges.LONG + switch.LONG
+NATIVE = space.NATIVE + pins.NATIVE + merges.NATIVE + switch.NATIVE + recovery.NATIVE
+LONG = (judges.TESTS + cuts.TESTS + direct.LONG + space.LONG + pins.LONG + merges.LONG + switch.LONG
+        + recovery.LONG)
 BY_NAME = {test.__name__: test for test in SHORT + NATIVE + LONG}
 
 

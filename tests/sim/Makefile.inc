@@ -15,7 +15,7 @@ simulator_sources = \
 	tests/sim/shrink.c tests/sim/shutdown.c tests/sim/shutdown.h tests/sim/spare.c tests/sim/lungrow.c tests/sim/sim.h \
 	tests/sim/harm.c tests/sim/harm.h tests/sim/year.c \
 	tests/sim/pulses.c tests/sim/pulses.h tests/sim/pulses_plan.c \
-	tests/sim/standby.c tests/sim/standby.h tests/sim/force.c tests/sim/swarm.c tests/sim/outage.c tests/sim/outage.h tests/sim/redirect.c tests/sim/redirect.h tests/sim/vm_power.c tests/sim/vm_power.h tests/sim/witness.c tests/sim/world.c
+	tests/sim/standby.c tests/sim/standby.h tests/sim/force.c tests/sim/swarm.c tests/sim/outage.c tests/sim/outage.h tests/sim/redirect.c tests/sim/redirect.h tests/sim/grace.c tests/sim/grace.h tests/sim/vm_power.c tests/sim/vm_power.h tests/sim/witness.c tests/sim/world.c
 tests_sim_simulator_SOURCES = $(simulator_sources)
 tests_sim_simulator_LDADD = $(CLUSTERD_CORE_LIBS) libmodel_lun.a
 tests_sim_simulator_mutants_SOURCES = $(simulator_sources) $(clusterd_core_sources) \

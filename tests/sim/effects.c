@@ -183,11 +183,6 @@ static uint16_t run_do(uint8_t node, struct sim_run *run)
 		sim.client_key[fx->volume][node] = n->r->st.level >= CORE_LEVEL_R4 ? fx->pr_key : 0;
 		sim_lease_join(node, fx->volume);
 		sim_redirect_attached(node, fx);
-		for (i = 1; i <= sim.count; i++)
-			/* An owner grants layouts to those whom its clusterd has told it of. */
-			n->layouts[fx->volume] |= sim.nodes[i].mounted[fx->volume] &&
-						  sim_cpg_ring(node) == sim_cpg_ring((uint8_t)i) &&
-						  sim_may_write((uint8_t)i, fx->volume);
 		return 0;
 	case CORE_FX_VOL_OWN:
 		runs_over(n, fx);

@@ -3,6 +3,7 @@
 #include "clusterd/core/mutant.h"
 #include "tests/sim/harm.h"
 #include "tests/sim/level.h"
+#include "tests/sim/grace.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/pulses.h"
 
@@ -493,6 +494,8 @@ void sim_sink(void *arg, const struct replica_out *out)
 			(void)cl_lease_give(&n->keys, &n->moments, out->task->until_ms, out->task->proof_ms);
 		else if (out->task->kind == REPLICA_SHORT_ON || out->task->kind == REPLICA_SHORT_OFF)
 			sim_pulses_enforce(node, out->task->kind == REPLICA_SHORT_ON);
+		else if (out->task->kind == REPLICA_VOLUME_OWNER)
+			sim_grace_owner_told(node, out->task);
 		else if (out->task->kind == REPLICA_MARK)
 			sim_lun_mark(node, out->task->volume);
 		else if (out->task->kind <= REPLICA_KILL || out->task->kind == REPLICA_END) {

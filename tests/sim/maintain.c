@@ -5,6 +5,7 @@
  *   I12  while the cluster is disarmed no node is fenced
  *   I14  what a plan says is what then happens, if nothing else does
  */
+#include "tests/sim/grace.h"
 #include "tests/sim/harm.h"
 #include "tests/sim/level.h"
 #include "tests/sim/sim.h"
@@ -42,6 +43,7 @@ void sim_maintain_reset(void)
 	memset(m.answer_ms, 0, sizeof(m.answer_ms));
 	m.plan_state = PLAN_NONE;
 	sim_quarantine_reset();
+	sim_grace_reset();
 }
 
 /* ---- the watch on one's own registrations: a look a second ---------------------------------- */
@@ -179,6 +181,7 @@ void sim_maintain_trace(uint8_t node, const struct core_trace *trace)
 	m.traces = r->traced;
 	if (trace->object == CORE_OBJECT_NODE || trace->cause.reason == CORE_WHY_LEVEL_RAISED)
 		sim_quarantine_trace(&r->st, trace);
+	sim_grace_trace(&r->st, trace);
 	sim_balance_trace(&r->st, trace);
 	sim_policy_trace(&r->st, trace);
 }

@@ -8,6 +8,8 @@
  *   I51  no VM stops or restarts, unless its node is evicted or the operator's limit has passed
  *   I52  one event reports the outage of a volume
  *   I53  a drain does not wait for the storage indefinitely
+ *
+ * In every world, I50 also covers a node that had no majority when it should have reported the LUN.
  */
 #include "tests/sim/outage.h"
 
@@ -26,6 +28,10 @@ static struct {
 	uint64_t first_lost_ms, all_lost_ms, first_back_ms;
 	uint64_t back_ms[SIM_NODES + 1];
 	uint64_t draining_ms[SIM_NODES + 1];
+	struct {
+		uint64_t alone_ms; /* last without a majority, and with the LUN's loss unreported */
+		uint32_t instance; /* of that clusterd */
+	} unreported[SIM_NODES + 1][SIM_VOLUMES];
 	unsigned events[SIM_VOLUMES];
 	bool evicted, limit_set;
 } world;
@@ -157,10 +163,42 @@ static bool runs_vms(uint8_t node)
 	return false;
 }
 
+static void unreported_watch(uint8_t node)
+{
+	const struct sim_node *n = &sim.nodes[node];
+
+	for (const struct core_volume *v = n->r->st.volumes;
+	     v < n->r->st.volumes + n->r->st.volume_count; v++) {
+		const uint32_t volume = sim_volume_named(v->name);
+
+		if (v->state == CORE_VOLUME_UNUSED)
+			continue;
+		if (!sim_mute(node, volume)) {
+			world.unreported[node][volume].alone_ms = 0;
+		} else if (!n->r->safe && n->r->standing && !(v->mute & CORE_NODE_BIT(node))) {
+			world.unreported[node][volume].alone_ms = sim.now;
+			world.unreported[node][volume].instance = n->instance;
+		}
+	}
+}
+
+static void unreported_check(const struct core_state *st, const struct core_trace *evicted)
+{
+	const uint8_t node = core_node_find(st, evicted->name)->id;
+	const uint32_t volume = sim_volume_named(st->volumes[evicted->cause.n1].name);
+	const uint64_t alone_ms = world.unreported[node][volume].alone_ms;
+
+	if (!sim.plan.level && alone_ms && sim.now < alone_ms + GRACE_MS - SLACK_MS &&
+	    world.unreported[node][volume].instance == sim.nodes[node].instance)
+		sim_fail("I50: node %u is evicted without a grace period after a network outage",
+			 node);
+}
+
 void sim_outage_watch(uint8_t node)
 {
 	const struct core_node *self = &sim.nodes[node].r->st.nodes[node];
 
+	unreported_watch(node);
 	if (!is_outage())
 		return;
 	if (has_limit() && !world.limit_set && sim.now >= world.first_lost_ms - SLACK_MS)
@@ -201,6 +239,8 @@ void sim_outage_trace(uint8_t node, const struct core_trace *trace)
 {
 	uint64_t grace_end_ms = world.first_back_ms + GRACE_MS - 1000;
 
+	if (trace->cause.reason == CORE_WHY_STORAGE_LOST)
+		unreported_check(&sim.nodes[node].r->st, trace);
 	if (!is_outage() || sim.now < world.first_lost_ms || sim.healed)
 		return;
 	if (trace->object == CORE_OBJECT_VM)

@@ -376,3 +376,7 @@ CORE_WHY(TAKEOVER_DONE, "the guest continues on node %n after a takeover by its 
 CORE_WHY(AWAITED_RESTART, "corosync lost contact with the node, which shows signs of life, as during a restart of corosync; the node has %1 s to return, or `silent-ms` once it reports that restart on a LUN")
 CORE_WHY(AWAITED_OUTAGE, "the node is missing after an outage that also cut off the other nodes; its VMs stay there for %1 s, or while the storage is unreachable; `clusterctl node cut` ends the wait")
 CORE_WHY(VMS_THAWED, "VMs were frozen for %1 s, and have continued without a restart: %w")
+CORE_WHY(GRACE_WAITS, "the new owner waits for node %n to reclaim its open files; until then no file can be opened and no VM starts")
+CORE_WHY(GRACE_ENDED, "owner node %n no longer waits for any node")
+CORE_WHY(VM_WAIT_GRACE, "the owner of one of the VM's volumes waits for node %n")
+CORE_WHY(LUN_RECONNECTS, "node %n lost the LUN during a network outage and has %1 s to reconnect")

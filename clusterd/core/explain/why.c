@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Trace records and "why" in words.  Decides nothing. */
 #include "clusterd/core/explain/reason_code.h"
+#include "clusterd/core/explain/waits.h"
 #include "clusterd/core/internal.h"
 
 #include <errno.h>
 #include <string.h>
+
+#define CURRENT_MS 2000u /* an older record was applied late, as when a node catches up */
 
 const char *core_object_name(uint8_t object)
 {
@@ -74,17 +77,28 @@ static void add_change(struct core_text *t, const struct core_state *st,
 	add_cause(t, from, st, &trace->cause);
 }
 
-void core_trace_render(const struct core_state *st, const struct core_trace *trace, char *text,
-		       size_t cap_bytes)
+void core_trace_render_at(const struct core_state *st, const struct core_trace *trace, uint64_t now_wall_ms, char *text,
+			  size_t cap_bytes)
 {
 	struct core_text t;
 
 	core_text_init(&t, text, cap_bytes);
+	if (trace->wall_ms && trace->wall_ms + CURRENT_MS < now_wall_ms) {
+		core_text_add(&t, "(earlier, at ");
+		core_text_time(&t, trace->wall_ms);
+		core_text_add(&t, ") ");
+	}
 	core_text_add(&t, core_object_name(trace->object));
 	core_text_add(&t, " ");
 	core_text_add(&t, trace->name);
 	core_text_add(&t, ": ");
 	add_change(&t, st, trace);
+}
+
+void core_trace_render(const struct core_state *st, const struct core_trace *trace, char *text,
+		       size_t cap_bytes)
+{
+	core_trace_render_at(st, trace, trace->wall_ms, text, cap_bytes);
 }
 
 /* ---- why ------------------------------------------------------------------------------------ */
@@ -132,6 +146,7 @@ static void why_vm(struct core_text *t, const struct core_state *st, const struc
 		core_text_add(t, ".\n");
 	}
 	core_explain_vm(t, st, vm);
+	core_explain_start(t, st, vm);
 }
 
 static void why_node(struct core_text *t, const struct core_state *st, const struct core_node *n)
@@ -197,6 +212,7 @@ static void why_volume(struct core_text *t, const struct core_state *st, const s
 		core_text_add(t, " may still write to the volume");
 	}
 	core_text_add(t, ".\n");
+	core_explain_volume(t, st, v);
 }
 
 static void why_service(struct core_text *t, const struct core_state *st, const struct core_service *s)

@@ -12,6 +12,10 @@
  *
  * If some node reaches the LUN throughout, the others are evicted storage-ms plus
  * CORE_STORAGE_SETTLE_MS after their last response.
+ *
+ * Without a majority no report reaches the log.  When the switches return, the first node may have
+ * its LUN back before it could report the loss, and the outage never appears as total.  So a node
+ * that lost the LUN while it had no majority starts the grace period with its own report.
  */
 #include "clusterd/core/node/outage.h"
 
@@ -64,6 +68,14 @@ void core_outage_reported(struct core_state *st, struct core_volume *v, uint8_t 
 	v->outage.since_wall_ms[node] =
 		unreachable && st->wall_ms > silent_ms ? st->wall_ms - silent_ms : 0;
 	trace(st, v, unreachable ? CORE_WHY_LUN_NODE_DOWN : CORE_WHY_LUN_NODE_UP, node, 0);
+}
+
+void core_outage_reconnects(struct core_state *st, struct core_volume *v, uint8_t node)
+{
+	if (st->level < CORE_LEVEL_R5 || CORE_MUTANT(1156))
+		return;
+	v->outage.grace_until_ms = st->now_ms + 1000ull * st->settings.storage_grace_s;
+	trace(st, v, CORE_WHY_LUN_RECONNECTS, node, st->settings.storage_grace_s);
 }
 
 /* Appends " since 23:05:09 UTC". */

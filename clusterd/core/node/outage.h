@@ -29,6 +29,8 @@ struct core_volume;
 uint32_t core_outage_report_ms(const struct core_state *st);
 /* The node's bit in v->mute has just changed. */
 void core_outage_reported(struct core_state *st, struct core_volume *v, uint8_t node);
+/* The node has lost the LUN in a network outage, which no node could report while it lasted. */
+void core_outage_reconnects(struct core_state *st, struct core_volume *v, uint8_t node);
 /* reachable: at least one healthy node reaches the LUN. */
 void core_outage_reconcile(struct core_state *st, struct core_volume *v, bool reachable);
 /* True while no node may be evicted for this LUN because a waiting period is running. */

@@ -42,7 +42,11 @@ void core_storage_said(struct core_state *st, const struct core_command *cmd)
 		return;
 	v = &st->volumes[index];
 	if (n->incarnation != cmd->incarnation || n->doomed || v->redirect.nodes[n->id].step ||
-	    !((v->attached | v->registered) & bit) || !!(v->mute & bit) == cmd->force)
+	    !((v->attached | v->registered) & bit))
+		return;
+	if (cmd->force && cmd->reconnects)
+		core_outage_reconnects(st, v, cmd->node);
+	if (!!(v->mute & bit) == cmd->force)
 		return;
 	v->mute ^= bit;
 	if (cmd->force)

@@ -361,6 +361,10 @@ enum core_reason core_place_volumes(const struct core_state *st, const struct co
 			return CORE_WHY_VM_WAIT_VOLUME;
 		if (v->outage.total)
 			return CORE_WHY_VM_WAIT_LUN;
+		if (v->awaited) {
+			*ret_node = (uint8_t)(__builtin_ctz(v->awaited) + 1);
+			return CORE_WHY_VM_WAIT_GRACE;
+		}
 		/* The owner must have dropped the opens of the node where it ran. */
 		if (vm->node && ((v->stale | v->gone) & CORE_NODE_BIT(vm->node))) {
 			*ret_node = vm->node;

@@ -85,8 +85,7 @@ uint64_t core_restart_due_ms(const struct core_vm *vm)
 	return vm->wanted_ms > vm->hold_until_ms ? vm->wanted_ms : vm->hold_until_ms;
 }
 
-/* Until when VMs of lower priority wait for this one; 0: they do not. */
-static uint64_t blocks_ms(const struct core_vm *vm)
+uint64_t core_restart_blocks_ms(const struct core_vm *vm)
 {
 	uint64_t due_ms = core_restart_due_ms(vm);
 
@@ -100,7 +99,7 @@ static void queue_find(const struct core_state *st, struct core_pass *pass, uint
 	pass->queues_known |= (uint8_t)(1u << own);
 	CORE_EACH_BUSY_VM(st, i) {
 		const struct core_vm *other = &st->vms[i];
-		uint64_t until = blocks_ms(other);
+		uint64_t until = core_restart_blocks_ms(other);
 
 		if (until <= st->now_ms + pass->queues[own].left_ms || other->policy.priority <= own)
 			continue;

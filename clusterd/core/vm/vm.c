@@ -561,6 +561,8 @@ void core_vm_reported(struct core_state *st, uint8_t node, const struct core_com
 			continue;
 		if (!seen)
 			core_vm_copy_ended(st, vm, node, CORE_WHY_VM_HOST_MISSING, true, 0);
+		else if (!seen->generation && st->level >= CORE_LEVEL_R5)
+			vm->doubt = node; /* the vmm has not answered in time, which is no reason to kill the VM */
 		else if (seen->generation != vm->generation)
 			core_vm_kill(st, vm, node, vm->generation);
 	}

@@ -45,8 +45,9 @@ static bool held(const struct core_state *st, const struct core_volume *v, core_
 
 /*
  * The term record lists a dead client until an owner learns of its death, and names no incarnation.
- * An order to attach makes the node a member for the next owner, whose grace period would then last
- * until the node reaches the LUN.
+ * At level 10 an order to attach makes the node a member for the next owner (grace.c), whose grace
+ * period would then last until the node reaches the LUN. At every level the order makes the node's
+ * fence look for a key on that LUN.
  */
 static bool must_probe(const struct core_state *st, const struct core_volume *v,
 		       const struct core_node *n)

@@ -94,6 +94,52 @@ def csvd_killed(d):
     holder.gives("write(f, b'late')", "ENOTCONN")
 
 
+def device_mapper(d, index):
+    return d.cluster.backend.running[d.nodes[index]][2]
+
+
+def await_why(d, kind, name, text):
+    def complaint():
+        seen = d.cluster.must(d.nodes[1], "why", kind, name)["text"]
+        return "" if text in seen else seen
+    wait_until(d.cluster.setup_s, "stuck", complaint)
+
+
+def client_cannot_reclaim(d):
+    """`why` names the node that a new owner waits for, and a start waits instead of failing."""
+    c, client, vm = d.cluster, d.nodes[2], ThinVm(d, "awaits", 64 * MIB)
+    vm.ctl("stop")
+    d.start(2)
+    c.call(client, "send_signal", "csvd", signal.SIGSTOP)
+    d.move_to(1)
+    await_why(d, "volume", "vol1", f"Waiting for node {client} to reclaim")
+    c.must(d.nodes[1], "--no-wait", "vm", "start", vm.name, "--to", d.nodes[1])
+    await_why(d, "vm", vm.name, f"clusterctl node cut {client}")
+    c.call(client, "send_signal", "csvd", signal.SIGCONT)
+    d.settle()
+    assert (vm.shown()["state"], vm.shown()["failures"]) == ("running", 0), vm.shown()
+    vm.ctl("stop")
+    vm.ctl("delete")
+
+
+def rebooted_client_cannot_attach(d):
+    """After a power cut of the site, the old term record still lists a node that cannot attach."""
+    c, broken = d.cluster, d.nodes[2]
+    c.shell(broken, f"echo kept > {d.path}/file && sync")
+    for node in d.nodes:
+        c.power_off(node)
+    c.backend.power_on(broken)
+    device_mapper(d, 2).failing = {"hf-vol1-data"}
+    c.connect(broken)
+    for node in d.nodes[:2]:
+        c.power_on(node)
+    wait_until(c.setup_s, "stuck", lambda: "" if "kept" in c.shell(
+        d.nodes[1], f"timeout 2 cat {d.path}/file; true") else "the volume serves no file")
+    assert broken not in c.status()["volumes"][0]["attached"]
+    device_mapper(d, 2).failing = set()
+    d.settle()
+
+
 def level_set(d, index, posix):
     """Repeats clusterd's `configure`, as it is at level 8 or at the cluster's level."""
     nodes = d.cluster.status()["nodes"]
@@ -132,3 +178,5 @@ def level_raised(d):
 
 
 TESTS = level_raised, owner_changes, requests_wait, fence, csvd_killed
+NATIVE = (client_cannot_reclaim,)
+LONG = (rebooted_client_cannot_attach,)

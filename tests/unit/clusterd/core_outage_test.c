@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* clusterd/core/node/outage.c and vm/pause.c: grace period, events, time limit and drains. */
+#include <errno.h>
+
 #include "clusterd/core/internal.h"
 #include "tests/unit/clusterd/core_flow.h"
 
@@ -166,6 +168,60 @@ static void drain_may_power_off(void)
 	CU_ASSERT_EQUAL(job->state, CORE_JOB_DONE);
 }
 
+/* Another node had its LUN back before the majority returned, so it has reported nothing. */
+static bool is_evicted_after_network_outage(uint32_t level, uint32_t wait_ms)
+{
+	struct core_command *cmd;
+	uint8_t node;
+
+	flow_cluster();
+	st.level = level;
+	node = vm->node;
+	cmd = flow_cmd(CORE_CMD_STORAGE, "data");
+	cmd->node = node;
+	cmd->incarnation = st.nodes[node].incarnation;
+	cmd->force = cmd->reconnects = true;
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	flow_tick(wait_ms);
+	return st.nodes[node].doomed;
+}
+
+static void network_outage(void)
+{
+	CU_ASSERT_FALSE(
+		is_evicted_after_network_outage(CORE_LEVEL_R5, 1000 * CORE_STORAGE_GRACE_S - 1));
+	CU_ASSERT_TRUE(is_evicted_after_network_outage(CORE_LEVEL_R5, 1000 * CORE_STORAGE_GRACE_S));
+	CU_ASSERT_TRUE(is_evicted_after_network_outage(CORE_LEVEL_R4, 35000));
+}
+
+/* A HELLO has generation 0 for a vmm that has not answered, such as one that vmm-lease has stopped.
+ */
+static bool is_killed_by_hello(uint32_t level, uint64_t generation)
+{
+	struct core_command *cmd;
+
+	flow_cluster();
+	st.level = level;
+	cmd = flow_hello_cmd(vm->node, vm->node);
+	cmd->report_count = 1;
+	cmd->report[0].name_hash = core_name_hash("web");
+	cmd->report[0].generation = generation;
+	cmd->report[0].seen = CORE_SEEN_STARTING;
+	flow_apply(cmd);
+	return flow_effect(CORE_FX_VM_KILL, 0) != NULL;
+}
+
+static void silent_vmm(void)
+{
+	CU_ASSERT_FALSE(is_killed_by_hello(CORE_LEVEL_R5, 0));
+	flow_result(CORE_FX_VM_QUERY, vm->node, CL_UNKNOWN, ETIMEDOUT, 0);
+	flow_tick(CORE_RETRY_MAX_MS);
+	CU_ASSERT_TRUE(flow_result(CORE_FX_VM_QUERY, vm->node, CL_DONE, 0, CORE_SEEN_RUNNING));
+	CU_ASSERT(vm->state == CORE_VM_RUNNING && !flow_effect(CORE_FX_VM_KILL, 0));
+	CU_ASSERT_TRUE(is_killed_by_hello(CORE_LEVEL_R5, vm->generation + 1));
+	CU_ASSERT_TRUE(is_killed_by_hello(CORE_LEVEL_R4, 0));
+}
+
 static void level_8_is_unchanged(void)
 {
 	uint8_t node;
@@ -186,4 +242,5 @@ static void level_8_is_unchanged(void)
 
 UNIT_MAIN("core outage", { "grace period", grace_period }, { "one event", one_event },
 	  { "time limit", time_limit }, { "drain of a paused VM", drain_of_paused_vm },
-	  { "a drain may power off", drain_may_power_off }, { "level 8", level_8_is_unchanged })
+	  { "a drain may power off", drain_may_power_off }, { "network outage", network_outage },
+	  { "silent vmm", silent_vmm }, { "level 8", level_8_is_unchanged })
