@@ -61,6 +61,17 @@ static void stale_map_remove(const struct csv_vol *v, const char *data, const ch
 	(void)csv_map_remove(lun, false);
 }
 
+/* A csvd that exits while it is redirected leaves its data device on a map that was put down. */
+static int cut_data_remove(const char *data, const char *lun)
+{
+	struct csv_map_info info;
+	int rc = csv_map_info(lun, &info);
+
+	if (!rc && info.is_down)
+		rc = csv_map_remove(data, false);
+	return rc == -ENXIO ? 0 : rc;
+}
+
 /* An earlier csvd may have made the data device without a map: then it stays as it is. */
 static int map_make(struct csv_vol *v, bool several, unsigned lanes)
 {
@@ -71,7 +82,9 @@ static int map_make(struct csv_vol *v, bool several, unsigned lanes)
 	snprintf(data, sizeof(data), "hf-%s-data", v->name);
 	map_name(v, lun);
 	stale_map_remove(v, data, lun);
-	rc = left_over(data);
+	rc = cut_data_remove(data, lun);
+	if (!rc)
+		rc = left_over(data);
 	if (!rc && csv_pathmap_look(v->name, 0, &map) == -ENXIO)
 		csv_lanes_remove(v, false);
 	if (!rc)

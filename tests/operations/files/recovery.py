@@ -140,6 +140,16 @@ def rebooted_client_cannot_attach(d):
     d.settle()
 
 
+def csvd_killed_while_redirected(d):
+    """The next csvd replaces the disabled multipath map, which an outage needs to queue I/O."""
+    assert d.access(2)["path_map"]
+    d.csvd(2, "access", volume="vol1", order=1, fenced=True)
+    d.cluster.call(d.nodes[2], "send_signal", "csvd", signal.SIGKILL)
+    await_why(d, "node", d.nodes[2], "csvd died")
+    d.settle()
+    assert d.access(2)["path_map"], d.access(2)
+
+
 def level_set(d, index, posix):
     """Repeats clusterd's `configure`, as it is at level 8 or at the cluster's level."""
     nodes = d.cluster.status()["nodes"]
@@ -178,5 +188,5 @@ def level_raised(d):
 
 
 TESTS = level_raised, owner_changes, requests_wait, fence, csvd_killed
-NATIVE = (client_cannot_reclaim,)
+NATIVE = csvd_killed_while_redirected, client_cannot_reclaim
 LONG = (rebooted_client_cannot_attach,)
