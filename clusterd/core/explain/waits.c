@@ -164,15 +164,28 @@ static void add_active(struct subject s, const struct core_volume *v)
 	add_unproven(s, v, v->stale);
 }
 
+static void add_formatter(struct subject s, const struct core_volume *v)
+{
+	const uint8_t node = v->maybe ? (uint8_t)(__builtin_ctz(v->maybe) + 1) : 0;
+
+	if (node)
+		add_wait(s, node, "node %n to format or import volume %o",
+			 worker_remedy(s.st, v, node, "if this lasts, " CHECK_CSVD));
+	else
+		add_wait(s, 0, "a node that can format or import volume %o",
+			 "none is needed while a node is up");
+}
+
 void core_explain_volume(struct core_text *t, const struct core_state *st,
 			 const struct core_volume *v)
 {
 	const struct subject s = { .t = t, .st = st, .name = v->name };
 
-	/* The volume's cause names what these two wait for. */
-	if (v->remove || v->state == CORE_VOLUME_ADDING)
-		return;
-	if (!v->owner)
+	if (v->remove)
+		return; /* the volume's cause names the wait */
+	if (v->state == CORE_VOLUME_ADDING)
+		add_formatter(s, v);
+	else if (!v->owner)
 		add_vacancy(s, v);
 	else if (!core_node_ok(st, v->owner))
 		add_wait(s, v->owner, "node %n, the owner of volume %o, which is %s",

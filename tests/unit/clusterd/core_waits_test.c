@@ -292,6 +292,18 @@ static void old_process(void)
 	CU_ASSERT_TRUE(vm_shows("previous process on node n3", "when its I/O has completed"));
 }
 
+static void new_volume(void)
+{
+	struct core_command *cmd;
+
+	flow_cluster();
+	cmd = flow_cmd(CORE_CMD_VOLUME_ADD, "new");
+	core_str_copy(cmd->lun, sizeof(cmd->lun), "naa.2");
+	flow_apply(cmd);
+	flow_members(6, 7);
+	CU_ASSERT_TRUE(shows(CORE_OBJECT_VOLUME, "new", "node n1 to format", "start clusterd"));
+}
+
 static void late_record(void)
 {
 	const struct core_trace *trace = &st.trace[0];
@@ -311,4 +323,5 @@ UNIT_MAIN("core waits", { "a reboot ends the claim on the grace period", reboot_
 	  { "lost node", lost_node }, { "absent owner", absent_owner },
 	  { "owner change", owner_change }, { "no node attaches", no_node_attaches },
 	  { "grace period", grace_period }, { "outage and maintenance", outage_and_maintenance },
-	  { "queue", queue }, { "old process", old_process }, { "late record", late_record })
+	  { "queue", queue }, { "old process", old_process }, { "new volume", new_volume },
+	  { "late record", late_record })
