@@ -193,8 +193,8 @@ static void space_is_told(void)
 	space_say(node, CORE_SPACE_NONE, 100);
 	CU_ASSERT_EQUAL(st.trace_total, traces + 2);
 	CU_ASSERT_EQUAL(st.nodes[node].state, CORE_NODE_UP);
-	core_node_members(&st, (core_nodes)(st.members & ~CORE_NODE_BIT(node)),
-			  (core_nodes)(st.members & ~CORE_NODE_BIT(node)), 0);
+	flow_members((core_nodes)(st.members & ~CORE_NODE_BIT(node)),
+		     (core_nodes)(st.members & ~CORE_NODE_BIT(node)));
 	CU_ASSERT_EQUAL(core_why(&st, CORE_OBJECT_NODE, st.nodes[node].name, text, sizeof(text)), 0);
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "is full: 100 percent used, 3 MiB free"));
 	space_say(node, CORE_SPACE_OK, 50);
