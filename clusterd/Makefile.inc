@@ -11,3 +11,4 @@ include clusterd/network/Makefile.inc
 include clusterd/protect/Makefile.inc
 include clusterd/pulse/Makefile.inc
 include clusterd/failover/Makefile.inc
+include clusterd/health/Makefile.inc

@@ -26,6 +26,7 @@
 #include "clusterd/effects/effects.h"
 #include "clusterd/effects/leftovers.h"
 #include "clusterd/failover/keeper.h"
+#include "clusterd/health/keeper.h"
 #include "clusterd/history/history.h"
 #include "clusterd/host/host.h"
 #include "clusterd/network/network.h"
@@ -260,6 +261,7 @@ static void on_timer(void *arg)
 		cd_memory_keep(cd);
 		cd_network_keep(cd);
 		heartbeats_keep(cd);
+		cd_health_keep(cd);
 	}
 	cd_host_corosync_keep(cd);
 	logs_keep(cd);

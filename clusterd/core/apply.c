@@ -270,6 +270,7 @@ void core_apply(struct core_state *st, uint64_t seq, const void *data, size_t le
 	case CORE_CMD_NOTIFIED:
 		core_notified(st, cmd);
 		break;
+	case CORE_CMD_NODE_HEALTH:
 	case CORE_CMD_NET_REPORT:
 	case CORE_CMD_DISK_RESERVE:
 	case CORE_CMD_VM_CLOCK:

@@ -602,6 +602,10 @@ static void code_command(struct coder *c, struct core_command *cmd)
 		code_bool(c, &cmd->adopt);
 		core_netdef_code(c, &cmd->netdef);
 		break;
+	case CORE_CMD_NODE_HEALTH:
+		code_node(c, &cmd->node, false);
+		code_u32(c, &cmd->memory_mib);
+		break;
 	case CORE_CMD_NET_REPORT:
 		code_node(c, &cmd->node, false);
 		code_limit8(c, &cmd->level, CORE_NET_NO_UPLINK);

@@ -6,6 +6,7 @@
  */
 #include "clusterd/core/capacity/idle.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/node/health.h"
 #include "clusterd/core/vm/settings/media.h"
 #include "clusterd/core/preview.h"
 #include "clusterd/core/vm/ops/ops.h"
@@ -136,6 +137,9 @@ static void op_level(struct core_state *st, const struct core_command *cmd, stru
 	for (uint16_t i = 0; i < st->vm_count && st->level < CORE_LEVEL_R4 && oldest->level >= CORE_LEVEL_R4; i++)
 		if (st->vms[i].state != CORE_VM_UNUSED)
 			st->vms[i].generation_r3 = st->vms[i].generation_last;
+	/* A larger reserve could leave no room for the VMs that run: the administrator chooses when. */
+	if (st->level < CORE_LEVEL_R5 && oldest->level >= CORE_LEVEL_R5)
+		st->settings.host_reserve_mib = CORE_RESERVE_MIN_MIB;
 	st->level = oldest->level;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define SETTINGS_LEVEL_2 11u /* so many are known at level 2 */
+#define SETTINGS_LEVEL_10 35u
 #define SETTINGS_LEVEL_9 31u
 #define SETTINGS_LEVEL_8 24u
 
@@ -37,7 +38,9 @@ unsigned core_setting_count_at(uint32_t level)
 		return SETTINGS_LEVEL_2;
 	if (level < CORE_LEVEL_R3)
 		return SETTINGS_LEVEL_8;
-	return level < CORE_LEVEL_R4 ? SETTINGS_LEVEL_9 : core_setting_count();
+	if (level < CORE_LEVEL_R4)
+		return SETTINGS_LEVEL_9;
+	return level < CORE_LEVEL_R5 ? SETTINGS_LEVEL_10 : core_setting_count();
 }
 
 int core_setting_find(const char *name)

@@ -78,3 +78,5 @@ CORE_SETTING("migration-encrypt", settings.migration_encrypt, 0, 1, 1, "",
 	     "1: live migrations encrypt guest memory (0: only for a trusted migration network)")
 CORE_SETTING("backup-report-hour", settings.backup_report_hour, 0, 24, 7, "",
 	     "local hour at which the daily backup report is sent (24: no report)")
+CORE_SETTING("host-reserve-mib", settings.host_reserve_mib, 0, 1048576, 0, "MiB",
+	     "memory of each node that VMs do not get (0: by the node's size)")

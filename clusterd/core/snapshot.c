@@ -111,6 +111,8 @@ static void code_the_node(struct coder *c, struct core_node *n, uint32_t level)
 		code_u16(c, &n->stayed);
 		core_processor_code(c, &n->cpu);
 	}
+	if (level >= CORE_LEVEL_R5)
+		CODE_STR(c, n->warning);
 	for (i = 0; i < n->losses; i++)
 		code_u64(c, &n->lost_ms[i]);
 }

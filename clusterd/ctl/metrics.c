@@ -54,6 +54,7 @@ static const struct metric metrics[] = {
 	{ "nodes", "node", "holdfast_node_state", "The state that each node is in.", "state", STATE, 1, false },
 	{ "nodes", "node", "holdfast_node_memory_bytes", "Memory that a node has for VMs.", "memory_mib", NUMBER, MIB, false },
 	{ "nodes", "node", "holdfast_node_memory_used_bytes", "Memory assigned to a node's VMs.", "used_mib", NUMBER, MIB, false },
+	{ "nodes", "node", "holdfast_node_host_warning", "Whether a node lacks an iSCSI login, is low on memory, or could not make a setting.", "warning", FLAG, 1, false },
 	{ "nodes", "node", "holdfast_node_losses", "Losses of a node that count towards its quarantine.", "losses", NUMBER, 1, false },
 	{ "nodes", "node", "holdfast_node_fast_failover", "The fast failover mode that applies to each node.", "fast_failover.mode", STATE, 1, false },
 	{ "nodes", "node", "holdfast_node_suspicions_total", "Times that a node was silent on all channels.", "fast_failover.suspicions", NUMBER, 1, true },

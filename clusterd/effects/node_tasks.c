@@ -11,9 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clusterd/core/node/health.h"
 #include "clusterd/daemon.h"
 #include "clusterd/effects/effect_vm.h"
 #include "clusterd/effects/effects.h"
+#include "clusterd/health/checks.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/node_file.h"
 #include "clusterd/system/paths.h"
@@ -30,7 +32,6 @@
 #define INSTANCE_MS 3000
 #define KILL_MS	    20000
 #define KILL_TRIES  3
-#define RESERVE_MIB 256u /* of a node's memory that VMs never get */
 
 struct task_job {
 	struct cd_job job;
@@ -204,8 +205,6 @@ static void list_run(struct cd_job *base)
 	struct task_job *job = (struct task_job *)base;
 	CL_CLEANUP_FREE struct cd_vmproc *list = malloc(CD_VMPROCS_MAX * sizeof(*list));
 	size_t n = 0;
-	long pages = sysconf(_SC_PHYS_PAGES), page = sysconf(_SC_PAGESIZE);
-	long mib = (long)((uint64_t)pages * (uint64_t)page >> 20);
 
 	job->rc = list ? cd_vmproc_list(list, CD_VMPROCS_MAX, &n) : -ENOMEM;
 	job->n_found = n;
@@ -224,7 +223,7 @@ static void list_run(struct cd_job *base)
 		if (seen->seen == CORE_SEEN_NONE)
 			seen->seen = CORE_SEEN_STARTING;
 	}
-	job->memory_mib = mib > (long)RESERVE_MIB ? (uint32_t)(mib - RESERVE_MIB) : 0;
+	job->memory_mib = cd_health_memory_mib();
 	job->cpus = (uint16_t)sysconf(_SC_NPROCESSORS_ONLN);
 	job->csvd = cd_csvd_instance(INSTANCE_MS);
 }
@@ -248,6 +247,7 @@ static void list_done(struct cd_job *base)
 	}
 	for (uint16_t i = 0; i < job->n_seen; i++)
 		cd_monitor_add(cd, job->seen[i].name, job->seen[i].generation);
+	job->memory_mib = core_offered_mib(cd_state(cd), job->memory_mib);
 	cl_info("%u VMs run here; %u MiB and %u host CPUs for VMs", job->n_seen, job->memory_mib,
 		job->cpus);
 	cd_host_hello(cd, &(struct replica_inventory){ .seen = job->seen,

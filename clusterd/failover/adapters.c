@@ -51,12 +51,13 @@ static size_t slot_length(const char *path)
 
 static void adapter_add(struct cd_adapters *set, const char *path)
 {
-	const uint64_t id = cl_hash64(0, path, slot_length(path));
+	const size_t slot = slot_length(path);
+	const uint64_t id = cl_hash64(0, path, slot && set->by_port ? slot + strlen(".0") : slot);
 
 	for (unsigned i = 0; i < set->count; i++)
 		if (set->ids[i] == id)
 			return;
-	if (slot_length(path) && set->count < CD_ADAPTERS_MAX)
+	if (slot && set->count < CD_ADAPTERS_MAX)
 		set->ids[set->count++] = id;
 	else
 		set->unknown = true;
@@ -170,11 +171,16 @@ void cd_adapters_of_disk(struct cd_adapters *set, const char *device)
 		adapter_add(set, real); /* FC, SAS, or an iSCSI HBA */
 }
 
-bool cd_adapters_apart(const struct cd_adapters *a, const struct cd_adapters *b)
+bool cd_adapters_overlap(const struct cd_adapters *a, const struct cd_adapters *b)
 {
 	for (unsigned i = 0; i < a->count; i++)
 		for (unsigned k = 0; k < b->count; k++)
 			if (a->ids[i] == b->ids[k])
-				return false;
-	return a->count && b->count && !a->unknown && !b->unknown;
+				return true;
+	return false;
+}
+
+bool cd_adapters_apart(const struct cd_adapters *a, const struct cd_adapters *b)
+{
+	return a->count && b->count && !a->unknown && !b->unknown && !cd_adapters_overlap(a, b);
 }

@@ -26,6 +26,7 @@
 #include "clusterd/core/vm/place.h"
 #include "clusterd/core/vm/settings/media.h"
 #include "clusterd/daemon.h"
+#include "clusterd/health/keeper.h"
 #include "clusterd/host/host.h"
 #include "clusterd/requests/access/access_requests.h"
 #include "clusterd/requests/failover_view.h"
@@ -101,8 +102,9 @@ json_t *cd_view_node(struct cd *cd, uint8_t id)
 {
 	const struct core_state *st = cd_state(cd);
 	const struct core_node *n = &st->nodes[id];
+	const char *warning = id == cd->self->id ? cd_health_warning() : st->alive & CORE_NODE_BIT(id) ? n->warning : "";
 
-	return json_pack("{s:i s:s s:s s:s s:b s:b s:I s:o s:s s:I s:I s:i s:o s:I s:b s:b s:b s:i s:i s:o s:I s:o s:o s:o s:b s:b s:s s:o}",
+	return json_pack("{s:i s:s s:s s:s s:b s:b s:I s:o s:s s:I s:I s:i s:o s:I s:b s:b s:b s:i s:i s:o s:I s:o s:o s:o s:b s:b s:s s:o s:s?}",
 			 "id", id, "name", n->name, "address", n->address, "state",
 			 core_node_state_name(n->state), "self", id == cd->self->id, "voter",
 			 n->voter, "incarnation", (json_int_t)n->incarnation, "pr_key",
@@ -116,7 +118,7 @@ json_t *cd_view_node(struct cd *cd, uint8_t id)
 			 "admission", (json_int_t)n->admission, "links", node_links(cd, id),
 			 "certificates", node_certs(&n->certs), "processor", view_processor(&n->cpu),
 			 "shutdown", n->shutdown != CORE_SHUTDOWN_NONE, "keep_out", n->keep_out, "reason_code", core_reason_code(&n->cause),
-			 "fast_failover", cd_failover_node_json(st, id));
+			 "fast_failover", cd_failover_node_json(st, id), "warning", warning[0] ? warning : NULL);
 }
 
 static json_t *volume_local(const struct cd *cd, const char *name)

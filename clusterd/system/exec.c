@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "clusterd/system/paths.h"
+#include "clusterd/system/unapplied.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_time.h"
 #include "common/cl_types.h"
@@ -289,17 +290,16 @@ static void cgroup_account(void)
 		close(fd);
 }
 
-static void cgroup_limit(const char *cgroup, const char *file, uint64_t most)
+static void cgroup_limit(const char *cgroup, enum cd_unapplied limit, uint64_t most)
 {
+	CL_CLEANUP_CLOSE int fd = -1;
 	char path[900];
-	int fd;
 
-	snprintf(path, sizeof(path), "%s/%s", cgroup, file);
-	fd = most ? open(path, O_WRONLY | O_CLOEXEC) : -1;
-	if (fd < 0)
+	if (!most)
 		return;
-	dprintf(fd, "%llu", (unsigned long long)most);
-	close(fd);
+	snprintf(path, sizeof(path), "%s/%s", cgroup, limit == CD_UNAPPLIED_MEMORY_MAX ? "memory.max" : "pids.max");
+	fd = open(path, O_WRONLY | O_CLOEXEC);
+	cd_unapplied_note(limit, fd < 0 || dprintf(fd, "%llu", (unsigned long long)most) < 0 ? -errno : 0);
 }
 
 void cd_exec_memory_raise(const char *name, uint64_t bytes)
@@ -312,57 +312,61 @@ void cd_exec_memory_raise(const char *name, uint64_t bytes)
 	snprintf(path, sizeof(path), "%s/memory.max", cgroup);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd >= 0 && read(fd, now, sizeof(now) - 1) > 0 && strncmp(now, "max", 3) != 0 && strtoull(now, NULL, 10) < bytes)
-		cgroup_limit(cgroup, "memory.max", bytes);
+		cgroup_limit(cgroup, CD_UNAPPLIED_MEMORY_MAX, bytes);
 }
 
 /*
- * An fd of its cgroup.procs, or -1.  Best effort: a host without cgroup v2 or without delegation
+ * An fd of its cgroup.procs, or -errno.  Best effort: a host without cgroup v2 or without delegation
  * loses the accounting, the limits and a witness of what runs.
  */
 static int cgroup_open(const struct cd_exec *e)
 {
 	char path[800];
+	int rc = e->cgroup ? cd_exec_cgroup_path(e->cgroup, path, sizeof(path) - 16) : -ENOENT;
 
-	if (!e->cgroup || cd_exec_cgroup_path(e->cgroup, path, sizeof(path) - 16) < 0)
-		return -1;
+	if (rc < 0)
+		return rc;
 	cgroup_account();
 	if (mkdir(path, 0755) < 0 && errno != EEXIST)
-		return -1;
-	cgroup_limit(path, "memory.max", e->memory_max_bytes);
-	cgroup_limit(path, "pids.max", e->tasks_max);
+		return -errno;
+	cgroup_limit(path, CD_UNAPPLIED_MEMORY_MAX, e->memory_max_bytes);
+	cgroup_limit(path, CD_UNAPPLIED_TASKS_MAX, e->tasks_max);
 	strcat(path, "/cgroup.procs");
-	return open(path, O_WRONLY | O_CLOEXEC);
+	rc = open(path, O_WRONLY | O_CLOEXEC);
+	return rc < 0 ? -errno : rc;
 }
 
 /* What either process on the way reports to whoever waits for the start. */
 struct word {
 	pid_t pid; /* of the program, or 0 */
 	int err;   /* why it did not start, or 0 */
+	int oom_rc, cgroup_rc; /* -errno: it starts without that setting */
 };
 
-static void word_send(int fd, pid_t pid, int err)
+static void word_write(int fd, struct word w)
 {
-	const struct word w = { pid, err };
-
 	if (write(fd, &w, sizeof(w)) < 0)
 		_exit(126);
 }
 
-/* Best effort: where it cannot be set, another's memory is as good. */
-static void oom_score(int adj)
+static void word_send(int fd, pid_t pid, int err)
+{
+	word_write(fd, (struct word){ .pid = pid, .err = err });
+}
+
+/* 0 or -errno. */
+static int oom_score(int adj)
 {
 	char text[8], *p = text + sizeof(text);
-	int n = adj < 0 ? -adj : adj, fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+	CL_CLEANUP_CLOSE int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+	int n = adj < 0 ? -adj : adj;
 
 	do
 		*--p = (char)('0' + n % 10);
 	while ((n /= 10) && p > text + 1);
 	if (adj < 0)
 		*--p = '-';
-	if (fd >= 0)
-		(void)!write(fd, p, (size_t)(text + sizeof(text) - p));
-	if (fd >= 0)
-		close(fd);
+	return fd < 0 || write(fd, p, (size_t)(text + sizeof(text) - p)) < 0 ? -errno : 0;
 }
 
 /* Goes on in a new process of that one's PID namespace, so that its orphans go to it. */
@@ -381,6 +385,7 @@ static void namespace_enter(pid_t first, int err_fd)
 
 static void spawn_child(const struct cd_exec *e, int null_fd, int cgroup_fd, int err_fd)
 {
+	struct word made = { 0 };
 	pid_t pid;
 
 	setsid();
@@ -397,10 +402,10 @@ static void spawn_child(const struct cd_exec *e, int null_fd, int cgroup_fd, int
 	}
 	setsid();
 	child_clean();
-	oom_score(e->oom_score_adj);
+	made.oom_rc = oom_score(e->oom_score_adj);
 	/* The child enters it itself, before exec: no part of the program ever runs outside. */
-	if (cgroup_fd >= 0)
-		(void)!write(cgroup_fd, "0", 1);
+	made.cgroup_rc = cgroup_fd < 0 ? cgroup_fd : write(cgroup_fd, "0", 1) < 0 ? -errno : 0;
+	word_write(err_fd, made);
 	err_fd = fds_place(null_fd, e->log_fd, e->pass_fds, err_fd);
 	execvp(e->argv[0], (char *const *)e->argv);
 	word_send(err_fd, 0, errno);
@@ -426,7 +431,7 @@ int cd_exec_spawn(const struct cd_exec *e, pid_t *ret_pid)
 	CL_CLEANUP_CLOSE int cgroup_fd = cgroup_open(e);
 	CL_CLEANUP_CLOSE int read_fd = -1;
 	struct word w;
-	int fds[2], status, err = 0;
+	int fds[2], status, err = 0, oom_rc = 0, cgroup_rc = 0;
 	pid_t pid, started = 0;
 	ssize_t n;
 
@@ -451,9 +456,14 @@ int cd_exec_spawn(const struct cd_exec *e, pid_t *ret_pid)
 			return -EIO;
 		started = w.pid ? w.pid : started;
 		err = w.err ? w.err : err;
+		oom_rc = w.oom_rc ? w.oom_rc : oom_rc;
+		cgroup_rc = w.cgroup_rc ? w.cgroup_rc : cgroup_rc;
 	}
 	if (err || !started)
 		return err ? -err : -EIO;
+	cd_unapplied_note(CD_UNAPPLIED_OOM_SCORE, oom_rc);
+	if (e->cgroup)
+		cd_unapplied_note(CD_UNAPPLIED_CGROUP, cgroup_rc);
 	*ret_pid = started;
 	return 0;
 }

@@ -2,18 +2,21 @@
 /* multipathd's drop-in; see multipath.h. */
 #include "clusterd/system/multipath.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "clusterd/core/objects.h"
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_types.h"
 
-#define TEXT_MAX  8192u
+#define LINE_BYTES 80u /* for an id of 64 digits */
+#define TEXT_MAX  (256u + CORE_VOLUMES_MAX * LINE_BYTES)
 #define RELOAD_MS 20000
 
 /* scsi_id's names: the designator's type, then its value.  An id of another kind has none that is certain. */
@@ -27,8 +30,9 @@ static void compose(const char *const ids[], unsigned n, char out[TEXT_MAX])
 	size_t len = (size_t)snprintf(out, TEXT_MAX, "# Written by Holdfast's clusterd; changes are overwritten.\n"
 						     "# Holdfast manages the paths to its LUNs itself.\nblacklist {\n");
 
+	assert(n <= CORE_VOLUMES_MAX);
 	for (unsigned i = 0; i < n; i++)
-		if (prefix_of(ids[i]) && len < TEXT_MAX / 2)
+		if (prefix_of(ids[i]))
 			len += (size_t)snprintf(out + len, TEXT_MAX - len, "\twwid \"%c%.64s\"\n", prefix_of(ids[i]),
 						ids[i] + 4);
 	snprintf(out + len, TEXT_MAX - len, "}\n");
@@ -45,7 +49,12 @@ enum cd_multipath cd_multipath_look(const char *const ids[], unsigned n)
 	if (cd_file_read(path, TEXT_MAX, &there, NULL) < 0)
 		return access(path, F_OK) < 0 ? CD_MULTIPATH_MISSING : CD_MULTIPATH_OTHER;
 	compose(ids, n, want);
-	return strcmp(there, want) == 0 ? CD_MULTIPATH_RIGHT : CD_MULTIPATH_OTHER;
+	if (strcmp(there, want) != 0)
+		return CD_MULTIPATH_OTHER;
+	for (unsigned i = 0; i < n; i++)
+		if (!prefix_of(ids[i]))
+			return CD_MULTIPATH_PARTIAL;
+	return CD_MULTIPATH_RIGHT;
 }
 
 bool cd_multipath_lists(const char *id)
@@ -76,7 +85,7 @@ int cd_multipath_write(const char *const ids[], unsigned n)
 
 const char *cd_multipath_name(enum cd_multipath state)
 {
-	static const char *const names[] = { "none", "right", "missing", "other" };
+	static const char *const names[] = { "none", "right", "missing", "other", "partial" };
 
 	return (unsigned)state < CL_ARRAY_LEN(names) ? names[state] : "?";
 }

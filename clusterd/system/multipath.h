@@ -14,11 +14,12 @@ enum cd_multipath {
 	CD_MULTIPATH_RIGHT,
 	CD_MULTIPATH_MISSING, /* the file */
 	CD_MULTIPATH_OTHER,   /* it names others */
+	CD_MULTIPATH_PARTIAL, /* as right as it can be: some id has no certain name in multipathd */
 };
 
 #define CD_MULTIPATH_FILE "holdfast-luns.conf"
 
-/* ids: as `clusterctl lun list` has them. */
+/* At most CORE_VOLUMES_MAX ids, as `clusterctl lun list` has them. */
 enum cd_multipath cd_multipath_look(const char *const ids[], unsigned n);
 /* True if the drop-in names this LUN. */
 bool cd_multipath_lists(const char *id);

@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "clusterd/core/node/health.h"
 #include "clusterd/corosync/knet_cmap.h"
 #include "clusterd/daemon.h"
+#include "clusterd/health/checks.h"
 #include "clusterd/host/host.h"
 #include "clusterd/network/network.h"
 #include "clusterd/system/clock.h"
@@ -60,6 +62,8 @@ void cd_facts_ask(const struct cd *cd, bool luns_only, struct cd_facts *ret_ask)
 	struct cd_facts *ask = ret_ask;
 
 	*ask = (struct cd_facts){ .luns_only = luns_only, .arrays = !st || st->level >= CORE_LEVEL_R3 };
+	ask->total_mib = cd_health_memory_mib();
+	ask->offered_mib = st ? core_offered_mib(st, ask->total_mib) : ask->total_mib - core_reserve_by_size_mib(ask->total_mib);
 	if (!st)
 		return;
 	snprintf(ask->node, sizeof(ask->node), "%s", cd->self->name);
@@ -125,6 +129,15 @@ static const char *multipath(const struct cd_facts *ask)
 	return ask->multipath ? cd_multipath_name(cd_multipath_look(ids, ask->n_luns)) : "";
 }
 
+static json_t *health_fact(const struct cd_facts *ask)
+{
+	json_t *health = cd_health_check("");
+
+	json_object_set_new(health, "total_mib", json_integer(ask->total_mib));
+	json_object_set_new(health, "offered_mib", json_integer(ask->offered_mib));
+	return health;
+}
+
 json_t *cd_facts_read(const struct cd_facts *ask)
 {
 	json_t *facts = json_pack("{s:s s:s s:i}", "node", ask->node, "version", PACKAGE_VERSION, "level",
@@ -140,11 +153,14 @@ json_t *cd_facts_read(const struct cd_facts *ask)
 		json_object_set_new(facts, "shares", cd_shares_read(ask));
 		json_object_set_new(facts, "networks", cd_network_facts());
 		json_object_set_new(facts, "firmware", cd_firmware_read(ask));
+		json_object_set_new(facts, "health", health_fact(ask));
 		cd_machine_read(ask, facts);
 		parts_read(ask, facts);
 	}
 	luns = cd_luns_read(ask, CD_LUNS_MS, error, sizeof(error));
 	json_object_set_new(facts, luns ? "luns" : "luns_error", luns ? luns : json_string(error));
+	if (!ask->luns_only)
+		json_object_set_new(facts, "adapters", json_string(cd_adapters_fact("/sys", ask, facts)));
 	/* Last: who asked compares it with the own clock when this arrives. */
 	json_object_set_new(facts, "clock_ms", json_integer(cd_wall_ms()));
 	return facts;

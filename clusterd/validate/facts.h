@@ -22,6 +22,7 @@ struct cd_facts {
 	char node[CL_NAME_MAX]; /* "": in no cluster */
 	char address[CORE_ADDRESS_MAX];
 	bool luns_only;
+	uint32_t total_mib, offered_mib; /* the host's memory, and the VMs' part */
 	unsigned sanlock_io_s; /* the least io_timeout that the cluster's settings ask for */
 	bool arrays;	/* all nodes know the facts of array_facts.h */
 	bool multipath; /* the cluster says what multipathd is told */

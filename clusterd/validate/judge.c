@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "clusterd/core/timing.h"
+#include "clusterd/system/watchdog.h"
 #include "clusterd/validate/judge_int.h"
 #include "clusterd/validate/pacemaker.h"
 #include "common/cl_types.h"
@@ -321,26 +323,28 @@ static void links(json_t *lines, const json_t *nodes, const json_t *node, const 
 static void watchdogs(json_t *lines, const char *node, const json_t *facts)
 {
 	const struct cd_about about = {
-		"watchdog", node, "device", "a hardware watchdog",
-		"load the driver of the board's watchdog: without one, only VM leases and fencing protect against a "
-		"host that hangs"
+		"watchdog", node, "device", "a hardware watchdog that resets the host within 60 s",
+		"load the driver of the board's watchdog; on Debian 12, ipmi_watchdog instead of iTCO_wdt. Without one, only VM "
+		"leases and fencing protect against a host that hangs"
 	};
 	const json_t *list = json_object_get(facts, "watchdog"), *dog;
+	bool usable = false, misleads = false;
 	char seen[SEEN_MAX] = "";
-	bool hardware = false;
 	size_t i;
 
 	json_array_foreach(list, i, dog) {
-		const char *identity = cd_said(dog, "identity");
+		const char *identity = cd_said(dog, "identity"), *problem = cd_watchdog_problem(dog, CORE_WATCHDOG_MS / 1000);
+		const bool active = json_is_true(json_object_get(dog, "active"));
 
-		cd_seen_add(seen, "%s%.32s: %.80s%s", i ? ", " : "", cd_said(dog, "name"),
-			    identity[0] ? identity : "unidentified device",
-			    json_is_true(json_object_get(dog, "active")) ? " (armed)" : "");
-		hardware |= identity[0] && strcmp(identity, "Software Watchdog") != 0;
+		cd_seen_add(seen, "%s%.32s: %.80s%s%s%s", i ? ", " : "", cd_said(dog, "name"),
+			    identity[0] ? identity : "unidentified device", active ? " (armed)" : "", problem ? ": " : "",
+			    problem ? problem : "");
+		usable |= !problem;
+		misleads |= problem && active;
 	}
 	cd_line(lines, &about,
 		!json_is_array(list) ? CD_VERDICT_UNKNOWN :
-		hardware	     ? CD_VERDICT_OK :
+		usable && !misleads  ? CD_VERDICT_OK :
 				       CD_VERDICT_WARNING,
 		!json_is_array(list) ? "not known" : seen[0] ? seen : "none");
 }
@@ -383,7 +387,7 @@ static void sanlock_timing(json_t *lines, const char *node, const json_t *facts)
 
 static void multipath(json_t *lines, const char *node, const json_t *facts)
 {
-	const struct cd_about about = {
+	struct cd_about about = {
 		"lun", node, "multipathd's list", "the LUNs of all volumes, in /etc/multipath/conf.d/holdfast-luns.conf",
 		"clusterd writes the file within a minute; otherwise see clusterd's log"
 	};
@@ -392,7 +396,10 @@ static void multipath(json_t *lines, const char *node, const json_t *facts)
 
 	if (!json_is_string(json_object_get(facts, "multipath")))
 		cd_line(lines, &about, CD_VERDICT_UNKNOWN, "not known");
-	else if (drift)
+	else if (strcmp(state, "partial") == 0) {
+		about.todo = "add the wwid that `multipath -ll` shows to a blacklist in /etc/multipath.conf";
+		cd_line(lines, &about, CD_VERDICT_WARNING, "a LUN whose ID is neither naa nor eui is not listed");
+	} else if (drift)
 		cd_line(lines, &about, CD_VERDICT_WARNING,
 			state[0] == 'm' ? "the file is missing" : "the file was modified and lists other LUNs");
 	else
@@ -458,6 +465,7 @@ json_t *cd_judge(const json_t *nodes, const json_t *volumes)
 		watchdogs(lines, cd_said(node, "name"), facts);
 		sanlock(lines, cd_said(node, "name"), facts);
 		sanlock_timing(lines, cd_said(node, "name"), facts);
+		cd_judge_host_lines(lines, cd_said(node, "name"), facts);
 		cd_judge_network_lines(lines, cd_said(node, "name"), facts);
 		cd_judge_share_lines(lines, cd_said(node, "name"), facts);
 		cd_judge_failover_line(lines, cd_said(node, "name"), facts);

@@ -41,6 +41,9 @@ struct cd_lun_view {
 /* At most CL_NODES_MAX views. */
 void cd_judge_array_lines(json_t *lines, const char *lun_name, const struct cd_lun_view *views, unsigned n);
 
+/* ---- judge_host.c ---- */
+void cd_judge_host_lines(json_t *lines, const char *node, const json_t *facts);
+
 /* ---- judge_networks.c ---- */
 void cd_judge_network_lines(json_t *lines, const char *node, const json_t *facts);
 

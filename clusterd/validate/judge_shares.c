@@ -20,7 +20,8 @@ static void share_judge(json_t *lines, const char *node, const json_t *share)
 		cd_seen_add(seen, "fenced by %s", cd_said(share, "proof"));
 		cd_line(lines, &about, CD_VERDICT_OK, seen);
 	} else {
-		about.todo = "add a fence device, or run wdmd with a hardware watchdog and "
+		about.todo = "add a fence device, or run wdmd with a watchdog that passes "
+			     "validation and "
 			     "`cluster set --share-watchdog 1`";
 		cd_line(lines, &about, CD_VERDICT_WARNING,
 			"after a crash of the node, its VMs wait for a reboot or an operator");

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* CPU, clock, name, address and watchdog of this node, from /proc and /sys. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
@@ -15,12 +14,12 @@
 
 #include "clusterd/system/exec.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/system/watchdog.h"
 #include "clusterd/validate/validate_int.h"
 #include "common/cl_cleanup.h"
 
 #define CLOCK_MS 10000
 #define CPUINFO_MAX  (4u << 20)
-#define WATCHDOG_DIR "/sys/class/watchdog"
 
 /* ---- CPU ------------------------------------------------------------------------------------ */
 
@@ -57,47 +56,6 @@ static const char *kvm_trouble(void)
 	CL_CLEANUP_CLOSE int fd = open("/dev/kvm", O_RDWR | O_CLOEXEC);
 
 	return fd < 0 ? strerror(errno) : "";
-}
-
-/* ---- watchdog ------------------------------------------------------------------------------- */
-
-/* An attribute of a watchdog, without its end of line.  /dev/watchdog itself is never opened: that starts it. */
-static void attribute(const char *folder, const char *name, const char *key, char *out, size_t cap_bytes)
-{
-	CL_CLEANUP_FREE char *text = NULL;
-	char path[CD_PATH_MAX];
-
-	out[0] = '\0';
-	snprintf(path, sizeof(path), "%.200s/%.100s/%s", folder, name, key);
-	if (cd_file_read(path, 4096, &text, NULL) == 0)
-		snprintf(out, cap_bytes, "%.*s", (int)strcspn(text, "\n"), text);
-}
-
-json_t *cd_machine_watchdogs(const char *folder)
-{
-	const struct dirent *entry;
-	json_t *list = json_array();
-	DIR *dir = opendir(folder);
-
-	if (!dir && errno != ENOENT) {
-		json_decref(list);
-		return json_null();
-	}
-	while (dir && (entry = readdir(dir))) {
-		char identity[128], state[32], timeout[32];
-
-		if (strncmp(entry->d_name, "watchdog", 8) != 0)
-			continue;
-		attribute(folder, entry->d_name, "identity", identity, sizeof(identity));
-		attribute(folder, entry->d_name, "state", state, sizeof(state));
-		attribute(folder, entry->d_name, "timeout", timeout, sizeof(timeout));
-		json_array_append_new(list, json_pack("{s:s s:s s:i s:b}", "name", entry->d_name,
-						      "identity", identity, "timeout_s", atoi(timeout),
-						      "active", strcmp(state, "active") == 0));
-	}
-	if (dir)
-		closedir(dir);
-	return list;
 }
 
 /* ---- address -------------------------------------------------------------------------------- */
@@ -180,7 +138,7 @@ void cd_machine_read(const struct cd_facts *ask, json_t *facts)
 	json_object_set_new(facts, "cpu", cd_machine_cpu(cpuinfo ? cpuinfo : ""));
 	json_object_set_new(facts, "kvm", json_string(kvm_trouble()));
 	json_object_set_new(facts, "clock_synced", clock_synced());
-	json_object_set_new(facts, "watchdog", cd_machine_watchdogs(WATCHDOG_DIR));
+	json_object_set_new(facts, "watchdog", cd_watchdogs_read("/sys"));
 	json_object_set_new(facts, "address", json_string(ask->address));
 	json_object_set_new(facts, "addresses", cd_facts_addresses());
 	json_object_set_new(facts, "initiator", cd_machine_initiator("/etc/iscsi/initiatorname.iscsi"));

@@ -15,7 +15,7 @@ struct look {
 	char share[CORE_LUN_MAX];
 	uint64_t key, peer_keys[CL_NODES_MAX];
 	int flags;
-	char problem[CD_SHARE_TEXT];
+	char problem[CD_SHARE_TEXT], server[CORE_ADDRESS_MAX];
 };
 
 static void look_run(struct cd_errand *errand)
@@ -26,6 +26,7 @@ static void look_run(struct cd_errand *errand)
 
 	if (cd_mount_find(l->share, &mount, l->problem) < 0)
 		return;
+	(void)cd_mount_option(mount.options, "addr", l->server, sizeof(l->server));
 	rc = cd_share_check(l->share, l->key);
 	for (unsigned i = 0; i < CL_NODES_MAX && rc == 0; i++)
 		rc = l->peer_keys[i] && mount.nfs ? cd_share_lock_is_free(l->share, l->peer_keys[i])
@@ -73,8 +74,9 @@ json_t *cd_shares_read(const struct cd_facts *ask)
 		struct look *l = (struct look *)errands[i];
 
 		json_array_append_new(list,
-				      json_pack("{s:s s:s? s:s}", "volume", ask->shares[i].name,
-						"problem", l ? l->problem : NULL, "proof",
+				      json_pack("{s:s s:s s:s? s:s}", "volume", ask->shares[i].name,
+						"server", l ? l->server : "", "problem",
+						l ? l->problem : NULL, "proof",
 						l ? proof_name(l->flags, ask->fence_device) : ""));
 		free(l);
 	}

@@ -9,8 +9,6 @@
 /* ---- machine.c: quick, from /proc and /sys ---- */
 /* {vendor, model, flags} of the first CPU of /proc/cpuinfo; what is not there is "". */
 json_t *cd_machine_cpu(const char *cpuinfo);
-/* [{name, identity, timeout_s, active}]; null: it cannot be looked at. */
-json_t *cd_machine_watchdogs(const char *folder);
 /* The node's name at iSCSI targets: "" where there is no such file, null where it cannot be read. */
 json_t *cd_machine_initiator(const char *path);
 /* Adds host, cpu, kvm, clock, address and watchdog to facts. */
@@ -25,6 +23,10 @@ struct cd_fact {
 };
 unsigned cd_programs_errands(struct cd_errand *out[], unsigned cap);
 unsigned cd_links_errands(const struct cd_facts *ask, struct cd_errand *out[], unsigned cap);
+
+/* ---- adapters.c ---- */
+/* "apart", "shared" or "unknown", from the links, luns and shares in facts; "": the node has no link or no storage. */
+const char *cd_adapters_fact(const char *sysfs, const struct cd_facts *ask, const json_t *facts);
 
 /* ---- smm_kvm.c ---- */
 
@@ -41,7 +43,7 @@ json_t *cd_firmware_read(const struct cd_facts *ask);
 json_t *cd_luns_read(const struct cd_facts *ask, unsigned timeout_ms, char *error, size_t cap_bytes);
 
 /* ---- shares.c ---- */
-/* [{volume, problem, proof}]; problem is null if the server did not answer. */
+/* [{volume, problem, proof, server}]; problem is null if the server did not answer. */
 json_t *cd_shares_read(const struct cd_facts *ask);
 
 #endif

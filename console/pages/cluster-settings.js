@@ -15,7 +15,7 @@ const GROUPS = {
   "Load balancing": { balance: "Automatic balancing", "balance-threshold": "Imbalance threshold", "balance-busy": "Minimum load", "balance-hold-s": "Minimum duration",
     "balance-gain": "Minimum gain", "balance-rest-s": "Cooldown per VM" },
   Backups: { "backup-report-hour": "Hour of the daily report" },
-  Capacity: { spare: "Reserved capacity", "cpu-overcommit": "vCPUs per host CPU" },
+  Capacity: { spare: "Reserved capacity", "cpu-overcommit": "vCPUs per host CPU", "host-reserve-mib": "Memory reserved for each host" },
   Quarantine: { "quarantine-losses": "Failure threshold", "quarantine-period-s": "Counting period", "quarantine-s": "Duration" },
 };
 

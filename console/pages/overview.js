@@ -35,6 +35,7 @@ export function concerns(s) {
   for (const n of s.nodes) {
     if (tone("node", n) !== "good") add(tone("node", n) === "off" ? "warn" : tone("node", n), link("node", n.name), `${n.state}: ${n.reason}`);
     if (n.space) add("warn", link("node", n.name), n.space);
+    if (n.warning) add("warn", link("node", n.name), n.warning);
     for (const l of n.links) if (l.used && l.connected === false) add("warn", link("node", n.name), `the link ${l.address} is down`);
     if (n.certificates && n.certificates.soon) add("warn", link("node", n.name), "a certificate expires within six months");
   }

@@ -68,7 +68,7 @@ third_party() {
 	jansson.h)
 		# what the pure parts of clusterd (core, log, replica) and of the others may not see
 		ret='common/* clusterd/admission/* clusterd/balance/* clusterd/config/* clusterd/ctl/* clusterd/effects/*
-			clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/source_qemu.c clusterd/network/* clusterd/notices/* clusterd/protect/* protect/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
+			clusterd/health/* clusterd/iscsi/* clusterd/history/* clusterd/host/* clusterd/import/*main.c clusterd/import/source_qemu.c clusterd/network/* clusterd/notices/* clusterd/protect/* protect/* clusterd/requests/* clusterd/system/* clusterd/tasks/* clusterd/validate/* clusterd/vms/* clusterd/volumes/*
 			csv/lanes.h csv/multipath.h csv/space.h csv/lock_report.h csv/writeback.h csv/disk/disk.h csv/disk/diskjournal.h csv/owner/owner.h scsi3pr/tool_*.h vmm/vm_config.c vmm/config/* images/tool/* fencing/ask_json.c fencing/agent/main.c console/*'
 		;;
 	qb/*) ret='clusterd/daemon.h clusterd/*_qb.c clusterd/*_qb.h clusterd/main.c clusterd/ctl/*_qb.c' ;;
@@ -84,25 +84,26 @@ room_may() {
 	pulse) ret='core system corosync' ;;
 	replica) ret='core log pulse' ;;
 	system) ret='core' ;;
-	import | shares) ret='system' ;;
+	import | iscsi | shares) ret='system' ;;
 	config | corosync) ret='core system' ;;
 	store) ret='core replica system' ;;
 	daemon.h) ret='system' ;;
 	host) ret='core replica system store corosync daemon.h' ;;
 	network | tasks) ret='core system daemon.h host' ;;
 	failover) ret='core system corosync pulse daemon.h host' ;;
+	health) ret='core system daemon.h host iscsi' ;;
 	vms) ret='core system daemon.h host network' ;;
 	volumes) ret='shares core system daemon.h host vms' ;;
-	validate) ret='network shares access core system corosync daemon.h host vms volumes' ;;
+	validate) ret='failover health network shares access core system corosync daemon.h host vms volumes' ;;
 	admission) ret='core system corosync daemon.h host vms volumes validate' ;;
 	notices) ret='core system daemon.h host admission protect' ;;
 	balance) ret='core system daemon.h host vms admission' ;;
 	history) ret='core system daemon.h host vms balance' ;;
-	effects) ret='network shares core replica system corosync daemon.h host vms volumes admission' ;;
+	effects) ret='health network shares core replica system corosync daemon.h host vms volumes admission' ;;
 	access) ret='core system daemon.h host' ;;
 	files) ret='core system daemon.h host access' ;;
 	protect) ret='core system config daemon.h host tasks vms volumes admission' ;;
-	requests) ret='failover protect network access files tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
+	requests) ret='health failover protect network access files tasks core system config corosync daemon.h host vms volumes validate admission notices balance history' ;;
 	ctl) ret='tasks core system config vms history requests' ;;
 	*) ret='nothing: it is not in the table' ;;
 	esac

@@ -149,6 +149,17 @@ static void why_vm(struct core_text *t, const struct core_state *st, const struc
 	core_explain_start(t, st, vm);
 }
 
+static void add_warning(struct core_text *t, const struct core_node *n)
+{
+	if (!n->warning[0])
+		return;
+	core_text_add(t, "  Node ");
+	core_text_add(t, n->name);
+	core_text_add(t, " reports: ");
+	core_text_add(t, n->warning);
+	core_text_add(t, ".\n");
+}
+
 static void why_node(struct core_text *t, const struct core_state *st, const struct core_node *n)
 {
 	size_t from;
@@ -182,6 +193,7 @@ static void why_node(struct core_text *t, const struct core_state *st, const str
 		core_text_cause(t, st, &n->space);
 		core_text_add(t, ".\n");
 	}
+	add_warning(t, n);
 	core_explain_node(t, st, n);
 	if (st->level >= CORE_LEVEL_R4 && core_node_ok(st, n->id))
 		add_fast_failover(t, st, n->id);
@@ -213,6 +225,9 @@ static void why_volume(struct core_text *t, const struct core_state *st, const s
 	}
 	core_text_add(t, ".\n");
 	core_explain_volume(t, st, v);
+	for (id = 1; id <= CL_NODES_MAX; id++)
+		if (st->alive & ~(v->attached & ~v->mute) & CORE_NODE_BIT(id))
+			add_warning(t, &st->nodes[id]);
 }
 
 static void why_service(struct core_text *t, const struct core_state *st, const struct core_service *s)

@@ -167,6 +167,7 @@ struct core_settings {
 	uint32_t fast_failover; /* enum core_fast_mode */
 	uint32_t migration_encrypt;
 	uint32_t backup_report_hour;
+	uint32_t host_reserve_mib; /* node/health.h */
 	uint32_t migration_mbps; /* 10^6 bytes a second; nothing that the core decides */
 };
 

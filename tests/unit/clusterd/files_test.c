@@ -193,7 +193,7 @@ static void test_multipath(void)
 	CU_ASSERT_EQUAL(cd_path_mkdirs(path, 0755), 0);
 	CU_ASSERT_EQUAL(cd_multipath_look(ids, 3), CD_MULTIPATH_MISSING);
 	CU_ASSERT_EQUAL(cd_multipath_write(ids, 3), 0);
-	CU_ASSERT_EQUAL(cd_multipath_look(ids, 3), CD_MULTIPATH_RIGHT);
+	CU_ASSERT_EQUAL(cd_multipath_look(ids, 3), CD_MULTIPATH_PARTIAL);
 	CU_ASSERT_EQUAL(cd_multipath_look(ids, 2), CD_MULTIPATH_OTHER);
 	snprintf(path, sizeof(path), "%s/multipath/" CD_MULTIPATH_FILE, dir);
 	CU_ASSERT_EQUAL_FATAL(cd_file_read(path, 8192, &text, NULL), 0);
@@ -203,6 +203,21 @@ static void test_multipath(void)
 	CU_ASSERT_EQUAL(cd_multipath_look(ids, 3), CD_MULTIPATH_OTHER);
 }
 
+static void test_multipath_full(void)
+{
+	static char names[CORE_VOLUMES_MAX][80];
+	const char *ids[CORE_VOLUMES_MAX];
+
+	for (unsigned i = 0; i < CORE_VOLUMES_MAX; i++) {
+		snprintf(names[i], sizeof(names[i]), "naa.%064u", i);
+		ids[i] = names[i];
+	}
+	CU_ASSERT_EQUAL(cd_multipath_write(ids, CORE_VOLUMES_MAX), 0);
+	CU_ASSERT_EQUAL(cd_multipath_look(ids, CORE_VOLUMES_MAX), CD_MULTIPATH_RIGHT);
+	for (unsigned i = 0; i < CORE_VOLUMES_MAX; i++)
+		CU_ASSERT_TRUE(cd_multipath_lists(ids[i]));
+}
+
 UNIT_MAIN("files", { "corosync.conf", test_corosync_conf }, { "node.json", test_node_file },
 	  { "files", test_files }, { "paths of disks", test_disk_paths }, { "kernel", test_kernel },
-	  { "secrets of fence devices", test_fence_secrets }, { "multipath", test_multipath })
+	  { "secrets of fence devices", test_fence_secrets }, { "multipath", test_multipath }, { "multipath, all volumes", test_multipath_full })

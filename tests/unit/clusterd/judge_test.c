@@ -155,6 +155,8 @@ static const struct {
 	{ "facts/programs/sanlock", "{'error':'it does not run'}", "watchdog", "sanlock", "warning", "does not run" },
 	{ "facts/programs/sanlock", "{'error':7}", "watchdog", "sanlock", "unknown", "not known" },
 	{ "facts/watchdog/0/identity", "'Software Watchdog'", "watchdog", "device", "warning", "Software" },
+	{ "facts/watchdog", "[{'identity':'iTCO_wdt','timeout_s':60,'active':true}]", "watchdog", "device", "warning", "twice" },
+	{ "facts/multipath", "'partial'", "lun", "multipathd's list", "warning", "is not listed" },
 	{ "facts/multipath", "'other'", "lun", "multipathd's list", "warning", "was modified" },
 	{ "facts/multipath", "'missing'", "lun", "multipathd's list", "warning", "is missing" },
 	{ "facts/programs/corosync/version", "'3.0'", "version", "corosync", "warning", "n2: 3.0" },

@@ -36,36 +36,6 @@ static void test_cpu(void)
 	cpu("\n\nvendor_id\t: second\n", "", "", "");
 }
 
-static void test_watchdog(void)
-{
-	char top[] = "/tmp/machine_test.XXXXXX", path[128];
-	json_t *list;
-
-	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(top));
-	snprintf(path, sizeof(path), "%s/none", top);
-	list = cd_machine_watchdogs(path);
-	CU_ASSERT_TRUE(json_is_array(list) && json_array_size(list) == 0);
-	json_decref(list);
-
-	snprintf(path, sizeof(path), "%s/watchdog0", top);
-	CU_ASSERT_EQUAL(mkdir(path, 0700), 0);
-	snprintf(path, sizeof(path), "%s/watchdog0/identity", top);
-	CU_ASSERT_EQUAL(cd_file_write(path, 0600, "iTCO_wdt\n", 9), 0);
-	list = cd_machine_watchdogs(top);
-	CU_ASSERT_EQUAL(json_array_size(list), 1);
-	CU_ASSERT_STRING_EQUAL(cd_field_text(json_array_get(list, 0), "identity"), "iTCO_wdt");
-	CU_ASSERT_TRUE(json_is_false(json_object_get(json_array_get(list, 0), "active")));
-	json_decref(list);
-	/* A file where the folder should be: that says nothing of watchdogs. */
-	list = cd_machine_watchdogs(path);
-	CU_ASSERT_TRUE(json_is_null(list));
-	json_decref(list);
-	unlink(path);
-	snprintf(path, sizeof(path), "%s/watchdog0", top);
-	rmdir(path);
-	rmdir(top);
-}
-
 static void initiator(const char *text, const char *name)
 {
 	char path[] = "/tmp/machine_test.XXXXXX";
@@ -120,5 +90,4 @@ static void test_echo(void)
 	CU_ASSERT_EQUAL(echo.answered, 3);
 }
 
-UNIT_MAIN("machine", { "CPU", test_cpu }, { "watchdog", test_watchdog },
-	  { "initiator", test_initiator }, { "echo", test_echo })
+UNIT_MAIN("machine", { "CPU", test_cpu }, { "initiator", test_initiator }, { "echo", test_echo })

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Repeats the iSCSI logins that this node lacks.  root: as in records.h.  Workers only. */
+#ifndef CD_ISCSI_LOGINS_H
+#define CD_ISCSI_LOGINS_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+/* A login that vanishes while clusterd runs may be an administrator's work in progress. */
+#define CD_ISCSI_GRACE_MS 30000u
+
+/* Tries what is due, in parallel, for at most about ten seconds.  One caller at a time. */
+void cd_iscsi_logins_retry(const char *root, uint64_t now_ms);
+/* A sentence for each login that is not up.  It stays the same while the cause does. */
+json_t *cd_iscsi_logins_problems(const char *root);
+
+#endif
