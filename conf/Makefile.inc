@@ -37,6 +37,10 @@ sanlockunitdir = $(systemdsystemunitdir)/sanlock.service.d
 dist_sanlockunit_DATA = %D%/systemd/sanlock.conf
 wdmdunitdir = $(systemdsystemunitdir)/wdmd.service.d
 dist_wdmdunit_DATA = %D%/systemd/wdmd.conf
+iscsiunitdir = $(systemdsystemunitdir)/open-iscsi.service.d
+dist_iscsiunit_DATA = %D%/systemd/open-iscsi.conf
+needrestartdir = $(sysconfdir)/needrestart/conf.d
+dist_needrestart_DATA = %D%/needrestart/holdfast.conf
 pacemakerunitdir = $(systemdsystemunitdir)/pacemaker.service.d
 dist_pacemakerunit_DATA = %D%/systemd/pacemaker.conf
 

@@ -54,17 +54,22 @@ static const struct {
 };
 
 /*
- * A memfd gets huge pages only with shmem_enabled "advise"; the kernel's default is "never".  Done as
- * root, best effort: without huge pages the guest exits at its first touch of every 4 KiB.
+ * A memfd gets huge pages only with shmem_enabled "advise"; the kernel's default is "never".  Without
+ * them the guest exits at its first touch of every 4 KiB.  clusterd.service makes /sys/kernel read-only,
+ * and has `holdfast-host prepare` do this beforehand.
  */
 static void huge_pages_allow(void)
 {
-	CL_CLEANUP_CLOSE int fd = open("/sys/kernel/mm/transparent_hugepage/shmem_enabled",
-				       O_RDWR | O_CLOEXEC);
+	static const char path[] = "/sys/kernel/mm/transparent_hugepage/shmem_enabled";
+	CL_CLEANUP_CLOSE int in = open(path, O_RDONLY | O_CLOEXEC);
+	CL_CLEANUP_CLOSE int out = -1;
 	char now[128] = "";
 
-	if (fd >= 0 && read(fd, now, sizeof(now) - 1) > 0 && strstr(now, "[never]"))
-		(void)!write(fd, "advise", 6);
+	if (in < 0 || read(in, now, sizeof(now) - 1) <= 0 || !strstr(now, "[never]"))
+		return;
+	out = open(path, O_WRONLY | O_CLOEXEC);
+	if (out < 0 || write(out, "advise", 6) < 0)
+		cl_warning("the guest gets no huge pages: %s: %s", path, strerror(errno));
 }
 
 /* 0: the host does not say. */

@@ -90,6 +90,19 @@ is "a list of devices is as good" 0 ""
 rm "$dir/lib/udev/rules.d/11-holdfast.rules"
 host check; status=$?
 is "no rules" 1 "udev: no 11-holdfast"
+
+export HOLDFAST_PROC_DIR="$dir/proc"
+huge=$dir/sys/kernel/mm/transparent_hugepage/shmem_enabled ping=$dir/proc/sys/net/ipv4/ping_group_range
+mkdir -p "${huge%/*}" "${ping%/*}"
+prepared() {  # prepared HUGE PING: what the kernel shows
+	echo "$1" > "$huge" && printf '%b\n' "$2" > "$ping"
+	host prepare; status=$?
+	said="$said$(cat "$huge"),$(cat "$ping")"
+}
+prepared 'always advise [never]' '1\t0'
+is "prepare changes the kernel's defaults" 0 '^advise,0 0$'
+prepared '[always] advise never' '0\t2147483647'
+is "and keeps other values" 0 '^\[always\] advise never,0.2147483647$'
 host perhaps; status=$?
 is "a wrong word" 2 "holdfast-host check"
 [ $bad = 0 ]

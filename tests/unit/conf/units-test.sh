@@ -72,6 +72,7 @@ has() {  # has UNIT LINE WHY
 	grep -qxF "$2" "$units/$1" || say "$1: no '$2': $3"
 }
 has clusterd.service StartLimitIntervalSec=0 "five quick ends and the node would stay down, then be fenced"
+has clusterd.service "ExecStartPre=+-/usr/sbin/holdfast-host prepare" "VMs get no huge pages below a read-only /sys"
 has clusterd.service RestartSec=2 "the same"
 has clusterd.service Restart=always "the same"
 has clusterd.service KillMode=process "a restart of clusterd would end csvd and every VM"
