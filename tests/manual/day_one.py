@@ -100,7 +100,7 @@ def follow(servers, commands, values):
     for command in commands:
         if "NODE" in command.text and "NODE" not in values:
             values["NODE"] = servers.vm()["node"]
-        text = re.sub(r"\b[A-Z]+\b", lambda word: values.get(word[0], word[0]), command.text)
+        text = re.sub(r"\b[A-Z]+\d?\b", lambda word: values.get(word[0], word[0]), command.text)
         for node in servers.nodes if command.node == "all" else [command.node]:
             began = time.monotonic()
             passed = reader.succeeds(command._replace(node=node, text=text))
@@ -142,6 +142,7 @@ def main():
         servers.shell("n1", f"printf '%s\\n' {shlex.quote(fixture.PASSWORD)} >{HOME}/esxi-password")
         values = {"ESXI": ESXI, "FINGERPRINT": esxi.fingerprint, "PORTAL": SAN,
                   "EXPORT": f"{SAN}:/", "UPLINK": "eth3", "ACCOUNT": "alice"}
+        values |= {f"SECOND{i}": f"10.77.0.{10 + i}" for i in (1, 2, 3)}
         follow(servers, [c for c in commands
                          if c.section != INSTALLATION and c.line >= options.from_line], values)
         outcome_check(servers, source, values["NODE"])
