@@ -59,7 +59,7 @@ void ctl_show_nodes(const json_t *nodes)
 		if (ctl_text(n, "space")[0])
 			printf("*** node %s: %s ***\n", ctl_text(n, "name"), out);
 		ctl_clean_text(out, sizeof(out), ctl_text(n, "warning"));
-		if (out[0])
+		if (ctl_text(n, "warning")[0])
 			printf("*** node %s: %s ***\n", ctl_text(n, "name"), out);
 	}
 }
