@@ -7,6 +7,7 @@
  * node has its lease, and disarms it only after the device is gone.  A second thread does
  * everything that waits for the server.
  */
+#include <dlfcn.h>
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
@@ -14,6 +15,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -21,6 +23,7 @@
 
 #include "clusterd/shares/share.h"
 #include "clusterd/system/paths.h"
+#include "clusterd/system/watchdog.h"
 #include "clusterd/vms/lease_page.h"
 #include "clusterd/volumes/csvd.h"
 
@@ -29,6 +32,9 @@
 #define DOWN_MS	       5000
 #define UNUSED_POLLS   600u /* without a map of csvd, as after `cluster destroy` */
 #define RESET_MARGIN_S 10
+#define FIRE_S	       60 /* as sanlock asks for: wdmd has one timeout for all clients */
+#define ANSWER_S       10
+#define REFUSED_S      30u
 
 static const char *volume, *share;
 static struct cd_attachment attachment;
@@ -102,20 +108,57 @@ static void disarm(int wdmd)
 	close(wdmd);
 }
 
-/* The connection, or -1.  The reference keeps wdmd from exiting; its reply confirms the renewal. */
-static int arm(void)
+/*
+ * wdmd 3.8.5 starts the watchdog by itself.  Later ones wait for a client to ask, and accept
+ * renewals without testing them until then.  Only their library has the call.
+ */
+static int device_open(int wdmd)
 {
+	int (*open_watchdog)(int, int);
+
+	*(void **)&open_watchdog = dlsym(RTLD_DEFAULT, "wdmd_open_watchdog");
+	return open_watchdog ? open_watchdog(wdmd, FIRE_S) : 0;
+}
+
+/* NULL if the host is reset within CD_CLAIM_RESET_MS once the renewals end, or why not. */
+static const char *engage(int wdmd)
+{
+	const struct timeval patience = { .tv_sec = ANSWER_S };
+	json_auto_t *watchdogs = NULL;
 	char name[WDMD_NAME_SIZE] = "";
-	int interval_s, fire_s, wdmd = wdmd_connect();
+	int interval_s, fire_s;
 	uint64_t last;
 
-	if (wdmd < 0)
-		return -1;
 	(void)snprintf(name, sizeof(name), "holdfast_%s", volume);
-	if (wdmd_register(wdmd, name) == 0 && wdmd_refcount_set(wdmd) == 0 &&
-	    renew(wdmd, now_s()) == 0 && wdmd_status(wdmd, &interval_s, &fire_s, &last) == 0 &&
-	    interval_s + fire_s + RESET_MARGIN_S <= (int)CD_CLAIM_RESET_MS / 1000)
-		return wdmd;
+	/* A wdmd from before an upgrade of sanlock does not answer the request to open. */
+	if (setsockopt(wdmd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) < 0 ||
+	    wdmd_register(wdmd, name) < 0 || device_open(wdmd) < 0)
+		return "wdmd cannot start the watchdog";
+	/* The reference keeps wdmd from exiting; the status confirms the renewal. */
+	if (wdmd_refcount_set(wdmd) < 0 || renew(wdmd, now_s()) < 0 ||
+	    wdmd_status(wdmd, &interval_s, &fire_s, &last) < 0)
+		return "wdmd does not answer";
+	if (interval_s + fire_s + RESET_MARGIN_S > (int)CD_CLAIM_RESET_MS / 1000)
+		return "wdmd's timeout is too long";
+	watchdogs = cd_watchdogs_read("/sys");
+	return cd_watchdogs_proof_problem(watchdogs, fire_s);
+}
+
+/* The connection, or -1.  Each refusal may have started and stopped the device, so it waits. */
+static int arm(void)
+{
+	static const char *reported;
+	static uint64_t next_s;
+	const int wdmd = now_s() < next_s ? -1 : wdmd_connect();
+	const char *problem = wdmd < 0 ? NULL : engage(wdmd);
+
+	if (!problem)
+		return wdmd < 0 ? -1 : wdmd;
+	if (problem != reported)
+		(void)fprintf(stderr, "volume %s: the watchdog cannot fence this node: %s\n",
+			      volume, problem);
+	reported = problem;
+	next_s = now_s() + REFUSED_S;
 	disarm(wdmd);
 	return -1;
 }

@@ -134,6 +134,9 @@ smb() {
 	share_line "^warning n2" || fail "validate does not miss a proof"
 	sanlock_start n2
 	ctl n1 cluster set --share-watchdog 1 || fail "cluster set"
+	throughout 10 "softdog is no proof" share_line "^warning n2"
+	# The nodes' kernel has no other driver. softdog does reset a node whose kernel runs.
+	on n2 sh -c 'echo wdat_wdt > /run/identity && mount --bind /run/identity /sys/class/watchdog/watchdog0/identity' || fail "identity"
 	wait_for 120 "n2's watchdog is armed" share_line "^ok n2 .*watchdog"
 
 	say "the owner, which runs the VM, loses all links"
