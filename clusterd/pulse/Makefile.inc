@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-clusterd_core_sources += %D%/hurry.c %D%/message.c %D%/message.h %D%/pulse.c %D%/pulse.h %D%/suspicion.c %D%/view.h \
+clusterd_core_sources += %D%/hurry.c %D%/message.c %D%/message.h %D%/probe_paths.c %D%/probe_paths.h %D%/pulse.c %D%/pulse.h %D%/suspicion.c %D%/view.h \
 	clusterd/replica/pulses.c
 libclusterd_io_a_SOURCES += %D%/page.c %D%/page.h \
 	clusterd/corosync/authkey_gnutls.c clusterd/corosync/authkey_gnutls.h \

@@ -1,30 +1,52 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Carries out the probes of one pulse LUN, one at a time, on one path. It reports nothing else:
+ * Carries out the probes of a pulse LUN on all its paths at once (probe_paths.h): one thread begins
+ * the probes, one finds the paths, and each path has a thread of its own.  It reports nothing else:
  * clusterd's watch explains a lost path or key.
  */
-#include <poll.h>
 #include <string.h>
 
+#include "clusterd/pulse/probe_paths.h"
 #include "clusterd/pulse/pulsed.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/system/thread.h"
 #include "csv/lun/lun.h"
-#include "scsi3pr/scsi3pr.h"
+#include "scsi3pr/array.h"
 
 #define COMMAND_MS 10000u /* a shorter timeout would start the kernel's error recovery */
+#define FIND_MS	   10000u
 
-struct prober {
-	struct pulsed *d;
-	unsigned slot, next_path, failures;
-	uint32_t generation; /* of the open path */
+_Static_assert(PULSE_PATHS >= SCSI3PR_LUN_PATHS, "every path has a thread");
+
+/* What a path is opened for. */
+struct target {
+	uint32_t generation; /* of the probes */
+	unsigned listing;    /* changes with the LUN's list of paths */
 	char id[CORE_LUN_MAX];
 	struct csv_note note;
+};
+
+/* Belongs to its thread. */
+struct path {
+	struct prober *prober;
+	struct target target;
 	struct scsi3pr_dev *dev;
 	struct csv_lun *lun;
 };
 
-static void path_close(struct prober *p)
+/* d->lock guards all but the contents of path[]. */
+struct prober {
+	struct pulsed *d;
+	unsigned slot;
+	pthread_cond_t woken; /* at each tick, after a due probe has begun */
+	bool usable;
+	unsigned n_paths; /* that have a thread and a device; at least 1 */
+	struct target target;
+	struct pulse_paths paths;
+	struct path path[PULSE_PATHS];
+};
+
+static void path_close(struct path *p)
 {
 	csv_lun_close(p->lun);
 	scsi3pr_close(p->dev);
@@ -32,28 +54,30 @@ static void path_close(struct prober *p)
 	p->dev = NULL;
 }
 
-static bool key_is_registered(struct prober *p)
+static bool key_is_registered(struct path *p)
 {
 	struct scsi3pr_keys keys;
 
-	return scsi3pr_keys_read(p->dev, &keys) == 0 && scsi3pr_keys_have(&keys, p->note.key);
+	return scsi3pr_keys_read(p->dev, &keys) == 0 &&
+	       scsi3pr_keys_have(&keys, p->target.note.key);
 }
 
-/* Without the key nothing is written: the terms may be old, and the LUN no longer a volume. */
-static bool path_open(struct prober *p)
+/*
+ * Without the key nothing is written: the terms may be old, and the LUN no longer a volume.  The
+ * read keeps writes off a path that is in standby or not registered.
+ */
+static void path_open(struct path *p, unsigned index)
 {
 	char error[CSV_LUN_TEXT_MAX];
 	struct scsi3pr_lun found;
-	const char *path;
 
-	if (scsi3pr_lun_find(p->id, &found) < 0 || !found.n_paths)
-		return false;
-	path = found.path[p->next_path++ % found.n_paths];
-	return scsi3pr_open(path, COMMAND_MS, &p->dev, NULL) == 0 && key_is_registered(p) &&
-	       csv_lun_open(path, &p->lun, error) == 0;
+	if (scsi3pr_lun_find(p->target.id, &found) == 0 && index < found.n_paths &&
+	    scsi3pr_open(found.path[index], COMMAND_MS, &p->dev, NULL) == 0 &&
+	    key_is_registered(p) && scsi3pr_path_read(p->dev) == 0)
+		(void)csv_lun_open(found.path[index], &p->lun, error);
 }
 
-static bool counters_read(struct prober *p, struct pulse_probe *probe)
+static bool counters_read(struct path *p, struct pulse_probe *probe)
 {
 	struct csv_note notes[CL_NODES_MAX];
 
@@ -61,62 +85,139 @@ static bool counters_read(struct prober *p, struct pulse_probe *probe)
 		return false;
 	for (const struct csv_note *note = notes; note < notes + CL_NODES_MAX; note++)
 		if (note->node &&
-		    memcmp(note->volume_uuid, p->note.volume_uuid, CL_UUID_BYTES) == 0)
+		    memcmp(note->volume_uuid, p->target.note.volume_uuid, CL_UUID_BYTES) == 0)
 			probe->counters[note->node] =
 				(struct pulse_counter){ .key = note->key, .count = note->count };
 	return true;
 }
 
-static void probe_run(struct prober *p, struct pulse_probe *probe)
+/* Waits for a probe.  False: the path is to be closed instead. */
+static bool path_claim(struct path *p, unsigned index, struct target *ret_target)
 {
-	if (p->generation != probe->generation)
-		path_close(p);
-	p->generation = probe->generation;
-	p->note.count = probe->begun_ms;
-	probe->written = (p->lun || path_open(p)) &&
-			 csv_lun_note_write(p->lun, CSV_NOTE_PULSE, &p->note) == 0;
-	probe->registered = probe->written && key_is_registered(p);
-	probe->read = probe->registered && probe->reads && counters_read(p, probe);
-	p->failures = probe->registered ? 0 : p->failures + 1;
+	struct prober *prober = p->prober;
+	bool claimed;
+
+	pthread_mutex_lock(&prober->d->lock);
+	while (!(claimed = pulse_paths_claim(&prober->paths, cd_now_ms(), index)) &&
+	       !(p->dev && (!prober->usable || index >= prober->n_paths)))
+		pthread_cond_wait(&prober->woken, &prober->d->lock);
+	*ret_target = prober->target;
+	pthread_mutex_unlock(&prober->d->lock);
+	return claimed;
 }
 
-/* Waits for the next tick. False: no probe is due. */
-static bool probe_take(struct prober *p, struct pulse_probe *ret_probe, bool *ret_usable)
+/* True if the path wrote and found the key. */
+static bool path_probe(struct path *p, unsigned index)
 {
-	const struct pulse_terms *terms = &p->d->config.terms;
-	bool due;
+	struct pulse_paths *paths = &p->prober->paths;
+	struct pulsed *d = p->prober->d;
+	struct pulse_probe probe;
 
-	pthread_mutex_lock(&p->d->lock);
-	pthread_cond_wait(&p->d->ticked, &p->d->lock);
-	due = pulse_probe_begin(&p->d->pulse, cd_now_ms(), p->slot, ret_probe);
-	*ret_usable = terms->luns_usable & 1u << p->slot;
-	memcpy(p->id, p->d->config.luns[p->slot], sizeof(p->id));
-	memcpy(p->note.volume_uuid, terms->volumes[p->slot], CL_UUID_BYTES);
-	p->note.node = terms->self;
-	p->note.key = terms->keys[terms->self];
-	pthread_mutex_unlock(&p->d->lock);
-	return due;
+	pthread_mutex_lock(&d->lock);
+	pulse_paths_take(paths, index, &probe);
+	pthread_mutex_unlock(&d->lock);
+	p->target.note.count = probe.begun_ms;
+	probe.written = p->lun && probe.generation == p->target.generation &&
+			csv_lun_note_write(p->lun, CSV_NOTE_PULSE, &p->target.note) == 0;
+	pthread_mutex_lock(&d->lock);
+	pulse_paths_written(paths, index);
+	pthread_mutex_unlock(&d->lock);
+	probe.registered = probe.written && key_is_registered(p);
+	probe.read = probe.registered && probe.reads && counters_read(p, &probe);
+	pthread_mutex_lock(&d->lock);
+	if (pulse_paths_end(paths, cd_now_ms(), index, &probe)) {
+		pulse_probe_end(&d->pulse, cd_now_ms(), &probe);
+		pulse_view_write(d->page, &d->pulse.view);
+	}
+	pthread_mutex_unlock(&d->lock);
+	return probe.registered;
+}
+
+static void *path_run(void *arg)
+{
+	struct path *p = arg;
+	const unsigned index = (unsigned)(p - p->prober->path);
+
+	for (;;) {
+		struct target target;
+		bool claimed = path_claim(p, index, &target);
+
+		if (!claimed || target.generation != p->target.generation ||
+		    target.listing != p->target.listing)
+			path_close(p);
+		if (!claimed)
+			continue;
+		p->target = target;
+		if (!p->lun)
+			path_open(p, index);
+		if (!path_probe(p, index))
+			path_close(p);
+	}
+	return NULL;
+}
+
+static int path_start(struct prober *prober, unsigned index)
+{
+	prober->path[index].prober = prober;
+	return cd_thread_start(path_run, &prober->path[index], PULSED_STACK_BYTES);
+}
+
+/* A thread of its own, because a disk without VPD pages in sysfs is asked, and may not answer. */
+static void *finder_run(void *arg)
+{
+	struct prober *prober = arg;
+	struct scsi3pr_lun known = { 0 }, found;
+	uint32_t generation = 0;
+	uint64_t found_ms = 0;
+	unsigned threads = 1;
+
+	for (;;) {
+		struct target target;
+
+		pthread_mutex_lock(&prober->d->lock);
+		while (!prober->usable || (found_ms && prober->target.generation == generation &&
+					   cd_now_ms() - found_ms < FIND_MS))
+			pthread_cond_wait(&prober->woken, &prober->d->lock);
+		target = prober->target;
+		pthread_mutex_unlock(&prober->d->lock);
+		generation = target.generation;
+		found_ms = cd_now_ms();
+		memset(&found, 0, sizeof(found));
+		if (scsi3pr_lun_find(target.id, &found) < 0 || !found.n_paths)
+			continue;
+		while (threads < found.n_paths && path_start(prober, threads) == 0)
+			threads++;
+		pthread_mutex_lock(&prober->d->lock);
+		prober->n_paths = threads < found.n_paths ? threads : found.n_paths;
+		prober->target.listing += memcmp(known.path, found.path, sizeof(found.path)) != 0;
+		pthread_mutex_unlock(&prober->d->lock);
+		known = found;
+	}
+	return NULL;
 }
 
 static void *prober_run(void *arg)
 {
-	struct prober *p = arg;
+	struct prober *prober = arg;
+	struct pulsed *d = prober->d;
+	const struct pulse_terms *terms = &d->config.terms;
+	struct target *target = &prober->target;
 	struct pulse_probe probe;
-	bool usable;
 
+	pthread_mutex_lock(&d->lock);
 	for (;;) {
-		if (probe_take(p, &probe, &usable)) {
-			probe_run(p, &probe);
-			pthread_mutex_lock(&p->d->lock);
-			pulse_probe_end(&p->d->pulse, cd_now_ms(), &probe);
-			pulse_view_write(p->d->page, &p->d->pulse.view);
-			pthread_mutex_unlock(&p->d->lock);
+		pthread_cond_wait(&d->ticked, &d->lock);
+		prober->usable = terms->luns_usable & 1u << prober->slot;
+		if (pulse_probe_begin(&d->pulse, cd_now_ms(), prober->slot, &probe)) {
+			target->generation = probe.generation;
+			memcpy(target->id, d->config.luns[prober->slot], sizeof(target->id));
+			memcpy(target->note.volume_uuid, terms->volumes[prober->slot],
+			       CL_UUID_BYTES);
+			target->note.node = terms->self;
+			target->note.key = terms->keys[terms->self];
+			pulse_paths_begin(&prober->paths, &probe, prober->n_paths);
 		}
-		if (!usable || p->failures)
-			path_close(p);
-		/* Every path was tried. Finding them reads all of sysfs, at real-time priority. */
-		if (p->failures > SCSI3PR_LUN_PATHS)
-			poll(NULL, 0, PULSE_IDLE_MS);
+		pthread_cond_broadcast(&prober->woken);
 	}
 	return NULL;
 }
@@ -127,8 +228,16 @@ int pulsed_probes_start(struct pulsed *d)
 	int rc = 0;
 
 	for (unsigned slot = 0; slot < CORE_PULSE_LUNS && rc == 0; slot++) {
-		probers[slot] = (struct prober){ .d = d, .slot = slot };
-		rc = cd_thread_start(prober_run, &probers[slot], PULSED_STACK_BYTES);
+		struct prober *prober = &probers[slot];
+
+		*prober = (struct prober){
+			.d = d, .slot = slot, .woken = PTHREAD_COND_INITIALIZER, .n_paths = 1
+		};
+		rc = path_start(prober, 0);
+		if (rc == 0)
+			rc = cd_thread_start(finder_run, prober, PULSED_STACK_BYTES);
+		if (rc == 0)
+			rc = cd_thread_start(prober_run, prober, PULSED_STACK_BYTES);
 	}
 	return rc;
 }

@@ -199,6 +199,15 @@ bool pulse_probe_begin(struct pulse *p, uint64_t now_ms, unsigned lun, struct pu
 	return true;
 }
 
+/*
+ * An unanswered write may have landed, and land again when the kernel repeats it.  A peer that has
+ * seen its count then finds the same count after the fence, and knows nothing of later writes.
+ */
+static uint64_t renewal_ms(const struct pulse_probe *probe)
+{
+	return probe->pending_ms ? probe->pending_ms : probe->begun_ms;
+}
+
 void pulse_probe_end(struct pulse *p, uint64_t now_ms, const struct pulse_probe *probe)
 {
 	/* A LUN that has forgotten its reservation accepts the writes of a fenced node. */
@@ -209,7 +218,7 @@ void pulse_probe_end(struct pulse *p, uint64_t now_ms, const struct pulse_probe 
 	if (probe->generation != l->generation)
 		return;
 	if (proof)
-		l->proof_ms = CORE_MUTANT(706) ? now_ms : probe->begun_ms;
+		l->proof_ms = CORE_MUTANT(706) ? now_ms : MAX(l->proof_ms, renewal_ms(probe));
 	if (!proof || probe->read != probe->reads || now_ms - probe->begun_ms > PULSE_PROMPT_MS)
 		l->trouble_ms = now_ms;
 	if (!probe->read)

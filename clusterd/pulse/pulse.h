@@ -70,6 +70,7 @@ struct pulse_probe {
 	bool reads;
 	/* results */
 	bool written, registered, read;
+	uint64_t pending_ms; /* of an earlier probe that was still writing on another path; or 0 */
 	struct pulse_counter counters[CL_NODES_MAX + 1]; /* key 0: no valid block */
 };
 

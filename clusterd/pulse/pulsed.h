@@ -27,7 +27,7 @@ void pulsed_send(struct pulsed *d, uint64_t now_ms);
 bool pulsed_receive(struct pulsed *d, int fd);
 
 /* ---- probe_scsi3pr.c ---- */
-/* A thread for each pulse LUN. 0 or -errno. */
+/* The threads for each pulse LUN. 0 or -errno. */
 int pulsed_probes_start(struct pulsed *d);
 
 #endif
