@@ -179,7 +179,7 @@ int scsi3pr_dev_reset(struct scsi3pr_dev *dev)
 	ret = dev->transport->reset(dev->ctx, dev->timeout_ms);
 	if (ret < 0)
 		error_set(dev, "%s: LOGICAL UNIT RESET: %s", dev->name,
-			  ret == -EOPNOTSUPP ? "refused" : "not confirmed");
+			  ret == -EOPNOTSUPP ? "refused" : ret == -EAGAIN ? "not sent, the SCSI host is in error recovery" : "not confirmed");
 	return ret;
 }
 

@@ -35,7 +35,10 @@ struct scsi3pr_command {
 struct scsi3pr_transport {
 	void (*execute)(void *ctx, struct scsi3pr_command *command);
 	void (*pause)(void *ctx, unsigned ms); /* between two tries of a busy target */
-	/* LOGICAL UNIT RESET: 0 when the target says done, else -errno as in scsi3pr.h. */
+	/*
+	 * LOGICAL UNIT RESET: 0 when the target says done; -EAGAIN: not sent, because the SCSI host is
+	 * busy with another reset; else -errno as in scsi3pr.h.
+	 */
 	int (*reset)(void *ctx, unsigned timeout_ms);
 	void (*close)(void *ctx);
 };

@@ -152,15 +152,29 @@ static void absent(struct scsi3pr_dev *dev, uint64_t victim_key, struct scsi3pr_
 #define RESET_TRIES    20u
 #define RESET_PAUSE_MS 2000u
 
+/*
+ * Linux sends no reset while another process resets a LUN of the same SCSI host, or while the host
+ * is in error recovery.  That is no try.  The wait outlasts a reset that LIO holds.
+ */
+#define UNSENT_PAUSE_MS 20u
+#define UNSENT_WAIT_MS	60000u
+
 static int reset_confirmed(struct scsi3pr_dev *dev)
 {
-	int ret = scsi3pr_dev_reset(dev);
+	unsigned tries = 0, unsent_ms = 0;
 
-	for (unsigned i = 1; i < RESET_TRIES && ret < 0 && ret != -EOPNOTSUPP; i++) {
-		dev->transport->pause(dev->ctx, RESET_PAUSE_MS);
-		ret = scsi3pr_dev_reset(dev);
+	for (;;) {
+		int ret = scsi3pr_dev_reset(dev);
+
+		if (ret == -EAGAIN) {
+			if (unsent_ms >= UNSENT_WAIT_MS)
+				return -ETIMEDOUT;
+			unsent_ms += UNSENT_PAUSE_MS;
+		} else if (ret == 0 || ret == -EOPNOTSUPP || ++tries == RESET_TRIES) {
+			return ret;
+		}
+		dev->transport->pause(dev->ctx, ret == -EAGAIN ? UNSENT_PAUSE_MS : RESET_PAUSE_MS);
 	}
-	return ret;
 }
 
 /*

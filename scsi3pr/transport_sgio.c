@@ -8,9 +8,11 @@
 #include "scsi3pr/transport.h"
 
 #include "common/cl_cleanup.h"
+#include "scsi3pr/disk.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <scsi/sg.h>
 #include <stdio.h>
 #include <string.h>
@@ -28,7 +30,17 @@
 
 struct sgio {
 	int fd;
+	int host;	   /* the number of the SCSI host; < 0: not known */
+	struct sgio *next; /* in resetting */
 };
+
+/*
+ * Linux runs one reset at a time on a SCSI host, and refuses a second one.  The threads of a process
+ * take turns here; a reset that hangs holds up only its own host.
+ */
+static pthread_mutex_t resetting_lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t reset_ended = PTHREAD_COND_INITIALIZER;
+static struct sgio *resetting;
 
 static void sgio_execute(void *ctx, struct scsi3pr_command *command)
 {
@@ -84,15 +96,49 @@ static void sgio_pause(void *ctx, unsigned ms)
 	(void)nanosleep(&ts, NULL);
 }
 
+static bool host_is_resetting(int host)
+{
+	for (const struct sgio *other = resetting; other && host >= 0; other = other->next)
+		if (other->host == host)
+			return true;
+	return false;
+}
+
+static void reset_turn_take(struct sgio *sgio)
+{
+	pthread_mutex_lock(&resetting_lock);
+	while (host_is_resetting(sgio->host))
+		pthread_cond_wait(&reset_ended, &resetting_lock);
+	sgio->next = resetting;
+	resetting = sgio;
+	pthread_mutex_unlock(&resetting_lock);
+}
+
+static void reset_turn_end(struct sgio *sgio)
+{
+	struct sgio **link = &resetting;
+
+	pthread_mutex_lock(&resetting_lock);
+	while (*link != sgio)
+		link = &(*link)->next;
+	*link = sgio->next;
+	pthread_cond_broadcast(&reset_ended);
+	pthread_mutex_unlock(&resetting_lock);
+}
+
 /* The kernel waits for the target's answer by time limits of its own. */
 static int sgio_reset(void *ctx, unsigned timeout_ms)
 {
 	struct sgio *sgio = ctx;
-	int how = SG_SCSI_RESET_DEVICE | SG_SCSI_RESET_NO_ESCALATE;
+	int how = SG_SCSI_RESET_DEVICE | SG_SCSI_RESET_NO_ESCALATE, error;
 
-	if (ioctl(sgio->fd, SG_SCSI_RESET, &how) == 0)
-		return 0;
-	switch (errno) {
+	reset_turn_take(sgio);
+	error = ioctl(sgio->fd, SG_SCSI_RESET, &how) == 0 ? 0 : errno;
+	reset_turn_end(sgio);
+	switch (error) {
+	case 0:
+	case EAGAIN:
+		return -error;
 	case ENODEV:
 	case ENXIO:
 		return -ENODEV;
@@ -184,6 +230,7 @@ int scsi3pr_sgio_open(const char *path, const struct scsi3pr_transport **ret_tra
 	if (!sgio)
 		return -ENOMEM;
 	sgio->fd = cl_steal_fd(&fd);
+	sgio->host = scsi3pr_disk_initiator(path);
 	*ret_ctx = sgio;
 	*ret_transport = &sgio_transport;
 	return 0;
