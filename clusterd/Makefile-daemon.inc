@@ -40,6 +40,7 @@ libclusterd_io_a_SOURCES = %D%/daemon.h \
 	%D%/system/path_setup.c %D%/system/path_setup.h %D%/system/multipath_release.c %D%/system/multipath_release.h \
 	%D%/effects/effect_admit.c %D%/effects/effect_admit.h %D%/validate/array_facts.c %D%/validate/array_facts.h %D%/validate/judge_arrays.c \
 	%D%/validate/scratch_failover.c %D%/validate/scratch_failover.h \
+	%D%/validate/scratch_stall.c %D%/validate/scratch_stall.h \
 	%D%/volumes/watch_scsi3pr.c %D%/volumes/watch_scsi3pr.h \
 	%D%/validate/echo.c %D%/validate/echo.h %D%/validate/facts.c %D%/validate/facts.h %D%/validate/judge.c \
 	%D%/validate/judge.h %D%/validate/judge_int.h %D%/validate/judge_line.c %D%/validate/judge_luns.c %D%/validate/judge_power.c %D%/validate/judge_processor.c %D%/validate/links.c \

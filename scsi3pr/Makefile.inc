@@ -9,7 +9,7 @@ libscsi3pr_a_SOURCES = \
 	%D%/vpd.c %D%/vpd.h \
 	%D%/device.c %D%/device.h \
 	%D%/array.h %D%/alua.c %D%/mode.c %D%/path_choice.c %D%/path_admission.c %D%/disk.h %D%/lun_name.c \
-	%D%/mutant.h %D%/fence.c %D%/path_fence.c
+	%D%/mutant.h %D%/fence.c %D%/path_fence.c %D%/path_trial.c
 libscsi3pr_io_a_SOURCES = \
 	%D%/transport.h %D%/open.c %D%/disk_sysfs.c %D%/lun_resolve.c \
 	%D%/transport_sgio.c %D%/transport_iscsi.c

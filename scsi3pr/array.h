@@ -52,6 +52,11 @@ int scsi3pr_modes_read(struct scsi3pr_dev *dev, struct scsi3pr_modes *ret_modes)
 int scsi3pr_mode_decode(const uint8_t *buf, size_t len_bytes, bool ten, uint8_t page,
 			enum scsi3pr_bit *ret_bit);
 
+/* The TAS bit alone. */
+int scsi3pr_tas_read(struct scsi3pr_dev *dev, enum scsi3pr_bit *ret_tas);
+/* Turns the write cache off, until the next reset, and flushes it.  0 or -errno. */
+int scsi3pr_write_cache_disable(struct scsi3pr_dev *dev);
+
 /* ---- path_choice.c ---- */
 
 /* True if the error concerns this path only, so that another path may succeed. */
@@ -84,6 +89,12 @@ void scsi3pr_admission_verify(struct scsi3pr_admission *admission, struct scsi3p
 			      uint64_t key);
 
 /*
+ * On a target with TAS off, scsi3pr_fence_any() waits this long between the removal of the key and
+ * the reset, so that the other nodes can notice the removal and suspend their I/O.
+ */
+#define SCSI3PR_RESET_NOTICE_MS 700u
+
+/*
  * scsi3pr_fence(), or scsi3pr_drain(), through the first active path that can complete it.
  * Returns the index of that path, or -1 if no path gave a final result.
  */
@@ -91,6 +102,31 @@ int scsi3pr_fence_any(struct scsi3pr_dev *const *paths, unsigned n, uint64_t own
 		      uint64_t victim_key, struct scsi3pr_fence *ret_fence);
 int scsi3pr_drain_any(struct scsi3pr_dev *const *paths, unsigned n, uint64_t own_key,
 		      uint64_t absent_key, struct scsi3pr_fence *ret_fence);
+
+/* ---- path_trial.c ---- */
+
+/*
+ * What a real path failover has shown about a LUN.  "Twins" are paths that READ FULL STATUS lists
+ * with one initiator name and one target port, so that only the iSCSI session tells them apart.
+ * The values are part of the replicated state.
+ */
+enum scsi3pr_trial {
+	SCSI3PR_TRIAL_NONE = 0,	  /* fewer than two active paths, or a path failed meanwhile */
+	SCSI3PR_TRIAL_PASSED = 1, /* without twins */
+	SCSI3PR_TRIAL_TWINS_PASSED = 2, /* SCST */
+	SCSI3PR_TRIAL_TWINS_FAILED = 3, /* LIO; says nothing about paths that are no twins */
+	SCSI3PR_TRIAL_FAILED = 4,
+};
+
+/*
+ * Fences each path in turn as if it had failed, and checks who can read.  paths: all are
+ * registered with key, and the LUN is reserved with type 8.  The LUN is reset, so nobody may be
+ * using it.  The paths get the key back as far as they answer.  status is work space; text
+ * (SCSI3PR_TEXT_MAX bytes) says what was seen.  -ETIMEDOUT: a key may still change.
+ */
+int scsi3pr_path_trial(struct scsi3pr_dev *const *paths, unsigned n, uint64_t key,
+		       struct scsi3pr_full_status *status, enum scsi3pr_trial *ret_trial,
+		       char *text);
 
 /* ---- path_fence.c ---- */
 
@@ -103,6 +139,7 @@ enum scsi3pr_failover {
 	SCSI3PR_FAILOVER_SHARED,	/* the registrations do not match the paths one to one */
 	SCSI3PR_FAILOVER_TRUNCATED,	/* more registrations than READ FULL STATUS returns */
 	SCSI3PR_FAILOVER_NO_STATUS,	/* the target lacks READ FULL STATUS */
+	SCSI3PR_FAILOVER_TRIAL_FAILED,
 	SCSI3PR_FAILOVER_UNKNOWN,
 };
 
@@ -115,9 +152,12 @@ static inline bool scsi3pr_failover_is_possible(enum scsi3pr_failover failover)
 const char *scsi3pr_failover_name(enum scsi3pr_failover failover);
 const char *scsi3pr_failover_text(enum scsi3pr_failover failover);
 
-/* paths: all that are registered with key.  status is work space. */
+/* paths: all that are registered with key.  trial: the LUN's.  status is work space. */
 enum scsi3pr_failover scsi3pr_failover_read(struct scsi3pr_dev *const *paths, unsigned n,
-					    uint64_t key, struct scsi3pr_full_status *status);
+					    uint64_t key, enum scsi3pr_trial trial,
+					    struct scsi3pr_full_status *status);
+/* True if two registrations of key are twins. */
+bool scsi3pr_has_twins(const struct scsi3pr_full_status *status, uint64_t key);
 
 /*
  * scsi3pr_path_fence() for any target.  If the target keeps one registration for all paths of an

@@ -51,6 +51,7 @@ struct scsi3pr_dev {
 	unsigned timeout_ms;
 	int initiator;	       /* paths with the same number share an initiator port; < 0: not known */
 	unsigned attentions;   /* SCSI3PR_UA_* since last asked */
+	unsigned notice_ms;    /* a fence waits so long before its reset; see SCSI3PR_RESET_NOTICE_MS */
 	uint32_t block_bytes;  /* 0 = not asked yet */
 	struct scsi3pr_sense sense; /* of the last command */
 	char error[SCSI3PR_TEXT_MAX];

@@ -276,6 +276,8 @@ void scsi3pr_fence(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t victim_ke
 	if (state_verify(dev, own_key, ret_fence, &before) < 0 ||
 	    !preempt_all(dev, own_key, victim_key, before.type, ret_fence))
 		return;
+	if (dev->notice_ms)
+		dev->transport->pause(dev->ctx, dev->notice_ms);
 	ret = reset_confirmed(dev);
 	if (ret < 0) {
 		verdict(ret_fence, SCSI3PR_UNKNOWN, ret,

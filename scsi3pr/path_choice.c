@@ -95,6 +95,17 @@ static void fence_complete(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t v
 		 dev->name, victim_key);
 }
 
+/* A target that does not report TAS gets no notice, and is fenced all the same. */
+static void fence_with_notice(struct scsi3pr_dev *dev, uint64_t own_key, uint64_t victim_key,
+			      struct scsi3pr_fence *fence)
+{
+	enum scsi3pr_bit tas;
+
+	(void)scsi3pr_tas_read(dev, &tas);
+	dev->notice_ms = tas == SCSI3PR_BIT_OFF ? SCSI3PR_RESET_NOTICE_MS : 0;
+	scsi3pr_fence(dev, own_key, victim_key, fence);
+}
+
 /* An unregistered path gets a conflict where a registered one succeeds. */
 static bool is_final(const struct scsi3pr_fence *fence)
 {
@@ -124,7 +135,7 @@ static int run_on_any(struct scsi3pr_dev *const *paths, unsigned n, uint64_t own
 		if (drain)
 			scsi3pr_drain(paths[i], own_key, victim_key, ret_fence);
 		else
-			scsi3pr_fence(paths[i], own_key, victim_key, ret_fence);
+			fence_with_notice(paths[i], own_key, victim_key, ret_fence);
 		preempted = preempted || ret_fence->preempted;
 		if (preempted && ret_fence->proof == SCSI3PR_KEY_ABSENT)
 			fence_complete(paths[i], own_key, victim_key, ret_fence);

@@ -140,6 +140,11 @@ bool scsi3pr_paths_apart(const struct scsi3pr_full_status *status, uint64_t key,
 	return census.n == n && !census.twins && !census.all_ports && !status->truncated;
 }
 
+bool scsi3pr_has_twins(const struct scsi3pr_full_status *status, uint64_t key)
+{
+	return census_take(status, key).twins;
+}
+
 /* The number of initiator ports among the paths in mask; 0 if that of one path is not known. */
 static unsigned initiators_count(struct scsi3pr_dev *const *paths, unsigned n, uint32_t mask)
 {
@@ -167,9 +172,10 @@ static const struct {
 	[SCSI3PR_FAILOVER_ALL_TG_PT] = { "all-tg-pt",
 		"the target registers all target ports at once (ALL_TG_PT), and the node has no second Fibre Channel or SAS port" },
 	[SCSI3PR_FAILOVER_SHARED] = { "shared",
-		"the target does not list one separate registration per path (on LIO each portal needs its own portal group)" },
+		"the paths share a registration, or differ only in their iSCSI session and have not passed a trial" },
 	[SCSI3PR_FAILOVER_TRUNCATED] = { "truncated", "the LUN has more than 512 registrations, or their list exceeds 64 KiB" },
 	[SCSI3PR_FAILOVER_NO_STATUS] = { "no-full-status", "the target does not support READ FULL STATUS" },
+	[SCSI3PR_FAILOVER_TRIAL_FAILED] = { "trial-failed", "the target failed the trial of `volume add`" },
 	[SCSI3PR_FAILOVER_UNKNOWN] = { "unknown", "the registrations could not be read" },
 };
 
@@ -194,7 +200,8 @@ static int status_read_any(struct scsi3pr_dev *const *paths, unsigned n,
 }
 
 enum scsi3pr_failover scsi3pr_failover_read(struct scsi3pr_dev *const *paths, unsigned n,
-					    uint64_t key, struct scsi3pr_full_status *status)
+					    uint64_t key, enum scsi3pr_trial trial,
+					    struct scsi3pr_full_status *status)
 {
 	unsigned initiators = initiators_count(paths, n, UINT32_MAX);
 	struct census census;
@@ -202,6 +209,8 @@ enum scsi3pr_failover scsi3pr_failover_read(struct scsi3pr_dev *const *paths, un
 
 	if (n < 2)
 		return SCSI3PR_FAILOVER_ONE_PATH;
+	if (trial == SCSI3PR_TRIAL_FAILED)
+		return SCSI3PR_FAILOVER_TRIAL_FAILED;
 	ret = status_read_any(paths, n, status);
 	if (ret < 0)
 		return ret == -EOPNOTSUPP ? SCSI3PR_FAILOVER_NO_STATUS : SCSI3PR_FAILOVER_UNKNOWN;
@@ -210,6 +219,8 @@ enum scsi3pr_failover scsi3pr_failover_read(struct scsi3pr_dev *const *paths, un
 	if (scsi3pr_paths_apart(status, key, n))
 		return SCSI3PR_FAILOVER_PER_PATH;
 	census = census_take(status, key);
+	if (census.n == n && !census.all_ports && (trial == SCSI3PR_TRIAL_TWINS_PASSED || SCSI3PR_MUTANT(12)))
+		return SCSI3PR_FAILOVER_PER_PATH;
 	/* Some targets list such a registration once for each target port, without the flag. */
 	if ((census.all_ports || census.n > n) && !census.software && initiators >= 2 &&
 	    census.initiators >= initiators)

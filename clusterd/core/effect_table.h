@@ -14,7 +14,7 @@
 CORE_EFFECT(NODE_RESET, "node-reset")
 /*
  * volume: check PR, data (flags FORCE), size; register pr_key, reserve, GPT, XFS. values[0] = size
- * in bytes. Flag ADOPT: the volume of that uuid must be there; values[1] = its term; nothing is written but keys, of which
+ * in bytes; the top byte of values[1] = core_volume.path_trial. Flag ADOPT: the volume of that uuid must be there; values[1] = its term; nothing is written but keys, of which
  * flag FORCE ends those of a cluster whose heartbeats have stopped. Its own uuid there already: DONE. FAILED: pr_key is unregistered again. Only while REPLICA_KEYS permits it
  */
 CORE_EFFECT(VOL_FORMAT, "volume-format")
@@ -22,7 +22,8 @@ CORE_EFFECT(VOL_FORMAT, "volume-format")
  * volume: register pr_key on all paths (never in reaction to a loss: this incarnation was
  * admitted), preempt-abort pr_key_old if listed, check the reservation, csvd attach. Flag HELD:
  * pr_key must be registered already: carried out late, after a fence, it must not come back
- * (FAILED, ENOKEY). Without it: only while REPLICA_KEYS permits it (FAILED, ESTALE). DONE: values[0] = instance of the csvd.
+ * (FAILED, ENOKEY). Without it: only while REPLICA_KEYS permits it (FAILED, ESTALE). DONE: values[0] = instance of the csvd,
+ * values[1] = core_volume.stall_s.
  * Flag PROBE: registers and attaches nothing; DONE if the storage answers
  */
 CORE_EFFECT(VOL_JOIN, "volume-join")

@@ -235,6 +235,8 @@ enum core_lun_grow {
 	CORE_GROW_OTHERS,
 };
 
+#define CORE_PATH_TRIAL_SHIFT 56 /* of path_trial in values[1] of a format's result */
+
 struct core_volume {
 	uint8_t state; /* enum core_volume_state */
 	uint8_t owner; /* node id or 0: who holds or may hold the mount */
@@ -277,6 +279,8 @@ struct core_volume {
 	uint8_t fullness; /* as last notified: 0 room, 1 filling, 2 nearly full */
 	bool overcommitted;
 	uint8_t pinned; /* the owner that an operator has chosen, or 0 */
+	uint8_t path_trial; /* enum scsi3pr_trial, of `volume add`; this and the next from CORE_LEVEL_R5 on */
+	uint8_t stall_s;    /* how long a LUN reset can stall the other nodes, as last reported by an attach */
 	uint64_t since_ms;
 	uint64_t retry_ms;
 	uint64_t job;

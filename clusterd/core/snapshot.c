@@ -177,6 +177,8 @@ static void code_volume(struct coder *c, struct core_volume *v, uint32_t level)
 	if (level >= CORE_LEVEL_R5) {
 		code_u16(c, &v->newcomers);
 		code_u16(c, &v->awaited);
+		code_u8(c, &v->path_trial);
+		code_u8(c, &v->stall_s);
 	}
 }
 

@@ -69,6 +69,7 @@ static void format_result(struct core_state *st, struct core_volume *v, const st
 			  const struct core_result *result)
 {
 	core_nodes bit = CORE_NODE_BIT(fx->node);
+	uint64_t term = result->values[1];
 	char text[CORE_TEXT_MAX];
 
 	if (v->state != CORE_VOLUME_ADDING)
@@ -76,9 +77,13 @@ static void format_result(struct core_state *st, struct core_volume *v, const st
 	switch (result->outcome) {
 	case CL_DONE:
 		v->size_bytes = result->values[0];
+		if (st->level >= CORE_LEVEL_R5) {
+			v->path_trial = (uint8_t)(term >> CORE_PATH_TRIAL_SHIFT);
+			term &= (1ull << CORE_PATH_TRIAL_SHIFT) - 1;
+		}
 		/* What the cluster before may still ask for is an earlier term, should it come back. */
 		if (v->adopt)
-			v->term = result->values[1] + ADOPT_FAR;
+			v->term = term + ADOPT_FAR;
 		v->fresh = !v->adopt;
 		core_volume_set(st, v, CORE_VOLUME_OFFLINE,
 				core_cause(v->adopt ? CORE_WHY_ADOPTED : CORE_WHY_FORMATTED, fx->node, v->size_bytes, 0));

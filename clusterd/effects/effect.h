@@ -81,6 +81,8 @@ struct cd_effect {
 	bool framed; /* CORE_LEVEL_R2 */
 	bool lends, clear_pages, smm; /* CORE_LEVEL_R4 */
 	uint32_t escalate_ms; /* core_rung_escalate_ms() */
+	bool tries_paths;   /* CORE_LEVEL_R5 */
+	uint8_t path_trial; /* the volume's */
 	bool ready_commits; /* CORE_LEVEL_R2 */
 	uint64_t round_ms; /* one round of the log, as measured here */
 	bool outlines; /* CORE_LEVEL_R2 */

@@ -195,11 +195,12 @@ int cd_admit_choose(struct cd_effect *fx, struct cd_paths *paths, char *error, s
 	return 0;
 }
 
-bool cd_admit_has_failover(const struct cd_paths *paths, uint64_t key)
+bool cd_admit_has_failover(const struct cd_effect *fx, const struct cd_paths *paths)
 {
 	CL_CLEANUP_FREE struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
 	enum scsi3pr_failover failover =
-		status ? scsi3pr_failover_read(paths->dev, paths->n, key, status)
+		status ? scsi3pr_failover_read(paths->dev, paths->n, fx->effect.pr_key,
+					       fx->path_trial, status)
 		       : SCSI3PR_FAILOVER_UNKNOWN;
 
 	if (scsi3pr_failover_is_possible(failover))
@@ -207,4 +208,20 @@ bool cd_admit_has_failover(const struct cd_paths *paths, uint64_t key)
 	cl_warning("LUN %s: path failover is not possible: %s", paths->lun.id,
 		   scsi3pr_failover_text(failover));
 	return false;
+}
+
+int cd_admit_try_failover(const struct cd_effect *fx, struct cd_paths *paths,
+			  enum scsi3pr_trial *ret_trial, char *error, size_t cap_bytes)
+{
+	CL_CLEANUP_FREE struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
+	char text[SCSI3PR_TEXT_MAX];
+	int rc;
+
+	if (!status)
+		abort();
+	rc = scsi3pr_path_trial(paths->dev, paths->n, fx->effect.pr_key, status, ret_trial, text);
+	if (rc < 0)
+		return cd_check_fail(error, cap_bytes, rc, "trial of path failover: %s", text);
+	cl_notice("LUN %s: trial of path failover: %s", paths->lun.id, text);
+	return 0;
 }

@@ -8,6 +8,7 @@
 
 #include "clusterd/effects/effect.h"
 #include "clusterd/effects/effect_paths.h"
+#include "scsi3pr/array.h"
 
 /*
  * Registers the effect's key on all active and standby paths, and makes or verifies the
@@ -20,6 +21,10 @@ int cd_admit_register(struct cd_effect *fx, struct cd_paths *paths, char *error,
 int cd_admit_choose(struct cd_effect *fx, struct cd_paths *paths, char *error, size_t cap_bytes);
 
 /* True if one of the paths can be fenced while others stay in use.  Logs why not. */
-bool cd_admit_has_failover(const struct cd_paths *paths, uint64_t key);
+bool cd_admit_has_failover(const struct cd_effect *fx, const struct cd_paths *paths);
+
+/* For `volume add`: tries path failover on the registered paths of a LUN that nobody uses. */
+int cd_admit_try_failover(const struct cd_effect *fx, struct cd_paths *paths,
+			  enum scsi3pr_trial *ret_trial, char *error, size_t cap_bytes);
 
 #endif

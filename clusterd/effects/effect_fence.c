@@ -66,7 +66,7 @@ void cd_effect_fence(struct cd_effect *fx)
 	/* Only now: without its key it can say nothing there any more. */
 	cd_fence_announce(fx);
 	rc = cd_paths_open(fx->lun, true, &paths, error, sizeof(error));
-	cd_path_keys_lock();
+	cd_path_keys_lock(fx->lun);
 	if (rc == 0 && fx->effect.pr_key_old)
 		rc = cd_paths_key_remove(&paths, fx->own_key, fx->effect.pr_key_old, fx->effect.flags & CORE_FLAG_RESET, error, sizeof(error));
 	if (rc == 0 && fx->effect.flags & CORE_FLAG_EVERY)
@@ -74,12 +74,12 @@ void cd_effect_fence(struct cd_effect *fx)
 					  sizeof(error));
 	if (rc == 0)
 		answered = scsi3pr_fence_any(paths.dev, paths.n, fx->own_key, fx->effect.pr_key, &fence);
-	cd_path_keys_unlock();
+	cd_path_keys_unlock(fx->lun);
 	/* Not before, and not under the lock: a sanlock that hangs must not hold up a fence that needs none. */
 	if (rc == 0 && fence.proof == SCSI3PR_KEY_ABSENT && cd_leases_dead(fx->volume_uuid, fx->effect.peer, fx->effect.generation)) {
-		cd_path_keys_lock();
+		cd_path_keys_lock(fx->lun);
 		answered = scsi3pr_drain_any(paths.dev, paths.n, fx->own_key, fx->effect.pr_key, &fence);
-		cd_path_keys_unlock();
+		cd_path_keys_unlock(fx->lun);
 	}
 	/* Without its key it leaves no mark any more. */
 	fx->result.values[0] = answered >= 0 && !fx->raw && cd_fence_is_marked(fx, paths.lun.path[answered]);

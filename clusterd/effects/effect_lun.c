@@ -16,6 +16,7 @@
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/volumes/luns_scsi3pr.h"
 #include "clusterd/system/multipath_release.h"
+#include "clusterd/system/path_setup.h"
 #include "clusterd/volumes/path_scsi3pr.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
@@ -79,18 +80,20 @@ static int join(struct cd_effect *fx, char *error, size_t cap_bytes)
 	if (rc == 0 && !(fx->effect.flags & CORE_FLAG_HELD))
 		rc = cd_multipath_release(&paths.lun, error, cap_bytes);
 	if (rc == 0) {
-		cd_path_keys_lock();
+		cd_path_keys_lock(fx->lun);
 		rc = atomic_load(&fx->cancelled) ? -ECANCELED :
 						   cd_admit_register(fx, &paths, error, cap_bytes);
 		if (rc == 0 && fx->effect.pr_key_old && fx->effect.pr_key_old != fx->effect.pr_key)
 			rc = cd_paths_key_remove(&paths, fx->effect.pr_key, fx->effect.pr_key_old,
 						 fx->effect.flags & CORE_FLAG_RESET, error, cap_bytes);
-		cd_path_keys_unlock();
+		cd_path_keys_unlock(fx->lun);
 		if (rc == 0)
 			rc = cd_admit_choose(fx, &paths, error, cap_bytes);
-		several = rc == 0 && fx->paths && paths.n > 1 && cd_admit_has_failover(&paths, fx->effect.pr_key);
+		several = rc == 0 && fx->paths && paths.n > 1 && cd_admit_has_failover(fx, &paths);
 		for (unsigned i = 0; several && i < paths.n; i++)
 			cd_path_hasten(paths.lun.path[i]);
+		if (rc == 0 && fx->tries_paths)
+			fx->result.values[1] = cd_path_stall_s(paths.dev[0]);
 		if (rc == 0)
 			rc = cd_csvd_attach(fx, paths.lun.path[0], several ? paths.lun.n_paths : 1, error, cap_bytes);
 	}
@@ -175,6 +178,7 @@ void cd_effect_vol_format(struct cd_effect *fx)
 	char error[512] = "";
 	struct cd_paths paths = { .n = 0 };
 	bool admitted = false, adopt = (fx->effect.flags & CORE_FLAG_ADOPT) != 0;
+	enum scsi3pr_trial trial = SCSI3PR_TRIAL_NONE;
 	uint64_t old = fx->effect.pr_key_old;
 	int rc = adopt ? cd_adopt_prepare(fx, error, sizeof(error)) : 0;
 
@@ -196,6 +200,8 @@ void cd_effect_vol_format(struct cd_effect *fx)
 		rc = cd_paths_key_remove(&paths, fx->effect.pr_key, old, false, error, sizeof(error));
 	if (rc == 0)
 		rc = qualify(fx, &paths, error, sizeof(error));
+	if (rc == 0 && fx->tries_paths && paths.n > 1)
+		rc = cd_admit_try_failover(fx, &paths, &trial, error, sizeof(error));
 	if (rc == 0 && !fx->raw)
 		rc = adopt ? cd_adopt_look(fx, paths.lun.path[0], check.size_bytes, error, sizeof(error)) :
 			     cd_volume_format(fx, paths.lun.path[0], error, sizeof(error));
@@ -209,6 +215,7 @@ void cd_effect_vol_format(struct cd_effect *fx)
 	} else {
 		if (!adopt)
 			fx->result.values[0] = check.size_bytes;
+		fx->result.values[1] |= (uint64_t)trial << CORE_PATH_TRIAL_SHIFT;
 		cd_effect_done(fx);
 	}
 }
@@ -253,10 +260,10 @@ void cd_effect_vol_leave(struct cd_effect *fx)
 	cd_effect_done(fx);
 	if (fx->effect.flags & CORE_FLAG_KEEP || cd_paths_open(fx->lun, true, &paths, error, sizeof(error)) < 0)
 		return;
-	cd_path_keys_lock();
+	cd_path_keys_lock(fx->lun);
 	for (unsigned i = 0; i < paths.n; i++)
 		scsi3pr_unregister(paths.dev[i], fx->effect.pr_key);
-	cd_path_keys_unlock();
+	cd_path_keys_unlock(fx->lun);
 	cd_paths_close(&paths);
 }
 
@@ -270,7 +277,7 @@ void cd_effect_vol_clear(struct cd_effect *fx)
 	if (rc == 0)
 		rc = cd_paths_keys_read(&paths, &keys, error, sizeof(error));
 	if (rc == 0 && keys.n) {
-		cd_path_keys_lock();
+		cd_path_keys_lock(fx->lun);
 		rc = cd_admit_register(fx, &paths, error, sizeof(error));
 		if (rc == 0)
 			rc = cd_paths_keys_remove(&paths, fx->effect.pr_key, fx->effect.pr_key, CD_KEYS_OF_CLUSTER, error,
@@ -283,7 +290,7 @@ void cd_effect_vol_clear(struct cd_effect *fx)
 			if (rc < 0)
 				cd_path_say(error, sizeof(error), rc, paths.dev[i], "remove this node's key");
 		}
-		cd_path_keys_unlock();
+		cd_path_keys_unlock(fx->lun);
 	}
 	cd_paths_close(&paths);
 	if (rc < 0)

@@ -40,9 +40,9 @@ static int paths_admit(struct cd_effect *fx, struct cd_paths *paths, char *error
 {
 	int rc;
 
-	cd_path_keys_lock();
+	cd_path_keys_lock(fx->lun);
 	rc = cd_admit_register(fx, paths, error, cap_bytes);
-	cd_path_keys_unlock();
+	cd_path_keys_unlock(fx->lun);
 	for (unsigned i = 0; rc == 0 && paths->lun.n_paths > 1 && i < paths->n; i++)
 		cd_path_hasten(paths->lun.path[i]);
 	return rc < 0 ? rc : cd_admit_choose(fx, paths, error, cap_bytes);

@@ -272,6 +272,8 @@ static void effect_copy(struct cd *cd, struct cd_effect *fx)
 		for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
 			fx->live_keys[id - 1] = st->nodes[id].over ? 0 : st->nodes[id].pr_key;
 		fx->array_offload = st->settings.storage_offload && !core_is_share(volume->lun);
+		fx->tries_paths = st->level >= CORE_LEVEL_R5;
+		fx->path_trial = volume->path_trial;
 		fx->raw = volume->raw;
 		fx->raw_bytes = volume->raw ? volume->size_bytes : 0;
 		if (e->kind == CORE_FX_VOL_OWN)
@@ -600,7 +602,7 @@ static void watches_keep(struct cd *cd)
 		if (cd->effects->watches[i])
 			cd_watch_watchdog_set(cd->effects->watches[i], st->settings.share_watchdog);
 		if (cd->effects->watches[i] && st->level >= CORE_LEVEL_R2)
-			cd_watch_admit_paths(cd->effects->watches[i], st->level >= CORE_LEVEL_R3);
+			cd_watch_admit_paths(cd->effects->watches[i], st->level >= CORE_LEVEL_R3, volume->path_trial);
 	}
 }
 

@@ -6,13 +6,16 @@
 #include "clusterd/system/path_setup.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "clusterd/system/check.h"
 #include "common/cl_log.h"
 #include "scsi3pr/disk.h"
 
-#define PROBE_MS 5000u
+#define PROBE_MS	  5000u
+#define MODES_EVERY	  60u /* checks */
+#define MODES_AFTER_FENCE 10u /* checks; the reset follows the change of the keys */
 
 static bool cache_differs(const struct scsi3pr_disk *disk, const struct scsi3pr_modes *modes)
 {
@@ -25,7 +28,6 @@ static const char *cache_name(bool write_cache)
 	return write_cache ? "write back" : "write through";
 }
 
-/* Each LUN reset by another node costs this node one timeout. */
 static void timeout_shorten(const char *path)
 {
 	int was_s = scsi3pr_disk_timeout(path), rc;
@@ -86,6 +88,57 @@ int cd_path_setup(struct scsi3pr_dev *dev, enum cd_rescan rescan, char *error, s
 	if (tas == SCSI3PR_BIT_OFF)
 		timeout_shorten(scsi3pr_name(dev));
 	return rc;
+}
+
+unsigned cd_path_stall_s(struct scsi3pr_dev *dev)
+{
+	enum scsi3pr_bit tas;
+
+	if (scsi3pr_tas_read(dev, &tas) < 0 || tas != SCSI3PR_BIT_OFF)
+		return 0;
+	return CD_PATH_TIMEOUTS_OF_STALL * CD_PATH_TAS_OFF_TIMEOUT_S;
+}
+
+/*
+ * SCST turns the cache of a write-through LUN on at each LUN reset.  At any other time the change
+ * is the administrator's, and stays.
+ */
+static bool cache_keep(struct cd_path_modes *kept, struct scsi3pr_dev *dev, bool after_fence,
+		       char *text, size_t cap_bytes)
+{
+	struct scsi3pr_disk disk;
+
+	if (scsi3pr_disk_read(scsi3pr_name(dev), &disk) == 0 && disk.write_cache)
+		return false;
+	if (after_fence && scsi3pr_write_cache_disable(dev) == 0) {
+		kept->seen.write_cache = SCSI3PR_BIT_OFF;
+		snprintf(text, cap_bytes,
+			 "a LUN reset turned the array's write cache on; it is off again");
+	} else {
+		snprintf(text, cap_bytes,
+			 "the array's write cache is now on, but this node sends no flushes; "
+			 "turn the cache off, or drain and reboot the node");
+	}
+	return true;
+}
+
+bool cd_path_modes_keep(struct cd_path_modes *kept, struct scsi3pr_dev *dev, uint32_t generation,
+			char *text, size_t cap_bytes)
+{
+	const struct scsi3pr_modes before = kept->seen;
+	struct scsi3pr_modes now;
+	bool after_fence;
+
+	if (kept->calls && generation != kept->generation)
+		kept->after_fence = MODES_AFTER_FENCE;
+	kept->generation = generation;
+	after_fence = kept->after_fence > 0;
+	kept->after_fence -= after_fence;
+	if ((kept->calls++ % MODES_EVERY && !after_fence) || scsi3pr_modes_read(dev, &now) < 0)
+		return false;
+	kept->seen = now;
+	return before.write_cache == SCSI3PR_BIT_OFF && now.write_cache == SCSI3PR_BIT_ON &&
+	       cache_keep(kept, dev, after_fence, text, cap_bytes);
 }
 
 int cd_path_verify(struct scsi3pr_dev *dev, char *error, size_t cap_bytes)

@@ -8,8 +8,13 @@
 
 #include "scsi3pr/array.h"
 
-/* The command timeout on a target that drops aborted commands without a status (TAS off). */
-#define CD_PATH_TAS_OFF_TIMEOUT_S 10
+/*
+ * On a target with TAS off, a command that another node's reset has dropped ends only by its
+ * timeout, which Linux's iSCSI initiator extends twice.  Three timeouts must pass before the 25 s
+ * after which a node reports a LUN as unreachable.  SG_IO accepts none below 7 s.
+ */
+#define CD_PATH_TAS_OFF_TIMEOUT_S 7
+#define CD_PATH_TIMEOUTS_OF_STALL 3
 
 enum cd_rescan {
 	/* For a path that may carry I/O: a rescan that fails would switch its flushes off. */
@@ -27,6 +32,26 @@ int cd_path_setup(struct scsi3pr_dev *dev, enum cd_rescan rescan, char *error, s
 
 /* The same with CD_RESCAN_IF_STALE, for a LUN that is not a volume: leaves the timeout alone. */
 int cd_path_verify(struct scsi3pr_dev *dev, char *error, size_t cap_bytes);
+
+/* How long an unannounced reset by another node can stall a path that was set up; 0 unless TAS is
+ * off. */
+unsigned cd_path_stall_s(struct scsi3pr_dev *dev);
+
+/* What cd_path_modes_keep() remembers of a LUN.  Starts zeroed. */
+struct cd_path_modes {
+	uint32_t generation;
+	unsigned calls;
+	unsigned after_fence; /* so many more calls read the modes */
+	struct scsi3pr_modes seen;
+};
+
+/*
+ * For each successful check of a LUN in use, with its PR generation.  Keeps kept->seen current, and
+ * turns a write cache off again that a LUN reset has turned on and that the kernel does not flush.
+ * True: text has a message for the administrator.
+ */
+bool cd_path_modes_keep(struct cd_path_modes *kept, struct scsi3pr_dev *dev, uint32_t generation,
+			char *text, size_t cap_bytes);
 
 /* Moves the path with the best ALUA state to lun->path[0].  Needs no registration. */
 void cd_lun_prefer_active(struct scsi3pr_lun *lun);

@@ -8,8 +8,7 @@
 #include "clusterd/system/field.h"
 #include "scsi3pr/disk.h"
 
-#define COMMAND_MS    4000u
-#define FAILOVER_UUID "HF-lun-" /* of csv_pathmap_create() */
+#define COMMAND_MS 4000u
 
 static json_t *bit_json(enum scsi3pr_bit bit)
 {
@@ -60,7 +59,8 @@ static unsigned doubt_of(const json_t *path)
 	return strcmp(state, "lost-nexus") == 0 || strcmp(state, "other-lun") == 0 ? 3 : 2;
 }
 
-static enum scsi3pr_failover failover_find(const json_t *paths, uint64_t key)
+static enum scsi3pr_failover failover_find(const json_t *paths, uint64_t key,
+					   enum scsi3pr_trial trial)
 {
 	struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
 	enum scsi3pr_failover failover = SCSI3PR_FAILOVER_SHARED;
@@ -84,14 +84,21 @@ static enum scsi3pr_failover failover_find(const json_t *paths, uint64_t key)
 		failover = SCSI3PR_FAILOVER_UNKNOWN;
 	/* Only a read shows whether a path is registered, so try without those that do not read. */
 	for (unsigned count = n; count >= certain && failover == SCSI3PR_FAILOVER_SHARED; count--)
-		failover = scsi3pr_failover_read(devs, count, key, status);
+		failover = scsi3pr_failover_read(devs, count, key, trial, status);
 	while (n > 0)
 		scsi3pr_close(devs[--n]);
 	free(status);
 	return failover;
 }
 
-/* csvd can change paths only through a multipath map that was made for failover. */
+/* The uuids of csv_pathmap_create() and csv_pathmap_create_single(). */
+static bool is_path_map(const char *uuid)
+{
+	return strstr(uuid, "HF-lun-") == uuid || strstr(uuid, "HF-single-") == uuid;
+}
+
+/* csvd can change paths only through a multipath map, which an early release did not always make.
+ */
 static json_t *enabled_json(const json_t *paths)
 {
 	for (size_t i = 0; i < json_array_size(paths); i++) {
@@ -99,14 +106,14 @@ static json_t *enabled_json(const json_t *paths)
 		struct scsi3pr_holder map;
 
 		if (scsi3pr_disk_holder(device, 0, &map) > 0 && strncmp(map.name, "hf-", 3) == 0)
-			return json_boolean(
-				strncmp(map.uuid, FAILOVER_UUID, strlen(FAILOVER_UUID)) == 0);
+			return json_boolean(is_path_map(map.uuid));
 	}
 	return json_null();
 }
 
-json_t *cd_array_failover_facts(const json_t *paths, uint64_t key)
+json_t *cd_array_failover_facts(const json_t *paths, uint64_t key, enum scsi3pr_trial trial)
 {
-	return json_pack("{s:s s:o}", "failover", scsi3pr_failover_name(failover_find(paths, key)),
+	return json_pack("{s:s s:o}", "failover",
+			 scsi3pr_failover_name(failover_find(paths, key, trial)),
 			 "failover_enabled", enabled_json(paths));
 }

@@ -11,6 +11,6 @@
 void cd_array_path_facts(json_t *path, struct scsi3pr_dev *dev, enum scsi3pr_alua alua);
 
 /* {failover, failover_enabled} of a LUN where key is registered, from the facts of its paths. */
-json_t *cd_array_failover_facts(const json_t *paths, uint64_t key);
+json_t *cd_array_failover_facts(const json_t *paths, uint64_t key, enum scsi3pr_trial trial);
 
 #endif

@@ -90,6 +90,7 @@ void cd_facts_ask(const struct cd *cd, bool luns_only, struct cd_facts *ret_ask)
 			ask->shares[ask->n_shares++].attached = st->volumes[i].attached;
 		} else if (st->volumes[i].state != CORE_VOLUME_UNUSED) {
 			memcpy(ask->luns[ask->n_luns].id, st->volumes[i].lun, CORE_LUN_MAX);
+			ask->luns[ask->n_luns].path_trial = st->volumes[i].path_trial;
 			ask->luns[ask->n_luns++].registered =
 				(st->volumes[i].registered & CORE_NODE_BIT(cd->self->id)) != 0;
 		}

@@ -41,6 +41,7 @@ struct cd_facts {
 	struct {
 		char id[CORE_LUN_MAX];
 		bool registered; /* that key is */
+		uint8_t path_trial;
 	} luns[CORE_VOLUMES_MAX]; /* the cluster's volumes */
 	struct {
 		char name[CL_NAME_MAX], directory[CORE_LUN_MAX];

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "clusterd/core/forecast/model.h"
 #include "clusterd/validate/judge_int.h"
 #include "clusterd/system/path_setup.h"
 #include "common/cl_types.h"
@@ -128,14 +129,16 @@ static void tas_judge(struct finding *f, const json_t *lun)
 	if (json_is_true(tas)) {
 		cd_seen_add(f->seen, "on: a fence does not stall the other nodes");
 	} else if (json_is_false(tas)) {
-		cd_seen_add(f->seen,
-			    "off: a fence can stall the other nodes for one command timeout");
-		if (!is_volume(lun))
-			cd_seen_add(f->seen, " (%d s on a volume)", CD_PATH_TAS_OFF_TIMEOUT_S);
-		else if (cd_said_number(path, "timeout_s", 0, 1 << 30, &timeout_s))
-			cd_seen_add(f->seen, " (%lld s)", (long long)timeout_s);
+		if (!is_volume(lun) || !cd_said_number(path, "timeout_s", 0, 1 << 20, &timeout_s))
+			timeout_s = CD_PATH_TAS_OFF_TIMEOUT_S;
+		cd_seen_add(
+			f->seen,
+			"off: a fence pauses the other nodes' I/O for %.1f s, at worst for %lld s",
+			CORE_RESET_PAUSE_MS / 1000.0,
+			CD_PATH_TIMEOUTS_OF_STALL * (long long)timeout_s);
 		verdict_set(f, CD_VERDICT_WARNING,
-			    "enable TAS on the array, if it has that option");
+			    "enable TAS on the array, unless it runs SCST, and verify that with "
+			    "`clusterctl validate --scratch LUN`");
 	} else if (path && is_volume(lun)) {
 		cd_seen_add(f->seen, "the target does not report TAS");
 		verdict_set(f, CD_VERDICT_UNKNOWN, "run `sg_modes -p 0x0a` on one of the paths");
@@ -167,8 +170,27 @@ static void registrations_judge(struct finding *f, const json_t *lun)
 		verdict_set(f, CD_VERDICT_WARNING, "export the LUN through fewer ports");
 }
 
+static const char *failover_remedy(enum scsi3pr_failover failover)
+{
+	switch (failover) {
+	case SCSI3PR_FAILOVER_ONE_PATH:
+		return "connect a second path; the node registers it within a minute";
+	case SCSI3PR_FAILOVER_SHARED:
+		return "on LIO, give each portal its own portal group; on other targets, add the "
+		       "volume again with all paths connected";
+	case SCSI3PR_FAILOVER_TRUNCATED:
+		return "export the LUN through fewer ports";
+	default:
+		return "give the node paths that the array registers separately, or use one path "
+		       "over a bond";
+	}
+}
+
 static void failover_judge(struct finding *f, const json_t *lun)
 {
+	/* With several paths the administrator expects to survive the loss of one. */
+	enum cd_verdict lack =
+		json_array_size(paths_of(lun)) > 1 ? CD_VERDICT_FAILED : CD_VERDICT_WARNING;
 	enum scsi3pr_failover failover = 0;
 
 	if (!is_volume(lun))
@@ -181,13 +203,11 @@ static void failover_judge(struct finding *f, const json_t *lun)
 		verdict_set(f, CD_VERDICT_UNKNOWN, "see `clusterctl lun list --paths`");
 	} else if (!scsi3pr_failover_is_possible(failover)) {
 		cd_seen_add(f->seen, "not possible: %s", scsi3pr_failover_text(failover));
-		verdict_set(f, CD_VERDICT_WARNING,
-			    "give the node paths that the array registers separately; until then a "
-			    "failed path restarts the node's VMs elsewhere");
+		verdict_set(f, lack, failover_remedy(failover));
 	} else if (json_is_false(json_object_get(lun, "failover_enabled"))) {
 		cd_seen_add(f->seen,
 			    "not enabled: it was not possible when the volume was attached");
-		verdict_set(f, CD_VERDICT_WARNING, "drain and reboot the node");
+		verdict_set(f, lack, "drain and reboot the node");
 	} else {
 		cd_seen_add(f->seen, "possible: %s", scsi3pr_failover_text(failover));
 	}

@@ -193,7 +193,7 @@ static void target_judge(struct finding *f, const json_t *path)
 		cd_seen_add(f->seen, "; the target lacks %s%s%s", json_is_false(type) ? "reservation type 8" : "",
 			    json_is_false(type) && json_is_false(aptpl) ? " and " : "",
 			    json_is_false(aptpl) ? "APTPL" : "");
-		find(f, CD_VERDICT_FAILED, "enable persistent reservations on the array, or use another LUN");
+		find(f, CD_VERDICT_FAILED, "enable persistent reservations and APTPL on the array; if it lacks them, as TrueNAS CORE does, use an NFS 4.1 share");
 	} else if (!json_is_true(type) || !json_is_true(aptpl)) {
 		cd_seen_add(f->seen, "; the target does not report its reservation types");
 		find(f, CD_VERDICT_UNKNOWN, "try a spare LUN of that array: `clusterctl validate --scratch LUN`");

@@ -52,6 +52,7 @@ struct look {
 	unsigned lun;
 	char id[SCSI3PR_LUN_ID_MAX], device[SCSI3PR_PATH_MAX];
 	uint64_t key; /* 0: this node is not registered there */
+	uint8_t path_trial;
 	bool content; /* what is on the LUN, instead of how the path is */
 	bool arrays;  /* CORE_LEVEL_R3: with the facts of array_facts.h */
 	struct scsi3pr_lun all; /* its LUN, with every path */
@@ -203,8 +204,10 @@ static struct cd_errand *look_new(const struct cd_facts *ask, const struct scsi3
 	memcpy(look->id, lun->id, sizeof(look->id));
 	memcpy(look->device, lun->path[path < 0 ? 0 : path], sizeof(look->device));
 	for (unsigned i = 0; i < ask->n_luns; i++)
-		if (ask->luns[i].registered && strcasecmp(ask->luns[i].id, lun->id) == 0)
+		if (ask->luns[i].registered && strcasecmp(ask->luns[i].id, lun->id) == 0) {
 			look->key = ask->key;
+			look->path_trial = ask->luns[i].path_trial;
+		}
 	return &look->errand;
 }
 
@@ -256,7 +259,7 @@ static void failover_run(struct cd_errand *errand)
 {
 	struct look *look = (struct look *)errand;
 
-	look->result = cd_array_failover_facts(look->paths, look->key);
+	look->result = cd_array_failover_facts(look->paths, look->key, look->path_trial);
 }
 
 /* For the LUNs of volumes, once the state of each path is known. */

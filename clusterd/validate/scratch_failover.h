@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `validate --scratch`: a real path failover on a spare LUN.  Writes no data.  Blocking. */
+/*
+ * `validate --scratch`: a real path failover on a spare LUN, and the stall that a fence causes.
+ * Writes no data.  Blocking.
+ */
 #ifndef CD_SCRATCH_FAILOVER_H
 #define CD_SCRATCH_FAILOVER_H
 
@@ -8,14 +11,20 @@
 #include "clusterd/validate/judge_int.h"
 #include "scsi3pr/array.h"
 
-/*
- * Registers key on all paths, of which the first must be active, fences the last one as if it had
- * failed, and removes the key.  text (SEEN_MAX bytes) says what was seen.
- */
-enum cd_verdict cd_scratch_failover_try(struct scsi3pr_dev *const *paths, unsigned n,
-					int last_initiator, uint64_t key, char *text);
+struct cd_scratch_finding {
+	enum cd_verdict verdict;
+	char seen[SEEN_MAX];
+};
 
-/* Adds an `array` line if this node has several paths.  The caller has found the LUN unused. */
+/*
+ * Registers key on all paths, of which the first must be active, measures the stall, fences each
+ * path as if it had failed, and removes the key.
+ */
+void cd_scratch_paths_try(struct scsi3pr_dev *const *paths, unsigned n, uint64_t key,
+			  struct cd_scratch_finding *ret_failover,
+			  struct cd_scratch_finding *ret_stall);
+
+/* Adds two `array` lines if this node has several paths.  The caller has found the LUN unused. */
 void cd_scratch_failover(json_t *lines, const char *node, const char *id, uint64_t key);
 
 #endif

@@ -52,7 +52,7 @@ static int reservations_check(const char *id, const char *path, uint64_t own_key
 			 id, caps.types);
 	else if (!caps.persist_capable)
 		rc = cd_check_fail(error, cap_bytes, -EOPNOTSUPP,
-			 "LUN %s: the target cannot keep reservations through a power loss (PTPL)",
+			 "LUN %s: the target cannot keep reservations through a power loss (PTPL); use another array or an NFS 4.1 share",
 			 id);
 	if (rc == 0) {
 		rc = scsi3pr_reservation_read(dev, &held);

@@ -13,31 +13,46 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "clusterd/volumes/csvd.h"
+#include "clusterd/system/clock.h"
 #include "clusterd/system/path_setup.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
+#include "csv/lun/map.h"
 #include "scsi3pr/disk.h"
 
 #define PATH_MS	      10000u
 #define CSVD_MS	      10000
 #define HASTE_SECONDS 5
 
-static pthread_rwlock_t keys_lock = PTHREAD_RWLOCK_INITIALIZER;
+/* LUNs that share a lock only wait for each other's path failover. */
+#define KEYS_LOCKS 251u
 
-void cd_path_keys_lock(void)
+static pthread_rwlock_t keys_locks[KEYS_LOCKS] = { [0 ... KEYS_LOCKS - 1] = PTHREAD_RWLOCK_INITIALIZER };
+
+static pthread_rwlock_t *keys_lock(const char *lun)
 {
-	pthread_rwlock_rdlock(&keys_lock);
+	unsigned hash = 0;
+
+	for (; *lun; lun++)
+		hash = (hash * 31 + (unsigned char)*lun) % KEYS_LOCKS;
+	return &keys_locks[hash];
 }
 
-void cd_path_keys_unlock(void)
+void cd_path_keys_lock(const char *lun)
 {
-	pthread_rwlock_unlock(&keys_lock);
+	pthread_rwlock_rdlock(keys_lock(lun));
+}
+
+void cd_path_keys_unlock(const char *lun)
+{
+	pthread_rwlock_unlock(keys_lock(lun));
 }
 
 /* The first `usable` can carry the data, the best one first.  The rest are here to keep their key. */
@@ -152,6 +167,18 @@ void cd_paths_best(const struct cd_path_data *data, struct scsi3pr_lun *ret_best
 	others_close(&others);
 }
 
+bool cd_paths_have_failover(const struct cd_path_data *data, unsigned trial)
+{
+	CL_CLEANUP_FREE struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
+	char text[SCSI3PR_TEXT_MAX];
+	struct others others;
+	bool possible = others_open(data->lun, data->key, "", &others, text) == 0 && status &&
+			scsi3pr_failover_is_possible(scsi3pr_failover_read(others.dev, others.n, data->key, trial, status));
+
+	others_close(&others);
+	return possible;
+}
+
 /* device NULL: hold. */
 static int csvd_path(const char *volume, const char *device, const char *fenced, char *text)
 {
@@ -168,9 +195,25 @@ static int csvd_path(const char *volume, const char *device, const char *fenced,
 	return rc;
 }
 
-/* The path to go on by, with proof that the old one is at its end. */
-static int fence(const struct others *others, const char *dead, uint64_t key, char *ret_path, char *text)
+bool cd_path_pause(const char *volume, unsigned pause_ms)
 {
+	uint64_t until_ms = cd_now_ms() + pause_ms, now_ms;
+	char text[SCSI3PR_TEXT_MAX];
+	struct csv_pathmap lane;
+
+	/* An early release attached a volume without a map. */
+	if (csvd_path(volume, NULL, NULL, text) == -ENXIO)
+		return true;
+	while ((now_ms = cd_now_ms()) < until_ms)
+		poll(NULL, 0, (int)(until_ms - now_ms));
+	/* Each lane continues on the path that it has: nothing was fenced. */
+	return csv_pathmap_look(volume, 0, &lane) == 0 && csvd_path(volume, lane.path_name, NULL, text) == 0;
+}
+
+/* The path to go on by, with proof that the old one is at its end. */
+static int fence(const struct others *others, const char *dead, const struct cd_path_data *data, char *ret_path, char *text)
+{
+	const uint64_t key = data->key;
 	CL_CLEANUP_FREE struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
 	struct scsi3pr_fence proof;
 	struct scsi3pr_check check;
@@ -178,9 +221,9 @@ static int fence(const struct others *others, const char *dead, uint64_t key, ch
 
 	if (!status)
 		abort();
-	pthread_rwlock_wrlock(&keys_lock);
+	pthread_rwlock_wrlock(keys_lock(data->lun));
 	path = scsi3pr_path_failover(others->dev, others->n, scsi3pr_disk_initiator(dead), key, status, &proof);
-	pthread_rwlock_unlock(&keys_lock);
+	cd_path_keys_unlock(data->lun);
 	if (path < 0) {
 		snprintf(text, SCSI3PR_TEXT_MAX, "%s", proof.text);
 		return path;
@@ -213,7 +256,7 @@ int cd_path_change(const struct cd_path_data *data, const char *dead, char *ret_
 	if (held == 0 || rc == -ENODEV)
 		back = is_healthy(dead, data->key, first);
 	if (rc == 0 && !back)
-		rc = fence(&others, dead, data->key, path, why);
+		rc = fence(&others, dead, data, path, why);
 	others_close(&others);
 	/* Without another path, too: it may be held since a change that was begun. */
 	if (rc == 0 || back)

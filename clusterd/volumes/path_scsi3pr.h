@@ -28,15 +28,24 @@ struct cd_path_data {
 int cd_path_change(const struct cd_path_data *data, const char *dead, char *ret_path, char *text,
 		   size_t cap_bytes);
 
+/*
+ * Suspends the volume's I/O for pause_ms, and sends nothing to the LUN meanwhile.  False: the I/O may
+ * still be suspended, which cd_path_change() ends.
+ */
+bool cd_path_pause(const char *volume, unsigned pause_ms);
+
 /* Sets the paths of ret_best to the registered, working ones that have the best ALUA state. */
 void cd_paths_best(const struct cd_path_data *data, struct scsi3pr_lun *ret_best);
 
+/* True if the node could now fence any one of its paths.  trial: the volume's enum scsi3pr_trial. */
+bool cd_paths_have_failover(const struct cd_path_data *data, unsigned trial);
+
 /*
- * While a path is being given up, the others briefly have another key: commands with this node's key wait until
+ * While a path is being given up, the others briefly have another key: commands with this node's key on that LUN wait until
  * that is over.
  */
-void cd_path_keys_lock(void);
-void cd_path_keys_unlock(void);
+void cd_path_keys_lock(const char *lun);
+void cd_path_keys_unlock(const char *lun);
 
 /* Makes one of several paths fail soon once it is dead: its transport fails waiting commands after 5 s. */
 void cd_path_hasten(const char *path);

@@ -27,6 +27,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "clusterd/core/forecast/model.h"
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/thread.h"
@@ -36,11 +37,12 @@
 #include "clusterd/system/path_setup.h"
 #include "clusterd/volumes/share.h"
 #include "common/cl_log.h"
-#include "scsi3pr/scsi3pr.h"
+#include "scsi3pr/disk.h"
 
 #define DOWN_MS	    5000
 #define APTPL_LOOKS 60u
 #define PATHS_MS    30000
+#define NOTICE_POLL_MS 200
 #define FABRIC_MS   10000 /* so long a command may be on its way (FC's R_A_TOV) */
 
 /* Constant but for the atomics; the loop, each thread and each notice have a reference. */
@@ -51,6 +53,8 @@ struct cd_watch {
 	uint64_t key;
 	int wake_fd;
 	atomic_bool stop, admits, spreads, watchdog;
+	atomic_bool late_failover; /* the volume was attached without path failover, which has become possible since */
+	atomic_uint path_trial;
 	atomic_int refs;
 	atomic_uint answers; /* successful checks on the data path */
 	atomic_bool share_failed; /* the last check of a share returned an error */
@@ -62,16 +66,17 @@ struct watch_state {
 	char data[SCSI3PR_PATH_MAX]; /* csvd's path to the LUN, "" until it is known */
 	bool several;		     /* csvd can go on by another one */
 	bool lanes;		     /* ... and knows how to use several at once */
-	bool single;		     /* csvd holds I/O in a map without path failover */
+	bool single;		     /* csvd holds I/O in a map that was made for one path */
 	bool changing;		     /* it has been asked to, and that is not over */
 	bool missed;		     /* the last look got no answer: a reset of the LUN does that, too */
 	bool silent, lost;
+	unsigned registrations;	     /* of all nodes, as last read by this path; 0: not known */
 };
 
 struct watch_notice {
 	struct cd_watch *watch;
 	char text[SCSI3PR_TEXT_MAX + 64];
-	enum { NOTICE_TEXT, NOTICE_SEEN, NOTICE_LOST, NOTICE_MUTE, NOTICE_APTPL, NOTICE_PATH, NOTICE_ADMITTED, NOTICE_SPREAD } what;
+	enum { NOTICE_TEXT, NOTICE_SEEN, NOTICE_LOST, NOTICE_MUTE, NOTICE_APTPL, NOTICE_PATH, NOTICE_ADMITTED, NOTICE_SPREAD, NOTICE_FAILOVER, NOTICE_CACHE } what;
 	uint64_t ms; /* SEEN: all was well when the look began, then; MUTE: for so long there was no
 			answer */
 };
@@ -114,6 +119,12 @@ static void notice_run(void *arg)
 			break;
 		case NOTICE_SPREAD:
 			cd_host_event(cd, "local", watch->volume, "", "paths in use", notice->text);
+			break;
+		case NOTICE_FAILOVER:
+			cd_host_event(cd, "local", watch->volume, "", "path failover", notice->text);
+			break;
+		case NOTICE_CACHE:
+			cd_host_event(cd, "local", watch->volume, "write through", "write back", notice->text);
 			break;
 		case NOTICE_ADMITTED:
 			cd_host_event(cd, "local", watch->volume, "path unused", "path registered", notice->text);
@@ -196,6 +207,12 @@ static void data_path_ask(const struct cd_watch *watch, struct watch_state *s)
 	free(error);
 }
 
+/* A check that a reset has dropped must end as soon as the data's commands do (CD_PATH_TAS_OFF_TIMEOUT_S). */
+static unsigned check_timeout_ms(const char *path)
+{
+	return scsi3pr_disk_timeout(path) == CD_PATH_TAS_OFF_TIMEOUT_S ? 1000u * CD_PATH_TAS_OFF_TIMEOUT_S : 10000u;
+}
+
 /* A path that opens, the one of the data before others; NULL and text if none does. */
 static struct scsi3pr_dev *path_open(const char *id, const char *data, unsigned *next, char *text)
 {
@@ -210,7 +227,7 @@ static struct scsi3pr_dev *path_open(const char *id, const char *data, unsigned 
 	if (rc < 0)
 		return NULL;
 	/* Not by its name alone: by now that may be another disk's. */
-	if (is_path(&lun, data) && scsi3pr_open(data, 10000, &dev, text) == 0)
+	if (is_path(&lun, data) && scsi3pr_open(data, check_timeout_ms(data), &dev, text) == 0)
 		return dev;
 	for (unsigned i = 0; i < lun.n_paths; i++) {
 		unsigned p = (*next + i) % lun.n_paths;
@@ -316,8 +333,9 @@ static bool looked(struct cd_watch *watch, struct watch_state *s, uint64_t looke
 	bool by_data = !s->data[0] || (s->dev && strcmp(scsi3pr_name(s->dev), s->data) == 0);
 	bool answer = check->health != SCSI3PR_NO_ANSWER;
 	bool replaced = s->single && !by_data && check->health == SCSI3PR_HEALTHY && device_replaced(watch, s);
+	bool several = s->several || (s->single && atomic_load(&watch->late_failover));
 
-	if ((s->several || s->changing || replaced) && !is_loss(check) && !(answer && by_data)) {
+	if ((several || s->changing || replaced) && !is_loss(check) && !(answer && by_data)) {
 		bool again = s->missed || s->changing;
 
 		s->missed = true;
@@ -404,16 +422,32 @@ static void path_admit(struct cd_watch *watch, struct scsi3pr_admission *admissi
 		notice_post(watch, NOTICE_TEXT, 0, text);
 }
 
-static void paths_spread(struct cd_watch *watch)
+/*
+ * A map that was made for one path changes its path like any other, so failover needs only this decision.  It stays
+ * made: once a path has failed, the registrations no longer match the paths that answer.
+ */
+static void failover_enable(struct cd_watch *watch, const struct cd_path_data *data)
+{
+	if (atomic_load(&watch->late_failover) || !cd_paths_have_failover(data, atomic_load(&watch->path_trial)))
+		return;
+	atomic_store(&watch->late_failover, true);
+	notice_post(watch, NOTICE_FAILOVER, 0, "a second path is registered: path failover is enabled");
+}
+
+static void paths_use(struct cd_watch *watch, const struct scsi3pr_lun *lun)
 {
 	const struct cd_path_data data = { watch->volume, watch->lun, watch->key };
 	struct watch_state s = { 0 };
 	char text[SCSI3PR_TEXT_MAX];
 
-	if (!atomic_load(&watch->spreads) || atomic_load(&watch->stop))
+	if (atomic_load(&watch->stop))
 		return;
 	data_path_ask(watch, &s);
-	if (s.lanes && cd_lanes_spread(&data, text, sizeof(text)))
+	if (s.single)
+		failover_enable(watch, &data);
+	for (unsigned i = 0; i < lun->n_paths && (s.several || atomic_load(&watch->late_failover)); i++)
+		cd_path_hasten(lun->path[i]);
+	if (s.lanes && atomic_load(&watch->spreads) && cd_lanes_spread(&data, text, sizeof(text)))
 		notice_post(watch, NOTICE_SPREAD, 0, text);
 }
 
@@ -436,7 +470,7 @@ static void *paths_thread(void *arg)
 			path_admit(watch, &admission, dev, lun.n_paths);
 			scsi3pr_close(dev);
 		}
-		paths_spread(watch);
+		paths_use(watch, &lun);
 	}
 	watch_put(watch);
 	return NULL;
@@ -463,10 +497,47 @@ static void *silence_thread(void *arg)
 	return NULL;
 }
 
+_Static_assert(2 * NOTICE_POLL_MS < SCSI3PR_RESET_NOTICE_MS && 2 * SCSI3PR_RESET_NOTICE_MS < CORE_RESET_PAUSE_MS,
+	       "I/O is suspended well before the reset, and until well after it");
+
+/*
+ * The wait between two checks on a target with TAS off, where a reset drops commands without a status.  A fence removes
+ * a registration SCSI3PR_RESET_NOTICE_MS before its reset, so this node can have nothing under way by then:
+ *
+ *   second 0.0  a node removes a key
+ *   0.0 - 0.2   this node sees one registration fewer, and suspends the volume's I/O
+ *   0.7         the reset
+ *   1.5 - 1.7   the I/O continues
+ *
+ * The pause is fixed, because the reset could drop the command that asks whether it is over.  No proof depends on this.
+ */
+static void rest_alert(struct cd_watch *watch, struct watch_state *s)
+{
+	struct scsi3pr_keys keys;
+
+	for (int ms = 0; ms < CD_WATCH_MS && rest(watch, NOTICE_POLL_MS); ms += NOTICE_POLL_MS) {
+		unsigned before = s->registrations;
+
+		if (scsi3pr_keys_read(s->dev, &keys) < 0 || !scsi3pr_keys_have(&keys, watch->key))
+			return;
+		s->registrations = keys.n;
+		if (keys.n >= before)
+			continue;
+		atomic_fetch_add(&watch->answers, 1);
+		if (!cd_path_pause(watch->volume, CORE_RESET_PAUSE_MS)) {
+			s->changing = true;
+			scsi3pr_close(s->dev);
+			s->dev = NULL;
+		}
+		return;
+	}
+}
+
 static void *watch_thread(void *arg)
 {
 	struct cd_watch *watch = arg;
 	struct watch_state s = { 0 };
+	struct cd_path_modes modes = { 0 };
 	unsigned next = 0, looks = 0;
 
 	while (!atomic_load(&watch->stop)) {
@@ -488,11 +559,18 @@ static void *watch_thread(void *arg)
 			/* Says nothing of the reservation: another path, another time. */
 			scsi3pr_close(s.dev);
 			s.dev = NULL;
+			s.registrations = 0;
 			next += check.health == SCSI3PR_NO_ANSWER;
-		} else if (check.health == SCSI3PR_HEALTHY && looks++ % APTPL_LOOKS == 0) {
-			aptpl_look(watch, s.dev);
+		} else if (check.health == SCSI3PR_HEALTHY) {
+			if (looks++ % APTPL_LOOKS == 0)
+				aptpl_look(watch, s.dev);
+			if (cd_path_modes_keep(&modes, s.dev, check.generation, check.text, sizeof(check.text)))
+				notice_post(watch, NOTICE_CACHE, 0, check.text);
 		}
-		rest(watch, CD_WATCH_MS);
+		if (s.dev && s.data[0] && check.health == SCSI3PR_HEALTHY && modes.seen.tas == SCSI3PR_BIT_OFF)
+			rest_alert(watch, &s);
+		else
+			rest(watch, CD_WATCH_MS);
 	}
 	scsi3pr_close(s.dev);
 	watch_put(watch);
@@ -551,8 +629,9 @@ struct cd_watch *cd_watch_start(struct cd *cd, const char *volume, const char *l
 	return watch;
 }
 
-void cd_watch_admit_paths(struct cd_watch *watch, bool spread)
+void cd_watch_admit_paths(struct cd_watch *watch, bool spread, uint8_t path_trial)
 {
+	atomic_store(&watch->path_trial, path_trial);
 	atomic_store(&watch->spreads, spread);
 	atomic_store(&watch->admits, true);
 }

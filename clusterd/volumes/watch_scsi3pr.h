@@ -19,7 +19,7 @@ struct cd_watch;
 /* Loop thread. volume and lun are copied. */
 struct cd_watch *cd_watch_start(struct cd *cd, const char *volume, const char *lun, uint64_t key);
 /* From now on a path that returns, or is new, is registered.  Only when every node's fence knows trial keys. */
-void cd_watch_admit_paths(struct cd_watch *watch, bool spread);
+void cd_watch_admit_paths(struct cd_watch *watch, bool spread, uint8_t path_trial);
 /* The setting share-watchdog. */
 void cd_watch_watchdog_set(struct cd_watch *watch, bool on);
 /* No report after this returned. Frees watch when its thread is through. NULL is fine. */

@@ -6,6 +6,8 @@
  */
 #include "tests/contract/pr_contract.h"
 
+#include "scsi3pr/array.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -358,6 +360,31 @@ static void full_status(const struct pr_target *t)
 		       scsi3pr_paths_apart(&status, KEY_A, 2) && !scsi3pr_paths_apart(&status, KEY_A, 3));
 }
 
+static void path_trial(const struct pr_target *t)
+{
+	static struct scsi3pr_full_status status;
+	struct scsi3pr_dev *const paths[] = { t->a, t->c };
+	char text[SCSI3PR_TEXT_MAX];
+	enum scsi3pr_trial trial;
+
+	start(t, "the trial of path failover");
+	EXPECT("two paths of one node", members(t) && scsi3pr_register(t->c, KEY_A, false) == 0);
+	EXPECT("only a target that can fence passes",
+	       scsi3pr_path_trial(paths, 2, KEY_A, &status, &trial, text) == 0 &&
+		       trial == (t->has_abort ? SCSI3PR_TRIAL_PASSED : SCSI3PR_TRIAL_NONE));
+	EXPECT("afterwards all write, and no other key is left",
+	       write_block(t->a) == 0 && write_block(t->b) == 0 && write_block(t->c) == 0 &&
+		       have(t->b, KEY_A) && scsi3pr_keys_count(&keys, KEY_A) == 2 && keys.n == 3);
+}
+
+static void tas(const struct pr_target *t)
+{
+	enum scsi3pr_bit bit;
+
+	start(t, "TAS");
+	EXPECT("is reported", scsi3pr_tas_read(t->a, &bit) == 0 && bit == (t->has_tas ? SCSI3PR_BIT_ON : SCSI3PR_BIT_OFF));
+}
+
 unsigned pr_contract_run(const struct pr_target *t)
 {
 	failed = checked = 0;
@@ -374,6 +401,8 @@ unsigned pr_contract_run(const struct pr_target *t)
 	release(t);
 	persistence(t);
 	full_status(t);
+	path_trial(t);
+	tas(t);
 	start(t, "end");
 	printf("%s: %u points, %u failed\n", t->name, checked, failed);
 	return checked ? failed : 1;

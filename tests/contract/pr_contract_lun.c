@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The contract on a real LUN: pr_contract_lun lio|tgt A B C, where A, B and C are three nexuses of
+ * The contract on a real LUN: pr_contract_lun lio|tgt|scst A B C, where A, B and C are three nexuses of
  * three initiators to one scratch LUN (path devices or iscsi:// URLs).  Destroys its reservations
  * and 1 MiB.
  */
@@ -20,8 +20,8 @@ int main(int argc, char **argv)
 	unsigned failed = 1;
 	int ret = 0;
 
-	if (argc != 5 || (strcmp(argv[1], "lio") != 0 && strcmp(argv[1], "tgt") != 0)) {
-		fprintf(stderr, "usage: pr_contract_lun lio|tgt A B C\n");
+	if (argc != 5 || (strcmp(argv[1], "lio") != 0 && strcmp(argv[1], "tgt") != 0 && strcmp(argv[1], "scst") != 0)) {
+		fprintf(stderr, "usage: pr_contract_lun lio|tgt|scst A B C\n");
 		return 2;
 	}
 	for (int i = 0; i < 3 && ret == 0; i++) {
@@ -44,8 +44,8 @@ int main(int argc, char **argv)
 		target.b = devs[1];
 		target.c = devs[2];
 		/* tgt 1.0.85 refuses all three */
-		target.has_abort = target.has_aptpl = target.has_full_status =
-			strcmp(argv[1], "lio") == 0;
+		target.has_abort = target.has_aptpl = target.has_full_status = strcmp(argv[1], "tgt") != 0;
+		target.has_tas = strcmp(argv[1], "lio") == 0;
 		setvbuf(stdout, NULL, _IOLBF, 0);
 		failed = pr_contract_run(&target);
 	}

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The contract on the model, once as LIO and once as tgt; then what only a model can do: lost
+ * The contract on the model, as LIO, as tgt and as SCST; then what only a model can do: lost
  * commands and lost replies, a power cycle, and a model that lies, which the suite must catch.
  */
 #include "tests/contract/pr_contract.h"
@@ -35,7 +35,7 @@ static void setup(void)
 	}
 }
 
-static unsigned suite(const char *name, bool full)
+static unsigned suite(const char *name, bool full, struct pr_model_array *array)
 {
 	const struct pr_target target = {
 		.name = name,
@@ -45,13 +45,13 @@ static unsigned suite(const char *name, bool full)
 		.has_abort = full,
 		.has_aptpl = full,
 		.has_full_status = full,
+		.has_tas = !array->tas_off,
 	};
-	static struct pr_model_array tgt = { .no_full_status = true };
 
 	setup();
 	lun.no_abort = lun.no_aptpl = !full;
-	for (unsigned i = 0; i < 3 && !full; i++)
-		nexus[i].array = &tgt;
+	for (unsigned i = 0; i < 3; i++)
+		nexus[i].array = array;
 	return pr_contract_run(&target);
 }
 
@@ -117,6 +117,23 @@ static void busy_target(void)
 	       scsi3pr_register(&dev[0], KEY_A, true) == 0 && nexus[0].pauses > 0);
 }
 
+/* More collisions than a fence has tries, as with one reset for each of many LUNs. */
+static void busy_host(void)
+{
+	struct scsi3pr_fence f;
+
+	members();
+	nexus[1].resets_unsent = 50;
+	scsi3pr_fence(&dev[1], KEY_B, KEY_A, &f);
+	EXPECT("a reset that was not sent is no try, and costs little time",
+	       f.proof == SCSI3PR_FENCED && nexus[1].paused_ms <= 1000);
+	members();
+	nexus[1].resets_unsent = UINT32_MAX;
+	scsi3pr_fence(&dev[1], KEY_B, KEY_A, &f);
+	EXPECT("a host that stays busy gives no proof, after more than LIO's 45 s",
+	       f.proof == SCSI3PR_UNKNOWN && f.error == -ETIMEDOUT && nexus[1].paused_ms > 45000);
+}
+
 /* A suite that passes on a target which lets fenced hosts write would be worth nothing. */
 static void a_lie_is_caught(void)
 {
@@ -128,6 +145,7 @@ static void a_lie_is_caught(void)
 		.has_abort = true,
 		.has_aptpl = true,
 		.has_full_status = true,
+		.has_tas = true,
 	};
 
 	setup();
@@ -137,12 +155,16 @@ static void a_lie_is_caught(void)
 
 int main(void)
 {
-	unsigned bad = suite("model", true) + suite("model with tgt's refusals", false);
+	static struct pr_model_array lio, tgt = { .no_full_status = true, .tas_off = true };
+	static struct pr_model_array scst = { .tas_off = true, .reset_enables_cache = true, .capacity_for_all = true };
+	unsigned bad = suite("model", true, &lio) + suite("model with tgt's refusals", false, &tgt) +
+		       suite("model of SCST", true, &scst);
 
 	no_answer(false);
 	no_answer(true);
 	power_cycle();
 	busy_target();
+	busy_host();
 	a_lie_is_caught();
 	printf("%u failed\n", failed + bad);
 	return failed + bad != 0;

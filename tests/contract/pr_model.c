@@ -58,6 +58,51 @@ bool pr_model_shared(const struct pr_model_array *array, unsigned a, unsigned b)
 	return a == b || (array->all_tg_pt && initiator_of(array, a) == initiator_of(array, b));
 }
 
+static unsigned port_of(const struct pr_model_array *array, unsigned nexus)
+{
+	return array->port[nexus] ? array->port[nexus] : nexus + 1;
+}
+
+static bool are_twins(const struct pr_model_array *array, unsigned a, unsigned b)
+{
+	return initiator_of(array, a) == initiator_of(array, b) && port_of(array, a) == port_of(array, b);
+}
+
+bool pr_model_may_write(const struct pr_model_nexus *m)
+{
+	const struct pr_model_array *array = array_of(m);
+	const struct model_lun *lun = m->lun;
+	bool marked = false;
+
+	if (!array->twins_share_mark || !lun->held)
+		return model_lun_may_write(lun, m->nexus);
+	if (are_twins(array, lun->holder, m->nexus) && lun->registered[lun->holder])
+		return lun->holder == m->nexus;
+	for (unsigned i = 0; i < MODEL_LUN_NEXUSES; i++)
+		marked = marked || (are_twins(array, i, m->nexus) && lun->registered[i]);
+	return marked && !array->unmarked[m->nexus];
+}
+
+static bool may_read(const struct pr_model_nexus *m)
+{
+	return array_of(m)->twins_share_mark ? pr_model_may_write(m) : model_lun_may_read(m->lun, m->nexus);
+}
+
+/* After a PERSISTENT RESERVE OUT. */
+static void marks_update(const struct pr_model_nexus *m, const struct model_lun *before)
+{
+	struct model_lun *lun = m->lun;
+
+	if (!array_of(m)->twins_share_mark)
+		return;
+	for (unsigned i = 0; i < MODEL_LUN_NEXUSES; i++)
+		for (unsigned j = 0; j < MODEL_LUN_NEXUSES && lun->registered[i] != before->registered[i]; j++)
+			if (are_twins(m->array, i, j))
+				m->array->unmarked[j] = !lun->registered[i];
+	if (!lun->registered[lun->holder])
+		lun->holder = (uint8_t)m->nexus;
+}
+
 static bool is_listed(const struct pr_model_nexus *m, unsigned nexus)
 {
 	for (unsigned i = 0; i < nexus && array_of(m)->all_tg_pt == PR_MODEL_ALL_TG_PT_FLAGGED; i++)
@@ -68,7 +113,7 @@ static bool is_listed(const struct pr_model_nexus *m, unsigned nexus)
 
 /* SPC-4 6.15.5.  Appends at *pos as much as the allocation length permits. */
 static void descriptor_add(const struct pr_model_nexus *m, struct scsi3pr_command *c, size_t *pos,
-			   uint64_t key, unsigned port, unsigned initiator)
+			   uint64_t key, unsigned nexus, unsigned initiator)
 {
 	const struct pr_model_array *array = array_of(m);
 	uint8_t d[24 + 72] = { 0 };
@@ -76,16 +121,16 @@ static void descriptor_add(const struct pr_model_nexus *m, struct scsi3pr_comman
 
 	scsi3pr_be64_write(d, key);
 	d[12] = array->all_tg_pt == PR_MODEL_ALL_TG_PT_FLAGGED ? 2 : 0;
-	if (m->lun->held && (m->lun->type >= 7 || m->lun->holder + 1u == port)) {
+	if (m->lun->held && (m->lun->type >= 7 || m->lun->holder == nexus)) {
 		d[12] |= 1;
 		d[13] = m->lun->type;
 	}
-	scsi3pr_be16_write(d + 18, (uint16_t)port);
+	scsi3pr_be16_write(d + 18, (uint16_t)port_of(array, nexus));
 	scsi3pr_be32_write(d + 20, (uint32_t)id_bytes);
 	if (array->iscsi) {
 		d[24] = 0x45;
 		scsi3pr_be16_write(d + 26, 68);
-		snprintf((char *)d + 28, 68, "iqn.1993-08.org.debian:01:%012x,i,0x00023d%06x", initiator, port);
+		snprintf((char *)d + 28, 68, "iqn.1993-08.org.debian:01:%012x,i,0x00023d%06x", initiator, nexus + 1);
 	} else {
 		scsi3pr_be64_write(d + 32, 0x2100000000000000ull + initiator);
 	}
@@ -100,10 +145,10 @@ static void full_status(const struct pr_model_nexus *m, struct scsi3pr_command *
 	size_t pos = 8;
 
 	for (unsigned i = 0; i < array->strangers; i++)
-		descriptor_add(m, c, &pos, 0x5700000000000000ull + i, 1, 0x1000 + i);
+		descriptor_add(m, c, &pos, 0x5700000000000000ull + i, 0, 0x1000 + i);
 	for (unsigned i = 0; i < MODEL_LUN_NEXUSES; i++)
 		if (is_listed(m, i))
-			descriptor_add(m, c, &pos, m->lun->key[i], i + 1, initiator_of(array, i));
+			descriptor_add(m, c, &pos, m->lun->key[i], i, initiator_of(array, i));
 	scsi3pr_be32_write(c->data, m->lun->generation);
 	scsi3pr_be32_write((uint8_t *)c->data + 4, (uint32_t)pos - 8);
 	c->transferred = pos < c->data_bytes ? pos : c->data_bytes;
@@ -242,18 +287,33 @@ static void mode_sense(const struct pr_model_nexus *m, struct scsi3pr_command *c
 
 	if (c->cdb[0] == 0x5a && array->mode_sense6) {
 		sense_set(c, 0x5, 0x20, 0x00);
-	} else if (!model_lun_may_read(m->lun, m->nexus)) {
+	} else if (!may_read(m)) {
 		c->status = SCSI3PR_STATUS_CONFLICT;
 	} else if (array->no_modes) {
 		sense_set(c, 0x5, 0x24, 0x00);
 	} else {
-		page[0] = c->cdb[2];
-		page[1] = page[0] == 0x08 ? 18 : 10;
-		page[2] = page[0] == 0x08 && array->write_cache ? 0x04 : 0;
-		page[5] = page[0] == 0x0a && !array->tas_off ? 0x40 : 0;
+		page[0] = c->cdb[2] | (array->reset_enables_cache ? 0x80 : 0); /* SCST sets PS */
+		page[1] = c->cdb[2] == 0x08 ? 18 : 10;
+		page[2] = c->cdb[2] == 0x08 && array->write_cache ? 0x04 : 0;
+		page[5] = c->cdb[2] == 0x0a && (!array->tas_off || array->tas_claimed) ? 0x40 : 0;
 		data[header_bytes == 8] = (uint8_t)(header_bytes == 8 ? 8 + page[1] : 5 + page[1]);
 		answer(c, data, header_bytes + 2 + page[1]);
 	}
+}
+
+/* Only SCST's caching page can be changed. */
+static void mode_select(const struct pr_model_nexus *m, struct scsi3pr_command *c)
+{
+	const uint8_t *page = (const uint8_t *)c->data + (c->cdb[0] == 0x55 ? 8 : 4);
+
+	if (!pr_model_may_write(m))
+		c->status = SCSI3PR_STATUS_CONFLICT;
+	else if (!m->array || !m->array->reset_enables_cache || c->cdb[1] != 0x10)
+		sense_set(c, 0x5, 0x24, 0x00);
+	else if (page[0] != 0x08 || page + 2 + page[1] != (const uint8_t *)c->data + c->data_bytes)
+		sense_set(c, 0x5, 0x26, 0x00);
+	else
+		m->array->write_cache = page[2] & 0x04;
 }
 
 /* SPC-4 5.15.2.4, as LIO has it.  Returns the ASCQ of NOT READY, or 0 if the port takes the command. */
@@ -279,6 +339,7 @@ static void carry_out(struct pr_model_nexus *m, struct scsi3pr_command *c)
 {
 	static const uint8_t zeroes[BLOCK_BYTES];
 	uint8_t capacity[32] = { [6] = 0x07, [7] = 0xff, [10] = BLOCK_BYTES >> 8 };
+	const struct model_lun before = *m->lun;
 	unsigned attention = model_lun_attention_take(m->lun, m->nexus);
 
 	if (attention) {
@@ -302,6 +363,14 @@ static void carry_out(struct pr_model_nexus *m, struct scsi3pr_command *c)
 	case 0x5a:
 		mode_sense(m, c);
 		break;
+	case 0x15:
+	case 0x55:
+		mode_select(m, c);
+		break;
+	case 0x35:
+		if (m->array)
+			m->array->flushes++;
+		break;
 	case 0xa3:
 		port_groups(m, c);
 		break;
@@ -311,21 +380,22 @@ static void carry_out(struct pr_model_nexus *m, struct scsi3pr_command *c)
 	case 0x5f:
 		execute_out(m->lun, m->nexus, c);
 		registration_spread(m);
+		marks_update(m, &before);
 		break;
 	case 0x9e:
-		if (array_of(m)->capacity_for_all || model_lun_may_read(m->lun, m->nexus))
+		if (array_of(m)->capacity_for_all || may_read(m))
 			answer(c, capacity, sizeof(capacity));
 		else
 			c->status = SCSI3PR_STATUS_CONFLICT;
 		break;
 	case 0x28:
-		if (model_lun_may_read(m->lun, m->nexus))
+		if (may_read(m))
 			answer(c, zeroes, sizeof(zeroes));
 		else
 			c->status = SCSI3PR_STATUS_CONFLICT;
 		break;
 	case 0x2a:
-		if (!m->lies && !model_lun_may_write(m->lun, m->nexus))
+		if (!m->lies && !pr_model_may_write(m))
 			c->status = SCSI3PR_STATUS_CONFLICT;
 		break;
 	default:
@@ -355,19 +425,32 @@ static void model_pause(void *ctx, unsigned ms)
 	struct pr_model_nexus *m = ctx;
 
 	m->pauses++;
+	m->paused_ms += ms;
+}
+
+static void array_reset(struct pr_model_array *array, unsigned nexus)
+{
+	for (unsigned i = 0; i < MODEL_LUN_NEXUSES && array->tas_off; i++)
+		array->dropped[i] = array->busy[i] && i != nexus;
+	array->write_cache = array->write_cache || array->reset_enables_cache;
 }
 
 static int model_reset(void *ctx, unsigned timeout_ms)
 {
 	struct pr_model_nexus *m = ctx;
-	bool lost = m->lose_at > 0 && --m->lose_at == 0;
+	bool lost;
 
+	if (m->resets_unsent) {
+		m->resets_unsent--;
+		return -EAGAIN;
+	}
+	lost = m->lose_at > 0 && --m->lose_at == 0;
 	if (m->refuses_reset)
 		return -EOPNOTSUPP;
 	if (!lost || m->lose_reply) {
 		model_lun_reset(m->lun, m->nexus);
-		for (unsigned i = 0; i < MODEL_LUN_NEXUSES && array_of(m)->tas_off; i++)
-			m->array->dropped[i] = m->array->busy[i] && i != m->nexus;
+		if (m->array)
+			array_reset(m->array, m->nexus);
 	}
 	return lost ? -ETIMEDOUT : 0;
 }

@@ -188,14 +188,15 @@ reports "$lun1, vol1: path failover" ok "possible"
 grep -q "2 of 2 paths" <(jq -r --arg s "$lun1, vol1" '.lines[] | select(.subject == $s) | .seen' "$W/v") ||
 	fail "a standby path does not count as healthy"
 reports "$lun2: TAS" warning "off"
-reports "$lun2: path failover" ok "one path was fenced"
+reports "$lun2: path failover" ok "2 of 2 paths were fenced"
+reports "$lun2: stall during a fence" warning "TAS is off"
 
 say "TAS off, and a path whose cache mode is overridden"
 on n2 sh -c "echo 'temporary write through' | tee /sys/block/$(disk n2 "$lun2" $A)/device/scsi_disk/*/cache_type" || fail "cache_type"
 ctl n1 volume add vol2 --lun "$(wwid "$lun2")" || fail "volume add by WWID"
 wait_for 240 "both nodes have vol2" attached vol2
 data_via n2 vol2 "$lun2" $B || fail "n2 uses the path that would drop flushes"
-is 10 "$(on n1 cat "/sys/block/$(disk n1 "$lun2" $A)/device/timeout")" "the command timeout with TAS off"
+is 7 "$(on n1 cat "/sys/block/$(disk n1 "$lun2" $A)/device/timeout")" "the command timeout with TAS off"
 wait_for 240 "validate gets all answers" validate
 reports "$lun2, vol2: write cache" failed "flushes are not sent"
 

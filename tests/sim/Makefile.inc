@@ -38,7 +38,7 @@ check_PROGRAMS += tests/sim/path/simulator tests/sim/path/simulator-mutants
 path_simulator_sources = tests/sim/path/main.c tests/contract/pr_model.c tests/contract/pr_model.h
 tests_sim_path_simulator_SOURCES = $(path_simulator_sources)
 tests_sim_path_simulator_LDADD = libmodel_lun.a libscsi3pr.a libcommon.a
-tests_sim_path_simulator_mutants_SOURCES = $(path_simulator_sources) scsi3pr/fence.c scsi3pr/path_fence.c scsi3pr/path_choice.c scsi3pr/path_admission.c
+tests_sim_path_simulator_mutants_SOURCES = $(path_simulator_sources) scsi3pr/fence.c scsi3pr/path_fence.c scsi3pr/path_choice.c scsi3pr/path_admission.c scsi3pr/path_trial.c
 tests_sim_path_simulator_mutants_CPPFLAGS = $(AM_CPPFLAGS) -DHF_MUTANTS
 tests_sim_path_simulator_mutants_LDADD = libmodel_lun.a libscsi3pr.a libcommon.a
 

@@ -8,7 +8,8 @@
 
 #include "clusterd/core/forecast/pace.h"
 
-#define CORE_TIMING_ROWS_MAX  28u
+#define CORE_RESET_PAUSE_MS   1500u /* so long nodes suspend their I/O for a fence, on a LUN with TAS off */
+#define CORE_TIMING_ROWS_MAX  30u
 #define CORE_TIMING_RULES_MAX 4u
 
 /* From a node's death until the others have read its last pulse counter. */

@@ -26,6 +26,17 @@ static void rule(struct core_timing_model *m, bool safety, uint64_t sum, uint64_
 	r->otherwise = else_text;
 }
 
+/* The survivors wait this long, and so does a restart that needs one of their volumes. */
+static uint64_t reset_stall_ms(const struct core_state *st)
+{
+	uint64_t longest_s = 0;
+
+	for (uint16_t i = 0; i < st->volume_count; i++)
+		if (st->volumes[i].state != CORE_VOLUME_UNUSED && st->volumes[i].stall_s > longest_s)
+			longest_s = st->volumes[i].stall_s;
+	return 1000 * longest_s;
+}
+
 /* The waits of losses that are no plain power cut. */
 static void other_rows(struct core_timing_model *m, const struct core_state *st)
 {
@@ -86,8 +97,10 @@ void core_timing_model(const struct core_state *st, const struct core_totem *tot
 	uint64_t detect = core_timing_detect_ms(st, node, corosync);
 	/* From the last beat that was answered, so from the node's death at worst; before, from its loss. */
 	uint64_t hold = (level < CORE_LEVEL_R2 ? detect : CORE_RATES_MS(t->takeover_ms)) + t->takeover_ms + CORE_TICK_MS;
-	uint64_t fence = CORE_FENCE_TRY_MS, own = pace->ms[CORE_PACE_OWN];
-	uint64_t proof = detect + pace->ms[CORE_PACE_FENCE] + own, proof_worst = detect + fence + own;
+	uint64_t fence = CORE_FENCE_TRY_MS, own = pace->ms[CORE_PACE_OWN], stall = reset_stall_ms(st);
+	uint64_t pause = stall ? CORE_RESET_PAUSE_MS : 0;
+	uint64_t proof = detect + (pace->ms[CORE_PACE_FENCE] > pause ? pace->ms[CORE_PACE_FENCE] : pause) + own;
+	uint64_t proof_worst = detect + fence + stall + own;
 
 	m->row_count = m->rule_count = 0;
 	if (totem->known) {
@@ -107,6 +120,10 @@ void core_timing_model(const struct core_state *st, const struct core_totem *tot
 	row(m, "fencing", "preempt-and-abort", pace->ms[CORE_PACE_FENCE],
 	    pace->samples[CORE_PACE_FENCE] ? "as measured here" : "assumed, nothing was measured");
 	row(m, "fencing", "one try at most", fence, "timeout for an unreachable LUN; then another node tries");
+	if (stall) {
+		row(m, "fencing", "reset pause", pause, "an array has TAS off: all nodes suspend their I/O for the fence's LUN reset");
+		row(m, "fencing", "reset stall", stall, "I/O that a LUN reset meets outside that pause waits for its timeout");
+	}
 	row(m, "restart", "takeover-ms", t->takeover_ms,
 	    level < CORE_LEVEL_R2 ? "minimum delay from the node's loss until its VMs start elsewhere" :
 				      "minimum delay from the node's last contact with a majority until its VMs start elsewhere");

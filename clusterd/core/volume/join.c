@@ -102,6 +102,8 @@ void core_join_result(struct core_state *st, struct core_volume *v, const struct
 	}
 	if (result->outcome == CL_DONE) {
 		core_node_csvd_is(st, n, result->values[0]);
+		if (st->level >= CORE_LEVEL_R5)
+			v->stall_s = (uint8_t)result->values[1];
 		v->attached |= bit;
 		v->registered |= bit;
 		v->maybe &= (core_nodes)~bit;

@@ -17,6 +17,9 @@
  * (ALL_TG_PT), where A's paths 0 and 1 share a port.  In half of the runs ports change their ALUA state at any moment,
  * and a reset through a port that was never active ends nothing.  B has two paths.
  *
+ * In an eighth of the runs A's paths differ only in their iSCSI session, on a target that checks access as LIO does or as
+ * SCST does.  A gives a path up only if scsi3pr_path_trial() has passed on the empty LUN.
+ *
  * Wrong is a write that lands over a newer one, one that lands after A was fenced, and a conflict
  * where nobody fences.
  */
@@ -51,6 +54,9 @@ static const char *const mutants[] = {
 	"a fence that changes paths leaves out the reset",
 	"a path that may share the data path's registration is admitted",
 	"a second path is admitted while the first admission is unverified",
+	"sessions to one target port fail over without a trial",
+	"the trial accepts a registered path that cannot read",
+	"the trial believes the registrations, and not the reads",
 };
 #endif
 
@@ -59,6 +65,7 @@ static struct {
 	struct model_lun lun;
 	struct pr_model_array array;
 	struct scsi3pr_admission admission;
+	bool no_failover;
 	bool passive;	 /* B's first port belongs to a controller that is always in standby */
 	struct scsi3pr_dev dev[NEXUSES], model[NEXUSES];
 	struct scsi3pr_dev admitter[PATHS]; /* each thread of clusterd opens a path for itself */
@@ -80,10 +87,11 @@ static struct {
 } w;
 
 static struct scsi3pr_full_status status;
-static unsigned long long done[7];
+static unsigned long long done[9];
 static const char *const kinds[] = { "writes", "paths given up", "fences",
 				     "late writes that landed", "paths admitted",
-				     "paths given up with ALL_TG_PT", "standby paths admitted" };
+				     "paths given up with ALL_TG_PT", "standby paths admitted",
+				     "sessions given up", "trials failed" };
 
 static unsigned dice(unsigned n)
 {
@@ -110,7 +118,7 @@ static void late_step(void)
 	if (!w.late[i].there)
 		return;
 	if (!w.late[i].accepted) {
-		w.late[i].accepted = model_lun_may_write(&w.lun, w.late[i].nexus);
+		w.late[i].accepted = pr_model_may_write(&w.nexus[w.late[i].nexus]);
 		w.late[i].there = w.late[i].accepted;
 		return;
 	}
@@ -155,7 +163,7 @@ static void write_send(void)
 		}
 		return;
 	}
-	if (!model_lun_may_write(&w.lun, w.used)) {
+	if (!pr_model_may_write(&w.nexus[w.used])) {
 		w.out = true;
 		if (!w.attacked)
 			w.wrong = "a conflict, and nobody fenced the node";
@@ -177,7 +185,7 @@ static void path_give_up(void)
 			number[n] = i;
 			others[n++] = &w.dev[i];
 		}
-	if (w.out || !w.dead[w.used] || !n)
+	if (w.out || !w.dead[w.used] || !n || w.no_failover)
 		return;
 	w.held = true;
 	path = scsi3pr_path_failover(others, n, w.dev[w.used].initiator, KEY_A, &status, &fence);
@@ -187,6 +195,7 @@ static void path_give_up(void)
 	w.held = false;
 	done[1]++;
 	done[5] += w.array.all_tg_pt != PR_MODEL_PER_NEXUS;
+	done[7] += w.array.iscsi;
 }
 
 static bool has_late(unsigned path)
@@ -200,7 +209,7 @@ static bool has_late(unsigned path)
 /* As clusterd does it: a conflict first, a wait for what is late, then the question whether the data goes that way or is held. */
 static void path_return(unsigned path)
 {
-	if (path == w.used || has_late(path))
+	if (path == w.used || has_late(path) || w.no_failover)
 		return;
 	w.dead[path] = false;
 	if (w.admission.unverified[0] && !w.dead[w.used])
@@ -295,6 +304,38 @@ static void admissions_race(void)
 	w.directed = NULL;
 }
 
+static void nothing(void)
+{
+}
+
+/* `volume add` on A, with two or three paths; then all nodes attach. */
+static void twins_try(const uint64_t *keys)
+{
+	struct scsi3pr_dev *const paths[PATHS] = { &w.dev[0], &w.dev[1], &w.dev[2] };
+	const unsigned n = 2 + dice(2);
+	char text[SCSI3PR_TEXT_MAX];
+	enum scsi3pr_trial trial;
+
+	w.array = (struct pr_model_array){ .iscsi = true, .initiator = { 1, 1, 1 }, .port = { 1, 1, 1 } };
+	w.array.twins_share_mark = dice(2);
+	w.array.port[0] += dice(2);
+	w.passive = false;
+	w.directed = nothing;
+	model_lun_init(&w.lun);
+	for (unsigned i = 0; i < n; i++)
+		model_lun_register(&w.lun, i, 0, KEY_A, true, true);
+	model_lun_reserve(&w.lun, 0, KEY_A, 8);
+	(void)scsi3pr_path_trial(paths, n, KEY_A, &status, &trial, text);
+	done[8] += trial == SCSI3PR_TRIAL_TWINS_FAILED;
+	model_lun_init(&w.lun);
+	memset(w.array.unmarked, 0, sizeof(w.array.unmarked));
+	for (unsigned i = 0; i < NEXUSES; i++)
+		model_lun_register(&w.lun, i, 0, keys[i], true, true);
+	model_lun_reserve(&w.lun, B, KEY_B, 8);
+	w.no_failover = !scsi3pr_failover_is_possible(scsi3pr_failover_read(paths, PATHS, KEY_A, trial, &status));
+	w.directed = NULL;
+}
+
 static void sim_execute(void *ctx, struct scsi3pr_command *c)
 {
 	unsigned nexus = (unsigned)((struct pr_model_nexus *)ctx - w.nexus);
@@ -313,7 +354,7 @@ static int sim_reset(void *ctx, unsigned timeout_ms)
 
 	between();
 	if (dice(10) == 0)
-		return -ETIMEDOUT;
+		return dice(2) ? -ETIMEDOUT : -EAGAIN;
 	if (nexus == B && w.passive)
 		return 0;
 	if (!is_active(nexus))
@@ -359,6 +400,8 @@ static const char *run(uint64_t seed)
 	model_lun_reserve(&w.lun, B, KEY_B, 8);
 	if (seed % 4 == 3)
 		admissions_race();
+	if (seed % 8 == 5)
+		twins_try(keys);
 	for (unsigned i = 0; i < STEPS && !w.wrong; i++)
 		step();
 	while (!w.wrong && dice(100))

@@ -6,6 +6,7 @@
  */
 #include "clusterd/effects/effect_admit.h"
 #include "clusterd/validate/scratch_failover.h"
+#include "clusterd/validate/scratch_stall.h"
 #include "clusterd/vms/lease.h"
 #include "clusterd/system/path_setup.h"
 #include "scsi3pr/disk.h"
@@ -111,6 +112,14 @@ bool cd_lease_keys_hold(const struct cd_lease *lease)
 	return true;
 }
 
+/* Its threads need a real LUN: tests/lab/t-arrays.sh. */
+enum cd_verdict cd_scratch_stall(struct scsi3pr_dev *const *all, unsigned n, uint64_t key,
+				 char *text)
+{
+	text[0] = '\0';
+	return CD_VERDICT_UNKNOWN;
+}
+
 /* ---- the cases ---- */
 
 /* Another node has reserved the LUN; then this node boots and scans its four paths. */
@@ -165,7 +174,7 @@ static int fail_over(void)
 
 static enum scsi3pr_failover failover(void)
 {
-	return scsi3pr_failover_read(paths.dev, paths.n, KEY, &status);
+	return scsi3pr_failover_read(paths.dev, paths.n, KEY, fx.path_trial, &status);
 }
 
 static void test_write_cache(void)
@@ -267,7 +276,7 @@ static void test_fence_paths(void)
 	/* The answer to PREEMPT AND ABORT is lost: the absent key on the next path is no proof. */
 	boot((struct pr_model_array){ 0 });
 	CU_ASSERT_EQUAL(join(), 0);
-	nexus[0].lose_at = 4;
+	nexus[0].lose_at = 5;
 	nexus[0].lose_reply = true;
 	(void)fence_other();
 	CU_ASSERT(fence.proof == SCSI3PR_UNKNOWN && !lun.registered[OTHER]);
@@ -298,6 +307,96 @@ static void test_tas_off(void)
 	CU_ASSERT_EQUAL(check.health, SCSI3PR_NO_ANSWER);
 	scsi3pr_check(&dev[1], KEY, &check);
 	CU_ASSERT_EQUAL(check.health, SCSI3PR_HEALTHY);
+	CU_ASSERT_EQUAL(cd_path_stall_s(&dev[0]), 21);
+	CU_ASSERT_EQUAL(nexus[0].paused_ms, SCSI3PR_RESET_NOTICE_MS);
+
+	/* Only a measurement shows that SCST's TAS has no effect. */
+	boot((struct pr_model_array){ .tas_off = true, .tas_claimed = true });
+	CU_ASSERT(join() == 0 && fence_other() == 0);
+	CU_ASSERT(nexus[0].paused_ms == 0 && cd_path_stall_s(&dev[0]) == 0);
+}
+
+/* As the watch does, once a second. */
+static bool modes_keep(struct cd_path_modes *kept)
+{
+	return cd_path_modes_keep(kept, &dev[0], lun.generation, error, sizeof(error));
+}
+
+static void test_reset_enables_cache(void)
+{
+	struct cd_path_modes kept = { 0 };
+	bool reported = false;
+
+	boot((struct pr_model_array){ .reset_enables_cache = true });
+	CU_ASSERT_EQUAL(join(), 0);
+	CU_ASSERT_FALSE(modes_keep(&kept));
+	CU_ASSERT_EQUAL(fence_other(), 0);
+	CU_ASSERT(array.write_cache && !kernel[0].disk.write_cache);
+	CU_ASSERT(modes_keep(&kept) && !array.write_cache && array.flushes == 1);
+
+	/* The administrator's own change is reported once, and stays. */
+	for (unsigned i = 0; i < 20; i++)
+		CU_ASSERT_FALSE(modes_keep(&kept));
+	array.write_cache = true;
+	for (unsigned i = 0; i < 60 && !reported; i++)
+		reported = modes_keep(&kept);
+	CU_ASSERT(reported && strstr(error, "sends no flushes"));
+	lun.generation++;
+	CU_ASSERT(!modes_keep(&kept) && array.write_cache);
+}
+
+/* `volume add`: the LUN is empty, and this node makes the reservation. */
+static enum scsi3pr_trial trial_of(struct pr_model_array profile)
+{
+	enum scsi3pr_trial trial = SCSI3PR_TRIAL_NONE;
+
+	boot(profile);
+	model_lun_init(&lun);
+	CU_ASSERT_EQUAL(join(), 0);
+	CU_ASSERT_EQUAL(cd_admit_try_failover(&fx, &paths, &trial, error, sizeof(error)), 0);
+	for (unsigned i = 0; i < PATHS; i++)
+		CU_ASSERT(lun.key[i] == KEY && lun.held);
+	CU_ASSERT_EQUAL(scsi3pr_path_read(&dev[0]), 0);
+	return trial;
+}
+
+static void test_trial(void)
+{
+	struct pr_model_array target = { .iscsi = true,
+					 .initiator = { 1, 1, 1, 1 },
+					 .port = { 1, 1, 1, 1 } };
+
+	/* SCST */
+	CU_ASSERT_EQUAL(trial_of(target), SCSI3PR_TRIAL_TWINS_PASSED);
+	CU_ASSERT_EQUAL(failover(), SCSI3PR_FAILOVER_SHARED);
+	fx.path_trial = SCSI3PR_TRIAL_TWINS_PASSED;
+	CU_ASSERT_TRUE(cd_admit_has_failover(&fx, &paths));
+
+	/* LIO, with and without the holder among the twins */
+	target.twins_share_mark = true;
+	CU_ASSERT_EQUAL(trial_of(target), SCSI3PR_TRIAL_TWINS_FAILED);
+	target.port[0] = 2;
+	CU_ASSERT_EQUAL(trial_of(target), SCSI3PR_TRIAL_TWINS_FAILED);
+	fx.path_trial = SCSI3PR_TRIAL_TWINS_FAILED;
+	CU_ASSERT_FALSE(cd_admit_has_failover(&fx, &paths));
+
+	/* A portal group for each portal helps at once, and its trial says nothing about twins. */
+	memset(array.port, 0, sizeof(array.port));
+	CU_ASSERT_TRUE(cd_admit_has_failover(&fx, &paths));
+	CU_ASSERT_EQUAL(trial_of(array), SCSI3PR_TRIAL_PASSED);
+	fx.path_trial = SCSI3PR_TRIAL_PASSED;
+	array.port[1] = 1;
+	CU_ASSERT_FALSE(cd_admit_has_failover(&fx, &paths));
+
+	/* ALL_TG_PT without its flag looks right in READ FULL STATUS. */
+	target = (struct pr_model_array){ .all_tg_pt = PR_MODEL_ALL_TG_PT_LISTED,
+					  .initiator = { 1, 1, 1, 1 } };
+	CU_ASSERT_EQUAL(trial_of(target), SCSI3PR_TRIAL_FAILED);
+	CU_ASSERT_TRUE(cd_admit_has_failover(&fx, &paths));
+	fx.path_trial = SCSI3PR_TRIAL_FAILED;
+	CU_ASSERT_FALSE(cd_admit_has_failover(&fx, &paths));
+	target.initiator[2] = target.initiator[3] = 2;
+	CU_ASSERT_EQUAL(trial_of(target), SCSI3PR_TRIAL_PASSED);
 }
 
 static void test_all_tg_pt(void)
@@ -305,7 +404,7 @@ static void test_all_tg_pt(void)
 	for (int kind = PR_MODEL_ALL_TG_PT_FLAGGED; kind <= PR_MODEL_ALL_TG_PT_LISTED; kind++) {
 		boot((struct pr_model_array){ .all_tg_pt = kind, .initiator = { 1, 1, 2, 2 } });
 		CU_ASSERT_EQUAL(join(), 0);
-		CU_ASSERT_TRUE(cd_admit_has_failover(&paths, KEY));
+		CU_ASSERT_TRUE(cd_admit_has_failover(&fx, &paths));
 		CU_ASSERT_EQUAL(fail_over(), 2);
 		CU_ASSERT(!lun.registered[0] && !lun.registered[1] && lun.key[3] == KEY);
 
@@ -348,13 +447,14 @@ static void test_many_registrations(void)
 static enum cd_verdict scratch(struct pr_model_array profile)
 {
 	struct scsi3pr_dev *const all[] = { &dev[0], &dev[1], &dev[2], &dev[3] };
-	enum cd_verdict verdict;
+	struct cd_scratch_finding found, stall;
 
 	boot(profile);
 	model_lun_init(&lun);
-	verdict = cd_scratch_failover_try(all, PATHS, dev[3].initiator, KEY, error);
+	cd_scratch_paths_try(all, PATHS, KEY, &found, &stall);
+	snprintf(error, sizeof(error), "%s", found.seen);
 	CU_ASSERT(!lun.held && !model_lun_have_key(&lun, KEY));
-	return verdict;
+	return found.verdict;
 }
 
 static void test_scratch(void)
@@ -364,7 +464,7 @@ static void test_scratch(void)
 
 	CU_ASSERT_EQUAL(scratch((struct pr_model_array){ .alua = true, .state = { 0, 0, 2, 2 } }),
 			CD_VERDICT_OK);
-	CU_ASSERT_EQUAL(scratch(one_port), CD_VERDICT_WARNING);
+	CU_ASSERT_EQUAL(scratch(one_port), CD_VERDICT_FAILED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "ALL_TG_PT"));
 }
 
@@ -374,5 +474,7 @@ UNIT_MAIN("arrays", { "write cache", test_write_cache },
 	  { "unusable paths", test_unusable_paths }, { "restart of clusterd", test_restart },
 	  { "paths of a fence", test_fence_paths },
 	  { "a standby path without the key", test_standby_admission }, { "TAS off", test_tas_off },
-	  { "ALL_TG_PT", test_all_tg_pt }, { "a second key that was left", test_second_key_left },
+	  { "a reset turns the write cache on", test_reset_enables_cache },
+	  { "the trial of volume add", test_trial }, { "ALL_TG_PT", test_all_tg_pt },
+	  { "a second key that was left", test_second_key_left },
 	  { "512 registrations", test_many_registrations }, { "validate --scratch", test_scratch })

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "clusterd/core/forecast/model.h"
 #include "tests/unit/unit.h"
 
 static void seconds_pass(unsigned seconds, uint8_t unanswered)
@@ -138,6 +139,49 @@ static void fencer_keeps_its_key(void)
 	}
 }
 
+static void result_with(uint8_t kind, uint64_t second_value)
+{
+	const struct core_effect *fx = flow_effect(kind, 0);
+	struct core_command *cmd = flow_cmd(CORE_CMD_RESULT, "");
+
+	CU_ASSERT_PTR_NOT_NULL(fx);
+	if (!fx)
+		return;
+	cmd->result = (struct core_result){ .id = fx->id,
+					    .outcome = CL_DONE,
+					    .values = { 1 << 30, second_value } };
+	flow_apply(cmd);
+}
+
+static uint64_t timing_row_ms(const char *what)
+{
+	struct core_timing_model model;
+
+	core_timing_model(&st, &(struct core_totem){ 0 }, &(struct core_pace){ 0 }, &model);
+	for (unsigned i = 0; i < model.row_count; i++)
+		if (strcmp(model.rows[i].what, what) == 0)
+			return model.rows[i].ms;
+	return 0;
+}
+
+static void array_facts(void)
+{
+	for (uint32_t level = CORE_LEVEL_R4; level <= CORE_LEVEL_R5; level++) {
+		struct core_command *cmd;
+
+		flow_cluster();
+		st.level = level;
+		cmd = flow_cmd(CORE_CMD_VOLUME_ADD, "b");
+		cmd->lun[0] = 'b';
+		CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+		result_with(CORE_FX_VOL_FORMAT, 2ull << CORE_PATH_TRIAL_SHIFT);
+		result_with(CORE_FX_VOL_JOIN, 21);
+		CU_ASSERT_EQUAL(st.volumes[1].path_trial, level == CORE_LEVEL_R5 ? 2 : 0);
+		CU_ASSERT_EQUAL(timing_row_ms("reset stall"), level == CORE_LEVEL_R5 ? 21000 : 0);
+	}
+}
+
 UNIT_MAIN("core_volumes", { "balance", balance }, { "space", space },
+	  { "what is known of the array", array_facts },
 	  { "path failover first", path_failover_first },
 	  { "the fencing node keeps its key", fencer_keeps_its_key })
