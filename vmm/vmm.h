@@ -262,6 +262,8 @@ void vmm_vcpus_congest(struct vmm *vm, bool on);
  */
 bool vmm_standstill_begin(struct vmm *vm, int timeout_ms);
 void vmm_standstill_end(struct vmm *vm);
+/* The guest's requests that the devices have taken and not completed.  dev_lock held. */
+unsigned vmm_devices_in_flight(const struct vmm *vm);
 /*
  * On: stops vCPUs and devices, whatever else is going on, and returns when no vCPU executes any more; does not
  * wait for requests in flight.  Off: lets them run if nothing else holds them.

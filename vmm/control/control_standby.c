@@ -28,11 +28,28 @@ static json_t *figures_json(const struct vmm_cycle_figures *f)
 			 (json_int_t)f->slowed_pct);
 }
 
+static json_t *status_figures_json(const struct vmm_primary_status *s)
+{
+	static const char *const causes[] = {
+		NULL, "reads", "standby", "writes", "lease", "cluster"
+	};
+	/* A standby that ends on purpose is discarded within milliseconds, if there is a quorum. */
+	const bool silent =
+		s->held.age_ms >= VMM_HELD_SILENT_MS ||
+		(s->state == VMM_PRIMARY_WAITING && s->waiting_ms >= VMM_HELD_SILENT_MS);
+	json_t *figures = s->has_figures ? figures_json(&s->figures) : NULL;
+
+	json_object_set_new(figures, "held_ms", json_integer((json_int_t)s->held.age_ms));
+	if (silent && s->held.cause)
+		json_object_set_new(figures, "held_for", json_string(causes[s->held.cause]));
+	return figures;
+}
+
 json_t *vmm_primary_json(struct vmm_control *c)
 {
-	static const char *const states[] = { "none", "copying", "protected", "waiting" };
+	static const char *const states[] = { "none", "copying", "protected", "waiting",
+					      "releasing" };
 	const struct vmm_primary_status s = vmm_primary_status(&c->primary);
-	const bool current = s.state == VMM_PRIMARY_PROTECTED && s.has_figures;
 
 	if (!s.standby)
 		return NULL;
@@ -40,7 +57,7 @@ json_t *vmm_primary_json(struct vmm_control *c)
 	return json_pack("{s:s s:I s:I s:b s:o* s:o*}", "state", states[s.state], "standby",
 			 (json_int_t)s.standby, "protected_ms", (json_int_t)s.protected_ms,
 			 "planned", s.planned, "reason", json_string(s.reason), "figures",
-			 current ? figures_json(&s.figures) : NULL);
+			 status_figures_json(&s));
 }
 
 void vmm_primary_notify(void *control)
@@ -177,7 +194,7 @@ int vmm_standby_replay(struct vmm_control *c)
 	cl_notice("VM %s: taking over; replaying %llu disk requests", c->vm->config->name,
 		  (unsigned long long)(c->replay->journal.last - c->replay->journal.done));
 	vmm_hold_begin(c->replay);
-	r = vmm_hold_end(c->replay);
+	r = vmm_hold_end(c->replay, 0);
 	vmm_hold_free(cl_steal_ptr(c->replay));
 	return r;
 }

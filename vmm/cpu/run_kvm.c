@@ -257,7 +257,7 @@ bool vmm_guest_has_stopped(struct vmm *vm)
 
 /* ---- with the devices --------------------------------------------------------------------------- */
 
-static unsigned devices_in_flight(const struct vmm *vm)
+unsigned vmm_devices_in_flight(const struct vmm *vm)
 {
 	unsigned n = 0;
 
@@ -269,7 +269,7 @@ static unsigned devices_in_flight(const struct vmm *vm)
 
 static unsigned in_flight(const struct vmm *vm)
 {
-	unsigned n = devices_in_flight(vm);
+	unsigned n = vmm_devices_in_flight(vm);
 
 	for (unsigned i = 0; i < vm->n_disks; i++)
 		n += vm->disks[i]->compacting + vm->disks[i]->background;
@@ -282,7 +282,7 @@ void vmm_idle_look(void *arg)
 
 	if (vm->hold_run)
 		vm->hold_run(vm);
-	if (vm->quiesced ? in_flight(vm) == 0 : vm->hold && devices_in_flight(vm) == 0)
+	if (vm->quiesced ? in_flight(vm) == 0 : vm->hold && vmm_devices_in_flight(vm) == 0)
 		pthread_cond_broadcast(&vm->idle_cond);
 }
 
@@ -370,9 +370,9 @@ bool vmm_standstill_begin(struct vmm *vm, int timeout_ms)
 	all_park(vm);
 	pthread_mutex_unlock(&vm->run_lock);
 	pthread_mutex_lock(&vm->dev_lock);
-	while (devices_in_flight(vm) && r == 0)
+	while (vmm_devices_in_flight(vm) && r == 0)
 		r = pthread_cond_timedwait(&vm->idle_cond, &vm->dev_lock, &until);
-	return devices_in_flight(vm) == 0;
+	return vmm_devices_in_flight(vm) == 0;
 }
 
 void vmm_standstill_end(struct vmm *vm)

@@ -160,7 +160,7 @@ static void ahci_queue(struct vmm_dev *dev, unsigned queue)
 	(void)queue;
 	if (!vmm_hba_has_command(&a->hba) || a->busy || !vmm_dev_may_run(dev))
 		return;
-	if (a->drive.blocks && a->disk->watch && a->disk->watch->hold)
+	if (dev->host->disks_held || (a->drive.blocks && a->disk->watch && a->disk->watch->hold))
 		return;
 	if (!vmm_hba_fetch(&a->hba, &a->command))
 		return;

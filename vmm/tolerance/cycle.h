@@ -25,9 +25,11 @@ struct vmm_cycle_params {
 	struct vmm_migrant *migrant;
 	int fd;
 	unsigned silence_ms; /* the standby is then reported as lost */
-	bool may_slow;	     /* false: an overloaded link ends the cycle */
+	bool may_slow;	     /* false: an overloaded link or old output ends the cycle */
 	const atomic_bool *cancel;
-	/* First called without figures, when the standby has a checkpoint. */
+	/* Once, when the standby has a checkpoint. */
+	void (*protected)(void *arg);
+	/* Every two seconds, and when the guest falls silent or its output flows again. */
 	void (*report)(void *arg, const struct vmm_cycle_figures *figures);
 	void *arg;
 };

@@ -68,6 +68,16 @@ static void queues_kick(struct vmm *vm)
 			vmm_dev_kick(vm->devs[i], q);
 }
 
+static void gate_advance(struct vmm_hold *h)
+{
+	if (h->gate == VMM_GATE_DRAINING && !vmm_devices_in_flight(h->vm)) {
+		h->gate = VMM_GATE_DRAINED;
+		(void)eventfd_write(h->need_fd, 1);
+	} else if (h->gate == VMM_GATE_WRITING && h->journal.done >= h->gate_barrier) {
+		h->gate = VMM_GATE_OPEN;
+	}
+}
+
 static void after_round(struct vmm *vm)
 {
 	struct vmm_hold *h = vm->hold;
@@ -86,9 +96,10 @@ static void after_round(struct vmm *vm)
 	}
 	vmm_outputs_run(&h->outputs, j, cl_now_ns());
 	needs_update(h);
+	gate_advance(h);
 	ended = j->alone && vmm_journal_is_empty(j) && h->outputs.head == h->outputs.tail;
 	/* A guest that kept writing would never let the journal drain. */
-	held = j->alone ? !ended : vmm_journal_is_full(j);
+	held = j->alone ? !ended : vmm_journal_is_full(j) || h->gate != VMM_GATE_OPEN;
 	congested = vmm_outputs_congested(&h->outputs);
 	if ((vm->host.disks_held && !held) || (vm->host.streams_held && !congested) ||
 	    (h->outputs.refused && h->outputs.head != head)) {
@@ -174,8 +185,62 @@ void vmm_hold_begin(struct vmm_hold *h)
 	pthread_mutex_unlock(&vm->dev_lock);
 }
 
-int vmm_hold_end(struct vmm_hold *h)
+void vmm_hold_attempted(struct vmm_hold *h, bool taken)
 {
+	if (!taken) {
+		h->gate = VMM_GATE_DRAINING;
+		h->vm->host.disks_held = true;
+	} else if (h->gate == VMM_GATE_DRAINED) {
+		h->gate = VMM_GATE_WRITING;
+		h->gate_barrier = h->journal.barrier;
+	}
+}
+
+void vmm_hold_cut_off(struct vmm_hold *h)
+{
+	pthread_mutex_lock(&h->vm->dev_lock);
+	h->gate = VMM_GATE_OPEN;
+	h->cut_off = true;
+	pthread_mutex_unlock(&h->vm->dev_lock);
+	(void)eventfd_write(h->run_fd, 1);
+}
+
+static enum vmm_held_for held_for(const struct vmm_hold *h)
+{
+	const struct vmm_journal *j = &h->journal;
+	const struct vmm_outputs *o = &h->outputs;
+
+	if (h->vm->devs_frozen)
+		return VMM_HELD_FOR_LEASE;
+	/* Even with an empty queue: the guest's next output would not leave. */
+	if (h->cut_off && !j->alone)
+		return VMM_HELD_FOR_CLUSTER;
+	if (o->head == o->tail)
+		return VMM_HELD_FOR_NOTHING;
+	/* No checkpoint is taken while the journal waits for the disks. */
+	if (j->alone || o->head < o->released || (j->in_flight && vmm_journal_is_waiting(j)))
+		return VMM_HELD_FOR_WRITES;
+	return h->gate == VMM_GATE_DRAINING ? VMM_HELD_FOR_READS : VMM_HELD_FOR_STANDBY;
+}
+
+struct vmm_held vmm_hold_oldest(struct vmm *vm)
+{
+	struct vmm_held held = { 0 };
+
+	pthread_mutex_lock(&vm->dev_lock);
+	if (vm->hold) {
+		const uint64_t queued_ns = vmm_outputs_oldest_ns(&vm->hold->outputs);
+
+		held.age_ms = queued_ns ? (cl_now_ns() - queued_ns) / 1000000 : 0;
+		held.cause = held_for(vm->hold);
+	}
+	pthread_mutex_unlock(&vm->dev_lock);
+	return held;
+}
+
+int vmm_hold_end(struct vmm_hold *h, unsigned timeout_ms)
+{
+	const uint64_t begin_ms = cl_now_ms();
 	eventfd_t count;
 
 	pthread_mutex_lock(&h->vm->dev_lock);
@@ -184,6 +249,8 @@ int vmm_hold_end(struct vmm_hold *h)
 	while (is_active(h)) {
 		if (vmm_state_get(h->vm) == VMM_STOPPED)
 			return -ECANCELED;
+		if (timeout_ms && cl_now_ms() - begin_ms >= timeout_ms)
+			return -ETIMEDOUT;
 		(void)eventfd_write(h->run_fd, 1); /* the node may have its lease again */
 		(void)poll(&(struct pollfd){ .fd = h->need_fd, .events = POLLIN }, 1, LOOK_MS);
 		(void)eventfd_read(h->need_fd, &count);

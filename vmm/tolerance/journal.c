@@ -317,7 +317,7 @@ void vmm_journal_run(struct vmm_journal *j)
 	positions_advance(j);
 	entries_free(j, j->trimmed);
 	while (due(j) && !vmm_journal_is_waiting(j) && j->in_flight < IN_FLIGHT_MAX && !j->error &&
-	       j->host->may_act(j->host->arg)) {
+	       (j->host->may_act(j->host->arg) || CL_MUTANT(1103))) {
 		struct vmm_journal_entry *e = j->unstarted;
 
 		j->unstarted = next(e);

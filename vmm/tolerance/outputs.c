@@ -45,7 +45,8 @@ int vmm_outputs_add(struct vmm_outputs *o, const struct vmm_journal *j,
 		return -EAGAIN;
 	}
 	if (padding)
-		*record_at(o, o->tail) = (struct record){ .len_bytes = padding - sizeof(*r) };
+		*record_at(o, o->tail) =
+			(struct record){ .queued_ns = now_ns, .len_bytes = padding - sizeof(*r) };
 	/* A backup reads the disks as soon as the agent reports the file systems frozen. */
 	*r = (struct record){ .deliver = output->deliver,
 			      .arg = output->arg,
@@ -67,12 +68,18 @@ bool vmm_outputs_congested(const struct vmm_outputs *o)
 	return o->tail - o->head > o->ring_bytes / 6 * 5 && !CL_MUTANT(865);
 }
 
+uint64_t vmm_outputs_oldest_ns(const struct vmm_outputs *o)
+{
+	return o->head < o->tail ? record_at(o, o->head)->queued_ns : 0;
+}
+
 void vmm_outputs_run(struct vmm_outputs *o, const struct vmm_journal *j, uint64_t now_ns)
 {
 	while (o->head < (j->alone || CL_MUTANT(859) ? o->tail : o->released)) {
 		const struct record *r = record_at(o, o->head);
 
-		if ((r->after > j->done && !CL_MUTANT(850)) || !j->host->may_act(j->host->arg))
+		if ((r->after > j->done && !CL_MUTANT(850)) ||
+		    (!j->host->may_act(j->host->arg) && !CL_MUTANT(1102)))
 			return;
 		if (r->deliver) {
 			r->deliver(r->arg, r->data, r->len_bytes);

@@ -26,6 +26,8 @@ int vmm_outputs_add(struct vmm_outputs *o, const struct vmm_journal *j,
 		    const struct vmm_output *output, uint64_t now_ns);
 /* The consoles and the agent must wait, because their bytes cannot be refused or dropped. */
 bool vmm_outputs_congested(const struct vmm_outputs *o);
+/* When the oldest output that has not left was queued; 0: there is none. */
+uint64_t vmm_outputs_oldest_ns(const struct vmm_outputs *o);
 /* Delivers what is released and no longer waits for the disks. */
 void vmm_outputs_run(struct vmm_outputs *o, const struct vmm_journal *j, uint64_t now_ns);
 

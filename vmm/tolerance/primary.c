@@ -32,6 +32,11 @@ struct vmm_primary_status vmm_primary_status(struct vmm_primary *p)
 	pthread_mutex_lock(&p->lock);
 	status = p->status;
 	pthread_mutex_unlock(&p->lock);
+	/* Only then: during a lazy restore, the control thread must not wait for dev_lock. */
+	if (status.has_figures)
+		status.held = vmm_hold_oldest(p->vm);
+	if (status.state > VMM_PRIMARY_PROTECTED)
+		status.figures.latency_us = status.held.age_ms * 1000;
 	return status;
 }
 
@@ -59,18 +64,27 @@ static bool may_switch(void *arg)
 	return !atomic_load(&p->cancel);
 }
 
+static void on_protected(void *arg)
+{
+	struct vmm_primary *p = arg;
+
+	pthread_mutex_lock(&p->lock);
+	p->since_ms = cl_now_ms();
+	p->status.state = VMM_PRIMARY_PROTECTED;
+	p->status.has_figures = false;
+	pthread_mutex_unlock(&p->lock);
+	p->notify(p->arg);
+}
+
 static void on_report(void *arg, const struct vmm_cycle_figures *figures)
 {
 	struct vmm_primary *p = arg;
 
 	pthread_mutex_lock(&p->lock);
-	if (figures)
-		p->status.figures = *figures;
-	else
-		p->since_ms = cl_now_ms();
-	p->status.state = VMM_PRIMARY_PROTECTED;
-	p->status.has_figures = figures != NULL;
-	p->status.protected_ms = cl_now_ms() - p->since_ms;
+	p->status.figures = *figures;
+	p->status.has_figures = true;
+	if (p->status.state == VMM_PRIMARY_PROTECTED)
+		p->status.protected_ms = cl_now_ms() - p->since_ms;
 	pthread_mutex_unlock(&p->lock);
 	p->notify(p->arg);
 }
@@ -110,12 +124,15 @@ static bool copy(struct vmm_primary *p, struct vmm_hold *hold, char **ret_error)
 /* False: the VM has stopped first.  lock held. */
 static bool release_await(struct vmm_primary *p)
 {
+	const uint64_t begin_ms = cl_now_ms();
+
 	if (p->status.state != VMM_PRIMARY_PROTECTED)
 		return true;
 	p->status.state = VMM_PRIMARY_WAITING;
 	while (p->released < p->status.standby && vmm_state_get(p->vm) != VMM_STOPPED) {
 		const struct timespec until = cl_now_after_ms(REPEAT_MS);
 
+		p->status.waiting_ms = cl_now_ms() - begin_ms;
 		pthread_mutex_unlock(&p->lock);
 		p->notify(p->arg);
 		pthread_mutex_lock(&p->lock);
@@ -124,6 +141,23 @@ static bool release_await(struct vmm_primary *p)
 						     &until);
 	}
 	return p->released >= p->status.standby;
+}
+
+/* False: the VM has stopped first. */
+static bool output_release(struct vmm_primary *p, struct vmm_hold *hold)
+{
+	int r;
+
+	pthread_mutex_lock(&p->lock);
+	p->status.state = VMM_PRIMARY_RELEASING;
+	pthread_mutex_unlock(&p->lock);
+	while ((r = vmm_hold_end(hold, REPEAT_MS)) == -ETIMEDOUT)
+		p->notify(p->arg);
+	pthread_mutex_lock(&p->lock);
+	p->status.has_figures = false;
+	pthread_mutex_unlock(&p->lock);
+	p->notify(p->arg);
+	return r == 0;
 }
 
 /* False: output is still held. */
@@ -137,6 +171,7 @@ static bool protect(struct vmm_primary *p, struct vmm_hold *hold, char **ret_err
 						 .silence_ms = p->silence_ms,
 						 .may_slow = !p->send.no_throttle,
 						 .cancel = &p->cancel,
+						 .protected = on_protected,
 						 .report = on_report,
 						 .arg = p };
 	const int r = vmm_cycle_run(&params, ret_error);
@@ -147,9 +182,11 @@ static bool protect(struct vmm_primary *p, struct vmm_hold *hold, char **ret_err
 		interrupt(p, "the guest's shutdown or reboot", true);
 	else
 		interrupt(p, *ret_error ? *ret_error : strerror(-r), false);
+	p->status.figures = (struct vmm_cycle_figures){ 0 };
+	p->status.has_figures = true;
 	released = release_await(p);
 	pthread_mutex_unlock(&p->lock);
-	if (!released || vmm_hold_end(hold) < 0)
+	if (!released || !output_release(p, hold))
 		return false;
 	vmm_picture_unhold(&p->picture);
 	/* Last: without the dirty log, the kernel sends frames past the queue. */
@@ -175,6 +212,7 @@ static void *primary_main(void *arg)
 	cl_notice("VM %s: the standby has ended: %s", p->vm->config->name, p->status.reason);
 	close(p->fd);
 	p->incomplete = !complete;
+	p->status.has_figures = false;
 	p->status.state = VMM_PRIMARY_NONE;
 	pthread_mutex_unlock(&p->lock);
 	return NULL;

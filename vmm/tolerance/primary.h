@@ -2,13 +2,14 @@
 /*
  * The primary of a fault-tolerant VM: a thread that serves one standby.
  *
- *   COPYING -> PROTECTED -> WAITING -> NONE
- *      +-------------------------------^
+ *   COPYING -> PROTECTED -> WAITING -> RELEASING -> NONE
+ *      +-------------------------------^------------^
  *
  *   COPYING    a live migration to the standby, after which the guest continues here
  *   PROTECTED  the standby has a checkpoint, and output waits for the next one
  *   WAITING    checkpoints have ended.  The log may still choose the standby, so output stays held
  *              until vmm_primary_release().  No timeout ends this state
+ *   RELEASING  the journal is written, and the held output follows its flushed writes
  *
  * A standby is named by its generation, and generations rise.
  */
@@ -25,22 +26,25 @@ enum vmm_primary_state {
 	VMM_PRIMARY_COPYING,
 	VMM_PRIMARY_PROTECTED,
 	VMM_PRIMARY_WAITING,
+	VMM_PRIMARY_RELEASING,
 };
 
 struct vmm_primary_status {
 	enum vmm_primary_state state;
 	uint64_t standby;      /* the last one; 0: there was none */
 	uint64_t protected_ms; /* for how long it has protected the VM */
+	uint64_t waiting_ms;   /* for how long it has been WAITING */
 	bool planned;	       /* it ends for the guest's stop or for another job */
 	char reason[VMM_STREAM_TEXT_MAX];
-	bool has_figures;
+	bool has_figures; /* always while output is held after the last checkpoint */
 	struct vmm_cycle_figures figures;
+	struct vmm_held held; /* with the figures, but of this moment */
 };
 
 struct vmm_primary {
 	struct vmm *vm;
 	struct vmm_migrant *migrant;
-	/* On the thread: with new figures, and each second of WAITING. */
+	/* On the thread: with new figures, and each second of WAITING and RELEASING. */
 	void (*notify)(void *arg);
 	void *arg;
 

@@ -187,8 +187,13 @@ static void message_step(bool faults)
 
 static void io_round(void)
 {
+	const uint64_t head = run.outputs.head;
+	const unsigned in_flight = run.journal.in_flight;
+
 	vmm_journal_run(&run.journal);
 	vmm_outputs_run(&run.outputs, &run.journal, 0);
+	expect(!run.frozen || run.outputs.head == head, "output has left a frozen VM");
+	expect(!run.frozen || run.journal.in_flight <= in_flight, "a frozen VM has begun a write");
 }
 
 static void journal_drain(struct vmm_journal *j, uint64_t step)
@@ -304,6 +309,8 @@ int main(int argc, char **argv)
 		{ 865, "a console keeps writing into a full queue" },
 		{ 866, "a page stays in the cache after it was sent as zeros" },
 		{ 867, "a page is sent as its difference to another page" },
+		{ 1102, "a frozen primary releases output" },
+		{ 1103, "a frozen primary writes its journal" },
 		{ 0 },
 	};
 	static const struct sim_subject subject = { "tolerance",  seed_run, counts_print,

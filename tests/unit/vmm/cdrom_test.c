@@ -246,6 +246,10 @@ static void held(void)
 	issue(0xa0, read, VMM_CDROM_BLOCK);
 	CU_ASSERT_EQUAL(ahci.dev.ops->in_flight(&ahci.dev), 0);
 	disk.watch = NULL;
+	guest_host.disks_held = true; /* for a checkpoint of fault tolerance */
+	ahci.dev.ops->queue(&ahci.dev, 0);
+	CU_ASSERT_EQUAL(ahci.dev.ops->in_flight(&ahci.dev), 0);
+	guest_host.disks_held = false;
 	ahci.dev.ops->queue(&ahci.dev, 0);
 	disk_answer(0);
 	CU_ASSERT_EQUAL(moved(), VMM_CDROM_BLOCK);

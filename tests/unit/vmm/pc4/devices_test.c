@@ -46,6 +46,10 @@ static void a_write_waits_for_the_lease_and_survives_a_move(void)
 		run(d);
 		IS(n_flying, 0);
 		disk.watch = NULL;
+		guest_host.disks_held = true; /* for a checkpoint of fault tolerance */
+		run(d);
+		IS(n_flying, 0);
+		guest_host.disks_held = false;
 		run(d);
 		CU_ASSERT_FATAL(n_flying == 1);
 		IS(flying[0]->offset_bytes, disk.size_bytes - 512);
