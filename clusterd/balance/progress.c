@@ -54,7 +54,8 @@ static uint8_t primary_node(const struct core_state *st, uint16_t index)
 {
 	const struct core_vm *vm = &st->vms[index];
 
-	return core_vm_is_protected(vm) && st->members & CORE_NODE_BIT(vm->node) ? vm->node : 0;
+	/* Output may be held before the log knows of the standby, and after its end. */
+	return vm->standby.used && vm->state == CORE_VM_RUNNING && st->members & CORE_NODE_BIT(vm->node) ? vm->node : 0;
 }
 
 bool cd_progress_look(struct cd *cd)

@@ -119,6 +119,7 @@ static const struct metric metrics[] = {
 	{ "vms", "vm", "holdfast_vm_tolerance_since_timestamp_seconds", "Since when the VM is protected, or unprotected.", "tolerance.since_ts_ms", NUMBER, -1000, false },
 	{ "vms", "vm", "holdfast_vm_tolerance_checkpoints_per_second", "Checkpoints sent to the standby.", "tolerance.figures.checkpoints_per_s", NUMBER, 1, false },
 	{ "vms", "vm", "holdfast_vm_tolerance_latency_seconds", "Average time for which the guest's output is held.", "tolerance.figures.latency_us", NUMBER, -1000000, false },
+	{ "vms", "vm", "holdfast_vm_tolerance_held_seconds", "Age of the oldest output that has not left the VM.", "tolerance.figures.held_ms", NUMBER, -1000, false },
 	{ "vms", "vm", "holdfast_vm_tolerance_bytes_per_second", "Checkpoint traffic, before compression.", "tolerance.figures.bandwidth_bps", NUMBER, 1, false },
 	{ "vms", "vm", "holdfast_vm_tolerance_slowed_ratio", "Share of the time in which the guest waits for the link.", "tolerance.figures.slowed_pct", NUMBER, -100, false },
 	{ "vms", "vm", "holdfast_vm_merge_state", "The state of the merge of a VM's deleted checkpoints.", "merge.state", STATE, 1, false },

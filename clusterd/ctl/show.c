@@ -157,7 +157,9 @@ const char *ctl_vm_condition_text(const json_t *vm)
 		return ", frozen";
 	if (json_is_true(json_object_get(vm, "unreachable")))
 		return ", unreachable";
-	return json_is_true(json_object_get(vm, "paused")) ? ", paused" : "";
+	if (json_is_true(json_object_get(vm, "paused")))
+		return ", paused";
+	return ctl_text(json_object_get(vm, "tolerance"), "held")[0] ? ", output held" : "";
 }
 
 void ctl_show_vms(const json_t *vms)

@@ -632,7 +632,7 @@ int ctl_why(struct ctl *ctl)
 	if (ctl->json)
 		return ctl_json(reply);
 	why_print(ctl_text(reply, "text"));
-	if (json_is_true(json_object_get(reply, "protected")))
+	if (json_object_get(reply, "protected"))
 		ctl_tolerance_cost_print(ctl, ctl->argv[1]);
 	if (ctl_text(reply, "here")[0])
 		printf("  on this node: %s\n", ctl_text(reply, "here"));

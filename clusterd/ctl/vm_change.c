@@ -7,6 +7,7 @@
 #include "clusterd/ctl/ctl.h"
 #include "clusterd/ctl/ovf.h"
 #include "clusterd/ctl/task.h"
+#include "clusterd/ctl/tolerance.h"
 #include "common/cl_text.h"
 #include "common/cl_units.h"
 
@@ -133,10 +134,10 @@ int ctl_vm_request_build(struct ctl *ctl, json_t **ret_request)
 
 int ctl_vm_request(struct ctl *ctl)
 {
-	json_t *request = NULL;
+	json_auto_t *request = NULL;
 	int rc = ctl_vm_request_build(ctl, &request);
 
-	return rc == CTL_OK ? ctl_change(ctl, request) : rc;
+	return rc == CTL_OK ? ctl_tolerance_warn(ctl, request, ctl_change(ctl, json_incref(request))) : rc;
 }
 
 static int disk_change(struct ctl *ctl, json_t *request)
@@ -253,6 +254,7 @@ int ctl_vm_set(struct ctl *ctl)
 	const char *name = ctl_name_arg(ctl, 0);
 	json_auto_t *steps = json_array();
 	int rc = name ? steps_build(ctl, name, steps) : CTL_USAGE;
+	json_t *first;
 
 	if (rc != CTL_OK)
 		return rc;
@@ -260,9 +262,9 @@ int ctl_vm_set(struct ctl *ctl)
 		return ctl_usage_error(ctl, "nothing to set");
 	if (ctl->plan && (json_array_size(steps) > 1 || ctl->cloud_init))
 		return ctl_usage_error(ctl, "--plan takes either the settings, or one of --firmware, --disk and --cdrom");
-	if (json_array_size(steps) > 1)
-		return steps_run(ctl, name, steps);
-	return disk_change(ctl, json_incref(json_object_get(json_array_get(steps, 0), "request")));
+	first = json_object_get(json_array_get(steps, 0), "request");
+	rc = json_array_size(steps) > 1 ? steps_run(ctl, name, steps) : disk_change(ctl, json_incref(first));
+	return ctl_tolerance_warn(ctl, first, rc);
 }
 
 int ctl_vm_clone(struct ctl *ctl)

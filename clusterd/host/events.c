@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/host/host_int.h"
 #include "clusterd/system/node_file.h"
 #include "common/cl_cleanup.h"
@@ -104,13 +105,13 @@ static json_t *trace_json(const struct core_state *st, const struct core_trace *
 	char text[2 * CORE_TEXT_MAX];
 
 	core_trace_render(st, trace, text, sizeof(text));
-	return json_pack("{s:I s:I s:s s:s s:s s:s s:s s:s s:I s:I s:s}", "ts_ms",
+	return json_pack("{s:I s:I s:s s:s s:s s:s s:s s:s s:I s:I s:s s:o*}", "ts_ms",
 			 (json_int_t)trace->wall_ms, "seq", (json_int_t)trace->seq, "object",
 			 core_object_name(trace->object), "name", trace->name, "old",
 			 core_object_state_name(trace->object, trace->before), "new",
 			 core_object_state_name(trace->object, trace->after), "reason", reason_name(cause),
 			 "node", cause->node >= 1 && cause->node <= CL_NODES_MAX ? st->nodes[cause->node].name : "", "n1", (json_int_t)cause->n1, "n2",
-			 (json_int_t)cause->n2, "text", text);
+			 (json_int_t)cause->n2, "text", text, "takeover", core_trace_is_takeover(st, trace) ? json_true() : NULL);
 }
 
 /* What the store had; not where records are missing behind it. */

@@ -13,5 +13,7 @@ json_t *cd_tolerance_json(const struct core_state *st, const struct core_vm *vm,
 /* Adds to a plan's item.  st and vm are the plan's result; answer is the estimate, or NULL. */
 void cd_tolerance_plan_add(json_t *item, const struct core_state *st, const struct core_vm *vm,
 			   const json_t *answer);
+/* Why the cluster's votes defeat the VM's setting, also while the VM is stopped; or NULL. */
+const char *cd_tolerance_warning(const struct core_state *st, const struct core_vm *vm);
 
 #endif

@@ -14,6 +14,7 @@
 #include "clusterd/balance/progress.h"
 #include "clusterd/config/export_json.h"
 #include "clusterd/config/protect_json.h"
+#include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/sharing/sharing.h"
 #include "clusterd/vms/moves.h"
 #include "clusterd/config/config_json.h"
@@ -287,9 +288,9 @@ static json_t *view_migration(const struct cd *cd, uint16_t index)
 				 node_name(st, cd_moves_node(&st->vms[index])), "target", "", "progress", cd_progress_json(cd, index));
 	if (!m->phase)
 		return json_null();
-	return json_pack("{s:s s:b s:s s:s s:s s:o}", "phase", core_migration_phase_name(m->phase), "quick", m->quick, "rung",
+	return json_pack("{s:s s:b s:s s:s s:s s:o s:o*}", "phase", core_migration_phase_name(m->phase), "quick", m->quick, "rung",
 			 core_rung_name(m->rung), "source", node_name(st, m->source), "target", node_name(st, m->target), "progress",
-			 cd_progress_json(cd, index));
+			 cd_progress_json(cd, index), "takeover", core_vm_is_taken_over(&st->vms[index]) ? json_true() : NULL);
 }
 
 json_t *cd_view_vms_of(const struct cd *cd, uint8_t node, bool away)
@@ -366,6 +367,7 @@ json_t *cd_view_vm(struct cd *cd, uint16_t index)
 			 "pending", vm_pending(st, vm), "reason_code", core_reason_code(&vm->cause));
 	json_object_set_new(json, "merge", vm_merge(st, vm));
 	json_object_set_new(json, "tolerance", cd_tolerance_json(st, vm, cd_progress_tolerance(cd, index)));
+	json_object_set_new(json, "tolerance_warning", json_string(cd_tolerance_warning(st, vm)));
 	json_object_set_new(json, "tables_mib", json_integer(core_tables_placed_mib(st, vm)));
 	json_object_update_new(json, cd_fields_json(st, CORE_SCOPE_VM, c, UINT64_MAX));
 	return cd_vm_condition_add(cd, vm, json);

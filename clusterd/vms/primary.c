@@ -15,11 +15,18 @@
 #include "common/cl_cleanup.h"
 
 #define ESTIMATE_MS 8000
-#define REPORT_MS   500u /* at least, between two entries for one VM */
+#define REPORT_MS   500u   /* at least, between two entries for one VM */
+#define SILENCES_MS 60000u /* at least, between the events of two silences */
 
 struct loss {
 	struct cd *cd;
 	struct core_command cmd;
+};
+
+struct silence {
+	struct cd *cd;
+	char vm[CL_NAME_MAX];
+	char text[CD_HELD_TEXT_MAX]; /* "": the silence has ended */
 };
 
 struct cd_primary cd_primary_parse(const json_t *report)
@@ -53,6 +60,9 @@ static void loss_propose(void *arg)
 	if (!vm || st->level < CORE_LEVEL_R4 || vm->node != loss->cd->self->id ||
 	    vm->standby.releasing)
 		return;
+	/* Without quorum, the repeated reports would fill the queue that `quorum force` needs. */
+	if (!cd_host_status(loss->cd).open)
+		return;
 	loss->cmd.generation = vm->generation;
 	cd_host_command(loss->cd, &loss->cmd, 0, on_answer, NULL);
 }
@@ -74,11 +84,43 @@ static void loss_post(struct cd *cd, const char *vm, const struct cd_primary *pr
 	cd_loop_calls_add(cd->calls, loss_propose, loss);
 }
 
+static void silence_record(void *arg)
+{
+	CL_CLEANUP_FREE struct silence *s = arg;
+
+	if (s->text[0])
+		cd_host_event(s->cd, "local", s->vm, "running", "output-held", s->text);
+	else
+		cd_host_event(s->cd, "local", s->vm, "output-held", "running",
+			      "output is no longer held");
+}
+
+/* An event of this node and not of the log, which may be what the output waits for. */
+static void silence_post(struct cd *cd, const char *vm, const json_t *figures)
+{
+	static _Thread_local uint64_t next_ms;
+	static _Thread_local bool posted;
+	struct silence silence = { .cd = cd }, *copy;
+	const bool silent = cd_primary_held_text(figures, silence.text) != NULL;
+
+	if (silent == posted || (silent && cd_now_ms() < next_ms))
+		return;
+	copy = malloc(sizeof(*copy));
+	if (!copy)
+		return;
+	posted = silent;
+	next_ms = cd_now_ms() + SILENCES_MS;
+	snprintf(silence.vm, sizeof(silence.vm), "%s", vm);
+	*copy = silence;
+	cd_loop_calls_add(cd->calls, silence_record, copy);
+}
+
 void cd_primary_event(struct cd *cd, const char *vm, const json_t *event)
 {
 	const struct cd_primary primary = cd_primary_parse(event);
 
 	cd_primary_figures_set(vm, json_object_get(event, "figures"));
+	silence_post(cd, vm, json_object_get(event, "figures"));
 	if (primary.waiting)
 		loss_post(cd, vm, &primary);
 }

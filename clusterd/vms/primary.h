@@ -20,11 +20,14 @@ struct cd_primary {
 struct cd_primary cd_primary_parse(const json_t *report);
 /* A new object with the known figures; NULL for NULL. */
 json_t *cd_primary_figures_copy(const json_t *figures);
+#define CD_HELD_TEXT_MAX 120
+/* Of such a copy: for how long and why the guest is silent, in words; NULL if it is not. */
+const char *cd_primary_held_text(const json_t *figures, char out[CD_HELD_TEXT_MAX]);
 
 /* Monitor thread: keeps the figures, and asks the log to release a waiting primary.  NULL forgets
  * the VM. */
 void cd_primary_event(struct cd *cd, const char *vm, const json_t *event);
-/* Any thread: the figures of this node's primaries, by VM name. */
+/* Any thread: the current figures of this node's primaries, by VM name. */
 json_t *cd_primary_figures(void);
 void cd_primary_figures_set(const char *vm, const json_t *reported);
 /* Worker: the answer to the question "vm-tolerance".  Takes two seconds. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The whole cluster: what needs somebody, what protects it, and all that is in it.
 import { h } from "/dom.js";
-import { bytes, count, list, span, tone, unreachableSince } from "/format.js";
+import { bytes, count, list, span, stateWords, tone, unreachableSince } from "/format.js";
 import { nodeTable } from "/nodes.js";
 import { isShutDown } from "/site.js";
 import { volumeTable } from "/storage.js";
@@ -45,7 +45,7 @@ export function concerns(s) {
     else if (v.local && tone("here", v.local) !== "good") add("warn", link("volume", v.name), `${v.local.state} on ${s.node}: ${v.local.reason}`);
     if (v.used !== null && v.used > 0.92 * (v.used + v.free)) add("warn", link("volume", v.name), `only ${bytes(v.free)} are free`);
   }
-  for (const v of s.vms) if (!["good", "off"].includes(tone("vm", v))) add(tone("vm", v), link("vm", v.name), `${v.state.replaceAll("-", " ")}: ${v.reason}`);
+  for (const v of s.vms) if (!["good", "off"].includes(tone("vm", v))) add(tone("vm", v), link("vm", v.name), `${stateWords(v)}: ${(!v.frozen && v.tolerance?.held) || v.reason}`);
   for (const v of s.vms) if (v.tolerance && !v.tolerance.protected) add("warn", link("vm", v.name), v.tolerance.reason);
   for (const row of [...(s.backups || []), ...(s.replicas || [])]) {
     const where = h("a", { href: row.job ? "#/backups" : "#/replicas" }, `${row.job ? "Backup" : "Replica"} of ${row.name}`);

@@ -32,7 +32,7 @@ function migration(vm) {
     return h("section", { class: "progress", "aria-labelledby": "moving", "data-key": "moving" },
       h("h2", { id: "moving" }, "Moving a disk"), moved([vm]), h("p", { class: "quiet" }, "The guest keeps running."),
       mayOperate() ? button("Cancel migration", () => change(`VM ${vm.name}`, "vm-cancel", { name: vm.name })) : null);
-  if (m.phase === "takeover")
+  if (m.takeover)
     return h("section", { class: "progress", "aria-labelledby": "moving", "data-key": "moving" },
       h("h2", { id: "moving" }, `Failing over from ${m.source} to the standby on ${m.target}`), h("progress", { "aria-label": m.phase }),
       h("p", { class: "quiet" }, "The guest continues without a reboot when the failed node can no longer write."));
@@ -126,7 +126,10 @@ function summary(s, vm, live, redraw) {
       section("Details", "facts", facts([
         ["Node", link("node", vm.node), vm.home && vm.home !== vm.node ? `, home is ${vm.home}` : ""],
         ["State", stateFor("vm", vm)],
-        vm.tolerance && ["Fault tolerance", h("div", null, `Since ${clock(vm.tolerance.since_ts_ms)} ${vm.tolerance.reason}`), vm.tolerance.cost || ""],
+        vm.tolerance && ["Fault tolerance", vm.tolerance.held ? h("div", { class: "warn" }, `The guest is silent, ${vm.tolerance.held}`) : "",
+          h("div", null, `Since ${clock(vm.tolerance.since_ts_ms)} ${vm.tolerance.reason}`),
+          vm.tolerance.cost || (vm.tolerance.protected ? "No current figures from the VM's node" : "")],
+        !vm.tolerance && vm.tolerance_warning && ["Fault tolerance", h("div", { class: "warn" }, `Warning: ${vm.tolerance_warning}`)],
         vm.policy.display_name && ["Display name", vm.policy.display_name],
         vm.policy.description && ["Description", vm.policy.description],
         ["Size", `${mib(vm.memory_mib)}, ${vm.cpus} ${vm.cpus === 1 ? "vCPU" : "vCPUs"}`],

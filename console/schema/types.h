@@ -53,16 +53,17 @@ TYPE("Checkpoint", "name:s on:s ts_ms:i memory:b settings:b")
 TYPE("Layers", "files:[]i chain:[]i qcow2?:[]i busy:b")
 TYPE("Merge", "state:running|waiting|cancelling|cancelled|failed mbps:i text:s disk?:i total?:i"
      " left?:i rate?:i")
-TYPE("ToleranceFigures", "checkpoints_per_s:i bandwidth_bps:i latency_us:i pause_us:i slowed_pct:i")
+TYPE("ToleranceFigures", "checkpoints_per_s:i bandwidth_bps:i latency_us:i pause_us:i slowed_pct:i"
+     " held_ms?:i held_for?:reads|standby|writes|lease|cluster")
 TYPE("Tolerance", "protected:b since_ts_ms:i standby:~s reason:~s reason_code:s"
-     " figures:~ToleranceFigures cost:~s")
+     " figures:~ToleranceFigures cost:~s held?:~s")
 TYPE("MigrationEstimate", "eta_ms:i est_downtime_ms:i dirty_bps:i throttle_pct:i")
 TYPE("Progress", "pass?:i sent?:i left?:i rate?:i estimate?:MigrationEstimate")
-TYPE("Migration", "phase:s quick:b rung:s source:s target:s progress:~Progress")
+TYPE("Migration", "phase:s quick:b rung:s source:s target:s progress:~Progress takeover?:b")
 TYPE("Vm", "name:s uuid:s state:s run:b paused:b saved:b node:~s start_on:~s home:~s generation:i"
      " @vm disks:[]Disk nets:[]Nic policy:Policy pending:Pending reason:~s migration:~Migration"
      " since_ms:i failures:i processor:~s granted_mib:i firmware:s checkpoints:[]Checkpoint"
-     " merge?:~Merge tolerance?:~Tolerance tables_mib?:i"
+     " merge?:~Merge tolerance?:~Tolerance tolerance_warning?:s tables_mib?:i"
      " checkpoint:s layers:~Layers paused_by_operator:b reason_code:s frozen?:b unreachable?:b")
 TYPE("VmRow", "name:s uuid:s state:s node?:s cpus:i memory_mib:i reason:~s volumes:[]s"
      " frozen?:b unreachable?:b"
@@ -102,7 +103,7 @@ TYPE("Disarmed", "by:s ts_ms:i")
 TYPE("Spare", "losses:i wanted:i limit:s lost:[]s vm:~s")
 TYPE("Task", "id:i command:s name:s state:s text:s user?:~s node?:~s progress?:~i started_ms?:~i"
      " ended_ms?:~i cancellable?:b cancelled?:b")
-TYPE("Event", "id:i ts_ms:i seq:i object:s name:s old:s new:s reason:s node:s text:s")
+TYPE("Event", "id:i ts_ms:i seq:i object:s name:s old:s new:s reason:s node:s text:s takeover?:b")
 TYPE("PlanItem", "object:s name:s method:s from:~s to:~s before:s after:s begin_ms:i end_ms:i"
      " measured:b blocker:~s steps?:[]s disks?:[]Disk tolerance_estimate?:~ToleranceFigures")
 TYPE("Pace", "what:s ms:i measured:i")

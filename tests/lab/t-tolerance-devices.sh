@@ -37,6 +37,9 @@ leases() {
 	taken_over
 	holds_lease "$standby" || fail "the new primary has no lease"
 	load_continues pages 512
+	lab power-on "$primary" || fail "power-on"
+	all_back
+	sanlock_join "$primary"
 	protected
 	primary_crash
 	holds_lease "$standby" || fail "the new primary has no lease"
@@ -123,6 +126,9 @@ tpm() {
 	count_is "$(increments)" "each acknowledged command ran once"
 	pcr_7_read && is "$first" "$pcr_7" "PCR 7 after the takeover"
 
+	lab power-on "$primary" || fail "power-on"
+	all_back
+	uefi_ready "$primary"
 	protected
 	vmm_signal "$standby" KILL && vmm_signal "$primary" KILL
 	must vm set $VM --fault-tolerance off

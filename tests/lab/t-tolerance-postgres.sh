@@ -26,6 +26,8 @@ protected
 commits_continue
 lab power-off "$primary" || fail "power-off"
 taken_over
+lab power-on "$primary" || fail "power-on"
+all_back
 protected
 commits_continue
 # The checks fork programs, whose memory takes an emulated link longer than a client waits to connect.

@@ -268,6 +268,8 @@ static const struct {
 	{ 862, "a standby takes over before the takeover delay has ended" },
 	{ 863, "a standby outlives an operation that changes the VM" },
 	{ 864, "the primary is released while the log keeps its standby" },
+	{ 1100, "a standby is placed on a node whose loss would end the quorum" },
+	{ 1101, "a standby is kept when another node's loss has made its node necessary for the quorum" },
 	{ 1170, "frozen VMs thaw by the keys before the no-quorum markers are written" },
 	{ 1171, "a check of the keys counts from its reply" },
 	{ 1172, "the key on one LUN thaws the VMs" },

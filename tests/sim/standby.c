@@ -2,7 +2,8 @@
 /*
  * Fault-tolerant VMs among the world's other commands and faults.  tolerance/ simulates their data.
  *
- *   I80  a standby runs only if its primary has released nothing beyond its last checkpoint
+ *   I80   a standby runs only if its primary has released nothing beyond its last checkpoint
+ *   I110  a healthy primary keeps no standby on a node without which the log would have no majority
  *
  * I1, I4 and I11 judge a takeover like a restart.  For I6, no primary may be left waiting.
  */
@@ -11,6 +12,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "clusterd/core/internal.h"
 #include "clusterd/core/tolerance/tolerance.h"
 
 #define REPEAT_MS 1000u
@@ -66,6 +68,29 @@ static void primary_watch(uint8_t node, const struct core_vm *vm)
 	sim_command(node, PLAN_ACT_NONE, 0, false, cmd);
 }
 
+/* By the log's own voters, which the core does not see. */
+static bool costs_quorum(uint8_t node, uint8_t standby)
+{
+	const struct replica *r = sim.nodes[node].r;
+	const log_nodes left =
+		(r->st.members & ~CORE_NODE_BIT(standby)) | LOG_NODE_BIT(LOG_WITNESS);
+
+	return 2 * __builtin_popcount(r->log.voters & left) <= __builtin_popcount(r->log.voters);
+}
+
+/* Votes change one entry after the state that calls for it, so the log must be at rest. */
+static void quorum_watch(uint8_t node, const struct core_vm *vm)
+{
+	const struct replica *r = sim.nodes[node].r;
+
+	if (r->st.level >= CORE_LEVEL_R5 && vm->standby.phase && vm->node == node &&
+	    vm->state == CORE_VM_RUNNING && core_node_ok(&r->st, node) &&
+	    r->log.commit.seq == r->log.last.seq && costs_quorum(node, vm->standby.node))
+		sim_fail("I110: the loss of node %u, which has only the standby of %s, would "
+			 "silence the VM",
+			 vm->standby.node, vm->config.name);
+}
+
 static void setting_change(uint8_t node, const struct core_vm *vm)
 {
 	struct core_command *cmd = command(CORE_CMD_VM_SET, vm);
@@ -87,8 +112,10 @@ void sim_standby_operate(uint8_t node)
 	if (!(sim.plan.plays & PLAN_PLAYS_STANDBY) || st->level < CORE_LEVEL_R4 || !st->vm_count)
 		return;
 	for (const struct core_vm *vm = st->vms; vm < st->vms + st->vm_count; vm++)
-		if (vm->state != CORE_VM_UNUSED)
+		if (vm->state != CORE_VM_UNUSED) {
 			primary_watch(node, vm);
+			quorum_watch(node, vm);
+		}
 	if (!sim.healed && sim.now >= next_set_at)
 		setting_change(node, &st->vms[sim_below(st->vm_count)]);
 }
@@ -153,6 +180,9 @@ const char *sim_standby_waits(const struct core_vm *vm)
 			return "a standby has no primary, or the reverse";
 	if (p->waiting || p->standby != (core_vm_is_protected(vm) ? vm->standby.generation : 0))
 		return "the primary and the log differ on the standby";
+	for (uint8_t id = 1; reason == CORE_WHY_STANDBY_NO_QUORUM && id <= (uint8_t)sim.count; id++)
+		if (id != vm->node && costs_quorum(vm->node, id))
+			return NULL;
 	if (vm->standby.used && !core_vm_is_protected(vm) && !vm->power.suspend.step &&
 	    reason != CORE_WHY_STANDBY_NO_NODE && reason != CORE_WHY_STANDBY_EXCLUDED)
 		return "there is no standby";

@@ -3,6 +3,7 @@
 #include "clusterd/core/explain/reason_code.h"
 #include "clusterd/core/explain/waits.h"
 #include "clusterd/core/internal.h"
+#include "clusterd/core/tolerance/tolerance.h"
 
 #include <errno.h>
 #include <string.h>
@@ -58,6 +59,11 @@ static void add_requested(struct core_text *t, bool run, bool running, bool stop
 		core_text_add(t, run ? "; requested state: running" : "; requested state: stopped");
 }
 
+static const char *change_state_name(const struct core_state *st, const struct core_trace *trace, uint8_t state)
+{
+	return state == CORE_VM_LIVE && core_trace_is_takeover(st, trace) ? "failing-over" : core_object_state_name(trace->object, state);
+}
+
 /* "up -> lost: corosync lost it" */
 static void add_change(struct core_text *t, const struct core_state *st,
 		       const struct core_trace *trace)
@@ -69,11 +75,11 @@ static void add_change(struct core_text *t, const struct core_state *st,
 		return;
 	}
 	if (trace->before != trace->after) {
-		core_text_add(t, core_object_state_name(trace->object, trace->before));
+		core_text_add(t, change_state_name(st, trace, trace->before));
 		core_text_add(t, " -> ");
 	}
 	from = t->len;
-	core_text_add(t, core_object_state_name(trace->object, trace->after));
+	core_text_add(t, change_state_name(st, trace, trace->after));
 	add_cause(t, from, st, &trace->cause);
 }
 
@@ -122,7 +128,7 @@ static void why_vm(struct core_text *t, const struct core_state *st, const struc
 	core_text_add(t, vm->config.name);
 	core_text_add(t, " is ");
 	from = t->len;
-	core_text_add(t, vm->migration.phase == CORE_MIG_TAKEOVER ? "failing over to its standby" : core_vm_state_name(vm->state));
+	core_text_add(t, core_vm_is_taken_over(vm) ? "failing over to its standby" : core_vm_state_name(vm->state));
 	if (vm->node && vm->copies && vm->migration.phase != CORE_MIG_TAKEOVER) {
 		core_text_add(t, " on node ");
 		core_text_node(t, st, vm->node);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Features that cannot be combined with fault tolerance. */
+/* What prevents a standby: features that cannot be combined with one, and a thin quorum. */
 #include <errno.h>
 
 #include "clusterd/core/internal.h"
+#include "clusterd/core/mutant.h"
 #include "clusterd/core/protect/instant.h"
 #include "clusterd/core/tolerance/tolerance.h"
 #include "clusterd/core/vm/memory.h"
@@ -46,6 +47,33 @@ const char *core_tolerance_exclusion(const struct core_state *st, const struct c
 	if (core_instant_of(st, vm->config.name))
 		return "an instant restore that is still copying";
 	return config_exclusion(vm);
+}
+
+/* qnetd's vote, once spent, belongs to one node. */
+static bool witness_helps(const struct core_witness *w, core_nodes side)
+{
+	return !(w->unreachable & side) &&
+	       (!w->spent || (w->owner && side & CORE_NODE_BIT(w->owner)));
+}
+
+bool core_quorum_survives(const struct core_state *st, uint8_t node)
+{
+	const core_nodes side = st->members & (core_nodes)~CORE_NODE_BIT(node);
+	unsigned all, here;
+
+	core_votes_count(st, side, &all, &here);
+	here -= st->witness.voter && !witness_helps(&st->witness, side);
+	return 2 * here > all || CORE_MUTANT(1100);
+}
+
+core_nodes core_quorum_needs(const struct core_state *st)
+{
+	core_nodes needed = 0;
+
+	for (uint8_t id = 1; id <= CL_NODES_MAX; id++)
+		if (st->members & CORE_NODE_BIT(id) && !core_quorum_survives(st, id))
+			needed |= CORE_NODE_BIT(id);
+	return needed;
 }
 
 void core_tolerance_check(const struct core_vm *vm, const struct core_vm_policy *policy,

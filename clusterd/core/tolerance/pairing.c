@@ -11,8 +11,7 @@
 #include "clusterd/core/mutant.h"
 #include "clusterd/core/tolerance/tolerance.h"
 
-#define STABLE_MS	60000u /* a standby that has lasted so long ends a series of failures */
-#define FAILURES_MAX	11u    /* each one doubles the wait: an attempt copies all memory */
+#define FAILURES_MAX	11u /* each one doubles the wait: an attempt copies all memory */
 #define FAILURES_TRACED 3u
 #define FIRST_WAIT_MS	500u
 
@@ -38,7 +37,10 @@ static void phase_end(const struct core_state *st, struct core_vm *vm)
 	struct core_standby *s = &vm->standby;
 
 	if (core_vm_is_protected(vm)) {
-		s->failures = st->wall_ms - s->since_wall_ms < STABLE_MS ? s->failures : 0;
+		/* From level 11 on, core_standby_reconcile() does this by cluster time. */
+		if (st->level < CORE_LEVEL_R5 &&
+		    st->wall_ms - s->since_wall_ms >= CORE_STANDBY_STABLE_MS)
+			s->failures = 0;
 		s->since_wall_ms = st->wall_ms;
 	}
 	s->phase = CORE_STANDBY_NONE;
@@ -91,6 +93,8 @@ bool core_takeover_begin(struct core_state *st, struct core_vm *vm, enum core_re
 	phase_end(st, vm);
 	s->leftovers &= (core_nodes)~CORE_NODE_BIT(s->node);
 	s->failures = 0;
+	if (st->level >= CORE_LEVEL_R5)
+		s->next_ms = 0;
 	vm->standby_cause = cause;
 	vm->copies |= CORE_NODE_BIT(s->node);
 	vm->migration = (struct core_migration){ .phase = CORE_MIG_TAKEOVER,

@@ -86,6 +86,9 @@ static void standby_review(struct core_state *st, struct core_pass *pass, struct
 	else if (vm->state == CORE_VM_UNKNOWN && !core_vm_is_protected(vm) && !CORE_MUTANT(861))
 		core_standby_discard(st, vm, CORE_WHY_STANDBY_SUSPENDED,
 				     "the VM's state is unknown");
+	else if (calm && st->level >= CORE_LEVEL_R5 && !core_quorum_survives(st, s->node) &&
+		 !CORE_MUTANT(1101))
+		core_standby_discard(st, vm, CORE_WHY_STANDBY_NO_QUORUM, NULL);
 	else if (calm && n->state == CORE_NODE_DRAINING)
 		core_standby_discard(st, vm, CORE_WHY_STANDBY_SUSPENDED,
 				     "the standby's node is being drained");
@@ -167,18 +170,18 @@ static void leftovers_end(struct core_state *st, struct core_vm *vm)
 
 /* Prefers another node after a failure, and leaves their room to VMs that wait for a restart. */
 static uint8_t standby_place(const struct core_state *st, struct core_pass *pass,
-			     const struct core_vm *vm)
+			     const struct core_vm *vm, core_nodes barred)
 {
 	const uint16_t index = core_vm_index(st, vm);
 	const core_nodes taken = core_vmm_nodes(vm);
 	struct core_room *room = core_pass_room(st, pass, index);
-	uint8_t node =
-		vm->standby.failures
-			? core_room_place(st, room, index, taken | CORE_NODE_BIT(vm->standby.node))
-			: 0;
+	uint8_t node = vm->standby.failures
+			       ? core_room_place(st, room, index,
+						 taken | barred | CORE_NODE_BIT(vm->standby.node))
+			       : 0;
 	bool displaces;
 
-	node = node ? node : core_room_place(st, room, index, taken);
+	node = node ? node : core_room_place(st, room, index, taken | barred);
 	if (!node)
 		return 0;
 	core_room_put(st, room, index, taken | CORE_NODE_BIT(node));
@@ -215,14 +218,19 @@ static bool may_begin(struct core_state *st, const struct core_vm *vm)
 static void standby_begin(struct core_state *st, struct core_pass *pass, struct core_vm *vm)
 {
 	const char *excluded = core_tolerance_exclusion(st, vm);
-	const uint8_t node = excluded ? 0 : standby_place(st, pass, vm);
+	const core_nodes barred = st->level >= CORE_LEVEL_R5 ? core_quorum_needs(st) : 0;
+	const uint8_t node = excluded ? 0 : standby_place(st, pass, vm, barred);
 	struct core_standby *s = &vm->standby;
 	struct core_effect *fx;
 
 	if (!node) {
-		core_standby_explain(
-			st, vm, excluded ? CORE_WHY_STANDBY_EXCLUDED : CORE_WHY_STANDBY_NO_NODE,
-			excluded);
+		const bool thin = !excluded && barred && standby_place(st, pass, vm, 0);
+
+		core_standby_explain(st, vm,
+				     excluded ? CORE_WHY_STANDBY_EXCLUDED
+				     : thin   ? CORE_WHY_STANDBY_NO_QUORUM
+					      : CORE_WHY_STANDBY_NO_NODE,
+				     excluded);
 		return;
 	}
 	if (is_queued(st, vm)) {
@@ -254,6 +262,8 @@ void core_standby_reconcile(struct core_state *st, struct core_pass *pass, struc
 		*s = (struct core_standby){ .used = true, .since_wall_ms = st->wall_ms };
 		vm->standby_cause = core_cause(CORE_WHY_STANDBY_AWAITED, 0, 0, 0);
 	}
+	if (st->level >= CORE_LEVEL_R5 && core_vm_is_protected(vm) && st->now_ms >= s->next_ms)
+		s->failures = 0;
 	if (s->phase)
 		standby_review(st, pass, vm);
 	if (s->phase == CORE_STANDBY_COPYING)
@@ -281,6 +291,9 @@ static void step_result(struct core_state *st, struct core_vm *vm, const struct 
 	} else if (s->phase == CORE_STANDBY_COPYING) {
 		s->phase = CORE_STANDBY_PROTECTED;
 		s->since_wall_ms = st->wall_ms;
+		/* A deadline, because cluster time stands still without one. */
+		if (st->level >= CORE_LEVEL_R5 && s->failures)
+			s->next_ms = st->now_ms + CORE_STANDBY_STABLE_MS;
 		core_standby_explain(st, vm, CORE_WHY_STANDBY_PROTECTED, NULL);
 	}
 }

@@ -35,8 +35,8 @@ struct core_standby {
 	bool releasing;		     /* the primary may still hold output for one */
 	uint64_t retry_ms, wrong_ms; /* of the effects for those two */
 
-	uint8_t failures;	/* in a row */
-	uint64_t next_ms;	/* no new standby before */
+	uint8_t failures; /* in a row */
+	uint64_t next_ms; /* no new standby before; while protected: when `failures` is cleared */
 	uint64_t since_wall_ms; /* protected, or unprotected */
 };
 

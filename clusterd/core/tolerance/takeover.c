@@ -39,3 +39,26 @@ bool core_takeover_is_due(struct core_state *st, struct core_vm *vm)
 		core_vm_why(vm, why, node, 0);
 	return !why || CORE_MUTANT(852);
 }
+
+/* The record by which the VM entered the state tells; after the ring has lost that, the VM does. */
+bool core_trace_is_takeover(const struct core_state *st, const struct core_trace *trace)
+{
+	const struct core_vm *vm;
+
+	if (trace->object != CORE_OBJECT_VM ||
+	    (trace->before != CORE_VM_LIVE && trace->after != CORE_VM_LIVE))
+		return false;
+	if (trace->before != CORE_VM_LIVE)
+		return trace->cause.reason == CORE_WHY_TAKEOVER;
+	for (uint32_t age = 1; age <= CORE_TRACE_MAX && age <= st->trace_total; age++) {
+		const struct core_trace *entry =
+			&st->trace[(st->trace_next + CORE_TRACE_MAX - age) % CORE_TRACE_MAX];
+
+		if (entry->object == CORE_OBJECT_VM && entry->seq <= trace->seq &&
+		    entry->before != CORE_VM_LIVE && entry->after == CORE_VM_LIVE &&
+		    core_str_equal(entry->name, trace->name))
+			return entry->cause.reason == CORE_WHY_TAKEOVER;
+	}
+	vm = core_vm_find(st, trace->name, NULL);
+	return trace->cause.reason == CORE_WHY_TAKEOVER_DONE || (vm && core_vm_is_taken_over(vm));
+}

@@ -6,6 +6,7 @@
 #include "clusterd/core/core.h"
 
 #define CORE_TOLERANCE_BUFFERS_MIB 160u
+#define CORE_STANDBY_STABLE_MS	   60000u /* a standby that lasts so long ends a series of failures */
 
 struct coder;
 struct core_pass;
@@ -39,7 +40,20 @@ static inline bool core_effect_starts_standby(const struct core_effect *fx)
 	return fx->kind == CORE_FX_VM_INCOMING && fx->flags & CORE_FLAG_STANDBY;
 }
 
+/* From the decision until the standby runs the guest.  The VM's state is CORE_VM_LIVE meanwhile. */
+static inline bool core_vm_is_taken_over(const struct core_vm *vm)
+{
+	return vm->migration.phase && vm->migration.first.reason == CORE_WHY_TAKEOVER;
+}
+
 /* obstacles.c */
+/*
+ * Whether the other members keep their quorum without that node.  Only the log releases a primary
+ * from its standby, so the loss of a standby on any other node would silence a healthy guest.
+ */
+bool core_quorum_survives(const struct core_state *st, uint8_t node);
+/* The members of which that is not true. */
+core_nodes core_quorum_needs(const struct core_state *st);
 /* The feature of the running VM that prevents a standby, or NULL. */
 const char *core_tolerance_exclusion(const struct core_state *st, const struct core_vm *vm);
 /* Refuses a command that would combine the policy with such a feature.  vm is NULL for a new VM. */
@@ -70,7 +84,10 @@ void core_standby_node_over(struct core_state *st, struct core_vm *vm, uint8_t n
 void core_op_standby_lost(struct core_state *st, struct core_vm *vm, const struct core_command *cmd,
 			  struct core_answer *ans);
 
-/* takeover.c: in phase CORE_MIG_TAKEOVER.  True: the standby may resume the guest now. */
+/* takeover.c */
+/* In phase CORE_MIG_TAKEOVER.  True: the standby may resume the guest now. */
 bool core_takeover_is_due(struct core_state *st, struct core_vm *vm);
+/* Whether CORE_VM_LIVE in this record stands for a takeover, and not for a migration. */
+bool core_trace_is_takeover(const struct core_state *st, const struct core_trace *trace);
 
 #endif

@@ -143,7 +143,110 @@ static void older_release(void)
 	CU_ASSERT(core_vm_is_protected(flow_vm("web")));
 }
 
+static uint8_t third_node(const struct core_vm *vm)
+{
+	return (uint8_t)(6 - vm->node - vm->standby.node);
+}
+
+static void thin_quorum(void)
+{
+	const struct core_vm *vm = protected_web();
+	const uint8_t third = third_node(vm);
+	const core_nodes pair = 7 & ~CORE_NODE_BIT(third);
+
+	flow_members(pair, pair);
+	CU_ASSERT_PTR_NOT_NULL(flow_effect(CORE_FX_STANDBY_RELEASE, vm->node));
+	seconds_pass(60);
+	CU_ASSERT(!vm->standby.phase && !vm->standby.releasing);
+	CU_ASSERT_EQUAL(vm->standby_cause.reason, CORE_WHY_STANDBY_NO_QUORUM);
+	flow_return(third, 9);
+	seconds_pass(5);
+	CU_ASSERT(core_vm_is_protected(vm));
+
+	/* The primary's loss leaves as thin a quorum, but the standby is needed now. */
+	flow_members(7 & ~CORE_NODE_BIT(vm->node), 7 & ~CORE_NODE_BIT(vm->node));
+	seconds_pass(60);
+	CU_ASSERT_EQUAL(vm->cause.reason, CORE_WHY_TAKEOVER_DONE);
+}
+
+static void thin_quorum_at_level_10(void)
+{
+	const struct core_vm *vm = protected_web();
+	const core_nodes pair = 7 & ~CORE_NODE_BIT(third_node(vm));
+
+	st.level = CORE_LEVEL_R4;
+	flow_members(pair, pair);
+	CU_ASSERT(core_vm_is_protected(vm));
+}
+
+static void witness_counts(void)
+{
+	flow_cluster();
+	st.nodes[3].voter = false;
+	CU_ASSERT_EQUAL(core_quorum_needs(&st), 3);
+	st.witness = (struct core_witness){ .id = 1, .voter = true };
+	CU_ASSERT_EQUAL(core_quorum_needs(&st), 0);
+	st.witness.unreachable = CORE_NODE_BIT(1);
+	CU_ASSERT_EQUAL(core_quorum_needs(&st), CORE_NODE_BIT(2));
+	st.witness = (struct core_witness){ .id = 1, .voter = true, .spent = true, .owner = 1 };
+	CU_ASSERT_EQUAL(core_quorum_needs(&st), CORE_NODE_BIT(1));
+}
+
+static void standby_lose(const struct core_vm *vm)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_STANDBY_LOST, vm->config.name);
+
+	cmd->generation = vm->generation;
+	cmd->size_bytes = vm->standby.generation;
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	seconds_pass(5);
+	CU_ASSERT(core_vm_is_protected(vm));
+}
+
+static void series_of_failures(void)
+{
+	const struct core_vm *vm = protected_web();
+
+	standby_lose(vm);
+	st.vms[0].standby.since_wall_ms -= 3600000; /* as if the clocks were set an hour ahead */
+	standby_lose(vm);
+	CU_ASSERT_EQUAL(vm->standby.failures, 2);
+	CU_ASSERT_NOT_EQUAL(st.tick_ms, 0);
+	seconds_pass(CORE_STANDBY_STABLE_MS / 1000);
+	CU_ASSERT(!vm->standby.failures && !core_standby_due_ms(&st, vm));
+	standby_lose(vm);
+	primary_exit(vm, CORE_EXIT_ERROR);
+	seconds_pass(10);
+	CU_ASSERT(vm->cause.reason == CORE_WHY_TAKEOVER_DONE && core_vm_is_protected(vm));
+}
+
+static void takeover_name(void)
+{
+	const struct core_vm *vm = protected_web();
+	char text[4096];
+
+	primary_exit(vm, CORE_EXIT_ERROR);
+	flow_settle(CORE_FX_VM_RESUME);
+	CU_ASSERT_EQUAL(vm->migration.phase, CORE_MIG_COMMIT);
+	core_why(&st, CORE_OBJECT_VM, "web", text, sizeof(text));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "is failing over"));
+	seconds_pass(10);
+	core_why(&st, CORE_OBJECT_VM, "web", text, sizeof(text));
+	CU_ASSERT(strstr(text, "running -> failing-over") &&
+		  strstr(text, "failing-over -> running"));
+	CU_ASSERT_PTR_NULL(strstr(text, "live-migrating"));
+
+	CU_ASSERT_EQUAL(flow_apply(flow_cmd(CORE_CMD_VM_MIGRATE, "web")), 0);
+	seconds_pass(10);
+	core_why(&st, CORE_OBJECT_VM, "web", text, sizeof(text));
+	CU_ASSERT(strstr(text, "live-migrating -> running") &&
+		  strstr(text, "failing-over -> running"));
+}
+
 UNIT_MAIN("core tolerance", { "memory", memory },
 	  { "restart before standby", restart_before_standby }, { "anti-affinity", anti_affinity },
 	  { "forced quorum", forced_quorum }, { "guest crash", guest_crash },
-	  { "older release", older_release })
+	  { "older release", older_release }, { "thin quorum", thin_quorum },
+	  { "thin quorum at level 10", thin_quorum_at_level_10 },
+	  { "witness counts", witness_counts }, { "series of failures", series_of_failures },
+	  { "takeover name", takeover_name })

@@ -11,6 +11,7 @@
 #include "clusterd/daemon.h"
 #include "clusterd/host/host.h"
 #include "clusterd/system/node_file.h"
+#include "clusterd/vms/primary.h"
 #include "common/cl_meters.h"
 #include "common/cl_time.h"
 #include "tests/unit/unit.h"
@@ -161,4 +162,22 @@ static void a_move(void)
 	}
 }
 
-UNIT_MAIN("progress", { "a move", a_move })
+static void held_output(void)
+{
+	json_auto_t *silent = json_pack("{s:i s:s}", "held_ms", 1000, "held_for", "reads");
+	json_auto_t *nonsense = json_pack("{s:i s:s}", "held_ms", 1000, "held_for", "\033[2J");
+	json_auto_t *aged = NULL, *expired = NULL, *copy = cd_primary_figures_copy(nonsense);
+	char text[CD_HELD_TEXT_MAX] = "";
+
+	cd_primary_figures_set("web", silent);
+	now_ms += 2000;
+	aged = cd_primary_figures();
+	cd_primary_held_text(json_object_get(aged, "web"), text);
+	CU_ASSERT(strstr(text, " 3 s") && strstr(text, "reads"));
+	now_ms += 4000;
+	expired = cd_primary_figures();
+	CU_ASSERT(expired && !json_object_get(expired, "web"));
+	CU_ASSERT(json_object_get(copy, "held_ms") && !json_object_get(copy, "held_for"));
+}
+
+UNIT_MAIN("progress", { "a move", a_move }, { "held output", held_output })
