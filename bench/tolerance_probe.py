@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""tolerance_probe.py ADDRESS round-trip|compute: one measurement of a stamper, from outside."""
+"""tolerance_probe.py ADDRESS round-trip|compute|silence|reads: measures a stamper from outside."""
 import socket
 import statistics
 import sys
@@ -31,6 +31,34 @@ def compute_s(address: str) -> float:
     return time.monotonic() - began
 
 
+def loads_watch(address: str) -> list[tuple[float, int]]:
+    """Asks without a break for 3 s. Returns the time and the completed reads of each answer."""
+    answers: list[tuple[float, int]] = []
+    with socket.create_connection((address, 7777), 60) as guest:
+        lines = guest.makefile("rb")
+        while len(answers) < 2 or answers[-1][0] - answers[0][0] < 3:
+            guest.sendall(b"load\n")
+            line = lines.readline()
+            if not line.startswith(b"load"):
+                sys.exit("the guest has not answered")
+            answers.append((time.monotonic(), int(line.split(b"reads=")[1])))
+            time.sleep(0.005)
+    return answers
+
+
+def silence_ms(address: str) -> float:
+    """The longest time between two answers of the tiny guest."""
+    times = [at for at, _ in loads_watch(address)]
+    return 1000 * max(later - earlier for earlier, later in zip(times, times[1:]))
+
+
+def reads_ms(address: str) -> float:
+    """The time in which the tiny guest completes 64 reads."""
+    (began, before), *_, (ended, after) = loads_watch(address)
+    return 64_000 * (ended - began) / max(after - before, 1)
+
+
 if __name__ == "__main__":
-    MEASUREMENTS = {"round-trip": round_trip_ms, "compute": compute_s}
+    MEASUREMENTS = {"round-trip": round_trip_ms, "compute": compute_s, "silence": silence_ms,
+                    "reads": reads_ms}
     print(f"{MEASUREMENTS[sys.argv[2]](sys.argv[1]):.2f}")

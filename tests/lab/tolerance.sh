@@ -52,6 +52,11 @@ load_continues() {  # load_continues pages|mib AMOUNT
 	is 0 "$(load_of bad)" "wrong words and failed writes"
 }
 
+# Slow reads of the second disk. Blocks that were never written would not be read from the LUN.
+reads_prepare() { load_set "spill 8" && load_continues mib 8 && load_set "spill 0"; }
+reads_slow() { lab slow-lun 1 $(($1 * 8192)) || fail slow-lun; load_set "reads 64"; }  # reads_slow READS_A_SECOND
+reads_stop() { lab slow-lun 1 0 || fail slow-lun; load_set "reads 0"; }
+
 counter_start() {  # counter_start ADDRESS
 	wait_for 300 "the guest writes" guest_writes "$1"
 	touch "$W/acks" "$W/gaps"

@@ -23,7 +23,7 @@ tiny_link = $(MKDIR_P) $(@D) && $(CC) -O2 -Wall -Wextra -Werror -Wno-unused-para
 operations-programs: %D%/agent.bzImage
 CLEANFILES += %D%/agent.bzImage
 EXTRA_DIST += %D%/guest/agent.c
-tiny_stamper = $(addprefix tests/lab/guest/,tiny/multiboot.S tiny/main.c tiny/libc.c tiny/load.c tiny/tcp.c tiny/tpm.c tiny/tiny.h ring.c stamp.c ram.c)
+tiny_stamper = $(addprefix tests/lab/guest/,tiny/multiboot.S tiny/main.c tiny/libc.c tiny/load.c tiny/reads.c tiny/tcp.c tiny/tpm.c tiny/tiny.h ring.c stamp.c ram.c)
 %D%/stamper.bzImage: $(tiny_machine) $(tiny_stamper) common/cl_wire.c common/cl_types.c
 	$(AM_V_CCLD)$(tiny_link)
 CLEANFILES += %D%/preload.so %D%/calendar.so %D%/guest.bzImage %D%/stamper.bzImage

@@ -21,6 +21,7 @@ from .config import (HERE, IQN, MAX_LUNS, MAX_NODES, NETS, SOURCE, UPLINKS, Lab,
 
 STAGE = os.environ.get("LAB_STAGE") or os.path.join(SOURCE, "build", "lab", "stage")
 ONLY_VIRTUAL = {"pause", "unpause", "power-button", "grow-lun", "console", "deploy"}
+ONLY_NAMESPACES = {"slow-lun", "stall-io"}
 
 
 def hardware(state):
@@ -458,6 +459,23 @@ def cmd_grow_lun(lab, args):
     return 0
 
 
+def cmd_slow_lun(lab, args):
+    luns = lab.load()["luns"]
+    if args.lun > luns:
+        raise LabError(f"there are LUNs 1 to {luns}")
+    rack.call(lab, "slow_lun", args.lun, args.rate)
+    return 0
+
+
+def cmd_stall_io(lab, args):
+    """As during a path failover: the node's requests neither complete nor fail."""
+    check_machine(lab.load(), args.machine)
+    if not rack.is_running(lab, args.machine):
+        raise LabError(f"{args.machine} is off")
+    rack.call(lab, "stall_io", args.machine, args.how == "on")
+    return 0
+
+
 def cmd_console(lab, args):
     state = lab.load()
     check_machine(state, args.machine)
@@ -574,6 +592,11 @@ def parser():
     c = add("grow-lun", cmd_grow_lun, "make a LUN larger while it is used")
     c.add_argument("lun", type=ranged(1, MAX_LUNS))
     c.add_argument("size", type=size_bytes, metavar="SIZE")
+    c = add("slow-lun", cmd_slow_lun, "limit a LUN to so many bytes a second; 0: no limit")
+    c.add_argument("lun", type=ranged(1, MAX_LUNS))
+    c.add_argument("rate", type=ranged(0, 1 << 40))
+    c = add("stall-io", cmd_stall_io, "hold a node's requests to all LUNs", True)
+    c.add_argument("how", choices=["on", "off"])
     c = add("console", cmd_console, "attach to the serial console (Ctrl-] leaves)", True)
     c.add_argument("--log", action="store_true", help="print what it has shown so far instead")
     c = add("deploy", cmd_deploy, "install staged Holdfast files in all running nodes, and in "
@@ -599,6 +622,8 @@ def main(argv):
         lab = Lab()
         if args.command in ONLY_VIRTUAL and lab.load().get("namespaces"):
             raise LabError(f"'{args.command}' needs virtual nodes; this lab has namespaces")
+        if args.command in ONLY_NAMESPACES and not lab.load().get("namespaces"):
+            raise LabError(f"'{args.command}' needs a lab in namespaces; this one has virtual nodes")
         return args.func(lab, args)
     except LabError as e:
         say(str(e))

@@ -71,6 +71,14 @@ class Rack(backend.Native):
         with open(f"{self.blockfs.directory}/files/{lun - 1}", "r+b", 0) as file:
             os.pwrite(file.fileno(), base64.b64decode(data), offset)
 
+    def slow_lun(self, lun, rate):
+        self.blockfs.behave(lun - 1, rate=rate)
+
+    def stall_io(self, node, stalled):
+        for disk in self.running[node][2].disks:
+            disk.suspended = stalled
+            disk.publish()
+
     def close(self):
         for node in list(self.running):
             self.power_off(node)

@@ -45,8 +45,8 @@ void churn_set(unsigned mib)
 
 void load_tell(char reply[LINE_BYTES])
 {
-	(void)sprintf(reply, "load pages=%llu mib=%llu bad=%u\n", churn.written, spilled,
-		      churn.bad);
+	(void)sprintf(reply, "load pages=%llu mib=%llu bad=%u reads=%llu\n", churn.written, spilled,
+		      churn.bad, reads_completed());
 }
 
 void spill_set(unsigned mib)
@@ -70,6 +70,7 @@ void text_show(const char *text)
 
 bool load_step(void)
 {
+	reads_step();
 	for (unsigned i = 0; churn.pages && i < STEP_PAGES; i++)
 		page_rewrite();
 	if (spill_mib)

@@ -59,6 +59,8 @@ static bool load_answer(const char *line, char reply[LINE_BYTES])
 		churn_set(number_take(&argument));
 	else if (!memcmp(line, "spill ", 6))
 		spill_set(number_take(&argument));
+	else if (!memcmp(line, "reads ", 6))
+		reads_set(number_take(&argument));
 	else if (!memcmp(line, "flood ", 6))
 		flood_add(number_take(&argument));
 	else if (!memcmp(line, "print ", 6))
@@ -98,9 +100,10 @@ bool request_answer(const char *line, char reply[LINE_BYTES])
 void disk_waits(void)
 {
 	tcp_poll();
+	reads_step();
 }
 
-static void stamp_write(unsigned tell_every)
+static void stamp_write(unsigned tell_every, bool reads_back)
 {
 	char boot[33], line[LINE_BYTES];
 	uint64_t hash;
@@ -121,7 +124,7 @@ static void stamp_write(unsigned tell_every)
 	if (tell_every && stamps % tell_every == 0)
 		say("%s", line);
 	stamps++;
-	if (hash % READ_BACK_EVERY == 0)
+	if (reads_back && hash % READ_BACK_EVERY == 0)
 		ring_read_back(&ring);
 }
 
@@ -155,6 +158,7 @@ void guest_main(void)
 	const unsigned interval_ms = option("hf.interval_ms=", 50);
 	const unsigned tell_every = option("hf.tell_every=", 0);
 	const bool idle = option("hf.idle=", 0), deaf = option("hf.deaf=", 0);
+	const bool reads_back = option("hf.read_back=", 1);
 
 	interrupts_init();
 	disks_scan();
@@ -171,7 +175,7 @@ void guest_main(void)
 			say("guest: power button\n");
 			power_off();
 		} else if (!idle && timer_expired()) {
-			stamp_write(tell_every);
+			stamp_write(tell_every, reads_back);
 			tcp_tick(interval_ms);
 			timer_set(interval_ms * 1000000);
 		} else if (!load_step()) {

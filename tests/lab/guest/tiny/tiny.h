@@ -32,6 +32,10 @@ void flood_add(unsigned lines);
 void text_show(const char *text);
 /* Does a little of each load.  False: there is nothing to do. */
 bool load_step(void);
+/* reads.c.  Keeps so many reads in flight from now on; excludes a churn or a spill in this boot. */
+void reads_set(unsigned count);
+void reads_step(void);
+unsigned long long reads_completed(void);
 /* main.c: answers a client's line.  True: the client follows from now on. */
 bool request_answer(const char *line, char reply[LINE_BYTES]);
 
