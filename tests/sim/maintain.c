@@ -60,6 +60,12 @@ static void space_watch(uint8_t node)
 		      kinds[(sim.now / 20000 + 3u * node) % CL_ARRAY_LEN(kinds)], 91, 7);
 }
 
+/* Half of the plans of year.c stand for pass-through LUNs and shares. */
+static bool can_redirect(void)
+{
+	return sim.plan.plays & PLAN_PLAYS_REDIRECT || (sim.plan.plays & PLAN_PLAYS_YEAR && sim.plan.world_seed / 32 % 2);
+}
+
 void sim_keys_watch(uint8_t node)
 {
 	struct sim_node *n = &sim.nodes[node];
@@ -92,7 +98,7 @@ void sim_keys_watch(uint8_t node)
 			continue;
 		if (sim_mute(node, v)) {
 			replica_storage_mute(n->r, sim_now(node), volume->name,
-					     sim.now - m.answer_ms[node][v], sim.plan.plays & (PLAN_PLAYS_REDIRECT | PLAN_PLAYS_YEAR));
+					     sim.now - m.answer_ms[node][v], can_redirect());
 			sim_after(node);
 			continue;
 		}

@@ -281,6 +281,8 @@ static const struct {
 	{ 1178, "the first majority after an outage evicts the other nodes" },
 	{ 1179, "the keys do not renew the lease while corosync hangs" },
 	{ 1180, "a node that reports the restart of its corosync gets only takeover-ms" },
+	{ 1181, "a fencing node that cannot be redirected is evicted for the stall of its LUN reset" },
+	{ 1182, "a power-off ends the time that a fencing node gets for its LUN reset" },
 };
 
 /* What seeds meet less than once in a few hundred runs has a scenario that names it. */

@@ -49,8 +49,11 @@ void core_node_over(struct core_state *st, struct core_node *n, enum core_proof 
 		      core_cause(why, n->fence_last, n1, n2));
 	core_effects_drop(st, 0, n->id, CORE_NONE, CORE_NONE);
 	for (i = 0; i < st->effect_count; i++)
-		if (st->effects[i].kind == CORE_FX_FENCE && st->effects[i].peer == n->id)
+		if (st->effects[i].kind == CORE_FX_FENCE && st->effects[i].peer == n->id) {
+			if (st->level >= CORE_LEVEL_R5 && !CORE_MUTANT(1182))
+				core_redirect_fence_ended(st, st->effects[i].node);
 			core_effect_drop(st, &st->effects[i]);
+		}
 	for (i = 0; i < st->volume_count; i++)
 		core_volume_node_over(st, i, n, proof);
 	for (i = 0; i < st->vm_count; i++)

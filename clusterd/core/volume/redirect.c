@@ -82,9 +82,15 @@ static uint64_t failover_end_ms(const struct core_volume *v)
  * the target drops the victim's session. Without its key that node could not verify the fence, and
  * the victim's key cannot be preempted twice. So that node gets the time of a path failover.
  */
+static core_nodes may_stall(const struct core_state *st, const struct core_volume *v)
+{
+	/* At level 10 a pass-through LUN gets no such time. */
+	return st->level >= CORE_LEVEL_R5 && !CORE_MUTANT(1181) ? v->mute : v->redirect.capable;
+}
+
 static bool fences(struct core_state *st, const struct core_volume *v, uint8_t node)
 {
-	return st->level >= CORE_LEVEL_R4 && v->redirect.capable & CORE_NODE_BIT(node) &&
+	return st->level >= CORE_LEVEL_R4 && may_stall(st, v) & CORE_NODE_BIT(node) &&
 	       st->now_ms < failover_end_ms(v) &&
 	       core_effect_find(st, CORE_FX_FENCE, node, CORE_NONE, CORE_NONE);
 }
@@ -240,8 +246,7 @@ static void step_failed(struct core_state *st, uint16_t index, uint8_t node,
 		r->retry_ms = st->now_ms + PROBE_MS;
 }
 
-/* The stall that fences() waited for is over.  The node gets time to report that. */
-static void fence_ended(struct core_state *st, uint8_t node)
+void core_redirect_fence_ended(struct core_state *st, uint8_t node)
 {
 	for (uint16_t i = 0; st->level >= CORE_LEVEL_R4 && i < st->volume_count; i++) {
 		struct core_volume *v = &st->volumes[i];
@@ -260,7 +265,7 @@ bool core_redirect_result(struct core_state *st, const struct core_effect *fx,
 	uint8_t step = v->redirect.nodes[n->id].step;
 
 	if (fence && result->outcome == CL_DONE)
-		fence_ended(st, fx->node);
+		core_redirect_fence_ended(st, fx->node);
 	/* The fence of a node that was lost meanwhile is part of that node's proof. */
 	if (n->doomed || fx->pr_key != n->pr_key ||
 	    step != (fence ? CORE_REDIRECT_FENCE : fx->term))
@@ -301,7 +306,7 @@ void core_redirect_csvd_lost(struct core_state *st, uint16_t index, uint8_t node
 
 uint64_t core_redirect_due_ms(const struct core_state *st, const struct core_volume *v)
 {
-	uint64_t first_ms = v->mute & v->redirect.capable && failover_end_ms(v) > st->now_ms
+	uint64_t first_ms = v->mute & may_stall(st, v) && failover_end_ms(v) > st->now_ms
 				    ? failover_end_ms(v)
 				    : 0;
 

@@ -46,6 +46,11 @@ bool core_redirect_result(struct core_state *st, const struct core_effect *fx,
 			  const struct core_result *result);
 /* The node's csvd has exited, and the next one cannot attach the volume without the LUN. */
 void core_redirect_csvd_lost(struct core_state *st, uint16_t index, uint8_t node);
+/*
+ * The node's fence has succeeded, or another proof has replaced it. The stall of its LUN reset may
+ * last a little longer, so the node gets time to report that it is over.
+ */
+void core_redirect_fence_ended(struct core_state *st, uint8_t node);
 void core_redirect_forget(struct core_volume *v, uint8_t node);
 /* The node's I/O goes through the owner. */
 bool core_redirect_active(const struct core_volume *v, uint8_t node);
