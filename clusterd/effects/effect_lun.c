@@ -258,6 +258,7 @@ void cd_effect_vol_leave(struct cd_effect *fx)
 		return;
 	}
 	cd_effect_done(fx);
+	cd_late_failover_forget(&(struct cd_path_data){ fx->volume, fx->lun, fx->effect.pr_key });
 	if (fx->effect.flags & CORE_FLAG_KEEP || cd_paths_open(fx->lun, true, &paths, error, sizeof(error)) < 0)
 		return;
 	cd_path_keys_lock(fx->lun);

@@ -10,10 +10,10 @@
 
 /*
  * On a target with TAS off, a command that another node's reset has dropped ends only by its
- * timeout, which Linux's iSCSI initiator extends twice.  Three timeouts must pass before the 25 s
- * after which a node reports a LUN as unreachable.  SG_IO accepts none below 7 s.
+ * timeout, which Linux's iSCSI initiator extends twice.  With a shorter one the kernel's error
+ * recovery would begin before iSCSI's pings have found a dead path, and delay the path failover.
  */
-#define CD_PATH_TAS_OFF_TIMEOUT_S 7
+#define CD_PATH_TAS_OFF_TIMEOUT_S 10
 #define CD_PATH_TIMEOUTS_OF_STALL 3
 
 enum cd_rescan {

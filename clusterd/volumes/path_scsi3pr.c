@@ -18,10 +18,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "clusterd/volumes/csvd.h"
 #include "clusterd/system/clock.h"
 #include "clusterd/system/path_setup.h"
+#include "clusterd/system/paths.h"
 #include "common/cl_cleanup.h"
 #include "common/cl_log.h"
 #include "csv/lun/map.h"
@@ -167,7 +169,7 @@ void cd_paths_best(const struct cd_path_data *data, struct scsi3pr_lun *ret_best
 	others_close(&others);
 }
 
-bool cd_paths_have_failover(const struct cd_path_data *data, unsigned trial)
+static bool failover_is_possible(const struct cd_path_data *data, unsigned trial)
 {
 	CL_CLEANUP_FREE struct scsi3pr_full_status *status = calloc(1, sizeof(*status));
 	char text[SCSI3PR_TEXT_MAX];
@@ -177,6 +179,42 @@ bool cd_paths_have_failover(const struct cd_path_data *data, unsigned trial)
 
 	others_close(&others);
 	return possible;
+}
+
+/* An empty file, for this incarnation only. */
+static void late_failover_file(const struct cd_path_data *data, char ret_file[CD_PATH_MAX])
+{
+	cd_path(ret_file, CD_PATH_MAX, CD_DIR_RUN, "path-failover-%s-%016llx", data->volume, (unsigned long long)data->key);
+}
+
+bool cd_late_failover_is_enabled(const struct cd_path_data *data)
+{
+	char file[CD_PATH_MAX];
+
+	late_failover_file(data, file);
+	return access(file, F_OK) == 0;
+}
+
+bool cd_late_failover_enable(const struct cd_path_data *data, unsigned trial)
+{
+	char file[CD_PATH_MAX];
+	int rc;
+
+	if (cd_late_failover_is_enabled(data) || !failover_is_possible(data, trial))
+		return false;
+	late_failover_file(data, file);
+	rc = cd_file_write(file, 0600, "", 0);
+	if (rc < 0)
+		cl_warning("volume %s: cannot enable path failover: %s: %s", data->volume, file, strerror(-rc));
+	return rc == 0;
+}
+
+void cd_late_failover_forget(const struct cd_path_data *data)
+{
+	char file[CD_PATH_MAX];
+
+	late_failover_file(data, file);
+	(void)unlink(file);
 }
 
 /* device NULL: hold. */

@@ -37,8 +37,16 @@ bool cd_path_pause(const char *volume, unsigned pause_ms);
 /* Sets the paths of ret_best to the registered, working ones that have the best ALUA state. */
 void cd_paths_best(const struct cd_path_data *data, struct scsi3pr_lun *ret_best);
 
-/* True if the node could now fence any one of its paths.  trial: the volume's enum scsi3pr_trial. */
-bool cd_paths_have_failover(const struct cd_path_data *data, unsigned trial);
+/*
+ * For a volume that was attached without path failover.  Enables failover if the node could now fence any one of its
+ * paths; trial is the volume's enum scsi3pr_trial.  True if this call has enabled it.  The decision outlives the watch
+ * and clusterd, because it cannot be made again once a path has failed: the registrations then outnumber the paths
+ * that answer.
+ */
+bool cd_late_failover_enable(const struct cd_path_data *data, unsigned trial);
+bool cd_late_failover_is_enabled(const struct cd_path_data *data);
+/* When the node gives the volume up. */
+void cd_late_failover_forget(const struct cd_path_data *data);
 
 /*
  * While a path is being given up, the others briefly have another key: commands with this node's key on that LUN wait until

@@ -37,7 +37,7 @@
 #include "clusterd/system/path_setup.h"
 #include "clusterd/volumes/share.h"
 #include "common/cl_log.h"
-#include "scsi3pr/disk.h"
+#include "scsi3pr/scsi3pr.h"
 
 #define DOWN_MS	    5000
 #define APTPL_LOOKS 60u
@@ -53,7 +53,6 @@ struct cd_watch {
 	uint64_t key;
 	int wake_fd;
 	atomic_bool stop, admits, spreads, watchdog;
-	atomic_bool late_failover; /* the volume was attached without path failover, which has become possible since */
 	atomic_uint path_trial;
 	atomic_int refs;
 	atomic_uint answers; /* successful checks on the data path */
@@ -207,12 +206,6 @@ static void data_path_ask(const struct cd_watch *watch, struct watch_state *s)
 	free(error);
 }
 
-/* A check that a reset has dropped must end as soon as the data's commands do (CD_PATH_TAS_OFF_TIMEOUT_S). */
-static unsigned check_timeout_ms(const char *path)
-{
-	return scsi3pr_disk_timeout(path) == CD_PATH_TAS_OFF_TIMEOUT_S ? 1000u * CD_PATH_TAS_OFF_TIMEOUT_S : 10000u;
-}
-
 /* A path that opens, the one of the data before others; NULL and text if none does. */
 static struct scsi3pr_dev *path_open(const char *id, const char *data, unsigned *next, char *text)
 {
@@ -227,7 +220,7 @@ static struct scsi3pr_dev *path_open(const char *id, const char *data, unsigned 
 	if (rc < 0)
 		return NULL;
 	/* Not by its name alone: by now that may be another disk's. */
-	if (is_path(&lun, data) && scsi3pr_open(data, check_timeout_ms(data), &dev, text) == 0)
+	if (is_path(&lun, data) && scsi3pr_open(data, 10000, &dev, text) == 0)
 		return dev;
 	for (unsigned i = 0; i < lun.n_paths; i++) {
 		unsigned p = (*next + i) % lun.n_paths;
@@ -326,6 +319,14 @@ static bool device_replaced(struct cd_watch *watch, const struct watch_state *s)
 	return registrations == 1;
 }
 
+/* A map that was made for one path changes its path like any other. */
+static bool has_failover(const struct cd_watch *watch, const struct watch_state *s)
+{
+	const struct cd_path_data data = { watch->volume, watch->lun, watch->key };
+
+	return s->several || (s->single && cd_late_failover_is_enabled(&data));
+}
+
 /* Reports what one look found. False: the path is of no more use. */
 static bool looked(struct cd_watch *watch, struct watch_state *s, uint64_t looked_ms,
 		   struct scsi3pr_check *check)
@@ -333,9 +334,8 @@ static bool looked(struct cd_watch *watch, struct watch_state *s, uint64_t looke
 	bool by_data = !s->data[0] || (s->dev && strcmp(scsi3pr_name(s->dev), s->data) == 0);
 	bool answer = check->health != SCSI3PR_NO_ANSWER;
 	bool replaced = s->single && !by_data && check->health == SCSI3PR_HEALTHY && device_replaced(watch, s);
-	bool several = s->several || (s->single && atomic_load(&watch->late_failover));
 
-	if ((several || s->changing || replaced) && !is_loss(check) && !(answer && by_data)) {
+	if (!is_loss(check) && !(answer && by_data) && (s->changing || replaced || has_failover(watch, s))) {
 		bool again = s->missed || s->changing;
 
 		s->missed = true;
@@ -422,18 +422,6 @@ static void path_admit(struct cd_watch *watch, struct scsi3pr_admission *admissi
 		notice_post(watch, NOTICE_TEXT, 0, text);
 }
 
-/*
- * A map that was made for one path changes its path like any other, so failover needs only this decision.  It stays
- * made: once a path has failed, the registrations no longer match the paths that answer.
- */
-static void failover_enable(struct cd_watch *watch, const struct cd_path_data *data)
-{
-	if (atomic_load(&watch->late_failover) || !cd_paths_have_failover(data, atomic_load(&watch->path_trial)))
-		return;
-	atomic_store(&watch->late_failover, true);
-	notice_post(watch, NOTICE_FAILOVER, 0, "a second path is registered: path failover is enabled");
-}
-
 static void paths_use(struct cd_watch *watch, const struct scsi3pr_lun *lun)
 {
 	const struct cd_path_data data = { watch->volume, watch->lun, watch->key };
@@ -443,9 +431,9 @@ static void paths_use(struct cd_watch *watch, const struct scsi3pr_lun *lun)
 	if (atomic_load(&watch->stop))
 		return;
 	data_path_ask(watch, &s);
-	if (s.single)
-		failover_enable(watch, &data);
-	for (unsigned i = 0; i < lun->n_paths && (s.several || atomic_load(&watch->late_failover)); i++)
+	if (s.single && cd_late_failover_enable(&data, atomic_load(&watch->path_trial)))
+		notice_post(watch, NOTICE_FAILOVER, 0, "a second path is registered: path failover is enabled");
+	for (unsigned i = 0; i < lun->n_paths && has_failover(watch, &s); i++)
 		cd_path_hasten(lun->path[i]);
 	if (s.lanes && atomic_load(&watch->spreads) && cd_lanes_spread(&data, text, sizeof(text)))
 		notice_post(watch, NOTICE_SPREAD, 0, text);

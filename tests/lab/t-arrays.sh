@@ -196,7 +196,7 @@ on n2 sh -c "echo 'temporary write through' | tee /sys/block/$(disk n2 "$lun2" $
 ctl n1 volume add vol2 --lun "$(wwid "$lun2")" || fail "volume add by WWID"
 wait_for 240 "both nodes have vol2" attached vol2
 data_via n2 vol2 "$lun2" $B || fail "n2 uses the path that would drop flushes"
-is 7 "$(on n1 cat "/sys/block/$(disk n1 "$lun2" $A)/device/timeout")" "the command timeout with TAS off"
+is 10 "$(on n1 cat "/sys/block/$(disk n1 "$lun2" $A)/device/timeout")" "the command timeout with TAS off"
 wait_for 240 "validate gets all answers" validate
 reports "$lun2, vol2: write cache" failed "flushes are not sent"
 

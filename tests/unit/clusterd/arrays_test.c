@@ -307,7 +307,7 @@ static void test_tas_off(void)
 	CU_ASSERT_EQUAL(check.health, SCSI3PR_NO_ANSWER);
 	scsi3pr_check(&dev[1], KEY, &check);
 	CU_ASSERT_EQUAL(check.health, SCSI3PR_HEALTHY);
-	CU_ASSERT_EQUAL(cd_path_stall_s(&dev[0]), 21);
+	CU_ASSERT_EQUAL(cd_path_stall_s(&dev[0]), 30);
 	CU_ASSERT_EQUAL(nexus[0].paused_ms, SCSI3PR_RESET_NOTICE_MS);
 
 	/* Only a measurement shows that SCST's TAS has no effect. */
