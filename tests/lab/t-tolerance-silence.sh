@@ -60,12 +60,15 @@ storage() {
 	reads_slow 16
 	wait_for 60 "output waits for reads" held_for reads
 
-	reads_slow 300
-	load_continues reads 600
+	# Without writes, which would fill the journal and thereby stop the reads too.
+	reads_slow 100
+	load_set "quiet 1"
+	load_continues reads 400
+	load_set "quiet 0"
 	counter_continues "slow reads"
 	is "$before" "$(losses)" "standbys lost under slow reads"
 	primary_crash
-	load_continues reads 300
+	load_continues reads 200
 	reads_stop
 	counter_continues "a takeover under slow reads"
 	is "true true" "$(events_of "$admin" 'TAKEOVER|TAKEOVER_DONE' $VM | jq -r 'map(.takeover and (.text | contains("failing-over"))) | join(" ")')" \

@@ -20,6 +20,7 @@ static struct ram ram;
 static struct stamp stamp;
 static char newest[LINE_BYTES] = "none"; /* the last stamp that the disk has confirmed */
 static unsigned long long stamps;
+static bool quiet; /* no stamps for now */
 
 /* What follows `name` on the kernel command line, or "". */
 static const char *option_text(const char *name)
@@ -61,6 +62,8 @@ static bool load_answer(const char *line, char reply[LINE_BYTES])
 		spill_set(number_take(&argument));
 	else if (!memcmp(line, "reads ", 6))
 		reads_set(number_take(&argument));
+	else if (!memcmp(line, "quiet ", 6))
+		quiet = number_take(&argument);
 	else if (!memcmp(line, "flood ", 6))
 		flood_add(number_take(&argument));
 	else if (!memcmp(line, "print ", 6))
@@ -175,7 +178,8 @@ void guest_main(void)
 			say("guest: power button\n");
 			power_off();
 		} else if (!idle && timer_expired()) {
-			stamp_write(tell_every, reads_back);
+			if (!quiet)
+				stamp_write(tell_every, reads_back);
 			tcp_tick(interval_ms);
 			timer_set(interval_ms * 1000000);
 		} else if (!load_step()) {
