@@ -34,6 +34,7 @@ mentions "MiB of memory" "$(ctl n1 why node n2)"
 mentions 'holdfast_node_host_warning{node="n2"} 1' "$(ctl n1 metrics)"
 on n2 umount /proc/meminfo || fail "umount"
 wait_for 120 "the warning ends" warns '^null$'
+mentions "host warning: less than" "$(events_of n1 HOST_WARNING n2)"
 lacks "^\*\*\* node" "status has no line for a node without warnings" ctl n1 status
 is "1 1" "$(event_count n1 HOST_WARNING n2) $(event_count n1 HOST_WELL n2)" "one event for each change"
 vm_is web "running n2" || fail "the VM has not kept running"

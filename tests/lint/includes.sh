@@ -96,7 +96,7 @@ room_may() {
 	volumes) ret='shares core system daemon.h host vms' ;;
 	validate) ret='failover health network shares access core system corosync daemon.h host vms volumes' ;;
 	admission) ret='core system corosync daemon.h host vms volumes validate' ;;
-	notices) ret='core system daemon.h host admission protect' ;;
+	notices) ret='core system daemon.h host vms admission protect' ;;
 	balance) ret='core system daemon.h host vms admission' ;;
 	history) ret='core system daemon.h host vms balance' ;;
 	effects) ret='health network shares core replica system corosync daemon.h host vms volumes admission' ;;

@@ -380,6 +380,6 @@ CORE_WHY(GRACE_WAITS, "the new owner waits for node %n to reclaim its open files
 CORE_WHY(GRACE_ENDED, "owner node %n no longer waits for any node")
 CORE_WHY(VM_WAIT_GRACE, "the owner of one of the VM's volumes waits for node %n")
 CORE_WHY(LUN_RECONNECTS, "node %n lost the LUN during a network outage and has %1 s to reconnect")
-CORE_WHY(HOST_WARNING, "%w")
+CORE_WHY(HOST_WARNING, "host warning: %w")
 CORE_WHY(HOST_WELL, "the host has no warnings any more")
 CORE_WHY(STANDBY_NO_QUORUM, "unprotected: the loss of a standby's node would end the quorum and silence the guest; the cluster needs another node or a working witness")
