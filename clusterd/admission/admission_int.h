@@ -3,6 +3,8 @@
 #ifndef CD_ADMISSION_INT_H
 #define CD_ADMISSION_INT_H
 
+#include <stdatomic.h>
+
 #include "clusterd/admission/admission.h"
 #include "clusterd/core/core.h"
 #include "clusterd/corosync/corosync_conf.h"
@@ -42,6 +44,7 @@ struct cd_outside {
 struct cd_admission {
 	bool busy_setup;      /* create or join is running */
 	uint64_t conf_digest; /* of the nodes in corosync.conf */
+	atomic_bool reload_unsafe; /* because of a key change; workers read it */
 	bool renamed;	      /* the cluster's name, or this node's address, in node.json is an old one */
 	struct cd_token_record tokens[CD_TOKENS_MAX];
 	uint64_t latest, latest_ms; /* the latest node that is still new, by its admission number, and when it was seen first */

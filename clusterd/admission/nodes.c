@@ -107,12 +107,38 @@ struct conf_job {
 	bool told;    /* by a member; not from this node's log */
 	bool old;     /* the file is newer, and stays */
 	bool listed;  /* corosync knows all its nodes */
+	bool deferred; /* by a key change */
 	bool renamed; /* or readdressed */
 	struct cd_node_file self; /* what node.json says then */
 	uint64_t digest;
 	int rc;
 	char error[1024];
 };
+
+/*
+ * A reload makes every member read authkey, too, so it must end before any member replaces that file in step ONLY.  This node's
+ * effect of step SHOW runs after its reloads, and holds ONLY back; so does an absent node.  Once that effect is issued, nothing does.
+ */
+static bool reload_is_unsafe(const struct core_state *st, uint8_t self)
+{
+	core_nodes awaited = core_keys_awaited(st);
+
+	if (st->keys.step != CORE_KEYS_SHOW)
+		return core_keys_differ(st);
+	if (awaited & (core_nodes)~st->members)
+		return false;
+	for (uint16_t i = 0; i < st->effect_count; i++)
+		if (st->effects[i].kind == CORE_FX_KEYS && st->effects[i].node == self)
+			return true;
+	return !(awaited & CORE_NODE_BIT(self));
+}
+
+/* Asked before each reload: a job can wait behind others, and tries for RELOAD_MS.  A node that is told has no current state. */
+static bool is_deferred(struct conf_job *job)
+{
+	job->deferred = !job->told && job->cd->admission->reload_unsafe;
+	return job->deferred;
+}
 
 /*
  * corosync takes links away and gets new ones while it runs, but does not change the address of one: a link with another
@@ -155,9 +181,13 @@ static uint32_t nodes_known(const struct cd_conf *conf)
 static int reload(struct conf_job *job)
 {
 	for (uint64_t end_ms = cd_now_ms() + RELOAD_MS;; sleep(1)) {
-		int rc = cd_corosync_reload(job->error, sizeof(job->error));
-		uint32_t known = rc < 0 ? nodes_known(&job->conf) : job->conf.n_nodes;
+		uint32_t known;
+		int rc;
 
+		if (is_deferred(job))
+			return 0;
+		rc = cd_corosync_reload(job->error, sizeof(job->error));
+		known = rc < 0 ? nodes_known(&job->conf) : job->conf.n_nodes;
 		job->listed = known == job->conf.n_nodes;
 		if (job->listed || !known || cd_now_ms() >= end_ms)
 			return rc;
@@ -171,7 +201,7 @@ static void conf_run(struct cd_job *base)
 
 	/* What a restarted clusterd has read of its log may be older than the file; so may be what a member knows. */
 	job->old = cd_corosync_entry() >= job->conf.entry + !job->told;
-	if (job->old)
+	if (job->old || is_deferred(job))
 		return;
 	cd_path(path, sizeof(path), CD_DIR_STATE, "node.json");
 	job->rc = job->renamed ? cd_node_file_write(path, &job->self) : 0;
@@ -194,11 +224,13 @@ static void conf_done(struct cd_job *base)
 
 	if (job->rc < 0)
 		cl_warning("corosync does not know the new nodes yet: %s", job->error);
-	if ((job->rc < 0 || job->old) && job->cd->admission->conf_digest == job->digest)
+	if ((job->rc < 0 || job->old || job->deferred) && job->cd->admission->conf_digest == job->digest)
 		job->cd->admission->conf_digest = 0; /* again at the next change */
 	if (job->listed)
 		job->cd->admission->listed = job->conf.entry;
-	if (job->rc == 0 && !job->old) {
+	if (job->deferred) {
+		cd_nodes_follow(job->cd);
+	} else if (job->rc == 0 && !job->old) {
 		cl_notice("corosync's node list was updated: %u nodes", job->conf.n_nodes);
 		job->cd->admission->renamed &= !job->renamed;
 	}
@@ -240,8 +272,8 @@ void cd_nodes_follow(struct cd *cd)
 	conf_own(cd, &job->conf);
 	nodes_fill(st, &job->conf);
 	job->digest = cl_hash64(1, &job->conf, sizeof(job->conf));
-	/* A reload makes every member read authkey, too.  A later change of the state catches up. */
-	if (!job->conf.n_nodes || job->digest == cd->admission->conf_digest || core_keys_differ(st)) {
+	cd->admission->reload_unsafe = reload_is_unsafe(st, cd->self->id); /* a later change of the state catches up */
+	if (!job->conf.n_nodes || job->digest == cd->admission->conf_digest || cd->admission->reload_unsafe) {
 		free(job);
 		return;
 	}

@@ -101,20 +101,25 @@ cat > "$W/cfgtool" <<'END'
 while [ "$1" = -R ] && [ -e /run/reload-hold ]; do sleep 0.2; done
 exec /usr/sbin/corosync-cfgtool.real "$@"
 END
-lab push n3 "$W/cfgtool" /root/cfgtool || fail push
-on n3 sh -ec "mv /usr/sbin/corosync-cfgtool /usr/sbin/corosync-cfgtool.real; install /root/cfgtool /usr/sbin/corosync-cfgtool
-	touch /run/reload-hold; mkdir $TLS/ca.key.new" || fail "prepare n3"
+for node in n2 n3; do
+	lab push $node "$W/cfgtool" /root/cfgtool || fail push
+	on $node sh -ec "mv /usr/sbin/corosync-cfgtool /usr/sbin/corosync-cfgtool.real; install /root/cfgtool /usr/sbin/corosync-cfgtool" ||
+		fail "prepare $node"
+done
+on n3 sh -ec "touch /run/reload-hold; mkdir $TLS/ca.key.new" || fail "prepare n3"
 on n2 mkdir /etc/corosync/authkey.new || fail mkdir
 ctl n1 cluster rekey --no-wait || fail "cluster rekey"
 wait_for 240 "n3 is awaited in the second step" at_show
-# Restarts clusterd on n3, and waits until its log has this line.
-restart_until() {
-	mark=$(on n3 wc -l /var/log/clusterd.log | cut -d' ' -f1) line=$1
-	on n3 sh -c 'rm -f /run/reload-began; kill $(cat /run/holdfast/clusterd.pid)' || fail "restart clusterd"
-	logged() { on n3 tail -n "+$mark" /var/log/clusterd.log | sed -n '/node n3 (3) of cluster/,$p' | grep -e "$line" > /dev/null; }
-	wait_for 240 "n3's new clusterd logs '$line'" logged
+restart_until() {  # restart_until NODE LINE: restarts clusterd, and waits until its log has this line
+	node=$1 line=$2 mark=$(on "$1" wc -l /var/log/clusterd.log | cut -d' ' -f1)
+	on "$node" sh -c 'rm -f /run/reload-began; kill $(cat /run/holdfast/clusterd.pid)' || fail "restart clusterd"
+	logged() { on "$node" tail -n "+$mark" /var/log/clusterd.log | sed -n '/node n. (.) of cluster/,$p' | grep -e "$line" > /dev/null; }
+	wait_for 240 "$node's new clusterd logs '$line'" logged
 }
-restart_until 'info: keys  \.\.\.'
+restart_until n2 'connected to corosync'
+ctl n2 cluster set --retry-ms 2001 || fail "cluster set"
+throughout 3 "n2 begins no reload, since the next step would not wait for it" on n2 test ! -e /run/reload-began
+restart_until n3 'info: keys  \.\.\.'
 wait_for 60 "n3 has begun a reload" on n3 test -e /run/reload-began
 on n3 rmdir $TLS/ca.key.new || fail rmdir
 sleep 5
@@ -122,7 +127,7 @@ is "show n3" "$(step)" "the next step waits for n3's reload"
 on n3 rm /run/reload-hold || fail rm
 at_only() { [ "$(step)" = "only n2" ]; }
 wait_for 240 "only n2 lacks the new key" at_only
-restart_until 'connected to corosync'
+restart_until n3 'connected to corosync'
 wait_for 240 "n3 is up" is_state n1 n3 up
 refute "n3 reloads corosync while n2 lacks the key" on n3 test -e /run/reload-began
 on n2 rmdir /etc/corosync/authkey.new || fail rmdir
