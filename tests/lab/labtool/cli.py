@@ -16,7 +16,7 @@ import tty
 
 from . import accel, forward, layer, net, offline, qemu, rack, record, shell, snapshot, tsc
 from . import root as roottree
-from .config import (HERE, IQN, MAX_LUNS, MAX_NODES, NETS, SOURCE, UPLINKS, Lab, LabError, address,
+from .config import (HERE, IQN, MAX_LUNS, MAX_NODES, NETS, SOURCE, SWITCHES, Lab, LabError, address,
                      check_machine, lun_id, lun_serial, machines, run, say, wait_until)
 
 STAGE = os.environ.get("LAB_STAGE") or os.path.join(SOURCE, "build", "lab", "stage")
@@ -65,14 +65,13 @@ def write_share(lab, state):
     with open(os.path.join(lab.share, "vars"), "w", encoding="utf-8") as f:
         f.write(f"IQN={IQN}\nSAN={address('san', 'storage')}\nLUNS={state['luns']}\n"
                 f"NODES={state['nodes']}\n")
+        f.write(f"SAN2={address('san', 'storage2') if 'b' in SWITCHES else ''}\n")
         for i in range(1, state["luns"] + 1):
             f.write(f"SERIAL_{i}={lun_serial(i)}\n")
     with open(os.path.join(lab.share, "hosts"), "w", encoding="utf-8") as f:
         f.write("127.0.0.1 localhost\n")
         for machine in machines(state):
-            for name in net.nics(machine):
-                if name in ("vm", *UPLINKS):
-                    continue
+            for name in net.addressed(machine):
                 first = "storage" if machine == "san" else "cluster"
                 names = f"{machine} {machine}-{name}" if name == first else f"{machine}-{name}"
                 f.write(f"{address(machine, name)} {names}\n")
@@ -139,6 +138,8 @@ def wait_ready(lab, state, names, seconds):
 def cmd_up(lab, args):
     need_root()
     need_programs("ip", "qemu-system-x86_64", "ssh", "ssh-keygen", "mke2fs", "cp")
+    if "b" in SWITCHES and args.init != "systemd":
+        raise LabError("LAB_HARDWARE=switches needs --init systemd")
     began = time.monotonic()
     with lab.lock():
         if is_up(lab):
@@ -169,7 +170,7 @@ def cmd_up(lab, args):
             with open(lab.path(f"lun{i}.img"), "wb") as f:
                 f.truncate(args.lun_size)
         net.create(lab, state)
-        if args.snapshot and how == "tcg" and not state["layer"]:  # with KVM a boot is fast
+        if args.snapshot and how == "tcg":  # with KVM a boot is fast
             state["snapshot"] = snapshot.place(lab, state, args.snapshot, args.tsc_khz)
             lab.save(state)
         if os.path.isdir(state.get("snapshot", "")):
@@ -179,7 +180,7 @@ def cmd_up(lab, args):
             qemu.start(lab, state, "san")
         else:
             for machine in machines(state):
-                qemu.start(lab, state, machine, rtc="vm" if "snapshot" in state else "host")
+                qemu.start(lab, state, machine)
             say(f"{args.nodes} nodes and the SAN are booting ({how})")
             wait_ready(lab, state, machines(state), args.timeout)
     say(f"up after {time.monotonic() - began:.0f} s: {' '.join(machines(state))}"
@@ -241,7 +242,7 @@ def cmd_status(lab, args):
                  for n in net.nics(machine) if n != "mgmt"}
         rows.append({"name": machine, "state": hardware(state).run_state(lab, machine), "pid": pid,
                      "uptime_s": round(qemu.uptime(pid), 1) if pid else None, "links": links,
-                     "addresses": {n: address(machine, n) for n in net.nics(machine) if n != "vm"}})
+                     "addresses": {n: address(machine, n) for n in net.addressed(machine)}})
     luns = [{"lun": i, "id": lun_id(state, i), "bytes": os.path.getsize(lab.path(f"lun{i}.img")),
              "device": "/dev/disk/by-id/wwn-0x" + lun_id(state, i)[4:]}
             for i in range(1, state["luns"] + 1)]
@@ -428,21 +429,45 @@ def cmd_pause(lab, args):
     return 0
 
 
+def link_set(lab, state, machine, name, how):
+    links = state["links"].setdefault(machine, {})
+    if how == "down":
+        links[name] = "down"
+    else:
+        links.pop(name, None)
+    if not links:
+        del state["links"][machine]
+    if hardware(state).is_running(lab, machine):
+        hardware(state).link_set(lab, machine, name, how)
+
+
+def cmd_switch(lab, args):
+    switches = SWITCHES if args.switch == "all" else [args.switch]
+    names = [name for switch in switches for name in SWITCHES[switch]]
+    with lab.lock():
+        state = lab.load()
+        for machine in args.machines:
+            check_machine(state, machine)
+        if state.get("namespaces"):
+            if args.machines:
+                raise LabError("in namespaces a switch fails for all nodes; name none")
+            rack.call(lab, "luns_set", args.how)
+            names.remove("storage")
+        for machine in args.machines or machines(state):
+            for name in names:
+                if name in net.nics(machine):
+                    link_set(lab, state, machine, name, args.how)
+        lab.save(state)
+    return 0
+
+
 def cmd_link(lab, args):
     with lab.lock():
         state = lab.load()
         check_machine(state, args.machine)
         if args.net not in net.nics(args.machine):
             raise LabError(f"{args.machine} has no {args.net} network")
-        links = state["links"].setdefault(args.machine, {})
-        if args.how == "down":
-            links[args.net] = "down"
-        else:
-            links.pop(args.net, None)
-        if not links:
-            del state["links"][args.machine]
-        if hardware(state).is_running(lab, args.machine):
-            hardware(state).link_set(lab, args.machine, args.net, args.how)
+        link_set(lab, state, args.machine, args.net, args.how)
         lab.save(state)
     return 0
 
@@ -589,6 +614,10 @@ def parser():
     c = add("link", cmd_link, "pull or plug a network cable of a node", True)
     c.add_argument("net", choices=[n for n in NETS if n != "mgmt"])
     c.add_argument("how", choices=["up", "down"])
+    c = add("switch", cmd_switch, "fail or restore a switch: all its cluster and storage ports")
+    c.add_argument("switch", choices=[*SWITCHES, "all"])
+    c.add_argument("how", choices=["up", "down"])
+    c.add_argument("machines", nargs="*", metavar="NODE", help="only the ports of these machines")
     c = add("grow-lun", cmd_grow_lun, "make a LUN larger while it is used")
     c.add_argument("lun", type=ranged(1, MAX_LUNS))
     c.add_argument("size", type=size_bytes, metavar="SIZE")

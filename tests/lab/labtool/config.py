@@ -19,8 +19,13 @@ MAX_LUNS = 8
 NETS = ("mgmt", "cluster", "storage", "vm")  # eth0..eth3
 HARDWARE = os.environ.get("LAB_HARDWARE", "").split()
 UPLINKS = ("up1", "up2") if "uplinks" in HARDWARE else ()  # eth4, eth5
-NETS += UPLINKS
-NET_BASE = {"mgmt": "10.77.0", "cluster": "10.77.1", "storage": "10.77.2", "vm": "10.77.3"}
+# The cables that end in each switch. cluster2 is the other port of a bond with cluster.
+SWITCHES = {"a": ("cluster", "storage")}
+if "switches" in HARDWARE:
+    SWITCHES["b"] = ("cluster2", "storage2")  # eth4, eth5
+NETS += SWITCHES.get("b", ()) + UPLINKS
+NET_BASE = {"mgmt": "10.77.0", "cluster": "10.77.1", "storage": "10.77.2", "vm": "10.77.3",
+            "storage2": "10.77.4"}
 IQN = "iqn.2026-11.example.holdfast"
 
 

@@ -17,7 +17,17 @@ def netns_exists(lab):
 
 
 def nics(machine):
-    return ("mgmt", "storage") if machine == "san" else NETS
+    return tuple(net for net in NETS if machine != "san" or net in ("mgmt", "storage", "storage2"))
+
+
+def addressed(machine):
+    """The networks in which the machine has an address."""
+    return [net for net in nics(machine) if net in NET_BASE and net != "vm"]
+
+
+def bridge_name(net):
+    """The two switches are linked for the cluster network, and not for the storage."""
+    return "br-cluster" if net == "cluster2" else f"br-{net}"
 
 
 def tap_name(machine, net):
@@ -35,7 +45,9 @@ def create(lab, state):
     run(["ip", "netns", "add", lab.ns])
     lines = ["link set lo up"]
     for net in NETS:
-        bridge = f"br-{net}"
+        bridge = bridge_name(net)
+        if bridge != f"br-{net}":
+            continue
         lines.append(f"link add {bridge} type bridge stp_state 0 forward_delay 0 mcast_snooping 0")
         if net in ("mgmt", "vm"):
             lines.append(f"addr add {NET_BASE[net]}.1/24 dev {bridge}")
@@ -46,7 +58,7 @@ def create(lab, state):
         for net in nics(machine):
             tap = tap_name(machine, net)
             lines.append(f"tuntap add dev {tap} mode tap")
-            lines.append(f"link set {tap} master br-{net} up")
+            lines.append(f"link set {tap} master {bridge_name(net)} up")
     run([*enter(lab), "sysctl", "-qw", "net.ipv6.conf.all.disable_ipv6=1",
          "net.ipv6.conf.default.disable_ipv6=1"], check=False)
     batch = lab.path("ip.batch")

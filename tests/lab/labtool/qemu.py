@@ -55,7 +55,8 @@ def own_kernel(lab, machine):
     return path if os.path.exists(path) else None
 
 
-def command(lab, state, machine, without, rtc):
+def command(lab, state, machine, without):
+    rtc = "vm" if "snapshot" in state else "host"  # snapshot.py
     san = machine == "san"
     memory = state["san_memory"] if san else state["memory"]
     cpus = 1 if san else state["cpus"]
@@ -138,8 +139,8 @@ def disk_create(lab, state, machine):
         os.rename(disk + ".new", disk)
 
 
-def start(lab, state, machine, without="", rtc="host", memory=""):
-    """rtc and memory are for snapshot.py."""
+def start(lab, state, machine, without="", memory=""):
+    """memory is for snapshot.py."""
     disk_create(lab, state, machine)
     if not own_kernel(lab, machine):
         roottree.node_initramfs(state["root"], lab.path(machine, "initrd"))
@@ -147,7 +148,7 @@ def start(lab, state, machine, without="", rtc="host", memory=""):
         if os.path.exists(f"{lab.sock}/{machine}.{kind}"):
             os.unlink(f"{lab.sock}/{machine}.{kind}")
     log = lab.path(machine, "qemu.log")
-    argv = command(lab, state, machine, without, rtc) + ["-incoming", f"exec:cat {memory}"] * bool(memory)
+    argv = command(lab, state, machine, without) + ["-incoming", f"exec:cat {memory}"] * bool(memory)
     with open(log, "ab") as f:
         process = subprocess.Popen(argv, stdin=subprocess.DEVNULL,
                                    stdout=f, stderr=f, cwd="/", start_new_session=True)

@@ -6,6 +6,7 @@ It runs in the lab's network namespace and a mount namespace of its own.
 import base64
 import json
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -79,7 +80,13 @@ class Rack(backend.Native):
             disk.suspended = stalled
             disk.publish()
 
+    def luns_set(self, how):
+        """There is no storage network, so the targets stop answering instead."""
+        for target in self.targets:
+            target.send_signal(signal.SIGCONT if how == "up" else signal.SIGSTOP)
+
     def close(self):
+        self.luns_set("up")
         for node in list(self.running):
             self.power_off(node)
 

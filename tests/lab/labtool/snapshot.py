@@ -17,7 +17,7 @@ from . import accel, qemu, shell
 from .config import HARDWARE, HERE, LabError, machines, run, say, wait_until
 
 SHAPE = ("root", "nodes", "luns", "luns_4k", "lun_bytes", "memory", "cpus", "san_memory",
-         "keep_root")
+         "keep_root", "layer")
 UNMOUNT = "grep ' /lab ' /proc/mounts > /run/lab/fstab && umount /lab"
 MOUNT = "read -r tag at type options rest < /run/lab/fstab && mount -t $type -o $options $tag $at"
 
@@ -26,7 +26,8 @@ def place(lab, state, name, tsc_khz):
     """The directory of the snapshot. Its parent stands for all files that went into the nodes."""
     installed = os.stat(shutil.which("qemu-system-x86_64")).st_mtime
     files = hashlib.sha256(f"{accel.boot_id()} {installed}".encode())
-    for path in (*sorted(Path(lab.share, "stage").rglob("*")), *sorted(Path(HERE).glob("node/*")),
+    for path in (*sorted(Path(lab.share, "stage").rglob("*")),
+                 *sorted(Path(HERE, "node").rglob("*")),
                  *sorted(Path(HERE).glob("labtool/*.py")), Path(HERE, "cluster.sh")):
         files.update(path.name.encode() + (path.read_bytes() if path.is_file() else b""))
     shape = json.dumps([name, tsc_khz, HARDWARE, *(state[key] for key in SHAPE)])
@@ -101,7 +102,7 @@ def save(lab, state):
 def restore(lab, state):
     disks_copy(state, state["snapshot"], lab.dir)
     for machine in machines(state):
-        qemu.start(lab, state, machine, rtc="vm", memory=f"{state['snapshot']}/{machine}.memory")
+        qemu.start(lab, state, machine, memory=f"{state['snapshot']}/{machine}.memory")
     for machine in machines(state):
         wait_until(f"the memory of {machine}", 300,
                    lambda m=machine: qemu.run_state(lab, m) in ("paused", "off"), 0.1)
