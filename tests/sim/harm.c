@@ -67,7 +67,7 @@ static bool has_lost_key(uint8_t node)
 
 static bool is_evicted(uint8_t node)
 {
-	for (uint8_t id = 1; id <= sim.count; id++)
+	for (unsigned id = 1; id <= sim.count; id++)
 		if (sim.nodes[id].r->st.nodes[node].doomed && sim.nodes[id].r->log.commit.seq)
 			return true;
 	return sim.removed[node];
@@ -141,7 +141,7 @@ void sim_harm_trace(uint8_t node, const struct core_trace *trace)
 	    trace->after != CORE_NODE_LOST || trace->before == CORE_NODE_LOST || harm.was_late)
 		return;
 	victim = (uint8_t)(trace->name[1] - '0');
-	for (uint8_t id = 1; id <= sim.count; id++) {
+	for (unsigned id = 1; id <= sim.count; id++) {
 		first_ms = back_ms(id) < first_ms ? back_ms(id) : first_ms;
 		last_ms = back_ms(id) > last_ms ? back_ms(id) : last_ms;
 	}

@@ -14,7 +14,7 @@ static uint32_t draws;
 static uint32_t below(const struct plan *plan, uint32_t n)
 {
 	draws++;
-	return (uint32_t)(cl_hash64(plan->world_seed, &draws, sizeof(draws)) >> 20) % n;
+	return n ? (uint32_t)(cl_hash64(plan->world_seed, &draws, sizeof(draws)) >> 20) % n : 0;
 }
 
 static struct plan_step *add(struct plan *plan, enum plan_act act, uint32_t node, uint32_t at_ms,
