@@ -168,9 +168,66 @@ static void snapshots_have_it(void)
 	CU_ASSERT_EQUAL(core_vm_find(&copy, "web", NULL)->policy.isolation_s, CORE_ISOLATION_S);
 }
 
+static void await(uint8_t node)
+{
+	struct core_command *cmd = flow_cmd(CORE_CMD_MEMBERS, "");
+
+	cmd->members = cmd->alive = 7 & ~CORE_NODE_BIT(node);
+	cmd->awaited = (struct core_awaited){ .nodes = CORE_NODE_BIT(node), .outage = true, .wait_ms = 120000 };
+	flow_apply(cmd);
+}
+
+static void awaited_owner_keeps_its_volume(void)
+{
+	static uint8_t bytes[1 << 20];
+	static struct core_state copy;
+	long len;
+
+	cluster();
+	await(owner);
+	flow_tick(60000);
+	CU_ASSERT_EQUAL(st.nodes[owner].state, CORE_NODE_ISOLATED);
+	CU_ASSERT_EQUAL(st.nodes[owner].cause.reason, CORE_WHY_AWAITED_OUTAGE);
+	CU_ASSERT_EQUAL(st.volumes[0].owner, owner);
+	len = core_snapshot_encode(&st, bytes, sizeof(bytes));
+	CU_ASSERT_TRUE_FATAL(len > 0);
+	CU_ASSERT_EQUAL_FATAL(core_snapshot_decode(&copy, bytes, (size_t)len), 0);
+	CU_ASSERT_EQUAL(copy.awaited, CORE_NODE_BIT(owner));
+	flow_members(7 & ~CORE_NODE_BIT(owner), 7 & ~CORE_NODE_BIT(owner));
+	CU_ASSERT_NOT_EQUAL(st.nodes[owner].state, CORE_NODE_ISOLATED);
+	CU_ASSERT_NOT_EQUAL(st.nodes[owner].state, CORE_NODE_UP);
+}
+
+static void released_level_awaits_nobody(void)
+{
+	cluster();
+	st.level = CORE_LEVEL_R4;
+	await(owner);
+	CU_ASSERT_EQUAL(st.awaited, 0);
+	CU_ASSERT_NOT_EQUAL(st.nodes[owner].state, CORE_NODE_ISOLATED);
+}
+
+static void thaw_is_one_event(void)
+{
+	struct core_command *cmd;
+	uint64_t traces;
+
+	cluster();
+	traces = st.trace_total;
+	cmd = flow_cmd(CORE_CMD_THAWED, "");
+	cmd->node = host;
+	cmd->delta_ms = 40000;
+	strcpy(cmd->text, "no majority");
+	CU_ASSERT_EQUAL(flow_apply(cmd), 0);
+	CU_ASSERT_EQUAL(st.trace_total, traces + 1);
+	CU_ASSERT_EQUAL(flow_web()->state, CORE_VM_RUNNING);
+}
+
 UNIT_MAIN("core/isolated", { "a node that ended its VMs when it was asked has no hold", ended_when_asked },
 	  { "a member is not asked", a_member_is_not_asked },
 	  { "a node that serves clients is left alone, and comes back", left_alone_and_back },
 	  { "... no longer than it serves them", not_longer_than_it_serves },
 	  { "... and not if something waits for it", who_is_waited_for_is_given_up },
-	  { "snapshots have it", snapshots_have_it })
+	  { "snapshots have it", snapshots_have_it },
+	  { "an awaited owner keeps its volume until the wait ends", awaited_owner_keeps_its_volume },
+	  { "level 10 awaits no node", released_level_awaits_nobody }, { "a thaw is one event", thaw_is_one_event })
