@@ -36,7 +36,7 @@ int main(void)
 	static struct scsi3pr_dev dev[3];
 	struct pr_target target = { .name = "target on a socket", .a = &dev[0], .b = &dev[1],
 				    .c = &dev[2], .has_abort = true, .has_aptpl = true,
-				    .has_full_status = true };
+				    .has_full_status = true, .has_tas = true };
 	char dir[] = "/tmp/hf-target-XXXXXX", sock[64], log[64];
 	unsigned failed;
 	pid_t pid;
